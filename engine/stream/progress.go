@@ -74,6 +74,13 @@ func DecodeProgress(b []byte) (p Progress, rest []byte, ok bool) {
 // Gaps returns the number of ranges below Last that may hold entries that were not delivered.
 func (p *Progress) Gaps() int { return len(p.gaps) }
 
+// Awaits reports whether the group has yet to deliver an entry, which may be a late entry.
+func (p *Progress) Awaits(s *Stream, e *Entry) bool {
+	return p.markOf(s, e.writer).Before(e.ID) || slices.ContainsFunc(p.gaps, func(g gap) bool {
+		return g.writer == e.writer && g.after.Before(e.ID) && !g.until.Before(e.ID)
+	})
+}
+
 // Next returns up to most entries to deliver, 0 for all, and advances past them. Late entries come first: their ids are not above the
 // Last of before the call. After false the view lacks something, as for the Reader's methods, and p must be decoded again.
 func (p *Progress) Next(r *Reader, s *Stream, most int) ([]Entry, bool) {

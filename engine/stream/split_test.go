@@ -154,6 +154,29 @@ func TestLateEntryIsDeliveredOutOfOrder(t *testing.T) {
 	wantIDs(t, "the other version of the group", a.read(0), late, early, next)
 }
 
+func TestGroupAwaitsLateEntries(t *testing.T) {
+	a, b := newSide(t, 1), newSide(t, 2)
+	first, second, own := ID{1, 0}, ID{2, 0}, ID{3, 0}
+	b.addAt(first)
+	b.addAt(second)
+	a.addAt(own)
+	awaited := func() []ID {
+		p, s := a.progress(), a.open()
+		return slices.DeleteFunc(a.entries(), func(id ID) bool {
+			e, _ := s.Entry(id)
+			return !p.Awaits(s, &e)
+		})
+	}
+	wantIDs(t, "before any read", awaited(), own)
+	a.read(0)
+	a.take(b, nil)
+	wantIDs(t, "after the split", awaited(), first, second)
+	a.read(1)
+	wantIDs(t, "in a gap", awaited(), second)
+	a.read(1)
+	wantIDs(t, "after all reads", awaited())
+}
+
 func TestExplicitIDsCollide(t *testing.T) {
 	a, b := newSide(t, 1), newSide(t, 2)
 	a.addAt(ID{5, 0})

@@ -126,6 +126,15 @@ func (g *group) dropPending(p stream.Pending) {
 	g.drop(g.OwnedSub(p.Consumer, p.ID))
 }
 
+// ack acknowledges an entry, and reports whether it was pending.
+func (g *group) ack(id stream.ID) bool {
+	p, found := g.pending(id)
+	if found {
+		g.dropPending(p)
+	}
+	return found
+}
+
 // pendingFilter selects pending entries.
 type pendingFilter struct {
 	from, to stream.ID // both inclusive

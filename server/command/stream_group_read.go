@@ -144,8 +144,7 @@ func parseAck(args [][]byte, db uint8) (Op, resp.Value) {
 		}
 		acked := int64(0)
 		for _, id := range ids {
-			if p, found := g.pending(id); found {
-				g.dropPending(p)
+			if g.ack(id) {
 				acked++
 			}
 		}

@@ -10,6 +10,8 @@ func streamGroupCommands() []Command {
 
 		{Name: "xreadgroup", Parse: parseReadGroup, Hits: HitSeen, Split: SplitOwn, Timeout: streamTimeout, notify: notifySought},
 		{Name: "xack", Parse: parseAck, Hits: HitSeen, notify: notifySought},
+		{Name: "xackdel", Parse: parseXAckDel, Hits: HitSeen, notify: notifySought},
+		{Name: "xdelex", Parse: parseXDelEx, notify: notifySought},
 		{Name: "xclaim", Parse: parseClaim, Hits: HitSeen, notify: notifySought},
 		{Name: "xautoclaim", Parse: parseAutoClaim, Hits: HitSeen, notify: notifySought},
 

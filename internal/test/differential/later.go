@@ -24,6 +24,9 @@ func NewLaterEpoch(of Successor, port Port, seed uint64, number int) Epoch {
 	s.generator = newGenerator(port, seed, number)
 	s.tag = "{t}x"
 	kinds := []func() []string{s.prepare, s.prepare, s.show, s.show, s.compare, s.increment, s.increment, s.fields, s.fields, s.others}
+	if number%2 == 1 {
+		kinds = []func() []string{s.feed, s.feed, s.feed, s.deleteEntries, s.deleteEntries, s.showEntries}
+	}
 	if of == Valkey {
 		kinds = []func() []string{s.prepare, s.show, s.ofValkey}
 	}
@@ -137,6 +140,51 @@ func (s *laterEpoch) others() []string {
 		slices.Concat([]string{"BITOP", s.of("DIFF", "diff1", "ANDOR", "ONE"), s.text(), s.text()}, s.maybe(90, s.tag+"4"), s.maybe(50, s.text())),
 		{s.of("ZRANK", "ZREVRANK"), s.ranked(), s.field(), "WITHSCORE"},
 		{s.of("ZUNION", "ZINTER"), "2", s.ranked(), s.of(s.ranked(), s.tag+"5"), "AGGREGATE", "COUNT", "WITHSCORES"},
+	})
+}
+
+// entryID is the id of a recent or a coming entry of the stream under the sixth key.
+func (s *laterEpoch) entryID() string { return strconv.Itoa(max(int(s.nowMs)+1-s.rnd.IntN(7), 0)) }
+
+// feed changes the entries and groups that deleteEntries meets.
+func (s *laterEpoch) feed() []string {
+	key, group := s.tag+"6", s.of("g", "h")
+	switch n := s.rnd.IntN(10); {
+	case n < 4:
+		s.nowMs++
+		return []string{"XADD", key, strconv.FormatUint(s.nowMs, 10), "f", "v"}
+	case n < 7:
+		return []string{"XREADGROUP", "GROUP", group, s.of("a", "b"), "STREAMS", key, ">"}
+	case n < 9:
+		return pick(s.generator, [][]string{{"XGROUP", "CREATE", key, group, s.entryID(), "MKSTREAM"}, {"XACK", key, group, s.entryID()}})
+	}
+	return pick(s.generator, [][]string{
+		{"XGROUP", "SETID", key, group, s.entryID()}, {"XGROUP", "DESTROY", key, group}, {"XGROUP", "DELCONSUMER", key, group, "a"},
+		{"XTRIM", key, "MAXLEN", "2"}, {"DEL", key}, {"SET", s.tag + "1", "v"},
+	})
+}
+
+func (s *laterEpoch) deleteEntries() []string {
+	key, n := s.tag+"6", s.some(4)
+	if s.chance(5) {
+		key = s.text()
+	}
+	ids := []string{"IDS", strconv.Itoa(n)}
+	for range n {
+		ids = append(ids, s.entryID())
+	}
+	if s.chance(10) {
+		ids[s.rnd.IntN(len(ids))] = s.of("0", "1", "9", "-1", "+", "x", "IDS", "ACKED")
+	}
+	policy := s.of("KEEPREF", "DELREF", "ACKED", "acked")
+	command := pick(s.generator, [][]string{{"XDELEX", key}, {"XACKDEL", key, s.of("g", "h")}})
+	return slices.Concat(command, s.maybe(80, policy), ids, s.maybe(5, policy))
+}
+
+func (s *laterEpoch) showEntries() []string {
+	key, group := s.tag+"6", s.of("g", "h")
+	return pick(s.generator, [][]string{
+		{"XRANGE", key, "-", "+"}, {"XLEN", key}, {"XPENDING", key, group}, {"XREADGROUP", "GROUP", group, "a", "STREAMS", key, "0"},
 	})
 }
 
