@@ -88,6 +88,7 @@ func New(o Options) (*Server, error) {
 	var s *Server
 	limits.LiveMaxString = func() int64 { return s.live.Load().MaxBulk }
 	limits.IdleTimes, limits.Encodings = o.Node.Evictor().IdleTime, func() command.Encodings { return s.live.Load().Encodings }
+	limits.Counts = newCountCache().get
 	onKeys := [2]command.Table{plainMode: command.New(limits)}
 	limits.OneDatabase = true
 	onKeys[clusterMode] = command.New(limits)

@@ -45,6 +45,9 @@ func Parse(b []byte) (Value, bool) {
 	return v, b[len(magic)] == encodingSparse || v.Dense() && len(b) == DenseLen
 }
 
+// Bytes returns the string, which the caller must not change.
+func (v Value) Bytes() []byte { return v.b }
+
 // Dense reports whether the value has the dense encoding.
 func (v Value) Dense() bool { return v.b[len(magic)] == encodingDense }
 

@@ -27,7 +27,7 @@ type Command struct {
 
 // commands are the rows. To serve another command, write one here: its facts come from package resp.
 func commands(l Limits) []Command {
-	rows := slices.Concat(stringCommands(l), bitmapCommands(l), hyperLogLogCommands(), geoCommands(), keyCommands(l), payloadCommands(l))
+	rows := slices.Concat(stringCommands(l), bitmapCommands(l), hyperLogLogCommands(l), geoCommands(), keyCommands(l), payloadCommands(l))
 	for _, t := range collectionTypes {
 		if t != nil {
 			rows = append(rows, t.commands(l)...)
@@ -162,6 +162,8 @@ type Limits struct {
 	Encodings func() Encodings
 	// IdleTimes is for OBJECT IDLETIME; nil: none is known. Any goroutine may call it.
 	IdleTimes IdleTimes
+	// Counts is for PFCOUNT; nil: each count is computed. Any goroutine may call it.
+	Counts CountCache
 	// Events returns the classes of keyspace events that operations must note; nil: none. Any goroutine may call it.
 	Events func() EventClass
 	// Full reports that commands which need room are refused; nil: never. Any goroutine may call it.
