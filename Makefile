@@ -144,11 +144,12 @@ soak: ## all random tests with fresh seeds, for hours
 ##@ Compatibility with Redis
 
 # Compare a node and a cluster with redis-server: 500000 random commands and 50000 scripts each, 50000 Lua programs, 10000 dumped values
-# (DIFF_COMMANDS, DIFF_SCRIPTS, DIFF_PROGRAMS, DIFF_VALUES, DIFF_SEED).
+# (DIFF_COMMANDS, DIFF_SCRIPTS, DIFF_PROGRAMS, DIFF_VALUES, DIFF_SEED). ARGS="-run TestRedis72" compares only with Redis 7.2.
 .PHONY: differential
 differential: ## compare random commands with Redis and Valkey
 	@.ci/tools test
 	@.ci/tools servers
+	@.ci/tools redis72
 	source .ci/servers.sh; $(GO) test -tags blackbox -count=1 -timeout 180m -v $(BLACKBOX)/differential $(ARGS)
 
 # ACL_DECISIONS (100000) random ACL decisions beside redis-server's, on a node and on a cluster (SEED=n for others).

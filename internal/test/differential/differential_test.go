@@ -160,6 +160,7 @@ func explain(t *testing.T, pair *Pair, seed uint64, e Epoch, d *Difference) {
 	whole := e.Steps[:end]
 	last := d
 	scratch := &Pair{Port: pair.Port, Redis: pair.Redis, Rondo: pair.Rondo, Whole: pair.Whole, Timeout: 2 * time.Second, Excused: map[string]int{}}
+	scratch.Extra = pair.Extra
 	failing := func(steps []Step) bool {
 		got, _, err := scratch.Run(steps, e.Conns)
 		if err != nil || got == nil || got.signature() != d.signature() {
@@ -186,7 +187,7 @@ func explain(t *testing.T, pair *Pair, seed uint64, e Epoch, d *Difference) {
 func printReasons(t *testing.T, pair *Pair) {
 	t.Helper()
 	var b strings.Builder
-	for _, r := range reasons() {
+	for _, r := range append(reasons(), pair.Extra...) {
 		if n := pair.Excused[r.Name]; n > 0 {
 			b.WriteString("  " + strconv.Itoa(n) + " " + r.Name + ": " + r.Text + "\n")
 		}

@@ -20,6 +20,7 @@ type Pair struct {
 	Timeout      time.Duration
 	Excused      map[string]int // replies by reason
 	Scripted     bool           // rare reasons count too
+	Extra        []Reason       // reasons that hold only for this version of Redis
 }
 
 // Difference is where a script stops having equal replies.
@@ -334,7 +335,7 @@ func (r *run) alike(e Exchange) bool {
 		return false // no reason excuses it
 	}
 	e.Skipped = r.skipped
-	for _, reason := range reasons() {
+	for _, reason := range append(reasons(), r.pair.Extra...) {
 		if (!reason.Rare || r.pair.Scripted) && reason.Match(e) {
 			r.pair.Excused[reason.Name]++
 			lost := e.Redis.isError() != e.Rondo.isError() && (e.Redis.isQueued() || e.Rondo.isQueued()) // one transaction
