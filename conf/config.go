@@ -199,6 +199,8 @@ type Config struct {
 	SlowlogMaxLen           int
 	ACLLogMaxLen            int
 	LatencyMonitorThreshold time.Duration // 0 off
+	LatencyTracking         bool
+	LatencyPercentiles      Percentiles
 
 	ScriptTime   time.Duration
 	ScriptMemory int64
@@ -271,6 +273,8 @@ func Default() Config {
 		ACLLogMaxLen:            128,
 		ACLPubSubDefault:        ResetChannels,
 		LatencyMonitorThreshold: 0,
+		LatencyTracking:         true,
+		LatencyPercentiles:      "50 99 99.9",
 		ScriptTime:              5 * time.Second,
 		ScriptMemory:            64 * mb,
 	}

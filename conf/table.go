@@ -310,6 +310,15 @@ func observingSettings() []Setting {
 			Name: "latency-monitor-threshold", Group: groupObserving, Redis: "latency-monitor-threshold", Unit: "milliseconds", Runtime: true,
 			Doc:   "Events that take at least this long are kept for LATENCY. 0: none.",
 			codec: duration("whole milliseconds such as 100 or 1s; 0 is off", span{0, time.Hour, time.Millisecond}, func(c *Config) *time.Duration { return &c.LatencyMonitorThreshold }),
+		}, {
+			Name: "latency-tracking", Group: groupObserving, Redis: "latency-tracking", Runtime: true,
+			Doc: "Record the latency of each command. With no, INFO latencystats is empty, and LATENCY HISTOGRAM, " +
+				"the metrics and the console get no new latencies of commands.",
+			codec: boolean(func(c *Config) *bool { return &c.LatencyTracking }),
+		}, {
+			Name: "latency-tracking-info-percentiles", Group: groupObserving, Redis: "latency-tracking-info-percentiles", Runtime: true,
+			Doc:   "The percentiles that INFO latencystats shows for each command.",
+			codec: percentiles(func(c *Config) *Percentiles { return &c.LatencyPercentiles }),
 		},
 	}
 }

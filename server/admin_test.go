@@ -49,8 +49,7 @@ func TestInfoSections(t *testing.T) {
 // untold reports whether a field of Redis's INFO is missing in Rondo's.
 func untold(name string) bool {
 	switch name {
-	case "atomicvar_api", "gcc_version", "expire_cycle_cpu_milliseconds", "total_reads_processed", "total_writes_processed",
-		"used_cpu_sys_main_thread", "used_cpu_user_main_thread":
+	case "atomicvar_api", "gcc_version", "expire_cycle_cpu_milliseconds", "used_cpu_sys_main_thread", "used_cpu_user_main_thread":
 		return true
 	}
 	return strings.HasPrefix(name, "cmdstat_") || strings.HasPrefix(name, "latency_percentiles_usec_")

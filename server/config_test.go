@@ -108,7 +108,7 @@ func TestConfigSetOfFacts(t *testing.T) {
 	_, port := b.srv.listenAddr(plainMode)
 	for _, tc := range []struct{ name, holds, not string }{
 		{"appendonly", "YES", "no"}, {"save", "", "900 1"}, {"maxmemory", "0mb", "100mb"}, {"maxmemory", "0", "10"}, {"maxmemory-policy", "noeviction", "allkeys-lru"},
-		{"stop-writes-on-bgsave-error", "no", "yes"}, {"min-replicas-to-write", "0", "1"}, {"latency-tracking", "yes", "no"}, {"port", strconv.Itoa(port), "1"},
+		{"stop-writes-on-bgsave-error", "no", "yes"}, {"min-replicas-to-write", "0", "1"}, {"port", strconv.Itoa(port), "1"},
 	} {
 		c.want("OK", "CONFIG", "SET", tc.name, tc.holds)
 		c.want("-ERR CONFIG SET failed (possibly related to argument '"+tc.name+"') - can't set immutable config", "CONFIG", "SET", "maxclients", "9", tc.name, tc.not)

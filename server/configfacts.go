@@ -34,9 +34,7 @@ func (s *Server) facts(f mode) []fact {
 		changeable("bind", host),
 		fixed("cluster-enabled", clusterEnabled),
 		fixed("databases", strconv.Itoa(databases)),
-		changeable("key-load-delay", "0"), // a start loads no keys
-		changeable("latency-tracking", "yes"),
-		changeable("latency-tracking-info-percentiles", "50 99 99.9"),
+		changeable("key-load-delay", "0"),    // a start loads no keys
 		changeable("maxmemory", "0"),         // the data is on disk, so memory does not limit it
 		changeable("maxmemory-clients", "0"), // no client is closed to save memory
 		changeable("maxmemory-policy", "noeviction"),

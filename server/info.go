@@ -17,6 +17,7 @@ func (s *Server) infoRequest(args [][]byte, m, port mode) info.Request {
 	return info.Request{
 		Sections: args[1:], ClusterMode: m == clusterMode, ClusterPort: port == clusterMode, TCPPort: tcpPort,
 		MaxClients: settings.MaxClients, Memory: settings.Memory, Levels: s.policy.Load().Defaults,
+		Percentiles: settings.LatencyTracking.shown(),
 	}
 }
 

@@ -171,6 +171,25 @@ type PushLimits struct {
 	SoftFor    time.Duration
 }
 
+// LatencyTracking says whether the latencies of commands are recorded, and which percentiles INFO shows.
+type LatencyTracking struct {
+	Enabled     bool
+	Percentiles []float64 // from 0 to 100
+}
+
+func (l *LatencyTracking) enabled() bool { return l == nil || l.Enabled }
+
+// shown returns the percentiles for INFO.
+func (l *LatencyTracking) shown() []float64 {
+	switch {
+	case l == nil:
+		return []float64{50, 99, 99.9}
+	case l.Enabled:
+		return l.Percentiles
+	}
+	return nil
+}
+
 // Settings are the settings that CONFIG SET can change at run time.
 type Settings struct {
 	ProtectedMode bool
@@ -201,7 +220,8 @@ type Settings struct {
 	KeyEvents         string        // the letters of notify-keyspace-events
 	SlowlogSlowerThan time.Duration // 0: every command is logged; negative: none
 	SlowlogMaxLen     int
-	LatencyThreshold  time.Duration // 0: off
+	LatencyThreshold  time.Duration    // 0: off
+	LatencyTracking   *LatencyTracking // nil: as in Redis by default
 
 	ACLLogMaxLen int
 	UserDefaults acl.Defaults

@@ -135,7 +135,7 @@ func (t *step) kind() int {
 // account adds the chunk to the commands' counters. Equal commands in a row are added together.
 func (s *session) account(took int64) {
 	p := &s.pipe
-	each := took / int64(p.used)
+	each, tracked := took/int64(p.used), s.srv.live.Load().LatencyTracking.enabled()
 	var commands, hits, misses int64
 	for i := 0; i < p.used; {
 		e, level, n, failed := p.steps[i].e, p.steps[i].Level(), int64(0), int64(0)
@@ -155,7 +155,11 @@ func (s *session) account(took int64) {
 			}
 		}
 		if e != nil { // nil for commands that were refused or queued
-			e.stats.Add(n, failed, each*n, took)
+			if tracked {
+				e.stats.Add(n, failed, each*n, took)
+			} else {
+				e.stats.Count(n, failed, each*n)
+			}
 			commands += n
 			if level != 0 {
 				s.srv.levels[p.steps[i-1].kind()][level].Latency.Add(n, took)

@@ -20,7 +20,8 @@ type sessionSet struct {
 	lastID   int64
 	idle     chan struct{} // closed when the set becomes empty; nil: nobody waits for that
 
-	closedIn, closedOut atomic.Int64 // the traffic of removed connections, in bytes
+	closedIn, closedOut       atomic.Int64 // the traffic of removed connections, in bytes
+	closedReads, closedWrites atomic.Int64
 }
 
 // add gives the session its id and adds it, unless there are limit sessions already.
@@ -87,6 +88,8 @@ func (t *sessionSet) hide(s *session) {
 func (t *sessionSet) remove(s *session) {
 	t.closedIn.Add(s.conn.BytesIn())
 	t.closedOut.Add(s.conn.BytesOut())
+	t.closedReads.Add(s.conn.Reads())
+	t.closedWrites.Add(s.conn.Writes())
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	if t.byID[s.id] == s && s.hidden {
@@ -114,6 +117,16 @@ func (t *sessionSet) NetBytes() (in, out int64) {
 		out += s.conn.BytesOut()
 	}
 	return in, out
+}
+
+// NetCalls implements info.Clients.
+func (t *sessionSet) NetCalls() (reads, writes int64) {
+	reads, writes = t.closedReads.Load(), t.closedWrites.Load()
+	for _, s := range t.all() {
+		reads += s.conn.Reads()
+		writes += s.conn.Writes()
+	}
+	return reads, writes
 }
 
 // Usage implements info.Clients.

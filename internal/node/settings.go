@@ -220,6 +220,7 @@ func serverSettings(c conf.Config) server.Settings {
 		ACLLogMaxLen:      c.ACLLogMaxLen,
 		UserDefaults:      userDefaults(c),
 		LatencyThreshold:  c.LatencyMonitorThreshold,
+		LatencyTracking:   &server.LatencyTracking{Enabled: c.LatencyTracking, Percentiles: c.LatencyPercentiles.Values()},
 		Encodings:         encodingsOf(&c),
 		Memory:            evict.Limit{Bytes: c.MaxMemory, Policy: string(c.MaxMemoryPolicy), Samples: c.MaxMemorySamples},
 		Scripts:           script.Limits{Time: c.ScriptTime, Memory: c.ScriptMemory},

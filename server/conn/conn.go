@@ -46,6 +46,8 @@ type Conn struct {
 	unsure      bool         // the client may have closed its side with the last read, see drain
 	bytesIn     atomic.Int64
 	bytesOut    atomic.Int64
+	reads       atomic.Int64
+	writes      atomic.Int64
 	closeReason atomic.Pointer[string]
 	shut        shutdown
 
@@ -121,6 +123,7 @@ func (c *Conn) took(n int) error {
 		return io.EOF // the connection was ended by Shutdown: what was read is not run
 	}
 	c.readAt.Store(c.group.Now())
+	c.reads.Add(1)
 	c.bytesIn.Store(c.bytesIn.Load() + int64(n))
 	if len(c.buf) > 0 {
 		c.buf = c.buf[:len(c.buf)+n]

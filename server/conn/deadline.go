@@ -144,6 +144,7 @@ func (c *Conn) Write(b []byte) (int, error) {
 	for {
 		n, err := c.out.Write(b)
 		total += n
+		c.writes.Add(1)
 		c.bytesOut.Store(c.bytesOut.Load() + int64(n))
 		if err == nil || !errors.Is(err, os.ErrDeadlineExceeded) {
 			return total, err

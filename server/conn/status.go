@@ -11,6 +11,12 @@ func (c *Conn) BytesIn() int64 { return c.bytesIn.Load() }
 // BytesOut returns the number of bytes sent.
 func (c *Conn) BytesOut() int64 { return c.bytesOut.Load() }
 
+// Reads returns the number of reads from the client.
+func (c *Conn) Reads() int64 { return c.reads.Load() }
+
+// Writes returns the number of writes to the client.
+func (c *Conn) Writes() int64 { return c.writes.Load() }
+
 // QueryBuffer returns the received bytes of an unfinished command, and the size of the buffer that holds them.
 func (c *Conn) QueryBuffer() (used, size int64) {
 	return c.unserved.Load(), max(c.bufRoom.Load(), ReadBufferSize)

@@ -60,6 +60,7 @@ func (c *Conn) TryWrite(b []byte) (n int, err error) {
 	case a.err != nil:
 		return 0, os.NewSyscallError("write", a.err)
 	}
+	c.writes.Add(1)
 	c.bytesOut.Store(c.bytesOut.Load() + int64(a.n))
 	return a.n, nil
 }

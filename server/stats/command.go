@@ -16,12 +16,17 @@ type Command struct {
 
 // Add counts n calls. Together they took nanos, and the client of each waited for the time wait.
 func (c *Command) Add(n, failed, nanos, wait int64) {
+	c.Count(n, failed, nanos)
+	c.Latency.Add(n, wait)
+}
+
+// Count is Add without the histogram.
+func (c *Command) Count(n, failed, nanos int64) {
 	c.Calls.Add(n)
 	c.Nanos.Add(nanos)
 	if failed != 0 {
 		c.Failed.Add(failed)
 	}
-	c.Latency.Add(n, wait)
 }
 
 // Reset clears all counters.

@@ -24,7 +24,6 @@ var others = []other{
 	{names: "cluster-enabled", harmless: []string{"no"}, manual: "These settings start a standalone node. For a cluster, add founders, gossip-key and peer-tls: see docs/install.md#run-a-cluster."},
 	{names: "min-replicas-to-write", harmless: []string{"0"}, manual: "In a cluster, consistency.write sets how many replicas must have a write. The default is a majority: see docs/consistency.md#choose-a-level."},
 	{names: "maxmemory-clients", harmless: []string{"0"}, manual: "Rondo limits each client by itself. Set client-output-buffer-limit and client-query-buffer-limit."},
-	{names: "latency-tracking-info-percentiles", harmless: []string{"50 99 99.9", ""}, manual: "INFO always shows the percentiles 50, 99 and 99.9. For others, use LATENCY HISTOGRAM."},
 	{names: "locale-collate", harmless: []string{"", "c", "posix"}, manual: "Rondo compares strings by their bytes. Check the results of SORT ALPHA and of comparisons in scripts."},
 	{names: "rdma-port", harmless: []string{"0"}, manual: "Rondo has no RDMA. Connect these clients over TCP."},
 	{names: "gopher-enabled", harmless: []string{"no"}, manual: "Rondo does not serve Gopher. Connect these clients with the Redis protocol."},
@@ -64,7 +63,7 @@ var others = []other{
 		names:    "tcp-backlog bind-source-addr socket-mark-id mptcp rdma-*",
 		unneeded: "Rondo uses plain TCP sockets with the defaults of the system.",
 	}, {
-		names: "latency-tracking slowlog-entry-* commandlog-* key-memory-histograms log-timestamp-format hide-user-data-from-log " +
+		names: "slowlog-entry-* commandlog-* key-memory-histograms log-timestamp-format hide-user-data-from-log " +
 			"extended-redis-compatibility",
 		unneeded: "Rondo's logs and statistics have no such option. See docs/monitoring.md.",
 	}, {

@@ -81,6 +81,7 @@ func TestDirectives(t *testing.T) {
 	}{
 		{"hz 10", "listen=0.0.0.0:6379;proto-max-bulk-len=512mb", "", ""},
 		{"  TimeOut\t30   # don't \"wait", "timeout=30", "t", ""},
+		{"latency-tracking-info-percentiles 90 99.5", "latency-tracking-info-percentiles=90 99.5", "t", ""},
 		{"timeout 30\ntimeout 0", "timeout=", "nt", "replaced by redis.conf:2"},
 		{"hash-max-listpack-value 1kb\nhash-max-ziplist-value 2K", "hash-max-listpack-value=2000", "nt", ""},
 		{"list-max-ziplist-size 5\nslave-read-only yes\nprimaryauth hunter2\nbio_cpulist 1", "list-max-listpack-size=", "nnnn", ""},

@@ -161,7 +161,7 @@ func (t *translator) add(d Directive) error {
 			"Every Rondo node can act as a Sentinel: see docs/sentinel.md")
 	case len(d.Args) == 0 && e.key != "save" && (isSetting || findOther(e.key) != nil || accumulates(e.key)):
 		return d.errorf("%s has no value", d.Name)
-	case len(d.Args) > 1 && isSetting && s.Kind != conf.KindLimit:
+	case len(d.Args) > 1 && isSetting && s.Kind != conf.KindLimit && e.key != "latency-tracking-info-percentiles":
 		return d.errorf("%s takes one value; put quotes around a value with spaces", d.Name)
 	}
 	if earlier := t.last[e.key]; earlier != nil && !accumulates(e.key) {

@@ -39,6 +39,9 @@ func standaloneChecks() checks {
 		"latency-monitor-threshold": replies("1", "EVAL "+slowScript+" 0; LATENCY LATEST", "command"),
 		"proto-max-bulk-len":        replies("512mb", "GETBIT k 1000000000", ":0"),
 		"tracking-table-max-keys":   checkTrackedKeys,
+		"latency-tracking":          replies("no", "CONFIG RESETSTAT; PING; LATENCY HISTOGRAM ping", "*0\r\n"),
+
+		"latency-tracking-info-percentiles": replies("12.5", "PING; INFO latencystats", "_ping:p12.5="),
 		"slowlog-log-slower-than": func(x *trial) {
 			x.set("-1")
 			replies("0", "ECHO marker; SLOWLOG GET", "marker")(x)

@@ -26,9 +26,10 @@ type Request struct {
 	Pending [object.DBCount]command.KeyCounts
 
 	// The server's current settings.
-	MaxClients int
-	Memory     evict.Limit
-	Levels     consistency.Levels
+	MaxClients  int
+	Memory      evict.Limit
+	Levels      consistency.Levels
+	Percentiles []float64 // of the section Latencystats
 }
 
 // Info returns the reply to INFO.

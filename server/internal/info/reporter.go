@@ -7,6 +7,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/rondokv/rondo/resp"
 	"github.com/rondokv/rondo/server/stats"
 )
 
@@ -22,6 +23,8 @@ type Reporter struct {
 	peak     atomic.Int64                   // the highest memory use so far, in bytes
 	startup  atomic.Int64                   // the memory use at the first reading
 	baseline atomic.Pointer[lifetimeCounts] // at the last ResetStats
+
+	earlierChanges atomic.Int64 // the changes before the last ResetStats
 }
 
 // New returns a reporter that reads src.
@@ -44,6 +47,7 @@ func (r *Reporter) Sample() {
 
 // ResetStats runs CONFIG RESETSTAT.
 func (r *Reporter) ResetStats() {
+	r.earlierChanges.Add(r.changes())
 	r.src.Totals.Reset()
 	r.src.Levels.Reset()
 	r.src.Conns.Counters.Reset()
@@ -53,6 +57,16 @@ func (r *Reporter) ResetStats() {
 	r.baseline.Store(new(r.lifetimeCounts()))
 }
 
+// changes returns how many write commands have succeeded since the last ResetStats.
+func (r *Reporter) changes() (n int64) {
+	for _, c := range r.src.Commands {
+		if c.Flags&resp.Write != 0 {
+			n += c.Stats.Calls.Load() - c.Stats.Failed.Load()
+		}
+	}
+	return n
+}
+
 // Process returns the resident memory of the process, and the CPU time that it has used.
 func (r *Reporter) Process() (residentBytes int64, cpuSeconds float64) {
 	cpu := processCPU()
@@ -60,16 +74,20 @@ func (r *Reporter) Process() (residentBytes int64, cpuSeconds float64) {
 }
 
 // lifetimeCounts are counts that their owners never reset. INFO subtracts a baseline from them.
-type lifetimeCounts struct{ in, out, expired, evicted int64 }
+type lifetimeCounts struct{ in, out, reads, writes, expired, evicted int64 }
 
 func (r *Reporter) lifetimeCounts() lifetimeCounts {
 	c := lifetimeCounts{expired: r.src.Node.Expirer().Count(), evicted: r.src.Node.Evictor().Count()}
 	c.in, c.out = r.src.Clients.NetBytes()
+	c.reads, c.writes = r.src.Clients.NetCalls()
 	return c
 }
 
 func (c lifetimeCounts) since(base *lifetimeCounts) lifetimeCounts {
-	return lifetimeCounts{c.in - base.in, c.out - base.out, c.expired - base.expired, c.evicted - base.evicted}
+	return lifetimeCounts{
+		in: c.in - base.in, out: c.out - base.out, reads: c.reads - base.reads, writes: c.writes - base.writes,
+		expired: c.expired - base.expired, evicted: c.evicted - base.evicted,
+	}
 }
 
 // runID returns 40 hex digits that identify this run of the server. No other run has them, since every start has a new

@@ -6,6 +6,7 @@ import (
 	"os"
 	"runtime"
 	"strconv"
+	"strings"
 	"time"
 
 	"github.com/rondokv/rondo/cluster/pubsub"
@@ -131,7 +132,7 @@ func (r *reply) persistence() {
 	r.Text("current_fork_perc", "0.00")
 	r.Int("current_save_keys_processed", 0)
 	r.Int("current_save_keys_total", 0)
-	r.Int("rdb_changes_since_last_save", 0)
+	r.Int("rdb_changes_since_last_save", r.earlierChanges.Load()+r.changes())
 	r.Int("rdb_bgsave_in_progress", 0)
 	r.Int("rdb_last_save_time", r.src.Conns.Started().Unix())
 	r.Text("rdb_last_bgsave_status", "ok")
@@ -214,6 +215,8 @@ func (r *reply) stats() {
 	r.Int("unexpected_error_replies", 0)
 	r.Int("total_error_replies", t.Errors.Load())
 	r.Int("dump_payload_sanitizations", 0)
+	r.Int("total_reads_processed", run.reads)
+	r.Int("total_writes_processed", run.writes)
 	r.Int("io_threaded_reads_processed", 0)
 	r.Int("io_threaded_writes_processed", 0)
 	if !r.hasRondo {
@@ -246,11 +249,14 @@ func (r *reply) errorStats() {
 func (r *reply) latencyStats() {
 	for _, e := range r.src.Commands {
 		h := e.Stats.Latency.Snapshot()
-		if h.Total == 0 {
+		if h.Total == 0 || len(r.Percentiles) == 0 {
 			continue
 		}
-		r.Text("latency_percentiles_usec_"+e.Name, fmt.Sprintf("p50=%.3f,p99=%.3f,p99.9=%.3f",
-			h.Percentile(50), h.Percentile(99), h.Percentile(99.9)))
+		figures := make([]string, len(r.Percentiles))
+		for i, p := range r.Percentiles {
+			figures[i] = fmt.Sprintf("p%s=%.3f", strconv.FormatFloat(p, 'f', -1, 64), h.Percentile(p))
+		}
+		r.Text("latency_percentiles_usec_"+e.Name, strings.Join(figures, ","))
 	}
 }
 

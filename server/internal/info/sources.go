@@ -81,6 +81,8 @@ type Clients interface {
 	Usage() ClientUsage
 	// NetBytes returns the traffic since the start, including that of closed connections.
 	NetBytes() (in, out int64)
+	// NetCalls returns how many reads and writes of sockets have carried that traffic.
+	NetCalls() (reads, writes int64)
 }
 
 // ClientUsage sums up the open connections.
