@@ -8,7 +8,7 @@ import (
 	"github.com/rondokv/rondo/bench/proc"
 )
 
-// Redis is a redis-server of this test. It keeps nothing on disk.
+// Redis is a redis-server of this test, which keeps nothing on disk, or a Kvrocks.
 type Redis struct {
 	Addr string
 	Log  string
@@ -48,6 +48,14 @@ func StartRedisCluster(t testing.TB, args ...string) *Redis {
 
 func startRedis(t testing.TB, program string, argsFor func(port int) []string, ready func(addr string) bool) *Redis {
 	t.Helper()
+	return startServer(t, program, func(port int) []string {
+		return append([]string{"--save", "", "--appendonly", "no"}, argsFor(port)...)
+	}, ready)
+}
+
+// startServer starts a program that takes --port, --bind and --dir as redis-server does.
+func startServer(t testing.TB, program string, argsFor func(port int) []string, ready func(addr string) bool) *Redis {
+	t.Helper()
 	place := newPlace(t, "redis")
 	r := &Redis{t: t, Log: place.log}
 	t.Cleanup(func() {
@@ -58,8 +66,7 @@ func startRedis(t testing.TB, program string, argsFor func(port int) []string, r
 	for attempt := 1; ; attempt++ {
 		port := mustPort(t)
 		r.Addr = loopback(port)
-		argv := append([]string{program, "--port", strconv.Itoa(port), "--bind", "127.0.0.1", "--dir", place.dir,
-			"--save", "", "--appendonly", "no"}, argsFor(port)...)
+		argv := append([]string{program, "--port", strconv.Itoa(port), "--bind", "127.0.0.1", "--dir", place.dir}, argsFor(port)...)
 		var err error
 		if r.running, err = startProcess(r.Log, nil, argv...); err != nil {
 			t.Fatal(err)
@@ -69,7 +76,7 @@ func startRedis(t testing.TB, program string, argsFor func(port int) []string, r
 		}
 		r.running.Kill()
 		if attempt == 5 || !portTaken(r.Log) {
-			t.Fatalf("redis-server: %v\n%s", err, logTail(r.Log))
+			t.Fatalf("%s: %v\n%s", program, err, logTail(r.Log))
 		}
 	}
 }

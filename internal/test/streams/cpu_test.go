@@ -9,7 +9,6 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"github.com/rondokv/rondo/bench"
 	"github.com/rondokv/rondo/internal/test/harness"
 )
 
@@ -24,26 +23,12 @@ func exactCPU(pid int) time.Duration {
 }
 
 func TestCPUBesideKvrocks(t *testing.T) {
-	program := os.Getenv("KVROCKS")
-	if program == "" {
+	if os.Getenv("KVROCKS") == "" {
 		t.Skip("a measurement: KVROCKS=/path/to/kvrocks make streams")
 	}
-	theirs := startKvrocks(t, program)
+	kvrocks := harness.StartKvrocks(t)
+	theirs := client{t, harness.Dial(t, kvrocks.Addr), func() time.Duration { return exactCPU(kvrocks.PID()) }}
 	_, ours := startNode(t)
 	steps := append(cycle()[:3], step{"XRANGE, any place", (*stream).middle})
 	compare(t, steps, side{theirs, newStream(theirs, "Kvrocks", shortEntries)}, side{ours, newStream(ours, "Rondo", shortEntries)})
-}
-
-func startKvrocks(t *testing.T, program string) client {
-	host := bench.NewHost(t.TempDir(), 0, bench.KvrocksServer("kvrocks", program))
-	t.Cleanup(func() { _ = host.Kill() }) // TempDir reports files that cannot be removed
-	if err := host.Launch(t.Context(), -1); err != nil {
-		t.Fatal(err)
-	}
-	conn, err := harness.Connect(host.Addr())
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(func() { _ = conn.Close() })
-	return client{t, conn, func() time.Duration { return exactCPU(host.PID()) }}
 }
