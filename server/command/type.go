@@ -51,6 +51,7 @@ var collectionTypes = [object.NumTypes]collectionType{
 	object.TypeList:      listType{},
 	object.TypeStream:    streamType{},
 	object.TypeJSON:      jsonType{},
+	object.TypeBloom:     bloomType{},
 }
 
 // typeOf returns a type of collection. A string or a missing key counts as an empty hash.
