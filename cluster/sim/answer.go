@@ -15,6 +15,10 @@ func (w *world) checkAnswer(rec *record, i int) {
 		w.stream.answered(rec)
 		return
 	}
+	if k.class == classDocument {
+		w.edits.answered(w, rec)
+		return
+	}
 	if k.class == classTally {
 		w.checkFloors(rec, i)
 		w.checkTally(rec, i)

@@ -49,15 +49,17 @@ const (
 	verbXTrim // to n entries
 	verbXDel
 	verbXLen
-	verbSweep // the removal of an expired key
-	verbs     = iota
+	verbSweep   // the removal of an expired key
+	verbJSONSet // a number within n levels of objects
+	verbJSONDel
+	verbs = iota
 )
 
 func (v verb) String() string {
 	return [...]string{
 		"GET", "HGET", "SET", "SETEX", "SET KEEPTTL", "GETSET", "SETNX", "APPEND", "DEL", "EXPIRE", "PERSIST", "INCR", "HSET",
 		"HSET blind", "HDEL", "PUT", "DROP", "HINCR", "HEXPIRE", "HPERSIST", "HSWEEP", "PUSH", "POP", "SCORE", "BOOST", "LEAVE", "RANK",
-		"PUT blind", "FLUSH", "none", "XADD", "XREADGROUP", "XTRIM", "XDEL", "XLEN", "SWEEP",
+		"PUT blind", "FLUSH", "none", "XADD", "XREADGROUP", "XTRIM", "XDEL", "XLEN", "SWEEP", "JSON.SET", "JSON.DEL",
 	}[v]
 }
 
@@ -91,6 +93,7 @@ type command struct {
 	token uint64    // of what it writes: unique in the run
 	n     int64     // INCR: by how much, also less than 0; SETEX, SETNX, EXPIRE, PUT: ms until then
 	entry stream.ID // XDEL; for a follower, the first id that it reads
+	path  string    // in the document
 
 	context    []object.Dot
 	hasContext bool
@@ -136,6 +139,9 @@ func (c *command) String() string {
 	text := fmt.Sprintf("%v key %d", c.verb, c.key)
 	if c.field != 0 {
 		text += fmt.Sprintf(".%c", c.field)
+	}
+	if c.path != "" {
+		text += "." + c.path
 	}
 	if !c.verb.reads() {
 		text += fmt.Sprintf(" token %x", c.token)

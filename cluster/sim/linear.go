@@ -15,8 +15,8 @@ import (
 // The search is that of Wing and Gong (1993) with the memory of Lowe (2017): a state that was reached with the same set of
 // operations is not tried again. After a bounded number of steps it gives up, and reports that.
 func (w *world) checkLinear(key int) {
-	if c := w.plan.keys[key].class; c == classSiblings || c == classTally || c == classBoard || c == classStream {
-		return // concurrent values have no single order, a tally is only added to, and boards and streams have checks of their own
+	if c := w.plan.keys[key].class; c == classSiblings || c == classTally || c == classBoard || c.forVisitors() {
+		return // concurrent values have no single order, a tally is only added to, and the other classes have checks of their own
 	}
 	if w.plan.groupOf(key) != nil {
 		return

@@ -117,7 +117,7 @@ func (l *streamLog) startFollowers() {
 		return
 	}
 	for i, n := range l.w.nodes {
-		s := &streamer{streamLog: l, r: newRNG(l.w.seed, drawMixed+3+uint64(i)), ops: 200}
+		s := &streamer{visitor{w: l.w, key: l.key, r: newRNG(l.w.seed, drawMixed+3+uint64(i)), ops: 200}}
 		s.follow(n, stream.ID{Seq: 1})
 	}
 }

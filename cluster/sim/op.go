@@ -7,6 +7,7 @@ import (
 	"github.com/rondokv/rondo/cluster/dynamo"
 	"github.com/rondokv/rondo/engine/object"
 	"github.com/rondokv/rondo/engine/stream"
+	"github.com/rondokv/rondo/internal/jsonvalue"
 )
 
 // op is an operation as the core gets it: the one that its client sent, or what a peer made of its body.
@@ -16,6 +17,7 @@ type op struct {
 	results []result // of the last evaluation
 	script  scripted
 	stream  streamOp
+	json    documentOp
 	more    int  // how much more it reads than it seemed to need
 	batched bool // it is being evaluated on the changes of others, for which counts are not up to date
 
@@ -36,6 +38,9 @@ type result struct {
 	list    []uint64 // all elements, in order
 	added   stream.ID
 	entries []stream.ID // of the stream
+
+	document *jsonvalue.Value // as it was read
+	edit     int64            // its index in world.edits, if it was applied
 }
 
 // Reads implements dynamo.Op.
@@ -66,6 +71,8 @@ func (o *op) readsOf(rs *object.ReadSet, at, i int) {
 		rs.Elements = append(rs.Elements, o.lineReads(at, c)...)
 	case k.class == classStream:
 		rs.Elements = o.stream.reads(at, c)
+	case k.class == classDocument:
+		rs.Elements = o.json.selected(c).Reads(at)
 	case k.class != classHash && k.class != classTally || !c.verb.looksInside() || c.readsText():
 	case c.field != 0:
 		rs.Elements = append(rs.Elements, object.ElementRef{Key: at, Sub: subOf(c)})
@@ -128,13 +135,17 @@ func (o *op) runOne(in *object.Input, v *object.View, m *object.Mutation, at, i 
 		k.Look(res.stamp.HLC)
 	}
 	from := len(m.Changes)
-	if class := o.w.plan.keys[c.key].class; class == classQueue || class == classBoard {
+	switch o.w.plan.keys[c.key].class {
+	case classQueue, classBoard:
 		res.looked = true
 		o.runLine(at, c, res, k, m)
-	} else if class == classStream {
+	case classStream:
 		res.looked = true
 		o.stream.eval(o, in, v, m)
-	} else {
+	case classDocument:
+		res.looked = true
+		o.json.eval(o, k, m)
+	default:
 		if !o.rec.blind() {
 			res.looked, res.saw = true, look(k, c)
 		}

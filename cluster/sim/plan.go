@@ -22,10 +22,14 @@ const (
 	classQueue // a list
 	classBoard // a sorted set
 	classStream
+	classDocument
 )
 
+// forVisitors reports whether only visitors act on the keys of the class.
+func (c class) forVisitors() bool { return c >= classStream }
+
 func (c class) String() string {
-	return [...]string{"text", "counter", "hash", "siblings", "tally", "queue", "board", "stream"}[c]
+	return [...]string{"text", "counter", "hash", "siblings", "tally", "queue", "board", "stream", "document"}[c]
 }
 
 // fields is how many elements the keys of class hash use.
@@ -172,6 +176,9 @@ func drawPlanOf(seed uint64, c Config) *plan {
 		p.mix(newRNG(seed, drawMixed+1))
 	} else {
 		p.drawRegister(seed, c)
+	}
+	if p.hasModuleTypes(seed) {
+		p.keys = append(p.keys, keyPlan{class: classDocument, name: []byte(classDocument.String()), slot: p.keys[0].slot})
 	}
 	p.addCacheKeys()
 	return p

@@ -74,7 +74,7 @@ func (w *world) disorder(primary, dead, fallback *node, key int, r rng) {
 func (w *world) half(key int, r rng) {
 	other := -1
 	for k := range w.plan.keys {
-		if k != key && k != w.stream.key && w.plan.keys[k].group == 0 && w.plan.keys[k].slot == w.plan.keys[key].slot {
+		if k != key && !w.plan.keys[k].class.forVisitors() && w.plan.keys[k].group == 0 && w.plan.keys[k].slot == w.plan.keys[key].slot {
 			other = k
 		}
 	}

@@ -33,7 +33,7 @@ func (c *client) drawScript(commands []command) ([]command, bool) {
 		for i := range commands {
 			has = has || commands[i].key == k
 		}
-		if class := p.keys[k].class; class == classQueue || class == classBoard || class == classStream || p.keys[k].group != 0 {
+		if class := p.keys[k].class; class == classQueue || class == classBoard || class.forVisitors() || p.keys[k].group != 0 {
 			continue // other clients act there
 		}
 		if !has && p.keys[k].slot == p.keys[commands[0].key].slot && len(commands) < 4 {

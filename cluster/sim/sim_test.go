@@ -33,6 +33,10 @@ func TestSeeds(t *testing.T) {
 		r := mustHold(t, seed, Config{})
 		all.Add(&r.Totals)
 	}
+	for i := range n / 15 {
+		r := mustHold(t, firstModuleSeed+6*i, Config{})
+		all.Add(&r.Totals)
+	}
 	if testing.Short() || t.Failed() {
 		return
 	}

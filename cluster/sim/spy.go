@@ -121,7 +121,7 @@ func (s *spy) lookAt(w *world, key int, sub, row []byte) error {
 		if err := e.DecodeRow(row); err != nil {
 			return err
 		}
-		if key == w.stream.key { // one operation writes many rows, and their values end with no token
+		if w.plan.keys[key].class.forVisitors() { // one operation writes many rows, and their values end with no token
 			s.is(w, thing{key: key, field: 'S', stamp: e.Stamp, n: hashOf(sub, object.Stamp{}, 0)}, hashOf(e.Value, e.Replaced, b2u(e.Tombstone)))
 			s.stamp(w, e.Stamp)
 			w.stream.stored(sub, &e)

@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"slices"
 
-	"github.com/rondokv/rondo/cluster/quorum"
 	"github.com/rondokv/rondo/engine/object"
 	"github.com/rondokv/rondo/engine/stream"
 )
@@ -40,11 +39,7 @@ type streamEffect struct {
 }
 
 // streamer is a client of the stream.
-type streamer struct {
-	*streamLog
-	r   rng
-	ops int
-}
+type streamer struct{ visitor }
 
 func (l *streamLog) start(w *world) {
 	l.w, l.key = w, slices.IndexFunc(w.plan.keys, func(k keyPlan) bool { return k.class == classStream })
@@ -53,17 +48,13 @@ func (l *streamLog) start(w *world) {
 	}
 	l.tokens, l.skipped = map[stream.ID]uint64{}, map[stream.ID]*record{}
 	for i := range uint64(4) {
-		s := &streamer{streamLog: l, r: newRNG(w.seed, drawStreams+(i+1)*drawClient/8), ops: 100}
+		s := &streamer{visitor{w: l.w, key: l.key, r: newRNG(w.seed, drawStreams+(i+1)*drawClient/8), ops: 100}}
 		s.rest(nil)
 	}
 	l.startFollowers()
 }
 
-func (s *streamer) rest(*record) {
-	// On the grid, so that two nodes make ids in one millisecond.
-	c := client{w: s.w, r: s.r}
-	s.w.after(c.think()+s.r.around(4*millisecond)/millisecond*millisecond, nil, s.next)
-}
+func (s *streamer) rest(*record) { s.pause(s.next) }
 
 func (s *streamer) next() {
 	w := s.w
@@ -78,44 +69,19 @@ func (s *streamer) next() {
 	case verbXTrim:
 		cmd.n = int64(s.r.between(10, 80))
 	case verbXDel:
-		cmd.entry = s.recent
+		cmd.entry = w.stream.recent
 	}
 	if w.plan.profile == ProfileChaos && s.r.chance(0.03) {
-		s.split()
+		s.split(s.addOnBothSides)
 	}
-	c := client{w: w, r: s.r}
-	s.send(w.nodes[s.r.IntN(len(w.nodes))], cmd, c.drawLevels(), s.rest)
+	s.sendAnywhere(cmd, s.rest)
 }
 
-// split lets two replicas add at the same instants without hearing each other, while one of them reads for the group.
-func (s *streamer) split() {
-	w, replicas := s.w, s.w.replicasOf(s.key)
-	if len(replicas) < 2 {
-		return
-	}
-	a, b, one := replicas[0], replicas[1], [2]quorum.Choice{atOne, atOne}
-	w.cut(40*millisecond, func(from, to *node) bool { return from != to && (from == b || to == b) })
-	b.suspect(a, w.now+40*millisecond)
-	for step := range Time(3) {
-		w.after(step*10*millisecond, nil, func() {
-			for _, n := range []*node{a, b} {
-				s.send(n, command{verb: verbXAdd, key: s.key}, one, func(*record) {})
-			}
-			s.send(a, command{verb: verbXRead, key: s.key}, one, func(*record) {})
-		})
-	}
-}
-
-// send begins a command; then gets the answer, nil from a node that is down.
-func (s *streamer) send(n *node, cmd command, levels [2]quorum.Choice, then func(*record)) {
-	w := s.w
-	if w.phase != chaos || !n.up || len(n.parts) == 0 {
-		w.after(10*millisecond, nil, func() { then(nil) })
-		return
-	}
-	w.guests++
-	rec := w.invoke(w.plan.clients+w.guests, n, []command{cmd}, levels, false, w.plan.deadline)
-	w.begin(n, rec, &client{w: w, guest: true, told: then})
+// addOnBothSides lets two replicas add at the same instant, while one of them reads for the group.
+func (s *streamer) addOnBothSides(a, b *node) {
+	s.sendAtOne(a, command{verb: verbXAdd, key: s.key})
+	s.sendAtOne(b, command{verb: verbXAdd, key: s.key})
+	s.sendAtOne(a, command{verb: verbXRead, key: s.key})
 }
 
 func groupSub() []byte { return []byte{object.SubStreamState, stream.SubGroup} }
@@ -302,7 +268,7 @@ func (l *streamLog) checkEnd(shown []stream.ID) {
 		}
 	}
 	for _, t := range w.keys[l.key].touched {
-		if t.command().verb != verbXAdd || t.rec.outcome != succeeded || w.lost && w.writeNeed(t.rec, l.key) < w.majority(l.key) {
+		if t.command().verb != verbXAdd || !t.rec.mustLast(w) {
 			continue
 		}
 		w.totals.Checks[checkEntries]++

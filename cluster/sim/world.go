@@ -55,6 +55,7 @@ type world struct {
 	clients []*client
 	workers []*worker
 	stream  streamLog
+	edits   editLog
 	chaser  transactor
 	truce   Time // no duel begins before: see ambush.strike
 	guests  int  // clients of recipes so far
@@ -148,6 +149,7 @@ func (w *world) start() {
 	}
 	w.startWorkers()
 	w.stream.start(w)
+	startEditors(w)
 	w.scheduleGroups()
 	w.hideIncrements()
 	w.trace.line(w.now, -1, onPhase, [3]uint64{w.seed, uint64(p.profile), 0}, p.String)

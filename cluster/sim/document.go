@@ -1,0 +1,216 @@
+package sim
+
+import (
+	"errors"
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/rondokv/rondo/engine/object"
+	"github.com/rondokv/rondo/internal/jsonrows"
+	"github.com/rondokv/rondo/internal/jsonvalue"
+)
+
+// Only editors act on the key of class document. They run package jsonrows, as the commands do. Each member name is one letter, so a path
+// is a string, and the paths above it are its prefixes. Each number in the document is the index of the edit that wrote it.
+
+const (
+	// drawDocuments names the random streams of the editors.
+	drawDocuments = 1 << 58
+	// firstModuleSeed is the first seed that hasModuleTypes accepts. Mutants have recorded lower seeds.
+	firstModuleSeed = 305
+)
+
+// hasModuleTypes reports whether a run has keys of the types that Redis implements in modules. Their checks do not follow a flush.
+func (p *plan) hasModuleTypes(seed uint64) bool {
+	return seed >= firstModuleSeed && (seed-firstModuleSeed)%6 == 0 && p.flush == 0
+}
+
+// editor is a client of the document.
+type editor struct{ visitor }
+
+func startEditors(w *world) {
+	key := slices.IndexFunc(w.plan.keys, func(k keyPlan) bool { return k.class == classDocument })
+	for i := uint64(0); key >= 0 && i < 3; i++ {
+		e := &editor{visitor{w: w, key: key, r: newRNG(w.seed, drawDocuments+i), ops: 40}}
+		e.pause(e.next)
+	}
+}
+
+func (e *editor) next() {
+	if e.w.phase != chaos || e.ops == 0 {
+		return
+	}
+	e.ops--
+	if e.w.plan.profile == ProfileChaos && e.r.chance(0.08) {
+		parent := e.drawPath(1)
+		e.split(func(a, b *node) {
+			e.sendAtOne(a, e.drawCommand(parent))
+			e.sendAtOne(b, e.drawCommand(parent+e.drawPath(1)))
+		})
+	}
+	e.sendAnywhere(e.drawCommand(e.drawPath(e.r.pick([]int{2, 20, 50, 28}))), func(*record) { e.pause(e.next) })
+}
+
+func (e *editor) drawPath(names int) (path string) {
+	for range names {
+		path += oneOf(e.r, "a", "b", "c", "d", "e")
+	}
+	return path
+}
+
+func (e *editor) drawCommand(path string) command {
+	c := command{key: e.key, path: path, verb: []verb{verbJSONSet, verbJSONDel, verbGet}[e.r.pick([]int{70, 12, 18})]}
+	if c.verb == verbJSONSet && (path == "" || e.r.chance(0.85/float64(len(path)))) {
+		c.n = int64(e.r.between(1, 2))
+	}
+	return c
+}
+
+// documentOp is one command on the document.
+type documentOp struct{ selection *jsonrows.Selection }
+
+func (o *documentOp) selected(c *command) *jsonrows.Selection {
+	if o.selection == nil {
+		mode := jsonrows.Deep
+		if c.verb == verbJSONSet {
+			mode = jsonrows.Replace
+		}
+		o.selection = new(jsonrows.Selection)
+		o.selection.Select(strings.Split(c.path, ""), mode)
+	}
+	return o.selection
+}
+
+// eval runs the only command of an operation. JSON.SET of a missing key sets the root, whatever its path.
+func (o *documentOp) eval(of *op, k *object.KeyState, m *object.Mutation) {
+	w, c, res := of.w, &of.rec.commands[0], &of.results[0]
+	e := edit{rec: of.rec, at: res.stamp.HLC, path: c.path}
+	res.edit = int64(len(w.edits))
+	to := jsonrows.Target{State: k, Now: e.at}
+	root, err := o.selected(c).Load(k, m)
+	if c.verb == verbJSONSet {
+		e.value = nested(c.n, res.edit)
+	}
+	switch {
+	case err != nil:
+	case c.verb == verbJSONSet && (root == nil || c.path == ""):
+		e.path, e.value = "", nested(2, res.edit)
+		err = o.selection.Store(m, to, e.value)
+	case c.verb == verbGet || root == nil:
+		res.document = root
+	case c.path == "":
+		m.Delete(0)
+	case e.applyTo(root):
+		err = o.selection.Store(m, to, root)
+	}
+	if err != nil && !errors.Is(err, jsonrows.ErrIncomplete) {
+		w.fail("I60 document", c.key, "%v: %v", err, of.rec)
+	}
+	if len(m.Changes) > 0 {
+		w.edits = append(w.edits, e)
+	}
+}
+
+// nested returns a number within so many levels of objects.
+func nested(levels, number int64) *jsonvalue.Value {
+	if levels == 0 {
+		return new(jsonvalue.NewInt(number))
+	}
+	members := []jsonvalue.Member{{Name: "b", Value: *nested(levels-1, number)}, {Name: "a", Value: *nested(levels-1, number)}}
+	return &jsonvalue.Value{Kind: jsonvalue.Object, Members: members}
+}
+
+// parentOf returns the object that has or would have the member at a path; nil if there is none.
+func parentOf(v *jsonvalue.Value, path string) *jsonvalue.Value {
+	if v == nil || v.Kind != jsonvalue.Object {
+		return nil
+	}
+	if len(path) == 1 {
+		return v
+	}
+	if i := v.Find(path[:1]); i >= 0 {
+		return parentOf(v.Child(i), path[1:])
+	}
+	return nil
+}
+
+// numbersOf returns the numbers in a value by their paths. v may be nil.
+func numbersOf(v *jsonvalue.Value, path string) map[string]int64 {
+	numbers := map[string]int64{}
+	if v == nil {
+		return numbers
+	}
+	if n, ok := v.Int(); ok {
+		numbers[path] = n
+	}
+	for i, m := range v.Members {
+		maps.Copy(numbers, numbersOf(v.Child(i), path+m.Name))
+	}
+	return numbers
+}
+
+// edit is an evaluation that has changed the document.
+type edit struct {
+	rec   *record
+	at    object.HLC
+	path  string
+	value *jsonvalue.Value // nil for a deletion
+}
+
+func (e *edit) applyTo(root *jsonvalue.Value) bool {
+	parent, name := parentOf(root, e.path), e.path[len(e.path)-1:]
+	switch {
+	case parent == nil:
+		return false
+	case e.value == nil:
+		parent.Members = slices.DeleteFunc(parent.Members, func(m jsonvalue.Member) bool { return m.Name == name })
+	default:
+		index := jsonvalue.IndexOf(parent)
+		*index.Ensure(name) = *e.value
+	}
+	return true
+}
+
+// editLog is all edits of a run.
+type editLog []edit
+
+// answered is I60 for the final read. An acknowledged edit has removed every older number at or under its path. Each of its own numbers
+// shows, unless its parent is gone, or a later edit at or above the number may have taken effect.
+func (l editLog) answered(w *world, rec *record) {
+	if rec.client >= 0 {
+		return
+	}
+	key, root := rec.commands[0].key, rec.results[0].document
+	shown := numbersOf(root, "")
+	paths := slices.Sorted(maps.Keys(shown))
+	for i, e := range l {
+		if !e.rec.mustLast(w) || !e.rec.results[0].applied || e.rec.results[0].edit != int64(i) {
+			continue
+		}
+		w.totals.Checks[checkDocument]++
+		for _, path := range paths {
+			if older := &l[shown[path]]; strings.HasPrefix(path, e.path) && older.at < e.at {
+				w.fail("I60 document", key, "member %q of #%d has outlived %v", path, older.rec.id, e.rec)
+			}
+		}
+		if e.path != "" && parentOf(root, e.path) == nil {
+			continue
+		}
+		for _, path := range slices.Sorted(maps.Keys(numbersOf(e.value, e.path))) {
+			if n, ok := shown[path]; (!ok || n != int64(i)) && !l.mayOverwrite(i, path) {
+				w.fail("I60 document", key, "member %q is lost in %v: %v", path, root, e.rec)
+			}
+		}
+	}
+}
+
+// mayOverwrite reports whether another edit at or above a path may have come after edit i.
+func (l editLog) mayOverwrite(i int, path string) bool {
+	for j, e := range l {
+		if j != i && e.at >= l[i].at && e.rec.outcome != refused && strings.HasPrefix(path, e.path) {
+			return true
+		}
+	}
+	return false
+}
