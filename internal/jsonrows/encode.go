@@ -31,7 +31,9 @@ func (p place) child(name string, at position) place {
 }
 
 // splits reports whether v is stored there as an object whose members have rows.
-func (p place) splits(v *jsonvalue.Value) bool { return v.Kind == jsonvalue.Object && p.names < maxNames }
+func (p place) splits(v *jsonvalue.Value) bool {
+	return v.Kind == jsonvalue.Object && p.names < maxNames
+}
 
 // encoder makes the rows of one write. It stops at its first error.
 type encoder struct {
