@@ -58,8 +58,8 @@ func commandFilter(args [][]byte) func(*resp.Command) bool {
 	case len(args) == 0:
 		return func(*resp.Command) bool { return true }
 	case len(args) != 3 || !resp.EqualFold(args[0], "filterby"):
-	case resp.EqualFold(args[1], "module"): // Rondo has no modules
-		return func(*resp.Command) bool { return false }
+	case resp.EqualFold(args[1], "module"):
+		return func(c *resp.Command) bool { return inModule(c, string(args[2])) }
 	case resp.EqualFold(args[1], "aclcat"):
 		want := "@" + resp.Lower(args[2])
 		return func(c *resp.Command) bool { return slices.Contains(c.Categories.Names(), want) }

@@ -174,7 +174,7 @@ func helloCommand(s *session, _ *resp.Command, args [][]byte) resp.Value {
 		resp.BulkString("id"), resp.Int(s.id),
 		resp.BulkString("mode"), resp.BulkString(s.mode.name()),
 		resp.BulkString("role"), resp.BulkString("master"),
-		resp.BulkString("modules"), resp.Array(),
+		resp.BulkString("modules"), describeModules(),
 	)
 }
 

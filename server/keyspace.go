@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"errors"
 	"strconv"
+	"strings"
 
 	"github.com/rondokv/rondo/cluster/keyspace"
 	"github.com/rondokv/rondo/engine/object"
@@ -59,7 +60,7 @@ func parseScan(args [][]byte) (o scanOptions, bad resp.Error) {
 }
 
 func (o *scanOptions) wants(name []byte, t object.Type) bool {
-	return (o.kind == nil || resp.EqualFold(o.kind, t.String())) && (o.pattern == nil || matches(o.pattern, name))
+	return (o.kind == nil || resp.EqualFold(o.kind, strings.ToLower(t.String()))) && (o.pattern == nil || matches(o.pattern, name))
 }
 
 func scanCommand(s *session, _ *resp.Command, args [][]byte) resp.Value {

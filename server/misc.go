@@ -96,8 +96,6 @@ func memoryPurge(*session, *resp.Command, [][]byte) resp.Value {
 
 func memoryStats(s *session, _ *resp.Command, _ [][]byte) resp.Value { return s.srv.info.MemoryStats() }
 
-func moduleList(*session, *resp.Command, [][]byte) resp.Value { return resp.Array() }
-
 // maxDebugSleep bounds DEBUG SLEEP.
 const maxDebugSleep = time.Hour
 

@@ -72,6 +72,8 @@ type Options struct {
 	HasRoom func(bytes int) bool
 	// Upgraded is that of cluster.Options. Until it reports true, the scripts of a pipeline run one by one in a cluster.
 	Upgraded func() bool
+	// OlderMembers is that of command.Limits.
+	OlderMembers func() bool
 	// WaitingBytes bounds the bytes of commands that wait for other nodes. Further commands are answered with OVERLOADED. 0: 256
 	// MB.
 	WaitingBytes int64

@@ -55,7 +55,7 @@ const (
 	whyNoRoles = "no node is a master or a replica of another; nodes join a ring with 'rondo server --join'"
 	whySlots   = "slots are placed by the ring itself; see 'rondo admin ring' for plans"
 	whyEpoch   = "epochs are decided by the ring itself"
-	whyModule  = "there are no modules; commands are built in"
+	whyModule  = "modules cannot be loaded; commands are built in"
 	whyACLFile = "there is no ACL file; ACL SETUSER and ACL DELUSER are durable at once, on all nodes"
 )
 

@@ -1,7 +1,6 @@
 package member
 
 import (
-	"bytes"
 	"encoding/binary"
 	"errors"
 	"fmt"
@@ -28,7 +27,7 @@ type upgrade struct {
 
 func (u *upgrade) level() wire.FeatureLevel { return wire.FeatureLevel(u.reached.Load()) }
 
-// record returns the node's id and the level. A restore changes the id, so the record does not pass to a cluster that may run an older build.
+// record returns the node's id and the level.
 func (u *upgrade) record(level wire.FeatureLevel) []byte {
 	id, _, _ := u.store.Identity()
 	return binary.BigEndian.AppendUint16(binary.BigEndian.AppendUint64(nil, uint64(id)), uint16(level))
@@ -37,16 +36,29 @@ func (u *upgrade) record(level wire.FeatureLevel) []byte {
 // load reads the record. A damaged record counts as absent, and the next handshakes restore it.
 func (u *upgrade) load(store Store, log *slog.Logger) error {
 	u.store, u.log = store, log
+	level, err := FeatureLevelOf(store)
+	u.reached.Store(uint32(level))
+	return err
+}
+
+// FeatureLevelOf returns the level that a node's store records for its cluster. It may be called while the node serves.
+//
+// A restore changes the node's id, so level 3 does not pass to a cluster that may run an older build. Higher levels do pass, because
+// older builds refuse such a backup, and could not serve its keys.
+func FeatureLevelOf(store Store) (wire.FeatureLevel, error) {
 	b, err := store.LoadState(levelState)
 	if err != nil && !errors.Is(err, object.ErrCorrupt) {
-		return fmt.Errorf("read the feature level of the cluster: %w", err)
+		return 0, fmt.Errorf("read the feature level of the cluster: %w", err)
 	}
-	for level := wire.FeatureLevel3; level <= wire.OwnFeatureLevel; level++ {
-		if err == nil && bytes.Equal(b, u.record(level)) {
-			u.reached.Store(uint32(level))
-		}
+	if err != nil || len(b) != 8+2 {
+		return 0, nil
 	}
-	return nil
+	self, _, _ := store.Identity()
+	id, level := object.NodeID(binary.BigEndian.Uint64(b)), wire.FeatureLevel(binary.BigEndian.Uint16(b[8:]))
+	if level > wire.FeatureLevel3 || level == wire.FeatureLevel3 && id == self {
+		return min(level, wire.OwnFeatureLevel), nil
+	}
+	return 0, nil
 }
 
 // raise stores a higher level, and makes the links refuse older peers before any new message is sent. It reports whether this call did so.
@@ -73,19 +85,27 @@ func (m *Membership) FeatureLevel() wire.FeatureLevel { return m.upgrade.level()
 // Upgraded reports whether every member has wire.FeatureLevel3.
 func (m *Membership) Upgraded() bool { return m.FeatureLevel() >= wire.FeatureLevel3 }
 
+// OlderMembers reports that a member may be below wire.FeatureLevel4. It does not wait for the next periodic check, so a new cluster
+// has the level as soon as it has its links. The one call that raises the level syncs the store.
+func (m *Membership) OlderMembers() bool {
+	m.upgrade.check(m.View(), m.Links())
+	return m.FeatureLevel() < wire.FeatureLevel4
+}
+
 // check raises the level to the lowest that the handshakes have shown, among the members and the nodes that wait for admission.
 func (u *upgrade) check(view *RingView, links *peer.Links) {
-	if u.level() == wire.OwnFeatureLevel || view == nil {
+	if u.level() == wire.OwnFeatureLevel || view == nil || links == nil {
 		return
 	}
 	self, _, _ := u.store.Identity()
-	lowest := wire.OwnFeatureLevel
+	lowest, vouched := wire.OwnFeatureLevel, wire.FeatureLevel0
 	for i := range view.Document.Members {
 		if id := object.NodeID(view.Document.Members[i].ID); id != self {
 			level, _ := links.FeatureLevel(id)
-			lowest = min(lowest, level)
+			lowest, vouched = min(lowest, level), max(vouched, links.RequiredBy(id))
 		}
 	}
+	lowest = max(lowest, vouched) // a node that joins while a member is down has no handshake with that member
 	for _, p := range links.Stats() {
 		if level, known := links.FeatureLevel(p.ID); known {
 			lowest = min(lowest, level)

@@ -108,13 +108,13 @@ func (l *Links) welcome(raw net.Conn) (*link, *half) {
 	}
 	w := welcome{
 		version: min(said.highest, wire.Version), node: l.self, inc: l.inc,
-		able: ableAll, status: l.guard.Status(said.from), level: said.level,
+		able: ableAll, status: l.guard.Status(said.from), levels: levels{said.level, l.required()},
 	}
 	if _, err := conn.Write(appendWelcome(nil, &w)); err != nil {
 		l.refuse(raw, nil, RefusedGarbage, uint64(said.from), err)
 		return nil, nil
 	}
-	h := &half{conn: conn, raw: raw, inc: said.inc, level: w.level}
+	h := &half{conn: conn, raw: raw, inc: said.inc, levels: said.levels}
 	if raw.SetDeadline(time.Time{}) != nil || !k.holdIn(h) {
 		return nil, nil // meanwhile a newer incarnation was met, or the peer is no member any more
 	}

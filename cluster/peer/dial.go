@@ -112,7 +112,7 @@ func (k *link) greet(raw net.Conn, addr string, until time.Time) (*half, error) 
 	}
 	h := hello{
 		lowest: lowestVersion, highest: wire.Version, cluster: k.cluster(), from: l.self, to: k.id, inc: l.inc,
-		able: ableAll, status: l.guard.Status(k.id), level: wire.OwnFeatureLevel,
+		able: ableAll, status: l.guard.Status(k.id), levels: levels{wire.OwnFeatureLevel, l.required()},
 	}
 	if _, err := conn.Write(appendHello(nil, &h)); err != nil {
 		return nil, fmt.Errorf("say hello: %w", err)
@@ -138,7 +138,7 @@ func (k *link) greet(raw net.Conn, addr string, until time.Time) (*half, error) 
 	if err := raw.SetDeadline(time.Time{}); err != nil {
 		return nil, fmt.Errorf("set deadline: %w", err)
 	}
-	return &half{conn: conn, raw: raw, inc: w.inc, level: w.level}, nil
+	return &half{conn: conn, raw: raw, inc: w.inc, levels: w.levels}, nil
 }
 
 // failed handles a failed attempt to connect.

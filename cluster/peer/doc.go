@@ -79,6 +79,7 @@
 //	              The welcome has the bits that both sides have
 //	  status      of package rollback. It is sent if able has its bit. In a hello or welcome, its members follow the level
 //	  level       wire.FeatureLevel, after the status; 0 if it is absent. The welcome has the lower level of the two sides
+//	  required    u16, after the members: the level below which the sender refuses peers; 0 if it is absent
 //
 // These are control frames of wire: its length, version, kind and checksum around an otherwise empty header. The dialing side says
 // which versions of wire's frames it can write, the accepting side chooses one. Hello, welcome and refusal stay in version 1 for

@@ -18,6 +18,14 @@ func (l *Links) FeatureLevel(id object.NodeID) (level wire.FeatureLevel, known b
 	return wire.FeatureLevel(k.level.Load()), true
 }
 
+// RequiredBy returns the level that a peer required of all nodes when it was last connected.
+func (l *Links) RequiredBy(id object.NodeID) wire.FeatureLevel {
+	if k := (*l.links.Load())[id]; k != nil {
+		return wire.FeatureLevel(k.required.Load())
+	}
+	return wire.FeatureLevel0
+}
+
 // TooOld reports whether the last attempt to connect to a peer failed with ErrTooOld.
 func (l *Links) TooOld(id object.NodeID) bool {
 	k := (*l.links.Load())[id]
@@ -39,5 +47,7 @@ func (l *Links) RequireLevel(level wire.FeatureLevel) {
 }
 
 func (l *Links) outdated(level wire.FeatureLevel) bool {
-	return uint32(level) < l.minLevel.Load()
+	return level < l.required()
 }
+
+func (l *Links) required() wire.FeatureLevel { return wire.FeatureLevel(l.minLevel.Load()) }

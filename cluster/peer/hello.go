@@ -100,6 +100,12 @@ var (
 	errMeant    = errors.New("peer: answered by another node")
 )
 
+// levels are the feature levels in a greeting.
+type levels struct {
+	level    wire.FeatureLevel // of the sender in a hello, and of both sides in a welcome
+	required wire.FeatureLevel // that the sender has passed to RequireLevel
+}
+
 // hello is the first frame of the dialing node.
 type hello struct {
 	lowest, highest byte // versions of the frames it can write
@@ -108,7 +114,7 @@ type hello struct {
 	inc             object.Incarnation
 	able            abilities
 	status          rollback.Status
-	level           wire.FeatureLevel
+	levels
 }
 
 const (
@@ -123,7 +129,7 @@ func appendHello(dst []byte, h *hello) []byte {
 	body = binary.BigEndian.AppendUint64(body, uint64(h.from))
 	body = binary.BigEndian.AppendUint64(body, uint64(h.to))
 	body = binary.BigEndian.AppendUint64(body, uint64(h.inc))
-	return wire.AppendControl(dst, kindHello, appendAbilities(body, h.able, h.status, h.level))
+	return wire.AppendControl(dst, kindHello, appendAbilities(body, h.able, h.status, h.levels))
 }
 
 // decodeHello accepts longer bodies too: newer versions may send more fields.
@@ -136,7 +142,7 @@ func decodeHello(body []byte) (hello, error) {
 	h.to = object.NodeID(binary.BigEndian.Uint64(body[26:]))
 	h.inc = object.Incarnation(binary.BigEndian.Uint64(body[34:]))
 	var err error
-	h.able, h.status, h.level, err = parseAbilities(body[helloLen:])
+	h.able, h.status, h.levels, err = parseAbilities(body[helloLen:])
 	return h, err
 }
 
@@ -147,44 +153,57 @@ type welcome struct {
 	inc     object.Incarnation
 	able    abilities // of both sides
 	status  rollback.Status
-	level   wire.FeatureLevel // of both sides
+	levels
 }
 
 func appendWelcome(dst []byte, w *welcome) []byte {
 	body := append(make([]byte, 0, welcomeLen), w.version)
 	body = binary.BigEndian.AppendUint64(body, uint64(w.node))
 	body = binary.BigEndian.AppendUint64(body, uint64(w.inc))
-	return wire.AppendControl(dst, kindWelcome, appendAbilities(body, w.able, w.status, w.level))
+	return wire.AppendControl(dst, kindWelcome, appendAbilities(body, w.able, w.status, w.levels))
 }
 
+// noMembers is an empty list of rollback.Requirements. It is left out if nothing follows it.
+const noMembers = "\x00\x00"
+
 // appendAbilities appends the end of a greeting: the abilities, then the status and the level if the abilities announce a status.
-func appendAbilities(body []byte, able abilities, s rollback.Status, level wire.FeatureLevel) []byte {
+func appendAbilities(body []byte, able abilities, s rollback.Status, l levels) []byte {
 	body = binary.LittleEndian.AppendUint16(body, uint16(able))
 	if able&ableStatus == 0 {
 		return body
 	}
-	members := s.Members // they come last, since older releases expect the level at a fixed place
+	members := s.Members // they follow the level, since older releases expect the level at a fixed place
 	s.Members = ""
-	return append(binary.BigEndian.AppendUint16(s.Append(body), uint16(level)), members...)
+	body = append(binary.BigEndian.AppendUint16(s.Append(body), uint16(l.level)), members...)
+	if l.required == 0 {
+		return body
+	}
+	if members == "" {
+		body = append(body, noMembers...)
+	}
+	return binary.BigEndian.AppendUint16(body, uint16(l.required))
 }
 
 // parseAbilities reads the end of a greeting. A greeting that ends after its fixed fields announces no abilities, and a greeting
 // that ends after its status announces level 0. The level is limited to that of this build.
-func parseAbilities(rest []byte) (able abilities, s rollback.Status, level wire.FeatureLevel, err error) {
+func parseAbilities(rest []byte) (able abilities, s rollback.Status, l levels, err error) {
 	if len(rest) >= 2 {
 		able = abilities(binary.LittleEndian.Uint16(rest))
 	}
 	if able&ableStatus == 0 {
-		return able, s, level, nil
+		return able, s, l, nil
 	}
 	if s, err = rollback.ParseStatus(rest[2:]); err != nil {
-		return able, s, level, fmt.Errorf("%w: %w", errGreeting, err)
+		return able, s, l, fmt.Errorf("%w: %w", errGreeting, err)
 	}
 	if rest = rest[2+rollback.StatusLen:]; len(rest) >= 2 {
-		level = min(wire.FeatureLevel(binary.BigEndian.Uint16(rest)), wire.OwnFeatureLevel)
+		l.level = min(wire.FeatureLevel(binary.BigEndian.Uint16(rest)), wire.OwnFeatureLevel)
 		s.Members = rollback.ParseRequirements(rest[2:])
 	}
-	return able, s, level, nil
+	if at := 2 + max(len(s.Members), len(noMembers)); len(rest) >= at+2 {
+		l.required = min(wire.FeatureLevel(binary.BigEndian.Uint16(rest[at:])), l.level)
+	}
+	return able, s, l, nil
 }
 
 // decodeWelcome returns the answer to a hello, or a *RefusedError. With RefusedRollback the welcome has the peer's status.
@@ -198,10 +217,10 @@ func decodeWelcome(k wire.Kind, body []byte) (welcome, error) {
 	case k != kindWelcome || len(body) < welcomeLen:
 		return welcome{}, fmt.Errorf("%w: %s of %d bytes instead of a welcome", errGreeting, k, len(body))
 	}
-	able, status, level, err := parseAbilities(body[welcomeLen:])
+	able, status, levels, err := parseAbilities(body[welcomeLen:])
 	return welcome{
 		version: body[0], node: object.NodeID(binary.BigEndian.Uint64(body[1:])), inc: object.Incarnation(binary.BigEndian.Uint64(body[9:])),
-		able: able, status: status, level: level,
+		able: able, status: status, levels: levels,
 	}, err
 }
 

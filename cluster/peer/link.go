@@ -60,6 +60,7 @@ type link struct {
 	badRows  atomic.Uint64
 	greeted  atomic.Bool   // a handshake with the peer has succeeded
 	level    atomic.Uint32 // the feature level of the last handshake; stored before greeted
+	required atomic.Uint32 // the level that the peer required then
 	held     atomic.Int64  // bytes of long messages that are arriving or with the handler
 	unheld   atomic.Uint64 // long messages for which there was no room
 	handled  atomic.Int64  // since when the handler has its present long message; 0: it has none
@@ -67,12 +68,12 @@ type link struct {
 
 // half is one connection of a link.
 type half struct {
-	conn  net.Conn // for reads and writes
-	raw   net.Conn // to close: closing TLS would send a message and wait
-	inc   object.Incarnation
-	level wire.FeatureLevel // of both sides
-	heard time.Duration     // when it last received something, as the health goroutine saw it
-	proof bool              // the ping that proved the link went over it
+	conn   net.Conn // for reads and writes
+	raw    net.Conn // to close: closing TLS would send a message and wait
+	inc    object.Incarnation
+	levels               // as the peer has sent them
+	heard  time.Duration // when it last received something, as the health goroutine saw it
+	proof  bool          // the ping that proved the link went over it
 }
 
 // ping is the last ping that was sent.
@@ -213,6 +214,7 @@ func (k *link) holdOut(h *half, addr string) error {
 	stale := k.meetLocked(h.inc)
 	k.out = h
 	k.level.Store(uint32(h.level))
+	k.required.Store(uint32(h.required))
 	k.greeted.Store(true)
 	k.counts.dials++
 	if k.owes {
@@ -240,6 +242,7 @@ func (k *link) holdIn(h *half) bool {
 	h.heard = k.links.now()
 	k.in = h
 	k.level.Store(uint32(h.level))
+	k.required.Store(uint32(h.required))
 	k.greeted.Store(true)
 	k.owes = false
 	if k.out != nil {

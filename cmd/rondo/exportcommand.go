@@ -41,6 +41,7 @@ Clients may go on writing, but the file is then not a snapshot of one moment.
 With --backup, no node needs to run, and --prefix and --db can select keys.
 
 The file loads in Redis 7.0, Redis 8 and Valkey 9, unless hash fields have TTLs or a stream has a value of exactly 16,378 bytes.
+JSON documents need a server with the JSON module, and Bloom filters need Rondo.
 The last line of the output names the servers that can load the file. Use --for to choose the server.`,
 		Example: `  rondo export dump.rdb
   rondo export --from rediss://db1:6379 --for valkey9 - | zstd > dump.rdb.zst
@@ -55,7 +56,8 @@ The last line of the output names the servers that can load the file. Use --for 
 	}
 	flags := cmd.Flags()
 	flags.StringVar(&f.from, "from", "redis://127.0.0.1:6379", "URL of any node, on either client port; with --backup, the repository, unless backup.to names it")
-	flags.StringVar(&f.target, "for", "any", "server that will load the file: any, redis7, redis8 or valkey9")
+	flags.StringVar(&f.target, "for", "any", "server that will load the file: any, redis7, redis8, valkey9 or rondo")
+	flags.BoolVar(&f.options.Format.SkipFilters, "skip-filters", false, "leave out the Bloom filters, which only Rondo can load, and list them")
 	flags.BoolVar(&f.options.Format.DropFieldExpiry, "drop-field-ttls", false, "write hash fields without their TTLs, which Redis 7.0 cannot store")
 	flags.StringVar(&f.options.Level, "level", "", "consistency level of the reads (default: the user's or the server's)")
 	flags.BoolVar(&f.file.Replace, "force", false, "replace FILE if it exists, and keep its owner and mode")
@@ -86,7 +88,7 @@ func (f *exportFlags) check(flags *pflag.FlagSet) (err error) {
 	}
 	flags.Visit(func(flag *pflag.Flag) {
 		switch flag.Name {
-		case "from", "for", "drop-field-ttls", "force", "mode", "help":
+		case "from", "for", "drop-field-ttls", "skip-filters", "force", "mode", "help":
 		case "level", "password", "cacert", "cert", "key", "insecure":
 			if ofBackup {
 				err = fmt.Errorf("--%s is for a running node, and does not work with --backup", flag.Name)
@@ -103,7 +105,7 @@ func (f *exportFlags) check(flags *pflag.FlagSet) (err error) {
 func (f *exportFlags) run(cmd *cobra.Command, p process, path string) error {
 	var known bool
 	if f.options.Format.Target, known = rdb.ParseTarget(f.target); !known {
-		return fmt.Errorf("--for must be any, redis7, redis8 or valkey9, not %q", f.target)
+		return fmt.Errorf("--for must be any, redis7, redis8, valkey9 or rondo, not %q", f.target)
 	}
 	err := f.check(cmd.Flags())
 	if err != nil {
@@ -120,6 +122,9 @@ func (f *exportFlags) run(cmd *cobra.Command, p process, path string) error {
 			s, err = f.fromNode(cmd.Context(), p, out)
 		}
 		return err
+	}
+	if f.options.Format.SkipFilters {
+		write = export.WithNotices(write, progress.say)
 	}
 	if path == "-" {
 		err = write(p.out)
@@ -176,7 +181,14 @@ func (f *exportFlags) report(w io.Writer, s export.Summary, took time.Duration) 
 	if s.Dropped > 0 {
 		text += fmt.Sprintf("Hash fields that have lost their TTL: %d.\n", s.Dropped)
 	}
+	if s.Documents > 0 {
+		text += fmt.Sprintf("JSON documents: %d. Redis and Valkey need their JSON module to load the file.\n", s.Documents)
+	}
 	switch chosen := f.options.Format.Target != rdb.TargetAny; {
+	case s.Target == rdb.TargetRondo:
+		text += "The file is for Rondo."
+	case s.Filters > 0:
+		text += fmt.Sprintf("Warning: the file has Bloom filters (%d), so it is only for Rondo. For other servers use --skip-filters.", s.Filters)
 	case s.Target == rdb.TargetAny:
 		text += "The file loads in Redis 7.0, Redis 8 and Valkey 9."
 	case chosen:

@@ -94,7 +94,7 @@ func (r *keyRestore) run(cmd *cobra.Command) error {
 
 func (r *keyRestore) load(ctx context.Context, b *extract.Backup, target *endpoint.Server, progress *progressLine) (load.Counts, error) {
 	write := func(ctx context.Context, out io.Writer) error {
-		_, err := b.WriteRDB(ctx, out, rdb.Format{Target: rdb.TargetRedis8}) // this format holds all data
+		_, err := b.WriteRDB(ctx, out, rdb.Format{Target: rdb.TargetRondo})
 		return err
 	}
 	return migrate.Keys(ctx, write, target, migrate.KeyOptions{

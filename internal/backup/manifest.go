@@ -20,8 +20,10 @@ import (
 
 const (
 	manifestName    = "BACKUP.json"
-	manifestVersion = 3 // 2: the rows are of store format 4. 3: of store format 8
-	rowsName        = "rows"
+	manifestVersion = 4 // 2: the rows are of store format 4. 3: of store format 8. 4: they may have the types of feature level 4
+	// upgradingVersion is written until all members are upgraded, since the members read each other's manifests.
+	upgradingVersion = 3
+	rowsName         = "rows"
 )
 
 // Manifest says what a backup is of.

@@ -52,6 +52,11 @@ func Parse(text []byte) (Value, error) {
 	if len(text) > MaxBytes {
 		return Value{}, ErrSize
 	}
+	return ParseDocument(text)
+}
+
+// ParseDocument is Parse without the limit on the length. A document that was built member by member can be longer than MaxBytes.
+func ParseDocument(text []byte) (Value, error) {
 	// Most arguments and stored values are scalars, which need no decoder of their own.
 	if len(text) > 0 && !opens(text[0]) && text[0] > ' ' && text[len(text)-1] > ' ' && jsontext.Value(text).IsValid() {
 		if v, ok := scalar(text); ok {
@@ -67,6 +72,16 @@ func Parse(text []byte) (Value, error) {
 		return Value{}, p.explain(errorAt(len(text)-len(rest), errTrailing))
 	}
 	return v, nil
+}
+
+// ParsedSize estimates the bytes that Parse allocates.
+func ParsedSize(text []byte) int {
+	const valueSize = 96
+	values := 1
+	if len(text) > 0 && text[0] != '"' {
+		values += bytes.Count(text, []byte(",")) + bytes.Count(text, []byte("[")) + bytes.Count(text, []byte("{"))
+	}
+	return len(text) + values*valueSize
 }
 
 func opens(c byte) bool { return c == '{' || c == '[' }

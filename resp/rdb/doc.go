@@ -1,6 +1,7 @@
 // Package rdb reads and writes RDB files, and values in the format of Redis's DUMP. It is pure.
 //
 // Decode reads every encoding that Redis 5 to 8.10 and Valkey 7 to 9 write for strings, lists, sets, sorted sets, hashes and streams.
+// It also reads JSON documents, and the Bloom filters of Rondo (module.go).
 // A later version is read too, up to the first unknown type or opcode.
 // Value.AppendPayload writes the oldest encoding that can hold the value, so that the most servers accept it.
 //
@@ -20,7 +21,7 @@
 //
 // The constants of the types say what follows each type byte. packed.go has the ziplist, the listpack and the intset, and stream.go the stream.
 //
-// Except for hash templates, the layouts were taken from payloads of running servers, which testdata keeps.
+// Except for hash templates and modules, the layouts were taken from payloads of running servers, which testdata keeps.
 // The page "RDB dump data format" in the wiki of
 // github.com/leonchen83/redis-replicator describes the format up to version 10.
 package rdb

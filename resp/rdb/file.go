@@ -2,6 +2,7 @@ package rdb
 
 import (
 	"bufio"
+	"bytes"
 	"errors"
 	"fmt"
 	"io"
@@ -192,7 +193,7 @@ func (f *File) item(op byte) {
 	case opOldLibrary:
 		p.in.Fail(UnsupportedError("the functions of a release candidate of Redis 7.0"))
 	case opModuleAux:
-		name := moduleName(p.length())
+		name := p.moduleID().name
 		p.skipModuleData()
 		p.send(Record{Kind: KindNotice, Notice: "The data that the module type " + name + " keeps outside of keys was left out."})
 	default:
@@ -233,6 +234,8 @@ func (f *File) auxField() {
 	switch name, value := string(f.p.pieces(MaxElement, nil)), f.p.pieces(MaxElement, nil); {
 	case name == "lua":
 		f.p.send(Record{Kind: KindScript, Source: value})
+	case name == skippedNote && !bytes.ContainsFunc(value, func(c rune) bool { return c < ' ' || c > '~' }): // it goes to a terminal
+		f.p.send(Record{Kind: KindNotice, Notice: string(value)})
 	case len(f.aux) < mostFields && len(name)+len(value) <= longest:
 		f.aux[name] = string(value)
 	}

@@ -20,6 +20,8 @@ const (
 	TargetRedis7
 	TargetRedis8
 	TargetValkey9
+	// TargetRondo is the format of Redis 8 with Bloom filters, so it holds all data.
+	TargetRondo
 )
 
 var targets = [...]struct{ name, header string }{
@@ -27,6 +29,7 @@ var targets = [...]struct{ name, header string }{
 	TargetRedis7:  {"redis7", "REDIS0010"},
 	TargetRedis8:  {"redis8", "REDIS0012"},
 	TargetValkey9: {"valkey9", "VALKEY080"},
+	TargetRondo:   {"rondo", "REDIS0012"},
 }
 
 func (t Target) String() string { return targets[t].name }
@@ -67,6 +70,8 @@ type Format struct {
 	Target Target
 	// DropFieldExpiry writes the fields of hashes without their TTLs.
 	DropFieldExpiry bool
+	// SkipFilters writes a note in place of each Bloom filter. File returns the note as a notice.
+	SkipFilters bool
 }
 
 // Key is what a file holds of a key beside its value.
@@ -81,6 +86,9 @@ type Written struct {
 	Keys, Libraries int64
 	Dropped         int64  // TTLs of fields, by Format.DropFieldExpiry
 	Target          Target // that of the Format, or what the keys have made of TargetAny
+
+	// Of the keys, the JSON documents need a server with that type, and the Bloom filters need Rondo, whatever Target says.
+	Documents, Filters int64
 }
 
 // FileWriter writes an RDB file. It holds no whole collection: it goes through the elements once to count them, and again to write them. So
@@ -91,7 +99,7 @@ type FileWriter struct {
 	Written
 
 	out    io.Writer
-	drop   bool
+	format Format
 	buf    []byte
 	sum    Checksum // of what has left buf
 	db     int      // the selected database; -1 for none
@@ -101,7 +109,7 @@ type FileWriter struct {
 
 // NewFileWriter begins a file. It writes nothing to out yet.
 func NewFileWriter(out io.Writer, f Format) *FileWriter {
-	return &FileWriter{Written: Written{Target: f.Target}, out: out, drop: f.DropFieldExpiry, db: -1, buf: []byte(targets[f.Target].header)}
+	return &FileWriter{Written: Written{Target: f.Target}, out: out, format: f, db: -1, buf: []byte(targets[f.Target].header)}
 }
 
 // Note writes an AUX field. Servers ignore a name that they do not know, and redis-check-rdb prints it.
@@ -146,12 +154,14 @@ func (w *FileWriter) Collection(k Key, t Type, elements iter.Seq[Element]) error
 	case count == 0:
 		return w.err
 	case expiring == 0:
-	case w.drop:
+	case w.format.DropFieldExpiry:
 		w.Dropped, first = w.Dropped+expiring, 0
 	case w.Target == TargetRedis7:
 		return ErrFieldExpiry
 	case w.Target == TargetValkey9:
 		kind, first = valkeyHash, 0
+	case w.Target == TargetRondo:
+		kind = expiringHash
 	default:
 		kind, w.Target = expiringHash, TargetRedis8
 	}

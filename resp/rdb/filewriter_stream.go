@@ -53,7 +53,7 @@ func (w *FileWriter) Stream(k Key, s *LongStream) error {
 	}
 	w.begin(k, stream2)
 	w.buf = appendLength(w.buf, nodes)
-	pack := listpackWriter{exact: w.Target == TargetRedis8 || w.Target == TargetValkey9}
+	pack := listpackWriter{exact: w.Target != TargetAny && w.Target != TargetRedis7}
 	for entries := range nodesOf(s.Entries) {
 		pack.node(entries)
 		w.buf = pack.flush(appendRawID(appendLength(w.buf, rawIDLen), entries[0].ID))

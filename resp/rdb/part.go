@@ -142,24 +142,6 @@ func (p *partReader) skipKeyMetadata() {
 	p.record.Notice = "The metadata that a module had attached to the key was left out."
 }
 
-// skipModuleData reads a module's items, each after a tag that gives its type.
-func (r *Reader) skipModuleData() {
-	const end, signed, unsigned, float, double, text = 0, 1, 2, 3, 4, 5
-	for tag := r.length(); tag != end && r.Err() == nil; tag = r.length() {
-		switch tag {
-		case signed, unsigned:
-			r.length()
-		case float:
-			r.in.borrow(4)
-		case double:
-			r.in.borrow(8)
-		default:
-			r.in.Require(tag == text)
-			r.pieces(r.parts.text, func([]byte) {})
-		}
-	}
-}
-
 // pieces reads a string of any length into new memory. It passes each piece of about size bytes to each, except the last, which it returns.
 // With a nil each the string must fit one piece.
 func (r *Reader) pieces(size int, each func([]byte)) []byte {

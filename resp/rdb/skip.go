@@ -1,6 +1,7 @@
 package rdb
 
-// SkipUnsupported sets a function that Next calls for each key that holds a module's type or an array. typeName is the reply to TYPE.
+// SkipUnsupported sets a function that Next calls for each key that holds an unknown module type or an array.
+// typeName is the reply to TYPE.
 // If the function returns true, the key is passed over without a record. Otherwise it ends the file with an UnsupportedError.
 func (f *File) SkipUnsupported(skip func(db int, key []byte, typeName string) bool) { f.skip = skip }
 
@@ -8,23 +9,15 @@ func (f *File) SkipUnsupported(skip func(db int, key []byte, typeName string) bo
 func (f *File) passOver(kind byte) bool {
 	p := &f.p
 	switch {
-	case f.skip == nil:
-		return false
 	case kind == module:
-		name := moduleName(p.length())
-		if p.Err() == nil && !f.skip(f.db, p.record.Key, name) {
-			p.in.Fail(unsupportedModule(name))
-		}
-		p.skipModuleData()
-	case kind == array && !p.version.valkey() && f.skip(f.db, p.record.Key, "array"):
+		f.moduleKey()
+	case kind == array && !p.version.valkey() && f.skip != nil && f.skip(f.db, p.record.Key, "array"):
 		p.skipArray()
 	default:
 		return false
 	}
 	return true
 }
-
-func unsupportedModule(name string) error { return UnsupportedError("the module type " + name) }
 
 // skipArray reads n | 0, or 1 and the index of the last insert | (index | tag | string, i64 or f64)...
 func (r *Reader) skipArray() {

@@ -19,12 +19,14 @@ const (
 	TypeSortedSet
 	TypeHash
 	TypeStream
+	TypeJSON
+	TypeBloom
 )
 
 // Value is the value of one key.
 type Value struct {
 	Type   Type
-	String []byte
+	String []byte // also of a type of a module: see module.go
 	// Elements are those of a list in its order. Decode sorts the elements of a set, a sorted set or a hash by name.
 	Elements []Element
 	Stream   *Stream
@@ -154,8 +156,11 @@ func (v *valueReader) read(kind byte) bool {
 	case templateListpack, sharedListpack, templateHash, sharedHash:
 		v.Type = TypeHash
 		v.templateHash(kind)
-	case firstModule, module:
-		v.in.Fail(unsupportedModule(moduleName(v.length())))
+	case firstModule:
+		v.in.Fail(v.moduleID().unsupported())
+	case module:
+		v.Value = v.moduleValue(v.moduleID())
+		return true
 	case array:
 		v.in.Fail(UnsupportedError("an array"))
 	default:
@@ -176,16 +181,6 @@ func (v *valueReader) text() {
 		return
 	}
 	v.String = v.pieces(v.parts.text, func(piece []byte) { v.out.part(Value{String: piece}) })
-}
-
-// moduleName returns the nine characters in the upper 54 bits of a module type's id.
-func moduleName(id uint64) string {
-	const alphabet = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789-_"
-	var name [9]byte
-	for i := range name {
-		name[i] = alphabet[id>>(58-6*i)&63]
-	}
-	return string(name[:])
 }
 
 func (v *valueReader) add(e Element) {
@@ -326,6 +321,8 @@ func (v *Value) AppendPayload(dst []byte) []byte {
 	switch first := v.firstExpiry(); {
 	case v.Type == TypeString:
 		dst = AppendText(append(dst, plainString), v.String)
+	case v.Type.OfModule():
+		dst = v.appendModule(append(dst, module))
 	case v.Type == TypeStream:
 		dst, version = v.Stream.append(append(dst, stream2)), VersionRedis70
 	case first != 0:

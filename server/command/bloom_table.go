@@ -27,6 +27,3 @@ func (bloomType) commands(Limits) []Command {
 func (bloomType) encoding(*object.KeyState, []element) string             { return "raw" }
 func (bloomType) arrange([]element)                                       {}
 func (bloomType) scanned(dst []resp.Value, _ []byte, _ bool) []resp.Value { return dst }
-
-func (bloomType) payload() (none payloadCodec) { return none }
-func (bloomType) excerpt(int) Excerpt          { return Excerpt{} }

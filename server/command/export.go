@@ -79,7 +79,7 @@ func (o *Export) Eval(_ *object.Input, v *object.View, _ *object.Mutation) resp.
 	}
 	var oldest object.HLC
 	var count, size int64
-	for kind := t.Kind(); object.TypeOfKind(kind) == t; kind++ {
+	for kind, end := Kinds(t); kind < end; kind++ {
 		s, _ := k.Counted(kind)
 		if count, size = count+int64(s.Count), size+max(s.Bytes, 0); s.Count > 0 && (oldest == 0 || s.Oldest.HLC < oldest) {
 			oldest = s.Oldest.HLC
@@ -198,6 +198,21 @@ func (s Section) through(later Section) Section {
 // WriteCollection writes a key to an RDB file. parts has the rows of each type byte of t, which were read from the last type byte to the first.
 func WriteCollection(w *rdb.FileWriter, k rdb.Key, t object.Type, parts []Section) error {
 	return typeOf(t).payload().write(w, k, parts)
+}
+
+// ExportsAtOnce reports whether one operation should read all rows of a key, because rows of different moments may not fit together.
+func ExportsAtOnce(t object.Type) bool { return typeOf(t).payload().atOnce }
+
+// Kinds returns the range of the type bytes of the rows that hold a collection.
+func Kinds(t object.Type) (first, end byte) {
+	first, end = t.Kind(), t.Kind()
+	for first != 0 && object.TypeOfKind(first-1) == t {
+		first--
+	}
+	for end != 0 && object.TypeOfKind(end) == t {
+		end++
+	}
+	return first, end
 }
 
 // AppendBody appends the operation as ParseBody reads it.

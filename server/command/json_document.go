@@ -58,6 +58,3 @@ func documentError(err error) resp.Error {
 	}
 	return resp.Error("ERR " + err.Error())
 }
-
-func (jsonType) payload() (none payloadCodec) { return none }
-func (jsonType) excerpt(int) Excerpt          { return Excerpt{} }

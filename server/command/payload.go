@@ -19,7 +19,10 @@ func evalDump(in *object.Input, k *object.KeyState, m *object.Mutation) resp.Val
 	if !k.Exists() {
 		return resp.Nil()
 	}
-	v, size := exportValue(in, k)
+	v, size, err := exportValue(in, k)
+	if err != nil {
+		return resp.Errf("ERR %v", err)
+	}
 	if !m.Fits(size) {
 		return resp.Nil()
 	}
@@ -27,15 +30,19 @@ func evalDump(in *object.Input, k *object.KeyState, m *object.Mutation) resp.Val
 }
 
 // exportValue returns what a key shows, and about how many bytes its payload has. REQUIRES: all elements are in the view.
-func exportValue(in *object.Input, k *object.KeyState) (v *rdb.Value, size int) {
+func exportValue(in *object.Input, k *object.KeyState) (v *rdb.Value, size int, err error) {
 	if k.Type() == object.TypeString {
 		text, _ := k.Text()
 		v = &rdb.Value{Type: rdb.TypeString, String: text.Slice()}
-		return v, payloadFraming + len(v.String)
+		return v, payloadFraming + len(v.String), nil
 	}
 	c := typeOf(k.Type()).payload()
 	v = &rdb.Value{Type: c.as}
-	return v, payloadFraming + c.export(in, k, v)
+	if c.join != nil {
+		v.String, err = c.join(k)
+		return v, 2*payloadFraming + len(v.String), err
+	}
+	return v, payloadFraming + c.export(in, k, v), nil
 }
 
 // restore is RESTORE: https://redis.io/commands/restore. Redis looks at the key before it looks at the TTL and the payload.
@@ -183,6 +190,8 @@ func (o *restore) decode(m *object.Mutation) (*rdb.Value, resp.Error) {
 	}
 	var unsupported rdb.UnsupportedError
 	switch {
+	case err == nil && value.Type.OfModule():
+		return value, codecOf(value.Type).split(m, value)
 	case err == nil:
 		return value, ""
 	case errors.Is(err, rdb.ErrFooter):

@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"github.com/rondokv/rondo/engine/object"
+	"github.com/rondokv/rondo/resp"
 	"github.com/rondokv/rondo/resp/rdb"
 )
 
@@ -23,6 +24,12 @@ type payloadCodec struct {
 	rows func(v *rdb.Value) int
 	// repeated returns how many bytes these rows repeat that the payload has only once; nil: none.
 	repeated func(v *rdb.Value) int
+
+	// join takes the place of export for a type whose value is one string. split then sets v.Elements to the rows, before restore.
+	join  func(k *object.KeyState) ([]byte, error)
+	split func(m *object.Mutation, v *rdb.Value) resp.Error
+	// atOnce is ExportsAtOnce.
+	atOnce bool
 }
 
 // codecOf returns the codec that restores values of a type; zero for a string.

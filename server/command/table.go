@@ -137,6 +137,9 @@ func New(l Limits) Table {
 		case table[c.Name] != nil:
 			panic(fmt.Sprintf("command: %q has two rows", c.Name))
 		}
+		if l.OlderMembers != nil {
+			c.Parse = c.refuseBesideOlder(l.OlderMembers)
+		}
 		if l.Events != nil {
 			c.Parse = c.noteEvents(l.Events)
 		}
@@ -168,6 +171,8 @@ type Limits struct {
 	Events func() EventClass
 	// Full reports that commands which need room are refused; nil: never. Any goroutine may call it.
 	Full func() bool
+	// OlderMembers reports that a member of the cluster may lack the types of Modules; nil: never. Any goroutine may call it.
+	OlderMembers func() bool
 }
 
 func (l Limits) maxString() int64 {

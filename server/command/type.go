@@ -25,12 +25,12 @@ type collectionType interface {
 
 // Excerpt says how a client reads the size and a few elements of a collection, to show them to a person.
 type Excerpt struct {
-	Length   string   // the command that counts the elements
+	Length   string   // the command that counts the elements; empty if Command returns the whole value, or a description of it
 	Command  string   // the command that returns some elements
 	Args     []string // of Command, after the key
-	Scans    bool     // Command returns a cursor before the elements, and may read the whole key
+	Scans    bool     // Command may read the whole key, and returns a cursor before any elements
 	Numbered bool     // the elements have no names, only positions
-	Columns  []string // the titles of the values that Command returns for each element
+	Columns  []string // the titles of the values that Command returns for each element; none if it returns one text
 }
 
 // ExcerptOf returns the excerpt of n elements for a reply of TYPE; false if that is no type of collection.

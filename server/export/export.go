@@ -188,6 +188,9 @@ func Reply(err error) resp.Value { return resp.Error("ERR the export failed: " +
 func explain(err error) string { return withAdvice(err).Error() }
 
 func withAdvice(err error) error {
+	if errors.Is(err, rdb.ErrFilter) {
+		return fmt.Errorf("%w; add --skip-filters to leave the filters out, and to get a list of them", err)
+	}
 	if errors.Is(err, rdb.ErrFieldExpiry) {
 		return fmt.Errorf("%w; use rondo export with --for redis8, --for valkey9 or --drop-field-ttls", err)
 	}

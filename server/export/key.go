@@ -16,6 +16,8 @@ const (
 	// A page has at most pageElements elements, and about pageBytes.
 	pageElements = 1000
 	pageBytes    = 1 << 20
+	// atOnceBytes is the size up to which command.ExportsAtOnce is followed.
+	atOnceBytes = 32 << 20
 	// A key that is replaced while it is read is read again, up to mostTries times in all. The second to fourth try each have pages of
 	// pageGrowth times the size: a collection that is replaced so often is written by single commands, which cost as much as one large page.
 	mostTries, growingTries, pageGrowth = 20, 3, 8
@@ -34,7 +36,7 @@ type key struct {
 
 // allRuns returns a run of the first elements for each type byte of a type.
 func allRuns(t object.Type, most int) (runs []object.Run) {
-	for kind := t.Kind(); kind != 0 && object.TypeOfKind(kind) == t; kind++ {
+	for kind, end := command.Kinds(t); kind < end; kind++ {
 		runs = append(runs, object.Run{From: []byte{kind}, To: []byte{kind + 1}, Most: most})
 	}
 	return runs
@@ -104,8 +106,12 @@ func fitting(count, size int64) int {
 // writeLarge writes a collection of which only the type and size are known.
 func (k key) writeLarge(head *command.Page, scale int) error {
 	most := scale * fitting(head.Count, head.Size)
-	if head.Count <= int64(most) {
-		p, err := k.read(allRuns(head.Type, most+1)...) // a full run is not known to be complete
+	whole := int64(most)
+	if command.ExportsAtOnce(head.Type) && head.Size <= atOnceBytes {
+		whole += 2 * head.Count // it may have grown
+	}
+	if head.Count <= whole {
+		p, err := k.read(allRuns(head.Type, int(whole)+1)...) // a full run is not known to be complete
 		switch {
 		case err != nil:
 			return err

@@ -9,8 +9,9 @@ import (
 
 // Options of REPLCONF that only Rondo has.
 const (
-	OptionTarget   = "rondo-target"          // the name of an rdb.Target
-	OptionDropTTLs = "rondo-drop-field-ttls" // 0 or 1
+	OptionTarget      = "rondo-target"          // the name of an rdb.Target
+	OptionDropTTLs    = "rondo-drop-field-ttls" // 0 or 1
+	OptionSkipFilters = "rondo-skip-filters"    // 0 or 1
 )
 
 // WhyNoReplica is why a replica is refused.
@@ -44,10 +45,12 @@ func (r *Request) Configure(args [][]byte) resp.Value {
 			bad = r.filter(string(value))
 		case OptionDropTTLs:
 			bad = parseSwitch(&r.format.DropFieldExpiry, value)
+		case OptionSkipFilters:
+			bad = parseSwitch(&r.format.SkipFilters, value)
 		case OptionTarget:
 			target, ok := rdb.ParseTarget(resp.Lower(value))
 			if !ok {
-				return resp.Error("ERR " + OptionTarget + " must be any, redis7, redis8 or valkey9").Value()
+				return resp.Error("ERR " + OptionTarget + " must be any, redis7, redis8, valkey9 or rondo").Value()
 			}
 			r.format.Target = target
 		default:

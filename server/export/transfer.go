@@ -19,6 +19,9 @@ const (
 // SummaryFormat is the value of SummaryNote: the fields of rdb.Written.
 const SummaryFormat = "keys=%d libraries=%d dropped-field-ttls=%d target=%s"
 
+// ModulesFormat follows SummaryFormat if the file has keys of these types.
+const ModulesFormat = " documents=%d filters=%d"
+
 // MarkLen is the length of the mark before and after the file.
 const MarkLen = 40
 
@@ -82,7 +85,11 @@ func (t *transfer) end(failure error) error {
 		return failure
 	}
 	w := t.file
-	if err := w.Note(SummaryNote, fmt.Sprintf(SummaryFormat, w.Keys, w.Libraries, w.Dropped, w.Target)); err != nil {
+	summary := fmt.Sprintf(SummaryFormat, w.Keys, w.Libraries, w.Dropped, w.Target)
+	if w.Documents+w.Filters > 0 {
+		summary += fmt.Sprintf(ModulesFormat, w.Documents, w.Filters)
+	}
+	if err := w.Note(SummaryNote, summary); err != nil {
 		return err
 	}
 	if err := w.Close(); err != nil {

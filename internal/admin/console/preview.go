@@ -20,6 +20,8 @@ const (
 	// maxReadBytes limits what the node reads for the preview of a collection. Commands return whole elements, and the first scan of a
 	// hash or a set reads all of its names.
 	maxReadBytes = 1 << 20
+
+	noteTooLarge = "The value is too large for a preview."
 )
 
 // preview is the start of a value: the text of a string, or rows of a collection.
@@ -41,6 +43,9 @@ func previewOf(read reader, typeName string, storedBytes int64) (length int64, p
 	} else if !isCollection {
 		return -1, p
 	}
+	if e.Length == "" {
+		return -1, previewOfWhole(read, e, storedBytes)
+	}
 	counted := read(e.Length)
 	if counted.IsError() {
 		return -1, preview{Note: "The value was not read: " + counted.Str}
@@ -50,7 +55,7 @@ func previewOf(read reader, typeName string, storedBytes int64) (length int64, p
 		storedBytes = storedBytes / length * previewRows
 	}
 	if isCollection && storedBytes > maxReadBytes {
-		return length, preview{Note: "The value is too large for a preview."}
+		return length, preview{Note: noteTooLarge}
 	}
 	switch start := read(e.Command, e.Args...); {
 	case start.IsError():
@@ -65,6 +70,26 @@ func previewOf(read reader, typeName string, storedBytes int64) (length int64, p
 		}
 	}
 	return length, p
+}
+
+// previewOfWhole returns the start of a value that has no elements to count.
+func previewOfWhole(read reader, e command.Excerpt, storedBytes int64) preview {
+	if e.Scans && storedBytes > maxReadBytes {
+		return preview{Note: noteTooLarge}
+	}
+	reply := read(e.Command, e.Args...)
+	if reply.Kind == resp.KindVersioned {
+		reply = reply.Elems[0]
+	}
+	switch {
+	case reply.IsError():
+		return preview{Note: "The value was not read: " + reply.Str}
+	case e.Columns != nil:
+		return tableOf(e, reply)
+	case len(reply.Str) > previewBytes:
+		return preview{Text: readable(reply.Str[:previewBytes]), Note: fmt.Sprintf("The first %d bytes are shown.", previewBytes)}
+	}
+	return preview{Text: readable(reply.Str)}
 }
 
 // tableOf returns the first rows of the reply to an excerpt's command.
@@ -111,6 +136,9 @@ func cell(v resp.Value) string {
 	text := v.Str
 	if v.Kind == resp.KindDouble {
 		text = strconv.FormatFloat(v.Float(), 'f', -1, 64)
+	}
+	if v.Kind == resp.KindInt {
+		text = strconv.FormatInt(v.Int, 10)
 	}
 	if len(v.Elems) > 0 { // the fields of an entry
 		var words []string

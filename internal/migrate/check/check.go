@@ -122,7 +122,7 @@ func (r *Report) judgeCommands(calls map[string]int64) {
 		case ok:
 			group[1] = "Rondo refuses this command: " + why + "."
 		case ofModule:
-			group = [2]string{displayName(family) + ".*", "Rondo has no modules, and lacks these commands."}
+			group = [2]string{displayName(family) + ".*", "Rondo cannot load modules, and lacks these commands."}
 		}
 		groups[group] = append(groups[group], name)
 	}

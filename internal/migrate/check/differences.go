@@ -55,7 +55,7 @@ var everywhere = []difference{
 	{subject: "MIGRATE", commands: "migrate", page: "docs/dump.md#migrate",
 		text: "It is refused in MULTI and scripts, uses no TLS, and fails if a key changes meanwhile."},
 	{subject: "Modules", applies: hasModules, page: "docs/commands.md#refused",
-		text: "The source has loaded modules, and Rondo has none. That matters only if your application uses them."},
+		text: "The source has loaded modules. Of their types, Rondo has only JSON documents and Bloom filters."},
 }
 
 // inCluster has the further differences of a cluster, the most serious first.
@@ -109,9 +109,9 @@ func mayLock(m *master) bool {
 
 func publishesEvents(m *master) bool { return m.config["notify-keyspace-events"] != "" }
 
-// hasModules ignores the modules that are part of every Redis 8 and Valkey 9.
+// hasModules ignores the modules that are part of every Redis 8 and Valkey 9, and the module that Rondo has in full.
 func hasModules(m *master) bool {
-	return slices.ContainsFunc(m.modules, func(name string) bool { return name != "vectorset" && name != "lua" })
+	return slices.ContainsFunc(m.modules, func(name string) bool { return name != "vectorset" && name != "lua" && name != "ReJSON" })
 }
 
 func (r *Report) judgeDifferences(calls map[string]int64, masters []*master) {

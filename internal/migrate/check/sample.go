@@ -12,6 +12,7 @@ import (
 
 	"github.com/rondokv/rondo/conf"
 	"github.com/rondokv/rondo/internal/migrate/endpoint"
+	"github.com/rondokv/rondo/internal/migrate/selection"
 )
 
 const (
@@ -29,7 +30,7 @@ const (
 	maxStringBytes = 512 << 20
 )
 
-// lengthCommands has the types that Rondo stores, by the names that TYPE gives them.
+// lengthCommands has the types that have a length, by the names that TYPE gives them.
 var lengthCommands = map[string]string{"string": "STRLEN", "hash": "HLEN", "list": "LLEN", "set": "SCARD", "zset": "ZCARD", "stream": "XLEN"}
 
 // key is one key of the sample.
@@ -125,8 +126,7 @@ func (r *Report) judgeSample(sample []key) {
 	var text, collection key
 	for _, k := range sample {
 		switch {
-		case k.kind == "bitmap": // of Kvrocks, which dumps it as a string
-		case lengthCommands[k.kind] == "":
+		case !selection.Supported(k.kind, false):
 			foreign[k.kind] = append(foreign[k.kind], k)
 		case k.kind == "string" && k.length > text.length:
 			text = k

@@ -10,6 +10,7 @@ import (
 	"github.com/redis/go-redis/v9"
 
 	"github.com/rondokv/rondo/internal/migrate/fetch"
+	"github.com/rondokv/rondo/internal/migrate/selection"
 	"github.com/rondokv/rondo/resp/rdb"
 )
 
@@ -103,7 +104,7 @@ func (l *large) compare(size int64) (Cause, string) {
 		return Type, contrast("the type", printable(kind), printable(other))
 	}
 	name := fetch.LengthCommand(kind)
-	if name == "" && kind != bitmap {
+	if !selection.Supported(kind, l.carriesFilters()) || kind == "none" {
 		return Unreadable, "values of the type " + printable(kind) + " cannot be compared"
 	}
 	if name != "" {
@@ -132,6 +133,10 @@ func (l *large) value(kind string) string {
 			return found
 		}
 		return l.hash(1)
+	case kind == rdb.JSONName:
+		return l.whole("JSON.GET", diffDocuments)
+	case kind == rdb.BloomName:
+		return l.whole("DUMP", diffFilters)
 	case kind == bitmap:
 		x, y := l.both(fetch.On("GET", l.key))
 		return diffBytes(0, []byte(fetch.Text(x)), []byte(fetch.Text(y)))

@@ -17,6 +17,7 @@ import (
 func typeName(t rdb.Type) string {
 	return [...]string{
 		rdb.TypeString: "string", rdb.TypeList: "list", rdb.TypeSet: "set", rdb.TypeSortedSet: "zset", rdb.TypeHash: "hash", rdb.TypeStream: "stream",
+		rdb.TypeJSON: rdb.JSONName, rdb.TypeBloom: rdb.BloomName,
 	}[t]
 }
 
@@ -30,6 +31,10 @@ func (r rules) values(a, b *rdb.Value, counters bool) string {
 	switch a.Type {
 	case rdb.TypeString:
 		return diffStrings(a.String, b.String)
+	case rdb.TypeJSON:
+		return diffDocuments(a.String, b.String)
+	case rdb.TypeBloom:
+		return diffFilters(a.String, b.String)
 	case rdb.TypeStream:
 		return r.streams(a.Stream, b.Stream, counters)
 	case rdb.TypeList:

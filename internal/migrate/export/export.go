@@ -87,6 +87,9 @@ func (n node) request(from endpoint.Endpoint, o Options) (mark []byte, err error
 	if o.Format.DropFieldExpiry {
 		options = append(options, served.OptionDropTTLs, "1")
 	}
+	if o.Format.SkipFilters {
+		options = append(options, served.OptionSkipFilters, "1")
+	}
 	if commands = append(commands, options); o.Level != "" {
 		commands = append(commands, []string{"CONSISTENCY", o.Level})
 	}
@@ -171,7 +174,11 @@ func receive(in io.Reader, mark []byte, out io.Writer, progress func(int64)) (s 
 
 func readSummary(tail []byte) (w rdb.Written, err error) {
 	var target string
-	_, err = fmt.Sscanf(lastNote(tail, served.SummaryNote), served.SummaryFormat, &w.Keys, &w.Libraries, &w.Dropped, &target)
+	note := strings.NewReader(lastNote(tail, served.SummaryNote))
+	_, err = fmt.Fscanf(note, served.SummaryFormat, &w.Keys, &w.Libraries, &w.Dropped, &target)
+	if err == nil && note.Len() > 0 {
+		_, err = fmt.Fscanf(note, served.ModulesFormat, &w.Documents, &w.Filters)
+	}
 	var known bool
 	if w.Target, known = rdb.ParseTarget(target); err != nil || !known {
 		return w, errors.New("the file ends without a summary that this version can read")

@@ -32,7 +32,9 @@ type keyCopy struct {
 	typeName  string // only if unsupported keys are skipped
 }
 
-func (k *keyCopy) unsupported() bool { return k.typeName != "" && !selection.Supported(k.typeName) }
+func (k *keyCopy) unsupported() bool {
+	return k.typeName != "" && !selection.Supported(k.typeName, false)
+}
 
 // copier fetches stale keys from the source, and writes them when the replay has reached their offsets.
 type copier struct {

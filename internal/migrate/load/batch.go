@@ -125,12 +125,21 @@ func AdviseSkipping(err error) error {
 	return err
 }
 
+const adviceToSkip = "\nadd --skip-unsupported to leave such keys out, and to get a list of them"
+
 func advice(err error) string {
 	var unsupported rdb.UnsupportedError
 	switch code := endpoint.Code(err); {
+	case errors.Is(err, rdb.ErrFilter):
+		return adviceToSkip
+	case redis.HasErrorPrefix(err, "unknown command 'JSON.SET'"):
+		return "\nthe target lacks the JSON type: load its JSON module, or leave the documents out with --exclude-prefix"
 	case errors.As(err, &unsupported):
+		if strings.Contains(string(unsupported), rdb.JSONName) {
+			return "\nimport the running server with --scan, which reads such documents as text"
+		}
 		if unsupported == "an array" || strings.HasPrefix(string(unsupported), "the module type") {
-			return "\nadd --skip-unsupported to leave such keys out, and to get a list of them"
+			return adviceToSkip
 		}
 		return "\nRondo cannot store this key: delete or convert it on the source, and import again"
 	case errors.Is(err, ErrTaken):

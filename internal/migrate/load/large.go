@@ -35,6 +35,7 @@ type largeKey struct {
 func newLargeKey(l *Loader, first rdb.Record) *largeKey {
 	measures := [...]string{
 		rdb.TypeString: "STRLEN", rdb.TypeList: "LLEN", rdb.TypeSet: "SCARD", rdb.TypeSortedSet: "ZCARD", rdb.TypeHash: "HLEN", rdb.TypeStream: "XLEN",
+		rdb.TypeJSON: "EXISTS",
 	}
 	return &largeKey{
 		name: name{first.DB, first.Key}, ctx: l.ctx, client: l.target.Client(first.DB),
@@ -81,6 +82,9 @@ func (k *largeKey) write(v *rdb.Value, last bool) error {
 		return k.writeString(v.String, last)
 	case rdb.TypeList:
 		return k.append(len(v.Elements), k.elements("RPUSH", v))
+	case rdb.TypeJSON:
+		k.length = 1
+		return k.send(command{"JSON.SET", k.key, "$", v.String})
 	case rdb.TypeStream:
 		return k.writeStream(v.Stream, last)
 	}

@@ -242,6 +242,8 @@ func (l *Loader) addKey(r rdb.Record) {
 	case r.First && r.ExpiresAt != 0 && r.ExpiresAt <= time.Now().UnixMilli():
 		l.write(r.DB, write{key: r.Key, count: &l.expired})
 		l.skip = !r.Last
+	case r.Value.Type == rdb.TypeBloom && !l.target.IsRondo():
+		l.fail(name{r.DB, r.Key}.explain(rdb.ErrFilter))
 	case r.First && r.Last && !l.target.IsRondo() && !portable(r.Value):
 		l.addPart(asPart(r))
 	case r.First && r.Last:

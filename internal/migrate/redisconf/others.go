@@ -16,7 +16,7 @@ type other struct {
 // others is searched from the top, so a name comes before a pattern that matches it.
 var others = []other{
 	{names: "unixsocketgroup", harmless: []string{""}, manual: "Give the socket's directory this group and the setgid bit."},
-	{names: "loadmodule", manual: "Rondo has no modules. Run rondo check to see whether your application uses this module."},
+	{names: "loadmodule", manual: "Rondo loads no modules, but has JSON and Bloom filters. Run rondo check to find other uses."},
 	{names: "daemonize", harmless: []string{"no"}, manual: "Rondo stays in the foreground. Run it as a service: see docs/install.md#run-as-a-service."},
 	{names: "supervised", harmless: []string{"no", "auto"}, manual: "Rondo does not notify a supervisor. Use a systemd unit without Type=notify: see docs/install.md#run-as-a-service."},
 	{names: "syslog-enabled", harmless: []string{"no"}, manual: "Rondo does not use syslog. Collect its standard error, as systemd does, or set log.file."},

@@ -61,6 +61,8 @@ func (v selected) narrow(c command) (args [][]byte, ok bool) {
 		return v.narrowList(c.args, 1), true
 	case name == "mset" || name == "msetnx":
 		return v.narrowList(c.args, 2), true
+	case name == "json.mset":
+		return v.narrowList(c.args, 3), true
 	}
 	read, written := translate.Keys(c.args)
 	if len(written) > 0 && !slices.ContainsFunc(written, v.HasName) {

@@ -58,7 +58,7 @@ func (r *run) walk(ctx context.Context, v visitor, skip func(selection.Unsupport
 			return err
 		}
 		w := walker{ctx: ctx, visitor: v, content: content, file: f.Name, progress: func(bytes int64) { progress(done + bytes) }}
-		w.skip = r.Selection.Skipper(skip)
+		w.skip, w.skipped = r.Selection.Skipper(skip), map[filterKey]bool{}
 		if content.Compression != "" {
 			w.file += " (decompressed)" // offsets count the decompressed bytes
 		}
@@ -105,6 +105,7 @@ type walker struct {
 	progress func(bytes int64)
 	reported int64
 	skip     func(db int, key []byte, typeName string) bool
+	skipped  map[filterKey]bool
 
 	db   int
 	open *transaction // nil outside MULTI
@@ -191,6 +192,21 @@ func (w *walker) commands(r *aof.Reader) error {
 	}
 }
 
+type filterKey struct {
+	db   int
+	name string
+}
+
+// skipsFilter reports whether the commands on a Bloom filter are left out. It lists the key once, unless the file has very many filters.
+func (w *walker) skipsFilter(k filterKey) bool {
+	const mostRemembered = 100_000
+	skips := w.skipped[k] || w.skip(k.db, []byte(k.name), rdb.BloomName)
+	if len(w.skipped) < mostRemembered {
+		w.skipped[k] = skips
+	}
+	return skips
+}
+
 func (w *walker) take(c command) error {
 	switch name := c.args[0]; {
 	case resp.EqualFold(name, "select"):
@@ -214,6 +230,7 @@ func (w *walker) take(c command) error {
 			}
 		}
 		w.open = nil
+	case translate.ChangesFilter(c.args) && w.skipsFilter(filterKey{c.db, string(c.args[1])}):
 	case w.open == nil:
 		return w.visitor.command(c)
 	default:

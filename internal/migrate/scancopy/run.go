@@ -66,7 +66,7 @@ func Run(ctx context.Context, source, target *endpoint.Server, o Options) (Summa
 	if from.NoDump != nil {
 		return Summary{}, fmt.Errorf("%w (%w)", ErrNoDump, from.NoDump)
 	}
-	c := copier{Options: o, from: from}
+	c := copier{Options: o, from: from, bothRondo: from.IsRondo() && target.Shards()[0].IsRondo()}
 	if o.Load.Notice == nil {
 		o.Load.Notice = c.note
 	}
@@ -87,7 +87,8 @@ func Run(ctx context.Context, source, target *endpoint.Server, o Options) (Summa
 
 type copier struct {
 	Options
-	from *fetch.Server
+	from      *fetch.Server
+	bothRondo bool
 
 	mu      sync.Mutex // for the loader and the counts of keys, while there are workers
 	loader  *load.Loader
@@ -197,7 +198,7 @@ func (c *copier) skipUnsupported(ctx context.Context, db int, keys []string) (re
 	}
 	var skipped []string
 	for i, key := range keys {
-		if selection.Supported(kinds[i]) {
+		if selection.Supported(kinds[i], c.bothRondo) {
 			rest = append(rest, key)
 			continue
 		}
@@ -207,10 +208,13 @@ func (c *copier) skipUnsupported(ctx context.Context, db int, keys []string) (re
 	return rest, c.send(db, skipped, make([]fetch.Key, len(skipped)))
 }
 
-// dump returns the keys with their payloads, also the streams that the source cannot dump.
+// dump returns the keys with their payloads, also the streams and JSON documents that the source cannot dump.
 func (c *copier) dump(ctx context.Context, db int, keys []string) ([]fetch.Key, error) {
 	dumps, err := c.from.Dump(ctx, db, keys)
 	for i, k := range dumps {
+		if module, known := rdb.PeekModule(k.Payload); module == rdb.JSONName && !known {
+			k.NoDump = errors.New("its payload has an unknown encoding")
+		}
 		if k.NoDump == nil {
 			continue
 		}
@@ -222,15 +226,26 @@ func (c *copier) dump(ctx context.Context, db int, keys []string) ([]fetch.Key, 
 		case kinds[0] == "stream":
 			r := streamReader{from: c.from, db: db, key: keys[i]}
 			dumps[i].Payload, err = r.payload(ctx)
+		case kinds[0] == rdb.JSONName:
+			dumps[i].Payload, err = c.document(ctx, db, keys[i])
 		default:
 			err = fmt.Errorf("key %.200q in database %d has the type %.40q, and the source cannot dump it: %w\n"+
-				"leave it out with --exclude-prefix, or with --skip-unsupported if Rondo lacks its type", keys[i], db, kinds[0], k.NoDump)
+				"leave it out with --exclude-prefix, or with --skip-unsupported if Rondo cannot import its type", keys[i], db, kinds[0], k.NoDump)
 		}
 		if err != nil {
 			return nil, err
 		}
 	}
 	return dumps, err
+}
+
+// document returns the payload of a JSON document without DUMP; nil if the key was deleted.
+func (c *copier) document(ctx context.Context, db int, key string) ([]byte, error) {
+	replies, err := c.from.Do(ctx, db, fetch.On("JSON.GET", key))
+	if err != nil || replies[0] == nil {
+		return nil, err
+	}
+	return (&rdb.Value{Type: rdb.TypeJSON, String: []byte(fetch.Text(replies[0]))}).AppendPayload(nil), nil
 }
 
 func (c *copier) send(db int, keys []string, dumps []fetch.Key) error {

@@ -1,8 +1,12 @@
 package selection
 
-import "fmt"
+import (
+	"fmt"
 
-// Unsupported is a key of the source whose type Rondo cannot store.
+	"github.com/rondokv/rondo/resp/rdb"
+)
+
+// Unsupported is a key of the source that cannot be carried over.
 type Unsupported struct {
 	DB        int
 	Key, Type string
@@ -13,11 +17,14 @@ func (u Unsupported) String() string {
 	return fmt.Sprintf("db %d %+q has the type %+q", u.DB, u.Key, u.Type)
 }
 
-// Supported reports whether Rondo can store a key, by the reply to TYPE. A bitmap is a string of Kvrocks.
-func Supported(typeName string) bool {
+// Supported reports whether Rondo can import a key, by the reply to TYPE. A bitmap is a string of Kvrocks.
+// Each kind of server hashes the items of a Bloom filter in its own way, so a filter can only go from Rondo to Rondo.
+func Supported(typeName string, bothRondo bool) bool {
 	switch typeName {
-	case "none", "string", "bitmap", "list", "set", "zset", "hash", "stream":
+	case "none", "string", "bitmap", "list", "set", "zset", "hash", "stream", rdb.JSONName:
 		return true
+	case rdb.BloomName:
+		return bothRondo
 	}
 	return false
 }

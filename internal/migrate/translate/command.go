@@ -12,6 +12,16 @@ import (
 // ErrUnknown says that Rondo has no such command.
 var ErrUnknown = errors.New("no such command in Rondo; it belongs to a module, or to a data type that Rondo lacks")
 
+// ErrFilter says that the command changes a Bloom filter of the source. Rondo cannot load the earlier bits of that filter. The command
+// alone would create a filter that reports the earlier items as absent.
+var ErrFilter = errors.New("a Bloom filter of Redis cannot be imported; add --skip-unsupported to leave such keys out, and to list them")
+
+// ChangesFilter reports whether Command returns ErrFilter. The key is the first argument.
+func ChangesFilter(args [][]byte) bool {
+	const family = "bf."
+	return len(args) > 1 && len(args[0]) > len(family) && resp.EqualFold(args[0][:len(family)], family)
+}
+
 // ErrNotAWrite says that Redis never propagates the command. It could block the connection, or change the server instead of its data.
 var ErrNotAWrite = errors.New("not a command that Redis writes to an AOF")
 
@@ -26,6 +36,8 @@ func Command(args [][]byte) (out [][]byte, lost string, err error) {
 	}
 	c := lookup(args)
 	switch {
+	case ChangesFilter(args):
+		return nil, "", ErrFilter
 	case c == nil:
 		return nil, "", ErrUnknown
 	case !propagated(c):

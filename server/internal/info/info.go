@@ -71,7 +71,7 @@ func sections() []section {
 		{"Stats", true, (*reply).stats},
 		{"Replication", true, (*reply).replication},
 		{"CPU", true, (*reply).cpu},
-		{"Modules", true, func(*reply) {}},
+		{"Modules", true, (*reply).modules},
 		{"Commandstats", false, (*reply).commandStats},
 		{"Errorstats", true, (*reply).errorStats},
 		{"Latencystats", false, (*reply).latencyStats},

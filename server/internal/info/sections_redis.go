@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/rondokv/rondo/cluster/pubsub"
+	"github.com/rondokv/rondo/server/command"
 )
 
 // server is the section Server. The fields about Redis's build have values that clients can parse, but no meaning.
@@ -297,5 +298,11 @@ func (r *reply) keyspace() {
 			ttl = r.ttls[db].Load()
 		}
 		r.Text("db"+strconv.Itoa(db), fmt.Sprintf("keys=%d,expires=%d,avg_ttl=%d", n.Keys, n.Expires, ttl))
+	}
+}
+
+func (r *reply) modules() {
+	for _, m := range command.Modules() {
+		r.Text("module", fmt.Sprintf("name=%s,ver=%d,api=1,filters=0,usedby=[],using=[],options=[]", m.Name, m.Version))
 	}
 }
