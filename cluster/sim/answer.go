@@ -19,6 +19,10 @@ func (w *world) checkAnswer(rec *record, i int) {
 		w.edits.answered(w, rec)
 		return
 	}
+	if k.class == classFilter {
+		w.filter.answered(w, rec)
+		return
+	}
 	if k.class == classTally {
 		w.checkFloors(rec, i)
 		w.checkTally(rec, i)

@@ -52,7 +52,9 @@ const (
 	verbSweep   // the removal of an expired key
 	verbJSONSet // a number within n levels of objects
 	verbJSONDel
-	verbs = iota
+	verbBFAdd   // item n
+	verbBFClear // in n ms, or at once
+	verbs       = iota
 )
 
 func (v verb) String() string {
@@ -60,6 +62,7 @@ func (v verb) String() string {
 		"GET", "HGET", "SET", "SETEX", "SET KEEPTTL", "GETSET", "SETNX", "APPEND", "DEL", "EXPIRE", "PERSIST", "INCR", "HSET",
 		"HSET blind", "HDEL", "PUT", "DROP", "HINCR", "HEXPIRE", "HPERSIST", "HSWEEP", "PUSH", "POP", "SCORE", "BOOST", "LEAVE", "RANK",
 		"PUT blind", "FLUSH", "none", "XADD", "XREADGROUP", "XTRIM", "XDEL", "XLEN", "SWEEP", "JSON.SET", "JSON.DEL",
+		"BF.ADD", "BF clear",
 	}[v]
 }
 

@@ -50,6 +50,11 @@
 // Every sixth seed from 305 on has a JSON document, unless it flushes or is a recovery or power run. Three clients set, delete and read its
 // members, at all levels. Now and then they split two replicas, and replace an object on one side while the other side changes its members.
 //
+// # Filters
+//
+// A seed with a document also has a Bloom filter. Three clients add and look up items at all levels, also on both sides of a split.
+// Now and then they delete the filter or let it expire, and create it again with other options.
+//
 // # The register
 //
 // A third of the seeds use the register; Config.Register makes every seed do so. Most MULTIs, scripts and writes of several keys are then
@@ -213,6 +218,7 @@
 //	I57 loaded      loaded rows have no Own, fit their key rows, and have the versions that the journal names
 //	I58 loading     a load begins in an empty partition, no round runs beside it, and only a complete load is compared
 //	I60 document    at the end a document has each acknowledged member that no later edit has removed, and no removed member
+//	I61 filter      at the end a filter has each acknowledged item that is later than every DEL and expiry, and only added items
 //
 // The reasoning of each check is with its code. Not simulated are new lineages after a majority of voters is lost, FLUSHALL, lost or corrupt
 // disks, restores, members without registers, operations that are split by slot, the joint operations of a standalone node, and the

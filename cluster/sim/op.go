@@ -18,6 +18,7 @@ type op struct {
 	script  scripted
 	stream  streamOp
 	json    documentOp
+	filter  filterOp
 	more    int  // how much more it reads than it seemed to need
 	batched bool // it is being evaluated on the changes of others, for which counts are not up to date
 
@@ -41,6 +42,7 @@ type result struct {
 
 	document *jsonvalue.Value // as it was read
 	edit     int64            // its index in world.edits, if it was applied
+	members  []bool           // by item: whether the filter has it
 }
 
 // Reads implements dynamo.Op.
@@ -71,6 +73,8 @@ func (o *op) readsOf(rs *object.ReadSet, at, i int) {
 		rs.Elements = append(rs.Elements, o.lineReads(at, c)...)
 	case k.class == classStream:
 		rs.Elements = o.stream.reads(at, c)
+	case k.class == classFilter:
+		rs.Elements = o.filter.accessOf(c).Reads()
 	case k.class == classDocument:
 		rs.Elements = o.json.selected(c).Reads(at)
 	case k.class != classHash && k.class != classTally || !c.verb.looksInside() || c.readsText():
@@ -142,6 +146,9 @@ func (o *op) runOne(in *object.Input, v *object.View, m *object.Mutation, at, i 
 	case classStream:
 		res.looked = true
 		o.stream.eval(o, in, v, m)
+	case classFilter:
+		res.looked = true
+		o.filter.eval(o, in, k, m)
 	case classDocument:
 		res.looked = true
 		o.json.eval(o, k, m)

@@ -23,13 +23,14 @@ const (
 	classBoard // a sorted set
 	classStream
 	classDocument
+	classFilter
 )
 
 // forVisitors reports whether only visitors act on the keys of the class.
 func (c class) forVisitors() bool { return c >= classStream }
 
 func (c class) String() string {
-	return [...]string{"text", "counter", "hash", "siblings", "tally", "queue", "board", "stream", "document"}[c]
+	return [...]string{"text", "counter", "hash", "siblings", "tally", "queue", "board", "stream", "document", "filter"}[c]
 }
 
 // fields is how many elements the keys of class hash use.
@@ -178,7 +179,9 @@ func drawPlanOf(seed uint64, c Config) *plan {
 		p.drawRegister(seed, c)
 	}
 	if p.hasModuleTypes(seed) {
-		p.keys = append(p.keys, keyPlan{class: classDocument, name: []byte(classDocument.String()), slot: p.keys[0].slot})
+		for _, c := range []class{classDocument, classFilter} {
+			p.keys = append(p.keys, keyPlan{class: c, name: []byte(c.String()), slot: p.keys[0].slot})
+		}
 	}
 	p.addCacheKeys()
 	return p

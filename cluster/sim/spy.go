@@ -122,7 +122,10 @@ func (s *spy) lookAt(w *world, key int, sub, row []byte) error {
 			return err
 		}
 		if w.plan.keys[key].class.forVisitors() { // one operation writes many rows, and their values end with no token
-			s.is(w, thing{key: key, field: 'S', stamp: e.Stamp, n: hashOf(sub, object.Stamp{}, 0)}, hashOf(e.Value, e.Replaced, b2u(e.Tombstone)))
+			if e.Key == nil { // else the stamp names only the latest of its parts
+				name := thing{key: key, field: 'S', stamp: e.Stamp, n: hashOf(sub, object.Stamp{}, 0)}
+				s.is(w, name, hashOf(e.Value, e.Replaced, b2u(e.Tombstone)))
+			}
 			s.stamp(w, e.Stamp)
 			w.stream.stored(sub, &e)
 			return nil

@@ -56,6 +56,7 @@ type world struct {
 	workers []*worker
 	stream  streamLog
 	edits   editLog
+	filter  filterLog
 	chaser  transactor
 	truce   Time // no duel begins before: see ambush.strike
 	guests  int  // clients of recipes so far
@@ -150,6 +151,7 @@ func (w *world) start() {
 	w.startWorkers()
 	w.stream.start(w)
 	startEditors(w)
+	startAdders(w)
 	w.scheduleGroups()
 	w.hideIncrements()
 	w.trace.line(w.now, -1, onPhase, [3]uint64{w.seed, uint64(p.profile), 0}, p.String)
