@@ -63,7 +63,7 @@ func mergeRow(have []byte, in *wire.Row) ([]byte, error) {
 	}
 	switch {
 	case len(in.Sub) > 0:
-		var a, b object.ElementRow
+		a, b := hintedElement{kind: in.Sub[0]}, hintedElement{}
 		return mergeEncoded(&a, &b, have, in.Bytes)
 	case in.Database:
 		later, err := laterTombstone(in.Bytes, have)
@@ -74,6 +74,17 @@ func mergeRow(have []byte, in *wire.Row) ([]byte, error) {
 	}
 	var a, b object.KeyRow
 	return mergeEncoded(&a, &b, have, in.Bytes)
+}
+
+// hintedElement is an element row that knows the rule of its merge.
+type hintedElement struct {
+	object.ElementRow
+	kind byte
+}
+
+// Merge implements encodedRow.
+func (e *hintedElement) Merge(in *hintedElement) (lost bool, err error) {
+	return e.MergeAs(e.kind, &in.ElementRow)
 }
 
 // encodedRow is a row of one kind, T itself behind its pointer.

@@ -27,7 +27,7 @@ func (e *ElementRow) plainAlive(clear Stamp) bool { return !e.Tombstone && clear
 
 // Merge takes over in when its stamp is the greater. lost reports that the loser is gone though the winner's writer had
 // not seen it. The error is ErrCorrupt: two different writes carry one stamp; e is then unchanged.
-// REQUIRES: it is no union element. KeyState.MergeElement merges every kind.
+// REQUIRES: it is no union element. MergeAs merges every kind.
 func (e *ElementRow) Merge(in *ElementRow) (lost bool, err error) {
 	if e.Key != nil || in.Key != nil {
 		return e.mergeKeyed(in)

@@ -81,7 +81,7 @@ func (k *KeyState) mergeElement(sub []byte, in *ElementRow, added *[]ElementStat
 		next = was.Under(clear)
 	}
 	mine := next
-	some, err := next.mergeAs(sub[0], in)
+	some, err := next.MergeAs(sub[0], in)
 	if err != nil {
 		return nil, err
 	}

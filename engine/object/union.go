@@ -98,8 +98,8 @@ func maximal(versions []ElementRow) (ElementRow, error) {
 	return unionOf(kept), nil
 }
 
-// mergeAs is Merge for an element of a kind. A union element loses no write.
-func (e *ElementRow) mergeAs(kind byte, in *ElementRow) (lost bool, err error) {
+// MergeAs is Merge for an element of a kind. A union element loses no write.
+func (e *ElementRow) MergeAs(kind byte, in *ElementRow) (lost bool, err error) {
 	if !kinds[kind].union {
 		return e.Merge(in)
 	}
