@@ -15,7 +15,7 @@ func compactSamples() []Value {
 		BulkString(""), BulkString("a\r\nb\x00"), BulkString(strings.Repeat("x", 70000)), Bool(true), Bool(false),
 		Double(1.5), Double(math.Inf(-1)), BigNumber("123456789012345678901234567890"), Verbatim("text"),
 		Array(), Array(Int(1), Nil(), Array(BulkString("x"))), Map(BulkString("k"), Int(1)), Set(Int(1)), Push(BulkString("m")),
-		Pairs(BulkString("k"), Int(1), BulkString("l"), Nil()),
+		Pairs(BulkString("k"), Int(1), BulkString("l"), Nil()), Versioned(BulkString("[1]"), Array(Int(1))),
 	}
 }
 

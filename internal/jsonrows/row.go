@@ -28,6 +28,9 @@ var (
 	ErrMalformed = errors.New("JSON document has a malformed row")
 )
 
+// HasRow reports whether a member whose path has that many names has a row of its own.
+func HasRow(names int) bool { return names <= maxNames }
+
 // Row is a live element of a document.
 type Row struct{ Sub, Value []byte }
 

@@ -114,13 +114,8 @@ func (t tree) parse(v *jsonvalue.Value, i int) (err error) {
 
 // parsedSize estimates the bytes that parse allocates for the root.
 func (t tree) parsedSize() (size int) {
-	const valueSize = 96
 	for i := range t {
-		n, values := &t[i], 1
-		if !n.isObject() && (n.text[0] == '[' || n.text[0] == '{') {
-			values += bytes.Count(n.text, []byte(",")) + bytes.Count(n.text, []byte("[")) + bytes.Count(n.text, []byte("{"))
-		}
-		size += len(n.name) + len(n.text) + values*valueSize
+		size += len(t[i].name) + jsonvalue.ParsedSize(t[i].text)
 	}
 	return size
 }

@@ -59,6 +59,10 @@ func (c *Invocation) recovery(alone bool) Recovery {
 		if alone && len(c.Args) <= 3 { // without NX and the other conditions
 			return ByRepeat
 		}
+	case "json.set":
+		if jsonSetOverwrites(c.Args) {
+			return ByRepeat
+		}
 	case "zadd":
 		if _, isScore := resp.ParseLongDouble(c.Args[2]); isScore { // options come first
 			return ByRepeat

@@ -190,7 +190,7 @@ func poison(now object.Stamp) object.KeyRow {
 // factsOf are those of the command or subcommand that args ask for, nil when there is none.
 func factsOf(args [][]byte) *resp.Command {
 	c := resp.Lookup(strings.ToLower(string(args[0])))
-	if c == nil || len(args) == 1 || len(c.Subcommands) == 0 {
+	if c == nil || len(args) == 1 || resp.Lookup(c.Name+"|help") == nil {
 		return c
 	}
 	return resp.Lookup(c.Name + "|" + strings.ToLower(string(args[1])))

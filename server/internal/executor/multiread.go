@@ -16,7 +16,8 @@ func (x *Executor) readsTogether(t *Step, op command.Op) bool {
 	if upgraded := x.shared.opt.Upgraded; t.write || t.Command.Divide != nil || x.Tracking != nil || upgraded == nil || !upgraded() {
 		return false
 	}
-	return x.Levels.sameReadLevel(op.Reads().Keys)
+	reads := op.Reads()
+	return len(reads.Elements) == 0 && x.Levels.sameReadLevel(reads.Keys) // a multi-read loads only key rows
 }
 
 // sameReadLevel reports whether the rules of all keys give them one read level.

@@ -48,7 +48,7 @@ func (c *Invocation) split(layout command.Layout) (*Scatter, resp.Value) {
 	return s, resp.Value{}
 }
 
-// divideKeys divides a command whose arguments are keys, or pairs of a key and a value.
+// divideKeys divides a command whose arguments are keys, or pairs of a key and a value. Each part gets any arguments after the last key.
 func divideKeys(layout command.Layout, c Invocation) *Scatter {
 	width := 1
 	if c.Command.Split == command.SplitPairs {
@@ -56,7 +56,8 @@ func divideKeys(layout command.Layout, c Invocation) *Scatter {
 	}
 	s := new(Scatter)
 	index := make(map[object.Slot]int)
-	for i := 1; i+width <= len(c.Args); i += width {
+	end := len(c.Args) + 1 + c.Command.Facts.LastKey // LastKey counts from the end
+	for i := 1; i+width <= end; i += width {
 		slot := layout.Slot(object.KeyRef{DB: c.DB, Name: c.Args[i]})
 		at, ok := index[slot]
 		if !ok {
@@ -68,6 +69,9 @@ func divideKeys(layout command.Layout, c Invocation) *Scatter {
 		p.Args = append(p.Args, c.Args[i:i+width]...)
 		p.Keys = append(p.Keys, s.keys)
 		s.keys++
+	}
+	for i := range s.Parts {
+		s.Parts[i].Args = append(s.Parts[i].Args, c.Args[end:]...)
 	}
 	return s
 }

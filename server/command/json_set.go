@@ -1,0 +1,191 @@
+package command
+
+import (
+	"slices"
+
+	"github.com/rondokv/rondo/engine/object"
+	"github.com/rondokv/rondo/internal/jsonpath"
+	"github.com/rondokv/rondo/internal/jsonrows"
+	"github.com/rondokv/rondo/internal/jsonvalue"
+	"github.com/rondokv/rondo/resp"
+)
+
+const (
+	errJSONNotRoot   resp.Error = "ERR new objects must be created at the root"
+	errJSONNotStatic resp.Error = "ERR wrong static path: the path has no match, and only a path of names and indexes can add a member"
+	errJSONFPHA      resp.Error = "ERR the FPHA option is not supported; floats are stored with 64 bits"
+)
+
+// jsonWrite puts a value at the matches of a path. Without a match it adds a member or creates the key.
+type jsonWrite struct {
+	text   []byte
+	nx, xx bool
+	merge  bool
+}
+
+// eval returns OK, or nil if a condition is not met or the parent is missing.
+func (w jsonWrite) eval(r *jsonRun, path jsonpath.Path) resp.Value {
+	value := r.parse(w.text)
+	var matches []jsonpath.Match
+	if r.root != nil {
+		matches = r.matches(path)
+	}
+	switch {
+	case w.nx && len(matches) > 0, w.xx && len(matches) == 0:
+		return resp.Nil()
+	case len(matches) == 0:
+		return r.create(path, &value)
+	}
+	r.editEach(matches, jsonAny, func(m jsonpath.Match) resp.Value {
+		if v := r.instance(&value, m.Depth); w.merge {
+			m.Value.Merge(&v)
+		} else {
+			*m.Value = v
+		}
+		return resp.OK()
+	})
+	return resp.OK()
+}
+
+// create adds the value of a path that has no match.
+func (r *jsonRun) create(path jsonpath.Path, value *jsonArgument) resp.Value {
+	parentPath, name, named := path.CutName()
+	switch {
+	case path.IsRoot():
+		r.root, r.changed = new(r.instance(value, 0)), true
+		return resp.OK()
+	case r.root == nil:
+		return r.fail(errJSONNotRoot)
+	case !path.Static():
+		return r.fail(errJSONNotStatic)
+	case !named:
+		return r.fail(errJSONIndex)
+	}
+	parents := r.matches(parentPath)
+	if len(parents) == 0 || parents[0].Value.Kind != jsonvalue.Object {
+		return resp.Nil()
+	}
+	parent := parents[0].Value
+	parent.Members = append(parent.Members, jsonvalue.Member{Name: name, Value: r.instance(value, path.Len())})
+	r.changed = true
+	return resp.OK()
+}
+
+// parseJSONSet: https://redis.io/commands/json.set
+func parseJSONSet(args [][]byte, db uint8) (Op, resp.Value) {
+	w := jsonWrite{text: args[3]}
+	for i, option := range args[4:] {
+		w.nx, w.xx = isWord(option, "nx"), isWord(option, "xx")
+		switch {
+		case isWord(option, "fpha"):
+			return nil, errJSONFPHA.Value()
+		case isWord(option, "format"):
+			return nil, errJSONFormat.Value()
+		case i > 0 || !w.nx && !w.xx:
+			return nil, resp.ErrSyntax.Value()
+		}
+	}
+	return newJSONOp(args[1:3], db, jsonrows.Replace, w.eval)
+}
+
+// jsonSetOverwrites reports whether a JSON.SET replaces whole rows without a condition, as HSET does. A write into an array does not.
+func jsonSetOverwrites(args [][]byte) bool {
+	path, bad := parseJSONPath(args[2])
+	return bad == "" && len(args) == 4 && len(path.Prefix()) == path.Len() && jsonrows.HasRow(path.Len())
+}
+
+// maxPlannedPatch is the length up to which JSON.MERGE reads only the members of its patch. For that the patch is parsed in advance, outside
+// the operation's memory budget.
+const maxPlannedPatch = 256 << 10
+
+// parseJSONMerge: https://redis.io/commands/json.merge
+func parseJSONMerge(args [][]byte, db uint8) (Op, resp.Value) {
+	path, bad := parseJSONPath(args[2])
+	if bad != "" {
+		return nil, bad.Value()
+	}
+	o := &jsonOp{oneKey: onKey(args[1], db), path: path, eval: jsonWrite{text: args[3], merge: true}.eval}
+	names := path.Prefix()
+	if len(names) < path.Len() || len(args[3]) > maxPlannedPatch {
+		o.document.Select(names, jsonrows.Deep)
+		return o, resp.Value{}
+	}
+	patch, err := jsonvalue.Parse(args[3])
+	if err != nil {
+		return nil, documentError(err).Value()
+	}
+	o.document.selectPatch(names, &patch)
+	return o, resp.Value{}
+}
+
+// selectPatch selects the values that a merge patch at that path replaces or deletes.
+func (d *jsonDocument) selectPatch(names []string, patch *jsonvalue.Value) {
+	if patch.Kind != jsonvalue.Object || !jsonrows.HasRow(len(names)+1) {
+		d.Select(names, jsonrows.Deep)
+		return
+	}
+	d.Select(names, jsonrows.Shallow)
+	for i := range patch.Members {
+		d.selectPatch(append(names, patch.Members[i].Name), &patch.Members[i].Value)
+	}
+}
+
+// jsonMSet is JSON.MSET: https://redis.io/commands/json.mset. Each write sees the writes before it, and all or none are stored.
+type jsonMSet struct {
+	jsonKeys
+	paths  []jsonpath.Path
+	writes []jsonWrite
+}
+
+func parseJSONMSet(args [][]byte, db uint8) (Op, resp.Value) {
+	if len(args)%3 != 1 {
+		return nil, resp.WrongArity("json.mset").Value()
+	}
+	o := new(jsonMSet)
+	o.fill(args[1:], 3, db)
+	for i := range o.named() {
+		path, bad := parseJSONPath(args[3*i+2])
+		if bad != "" {
+			return nil, bad.Value()
+		}
+		o.paths, o.writes = append(o.paths, path), append(o.writes, jsonWrite{text: args[3*i+3]})
+		o.documents[o.at(i)].selectPath(path, jsonrows.Replace)
+	}
+	return o, resp.Value{}
+}
+
+// Eval implements Op.
+func (o *jsonMSet) Eval(in *object.Input, v *object.View, m *object.Mutation) resp.Value {
+	r, roots := jsonRun{m: m}, make([]*jsonvalue.Value, len(o.keys))
+	for key := range roots {
+		r.load(&o.documents[key], &v.Keys[key])
+		roots[key] = r.root
+	}
+	for i, path := range o.paths {
+		r.root = roots[o.at(i)]
+		if reply := o.writes[i].eval(&r, path); reply.IsNil() {
+			r.fail(noJSONMatch(path, jsonAny, nil))
+		}
+		if r.err != "" {
+			return r.err.Value()
+		}
+		roots[o.at(i)] = r.root
+	}
+	for key, root := range roots {
+		r.fail(o.documents[key].store(in, m, key, &v.Keys[key], root))
+	}
+	if r.err != "" {
+		m.Changes = slices.Delete(m.Changes, 0, len(m.Changes))
+	}
+	return r.result(resp.OK())
+}
+
+// notifyJSONWrite is for a command that can replace the root. That writes the key's expiry again, which must not cause an expire event.
+func notifyJSONWrite(name string) notifier {
+	return func(o *noting, ts []touch) {
+		for i := range ts {
+			ts[i].expires = false
+		}
+		o.changed(name, ts)
+	}
+}
