@@ -195,6 +195,8 @@ func containerRows() []row {
 		{name: "config|source", run: configSource},
 		{name: "config|unset", run: configUnset},
 
+		{name: "json.debug|help", run: helpCommand},
+
 		{name: "latency|doctor", run: latencyDoctor},
 		{name: "latency|graph", run: latencyGraph},
 		{name: "latency|help", run: helpCommand},
