@@ -256,7 +256,6 @@ role
 role x
 lastsave x
 monitor x
-module list
 module
 module foo
 readonly

@@ -28,6 +28,10 @@ func TestPreview(t *testing.T) {
 		{append([]string{"RPUSH"}, many...), "[18 e] [19 e]] 20 of 50 elements are shown."},
 		{[]string{"RPUSH", huge}, "list 1  [] The value is too large for a preview."},
 		{[]string{"XADD", "1-1", "f", "v", "g", "w"}, "stream 1  [[1-1 f v g w]] "},
+		{[]string{"JSON.SET", "$", `{"b": 1.0, "a": []}`}, `ReJSON-RL -1 {"b":1.0,"a":[]} [] `},
+		{[]string{"JSON.SET", "$", `"` + huge[:3000] + `"`}, `"` + huge[:previewBytes-1] + " [] The first 2048 bytes are shown."},
+		{[]string{"JSON.SET", "$", `"` + huge + `"`}, "ReJSON-RL -1  [] The value is too large for a preview."},
+		{[]string{"BF.MADD", "a", "b"}, "[Number of items inserted 2] [Expansion rate 2]] "},
 	} {
 		key := fmt.Sprint("key", i)
 		b.do(append([]string{tc.write[0], key}, tc.write[1:]...)...)

@@ -31,17 +31,18 @@ func subjects(findings []Finding) string {
 }
 
 func TestWhatWillNotWorkComesInOrder(t *testing.T) {
-	a := facts("cmdstat_get:calls=9000", "cmdstat_bgsave:calls=1500", "cmdstat_JSON.SET:calls=1000", "cmdstat_JSON.GET:calls=2", "cmdstat_cluster|myshardid:calls=3",
+	a := facts("cmdstat_get:calls=9000", "cmdstat_bgsave:calls=1500", "cmdstat_TS.ADD:calls=1000", "cmdstat_TS.GET:calls=2", "cmdstat_cluster|myshardid:calls=3",
 		"cmdstat_psync:calls=1", "cmdstat_cluster|meet:calls=1", "cmdstat_client:calls=1", "cmdstat_lolwut:calls=2,failed_calls=2", "cmdstat_host_:calls=1")
 	a.keys = map[int]int64{15: 1, 16: 2}
-	a.sample = []key{{name: "doc", kind: "ReJSON-RL"}, {name: "blob", kind: "string", length: 513 << 20}, {name: "set", kind: "set", length: 100_000}}
+	a.sample = []key{{name: "doc", kind: "ReJSON-RL"}, {name: "seen", kind: "MBbloom--"},
+		{name: "blob", kind: "string", length: 513 << 20}, {name: "set", kind: "set", length: 100_000}}
 	good := library{"good", "#!lua name=good\nredis.register_function('f', function() return 1 end)"}
 	a.libraries = []library{good, {"bad", "#!js name=bad\n"}, {"twice", strings.NewReplacer("good", "twice", "'f'", "'g'").Replace(good.code)}}
-	b := facts("cmdstat_JSON.SET:calls=1000")
+	b := facts("cmdstat_TS.ADD:calls=1000")
 	b.libraries = []library{good, {"twice", "other"}}
 
 	r := judge([]*master{a, b})
-	const want = "Databases; Keys of the type ReJSON-RL; Long strings; Function library bad; Function library twice; JSON.*; BGSAVE; CLUSTER MYSHARDID"
+	const want = "Databases; Keys of the type MBbloom--; Long strings; Function library bad; Function library twice; TS.*; BGSAVE; CLUSTER MYSHARDID"
 	if got := subjects(r.WillNotWork); got != want {
 		t.Errorf("got  %s\nwant %s", got, want)
 	}
@@ -49,7 +50,7 @@ func TestWhatWillNotWorkComesInOrder(t *testing.T) {
 	if err := r.Write(&text); err != nil {
 		t.Fatal(err)
 	}
-	for _, part := range []string{"JSON.*: 2,002 calls (JSON.SET 2,000, JSON.GET 2)\n", "BGSAVE: 1,500 calls\n      Rondo refuses", "but database 16 has 2 keys.",
+	for _, part := range []string{"TS.*: 2,002 calls (TS.ADD 2,000, TS.GET 2)\n", "BGSAVE: 1,500 calls\n      Rondo refuses", "but database 16 has 2 keys.",
 		"Replicas and slots: 2 calls (CLUSTER MEET 1, PSYNC 1)", "Large collections", "CONFIG RESETSTAT"} {
 		if !strings.Contains(text.String(), part) {
 			t.Errorf("the report lacks %q:\n%s", part, &text)

@@ -23,6 +23,7 @@ func TestChangeKnowsItsKeys(t *testing.T) {
 		"INCR k":                      "[{1 k}] []",
 		"xgroup SETID k g 1-1":        "[{1 k}] []",
 		"MSET a 1 b 2":                "[{1 a} {1 b}] []",
+		"JSON.SET k $ 1":              "[{1 k}] []",
 		"PEXPIREAT k 5":               "[{1 k}] [[PTTL k]]",
 		"LMOVE a b LEFT RIGHT":        "[{1 a} {1 b}] [[EXISTS a]]",
 		"RENAME a b":                  "[{1 a} {1 b}] [[EXISTS a]]",
@@ -37,8 +38,10 @@ func TestChangeKnowsItsKeys(t *testing.T) {
 			t.Errorf("%s: kind %d, %s; want %s", line, c.kind, got, want)
 		}
 	}
-	if c := classified(t, "JSON.SET k $ 1"); c.kind != foreign {
-		t.Errorf("a module's command has kind %d", c.kind)
+	for _, line := range []string{"TS.ADD k 1 1", "BF.ADD k x"} {
+		if c := classified(t, line); c.kind != foreign {
+			t.Errorf("%s has kind %d", line, c.kind)
+		}
 	}
 	if err := (&change{args: bytes.Fields([]byte("SWAPDB 0 1"))}).classify(selection.Selection{}); !errors.Is(err, ErrNeedsSnapshot) {
 		t.Errorf("SWAPDB: %v", err)

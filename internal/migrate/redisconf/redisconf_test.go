@@ -168,7 +168,7 @@ func TestUsers(t *testing.T) {
 	}{
 		{text: `user app on ">hunter2 x" >gone <gone ` + hash("b") + ` ~app:* +@read # the shop`,
 			users: []string{"app on " + hash("hunter2 x") + " " + hash("b") + " ~app:* resetchannels -@all +@read"}},
-		{text: "aclfile users.acl", acl: "# users\r\nUSER a on >\"hunter2 (~b:* +get +json.get) +@search\r\n",
+		{text: "aclfile users.acl", acl: "# users\r\nUSER a on >\"hunter2 (~b:* +get +ts.get) +@search\r\n",
 			users: []string{"a on " + hash(`"hunter2`) + " resetchannels -@all (~b:* resetchannels -@all +get)"}},
 		{text: "acl-pubsub-default allchannels\nuser a on nopass", users: []string{"a on nopass &* -@all"}},
 		{text: "user default on nopass sanitize-payload ~* &* alldbs +@all"},
@@ -181,7 +181,7 @@ func TestUsers(t *testing.T) {
 		{text: "user a on nopass db=1" + all, users: []string{"a off nopass" + all}, manual: 1},
 		{text: "user a on >my hunter2" + all, users: []string{"a off " + hash("my") + all}, manual: 1},
 		{text: "user a on nopass" + all + " #abc -flushall", users: []string{"a off nopass" + all + " -flushall"}, manual: 1},
-		{text: "rename-command FLUSHALL \"\"\nrename-command Config hunter2\nrename-command JSON.SET ''\nrequirepass p\nuser a on nopass (~* +@all)", requirepass: "p", manual: 1,
+		{text: "rename-command FLUSHALL \"\"\nrename-command Config hunter2\nrename-command TS.ADD ''\nrequirepass p\nuser a on nopass (~* +@all)", requirepass: "p", manual: 1,
 			users: []string{"a on nopass resetchannels -@all -flushall -config (~* resetchannels +@all -flushall -config)", "default on " + hash("p") + all + " -flushall -config"}},
 	} {
 		t.Run(c.text, func(t *testing.T) {

@@ -39,7 +39,8 @@ func TestCommand(t *testing.T) {
 		}
 	}
 	for in, want := range map[string]error{
-		"JSON.SET k $ 1": ErrUnknown, "SHUTDOWN": ErrNotAWrite, "SCRIPT KILL": ErrNotAWrite, "BLPOP k 0": ErrNotAWrite, "CONFIG SET a b": ErrNotAWrite, "MIGRATE h 1 k 0 0": ErrNotAWrite,
+		"TS.ADD k 1 1": ErrUnknown, "BF.ADD k x": ErrFilter,
+		"SHUTDOWN": ErrNotAWrite, "SCRIPT KILL": ErrNotAWrite, "BLPOP k 0": ErrNotAWrite, "CONFIG SET a b": ErrNotAWrite, "MIGRATE h 1 k 0 0": ErrNotAWrite,
 		"SET k": errArguments, "XDELEX k IDS 2 1-1": errArguments, "XNACK": errArguments, "XACKDEL": errArguments,
 	} {
 		if _, _, err := Command(split(in)); !errors.Is(err, want) {

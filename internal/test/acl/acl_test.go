@@ -170,7 +170,10 @@ func (c *comparison) same(words ...string) resp.Value {
 }
 
 func (c *comparison) compareCategories() {
-	c.same("ACL", "CAT")
+	want, got := append(slices.Clone(c.g.categories), "json", "bloom"), texts(c.admin.rondo.do("ACL", "CAT"))
+	if !slices.Equal(got, want) {
+		c.t.Errorf("ACL CAT: %q; want %q", got, want)
+	}
 	for _, category := range c.g.categories {
 		c.expect([][]string{{"ACL", "CAT", category}}, c.admin, func(v resp.Value) string {
 			shared := slices.DeleteFunc(texts(v), func(name string) bool {

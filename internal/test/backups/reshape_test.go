@@ -50,6 +50,9 @@ func startBank(t *testing.T, size, keys int, old string) *bank {
 	b.site = b.startNodes(size, harness.Options{Binary: old, Flags: []string{"--partition.slots", "256"}})
 	began := time.Now()
 	b.fillAllTypes(keys)
+	if old == "" {
+		b.fillModuleTypes()
+	}
 	t.Logf("wrote %d keys in %v", keys, time.Since(began))
 	return b
 }
@@ -157,6 +160,18 @@ func (b *bank) fillAllTypes(keys int) {
 		"RPUSH list"+pairs.String(), "LPOP list 40", "LREM list 1 m50", "SADD replaced"+pairs.String(), "DEL replaced", "SADD replaced x",
 		"XTRIM stream MAXLEN 30", "XGROUP CREATE stream g 0", "XREADGROUP GROUP g c COUNT 3 STREAMS stream >",
 		"SET long "+strings.Repeat("x", 1<<20+1), "SETBIT paged 2000000 1", "SETBIT paged 5 1", "SET deleted x", "DEL deleted")...)
+}
+
+// fillModuleTypes writes a document with replaced and deleted members, and a filter with several layers.
+func (b *bank) fillModuleTypes() {
+	var members, items strings.Builder
+	for i := range 400 {
+		fmt.Fprintf(&members, `"m%d":{"n":%d},`, i, i)
+		fmt.Fprint(&items, " item", i)
+	}
+	b.mustPipeline(harness.Dial(b, b.nodes[0].Forward),
+		"JSON.SET document $ {"+members.String()+`"z":[]}`, "JSON.DEL document $.m5", `JSON.SET document $.m6 {"o":1.0}`,
+		"JSON.NUMINCRBY document $.m7.n 2", "JSON.SET scalar $ 1", "BF.INSERT filter ERROR 0.000001 ITEMS"+items.String(), "BF.ADD filter x")
 }
 
 // backUpUnderTransfers makes the backup "bank". Then it deletes the accounts, which have changed since.

@@ -87,7 +87,7 @@ func strangerLines() []string {
 	return []string{
 		// Not GET with a zero byte: Redis takes it for GET if its hash happens to be in the same bucket.
 		"", "FOO", "FOO a b c", "foo", "FOO\r\n", "FOO\x00", "FOO " + "0123456789012345678901234567890123456789012345678901234567890123456789 0123456789012345678901234567890123456789012345678901234567890123456789 x",
-		"GETT k", "SETT k v", "SENTINEL masters", "JSON.GET k", "FT.SEARCH i q", "\xff\xfe", "GET|x k", "client|id", "POST / HTTP/1.1", "host: x",
+		"GETT k", "SETT k v", "SENTINEL masters", "TS.GET k", "FT.SEARCH i q", "\xff\xfe", "GET|x k", "client|id", "POST / HTTP/1.1", "host: x",
 	}
 }
 

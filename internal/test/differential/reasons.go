@@ -60,8 +60,8 @@ func unrepeatable() []Reason {
 		{Name: "client", Text: "what a server tells of a connection: ids, ports, ages", Match: func(e Exchange) bool {
 			return e.is("CLIENT ID", "CLIENT INFO", "CLIENT LIST") && e.sameKind()
 		}},
-		{Name: "hello", Text: "HELLO tells the connection's id", Match: func(e Exchange) bool {
-			return e.is("HELLO") && e.sameKind() && masked(e.Redis, "id").key() == masked(e.Rondo, "id").key()
+		{Name: "hello", Text: "HELLO tells the connection's id, and the built-in modules", Match: func(e Exchange) bool {
+			return e.is("HELLO") && e.sameKind() && masked(e.Redis, "id", "modules").key() == masked(e.Rondo, "id", "modules").key()
 		}},
 	}
 }
@@ -72,6 +72,9 @@ func own() []Reason {
 		{Name: "statistics", Text: "figures and texts about the server itself", Match: func(e Exchange) bool {
 			return e.is("INFO", "LASTSAVE", "SLOWLOG LEN", "SLOWLOG GET", "LATENCY LATEST", "LATENCY HISTOGRAM", "LATENCY DOCTOR", "LATENCY RESET", "MEMORY DOCTOR", "MEMORY STATS", "MEMORY USAGE") &&
 				e.sameKind()
+		}},
+		{Name: "modules", Text: "MODULE LIST names the modules whose types are built in", Rare: true, Match: func(e Exchange) bool {
+			return e.is("MODULE LIST") && e.sameKind() && len(e.Rondo.Elems) == 2
 		}},
 		{Name: "topology", Text: "node ids, addresses and epochs", Match: func(e Exchange) bool {
 			return e.is("CLUSTER INFO", "CLUSTER MYID", "CLUSTER SLOTS", "CLUSTER SHARDS", "CLUSTER NODES", "CLUSTER LINKS") &&
@@ -90,10 +93,10 @@ func own() []Reason {
 }
 
 // masked is a map without the value of one field.
-func masked(r Reply, field string) Reply {
+func masked(r Reply, fields ...string) Reply {
 	elems := append([]Reply(nil), r.Elems...)
 	for i := 0; i+1 < len(elems); i += 2 {
-		if elems[i].Text == field {
+		if slices.Contains(fields, elems[i].Text) {
 			elems[i+1] = Reply{}
 		}
 	}
@@ -114,7 +117,7 @@ func deliberate() []Reason {
 			return e.Port == RingDefault && onAllKeys(e.Name) && e.sameKind()
 		}},
 		{Name: "ring-mode", Text: "HELLO on the default port of a ring has the mode cluster", Match: func(e Exchange) bool {
-			return e.Port == RingDefault && e.is("HELLO") && e.sameKind() && masked(masked(e.Redis, "id"), "mode").key() == masked(masked(e.Rondo, "id"), "mode").key()
+			return e.Port == RingDefault && e.is("HELLO") && e.sameKind() && masked(masked(e.Redis, "id", "modules"), "mode").key() == masked(masked(e.Rondo, "id", "modules"), "mode").key()
 		}},
 		{Name: "copies", Text: "WAIT on a ring of several counts the primary too", Match: func(e Exchange) bool {
 			return e.Port.onRing() && e.is("WAIT") && e.sameKind()
@@ -123,7 +126,7 @@ func deliberate() []Reason {
 			return e.Port == Cluster && e.is("EXEC") && strings.HasPrefix(e.Redis.Text, "CROSSSLOT ") && strings.HasPrefix(e.Rondo.Text, "EXECABORT ")
 		}},
 		{Name: "mode", Text: "HELLO of a node that is alone has the mode standalone", Match: func(e Exchange) bool {
-			return e.Port == Cluster && e.is("HELLO") && e.sameKind() && words(masked(masked(e.Redis, "id"), "mode")) == words(masked(masked(e.Rondo, "id"), "mode"))
+			return e.Port == Cluster && e.is("HELLO") && e.sameKind() && words(masked(masked(e.Redis, "id", "modules"), "mode")) == words(masked(masked(e.Rondo, "id", "modules"), "mode"))
 		}},
 		{Name: "undone", Text: "WATCH on a missing key does not notice a write that is undone before EXEC", Parts: true, Rare: true, Match: func(e Exchange) bool {
 			return e.is("EXEC") && e.Watching && e.Redis.Null && e.Rondo.isArray()
@@ -135,7 +138,7 @@ func deliberate() []Reason {
 			return e.is("EXEC") && e.Watching && e.Redis.isArray() && e.Rondo.Null
 		}},
 		{Name: "switch", Text: "HELLO within MULTI: all replies of EXEC are in the new protocol, in Redis those after HELLO", Rare: true, Match: func(e Exchange) bool {
-			return e.Switching && words(masked(masked(e.Redis, "id"), "mode")) == words(masked(masked(e.Rondo, "id"), "mode"))
+			return e.Switching && words(masked(masked(e.Redis, "id", "modules"), "mode")) == words(masked(masked(e.Rondo, "id", "modules"), "mode"))
 		}},
 		{Name: "later", Text: "DELEX and the conditions IFEQ and IFNE of SET came with Redis 8.4", Parts: true, Rare: true, Match: func(e Exchange) bool {
 			return e.Redis.isError() && (e.is("DELEX") || e.is("SET") && len(e.Args) > 3 && !e.Rondo.isError())

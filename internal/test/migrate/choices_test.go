@@ -64,7 +64,7 @@ func TestSelectedKeysOfAnAOF(t *testing.T) {
 		run(false, "cannot be limited to the selected keys", "SET in:a 1; "+command)
 	}
 	run(true, "complete", `MSET in:a 1 b 2 in:c 3 in:d 4 in:e 5; DEL b in:c; INCR in:a; INCR in:tmp; COPY in:a copy; MOVE in:d 20; MOVE in:e 3;
-		SELECT 3; FLUSHDB; JSON.SET in:doc $ 1`)
+		SELECT 3; FLUSHDB; TS.ADD in:doc 1 1`)
 	s.expect(3, "KEYS *", "[in:a]")
 	s.expect(3, "GET in:a", "2")
 	s.expect(0, "KEYS *", "[in:d]")

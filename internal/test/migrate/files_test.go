@@ -185,7 +185,7 @@ func TestFilesThatAreUnusual(t *testing.T) {
 		"mark of redis-cli":    {data: emptyRDB + strings.Repeat("0a", 20), pipe: true},
 		"unmarked RDB in pipe": {data: emptyRDB + set, pipe: true, says: "Save the input to a file", fails: true},
 		"unmarked RDB in file": {data: emptyRDB + set, reply: "1"},
-		"module":               {data: set + string(aofOf("JSON.SET doc $ 1")), says: `offset 27, JSON.SET of key "doc" in database 0: no such command`, fails: true},
+		"module":               {data: set + string(aofOf("TS.ADD doc 1 1")), says: `offset 27, TS.ADD of key "doc" in database 0: no such command`, fails: true},
 		"not a write":          {data: set + string(aofOf("BLPOP l 0")), says: "not a command that Redis writes", fails: true},
 		"refused":              {data: string(aofOf("SET a 1 GET PXAT 5; LPUSH a x")), says: `LPUSH of key "a" in database 0: the target refused it: WRONGTYPE`, fails: true},
 		"database 20":          {data: set + string(aofOf("SELECT 20; INCR a")), says: "database 20", fails: true},

@@ -5,33 +5,18 @@ package migrate
 import (
 	"fmt"
 	"os"
-	"os/exec"
-	"path/filepath"
 	"slices"
 	"testing"
 
-	"github.com/rondokv/rondo/bench/proc"
 	precheck "github.com/rondokv/rondo/internal/migrate/check"
-	"github.com/rondokv/rondo/internal/test/testenv"
+	"github.com/rondokv/rondo/internal/test/harness"
 )
 
 func startKvrocks(t *testing.T) *site {
 	if testing.Short() && os.Getenv("KVROCKS") == "" {
 		t.Skip("make migrate installs Kvrocks and runs it")
 	}
-	program, dir := testenv.Server(t, "KVROCKS"), t.TempDir()
-	port, err := proc.FreePort()
-	must(t, err)
-	log := filepath.Join(dir, "output")
-	server, err := proc.Start(exec.Command(program, "--bind", "127.0.0.1", "--port", fmt.Sprint(port), "--dir", dir, "--workers", "2"), proc.Options{Log: log})
-	must(t, err)
-	t.Cleanup(server.Kill)
-	s := newSite(t, fmt.Sprint("127.0.0.1:", port))
-	await(t, "Kvrocks", func() bool { return server.Exited() || s.client(0, 0).Ping(t.Context()).Err() == nil })
-	if server.Exited() {
-		t.Fatalf("Kvrocks has exited:\n%s", proc.Tail(log, 20))
-	}
-	return s
+	return newSite(t, harness.StartKvrocks(t).Addr)
 }
 
 // Kvrocks counts no keys unasked, ignores SELECT, has types of its own, and can neither dump nor measure some types.
@@ -72,5 +57,6 @@ func TestImportFromKvrocks(t *testing.T) {
 	s.source.do(0, "doc", "JSON.SET K $ 1")
 	expectRun(t, false, `"doc": the key is missing`, "compare", s.url, s.target.url())
 	s.start("--overwrite")
-	s.ends(false, `has the type "ReJSON-RL"`)
+	s.ends(true, "Compared 2507 keys")
+	s.expect(0, "JSON.GET doc", "1")
 }

@@ -6,6 +6,8 @@
 //
 // TestSettingsAndUsersDuringUpgrade changes ring-wide settings and users while some nodes are old.
 //
+// TestNewTypesWaitForTheUpgrade tries every way to create a JSON document or a Bloom filter beside older members.
+//
 // TestSkippedRelease and TestStoppedClusterSkipsRelease start this build in a cluster of c0c2524, which is too old for a link.
 //
 // TestOldDirectories lets the build of each store format write keys, stops or kills it, and reads the keys with this build.
@@ -16,5 +18,5 @@
 //	UPGRADE_FORMAT1  a build of 933ea77
 //	UPGRADE_FORMAT2  a build of 607398c
 //	UPGRADE_FORMAT3  a build of c0c2524
-//	UPGRADE_FORMAT8  a build of 010f5807; and likewise for the formats 4 to 7
+//	UPGRADE_FORMAT8  a build of 010f5807; and likewise for the formats 4 to 7, and 10
 package upgrade

@@ -15,6 +15,7 @@ func TestOldDirectories(t *testing.T) {
 	skipIfShort(t)
 	for _, r := range []release{
 		{1, "933ea77"}, {2, "607398c"}, refusedRelease(), {4, "cb618e26"}, {5, "a5cd2778"}, {6, "a753ab6c"}, {7, "84e01ebe"}, lastRelease(),
+		releaseOfLevel3(),
 	} {
 		t.Run(fmt.Sprint("format", r.format), func(t *testing.T) {
 			binary := r.binary(t)

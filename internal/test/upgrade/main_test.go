@@ -26,6 +26,9 @@ type release struct {
 // lastRelease is the oldest release that can share a cluster with this build.
 func lastRelease() release { return release{8, "010f5807"} }
 
+// releaseOfLevel3 has today's protocol, but neither JSON documents nor Bloom filters.
+func releaseOfLevel3() release { return release{10, "2aeb5f17"} }
+
 // refusedRelease is the release before lastRelease.
 func refusedRelease() release { return release{3, "c0c2524"} }
 

@@ -44,7 +44,7 @@ func TestNoWayBack(t *testing.T) {
 	if err := last.TryStart(); err == nil {
 		t.Fatal("the older build has opened an upgraded data directory")
 	}
-	awaitLog(t, last, "has format 10")
+	awaitLog(t, last, "has format 11")
 	first.Stop()
 	first.Start()
 	ring.Join(t, "old", harness.Options{Binary: old})

@@ -3,6 +3,7 @@ package lint
 // Rondo returns the rules of this repository. A new package gets a line in
 // Imports, a new dependency one in External; both are decisions.
 func Rondo() Rules {
+	tools := []string{"bench/...", "cluster/sim/...", "internal/test/...", "internal/tool/lint/...", "internal/migrate/..."}
 	return Rules{
 		Module: "github.com/rondokv/rondo",
 		Top: []string{
@@ -257,7 +258,7 @@ func Rondo() Rules {
 			{`\bSTYLE` + `\.md`, "is not in the repository: tell the fact"},
 			{`proxy\.` + `golang\.org|registry\.` + `npmjs|deb\.` + `debian\.org`, "names a registry"},
 		},
-		// Streams are the most demanding data type, so they show how far a type reaches into shared code.
+		// These are the most demanding data types, so they show how far a type reaches into shared code.
 		Features: []Feature{{
 			Name: "streams",
 			Own: []string{
@@ -267,7 +268,21 @@ func Rondo() Rules {
 			Names:    `[sS]tream`,
 			Texts:    `(?i)^(@?stream($|-)|x(ack|add|autoclaim|claim|del|group|info|len|pending|range|read|readgroup|revrange|setid|trim)\b)`,
 			Homonyms: []string{"cluster/gossip/...", "server/long.go"},
-			Tools:    []string{"bench/...", "cluster/sim/...", "internal/test/...", "internal/tool/lint/...", "internal/migrate/..."},
+			Tools:    tools,
+			MaxFiles: 10,
+		}, {
+			Name:     "JSON documents",
+			Own:      []string{"internal/jsonpath/...", "internal/jsonrows/...", "internal/jsonvalue/...", "resp/json.go", "server/command/json*.go", "server/json*.go"},
+			Names:    `^(Type|Sub|Cat)JSON|^JSONName$`,
+			Texts:    `(?i)^(@json$|json\.[a-z]|rejson)`,
+			Tools:    tools,
+			MaxFiles: 10,
+		}, {
+			Name:     "Bloom filters",
+			Own:      []string{"internal/bloom/...", "resp/bloom.go", "server/command/bloom*.go"},
+			Names:    `Bloom`,
+			Texts:    `(?i)^(@bloom$|bf\.[a-z]|mbbloom)`,
+			Tools:    tools,
 			MaxFiles: 10,
 		}},
 		MaxLines:   450,
