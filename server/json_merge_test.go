@@ -1,0 +1,56 @@
+package server
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+)
+
+// A merged document has hidden rows. Commands that write its rows again must neither show them nor change the order of members.
+func TestMergedJSONIsCopiedAsItShows(t *testing.T) {
+	for name, padding := range map[string]string{"packed": "", "rows": strings.Repeat("x", 3000)} {
+		t.Run(name, func(t *testing.T) {
+			w := newPatientTown(t, 2, 2)
+			c := w.servers[0].dialPatient()
+			atAll(c, `JSON.SET doc $ {"pad":"`+padding+`","replaced":{},"deleted":{}}`)
+			w.splitAndHeal(2, [2][]string{
+				{"JSON.SET doc $.z 1", "JSON.SET doc $.replaced.hidden 1", "JSON.DEL doc $.deleted"},
+				{"JSON.SET doc $.y 2", `JSON.SET doc $.replaced {"b":1,"a":2}`, "JSON.SET doc $.deleted.hidden 1"},
+			})
+			merged := `{"pad":"` + padding + `","replaced":{"b":1,"a":2},"z":1,"y":2`
+			c.want("OK", "RESTORE", "restored", "0", atAll(c, "DUMP doc").Str)
+			atAll(c, "COPY doc {doc}copied")
+			atAll(c, "RENAME doc renamed")
+			for _, key := range []string{"restored", "{doc}copied", "renamed"} {
+				atAll(c, "JSON.SET "+key+" $.deleted {}")
+				if got := atAll(c, "JSON.GET "+key).Str; got != merged+`,"deleted":{}}` {
+					t.Errorf("%s is %s", key, strings.Replace(got, padding, "", 1))
+				}
+			}
+		})
+	}
+}
+
+// Each new object makes its command ask for more rows. That must not start the whole operation again each time.
+func TestManyJSONObjectsInOneOperation(t *testing.T) {
+	const objects = 300
+	w := newPatientTown(t, 3, 3)
+	c, _ := w.dialFor("{c}")
+	for name, run := range map[string]way{"MULTI": inMulti, "script": inScript, "pipeline": inOnePipeline} {
+		key, want := "{c}"+name, `{"pad":"`+strings.Repeat("x", 3000)+`"`
+		atAll(c, "JSON.SET "+key+" $ "+want+"}")
+		var commands [][]string
+		for i := objects; i > 0; i-- {
+			commands = append(commands, []string{"JSON.SET", key, fmt.Sprint("$.m", i), `{"b":1,"a":2}`})
+			want += fmt.Sprintf(`,"m%d":{"b":1,"a":2}`, i)
+		}
+		before := w.rowsRead.Load()
+		run(c, commands...)
+		if rows := w.rowsRead.Load() - before; rows > 50*objects {
+			t.Errorf("%s reads %d rows", name, rows)
+		}
+		if got := atAll(c, "JSON.GET "+key).Str; got != want+"}" {
+			t.Errorf("%s leaves %s", name, got)
+		}
+	}
+}
