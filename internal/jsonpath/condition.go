@@ -42,22 +42,34 @@ type operand struct {
 	fromRoot bool
 }
 
-func (o operand) holds(e *Evaluator, current *jsonvalue.Value) bool {
-	_, matches := o.resolve(e, current)
-	return matches > 0
+// resolved is the matches of an operand.
+type resolved struct {
+	last    *jsonvalue.Value
+	matches int
 }
 
-func (o operand) resolve(e *Evaluator, current *jsonvalue.Value) (*jsonvalue.Value, int) {
-	if o.literal != nil {
-		return o.literal, 1
+func (o *operand) holds(e *Evaluator, current *jsonvalue.Value) bool {
+	return o.resolve(e, current).matches > 0
+}
+
+func (o *operand) resolve(e *Evaluator, current *jsonvalue.Value) resolved {
+	switch {
+	case o.literal != nil:
+		return resolved{o.literal, 1}
+	case !o.fromRoot:
+		return o.follow(e, current)
 	}
-	if o.fromRoot {
-		current = e.root
+	r, known := e.fromRoot[o]
+	if !known {
+		r = o.follow(e, e.root)
+		e.fromRoot[o] = r
 	}
-	var last *jsonvalue.Value
-	matches := 0
-	walk{e, o.steps, func(m Match) { last, matches = m.Value, matches+1 }}.from(Match{Value: current})
-	return last, matches
+	return r
+}
+
+func (o *operand) follow(e *Evaluator, start *jsonvalue.Value) (r resolved) {
+	walk{e, o.steps, func(m Match) { r = resolved{m.Value, r.matches + 1} }}.from(Match{Value: start})
+	return r
 }
 
 // comparison is false unless each side is exactly one value. The parser turns != into the negation of ==.
@@ -68,9 +80,9 @@ type comparison struct {
 }
 
 func (c *comparison) holds(e *Evaluator, current *jsonvalue.Value) bool {
-	a, lefts := c.left.resolve(e, current)
-	b, rights := c.right.resolve(e, current)
-	if lefts != 1 || rights != 1 || a.Len() != b.Len() || e.Visit(a) != nil || e.Visit(b) != nil {
+	left, right := c.left.resolve(e, current), c.right.resolve(e, current)
+	a, b := left.last, right.last
+	if left.matches != 1 || right.matches != 1 || a.Len() != b.Len() || e.Visit(a) != nil || e.Visit(b) != nil {
 		return false
 	}
 	if c.operator == "=~" {

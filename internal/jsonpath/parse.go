@@ -251,7 +251,7 @@ func (p *parser) condition() condition {
 	if left.literal != nil {
 		p.fail(p.at, "expected a comparison operator")
 	}
-	return left
+	return &left
 }
 
 func (p *parser) comparison(left operand, operator string) condition {

@@ -79,11 +79,12 @@ var (
 
 // Evaluator runs paths under one limit of work. The zero value is ready. After an error, every Select fails.
 type Evaluator struct {
-	root    *jsonvalue.Value
-	steps   int
-	matches int
-	err     error
-	pattern *pattern // the last one that came from a document
+	root     *jsonvalue.Value
+	fromRoot map[*operand]resolved // the operands that start at $, which are the same for every filtered value
+	steps    int
+	matches  int
+	err      error
+	pattern  *pattern // the last one that came from a document
 }
 
 // Select returns the matches of a path in document order. A union can select a value several times.
@@ -91,6 +92,9 @@ func (e *Evaluator) Select(p Path, root *jsonvalue.Value) ([]Match, error) {
 	e.root = root
 	if p.IsRoot() && e.err == nil {
 		return []Match{{Value: root}}, nil
+	}
+	if p.usesRoot {
+		e.fromRoot = map[*operand]resolved{}
 	}
 	var found []Match
 	walk{e, p.steps, func(m Match) {

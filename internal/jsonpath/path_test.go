@@ -100,6 +100,14 @@ func TestWorkIsLimited(t *testing.T) {
 	}
 }
 
+func TestFilterFollowsTheRootOnce(t *testing.T) {
+	const n = 1000
+	root, e := document(t, "["+strings.Repeat("1,", n)+`{"max":2}]`), new(Evaluator)
+	if matches, err := e.Select(mustParse(t, `$[?(@<$..max)]`), root); len(matches) != n || err != nil || e.steps > 10*n {
+		t.Errorf("%d matches in %d steps (%v)", len(matches), e.steps, err)
+	}
+}
+
 // FuzzPath checks that a path selects the same values in a document as in the subtree of its prefix.
 func FuzzPath(f *testing.F) {
 	for _, c := range selections() {
