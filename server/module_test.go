@@ -15,8 +15,8 @@ const listedModules = `[{"name" "ReJSON" "ver" :80000 "path" "" "args" []} {"nam
 
 // moduleKey has the commands that create and read the key k.
 type moduleKey struct {
-	typeName, category string
-	create, read       []string
+	typeName, category, event string
+	create, read              []string
 }
 
 // moduleKeys returns a document with n members and a filter with n items.
@@ -26,8 +26,8 @@ func moduleKeys(n int) []moduleKey {
 		members, items = append(members, fmt.Sprintf(`"m%d":{"b":1.0,"a":[1]}`, n-i)), append(items, fmt.Sprint("item", i))
 	}
 	return []moduleKey{
-		{"ReJSON-RL", "json", []string{"JSON.SET", "k", "$", "{" + strings.Join(members, ",") + "}"}, []string{"JSON.GET", "k"}},
-		{"MBbloom--", "bloom", append([]string{"BF.MADD", "k"}, items...), append([]string{"BF.MEXISTS", "k"}, items...)},
+		{"ReJSON-RL", "json", "json.set", []string{"JSON.SET", "k", "$", "{" + strings.Join(members, ",") + "}"}, []string{"JSON.GET", "k"}},
+		{"MBbloom--", "bloom", "bf.add", append([]string{"BF.MADD", "k"}, items...), append([]string{"BF.MEXISTS", "k"}, items...)},
 	}
 }
 
@@ -100,7 +100,7 @@ func TestCategoriesAndEventsOfModules(t *testing.T) {
 			c, listener := r.dial(r.forward), r.dial(r.forward)
 			listener.do("PSUBSCRIBE", "__key*")
 			c.do(k.create...)
-			listener.nextEvents("__keyspace@0__:k " + strings.ToLower(k.create[0]))
+			listener.nextEvents("__keyspace@0__:k " + k.event)
 			c.want("OK", "ACL", "SETUSER", "u", "~*", "+@"+k.category, "-@write")
 			for _, other := range moduleKeys(1) {
 				may := func(words []string) bool {

@@ -12,7 +12,7 @@ const disputedLen = 16378
 
 // portable reports whether Redis and Valkey read the payload of a whole value alike. Other values reach them as ordinary commands.
 func portable(v *rdb.Value) bool {
-	if v.Type == rdb.TypeJSON { // Kvrocks restores no document, and a server without the type would only call the payload malformed
+	if v.Type == rdb.TypeJSON { // a server without the type would only call the payload malformed
 		return false
 	}
 	if v.Stream == nil {

@@ -9,6 +9,8 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/rondokv/rondo/internal/migrate/scancopy"
+	"github.com/rondokv/rondo/internal/migrate/selection"
 	"github.com/rondokv/rondo/internal/test/harness"
 )
 
@@ -106,10 +108,14 @@ func TestModulesToKvrocksAndBack(t *testing.T) {
 	node := newSite(t, harness.StartRondo(t, harness.Options{}).Clients)
 	fillModules(node)
 	storyInto(node, startSource(t)).once(false, "the target lacks the JSON type", "--to-redis --skip-unsupported")
-	storyInto(node, kvrocks).once(false, `" in database 0: it is a Bloom filter`, "--to-redis --prefix filter")
-	out := storyInto(node, kvrocks)
-	out.once(true, "Compared 2 keys", "--to-redis --skip-unsupported")
+	storyInto(node, startSource(t)).once(false, `" in database 0: it is a Bloom filter`, "--to-redis --prefix filter")
+	out := storyInto(node, startSource(t))
+	out.once(true, "skipped: 2", "--to-redis --skip-unsupported --prefix filter")
 	out.expectSkipped("filter")
+
+	// Kvrocks stands in for a Redis with JSON. The command accepts no such target, so the test calls its copier.
+	_, err := scancopy.Run(t.Context(), open(t, node.url()), open(t, kvrocks.url()), scancopy.Options{Skip: func(selection.Unsupported) {}})
+	must(t, err)
 
 	kvrocks.do(0, "", "BF.ADD seen x")
 	back := newStory(t, kvrocks)
