@@ -44,9 +44,10 @@ func (r *replica) merge(from *replica) {
 	r.key.Recount(func(func([]byte, *object.ElementRow) bool) {})
 }
 
+// isRead reports whether a view has the stored version of a row, even if that is a tombstone.
 func isRead(refs []object.ElementRef, sub []byte) bool {
 	return slices.ContainsFunc(refs, func(e object.ElementRef) bool {
-		return e.Whole() || bytes.Equal(e.Sub, sub) || e.Run != nil && e.Run.Holds(sub)
+		return e.Whole() || bytes.Equal(e.Sub, sub) || e.Run != nil && e.Run.HasDeleted() && e.Run.Holds(sub)
 	})
 }
 

@@ -68,9 +68,10 @@ func appendSegment(sub []byte, name string) []byte {
 	return append(append(sub, hashedName), sum[:maxPlainName]...)
 }
 
-// subtree returns the range of a row and all rows under it.
+// subtree returns the range of a row and all rows under it. Its load must not skip tombstones: a write into the range has to take the
+// tombstone that it replaces out of the key's digest.
 func subtree(sub []byte) *object.Run {
-	return &object.Run{From: sub, To: append(sub[:len(sub):len(sub)], hashedName+1)}
+	return &object.Run{From: sub, To: append(sub[:len(sub):len(sub)], hashedName+1), Compared: true}
 }
 
 // appendHeader appends the part of a value before its text. REQUIRES: written is not before at.added.
