@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"encoding/binary"
 	"iter"
+	"math"
 	"slices"
 )
 
@@ -174,6 +175,7 @@ func (k *KeyState) Pack(most int, room *[]byte) bool {
 	if r.Packed == nil || r.hasPages(clear) {
 		return false
 	}
+	most = r.packLimit(most, clear)
 	size, all := k.changedBytes(), clear.Before(r.oldestElement()) // all: no element goes by a clear
 	switch {
 	case size == 0 && len(r.Packed) > 0 && all:
@@ -237,6 +239,16 @@ func (k *KeyState) Pack(most int, room *[]byte) bool {
 		r.HasElements, r.Packed, r.Summaries, r.Dead = false, nil, nil, nil
 	}
 	return true
+}
+
+// packLimit scales the limit of a pack for the kind of its elements. Twice the scaled limit fits the pack's length field.
+func (r *KeyRow) packLimit(most int, clear Stamp) int {
+	for i := range r.Summaries {
+		if s := &r.Summaries[i]; kinds[s.Kind].packScale > 1 && clear.Before(s.Latest) {
+			return max(most, min(most*int(kinds[s.Kind].packScale), math.MaxUint16/2))
+		}
+	}
+	return most
 }
 
 // staysUnder reports whether an element is to be packed as it was read. One that a clear covers may be in no summary any more.

@@ -60,6 +60,8 @@ type kindFacts struct {
 	rank   ranking
 	// slot is the index in KeyState.rankChange of a kind that has ranks. Two kinds of one type need different slots.
 	slot uint8
+	// packScale multiplies the limit of a Pack, for a kind whose keys are usually written and read whole. 0 counts as 1.
+	packScale uint8
 }
 
 // ranking is the order in which commands count the elements of a kind: to find the element at a place, or the number in a range.
@@ -82,7 +84,7 @@ var kinds = [256]kindFacts{
 	SubStreamEntry: {of: TypeStream, rank: rankedBySub},
 	SubStreamState: {of: TypeStream, byName: true, rank: rankedBySub, slot: 1},
 	SubStringPage:  {of: TypeString, byName: true},
-	SubJSONMember:  {of: TypeJSON, byName: true},
+	SubJSONMember:  {of: TypeJSON, byName: true, packScale: 8},
 	SubBloomLayer:  {of: TypeBloom, byName: true},
 	SubBloomBlock:  {of: TypeBloom, byName: true, union: true},
 }

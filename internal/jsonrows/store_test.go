@@ -164,3 +164,16 @@ func TestLimits(t *testing.T) {
 	r.must(set("x"))
 	r.expect(`{"a":"x"}`)
 }
+
+func TestSmallDocumentIsOneStoredRow(t *testing.T) {
+	for members, want := range map[int]bool{100: true, 400: false} {
+		r := newReplica(t)
+		r.do("$={}")
+		for i := range members {
+			r.do(fmt.Sprintf(`$.member%d="some short text"`, i))
+		}
+		if got := r.key.Pack(object.PackMax, new([]byte)); got != want {
+			t.Errorf("%d members: packed is %t", members, got)
+		}
+	}
+}
