@@ -54,6 +54,7 @@ var fromLater = []Command{
 		Name: "waitaof", Arity: 4,
 		Flags:      NoScript,
 		Categories: CatSlow | CatConnection,
+		Tips:       []string{"request_policy:all_shards", "response_policy:agg_min"},
 		Docs:       &Doc{Since: "7.2.0", Group: "generic", Args: "numlocal:integer numreplicas:integer timeout:integer"},
 	},
 	{ // of Valkey
@@ -72,6 +73,7 @@ var fromLater = []Command{
 		Name: "client|setinfo", Arity: 4,
 		Flags:      NoScript | Loading | Stale,
 		Categories: CatSlow | CatConnection,
+		Tips:       []string{"request_policy:all_nodes", "response_policy:all_succeeded"},
 		Docs:       &Doc{Since: "7.2.0", Group: "connection", Args: "attr(LIB-NAME=libname|LIB-VER=libver)"},
 	},
 	{
