@@ -90,6 +90,8 @@ func (w *replyWriter) emitLarge(v *resp.Value) {
 		w.flush()
 		w.write(unsafe.Slice(unsafe.StringData(v.Str), len(v.Str)))
 		w.buf = append(w.buf, '\r', '\n')
+	case v.Kind == resp.KindVersioned:
+		w.emitLarge(&v.Elems[w.proto-2])
 	case len(v.Elems) > 0:
 		w.buf = resp.AppendAggregate(w.buf, v.Kind, len(v.Elems), w.proto)
 		for i := range v.Elems {
