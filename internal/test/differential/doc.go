@@ -18,7 +18,8 @@
 // number make the same script every time.
 //
 // NewStreamEpoch makes epochs of stream commands. NewLaterEpoch makes epochs of
-// the commands that Redis 7.0 lacks, for Redis 8 and for Valkey.
+// the commands that Redis 7.0 lacks, for Redis 8 and for Valkey. NewRedis72Epoch
+// makes epochs for Redis 7.2, which has further reasons in redis72.go.
 //
 // NewLargeRound makes scripts of another kind: Lua scripts and transactions of up
 // to 120 reads and writes on collections of up to 3,000 elements.

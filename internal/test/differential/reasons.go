@@ -60,8 +60,8 @@ func unrepeatable() []Reason {
 		{Name: "client", Text: "what a server tells of a connection: ids, ports, ages", Match: func(e Exchange) bool {
 			return e.is("CLIENT ID", "CLIENT INFO", "CLIENT LIST") && e.sameKind()
 		}},
-		{Name: "hello", Text: "HELLO tells the connection's id, and the built-in modules", Match: func(e Exchange) bool {
-			return e.is("HELLO") && e.sameKind() && masked(e.Redis, "id", "modules").key() == masked(e.Rondo, "id", "modules").key()
+		{Name: "hello", Text: "HELLO has the connection's id, the version and the built-in modules", Match: func(e Exchange) bool {
+			return e.is("HELLO") && e.sameKind() && anonymous(e.Redis).key() == anonymous(e.Rondo).key()
 		}},
 	}
 }
@@ -73,7 +73,7 @@ func own() []Reason {
 			return e.is("INFO", "LASTSAVE", "SLOWLOG LEN", "SLOWLOG GET", "LATENCY LATEST", "LATENCY HISTOGRAM", "LATENCY DOCTOR", "LATENCY RESET", "MEMORY DOCTOR", "MEMORY STATS", "MEMORY USAGE") &&
 				e.sameKind()
 		}},
-		{Name: "modules", Text: "MODULE LIST names the modules whose types are built in", Rare: true, Match: func(e Exchange) bool {
+		{Name: "modules", Text: "MODULE LIST names the modules whose types are built in", Match: func(e Exchange) bool {
 			return e.is("MODULE LIST") && e.sameKind() && len(e.Rondo.Elems) == 2
 		}},
 		{Name: "topology", Text: "node ids, addresses and epochs", Match: func(e Exchange) bool {
@@ -90,6 +90,11 @@ func own() []Reason {
 			return e.is("COMMAND COUNT", "COMMAND LIST", "COMMAND DOCS") && e.sameKind()
 		}},
 	}
+}
+
+// anonymous is a reply to HELLO without the fields that any two servers may fill differently, and without more fields.
+func anonymous(r Reply, more ...string) Reply {
+	return masked(masked(r, "id", "version", "modules"), more...)
 }
 
 // masked is a map without the value of one field.
@@ -117,7 +122,7 @@ func deliberate() []Reason {
 			return e.Port == RingDefault && onAllKeys(e.Name) && e.sameKind()
 		}},
 		{Name: "ring-mode", Text: "HELLO on the default port of a ring has the mode cluster", Match: func(e Exchange) bool {
-			return e.Port == RingDefault && e.is("HELLO") && e.sameKind() && masked(masked(e.Redis, "id", "modules"), "mode").key() == masked(masked(e.Rondo, "id", "modules"), "mode").key()
+			return e.Port == RingDefault && e.is("HELLO") && e.sameKind() && masked(anonymous(e.Redis), "mode").key() == masked(anonymous(e.Rondo), "mode").key()
 		}},
 		{Name: "copies", Text: "WAIT on a ring of several counts the primary too", Match: func(e Exchange) bool {
 			return e.Port.onRing() && e.is("WAIT") && e.sameKind()
@@ -126,7 +131,7 @@ func deliberate() []Reason {
 			return e.Port == Cluster && e.is("EXEC") && strings.HasPrefix(e.Redis.Text, "CROSSSLOT ") && strings.HasPrefix(e.Rondo.Text, "EXECABORT ")
 		}},
 		{Name: "mode", Text: "HELLO of a node that is alone has the mode standalone", Match: func(e Exchange) bool {
-			return e.Port == Cluster && e.is("HELLO") && e.sameKind() && words(masked(masked(e.Redis, "id", "modules"), "mode")) == words(masked(masked(e.Rondo, "id", "modules"), "mode"))
+			return e.Port == Cluster && e.is("HELLO") && e.sameKind() && words(masked(anonymous(e.Redis), "mode")) == words(masked(anonymous(e.Rondo), "mode"))
 		}},
 		{Name: "undone", Text: "WATCH on a missing key does not notice a write that is undone before EXEC", Parts: true, Rare: true, Match: func(e Exchange) bool {
 			return e.is("EXEC") && e.Watching && e.Redis.Null && e.Rondo.isArray()
@@ -138,7 +143,7 @@ func deliberate() []Reason {
 			return e.is("EXEC") && e.Watching && e.Redis.isArray() && e.Rondo.Null
 		}},
 		{Name: "switch", Text: "HELLO within MULTI: all replies of EXEC are in the new protocol, in Redis those after HELLO", Rare: true, Match: func(e Exchange) bool {
-			return e.Switching && words(masked(masked(e.Redis, "id", "modules"), "mode")) == words(masked(masked(e.Rondo, "id", "modules"), "mode"))
+			return e.Switching && words(masked(anonymous(e.Redis), "mode")) == words(masked(anonymous(e.Rondo), "mode"))
 		}},
 		{Name: "later", Text: "DELEX and the conditions IFEQ and IFNE of SET came with Redis 8.4", Parts: true, Rare: true, Match: func(e Exchange) bool {
 			return e.Redis.isError() && (e.is("DELEX") || e.is("SET") && len(e.Args) > 3 && !e.Rondo.isError())

@@ -21,10 +21,10 @@ func TestRedis72(t *testing.T) {
 		redis := harness.StartRedisProgram(t, program, "--enable-debug-command", "yes", "--stream-node-max-entries", "1")
 		return &Pair{
 			Port: port, Redis: redis.Addr, Rondo: startSubject(t, port, redisLimits()...),
-			Timeout: time.Minute, Excused: map[string]int{}, Extra: redis72Reasons(),
+			Timeout: 10 * time.Second, Excused: map[string]int{}, Extra: redis72Reasons(),
 		}
 	}
 	commands := harness.Number(t, "DIFF_COMMANDS", allCommands, shortCommands) / 5
-	t.Run("commands", func(t *testing.T) { playEpochs(t, commands*4/5, start, NewEpoch) })
+	t.Run("commands", func(t *testing.T) { playEpochs(t, commands*4/5, start, NewRedis72Epoch) })
 	t.Run("streams", func(t *testing.T) { playEpochs(t, commands/5, start, NewStreamEpoch) })
 }
