@@ -1,0 +1,58 @@
+package server
+
+import (
+	"fmt"
+	"strconv"
+	"strings"
+	"testing"
+
+	"github.com/rondokv/rondo/resp"
+)
+
+func TestDeleteManyEntriesByPolicy(t *testing.T) {
+	const n = 300
+	ids := []string{"IDS", strconv.Itoa(n)}
+	for i := range n {
+		ids = append(ids, strconv.Itoa(i+1))
+	}
+	thirds := func(a, b, c string) string {
+		return fmt.Sprint(strings.Fields(strings.Repeat(a+" ", n/3) + strings.Repeat(b+" ", n/3) + strings.Repeat(c+" ", n/3)))
+	}
+	for _, nodes := range []int{1, 3} {
+		c := newTown(t, nodes, nodes).servers[0].dialPatient()
+		for i, run := range []way{plainly, inMulti, inScript} {
+			key := fmt.Sprint("{c}", i)
+			line := func(text string) []string { return strings.Fields(strings.ReplaceAll(text, " K", " "+key)) }
+			fillStream(c, key, n+1)
+			// The group h does not need the first third of the entries. The second third is pending in it, and the last third is unread.
+			plainly(c, line("XGROUP CREATE K g 0"), line("XGROUP CREATE K h 100"),
+				line("XREADGROUP GROUP g c STREAMS K >"), line("XREADGROUP GROUP h c COUNT 100 STREAMS K >"))
+			got := run(c, append(line("XACKDEL K g ACKED"), ids...), line("XLEN K"),
+				append(line("XDELEX K DELREF"), ids...), line("XLEN K"), line("XPENDING K h - + 1"))
+			want := fmt.Sprintf("[%s :201 %s :1 []]", thirds(":1", ":2", ":2"), thirds(":-1", ":1", ":1"))
+			if shown := show(resp.Array(got...)); shown != want {
+				t.Errorf("%d nodes, way %d: %s, want %s", nodes, i, shown, want)
+			}
+			if info := show(c.do("XINFO", "STREAM", key)); !strings.Contains(info, `"max-deleted-entry-id" "300-0"`) {
+				t.Errorf("%d nodes, way %d: %s", nodes, i, info)
+			}
+		}
+	}
+}
+
+func TestEventsOfDeletionsByPolicy(t *testing.T) {
+	r := newRig(t, func(o *Options) { o.Settings.KeyEvents = "Ktg" })
+	c, s := r.dial(r.forward), r.dial(r.forward)
+	fillStream(c, "s", 2)
+	c.do("XGROUP", "CREATE", "s", "g", "0")
+	c.do("XREADGROUP", "GROUP", "g", "c", "STREAMS", "s", ">")
+	s.do("PSUBSCRIBE", "__key*")
+	c.want("[:2]", "XDELEX", "s", "ACKED", "IDS", "1", "1")
+	c.want("[:1]", "XDELEX", "s", "IDS", "1", "1")
+	c.want("[:1]", "XACKDEL", "s", "g", "IDS", "1", "1") // only acknowledges
+	c.want("[:1]", "XACKDEL", "s", "g", "IDS", "1", "2")
+	c.want(":1", "DEL", "s")
+	for _, name := range []string{"xdel", "xdel", "del"} {
+		s.nextEvents("__keyspace@0__:s " + name)
+	}
+}
