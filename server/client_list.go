@@ -113,7 +113,7 @@ func (s *session) describe() clientInfo {
 // listening reports whether the client has subscribed to anything.
 func (c *clientInfo) listening() bool { return c.subs != [4]int32{} }
 
-// appendLine appends the line that Redis 7.0 shows, and lib-name and lib-ver of Redis 7.2 if the client has set them.
+// appendLine appends the line that Redis 7.2 shows.
 func (c *clientInfo) appendLine(b []byte) []byte {
 	m := &c.memory
 	b = fmt.Appendf(b, "id=%d addr=%s laddr=%s fd=%d name=%s", c.id, c.addr, c.laddr, m.fd, c.name)
@@ -122,13 +122,7 @@ func (c *clientInfo) appendLine(b []byte) []byte {
 	b = fmt.Appendf(b, " qbuf=%d qbuf-free=%d argv-mem=%d multi-mem=%d", m.query, m.room, m.args, m.multi)
 	b = fmt.Appendf(b, " rbs=0 rbp=0 obl=0 oll=0 omem=%d tot-mem=%d", m.output, m.total+m.args)
 	b = fmt.Appendf(b, " events=%s cmd=%s user=%s redir=%d resp=%d", m.events(), c.cmd, c.user, c.redir, c.proto)
-	if c.libName != "" {
-		b = fmt.Appendf(b, " lib-name=%s", c.libName)
-	}
-	if c.libVer != "" {
-		b = fmt.Appendf(b, " lib-ver=%s", c.libVer)
-	}
-	return append(b, '\n')
+	return fmt.Appendf(b, " lib-name=%s lib-ver=%s\n", c.libName, c.libVer)
 }
 
 // events returns what the connection waits for, as in Redis: r to read, w while a write is under way.

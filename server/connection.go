@@ -169,7 +169,7 @@ func helloCommand(s *session, _ *resp.Command, args [][]byte) resp.Value {
 	s.exec.Levels.SetOwn(consistency.Levels{})
 	return resp.Map(
 		resp.BulkString("server"), resp.BulkString("redis"),
-		resp.BulkString("version"), resp.BulkString(RedisVersion),
+		resp.BulkString("version"), resp.BulkString(ReportedVersion()),
 		resp.BulkString("proto"), resp.Int(int64(s.out.proto)),
 		resp.BulkString("id"), resp.Int(s.id),
 		resp.BulkString("mode"), resp.BulkString(s.mode.name()),

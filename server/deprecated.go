@@ -6,6 +6,11 @@ import (
 	"github.com/rondokv/rondo/server/script"
 )
 
+// RedisVersion is the version of Redis whose replies Rondo matches byte for byte.
+//
+// Deprecated: clients see ReportedVersion.
+const RedisVersion = "7.0.15"
+
 // SyncOldLibraries gets the function libraries in sync with a node of a version without a catalog. send sends a question to that node's
 // server. After nil, both nodes have the later set of libraries.
 //

@@ -26,7 +26,7 @@ func (s *Server) infoSources() info.Sources {
 	o, built := &s.opt, BuiltFrom()
 	src := info.Sources{
 		Program: info.Program{
-			Version: o.Version, RedisVersion: RedisVersion, Commit: built.Commit, Modified: built.Modified,
+			Version: o.Version, RedisVersion: ReportedVersion(), Commit: built.Commit, Modified: built.Modified,
 			ConfigFile: o.ConfigFile,
 		},
 		Node: o.Node, Keys: o.Keys, Topology: o.Topology, Replication: asFields(o.ReplicationInfo),

@@ -89,7 +89,7 @@ type Options struct {
 	// Keyspaces are the consistency levels of keys by prefix.
 	Keyspaces []KeyspaceRule
 
-	// Version is Rondo's version. Clients are told RedisVersion, which is fixed.
+	// Version is Rondo's version. Clients see ReportedVersion.
 	Version string
 	// ConfigFile is the path that INFO shows.
 	ConfigFile string
@@ -127,8 +127,8 @@ const defaultWaitingBytes = 256 << 20
 // LayoutOf returns the layout that keeps the keys of some databases in one slot each.
 func LayoutOf(dbs []uint8) command.Layout { return command.Layout(object.DBSetOf(dbs...)) }
 
-// RedisVersion is the version of Redis that clients are told. Some clients behave differently by version.
-const RedisVersion = "7.0.15"
+// ReportedVersion returns the version of Redis in INFO and HELLO. Libraries choose their commands by it.
+func ReportedVersion() string { return script.ReportedVersion() }
 
 // Figure is a named value for people and dashboards.
 type Figure struct{ Name, Value string }

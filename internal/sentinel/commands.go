@@ -169,7 +169,7 @@ func hello(s *session, args [][]byte) resp.Value {
 	s.proto = int(proto)
 	return resp.Map(
 		resp.BulkString("server"), resp.BulkString("redis"),
-		resp.BulkString("version"), resp.BulkString(server.RedisVersion),
+		resp.BulkString("version"), resp.BulkString(server.ReportedVersion()),
 		resp.BulkString("proto"), resp.Int(proto),
 		resp.BulkString("id"), resp.Int(s.id),
 		resp.BulkString("mode"), resp.BulkString("sentinel"),

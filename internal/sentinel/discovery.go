@@ -129,7 +129,7 @@ func info(s *session, args [][]byte) resp.Value {
 	var shown []string
 	for _, section := range []struct{ title, lines string }{
 		{"Server", fmt.Sprintf("redis_version:%s\nredis_mode:sentinel\nrun_id:%s\ntcp_port:%s\nuptime_in_seconds:%d\n",
-			server.RedisVersion, runID(o.Self), hostAndPort(o.Self.Sentinel)[1], time.Since(s.sentinel.conns.Started())/time.Second)},
+			server.ReportedVersion(), runID(o.Self), hostAndPort(o.Self.Sentinel)[1], time.Since(s.sentinel.conns.Started())/time.Second)},
 		{"Clients", fmt.Sprintf("connected_clients:%d\n", len(s.sentinel.openSessions()))},
 		{"Sentinel", fmt.Sprintf("sentinel_masters:1\nsentinel_tilt:0\nsentinel_tilt_since_seconds:-1\nsentinel_running_scripts:0\n"+
 			"sentinel_scripts_queue_length:0\nsentinel_simulate_failure_flags:0\nmaster0:name=%s,status=%s,address=%s,slaves=0,sentinels=%d\n",

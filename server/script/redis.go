@@ -7,11 +7,10 @@ import (
 	"github.com/rondokv/rondo/server/lua"
 )
 
-// Version is the version of Redis that scripts are told.
-const (
-	Version    = "7.0.15"
-	versionNum = 7<<16 | 0<<8 | 15
-)
+// ReportedVersion returns the version of Redis that scripts see.
+func ReportedVersion() string { return "7.2.11" }
+
+const versionNum = 7<<16 | 2<<8 | 11
 
 // openRedis makes the table redis. log may be nil.
 func openRedis(s *lua.State, b *bridge, log func(level int, text string)) {
@@ -38,7 +37,7 @@ func openRedis(s *lua.State, b *bridge, log func(level int, text string)) {
 	} {
 		s.SetField(t, c.name, lua.Int(c.n))
 	}
-	s.SetField(t, "REDIS_VERSION", lua.Literal(Version))
+	s.SetField(t, "REDIS_VERSION", lua.Literal(ReportedVersion()))
 }
 
 func errorTable(s *lua.State, text resp.Error) lua.Value {
