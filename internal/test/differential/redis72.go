@@ -26,6 +26,9 @@ func redis72Reasons() []Reason {
 			return e.is("OBJECT ENCODING") && e.Redis.Text == "listpack" && (e.Rondo.Text == "quicklist" || e.Rondo.Text == "intset")
 		}},
 		{Name: "huge-index", Text: "Redis 7.2 finds an element of a small list at an index beyond 32 bits", Parts: true, Match: hasHugeIndex},
+		{Name: "least-rank", Text: "Redis 7.2 refuses LPOS with the rank -2^63", Match: func(e Exchange) bool {
+			return e.is("LPOS") && slices.Contains(e.Args, "-9223372036854775808") && strings.HasPrefix(e.Redis.Text, "ERR value is out of range")
+		}},
 		{Name: "offset", Text: "ROLE: Redis 7.2 advances its offset even without replicas", Match: func(e Exchange) bool {
 			return e.is("ROLE") && masked(e.Redis, "master").key() == masked(e.Rondo, "master").key()
 		}},
