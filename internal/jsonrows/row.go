@@ -39,7 +39,7 @@ func (r Row) size() int { return len(r.Sub) + len(r.Value) + rowOverhead }
 // position orders the members of an object.
 type position struct {
 	added object.HLC // when a command added the member; 0 if it came with the root
-	index uint64     // among the members that this command wrote
+	index uint64     // orders the members that this command added to one object
 }
 
 func (p position) compare(q position) int {
