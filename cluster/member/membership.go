@@ -53,7 +53,7 @@ type Membership struct {
 	log    *slog.Logger
 	o      Options
 
-	upgrade upgrade
+	upgrade
 
 	keeper *keeper.Keeper
 	guard  *Guard
@@ -100,7 +100,8 @@ func New(c *State, o Options) (*Membership, error) {
 	}
 	m.met.Store(&c.met)
 	m.linked.Store(&map[object.NodeID]*atomic.Bool{})
-	if err := m.upgrade.load(c.store, c.Logger); err != nil {
+	m.seen = sources{&m.view, &m.links}
+	if err := m.loadLevel(c.store, c.Logger); err != nil {
 		return nil, err
 	}
 	if err := m.keep(); err != nil {
@@ -172,7 +173,7 @@ func (m *Membership) Connect(o peer.Options) error {
 	if err != nil {
 		return err
 	}
-	links.RequireLevel(m.FeatureLevel())
+	links.RequireLevel(m.level())
 	m.links.Store(links)
 	ctx, cancel := context.WithCancel(context.Background())
 	m.cancel = cancel
@@ -194,7 +195,7 @@ func (m *Membership) follow(ctx context.Context) {
 	failures := map[object.NodeID]uint64{}
 	search := search{since: time.Now()}
 	for {
-		m.upgrade.check(m.View(), m.Links())
+		m.checkLevel()
 		select {
 		case <-ctx.Done():
 			return
@@ -226,7 +227,7 @@ func (m *Membership) follow(ctx context.Context) {
 // Settle waits until all members are alive and linked, or ctx ends, so that the first clients find a complete ring.
 func (m *Membership) Settle(ctx context.Context) {
 	poll(ctx, func() bool { return m.complete() || m.guard.Err() != nil })
-	m.upgrade.check(m.View(), m.Links())
+	m.checkLevel()
 }
 
 // verifyFor bounds how long a starting node waits for its first link to a member that gossip shows alive.

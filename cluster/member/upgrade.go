@@ -21,10 +21,18 @@ const levelState = "feature-level"
 type upgrade struct {
 	store   Store
 	log     *slog.Logger
+	seen    sources
 	reached atomic.Uint32
 	mu      sync.Mutex // one call of raise at a time
 }
 
+// sources are the node's present ring and links. Each is nil at first.
+type sources struct {
+	view  *atomic.Pointer[RingView]
+	links *atomic.Pointer[peer.Links]
+}
+
+// level returns a level that every member has. It never falls, and nodes below it get no link.
 func (u *upgrade) level() wire.FeatureLevel { return wire.FeatureLevel(u.reached.Load()) }
 
 // record returns the node's id and the level.
@@ -33,8 +41,8 @@ func (u *upgrade) record(level wire.FeatureLevel) []byte {
 	return binary.BigEndian.AppendUint16(binary.BigEndian.AppendUint64(nil, uint64(id)), uint16(level))
 }
 
-// load reads the record. A damaged record counts as absent, and the next handshakes restore it.
-func (u *upgrade) load(store Store, log *slog.Logger) error {
+// loadLevel reads the record. A damaged record counts as absent, and the next handshakes restore it.
+func (u *upgrade) loadLevel(store Store, log *slog.Logger) error {
 	u.store, u.log = store, log
 	level, err := FeatureLevelOf(store)
 	u.reached.Store(uint32(level))
@@ -79,21 +87,19 @@ func (u *upgrade) raise(level wire.FeatureLevel, links *peer.Links) (raised bool
 	return true, nil
 }
 
-// FeatureLevel returns a level that every member has. It never falls, and nodes below it get no link.
-func (m *Membership) FeatureLevel() wire.FeatureLevel { return m.upgrade.level() }
-
 // Upgraded reports whether every member has wire.FeatureLevel3.
-func (m *Membership) Upgraded() bool { return m.FeatureLevel() >= wire.FeatureLevel3 }
+func (u *upgrade) Upgraded() bool { return u.level() >= wire.FeatureLevel3 }
 
 // OlderMembers reports that a member may be below wire.FeatureLevel4. It does not wait for the next periodic check, so a new cluster
 // has the level as soon as it has its links. The one call that raises the level syncs the store.
-func (m *Membership) OlderMembers() bool {
-	m.upgrade.check(m.View(), m.Links())
-	return m.FeatureLevel() < wire.FeatureLevel4
+func (u *upgrade) OlderMembers() bool {
+	u.checkLevel()
+	return u.level() < wire.FeatureLevel4
 }
 
-// check raises the level to the lowest that the handshakes have shown, among the members and the nodes that wait for admission.
-func (u *upgrade) check(view *RingView, links *peer.Links) {
+// checkLevel raises the level to the lowest that the handshakes have shown, among the members and the nodes that wait for admission.
+func (u *upgrade) checkLevel() {
+	view, links := u.seen.view.Load(), u.seen.links.Load()
 	if u.level() == wire.OwnFeatureLevel || view == nil || links == nil {
 		return
 	}

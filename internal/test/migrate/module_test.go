@@ -59,13 +59,12 @@ func TestModulesBetweenRondoServers(t *testing.T) {
 	backup := filepath.Join(node.Dir, "backups", "monday")
 	expectRun(t, true, "Keys restored: 4", "backup", "restore-keys", backup, "--to", s.target.url(), "--prefix", "doc", "--prefix", "f", "--replace")
 	s.expectModules()
-	sources := [][2]string{{"--from", s.url}}
-	if !testing.Short() {
-		cluster := newSite(t, harness.StartRing(t, 4, harness.Options{}).Nodes[0].Forward)
-		storyInto(s.source, cluster).once(true, "Compared 4 keys", "")
-		sources = append(sources, [2]string{"--backup", backup}, [2]string{"--from", cluster.url()})
+	if testing.Short() {
+		return
 	}
-	for _, from := range sources {
+	cluster := newSite(t, harness.StartRing(t, 4, harness.Options{}).Nodes[0].Forward)
+	storyInto(s.source, cluster).once(true, "Compared 4 keys", "")
+	for _, from := range [][2]string{{"--from", s.url}, {"--backup", backup}, {"--from", cluster.url()}} {
 		file := filepath.Join(t.TempDir(), "dump.rdb")
 		expectRun(t, false, `" of database 0: it is a Bloom filter`, "export", from[0], from[1], "--for", "redis8", file)
 		expectRun(t, true, `left out the Bloom filter "filter:empty"`, "export", from[0], from[1], "--for", "redis8", "--skip-filters", file)

@@ -263,7 +263,7 @@ func Rondo() Rules {
 			Name: "streams",
 			Own: []string{
 				"engine/stream/...", "cluster/rows/stream*.go", "cluster/rows/group.go", "resp/errors_group.go", "resp/rdb/stream.go", "resp/rdb/filewriter_stream.go",
-				"server/command/stream*.go", "server/command/payload_stream.go", "server/stream*.go",
+				"server/command/stream*.go", "server/command/payload_stream.go", "server/stream*.go", "resp/stream.go",
 			},
 			Names:    `[sS]tream`,
 			Texts:    `(?i)^(@?stream($|-)|x(ack|add|autoclaim|claim|del|group|info|len|pending|range|read|readgroup|revrange|setid|trim)\b)`,

@@ -1,5 +1,11 @@
 package main
 
+import (
+	"strings"
+
+	"github.com/rondokv/rondo/resp"
+)
+
 // flagConst names the constants of resp.Flags.
 var flagConst = map[string]string{
 	"write": "Write", "readonly": "ReadOnly", "denyoom": "DenyOOM", "module": "Module",
@@ -11,15 +17,15 @@ var flagConst = map[string]string{
 	"movablekeys": "MovableKeys", "allow_busy": "AllowBusy",
 }
 
-// categoryConst names the constants of resp.Categories.
-var categoryConst = map[string]string{
-	"@keyspace": "CatKeyspace", "@read": "CatRead", "@write": "CatWrite", "@set": "CatSet",
-	"@sortedset": "CatSortedSet", "@list": "CatList", "@hash": "CatHash",
-	"@string": "CatString", "@bitmap": "CatBitmap", "@hyperloglog": "CatHyperLogLog",
-	"@geo": "CatGeo", "@stream": "CatStream", "@pubsub": "CatPubSub", "@admin": "CatAdmin",
-	"@fast": "CatFast", "@slow": "CatSlow", "@blocking": "CatBlocking",
-	"@dangerous": "CatDangerous", "@connection": "CatConnection",
-	"@transaction": "CatTransaction", "@scripting": "CatScripting",
+// categoryConsts names the constants of resp.Categories.
+func categoryConsts() map[string]string {
+	consts := map[string]string{"@sortedset": "CatSortedSet", "@hyperloglog": "CatHyperLogLog", "@pubsub": "CatPubSub"}
+	for _, name := range resp.CategoryNames() {
+		if consts[name] == "" {
+			consts[name] = "Cat" + strings.ToUpper(name[1:2]) + name[2:]
+		}
+	}
+	return consts
 }
 
 // keyFlagConst names the constants of resp.KeyFlags.

@@ -48,7 +48,7 @@ func commandLiteral(c *resp.Command) string {
 	l.num("FirstKey", c.FirstKey)
 	l.num("LastKey", c.LastKey)
 	l.num("Step", c.Step)
-	l.constants("Categories", categoryConst, c.Categories.Names())
+	l.constants("Categories", categoryConsts(), c.Categories.Names())
 	l.strs("Tips", c.Tips)
 	if len(c.KeySpecs) > 0 {
 		var specs literal
