@@ -43,7 +43,13 @@ const everyCommand = `getbit page 40001; bitcount page; bitcount page -30000 -20
 	xadd x maxlen 500 * f v; xadd x 600-* f v; xtrim x minid 30; xdel x 5; xsetid x 900; xgroup create x new $ mkstream; xgroup setid x g $
 	xgroup destroy x g; xgroup createconsumer x g d; xgroup delconsumer x g c; xreadgroup group g d count 3 streams x >
 	xreadgroup group g c count 3 streams x 0; xack x g 5 50; xclaim x g d 0 5 50 idle 7; xautoclaim x g d 0 0 count 3; xpending x g
-	xpending x g - + 3 c; xinfo groups x; xinfo consumers x g`
+	xpending x g - + 3 c; xinfo groups x; xinfo consumers x g; xdelex x delref ids 2 5 50; xackdel x g acked ids 2 5 50
+	json.get j o a; json.mget j to $.o.n; json.type j o; json.resp j o; json.strlen j s; json.arrlen j a; json.objlen j o; json.objkeys j
+	json.arrindex j a 600; json.debug memory j o; json.set j o {"x":[]}; json.set j $ [1]; json.mset to $ {} to x 1 j o 2; json.del j o
+	json.merge j $ {"o":{"n":null},"a":{"x":1}}; json.forget j $.*; json.clear j o; json.toggle j t; json.strappend j s "x"; json.arrpop j a
+	json.numincrby j $..n 1; json.nummultby j o.n 2; json.numpowby j o.n 2; json.arrappend j a 1; json.arrinsert j a 0 1; json.arrtrim j a 1 1
+	bf.reserve to 0.01 9; bf.add bf v; bf.madd bf 5 v; bf.insert bf items 5 v; bf.exists bf 5; bf.mexists bf 5 v; bf.card bf; bf.info bf
+	bf.debug bf; bf.scandump bf 0; bf.loadchunk to CHUNK`
 
 // numbers repeats a pattern, with each number from first to last in place of #.
 func numbers(pattern string, first, last int) string {
@@ -65,6 +71,7 @@ func filled(t *testing.T, ms int64, first, last int) *partition {
 		"rpush l" + numbers("#", first, last), "sadd few" + numbers("#", last-1, last+1), "pfadd hll" + numbers("#", first, last),
 		fmt.Sprintf("setrange page %d end", 70*last), fmt.Sprint("setrange page 5000 text", last), fmt.Sprintf("set n %d ex 99", last),
 		fmt.Sprintf("geoadd geo 1 1 a %d 2 b", first), "hexpire h 99 fields 1 50", "xgroup create x g 0", "xreadgroup group g c count 300 streams x >",
+		fmt.Sprintf(`json.set j $ {"o":{"n":%d},"a":[0,%d],"t":true,"s":"%03000d"}`, first, last, 0), "bf.madd bf" + numbers("#", first, last),
 	} {
 		p.do(line)
 	}
@@ -120,6 +127,10 @@ func TestEveryCommandEvaluatedAgain(t *testing.T) {
 		args := words(line)
 		if i := slices.Index(args, "PAYLOAD"); i >= 0 {
 			args[i] = large.do("dump few").Str
+		}
+		if i := slices.Index(args, "CHUNK"); i >= 0 {
+			chunk := large.do("bf.scandump bf 0").Elems
+			args = append(args[:i], fmt.Sprint(chunk[0].Int), chunk[1].Str)
 		}
 		tested[factsOf(byteArgs(args)).Name] = true
 		if op, reply := s.parse(byteArgs(args)); op == nil && reply.IsError() {

@@ -19,8 +19,8 @@ const (
 // maxJSONOutput limits the memory that a command takes for its reply, and for copies of its arguments.
 const maxJSONOutput = 512 << 20
 
-// jsonRun is one evaluation of a JSON command. It edits a private copy of the document, and enforces the limits of the command. It keeps its
-// first error; later calls return harmless results, and nothing is stored.
+// jsonRun is one evaluation of a JSON command. It edits a private copy of the document, and enforces the limits of the command.
+// It keeps its first error; later calls return harmless results, and nothing is stored.
 type jsonRun struct {
 	m           *object.Mutation
 	root        *jsonvalue.Value // nil for a missing key

@@ -94,8 +94,8 @@ func jsonSetOverwrites(args [][]byte) bool {
 	return bad == "" && len(args) == 4 && len(path.Prefix()) == path.Len() && jsonrows.HasRow(path.Len())
 }
 
-// maxPlannedPatch is the length up to which JSON.MERGE reads only the members of its patch. For that the patch is parsed in advance, outside
-// the operation's memory budget.
+// maxPlannedPatch is the length up to which JSON.MERGE reads only the members of its patch. For that the patch is parsed in advance,
+// outside the operation's memory budget.
 const maxPlannedPatch = 256 << 10
 
 // parseJSONMerge: https://redis.io/commands/json.merge

@@ -189,7 +189,8 @@ func TestJSONOverwrites(t *testing.T) {
 	}
 }
 
-// FuzzModuleCommands runs lines of JSON and BF commands. A refusal changes nothing, the document stays valid, and the filter keeps its item.
+// FuzzModuleCommands runs lines of JSON and BF commands. A refusal changes nothing, the document stays valid,
+// and the filter keeps its item.
 func FuzzModuleCommands(f *testing.F) {
 	for _, name := range slices.Sorted(maps.Keys(jsonStories)) {
 		var script string
