@@ -59,7 +59,7 @@ func TestJSONRowsActAsOneValue(t *testing.T) {
 	primary, other := newPatientTown(t, 4, 3).dialFor("{c}")
 	asRows, asValue := strings.NewReplacer(" K", " {c}j", " R", " $"), strings.NewReplacer(" K", " twin", " R", " $[0]")
 	for _, c := range []*client{alone.dialPatient(), primary, other} {
-		for _, padding := range []int{0, 3000} { // packed, and with separate rows
+		for _, padding := range []int{0, 9000} { // packed, and with separate rows
 			start := `{"padding":"` + strings.Repeat("x", padding) + `"}`
 			c.want("OK", "JSON.SET", "{c}j", "$", start)
 			twin.want("OK", "JSON.SET", "twin", "$", "["+start+"]")
@@ -84,7 +84,7 @@ func TestJSONRowsActAsOneValue(t *testing.T) {
 func TestJSONOverSlots(t *testing.T) {
 	w := newPatientTown(t, 4, 3, func(o *Options) { o.Upgraded = func() bool { return true } })
 	for _, c := range []*client{newRig(t).dialPatient(), w.servers[0].dialPatient()} {
-		document := `{"o":{"n":1},"padding":"` + strings.Repeat("x", 3000) + `"}`
+		document := `{"o":{"n":1},"padding":"` + strings.Repeat("x", 9000) + `"}`
 		c.want("OK", "JSON.MSET", "a", "$", document, "b", "$", document)
 		c.want("OK", "JSON.MSET", "a", "$.o", `{"n":2}`, "b", "$.o", `{"m":3}`)
 		c.want("-ERR new objects must be created at the root", "JSON.MSET", "a", "$.o", "0", "none", "$.o", "0")

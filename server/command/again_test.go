@@ -71,7 +71,7 @@ func filled(t *testing.T, ms int64, first, last int) *partition {
 		"rpush l" + numbers("#", first, last), "sadd few" + numbers("#", last-1, last+1), "pfadd hll" + numbers("#", first, last),
 		fmt.Sprintf("setrange page %d end", 70*last), fmt.Sprint("setrange page 5000 text", last), fmt.Sprintf("set n %d ex 99", last),
 		fmt.Sprintf("geoadd geo 1 1 a %d 2 b", first), "hexpire h 99 fields 1 50", "xgroup create x g 0", "xreadgroup group g c count 300 streams x >",
-		fmt.Sprintf(`json.set j $ {"o":{"n":%d},"a":[0,%d],"t":true,"s":"%03000d"}`, first, last, 0), "bf.madd bf" + numbers("#", first, last),
+		fmt.Sprintf(`json.set j $ {"o":{"n":%d},"a":[0,%d],"t":true,"s":"%09000d"}`, first, last, 0), "bf.madd bf" + numbers("#", first, last),
 	} {
 		p.do(line)
 	}
