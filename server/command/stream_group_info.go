@@ -258,7 +258,7 @@ func parseInfoStreamFull(args [][]byte, db uint8) (Op, resp.Value) {
 		f.Add("groups", r.groupsInFull(s, most))
 		return resp.Map(f...)
 	}).withEntries()
-	o.readers[0].ExpectLength(most, true)
+	o.entryReader(0).ExpectLength(most, true)
 	o.reads = o.appendReaders(nil)
 	return o, resp.Value{}
 }

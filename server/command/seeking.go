@@ -1,0 +1,392 @@
+package command
+
+import (
+	"bytes"
+	"cmp"
+	"slices"
+
+	"github.com/rondokv/rondo/engine/object"
+	"github.com/rondokv/rondo/resp"
+)
+
+// seeking is an operation that learns from rows which rows it needs next. Its eval asks a keyRows for them. Where the view lacks any, the
+// result is discarded, the rows are loaded, and eval runs again. The read set is what the last run has asked for.
+//
+// The operation is Open, so a standalone node loads as it goes. In a cluster the coordinator learns the read set from its own rows, and
+// the replicas are asked once.
+type seeking struct {
+	tally
+	keys []object.KeyRef
+	eval func(s *seeking) resp.Value
+
+	reads   []object.ElementRef
+	readers []rowReader // by key, if the type has a reader of its own
+	rows    map[namedElement]soughtRow
+	round   int // counts the runs of eval
+
+	// Of one run of eval.
+	in     *object.Input
+	v      *object.View
+	m      *object.Mutation
+	used   []object.ElementRef // the next reads
+	lacks  []object.ElementRef // those of used that the view does not have
+	ranges []soughtRange
+	writes []object.Change
+	events []soughtEvent
+	shown  int // the bytes of the entries in the reply
+
+	inView, inReads runFinder
+}
+
+// rowReader keeps a part of the read set of one key.
+type rowReader interface {
+	Reads(dst []object.ElementRef, key int) []object.ElementRef
+}
+
+// runFinder searches a list of runs. An operation looks for its runs in the order in which it has asked for them, so the search of a long
+// list continues at the previous match.
+type runFinder struct{ at int }
+
+// find returns an index below n that matches, or -1.
+func (f *runFinder) find(n int, matches func(i int) bool) int {
+	if n <= manyLoads {
+		f.at = 0
+	}
+	for step := range n {
+		if i := (f.at + step) % n; matches(i) {
+			f.at = i
+			return i
+		}
+	}
+	return -1
+}
+
+// soughtRow is what is known of a row by its name.
+type soughtRow struct {
+	asked   int // the last round that has read it by name
+	written int // the last round that has changed it
+	write   int // where that change is in writes
+}
+
+// soughtRange is a range of which the view has every live row. If it is exact, the view has the deleted rows too.
+type soughtRange struct {
+	key   int
+	span  object.Span
+	exact bool
+}
+
+type soughtEvent struct {
+	key  int
+	name string
+}
+
+// newSeeking returns an operation on one key.
+func newSeeking(key []byte, db uint8, eval func(r keyRows) resp.Value) *seeking {
+	return seekingKeys([]object.KeyRef{{DB: db, Name: key}}, func(s *seeking) resp.Value { return eval(keyRows{s, 0}) })
+}
+
+func seekingKeys(keys []object.KeyRef, eval func(s *seeking) resp.Value) *seeking {
+	return &seeking{keys: keys, eval: eval, rows: make(map[namedElement]soughtRow), round: 1}
+}
+
+// expect puts a row of each key into the first read set.
+func (s *seeking) expect(sub []byte) *seeking {
+	for key := range s.keys {
+		s.rows[namedElement{key, string(sub)}] = soughtRow{asked: s.round}
+		s.reads = append(s.reads, object.ElementRef{Key: key, Sub: sub})
+	}
+	return s
+}
+
+func (s *seeking) appendReaders(dst []object.ElementRef) []object.ElementRef {
+	for key := range s.readers {
+		dst = s.readers[key].Reads(dst, key)
+	}
+	return dst
+}
+
+// sharesRows implements rowSharer: the commands on a key begin at the same rows.
+func (*seeking) sharesRows() {}
+
+// Reads implements Op.
+func (s *seeking) Reads() object.ReadSet {
+	return object.ReadSet{Keys: s.keys, Elements: s.reads, Open: true, Confined: true}
+}
+
+// Eval implements Op.
+func (s *seeking) Eval(in *object.Input, v *object.View, m *object.Mutation) resp.Value {
+	s.beginLookups()
+	for i := range v.Keys {
+		s.addLookup(&v.Keys[i])
+	}
+	s.in, s.v, s.m = in, v, m
+	defer func() { s.in, s.v, s.m, s.writes = nil, nil, nil, nil }()
+	for {
+		s.round++
+		s.used = make([]object.ElementRef, 0, len(s.reads)+4) // the driver may still hold reads
+		s.lacks, s.ranges, s.writes, s.events = s.lacks[:0], s.ranges[:0], s.writes[:0], s.events[:0]
+		s.shown, s.inView, s.inReads = 0, runFinder{}, runFinder{}
+		reply := s.eval(s)
+		if s.reads = s.appendReaders(s.used); len(s.reads) > manyLoads {
+			slices.SortStableFunc(s.reads, namesFirst)
+		}
+		if !s.lacking() {
+			if !reply.IsError() && m.Fits(s.shown+len(s.writes)*changeCost) {
+				s.commit()
+			}
+			return reply
+		}
+		if in.Load == nil || len(s.lacks) > manyLoads || in.Load(&object.ReadSet{Keys: s.keys, Elements: s.lacks}) != nil {
+			m.ReadMore()
+			return resp.Value{}
+		}
+	}
+}
+
+// manyLoads is the number of rows from which a new view is cheaper than adding each row to the old view.
+const manyLoads = 64
+
+// namesFirst is the order in which a load appends each named row to the view.
+func namesFirst(a, b object.ElementRef) int {
+	if a.Run != nil || b.Run != nil {
+		return cmp.Compare(len(b.Sub), len(a.Sub))
+	}
+	return cmp.Or(a.Key-b.Key, bytes.Compare(a.Sub, b.Sub))
+}
+
+// lacking reports whether the view has lacked rows in this run of eval. What was read since then may be wrong, so eval should return.
+func (s *seeking) lacking() bool { return len(s.lacks) > 0 }
+
+func (s *seeking) commit() {
+	for key := range s.keys {
+		if k := &s.v.Keys[key]; k.Mixed() && slices.ContainsFunc(s.writes, func(c object.Change) bool { return c.Key == key }) {
+			dropOthers(s.m, key, k)
+		}
+	}
+	s.m.Changes = append(s.m.Changes, s.writes...)
+}
+
+// notifySought is the notifier of a seeking operation.
+func notifySought(o *noting, ts []touch) {
+	for i := range ts {
+		o.appear(&ts[i])
+	}
+	for _, e := range Inner(o.Op).(*seeking).events {
+		o.add(o.class, e.name, &ts[e.key])
+	}
+}
+
+// keyRows reads and writes the elements of one key of a seeking operation. Reads show the writes before them.
+type keyRows struct {
+	*seeking
+	key int
+}
+
+func (r keyRows) state() *object.KeyState { return &r.v.Keys[r.key] }
+
+func (r keyRows) notify(event string) { r.events = append(r.events, soughtEvent{r.key, event}) }
+
+// get returns a live element.
+func (r keyRows) get(sub []byte) (value []byte, found bool) {
+	row := r.rows[namedElement{r.key, string(sub)}]
+	if row.written == r.round {
+		c := &r.writes[row.write]
+		return c.Bytes, c.SetElement
+	}
+	if row.asked != r.round && !r.inRange(sub, false) {
+		r.rows[namedElement{r.key, string(sub)}] = r.ask(sub, row)
+	}
+	return r.state().Element(sub)
+}
+
+// ask reads a row by its name.
+func (r keyRows) ask(sub []byte, row soughtRow) soughtRow {
+	ref := object.ElementRef{Key: r.key, Sub: sub}
+	if r.used = append(r.used, ref); row.asked != r.round-1 {
+		r.lacks = append(r.lacks, ref)
+	}
+	row.asked = r.round
+	return row
+}
+
+func (r keyRows) inRange(sub []byte, exactly bool) bool {
+	for _, in := range r.ranges {
+		if in.key != r.key || !in.span.Has(sub) {
+			continue
+		}
+		if !exactly || in.exact {
+			return true
+		}
+		if _, loaded := r.state().FindElement(sub); loaded {
+			return true
+		}
+	}
+	return false
+}
+
+func (r keyRows) set(sub, value []byte) {
+	r.change(object.Change{Key: r.key, SetElement: true, Sub: sub, Bytes: value})
+}
+
+func (r keyRows) drop(sub []byte) { r.change(object.Change{Key: r.key, DropElement: true, Sub: sub}) }
+
+// change replaces an earlier change of the same row. The stored version is read even if it is deleted, since the key's summary counts it.
+func (r keyRows) change(c object.Change) {
+	name := namedElement{r.key, string(c.Sub)}
+	row := r.rows[name]
+	if row.written == r.round {
+		r.writes[row.write] = c
+		return
+	}
+	if row.asked != r.round && !r.inRange(c.Sub, true) {
+		row = r.ask(c.Sub, row)
+	}
+	row.written, row.write = r.round, len(r.writes)
+	r.rows[name], r.writes = row, append(r.writes, c)
+}
+
+// all returns the live elements of a span.
+func (r keyRows) all(span object.Span) []element {
+	return r.scan(object.Run{From: span.Lo, To: span.Hi})
+}
+
+// scan returns the live elements of a run, in its order. The name of each is its sub.
+func (r keyRows) scan(run object.Run) []element {
+	found, ok := r.stored(&run)
+	if !ok {
+		return nil
+	}
+	changed := false
+	for i := range r.writes {
+		if c := &r.writes[i]; c.Key == r.key && run.Holds(c.Sub) {
+			found, changed = append(found, element{name: c.Sub}), true
+		}
+	}
+	if !changed {
+		return found
+	}
+	slices.SortFunc(found, func(a, b element) int { return bytes.Compare(a.name, b.name) })
+	found = slices.CompactFunc(found, func(a, b element) bool { return bytes.Equal(a.name, b.name) })
+	live := found[:0]
+	for _, e := range found {
+		if e.value, ok = r.get(e.name); ok {
+			live = append(live, e)
+		}
+	}
+	if run.Last {
+		slices.Reverse(live)
+	}
+	if run.Most > 0 {
+		live = live[:min(run.Most, len(live))]
+	}
+	return live
+}
+
+// stored is scan without the operation's own writes. It reads one more element for each that the operation has dropped.
+func (r keyRows) stored(wanted *object.Run) (found []element, ok bool) {
+	if bytes.Compare(wanted.From, wanted.To) >= 0 {
+		return nil, true
+	}
+	run := new(*wanted)
+	for i := 0; i < len(r.writes) && run.Most > 0; i++ {
+		if c := &r.writes[i]; c.DropElement && c.Key == r.key && run.Holds(c.Sub) {
+			run.Most++
+		}
+	}
+	ref := object.ElementRef{Key: r.key, Run: run}
+	r.used = append(r.used, ref)
+	k := r.state()
+	if r.seesAllOf(run) {
+		return r.within(run, &object.Run{From: run.From, To: run.To})
+	}
+	r.inView.find(len(k.Runs), func(i int) bool {
+		found, ok = r.within(run, &k.Runs[i])
+		return ok
+	})
+	if ok {
+		return found, true
+	}
+	r.lacks = append(r.lacks, ref)
+	return nil, false
+}
+
+// count returns how many elements live in a span, without reading them. It does not see the operation's own writes.
+func (r keyRows) count(span object.Span) (n int64) {
+	k, run := r.state(), &object.Run{From: span.Lo, To: span.Hi, Tally: true}
+	ref := object.ElementRef{Key: r.key, Run: run}
+	if r.used = append(r.used, ref); r.seesAllOf(run) {
+		for range k.InRun(run) {
+			n++
+		}
+		return n
+	}
+	i := r.inView.find(len(k.Runs), func(i int) bool { return sameRun(&k.Runs[i], run) })
+	if i < 0 {
+		r.lacks = append(r.lacks, ref)
+		return 0
+	}
+	n = int64(k.Runs[i].Live)
+	at, _ := k.FindElement(span.Lo)
+	for ; at < len(k.Elements) && run.Holds(k.Elements[at].Sub); at++ { // other replicas may have sent newer rows
+		switch e := &k.Elements[at]; {
+		case !e.Dirty() || e.Lived() == k.Shows(&e.Row):
+		case e.Lived():
+			n--
+		default:
+			n++
+		}
+	}
+	return n
+}
+
+// seesAllOf reports whether the view has all elements of the key, and the replicas were asked about a run.
+func (r keyRows) seesAllOf(run *object.Run) bool {
+	return r.state().SeesAll() && r.inReads.find(len(r.reads), func(i int) bool { return r.reads[i].Key == r.key && sameRun(r.reads[i].Run, run) }) >= 0
+}
+
+// cover reads all rows of a range in which few are expected, so that the rows of needed, a part of it, need not be read by name.
+// Concurrent operations may shift needed within the range.
+func (r keyRows) cover(needed, all object.Span) {
+	k := r.state()
+	if k.SeesAll() {
+		return
+	}
+	ref := object.ElementRef{Key: r.key, Run: &object.Run{From: all.Lo, To: all.Hi, Compared: true}}
+	r.used = append(r.used, ref)
+	for i := range k.Runs {
+		if have := &k.Runs[i]; !have.OfAll() && bytes.Compare(have.From, needed.Lo) <= 0 && bytes.Compare(have.To, needed.Hi) >= 0 {
+			r.ranges = append(r.ranges, soughtRange{r.key, needed, have.HasDeleted()})
+			return
+		}
+	}
+	r.lacks = append(r.lacks, ref)
+}
+
+func sameRun(a, b *object.Run) bool {
+	return a != nil && a.Most == b.Most && a.Last == b.Last && a.Tally == b.Tally && bytes.Equal(a.From, b.From) && bytes.Equal(a.To, b.To)
+}
+
+// within answers a run from a range that the view has; false if that range is too short.
+func (r keyRows) within(run, have *object.Run) (found []element, ok bool) {
+	begins, ends := bytes.Compare(have.From, run.From) <= 0, bytes.Compare(have.To, run.To) >= 0
+	if have.OfAll() || run.Last && !ends || !run.Last && !begins {
+		return nil, false
+	}
+	part := object.Run{From: object.MaxKey(run.From, have.From), To: object.MinKey(run.To, have.To), Last: run.Last}
+	ok = begins && ends
+	for sub, value := range r.state().InRun(&part) {
+		if found = append(found, element{sub, value}); len(found) != run.Most {
+			continue
+		}
+		if ok = true; run.Last {
+			part.From = sub
+		} else {
+			part.To = append(slices.Clip(sub), 0)
+		}
+		break
+	}
+	if ok {
+		r.ranges = append(r.ranges, soughtRange{r.key, object.Span{Lo: part.From, Hi: part.To}, have.HasDeleted()})
+	}
+	return found, ok
+}
