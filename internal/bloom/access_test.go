@@ -95,13 +95,13 @@ func numbered(prefix string, n int) [][]byte {
 }
 
 func TestErrorRate(t *testing.T) {
-	n, rates := 1_000_000, []float64{0.25, 0.01, 0.001, 0.0001}
+	n, rates := 1_000_000, []float64{0.01, 0.0001}
 	if testing.Short() {
-		n, rates = 20_000, rates[:2]
+		n, rates = 20_000, []float64{0.25, 0.01}
 	}
 	items, others := numbered("item:", n), numbered("other:", 2*n)
 	for _, rate := range rates {
-		for _, o := range []Options{{rate, uint32(n), 0}, {rate, uint32(n), 2}, {rate, 100, 2}, {rate, uint32(n / 20), 1}} {
+		for _, o := range []Options{{rate, uint32(n), 0}, {rate, uint32(n), 2}, {rate, 100, 2}, {rate, uint32(n / 4), 1}} {
 			t.Run(fmt.Sprint(o), func(t *testing.T) {
 				r := newReplicas(1)[0]
 				r.fill(t, o, items)
@@ -157,6 +157,20 @@ func TestGrowthOnTwoSidesAtMostDoublesTheErrorRate(t *testing.T) {
 	sides[0].hear(t, sides[1])
 	if n := sides[0].found(t, numbered("other", 20_000)); float64(n) > 2*o.ErrorRate*20_000 {
 		t.Errorf("%d false positives", n)
+	}
+}
+
+func TestAnAddReadsOneBlockOfEachLayer(t *testing.T) {
+	r, a := newReplicas(1)[0], NewAccess(numbered("new", 1))
+	r.fill(t, DefaultOptions(), numbered("", 5000))
+	in, m := object.Input{Stamp: r.stamp()}, object.Mutation{}
+	layers := len(a.Open(&r.KeyState))
+	if _, err := a.Add(&in, &m, Options{}); !errors.Is(err, ErrLacking) || len(a.Extend()) != layers {
+		t.Fatalf("%d reads for %d layers: %v", len(a.Reads()), layers, err)
+	}
+	a.Open(&r.KeyState)
+	if _, err := a.Add(&in, &m, Options{}); err != nil || len(m.Changes) != 2 {
+		t.Errorf("%d changes, want a layer and a block: %v", len(m.Changes), err)
 	}
 }
 

@@ -16,6 +16,9 @@ func sealed(body string) string { return string(rdb.AppendFooter([]byte(body), 0
 func TestPayloadsOfEachType(t *testing.T) {
 	r := startRedis(t)
 	for _, x := range everyType {
+		if x.name == "bloom" {
+			continue // only Rondo can load its filters
+		}
 		s := newStore(t)
 		s.do(words(x.set)...)
 		r.do("RESTORE", "k", "0", s.do("DUMP", "k").Str, "REPLACE")

@@ -21,6 +21,7 @@ var everyType = []struct{ name, set, show, shown, change string }{
 	{"sortedset", "ZADD k 2 a 1 b", "ZRANGE k 0 -1 WITHSCORES", "*4 $1 b $1 1 $1 a $1 2", "ZREM k b"},
 	{"list", "RPUSH k a b", "LRANGE k 0 -1", "*2 $1 a $1 b", "RPOP k"},
 	{"stream", "XADD k 1 a b", "XRANGE k - +", "*1 *2 $3 1-0 *2 $1 a $1 b", "XDEL k 1"},
+	{"bloom", "BF.MADD k a b", "BF.MEXISTS k a b c", "*3 :1 :1 :0", "BF.ADD k c"},
 }
 
 // wholeKeys are the commands on keys of any type. MAKE makes k, SHOWN is the reply of SHOW k, TYPE that of TYPE k.
@@ -133,8 +134,11 @@ func eachType(t *testing.T, text string, fn func(t *testing.T, text string)) {
 
 // typeWord is what TYPE answers.
 func typeWord(category string) string {
-	if category == "sortedset" {
+	switch category {
+	case "sortedset":
 		return "zset"
+	case "bloom":
+		return "MBbloom--"
 	}
 	return category
 }
@@ -146,6 +150,9 @@ func TestWholeKeysOfEachType(t *testing.T) {
 func TestWholeKeysOfEachTypeInRedis(t *testing.T) {
 	r := startRedis(t)
 	eachType(t, wholeKeys, func(t *testing.T, text string) {
+		if strings.Contains(text, "BF.") {
+			return // Redis 7 lacks the type
+		}
 		r.do("FLUSHALL")
 		compare(t, text, r.do)
 	})
@@ -192,8 +199,8 @@ func TestWatchOfEachType(t *testing.T) {
 var wanting = map[string]string{
 	"sintercard": "1 k", "sort": "k", "sort_ro": "k", "zunion": "1 k", "zinter": "1 k", "zdiff": "1 k", "zintercard": "1 k", "zmpop": "1 k min", "bzmpop": "1 1 k min",
 	"zunionstore": "to 1 k", "zinterstore": "to 1 k", "zdiffstore": "to 1 k", "zrangestore": "to k 0 -1",
-	"msetex": "1 k 1",
-	"lmpop":  "1 k LEFT", "blmpop": "1 1 k LEFT", "blmove": "k k LEFT RIGHT 1", "lmove": "k k LEFT RIGHT", "linsert": "k BEFORE 1 1",
+	"msetex": "1 k 1", "bf.reserve": "k 0.1 1", "bf.insert": "k ITEMS 1",
+	"lmpop": "1 k LEFT", "blmpop": "1 1 k LEFT", "blmove": "k k LEFT RIGHT 1", "lmove": "k k LEFT RIGHT", "linsert": "k BEFORE 1 1",
 	"xread": "STREAMS k 1", "xreadgroup": "GROUP g c STREAMS k >", "xtrim": "k MAXLEN 1",
 	"zlexcount": "k - +", "zrangebylex": "k - +", "zrevrangebylex": "k + -", "zremrangebylex": "k - +",
 }

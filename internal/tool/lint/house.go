@@ -95,7 +95,7 @@ func Rondo() Rules {
 			"cluster/internal/leftover": {"cluster/internal/view", "cluster/dynamo", "cluster/internal/inventory", "cluster/ring", "cluster/rows", "engine/object"},
 
 			"cluster/span": {"cluster/dynamo", "cluster/quorum", "cluster/wire", "engine/object"},
-			"cluster/sim":  {"internal/jsonrows", "internal/jsonvalue", "cluster/internal/audit", "cluster/internal/load", "cluster/internal/inventory", "internal/sickness", "cluster/internal/envelope", "cluster/internal/multiread", "cluster/internal/recovery", "cluster/internal/home", "cluster/internal/journal", "cluster/merkle", "internal/route", "cluster/span", "engine/stream", "cluster/receipt", "cluster/register", "cluster/dynamo", "cluster/rows", "cluster/elementcache", "cluster/epoch", "cluster/paxos", "cluster/hlc", "cluster/ring", "cluster/rollback", "cluster/quorum", "cluster/turn", "cluster/wire", "engine/object", "engine/memstore"},
+			"cluster/sim":  {"internal/bloom", "internal/jsonrows", "internal/jsonvalue", "cluster/internal/audit", "cluster/internal/load", "cluster/internal/inventory", "internal/sickness", "cluster/internal/envelope", "cluster/internal/multiread", "cluster/internal/recovery", "cluster/internal/home", "cluster/internal/journal", "cluster/merkle", "internal/route", "cluster/span", "engine/stream", "cluster/receipt", "cluster/register", "cluster/dynamo", "cluster/rows", "cluster/elementcache", "cluster/epoch", "cluster/paxos", "cluster/hlc", "cluster/ring", "cluster/rollback", "cluster/quorum", "cluster/turn", "cluster/wire", "engine/object", "engine/memstore"},
 			"cluster": {
 				"internal/sickness", "cluster/internal/...",
 				"cluster/span", "cluster/keyspace", "cluster/maintain", "cluster/ask", "cluster/keeper", "cluster/codec", "cluster/catalog", "cluster/conflict", "cluster/dynamo", "cluster/rows", "cluster/elementcache", "cluster/epoch", "cluster/evict", "cluster/hlc", "cluster/pubsub", "cluster/receipt", "cluster/register", "cluster/ring", "cluster/quorum", "cluster/turn", "cluster/wire",
@@ -103,7 +103,7 @@ func Rondo() Rules {
 			},
 
 			"server/causal":      {"cluster/codec", "resp", "engine/object"},
-			"server/command":     {"internal/jsonrows", "internal/jsonpath", "internal/jsonvalue", "server/rights", "engine/geo", "engine/hll", "engine/stream", "server/causal", "cluster/codec", "cluster/rows/draft", "resp", "resp/rdb", "engine/object"},
+			"server/command":     {"internal/bloom", "internal/jsonrows", "internal/jsonpath", "internal/jsonvalue", "server/rights", "engine/geo", "engine/hll", "engine/stream", "server/causal", "cluster/codec", "cluster/rows/draft", "resp", "resp/rdb", "engine/object"},
 			"server/script":      {"server/lua", "server/lua/cjson", "server/lua/cmsgpack", "server/lua/corelib", "server/lua/stringlib", "server/lua/structlib", "server/lua/syntax", "server/command", "cluster/catalog", "resp", "resp/rdb", "engine/object"},
 			"server/stats":       {"resp"},
 			"server/topology":    {"internal/sickness", "resp", "engine/object"},
@@ -185,6 +185,7 @@ func Rondo() Rules {
 			"internal/reach":             {"cluster/quorum", "cluster/ring"},
 			"internal/jsonvalue":         {},
 			"internal/jsonpath":          {"internal/jsonvalue"},
+			"internal/bloom":             {"engine/object"},
 			"internal/jsonrows":          {"cluster/codec", "engine/object", "internal/jsonvalue"},
 			"internal/loglimit":          {},
 			"internal/route":             {"cluster/quorum"},
@@ -223,7 +224,7 @@ func Rondo() Rules {
 			"github.com/prometheus/client_model":  {"server"},
 			"github.com/cespare/xxhash":           {"engine/lookup"},
 			"github.com/dchest/siphash":           {"engine/object", "cluster/merkle"},
-			"github.com/zeebo/xxh3":               {"internal/tier", "server/command"},
+			"github.com/zeebo/xxh3":               {"internal/bloom", "internal/tier", "server/command"},
 			"github.com/klauspost/compress":       {"cluster/wire", "cluster/peer", "internal/migrate/dumpfile"},
 			"github.com/mikelolasagasti/xz":       {"internal/migrate/dumpfile"},
 			"github.com/pierrec/lz4":              {"internal/migrate/dumpfile"},
@@ -245,7 +246,7 @@ func Rondo() Rules {
 			"engine/object", "resp", "server/causal", "server/rights", "server/command", "cluster/dynamo", "cluster/rows", "cluster/rows/draft", "cluster/internal/inventory", "cluster/internal/load", "cluster/internal/batch", "cluster/internal/audit", "cluster/internal/journal",
 			"cluster/ring", "cluster/quorum", "cluster/merkle", "cluster/paxos", "cluster/wire", "cluster/epoch", "resp/rdb",
 			"cluster/codec", "cluster/founding", "cluster/rollback", "cluster/turn", "cluster/prefix", "cluster/register", "cluster/span", "bench/ycsb", "bench/zipf",
-			"cluster/internal/envelope", "cluster/internal/multiread", "internal/sickness", "internal/jsonpath", "internal/jsonrows", "internal/jsonvalue",
+			"cluster/internal/envelope", "cluster/internal/multiread", "internal/sickness", "internal/bloom", "internal/jsonpath", "internal/jsonrows", "internal/jsonvalue",
 			"internal/sentinel/choice", "engine/geo", "engine/hll", "resp/aof", "internal/migrate/selection", "internal/migrate/translate", "internal/reach", "internal/route", "server/internal/order", "cluster/internal/recovery", "cluster/internal/home",
 		},
 		// Written in pieces, so that this file does not contain them.
