@@ -14,6 +14,7 @@ LISTEN     ?= 127.0.0.1:6379
 ARGS       ?=
 FUZZTIME   ?= 1m
 BLACKBOX   := ./internal/test
+WITH_KVROCKS = KVROCKS="$${KVROCKS:-$$(command -v kvrocks || command -v $(abspath $(BIN))/kvrocks/bin/kvrocks)}"
 # Versions of the linters. They are fetched and built by the Go tool.
 STATICCHECK  := honnef.co/go/tools/cmd/staticcheck@v0.8.2
 GOLANGCILINT := github.com/golangci/golangci-lint/v2/cmd/golangci-lint@v2.15.0
@@ -69,7 +70,7 @@ ci-full: ## ci with all seeds and the slowest system tests (root)
 # Every target that has a verdict, except soak, whose seeds differ in each run. chaos-long includes chaos, hints and split.
 CHECKS ?= ci-full sim mutants race upgrade crash full-disks large-nodes hostile acl certs differential clients console workers sentinel redis-benchmark \
   collections streams siblings queue tracking moves recipes datacenters backups tiers embedding exports migrate monitoring churn bigdata growth ring \
-  linear transactions once sick chaos-long test-packages fuzz
+  documents linear transactions once sick chaos-long test-packages fuzz
 # The variables on the command line that can change the result of a check.
 CHECK_VARIABLES = $(foreach v,$(filter-out CHECKS AGAIN,$(sort $(.VARIABLES))),$(if $(findstring command,$(origin $v)),$v))
 
@@ -151,6 +152,14 @@ differential: ## compare random commands with Redis and Valkey
 	@.ci/tools servers
 	@.ci/tools redis72
 	source .ci/servers.sh; $(GO) test -tags blackbox -count=1 -timeout 180m -v $(BLACKBOX)/differential $(ARGS)
+
+# COMMANDS (100000) and CLUSTER_COMMANDS (20000) random JSON commands beside Kvrocks (SEED); three client libraries; a network split.
+.PHONY: documents
+documents: ## JSON and Bloom filters: Kvrocks, clients, a split (root)
+	@.ci/tools clients
+	@.ci/tools kvrocks
+	$(WITH_KVROCKS) $(GO) test -tags blackbox -count=1 -timeout 60m -run 'TestAgreesWithKvrocks|TestDocuments' -v \
+	  $(BLACKBOX)/{documents,clients,chaos} $(ARGS)
 
 # ACL_DECISIONS (100000) random ACL decisions beside redis-server's, on a node and on a cluster (SEED=n for others).
 .PHONY: acl
@@ -345,8 +354,7 @@ migrate: ## move keys from Redis and Valkey, and back
 	@.ci/tools test
 	@.ci/tools servers
 	@.ci/tools kvrocks
-	source .ci/servers.sh; KVROCKS="$${KVROCKS:-$$(command -v kvrocks || command -v $(abspath $(BIN))/kvrocks/bin/kvrocks)}" \
-	  $(GO) test -tags blackbox -count=1 -timeout 120m -v $(BLACKBOX)/migrate $(ARGS)
+	source .ci/servers.sh; $(WITH_KVROCKS) $(GO) test -tags blackbox -count=1 -timeout 120m -v $(BLACKBOX)/migrate $(ARGS)
 
 # Set up secure clusters as the manual says; add, wipe and move a node; renew the certificates.
 .PHONY: certs
@@ -459,6 +467,12 @@ bench-bullmq: ## a BullMQ queue with and without a hash tag
 .PHONY: bench-setbit
 bench-setbit: ## SETBIT in a large and a small string
 	$(GO) test -tags blackbox -count=1 -run TestSetBitByLength -v $(BLACKBOX)/collections
+
+# CPU for setting a member in 1 MB and in 1 KB, and for JSON.SET, JSON.GET and BF.ADD beside Kvrocks (ROUNDS).
+.PHONY: bench-documents
+bench-documents: ## JSON by document size; JSON and BF.ADD beside Kvrocks
+	@.ci/tools kvrocks
+	$(WITH_KVROCKS) $(GO) test -tags blackbox -count=1 -timeout 30m -run TestCost -v $(BLACKBOX)/documents $(ARGS)
 
 # SET and GET with GOMAXPROCS 1 and 2 in ROUNDS (8) on KEYS (1000000); the worst waits of the mutex and block profiles.
 .PHONY: contention

@@ -47,6 +47,8 @@
 // TestCarts has two sides of a split add items to the same carts at sloppy quorum. Keys that keep siblings must lose no item, and keys where the
 // last write wins must lose some.
 //
+// TestDocumentsMerge has two sides of a split edit the same JSON documents and Bloom filters, and checks the result on every replica.
+//
 // TestTracking reads through the caches of go-redis and rueidis at every node. A copy may be out of date for as long as a node takes to notice that
 // it has lost others. Clients whose own node does not answer cannot be told anything until it does.
 //

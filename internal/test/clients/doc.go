@@ -22,6 +22,8 @@
 // The cluster clients also live through a join and through the leave of the node that they were given: no call fails while
 // the one joins, and next to none, for a connection that has just ended, while the other leaves.
 //
+// TestDocuments calls the JSON and Bloom methods of go-redis, redis-py and node-redis.
+//
 // Go's clients run in the test itself. Others are scripts in testdata; they
 // print one JSON object a line: {"version": "1.2.3"}, then
 // {"step": "set", "error": ""} for each step, or a Report twice a second under
