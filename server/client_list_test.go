@@ -11,7 +11,9 @@ import (
 func TestClientLine(t *testing.T) {
 	c := clientInfo{id: 4, user: "default", addr: "127.0.0.1:53320", laddr: "127.0.0.1:27391", name: "x", age: 5, idle: 1, flags: "xe", db: 3, multi: 2, cmd: "client|list", proto: 3, redir: -1,
 		memory: clientMemory{fd: 8, query: 26, room: 20448, args: 10, multi: 61, output: 700, total: 37648, writing: true}}
-	want := "id=4 addr=127.0.0.1:53320 laddr=127.0.0.1:27391 fd=8 name=x age=5 idle=1 flags=xe db=3 sub=0 psub=0 ssub=0 multi=2 qbuf=26 qbuf-free=20448 argv-mem=10 multi-mem=61 rbs=0 rbp=0 obl=0 oll=0 omem=700 tot-mem=37658 events=rw cmd=client|list user=default redir=-1 resp=3 lib-name= lib-ver=\n"
+	want := "id=4 addr=127.0.0.1:53320 laddr=127.0.0.1:27391 fd=8 name=x age=5 idle=1 flags=xe db=3 sub=0 psub=0 ssub=0 multi=2 " +
+		"qbuf=26 qbuf-free=20448 argv-mem=10 multi-mem=61 rbs=0 rbp=0 obl=0 oll=0 omem=700 tot-mem=37658 " +
+		"events=rw cmd=client|list user=default redir=-1 resp=3 lib-name= lib-ver=\n"
 	if got := string(c.appendLine(nil)); got != want {
 		t.Errorf("\n got %s\nwant %s", got, want)
 	}

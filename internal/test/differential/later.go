@@ -200,7 +200,8 @@ func (s *laterEpoch) ofValkey() []string {
 func laterReasons() []Reason {
 	return []Reason{
 		{Name: "version", Text: "HELLO of Redis 8 and Valkey describes another server", Match: func(e Exchange) bool {
-			return e.is("HELLO") && e.sameKind() && !slices.ContainsFunc(e.Redis.Elems, func(r Reply) bool { return strings.HasPrefix(r.Text, "7.") })
+			return e.is("HELLO") && e.sameKind() &&
+				!slices.ContainsFunc(e.Redis.Elems, func(r Reply) bool { return strings.HasPrefix(r.Text, "7.") })
 		}},
 		{Name: "delex-type", Text: "DELEX with a condition returns WRONGTYPE for a key of another type, as other string commands do", Match: func(e Exchange) bool {
 			return e.is("DELEX") && strings.HasPrefix(e.Redis.Text, "ERR Key should be of string type") && strings.HasPrefix(e.Rondo.Text, "WRONGTYPE ")

@@ -122,7 +122,8 @@ func deliberate() []Reason {
 			return e.Port == RingDefault && onAllKeys(e.Name) && e.sameKind()
 		}},
 		{Name: "ring-mode", Text: "HELLO on the default port of a ring has the mode cluster", Match: func(e Exchange) bool {
-			return e.Port == RingDefault && e.is("HELLO") && e.sameKind() && masked(anonymous(e.Redis), "mode").key() == masked(anonymous(e.Rondo), "mode").key()
+			return e.Port == RingDefault && e.is("HELLO") && e.sameKind() &&
+				anonymous(e.Redis, "mode").key() == anonymous(e.Rondo, "mode").key()
 		}},
 		{Name: "copies", Text: "WAIT on a ring of several counts the primary too", Match: func(e Exchange) bool {
 			return e.Port.onRing() && e.is("WAIT") && e.sameKind()
@@ -131,7 +132,8 @@ func deliberate() []Reason {
 			return e.Port == Cluster && e.is("EXEC") && strings.HasPrefix(e.Redis.Text, "CROSSSLOT ") && strings.HasPrefix(e.Rondo.Text, "EXECABORT ")
 		}},
 		{Name: "mode", Text: "HELLO of a node that is alone has the mode standalone", Match: func(e Exchange) bool {
-			return e.Port == Cluster && e.is("HELLO") && e.sameKind() && words(masked(anonymous(e.Redis), "mode")) == words(masked(anonymous(e.Rondo), "mode"))
+			return e.Port == Cluster && e.is("HELLO") && e.sameKind() &&
+				words(anonymous(e.Redis, "mode")) == words(anonymous(e.Rondo, "mode"))
 		}},
 		{Name: "undone", Text: "WATCH on a missing key does not notice a write that is undone before EXEC", Parts: true, Rare: true, Match: func(e Exchange) bool {
 			return e.is("EXEC") && e.Watching && e.Redis.Null && e.Rondo.isArray()
@@ -143,7 +145,7 @@ func deliberate() []Reason {
 			return e.is("EXEC") && e.Watching && e.Redis.isArray() && e.Rondo.Null
 		}},
 		{Name: "switch", Text: "HELLO within MULTI: all replies of EXEC are in the new protocol, in Redis those after HELLO", Rare: true, Match: func(e Exchange) bool {
-			return e.Switching && words(masked(anonymous(e.Redis), "mode")) == words(masked(anonymous(e.Rondo), "mode"))
+			return e.Switching && words(anonymous(e.Redis, "mode")) == words(anonymous(e.Rondo, "mode"))
 		}},
 		{Name: "later", Text: "DELEX and the conditions IFEQ and IFNE of SET came with Redis 8.4", Parts: true, Rare: true, Match: func(e Exchange) bool {
 			return e.Redis.isError() && (e.is("DELEX") || e.is("SET") && len(e.Args) > 3 && !e.Rondo.isError())

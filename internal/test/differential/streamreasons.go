@@ -30,7 +30,7 @@ func streamReasons() []Reason {
 		{Name: "stream-consumer", Text: "a read or a claim that returns no entry creates its consumer, as since Redis 7.2", Parts: true, Rare: true, Match: func(e Exchange) bool {
 			return e.is("XGROUP CREATECONSUMER") && e.Redis.Text == "1" && e.Rondo.Text == "0"
 		}},
-		{Name: "stream-block", Text: "a script may pass BLOCK to XREAD and XREADGROUP, which do not wait then", Parts: true, Rare: true, Match: func(e Exchange) bool {
+		{Name: "stream-block", Text: "a script may pass BLOCK to reads of streams", Parts: true, Rare: true, Match: func(e Exchange) bool {
 			return strings.Contains(e.Redis.Text, " command is not allowed with BLOCK option from scripts")
 		}},
 		{Name: "stream-trim", Text: "XTRIM with ~ trims exactly, and Redis removes only whole blocks of entries", Parts: true, Rare: true, Match: func(e Exchange) bool {
