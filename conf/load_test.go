@@ -87,6 +87,8 @@ func TestEverySettingByEveryWay(t *testing.T) {
 			text = strings.Repeat("0f", 32)
 		case s.Name == "notify-keyspace-events":
 			text = "KEA"
+		case s.Name == "latency-tracking-info-percentiles":
+			text = "90 99.5"
 		case s.Name == "users":
 			text = "[{name: app, password: secret, level: one}]"
 		case s.Name == "databases.one-slot":
