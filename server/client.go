@@ -111,15 +111,12 @@ func clientKill(s *session, _ *resp.Command, args [][]byte) resp.Value {
 	return resp.OK()
 }
 
-// clientSwitch is CLIENT NO-EVICT and NO-TOUCH. Rondo never closes a client to save memory, so NO-EVICT always holds. NO-TOUCH
-// holds only while no uses of keys are recorded, since a replica does not know for which client it reads. CLIENT LIST shows both flags.
+// clientSwitch is CLIENT NO-EVICT and NO-TOUCH. Rondo never closes a client to save memory, and a replica does not know for which client it
+// reads. So both have no effect. CLIENT LIST shows what the client chose.
 func clientSwitch(s *session, c *resp.Command, args [][]byte) resp.Value {
 	on := resp.EqualFold(args[2], "on")
 	if !on && !resp.EqualFold(args[2], "off") {
 		return resp.ErrSyntax.Value()
-	}
-	if on && c.Name == "client|no-touch" && s.srv.opt.Node.Evictor().Tracking() {
-		return resp.NotSupported(c.Name, "with an LRU or LFU maxmemory-policy, the commands of every client count as uses of their keys").Value()
 	}
 	s.attrs.mu.Lock()
 	defer s.attrs.mu.Unlock()
