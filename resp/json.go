@@ -40,15 +40,19 @@ var fromJSON = []Command{
 		KeySpecs:   []KeySpec{{Flags: KeyRW | KeyAccess | KeyUpdate, Begin: KeyBegin{Index: 1}, Find: KeyFind{LastKey: -1, Step: 3}}},
 		Docs:       &Doc{Since: "2.6.0", Group: "module", Args: "triplet(key#0 path value)+"},
 	},
-	{Name: "json.debug", Arity: -2, Flags: Module, Categories: CatSlow | CatJSON, Docs: &Doc{Since: "1.0.0", Group: "module"}},
-	{Name: "json.debug|help", Arity: 2, Flags: Module, Categories: CatRead | CatSlow | CatJSON, Docs: &Doc{Since: "1.0.0", Group: "module"}},
 	{
-		Name: "json.debug|memory", Arity: -3,
-		Flags:    ReadOnly | Module,
-		FirstKey: 2, LastKey: 2, Step: 1,
-		Categories: CatRead | CatSlow | CatJSON,
-		KeySpecs:   []KeySpec{{Flags: KeyRO | KeyAccess, Begin: KeyBegin{Index: 2}, Find: KeyFind{Step: 1}}},
-		Docs:       &Doc{Since: "1.0.0", Group: "module", Args: "key#0 [path]"},
+		Name: "json.debug", Arity: -2, Flags: Module, Categories: CatSlow | CatJSON, Docs: &Doc{Since: "1.0.0", Group: "module"},
+		Subcommands: []*Command{
+			{Name: "json.debug|help", Arity: 2, Flags: Module, Categories: CatRead | CatSlow | CatJSON, Docs: &Doc{Since: "1.0.0", Group: "module"}},
+			{
+				Name: "json.debug|memory", Arity: -3,
+				Flags:    ReadOnly | Module,
+				FirstKey: 2, LastKey: 2, Step: 1,
+				Categories: CatRead | CatSlow | CatJSON,
+				KeySpecs:   []KeySpec{{Flags: KeyRO | KeyAccess, Begin: KeyBegin{Index: 2}, Find: KeyFind{Step: 1}}},
+				Docs:       &Doc{Since: "1.0.0", Group: "module", Args: "key#0 [path]"},
+			},
+		},
 	},
 }
 

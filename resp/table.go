@@ -17,6 +17,9 @@ func Lookup(name string) *Command {
 			if own[i].Name == name {
 				return &own[i]
 			}
+			if sub := own[i].subcommand(name); sub != nil {
+				return sub
+			}
 		}
 	}
 	container, _, isSub := strings.Cut(name, "|")
