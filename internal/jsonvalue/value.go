@@ -2,6 +2,7 @@ package jsonvalue
 
 import (
 	"math"
+	"math/big"
 	"slices"
 )
 
@@ -63,6 +64,17 @@ func (v *Value) Bool() bool { return v.Kind == Boolean && v.bits != 0 }
 
 // IsNumber reports whether v is an Integer or a Float.
 func (v *Value) IsNumber() bool { return v.Kind == Integer || v.Kind == Float }
+
+// BigInt returns the value of any Integer, and nil for another kind.
+func (v *Value) BigInt() *big.Int {
+	switch {
+	case v.Kind != Integer:
+		return nil
+	case v.unsigned:
+		return new(big.Int).SetUint64(v.bits)
+	}
+	return big.NewInt(int64(v.bits))
+}
 
 // Int returns the value of an Integer. It reports false for another kind, and above math.MaxInt64.
 func (v *Value) Int() (int64, bool) { return int64(v.bits), v.Kind == Integer && !v.unsigned }

@@ -93,12 +93,11 @@ func (op jsonArithmetic) apply(a, b *jsonvalue.Value) (jsonvalue.Value, resp.Err
 	if math.IsInf(result, 0) || math.IsNaN(result) { // this also limits the size of an exact power
 		return jsonvalue.Value{}, errJSONNotFinite
 	}
-	x, intX := a.Int()
-	y, intY := b.Int()
-	if !intX || !intY || op == '^' && y < 0 {
+	x, y := a.BigInt(), b.BigInt()
+	if x == nil || y == nil || op == '^' && y.Sign() < 0 {
 		return jsonvalue.NewFloat(result), ""
 	}
-	exact := op.onIntegers(big.NewInt(x), big.NewInt(y))
+	exact := op.onIntegers(x, y)
 	if !exact.IsInt64() {
 		return jsonvalue.Value{}, errJSONOverflow
 	}

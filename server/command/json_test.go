@@ -99,6 +99,7 @@ var jsonStories = map[string]string{
 		JSON.NUMMULTBY j ..n 2 -> 5.0
 		JSON.NUMPOWBY j $['n','s','n'] 2 -> [16,null,16]
 		JSON.NUMINCRBY j n 9223372036854775807 -> -ERR numeric overflow
+		JSON.NUMINCRBY j n 9223372036854775809 -> -ERR numeric overflow
 		JSON.NUMPOWBY j n 9223372036854775807 -> -ERR result is not a number
 		JSON.NUMINCRBY j n true -> -ERR the value must be a JSON number
 		JSON.NUMINCRBY j s 1 -> -WRONGTYPE
