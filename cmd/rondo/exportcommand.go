@@ -181,9 +181,6 @@ func (f *exportFlags) report(w io.Writer, s export.Summary, took time.Duration) 
 	if s.Dropped > 0 {
 		text += fmt.Sprintf("Hash fields that have lost their TTL: %d.\n", s.Dropped)
 	}
-	if s.Documents > 0 {
-		text += fmt.Sprintf("JSON documents: %d. Redis and Valkey need their JSON module to load the file.\n", s.Documents)
-	}
 	switch chosen := f.options.Format.Target != rdb.TargetAny; {
 	case s.Target == rdb.TargetRondo:
 		text += "The file is for Rondo."
@@ -198,6 +195,9 @@ func (f *exportFlags) report(w io.Writer, s export.Summary, took time.Duration) 
 	default:
 		text += "Warning: a stream has a value that newer servers encode differently, so the file is only for Redis 7.0. " +
 			"For newer servers use --for redis8 or --for valkey9."
+	}
+	if s.Documents > 0 {
+		text += fmt.Sprintf("\nJSON documents: %d. Redis and Valkey need their JSON module to load the file.", s.Documents)
 	}
 	_, err := fmt.Fprintln(w, text)
 	return err
