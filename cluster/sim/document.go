@@ -29,12 +29,9 @@ func (p *plan) hasModuleTypes(seed uint64) bool {
 // editor is a client of the document.
 type editor struct{ visitor }
 
-func startEditors(w *world) {
-	key := slices.IndexFunc(w.plan.keys, func(k keyPlan) bool { return k.class == classDocument })
-	for i := uint64(0); key >= 0 && i < 3; i++ {
-		e := &editor{visitor{w: w, key: key, r: newRNG(w.seed, drawDocuments+i), ops: 40}}
-		e.pause(e.next)
-	}
+func (e *editor) start(number uint64) {
+	e.r, e.ops = newRNG(e.w.seed, drawDocuments+number), 40
+	e.pause(e.next)
 }
 
 func (e *editor) next() {

@@ -20,12 +20,9 @@ const (
 // adder is a client of the Bloom filter.
 type adder struct{ visitor }
 
-func startAdders(w *world) {
-	key := slices.IndexFunc(w.plan.keys, func(k keyPlan) bool { return k.class == classFilter })
-	for i := uint64(0); key >= 0 && i < 3; i++ {
-		a := &adder{visitor{w: w, key: key, r: newRNG(w.seed, drawFilters+i), ops: 30}}
-		a.pause(a.next)
-	}
+func (a *adder) start(number uint64) {
+	a.r, a.ops = newRNG(a.w.seed, drawFilters+number), 30
+	a.pause(a.next)
 }
 
 func (a *adder) next() {

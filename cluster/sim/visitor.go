@@ -10,6 +10,18 @@ type visitor struct {
 	ops int // how many commands it may still draw
 }
 
+// startVisitors starts three clients for a document or a filter.
+func (c class) startVisitors(w *world, key int) {
+	for number := range uint64(3) {
+		switch v := (visitor{w: w, key: key}); c {
+		case classDocument:
+			(&editor{v}).start(number)
+		case classFilter:
+			(&adder{v}).start(number)
+		}
+	}
+}
+
 // pause calls next after a time on the grid, so that two nodes write in one millisecond.
 func (v *visitor) pause(next func()) {
 	c := client{w: v.w, r: v.r}

@@ -150,8 +150,9 @@ func (w *world) start() {
 	}
 	w.startWorkers()
 	w.stream.start(w)
-	startEditors(w)
-	startAdders(w)
+	for key := range w.plan.keys {
+		w.plan.keys[key].class.startVisitors(w, key)
+	}
 	w.scheduleGroups()
 	w.hideIncrements()
 	w.trace.line(w.now, -1, onPhase, [3]uint64{w.seed, uint64(p.profile), 0}, p.String)
