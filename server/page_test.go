@@ -27,7 +27,7 @@ func TestCommandsPage(t *testing.T) {
 		if !strings.HasPrefix(line, "| ") {
 			continue
 		}
-		for _, m := range regexp.MustCompile("`([A-Z_-]+)`").FindAllStringSubmatch(line, -1) {
+		for _, m := range regexp.MustCompile("`([A-Z_.-]+)`").FindAllStringSubmatch(line, -1) {
 			listed = append(listed, strings.ToLower(m[1]))
 		}
 	}
