@@ -25,6 +25,9 @@ func TestScriptsHaveEveryCommand(t *testing.T) {
 			return append(NewLaterEpoch(Redis8, port, defaultSeed, n).Steps, NewLaterEpoch(Valkey, port, defaultSeed, n).Steps...)
 		})
 		for _, name := range dataCommands(t, pair.Rondo) {
+			if strings.HasPrefix(name, "JSON.") || strings.HasPrefix(name, "BF.") {
+				continue // these builds of Redis and Valkey lack the modules; package documents compares JSON with Kvrocks
+			}
 			c := later
 			if slices.Contains(ofRedis7, name) {
 				c = old

@@ -34,6 +34,18 @@ func TestAgreesWithKvrocks(t *testing.T) {
 	})
 }
 
+func TestGeneratorHasEveryCommand(t *testing.T) {
+	want := array{"json.debug", "json.debug|help", "json.debug|memory", "json.numpowby"} // Kvrocks has no comparable replies
+	for _, f := range (generator{}).forms() {
+		want = append(want, "json."+strings.ToLower(f.name))
+	}
+	node := connect(t, harness.StartRondo(t, harness.Options{}).Forward)
+	got := node.do([]string{"COMMAND", "LIST", "FILTERBY", "PATTERN", "json.*"})[0]
+	if !equal(sorted(got), sorted(want)) {
+		t.Errorf("JSON commands of the node: %s", contrast(sorted(got), sorted(want)))
+	}
+}
+
 // server runs commands, and returns their replies as values.
 type server struct {
 	t      *testing.T

@@ -15,7 +15,7 @@
 //   - JSON.MSET with a path that the document lacks, and all BF commands.
 //
 // TestCostBySize fails if setting a member of a document of 1 MB takes more than three times the CPU time that it takes in 1 KB.
-// TestCostBesideKvrocks only prints its figures. No test has a short form.
+// TestCostBesideKvrocks only prints its figures. These three tests have no short form.
 //
 //	KVROCKS           the path of the kvrocks program
 //	COMMANDS          for the standalone node (100000)
