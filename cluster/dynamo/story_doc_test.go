@@ -11,7 +11,7 @@ import (
 // TestSchedulesPage checks that every story that the page names is there, and that the page names every schedule: a "does not"
 // without a test, or a test that no reader learns of, is half of the matter.
 func TestSchedulesPage(t *testing.T) {
-	page, err := os.ReadFile(filepath.FromSlash("../../docs/design/schedules.md"))
+	page, err := os.ReadFile(filepath.FromSlash("testdata/README.md"))
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -83,12 +83,12 @@ func TestClients(t *testing.T) {
 	}
 	t.Logf("\n%s", Table(results))
 	if os.Getenv("BLACKBOX_SUBJECT") != "redis" {
-		text, err := os.ReadFile("../../../docs/design/clients.md")
+		text, err := os.ReadFile("README.md")
 		if err != nil {
 			t.Fatal(err)
 		}
 		for _, line := range Undocumented(results, string(text)) {
-			t.Errorf("docs/design/clients.md does not have the row\n%s", line)
+			t.Errorf("internal/test/clients/README.md does not have the row\n%s", line)
 		}
 	}
 	for _, f := range findings() {

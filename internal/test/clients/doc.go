@@ -4,7 +4,7 @@
 // Every client takes the same steps: set, get, expire, a pipeline, MULTI, WATCH,
 // a scan over all keys, MGET within a slot and over several, INCR, DEL. The
 // result is a table of client, port and step. A step may fail only as written
-// down in findings.go; docs/clients.md shows the same table.
+// down in findings.go; README.md has the table of results.
 //
 // Then the same on rings of three and of five nodes: the steps, the tools of
 // Redis, and a steady load of every client at once while a node is killed and

@@ -11,7 +11,7 @@ import (
 	"time"
 )
 
-var errSurvivors = errors.New("not every mutant was caught; docs/design/mutants.md says what to do")
+var errSurvivors = errors.New("not every mutant was caught; internal/tool/mutants/README.md says what to do")
 
 // campaign runs the trials of many mutants, and prints their results.
 type campaign struct {

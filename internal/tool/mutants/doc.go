@@ -1,5 +1,5 @@
 // Command mutants breaks the replication code on purpose, and checks that the simulator or a story notices.
-// Its manual is docs/design/mutants.md.
+// Its manual is internal/tool/mutants/README.md.
 //
 // A mutant is a patch under testdata: a mistake that a programmer could make in product code.
 //

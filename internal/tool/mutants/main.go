@@ -60,7 +60,7 @@ func parse(ctx context.Context, args []string) (o options, err error) {
 	f.StringVar(&o.commit, "commit", "", "the commit hash that chooses the sample of -quick (default: HEAD)")
 	f.BoolVar(&o.search, "search", false, "also search for a seed if the mutant has a story")
 	f.BoolVar(&o.separate, "separate", false, "build each mutant by itself, from the plain patch (slow)")
-	f.BoolVar(&o.record, "record", false, "write the catches to docs/design/mutants.md")
+	f.BoolVar(&o.record, "record", false, "write the catches to internal/tool/mutants/README.md")
 	f.BoolVar(&o.refresh, "refresh", false, "update the line numbers and context of the patches, and run nothing")
 	if err := f.Parse(args); err != nil {
 		return o, err
@@ -82,7 +82,7 @@ func parse(ctx context.Context, args []string) (o options, err error) {
 	}
 	o.root = strings.TrimSpace(string(root))
 	o.patches = filepath.Join(o.root, "internal", "tool", "mutants", "testdata")
-	o.manual = filepath.Join(o.root, "docs", "design", "mutants.md")
+	o.manual = filepath.Join(o.root, "internal", "tool", "mutants", "README.md")
 	o.journal = filepath.Join(o.root, "bin", "mutants.journal")
 	o.simulator, o.out = "internal/tool/sim", os.Stdout
 	if o.quick && o.commit == "" {
