@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"runtime"
 	"runtime/debug"
+	"strings"
 
 	"github.com/spf13/cobra"
 
@@ -72,8 +73,8 @@ func versionLine() string {
 	return line
 }
 
-// unreleased is the version of a build for which the Go tool recorded none.
-const unreleased = "0.1.0-dev"
+// unreleased is the version of a build that no tag precedes, or for which the Go tool recorded no version.
+const unreleased = "0.4.0-dev"
 
 // release is the version of a package. deploy/package/compile gives it to the linker.
 var release string
@@ -85,7 +86,7 @@ func version() string {
 		return release
 	}
 	info, ok := debug.ReadBuildInfo()
-	if !ok || info.Main.Version == "" || info.Main.Version == "(devel)" {
+	if !ok || info.Main.Version == "" || info.Main.Version == "(devel)" || strings.HasPrefix(info.Main.Version, "v0.0.0-") {
 		return unreleased
 	}
 	return info.Main.Version
