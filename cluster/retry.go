@@ -13,7 +13,7 @@ import (
 type Receipt = receipt.Receipt
 
 // ClientOp is the operation of a client's command. When another node fails, Finish tries it again as far as that is safe: see
-// docs/design/recovery.md. The methods are called by the goroutine that called Finish.
+// docs/design/replication.md#recovery. The methods are called by the goroutine that called Finish.
 type ClientOp interface {
 	ForwardedOp
 	dynamo.Recoverable

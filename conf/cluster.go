@@ -230,7 +230,7 @@ func clusterSettings() []Setting {
 			codec: founders(func(c *Config) *string { return &c.Founders }),
 		}, {
 			Name: "join", Group: groupCluster,
-			Doc:   "Members of the ring that this node is to join, by their client addresses or their gossip addresses. One member that answers is enough. The data directory must be empty, except on [a standalone node that grows](operations.md#grow-a-standalone-node). The node waits until the ring admits it: see `rebalance`. From then on it uses the list only to find the other members. A new node with both `join` and `founders` joins.",
+			Doc:   "Members of the cluster that this node is to join, by their client addresses or their gossip addresses. One member that answers is enough. The data directory must be empty, except on [a standalone node that grows](operations.md#grow-a-standalone-node). The node waits until the ring admits it: see `rebalance`. From then on it uses the list only to find the other members. A new node with both `join` and `founders` joins.",
 			codec: founders(func(c *Config) *string { return &c.Join }),
 		}, {
 			Name: "replace", Group: groupCluster,
@@ -238,7 +238,7 @@ func clusterSettings() []Setting {
 			codec: nodeReference(func(c *Config) *string { return &c.Replace }),
 		}, {
 			Name: "rebalance", Group: groupCluster,
-			Doc:   "Who admits nodes that wait to join. `auto`: the ring, once the waiting nodes have been the same for 10 seconds. `manual`: an operator, with `rondo admin ring plan` and `commit`. Give all nodes the same value: the voter with the least id decides.",
+			Doc:   "Who admits nodes that wait to join. `auto`: the cluster, once the waiting nodes have been the same for 10 seconds. `manual`: an operator, with `rondo admin ring plan` and `commit`. Give all nodes the same value: the voter with the least id decides.",
 			codec: enum(func(c *Config) *Rebalance { return &c.Rebalance }, RebalanceAuto, RebalanceManual),
 		}, {
 			Name: "transfer.rate", Group: groupCluster, Unit: "bytes", Runtime: true, Ring: true,
@@ -250,11 +250,11 @@ func clusterSettings() []Setting {
 			codec: label(func(c *Config) *string { return &c.ClusterName }),
 		}, {
 			Name: "replicas", Group: groupCluster,
-			Doc:   "N, how many nodes keep each key. A ring with fewer nodes keeps one copy a node. Once there is a ring, `rondo admin ring plan --replicas` changes it.",
+			Doc:   "N, how many nodes keep each key. A smaller cluster keeps one replica on each node. Once the cluster exists, `rondo admin ring plan --replicas` changes it.",
 			codec: integer(1, maxReplicas, func(c *Config) *int { return &c.Replicas }),
 		}, {
 			Name: "replicas-by-dc", Group: groupCluster,
-			Doc:   "N by datacenter, such as `eu=3,us=3`, in place of `replicas`. Datacenters that are not named hold no data. Once there is a ring, `rondo admin ring plan --replicas` changes it.",
+			Doc:   "N by datacenter, such as `eu=3,us=3`, in place of `replicas`. Datacenters that are not named hold no data. Once the cluster exists, `rondo admin ring plan --replicas` changes it.",
 			codec: copiesByDC(func(c *Config) *string { return &c.ReplicasByDC }),
 		}, {
 			Name: "consistency.read", Group: groupCluster, Runtime: true, Ring: true,
@@ -298,7 +298,7 @@ func clusterSettings() []Setting {
 			codec: keyspaces(func(c *Config) *string { return &c.Keyspaces }),
 		}, {
 			Name: "local-settings", Group: groupCluster,
-			Doc:   "Ring-wide settings for which this node [keeps its own value](#keep-a-value-on-one-node), such as `maxmemory` on a smaller disk.",
+			Doc:   "Cluster-wide settings for which this node [keeps its own value](#keep-a-value-on-one-node), such as `maxmemory` on a smaller disk.",
 			codec: settingNames(func(c *Config) *string { return &c.LocalSettings }),
 		}, {
 			Name: "name", Group: groupCluster,

@@ -82,7 +82,7 @@ func dataSettings() []Setting {
 			codec: enum(func(c *Config) *Durability { return &c.Durability }, DurabilityAlways, DurabilityEverySec, DurabilityNo),
 		}, {
 			Name: "disk.reserve", Group: groupData, Unit: "bytes", Runtime: true,
-			Doc:   "Free space that writes must leave. Below it only deletes are accepted, see [a disk that is full](operations.md#a-disk-that-is-full). `auto`: a hundredth of the file system, at least 64mb and at most 1gb; or a fifth of the data, up to 2gb, if that is more. Above 64gb of data it is a 32nd of the data, up to 8gb.",
+			Doc:   "Free space that writes must leave. Below it only deletes are accepted, see [a disk that is full](failures.md#a-disk-that-is-full). `auto`: a hundredth of the file system, at least 64mb and at most 1gb; or a fifth of the data, up to 2gb, if that is more. Above 64gb of data it is a 32nd of the data, up to 8gb.",
 			codec: autoSize(1*mb, 1*tb, func(c *Config) *int64 { return &c.DiskReserve }),
 		}, {
 			Name: "hints.max-bytes", Group: groupData, Unit: "bytes",
@@ -94,7 +94,7 @@ func dataSettings() []Setting {
 			codec: boolean(func(c *Config) *bool { return &c.AcceptDataLoss }),
 		}, {
 			Name: "scrub.interval", Group: groupData,
-			Doc:   "How often the node compares all its table files with their checksums, to find [damage](operations.md#damaged-files) before it is needed. The first scrub of a store begins within an hour, and restarts keep the schedule. Each partition is also [audited](operations.md#audits) this often. `off`: scrub only the files in which a read has found damage, and audit only unaudited partitions.",
+			Doc:   "How often the node compares all its table files with their checksums, to find [damage](failures.md#damaged-files) before it is needed. The first scrub of a store begins within an hour, and restarts keep the schedule. Each partition is also [audited](operations.md#audits) this often. `off`: scrub only the files in which a read has found damage, and audit only unaudited partitions.",
 			codec: duration("a duration from 1s to 8760h, such as 168h", span{lo: time.Second, hi: 365 * 24 * time.Hour}, func(c *Config) *time.Duration { return &c.ScrubInterval }).orOff(func(c *Config) *time.Duration { return &c.ScrubInterval }),
 		}, {
 			Name: "scrub.rate", Group: groupData, Unit: "bytes",
@@ -250,7 +250,7 @@ func timeSettings() []Setting {
 	return []Setting{
 		{
 			Name: "operation-timeout", Group: groupTime,
-			Doc:   "Deadline of an operation that waits for other nodes. A write whose outcome is not known is answered with `TIMEOUT` by then. An operation that is safe to retry may take twice as long, and a pop five times. A large operation gets more time, and other operations wait for it: see \"Large operations\" in consistency.md. The default is below the shortest default of the common client libraries.",
+			Doc:   "Deadline of an operation that waits for other nodes. A write whose outcome is not known is answered with `TIMEOUT` by then. An operation that is safe to retry may take twice as long, and a pop five times. A large operation gets more time, and other operations wait for it: see [Limits](limits.md). The default is below the shortest default of the common client libraries.",
 			codec: duration("a duration from 1ms to 10m, such as 800ms", span{lo: time.Millisecond, hi: 10 * time.Minute}, func(c *Config) *time.Duration { return &c.OperationTimeout }),
 		}, {
 			Name: "close-on-timeout", Group: groupTime, Runtime: true, Ring: true,

@@ -42,7 +42,7 @@
 // The goroutines of a Store end in Close: runSync syncs the log, checks the disk and whether files can be made; moveMark
 // moves the high-water mark; runDrain brings rows of the write buffer into tables, and runSort into order; reclaim frees the disk
 // after a drop of all rows; the flattener compacts staircases; one goroutine removes old logs;
-// pointReads.load takes in new tables; with a tier, its mover and the level0Gate run too. docs/design/storage.md and damage.md give the reasons and figures.
+// pointReads.load takes in new tables; with a tier, its mover and the level0Gate run too. docs/design/storage.md gives the reasons.
 //
 // Package logfs is the file system below Pebble, package verify checks its files, and package lookup reads single rows from them.
 //

@@ -27,5 +27,5 @@
 //	                                              or  3 | error text, as the answer to any message, also to an unknown one
 //
 // Writers take turns by the locks of a majority. Every change rewrites the stored catalog, so it suits data that is small.
-// See docs/design/catalog.md.
+// See docs/design/membership.md#the-catalog.
 package catalog

@@ -16,7 +16,7 @@ const (
 	turnPause = 20 * time.Millisecond
 )
 
-// turn is the time in which one node holds the locks of a majority. docs/design/catalog.md explains why no acknowledged change is lost.
+// turn is the time in which one node holds the locks of a majority. docs/design/membership.md#the-catalog explains why no acknowledged change is lost.
 type turn struct {
 	replicator *Replicator
 	ticket     ticket

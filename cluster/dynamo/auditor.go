@@ -7,7 +7,7 @@ import (
 	"github.com/rondokv/rondo/engine/object"
 )
 
-// Auditor compares the stored rows of a partition's owners, whatever their journals say: see docs/design/audit.md. Its driver polls
+// Auditor compares the stored rows of a partition's owners, whatever their journals say: see docs/design/repair.md#the-audit. Its driver polls
 // Status, and sets the pace. Begin, Continue, Sweep, Save and DropJournal are steps of the partition.
 type Auditor struct {
 	en          *env

@@ -107,7 +107,7 @@
 // UnavailableError says that nothing was stored anywhere. TimeoutError says that nobody knows. They are never mixed up: from
 // the moment that rows were stored here only success or TimeoutError is possible.
 //
-// The design, with its reasons, is in docs/design/replication.md and docs/design/epochs.md. The sloppy quorum, hinted handoff and read repair are
+// The design, with its reasons, is in docs/design/replication.md and docs/design/membership.md#epochs. The sloppy quorum, hinted handoff and read repair are
 // those of the Dynamo paper (DeCandia et al., SOSP 2007, sections 4.5 to 4.7); write-back before an answer is the second
 // phase of ABD (Attiya, Bar-Noy, Dolev, "Sharing memory robustly in message-passing systems", 1995).
 //

@@ -16,7 +16,7 @@ import (
 //
 // Without a live majority, a read keeps its level if it cannot show such zeros: see checkPages.
 //
-// See "Replicas" in docs/design/strings.md.
+// See "Replicas" in docs/design/rows.md.
 
 // isStrictMajority reports whether every two sets of replicas that meet a level overlap.
 func isStrictMajority(c quorum.Choice, replicas int) bool {

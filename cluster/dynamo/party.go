@@ -5,7 +5,7 @@ import (
 	"github.com/rondokv/rondo/engine/object"
 )
 
-// roundParty is the members that take part in a round. See docs/design/participants.md.
+// roundParty is the members that take part in a round. See docs/design/repair.md#participants.
 type roundParty struct {
 	members []object.NodeID
 	limited bool // they are the partition's participants, and the ring has further members

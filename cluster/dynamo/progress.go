@@ -11,7 +11,7 @@ import (
 )
 
 // Progress is how far a write had got when it timed out. The driver decides from it whether the write may run again: see
-// docs/design/recovery.md.
+// docs/design/replication.md#recovery.
 type Progress uint8
 
 // The kinds of progress.

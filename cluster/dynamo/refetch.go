@@ -25,7 +25,7 @@ var (
 )
 
 // refetch recovers a register that this node cannot read. Until it ends, the node casts no vote, answers no read and runs no operation in the
-// partition. It asks all other owners twice, and stores only the result. docs/design/damage.md has the reasons.
+// partition. It asks all other owners twice, and stores only the result. docs/design/storage.md has the reasons.
 //
 //	survey: Prepare without a ballot ──> fence: Prepare above all promises ──> store the highest promise and version
 type refetch struct {

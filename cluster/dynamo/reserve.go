@@ -11,7 +11,7 @@ import (
 )
 
 // A full disk still has its reserve. The primary refuses the writes that add data, so a full replica can spend its reserve on the writes that
-// do arrive. See docs/design/fulldisks.md.
+// do arrive. See docs/design/storage.md.
 
 // ErrDiskFull refuses a write that adds data, because the primary or too many replicas are full. Nothing was stored.
 var ErrDiskFull = errors.New("dynamo: too few replicas have disk space")

@@ -9,7 +9,7 @@ import (
 )
 
 // A sick owner is alive, and counts toward every level. It is only chosen last, and some messages to it are put off. To the rest of the
-// protocol that is a change of the primary and a slow link, so safety does not depend on any rule here. See docs/design/sickness.md.
+// protocol that is a change of the primary and a slow link, so safety does not depend on any rule here. See docs/design/network.md#sick-nodes.
 
 const (
 	// askSickAfter is how long an operation waits for the healthy owners before it turns to the sick ones.

@@ -11,7 +11,7 @@ import (
 )
 
 // A node that does not know the outcome of its client's transaction sends the transaction again. The leader makes sure that at most one try
-// is committed (docs/design/recovery.md). A first try that is younger than the ballot runs at once. Any other try waits for a search:
+// is committed (docs/design/replication.md#recovery). A first try that is younger than the ballot runs at once. Any other try waits for a search:
 //
 //	an entry has the receipt, or an owner has it    the receipt is the answer
 //	a majority lacks the receipt                    this try runs, and earlier tries cannot be staged any more

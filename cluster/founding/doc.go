@@ -10,7 +10,7 @@
 //		otherwise:         wait for v.Missing
 //	}
 //
-// Invariant: when one node is formed, all members have stored the same ring. docs/design/founding.md argues why that takes two
+// Invariant: when one node is formed, all members have stored the same ring. docs/design/membership.md#founding argues why that takes two
 // steps.
 //
 // This package does not gossip, resolve names or store: its driver does (package member). It does not change a ring: package epoch

@@ -8,7 +8,7 @@ import (
 	"github.com/hashicorp/memberlist"
 )
 
-// The settings, argued in docs/design/gossip.md. They begin with memberlist's LAN profile.
+// The settings, argued in docs/design/network.md#gossip. They begin with memberlist's LAN profile.
 const (
 	probeInterval    = 500 * time.Millisecond
 	probeTimeout     = 250 * time.Millisecond

@@ -41,7 +41,7 @@
 //
 // An ack carries version u8 = 1 | incarnation u64, a goodbye version u8 = 1 | kind u8 = 1 | node u64 | incarnation u64.
 //
-// Settings, what they cost and how long detection takes are argued in docs/design/gossip.md.
+// Settings, what they cost and how long detection takes are argued in docs/design/network.md#gossip.
 //
 // This package never decides who owns a partition: the epoch and hash that it carries only say that there is a newer ring to fetch.
 // Nor does it detect failed operations: those have deadlines of their own.

@@ -258,7 +258,7 @@ func TestLossyNetwork(t *testing.T) {
 	})
 }
 
-// The time until all nodes know of a death. The figures are in docs/design/gossip.md; GOSSIP_SIZES="100 300" measures larger
+// The time until all nodes know of a death. The figures are in docs/design/network.md#gossip; GOSSIP_SIZES="100 300" measures larger
 // clusters.
 func TestDetectionTime(t *testing.T) {
 	sizes, rounds := []int{3, 5, 9}, 5

@@ -101,7 +101,7 @@
 // With TLS, 1.3 or later, both sides show certificates signed by Options.TLS.RootCAs (for dialing nodes by ClientCAs, if given).
 // The dialing side checks the certificate against the node that it wants to reach, the accepting side against the node in the hello.
 // A certificate with a URI rondo://node/<id in 16 hex digits> belongs to that id alone. Any other certificate must be for servers,
-// and must be valid for the host of the node's peer address, or have Options.SharedName. docs/design/links.md gives the reasons.
+// and must be valid for the host of the node's peer address, or have Options.SharedName. docs/design/network.md#links gives the reasons.
 // Without TLS the handshake protects from mistakes only.
 //
 // # What this package is not

@@ -1,5 +1,5 @@
 // Package receipt keeps the replies of recent forwarded writes, so that a node can learn what became of its client's write after the primary has
-// died. docs/design/recovery.md has the protocol.
+// died. docs/design/replication.md#recovery has the protocol.
 //
 // Receipts are written for many operations and read for very few. So a Log is two buffers that are appended to, and has no index. Each record follows
 // a link to the previous record of its partition. A search follows these links until it reaches records that are older than the write.

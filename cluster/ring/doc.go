@@ -30,7 +30,7 @@
 //
 // A claimed table of equal partitions is strategy 3 of the Dynamo paper, section 6.2, and Riak's claim. It moves as little data as
 // random tokens (consistent hashing, strategy 1 there), balances nodes exactly, and has fixed ranges to copy and hash. Its price is
-// that the table has to be agreed on and sent around, at two bytes for each vnode. docs/design/placement.md has the figures.
+// that the table has to be agreed on and sent around, at two bytes for each vnode. docs/design/membership.md#placement has the figures.
 //
 // # How
 //

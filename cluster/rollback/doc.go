@@ -1,7 +1,7 @@
 // Package rollback recognises a node that runs from an old copy of its data directory, which could bring deleted keys back.
 //
 // Every member of a repair round syncs its checkpoint before any owner purges tombstones. So a member whose checkpoint is below that of a
-// round which has purged has lost synced data. docs/design/rollback.md has the reasons and the limits.
+// round which has purged has lost synced data. docs/design/repair.md#rollback-detection has the reasons and the limits.
 //
 // Invariants:
 //

@@ -17,5 +17,5 @@
 // that it has not committed.
 //
 // This is two-phase commit (Gray, "Notes on Data Base Operating Systems", 1978) over Paxos groups, with locks in the leaders' memory, as in
-// Spanner (Corbett et al., OSDI 2012, section 4.2.1). Package dynamo has the primaries' side, and docs/design/spans.md the reasons.
+// Spanner (Corbett et al., OSDI 2012, section 4.2.1). Package dynamo has the primaries' side, and docs/design/transactions.md#transactions-over-several-slots the reasons.
 package span

@@ -4,7 +4,7 @@ package wire
 // levels in the handshake of package peer. Values are permanent: append only.
 type FeatureLevel uint16
 
-// The feature levels. docs/design/links.md says which additions need a new one.
+// The feature levels. docs/design/network.md#links says which additions need a new one.
 const (
 	// FeatureLevel0 is the level of commit 010f5807, which announces none.
 	FeatureLevel0 FeatureLevel = 0

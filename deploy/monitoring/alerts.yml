@@ -55,7 +55,7 @@ groups:
     labels: {severity: warning}
     annotations:
       summary: "{{ $labels.job }}: {{ $labels.name }} is sick ({{ $labels.cause }}), and the other nodes avoid it. rondo admin ring status has the next step."
-      manual: docs/operations.md#a-sick-node
+      manual: docs/failures.md#a-sick-node
 
   - alert: RondoScrapeFailed
     expr: rondo:up == 0 and on (job) max by (job) (rondo:up) == 1
@@ -100,14 +100,14 @@ groups:
     labels: {severity: warning}
     annotations:
       summary: "{{ $labels.job }}: {{ $labels.instance }} has only {{ $value | humanize1024 }}B of free disk space."
-      manual: docs/operations.md#a-disk-that-is-full
+      manual: docs/failures.md#a-disk-that-is-full
 
   - alert: RondoDiskFull
     expr: rondo_store_disk_full == 1
     labels: {severity: critical}
     annotations:
       summary: "{{ $labels.job }}: {{ $labels.instance }} refuses writes, because its disk is full."
-      manual: docs/operations.md#a-disk-that-is-full
+      manual: docs/failures.md#a-disk-that-is-full
 
   # The node stops after the failure, so the rule has to remember the last scrape.
   - alert: RondoStoreFailed
@@ -115,14 +115,14 @@ groups:
     labels: {severity: critical}
     annotations:
       summary: "{{ $labels.job }}: a write to the disk of {{ $labels.instance }} failed."
-      manual: docs/operations.md#a-disk-that-fails
+      manual: docs/failures.md#a-disk-that-fails
 
   - alert: RondoDamageFound
     expr: increase(rondo_scrub_found_total[1d]) > 0
     labels: {severity: warning}
     annotations:
       summary: "{{ $labels.job }}: {{ $labels.instance }} found damaged data on its disk in the last day."
-      manual: docs/operations.md#damaged-files
+      manual: docs/failures.md#damaged-files
 
   - alert: RondoDamageNotRepaired
     expr: rondo_scrub_damaged > 0
@@ -130,7 +130,7 @@ groups:
     labels: {severity: critical}
     annotations:
       summary: "{{ $labels.job }}: {{ $labels.instance }} has damaged rows that no other node can supply."
-      manual: docs/operations.md#damaged-files
+      manual: docs/failures.md#damaged-files
 
   - alert: RondoKeysLost
     expr: increase(rondo_audit_keys_lost_total[1d]) > 0
@@ -173,7 +173,7 @@ groups:
     labels: {severity: warning}
     annotations:
       summary: "{{ $labels.job }}: a node is missing writes, and will need a repair when it returns."
-      manual: docs/operations.md#after-a-long-outage
+      manual: docs/failures.md#after-a-long-outage
 
   - alert: RondoNotPurging
     expr: >-
@@ -277,4 +277,4 @@ groups:
     labels: {severity: warning}
     annotations:
       summary: "{{ $labels.job }}: the last backup has failed."
-      manual: docs/backup.md#backup-errors
+      manual: docs/troubleshooting.md#backups

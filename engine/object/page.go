@@ -5,7 +5,7 @@ import (
 	"iter"
 )
 
-// A large string that is changed in parts is stored as pages: docs/design/strings.md. A page is an element with this sub:
+// A large string that is changed in parts is stored as pages: docs/design/rows.md. A page is an element with this sub:
 //
 //	SubStringPage | generation: HLC u64, node u64 | index u32
 //

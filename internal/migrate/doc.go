@@ -5,5 +5,5 @@
 //	files ───replay─────────────────────────────────────▶ target
 //
 // Each master of the source has its own replica and follower, and its own subdirectory of the state directory.
-// docs/design/import.md has the design.
+// docs/design/backup.md#import has the design.
 package migrate

@@ -32,7 +32,7 @@ func (f fingerprints) of(v configValue) string {
 }
 
 // configEdits finds the values of the configuration that were edited after the last command that changed them.
-// See "Edits of the configuration" in docs/design/catalog.md.
+// See "Edits of the configuration" in docs/design/membership.md#the-catalog.
 type configEdits struct {
 	cfg     conf.Config
 	source  func(setting string) string

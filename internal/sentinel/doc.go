@@ -4,7 +4,7 @@
 //	client ── commands ────────────> data port ──────> package server, as on the forwarding port
 //
 // A Sentinel names the data port of a node. Only clients of Sentinel use that port, so the node can close its connections when they
-// must move, and no other client notices. Package choice has the rules, and docs/design/sentinel.md the reasons.
+// must move, and no other client notices. Package choice has the rules, and docs/design/node.md#sentinel the reasons.
 //
 // Nothing is promoted or stored: every node serves every key at all times.
 package sentinel

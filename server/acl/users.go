@@ -33,7 +33,7 @@ type Options struct {
 }
 
 // Users holds the users: those of the node's configuration, overridden by the records of the catalog. A User in it is never changed,
-// only replaced. See docs/design/catalog.md.
+// only replaced. See docs/design/membership.md#the-catalog.
 type Users struct {
 	opt Options
 	own map[string]*User

@@ -12,7 +12,7 @@ import (
 // No node can lock all keys of a cluster. So a script lists them as a client would, and locks only the keys that it touches. Each page of
 // the listing is fetched once and kept for all evaluations. Otherwise a script would find new keys each time, and might never end.
 //
-// See "Scripts" in docs/design/listing.md.
+// See "Scripts" in docs/design/collections.md.
 
 // Lister lists the keys of a cluster for one program. Its methods wait for other nodes, and are called with no partition locked. An error
 // ends the program.

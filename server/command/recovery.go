@@ -8,7 +8,7 @@ import (
 	"github.com/rondokv/rondo/resp"
 )
 
-// Recovery says how a write is completed when its primary has died before the reply. docs/design/recovery.md has the reasons.
+// Recovery says how a write is completed when its primary has died before the reply. docs/design/replication.md#recovery has the reasons.
 type Recovery uint8
 
 // The kinds of recovery.

@@ -7,7 +7,7 @@ import (
 	"github.com/rondokv/rondo/engine/object"
 )
 
-// docs/design/strings.md has the reasons for this file.
+// docs/design/rows.md has the reasons for this file.
 
 const (
 	pageSize = object.PageSize

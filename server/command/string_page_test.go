@@ -53,7 +53,7 @@ func (s *store) mergeKey(from *store, name string) {
 	}
 }
 
-// The rows of the table of conflicts in docs/design/strings.md.
+// The rows of the table of conflicts in docs/design/rows.md.
 func TestConflictsOfPagedStrings(t *testing.T) {
 	const size = 20 << 10
 	x, y := strings.Repeat("x", size), strings.Repeat("y", size)

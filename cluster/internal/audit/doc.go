@@ -1,5 +1,5 @@
 // Package audit has the messages and the stored record of the audit, which compares the stored rows of replicas. Package dynamo runs
-// the audit, and docs/design/audit.md explains it.
+// the audit, and docs/design/repair.md#the-audit explains it.
 //
 //	question  2 | from | count uvarint | count * (end | hash u64)     the body of a wire.Compare
 //	answer    one Verdict for each leaf                               the body of a wire.Compared

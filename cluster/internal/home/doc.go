@@ -15,5 +15,5 @@
 //	key        = db u8 | written u8 | name
 //	unfinished = count | slot u16 ... | id: hlc u64, node u64, incarnation u64     without the id if the count is 0
 //
-// The package is pure. The driver gives it a span.Host, and a mutex for the Directory. See docs/design/spans.md.
+// The package is pure. The driver gives it a span.Host, and a mutex for the Directory. See docs/design/transactions.md#transactions-over-several-slots.
 package home

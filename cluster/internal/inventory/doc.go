@@ -13,5 +13,5 @@
 //	'e' first 00 ms u64 row key     the row expires
 //	'e' first 01 row key            the key may have leftover rows
 //
-// The package is pure. Its driver stores each Batch, and then calls Commit. docs/design/start.md gives the reasons.
+// The package is pure. Its driver stores each Batch, and then calls Commit. docs/design/storage.md gives the reasons.
 package inventory

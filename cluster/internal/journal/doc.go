@@ -1,5 +1,5 @@
 // Package journal records which rows of a partition have changed, and finds the changes that a replica lacks. It is pure.
-// docs/design/healing.md explains how rounds use it.
+// docs/design/repair.md explains how rounds use it.
 //
 // An entry is a side row, stored in the same batch as the row that it names:
 //

@@ -1,4 +1,4 @@
-// Package load sends the stored rows of a partition to a new owner, which ingests them as sorted tables. See "Load" in docs/design/moving.md.
+// Package load sends the stored rows of a partition to a new owner, which ingests them as sorted tables. See "Load" in docs/design/membership.md#moving-a-partition.
 //
 //	Loader.Question ──> Source.Answer ──> Loader.Take ──> object.Table, dynamo.LoadBatch
 //

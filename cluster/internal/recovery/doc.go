@@ -19,5 +19,5 @@
 //
 // Invariant: Rerun comes only when no earlier try can take effect any more. So a transaction runs exactly once or not at all.
 //
-// Each loop ends at a deadline, and the call keeps its error then. docs/design/recovery.md has the protocol and its exceptions.
+// Each loop ends at a deadline, and the call keeps its error then. docs/design/replication.md#recovery has the protocol and its exceptions.
 package recovery

@@ -1,4 +1,4 @@
-// Package merge makes one store from all members of a backup, with all slots or some of them. docs/design/restore.md has the design.
+// Package merge makes one store from all members of a backup, with all slots or some of them. docs/design/backup.md#restoring-a-running-cluster has the design.
 //
 //	repository ──> a few tables of one member ──> engine.CopyReader ──> rows and hints ──> rows.Key.Put ──> the new store
 //

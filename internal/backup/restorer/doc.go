@@ -1,7 +1,7 @@
 // Package restorer replaces the data of a running ring with a backup from a repository.
 //
 // Each node builds a store beside its own: from one member of the backup, or by merging its share from all members. When all nodes
-// are ready, each restarts on that store. docs/design/restore.md explains the steps and what each failure leaves behind.
+// are ready, each restarts on that store. docs/design/backup.md#restoring-a-running-cluster explains the steps and what each failure leaves behind.
 //
 // Invariants:
 //

@@ -17,7 +17,7 @@ type difference struct {
 
 const (
 	scripts       = "eval evalsha eval_ro evalsha_ro fcall fcall_ro"
-	replyPage     = "docs/commands.md#differences-from-redis-70"
+	replyPage     = "docs/differences.md"
 	nodeDeathPage = "docs/consistency.md#when-a-node-dies"
 )
 
@@ -26,12 +26,12 @@ const (
 var everywhere = []difference{
 	{subject: "Limits of scripts", commands: scripts, page: "docs/scripts.md#limits",
 		text: "A script is ended after 5 s or at 64 MB, and then writes nothing. Redis lets it run."},
-	{subject: "Lua", commands: scripts, page: "docs/scripts.md#differences-from-redis-70",
+	{subject: "Lua", commands: scripts, page: "docs/differences.md#scripts",
 		text: "pairs and cjson.encode order keys differently. TIME stands still in a script. A library's local variables start anew in each call."},
 	{subject: "SWAPDB", commands: "swapdb", page: "docs/commands.md#swapdb",
 		text: "It works only on a standalone node, and only for up to 50,000 keys."},
 	{subject: "DEBUG", commands: "debug", page: replyPage, text: "Only DEBUG SLEEP works."},
-	{subject: "SCRIPT DEBUG", commands: "script|debug", page: "docs/scripts.md#differences-from-redis-70", text: "There is no debugger."},
+	{subject: "SCRIPT DEBUG", commands: "script|debug", page: "docs/differences.md#scripts", text: "There is no debugger."},
 	{subject: "Eviction", applies: evicts, page: "docs/cache.md",
 		text: "maxmemory limits the data on disk, not the memory. Keys are evicted in the background, so the data can briefly exceed the limit."},
 	{subject: "Order of hash fields", commands: "hgetall hkeys hvals", page: "docs/commands.md#hashes-and-sets",

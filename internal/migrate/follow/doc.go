@@ -9,5 +9,5 @@
 //
 // Invariant: every key that is not stale has, on the target, the source's value at the offset of the replay.
 //
-// docs/design/import.md gives the causes of staleness, and the reasons for this design.
+// docs/design/backup.md#import gives the causes of staleness, and the reasons for this design.
 package follow

@@ -6,5 +6,5 @@
 //   - Next says which consecutive writes share a transaction. Other clients see all of these writes at once.
 //
 // The package is pure. Package executor follows its decisions, and also keeps the order within each slot in every Mode.
-// docs/design/pipelines.md has the reasons for the rules.
+// docs/design/node.md#pipelines has the reasons for the rules.
 package order

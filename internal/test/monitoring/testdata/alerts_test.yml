@@ -122,7 +122,7 @@ tests:
     alertname: RondoDiskNearlyFull
     exp_alerts:
     - exp_labels: {job: a, instance: "2", severity: warning}
-      exp_annotations: {summary: "a: 2 has only 15GiB of free disk space.", manual: docs/operations.md#a-disk-that-is-full}
+      exp_annotations: {summary: "a: 2 has only 15GiB of free disk space.", manual: docs/failures.md#a-disk-that-is-full}
 
 - name: one store fails and its node stops, and another store has damage
   interval: 1m
