@@ -14,6 +14,9 @@ const (
 	maxBatch = 64
 	// runKeys is how many keys that follow each other are sampled at once: finding the first costs as much as reading the others.
 	runKeys = 64
+	// excessPart: under a volatile policy, a node leaves at most 1/excessPart of its limit to other primaries.
+	// They may never reach their limits, while keys without an expiry keep growing here.
+	excessPart = 4
 )
 
 // evictBatch deletes a few keys, the least used of those that it samples, and returns their bytes; 0 when there were none to delete.
@@ -23,7 +26,7 @@ func (e *Evictor) evictBatch(policy Policy, samples int, over int64) (freed int6
 		return 0, nil
 	}
 	want := int(min(maxBatch, 1+over/max(1, own.bytes/own.keys())))
-	keys, err := e.candidates(policy, max(runKeys, want*max(1, samples)))
+	keys, err := own.candidates(policy, max(runKeys, want*max(1, samples)))
 	if err != nil || len(keys) == 0 {
 		return 0, err
 	}
@@ -50,12 +53,26 @@ func (e *Evictor) evictBatch(policy Policy, samples int, over int64) (freed int6
 	return 0, err
 }
 
+// othersCanEvict reports whether the node can leave its excess to other primaries, which evict when they reach their own limits.
+// A sick node depends on that, because it is the primary of no key.
+func (e *Evictor) othersCanEvict(l *parsedLimit) (bool, error) {
+	if l.policy.Volatile() && e.o.Counts.Bytes() > l.above(excessPart) {
+		return false, nil
+	}
+	e.others.fill()
+	if e.others.keys() == 0 {
+		return false, nil
+	}
+	keys, err := e.others.candidates(l.policy, runKeys)
+	return len(keys) > 0, err
+}
+
 // candidates draws keys that the policy may evict.
-func (e *Evictor) candidates(policy Policy, want int) (found []candidate, err error) {
+func (s *sampler) candidates(policy Policy, want int) (found []candidate, err error) {
 	seen := map[string]bool{}
 	// Where few keys have an expiry many are looked at in vain.
 	for tries := 4 + 4*want/runKeys; tries > 0 && len(found) < want; tries-- {
-		keys, err := e.own.draw(runKeys)
+		keys, err := s.draw(runKeys)
 		if err != nil {
 			return nil, err
 		}

@@ -55,8 +55,9 @@ type Evictor struct {
 	notify  atomic.Pointer[func(object.KeyRef)]
 
 	// Used by Run only:
-	own   sampler   // of the keys whose primary this node is
-	ownAt time.Time // when it was filled
+	own    sampler   // of the keys whose primary this node is
+	ownAt  time.Time // when it was filled
+	others sampler   // of the keys that have another primary
 
 	mu       sync.Mutex
 	caughtUp chan struct{} // closed and replaced whenever behind is cleared
@@ -87,7 +88,7 @@ const (
 // New returns an Evictor without a limit.
 func New(o Options) *Evictor {
 	e := &Evictor{o: o, wake: make(chan struct{}, 1), caughtUp: make(chan struct{})}
-	e.own.o = &e.o
+	e.own, e.others = sampler{o: &e.o, primary: true}, sampler{o: &e.o}
 	return e
 }
 
@@ -237,9 +238,10 @@ func (e *Evictor) pass(ctx context.Context, l *parsedLimit) (pause time.Duration
 			e.ownAt = time.Time{}
 			return 0, nil
 		case freed == 0:
-			e.stuck.Store(true)
-			e.setThresholds(0, 0) // writes are refused, and need not wait
-			return passLength, nil
+			evictable, err := e.othersCanEvict(l)
+			e.stuck.Store(!evictable)
+			e.setThresholds(0, 0) // waiting for this node would not help a write
+			return passLength, err
 		}
 		over -= freed
 		e.stuck.Store(false)

@@ -56,13 +56,14 @@ func (s *sampler) fieldsExpired(key []byte, k *object.KeyState) (expired bool, e
 	return expired, err
 }
 
-// sampler knows in which slots the keys are whose primary the node is, so that it can draw each with the same chance.
+// sampler knows in which slots some of the node's keys are, so that it can draw each with the same chance.
 type sampler struct {
-	o     *Options
-	slots []object.Slot // ascending
-	upto  []int64       // keys in slots[:i+1]
-	bytes int64         // size of these keys
-	share float64       // their part of the size of all keys
+	o       *Options
+	primary bool          // true for the keys whose primary the node is, false for all other keys
+	slots   []object.Slot // ascending
+	upto    []int64       // keys in slots[:i+1]
+	bytes   int64         // size of these keys
+	share   float64       // their part of the size of all keys
 }
 
 func (s *sampler) keys() int64 {
@@ -87,7 +88,7 @@ func (s *sampler) fill() {
 		for _, db := range dbs {
 			in = in.Plus(s.o.Counts.In(slot, db))
 		}
-		if all += in.Bytes; in.Keys <= 0 || !s.o.Node.IsPrimary(slot) {
+		if all += in.Bytes; in.Keys <= 0 || s.o.Node.IsPrimary(slot) != s.primary {
 			continue
 		}
 		keys, s.bytes = keys+in.Keys, s.bytes+in.Bytes
