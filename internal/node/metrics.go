@@ -91,6 +91,7 @@ func (n *Node) ownFigures() []figure {
 	}
 	backups := n.api.BackupFigures()
 	return []figure{build, figureOf("keys", "Keys of which this node stores a replica, in all databases.", keys),
+		figureOf("goroutines", "Goroutines of the process.", runtime.NumGoroutine()),
 		figureOf("backup_last_success_timestamp_seconds", "When the last backup finished, in Unix time; 0 before the first backup.", backups.LastSuccess),
 		figureOf("backup_last_failed", "1 if a backup has failed since the last successful backup.", b2i(backups.LastFailed)),
 		figureOf("backup_failures_total", "Failed backups that this node has led or taken part in.", backups.Failures),
