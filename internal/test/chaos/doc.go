@@ -58,6 +58,9 @@
 // TestTransactions runs transfers and list appends over several slots during faults, and package serial checks them. TestMultiBySlotIsNotAtomic must find
 // violations with the same checks. TestLockedAfterKill measures how long keys stay locked. TestHotKeys has 50 clients on ten keys.
 //
+// TestEndurance runs BullMQ, a cache, transfers, a stream, documents and reads of cold data at once, on five nodes with a tier, through
+// faults and backups. No acknowledged write may be lost, and the nodes' use of resources must not grow in the second half.
+//
 // TestOnceThroughKills and TestOnceOverCutLink run INCR, LPUSH and BRPOP at QUORUM. No command may fail, get lost or run twice.
 //
 //	KILLS         kills in TestOnceThroughKills (30; 2 with -short)
@@ -69,6 +72,7 @@
 //	DCS_CALLS     calls of a kind in TestDatacenters (200; 15 with -short)
 //	LINEAR        how long TestLinear runs, "30m"; without it the three tests of LINEAR are skipped
 //	TRANSACTIONS  how long TestTransactions runs, "30m"; without it TestMultiBySlotIsNotAtomic and TestLockedAfterKill are skipped too
+//	ENDURANCE     how long TestEndurance runs, "1h"; without it that test is skipped
 //	HOT_TRANSFERS transfers of each client in TestHotKeys (100; 10 with -short)
 //	GAP_TRIALS    trials of each fault in TestFailoverGap and TestLockedAfterKill (5)
 //	SPLIT         seconds of TestSplit (60; 10 with -short) and of TestCarts (60)

@@ -5,6 +5,7 @@ package chaos
 import (
 	"fmt"
 	"math/rand/v2"
+	"slices"
 	"syscall"
 	"testing"
 	"time"
@@ -40,6 +41,9 @@ type scene struct {
 	figures []*Figures // by fault, in the order in which they came
 
 	ticksFrom time.Time // when the ticks of TestLinear began
+
+	spared      []*node                 // are never victims
+	joinerFlags func(host int) []string // further flags of a node that joins; may be nil
 }
 
 func faults() []fault {
@@ -58,7 +62,9 @@ func faults() []fault {
 	}
 }
 
-func (s *scene) victim() *node { return s.nodes[s.rng.IntN(len(s.nodes))] }
+func (s *scene) victim() *node {
+	return pick(s.rng, slices.DeleteFunc(slices.Clone(s.nodes), func(n *node) bool { return slices.Contains(s.spared, n) })...)
+}
 
 // between draws a duration; the least in a short run.
 func (s *scene) between(least, most time.Duration) time.Duration {

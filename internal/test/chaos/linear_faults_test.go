@@ -3,6 +3,7 @@
 package chaos
 
 import (
+	"context"
 	"encoding/json"
 	"fmt"
 	"net/http"
@@ -118,20 +119,30 @@ func join(s *scene, victim *node) {
 	host := len(s.net.hosts)
 	s.net.hosts, s.net.in = append(s.net.hosts, ""), append(s.net.in, "")
 	s.net.addHost(host)
-	s.add(host, port, []string{"--join", strings.Join(members, ",")})
+	flags := []string{"--join", strings.Join(members, ",")}
+	if s.joinerFlags != nil {
+		flags = append(flags, s.joinerFlags(host)...)
+	}
+	s.add(host, port, flags)
 	s.awaitChange(victim)
 }
 
+// runAdmin runs an admin command on a node's host. After a failure it pauses, since callers retry.
+func (c *cluster) runAdmin(n *node, args ...string) error {
+	_, port := harness.HostPort(c.t, n.admin)
+	argv := slices.Concat(n.wrapper, []string{os.Getenv("RONDO_BIN"), "admin"}, args, []string{"--addr", fmt.Sprintf("127.0.0.1:%d", port)})
+	ctx, cancel := context.WithTimeout(c.t.Context(), changeWithin)
+	defer cancel()
+	out, err := exec.CommandContext(ctx, argv[0], argv[1:]...).CombinedOutput()
+	if err != nil {
+		pass(time.Second)
+		return fmt.Errorf("%w: %s", err, out)
+	}
+	return nil
+}
+
 func leave(s *scene, n *node) {
-	_, port := harness.HostPort(s.t, n.admin)
-	argv := append(slices.Clone(n.wrapper), os.Getenv("RONDO_BIN"), "admin", "node", "leave", "--addr", fmt.Sprintf("127.0.0.1:%d", port))
-	s.eventually(fmt.Sprintf("node %d is asked to leave", n.number), func() error {
-		if out, err := exec.Command(argv[0], argv[1:]...).CombinedOutput(); err != nil {
-			pass(time.Second)
-			return fmt.Errorf("%w: %s", err, out)
-		}
-		return nil
-	})
+	s.eventually(fmt.Sprintf("node %d is asked to leave", n.number), func() error { return s.runAdmin(n, "node", "leave") })
 	s.nodes = s.from(n)[1:]
 	s.t.Cleanup(func() { s.kill(n) })
 	s.awaitChange(s.victim())
@@ -189,13 +200,17 @@ func (c *cluster) eventually(what string, try func() error) {
 // within repeats try until it succeeds, and ends the test if that takes too long.
 func (c *cluster) within(limit time.Duration, what string, try func() error) {
 	c.t.Helper()
+	if err := retryFor(limit, try); err != nil {
+		c.t.Fatalf("not within %v: %s: %v", limit, what, err)
+	}
+}
+
+// retryFor repeats try until it succeeds or the time is over, and returns its last result.
+func retryFor(limit time.Duration, try func() error) error {
 	for end := time.Now().Add(limit); ; pass(250 * time.Millisecond) {
 		err := try()
-		if err == nil {
-			return
-		}
-		if time.Now().After(end) {
-			c.t.Fatalf("not within %v: %s: %v", limit, what, err)
+		if err == nil || time.Now().After(end) {
+			return err
 		}
 	}
 }

@@ -79,12 +79,17 @@ type linearRun struct {
 
 // newLightScene starts a cluster for a light load, with further flags for each node.
 func newLightScene(t *testing.T, size int, flags ...string) *scene {
+	return newLightSceneOf(t, size, func(int) []string { return flags })
+}
+
+// newLightSceneOf is newLightScene with flags that differ by node.
+func newLightSceneOf(t *testing.T, size int, flags func(host int) []string) *scene {
 	seed := uint64(harness.Number(t, "SEED", int(time.Now().UnixNano()%1e6), 1))
 	t.Logf("SEED=%d", seed)
 	if os.Getenv("GOMAXPROCS") == "" {
 		t.Setenv("GOMAXPROCS", "1") // under so light a load, a node spends much of its CPU time waking threads
 	}
-	c := startClusterOf(t, size, func(int) []string { return flags })
+	c := startClusterOf(t, size, flags)
 	return &scene{cluster: c, rng: rand.New(rand.NewPCG(seed, 1<<32)), ticksFrom: time.Now()}
 }
 

@@ -4,9 +4,7 @@ package churn
 
 import (
 	"fmt"
-	"io/fs"
 	"os"
-	"path/filepath"
 	"slices"
 	"strconv"
 	"strings"
@@ -114,7 +112,7 @@ func watch(t *testing.T, ring *harness.Ring, end time.Time) []chart.Panel {
 		slices.Sort(took)
 		disk, memory := 0.0, 0.0
 		for _, n := range ring.Nodes {
-			disk += size(n.Dir)
+			disk += harness.DirBytes(n.Dir)
 			memory += resident(t, n.PID())
 		}
 		for i, v := range []float64{disk / 1e6, memory / 1e6, took[len(took)*99/100].Seconds() * 1000} {
@@ -129,19 +127,6 @@ func watch(t *testing.T, ring *harness.Ring, end time.Time) []chart.Panel {
 		panels = append(panels, chart.Panel{Title: title, Curves: []chart.Curve{{Values: values[i]}}})
 	}
 	return panels
-}
-
-// size returns the bytes of all files below a directory. Files may go while it looks.
-func size(dir string) (sum float64) {
-	_ = filepath.WalkDir(dir, func(_ string, d fs.DirEntry, err error) error {
-		if err == nil && !d.IsDir() {
-			if info, err := d.Info(); err == nil {
-				sum += float64(info.Size())
-			}
-		}
-		return nil
-	})
-	return sum
 }
 
 func resident(t *testing.T, pid int) float64 {

@@ -2,6 +2,7 @@ package harness
 
 import (
 	"bytes"
+	"io/fs"
 	"net"
 	"os"
 	"path/filepath"
@@ -31,6 +32,19 @@ func newPlace(t testing.TB, name string) place {
 		}
 	})
 	return place{dir: dir, log: filepath.Join(dir, name+".log")}
+}
+
+// DirBytes returns the bytes of all files below a directory. Files may be deleted meanwhile.
+func DirBytes(dir string) (sum float64) {
+	_ = filepath.WalkDir(dir, func(_ string, d fs.DirEntry, err error) error {
+		if err == nil && !d.IsDir() {
+			if info, err := d.Info(); err == nil {
+				sum += float64(info.Size())
+			}
+		}
+		return nil
+	})
+	return sum
 }
 
 func mustPort(t testing.TB) int {

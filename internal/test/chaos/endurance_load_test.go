@@ -1,0 +1,290 @@
+//go:build blackbox
+
+package chaos
+
+import (
+	"bufio"
+	"errors"
+	"fmt"
+	"math/rand/v2"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"regexp"
+	"strconv"
+	"strings"
+	"sync/atomic"
+	"time"
+
+	"github.com/rondokv/rondo/internal/test/linear"
+	"github.com/rondokv/rondo/internal/test/serial"
+)
+
+// application is one client of TestEndurance. Its functions return an error if they may be retried, and note wrong data in the journal.
+type application struct {
+	name  string
+	open  func(*txnClient) error // before the first step; may be nil
+	step  func(*txnClient) error
+	audit func(*txnClient) error // after the last step, and again after the restore; may be nil
+	steps atomic.Int64           // that succeeded
+}
+
+// call sends commands, and returns the last reply. An error that no fault explains, such as OOM, is a violation.
+func (c *txnClient) call(commands ...[]string) (string, error) {
+	reply, end := c.exchange(commands...)
+	if end == OK {
+		return string(reply), nil
+	}
+	err := fmt.Errorf("%s at node %d: %s %q", commands[0][0], c.node.number, end, reply)
+	if end == Other || end == Moved {
+		c.note("replies", err)
+	}
+	return "", err
+}
+
+// inTurn returns a function that calls do for 0 to count-1. After an error, the next call resumes at the same number.
+func inTurn(count int, do func(c *txnClient, i int) error) func(*txnClient) error {
+	next := 0
+	return func(c *txnClient) error {
+		for ; next < count; next++ {
+			if err := do(c, next); err != nil {
+				return err
+			}
+		}
+		next = 0
+		return nil
+	}
+}
+
+// noiseOf returns the value of a key: 8 KiB that cannot be compressed.
+func noiseOf(key string) string {
+	var seed [32]byte
+	copy(seed[:], key)
+	value := make([]byte, 8<<10)
+	_, _ = rand.NewChaCha8(seed).Read(value) // it never fails
+	return string(value)
+}
+
+// archiveApplication writes its keys once, so they move to the tier.
+func archiveApplication() *application {
+	const keys = 800
+	read := func(c *txnClient, i int) error {
+		key := fmt.Sprint("archive:", i)
+		reply, err := c.call([]string{"GET", key})
+		if err == nil && !strings.Contains(reply, noiseOf(key)) {
+			c.note("archive", fmt.Errorf("%s is %.40q", key, reply))
+		}
+		return err
+	}
+	return &application{
+		name: "archive",
+		open: inTurn(keys, func(c *txnClient, i int) error {
+			key := fmt.Sprint("archive:", i)
+			_, err := c.call([]string{"SET", key, noiseOf(key)})
+			return err
+		}),
+		step:  func(c *txnClient) error { return read(c, c.rng.IntN(keys)) },
+		audit: inTurn(keys, read),
+	}
+}
+
+// cacheApplication stores each page that it misses. A third of the pages expire soon, and the rest exceed maxmemory.
+func cacheApplication() *application {
+	visit := func(c *txnClient, _ int) error {
+		key := fmt.Sprint("page:", c.rng.IntN(10_000))
+		reply, err := c.call([]string{"GET", key})
+		if reply == "$-1\r\n" {
+			_, err = c.call(multi([][]string{{"SET", key, noiseOf(key)}, {"EXPIRE", key, pick(c.rng, "5", "600", "600")}})...)
+		} else if err == nil && !strings.Contains(reply, noiseOf(key)) {
+			c.note("cache", fmt.Errorf("%s is %.40q", key, reply))
+		}
+		return err
+	}
+	return &application{name: "cache", open: inTurn(2000, visit), step: inTurn(6, visit)}
+}
+
+func bankApplication() *application {
+	b := &bank{name: "bank", most: 3, counted: true, Bank: serial.Bank{Accounts: 20}}
+	return &application{
+		name: bankWorkload,
+		open: b.open,
+		step: func(c *txnClient) error {
+			if c.rng.IntN(10) == 0 {
+				b.read(c, pick(c.rng, readForms()...))
+			}
+			t := b.transfer(c, pick(c.rng, transferForms()...))
+			if t.Fate != linear.Done {
+				return errors.New(t.Reply)
+			}
+			return nil
+		},
+		audit: func(c *txnClient) error {
+			b.counts = nil
+			return errors.Join(b.audit(c), b.touch(c))
+		},
+	}
+}
+
+// documentApplication writes rising numbers to the members of JSON documents. It checks each member before it overwrites the member.
+func documentApplication() *application {
+	const documents, members = 20, 400
+	var acknowledged, sent [members]uint64
+	key := func(i int) string { return fmt.Sprint("document:", i%documents) }
+	path := func(i int) string { return fmt.Sprint(".m", i) }
+	write := func(c *txnClient, i int) error {
+		sent[i]++
+		_, err := c.call([]string{"JSON.SET", key(i), path(i), fmt.Sprint(sent[i])})
+		if err == nil {
+			acknowledged[i] = sent[i]
+		}
+		return err
+	}
+	check := func(c *txnClient, i int) error {
+		reply, err := c.call([]string{"JSON.GET", key(i), path(i)})
+		if err != nil {
+			return err
+		}
+		if n, err := Number([]byte(reply)); err != nil || n < acknowledged[i] || n > sent[i] {
+			c.note("JSON", fmt.Errorf("%s%s is %q, want %d to %d", key(i), path(i), reply, acknowledged[i], sent[i]))
+		}
+		return nil
+	}
+	next := 0
+	return &application{
+		name: "JSON",
+		open: inTurn(members, func(c *txnClient, i int) error {
+			if _, err := c.call([]string{"JSON.SET", key(i), "$", `{"text":"` + strings.Repeat("x", 200*(i%documents)) + `"}`, "NX"}); err != nil {
+				return err
+			}
+			return write(c, i)
+		}),
+		step: func(c *txnClient) error {
+			next = (next + 1) % members
+			if err := check(c, next); err != nil {
+				return err
+			}
+			return write(c, next)
+		},
+		audit: inTurn(members, check),
+	}
+}
+
+// streamApplication adds numbers to a capped stream. A consumer group must deliver every acknowledged number.
+func streamApplication() *application {
+	entry := regexp.MustCompile(`(\d+-\d+)\r\n\*2\r\n\$6\r\nnumber\r\n\$\d+\r\n(\d+)`)
+	sent, last, undelivered := 0, "", map[string]bool{}
+	consume := func(c *txnClient) error {
+		for _, from := range []string{"0", ">"} { // an entry is pending if a reply was lost
+			reply, err := c.call([]string{"XREADGROUP", "GROUP", "readers", "reader", "STREAMS", "events", from})
+			if err != nil {
+				return err
+			}
+			for _, match := range entry.FindAllStringSubmatch(reply, -1) {
+				delete(undelivered, match[2])
+				if _, err := c.call([]string{"XACK", "events", "readers", match[1]}); err != nil {
+					return err
+				}
+			}
+		}
+		return nil
+	}
+	return &application{
+		name: "stream",
+		open: func(c *txnClient) error {
+			_, err := c.call(multi([][]string{{"DEL", "events"}, {"XGROUP", "CREATE", "events", "readers", "0", "MKSTREAM"}})...)
+			return err
+		},
+		step: func(c *txnClient) error {
+			if err := consume(c); err != nil {
+				return err
+			}
+			sent++
+			_, err := c.call([]string{"XADD", "events", "MAXLEN", "500", "*", "number", strconv.Itoa(sent)})
+			if err == nil {
+				last = strconv.Itoa(sent)
+				undelivered[last] = true
+			}
+			return err
+		},
+		audit: func(c *txnClient) error {
+			if err := consume(c); err != nil {
+				return err
+			}
+			reply, err := c.call([]string{"XRANGE", "events", "-", "+"})
+			if kept := strings.Contains(reply, "\n"+last+"\r"); err == nil && (len(undelivered) > 0 || !kept) {
+				c.note("stream", fmt.Errorf("never delivered: %v; the last entry exists: %v", undelivered, kept))
+			}
+			return err
+		},
+	}
+}
+
+// queueApplications starts a producer and a worker of BullMQ, each at a node that is spared.
+func queueApplications(s *scene) []*application {
+	donePath := filepath.Join(s.dir, "jobs")
+	command := func(role string, n *node) *exec.Cmd {
+		cmd := exec.Command("node", "testdata/endurance_jobs.js", role)
+		cmd.Env = append(os.Environ(), "REDIS_URL=redis://"+n.forward, "DONE_FILE="+donePath)
+		return cmd
+	}
+	producer := command("producer", s.spared[0])
+	numbers, inErr := producer.StdinPipe()
+	out, outErr := producer.StdoutPipe()
+	if err := errors.Join(inErr, outErr); err != nil {
+		s.t.Fatal(err)
+	}
+	process := startInGroup(s.t, producer, filepath.Join(s.dir, "producer.log"))
+	startInGroup(s.t, command("worker", s.spared[1]), filepath.Join(s.dir, "worker.log"))
+	accepts, accepted, doneBytes := bufio.NewReader(out), 0, int64(0)
+	return []*application{{
+		name: "BullMQ producer",
+		step: func(*txnClient) error {
+			hung := time.AfterFunc(changeWithin, process.Kill)
+			defer hung.Stop()
+			if _, err := fmt.Fprintln(numbers, accepted); err != nil {
+				return err
+			}
+			_, err := accepts.ReadString('\n')
+			if err == nil {
+				accepted++
+			}
+			return err
+		},
+		audit: func(c *txnClient) error {
+			r := c.run("audit", []string{"GET", "bull:notes:id"})
+			if r.fate != linear.Done || r.values[0].n < accepted {
+				return fmt.Errorf("%d jobs were accepted, but the queue's counter is %+v", accepted, r)
+			}
+			return nil
+		},
+	}, {
+		name: "BullMQ worker",
+		step: func(*txnClient) error {
+			info, err := os.Stat(donePath)
+			if err != nil || info.Size() == doneBytes {
+				return errors.New("no further job is done")
+			}
+			doneBytes = info.Size()
+			return nil
+		},
+		audit: func(*txnClient) error { return checkJobsDone(donePath, accepted) },
+	}}
+}
+
+// checkJobsDone checks that a file has all numbers below accepted.
+func checkJobsDone(path string, accepted int) error {
+	text, err := os.ReadFile(path)
+	if err != nil {
+		return err
+	}
+	done := map[string]bool{}
+	for job := range strings.FieldsSeq(string(text)) {
+		done[job] = true
+	}
+	for job := range accepted {
+		if !done[strconv.Itoa(job)] {
+			return fmt.Errorf("job %d is not done; %d of %d jobs are", job, len(done), accepted)
+		}
+	}
+	return nil
+}

@@ -1,0 +1,70 @@
+//go:build blackbox
+
+package chaos
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/rondokv/rondo/internal/test/harness"
+)
+
+// gauge is the use of one resource by a node.
+type gauge struct {
+	name      string
+	tolerance float64        // by this factor the median of the last quarter may exceed the median of the third quarter
+	read      func() float64 // 0 if the node did not answer
+	samples   []float64
+}
+
+func (c *cluster) gaugesOf(n *node, tier string) []*gauge {
+	metric := func(name string, unit float64) func() float64 {
+		return func() float64 { return c.metric(n, name, "") / unit }
+	}
+	return []*gauge{
+		{name: "MB resident", tolerance: 1.15, read: metric("process_resident_memory_bytes", 1e6)},
+		{name: "goroutines", tolerance: 1.1, read: metric("rondo_goroutines", 1)},
+		// Files and disk space rise and fall with compactions.
+		{name: "open files", tolerance: 1.2, read: metric("process_open_fds", 1)},
+		{name: "MB on disk and in the tier", tolerance: 1.25, read: func() float64 {
+			return (harness.DirBytes(n.dir) + harness.DirBytes(tier)) / 1e6
+		}},
+	}
+}
+
+// watchUsage samples a node until ctx ends, and then checks that no gauge has grown in the second half.
+func (c *cluster) watchUsage(ctx context.Context, n *node, tier string) {
+	const step, loggedEvery = 5 * time.Second, 6
+	gauges, began := c.gaugesOf(n, tier), time.Now()
+	for i := 0; ctx.Err() == nil; i++ {
+		line := fmt.Sprintf("%v: node %d", time.Since(began).Round(time.Second), n.number)
+		for _, g := range gauges {
+			v := g.read()
+			g.samples = append(g.samples, v)
+			line += fmt.Sprintf(", %.0f %s", v, g.name)
+		}
+		if i%loggedEvery == 0 {
+			c.t.Log(line)
+		}
+		pass(step)
+	}
+	for _, g := range gauges {
+		count := len(g.samples)
+		third, last := medianSample(g.samples[count/2:count*3/4]), medianSample(g.samples[count*3/4:])
+		c.t.Logf("node %d: %.0f %s in the third quarter, %.0f in the last", n.number, third, g.name, last)
+		if last == 0 || last > third*g.tolerance {
+			c.t.Errorf("FAILED: node %d, %s: want samples that grow by a factor of at most %v", n.number, g.name, g.tolerance)
+		}
+	}
+}
+
+// medianSample ignores the samples that failed. It returns 0 if no sample is left.
+func medianSample(samples []float64) float64 {
+	sorted := slices.DeleteFunc(slices.Sorted(slices.Values(samples)), func(v float64) bool { return v == 0 })
+	if len(sorted) == 0 {
+		return 0
+	}
+	return sorted[len(sorted)/2]
+}
