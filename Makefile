@@ -70,7 +70,7 @@ ci-full: ## ci with all seeds and the slowest system tests (root)
 # Every target that has a verdict, except soak, whose seeds differ in each run. chaos-long includes chaos, hints and split.
 CHECKS ?= ci-full sim mutants race upgrade crash full-disks large-nodes hostile acl certs differential clients console workers sentinel redis-benchmark \
   collections streams siblings queue tracking moves recipes datacenters backups tiers embedding exports migrate monitoring churn bigdata growth ring \
-  documents linear transactions once sick chaos-long test-packages fuzz
+  documents linear transactions once sick endurance chaos-long test-packages fuzz
 # The variables on the command line that can change the result of a check.
 CHECK_VARIABLES = $(foreach v,$(filter-out CHECKS AGAIN,$(sort $(.VARIABLES))),$(if $(findstring command,$(origin $v)),$v))
 
@@ -179,16 +179,20 @@ workers: ## job queues, while nodes are killed and join
 	@.ci/tools workers
 	$(GO) test -tags blackbox -count=1 -timeout 90m -run 'TestApplications|TestBullMQBacklog' -v $(BLACKBOX)/workers $(ARGS)
 
+# Installs BullMQ in bin/<target>, for a test that has no network.
+define install-bullmq
+	@mkdir -p $(BIN)/$@
+	cp $(BLACKBOX)/workers/testdata/package*.json $(BIN)/$@
+	cd $(BIN)/$@ && npm ci --prefer-offline --no-audit --no-fund --ignore-scripts
+endef
+
 SENTINEL_TRIALS ?= 5
 
 # As root: five clients through Sentinel while their node is killed, paused, cut off and restarted SENTINEL_TRIALS (5) times, beside Redis.
-# BullMQ is installed here, because the test has no network.
 .PHONY: sentinel
 sentinel: ## clients through Sentinel, while their node fails (root)
 	@.ci/tools workers
-	@mkdir -p $(BIN)/sentinel
-	cp $(BLACKBOX)/workers/testdata/package*.json $(BIN)/sentinel
-	cd $(BIN)/sentinel && npm ci --prefer-offline --no-audit --no-fund --ignore-scripts
+	$(install-bullmq)
 	NODE_PATH=$(abspath $(BIN))/sentinel/node_modules SENTINEL_TRIALS=$(SENTINEL_TRIALS) REQUIRE_TOOLS=1 \
 	  $(GO) test -tags blackbox -count=1 -timeout 30m -parallel 2 -run TestSentinel -v $(BLACKBOX)/chaos
 
@@ -256,6 +260,16 @@ TRANSACTIONS ?= 30m
 .PHONY: transactions
 transactions: ## check transactions under faults for TRANSACTIONS (30m)
 	$(call under-faults,TRANSACTIONS,TestTransactions,TestMultiBySlotIsNotAtomic|TestLockedAfterKill)
+
+ENDURANCE ?= 1h
+
+# BullMQ, a cache, transfers, a stream and JSON on five nodes with a tier, through faults and backups. No write is lost, and nothing leaks.
+.PHONY: endurance
+endurance: ## applications under faults for ENDURANCE (1h) (root)
+	@.ci/tools workers
+	$(install-bullmq)
+	NODE_PATH=$(abspath $(BIN))/$@/node_modules ENDURANCE=$(ENDURANCE) REQUIRE_TOOLS=1 \
+	  $(GO) test -tags blackbox -count=1 -timeout 0 -run TestEndurance -v $(BLACKBOX)/chaos
 
 # One node of three has a full, slow or hanging disk, or too little CPU. The rate is compared with the rate beside a dead node.
 .PHONY: sick
