@@ -189,7 +189,7 @@ func (key Key) sumElements(g object.HLC) {
 		if k.Row.Packed == nil {
 			key.DropElements()
 		}
-		k.Row.Packed, k.Row.Indexed = object.Pack{}, false
+		k.Row.Packed, k.Row.Indexed, k.Row.Dead = object.Pack{}, false, nil // a packed row with either of the two does not decode
 	}
 	if alive {
 		k.DropDead(g)
