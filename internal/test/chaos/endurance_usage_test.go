@@ -35,6 +35,7 @@ func (c *cluster) gaugesOf(n *node, tier string) []*gauge {
 }
 
 // watchUsage samples a node until ctx ends, and then checks that no gauge has grown in the second half.
+// A run of a few minutes can fail by chance, because its quarters are shorter than a cycle of compactions.
 func (c *cluster) watchUsage(ctx context.Context, n *node, tier string) {
 	const step, loggedEvery = 5 * time.Second, 6
 	gauges, began := c.gaugesOf(n, tier), time.Now()
