@@ -48,7 +48,7 @@ type dispatchTable struct {
 	listed []*resp.Command
 }
 
-const dispatchSlots = 1024 // a power of two, at least four times the commands
+const dispatchSlots = 2048 // a power of two, at least four times the commands
 
 // newDispatchTable joins the rows of commands on keys, one table for each port, with those of all others. If a row is wrong the
 // error names its command.

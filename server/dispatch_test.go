@@ -110,7 +110,7 @@ func TestNoSubcommandIsForgotten(t *testing.T) {
 			}
 		}
 	}
-	if containers != 15 {
+	if containers != 16 {
 		t.Errorf("%d containers looked at", containers)
 	}
 }
