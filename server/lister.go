@@ -90,7 +90,7 @@ func typeOfReply(reply resp.Value) (object.Type, error) {
 	if reply.IsError() {
 		return object.TypeNone, resp.Error(reply.Str)
 	}
-	for t := range object.NumTypes {
+	for t := range object.TypeCount {
 		if t.String() == reply.Str {
 			return t, nil
 		}

@@ -28,7 +28,7 @@ func newScriptLister(srv *Server, port mode) *scriptLister {
 }
 
 // typeDisputed stands for the type of a key on which the replicas disagree.
-const typeDisputed = object.NumTypes
+const typeDisputed = object.TypeCount
 
 // ReadTypes leaves the keys to the script's transaction. A read of its own could wait for a key that the script has locked.
 func (l *scriptLister) ReadTypes(_ uint8, keys []*keyspace.Listed) error {

@@ -216,7 +216,7 @@ func (w *world) evaluated(o *op, stamp object.Stamp) {
 			continue
 		}
 		changed = true
-		w.totals.Verbs[rec.commands[i].verb].Applied++
+		w.totals.ofVerb(rec.commands[i].verb).Applied++
 		rec.gone[i] = append(rec.gone[i], res.gone...)
 		if at := max(res.at, res.until); at != 0 {
 			rec.ends[i] = append(rec.ends[i], at)
@@ -301,7 +301,7 @@ func (w *world) conclude(rec *record, err error, results []result) {
 	}
 	w.trace.line(w.now, rec.node, onAnswer, [3]uint64{uint64(rec.id), uint64(rec.outcome), 0}, rec.String)
 	for i := range rec.commands {
-		w.totals.Verbs[rec.commands[i].verb].Outcomes[rec.outcome]++
+		w.totals.ofVerb(rec.commands[i].verb).Outcomes[rec.outcome]++
 		if err == nil {
 			w.trace.mixBytes(results[i].saw.text)
 			w.trace.mix(uint64(results[i].saw.number) ^ uint64(results[i].stamp.HLC))

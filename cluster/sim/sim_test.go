@@ -40,7 +40,7 @@ func TestSeeds(t *testing.T) {
 	if testing.Short() || t.Failed() {
 		return
 	}
-	for i, count := range all.Checks {
+	for i, count := range all.allChecks() {
 		if count == 0 && check(i) != checkUndecided {
 			t.Errorf("%s was never checked", checkNames[i])
 		}
@@ -55,8 +55,8 @@ func TestSeeds(t *testing.T) {
 			t.Errorf("no %s crashed", momentNames[m])
 		}
 	}
-	for v := range all.Verbs {
-		if all.Verbs[v].Outcomes[succeeded] == 0 {
+	for v := range verbs {
+		if all.ofVerb(verb(v)).Outcomes[succeeded] == 0 {
 			t.Errorf("no %v succeeded", verb(v))
 		}
 	}
@@ -169,8 +169,8 @@ func firstDifference(a, b []byte) int {
 // TestProfiles: in a calm run nothing may fail, and a config can only take away.
 func TestProfiles(t *testing.T) {
 	r := mustHold(t, 3, Config{Profile: ProfileCalm})
-	for v := range r.Totals.Verbs {
-		if o := r.Totals.Verbs[v].Outcomes; o[refused]+o[unknown] > 0 {
+	for v := range verbs {
+		if o := r.Totals.ofVerb(verb(v)).Outcomes; o[refused]+o[unknown] > 0 {
 			t.Errorf("%v: %v", verb(v), o)
 		}
 	}

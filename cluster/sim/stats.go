@@ -69,14 +69,16 @@ var checkNames = [checks]string{
 	"I60 document", "I61 filter",
 }
 
+type verbTotals = struct {
+	Outcomes [4]uint64 // by outcome
+	Applied  uint64    // evaluations that changed something
+}
+
 // Totals are quantities of one run or of many.
 type Totals struct {
 	Runs     uint64
 	Profiles [4]uint64
-	Verbs    [verbs]struct {
-		Outcomes [4]uint64 // by outcome
-		Applied  uint64    // evaluations that changed something
-	}
+	Verbs    [verbJSONSet]verbTotals             // its length is part of the public API: see ofVerb
 	Messages [wire.KindRemind + 1]uint64         // by kind, for the kinds of commit 010f5807
 	messages [wire.KindMultiReadReply + 1]uint64 // by kind, for all kinds
 	Lost     uint64
@@ -105,25 +107,48 @@ type Totals struct {
 	RingTotals
 
 	Core   dynamo.Stats
-	Checks [checks]uint64
+	Checks [checkDocument]uint64 // its length is part of the public API: see ofCheck
+
+	laterVerbs  [verbs - verbJSONSet]verbTotals
+	laterChecks [checks - checkDocument]uint64
 
 	Events uint64
 	Lines  uint64 // of trace
 	Time   Time   // virtual
 }
 
+// ofVerb returns the totals of any verb.
+func (t *Totals) ofVerb(v verb) *verbTotals {
+	if int(v) < len(t.Verbs) {
+		return &t.Verbs[v]
+	}
+	return &t.laterVerbs[int(v)-len(t.Verbs)]
+}
+
+// ofCheck returns the count of any check.
+func (t *Totals) ofCheck(c check) *uint64 {
+	if int(c) < len(t.Checks) {
+		return &t.Checks[c]
+	}
+	return &t.laterChecks[int(c)-len(t.Checks)]
+}
+
+// allChecks returns the counts of all checks, in the order of checkNames.
+func (t *Totals) allChecks() []uint64 { return append(t.Checks[:], t.laterChecks[:]...) }
+
 // Add adds the totals of another run.
 func (t *Totals) Add(o *Totals) {
 	t.Runs += o.Runs
 	addAll(t.Profiles[:], o.Profiles[:])
-	for i := range t.Verbs {
-		addAll(t.Verbs[i].Outcomes[:], o.Verbs[i].Outcomes[:])
-		t.Verbs[i].Applied += o.Verbs[i].Applied
+	for v := range verb(verbs) {
+		addAll(t.ofVerb(v).Outcomes[:], o.ofVerb(v).Outcomes[:])
+		t.ofVerb(v).Applied += o.ofVerb(v).Applied
 	}
 	addAll(t.Messages[:], o.Messages[:])
 	addAll(t.messages[:], o.messages[:])
 	addAll(t.Faults[:], o.Faults[:])
 	addAll(t.Checks[:], o.Checks[:])
+	addAll(t.laterChecks[:], o.laterChecks[:])
 	t.Lost += o.Lost
 	t.Views += o.Views
 	t.Crashes += o.Crashes
@@ -182,9 +207,9 @@ func (t *Totals) WriteTo(out io.Writer) (int64, error) {
 		t.Profiles[ProfileStable], t.Profiles[ProfileCalm], t.Time/second, t.Events)
 	p.line("%-14s %9s %9s %9s %9s", "operations", "ok", "refused", "unknown", "changed")
 	var sum [5]uint64
-	for v := range t.Verbs {
-		o := &t.Verbs[v]
-		p.line("  %-12s %9d %9d %9d %9d", verb(v), o.Outcomes[succeeded], o.Outcomes[refused], o.Outcomes[unknown], o.Applied)
+	for v := range verb(verbs) {
+		o := t.ofVerb(v)
+		p.line("  %-12s %9d %9d %9d %9d", v, o.Outcomes[succeeded], o.Outcomes[refused], o.Outcomes[unknown], o.Applied)
 		addAll(sum[:4], o.Outcomes[:])
 		sum[4] += o.Applied
 	}
@@ -217,7 +242,7 @@ func (t *Totals) WriteTo(out io.Writer) (int64, error) {
 	t.writeRecovery(&p)
 	t.writeRing(&p)
 	p.text("checks       ")
-	for i, n := range t.Checks {
+	for i, n := range t.allChecks() {
 		p.text(" %s %d,", checkNames[i], n)
 	}
 	p.line(" I42 once %d I44 ledger %d", t.once, t.audits)

@@ -153,7 +153,7 @@ func (q *Queues) remove(p *Place) {
 
 // Written wakes the first who waits for a key, for each type that it may have now.
 func (q *Queues) Written(rowKey []byte) {
-	for t := range object.NumTypes {
+	for t := range object.TypeCount {
 		if t.Popped() {
 			q.wake(NameOf(rowKey, t))
 		}

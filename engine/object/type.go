@@ -89,11 +89,11 @@ var kinds = [256]kindFacts{
 	SubBloomBlock:  {of: TypeBloom, byName: true, union: true},
 }
 
-// NumTypes is the number of types, with TypeNone.
-const NumTypes = Type(len(types))
+// TypeCount is the number of types, with TypeNone.
+const TypeCount = Type(len(types))
 
 func (t Type) facts() *typeFacts {
-	if t >= NumTypes {
+	if t >= TypeCount {
 		t = TypeNone
 	}
 	return &types[t]

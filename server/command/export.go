@@ -144,7 +144,7 @@ func (o *Export) Page(reply []byte) (p Page, ok bool) {
 	p.Type, p.ExpireAt = object.Type(r.Uint8()), int64(r.Uvarint(math.MaxInt64))
 	if p.Type.Kind() == 0 {
 		p.String = r.Rest()
-		return p, r.Err() == nil && p.Type < object.NumTypes
+		return p, r.Err() == nil && p.Type < object.TypeCount
 	}
 	p.Born, p.Latest = object.HLC(r.Uint64()), object.HLC(r.Uint64())
 	p.Count, p.Size = int64(r.Uvarint(math.MaxInt64)), int64(r.Uvarint(math.MaxInt64))

@@ -44,7 +44,7 @@ func ExcerptOf(typeName string, n int) (Excerpt, bool) {
 }
 
 // collectionTypes has every type of collection, and nil for the other types.
-var collectionTypes = [object.NumTypes]collectionType{
+var collectionTypes = [object.TypeCount]collectionType{
 	object.TypeHash:      hashType{},
 	object.TypeSet:       setType{},
 	object.TypeSortedSet: zsetType{},
