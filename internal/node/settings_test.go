@@ -5,6 +5,7 @@ import (
 	"log/slog"
 	"os"
 	"path/filepath"
+	"reflect"
 	"slices"
 	"strings"
 	"testing"
@@ -110,6 +111,9 @@ func TestLiveSettingsTakeEffect(t *testing.T) {
 		if row.Kind == conf.KindBool && row.Get(conf.Default()) == value {
 			value = "yes"
 		}
+		if row.Name == "latency-tracking-info-percentiles" {
+			value = "77"
+		}
 		for _, v := range row.Values {
 			if v != row.Get(conf.Default()) {
 				value = v
@@ -120,7 +124,8 @@ func TestLiveSettingsTakeEffect(t *testing.T) {
 			t.Errorf("%s: %v", row.Name, err)
 			continue
 		}
-		if same := got == serverSettings(conf.Default()) && s.level.Level() == slog.LevelInfo; same != row.Inert {
+		same := reflect.DeepEqual(got, serverSettings(conf.Default())) && s.level.Level() == slog.LevelInfo
+		if same != row.Inert {
 			t.Errorf("%s = %s changes nothing: %v", row.Name, value, same)
 		}
 	}
