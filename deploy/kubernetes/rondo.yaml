@@ -270,4 +270,4 @@ spec:
       accessModes: [ReadWriteOnce]
       resources:
         requests: {storage: 10Gi}
-# Checksum: 58ec1cb9bbd2bd72
+# Checksum: ea2f7375a742195c
