@@ -50,7 +50,7 @@ func (d Disk) ReserveLow() bool { return d.gauge.left() < d.gauge.floors().low }
 
 // DelaysDeletes reports whether clients should wait with their deletes until space has returned. That lasts a few seconds at most.
 func (d Disk) DelaysDeletes() bool {
-	return d.Full() && d.ReserveLow() && d.gauge.throttle.Delays(time.Now())
+	return d.Full() && d.ReserveLow() && d.gauge.throttle.Delays()
 }
 
 // Exhausted reports whether even the node's own state cannot be stored.
@@ -59,10 +59,10 @@ func (d Disk) Exhausted() bool { return d.gauge.exhausted() }
 // recentlyFull is how long after a full disk all dead rows are still freed in a hurry. Deletes usually go on after the first space is back.
 const recentlyFull = 5 * time.Minute
 
-// RecentlyFull reports whether the disk is full, or was full in the last minutes.
+// RecentlyFull reports whether the disk is full, or may have been full in the last minutes.
 func (d Disk) RecentlyFull() bool {
 	at := d.gauge.fullAt.Load()
-	return d.Full() || at != nil && time.Since(*at) < recentlyFull
+	return d.Full() || at != nil && time.Since(*at) < recentlyFull || d.gauge.openedNearlyFull()
 }
 
 // diskGauge keeps writes from filling the disk. It asks the file system after every recheckBytes written, and in the background
@@ -79,6 +79,9 @@ type diskGauge struct {
 	full  atomic.Bool
 
 	fullAt atomic.Pointer[time.Time] // when a check last found full set; nil: never
+
+	openedAt   time.Time
+	freeAtOpen int64
 
 	throttle throttle.Deletes
 }
@@ -111,10 +114,17 @@ const unknownSpace = 1 << 62
 const recheckBytes = 4 << 20
 
 func newDiskGauge(fs vfs.FS, dir string, reserve int64, buffered func() int64) *diskGauge {
-	d := &diskGauge{fs: fs, dir: dir, buffered: buffered}
+	d := &diskGauge{fs: fs, dir: dir, buffered: buffered, openedAt: time.Now()}
 	d.reserve.Store(reserve)
 	d.check()
+	d.freeAtOpen = d.left()
 	return d
+}
+
+// openedNearlyFull reports whether the store was opened in the last minutes, with less than twice its reserve free.
+// After a restart the write buffer is empty, so a disk that was full has a little space.
+func (d *diskGauge) openedNearlyFull() bool {
+	return d.freeAtOpen/2 < d.reserve.Load() && time.Since(d.openedAt) < recentlyFull
 }
 
 // admit reports whether size bytes may be written. Only writes that free space may use the reserve.
@@ -133,7 +143,7 @@ func (d *diskGauge) admit(size int64, freeing bool) error {
 	free, full := d.left(), d.full.Load()
 	if free >= floor && (freeing || !full) {
 		if full {
-			d.throttle.Add(size, reserve, time.Now())
+			d.throttle.Add(size, reserve)
 		}
 		return nil
 	}

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
@@ -50,6 +51,24 @@ type gaugedFS struct {
 
 func (fs *gaugedFS) GetDiskUsage(string) (vfs.DiskUsage, error) {
 	return vfs.DiskUsage{AvailBytes: fs.free.Load(), TotalBytes: 1 << 30}, nil
+}
+
+func TestRestartOnANearlyFullDisk(t *testing.T) {
+	const reserve = 64 << 20
+	for free, want := range map[uint64]bool{reserve + 1: true, reserve * 3 / 2: true, reserve * 3: false} {
+		synctest.Test(t, func(t *testing.T) {
+			fs := &gaugedFS{}
+			fs.free.Store(free)
+			d := Disk{gauge: newDiskGauge(fs, "/data", reserve, func() int64 { return 0 })}
+			if d.Full() || d.RecentlyFull() != want {
+				t.Errorf("%d MiB free: full %v, recently full %v", free>>20, d.Full(), d.RecentlyFull())
+			}
+			<-time.After(recentlyFull)
+			if d.RecentlyFull() {
+				t.Errorf("%d MiB free: the disk stays recently full", free>>20)
+			}
+		})
+	}
 }
 
 func TestNoFlushWithoutSpace(t *testing.T) {

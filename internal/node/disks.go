@@ -3,7 +3,6 @@ package node
 import (
 	"fmt"
 	"sync"
-	"sync/atomic"
 	"time"
 
 	"github.com/rondokv/rondo/cluster"
@@ -13,6 +12,7 @@ import (
 	"github.com/rondokv/rondo/engine"
 	"github.com/rondokv/rondo/engine/object"
 	"github.com/rondokv/rondo/internal/sickness"
+	"github.com/rondokv/rondo/internal/throttle"
 )
 
 // announceDiskEvery is how often the store's state is passed to gossip. Writes wait for a full replica until their primary has the news.
@@ -27,7 +27,7 @@ type disks struct {
 	self   object.NodeID
 	gossip *gossip.Gossip // nil on a node that cannot have peers
 
-	peerDelay atomic.Pointer[time.Time] // until when deletes wait for another node's disk; nil: they do not
+	peerDelay throttle.Delay // for another node's disk
 
 	stop    chan struct{}
 	running sync.WaitGroup
@@ -103,20 +103,13 @@ func (d *disks) shareDelays(core *cluster.Node) {
 
 // answerDelay answers ask.DelayDeletes.
 func (d *disks) answerDelay(object.NodeID, []byte) ([]byte, error) {
-	until := time.Now().Add(peerDelayLasts)
-	d.peerDelay.Store(&until)
+	d.peerDelay.Set(peerDelayLasts)
 	return nil, nil
 }
 
 // delaysDeletes reports whether the deletes of this node's clients must wait for disk space, here or on another node.
 func (d *disks) delaysDeletes() bool {
-	if until := d.peerDelay.Load(); until != nil {
-		if time.Now().Before(*until) {
-			return true
-		}
-		d.peerDelay.CompareAndSwap(until, nil) // later deletes need not read the clock
-	}
-	return d.needsDelay()
+	return d.peerDelay.Active() || d.needsDelay()
 }
 
 // needsDelay is false on the only full node of a cluster, because the other nodes store the writes of its clients.

@@ -154,7 +154,7 @@ func Rondo() Rules {
 			"internal/sentinel":        {"internal/sentinel/choice", "cluster/ask", "engine/object", "resp", "server", "server/conn", "server/topology"},
 			"cmd/rondo/internal/help":  {"conf"},
 			"internal/sentinel/choice": {"engine/object"},
-			"internal/node": {"internal/tier/...", "internal/objectstore", "internal/sentinel/...", "internal/reach", "internal/sickness", "server/conn", "server/consistency", "server/acl", "server/topology",
+			"internal/node": {"internal/throttle", "internal/tier/...", "internal/objectstore", "internal/sentinel/...", "internal/reach", "internal/sickness", "server/conn", "server/consistency", "server/acl", "server/topology",
 				"conf", "engine", "engine/object", "engine/rowcache", "cluster", "cluster/...", "resp", "server", "server/...",
 				"internal/admin/adminapi", "internal/admin/adminhttp", "internal/backup", "internal/backup/repository", "internal/backup/restorer", "internal/admin/console", "internal/admin/login", "internal/test/testcert", "internal/usage",
 			},
