@@ -250,7 +250,7 @@ func timeSettings() []Setting {
 	return []Setting{
 		{
 			Name: "operation-timeout", Group: groupTime,
-			Doc:   "Deadline of an operation that waits for other nodes. A write whose outcome is not known is answered with `TIMEOUT` by then. An operation that is safe to retry may take twice as long, and a pop five times. A large operation gets more time, and other operations wait for it: see [Limits](limits.md). The default is below the shortest default of the common client libraries.",
+			Doc:   "Deadline of an operation that waits for other nodes. A write whose outcome is not known is answered with `TIMEOUT` by then. An operation that is safe to retry may take twice as long, and recovery after a node's death five times. A large operation gets more time, and other operations wait for it: see [Limits](limits.md). The default is below the shortest default of the common client libraries.",
 			codec: duration("a duration from 1ms to 10m, such as 800ms", span{lo: time.Millisecond, hi: 10 * time.Minute}, func(c *Config) *time.Duration { return &c.OperationTimeout }),
 		}, {
 			Name: "close-on-timeout", Group: groupTime, Runtime: true, Ring: true,
