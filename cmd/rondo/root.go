@@ -73,8 +73,8 @@ func versionLine() string {
 	return line
 }
 
-// unreleased is the version of a build that no tag precedes, or for which the Go tool recorded no version.
-const unreleased = "0.4.0-dev"
+// sourceVersion is the version of a build that no tag precedes, or for which the Go tool recorded no version.
+const sourceVersion = "0.4.0"
 
 // release is the version of a package. deploy/package/compile gives it to the linker.
 var release string
@@ -87,7 +87,7 @@ func version() string {
 	}
 	info, ok := debug.ReadBuildInfo()
 	if !ok || info.Main.Version == "" || info.Main.Version == "(devel)" || strings.HasPrefix(info.Main.Version, "v0.0.0-") {
-		return unreleased
+		return sourceVersion
 	}
 	return info.Main.Version
 }

@@ -270,4 +270,4 @@ spec:
       accessModes: [ReadWriteOnce]
       resources:
         requests: {storage: 10Gi}
-# Checksum: ea2f7375a742195c
+# Checksum: f034161ed6b4fcb0
