@@ -53,7 +53,7 @@ func NewPage(path string) (Page, error) {
 // errIncomplete refuses figures that were not all measured.
 var errIncomplete = errors.New("figures are missing")
 
-// Write writes the page and its pictures. It keeps each Table that the page already has.
+// Write writes the page and its pictures. It keeps the later sections that the page already has.
 func (p Page) Write(f Figures) error {
 	if len(f.YCSB.Servers) != 2 || len(f.YCSB.Cells) == 0 || len(f.Commands.Servers) != 2 || len(f.Outage.Run.Seconds) == 0 {
 		return fmt.Errorf("write %s: %w", p.path, errIncomplete)
@@ -92,8 +92,20 @@ func (v view) writePage(w io.Writer, old string) error {
 	if err := t.Execute(&page, v); err != nil {
 		return err
 	}
-	_, err = io.WriteString(w, keepTables(page.String(), old))
+	_, err = io.WriteString(w, keepLaterSections(page.String(), old))
 	return err
+}
+
+// laterSections begins the part of the page that people and other commands write.
+const laterSections = "\n## A cluster"
+
+func keepLaterSections(page, old string) string {
+	_, later, found := strings.Cut(old, laterSections)
+	if !found {
+		return page
+	}
+	report, _, _ := strings.Cut(page, laterSections)
+	return report + laterSections + later
 }
 
 // drawn reports whether a workload is in the picture of latencies: updates, reads, and scans stand for the others.

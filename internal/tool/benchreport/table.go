@@ -70,14 +70,3 @@ func (t Table) Write(path, text string) error {
 	}
 	return os.WriteFile(path, []byte(before+text+"\n"+after), 0o644) // the empty line ends a Markdown table
 }
-
-// keepTables returns a new page with the tables of the old page.
-func keepTables(page, old string) string {
-	for _, t := range tables() {
-		if _, text, _, ok := t.split(old); ok {
-			before, _, after, _ := t.split(page)
-			page = before + text + after
-		}
-	}
-	return page
-}

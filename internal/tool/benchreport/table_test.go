@@ -28,7 +28,8 @@ func TestEachCommandWritesOnlyItsPart(t *testing.T) {
 		must(table.Write(path, "old figures\n"))
 		must(table.Write(path, "figures of "+string(table)+"\n"))
 	}
-	want := read()
+	want := read() + "\n## A section of the author\n"
+	must(os.WriteFile(path, []byte(want), 0o644))
 	if strings.Contains(want, "old figures") || strings.Contains(want, "not been measured") || strings.Count(want, "figures of ") != len(tables()) {
 		t.Fatalf("after each table was written twice:\n%s", want)
 	}
@@ -53,6 +54,10 @@ func TestTableWithoutAPlace(t *testing.T) {
 }
 
 func TestManualHasAllTables(t *testing.T) {
+	page, err := os.ReadFile("../../../docs/benchmarks.md")
+	if err != nil || strings.Count(string(page), laterSections) != 1 {
+		t.Errorf("the manual must have the heading %q once: %v", laterSections, err)
+	}
 	for _, table := range tables() {
 		if err := table.Check("../../../docs/benchmarks.md"); err != nil {
 			t.Error(err)

@@ -189,14 +189,6 @@ func (v view) Cores() string {
 	return fmt.Sprintf("The server runs on core %d and the client on core %d. The cluster and its client share all cores.", o.ServerCore, o.ClientCore)
 }
 
-// OneCore says what the number of cores hides.
-func (v view) OneCore() string {
-	if v.YCSB.Options.ServerCore < 0 {
-		return "Server and client compete for the cores of this machine."
-	}
-	return "A standalone server has one core when it is compared with Redis. Redis runs commands on a single core on any machine, while Rondo can use all cores."
-}
-
 func (v view) Failed() int64   { return v.Outage.Run.ErrorCount() }
 func (v view) Requests() int64 { return v.Outage.Run.All.Count + v.Failed() }
 func (v view) Slowest() string { return duration(v.Outage.Run.All.Max) }
