@@ -123,9 +123,9 @@ func (fw *forwarder) receiveForward(now Time, from object.NodeID, m *wire.Forwar
 // forwardReply puts what became of a request into words for the node that forwarded it.
 func (ot *operations) forwardReply(r *Request) Envelope {
 	m := &wire.ForwardReply{Header: ot.out.reply(&r.from.header)}
-	var unavailable *quorum.UnavailableError
-	var timeout *TimeoutError
-	var level *quorum.LevelError
+	unavailable, isUnavailable := errors.AsType[*quorum.UnavailableError](r.Err)
+	timeout, isTimeout := errors.AsType[*TimeoutError](r.Err)
+	level, isLevel := errors.AsType[*quorum.LevelError](r.Err)
 	switch err := r.Err; {
 	case err == nil && r.from.receipt != nil:
 		m.Body = r.from.receipt.Reply
@@ -137,18 +137,18 @@ func (ot *operations) forwardReply(r *Request) Envelope {
 		m.Body = needs.Forward.AppendReply(nil)
 	case r.from.limit != 0 && startsAgain(err):
 		m.Status = wire.StatusExpired
-	case errors.As(err, &unavailable):
+	case isUnavailable:
 		m.Status, m.Count = wire.StatusUnavailable, wireCount(unavailable.Count)
 	case errors.Is(err, errMoved):
 		m.Status = wire.StatusEpoch
 	case r.mayRunElsewhere(err):
 		m.Status = ot.unableStatus(err)
-	case errors.As(err, &timeout):
+	case isTimeout:
 		m.Status, m.Count = wire.StatusTimeout, wireCount(timeout.Acks)
 	case errors.Is(err, ErrOverloaded), errors.Is(err, ErrClockCeiling):
 		// Nothing was stored: it may be sent again.
 		m.Status = wire.StatusOverloaded
-	case errors.As(err, &level):
+	case isLevel:
 		m.Status, m.Body = wire.StatusLevel, ot.errorWords(r.Op, err)
 		m.Count = wire.Count{Need: uint8(level.Need), Have: uint8(level.Have), DC: level.DC}
 	default:

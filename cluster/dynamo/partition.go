@@ -242,7 +242,9 @@ func idle[T any](s []T) []T {
 	if cap(s) > maxIdleKeys {
 		return nil
 	}
-	clear(s[:cap(s)])
+	if len(s) > 0 { // most steps do not use the slice
+		clear(s[:cap(s)])
+	}
 	return s[:0]
 }
 

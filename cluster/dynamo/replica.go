@@ -114,7 +114,7 @@ func readSetOf(m *wire.Read) object.ReadSet {
 			}
 			reads.Elements = append(rows.RoomForOne(reads.Elements), object.ElementRef{Key: i, Sub: sub})
 		}
-		reads.Elements = append(reads.Elements, runsOf(k, i)...)
+		reads.Elements = appendRuns(reads.Elements, k, i)
 	}
 	return reads
 }

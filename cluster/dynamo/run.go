@@ -104,8 +104,9 @@ func (co *coordinator) readMore(now Time, op *operation) {
 	co.beginAgain(now, op)
 }
 
-// runsOf returns the runs of a key that a Read asks for.
-func runsOf(k *wire.KeyRead, key int) (refs []object.ElementRef) {
+// appendRuns appends the runs of a key that a Read asks for.
+func appendRuns(refs []object.ElementRef, k *wire.KeyRead, key int) []object.ElementRef {
+	refs = slices.Grow(refs, len(k.Runs))
 	for i := range k.Runs {
 		refs = append(refs, object.ElementRef{Key: key, Run: &object.Run{From: k.Runs[i].From, To: k.Runs[i].To, Low: k.Runs[i].Low, High: k.Runs[i].High, Compared: true}})
 	}

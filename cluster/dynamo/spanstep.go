@@ -1,6 +1,7 @@
 package dynamo
 
 import (
+	"encoding/binary"
 	"slices"
 
 	"github.com/rondokv/rondo/cluster/wire"
@@ -60,6 +61,10 @@ func ParseForwarded(host Parser, m *wire.Forward) (ForwardedOp, error) {
 
 // decodeReads makes the read set of a lock. Replicas always compare the count of each key, so the digest covers all its elements.
 func (s *SpanStep) decodeReads() (err error) {
+	if s.Kind != wire.StepLock {
+		return nil
+	}
+	s.reads.Keys, s.from = slices.Grow(s.reads.Keys, len(s.Keys)), make([]int, 0, len(s.Keys)+1)
 	for i, k := range s.Keys {
 		s.reads.Keys, s.from = append(s.reads.Keys, k.Ref), append(s.from, len(s.reads.Elements))
 		s.reads.Elements = append(s.reads.Elements, object.ElementRef{Key: i, Count: true})
@@ -73,7 +78,7 @@ func (s *SpanStep) decodeReads() (err error) {
 
 // Reads implements Op.
 func (s *SpanStep) Reads() object.ReadSet {
-	if s.Kind == wire.StepLock && s.from == nil {
+	if s.from == nil {
 		if err := s.decodeReads(); err != nil {
 			panic("dynamo: this node's own step cannot be read: " + err.Error())
 		}
@@ -115,7 +120,16 @@ func (s *SpanStep) AppendBody(dst []byte) []byte {
 }
 
 // AppendReply implements ForwardedOp.
-func (s *SpanStep) AppendReply(dst []byte) []byte { return s.Reply.Append(dst) }
+func (s *SpanStep) AppendReply(dst []byte) []byte {
+	size := 0
+	for _, k := range s.Reply.Keys {
+		size += binary.MaxVarintLen32 + len(k)
+	}
+	if size > 0 {
+		dst = slices.Grow(dst, spanStepBytes+size)
+	}
+	return s.Reply.Append(dst)
+}
 
 // TakeReply implements ForwardedOp.
 func (s *SpanStep) TakeReply(reply []byte) {

@@ -56,7 +56,10 @@ func (tx *transactions) enqueue(now Time, r *Request, reads *object.ReadSet) {
 
 // live reports whether a ticket's transaction is under way. Once its entry is staged, the entry keeps the keys, even after a timeout.
 func (tx *transactions) live(t *ticket) bool {
-	if op := tx.co.ops.find(t.op); t.held || op != nil && op.req != nil && op.txn.ticket == t {
+	if t.held {
+		return true
+	}
+	if op := tx.co.ops.find(t.op); op != nil && op.req != nil && op.txn.ticket == t {
 		return true
 	}
 	p := tx.leader.proposer

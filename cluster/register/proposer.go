@@ -191,9 +191,9 @@ func (p *Proposer) Begin() {
 // Accept returns the body of the latest round's message to an owner.
 func (p *Proposer) Accept(owner int) *wire.Accept {
 	m := &wire.Accept{Version: wire.RegisterVersion{Ballot: p.ballot, Number: p.number}, Sync: p.sync}
-	for _, e := range p.sent {
+	for i, e := range p.sent {
 		if p.holds[owner] >= e.since {
-			m.Kept = append(m.Kept, e.Stamp)
+			m.Kept = append(slices.Grow(m.Kept, len(p.sent)-i), e.Stamp)
 		} else {
 			m.Entries = append(m.Entries, e.Entry)
 		}

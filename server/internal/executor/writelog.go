@@ -59,11 +59,11 @@ func (x *Executor) logWrites(calls []*cluster.Call) {
 
 // acksAfter returns how many replicas hold a finished write whose level guarantees least of them; stored is false if it wrote nothing.
 func acksAfter(c *cluster.Call, least int) (acks int, stored bool) {
-	var timeout *cluster.TimeoutError
+	timeout, timedOut := errors.AsType[*cluster.TimeoutError](c.Err)
 	switch {
 	case c.Linear() && cluster.Transient(c.Err):
 		return 0, false // its client has got UNAVAILABLE
-	case errors.As(c.Err, &timeout) && least > 0:
+	case timedOut && least > 0:
 		return timeout.Acks.Have, true
 	}
 	return least, c.Err == nil || timeout != nil
