@@ -13,15 +13,6 @@ import (
 func (key Key) loadRun(r *object.Run) error {
 	k := key.state
 	k.Look(key.host.Now())
-	// The lock of a script asks for the ends of a list in every key, also in strings. The state of the scan below is on the heap.
-	if !k.Row.HasElements && len(k.Elements) == 0 {
-		covered, _ := key.withinEdges(r)
-		if allBare(r) {
-			covered.Low = covered.To
-		}
-		k.Runs = append(k.Runs, covered)
-		return key.budget.Err()
-	}
 	covered, read := key.withinEdges(r)
 	most := r.Most
 	if most > 0 && !bytes.HasPrefix(r.From, []byte{object.SubStringPage}) { // no other operation takes pages away
