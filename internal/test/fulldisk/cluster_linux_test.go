@@ -47,6 +47,7 @@ func start(t *testing.T, size, diskMB int) *cluster {
 		}
 	})
 	c.client = harness.Dial(t, c.nodes[0].Forward)
+	c.client.Timeout = patience // each command of a pipeline may take the whole operation-timeout
 	return c
 }
 

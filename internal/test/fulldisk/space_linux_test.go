@@ -71,6 +71,7 @@ func (w way) run(c *cluster) {
 	if w.down {
 		c.kill()
 	}
+	began := time.Now()
 	for some := range slices.Chunk(w.deletes(written), 32) {
 		for _, reply := range c.pipeline(some...) {
 			if reply[0] == '-' {
@@ -78,6 +79,7 @@ func (w way) run(c *cluster) {
 			}
 		}
 	}
+	c.Logf("the deletes took %v", time.Since(began).Round(time.Millisecond))
 	resumed := c.await("a write succeeds", func() bool { return c.do("SET probe v") == "+OK" })
 	freed := func() bool { return c.full() == 0 && slices.Min(c.freeMB()) >= before+deleted/2 }
 	c.await("half of the space is back", freed)
