@@ -3,6 +3,7 @@ package conf
 import (
 	"fmt"
 	"regexp"
+	"slices"
 	"strings"
 )
 
@@ -11,6 +12,9 @@ const (
 	AddrEnv   = envPrefix + "ADDR"
 	CACertEnv = envPrefix + "CACERT"
 )
+
+// targetPasswordEnv belongs to the commands that write to another server. Some of them also read the settings.
+const targetPasswordEnv = envPrefix + "TO_PASSWORD"
 
 // Ignored is a RONDO_ variable that names no setting.
 type Ignored struct {
@@ -36,7 +40,7 @@ func readEnv(env []string) (values map[string]given, strays []stray) {
 	}
 	for _, kv := range env {
 		variable, text, _ := strings.Cut(kv, "=")
-		if !strings.HasPrefix(variable, envPrefix) || variable == fileEnv || variable == AddrEnv || variable == CACertEnv {
+		if !strings.HasPrefix(variable, envPrefix) || slices.Contains([]string{fileEnv, AddrEnv, CACertEnv, targetPasswordEnv}, variable) {
 			continue
 		}
 		if name, ok := names[variable]; ok {

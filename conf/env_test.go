@@ -11,7 +11,7 @@ func TestVariablesThatAreNoSettings(t *testing.T) {
 	for _, v := range []string{ // made by Kubernetes for a Service named rondo
 		"RONDO_SERVICE_HOST=10.0.0.1", "RONDO_SERVICE_PORT=6379", "RONDO_SERVICE_PORT_REDIS=6379", "RONDO_PORT=tcp://10.0.0.1:6379",
 		"RONDO_PORT_6379_TCP=tcp://10.0.0.1:6379", "RONDO_PORT_6379_TCP_PROTO=tcp", "RONDO_PORT_6379_TCP_PORT=6379", "RONDO_PORT_6379_TCP_ADDR=10.0.0.1",
-		"RONDO_HEADLESS_SERVICE_HOST=10.0.0.1", "RONDO_HEADLESS_PORT=tcp://10.0.0.1:6379",
+		"RONDO_HEADLESS_SERVICE_HOST=10.0.0.1", "RONDO_HEADLESS_PORT=tcp://10.0.0.1:6379", "RONDO_TO_PASSWORD=secret",
 	} {
 		if l, err := Load(nil, "", []string{v}); err != nil || l.Ignored != nil {
 			t.Errorf("%s: %v, %v; want nothing to be said", v, err, l.Ignored)
