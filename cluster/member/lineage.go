@@ -68,6 +68,11 @@ func (c *RingView) removed(g *gossip.Member) bool {
 	return c != nil && !g.Waiting && g.Epoch > 0 && g.Epoch < uint64(c.Document.Epoch) && !c.foreign(g)
 }
 
+// lagsBehind reports whether a node has a later ring of this cluster. It may have joined while this node was down.
+func (c *RingView) lagsBehind(g *gossip.Member) bool {
+	return g.Lineage == c.lineage && g.Epoch > uint64(c.Document.Epoch)
+}
+
 // peerOf converts a member for the links.
 func (c *RingView) peerOf(a Addresses) peer.Peer {
 	return peer.Peer{ID: a.ID, Addr: a.Peer, Former: c.Document.Stays(ring.NodeID(a.ID))}

@@ -2,6 +2,7 @@ package member
 
 import (
 	"fmt"
+	"log/slog"
 	"strings"
 	"testing"
 
@@ -9,6 +10,35 @@ import (
 	"github.com/rondokv/rondo/cluster/ring"
 	"github.com/rondokv/rondo/engine/object"
 )
+
+// A node that was down must not advise to empty a member that has joined meanwhile.
+func TestLaterMemberIsNotRefused(t *testing.T) {
+	const at = "127.0.0.1:1000"
+	members := []ring.Member{{Node: ring.Node{ID: 1, Weight: 1}, Client: at, Peer: at, Gossip: at}}
+	d, err := ring.Found(ring.Founding{Cluster: strings.Repeat("1", 32), Name: "n", Replicas: 3, Slots: 1024, Members: members})
+	if err != nil {
+		t.Fatal(err)
+	}
+	view, epoch := &RingView{Document: d, lineage: 7}, uint64(d.Epoch)
+	for name, c := range map[string]struct {
+		epoch, lineage uint64
+		refused        bool
+	}{
+		"a later ring":    {epoch + 1, 7, false},
+		"the same ring":   {epoch, 7, true},
+		"another cluster": {epoch + 1, 8, true},
+	} {
+		var log strings.Builder
+		m := &Membership{self: 1, log: slog.New(slog.NewTextHandler(&log, nil))}
+		m.o.ClientID = HexID
+		change := gossip.Change{Kind: gossip.Up}
+		change.Member.ID, change.Member.Epoch, change.Member.Lineage = 2, c.epoch, c.lineage
+		m.stranger(view, change)
+		if strings.Contains(log.String(), "a node is refused") != c.refused {
+			t.Errorf("%s: the log has %q", name, log.String())
+		}
+	}
+}
 
 // After a recovery the lost nodes are members until their partitions have new owners, but they count as left behind from the
 // start. Survivors still accept the former cluster id from each other.

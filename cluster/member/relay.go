@@ -85,5 +85,7 @@ func (m *Membership) stranger(c *RingView, g gossip.Change) {
 		}
 		return
 	}
-	m.refuse(c, &g.Member)
+	if !c.lagsBehind(&g.Member) {
+		m.refuse(c, &g.Member)
+	}
 }
