@@ -130,7 +130,7 @@ func (j *judgement) quorum() {
 }
 
 // absence says why a member does not count as alive, and what to do.
-func absence(m *Member) (why, next string) {
+func (j *judgement) absence(m *Member) (why, next string) {
 	switch m.Doubt {
 	case "":
 	case DoubtClock:
@@ -149,6 +149,9 @@ func absence(m *Member) (why, next string) {
 	if m.Leaving {
 		return "", "Start %s, so that it can finish leaving: " + runWatch
 	}
+	if j.lacksVoters() {
+		return "", "Start %s. If the nodes that are down are lost for good, read rondo admin ring recover --help. Then wait: " + runWait
+	}
 	return "", "Start %s, or replace it if it is lost. Then wait for the ring: " + runWait
 }
 
@@ -156,8 +159,8 @@ func absence(m *Member) (why, next string) {
 func (j *judgement) absentMembers() {
 	for left := where(j.p.Members, func(m *Member) bool { return !m.Alive && m.Sickness == "" }); len(left) > 0; {
 		first := left[0]
-		why, next := absence(&first)
-		same := func(m *Member) bool { other, _ := absence(m); return other == why }
+		why, next := j.absence(&first)
+		same := func(m *Member) bool { other, _ := j.absence(m); return other == why }
 		text := j.subject(where(left, same), "is", "are") + " down."
 		if why != "" {
 			same = func(m *Member) bool { return m.ID == first.ID }
@@ -238,11 +241,16 @@ func (j *judgement) allWell() {
 	}
 }
 
+// lacksVoters reports whether too few voters are alive to change the ring.
+func (j *judgement) lacksVoters() bool {
+	alive := where(j.p.Members, func(m *Member) bool { return m.Alive && slices.Contains(j.p.Voters, m.ID) })
+	return len(j.p.Voters) > 0 && 2*len(alive) <= len(j.p.Voters)
+}
+
 // change describes a change of the ring. A change is stuck while it waits for a member that is down or full.
 func (j *judgement) change() {
 	p := j.p
-	voters := where(p.Members, func(m *Member) bool { return m.Alive && slices.Contains(p.Voters, m.ID) })
-	if len(p.Voters) > 0 && 2*len(voters) <= len(p.Voters) {
+	if j.lacksVoters() {
 		j.find(Degraded, "The ring cannot change, because no majority of the voters is reachable.", "")
 	}
 	stuck := where(p.Members, func(m *Member) bool { return (!m.Alive || m.Unwritable != "") && strings.Contains(p.Wait, m.ID) })

@@ -76,7 +76,8 @@ func TestJudge(t *testing.T) {
 		"damaged rows":     {ringOf(3), func(p *Ring) { p.Copies.Damaged = 2 }, Degraded, false, "2 partitions have a copy with damaged rows", "scrub --watch"},
 		"a backlog":        {ringOf(3), func(p *Ring) { p.Copies.Hinted, p.Copies.Backlog = 1, 1 }, Degraded, false, "1 partition has a copy that missed writes", runWait},
 		"dropped hints":    {ringOf(3), func(p *Ring) { p.Copies.Apart = 1 }, Degraded, false, "until the next repair", "repair --watch"},
-		"voters are lost":  {ringOf(5, 4, 5), func(p *Ring) { p.Voters = []string{"id1", "id4", "id5"} }, Degraded, false, "cannot change", runWait},
+		"voters are lost": {ringOf(5, 4, 5), func(p *Ring) { p.Voters = []string{"id1", "id4", "id5"} },
+			Degraded, false, "cannot change", "recover --help. Then wait: " + runWait},
 
 		"a move":       {ringOf(4), func(p *Ring) { p.Stage, p.Moving, p.Wait = "copying", 1, "waits for id4" }, Healthy, false, "under way: stage copying, 1 partition.", runWatch},
 		"a stuck move": {ringOf(4, 4), func(p *Ring) { p.Stage, p.Wait = "copying", "waits for id4" }, Degraded, false, "stuck: it waits for n4. You can cancel", runWait},
