@@ -212,7 +212,9 @@ func TestCloseLeavesNoGoroutine(t *testing.T) {
 			t.Error(err)
 		}
 	}
-	if left := goroutines("cluster/gossip."); len(left) > 0 {
+	// Memberlist does not wait for its goroutines, which may still be inside our delegate. The loop below checks them.
+	ofMemberlist := func(stack string) bool { return strings.Contains(stack, "created by github.com/hashicorp/memberlist") }
+	if left := slices.DeleteFunc(goroutines("cluster/gossip."), ofMemberlist); len(left) > 0 {
 		t.Errorf("Close left %d of ours:\n%s", len(left), strings.Join(left, "\n\n"))
 	}
 	deadline := time.Now().Add(awarenessMax * probeInterval)
