@@ -22,17 +22,20 @@ func Owns(k *KeyState) (owns []Own) {
 	return owns
 }
 
-// Continue sets the result of Owns again, after the changed rows were merged into k. REQUIRES: this node has not written the key since.
+// Continue sets the result of Owns again, after the changed rows were merged into k. It marks the rows dirty, because the merge has
+// changed nothing if a read brought them first. REQUIRES: this node has not written the key since.
 func Continue(k *KeyState, owns []Own) {
 	for _, own := range owns {
 		if own.Sub == nil {
 			if k.Row.has(own.Name) {
-				k.Row.Own = own.Name
+				k.Row.Own, k.dirty = own.Name, true
 			}
 		} else if i, ok := k.FindElement(own.Sub); ok && k.Elements[i].Row.Key != nil && k.Elements[i].Row.Key.has(own.Name) {
-			row := *k.Elements[i].Row.Key // it may be shared
+			e := &k.Elements[i]
+			k.changed(e, &e.Row)
+			row := *e.Row.Key // it may be shared
 			row.Own = own.Name
-			k.Elements[i].Row.Key = &row
+			e.Row.Key = &row
 		}
 	}
 }
