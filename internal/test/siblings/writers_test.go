@@ -16,11 +16,14 @@ import (
 const (
 	sharedKey = "cart:shared"
 	tooMany   = "TOOMANYSIBLINGS"
+
+	ballotsMetric = "rondo_core_ballots_total"
+	mostContests  = 10 // ballots that the return of a primary may cost
 )
 
 // TestWriters: in each of four waves, every writer adds one item to the same cart by GETCTX, merge and SET CTX. The cart's primary is killed
 // during the second wave, and started during the third. No item is lost, the siblings stay limited, and the clock has an entry for each
-// process that ran writes, however many clients there are.
+// process that ran writes, however many clients there are. Only a contest for the ballot adds more.
 func TestWriters(t *testing.T) {
 	size := 5
 	if testing.Short() {
@@ -48,9 +51,15 @@ func TestWriters(t *testing.T) {
 		{"all nodes up again", func() {}},
 	} {
 		w := &wave{t: t, first: number * len(writers), replies: map[string]int{}, quarter: make(chan struct{})}
-		began := time.Now()
-		w.run(writers, s.running(), event.happen)
+		began, nodes, ballots := time.Now(), s.running(), s.metric(ballotsMetric)
+		w.run(writers, nodes, event.happen)
 		took := time.Since(began)
+		if len(s.running()) > len(nodes) {
+			// The returning primary and its stand-in may take the ballot from each other. Each lost ballot ends an actor.
+			contests := max(0, int(s.metric(ballotsMetric)-ballots)-1)
+			t.Logf("%s: %d further ballots", event.name, contests)
+			mostEntries += min(contests, mostContests)
+		}
 		for i := range writers {
 			all.Add(w.first + i)
 		}
