@@ -13,6 +13,7 @@ import (
 	"path/filepath"
 	"strconv"
 	"strings"
+	"sync"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -51,6 +52,7 @@ func TestSecureRingToS3(t *testing.T) {
 
 	r.admin("backup", "quiet")
 	acked, stop := r.load()
+	defer stop() // it reports why a load has ended early
 	r.awaitAcked(acked, 1000)
 	before := int(acked.Load())
 	r.admin("backup", "loaded")
@@ -229,13 +231,13 @@ func (r *secureRing) load() (acked *atomic.Int64, stop func()) {
 		return err
 	})
 	began := time.Now()
-	return acked, func() {
+	return acked, sync.OnceFunc(func() {
 		cancel()
 		if err := group.Wait(); err != nil {
 			r.Errorf("a write during the backup: %v", err)
 		}
 		r.Logf("the load rewrote %.0f keys a second", float64(rewritten)/time.Since(began).Seconds())
-	}
+	})
 }
 
 func (r *secureRing) awaitAcked(acked *atomic.Int64, n int64) {
