@@ -19,10 +19,7 @@ func (s *Store) RaiseCeiling(h object.HLC) error {
 	if err := s.refuse(); err != nil {
 		return err
 	}
-	if s.id.get().Ceiling >= h {
-		return nil
-	}
-	return s.id.update(func(id *identity) { id.Ceiling = max(id.Ceiling, h) })
+	return s.id.raiseCeiling(h)
 }
 
 // WasClean reports whether the last Close finished, so that saved state derived from the rows is still valid.

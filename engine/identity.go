@@ -130,6 +130,8 @@ type identityFile struct {
 	damaged bool
 	// raised is set once an update has stored IdentityFormat. Writers cannot wait for mu, which is held during a sync.
 	raised atomic.Bool
+	// wanted is a ceiling that the next update stores, whoever makes it; 0: none.
+	wanted atomic.Uint64
 
 	mu  sync.Mutex
 	f   vfs.File
@@ -210,10 +212,27 @@ func createIdentity(fs vfs.FS, dir string, id identity, l *logfs.Latch) (*identi
 func (f *identityFile) update(change func(*identity)) error {
 	f.mu.Lock()
 	defer f.mu.Unlock()
+	return f.updateLocked(change)
+}
+
+// raiseCeiling makes a ceiling of at least h durable. All operations of the node may wait for it, so it shares the sync of an update that is
+// ahead of it in the queue.
+func (f *identityFile) raiseCeiling(h object.HLC) error {
+	f.wanted.Store(uint64(h))
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	if f.cur.Ceiling >= h {
+		return nil
+	}
+	return f.updateLocked(func(id *identity) { id.Ceiling = max(id.Ceiling, h) })
+}
+
+func (f *identityFile) updateLocked(change func(*identity)) error {
 	if err := f.latch.Err(); err != nil {
 		return err
 	}
 	next := f.cur
+	next.Ceiling = max(next.Ceiling, object.HLC(f.wanted.Swap(0)))
 	change(&next)
 	next.Seq++
 	b := next.appendTo(make([]byte, 0, slotLen))
