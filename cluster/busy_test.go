@@ -3,6 +3,7 @@ package cluster
 import (
 	"errors"
 	"fmt"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -11,6 +12,7 @@ import (
 	"github.com/rondokv/rondo/cluster/quorum"
 	"github.com/rondokv/rondo/cluster/wire"
 	"github.com/rondokv/rondo/engine/object"
+	"github.com/rondokv/rondo/internal/sickness"
 )
 
 // largeWrite is a peer's write of so many fields that a node may take five seconds for it.
@@ -41,6 +43,16 @@ func smallCall(t *testing.T, n *Node, fixed bool) time.Duration {
 	return time.Since(began)
 }
 
+// busyNotices empties an outbox, and counts its notices that the node is busy.
+func busyNotices(sent outbox) (notices int) {
+	for len(sent) > 0 {
+		if m, ok := (<-sent).(*wire.Notice); ok && m.What == dynamo.NoticeBusy {
+			notices++
+		}
+	}
+	return notices
+}
+
 // While a large batch is on its way to the disk, the node notifies its peers, and its operations wait. If the disk hangs, both end.
 func TestLargeBatchMakesTheNodeBusy(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
@@ -57,13 +69,7 @@ func TestLargeBatchMakesTheNodeBusy(t *testing.T) {
 		if took := smallCall(t, n, false); took < 4*time.Second || took > 6*time.Second {
 			t.Errorf("the write waited for %v", took)
 		}
-		notices := 0
-		for len(sent) > 0 {
-			if m, ok := (<-sent).(*wire.Notice); ok && m.What == dynamo.NoticeBusy {
-				notices++
-			}
-		}
-		if notices < 2*40 || notices > 2*60 {
+		if notices := busyNotices(sent); notices < 2*40 || notices > 2*60 {
 			t.Errorf("%d notices to two peers in five seconds", notices)
 		}
 		if took := smallCall(t, n, false); took > DefaultTimeout {
@@ -72,44 +78,83 @@ func TestLargeBatchMakesTheNodeBusy(t *testing.T) {
 	})
 }
 
-// fullStore takes no batch while room is an open channel.
-type fullStore struct {
-	*heldStore
-	room chan struct{}
-}
+// stalledStore has a write stall from the time that it holds.
+type stalledStore struct{ atomic.Pointer[time.Time] }
 
-func (s *fullStore) Apply(ws []object.Write) (object.Commit, error) {
-	if s.room != nil {
-		<-s.room
+func (s *stalledStore) begin() { s.Store(new(time.Now())) }
+
+func (s *stalledStore) connect(o *Options) {
+	o.WriteStall = func() time.Duration {
+		if began := s.Load(); began != nil {
+			return time.Since(*began)
+		}
+		return 0
 	}
-	return s.heldStore.Apply(ws)
 }
 
-// A large batch that is durable makes the node busy only while later batches wait for room.
+// A large batch that is durable explains delays only while later batches wait for room.
 func TestFullWriteBufferMakesTheNodeBusy(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		store := &fullStore{heldStore: newHeldStore()}
-		n, _ := amongSilent(t, store)
+		var stall stalledStore
+		n, _ := amongSilent(t, newHeldStore(), stall.connect)
 		n.Receive(2, []wire.Message{largeWrite(n)})
 		if time.Sleep(time.Second); n.busy.Self() {
 			t.Error("busy although nothing waits")
 		}
-		synctest.Wait()
-		store.room = make(chan struct{})
-		defer close(store.room)
-		go func() { // without the mutex, which would stop the test's clock
-			waiting := partition{node: n, meter: stepMeter{on: true}}
-			if _, err := waiting.applyLocked(nil, false); err != nil {
-				t.Error(err)
-			}
-		}()
-		if time.Sleep(100 * time.Millisecond); !n.busy.Self() {
+		stall.begin()
+		if time.Sleep(100 * time.Millisecond); !n.busy.Self() || !n.busy.Large() {
 			t.Error("not busy although a batch waits for room")
 		}
-		if time.Sleep(10 * time.Second); n.busy.Self() {
+		if time.Sleep(12 * time.Second); n.busy.Self() {
 			t.Error("still busy long after the large batch")
 		}
 	})
+}
+
+// Small writes can come faster than the disk takes them. Operations then wait for the flush, unless it never ends.
+func TestWriteStallMakesTheNodeBusy(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var stall stalledStore
+		n, sent := amongSilent(t, newHeldStore(), stall.connect)
+		stall.begin()
+		time.Sleep(time.Second)
+		if n.busy.Large() {
+			t.Error("the stall would hide a slow disk from the detection of sick nodes")
+		}
+		if busyNotices(sent) == 0 {
+			t.Error("the peers were not notified")
+		}
+		if took := smallCall(t, n, false); took < 9*time.Second || took > 11*time.Second {
+			t.Errorf("the write waited for %v", took)
+		}
+		if took := smallCall(t, n, false); took > DefaultTimeout {
+			t.Errorf("the disk hangs, and a write waited for %v", took)
+		}
+	})
+}
+
+func TestNobodyWaitsForTheStallOfASickNode(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var stall stalledStore
+		n, _ := amongSilent(t, newHeldStore(), stall.connect, func(o *Options) { o.Sickness = slowSelf{} })
+		stall.begin()
+		time.Sleep(time.Second)
+		if n.busy.Self() {
+			t.Error("the sick node is busy")
+		}
+	})
+}
+
+// slowSelf is gossip by which node 1 has a slow disk.
+type slowSelf struct{}
+
+func (slowSelf) AnnounceSickness(sickness.State) {}
+
+func (slowSelf) Sickness(id object.NodeID) sickness.State {
+	if id == 1 {
+		return sickness.DiskSlow
+	}
+	return sickness.Healthy
 }
 
 // A peer is busy for as long as it says so.

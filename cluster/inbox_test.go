@@ -39,16 +39,18 @@ func (o outbox) Send(_ object.NodeID, m wire.Message) bool {
 }
 
 // amongSilent makes node 1 of a ring of three, in which every node owns every partition and the others never answer.
-func amongSilent(t *testing.T, store Store) (*Node, outbox) {
+func amongSilent(t *testing.T, store Store, changes ...func(*Options)) (*Node, outbox) {
 	t.Helper()
 	r, err := ring.Build([]ring.Node{{ID: 1, Weight: 1}, {ID: 2, Weight: 1}, {ID: 3, Weight: 1}}, ring.Options{Replicas: 3, SlotsPerPartition: 512})
 	if err != nil {
 		t.Fatal(err)
 	}
 	sent := make(outbox, 1<<12)
-	n, err := NewNode(Options{
-		Store: store, ID: 1, Inc: 7, SlotsPerPartition: 512, RaiseCeiling: raised, Ring: r, Links: sent, Alive: func(object.NodeID) bool { return true },
-	})
+	o := Options{Store: store, ID: 1, Inc: 7, SlotsPerPartition: 512, RaiseCeiling: raised, Ring: r, Links: sent, Alive: func(object.NodeID) bool { return true }}
+	for _, change := range changes {
+		change(&o)
+	}
+	n, err := NewNode(o)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -140,7 +142,7 @@ func TestReaderWaitsForBacklog(t *testing.T) {
 	for name, prepare := range map[string]func(*Node){
 		"stuck": func(n *Node) {
 			n.partitions[0].backlog.Load().movedAt -= stuckAfter
-			n.inbox.busy = busy.New(n.view, n.ticker, n.links.Send) // no large step explains the delay
+			n.inbox.busy = busy.New(n.view, n.ticker, n.links.Send, func() time.Duration { return 0 }) // no large step explains the delay
 		},
 		"full": func(n *Node) {
 			n.partitions[0].backlog.Load().bytes += maxBacklogBytes

@@ -32,10 +32,6 @@ func (p *partition) applyLocked(ws []object.Write, freeing bool) (object.Commit,
 	if p.meter.large != nil {
 		p.meter.large.Commit += w.Time()
 	}
-	if b := p.node.busy; b.Watching() {
-		b.BeginStore()
-		defer b.EndStore()
-	}
 	return p.node.store.Apply(ws)
 }
 

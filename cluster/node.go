@@ -145,7 +145,7 @@ func (n *Node) openParts(o *Options) {
 	n.view = v
 	n.ticker = ticker.New(v, len(n.partitions), n.partitions.dueAt)
 	n.overload = overload.New(v, n.links)
-	n.busy = busy.New(v, n.ticker, n.links.Send)
+	n.busy = busy.New(v, n.ticker, n.links.Send, o.WriteStall)
 	n.ceiling = ceiling.New(v, n.log)
 	n.commitWaiters, n.syncWaiter = newCommitWaiters(len(n.partitions)), newSyncWaiter(len(n.partitions))
 	n.prefetcher = prefetcher{partitions: n.partitions, store: n.store, secret: n.secret, warmer: warm.New(o.Disk, n.secret)}

@@ -81,6 +81,9 @@ type Options struct {
 	// must not wait.
 	Sickness SicknessGossip
 	Writable func() error
+	// WriteStall returns how long the writes of Store have waited for a flush or a compaction; 0 if none waits. It must not block. Operations
+	// do not time out during a short stall. nil: Store has no stalls.
+	WriteStall func() time.Duration
 	// Timeout is how long an operation may take unless its Deadline says otherwise; 0 for DefaultTimeout.
 	Timeout time.Duration
 	// HintWindow is how long hints are kept for a node that accepts none; 0 for 3 hours. HintBytes bounds all hints together; 0
@@ -167,6 +170,9 @@ func (o *Options) complete() (err error) {
 	}
 	if o.Alive == nil {
 		o.Alive = func(object.NodeID) bool { return false }
+	}
+	if o.WriteStall == nil {
+		o.WriteStall = func() time.Duration { return 0 }
 	}
 	if o.Ring == nil {
 		o.Ring, err = ring.Build([]ring.Node{{ID: ring.NodeID(o.ID), Weight: 1}}, ring.Options{Replicas: 1, SlotsPerPartition: o.SlotsPerPartition})

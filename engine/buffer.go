@@ -42,6 +42,7 @@ type writeBuffer struct {
 	knownRoom int                        // under mu: how many more keys may be known
 
 	pending pendingLog
+	stall   stall // changed under mu: writes have waited since the last flush
 
 	written slotSet      // under mu: since the last flush for an ingested table
 	copying sync.RWMutex // shared by the copies of the store that are under way
@@ -204,11 +205,14 @@ func (s *Store) awaitBufferLocked() error {
 	if err == nil {
 		err = s.canFlush()
 	}
-	if err == nil {
-		s.buffer.wakeDrain()
-		s.buffer.room.Wait()
+	if err != nil {
+		s.buffer.stall.end()
+		return err
 	}
-	return err
+	s.buffer.stall.begin()
+	s.buffer.wakeDrain()
+	s.buffer.room.Wait()
+	return nil
 }
 
 // awaitRoom waits until the buffer has room for rows and for removals of ranges.

@@ -20,6 +20,7 @@ type level0Gate struct {
 	sublevels *atomic.Int32
 	blocked   func() bool // compactions cannot read the tier
 	usable    func() error
+	stall     stall
 }
 
 // run keeps the number of sublevels current while nothing is flushed. It returns when ctx ends.
@@ -35,6 +36,9 @@ func (g *level0Gate) run(ctx context.Context, db *pebble.DB) {
 		case <-time.After(wait):
 		}
 		g.sublevels.Store(db.Metrics().Levels[0].Sublevels)
+		if !g.stops() {
+			g.stall.end()
+		}
 	}
 }
 
@@ -46,13 +50,25 @@ func (g *level0Gate) refuses() error {
 	return nil
 }
 
+// stops reports whether compactions are far behind, and can still catch up.
+func (g *level0Gate) stops() bool { return g.sublevels.Load() >= l0Stop && !g.blocked() }
+
 // admit waits while compactions are far behind. A write that frees space does not wait, because it may remove the damage that stops them.
 func (g *level0Gate) admit(freeing bool) error {
-	for !freeing && g.sublevels.Load() >= l0Stop && !g.blocked() {
+	for !freeing && g.stops() {
 		if err := g.usable(); err != nil {
 			return err
 		}
+		g.stall.begin()
 		time.Sleep(gateTick)
 	}
 	return g.refuses()
+}
+
+// stalledFor returns how long writes have waited at the gate.
+func (g *level0Gate) stalledFor() time.Duration {
+	if g == nil {
+		return 0
+	}
+	return g.stall.age()
 }

@@ -126,5 +126,6 @@ func (w *writeBuffer) forget(set stripeSet) {
 			}
 		}
 	}
+	w.stall.end()
 	w.room.Broadcast()
 }

@@ -80,6 +80,10 @@ func (s *Store) pebbleOptions() *pebble.Options {
 			TableDeleted: func(pebble.TableDeleteInfo) { poke(s.points.removed) },
 			FlushBegin:   s.points.flushes.Begin,
 			FlushEnd:     s.points.flushes.End,
+
+			WriteStallBegin: func(pebble.WriteStallBeginInfo) { s.pebbleStall.begin() },
+			WriteStallEnd:   s.pebbleStall.end,
+
 			DataCorruption: func(i pebble.DataCorruptionInfo) {
 				s.damagedBlock(i.Path, i.Details)
 				s.suspects.add(s.opts.FS.PathBase(i.Path))

@@ -18,25 +18,21 @@ type Tracker struct {
 	view   *view.View
 	ticker *ticker.Ticker
 	send   func(object.NodeID, wire.Message) bool
+	stall  func() time.Duration
 
 	self atomic.Bool // this node is busy
-
-	// A large batch can fill the store's write buffer, so that later batches wait although it is durable.
-	watching atomic.Bool  // steps is not empty: batches are counted
-	storing  atomic.Int32 // batches that the store has not taken yet
-	stored   atomic.Bool  // the store has taken a batch since the last tick
 
 	mu       sync.Mutex // taken with the mutexes of partitions held
 	steps    []*Step
 	nodes    map[object.NodeID]dynamo.Time // until when operations wait for a node; this node is among them
-	storedAt dynamo.Time                   // when no batch was last seen waiting for the store
+	large    dynamo.Time                   // until when large work, and not only a write stall, makes this node busy
 	working  dynamo.Time                   // until when the latest Progress counts
 	notified dynamo.Time                   // when the other members were last notified
 }
 
-// New returns a tracker that notifies the other members with send.
-func New(v *view.View, t *ticker.Ticker, send func(object.NodeID, wire.Message) bool) *Tracker {
-	return &Tracker{view: v, ticker: t, send: send}
+// New returns a tracker that notifies the other members with send. stall returns the age of the store's write stall, or 0.
+func New(v *view.View, t *ticker.Ticker, send func(object.NodeID, wire.Message) bool, stall func() time.Duration) *Tracker {
+	return &Tracker{view: v, ticker: t, send: send, stall: stall}
 }
 
 // Step is a large step of this node. It is kept until it has ended and is due.
@@ -60,6 +56,8 @@ const (
 	// A large step is due after dueBase, plus dueFactor times the time of the work that was counted.
 	dueBase   = 1000 * dynamo.Millisecond
 	dueFactor = 4
+	// longestStall is how long one write stall keeps the node busy. A flush that takes longer has probably met a disk that hangs.
+	longestStall = 10_000 * dynamo.Millisecond
 )
 
 // Grow gives a step time for more work. If s is nil, the step becomes a large one. durable is the number of its
@@ -71,7 +69,6 @@ func (b *Tracker) Grow(s *Step, durable *atomic.Uint64, t dynamo.Time) *Step {
 	if s == nil {
 		s = &Step{durable: durable, began: now, due: now + dueBase}
 		b.steps = append(b.steps, s)
-		b.watching.Store(true)
 		b.ticker.Need(now)
 	}
 	s.due = max(s.due, now) + dueFactor*t
@@ -84,7 +81,7 @@ func (b *Tracker) End(s *Step, batch uint64) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	if s.counts(now) {
-		b.markLocked(b.view.ID, now+b.view.Timeout)
+		b.markLargeLocked(now)
 	}
 	s.ended, s.batch, s.due = true, batch, min(s.due, now+dueFactor*s.Commit)
 }
@@ -99,19 +96,16 @@ func (b *Tracker) Progress(pause dynamo.Time) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	b.working = max(b.working, now+progressLasts+pause)
-	b.markLocked(b.view.ID, now+b.view.Timeout)
+	b.markLargeLocked(now)
 	b.ticker.Need(now)
 }
 
 // counts reports whether the step makes its node busy.
 func (s *Step) counts(now dynamo.Time) bool { return now-s.began >= busyAfter && now < s.due }
 
-// Tick marks this node as busy while it has a large step, and notifies the other members. Only the ticker calls it.
+// Tick marks this node as busy while it has a large step or a write stall, and notifies the other members. Only the ticker calls it.
 func (b *Tracker) Tick(now dynamo.Time) {
-	notify := b.refresh(now)
-	if b.watching.Load() || b.self.Load() {
-		b.ticker.Need(now)
-	}
+	notify := b.refresh(now, dynamo.Time(b.stall()))
 	if !notify {
 		return
 	}
@@ -123,28 +117,31 @@ func (b *Tracker) Tick(now dynamo.Time) {
 }
 
 // refresh reports whether it is time to notify the other members.
-func (b *Tracker) refresh(now dynamo.Time) bool {
+func (b *Tracker) refresh(now, stall dynamo.Time) bool {
+	stalled := stall >= busyAfter
+	// The other nodes take over the work of a sick node, and must not wait for it.
+	awaited := stalled && stall < longestStall && !b.view.SicknessOf(b.view.ID).Impaired()
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	stored := b.stored.Swap(false)
-	if stored || b.storing.Load() == 0 {
-		b.storedAt = now
-	}
-	storeFull := now-b.storedAt >= busyAfter
-	busy := now < b.working || slices.ContainsFunc(b.steps, func(s *Step) bool {
-		return s.counts(now) && (!s.ended || s.durable.Load() < s.batch || storeFull)
+	// A large batch can fill the store's write buffer, so that later batches wait although it is durable.
+	large := now < b.working || slices.ContainsFunc(b.steps, func(s *Step) bool {
+		return s.counts(now) && (!s.ended || s.durable.Load() < s.batch || stalled)
 	})
-	if len(b.steps) > 0 {
-		b.steps = slices.DeleteFunc(b.steps, func(s *Step) bool { return s.ended && now >= s.due })
-		b.watching.Store(len(b.steps) > 0)
+	b.steps = slices.DeleteFunc(b.steps, func(s *Step) bool { return s.ended && now >= s.due })
+	if len(b.steps) > 0 || stall > 0 || b.self.Load() {
+		b.ticker.Need(now)
 	}
-	if !busy {
+	switch {
+	case large:
+		b.markLargeLocked(now)
+	case awaited:
+		b.markLocked(b.view.ID, now+b.view.Timeout)
+	default:
 		if b.self.Load() && b.nodes[b.view.ID] <= now {
 			b.self.Store(false)
 		}
 		return false
 	}
-	b.markLocked(b.view.ID, now+b.view.Timeout)
 	if now-b.notified < notifyEvery {
 		return false
 	}
@@ -160,6 +157,11 @@ func (b *Tracker) Receive(from object.NodeID, m *wire.Notice) {
 	b.markLocked(from, until)
 }
 
+func (b *Tracker) markLargeLocked(now dynamo.Time) {
+	b.large = now + b.view.Timeout
+	b.markLocked(b.view.ID, b.large)
+}
+
 func (b *Tracker) markLocked(id object.NodeID, until dynamo.Time) {
 	if b.nodes == nil {
 		b.nodes = make(map[object.NodeID]dynamo.Time)
@@ -172,6 +174,14 @@ func (b *Tracker) markLocked(id object.NodeID, until dynamo.Time) {
 
 // Self reports whether this node is busy, as of the latest tick or large step.
 func (b *Tracker) Self() bool { return b.self.Load() }
+
+// Large reports whether large work makes this node busy. Such work explains delays, while a write stall may be the sign of a slow disk.
+func (b *Tracker) Large() bool {
+	now := b.view.Time()
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	return now < b.large
+}
 
 // Until implements dynamo.Options.BusyUntil.
 func (b *Tracker) Until(id object.NodeID) dynamo.Time {
@@ -191,16 +201,4 @@ func (b *Tracker) AnyWithin(d time.Duration) bool {
 		}
 	}
 	return false
-}
-
-// Watching reports whether each batch must be stored between BeginStore and EndStore.
-func (b *Tracker) Watching() bool { return b.watching.Load() }
-
-// BeginStore records that a batch waits for the store.
-func (b *Tracker) BeginStore() { b.storing.Add(1) }
-
-// EndStore records that the store has taken or refused that batch.
-func (b *Tracker) EndStore() {
-	b.stored.Store(true)
-	b.storing.Add(-1)
 }

@@ -1,0 +1,71 @@
+package engine
+
+import (
+	"runtime"
+	"testing"
+	"time"
+
+	"github.com/rondokv/rondo/engine/enginetest"
+	"github.com/rondokv/rondo/engine/object"
+)
+
+func spinUntil(t *testing.T, what string, done func() bool) {
+	t.Helper()
+	for deadline := time.Now().Add(time.Minute); !done(); runtime.Gosched() {
+		if time.Now().After(deadline) {
+			t.Fatalf("waited too long until %s", what)
+		}
+	}
+}
+
+func TestFullBufferIsAWriteStall(t *testing.T) {
+	s := mustOpen(t, t.TempDir(), small(Options{}))
+	defer s.Close()
+	stalls := WriteStalls{Store: s}
+	if d := stalls.Current(); d != 0 {
+		t.Fatalf("a new store has stalled for %v", d)
+	}
+	s.buffer.retiring.Lock()
+	written := make(chan error, 1)
+	go func() {
+		var err error
+		row := make([]byte, 1<<10)
+		for i := 0; i < 2*s.buffer.size/len(row) && err == nil; i++ {
+			_, err = s.Apply([]object.Write{{Key: enginetest.Key(i), Row: row}})
+		}
+		written <- err
+	}()
+	spinUntil(t, "the writes stall", func() bool { return stalls.Current() > 0 })
+	began := s.buffer.stall.began.Load()
+	s.buffer.look()
+	spinUntil(t, "the writer has checked the buffer again", func() bool { return stalls.Current() > 20*time.Millisecond })
+	if s.buffer.stall.began.Load() != began {
+		t.Error("the stall began again without a flush")
+	}
+	s.buffer.retiring.Unlock()
+	if err := <-written; err != nil {
+		t.Fatal(err)
+	}
+	if d := stalls.Current(); d != 0 {
+		t.Errorf("no write waits, and the stall has lasted %v", d)
+	}
+}
+
+func TestCeilingSharesAnEarlierSync(t *testing.T) {
+	s := mustOpen(t, t.TempDir(), small(Options{}))
+	defer s.Close()
+	const ceiling = object.HLC(1 << 50)
+	raised := make(chan error, 1)
+	s.id.mu.Lock()
+	go func() { raised <- s.RaiseCeiling(ceiling) }()
+	spinUntil(t, "the raise waits", func() bool { return s.id.wanted.Load() != 0 })
+	err := s.id.updateLocked(func(*identity) {})
+	shared := s.id.cur
+	s.id.mu.Unlock()
+	if err != nil || shared.Ceiling != ceiling {
+		t.Errorf("the earlier update stored the ceiling %d: %v", shared.Ceiling, err)
+	}
+	if err := <-raised; err != nil {
+		t.Fatal(err)
+	}
+}
