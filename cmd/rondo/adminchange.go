@@ -28,6 +28,9 @@ func (o *adminFlags) change(ctx context.Context, x adminapi.Change) error {
 		return errors.Join(o.print(body, ""), errors.New(o.client().Suggest(refusalText(x.Action, *reply))))
 	}
 	text := doneText(x, *reply) + "\n"
+	if x.Action == "leave" {
+		text += o.shrinkWarning(ctx, reply.Node)
+	}
 	if o.watch {
 		text = strings.Replace(text, follow, "", 1)
 	}
@@ -38,6 +41,15 @@ func (o *adminFlags) change(ctx context.Context, x adminapi.Change) error {
 		return err
 	}
 	return o.watchRing(ctx, reply.Epoch, reply.Node, x.Action == "leave")
+}
+
+// shrinkWarning returns shrinkText of the present ring. The change has been made, so a failed query is no error.
+func (o *adminFlags) shrinkWarning(ctx context.Context, leaver string) string {
+	p, _, err := decode[adminapi.Ring](o.client().Get(ctx, "/admin/ring"))
+	if err != nil {
+		return ""
+	}
+	return shrinkText(p, leaver)
 }
 
 func whoAmI() string {

@@ -59,6 +59,26 @@ func afterRefusal(action string) string {
 
 const follow = "\nFollow it with: rondo admin ring status --watch"
 
+// shrinkText warns if fewer nodes remain than each key should have replicas. The ring may not show yet that leaver leaves.
+func shrinkText(p *adminapi.Ring, leaver string) string {
+	remain := 0
+	for i := range p.Members {
+		if m := &p.Members[i]; !m.Leaving && m.ID != leaver {
+			remain++
+		}
+	}
+	const advice = " Add a node with rondo server --join.\n"
+	switch {
+	case remain >= p.Configured:
+		return ""
+	case remain == 1:
+		return fmt.Sprintf("Warning: only one node remains, so each key has one replica instead of %d.", p.Configured) + advice
+	case remain == 2:
+		return "Warning: only two nodes remain, so QUORUM fails while either is down." + advice
+	}
+	return fmt.Sprintf("Warning: only %d nodes remain, so each key has %d replicas instead of %d.", remain, remain, p.Configured) + advice
+}
+
 // doneText says what is under way after an order, and how to follow it.
 func doneText(x adminapi.Change, r adminapi.ChangeReply) string {
 	at := fmt.Sprintf("%s: epoch %d is decided: ", x.Action, r.Epoch)

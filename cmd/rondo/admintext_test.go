@@ -26,6 +26,20 @@ func TestRefusalText(t *testing.T) {
 	}
 }
 
+func TestLeaveWarnsOfTooFewNodes(t *testing.T) {
+	for _, c := range []struct {
+		members, replicas int
+		want              string
+	}{{4, 3, ""}, {2, 1, ""}, {3, 3, "QUORUM fails"}, {2, 3, "one replica instead of 3"}, {5, 5, "4 replicas instead of 5"}} {
+		p := adminapi.Ring{Configured: c.replicas, Members: make([]adminapi.Member, c.members)}
+		p.Members[0].ID = "a"
+		p.Members = append(p.Members, adminapi.Member{ID: "b", Leaving: true})
+		if got := shrinkText(&p, "a"); !strings.Contains(got, c.want) || (got == "") != (c.want == "") {
+			t.Errorf("one of %d nodes leaves, with %d replicas: %q", c.members, c.replicas, got)
+		}
+	}
+}
+
 func TestPlanNamesTheSettingsThatItChanges(t *testing.T) {
 	for want, x := range map[string]adminapi.Change{
 		"fallbacks: nearest.":          {Fallbacks: "nearest"},
