@@ -82,7 +82,7 @@ type Options struct {
 	Sickness SicknessGossip
 	Writable func() error
 	// WriteStall returns how long the writes of Store have waited for a flush or a compaction; 0 if none waits. It must not block. Operations
-	// do not time out during a short stall. nil: Store has no stalls.
+	// do not time out during a short stall. nil: the node times the calls of Store.Apply.
 	WriteStall func() time.Duration
 	// Timeout is how long an operation may take unless its Deadline says otherwise; 0 for DefaultTimeout.
 	Timeout time.Duration
@@ -170,9 +170,6 @@ func (o *Options) complete() (err error) {
 	}
 	if o.Alive == nil {
 		o.Alive = func(object.NodeID) bool { return false }
-	}
-	if o.WriteStall == nil {
-		o.WriteStall = func() time.Duration { return 0 }
 	}
 	if o.Ring == nil {
 		o.Ring, err = ring.Build([]ring.Node{{ID: ring.NodeID(o.ID), Weight: 1}}, ring.Options{Replicas: 1, SlotsPerPartition: o.SlotsPerPartition})

@@ -20,6 +20,9 @@ type Tracker struct {
 	send   func(object.NodeID, wire.Message) bool
 	stall  func() time.Duration
 
+	// Applies must see every batch of a step. It is nil if the store reports its own stalls.
+	Applies *Applies
+
 	self atomic.Bool // this node is busy
 
 	mu       sync.Mutex // taken with the mutexes of partitions held
@@ -31,8 +34,14 @@ type Tracker struct {
 }
 
 // New returns a tracker that notifies the other members with send. stall returns the age of the store's write stall, or 0.
+// If stall is nil, Applies detects the stalls.
 func New(v *view.View, t *ticker.Ticker, send func(object.NodeID, wire.Message) bool, stall func() time.Duration) *Tracker {
-	return &Tracker{view: v, ticker: t, send: send, stall: stall}
+	b := &Tracker{view: v, ticker: t, send: send, stall: stall}
+	if stall == nil {
+		b.Applies = new(Applies)
+		b.stall = b.Applies.stall
+	}
+	return b
 }
 
 // Step is a large step of this node. It is kept until it has ended and is due.
