@@ -28,7 +28,7 @@ func (o *adminFlags) change(ctx context.Context, x adminapi.Change) error {
 		return errors.Join(o.print(body, ""), errors.New(o.client().Suggest(refusalText(x.Action, *reply))))
 	}
 	text := doneText(x, *reply) + "\n"
-	if x.Action == "leave" {
+	if x.Action == "leave" && !o.asJSON {
 		text += o.shrinkWarning(ctx, reply.Node)
 	}
 	if o.watch {
