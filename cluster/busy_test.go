@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/rondokv/rondo/cluster/dynamo"
+	"github.com/rondokv/rondo/cluster/hlc"
 	"github.com/rondokv/rondo/cluster/quorum"
 	"github.com/rondokv/rondo/cluster/wire"
 	"github.com/rondokv/rondo/engine/object"
@@ -109,6 +110,87 @@ func TestFullWriteBufferMakesTheNodeBusy(t *testing.T) {
 			t.Error("still busy long after the large batch")
 		}
 	})
+}
+
+// fullStore takes no batch until room is closed, and does not report that.
+type fullStore struct {
+	*heldStore
+
+	room chan struct{}
+}
+
+func (s fullStore) Apply(ws []object.Write) (object.Commit, error) {
+	<-s.room
+	return s.heldStore.Apply(ws)
+}
+
+func TestStallIsDetectedWithoutTheOption(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		store := fullStore{heldStore: newHeldStore(), room: make(chan struct{})}
+		n, _ := amongSilent(t, store)
+		time.Sleep(time.Second)
+		if n.busy.Self() {
+			t.Error("busy although nothing waits")
+		}
+		go func() { // without the mutex, which would stop the test's clock
+			waiting := partition{node: n, meter: stepMeter{on: true}}
+			_, err := waiting.applyLocked(nil, false)
+			if err != nil {
+				t.Error(err)
+			}
+		}()
+		time.Sleep(time.Second)
+		if !n.busy.Self() {
+			t.Error("not busy although a batch waits for room")
+		}
+		close(store.room)
+		time.Sleep(2 * time.Second)
+		if n.busy.Self() {
+			t.Error("still busy after the store took the batch")
+		}
+	})
+}
+
+// On a saturated disk, one sync can take longer than the clock's ceiling lasts.
+func TestOperationsWaitForTheCeilingDuringAStall(t *testing.T) {
+	for name, stamp := range map[string]func(*Node) bool{
+		"write": func(n *Node) bool {
+			c := townCall("SET", 5*512, quorum.All)
+			n.Start(c)
+			n.Finish([]*Call{c})
+			return !errors.Is(c.Err, ErrClockCeiling)
+		},
+		"transaction": func(n *Node) bool {
+			_, ok := n.spans.Tick(0, 1)
+			return ok
+		},
+	} {
+		for _, stalled := range []bool{false, true} {
+			synctest.Test(t, func(t *testing.T) {
+				var stall stalledStore
+				synced := make(chan struct{})
+				var slow atomic.Bool
+				n, _ := amongSilent(t, newHeldStore(), stall.connect, func(o *Options) {
+					o.RaiseCeiling = func(object.HLC) error {
+						if slow.Load() {
+							<-synced
+						}
+						return nil
+					}
+				})
+				time.Sleep(2 * hlc.Ahead)
+				slow.Store(true)
+				if stalled {
+					stall.begin()
+				}
+				time.AfterFunc(3*time.Second, func() { close(synced) })
+				if got := stamp(n); got != stalled {
+					t.Errorf("%s: got a stamp: %t; stalled: %t", name, got, stalled)
+				}
+				<-synced
+			})
+		}
+	}
 }
 
 // Small writes can come faster than the disk takes them. Operations then wait for the flush, unless it never ends.

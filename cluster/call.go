@@ -163,7 +163,7 @@ func (n *Node) Start(c *Call) {
 	}
 	for range ceilingTries {
 		if (c.Write || !alone) && !n.clock.HasRoom(present) {
-			if c.Err = n.makeRoom(c.Deadline, alone); c.Err != nil {
+			if c.Err = n.makeRoom(c, alone); c.Err != nil {
 				return
 			}
 			now = n.Time() // makeRoom may have taken long
@@ -179,12 +179,17 @@ func (n *Node) Start(c *Call) {
 	}
 }
 
-// makeRoom waits until the clock has room, on a ring of several nodes until the deadline at most.
-func (n *Node) makeRoom(deadline dynamo.Time, alone bool) error {
+// makeRoom waits until the clock has room, on a ring of several nodes until the call's deadline at most.
+func (n *Node) makeRoom(c *Call, alone bool) error {
 	if alone {
 		return n.clock.MakeRoom(hlc.Margin)
 	}
-	return n.ceiling.Await(deadline)
+	for {
+		err := n.ceiling.Await(c.Deadline)
+		if !errors.Is(err, ErrClockCeiling) || !c.extendWait(n) {
+			return err
+		}
+	}
 }
 
 // Finish waits until each of the calls may be answered. Then its own writes, and the writes that it saw, are as durable as the

@@ -112,7 +112,7 @@ func NewNode(o Options) (*Node, error) {
 	n.openParts(&o)
 	ctx, stop := context.WithCancel(context.Background())
 	n.stop = stop
-	n.spans = spanHost{view: n.view, partitions: n.partitions, ceiling: n.ceiling, calls: n, running: &n.done, ctx: ctx, allowed: o.Spans}
+	n.spans = spanHost{view: n.view, partitions: n.partitions, ceiling: n.ceiling, busy: n.busy, calls: n, running: &n.done, ctx: ctx, allowed: o.Spans}
 	n.openQuestions(ctx, &o)
 	n.sickness.open(&o, n)
 	n.openMaintenance(&o)

@@ -2,6 +2,7 @@ package cluster
 
 import (
 	"context"
+	"errors"
 	"math/rand/v2"
 	"slices"
 	"sync"
@@ -9,6 +10,7 @@ import (
 	"time"
 
 	"github.com/rondokv/rondo/cluster/dynamo"
+	"github.com/rondokv/rondo/cluster/internal/busy"
 	"github.com/rondokv/rondo/cluster/internal/ceiling"
 	"github.com/rondokv/rondo/cluster/internal/view"
 	"github.com/rondokv/rondo/cluster/span"
@@ -21,6 +23,7 @@ type spanHost struct {
 	view       *view.View
 	partitions partitionTable
 	ceiling    *ceiling.Raiser
+	busy       *busy.Tracker
 	calls      runner
 	running    *sync.WaitGroup // counts the goroutines of Post and resolve
 
@@ -129,10 +132,22 @@ func (h *spanHost) Tick(above object.HLC, n int) (object.HLC, bool) {
 	if above > clock.Latest() && clock.Observe(above) != nil {
 		return 0, false
 	}
-	if !clock.HasRoom(clock.Physical()) && h.ceiling.Await(h.Time()+h.view.Timeout) != nil {
+	if !clock.HasRoom(clock.Physical()) && h.awaitCeiling() != nil {
 		return 0, false
 	}
 	return clock.Tick(clock.Physical(), n)
+}
+
+// awaitCeiling waits until the clock has room: for one timeout, and then for as long as this node is busy.
+func (h *spanHost) awaitCeiling() error {
+	began := h.Time()
+	for until := began + h.view.Timeout; ; {
+		err := h.ceiling.Await(until)
+		until = min(h.busy.Until(h.view.ID), began+dynamo.MaxBusyWait)
+		if !errors.Is(err, ErrClockCeiling) || until <= h.Time() {
+			return err
+		}
+	}
 }
 
 // Random implements span.Host.

@@ -19,6 +19,8 @@ func (s *Store) RaiseCeiling(h object.HLC) error {
 	if err := s.refuse(); err != nil {
 		return err
 	}
+	s.ceilingStall.beginRaise()
+	defer s.ceilingStall.endRaise()
 	return s.id.raiseCeiling(h)
 }
 

@@ -53,6 +53,8 @@ func (s *Store) retire(set stripeSet) error {
 	w := &s.buffer
 	w.retiring.Lock()
 	defer w.retiring.Unlock()
+	s.ceilingStall.beginTables()
+	defer s.ceilingStall.endTables()
 	s.disk.check()
 	if err := s.disk.admitFlush(w.bytesIn(allStripes &^ set)); err != nil {
 		return err

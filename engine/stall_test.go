@@ -1,9 +1,15 @@
 package engine
 
 import (
+	"context"
+	"errors"
 	"runtime"
+	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
+
+	"github.com/cockroachdb/pebble/v2"
 
 	"github.com/rondokv/rondo/engine/enginetest"
 	"github.com/rondokv/rondo/engine/object"
@@ -48,6 +54,60 @@ func TestFullBufferIsAWriteStall(t *testing.T) {
 	}
 	if d := stalls.Current(); d != 0 {
 		t.Errorf("no write waits, and the stall has lasted %v", d)
+	}
+}
+
+func TestPebbleAndTheGateReportTheirStalls(t *testing.T) {
+	s := mustOpen(t, t.TempDir(), small(Options{}))
+	defer s.Close()
+	stalls, events := WriteStalls{Store: s}, s.pebbleOptions().EventListener
+	events.WriteStallBegin(pebble.WriteStallBeginInfo{})
+	spinUntil(t, "Pebble's stall shows", func() bool { return stalls.Current() > 0 })
+	events.WriteStallEnd()
+	if d := stalls.Current(); d != 0 {
+		t.Errorf("Pebble's stall has ended, and has lasted %v", d)
+	}
+
+	var sublevels atomic.Int32
+	sublevels.Store(l0Stop)
+	gate := &level0Gate{sublevels: &sublevels, usable: s.refuse, blocked: func() bool { return false }}
+	stalls = WriteStalls{Store: &Store{gate: gate}}
+	ctx, cancel := context.WithCancel(t.Context())
+	var running sync.WaitGroup
+	defer running.Wait()
+	defer cancel()
+	admitted := make(chan error, 1)
+	go func() { admitted <- gate.admit(false) }()
+	spinUntil(t, "the gate's stall shows", func() bool { return stalls.Current() > 0 })
+	running.Go(func() { gate.run(ctx, s.db) }) // it finds an empty level 0
+	if err := <-admitted; err != nil {
+		t.Fatal(err)
+	}
+	spinUntil(t, "the gate's stall has ended", func() bool { return stalls.Current() == 0 })
+}
+
+func TestSlowRaiseIsAStallOnlyBesideAFlush(t *testing.T) {
+	s := mustOpen(t, t.TempDir(), small(Options{}))
+	defer s.Close()
+	stalls := WriteStalls{Store: s}
+	if err := s.retire(allStripes); err != nil {
+		t.Fatal(err)
+	}
+	done := make(chan error, 2)
+	s.id.mu.Lock()
+	go func() { done <- s.RaiseCeiling(1 << 50) }()
+	spinUntil(t, "the raise is late", func() bool { return s.ceilingStall.raise.age() > ceilingGrace })
+	if d := stalls.Current(); d != 0 {
+		t.Errorf("no tables are written, and the stall has lasted %v", d)
+	}
+	go func() { done <- s.retire(allStripes) }()
+	spinUntil(t, "the raise is a stall", func() bool { return stalls.Current() > 0 })
+	s.id.mu.Unlock()
+	if err := errors.Join(<-done, <-done); err != nil {
+		t.Fatal(err)
+	}
+	if d := stalls.Current(); d != 0 {
+		t.Errorf("the ceiling is raised, and the stall has lasted %v", d)
 	}
 }
 

@@ -55,7 +55,8 @@ type Store struct {
 	level0    level0Compression
 	sublevels atomic.Int32 // of level 0, after the last flush of the write buffer
 
-	pebbleStall stall // Pebble's memtables or its level 0 are full
+	pebbleStall  stall // Pebble's memtables or its level 0 are full
+	ceilingStall ceilingStall
 
 	lost     atomic.Pointer[[]object.Span] // nil: none. Only who holds losing changes it
 	losing   sync.Mutex

@@ -83,6 +83,8 @@ func (s *Store) pebbleOptions() *pebble.Options {
 
 			WriteStallBegin: func(pebble.WriteStallBeginInfo) { s.pebbleStall.begin() },
 			WriteStallEnd:   s.pebbleStall.end,
+			CompactionBegin: func(pebble.CompactionInfo) { s.ceilingStall.beginTables() },
+			CompactionEnd:   func(pebble.CompactionInfo) { s.ceilingStall.endTables() },
 
 			DataCorruption: func(i pebble.DataCorruptionInfo) {
 				s.damagedBlock(i.Path, i.Details)
