@@ -1,6 +1,7 @@
 package engine
 
 import (
+	"bytes"
 	"errors"
 	"fmt"
 	"slices"
@@ -155,6 +156,9 @@ func (s *Store) publish(b *pebble.Batch, rows []object.Write, holdsMoving bool, 
 
 // forgetRange takes a range that was removed out of the row cache.
 func forgetRange(cache *rowcache.Cache, lo, hi []byte) {
+	if neverCached(lo, hi) {
+		return
+	}
 	if row, ok := object.WholeElementRange(lo, hi); ok {
 		cache.DropChildren(row)
 	} else if coversSlots(lo, hi, 0, object.SlotCount) {
@@ -162,6 +166,15 @@ func forgetRange(cache *rowcache.Cache, lo, hi []byte) {
 	} else {
 		cache.DropRange(lo, hi)
 	}
+}
+
+// neverCached reports whether [lo, hi) has only side rows, or only one key's rows of a kind that only scans read.
+func neverCached(lo, hi []byte) bool {
+	if object.IsSide(lo) {
+		return bytes.Compare(hi, []byte{object.SpaceJournal + 1}) <= 0
+	}
+	n := object.KeyRowLen(lo)
+	return !foundByKey(lo) && bytes.Compare(hi, append(lo[:n:n], lo[n]+1)) <= 0
 }
 
 // Sizes of Pebble's batch: its header, and kind plus two lengths a row.
