@@ -14,7 +14,6 @@ import (
 	"github.com/rondokv/rondo/cluster/internal/ceiling"
 	"github.com/rondokv/rondo/cluster/internal/view"
 	"github.com/rondokv/rondo/cluster/span"
-	"github.com/rondokv/rondo/cluster/wire"
 	"github.com/rondokv/rondo/engine/object"
 )
 
@@ -32,9 +31,7 @@ type spanHost struct {
 	allowed func() bool // Options.Spans
 	stats   spanStats
 	idle    sync.Pool // of *Call
-
-	mu        sync.Mutex
-	resolving map[object.Stamp]bool // the entries that a goroutine resolves
+	doubts  doubts
 }
 
 var _ span.Host = (*spanHost)(nil)
@@ -152,31 +149,3 @@ func (h *spanHost) awaitCeiling() error {
 
 // Random implements span.Host.
 func (h *spanHost) Random() uint64 { return rand.Uint64() }
-
-// maxResolving is how many entries are resolved at once. The partitions report the other entries again.
-const maxResolving = 256
-
-// resolve handles a dynamo.EventDoubt. It does not wait.
-func (h *spanHost) resolve(e *wire.Entry) {
-	h.mu.Lock()
-	defer h.mu.Unlock()
-	if h.ctx.Err() != nil || h.resolving[e.Stamp] || len(h.resolving) >= maxResolving && !h.view.Alone() {
-		return
-	}
-	if h.resolving == nil {
-		h.resolving = make(map[object.Stamp]bool)
-	}
-	h.resolving[e.Stamp] = true
-	h.running.Go(func() {
-		// A standalone node has no ticks, so nothing reports the entry again.
-		for err := span.Resolve(h, e); err != nil && h.Sleep(resolvePause) && h.view.Alone(); {
-			err = span.Resolve(h, e)
-		}
-		h.mu.Lock()
-		defer h.mu.Unlock()
-		delete(h.resolving, e.Stamp)
-	})
-}
-
-// resolvePause is the least time between two tries to resolve an entry.
-const resolvePause = 50 * dynamo.Millisecond

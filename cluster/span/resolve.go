@@ -1,7 +1,9 @@
 package span
 
 import (
+	"cmp"
 	"errors"
+	"slices"
 
 	"github.com/rondokv/rondo/cluster/wire"
 	"github.com/rondokv/rondo/engine/object"
@@ -9,7 +11,11 @@ import (
 
 // Resolve does for the entry of a dynamo.EventDoubt what its coordinator has left undone. It tries once: the partition reports the entry
 // again while it stays. Any number of nodes may resolve an entry, also while the coordinator is alive.
-func Resolve(h Host, e *wire.Entry) error {
+func Resolve(h Host, e *wire.Entry) error { return ResolveAll(h, []*wire.Entry{e}) }
+
+// ResolveAll is Resolve for one decision, or for several prepared entries of one attempt. It asks for their outcome only once.
+func ResolveAll(h Host, entries []*wire.Entry) error {
+	e := entries[0]
 	step := func(slot object.Slot, kind wire.StepKind) *Call {
 		return newCall(slot, atQuorum(), wire.Step{Kind: kind, ID: e.Span.ID})
 	}
@@ -24,12 +30,22 @@ func Resolve(h Host, e *wire.Entry) error {
 		}
 		return do(step(e.Slot, wire.StepForget))
 	}
+	doAll := func(kind wire.StepKind) (first error) { // a slot that fails must not keep the others locked
+		for some := range slices.Chunk(entries, window) {
+			calls := make([]*Call, len(some))
+			for i, e := range some {
+				calls[i] = step(e.Slot, kind)
+			}
+			first = cmp.Or(first, do(calls...))
+		}
+		return first
+	}
 	outcome := step(e.Span.Home, wire.StepOutcome)
 	switch err := do(outcome); {
 	case err == nil:
-		return do(step(e.Slot, wire.StepFinish))
+		return doAll(wire.StepFinish)
 	case errors.Is(err, errLost):
-		return do(step(e.Slot, wire.StepRelease))
+		return doAll(wire.StepRelease)
 	case outcome.Err == nil && outcome.Step.Reply.Verdict == wire.VerdictRunning:
 		return nil
 	default:

@@ -37,3 +37,18 @@ func TestResolve(t *testing.T) {
 		})
 	}
 }
+
+func TestResolveAllAsksOnce(t *testing.T) {
+	prepared := &wire.Span{ID: object.Stamp{HLC: 7, Node: 3, Inc: 1}, Prepared: true, Home: 1}
+	entries := []*wire.Entry{{Slot: 2, Span: prepared}, {Slot: 3, Span: prepared}}
+	for script, want := range map[string]string{
+		"outcome 1 = settled\n finish 2, finish 3":              "",
+		"outcome 1 = lost\n release 2 = unavailable, release 3": "unavailable",
+		"outcome 1 = running":                                   "",
+	} {
+		got := resultOf(ResolveAll(newScriptedHost(t, script), entries))
+		if got != want {
+			t.Errorf("%q: the result is %q, want %q", script, got, want)
+		}
+	}
+}
