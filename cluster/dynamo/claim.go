@@ -47,7 +47,7 @@ const (
 
 	// deferFor is how long a refused node forwards operations to the primary before it asks again.
 	deferFor = 50 * Millisecond
-	// askAgainAfter is how long an answer is awaited before the question is repeated.
+	// askAgainAfter is how long an answer is awaited before the question is first repeated.
 	askAgainAfter = 50 * Millisecond
 	// permissionTimeout is longer than it takes to find a silent node dead, which ends the wait. So it passes only when a node
 	// is up and never answers.
@@ -87,6 +87,7 @@ type contest struct {
 	questions uint64 // asked so far
 
 	// While questions are open:
+	since Time // when the first was sent
 	again Time // when they are repeated: a connection may have broken
 	until Time // when they are given up; 0: none is open
 
@@ -195,9 +196,16 @@ func (p *Partition) StoodStill() {
 	p.claim.losePermissions(p.place.ids)
 }
 
+// beginAsking opens the questions for the missing permissions.
+func (c *claim) beginAsking(now Time) {
+	c.contested().since = now
+	c.until = now + permissionTimeout
+	c.askPermissions(now)
+}
+
 // askPermissions asks every owner whose permission is missing.
 func (c *claim) askPermissions(now Time) {
-	c.again = now + askAgainAfter
+	c.again = now + repeatPause(askAgainAfter, now-c.since)
 	c.agenda.wake(min(c.again, c.until))
 	budget := uint32(max(1, (c.until-now)/Millisecond))
 	for i := range c.missing {
@@ -229,7 +237,10 @@ func (c *claim) tick(now Time) {
 	case !c.asking():
 	case c.until <= now && slices.ContainsFunc(c.missing, func(m missing) bool { return c.busyUntil(m.node) > now }):
 		c.until = now + askAgainAfter // the question may be waiting behind a large step
-		c.askPermissions(now)
+		if c.again <= now {
+			c.askPermissions(now)
+		}
+		c.wake()
 	case c.until <= now:
 		for _, m := range c.missing {
 			c.bypass(m.node)

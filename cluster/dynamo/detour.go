@@ -62,7 +62,7 @@ func (tx *transactions) receiveRemind(from object.NodeID) {
 	tx.leader.toAll = true
 	earlier := slices.IndexFunc(tx.place.ids, func(id object.NodeID) bool { return tx.place.precedes(id) && tx.healthy(id) })
 	if earlier < 0 || tx.leader.proposer != nil || !tx.place.leads() || !tx.upgraded() {
-		tx.reminded()
+		tx.reminded(from)
 		return
 	}
 	tx.out.send(tx.place.ids[earlier], &wire.Remind{Header: tx.out.header(0, 0)})

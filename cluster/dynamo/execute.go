@@ -413,8 +413,7 @@ func (co *coordinator) runPrimary(now Time, r *Request, reads *object.ReadSet) {
 		op.phase = claiming
 		co.ops.list(op)
 		if !c.asking() && len(c.missing) > 0 {
-			c.until = now + permissionTimeout
-			c.askPermissions(now)
+			c.beginAsking(now)
 		}
 	}
 }

@@ -10,7 +10,7 @@ import (
 )
 
 const (
-	// voteAgainAfter is how long a vote is awaited before the question is repeated.
+	// voteAgainAfter is how long a vote is awaited before the question is first repeated.
 	voteAgainAfter = 50 * Millisecond
 	// dropAfter is how long dropped entries wait for a version that is needed anyway. Above maxIdleBytes they wait for dropSoonAfter.
 	dropAfter, dropSoonAfter = 10_000 * Millisecond, 100 * Millisecond
@@ -169,7 +169,7 @@ func (l *leader) ask(now Time) {
 			l.out.send(id, m)
 		}
 	}
-	l.againAt = now + wait
+	l.againAt = now + repeatPause(wait, now-l.begunAt)
 	l.agenda.wake(l.againAt)
 }
 
@@ -181,7 +181,7 @@ func (l *leader) asks(id object.NodeID) bool {
 // promiseTime estimates how much longer promises take because of the entries that they carry. Each repeated Prepare gets them all again.
 func (l *leader) promiseTime() Time { return workOfEntries(l.voter.entries()).Time() }
 
-// peerDown repeats a large round early, since a link that goes down loses its messages.
+// peerDown repeats a large or old round early, since a link that goes down loses its messages.
 func (l *leader) peerDown(now Time) {
 	if l.proposer != nil && l.proposer.InFlight() && l.againAt > now+voteAgainAfter {
 		l.againAt = now + voteAgainAfter

@@ -7,7 +7,10 @@ package dynamo
 // Pause is a step. Until the given time the partition stages no entry, so transactions that write wait in the queue. Earlier entries are
 // committed and dropped without delay. Reads, barriers and plain operations go on.
 func (p *Partition) Pause(now, until Time) {
-	p.voter.pausedUntil, p.voter.remindAt = until, now
+	p.voter.pausedUntil = until
+	if r := p.voter.reminder; r != nil {
+		r.restart(now)
+	}
 	if tx := p.coord.ops.txns; tx != nil && tx.leader.dropAt != 0 {
 		tx.leader.dropAt = now
 	}
@@ -41,9 +44,9 @@ func (p *Partition) Recovered() uint64 {
 func (v *voter) paused() bool { return v.pausedUntil != 0 }
 
 // patience returns how long an unchanged version with entries is held before the primary is reminded.
-func (v *voter) patience() Time {
+func (v *voter) patience() backoff {
 	if v.paused() {
-		return voteAgainAfter
+		return backoff{voteAgainAfter, longestRepeatPause}
 	}
-	return remindAfter
+	return backoff{remindAfter, longestRemindPause}
 }

@@ -134,8 +134,7 @@ func (p *Partition) TakeOver(now Time) {
 	if c.asking() || !p.isPrimary() || !slices.ContainsFunc(c.missing, func(m missing) bool { return p.sick(m.node) }) {
 		return
 	}
-	c.contested().until = now + permissionTimeout
-	c.askPermissions(now)
+	c.beginAsking(now)
 }
 
 // Behind reports whether a node lacks writes from a time when it was down or impaired.

@@ -80,6 +80,7 @@ func (p *Partition) Unreachable(now Time, node object.NodeID) {
 	p.hints.peerDown(node)
 	p.transfers.peerDown(now, node)
 	p.conductor.peerDown(node)
+	p.voter.peerDown(now)
 	if p.claim.asking() {
 		p.claim.askPermissions(now) // there may be a link to the node all the same
 	}
@@ -179,7 +180,7 @@ func (p *Partition) Tick(now Time) {
 	p.hints.tick(now)
 	p.claim.tick(now)
 	if p.voter.tick(now) {
-		p.coord.transactions().reminded()
+		p.coord.transactions().reminded(p.opts.ID)
 	}
 	if tx := p.coord.ops.txns; tx != nil {
 		tx.tick(now)

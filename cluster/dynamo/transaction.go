@@ -270,11 +270,14 @@ func (tx *transactions) ballotEnded(p *register.Proposer, err error) {
 }
 
 // reminded handles an owner that has held entries for long.
-func (tx *transactions) reminded() {
-	if p := tx.leader.proposer; p != nil {
-		p.Confirm()
-	} else {
+func (tx *transactions) reminded(by object.NodeID) {
+	switch p, owner := tx.leader.proposer, slices.Index(tx.place.ids, by); {
+	case p == nil:
 		tx.recover = true
+	case owner >= 0 && p.AwaitsDecision(owner):
+		return // a round would change nothing
+	default:
+		p.Confirm()
 	}
 	tx.kick()
 }

@@ -77,9 +77,9 @@ type tries struct {
 
 // search looks for the receipt of a transaction, for one try.
 type search struct {
-	try   Try
-	id    uint64 // of its questions
-	askAt Time
+	try            Try
+	id             uint64 // of its questions
+	begunAt, askAt Time
 
 	answered, lacking nodeSet // owners
 	absent            bool    // a majority lacks the receipt
@@ -145,7 +145,7 @@ func (t *tries) open(now Time, try Try) *search {
 	if t.searches == nil {
 		t.searches, t.byID = map[wire.Origin]*search{}, map[uint64]*search{}
 	}
-	s := &search{try: try, id: t.out.nextID()}
+	s := &search{try: try, id: t.out.nextID(), begunAt: now}
 	t.searches[try.Origin], t.byID[s.id] = s, s
 	t.youngest, t.forgetAt = max(t.youngest, try.Born), now+keepSearches
 	t.receipts.noteSearch(try.Born)
@@ -174,7 +174,7 @@ func (t *tries) ask(now Time, s *search) (open bool) {
 		}
 		open = true
 		if due {
-			s.askAt = now + voteAgainAfter
+			s.askAt = now + repeatPause(voteAgainAfter, now-s.begunAt)
 			t.out.send(id, t.question(s))
 		}
 	}

@@ -9,9 +9,6 @@ import (
 	"github.com/rondokv/rondo/engine/object"
 )
 
-// remindAfter is how long an owner holds an unchanged version with open entries before it reminds the primary.
-const remindAfter = 1000 * Millisecond
-
 // voter is this node's part in the partition's register as an owner: it stores what its acceptor takes, and says which keys are locked.
 type voter struct {
 	acceptor  *register.Acceptor // nil until the partition has a transaction, as most never do
@@ -19,9 +16,8 @@ type voter struct {
 	en        *env
 	forwarder *forwarder
 	deciding  *decisiveVote // whose next step is on the agenda; nil: none
-	remindAt  Time
-	idleAt    Time // replaces remindAt while no entry is open, if it is later
-	settleAt  Time // settle does nothing before: the store has refused it
+	reminder  *reminder     // nil until there is an entry
+	settleAt  Time          // settle does nothing before: the store has refused it
 
 	pausedUntil Time // see Partition.Pause; 0: not paused
 }
@@ -125,9 +121,10 @@ func (v *voter) accept(now Time, m *wire.Accept) *wire.Accepted {
 	reply, change := v.need().AcceptIn(&v.en.heads, m)
 	v.store(change)
 	if len(change.Writes) > 0 {
-		v.remindAt = now + v.patience()
+		r := v.needReminder()
+		r.restart(now + v.patience().shortest)
 		if v.keepsIdle() {
-			v.idleAt = v.remindAt + dropAfter
+			r.idleAt = r.at + dropAfter
 		}
 		v.wake()
 	}
@@ -195,18 +192,29 @@ func (v *voter) keepsIdle() bool {
 // allApplied reports whether no entry is open.
 func (v *voter) allApplied() bool { return v.acceptor == nil || v.acceptor.AllApplied() }
 
-// reminder returns when the primary is reminded of the entries. A leader leaves applied entries in the register for dropAfter.
-func (v *voter) reminder() Time {
-	if v.allApplied() && !v.paused() {
-		return max(v.remindAt, v.idleAt)
+// needReminder returns the reminder, and makes it if there is none.
+func (v *voter) needReminder() *reminder {
+	if v.reminder == nil {
+		v.reminder = new(reminder)
 	}
-	return v.remindAt
+	return v.reminder
 }
+
+// remindAt returns when the primary is reminded of the entries.
+func (v *voter) remindAt() Time { return v.needReminder().due(v.allApplied() && !v.paused()) }
 
 // hurry reminds the primary at once of entries that only wait to be dropped.
 func (v *voter) hurry(now Time) {
-	if v.idleAt != 0 {
-		v.remindAt, v.idleAt = now, 0
+	if r := v.reminder; r != nil && r.idleAt != 0 {
+		*r = reminder{at: now}
+		v.wake()
+	}
+}
+
+// peerDown shortens the pauses between reminders again, since the primary may be another node now.
+func (v *voter) peerDown(now Time) {
+	if r := v.reminder; r != nil && r.first != 0 {
+		r.restart(min(r.at, now+remindAfter))
 		v.wake()
 	}
 }
@@ -222,7 +230,7 @@ func (v *voter) wake() {
 	if v.unsettled() {
 		v.en.agenda.wake(v.settleAt)
 	} else if len(v.entries()) > 0 {
-		v.en.agenda.wake(v.reminder())
+		v.en.agenda.wake(v.remindAt())
 	}
 }
 
@@ -236,17 +244,18 @@ func (v *voter) tick(now Time) (own bool) {
 		en.agenda.add(work{kind: workSettle})
 		return false
 	}
-	if len(v.entries()) == 0 || now < v.reminder() {
+	if len(v.entries()) == 0 || now < v.remindAt() {
 		return false
 	}
-	if v.remindAt = now + v.patience(); en.alone {
+	v.reminder.sent(now, v.patience())
+	if en.alone {
 		return false
 	}
 	primary := en.primaryIndex()
 	if primary >= 0 && primary != en.place.self {
 		en.out.send(en.place.ids[primary], &wire.Remind{Header: en.out.header(0, 0)})
 		if !v.paused() && en.sickness(en.opts.ID).Impaired() {
-			v.remindAt = now + sickRest
+			v.reminder.at = now + sickRest
 		}
 	}
 	return en.isPrimary()

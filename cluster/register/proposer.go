@@ -204,6 +204,11 @@ func (p *Proposer) Accept(owner int) *wire.Accept {
 // Holds records the number of a version that an owner has acknowledged, in any round. With 0 the owner gets all entries again.
 func (p *Proposer) Holds(owner int, number uint64) { p.holds[owner] = number }
 
+// AwaitsDecision reports whether an owner holds the latest version, and that version must stay because an entry is Undecided.
+func (p *Proposer) AwaitsDecision(owner int) bool {
+	return p.Leads() && !p.changed && p.holds[owner] == p.number && slices.ContainsFunc(p.proposals, (*Proposal).Undecided)
+}
+
 // Accepted counts an owner's ack of the latest round.
 func (p *Proposer) Accepted(owner int) { p.AcceptedIn(owner, p.begun) }
 
