@@ -83,7 +83,7 @@ func (c *committer) makeEntries(keys []object.KeyRef, written []bool) error {
 	if len(c.writers) == 0 {
 		return nil
 	}
-	delay := uint32(dynamo.Time(len(c.Touched)) * timePerSlot / dynamo.Millisecond)
+	delay := uint32(c.delay() / dynamo.Millisecond)
 	frees := c.assembly.Frees()
 	steps := make(map[*part]*wire.Step, len(c.writers))
 	sync := c.assembly.NeedsSync()
@@ -112,6 +112,17 @@ func (c *committer) makeEntries(keys []object.KeyRef, written []bool) error {
 		return err
 	}
 	return dynamo.ErrTooLarge
+}
+
+// delay returns how much longer than usual a prepared entry waits for its coordinator.
+//
+// A slot that finishes by itself proves only a majority. At a higher level, the client would then get a timeout.
+func (c *committer) delay() dynamo.Time {
+	d := dynamo.Time(len(c.Touched)) * timePerSlot
+	if !dynamo.MajorityMeets(c.WriteLevel.Level) {
+		d += c.Timeout
+	}
+	return d
 }
 
 // prepare makes sure of all slots but the home slot. Readers keep their keys until the commit, so that a plain read, which takes no lock,

@@ -15,6 +15,9 @@ func Resolve(h Host, e *wire.Entry) error { return ResolveAll(h, []*wire.Entry{e
 
 // ResolveAll is Resolve for one decision, or for several prepared entries of one attempt. It asks for their outcome only once.
 func ResolveAll(h Host, entries []*wire.Entry) error {
+	if len(entries) == 0 {
+		return nil
+	}
 	e := entries[0]
 	step := func(slot object.Slot, kind wire.StepKind) *Call {
 		return newCall(slot, atQuorum(), wire.Step{Kind: kind, ID: e.Span.ID})

@@ -135,6 +135,21 @@ func TestEntries(t *testing.T) {
 	}
 }
 
+func TestEntriesWaitLongerAtAll(t *testing.T) {
+	delayAt := func(level quorum.Level) uint32 {
+		h := newScriptedHost(t, prepared+finished)
+		tx := transactionOf(&testOp{keys: keysOf("w1 w2")})
+		tx.WriteLevel.Level = level
+		if err := tx.Run(h); err != nil {
+			t.Fatal(err)
+		}
+		return h.stepsOf(wire.StepPrepare)[0].Delay
+	}
+	if atQuorum, atAll := delayAt(quorum.Quorum), delayAt(quorum.All); atAll != atQuorum+uint32(testTimeout/dynamo.Millisecond) {
+		t.Errorf("the delay is %d ms at QUORUM and %d ms at ALL", atQuorum, atAll)
+	}
+}
+
 // An attempt has an ID of its own, so that a late step of an earlier attempt does not concern it. It keeps the age, and so its turn.
 func TestAttemptsKeepTheAge(t *testing.T) {
 	h := newScriptedHost(t, prepared+"commit 1 = lost\n post release 1, release 2\n"+prepared+finished)

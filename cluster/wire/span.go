@@ -87,7 +87,7 @@ type Step struct {
 	Home     Home // of a batch on hot keys
 
 	// Of StepPrepare and StepCommit:
-	Delay uint32 // ms by which the decision may be late, because the transaction has many slots
+	Delay uint32 // ms by which the decision may be late, because of the transaction's size or level
 	Frees bool   // the transaction adds no data, so full disks accept it. It needs FeatureLevel2
 	Entry *Entry
 	Notes []KeyNote // by key of Entry
