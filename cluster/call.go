@@ -184,12 +184,12 @@ func (n *Node) makeRoom(c *Call, alone bool) error {
 	if alone {
 		return n.clock.MakeRoom(hlc.Margin)
 	}
-	for {
-		err := n.ceiling.Await(c.Deadline)
-		if !errors.Is(err, ErrClockCeiling) || !c.extendWait(n) {
-			return err
-		}
+	if c.FixedDeadline {
+		return n.ceiling.Await(c.Deadline)
 	}
+	until, err := n.ceiling.AwaitWhileBusy(c.Deadline)
+	c.Deadline, c.storeWait = until, c.storeWait+until-c.Deadline
+	return err
 }
 
 // Finish waits until each of the calls may be answered. Then its own writes, and the writes that it saw, are as durable as the

@@ -112,7 +112,7 @@ func NewNode(o Options) (*Node, error) {
 	n.openParts(&o)
 	ctx, stop := context.WithCancel(context.Background())
 	n.stop = stop
-	n.spans = spanHost{view: n.view, partitions: n.partitions, ceiling: n.ceiling, busy: n.busy, calls: n, running: &n.done, ctx: ctx, allowed: o.Spans}
+	n.spans = spanHost{view: n.view, partitions: n.partitions, ceiling: n.ceiling, calls: n, running: &n.done, ctx: ctx, allowed: o.Spans}
 	n.openQuestions(ctx, &o)
 	n.sickness.open(&o, n)
 	n.openMaintenance(&o)
@@ -146,7 +146,7 @@ func (n *Node) openParts(o *Options) {
 	n.ticker = ticker.New(v, len(n.partitions), n.partitions.dueAt)
 	n.overload = overload.New(v, n.links)
 	n.busy = busy.New(v, n.ticker, n.links.Send, o.WriteStall)
-	n.ceiling = ceiling.New(v, n.log)
+	n.ceiling = ceiling.New(v, n.busy, n.log)
 	n.commitWaiters, n.syncWaiter = newCommitWaiters(len(n.partitions)), newSyncWaiter(len(n.partitions))
 	n.prefetcher = prefetcher{partitions: n.partitions, store: n.store, secret: n.secret, warmer: warm.New(o.Disk, n.secret)}
 	if o.TierOutage != nil {

@@ -2,7 +2,6 @@ package cluster
 
 import (
 	"context"
-	"errors"
 	"math/rand/v2"
 	"slices"
 	"sync"
@@ -10,7 +9,6 @@ import (
 	"time"
 
 	"github.com/rondokv/rondo/cluster/dynamo"
-	"github.com/rondokv/rondo/cluster/internal/busy"
 	"github.com/rondokv/rondo/cluster/internal/ceiling"
 	"github.com/rondokv/rondo/cluster/internal/view"
 	"github.com/rondokv/rondo/cluster/span"
@@ -22,7 +20,6 @@ type spanHost struct {
 	view       *view.View
 	partitions partitionTable
 	ceiling    *ceiling.Raiser
-	busy       *busy.Tracker
 	calls      runner
 	running    *sync.WaitGroup // counts the goroutines of Post and resolve
 
@@ -129,22 +126,12 @@ func (h *spanHost) Tick(above object.HLC, n int) (object.HLC, bool) {
 	if above > clock.Latest() && clock.Observe(above) != nil {
 		return 0, false
 	}
-	if !clock.HasRoom(clock.Physical()) && h.awaitCeiling() != nil {
-		return 0, false
-	}
-	return clock.Tick(clock.Physical(), n)
-}
-
-// awaitCeiling waits until the clock has room: for one timeout, and then for as long as this node is busy.
-func (h *spanHost) awaitCeiling() error {
-	began := h.Time()
-	for until := began + h.view.Timeout; ; {
-		err := h.ceiling.Await(until)
-		until = min(h.busy.Until(h.view.ID), began+dynamo.MaxBusyWait)
-		if !errors.Is(err, ErrClockCeiling) || until <= h.Time() {
-			return err
+	if !clock.HasRoom(clock.Physical()) {
+		if _, err := h.ceiling.AwaitWhileBusy(h.Time() + h.view.Timeout); err != nil {
+			return 0, false
 		}
 	}
+	return clock.Tick(clock.Physical(), n)
 }
 
 // Random implements span.Host.

@@ -89,7 +89,7 @@ func Rondo() Rules {
 			"cluster/internal/ticker":   {"cluster/internal/view", "cluster/dynamo"},
 			"cluster/internal/warm":     {"cluster/internal/audit", "cluster/dynamo", "cluster/wire", "engine/object"},
 			"cluster/internal/busy":     {"cluster/internal/view", "cluster/internal/ticker", "cluster/dynamo", "cluster/wire", "engine/object"},
-			"cluster/internal/ceiling":  {"cluster/internal/view", "cluster/dynamo", "cluster/hlc", "engine/object"},
+			"cluster/internal/ceiling":  {"cluster/internal/view", "cluster/internal/busy", "cluster/dynamo", "cluster/hlc", "engine/object"},
 			"cluster/internal/overload": {"cluster/internal/view", "cluster/dynamo", "cluster/quorum", "cluster/ring", "cluster/wire", "engine/object"},
 			"cluster/internal/waitlist": {"cluster/internal/view", "cluster/ask", "cluster/codec", "cluster/turn", "cluster/wire", "engine/object"},
 			"cluster/internal/leftover": {"cluster/internal/view", "cluster/dynamo", "cluster/internal/inventory", "cluster/ring", "cluster/rows", "engine/object"},
