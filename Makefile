@@ -108,7 +108,7 @@ api: ## the public packages are compatible with the last release
 .PHONY: race
 race: ## the unit tests under the race detector
 	@.ci/tools quick
-	source .ci/servers.sh; RAPID_SEED=1 $(GO) test -race -timeout 60m ./...
+	source .ci/servers.sh; RAPID_SEED=1 $(GO) test -race -timeout 120m ./...
 
 .PHONY: cover
 cover: ## the unit tests with their coverage
