@@ -1,12 +1,14 @@
 package server
 
 import (
+	"context"
 	"math/rand/v2"
 	"slices"
 	"strconv"
 	"strings"
 	"sync"
 	"testing"
+	"time"
 
 	"github.com/rondokv/rondo/engine/testseed"
 	"github.com/rondokv/rondo/resp"
@@ -23,8 +25,14 @@ func (w *town) crowd(fn func(i int, c *client)) {
 	clients.Wait()
 }
 
+// transactions waits for the operations under way, since a follower can answer its client before the leader counts the commit.
 func (w *town) transactions() (commits, batched uint64) {
+	ctx, cancel := context.WithTimeout(w.t.Context(), time.Minute)
+	defer cancel()
 	for _, n := range w.nodes {
+		if err := n.Drain(ctx); err != nil {
+			w.t.Fatal(err)
+		}
 		s := n.Stats()
 		commits, batched = commits+s.Commits, batched+s.Batched
 	}
