@@ -192,6 +192,9 @@ func (n *node) receive(from *node, p int, m wire.Message) {
 	if kindNeedsRoom(m) {
 		n.makeRoom()
 	}
+	if kind := m.Kind(); kind == wire.KindCompare || kind == wire.KindFetch {
+		n.noteLeftOut(p)
+	}
 	accept, ok := m.(*wire.Accept)
 	n.voting = ok && accept.Decisive
 	n.step(p, func(part *dynamo.Partition) { part.Receive(n.time(), from.id, m) })
