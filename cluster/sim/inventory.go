@@ -61,7 +61,7 @@ func (s *stock) publish(updates []inventory.Update) {
 // take returns the writes of a change with their side rows. A scan advances by one step in the same batch.
 func (s *stock) take(c inventory.Change) []object.Write {
 	var step, side inventory.Batch
-	if s.inventory.Scanning() && c.Clears == 0 {
+	if s.inventory.Scanning() && c.Clears == 0 && !slices.ContainsFunc(c.Writes, removesDatabaseRow) {
 		if err := s.inventory.Scan(&step); err != nil {
 			panic(err)
 		}
@@ -72,6 +72,12 @@ func (s *stock) take(c inventory.Change) []object.Write {
 	s.inventory.Commit(&side)
 	s.publish(side.Updates)
 	return slices.Concat(step.Writes, c.Writes, side.Writes)
+}
+
+// removesDatabaseRow is true of a change after which the core has no tombstone for rows that a scan would still find.
+func removesDatabaseRow(w object.Write) bool {
+	k, err := object.ParseRowKey(w.Key)
+	return err == nil && k.Database && w.Row == nil
 }
 
 // check is I53 and I54, for the inventory that a start would find now.

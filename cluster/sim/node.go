@@ -57,6 +57,7 @@ type node struct {
 	lastPause   Time // when the last pause ended
 	backlog     []event
 	doom        *doom
+	standsIn    Time // when an owner last could not run an operation that this node had forwarded
 	forgetting  bool // the step under way removes what a round has let go
 
 	disk

@@ -110,7 +110,8 @@ func (ps parties) purgeWithout(key int, outsider *node) {
 	w.staging = w.now + second
 	w.purge(key, func() { purged = true })
 	w.after(second, nil, func() {
-		if !purged && w.phase == chaos {
+		disturbed := w.suspected > w.now-2*second // a split delays a round until the writes that it has lost time out
+		if !purged && !disturbed && w.phase == chaos {
 			w.fail("I50 participants", key, "no round has purged while node %d is down, which is no participant", outsider.index)
 		}
 	})

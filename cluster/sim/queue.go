@@ -5,6 +5,8 @@ import (
 	"encoding/binary"
 	"slices"
 
+	"github.com/rondokv/rondo/cluster/internal/recovery"
+	"github.com/rondokv/rondo/cluster/wire"
 	"github.com/rondokv/rondo/engine/object"
 )
 
@@ -149,6 +151,19 @@ func (w *world) checkQueue(rec *record, i int) {
 	}
 }
 
+// noteRepairedPops marks the unanswered operations whose removals a page of a repair takes from their primary, in the same life.
+func (w *world) noteRepairedPops(from *node, page *wire.Fetched) {
+	for i := range page.Rows {
+		var e object.ElementRow
+		if r := &page.Rows[i]; len(r.Sub) == 0 || e.DecodeRow(r.Bytes) != nil || !e.Tombstone || e.Stamp.Inc != from.inc {
+			continue
+		}
+		if id, ok := w.owner[e.Stamp]; ok && w.records[id].outcome == pending && len(w.records[id].decisions) == 0 {
+			w.records[id].repaired = true
+		}
+	}
+}
+
 // checkQueueEnd is the part of I26 that is of the end.
 func (w *world) checkQueueEnd(rec *record, i int) {
 	key := rec.commands[i].key
@@ -160,7 +175,10 @@ func (w *world) checkQueueEnd(rec *record, i int) {
 			cleared = true
 		case t.command().verb == verbPop && t.rec.outcome == succeeded:
 			told[t.rec.popped(t.i)] = t.rec
-		case t.command().verb == verbPop:
+		}
+		// A pop outside the register loses its element if only a repair has spread the removal: see docs/design/replication.md.
+		lost := t.rec.repaired && slices.Contains(t.rec.decisions, recovery.PopRenewed)
+		if t.command().verb == verbPop && t.rec.outcome != refused && (t.rec.outcome != succeeded || lost) {
 			for _, token := range t.rec.gone[t.i] {
 				taken[token] = true
 			}

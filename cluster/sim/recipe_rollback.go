@@ -40,6 +40,10 @@ func (w *world) purge(key int, then func()) {
 	if !primary.up {
 		return
 	}
+	if primary.parts[p].Round() { // its checkpoint is from before this call
+		w.await(func() bool { return primary.up && !primary.parts[p].Round() }, func() { w.purge(key, then) })
+		return
+	}
 	before := primary.parts[p].Stats().RoundsForgot
 	w.burial = burial{by: primary}
 	w.beginRound(key)

@@ -79,6 +79,8 @@ type lastRounds struct {
 	asked bool   // a round of the first has begun
 	base  uint64 // rounds that had forgotten before
 	read  bool   // the keys are being read again, or were
+	// audited: an audit ran beside the round. It can copy a tombstone back to an owner that has purged, so another round follows.
+	audited bool
 }
 
 func (f *finale) rounds() {
@@ -104,16 +106,17 @@ func (f *finale) rounds() {
 	}
 	p := l.due[0]
 	n := f.primary(p)
+	l.audited = l.audited || n.parts[p].Audit.Status().Passing
 	switch part := n.parts[p]; {
 	case part.Round():
-	case l.asked && part.Stats().RoundsForgot > l.base:
+	case l.asked && part.Stats().RoundsForgot > l.base && !l.audited:
 		l.asked = false
 		if l.due = l.due[1:]; len(l.due) == 0 {
 			w.after(50*millisecond, nil, f.wait)
 			return
 		}
 	default:
-		l.asked, l.base = true, part.Stats().RoundsForgot
+		l.asked, l.base, l.audited = true, part.Stats().RoundsForgot, false
 		n.step(p, func(part *dynamo.Partition) { part.BeginRound(n.time()) })
 	}
 	w.after(20*millisecond, nil, f.rounds)
@@ -216,7 +219,9 @@ func (n *node) noteLeftOut(p int) {
 func (k *keyHistory) forget(was, is *object.KeyState) string {
 	clear := object.MaxOf(was.Database, was.Row.Tombstone)
 	f := &k.forgotten
-	if is.Row.Tombstone.Before(was.Row.Tombstone) {
+	// A full node removes covered rows without a round. Other replicas may still lack them, and the tombstone that covers them.
+	early := func(s, cover object.Stamp) bool { return s.HLC > was.Forgotten && s.Before(cover) }
+	if is.Row.Tombstone.Before(was.Row.Tombstone) && !early(was.Row.Tombstone, was.Database) {
 		f.cleared = object.MaxOf(f.cleared, was.Row.Tombstone)
 	}
 	if is.Row.Expiry.Stamp.Before(was.Row.Expiry.Stamp) {
@@ -250,7 +255,7 @@ func (k *keyHistory) forget(was, is *object.KeyState) string {
 			k.removals = map[string]object.Stamp{}
 		}
 		k.removals[string(e.Sub)] = object.MaxOf(k.removals[string(e.Sub)], e.Row.Stamp)
-		if at := fieldOf(e.Sub) - 'a'; (len(e.Sub) == 2 || e.Sub[0] == object.SubStringPage) && at < fields {
+		if at := fieldOf(e.Sub) - 'a'; (len(e.Sub) == 2 || e.Sub[0] == object.SubStringPage) && at < fields && !early(e.Row.Stamp, clear) {
 			f.elements[at] = object.MaxOf(f.elements[at], e.Row.Stamp)
 		}
 	}

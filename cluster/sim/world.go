@@ -46,6 +46,7 @@ type world struct {
 	questions rng // the delays and losses of questions for receipts
 
 	holdsUntil Time // a node is held down by others, see hold
+	suspected  Time // when a fault last made a node take another for dead
 	disk       rng
 	encoder    wire.Encoder
 
