@@ -16,6 +16,9 @@ import (
 // of an operation, 800 ms, and as much again for a machine that is busy.
 const AnswerWithin = 1600 * time.Millisecond
 
+// recoverWithin replaces AnswerWithin on slow links, where a first try can time out. A recovery may take the time of five operations.
+const recoverWithin = AnswerWithin + 4*800*time.Millisecond
+
 // client is a connection to one port of one node, made when it is needed and
 // again after it broke.
 type client struct {
@@ -65,12 +68,13 @@ func (k *client) do(patience time.Duration, args ...string) ([]byte, Outcome) {
 }
 
 // wait hears the answer that its sender had no patience for: the node owes it
-// until AnswerWithin unless it was unable meanwhile.
+// until answerWithin unless it was unable meanwhile.
 func (k *client) wait(conn *harness.Conn, began time.Time, unable int64, command string) {
 	defer func() { _ = conn.Close() }()
-	conn.Timeout = max(time.Until(began.Add(AnswerWithin)), time.Millisecond)
+	limit := k.node.answerWithin(began)
+	conn.Timeout = max(time.Until(began.Add(limit)), time.Millisecond)
 	if _, err := conn.Receive(); isTimeout(err) && unable%2 == 0 && k.node.unable.Load() == unable {
-		k.late(fmt.Errorf("node %d did not answer %s within %v", k.node.number, command, AnswerWithin))
+		k.late(fmt.Errorf("node %d did not answer %s within %v", k.node.number, command, limit))
 	}
 }
 

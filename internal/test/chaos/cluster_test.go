@@ -43,6 +43,16 @@ type node struct {
 	// unable counts up whenever the node is made unable to answer and whenever
 	// that ends: odd means unable.
 	unable atomic.Int64
+	// slowUntil is when the slow links of the cluster end, in Unix nanoseconds.
+	slowUntil atomic.Int64
+}
+
+// answerWithin returns how long the node may take for a command that began at some time.
+func (n *node) answerWithin(began time.Time) time.Duration {
+	if began.UnixNano() < n.slowUntil.Load() {
+		return recoverWithin
+	}
+	return AnswerWithin
 }
 
 // cluster is a ring of servers, each on a host of its own if there are such.

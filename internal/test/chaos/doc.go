@@ -12,7 +12,7 @@
 // Workers read their own keys and each other's. A read that begins after an
 // acknowledgement, or after another read, must not show less: that would be stale.
 // Counters lie between the increments acknowledged and those sent. Every command is
-// answered within AnswerWithin, unless its node was made unable to.
+// answered within AnswerWithin, unless its node was made unable to. On slow links it gets the time of a recovery.
 //
 //	moving    through the forwarding ports, to another node when one fails, as a
 //	          client library with several addresses does; the longest time

@@ -19,6 +19,7 @@ func (s *scene) slowLinks(n *node) string {
 	d := s.between(3*time.Second, 12*time.Second)
 	var others []*node
 	for _, other := range s.nodes {
+		other.slowUntil.Store(time.Now().Add(d + time.Second).UnixNano())
 		if other != n {
 			others = append(others, other)
 		}

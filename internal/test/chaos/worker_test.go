@@ -23,6 +23,7 @@ type attempt struct {
 	reply []byte
 	end   Outcome
 	took  time.Duration
+	limit time.Duration
 	able  bool // the node was able to answer all the time
 }
 
@@ -72,7 +73,7 @@ func (o *worker) do(key string, args ...string) ([]byte, Outcome) {
 	t.Counts[a.end]++
 	if a.reply != nil && a.able {
 		t.Longest[a.end] = max(t.Longest[a.end], a.took)
-		if a.took > AnswerWithin {
+		if a.took > a.limit {
 			o.crew.wrong(Late, fmt.Errorf("node %d answered %v after %v", a.node+1, args, a.took))
 		}
 	}
