@@ -58,7 +58,7 @@ func TestRepair(t *testing.T) {
 // spoil removes every so many rows from the store of a node that does not run, and makes another one of as many older than it is.
 func spoil(t *testing.T, dir string, every int) (lost, old int) {
 	t.Helper()
-	s, err := engine.Open(dir, engine.Options{})
+	s, err := engine.Open(dir, engine.Options{DiskReserve: reserveBytes})
 	if err != nil {
 		t.Fatal(err)
 	}
