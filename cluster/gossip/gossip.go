@@ -202,6 +202,14 @@ func (g *Gossip) ReportLink(id object.NodeID, up bool) {
 	g.change(func(now time.Time) bool { return g.table.reported(now, id, up) })
 }
 
+// ReportLife tells which life of a node the peer link has met. If memberlist reports that restart later, the node stays alive.
+func (g *Gossip) ReportLife(id object.NodeID, inc object.Incarnation) {
+	g.change(func(time.Time) bool {
+		g.table.linkMet(id, inc)
+		return false
+	})
+}
+
 // change is the only way to change the table and mine. When it returns, the change is judged and visible to Alive. f reports
 // whether it changed anything but times.
 func (g *Gossip) change(f func(now time.Time) bool) {

@@ -43,7 +43,8 @@ type entry struct {
 	heard   time.Time
 	rtt     time.Duration
 	link    linkState
-	nextAsk time.Time // it is not pinged before this time
+	met     object.Incarnation // the latest life that the link has met
+	nextAsk time.Time          // it is not pinged before this time
 
 	up     bool      // State would be Alive without hold-down
 	upped  time.Time // when up was last set
@@ -95,7 +96,9 @@ func (t *table) rose(now time.Time, id object.NodeID, a announcement, addr strin
 	}
 	restarted := a.incarnation != e.told.incarnation
 	a.leaving = a.leaving || !restarted && e.told.leaving // a late message does not undo a goodbye
-	if restarted || !e.swim {
+	// The link may have met the new life long before memberlist reports it. That restart is over, and must not count twice.
+	known := e.link == linkUp && e.met == a.incarnation
+	if restarted && !known || !e.swim {
 		if e.up {
 			t.fell(now, e)
 		}
@@ -164,6 +167,13 @@ func (t *table) reported(now time.Time, id object.NodeID, up bool) bool {
 	news := e.link != linkUp || e.misses > 0
 	e.link, e.proven, e.misses, e.heard = linkUp, true, 0, now
 	return news
+}
+
+// linkMet records the life at the other end of the link to a member.
+func (t *table) linkMet(id object.NodeID, inc object.Incarnation) {
+	if e := t.entries[id]; e != nil {
+		e.met = inc
+	}
 }
 
 // judge decides the state of every member, and reports whether anything has changed since its last call, load and times aside.

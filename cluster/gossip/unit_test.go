@@ -366,3 +366,19 @@ func TestRest(t *testing.T) {
 func (k ChangeKind) String() string {
 	return [...]string{Down: "down", Up: "up", Updated: "updated"}[k]
 }
+
+func TestLateNewsOfARestart(t *testing.T) {
+	for met, want := range map[object.Incarnation]State{1: Suspect, 2: Alive} {
+		now, tab := time.Unix(1000, 0), newTable(1, DefaultHoldDown())
+		tab.rose(now, 2, announcement{incarnation: 1}, "10.0.0.2:1")
+		for _, up := range []bool{true, false, true} {
+			tab.reported(now, 2, up)
+			tab.judge(now)
+		}
+		tab.linkMet(2, met)
+		tab.rose(now, 2, announcement{incarnation: 2}, "10.0.0.2:1")
+		if changed, got := tab.judge(now), tab.entries[2].state; !changed || got != want {
+			t.Errorf("the link has met life %d: the member is %v, want %v; changed: %v", met, got, want, changed)
+		}
+	}
+}

@@ -8,6 +8,9 @@ import (
 
 // refresh updates links, clients, core and keeper to the newest view of gossip.
 func (m *Membership) refresh() {
+	for _, s := range m.links.Load().Stats() {
+		m.gossip.ReportLife(s.ID, s.Incarnation)
+	}
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	v := m.gossip.View()
