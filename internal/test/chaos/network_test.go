@@ -88,10 +88,20 @@ func newNetwork(t *testing.T, nodes int) *network {
 	if err := os.WriteFile("/proc/sys/net/ipv4/ip_forward", []byte("1"), 0); err != nil {
 		t.Fatal(err)
 	}
+	t.Cleanup(mendAll)
 	for i := range n.hosts {
 		n.addHost(i)
 	}
 	return n
+}
+
+// mendAll takes away the cuts that a test has left, since the next test has the same router.
+func mendAll() {
+	for {
+		if err := exec.Command("ip", "rule", "del", "pref", cutPreference, "blackhole").Run(); err != nil {
+			return
+		}
+	}
 }
 
 // addHost makes a namespace that lives as long as a process that waits in it.

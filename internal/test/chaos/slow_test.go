@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"net"
 	"strconv"
+	"sync"
 	"syscall"
 	"time"
 )
@@ -59,7 +60,7 @@ func (n *network) slow(from []*node, to *node, slow Slowness) func() {
 	for _, r := range rules {
 		n.ip(append([]string{"rule", "add"}, r...)...)
 	}
-	return func() {
+	end := sync.OnceFunc(func() {
 		for _, r := range rules {
 			n.ip(append([]string{"rule", "del"}, r...)...)
 		}
@@ -67,7 +68,9 @@ func (n *network) slow(from []*node, to *node, slow Slowness) func() {
 			n.t.Errorf("relay for %s: %v", to.peer, err)
 		}
 		n.ip(append([]string{"route", "del"}, local...)...)
-	}
+	})
+	n.t.Cleanup(end) // the next test has the same router
+	return end
 }
 
 // transparent lets a socket listen at, and answer from, an address that is another's.
