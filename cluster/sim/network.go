@@ -192,25 +192,11 @@ func (n *node) receive(from *node, p int, m wire.Message) {
 	if kindNeedsRoom(m) {
 		n.makeRoom()
 	}
-	n.note(from, p, m)
+	arrival{from, n, p}.note(m)
 	accept, ok := m.(*wire.Accept)
 	n.voting = ok && accept.Decisive
 	n.step(p, func(part *dynamo.Partition) { part.Receive(n.time(), from.id, m) })
 	n.voting = false
-}
-
-// note tells the checks of a message that a node is about to get.
-func (n *node) note(from *node, p int, m wire.Message) {
-	switch m := m.(type) {
-	case *wire.Compare, *wire.Fetch:
-		n.noteLeftOut(p)
-	case *wire.Fetched:
-		n.w.noteRepairedPops(from, m)
-	case *wire.ForwardReply:
-		if m.Status == wire.StatusUnable || m.Status == wire.StatusUnreachable {
-			n.standsIn = n.w.now
-		}
-	}
 }
 
 // kindNeedsRoom reports whether a driver makes sure that the clock has room before it hands m to the core: only an operation

@@ -6,7 +6,6 @@ import (
 	"slices"
 
 	"github.com/rondokv/rondo/cluster/internal/recovery"
-	"github.com/rondokv/rondo/cluster/wire"
 	"github.com/rondokv/rondo/engine/object"
 )
 
@@ -148,19 +147,6 @@ func (w *world) checkQueue(rec *record, i int) {
 	}
 	if rec.client < 0 {
 		w.checkQueueEnd(rec, i)
-	}
-}
-
-// noteRepairedPops marks the unanswered operations whose removals a page of a repair takes from their primary, in the same life.
-func (w *world) noteRepairedPops(from *node, page *wire.Fetched) {
-	for i := range page.Rows {
-		var e object.ElementRow
-		if r := &page.Rows[i]; len(r.Sub) == 0 || e.DecodeRow(r.Bytes) != nil || !e.Tombstone || e.Stamp.Inc != from.inc {
-			continue
-		}
-		if id, ok := w.owner[e.Stamp]; ok && w.records[id].outcome == pending && len(w.records[id].decisions) == 0 {
-			w.records[id].repaired = true
-		}
 	}
 }
 

@@ -6,7 +6,6 @@ import (
 	"slices"
 
 	"github.com/rondokv/rondo/cluster/dynamo"
-	"github.com/rondokv/rondo/cluster/ring"
 	"github.com/rondokv/rondo/engine/object"
 )
 
@@ -188,30 +187,6 @@ func (n *node) applyForgetting(writes []object.Write, apply func()) {
 			n.w.fail("I29 forgets", key, "node %d removes %s, which is alive: %s", n.index, why, describeRow(false, before[i].Row.AppendRow(nil)))
 		}
 		n.w.totals.Checks[checkForgets]++
-	}
-}
-
-// noteLeftOut notes the dead rows that the source of a move leaves out. A round has let them go, but no purge has removed them yet.
-func (n *node) noteLeftOut(p int) {
-	w := n.w
-	if len(w.ring.Moving(ring.Partition(p))) == 0 {
-		return
-	}
-	for key := range w.plan.keys {
-		if w.partitionOf(w.plan.keys[key].slot) != p {
-			continue
-		}
-		was := n.keyState(key)
-		is := was
-		if left := was.Row.Left(was.Database, was.Forgotten); left.IsZero() && was.Database.Before(was.Row.Tombstone) {
-			is.Row = left
-		}
-		is.Elements = slices.DeleteFunc(slices.Clone(was.Elements), func(e object.ElementState) bool {
-			return e.Row.Tombstone && e.Row.Stamp.HLC <= was.Forgotten
-		})
-		if why := w.keys[key].forget(&was, &is); why != "" {
-			w.fail("I29 forgets", key, "node %d leaves %s out of a move, which is alive", n.index, why)
-		}
 	}
 }
 
