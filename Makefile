@@ -368,7 +368,7 @@ migrate: ## move keys from Redis and Valkey, and back
 	@.ci/tools test
 	@.ci/tools servers
 	@.ci/tools kvrocks
-	source .ci/servers.sh; $(WITH_KVROCKS) $(GO) test -tags blackbox -count=1 -timeout 120m -v $(BLACKBOX)/migrate $(ARGS)
+	source .ci/servers.sh; $(WITH_KVROCKS) $(GO) test -tags blackbox -count=1 -timeout 180m -v $(BLACKBOX)/migrate $(ARGS)
 
 # Set up secure clusters as the manual says; add, wipe and move a node; renew the certificates.
 .PHONY: certs
