@@ -187,7 +187,7 @@ func (n *Node) makeRoom(c *Call, alone bool) error {
 	if c.FixedDeadline {
 		return n.ceiling.Await(c.Deadline)
 	}
-	until, err := n.ceiling.AwaitWhileBusy(c.Deadline)
+	until, err := n.ceiling.AwaitWhileBusy(c.Deadline, dynamo.MaxBusyWait-c.storeWait)
 	c.Deadline, c.storeWait = until, c.storeWait+until-c.Deadline
 	return err
 }

@@ -127,7 +127,7 @@ func (h *spanHost) Tick(above object.HLC, n int) (object.HLC, bool) {
 		return 0, false
 	}
 	if !clock.HasRoom(clock.Physical()) {
-		if _, err := h.ceiling.AwaitWhileBusy(h.Time() + h.view.Timeout); err != nil {
+		if _, err := h.ceiling.AwaitWhileBusy(h.Time()+h.view.Timeout, dynamo.MaxBusyWait); err != nil {
 			return 0, false
 		}
 	}

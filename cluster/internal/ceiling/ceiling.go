@@ -73,10 +73,10 @@ func (r *Raiser) Await(until dynamo.Time) error {
 	}
 }
 
-// AwaitWhileBusy is Await with a deadline that moves while this node is busy, since the sync may wait behind its own work. It returns the
-// last deadline.
-func (r *Raiser) AwaitWhileBusy(until dynamo.Time) (dynamo.Time, error) {
-	for latest := until + dynamo.MaxBusyWait; ; {
+// AwaitWhileBusy is Await with a deadline that moves while this node is busy, since the sync may wait behind its own work. The deadline
+// moves by maxDelay at most. It returns the last deadline.
+func (r *Raiser) AwaitWhileBusy(until, maxDelay dynamo.Time) (dynamo.Time, error) {
+	for latest := until + maxDelay; ; {
 		err := r.Await(until)
 		later := min(r.busy.Until(r.view.ID), latest)
 		if !errors.Is(err, dynamo.ErrClockCeiling) || later <= max(until, r.view.Time()) {
