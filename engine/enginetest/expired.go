@@ -38,7 +38,9 @@ func testExpired(t *testing.T, h *Harness) {
 	}
 	check(s)
 	closeStore(t, s)
-	check(h.Open())
+	s = h.Open()
+	defer closeStore(t, s)
+	check(s)
 }
 
 // expiredRound collects the candidates of one round that really expire before 1100.
