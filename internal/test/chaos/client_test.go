@@ -16,8 +16,11 @@ import (
 // of an operation, 800 ms, and as much again for a machine that is busy.
 const AnswerWithin = 1600 * time.Millisecond
 
-// recoverWithin replaces AnswerWithin on slow links, where a first try can time out. A recovery may take the time of five operations.
-const recoverWithin = AnswerWithin + 4*800*time.Millisecond
+// These limits replace AnswerWithin on slow links, where a first try can time out.
+const (
+	retryWithin   = AnswerWithin + 800*time.Millisecond   // a read or an overwrite is tried twice
+	recoverWithin = AnswerWithin + 4*800*time.Millisecond // a recovery may take the time of five operations
+)
 
 // client is a connection to one port of one node, made when it is needed and
 // again after it broke.
@@ -63,18 +66,18 @@ func (k *client) do(patience time.Duration, args ...string) ([]byte, Outcome) {
 		}
 		return nil, Silent
 	}
-	go k.wait(conn, began, unable, strings.Join(args, " "))
+	go k.wait(conn, began, unable, args)
 	return nil, Silent
 }
 
 // wait hears the answer that its sender had no patience for: the node owes it
 // until answerWithin unless it was unable meanwhile.
-func (k *client) wait(conn *harness.Conn, began time.Time, unable int64, command string) {
+func (k *client) wait(conn *harness.Conn, began time.Time, unable int64, args []string) {
 	defer func() { _ = conn.Close() }()
-	limit := k.node.answerWithin(began)
+	limit := k.node.answerWithin(began, args)
 	conn.Timeout = max(time.Until(began.Add(limit)), time.Millisecond)
 	if _, err := conn.Receive(); isTimeout(err) && unable%2 == 0 && k.node.unable.Load() == unable {
-		k.late(fmt.Errorf("node %d did not answer %s within %v", k.node.number, command, limit))
+		k.late(fmt.Errorf("node %d did not answer %s within %v", k.node.number, strings.Join(args, " "), limit))
 	}
 }
 

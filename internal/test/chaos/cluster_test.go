@@ -48,11 +48,15 @@ type node struct {
 }
 
 // answerWithin returns how long the node may take for a command that began at some time.
-func (n *node) answerWithin(began time.Time) time.Duration {
-	if began.UnixNano() < n.slowUntil.Load() {
+func (n *node) answerWithin(began time.Time, command []string) time.Duration {
+	switch {
+	case began.UnixNano() >= n.slowUntil.Load():
+		return AnswerWithin
+	case slices.Contains(command, "INCR"):
 		return recoverWithin
+	default:
+		return retryWithin
 	}
-	return AnswerWithin
 }
 
 // cluster is a ring of servers, each on a host of its own if there are such.

@@ -39,7 +39,7 @@ func timed(k *client, at int, patience time.Duration, args []string) attempt {
 	unable, began := k.node.unable.Load(), time.Now()
 	reply, end := k.do(patience, args...)
 	able := unable%2 == 0 && unable == k.node.unable.Load()
-	return attempt{node: at, reply: reply, end: end, took: time.Since(began), limit: k.node.answerWithin(began), able: able}
+	return attempt{node: at, reply: reply, end: end, took: time.Since(began), limit: k.node.answerWithin(began, args), able: able}
 }
 
 func closeAll(clients []*client) {
