@@ -38,6 +38,13 @@ func TestResolve(t *testing.T) {
 	}
 }
 
+func TestResolveAllWithoutEntries(t *testing.T) {
+	h := newScriptedHost(t, "")
+	if err := ResolveAll(h, nil); err != nil || len(h.steps) != 0 {
+		t.Errorf("%d steps were sent, and the error is %v", len(h.steps), err)
+	}
+}
+
 func TestResolveAllAsksOnce(t *testing.T) {
 	prepared := &wire.Span{ID: object.Stamp{HLC: 7, Node: 3, Inc: 1}, Prepared: true, Home: 1}
 	entries := []*wire.Entry{{Slot: 2, Span: prepared}, {Slot: 3, Span: prepared}}
