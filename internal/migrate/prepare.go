@@ -86,11 +86,12 @@ func (im *importer) prepare(ctx context.Context, source *endpoint.Server, resume
 	if err == nil && (!resumed || keys == 0) { // none of the target's keys is from this import
 		err = os.RemoveAll(im.state.ledgerDir())
 	}
+	noMode := mode == "" && (!resume || im.state.NoMode)
 	if err == nil && !resume {
-		err = im.state.begin(plan{Target: im.target.Identity, Slots: slotsOf(source), choices: im.choices(), Leftovers: keys > 0})
+		err = im.state.begin(plan{Target: im.target.Identity, Slots: slotsOf(source), choices: im.choices(), NoMode: noMode, Leftovers: keys > 0})
 	} else if err == nil {
 		im.Notice("Resuming the import in " + im.StateDir + ".")
-		im.state.choices = im.choices()
+		im.state.choices, im.state.NoMode = im.choices(), noMode
 		err = im.state.save()
 	}
 	if err == nil && im.Merge {
@@ -108,7 +109,7 @@ func (im *importer) checkSharing(mode conf.ImportMode, resumed bool) error {
 		return errExclusive
 	case im.mode.opposes(mode):
 		return errMerged
-	case earlier.Merge && (!earlier.Target.Same(im.target.Identity) || mode == conf.ImportNone):
+	case earlier.Merge && (!im.target.Matches(earlier.Target) || mode == conf.ImportNone && !earlier.NoMode):
 		return fmt.Errorf("%s holds a merge into another target, or into data that was replaced since: use another directory with --state", im.StateDir)
 	}
 	return nil
@@ -122,7 +123,7 @@ func (im *importer) otherChoices(alternative string) error {
 // decide chooses between resuming and beginning, for a target with so many keys.
 func (im *importer) decide(source *endpoint.Server, keys int64, resumed bool) (resume bool, err error) {
 	var obstacle error // that --flush overrides
-	switch same := im.state.Target.Same(im.target.Identity); {
+	switch same := im.target.Matches(im.state.Target); {
 	case keys > 0 && same && !im.state.allow(im.choices()):
 		obstacle = im.otherChoices("use another directory with --state; --flush replaces " + im.ownKeys())
 	case im.state.completed() && same && !im.Flush && !im.Overwrite:

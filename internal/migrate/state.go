@@ -27,6 +27,8 @@ type plan struct {
 	Target endpoint.Identity `json:"target"`
 	Slots  []string          `json:"slots"` // of each shard of the source
 	choices
+	// NoMode says that no run has set the target's mode, because its user may not read settings or the target has no such setting.
+	NoMode bool `json:"no_mode,omitempty"`
 	// Leftovers says that the target may still have keys from before the import began.
 	Leftovers bool `json:"leftovers,omitempty"`
 	// Finished is set once an import has ended in order. Applications may use the target from then on, so it is not emptied unasked.

@@ -143,6 +143,11 @@ func (a Identity) Same(b Identity) bool {
 	return slices.ContainsFunc(a, func(id string) bool { return slices.Contains(b, id) })
 }
 
+// Matches reports whether an earlier identity is that of this server. A user with few rights may have learned only the address.
+func (s *Server) Matches(earlier Identity) bool {
+	return earlier.Same(s.Identity) || slices.Contains(earlier, s.Endpoint.Addr)
+}
+
 // spareNodes returns a few of the nodes.
 func spareNodes(ctx context.Context, e Endpoint, others []redis.ClusterNode) []Endpoint {
 	others = others[:min(len(others), maxSpareNodes)]

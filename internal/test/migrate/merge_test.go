@@ -161,6 +161,22 @@ func TestMergeStopsAtANameThatIsInUse(t *testing.T) {
 	}
 }
 
+// Without CONFIG, an import can neither set the target's mode nor find the node's id on the forwarding port.
+func TestMergeResumesAsAUserWithMoreRights(t *testing.T) {
+	t.Parallel()
+	s := storyInto(startSource(t), newSite(t, harness.StartRondo(t, harness.Options{}).Forward))
+	restricted := " --to " + s.target.restrictedURL("config")
+	s.source.do(0, "", "SET a 1")
+	s.once(true, "Compared 1 key", "--merge"+restricted)
+	s.source.do(0, "", "SET b 2")
+	s.once(true, "Compared 2 keys", "--merge --overwrite")
+	s.once(true, "Compared 2 keys", "--merge --overwrite"+restricted)
+
+	s.target.do(0, "", "FLUSHALL; CONFIG SET import.mode none; SET a theirs")
+	s.once(false, "into data that was replaced since", "--merge --overwrite")
+	s.expect(0, "GET a", "theirs")
+}
+
 func TestExclusiveImportsAndMergesKeepApart(t *testing.T) {
 	t.Parallel()
 	first := newStory(t, startSource(t))
