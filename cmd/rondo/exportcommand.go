@@ -42,7 +42,7 @@ With --backup, no node needs to run, and --prefix and --db can select keys.
 
 The file loads in Redis 7.0, Redis 8 and Valkey 9, unless hash fields have TTLs or a stream has a value of exactly 16,378 bytes.
 JSON documents need a server with the JSON module, and Bloom filters need Rondo.
-The last line of the output names the servers that can load the file. Use --for to choose the server.`,
+The summary at the end names the servers that can load the file. Use --for to choose the server.`,
 		Example: `  rondo export dump.rdb
   rondo export --from rediss://db1:6379 --for valkey9 - | zstd > dump.rdb.zst
   rondo export --backup latest --from s3://backups/rondo dump.rdb`,
@@ -197,7 +197,8 @@ func (f *exportFlags) report(w io.Writer, s export.Summary, took time.Duration) 
 			"For newer servers use --for redis8 or --for valkey9."
 	}
 	if s.Documents > 0 {
-		text += fmt.Sprintf("\nJSON documents: %d. Redis and Valkey need their JSON module to load the file.", s.Documents)
+		text += fmt.Sprintf("\nWarning: the file has JSON documents (%d), so Redis and Valkey load it only with their JSON module. "+
+			"For a server without it, copy the other keys with rondo import --to-redis --exclude-prefix.", s.Documents)
 	}
 	_, err := fmt.Fprintln(w, text)
 	return err
