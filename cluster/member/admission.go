@@ -17,7 +17,7 @@ import (
 // Await waits until the ring has admitted this node and a member has sent it the cluster's secret. The State then has the ring to
 // serve by. failed reports that the store has failed, which ends the wait.
 func (m *Membership) Await(ctx context.Context, c *State, failed <-chan error, tell Teller) error {
-	tell("waiting for a node of the ring to answer", true)
+	tell("waiting for a node of the cluster to answer", true)
 	look := time.NewTicker(time.Second)
 	defer look.Stop()
 	said := ""
@@ -92,13 +92,14 @@ func waitsFor(v gossip.View, self object.NodeID, alive func(object.NodeID) bool,
 	}
 	switch {
 	case heard == 0:
-		return "waiting for a node of the ring to answer: none of those of --join has been heard of"
+		return "waiting for a node of the cluster to answer: no address in --join has answered yet"
 	case linked == 0:
-		return fmt.Sprintf("waiting for links: %d nodes of the ring were heard of", heard)
+		return fmt.Sprintf("waiting for links: gossip shows %d nodes, but none is connected yet", heard)
 	case replace != "":
 		return "waiting to replace " + replace + ": if this lasts, run rondo admin ring status at a member"
 	}
-	return fmt.Sprintf("waiting to be admitted to a ring of %d nodes: it makes a plan by itself, or an operator does (rondo admin ring plan)", heard) + dead
+	return fmt.Sprintf("waiting to be admitted to a cluster of %d nodes: this takes about 10 seconds, "+
+		"or with rebalance manual needs rondo admin ring plan and commit", heard) + dead
 }
 
 var errNobody = errors.New("no member can be reached")
