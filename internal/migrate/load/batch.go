@@ -143,7 +143,7 @@ func advice(err error) string {
 		}
 		return "\nRondo cannot store this key: delete or convert it on the source, and import again"
 	case errors.Is(err, ErrTaken):
-		return "\ndelete or rename the key on one side, and import again; or add --flush, and keep the keys apart with --db or --exclude-prefix"
+		return "\ndelete or rename the key on one side, and import again; or start over with --flush and either --db or --exclude-prefix, so that the names differ"
 	case redis.HasErrorPrefix(err, "unknown command 'HPEXPIREAT'"):
 		return "\nfields with a TTL need Redis 7.4 or Valkey 9: upgrade the target, or use rondo export, which can drop these TTLs"
 	case errors.Is(err, errChanged):
