@@ -203,21 +203,26 @@ func TestSlowPeer(t *testing.T) {
 // TestOneLongMessage: a message longer than the bound is accepted if nothing else is queued.
 func TestOneLongMessage(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		_, nodes := inMemory(t, 2, Limits{QueueBytes: 1 << 10})
+		net, nodes := inMemory(t, 2, Limits{QueueBytes: 1 << 10})
+		net.set(net.stuck, 1, 2, true)
+		nodes[0].links.Send(2, request(0, 0, 40_000)) // fills the relay, so the long message stays in the queue
+		synctest.Wait()
 		if !nodes[0].links.Send(2, request(1, 0, 200_000)) {
 			t.Error("not taken")
 		}
+		synctest.Wait()
 		if nodes[0].links.Send(2, request(2, 0, 1)) {
 			t.Error("one more was taken")
 		}
 		if !nodes[0].links.Crowded(2) {
 			t.Error("not crowded")
 		}
+		net.set(net.stuck, 1, 2, false)
 		synctest.Wait()
 		if nodes[0].links.Crowded(0) {
 			t.Error("crowded when all is written")
 		}
-		if n := nodes[1].count(); n != 1 {
+		if n := nodes[1].count(); n != 2 {
 			t.Errorf("%d came", n)
 		}
 	})
