@@ -25,18 +25,10 @@ func readClocks(v *view.View) instant { return instant{v.Clock.Physical(), v.Tim
 // receive steps the core with a message, and appends the batches that it stores. It updates at if it has to wait for the mutex.
 func (p *partition) receive(from object.NodeID, m wire.Message, at *instant, batches []stored, bundle *Bundle) []stored {
 	n := p.node
-	// Before a row with a stamp from this message is stored, the ceiling must be above the stamp. It is raised here, since
-	// nothing may wait for the disk under the mutex. If the reading is too far ahead, the core refuses the message.
-	if n.clock.ObserveAt(m.Head().HLC, at.present) == nil && !n.clock.HasRoom(at.present) && needsCeiling(m) {
-		if err := n.clock.MakeRoom(hlc.Margin); err != nil {
-			n.log.Error("clock ceiling not raised", "error", err)
-			refuseUnable(n.view, n.links, from, m)
-			return batches
-		}
-	}
-	if p.lock() {
-		*at = readClocks(n.view)
-		n.ticker.Standstill.Check(at.now)
+	if err := p.lockWithRoom(m, at); err != nil {
+		n.log.Error("clock ceiling not raised", "error", err)
+		refuseUnable(n.view, n.links, from, m)
+		return batches
 	}
 	defer p.mu.Unlock()
 	p.present, p.bundle.step = at.present, bundle
@@ -48,6 +40,33 @@ func (p *partition) receive(from object.NodeID, m wire.Message, at *instant, bat
 	}
 	p.core.Receive(at.now, from, m)
 	return p.readyLocked(at.now, batches)
+}
+
+// lockWithRoom takes the mutex, with the ceiling above the present and above the stamps of a message. It raises the ceiling without the
+// mutex, since that waits for the disk. If the message's reading is too far ahead, the core refuses the message.
+func (p *partition) lockWithRoom(m wire.Message, at *instant) error {
+	n := p.node
+	for {
+		if lacksRoom(n.clock, m, at.present) {
+			if err := n.clock.MakeRoom(hlc.Margin); err != nil {
+				return err
+			}
+		}
+		if !p.lock() {
+			return nil
+		}
+		*at = readClocks(n.view)
+		n.ticker.Standstill.Check(at.now)
+		if !lacksRoom(n.clock, m, at.present) { // the wait may have used up the room
+			return nil
+		}
+		p.mu.Unlock()
+	}
+}
+
+// lacksRoom observes the reading of a message, and reports whether the ceiling must be raised for the message.
+func lacksRoom(clock *hlc.Clock, m wire.Message, present object.HLC) bool {
+	return clock.ObserveAt(m.Head().HLC, present) == nil && !clock.HasRoom(present) && needsCeiling(m)
 }
 
 // needsCeiling is false for the messages about the permission to write, which carry no rows. A node without a working disk must still hand

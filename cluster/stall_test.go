@@ -7,9 +7,11 @@ import (
 	"time"
 
 	"github.com/rondokv/rondo/cluster/dynamo"
+	"github.com/rondokv/rondo/cluster/hlc"
 	"github.com/rondokv/rondo/cluster/maintain"
 	"github.com/rondokv/rondo/cluster/quorum"
 	"github.com/rondokv/rondo/cluster/ring"
+	"github.com/rondokv/rondo/cluster/wire"
 	"github.com/rondokv/rondo/engine/object"
 )
 
@@ -213,4 +215,29 @@ func saveAuditRecords(n *Node) {
 			}
 		})
 	}
+}
+
+// An idle node does not raise its ceiling, so the room can run out while a forwarded read waits for the partition's mutex.
+func TestCeilingPassesWhileAMessageWaits(t *testing.T) {
+	t.Parallel()
+	n, sent := amongSilent(t, newHeldStore(), func(o *Options) {
+		o.Timeout = time.Minute
+		o.Parse = func(_ object.Slot, body []byte) (dynamo.ForwardedOp, error) { return parseTownOp(string(body)), nil }
+	})
+	all := uint8(quorum.All)
+	m := &wire.Forward{Header: n.view.Header(1), ReadLevel: all, WriteLevel: all, Body: parseTownOp("GET k").AppendBody(nil)}
+	m.Budget = uint32(time.Minute.Milliseconds())
+	p, at := &n.partitions[0], readClocks(n.view)
+	p.mu.Lock()
+	time.AfterFunc(hlc.Ahead+hlc.Low/2, p.mu.Unlock)
+	p.receive(2, m, &at, nil, nil)
+	for len(sent) > 0 {
+		switch m := (<-sent).(type) {
+		case *wire.ForwardReply:
+			t.Fatalf("the read was refused with status %v", m.Status)
+		case *wire.Read:
+			return
+		}
+	}
+	t.Error("the read has not asked the other replicas")
 }
