@@ -35,7 +35,7 @@ func TestLoanFollowsTheRows(t *testing.T) {
 	if hits := read(0); hits != keys || loan.Bytes() > 3*size {
 		t.Errorf("%d of %d rows are cached, with a loan of %d bytes", hits, keys, loan.Bytes())
 	}
-	for range 30 {
+	for range 90 { // the counts of the old rows have faded after 30 to 60 rounds, depending on the hash seed
 		read(keys)
 	}
 	if hits := read(keys); hits < keys*9/10 {
