@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"runtime"
 	"strconv"
+	"sync"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -43,6 +44,27 @@ var backlogScripts = []struct{ name, add, clean string }{
 // scriptCost is the work of all nodes.
 type scriptCost struct{ rows, messages, allocated int64 }
 
+// untimedMessages counts the messages between nodes, except those that timers send: a slow machine sends more of them.
+type untimedMessages struct {
+	count    atomic.Int64
+	proposed sync.Map // each version of a register that a node was sent with entries
+}
+
+func (u *untimedMessages) add(to object.NodeID, m peerwire.Message) {
+	switch m := m.(type) {
+	case *peerwire.Notice, *peerwire.Remind, *peerwire.Ask, *peerwire.Answer, *peerwire.Accepted:
+	case *peerwire.Accept:
+		if len(m.Entries) == 0 {
+			return
+		}
+		if _, repeated := u.proposed.LoadOrStore([3]any{to, m.Partition, m.Version}, true); !repeated {
+			u.count.Add(2) // with its reply
+		}
+	default:
+		u.count.Add(1)
+	}
+}
+
 func TestScriptsCostIsLinearInTheirKeys(t *testing.T) {
 	few, factor := 100, 40
 	if testing.Short() {
@@ -71,11 +93,9 @@ func costOfBacklog(t *testing.T, add, clean, prefix string, jobs int) scriptCost
 	_ = c.conn.SetDeadline(time.Now().Add(10 * time.Minute)) // it fails only on a closed connection
 	c.want("OK", "CONSISTENCY", "ALL")                       // no replica has work left after a reply
 	c.want("nil", "EVAL", fmt.Sprintf("for i = 1, %d do %s end", jobs, add), "1", prefix)
-	var messages atomic.Int64
-	w.lose.Store(new(func(_, _ object.NodeID, m peerwire.Message) bool {
-		if _, timed := m.(*peerwire.Notice); !timed {
-			messages.Add(1)
-		}
+	var messages untimedMessages
+	w.lose.Store(new(func(_, to object.NodeID, m peerwire.Message) bool {
+		messages.add(to, m)
 		return false
 	}))
 	var before, after runtime.MemStats
@@ -83,7 +103,7 @@ func costOfBacklog(t *testing.T, add, clean, prefix string, jobs int) scriptCost
 	rows := w.rowsRead.Load()
 	c.want(":"+strconv.Itoa(jobs), "EVAL", clean, "1", prefix)
 	runtime.ReadMemStats(&after)
-	cost := scriptCost{w.rowsRead.Load() - rows, messages.Load(), int64(after.TotalAlloc - before.TotalAlloc)}
+	cost := scriptCost{w.rowsRead.Load() - rows, messages.count.Load(), int64(after.TotalAlloc - before.TotalAlloc)}
 	c.want(":0", "DBSIZE")
 	return cost
 }
