@@ -118,7 +118,7 @@ func (b *blocking) wait(waiter *cluster.Waiter, try func(due []int) bool) {
 	defer refresh.Stop()
 	b.waiter = waiter
 	due := b.waiter.Due()
-	unblock := s.blocked.begin()
+	var unblock <-chan bool
 	defer func() {
 		s.blocked.end()
 		s.exec.Since = s.srv.nanos() // the time that it waited is not the command's
@@ -133,6 +133,9 @@ func (b *blocking) wait(waiter *cluster.Waiter, try func(due []int) bool) {
 			return
 		}
 		b.t.Override(resp.NilArray())
+		if unblock == nil { // the look after joining the queues is out of turn, so the client counts as blocked only from here on
+			unblock = s.blocked.begin()
+		}
 		select {
 		case <-b.waiter.Woken():
 		case <-refresh.C:
