@@ -43,7 +43,9 @@ func TestOneOperationOnManyKeysCostsNoMoreThanManySmallOnes(t *testing.T) {
 			}
 		}).Seconds()
 	}
-	small, large := cost(100), cost(keys)
+	// The time includes the garbage collector and page faults, which can only add to it. So the least of several runs counts.
+	least := func(each int) float64 { return min(cost(each), cost(each), cost(each), cost(each), cost(each)) }
+	small, large := least(100), least(keys)
 	t.Logf("%.3f s of CPU in small operations, and %.3f s in one", small, large)
 	if large > 10*small {
 		t.Error("the cost grows faster than the keys")
