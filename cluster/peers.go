@@ -43,10 +43,10 @@ func (p *partition) receive(from object.NodeID, m wire.Message, at *instant, bat
 }
 
 // lockWithRoom takes the mutex, with the ceiling above the present and above the stamps of a message. It raises the ceiling without the
-// mutex, since that waits for the disk. If the message's reading is too far ahead, the core refuses the message.
+// mutex, since that waits for the disk. The core refuses the message if its reading is too far ahead, or if every try has lost the room.
 func (p *partition) lockWithRoom(m wire.Message, at *instant) error {
 	n := p.node
-	for {
+	for try := 1; ; try++ {
 		if lacksRoom(n.clock, m, at.present) {
 			if err := n.clock.MakeRoom(hlc.Margin); err != nil {
 				return err
@@ -57,7 +57,7 @@ func (p *partition) lockWithRoom(m wire.Message, at *instant) error {
 		}
 		*at = readClocks(n.view)
 		n.ticker.Standstill.Check(at.now)
-		if !lacksRoom(n.clock, m, at.present) { // the wait may have used up the room
+		if !lacksRoom(n.clock, m, at.present) || try == ceilingTries { // the wait may have used up the room
 			return nil
 		}
 		p.mu.Unlock()
