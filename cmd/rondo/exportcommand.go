@@ -58,6 +58,7 @@ The summary at the end names the servers that can load the file. Use --for to ch
 	flags.StringVar(&f.from, "from", "redis://127.0.0.1:6379", "URL of any node, on either client port; with --backup, the repository, unless backup.to names it")
 	flags.StringVar(&f.target, "for", "any", "server that will load the file: any, redis7, redis8, valkey9 or rondo")
 	flags.BoolVar(&f.options.Format.SkipFilters, "skip-filters", false, "leave out the Bloom filters, which only Rondo can load, and list them")
+	flags.BoolVar(&f.options.Format.SkipDocuments, "skip-json", false, "leave out the JSON documents, which need a server with the JSON module, and list them")
 	flags.BoolVar(&f.options.Format.DropFieldExpiry, "drop-field-ttls", false, "write hash fields without their TTLs, which Redis 7.0 cannot store")
 	flags.StringVar(&f.options.Level, "level", "", "consistency level of the reads (default: the user's or the server's)")
 	flags.BoolVar(&f.file.Replace, "force", false, "replace FILE if it exists, and keep its owner and mode")
@@ -88,7 +89,7 @@ func (f *exportFlags) check(flags *pflag.FlagSet) (err error) {
 	}
 	flags.Visit(func(flag *pflag.Flag) {
 		switch flag.Name {
-		case "from", "for", "drop-field-ttls", "skip-filters", "force", "mode", "help":
+		case "from", "for", "drop-field-ttls", "skip-filters", "skip-json", "force", "mode", "help":
 		case "level", "password", "cacert", "cert", "key", "insecure":
 			if ofBackup {
 				err = fmt.Errorf("--%s is for a running node, and does not work with --backup", flag.Name)
@@ -123,7 +124,7 @@ func (f *exportFlags) run(cmd *cobra.Command, p process, path string) error {
 		}
 		return err
 	}
-	if f.options.Format.SkipFilters {
+	if f.options.Format.SkipFilters || f.options.Format.SkipDocuments {
 		write = export.WithNotices(write, progress.say)
 	}
 	if path == "-" {
@@ -198,7 +199,7 @@ func (f *exportFlags) report(w io.Writer, s export.Summary, took time.Duration) 
 	}
 	if s.Documents > 0 {
 		text += fmt.Sprintf("\nWarning: the file has JSON documents (%d), so Redis and Valkey load it only with their JSON module. "+
-			"For a server without it, copy the other keys with rondo import --to-redis --exclude-prefix.", s.Documents)
+			"For a server without it, use --skip-json.", s.Documents)
 	}
 	_, err := fmt.Fprintln(w, text)
 	return err

@@ -72,6 +72,8 @@ type Format struct {
 	DropFieldExpiry bool
 	// SkipFilters writes a note in place of each Bloom filter. File returns the note as a notice.
 	SkipFilters bool
+	// SkipDocuments does the same for each JSON document.
+	SkipDocuments bool
 }
 
 // Key is what a file holds of a key beside its value.

@@ -36,7 +36,7 @@ const (
 	moduleAlphabet = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789-_"
 	versionBits    = 10
 
-	// skippedNote is the AUX field that names a key which Format.SkipFilters has left out.
+	// skippedNote is the AUX field that names a key which the Format has left out.
 	skippedNote = "rondo-skipped"
 )
 
@@ -172,10 +172,12 @@ var ErrFilter = errors.New("it is a Bloom filter, which only Rondo can load")
 // Module writes a key that holds a JSON document or a Bloom filter.
 func (w *FileWriter) Module(k Key, v *Value) error {
 	switch {
+	case v.Type == TypeJSON && w.format.SkipDocuments:
+		return w.skip("JSON document", k)
 	case v.Type == TypeJSON:
 		w.Documents++
 	case w.format.SkipFilters:
-		return w.Note(skippedNote, fmt.Sprintf("The export has left out the Bloom filter %+q of database %d.", k.Name, k.DB))
+		return w.skip("Bloom filter", k)
 	case w.format.Target != TargetAny && w.format.Target != TargetRondo:
 		return ErrFilter
 	default:
@@ -184,4 +186,9 @@ func (w *FileWriter) Module(k Key, v *Value) error {
 	w.begin(k, module)
 	w.buf = v.appendModule(w.buf)
 	return w.end()
+}
+
+// skip writes a note in place of a key.
+func (w *FileWriter) skip(what string, k Key) error {
+	return w.Note(skippedNote, fmt.Sprintf("The export has left out the %s %+q of database %d.", what, k.Name, k.DB))
 }

@@ -38,13 +38,14 @@ func TestModulePayloads(t *testing.T) {
 	}
 }
 
-func TestFilesNameEveryFilterThatTheyLack(t *testing.T) {
+func TestFilesNameEveryKeyThatTheyLack(t *testing.T) {
 	long := bytes.Repeat([]byte("1"), StringPartSize+1)
 	for format, want := range map[Format]string{
 		{}:                     "filter 4 77; document 4194305 0; EOF",
 		{Target: TargetRondo}:  "filter 4 77; document 4194305 0; EOF",
 		{Target: TargetRedis8}: "refused; document 4194305 0; EOF",
 		{SkipFilters: true}:    `The export has left out the Bloom filter "filter" of database 2.; document 4194305 0; EOF`,
+		{SkipDocuments: true}:  `filter 4 77; The export has left out the JSON document "document" of database 0.; EOF`,
 	} {
 		var file bytes.Buffer
 		var got []string

@@ -12,6 +12,7 @@ const (
 	OptionTarget      = "rondo-target"          // the name of an rdb.Target
 	OptionDropTTLs    = "rondo-drop-field-ttls" // 0 or 1
 	OptionSkipFilters = "rondo-skip-filters"    // 0 or 1
+	OptionSkipJSON    = "rondo-skip-json"       // 0 or 1
 )
 
 // WhyNoReplica is why a replica is refused.
@@ -47,6 +48,8 @@ func (r *Request) Configure(args [][]byte) resp.Value {
 			bad = parseSwitch(&r.format.DropFieldExpiry, value)
 		case OptionSkipFilters:
 			bad = parseSwitch(&r.format.SkipFilters, value)
+		case OptionSkipJSON:
+			bad = parseSwitch(&r.format.SkipDocuments, value)
 		case OptionTarget:
 			target, ok := rdb.ParseTarget(resp.Lower(value))
 			if !ok {
