@@ -60,7 +60,7 @@ The exit status is 0 if nothing differs, and 1 if something differs or after an 
 	targetFlags.bind(cmd, "to", "target")
 	bindSelection(cmd, &o.Selection)
 	cmd.Flags().BoolVar(&o.Merged, "merge", false, "ignore the keys and function libraries that only the target has")
-	cmd.Flags().BoolVar(&skip, "skip-unsupported", false, "list the missing keys whose types Rondo lacks, and do not count them as differences")
+	cmd.Flags().BoolVar(&skip, "skip-unsupported", false, "list the missing keys whose types the target lacks, and do not count them as differences")
 	cmd.Flags().BoolVar(&o.Strict, "strict", false, "also compare the state of consumer groups that a snapshot holds and replication does not carry")
 	return cmd
 }

@@ -73,7 +73,7 @@ func newImport(p process) *cobra.Command {
 	flags.BoolVar(&c.live.Overwrite, "overwrite", false, "go on with an import that was complete; its comparison undoes what clients have written to the target since")
 	flags.BoolVar(&c.live.AllowEviction, "allow-eviction", false, "succeed although the target evicts keys because of maxmemory; nothing is compared")
 	flags.BoolVar(&c.live.Merge, "merge", false, "keep the target's other keys; a key that both sides have stops the import of a server, and a file replaces it")
-	flags.BoolVar(&c.live.SkipUnsupported, "skip-unsupported", false, "leave out the keys whose types Rondo lacks, and list them")
+	flags.BoolVar(&c.live.SkipUnsupported, "skip-unsupported", false, "leave out the keys whose types the target lacks, and list them")
 	flags.BoolVar(&c.live.ToRedis, "to-redis", false, "copy from Rondo into a running Redis or Valkey")
 	flags.BoolVar(&c.truncated, "allow-truncated", false, "accept an AOF whose last command is cut off")
 	bindSelection(cmd, &c.live.Selection)

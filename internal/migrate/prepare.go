@@ -11,6 +11,7 @@ import (
 	"github.com/rondokv/rondo/conf"
 	"github.com/rondokv/rondo/internal/migrate/endpoint"
 	"github.com/rondokv/rondo/internal/migrate/ledger"
+	"github.com/rondokv/rondo/internal/migrate/scancopy"
 )
 
 var errFlushesMore = errors.New("--flush would also delete the target's keys that are not selected: " +
@@ -66,6 +67,23 @@ func (o Options) checkDatabases(ctx context.Context, source, target *endpoint.Se
 	return nil
 }
 
+// checkTypes refuses to replace the keys of a Redis with a copy that would stop at a JSON document or a Bloom filter.
+func (im *importer) checkTypes(ctx context.Context, source *endpoint.Server) error {
+	if !im.ToRedis || !im.Flush || im.SkipUnsupported {
+		return nil
+	}
+	if keys, err := countKeys(ctx, im.target); err != nil || keys == 0 {
+		return err
+	}
+	im.Notice("Checking that the target supports the types of all keys, before its own keys are deleted.")
+	ctx, stop := im.untilFinish(ctx)
+	defer stop()
+	o := im.scanOptions()
+	o.Progress = func(done, total int64) { im.Progress(Progress{Phase: Checking, Done: done, Total: total}) }
+	err := scancopy.CheckTypes(ctx, source, im.target, o)
+	return cmp.Or(context.Cause(ctx), err)
+}
+
 // prepare resumes or begins the import, and opens the ledger of a merge.
 func (im *importer) prepare(ctx context.Context, source *endpoint.Server, resumed bool) error {
 	keys, err := countKeys(ctx, im.target)
@@ -110,7 +128,11 @@ func (im *importer) checkSharing(mode conf.ImportMode, resumed bool) error {
 	case im.mode.opposes(mode):
 		return errMerged
 	case earlier.Merge && (!im.target.Matches(earlier.Target) || mode == conf.ImportNone && !earlier.NoMode):
-		return fmt.Errorf("%s holds a merge into another target, or into data that was replaced since: use another directory with --state", im.StateDir)
+		advice := "use another directory with --state"
+		if mode == "" { // this user may not learn which server the target is
+			advice += ", or resume the merge as the user that began it"
+		}
+		return fmt.Errorf("%s holds a merge into another target, or into data that was replaced since: %s", im.StateDir, advice)
 	}
 	return nil
 }

@@ -13,16 +13,17 @@ const (
 	Following        // the source's changes are written to the target
 	Scanning         // instead of the phases above
 	Comparing
+	Checking // the types of the keys, before any other phase
 )
 
 func (p Phase) String() string {
-	return [...]string{"connecting", "receiving the snapshot", "loading the snapshot", "following", "copying", "comparing"}[p]
+	return [...]string{"connecting", "receiving the snapshot", "loading the snapshot", "following", "copying", "comparing", "checking"}[p]
 }
 
 // Progress is the state of an import.
 type Progress struct {
 	Phase Phase
-	// Done and Total count bytes of the snapshot, or keys while scanning and comparing. Total is 0 while it is not known.
+	// Done and Total count bytes of the snapshot, or keys while checking, scanning and comparing. Total is 0 while it is not known.
 	Done, Total int64
 
 	Keys    int64         // of the snapshot that were loaded

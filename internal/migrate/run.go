@@ -95,6 +95,9 @@ func Run(ctx context.Context, source, target *endpoint.Server, o Options) (repor
 	}
 	defer func() { err = errors.Join(err, st.close()) }()
 	im := &importer{Options: o, target: target, state: st, rerun: o.rerunAdvice(), mode: targetMode{target.Shards()[0], mode}}
+	if err := im.checkTypes(ctx, source); err != nil {
+		return nil, err
+	}
 	if err := im.prepare(ctx, source, resumed); err != nil {
 		return nil, err
 	}

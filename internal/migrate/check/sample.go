@@ -126,7 +126,7 @@ func (r *Report) judgeSample(sample []key) {
 	var text, collection key
 	for _, k := range sample {
 		switch {
-		case !selection.Supported(k.kind, false):
+		case !selection.Route{}.Supports(k.kind):
 			foreign[k.kind] = append(foreign[k.kind], k)
 		case k.kind == "string" && k.length > text.length:
 			text = k

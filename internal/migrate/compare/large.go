@@ -10,7 +10,6 @@ import (
 	"github.com/redis/go-redis/v9"
 
 	"github.com/rondokv/rondo/internal/migrate/fetch"
-	"github.com/rondokv/rondo/internal/migrate/selection"
 	"github.com/rondokv/rondo/resp/rdb"
 )
 
@@ -104,7 +103,7 @@ func (l *large) compare(size int64) (Cause, string) {
 		return Type, contrast("the type", printable(kind), printable(other))
 	}
 	name := fetch.LengthCommand(kind)
-	if !selection.Supported(kind, l.carriesFilters()) || kind == "none" {
+	if !l.route.Supports(kind) || kind == "none" {
 		return Unreadable, "values of the type " + printable(kind) + " cannot be compared"
 	}
 	if name != "" {

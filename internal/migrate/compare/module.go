@@ -28,9 +28,6 @@ func diffFilters(a, b []byte) string {
 	return "the Bloom filters differ"
 }
 
-// carriesFilters reports whether Bloom filters can go from the source to the target.
-func (p *pair) carriesFilters() bool { return p.sides[0].IsRondo() && p.sides[1].IsRondo() }
-
 // whole compares a value that one command returns.
 func (l *large) whole(command string, diff func(a, b []byte) string) string {
 	x, y := l.both(fetch.On(command, l.key))

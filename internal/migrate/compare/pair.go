@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/rondokv/rondo/internal/migrate/fetch"
+	"github.com/rondokv/rondo/internal/migrate/selection"
 	"github.com/rondokv/rondo/resp/rdb"
 )
 
@@ -58,6 +59,7 @@ type pair struct {
 	sample *plainSample
 
 	skipUnsupported bool
+	route           selection.Route
 }
 
 // rules returns the rules for values that have just been read.

@@ -59,11 +59,14 @@ type run struct {
 
 func (r *run) all(ctx context.Context, source, target *endpoint.Server) error {
 	var numbers []int
-	r.pair = pair{strict: r.Strict, skipUnsupported: r.Skip != nil, seed: maphash.MakeSeed()}
+	route, err := fetch.RouteBetween(ctx, source, target)
+	if err != nil {
+		return err
+	}
+	r.pair = pair{strict: r.Strict, skipUnsupported: r.Skip != nil, route: route, seed: maphash.MakeSeed()}
 	for i, server := range []*endpoint.Server{source, target} {
 		s := &r.pair.sides[i]
 		s.name = [...]string{"source", "target"}[i]
-		var err error
 		if s.Server, err = fetch.Open(ctx, server); err != nil {
 			return s.blame(err)
 		}

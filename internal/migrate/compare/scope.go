@@ -45,12 +45,12 @@ func (p *pair) setAside(ctx context.Context, keys []string) (rest []string, skip
 		return keys, nil, nil
 	}
 	kinds, err := p.sides[0].Types(ctx, p.db, keys)
-	if err != nil || !slices.ContainsFunc(kinds, func(kind string) bool { return !selection.Supported(kind, p.carriesFilters()) }) {
+	if err != nil || !slices.ContainsFunc(kinds, func(kind string) bool { return !p.route.Supports(kind) }) {
 		return keys, nil, p.sides[0].blame(err)
 	}
 	atTarget, err := p.sides[1].expiries(ctx, keys)
 	for i, k := range atTarget {
-		if k.Exists || selection.Supported(kinds[i], p.carriesFilters()) {
+		if k.Exists || p.route.Supports(kinds[i]) {
 			rest = append(rest, keys[i])
 		} else {
 			skipped = append(skipped, selection.Unsupported{DB: p.db, Key: keys[i], Type: kinds[i]})

@@ -33,7 +33,7 @@ type keyCopy struct {
 }
 
 func (k *keyCopy) unsupported() bool {
-	return k.typeName != "" && !selection.Supported(k.typeName, false)
+	return k.typeName != "" && !selection.Route{}.Supports(k.typeName)
 }
 
 // copier fetches stale keys from the source, and writes them when the replay has reached their offsets.

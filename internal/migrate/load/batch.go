@@ -133,7 +133,7 @@ func advice(err error) string {
 	case errors.Is(err, rdb.ErrFilter):
 		return adviceToSkip
 	case redis.HasErrorPrefix(err, "unknown command 'JSON.SET'"):
-		return "\nthe target lacks the JSON type: load its JSON module, or leave the documents out with --exclude-prefix"
+		return "\nthe target lacks the JSON type: load its JSON module, or add --skip-unsupported to leave the documents out"
 	case errors.As(err, &unsupported):
 		if strings.Contains(string(unsupported), rdb.JSONName) {
 			return "\nimport the running server with --scan, which reads such documents as text"

@@ -66,7 +66,11 @@ func Run(ctx context.Context, source, target *endpoint.Server, o Options) (Summa
 	if from.NoDump != nil {
 		return Summary{}, fmt.Errorf("%w (%w)", ErrNoDump, from.NoDump)
 	}
-	c := copier{Options: o, from: from, bothRondo: from.IsRondo() && target.Shards()[0].IsRondo()}
+	route, err := fetch.RouteBetween(ctx, source, target)
+	if err != nil {
+		return Summary{}, err
+	}
+	c := copier{Options: o, from: from, route: route}
 	if o.Load.Notice == nil {
 		o.Load.Notice = c.note
 	}
@@ -74,7 +78,7 @@ func Run(ctx context.Context, source, target *endpoint.Server, o Options) (Summa
 	if err = c.libraries(ctx, target); err == nil && o.Update {
 		err = c.update(ctx, source, target)
 	} else if err == nil {
-		err = c.all(ctx)
+		err = c.all(ctx, c.copy)
 	}
 	if err == nil {
 		err = c.loader.Flush()
@@ -87,8 +91,8 @@ func Run(ctx context.Context, source, target *endpoint.Server, o Options) (Summa
 
 type copier struct {
 	Options
-	from      *fetch.Server
-	bothRondo bool
+	from  *fetch.Server
+	route selection.Route
 
 	mu      sync.Mutex // for the loader and the counts of keys, while there are workers
 	loader  *load.Loader
@@ -105,7 +109,8 @@ func (c *copier) note(text string) {
 	}
 }
 
-func (c *copier) all(ctx context.Context) error {
+// all calls visit with the keys of the selected databases, some at a time and concurrently.
+func (c *copier) all(ctx context.Context, visit func(ctx context.Context, db int, keys []string) error) error {
 	numbers, total, err := c.from.Databases(ctx)
 	if err != nil {
 		return fmt.Errorf("source: %w", err)
@@ -115,7 +120,7 @@ func (c *copier) all(ctx context.Context) error {
 			continue
 		}
 		scan := func(ctx context.Context, hand func([]string) error) error { return c.from.Scan(ctx, db, hand) }
-		work := func(ctx context.Context, keys []string) (int, error) { return len(keys), c.copy(ctx, db, keys) }
+		work := func(ctx context.Context, keys []string) (int, error) { return len(keys), visit(ctx, db, keys) }
 		err := fetch.Spread(ctx, scan, work, func(keys int) error {
 			if c.summary.Scanned += int64(keys); c.Progress != nil {
 				c.Progress(c.summary.Scanned, max(c.summary.Scanned, total))
@@ -154,9 +159,13 @@ func (c *copier) update(ctx context.Context, source, target *endpoint.Server) er
 	return context.Cause(ctx)
 }
 
+func (c *copier) selected(keys []string) []string {
+	return slices.DeleteFunc(keys, func(key string) bool { return !c.Load.Selection.HasName(key) })
+}
+
 // copy sends the keys as they are now.
 func (c *copier) copy(ctx context.Context, db int, keys []string) error {
-	keys = slices.DeleteFunc(keys, func(key string) bool { return !c.Load.Selection.HasName(key) })
+	keys = c.selected(keys)
 	if len(keys) == 0 {
 		return nil
 	}
@@ -198,7 +207,7 @@ func (c *copier) skipUnsupported(ctx context.Context, db int, keys []string) (re
 	}
 	var skipped []string
 	for i, key := range keys {
-		if selection.Supported(kinds[i], c.bothRondo) {
+		if c.route.Supports(kinds[i]) {
 			rest = append(rest, key)
 			continue
 		}

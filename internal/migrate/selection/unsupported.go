@@ -17,14 +17,22 @@ func (u Unsupported) String() string {
 	return fmt.Sprintf("db %d %+q has the type %+q", u.DB, u.Key, u.Type)
 }
 
-// Supported reports whether Rondo can import a key, by the reply to TYPE. A bitmap is a string of Kvrocks.
+// Route says what a source and a target have in common. The zero value leads from another server into Rondo.
+type Route struct {
+	BothRondo bool
+	NoJSON    bool // the target lacks the JSON type
+}
+
+// Supports reports whether a key can be carried over, by the reply to TYPE. A bitmap is a string of Kvrocks.
 // Each kind of server hashes the items of a Bloom filter in its own way, so a filter can only go from Rondo to Rondo.
-func Supported(typeName string, bothRondo bool) bool {
+func (r Route) Supports(typeName string) bool {
 	switch typeName {
-	case "none", "string", "bitmap", "list", "set", "zset", "hash", "stream", rdb.JSONName:
+	case "none", "string", "bitmap", "list", "set", "zset", "hash", "stream":
 		return true
+	case rdb.JSONName:
+		return !r.NoJSON
 	case rdb.BloomName:
-		return bothRondo
+		return r.BothRondo
 	}
 	return false
 }

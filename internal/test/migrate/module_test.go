@@ -70,6 +70,9 @@ func TestModulesBetweenRondoServers(t *testing.T) {
 		expectRun(t, true, `left out the Bloom filter "filter:empty"`, "export", from[0], from[1], "--for", "redis8", "--skip-filters", file)
 		expectRun(t, true, `left out the Bloom filter "filter"`, "import", file, "--to", s.target.url(), "--flush")
 		s.expect(0, "DBSIZE", "2")
+		expectRun(t, true, `left out the JSON document "doc:large"`, "export", from[0], from[1], "--force", "--skip-json", file)
+		expectRun(t, true, `left out the JSON document "doc"`, "import", file, "--to", s.target.url(), "--flush")
+		s.expect(0, "EXISTS doc doc:large filter", "1")
 		expectRun(t, true, "has Bloom filters (2)", "export", from[0], from[1], "--force", file)
 		expectRun(t, true, "complete", "import", file, "--to", s.target.url(), "--flush")
 		s.expectModules()
@@ -101,12 +104,33 @@ func TestDocumentsAreFollowed(t *testing.T) {
 	s.expect(0, "JSON.GET done", `{"a":1}`)
 }
 
+func TestRedisKeepsItsKeysIfTheCopyCannotSucceed(t *testing.T) {
+	t.Parallel()
+	node := newSite(t, harness.StartRondo(t, harness.Options{}).Clients)
+	s := storyInto(node, startSource(t))
+	s.target.do(0, "", "SET old 1")
+	node.do(0, "", "SET plain 1; BF.ADD filter x")
+	s.once(false, `key "filter" in database 0: it is a Bloom filter`, "--to-redis --flush")
+	node.do(0, "", "DEL filter")
+	node.do(2, "", "JSON.SET doc $ {}")
+	s.once(false, `key "doc" in database 2: the target lacks the JSON type`, "--to-redis --flush")
+	s.once(false, "the target is not empty", "--to-redis") // the refused runs have not begun an import
+	s.expect(0, "KEYS *", "[old]")
+
+	s.once(true, "skipped: 1", "--to-redis --flush --skip-unsupported")
+	s.expect(0, "KEYS *", "[plain]")
+	expectRun(t, true, `"doc"`, "compare", node.url(), s.target.url(), "--skip-unsupported")
+	expectRun(t, false, `"doc"`, "compare", node.url(), s.target.url())
+	node.do(2, "", "DEL doc; SET later 1")
+	s.once(true, "Compared 2 keys", "--to-redis --flush")
+}
+
 func TestModulesToKvrocksAndBack(t *testing.T) {
 	t.Parallel()
 	kvrocks := startKvrocks(t)
 	node := newSite(t, harness.StartRondo(t, harness.Options{}).Clients)
 	fillModules(node)
-	storyInto(node, startSource(t)).once(false, "the target lacks the JSON type", "--to-redis --skip-unsupported")
+	storyInto(node, startSource(t)).once(false, "the target lacks the JSON type", "--to-redis --prefix doc")
 	storyInto(node, startSource(t)).once(false, `" in database 0: it is a Bloom filter`, "--to-redis --prefix filter")
 	out := storyInto(node, startSource(t))
 	out.once(true, "skipped: 2", "--to-redis --skip-unsupported --prefix filter")
