@@ -41,6 +41,9 @@ func TestRequestsComeBetweenTurns(t *testing.T) {
 		if p.wait(1); served.Load() <= i {
 			late++
 		}
+		for served.Load() <= i { // so that one delay of the reader counts only once
+			time.Sleep(time.Millisecond)
+		}
 	}
 	if late > requests/2 { // the kernel may hold the reader's thread up now and then
 		t.Errorf("%d of %d requests waited for another turn", late, requests)
