@@ -6,6 +6,8 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"slices"
+	"strconv"
 	"strings"
 	"testing"
 
@@ -35,20 +37,32 @@ func has(t testing.TB, s *Store, n int) bool {
 	return row != nil
 }
 
-// killed copies the directory of an open store as the death of its process would leave it: every byte written is there. Pebble removes files that it
-// no longer needs in the background; when one goes during the copy, the copy is made again.
+// killed copies the directory of an open store as the death of its process would leave it: every byte written is there. Pebble adds and removes
+// files in the background. If it does so during the copy, the copy is made again.
 func killed(t testing.TB, dir string) string {
 	t.Helper()
 	for {
 		to := t.TempDir()
 		err := os.CopyFS(to, os.DirFS(dir))
-		if err == nil {
+		if err == nil && slices.Equal(rowFiles(to), rowFiles(dir)) {
 			return to
 		}
-		if !errors.Is(err, fs.ErrNotExist) {
+		if err != nil && !errors.Is(err, fs.ErrNotExist) {
 			t.Fatal(err)
 		}
 	}
+}
+
+// rowFiles lists the names of Pebble's files, and the size of each manifest.
+func rowFiles(dir string) (files []string) {
+	entries, _ := os.ReadDir(filepath.Join(dir, rowsDir)) // a damaged store may lack the directory
+	for _, e := range entries {
+		files = append(files, e.Name())
+		if info, err := e.Info(); err == nil && strings.HasPrefix(e.Name(), "MANIFEST") {
+			files = append(files, strconv.FormatInt(info.Size(), 10))
+		}
+	}
+	return files
 }
 
 // theFile returns the newest file that matches.
