@@ -77,7 +77,7 @@ func TestNoFiles(t *testing.T) {
 			if err := <-told; err != nil { // by itself
 				t.Errorf("told %v, want nil", err)
 			}
-			put(t, s, n, "again")
+			putWhenWritable(t, s, n)
 			if err := s.Close(); err != nil {
 				t.Fatal(err)
 			}
@@ -91,6 +91,23 @@ func TestNoFiles(t *testing.T) {
 				t.Fatal(err)
 			}
 		})
+	}
+}
+
+// putWhenWritable writes a row. The store may refuse it at first, since an earlier try to create a file can report its failure late.
+func putWhenWritable(t *testing.T, s *Store, n int) {
+	t.Helper()
+	for end := time.Now().Add(time.Minute); ; time.Sleep(10 * time.Millisecond) {
+		c, err := s.Apply([]object.Write{{Key: enginetest.Key(n), Row: enginetest.Row("again")}})
+		if err == nil {
+			err = c.Wait()
+		}
+		if err == nil {
+			return
+		}
+		if !errors.Is(err, ErrNoFiles) || time.Now().After(end) {
+			t.Fatalf("row %d: %v", n, err)
+		}
 	}
 }
 
