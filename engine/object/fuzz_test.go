@@ -50,6 +50,9 @@ func FuzzDecodeElement(f *testing.F) {
 		{Stamp: Stamp{1, 2, 3}, Replaced: Stamp{1, 1, 3}, Tombstone: true},
 		{Stamp: Stamp{5, 2, 3}, Replaced: Stamp{1, 2, 3}, Value: []byte("v")},
 		elementOf(KeyRow{Totals: []Total{{Stamp{5, 2, 3}, 1, 7, Stamp{5, 2, 3}}}, Own: Stamp{5, 2, 3}}),
+		elementOf(KeyRow{Tombstone: Stamp{6, 2, 3}, Totals: []Total{{Stamp{5, 2, 3}, 1, 7, Stamp{5, 2, 3}}}}),
+		elementOf(KeyRow{Tombstone: Stamp{6, 2, 3}, Seen: []Seen{{Stamp{5, 2, 3}, 1, 7, Stamp{6, 2, 3}}}}),
+		unionOf([]ElementRow{{Stamp: Stamp{5, 2, 3}, Value: []byte("a")}, {Stamp: Stamp{6, 1, 3}, Value: []byte("b")}}),
 		elementOf(KeyRow{Tombstone: Stamp{5, 2, 2}, Expiry: Expiry{Stamp{6, 2, 3}, 99}, Value: Value{Stamp: Stamp{5, 2, 3}, Kind: ValueBase, Int: 7}}),
 	} {
 		f.Add(e.AppendRow(nil))
@@ -63,7 +66,13 @@ func FuzzDecodeElement(f *testing.F) {
 		if n := len(again) - rowCRCLen; len(again) != len(b) || !bytes.Equal(again[:n], b[:n]) || e.EncodedLen() != len(again) {
 			t.Fatalf("decoded and encoded again:\n%x\n%x", b, again)
 		}
-		if lost, err := m.Merge(&e); lost || err != nil || !bytes.Equal(m.AppendWireRow(nil), e.AppendWireRow(nil)) {
+		want := e
+		if e.Key != nil && e.Key.Siblings == nil { // a merge drops the totals that the row's own tombstone covers
+			r := *e.Key
+			r.dropCovered(r.Tombstone)
+			want = elementOf(r)
+		}
+		if lost, err := m.Merge(&e); lost || err != nil || !bytes.Equal(m.AppendWireRow(nil), want.AppendWireRow(nil)) {
 			t.Fatalf("merged into nothing: %v %v", lost, err)
 		}
 	})
