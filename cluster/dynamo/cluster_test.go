@@ -91,7 +91,14 @@ func (m *member) Tick(above object.HLC, n int) (object.HLC, bool) {
 	return first, true
 }
 
-func (m *member) Observe(h object.HLC) error  { m.last = max(m.last, h); return nil }
+func (m *member) Observe(h object.HLC) error {
+	if m.ceiling != 0 && h >= m.ceiling {
+		return ErrClockCeiling
+	}
+	m.last = max(m.last, h)
+	return nil
+}
+
 func (m *member) Alive(id object.NodeID) bool { return !m.c.down[id] }
 func (m *member) HintRoom() bool              { return true }
 
@@ -341,6 +348,25 @@ func TestClockCeiling(t *testing.T) {
 	if a.p.Busy() {
 		t.Error("still busy")
 	}
+}
+
+// A forwarded read that meets its owner's ceiling ends as a local read does, so that the driver begins it again.
+func TestForwardedReadMeetsTheCeiling(t *testing.T) {
+	c := newTestCluster(t, 5, 3)
+	c.must(c.replica(0), "SET k v", quorum.All, "OK")
+	owners := []*member{c.replica(0), c.replica(1), c.replica(2)}
+	outsider := c.members[c.order[slices.IndexFunc(c.order, func(id object.NodeID) bool { return !slices.Contains(owners, c.members[id]) })]]
+	for _, m := range owners {
+		m.last = m.Now() + object.HLCOf(10)
+		m.ceiling = m.last
+	}
+	if _, err := c.run(outsider, "GET k", quorum.Quorum); !errors.Is(err, ErrClockCeiling) {
+		t.Errorf("at the ceiling: %v", err)
+	}
+	for _, m := range owners {
+		m.ceiling = 0
+	}
+	c.must(outsider, "GET k", quorum.Quorum, "v")
 }
 
 // A request that found no room below the clock's ceiling is begun again, as it is: it is not finished by what it was before.

@@ -135,7 +135,7 @@ func (ot *operations) forwardReply(r *Request) Envelope {
 			needs.Effects.Conclude()
 		}
 		m.Body = needs.Forward.AppendReply(nil)
-	case r.from.limit != 0 && startsAgain(err):
+	case errors.Is(err, ErrClockCeiling), r.from.limit != 0 && startsAgain(err):
 		m.Status = wire.StatusExpired
 	case isUnavailable:
 		m.Status, m.Count = wire.StatusUnavailable, wireCount(unavailable.Count)
@@ -145,7 +145,7 @@ func (ot *operations) forwardReply(r *Request) Envelope {
 		m.Status = ot.unableStatus(err)
 	case isTimeout:
 		m.Status, m.Count = wire.StatusTimeout, wireCount(timeout.Acks)
-	case errors.Is(err, ErrOverloaded), errors.Is(err, ErrClockCeiling):
+	case errors.Is(err, ErrOverloaded):
 		// Nothing was stored: it may be sent again.
 		m.Status = wire.StatusOverloaded
 	case isLevel:
@@ -206,6 +206,10 @@ func (fw *forwarder) receiveForwardReply(now Time, from object.NodeID, m *wire.F
 		timeout := op.timeoutError()
 		timeout.Acks, err = count(m.Count), timeout
 	case wire.StatusExpired:
+		if op.forward.limit == 0 { // a read has met that node's ceiling, which the next try raises
+			err = ErrClockCeiling
+			break
+		}
 		if op.delayed && now < op.deadline || fw.ops.waitsForBusy(now, op) {
 			r.slack = 2 * (now - op.forward.sentAt)
 			fw.runner.beginAgain(now, op) // large work has used up its time to start

@@ -143,7 +143,7 @@ func (op *operation) timeoutError() *TimeoutError {
 // startsAgain reports whether a forwarded write has failed before it started, for a reason that is likely to pass.
 func startsAgain(err error) bool {
 	var timeout *TimeoutError
-	return errors.Is(err, errPastLimit) || errors.Is(err, ErrClockCeiling) || errors.As(err, &timeout) && timeout.Progress == NotStarted
+	return errors.Is(err, errPastLimit) || errors.As(err, &timeout) && timeout.Progress == NotStarted
 }
 
 // receipt returns the receipt of a request that was evaluated; nil if none is wanted.

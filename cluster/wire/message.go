@@ -43,7 +43,7 @@ const (
 	StatusNotReplica
 	// StatusOverloaded: the node's queues are full. Nothing was stored.
 	StatusOverloaded
-	// StatusExpired: the request's budget was used up before it was its turn. Nothing was stored.
+	// StatusExpired: the request's budget was used up before it was its turn, or the clock's ceiling was in the way. Nothing was stored.
 	StatusExpired
 	// StatusDrift: the sender's clock is too far ahead. Nothing was stored.
 	StatusDrift
