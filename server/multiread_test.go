@@ -56,7 +56,7 @@ func (w *town) wantCost(t *testing.T, operations, messages int, do func(), kinds
 
 func TestMGetAsksEachNodeOnce(t *testing.T) {
 	for nodes, messages := range map[int]int{3: 2, 5: 6} {
-		w := newTown(t, nodes, 3)
+		w := newPatientTown(t, nodes, 3)
 		c := w.servers[0].dialPatient()
 		all, values := storeKeys(c, 5000)
 		mget := func() { c.want(fmt.Sprintf("%q", all[:50]), withKeys("MGET", all[:50])...) }

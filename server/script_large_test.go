@@ -11,6 +11,7 @@ import (
 
 	peerwire "github.com/rondokv/rondo/cluster/wire"
 	"github.com/rondokv/rondo/engine/object"
+	"github.com/rondokv/rondo/internal/test/testenv"
 	"github.com/rondokv/rondo/server/script"
 )
 
@@ -66,7 +67,7 @@ func (u *untimedMessages) add(to object.NodeID, m peerwire.Message) {
 }
 
 func TestScriptsCostIsLinearInTheirKeys(t *testing.T) {
-	few, factor := 100, 40
+	few, factor := 100, 40/testenv.Slowdown // timers read rows too, and must not outweigh a slowed script
 	if testing.Short() {
 		factor = 10
 	}
