@@ -85,7 +85,7 @@ func (s *scene) leaves() {
 // settled after that epoch.
 func (s *scene) eldestGoes(epoch uint64) {
 	leaver := s.Nodes[0]
-	if out, err := leaver.Run("admin", "node", "leave", "--watch"); err != nil {
+	if out, err := leaver.RunWithin(10*time.Minute, "admin", "node", "leave", "--watch"); err != nil {
 		s.t.Errorf("%v\n%s", err, out)
 	}
 	select {
