@@ -58,3 +58,22 @@ func TestSilentOwnerIsGoneWithout(t *testing.T) {
 		t.Fatalf("once it is found dead: finished %v, %v", r.Finished, r.Err)
 	}
 }
+
+// A full ceiling refuses an answer only for a moment, so it is no reason to write without the permission.
+func TestWriteAwaitsAPermissionThatMetTheCeiling(t *testing.T) {
+	c := newTestCluster(t, 3, 3)
+	primary, ahead := c.replica(0), c.replica(2)
+	primary.p.StoodStill()
+	now := primary.Now().Millis()
+	ahead.last, primary.ceiling = object.HLCOf(now+2000), object.HLCOf(now+1000)
+	r, _ := c.begin(primary, "APPEND k 1", quorum.Quorum, quorum.Quorum)
+	c.deliver()
+	if r.Finished || len(primary.rows) > 0 {
+		t.Fatal("the primary has written without the permission")
+	}
+	primary.ceiling = 0
+	c.advance(100)
+	if !r.Finished || r.Err != nil {
+		t.Fatalf("with room below the ceiling: finished %v, %v", r.Finished, r.Err)
+	}
+}

@@ -9,7 +9,6 @@ import (
 	"testing"
 
 	"github.com/rondokv/rondo/cluster/elementcache"
-	"github.com/rondokv/rondo/cluster/hlc"
 	"github.com/rondokv/rondo/cluster/quorum"
 	"github.com/rondokv/rondo/cluster/ring"
 	"github.com/rondokv/rondo/cluster/rows"
@@ -28,7 +27,6 @@ type member struct {
 	p       *Partition
 	batch   uint64     // stored and not yet durable
 	ceiling object.HLC // nothing at or above it is issued; 0 for none
-	accepts object.HLC // a reading above it is too far ahead; 0 for no limit
 
 	lost []object.Span // rows there cannot be read, unless left is set
 	left bool
@@ -94,9 +92,6 @@ func (m *member) Tick(above object.HLC, n int) (object.HLC, bool) {
 }
 
 func (m *member) Observe(h object.HLC) error {
-	if m.accepts != 0 && h > m.accepts {
-		return &hlc.DriftError{}
-	}
 	if m.ceiling != 0 && h >= m.ceiling {
 		return ErrClockCeiling
 	}
