@@ -354,6 +354,13 @@ func (p *Partition) Unasked(id object.NodeID) {
 	p.out.ready.More = true
 }
 
+// stopAwaiting bypasses an owner if a message that was refused for its clock is its answer.
+func (c *claim) stopAwaiting(from object.NodeID, m wire.Message) {
+	if _, claims := ClaimOf(m); claims && m.Kind() == wire.KindAnswer {
+		c.cannotAsk(from)
+	}
+}
+
 func (c *claim) cannotAsk(id object.NodeID) {
 	if c.silent(id) {
 		c.bypass(id)

@@ -244,6 +244,17 @@ func (fw *forwarder) receiveForwardReply(now Time, from object.NodeID, m *wire.F
 	fw.ops.answer(r, err, 0)
 }
 
+// stopAwaiting gives a forward up if a message that was refused for its clock is its reply.
+func (fw *forwarder) stopAwaiting(now Time, from object.NodeID, m wire.Message) {
+	reply, ok := m.(*wire.ForwardReply)
+	if !ok || reply.Asker != fw.opts.Inc {
+		return
+	}
+	if op := fw.ops.find(reply.ID); op != nil && op.phase == forwarding && op.forward.awaits(from) {
+		fw.forwardLost(now, op)
+	}
+}
+
 // forwardLost is for an operation whose node was found dead before it answered. A read goes to another; of a write nobody knows
 // whether it ran.
 func (fw *forwarder) forwardLost(now Time, op *operation) {

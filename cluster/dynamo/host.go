@@ -34,7 +34,7 @@ type Host interface {
 	Tick(above object.HLC, n int) (object.HLC, bool)
 	// Observe takes in a peer's reading; an error when it is further ahead than clocks may drift. Rows stamped up to the
 	// reading may be stored in the same step, so when it returns a durable ceiling must be above it: a node that forgot
-	// how far it was pushed ahead would stamp writes below rows that it holds.
+	// how far it was pushed ahead would stamp writes below rows that it holds. While there is no such ceiling, the error is ErrClockCeiling.
 	Observe(peer object.HLC) error
 
 	// Alive reports whether a member is thought to be reachable. One whose clock is too far ahead must not be: it is heard,

@@ -153,6 +153,11 @@ type forward struct {
 	repeatable bool // Attempt.Repeatable
 }
 
+// awaits reports whether the operation waits for a node's reply.
+func (f *forward) awaits(node object.NodeID) bool {
+	return !f.fenced && f.tried[len(f.tried)-1] == node
+}
+
 // emptied returns a gather without content that keeps the room of the slices.
 func (g *gather) emptied() gather {
 	return gather{nodes: g.nodes[:0], digests: g.digests[:0], final: g.final[:0]}

@@ -3,7 +3,6 @@ package dynamo
 import (
 	"errors"
 
-	"github.com/rondokv/rondo/cluster/hlc"
 	"github.com/rondokv/rondo/cluster/internal/audit"
 	"github.com/rondokv/rondo/cluster/ring"
 	"github.com/rondokv/rondo/cluster/wire"
@@ -21,8 +20,10 @@ func (p *Partition) Receive(now Time, from object.NodeID, m wire.Message) {
 		p.stats.Refused++
 		p.out.event(Event{Kind: EventDrift, Peer: from, Err: err})
 		p.out.reject(from, m, wire.StatusDrift)
-		if _, ahead := errors.AsType[*hlc.DriftError](err); ahead {
-			p.stopAwaiting(now, from, m)
+		if !errors.Is(err, ErrClockCeiling) { // its later answers would be refused too
+			p.claim.stopAwaiting(from, m)
+			p.coord.forwarder.stopAwaiting(now, from, m)
+			p.doWork(now)
 		}
 		return
 	}
@@ -85,24 +86,6 @@ func (p *Partition) Receive(now Time, from object.NodeID, m wire.Message) {
 	if p.claim.defers() || len(p.agenda.works) > 0 || p.agenda.stale {
 		p.doWork(now)
 	}
-}
-
-// stopAwaiting handles an answer whose clock is too far ahead. Later answers of its sender would be refused too. So whatever waits for
-// that one node goes on as if the node were dead.
-func (p *Partition) stopAwaiting(now Time, from object.NodeID, m wire.Message) {
-	switch m := m.(type) {
-	case *wire.Answer:
-		if _, claims := ClaimOf(m); claims {
-			p.claim.cannotAsk(from)
-		}
-	case *wire.ForwardReply:
-		if op := p.coord.ops.find(m.ID); op != nil && op.phase == forwarding && m.Asker == p.opts.Inc {
-			p.coord.nodeDied(now, op, from)
-		}
-	default:
-		return
-	}
-	p.doWork(now)
 }
 
 // receiveOfRegister passes a message about the register to its role.

@@ -93,10 +93,7 @@ func (p *Partition) Unreachable(now Time, node object.NodeID) {
 
 func (co *coordinator) nodeDied(now Time, op *operation, node object.NodeID) {
 	if op.phase == forwarding {
-		if op.forward.fenced {
-			return
-		}
-		if op.forward.tried[len(op.forward.tried)-1] == node {
+		if op.forward.awaits(node) {
 			co.forwarder.forwardLost(now, op)
 		}
 		return
