@@ -66,6 +66,16 @@ func (o *filterOp) accessOf(c *command) *bloom.Access {
 	return o.access
 }
 
+// reads returns the elements that a command reads. No command reads the blocks of an expired layer, so only a round or an audit repairs them.
+// The final read names them too, because the replicas are compared right after it.
+func (o *filterOp) reads(of *op, c *command) []object.ElementRef {
+	named := o.accessOf(c).Reads()
+	if of.rec.client < 0 && slices.ContainsFunc(of.w.filter, filterClear.isExpiry) {
+		return append(slices.Clone(named), object.ElementRef{})
+	}
+	return named
+}
+
 // eval runs the only command of an operation. The options of a new filter depend on the item. False positives are too rare to occur.
 func (o *filterOp) eval(of *op, in *object.Input, k *object.KeyState, m *object.Mutation) {
 	w, c := of.w, &of.rec.commands[0]
@@ -98,6 +108,8 @@ type filterClear struct {
 	rec  *record
 	upTo object.HLC
 }
+
+func (c filterClear) isExpiry() bool { return c.rec.commands[0].n != 0 }
 
 // filterLog is all clears of a run.
 type filterLog []filterClear

@@ -74,7 +74,7 @@ func (o *op) readsOf(rs *object.ReadSet, at, i int) {
 	case k.class == classStream:
 		rs.Elements = o.stream.reads(at, c)
 	case k.class == classFilter:
-		rs.Elements = o.filter.accessOf(c).Reads()
+		rs.Elements = o.filter.reads(o, c)
 	case k.class == classDocument:
 		rs.Elements = o.json.selected(c).Reads(at)
 	case k.class != classHash && k.class != classTally || !c.verb.looksInside() || c.readsText():
