@@ -96,6 +96,9 @@ const scrubTries = 5
 func (c *tableCheck) each(tables []table, retry bool) (unreachable []table) {
 	c.began, c.read = time.Now(), 0
 	for _, t := range tables {
+		if c.ctx.Err() != nil { // before it downloads a part of the next table
+			return nil
+		}
 		before := c.done
 		damaged, err := c.damage(t)
 		switch {
@@ -162,7 +165,7 @@ func (c *tableCheck) dropped(name string) bool {
 func (c *tableCheck) table(t table) ([]object.Span, error) {
 	fs := c.s.opts.FS
 	if c.s.tiering.on() {
-		fs = uncachedFS{fs}
+		fs = uncachedFS{fs, c.s.tiering.tier}
 	}
 	f, err := verify.OpenTable(fs, t.name, c.options)
 	var rows, others []block.Handle

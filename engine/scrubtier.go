@@ -10,11 +10,15 @@ import (
 	"github.com/rondokv/rondo/internal/tier"
 )
 
-// uncachedFS reads remote tables past the cache of the tier.
-type uncachedFS struct{ vfs.FS }
+// uncachedFS reads remote tables past the cache of the tier, and past what a scan has read ahead.
+type uncachedFS struct {
+	vfs.FS
+	tier *tier.Tier
+}
 
 // Open implements vfs.FS.
 func (fs uncachedFS) Open(name string, _ ...vfs.OpenOption) (vfs.File, error) {
+	fs.tier.DropReadAhead(name)
 	return fs.FS.Open(name, vfs.SequentialReadsOption)
 }
 
@@ -55,7 +59,7 @@ func (m *missingTables) probe(name string) error {
 	if m.known[name] {
 		return tier.ErrMissing
 	}
-	f, err := verify.OpenTable(uncachedFS{m.tables.fs}, name, m.tables.options)
+	f, err := verify.OpenTable(uncachedFS{m.tables.fs, m.tables.tiering.tier}, name, m.tables.options)
 	if err != nil {
 		return err
 	}

@@ -3,6 +3,7 @@ package engine
 import (
 	"context"
 	"errors"
+	"maps"
 	"slices"
 	"strings"
 	"sync/atomic"
@@ -208,6 +209,28 @@ func TestTierDamage(t *testing.T) {
 	})
 	if spans := scrub(t, w.Store); len(spans) != 1 || !spans[0].Has(tieredKey(0)) || spans[0].Has(tieredKey(50)) {
 		t.Errorf("the first block is damaged, and the scrub reports %x", spans)
+	}
+}
+
+func TestTierScrubIgnoresTheReadAheadOfAScan(t *testing.T) {
+	t.Parallel()
+	w := newTiered(t)
+	for n := range 1500 {
+		w.set(object.Write{Key: dataKey(1, n), Row: testRow(500, byte(n))})
+	}
+	noError(t, w.Flush())
+	w.evict()
+	for _, key := range slices.Sorted(maps.Keys(w.want)) {
+		w.check([]byte(key))
+	}
+	for _, key := range w.objects.Keys("tables") {
+		w.objects.Change(key, func(data []byte) []byte {
+			data[len(data)*9/10] ^= 1 // the scan's last fetch has this byte
+			return data
+		})
+	}
+	if spans := scrub(t, w.Store); len(spans) != len(w.objects.Keys("tables")) {
+		t.Errorf("one block of each object is damaged, and the scrub reports %x", spans)
 	}
 }
 

@@ -190,6 +190,9 @@ func (t *Tier) Remote(name string) bool { return t.fs.stub(name).Size > 0 }
 // Outage returns nil while the tier answers. The error wraps ErrUnreachable.
 func (t *Tier) Outage() error { return t.breaker.outage() }
 
+// DropReadAhead forgets the bytes of a table that were fetched lately, so the next sequential read sees the object as it is now.
+func (t *Tier) DropReadAhead(name string) { t.reader.extents.forget(t.fs.stub(name).Object) }
+
 // Distrust forgets the cached bytes of a table, which may have been damaged on their way.
 func (t *Tier) Distrust(name string) {
 	id := t.fs.stub(name).Object
