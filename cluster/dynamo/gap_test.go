@@ -96,6 +96,35 @@ func TestRunOverAGap(t *testing.T) {
 	}
 }
 
+// The first run of a node over a long gap loads few tombstones. It still learns what has changed in the gap and behind it.
+func TestFirstRunOverALongGap(t *testing.T) {
+	c := newTrial(t, 3, 3, Limits{PackBytes: 1, MinGap: 1})
+	for _, length := range []int{10, 0} {
+		for i := range 300 {
+			if length > 0 || i < 298 {
+				c.write(c.node(1), opField("h", fmt.Sprintf("%03d", i), length))
+				c.deliver(anything)
+			}
+		}
+	}
+	for _, missed := range []*trialOp{opField("h", "150", 10), opField("h", "299", 0)} {
+		c.write(c.node(1), missed)
+		c.deliver(amid(1, 2))
+		c.lose(anything)
+	}
+	op, loaded := opNames(), 0
+	eval := op.eval
+	op.eval = func(in *object.Input, v *object.View, m *object.Mutation) string {
+		loaded = max(loaded, len(v.Keys[0].Elements))
+		return eval(in, v, m)
+	}
+	r := c.begin(c.node(3), op, false, strict, strict)
+	c.deliver(anything)
+	if c.done(r, "150 298"); loaded > 50 {
+		t.Errorf("the view has %d elements", loaded)
+	}
+}
+
 // Quorum reads over gaps show every acknowledged write, though each write misses one replica.
 func TestGapsOfReplicasAgainstATwin(t *testing.T) {
 	for seed := range testseed.Range(30) {
@@ -121,7 +150,10 @@ func TestGapsOfReplicasAgainstATwin(t *testing.T) {
 				op = opNames(object.ElementRef{Count: true})
 			}
 			r := c.begin(c.node(object.NodeID(1+rnd.IntN(3))), op, false, strict, strict)
-			c.deliver(anything)
+			for c.deliver(anything); !r.Finished; c.deliver(anything) { // a count waits for the missed writes, which never arrive
+				c.forward(1)
+				c.lose(isWrite)
+			}
 			if want := strings.Join(twin, " "); !w.Finished || !r.Finished || cmp.Or(w.Err, r.Err) != nil || op.reply != want {
 				t.Fatalf("seed %d, step %d: read %q, want %q; errors %v, %v", seed, step, op.reply, want, w.Err, r.Err)
 			}

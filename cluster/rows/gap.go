@@ -43,6 +43,9 @@ const (
 	maxGapBytes = 64 << 10 // of the gaps and marks of a key
 	maxMarks    = 256      // of a key
 	sliceBytes  = 24
+
+	// A scan passes on the first tombstones of an unknown gap, up to this multiple of Options.MinGap. A queue can have more than fit into memory.
+	shownOfGap = 32
 )
 
 func (g *gap) size() int { return 4*sliceBytes + len(g.from) + len(g.to) + len(g.first) + len(g.last) }
@@ -195,7 +198,7 @@ func (g *gaps) replace(i, j int, with ...gap) {
 	}
 }
 
-// scanLive is scan for a range of one kind that may leave out deleted elements. It reports whether it has jumped over a gap.
+// scanLive is scan for a range of one kind that may leave out deleted elements. It reports whether it has jumped over a gap, or over a part of one.
 func (key Key) scanLive(in elementcache.Range, fn func(sub []byte, e *object.ElementRow) bool) (jumped bool, err error) {
 	if bytes.Compare(in.From, in.To) >= 0 {
 		return false, nil
@@ -241,7 +244,7 @@ func (key Key) scanLive(in elementcache.Range, fn func(sub []byte, e *object.Ele
 		s.endStretch(end)
 	}
 	s.remember(kind)
-	return jumped, nil
+	return jumped || s.leftOut, nil
 }
 
 // gapScan finds gaps during a scan. A stretch is the range from the last live element to the scan's position.
@@ -252,6 +255,7 @@ type gapScan struct {
 	e       object.ElementRow
 	bad     error
 	stopped bool     // by fn
+	leftOut bool     // fn has not seen some tombstones
 	marks   [][]byte // that the scan has not passed
 	found   []gap
 
@@ -275,6 +279,10 @@ func (s *gapScan) row(sub, row []byte) bool {
 			fallthrough
 		case s.dead > s.key.opts.MinGap:
 			s.far = append(s.far[:0], sub...)
+		}
+		if s.dead > shownOfGap*s.key.opts.MinGap {
+			s.leftOut = true
+			return true
 		}
 	} else {
 		if s.dead+s.jumps+len(s.marks) > 0 {
