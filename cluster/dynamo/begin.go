@@ -33,7 +33,7 @@ func (p *Partition) Begin(now Time, r *Request) {
 	p.out.current.req = r
 	r.Finished, r.Err, r.Seq, r.passes, r.pages, r.afterMissing = false, nil, 0, 0, nil, 0
 	r.register, r.readLocks, r.unbatched, r.age, r.slack = plainly, false, false, object.Stamp{}, 0
-	r.byElements, r.weak, r.standsIn = false, notWaited, false
+	r.byElements, r.weak, r.standsIn, r.patientUntil = false, notWaited, false, 0
 	p.coord.begin(now, r)
 }
 

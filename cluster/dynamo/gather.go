@@ -301,7 +301,7 @@ func (co *coordinator) receiveReadReply(now Time, from object.NodeID, m *wire.Re
 		co.repairLate(op, i, states)
 		return
 	}
-	if !co.looked(now, op, i) && states != nil {
+	if !co.looked(now, op, i) && states != nil && op.gather.many == 0 {
 		co.askRest(op)
 	}
 }

@@ -10,7 +10,11 @@ import "math/bits"
 //	a  asks c ── c agrees ── a answers
 //	          └─ c does not agree either: a may be the one that was away. It lets b run the operation
 //
-// Only where that does not help, all elements are asked for.
+// Mostly a replica is only late, and its writes are on their way. So for half of its time, the operation waits for c, and compares again.
+// Only where that does not help, all elements are asked for, with all their tombstones.
+
+// catchUpPause is how long late replicas get before the next comparison.
+const catchUpPause = 25 * Millisecond
 
 // differsInMany takes the reply of node i that it does not send what differs.
 func (co *coordinator) differsInMany(now Time, op *operation, i int) {
@@ -23,30 +27,56 @@ func (co *coordinator) differsInMany(now Time, op *operation, i int) {
 	co.settleMany(now, op)
 }
 
-// settleMany goes on with an operation once all have replied, and too few agree because some differ in many elements.
+// settleMany goes on with an operation if too few replicas agree, because some differ in many elements.
 func (co *coordinator) settleMany(now Time, op *operation) {
 	if op.gather.many == 0 || op.phase != gathering {
 		return
 	}
+	r := op.req
+	if r.patientUntil == 0 {
+		r.patientUntil = now + (op.deadline-now)/2
+	}
+	var failed nodeSet
 	for i := range op.nodes {
-		if op.gather.asked.has(i) && !op.gather.answered.has(i) && !op.tally.Failed(i) {
-			if op.gather.speculateAt == 0 {
-				op.gather.speculateAt = now + co.opts.Limits.Speculate // it may be dead
-				co.agenda.wake(op.gather.speculateAt)
-			}
-			return
+		if op.tally.Failed(i) {
+			failed |= 1 << i
 		}
 	}
-	co.despiteMany(now, op)
+	switch {
+	case op.gather.asked&^op.gather.answered&^failed != 0: // the silent one may be dead
+		op.gather.speculateAt = max(r.patientUntil, now+co.opts.Limits.Speculate)
+	case failed != 0 || op.mayPassMany(co.env) || now+catchUpPause >= r.patientUntil: // the writes of a dead node do not arrive any more
+		co.despiteMany(now, op)
+		return
+	default:
+		op.gather.speculateAt = now + catchUpPause
+	}
+	co.agenda.wake(op.gather.speculateAt)
 }
+
+// waitedForMany ends a wait of settleMany.
+func (co *coordinator) waitedForMany(now Time, op *operation) {
+	if now >= op.req.patientUntil {
+		co.despiteMany(now, op)
+		return
+	}
+	op.gather.rows = nil // they were not merged, so a transaction must not store its view
+	co.readMore(now, op)
+}
+
+// mayPassMany reports whether the first node that differs in many elements may run the operation.
+func (op *operation) mayPassMany(en *env) bool {
+	r := op.req
+	return NeedsOf(r.Op).Forward != nil && !r.atPrimary() && r.from.node == 0 && r.passes == 0 && op.firstOfMany() < en.place.lead
+}
+
+func (op *operation) firstOfMany() int { return bits.TrailingZeros64(uint64(op.gather.many)) }
 
 // despiteMany lets a node run the operation that differs in many elements from this one, or asks for these.
 func (co *coordinator) despiteMany(now Time, op *operation) {
-	r := op.req
-	first := bits.TrailingZeros64(uint64(op.gather.many))
-	if NeedsOf(r.Op).Forward != nil && !r.atPrimary() && r.from.node == 0 && r.passes == 0 && first < co.place.lead {
+	if r := op.req; op.mayPassMany(co.env) {
 		r.passes++
-		to := op.ids[first]
+		to := op.ids[op.firstOfMany()]
 		co.ops.detach(op)
 		co.forwarder.forward(now, r, to)
 		return

@@ -55,3 +55,72 @@ func countWithOneBehind(t *testing.T, dead object.NodeID, heard int) {
 		}
 	}
 }
+
+// TestNumberWaitsForLateReplicas: hundreds of writes of a are still on their way when a counts. No fields are sent in their place.
+func TestNumberWaitsForLateReplicas(t *testing.T) {
+	for name, prompt := range map[string]func(parcel) bool{
+		"b is late, and c is silent": func(d parcel) bool { return !isWrite(d) && d.to != 3 },
+		"both are late":              func(d parcel) bool { return !isWrite(d) },
+	} {
+		t.Run(name, func(t *testing.T) {
+			c, r := countAheadOfReplicas(t)
+			if most := c.largestReply(100, prompt); most > 0 || r.Finished {
+				t.Fatalf("a is sent %d rows; finished %t", most, r.Finished)
+			}
+			if most := c.largestReply(50, anything); most > 0 {
+				t.Errorf("a is sent %d rows", most)
+			}
+			c.done(r, "900")
+		})
+	}
+}
+
+// TestNumberWithReplicasThatStayBehind: the wait for late replicas leaves time to exchange all fields.
+func TestNumberWithReplicasThatStayBehind(t *testing.T) {
+	c, r := countAheadOfReplicas(t)
+	most := c.largestReply(500, func(d parcel) bool { return !isWrite(d) || d.m.(*wire.Write).Reason == wire.ReasonWriteBack })
+	if c.done(r, "900"); most < 400 {
+		t.Errorf("a is sent only %d rows", most)
+	}
+}
+
+// countAheadOfReplicas lets a begin to count 900 fields. After the first 50, each of the others has received only every second field.
+func countAheadOfReplicas(t *testing.T) (*trial, *Request) {
+	t.Helper()
+	c := newTrial(t, 3, 3, Limits{PackBytes: 1, TellRecent: 10})
+	var late []parcel
+	for i := range 900 {
+		o := opField("h", fmt.Sprint(i), 1)
+		o.read.Blind = true // so that it needs no particular replica
+		w := c.write(c.node(1), o)
+		if i < 50 {
+			c.deliver(anything)
+		}
+		c.deliver(amid(1, object.NodeID(2+i%2)))
+		if !w.Finished || w.Err != nil {
+			t.Fatalf("write %d: finished %t, %v", i, w.Finished, w.Err)
+		}
+		late, c.mail = append(late, c.mail...), nil
+	}
+	c.mail = late
+	return c, c.begin(c.node(1), opNumber("h"), false, strict, strict)
+}
+
+func isWrite(d parcel) bool {
+	_, is := d.m.(*wire.Write)
+	return is
+}
+
+// largestReply delivers what match names for some milliseconds, and returns the most rows of a reply to a read.
+func (c *trial) largestReply(ms int, match func(parcel) bool) (most int) {
+	for range ms {
+		c.deliver(func(d parcel) bool {
+			if m, ok := d.m.(*wire.ReadReply); ok {
+				most = max(most, len(m.Rows))
+			}
+			return match(d)
+		})
+		c.forward(1)
+	}
+	return most
+}

@@ -52,6 +52,7 @@ type Request struct {
 	busyWait Time                // as in operation, which is replaced when the request begins again
 
 	afterMissing object.HLC // up to which stamp checkMissing has made it read again
+	patientUntil Time       // until when it waits for replicas that differ in many elements to catch up
 	byElements   bool       // it does not gather by summaries
 	weak         weakWait
 

@@ -17,7 +17,7 @@ func (co *coordinator) patience(slow Time) Time {
 // of its time is gone it asks anyway: it would fail for lack of an answer that others can give.
 func (co *coordinator) speculate(now Time, op *operation) {
 	if op.gather.many != 0 {
-		co.despiteMany(now, op)
+		co.waitedForMany(now, op)
 		return
 	}
 	last := op.gather.askedAt + (op.deadline-op.gather.askedAt)/2
