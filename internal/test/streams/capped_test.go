@@ -6,7 +6,6 @@ import (
 	"io/fs"
 	"math"
 	"path/filepath"
-	"slices"
 	"testing"
 	"time"
 
@@ -38,6 +37,7 @@ func smallLogs() []string { return []string{"--memory.limit", "128mb"} }
 // tenth describes a tenth of a run. Sizes are the peaks of any node, in MB.
 type tenth struct {
 	disk
+	beside int // all but the logs
 	// Since the start: the entries that were added, and the least that a node has purged and has logged.
 	added, purged, logged int
 }
@@ -62,13 +62,16 @@ func addCapped(t *testing.T, nodes []*harness.Node, interval time.Duration) *ten
 			for _, n := range nodes {
 				d := diskOf(n)
 				part.logs, part.tables, part.all = max(part.logs, d.logs), max(part.tables, d.tables), max(part.all, d.all)
+				part.beside = max(part.beside, d.all-d.logs)
 			}
 		}
 		part.added, part.purged = s.last-shortEntries, least(t, nodes, "rondo_core_forgotten_total")
 		part.logged = least(t, nodes, "rondo_store_wal_written_bytes_total") >> 20
 		t.Logf("%9d %9d %9d %9d %9d", part.added, part.purged, part.logs, part.tables, part.all)
 	}
-	c.do(integer(shortEntries), "XLEN", s.key)
+	for _, n := range nodes { // only the primary knows where the tombstones end
+		client{t, harness.Dial(t, n.Forward), n.CPU}.do(integer(shortEntries), "XLEN", s.key)
+	}
 	t.Logf("CPU of the first node: %v", nodes[0].CPU())
 	return run
 }
@@ -86,7 +89,8 @@ func least(t *testing.T, nodes []*harness.Node, metric string) int {
 	return lowest
 }
 
-// judgeDisk fails if the peak of the second half is a quarter above that of the first.
+// judgeDisk fails if the logs far exceed their limit, or if the other files grow in the second half by a quarter of the first half's peak.
+// Within their limit, the logs grow whenever a flush is slow.
 func (run *tenths) judgeDisk(t *testing.T) {
 	const filling = 35 // MB, the most that the logs keep
 	first, second := run[:len(run)/2], run[len(run)/2:]
@@ -96,10 +100,20 @@ func (run *tenths) judgeDisk(t *testing.T) {
 		}
 		t.Fatalf("the first half wrote %d MB of logs, and needs %d MB: raise CAPPED_SECONDS", logged, filling)
 	}
-	bySize := func(a, b tenth) int { return a.all - b.all }
-	if early, late := slices.MaxFunc(first, bySize).all, slices.MaxFunc(second, bySize).all; late > early*5/4 {
-		t.Errorf("the data directory grew from %d MB to %d MB in the second half", early, late)
+	early, late := peakOf(first), peakOf(second)
+	if logs := max(early.logs, late.logs); logs > 2*filling {
+		t.Errorf("the logs took %d MB, though a flush begins at %d MB", logs, filling)
 	}
+	if late.beside > early.beside+early.all/4 {
+		t.Errorf("the files beside the logs grew from %d MB to %d MB in the second half", early.beside, late.beside)
+	}
+}
+
+func peakOf(parts []tenth) (peak tenth) {
+	for _, p := range parts {
+		peak.logs, peak.all, peak.beside = max(peak.logs, p.logs), max(peak.all, p.all), max(peak.beside, p.beside)
+	}
+	return peak
 }
 
 // disk is the size of a data directory, in MB.
