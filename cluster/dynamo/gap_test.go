@@ -120,7 +120,8 @@ func TestFirstRunOverALongGap(t *testing.T) {
 	}
 	r := c.begin(c.node(3), op, false, strict, strict)
 	c.deliver(anything)
-	if c.done(r, "150 298"); loaded > 50 {
+	c.done(r, "150 298")
+	if loaded > 50 {
 		t.Errorf("the view has %d elements", loaded)
 	}
 }

@@ -54,16 +54,6 @@ func (co *coordinator) settleMany(now Time, op *operation) {
 	co.agenda.wake(op.gather.speculateAt)
 }
 
-// waitedForMany ends a wait of settleMany.
-func (co *coordinator) waitedForMany(now Time, op *operation) {
-	if now >= op.req.patientUntil {
-		co.despiteMany(now, op)
-		return
-	}
-	op.gather.rows = nil // they were not merged, so a transaction must not store its view
-	co.readMore(now, op)
-}
-
 // mayPassMany reports whether the first node that differs in many elements may run the operation.
 func (op *operation) mayPassMany(en *env) bool {
 	r := op.req

@@ -79,7 +79,8 @@ func TestNumberWaitsForLateReplicas(t *testing.T) {
 func TestNumberWithReplicasThatStayBehind(t *testing.T) {
 	c, r := countAheadOfReplicas(t)
 	most := c.largestReply(500, func(d parcel) bool { return !isWrite(d) || d.m.(*wire.Write).Reason == wire.ReasonWriteBack })
-	if c.done(r, "900"); most < 400 {
+	c.done(r, "900")
+	if most < 400 {
 		t.Errorf("a is sent only %d rows", most)
 	}
 }

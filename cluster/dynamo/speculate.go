@@ -16,8 +16,13 @@ func (co *coordinator) patience(slow Time) Time {
 // speculate asks the replicas that were left out because one is late, if the budget allows. If not it tries again, and when half
 // of its time is gone it asks anyway: it would fail for lack of an answer that others can give.
 func (co *coordinator) speculate(now Time, op *operation) {
+	if op.gather.many != 0 && now < op.req.patientUntil { // late replicas may have caught up
+		op.gather.rows = nil // they were not merged, so a transaction must not store its view
+		co.readMore(now, op)
+		return
+	}
 	if op.gather.many != 0 {
-		co.waitedForMany(now, op)
+		co.despiteMany(now, op)
 		return
 	}
 	last := op.gather.askedAt + (op.deadline-op.gather.askedAt)/2
