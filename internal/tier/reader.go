@@ -52,7 +52,7 @@ func (r *reader) read(q request, p []byte) error {
 		return e.err
 	}
 	copy(p, e.data[q.lo-e.lo:])
-	if q.sequential && q.hi == q.limit { // the next scrub reads the object again
+	if q.sequential && q.hi == q.limit { // the scan has ended, so free its read-ahead
 		r.extents.drop(e)
 	}
 	return nil
