@@ -30,6 +30,7 @@ func (co *coordinator) notCopied(now Time, op *operation, i int) {
 		return
 	}
 	co.confirm(now, op)
+	co.settleMany(now, op)
 }
 
 // confirm asks the nodes that have not begun to copy once more, as soon as only their replies are missing for the level.

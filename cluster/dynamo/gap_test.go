@@ -141,10 +141,7 @@ func TestGapsOfReplicasAgainstATwin(t *testing.T) {
 			}
 			missed := object.NodeID(2 + rnd.IntN(2))
 			w := c.write(c.node(1), opField("h", field, length))
-			c.deliver(func(d parcel) bool {
-				_, write := d.m.(*wire.Write)
-				return !write || d.to != missed
-			})
+			c.deliver(func(d parcel) bool { return !isWrite(d) || d.to != missed })
 			c.lose(anything)
 			op := opNames()
 			if step%3 == 0 {

@@ -2,8 +2,10 @@ package dynamo
 
 import (
 	"fmt"
+	"slices"
 	"testing"
 
+	"github.com/rondokv/rondo/cluster/ring"
 	"github.com/rondokv/rondo/cluster/wire"
 	"github.com/rondokv/rondo/engine/object"
 )
@@ -83,6 +85,48 @@ func TestNumberWithReplicasThatStayBehind(t *testing.T) {
 	if most < 400 {
 		t.Errorf("a is sent only %d rows", most)
 	}
+}
+
+// TestNumberDuringAJoin: b is dead and c is far behind. The last reply comes from d, which has not begun to copy. Then a waits no longer.
+func TestNumberDuringAJoin(t *testing.T) {
+	c := newTrial(t, 4, 3, Limits{PackBytes: 1, TellRecent: 10})
+	for i := range 900 {
+		c.write(c.node(1), opField("h", fmt.Sprint(i), 1))
+		if i < 50 {
+			c.deliver(anything)
+		}
+		c.deliver(amid(1, 2))
+		c.lose(anything)
+	}
+	joining := ringWithJoin(t)
+	for _, n := range c.nodes {
+		n.dead[2] = true
+		n.step(func(p *Partition) { p.SwitchRing(c.now, joining) })
+	}
+	r := c.begin(c.node(1), opNumber("h"), false, strict, strict)
+	c.deliver(amid(1, 3))
+	c.deliver(amid(1, 3, 4))
+	c.done(r, "900")
+}
+
+// ringWithJoin returns the second ring of a trial of four nodes, in which d takes the place of c.
+func ringWithJoin(t *testing.T) *ring.Ring {
+	t.Helper()
+	const partitions = 16
+	d := &ring.Document{
+		Version: ring.DocumentVersion, Cluster: "01", Epoch: 2, Parent: ring.Hash{1}, Replicas: 3, Slots: ring.Slots / partitions,
+		Voters: []ring.NodeID{1}, Lists: slices.Repeat([][]uint16{listOf("abc")}, partitions), Since: slices.Repeat(ring.Epochs{2}, partitions),
+		Stage: ring.Copying, Plan: &ring.PlanNote{Replicas: 3}, Moving: []ring.Partition{0}, Pending: [][]uint16{listOf("abd")},
+	}
+	for id := ring.NodeID(1); id <= 4; id++ {
+		n := ring.Node{ID: id, Weight: 1}
+		d.Members, d.Plan.Target = append(d.Members, ring.Member{Node: n}), append(d.Plan.Target, ring.Target{Node: n})
+	}
+	r, err := d.Ring()
+	if err != nil {
+		t.Fatal(err)
+	}
+	return r
 }
 
 // countAheadOfReplicas lets a begin to count 900 fields. After the first 50, each of the others has received only every second field.
