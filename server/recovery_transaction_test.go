@@ -15,7 +15,6 @@ type lastWords struct {
 	name     string
 	is       func(peerwire.Message) bool
 	replicas int  // so many other replicas get the message
-	silent   bool // the transaction may be committed without its primary, which would have published its messages
 	linear   bool // with three replicas, only a transaction at LINEAR sends the message
 }
 
@@ -38,8 +37,8 @@ var (
 		beforeArrival,
 		{name: "while it reads", is: isMessage[*peerwire.Read]},
 		entryUnsent,
-		{name: "after one replica has the entry", is: isEntry, replicas: 1, silent: true},
-		{name: "after all replicas have the entry", is: isEntry, replicas: 2, silent: true},
+		{name: "after one replica has the entry", is: isEntry, replicas: 1},
+		{name: "after all replicas have the entry", is: isEntry, replicas: 2},
 		rowsUnsent,
 		{name: "after one replica has the rows", is: isMessage[*peerwire.Write], replicas: 1, linear: true},
 		{name: "after all replicas have the rows", is: isMessage[*peerwire.Write], replicas: 2, linear: true},
@@ -168,7 +167,7 @@ func TestScriptsOutliveThePrimary(t *testing.T) {
 			f := newFailover(t, i%3)
 			heard := f.listen()
 			once{nil, exchange{"EVAL " + script + " 1 k", "[:1 :1]"}, []exchange{{"GET k", `"1"`}, {"LLEN {k}l", ":1"}}}.run(f, d)
-			if n := heard(); n > 1 || n == 0 && !d.silent {
+			if n := heard(); n != 1 {
 				t.Errorf("the message was published %d times", n)
 			}
 		})

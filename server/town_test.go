@@ -130,6 +130,13 @@ func (s street) Linked(to object.NodeID) bool {
 	return s.town.mute[to-1].Load() || !s.town.down[s.from-1].Load() && !s.town.down[to-1].Load()
 }
 
+func (s street) CommonLevel() peerwire.FeatureLevel {
+	if s.town.older.Load() || s.town.upgrading.Load() {
+		return peerwire.FeatureLevel0
+	}
+	return peerwire.OwnFeatureLevel
+}
+
 func (street) TakesLong(object.NodeID, int, time.Duration) bool { return true }
 
 func (s street) Crowded(to object.NodeID) bool { return to == 0 || s.town.full[to-1].Load() }

@@ -37,13 +37,15 @@ func (r *Request) try() Try {
 func (r *Request) repeats() bool { return r.Repeat != nil || r.from.try.Number > 0 }
 
 // takeReceipt makes the reply in a receipt the request's reply. The reply is empty if the client's own node has evaluated the transaction,
-// since the operation still holds it there.
+// since the operation still holds it there. That try has ended before its commit, so Needs.Stored was not called.
 func (r *Request) takeReceipt(reply []byte) {
 	switch {
 	case r.from.node != 0:
 		r.from.receipt = &wire.Receipt{Reply: reply}
 	case len(reply) > 0:
 		NeedsOf(r.Op).Forward.TakeReply(reply)
+	case NeedsOf(r.Op).Stored != nil:
+		NeedsOf(r.Op).Stored.Stored()
 	}
 }
 

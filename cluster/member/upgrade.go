@@ -17,7 +17,8 @@ import (
 const levelState = "feature-level"
 
 // upgrade records the feature level that every member has, from level 3 on. A member cannot go back, since older builds refuse its data
-// directory. The record is durable, so a node that restarts while a member is down keeps the new protocol.
+// directory, or the other members refuse its links. The record is durable, so a node that restarts while a member is down keeps the new
+// protocol.
 type upgrade struct {
 	store   Store
 	log     *slog.Logger
@@ -51,7 +52,7 @@ func (u *upgrade) loadLevel(store Store, log *slog.Logger) error {
 
 // FeatureLevelOf returns the level that a node's store records for its cluster. It may be called while the node serves.
 //
-// A restore changes the node's id, so level 3 does not pass to a cluster that may run an older build. Higher levels do pass, because
+// A restore changes the node's id, so the levels 3 and 5 do not pass to a cluster that may run an older build. Level 4 does pass, because
 // older builds refuse such a backup, and could not serve its keys.
 func FeatureLevelOf(store Store) (wire.FeatureLevel, error) {
 	b, err := store.LoadState(levelState)
@@ -63,8 +64,11 @@ func FeatureLevelOf(store Store) (wire.FeatureLevel, error) {
 	}
 	self, _, _ := store.Identity()
 	id, level := object.NodeID(binary.BigEndian.Uint64(b)), wire.FeatureLevel(binary.BigEndian.Uint16(b[8:]))
-	if level > wire.FeatureLevel3 || level == wire.FeatureLevel3 && id == self {
+	switch {
+	case level >= wire.FeatureLevel3 && id == self:
 		return min(level, wire.OwnFeatureLevel), nil
+	case level >= wire.FeatureLevel4:
+		return wire.FeatureLevel4, nil
 	}
 	return 0, nil
 }
@@ -90,10 +94,15 @@ func (u *upgrade) raise(level wire.FeatureLevel, links *peer.Links) (raised bool
 // Upgraded reports whether every member has wire.FeatureLevel3.
 func (u *upgrade) Upgraded() bool { return u.level() >= wire.FeatureLevel3 }
 
+// CommonLevel returns a level that every member has. It implements pubsub.Leveled.
+func (u *upgrade) CommonLevel() wire.FeatureLevel { return u.level() }
+
 // OlderMembers reports that a member may be below wire.FeatureLevel4. It does not wait for the next periodic check, so a new cluster
 // has the level as soon as it has its links. The one call that raises the level syncs the store.
 func (u *upgrade) OlderMembers() bool {
-	u.checkLevel()
+	if u.level() < wire.FeatureLevel4 {
+		u.checkLevel()
+	}
 	return u.level() < wire.FeatureLevel4
 }
 

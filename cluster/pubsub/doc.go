@@ -12,8 +12,8 @@
 //	           flags: 1 this begins the list anew, 2 the list ends here, 4 the sender waits for word that this has arrived
 //	2 again    nothing: the receiver shall send its whole list
 //	3 heard    u64: the latest number that has arrived
-//	4 message  flags u8 | topic u8 | uvarint length | name | payload to the end
-//	           flags: 1 a keyspace event
+//	4 message  flags u8 | topic u8 | uvarint length | name | [id u64] | payload to the end
+//	           flags: 1 a keyspace event; from feature level 5 on: 2 it has an id, 4 a Spare, 8 a Substitute
 //	5 piece    flags u8 | the next bytes of a long message
 //	           flags: 1 the message begins, 2 it ends
 //
@@ -27,7 +27,7 @@
 // # Losses
 //
 // Nothing is sent again. A message is lost for a node to which there is no link or whose queue is crowded, and for one that does not know
-// notices. A publisher never waits.
+// notices. A publisher never waits. The User may send a message from two nodes under one ID, and must then deliver only one of them.
 //
 // Messages above 128 KiB travel in pieces, since long messages are overtaken by short ones. Those above 16 MiB are sent whole, because many
 // pieces would fill the queue that operations need; later messages of the same publisher may overtake them.

@@ -37,6 +37,28 @@ type Message struct {
 	Topic         Topic // Channel or Shard
 	Event         bool
 	Name, Payload []byte
+	// ID is the same for an original and its copy; 0 if there is no copy. REQUIRES: Exchange.Upgraded, unless it is 0.
+	ID   uint64
+	Copy Copy
+}
+
+// Copy says why a second node sends a message.
+type Copy uint8
+
+// The kinds of copies.
+const (
+	// Original is no copy.
+	Original Copy = iota
+	// Spare follows an original that was sent, but that may be lost with its node.
+	Spare
+	// Substitute stands for an original that may never have been sent.
+	Substitute
+)
+
+// Leveled is a Links that knows the releases of the members.
+type Leveled interface {
+	// CommonLevel returns a level that every member has. It never falls, and must not block.
+	CommonLevel() wire.FeatureLevel
 }
 
 // Links send messages to other nodes. Send never blocks; false: the message was not sent. Crowded reports whether the queue to a node is so
@@ -76,6 +98,8 @@ type User struct {
 	Match func(pattern, name []byte) bool
 	// Deliver takes a message of another node. It must not block, and may keep the message.
 	Deliver func(m *Message)
+	// Down is called when a node has become unreachable. It must not block, and may be nil.
+	Down func()
 }
 
 // listener is a node whose clients have subscribed to a name.
@@ -99,52 +123,73 @@ func New(o Options) *Exchange {
 // Attend sets the user. Messages that arrive before are lost.
 func (x *Exchange) Attend(u User) { x.user.Store(&u) }
 
+// Upgraded reports whether every member has wire.FeatureLevel5. It is false unless the links are Leveled.
+func (x *Exchange) Upgraded() bool {
+	links, ok := x.o.Links.(Leveled)
+	return ok && links.CommonLevel() >= wire.FeatureLevel5
+}
+
 // Lost returns how many messages were not sent to a node that has subscribers for them.
 func (x *Exchange) Lost() int64 { return x.lost.Load() }
 
 // Publish sends a message to the other nodes that have subscribers for it, and returns how many these are. An event goes only to clients that
 // see the whole ring.
 func (x *Exchange) Publish(m *Message) (clients int) {
-	u := x.user.Load()
 	x.mu.RLock()
 	defer x.mu.RUnlock()
-	if len(x.names[m.Topic]) == 0 && (m.Topic != Channel || len(x.names[Pattern]) == 0) {
-		return 0
-	}
 	to := make([]*peer, 0, 8)
-	add := func(ls []listener) {
-		for i := range ls {
-			l := &ls[i]
-			n := l.Clients
-			if m.Event {
-				n = l.Whole
-			}
-			if n > 0 {
-				clients += n
-				if !slices.Contains(to, l.peer) {
-					to = append(to, l.peer)
-				}
-			}
+	x.eachListenerLocked(m, func(p *peer, n int) {
+		clients += n
+		if !slices.Contains(to, p) {
+			to = append(to, p)
 		}
-	}
-	add(x.names[m.Topic][string(m.Name)])
-	if m.Topic == Channel && u != nil {
-		for pattern, ls := range x.names[Pattern] {
-			if u.Match([]byte(pattern), m.Name) {
-				add(ls)
-			}
-		}
-	}
+	})
 	if len(to) == 0 {
 		return 0
 	}
 	body := appendMessage(nil, m)
 	for _, p := range to {
-		if x.o.Links.Crowded(p.id) || !x.sendBody(p, body) {
+		sent := !x.o.Links.Crowded(p.id) && x.sendBody(p, body)
+		if !sent && m.Copy != Spare {
 			x.lost.Add(1)
 		}
 	}
 	return clients
+}
+
+// Receivers returns what Publish would return, and sends nothing. It counts only the clients of one other node, unless that is 0.
+func (x *Exchange) Receivers(m *Message, node object.NodeID) (clients int) {
+	x.mu.RLock()
+	defer x.mu.RUnlock()
+	x.eachListenerLocked(m, func(p *peer, n int) {
+		if node == 0 || p.id == node {
+			clients += n
+		}
+	})
+	return clients
+}
+
+// eachListenerLocked calls fn for each node and each name under which clients of that node get a message.
+func (x *Exchange) eachListenerLocked(m *Message, fn func(p *peer, clients int)) {
+	each := func(ls []listener) {
+		for i := range ls {
+			n := ls[i].Clients
+			if m.Event {
+				n = ls[i].Whole
+			}
+			if n > 0 {
+				fn(ls[i].peer, n)
+			}
+		}
+	}
+	each(x.names[m.Topic][string(m.Name)])
+	if u := x.user.Load(); m.Topic == Channel && u != nil {
+		for pattern, ls := range x.names[Pattern] {
+			if u.Match([]byte(pattern), m.Name) {
+				each(ls)
+			}
+		}
+	}
 }
 
 // Wanted reports whether another node may have subscribers for events. It is cheap, for those who would have to make the event first.

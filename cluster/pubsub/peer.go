@@ -200,9 +200,12 @@ func (x *Exchange) Up(id object.NodeID) {
 // Down reports that a node cannot be reached. Its clients count no longer.
 func (x *Exchange) Down(id object.NodeID) {
 	x.mu.Lock()
-	defer x.mu.Unlock()
 	if p := x.peers[id]; p != nil {
 		x.forgetLocked(p)
 		x.heardLocked(p, math.MaxUint64)
+	}
+	x.mu.Unlock()
+	if u := x.user.Load(); u != nil && u.Down != nil {
+		u.Down()
 	}
 }

@@ -169,22 +169,39 @@ func parseInterests(b []byte) (flags byte, list []Interest, ok bool) {
 	return flags, list, r.Err() == nil
 }
 
-const messageEvent = 1
+// The flags of a message.
+const (
+	messageEvent = 1
+	messageID    = 2
+	copyShift    = 2 // two bits have the Copy
+)
 
 func appendMessage(dst []byte, m *Message) []byte {
 	if dst == nil {
-		dst = make([]byte, 0, 12+len(m.Name)+len(m.Payload))
+		dst = make([]byte, 0, 20+len(m.Name)+len(m.Payload))
 	}
 	flags := byte(0)
 	if m.Event {
 		flags = messageEvent
 	}
-	dst = binary.AppendUvarint(append(dst, flags, byte(m.Topic)), uint64(len(m.Name)))
-	return append(append(dst, m.Name...), m.Payload...)
+	if m.ID != 0 {
+		flags |= messageID | byte(m.Copy)<<copyShift
+	}
+	dst = append(binary.AppendUvarint(append(dst, flags, byte(m.Topic)), uint64(len(m.Name))), m.Name...)
+	if m.ID != 0 {
+		dst = binary.BigEndian.AppendUint64(dst, m.ID)
+	}
+	return append(dst, m.Payload...)
 }
 
 func parseMessage(b []byte) (m Message, ok bool) {
 	r := codec.NewReader(b, errMalformed)
-	m = Message{Event: r.Uint8()&messageEvent != 0, Topic: Topic(r.Uint8()), Name: r.Bytes(), Payload: r.Rest()}
+	flags := r.Uint8()
+	m = Message{Event: flags&messageEvent != 0, Topic: Topic(r.Uint8()), Name: r.Bytes()}
+	if flags&messageID != 0 {
+		m.ID, m.Copy = r.Uint64(), Copy(flags>>copyShift&3)
+		r.Require(m.ID != 0 && m.Copy <= Substitute)
+	}
+	m.Payload = r.Rest()
 	return m, r.Err() == nil && (m.Topic == Channel || m.Topic == Shard)
 }

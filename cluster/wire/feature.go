@@ -16,6 +16,8 @@ const (
 	FeatureLevel3 FeatureLevel = 3
 	// FeatureLevel4 has the data types that Redis keeps in modules. Keys of these types are created only when all members have it.
 	FeatureLevel4 FeatureLevel = 4
+	// FeatureLevel5 sends a copy of a forwarded write's messages and keyspace events through its client's node. It needs all members.
+	FeatureLevel5 FeatureLevel = 5
 	// OwnFeatureLevel is the level of this build.
-	OwnFeatureLevel = FeatureLevel4
+	OwnFeatureLevel = FeatureLevel5
 )

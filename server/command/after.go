@@ -38,6 +38,17 @@ func Conclude(op Op) {
 	}
 }
 
+// ConcludeUnpublished is Conclude for a caller that publishes MessagesOf itself. The operation keeps these messages.
+func ConcludeUnpublished(op Op) {
+	if p := programOf(op); p != nil {
+		for _, e := range p.after {
+			if e.message == nil {
+				e.run()
+			}
+		}
+	}
+}
+
 // Concludes reports whether Conclude has anything to call.
 func Concludes(op Op) bool {
 	p := programOf(op)

@@ -181,9 +181,9 @@ func (r *Repeat) latest(v *object.View) (latest object.Stamp) {
 	return latest
 }
 
-// Events implements Eventful.
+// Events implements Eventful. A first run that is known to be stored has had the events.
 func (r *Repeat) Events() []Event {
-	if !r.ran {
+	if !r.ran || r.first.Primary != 0 {
 		return nil
 	}
 	return eventsOf(r.op)

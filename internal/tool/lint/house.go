@@ -116,7 +116,7 @@ func Rondo() Rules {
 
 			"server/internal/counter": {"cluster", "server/stats"},
 			"server/internal/executor": {
-				"cluster", "cluster/codec", "cluster/prefix", "engine/object", "internal/route", "resp", "server/command", "server/consistency",
+				"cluster", "cluster/codec", "cluster/prefix", "cluster/pubsub", "engine/object", "internal/route", "resp", "server/command", "server/consistency",
 				"server/internal/counter", "server/internal/order", "server/internal/push", "server/internal/tracking", "server/script", "server/topology",
 			},
 			"server/internal/order":    {"engine/object"},

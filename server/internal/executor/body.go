@@ -24,12 +24,14 @@ func (t *Step) AppendReply(dst []byte) []byte { return resp.AppendCompact(dst, &
 
 // TakeReply implements cluster.ForwardedOp.
 func (t *Step) TakeReply(reply []byte) {
+	var err error
 	if t.batched.Spans {
-		var err error
 		t.effects, reply, err = cutEffects(reply)
-		if err != nil {
-			reply = nil // which gives ErrBadReply
-		}
+	} else {
+		t.effects, reply, err = cutCopies(reply)
+	}
+	if err != nil {
+		reply = nil // which gives ErrBadReply
 	}
 	t.Reply = decodeReply(t.op, reply)
 }

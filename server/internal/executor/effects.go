@@ -5,13 +5,20 @@ import (
 	"errors"
 
 	"github.com/rondokv/rondo/cluster/codec"
+	"github.com/rondokv/rondo/cluster/pubsub"
 	"github.com/rondokv/rondo/engine/object"
 	"github.com/rondokv/rondo/server/command"
 	"github.com/rondokv/rondo/server/internal/push"
 )
 
-// effects are the keyspace events and the messages of a transaction that has run at a home. They precede its reply, also in the receipt.
-// So the client's node publishes them once, even if the home fails after the commit.
+// effects are the keyspace events and the messages of a write that another node has run. They precede its reply, also in the receipt.
+// So the client's node publishes them, even if that node fails after the commit.
+//
+// A home leaves all publishing to the client's node. A primary publishes too, since only it knows the order of the writes. The client's
+// node then sends copies, and a tag lets each subscriber's node drop one of the two.
+//
+//	from a home     effects | reply
+//	from a primary  [ 255 | id u64 | pubsub.Copy u8 | effects ] | reply     no reply begins with 255
 //
 //	effects = count | event ... | count | message ...
 //	event   = name | db u8 | key
@@ -21,9 +28,46 @@ import (
 type effects struct {
 	events   []command.Event
 	messages []command.Message
+	tag      push.Tag
 }
 
+const (
+	withCopies = 255
+	// maxCopyBytes limits the effects that a primary puts into a receipt. Larger effects have no copies.
+	maxCopyBytes = 8 << 20
+)
+
 var errEffects = errors.New("executor: the effects of a reply are malformed")
+
+// appendCopies appends effects as a primary sends them. It appends nothing if e is nil or has no tag.
+func (e *effects) appendCopies(dst []byte) []byte {
+	if e == nil || e.tag.ID == 0 {
+		return dst
+	}
+	all := e.append(append(binary.BigEndian.AppendUint64(append(dst, withCopies), e.tag.ID), byte(e.tag.Copy)))
+	if len(all)-len(dst) > maxCopyBytes {
+		return dst
+	}
+	return all
+}
+
+// cutCopies is cutEffects for the reply of a primary.
+func cutCopies(b []byte) (_ *effects, rest []byte, _ error) {
+	if len(b) == 0 || b[0] != withCopies {
+		return nil, b, nil
+	}
+	r := codec.NewReader(b[1:], errEffects)
+	tag := push.Tag{ID: r.Uint64(), Copy: pubsub.Copy(r.Uint8())}
+	r.Require(tag.Copy == pubsub.Spare || tag.Copy == pubsub.Substitute)
+	if r.Err() != nil {
+		return nil, nil, r.Err()
+	}
+	e, rest, err := cutEffects(r.Rest())
+	if e != nil {
+		e.tag = tag
+	}
+	return e, rest, err
+}
 
 func (e *effects) append(dst []byte) []byte {
 	dst = binary.AppendUvarint(dst, uint64(len(e.events)))
@@ -68,8 +112,6 @@ func (e *effects) publish(n *push.Notifier) {
 	if e == nil {
 		return
 	}
-	n.Notify(e.events)
-	for _, m := range e.messages {
-		n.Publish(m)
-	}
+	n.Notify(e.events, e.tag)
+	n.Publish(e.messages, e.tag)
 }

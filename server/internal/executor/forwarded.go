@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"github.com/rondokv/rondo/cluster"
+	"github.com/rondokv/rondo/cluster/pubsub"
 	"github.com/rondokv/rondo/engine/object"
 	"github.com/rondokv/rondo/resp"
 	"github.com/rondokv/rondo/server/command"
@@ -50,6 +51,10 @@ type forwardedOp struct {
 	reply    resp.Value
 	receiver *Receiver
 	batched  command.MemberState
+
+	id        uint64 // of the push.Tag; valid if tagged
+	tagged    bool
+	concluded bool
 }
 
 var _ cluster.Operation = (*forwardedOp)(nil)
@@ -83,7 +88,7 @@ func (o *forwardedOp) Eval(in *object.Input, v *object.View, m *object.Mutation)
 			m.Reset()
 			o.panicked(cause)
 		}
-		o.batched.Unchanged = o.batched.Spans && len(m.Changes) == 0 // in one slot, Stored is not called without changes
+		o.batched.Unchanged = len(m.Changes) == 0
 	}()
 	o.reply = o.op.Eval(in, v, m)
 	m.Fits(o.replyCost())
@@ -104,14 +109,33 @@ func (o *forwardedOp) AppendBody(dst []byte) []byte { return append(dst, o.body.
 
 // AppendReply implements cluster.ForwardedOp.
 func (o *forwardedOp) AppendReply(dst []byte) []byte {
-	if o.batched.Spans {
-		e := effects{messages: command.MessagesOf(o.op)}
-		if !o.batched.Unchanged {
-			e.events = o.receiver.Events.EventsOf(o.op)
-		}
+	switch e := o.effects(); {
+	case o.batched.Spans:
 		dst = e.append(dst)
+	case o.concluded:
+		e.tag.Copy = pubsub.Spare
+		dst = e.appendCopies(dst)
+	default: // a receipt, which is needed only if this node fails
+		e.tag.Copy = pubsub.Substitute
+		dst = e.appendCopies(dst)
 	}
 	return command.AppendReply(dst, o.op, &o.reply)
+}
+
+// effects returns the effects of the latest evaluation. Their tag is chosen once, so the originals and the copies agree.
+func (o *forwardedOp) effects() effects {
+	e := effects{messages: command.MessagesOf(o.op)}
+	if !o.batched.Unchanged {
+		e.events = o.receiver.Events.EventsOf(o.op)
+	}
+	if o.batched.Spans || len(e.events)+len(e.messages) == 0 {
+		return e
+	}
+	if !o.tagged {
+		o.id, o.tagged = o.receiver.Events.NewTag(e.messages).ID, true
+	}
+	e.tag.ID = o.id
+	return e
 }
 
 // TakeReply implements cluster.ForwardedOp.
@@ -124,8 +148,9 @@ func (o *forwardedOp) AppendError(dst []byte, err error) []byte {
 
 // Stored publishes the keyspace notifications of the write.
 func (o *forwardedOp) Stored() {
-	if !o.batched.Unchanged {
-		o.receiver.Events.NotifyOp(o.op)
+	if n := o.receiver.Events; n.Classes() != 0 {
+		e := o.effects()
+		n.Notify(e.events, e.tag)
 	}
 }
 
@@ -133,7 +158,19 @@ func (o *forwardedOp) Stored() {
 func (o *forwardedOp) Concludes() bool { return command.Concludes(o.op) }
 
 // Conclude implements dynamo.Concluder.
-func (o *forwardedOp) Conclude() { command.Conclude(o.op) }
+func (o *forwardedOp) Conclude() {
+	again := o.concluded
+	o.concluded = true
+	if again || !command.Concludes(o.op) {
+		return
+	}
+	if e := o.effects(); e.tag.ID != 0 {
+		o.receiver.Events.Publish(e.messages, e.tag)
+		command.ConcludeUnpublished(o.op)
+	} else {
+		command.Conclude(o.op)
+	}
+}
 
 // Unfinished implements cluster.LongOp.
 func (o *forwardedOp) Unfinished() bool { return longOf(o.op) != nil }

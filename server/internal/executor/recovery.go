@@ -73,7 +73,9 @@ func (t *Step) Renewal(after object.HLC) cluster.ForwardedOp {
 func (t *Step) Repeat(after object.HLC, first *cluster.Receipt) cluster.Repeat {
 	b := &repeatBody{first: command.FirstRun{After: after, Reply: resp.Nil()}, write: t}
 	if first != nil {
-		b.first = command.FirstRun{After: after, Primary: first.Primary, First: first.First, Last: first.Last, Reply: decodeReply(t.op, first.Reply)}
+		e, reply, _ := cutCopies(first.Reply) // after an error, the reply is empty and gives ErrBadReply
+		e.publish(t.events)                   // the repeat has no events of its own then
+		b.first = command.FirstRun{After: after, Primary: first.Primary, First: first.First, Last: first.Last, Reply: decodeReply(t.op, reply)}
 	}
 	return repeatStep{&Step{op: command.NewRepeat(t.op, b.first), body: b, events: t.events, noLoop: t.noLoop}}
 }
@@ -90,6 +92,11 @@ func (b *repeatBody) AppendBody(dst []byte) []byte {
 
 // repeatStep is the step of a command.Repeat.
 type repeatStep struct{ *Step }
+
+// AppendReply hands the reply and the effects to the step of the first run.
+func (r repeatStep) AppendReply(dst []byte) []byte {
+	return r.Step.AppendReply(r.effects.appendCopies(dst))
+}
 
 // Decided implements cluster.Repeat.
 func (r repeatStep) Decided() bool {

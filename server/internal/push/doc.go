@@ -8,5 +8,6 @@
 // Invariants:
 //   - A sender never waits for a client, so it may hold the lock of a partition.
 //   - A push is never written inside a reply. Every write to a client with an open Outbox takes its write lock.
+//   - Of a message and its copy, which another node sends under the same ID, a client gets one.
 //   - A client gets its pushes in order and without gaps. A client that exceeds the Limits is disconnected.
 package push

@@ -6,6 +6,7 @@ import (
 	"sync"
 
 	"github.com/rondokv/rondo/cluster/pubsub"
+	"github.com/rondokv/rondo/engine/object"
 	"github.com/rondokv/rondo/resp"
 	"github.com/rondokv/rondo/server/command"
 	"github.com/rondokv/rondo/server/topology"
@@ -21,6 +22,7 @@ const topics = 4
 // keyspace notifications of other nodes, and keeps its shard channels when their slots move.
 type Hub struct {
 	exchange *pubsub.Exchange
+	pairs    pairs
 
 	mu    sync.RWMutex
 	names [topics]map[string]*audience
@@ -38,16 +40,65 @@ func NewHub(exchange *pubsub.Exchange) *Hub {
 	for t := range h.names {
 		h.names[t] = make(map[string]*audience)
 	}
+	h.pairs.deliver = func(m *pubsub.Message) { h.deliver(m, false) }
 	h.exchange.Attend(pubsub.User{
 		Match:   func(pattern, name []byte) bool { return resp.Match(pattern, name, false) },
-		Deliver: func(m *pubsub.Message) { h.deliver(m, false) },
+		Deliver: func(m *pubsub.Message) { h.receive(m, false) },
+		Down:    h.pairs.flush,
 	})
 	return h
 }
 
 // Publish sends a message to its subscribers on all nodes. It returns their numbers on this node and on the other nodes.
 func (h *Hub) Publish(m *pubsub.Message) (local, remote int) {
-	return h.deliver(m, true), h.exchange.Publish(m)
+	return h.receive(m, true), h.exchange.Publish(m)
+}
+
+// Upgraded reports whether every member has wire.FeatureLevel5.
+func (h *Hub) Upgraded() bool { return h.exchange.Upgraded() }
+
+// Receivers returns what Publish would return, and sends nothing. remote counts only one other node, unless that is 0.
+func (h *Hub) Receivers(m *pubsub.Message, node object.NodeID) (local, remote int) {
+	return h.count(m), h.exchange.Receivers(m, node)
+}
+
+// count returns how many subscriptions at this node get a message that arrives from another node.
+func (h *Hub) count(m *pubsub.Message) (n int) {
+	h.mu.RLock()
+	defer h.mu.RUnlock()
+	add := func(a *audience) {
+		if m.Event {
+			n += a.clusterWide
+		} else {
+			n += len(a.clients)
+		}
+	}
+	if a := h.names[m.Topic][string(m.Name)]; a != nil {
+		add(a)
+	}
+	for pattern, a := range h.names[pubsub.Pattern] {
+		if m.Topic == pubsub.Channel && resp.Match([]byte(pattern), m.Name, false) {
+			add(a)
+		}
+	}
+	return n
+}
+
+// receive is deliver, except that it delivers only one of an original and its copy. It returns 0 for a copy.
+func (h *Hub) receive(m *pubsub.Message, local bool) (clients int) {
+	if m.ID == 0 {
+		return h.deliver(m, local)
+	}
+	wanted := h.count(m) > 0
+	if m.Copy != pubsub.Original {
+		h.pairs.copy(new(*m), wanted) // without the clone, every message would be on the heap
+		return 0
+	}
+	first := h.pairs.original(m.ID, wanted)
+	if !first {
+		return 0
+	}
+	return h.deliver(m, local)
 }
 
 // anySubscribers reports whether any client of the cluster may receive keyspace notifications.

@@ -1,6 +1,8 @@
 package push
 
 import (
+	"math/rand/v2"
+	"slices"
 	"strconv"
 	"strings"
 	"sync/atomic"
@@ -66,25 +68,63 @@ func (n *Notifier) EventsOf(op command.Op) []command.Event {
 }
 
 // NotifyOp publishes the events of an operation. n may be nil.
-func (n *Notifier) NotifyOp(op command.Op) { n.Notify(n.EventsOf(op)) }
+func (n *Notifier) NotifyOp(op command.Op) { n.Notify(n.EventsOf(op), Tag{}) }
 
-// Notify publishes events.
-func (n *Notifier) Notify(events []command.Event) {
-	for _, event := range events {
-		n.notify(event.Name, event.Key)
+// Tag pairs the events and messages of one write with their copies. The zero Tag is for a write without copies.
+type Tag struct {
+	// ID is random. The IDs of the events count up from it, and those of the messages count down.
+	ID   uint64
+	Copy pubsub.Copy
+}
+
+// at returns the ID of one event or message.
+func (t Tag) at(offset int) uint64 {
+	if t.ID == 0 {
+		return 0
+	}
+	return t.ID + uint64(offset)
+}
+
+// NewTag returns the Tag of a write's originals. It returns the zero Tag if nobody listens, or a member cannot read copies. n may be nil.
+func (n *Notifier) NewTag(messages []command.Message) Tag {
+	if n == nil {
+		return Tag{}
+	}
+	h := n.hub.Load()
+	if h == nil || !h.Upgraded() {
+		return Tag{}
+	}
+	shardHeard := func(m command.Message) bool {
+		return m.Shard && h.Subscribers(pubsub.Shard, m.Channel)+h.exchange.Clients(pubsub.Shard, string(m.Channel)) > 0
+	}
+	if !h.anySubscribers() && !slices.ContainsFunc(messages, shardHeard) {
+		return Tag{}
+	}
+	return Tag{ID: 1<<62 + rand.Uint64N(1<<63)} // far from 0 in both directions
+}
+
+// Notify publishes the events of one write.
+func (n *Notifier) Notify(events []command.Event, tag Tag) {
+	for i, event := range events {
+		n.notifyAs(event.Name, event.Key, Tag{tag.at(2 * i), tag.Copy})
 	}
 }
 
-// Publish publishes the message of a script. REQUIRES: Attach was called.
-func (n *Notifier) Publish(m command.Message) {
-	topic := pubsub.Channel
-	if m.Shard {
-		topic = pubsub.Shard
+// Publish publishes the messages of one write's scripts. REQUIRES: Attach was called.
+func (n *Notifier) Publish(messages []command.Message, tag Tag) {
+	for i, m := range messages {
+		topic := pubsub.Channel
+		if m.Shard {
+			topic = pubsub.Shard
+		}
+		n.hub.Load().Publish(&pubsub.Message{Topic: topic, Name: m.Channel, Payload: m.Payload, ID: tag.at(-1 - i), Copy: tag.Copy})
 	}
-	n.hub.Load().Publish(&pubsub.Message{Topic: topic, Name: m.Channel, Payload: m.Payload})
 }
 
-func (n *Notifier) notify(name string, key object.KeyRef) {
+func (n *Notifier) notify(name string, key object.KeyRef) { n.notifyAs(name, key, Tag{}) }
+
+// notifyAs publishes an event in its two channels, which take two IDs.
+func (n *Notifier) notifyAs(name string, key object.KeyRef, tag Tag) {
 	h := n.hub.Load()
 	if h == nil || !h.anySubscribers() {
 		return
@@ -92,11 +132,11 @@ func (n *Notifier) notify(name string, key object.KeyRef) {
 	db := strconv.Itoa(int(key.DB))
 	if n.byKey.Load() {
 		channel := append([]byte("__keyspace@"+db+"__:"), key.Name...)
-		h.Publish(&pubsub.Message{Topic: pubsub.Channel, Event: true, Name: channel, Payload: []byte(name)})
+		h.Publish(&pubsub.Message{Topic: pubsub.Channel, Event: true, Name: channel, Payload: []byte(name), ID: tag.at(0), Copy: tag.Copy})
 	}
 	if n.byEvent.Load() {
 		channel := []byte("__keyevent@" + db + "__:" + name)
-		h.Publish(&pubsub.Message{Topic: pubsub.Channel, Event: true, Name: channel, Payload: key.Name})
+		h.Publish(&pubsub.Message{Topic: pubsub.Channel, Event: true, Name: channel, Payload: key.Name, ID: tag.at(1), Copy: tag.Copy})
 	}
 }
 
