@@ -43,6 +43,7 @@ import (
 //	short b                     b has only its reserve left, until room b
 //	damage b                    the register of b, which has crashed, cannot be read any more
 //	damaged b, intact b         expects that b has yet to fetch its register, or has it
+//	cold b, warm b              b's storage tier is unreachable, or back
 //	bad b, good b               b cannot read its rows, or can again
 //	round a [spread]            a conducts a round to its end, or until a stage begins: see story_round_test.go
 //	epoch b 2                   b switches to a later epoch with the same lists
@@ -52,6 +53,7 @@ import (
 //	expect #1 TEXT              the answer begins so; "pending" for none
 //	expect k=v at a b           what these nodes show of k by themselves; nil for nothing
 //	expect stage a settle       the round that a conducts is in this stage
+//	expect receipt #1 at b      b has the receipt of a pop that has timed out
 //	expect hints none           nobody keeps any
 //	end drifted                 leave out the check at the end of a story that, healed, all is equal and nothing is under way
 
@@ -170,6 +172,8 @@ func (s *stage) onNode(word string, a *actor, f []string) error {
 		s.step(a, "takes over", func(p *Partition) { p.TakeOver(s.now) })
 	case "bad", "good":
 		a.unread = word == "bad"
+	case "cold", "warm":
+		a.cold = func([]byte) bool { return word == "cold" }
 	case "epoch":
 		r, err := s.ringOf(ring.Epoch(number(f[0])), s.ring.Replicas(), nil)
 		if err != nil {
@@ -179,6 +183,8 @@ func (s *stage) onNode(word string, a *actor, f []string) error {
 		s.step(a, fmt.Sprintf("goes to epoch %d", r.Epoch()), func(p *Partition) { p.SwitchRing(s.now, r) })
 	case "move":
 		return s.moves(a, f)
+	case "load":
+		return s.beginLoad(a)
 	case "round":
 		return s.round(a, f)
 	case "serve", "shrink", "served":
@@ -407,6 +413,8 @@ func (s *stage) expect(text string) error {
 		return s.expectRole(f)
 	case "entries":
 		return s.expectEntries(f)
+	case "receipt":
+		return s.expectReceipt(f)
 	case "doubts":
 		return s.expectDoubts(f)
 	}

@@ -121,6 +121,10 @@ func (s *stage) noteWrites(v *visit, writes []object.Write) {
 			v.note("stores its mark")
 			continue
 		}
+		if w.End != nil {
+			v.note("deletes a range")
+			continue
+		}
 		key, verb := w.Key, "stores "
 		if target, ok := object.ParseHintPrefix(w.Key); ok && w.Key[0] == object.SpaceHint {
 			key = w.Key[len(object.AppendHintPrefix(nil, target)):]

@@ -6,12 +6,35 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/rondokv/rondo/cluster/receipt"
 	"github.com/rondokv/rondo/cluster/wire"
 )
 
 // unrepeatable reports whether the server would route the operation through the register, although it has one key.
 func (op *storyOp) unrepeatable() bool {
 	return slices.ContainsFunc(op.verbs, func(v []string) bool { return slices.Contains([]string{"INCR", "HBUMP", "SETNX", "APPEND"}, v[0]) })
+}
+
+// WantsReceipt implements Recoverable.
+func (op *storyOp) WantsReceipt() bool { return op.s.upgraded && strings.HasPrefix(op.text, "POP ") }
+
+// expectReceipt checks that a node can tell the client's node the reply of a write whose primary has failed.
+func (s *stage) expectReceipt(f []string) error {
+	a, err := s.node(f[2])
+	if err != nil {
+		return err
+	}
+	r := s.requests[number(strings.TrimPrefix(f[0], "#"))-1].r
+	timeout, ok := errors.AsType[*TimeoutError](r.Err)
+	if !ok {
+		return fmt.Errorf("%s has not timed out", f[0])
+	}
+	found, verdict := a.receipts.Find(receipt.NameOf(0, timeout.Attempt.Origin), timeout.Attempt.After)
+	if verdict != receipt.Found {
+		return fmt.Errorf("%s lacks the receipt", a.name)
+	}
+	s.say("%s knows the reply: %s", a.name, found.Reply)
+	return nil
 }
 
 // resend sends a transaction that has timed out again, as the recovery does. The repeat gets the next number.

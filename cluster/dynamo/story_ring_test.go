@@ -14,6 +14,8 @@ import (
 //
 //	plan copying abc>cde        the next epoch, in which the partition moves from a, b, c to c, d, e; nobody lives in it yet
 //	plan copying abc>cde lossy  the same, of a plan that accepts the loss of data
+//	plan copying abc>cde load   the same, in which the new owners only load
+//	load d                      d begins a load, and gets no further
 //	plan reading abc>cde        reads are of the new owners
 //	plan stable cde             it has moved
 //	plan stable cde elsewhere   the next epoch changes nothing of this partition
@@ -42,6 +44,7 @@ func (s *stage) plan(f []string) error {
 	d := &ring.Document{
 		Version: ring.DocumentVersion, Cluster: "aa", Name: "story", Epoch: s.ring.Epoch() + 1, Parent: ring.Hash{1},
 		Replicas: len(from), Slots: ring.Slots / storyPartitions, Stage: st, Voters: []ring.NodeID{1},
+		Loading: slices.Contains(f, "load"),
 	}
 	for _, m := range s.ring.Members() {
 		d.Members = append(d.Members, ring.Member{Node: m})
@@ -66,6 +69,11 @@ func (s *stage) plan(f []string) error {
 	}
 	s.ring, s.moving = r, f[1]
 	return nil
+}
+
+func (s *stage) beginLoad(a *actor) (err error) {
+	s.step(a, "begins to load", func(p *Partition) { _, err = p.Load.Begin(s.now) })
+	return err
 }
 
 // planWithout makes the ring of the next epoch, which a node has left. All partitions get the list of the story's.
