@@ -145,7 +145,7 @@ func (c *call) answered(inTime bool) {
 }
 
 // slowed reports that the core may hold the answer back for a slow disk, as it does for operations that begin again under another
-// ring, or after an owner has refused them. A real driver answers these with a timeout.
+// ring, after an owner has refused them, or after a wait for a locked key. A real driver answers these with a timeout.
 func (c *call) slowed() bool { return c.node.slowUntil > c.rec.invoked && c.waitsForDisk() }
 
 // waitsForDisk reports that the answer may wait for a sync, whatever its deadline. The only replica of a key always waits so. Usually its
@@ -153,7 +153,11 @@ func (c *call) slowed() bool { return c.node.slowUntil > c.rec.invoked && c.wait
 func (c *call) waitsForDisk() bool {
 	w := c.node.w
 	k := &w.keys[c.rec.commands[0].key]
-	return k.moved || c.node.standsIn > c.rec.invoked || k.replicas == 1 && w.plan.register.spans
+	if k.moved || c.node.standsIn > c.rec.invoked || k.replicas == 1 && w.plan.register.spans {
+		return true
+	}
+	// A weak write may begin again after a transaction. If it then changes nothing, its answer is like that of a read of this node's rows.
+	return w.plan.register.used && c.rec.write && len(c.rec.evaluations) == 0 && w.readNeed(c.rec, c.rec.commands[0].key) == 1
 }
 
 // slack is how late an answer may be.

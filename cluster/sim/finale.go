@@ -373,6 +373,7 @@ func (n *node) canonical(key int) (rows []byte, digest uint64) {
 	digest = k.Digest(n.w.secret)
 	r := &k.Row
 	r.StripLocal()
+	clear := object.MaxOf(k.Database, r.Tombstone) // it covers this replica's rows, even if another replica has purged it
 	n.w.keys[key].without(r)
 	if !k.Database.Before(r.Tombstone) {
 		r.Tombstone = object.Stamp{}
@@ -380,7 +381,6 @@ func (n *node) canonical(key int) (rows []byte, digest uint64) {
 	if !k.Database.Before(r.Expiry.Stamp) {
 		r.Expiry = object.Expiry{}
 	}
-	clear := object.MaxOf(k.Database, r.Tombstone)
 	if !clear.Before(r.Value.Stamp) {
 		r.Value = object.Value{}
 	}

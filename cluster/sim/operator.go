@@ -22,7 +22,6 @@ type operator struct {
 // scheduleOrders lets the operator begin.
 func (w *world) scheduleOrders() {
 	if w.plan.rings.changes {
-		w.orders = newRNG(w.seed, drawOrders)
 		relabeller{w, newRNG(w.seed, drawLabels)}.start()
 		parties{w, newRNG(w.seed, drawParties+1)}.toggle()
 		w.after(w.orders.around(w.plan.rings.every), nil, w.order)

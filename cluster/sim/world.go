@@ -108,6 +108,7 @@ func Run(seed uint64, c Config) (res Result) {
 func newWorld(seed uint64, c Config) *world {
 	w := &world{seed: seed, plan: drawPlanOf(seed, c), network: newRNG(seed, drawNetwork), disk: newRNG(seed, drawDisk)}
 	w.trace, w.questions = newTrace(c.Trace), newRNG(seed, drawRecovery+2)
+	w.orders = newRNG(seed, drawOrders)
 	w.opsLeft, w.chaser = w.plan.ops, transactor{w, newRNG(seed, drawRegister+3)}
 	if w.plan.disks {
 		w.disks = &diskFaults{w: w, r: newRNG(seed, drawDisks)}
