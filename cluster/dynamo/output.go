@@ -30,6 +30,8 @@ type output struct {
 	stats   *Stats
 	order   *sequencer // nil unless a long write is under way
 	embargo *embargo   // nil until this node has cast a decisive vote
+
+	removals *removals // nil unless the receipt of a pop may be at this node only
 }
 
 // step is how far the present step is.
@@ -161,7 +163,7 @@ func (o *output) send(to object.NodeID, m wire.Message) {
 
 // emit gives the driver a message that has passed the sequencer.
 func (o *output) emit(e Envelope) {
-	kept := o.embargo.keeps(e, o.durable, o.applied)
+	kept := o.removals.keeps(e, o.applied) || o.embargo.keeps(e, o.durable, o.applied)
 	if !kept {
 		o.ready.Messages = append(o.ready.Messages, e)
 	}
@@ -186,7 +188,8 @@ func (o *output) sendDurable(to object.NodeID, m wire.Message) {
 }
 
 func (o *output) event(e Event) {
-	if errors.Is(e.Err, object.ErrUnreachable) { // that is no damage, and the tier reports its outage once
+	// Neither is damage. The tier reports its outage once, and a transfer replaces the rows of an unfinished load.
+	if errors.Is(e.Err, object.ErrUnreachable) || errors.Is(e.Err, errHalfLoaded) {
 		return
 	}
 	if e.Kind == EventCorrupt {
@@ -223,6 +226,7 @@ func (o *output) dropBatch() bool {
 	o.held.dropFrom(o.applied)
 	o.applied--
 	o.embargo.dropAfter(o.applied)
+	o.removals.dropAfter(o.applied)
 	r := o.ready
 	o.opts.Elements.Forget(r.Writes)
 	r.Writes, r.Counts, r.Clears, r.Hints, r.Batch, r.Sync = r.Writes[:0], r.Counts[:0], 0, r.Hints[:0], 0, false

@@ -121,7 +121,11 @@ func (p *Partition) receiveOfRegister(now Time, from object.NodeID, m wire.Messa
 
 // receiveWriteReply passes an ack to the role that sent the rows.
 func (p *Partition) receiveWriteReply(now Time, from object.NodeID, m *wire.WriteReply) {
-	if m.Asker == p.opts.Inc && !p.hints.replayed(now, from, m) && !p.transfers.pushed(now, from, m) {
+	if m.Asker != p.opts.Inc {
+		return
+	}
+	p.out.endRemovals(func(pop removal) bool { return pop.write.ID == m.ID })
+	if !p.hints.replayed(now, from, m) && !p.transfers.pushed(now, from, m) {
 		p.coord.receiveWriteReply(now, from, m)
 	}
 }

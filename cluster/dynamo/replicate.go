@@ -25,9 +25,7 @@ func (co *coordinator) sendRows(now Time, op *operation, reason wire.Reason, row
 		m = writeOf(m.Header, e.Entry)
 		co.opts.keepReceipt(m)
 	} else if reason == wire.ReasonClient && op.req != nil {
-		m.Receipt, m.Guarded = op.req.receipt(), op.blind && guardOf(co.env, op) != wire.GuardNone
-		m.Frees = !op.req.exec.addsData() && co.upgraded()
-		co.opts.keepReceipt(m)
+		op.completeWrite(now, co.env, m)
 	}
 	op.replicate.sent, op.reissue.waits = m, false
 	op.replicate.covered = 1 << op.replica(op.self)
@@ -67,6 +65,24 @@ func (co *coordinator) sendRows(now Time, op *operation, reason wire.Reason, row
 		return
 	}
 	co.ownWhenDurable(now, held{op: op.id, phase: awaiting, attempt: op.replicate.attempt})
+}
+
+// completeWrite adds what replicas need to know of a client's plain write.
+func (op *operation) completeWrite(now Time, en *env, m *wire.Write) {
+	m.Receipt, m.Guarded = op.req.receipt(), op.blind && guardOf(en, op) != wire.GuardNone
+	m.Frees = !op.req.exec.addsData() && en.upgraded()
+	en.opts.keepReceipt(m)
+	if op.blind || en.single {
+		return
+	}
+	weak := !isStrictMajority(op.req.WriteLevel, en.place.most())
+	if weak && !op.replicate.countsShown {
+		m.Rows = en.out.removals.without(m.Rows)
+	}
+	// Only pops and overwrites have receipts. An overwrite has its receipt only at QUORUM, and changes no list.
+	if m.Receipt != nil && (weak || slices.ContainsFunc(m.Rows, isListElement)) {
+		en.out.watchRemoval(now, m, op.deadline-now)
+	}
 }
 
 // holds reports whether node i replied with the rows that the answer shows, of all keys that are sent.

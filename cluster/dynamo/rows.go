@@ -88,7 +88,7 @@ func (en *env) loadView(x *Execution, s *rows.Scratch, slot object.Slot, rs *obj
 	if from == fromHints {
 		return en.store.LoadHints(x.View.Keys, s, slot, rs, rows.Hints{Replicas: en.place.ids, FirstSlot: en.place.firstSlot})
 	}
-	if en.halfLoaded { // a recovery has made this node an owner
+	if en.halfLoaded { // a recovery has made this node an owner, or the plan has gone on without its load
 		return errHalfLoaded
 	}
 	return en.store.Load(x.View.Keys, s, slot, rs)

@@ -112,8 +112,10 @@ func (co *coordinator) nodeDied(now Time, op *operation, node object.NodeID) {
 // node that comes back: hints wait for it.
 func (p *Partition) NextTimer() (Time, bool) {
 	at := p.agenda.timer
-	if replay := p.hints.replayAt(); replay != 0 && (at == 0 || replay < at) {
-		at = replay
+	for _, other := range [...]Time{p.hints.replayAt(), p.out.removals.dueAt()} {
+		if other != 0 && (at == 0 || other < at) {
+			at = other
+		}
 	}
 	return at, at != 0
 }
@@ -174,6 +176,7 @@ func (op *operation) due() Time {
 func (p *Partition) Tick(now Time) {
 	p.beginStep()
 	p.coord.ops.forEach(work{kind: workTick}, func(op *operation) bool { return op.due() <= now })
+	p.out.tickRemovals(now)
 	p.hints.tick(now)
 	p.claim.tick(now)
 	if p.voter.tick(now) {

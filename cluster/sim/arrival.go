@@ -18,8 +18,6 @@ func (a arrival) note(m wire.Message) {
 	switch m := m.(type) {
 	case *wire.Compare, *wire.Fetch:
 		a.noteLeftOut()
-	case *wire.Fetched:
-		a.noteRepairedPops(m)
 	case *wire.ForwardReply:
 		if m.Status == wire.StatusUnable || m.Status == wire.StatusUnreachable {
 			a.to.standsIn = a.to.w.now
@@ -47,20 +45,6 @@ func (a arrival) noteLeftOut() {
 		})
 		if why := w.keys[key].forget(&was, &is); why != "" {
 			w.fail("I29 forgets", key, "node %d leaves %s out of a move, which is alive", n.index, why)
-		}
-	}
-}
-
-// noteRepairedPops marks the unanswered operations whose removals a page of a repair takes from their primary, in the same life.
-func (a arrival) noteRepairedPops(page *wire.Fetched) {
-	w := a.to.w
-	for i := range page.Rows {
-		var e object.ElementRow
-		if r := &page.Rows[i]; len(r.Sub) == 0 || e.DecodeRow(r.Bytes) != nil || !e.Tombstone || e.Stamp.Inc != a.from.inc {
-			continue
-		}
-		if id, ok := w.owner[e.Stamp]; ok && w.records[id].outcome == pending && len(w.records[id].decisions) == 0 {
-			w.records[id].repaired = true
 		}
 	}
 }

@@ -5,7 +5,6 @@ import (
 	"encoding/binary"
 	"slices"
 
-	"github.com/rondokv/rondo/cluster/internal/recovery"
 	"github.com/rondokv/rondo/engine/object"
 )
 
@@ -161,10 +160,7 @@ func (w *world) checkQueueEnd(rec *record, i int) {
 			cleared = true
 		case t.command().verb == verbPop && t.rec.outcome == succeeded:
 			told[t.rec.popped(t.i)] = t.rec
-		}
-		// A pop outside the register loses its element if only a repair has spread the removal: see docs/design/replication.md.
-		lost := t.rec.repaired && slices.Contains(t.rec.decisions, recovery.PopRenewed)
-		if t.command().verb == verbPop && t.rec.outcome != refused && (t.rec.outcome != succeeded || lost) {
+		case t.command().verb == verbPop:
 			for _, token := range t.rec.gone[t.i] {
 				taken[token] = true
 			}

@@ -47,7 +47,6 @@ type record struct {
 	transacts bool                // the setting plain-transactions is off for it
 	covered   bool                // its recovery has made a repeat or a renewal
 	decisions []recovery.Decision // of its recovery
-	repaired  bool                // a repair has copied a removal of it, without the receipt, before its primary failed
 	batchKeys []int               // the keys of its latest batch over several slots
 
 	// What the whole world knows of it beside.

@@ -6,8 +6,8 @@ import (
 	"github.com/rondokv/rondo/cluster/ring"
 )
 
-// A pop below a majority is no transaction, and can deliver an element twice. Recovery saves the element, unless a repair has copied the
-// removal without its receipt before the primary died.
+// A pop below a majority is no transaction, and can deliver an element twice. Recovery saves the element. It relies on the primary, which
+// lets no removal spread before another node has the pop's receipt.
 
 // recoverPop delivers the elements that a pop has taken. If no replica knows of the pop, it undoes the pop, and the call's error becomes
 // transient. It returns false if the call keeps its timeout.
