@@ -165,8 +165,11 @@ func (b *Bucket) List(ctx context.Context, dir string) (all []Entry, err error) 
 
 // Remove implements Store.
 func (b *Bucket) Remove(ctx context.Context, key string) error {
-	if err := b.explain(b.client.RemoveObject(ctx, b.name, b.prefix+key, minio.RemoveObjectOptions{})); !errors.Is(err, ErrAbsent) {
-		return err
+	// Some servers answer NoSuchKey for an absent key. That is confirmed, because the caller may go on to delete the files that the key names.
+	for range 2 {
+		if err := b.explain(b.client.RemoveObject(ctx, b.name, b.prefix+key, minio.RemoveObjectOptions{})); !errors.Is(err, ErrAbsent) {
+			return err
+		}
 	}
 	return nil
 }

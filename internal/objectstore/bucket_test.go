@@ -2,6 +2,8 @@ package objectstore
 
 import (
 	"bytes"
+	"context"
+	"errors"
 	"fmt"
 	"io"
 	"net/http"
@@ -105,5 +107,47 @@ func TestVirtualHost(t *testing.T) {
 	u := must(b.client.PresignedGetObject(t.Context(), b.name, "file", Patience, nil)) // sends no request
 	if u.Host != "bucket.s3.invalid" || u.Path != "/file" {
 		t.Error(u)
+	}
+}
+
+func TestRepliesOfAProxySayNothingAboutKeys(t *testing.T) {
+	t.Parallel()
+	const page = "<!DOCTYPE html>\n<HTML><body>Back soon</body></HTML>"
+	for _, c := range []struct {
+		status int
+		body   string
+	}{{404, "404 page not found\n"}, {404, ""}, {404, page}, {200, page}} {
+		server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+			w.WriteHeader(c.status)
+			_, _ = io.WriteString(w, c.body)
+		}))
+		t.Cleanup(server.Close)
+		b := must(Connect(t.Context(), "s3://bucket", Options{Endpoint: server.URL, Region: "r", AccessKey: "a", SecretKey: "s"}))
+		for name, request := range map[string]func(context.Context) error{
+			"get":    func(ctx context.Context) error { _, err := b.Get(ctx, "key"); return err },
+			"list":   func(ctx context.Context) error { _, err := b.List(ctx, "dir"); return err },
+			"read":   func(ctx context.Context) error { return b.ReadAt(ctx, "key", make([]byte, 1), 0) },
+			"put":    func(ctx context.Context) error { return b.Put(ctx, "key", 1, strings.NewReader("x")) },
+			"remove": func(ctx context.Context) error { return b.Remove(ctx, "key") },
+		} {
+			t.Run(fmt.Sprint(name, c.status), func(t *testing.T) {
+				t.Parallel() // the client library retries some requests
+				if err := request(t.Context()); err == nil || errors.Is(err, ErrAbsent) || c.status == 404 && !IsTransient(err) {
+					t.Errorf("the reply %q gives the error %v", c.body, err)
+				}
+			})
+		}
+	}
+}
+
+func TestRemoveConfirmsThatAKeyIsAbsent(t *testing.T) {
+	var requests atomic.Int64
+	b := must(Connect(t.Context(), "s3://bucket", faultyS3(t, func(*http.Request) (int, string) {
+		requests.Add(1)
+		return http.StatusNotFound, "NoSuchKey"
+	})))
+	check(t, b.Remove(t.Context(), "key"))
+	if requests.Load() != 2 {
+		t.Errorf("%d requests", requests.Load())
 	}
 }

@@ -54,7 +54,7 @@ func Connect(ctx context.Context, location string, o Options) (*Bucket, error) {
 	if err != nil {
 		return nil, err
 	}
-	options := minio.Options{Creds: creds, Secure: endpoint.Scheme == "https", Region: o.Region, Transport: transport, MaxRetries: clientAttempts}
+	options := minio.Options{Creds: creds, Secure: endpoint.Scheme == "https", Region: o.Region, Transport: pageFilter{transport}, MaxRetries: clientAttempts}
 	if o.VirtualHost {
 		options.BucketLookup = minio.BucketLookupDNS
 	}
@@ -197,6 +197,10 @@ func (b *Bucket) explain(err error) error {
 	var reply minio.ErrorResponse
 	if !errors.As(err, &reply) {
 		return explainNetwork(err)
+	}
+	if reply.StatusCode == http.StatusNotFound && reply.XMLName.Local == "" {
+		// The library makes up NoSuchKey or NoSuchBucket for any 404, such as that of a proxy without a route.
+		return TransientError{Cause: errors.New("the reply is not of S3 (status 404): check backup.endpoint")}
 	}
 	code := reply.Code
 	if !goodCode.MatchString(code) {

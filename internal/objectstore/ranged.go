@@ -24,8 +24,6 @@ func (b *Bucket) ReadAt(ctx context.Context, key string, p []byte, offset int64)
 	switch reply := minio.ToErrorResponse(err); {
 	case reply.StatusCode == http.StatusRequestedRangeNotSatisfiable:
 		return ErrShort
-	case reply.Code == minio.NoSuchKey && reply.XMLName.Local == "": // the library gives this code to any 404, such as that of a proxy without a route
-		return TransientError{Cause: errors.New("the reply is not of S3 (status 404): check backup.endpoint")}
 	case err != nil:
 		return b.explain(err)
 	}

@@ -31,7 +31,8 @@ type Entry struct {
 	Modified time.Time // by the clock of the storage
 }
 
-// ErrAbsent reports that the storage works, and has no such key.
+// ErrAbsent reports that the storage works, and has no such key. One such answer can be wrong, as from a misplaced server behind a load
+// balancer, and so can one listing. Ask again before you delete or overwrite anything because of it.
 var ErrAbsent = errors.New("no such file")
 
 // ErrBucketFull reports that the S3 server has no space, or that a quota is used up.

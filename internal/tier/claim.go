@@ -87,7 +87,10 @@ func (c *claim) probe(ctx context.Context, hasStubs bool) error {
 		return nil
 	}
 	r, err := readRecord(ctx, c.objects, c.file.Store)
-	rewrite := errors.Is(err, errBadRecord) || errors.Is(err, errNoRecord) && (!hasStubs || c.force && c.file.Location == c.location)
+	if c.rewritesLocked(err, hasStubs) { // one wrong answer must not overwrite the record of a rival
+		r, err = readRecord(ctx, c.objects, c.file.Store)
+	}
+	rewrite := c.rewritesLocked(err, hasStubs)
 	var problem error
 	switch {
 	case err != nil && !rewrite:
@@ -103,6 +106,11 @@ func (c *claim) probe(ctx context.Context, hasStubs bool) error {
 	}
 	c.publishLocked(func(s *claimState) { s.problem = problem })
 	return nil
+}
+
+// rewritesLocked reports whether a read of the owner record has failed in a way that a new record repairs.
+func (c *claim) rewritesLocked(err error, hasStubs bool) bool {
+	return errors.Is(err, errBadRecord) || errors.Is(err, errNoRecord) && (!hasStubs || c.force && c.file.Location == c.location)
 }
 
 // mayBeRemovedLocked reports whether the cluster may have erased this store. A removed node soon stops again, and must leave no new objects.

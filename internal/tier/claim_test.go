@@ -123,3 +123,43 @@ func TestErasedStoreComesBackOnlyIfItsNodeKeepsRunning(t *testing.T) {
 		n.wantObjects(1)
 	})
 }
+
+// The copy has no stubs, but the original has moved a table since. Each read and each listing of the copy's start in turn finds nothing.
+func TestStaleCopyTakesNoClaimAfterOneNegativeAnswer(t *testing.T) {
+	for skip, hidden := 0, true; hidden; skip++ {
+		withNode(t, func(t *testing.T, n *node) {
+			stale := n.snapshot()
+			n.cold(1, 100_000)
+			pass(2 * time.Minute)
+			n.stop()
+			happened := n.bucket.HideOnce(skip)
+			err := stale.start()
+			hidden = happened()
+			pass(10 * time.Minute)
+			n.wantObjects(1)
+			wantError(t, err, "take-over")
+		})
+	}
+}
+
+// Each read and each listing of a node's life in turn finds nothing.
+func TestOneNegativeAnswerLosesAndLeavesNothing(t *testing.T) {
+	for skip, hidden := 0, true; hidden; skip++ {
+		withNode(t, func(t *testing.T, n *node) {
+			name, content := n.cold(1, 100_000)
+			n.stop()
+			n.bucket.Change("tables/"+n.StoreID()+"/"+n.StoreID(), func([]byte) []byte { return []byte("of an interrupted upload") })
+			happened := n.bucket.HideOnce(skip)
+			must(t, n.start())
+			pass(time.Second) // a hidden owner record is a short outage
+			must(t, n.block(name, content, 0))
+			must(t, n.SetRecall(true))
+			pass(10 * time.Second)
+			must(t, n.block(name, content, 50_000))
+			if left := n.bucket.Keys(""); len(left) > 0 {
+				t.Errorf("after request %d found nothing, the recall has left %q", skip, left)
+			}
+			hidden = happened()
+		})
+	}
+}

@@ -5,6 +5,7 @@
 //   - A stub replaces a table only after the object was stored and read back. Objects never change, and no name is used twice.
 //   - An object is deleted only if no stub below the data directory and no open file names it.
 //   - Only the holder of the claim uploads and deletes, and only below its own store id.
+//   - Nothing is deleted or overwritten because of one negative answer: the read or the listing is repeated first.
 //   - A failed read is ErrUnreachable. It is ErrMissing only if the object is absent while the owner record is readable.
 //
 // The files:

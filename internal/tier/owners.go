@@ -16,8 +16,8 @@ import (
 // Owner is a store that keeps objects in a location.
 type Owner struct {
 	Store   string
-	Node    uint64    // 0 if its record is damaged
-	Renewed time.Time // by the clock of the node
+	Node    uint64    // 0 if its record is unreadable
+	Renewed time.Time // by the clock of the node; zero if its record is unreadable
 }
 
 // record is the owner record: JSON, padded with spaces to recordBytes.
@@ -61,25 +61,45 @@ func (r record) write(ctx context.Context, objects Objects, store string) error 
 
 // Owners lists the stores in a location, sorted by their ids.
 func Owners(ctx context.Context, objects Objects) (owners []Owner, err error) {
-	keys, err := objects.List(ctx, OwnersDir)
+	keys, err := listTwice(ctx, objects, OwnersDir)
 	if err != nil {
 		return nil, err
 	}
-	slices.Sort(keys)
 	for _, key := range keys {
 		store := path.Base(key)
 		if _, ok := parseObjectID(store); !ok {
 			continue
 		}
 		r, err := readRecord(ctx, objects, store)
-		switch {
-		case err == nil || errors.Is(err, errBadRecord):
-			owners = append(owners, Owner{Store: store, Node: r.Node, Renewed: r.Renewed})
-		case !errors.Is(err, errNoRecord):
+		if errors.Is(err, errNoRecord) || errors.Is(err, errBadRecord) { // one such answer can be wrong
+			r, err = readRecord(ctx, objects, store)
+		}
+		if errors.Is(err, errNoRecord) {
+			var now []string
+			now, err = listTwice(ctx, objects, OwnersDir)
+			if err == nil && !slices.Contains(now, key) {
+				continue // it was erased meanwhile
+			}
+		}
+		if err != nil && !errors.Is(err, errBadRecord) {
 			return nil, err
 		}
+		owners = append(owners, Owner{Store: store, Node: r.Node, Renewed: r.Renewed})
 	}
 	return owners, nil
+}
+
+// listTwice returns the sorted keys of two listings. A key that one listing omits would hide a store, or outlive its owner record.
+func listTwice(ctx context.Context, objects Objects, dir string) (all []string, err error) {
+	for range 2 {
+		keys, err := objects.List(ctx, dir)
+		if err != nil {
+			return nil, err
+		}
+		all = append(all, keys...)
+	}
+	slices.Sort(all)
+	return slices.Compact(all), nil
 }
 
 // Erase deletes all objects of a store. It deletes the owner record last, so that an interrupted call can be repeated.
@@ -100,7 +120,7 @@ func Erase(ctx context.Context, objects Objects, store string) error {
 
 // listObjects ignores keys that this package would not have made.
 func listObjects(ctx context.Context, objects Objects, store string) (map[ObjectID]bool, error) {
-	keys, err := objects.List(ctx, tablesDir(store))
+	keys, err := listTwice(ctx, objects, tablesDir(store))
 	all := make(map[ObjectID]bool, len(keys))
 	for _, key := range keys {
 		if id, ok := parseObjectID(path.Base(key)); ok {

@@ -109,7 +109,7 @@ func (r *Repository) download(ctx context.Context, f storedFile, w io.Writer, pr
 		return err
 	}
 	key := fileKey(f.name)
-	body, err := r.store.Get(ctx, key)
+	body, err := get(ctx, r.store, key)
 	if errors.Is(err, objectstore.ErrAbsent) {
 		return &damageError{key, isMissing}
 	} else if err != nil {

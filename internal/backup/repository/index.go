@@ -90,8 +90,16 @@ func decodeIndex(b Backup, key string, text []byte) (*index, error) {
 	return newIndex(b, m)
 }
 
-// readIndex reads the plan or the manifest of a member.
+// readIndex reads the plan or the manifest of a member. It confirms damage by a second read.
 func (r *Repository) readIndex(ctx context.Context, b Backup, node object.NodeID, suffix string) (*index, error) {
+	x, err := r.readIndexOnce(ctx, b, node, suffix)
+	if errors.Is(err, ErrDamaged) {
+		return r.readIndexOnce(ctx, b, node, suffix)
+	}
+	return x, err
+}
+
+func (r *Repository) readIndexOnce(ctx context.Context, b Backup, node object.NodeID, suffix string) (*index, error) {
 	key := b.nodeKey(node, suffix)
 	text, err := r.read(ctx, key)
 	if err != nil {

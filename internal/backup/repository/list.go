@@ -23,6 +23,11 @@ type stored struct {
 	busy    bool // a member is at work, and may still write the record of a finished backup again
 }
 
+// lists reports whether the listing has shown a key.
+func (s *stored) lists(key string) bool {
+	return slices.ContainsFunc(s.entries, func(e objectstore.Entry) bool { return e.Key == key })
+}
+
 // List returns all backups, oldest first.
 func (r *Repository) List(ctx context.Context) ([]Backup, error) {
 	all, err := r.scan(ctx, time.Now())

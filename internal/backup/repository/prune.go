@@ -104,7 +104,7 @@ func (r *Repository) planPrune(ctx context.Context, p Policy, now time.Time) (pl
 	if err != nil {
 		return plan, err
 	}
-	doomed := p.selects(all, now)
+	doomed, named := p.selects(all, now), map[*stored]bool{}
 	for _, name := range p.Names {
 		s, err := r.find(all, name)
 		if err != nil {
@@ -113,11 +113,16 @@ func (r *Repository) planPrune(ctx context.Context, p Policy, now time.Time) (pl
 		if s.busy {
 			return plan, fmt.Errorf("the backup %s is running: it can be deleted when it ends, or 2 minutes after its node has died", s.Name)
 		}
-		doomed[s] = true
+		named[s] = true
 	}
 	used := map[string]bool{}
 	for _, s := range all {
-		if doomed[s] {
+		// Only a prune deletes this record, and no other prune is running.
+		if key := s.key(finishedName); !s.Finished && s.Damage == "" && s.lists(key) && !named[s] {
+			return plan, fmt.Errorf("nothing was deleted, because %s lists %s but does not return it: run the prune again. Name %s to delete that backup",
+				r.location, key, s.Ref())
+		}
+		if doomed[s] || named[s] {
 			plan.addBackup(s)
 			continue
 		}
@@ -170,8 +175,9 @@ func (r *Repository) addUsed(ctx context.Context, s *stored, used map[string]boo
 		if errors.Is(err, objectstore.ErrAbsent) || errors.Is(err, ErrDamaged) && s.Finished {
 			x, err = r.readIndex(ctx, s.Backup, node, manifestSuffix)
 		}
+		written := s.lists(s.nodeKey(node, planSuffix)) || s.lists(s.nodeKey(node, manifestSuffix))
 		switch {
-		case errors.Is(err, objectstore.ErrAbsent) && s.Finished:
+		case errors.Is(err, objectstore.ErrAbsent) && (s.Finished || written):
 			return &damageError{s.nodeKey(node, manifestSuffix), isMissing}
 		case errors.Is(err, objectstore.ErrAbsent):
 			continue // the member will wait for this prune

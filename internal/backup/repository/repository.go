@@ -76,7 +76,16 @@ func Open(ctx context.Context, location string, o Options) (*Repository, error) 
 	if _, err := r.version(ctx); err != nil {
 		return nil, err
 	}
+	r.requireMount()
 	return r, nil
+}
+
+// requireMount makes all later requests fail while a directory is not mounted. An empty mount point would list no backups.
+func (r *Repository) requireMount() {
+	if d, ok := r.store.(objectstore.Directory); ok {
+		d.Marker = versionKey
+		r.store = d
+	}
 }
 
 // Create is like Open, but makes the repository if there is none. It makes neither a bucket nor the parent of a directory, which may
@@ -95,6 +104,7 @@ func Create(ctx context.Context, location string, o Options) (*Repository, error
 	if err := r.prepare(ctx); err != nil {
 		return nil, err
 	}
+	r.requireMount()
 	return r, nil
 }
 
@@ -109,7 +119,15 @@ func (r *Repository) prepare(ctx context.Context) error {
 		want = encryptedVersion
 	}
 	switch version, err := r.version(ctx); {
-	case errors.Is(err, ErrNoRepository):
+	case errors.Is(err, ErrNoRepository): // a new version could turn off the encryption of an existing repository
+		all, err := r.scan(ctx, time.Now())
+		if err != nil {
+			return err
+		}
+		if len(all) > 0 {
+			return fmt.Errorf("the repository %s has backups, but its %s was not found: try again. If the file was deleted, put it back with "+
+				"the text {\"version\":%d}, or version %d if the backups are encrypted", r.location, versionKey, plainVersion, encryptedVersion)
+		}
 	case err != nil || version == want:
 		return err
 	case version == encryptedVersion:

@@ -2,10 +2,13 @@ package repository
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"io"
+	"maps"
+	"slices"
 
 	"golang.org/x/sync/errgroup"
 
@@ -35,8 +38,18 @@ func each[T any](ctx context.Context, items []T, do func(context.Context, T) err
 	return ctx.Err()
 }
 
-func readOnce(ctx context.Context, s objectstore.Store, key string) ([]byte, error) {
+// get returns objectstore.ErrAbsent only if the storage says so twice.
+func get(ctx context.Context, s objectstore.Store, key string) (io.ReadCloser, error) {
 	body, err := s.Get(ctx, key)
+	if errors.Is(err, objectstore.ErrAbsent) {
+		return s.Get(ctx, key)
+	}
+	return body, err
+}
+
+// readOnce does not retry after a failure.
+func readOnce(ctx context.Context, s objectstore.Store, key string) ([]byte, error) {
+	body, err := get(ctx, s, key)
 	if err != nil {
 		return nil, err
 	}
@@ -53,7 +66,23 @@ func (r *Repository) write(ctx context.Context, key string, b []byte) error {
 	return r.failed("write", key, objectstore.Retry(ctx, func() error { return r.store.Put(ctx, key, int64(len(b)), bytes.NewReader(b)) }))
 }
 
-func (r *Repository) list(ctx context.Context, dir string) (all []objectstore.Entry, err error) {
+// list omits a key only if two listings omit it.
+func (r *Repository) list(ctx context.Context, dir string) ([]objectstore.Entry, error) {
+	byKey := map[string]objectstore.Entry{}
+	for range 2 {
+		entries, err := r.listOnce(ctx, dir)
+		if err != nil {
+			return nil, err
+		}
+		for _, e := range entries {
+			byKey[e.Key] = e
+		}
+	}
+	return slices.SortedFunc(maps.Values(byKey), func(a, b objectstore.Entry) int { return cmp.Compare(a.Key, b.Key) }), nil
+}
+
+// listOnce is for callers to whom an omitted key does no harm.
+func (r *Repository) listOnce(ctx context.Context, dir string) (all []objectstore.Entry, err error) {
 	err = objectstore.Retry(ctx, func() (err error) { all, err = r.store.List(ctx, dir); return err })
 	return all, r.failed("list", dir, err)
 }

@@ -78,7 +78,7 @@ func TestLinksDoNotLeadOutOfADirectory(t *testing.T) {
 }
 
 func TestOpenRetries(t *testing.T) {
-	failures := []error{objectstore.TransientError{Cause: errors.New("lost")}, nil}
+	failures := []error{objectstore.TransientError{Cause: errors.New("lost")}, nil, nil}
 	r := inMemory().with(func(_, _ string) (err error) {
 		err, failures = failures[0], failures[1:]
 		return err

@@ -254,9 +254,9 @@ func (u *Upload) finish(ctx context.Context) (finished bool, err error) {
 	return err == nil, err
 }
 
-// files returns the sizes of all stored files, by name.
+// files returns the sizes of all stored files, by name. A file that the listing omits is only uploaded again, or left to the next prune.
 func (r *Repository) files(ctx context.Context) (map[string]int64, error) {
-	entries, err := r.list(ctx, filesDir)
+	entries, err := r.listOnce(ctx, filesDir)
 	sizes := make(map[string]int64, len(entries))
 	for _, e := range entries {
 		if sum := filepath.Base(e.Key); goodSum.MatchString(sum) && e.Key == fileKey(sum) {

@@ -127,6 +127,9 @@ func (r *Repository) addUser(ctx context.Context, byName map[string]*use, s *sto
 // check reads a file, and notes its damage.
 func (r *Repository) check(ctx context.Context, u *use, progress *meter) error {
 	err := objectstore.Retry(ctx, func() error { return r.download(ctx, u.file, io.Discard, progress) })
+	if errors.Is(err, ErrDamaged) { // perhaps on its way. A mark ends the protection of the last whole backup
+		err = objectstore.Retry(ctx, func() error { return r.download(ctx, u.file, io.Discard, new(meter)) })
+	}
 	switch {
 	case errors.Is(err, ErrDamaged):
 		u.damage = err

@@ -144,6 +144,9 @@ func (e *Eraser) erase(ctx context.Context, pending []departure) (left []departu
 		switch v {
 		case doubtful:
 			e.logKept(p.Node, "a copy of the cluster may use them")
+		case unreadable:
+			e.logKept(p.Node, "an owner record in the location is unreadable")
+			done = time.Since(p.Seen) > longestAfterlife // a running node rewrites its record long before that
 		case unused:
 			done = e.eraseStore(ctx, p.Node, store)
 		}

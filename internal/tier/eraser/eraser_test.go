@@ -127,6 +127,21 @@ func TestStories(t *testing.T) {
 		{"recovered", 0, func(w *world) { w.adopt(ring.Recover(w.doc, []ring.NodeID{1, 2}, storeID(2))); w.finish() }},
 		{"twin of the removed node", 0, func(w *world) { w.renew(14, 4); w.change(remove) }},
 		{"twin of this node", 0, func(w *world) { w.renew(11, 1); w.change(remove) }},
+		{"twin with a damaged record", 0, func(w *world) {
+			w.objects.Change("owners/"+storeID(14), func([]byte) []byte { return make([]byte, 256) })
+			w.change(remove)
+		}},
+		{"twin whose record is listed but not found", 0, func(w *world) {
+			w.renew(14, 4)
+			w.objects.Hide(func(key string) bool { return key == "owners/"+storeID(14) })
+			w.change(remove)
+		}},
+		{"a record is damaged for a while", 4, func(w *world) {
+			w.objects.Change("owners/"+storeID(9), func([]byte) []byte { return make([]byte, 256) })
+			w.change(remove)
+			w.keepRunning(2, 10)
+			w.renew(9, 9)
+		}},
 		{"runs for a while", 4, func(w *world) { w.change(remove); w.keepRunning(4, 30); w.wantErased(0) }},
 		{"runs for hours", 0, func(w *world) { w.change(remove); w.keepRunning(4, 120) }},
 		{"missed epochs", 0, func(w *world) {
@@ -161,5 +176,27 @@ func TestStories(t *testing.T) {
 				w.wantErased(c.erased)
 			})
 		})
+	}
+}
+
+// Each read and each listing in turn finds nothing.
+func TestOneNegativeAnswerChangesNoVerdict(t *testing.T) {
+	for _, twin := range []bool{true, false} {
+		for skip, hidden := 0, true; hidden; skip++ {
+			synctest.Test(t, func(t *testing.T) {
+				w, erased := newWorld(t), 4
+				if twin {
+					w.renew(14, 4)
+					erased = 0
+				}
+				<-time.After(tier.IdleAfter)
+				happened := w.objects.HideOnce(skip)
+				w.change(ring.Change{Kind: ring.Remove, ID: 4})
+				<-time.After(10 * time.Minute)
+				w.stop()
+				w.wantErased(erased)
+				hidden = happened()
+			})
+		}
 	}
 }

@@ -1,6 +1,7 @@
 package eraser
 
 import (
+	"slices"
 	"time"
 
 	"github.com/rondokv/rondo/cluster/ring"
@@ -34,16 +35,20 @@ const (
 	absent verdict = iota // the location has no store of the node
 	running
 	doubtful
+	unreadable // the owner of some store is unknown
 	unused
 )
 
 // judge decides on the store of a former member. Two restores of one backup can have the same node ids, so an id with two stores is doubtful.
+// A store with an unreadable record may be that second store.
 func (d departure) judge(self ring.NodeID, owners []tier.Owner) (v verdict, store string) {
 	byNode := map[ring.NodeID][]tier.Owner{}
 	for _, o := range owners {
 		byNode[ring.NodeID(o.Node)] = append(byNode[ring.NodeID(o.Node)], o)
 	}
 	switch found := byNode[d.Node]; {
+	case slices.ContainsFunc(owners, func(o tier.Owner) bool { return o.Renewed.IsZero() }):
+		return unreadable, ""
 	case len(found) == 0:
 		return absent, ""
 	case len(found) > 1, len(byNode[self]) > 1, found[0].Renewed.Sub(d.Seen) > longestAfterlife:

@@ -17,6 +17,7 @@ type Objects struct {
 	all     map[string][]byte
 	failure error
 	reads   int64
+	hides   func(key string) bool
 }
 
 // New returns an empty bucket.
@@ -28,6 +29,25 @@ func (o *Objects) Fail(err error) {
 	defer o.mu.Unlock()
 	o.failure = err
 }
+
+// Hide makes a read or a listing find nothing if hides returns true for its key or directory. Calls of hides do not overlap. nil ends that.
+func (o *Objects) Hide(hides func(key string) bool) {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	o.hides = hides
+}
+
+// HideOnce hides the result of one read or listing: the request after skip others. The function reports whether that has happened.
+func (o *Objects) HideOnce(skip int) (happened func() bool) {
+	o.Hide(func(string) bool { skip--; return skip == -1 })
+	return func() bool {
+		o.mu.Lock()
+		defer o.mu.Unlock()
+		return skip < 0
+	}
+}
+
+func (o *Objects) hiddenLocked(key string) bool { return o.hides != nil && o.hides(key) }
 
 // Reads returns how many reads were requested, also in vain.
 func (o *Objects) Reads() int64 {
@@ -91,7 +111,7 @@ func (o *Objects) ReadAt(_ context.Context, key string, p []byte, offset int64) 
 	if o.failure != nil {
 		return o.failure
 	}
-	if offset+int64(len(p)) > int64(len(o.all[key])) {
+	if o.hiddenLocked(key) || offset+int64(len(p)) > int64(len(o.all[key])) {
 		return tier.ErrMissing
 	}
 	copy(p, o.all[key][offset:])
@@ -100,7 +120,13 @@ func (o *Objects) ReadAt(_ context.Context, key string, p []byte, offset int64) 
 
 // List implements tier.Objects.
 func (o *Objects) List(_ context.Context, dir string) ([]string, error) {
-	return o.Keys(dir), o.fault()
+	keys := o.Keys(dir)
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	if o.hiddenLocked(dir) {
+		keys = nil
+	}
+	return keys, o.failure
 }
 
 // Remove implements tier.Objects.
