@@ -78,12 +78,12 @@ func (r *ringRestore) run(ctx context.Context, req adminapi.RestoreRequest) erro
 		return err
 	}
 	r.id, r.reshaped = p.ID, p.Reshaped
-	text := fmt.Sprintf("Restoring %s, made at %s.\n", p.Name, p.Began.Format(time.RFC3339))
-	for _, w := range p.Warnings {
-		text += "Warning: " + w + ".\n"
-	}
+	text := fmt.Sprintf("Restoring %s, made at %s.\n", p.Name, p.Began.Format(time.RFC3339)) + restoreWarnings(p.Warnings)
 	if err = r.print(nil, text); err == nil {
 		p.Nodes, err = r.download(ctx)
+	}
+	if err == nil {
+		err = r.print(nil, restoreWarnings(addNodeWarnings(p)))
 	}
 	if err == nil {
 		_, _, err = r.post(ctx, adminapi.RestoreRequest{Step: adminapi.RestoreCheck})
@@ -109,6 +109,26 @@ func (r *ringRestore) run(ctx context.Context, req adminapi.RestoreRequest) erro
 		return err
 	}
 	return r.print(append(body, '\n'), restoreTable(p, r.nodeNames(ctx)))
+}
+
+// addNodeWarnings adds the warnings of the nodes to those of the whole restore, each once, and returns the added warnings.
+func addNodeWarnings(p *adminapi.RestoreStatus) []string {
+	before := len(p.Warnings)
+	for _, l := range p.Nodes {
+		for _, w := range l.Warnings {
+			if !slices.Contains(p.Warnings, w) {
+				p.Warnings = append(p.Warnings, w)
+			}
+		}
+	}
+	return p.Warnings[before:]
+}
+
+func restoreWarnings(warnings []string) (text string) {
+	for _, w := range warnings {
+		text += "Warning: " + w + ".\n"
+	}
+	return text
 }
 
 const finishAdvice = "For each node that still has its old id in rondo admin node list, run: rondo admin restore --finish --addr NODE. " +

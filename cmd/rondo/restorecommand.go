@@ -206,5 +206,5 @@ func restoredText(dir string, r *backup.Restored) string {
 		}
 	}
 	b.WriteString("If its certificate in peer-tls names a node id, it needs a certificate for the new id.\n")
-	return b.String()
+	return b.String() + restoreWarnings(r.Warnings)
 }

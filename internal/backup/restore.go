@@ -36,6 +36,8 @@ type Restoring struct {
 	Forget []string
 	// Check may refuse the restored store; it may be nil.
 	Check func(*engine.Store) error
+	// CheckRing may refuse the restored ring, or return warnings; it may be nil. It is not called for a backup without a ring.
+	CheckRing func(*engine.Store, *founding.Document) (warnings []string, err error)
 	// Progress is told how many bytes of all are in place.
 	Progress func(done, all int64)
 }
@@ -45,7 +47,8 @@ type Restored struct {
 	Node     object.NodeID
 	Ring     *founding.Document // nil: it will make one of its own
 	Manifest *Manifest
-	Renamed  bool // the ring has another name than in the backup, and does not dial the old addresses
+	Renamed  bool     // the ring has another name than in the backup, and does not dial the old addresses
+	Warnings []string // of Restoring.CheckRing
 
 	ids map[object.NodeID]object.NodeID // the new ids of the members
 }
@@ -149,6 +152,13 @@ func (r *Restoring) change(s *engine.Store, out *Restored) error {
 	}
 	if out.Ring == nil {
 		return nil
+	}
+	if r.CheckRing != nil {
+		warnings, err := r.CheckRing(s, out.Ring)
+		if err != nil {
+			return err
+		}
+		out.Warnings = warnings
 	}
 	return member.Restore(s, out.Ring, out.Node, out.Renamed)
 }

@@ -57,4 +57,6 @@ type NodeRestore struct {
 	Done    int64  `json:"bytes_done"`
 	All     int64  `json:"bytes"`
 	Error   string `json:"error,omitempty"`
+
+	Warnings []string `json:"warnings,omitempty"` // about restored settings; complete once the member is ready
 }

@@ -28,6 +28,8 @@ type Job struct {
 	DiskReserve int64
 	// Prepare may refuse the store, or save more state in it. It is called after the layout is saved, and before the first row.
 	Prepare func(*engine.Store) error
+	// Finish may change the states that belong to the whole cluster. It is called after all members are merged.
+	Finish func(*engine.Store) error
 	// Progress is called with the bytes of all members, and an estimate of the part that is done.
 	Progress func(done, all int64)
 }
@@ -108,6 +110,11 @@ func (m *merger) mergeAll(ctx context.Context) error {
 		return errors.New("some keys were damaged on all their replicas in the backup. Use another backup")
 	case !m.states.informed:
 		return errors.New("no member of the backup had the cluster's users and settings. Use another backup")
+	}
+	if m.Finish != nil {
+		if err := m.Finish(m.store); err != nil {
+			return err
+		}
 	}
 	return m.store.Sync()
 }

@@ -132,7 +132,11 @@ func (r *Restorer) askAll(o order) adminapi.RestoreStatus {
 	p := adminapi.RestoreStatus{ID: o.ID}
 	for _, n := range nodes {
 		id := member.HexID(object.NodeID(n.ID))
-		p.Nodes = append(p.Nodes, cmp.Or(lines[id], adminapi.NodeRestore{Node: id, Client: n.Client, Stage: adminapi.RestoreFailed, Error: silentText}))
+		line, answered := lines[id]
+		if !answered {
+			line = adminapi.NodeRestore{Node: id, Client: n.Client, Stage: adminapi.RestoreFailed, Error: silentText}
+		}
+		p.Nodes = append(p.Nodes, line)
 	}
 	slices.SortFunc(p.Nodes, func(a, b adminapi.NodeRestore) int { return cmp.Compare(a.Client, b.Client) })
 	return p

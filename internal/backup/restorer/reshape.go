@@ -40,6 +40,14 @@ func (r *Restorer) find(ctx context.Context, location, name string) (s source, e
 	return s, err
 }
 
+// ring returns the ring of the backup; nil if it has none.
+func (s source) ring() *ring.Document {
+	if s.coverage.Document == nil {
+		return nil
+	}
+	return s.coverage.Document.Document
+}
+
 // fits reports whether the backup's own ring could serve on the running nodes, with one member on each.
 func (s source) fits(nodes int, founders []string) bool {
 	return nodes == len(s.members) && s.coverage.Majority && (s.coverage.Document != nil || len(founders) == 0)
@@ -96,6 +104,11 @@ func (r *Restorer) mergeShare(ctx context.Context, o order) (object.NodeID, erro
 			Wants: func(p ring.Partition) bool { return placed.Owns(p, ring.NodeID(self)) },
 			Prepare: func(store *engine.Store) error {
 				return errors.Join(r.o.Restoring.Check(store), member.Restore(store, d, self, false))
+			},
+			Finish: func(store *engine.Store) error {
+				warnings, err := r.o.Fit(store, s.ring(), d.Document)
+				r.warn(o, warnings)
+				return err
 			},
 		}.Run(ctx)
 		size := bytesIn(engine.RowsPath(dir))

@@ -12,6 +12,7 @@ import (
 	"github.com/rondokv/rondo/cluster/founding"
 	"github.com/rondokv/rondo/cluster/member"
 	"github.com/rondokv/rondo/cluster/ring"
+	"github.com/rondokv/rondo/engine"
 	"github.com/rondokv/rondo/engine/object"
 	"github.com/rondokv/rondo/internal/admin/adminapi"
 	"github.com/rondokv/rondo/internal/backup"
@@ -26,8 +27,10 @@ type Options struct {
 	Name    string // of the cluster
 	Standby backup.Standby
 	Storage repository.Options
-	// Restoring has the fields Forget and Check for every restore.
+	// Restoring has the fields Forget, Check and CheckRing for every restore.
 	Restoring backup.Restoring
+	// Fit adapts the settings in a merged store to the new ring, and returns warnings. was is nil for a backup without a ring.
+	Fit func(s *engine.Store, was, now *ring.Document) (warnings []string, err error)
 	// DiskReserve is the free space that a merge leaves on the disk.
 	DiskReserve int64
 	// These settings count only if the node has no ring.
@@ -241,7 +244,16 @@ func (r *Restorer) download(ctx context.Context, o order) (object.NodeID, error)
 	if err != nil {
 		return 0, err
 	}
+	r.warn(o, out.Warnings)
 	return out.Node, nil
+}
+
+// warn logs warnings, and adds them to the node's progress.
+func (r *Restorer) warn(o order, warnings []string) {
+	for _, w := range warnings {
+		r.o.Log.Warn("restore", "backup", o.Backup, "warning", w)
+	}
+	r.update(func(l *adminapi.NodeRestore) { l.Warnings = warnings })
 }
 
 func (r *Restorer) progress(done, all int64) {

@@ -90,6 +90,27 @@ func TestRestoreOfOtherSources(t *testing.T) {
 	})
 }
 
+func TestRestoreKeepsLevelsUsable(t *testing.T) {
+	t.Parallel()
+	b := &bank{site: &site{T: t, location: filepath.Join(t.TempDir(), "repository")}}
+	b.flags = []string{"--backup.to", b.location, "--operation-timeout", "30s"}
+	from := b.startNodes(2, harness.Options{Flags: []string{"--dc", "eu"}})
+	from.do("+OK", "CONFIG", "SET", "consistency.read", "LOCAL_QUORUM", "consistency.write", "TWO")
+	from.do("+OK", "SET", "k", "1")
+	from.backUp("monday").expect(0)
+
+	plain := b.startNodes(1, harness.Options{})
+	plain.adminRestore(0, "monday").expect(0, "consistency.read becomes QUORUM", "consistency.write becomes ALL")
+	plain.do(":2", "INCR", "k")
+	plain.do("+OK", "CONFIG", "UNSET", "consistency.read", "consistency.write")
+	plain.backUp("tuesday").expect(0)
+
+	local := b.startNodes(1, harness.Options{Flags: []string{"--dc", "eu", "--consistency.write", "LOCAL_QUORUM"}})
+	local.adminRestore(0, "tuesday").expect(1, "LOCAL_QUORUM needs datacenters", "Add --reshape", "The cluster is unchanged")
+	local.adminRestore(0, "tuesday", "--reshape").expect(0)
+	local.do(":3", "INCR", "k")
+}
+
 func TestRestoreOfOldRelease(t *testing.T) {
 	old := os.Getenv("RESTORE_OLD")
 	if old == "" {
