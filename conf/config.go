@@ -92,6 +92,9 @@ type Config struct {
 	SentinelAdvertise     string // host or host:port; empty: derived
 	SentinelDataAdvertise string // the same
 
+	SentinelReplica          string // the port that Sentinels list as a replica, or Off; see SentinelReplicaAddress
+	SentinelReplicaAdvertise string // host or host:port; empty: derived
+
 	Founders      string // host:port,...: the first nodes; see FounderList. Empty: none
 	Join          string // host:port,...: nodes of the ring to be admitted to; see JoinList
 	Replace       string // the lost member whose partitions this node takes over

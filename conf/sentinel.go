@@ -1,6 +1,9 @@
 package conf
 
-import "strings"
+import (
+	"errors"
+	"strings"
+)
 
 const (
 	// SentinelOffset gives the Sentinel port from the port of listen, if sentinel is "on".
@@ -20,6 +23,10 @@ func sentinelSettings() []Setting {
 			Doc:   "Address of the Sentinel data port, which Sentinels name as the master. Not set: the host of `sentinel`, its port + 1000.",
 			codec: address(true, false, func(c *Config) *string { return &c.SentinelData }),
 		}, {
+			Name: "sentinel-replica", Group: groupSentinel,
+			Doc:   "Address of the Sentinel replica port, which Sentinels list as a replica. Not set: the host of `sentinel-data`, its port + 1000, if that port is free. `off`: this node is not listed.",
+			codec: address(true, true, func(c *Config) *string { return &c.SentinelReplica }),
+		}, {
 			Name: "sentinel-name", Group: groupSentinel,
 			Doc:   "The master's name that clients ask for. Give all nodes the same value. Not set: `mymaster`.",
 			codec: textCodec(KindText, "at most 63 letters, digits, dots, dashes and underscores", func(c *Config) *string { return &c.SentinelName }, optionalLabel),
@@ -35,6 +42,10 @@ func sentinelSettings() []Setting {
 			Name: "sentinel-data-advertise", Group: groupSentinel,
 			Doc:   "Host, or host:port, at which clients reach the Sentinel data port. Not set: the host of `sentinel-advertise`, unless the port is bound to another host than `sentinel`.",
 			codec: advertised(func(c *Config) *string { return &c.SentinelDataAdvertise }),
+		}, {
+			Name: "sentinel-replica-advertise", Group: groupSentinel,
+			Doc:   "Host, or host:port, at which clients reach the Sentinel replica port. Not set: the host of `sentinel-data-advertise`, unless the port is bound to another host than `sentinel-data`. If `sentinel-data-advertise` has a port, the replica port is off without this setting.",
+			codec: advertised(func(c *Config) *string { return &c.SentinelReplicaAdvertise }),
 		},
 	}
 }
@@ -70,4 +81,25 @@ func (c Config) sentinelAddresses(host string, port int) (sentinel, data string,
 		return "", "", &Error{Setting: "sentinel-data", Expected: "host:port, because the Sentinel port + 1000 is above 65535"}
 	}
 	return sentinel, data, nil
+}
+
+// SentinelReplicaAddress returns the address of the Sentinel replica port, or Off. The error says why a node has no default address.
+// Resolve does not derive the address, because a node that cannot use the default address starts without the port.
+// REQUIRES: c is resolved, and c.IsSentinel().
+func (c Config) SentinelReplicaAddress() (string, error) {
+	if c.SentinelReplica == Off {
+		return Off, nil
+	}
+	if _, _, err := splitAddress(c.SentinelDataAdvertise); err == nil && c.SentinelReplicaAdvertise == "" {
+		return "", errors.New("sentinel-data-advertise has a port, so sentinel-replica-advertise must be set too")
+	}
+	host, port, err := splitAddress(c.SentinelData)
+	if err != nil {
+		return "", err
+	}
+	addr, err := derive("sentinel-replica", c.SentinelReplica, host, port, ForwardOffset)
+	if err != nil {
+		return "", errors.New("the Sentinel data port + 1000 is above 65535")
+	}
+	return addr, nil
 }

@@ -23,3 +23,24 @@ func TestSentinelAddresses(t *testing.T) {
 		}
 	}
 }
+
+func TestSentinelReplicaAddress(t *testing.T) {
+	for _, c := range []struct {
+		cfg  Config
+		want string // the address, or a part of the error
+	}{
+		{Config{SentinelData: "127.0.0.1:27379"}, "127.0.0.1:28379"},
+		{Config{SentinelData: "127.0.0.1:0"}, "127.0.0.1:0"},
+		{Config{SentinelData: ":65000"}, "above 65535"},
+		{Config{SentinelData: ":65000", SentinelReplica: ":5"}, ":5"},
+		{Config{SentinelData: ":27379", SentinelDataAdvertise: "db1"}, ":28379"},
+		{Config{SentinelData: ":27379", SentinelDataAdvertise: "db1:1"}, "sentinel-replica-advertise must be set"},
+		{Config{SentinelData: ":27379", SentinelDataAdvertise: "db1:1", SentinelReplicaAdvertise: "db1:2"}, ":28379"},
+		{Config{SentinelData: ":27379", SentinelDataAdvertise: "db1:1", SentinelReplica: Off}, Off},
+	} {
+		got, err := c.cfg.SentinelReplicaAddress()
+		if got != c.want && (err == nil || !strings.Contains(err.Error(), c.want)) {
+			t.Errorf("%q, %v; want %q", got, err, c.want)
+		}
+	}
+}

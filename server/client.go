@@ -75,7 +75,7 @@ func clientList(s *session, c *resp.Command, args [][]byte) resp.Value {
 			b = info.appendLine(b)
 		}
 	}
-	return resp.Verbatim(string(b))
+	return resp.Verbatim(string(append(b, ClientsOf(s.srv).askPeers(s, args).Lines...)))
 }
 
 func (s *Server) hasUser(name string) bool { return s.users.Get(name) != nil }
@@ -83,17 +83,11 @@ func (s *Server) hasUser(name string) bool { return s.users.Get(name) != nil }
 // clientKill closes connections. In its old form, with an address as the only argument, it may close its own connection, and
 // replies OK or an error. In the newer form it replies with the number of closed connections.
 func clientKill(s *session, _ *resp.Command, args [][]byte) resp.Value {
-	old := len(args) == 3
-	f := clientFilter{}
-	if old {
-		f = addressFilter(string(args[2]))
-	} else {
-		var bad resp.Error
-		if f, bad = (filterParser{known: s.srv.hasUser, kill: true}).parse(args[2:]); bad != "" {
-			return bad.Value()
-		}
+	f, bad := filterParser{known: s.srv.hasUser}.parseKill(args)
+	if bad != "" {
+		return bad.Value()
 	}
-	killed := 0
+	var killed int64
 	for _, o := range s.srv.sessions.shown() {
 		info := o.describe()
 		if !f.matches(&info, s.id) {
@@ -102,9 +96,30 @@ func clientKill(s *session, _ *resp.Command, args [][]byte) resp.Value {
 		killed++
 		s.disconnect(o)
 	}
+	if !isOldKill(args) || killed == 0 { // the old form means one connection, and another node may have a client at the same address
+		killed += ClientsOf(s.srv).askPeers(s, args).Count
+	}
+	return killReply(args, killed)
+}
+
+func isOldKill(args [][]byte) bool { return len(args) == 3 }
+
+// parseKill reads a whole CLIENT KILL command.
+func (p filterParser) parseKill(args [][]byte) (clientFilter, resp.Error) {
 	switch {
-	case !old:
-		return resp.Int(int64(killed))
+	case len(args) < 3:
+		return clientFilter{}, resp.WrongArity("client|kill")
+	case isOldKill(args):
+		return addressFilter(string(args[2])), ""
+	}
+	p.kill = true
+	return p.parse(args[2:])
+}
+
+func killReply(args [][]byte, killed int64) resp.Value {
+	switch {
+	case !isOldKill(args):
+		return resp.Int(killed)
 	case killed == 0:
 		return resp.ErrNoSuchClient.Value()
 	}
@@ -186,23 +201,35 @@ func clientUnpause(s *session, _ *resp.Command, _ [][]byte) resp.Value {
 
 // clientUnblock ends the wait of another client's command. CLIENT PAUSE does not count as one.
 func clientUnblock(s *session, _ *resp.Command, args [][]byte) resp.Value {
-	fail := false
-	switch {
-	case len(args) > 4:
-		return resp.SubcommandSyntax(args[0], args[1]).Value()
-	case len(args) == 4 && resp.EqualFold(args[3], "error"):
-		fail = true
-	case len(args) == 4 && !resp.EqualFold(args[3], "timeout"):
-		return resp.ErrUnblockReason.Value()
+	id, fail, bad := parseUnblock(args)
+	if bad != "" {
+		return bad.Value()
 	}
-	id, ok := resp.ParseInt(args[2])
-	if !ok {
-		return resp.ErrNotInteger.Value()
+	o := s.srv.sessions.find(id)
+	if o == nil {
+		return resp.Int(ClientsOf(s.srv).askPeers(s, args).Count)
 	}
-	if o := s.srv.sessions.find(id); o != nil && o.blocked.unblock(fail) {
+	if o.blocked.unblock(fail) {
 		return resp.Int(1)
 	}
 	return resp.Int(0)
+}
+
+// parseUnblock reads a whole CLIENT UNBLOCK command.
+func parseUnblock(args [][]byte) (id int64, fail bool, bad resp.Error) {
+	switch {
+	case len(args) < 3 || len(args) > 4:
+		return 0, false, resp.SubcommandSyntax(args[0], args[1])
+	case len(args) == 4 && resp.EqualFold(args[3], "error"):
+		fail = true
+	case len(args) == 4 && !resp.EqualFold(args[3], "timeout"):
+		return 0, false, resp.ErrUnblockReason
+	}
+	id, ok := resp.ParseInt(args[2])
+	if !ok {
+		return 0, false, resp.ErrNotInteger
+	}
+	return id, fail, ""
 }
 
 // clientCapa is CLIENT CAPA of Valkey, which ignores capabilities that it does not know. Rondo never sends REDIRECT, so only the filter

@@ -2,6 +2,8 @@ package server
 
 // ClientSlots counts connections that another package serves towards maxclients, so that all clients together leave the store its
 // file descriptors. Any goroutine may use it.
+//
+// Deprecated: such connections can lock out the server's own clients. Give the other port a limit of its own, such as Clients.Limit.
 type ClientSlots struct{ srv *Server }
 
 // ClientSlotsOf returns the client slots of a server.

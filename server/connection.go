@@ -167,13 +167,17 @@ func helloCommand(s *session, _ *resp.Command, args [][]byte) resp.Value {
 		s.setProto(proto)
 	}
 	s.exec.Levels.SetOwn(consistency.Levels{})
+	role := "master"
+	if s.replica {
+		role = "replica"
+	}
 	return resp.Map(
 		resp.BulkString("server"), resp.BulkString("redis"),
 		resp.BulkString("version"), resp.BulkString(ReportedVersion()),
 		resp.BulkString("proto"), resp.Int(int64(s.out.proto)),
 		resp.BulkString("id"), resp.Int(s.id),
 		resp.BulkString("mode"), resp.BulkString(s.mode.name()),
-		resp.BulkString("role"), resp.BulkString("master"),
+		resp.BulkString("role"), resp.BulkString(role),
 		resp.BulkString("modules"), describeModules(),
 	)
 }

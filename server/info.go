@@ -7,7 +7,11 @@ import (
 
 // infoCommand is INFO [section ...].
 func infoCommand(s *session, _ *resp.Command, args [][]byte) resp.Value {
-	return s.srv.info.Info(s.srv.infoRequest(args, s.mode, s.port))
+	req := s.srv.infoRequest(args, s.mode, s.port)
+	if s.replica {
+		req.MasterHost, req.MasterPort = masterOf(s.srv.opt.Replica, s.conn)
+	}
+	return s.srv.info.Info(req)
 }
 
 // infoRequest returns the request for an INFO of a connection to port that is in mode m.

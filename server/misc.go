@@ -111,8 +111,12 @@ func debugCommand(s *session, _ *resp.Command, args [][]byte) resp.Value {
 	return resp.OK()
 }
 
-// roleCommand replies as a master without replicas, since Rondo's nodes have no such roles.
-func roleCommand(*session, *resp.Command, [][]byte) resp.Value {
+// roleCommand replies as a master without replicas, since Rondo's nodes have no such roles. Options.Replica is the exception.
+func roleCommand(s *session, _ *resp.Command, _ [][]byte) resp.Value {
+	if s.replica {
+		host, port := masterOf(s.srv.opt.Replica, s.conn)
+		return resp.Array(resp.BulkString("slave"), resp.BulkString(host), resp.Int(int64(port)), resp.BulkString("connected"), resp.Int(0))
+	}
 	return resp.Array(resp.BulkString("master"), resp.Int(0), resp.Array())
 }
 

@@ -36,6 +36,12 @@ type Options struct {
 	Socket net.Listener
 	// Tracked is a further port that is served and closed like Forward; nil: none.
 	Tracked TrackedListener
+	// Replica is a further port like Tracked, where ROLE, HELLO and INFO describe a replica; nil: none. It needs Tracked, whose CutOff
+	// applies to both ports.
+	Replica ReplicaListener
+	// AskPeers runs a query with Clients.Answer on the other nodes, and returns the sum of all pages; nil: there are no other nodes. It is
+	// called concurrently for clients of Tracked, and may block for a few seconds.
+	AskPeers func(ClientQuery) ClientAnswer
 	// Admin is the listener for HTTP: metrics, health and profiles. nil: none.
 	Admin net.Listener
 	// NoProfiles turns off /debug/pprof/, which is otherwise served if Admin listens on loopback.

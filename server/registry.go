@@ -18,6 +18,7 @@ type sessionSet struct {
 	hidden   int // number of sessions in byID that were killed but have not ended yet
 	reserved int // connections of ClientSlots
 	lastID   int64
+	idBase   int64         // of shared sessions
 	idle     chan struct{} // closed when the set becomes empty; nil: nobody waits for that
 
 	closedIn, closedOut       atomic.Int64 // the traffic of removed connections, in bytes
@@ -36,6 +37,9 @@ func (t *sessionSet) add(s *session, limit int) bool {
 	}
 	t.lastID++
 	s.id = t.lastID
+	if s.shared {
+		s.id += t.idBase
+	}
 	t.byID[s.id] = s
 	return true
 }
@@ -142,7 +146,7 @@ func (t *sessionSet) Usage() (u info.ClientUsage) {
 	return u
 }
 
-// all returns the connections whose goroutine has not ended, oldest first.
+// all returns the connections whose goroutine has not ended, ordered by id.
 func (t *sessionSet) all() []*session { return t.list(true) }
 
 // shown returns the same, without those that were killed.

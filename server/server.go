@@ -75,6 +75,9 @@ func New(o Options) (*Server, error) {
 	if o.Node == nil || o.Keys == nil || o.Topology == nil {
 		return nil, errors.New("server: no node, no keyspace or no topology")
 	}
+	if o.Replica != nil && o.Tracked == nil {
+		return nil, errors.New("server: a replica port without a tracked port")
+	}
 	if o.Logger == nil {
 		o.Logger = slog.New(slog.DiscardHandler)
 	}
@@ -103,7 +106,7 @@ func New(o Options) (*Server, error) {
 		return nil, err
 	}
 	s = &Server{opt: o, node: o.Node, keys: o.Keys, log: o.Logger, table: table, conns: conn.NewGroup(o.TLS, o.Logger), closed: make(chan struct{}), drained: make(chan struct{})}
-	s.conns.Ports = o.Ports
+	s.conns.Ports, s.sessions.idBase = o.Ports, randomIDBase()
 	s.connectPushes()
 	s.executors = executor.NewShared(executor.Options{
 		Node: o.Node, Layout: o.Layout, Hints: o.Scripts.Habits(), Events: s.events, MaxWaitingBytes: o.WaitingBytes,
@@ -202,7 +205,7 @@ func (s *Server) Start() {
 	for _, f := range []struct {
 		mode mode
 		ln   net.Listener
-	}{{clusterMode, s.opt.Cluster}, {plainMode, s.opt.Forward}, {plainMode, s.opt.Socket}, {plainMode, s.opt.Tracked}} {
+	}{{clusterMode, s.opt.Cluster}, {plainMode, s.opt.Forward}, {plainMode, s.opt.Socket}, {plainMode, s.opt.Tracked}, {plainMode, s.opt.Replica}} {
 		if f.ln == nil {
 			continue
 		}
@@ -228,7 +231,7 @@ func (s *Server) Shutdown(ctx context.Context) error {
 	s.stopOnce.Do(func() {
 		s.conns.Stop()
 		close(s.closed)
-		for _, ln := range []net.Listener{s.opt.Cluster, s.opt.Forward, s.opt.Socket, s.opt.Tracked} {
+		for _, ln := range []net.Listener{s.opt.Cluster, s.opt.Forward, s.opt.Socket, s.opt.Tracked, s.opt.Replica} {
 			if ln != nil {
 				_ = ln.Close() // the accept loop reports errors that matter
 			}

@@ -59,7 +59,7 @@ type session struct {
 	single   bool // the batch has only one command
 	readOnly bool // the client has sent READONLY
 	plain    bool // the client has selected another database than 0, which no cluster client does
-	tracked  bool // the listener is Options.Tracked
+	tracked  bool // the listener is Options.Tracked or Options.Replica
 	login    acl.Login
 
 	out     replyWriter
@@ -74,6 +74,8 @@ type session struct {
 	addr    string // of the client's side
 	laddr   string // of the server's side
 	created int64  // srv.nanos
+	shared  bool   // the listener is Options.Tracked, and there is Options.AskPeers
+	replica bool   // the listener is Options.Replica
 
 	// The fields below are read by other goroutines, for CLIENT LIST.
 	attrs         clientAttrs
@@ -86,12 +88,17 @@ type session struct {
 }
 
 // admit returns the session of a new connection to a port, or the reason why it is rejected.
-func (s *Server) admit(port mode, c *conn.Conn) (conn.Handler, resp.Error) {
+func (s *Server) admit(port mode, ln net.Listener, c *conn.Conn) (conn.Handler, resp.Error) {
 	if s.protects(c.RemoteAddr()) {
 		return nil, resp.ErrProtected
 	}
 	client := newSession(s, port, c)
 	client.nudge.opened = s.topology().Version
+	_, client.tracked = ln.(TrackedListener)
+	if s.opt.Replica != nil {
+		_, client.replica = ln.(ReplicaListener)
+	}
+	client.shared = client.tracked && !client.replica && s.opt.AskPeers != nil
 	if !s.sessions.add(client, s.live.Load().MaxClients) {
 		return nil, resp.ErrMaxClients
 	}

@@ -2,6 +2,7 @@ package server
 
 import (
 	"net"
+	"strconv"
 	"strings"
 
 	"github.com/rondokv/rondo/resp"
@@ -18,13 +19,26 @@ type TrackedListener interface {
 	CutOff() bool
 }
 
+// ReplicaListener is a listener whose clients are told that the node is a replica. They are served like all other clients.
+type ReplicaListener interface {
+	TrackedListener
+	// Master returns the host:port that a client knows as the master. Any goroutine may call it.
+	Master(client net.Conn) string
+}
+
+// masterOf returns the master that a client of a ReplicaListener is shown.
+func masterOf(ln ReplicaListener, client net.Conn) (host string, port int) {
+	host, text, _ := net.SplitHostPort(ln.Master(client)) // the listener returns a valid address
+	port, _ = strconv.Atoi(text)
+	return host, port
+}
+
 // admitAt returns the admission of a listener's connections.
 func (s *Server) admitAt(port mode, ln net.Listener) conn.Admit {
 	tracked, _ := ln.(TrackedListener)
 	return func(c *conn.Conn) (conn.Handler, resp.Error) {
-		handler, refusal := s.admit(port, c)
-		if client, ok := handler.(*session); ok && tracked != nil {
-			client.tracked = true
+		handler, refusal := s.admit(port, ln, c)
+		if refusal == "" && tracked != nil {
 			tracked.Admitted(c)
 		}
 		return handler, refusal

@@ -43,7 +43,7 @@ type Options struct {
 	Send func(to object.NodeID, m wire.Message) bool
 	// Header returns the header of a message that is sent now, without an ID.
 	Header func() wire.Header
-	// Peers returns the other members that are reachable. Only AskAll needs it.
+	// Peers returns the other members that are reachable. Only AskAll and Exchange.Peers need it.
 	Peers func() []object.NodeID
 	// Upgraded is that of dynamo.Options.
 	Upgraded func() bool
@@ -163,6 +163,9 @@ func (e *Exchange) bodyOf(m *wire.Answer) ([]byte, error) {
 	}
 	return m.Body, nil
 }
+
+// Peers returns the other members that are reachable.
+func (e *Exchange) Peers() []object.NodeID { return e.o.Peers() }
 
 // AskAll asks all reachable members at once, and returns when each has answered or timed out. take gets the results one at a time.
 func (e *Exchange) AskAll(q Question, body []byte, timeout time.Duration, take func(answer []byte, err error)) {

@@ -82,6 +82,8 @@ const (
 	Sentinel Question = nested | 68
 	// Tier: JSON that may begin or end a recall -> JSON with the state of the node's storage tier
 	Tier Question = nested | 69
+	// Clients: JSON with a CLIENT LIST, KILL or UNBLOCK -> JSON with a page of its result on the Sentinel data port; nothing if there is none
+	Clients Question = nested | 70
 	// Vitals: -> full u8 | sync in ns u64 | log write in ns u64 | lag in ns u64
 	Vitals Question = nested | 80
 	// Behind: -> u8, 1 if the asked node knows of writes that the asking node has missed

@@ -9,7 +9,7 @@ dir: /var/lib/rondo
 listen: 127.0.0.1:6379
 #requirepass: "choose one"
 
-# For clients with Sentinel support: also listen on the port plus 20000 and 21000.
+# For clients with Sentinel support: also listen on the port plus 20000, 21000 and 22000.
 #sentinel: on
 
 # For a new cluster, "rondo cert create" writes this file and a certificate for each node.

@@ -58,9 +58,10 @@ type Node struct {
 	Log     string   `json:"log"`
 	Command []string `json:"command"` // starts it again
 
-	// The Sentinel port and its data port are chosen for each run.
-	Sentinel     string `json:"sentinel,omitempty"`
-	SentinelData string `json:"sentinel_data,omitempty"`
+	// The Sentinel port, its data port and its replica port are chosen for each run.
+	Sentinel        string `json:"sentinel,omitempty"`
+	SentinelData    string `json:"sentinel_data,omitempty"`
+	SentinelReplica string `json:"sentinel_replica,omitempty"`
 }
 
 // clusterFile is the cluster's description in its directory.
@@ -240,7 +241,7 @@ func (c *Cluster) SetCommands(self string, args []string) {
 			"--memory.limit", part(share.MemoryLimit, 64), "--cache.rows", part(share.CacheRows, 8), "--cache.blocks", part(share.CacheBlocks, 8),
 		}
 		if n.Sentinel != "" {
-			n.Command = append(n.Command, "--sentinel", n.Sentinel, "--sentinel-data", n.SentinelData)
+			n.Command = append(n.Command, "--sentinel", n.Sentinel, "--sentinel-data", n.SentinelData, "--sentinel-replica", n.SentinelReplica)
 		}
 		n.Command = append(n.Command, args...)
 	}

@@ -21,13 +21,17 @@ func (c *Cluster) addSentinels(ctx context.Context) error {
 		cfg := conf.Default()
 		cfg.Listen, cfg.Sentinel = n.Clients, "on"
 		cfg, err := cfg.Resolve(conf.Machine{})
-		usual := []string{cfg.Sentinel, cfg.SentinelData}
+		var replica string
+		if err == nil {
+			replica, err = cfg.SentinelReplicaAddress()
+		}
+		usual := []string{cfg.Sentinel, cfg.SentinelData, replica}
 		if err == nil && !slices.ContainsFunc(usual, func(addr string) bool { return taken[addr] }) && node.PortsFree(ctx, usual...) {
-			n.Sentinel, n.SentinelData = cfg.Sentinel, cfg.SentinelData
-			taken[n.Sentinel], taken[n.SentinelData] = true, true
+			n.Sentinel, n.SentinelData, n.SentinelReplica = cfg.Sentinel, cfg.SentinelData, replica
+			taken[n.Sentinel], taken[n.SentinelData], taken[replica] = true, true, true
 			continue
 		}
-		if err := anyPorts(ctx, taken, &n.Sentinel, &n.SentinelData); err != nil {
+		if err := anyPorts(ctx, taken, &n.Sentinel, &n.SentinelData, &n.SentinelReplica); err != nil {
 			return err
 		}
 	}

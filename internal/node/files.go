@@ -37,8 +37,27 @@ func tierFiles(cfg conf.Config) int {
 	return min(fileLimit()/8, mostTierFiles)
 }
 
-// mostClients is how many clients the limit of open files allows.
-func mostClients(cfg conf.Config) int { return fileLimit() - keptFiles(fileLimit()) - tierFiles(cfg) }
+// connectionFiles is how many connections the limit of open files allows on all client ports together.
+func connectionFiles(cfg conf.Config) int {
+	return fileLimit() - keptFiles(fileLimit()) - tierFiles(cfg)
+}
+
+// mostClients is the highest maxclients that the limit of open files allows. A Sentinel keeps a quarter of the files for its port.
+func mostClients(cfg conf.Config) int {
+	files := connectionFiles(cfg)
+	if cfg.IsSentinel() {
+		return files - files/4
+	}
+	return files
+}
+
+// mostConnections is how many connections all client ports together accept. The Sentinel port has a maxclients of its own.
+func mostConnections(cfg conf.Config) int {
+	if cfg.IsSentinel() {
+		return min(2*cfg.MaxClients, connectionFiles(cfg))
+	}
+	return cfg.MaxClients
+}
 
 func fileLimit() int {
 	limit, known := openFiles()

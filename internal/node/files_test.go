@@ -1,6 +1,10 @@
 package node
 
-import "testing"
+import (
+	"testing"
+
+	"github.com/rondokv/rondo/conf"
+)
 
 func TestKeptFiles(t *testing.T) {
 	for _, c := range []struct{ limit, store int }{
@@ -17,5 +21,14 @@ func TestTableFiles(t *testing.T) {
 		if got := tableFiles(c.limit, c.clients); got != c.want {
 			t.Errorf("%+v: %d", c, got)
 		}
+	}
+}
+
+func TestSentinelPortHasFilesOfItsOwn(t *testing.T) {
+	cfg := conf.Default()
+	cfg.Sentinel = "on"
+	cfg.MaxClients = mostClients(cfg)
+	if all := mostConnections(cfg); all <= cfg.MaxClients || all > connectionFiles(cfg) {
+		t.Errorf("%d connections with maxclients %d and %d files", all, cfg.MaxClients, connectionFiles(cfg))
 	}
 }

@@ -22,6 +22,8 @@ type listeners struct {
 	peer                    net.Listener // bound once it is known that there are others
 	sentinel                net.Listener // see bindSentinel
 	sentinelData            *sentinel.DataPort
+	sentinelReplica         *sentinel.ReplicaPort
+	noReplica               error  // why the default replica port is not bound
 	ports                   string // the answer of the client ports to resp.PortsQuestion
 
 	clientTLS  *conn.TLSOptions                // nil: TLS is off
@@ -117,6 +119,9 @@ func (l listeners) Close() {
 	all := []net.Listener{l.clients, l.forward, l.socket, l.admin, l.peer, l.sentinel}
 	if l.sentinelData != nil {
 		all = append(all, l.sentinelData)
+	}
+	if l.sentinelReplica != nil {
+		all = append(all, l.sentinelReplica)
 	}
 	for _, ln := range all {
 		if ln != nil {

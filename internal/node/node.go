@@ -242,7 +242,7 @@ func engineOptions(cfg conf.Config, log *slog.Logger, ended chan<- error) engine
 		BlockCacheBytes: cfg.CacheBlocks,
 		MemTableBytes:   memtableBytes(cfg.MemoryLimit),
 		DiskReserve:     cfg.DiskReserve,
-		MaxOpenFiles:    tableFiles(fileLimit(), cfg.MaxClients+tierFiles(cfg)),
+		MaxOpenFiles:    tableFiles(fileLimit(), mostConnections(cfg)+tierFiles(cfg)),
 		AcceptDataLoss:  cfg.AcceptDataLoss,
 		DeferFormat:     true,
 		Secret:          InitialSecret(cfg),

@@ -18,6 +18,7 @@ import (
 	"github.com/rondokv/rondo/internal/reach"
 	"github.com/rondokv/rondo/internal/sentinel"
 	"github.com/rondokv/rondo/internal/sentinel/choice"
+	"github.com/rondokv/rondo/server"
 )
 
 // defaultMaster is the name in the examples of Redis and of most client libraries.
@@ -26,7 +27,9 @@ const defaultMaster = "mymaster"
 // sentinelRole is the node as a Sentinel. The zero value is a node that is no Sentinel.
 type sentinelRole struct {
 	directory *sentinel.Directory
+	peers     *sentinel.Peers
 	running   *sentinel.Sentinel
+	self      choice.Node
 	name      string // of the master
 	address   string // of the Sentinel port, as it is announced
 }
@@ -38,10 +41,14 @@ func (r *sentinelRole) prepare(cfg conf.Config, n *Node) func(*ask.Exchange) {
 	}
 	id, inc, _ := n.store.Identity()
 	r.directory = sentinel.NewDirectory(id, inc)
-	return r.directory.Attach
+	return func(e *ask.Exchange) {
+		r.directory.Attach(e)
+		r.peers = sentinel.NewPeers(e, n.serving.Load, n.log)
+	}
 }
 
-func (r *sentinelRole) start(cfg conf.Config, ln listeners, n *Node) {
+// connect chooses the announced addresses, and gives the server the data port and the replica port.
+func (r *sentinelRole) connect(cfg conf.Config, ln listeners, n *Node, o *server.Options) {
 	if !cfg.IsSentinel() {
 		return
 	}
@@ -49,10 +56,30 @@ func (r *sentinelRole) start(cfg conf.Config, ln listeners, n *Node) {
 	r.address = announced{bound: n.clients, as: n.advertise}.sibling(addr(ln.sentinel), cfg.SentinelAdvertise)
 	data := announced{bound: addr(ln.sentinel), as: r.address}.sibling(addr(ln.sentinelData), cfg.SentinelDataAdvertise)
 	id, _, _ := n.store.Identity()
+	r.self = choice.Node{ID: id, Sentinel: r.address, Data: data}
+	ln.sentinelData.Isolated, o.Tracked = n.isolated, ln.sentinelData
+	if n.members != nil {
+		o.AskPeers = r.peers.Ask
+	}
+	if p := ln.sentinelReplica; p != nil {
+		r.self.Replica = announced{bound: addr(ln.sentinelData), as: data}.sibling(addr(p), cfg.SentinelReplicaAdvertise)
+		p.Isolated, p.Directory, p.Own, o.Replica = n.isolated, r.directory, data, p
+	}
+	if ln.noReplica != nil {
+		n.log.Warn("Sentinels do not list this node as a replica", "reason", ln.noReplica)
+	}
+}
+
+func (r *sentinelRole) start(cfg conf.Config, ln listeners, n *Node) {
+	if !cfg.IsSentinel() {
+		return
+	}
+	files := connectionFiles(cfg)
 	r.running = sentinel.Start(sentinel.Options{
-		Name: r.name, Self: choice.Node{ID: id, Sentinel: r.address, Data: data}, Anonymous: cfg.SentinelAnonymous,
-		Listener: ln.sentinel, Data: ln.sentinelData, TLS: ln.clientTLS,
-		Server: n.server, Directory: r.directory, Status: n.sentinelStatus, Log: n.log,
+		Name: r.name, Self: r.self, Anonymous: cfg.SentinelAnonymous,
+		Listener: ln.sentinel, Data: ln.sentinelData, Replica: ln.sentinelReplica, TLS: ln.clientTLS,
+		FileLimit: func(maxClients int) int { return files - maxClients },
+		Server:    n.server, Directory: r.directory, Status: n.sentinelStatus, Log: n.log,
 	})
 }
 
@@ -129,8 +156,8 @@ func (a announced) sibling(bound, setting string) string {
 	return net.JoinHostPort(cmp.Or(strings.Trim(setting, "[]"), host), strconv.Itoa(port))
 }
 
-// bindSentinel binds the Sentinel port and its data port, if the node has them. A starting node keeps them closed until it serves, so
-// that clients try their next Sentinel at once.
+// bindSentinel binds the Sentinel port, its data port and its replica port, if the node has them. A starting node keeps them closed
+// until it serves, so that clients try their next Sentinel at once.
 func (l *listeners) bindSentinel(ctx context.Context, cfg conf.Config) (err error) {
 	if !cfg.IsSentinel() {
 		return nil
@@ -144,5 +171,24 @@ func (l *listeners) bindSentinel(ctx context.Context, cfg conf.Config) (err erro
 		return fmt.Errorf("setting sentinel-data: %w; choose another address with --sentinel-data host:port", err)
 	}
 	l.sentinelData = &sentinel.DataPort{TCPListener: data.(*net.TCPListener)}
+	l.sentinelReplica, err = bindReplica(ctx, cfg)
+	if err != nil && cfg.SentinelReplica != "" {
+		return fmt.Errorf("setting sentinel-replica: %w", err)
+	}
+	l.noReplica = err // a configuration that does not name this port must work without it
 	return nil
+}
+
+// bindReplica returns nil if the replica port is off.
+func bindReplica(ctx context.Context, cfg conf.Config) (*sentinel.ReplicaPort, error) {
+	at, err := cfg.SentinelReplicaAddress()
+	if err != nil || at == conf.Off {
+		return nil, err
+	}
+	var lc net.ListenConfig
+	ln, err := lc.Listen(ctx, "tcp", at)
+	if err != nil {
+		return nil, fmt.Errorf("%w; choose another address with --sentinel-replica host:port", err)
+	}
+	return &sentinel.ReplicaPort{DataPort: sentinel.DataPort{TCPListener: ln.(*net.TCPListener)}}, nil
 }

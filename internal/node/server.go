@@ -86,10 +86,7 @@ func newServer(cfg conf.Config, ln listeners, n *Node) (*server.Server, error) {
 		o.Topology, o.Links = n.members, n.members.clientLinks
 		o.ReplicationInfo, o.Upgraded, o.OlderMembers = n.members.replicationInfo, n.members.Upgraded, n.members.OlderMembers
 	}
-	if ln.sentinelData != nil {
-		ln.sentinelData.Isolated = n.isolated
-		o.Tracked = ln.sentinelData
-	}
+	n.sentinel.connect(cfg, ln, n, &o)
 	if cfg.RecoverAccess {
 		n.log.Warn("recover-access is set: the default user of this node ignores the ring, and may do everything. Restart without it soon")
 	}

@@ -2,7 +2,6 @@ package sentinel
 
 import (
 	"bytes"
-	"slices"
 	"strings"
 
 	"github.com/rondokv/rondo/resp"
@@ -37,7 +36,10 @@ func commands() map[string]command {
 		"client|id":       {arity: 2, run: clientID},
 		"client|getname":  {arity: 2, run: clientGetName},
 		"client|setname":  {arity: 3, run: clientSetName},
-		"client|setinfo":  {arity: 4, run: always(resp.OK())},
+		"client|setinfo":  {arity: 4, run: clientSetInfo},
+		"client|info":     {arity: 2, run: clientInfo},
+		"client|list":     {arity: -2, run: clientList},
+		"client|kill":     {arity: -3, run: clientKill},
 		"client|tracking": {arity: -3, run: always(resp.OK())}, // this port has no keys to track, evict or touch
 		"client|no-evict": {arity: 3, run: always(resp.OK())},
 		"client|no-touch": {arity: 3, run: always(resp.OK())},
@@ -67,9 +69,11 @@ func commands() map[string]command {
 }
 
 const clientHelp = `CLIENT has these subcommands on the Sentinel port:
-ID, GETNAME, SETNAME <name>
+ID, INFO, GETNAME, SETNAME <name>, SETINFO <attribute> <value>
     Identify this connection.
-SETINFO, TRACKING, NO-EVICT, NO-TOUCH
+LIST [<filter> <value> ...], KILL <filter> <value> ...
+    Show or close connections to this port.
+TRACKING, NO-EVICT, NO-TOUCH
     Accepted for client libraries, without an effect.`
 
 const sentinelHelp = `SENTINEL has these subcommands:
@@ -80,7 +84,7 @@ MASTER <name>, MASTERS
 SENTINELS <name>
     The other Sentinels of this datacenter.
 REPLICAS <name>
-    An empty list, because every node accepts writes.
+    The replica ports of the nodes of this datacenter.
 CKQUORUM <name>
     Whether this Sentinel can name a node.
 MYID
@@ -175,23 +179,4 @@ func hello(s *session, args [][]byte) resp.Value {
 		resp.BulkString("mode"), resp.BulkString("sentinel"),
 		resp.BulkString("modules"), resp.Array(),
 	)
-}
-
-func clientID(s *session, _ [][]byte) resp.Value { return resp.Int(s.id) }
-
-func clientGetName(s *session, _ [][]byte) resp.Value {
-	if s.name == "" {
-		return resp.Nil()
-	}
-	return resp.BulkString(s.name)
-}
-
-func clientSetName(s *session, args [][]byte) resp.Value { return s.setName(args[2]) }
-
-func (s *session) setName(name []byte) resp.Value {
-	if slices.ContainsFunc(name, func(c byte) bool { return c < '!' || c > '~' }) {
-		return resp.ErrClientName.Value()
-	}
-	s.name = string(name)
-	return resp.OK()
 }

@@ -20,7 +20,7 @@ const (
 	replyGrace = 2 * time.Second
 )
 
-// DataPort is the listener of the port that Sentinels name. It closes its connections while the node must have no clients, because
+// DataPort is the listener of a port that Sentinels name. It closes its connections while the node must have no clients, because
 // many clients ask a Sentinel only when they connect.
 type DataPort struct {
 	*net.TCPListener
@@ -89,4 +89,21 @@ func (p *DataPort) advance(wanted bool) (open []*conn.Conn, unwantedFor time.Dur
 	}
 	p.conns = slices.DeleteFunc(p.conns, (*conn.Conn).Ended)
 	return slices.Clone(p.conns), unwantedFor
+}
+
+// ReplicaPort is the listener of the port that Sentinels list as a replica. It is a port of its own, because clients check the role of
+// a master and of a replica with the same commands.
+type ReplicaPort struct {
+	DataPort
+	// Directory and Own, the address of the node's data port, must be set before the port is served.
+	Directory *Directory
+	Own       string
+}
+
+// Master implements server.ReplicaListener.
+func (p *ReplicaPort) Master(client net.Conn) string {
+	if a := p.Directory.assign(clientOf(client)); a != nil {
+		return a.master.Data
+	}
+	return p.Own
 }

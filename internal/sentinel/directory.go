@@ -200,6 +200,12 @@ type assignment struct {
 	master    choice.Node
 	moves     uint64
 	sentinels []choice.Sentinel
+	replicas  []choice.Replica
+}
+
+// differs reports whether a subscriber that knows before may need an event.
+func (a *assignment) differs(before *assignment) bool {
+	return a.master != before.master || !slices.Equal(a.sentinels, before.sentinels) || !slices.Equal(a.replicas, before.replicas)
 }
 
 // assign returns the node of a client, and keeps the client there. It returns nil if this node cannot name a master.
@@ -212,7 +218,7 @@ func (d *Directory) assign(c choice.Client) *assignment {
 		return nil
 	}
 	d.keepLocked(c, pin)
-	return &assignment{master: master, moves: pin.Moves, sentinels: d.view.Sentinels()}
+	return &assignment{master: master, moves: pin.Moves, sentinels: d.view.Sentinels(), replicas: d.view.Replicas()}
 }
 
 func (d *Directory) keepLocked(c choice.Client, pin choice.Pin) {

@@ -43,12 +43,26 @@ func masters(name string, a *assignment) resp.Value { return resp.Array(master(n
 func master(name string, a *assignment) resp.Value {
 	return instance{name: name, addr: a.master.Data, id: runID(a.master), flags: "master"}.describe(
 		"info-refresh", "0", "role-reported", "master", "role-reported-time", "0", "config-epoch", strconv.FormatUint(a.moves-1, 10),
-		"num-slaves", "0", "num-other-sentinels", strconv.Itoa(len(a.sentinels)), "quorum", strconv.Itoa(a.quorum()),
+		"num-slaves", strconv.Itoa(len(a.replicas)), "num-other-sentinels", strconv.Itoa(len(a.sentinels)), "quorum", strconv.Itoa(a.quorum()),
 		"failover-timeout", "180000", "parallel-syncs", "1")
 }
 
-// replicas lists no node, because clients check that the role of a replica is "slave".
-func replicas(string, *assignment) resp.Value { return resp.Array() }
+// replicas lists the replica port of every node, as a replica of the client's master. The master's own node is among them, so the
+// list is not empty in a datacenter of one node, and stays the same when the client moves.
+func replicas(_ string, a *assignment) resp.Value {
+	var all []resp.Value
+	of := hostAndPort(a.master.Data)
+	for _, r := range a.replicas {
+		in := instance{name: r.Replica, addr: r.Replica, id: runID(r.Node), flags: "slave"}
+		if !r.Usable {
+			in.flags = "s_down,slave,disconnected"
+		}
+		all = append(all, in.describe("info-refresh", "0", "role-reported", "slave", "role-reported-time", "0",
+			"master-link-down-time", "0", "master-link-status", "ok", "master-host", of[0], "master-port", of[1],
+			"slave-priority", "100", "slave-repl-offset", "0", "replica-announced", "1"))
+	}
+	return resp.Array(all...)
+}
 
 func sentinels(_ string, a *assignment) resp.Value {
 	var all []resp.Value
@@ -65,7 +79,7 @@ func sentinels(_ string, a *assignment) resp.Value {
 // quorum returns a majority of the Sentinels. It is only shown, since Sentinels do not vote.
 func (a *assignment) quorum() int { return (len(a.sentinels)+1)/2 + 1 }
 
-// instance is a master or a Sentinel in a reply.
+// instance is a master, a replica or a Sentinel in a reply.
 type instance struct{ name, addr, id, flags string }
 
 // describe returns all fields that Redis has, for clients that parse them. The timers are constants.
@@ -104,13 +118,10 @@ func checkQuorum(s *session, args [][]byte) resp.Value {
 
 // reset spreads the clients again. It makes other clients reconnect, so it needs the right to CLIENT KILL.
 func reset(s *session, args [][]byte) resp.Value {
-	if s.login == nil {
-		return resp.ErrNoAuth.Value()
-	}
-	authorized := s.login.Authorize("client|kill")
+	bad := s.authorize("client|kill")
 	switch {
-	case !authorized:
-		return resp.NoPermCommand("client|kill").Value()
+	case bad != "":
+		return bad.Value()
 	case !resp.Match(args[2], []byte(s.sentinel.o.Name), false):
 		return resp.Int(0)
 	case s.assign() == nil:
@@ -130,10 +141,10 @@ func info(s *session, args [][]byte) resp.Value {
 	for _, section := range []struct{ title, lines string }{
 		{"Server", fmt.Sprintf("redis_version:%s\nredis_mode:sentinel\nrun_id:%s\ntcp_port:%s\nuptime_in_seconds:%d\n",
 			server.ReportedVersion(), runID(o.Self), hostAndPort(o.Self.Sentinel)[1], time.Since(s.sentinel.conns.Started())/time.Second)},
-		{"Clients", fmt.Sprintf("connected_clients:%d\n", len(s.sentinel.openSessions()))},
+		{"Clients", fmt.Sprintf("connected_clients:%d\nmaxclients:%d\n", len(s.sentinel.openSessions()), s.sentinel.limit())},
 		{"Sentinel", fmt.Sprintf("sentinel_masters:1\nsentinel_tilt:0\nsentinel_tilt_since_seconds:-1\nsentinel_running_scripts:0\n"+
-			"sentinel_scripts_queue_length:0\nsentinel_simulate_failure_flags:0\nmaster0:name=%s,status=%s,address=%s,slaves=0,sentinels=%d\n",
-			o.Name, status, strings.Join(hostAndPort(a.master.Data), ":"), len(a.sentinels)+1)},
+			"sentinel_scripts_queue_length:0\nsentinel_simulate_failure_flags:0\nmaster0:name=%s,status=%s,address=%s,slaves=%d,sentinels=%d\n",
+			o.Name, status, strings.Join(hostAndPort(a.master.Data), ":"), len(a.replicas), len(a.sentinels)+1)},
 	} {
 		names := []string{strings.ToLower(section.title), "all", "default", "everything"}
 		if len(args) == 1 || slices.ContainsFunc(args[1:], func(arg []byte) bool { return slices.Contains(names, resp.Lower(arg)) }) {

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/rondokv/rondo/internal/sentinel/choice"
 	"github.com/rondokv/rondo/resp"
 )
 
@@ -92,10 +93,35 @@ func (s *session) notify() {
 		s.publish("+odown", fmt.Sprintf("master %s %s #quorum %d/%[3]d", name, from, now.quorum()))
 		s.publish("+switch-master", fmt.Sprintf("%s %s %s", name, from, to))
 	}
+	s.notifyReplicas(before.replicas, now.replicas, name+" "+to)
 	for _, other := range now.sentinels {
 		if other.Usable && !slices.Contains(before.sentinels, other) {
 			s.publish("+sentinel", fmt.Sprintf("sentinel %s %s @ %s %s", runID(other.Node), spaced(other.Sentinel), name, to))
 		}
+	}
+}
+
+// notifyReplicas sends the events for replicas that were added, went down or came back. master is the master's name and address.
+func (s *session) notifyReplicas(before, now []choice.Replica, master string) {
+	find := func(list []choice.Replica, addr string) int {
+		return slices.IndexFunc(list, func(r choice.Replica) bool { return r.Replica == addr })
+	}
+	publish := func(channel, addr string) {
+		s.publish(channel, fmt.Sprintf("slave %s %s @ %s", addr, spaced(addr), master))
+	}
+	for _, r := range before {
+		if i := find(now, r.Replica); r.Usable && (i < 0 || !now[i].Usable) {
+			publish("+sdown", r.Replica)
+		}
+	}
+	for _, r := range now {
+		i := find(before, r.Replica)
+		if !r.Usable || i >= 0 && before[i].Usable {
+			continue
+		}
+		// A restarting node is missing from the list for a moment, so the client may know it as down, or not at all.
+		publish("+slave", r.Replica)
+		publish("-sdown", r.Replica)
 	}
 }
 

@@ -16,8 +16,12 @@ import (
 	"github.com/rondokv/rondo/server/conn"
 )
 
-// updateEvery is how often a Sentinel reads the status of its node.
-const updateEvery = 100 * time.Millisecond
+const (
+	// updateEvery is how often a Sentinel reads the status of its node.
+	updateEvery = 100 * time.Millisecond
+	// warnEvery is how often a full Sentinel port is logged.
+	warnEvery = time.Minute
+)
 
 // Options are the parameters of Start.
 type Options struct {
@@ -27,10 +31,13 @@ type Options struct {
 
 	Listener net.Listener     // the Sentinel port; Stop closes it
 	Data     *DataPort        // Server serves and closes it
+	Replica  *ReplicaPort     // the same; nil: none
 	TLS      *conn.TLSOptions // nil: TLS is off
 
 	Server    *server.Server // has the users, protected mode and maxclients
 	Directory *Directory
+	// FileLimit returns how many connections the limit of open files leaves for the Sentinel port, beside maxclients other connections.
+	FileLimit func(maxClients int) int
 	// Status is called by one goroutine at a time, and must not block.
 	Status func() Status
 	Log    *slog.Logger
@@ -40,13 +47,14 @@ type Options struct {
 type Sentinel struct {
 	o        Options
 	logins   server.Logins
-	slots    server.ClientSlots
+	clients  server.Clients
 	commands map[string]command
 	conns    *conn.Group
 
 	stopping atomic.Bool
 	closed   chan struct{}
 	loops    sync.WaitGroup
+	warned   time.Time // when the accept loop last logged a full port
 
 	mu       sync.Mutex
 	sessions map[int64]*session
@@ -56,7 +64,7 @@ type Sentinel struct {
 // Start serves the Sentinel port until Stop.
 func Start(o Options) *Sentinel {
 	s := &Sentinel{
-		o: o, logins: server.LoginsOf(o.Server), slots: server.ClientSlotsOf(o.Server), commands: commands(),
+		o: o, logins: server.LoginsOf(o.Server), clients: server.ClientsOf(o.Server), commands: commands(),
 		conns: conn.NewGroup(o.TLS, o.Log), closed: make(chan struct{}), sessions: map[int64]*session{},
 	}
 	s.conns.SetLimits(conn.Limits{MaxBulk: 16 << 10, QueryBuffer: 64 << 10, CommandTimeout: time.Minute, WriteTimeout: time.Minute, KeepAlive: time.Minute})
@@ -89,7 +97,11 @@ func (s *Sentinel) update() {
 	refused := s.o.Data.refusing.Load()
 	wanted := s.o.Directory.update(s.o.Self, status)
 	assignments := map[choice.Client]*assignment{}
-	for c := range s.o.Data.update(wanted) {
+	connected := s.o.Data.update(wanted)
+	if s.o.Replica != nil {
+		maps.Copy(connected, s.o.Replica.update(wanted))
+	}
+	for c := range connected {
 		assignments[c] = s.o.Directory.assign(c)
 	}
 	for _, c := range s.openSessions() {
@@ -100,7 +112,7 @@ func (s *Sentinel) update() {
 		if assignments[c.client] == nil {
 			assignments[c.client] = s.o.Directory.assign(c.client)
 		}
-		if now := assignments[c.client]; now == nil || now.master != notified.master || !slices.Equal(now.sentinels, notified.sentinels) {
+		if now := assignments[c.client]; now == nil || now.differs(notified) {
 			c.conn.Wake() // a busy connection can miss this, and is then woken by the next update
 		}
 	}
@@ -142,25 +154,60 @@ func (s *Sentinel) admit(c *conn.Conn) (conn.Handler, resp.Error) {
 	if !s.logins.Admits(remote) {
 		return nil, resp.ErrProtected
 	}
-	taken := s.slots.Take()
-	if !taken {
-		return nil, resp.ErrMaxClients
-	}
-	client := &session{sentinel: s, conn: c, client: clientOf(c), proto: 2}
+	client := &session{sentinel: s, conn: c, client: clientOf(c), proto: 2, created: c.LastRead()}
 	client.login, _ = s.logins.Default(remote) // nil if the client must log in
 	c.SetAuthenticated(client.allowed())
-	s.loops.Add(1)
+	added := s.add(client)
+	if !added {
+		s.warnFull()
+		return nil, resp.ErrMaxClients
+	}
+	return client, ""
+}
+
+// limit returns how many connections the port accepts. They do not count towards the maxclients of the other ports, so a program that
+// leaks connections to Sentinel locks out no other client.
+func (s *Sentinel) limit() int {
+	most := s.clients.Limit()
+	return min(most, s.o.FileLimit(most))
+}
+
+// add gives a session its id and adds it, unless the port is full.
+func (s *Sentinel) add(c *session) bool {
+	limit := s.limit()
 	s.mu.Lock()
 	defer s.mu.Unlock()
+	if len(s.sessions) >= limit {
+		return false
+	}
+	s.loops.Add(1)
 	s.lastID++
-	client.id = s.lastID
-	s.sessions[client.id] = client
-	return client, ""
+	c.id = s.lastID
+	c.show()
+	s.sessions[c.id] = c
+	return true
+}
+
+// warnFull logs the host with the most connections, since an operator cannot connect to a full port for CLIENT LIST. Only the accept
+// loop calls it.
+func (s *Sentinel) warnFull() {
+	if time.Since(s.warned) < warnEvery {
+		return
+	}
+	s.warned = time.Now()
+	counts, busiest := map[string]int{}, ""
+	for _, c := range s.openSessions() {
+		host := hostAndPort(c.conn.RemoteAddr().String())[0]
+		counts[host]++
+		if counts[host] > counts[busiest] {
+			busiest = host
+		}
+	}
+	s.o.Log.Warn("the Sentinel port refuses connections, because it is full", "limit", s.limit(), "busiest", busiest, "connections", counts[busiest])
 }
 
 func (s *Sentinel) remove(c *session) {
 	defer s.loops.Done()
-	s.slots.Release()
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	delete(s.sessions, c.id)

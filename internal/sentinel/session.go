@@ -18,11 +18,16 @@ type session struct {
 	conn     *conn.Conn
 	client   choice.Client
 	id       int64
+	created  int64 // conn.Group.Now
+	// shown is the state for CLIENT LIST. Other goroutines read it.
+	shown atomic.Pointer[server.ForeignClient]
 	// notified is the state that a subscriber knows; nil without subscriptions. Other goroutines read it.
 	notified atomic.Pointer[assignment]
 
 	login              *server.Login // nil: the client has not logged in
 	name               string
+	library, version   string // of CLIENT SETINFO
+	command            string // the full name of the latest command
 	proto              int
 	channels, patterns []string
 	out                []byte
@@ -68,6 +73,9 @@ func (s *session) run(args [][]byte) resp.Value {
 	case !c.whileSubscribed && s.confined():
 		return resp.Confined(name).Value()
 	}
+	s.command = name
+	s.show() // CLIENT LIST shows itself
+	defer s.show()
 	return c.run(s, args)
 }
 

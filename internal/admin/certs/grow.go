@@ -49,7 +49,8 @@ func grownSettings(old conf.Config, nodes []Node) (first, shared []byte, err err
 	if first, err = conf.Edited(old.File, own, obsolete); err != nil {
 		return nil, nil, err
 	}
-	drop := append(obsolete, "dir", "listen", "advertise", "peer-advertise", "sentinel-advertise", "sentinel-data-advertise", "name", "rack", "accept-data-loss", "recover-access")
+	drop := append(obsolete, "dir", "listen", "advertise", "peer-advertise", "sentinel-advertise", "sentinel-data-advertise", "sentinel-replica-advertise",
+		"name", "rack", "accept-data-loss", "recover-access")
 	for _, s := range conf.Settings() {
 		if host, _, err := net.SplitHostPort(s.Get(old)); err == nil && isPort(s.Name) && (OnOneMachine(nodes) || !existsEverywhere(host)) {
 			drop = append(drop, s.Name)
@@ -64,7 +65,7 @@ func isNodeFile(path string) bool {
 }
 
 func isPort(setting string) bool {
-	return setting == "forward" || setting == "admin" || setting == "sentinel" || setting == "sentinel-data"
+	return setting == "forward" || setting == "admin" || setting == "sentinel" || setting == "sentinel-data" || setting == "sentinel-replica"
 }
 
 // existsEverywhere reports whether every machine can bind a host.

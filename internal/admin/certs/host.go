@@ -61,7 +61,8 @@ func (n Node) fitsSentinel(owners map[string]string) bool {
 	const firstOutgoingPort = 32768
 	sentinel := Node{Host: n.Host, Port: n.Port + conf.SentinelOffset}
 	data := Node{Host: n.Host, Port: sentinel.Port + conf.ForwardOffset}
-	return data.Port < firstOutgoingPort && owners[sentinel.Addr()] == "" && owners[data.Addr()] == ""
+	replica := Node{Host: n.Host, Port: data.Port + conf.ForwardOffset} // a node starts without it, but must not take another node's port
+	return data.Port < firstOutgoingPort && owners[sentinel.Addr()] == "" && owners[data.Addr()] == "" && owners[replica.Addr()] == ""
 }
 
 func parseNode(arg string) (Node, error) {

@@ -75,7 +75,7 @@ func newGossipKey() string {
 func sharedText(founders []Node, users []string, passwords map[string]string) string {
 	text := fmt.Sprintf(sharedSettings, gossipList(founders), newGossipKey(), passwords[DefaultUser])
 	if !slices.ContainsFunc(founders, func(n Node) bool { return !n.sentinel }) {
-		text += "\n# For clients with Sentinel support. A node then also listens on its port + 20000 and + 21000.\nsentinel: on\n"
+		text += "\n# For clients with Sentinel support. A node then also listens on its port + 20000, + 21000 and + 22000.\nsentinel: on\n"
 	}
 	if len(users) > 0 {
 		text += "\n# Users for applications, with the SHA-256 hashes of their passwords. They may use all keys, and no admin commands.\nusers:\n"

@@ -52,6 +52,7 @@ type Node struct {
 	ID       object.NodeID `json:"id"`
 	Sentinel string        `json:"sentinel"`
 	Data     string        `json:"data"`
+	Replica  string        `json:"replica,omitempty"` // empty: the node has no replica port
 }
 
 // Report is the state that a node sends to the other nodes of its datacenter. It is immutable.

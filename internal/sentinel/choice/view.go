@@ -1,6 +1,7 @@
 package choice
 
 import (
+	"cmp"
 	"slices"
 
 	"github.com/rondokv/rondo/engine/object"
@@ -90,6 +91,23 @@ func (v *View) Sentinels() (all []Sentinel) {
 	for _, r := range v.reports[1:] {
 		all = append(all, Sentinel{Node: r.Node, Usable: v.up[r.ID] && r.Condition >= Avoided})
 	}
+	return all
+}
+
+// Replica is a node with a replica port.
+type Replica struct {
+	Node
+	Usable bool // it is a candidate; other nodes close their ports to clients
+}
+
+// Replicas returns the nodes that have a replica port, this node included, ordered by id.
+func (v *View) Replicas() (all []Replica) {
+	for _, r := range v.reports {
+		if r.Replica != "" {
+			all = append(all, Replica{Node: r.Node, Usable: v.IsCandidate(r.ID)})
+		}
+	}
+	slices.SortFunc(all, func(a, b Replica) int { return cmp.Compare(a.ID, b.ID) })
 	return all
 }
 

@@ -48,7 +48,7 @@ func subscribe(t *testing.T, n *harness.Node) *harness.Conn {
 func expectSwitch(t *testing.T, c *harness.Conn, from string) {
 	t.Helper()
 	for _, event := range []string{"+sdown", "+odown", "+switch-master"} {
-		got, err := c.Receive()
+		got, err := receive(c)
 		if !strings.Contains(string(got), event) || !strings.Contains(string(got), "mymaster "+strings.Replace(from, ":", " ", 1)) {
 			t.Fatalf("%q, %v; want %s from %s", got, err, event, from)
 		}

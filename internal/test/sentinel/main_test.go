@@ -70,10 +70,20 @@ func expect(t *testing.T, c *harness.Conn, command, part string) {
 	}
 }
 
+// receive returns the next reply or event, except events about replicas.
+func receive(c *harness.Conn) ([]byte, error) {
+	for {
+		reply, err := c.Receive()
+		if err != nil || !strings.Contains(string(reply), "\nslave ") {
+			return reply, err
+		}
+	}
+}
+
 func expectClosed(t *testing.T, c *harness.Conn) {
 	t.Helper()
 	c.Timeout = time.Minute
-	if reply, err := c.Receive(); err == nil || os.IsTimeout(err) {
+	if reply, err := receive(c); err == nil || os.IsTimeout(err) {
 		t.Fatalf("the connection is not closed: %q, %v", reply, err)
 	}
 }

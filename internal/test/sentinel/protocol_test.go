@@ -45,7 +45,7 @@ func startRedisSentinel(t *testing.T, master string) string {
 
 func TestRepliesAreThoseOfRedis(t *testing.T) {
 	t.Parallel()
-	addr := sentinelOf(t, harness.StartRondo(t, withSentinel()))
+	addr := sentinelOf(t, harness.StartRondo(t, withSentinel("--sentinel-replica", "off")))
 	ours, theirs := harness.Dial(t, addr), harness.Dial(t, startRedisSentinel(t, masterAt(addr)))
 	varying := regexp.MustCompile(`(\n(?:id|runid|version|link-\S+|last-\S+|down-after\S+|info-refresh|role-reported-time))\r\n(\$\d+\r\n)?\S+`)
 	commands := strings.Split(askAddress+`; sentinel get-master-addr-by-name x; SENTINEL MASTERS; SENTINEL MASTER mymaster; SENTINEL MASTER MYMASTER;
@@ -53,6 +53,7 @@ func TestRepliesAreThoseOfRedis(t *testing.T) {
 		SENTINEL CKQUORUM mymaster; SENTINEL CKQUORUM x; SENTINEL RESET x*; SENTINEL; SENTINEL x; SENTINEL MASTER; SENTINEL MASTERS x; sentinel|masters x;
 		ROLE; ROLE x; INFO sentinel; INFO x; PING; PING a; PING a b; GET k; SELECT 0; AUTH x; AUTH default x; AUTH u x; AUTH a b c;
 		HELLO; HELLO 4; HELLO x; HELLO 2 AUTH u; HELLO 2 AUTH u x; CLIENT GETNAME; CLIENT SETNAME é; CLIENT SETNAME n; CLIENT GETNAME;
+		CLIENT KILL; CLIENT KILL 127.0.0.1:1; CLIENT KILL ID 0; CLIENT KILL TYPE pubsub; CLIENT LIST TYPE pubsub; CLIENT LIST TYPE x; CLIENT INFO x;
 		CLIENT TRACKING ON OPTIN; CLIENT x; UNSUBSCRIBE; SUBSCRIBE; SUBSCRIBE a; SUBSCRIBE a; PSUBSCRIBE *; PING; PING a; SENTINEL SLAVES mymaster;
 		UNSUBSCRIBE b; UNSUBSCRIBE; UNSUBSCRIBE; PUNSUBSCRIBE; PING`, ";")
 	for _, hello := range []string{"HELLO 2", "HELLO 3 AUTH default x SETNAME m"} {
@@ -87,7 +88,9 @@ func TestPasswordsAndTLS(t *testing.T) {
 	}
 	expect(t, c, "AUTH finder find", "+OK")
 	expect(t, c, "SENTINEL MASTERS", "localhost")
-	expect(t, c, "SENTINEL RESET *", "-NOPERM")
+	for _, command := range []string{"SENTINEL RESET *", "CLIENT LIST", "CLIENT KILL TYPE normal"} {
+		expect(t, c, command, "-NOPERM")
+	}
 	if err := client.Do(t.Context(), "ACL", "DELUSER", "finder").Err(); err != nil {
 		t.Fatal(err)
 	}
@@ -99,12 +102,14 @@ func TestAnonymousClientsGetOnlyAddresses(t *testing.T) {
 	t.Parallel()
 	addr := sentinelOf(t, harness.StartRondo(t, withSentinel("--requirepass", "secret", "--sentinel-anonymous")))
 	c, data := harness.Dial(t, addr), harness.Dial(t, masterAt(addr))
-	expect(t, c, "SENTINEL RESET *", "-NOAUTH")
+	for _, command := range []string{"SENTINEL RESET *", "CLIENT LIST", "CLIENT KILL TYPE normal"} {
+		expect(t, c, command, "-NOAUTH")
+	}
 	expect(t, data, "GET k", "-NOAUTH")
 	expect(t, data, "AUTH secret", "+OK")
-	expect(t, data, "CONFIG SET maxclients 2", "+OK")
+	expect(t, data, "CONFIG SET maxclients 1", "+OK")
 	if got, err := harness.Dial(t, addr).Receive(); !strings.Contains(string(got), "max number of clients") {
-		t.Fatalf("a third client: %q, %v", got, err)
+		t.Fatalf("a second client of the Sentinel port: %q, %v", got, err)
 	}
 	_ = c.Close()
 	await(t, "a free slot", func() bool { return masterAt(addr) != "" })

@@ -20,6 +20,10 @@ type Request struct {
 	ClusterPort bool // the client has connected to the cluster port
 	TCPPort     int
 
+	// MasterHost and MasterPort are set if the client takes the node for a replica of that master.
+	MasterHost string
+	MasterPort int
+
 	// InScript leaves out the section Ring. That section locks partitions, and a script holds such locks already.
 	InScript bool
 	// Pending is what the writes of the calling script add to the counts of keys.

@@ -261,10 +261,14 @@ func (r *reply) latencyStats() {
 	}
 }
 
-// replication describes a master without replicas, since Rondo's nodes have no such roles.
+// replication describes a master without replicas, since Rondo's nodes have no such roles. Sentinel's replica port is the exception.
 func (r *reply) replication() {
 	const none = "0000000000000000000000000000000000000000"
-	r.Text("role", "master")
+	if r.MasterHost == "" {
+		r.Text("role", "master")
+	} else {
+		r.replicaRole()
+	}
 	r.Int("connected_slaves", 0)
 	r.Text("master_failover_state", "no-failover")
 	r.Text("master_replid", r.runID())
@@ -275,6 +279,21 @@ func (r *reply) replication() {
 	r.Int("repl_backlog_size", 0)
 	r.Int("repl_backlog_first_byte_offset", 0)
 	r.Int("repl_backlog_histlen", 0)
+}
+
+// replicaRole describes a replica that is in sync and accepts writes.
+func (r *reply) replicaRole() {
+	r.Text("role", "slave")
+	r.Text("master_host", r.MasterHost)
+	r.Int("master_port", int64(r.MasterPort))
+	r.Text("master_link_status", "up")
+	r.Int("master_last_io_seconds_ago", 0)
+	r.Int("master_sync_in_progress", 0)
+	r.Int("slave_read_repl_offset", 0)
+	r.Int("slave_repl_offset", 0)
+	r.Int("slave_priority", 100)
+	r.Int("slave_read_only", 0)
+	r.Int("replica_announced", 1)
 }
 
 func (r *reply) cpu() {
