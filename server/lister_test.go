@@ -4,6 +4,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"sync"
 	"sync/atomic"
 	"testing"
 
@@ -88,5 +89,42 @@ func TestListingsAwaitCommittedTransactions(t *testing.T) {
 			answered.Store(true)
 			conn.want(c.reply, strings.Fields(c.command)...)
 		})
+	}
+}
+
+// A cluster client whose map lacks a node finds that node's keys, although the node returns after the first page.
+func TestScanWhileANodeReturns(t *testing.T) {
+	t.Parallel()
+	const keys = 90
+	w := newTown(t, 3, 3)
+	writer := w.servers[0].dial(w.servers[0].forward)
+	for i := range keys {
+		writer.want("OK", "AT", "ALL", "SET", strconv.Itoa(i), "v")
+	}
+	scan := func(nodes int, afterPage func()) (names []string) {
+		for _, r := range w.servers[:nodes] {
+			c := r.dial(r.cluster)
+			for cursor, first := "0", true; first || cursor != "0"; first = false {
+				page := c.do("SCAN", cursor, "COUNT", "5")
+				if page.IsError() {
+					t.Fatal(page.Str)
+				}
+				cursor = page.Elems[0].Str
+				for _, name := range page.Elems[1].Elems {
+					names = append(names, name.Str)
+				}
+				afterPage()
+			}
+		}
+		slices.Sort(names)
+		return names
+	}
+	w.kill(2, 2)
+	found := slices.Compact(scan(2, sync.OnceFunc(func() {
+		w.down[2].Store(false)
+		w.redraw(3)
+	})))
+	if again := scan(3, func() {}); len(found) != keys || !slices.Equal(found, again) {
+		t.Errorf("found %d keys of %d, and %d in the healthy cluster", len(found), keys, len(again))
 	}
 }

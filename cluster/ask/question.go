@@ -66,6 +66,8 @@ const (
 	// Census: db u8 | epoch u64 | began hlc u64 | position u64 | (first slot u16 | end u16)* -> status u8 | position u64 |
 	// (uvarint index of the range | uvarint keys | uvarint digest)*
 	Census Question = nested | 17
+	// Scanned: -> layout u64, a hash of the ring under which the node has lately served a cluster client's SCAN; nothing if it has not
+	Scanned Question = nested | 18
 	// SyncLog: -> node u64 | uptime in ns u64, once the node has synced its log
 	SyncLog Question = nested | 32
 	// Occupancy: -> epoch u64 | (databases u16)*, for each partition a bit for each database that may have keys

@@ -5,4 +5,5 @@
 // in docs/design/collections.md. A standalone node reads only its own rows and counts.
 //
 // A cursor is slot << object.HashBits | key hash. Rows sort by slot, database and key hash, so a cursor needs no state and is valid on every node.
+// The cursor of a cluster client also says which slots of other nodes its scan lists: see breadth.
 package keyspace

@@ -58,15 +58,19 @@ type Options struct {
 }
 
 // Keyspace counts and lists the keys of all slots. It is safe for concurrent use. It does not wait for operations that are still under way.
-type Keyspace struct{ o Options }
+type Keyspace struct {
+	o     Options
+	scans scanLog
+}
 
 // New returns the keyspace of a node, and registers its answers to other nodes.
 func New(o Options) *Keyspace {
-	k := &Keyspace{o}
+	k := &Keyspace{o: o}
 	o.Asks.Handle(ask.Scan, k.answerScan)
 	o.Asks.Handle(ask.Counts, k.answerCounts)
 	o.Asks.Handle(ask.Page, k.answerPage)
 	o.Asks.Handle(ask.Census, k.answerCensus)
+	o.Asks.HandleInline(ask.Scanned, k.answerScanned)
 	return k
 }
 

@@ -35,16 +35,25 @@ func (k *Keyspace) At(level quorum.Choice, client Client) Reader { return Reader
 
 // Scan calls fn for about count living keys from cursor on, and returns the next cursor, 0 at the end. A key that exists from the first Scan to the
 // last is returned at least once. name is valid during fn only.
+//
+// In the scopes Own and OwnInDatacenter, that holds for the scans of all nodes together. While a node is down, and after the ring has
+// changed, a scan also lists slots of other nodes.
 func (r Reader) Scan(scope Scope, db uint8, cursor uint64, count int, fn func(name []byte, t object.Type)) (next uint64, err error) {
-	return r.scan(scope, extent{db: db, cursor: cursor, end: object.SlotCount, count: count}, fn)
+	position, b := splitCursor(cursor)
+	x := extent{db: db, cursor: position, end: object.SlotCount, count: count}
+	// A standalone node may be the last node of a cluster, or become the first, during the scan.
+	if position < broadCursor && (scope != All || r.keys.standalone()) {
+		return r.scanInTurn(scope, x, b, fn)
+	}
+	return r.scan(r.keys.coverageOf(All), x, fn)
 }
 
-func (r Reader) scan(scope Scope, x extent, fn func(name []byte, t object.Type)) (next uint64, err error) {
+func (r Reader) scan(covers coverage, x extent, fn func(name []byte, t object.Type)) (next uint64, err error) {
 	if r.keys.standalone() {
 		return r.keys.newScan(x.db, x.count, fn).local(x.cursor, x.end)
 	}
 	for began := time.Now(); ; time.Sleep(retryPause) {
-		w := newWalk(r, scope, x)
+		w := newWalk(r, covers, x)
 		found, err := w.run()
 		if r.keys.o.Ring() != w.electorate.Ring { // a node may have answered for a partition that it has given away
 			err = errors.Join(errNotNow, &quorum.UnavailableError{Count: quorum.Count{Need: 1, Of: w.electorate.Replicas()}})
@@ -72,7 +81,7 @@ func (r Reader) Keys(scope Scope, db uint8, fn func(name []byte) bool) error {
 // each calls fn with every living key up to the end of an extent, until fn returns false.
 func (r Reader) each(scope Scope, x extent, fn func(name []byte) bool) (err error) {
 	for more := true; ; {
-		x.cursor, err = r.scan(scope, x, func(name []byte, _ object.Type) { more = more && fn(name) })
+		x.cursor, err = r.scan(r.keys.coverageOf(scope), x, func(name []byte, _ object.Type) { more = more && fn(name) })
 		if r.client != nil {
 			err = cmp.Or(err, r.client.Stopped())
 		}
@@ -136,7 +145,7 @@ func (r Reader) RandomKey(scope Scope, db uint8) (name []byte, ok bool, err erro
 			slot := nthSlot(slots, rand.Int64N(sum))
 			for _, keyHash := range []uint64{rand.Uint64() & keyHashMask, 0} {
 				x := extent{db: db, cursor: cursorAt(slot) | keyHash, end: slot + 1, count: 1}
-				_, err = r.scan(All, x, func(key []byte, _ object.Type) { take(key) })
+				_, err = r.scan(r.keys.coverageOf(All), x, func(key []byte, _ object.Type) { take(key) })
 				if ok {
 					return name, true, nil
 				}

@@ -14,13 +14,23 @@ func (k *Keyspace) Covers(scope Scope) func(object.Slot) bool {
 }
 
 func (v view) covers(scope Scope, self object.NodeID, slot uint64) bool {
+	return v.server(scope, self, slot) == self
+}
+
+// coverageOf returns the coverage of a scope, which follows the view.
+func (k *Keyspace) coverageOf(scope Scope) coverage {
+	return func(v view, slot uint64) bool { return v.covers(scope, k.o.ID, slot) }
+}
+
+// server returns the node in whose scope a slot is, for the clients of self.
+func (v view) server(scope Scope, self object.NodeID, slot uint64) object.NodeID {
 	switch scope {
 	case All:
-		return true
+		return self
 	case OwnInDatacenter:
-		return v.localPrimary(self, slot) == self
+		return v.localPrimary(self, slot)
 	}
-	return v.primary(slot) == self
+	return v.primary(slot)
 }
 
 // localPrimary returns the node that serves a slot in the datacenter of self. As in the clients' map, a partition without a reachable

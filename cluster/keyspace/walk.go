@@ -26,7 +26,7 @@ const (
 type walk struct {
 	reader     Reader
 	electorate *electorate
-	scope      Scope
+	covers     coverage
 	rest       extent // its cursor does not wrap around to 0
 	effort     int    // dead rows that may still be read
 
@@ -39,9 +39,9 @@ type walk struct {
 	narrow    bool // a page covers one partition, so that an error does not concern other partitions
 }
 
-func newWalk(r Reader, scope Scope, x extent) *walk {
+func newWalk(r Reader, covers coverage, x extent) *walk {
 	return &walk{
-		reader: r, electorate: newElectorate(r, r.keys.view()), scope: scope, rest: x, effort: x.count * scanEffort,
+		reader: r, electorate: newElectorate(r, r.keys.view()), covers: covers, rest: x, effort: x.count * scanEffort,
 		poll: r.keys.o.Asks.Poll(), pages: map[object.NodeID]*page{}, older: map[object.NodeID]bool{},
 	}
 }
@@ -57,7 +57,7 @@ func (w *walk) next() uint64 {
 }
 
 func (w *walk) inScope(slot uint64) bool {
-	return w.electorate.covers(w.scope, w.electorate.self, slot)
+	return w.covers(w.electorate.view, slot)
 }
 
 // run returns the living keys from the cursor on, and moves the cursor behind them.
