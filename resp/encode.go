@@ -166,17 +166,3 @@ func (v Value) AppendFloat(dst []byte) []byte {
 	}
 	return dst
 }
-
-// AppendDouble appends f as Redis 7.0 writes a double in a reply: C's %.17g,
-// and inf, -inf, nan.
-func AppendDouble(dst []byte, f float64) []byte {
-	switch {
-	case math.IsInf(f, 1):
-		return append(dst, "inf"...)
-	case math.IsInf(f, -1):
-		return append(dst, "-inf"...)
-	case math.IsNaN(f):
-		return append(dst, "nan"...)
-	}
-	return strconv.AppendFloat(dst, f, 'g', 17, 64)
-}

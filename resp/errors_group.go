@@ -8,6 +8,8 @@ const (
 	ErrEntriesRead   Error = "ERR value for ENTRIESREAD must be positive or -1"
 	ErrLastIDOfGroup Error = "ERR The $ ID is meaningless in the context of XREADGROUP: you want to read the history of this consumer by specifying " +
 		"a proper ID, or use the > ID to get new messages. The $ ID would just return an empty result set."
+	ErrLastEntryOfGroup Error = "ERR The + ID is meaningless in the context of XREADGROUP: you want to read the history of this consumer by specifying " +
+		"a proper ID, or use the > ID to get new messages. The + ID would just return an empty result set."
 	ErrClaimCount Error = "ERR COUNT must be > 0"
 )
 

@@ -52,7 +52,6 @@ var fromLater = []Command{
 	},
 	{
 		Name: "waitaof", Arity: 4,
-		Flags:      NoScript,
 		Categories: CatSlow | CatConnection,
 		Tips:       []string{"request_policy:all_shards", "response_policy:agg_min"},
 		Docs:       &Doc{Since: "7.2.0", Group: "generic", Args: "numlocal:integer numreplicas:integer timeout:integer"},
@@ -81,6 +80,13 @@ var fromLater = []Command{
 		Flags:      NoScript | Loading | Stale,
 		Categories: CatSlow | CatConnection,
 		Docs:       &Doc{Since: "7.2.0", Group: "connection", Args: "enabled(ON|OFF)"},
+	},
+	{
+		Name: "cluster|myshardid", Arity: 2,
+		Flags:      Stale,
+		Categories: CatSlow,
+		Tips:       []string{"nondeterministic_output"},
+		Docs:       &Doc{Since: "7.2.0", Group: "cluster"},
 	},
 
 	deletesEntries("xdelex", -5, "key#0"),

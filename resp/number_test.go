@@ -92,7 +92,7 @@ func TestParseFloatEqualsRedis(t *testing.T) {
 		got := r.pipe([][]string{{"DEL", "z"}, {"ZADD", "z", s, "m"}, {"ZSCORE", "z", "m"}})
 		if ok == got[1].IsError() {
 			t.Errorf("%q: %v, %v; redis %q", s, f, ok, wire(got[1]))
-		} else if ok && got[2].Str != string(AppendDouble(nil, f)) {
+		} else if theirs, _ := strconv.ParseFloat(got[2].Str, 64); ok && math.Float64bits(theirs) != math.Float64bits(f) {
 			t.Errorf("%q: %v; redis %q", s, f, got[2].Str)
 		}
 	}

@@ -39,6 +39,10 @@ func Lookup(name string) *Command {
 		return withOption(c, "WITHSCORE@7.2.0")
 	case name == "hscan":
 		return withOption(c, "NOVALUES@7.4.0")
+	case c.Is(NoScript) && (c.Is(Blocking) || name == "wait"): // since Redis 7.2, a script may call them, and they return at once
+		later := *c
+		later.Flags &^= NoScript
+		return &later
 	}
 	return c
 }

@@ -24,6 +24,9 @@ func TestRowsAndDocsEqualRedis(t *testing.T) {
 		if c.Name == "zrank" || c.Name == "zrevrank" {
 			row.Elems[1] = Int(-3) // WITHSCORE is optional
 		}
+		if c.Is(Blocking) || c.Name == "wait" { // scripts may call them since Redis 7.2
+			row.Elems[2].Elems = slices.DeleteFunc(row.Elems[2].Elems, func(flag Value) bool { return flag.Str == "noscript" })
+		}
 		if got, want := wire(facts(c.Row())), wire(facts(sortedSubs(row))); got != want {
 			t.Errorf("COMMAND INFO %s:\n got %q\nwant %q", c.Name, got, want)
 		}

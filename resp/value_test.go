@@ -41,7 +41,7 @@ func TestAppendTo(t *testing.T) {
 		{BigNumber("123"), "$3\r\n123\r\n", "(123\r\n"},
 		{Verbatim("hi"), "$2\r\nhi\r\n", "=6\r\ntxt:hi\r\n"},
 		{Double(3), "$1\r\n3\r\n", ",3\r\n"},
-		{Double(0.1), "$19\r\n0.10000000000000001\r\n", ",0.10000000000000001\r\n"},
+		{Double(0.1), "$3\r\n0.1\r\n", ",0.1\r\n"},
 		{Double(math.Inf(1)), "$3\r\ninf\r\n", ",inf\r\n"},
 		{Double(math.Inf(-1)), "$4\r\n-inf\r\n", ",-inf\r\n"},
 		{Double(math.NaN()), "$3\r\nnan\r\n", ",nan\r\n"},
@@ -86,8 +86,8 @@ func TestMapWantsPairs(t *testing.T) {
 	Map(Int(1))
 }
 
-// TestDoublesEqualRedis compares doubles with those that the real server
-// prints as scores.
+// TestDoublesEqualRedis checks that the real server reads each double as
+// the same score. Redis 7.0 prints that score with 17 digits.
 func TestDoublesEqualRedis(t *testing.T) {
 	r := startRedis(t, "--zset-max-listpack-entries", "0") // which makes -0 an integer
 	r.do("HELLO", "3")
@@ -98,7 +98,7 @@ func TestDoublesEqualRedis(t *testing.T) {
 			rapid.Map(rapid.Uint64(), math.Float64frombits),
 		).Filter(func(f float64) bool { return !math.IsNaN(f) }).Draw(t, "f")
 		text := string(AppendDouble(nil, f))
-		if got := r.pipe([][]string{{"DEL", "z"}, {"ZADD", "z", text, "m"}, {"ZSCORE", "z", "m"}})[2]; wire(got) != wire(Double(f)) {
+		if got := r.pipe([][]string{{"DEL", "z"}, {"ZADD", "z", text, "m"}, {"ZSCORE", "z", "m"}})[2]; got.Kind != KindDouble || got.Int != Double(f).Int {
 			t.Fatalf("%v: redis %q, here %q", f, wire(got), wire(Double(f)))
 		}
 	})

@@ -80,7 +80,7 @@ func TestInfoFieldsParse(t *testing.T) {
 		}
 	}
 	for name, value := range map[string]string{
-		"redis_version": "7.2.11", "redis_mode": "standalone", "role": "master", "loading": "0", "connected_clients": "1",
+		"redis_version": "7.4.7", "redis_mode": "standalone", "role": "master", "loading": "0", "connected_clients": "1",
 		"maxmemory_policy": "noeviction", "keyspace_hits": "1", "keyspace_misses": "1", "cluster_enabled": "0",
 		"rondo_version": "test", "errorstat_ERR": "count=1", "total_error_replies": "1",
 		"disk_full": "0", "maxclients": "10000", "incarnation": "2",

@@ -97,7 +97,7 @@ func (t *dispatchTable) fill(entries map[string]*entry) error {
 	}
 	for _, name := range slices.Sorted(maps.Keys(entries)) {
 		e := entries[name]
-		e.script = e.onKeys[plainMode].Parse != nil && e.cmd.Is(resp.NoScript) && e.timeout == nil // blocking pops have that flag too
+		e.script = e.onKeys[plainMode].Parse != nil && e.cmd.Is(resp.NoScript)
 		e.write = e.cmd.Is(resp.Write) || e.script && !e.cmd.Is(resp.ReadOnly)
 		e.onKeys[plainMode].Write, e.onKeys[clusterMode].Write = e.write, e.write
 		e.joins, e.transient = e.mayJoinOthers(), e.isTransient()

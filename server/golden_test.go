@@ -349,7 +349,6 @@ cluster replicas foo
 cluster slaves foo
 cluster count-failure-reports foo
 cluster links
-cluster myshardid
 config get cluster-enabled
 readonly
 readwrite

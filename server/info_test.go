@@ -24,5 +24,5 @@ func TestInfoCountsChangesAndSocketCalls(t *testing.T) {
 
 func TestVersionInScripts(t *testing.T) {
 	r := newRig(t)
-	r.dial(r.forward).want(`["7.2.11" "0007020b"]`, "EVAL", "return {redis.REDIS_VERSION, bit.tohex(redis.REDIS_VERSION_NUM)}", "0")
+	r.dial(r.forward).want(`["7.4.7" "00070407"]`, "EVAL", "return {redis.REDIS_VERSION, bit.tohex(redis.REDIS_VERSION_NUM)}", "0")
 }

@@ -239,7 +239,7 @@ func TestScriptsCallInfoAndPubSub(t *testing.T) {
 		channel := r.forward
 		listener.do("SUBSCRIBE", channel)
 		const touch = "redis.call('set', 'k', 1) " // INFO then runs with the key's partition locked
-		c.want(`["7.2.11" "standalone"]`, "EVAL",
+		c.want(`["7.4.7" "standalone"]`, "EVAL",
 			touch+"return {redis.call('info', 'everything'):match('redis_version:(%S+).*redis_mode:(%S+)')}", "0")
 		c.wantPrefix("-ERR INFO is not supported", "EVAL", touch+"return redis.call('info', 'ring')", "0")
 		c.want(fmt.Sprintf("[%q :1]", channel), "EVAL", touch+"return redis.call('pubsub', 'numsub', ARGV[1])", "0", channel)

@@ -87,6 +87,8 @@ func (c scriptCall) run() resp.Value {
 		return c.onKeyspace(c.flush)
 	case "info":
 		return c.info()
+	case "wait", "waitaof":
+		return waitInScript(c.cmd, c.args)
 	case "pubsub|channels", "pubsub|shardchannels", "pubsub|numsub", "pubsub|shardnumsub", "pubsub|numpat":
 		return c.srv.hub.Describe(c.cmd, c.args, !c.caller.Options().ClusterMode)
 	}

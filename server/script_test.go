@@ -19,7 +19,8 @@ import (
 	"github.com/rondokv/rondo/server/script"
 )
 
-// TestScriptGolden compares scripts with the replies that redis-server 7.0.15 gave to them.
+// TestScriptGolden compares scripts with the replies that redis-server 7.0.15 gave to them. Where Rondo follows Redis 7.4, as in
+// doubles and blocking pops, the replies are those of 7.4.7.
 func TestScriptGolden(t *testing.T) {
 	r := newRig(t)
 	c := r.dial(r.forward)

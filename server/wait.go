@@ -59,17 +59,7 @@ func (l *LogSyncer) Answer(object.NodeID, []byte) ([]byte, error) {
 // waitAOFCommand is WAITAOF numlocal numreplicas timeout: https://redis.io/commands/waitaof. It syncs the logs at once, and does not wait for
 // the next periodic sync. The numbers in its reply are never too high.
 func waitAOFCommand(s *session, _ *resp.Command, args [][]byte) resp.Value {
-	local, ok := resp.ParseInt(args[1])
-	if !ok {
-		return resp.ErrNotInteger.Value()
-	} else if local < 0 || local > 1 {
-		return resp.NotInRange(0, 1).Value()
-	}
-	replicas, ok := resp.ParseInt(args[2])
-	if !ok || replicas < 0 {
-		return resp.ErrNotPositive.Value()
-	}
-	ms, bad := parseTimeout(args[3])
+	w, bad := parseWaitAOF(args)
 	if bad != "" {
 		return bad.Value()
 	}
@@ -81,16 +71,16 @@ func waitAOFCommand(s *session, _ *resp.Command, args [][]byte) resp.Value {
 	switch {
 	case log == nil:
 		return resp.NotSupported("waitaof", "this node has no log").Value()
-	case alone && (log.flush == nil || local == 1 && log.sync() == nil):
+	case alone && (log.flush == nil || w.local == 1 && log.sync() == nil):
 		return reply(1, 0)
 	case alone:
 		return reply(0, 0)
 	case !wrote:
 		return reply(1, 0)
-	case local == 0 && replicas == 0:
+	case w.local == 0 && w.replicas == 0:
 		return reply(0, 0)
 	}
-	holders := s.exec.CountReplicas(max(replicas, 1), ms)
+	holders := s.exec.CountReplicas(max(w.replicas, 1), w.ms)
 	copies := max(holders-s.srv.unsynced(s.exec.Topology.Members, since), 0)
 	return reply(min(copies, 1), copies)
 }
@@ -119,16 +109,52 @@ func (s *Server) unsynced(members []topology.Member, since int64) int {
 // since its last WAIT; if it has written nothing since then, the writes before count. The number is never too high. On a node
 // that is alone it is 0.
 func waitCommand(s *session, _ *resp.Command, args [][]byte) resp.Value {
-	want, ok := resp.ParseInt(args[1])
-	if !ok {
-		return resp.ErrNotInteger.Value()
-	}
-	ms, bad := parseTimeout(args[2])
+	w, bad := parseWait(args)
 	if bad != "" {
 		return bad.Value()
 	}
 	if s.exec.Topology.Standalone() {
 		return resp.Int(0)
 	}
-	return resp.Int(int64(s.exec.CountReplicas(want, ms)))
+	return resp.Int(int64(s.exec.CountReplicas(w.replicas, w.ms)))
+}
+
+// waitInScript is WAIT or WAITAOF in a script. As in Redis, it returns at once. It counts no copy, because the script's writes are stored
+// only when the script has ended.
+func waitInScript(cmd *resp.Command, args [][]byte) resp.Value {
+	parse, none := parseWait, resp.Int(0)
+	if cmd.Name == "waitaof" {
+		parse, none = parseWaitAOF, resp.Array(none, none)
+	}
+	if _, bad := parse(args); bad != "" {
+		return bad.Value()
+	}
+	return none
+}
+
+// waitArgs are the arguments of WAIT or WAITAOF.
+type waitArgs struct{ local, replicas, ms int64 }
+
+func parseWait(args [][]byte) (w waitArgs, bad resp.Error) {
+	var ok bool
+	if w.replicas, ok = resp.ParseInt(args[1]); !ok {
+		return w, resp.ErrNotInteger
+	}
+	w.ms, bad = parseTimeout(args[2])
+	return w, bad
+}
+
+func parseWaitAOF(args [][]byte) (w waitArgs, bad resp.Error) {
+	var ok bool
+	if w.local, ok = resp.ParseInt(args[1]); !ok {
+		return w, resp.ErrNotInteger
+	}
+	if w.local < 0 || w.local > 1 {
+		return w, resp.NotInRange(0, 1)
+	}
+	if w.replicas, ok = resp.ParseInt(args[2]); !ok || w.replicas < 0 {
+		return w, resp.ErrNotPositive
+	}
+	w.ms, bad = parseTimeout(args[3])
+	return w, bad
 }

@@ -30,13 +30,14 @@ const maxLogged = 4 << 10
 type Log struct {
 	mu      sync.Mutex
 	entries []logEntry // the latest last
+	nextID  int64      // Reset keeps it, so a client can tell the entries that it has seen
 }
 
 type logEntry struct {
 	Denial
-	count  int64
-	at     time.Time // of the latest denial
-	client string
+	id, count int64
+	first, at time.Time // of the first and the latest denial
+	client    string
 }
 
 // Add records that a denial happened count times. client is the line of CLIENT LIST. The oldest entries beyond maxLen are dropped.
@@ -44,14 +45,15 @@ func (l *Log) Add(d Denial, count int64, client string, now time.Time, maxLen in
 	d.Object, d.User = shorten(d.Object), shorten(d.User)
 	l.mu.Lock()
 	defer l.mu.Unlock()
+	entry := logEntry{Denial: d, id: l.nextID, count: count, first: now, at: now, client: shorten(client)}
 	for i := len(l.entries) - 1; i >= max(len(l.entries)-mergeAmong, 0); i-- {
 		if old := &l.entries[i]; old.Denial == d && now.Sub(old.at) <= mergeWithin {
-			count += old.count
+			entry.id, entry.count, entry.first = old.id, old.count+count, old.first
 			l.entries = slices.Delete(l.entries, i, i+1)
 			break
 		}
 	}
-	l.entries = append(l.entries, logEntry{d, count, now, shorten(client)})
+	l.entries, l.nextID = append(l.entries, entry), max(l.nextID, entry.id+1)
 	excess := max(len(l.entries)-maxLen, 0)
 	clear(l.entries[:excess])
 	l.entries = l.entries[excess:]
@@ -83,6 +85,9 @@ func (l *Log) Reply(n int64, now time.Time) resp.Value {
 		f.Text("username", e.User)
 		f.Add("age-seconds", resp.Double(float64(max(now.Sub(e.at).Milliseconds(), 0))/1000))
 		f.Text("client-info", e.client)
+		f.Int("entry-id", e.id)
+		f.Int("timestamp-created", e.first.UnixMilli())
+		f.Int("timestamp-last-updated", e.at.UnixMilli())
 		all = append(all, resp.Map(f...))
 	}
 	return resp.Array(all...)

@@ -41,3 +41,22 @@ func TestLog(t *testing.T) {
 		t.Errorf("a name of %d bytes", n)
 	}
 }
+
+func TestLogEntryKeepsItsID(t *testing.T) {
+	var l Log
+	add := func(object string, ms int64) { l.Add(Denial{Object: object}, 1, "", time.UnixMilli(ms), 10) }
+	want := func(fields string) {
+		t.Helper()
+		e := l.Reply(1, time.UnixMilli(9)).Elems[0].Elems[14:]
+		if got := fmt.Sprintf("%s %d %s %d %s %d", e[0].Str, e[1].Int, e[2].Str, e[3].Int, e[4].Str, e[5].Int); got != fields {
+			t.Errorf("got %s, want %s", got, fields)
+		}
+	}
+	add("a", 1)
+	add("b", 2)
+	add("a", 3)
+	want("entry-id 0 timestamp-created 1 timestamp-last-updated 3")
+	l.Reset()
+	add("a", 4)
+	want("entry-id 2 timestamp-created 4 timestamp-last-updated 4")
+}

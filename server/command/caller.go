@@ -77,7 +77,8 @@ type Caller struct {
 	db     uint8
 	report Report
 	time   scriptTime
-	took   int64 // see Took
+	clock  *ScriptClock // nil until the script calls os.clock
+	took   int64        // see Took
 }
 
 // NewScript returns the operation that runs a script. main is called as that of NewProgram.
@@ -101,6 +102,9 @@ func (c *Caller) run(s *Steps) resp.Value {
 	c.Steps, c.db, c.time.shown = s, c.opt.DB, false
 	s.scripts++
 	c.took = 0
+	if c.clock != nil {
+		c.clock.rewind()
+	}
 	c.report.reset()
 	reply := c.main(c)
 	s.limiter = nil // the other commands of a transaction have no limits

@@ -12,6 +12,16 @@ import (
 
 // laterStory has the replies of Redis 8.8.
 const laterStory = `
+	ZADD numbers -0 zero 1e20 big 3.14 pi 1e-7 small 9007199254740993 odd inf inf -inf -inf 0x10 hex -> :8
+	ZRANGE numbers 0 -1 WITHSCORES -> *16 $4 -inf $4 -inf $4 zero $1 0 $5 small $4 1e-7 $2 pi $4 3.14 $3 hex $2 16 $3 odd $16 9007199254740992 $3 big $5 1e+20 $3 inf $3 inf
+	ZSCAN numbers 0 -> *2 $1 0 *16 $4 -inf $4 -inf $4 zero $1 0 $5 small $4 1e-7 $2 pi $4 3.14 $3 hex $2 16 $3 odd $16 9007199254740992 $3 big $5 1e+20 $3 inf $3 inf
+	ZADD edge 4611686018427387904 half 9223372036854775807 whole -> :2
+	ZSCAN edge 0 -> *2 $1 0 *4 $4 half $19 4611686018427387904 $5 whole $19 9223372036854776000
+	XADD entries 1 f v
+	XADD entries 2 f w
+	XREAD COUNT 2 STREAMS entries + -> *1 *2 $7 entries *1 *2 $3 2-0 *2 $1 f $1 w
+	XGROUP CREATE entries g 0
+	XREADGROUP GROUP g c STREAMS entries + -> -ERR The + ID is meaningless in the context of XREADGROUP: you want to read the history of this consumer by specifying a proper ID, or use the > ID to get new messages. The + ID would just return an empty result set.
 	ZADD z 1.5 a 2 b
 	ZRANK z b WITHSCORE -> *2 :1 $1 2
 	ZREVRANK z a withscore -> *2 :1 $3 1.5

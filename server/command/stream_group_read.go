@@ -29,6 +29,8 @@ func (r *StreamRead) after(i int) (stream.ID, resp.Error) {
 		return stream.MaxID(), ""
 	case isSign(r.IDs[i], '$'):
 		return stream.ID{}, resp.ErrLastIDOfGroup
+	case isSign(r.IDs[i], '+'):
+		return stream.ID{}, resp.ErrLastEntryOfGroup
 	}
 	id, ok := parseStreamID(r.IDs[i], 0)
 	if !ok {

@@ -29,7 +29,7 @@ const groupMistakes = `xgroup create s g $; xgroup create s g bad; xgroup create
 	xinfo stream s full count x; xinfo stream s full x 1
 	set t 1; xgroup create t g $ foo; xgroup create t g bad; xgroup destroy t g; xack t g 1; xpending t g; xinfo groups t; xclaim t g c x 1
 	xreadgroup group g c streams no >; xreadgroup group g c streams t bad; xreadgroup group no c streams s bad; xreadgroup group g c streams s bad
-	xreadgroup group g c streams s $; xreadgroup group g c streams s +; xreadgroup group g c streams s no bad >; xreadgroup group g c streams s s >
+	xreadgroup group g c streams s $; xreadgroup group g c streams s -; xreadgroup group g c streams s no bad >; xreadgroup group g c streams s s >
 	xadd s 1 f v; xreadgroup group g c streams s no > >; xpending s g
 	xreadgroup group g c streams s 18446744073709551615-18446744073709551615
 	xpending s g -; xpending s g - +; xpending s g - + x; xpending s g bad + x; xpending s g idle x - + 1; xpending s g idle 1 - +

@@ -95,6 +95,9 @@ func parseXRead(args [][]byte, db uint8) (Op, resp.Value) {
 		switch after, ok := parseStreamID(id, 0); {
 		case isSign(id, '$'):
 			w.none = true
+		case isSign(id, '+'): // the last entry, whatever COUNT says
+			w.Range = stream.Range{To: stream.MaxID(), Most: 1, Back: true}
+			o.readers[o.at(i)].Expect(w.Range)
 		case isSign(id, '>'):
 			w.bad = errNewEntriesID
 		case !ok:

@@ -3,6 +3,7 @@ package command
 import (
 	"bytes"
 	"math"
+	"strconv"
 
 	"github.com/rondokv/rondo/engine/object"
 	"github.com/rondokv/rondo/resp"
@@ -190,10 +191,10 @@ func byStoredScore(a, b element) int {
 	return byName(a, b)
 }
 
-// scannedScore is a score as ZSCAN tells it. Redis keeps those of a small set as integers where it can, and shows them so.
+// scannedScore is a score as ZSCAN returns it. For a large sorted set, Redis still prints 17 digits there.
 func scannedScore(f float64, packed bool) []byte {
-	if n := int64(f); packed && math.Abs(f) <= 1<<62 && float64(n) == f {
-		return resp.AppendInt(nil, n)
+	if packed || math.IsInf(f, 0) {
+		return resp.AppendDouble(nil, f)
 	}
-	return resp.AppendDouble(nil, f)
+	return strconv.AppendFloat(nil, f, 'g', 17, 64)
 }

@@ -2,7 +2,6 @@ package script
 
 import (
 	"math"
-	"strconv"
 	"strings"
 	"unsafe"
 
@@ -86,8 +85,8 @@ func (b *bridge) command() (result lua.Value, failed bool) {
 	return b.toLua(&reply), reply.IsError()
 }
 
-// maxDigits is the length of the longest number in a command: -1.2345678901234567e-308.
-const maxDigits = 24
+// maxDigits is the length of the longest number in a command: a sign, 17 digits and 7 zeros.
+const maxDigits = 25
 
 // commandArgs returns the arguments of the running function as those of a command. They share the bytes of Lua's strings.
 func (b *bridge) commandArgs() ([][]byte, resp.Error) {
@@ -125,12 +124,15 @@ func (b *bridge) commandArgs() ([][]byte, resp.Error) {
 	return args, ""
 }
 
-// appendArgument appends a number with 17 significant digits.
+// appendArgument appends a number as in a reply, except that Redis drops the sign of zero here, and keeps that of NaN.
 func appendArgument(dst []byte, f float64) []byte {
-	if n := int64(f); math.Abs(f) < 1e17 && float64(n) == f && n != 0 {
-		return strconv.AppendInt(dst, n, 10)
+	switch {
+	case f == 0:
+		return append(dst, '0')
+	case math.IsNaN(f):
+		return lua.AppendG(dst, f, 1)
 	}
-	return lua.AppendG(dst, f, 17)
+	return resp.AppendDouble(dst, f)
 }
 
 // aclCheck is redis.acl_check_cmd.

@@ -1,10 +1,11 @@
-// Package script runs the scripts and functions of clients: Lua 5.1 with the libraries of Redis 7.0. The interpreter is package lua.
+// Package script runs the scripts and functions of clients: Lua 5.1 with the libraries of Redis 7.4. The interpreter is package lua.
 //
 // A script is one operation (command.Program). Its commands are evaluated in order on the rows that the operation sees, and their changes
 // are applied when the script has ended. So a script can be stopped at any time, and then it has written nothing.
 //
 // A script may be evaluated several times, until its view has every row that it touches, and it must do the same each time. Its time and
-// its random numbers come with the operation, pairs has a fixed order, and the interpreter keeps nothing from one run to the next.
+// its random numbers come with the operation, os.clock repeats its readings, pairs has a fixed order, and the interpreter keeps nothing
+// from one run to the next.
 //
 //	EVAL, FCALL --parse--> command.Program --> machine --bridge--> command.Caller --> operations of the commands
 //

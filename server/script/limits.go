@@ -6,6 +6,7 @@ import (
 
 	"github.com/rondokv/rondo/resp"
 	"github.com/rondokv/rondo/server/command"
+	"github.com/rondokv/rondo/server/lua"
 )
 
 // Limits are what one script may take.
@@ -68,6 +69,14 @@ func (b *budget) measure() time.Duration {
 		b.caller.Took(took)
 	}
 	return time.Duration(took)
+}
+
+// clock is os.clock. It starts at the engine's uptime, and counts the seconds that the script runs.
+// REQUIRES: b.caller is set. The code of a library cannot see os while it is loaded.
+func (b *budget) clock(s *lua.State) int {
+	now := b.engine.opt.Now()
+	reading := b.caller.Clock().Read(time.Duration(now), time.Duration(now-b.began))
+	return s.Return(lua.Number(float64(reading.Microseconds()) / 1e6))
 }
 
 // end reports the rest of the run: a transaction may have many scripts that are too short for the interpreter to poll.

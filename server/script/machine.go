@@ -39,6 +39,7 @@ func newMachine(e *Engine) *machine {
 	structlib.Open(s)
 	openBit(s)
 	vm.random.open(s)
+	s.NewLibrary("os", []lua.Func{{Name: "clock", Fn: vm.budget.clock}})
 	openRedis(s, &vm.bridge, e.opt.Log)
 	s.SetGlobal("pcall", s.NewFunction(pcall))
 	vm.setArguments(lua.Bool(false), lua.Bool(false)) // the two variables keep this place in the order of pairs

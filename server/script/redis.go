@@ -8,9 +8,9 @@ import (
 )
 
 // ReportedVersion returns the version of Redis that scripts see.
-func ReportedVersion() string { return "7.2.11" }
+func ReportedVersion() string { return "7.4.7" }
 
-const versionNum = 7<<16 | 2<<8 | 11
+const versionNum = 7<<16 | 4<<8 | 7
 
 // openRedis makes the table redis. log may be nil.
 func openRedis(s *lua.State, b *bridge, log func(level int, text string)) {
