@@ -30,7 +30,7 @@ func againstItself() bool { return os.Getenv("BLACKBOX_SUBJECT") == "redis" }
 // redis-server with itself, which shows what is wrong with the comparison.
 func startPair(t *testing.T, port Port, flags ...string) *Pair {
 	t.Helper()
-	p := &Pair{Port: port, Timeout: 10 * time.Second, Excused: map[string]int{}}
+	p := &Pair{Port: port, Timeout: 10 * time.Second, Excused: map[string]int{}, Extra: redis70Reasons()}
 	redis := func() string {
 		if port == Cluster {
 			return harness.StartRedisCluster(t, "--enable-debug-command", "yes").Addr

@@ -19,7 +19,9 @@
 //
 // NewStreamEpoch makes epochs of stream commands. NewLaterEpoch makes epochs of
 // the commands that Redis 7.0 lacks, for Redis 8 and for Valkey. NewRedis72Epoch
-// makes epochs for Redis 7.2, which has further reasons in redis72.go.
+// makes epochs for Redis 7.2 and 7.4, which have further reasons in redis7.go.
+// NewChangesEpoch makes epochs of what these two versions have changed. Where Rondo
+// follows them, Redis 7.0 has further reasons in scores.go.
 //
 // NewLargeRound makes scripts of another kind: Lua scripts and transactions of up
 // to 120 reads and writes on collections of up to 3,000 elements.

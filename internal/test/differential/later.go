@@ -20,16 +20,26 @@ type laterEpoch struct{ streamEpoch }
 
 // NewLaterEpoch makes the epoch of a number for a successor: the same for the same seed.
 func NewLaterEpoch(of Successor, port Port, seed uint64, number int) Epoch {
+	s := newLaterEpoch(port, seed, number)
+	kinds := []func() []string{s.prepare, s.prepare, s.show, s.show, s.compare, s.increment, s.increment, s.fields, s.fields, s.others, s.scores, s.waits}
+	if number%2 == 1 {
+		kinds = []func() []string{s.feed, s.feed, s.feed, s.deleteEntries, s.deleteEntries, s.showEntries, s.lastEntries}
+	}
+	if of == Valkey {
+		kinds = []func() []string{s.prepare, s.show, s.ofValkey, s.ofValkey, s.scores}
+	}
+	return s.epoch(number, kinds)
+}
+
+func newLaterEpoch(port Port, seed uint64, number int) *laterEpoch {
 	s := &laterEpoch{}
 	s.generator = newGenerator(port, seed, number)
 	s.tag = "{t}x"
-	kinds := []func() []string{s.prepare, s.prepare, s.show, s.show, s.compare, s.increment, s.increment, s.fields, s.fields, s.others}
-	if number%2 == 1 {
-		kinds = []func() []string{s.feed, s.feed, s.feed, s.deleteEntries, s.deleteEntries, s.showEntries}
-	}
-	if of == Valkey {
-		kinds = []func() []string{s.prepare, s.show, s.ofValkey}
-	}
+	return s
+}
+
+// epoch sends commands of some kinds in pipelines, transactions and scripts.
+func (s *laterEpoch) epoch(number int, kinds []func() []string) Epoch {
 	if s.chance(50) {
 		s.send(Step{Args: []string{"HELLO", "3"}})
 	}
@@ -47,7 +57,7 @@ func NewLaterEpoch(of Successor, port Port, seed uint64, number int) Epoch {
 			s.send(plainSteps(calls)...)
 		}
 	}
-	return Epoch{Number: number, Conns: 1, Steps: s.steps}.forPort(port)
+	return Epoch{Number: number, Conns: 1, Steps: s.steps}.forPort(s.port)
 }
 
 // The first key mostly holds a string, the second a hash, and the third a sorted set.

@@ -25,7 +25,10 @@ func TestLaterCommands(t *testing.T) {
 			program := testenv.Server(t, string(c.of))
 			start := func(t *testing.T, port Port) *Pair {
 				redis := harness.StartRedisProgram(t, program).Addr
-				return &Pair{Port: port, Redis: redis, Rondo: startSubject(t, port), Timeout: 10 * time.Second, Excused: map[string]int{}}
+				return &Pair{
+					Port: port, Redis: redis, Rondo: startSubject(t, port),
+					Timeout: 10 * time.Second, Excused: map[string]int{}, Extra: []Reason{unshortenedReason()},
+				}
 			}
 			playEpochs(t, c.commands, start, func(port Port, seed uint64, n int) Epoch { return NewLaterEpoch(c.of, port, seed, n) })
 		})

@@ -2,6 +2,7 @@ package differential
 
 import (
 	"math/rand/v2"
+	"slices"
 	"strconv"
 	"strings"
 )
@@ -109,6 +110,11 @@ func waitingCommands() []command {
 			return append(args, pick(g, [][]string{nil, nil, {"COUNT", "2"}, {"COUNT", "0"}, {"FOO", "1"}})...)
 		}},
 	}
+}
+
+// refusedInOldScripts reports whether a command is one of the blocking pops that scripts of Redis 7.0 may not call.
+func refusedInOldScripts(args []string) bool {
+	return slices.Contains([]string{"BLPOP", "BRPOP", "BLMOVE", "BRPOPLPUSH", "BZPOPMIN", "BZPOPMAX"}, strings.ToUpper(args[0]))
 }
 
 // waitsLong says whether a command could wait for longer than a moment.

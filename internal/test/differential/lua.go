@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"os"
+	"slices"
 	"strconv"
 	"strings"
 )
@@ -11,13 +12,22 @@ import (
 // LuaGenerator makes random scripts for EVAL: calculations, tables, the libraries, commands and errors. A script ends by printing all its
 // variables, or by returning an expression.
 type LuaGenerator struct {
-	rnd  *rand.Rand
-	vars int // v1 to vN are there
+	rnd   *rand.Rand
+	vars  int  // v1 to vN are there
+	short bool // the server prints doubles as Rondo does
 }
 
-// NewLuaGenerator makes the same scripts for the same seed.
+// NewLuaGenerator makes the same scripts for the same seed. They are for Redis 7.0, so they let the server print only those numbers that
+// have no shorter form.
 func NewLuaGenerator(seed uint64) *LuaGenerator {
 	return &LuaGenerator{rnd: rand.New(rand.NewPCG(seed, 0x6c7561))}
+}
+
+// NewRedis72LuaGenerator is NewLuaGenerator for a server with short doubles.
+func NewRedis72LuaGenerator(seed uint64) *LuaGenerator {
+	g := NewLuaGenerator(seed)
+	g.short = true
+	return g
 }
 
 // luaPrelude hides what Lua leaves undefined, and nothing else: addresses, the order of pairs, and which border is the length of a table
@@ -28,7 +38,11 @@ func NewLuaGenerator(seed uint64) *LuaGenerator {
 //   - encode calls an encoder. If the order of pairs matters, so does the order of errors, and all errors become one.
 //   - encoded is encode for a result that is compared. If the order of pairs matters, it sorts the bytes.
 //   - same keeps Lua from folding constants. Lua 5.1 confuses a folded -0 with 0, and names x in an error about (nil or x).
+//   - word is an argument of a command. It prints a number itself, unless all servers print that number alike.
 const luaPrelude = `local function same(v) return v end
+local function word(v)
+if type(v) ~= "number" or v ~= 0 and (v % 1 == 0 and math.abs(v) < 1e17 or v % 0.125 == 0 and math.abs(v) < 1e9) then return v end
+return string.format("%.17g", v) end
 local function size(t) local n = 0 for _ in pairs(t) do n = n + 1 end return n end
 local function leading(t) local n = 0 while t[n+1] ~= nil do n = n + 1 end return n end
 local function length(v)
@@ -122,7 +136,7 @@ func (g *LuaGenerator) statement(depth int) string {
 
 // closed is an expression without variables. Assigning it cannot make a table hold itself, or a value grow with each turn of a loop.
 func (g *LuaGenerator) closed(depth int) string {
-	return (&LuaGenerator{rnd: g.rnd}).expression(depth)
+	return (&LuaGenerator{rnd: g.rnd, short: g.short}).expression(depth)
 }
 
 func (g *LuaGenerator) variable() int { return 1 + g.rnd.IntN(g.vars) }
@@ -204,13 +218,22 @@ func (g *LuaGenerator) list(depth int) string {
 // command is the arguments of redis.call.
 func (g *LuaGenerator) command() string {
 	key := strconv.Quote("{t}" + choose(g, "1", "2", "text", "hash", "set"))
+	value, number, score := "word("+g.expression(0)+")", g.number(), g.number()
+	if g.short {
+		value = choose(g, value, number)
+	} else {
+		number = "word(" + number + ")"
+		for slices.Contains([]string{"0.1", "1/3", "-2^63"}, score) {
+			score = g.number()
+		}
+	}
 	return choose(g,
-		`"get", `+key, `"set", `+key+", "+g.expression(0), `"incr", `+key, `"incrby", `+key+", "+g.number(), `"append", `+key+", "+g.text(), `"exists", `+key, `"type", `+key,
-		`"del", `+key, `"hset", "{t}hash", `+g.text()+", "+g.expression(0), `"hget", "{t}hash", `+g.text(), `"hlen", "{t}hash"`, `"hincrbyfloat", "{t}hash", "n", 1.5`,
-		`"sadd", "{t}set", `+g.number(), `"scard", "{t}set"`, `"sismember", "{t}set", `+g.number(), `"mget", "{t}1", "{t}2"`, `"ping"`, `"echo", `+g.text(), `"strlen", `+key,
+		`"get", `+key, `"set", `+key+", "+value, `"incr", `+key, `"incrby", `+key+", "+number, `"append", `+key+", "+g.text(), `"exists", `+key, `"type", `+key,
+		`"del", `+key, `"hset", "{t}hash", `+g.text()+", "+value, `"hget", "{t}hash", `+g.text(), `"hlen", "{t}hash"`, `"hincrbyfloat", "{t}hash", "n", 1.5`,
+		`"sadd", "{t}set", `+number, `"scard", "{t}set"`, `"sismember", "{t}set", `+number, `"mget", "{t}1", "{t}2"`, `"ping"`, `"echo", `+g.text(), `"strlen", `+key,
 		`"setnx", `+key+", "+g.text(), `"getset", `+key+", "+g.text(), `"expire", `+key+`, 100000`, `"persist", `+key, `"getrange", `+key+`, 0, 2`, `"subscribe", "a"`, `"get", {}`, `"get"`,
-		`"rpush", "{t}list", `+g.expression(0), `"lpop", "{t}list"`, `"lpop", "{t}list", 2`, `"lrange", "{t}list", 0, 3`, `"hmget", "{t}hash", "a", "none", "abc"`,
-		`"zadd", "{t}zset", `+g.number()+", "+g.text(), `"zscore", "{t}zset", `+g.text(), `"zrange", "{t}zset", 0, 2, "withscores"`, `"zpopmin", "{t}zset"`)
+		`"rpush", "{t}list", `+value, `"lpop", "{t}list"`, `"lpop", "{t}list", 2`, `"lrange", "{t}list", 0, 3`, `"hmget", "{t}hash", "a", "none", "abc"`,
+		`"zadd", "{t}zset", `+score+", "+g.text(), `"zscore", "{t}zset", `+g.text(), `"zrange", "{t}zset", 0, 2, "withscores"`, `"zpopmin", "{t}zset"`)
 }
 
 func (g *LuaGenerator) redisCall() string {

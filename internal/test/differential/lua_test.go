@@ -14,14 +14,14 @@ import (
 // TestRandomScripts runs DIFF_SCRIPTS random scripts on redis-server and on a standalone node.
 func TestRandomScripts(t *testing.T) {
 	pair := startPair(t, Forward, "--operation-timeout", "10s") // a busy machine must not end a script
-	playLua(t, []*Pair{pair}, harness.Number(t, "DIFF_SCRIPTS", allScripts, 1_000))
+	playLua(t, []*Pair{pair}, harness.Number(t, "DIFF_SCRIPTS", allScripts, 1_000), NewLuaGenerator)
 }
 
 // playLua runs random scripts of DIFF_SEED, a batch on each pair in turn. Each must have the same reply from both servers. On a ring it
 // counts only the scripts with untagged keys.
-func playLua(t *testing.T, pairs []*Pair, count int) {
+func playLua(t *testing.T, pairs []*Pair, count int, generator func(seed uint64) *LuaGenerator) {
 	seed := uint64(harness.Number(t, "DIFF_SEED", defaultSeed, defaultSeed))
-	g := NewLuaGenerator(seed)
+	g := generator(seed)
 	failed, sent := 0, 0
 	for n := 0; sent < count && failed < maxDifferences; n++ {
 		pair, size := pairs[n%len(pairs)], min(programsPerBatch, count-sent)

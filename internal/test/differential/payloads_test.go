@@ -87,6 +87,11 @@ func (s payloadServer) show(read []string) string {
 		// The sizes of the radix tree depend on how the entries were packed.
 		return withoutFields(reply, "radix-tree-keys", "radix-tree-nodes").key()
 	}
+	for i := 1; read[0] == "ZRANGE" && i < len(reply.Elems); i += 2 { // Redis 7.0 prints the same score with more digits
+		if score, err := strconv.ParseFloat(reply.Elems[i].Text, 64); err == nil {
+			reply.Elems[i].Text = strconv.FormatFloat(score, 'g', 17, 64)
+		}
+	}
 	size, unordered := map[string]int{"HGETALL": 2, "SMEMBERS": 1}[read[0]]
 	if !unordered {
 		return reply.key()

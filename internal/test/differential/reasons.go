@@ -17,7 +17,7 @@ type Reason struct {
 // reasons is the written list, in three parts: what no two servers answer
 // alike, what is a server's own, and what Rondo does otherwise on purpose.
 func reasons() []Reason {
-	return slices.Concat(unrepeatable(), own(), deliberate(), payloadReasons(), streamReasons(), laterReasons())
+	return slices.Concat(unrepeatable(), own(), deliberate(), scoreReasons(), payloadReasons(), streamReasons(), laterReasons())
 }
 
 // unrepeatable are differences that two redis-servers show as well.
@@ -170,10 +170,6 @@ func deliberate() []Reason {
 				return sameElements(plusZero(e.Redis.Elems[1]), plusZero(e.Rondo.Elems[1]), 2)
 			}
 			return strings.HasPrefix(strings.TrimPrefix(e.Name, "B"), "Z") && withoutMinusZero(e.Redis) == withoutMinusZero(e.Rondo)
-		}},
-		{Name: "scanned-score", Text: "ZSCAN prints a score of 1e17 or more with or without an exponent, in Redis by the history of the set", Match: func(e Exchange) bool {
-			return e.is("ZSCAN") && len(e.Redis.Elems) == 2 && len(e.Rondo.Elems) == 2 && e.Redis.Elems[0].key() == e.Rondo.Elems[0].key() &&
-				sameElements(withoutExponents(e.Redis.Elems[1]), withoutExponents(e.Rondo.Elems[1]), 2)
 		}},
 		{Name: "geo-order", Text: "a search without ASC, DESC or COUNT returns its members by score, in Redis cell by cell", Match: sameMatches},
 		{Name: "cached-count", Text: "PFCOUNT does not store its result in the header of a HyperLogLog", Rare: true, Match: func(e Exchange) bool {

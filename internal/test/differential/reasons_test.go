@@ -58,6 +58,11 @@ func TestReasons(t *testing.T) {
 		{Forward, "refused", [][]string{{"BGREWRITEAOF"}}},
 		{Forward, "refused", [][]string{{"SAVE"}}},
 		{Forward, "scanned-score", [][]string{{"ZADD", "a", "4611686018427387904", "m"}, {"SORT", "a", "BY", "nosort"}, {"ZSCAN", "a", "0"}}},
+		{Forward, "long-score", [][]string{{"ZADD", "a", "0.1", "m"}, {"ZSCORE", "a", "m"}}},
+		{Forward, "script-waits", [][]string{{"EVAL", "return redis.pcall('BLPOP', 'a', 0)", "0"}}},
+		{Forward, "script-flag", [][]string{{"COMMAND", "INFO", "wait", "blpop"}}},
+		{Forward, "script-flag", [][]string{{"COMMAND"}}},
+		{Forward, "last-entry", [][]string{{"XREAD", "STREAMS", "a", "+"}}},
 		{Forward, "unserved", [][]string{{"LOLWUT"}}},
 		{Cluster, "unserved", [][]string{{"LOLWUT"}}},
 	}
@@ -85,7 +90,7 @@ func TestReasons(t *testing.T) {
 		}
 	}
 	for _, c := range cases {
-		if !slices.ContainsFunc(reasons(), func(r Reason) bool { return r.Name == c.reason }) {
+		if !slices.ContainsFunc(append(reasons(), redis70Reasons()...), func(r Reason) bool { return r.Name == c.reason }) {
 			t.Errorf("there is no reason %q", c.reason)
 		}
 	}

@@ -52,9 +52,18 @@ func forClusterClients(args []string) bool {
 const callsPerEpoch = 250
 
 // NewCallsEpoch makes the epoch of a number with so many scripts and functions. Each runs a few random commands, and most do not declare
-// their keys. Some are in a transaction, which may watch a key that another connection changes.
+// their keys. Some are in a transaction, which may watch a key that another connection changes. The scripts are for Redis 7.0: see the
+// reason "script-waits".
 func NewCallsEpoch(port Port, seed uint64, number, scripts int) Epoch {
-	r := &largeRound{generator: newGenerator(port, seed, number)}
+	return callsEpoch(&largeRound{generator: newGenerator(port, seed, number)}, number, scripts, refusedInOldScripts)
+}
+
+// NewRedis72CallsEpoch is NewCallsEpoch with blocking pops in the scripts.
+func NewRedis72CallsEpoch(port Port, seed uint64, number, scripts int) Epoch {
+	return callsEpoch(&largeRound{generator: newGenerator(port, seed, number)}, number, scripts, func([]string) bool { return false })
+}
+
+func callsEpoch(r *largeRound, number, scripts int, refused func(args []string) bool) Epoch {
 	r.commands = slices.DeleteFunc(commands(), func(c command) bool {
 		return onAllKeys(c.name) || slices.Contains([]string{"WATCH", "UNWATCH", "SWAPDB", "CLUSTER", "MIGRATE"}, c.name)
 	})
@@ -64,6 +73,9 @@ func NewCallsEpoch(port Port, seed uint64, number, scripts int) Epoch {
 	}
 	for range scripts {
 		calls := randomCalls(r.generator, r.some(8))
+		for slices.ContainsFunc(calls, refused) {
+			calls = randomCalls(r.generator, r.some(8))
+		}
 		name := pick(r.generator, []string{"EVAL", "EVAL", "EVAL", "EVAL", "EVAL", "EVAL", "FCALL", "FCALL", "FCALL", "EVAL_RO"})
 		if name == "EVAL_RO" && slices.ContainsFunc(calls, func(args []string) bool { return r.before(Step{Args: args}) != nil }) {
 			name = "EVAL" // what comes before a command must have its effect
@@ -86,7 +98,7 @@ func NewCallsEpoch(port Port, seed uint64, number, scripts int) Epoch {
 			r.send(script)
 		}
 	}
-	return Epoch{Number: number, Conns: 2, Steps: r.steps}.forPort(port)
+	return Epoch{Number: number, Conns: 2, Steps: r.steps}.forPort(r.port)
 }
 
 // randomCalls makes n commands, and what has to come before them.

@@ -20,19 +20,19 @@ func TestRing(t *testing.T) {
 	t.Run("scripts", func(t *testing.T) {
 		t.Parallel()
 		pairs, scripts := startRingPairs(t), harness.Number(t, "DIFF_SCRIPTS", allScripts, 200)
-		t.Run("calls", func(t *testing.T) { playCalls(t, pairs, scripts) })
-		t.Run("lua", func(t *testing.T) { playLua(t, pairs, scripts) })
+		t.Run("calls", func(t *testing.T) { playCalls(t, pairs, scripts, NewCallsEpoch) })
+		t.Run("lua", func(t *testing.T) { playLua(t, pairs, scripts, NewLuaGenerator) })
 	})
 }
 
-// playCalls plays epochs of NewCallsEpoch, until so many scripts with untagged keys have had their replies compared.
-func playCalls(t *testing.T, pairs []*Pair, scripts int) {
+// playCalls plays epochs such as those of NewCallsEpoch, until so many scripts with untagged keys have had their replies compared.
+func playCalls(t *testing.T, pairs []*Pair, scripts int, epoch func(port Port, seed uint64, number, scripts int) Epoch) {
 	seed := uint64(harness.Number(t, "DIFF_SEED", defaultSeed, defaultSeed))
 	only := harness.Number(t, "DIFF_EPOCH", -1, -1)
 	began, played, kinds := time.Now(), 0, map[string]int{}
 	for n := max(only, 0); played < scripts && len(kinds) < maxDifferences && (only < 0 || n == only); n++ {
 		pair := pairs[n%len(pairs)]
-		e := NewCallsEpoch(pair.Port, seed, n, min(callsPerEpoch, scripts/4+1))
+		e := epoch(pair.Port, seed, n, min(callsPerEpoch, scripts/4+1))
 		d, steps, err := pair.Run(e.Steps, e.Conns)
 		if err != nil {
 			t.Fatalf("epoch %d: %v", n, err)
@@ -71,8 +71,8 @@ func startRingPairs(t *testing.T) (pairs []*Pair) {
 	redis, excused := harness.StartRedis(t, "--enable-debug-command", "yes").Addr, map[string]int{}
 	for _, n := range startRing(t, append([]string{"--operation-timeout", "30s", "--busy-reply-threshold", "30s"}, redisLimits()...)...).Nodes[:2] {
 		pairs = append(pairs,
-			&Pair{Port: Ring, Redis: redis, Rondo: n.Forward, Timeout: time.Minute, Excused: excused},
-			&Pair{Port: RingDefault, Redis: redis, Rondo: n.Clients, Whole: n.Forward, Timeout: time.Minute, Excused: excused})
+			&Pair{Port: Ring, Redis: redis, Rondo: n.Forward, Timeout: time.Minute, Excused: excused, Extra: redis70Reasons()},
+			&Pair{Port: RingDefault, Redis: redis, Rondo: n.Clients, Whole: n.Forward, Timeout: time.Minute, Excused: excused, Extra: redis70Reasons()})
 	}
 	return pairs
 }

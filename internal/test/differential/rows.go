@@ -1,6 +1,9 @@
 package differential
 
-import "slices"
+import (
+	"slices"
+	"strconv"
+)
 
 // subcommandsOf is the place of the subcommands' rows in a row of COMMAND, its
 // last.
@@ -38,6 +41,22 @@ func rowAgrees(a, b Reply) bool {
 		a.Elems[1] = b.Elems[1] // the arity: Redis 7.0 lacks WITHSCORE
 	}
 	return unordered(withoutNotes(a)) == unordered(withoutNotes(b))
+}
+
+// withoutNoScript removes the flag noscript from the rows of the commands that wait.
+func withoutNoScript(rows Reply) Reply {
+	rows.Elems = slices.Clone(rows.Elems)
+	for i, row := range rows.Elems {
+		if len(row.Elems) <= flagsOf || row.Elems[0].Text != "wait" && !refusedInOldScripts([]string{row.Elems[0].Text}) {
+			continue
+		}
+		row.Elems = slices.Clone(row.Elems)
+		set := &row.Elems[flagsOf]
+		set.Elems = slices.DeleteFunc(slices.Clone(set.Elems), func(flag Reply) bool { return flag.Text == "noscript" })
+		set.Text = strconv.Itoa(len(set.Elems))
+		rows.Elems[i] = row
+	}
+	return rows
 }
 
 // withoutNotes empties the notes of key specs, which each server words in its

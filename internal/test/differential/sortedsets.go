@@ -1,7 +1,6 @@
 package differential
 
 import (
-	"math"
 	"math/rand/v2"
 	"slices"
 	"strconv"
@@ -217,18 +216,6 @@ func plusZero(r Reply) Reply {
 	for i := range r.Elems {
 		if r.Elems[i].Text == "-0" {
 			r.Elems[i].Text = "0"
-		}
-	}
-	return r
-}
-
-// withoutExponents rewrites the scores of a ZSCAN that Redis prints as integers in one encoding, and with an exponent in the other.
-func withoutExponents(r Reply) Reply {
-	r.Elems = slices.Clone(r.Elems)
-	for i := 1; i < len(r.Elems); i += 2 {
-		score, err := strconv.ParseFloat(r.Elems[i].Text, 64)
-		if err == nil && strings.Contains(r.Elems[i].Text, "e+") && math.Abs(score) <= 1<<62 {
-			r.Elems[i].Text = strconv.FormatInt(int64(score), 10)
 		}
 	}
 	return r

@@ -188,8 +188,7 @@ func (s *streamEpoch) read() []string {
 	case 2:
 		return []string{"XLEN", s.stream()}
 	}
-	// As an id of XREAD, + came with Redis 7.4.
-	return append([]string{"XREAD"}, s.streams(func() string { return strings.Replace(s.of("0", "$", s.id(), s.id()), "+", "0", 1) })...)
+	return append([]string{"XREAD"}, s.streams(func() string { return s.of("0", "$", s.id(), s.id(), s.id(), s.of("0", "+")) })...)
 }
 
 func (s *streamEpoch) remove() []string {

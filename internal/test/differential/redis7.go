@@ -20,7 +20,7 @@ func NewRedis72Epoch(port Port, seed uint64, number int) Epoch {
 // redis72Reasons are the replies that Redis 7.2 has changed, and in which Rondo stays with Redis 7.0.
 func redis72Reasons() []Reason {
 	return []Reason{
-		{Name: "digits", Text: "Redis 7.2 prints the same score with fewer digits", Match: sameScores},
+		unshortenedReason(),
 		{Name: "reworded", Text: "Redis 7.2 has another text for the same error", Match: isReworded},
 		{Name: "listpack", Text: "Redis 7.2 calls small lists and sets listpack", Match: func(e Exchange) bool {
 			return e.is("OBJECT ENCODING") && e.Redis.Text == "listpack" && (e.Rondo.Text == "quicklist" || e.Rondo.Text == "intset")
@@ -39,10 +39,40 @@ func redis72Reasons() []Reason {
 			return e.is("COMMAND") && len(e.Args) == 3 && strings.HasPrefix(e.Rondo.Text, "ERR wrong number of arguments for 'command|getkeys")
 		}},
 		{Name: "command-facts", Text: "Redis 7.2 has changed the flags, tips or arity of some commands", Match: func(e Exchange) bool {
-			return (e.is("COMMAND INFO") || e.is("COMMAND") && len(e.Args) == 1) && e.sameKind() &&
-				rowsAgree(withoutChangedFacts(e.Redis), withoutChangedFacts(e.Rondo))
+			return e.sameRowsWithout(changedIn72())
 		}},
 	}
+}
+
+// redis74Reasons are the further replies that Redis 7.4 has changed.
+func redis74Reasons() []Reason {
+	return []Reason{
+		{Name: "odd-cursor", Text: "Redis 7.4 refuses an empty or negative cursor, and accepts a space before one", Match: hasOddCursor},
+		{Name: "bit-range", Text: "Redis 7.4 checks the range of BITCOUNT and BITPOS before it looks at the key", Match: func(e Exchange) bool {
+			wrongRange := e.Redis.Text == "ERR syntax error" || e.Redis.Text == "ERR value is not an integer or out of range"
+			noString := e.Rondo.Mark == ':' && (e.Rondo.Text == "0" || e.Rondo.Text == "-1") || strings.HasPrefix(e.Rondo.Text, "WRONGTYPE ")
+			return e.is("BITCOUNT", "BITPOS") && (wrongRange && noString || e.Redis.isError() && e.Rondo.isError())
+		}},
+		{Name: "least-count", Text: "Redis 7.4 refuses LREM with the count -2^63", Parts: true, Match: func(e Exchange) bool {
+			return e.is("LREM") && slices.Contains(e.Args, "-9223372036854775808") && strings.HasPrefix(e.Redis.Text, "ERR value is out of range")
+		}},
+		{Name: "newer-facts", Text: "Redis 7.4 has other facts of WAIT, SINTERSTORE and the expiry of fields", Match: func(e Exchange) bool {
+			return e.sameRowsWithout(append(changedIn72(), changedIn74()...))
+		}},
+	}
+}
+
+func hasOddCursor(e Exchange) bool {
+	at := 2
+	if e.is("SCAN") {
+		at = 1
+	}
+	if !e.is("SCAN", "HSCAN", "SSCAN", "ZSCAN") || len(e.Args) <= at {
+		return false
+	}
+	const refused = "ERR invalid cursor"
+	cursor := e.Args[at]
+	return e.Redis.Text == refused && (cursor == "" || cursor[0] == '-' || cursor[0] == 0) || e.Rondo.Text == refused && strings.HasPrefix(cursor, " ")
 }
 
 func isReworded(e Exchange) bool {
@@ -63,65 +93,52 @@ func hasHugeIndex(e Exchange) bool {
 	return err == nil && index != int64(int32(index)) && (e.Rondo.Null || e.rondoRefuses("ERR index out of range"))
 }
 
-// withoutChangedFacts empties the fields in rows of COMMAND that Redis 7.2 has changed.
-func withoutChangedFacts(rows Reply) Reply {
-	const arity, flags, tips = 1, 2, 7
+// changedFact is a field in the rows of COMMAND, and the commands for which a version of Redis has changed it.
+type changedFact struct {
+	field    int
+	commands string
+}
+
+// The fields of a row.
+const arityOf, flagsOf, categoriesOf, tipsOf, keySpecsOf = 1, 2, 6, 7, 8
+
+func changedIn72() []changedFact {
+	return []changedFact{
+		{arityOf, "command|getkeys command|getkeysandflags"},
+		{flagsOf, "waitaof cluster|slots cluster|shards"},
+		{tipsOf, "msetnx scan randomkey client|setname config|rewrite config|resetstat latency|reset acl|setuser acl|deluser acl|save"},
+	}
+}
+
+func changedIn74() []changedFact {
+	return []changedFact{
+		{flagsOf, "wait hexpire hexpireat hpexpire hpexpireat"},
+		{categoriesOf, "wait waitaof"},
+		{tipsOf, "httl hpttl"},
+		{keySpecsOf, "sinterstore"},
+	}
+}
+
+// sameRowsWithout reports whether the replies are rows of COMMAND that agree, except in the changed facts.
+func (e Exchange) sameRowsWithout(changed []changedFact) bool {
+	return (e.is("COMMAND INFO") || e.is("COMMAND") && len(e.Args) == 1) && e.sameKind() &&
+		rowsAgree(withoutFacts(e.Redis, changed), withoutFacts(e.Rondo, changed))
+}
+
+func withoutFacts(rows Reply, changed []changedFact) Reply {
 	rows.Elems = slices.Clone(rows.Elems)
 	for i := range rows.Elems {
 		row := slices.Clone(rows.Elems[i].Elems)
 		if len(row) <= subcommandsOf {
 			continue
 		}
-		switch row[0].Text {
-		case "command|getkeys", "command|getkeysandflags":
-			row[arity] = Reply{}
-		case "blpop", "brpop", "brpoplpush", "blmove", "bzpopmin", "bzpopmax", "wait", "cluster|slots", "cluster|shards":
-			row[flags] = Reply{}
-		case "msetnx", "scan", "randomkey", "client|setname", "config|rewrite", "config|resetstat", "latency|reset",
-			"acl|setuser", "acl|deluser", "acl|save":
-			row[tips] = Reply{}
+		for _, c := range changed {
+			if slices.Contains(strings.Fields(c.commands), row[0].Text) {
+				row[c.field] = Reply{}
+			}
 		}
-		row[subcommandsOf] = withoutChangedFacts(row[subcommandsOf])
+		row[subcommandsOf] = withoutFacts(row[subcommandsOf], changed)
 		rows.Elems[i].Elems = row
 	}
 	return rows
-}
-
-func sameScores(e Exchange) bool {
-	redis, rondo := shortestNumbers(e.Redis), shortestNumbers(e.Rondo)
-	if e.is("ZSCAN") && len(redis.Elems) == 2 && len(rondo.Elems) == 2 {
-		return redis.Elems[0].key() == rondo.Elems[0].key() && sameElements(redis.Elems[1], rondo.Elems[1], 2)
-	}
-	return strings.HasPrefix(strings.TrimPrefix(e.Name, "B"), "Z") && redis.key() == rondo.key()
-}
-
-// shortestNumbers applies shortestNumber to all texts of a reply.
-func shortestNumbers(r Reply) Reply {
-	switch r.Mark {
-	case '$', ',':
-		r.Text = shortestNumber(r.Text)
-	case '+': // a whole scan, whose elements are quoted
-		parts := strings.Split(r.Text, `"`)
-		for i := range parts {
-			parts[i] = shortestNumber(parts[i])
-		}
-		r.Text = strings.Join(parts, `"`)
-	}
-	r.Elems = slices.Clone(r.Elems)
-	for i, e := range r.Elems {
-		r.Elems[i] = shortestNumbers(e)
-	}
-	return r
-}
-
-// shortestNumber prints a fraction or a long integer with the fewest digits. Other texts stay, so the members 1 and 01 still differ.
-func shortestNumber(text string) string {
-	if text == "-0" { // see the reason "minus-zero"
-		return "0"
-	}
-	f, err := strconv.ParseFloat(text, 64)
-	if err != nil || len(text) < 17 && !strings.ContainsAny(text, ".e") {
-		return text
-	}
-	return strconv.FormatFloat(f, 'g', -1, 64)
 }
