@@ -145,12 +145,13 @@ soak: ## all random tests with fresh seeds, for hours
 ##@ Compatibility with Redis
 
 # Compare a node and a cluster with redis-server: 500000 random commands and 50000 scripts each, 50000 Lua programs, 10000 dumped values
-# (DIFF_COMMANDS, DIFF_SCRIPTS, DIFF_PROGRAMS, DIFF_VALUES, DIFF_SEED). ARGS="-run TestRedis72" compares only with Redis 7.2.
+# (DIFF_COMMANDS, DIFF_SCRIPTS, DIFF_PROGRAMS, DIFF_VALUES, DIFF_SEED). ARGS="-run TestRedis74" compares only with Redis 7.4.
 .PHONY: differential
 differential: ## compare random commands with Redis and Valkey
 	@.ci/tools test
 	@.ci/tools servers
 	@.ci/tools redis72
+	@.ci/tools redis74
 	source .ci/servers.sh; $(GO) test -tags blackbox -count=1 -timeout 180m -v $(BLACKBOX)/differential $(ARGS)
 
 # COMMANDS (100000) and CLUSTER_COMMANDS (20000) random JSON commands beside Kvrocks (SEED); three client libraries; a network split.
