@@ -5,6 +5,7 @@ import (
 	"errors"
 	"regexp"
 	"regexp/syntax"
+	"slices"
 
 	"github.com/rondokv/rondo/internal/jsonvalue"
 )
@@ -42,37 +43,38 @@ type operand struct {
 	fromRoot bool
 }
 
-// resolved is the matches of an operand.
-type resolved struct {
-	last    *jsonvalue.Value
-	matches int
-}
-
 func (o *operand) holds(e *Evaluator, current *jsonvalue.Value) bool {
-	return o.resolve(e, current).matches > 0
+	return o.some(e, current, func(*jsonvalue.Value) bool { return true })
 }
 
-func (o *operand) resolve(e *Evaluator, current *jsonvalue.Value) resolved {
+// some reports whether a value of the operand passes a test.
+func (o *operand) some(e *Evaluator, current *jsonvalue.Value, test func(*jsonvalue.Value) bool) bool {
 	switch {
 	case o.literal != nil:
-		return resolved{o.literal, 1}
-	case !o.fromRoot:
-		return o.follow(e, current)
+		return test(o.literal)
+	case o.fromRoot:
+		return slices.ContainsFunc(o.rootValues(e), func(v *jsonvalue.Value) bool { return !e.spend(1) || test(v) })
 	}
-	r, known := e.fromRoot[o]
-	if !known {
-		r = o.follow(e, e.root)
-		e.fromRoot[o] = r
-	}
-	return r
+	passed := false
+	walk{e, o.steps, func(m Match) { passed = passed || test(m.Value) }}.from(Match{Value: current})
+	return passed
 }
 
-func (o *operand) follow(e *Evaluator, start *jsonvalue.Value) (r resolved) {
-	walk{e, o.steps, func(m Match) { r = resolved{m.Value, r.matches + 1} }}.from(Match{Value: start})
-	return r
+// rootValues follows an operand that starts at $, once for each Select. Its values are kept, so they count as matches.
+func (o *operand) rootValues(e *Evaluator) []*jsonvalue.Value {
+	if values, known := e.fromRoot[o]; known {
+		return values
+	}
+	var values []*jsonvalue.Value
+	walk{e, o.steps, func(m Match) {
+		values = append(values, m.Value)
+		e.countMatch()
+	}}.from(Match{Value: e.root})
+	e.fromRoot[o] = values
+	return values
 }
 
-// comparison is false unless each side is exactly one value. The parser turns != into the negation of ==.
+// comparison holds if any value of the left side and any value of the right side pass. The parser turns != into the negation of ==.
 type comparison struct {
 	left, right operand
 	operator    string
@@ -80,9 +82,13 @@ type comparison struct {
 }
 
 func (c *comparison) holds(e *Evaluator, current *jsonvalue.Value) bool {
-	left, right := c.left.resolve(e, current), c.right.resolve(e, current)
-	a, b := left.last, right.last
-	if left.matches != 1 || right.matches != 1 || a.Len() != b.Len() || e.Visit(a) != nil || e.Visit(b) != nil {
+	return c.left.some(e, current, func(a *jsonvalue.Value) bool {
+		return c.right.some(e, current, func(b *jsonvalue.Value) bool { return c.passes(e, a, b) })
+	})
+}
+
+func (c *comparison) passes(e *Evaluator, a, b *jsonvalue.Value) bool {
+	if a.Len() != b.Len() || e.Visit(a) != nil || e.Visit(b) != nil {
 		return false
 	}
 	if c.operator == "=~" {

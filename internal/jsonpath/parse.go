@@ -159,7 +159,7 @@ func (p *parser) selector() selector {
 	case p.take("?"):
 		return filter{p.or()}
 	case p.atQuote():
-		return member(p.quoted())
+		return member(p.quoted(p.stringEscape))
 	case strings.IndexByte("-:0123456789", p.peek()) < 0:
 		p.fail(p.at, "expected a quoted name, an index, a slice, '*' or '?'")
 	}
@@ -194,15 +194,17 @@ func (p *parser) integer(omitted int) int {
 
 func (p *parser) atQuote() bool { return p.peek() == '"' || p.peek() == '\'' }
 
-// quoted reads a string. A backslash escapes only a quote or a backslash, so \d and \b reach a regular expression unchanged.
-func (p *parser) quoted() string {
+// quoted reads a string. escape is called at each backslash, and returns the text that the escape stands for.
+func (p *parser) quoted(escape func() string) string {
 	start, quote := p.at, p.peek()
 	var text []byte
-	for p.at++; p.at < len(p.text) && p.peek() != quote; p.at++ {
-		if p.peek() == '\\' && p.at+1 < len(p.text) && strings.IndexByte(`\'"`, p.text[p.at+1]) >= 0 {
+	for p.at++; p.at < len(p.text) && p.peek() != quote; {
+		if p.peek() == '\\' {
+			text = append(text, escape()...)
+		} else {
+			text = append(text, p.peek())
 			p.at++
 		}
-		text = append(text, p.peek())
 	}
 	switch {
 	case p.at == len(p.text):
@@ -213,6 +215,32 @@ func (p *parser) quoted() string {
 		p.at++
 	}
 	return string(text)
+}
+
+// stringEscape reads \' or an escape of JSON (RFC 9535, section 2.3.1.2).
+func (p *parser) stringEscape() string {
+	rest := p.text[p.at:]
+	if strings.HasPrefix(rest, `\'`) {
+		p.at += 2
+		return "'"
+	}
+	for _, n := range [...]int{len(`\n`), len(`\u00e9`), len(`\ud83d\ude00`)} {
+		if v, err := jsonvalue.Parse([]byte(`"` + rest[:min(n, len(rest))] + `"`)); err == nil {
+			p.at += n
+			return v.Text
+		}
+	}
+	p.fail(p.at, `invalid escape; write a backslash as \\`)
+	return ""
+}
+
+// patternEscape reads only an escaped quote or backslash, so \d and \b reach a regular expression unchanged.
+func (p *parser) patternEscape() string {
+	if p.at+1 < len(p.text) && strings.IndexByte(`\'"`, p.text[p.at+1]) >= 0 {
+		p.at++
+	}
+	p.at++
+	return p.text[p.at-1 : p.at]
 }
 
 func (p *parser) or() condition  { return p.chain("||", p.and) }
@@ -242,7 +270,7 @@ func (p *parser) condition() condition {
 		p.expect(")")
 		return inner
 	}
-	left := p.operand()
+	left := p.operand(p.stringEscape)
 	for _, operator := range [...]string{"==", "!=", "<=", ">=", "<", ">", "=~"} {
 		if p.take(operator) {
 			return p.comparison(left, operator)
@@ -256,8 +284,11 @@ func (p *parser) condition() condition {
 
 func (p *parser) comparison(left operand, operator string) condition {
 	p.skip(spaces)
-	start := p.at
-	c := &comparison{left: left, operator: operator, right: p.operand()}
+	start, escape := p.at, p.stringEscape
+	if operator == "=~" {
+		escape = p.patternEscape
+	}
+	c := &comparison{left: left, operator: operator, right: p.operand(escape)}
 	switch {
 	case operator == "!=":
 		c.operator = "=="
@@ -274,7 +305,7 @@ func (p *parser) comparison(left operand, operator string) condition {
 	return c
 }
 
-func (p *parser) operand() operand {
+func (p *parser) operand(escape func() string) operand {
 	switch {
 	case p.take("@"):
 		return operand{steps: p.steps(nil)}
@@ -282,7 +313,7 @@ func (p *parser) operand() operand {
 		p.usesRoot = true
 		return operand{steps: p.steps(nil), fromRoot: true}
 	case p.atQuote():
-		return operand{literal: new(jsonvalue.NewString(p.quoted()))}
+		return operand{literal: new(jsonvalue.NewString(p.quoted(escape)))}
 	}
 	start := p.at
 	if !p.take("true") && !p.take("false") && !p.take("null") {

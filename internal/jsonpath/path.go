@@ -80,7 +80,7 @@ var (
 // Evaluator runs paths under one limit of work. The zero value is ready. After an error, every Select fails.
 type Evaluator struct {
 	root     *jsonvalue.Value
-	fromRoot map[*operand]resolved // the operands that start at $, which are the same for every filtered value
+	fromRoot map[*operand][]*jsonvalue.Value // the operands that start at $, which are the same for every filtered value
 	steps    int
 	matches  int
 	err      error
@@ -94,20 +94,24 @@ func (e *Evaluator) Select(p Path, root *jsonvalue.Value) ([]Match, error) {
 		return []Match{{Value: root}}, nil
 	}
 	if p.usesRoot {
-		e.fromRoot = map[*operand]resolved{}
+		e.fromRoot = map[*operand][]*jsonvalue.Value{}
 	}
 	var found []Match
 	walk{e, p.steps, func(m Match) {
 		found = append(found, m)
-		e.matches++
-		if e.matches > maxMatches {
-			e.err = ErrMatches
-		}
+		e.countMatch()
 	}}.from(Match{Value: root})
 	if e.err != nil {
 		return nil, e.err
 	}
 	return found, nil
+}
+
+func (e *Evaluator) countMatch() {
+	e.matches++
+	if e.matches > maxMatches {
+		e.err = ErrMatches
+	}
 }
 
 // Visit counts a pass over the whole of v as work. Matches can nest and repeat, so the size of a document does not limit such passes.

@@ -26,6 +26,32 @@ func selections() [][2]string {
 	}
 }
 
+func TestComparisonOfSeveralValues(t *testing.T) {
+	root := document(t, `{"want":["red","x"],"re":["^x","^b"],"p":[{"id":1,"t":["keep","red"],"n":[1,9]},{"id":2,"t":["keep"],"n":[4,5]},
+		{"id":3,"t":["red","blue"],"n":[3,3]},{"id":4,"t":[]}]}`)
+	for filter, want := range map[string]string{
+		`@.t[*]=="keep"`: `1 2`, `@.t[*]!="keep"`: `3 4`, `"red"==@.t[*]`: `1 3`, `@.n[*]>8`: `1`, `@.n[*]<=3`: `1 3`, `@..*==5`: `2`,
+		`@.n[*]>@.n[*]`: `1 2`, `@.t[*]==$.want[*]`: `1 3`, `$.want[*]!=@.t[*]`: `2 4`, `@.t[*]=~"^r"`: `1 3`, `@.t[*]=~$.re[*]`: `3`,
+		`@.none==@.none`: ``, `@.id!=$.none`: `1 2 3 4`,
+	} {
+		if got, err := selected(mustParse(t, "$.p[?("+filter+")].id"), root); got != want || err != nil {
+			t.Errorf("%s selects %q (%v), want %q", filter, got, err, want)
+		}
+	}
+}
+
+func TestEscapes(t *testing.T) {
+	root := document(t, `{"café":1,"😀":2,"a\n\t/":3,"\\u00e9":4,"\"'":5,"s":["é","a b","ab"]}`)
+	for text, want := range map[string]string{
+		`$["caf\u00e9"]`: `1`, `['caf\u00E9']`: `1`, `$["\ud83d\ude00"]`: `2`, `$["a\n\t\/"]`: `3`, `$["\\u00e9"]`: `4`, `$["\"\'",'"\'']`: `5 5`,
+		`$.s[?(@=="\u00e9")]`: `"é"`, `$.s[?(@=~"a\b")]`: `"a b"`, `$.s[?(@=~"a\\sb")]`: `"a b"`,
+	} {
+		if got, err := selected(mustParse(t, text), root); got != want || err != nil {
+			t.Errorf("%s selects %q (%v), want %q", text, got, err, want)
+		}
+	}
+}
+
 func document(t testing.TB, text string) *jsonvalue.Value {
 	t.Helper()
 	v, err := jsonvalue.Parse([]byte(text))
@@ -76,6 +102,7 @@ func TestErrorsHaveTheirPosition(t *testing.T) {
 	for text, want := range map[string]int{
 		``: 1, `$.`: 3, `$..`: 4, `$.a b`: 5, `$[`: 3, `$[1`: 4, `$[a]`: 3, `$['a]`: 3, `$[::0]`: 5, `$[99999999999999999999]`: 3,
 		"$.\xff": 3, `$[?(@.a=1)]`: 8, `$[?(@<)]`: 7, `$[?(1)]`: 6, `$[?@=~"("]`: 7, `$[?@=~"(abcdef){999}"]`: 7,
+		`$["a\d"]`: 5, `$["\u00e"]`: 4, `$["\ud83d"]`: 4, `$["\`: 4, `$["\u00e9`: 3, `$[?@=="\w"]`: 8, `$[?@=~"\`: 7,
 		"$[?" + strings.Repeat("(", 1000): 4 + maxNesting, strings.Repeat("a", 2*maxBytes): maxBytes + 1,
 	} {
 		_, err := Parse(text)
@@ -88,9 +115,11 @@ func TestErrorsHaveTheirPosition(t *testing.T) {
 func TestWorkIsLimited(t *testing.T) {
 	root := document(t, strings.Repeat("[", 100)+`"`+strings.Repeat("a", 100_000)+`"`+strings.Repeat("]", 100))
 	for text, want := range map[string]error{
-		"$" + strings.Repeat("..*", 20) + ".none": ErrWork,
-		"$" + strings.Repeat("[0,0]", 60):         ErrMatches,
-		`$..[?(@ =~ "(a?){900}b")]`:               ErrWork,
+		"$" + strings.Repeat("..*", 20) + ".none":                                             ErrWork,
+		"$" + strings.Repeat("[0,0]", 60):                                                     ErrMatches,
+		"$[?(@" + strings.Repeat("[0,0]", 9) + "==@" + strings.Repeat("[0,0]", 9) + ".none)]": ErrWork,
+		"$[?(1==$" + strings.Repeat("[0,0]", 60) + ")]":                                       ErrMatches,
+		`$..[?(@ =~ "(a?){900}b")]`:                                                           ErrWork,
 	} {
 		// Most of the limit is used up, to keep the test short.
 		e := Evaluator{steps: maxSteps - 100_000, matches: maxMatches - 1000}
