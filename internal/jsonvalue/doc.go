@@ -4,4 +4,5 @@
 // integer, and 1.0 is a float.
 //
 // The package is pure. Tokens come from package jsontext, which accepts the grammar of RFC 8259 in UTF-8.
+// cbor.go reads the binary form in which Redis saves a document.
 package jsonvalue

@@ -13,7 +13,7 @@ import (
 const (
 	// MaxDepth limits how deeply arrays and objects nest. Redis has the same limit.
 	MaxDepth = 128
-	// MaxBytes limits the length of a text that Parse accepts.
+	// MaxBytes limits the text of a value that is stored in one piece, such as an array or a string. A whole document can be longer.
 	MaxBytes = 16 << 20
 )
 
@@ -45,18 +45,10 @@ func (e *SyntaxError) Error() string {
 // Unwrap returns the reason.
 func (e *SyntaxError) Unwrap() error { return e.Err }
 
-// Parse reads one value, which shares no memory with text. The error is ErrSize or a *SyntaxError.
+// Parse reads one value, which shares no memory with text. The error is a *SyntaxError.
 //
 // A repeated member name keeps its first position and its last value. An integer that does not fit 64 bits becomes a Float.
 func Parse(text []byte) (Value, error) {
-	if len(text) > MaxBytes {
-		return Value{}, ErrSize
-	}
-	return ParseDocument(text)
-}
-
-// ParseDocument is Parse without the limit on the length. A document that was built member by member can be longer than MaxBytes.
-func ParseDocument(text []byte) (Value, error) {
 	// Most arguments and stored values are scalars, which need no decoder of their own.
 	if len(text) > 0 && !opens(text[0]) && text[0] > ' ' && text[len(text)-1] > ' ' && jsontext.Value(text).IsValid() {
 		if v, ok := scalar(text); ok {

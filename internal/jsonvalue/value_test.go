@@ -44,7 +44,7 @@ func TestErrors(t *testing.T) {
 		{``, "line 1 column 1: unexpected end"}, {`{"a":`, "column 6: unexpected end"}, {"{\n \"a\": x}", "line 2 column 7"},
 		{`{1:2}`, "column 2"}, {`[1}`, "column 3"}, {`1 2`, "column 3: trailing"}, {`[1e999]`, "column 2: number out of range"},
 		{"\"a\xff\"", "column 3: invalid UTF-8"}, {"\xef\xbb\xbf{}", "BOM"}, {"\xff\xfe1\x00", "UTF-16"}, {"1\x00", "UTF-16"},
-		{strings.Repeat("[", 1000), "column 129: nesting"}, {strings.Repeat(" ", MaxBytes+1), "16 MiB"},
+		{strings.Repeat("[", 1000), "column 129: nesting"},
 	} {
 		if _, err := Parse([]byte(c[0])); err == nil || !strings.Contains(err.Error(), c[1]) {
 			t.Errorf("%.20q: %v, want %q", c[0], err, c[1])

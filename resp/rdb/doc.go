@@ -7,6 +7,7 @@
 //
 // The input comes from clients, so the package must never panic, and never allocate by a length that the payload only claims.
 // So Decode reads twice: the first pass checks and measures the value and keeps none of it, and the second builds it.
+// Only the text of a CBOR document is measured while it is built.
 //
 // File and Parts run the same decoder in one pass, and return a large value in parts. Their memory is that of one part, one element and the
 // packed structure around it. They cannot see that an element is in two parts. file.go has the bytes of a file.
@@ -21,7 +22,7 @@
 //
 // The constants of the types say what follows each type byte. packed.go has the ziplist, the listpack and the intset, and stream.go the stream.
 //
-// Except for hash templates and modules, the layouts were taken from payloads of running servers, which testdata keeps.
+// Except for hash templates, modules and the hashes of release candidates, the layouts were taken from payloads of running servers, which testdata keeps.
 // The page "RDB dump data format" in the wiki of
 // github.com/leonchen83/redis-replicator describes the format up to version 10.
 package rdb

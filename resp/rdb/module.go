@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/rondokv/rondo/cluster/codec"
+	"github.com/rondokv/rondo/internal/jsonvalue"
 )
 
 // The bytes of a module's value:
@@ -15,7 +16,9 @@ import (
 //	id    = nine characters of 6 bits: the name of the type | 10 bits: the version of its encoding
 //
 // A JSON document is one string with its text, as RedisJSON 2 saves it (redis_json/src/redisjson.rs in github.com/RedisJSON/RedisJSON).
-// In version 2 of that encoding, the name of a search index follows. A Bloom filter is one string with the dump of package bloom.
+// In version 2 of that encoding, the name of a search index follows. In version 4, which Redis 8.8 and 8.10 write, the string is CBOR.
+//
+// A Bloom filter is one string with the dump of package bloom.
 // Its type has a name of its own, because its bits mean something else than those of RedisBloom.
 const (
 	tagEnd = iota
@@ -35,6 +38,7 @@ const (
 const (
 	moduleAlphabet = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789-_"
 	versionBits    = 10
+	cborVersion    = 4 // of a JSON document
 
 	// skippedNote is the AUX field that names a key which the Format has left out.
 	skippedNote = "rondo-skipped"
@@ -53,6 +57,7 @@ var moduleTypes = [...]struct {
 }{
 	{moduleID{JSONName, 3}, TypeJSON},
 	{moduleID{JSONName, 2}, TypeJSON},
+	{moduleID{JSONName, cborVersion}, TypeJSON},
 	{moduleID{"RondoBF--", 1}, TypeBloom},
 }
 
@@ -116,8 +121,24 @@ func (r *Reader) moduleValue(id moduleID) Value {
 	}
 	r.in.Require(r.length() == tagText)
 	v := Value{Type: t, String: r.Text()}
+	if id == (moduleID{JSONName, cborVersion}) && !r.measuring && r.Err() == nil {
+		v.String = r.documentText(v.String)
+	}
 	r.skipModuleData()
 	return v
+}
+
+// documentText converts CBOR. The text can be longer than its CBOR, so it counts towards the limit too.
+func (r *Reader) documentText(cbor []byte) []byte {
+	text, err := jsonvalue.TextOfCBOR(cbor, min(r.left, MaxElement))
+	switch {
+	case errors.Is(err, jsonvalue.ErrTextLimit):
+		r.in.Fail(ErrTooLarge)
+	case err != nil:
+		r.in.Fail(fmt.Errorf("%w: %w", ErrMalformed, err))
+	}
+	r.charge(len(text))
+	return text
 }
 
 // moduleKey reads or skips the value of a key that holds a module's type.

@@ -19,12 +19,16 @@ func TestModulePayloads(t *testing.T) {
 	}
 	for body, want := range map[string]string{
 		document: "[1]",
-		"\x07" + documentID + "\x03\x05\xc0\x2a\x00":                         "42",
-		"\x07" + documentID + "\x02\x05\x02{}\x02\x01\x05\x01i\x05\x01k\x00": "{}",
-		"\x07" + documentID + "\x00\x02\x01\x00":                             "ReJSON-RL in version 0",
-		"\x07" + documentID + "\x04\x05\x01x\x00":                            "ReJSON-RL in version 4",
-		"\x07" + documentID + "\x03\x02\x01\x00":                             "malformed",
-		"\x07" + foreignFilterID + "\x04\x02\x01\x00":                        "a Bloom filter of Redis",
+		"\x07" + documentID + "\x03\x05\xc0\x2a\x00":                                       "42",
+		"\x07" + documentID + "\x02\x05\x02{}\x02\x01\x05\x01i\x05\x01k\x00":               "{}",
+		"\x07" + documentID + "\x00\x02\x01\x00":                                           "ReJSON-RL in version 0",
+		"\x07" + documentID + "\x04\x05\x07\xa2\x61z\x01\x61a\xf6\x00":                     `{"z":1,"a":null}`,
+		"\x07" + documentID + "\x04\x05\xc0\x01\x00":                                       "-18", // this CBOR is the text of an integer
+		"\x07" + documentID + "\x04\x05\x01x\x00":                                          "malformed",
+		"\x07" + documentID + "\x04\x05\x21\x98\x1f" + strings.Repeat("\xf4", 31) + "\x00": "over the limit",
+		"\x07" + documentID + "\x05\x05\x01x\x00":                                          "ReJSON-RL in version 5",
+		"\x07" + documentID + "\x03\x02\x01\x00":                                           "malformed",
+		"\x07" + foreignFilterID + "\x04\x02\x01\x00":                                      "a Bloom filter of Redis",
 	} {
 		v, err := Decode(AppendFooter([]byte(body), 0, VersionRedis70), 100)
 		if err == nil && (v.Type != TypeJSON || string(v.String) != want) || err != nil && !strings.Contains(err.Error(), want) {

@@ -93,7 +93,7 @@ func TestPayloadsOfRealServers(t *testing.T) {
 		"stream":            "stream {5 1}[a 1] {7 0}[x y z w] {8 0}[a d] last{8 0} g{7 0} {5 1}:c,1000,3 {7 0}:b,2000,1 h{8 0}",
 		"stream-empty":      "stream last{0 0} g{0 0}",
 		"stream-producer":   "stream {9000000000000 0}[a b] last{9000000000000 0}",
-		"stream-released":   "rdb: the payload holds a stream with entries that XNACK has released",
+		"stream-released":   "stream {1 1}[a b] last{1 1} g{1 1} {1 1}:(released),0,1",
 		"array":             "rdb: the payload holds an array",
 		"module":            "rdb: the payload holds the module type vectorset",
 	}

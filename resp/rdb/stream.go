@@ -28,7 +28,8 @@ const (
 //
 // The parts of a large stream follow the file's order: all entries, and then for each group its pending entries and its consumers. A group or
 // a consumer that continues in the next part is repeated there by name. The Consumer of each pending entry is Nobody, because the owners come
-// later, in Consumer.Owned. LastID, MaxDeletedID and EntriesAdded are set in the last part and in every part with a group.
+// later, in Consumer.Owned. ReleasedConsumer comes last.
+// LastID, MaxDeletedID and EntriesAdded are set in the last part and in every part with a group.
 type Stream struct {
 	Entries      []Entry // ascending
 	LastID       ID
@@ -79,6 +80,9 @@ type Pending struct {
 // Nobody is the Consumer of a pending entry in a part of a stream.
 const Nobody = -1
 
+// ReleasedConsumer owns the entries that XNACK has released. In Redis such an entry has no consumer, which a Stream cannot express.
+const ReleasedConsumer = "(released)"
+
 // streamReader is one pass over a stream. A later version of streams has a higher kind.
 type streamReader struct {
 	*Reader
@@ -88,6 +92,7 @@ type streamReader struct {
 	s           *Stream // the stream, or its current part
 	count       uint64  // of the entries
 	first, last ID      // of the entries
+	hasReleased bool
 }
 
 func (r *streamReader) id() ID    { return ID{r.length(), r.length()} }
@@ -202,8 +207,8 @@ func (r *streamReader) group() []byte {
 		r.in.Require(r.measuring || i == 0 || bytes.Compare(previous, c) < 0)
 		previous = c
 	}
-	if r.kind >= stream5 && r.length() > 0 {
-		r.in.Fail(UnsupportedError("a stream with entries that XNACK has released"))
+	if r.kind >= stream5 {
+		r.released(&g, &unowned)
 	}
 	r.in.Require(r.measuring || unowned == 0)
 	return g.Name
@@ -230,28 +235,70 @@ func (r *streamReader) consumer(g *Group, unowned *int64) []byte {
 	if c.ActiveAt = c.SeenAt; r.kind >= stream3 {
 		c.ActiveAt = r.int64()
 	}
-	if r.keep(ElementCost, g, nil) {
-		open := lastOf(r.s.Groups)
-		open.Consumers = append(open.Consumers, c)
-	}
-	cost := 0 // in a whole stream the id was charged with its pending entry
-	if r.out != nil {
-		cost = ElementCost
-	}
+	r.addConsumer(g, c)
 	for range r.repeat() {
-		if id := r.rawID(); r.keep(cost, g, &c) {
-			*unowned--
-			r.in.Require(*unowned >= 0)
-			open := lastOf(lastOf(r.s.Groups).Consumers)
-			open.Owned = append(open.Owned, id)
-		}
+		r.owned(g, &c, unowned)
 	}
 	return c.Name
 }
 
+// released reads the entries that XNACK has released, and gives them to ReleasedConsumer.
+func (r *streamReader) released(g *Group, unowned *int64) {
+	c := Consumer{Name: []byte(ReleasedConsumer), ActiveAt: -1}
+	for i := range r.repeat() {
+		if i == 0 {
+			r.addConsumer(g, c)
+		}
+		if i == 0 && r.out != nil && !r.hasReleased {
+			r.out.notice("Entries that XNACK has released stay pending, for a consumer named " + ReleasedConsumer + ".")
+		}
+		r.hasReleased = true
+		r.owned(g, &c, unowned)
+	}
+}
+
+func (r *streamReader) addConsumer(g *Group, c Consumer) {
+	if r.keep(ElementCost, g, nil) {
+		open := lastOf(r.s.Groups)
+		open.Consumers = append(open.Consumers, c)
+	}
+}
+
+// owned reads the id of an entry that the open consumer owns, and counts it off unowned.
+func (r *streamReader) owned(g *Group, c *Consumer, unowned *int64) {
+	cost := 0 // in a whole stream the id was charged with its pending entry
+	if r.out != nil {
+		cost = ElementCost
+	}
+	if id := r.rawID(); r.keep(cost, g, c) {
+		*unowned--
+		r.in.Require(*unowned >= 0)
+		open := lastOf(lastOf(r.s.Groups).Consumers)
+		open.Owned = append(open.Owned, id)
+	}
+}
+
+// sortReleased moves a last ReleasedConsumer to its place by name. If the group already has a consumer of that name, the two are joined.
+func (g *Group) sortReleased() {
+	last := len(g.Consumers) - 1
+	if last < 1 || string(g.Consumers[last].Name) != ReleasedConsumer {
+		return
+	}
+	released := g.Consumers[last]
+	g.Consumers = g.Consumers[:last]
+	at, found := slices.BinarySearchFunc(g.Consumers, released.Name, func(c Consumer, name []byte) int { return bytes.Compare(c.Name, name) })
+	if found {
+		g.Consumers[at].Owned = append(g.Consumers[at].Owned, released.Owned...)
+	} else {
+		g.Consumers = slices.Insert(g.Consumers, at, released)
+	}
+}
+
 // assignPending moves what the consumers own into the pending entries. It reports whether each id was pending and had no other owner.
 func (s *Stream) assignPending() bool {
-	for _, g := range s.Groups {
+	for n := range s.Groups {
+		g := &s.Groups[n]
+		g.sortReleased()
 		for i := range g.Consumers {
 			for _, id := range g.Consumers[i].Owned {
 				at, found := slices.BinarySearchFunc(g.Pending, id, func(p Pending, id ID) int { return p.ID.Compare(id) })
@@ -325,107 +372,4 @@ func (r *streamReader) entry(id ID, n int64, names, values *packed) {
 	if r.keep(ElementCost, nil, nil) {
 		r.s.Entries = append(r.s.Entries, e)
 	}
-}
-
-func appendID(dst []byte, id ID) []byte { return appendLength(appendLength(dst, id.Ms), id.Seq) }
-
-func appendRawID(dst []byte, id ID) []byte {
-	return binary.BigEndian.AppendUint64(binary.BigEndian.AppendUint64(dst, id.Ms), id.Seq)
-}
-
-// append appends the second version of streams.
-func (s *Stream) append(dst []byte) []byte {
-	var nodes [][]Entry
-	for rest := s.Entries; len(rest) > 0; {
-		n := nodeLen(rest)
-		nodes, rest = append(nodes, rest[:n]), rest[n:]
-	}
-	dst = appendLength(dst, uint64(len(nodes)))
-	var w listpackWriter
-	for _, entries := range nodes {
-		w.node(entries)
-		dst = w.flush(appendRawID(appendLength(dst, rawIDLen), entries[0].ID))
-	}
-	var first ID
-	if len(s.Entries) > 0 {
-		first = s.Entries[0].ID
-	}
-	dst = appendLength(dst, uint64(len(s.Entries)))
-	dst = appendID(appendID(appendID(dst, s.LastID), first), s.MaxDeletedID)
-	dst = appendLength(appendLength(dst, s.EntriesAdded), uint64(len(s.Groups)))
-	for i := range s.Groups {
-		dst = s.Groups[i].append(dst)
-	}
-	return dst
-}
-
-// nodeLen returns how many entries go into the next node. Redis keeps the nodes of a payload, so they follow its default limits.
-func nodeLen(entries []Entry) int {
-	const maxEntries, maxBytes = 100, 4096
-	size := 0
-	for i, e := range entries {
-		for _, f := range e.Fields {
-			size += len(f) + 2
-		}
-		if i == maxEntries || i > 0 && size > maxBytes {
-			return i
-		}
-	}
-	return len(entries)
-}
-
-func (w *listpackWriter) node(entries []Entry) {
-	base := entries[0]
-	w.integer(int64(len(entries)))
-	w.integer(0)
-	w.integer(int64(len(base.Fields) / 2))
-	for i := 0; i < len(base.Fields); i += 2 {
-		w.text(base.Fields[i])
-	}
-	w.integer(0)
-	for _, e := range entries {
-		first, flags := w.count, int64(0)
-		if sameNames(e.Fields, base.Fields) {
-			flags = entrySameFields
-		}
-		w.integer(flags)
-		w.integer(int64(e.ID.Ms - base.ID.Ms))
-		w.integer(int64(e.ID.Seq - base.ID.Seq))
-		if flags == 0 {
-			w.integer(int64(len(e.Fields) / 2))
-		}
-		for i, f := range e.Fields {
-			if flags == 0 || i%2 == 1 {
-				w.text(f)
-			}
-		}
-		w.integer(int64(w.count - first))
-	}
-}
-
-func sameNames(a, b [][]byte) bool {
-	same := len(a) == len(b)
-	for i := 0; same && i < len(a); i += 2 {
-		same = bytes.Equal(a[i], b[i])
-	}
-	return same
-}
-
-func (g *Group) append(dst []byte) []byte {
-	dst = appendLength(appendID(AppendText(dst, g.Name), g.LastID), uint64(g.EntriesRead))
-	dst = appendLength(dst, uint64(len(g.Pending)))
-	owned := make([][]ID, len(g.Consumers))
-	for _, p := range g.Pending {
-		dst = appendLength(binary.LittleEndian.AppendUint64(appendRawID(dst, p.ID), uint64(p.DeliveredAt)), p.Deliveries)
-		owned[p.Consumer] = append(owned[p.Consumer], p.ID)
-	}
-	dst = appendLength(dst, uint64(len(g.Consumers)))
-	for i, c := range g.Consumers {
-		dst = binary.LittleEndian.AppendUint64(AppendText(dst, c.Name), uint64(c.SeenAt))
-		dst = appendLength(dst, uint64(len(owned[i])))
-		for _, id := range owned[i] {
-			dst = appendRawID(dst, id)
-		}
-	}
-	return dst
 }

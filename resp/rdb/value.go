@@ -64,6 +64,8 @@ const (
 	listpackSet      = 20 // listpack
 	stream3          = 21 // Redis 7.2
 	valkeyHash       = 22 // n | string | string | expiry i64, -1 for none. Only in Valkey's version
+	earlyHash        = 22 // n | length: expiry, 0 for none | string | string. Release candidates of Redis 7.4
+	earlyListpack    = 23 // listpack of field, value, expiry or 0. The same releases
 	expiringHash     = 24 // first expiry i64 | n | length: 1 + ms after the first expiry, 0 for none | string | string
 	expiringListpack = 25 // first expiry i64 | listpack of field, value, expiry or 0
 	stream4          = 26 // Redis 8.6
@@ -147,10 +149,10 @@ func (v *valueReader) read(kind byte) bool {
 	case textSortedSet, plainSortedSet, ziplistSortedSet, listpackSorted:
 		v.Type = TypeSortedSet
 		v.sortedSet(kind)
-	case zipmapHash, ziplistHash, listpackHash, expiringListpack:
+	case zipmapHash, ziplistHash, listpackHash, earlyListpack, expiringListpack:
 		v.Type = TypeHash
 		v.packedHash(kind)
-	case plainHash, valkeyHash, expiringHash:
+	case plainHash, valkeyHash, expiringHash: // and earlyHash, which has the number of valkeyHash
 		v.Type = TypeHash
 		v.hash(kind)
 	case templateListpack, sharedListpack, templateHash, sharedHash:
@@ -282,7 +284,7 @@ func (v *valueReader) packedHash(kind byte) {
 	}
 	for p := v.packed(kind); p.more(); {
 		e := Element{Name: p.text(), Value: p.text()}
-		if kind == expiringListpack {
+		if kind == earlyListpack || kind == expiringListpack {
 			e.ExpireAt = p.integer()
 		}
 		v.add(e)
@@ -290,7 +292,6 @@ func (v *valueReader) packedHash(kind byte) {
 }
 
 func (v *valueReader) hash(kind byte) {
-	v.in.Require(kind != valkeyHash || v.version.valkey())
 	var first int64
 	if kind == expiringHash {
 		first = v.int64()
@@ -303,8 +304,11 @@ func (v *valueReader) hash(kind byte) {
 				e.ExpireAt = max(first+int64(after-1), 1)
 			}
 		}
+		if kind == earlyHash && !v.version.valkey() {
+			e.ExpireAt = int64(v.length())
+		}
 		e.Name, e.Value = v.Text(), v.Text()
-		if kind == valkeyHash {
+		if kind == valkeyHash && v.version.valkey() {
 			if at := v.int64(); at != -1 {
 				v.in.Require(at >= 0)
 				e.ExpireAt = max(at, 1)

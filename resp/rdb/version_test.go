@@ -25,6 +25,9 @@ func TestPayloadsOfLaterVersions(t *testing.T) {
 		{"a name twice", "\x1f\x01\x02\x01a\x01a\x00\x00", 15, malformed},
 		{"no names", "\x1f\x01\x00", 15, malformed},
 		{"a template of a file", "\x20\x00\x01a", 15, malformed},
+		{"a release candidate", "\x16\x02\x00\x01a\x01x\x81\x00\x00\x04\x00\x00\x00\x00\x00\x01b\x01y", 12, "hash a=x b=y@4398046511104"},
+		{"a release candidate's listpack", "\x17" + listpackOf("b", "y", 77, "a", "x", 0), 12, "hash a=x b=y@77"},
+		{"a release candidate's negative expiry", "\x16\x01\x81" + strings.Repeat("\xff", 8) + "\x01a\x01x", 12, malformed},
 		{"a later Redis", "\x00\x01a", 16, "string a"},
 		{"a later Valkey", "\x16\x01\x01a\x01b" + strings.Repeat("\xff", 8), 81, "hash a=b"},
 		{"a later type", "\x22\x01a", 16, "rdb: the payload holds the unknown RDB type 34"},
@@ -95,6 +98,34 @@ func TestEntriesReadOfOldGroups(t *testing.T) {
 		}
 		if got := v.Stream.Groups[0].EntriesRead; got != want {
 			t.Errorf("a group at 1-%d has read %d entries, want %d", last, got, want)
+		}
+	}
+}
+
+func TestReleasedEntriesGetAConsumer(t *testing.T) {
+	const times = "\x00\x00\x00\x00\x00\x00\x00\x00\x00\x00\x00\x00\x00\x00\x00\x00"
+	id := func(seq uint64) string { return string(appendRawID(nil, ID{1, seq})) }
+	pending := "\x03" + id(1) + times[:8] + "\x01" + id(2) + times[:8] + "\x01" + id(3) + times[:8] + "\x01"
+	head := "\x1b" + oldStream(3)[1:] + "\x01\x01\x00\x00\x03" + "\x01\x01g\x01\x03\x03" + pending
+	for _, c := range []struct{ consumer, released, want string }{
+		{"z", "\x02" + id(3) + id(1), "{1 1}:(released),0,1 {1 2}:z,0,1 {1 3}:(released),0,1"},
+		{ReleasedConsumer, "\x02" + id(3) + id(1), "{1 1}:(released),0,1 {1 2}:(released),0,1 {1 3}:(released),0,1"},
+		{"z", "\x01" + id(1), "malformed"},
+		{"z", "\x03" + id(1) + id(2) + id(3), "malformed"},
+	} {
+		body := head + "\x01" + string(AppendText(nil, c.consumer)) + times + "\x01" + id(2) + c.released + "\x40\x64\x40\x64\x00\x00\x00"
+		v, err := Decode(sealed(body, versionRedis88), testLimit)
+		if got := describe(v, err); !strings.HasSuffix(got, c.want) {
+			t.Errorf("got %s, want %s", got, c.want)
+		}
+		if err != nil {
+			continue
+		}
+		checkRoundTrip(t, v)
+		file := []byte("REDIS0014" + body[:1] + "\x01k" + body[1:] + endOfFile)
+		got := strings.Join(listing(readAll(inTinyParts(file))), "; ")
+		if !strings.Contains(got, c.want) || !strings.Contains(got, "XNACK") {
+			t.Errorf("in parts: got %s, want %s", got, c.want)
 		}
 	}
 }

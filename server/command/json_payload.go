@@ -19,7 +19,7 @@ func splitDocument(text []byte, m *object.Mutation) ([]jsonrows.Row, error) {
 	if !m.Fits(jsonvalue.ParsedSize(text)) {
 		return nil, jsonrows.ErrIncomplete
 	}
-	root, err := jsonvalue.ParseDocument(text)
+	root, err := jsonvalue.Parse(text)
 	if err != nil {
 		return nil, err
 	}

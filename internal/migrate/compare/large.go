@@ -133,7 +133,7 @@ func (l *large) value(kind string) string {
 		}
 		return l.hash(1)
 	case kind == rdb.JSONName:
-		return l.whole("JSON.GET", diffDocuments)
+		return l.document()
 	case kind == rdb.BloomName:
 		return l.whole("DUMP", diffFilters)
 	case kind == bitmap:

@@ -110,8 +110,11 @@ func (l *large) pending(group []byte) string {
 			reply := l.ask(side, fetch.On("XPENDING", l.key, group, fetch.IDText(from), "+", pageElements))[0]
 			after := s.Now()
 			for _, row := range l.rows("XPENDING", reply, 4) {
-				last := fetch.Moment{At: max(after-fetch.Int(row[2]), 1), Slack: after - before}
-				pages[side] = append(pages[side], delivery{l.id(row[0]), fetch.Text(row[1]), uint64(fetch.Int(row[3])), last})
+				consumer, last := fetch.Text(row[1]), fetch.Moment{At: max(after-fetch.Int(row[2]), 1), Slack: after - before}
+				if consumer == "" && fetch.Int(row[2]) < 0 { // XNACK has released the entry
+					consumer, last.At = rdb.ReleasedConsumer, 1
+				}
+				pages[side] = append(pages[side], delivery{l.id(row[0]), consumer, uint64(fetch.Int(row[3])), last})
 			}
 		}
 		if found := l.rules().pending(pages[0], pages[1]); found != "" || len(pages[0]) == 0 {

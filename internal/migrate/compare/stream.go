@@ -73,6 +73,9 @@ func (r rules) groups(a, b []rdb.Group, counters bool) string {
 // consumers compares the names of consumers. REQUIRES: the pending entries are equal, so a consumer that one side lacks has none.
 func (r rules) consumers(a, b []rdb.Consumer) string {
 	for x, y := range zip(a, b, func(x, y rdb.Consumer) int { return bytes.Compare(x.Name, y.Name) }) {
+		if string(either(x, y).Name) == rdb.ReleasedConsumer { // it stands for no consumer
+			continue
+		}
 		if x == nil || y == nil && r.strict {
 			return only("consumer "+short(either(x, y).Name), x != nil)
 		}

@@ -202,7 +202,7 @@ func (c *change) certain(probed []any, reply any) bool {
 	switch c.name {
 	case "pexpireat", "expireat": // a key without a TTL may have expired, and may have been written anew
 		return probed[0] != noTTL && reply == int64(1)
-	case "json.set", "json.merge":
+	case "json.set", "json.mset", "json.merge":
 		return reply != nil
 	case "persist":
 		return reply == int64(1)

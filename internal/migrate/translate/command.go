@@ -34,6 +34,9 @@ func Command(args [][]byte) (out [][]byte, lost string, err error) {
 	if rewrite := streamRewrite(name); rewrite != nil {
 		return rewrite(args)
 	}
+	if name == "lmovem" {
+		return moveElements(args)
+	}
 	c := lookup(args)
 	switch {
 	case ChangesFilter(args):
@@ -44,6 +47,8 @@ func Command(args [][]byte) (out [][]byte, lost string, err error) {
 		return nil, "", ErrNotAWrite
 	case !c.ArityOK(len(args)):
 		return nil, "", errArguments
+	case len(args) > 4 && setsDocument(c):
+		return withoutDocumentOptions(args)
 	case c.Name == "function|load" && len(args) == 3:
 		return slices.Insert(slices.Clone(args), 2, []byte("REPLACE")), "", nil // FLUSHALL keeps libraries, so the target may have this one
 	}

@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"github.com/rondokv/rondo/resp"
+	"github.com/rondokv/rondo/resp/rdb"
 )
 
 const (
@@ -101,7 +102,7 @@ for i = 5, #ARGV do
     if count == '-1' and ARGV[2] == 'fatal' then count = '9223372036854775807'
     elseif count == '-1' and not pending then count = 0
     elseif count == '-1' and ARGV[2] == 'silent' and pending[4] < 2^53 then count = math.max(pending[4] - 1, 0) end
-    redis.call('XCLAIM', KEYS[1], ARGV[1], '(released)', 0, id, 'TIME', 0, 'RETRYCOUNT', count, 'FORCE', 'JUSTID')
+    redis.call('XCLAIM', KEYS[1], ARGV[1], '` + rdb.ReleasedConsumer + `', 0, id, 'TIME', 0, 'RETRYCOUNT', count, 'FORCE', 'JUSTID')
   end
 end
 return 0`

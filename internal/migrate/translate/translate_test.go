@@ -13,7 +13,7 @@ func split(line string) [][]byte { return bytes.Fields([]byte(line)) }
 
 // show names a script instead of printing it. The black-box tests of the replay run the scripts.
 func show(args [][]byte) string {
-	scripts := strings.NewReplacer(deleteLua, "delete", trimLua, "trim", releaseLua, "release", compareLua, "compare")
+	scripts := strings.NewReplacer(deleteLua, "delete", trimLua, "trim", releaseLua, "release", compareLua, "compare", moveLua, "move")
 	return scripts.Replace(string(bytes.Join(args, []byte(" "))))
 }
 
@@ -31,6 +31,11 @@ func TestCommand(t *testing.T) {
 		{"XACKDEL k ids DELREF IDS 1 1-1", "EVAL delete 1 k delref 1 ids 1-1", ""},
 		{"XNACK k g FAIL IDS 1 4-0 RETRYCOUNT 3 FORCE", "EVAL release 1 k g fail 3 1 4-0", lostRelease},
 		{"XCFGSET k IDMP-DURATION 1", "", lostProducers},
+		{"JSON.SET k $ [1,0.1] FPHA FP16 NX", "JSON.SET k $ [1.0,0.0999755859375] NX", ""},
+		{"JSON.SET k $ [1] XX FORMAT JSON", "JSON.SET k $ [1] XX", ""},
+		{"JSON.SET k $ x FORMAT BSON", "JSON.SET k $ x FORMAT BSON", ""},
+		{"LMOVEM a b LEFT right", "EVAL move 2 a b left right count 1 obo", ""},
+		{"LMOVEM a b RIGHT LEFT EXACTLY 3 BULK", "EVAL move 2 a b right left exactly 3 bulk", ""},
 		{"FUNCTION LOAD code", "FUNCTION LOAD REPLACE code", ""},
 	} {
 		in := split(c.in)
@@ -41,6 +46,8 @@ func TestCommand(t *testing.T) {
 	for in, want := range map[string]error{
 		"TS.ADD k 1 1": ErrUnknown, "BF.ADD k x": ErrFilter,
 		"SHUTDOWN": ErrNotAWrite, "SCRIPT KILL": ErrNotAWrite, "BLPOP k 0": ErrNotAWrite, "CONFIG SET a b": ErrNotAWrite, "MIGRATE h 1 k 0 0": ErrNotAWrite,
+		"JSON.SET k $ [1] FPHA FP8": errArguments, "JSON.SET k $ [1e9] FPHA FP16": errArguments,
+		"LMOVEM a b LEFT": errArguments, "LMOVEM a b LEFT UP": errArguments, "LMOVEM a b LEFT LEFT COUNT x OBO": errArguments,
 		"SET k": errArguments, "XDELEX k IDS 2 1-1": errArguments, "XNACK": errArguments, "XACKDEL": errArguments,
 	} {
 		if _, _, err := Command(split(in)); !errors.Is(err, want) {

@@ -195,6 +195,15 @@ func TestFilesThatAreUnusual(t *testing.T) {
 		"old scripts":          {data: string(aofOf("SELECT 1; SCRIPT LOAD " + script + "; EVAL " + script + " 1 a; EVALSHA SHA 1 a; SWAPDB 0 1")), reply: "2"},
 		"far expiry in pipe":   {data: string(aofOf("SET a 1 PXAT 61600000000000")), pipe: true, says: "Import from a file", fails: true},
 		"far expiry":           {data: string(aofOf("SET a 1 PXAT 61600000000000; SET b 1 PXAT 5")), query: "EVAL return(''..redis.call('PEXPIRETIME','a')) 0", reply: "61600000000000"},
+		"LMOVEM": {
+			data: string(aofOf("RPUSH l 1 2 3 4 5 6 7 8 9; LMOVEM l m LEFT LEFT COUNT 2 OBO; LMOVEM l m LEFT LEFT EXACTLY 2 BULK; LMOVEM l m RIGHT LEFT;" +
+				"LMOVEM l m LEFT LEFT EXACTLY 5 OBO; LMOVEM l m RIGHT RIGHT COUNT 2 BULK; LMOVEM l m LEFT RIGHT COUNT 9 BULK; LMOVEM l m LEFT LEFT")),
+			query: "EVAL return(table.concat(redis.call('LRANGE','m',0,-1))) 0", reply: "934217856",
+		},
+		"LMOVEM within a list": {
+			data:  string(aofOf("RPUSH l a b; PEXPIREAT l 4000000000000; LMOVEM l l LEFT LEFT EXACTLY 2 OBO")),
+			query: "EVAL return(table.concat(redis.call('LRANGE','l',0,-1))..redis.call('PEXPIRETIME','l')) 0", reply: "ba4000000000000",
+		},
 		"XNACK": {
 			data: string(aofOf("XADD x 1-1 f v; XGROUP CREATE x g 0; XCLAIM x g c 0 1-1 RETRYCOUNT 5 FORCE; XNACK x g SILENT IDS 1 1-1; XGROUP DELCONSUMER x g c")),
 			says: "no XNACK", query: "EVAL return(table.concat(redis.call('XPENDING','x','g','IDLE',1e9,'-','+',1)[1],'',4)) 0", reply: "4",

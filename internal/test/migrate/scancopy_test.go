@@ -90,3 +90,19 @@ func TestScanCopySaysWhatItLeavesOut(t *testing.T) {
 		t.Errorf("%q", notes)
 	}
 }
+
+func TestEntriesThatXNACKHasReleased(t *testing.T) {
+	t.Parallel()
+	s := newStory(t, newSite(t, harness.StartRedisProgram(t, testenv.Server(t, "REDIS_8"), "--repl-diskless-sync-delay", "0").Addr))
+	for key, value := range map[string]string{"small": "v", "large": strings.Repeat("v", 200<<10)} {
+		s.source.do(0, "", strings.NewReplacer("KEY", key, "VALUE", value).Replace("XADD KEY 1-1 f VALUE; XADD KEY 2-1 f VALUE; XADD KEY 3-1 f VALUE;"+
+			"XGROUP CREATE KEY g 0; XREADGROUP GROUP g ann STREAMS KEY >; XNACK KEY g FAIL IDS 1 3-1; XNACK KEY g FATAL IDS 1 1-1"))
+	}
+	for _, flags := range []string{"--flush", "--flush --scan"} {
+		s.once(true, "Compared 2 keys", flags)
+		for _, key := range []string{"small", "large"} {
+			s.expect(0, "XPENDING "+key+" g", "[3 1-1 3-1 [[(released) 2] [ann 1]]]")
+			s.expect(0, "XAUTOCLAIM "+key+" g bob 3600000 0 JUSTID", "[0-0 [1-1 3-1] []]")
+		}
+	}
+}

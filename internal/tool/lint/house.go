@@ -143,7 +143,7 @@ func Rondo() Rules {
 			"internal/admin/profile":    {},
 			"internal/inprocess":        {"conf", "internal/loglimit", "internal/node"},
 
-			"resp/rdb":               {"cluster/codec"},
+			"resp/rdb":               {"cluster/codec", "internal/jsonvalue"},
 			"resp/aof":               {"resp"},
 			"resp/internal/tablegen": {"resp"},
 			"cmd/rondo": {
@@ -201,7 +201,7 @@ func Rondo() Rules {
 			"internal/migrate/...":       {"internal/migrate/...", "internal/statefile", "internal/jsonvalue", "engine/hll", "internal/test/testcert", "conf", "engine/object", "resp", "resp/...", "server/command"},
 			"internal/migrate/export":    {"internal/migrate/endpoint", "resp", "resp/rdb", "server/export"},
 			"internal/migrate/selection": {"resp/rdb"},
-			"internal/migrate/translate": {"resp", "resp/rdb"},
+			"internal/migrate/translate": {"internal/jsonvalue", "resp", "resp/rdb"},
 			"internal/migrate/check":     {"internal/migrate/endpoint", "internal/migrate/redisconf", "internal/migrate/selection", "conf", "server", "server/script"},
 			"internal/migrate/redisconf": {"conf", "engine/object", "resp", "server/acl"},
 			"internal/test/...":          {"internal/test/...", "internal/tier", "internal/admin/adminapi", "internal/backup/repository", "internal/tool/chart", "internal/test/testcert", "internal/migrate/...", "bench", "bench/...", "conf", "engine/...", "cluster", "server", "resp", "resp/rdb"},
@@ -228,6 +228,8 @@ func Rondo() Rules {
 			"github.com/klauspost/compress":       {"cluster/wire", "cluster/peer", "internal/migrate/dumpfile"},
 			"github.com/mikelolasagasti/xz":       {"internal/migrate/dumpfile"},
 			"github.com/pierrec/lz4":              {"internal/migrate/dumpfile"},
+			"github.com/fxamacker/cbor":           {"internal/jsonvalue"},
+			"github.com/x448/float16":             {"internal/jsonvalue"},
 			"github.com/go-json-experiment/json":  {"internal/jsonvalue"},
 			"github.com/google/pprof":             {"internal/admin/profile"},
 			"github.com/gofrs/flock":              {"internal/migrate", "internal/backup/extract"},
@@ -263,7 +265,7 @@ func Rondo() Rules {
 		Features: []Feature{{
 			Name: "streams",
 			Own: []string{
-				"engine/stream/...", "cluster/rows/stream*.go", "cluster/rows/group.go", "resp/errors_group.go", "resp/rdb/stream.go", "resp/rdb/filewriter_stream.go",
+				"engine/stream/...", "cluster/rows/stream*.go", "cluster/rows/group.go", "resp/errors_group.go", "resp/rdb/stream*.go", "resp/rdb/filewriter_stream.go",
 				"server/command/stream*.go", "server/command/payload_stream.go", "server/stream*.go", "resp/stream.go",
 			},
 			Names:    `[sS]tream`,
@@ -273,7 +275,7 @@ func Rondo() Rules {
 			MaxFiles: 10,
 		}, {
 			Name:     "JSON documents",
-			Own:      []string{"internal/jsonpath/...", "internal/jsonrows/...", "internal/jsonvalue/...", "resp/json.go", "server/command/json*.go", "server/json*.go"},
+			Own:      []string{"internal/jsonpath/...", "internal/jsonrows/...", "internal/jsonvalue/...", "internal/migrate/translate/json.go", "resp/json.go", "server/command/json*.go", "server/json*.go"},
 			Names:    `^(Type|Sub|Cat)JSON|^JSONName$`,
 			Texts:    `(?i)^(@json$|json\.[a-z]|rejson)`,
 			Tools:    tools,
