@@ -19,7 +19,7 @@ var fromJSON = []Command{
 	jsonCommand("objkeys", -2, ReadOnly, "1.0.0", "[path]"),
 	jsonCommand("objlen", -2, ReadOnly, "1.0.0", "[path]"),
 	jsonCommand("resp", -2, ReadOnly, "1.0.0", "[path]"),
-	jsonCommand("set", -4, Write|DenyOOM, "1.0.0", "path value [condition(NX|XX)]"),
+	jsonCommand("set", -4, Write|DenyOOM, "1.0.0", "path value [condition(NX|XX)] [FPHA=fpha-type(BF16|FP16|FP32|FP64)]"),
 	jsonCommand("strappend", -3, Write|DenyOOM, "1.0.0", "[path] value"),
 	jsonCommand("strlen", -2, ReadOnly, "1.0.0", "[path]"),
 	jsonCommand("toggle", -2, Write, "2.0.0", "[path]"),

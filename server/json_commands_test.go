@@ -7,7 +7,9 @@ import (
 	"testing"
 
 	"github.com/rondokv/rondo/engine/testseed"
+	"github.com/rondokv/rondo/internal/jsonvalue"
 	"github.com/rondokv/rondo/resp"
+	"github.com/rondokv/rondo/resp/rdb"
 )
 
 // randomJSONLine returns a command on the key K, with paths below the root R.
@@ -88,6 +90,8 @@ func TestJSONOverSlots(t *testing.T) {
 		c.want("OK", "JSON.MSET", "a", "$", document, "b", "$", document)
 		c.want("OK", "JSON.MSET", "a", "$.o", `{"n":2}`, "b", "$.o", `{"m":3}`)
 		c.want("-ERR new objects must be created at the root", "JSON.MSET", "a", "$.o", "0", "none", "$.o", "0")
+		c.want("nil", "JSON.MSET", "a", "$.o.no.n", "0", "b", "$.x", "4", "b", "$.no.n", "0")
+		c.want(`"4"`, "JSON.GET", "b", "x")
 		mget, want := strings.Fields("JSON.MGET a none b a $.o.*"), `["[2]" nil "[3]" "[2]"]`
 		c.want(want, mget...)
 		if got := show(inMulti(c, mget)[0]); got != want {
@@ -97,6 +101,36 @@ func TestJSONOverSlots(t *testing.T) {
 		c.want(":1", "JSON.DEL", "a", "padding")
 		c.want(":1", "JSON.DEL", "a", "o")
 		c.want(":0", "EXISTS", "a")
+	}
+}
+
+func TestJSONArgumentIsLongerThanARow(t *testing.T) {
+	part := `"` + strings.Repeat("x", jsonvalue.MaxBytes/2) + `"`
+	document := `{"a":` + part + `,"b":` + part + `}`
+	_, other := newPatientTown(t, 4, 3).dialFor("j")
+	for _, c := range []*client{newRig(t).dialPatient(), other} {
+		c.want("OK", "JSON.SET", "j", "$", document)
+		c.want("-ERR "+jsonvalue.ErrSize.Error(), "JSON.SET", "j", "$", "["+document+"]")
+		if got := c.do("JSON.GET", "j").Str; got != document {
+			t.Errorf("JSON.GET returns %d bytes, want %d", len(got), len(document))
+		}
+	}
+}
+
+// The text of this payload is longer than the first limit with which RESTORE decodes it.
+func TestJSONRestoresCBOR(t *testing.T) {
+	const numbers = 0x2000
+	body := rdb.AppendText([]byte("\x07\x81\x45\xe2\x52\x38\xdf\x91\x2c\x04\x05"), "\xa2\x61z\xd8\x48\x59\x20\x00"+strings.Repeat("\x80", numbers)+"\x61a\xf9\x40\x00")
+	payload := string(rdb.AppendFooter(append(body, 0), 0, 14))
+	want := `{"z":[` + strings.Repeat("-128,", numbers-1) + `-128],"a":2.0}`
+	_, other := newPatientTown(t, 4, 3).dialFor("j")
+	for _, c := range []*client{newRig(t).dialPatient(), other} {
+		for i, run := range []way{plainly, inMulti, inScript} {
+			replies := run(c, []string{"RESTORE", "j", "0", payload}, []string{"JSON.GET", "j"}, []string{"DEL", "j"})
+			if replies[1].Str != want {
+				t.Errorf("way %d: %s, and then %.80s", i, show(replies[0]), show(replies[1]))
+			}
+		}
 	}
 }
 

@@ -76,9 +76,6 @@ type jsonArgument struct {
 // parse reads an argument. That is part of the evaluation, because a value can take 40 times the memory of its text.
 func (r *jsonRun) parse(text []byte) jsonArgument {
 	a := jsonArgument{bytes: jsonvalue.ParsedSize(text)}
-	if len(text) > jsonvalue.MaxBytes {
-		r.fail(documentError(jsonvalue.ErrSize))
-	}
 	if r.fits(a.bytes) {
 		var err error
 		a.Value, err = jsonvalue.Parse(text)

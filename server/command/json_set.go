@@ -13,7 +13,7 @@ import (
 const (
 	errJSONNotRoot   resp.Error = "ERR new objects must be created at the root"
 	errJSONNotStatic resp.Error = "ERR wrong static path: the path has no match, and only a path of names and indexes can add a member"
-	errJSONFPHA      resp.Error = "ERR the FPHA option is not supported; floats are stored with 64 bits"
+	errJSONFPHA      resp.Error = "ERR invalid FPHA type"
 )
 
 // jsonWrite puts a value at the matches of a path. Without a match it adds a member or creates the key.
@@ -21,11 +21,15 @@ type jsonWrite struct {
 	text   []byte
 	nx, xx bool
 	merge  bool
+	fpha   *jsonvalue.Precision
 }
 
 // eval returns OK, or nil if a condition is not met or the parent is missing.
 func (w jsonWrite) eval(r *jsonRun, path jsonpath.Path) resp.Value {
 	value := r.parse(w.text)
+	if w.fpha != nil {
+		r.fail(documentError(w.fpha.RoundShort(&value.Value)))
+	}
 	var matches []jsonpath.Match
 	if r.root != nil {
 		matches = r.matches(path)
@@ -74,14 +78,23 @@ func (r *jsonRun) create(path jsonpath.Path, value *jsonArgument) resp.Value {
 // parseJSONSet: https://redis.io/commands/json.set
 func parseJSONSet(args [][]byte, db uint8) (Op, resp.Value) {
 	w := jsonWrite{text: args[3]}
-	for i, option := range args[4:] {
-		w.nx, w.xx = isWord(option, "nx"), isWord(option, "xx")
-		switch {
-		case isWord(option, "fpha"):
-			return nil, errJSONFPHA.Value()
+	for options := args[4:]; len(options) > 0; options = options[1:] {
+		switch option := options[0]; {
+		case isWord(option, "fpha") && len(options) > 1:
+			options = options[1:]
+			w.fpha = jsonvalue.PrecisionOf(string(options[0]))
+			if w.fpha == nil {
+				return nil, errJSONFPHA.Value()
+			}
 		case isWord(option, "format"):
 			return nil, errJSONFormat.Value()
-		case i > 0 || !w.nx && !w.xx:
+		case w.nx || w.xx:
+			return nil, resp.ErrSyntax.Value()
+		case isWord(option, "nx"):
+			w.nx = true
+		case isWord(option, "xx"):
+			w.xx = true
+		default:
 			return nil, resp.ErrSyntax.Value()
 		}
 	}
@@ -131,6 +144,7 @@ func (d *jsonDocument) selectPatch(names []string, patch *jsonvalue.Value) {
 }
 
 // jsonMSet is JSON.MSET: https://redis.io/commands/json.mset. Each write sees the writes before it, and all or none are stored.
+// A write whose parent is missing is skipped, and makes the reply nil.
 type jsonMSet struct {
 	jsonKeys
 	paths  []jsonpath.Path
@@ -161,23 +175,29 @@ func (o *jsonMSet) Eval(in *object.Input, v *object.View, m *object.Mutation) re
 		r.load(&o.documents[key], &v.Keys[key])
 		roots[key] = r.root
 	}
+	reply, changed := resp.OK(), make([]bool, len(o.keys))
 	for i, path := range o.paths {
-		r.root = roots[o.at(i)]
-		if reply := o.writes[i].eval(&r, path); reply.IsNil() {
-			r.fail(noJSONMatch(path, jsonAny, nil))
-		}
-		if r.err != "" {
+		key := o.at(i)
+		r.root = roots[key]
+		skipped := o.writes[i].eval(&r, path).IsNil()
+		switch {
+		case r.err != "":
 			return r.err.Value()
+		case skipped:
+			reply = resp.Nil()
+		default:
+			roots[key], changed[key] = r.root, true
 		}
-		roots[o.at(i)] = r.root
 	}
 	for key, root := range roots {
-		r.fail(o.documents[key].store(in, m, key, &v.Keys[key], root))
+		if changed[key] {
+			r.fail(o.documents[key].store(in, m, key, &v.Keys[key], root))
+		}
 	}
 	if r.err != "" {
 		m.Changes = slices.Delete(m.Changes, 0, len(m.Changes))
 	}
-	return r.result(resp.OK())
+	return r.result(reply)
 }
 
 // notifyJSONWrite is for a command that can replace the root. That writes the key's expiry again, which must not cause an expire event.

@@ -63,12 +63,21 @@ var jsonStories = map[string]string{
 		JSON.SET j $..no 0 -> -ERR wrong static path
 		JSON.SET j $ [1,x] -> -ERR invalid JSON at line 1 column 4
 		JSON.SET j $ 1 NX XX -> -ERR syntax error
-		JSON.SET j $ [1] FPHA FP16 -> -ERR the FPHA option
+		JSON.SET j $ [1] FPHA FP8 -> -ERR invalid FPHA type
+		JSON.SET j $ [1] FPHA -> -ERR syntax error
+		JSON.SET j $ [70000] FPHA FP16 -> -ERR value out of range for FP16
+		JSON.SET j $.b [1] NX FPHA FP16 -> $-1
+		JSON.SET j $.b {"x":1.23456,"v":[1,0.1,1.23456]} fpha fp16 XX -> +OK
+		JSON.GET j b -> {"x":1.23456,"v":[1.0,0.1,1.234]}
+		JSON.SET j $["caf\u00e9"] 1 -> +OK
+		JSON.GET j café -> 1
 		JSON.SET no $.a 1 -> -ERR new objects must be created at the root`,
 	"mset": `
 		JSON.MSET k $ {"a":1,"b":1} k $.* {} j $.n 5 k $.a.n 6 -> +OK
 		JSON.GET k -> {"a":{"n":6},"b":{}}
-		JSON.MSET j $.n 7 k $.no.n 1 -> -ERR Path '$.no.n' does not exist
+		JSON.MSET k $.no.n 1 k $.b 2 j $.o.no.n 3 k $.b.n 4 j $.s.n 5 -> $-1
+		JSON.MGET k j . -> *2 {"a":{"n":6},"b":2} ` + strings.Replace(jsonSample, `"n":1,`, `"n":5,`, 1) + `
+		JSON.MSET j $.n 7 no $.n 1 -> -ERR new objects must be created at the root
 		JSON.MSET j $.n 7 k $ { -> -ERR invalid JSON
 		JSON.MSET j $.n 7 k -> -ERR wrong number
 		JSON.GET j n -> 5`,
@@ -169,6 +178,7 @@ func TestJSONEvents(t *testing.T) {
 	for line, want := range map[string]string{
 		"JSON.SET j $ 1": "j json.set", "JSON.SET j $ 1 NX": "", "JSON.MSET j $.n 2 k $ 1": "j json.mset, k new, k json.mset",
 		"JSON.FORGET j n": "j json.del", "JSON.DEL j": "j json.del, j del", "JSON.DEL j $.*": "j json.del, j del",
+		"JSON.MSET j $.a[2].no.n 2 k $ 1": "k new, k json.mset", "JSON.MSET j $.no.n 2": "",
 		"JSON.ARRPOP j a": "j json.arrpop", "JSON.ARRPOP j o.a": "",
 	} {
 		s := newJSONStore(t)
@@ -220,7 +230,7 @@ func FuzzModuleCommands(f *testing.F) {
 				t.Fatalf("%q: no reply", line)
 			}
 		}
-		if text := s.do("JSON.GET", "j"); s.do("TYPE", "j").Str == object.TypeJSON.String() && len(text.Str) <= jsonvalue.MaxBytes {
+		if text := s.do("JSON.GET", "j"); s.do("TYPE", "j").Str == object.TypeJSON.String() {
 			if v, err := jsonvalue.Parse([]byte(text.Str)); err != nil || v.String() != text.Str {
 				t.Errorf("the document is %s (%v)", text.Str, err)
 			}

@@ -94,6 +94,35 @@ func TestModulesOfAnAOF(t *testing.T) {
 	s.expect(0, "JSON.GET doc", `{"n":3,"a":[]}`)
 }
 
+// The file has a document as Redis 8.8 saves it, and then commands that only Redis 8.8 logs.
+func TestDocumentsOfRedis88(t *testing.T) {
+	t.Parallel()
+	const preamble = "REDIS0014\x07\x03doc\x81\x45\xe2\x52\x38\xdf\x91\x2c\x04\x05\x0d\xa2\x61z\xd8\x54\x42\xb1\x5c\x61a\xf9\x40\x00\x00" +
+		"\xff\x00\x00\x00\x00\x00\x00\x00\x00"
+	s := &story{t: t, target: newSite(t, harness.StartRondo(t, harness.Options{}).Clients)}
+	commands := aofOf("JSON.MSET doc $.gone.b 1 doc $.b 2; JSON.SET doc $.c [1,0.3] FPHA FP16 NX; JSON.SET doc $.d 4 FORMAT JSON")
+	expectRun(t, true, "complete", "import", fileWith(t, append([]byte(preamble), commands...)), "--to", s.target.url())
+	s.expect(0, "JSON.GET doc", `{"z":[300.25],"a":2.0,"b":2,"c":[1.0,0.300048828125],"d":4}`)
+}
+
+// Redis prints a narrow float with fewer digits than it stores. Here a proxy answers JSON.GET from a second document.
+func TestLargeDocumentsAreComparedByTheirStoredNumbers(t *testing.T) {
+	t.Parallel()
+	source := newSite(t, harness.StartRondo(t, harness.Options{}).Forward)
+	target := newSite(t, harness.StartRondo(t, harness.Options{}).Forward)
+	start := ` $ {"padding":"` + strings.Repeat("x", 300<<10) + `","v":`
+	source.do(0, "", "JSON.SET doc"+start+"[0.300048828125]}; JSON.SET txt"+start+"[0.3]}")
+	printing := rewritingProxy(t, source, func(name string, args [][]byte) {
+		if name == "JSON.GET" {
+			copy(args[1], "txt")
+		}
+	})
+	target.do(0, "", "JSON.SET doc"+start+"[0.300048828125]}")
+	expectRun(t, true, "Compared 1 key", "compare", printing, target.url(), "--prefix", "doc")
+	target.do(0, "", "JSON.SET doc $.v [0.31]")
+	expectRun(t, false, `"doc"`, "compare", printing, target.url(), "--prefix", "doc")
+}
+
 // The tested servers lack RedisJSON. A renamed HSET takes the same arguments as JSON.SET, and is replicated under that name.
 func TestDocumentsAreFollowed(t *testing.T) {
 	t.Parallel()
