@@ -39,6 +39,9 @@
 //	replaces, with the flag 128: length u8 | text
 //	what follows is of a later version, and is skipped
 //
+// With long addresses, a node that replaces a member first leaves fields of the description empty. If that is not enough, the text of
+// replaces is "#" and the first 8 bytes of its SHA-256 in hex. Last of all, the list of unheard nodes is cut.
+//
 // An ack carries version u8 = 1 | incarnation u64, a goodbye version u8 = 1 | kind u8 = 1 | node u64 | incarnation u64.
 //
 // Settings, what they cost and how long detection takes are argued in docs/design/network.md#gossip.

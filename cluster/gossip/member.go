@@ -86,6 +86,7 @@ type Meta struct {
 	DiskFull bool           // likewise: see AnnounceDiskFull
 
 	// Replaces names the member that a waiting node is to replace: by name, id or address. Older releases ignore it.
+	// Other nodes may see a digest in place of a long text, so compare it with Refers.
 	Replaces string
 
 	Description

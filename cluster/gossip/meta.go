@@ -35,8 +35,6 @@ const (
 	sicknessShift = 3
 
 	metaHead = 2 + 3*8 + 2*4 // up to and with the weight
-	// Room that a node must leave free in its meta for the lists of varying length.
-	metaLists = 1 + maxKeys*4 + 1 + maxUnheard*8
 )
 
 // ErrMeta is in the chain of every error about bad meta bytes, and about a Meta that cannot be encoded.
@@ -52,8 +50,14 @@ type announcement struct {
 	unheard     []object.NodeID
 }
 
-// appendTo appends the bytes. REQUIRES: check passed, and the lists are within their bounds.
+// appendTo appends at most metaMax bytes. REQUIRES: Check passed, and the lists are within their bounds.
 func (a *announcement) appendTo(dst []byte) []byte {
+	fitted := a.fitted()
+	return fitted.appendUncut(dst)
+}
+
+// appendUncut appends every field. Only the description of a node that replaces no member ends where the space ends.
+func (a *announcement) appendUncut(dst []byte) []byte {
 	limit := len(dst) + metaMax
 	flags := byte(a.Sickness&sickness.MaxState) << sicknessShift
 	if a.DiskFull {
@@ -92,7 +96,7 @@ func (a *announcement) appendTo(dst []byte) []byte {
 	}
 	dst = binary.BigEndian.AppendUint64(dst, a.Lineage)
 	dst = binary.BigEndian.AppendUint16(dst, uint16(a.OneSlot))
-	if a.Replaces != "" { // Check has made sure that all fields fit
+	if a.Replaces != "" {
 		return appendText(append(dst, slices.Concat(a.valid().fields(before)...)...), a.Replaces)
 	}
 	return a.valid().appendWithin(dst, limit, before)
@@ -168,14 +172,7 @@ func (m Meta) Check() error {
 	if !isReference(m.Replaces) {
 		return fmt.Errorf("%w: member to replace %q: want a name, an id or an address", ErrMeta, m.Replaces)
 	}
-	if m.Replaces == "" {
-		m.Description = Description{} // it gets the space that is left
-	}
-	a := announcement{Meta: m}
-	if n := len(a.appendTo(nil)) - 2 + metaLists; n > metaMax {
-		return fmt.Errorf("%w: %d bytes, want at most %d: shorten addresses, rack or datacenter", ErrMeta, n, metaMax)
-	}
-	return nil
+	return m.checkSpace(leastListSpace)
 }
 
 func splitAddress(addr string) (host string, port uint16, err error) {
@@ -212,7 +209,7 @@ func isHost(s string) bool {
 
 // isReference reports whether s is empty, or could be a node's name, id or address.
 func isReference(s string) bool {
-	return len(s) <= maxHost && !strings.ContainsFunc(s, func(r rune) bool { return r <= ' ' || r > '~' })
+	return len(s) <= maxSeedLen && !strings.ContainsFunc(s, func(r rune) bool { return r <= ' ' || r > '~' })
 }
 
 func isPlace(s string) bool {

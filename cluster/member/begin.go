@@ -12,7 +12,6 @@ import (
 
 	"github.com/rondokv/rondo/cluster/founding"
 	"github.com/rondokv/rondo/cluster/gossip"
-	"github.com/rondokv/rondo/cluster/ring"
 	"github.com/rondokv/rondo/engine/object"
 )
 
@@ -119,10 +118,7 @@ func (c *State) seeds(id object.NodeID, own string) []string {
 func (c *State) beginRing(id object.NodeID, advertise string) (err error) {
 	var cluster founding.ClusterID
 	_, _ = rand.Read(cluster[:]) // it never fails
-	c.doc, err = founding.Alone(c.Charter, cluster, ring.Member{
-		Node:   ring.Node{ID: ring.NodeID(id), Weight: c.meta.Weight, Rack: c.meta.Rack, DC: c.meta.DC},
-		Client: c.meta.Client, Forward: c.meta.Forward, Peer: c.meta.Peer, Gossip: advertise,
-	})
+	c.doc, err = founding.Alone(c.Charter, cluster, RingMember(gossip.Member{ID: id, Meta: c.meta, Gossip: advertise}))
 	if err != nil {
 		return err
 	}

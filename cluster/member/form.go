@@ -3,6 +3,7 @@ package member
 import (
 	"context"
 	"fmt"
+	"net"
 	"strings"
 	"time"
 
@@ -110,8 +111,19 @@ func sightings(v gossip.View) []founding.Sighting {
 func RingMember(m gossip.Member) ring.Member {
 	return ring.Member{
 		Node:   ring.Node{ID: ring.NodeID(m.ID), Weight: m.Weight, Rack: m.Rack, DC: m.DC},
-		Client: m.Client, Forward: m.Forward, Peer: m.Peer, Gossip: m.Gossip,
+		Client: inDocument(m.Client, m.Gossip), Forward: inDocument(m.Forward, m.Gossip), Peer: inDocument(m.Peer, m.Gossip), Gossip: m.Gossip,
 	}
+}
+
+// inDocument returns an address as a ring document can store it. The longest DNS names exceed ring.MaxText with their port, and are
+// replaced by the IP address of gossip. Nodes use the document's addresses only until they have heard the member's own.
+func inDocument(addr, gossipAddr string) string {
+	if len(addr) <= ring.MaxText {
+		return addr
+	}
+	ip, _, _ := net.SplitHostPort(gossipAddr) // gossip has checked both addresses
+	_, port, _ := net.SplitHostPort(addr)
+	return net.JoinHostPort(ip, port)
 }
 
 // lostAfter is how long a founder without a ring waits before it concludes that the others formed theirs without it.

@@ -16,9 +16,10 @@ import (
 // replaceEvery is how often the conductor tries to begin a replacement.
 const replaceEvery = time.Second
 
-// answersTo reports whether name is the node's id, its name or one of its addresses. REQUIRES: name is not empty.
+// answersTo reports whether name refers to the node's id, its name or one of its addresses. REQUIRES: name is not empty.
 func (a Addresses) answersTo(name string) bool {
-	return slices.Contains([]string{HexID(a.ID), a.Name, a.Client, a.Forward, a.Admin, a.Gossip, a.Peer}, name)
+	own := []string{HexID(a.ID), a.Name, a.Client, a.Forward, a.Admin, a.Gossip, a.Peer}
+	return slices.ContainsFunc(own, func(text string) bool { return gossip.Refers(name, text) })
 }
 
 func addressesIn(g gossip.Member) Addresses {
