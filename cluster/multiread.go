@@ -82,7 +82,7 @@ func (rs *multiReads) start(c *Call, now dynamo.Time) {
 	m := c.MultiRead
 	o := multiread.Options{
 		Self: rs.view.ID, Inc: rs.view.Inc, Ring: rs.view.Ring(), Keys: c.Op.Reads().Keys, SlotOf: m.SlotOf, Level: c.ReadLevel.Level,
-		Timeout: rs.view.Timeout, HasRoom: rs.hasRoom, Sick: rs.sick,
+		DC: rs.view.DC, Timeout: rs.view.Timeout, HasRoom: rs.hasRoom, Sick: rs.sick,
 	}
 	// There is room for two rounds, and for the late replies of the previous window. A further reply counts as lost.
 	m.of, m.replies = rs, make(chan multiReply, 4*min(len(o.Ring.Members()), len(o.Keys)*o.Ring.Replicas()))

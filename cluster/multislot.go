@@ -23,6 +23,8 @@ type MultiSlot struct {
 	// Portable says that Options.Parse can read the operation's body for AnySlot. If the keys are hot, a copy of the operation then runs in
 	// a batch on any node, and the operation only takes the reply.
 	Portable bool
+	// Spanner runs the call in a cluster; nil: the node does. The calls of one Finish must have the same.
+	Spanner *Spanner
 
 	// Partitions is how many partitions two-phase commit has touched, at least 1. It stays 0 on a standalone node. Written has the slots
 	// that it has changed. If calls shared a transaction, both fields describe the whole transaction.
@@ -129,6 +131,9 @@ func (calls multiCalls) finish(n *Node) {
 
 // runTwoPhase runs the calls with two-phase commit. It returns the calls that are left because the node is standalone.
 func (calls multiCalls) runTwoPhase(n *Node) (left multiCalls) {
+	if spanner := calls[0].Multi.Spanner; spanner != nil {
+		return calls.runBy(spanner, n)
+	}
 	if !Spans(n) {
 		return calls.refuse(n)
 	}
@@ -146,6 +151,37 @@ func (calls multiCalls) runTwoPhase(n *Node) (left multiCalls) {
 		m.Partitions, m.Written, m.Keys, c.Err = max(result.Partitions, 1), result.Written, result.Keys, err
 	}
 	return nil
+}
+
+// runBy is runTwoPhase for calls with a Spanner.
+func (calls multiCalls) runBy(spanner *Spanner, n *Node) (left multiCalls) {
+	if !spanner.IsReady() {
+		if n.view.Alone() {
+			return calls
+		}
+		for _, c := range calls {
+			c.end(ErrNoSpans)
+		}
+		return nil
+	}
+	spans := make([]*Span, len(calls))
+	for i, c := range calls {
+		m := c.Multi
+		if m.Program != nil {
+			m.Program.Widen(false)
+		}
+		c.end(errInterrupted) // as in runTwoPhase
+		spans[i] = &Span{Op: c.Op, Write: c.Write, ReadLevel: c.ReadLevel, WriteLevel: c.WriteLevel, SlotOf: m.SlotOf, Limits: m.Limits}
+	}
+	spanner.Run(spans)
+	for i, c := range calls {
+		if s := spans[i]; errors.Is(s.Err, ErrAlone) {
+			left = append(left, c)
+		} else {
+			c.Multi.Partitions, c.Multi.Written, c.Err = max(s.Partitions, 1), s.Written, s.Err
+		}
+	}
+	return left
 }
 
 // refuse is runTwoPhase for a node without Options.Spans.

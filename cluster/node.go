@@ -137,7 +137,7 @@ func NewNode(o Options) (*Node, error) {
 
 // openParts makes the parts that ask no questions of other nodes.
 func (n *Node) openParts(o *Options) {
-	v := view.New(view.Options{ID: o.ID, Inc: o.Inc, Clock: n.clock, Timeout: n.timeout, Alive: o.Alive, IsUpgraded: o.Upgraded})
+	v := view.New(view.Options{ID: o.ID, Inc: o.Inc, DC: o.DC, Clock: n.clock, Timeout: n.timeout, Alive: o.Alive, IsUpgraded: o.Upgraded})
 	if o.Sickness != nil {
 		v.Sickness = o.Sickness.Sickness
 	}
@@ -239,7 +239,7 @@ const elementBytes = 32 << 20
 func (n *Node) openPartitions(o *Options) {
 	n.elements = elementcache.New(elementBytes)
 	opts := dynamo.Options{
-		ID: n.id, Inc: n.view.Inc, Secret: n.secret, NoHints: holdsNone(n.store, object.SpaceHint),
+		ID: n.id, Inc: n.view.Inc, Secret: n.secret, DC: o.DC, NoHints: holdsNone(n.store, object.SpaceHint),
 		Limits: dynamo.Limits{HintWindow: dynamo.Time(o.HintWindow)}, Elements: n.elements,
 		BusyUntil: n.busy.Until, Progress: n.busy.Progress, Working: func(p ring.Partition, w dynamo.Work) { n.partitions[p].workedLocked(w) },
 		KeepReceipt: n.receipts.log.Keep, Receipts: n.receipts.log, Checkpoints: o.Checkpoints, Registers: o.Registers, Batch: o.Batch, Errors: o.Errors,

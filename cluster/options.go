@@ -62,7 +62,9 @@ type Options struct {
 	Links Links
 	Alive func(object.NodeID) bool
 	Parse func(slot object.Slot, body []byte) (dynamo.ForwardedOp, error)
-	DC    string // ignored: the ring has this node's datacenter
+	// DC is the datacenter of this node's clients, for the local levels and the choice of replicas. Empty: the one that Ring has for this
+	// node, which follows a change of the ring.
+	DC string
 	// KeepsReceipts is never called.
 	//
 	// Deprecated: Every member that gets a link keeps receipts.

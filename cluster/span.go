@@ -21,6 +21,15 @@ type Span struct {
 	Written    []object.Slot // the slots that it has changed
 }
 
+// Spanner takes the place of a node's own two-phase commit.
+type Spanner struct {
+	Ready func() bool   // takes the place of Spans; nil: never
+	Run   func([]*Span) // has the contract of RunSpans
+}
+
+// IsReady reports whether Run may be called.
+func (s *Spanner) IsReady() bool { return s.Ready != nil && s.Run != nil && s.Ready() }
+
 // The limits of a Span.
 type (
 	// SpanLimits is span.Limits.

@@ -36,6 +36,14 @@ type Spanner struct {
 	Run   func([]*cluster.Span) // see cluster.RunSpans
 }
 
+// forExecutors returns nil for the zero Spanner.
+func (s Spanner) forExecutors() *cluster.Spanner {
+	if s.Ready == nil && s.Run == nil {
+		return nil
+	}
+	return &cluster.Spanner{Ready: s.Ready, Run: s.Run}
+}
+
 // SpannerOf returns the Spanner of a node.
 //
 // Deprecated: A server needs none. Node.Start and Node.Finish run these transactions.

@@ -26,7 +26,8 @@ type Options struct {
 	Node   Node
 	Keys   Keyspace     // of Node
 	Logger *slog.Logger // nil: nothing is logged
-	// Deprecated: Spanner is ignored. Node runs transactions over several slots, if cluster.Options.Spans allows them.
+	// Spanner decides whether a cluster runs transactions over several slots, and runs them. The zero Spanner leaves both to Node, which
+	// is faster for contended keys.
 	Spanner Spanner
 
 	// Cluster and Forward are the listeners of the two ports, already bound; nil: the port is off. The server closes them.

@@ -99,7 +99,7 @@ func (co *coordinator) begin(now Time, r *Request) {
 // choose returns which replica is to run an operation, -1 when none is alive: of a write the primary, but at the local
 // levels the first in the client's datacenter, so that nobody waits for another one; of a read the first in this node's.
 func (co *coordinator) choose(r *Request) int {
-	dc := co.place.dcOf(co.opts.ID)
+	dc := co.ownDC()
 	if r.atPrimary() {
 		if l := r.WriteLevel.Level; l != quorum.LocalOne && l != quorum.LocalQuorum || r.register != plainly {
 			dc = ""

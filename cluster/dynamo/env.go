@@ -63,12 +63,20 @@ func (en *env) busyUntil(id object.NodeID) Time {
 	return en.opts.BusyUntil(id)
 }
 
+// ownDC returns this node's datacenter.
+func (en *env) ownDC() string {
+	if en.opts.DC != "" {
+		return en.opts.DC
+	}
+	return en.place.dcOf(en.opts.ID)
+}
+
 // localDC returns the datacenter that LOCAL_ONE and LOCAL_QUORUM count in: that of the node whose client it is.
 func (en *env) localDC(r *Request) string {
 	if r != nil && len(r.members) > 0 {
 		r = r.members[0] // see batch.Class
 	}
-	if own := en.place.dcOf(en.opts.ID); r == nil || r.from.node == 0 || own == "" {
+	if own := en.ownDC(); r == nil || r.from.node == 0 || own == "" {
 		return own
 	}
 	return en.place.ring.DC(ring.NodeID(r.from.node))

@@ -57,7 +57,7 @@ type Options struct {
 	ID     object.NodeID
 	Inc    object.Incarnation
 	Secret object.Secret
-	DC     string // ignored: the ring has this node's datacenter
+	DC     string // this node's datacenter; empty: the one that the ring has for it
 	// NoHints says that the node keeps no hints in any partition, so that a new one need not look for its own.
 	NoHints bool
 	// Founds says that nobody has run a write of the partition yet.

@@ -62,6 +62,8 @@ type Cluster struct {
 	Replicas int
 	// PlainTransactions and MultiBySlot are the settings plain-transactions and multi-by-slot.
 	PlainTransactions, MultiBySlot bool
+	// NoTwoPhase says that two-phase commit is turned off. Every operation that can be split is then split, even at LINEAR.
+	NoTwoPhase bool
 }
 
 // Route is how an operation runs.
@@ -92,10 +94,10 @@ func Choose(op Operation, c Cluster) Route {
 }
 
 func (op Operation) splits(c Cluster) bool {
-	if op.Split == Never || op.linear() {
+	if op.Split == Never || op.linear() && !c.NoTwoPhase {
 		return false
 	}
-	return op.Split == BelowLinear || c.MultiBySlot || c.PlainTransactions || !op.majority(c)
+	return op.Split == BelowLinear || c.NoTwoPhase || c.MultiBySlot || c.PlainTransactions || !op.majority(c)
 }
 
 func (op Operation) linear() bool { return op.Level.Level == quorum.Linear }

@@ -1,6 +1,7 @@
 package multiread
 
 import (
+	"cmp"
 	"math"
 	"slices"
 
@@ -20,7 +21,7 @@ type chooser struct {
 }
 
 func newChooser(host Host, o *Options) chooser {
-	return chooser{host: host, opt: o, dc: o.Ring.DC(ring.NodeID(o.Self))}
+	return chooser{host: host, opt: o, dc: cmp.Or(o.DC, o.Ring.DC(ring.NodeID(o.Self)))}
 }
 
 func (c *chooser) list(s object.Slot) []ring.NodeID { return c.opt.Ring.Lookup(ring.Slot(s)) }

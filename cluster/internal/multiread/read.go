@@ -28,6 +28,8 @@ type Options struct {
 	Self object.NodeID
 	Inc  object.Incarnation
 	Ring *ring.Ring
+	// DC is the datacenter of Self; empty: the one that Ring has for it.
+	DC string
 	// Number is unique among the reads of this incarnation: see NumberOf. It also spreads the reads over the replicas.
 	Number uint64
 	// Keys must all differ.

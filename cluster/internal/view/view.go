@@ -18,6 +18,7 @@ import (
 type Options struct {
 	ID      object.NodeID
 	Inc     object.Incarnation
+	DC      string // cluster.Options.DC
 	Clock   *hlc.Clock
 	Timeout dynamo.Time // of an operation
 	// Alive is the verdict of the failure detector. Most callers want View.Reachable.

@@ -39,6 +39,8 @@ type Settings struct {
 type Options struct {
 	Node   Node
 	Layout command.Layout
+	// Spanner runs transactions over several slots; nil: Node does.
+	Spanner *cluster.Spanner
 	// Hints remember in which slots each script has run.
 	Hints  *script.Habits
 	Events *push.Notifier
@@ -153,10 +155,18 @@ func (x *Executor) Locate(keys []object.KeyRef) Location {
 // choose returns the route of an operation whose first key is in slot.
 func (x *Executor) choose(op *route.Operation, slot object.Slot) route.Route {
 	settings := x.shared.settings.Load()
-	return route.Choose(*op, route.Cluster{
+	c := route.Cluster{
 		Standalone: x.Topology.Standalone(), Replicas: int(x.Topology.Place(slot).Replicas),
-		PlainTransactions: settings.PlainTransactions, MultiBySlot: settings.MultiBySlot || op.SeveralSlots && lacksSpans(x.shared.opt.Node),
-	})
+		PlainTransactions: settings.PlainTransactions, MultiBySlot: settings.MultiBySlot,
+	}
+	if op.SeveralSlots {
+		if spanner := x.shared.opt.Spanner; spanner != nil {
+			c.NoTwoPhase = !spanner.IsReady()
+		} else {
+			c.MultiBySlot = c.MultiBySlot || lacksSpans(x.shared.opt.Node)
+		}
+	}
+	return route.Choose(*op, c)
 }
 
 // lacksSpans reports whether a program has made its node without cluster.Options.Spans. Its operations must be split where possible.
