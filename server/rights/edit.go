@@ -172,7 +172,7 @@ func (s *selector) addRule(allows bool, name string) (why string) {
 
 func parseRule(allows bool, name string) (r rule, why string) {
 	r = rule{allows: allows, name: name, category: resp.CategoryNamed(name)}
-	if r.category != 0 || resp.Lookup(name) != nil {
+	if r.category != 0 || resp.Lookup(name) != nil || allows && isSentinelCommand(name) {
 		return r, ""
 	}
 	bar := strings.LastIndexByte(name, '|')
@@ -191,6 +191,18 @@ func parseRule(allows bool, name string) (r rule, why string) {
 		return r, resp.ACLUnknown
 	}
 	return r, ""
+}
+
+// sentinelSubcommands are those of Redis and Valkey.
+const sentinelSubcommands = "ckquorum config debug failover flushconfig get-master-addr-by-name get-primary-addr-by-name help info-cache " +
+	"is-master-down-by-addr is-primary-down-by-addr master masters monitor myid pending-scripts primaries primary remove replicas reset " +
+	"sentinels set simulate-failure slaves"
+
+// isSentinelCommand reports whether a name is SENTINEL or one of its subcommands. Every user may ask the Sentinel port, so a rule can allow
+// these commands, but cannot forbid them.
+func isSentinelCommand(name string) bool {
+	sub, isSub := strings.CutPrefix(name, "sentinel|")
+	return name == "sentinel" || isSub && slices.Contains(strings.Fields(sentinelSubcommands), sub)
 }
 
 // covers reports whether a name is that of a rule, or of one of its subcommands.

@@ -145,3 +145,20 @@ func FuzzRead(f *testing.F) {
 		}
 	})
 }
+
+// The Sentinel port shares the users, so the rules for a Sentinel's user must be accepted. They allow nothing on the other ports.
+func TestSentinelRules(t *testing.T) {
+	const rules = "+info +sentinel|masters +sentinel|get-master-addr-by-name +sentinel|ckquorum +sentinel|failover"
+	r := of(t, strings.ReplaceAll(rules, " ", ",")+",+SENTINEL|Masters")
+	if got := r.Describe()[0].Commands; got != "-@all "+strings.Replace(rules, " +sentinel|masters", "", 1)+" +sentinel|masters" {
+		t.Errorf("the rules are %s", got)
+	}
+	if r := of(t, "+sentinel|masters,+sentinel"); r.Describe()[0].Commands != "-@all +sentinel" || r.Check(split("ping")).Reason != NoCommand {
+		t.Errorf("the rules are %s", r)
+	}
+	for _, rule := range []string{"+sentinel|nosuch", "+sentinel|", "+sentinel|master|x", "+sentinels", "-sentinel", "-sentinel|masters"} {
+		if why := new(Rights).Edit(false).Apply([]byte(rule)); why != resp.ACLUnknown {
+			t.Errorf("%s: got %q", rule, why)
+		}
+	}
+}
