@@ -83,7 +83,7 @@ func Load(flags *pflag.FlagSet, file string, env []string) (Loaded, error) {
 	}
 	for _, s := range Settings() {
 		l.sources[s.Name] = sourceOf(s.Name, flags, fromEnv, fromFile)
-		if err := s.Set(&l.Config, merged.GetString(s.Name)); err != nil {
+		if err := s.load(&l.Config, merged.GetString(s.Name)); err != nil {
 			var e *Error
 			if errors.As(err, &e) {
 				e.Source = l.sources[s.Name]
@@ -109,7 +109,7 @@ func Reread(c Config, covered func(name string) bool) (now Config, inFile []stri
 		switch v, found := values[s.Name]; {
 		case covered(s.Name):
 		case found:
-			inFile, err = append(inFile, s.Name), errors.Join(err, s.Set(&c, v.text))
+			inFile, err = append(inFile, s.Name), errors.Join(err, s.load(&c, v.text))
 		default:
 			err = errors.Join(err, s.Set(&c, s.Default()))
 		}

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"os"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"testing"
 	"time"
@@ -302,5 +303,36 @@ func TestRewrite(t *testing.T) {
 	}
 	if err := Rewrite(c, []string{"tmieout"}); err == nil || !strings.Contains(err.Error(), `did you mean "timeout"?`) {
 		t.Errorf("unknown name: %v", err)
+	}
+}
+
+// Helm and other tools for YAML 1.1 turn an unquoted off or no into false.
+func TestFalseStandsForOffAndNo(t *testing.T) {
+	found := 0
+	for _, s := range Settings() {
+		for _, word := range []string{"off", "no"} {
+			named := regexp.MustCompile(`\b` + word + `\b`).MatchString(s.Expects)
+			if c := Default(); !named || s.Set(&c, word) != nil || s.Get(c) != word {
+				continue
+			}
+			found++
+			file := fileWith(t, s.Name+": false")
+			inFile, errFile := loadConfig(nil, file, nil)
+			inEnv, errEnv := loadConfig(nil, "", []string{s.Env() + "=False"})
+			now := Default()
+			now.File = file
+			now, _, errReread := Reread(now, func(string) bool { return false })
+			if err := errors.Join(errFile, errEnv, errReread); err != nil || s.Get(inFile) != word || s.Get(inEnv) != word || s.Get(now) != word {
+				t.Errorf("%s: false does not become %s: %v", s.Name, word, err)
+			}
+		}
+	}
+	if found < 10 {
+		t.Errorf("only %d settings have such a word", found)
+	}
+	for _, name := range []string{"listen", "maxclients", "rebalance", "notify-keyspace-events"} {
+		if _, err := loadConfig(nil, fileWith(t, name+": false"), nil); err == nil || !strings.Contains(err.Error(), "false") {
+			t.Errorf("%s: false gives %v", name, err)
+		}
 	}
 }

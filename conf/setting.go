@@ -82,6 +82,17 @@ func (s Setting) Set(c *Config, text string) error {
 	return e
 }
 
+// load is Set for a value from a file, a variable or a flag. It also reads false as the setting's word off or no, because Helm and other
+// tools for YAML 1.1 rewrite these words. CONFIG SET does not, so that nodes of older releases never get such a text.
+func (s Setting) load(c *Config, text string) error {
+	err := s.Set(c, text)
+	hasWords := s.Kind == KindEnum || s.Kind == KindSize || s.Kind == KindDuration || s.Kind == KindAddress
+	if err != nil && hasWords && strings.EqualFold(strings.TrimSpace(text), "false") && (s.set(c, Off) || s.set(c, "no")) {
+		return nil
+	}
+	return err
+}
+
 // Lookup finds a setting by its name or by the name that Redis has for it.
 func Lookup(name string) (Setting, bool) {
 	name = strings.ToLower(name)
