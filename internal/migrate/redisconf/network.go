@@ -65,7 +65,7 @@ func (t *translator) network() error {
 func (t *translator) unixSocket() {
 	if e := t.last["unixsocket"]; e.value() != "" {
 		t.set(e, "unixsocket", t.path(e))
-		e.remark(Manual, "Rondo does not start while Redis uses this socket, or if it cannot write to the directory. "+
+		e.remark(Translated, "Rondo does not start while Redis uses this socket, or if it cannot write to the directory. "+
 			"For the systemd service, use /run/rondo/rondo.sock.")
 	}
 }

@@ -89,7 +89,7 @@ func TestDirectives(t *testing.T) {
 		{"maxclients lots", "maxclients=", "m", "a whole number"},
 		{"port 1\nrequirpass hunter2\nreplicas 1\nmine.token hunter2", "replicas=", "tuun", ""},
 		{"slaveof 10.0.0.1 6379\nloadmodule /m.so hunter2\nunixsocketgroup web\ndaemonize no", "", "mmmn", ""},
-		{"unixsocket r.sock\nunixsocketperm 770\ndir /d", "unixsocket=/d/r.sock;unixsocketperm=770", "mt", "while Redis uses this socket"},
+		{"unixsocket r.sock\nunixsocketperm 770\ndir /d", "unixsocket=/d/r.sock;unixsocketperm=770", "tt", "while Redis uses this socket"},
 		{"databases 16", "", "n", ""},
 		{"databases 17", "", "m", "0 to 15"},
 
