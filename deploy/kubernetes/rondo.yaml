@@ -74,7 +74,9 @@ data:
       exec rondo server --founders "$founders"
     fi
     # An empty node replaces the member that had this pod's address, if there is one.
-    exec rondo server --join "$founders" --replace "$RONDO_ADVERTISE:6379"
+    # Pods of release 0.3 run this script during a rollout. They ignore an unknown variable, but refuse an unknown flag.
+    export RONDO_REPLACE="$RONDO_ADVERTISE:6379"
+    exec rondo server --join "$founders"
   stop: |
     # Kubernetes runs this hook for every kind of stop. Only the size of the StatefulSet shows whether the pod will come back.
     set -u
@@ -103,9 +105,12 @@ data:
   backup: |
     # The command must follow the backup on one node, so it cannot use the Service.
     set -eu
-    for i in 0 1 2; do
-      node=$STATEFULSET-$i.$POD_DOMAIN:18379
-      if curl -fs -m 5 "http://$node/quorumz" >/dev/null; then break; fi
+    # Nodes of release 0.3 have only the second check.
+    for check in quorumz readyz; do
+      for i in 0 1 2; do
+        node=$STATEFULSET-$i.$POD_DOMAIN:18379
+        if curl -fs -m 5 "http://$node/$check" >/dev/null; then break 2; fi
+      done
     done
     rondo admin backup --addr "$node"
     if [ "$KEEP" -gt 0 ]; then rondo backup prune --keep "$KEEP"; fi
@@ -270,4 +275,4 @@ spec:
       accessModes: [ReadWriteOnce]
       resources:
         requests: {storage: 10Gi}
-# Checksum: f034161ed6b4fcb0
+# Checksum: 395f3f4c7fc6c89e

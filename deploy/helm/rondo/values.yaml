@@ -33,7 +33,7 @@ secret: ""
 # The password of the user app is the key user-app of the Secret above.
 users: []
 
-# Further settings of docs/configuration.md, such as {maxmemory: 8gb, consistency.read: ONE}. Put "on" and "off" in quotes.
+# Further settings of docs/configuration.md, such as {maxmemory: 8gb, consistency.read: ONE}. Put unixsocketperm in quotes.
 # They are stored in a ConfigMap, so use extraEnv for secrets.
 settings: {}
 

@@ -13,6 +13,9 @@ import (
 	"strings"
 	"testing"
 
+	"go.yaml.in/yaml/v3"
+
+	"github.com/rondokv/rondo/conf"
 	"github.com/rondokv/rondo/internal/test/harness"
 )
 
@@ -43,6 +46,7 @@ func TestChartRefusesMistakes(t *testing.T) {
 		{"users[0].name=default,users[0].rules=off", "exists already"},
 		{"settings.dir=/tmp", "manages the setting dir"},
 		{"settings.tls.required=yes", "got object"},
+		{"settings.unixsocketperm=432", "in quotes"},
 		{"backup.s3=s3://a,backup.claim=b", "only one of"},
 		{"backup.credentialsSecret=a", "need a repository"},
 		{"backup.claim=a,backup.keySecret=b", "encrypts nothing"},
@@ -51,6 +55,31 @@ func TestChartRefusesMistakes(t *testing.T) {
 	} {
 		if _, err := try("helm", "template", "rondo", checkout(chart), "--set", c.values); err == nil || !strings.Contains(err.Error(), c.want) {
 			t.Errorf("%s: got %v, want an error with %q", c.values, err, c.want)
+		}
+	}
+}
+
+// Helm reads its values as YAML 1.1, and writes them again for the node.
+func TestChartKeepsTheMeaningOfSettings(t *testing.T) {
+	needFullRun(t, "helm")
+	dir := t.TempDir()
+	render := func(settings string) (string, error) {
+		write(t, dir+"/values.yaml", "settings: {"+settings+"}")
+		return try("helm", "template", "rondo", checkout(chart), "--values", dir+"/values.yaml", "--show-only", "templates/hooks.yaml")
+	}
+	if _, err := render("unixsocketperm: 0660"); err == nil || !strings.Contains(err.Error(), "in quotes") {
+		t.Errorf("an octal mode without quotes: %v", err)
+	}
+	for _, mode := range []string{`"0660"`, "660"} {
+		out, err := render("durability: no, repair.interval: off, pipeline-order: off, transfer.rate: off, unixsocketperm: " + mode)
+		must(t, err)
+		var hooks struct{ Data map[string]string }
+		must(t, yaml.Unmarshal([]byte(out), &hooks))
+		write(t, dir+"/rondo.yml", hooks.Data["rondo.yml"])
+		l, err := conf.Load(nil, dir+"/rondo.yml", nil)
+		must(t, err)
+		if l.Durability != conf.DurabilityNo || l.RepairInterval != 0 || l.PipelineOrder != conf.PipelineOrderOff || l.TransferRate != 0 || l.UnixSocketPerm != 0o660 {
+			t.Errorf("the node misreads:\n%s", hooks.Data["rondo.yml"])
 		}
 	}
 }

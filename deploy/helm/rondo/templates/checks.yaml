@@ -40,3 +40,10 @@
 {{- fail (printf "the chart manages the setting %s. Remove it from settings, and see values.yaml" $setting) }}
 {{- end }}
 {{- end }}
+
+{{- /* Helm reads 0660 as the number 432, which the node would read as the mode 432. No such number is above 511. */}}
+{{- with (.Values.settings | default dict).unixsocketperm }}
+{{- if and (not (kindIs "string" .)) (le (int .) 511) }}
+{{- fail "put the setting unixsocketperm in quotes, as in \"660\". Helm turns a mode with a leading 0 into another number" }}
+{{- end }}
+{{- end }}
