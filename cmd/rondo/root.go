@@ -1,14 +1,14 @@
 package main
 
 import (
+	"cmp"
 	"fmt"
 	"runtime"
-	"runtime/debug"
-	"strings"
 
 	"github.com/spf13/cobra"
 
 	"github.com/rondokv/rondo/cmd/rondo/internal/help"
+	source "github.com/rondokv/rondo/internal/version"
 	"github.com/rondokv/rondo/server"
 )
 
@@ -73,21 +73,8 @@ func versionLine() string {
 	return line
 }
 
-// sourceVersion is the version of a build that no tag precedes, or for which the Go tool recorded no version.
-const sourceVersion = "0.4.0"
-
 // release is the version of a package. deploy/package/compile gives it to the linker.
 var release string
 
-// version is that of the package, or else what the Go tool recorded: the tag, or a pseudo-version made of
-// the commit and its time.
-func version() string {
-	if release != "" {
-		return release
-	}
-	info, ok := debug.ReadBuildInfo()
-	if !ok || info.Main.Version == "" || info.Main.Version == "(devel)" || strings.HasPrefix(info.Main.Version, "v0.0.0-") {
-		return sourceVersion
-	}
-	return info.Main.Version
-}
+// version is that of the package, or else the number in the source. What the Go tool records would depend on the tags of the checkout.
+func version() string { return cmp.Or(release, source.Number) }

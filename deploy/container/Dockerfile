@@ -5,6 +5,7 @@ WORKDIR /src
 COPY go.mod go.sum ./
 RUN go mod download
 COPY . .
+# Without VERSION, the binary reports the number in internal/version.
 ARG VERSION
 RUN deploy/package/compile "$(go env GOARCH)" "$VERSION" /out/rondo && deploy/package/licenses >/out/THIRD-PARTY-LICENSES
 

@@ -6,12 +6,12 @@ import (
 	"errors"
 	"io"
 	"log/slog"
-	"runtime/debug"
 	"sync/atomic"
 
 	"github.com/rondokv/rondo/conf"
 	"github.com/rondokv/rondo/internal/loglimit"
 	"github.com/rondokv/rondo/internal/node"
+	"github.com/rondokv/rondo/internal/version"
 )
 
 // Options describe a node. See embedded.Config.
@@ -68,20 +68,8 @@ func run(ctx context.Context, cfg conf.Config, named given, logger *slog.Logger,
 	defer level.Set(silent) // a failed store leaves goroutines behind
 	handler := loglimit.New(levelFilter{cmp.Or(logger, slog.New(slog.DiscardHandler)).Handler(), level})
 	defer handler.Close()
-	o := node.Options{Log: slog.New(handler), LogLevel: level, Out: io.Discard, Version: version(), Source: named.source, Embedded: true}
+	o := node.Options{Log: slog.New(handler), LogLevel: level, Out: io.Discard, Version: version.Number, Source: named.source, Embedded: true}
 	return node.Run(ctx, node.LimitClients(cfg, o.Log), o, ready)
-}
-
-// version returns the version of Rondo's module in the program.
-func version() string {
-	if info, ok := debug.ReadBuildInfo(); ok {
-		for _, m := range info.Deps {
-			if m.Path == "github.com/rondokv/rondo" {
-				return m.Version
-			}
-		}
-	}
-	return "embedded"
 }
 
 // Done is closed when the node has stopped.

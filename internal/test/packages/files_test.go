@@ -11,6 +11,7 @@ import (
 
 	"github.com/rondokv/rondo/conf"
 	"github.com/rondokv/rondo/internal/test/harness"
+	"github.com/rondokv/rondo/internal/version"
 )
 
 func TestConfigurationLoads(t *testing.T) {
@@ -68,23 +69,34 @@ func TestImageGetsAllSources(t *testing.T) {
 	}
 }
 
+func TestPackagesHaveTheSourcesVersion(t *testing.T) {
+	got, _, _ := strings.Cut(run(t, checkout("deploy/package/version")), "+")
+	if want := strings.Replace(version.Number, "-", "~", 1); got != want {
+		t.Errorf("the packages have the version %s, want %s", got, want)
+	}
+}
+
 func TestVersionsSort(t *testing.T) {
 	harness.Tool(t, "dpkg")
 	t.Setenv("GIT_CONFIG_GLOBAL", "/dev/null")
 	dir, previous := t.TempDir(), "0"
-	const commit = `commit() { GIT_COMMITTER_DATE="2026-01-$1T12:00:00Z" git -c user.name=a -c user.email=a@example.com commit -q --allow-empty -m x; }; `
+	const tools = `commit() { git add -A; GIT_COMMITTER_DATE="2026-01-$1T12:00:00Z" git -c user.name=a -c user.email=a@example.com commit -q --allow-empty -m x; }
+number() { echo "const Number = \"$1\"" >internal/version/version.go; }
+mkdir -p "$1/rondo/internal/version" "$1/rondo/deploy/package"; cd "$1/rondo"; cp "$2" deploy/package
+`
 	for _, step := range []struct{ script, want string }{
-		{"git init -q; commit 01", `0\.0\.0\+git20260101120000\.[0-9a-f]{8}`},
-		{"commit 02", `0\.0\.0\+git20260102120000\.[0-9a-f]{8}`},
-		{"git tag v1.0.0-rc.1", `1\.0\.0~rc\.1`},
+		{"number 0.8.0", `0\.8\.0`},
+		{"number 0.9.0; (cd ..; git init -q; commit 01)", `0\.9\.0`}, // an archive inside another checkout
+		{"git init -q; commit 01", `0\.9\.0\+git20260101120000\.[0-9a-f]{8}`},
+		{"commit 02; git tag v0.1.0", `0\.9\.0\+git20260102120000\.[0-9a-f]{8}`},
+		{"number 1.0.0-rc.1; commit 02; git tag v1.0.0-rc.1", `1\.0\.0~rc\.1`},
 		{"commit 03", `1\.0\.0~rc\.1\+git20260103120000\.[0-9a-f]{8}`},
-		{"git tag v1.0.0-rc.2", `1\.0\.0~rc\.2`},
-		{"git tag v1.0.0", `1\.0\.0`},
+		{"number 1.0.0; commit 03; git tag v1.0.0", `1\.0\.0`},
 		{"commit 04", `1\.0\.0\+git20260104120000\.[0-9a-f]{8}`},
 		{"touch new", `1\.0\.0\+git20260104120000\.[0-9a-f]{8}\.dirty`},
-		{"rm new; commit 05; git tag v1.0.1", `1\.0\.1`},
+		{"rm new; number 1.0.1; commit 05; git tag v1.0.1", `1\.0\.1`},
 	} {
-		version := run(t, "sh", "-ec", commit+`cd "$1"; `+step.script+`; "$2"`, "sh", dir, checkout("deploy/package/version"))
+		version := run(t, "sh", "-ec", tools+step.script+"; deploy/package/version", "sh", dir, checkout("deploy/package/version"))
 		if !regexp.MustCompile("^" + step.want + "$").MatchString(version) {
 			t.Fatalf("after %q the version is %s, want %s", step.script, version, step.want)
 		}

@@ -141,13 +141,13 @@ func Rondo() Rules {
 			"embedded":                  {"internal/inprocess", "embedded/rondotest", "engine", "internal/test/harness", "internal/usage"},
 			"embedded/rondotest":        {"internal/inprocess", "internal/node", "internal/test/harness"},
 			"internal/admin/profile":    {},
-			"internal/inprocess":        {"conf", "internal/loglimit", "internal/node"},
+			"internal/inprocess":        {"internal/version", "conf", "internal/loglimit", "internal/node"},
 
 			"resp/rdb":               {"cluster/codec", "internal/jsonvalue"},
 			"resp/aof":               {"resp"},
 			"resp/internal/tablegen": {"resp"},
 			"cmd/rondo": {
-				"cmd/rondo/internal/...", "embedded", "internal/test/harness", "internal/backup/extract", "internal/backup/merge",
+				"internal/version", "cmd/rondo/internal/...", "embedded", "internal/test/harness", "internal/backup/extract", "internal/backup/merge",
 				"bench", "bench/disk", "bench/load", "conf", "engine", "engine/object", "cluster", "cluster/...", "server", "internal/admin/adminapi", "internal/admin/advise", "internal/backup", "internal/backup/encryption", "internal/backup/repository",
 				"internal/tier/...", "internal/objectstore", "internal/tool/benchreport", "internal/admin/certs", "internal/dev", "internal/loglimit", "internal/migrate/...", "resp/rdb", "internal/node", "internal/test/testcert",
 			},
@@ -191,6 +191,7 @@ func Rondo() Rules {
 			"internal/route":             {"cluster/quorum"},
 			"internal/throttle":          {},
 			"internal/sickness":          {},
+			"internal/version":           {},
 			"internal/statefile":         {},
 			"internal/tier/...":          {"internal/tier/...", "engine/object"},
 			"internal/tier/location":     {"internal/tier", "internal/tier/tiertest", "internal/objectstore", "internal/test/harness"},
@@ -204,7 +205,7 @@ func Rondo() Rules {
 			"internal/migrate/translate": {"internal/jsonvalue", "resp", "resp/rdb"},
 			"internal/migrate/check":     {"internal/migrate/endpoint", "internal/migrate/redisconf", "internal/migrate/selection", "conf", "server", "server/script"},
 			"internal/migrate/redisconf": {"conf", "engine/object", "resp", "server/acl"},
-			"internal/test/...":          {"internal/test/...", "internal/tier", "internal/admin/adminapi", "internal/backup/repository", "internal/tool/chart", "internal/test/testcert", "internal/migrate/...", "bench", "bench/...", "conf", "engine/...", "cluster", "server", "resp", "resp/rdb"},
+			"internal/test/...":          {"internal/test/...", "internal/version", "internal/tier", "internal/admin/adminapi", "internal/backup/repository", "internal/tool/chart", "internal/test/testcert", "internal/migrate/...", "bench", "bench/...", "conf", "engine/...", "cluster", "server", "resp", "resp/rdb"},
 		},
 		External: map[string][]string{
 			"github.com/tidwall/redcon":           {"server/conn"},
