@@ -71,3 +71,38 @@ func TestScriptsPublish(t *testing.T) {
 		try(fmt.Sprint("node", i+1), r)
 	}
 }
+
+// PUBLISH counts the same subscribers inside a script or a MULTI as outside, wherever the script runs.
+func TestScriptsCountReceivers(t *testing.T) {
+	t.Parallel()
+	try := func(t *testing.T, servers []*rig, keys []string) {
+		for i, r := range servers {
+			for range i + 1 {
+				r.dial(r.forward).do("SUBSCRIBE", "news")
+				r.dial(r.forward).do("SSUBSCRIBE", "news")
+			}
+			r.dial(r.cluster).do("PSUBSCRIBE", "n*")
+		}
+		for _, r := range servers {
+			for _, setup := range []struct{ port, db string }{{r.forward, "0"}, {r.forward, "1"}, {r.cluster, "0"}, {r.cluster, "1"}} {
+				c := r.dial(setup.port)
+				c.want("OK", "SELECT", setup.db)
+				for _, name := range []string{"publish", "spublish"} {
+					want := fmt.Sprint(":", c.do(name, "news", "x").Int)
+					for _, key := range keys { // the key is not declared, so no node redirects the client
+						eval := "EVAL redis.call('incr',ARGV[1])return(redis.call('" + name + "','news','x')) 0 " + key
+						c.wantPipelined(want+"; "+want, eval+"; "+eval)
+						if name == "publish" && (setup.port == r.forward || setup.db != "0") {
+							c.wantPipelined("OK; QUEUED; QUEUED; ["+want+" "+want+"]", "MULTI; "+eval+"; PUBLISH news x; EXEC")
+						}
+					}
+				}
+			}
+		}
+	}
+	t.Run("standalone", func(t *testing.T) { try(t, []*rig{newRig(t)}, []string{"k"}) })
+	t.Run("cluster", func(t *testing.T) {
+		w := newTown(t, 3, 3)
+		try(t, w.servers, []string{w.tagAt(0), w.tagAt(1), w.tagAt(2)})
+	})
+}

@@ -44,11 +44,25 @@ func (s *Server) scriptServices() command.Services {
 		Publish: func(shard bool, channel, payload []byte) {
 			s.hub.Publish(&pubsub.Message{Topic: topic(shard), Name: channel, Payload: payload})
 		},
-		Subscribers: func(shard bool, channel []byte) int { return s.hub.Subscribers(topic(shard), channel) },
+		Receivers: func(m *command.Message, client command.Options) int {
+			return s.receivers(&pubsub.Message{Topic: topic(m.Shard), Name: m.Channel}, client)
+		},
 		Run: func(c *command.Caller, cmd *resp.Command, args [][]byte) resp.Value {
 			return scriptCall{s, c, cmd, args}.run()
 		},
 	}
+}
+
+// receivers counts as publishCommand would for a script's client, which may be connected to another node.
+func (s *Server) receivers(m *pubsub.Message, client command.Options) int {
+	local, remote := s.hub.Receivers(m, client.Node)
+	switch t := s.topology(); {
+	case !client.ClusterMode:
+		return local + remote
+	case client.Node == 0 || client.Node == t.Members[t.SelfIndex].Node:
+		return local
+	}
+	return remote
 }
 
 // scriptCall is a script's call of a command that is not an operation on keys. It runs with partitions locked, perhaps at another node

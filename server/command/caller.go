@@ -43,7 +43,9 @@ type Code interface {
 type Services struct {
 	// Publish sends a message to the subscribers of a channel. It must not wait, and may keep its arguments.
 	Publish func(shard bool, channel, payload []byte)
-	// Subscribers returns how many clients of this node would get a message. It is called with partitions locked.
+	// Receivers returns what PUBLISH would reply to the client that the options describe. It is called with partitions locked.
+	Receivers func(m *Message, client Options) int
+	// Subscribers replaces Receivers if that is nil.
 	Subscribers func(shard bool, channel []byte) int
 	// Run runs or refuses any other command that is not an operation on keys. It is called with partitions locked, so it must not lock one.
 	Run func(c *Caller, cmd *resp.Command, args [][]byte) resp.Value
@@ -300,5 +302,8 @@ func (c *Caller) publish(shard bool, channel, payload []byte) resp.Value {
 	c.hold(changeCost + len(channel) + len(payload))
 	m := &Message{shard, channel, payload}
 	c.after = append(c.after, effect{func() { services.Publish(m.Shard, m.Channel, m.Payload) }, m})
-	return resp.Int(int64(services.Subscribers(shard, channel)))
+	if services.Receivers == nil {
+		return resp.Int(int64(services.Subscribers(shard, channel)))
+	}
+	return resp.Int(int64(services.Receivers(m, c.Options())))
 }

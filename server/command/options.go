@@ -1,8 +1,10 @@
 package command
 
 import (
+	"encoding/binary"
 	"fmt"
 
+	"github.com/rondokv/rondo/engine/object"
 	"github.com/rondokv/rondo/server/rights"
 )
 
@@ -15,8 +17,11 @@ type Options struct {
 	Report bool
 	// Monitored says that the client's node has a monitor, so reports list each command.
 	Monitored bool
-	// ClusterPort and ClusterMode say how the client is connected. INFO and PUBSUB depend on it.
+	// ClusterPort and ClusterMode say how the client is connected. INFO, PUBLISH and PUBSUB depend on it.
 	ClusterPort, ClusterMode bool
+	// Node is the node of a client in ClusterMode, whose subscribers PUBLISH counts; 0: the node that runs the script. Only members
+	// with feature level 5 can read it.
+	Node object.NodeID
 	// Spans says that the client's node can run the program over several slots. So the program has ReachTry.
 	Spans bool
 }
@@ -32,6 +37,9 @@ func (o Options) Apply(op Op) {
 		op.setAdmission(o.Admission)
 	}
 }
+
+// bodyNode is the kind of body that puts Options.Node before kind 7 or 8: node u64 | kind u8 | rest.
+const bodyNode = 12
 
 // The bits of the options in a body.
 const (
@@ -64,23 +72,32 @@ func (o Options) AppendBody(dst []byte, op interface{ AppendBody([]byte) []byte 
 			bits |= f.bit
 		}
 	}
+	dst = append(dst, bodyVersion)
+	if o.Node != 0 {
+		dst = binary.BigEndian.AppendUint64(append(dst, bodyNode), uint64(o.Node))
+	}
 	switch {
 	case o.Rights == nil:
-		dst = append(dst, bodyVersion, bodyOptions, bits)
+		dst = append(dst, bodyOptions, bits)
 	case o.Rights.IsAllButChannels():
-		dst = append(dst, bodyVersion, bodyOptions, bits|optionNoChannels)
+		dst = append(dst, bodyOptions, bits|optionNoChannels)
 	default:
-		dst = o.Rights.Append(append(dst, bodyVersion, bodyRights, bits))
+		dst = o.Rights.Append(append(dst, bodyRights, bits))
 	}
 	return appendInner(dst, op)
 }
 
 func (r *bodyReader) withOptions(kind byte) Op {
+	var node object.NodeID
+	if kind == bodyNode {
+		node, kind = object.NodeID(r.Uint64()), r.Uint8()
+		r.Require(kind == bodyOptions || kind == bodyRights)
+	}
 	if kind != bodyOptions && kind != bodyRights {
 		return r.withTouched(kind)
 	}
 	bits := r.Uint8()
-	o := Options{Admission: Admission(bits & optionAdmission)}
+	o := Options{Admission: Admission(bits & optionAdmission), Node: node}
 	for _, f := range o.flags() {
 		*f.set = bits&f.bit != 0
 	}
