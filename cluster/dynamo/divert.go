@@ -24,7 +24,7 @@ func guardOf(en *env, op *operation) wire.Guard {
 	switch {
 	case op.txn.ticket != nil:
 		return wire.GuardBallot
-	case en.opts.Registers == nil || op.choice.Sloppy || !op.choice.Level.Majority(en.place.least()):
+	case en.opts.Registers == nil || op.choice.Sloppy || !op.meetsMajority(&en.place):
 		return wire.GuardNone
 	case op.reads.Flush != 0: // it shows no rows, and the clocks of a majority put its stamp above all committed entries
 		return wire.GuardNone
@@ -32,6 +32,14 @@ func guardOf(en *env, op *operation) wire.Guard {
 		return wire.GuardLeases
 	}
 	return wire.GuardEntries
+}
+
+// meetsMajority reports whether an operation must see every transaction that was acknowledged at QUORUM.
+func (op *operation) meetsMajority(pl *placement) bool {
+	if op.blind {
+		return op.choice.Level.Majority(pl.least())
+	}
+	return op.choice.Level.ReadsMajority(pl.least(), pl.ring)
 }
 
 // meetsTransaction reports whether a plain operation has to run as a transaction, because of what this node knows of its keys.

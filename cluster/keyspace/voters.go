@@ -23,7 +23,7 @@ type electorate struct {
 
 func newElectorate(r Reader, v view) *electorate {
 	e := &electorate{view: v, self: r.keys.o.ID, level: r.level, guard: guard{epoch: v.Epoch()}, known: map[ring.Partition]*voters{}}
-	if r.level.Level.Majority(v.Replicas()) {
+	if r.level.Level.ReadsMajority(v.Replicas(), v) {
 		e.guard.began = r.keys.o.Now()
 	}
 	return e

@@ -59,6 +59,18 @@ func (l Level) Majority(n int) bool {
 	return l.isNumber() && int(l) >= Majority(n)
 }
 
+// Layout says where the nodes of a cluster are.
+type Layout interface {
+	// OneDatacenter reports whether all nodes are in the same datacenter.
+	OneDatacenter() bool
+}
+
+// ReadsMajority says whether every read at l asks a majority of n replicas. Beside the levels of Majority, that is any level with one
+// replica, and LOCAL_QUORUM in one datacenter.
+func (l Level) ReadsMajority(n int, cluster Layout) bool {
+	return l.Majority(n) || n == 1 || l == LocalQuorum && cluster.OneDatacenter()
+}
+
 // need is how many of n l asks for, n being the replicas of a list or, for the levels by datacenter, those of one.
 func (l Level) need(n int) int {
 	switch l {

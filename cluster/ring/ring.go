@@ -84,6 +84,11 @@ func (r *Ring) Partitions() int { return Slots / r.slots }
 // Members returns all nodes in order of id. The slice is shared: never change it.
 func (r *Ring) Members() []Node { return r.members }
 
+// OneDatacenter reports whether all members are in the same datacenter.
+func (r *Ring) OneDatacenter() bool {
+	return !slices.ContainsFunc(r.members, func(n Node) bool { return n.DC != r.members[0].DC })
+}
+
 // Relaxed returns the placement rules that could not be met in full. Shared: never change it.
 func (r *Ring) Relaxed() []Relaxation { return r.relaxed }
 

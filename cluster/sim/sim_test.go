@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"os"
 	"os/exec"
+	"slices"
 	"strconv"
 	"strings"
 	"testing"
@@ -92,13 +93,13 @@ func TestKnownSeeds(t *testing.T) {
 		if strings.HasPrefix(word, "#") {
 			continue
 		}
-		word, register := strings.CutSuffix(word, " -register")
-		word, spans := strings.CutSuffix(word, " -spans")
+		word, flags, _ := strings.Cut(word, " ")
+		has := func(flag string) bool { return slices.Contains(strings.Fields(flags), flag) }
 		seed, err := strconv.ParseUint(word, 10, 64)
 		if err != nil || found == "" {
 			t.Fatalf("a bad line: %q", lines.Text())
 		}
-		mustHold(t, seed, Config{Register: register, Spans: spans})
+		mustHold(t, seed, Config{Register: has("-register"), Spans: has("-spans"), Mixed: has("-mixed"), Tier: has("-tier"), Disks: has("-disks")})
 	}
 }
 

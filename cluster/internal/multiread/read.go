@@ -221,7 +221,7 @@ func (r *Read) want(round int, to object.NodeID, i int, states bool) {
 	}
 	if round == len(w.requests) {
 		room := min(w.to-i, 1+(w.to-i)*r.opt.Ring.Replicas()/len(r.opt.Ring.Members()))
-		m := &wire.MultiRead{Guarded: r.opt.Level.Majority(len(r.chooser.list(s.number))), Slots: make([]wire.SlotRead, 0, room)}
+		m := &wire.MultiRead{Guarded: r.opt.Level.ReadsMajority(len(r.chooser.list(s.number)), r.opt.Ring), Slots: make([]wire.SlotRead, 0, room)}
 		m.Header = wire.Header{
 			Epoch: uint64(r.opt.Ring.Epoch()), HLC: r.sent, ID: r.lastID(), Asker: r.opt.Inc, Budget: uint32(1 + r.opt.Timeout/2/dynamo.Millisecond),
 		}
