@@ -234,6 +234,7 @@ spec:
         - {name: admin, containerPort: 18379}
         - {name: sentinel, containerPort: 26379}
         - {name: sentinel-data, containerPort: 27379}
+        - {name: sentinel-read, containerPort: 28379}
         # /healthz answers once the store is open, also while the node waits for other nodes or copies their data.
         startupProbe:
           httpGet: {path: /healthz, port: admin}

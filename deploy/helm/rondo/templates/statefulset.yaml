@@ -96,6 +96,7 @@ spec:
         {{- if .Values.sentinel.enabled }}
         - {name: sentinel, containerPort: 26379}
         - {name: sentinel-data, containerPort: 27379}
+        - {name: sentinel-read, containerPort: 28379}
         {{- end }}
         # /healthz answers once the store is open, also while the node waits for other nodes or copies their data.
         startupProbe:
