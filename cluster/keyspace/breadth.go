@@ -10,7 +10,6 @@ import (
 
 	"github.com/rondokv/rondo/cluster/ask"
 	"github.com/rondokv/rondo/cluster/ring"
-	"github.com/rondokv/rondo/cluster/wire"
 	"github.com/rondokv/rondo/engine/object"
 )
 
@@ -162,12 +161,11 @@ func (k *Keyspace) othersScanned(v view, layout uint64) (scanned bool) {
 }
 
 // answerScanned is the handler of ask.Scanned.
-func (k *Keyspace) answerScanned(from object.NodeID, h wire.Header, _ []byte) {
-	var answer []byte
+func (k *Keyspace) answerScanned(object.NodeID, []byte) (answer []byte, _ error) {
 	if layout, recent := k.scans.last(); recent {
 		answer = binary.BigEndian.AppendUint64(nil, layout)
 	}
-	k.o.Asks.Reply(from, h, wire.StatusOK, answer)
+	return answer, nil
 }
 
 // scanLog remembers the latest page that has relied on other nodes to list their slots. It is safe for concurrent use.

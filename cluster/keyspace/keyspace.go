@@ -70,7 +70,7 @@ func New(o Options) *Keyspace {
 	o.Asks.Handle(ask.Counts, k.answerCounts)
 	o.Asks.Handle(ask.Page, k.answerPage)
 	o.Asks.Handle(ask.Census, k.answerCensus)
-	o.Asks.HandleInline(ask.Scanned, k.answerScanned)
+	o.Asks.Handle(ask.Scanned, k.answerScanned)
 	return k
 }
 
