@@ -30,6 +30,9 @@ type Call struct {
 	MultiRead *MultiRead
 	// Bundle holds the messages of Start until its Send, or until Finish; nil: they leave at once.
 	Bundle *Bundle
+	// Earlier makes Start on a standalone node wait while blocked clients have their turns at the call's keys. It points to the caller's
+	// calls that are started and not finished, which Start commits before it waits.
+	Earlier *[]*Call
 
 	part        *partition
 	stored      []stored     // batches of Start that Finish waits for
@@ -88,7 +91,7 @@ func (c *Call) Reset() {
 		c.coreRequest.Reset()
 	}
 	clear(c.stored)
-	c.Multi, c.MultiRead, c.Bundle = nil, nil, nil
+	c.Multi, c.MultiRead, c.Bundle, c.Earlier = nil, nil, nil, nil
 	c.Present, c.part, c.stored, c.pending, c.several, c.storeWait = 0, nil, c.stored[:0], false, false, 0
 }
 

@@ -33,6 +33,7 @@ type Joint struct {
 	seen   []uint64     // the latest batch of each of parts
 	commit object.Commit
 	freed  []stored // batches that the cores stored in addition
+	yield  turnWait
 
 	earlier *Joint // the previous run of the same call, which lacked a partition
 }
@@ -53,7 +54,11 @@ func (j *Joint) start(n *Node) {
 				return
 			}
 		}
-		if j.begin(present); !errors.Is(j.Err, dynamo.ErrClockCeiling) {
+		for done := j.begin(present); done != nil; done = j.begin(present) {
+			j.yield.await(done, n.commitWaiters)
+			present = n.clock.Physical()
+		}
+		if !errors.Is(j.Err, dynamo.ErrClockCeiling) {
 			return
 		}
 		present = n.clock.Physical()
@@ -105,8 +110,9 @@ func (j *Joint) place() error {
 	return nil
 }
 
-// begin takes the mutexes in the order of the partitions, so that it cannot deadlock.
-func (j *Joint) begin(present object.HLC) {
+// begin takes the mutexes in the order of the partitions, so that it cannot deadlock. If a blocked client must go first, it does nothing
+// and returns the result of turnBefore.
+func (j *Joint) begin(present object.HLC) (done <-chan struct{}) {
 	if j.flush != 0 { // it also changes the counts of partitions that are not served
 		defer lockAll(j.node.partitions)()
 	} else {
@@ -118,9 +124,14 @@ func (j *Joint) begin(present object.HLC) {
 	for _, p := range j.parts {
 		if !p.alone {
 			j.Err = ErrNotAlone
-			return
+			return nil
 		}
 		p.present = present
+	}
+	if j.yield.due(j.node.queues) {
+		if done = j.node.turnBefore(j.Op); done != nil {
+			return done
+		}
 	}
 	j.DropsRows = j.flush != 0 && j.flushesAllLocked()
 	j.Begin()
@@ -129,6 +140,7 @@ func (j *Joint) begin(present object.HLC) {
 	for _, p := range j.parts {
 		j.seen = append(j.seen, p.core.Applied())
 	}
+	return nil
 }
 
 // storeLocked stores the writes of all partitions as one batch, and ends their steps.

@@ -87,7 +87,7 @@ func (c *Call) startJoint(n *Node) {
 }
 
 func (c *Call) newJoint() *Joint {
-	j := &Joint{Present: c.Present}
+	j := &Joint{Present: c.Present, yield: turnWait{earlier: c.Earlier}}
 	j.Op, j.Write, j.ReadLevel, j.WriteLevel = c.Op, c.Write, c.ReadLevel, c.WriteLevel
 	keys := c.Op.Reads().Keys
 	j.Slots = make([]object.Slot, len(keys))

@@ -18,7 +18,6 @@ import (
 	"github.com/rondokv/rondo/cluster/internal/overload"
 	"github.com/rondokv/rondo/cluster/internal/ticker"
 	"github.com/rondokv/rondo/cluster/internal/view"
-	"github.com/rondokv/rondo/cluster/internal/waitlist"
 	"github.com/rondokv/rondo/cluster/internal/warm"
 	"github.com/rondokv/rondo/cluster/keyspace"
 	"github.com/rondokv/rondo/cluster/maintain"
@@ -76,9 +75,9 @@ type Node struct {
 	counts    keyspace.Counts
 	books     bookkeeper
 	hints     hintBytes
-	queues    *waitlist.Queues
 	rowWatch  rowNotifier
 	conflicts *conflict.Monitor
+	blockedClients
 
 	// Background work:
 	evictor  *evict.Evictor

@@ -75,6 +75,9 @@ func (p *partition) begin(c *Call, now dynamo.Time, present object.HLC) (again b
 	}
 	waited := p.lock()
 	defer p.mu.Unlock()
+	if c.Earlier != nil && p.node.queues.AnyTurn() && p.yieldLocked(c) {
+		present = p.node.clock.Physical()
+	}
 	if waited && p.node.busy.Self() { // the wait for a large step does not count
 		at := readClocks(p.node.view)
 		p.node.ticker.Standstill.Check(at.now)

@@ -32,9 +32,7 @@ func (n *Node) Wait(keys []object.KeyRef, what turn.For, slot func(key object.Ke
 	w := &Waiter{seats: make([]waitlist.Seat, len(keys)), woken: make(chan struct{}, 1)}
 	since := n.clock.Read()
 	for i, k := range keys {
-		key := waitlist.Key{Slot: slot(k)}
-		key.Queue = what.Queue(object.AppendRowKey(nil, n.secret, key.Slot, k, nil))
-		w.seats[i].Init(n.queues, key, since, w.woken)
+		w.seats[i].Init(n.queues, n.queueOf(k, what, slot(k)), since, w.woken)
 	}
 	return w
 }
@@ -55,6 +53,13 @@ func (w *Waiter) Due() (keys []int) {
 
 // Empty says that a key had no element for the waiter.
 func (w *Waiter) Empty(key int) { w.seats[key].Empty() }
+
+// Rest says that the waiter has looked at its due keys, or will not look now. Call it before each wait: other commands yield until then.
+func (w *Waiter) Rest() {
+	for i := range w.seats {
+		w.seats[i].Rest()
+	}
+}
 
 // Refresh keeps the waiter's places. Call it every second. A key becomes due if its primary has changed, if the waiter has no place, or if it is
 // the first in the queue: a wake can get lost.

@@ -116,11 +116,12 @@ func (b *blocking) wait(waiter *cluster.Waiter, try func(due []int) bool) {
 	}
 	refresh := time.NewTicker(refreshEvery)
 	defer refresh.Stop()
-	b.waiter = waiter
+	b.waiter, s.exec.InTurn = waiter, true
 	due := b.waiter.Due()
 	var unblock <-chan bool
 	defer func() {
 		s.blocked.end()
+		s.exec.InTurn = false
 		s.exec.Since = s.srv.nanos() // the time that it waited is not the command's
 	}()
 	for ; ; due = b.waiter.Due() {
@@ -133,7 +134,8 @@ func (b *blocking) wait(waiter *cluster.Waiter, try func(due []int) bool) {
 			return
 		}
 		b.t.Override(resp.NilArray())
-		if unblock == nil { // the look after joining the queues is out of turn, so the client counts as blocked only from here on
+		b.waiter.Rest()
+		if unblock == nil { // the look after joining the queues may be out of turn, so the client counts as blocked only from here on
 			unblock = s.blocked.begin()
 		}
 		select {

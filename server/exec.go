@@ -30,6 +30,8 @@ func execCommand(s *session, _ *resp.Command, _ [][]byte) resp.Value {
 	x := execution{s: s, queue: s.tx.queue}
 	watched, failed := s.tx.watched, s.tx.failed
 	maySplit := s.mode == plainMode && !s.tx.alone // clients of the cluster port or of a standalone node rely on all or nothing
+	s.tx.watched = nil                             // the watches last until the keys are compared
+	defer executor.Unwatch(watched)
 	s.tx.close()
 	if s.srv.node.Evictor().Full() && slices.ContainsFunc(x.queue, func(q queued) bool { return q.e.cmd.Is(resp.DenyOOM) }) {
 		return command.ErrTransactionOOM.Value()

@@ -108,7 +108,7 @@ func (m *migration) run(ctx context.Context, names [][]byte) resp.Value {
 func (m *migration) export(name []byte) resp.Error {
 	k := migratedKey{name: name}
 	if !m.Copy {
-		watched, bad := m.s.exec.Watch([]object.KeyRef{{DB: m.s.db, Name: name}})
+		watched, bad := m.s.exec.Versions([]object.KeyRef{{DB: m.s.db, Name: name}})
 		if bad != "" {
 			return bad
 		}

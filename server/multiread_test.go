@@ -159,7 +159,8 @@ func TestManySlotsOfAMultiBySlot(t *testing.T) {
 	}
 }
 
-func TestBlockedReadOfManyStreamsReadsThemOnce(t *testing.T) {
+// A blocked read of many streams reads them once before it waits, and once when it is woken.
+func TestBlockedReadOfManyStreamsReadsThemTwice(t *testing.T) {
 	w := newTown(t, 3, 3)
 	r, c := w.servers[0], w.servers[1].dialPatient()
 	var keys []string
@@ -176,7 +177,7 @@ func TestBlockedReadOfManyStreamsReadsThemOnce(t *testing.T) {
 		reader.next("[" + oneEntry(key, "1-0") + "]")
 		fewest = min(fewest, w.nodes[0].Stats().Spans-before)
 	}
-	if fewest != 1 {
+	if fewest != 2 {
 		t.Errorf("%d transactions over several slots for an entry", fewest)
 	}
 }

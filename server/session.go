@@ -138,6 +138,7 @@ func (s *session) Closed(err error) {
 	s.out.box.Release()
 	s.stopMonitor()
 	s.stopTracking()
+	s.tx.close()
 	s.out.box.Close()
 	s.srv.hub.UnsubscribeAll(&s.out.box)
 	s.srv.sessions.remove(s)

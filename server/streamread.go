@@ -63,7 +63,10 @@ func (b *blockingRead) serve() {
 		for _, i := range waiter.Due() {
 			waiter.Empty(i)
 		}
-		if done := b.try(b.all); done {
+		s.exec.InTurn = true // it must not yield to itself
+		done := b.try(b.all)
+		s.exec.InTurn = false
+		if done {
 			return
 		}
 	}
@@ -114,19 +117,16 @@ func (b *blockingRead) try(streams []int) bool {
 	return b.t.Any(b.ends)
 }
 
-// retry is a try of a command that waits.
+// retry is a try of a command that waits. It reads all streams, since the streams that one transaction has written become due one by one.
 func (b *blockingRead) retry(due []int) bool {
 	if len(due) == 0 {
 		return false
 	}
-	streams := b.all
-	if b.wide && b.read.Grouped { // XREAD must skip no stream: its client may go on from $
-		streams = due
-	}
-	done := b.try(streams)
+	done := b.try(b.all)
 	if done && b.t.Any(wrongType) && !b.read.Grouped {
 		// XREAD passes over a key that has become another type: it may become a stream again.
-		done = slices.ContainsFunc(due, func(i int) bool { return b.try([]int{i}) && !b.t.Any(wrongType) })
+		ready := slices.DeleteFunc(slices.Clone(b.all), func(i int) bool { return !b.try([]int{i}) || b.t.Any(wrongType) })
+		done = len(ready) > 0 && b.try(ready) && !b.t.Any(wrongType)
 	}
 	if !done {
 		for _, i := range due {

@@ -8,7 +8,7 @@ import (
 
 // A blocked read of many streams shows a whole transaction, although its streams wake the reader one by one.
 func TestBlockedReadOfManyStreamsShowsAWholeTransaction(t *testing.T) {
-	for read, id := range map[string]string{"XREAD": " $", "XREAD COUNT 1": " $"} {
+	for read, id := range map[string]string{"XREAD": " $", "XREAD COUNT 1": " $", "XREADGROUP GROUP g c": " >"} {
 		synctest.Test(t, func(t *testing.T) {
 			w, dial := newVirtualCluster(t, 3, 3)
 			reader, writer := dial(0), dial(0)
@@ -26,4 +26,17 @@ func TestBlockedReadOfManyStreamsShowsAWholeTransaction(t *testing.T) {
 			}
 		})
 	}
+}
+
+// A blocked XREAD passes over a key that has become another type, and returns all other streams.
+func TestBlockedReadBesideAnotherType(t *testing.T) {
+	onEachLayout(t, func(t *testing.T, _ bool, dial func(int) *client) {
+		reader, writer := dial(0), dial(1)
+		reader.sendAll("XREAD BLOCK 0 STREAMS {t}a {t}b {t}c $ $ $")
+		synctest.Wait()
+		writer.pipelined("MULTI; SET {t}a v; XADD {t}b * f v; XADD {t}c * f v; EXEC")
+		if reply, err := reader.read(); err != nil || len(reply.Elems) != 2 {
+			t.Fatalf("%s, %v; want both streams", show(reply), err)
+		}
+	})
 }

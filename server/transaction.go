@@ -7,6 +7,7 @@ import (
 	"github.com/rondokv/rondo/resp"
 	"github.com/rondokv/rondo/server/command"
 	"github.com/rondokv/rondo/server/conn"
+	"github.com/rondokv/rondo/server/internal/executor"
 )
 
 // transaction is the state of MULTI and WATCH on one connection.
@@ -39,6 +40,7 @@ type queued struct {
 
 // close removes the queue and the watches.
 func (t *transaction) close() {
+	executor.Unwatch(t.watched)
 	t.multiState = multiState{}
 	t.publish()
 }
@@ -118,6 +120,7 @@ func discardCommand(s *session, _ *resp.Command, _ [][]byte) resp.Value {
 }
 
 func unwatchCommand(s *session, _ *resp.Command, _ [][]byte) resp.Value {
+	executor.Unwatch(s.tx.watched)
 	s.tx.watched, s.tx.wide = nil, false
 	s.tx.publish()
 	return resp.OK()

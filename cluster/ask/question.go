@@ -98,6 +98,12 @@ const (
 	Readable Question = nested | 97
 	// Load: a question of package load -> a page of stored rows
 	Load Question = nested | 112
+	// WaitKey: key hash u64, of a key that a client of the asking node waits for. It gets no answer.
+	WaitKey Question = nested | 120
+	// WaitYield: queue -> nothing, once the queue's waiters have taken their elements
+	WaitYield Question = nested | 121
+	// WaitRest: the ID u64 of a Wait whose waiter was woken and has found nothing. It gets no answer.
+	WaitRest Question = nested | 122
 	// Catalog: a message of package catalog -> its answer, which is never empty
 	Catalog Question = nested | 128
 )

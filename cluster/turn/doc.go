@@ -12,7 +12,8 @@
 // Readers leave the elements in the key. Plain readers (XREAD) take nothing from each other, so they share a queue in which all are woken. Each
 // group of readers (XREADGROUP) has a queue, since one reader of each group gets a new element.
 //
-// Invariant: whoever waits joins the queue before it looks, so that it is woken by every write that it has not seen.
+// Invariant: whoever waits joins the queue before it looks, so that it is woken by every write that it has not seen. A waiter that joins behind
+// another may leave the look to that waiter.
 //
 // Package cluster adds the mutex, the timers and the messages, package sim all of these in virtual time.
 package turn

@@ -161,6 +161,17 @@ func (q *Queues) Written(rowKey []byte) {
 	q.WakeReaders(rowKey)
 }
 
+// First returns the first place of a queue; nil if the queue is empty.
+func (q *Queues) First(name string) *Place {
+	if all := q.byName[name]; len(all) > 0 {
+		return all[0]
+	}
+	return nil
+}
+
+// WakeFirst wakes the first waiter of a queue, as a write does.
+func (q *Queues) WakeFirst(name string) { q.wake(name) }
+
 // wake tells the first waiter of a queue, and no other: the next one's turn comes when the first has left.
 func (q *Queues) wake(name string) {
 	for len(q.byName[name]) > 0 {

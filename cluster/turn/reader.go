@@ -53,6 +53,18 @@ func keyOfReaders(name string) string {
 	return name[headLen:][:n]
 }
 
+// TakenFrom returns the row key from which the waiters of a queue take elements; a type byte may follow it. The result is empty for plain
+// readers, which take nothing.
+func TakenFrom(name string) string {
+	switch {
+	case shared(name):
+		return ""
+	case strings.HasPrefix(name, groupMark):
+		return keyOfReaders(name)
+	}
+	return name
+}
+
 // forgetReaders is called when a queue has become empty.
 func (q *Queues) forgetReaders(name string) {
 	key := keyOfReaders(name)

@@ -262,10 +262,8 @@ func (s *Steps) plain(op Op, random uint64) resp.Value {
 // runIn is Eval within a batch.
 func (t *Multi) runIn(s *Steps, random uint64) resp.Value {
 	t.evaluated = true
-	if len(t.watched) > 0 {
-		if w := watchOf(t.watched); w.changed(t.watched, s.plain(w, 0)) {
-			return resp.NilArray()
-		}
+	if len(t.watched) > 0 && s.plain(watchOf(t.watched), 0).Int == 1 {
+		return resp.NilArray()
 	}
 	replies := make([]resp.Value, len(t.ops))
 	for i, op := range t.ops {

@@ -23,6 +23,7 @@ import (
 //	        = options u8 | rights | kind u8 | rest     kind 8: as kind 7, with the user's rights in the encoding of package rights
 //	        = key | count | run ...                    kind 9: an Export
 //	        = count | source | command ...             kind 10: a pipeline with scripts, within the kinds 4, 7 and 8
+//	        = count | key ...                          kind 11: WATCH with Watch.DateAbsence
 //	source  = uvarint: 0, or the number of an earlier command, from 1 on, whose first argument replaces this command's
 //	run     = from | to | most | last u8               from and to are bytes
 //	options = the Admission, plus 4 for all rights except channels, 8 Report, 16 Monitored, 32 ClusterPort, 64 ClusterMode, 128 Spans
@@ -45,6 +46,8 @@ const (
 	bodyRights   = 8
 	bodyExport   = 9
 	bodyPipeline = 10
+
+	bodyDatedWatch = 11
 )
 
 // Invocation is a command as its parser gets it.
@@ -213,6 +216,10 @@ func (r *bodyReader) kind(kind byte) Op {
 		return r.export()
 	case bodyWatch:
 		return NewWatch(r.keys())
+	case bodyDatedWatch:
+		w := NewWatch(r.keys())
+		w.DateAbsence()
+		return w
 	}
 	r.Fail(fmt.Errorf("kind %d", kind))
 	return nil

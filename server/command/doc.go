@@ -26,7 +26,7 @@
 //   - OBJECT IDLETIME is refused where access times are not kept, which is without LRU eviction.
 //   - MEMORY USAGE is the size that maxmemory counts, whatever SAMPLES says.
 //   - SRANDMEMBER and HRANDFIELD refuse a negative count whose reply would be over 256 MB.
-//   - WATCH on a missing key does not notice a write that was undone by a delete before EXEC.
+//   - In a cluster, WATCH on a missing key takes a flush or a purge for a write.
 //   - SADD writes members that are there too, and WATCH notices it.
 //   - PFCOUNT does not store its count in the value, and PFADD notices all damage in a sparse value.
 //   - A geo search without an order returns its members by score, and finds the members that Redis misses at the edges of the map.

@@ -120,7 +120,7 @@ func (t *Multi) Eval(in *object.Input, v *object.View, m *object.Mutation) resp.
 		return ErrTransactionOOM.Value()
 	}
 	for i, g := range t.guards {
-		if v.Keys[g].Version() != t.watched[i].Version {
+		if t.watched[i].changed(&v.Keys[g]) {
 			return resp.NilArray()
 		}
 	}

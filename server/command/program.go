@@ -207,9 +207,5 @@ func NewTransaction(ops []Op, watched []Watched) Op {
 
 // changed reports whether a watched key has another version by now.
 func (s *Steps) changed(watched []Watched) bool {
-	if len(watched) == 0 {
-		return false
-	}
-	w := watchOf(watched)
-	return w.changed(watched, s.Call(w))
+	return len(watched) > 0 && s.Call(watchOf(watched)).Int == 1
 }

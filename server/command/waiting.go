@@ -50,6 +50,8 @@ type Awaited struct {
 	Type object.Type
 	// Moves says that the command pushes the element to another key.
 	Moves bool
+	// Group names the readers that share the elements, for a type that is not popped.
+	Group string
 }
 
 // AwaitedBy returns what an operation takes from, which the parser of a waiting command has made.
@@ -62,6 +64,32 @@ func AwaitedBy(op Op) Awaited {
 	default:
 		return Awaited{Keys: o.Reads().Keys, Type: object.TypeList}
 	}
+}
+
+// TakenBy returns the keys from which a command takes elements that a blocked client may wait for. Most commands have none.
+func TakenBy(c *Invocation, op Op) Awaited {
+	switch c.Name {
+	case "lpop", "rpop", "lmpop", "blpop", "brpop", "blmpop":
+		return Awaited{Keys: op.Reads().Keys, Type: object.TypeList}
+	case "lmove", "rpoplpush", "blmove", "brpoplpush":
+		return Awaited{Keys: op.Reads().Keys[:1], Type: object.TypeList, Moves: true}
+	case "zpopmin", "zpopmax", "zmpop", "bzpopmin", "bzpopmax", "bzmpop":
+		return Awaited{Keys: op.Reads().Keys, Type: object.TypeSortedSet}
+	}
+	for _, t := range collectionTypes {
+		if grouped, ok := t.(groupedType); ok {
+			if a := grouped.takenBy(c); a.Keys != nil {
+				return a
+			}
+		}
+	}
+	return Awaited{}
+}
+
+// groupedType is a collectionType whose elements are shared among groups of readers.
+type groupedType interface {
+	// takenBy is TakenBy for the type's commands. It returns no keys for any other command.
+	takenBy(c *Invocation) Awaited
 }
 
 // FromOne returns the arguments of a waiting command that takes from one of its keys only.

@@ -10,13 +10,75 @@ import (
 // Watched is a key under WATCH and what it was like then.
 type Watched struct {
 	Key     object.KeyRef
-	Version object.Stamp // object.KeyState.Version
+	Version object.Stamp // object.KeyState.Version, or the result of absence
+	// Writes is set for a missing key on a standalone node, which keeps no tombstones. It is not sent to other nodes.
+	Writes WriteRecord
+}
+
+// WriteRecord follows the writes of a watched key.
+type WriteRecord interface {
+	// Written reports whether the key was written since WATCH. It must not wait.
+	Written() bool
+}
+
+// Absent reports whether the key was missing.
+func (w *Watched) Absent() bool { return w.Version.Node == 0 }
+
+// changed reports whether the key may have been written since WATCH.
+func (w *Watched) changed(k *object.KeyState) bool {
+	if !w.Absent() || w.Version.IsZero() {
+		return k.Version() != w.Version
+	}
+	seen, began := w.Version.HLC, object.HLC(w.Version.Inc)
+	switch {
+	case k.Exists(), w.Writes != nil && w.Writes.Written():
+		return true
+	case !keepsTombstones(k):
+		return began != beganAlone // the node has left a cluster, and has dropped its tombstones
+	}
+	// A flush or a purge may have removed the traces of a write.
+	return lastTrace(k) > seen || k.Database.HLC > seen || k.Forgotten > max(seen, object.HLCOf(max(began.Millis()-maxSkewMillis, 0)))
+}
+
+const (
+	// beganAlone takes the place of the time of a WATCH on a standalone node.
+	beganAlone = 1
+	// maxSkewMillis is how far the stamp of a write can be behind the clock of another node.
+	maxSkewMillis = 5000
+)
+
+// absence returns the version of a missing key. It has no node. Its HLC is that of the key's latest trace, which each later write exceeds,
+// and its incarnation is the time of WATCH.
+func absence(in *object.Input, k *object.KeyState) object.Stamp {
+	seen, began := max(lastTrace(k), k.Clear.HLC, k.Forgotten), in.Stamp.HLC
+	if slices.ContainsFunc(k.Row.Summaries, func(s object.Summary) bool { return s.Expires != 0 }) {
+		seen = max(seen, began) // fields that have expired may get their tombstones later
+	}
+	if !keepsTombstones(k) {
+		began = beganAlone
+	}
+	return object.Stamp{HLC: seen, Inc: object.Incarnation(began)}
+}
+
+// keepsTombstones is false on a standalone node. Input.Alone does not serve here, since reads lack it.
+func keepsTombstones(k *object.KeyState) bool { return k.Window != 0 }
+
+// lastTrace returns the latest stamp that writes have left in a key. It ignores the expiry, which the sweep writes after the key is gone.
+func lastTrace(k *object.KeyState) object.HLC {
+	row := k.Row
+	row.Expiry = object.Expiry{}
+	last := max(row.Version().HLC, row.LatestElement().HLC)
+	for i := range k.Elements {
+		last = max(last, k.Elements[i].Row.Stamp.HLC)
+	}
+	return last
 }
 
 // Watch is the operation of WATCH: it reads the versions of keys of one slot, for NewMulti to compare. The versions are its
 // reply, an array of three integers a key, so that it can run on another node.
 type Watch struct {
 	union union
+	dated bool // see DateAbsence
 }
 
 // NewWatch returns the operation for keys, which may name one more than once.
@@ -28,23 +90,9 @@ func NewWatch(keys []object.KeyRef) *Watch {
 	return w
 }
 
-// watchOf returns the operation that reads the present versions of watched keys.
-func watchOf(watched []Watched) *Watch {
-	w := new(Watch)
-	for i := range watched {
-		w.union.add(watched[i].Key)
-	}
-	return w
-}
-
-// changed reports whether the reply of Eval shows another version of a watched key.
-func (w *Watch) changed(watched []Watched, reply resp.Value) bool {
-	now, ok := w.Versions(reply)
-	return ok && slices.ContainsFunc(watched, func(was Watched) bool {
-		i, _ := w.union.find(was.Key)
-		return now[i].Version != was.Version
-	})
-}
+// DateAbsence makes the version of a missing key show later writes, even if the key is missing again. Every node that may run the
+// operation or the transaction must have wire.FeatureLevel5.
+func (w *Watch) DateAbsence() { w.dated = true }
 
 // Reads implements Op. A version is that of all elements too.
 func (w *Watch) Reads() object.ReadSet {
@@ -56,10 +104,13 @@ func (w *Watch) Reads() object.ReadSet {
 }
 
 // Eval implements Op.
-func (w *Watch) Eval(_ *object.Input, v *object.View, _ *object.Mutation) resp.Value {
+func (w *Watch) Eval(in *object.Input, v *object.View, _ *object.Mutation) resp.Value {
 	versions := make([]resp.Value, 0, 3*len(w.union.keys))
 	for i := range w.union.keys {
 		at := v.Keys[i].Version()
+		if w.dated && at.IsZero() {
+			at = absence(in, &v.Keys[i])
+		}
 		versions = append(versions, resp.Int(int64(at.HLC)), resp.Int(int64(at.Node)), resp.Int(int64(at.Inc)))
 	}
 	return resp.Array(versions...)
@@ -82,6 +133,34 @@ func (w *Watch) Versions(reply resp.Value) ([]Watched, bool) {
 
 // AppendBody appends the operation as a Table reads it.
 func (w *Watch) AppendBody(dst []byte) []byte {
-	dst = append(dst, bodyVersion, bodyWatch)
-	return appendKeys(dst, w.union.keys)
+	kind := byte(bodyWatch)
+	if w.dated {
+		kind = bodyDatedWatch
+	}
+	return appendKeys(append(dst, bodyVersion, kind), w.union.keys)
+}
+
+// watchCheck compares watched keys within a program or a batch. Its reply is 1 if a key has changed.
+type watchCheck struct {
+	Watch
+	watched []Watched
+}
+
+func watchOf(watched []Watched) *watchCheck {
+	w := &watchCheck{watched: watched}
+	for i := range watched {
+		w.union.add(watched[i].Key)
+	}
+	return w
+}
+
+// Eval implements Op.
+func (w *watchCheck) Eval(_ *object.Input, v *object.View, _ *object.Mutation) resp.Value {
+	for i := range w.watched {
+		at, _ := w.union.find(w.watched[i].Key)
+		if w.watched[i].changed(&v.Keys[at]) {
+			return resp.Int(1)
+		}
+	}
+	return resp.Int(0)
 }

@@ -1,4 +1,6 @@
 // Package waitlist queues the clients that block on a key at the key's primary, and wakes them when the key is written.
 //
 // Package turn decides whose turn it is. This package adds the lock, the timers and the messages. See cluster.Waiter for the protocol.
+//
+// Later commands yield to a woken waiter, so that they do not take its element. docs/design/collections.md#pops-that-wait has the rules.
 package waitlist

@@ -19,9 +19,13 @@ type Queues struct {
 	view *view.View
 	asks *ask.Exchange
 	some atomic.Int32 // how many keys are waited for; each write reads it
+	// turning says that a turn is open; each operation of a standalone node reads it.
+	turning atomic.Bool
+	awaited awaitedKeys
 
 	mu    sync.Mutex // taken with the mutexes of partitions held
 	turns turn.Queues
+	open  openTurns
 	// timers end the places of other nodes that are not refreshed in time.
 	timers map[turn.ID]*time.Timer
 }
@@ -34,6 +38,8 @@ func (q *Queues) change(fn func(*turn.Queues)) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	fn(&q.turns)
+	q.open.endVacated()
+	q.turning.Store(len(q.open.byQueue) > 0)
 	q.some.Store(int32(q.turns.Len()))
 }
 
@@ -76,6 +82,9 @@ func New(v *view.View, asks *ask.Exchange) *Queues {
 		q.takeWait(from, h, body, func(s wire.Status) bool { return asks.Reply(from, h, s, nil) })
 	})
 	asks.HandleInline(ask.WaitEnd, q.endWait)
+	asks.HandleInline(ask.WaitKey, q.awaited.hear)
+	asks.HandleInline(ask.WaitYield, q.takeYield)
+	asks.HandleInline(ask.WaitRest, q.takeRest)
 	return q
 }
 
@@ -99,6 +108,9 @@ func (q *Queues) keep(p *turn.Place, lasts time.Duration, wake func() bool) (ok 
 	q.change(func(t *turn.Queues) {
 		if known := t.Find(p.ID); known != nil {
 			q.timers[p.ID].Reset(lasts)
+			if known.Woken() {
+				q.open.looks(known)
+			}
 			t.Refresh(known)
 			ok = true
 			return
@@ -114,10 +126,12 @@ func (q *Queues) keep(p *turn.Place, lasts time.Duration, wake func() bool) (ok 
 		q.timers[p.ID] = timer
 		p.Wake = func() bool {
 			timer.Reset(turnTimeout)
+			q.open.woken(p)
 			return wake()
 		}
 		p.Left = func() {
 			timer.Stop()
+			q.open.left(p)
 			delete(q.timers, p.ID)
 		}
 	})

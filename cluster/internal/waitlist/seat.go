@@ -21,11 +21,14 @@ type Seat struct {
 	queues *Queues
 	slot   object.Slot
 	queue  []string // one name
+	hash   uint64   // the key hash, if takes is set
+	takes  bool     // the waiter is no plain reader
 	since  object.HLC
 	woken  chan<- struct{}
 
 	due     atomic.Bool // the key is to be looked at
 	looking bool        // the key was due, and has not been found empty since
+	inTurn  bool        // the key was due because of a wake, and Rest was not called since
 
 	primary  object.NodeID // in whose queue the seat is; 0: in none
 	here     *turn.Place   // if that is this node
@@ -40,16 +43,41 @@ const waitBudget = 10 * time.Second
 func (s *Seat) Init(q *Queues, key Key, since object.HLC, woken chan<- struct{}) {
 	s.queues, s.slot, s.queue, s.since, s.woken = q, key.Slot, []string{key.Queue}, since, woken
 	s.due.Store(true)
+	if s.hash, s.takes = hashOf(key.Queue); s.takes {
+		q.awaited.count(s.hash, 1)
+		q.announce(s.hash)
+	}
 }
 
 // TakeDue reports whether the client is to look at the key now. If so, a later write of the key makes the seat due again.
 func (s *Seat) TakeDue() bool {
-	due := s.due.Swap(false)
-	if due {
-		s.join()
-		s.looking = true
+	if !s.due.Load() {
+		return false
 	}
-	return due
+	s.inTurn = s.takes && s.primary != 0
+	if s.here != nil {
+		s.queues.change(func(*turn.Queues) { // both at once, or a wake in between would leave the turn open for a look that never comes
+			s.due.Store(false)
+			s.queues.open.looks(s.here)
+		})
+	} else {
+		s.due.Store(false)
+	}
+	behind := s.join()
+	s.looking = s.looking || !behind
+	return !behind
+}
+
+// Rest ends the waiter's turn, if it has one, so that the commands that have yielded to it continue.
+func (s *Seat) Rest() {
+	switch {
+	case !s.inTurn:
+	case s.here != nil:
+		s.queues.change(func(*turn.Queues) { s.queues.open.rests(s.here) })
+	case s.primary != 0:
+		s.queues.sendRest(s.primary, s.ask)
+	}
+	s.inTurn = false
 }
 
 // Empty records that the key had no element for the client.
@@ -57,6 +85,9 @@ func (s *Seat) Empty() { s.looking = false }
 
 // Refresh keeps the seat's place, or makes the seat due if it has lost the place.
 func (s *Seat) Refresh() {
+	if s.takes {
+		s.queues.announce(s.hash)
+	}
 	switch primary := s.queues.view.Primary(s.slot); {
 	case primary == 0, primary != s.primary, s.unplaced.Load():
 		s.wake()
@@ -68,7 +99,13 @@ func (s *Seat) Refresh() {
 }
 
 // End leaves the queue, and wakes the next waiter if the key may have an element left.
-func (s *Seat) End() { s.leave(s.looking) }
+func (s *Seat) End() {
+	s.leave(s.looking)
+	if s.takes {
+		s.queues.awaited.count(s.hash, -1)
+		s.takes = false
+	}
+}
 
 func (s *Seat) wake() bool {
 	s.due.Store(true)
@@ -79,8 +116,9 @@ func (s *Seat) wake() bool {
 	return true
 }
 
-// join makes sure that the seat is in the queue of the node that is the primary now.
-func (s *Seat) join() {
+// join makes sure that the seat is in the queue of the node that is the primary now. It reports whether the seat has just joined a queue of
+// this node behind another waiter. That waiter looks first, and wakes the next waiter when it leaves.
+func (s *Seat) join() (behind bool) {
 	if primary := s.queues.view.Primary(s.slot); primary != s.primary {
 		s.leave(true)
 		s.primary = primary
@@ -90,9 +128,18 @@ func (s *Seat) join() {
 	case s.primary != s.queues.view.ID:
 		s.askForPlace()
 	case s.here == nil:
-		s.here = &turn.Place{Since: s.since, Queues: s.queue, Wake: s.wake}
-		s.queues.change(func(t *turn.Queues) { t.Add(s.here) })
+		p := &turn.Place{Since: s.since, Queues: s.queue}
+		p.Wake = func() bool {
+			s.queues.open.woken(p)
+			return s.wake()
+		}
+		s.here = p
+		s.queues.change(func(t *turn.Queues) {
+			t.Add(p)
+			behind = s.takes && t.First(s.queue[0]) != p
+		})
 	}
+	return behind
 }
 
 // askForPlace asks the primary for a place, or to keep the one that the seat has.
@@ -114,7 +161,10 @@ func (s *Seat) askForPlace() {
 func (s *Seat) leave(wakeNext bool) {
 	switch {
 	case s.here != nil:
-		s.queues.change(func(t *turn.Queues) { t.Leave(s.here, wakeNext || s.due.Load()) })
+		s.queues.change(func(t *turn.Queues) {
+			s.queues.open.left(s.here)
+			t.Leave(s.here, wakeNext || s.due.Load())
+		})
 	case s.primary != 0:
 		s.queues.asks.Forget(s.ask)
 		var next []string

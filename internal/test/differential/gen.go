@@ -67,8 +67,9 @@ func NewEpoch(port Port, seed uint64, number int) Epoch {
 	return e.forPort(port)
 }
 
-// before is what has to come before a step. Keys that it watches are made to exist, see the reason "undone"; a set that it takes a member from
-// gets one only, so that there is no choice; the members of a sorted set that it looks up by name get one score, else Redis promises nothing.
+// before is what has to come before a step. Keys that it watches are made to exist, since in a cluster a flush changes a missing key too;
+// a set that it takes a member from gets one only, so that there is no choice; the members of a sorted set that it looks up by name get one
+// score, else Redis promises nothing.
 func (g *generator) before(s Step) (commands [][]string) {
 	switch {
 	case s.name() == "WATCH":

@@ -135,9 +135,6 @@ func deliberate() []Reason {
 			return e.Port == Cluster && e.is("HELLO") && e.sameKind() &&
 				words(anonymous(e.Redis, "mode")) == words(anonymous(e.Rondo, "mode"))
 		}},
-		{Name: "undone", Text: "WATCH on a missing key does not notice a write that is undone before EXEC", Parts: true, Rare: true, Match: func(e Exchange) bool {
-			return e.is("EXEC") && e.Watching && e.Redis.Null && e.Rondo.isArray()
-		}},
 		{Name: "grown", Text: "a BITFIELD that fails with OVERFLOW FAIL still lengthens the string, and only Rondo's WATCH notices it", Parts: true, Match: func(e Exchange) bool {
 			return e.is("EXEC") && e.Watching && e.Overflowed && e.Redis.isArray() && e.Rondo.Null
 		}},

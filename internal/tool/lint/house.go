@@ -116,7 +116,7 @@ func Rondo() Rules {
 
 			"server/internal/counter": {"cluster", "server/stats"},
 			"server/internal/executor": {
-				"cluster", "cluster/codec", "cluster/prefix", "cluster/pubsub", "engine/object", "internal/route", "resp", "server/command", "server/consistency",
+				"cluster", "cluster/codec", "cluster/prefix", "cluster/pubsub", "cluster/turn", "engine/object", "internal/route", "resp", "server/command", "server/consistency",
 				"server/internal/counter", "server/internal/order", "server/internal/push", "server/internal/tracking", "server/script", "server/topology",
 			},
 			"server/internal/order":    {"engine/object"},
@@ -292,7 +292,7 @@ func Rondo() Rules {
 		MaxLines:   450,
 		MaxMethods: 60,
 		// This may only fall.
-		HeaderCallCeiling: 195,
+		HeaderCallCeiling: 194,
 		// These may only fall. Add no type to the list.
 		MethodCeilings: map[string]int{
 			"cluster.Node":                         66,

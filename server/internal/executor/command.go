@@ -92,26 +92,6 @@ func (x *Executor) Complete(t *Step) {
 	}
 }
 
-// Watch reads the versions of keys, for a later Transaction. It waits for the result.
-func (x *Executor) Watch(keys []object.KeyRef) ([]command.Watched, resp.Error) {
-	op := command.NewWatch(keys)
-	t := &Step{body: op, awaited: true}
-	x.start(t, op, x.Locate(keys), route.Never)
-	x.Settle()
-	x.countLatency(t)
-	if t.call.Err != nil {
-		t.Reply = x.Fail(t, t.call.Err).Reply
-	}
-	if t.Reply.IsError() {
-		return nil, resp.Error(t.Reply.Str)
-	}
-	watched, ok := op.Versions(t.Reply)
-	if !ok {
-		return nil, ErrBadReply
-	}
-	return watched, ""
-}
-
 // countLatency counts a step that is no command of its own.
 func (x *Executor) countLatency(t *Step) {
 	x.shared.opt.Levels[t.kind()][t.level].Latency.Add(1, x.shared.opt.Now()-x.Since)

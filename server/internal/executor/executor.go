@@ -2,6 +2,7 @@ package executor
 
 import (
 	"fmt"
+	"hash/maphash"
 	"log/slog"
 	"sync"
 	"sync/atomic"
@@ -54,6 +55,8 @@ type Options struct {
 	StoodStill func() bool
 	// Upgraded reports whether all members can read a command.AppendPipelineBody; nil: no.
 	Upgraded func() bool
+	// DatesAbsence reports whether all members understand command.Watch.DateAbsence; nil: no.
+	DatesAbsence func() bool
 	// Now reads a monotonic clock, in ns.
 	Now    func() int64
 	Totals *counter.Totals
@@ -66,13 +69,17 @@ type Shared struct {
 	opt      Options
 	slotOf   func(object.KeyRef) object.Slot // opt.Layout.Slot, bound once
 	settings atomic.Pointer[Settings]
-	buffers  sync.Pool    // in which groups are evaluated
-	waiting  atomic.Int64 // bytes of commands that wait for other nodes
+	buffers  sync.Pool      // in which groups are evaluated
+	waiting  atomic.Int64   // bytes of commands that wait for other nodes
+	blocked  blockedClients // opt.Node; nil if it is none
+	watches  watchTable
 }
 
 // NewShared returns a Shared with zero Settings.
 func NewShared(o Options) *Shared {
 	s := &Shared{opt: o, slotOf: o.Layout.Slot}
+	s.blocked, _ = o.Node.(blockedClients)
+	s.watches.seed = maphash.MakeSeed()
 	s.Configure(Settings{})
 	return s
 }
@@ -103,6 +110,7 @@ type Executor struct {
 	Since    int64            // Options.Now when the current commands began
 	Levels   Levels
 	Order    order.Mode // empty: Settings.Order
+	InTurn   bool       // the client is blocked and looks at its keys, so it yields to no other blocked client
 
 	// The executor sets these fields, and the connection acts on them.
 	Panicked bool // an evaluation has panicked, so the connection must be closed
@@ -239,7 +247,7 @@ func (x *Executor) mustWait(at Location, next *Step) bool {
 
 // fill sets the fields that every call needs.
 func (x *Executor) fill(t *Step, op command.Op, slot object.Slot, levels consistency.Levels) {
-	t.op, t.events, t.client = op, x.shared.opt.Events, x.client
+	t.op, t.events, t.watches, t.client = op, x.shared.opt.Events, &x.shared.watches, x.client
 	t.level = counter.LevelIndex(levelOf(levels, t.write))
 	if x.Tracking.NoLoop() {
 		t.noLoop = x.Tracking
@@ -250,6 +258,9 @@ func (x *Executor) fill(t *Step, op command.Op, slot object.Slot, levels consist
 	c := &t.call
 	c.Op, c.Slot, c.Write, c.Present = t, slot, t.write, x.present
 	c.ReadLevel, c.WriteLevel = levels.Read, levels.Write
+	if !x.InTurn {
+		c.Earlier = &x.calls
+	}
 }
 
 // submit hands a step to the node. It is the only place in the server that starts an operation.

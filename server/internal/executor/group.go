@@ -10,6 +10,7 @@ import (
 //
 // Get a group from NewGroup, and Add the writes. Then either Attach a step for each write and call RunGroup, or call DiscardGroup.
 type Group struct {
+	x       *Executor
 	step    Step
 	ops     []command.Op
 	body    multiBody
@@ -29,7 +30,7 @@ const (
 func (x *Executor) NewGroup() *Group {
 	n := len(x.groups.spare)
 	if n == 0 {
-		return new(Group)
+		return &Group{x: x}
 	}
 	g := x.groups.spare[n-1]
 	x.groups.spare = x.groups.spare[:n-1]
@@ -46,7 +47,11 @@ func (g *Group) Add(c Invocation) bool {
 	if op == nil || !command.Joins(op) {
 		return false
 	}
-	g.ops, g.body.commands, g.bytes = append(g.ops, op), append(g.body.commands, c.forwarded()), size
+	next := c.forwarded()
+	if g.waitersComeBetween(&next, op) {
+		return false
+	}
+	g.ops, g.body.commands, g.bytes = append(g.ops, op), append(g.body.commands, next), size
 	return true
 }
 

@@ -77,6 +77,9 @@ func (q sequencer) add(r *request) {
 		r.start(x)
 		return
 	}
+	if r.t.write && x.yieldsToWaiters() {
+		r.yield(x)
+	}
 	r.levels = x.Levels
 	step := q.describe(r)
 	if !step.Write {

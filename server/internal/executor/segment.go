@@ -22,7 +22,13 @@ type unit struct {
 func (tx *Transaction) Run(from, to int, options command.Options) (abort resp.Value, ok bool) {
 	plans := tx.Plans[from:to]
 	tx.track(plans) // not in Plan, since an earlier segment may have changed CLIENT TRACKING
-	if units := tx.units(plans); len(units) == 1 {
+	units := tx.units(plans)
+	if tx.x.yieldsToWaiters() {
+		for _, u := range units {
+			u.yield(tx.x)
+		}
+	}
+	if len(units) == 1 {
 		abort, ok = tx.runOne(units[0], options)
 	} else {
 		abort, ok = tx.runBySlot(units, options)

@@ -26,6 +26,7 @@ type Step struct {
 	keyless  command.Op // a script that has ended without touching a key
 	panicked *evalPanic
 	events   *push.Notifier
+	watches  *watchTable      // may be nil
 	noLoop   *tracking.Client // gets no invalidations for this step's writes
 	soleKeys [][]byte         // see command.Member.SoleKeys
 	client   Client
@@ -187,6 +188,9 @@ func (t *Step) Eval(in *object.Input, v *object.View, m *object.Mutation) {
 	}()
 	t.batched.Unchanged = false
 	t.Reply = t.op.Eval(in, v, m)
+	if len(m.Changes) > 0 && in.Alone && t.watches != nil && t.watches.size.Load() > 0 && !m.WantsMore() {
+		t.watches.note(t.op.Reads().Keys, m.Changes)
+	}
 }
 
 // Outcome implements cluster.Operation. A script is never detached, since it may publish the values that it has read.

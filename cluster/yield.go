@@ -1,0 +1,96 @@
+package cluster
+
+import (
+	"time"
+
+	"github.com/rondokv/rondo/cluster/dynamo"
+	"github.com/rondokv/rondo/cluster/internal/waitlist"
+	"github.com/rondokv/rondo/cluster/turn"
+	"github.com/rondokv/rondo/engine/object"
+)
+
+// blockedClients is the part of a node that lets blocked clients go before later commands.
+//
+// A standalone node does that by itself, for each Call with Earlier. In a cluster the caller uses Awaited and Yield before a pop.
+type blockedClients struct {
+	queues    *waitlist.Queues
+	keySecret object.Secret
+}
+
+// AnyAwaited is false if Awaited is false for all keys. It takes no lock.
+func (b *blockedClients) AnyAwaited() bool { return b.queues.AnyAwaited() }
+
+// Awaited reports whether a client of any node may be waiting to take from a key of this name.
+func (b *blockedClients) Awaited(name []byte) bool {
+	return b.queues.AnyAwaited() && b.queues.Awaited(b.keySecret.KeyHash(name))
+}
+
+// Yield returns when the clients that wait for some keys have taken their elements. It gives up on a slow client after 250 ms.
+// REQUIRES: the caller is not one of these clients, and has finished its calls.
+func (b *blockedClients) Yield(keys []object.KeyRef, what turn.For, slot func(key object.KeyRef) object.Slot) {
+	queues := make([]waitlist.Key, len(keys))
+	for i, k := range keys {
+		queues[i] = b.queueOf(k, what, slot(k))
+	}
+	b.queues.Yield(queues)
+}
+
+func (b *blockedClients) queueOf(key object.KeyRef, what turn.For, slot object.Slot) waitlist.Key {
+	return waitlist.Key{Slot: slot, Queue: what.Queue(object.AppendRowKey(nil, b.keySecret, slot, key, nil))}
+}
+
+// turnBefore returns a channel that is closed when a blocked client has had its turn at a key of an operation; nil if no client has one.
+// REQUIRES: the partitions of the keys are locked, so that no push comes between this check and the operation.
+func (b *blockedClients) turnBefore(op dynamo.Op) <-chan struct{} {
+	lists := [2][]object.KeyRef{op.Reads().Keys}
+	if guess := dynamo.NeedsOf(op).Guess; guess != nil {
+		lists[1] = guess.Likely() // the declared keys of a script
+	}
+	for _, keys := range lists {
+		for i := range keys {
+			if done := b.queues.TurnAt(b.keySecret.KeyHash(keys[i].Name)); done != nil {
+				return done
+			}
+		}
+	}
+	return nil
+}
+
+// turnWait is how a call on a standalone node waits for the turns of blocked clients.
+type turnWait struct {
+	earlier *[]*Call  // see Call.Earlier; nil: the call does not yield, or no longer
+	until   time.Time // zero before the first wait
+}
+
+// due reports whether turnBefore must be asked.
+func (y *turnWait) due(q *waitlist.Queues) bool { return y.earlier != nil && q.AnyTurn() }
+
+// await waits for the end of a turn. REQUIRES: no partition is locked.
+func (y *turnWait) await(done <-chan struct{}, waiters commitWaiters) {
+	commitCalls(*y.earlier, waiters) // the blocked client waits until the writes that it has seen are durable
+	if y.until.IsZero() {
+		y.until = time.Now().Add(waitlist.Patience)
+	}
+	timer := time.NewTimer(time.Until(y.until))
+	defer timer.Stop()
+	select {
+	case <-done:
+	case <-timer.C:
+		y.earlier = nil
+	}
+}
+
+// yieldLocked unlocks the partition for as long as blocked clients have their turns at the keys of a call. It reports whether it has waited.
+func (p *partition) yieldLocked(c *Call) (waited bool) {
+	n := p.node
+	for y := (turnWait{earlier: c.Earlier}); p.alone && y.due(n.queues); waited = true {
+		done := n.turnBefore(c.Op)
+		if done == nil {
+			break
+		}
+		p.mu.Unlock()
+		y.await(done, n.commitWaiters)
+		p.mu.Lock()
+	}
+	return waited
+}

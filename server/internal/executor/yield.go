@@ -1,0 +1,67 @@
+package executor
+
+import (
+	"slices"
+
+	"github.com/rondokv/rondo/cluster"
+	"github.com/rondokv/rondo/cluster/turn"
+	"github.com/rondokv/rondo/engine/object"
+	"github.com/rondokv/rondo/server/command"
+)
+
+// blockedClients is a Node that knows which keys clients wait for. See cluster.Node for the contract of each method.
+type blockedClients interface {
+	AnyAwaited() bool
+	Awaited(name []byte) bool
+	Yield(keys []object.KeyRef, what turn.For, slot func(key object.KeyRef) object.Slot)
+}
+
+var _ blockedClients = (*cluster.Node)(nil)
+
+// yieldsToWaiters reports whether the executor's pops may have to call yield. A standalone node makes calls wait by itself.
+func (x *Executor) yieldsToWaiters() bool {
+	b := x.shared.blocked
+	return b != nil && !x.InTurn && b.AnyAwaited() && !x.Topology.Standalone()
+}
+
+// yield lets the blocked clients of a pop's keys go first, after the earlier commands have taken effect. It ignores other commands.
+func (x *Executor) yield(c command.Invocation, op command.Op) {
+	b, taken := x.shared.blocked, command.TakenBy(&c, op)
+	keys := slices.DeleteFunc(slices.Clone(taken.Keys), func(k object.KeyRef) bool { return !b.Awaited(k.Name) })
+	if len(keys) > 0 {
+		x.Settle()
+		b.Yield(keys, turn.For{Type: taken.Type, Grouped: !taken.Type.Popped(), Group: taken.Group}, x.shared.slotOf)
+	}
+}
+
+// yield is Executor.yield for a request. A group has a pop only if it begins with one: see waitersComeBetween.
+func (r *request) yield(x *Executor) {
+	if g := r.group; g != nil {
+		x.yield(g.body.commands[0], g.ops[0])
+	} else {
+		x.yield(r.t.forwarded(), r.op)
+	}
+}
+
+// yield is Executor.yield for the commands of a transaction, before any of them runs. So the transaction may pop its own elements.
+func (u *unit) yield(x *Executor) {
+	for i, op := range u.ops {
+		x.yield(u.body.commands[i], op)
+	}
+}
+
+// waitersComeBetween reports whether blocked clients must be served between the writes of a group and the next write. In a cluster that
+// costs round trips, so only a pop that follows another kind of write ends the group.
+func (g *Group) waitersComeBetween(next *command.Invocation, op command.Op) bool {
+	b, n := g.x.shared.blocked, len(g.ops)
+	if n == 0 || b == nil || !b.AnyAwaited() {
+		return false
+	}
+	if !g.x.Topology.Standalone() {
+		pops, popped := command.TakenBy(next, op).Keys != nil, command.TakenBy(&g.body.commands[n-1], g.ops[n-1]).Keys != nil
+		if !pops || popped {
+			return false
+		}
+	}
+	return b.Awaited(next.Args[1])
+}
