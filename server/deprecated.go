@@ -44,6 +44,12 @@ func (s Spanner) forExecutors() *cluster.Spanner {
 	return &cluster.Spanner{Ready: s.Ready, Run: s.Run}
 }
 
+// refuses reports whether a program has turned transactions over several slots off.
+func (s Spanner) refuses() bool {
+	own := s.forExecutors()
+	return own != nil && !own.IsReady()
+}
+
 // SpannerOf returns the Spanner of a node.
 //
 // Deprecated: A server needs none. Node.Start and Node.Finish run these transactions.

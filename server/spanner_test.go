@@ -19,6 +19,7 @@ func TestSpannerThatIsNotReady(t *testing.T) {
 		SELECT 3 -> OK
 		RENAME a b -> `+crossSlotReply+`
 		AT LINEAR RENAME a b -> `+crossSlotReply+`
+		BLMOVE a b LEFT LEFT 0 -> `+crossSlotReply+`
 		WATCH a b -> `+crossSlotReply+`
 		XREAD STREAMS a b 0 0 -> nilarray
 		AT LINEAR MGET a b -> [nil nil]
