@@ -276,4 +276,4 @@ spec:
       accessModes: [ReadWriteOnce]
       resources:
         requests: {storage: 10Gi}
-# Checksum: 395f3f4c7fc6c89e
+# Checksum: f765d247bbbbdca9
