@@ -24,6 +24,7 @@ import (
 //	        = key | count | run ...                    kind 9: an Export
 //	        = count | source | command ...             kind 10: a pipeline with scripts, within the kinds 4, 7 and 8
 //	        = count | key ...                          kind 11: WATCH with Watch.DateAbsence
+//	        = node u64 | kind u8 | rest                kind 12: kind 7 or 8, with Options.Node
 //	source  = uvarint: 0, or the number of an earlier command, from 1 on, whose first argument replaces this command's
 //	run     = from | to | most | last u8               from and to are bytes
 //	options = the Admission, plus 4 for all rights except channels, 8 Report, 16 Monitored, 32 ClusterPort, 64 ClusterMode, 128 Spans
@@ -48,6 +49,7 @@ const (
 	bodyPipeline = 10
 
 	bodyDatedWatch = 11
+	bodyNode       = 12
 )
 
 // Invocation is a command as its parser gets it.

@@ -38,9 +38,6 @@ func (o Options) Apply(op Op) {
 	}
 }
 
-// bodyNode is the kind of body that puts Options.Node before kind 7 or 8: node u64 | kind u8 | rest.
-const bodyNode = 12
-
 // The bits of the options in a body.
 const (
 	optionAdmission  = 3
