@@ -55,6 +55,10 @@ type forwardedOp struct {
 	id        uint64 // of the push.Tag; valid if tagged
 	tagged    bool
 	concluded bool
+
+	// relayed says that another node has run the operation for this node. copies are the effects in that node's reply.
+	relayed bool
+	copies  *effects
 }
 
 var _ cluster.Operation = (*forwardedOp)(nil)
@@ -109,6 +113,9 @@ func (o *forwardedOp) AppendBody(dst []byte) []byte { return append(dst, o.body.
 
 // AppendReply implements cluster.ForwardedOp.
 func (o *forwardedOp) AppendReply(dst []byte) []byte {
+	if o.relayed {
+		return command.AppendReply(o.copies.appendCopies(dst), o.op, &o.reply)
+	}
 	switch e := o.effects(); {
 	case o.batched.Spans:
 		dst = e.append(dst)
@@ -139,7 +146,10 @@ func (o *forwardedOp) effects() effects {
 }
 
 // TakeReply implements cluster.ForwardedOp.
-func (o *forwardedOp) TakeReply(reply []byte) { o.reply = decodeReply(o.op, reply) }
+func (o *forwardedOp) TakeReply(reply []byte) {
+	o.copies, reply, _ = cutCopies(reply) // after an error, the reply is empty and gives ErrBadReply
+	o.reply, o.relayed = decodeReply(o.op, reply), true
+}
 
 // AppendError implements cluster.ErrorWriter.
 func (o *forwardedOp) AppendError(dst []byte, err error) []byte {
@@ -161,7 +171,7 @@ func (o *forwardedOp) Concludes() bool { return command.Concludes(o.op) }
 func (o *forwardedOp) Conclude() {
 	again := o.concluded
 	o.concluded = true
-	if again || !command.Concludes(o.op) {
+	if again || o.relayed || !command.Concludes(o.op) {
 		return
 	}
 	if e := o.effects(); e.tag.ID != 0 {
