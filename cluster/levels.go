@@ -48,6 +48,9 @@ const (
 	MaxReplicas = quorum.MaxReplicas
 )
 
+// ErrStarting is for Options.Parse while the node cannot run the operations of clients yet. Another replica then runs the operation.
+var ErrStarting = dynamo.ErrStarting
+
 // Errors of operations that stored nothing.
 var (
 	ErrOverloaded   = dynamo.ErrOverloaded

@@ -75,6 +75,9 @@ func (fw *forwarder) forwardTo(now Time, op *operation, to object.NodeID) {
 	fw.out.send(to, m)
 }
 
+// ErrStarting is the error of Host.Parse while the node cannot run the operations of clients yet. Another owner then runs the operation.
+var ErrStarting = errors.New("dynamo: the node is starting")
+
 // errMoved is what a peer is told that forwarded an operation to a node which does not coordinate: nothing was done.
 var errMoved = errors.New("dynamo: this node does not coordinate the partition")
 
@@ -100,6 +103,10 @@ func (fw *forwarder) receiveForward(now Time, from object.NodeID, m *wire.Forwar
 		return
 	}
 	op, err := ParseForwarded(fw.host, m)
+	if errors.Is(err, ErrStarting) {
+		fw.out.reject(from, m, wire.StatusUnable)
+		return
+	}
 	if err != nil {
 		fw.out.send(from, &wire.ForwardReply{Header: fw.out.reply(&m.Header), Status: wire.StatusError, Body: []byte(err.Error())})
 		return

@@ -66,6 +66,7 @@ type actor struct {
 	ceiling  object.HLC // durable
 	wall     time.Duration
 	suspects map[object.NodeID]bool
+	starting bool                  // it parses no forwarded operation yet
 	full     bool                  // the store refuses batches
 	short    bool                  // the store has only its reserve left, and all nodes know
 	slow     bool                  // batches wait for a sync
@@ -243,6 +244,9 @@ func (a *actor) HintRoom() bool { return true }
 func (a *actor) Random() uint64 { a.random++; return a.random }
 
 func (a *actor) Parse(_ object.Slot, body []byte) (ForwardedOp, error) {
+	if a.starting {
+		return nil, ErrStarting
+	}
 	op, err := parseStoryOp(a.s, string(body))
 	if err != nil {
 		return nil, err

@@ -43,6 +43,7 @@ import (
 //	short b                     b has only its reserve left, until room b
 //	damage b                    the register of b, which has crashed, cannot be read any more
 //	damaged b, intact b         expects that b has yet to fetch its register, or has it
+//	starting b, started b       b has its links but cannot run the operations of other nodes yet, or can
 //	cold b, warm b              b's storage tier is unreachable, or back
 //	bad b, good b               b cannot read its rows, or can again
 //	round a [spread]            a conducts a round to its end, or until a stage begins: see story_round_test.go
@@ -172,6 +173,8 @@ func (s *stage) onNode(word string, a *actor, f []string) error {
 		s.step(a, "takes over", func(p *Partition) { p.TakeOver(s.now) })
 	case "bad", "good":
 		a.unread = word == "bad"
+	case "starting", "started":
+		a.starting = word == "starting"
 	case "cold", "warm":
 		a.cold = func([]byte) bool { return word == "cold" }
 	case "epoch":

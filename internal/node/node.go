@@ -318,7 +318,7 @@ func startCluster(cfg conf.Config, n *Node) (*cluster.Node, error) {
 		o.Upgraded, o.Sickness, o.Writable = n.members.Upgraded, n.members.Gossip(), n.store.Writable
 		o.SyncTransactions = func() bool { return n.settings.current().SyncTransactions }
 		o.Errors = server.StoreErrors(n.storeError)
-		o.Parse = server.ForwardedParser(server.ForwardedOptions{
+		parse := server.ForwardedParser(server.ForwardedOptions{
 			OlderMembers:  n.members.OlderMembers,
 			LiveMaxString: func() int64 { return n.settings.current().MaxBulk },
 			Layout:        server.LayoutOf(cfg.OneSlotDatabases()), StoreError: n.storeError, Scripts: n.scripts,
@@ -335,6 +335,12 @@ func startCluster(cfg conf.Config, n *Node) (*cluster.Node, error) {
 				return 0, false
 			},
 		})
+		o.Parse = func(slot object.Slot, body []byte) (cluster.ForwardedOp, error) {
+			if n.serving.Load() == nil { // the links come first, but only the server publishes messages and events
+				return nil, cluster.ErrStarting
+			}
+			return parse(slot, body)
+		}
 		o.Handlers = server.ScriptHandlers(n.scripts)
 		o.Handlers[ask.Backup] = n.api.AnswerBackup
 		o.Handlers[ask.Restore] = n.restorer.Answer
