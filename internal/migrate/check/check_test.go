@@ -31,7 +31,7 @@ func subjects(findings []Finding) string {
 }
 
 func TestWhatWillNotWorkComesInOrder(t *testing.T) {
-	a := facts("cmdstat_get:calls=9000", "cmdstat_bgsave:calls=1500", "cmdstat_TS.ADD:calls=1000", "cmdstat_TS.GET:calls=2", "cmdstat_cluster|myshardid:calls=3",
+	a := facts("cmdstat_get:calls=9000", "cmdstat_bgsave:calls=1500", "cmdstat_TS.ADD:calls=1000", "cmdstat_TS.GET:calls=2", "cmdstat_cluster|slot-stats:calls=3",
 		"cmdstat_psync:calls=1", "cmdstat_cluster|meet:calls=1", "cmdstat_client:calls=1", "cmdstat_lolwut:calls=2,failed_calls=2", "cmdstat_host_:calls=1")
 	a.keys = map[int]int64{15: 1, 16: 2}
 	a.sample = []key{{name: "doc", kind: "ReJSON-RL"}, {name: "seen", kind: "MBbloom--"},
@@ -42,7 +42,7 @@ func TestWhatWillNotWorkComesInOrder(t *testing.T) {
 	b.libraries = []library{good, {"twice", "other"}}
 
 	r := judge([]*master{a, b})
-	const want = "Databases; Keys of the type MBbloom--; Long strings; Function library bad; Function library twice; TS.*; BGSAVE; CLUSTER MYSHARDID"
+	const want = "Databases; Keys of the type MBbloom--; Long strings; Function library bad; Function library twice; TS.*; BGSAVE; CLUSTER SLOT-STATS"
 	if got := subjects(r.WillNotWork); got != want {
 		t.Errorf("got  %s\nwant %s", got, want)
 	}
