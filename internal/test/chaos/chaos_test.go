@@ -62,8 +62,8 @@ func (s *scene) suffer(f fault) {
 	what := f.run(s)
 	during := s.crew.tallies()
 	late := s.crew.metronome.Late()
-	// A client waits for two answers at the worst, and for the machine each time.
-	if gap := s.crew.of(moving, during); f.gap && gap.Gap > maxGap+2*late {
+	// A client waits for two answers at the worst, and for the machine each time. It also rests before each of its three commands.
+	if gap := s.crew.of(moving, during); f.gap && gap.Gap > maxGap+2*late+3*pace {
 		s.t.Errorf("%s: a client that knows all nodes had no success for %v, from %v on; the machine was late by up to %v", f.name, gap.Gap,
 			gap.GapFrom.Sub(began), late)
 	}
