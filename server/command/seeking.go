@@ -193,10 +193,16 @@ func (r keyRows) get(sub []byte) (value []byte, found bool) {
 		c := &r.writes[row.write]
 		return c.Bytes, c.SetElement
 	}
-	if row.asked != r.round && !r.inRange(sub, false) {
+	if r.mustAsk(sub, row, false) {
 		r.rows[namedElement{r.key, string(sub)}] = r.ask(sub, row)
 	}
 	return r.state().Element(sub)
+}
+
+// mustAsk reports whether a row is read by its name in this round. A row that the previous round has named stays named, since it may be in
+// the view only for that reason. Otherwise two keys could lack their rows in turn, for ever.
+func (r keyRows) mustAsk(sub []byte, row soughtRow, exactly bool) bool {
+	return row.asked != r.round && (row.asked == r.round-1 || !r.inRange(sub, exactly))
 }
 
 // ask reads a row by its name.
@@ -238,7 +244,7 @@ func (r keyRows) change(c object.Change) {
 		r.writes[row.write] = c
 		return
 	}
-	if row.asked != r.round && !r.inRange(c.Sub, true) {
+	if r.mustAsk(c.Sub, row, true) {
 		row = r.ask(c.Sub, row)
 	}
 	row.written, row.write = r.round, len(r.writes)
