@@ -40,3 +40,21 @@ func TestBlockedReadBesideAnotherType(t *testing.T) {
 		}
 	})
 }
+
+// A transaction delivers the entries of two streams again, over the tombstones of their pending rows.
+func TestGroupReadOfTwoRewoundStreamsEnds(t *testing.T) {
+	onEachLayout(t, func(t *testing.T, _ bool, dial func(int) *client) {
+		c := dial(0)
+		for _, name := range []string{"{t}a", "{t}b"} {
+			c.want("OK", "XGROUP", "CREATE", name, "g", "0", "MKSTREAM")
+			ids := strings.Fields("1 2 3 4 5 6 7 8 9 10 11 12")
+			for _, id := range ids {
+				c.do("XADD", name, id, "f", strings.Repeat("v", 400)) // too long to be packed
+			}
+			c.do("XREADGROUP", "GROUP", "g", "c", "STREAMS", name, ">")
+			c.wantPipelined(":12; OK", "XACK "+name+" g "+strings.Join(ids, " ")+"; XGROUP SETID "+name+" g 0")
+		}
+		c.pipelined("MULTI; XADD {t}a * f v; XADD {t}b * f v; XREADGROUP GROUP g c STREAMS {t}a {t}b > >; EXEC")
+		c.wantPipelined(":1; :1", "XACK {t}a g 12; XACK {t}b g 12")
+	})
+}
