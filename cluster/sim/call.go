@@ -157,7 +157,7 @@ func (c *call) waitsForDisk() bool {
 		return true
 	}
 	// A weak write may begin again after a transaction. If it then changes nothing, its answer is like that of a read of this node's rows.
-	return w.plan.register.used && c.rec.write && len(c.rec.evaluations) == 0 && w.readNeed(c.rec, c.rec.commands[0].key) == 1
+	return c.rec.write && len(c.rec.evaluations) == 0 && w.readNeed(c.rec, c.rec.commands[0].key) == 1
 }
 
 // slack is how late an answer may be.

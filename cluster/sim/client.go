@@ -89,7 +89,7 @@ func (c *client) next() {
 	commands, script := c.drawScript(commands)
 	rec := w.invoke(c.index, n, commands, w.plan.levelsFor(commands, levels), multi || script, timeout)
 	rec.script = script
-	rec.transacts = w.plan.register.used && rec.id%5 != 0
+	rec.transacts = rec.id%5 != 0
 	c.busy = true
 	w.begin(n, rec, c)
 }

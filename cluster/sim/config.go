@@ -38,7 +38,9 @@ type Config struct {
 	Ops     int      // at most so many operations; 0: as drawn
 	Clients int      // at most so many clients
 	Without FaultSet // faults that do not happen
-	// Register makes the run use the register, also if its seed would not.
+	// Register has no effect.
+	//
+	// Deprecated: every run uses the register.
 	Register bool
 	// Spans makes the run use the register, with groups whose keys lie in several slots.
 	Spans bool
@@ -54,7 +56,9 @@ type Config struct {
 
 	// Tier makes the run use the register, and makes reads fail for a while. It has no effect in a recovery, stable or calm run.
 	Tier bool
-	// Upgrade makes the run begin with the protocol of the previous release, also if its seed would not.
+	// Upgrade has no effect.
+	//
+	// Deprecated: every run uses today's protocol.
 	Upgrade bool
 }
 
@@ -70,14 +74,8 @@ func (c Config) String() string {
 	if c.Clients > 0 {
 		text += fmt.Sprintf(" -clients %d", c.Clients)
 	}
-	if c.Register {
-		text += " -register"
-	}
 	if c.Spans {
 		text += " -spans"
-	}
-	if c.Upgrade {
-		text += " -upgrade"
 	}
 	if c.Mixed {
 		text += " -mixed"

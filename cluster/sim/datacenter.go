@@ -15,7 +15,7 @@ type relabeller struct {
 
 // start begins the orders in a fifth of the runs whose ring changes.
 func (l relabeller) start() {
-	if !l.w.plan.rings.staged && !l.w.plan.upgrades && l.r.chance(0.2) {
+	if !l.w.plan.rings.staged && l.r.chance(0.2) {
 		l.w.after(l.r.around(200*millisecond), nil, l.order)
 	}
 }

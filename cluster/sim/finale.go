@@ -168,7 +168,7 @@ func (f *finale) wait() {
 
 func (w *world) checkGroups() {
 	for _, n := range w.nodes {
-		if w.plan.register.used && n.up && !n.stopped {
+		if n.up && !n.stopped {
 			n.checkRegisters()
 		}
 	}

@@ -13,7 +13,7 @@ const greetings = 3
 // and its registers then refuse the Reads of plain operations.
 func (t transactor) greet(n *node) {
 	w := t.w
-	if !w.plan.register.used || w.plan.flush == 0 {
+	if w.plan.flush == 0 {
 		return
 	}
 	w.after(0, n, func() {

@@ -70,9 +70,6 @@ func (n *node) Random() uint64 { return n.random.Uint64() }
 
 // Parse makes an operation of the body that AppendBody made: the number of its record, and of what the client asked for.
 func (n *node) Parse(slot object.Slot, body []byte) (dynamo.ForwardedOp, error) {
-	if string(body) == barrierBody {
-		return barrierOp{}, nil
-	}
 	if cover, ok := n.w.covers[string(body)]; ok {
 		return &cover, nil
 	}

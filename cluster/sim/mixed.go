@@ -20,7 +20,7 @@ const mixedLongBytes = 4 << 10
 // drawMixed decides whether a run is mixed. Half of the mixed runs keep one primary, since I10 is the only check that follows a key
 // through a flush. Whole hundreds are left out, because some are known seeds.
 func (p *plan) drawMixed(seed uint64, c Config) {
-	p.mixed = c.Mixed || seed > mutantSeeds && seed%5 == 0 && seed%100 != 0 && !c.Register && !c.Spans
+	p.mixed = c.Mixed || seed > mutantSeeds && seed%5 == 0 && seed%100 != 0 && !c.Spans
 	if p.mixed && c.Profile == ProfileDrawn {
 		p.profile = []Profile{ProfileChaos, ProfileStable, ProfileCalm}[newRNG(seed, drawMixed).pick([]int{5, 4, 1})]
 	}
@@ -28,7 +28,7 @@ func (p *plan) drawMixed(seed uint64, c Config) {
 
 // mix spreads the clients' keys over slots, and turns some hashes into paged strings.
 func (p *plan) mix(r rng) {
-	p.register = registerPlan{used: true, spans: true, batches: r.chance(0.7)}
+	p.register = registerPlan{spans: true, batches: r.chance(0.7)}
 	p.ops, p.multi, p.flush = min(p.ops, 400), 0.4, 4*p.flush
 	p.limits.InFlight, p.limits.LongBytes = 0, mixedLongBytes
 	p.padded = r.chance(0.3)

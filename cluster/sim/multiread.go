@@ -35,7 +35,7 @@ func (rs *multiReads) forget() { rs.reads, rs.waiting = nil, nil }
 // start starts a client's call, as a multi-read if it can be one.
 func (rs *multiReads) start(c *call) {
 	n, w, rec := rs.n, rs.n.w, c.rec
-	if c.stepped != nil || rec.write || rec.script || rec.id%2 == 0 || c.ReadLevel == atLinear || !n.outbox.upgraded() || len(c.op.Reads().Elements) > 0 {
+	if c.stepped != nil || rec.write || rec.script || rec.id%2 == 0 || c.ReadLevel == atLinear || len(n.parts) == 0 || len(c.op.Reads().Elements) > 0 {
 		c.start()
 		return
 	}

@@ -173,7 +173,7 @@ func (p *parcel) hand(m wire.Message) {
 	if handled := p.to.multiReads.receive(p.from, m); handled {
 		return
 	}
-	if rows, ok := m.(*wire.Write); ok && p.to.receipts != nil {
+	if rows, ok := m.(*wire.Write); ok {
 		p.to.receipts.Keep(rows)
 	}
 	number := int(head.Partition)

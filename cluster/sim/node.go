@@ -27,7 +27,6 @@ type node struct {
 	ceiling  object.HLC
 	inc      object.Incarnation
 	saved    saved
-	upgrade  upgrade
 	sickness sickView
 
 	place   ring.Node
@@ -47,7 +46,7 @@ type node struct {
 	up          bool
 	life        uint32
 	clock       *hlc.Clock
-	receipts    *receipt.Log // nil in a run without the register
+	receipts    *receipt.Log
 	parts       []*dynamo.Partition
 	stocks      []*stock            // of parts
 	workspaces  []*dynamo.Workspace // idle
@@ -134,7 +133,7 @@ func (n *node) start() {
 	if n.life%3 == 2 {
 		loseStock(n.store)
 	}
-	n.startReceipts()
+	n.receipts = receipt.NewLog(n.clock.Read(), keepReceipts)
 	n.Pace = dynamo.Pace{}
 	n.parts, n.timers, n.durable, n.turns = n.parts[:0], nil, nil, turn.Queues{}
 	w.trace.line(w.now, n.index, onStart, [3]uint64{uint64(n.inc), uint64(n.ceiling), 0}, nil)

@@ -11,22 +11,19 @@ import (
 
 // outbox bundles the messages of one input, as a real node does. The parts of an envelope are then lost, repeated and delayed together.
 type outbox struct {
-	n         *node
-	predicate func() bool // dynamo.Options.Upgraded
-	open      bool
-	packer    envelope.Packer
+	n      *node
+	open   bool
+	packer envelope.Packer
 }
 
-// begin opens a bundle if the node is upgraded. end must be called in the same event.
+// begin opens a bundle. end must be called in the same event.
 func (o *outbox) begin() (end func()) {
-	o.open, o.packer.MaxBytes = o.upgraded(), o.n.w.plan.limits.LongBytes/2
+	o.open, o.packer.MaxBytes = len(o.n.parts) > 0, o.n.w.plan.limits.LongBytes/2
 	return func() {
 		o.open = false
 		o.packer.Flush(o)
 	}
 }
-
-func (o *outbox) upgraded() bool { return len(o.n.parts) > 0 && o.predicate() }
 
 func (o *outbox) add(e dynamo.Envelope) {
 	if held := o.open && o.packer.Add(o, e.To, e.Message); !held {

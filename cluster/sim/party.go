@@ -21,7 +21,7 @@ type partyPlan struct {
 
 // drawParties gives a tenth of the seeds the nearest fallbacks, and enough members for that to matter.
 func (p *plan) drawParties(seed uint64) {
-	if seed <= mutantSeeds || seed%20 != 2 && seed%20 != 14 || p.upgrades {
+	if seed <= mutantSeeds || seed%20 != 2 && seed%20 != 14 {
 		return
 	}
 	p.parties, p.slots = partyPlan{nearest: true, recipes: seed%40 == 2}, 1024

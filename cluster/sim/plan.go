@@ -80,7 +80,7 @@ type plan struct {
 	scripts    float64 // share of operations that are scripts
 	retry      float64
 	slides     bool    // clients turn from one key to the next
-	unasked    bool    // a ring of older nodes: nobody can be asked for permission to write
+	unasked    bool    // no question for the permission to write is sent, as if its link were down
 	flush      float64 // share of operations that flush the database
 	blind      bool    // most writes do not look
 	padded     bool    // some values are large enough to be packed
@@ -104,11 +104,9 @@ type plan struct {
 	rings     ringPlan
 	parties   partyPlan
 	register  registerPlan
-	upgrades  bool // see upgrade
 	mixed     bool // see drawMixed
 	recovery  bool // see drawRecovery
 	failovers bool // the recipe of a recovery run is on
-	loads     bool // new owners load partitions. Otherwise they copy all rows, as in a cluster with older members
 	homes     bool // transactions on hot keys of several slots go to a home
 	power     bool // see drawPower
 	disks     bool // see drawDisks
@@ -125,7 +123,7 @@ type plan struct {
 
 func drawPlanOf(seed uint64, c Config) *plan {
 	r := newRNG(seed, drawPlan)
-	p := &plan{profile: c.Profile, upgrades: c.Upgrade || seed%7 == 6}
+	p := &plan{profile: c.Profile}
 	// Drawn whether it is used or not, as everything here: a config takes away, it changes nothing else.
 	drawn := []Profile{ProfileChaos, ProfileStable, ProfileCalm}[r.pick([]int{82, 15, 3})]
 	if p.profile == ProfileDrawn {
@@ -143,7 +141,6 @@ func drawPlanOf(seed uint64, c Config) *plan {
 	rings := newRNG(seed, drawRings)
 	p.drawRings(rings, c.Without)
 	p.drawParties(seed)
-	p.loads = seed%7 > 1
 	p.drawKeys(r)
 	p.drawTallies(newRNG(seed, drawTallies))
 	p.drawScripts(newRNG(seed, drawScripts))
@@ -404,9 +401,6 @@ func (p *plan) String() string {
 	text += p.rings.String() + p.register.String()
 	if p.homes && p.register.spans {
 		text += ", homes"
-	}
-	if p.loads && p.rings.changes {
-		text += ", loads"
 	}
 	if p.failovers {
 		text += ", failovers"

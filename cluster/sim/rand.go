@@ -35,7 +35,6 @@ const (
 	drawLabels   = 1 << 47
 	drawRecovery = 1 << 35
 	drawSickness = 1 << 45
-	drawUpgrade  = 1 << 44
 )
 
 func newRNG(seed, concern uint64) rng {

@@ -23,7 +23,6 @@ func (p *plan) drawDisks(seed uint64, c Config) Config {
 	drawn := seed > mutantSeeds && (seed%20 == 13 || seed%20 == 16)
 	p.disks = (drawn || c.Disks) && p.profile == ProfileChaos
 	if p.disks {
-		c.Register = true
 		c.Without |= 1<<faultBury | 1<<faultHandBack | 1<<faultRollBack // these recipes need their writes to succeed
 	}
 	return c

@@ -13,7 +13,7 @@ import (
 
 // drawRecovery decides whether a run is a recovery run, and returns the config that the rest of the plan is drawn with.
 func (p *plan) drawRecovery(seed uint64, c Config) Config {
-	drawn := seed > mutantSeeds && seed%10 == 3 && !c.Register && !c.Spans
+	drawn := seed > mutantSeeds && seed%10 == 3 && !c.Spans
 	p.recovery = (drawn || c.Recovery) && !c.Mixed && c.Profile <= ProfileChaos
 	p.homes = p.recovery || seed > mutantSeeds && newRNG(seed, drawRecovery).chance(0.5)
 	if p.recovery {

@@ -13,12 +13,12 @@ const coin = 1 << 20
 
 // drawPower decides whether a run is a power run, and returns the config that the rest of the plan is drawn with.
 func (p *plan) drawPower(seed uint64, c Config) Config {
-	drawn := seed > mutantSeeds && seed%20 == 9 && !c.Register && !c.Spans && !c.Upgrade
+	drawn := seed > mutantSeeds && seed%20 == 9 && !c.Spans
 	p.power = (drawn || c.Power) && !p.recovery && !p.mixed && c.Profile <= ProfileChaos
 	if !p.power {
 		return c
 	}
-	p.profile, p.upgrades = ProfileChaos, false
+	p.profile = ProfileChaos
 	c.Without |= 1<<faultBury | 1<<faultHandBack | 1<<faultRollBack // these recipes rely on acknowledged writes
 	if newRNG(seed, drawPower+1).chance(0.7) {                      // among many faults, few transfers get as far as their commit
 		c.Without |= (1<<faultEnd - 1) &^ (1<<faultBlackout | 1<<faultTail)
@@ -28,7 +28,7 @@ func (p *plan) drawPower(seed uint64, c Config) Config {
 
 // addLedgers makes the plan that of a power run. The first ledger lies in several slots, and the second ledger in one slot.
 func (p *plan) addLedgers(r rng, without FaultSet) {
-	p.register = registerPlan{used: true, lazy: true, spans: true, batches: r.chance(0.7), share: 0.95}
+	p.register = registerPlan{lazy: true, spans: true, batches: r.chance(0.7), share: 0.95}
 	p.common = len(p.keys)
 	p.ops, p.flush, p.cacheKeys, p.maxDrift = min(p.ops, 300), 0, 0, 600*second // each start moves clocks on
 	p.clients, p.think = min(p.clients, 2), max(p.think, 400*millisecond)       // the syncs of a busy node leave nothing to lose

@@ -11,7 +11,6 @@ const drawTier = 1<<51 + 1<<40
 func (p *plan) drawTier(c Config) Config {
 	p.tier = c.Tier && p.profile == ProfileChaos && !p.recovery // a recovery run needs its writes to succeed, like the recipes below
 	if p.tier {
-		c.Register = true
 		c.Without |= 1<<faultBury | 1<<faultHandBack | 1<<faultRollBack
 	}
 	return c

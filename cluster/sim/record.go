@@ -345,7 +345,7 @@ func (w *world) outcomeOf(rec *record, err error) outcome {
 	switch {
 	case err == nil:
 		return succeeded
-	case w.plan.register.used && errors.As(err, &timeout) && timeout.Progress == dynamo.NotStarted:
+	case errors.As(err, &timeout) && timeout.Progress == dynamo.NotStarted:
 		return refused
 	case rec.leftToPrimary(err), w.plan.disks && (errors.Is(err, dynamo.ErrDiskFull) || errors.Is(err, object.ErrCorrupt)):
 		return refused

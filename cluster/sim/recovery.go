@@ -74,8 +74,6 @@ func (r *recoverer) do(s *recovery.Step) {
 		s.Err = r.node.Observe(s.Clock)
 	case recovery.Ask:
 		s.Answer, s.Err = r.ask(s)
-	case recovery.Barrier:
-		s.Err = r.try(s.Until, dynamo.Request{Op: barrierOp{}, ReadLevel: atLinear})
 	case recovery.Write:
 		s.Err = r.try(s.Until, dynamo.Request{Op: s.Op, Write: true, ReadLevel: c.ReadLevel, WriteLevel: c.WriteLevel})
 	case recovery.Resend:

@@ -12,19 +12,6 @@ import (
 
 // The operations that a recovery runs. Like all commands here, a repeat and a renewal are small models of those in server/command.
 
-// barrierBody is no number of a record.
-const barrierBody = "\x80barrier"
-
-type barrierOp struct{}
-
-func (o barrierOp) Needs() dynamo.Needs                              { return dynamo.Needs{Barrier: true, Forward: o} }
-func (barrierOp) Outcome() dynamo.Outcome                            { return dynamo.Outcome{} }
-func (barrierOp) Reads() object.ReadSet                              { return object.ReadSet{} }
-func (barrierOp) Eval(*object.Input, *object.View, *object.Mutation) {}
-func (barrierOp) AppendBody(dst []byte) []byte                       { return append(dst, barrierBody...) }
-func (barrierOp) AppendReply(dst []byte) []byte                      { return dst }
-func (barrierOp) TakeReply([]byte)                                   {}
-
 // Abandoned implements recovery.Op. A few clients leave during the first try.
 func (o *op) Abandoned() bool { return o.rec.id%16 == 1 }
 

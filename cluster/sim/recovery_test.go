@@ -12,7 +12,7 @@ func TestRecovery(t *testing.T) {
 	var all Totals
 	// Only about one seed in 15 has a silent replica, so further seeds run until every decision was reached.
 	for seed := uint64(1); seed <= 20 || seed <= 100 && slices.Contains(all.recoveries[:], 0); seed++ {
-		r := mustHold(t, seed, Config{Recovery: true, Upgrade: seed%2 == 0})
+		r := mustHold(t, seed, Config{Recovery: true})
 		all.Add(&r.Totals)
 	}
 	for d, count := range all.recoveries {

@@ -8,17 +8,15 @@ import (
 	"github.com/rondokv/rondo/cluster/dynamo"
 	"github.com/rondokv/rondo/cluster/internal/home"
 	"github.com/rondokv/rondo/cluster/quorum"
-	"github.com/rondokv/rondo/cluster/receipt"
 	"github.com/rondokv/rondo/cluster/register"
 	"github.com/rondokv/rondo/engine/object"
 )
 
-// A third of the seeds use the register. Most of their MULTIs, scripts and writes of several keys are then transactions. They also have groups:
+// Most MULTIs, scripts and writes of several keys are transactions in the register. Most runs also have groups:
 // keys of one slot whose writes all use the register, at one level.
 
 // registerPlan is how a run uses the register.
 type registerPlan struct {
-	used    bool
 	batches bool
 	// lazy is the policy "everysec": a batch counts as durable once the kernel has it. Only LINEAR keys and ledgers are checked then.
 	lazy   bool
@@ -39,18 +37,11 @@ type group struct {
 func (g *group) linear() bool { return g.level == atLinear }
 
 func (g *registerPlan) String() string {
-	if !g.used {
-		return ""
-	}
 	return fmt.Sprintf(", register (batches %t, lazy %t, spans %t, duels %d ms)", g.batches, g.lazy, g.spans, g.duels/millisecond)
 }
 
 func (p *plan) drawRegister(seed uint64, c Config) {
 	g, r := &p.register, newRNG(seed, drawRegister)
-	reserved := seed == 224 // it catches a mutant of other code, and only without the register
-	if g.used = r.Uint64()%3 == 0 && !reserved || c.Register || c.Spans; !g.used {
-		return
-	}
 	p.ops = p.ops * 2 / 3 // a transaction takes more messages
 	if p.multi == 0 && p.emphasis != onHints && p.emphasis != onUsurp {
 		p.multi = 0.3
@@ -105,21 +96,11 @@ func (p *plan) groupOf(key int) *group {
 
 // useRegister adds to the options of a node's partitions what transactions need.
 func (n *node) useRegister(opts *dynamo.Options) {
-	if !n.w.plan.register.used {
-		return
-	}
 	n.spans.opts, opts.SyncTransactions = opts, func() bool { return true }
 	n.spans.directory = home.Directory{}
 	opts.Registers, opts.KeepReceipt, opts.Receipts = func() bool { return true }, n.receipts.Keep, n.receipts
 	if n.w.plan.register.batches {
 		opts.Batch = batchOf
-	}
-}
-
-// startReceipts begins a life's log of receipts.
-func (n *node) startReceipts() {
-	if n.w.plan.register.used {
-		n.receipts = receipt.NewLog(n.clock.Read(), keepReceipts)
 	}
 }
 

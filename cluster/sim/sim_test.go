@@ -99,7 +99,7 @@ func TestKnownSeeds(t *testing.T) {
 		if err != nil || found == "" {
 			t.Fatalf("a bad line: %q", lines.Text())
 		}
-		mustHold(t, seed, Config{Register: has("-register"), Spans: has("-spans"), Mixed: has("-mixed"), Tier: has("-tier"), Disks: has("-disks")})
+		mustHold(t, seed, Config{Spans: has("-spans"), Mixed: has("-mixed"), Tier: has("-tier"), Disks: has("-disks")})
 	}
 }
 
