@@ -14,6 +14,7 @@ import (
 
 	"github.com/rondokv/rondo/bench/load"
 	"github.com/rondokv/rondo/bench/proc"
+	"github.com/rondokv/rondo/internal/sleep"
 )
 
 // OutageOptions describe a run in which a node dies. Start from DefaultOutageOptions.
@@ -138,9 +139,7 @@ func (s *system) killAndRevive(ctx context.Context, o OutageOptions) error {
 		{o.Killed, "kill", victim.kill},
 		{o.Started, "start again", s.revive},
 	} {
-		select {
-		case <-time.After(time.Until(begin.Add(step.at))):
-		case <-ctx.Done():
+		if sleep.For(ctx, time.Until(begin.Add(step.at))) != nil {
 			return nil
 		}
 		if err := step.do(); err != nil {

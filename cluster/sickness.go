@@ -9,6 +9,7 @@ import (
 	"github.com/rondokv/rondo/cluster/internal/vitals"
 	"github.com/rondokv/rondo/engine/object"
 	"github.com/rondokv/rondo/internal/sickness"
+	"github.com/rondokv/rondo/internal/sleep"
 )
 
 // SicknessGossip spreads the state of each node to all members. Its methods must not block. Sickness is called often, and with mutexes held.
@@ -65,10 +66,8 @@ func (d *sicknessDriver) sweep(ctx context.Context) {
 				d.commitWaiters.hand(p.stepLocked(d.view.Time(), nil, p.core.TakeOver))
 			})
 		}
-		select {
-		case <-ctx.Done():
+		if sleep.For(ctx, pause) != nil {
 			return
-		case <-time.After(pause):
 		}
 	}
 }

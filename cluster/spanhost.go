@@ -13,6 +13,7 @@ import (
 	"github.com/rondokv/rondo/cluster/internal/view"
 	"github.com/rondokv/rondo/cluster/span"
 	"github.com/rondokv/rondo/engine/object"
+	"github.com/rondokv/rondo/internal/sleep"
 )
 
 // spanHost is the node as the coordinator of transactions over several slots.
@@ -105,14 +106,7 @@ func (h *spanHost) finish(steps []*span.Call, calls []*Call) {
 }
 
 // Sleep implements span.Host.
-func (h *spanHost) Sleep(d Time) bool {
-	select {
-	case <-h.ctx.Done():
-		return false
-	case <-time.After(time.Duration(d)):
-		return true
-	}
-}
+func (h *spanHost) Sleep(d Time) bool { return sleep.For(h.ctx, time.Duration(d)) == nil }
 
 // Time implements span.Host.
 func (h *spanHost) Time() Time { return h.view.Time() }

@@ -12,6 +12,8 @@ import (
 	"strings"
 
 	"go.yaml.in/yaml/v3"
+
+	"github.com/rondokv/rondo/internal/statefile"
 )
 
 // ErrNoFile is returned by Rewrite for a node that was started without a
@@ -138,14 +140,5 @@ func replaceFile(file string, content []byte, secret bool) (err error) {
 	if err = os.Rename(tmp.Name(), file); err != nil {
 		return err
 	}
-	return syncDir(filepath.Dir(file))
-}
-
-// syncDir makes the new name as durable as the new content.
-func syncDir(dir string) error {
-	d, err := os.Open(dir)
-	if err != nil {
-		return err
-	}
-	return errors.Join(d.Sync(), d.Close())
+	return statefile.SyncDir(filepath.Dir(file))
 }

@@ -9,6 +9,7 @@ import (
 
 	"github.com/rondokv/rondo/engine/logfs"
 	"github.com/rondokv/rondo/engine/object"
+	"github.com/rondokv/rondo/internal/statefile"
 )
 
 // BackupsDir is where a data directory keeps copies of itself. The store leaves it alone.
@@ -82,7 +83,7 @@ func copyKept(fs vfs.FS, rows, dir string, since uint64) error {
 			}
 		}
 	}
-	return syncDir(fs, dir)
+	return statefile.SyncDirIn(fs.OpenDir, dir)
 }
 
 // Adoption says what becomes of a copy.

@@ -9,6 +9,7 @@ import (
 
 	"github.com/rondokv/rondo/engine/logfs"
 	"github.com/rondokv/rondo/engine/verify"
+	"github.com/rondokv/rondo/internal/statefile"
 )
 
 // cut ends the log after the last whole record of its first file, and keeps copies of the rest in tornDir.
@@ -34,18 +35,18 @@ func (in *inspector) cut(logs []logFile, sc verify.Log) error {
 	if err := vfs.LimitedCopy(fs, first.name, prefix, sc.At); err != nil { // it syncs the copy
 		return fmt.Errorf("engine: cut %s: %w", first.name, err)
 	}
-	if err := syncDir(fs, aside); err != nil {
+	if err := statefile.SyncDirIn(fs.OpenDir, aside); err != nil {
 		return err
 	}
 	for _, l := range slices.Backward(logs[1:]) { // last one first, so that no gap appears
-		if err := errors.Join(fs.Remove(l.name), syncDir(fs, in.rows)); err != nil {
+		if err := errors.Join(fs.Remove(l.name), statefile.SyncDirIn(fs.OpenDir, in.rows)); err != nil {
 			return fmt.Errorf("engine: set %s aside: %w", l.name, err)
 		}
 	}
 	if err := fs.Rename(prefix, first.name); err != nil {
 		return fmt.Errorf("engine: cut %s: %w", first.name, err)
 	}
-	return errors.Join(syncDir(fs, in.rows), syncDir(fs, aside))
+	return errors.Join(statefile.SyncDirIn(fs.OpenDir, in.rows), statefile.SyncDirIn(fs.OpenDir, aside))
 }
 
 // clearAside makes the directory for the copies, and removes those of earlier cuts. Copies of logs from first on are of this cut,

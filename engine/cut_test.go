@@ -13,6 +13,7 @@ import (
 
 	"github.com/rondokv/rondo/engine/enginetest"
 	"github.com/rondokv/rondo/engine/logfs"
+	"github.com/rondokv/rondo/internal/statefile"
 )
 
 // crashFS keeps what two crashes would leave at every moment at which a name changes: of the machine, and of the process.
@@ -73,7 +74,7 @@ func shorten(t *testing.T, fs vfs.FS, name string, n int64) {
 	if _, err := to.Write(b); err != nil {
 		t.Fatal(err)
 	}
-	for _, err := range []error{to.Sync(), to.Close(), f.Close(), syncDir(fs, fs.PathDir(name))} {
+	for _, err := range []error{to.Sync(), to.Close(), f.Close(), statefile.SyncDirIn(fs.OpenDir, fs.PathDir(name))} {
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -15,6 +15,7 @@ import (
 
 	"github.com/rondokv/rondo/engine/logfs"
 	"github.com/rondokv/rondo/engine/object"
+	"github.com/rondokv/rondo/internal/statefile"
 )
 
 // IdentityFormat is the version of the directory's layout that this package writes.
@@ -202,7 +203,7 @@ func createIdentity(fs vfs.FS, dir string, id identity, l *logfs.Latch) (*identi
 			return nil, errors.Join(err, file.Close())
 		}
 	}
-	if err := syncDir(fs, dir); err != nil {
+	if err := statefile.SyncDirIn(fs.OpenDir, dir); err != nil {
 		return nil, errors.Join(err, file.Close())
 	}
 	return f, nil
@@ -262,15 +263,4 @@ func bootHash(id string) uint64 {
 	h := fnv.New64a()
 	_, _ = h.Write([]byte(id))
 	return h.Sum64() | 1
-}
-
-func syncDir(fs vfs.FS, dir string) error {
-	d, err := fs.OpenDir(dir)
-	if err != nil {
-		return fmt.Errorf("engine: open %s: %w", dir, err)
-	}
-	if err := errors.Join(d.Sync(), d.Close()); err != nil {
-		return fmt.Errorf("engine: sync %s: %w", dir, err)
-	}
-	return nil
 }

@@ -6,6 +6,8 @@ import (
 	"time"
 
 	"github.com/cockroachdb/pebble/v2"
+
+	"github.com/rondokv/rondo/internal/sleep"
 )
 
 const (
@@ -30,10 +32,8 @@ func (g *level0Gate) run(ctx context.Context, db *pebble.DB) {
 		if g.sublevels.Load() >= l0Refuse {
 			wait = gateTick
 		}
-		select {
-		case <-ctx.Done():
+		if sleep.For(ctx, wait) != nil {
 			return
-		case <-time.After(wait):
 		}
 		g.sublevels.Store(db.Metrics().Levels[0].Sublevels)
 		if !g.stops() {

@@ -17,6 +17,7 @@ import (
 	"github.com/rondokv/rondo/engine/object"
 	"github.com/rondokv/rondo/engine/pace"
 	"github.com/rondokv/rondo/engine/rowcache"
+	"github.com/rondokv/rondo/internal/statefile"
 	"github.com/rondokv/rondo/internal/tier"
 )
 
@@ -57,7 +58,6 @@ func Open(dir string, o Options) (*Store, error) {
 	s := &Store{
 		opts: o, dir: dir,
 		latch:      logfs.NewLatch(o.OnFatal),
-		complain:   newComplaints(o.Log, time.Now),
 		refusal:    refusal{onWritable: o.OnWritable},
 		ending:     make(chan struct{}),
 		stop:       ctx.Done(),
@@ -89,7 +89,7 @@ func Open(dir string, o Options) (*Store, error) {
 		s.fs.RemoveUnneeded()
 	})
 	s.wg.Go(func() { s.newReclaimer().run(ctx) })
-	s.wg.Go(func() { flattener{&s.tables, &s.sublevels, s.canFlush, s.complain.say}.run(ctx) })
+	s.wg.Go(func() { flattener{&s.tables, &s.sublevels, s.canFlush, s.complain}.run(ctx) })
 	s.onPoke(s.markWanted, s.moveMark)
 	s.onPoke(s.points.changed, func() { s.points.load(s.Background(), s.stop) })
 	s.onPoke(s.points.removed, func() { s.pause(s.points.relist()) })
@@ -190,7 +190,7 @@ func makeDir(fs vfs.FS, dir string) error {
 		return fmt.Errorf("engine: make %s: %w", dir, err)
 	}
 	for _, parent := range parents {
-		if err := syncDir(fs, parent); err != nil {
+		if err := statefile.SyncDirIn(fs.OpenDir, parent); err != nil {
 			return err
 		}
 	}

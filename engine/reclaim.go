@@ -89,7 +89,7 @@ type reclaimer struct {
 func (s *Store) newReclaimer() *reclaimer {
 	return &reclaimer{
 		db: s.db, tables: &s.tables, buffer: &s.buffer, disk: s.disk, least: min(reclaimLeast, s.opts.MemTableBytes),
-		emptied: s.emptied, written: s.stats.bytesIn.Load, flush: s.retire, canWrite: s.canFlush, yield: s.Background(), complain: s.complain.say,
+		emptied: s.emptied, written: s.stats.bytesIn.Load, flush: s.retire, canWrite: s.canFlush, yield: s.Background(), complain: s.complain,
 		dead: s.stats.dead.total.Load, surveyed: -1, ended: time.Now(),
 	}
 }

@@ -5,6 +5,8 @@ import (
 	"fmt"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
+
+	"github.com/rondokv/rondo/internal/statefile"
 )
 
 // Replacement puts one closed store in the place of another. All three directories are on one file system.
@@ -48,7 +50,7 @@ func moveEntries(fs vfs.FS, from, to string, names ...string) error {
 		if err := fs.Rename(fs.PathJoin(from, name), fs.PathJoin(to, name)); err != nil {
 			return fmt.Errorf("engine: move %s to %s: %w", name, to, err)
 		}
-		if err := errors.Join(syncDir(fs, to), syncDir(fs, from)); err != nil {
+		if err := errors.Join(statefile.SyncDirIn(fs.OpenDir, to), statefile.SyncDirIn(fs.OpenDir, from)); err != nil {
 			return err
 		}
 	}

@@ -15,6 +15,7 @@ import (
 
 	"github.com/rondokv/rondo/engine/object"
 	"github.com/rondokv/rondo/engine/verify"
+	"github.com/rondokv/rondo/internal/sleep"
 	"github.com/rondokv/rondo/internal/tier"
 )
 
@@ -129,10 +130,8 @@ func (c *tableCheck) each(tables []table, retry bool) (unreachable []table) {
 func (c *tableCheck) awaitTier() (outage bool) {
 	c.tell(c.done, c.all)
 	for {
-		select {
-		case <-c.ctx.Done():
+		if sleep.For(c.ctx, scrubNap) != nil {
 			return outage
-		case <-time.After(scrubNap):
 		}
 		if !c.s.tiering.down() {
 			return outage
@@ -276,10 +275,7 @@ func (c *tableCheck) block(f *verify.Table, h block.Handle) error {
 	due := c.began.Add(time.Duration(float64(c.read) / float64(c.rate) * float64(time.Second)))
 	if ahead := time.Until(due); ahead > scrubNap {
 		c.tell(c.done, c.all)
-		select {
-		case <-c.ctx.Done():
-		case <-time.After(ahead):
-		}
+		_ = sleep.For(c.ctx, ahead)
 	}
 	return errors.Join(err, c.ctx.Err())
 }

@@ -9,6 +9,8 @@ import (
 	"time"
 
 	"github.com/cockroachdb/pebble/v2"
+
+	"github.com/rondokv/rondo/internal/sleep"
 )
 
 // Writes in the order of their keys make a staircase in level 0: each table overlaps only the previous table, and so adds a sublevel.
@@ -33,10 +35,8 @@ type flattener struct {
 func (f flattener) run(ctx context.Context) {
 	f.sublevels.Store(f.tables.db.Metrics().Levels[0].Sublevels)
 	for seen, wait := int32(0), staircaseTick; ; {
-		select {
-		case <-ctx.Done():
+		if sleep.For(ctx, wait) != nil {
 			return
-		case <-time.After(wait):
 		}
 		sublevels := f.sublevels.Load()
 		changed := sublevels != seen

@@ -16,6 +16,7 @@ import (
 	"github.com/rondokv/rondo/engine/pace"
 	"github.com/rondokv/rondo/engine/rowbuffer"
 	"github.com/rondokv/rondo/engine/rowcache"
+	"github.com/rondokv/rondo/internal/loglimit"
 )
 
 // Store is an ordered map of rows on Pebble. All methods may be called concurrently, with one exception that callers keep
@@ -37,7 +38,7 @@ type Store struct {
 	points   pointReads
 	group    *commitGroup
 	buffer   writeBuffer
-	complain *complaints
+	repeats  loglimit.Repeats
 	refusal  refusal
 	long     longRows
 
@@ -261,10 +262,17 @@ func (s *Store) readError(key []byte, err error) error {
 func (s *Store) damagedBlock(path string, err error) {
 	s.damaged.Add(1)
 	s.tiering.distrust(path, err)
-	s.complain.say(fmt.Sprintf("damaged block in %s: %v", path, err))
+	s.complain(fmt.Sprintf("damaged block in %s: %v", path, err))
 }
 
 func (s *Store) quarantine(key []byte, err error) error {
 	s.stats.quarantined.Add(1)
 	return &QuarantinedError{Key: append([]byte(nil), key...), Err: err}
+}
+
+// complain logs an error of the background work, each text once a minute: Pebble repeats a failed step many times a second.
+func (s *Store) complain(text string) {
+	if admitted, _ := s.repeats.Admit(text); admitted {
+		s.opts.Log(text)
+	}
 }

@@ -74,7 +74,7 @@ func (s *Store) pebbleOptions() *pebble.Options {
 			BackgroundError: func(err error) {
 				s.backoff.note(err)
 				if !errors.Is(err, ErrUnreachable) || !s.tiering.down() { // the tier logs its outage
-					s.complain.say("pebble: " + err.Error())
+					s.complain("pebble: " + err.Error())
 				}
 			},
 			TableDeleted: func(pebble.TableDeleteInfo) { poke(s.points.removed) },

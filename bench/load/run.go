@@ -12,6 +12,8 @@ import (
 
 	"github.com/HdrHistogram/hdrhistogram-go"
 	"github.com/redis/go-redis/v9"
+
+	"github.com/rondokv/rondo/internal/sleep"
 )
 
 // Run drives the mix of SET and GET that o describes and writes the final
@@ -128,10 +130,7 @@ func (w *worker) run(callCtx, runCtx context.Context, sched *schedule) {
 
 // backOff keeps a server that is gone from costing a core of dialling.
 func (w *worker) backOff(ctx context.Context) {
-	select {
-	case <-time.After(time.Duration(1+w.rng.IntN(10)) * time.Millisecond):
-	case <-ctx.Done():
-	}
+	_ = sleep.For(ctx, time.Duration(1+w.rng.IntN(10))*time.Millisecond)
 }
 
 // mixer sends SETs and GETs.

@@ -4,6 +4,8 @@ import (
 	"context"
 	"sync/atomic"
 	"time"
+
+	"github.com/rondokv/rondo/internal/sleep"
 )
 
 // dueQueue bounds the starts that wait for a free worker. When it is full the
@@ -68,9 +70,7 @@ func (s *schedule) dispatch(ctx context.Context, begin time.Time) {
 	for i := int64(0); s.total == 0 || i*s.pipeline < s.total; i++ {
 		at := begin.Add(time.Duration(i) * s.interval)
 		if d := time.Until(at); d > coarseSleep {
-			select {
-			case <-time.After(d - coarseSleep):
-			case <-ctx.Done():
+			if sleep.For(ctx, d-coarseSleep) != nil {
 				return
 			}
 		}

@@ -11,6 +11,7 @@ import (
 	"github.com/rondokv/rondo/cluster/gossip"
 	"github.com/rondokv/rondo/cluster/ring"
 	"github.com/rondokv/rondo/engine/object"
+	"github.com/rondokv/rondo/internal/sleep"
 )
 
 // Teller reports what a node that does not serve yet is waiting for. news says that the text should be logged at once.
@@ -37,7 +38,7 @@ func (c *State) Form(ctx context.Context, failed <-chan error, tell Teller) erro
 		v := f.Look(at, sightings(view))
 		switch {
 		case v.Refused != nil:
-			sleep(ctx, lingerFor)
+			_ = sleep.For(ctx, lingerFor)
 			return c.repairable(v.Refused)
 		case v.Agree != nil:
 			if err := c.agree(v.Agree); err != nil {

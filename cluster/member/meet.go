@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/rondokv/rondo/cluster/gossip"
+	"github.com/rondokv/rondo/internal/sleep"
 )
 
 const (
@@ -33,15 +34,7 @@ func (c *State) Meet(ctx context.Context) error {
 // poll waits until done returns true or ctx ends.
 func poll(ctx context.Context, done func() bool) {
 	for !done() && ctx.Err() == nil {
-		sleep(ctx, 5*time.Millisecond)
-	}
-}
-
-// sleep waits for d, or until ctx ends.
-func sleep(ctx context.Context, d time.Duration) {
-	select {
-	case <-ctx.Done():
-	case <-time.After(d):
+		_ = sleep.For(ctx, 5*time.Millisecond)
 	}
 }
 

@@ -11,6 +11,7 @@ import (
 	"github.com/rondokv/rondo/cluster/gossip"
 	"github.com/rondokv/rondo/cluster/ring"
 	"github.com/rondokv/rondo/engine/object"
+	"github.com/rondokv/rondo/internal/sleep"
 )
 
 // replaceEvery is how often the conductor tries to begin a replacement.
@@ -72,7 +73,7 @@ type replacer struct {
 }
 
 func (r *replacer) run(ctx context.Context) {
-	for sleep(ctx, replaceEvery); ctx.Err() == nil; sleep(ctx, replaceEvery) {
+	for sleep.For(ctx, replaceEvery) == nil {
 		if changes := r.wanted(); len(changes) > 0 {
 			r.propose(ctx, changes)
 		}

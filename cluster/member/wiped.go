@@ -11,6 +11,7 @@ import (
 	"github.com/rondokv/rondo/cluster/gossip"
 	"github.com/rondokv/rondo/cluster/ring"
 	"github.com/rondokv/rondo/engine/object"
+	"github.com/rondokv/rondo/internal/sleep"
 )
 
 // ErrWiped is the reason to stop a standalone node at the address of a cluster's member. Its clients would use a second database.
@@ -58,7 +59,7 @@ func (w *wipeCheck) start(ctx context.Context, d *ring.Document) error {
 	}
 	switch {
 	case err == nil && stored == nil:
-		sleep(ctx, w.wait)
+		_ = sleep.For(ctx, w.wait)
 		return w.check(d)
 	case w.accepted:
 		return w.store.SaveState(wipedState, nil)
@@ -90,7 +91,7 @@ func (w *wipeCheck) refusal(report gossip.Missing) error {
 
 // watchMissing reports the members without a link to their addresses, and stops this node if such a report is about its own address.
 func (m *Membership) watchMissing(ctx context.Context) {
-	for sleep(ctx, missingEvery); ctx.Err() == nil; sleep(ctx, missingEvery) {
+	for sleep.For(ctx, missingEvery) == nil {
 		c := m.view.Load()
 		if c == nil {
 			continue

@@ -9,6 +9,7 @@ import (
 
 	"github.com/rondokv/rondo/cluster/wire"
 	"github.com/rondokv/rondo/engine/object"
+	"github.com/rondokv/rondo/internal/sleep"
 )
 
 // accept is the goroutine that accepts connections.
@@ -23,10 +24,7 @@ func (l *Links) accept() {
 			// For example out of file descriptors: other connections may end.
 			pause = min(max(2*pause, 5*time.Millisecond), time.Second)
 			l.log.Error("cannot accept peers", "err", err, "again_in", pause)
-			select {
-			case <-time.After(pause):
-			case <-l.ctx.Done():
-			}
+			_ = sleep.For(l.ctx, pause)
 			continue
 		}
 		pause = 0
@@ -179,9 +177,7 @@ func (l *Links) refuse(raw, conn net.Conn, reason Refusal, from uint64, err erro
 	if conn != nil {
 		_, _ = conn.Write(appendRefusal(nil, reason, l.guard.Status(object.NodeID(from)))) // within the time of the handshake
 	}
-	l.mu.Lock()
-	say, more := l.grumbled[reason].now(l.now())
-	l.mu.Unlock()
+	say, more := l.repeats.Admit(reason.String())
 	if !say {
 		return
 	}

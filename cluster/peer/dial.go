@@ -153,7 +153,7 @@ func (k *link) failed(err error) {
 		k.former = !k.former // the peer may not have heard that the cluster has a new id after a recovery
 	}
 	k.fallLocked("cannot connect") // the link cannot be repaired at once
-	say, more := k.grumble.now(k.links.now())
+	say, more := k.links.repeats.Admit(k.name())
 	addr, removed := k.addr, k.removed
 	k.mu.Unlock()
 	if !say || removed {

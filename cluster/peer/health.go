@@ -116,7 +116,7 @@ func (k *link) ponged(h *half, n uint64) {
 	k.latency += (took - k.latency) / 8
 	if !k.up {
 		k.up = true
-		k.grumble = grumble{}
+		k.links.repeats.Forget(k.name())
 		k.links.report(k)
 	}
 }

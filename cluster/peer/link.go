@@ -39,13 +39,12 @@ type link struct {
 	owed   uint64 // ping to answer as soon as there is a connection out
 	owes   bool
 
-	up      bool
-	broken  time.Duration // while the link is up: since when a connection is missing; 0: none is
-	fell    bool          // went down since the last report to the handler
-	why     string        // why it went down
-	told    bool          // what the handler was told last: up
-	grumble grumble
-	former  bool // send the hello with the cluster id before the recovery
+	up     bool
+	broken time.Duration // while the link is up: since when a connection is missing; 0: none is
+	fell   bool          // went down since the last report to the handler
+	why    string        // why it went down
+	told   bool          // what the handler was told last: up
+	former bool          // send the hello with the cluster id before the recovery
 
 	latency time.Duration // of pings, averaged
 	pace    pace

@@ -14,6 +14,7 @@ import (
 
 	"github.com/rondokv/rondo/cluster/wire"
 	"github.com/rondokv/rondo/engine/object"
+	"github.com/rondokv/rondo/internal/loglimit"
 )
 
 // Links are a node's connections to all other members.
@@ -46,7 +47,8 @@ type Links struct {
 	mu       sync.Mutex
 	closed   bool
 	accepted map[net.Conn]struct{}
-	grumbled [refusalEnd]grumble
+
+	repeats loglimit.Repeats // failed dials by peer, and refusals by reason
 
 	news    chan struct{} // changed is not empty
 	newsMu  sync.Mutex    // taken under a link's mutex

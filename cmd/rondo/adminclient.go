@@ -13,6 +13,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/rondokv/rondo/internal/admin/adminapi"
+	"github.com/rondokv/rondo/internal/sleep"
 )
 
 // adminFlags holds the flags of an admin command.
@@ -84,14 +85,7 @@ func (o *adminFlags) printProgress(body []byte, line string) error {
 const watchEvery = 500 * time.Millisecond
 
 // pause waits until the next query of a watch is due.
-func pause(ctx context.Context) error {
-	select {
-	case <-ctx.Done():
-		return ctx.Err()
-	case <-time.After(watchEvery):
-		return nil
-	}
-}
+func pause(ctx context.Context) error { return sleep.For(ctx, watchEvery) }
 
 // aligned aligns the columns of a table whose cells are separated by tabs.
 func aligned(table string) string {

@@ -16,6 +16,7 @@ import (
 	"golang.org/x/term"
 
 	"github.com/rondokv/rondo/internal/admin/adminapi"
+	"github.com/rondokv/rondo/internal/sleep"
 )
 
 // minTopInterval is longer than nodes keep their samples, so two queries never get the same sample.
@@ -86,10 +87,7 @@ func (t *top) run(ctx context.Context, wait time.Duration) error {
 		return err
 	}
 	for ; ; wait = t.interval {
-		select {
-		case <-ctx.Done():
-		case <-time.After(wait):
-		}
+		_ = sleep.For(ctx, wait)
 		s, err := t.sample(ctx)
 		switch {
 		case err != nil && t.once:

@@ -13,6 +13,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/rondokv/rondo/internal/inprocess"
+	"github.com/rondokv/rondo/internal/sleep"
 )
 
 // startWithin ends a start that hangs.
@@ -133,10 +134,8 @@ func (c *Cluster) start(t testing.TB, members ...*member) {
 		t.Fatalf("rondotest: start a node: %v", err)
 	}
 	for !c.connected() {
-		select {
-		case <-ctx.Done():
+		if sleep.For(ctx, 5*time.Millisecond) != nil {
 			t.Fatalf("rondotest: the nodes do not reach each other after %v", startWithin)
-		case <-time.After(5 * time.Millisecond):
 		}
 	}
 }

@@ -6,6 +6,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/rondokv/rondo/internal/sleep"
 	"github.com/rondokv/rondo/internal/tier"
 )
 
@@ -22,10 +23,8 @@ func (r *retrier) do(ctx context.Context, transfer func() error) error {
 	err := transfer()
 	failed := time.Now()
 	for wait := 150 * time.Millisecond; errors.Is(err, tier.ErrUnreachable) && time.Since(failed) < r.patience(); wait = min(2*wait, 3*time.Second) {
-		select {
-		case <-ctx.Done():
+		if sleep.For(ctx, wait) != nil {
 			return err
-		case <-time.After(wait):
 		}
 		err = transfer()
 	}

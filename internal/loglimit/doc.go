@@ -5,4 +5,6 @@
 // minute the last line is written too, and its attribute left_out counts the lines that are missing.
 //
 // Debug lines have no limit.
+//
+// A step that is retried for hours stays below that limit, and would still fill the log. Such a step asks Repeats before it logs.
 package loglimit

@@ -17,6 +17,7 @@ import (
 	"github.com/rondokv/rondo/internal/migrate/endpoint"
 	"github.com/rondokv/rondo/internal/migrate/follow"
 	"github.com/rondokv/rondo/internal/migrate/replica"
+	"github.com/rondokv/rondo/internal/sleep"
 )
 
 const (
@@ -137,10 +138,8 @@ func every(ctx context.Context, pause time.Duration, step func() (done bool, err
 		if done, err := step(); done || err != nil {
 			return err
 		}
-		select {
-		case <-ctx.Done():
-			return ctx.Err()
-		case <-time.After(pause):
+		if err := sleep.For(ctx, pause); err != nil {
+			return err
 		}
 	}
 }

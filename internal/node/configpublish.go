@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/rondokv/rondo/cluster/catalog"
+	"github.com/rondokv/rondo/internal/sleep"
 )
 
 // publishRetry is the pause between attempts to apply an edited configuration.
@@ -75,12 +76,10 @@ func (p *editPublisher) start(ctx context.Context, s *settings) {
 	ctx, p.cancel = context.WithCancel(context.WithoutCancel(ctx))
 	p.running.Go(func() {
 		for err != nil {
-			select {
-			case <-ctx.Done():
+			if sleep.For(ctx, publishRetry) != nil {
 				return
-			case <-time.After(publishRetry):
-				err = s.publishEdits()
 			}
+			err = s.publishEdits()
 		}
 	})
 }

@@ -8,6 +8,7 @@ import (
 
 	"github.com/rondokv/rondo/cluster/member"
 	"github.com/rondokv/rondo/conf"
+	"github.com/rondokv/rondo/internal/sleep"
 )
 
 const (
@@ -37,10 +38,7 @@ func Run(ctx context.Context, cfg conf.Config, o Options, ready func(*Node)) err
 			restored = time.Now()
 		case errors.Is(err, member.ErrServes) && time.Since(restored) < switchPatience:
 			o.Log.Warn("a node has not switched to the restored data yet: starting again")
-			select {
-			case <-ctx.Done():
-			case <-time.After(switchRetry):
-			}
+			_ = sleep.For(ctx, switchRetry)
 		default:
 			return err
 		}

@@ -108,7 +108,7 @@ func (d Directory) Put(ctx context.Context, key string, size int64, r io.Reader)
 			_ = root.Remove(tmp) // or the next Sweep does
 			return err
 		}
-		return syncDir(root, path.Dir(key))
+		return statefile.SyncDirIn(root.Open, path.Dir(key))
 	})
 }
 
@@ -123,15 +123,7 @@ func makeDirs(root *os.Root, dir string) error {
 	if err := root.Mkdir(dir, 0o700); err != nil && !errors.Is(err, fs.ErrExist) {
 		return err
 	}
-	return syncDir(root, path.Dir(dir))
-}
-
-func syncDir(root *os.Root, dir string) error {
-	f, err := root.Open(dir)
-	if err != nil {
-		return err
-	}
-	return errors.Join(f.Sync(), f.Close())
+	return statefile.SyncDirIn(root.Open, path.Dir(dir))
 }
 
 // Get implements Store.
@@ -190,7 +182,7 @@ func (d Directory) Remove(ctx context.Context, key string) error {
 		dir := path.Dir(key)
 		if err == nil && path.Dir(dir) == d.Records {
 			// A record must not come back after a power cut, when its files are gone.
-			err = syncDir(root, dir)
+			err = statefile.SyncDirIn(root.Open, dir)
 			_ = root.Remove(dir) // it fails until the directory is empty
 		}
 		if errors.Is(err, fs.ErrNotExist) {

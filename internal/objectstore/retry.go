@@ -4,6 +4,8 @@ import (
 	"context"
 	"errors"
 	"time"
+
+	"github.com/rondokv/rondo/internal/sleep"
 )
 
 // TransientError is a failure that may pass, such as a lost connection.
@@ -22,7 +24,7 @@ func RetryFor(ctx context.Context, limit time.Duration, op func() error) error {
 	err := op()
 	first := time.Now()
 	for wait := 100 * time.Millisecond; IsTransient(err) && time.Since(first) < limit; wait = min(2*wait, 3*time.Second) {
-		if ended := Sleep(ctx, wait); ended != nil {
+		if sleep.For(ctx, wait) != nil {
 			break
 		}
 		next := op()
@@ -36,15 +38,3 @@ func RetryFor(ctx context.Context, limit time.Duration, op func() error) error {
 
 // IsTransient reports whether err is a TransientError.
 func IsTransient(err error) bool { return errors.As(err, new(TransientError)) }
-
-// Sleep waits for d, or returns the error of ctx.
-func Sleep(ctx context.Context, d time.Duration) error {
-	t := time.NewTimer(d)
-	defer t.Stop()
-	select {
-	case <-ctx.Done():
-		return ctx.Err()
-	case <-t.C:
-		return nil
-	}
-}

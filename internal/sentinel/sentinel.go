@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/rondokv/rondo/internal/sentinel/choice"
+	"github.com/rondokv/rondo/internal/sleep"
 	"github.com/rondokv/rondo/resp"
 	"github.com/rondokv/rondo/server"
 	"github.com/rondokv/rondo/server/conn"
@@ -131,10 +132,7 @@ func (s *Sentinel) update() {
 func (s *Sentinel) Stop(ctx context.Context) {
 	s.stopping.Store(true)
 	if s.o.Directory.hasClientsToMove() {
-		select {
-		case <-ctx.Done():
-		case <-time.After(moveNotice + 3*updateEvery):
-		}
+		_ = sleep.For(ctx, moveNotice+3*updateEvery)
 	}
 	s.conns.Stop()
 	_ = s.o.Listener.Close() // the accept loop reports errors that matter

@@ -26,8 +26,14 @@ func Replace(path string, contents []byte) error {
 }
 
 // SyncDir makes the names in a directory durable.
-func SyncDir(dir string) error {
-	d, err := os.Open(dir)
+func SyncDir(dir string) error { return SyncDirIn(os.Open, dir) }
+
+// SyncDirIn is SyncDir in another file system, such as an os.Root or Pebble's. open opens a directory there.
+func SyncDirIn[D interface {
+	Sync() error
+	Close() error
+}](open func(string) (D, error), dir string) error {
+	d, err := open(dir)
 	if err != nil {
 		return err
 	}

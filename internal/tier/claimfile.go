@@ -8,6 +8,8 @@ import (
 	"slices"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
+
+	"github.com/rondokv/rondo/internal/statefile"
 )
 
 // claimFile is the local half of a claim. It is durable before the owner record is written, so only a stale copy is behind the record.
@@ -52,7 +54,7 @@ func (f claimFile) write(site Site) error {
 	if err != nil {
 		return err
 	}
-	return syncDir(site.FS, site.FS.PathDir(name))
+	return statefile.SyncDirIn(site.FS.OpenDir, site.FS.PathDir(name))
 }
 
 // newClaimFile makes the tier's directory and the anchor, and returns a claim for a new store id.
@@ -66,7 +68,7 @@ func newClaimFile(site Site) (claimFile, error) {
 		return claimFile{}, err
 	}
 	info, err := anchor.Stat()
-	err = errors.Join(err, anchor.Close(), syncDir(site.FS, site.Dir))
+	err = errors.Join(err, anchor.Close(), statefile.SyncDirIn(site.FS.OpenDir, site.Dir))
 	if err != nil {
 		return claimFile{}, err
 	}

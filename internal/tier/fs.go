@@ -8,6 +8,8 @@ import (
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 	"github.com/zeebo/xxh3"
+
+	"github.com/rondokv/rondo/internal/statefile"
 )
 
 // tableFS shows stubs as whole tables, and knows which objects the store and the open files use.
@@ -134,7 +136,7 @@ func (fs *tableFS) replace(name string, stub Stub) error {
 	for _, f := range open {
 		f.reopen()
 	}
-	return syncDir(fs.FS, fs.PathDir(name))
+	return statefile.SyncDirIn(fs.FS.OpenDir, fs.PathDir(name))
 }
 
 // note records what a name stands for, and returns its open files.

@@ -91,11 +91,3 @@ func writeDraft(fs vfs.FS, name string, content io.Reader) error {
 	}
 	return err
 }
-
-func syncDir(fs vfs.FS, dir string) error {
-	d, err := fs.OpenDir(dir)
-	if err != nil {
-		return err
-	}
-	return errors.Join(d.Sync(), d.Close())
-}

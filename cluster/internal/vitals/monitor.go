@@ -12,6 +12,7 @@ import (
 	"github.com/rondokv/rondo/cluster/internal/view"
 	"github.com/rondokv/rondo/engine/object"
 	"github.com/rondokv/rondo/internal/sickness"
+	"github.com/rondokv/rondo/internal/sleep"
 )
 
 // Options connect a Monitor to its node. Only Lacks may block.
@@ -63,7 +64,7 @@ func (m *Monitor) Run(ctx context.Context) {
 		var s sickness.Sample
 		if m.o.View.Alone() || !m.o.View.Upgraded() { // an older member would go on using a sick node as the primary
 			m.detector = sickness.Detector{}
-			sleep(ctx, sickness.Interval)
+			_ = sleep.For(ctx, sickness.Interval)
 		} else {
 			s = m.sample(ctx)
 			m.detector.Step(s)
@@ -78,7 +79,7 @@ func (m *Monitor) Run(ctx context.Context) {
 func (m *Monitor) sample(ctx context.Context) (s sickness.Sample) {
 	var late, queued, naps time.Duration
 	for end := time.Now().Add(sickness.Interval - meanNap/2); naps == 0 || time.Now().Before(end) && ctx.Err() == nil; naps++ {
-		late += sleep(ctx, meanNap/2+rand.N(meanNap))
+		late += nap(ctx, meanNap/2+rand.N(meanNap))
 		queued += yield()
 		s.Busy = s.Busy || m.o.Busy()
 	}
@@ -112,13 +113,11 @@ func yield() time.Duration {
 	return time.Since(began)
 }
 
-// sleep returns how much longer than d it has taken.
-func sleep(ctx context.Context, d time.Duration) (late time.Duration) {
+// nap returns how much longer than d it has taken.
+func nap(ctx context.Context, d time.Duration) (late time.Duration) {
 	due := time.Now().Add(d)
-	select {
-	case <-ctx.Done():
+	if sleep.For(ctx, d) != nil {
 		return 0
-	case <-time.After(d):
-		return time.Since(due)
 	}
+	return time.Since(due)
 }

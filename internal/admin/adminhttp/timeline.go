@@ -10,6 +10,7 @@ import (
 	"github.com/rondokv/rondo/cluster/member"
 	"github.com/rondokv/rondo/engine"
 	"github.com/rondokv/rondo/internal/admin/adminapi"
+	"github.com/rondokv/rondo/internal/sleep"
 	"github.com/rondokv/rondo/server/stats"
 )
 
@@ -68,10 +69,8 @@ func (r *recorder) start(sample func() adminapi.NodeStats) {
 		for {
 			// The second keeps a timer that fires early by the wall clock from recording a step twice.
 			next := time.Now().Add(pointEvery + time.Second).Truncate(pointEvery)
-			select {
-			case <-ctx.Done():
+			if sleep.For(ctx, time.Until(next)) != nil {
 				return
-			case <-time.After(time.Until(next)):
 			}
 			now := sample()
 			if !now.Starting {

@@ -11,6 +11,8 @@ import (
 	"time"
 
 	"github.com/google/pprof/profile"
+
+	"github.com/rondokv/rondo/internal/sleep"
 )
 
 // Sampling of waits: one contention of a mutex in mutexFraction, and one blocking for every blockRateNanos spent blocked.
@@ -73,7 +75,7 @@ func (c counted) serveGrowth(r *http.Request, p *pprof.Profile, span time.Durati
 	if err != nil {
 		return failure(err)
 	}
-	wait(r, span)
+	_ = sleep.For(r.Context(), span) // a client that closes its side of the connection ends the profile early
 	after, err := snapshot(p)
 	if err != nil {
 		return failure(err)

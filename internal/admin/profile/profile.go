@@ -13,6 +13,8 @@ import (
 	"strconv"
 	"strings"
 	"time"
+
+	"github.com/rondokv/rondo/internal/sleep"
 )
 
 // maxSymbolRequest limits the list of addresses in one request.
@@ -87,7 +89,7 @@ func recording(start func(io.Writer) error, stop func(), usual time.Duration) pa
 		if err := start(&out); err != nil {
 			return failure(err)
 		}
-		wait(r, span)
+		_ = sleep.For(r.Context(), span) // a client that closes its side of the connection ends the profile early
 		stop()
 		return http.StatusOK, out.Bytes()
 	}
@@ -96,12 +98,4 @@ func recording(start func(io.Writer) error, stop func(), usual time.Duration) pa
 func requestedSpan(r *http.Request) (time.Duration, bool) {
 	span, err := time.ParseDuration(r.FormValue("seconds") + "s")
 	return span, err == nil && span > 0
-}
-
-// wait returns early if the client closes its side of the connection.
-func wait(r *http.Request, span time.Duration) {
-	select {
-	case <-time.After(span):
-	case <-r.Context().Done():
-	}
 }

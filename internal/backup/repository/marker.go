@@ -7,7 +7,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/rondokv/rondo/internal/objectstore"
+	"github.com/rondokv/rondo/internal/sleep"
 )
 
 const (
@@ -37,7 +37,7 @@ func (r *Repository) mark(ctx context.Context, key string) (*marker, error) {
 	}
 	ctx, m.stop = context.WithCancel(ctx)
 	m.done.Go(func() {
-		for objectstore.Sleep(ctx, beat) == nil {
+		for sleep.For(ctx, beat) == nil {
 			_ = m.renew(ctx)
 		}
 	})
@@ -92,7 +92,7 @@ func (r *Repository) awaitPrunes(ctx context.Context) error {
 	waiting, err := r.prunes(ctx)
 	changed := time.Now()
 	for err == nil && len(waiting) > 0 {
-		if err := objectstore.Sleep(ctx, 250*time.Millisecond); err != nil {
+		if err := sleep.For(ctx, 250*time.Millisecond); err != nil {
 			return err
 		}
 		asked := time.Now()

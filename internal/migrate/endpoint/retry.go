@@ -12,6 +12,8 @@ import (
 	"time"
 
 	"github.com/redis/go-redis/v9"
+
+	"github.com/rondokv/rondo/internal/sleep"
 )
 
 // patience is how long Retry waits for a server to come back.
@@ -72,10 +74,8 @@ func Retry(ctx context.Context, work func() error) error {
 		} else if time.Since(since) > patience {
 			return fmt.Errorf("still failing after %v: %w", patience, err)
 		}
-		select {
-		case <-ctx.Done():
-			return ctx.Err()
-		case <-time.After(pause):
+		if err := sleep.For(ctx, pause); err != nil {
+			return err
 		}
 	}
 }

@@ -5,6 +5,8 @@ import (
 	"errors"
 	"fmt"
 	"time"
+
+	"github.com/rondokv/rondo/internal/sleep"
 )
 
 // ErrCutOff means that a server is a replica that gets no changes from its master. It still serves its old data, also to its own replicas.
@@ -43,10 +45,8 @@ func (s *Server) AwaitMaster(ctx context.Context, waiting func()) error {
 				return shard.cutOff()
 			}
 			waiting()
-			select {
-			case <-ctx.Done():
-				return ctx.Err()
-			case <-time.After(100 * time.Millisecond):
+			if err := sleep.For(ctx, 100*time.Millisecond); err != nil {
+				return err
 			}
 		}
 	}

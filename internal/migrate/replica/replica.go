@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/rondokv/rondo/internal/migrate/endpoint"
+	"github.com/rondokv/rondo/internal/sleep"
 	"github.com/rondokv/rondo/internal/statefile"
 )
 
@@ -150,10 +151,7 @@ func (r *Replica) Receive(ctx context.Context, applied func() int64) error {
 			}
 			trouble := err
 			r.Trouble.Store(&trouble)
-			select {
-			case <-ctx.Done():
-			case <-time.After(pause):
-			}
+			_ = sleep.For(ctx, pause)
 			err = r.Reconnect(ctx)
 		}
 		r.Trouble.Store(nil)
