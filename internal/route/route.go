@@ -6,8 +6,10 @@ import "github.com/rondokv/rondo/cluster/quorum"
 type Path uint8
 
 const (
+	// Unchosen is the path of an operation for which Choose has yet to be called.
+	Unchosen Path = iota
 	// Local runs under the lock of one partition of a standalone node.
-	Local Path = iota
+	Local
 	// Joint runs under the locks of several partitions of a standalone node.
 	Joint
 	// Quorum reads or writes as many replicas as the level needs.
@@ -16,13 +18,15 @@ const (
 	Register
 	// TwoPhase runs as a transaction over the registers of several slots, with two-phase commit.
 	TwoPhase
+	// AtHome is TwoPhase in a batch, which the leader of one of the slots coordinates. Only Path.After returns it.
+	AtHome
 	// BySlot splits the operation. Each part has its own path, and the whole is not atomic.
 	BySlot
 )
 
 // String returns the name of the path.
 func (p Path) String() string {
-	return [...]string{"local", "joint", "quorum", "register", "two-phase commit", "slot by slot"}[p]
+	return [...]string{"unchosen", "local", "joint", "quorum", "register", "two-phase commit", "at home", "slot by slot"}[p]
 }
 
 // Split says when a cluster splits an operation on several slots.
@@ -53,6 +57,11 @@ type Operation struct {
 	Pops bool
 	// OneSlotDB marks an operation in a one-slot database. Its applications expect a single Redis, so every write must run exactly once.
 	OneSlotDB bool
+	// InTransaction marks an operation that belongs to a transaction at any level: a step of two-phase commit, a request to a home, the
+	// repeat of a transaction, or an operation that a peer has forwarded to the register.
+	InTransaction bool
+	// Flush marks FLUSHDB or FLUSHALL on one partition. An entry of the register has no place for a flush.
+	Flush bool
 }
 
 // Cluster has the facts of a cluster that decide the path of an operation.
@@ -66,12 +75,13 @@ type Cluster struct {
 	NoTwoPhase bool
 }
 
-// Route is how an operation runs.
+// Route is how an operation runs. It travels with the operation, in dynamo.Request.Route.
 type Route struct {
 	Path Path
-	// Atomic is the value for dynamo.Request.Atomic. It does not depend on the level: the partition checks for a majority again, since
-	// its number of replicas may be changing.
+	// Atomic is the value for dynamo.Request.Atomic. It says that the operation needs the register if its level is a majority.
 	Atomic bool
+	// replicas is Cluster.Replicas if the path is Quorum or Register.
+	replicas uint8
 }
 
 // Choose returns the route of an operation.
@@ -86,11 +96,20 @@ func Choose(op Operation, c Cluster) Route {
 	case op.SeveralSlots:
 		return Route{Path: TwoPhase}
 	}
-	atomic := op.Write && (op.Compound || op.Unrepeatable || op.OneSlotDB) && (op.Pops || !c.PlainTransactions)
-	if op.linear() || atomic && op.majority(c) {
-		return Route{Path: Register, Atomic: atomic}
+	r := Route{Path: Quorum, replicas: uint8(c.Replicas)}
+	r.Atomic = op.Write && (op.Compound || op.Unrepeatable || op.OneSlotDB) && (op.Pops || !c.PlainTransactions)
+	if !op.Flush && (op.InTransaction || op.linear() || r.Atomic && op.majority(c)) {
+		r.Path = Register
 	}
-	return Route{Path: Quorum, Atomic: atomic}
+	return r
+}
+
+// Fits reports whether the route was chosen for one slot of such a cluster. The number of replicas decides whether ONE or TWO is a majority.
+func (r Route) Fits(c Cluster) bool {
+	if c.Standalone {
+		return r.Path == Local
+	}
+	return (r.Path == Quorum || r.Path == Register) && int(r.replicas) == c.Replicas
 }
 
 func (op Operation) splits(c Cluster) bool {

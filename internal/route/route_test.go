@@ -24,6 +24,8 @@ func TestChoose(t *testing.T) {
 		plain       = paths{Local, Quorum, Quorum, Quorum, Quorum, Register}
 		transaction = paths{Local, Quorum, Register, Register, Quorum, Register}
 		pop         = paths{Local, Quorum, Register, Register, Register, Register}
+		step        = paths{Local, Register, Register, Register, Register, Register}
+		flush       = paths{Local, Quorum, Quorum, Quorum, Quorum, Quorum}
 		indivisible = paths{Joint, TwoPhase, TwoPhase, TwoPhase, TwoPhase, TwoPhase}
 		divisible   = paths{Joint, BySlot, TwoPhase, BySlot, BySlot, TwoPhase}
 		bulk        = paths{Joint, BySlot, BySlot, BySlot, BySlot, TwoPhase}
@@ -42,6 +44,9 @@ func TestChoose(t *testing.T) {
 		{"EVAL_RO or WATCH in one slot", Operation{Compound: true}, plain},
 		{"EVAL or MULTI in one slot", Operation{Write: true, Compound: true}, transaction},
 		{"MSET in one slot", Operation{Write: true, Compound: true, Split: BelowLinear}, transaction},
+		{"a step of two-phase commit", Operation{InTransaction: true}, step},
+		{"FLUSHDB", Operation{Write: true, Flush: true}, flush},
+		{"FLUSHDB that a peer sends to the register", Operation{Write: true, Flush: true, InTransaction: true}, flush},
 		{"WATCH", Operation{SeveralSlots: true}, indivisible},
 		{"EVAL or RENAME", Operation{Write: true, Compound: true, SeveralSlots: true}, indivisible},
 		{"MULTI", Operation{Write: true, Compound: true, SeveralSlots: true, Split: BelowQuorum}, divisible},
@@ -51,9 +56,9 @@ func TestChoose(t *testing.T) {
 	} {
 		for i, c := range columns {
 			row.op.Level.Level = c.level
-			want := Route{row.want[i], !c.cluster.Standalone && (row.want == pop || row.want == transaction && !c.cluster.PlainTransactions)}
-			if got := Choose(row.op, c.cluster); got != want {
-				t.Errorf("%s at %v in %+v: got %+v, want %+v", row.name, c.level, c.cluster, got, want)
+			atomic := !c.cluster.Standalone && (row.want == pop || row.want == transaction && !c.cluster.PlainTransactions)
+			if got := Choose(row.op, c.cluster); got.Path != row.want[i] || got.Atomic != atomic {
+				t.Errorf("%s at %v in %+v: got %+v, want %v and Atomic %v", row.name, c.level, c.cluster, got, row.want[i], atomic)
 			}
 		}
 	}
@@ -76,6 +81,47 @@ func TestRegisterNeedsAMajority(t *testing.T) {
 		got := Choose(Operation{Write: true, Compound: true, Level: c.level}, Cluster{Replicas: c.replicas})
 		if got.Path != c.want {
 			t.Errorf("%v of %d replicas: got %v, want %v", c.level, c.replicas, got.Path, c.want)
+		}
+	}
+}
+
+func TestRouteFitsOnlyItsCluster(t *testing.T) {
+	clusters := []Cluster{{Standalone: true, Replicas: 1}, {Replicas: 1}, {Replicas: 3}}
+	for _, chosenFor := range clusters {
+		for _, op := range []Operation{{}, {InTransaction: true}, {SeveralSlots: true}} {
+			r := Choose(op, chosenFor)
+			for _, c := range clusters {
+				if want := c == chosenFor && !op.SeveralSlots; r.Fits(c) != want {
+					t.Errorf("%+v, chosen for %+v: Fits(%+v) is %v", r, chosenFor, c, !want)
+				}
+			}
+		}
+		if (Route{}).Fits(chosenFor) {
+			t.Errorf("the zero route fits %+v", chosenFor)
+		}
+	}
+}
+
+func TestChangesOfPath(t *testing.T) {
+	changes := map[Reason]map[Path]Path{
+		Locked:         {Quorum: Register},
+		ReplicasDiffer: {Quorum: Register},
+		Unlocked:       {Register: Quorum},
+		NoMajority:     {Register: Quorum},
+		FurtherSlot:    {Local: Joint, Quorum: TwoPhase, Register: TwoPhase},
+		HotKeys:        {TwoPhase: AtHome},
+		Declined:       {AtHome: TwoPhase},
+		RingChanged:    {Local: Unchosen, Quorum: Unchosen, Joint: TwoPhase, TwoPhase: Joint},
+	}
+	for why := range RingChanged + 1 {
+		for from := range BySlot + 1 {
+			want, changed := changes[why][from]
+			if !changed {
+				want = from
+			}
+			if got := from.After(why); got != want {
+				t.Errorf("%v after reason %d: got %v, want %v", from, why, got, want)
+			}
 		}
 	}
 }
