@@ -5,8 +5,125 @@ run:
   build-tags: [blackbox]
 linters:
   default: none
-  enable: [errcheck, govet, staticcheck, unused, ineffassign, errorlint, revive, unconvert, nolintlint]
+  enable: [depguard, errcheck, govet, staticcheck, unused, ineffassign, errorlint, revive, unconvert, nolintlint]
   settings:
+    # The layers of docs/architecture.md, and the places of the main libraries. A pkg is a prefix, unless it ends in $.
+    # Tests may import any package of this module. `make golangci` applies these rules to old lines too.
+    depguard:
+      rules:
+        layers:
+          list-mode: lax
+          files:
+            - "${base-path}/{conf,resp,engine,cluster,server}/**"
+            - "!$test"
+          allow: [github.com/rondokv/rondo/internal/admin/profile]
+          deny:
+            - {pkg: github.com/rondokv/rondo/bench, desc: it is built on top of the layers}
+            - {pkg: github.com/rondokv/rondo/cmd, desc: it is built on top of the layers}
+            - {pkg: github.com/rondokv/rondo/embedded, desc: it is built on top of the layers}
+            - {pkg: github.com/rondokv/rondo/internal/admin, desc: it is built on top of the layers}
+            - {pkg: github.com/rondokv/rondo/internal/backup, desc: it is built on top of the layers}
+            - {pkg: github.com/rondokv/rondo/internal/dev, desc: it is built on top of the layers}
+            - {pkg: github.com/rondokv/rondo/internal/inprocess, desc: it is built on top of the layers}
+            - {pkg: github.com/rondokv/rondo/internal/migrate, desc: it is built on top of the layers}
+            - {pkg: github.com/rondokv/rondo/internal/node, desc: it is built on top of the layers}
+            - {pkg: github.com/rondokv/rondo/internal/objectstore, desc: it is built on top of the layers}
+            - {pkg: github.com/rondokv/rondo/internal/sentinel, desc: it is built on top of the layers}
+            - {pkg: github.com/rondokv/rondo/internal/tool, desc: it is built on top of the layers}
+        below-server:
+          list-mode: lax
+          files:
+            - "${base-path}/{conf,resp,engine,cluster}/**"
+            - "!$test"
+          deny:
+            - {pkg: github.com/rondokv/rondo/server, desc: the server is the top layer}
+        below-cluster:
+          list-mode: lax
+          files:
+            - "${base-path}/{conf,resp,engine}/**"
+            - "!$test"
+          allow: [github.com/rondokv/rondo/cluster/codec]
+          deny:
+            - {pkg: github.com/rondokv/rondo/cluster, desc: the cluster is a higher layer}
+        below-protocol:
+          list-mode: lax
+          files:
+            - "${base-path}/{engine,cluster}/**"
+            - "!$test"
+          deny:
+            - {pkg: github.com/rondokv/rondo/resp, desc: only the server speaks the Redis protocol}
+        assembly:
+          list-mode: lax
+          files:
+            - "${base-path}/{resp,engine,cluster,server}/**"
+            - "!$test"
+          deny:
+            - {pkg: github.com/rondokv/rondo/conf, desc: settings arrive as options from internal/node}
+            - {pkg: github.com/rondokv/rondo/engine$, desc: the disk is behind the interface cluster.Store}
+        product:
+          list-mode: lax
+          files:
+            - "$all"
+            - "!$test"
+            - "!${base-path}/{cluster/sim,engine/enginetest,internal/test,internal/tool}/**"
+          deny:
+            - {pkg: github.com/rondokv/rondo/cluster/sim, desc: it is for tests only}
+            - {pkg: github.com/rondokv/rondo/engine/enginetest, desc: it is for tests only}
+            - {pkg: github.com/rondokv/rondo/engine/memstore, desc: it is for tests only}
+            - {pkg: github.com/rondokv/rondo/internal/test/, desc: it is for tests only}
+            - {pkg: github.com/anishathalye/porcupine, desc: it is for tests only}
+            - {pkg: github.com/gomodule/redigo, desc: it is for tests only}
+            - {pkg: github.com/redis/rueidis, desc: it is for tests only}
+            - {pkg: pgregory.net/rapid, desc: it is for tests only}
+        pebble:
+          list-mode: lax
+          files:
+            - "$all"
+            - "!${base-path}/{engine,internal/backup,internal/migrate/ledger,internal/test,internal/tier}/**"
+          deny:
+            - {pkg: github.com/cockroachdb/pebble, desc: use package engine}
+        memberlist:
+          list-mode: lax
+          files:
+            - "$all"
+            - "!${base-path}/cluster/gossip/**"
+          deny:
+            - {pkg: github.com/hashicorp/memberlist, desc: use package cluster/gossip}
+        redcon:
+          list-mode: lax
+          files:
+            - "$all"
+            - "!${base-path}/server/conn/**"
+          deny:
+            - {pkg: github.com/tidwall/redcon, desc: use packages server/conn and resp}
+        viper:
+          list-mode: lax
+          files:
+            - "$all"
+            - "!${base-path}/conf/**"
+          deny:
+            - {pkg: github.com/spf13/viper, desc: use package conf}
+        cobra:
+          list-mode: lax
+          files:
+            - "$all"
+            - "!${base-path}/cmd/**"
+          deny:
+            - {pkg: github.com/spf13/cobra, desc: the command line is in cmd/rondo}
+        minio:
+          list-mode: lax
+          files:
+            - "$all"
+            - "!${base-path}/internal/{backup/repository,objectstore,test}/**"
+          deny:
+            - {pkg: github.com/minio/minio-go, desc: use package internal/objectstore}
+        go-redis:
+          list-mode: lax
+          files:
+            - "$all"
+            - "!${base-path}/{bench,embedded,internal/migrate,internal/test}/**"
+          deny:
+            - {pkg: github.com/redis/go-redis, desc: a node is no Redis client}
     revive:
       rules:
         - name: exported

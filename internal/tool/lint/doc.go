@@ -1,12 +1,10 @@
-// Package lint keeps the rules of the house that a compiler does not: which
-// package may import which, what a pure package never does, no hidden global
-// state, files and types of readable size, no calls hidden in if headers, links
-// that lead somewhere, and few files that know of a feature outside its own.
+// Package lint checks the house rules that no common linter knows: pure
+// packages stay pure, there is no hidden global state, each package has a
+// comment, and links lead somewhere. The rules on imports are in .golangci.yml.
 //
-// The checks are data-driven: Rules says what holds for a tree, Rondo() is
-// ours, and the package's own test runs them twice, on this repository, which
-// must have no finding, and on testdata/broken, where every rule is broken
-// and must be found.
+// Rules says what holds for a tree, and Rondo returns ours. The package's test
+// runs the checks twice: on this repository, which must have no finding, and on
+// testdata/broken, where every rule is broken and must be found.
 //
 // A finding that is right as it is can be excused in the code, with a reason:
 //

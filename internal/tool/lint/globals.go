@@ -27,7 +27,7 @@ func (w *world) globals(p *typedPackage, f *ast.File) {
 				if at, changed := w.written[objectKey(obj)]; changed {
 					where := w.fset.Position(at)
 					w.add(name.Pos(), "global", "%s is changed at %s:%d: no mutable package variables; pass it, or excuse it with //lint:global <reason>",
-						name.Name, w.rel(where.Filename), where.Line)
+						name.Name, where.Filename, where.Line)
 				} else if isState(obj.Type()) {
 					w.add(name.Pos(), "global", "%s of type %s is state: no mutable package variables; pass it, or excuse it with //lint:global <reason>", name.Name, obj.Type())
 				}

@@ -7,17 +7,17 @@ import (
 	"fmt"
 	"go/ast"
 	"go/importer"
-	"go/parser"
 	"go/types"
 	"io"
 	"os"
 	"os/exec"
-	"path/filepath"
+	"path"
+	"strings"
 )
 
 // typedPackage is one product package with its types.
 type typedPackage struct {
-	path  string
+	pure  bool
 	files []*ast.File
 	info  *types.Info
 }
@@ -25,18 +25,17 @@ type typedPackage struct {
 // listed is what `go list` says of one package.
 type listed struct {
 	ImportPath string
-	Dir        string
 	Export     string // file with the compiled package's types
 	GoFiles    []string
 	DepOnly    bool
 	Error      *struct{ Err string }
 }
 
-// load type-checks the packages of the module at w.root. Those that they
+// load type-checks the packages of the module at root. Those that they
 // import are read as the compiler left them. A package that does not build is
 // a finding.
-func (w *world) load() ([]*typedPackage, error) {
-	all, err := goList(w.root)
+func (w *world) load(root string, r Rules) ([]*typedPackage, error) {
+	all, err := goList(root)
 	if err != nil {
 		return nil, err
 	}
@@ -55,12 +54,19 @@ func (w *world) load() ([]*typedPackage, error) {
 		if l.DepOnly {
 			continue
 		}
-		p, err := w.check(l, imports)
+		dir := strings.TrimPrefix(l.ImportPath, r.Module+"/")
+		p := newTypedPackage(r.isPure(dir))
+		for _, name := range l.GoFiles {
+			if f := w.parsed[path.Join(dir, name)]; f != nil {
+				p.files = append(p.files, f)
+			}
+		}
+		_, err := (&types.Config{Importer: imports}).Check(l.ImportPath, w.fset, p.files, p.info)
 		if err == nil && l.Error != nil {
 			err = errors.New(l.Error.Err)
 		}
 		if err != nil {
-			w.found = append(w.found, Finding{File: w.rel(l.Dir), Rule: "build", Text: err.Error()})
+			w.found = append(w.found, Finding{File: dir, Rule: "build", Text: err.Error()})
 			continue
 		}
 		loaded = append(loaded, p)
@@ -68,25 +74,16 @@ func (w *world) load() ([]*typedPackage, error) {
 	return loaded, nil
 }
 
-func (w *world) check(l listed, imports types.Importer) (*typedPackage, error) {
-	p := &typedPackage{path: l.ImportPath, info: &types.Info{
-		Types: map[ast.Expr]types.TypeAndValue{}, Defs: map[*ast.Ident]types.Object{}, Uses: map[*ast.Ident]types.Object{},
-		Selections: map[*ast.SelectorExpr]*types.Selection{},
-	}}
-	for _, name := range l.GoFiles {
-		f, err := parser.ParseFile(w.fset, filepath.Join(l.Dir, name), nil, parser.ParseComments|parser.SkipObjectResolution)
-		if err != nil {
-			return nil, err
-		}
-		p.files = append(p.files, f)
+func newTypedPackage(pure bool) *typedPackage {
+	info := &types.Info{Defs: map[*ast.Ident]types.Object{}, Uses: map[*ast.Ident]types.Object{}, Selections: map[*ast.SelectorExpr]*types.Selection{}}
+	if pure { // the types of expressions are costly to record, and only mapOrder needs them
+		info.Types = map[ast.Expr]types.TypeAndValue{}
 	}
-	config := types.Config{Importer: imports}
-	_, err := config.Check(l.ImportPath, w.fset, p.files, p.info)
-	return p, err
+	return &typedPackage{pure: pure, info: info}
 }
 
 func goList(dir string) ([]listed, error) {
-	cmd := exec.Command("go", "list", "-e", "-export", "-deps", "-json=ImportPath,Dir,Export,GoFiles,DepOnly,Error", "./...")
+	cmd := exec.Command("go", "list", "-e", "-export", "-deps", "-json=ImportPath,Export,GoFiles,DepOnly,Error", "./...")
 	cmd.Dir = dir
 	var stderr bytes.Buffer
 	cmd.Stderr = &stderr

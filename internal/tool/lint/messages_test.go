@@ -14,7 +14,7 @@ import (
 // TestTroubleshootingMessages checks that the product still has each message in the first column of docs/troubleshooting.md, and that
 // each table is sorted.
 func TestTroubleshootingMessages(t *testing.T) {
-	page, err := os.ReadFile("../../../docs/troubleshooting.md")
+	page, err := os.ReadFile(repositoryRoot + "/docs/troubleshooting.md")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -84,7 +84,7 @@ func canSay(texts []string, message string) bool {
 // productTexts returns the string literals of the product, and its concatenations with % in place of each variable.
 func productTexts(t *testing.T) (texts []string) {
 	t.Helper()
-	files, err := readTree("../../..")
+	files, err := repositoryFiles()
 	if err != nil {
 		t.Fatal(err)
 	}

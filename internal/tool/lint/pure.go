@@ -22,13 +22,14 @@ func impure(imported string) bool {
 }
 
 // purity finds what makes a package depend on more than its arguments: I/O,
-// clocks, global randomness, goroutines and channels. Maps in iteration need
-// types: see typed.go.
+// clocks, global randomness, goroutines, channels and packages that are not
+// pure. Maps in iteration need types: see typed.go.
 func (r Rules) purity(f source) (found []Finding) {
 	names := map[string]string{} // local name -> import path
 	for _, spec := range f.ast.Imports {
 		imported, _ := strconv.Unquote(spec.Path.Value) // the parser has checked it
-		if impure(imported) {
+		ours, inModule := strings.CutPrefix(imported, r.Module+"/")
+		if impure(imported) || inModule && !r.isPure(ours) && !matchAny(r.Locking, ours) {
 			found = append(found, f.at(spec.Pos(), "pure", "a pure package does not import %s", imported))
 		}
 		name := imported[strings.LastIndexByte(imported, '/')+1:]

@@ -7,16 +7,12 @@ import (
 	"strings"
 )
 
-// houseFile has the ceilings.
-const houseFile = "internal/tool/lint/house.go"
-
-// Finding is one broken rule, or a note.
+// Finding is one broken rule.
 type Finding struct {
 	File string // relative to the root, with slashes
 	Line int    // 0: the whole file
 	Rule string
 	Text string
-	Note bool // the rule holds, and only lists what it has counted
 }
 
 func (f Finding) String() string {
@@ -29,31 +25,22 @@ func (f Finding) String() string {
 // Rules is what holds for one tree. Packages are named by their directory,
 // relative to the root; "x/..." is x and all below it.
 type Rules struct {
-	Module   string
-	Top      []string            // the only names that the root may have, beside hidden ones and those git ignores
-	Imports  map[string][]string // package -> packages of this module that it may import
-	External map[string][]string // prefix of a foreign import path -> packages that may import it
-	Pure     []string
-	Words    []Word
-	MaxLines int // of a file that is neither generated nor a test
-
-	MaxMethods     int            // of a type, including the functions that take it first
-	MethodCeilings map[string]int // "directory.Type" -> the methods of a type that has more
-
-	HeaderCallCeiling int // the if headers of the whole tree that begin with a call statement
-
-	Features []Feature
+	Module  string
+	Top     []string // the only names that the root may have, beside hidden ones and those git ignores
+	Pure    []string
+	Locking []string // pure packages may import these packages, although they use locks
+	Words   []Word
 }
 
 // Word is text that must not appear in any file.
-type Word struct{ Pattern, Why string }
+type Word struct {
+	Text    string // in lower case; it matches any case
+	Pattern string // if set, a line with Text is a finding only if it matches this expression too
+	Why     string
+}
 
-// Check returns what is wrong with the tree at root, in a fixed order.
-func Check(root string, r Rules) ([]Finding, error) {
-	files, err := readTree(root)
-	if err != nil {
-		return nil, err
-	}
+// check returns what is wrong with the files of the tree at root, in a fixed order.
+func (r Rules) check(root string, files []source) ([]Finding, error) {
 	var all []Finding
 	all = append(all, r.topLevel(root)...)
 	for _, f := range files {
@@ -61,8 +48,6 @@ func Check(root string, r Rules) ([]Finding, error) {
 		if !f.isGo() {
 			continue
 		}
-		all = append(all, r.imports(f)...)
-		all = append(all, r.length(f)...)
 		all = append(all, noInit(f)...)
 		if !f.isTest() && r.isPure(f.dir()) {
 			all = append(all, r.purity(f)...)
@@ -70,9 +55,7 @@ func Check(root string, r Rules) ([]Finding, error) {
 	}
 	all = append(all, packageDocs(files)...)
 	all = append(all, links(files)...)
-	all = append(all, r.methods(files)...)
-	all = append(all, r.headerCalls(files)...)
-	typed, err := r.typed(root)
+	typed, err := r.typed(root, files)
 	if err != nil {
 		return nil, err
 	}

@@ -2,6 +2,7 @@ package lint
 
 import (
 	"bytes"
+	"cmp"
 	"path"
 	"regexp"
 	"slices"
@@ -10,11 +11,13 @@ import (
 
 // words finds text that must not be in the repository.
 func (r Rules) words(f source) (found []Finding) {
+	lower := bytes.ToLower(f.text)
 	for _, w := range r.Words {
-		pattern := regexp.MustCompile(w.Pattern)
-		if !pattern.Match(f.text) {
+		// A search for a literal is a hundred times quicker than a regular expression.
+		if !bytes.Contains(lower, []byte(w.Text)) {
 			continue
 		}
+		pattern := regexp.MustCompile(cmp.Or(w.Pattern, "(?i)"+regexp.QuoteMeta(w.Text)))
 		for i, line := range bytes.Split(f.text, []byte("\n")) {
 			if hit := pattern.Find(line); hit != nil {
 				found = append(found, Finding{File: f.name, Line: i + 1, Rule: "words", Text: `"` + strings.TrimSpace(string(hit)) + `" ` + w.Why})
@@ -22,14 +25,6 @@ func (r Rules) words(f source) (found []Finding) {
 		}
 	}
 	return found
-}
-
-// length finds files that are too long to read in one go.
-func (r Rules) length(f source) []Finding {
-	if n := bytes.Count(f.text, []byte("\n")); !f.isTest() && !f.generated() && n > r.MaxLines {
-		return []Finding{f.at(f.ast.FileEnd, "length", "%d lines, at most %d: split it by what it does", n, r.MaxLines)}
-	}
-	return nil
 }
 
 // packageDocs finds packages without a doc.go that says what they are. A

@@ -25,10 +25,9 @@ type source struct {
 	ast  *ast.File
 }
 
-func (f source) isGo() bool      { return f.ast != nil }
-func (f source) isTest() bool    { return strings.HasSuffix(f.name, "_test.go") }
-func (f source) dir() string     { return path.Dir(f.name) }
-func (f source) generated() bool { return f.isGo() && ast.IsGenerated(f.ast) }
+func (f source) isGo() bool   { return f.ast != nil }
+func (f source) isTest() bool { return strings.HasSuffix(f.name, "_test.go") }
+func (f source) dir() string  { return path.Dir(f.name) }
 
 func (f source) at(pos token.Pos, rule, format string, args ...any) Finding {
 	return Finding{File: f.name, Line: f.fset.Position(pos).Line, Rule: rule, Text: fmt.Sprintf(format, args...)}
@@ -76,7 +75,7 @@ func readTree(root string) ([]source, error) {
 		f := source{name: filepath.ToSlash(rel), text: text}
 		if strings.HasSuffix(p, ".go") {
 			f.fset = fset
-			if f.ast, err = parser.ParseFile(fset, p, text, parser.ParseComments|parser.SkipObjectResolution); err != nil {
+			if f.ast, err = parser.ParseFile(fset, f.name, text, parser.ParseComments|parser.SkipObjectResolution); err != nil {
 				return err
 			}
 		}

@@ -5,19 +5,19 @@ import (
 	"go/ast"
 	"go/token"
 	"go/types"
-	"path/filepath"
 	"strings"
 )
 
 // typed runs the rules that need types, over all product packages that build
 // on this system.
-func (r Rules) typed(root string) ([]Finding, error) {
-	root, err := filepath.Abs(root)
-	if err != nil {
-		return nil, err
+func (r Rules) typed(root string, files []source) ([]Finding, error) {
+	w := world{parsed: map[string]*ast.File{}, excused: map[string]string{}, written: map[string]token.Pos{}}
+	for _, f := range files {
+		if f.isGo() {
+			w.fset, w.parsed[f.name] = f.fset, f.ast
+		}
 	}
-	w := world{root: root, fset: token.NewFileSet(), excused: map[string]string{}, written: map[string]token.Pos{}}
-	loaded, err := w.load()
+	loaded, err := w.load(root, r)
 	if err != nil {
 		return nil, err
 	}
@@ -32,24 +32,20 @@ func (r Rules) typed(root string) ([]Finding, error) {
 		}
 	}
 	for _, p := range loaded {
-		pure := r.isPure(strings.TrimPrefix(p.path, r.Module+"/"))
 		for _, f := range p.files {
 			w.globals(p, f)
-			if pure {
+			if p.pure {
 				w.mapOrder(p, f)
 			}
 		}
-	}
-	for _, f := range r.Features {
-		w.found = append(w.found, w.spread(r.Module, f, loaded)...)
 	}
 	return w.found, nil
 }
 
 // world is what the typed rules know of all packages together.
 type world struct {
-	root    string
 	fset    *token.FileSet
+	parsed  map[string]*ast.File // by name
 	excused map[string]string    // "file:line rule" -> reason
 	written map[string]token.Pos // package-level variables that something may change
 	found   []Finding
@@ -62,14 +58,7 @@ func (w *world) add(pos token.Pos, rule, format string, args ...any) {
 			return
 		}
 	}
-	w.found = append(w.found, Finding{File: w.rel(p.Filename), Line: p.Line, Rule: rule, Text: fmt.Sprintf(format, args...)})
-}
-
-func (w *world) rel(file string) string {
-	if rel, err := filepath.Rel(w.root, file); err == nil {
-		return filepath.ToSlash(rel)
-	}
-	return file
+	w.found = append(w.found, Finding{File: p.Filename, Line: p.Line, Rule: rule, Text: fmt.Sprintf(format, args...)})
 }
 
 // readExcuses collects //lint: comments. One without a reason excuses nothing.
@@ -83,7 +72,7 @@ func (w *world) readExcuses(f *ast.File) {
 			rule, reason, _ := strings.Cut(rest, " ")
 			p := w.fset.Position(c.Pos())
 			if reason = strings.TrimSpace(reason); reason == "" {
-				w.found = append(w.found, Finding{File: w.rel(p.Filename), Line: p.Line, Rule: "excuse", Text: "say why: //lint:" + rule + " <reason>"})
+				w.found = append(w.found, Finding{File: p.Filename, Line: p.Line, Rule: "excuse", Text: "say why: //lint:" + rule + " <reason>"})
 				continue
 			}
 			w.excused[fmt.Sprintf("%s:%d %s", p.Filename, p.Line, rule)] = reason

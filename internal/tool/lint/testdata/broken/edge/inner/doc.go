@@ -1,4 +1,4 @@
-// Package inner has no line in the import rules.
+// Package inner is not pure.
 package inner
 
 import "example.com/broken/edge/deep"

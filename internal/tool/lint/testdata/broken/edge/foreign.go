@@ -1,5 +1,0 @@
-//go:build plan9
-
-package edge
-
-import _ "example.org/foreign"

@@ -1,3 +1,0 @@
-package spread
-
-const depth = 1

@@ -1,3 +1,0 @@
-package spread
-
-const command = "qadd"

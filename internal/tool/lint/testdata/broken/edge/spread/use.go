@@ -1,3 +1,0 @@
-package spread
-
-const twice = 2 * depth
