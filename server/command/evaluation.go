@@ -80,6 +80,7 @@ func (x *evaluation) run(op Op, reads *object.ReadSet, tick int, random uint64) 
 	x.within = inputWithin(x.in, stamp, random)
 	x.within.IDTime = x.idTime
 	var pages []object.ElementRef // of the strings that the command has tried to read
+	var tries progress
 	for try := 0; ; try++ {
 		if x.guesses.stalled(try) {
 			return resp.Value{}, errNotInView
@@ -103,6 +104,9 @@ func (x *evaluation) run(op Op, reads *object.ReadSet, tick int, random uint64) 
 		*reads, x.declared = op.Reads(), false
 		if pages != nil {
 			reads.Elements = slices.Concat(pages, reads.Elements)
+		}
+		if tries.stuck(reads) {
+			return errNoProgress.Value(), nil
 		}
 	}
 }
