@@ -12,6 +12,7 @@ type T struct{ Field int }
 func (*T) Method() {}
 type I interface{ M() }
 func F(int) {}
+const Limit, OwnFeatureLevel = 10, 4
 `
 
 // tree is the files of a module, by path.
@@ -48,7 +49,7 @@ func movedWithoutMethod() tree {
 }
 
 func TestCompare(t *testing.T) {
-	released, err := load(added("internal/old/old.go", "package old; func F() {}").write(t, t.TempDir()))
+	released, err := newLoader().load(added("internal/old/old.go", "package old; func F() {}").write(t, t.TempDir()))
 	must(t, err)
 	for name, tt := range map[string]struct {
 		files tree
@@ -65,12 +66,14 @@ func TestCompare(t *testing.T) {
 		"removed field":        {edited("Field", "field"), "m/a: T.Field: removed"},
 		"removed method":       {edited("Method", "method"), "m/a: (*T).Method: removed"},
 		"changed signature":    {edited("F(int)", "F(int64)"), "m/a: F: changed"},
+		"changed constant":     {edited("= 10,", "= 11,"), "m/a: Limit: value changed"},
+		"new feature level":    {edited("10, 4", "10, 5"), ""},
 		"larger interface":     {edited("M() }", "M(); N() }"), "m/a: I.N: added"},
 	} {
 		t.Run(name, func(t *testing.T) {
-			current, err := load(tt.files.write(t, t.TempDir()))
+			current, err := newLoader().load(tt.files.write(t, t.TempDir()))
 			must(t, err)
-			got := compare(released, current, []string{"m/intended"})
+			got := append(compare(released, current), unintended(released, current, []string{"m/intended"})...)
 			if len(got) != min(len(tt.want), 1) || !strings.HasPrefix(strings.Join(got, ""), tt.want) {
 				t.Errorf("problems %q, want %q", got, tt.want)
 			}
@@ -80,15 +83,23 @@ func TestCompare(t *testing.T) {
 
 func TestCheckComparesWithTheHistory(t *testing.T) {
 	dir := tree{"a/a.go": releasedSource}.write(t, t.TempDir())
-	out, err := run(dir, "sh", "-c", "git init -q && git add . && git write-tree")
-	must(t, err)
-	release := strings.TrimSpace(string(out))
-	must(t, check(dir, release))
+	snapshot := func() string {
+		out, err := run(dir, "sh", "-c", "git init -q && git add . && git write-tree")
+		must(t, err)
+		return strings.TrimSpace(string(out))
+	}
+	older := snapshot()
+	added("b/b.go", "package b; func G() {}").write(t, dir)
+	newer := snapshot()
+	must(t, check(dir, older, newer))
 	edited("func F", "func f").write(t, dir)
-	for commit, want := range map[string]string{release: "F: removed", "missing": "git fetch --unshallow"} {
-		err = check(dir, commit)
+	tree{"b/b.go": "package b"}.write(t, dir)
+	for want, commits := range map[string][]string{
+		"F: removed": {older}, "G: removed": {older, newer}, "differ from " + older: {older, newer}, "git fetch --unshallow": {"missing"},
+	} {
+		err := check(dir, commits...)
 		if err == nil || !strings.Contains(err.Error(), want) {
-			t.Errorf("commit %s: %v, want %q", commit, err, want)
+			t.Errorf("commits %s: %v, want %q", commits, err, want)
 		}
 	}
 }

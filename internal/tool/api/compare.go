@@ -7,13 +7,15 @@ import (
 	"golang.org/x/exp/apidiff"
 )
 
-// isNewFormat reports whether a change is a new value of engine.IdentityFormat, which names the store format of each build.
-func isNewFormat(change apidiff.Change) bool {
-	return strings.HasPrefix(change.Message, "IdentityFormat: value changed")
+// isNewVersion reports whether a change is a new value of a constant that describes each build: engine.IdentityFormat names its store
+// format, and wire.OwnFeatureLevel its protocol.
+func isNewVersion(change apidiff.Change) bool {
+	name, _, changed := strings.Cut(change.Message, ": value changed")
+	return changed && (name == "IdentityFormat" || name == "OwnFeatureLevel")
 }
 
-// compare returns the sorted problems of current. intended are the import paths of the public packages that may be new.
-func compare(released, current publicPackages, intended []string) (problems []string) {
+// compare returns the changes that break a program written against released.
+func compare(released, current publicPackages) (problems []string) {
 	for path, old := range released {
 		now := current[path]
 		if now == nil {
@@ -21,16 +23,20 @@ func compare(released, current publicPackages, intended []string) (problems []st
 			continue
 		}
 		for _, change := range apidiff.Changes(old, now).Changes {
-			if !change.Compatible && !isNewFormat(change) {
+			if !change.Compatible && !isNewVersion(change) {
 				problems = append(problems, path+": "+change.Message)
 			}
 		}
 	}
+	return problems
+}
+
+// unintended returns a problem for each new public package whose import path is not among intended.
+func unintended(released, current publicPackages, intended []string) (problems []string) {
 	for path := range current {
 		if released[path] == nil && !slices.Contains(intended, path) {
 			problems = append(problems, path+": new public package: move it under internal/, or list it in internal/tool/api/intended.txt")
 		}
 	}
-	slices.Sort(problems)
 	return problems
 }

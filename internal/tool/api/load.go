@@ -29,14 +29,23 @@ func (l *listed) public() bool {
 	return !l.DepOnly && l.Name != "main" && len(l.GoFiles) > 0 && !slices.Contains(strings.Split(l.ImportPath, "/"), "internal")
 }
 
+// loader reads several versions of a module. It checks the dependencies that they share only once.
+type loader struct {
+	positions *token.FileSet
+	known     map[string]*types.Package // dependencies, by directory
+}
+
+func newLoader() *loader {
+	return &loader{positions: token.NewFileSet(), known: map[string]*types.Package{}}
+}
+
 // load type-checks the declarations of the module in dir. go/packages would compile the module, or check all function bodies.
-func load(dir string) (publicPackages, error) {
+func (ld *loader) load(dir string) (publicPackages, error) {
 	out, err := run(dir, "go", "list", "-deps", "-json=ImportPath,Name,Dir,GoFiles,ImportMap,DepOnly", "./...")
 	if err != nil {
 		return nil, err
 	}
 	public, checked := publicPackages{}, map[string]*types.Package{"unsafe": types.Unsafe}
-	positions := token.NewFileSet()
 	for list := json.NewDecoder(bytes.NewReader(out)); list.More(); { // a package comes after its dependencies
 		var l listed
 		err = list.Decode(&l)
@@ -46,9 +55,17 @@ func load(dir string) (publicPackages, error) {
 		if checked[l.ImportPath] != nil {
 			continue
 		}
-		checked[l.ImportPath], err = l.typeCheck(positions, checked)
+		known := ld.known[l.Dir]
+		if known != nil && !slices.ContainsFunc(known.Imports(), func(p *types.Package) bool { return checked[p.Path()] != p }) {
+			checked[l.ImportPath] = known
+			continue
+		}
+		checked[l.ImportPath], err = l.typeCheck(ld.positions, checked)
 		if err != nil {
 			return nil, err
+		}
+		if l.DepOnly {
+			ld.known[l.Dir] = checked[l.ImportPath]
 		}
 		if l.public() {
 			public[l.ImportPath] = checked[l.ImportPath]

@@ -9,6 +9,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strings"
 )
 
@@ -16,10 +17,10 @@ import (
 var intendedPackages string
 
 func main() {
-	release := flag.String("release", "010f5807", "the commit whose public packages must stay compatible")
+	release := flag.String("release", "010f5807,41b0ddc7", "the commits whose public packages must stay compatible, oldest first, with commas")
 	root := flag.String("root", "../../..", "the root of the repository")
 	flag.Parse()
-	err := check(*root, *release)
+	err := check(*root, strings.Split(*release, ",")...)
 	if err != nil {
 		fmt.Fprintln(os.Stderr, "api:", err)
 		os.Exit(1)
@@ -28,25 +29,33 @@ func main() {
 }
 
 // check returns an error that lists the problems of the working tree at root.
-func check(root, release string) error {
-	released, err := loadCommit(root, release)
+func check(root string, releases ...string) error {
+	ld := newLoader()
+	current, err := ld.load(root)
 	if err != nil {
 		return err
 	}
-	current, err := load(root)
-	if err != nil {
-		return err
+	var all []error
+	for i, release := range releases {
+		released, err := ld.loadCommit(root, release)
+		if err != nil {
+			return err
+		}
+		problems := compare(released, current)
+		if i == len(releases)-1 {
+			problems = append(problems, unintended(released, current, strings.Split(intendedPackages, "\n"))...)
+		}
+		if len(problems) > 0 {
+			slices.Sort(problems)
+			all = append(all, fmt.Errorf("the public packages differ from %s. Keep a replaced name as a deprecated wrapper.\n%s",
+				release, strings.Join(problems, "\n")))
+		}
 	}
-	problems := compare(released, current, strings.Split(intendedPackages, "\n"))
-	if len(problems) > 0 {
-		return fmt.Errorf("the public packages differ from %s. Keep a replaced name as a deprecated wrapper.\n%s",
-			release, strings.Join(problems, "\n"))
-	}
-	return nil
+	return errors.Join(all...)
 }
 
 // loadCommit is load for a commit of the repository at root.
-func loadCommit(root, commit string) (_ publicPackages, err error) {
+func (ld *loader) loadCommit(root, commit string) (_ publicPackages, err error) {
 	dir, err := os.MkdirTemp("", "rondo-api-")
 	if err != nil {
 		return nil, err
@@ -61,7 +70,7 @@ func loadCommit(root, commit string) (_ publicPackages, err error) {
 	if err != nil {
 		return nil, err
 	}
-	return load(dir)
+	return ld.load(dir)
 }
 
 // run returns the standard output of a program.
