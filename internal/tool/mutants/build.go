@@ -1,13 +1,14 @@
 package main
 
 import (
+	"bytes"
 	"context"
-	"crypto/sha256"
 	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
 	"os"
+	"os/exec"
 	"path/filepath"
 	"slices"
 )
@@ -15,43 +16,32 @@ import (
 // overlay holds the files that a build replaces or adds, by their names in the module.
 type overlay map[string][]byte
 
-// program is a built simulator or test binary.
-type program struct {
-	path string
-	hash string // of the binary
-}
-
 // builder builds programs from one version of the sources, each program once.
 type builder struct {
 	root  string // of the module
 	dir   string // for the overlay and the programs
 	files overlay
-	built map[string]program // by package
-	out   io.Writer          // for progress
+	built map[string]string // paths of the programs, by package
+	out   io.Writer         // for progress
 }
 
-// build runs the go command with the given verb on a package.
-func (b *builder) build(ctx context.Context, pkg string, verb ...string) (program, error) {
+// build runs the go command with the given verb on a package, and returns the path of the program.
+func (b *builder) build(ctx context.Context, pkg string, verb ...string) (string, error) {
 	if p, ok := b.built[pkg]; ok {
 		return p, nil
 	}
 	fmt.Fprintf(b.out, "building %s (%s)\n", pkg, filepath.Base(b.dir))
 	manifest, err := b.writeOverlay()
 	if err != nil {
-		return program{}, fmt.Errorf("write overlay: %w", err)
+		return "", fmt.Errorf("write overlay: %w", err)
 	}
 	path := filepath.Join(b.dir, fmt.Sprint("program", len(b.built)))
-	// With -trimpath, equal sources give equal binaries, which the journal relies on.
-	flags := []string{"-trimpath", "-buildvcs=false", "-ldflags=-s -w", "-overlay", manifest, "-o", path, "./" + pkg}
-	if _, err := output(ctx, b.root, nil, "go", slices.Concat(verb, flags)...); err != nil {
-		return program{}, err
+	flags := []string{"-buildvcs=false", "-ldflags=-s -w", "-overlay", manifest, "-o", path, "./" + pkg}
+	if _, err := goCommand(ctx, b.root, slices.Concat(verb, flags)...); err != nil {
+		return "", err
 	}
-	binary, err := os.ReadFile(path)
-	if err != nil {
-		return program{}, fmt.Errorf("build %s: %w", pkg, err)
-	}
-	b.built[pkg] = program{path: path, hash: fmt.Sprintf("%x", sha256.Sum256(binary))}
-	return b.built[pkg], nil
+	b.built[pkg] = path
+	return path, nil
 }
 
 // writeOverlay stores the overlay in the form that the go command reads, and returns the argument for -overlay.
@@ -74,16 +64,16 @@ func (b *builder) writeOverlay() (string, error) {
 
 // version is the code with one mutant, or with none.
 type version struct {
-	active    string // the value of activeVariable
-	simulator program
-	story     program // zero if the patch names no story
+	active  string // the value of activeVariable
+	program string // the test binary of the mutant's story, or else the simulator
 }
 
-// version builds the programs that the trial of a patch needs.
+// version builds the program that the trial of a patch needs.
 func (b *builder) version(ctx context.Context, simulator string, p *patch) (v version, err error) {
-	v.simulator, err = b.build(ctx, simulator, "build")
-	if err == nil && p.story != nil {
-		v.story, err = b.build(ctx, p.story.pkg, "test", "-c", "-vet=off")
+	if p.story != nil {
+		v.program, err = b.build(ctx, p.story.pkg, "test", "-c", "-vet=off")
+	} else {
+		v.program, err = b.build(ctx, simulator, "build")
 	}
 	return v, err
 }
@@ -99,11 +89,11 @@ type mutant struct {
 // and runs with different choices share the build cache. Nothing is built later, so the sources may change during the trials.
 func buildMutants(ctx context.Context, o options, work string, all, chosen []*patch) ([]mutant, error) {
 	newBuilder := func(name string, files overlay) *builder {
-		return &builder{root: o.root, dir: filepath.Join(work, name), files: files, built: map[string]program{}, out: o.out}
+		return &builder{root: o.root, dir: filepath.Join(work, name), files: files, built: map[string]string{}, out: o.out}
 	}
 	w, broken, separate := newWeaver(), map[*patch]error{}, map[*patch]overlay{}
 	for _, p := range all {
-		changes, err := p.apply(ctx, o.root, filepath.Join(work, "patched"))
+		changes, err := p.apply(o.root)
 		if err == nil && !o.separate {
 			err = w.add(p.name, changes)
 		}
@@ -135,4 +125,24 @@ func overlayOf(changes []change) overlay {
 		files[c.file] = c.after
 	}
 	return files
+}
+
+// goCommand runs the go command in dir, and returns its standard output. The error includes its standard error.
+func goCommand(ctx context.Context, dir string, args ...string) ([]byte, error) {
+	var stderr bytes.Buffer
+	cmd := exec.CommandContext(ctx, "go", args...)
+	cmd.Dir, cmd.Stderr = dir, &stderr
+	out, err := cmd.Output()
+	if err != nil {
+		return nil, fmt.Errorf("go %s: %w: %s", args[0], err, &stderr)
+	}
+	return out, nil
+}
+
+// writeFile writes a file, and creates its directory if necessary.
+func writeFile(name string, text []byte) error {
+	if err := os.MkdirAll(filepath.Dir(name), 0o755); err != nil {
+		return err
+	}
+	return os.WriteFile(name, text, 0o644)
 }

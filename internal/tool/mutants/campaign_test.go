@@ -11,6 +11,7 @@ import (
 )
 
 // The module that the tests mutate. Its simulator notices a wrong sum at seeds 7 and 9, or at any seed with -aim. It logs its seeds.
+// With -plan it skips the seeds that are no multiple of that number.
 const (
 	goMod      = "module example.org/house\n\ngo 1.26\n"
 	coreSource = "package core\n\n// Add adds.\nfunc Add(a, b int) int { return a + b }\n\n// Twice doubles.\nfunc Twice(a int) int { return 2 * a }\n\n// That is all.\n"
@@ -28,7 +29,12 @@ func main() {
 	seed, aim := flag.Int("seed", 1, ""), flag.Bool("aim", false, "")
 	flag.Int("seeds", 1, "")
 	flag.Bool("shrink", true, "")
+	plan := flag.Int("plan", 1, "")
 	flag.Parse()
+	if *seed%*plan != 0 {
+		fmt.Println("0 seeds from", *seed)
+		return
+	}
 	log, _ := os.OpenFile("seeds.log", os.O_WRONLY|os.O_CREATE|os.O_APPEND, 0o644)
 	fmt.Fprint(log, *seed, " ")
 	if (*seed == 7 || *seed == 9 || *aim) && core.Add(1, 2) != 3 {
@@ -70,7 +76,7 @@ func house(t *testing.T, mutations map[string][3]string) options {
 	write(t, filepath.Join(root, "core", "core_test.go"), testSource)
 	write(t, filepath.Join(root, "cmd", "sim", "main.go"), simSource)
 	o := options{
-		root: root, patches: filepath.Join(root, "patches"), manual: filepath.Join(root, "mutants.md"), journal: filepath.Join(root, "journal"),
+		root: root, patches: filepath.Join(root, "patches"),
 		simulator: "cmd/sim", first: 1, seeds: 10, parallel: 2, limit: time.Hour,
 	}
 	for name, m := range mutations {
@@ -80,7 +86,6 @@ func house(t *testing.T, mutations map[string][3]string) options {
 		}
 		write(t, filepath.Join(o.patches, name+patchSuffix), text)
 	}
-	write(t, o.manual, storyHead+"\n"+simulatorHead)
 	return o
 }
 
@@ -144,8 +149,8 @@ func TestSimulatorVerdicts(t *testing.T) {
 		"flag: ERROR: seed 1: exit status 2",
 		"twice: ERROR: seed 2: exit status 3",
 		"build: ERROR", "undefined: a",
-		"moved: ERROR: hunk 1 fits 0 places",
-		"8 mutants: 3 caught by the simulator, 0 only by a story, 0 stale, 1 survived, 4 could not be tried")
+		"moved: ERROR: hunk 1: its lines are not in",
+		"8 mutants: 3 caught, 1 survived, 4 could not be tried, 0 unfinished")
 }
 
 func TestStoryVerdicts(t *testing.T) {
@@ -153,15 +158,15 @@ func TestStoryVerdicts(t *testing.T) {
 	for _, name := range []string{"add", "add-nothing", "ad", "red", "skip"} {
 		mutations[name] = [3]string{"a + b", "a - b", "Story: core TestCore/" + name}
 	}
+	mutations["searched"] = [3]string{"a + b", "a - b"}
 	o := house(t, mutations)
+	o.stories = true
 	expect(t, o, red, "ran []",
 		"add: caught by core TestCore/add",
 		"panic: caught by core TestCore/add",
 		"add-nothing: SURVIVED its story",
 		"ad: ERROR", "skip: ERROR",
 		"red: ERROR: story core TestCore/red fails without the patch")
-	o.only, o.search = []string{"add"}, true
-	expect(t, o, green, "add: caught by I9 fresh at seed 7 and core TestCore/add")
 }
 
 func TestPanicOfASeedIsNoCatch(t *testing.T) {
@@ -172,35 +177,24 @@ func TestBuildErrorNamesThePatch(t *testing.T) {
 	expect(t, house(t, map[string][3]string{"typo": {"2 * a", "2 * c"}}), "error: go build", "typo.patch:1: undefined: c")
 }
 
-func TestStaleSeedIsReplaced(t *testing.T) {
+func TestSearchBeginsAtTheFirstSeed(t *testing.T) {
 	o := house(t, map[string][3]string{"add": {"a + b", "a - b"}})
-	write(t, o.manual, storyHead+"\n"+simulatorHead+"| `add` | add is wrong | I1 acked | 3 | none |\n")
-	o.first, o.record = 8, true
-	expect(t, o, green, "ran [3 8 9 9]")
-	o.first, o.separate = 1, true
-	expect(t, o, green, "ran [9 9]", "building cmd/sim (add.patch)")
+	o.first, o.separate = 8, true
+	expect(t, o, green, "ran [8 9 9]", "building cmd/sim (add.patch)")
 }
 
-func TestResume(t *testing.T) {
-	o := house(t, map[string][3]string{"add": {"a + b", "a - b"}})
-	o.seeds = 2
-	expect(t, o, red, "ran [1 2]")
-	o.seeds = 4
-	expect(t, o, red, "ran [3 4]")
-	write(t, filepath.Join(o.root, "core", "core.go"), strings.Replace(coreSource, "2 * a", "3 * a", 1))
-	expect(t, o, red, "ran [1 2 3 4]")
+func TestSkippedSeedsDoNotCount(t *testing.T) {
+	o := house(t, map[string][3]string{"add": {"a + b", "a - b", "Flags: -plan 3"}, "never": {"a + b", "a - b", "Flags: -plan 999"}})
+	o.seeds = 3
+	expect(t, o, red, "ran [3 6 9 9]", "add: caught", "never: SURVIVED 0 seeds")
 }
 
-func TestQuickForgivesOnlyStaleSeeds(t *testing.T) {
-	mutations := map[string][3]string{"add": {"a + b", "a - b"}}
-	for _, name := range canaries() {
-		mutations[name] = mutations["add"]
-	}
-	o := house(t, mutations)
-	o.quick = true
-	expect(t, o, green, "add: stale seed", "4 caught by the simulator")
-	write(t, filepath.Join(o.root, "cmd", "sim", "main.go"), "package main\n\nfunc main() {}\n")
-	expect(t, o, red, "4 survived")
+func TestOnlyAFullSearchFails(t *testing.T) {
+	o := house(t, map[string][3]string{"commas": {"a + b", "b + a"}})
+	o.total, o.seeds = 100*time.Millisecond, 1e9
+	expect(t, o, green, "1 unfinished")
+	o.total, o.seeds = time.Hour, 2
+	expect(t, o, red, "commas: SURVIVED 2 seeds from 1 on")
 }
 
 func TestCatchNeedsCleanCode(t *testing.T) {
@@ -217,22 +211,14 @@ func TestChoose(t *testing.T) {
 	expect(t, o, `error: no mutant is called "ad"`)
 }
 
-func TestRefresh(t *testing.T) {
-	o := house(t, map[string][3]string{"add": {"a + b", "a - b"}, "gone": {"2 * a", "3 * a"}})
-	moved := strings.Repeat("// A comment.\n", 9) + strings.Replace(coreSource, "2 * a", "a * 2", 1)
-	write(t, filepath.Join(o.root, "core", "core.go"), moved)
-	o.refresh = true
-	expect(t, o, "error: 1 patches have to be mended by hand", "gone: hunk 1 fits 0 places")
-	text, err := os.ReadFile(filepath.Join(o.patches, "add.patch"))
-	if err != nil {
-		t.Fatal(err)
+func TestApplyWritesTheMutant(t *testing.T) {
+	o := house(t, map[string][3]string{"add": {"a + b", "a - b"}})
+	o.only, o.apply = []string{"add"}, true
+	expect(t, o, green, "ran []")
+	text, err := os.ReadFile(filepath.Join(o.root, "core", "core.go"))
+	if err != nil || string(text) != strings.Replace(coreSource, "a + b", "a - b", 1) {
+		t.Errorf("the file is %q (%v)", text, err)
 	}
-	if !strings.HasPrefix(string(text), "# add is wrong\n#\n# Wrong: because\n# Source: a test\n\ndiff --git a/core/core.go b/core/core.go\n--- a/") ||
-		!strings.Contains(string(text), "@@ -11,5 +11,5 @@") || strings.Contains(string(text), "index ") {
-		t.Errorf("it is now\n%s", text)
-	}
-	o.refresh, o.only = false, []string{"add"}
-	expect(t, o, green)
 }
 
 func TestTrialHasALimit(t *testing.T) {

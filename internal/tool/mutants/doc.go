@@ -3,7 +3,7 @@
 //
 // A mutant is a patch under testdata: a mistake that a programmer could make in product code.
 //
-//	patches ── weave ──> overlay ── go build ──> simulator ──────> the recorded seed, then a search
+//	patches ── weave ──> overlay ── go build ──> simulator ──────> a search through fresh seeds
 //	                        └────── go test -c ─> test binaries ──> the story that the patch names
 //
 // A build costs far more than a seed, so the mutants share one build, and an environment variable activates one of them. This
@@ -18,12 +18,14 @@
 //	#
 //	# Wrong: why that is wrong
 //	# Source: the mistake of another system that it follows, or the paper that says so
-//	# Flags: -spans -profile calm
 //	# Story: cluster/dynamo TestStories/span-wound-wait
 //
 //	diff --git a/cluster/dynamo/x.go b/cluster/dynamo/x.go
 //	...
 //
-// Flags and Story are optional. Flags are passed to the simulator. A story is a deterministic Go test, given by its package and its name.
-// A hunk is placed by its lines, not by its numbers: they must occur exactly once.
+// The story is optional. It is a deterministic Go test, given by its package and its name. A patch without a story may have a line
+// such as "# Flags: -spans -profile calm", which is passed to the simulator.
+//
+// A hunk is placed by its lines of code. Line numbers, spacing, empty lines and lines of comment do not matter. The lines must occur
+// exactly once in the hunk's file, or else exactly once in the rest of its package.
 package main

@@ -1,7 +1,7 @@
 package main
 
 import (
-	"os"
+	"slices"
 	"testing"
 )
 
@@ -22,52 +22,33 @@ func here(t *testing.T) (options, []*patch) {
 // TestPatchesFit reports a change that breaks a patch at once, and not at the next full run.
 func TestPatchesFit(t *testing.T) {
 	o, patches := here(t)
-	scratch := t.TempDir()
 	for _, p := range patches {
-		if _, err := p.apply(t.Context(), o.root, scratch); err != nil {
+		if _, err := p.apply(o.root); err != nil {
 			t.Errorf("%s: %v", p.name, err)
 		}
 	}
 }
 
-// TestTableIsOfThesePatches checks that every mutant has a seed or a story, and that the manual lists exactly these mutants.
-func TestTableIsOfThesePatches(t *testing.T) {
+func TestCommonMutantsAreSearched(t *testing.T) {
 	o, patches := here(t)
-	catches, err := readSeeds(o.manual)
-	if err != nil {
-		t.Fatal(err)
-	}
-	for _, p := range patches {
-		if c := catches[p.name]; p.story == nil && (c.seed < 1 || c.seed > defaultSeeds || c.invariant == "") {
-			t.Errorf(`%s has no story and no seed that a search reaches. Run: make mutants ARGS="-record -only %[1]s"`, p.name)
-		}
-	}
-	text, err := os.ReadFile(o.manual)
-	if err != nil {
-		t.Fatal(err)
-	}
-	want, err := fillTables(string(text), patches, catches)
-	if err != nil {
-		t.Fatal(err)
-	}
-	if string(text) != want {
-		t.Error("the tables differ from the patches. Run: make mutants ARGS=-record")
+	o.only = common()
+	chosen, err := o.choose(patches)
+	if err != nil || len(chosen) != 10 || chosen[0].story != nil {
+		t.Errorf("%d common mutants (%v), want ten without a story", len(chosen), err)
 	}
 }
 
-func TestSampleRotates(t *testing.T) {
-	_, patches := here(t)
-	seen := map[*patch]bool{}
-	for commit := range 200 {
-		chosen, err := choose(patches, sample(patches, string(rune(commit))))
-		if err != nil || len(chosen) != sampleMutants+len(canaries()) {
-			t.Fatalf("a sample of %d mutants: %v", len(chosen), err)
+func TestOrderDependsOnTheSeed(t *testing.T) {
+	o, patches := here(t)
+	leaders := map[*patch]bool{}
+	for o.first = range uint64(20) {
+		chosen, err := o.choose(patches)
+		if err != nil || len(chosen) != len(patches) {
+			t.Fatalf("%d of %d mutants: %v", len(chosen), len(patches), err)
 		}
-		for _, p := range chosen {
-			seen[p] = true
-		}
+		leaders[chosen[slices.IndexFunc(chosen, func(p *patch) bool { return p.story == nil })]] = true
 	}
-	if len(seen) != len(patches) {
-		t.Errorf("200 commits try %d of %d mutants", len(seen), len(patches))
+	if len(leaders) < 10 {
+		t.Errorf("20 runs begin their search with only %d different mutants", len(leaders))
 	}
 }

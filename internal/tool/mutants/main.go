@@ -1,12 +1,14 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"flag"
 	"fmt"
 	"io"
 	"log"
+	"math"
 	"os"
 	"os/signal"
 	"path/filepath"
@@ -20,20 +22,15 @@ import (
 type options struct {
 	root      string // of the module
 	patches   string // directory
-	manual    string // document with the tables
-	journal   string // file
 	simulator string // package
 	out       io.Writer
 
-	first, seeds                             uint64
-	parallel                                 int
-	limit                                    time.Duration
-	only                                     []string
-	commit                                   string
-	quick, search, separate, record, refresh bool
+	first, seeds             uint64
+	parallel                 int
+	limit, total             time.Duration // for one process, and for all trials
+	only                     []string
+	stories, separate, apply bool
 }
-
-const defaultSeeds = 2000
 
 func main() {
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
@@ -51,17 +48,16 @@ func main() {
 
 func parse(ctx context.Context, args []string) (o options, err error) {
 	f := flag.NewFlagSet("mutants", flag.ContinueOnError)
-	f.Uint64Var(&o.first, "seed", 1, "the first seed of a search")
-	f.Uint64Var(&o.seeds, "seeds", defaultSeeds, "how many seeds a search tries")
+	f.Uint64Var(&o.first, "seed", 1, "the first seed of each search; it also shuffles the mutants")
+	f.Uint64Var(&o.seeds, "seeds", 1000, "how many seeds a search simulates before the mutant has survived")
 	f.IntVar(&o.parallel, "parallel", runtime.GOMAXPROCS(0), "how many mutants are tried at once")
 	f.DurationVar(&o.limit, "limit", 10*time.Minute, "how long one seed or story may take")
+	f.DurationVar(&o.total, "for", 0, "stop so long after the builds; unfinished mutants are no failure")
 	only := f.String("only", "", "try only these mutants, separated by commas")
-	f.BoolVar(&o.quick, "quick", false, "try a sample that depends on the commit, and tolerate stale seeds")
-	f.StringVar(&o.commit, "commit", "", "the commit hash that chooses the sample of -quick (default: HEAD)")
-	f.BoolVar(&o.search, "search", false, "also search for a seed if the mutant has a story")
+	commons := f.Int("common", 0, "try only so many of the ten mutants that many seeds catch")
+	f.BoolVar(&o.stories, "stories", false, "try only the mutants that name a story")
 	f.BoolVar(&o.separate, "separate", false, "build each mutant by itself, from the plain patch (slow)")
-	f.BoolVar(&o.record, "record", false, "write the catches to internal/tool/mutants/README.md")
-	f.BoolVar(&o.refresh, "refresh", false, "update the line numbers and context of the patches, and run nothing")
+	f.BoolVar(&o.apply, "apply", false, "write the mutant of -only to the working tree, and run nothing")
 	if err := f.Parse(args); err != nil {
 		return o, err
 	}
@@ -70,24 +66,24 @@ func parse(ctx context.Context, args []string) (o options, err error) {
 		return o, fmt.Errorf("what is %q?", f.Arg(0))
 	case o.first < 1 || o.parallel < 1:
 		return o, errors.New("-seed and -parallel must be at least 1")
-	case o.quick && (o.record || o.search || *only != ""):
-		return o, errors.New("-quick cannot be combined with -record, -search or -only")
-	}
-	if *only != "" {
+	case *commons < 0 || *commons > len(common()):
+		return o, fmt.Errorf("there are %d common mutants", len(common()))
+	case *commons > 0 && *only != "" || o.stories && (*commons > 0 || *only != ""):
+		return o, errors.New("choose one of -common, -only and -stories")
+	case o.apply && (*only == "" || strings.Contains(*only, ",")):
+		return o, errors.New("-apply needs -only with one mutant")
+	case *commons > 0:
+		o.only, o.seeds = common()[:*commons], min(o.seeds, commonSeeds)
+	case *only != "":
 		o.only = strings.Split(*only, ",")
 	}
-	root, err := output(ctx, ".", nil, "go", "list", "-m", "-f", "{{.Dir}}")
+	root, err := goCommand(ctx, ".", "list", "-m", "-f", "{{.Dir}}")
 	if err != nil {
 		return o, err
 	}
 	o.root = strings.TrimSpace(string(root))
 	o.patches = filepath.Join(o.root, "internal", "tool", "mutants", "testdata")
-	o.manual = filepath.Join(o.root, "internal", "tool", "mutants", "README.md")
-	o.journal = filepath.Join(o.root, "bin", "mutants.journal")
 	o.simulator, o.out = "internal/tool/sim", os.Stdout
-	if o.quick && o.commit == "" {
-		o.commit = currentCommit(ctx, o.root)
-	}
 	return o, nil
 }
 
@@ -97,59 +93,25 @@ func run(ctx context.Context, o options) (err error) {
 	if err != nil {
 		return err
 	}
+	chosen, err := o.choose(all)
+	if err != nil {
+		return err
+	}
+	if o.apply {
+		return chosen[0].write(o.root)
+	}
 	work, err := os.MkdirTemp("", "mutants-*")
 	if err != nil {
 		return err
 	}
 	defer func() { err = errors.Join(err, os.RemoveAll(work)) }()
-	if o.quick {
-		fmt.Fprintf(o.out, "mutants -quick -commit %s\n", o.commit)
-		o.only, o.journal = sample(all, o.commit), filepath.Join(work, "journal")
-	}
-	chosen, err := choose(all, o.only)
-	if err != nil {
-		return err
-	}
-	if o.refresh {
-		return refresh(ctx, o, work, chosen)
-	}
 	mutants, err := buildMutants(ctx, o, work, all, chosen)
 	if err != nil {
 		return err
 	}
-	err = try(ctx, o, all, mutants)
-	if err == nil && len(o.only) == 0 {
-		return os.Remove(o.journal) // nothing is left to resume
-	}
-	return err
-}
-
-// try runs the trials of the mutants, and with -record updates the manual, which lists all patches.
-func try(ctx context.Context, o options, all []*patch, mutants []mutant) error {
-	recorded, err := readSeeds(o.manual)
-	if err != nil {
-		return err
-	}
-	j, err := openJournal(o.journal)
-	if err != nil {
-		return fmt.Errorf("open journal: %w", err)
-	}
-	c := campaign{options: o, runner: &runner{root: o.root, limit: o.limit, journal: j}, recorded: recorded, log: log.New(o.out, "", 0)}
-	results := c.run(ctx, mutants)
-	if err := j.close(); err != nil {
-		return fmt.Errorf("close journal: %w", err)
-	}
-	if ctx.Err() != nil {
-		return fmt.Errorf("%w; run the command again to resume", context.Cause(ctx))
-	}
-	verdict := c.summarize(mutants, results)
-	if !o.record {
-		return verdict
-	}
-	for i, r := range results {
-		if r.outcome == caught {
-			recorded[mutants[i].name] = r.catch
-		}
-	}
-	return errors.Join(verdict, writeTables(o.manual, all, recorded))
+	trials, cancel := context.WithTimeout(ctx, cmp.Or(o.total, math.MaxInt64))
+	defer cancel()
+	c := campaign{options: o, runner: &runner{root: o.root, limit: o.limit}, log: log.New(o.out, "", 0)}
+	verdict := c.summarize(mutants, c.run(trials, mutants))
+	return errors.Join(verdict, context.Cause(ctx))
 }

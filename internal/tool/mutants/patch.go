@@ -1,11 +1,11 @@
 package main
 
 import (
-	"bytes"
-	"context"
 	"errors"
 	"fmt"
+	"io/fs"
 	"os"
+	"path"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -13,13 +13,10 @@ import (
 
 // patch is one mutant.
 type patch struct {
-	name   string // of the file, without its suffix
-	breaks string // the first line of the header
-	header string // all of it, with an empty line at its end
-	text   []byte // the whole file
-	hunks  []hunk
-	flags  []string // for the simulator
-	story  *story   // nil if the simulator must catch the mutant
+	name  string // of the file, without its suffix
+	hunks []hunk
+	flags []string // for the simulator
+	story *story   // nil if the simulator must catch the mutant
 }
 
 // story is a deterministic Go test that catches a mutant.
@@ -38,9 +35,8 @@ type change struct {
 
 // hunk is one place that a patch changes.
 type hunk struct {
-	file   string
-	number int      // within the patch, from 1
-	before []string // the lines that must be there
+	file  string
+	lines []string // each begins with a space, a minus or a plus
 }
 
 var errNoPatches = errors.New("there are no patches")
@@ -74,15 +70,13 @@ func readPatches(dir string) ([]*patch, error) {
 
 // parsePatch takes a patch apart. It must have a header as the package comment shows it.
 func parsePatch(name string, text []byte) (*patch, error) {
-	p := &patch{name: name, text: text}
-	header, _, ok := strings.Cut(string(text), "\ndiff --git ")
+	p := &patch{name: name}
+	header, body, ok := strings.Cut(string(text), "\ndiff --git ")
 	if !ok {
 		return nil, fmt.Errorf("patch %s: it changes nothing", name)
 	}
-	p.header = header + "\n"
 	first, rest, _ := strings.Cut(header, "\n")
-	p.breaks = strings.TrimSpace(strings.TrimPrefix(first, "#"))
-	if !strings.HasPrefix(first, "# ") || p.breaks == "" || strings.Contains(p.breaks, "|") {
+	if !strings.HasPrefix(first, "# ") || strings.TrimSpace(first) == "#" {
 		return nil, fmt.Errorf("patch %s: its first line does not say what it breaks", name)
 	}
 	for _, field := range []string{"\n# Wrong: ", "\n# Source: "} {
@@ -90,22 +84,22 @@ func parsePatch(name string, text []byte) (*patch, error) {
 			return nil, fmt.Errorf("patch %s: its header has no line that begins %q", name, field[1:])
 		}
 	}
-	p.flags, _ = p.field("Flags")
-	if words, ok := p.field("Story"); ok {
+	p.flags, _ = field(header, "Flags")
+	if words, ok := field(header, "Story"); ok {
 		if len(words) != 2 || !filepath.IsLocal(words[0]) {
 			return nil, fmt.Errorf("patch %s: write its story as \"# Story: cluster/dynamo TestName\"", name)
 		}
 		p.story = &story{pkg: words[0], test: words[1]}
 	}
-	if err := p.parseHunks(string(text[len(header)+1:])); err != nil {
+	if err := p.parseHunks(body); err != nil {
 		return nil, fmt.Errorf("patch %s: %w", name, err)
 	}
 	return p, nil
 }
 
 // field returns the words of a header line.
-func (p *patch) field(name string) (words []string, found bool) {
-	_, rest, found := strings.Cut(p.header, "\n# "+name+":")
+func field(header, name string) (words []string, found bool) {
+	_, rest, found := strings.Cut(header, "\n# "+name+":")
 	line, _, _ := strings.Cut(rest, "\n")
 	return strings.Fields(line), found
 }
@@ -124,11 +118,11 @@ func (p *patch) parseHunks(body string) error {
 				return fmt.Errorf("%q: mutants change product code that is there", line)
 			}
 			file = rest
-		case strings.HasPrefix(line, "@@ ") && file != "":
-			p.hunks = append(p.hunks, hunk{file: file, number: len(p.hunks) + 1})
+		case strings.HasPrefix(line, "@@") && file != "":
+			p.hunks = append(p.hunks, hunk{file: file})
 			h = &p.hunks[len(p.hunks)-1]
-		case h != nil && line != "" && (line[0] == ' ' || line[0] == '-'):
-			h.before = append(h.before, line[1:])
+		case h != nil && line != "" && strings.Contains(" -+", line[:1]):
+			h.lines = append(h.lines, line)
 		}
 	}
 	if len(p.hunks) == 0 {
@@ -137,72 +131,119 @@ func (p *patch) parseHunks(body string) error {
 	return nil
 }
 
-// files returns what the patch changes, each file once.
-func (p *patch) files() []string {
-	var files []string
-	for i := range p.hunks {
-		if !slices.Contains(files, p.hunks[i].file) {
-			files = append(files, p.hunks[i].file)
-		}
-	}
-	return files
-}
-
-// apply copies the files that the patch changes from root to scratch, and patches the copies.
-func (p *patch) apply(ctx context.Context, root, scratch string) ([]change, error) {
-	if err := p.anchored(root); err != nil {
-		return nil, err
-	}
+// apply returns the changes that the patch makes to the module at root. It writes nothing.
+func (p *patch) apply(root string) ([]change, error) {
 	var changes []change
-	for _, file := range p.files() {
-		text, err := os.ReadFile(filepath.Join(root, file))
+	for n, h := range p.hunks {
+		c, err := h.locate(root)
 		if err != nil {
-			return nil, err
+			return nil, fmt.Errorf("hunk %d: %w", n+1, err)
 		}
-		if err := writeFile(filepath.Join(scratch, file), text); err != nil {
-			return nil, err
+		i := slices.IndexFunc(changes, func(other change) bool { return other.file == c.file })
+		if i < 0 {
+			i, changes = len(changes), append(changes, c)
 		}
-		changes = append(changes, change{file: file, before: text})
-	}
-	if _, err := output(ctx, scratch, p.text, "git", "apply", "--whitespace=nowarn", "-"); err != nil {
-		return nil, err
-	}
-	for i, c := range changes {
-		text, err := os.ReadFile(filepath.Join(scratch, c.file))
-		if err != nil {
-			return nil, err
+		lines := strings.Split(string(changes[i].after), "\n")
+		places := h.places(lines)
+		if len(places) != 1 {
+			return nil, fmt.Errorf("hunk %d fits %d places of %s; it must be one", n+1, len(places), c.file)
 		}
-		changes[i].after = text
+		changes[i].after = []byte(strings.Join(h.edit(lines, places[0]), "\n"))
 	}
 	return changes, nil
 }
 
-// anchored makes sure that each hunk fits exactly one place. git would take the nearest of several.
-func (p *patch) anchored(dir string) error {
-	for i := range p.hunks {
-		h := &p.hunks[i]
-		text, err := os.ReadFile(filepath.Join(dir, filepath.FromSlash(h.file)))
-		if err != nil {
-			return fmt.Errorf("hunk %d: %w", h.number, err)
-		}
-		switch n := h.places(text); {
-		case len(h.before) == 0:
-			return fmt.Errorf("hunk %d of %s has no lines to be found by", h.number, h.file)
-		case n != 1:
-			return fmt.Errorf("hunk %d fits %d places of %s; it must be one", h.number, n, h.file)
-		}
+// write applies the patch to the files at root.
+func (p *patch) write(root string) error {
+	changes, err := p.apply(root)
+	for _, c := range changes {
+		err = errors.Join(err, writeFile(filepath.Join(root, c.file), c.after))
 	}
-	return nil
+	return err
 }
 
-// places counts where the lines of the hunk are in a file.
-func (h *hunk) places(text []byte) (n int) {
-	want := []byte("\n" + strings.Join(h.before, "\n") + "\n")
-	for rest := append([]byte("\n"), text...); ; n++ {
-		i := bytes.Index(rest, want)
-		if i < 0 {
-			return n
-		}
-		rest = rest[i+1:]
+// locate returns the file that has the lines of the hunk, still unchanged. Code moves, so if the hunk's own file lacks the lines,
+// exactly one other file of the package may have them.
+func (h hunk) locate(root string) (change, error) {
+	tree := os.DirFS(root)
+	siblings, err := fs.Glob(tree, path.Join(path.Dir(h.file), "*.go"))
+	if err != nil {
+		return change{}, err
 	}
+	if i := slices.Index(siblings, h.file); i > 0 {
+		siblings[0], siblings[i] = siblings[i], siblings[0]
+	}
+	var found []change
+	for _, file := range siblings {
+		if strings.HasSuffix(file, "_test.go") {
+			continue
+		}
+		text, err := fs.ReadFile(tree, file)
+		if err != nil {
+			return change{}, err
+		}
+		if len(h.places(strings.Split(string(text), "\n"))) == 0 {
+			continue
+		}
+		found = append(found, change{file: file, before: text, after: text})
+		if file == h.file {
+			break
+		}
+	}
+	if len(found) != 1 {
+		return change{}, fmt.Errorf("its lines are not in %s, and in %d other files of the package", h.file, len(found))
+	}
+	return found[0], nil
+}
+
+// isCode reports whether a line has more than space or a comment. Only such lines place a hunk.
+func isCode(line string) bool {
+	line = strings.TrimSpace(line)
+	return line != "" && !strings.HasPrefix(line, "//")
+}
+
+// sameCode compares two lines without their spacing.
+func sameCode(a, b string) bool {
+	a, b = strings.TrimSpace(a), strings.TrimSpace(b)
+	return a[0] == b[0] && slices.Equal(strings.Fields(a), strings.Fields(b))
+}
+
+// places returns each place where the hunk fits, as the indexes of the lines of code that the hunk keeps or removes.
+func (h hunk) places(lines []string) (places [][]int) {
+	var want []string
+	for _, line := range h.lines {
+		if line[0] != '+' && isCode(line[1:]) {
+			want = append(want, line[1:])
+		}
+	}
+	var code []int
+	for i, line := range lines {
+		if isCode(line) {
+			code = append(code, i)
+		}
+	}
+	for ; len(want) > 0 && len(code) >= len(want); code = code[1:] {
+		if slices.EqualFunc(code[:len(want)], want, func(i int, line string) bool { return sameCode(lines[i], line) }) {
+			places = append(places, code[:len(want)])
+		}
+	}
+	return places
+}
+
+// edit returns the lines with the hunk applied at one of its places.
+func (h hunk) edit(lines []string, place []int) []string {
+	next := place[0]
+	edited := slices.Clone(lines[:next])
+	for _, line := range h.lines {
+		if line[0] == '+' {
+			edited = append(edited, line[1:])
+		} else if isCode(line[1:]) {
+			edited = append(edited, lines[next:place[0]]...)
+			if line[0] == ' ' {
+				edited = append(edited, lines[place[0]])
+			}
+			next, place = place[0]+1, place[1:]
+		}
+	}
+	return append(edited, lines[next:]...)
 }

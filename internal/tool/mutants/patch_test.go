@@ -1,9 +1,9 @@
 package main
 
 import (
+	"fmt"
 	"os"
 	"path/filepath"
-	"slices"
 	"strings"
 	"testing"
 )
@@ -18,36 +18,16 @@ diff --git a/core/core.go b/core/core.go
 +++ b/core/core.go
 @@ -3,3 +3,3 @@
  // Add adds.
--func Add(a, b int) int { return a + b }
-+func Add(a, b int) int { return a - b }
- 
+ func Add(a, b int) int {
+-	return a + b
++	return a - b
+ }
 `
-
-func TestParsePatch(t *testing.T) {
-	p, err := parsePatch("good", []byte(goodPatch))
-	if err != nil {
-		t.Fatal(err)
-	}
-	if p.breaks != "x is not checked" {
-		t.Errorf("it breaks %q", p.breaks)
-	}
-	if !slices.Equal(p.files(), []string{"core/core.go"}) {
-		t.Errorf("it changes %q", p.files())
-	}
-	want := []string{"// Add adds.", "func Add(a, b int) int { return a + b }", ""}
-	if len(p.hunks) != 1 || !slices.Equal(p.hunks[0].before, want) {
-		t.Errorf("its hunks are %+v", p.hunks)
-	}
-	if !strings.HasSuffix(p.header, "# Source: none\n\n") {
-		t.Errorf("its header is %q", p.header)
-	}
-}
 
 func TestParsePatchRefuses(t *testing.T) {
 	for name, change := range map[string][2]string{
 		"no first line":      {"# x is not checked", "#"},
 		"no comment":         {"# x is not checked", "x is not checked"},
-		"breaks the table":   {"# x is not checked", "# x | y"},
 		"no reason":          {"# Wrong: ", "# "},
 		"no source":          {"# Source: ", "# "},
 		"half a story":       {"# Source: ", "# Story: TestAdd\n# Source: "},
@@ -64,31 +44,35 @@ func TestParsePatchRefuses(t *testing.T) {
 	}
 }
 
-func TestAnchored(t *testing.T) {
+func TestApply(t *testing.T) {
 	p, err := parsePatch("good", []byte(goodPatch))
 	if err != nil {
 		t.Fatal(err)
 	}
-	before := strings.Join(p.hunks[0].before, "\n") + "\n"
+	const before, after = "func Add(a, b int) int {\n\treturn a + b\n}\n", "func Add(a, b int) int {\n\treturn a - b\n}\n"
 	for name, c := range map[string]struct {
-		text string
-		want string
+		core, other string // two files of the package
+		want        string // in the changed file with its name, or in the error
 	}{
-		"once":          {"package core\n\n" + before, ""},
-		"moved":         {strings.Repeat("// more\n", 100) + before, ""},
-		"gone":          {strings.ReplaceAll(before, "a + b", "b + a"), "fits 0 places"},
-		"twice":         {before + before, "fits 2 places"},
-		"within a line": {"x" + before, "fits 0 places"},
+		"other line numbers":  {core: "var x int\n\n" + before + "var y int\n", want: "core.go: var x int\n\n" + after + "var y int\n"},
+		"comment and spacing": {core: "func Add(a, b int)  int {\n// Why.\n\nreturn a + b\n}\n", want: "int {\n// Why.\n\n\treturn a - b\n}\n"},
+		"moved":               {other: before, want: "another.go: " + after},
+		"own file first":      {core: before, other: before, want: "core.go: " + after},
+		"gone":                {core: after, want: "not in core/core.go, and in 0 other files"},
+		"within a line":       {core: "x" + before, want: "not in core/core.go"},
+		"twice":               {core: before + before, want: "fits 2 places"},
 	} {
 		dir := t.TempDir()
-		write(t, filepath.Join(dir, "core", "core.go"), c.text)
-		err := p.anchored(dir)
-		if c.want == "" && err != nil || c.want != "" && (err == nil || !strings.Contains(err.Error(), c.want)) {
-			t.Errorf("%s: %v, want %q", name, err, c.want)
+		write(t, filepath.Join(dir, "core", "core.go"), c.core)
+		write(t, filepath.Join(dir, "core", "another.go"), c.other)
+		changes, err := p.apply(dir)
+		got := fmt.Sprint(err)
+		for _, c := range changes {
+			got = c.file + ": " + string(c.after)
 		}
-	}
-	if err := p.anchored(t.TempDir()); err == nil {
-		t.Error("a file that is not there is taken")
+		if !strings.Contains(got, c.want) {
+			t.Errorf("%s: %q, want %q", name, got, c.want)
+		}
 	}
 }
 

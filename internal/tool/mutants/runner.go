@@ -16,40 +16,40 @@ import (
 
 // runner runs single seeds and stories, each in a process of its own.
 type runner struct {
-	root    string        // of the module
-	limit   time.Duration // for one process
-	journal *journal
+	root  string        // of the module
+	limit time.Duration // for one process
 }
 
 // simViolation is the line in which the simulator names a violated invariant.
 var simViolation = regexp.MustCompile(`(?m)^seed \d+: ([^:\n]+):`)
 
+// errSkipped means that the plan of a seed lacks the word of the flag -plan.
+var errSkipped = errors.New("the simulator skipped the seed")
+
 // seed returns the invariant that a seed violates, or "" if the seed is clean.
 func (r *runner) seed(ctx context.Context, v version, flags []string, seed uint64) (string, error) {
-	key := fmt.Sprintf("%s %s %s %d", v.simulator.hash, v.active, flags, seed)
-	invariant, known := r.journal.get(key)
-	if known {
-		return invariant, nil
-	}
-	args := []string{v.simulator.path, "-seed", strconv.FormatUint(seed, 10), "-seeds", "1", "-shrink=false"}
+	args := []string{v.program, "-seed", strconv.FormatUint(seed, 10), "-seeds", "1", "-shrink=false"}
 	out, status, err := r.execute(ctx, v, ".", append(args, flags...))
 	if err != nil {
 		return "", fmt.Errorf("seed %d: %w", seed, err)
 	}
-	if status != 0 {
-		match := simViolation.FindSubmatch(out)
-		if status != 1 || match == nil {
-			return "", fmt.Errorf("seed %d: exit status %d without a violation: %s", seed, status, clip(string(out)))
-		}
-		invariant = string(match[1])
+	if status == 0 && bytes.Contains(append([]byte("\n"), out...), []byte("\n0 seeds from ")) {
+		return "", errSkipped
 	}
-	return invariant, r.journal.put(key, invariant)
+	if status == 0 {
+		return "", nil
+	}
+	match := simViolation.FindSubmatch(out)
+	if status != 1 || match == nil {
+		return "", fmt.Errorf("seed %d: exit status %d without a violation: %s", seed, status, clip(string(out)))
+	}
+	return string(match[1]), nil
 }
 
 // story reports whether a story passes. It is an error if the test neither passes nor fails.
 func (r *runner) story(ctx context.Context, v version, s *story) (bool, error) {
 	pattern := "^" + strings.ReplaceAll(regexp.QuoteMeta(s.test), "/", "$/^") + "$"
-	out, status, err := r.execute(ctx, v, s.pkg, []string{v.story.path, "-test.v", "-test.run", pattern})
+	out, status, err := r.execute(ctx, v, s.pkg, []string{v.program, "-test.v", "-test.run", pattern})
 	switch {
 	case err != nil:
 		return false, fmt.Errorf("story %s: %w", s, err)
@@ -78,4 +78,14 @@ func (r *runner) execute(ctx context.Context, v version, dir string, args []stri
 		return out, exit.ExitCode(), nil
 	}
 	return out, 0, err
+}
+
+// clip returns the beginning of a command's output as one line.
+func clip(text string) string {
+	const most = 600
+	text = strings.Join(strings.Fields(text), " ")
+	if len(text) > most {
+		text = text[:most] + " ..."
+	}
+	return text
 }

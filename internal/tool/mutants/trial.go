@@ -2,6 +2,7 @@ package main
 
 import (
 	"context"
+	"errors"
 	"fmt"
 )
 
@@ -9,107 +10,97 @@ import (
 type outcome uint8
 
 const (
-	survived outcome = iota
+	unfinished outcome = iota // the time ran out, or the command was interrupted
+	survived
 	caught
-	stale  // the recorded seed missed, and the search was too short to mean anything
 	failed // the mutant could not be tried
 )
-
-// catch is a seed that violates an invariant. The zero value means that no seed is known.
-type catch struct {
-	seed      uint64
-	invariant string
-}
 
 // result is the report of a trial.
 type result struct {
 	outcome outcome
-	catch   catch
-	err     error // if failed
+	detail  string
 }
 
-// search says which seeds a trial runs.
-type search struct {
-	recorded     uint64 // runs first, unless it is 0
-	first, count uint64
-	miss         outcome // if none of these seeds catches the mutant
-}
-
-// progressSeeds is the number of seeds between two progress reports of a search.
-const progressSeeds = 100
+const (
+	// progressSeeds is the number of seeds between two progress reports of a search.
+	progressSeeds = 100
+	// skipsPerSeed ends a search whose -plan flag skips nearly all seeds.
+	skipsPerSeed = 100
+)
 
 // trial decides whether one mutant is caught.
 type trial struct {
-	mutant   mutant
-	search   search
-	runner   *runner
-	progress func(seed uint64)
+	mutant       mutant
+	first, seeds uint64
+	runner       *runner
+	progress     func(seed uint64)
 }
 
 func (t trial) run(ctx context.Context) result {
 	if t.mutant.err != nil {
-		return result{outcome: failed, err: t.mutant.err}
+		return result{failed, t.mutant.err.Error()}
 	}
+	try := t.search
 	if t.mutant.story != nil {
-		r := t.runStory(ctx)
-		if r.outcome != caught {
-			return r
-		}
+		try = t.runStory
 	}
-	c, err := t.findSeed(ctx)
+	r, err := try(ctx)
 	switch {
-	case err != nil:
-		return result{outcome: failed, err: err}
-	case c == catch{}:
-		return result{outcome: t.search.miss}
+	case err == nil:
+		return r
+	case ctx.Err() != nil && errors.Is(err, context.Cause(ctx)):
+		return result{outcome: unfinished}
 	}
-	return result{outcome: caught, catch: c}
+	return result{failed, err.Error()}
 }
 
-func (t trial) runStory(ctx context.Context) result {
+func (t trial) runStory(ctx context.Context) (result, error) {
 	m := t.mutant
 	passes, err := t.runner.story(ctx, m.original, m.story)
 	if err != nil {
-		return result{outcome: failed, err: err}
+		return result{}, err
 	}
 	if !passes {
-		return result{outcome: failed, err: fmt.Errorf("story %s fails without the patch: fix that first", m.story)}
+		return result{}, fmt.Errorf("story %s fails without the patch: fix that first", m.story)
 	}
 	passes, err = t.runner.story(ctx, m.mutated, m.story)
-	switch {
-	case err != nil:
-		return result{outcome: failed, err: err}
-	case passes:
-		return result{outcome: survived}
+	if passes {
+		return result{survived, "its story " + m.story.String()}, nil
 	}
-	return result{outcome: caught}
+	return result{caught, m.story.String()}, err
 }
 
-func (t trial) findSeed(ctx context.Context) (c catch, err error) {
-	if t.search.recorded != 0 {
-		c, err = t.runSeed(ctx, t.search.recorded)
-	}
-	for i := uint64(0); i < t.search.count && err == nil && c == (catch{}); i++ {
-		if i > 0 && i%progressSeeds == 0 {
-			t.progress(t.search.first + i)
+// search runs seeds until one catches the mutant. A seed that the simulator skips does not count toward the limit.
+func (t trial) search(ctx context.Context) (result, error) {
+	m, simulated := t.mutant, uint64(0)
+	for seed := t.first; simulated < t.seeds && seed-t.first < t.seeds*skipsPerSeed; seed++ {
+		invariant, err := t.runner.seed(ctx, m.mutated, m.flags, seed)
+		if errors.Is(err, errSkipped) {
+			continue
 		}
-		c, err = t.runSeed(ctx, t.search.first+i)
+		if err != nil {
+			return result{}, err
+		}
+		if invariant != "" && invariant != "panic" { // a crash says nothing about the simulator's checks
+			return result{caught, fmt.Sprintf("%s at seed %d", invariant, seed)}, t.checkClean(ctx, seed)
+		}
+		simulated++
+		if simulated%progressSeeds == 0 {
+			t.progress(seed)
+		}
 	}
-	return c, err
+	return result{survived, fmt.Sprintf("%d seeds from %d on", simulated, t.first)}, nil
 }
 
-func (t trial) runSeed(ctx context.Context, seed uint64) (catch, error) {
-	m := t.mutant
-	invariant, err := t.runner.seed(ctx, m.mutated, m.flags, seed)
-	if err != nil || invariant == "" || invariant == "panic" { // a crash says nothing about the simulator's checks
-		return catch{}, err
-	}
-	unpatched, err := t.runner.seed(ctx, m.original, m.flags, seed)
+// checkClean returns an error if a seed fails without the mutant.
+func (t trial) checkClean(ctx context.Context, seed uint64) error {
+	invariant, err := t.runner.seed(ctx, t.mutant.original, t.mutant.flags, seed)
 	if err != nil {
-		return catch{}, fmt.Errorf("without the patch: %w", err)
+		return fmt.Errorf("without the patch: %w", err)
 	}
-	if unpatched != "" {
-		return catch{}, fmt.Errorf("the code fails at seed %d (%s) without the patch: fix that first", seed, unpatched)
+	if invariant != "" {
+		return fmt.Errorf("the code fails at seed %d (%s) without the patch: fix that first", seed, invariant)
 	}
-	return catch{seed: seed, invariant: invariant}, nil
+	return nil
 }

@@ -44,7 +44,7 @@ func TestWeave(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	b := builder{root: t.TempDir(), dir: t.TempDir(), files: w.overlay(), built: map[string]program{}, out: io.Discard}
+	b := builder{root: t.TempDir(), dir: t.TempDir(), files: w.overlay(), built: map[string]string{}, out: io.Discard}
 	write(t, filepath.Join(b.root, "go.mod"), goMod)
 	write(t, filepath.Join(b.root, "main.go"), signatures)
 	p, err := b.build(t.Context(), ".", "build")
@@ -53,7 +53,7 @@ func TestWeave(t *testing.T) {
 	}
 	r := runner{root: b.root, limit: time.Hour}
 	for active, want := range map[string]string{"": "11 20 33 41", "all": "101 200 303 401", "one": "11 20 -27 41"} {
-		out, _, err := r.execute(t.Context(), version{active: active}, ".", []string{p.path})
+		out, _, err := r.execute(t.Context(), version{active: active}, ".", []string{p})
 		if err != nil || string(out) != want {
 			t.Errorf("mutant %q prints %q (%v), want %q", active, out, err, want)
 		}
