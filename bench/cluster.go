@@ -135,7 +135,7 @@ func (l *clusterLoad) route(ctx context.Context) error {
 	if !l.system.levels {
 		return nil
 	}
-	m, err := askSlots(ctx, l.system.entry)
+	m, err := askSlots(ctx, l.system.entry())
 	if err != nil {
 		return err
 	}
@@ -148,7 +148,7 @@ func (l *clusterLoad) route(ctx context.Context) error {
 // addrs are where connections go, in turn.
 func (l *clusterLoad) addrs() []string {
 	if l.slots == nil {
-		return []string{l.system.entry}
+		return []string{l.system.entry()}
 	}
 	return l.slots.addrs
 }

@@ -153,18 +153,6 @@ func TestClusterOptionsRefuse(t *testing.T) {
 	}
 }
 
-func TestParseDev(t *testing.T) {
-	nodes, err := parseDev([]byte(`{"name":"dev","nodes":[{"node":1,"pid":7,"clients":"127.0.0.1:1","admin":"127.0.0.1:2","dir":"d"}]}` + "\n"))
-	if err != nil || len(nodes) != 1 || nodes[0] != (systemNode{addr: "127.0.0.1:1", pid: 7, dir: "d", admin: "127.0.0.1:2"}) {
-		t.Errorf("%+v, %v", nodes, err)
-	}
-	for _, bad := range []string{"", "starting\n", `{"nodes":[]}`, `{"nodes":[{"pid":0,"clients":"127.0.0.1:1","dir":"d"}]}`, `{"nodes":[{"pid":7,"clients":"127.0.0.1:1"}]}`} {
-		if _, err := parseDev([]byte(bad)); err == nil {
-			t.Errorf("%q is taken", bad)
-		}
-	}
-}
-
 func TestRedisBenchmarkOfACluster(t *testing.T) {
 	out := "Cluster has 3 master nodes:\n\nMaster 0: 5ee6 127.0.0.1:1\n\"test\",\"rps\",\"avg_latency_ms\"\nsomething\n\"SET\",\"1000.5\",\"0.25\"\n"
 	s, err := parseRedisBenchmark(csvOf([]byte(out)))

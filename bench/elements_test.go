@@ -18,7 +18,7 @@ func TestPopsFindFullKeys(t *testing.T) {
 	p := startRedis(t)
 	s := &side{Host: Host{server: Server{Name: "redis"}, proc: p}, o: &o, pool: load.NewPool(load.Options{Seed: 1, ValueMax: o.ValueSize}), loaded: map[string]bool{}}
 	t.Cleanup(s.leave)
-	c := redis.NewClient(&redis.Options{Addr: p.addr})
+	c := redis.NewClient(&redis.Options{Addr: p.addr()})
 	t.Cleanup(func() { _ = c.Close() })
 	for command, count := range map[Command]string{SPop: "SCARD", RPop: "LLEN", ZPopMin: "ZCARD"} {
 		cell, keys := Cell{command, 16}, o.row(command).space.keys

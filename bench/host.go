@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"os"
 	"path/filepath"
 	"strings"
 	"time"
@@ -37,16 +36,11 @@ func NewHost(work string, i int, s Server) Host {
 
 // Launch starts the server. Whether it fails or not, the caller calls End.
 func (h *Host) Launch(ctx context.Context, core int) error {
-	data := h.DataDir()
-	err := os.MkdirAll(data, 0o755)
-	if err != nil {
+	p := &process{server: h.server, dir: h.DataDir(), logPath: filepath.Join(h.dir, "server.log"), core: core}
+	if err := p.start(ctx); err != nil {
 		return err
 	}
-	h.proc, err = startServer(ctx, h.server, startOptions{dir: data, logPath: filepath.Join(h.dir, "server.log"), core: core})
-	if err != nil {
-		return err
-	}
-	h.version = h.proc.version()
+	h.proc, h.version = p, p.version()
 	return nil
 }
 
@@ -56,7 +50,7 @@ func (h *Host) End() error {
 	if h.proc == nil {
 		return nil
 	}
-	return errors.Join(h.proc.stop(), os.RemoveAll(h.DataDir()))
+	return h.proc.end()
 }
 
 // Kill ends the server at once, and removes its data as End does.
@@ -77,7 +71,7 @@ func (h *Host) DataDir() string { return filepath.Join(h.dir, "data") }
 func (h *Host) Version() string { return h.version }
 
 // Addr returns the address for clients.
-func (h *Host) Addr() string { return h.proc.addr }
+func (h *Host) Addr() string { return h.proc.addr() }
 
 // PID returns the process id.
 func (h *Host) PID() int { return h.proc.PID() }
@@ -96,7 +90,7 @@ func (h *Host) Profile(file string, work func() error) error {
 	if !h.server.Profiles {
 		return work()
 	}
-	return profileDuring(h.proc.admin, file, work)
+	return profileDuring(h.proc.admin(), file, work)
 }
 
 // settle waits until the server is quiet and returns the CPU time of the work

@@ -6,14 +6,12 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"os"
 	"sync"
 	"time"
 
 	"github.com/redis/go-redis/v9/logging"
 
 	"github.com/rondokv/rondo/bench/load"
-	"github.com/rondokv/rondo/bench/proc"
 	"github.com/rondokv/rondo/internal/sleep"
 )
 
@@ -84,7 +82,7 @@ func measureOutage(ctx context.Context, o OutageOptions, work string) (r OutageR
 	defer func() { err = errors.Join(err, s.end()) }()
 	var addrs []string
 	for _, n := range s.nodes {
-		addrs = append(addrs, n.addr)
+		addrs = append(addrs, n.addr())
 	}
 	clients := o.load(addrs...)
 	if _, err := load.Fill(ctx, clients, cmp.Or(o.Progress, io.Discard)); err != nil {
@@ -110,50 +108,22 @@ func measureOutage(ctx context.Context, o OutageOptions, work string) (r OutageR
 	cancel(nil)
 	fate.Wait()
 	if err = errors.Join(err, cause); err == nil {
-		err = s.returned(len(s.nodes) - 1)
+		victim := s.nodes[len(s.nodes)-1]
+		_, err = ask(victim.addr(), "PING") // without the node, the curves show something else
+		err = victim.explain("no answer from the restarted node of", err)
 	}
 	return OutageReport{Options: o, Version: s.version, Run: run}, err
 }
 
-// returned is nil when a node has died and serves again: the curves would show something else otherwise.
-func (s *system) returned(node int) error {
-	n := s.nodes[node]
-	if _, err := proc.CPU(n.pid); err == nil {
-		return fmt.Errorf("node %d was not killed", node+1)
-	}
-	if _, err := (&process{addr: n.addr}).ask("PING"); err != nil {
-		return fmt.Errorf("node %d did not come back: %w", node+1, err)
-	}
-	return nil
-}
-
 // killAndRevive kills the last node and starts it again, each in its time.
 func (s *system) killAndRevive(ctx context.Context, o OutageOptions) error {
-	begin := time.Now()
-	victim := s.nodes[len(s.nodes)-1]
-	for _, step := range []struct {
-		at   time.Duration
-		what string
-		do   func() error
-	}{
-		{o.Killed, "kill", victim.kill},
-		{o.Started, "start again", s.revive},
-	} {
-		if sleep.For(ctx, time.Until(begin.Add(step.at))) != nil {
-			return nil
-		}
-		if err := step.do(); err != nil {
-			return fmt.Errorf("%s node %d: %w", step.what, len(s.nodes), err)
-		}
-	}
-	return nil
-}
-
-// kill ends the process without a warning.
-func (n systemNode) kill() error {
-	p, err := os.FindProcess(n.pid)
-	if err != nil {
+	begin, victim := time.Now(), s.nodes[len(s.nodes)-1]
+	if err := sleep.For(ctx, o.Killed); err != nil {
 		return err
 	}
-	return errors.Join(p.Kill(), p.Release())
+	victim.Kill()
+	if err := sleep.For(ctx, o.Started-time.Since(begin)); err != nil {
+		return err
+	}
+	return victim.explain("start again a node of", victim.launch())
 }

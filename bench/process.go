@@ -74,59 +74,72 @@ const (
 	logLines = 10
 )
 
-// process is a running Server.
+// nodeHost is where all servers listen.
+const nodeHost = "127.0.0.1"
+
+// The distances of a Rondo node's other ports from its client port.
+const forwardDistance, peerDistance, gossipDistance, adminDistance = 1000, 10000, 11000, 12000
+
+func hostPort(host string, port int) string { return net.JoinHostPort(host, strconv.Itoa(port)) }
+
+// process is a Server that this package runs, alone or as a node of a system.
 type process struct {
-	*proc.Process
-	server  Server
-	addr    string
-	admin   string // of a Rondo node
-	logPath string
+	*proc.Process // nil until launch
+	server        Server
+	port          int
+	dir           string // of its data
+	workDir       string // empty: that of this program
+	logPath       string
+	core          int // -1: not pinned
 }
 
-type startOptions struct {
-	dir     string
-	logPath string
-	core    int
-}
+func (p *process) addr() string { return hostPort(nodeHost, p.port) }
 
-// startServer starts s and waits until it answers PING.
-func startServer(ctx context.Context, s Server, o startOptions) (*process, error) {
+// forward and admin are ports of a Rondo node.
+func (p *process) forward() string { return hostPort(nodeHost, p.port+forwardDistance) }
+func (p *process) admin() string   { return hostPort(nodeHost, p.port+adminDistance) }
+
+// start launches the server at a free port, in the directory of its data, and waits until it answers PING.
+func (p *process) start(ctx context.Context) (err error) {
+	p.workDir = p.dir
 	var errs []error
 	for range startTries {
-		p, err := launch(s, o)
-		if err != nil {
-			return nil, err
+		if p.port, err = proc.FreePort(); err != nil {
+			return err
 		}
-		err = p.awaitReady(ctx)
+		if err := p.launch(); err != nil {
+			return err
+		}
+		err := p.await(ctx, p.addr(), "PING", func(reply string) bool { return strings.HasPrefix(reply, "+PONG") })
 		if err == nil {
-			return p, nil
+			return nil
 		}
 		ended := p.Exited()
-		errs = append(errs, err, p.stop())
+		errs = append(errs, p.explain("no answer to PING from", err), p.stop())
 		if !ended || ctx.Err() != nil {
 			break
 		}
 	}
-	return nil, errors.Join(errs...)
+	return errors.Join(errs...)
 }
 
-func launch(s Server, o startOptions) (*process, error) {
-	port, err := proc.FreePort()
+// launch starts the program at p.port, and does not wait for it. After the program has ended, launch starts it again with its data.
+func (p *process) launch() error {
+	path, err := absolute(p.server.Path)
 	if err != nil {
-		return nil, err
+		return err
 	}
-	path, err := absolute(s.Path)
+	if err := os.MkdirAll(p.dir, 0o755); err != nil {
+		return err
+	}
+	cmd := exec.Command(path, p.server.args(p.port, p.dir)...)
+	cmd.Dir = p.workDir
+	child, err := proc.StartPinned(cmd, p.core, p.logPath)
 	if err != nil {
-		return nil, err
+		return fmt.Errorf("start %s: %w", p.server.Path, err)
 	}
-	cmd := exec.Command(path, s.args(port, o.dir)...)
-	cmd.Dir = o.dir
-	child, err := proc.StartPinned(cmd, o.core, o.logPath)
-	if err != nil {
-		return nil, fmt.Errorf("start %s: %w", s.Path, err)
-	}
-	at := func(port int) string { return fmt.Sprintf("127.0.0.1:%d", port) }
-	return &process{Process: child, server: s, addr: at(port), admin: at(port + adminDistance), logPath: o.logPath}, nil
+	p.Process = child
+	return nil
 }
 
 // absolute finds a program as a shell would, for a child with a working
@@ -166,19 +179,22 @@ func (p *process) stop() error {
 	return nil
 }
 
-// awaitReady polls until the server answers PING.
-func (p *process) awaitReady(ctx context.Context) error {
+// end stops the server and removes its data. Its log stays, for the caller to keep or remove.
+func (p *process) end() error { return errors.Join(p.stop(), os.RemoveAll(p.dir)) }
+
+// await repeats a command at one of the server's addresses until the reply is the wanted one.
+func (p *process) await(ctx context.Context, addr, command string, wanted func(reply string) bool) error {
 	ctx, cancel := context.WithTimeout(ctx, startTimeout)
 	defer cancel()
-	return p.explain("no answer to PING from", p.Await(ctx, func() bool {
-		reply, err := p.ask("PING")
-		return err == nil && strings.HasPrefix(reply, "+PONG")
-	}))
+	return p.Await(ctx, func() bool {
+		reply, err := ask(addr, command)
+		return err == nil && wanted(reply)
+	})
 }
 
 // ask sends one inline command and returns the first kilobytes of its reply.
-func (p *process) ask(command string) (string, error) {
-	conn, err := net.DialTimeout("tcp", p.addr, time.Second)
+func ask(addr, command string) (string, error) {
+	conn, err := net.DialTimeout("tcp", addr, time.Second)
 	if err != nil {
 		return "", err
 	}
@@ -202,7 +218,7 @@ func (p *process) version() string {
 	for _, field := range []struct{ section, name string }{
 		{"rondo", "rondo_version:"}, {"server", "kvrocks_version:"}, {"server", "redis_version:"},
 	} {
-		reply, err := p.ask("INFO " + field.section)
+		reply, err := ask(p.addr(), "INFO "+field.section)
 		if err != nil {
 			return ""
 		}
@@ -225,15 +241,12 @@ func (p *process) thaw() error {
 	if err := p.explain("thaw", p.Resume()); err != nil {
 		return err
 	}
-	_, err := p.ask("PING")
+	_, err := ask(p.addr(), "PING")
 	for begin := time.Now(); errors.Is(err, os.ErrDeadlineExceeded) && time.Since(begin) < thawLimit; {
-		_, err = p.ask("PING")
+		_, err = ask(p.addr(), "PING")
 	}
 	if err != nil {
 		return errors.Join(fmt.Errorf("no answer to PING after a pause: %w", err), p.failure())
 	}
 	return nil
 }
-
-// adminDistance is the distance of the admin port of a Rondo node from its client port.
-const adminDistance = 12000

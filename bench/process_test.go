@@ -19,8 +19,8 @@ func redisPath(t *testing.T) string {
 func startRedis(t *testing.T) *process {
 	t.Helper()
 	dir := t.TempDir()
-	p, err := startServer(t.Context(), RedisServer("redis", redisPath(t)),
-		startOptions{dir: dir, logPath: dir + "/server.log", core: -1})
+	p := &process{server: RedisServer("redis", redisPath(t)), dir: dir, logPath: dir + "/server.log", core: -1}
+	err := p.start(t.Context())
 	if errors.Is(err, errors.ErrUnsupported) {
 		t.Skip(err)
 	}
@@ -40,10 +40,10 @@ func TestRunAgainstRedis(t *testing.T) {
 	for _, o := range []load.Options{
 		{Protocol: 3, LoadFirst: true, ReadRatio: 1},
 		{Protocol: 2, Pipeline: 16, ReadRatio: 0.5, Distribution: load.Zipfian, ValueMin: 1, ValueMax: 2000, Compressible: 0.5},
-		{Topology: load.Forward, Addrs: []string{p.addr, p.addr}, ReadRatio: 0.5, Rate: 5000},
+		{Topology: load.Forward, Addrs: []string{p.addr(), p.addr()}, ReadRatio: 0.5, Rate: 5000},
 	} {
 		if len(o.Addrs) == 0 {
-			o.Addrs = []string{p.addr}
+			o.Addrs = []string{p.addr()}
 		}
 		o.Clients, o.Keys, o.Requests = 5, 1000, 2000
 		var out, progress bytes.Buffer
@@ -59,7 +59,7 @@ func TestRunAgainstRedis(t *testing.T) {
 			t.Errorf("latencies out of order: %+v", r.All)
 		}
 	}
-	if reply, err := p.ask("DBSIZE"); err != nil || strings.TrimSpace(reply) != ":1000" {
+	if reply, err := ask(p.addr(), "DBSIZE"); err != nil || strings.TrimSpace(reply) != ":1000" {
 		t.Errorf("DBSIZE %q, %v: want the 1000 keys loaded", reply, err)
 	}
 }

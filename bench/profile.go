@@ -112,8 +112,7 @@ func (s *side) profileCell(ctx context.Context, cell Cell) (ProfileReport, error
 		return p, err
 	}
 	span := min(max((time.Duration(s.o.Rounds)*s.o.Duration).Round(time.Second), time.Second), profileSpan)
-	node := systemNode{pid: s.proc.PID(), admin: s.proc.admin}
-	if err := p.take(ctx, []systemNode{node}, span, func() (Sample, error) { return s.drive(ctx, s.load(cell, 0, span)) }); err != nil {
+	if err := p.take(ctx, []*process{s.proc}, span, func() (Sample, error) { return s.drive(ctx, s.load(cell, 0, span)) }); err != nil {
 		return p, err
 	}
 	return p, s.finish(ctx, &CellReport{})
@@ -121,14 +120,14 @@ func (s *side) profileCell(ctx context.Context, cell Cell) (ProfileReport, error
 
 // take runs a load while each node writes a profile into its file of p.Files, and sums up the files. Without the Go tools the files are all
 // there is.
-func (p *ProfileReport) take(ctx context.Context, nodes []systemNode, span time.Duration, run func() (Sample, error)) error {
+func (p *ProfileReport) take(ctx context.Context, nodes []*process, span time.Duration, run func() (Sample, error)) error {
 	if err := os.MkdirAll(filepath.Dir(p.Files[0]), 0o755); err != nil {
 		return err
 	}
 	errs := make([]error, len(nodes))
 	var fetching sync.WaitGroup
 	for i, n := range nodes {
-		fetching.Go(func() { errs[i] = fetchProfile(ctx, n.admin, p.Files[i], span) })
+		fetching.Go(func() { errs[i] = fetchProfile(ctx, n.admin(), p.Files[i], span) })
 	}
 	s, err := metered(run, pids(nodes)...)
 	fetching.Wait()

@@ -54,7 +54,7 @@ func (l *clusterLoad) oneSlot(ctx context.Context) ([]OneSlotReport, error) {
 		}
 		n := int64(oneSlotSpan.Seconds()*c.Median.Throughput) + 1
 		s, err := l.system.metered(func() (Sample, error) {
-			return l.o.redisBenchmark(ctx, l.o.RedisBenchmark, l.system.entry, c.Cell, n, -1, "--cluster")
+			return l.o.redisBenchmark(ctx, l.o.RedisBenchmark, l.system.entry(), c.Cell, n, -1, "--cluster")
 		})
 		if err != nil {
 			return nil, fmt.Errorf("%s: %w", c.Cell, err)

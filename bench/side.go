@@ -55,7 +55,7 @@ func (s *side) end() error {
 
 // fill sets every key once, so that no GET misses.
 func (s *side) fill(ctx context.Context) (err error) {
-	if s.client, err = raw.Dial([]string{s.proc.addr}, s.o.Clients); err != nil {
+	if s.client, err = raw.Dial([]string{s.proc.addr()}, s.o.Clients); err != nil {
 		return err
 	}
 	defer s.leave()
@@ -135,7 +135,7 @@ func (s *side) enter(ctx context.Context, cell Cell) (err error) {
 	if err := s.proc.thaw(); err != nil {
 		return err
 	}
-	if s.client, err = raw.Dial([]string{s.proc.addr}, s.o.Clients); err != nil {
+	if s.client, err = raw.Dial([]string{s.proc.addr()}, s.o.Clients); err != nil {
 		return err
 	}
 	switch {
@@ -203,7 +203,7 @@ func (s *side) measure(ctx context.Context, cell Cell) (Sample, error) {
 	}
 	sample, err := metered(func() (Sample, error) {
 		if s.o.Driver == RedisBenchmark {
-			return s.o.redisBenchmark(ctx, "redis-benchmark", s.proc.addr, cell, s.count(cell), s.o.ClientCore, "--threads", "1")
+			return s.o.redisBenchmark(ctx, "redis-benchmark", s.proc.addr(), cell, s.count(cell), s.o.ClientCore, "--threads", "1")
 		}
 		if count := s.count(cell); count > 0 {
 			return s.drive(ctx, s.load(cell, count, 0))

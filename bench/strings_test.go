@@ -38,7 +38,7 @@ func TestStringCells(t *testing.T) {
 			s.leave()
 		}
 		want := fmt.Sprintf("keys=%d,expires=%d,", c.keys, c.ttls)
-		if info, err := s.proc.ask("INFO keyspace"); !strings.Contains(info, want) {
+		if info, err := ask(s.proc.addr(), "INFO keyspace"); !strings.Contains(info, want) {
 			t.Errorf("after %s: %q, %v; want %s", c.command, info, err, want)
 		}
 	}
@@ -46,17 +46,17 @@ func TestStringCells(t *testing.T) {
 
 func TestCellsRefuseOtherReplies(t *testing.T) {
 	o, p := compareOptions(t), startRedis(t)
-	client, err := raw.Dial([]string{p.addr}, 1)
+	client, err := raw.Dial([]string{p.addr()}, 1)
 	if err != nil {
 		t.Fatal(err)
 	}
 	defer client.Close()
-	app := redis.NewClient(&redis.Options{Addr: p.addr})
+	app := redis.NewClient(&redis.Options{Addr: p.addr()})
 	t.Cleanup(func() { _ = app.Close() })
 	pool := load.NewPool(load.Options{ValueMax: largeSize})
 	for c, spoil := range map[Command]string{GetMiss: "SET %s 1", IncrNew: "SET %s 10", SetNXEx: "SET %s 1", Get10K: "SET %s 1", Expire: "DEL %s", Del: "DEL %s"} {
 		key := string(load.AppendKey(nil, o.row(c).space.prefix, newRequests(c, o.Options, pool).nextKey()))
-		if _, err := p.ask(fmt.Sprintf(spoil, key)); err != nil {
+		if _, err := ask(p.addr(), fmt.Sprintf(spoil, key)); err != nil {
 			t.Fatal(err)
 		}
 		res, err := client.Run(t.Context(), raw.Load{Requests: []raw.Requests{newRequests(c, o.Options, pool)}, Pipeline: 1, Count: 1})

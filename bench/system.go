@@ -1,20 +1,17 @@
 package bench
 
 import (
-	"bufio"
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
-	"io"
-	"os"
-	"os/exec"
 	"path/filepath"
+	"slices"
 	"strconv"
 	"strings"
-	"time"
 
+	"github.com/rondokv/rondo/bench/internal/delay"
 	"github.com/rondokv/rondo/bench/proc"
+	"github.com/rondokv/rondo/internal/memshare"
 )
 
 // system is several server processes that hold the same keys between them: a Rondo cluster, or a Redis primary with its
@@ -22,34 +19,25 @@ import (
 type system struct {
 	name    string
 	version string
-	nodes   []systemNode
-	entry   string // address to ask, and all load where there are no slots
-	levels  bool   // connections take CONSISTENCY, and the load goes by CLUSTER SLOTS
-	stop    func() error
-	revive  func() error // starts nodes that have ended again; nil where there is no such thing
+	nodes   []*process
+	levels  bool // connections take CONSISTENCY, and the load goes by CLUSTER SLOTS
 }
 
-// systemNode is one process of a system.
-type systemNode struct {
-	addr  string
-	pid   int
-	dir   string // its data
-	admin string // where its CPU profile is to be had; empty = nowhere
-}
+// entry is the address to ask, and gets all load where there are no slots.
+func (s *system) entry() string { return s.nodes[0].addr() }
 
-// end stops all processes and removes their data. Their logs stay, for the caller to keep or remove.
-func (s *system) end() error {
-	err := s.stop()
+// end stops all processes and removes their data. It reports the processes that have ended by themselves.
+func (s *system) end() (err error) {
 	for _, n := range s.nodes {
-		err = errors.Join(err, os.RemoveAll(n.dir))
+		err = errors.Join(err, n.failure(), n.end())
 	}
 	return err
 }
 
 // pids are the processes of some nodes.
-func pids(nodes []systemNode) (all []int) {
+func pids(nodes []*process) (all []int) {
 	for _, n := range nodes {
-		all = append(all, n.pid)
+		all = append(all, n.PID())
 	}
 	return all
 }
@@ -70,7 +58,7 @@ func (s *system) metered(run func() (Sample, error)) (Sample, error) {
 func (s *system) calls() (int64, error) {
 	var sum int64
 	for _, n := range s.nodes {
-		c, err := proc.IOCalls(n.pid)
+		c, err := proc.IOCalls(n.PID())
 		if err != nil {
 			return sum, err
 		}
@@ -79,138 +67,106 @@ func (s *system) calls() (int64, error) {
 	return sum, nil
 }
 
-// devCluster is what rondo dev --json prints, as far as it is needed here.
-type devCluster struct {
-	Nodes []struct {
-		PID     int    `json:"pid"`
-		Clients string `json:"clients"`
-		Admin   string `json:"admin"`
-		Dir     string `json:"dir"`
-	} `json:"nodes"`
+// nodeOf returns the next node of a system, which is not started yet.
+func (s *system) nodeOf(server Server, dir string) process {
+	data := filepath.Join(dir, strconv.Itoa(len(s.nodes)+1))
+	return process{server: server, dir: data, logPath: data + ".log", core: -1}
 }
 
-// parseDev reads the line that rondo dev --json prints when the cluster is formed.
-func parseDev(line []byte) ([]systemNode, error) {
-	var c devCluster
-	if err := json.Unmarshal(line, &c); err != nil {
-		return nil, fmt.Errorf("what rondo dev printed is no description of a cluster: %w: %.80q", err, line)
-	}
-	var nodes []systemNode
-	for i, n := range c.Nodes {
-		if n.PID <= 0 || n.Clients == "" || n.Dir == "" {
-			return nil, fmt.Errorf("rondo dev does not say process, address and directory of node %d", i+1)
-		}
-		nodes = append(nodes, systemNode{addr: n.Clients, pid: n.PID, dir: n.Dir, admin: n.Admin})
-	}
-	if len(nodes) == 0 {
-		return nil, errors.New("rondo dev started no nodes")
-	}
-	return nodes, nil
+// proxyHost is what nodes behind proxies advertise, since a node can advertise another host but not another port.
+const proxyHost = "127.0.0.2"
+
+// rondoCluster describes a Rondo cluster to start.
+type rondoCluster struct {
+	name, path string
+	nodes      int
+	args       []string       // further arguments of every node
+	network    *delay.Network // nil: the nodes reach each other directly
 }
 
-// startRondo starts a cluster with rondo dev: the program's own servers, as a user would run them.
-func startRondo(ctx context.Context, o ClusterOptions, name, program, dir string) (*system, error) {
-	path, err := absolute(program)
-	if err == nil {
-		err = os.MkdirAll(dir, 0o755)
-	}
-	if err != nil {
-		return nil, err
-	}
-	args := []string{
-		"dev", "--nodes", strconv.Itoa(o.Nodes), "--replicas", strconv.Itoa(min(o.Nodes, 3)), "--json", "--port", "0",
-		"--dir", filepath.Join(dir, "data"), "--arg=--log.level=warn",
-	}
-	for _, a := range o.RondoArgs {
-		args = append(args, "--arg="+a)
-	}
-	log := filepath.Join(dir, "dev.log")
-	cmd := exec.Command(path, args...)
-	out, err := cmd.StdoutPipe()
-	in, ierr := cmd.StdinPipe()
-	var child *proc.Process
-	if err = errors.Join(err, ierr); err == nil {
-		child, err = proc.StartPinned(cmd, -1, log)
-	}
-	if err != nil {
-		return nil, fmt.Errorf("start %s: %w", program, err)
-	}
-	s := &system{name: name, levels: true}
-	s.stop = func() error {
-		if err := child.Stop(stopGrace); err != nil {
-			return fmt.Errorf("stop %s: %w", name, err)
-		}
-		return nil
-	}
-	s.revive = func() error { // as Enter does at a terminal
-		_, err := io.WriteString(in, "\n")
-		return err
-	}
-	said := make(chan []byte, 1)
-	go func() { // it ends with the line, or with the process
-		line, _ := bufio.NewReader(out).ReadBytes('\n') // what is no line is no description either
-		said <- line
-	}()
-	select {
-	case line := <-said:
-		s.nodes, err = parseDev(line)
-	case <-ctx.Done():
-		err = ctx.Err()
-	case <-time.After(startTimeout):
-		err = fmt.Errorf("the cluster is not formed after %s", startTimeout)
-	}
-	if err != nil {
-		return nil, errors.Join(fmt.Errorf("%w; it said: %s", err, proc.Tail(log, logLines)), s.end())
-	}
-	s.entry = s.nodes[0].addr
-	s.version = (&process{addr: s.entry}).version()
-	return s, nil
+// startRondo starts a cluster whose nodes together use as much memory as a single node would.
+func startRondo(ctx context.Context, o ClusterOptions, name, path, dir string) (*system, error) {
+	args := append(memshare.Flags(dir, o.Nodes), o.RondoArgs...)
+	return rondoCluster{name: name, path: path, nodes: o.Nodes, args: args}.start(ctx, dir)
 }
 
-// startReplicated starts a primary and o.Nodes-1 replicas of it, each with an append-only file that is synced every second.
-func startReplicated(ctx context.Context, o ClusterOptions, name, dir string) (_ *system, err error) {
-	s := &system{name: name}
-	var all []*process
-	s.stop = func() error {
-		var errs []error
-		for _, p := range all {
-			errs = append(errs, p.stop())
-		}
-		return errors.Join(errs...)
-	}
+// start returns the cluster once it takes writes.
+func (c rondoCluster) start(ctx context.Context, dir string) (_ *system, err error) {
+	s := &system{name: c.name, levels: true}
 	defer func() {
 		if err != nil {
 			err = errors.Join(err, s.end())
 		}
 	}()
-	for i := range o.Nodes {
-		var extra []string
-		if i > 0 {
-			host, port, _ := strings.Cut(all[0].addr, ":") // ours: it has a port
-			extra = []string{"--replicaof", host, port, "--repl-diskless-sync-delay", "0"}
+	ports, err := freePorts(c.nodes)
+	if err != nil {
+		return nil, err
+	}
+	advertised := nodeHost
+	if c.network != nil {
+		advertised = proxyHost
+	}
+	var founders []string
+	for _, port := range ports {
+		founders = append(founders, hostPort(advertised, port+gossipDistance))
+	}
+	for i, port := range ports {
+		if c.network != nil {
+			if _, err := c.network.Proxy(hostPort(proxyHost, port+peerDistance), hostPort(nodeHost, port+peerDistance)); err != nil {
+				return nil, err
+			}
 		}
-		data := filepath.Join(dir, strconv.Itoa(i+1))
-		if err := os.MkdirAll(data, 0o755); err != nil {
+		n := s.nodeOf(RondoServer(c.name, c.path, append([]string{
+			"--founders", strings.Join(founders, ","), "--gossip", founders[i], "--peer-advertise", advertised, "--replicas", strconv.Itoa(min(c.nodes, 3)),
+		}, c.args...)...), dir)
+		n.port = port
+		if err := n.launch(); err != nil {
 			return nil, err
 		}
-		p, err := startServer(ctx, RedisServer(name, o.Redis, extra...), startOptions{dir: data, logPath: data + ".log", core: -1})
+		s.nodes = append(s.nodes, &n)
+	}
+	for _, n := range s.nodes {
+		const write = "AT ALL DEL a b c d e f g h i j k l m n o p" // of many partitions, so that all links are needed
+		if err := n.await(ctx, n.forward(), write, func(reply string) bool { return strings.HasPrefix(reply, ":") }); err != nil {
+			return nil, n.explain("form the cluster of", err)
+		}
+	}
+	s.version = s.nodes[0].version()
+	return s, nil
+}
+
+// freePorts returns the client ports of so many Rondo nodes.
+func freePorts(nodes int) (ports []int, err error) {
+	for len(ports) < nodes {
+		port, err := proc.FreePort()
 		if err != nil {
 			return nil, err
 		}
-		all = append(all, p)
-		s.nodes = append(s.nodes, systemNode{addr: p.addr, pid: p.PID(), dir: data})
+		// All ports of a node end in the same three digits.
+		if !slices.ContainsFunc(ports, func(p int) bool { return p%forwardDistance == port%forwardDistance }) {
+			ports = append(ports, port)
+		}
 	}
-	s.entry, s.version = all[0].addr, all[0].version()
-	return s, awaitReplicas(ctx, all[0], o.Nodes-1)
+	return ports, nil
 }
 
-// awaitReplicas polls until so many replicas follow the primary.
-func awaitReplicas(ctx context.Context, primary *process, count int) error {
-	ctx, cancel := context.WithTimeout(ctx, startTimeout)
-	defer cancel()
-	err := primary.Await(ctx, func() bool {
-		info, err := primary.ask("INFO replication")
-		return err == nil && strings.Count(info, "state=online") >= count
-	})
-	return primary.explain(fmt.Sprintf("wait for %d replicas of", count), err)
+// startReplicated starts a primary and o.Nodes-1 replicas of it, each with an append-only file that is synced every second.
+func startReplicated(ctx context.Context, o ClusterOptions, name, dir string) (*system, error) {
+	s := &system{name: name}
+	var extra []string
+	for range o.Nodes {
+		n := s.nodeOf(RedisServer(name, o.Redis, extra...), dir)
+		if err := n.start(ctx); err != nil {
+			return nil, errors.Join(err, s.end())
+		}
+		s.nodes = append(s.nodes, &n)
+		extra = []string{"--replicaof", nodeHost, strconv.Itoa(s.nodes[0].port), "--repl-diskless-sync-delay", "0"}
+	}
+	primary, replicas := s.nodes[0], o.Nodes-1
+	err := primary.await(ctx, primary.addr(), "INFO replication", func(info string) bool { return strings.Count(info, "state=online") >= replicas })
+	if err != nil {
+		return nil, errors.Join(primary.explain(fmt.Sprintf("wait for %d replicas of", replicas), err), s.end())
+	}
+	s.version = primary.version()
+	return s, nil
 }

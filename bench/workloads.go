@@ -97,17 +97,17 @@ func (p *workloadPart) start(ctx context.Context, name string) (s *system, addrs
 		if s, err = startReplicated(ctx, ClusterOptions{Redis: p.o.Redis, Nodes: 3}, name, dir); err != nil {
 			return nil, nil, err
 		}
-		return s, []string{s.entry}, nil
+		return s, []string{s.entry()}, nil
 	}
-	f := founders{server: Server{Name: name, Path: p.o.Rondo, Args: p.o.RondoArgs}, network: p.network}
+	c := rondoCluster{name: name, path: p.o.Rondo, nodes: p.o.Nodes, args: p.o.RondoArgs, network: p.network}
 	if name == againstName {
-		f.server.Path = p.o.Against
+		c.path = p.o.Against
 	}
-	if s, err = f.start(ctx, p.o.Nodes, dir); err != nil {
+	if s, err = c.start(ctx, dir); err != nil {
 		return nil, nil, err
 	}
 	for _, n := range s.nodes {
-		addrs = append(addrs, n.addr)
+		addrs = append(addrs, n.forward())
 	}
 	return s, addrs, nil
 }
@@ -171,7 +171,7 @@ func (p *workloadPart) profile(ctx context.Context, s *workloadSide, w workload.
 	}
 	for i, n := range s.system.nodes {
 		inner, file := work, filepath.Join(p.o.Profile, fmt.Sprintf("%s-%s-node%d.pprof", w.Name, s.system.name, i+1))
-		work = func() error { return profileDuring(n.admin, file, inner) }
+		work = func() error { return profileDuring(n.admin(), file, inner) }
 	}
 	return work()
 }

@@ -49,13 +49,13 @@ func (s *workloadSide) measure(ctx context.Context, w workload.Workload, span ti
 type nodeCounts struct{ messages, syncs float64 }
 
 func (s *workloadSide) counts(ctx context.Context) (sum nodeCounts, err error) {
+	if s.system.name == redisName {
+		return sum, nil
+	}
 	for _, n := range s.system.nodes {
-		if n.admin == "" {
-			continue
-		}
-		text, err := fetchMetrics(ctx, n.admin)
+		text, err := fetchMetrics(ctx, n.admin())
 		if err != nil {
-			return sum, fmt.Errorf("read the metrics of %s: %w", n.admin, err)
+			return sum, fmt.Errorf("read the metrics of %s: %w", n.admin(), err)
 		}
 		sum.messages += sumOfMetric(text, "rondo_link_sent_messages_total")
 		sum.syncs += sumOfMetric(text, "rondo_store_syncs_total")

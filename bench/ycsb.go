@@ -135,7 +135,7 @@ func (s *ycsbSide) start(ctx context.Context) error {
 
 func (s *ycsbSide) connect(ctx context.Context) (err error) {
 	o := s.o.load()
-	o.Addrs = []string{s.proc.addr}
+	o.Addrs = []string{s.proc.addr()}
 	s.target, err = load.Dial(ctx, o)
 	return errors.Join(err, s.proc.failure())
 }

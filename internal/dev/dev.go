@@ -16,6 +16,7 @@ import (
 	"github.com/rondokv/rondo/bench/proc"
 	"github.com/rondokv/rondo/conf"
 	"github.com/rondokv/rondo/internal/admin/adminapi"
+	"github.com/rondokv/rondo/internal/memshare"
 	"github.com/rondokv/rondo/internal/node"
 )
 
@@ -226,20 +227,14 @@ func (c *Cluster) SetCommands(self string, args []string) {
 	for _, n := range c.Nodes {
 		founders = append(founders, n.Gossip)
 	}
-	share := conf.Default()
-	if resolved, err := share.Resolve(conf.Probe(c.Dir)); err == nil {
-		share = resolved
-	}
-	part := func(whole, least int64) string {
-		return conf.FormatSize(max(whole/int64(len(c.Nodes))>>20, least) << 20)
-	}
+	memory := memshare.Flags(c.Dir, len(c.Nodes))
 	for i := range c.Nodes {
 		n := &c.Nodes[i]
 		n.Command = []string{self, "server",
 			"--name", n.name(), "--dir", n.Dir, "--listen", n.Clients, "--forward", n.Forward, "--peer", n.Peer, "--gossip", n.Gossip, "--admin", n.Admin,
 			"--cluster.name", c.Name, "--founders", strings.Join(founders, ","), "--replicas", fmt.Sprint(c.Replicas),
-			"--memory.limit", part(share.MemoryLimit, 64), "--cache.rows", part(share.CacheRows, 8), "--cache.blocks", part(share.CacheBlocks, 8),
 		}
+		n.Command = append(n.Command, memory...)
 		if n.Sentinel != "" {
 			n.Command = append(n.Command, "--sentinel", n.Sentinel, "--sentinel-data", n.SentinelData, "--sentinel-replica", n.SentinelReplica)
 		}

@@ -1,0 +1,15 @@
+package memshare
+
+import "github.com/rondokv/rondo/conf"
+
+// Flags returns flags of rondo server with which so many nodes together use as much memory as a single node with its data in dir.
+func Flags(dir string, nodes int) []string {
+	single := conf.Default()
+	if resolved, err := single.Resolve(conf.Probe(dir)); err == nil {
+		single = resolved
+	}
+	part := func(whole, leastMiB int64) string {
+		return conf.FormatSize(max(whole/int64(nodes)>>20, leastMiB) << 20)
+	}
+	return []string{"--memory.limit", part(single.MemoryLimit, 64), "--cache.rows", part(single.CacheRows, 8), "--cache.blocks", part(single.CacheBlocks, 8)}
+}
