@@ -77,7 +77,9 @@ type Links interface {
 	Crowded(to object.NodeID) bool
 	// TakesLong reports whether a message of this size would be queued, and probably be written within this time.
 	TakesLong(to object.NodeID, size int, within time.Duration) bool
-	// AllReadPages reports whether every member of the ring is known to read strings that are stored as pages.
+	// AllReadPages is never called.
+	//
+	// Deprecated: Every member that gets a link reads strings that are stored as pages.
 	AllReadPages() bool
 }
 

@@ -25,13 +25,10 @@ func TestScrubRate(t *testing.T) {
 	}
 }
 
-// withAudits runs a test in virtual time on upgraded founders with two replicas.
+// withAudits runs a test in virtual time on founders with two replicas.
 func withAudits(t *testing.T, founders []ring.Member, tune func(*Options), test func(*testing.T, *hamlet)) {
 	synctest.Test(t, func(t *testing.T) {
-		v := &hamlet{t: t, homes: map[object.NodeID]*cottage{}, tune: func(o *Options) {
-			o.Upgraded = func() bool { return true }
-			tune(o)
-		}}
+		v := &hamlet{t: t, homes: map[object.NodeID]*cottage{}, tune: tune}
 		defer v.close()
 		d, err := ring.Found(ring.Founding{Cluster: "aa", Name: "n", Replicas: 2, Slots: 1024, Members: founders})
 		if err != nil {

@@ -63,7 +63,7 @@ func (n *Node) SettleTransactions(ctx context.Context) (unreachable int, err err
 			for _, c := range calls {
 				_, unavailable := errors.AsType[*UnavailableError](c.Err)
 				switch {
-				case c.Err == nil, errors.Is(c.Err, ErrOlderMembers): // such a ring has no transactions
+				case c.Err == nil:
 				case try < barrierTries:
 					window = append(window, c.Slot)
 				case unavailable && !Transient(c.Err):

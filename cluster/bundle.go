@@ -88,7 +88,7 @@ const maxBundleWait = 4 * dynamo.Millisecond
 func (o *bundleOutbox) send(p *bundling, e dynamo.Envelope) bool {
 	b := p.step
 	// The core must learn at once that a link refuses a Forward: only then is it certain that the operation has not run.
-	if b != nil && (!o.view.Upgraded() || e.Message.Kind() == wire.KindForward && (!o.links.Linked(e.To) || o.links.Crowded(e.To))) {
+	if b != nil && e.Message.Kind() == wire.KindForward && (!o.links.Linked(e.To) || o.links.Crowded(e.To)) {
 		b = nil
 	}
 	if p.last != b {

@@ -30,8 +30,7 @@ func (l *frameLog) Send(_ object.NodeID, m wire.Message) bool {
 }
 
 func TestBundles(t *testing.T) {
-	upgraded, links := false, new(frameLog)
-	v := view.New(view.Options{IsUpgraded: func() bool { return upgraded }})
+	v, links := view.New(view.Options{}), new(frameLog)
 	o := bundleOutbox{view: v, links: links, ticker: ticker.New(v, 1, nil)}
 	var p, q bundling
 	var a, b Bundle
@@ -43,8 +42,6 @@ func TestBundles(t *testing.T) {
 			t.Errorf("%s: sent %q, want %q", why, links.text, want)
 		}
 	}
-	send(&p, &a, 1, "1;", "older members cannot read an envelope")
-	upgraded = true
 	send(&p, &a, 2, "", "a bundle holds its messages")
 	send(&q, nil, 3, "3;", "another partition does not wait")
 	send(&q, &a, 4, "", "partitions share a bundle")

@@ -85,3 +85,8 @@ func SettleTransactions(ctx context.Context, n *Node) (unreachable int, err erro
 //
 // Deprecated: The store has the counts.
 func (n *Node) SaveCounts() []byte { return n.counts.Save() }
+
+// Spans reports whether the node runs transactions over several slots.
+//
+// Deprecated: Every node does.
+func Spans(*Node) bool { return true }

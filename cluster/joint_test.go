@@ -137,10 +137,11 @@ func TestJointRefused(t *testing.T) {
 	crowd := silent(t, newHeldStore(), 3, 0, raised)
 	defer crowd.Close()
 	c, o := joint(true, "a", "bb")
+	c.Multi.Spanner = new(Spanner)
 	crowd.Start(c)
 	crowd.Finish([]*Call{c})
 	if !errors.Is(c.Err, ErrNoSpans) || c.Pending() {
-		t.Errorf("in a cluster without Options.Spans: %v", c.Err)
+		t.Errorf("in a cluster whose Spanner is not ready: %v", c.Err)
 	}
 	j := c.newJoint()
 	crowd.StartJoint(j)
@@ -152,26 +153,23 @@ func TestJointRefused(t *testing.T) {
 
 // The caller expects a cluster, but the other nodes have left. Its calls run once each, and in order.
 func TestDeferredCallsOfAStandaloneNode(t *testing.T) {
-	for _, spans := range []bool{false, true} {
-		b := start(t, newHeldStore(), nil, 0)
-		b.node.spans.allowed = func() bool { return spans }
-		var calls [3]*Call
-		var ops [3]*sumOp
-		for i := range calls {
-			calls[i], ops[i] = joint(true, "a", "bb")
-			calls[i].Multi.Deferred = true
-			b.node.Start(calls[i])
-			if !calls[i].Pending() || ops[i].saw != nil {
-				t.Fatalf("call %d has run in Start", i)
-			}
+	b := start(t, newHeldStore(), nil, 0)
+	defer b.node.Close()
+	var calls [3]*Call
+	var ops [3]*sumOp
+	for i := range calls {
+		calls[i], ops[i] = joint(true, "a", "bb")
+		calls[i].Multi.Deferred = true
+		b.node.Start(calls[i])
+		if !calls[i].Pending() || ops[i].saw != nil {
+			t.Fatalf("call %d has run in Start", i)
 		}
-		b.node.Finish(calls[:])
-		for i, want := range []string{"[0 0]", "[1 1]", "[3 3]"} {
-			if c := calls[i]; fmt.Sprint(ops[i].saw) != want || c.Err != nil || c.Pending() || c.Multi.Partitions != 0 {
-				t.Errorf("call %d saw %v, want %s; error %v", i, ops[i].saw, want, c.Err)
-			}
+	}
+	b.node.Finish(calls[:])
+	for i, want := range []string{"[0 0]", "[1 1]", "[3 3]"} {
+		if c := calls[i]; fmt.Sprint(ops[i].saw) != want || c.Err != nil || c.Pending() || c.Multi.Partitions != 0 {
+			t.Errorf("call %d saw %v, want %s; error %v", i, ops[i].saw, want, c.Err)
 		}
-		b.node.Close()
 	}
 }
 
@@ -193,7 +191,6 @@ func (flappingProgram) NeedsAll() bool  { return false }
 func TestCallGivesUpWhileNodesJoinAndLeave(t *testing.T) {
 	b := start(t, newHeldStore(), nil, 0)
 	defer b.node.Close()
-	b.node.spans.allowed = func() bool { return true }
 	c, _ := joint(true, "a", "bb")
 	c.Multi.Program = flappingProgram{b.node}
 	b.node.Start(c)

@@ -75,7 +75,7 @@ func newMultiReads(o *Options, n *Node) *multiReads {
 }
 
 func (rs *multiReads) start(c *Call, now dynamo.Time) {
-	if !rs.view.Upgraded() || rs.view.Alone() || c.Linear() || rs.view.Sick(rs.view.ID) {
+	if rs.view.Alone() || c.Linear() || rs.view.Sick(rs.view.ID) {
 		c.end(ErrBySlot)
 		return
 	}

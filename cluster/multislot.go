@@ -50,7 +50,7 @@ type Program interface {
 var (
 	// ErrRingChanging says that the node changed between standalone and cluster several times during the call.
 	ErrRingChanging = errors.New("cluster: nodes are joining and leaving")
-	// ErrNoSpans says that Options.Spans does not allow the call in a cluster.
+	// ErrNoSpans says that the Spanner of the call is not ready.
 	ErrNoSpans = errors.New("cluster: transactions over several slots are turned off")
 )
 
@@ -134,9 +134,6 @@ func (calls multiCalls) runTwoPhase(n *Node) (left multiCalls) {
 	if spanner := calls[0].Multi.Spanner; spanner != nil {
 		return calls.runBy(spanner, n)
 	}
-	if !Spans(n) {
-		return calls.refuse(n)
-	}
 	for i, c := range calls {
 		m := c.Multi
 		if m.Program != nil {
@@ -182,21 +179,6 @@ func (calls multiCalls) runBy(spanner *Spanner, n *Node) (left multiCalls) {
 		}
 	}
 	return left
-}
-
-// refuse is runTwoPhase for a node without Options.Spans.
-func (calls multiCalls) refuse(n *Node) (left multiCalls) {
-	if n.view.Alone() {
-		return calls
-	}
-	for _, c := range calls {
-		if c.Linear() {
-			c.end(ErrOlderMembers)
-		} else {
-			c.end(ErrNoSpans)
-		}
-	}
-	return nil
 }
 
 // runJoint runs the calls as joint operations. It returns the calls that are left because the node is in a cluster.

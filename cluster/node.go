@@ -111,7 +111,7 @@ func NewNode(o Options) (*Node, error) {
 	n.openParts(&o)
 	ctx, stop := context.WithCancel(context.Background())
 	n.stop = stop
-	n.spans = spanHost{view: n.view, partitions: n.partitions, ceiling: n.ceiling, calls: n, running: &n.done, ctx: ctx, allowed: o.Spans}
+	n.spans = spanHost{view: n.view, partitions: n.partitions, ceiling: n.ceiling, calls: n, running: &n.done, ctx: ctx}
 	n.openQuestions(ctx, &o)
 	n.sickness.open(&o, n)
 	n.openMaintenance(&o)
@@ -136,7 +136,7 @@ func NewNode(o Options) (*Node, error) {
 
 // openParts makes the parts that ask no questions of other nodes.
 func (n *Node) openParts(o *Options) {
-	v := view.New(view.Options{ID: o.ID, Inc: o.Inc, DC: o.DC, Clock: n.clock, Timeout: n.timeout, Alive: o.Alive, IsUpgraded: o.Upgraded})
+	v := view.New(view.Options{ID: o.ID, Inc: o.Inc, DC: o.DC, Clock: n.clock, Timeout: n.timeout, Alive: o.Alive})
 	if o.Sickness != nil {
 		v.Sickness = o.Sickness.Sickness
 	}
@@ -241,16 +241,15 @@ func (n *Node) openPartitions(o *Options) {
 		ID: n.id, Inc: n.view.Inc, Secret: n.secret, DC: o.DC, NoHints: holdsNone(n.store, object.SpaceHint),
 		Limits: dynamo.Limits{HintWindow: dynamo.Time(o.HintWindow)}, Elements: n.elements,
 		BusyUntil: n.busy.Until, Progress: n.busy.Progress, Working: func(p ring.Partition, w dynamo.Work) { n.partitions[p].workedLocked(w) },
-		KeepReceipt: n.receipts.log.Keep, Receipts: n.receipts.log, Checkpoints: o.Checkpoints, Registers: o.Registers, Batch: o.Batch, Errors: o.Errors,
+		KeepReceipt: n.receipts.log.Keep, Receipts: n.receipts.log, Checkpoints: o.Checkpoints, Batch: o.Batch, Errors: o.Errors,
 	}
 	opts.Snapshot, opts.Sickness = n.long.snapshot, n.view.Sickness
-	opts.Peek, opts.Upgraded, opts.SyncTransactions = n.store.Get, o.Upgraded, o.SyncTransactions
+	opts.Peek, opts.SyncTransactions = n.store.Get, o.SyncTransactions
+	always := func() bool { return true }
+	opts.Registers, opts.Upgraded = always, always
 	opts.HasRoom, opts.LargeStrings = o.HasRoom, newStringCache(o.LongRowVersion, o.LargeStringBytes, n.partitions.of)
 	opts.Disks, opts.AcceptDataLoss = o.Disks, o.AcceptDataLoss
 	opts.KeepsSiblings, opts.LinearOnly, opts.NoCache = o.KeepsSiblings, o.LinearOnly, o.NoCache
-	if o.Links != nil {
-		opts.MayPage = o.Links.AllReadPages
-	}
 	opts.Frequency = func(key object.KeyRef) (int, bool) {
 		return n.evictor.Frequency(object.AppendRowKey(nil, n.secret, 0, key, nil))
 	}

@@ -69,18 +69,17 @@ type Options struct {
 	//
 	// Deprecated: Every member that gets a link keeps receipts.
 	KeepsReceipts func(object.NodeID) bool
-	// Registers, Batch and Errors are those of dynamo.Options. Without Registers, LINEAR is refused on a ring of several nodes.
-	Registers func() bool
-	Batch     func([]Op) (Op, int)
-	Errors    ErrorWriter
-	// Spans reports whether no member is known to be of a version without transactions over several slots; nil: the cluster has none.
-	Spans func() bool
-	// Upgraded is that of dynamo.Options. It is called often, and with mutexes held.
-	Upgraded func() bool
+	// Batch and Errors are those of dynamo.Options.
+	Batch  func([]Op) (Op, int)
+	Errors ErrorWriter
+	// Registers, Spans and Upgraded are never called.
+	//
+	// Deprecated: Every member that gets a link has the protocol of release 0.4, with all kinds of transactions.
+	Registers, Spans, Upgraded func() bool
 	// SyncTransactions is that of dynamo.Options. It is called with mutexes held.
 	SyncTransactions func() bool
-	// Sickness lets the cluster avoid sick nodes; nil: no node is ever sick. It needs Writable, which returns why Store refuses writes, and
-	// must not wait.
+	// Sickness lets the cluster avoid sick nodes; nil: no node is ever sick. Writable returns why Store refuses writes, and must not
+	// wait; nil: it never refuses.
 	Sickness SicknessGossip
 	Writable func() error
 	// WriteStall returns how long the writes of Store have waited for a flush or a compaction; 0 if none waits. It must not block. Operations
@@ -172,6 +171,9 @@ func (o *Options) complete() (err error) {
 	}
 	if o.Alive == nil {
 		o.Alive = func(object.NodeID) bool { return false }
+	}
+	if o.Writable == nil {
+		o.Writable = func() error { return nil }
 	}
 	if o.Ring == nil {
 		o.Ring, err = ring.Build([]ring.Node{{ID: ring.NodeID(o.ID), Weight: 1}}, ring.Options{Replicas: 1, SlotsPerPartition: o.SlotsPerPartition})

@@ -15,7 +15,7 @@ import (
 // openQuestions makes the node's ask.Exchange, with the handlers of this package and those of Options.
 func (n *Node) openQuestions(ctx context.Context, o *Options) {
 	n.asks = ask.New(ctx, ask.Options{
-		Send: n.links.Send, Header: func() wire.Header { return n.view.Header(0) }, Upgraded: n.view.Upgraded,
+		Send: n.links.Send, Header: func() wire.Header { return n.view.Header(0) },
 		Peers: func() []object.NodeID {
 			return slices.DeleteFunc(n.view.Others(), func(id object.NodeID) bool { return !n.view.Reachable(id) })
 		},

@@ -23,7 +23,7 @@ type Span struct {
 
 // Spanner takes the place of a node's own two-phase commit.
 type Spanner struct {
-	Ready func() bool   // takes the place of Spans; nil: never
+	Ready func() bool   // reports whether transactions over several slots are turned on; nil: never
 	Run   func([]*Span) // has the contract of RunSpans
 }
 
@@ -47,6 +47,3 @@ const (
 
 // ErrAlone says that the node has become standalone, so a Span has stored nothing. It can run as a Joint.
 var ErrAlone = span.ErrAlone
-
-// Spans reports whether Options.Spans allows transactions over several slots.
-func Spans(n *Node) bool { return n.spans.allowed != nil && n.spans.allowed() }

@@ -24,12 +24,11 @@ type spanHost struct {
 	calls      runner
 	running    *sync.WaitGroup // counts the goroutines of Post and resolve
 
-	ctx     context.Context // ends when the node stops
-	opts    *dynamo.Options
-	allowed func() bool // Options.Spans
-	stats   spanStats
-	idle    sync.Pool // of *Call
-	doubts  doubts
+	ctx    context.Context // ends when the node stops
+	opts   *dynamo.Options
+	stats  spanStats
+	idle   sync.Pool // of *Call
+	doubts doubts
 }
 
 var _ span.Host = (*spanHost)(nil)

@@ -13,7 +13,7 @@ import (
 )
 
 func withTier(o *Options) {
-	o.TierOutage, o.Upgraded = func() error { return nil }, func() bool { return true }
+	o.TierOutage = func() error { return nil }
 }
 
 func spanOfKey(name string) object.Span {

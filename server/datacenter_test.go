@@ -2,7 +2,6 @@ package server
 
 import (
 	"strings"
-	"sync/atomic"
 	"testing"
 )
 
@@ -11,8 +10,7 @@ func TestLocalLevelsGetLocalMap(t *testing.T) {
 	for i := range v.Members {
 		v.Members[i].DC = []string{"eu", "us"}[i%2]
 	}
-	var upgraded atomic.Bool
-	r := newRingRig(t, v, func(o *Options) { o.Upgraded = upgraded.Load })
+	r := newRingRig(t, v)
 	c := r.dial(r.cluster)
 	const remote, local = "10.0.0.2", "10.0.0.3"
 	want := func(movedTo string, prefix ...string) {
@@ -30,8 +28,6 @@ func TestLocalLevelsGetLocalMap(t *testing.T) {
 		}
 	}
 	c.want("OK", "CONSISTENCY", "LOCAL_QUORUM")
-	want(remote)
-	upgraded.Store(true)
 	want(local)
 	want(local, "AT", "QUORUM")
 	c.want("OK", "CONSISTENCY", "READ", "LOCAL_ONE", "WRITE", "EACH_QUORUM")

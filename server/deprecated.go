@@ -32,7 +32,7 @@ func SyncOldLibraries(libraries *script.Libraries, send func(ask.Question, []byt
 //
 // Deprecated: A server needs none. Node.Start and Node.Finish run these transactions.
 type Spanner struct {
-	Ready func() bool           // see cluster.Spans
+	Ready func() bool           // false turns transactions over several slots off
 	Run   func([]*cluster.Span) // see cluster.RunSpans
 }
 
@@ -55,7 +55,7 @@ func (s Spanner) refuses() bool {
 // Deprecated: A server needs none. Node.Start and Node.Finish run these transactions.
 func SpannerOf(n *cluster.Node) Spanner {
 	return Spanner{
-		Ready: func() bool { return cluster.Spans(n) },
+		Ready: func() bool { return true },
 		Run:   func(spans []*cluster.Span) { cluster.RunSpans(n, spans) },
 	}
 }

@@ -84,7 +84,7 @@ func TestJSONRowsActAsOneValue(t *testing.T) {
 }
 
 func TestJSONOverSlots(t *testing.T) {
-	w := newPatientTown(t, 4, 3, func(o *Options) { o.Upgraded = func() bool { return true } })
+	w := newPatientTown(t, 4, 3)
 	for _, c := range []*client{newRig(t).dialPatient(), w.servers[0].dialPatient()} {
 		document := `{"o":{"n":1},"padding":"` + strings.Repeat("x", 9000) + `"}`
 		c.want("OK", "JSON.MSET", "a", "$", document, "b", "$", document)

@@ -26,7 +26,7 @@ func TestLevelsReachTheNode(t *testing.T) {
 		{"OK", "", "MULTI"},
 		{"QUEUED", "", "SET k w"},
 		{"[OK]", "write ONE LOCAL_QUORUM", "EXEC"},
-		{"[" + `"w"` + " nil]", "read ONE LOCAL_QUORUM", "MGET k nosuch"},
+		{"[" + `"w"` + " nil]", "read ONE ONE", "MGET k nosuch"}, // the parts of a split read have only a read level
 		{"RESET", "", "RESET"},
 		{`"w"`, "read ONE QUORUM", "GET k"},
 		{"OK", "", "CONSISTENCY ALL"},

@@ -2,7 +2,9 @@ package server
 
 import (
 	"bytes"
+	"errors"
 	"fmt"
+	"slices"
 	"strconv"
 	"strings"
 	"sync"
@@ -48,13 +50,27 @@ func onEachShape(t *testing.T, test func(t *testing.T, c *client)) {
 	}
 }
 
-const errOlder = "-ERR LINEAR needs every node of the cluster to run a version that has it; finish the upgrade first"
+const errAtLinear resp.Error = "ERR at LINEAR"
 
-// A ring with older nodes refuses exactly the operations that would use the register at LINEAR. So it shows which paths do.
+// belowLinear is a node that refuses the operations which would run at LINEAR.
+type belowLinear struct{ Node }
+
+func (n belowLinear) Start(c *cluster.Call) {
+	if c.Linear() {
+		c.Err = errAtLinear
+		return
+	}
+	n.Node.Start(c)
+}
+
+func (n belowLinear) Finish(calls []*cluster.Call) {
+	n.Node.Finish(slices.DeleteFunc(slices.Clone(calls), func(c *cluster.Call) bool { return errors.Is(c.Err, errAtLinear) }))
+}
+
 func TestPathsThatRunAtLinear(t *testing.T) {
 	t.Parallel()
-	w := newTown(t, 3, 3, linearRules)
-	w.older.Store(true)
+	const refused = "-" + string(errAtLinear)
+	w := newTown(t, 3, 3, linearRules, func(o *Options) { o.Node = belowLinear{o.Node} })
 	homes, _ := w.replicasOf("k")
 	r := w.servers[homes[1]]
 	r.dial(r.forward).want("OK", "ACL", "SETUSER", "careful", "on", ">secret", "+@all", "~*", "level=LINEAR")
@@ -62,23 +78,23 @@ func TestPathsThatRunAtLinear(t *testing.T) {
 		for _, words := range commands {
 			all = append(all, exchange{words, "QUEUED"})
 		}
-		return append(append([]exchange{{"MULTI", "OK"}}, all...), exchange{"EXEC", errOlder})
+		return append(append([]exchange{{"MULTI", "OK"}}, all...), exchange{"EXEC", refused})
 	}
 	level := func(words string, then ...exchange) []exchange {
 		return append([]exchange{{"CONSISTENCY " + words, "OK"}}, then...)
 	}
 	for _, story := range [][]exchange{
-		{{"AT LINEAR GET k", errOlder}, {"AT LINEAR SET k v", errOlder}, {"GET k", "nil"}},
-		{{"AUTH careful secret", "OK"}, {"GET k", errOlder}, {"AT QUORUM GET k", "nil"}},
-		{{"GET linear:{k}", errOlder}, {"SET linear:{k} v", errOlder}, {"AT ONE GET linear:{k}", "nil"}},
-		{{"MGET all:{k} linear:{k}", errOlder}, {"MGET linear:{k} all:{k}", errOlder}, {"MSET all:{k} 1 linear:{k} 2", errOlder}},
-		level("LINEAR", exchange{"WATCH k", errOlder}, exchange{"MGET a b", errOlder}, exchange{"DEL a b", errOlder}, exchange{"DUMP k", errOlder}),
-		level("LINEAR", exchange{"BLPOP k 0", errOlder}, exchange{"XREAD BLOCK 0 STREAMS k $", errOlder}, exchange{"XREAD BLOCK 0 STREAMS k 0", errOlder}),
-		level("LINEAR", exchange{"EVAL return(redis.call('get','k')) 0", errOlder}, exchange{"FLUSHALL", "OK"}, exchange{"DBSIZE", ":0"}),
+		{{"AT LINEAR GET k", refused}, {"AT LINEAR SET k v", refused}, {"GET k", "nil"}},
+		{{"AUTH careful secret", "OK"}, {"GET k", refused}, {"AT QUORUM GET k", "nil"}},
+		{{"GET linear:{k}", refused}, {"SET linear:{k} v", refused}, {"AT ONE GET linear:{k}", "nil"}},
+		{{"MGET all:{k} linear:{k}", refused}, {"MGET linear:{k} all:{k}", refused}, {"MSET all:{k} 1 linear:{k} 2", refused}},
+		level("LINEAR", exchange{"WATCH k", refused}, exchange{"MGET a b", refused}, exchange{"DEL a b", refused}, exchange{"DUMP k", refused}),
+		level("LINEAR", exchange{"BLPOP k 0", refused}, exchange{"XREAD BLOCK 0 STREAMS k $", refused}, exchange{"XREAD BLOCK 0 STREAMS k 0", refused}),
+		level("LINEAR", exchange{"EVAL return(redis.call('get','k')) 0", refused}, exchange{"FLUSHALL", "OK"}, exchange{"DBSIZE", ":0"}),
 		level("READ LINEAR", multi("GET k")...),
-		level("READ LINEAR", exchange{"EVAL_RO return(1) 1 k", errOlder}, exchange{"GETDEL k", "nil"}, exchange{"EVAL return(1) 1 k", ":1"}),
+		level("READ LINEAR", exchange{"EVAL_RO return(1) 1 k", refused}, exchange{"GETDEL k", "nil"}, exchange{"EVAL return(1) 1 k", ":1"}),
 		level("READ ONE WRITE LINEAR", multi("GET k", "SET k v")...),
-		level("READ ONE WRITE LINEAR", exchange{"GET k", "nil"}, exchange{"GETDEL k", errOlder}, exchange{"BLPOP a b 0", errOlder}),
+		level("READ ONE WRITE LINEAR", exchange{"GET k", "nil"}, exchange{"GETDEL k", refused}, exchange{"BLPOP a b 0", refused}),
 		level("LINEAR", multi("PING", "SET k v", "PUBLISH news k")...),
 	} {
 		r.dial(r.forward).wantEach(story)
@@ -86,9 +102,9 @@ func TestPathsThatRunAtLinear(t *testing.T) {
 	c := r.dial(r.forward)
 	c.want("OK", "CONSISTENCY", "LINEAR")
 	c.send(append(encode("INCR", "k"), encode("INCR", "k")...)) // coalesced
-	c.next(errOlder)
-	c.next(errOlder)
-	r.dial(r.cluster).wantEach([]exchange{{"READONLY", "OK"}, {"AT LINEAR GET k", errOlder}})
+	c.next(refused)
+	c.next(refused)
+	r.dial(r.cluster).wantEach([]exchange{{"READONLY", "OK"}, {"AT LINEAR GET k", refused}})
 }
 
 // An older node could not read the other half of the pair.

@@ -77,7 +77,7 @@ type Options struct {
 	Levels consistency.Levels
 	// HasRoom is that of cluster.Options, for a read that is split over slots.
 	HasRoom func(bytes int) bool
-	// Upgraded is that of cluster.Options. Until it reports true, the scripts of a pipeline run one by one in a cluster.
+	// Deprecated: Upgraded is ignored. Every member that gets a link has the protocol of release 0.4.
 	Upgraded func() bool
 	// OlderMembers is that of command.Limits.
 	OlderMembers func() bool

@@ -6,53 +6,43 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strconv"
 	"strings"
 	"sync"
 	"sync/atomic"
 	"testing"
 
+	"github.com/rondokv/rondo/cluster"
 	peerwire "github.com/rondokv/rondo/cluster/wire"
 	"github.com/rondokv/rondo/engine/object"
 	"github.com/rondokv/rondo/engine/testseed"
 	"github.com/rondokv/rondo/internal/test/testenv"
+	"github.com/rondokv/rondo/server/command"
 )
 
-func (s street) AllReadPages() bool { return !s.town.older.Load() }
+// isPaged reports whether any replica stores pages of a string.
+func (w *town) isPaged(key string) bool {
+	name := []byte(key)
+	return slices.ContainsFunc(w.nodes[0].KeyInfo(object.KeyRef{Name: name}, command.Slot(name)), func(r cluster.KeyReport) bool { return r.Elements > 0 })
+}
 
-// isPaged reports whether a change of the first byte of a long string sends little to the replicas. That change converts no string.
-func (w *town) isPaged(c *client, key string) bool {
+func TestChangeOfPagedStringSendsLittle(t *testing.T) {
+	w := newTown(t, 4, 3)
+	_, c := w.dialFor("{c}")
+	c.want("OK", "CONSISTENCY", "WRITE", "ALL")
+	c.want("OK", "SET", "{c}", strings.Repeat("a", 50000))
+	c.want(":50001", "APPEND", "{c}", "b")
 	var sent atomic.Int64
 	w.lose.Store(new(func(_, _ object.NodeID, m peerwire.Message) bool {
 		sent.Add(int64(len(peerwire.AppendFrame(nil, m))))
 		return false
 	}))
-	defer w.lose.Store(nil)
-	older := w.older.Swap(true)
-	defer w.older.Store(older)
-	c.do("AT", "ALL", "BITFIELD", key, "INCRBY", "u8", "0", "1")
-	return sent.Load() < 16<<10
-}
-
-func TestPagesWaitForAllNodes(t *testing.T) {
-	w := newTown(t, 4, 3)
-	_, c := w.dialFor("{c}")
-	c.want("OK", "CONSISTENCY", "WRITE", "ALL")
-	paged := func() bool { return w.isPaged(c, "{c}") }
-	w.older.Store(true)
-	for _, run := range []way{plainly, inMulti, inScript} {
-		for _, line := range []string{"SETBIT {c} 400000 1", "APPEND {c} a", "SETRANGE {c} 1 a", "BITFIELD {c} INCRBY u8 0 1"} {
-			if run(c, strings.Fields(line)); paged() {
-				t.Fatalf("%s has made pages", line)
-			}
-		}
+	c.want("[:98]", "BITFIELD", "{c}", "INCRBY", "u8", "0", "1")
+	if bytes := sent.Load(); bytes >= 16<<10 || !w.isPaged("{c}") {
+		t.Errorf("the string is not paged: %d bytes were sent", bytes)
 	}
-	w.older.Store(false)
-	c.do("APPEND", "{c}", "b")
-	w.older.Store(true)
-	if c.do("APPEND", "{c}", "c"); !paged() {
-		t.Error("the string is not paged")
-	}
+	c.want(":50002", "APPEND", "{c}", "c")
 	c.want(`"abc"`, "GETRANGE", "{c}", "-3", "-1")
 }
 
@@ -113,7 +103,8 @@ func TestWritesBelowQuorumMakeNoPages(t *testing.T) {
 	for _, level := range []string{"ONE", "ANY", "QUORUM/SLOPPY"} {
 		c.want("OK", "CONSISTENCY", "WRITE", level)
 		for i, run := range []way{plainly, inMulti, inScript} {
-			if run(c, []string{"SETRANGE", "{c}", "40000", "x"}); w.isPaged(c, "{c}") {
+			run(c, []string{"SETRANGE", "{c}", "40000", "x"})
+			if w.isPaged("{c}") {
 				t.Fatalf("way %d at %s has made pages", i, level)
 			}
 		}

@@ -64,11 +64,7 @@ func TestOnlyDivisibleTransactionsAreSynced(t *testing.T) {
 			}
 		}
 	}
-	const transfer = "MULTI | DECR a | INCR b | EXEC"
-	w.upgrading.Store(true)
-	run(transfer, false) // older members cannot read the flag
-	w.upgrading.Store(false)
-	run(transfer, true)
+	run("MULTI | DECR a | INCR b | EXEC", true)
 	run("MULTI | DECR {a}1 | INCR {a}2 | EXEC", true)
 	run("MULTI | HINCRBY h x -1 | HINCRBY h y 1 | EXEC", true)
 	run("MULTI | HINCRBY h x 1 | EXPIRE h 1000 | EXEC", true)

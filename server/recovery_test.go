@@ -198,7 +198,7 @@ func TestPopOnADeadDiskTakesNothing(t *testing.T) {
 // Each reply is that of a single run, and the first run does not come back with the dead node.
 func TestOverwritesOutliveThePrimary(t *testing.T) {
 	eachDeath(t, func(_ *testing.T, f *failover, d death) {
-		f.older.Store(true) // or MULTI would use the register
+		f.withoutRegister()
 		f.c.want(":2", "AT", "ALL", "HSET", "k", "old", "1", "stays", "1")
 		f.dies(d, nil, "MULTI", "HSET k new 1", "HDEL k old none", "ZADD {k}z 1 a", "EXEC")
 		for _, reply := range []string{"OK", "QUEUED", "QUEUED", "QUEUED", "[:1 :1 :1]"} {

@@ -107,10 +107,6 @@ func TestScriptsSpanOnlyIfNeeded(t *testing.T) {
 	w.kill(2, 2)
 	c.want(":13", "EVAL", incr, "3", w.tagAt(2), here, there, here, there)
 	c.want(":14", "EVAL", incr, "3", w.tagAt(2), here, there, here, there)
-
-	w.older.Store(true) // the node refuses all operations on several slots
-	c.want(crossSlotReply, "EVAL", incr, "2", here, there, here)
-	c.want(crossSlotReply, "EVAL", incr, "0", there, here)
 }
 
 // The commands of a pipeline keep their order around a script whose slots are not known in advance.

@@ -67,13 +67,11 @@ func (w *town) notifyOf(letters string) {
 func TestHotQueueRunsInBatches(t *testing.T) {
 	t.Parallel()
 	for _, test := range []struct {
-		level     string
-		replicas  int
-		upgrading bool
-	}{{"QUORUM", 3, false}, {"QUORUM", 3, true}, {"ALL", 3, false}, {"QUORUM", 2, false}, {"ONE", 1, false}} {
+		level    string
+		replicas int
+	}{{"QUORUM", 3}, {"ALL", 3}, {"QUORUM", 2}, {"ONE", 1}} {
 		t.Run(fmt.Sprintf("%+v", test), func(t *testing.T) {
 			w := newPatientTown(t, 3, test.replicas)
-			w.upgrading.Store(test.upgrading)
 			listener := w.servers[1].dialPatient()
 			listener.do("SUBSCRIBE", "added")
 			read := "ONE"

@@ -376,30 +376,6 @@ func TestRefusedTransactionPublishesNothing(t *testing.T) {
 	listener.next(`["message" "done" "late"]`)
 }
 
-// Without cluster.Options.Spans, operations on several slots are split or refused.
-func TestSpansTurnedOff(t *testing.T) {
-	w := newTown(t, 3, 3)
-	w.older.Store(true)
-	r := w.servers[0]
-	tellLines(t, r.dial(r.forward), "", `
-		RENAME a b -> `+crossSlotReply+`
-		RPUSH list x -> :1
-		BLMOVE list b LEFT LEFT 0 -> `+crossSlotReply+`
-		WATCH a b -> `+crossSlotReply+`
-		XREAD STREAMS a b 0 0 -> nilarray
-		MGET a b -> [nil nil]
-		MULTI -> OK
-		MSET a 1 b 2 -> QUEUED
-		EXEC -> [OK]
-		WATCH a -> OK
-		MULTI -> OK
-		SET b 3 -> QUEUED
-		EXEC -> `+crossSlotReply)
-	if got := show(r.dial(r.cluster).exec("INCR a", "INCR b")); got != crossSlotReply {
-		t.Errorf("EXEC on the cluster port: %s", got)
-	}
-}
-
 // A server can be wrong about whether its node is standalone. The operation runs once all the same.
 func TestSpansWhileNodesJoinAndLeave(t *testing.T) {
 	const story = `

@@ -20,8 +20,11 @@ func TestSpannerThatIsNotReady(t *testing.T) {
 		RENAME a b -> `+crossSlotReply+`
 		AT LINEAR RENAME a b -> `+crossSlotReply+`
 		BLMOVE a b LEFT LEFT 0 -> `+crossSlotReply+`
+		RPUSH list x -> :1
+		BLMOVE list b LEFT LEFT 0 -> `+crossSlotReply+`
 		WATCH a b -> `+crossSlotReply+`
 		XREAD STREAMS a b 0 0 -> nilarray
+		MGET a b -> [nil nil]
 		AT LINEAR MGET a b -> [nil nil]
 		MULTI -> OK
 		MSET a 1 b 2 -> QUEUED
@@ -32,6 +35,7 @@ func TestSpannerThatIsNotReady(t *testing.T) {
 		EXEC -> `+crossSlotReply+`
 		MGET a b -> ["1" "2"]`)
 	c.want(crossSlotReply, "EVAL", "redis.call('incr', KEYS[1]) return redis.call('incr', KEYS[2])", "2", "a", "b")
+	c.want(crossSlotReply, "EVAL", "redis.call('incr', ARGV[1]) return redis.call('incr', ARGV[2])", "0", "a", "b")
 	if got := show(r.dial(r.cluster).exec("INCR a", "INCR b")); got != crossSlotReply {
 		t.Errorf("EXEC on the cluster port: %s", got)
 	}

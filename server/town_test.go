@@ -42,9 +42,7 @@ type town struct {
 	held    atomic.Uint64           // id of a node that the others do not use, though all hear all; 0: none
 	// conflicts are the monitors of the nodes, with the keyspace "cart:".
 	conflicts []*conflict.Monitor
-	// older says that some node cannot read pages.
-	older atomic.Bool
-	// upgrading says that some node may run commit 010f5807.
+	// upgrading says that some node may run release 0.4.
 	upgrading atomic.Bool
 	// short says that no node has memory for a large operation.
 	short atomic.Bool
@@ -131,11 +129,13 @@ func (s street) Linked(to object.NodeID) bool {
 }
 
 func (s street) CommonLevel() peerwire.FeatureLevel {
-	if s.town.older.Load() || s.town.upgrading.Load() {
-		return peerwire.FeatureLevel0
+	if s.town.upgrading.Load() {
+		return peerwire.FeatureLevel4
 	}
 	return peerwire.OwnFeatureLevel
 }
+
+func (street) AllReadPages() bool { return true }
 
 func (street) TakesLong(object.NodeID, int, time.Duration) bool { return true }
 
@@ -212,9 +212,7 @@ func startTown(t testing.TB, shape townShape, change ...func(*Options)) *town {
 				IdleTimes: func(key []byte, now object.HLC) (int64, bool) { return w.nodes[i].Evictor().IdleTime(key, now) },
 				Full:      func() bool { return w.nodes[i].Evictor().Full() }}),
 			Handlers: ScriptHandlers(engines[i]), Catalog: records, KeepsSiblings: isCart, LinearOnly: isLinearOnly, Conflicts: w.conflicts[i],
-			Registers: func() bool { return !w.older.Load() }, Spans: func() bool { return !w.older.Load() }, Batch: Batch,
-			Upgraded:         func() bool { return !w.older.Load() && !w.upgrading.Load() },
-			SyncTransactions: func() bool { return true },
+			Batch: Batch, SyncTransactions: func() bool { return true },
 
 			Errors: StoreErrors(townStoreError), HasRoom: w.hasRoom, Timeout: shape.timeout,
 			Sickness: shape.sick.gossip(), Writable: func() error { return nil },
@@ -242,7 +240,6 @@ func startTown(t testing.TB, shape townShape, change ...func(*Options)) *town {
 		w.maps[i].now.Store(topology.NewRingOfOne(1, topology.Member{Node: object.NodeID(i + 1), Host: "127.0.0.1", Port: 1}).Topology()) // until all nodes exist
 		w.servers = append(w.servers, newRig(t, append([]func(*Options){func(o *Options) {
 			o.Keys, o.HasRoom = n.Keyspace(), w.hasRoom
-			o.Upgraded = func() bool { return !w.older.Load() && !w.upgrading.Load() }
 			o.Node, o.Topology, o.StoreError, o.Scripts, o.Events, o.Layout = n, w.maps[i], townStoreError, engines[i], &events[i], layout
 		}}, change...)...))
 	}

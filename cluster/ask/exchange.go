@@ -45,7 +45,9 @@ type Options struct {
 	Header func() wire.Header
 	// Peers returns the other members that are reachable. Only AskAll and Exchange.Peers need it.
 	Peers func() []object.NodeID
-	// Upgraded is that of dynamo.Options.
+	// Upgraded is never called.
+	//
+	// Deprecated: Every member that gets a link has the protocol of release 0.4.
 	Upgraded func() bool
 }
 
@@ -86,7 +88,7 @@ func (e *Exchange) Handle(q Question, fn Handler) {
 		e.running.Go(func() {
 			defer func() { <-e.slots }()
 			if answer, err := fn(from, body); err != nil {
-				e.Reply(from, h, e.statusOf(err), []byte(err.Error()))
+				e.Reply(from, h, statusOf(err), []byte(err.Error()))
 			} else {
 				e.Reply(from, h, wire.StatusOK, answer)
 			}
@@ -94,8 +96,8 @@ func (e *Exchange) Handle(q Question, fn Handler) {
 	})
 }
 
-func (e *Exchange) statusOf(err error) wire.Status {
-	if errors.Is(err, object.ErrUnreachable) && e.o.Upgraded != nil && e.o.Upgraded() {
+func statusOf(err error) wire.Status {
+	if errors.Is(err, object.ErrUnreachable) {
 		return wire.StatusUnreachable
 	}
 	return wire.StatusError

@@ -203,19 +203,12 @@ func (c *census) inquiry(node object.NodeID, ballots []*ballot) inquiry {
 
 func (c *census) ask(node object.NodeID, ballots []*ballot) {
 	q := c.inquiry(node, ballots)
-	take := func(decode func([]byte) (report, error), answer []byte, err error) {
+	c.poll.Ask(node, ask.Census, q.encode(), func(answer []byte, err error) {
 		var r report
 		if err == nil {
-			r, err = decode(answer)
+			r, err = q.decodeReport(answer)
 		}
 		c.take(node, ballots, r, err)
-	}
-	c.poll.Ask(node, ask.Census, q.encode(), func(answer []byte, err error) {
-		if err != nil || len(answer) > 0 {
-			take(q.decodeReport, answer, err)
-			return
-		}
-		c.poll.Ask(node, ask.Counts, []byte{c.db}, func(answer []byte, err error) { take(q.reportOfCounts, answer, err) })
 	})
 }
 

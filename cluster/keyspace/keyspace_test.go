@@ -24,7 +24,6 @@ type node struct {
 	read   atomic.Int64 // rows that scans have seen
 
 	unreachable bool   // although it counts as alive
-	older       bool   // it knows no nested question
 	asked       func() // is called before it gets a question
 }
 
@@ -69,9 +68,6 @@ func newNodes(t testing.TB, count int) nodes {
 				case *wire.Ask:
 					if all[to-1].asked != nil {
 						all[to-1].asked()
-					}
-					if q := ask.Question(m.What); all[to-1].older && q != ask.Scan && q != ask.Counts {
-						m.Body = nil
 					}
 					all[to-1].o.Asks.Receive(id, m)
 				case *wire.Answer:

@@ -34,16 +34,15 @@ type page struct {
 	keys []Listed
 	last uint64 // the last cursor that it covers
 
-	full        bool  // it ends before its extent, because the node has done the work of a whole SCAN
-	dead        int   // rows that were read besides those of living keys
-	unversioned bool  // it is from a node that sends no versions
-	err         error // why the node has no keys to show up to last
+	full bool  // it ends before its extent, because the node has done the work of a whole SCAN
+	dead int   // rows that were read besides those of living keys
+	err  error // why the node has no keys to show up to last
 }
 
 // endAt sets the end of the page of an extent, from the cursor that follows it.
 func (p *page) endAt(next uint64, x extent) { p.last, p.full = next-1, next != cursorAt(x.end) }
 
-// The first byte of an answer to ask.Page and ask.Census. An older node sends an empty answer.
+// The first byte of an answer to ask.Page and ask.Census.
 const (
 	statusOK = iota
 	statusNotNow
@@ -141,16 +140,13 @@ func decodePage(answer []byte, x extent) (*page, error) {
 
 var errMisplaced = errors.New("a node stores a key in another slot than this node expects")
 
-// decodeScan decodes an answer to ask.Scan. Without slotOf, all keys get the cursor of the extent.
+// decodeScan decodes an answer to ask.Scan.
 func (k *Keyspace) decodeScan(answer []byte, x extent, slotOf func(object.KeyRef) object.Slot) (*page, error) {
 	r := codec.NewReader(answer, ask.ErrMalformed)
 	p := readPageEnd(&r, x)
-	p.unversioned = true
 	for before := x.cursor; r.Len() > 0; {
-		key := Listed{Type: object.Type(r.Uint8()), Name: r.Bytes(), at: x.cursor}
-		if slotOf != nil {
-			key.at = cursorAt(uint64(slotOf(object.KeyRef{DB: x.db, Name: key.Name}))) | k.o.Secret.KeyHash(key.Name)
-		}
+		key := Listed{Type: object.Type(r.Uint8()), Name: r.Bytes()}
+		key.at = cursorAt(uint64(slotOf(object.KeyRef{DB: x.db, Name: key.Name}))) | k.o.Secret.KeyHash(key.Name)
 		if key.at < before || key.at > p.last {
 			r.Fail(errMisplaced)
 		}

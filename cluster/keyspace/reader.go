@@ -14,7 +14,7 @@ import (
 
 // Client is the connection for which a Reader works. Its methods are called on the goroutine that calls the Reader.
 type Client interface {
-	// Slot returns the slot of a key.
+	// Slot returns the slot of a key. A Reader does not call it.
 	Slot(key object.KeyRef) object.Slot
 	// ReadTypes reads keys at the Reader's level, and sets the Type of each; TypeNone if the key does not exist.
 	ReadTypes(db uint8, keys []*Listed) error

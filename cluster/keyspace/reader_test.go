@@ -68,8 +68,8 @@ func wantKeys(t *testing.T, r Reader, count, want int) {
 }
 
 func TestReplicaThatIsBehind(t *testing.T) {
-	for _, c := range []struct{ older, thirdDown bool }{{false, false}, {false, true}, {true, false}, {true, true}} {
-		t.Run(fmt.Sprintf("%+v", c), func(t *testing.T) {
+	for _, thirdDown := range []bool{false, true} {
+		t.Run(fmt.Sprint("third down: ", thirdDown), func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				all, cl := newNodes(t, 3), new(client)
 				all.store("a", 100, true, spread)
@@ -77,7 +77,7 @@ func TestReplicaThatIsBehind(t *testing.T) {
 				all[1:].store("b", 60, true, spread)
 				all[1:].store("h", 1200, true, lastSlot)
 				all[:1].store("x", 30, true, spread)
-				all[1].older, all[2].unreachable = c.older, c.thirdDown
+				all[2].unreachable = thirdDown
 				for _, count := range []int{7, 5000} {
 					wantKeys(t, all[0].atQuorum(cl), count, 1360)
 				}
@@ -85,7 +85,7 @@ func TestReplicaThatIsBehind(t *testing.T) {
 				if size < 1360 || size > 1380 || err != nil { // expired keys may count
 					t.Errorf("size %d: %v", size, err)
 				}
-				if !c.thirdDown && cl.reads > 0 {
+				if !thirdDown && cl.reads > 0 {
 					t.Errorf("%d keys were read although a majority agrees", cl.reads)
 				}
 			})

@@ -59,10 +59,6 @@ func (k *Keyspace) askCounts(node object.NodeID, db uint8) (*[object.SlotCount]s
 	if err != nil {
 		return nil, err
 	}
-	return decodeCounts(body)
-}
-
-func decodeCounts(body []byte) (*[object.SlotCount]slotCounts, error) {
 	counts := new([object.SlotCount]slotCounts)
 	for ; len(body) > 0; body = body[slotCountLen:] {
 		if len(body) < slotCountLen || binary.BigEndian.Uint16(body) >= object.SlotCount {

@@ -114,16 +114,3 @@ func (q inquiry) decodeReport(answer []byte) (report, error) {
 	}
 	return r, in.End()
 }
-
-// reportOfCounts makes a report of an older node's answer to ask.Counts.
-func (q inquiry) reportOfCounts(answer []byte) (report, error) {
-	counts, err := decodeCounts(answer)
-	if err != nil {
-		return report{}, err
-	}
-	r := report{status: statusNoDigests}
-	for i, s := range q.ranges {
-		r.states = append(r.states, rangeState{i, sumOf(counts[s.first:s.end])})
-	}
-	return r, nil
-}

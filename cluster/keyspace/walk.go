@@ -32,7 +32,6 @@ type walk struct {
 
 	poll  *ask.Poll
 	pages map[object.NodeID]*page
-	older map[object.NodeID]bool // nodes that do not know ask.Page
 
 	wide      bool // all replicas are asked, because some have differed or were slow
 	impatient bool // only the replicas that the level needs are waited for
@@ -42,7 +41,7 @@ type walk struct {
 func newWalk(r Reader, covers coverage, x extent) *walk {
 	return &walk{
 		reader: r, electorate: newElectorate(r, r.keys.view()), covers: covers, rest: x, effort: x.count * scanEffort,
-		poll: r.keys.o.Asks.Poll(), pages: map[object.NodeID]*page{}, older: map[object.NodeID]bool{},
+		poll: r.keys.o.Asks.Poll(), pages: map[object.NodeID]*page{},
 	}
 }
 
@@ -190,37 +189,11 @@ func (w *walk) extentOf(node object.NodeID) extent {
 
 // ask asks another node for its page at the cursor.
 func (w *walk) ask(node object.NodeID) {
-	if w.older[node] {
-		w.askOlder(node)
-		return
-	}
 	x := w.extentOf(node)
 	w.poll.Ask(node, ask.Page, w.electorate.guard.append(x.append(nil)), func(answer []byte, err error) {
 		var p *page
-		switch {
-		case err != nil:
-		case len(answer) == 0:
-			w.older[node] = true
-			return
-		default:
-			p, err = decodePage(answer, x)
-		}
-		w.take(node, x, p, err)
-	})
-}
-
-func (w *walk) askOlder(node object.NodeID) {
-	var slotOf func(object.KeyRef) object.Slot
-	if w.reader.client != nil {
-		slotOf = w.reader.client.Slot
-	} else {
-		w.narrow = true // the answer does not say in which partition a key is
-	}
-	x := w.extentOf(node)
-	w.poll.Ask(node, ask.Scan, x.append(nil), func(answer []byte, err error) {
-		var p *page
 		if err == nil {
-			p, err = w.reader.keys.decodeScan(answer, x, slotOf)
+			p, err = decodePage(answer, x)
 		}
 		w.take(node, x, p, err)
 	})
@@ -246,7 +219,7 @@ func (w *walk) compare(v *voters, present replicaSet) *comparison {
 	for i, id := range v.ids {
 		if present.has(i) {
 			p := w.pageOf(object.NodeID(id))
-			c.pages[i], c.last, c.unversioned = p, min(c.last, p.last), c.unversioned || p.unversioned
+			c.pages[i], c.last = p, min(c.last, p.last)
 		}
 	}
 	return c
@@ -258,7 +231,6 @@ type comparison struct {
 	present     replicaSet
 	pages       []*page // by position on the preference list; nil unless present
 	first, last uint64
-	unversioned bool
 }
 
 // sighting is a key in the page of one replica.
@@ -306,7 +278,7 @@ func (c *comparison) verdict(sightings []sighting) (key *Listed, agreed bool) {
 	for _, s := range sightings {
 		var same replicaSet
 		for _, other := range sightings {
-			if other.Type == s.Type && (other.version == s.version || c.unversioned) {
+			if other.Type == s.Type && other.version == s.version {
 				same |= other.by
 			}
 		}

@@ -200,7 +200,7 @@ func (ls *loans) completeLock(s *wire.Step) {
 	}
 	s.Age, s.Writes, s.MaxBytes = ls.age, t.Write, math.MaxInt32
 	s.Patience, s.Lasts = millis(t.Timeout+2*spent+dynamo.Time(len(ls.parts))*timePerSlot), millis(lasts)
-	if t.Home != nil && t.Options.Upgraded != nil && t.Options.Upgraded() {
+	if t.Home != nil {
 		s.Home = wire.HomeAt(t.Home.Slot)
 	}
 	if t.Limits.Bytes > 0 {

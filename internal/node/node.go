@@ -313,9 +313,7 @@ func startCluster(cfg conf.Config, n *Node) (*cluster.Node, error) {
 	var core atomic.Pointer[cluster.Node]
 	if n.members != nil {
 		o.Ring, o.Links, o.Alive = n.state.Ring(), n.members, n.members.Alive
-		enabled := func() bool { return true }
-		o.Registers, o.Spans, o.Batch = enabled, enabled, server.Batch
-		o.Upgraded, o.Sickness, o.Writable = n.members.Upgraded, n.members.Gossip(), n.store.Writable
+		o.Batch, o.Sickness, o.Writable = server.Batch, n.members.Gossip(), n.store.Writable
 		o.SyncTransactions = func() bool { return n.settings.current().SyncTransactions }
 		o.Errors = server.StoreErrors(n.storeError)
 		parse := server.ForwardedParser(server.ForwardedOptions{

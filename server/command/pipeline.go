@@ -96,7 +96,7 @@ func (p *Program) CloneScript() *Program {
 // minSharedBytes is the length from which a first argument is sent only once. That argument is the source of a script or a library.
 const minSharedBytes = 64
 
-// AppendPipelineBody appends commands as NewPipeline runs them. Only the members of an upgraded cluster can read that body.
+// AppendPipelineBody appends commands as NewPipeline runs them.
 func AppendPipelineBody(dst []byte, commands []Invocation) []byte {
 	dst = binary.AppendUvarint(append(dst, bodyVersion, bodyPipeline), uint64(len(commands)))
 	var args [][]byte

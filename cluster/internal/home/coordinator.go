@@ -86,8 +86,8 @@ func (c *Coordinator) runAt(slot object.Slot, t *span.Transaction, keys []key) (
 	if l := t.WriteLevel; !t.Write || l.Sloppy || l.Level == 1 || l.Level == quorum.Any || l.Level == quorum.LocalOne {
 		r.WriteLevel = quorum.Choice{Level: quorum.Quorum} // as the primaries would raise it
 	}
-	// Older members know no homes, and LOCAL_QUORUM means the coordinator's datacenter. Each node then batches its own transactions.
-	if c.Options.Upgraded == nil || !c.Options.Upgraded() || r.WriteLevel.Level == quorum.LocalQuorum {
+	// LOCAL_QUORUM means the coordinator's datacenter. Each node then batches its own transactions.
+	if r.WriteLevel.Level == quorum.LocalQuorum {
 		op.Local, r.Slot = true, c.ownSlotFrom(slot)
 	}
 	err := c.Send(r, t.Op)

@@ -25,8 +25,6 @@ type Options struct {
 	Alive func(object.NodeID) bool
 	// Sickness is dynamo.Options.Sickness.
 	Sickness func(object.NodeID) sickness.State
-	// IsUpgraded is dynamo.Options.Upgraded.
-	IsUpgraded func() bool
 }
 
 // View is one node's view of its cluster.
@@ -62,9 +60,6 @@ func (v *View) Ring() *ring.Ring { return v.ring.Load() }
 
 // Alone reports whether the node is standalone. During a switch it is true only if both rings have one member.
 func (v *View) Alone() bool { return v.alone.Load() }
-
-// Upgraded reports whether the messages of wire.FeatureLevel2 may be sent.
-func (v *View) Upgraded() bool { return v.IsUpgraded != nil && v.IsUpgraded() }
 
 // BeginSwitch must be called before the first partition works by r, since that partition may then wait for other nodes.
 func (v *View) BeginSwitch(r *ring.Ring) {

@@ -62,7 +62,7 @@ func (m *Monitor) Run(ctx context.Context) {
 	for ctx.Err() == nil {
 		before := m.detector.State()
 		var s sickness.Sample
-		if m.o.View.Alone() || !m.o.View.Upgraded() { // an older member would go on using a sick node as the primary
+		if m.o.View.Alone() {
 			m.detector = sickness.Detector{}
 			_ = sleep.For(ctx, sickness.Interval)
 		} else {

@@ -53,8 +53,6 @@ type Options struct {
 	StoreError func(error) (resp.Error, bool)
 	// StoodStill is cluster.Node.StoodStill. It may be nil.
 	StoodStill func() bool
-	// Upgraded reports whether all members can read a command.AppendPipelineBody; nil: no.
-	Upgraded func() bool
 	// DatesAbsence reports whether all members understand command.Watch.DateAbsence; nil: no.
 	DatesAbsence func() bool
 	// Now reads a monotonic clock, in ns.
@@ -167,20 +165,10 @@ func (x *Executor) choose(op *route.Operation, slot object.Slot) route.Route {
 		Standalone: x.Topology.Standalone(), Replicas: int(x.Topology.Place(slot).Replicas),
 		PlainTransactions: settings.PlainTransactions, MultiBySlot: settings.MultiBySlot,
 	}
-	if op.SeveralSlots {
-		if spanner := x.shared.opt.Spanner; spanner != nil {
-			c.NoTwoPhase = !spanner.IsReady()
-		} else {
-			c.MultiBySlot = c.MultiBySlot || lacksSpans(x.shared.opt.Node)
-		}
+	if spanner := x.shared.opt.Spanner; op.SeveralSlots && spanner != nil {
+		c.NoTwoPhase = !spanner.IsReady()
 	}
 	return route.Choose(*op, c)
-}
-
-// lacksSpans reports whether a program has made its node without cluster.Options.Spans. Its operations must be split where possible.
-func lacksSpans(n Node) bool {
-	node, ok := n.(*cluster.Node)
-	return ok && !cluster.Spans(node)
 }
 
 // start runs a client's operation as far as possible without waiting. REQUIRES: t.write is set, and t.Command or t.body.

@@ -118,8 +118,6 @@ func errorText(err error, storeError func(error) (resp.Error, bool)) (resp.Error
 		return limitError(limit), true
 	case errors.As(err, &keyLevel):
 		return resp.Error("ERR " + keyLevel.Error()), true
-	case errors.Is(err, cluster.ErrOlderMembers):
-		return resp.Error("ERR " + cluster.ErrOlderMembers.Error()), true
 	case errors.As(err, &level):
 		return resp.Error("ERR " + level.Error()), true
 	case errors.Is(err, cluster.ErrNoSpans):

@@ -13,7 +13,7 @@ import (
 // readsTogether reports whether a command that runs slot by slot begins as a multi-read.
 func (x *Executor) readsTogether(t *Step, op command.Op) bool {
 	// Tracking needs to know which node has read each key.
-	if upgraded := x.shared.opt.Upgraded; t.write || t.Command.Divide != nil || x.Tracking != nil || upgraded == nil || !upgraded() {
+	if t.write || t.Command.Divide != nil || x.Tracking != nil {
 		return false
 	}
 	reads := op.Reads()

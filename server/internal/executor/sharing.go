@@ -32,8 +32,7 @@ func (r *request) shareable(x *Executor, reach order.Reach) bool {
 	case len(reads.Keys) > maxSharedKeys || reads.Flush != 0 || command.OverLimit(r.op):
 		return false
 	case p != nil:
-		upgraded := x.shared.opt.Upgraded
-		return p.Name() != "" && !p.NeedsAll() && upgraded != nil && upgraded()
+		return p.Name() != "" && !p.NeedsAll()
 	}
 	// Two-phase commit would carry a whole collection to its coordinator.
 	return reach == order.Spanning || !slices.ContainsFunc(reads.Elements, func(e object.ElementRef) bool { return e.Whole() })

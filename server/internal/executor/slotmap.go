@@ -4,13 +4,7 @@ import "github.com/rondokv/rondo/server/topology"
 
 // StaysLocal reports whether a cluster client is kept in this datacenter, because it uses a local level for any key.
 // AT does not count, because a client keeps one map for all its commands.
-func (x *Executor) StaysLocal() bool { return x.Levels.local && x.hasLocalMaps() }
-
-// hasLocalMaps is false during an upgrade: an older node would list and flush other slots than a local map gives to it.
-func (x *Executor) hasLocalMaps() bool {
-	upgraded := x.shared.opt.Upgraded
-	return upgraded != nil && upgraded()
-}
+func (x *Executor) StaysLocal() bool { return x.Levels.local }
 
 // SlotMap returns the part of a topology that the connection is shown.
 func (x *Executor) SlotMap(t *topology.Topology) *topology.Topology {
@@ -22,7 +16,7 @@ func (x *Executor) SlotMap(t *topology.Topology) *topology.Topology {
 
 // RedirectMap returns the topology that MOVED follows. Unlike SlotMap, it also keeps AT with a local level in this datacenter.
 func (x *Executor) RedirectMap() *topology.Topology {
-	if dc := x.Topology.Datacenter(); dc != nil && (x.Levels.local || x.Levels.current.Local()) && x.hasLocalMaps() {
+	if dc := x.Topology.Datacenter(); dc != nil && (x.Levels.local || x.Levels.current.Local()) {
 		return dc
 	}
 	return x.Topology
