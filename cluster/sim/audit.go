@@ -8,9 +8,6 @@ import (
 	"github.com/rondokv/rondo/engine/object"
 )
 
-// drawAudits names the random stream of the audits.
-const drawAudits = 1 << 56
-
 // audits drives the auditors of all nodes. In some runs it also begins audits and drops journals at any time.
 type audits struct {
 	w     *world
@@ -19,27 +16,26 @@ type audits struct {
 }
 
 func (a *audits) start(w *world) {
-	a.w, a.r = w, newRNG(w.seed, drawAudits)
+	a.w, a.r = w, w.plan.rng("audits")
 	p := w.plan
 	p.limits.AuditRows, p.limits.AuditBytes = oneOf(a.r, 2, 8, 0), oneOf(a.r, 1, 500, 0)
-	needsPurges := p.faults[faultBury].every+p.faults[faultHandBack].every+p.faults[faultRollBack].every > 0
-	if a.r.chance(0.35) && !needsPurges {
-		w.after(a.r.around(300*millisecond), nil, a.strike)
+}
+
+func (a *audits) schedule() {
+	if a.w.plan.has(featureAudits) {
+		a.w.repeat(a.r, 300*millisecond, a.strike)
 	}
 }
 
 // strike begins an audit of a partition, or drops some of its journals.
 func (a *audits) strike() {
 	w := a.w
-	if w.phase != chaos {
-		return
-	}
-	w.after(a.r.around(300*millisecond), nil, a.strike)
 	p, drops := w.partitionOf(oneOf(a.r, w.plan.keys...).slot), oneOf(a.r, 0, 0, 0.3, 1)
 	for _, n := range w.nodes {
 		switch {
 		case !n.up || n.pausedUntil > w.now || len(n.parts) <= p:
 		case drops == 0:
+			w.totals.effects[auditsBegun]++
 			n.step(p, func(part *dynamo.Partition) { part.Audit.Begin(n.time(), a.r.chance(0.5)) })
 		case a.r.chance(drops):
 			n.step(p, func(part *dynamo.Partition) { part.Audit.DropJournal() })
@@ -112,7 +108,7 @@ func (a *audits) loseRow() {
 	}
 	want, _ := n.canonical(key)
 	removal := inventory.Change{
-		Writes:  []object.Write{{Key: object.AppendRowKey(nil, w.secret, k.slot, object.KeyRef{Name: k.name}, nil)}},
+		Writes:  []object.Write{{Key: object.AppendRowKey(nil, w.secret, k.slot, k.ref(), nil)}},
 		Recount: inventory.Range{First: k.slot, End: k.slot + 1, DBs: inventory.AllDBs}, // as the check of the counts would
 	}
 	if _, err := n.store.Apply(n.stocks[w.partitionOf(k.slot)].take(removal)); err != nil {

@@ -48,10 +48,10 @@ func (w *world) begin(n *node, rec *record, cl *client) {
 func (r *record) route(w *world) route.Route {
 	first := &r.commands[0]
 	compound := len(r.commands) > 1 && first.verb != verbFlush
-	unrepeatable := []verb{verbSetNX, verbGetSet, verbAppend, verbIncr, verbHIncr, verbPush, verbPop}
 	op := route.Operation{
 		Write: r.write, Level: r.levels[b2u(r.write)], Compound: compound, SeveralSlots: compound && w.plan.spans(r.commands),
-		OneSlotDB: w.plan.groupOf(first.key) != nil, Unrepeatable: slices.Contains(unrepeatable, first.verb),
+		OneSlotDB: w.plan.groupOf(first.key) != nil, Unrepeatable: slices.ContainsFunc(r.commands, func(c command) bool { return c.verb.unrepeatable() }),
+		Pops: slices.ContainsFunc(r.commands, func(c command) bool { return c.verb == verbPop }),
 	}
 	return route.Choose(op, route.Cluster{Replicas: w.ring.Replicas(), PlainTransactions: !r.transacts})
 }
@@ -153,7 +153,7 @@ func (c *call) slowed() bool { return c.node.slowUntil > c.rec.invoked && c.wait
 func (c *call) waitsForDisk() bool {
 	w := c.node.w
 	k := &w.keys[c.rec.commands[0].key]
-	if k.moved || c.node.standsIn > c.rec.invoked || k.replicas == 1 && w.plan.register.spans {
+	if k.moved || c.node.standsIn > c.rec.invoked || k.replicas == 1 && (w.plan.has(featureSpans) || w.plan.has(featureMixed)) {
 		return true
 	}
 	// A weak write may begin again after a transaction. If it then changes nothing, its answer is like that of a read of this node's rows.

@@ -34,8 +34,8 @@ type context struct {
 }
 
 func newClient(w *world, index int) *client {
-	c := &client{w: w, index: index, r: newRNG(w.seed, drawClient+uint64(index)), scripts: newRNG(w.seed, drawScripts+uint64(index+1)*drawNode/2)}
-	c.groups = transactor{w, newRNG(w.seed, drawRegister+drawClient+uint64(index))}
+	c := &client{w: w, index: index, r: w.plan.rng("client", index), scripts: w.plan.rng("scripts", index)}
+	c.groups = transactor{w, w.plan.rng("transactor", index)}
 	c.replica, c.roams = c.r.IntN(len(w.nodes)), c.r.chance(0.5)
 	c.contexts = make([]context, len(w.plan.keys))
 	return c
@@ -89,7 +89,6 @@ func (c *client) next() {
 	commands, script := c.drawScript(commands)
 	rec := w.invoke(c.index, n, commands, w.plan.levelsFor(commands, levels), multi || script, timeout)
 	rec.script = script
-	rec.transacts = rec.id%5 != 0
 	c.busy = true
 	w.begin(n, rec, c)
 }
@@ -174,7 +173,7 @@ func (c *client) flush(first int) (commands []command) {
 	p := c.w.plan
 	commands = append(commands, command{verb: verbFlush, key: first})
 	for k := range p.keys {
-		if k != first && c.w.partitionOf(p.keys[k].slot) == c.w.partitionOf(p.keys[first].slot) {
+		if k != first && p.keys[k].db == 0 && c.w.partitionOf(p.keys[k].slot) == c.w.partitionOf(p.keys[first].slot) {
 			commands = append(commands, command{verb: verbFlush, key: k})
 		}
 	}

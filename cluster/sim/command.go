@@ -71,6 +71,15 @@ func (v verb) blind() bool {
 	return v == verbSet || v == verbSetEx || v == verbSetKeepTTL || v == verbHSetBlind || v == verbPutBlind
 }
 
+// unrepeatable reports whether the command is a write, and no plain overwrite.
+func (v verb) unrepeatable() bool {
+	switch v {
+	case verbDel, verbExpire, verbPersist, verbHSet, verbHDel, verbScore, verbLeave, verbJSONSet, verbBFClear, verbFlush:
+		return false
+	}
+	return !v.reads() && !v.blind() && !v.sweeps()
+}
+
 func (v verb) puts() bool { return v == verbPut || v == verbPutBlind }
 
 func (v verb) sweeps() bool { return v == verbSweep || v == verbHSweep }

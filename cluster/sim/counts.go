@@ -2,7 +2,6 @@ package sim
 
 import (
 	"bytes"
-	"fmt"
 	"slices"
 
 	"github.com/rondokv/rondo/cluster/dynamo"
@@ -119,7 +118,7 @@ func (n *node) sumOf(k *object.KeyState, s object.Summary) uint64 {
 type elementDigests struct {
 	byType, byCount uint64
 	clear           object.Stamp
-	above           string
+	above           uint64 // a hash
 	kinds           [object.SubBloomBlock + 1]bool
 }
 
@@ -137,7 +136,7 @@ func (n *node) elementDigests(key int) (d elementDigests) {
 	for i := range k.Elements {
 		e := &k.Elements[i]
 		if left := e.Row.Under(d.clear); !left.IsZero() && !n.w.keys[key].removed(e) {
-			d.above += fmt.Sprint(e.Sub, left.Stamp)
+			d.above = hashOf(e.Sub, left.Stamp, d.above)
 		}
 		if k.Shows(&e.Row) {
 			d.kinds[e.Sub[0]] = true

@@ -13,9 +13,8 @@ type relabeller struct {
 	r rng
 }
 
-// start begins the orders in a fifth of the runs whose ring changes.
 func (l relabeller) start() {
-	if !l.w.plan.rings.staged && l.r.chance(0.2) {
+	if l.w.plan.has(featureLabels) {
 		l.w.after(l.r.around(200*millisecond), nil, l.order)
 	}
 }
@@ -42,7 +41,7 @@ func (l relabeller) order() {
 		}
 		changes = append(changes, c)
 	}
-	if kind == 3 && !w.plan.rings.loses { // mayLose does not count by datacenter
+	if kind == 3 && !w.plan.has(featureLosses) { // mayLose does not count by datacenter
 		changes = append(changes, ring.Change{Kind: ring.SetReplicas, PerDC: perDC})
 	}
 	w.command(r, w.anybody(r), changes...)

@@ -24,7 +24,7 @@ func (w *world) delivered(n *node, writes []object.Write) {
 func (w *world) hintTaken(n, target *node, at []byte) {
 	rk, row := n.stored(at, at[object.HintPrefixLen:])
 	// A lazy disk acknowledges a hint before its sync, so a crash of the replica may lose the rows, as under "durability everysec".
-	if row == nil || w.plan.register.lazy && (!target.up || target.life > 1) {
+	if row == nil || w.plan.has(featureLazy) && (!target.up || target.life > 1) {
 		return
 	}
 	key := w.keyNamed(rk.Ref.Name)

@@ -90,7 +90,7 @@ func (n *node) suspect(other *node, until Time) {
 	if !n.up || n.pausedUntil > n.w.now {
 		return
 	}
-	n.until[other.index], n.w.suspected = max(n.until[other.index], until), n.w.now
+	n.until[other.index] = max(n.until[other.index], until)
 	n.view(other, false)
 }
 

@@ -114,7 +114,7 @@ func (n *node) synced() {
 	n.syncing = 0
 	w.spy.inspectKept(n, done)
 	for _, b := range slices.Backward(done) {
-		if w.plan.register.lazy && !b.sync && w.now < n.flushedAt+second {
+		if w.plan.has(featureLazy) && !b.sync && w.now < n.flushedAt+second {
 			continue // the kernel has it, and a power cut may lose it
 		}
 		if err := b.commit.Wait(); err != nil {
@@ -146,7 +146,7 @@ func (n *node) synced() {
 
 // flushDisk syncs a lazy disk, as a real node does for a ring, a checkpoint and a repair.
 func (n *node) flushDisk() {
-	if !n.w.plan.register.lazy {
+	if !n.w.plan.has(featureLazy) {
 		return
 	}
 	if err := n.store.Sync(); err != nil {

@@ -14,23 +14,11 @@ import (
 // Only editors act on the key of class document. They run package jsonrows, as the commands do. Each member name is one letter, so a path
 // is a string, and the paths above it are its prefixes. Each number in the document is the index of the edit that wrote it.
 
-const (
-	// drawDocuments names the random streams of the editors.
-	drawDocuments = 1 << 58
-	// firstModuleSeed is the first seed that hasModuleTypes accepts. Mutants have recorded lower seeds.
-	firstModuleSeed = 305
-)
-
-// hasModuleTypes reports whether a run has keys of the types that Redis implements in modules. Their checks do not follow a flush.
-func (p *plan) hasModuleTypes(seed uint64) bool {
-	return seed >= firstModuleSeed && (seed-firstModuleSeed)%6 == 0 && p.flush == 0
-}
-
 // editor is a client of the document.
 type editor struct{ visitor }
 
-func (e *editor) start(number uint64) {
-	e.r, e.ops = newRNG(e.w.seed, drawDocuments+number), 40
+func (e *editor) start(number int) {
+	e.r, e.ops = e.w.plan.rng("editor", number), 40
 	e.pause(e.next)
 }
 
@@ -39,7 +27,7 @@ func (e *editor) next() {
 		return
 	}
 	e.ops--
-	if e.w.plan.profile == ProfileChaos && e.r.chance(0.08) {
+	if e.w.maySplit() && e.r.chance(0.08) {
 		parent := e.drawPath(1)
 		e.split(func(a, b *node) {
 			e.sendAtOne(a, e.drawCommand(parent))

@@ -18,9 +18,22 @@ func (e emphasis) String() string {
 	return [...]string{"", " on flips", " on crashes", " on hints", " on ties", " on expiry", " on usurpers", " on moves"}[e]
 }
 
+func (p *plan) drawEmphasis(without FaultSet) {
+	if p.profile != ProfileChaos {
+		return
+	}
+	p.emphasis = emphasis(p.rng("emphasis").pick([]int{12, 12, 18, 28, 8, 18, 48, 22}))
+	if p.emphasis == onMoves && !without.has(faultChanges) {
+		p.featureSet |= 1 << featureChanges
+	}
+}
+
+// dwellsOnMoves reports whether the run looks closely at the partitions that move.
+func (p *plan) dwellsOnMoves() bool { return p.emphasis == onMoves || p.has(featureStaged) }
+
 // longer is how many times as long as others such a run is. What it dwells on may still be rare, for it comes of several things in one
 // moment. Where only the end of a run shows a mistake, as with hints that are lost, many runs find more than long ones, for what
-// is lost is written over; and runs on moves are made of staged recipes.
+// is lost is written over.
 func (e emphasis) longer() int {
 	switch e {
 	case onExpiry, onFlips:
@@ -98,7 +111,6 @@ func (p *plan) emphasize(r rng, without FaultSet) {
 		often(faultSuspect, second, 500*millisecond)
 		often(faultLossBurst, second, 200*millisecond)
 		often(faultBrink, 150*millisecond, 0)
-		p.flush = 0
 		p.skew, p.rate = oneOf(r, p.maxDrift*9/10, second/2, p.skew), 0
 	}
 }
@@ -135,7 +147,7 @@ func (p *plan) usurp(r rng) {
 	}
 	p.clients, p.think = r.between(1, 3), r.log(50*millisecond, 200*millisecond)
 	p.ops = max(p.ops, 600)
-	p.slides, p.multi, p.flush, p.hurried = false, 0, 0, 0
+	p.slides, p.multi, p.hurried = false, 0, 0
 	p.unasked = r.chance(0.8)
 	p.loss, p.netMin, p.netMean = 0, 50*microsecond, r.log(2*millisecond, 16*millisecond)
 	p.syncMean = r.log(50*microsecond, 2*millisecond)

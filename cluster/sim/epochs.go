@@ -33,7 +33,7 @@ func (w *world) found() {
 	if err != nil {
 		panic(err)
 	}
-	d.Nearest = p.parties.nearest
+	d.Nearest = p.has(featureNearest)
 	w.docs, w.rings, w.adoptedBy, w.copiedBy = make([]*ring.Document, 1), make([]*ring.Ring, 1), make([]uint64, 1), make([]uint64, 1)
 	w.take(d)
 	w.least = w.ring.Replicas()
@@ -113,6 +113,10 @@ func sameNodes(a, b []ring.NodeID) bool {
 func (w *world) countStage(before, d *ring.Document) {
 	t := &w.totals
 	t.Epochs++
+	t.effects[relabellings] += b2u(slices.ContainsFunc(before.Members, func(was ring.Member) bool {
+		is := d.Member(was.ID)
+		return is != nil && (is.DC != was.DC || is.Rack != was.Rack)
+	}))
 	switch {
 	case d.Stage == ring.Copying && !before.Loading:
 		t.Begun++

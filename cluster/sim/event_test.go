@@ -4,7 +4,7 @@ import "testing"
 
 func TestEventsComeInOrder(t *testing.T) {
 	var h events
-	r := newRNG(1, 1)
+	r := newRNG(1, "events")
 	for i := range 1000 {
 		h.push(event{at: Time(r.IntN(50)), seq: uint64(i)})
 		if i%3 == 0 {

@@ -32,10 +32,10 @@ const (
 	faultRival
 	faultOutdate
 	faultHalfway
-	faultShrink // this and those that follow are for staged runs alone
+	faultShrink // only a feature adds this recipe or a later one
 	faultStrand
 	faultLinger
-	faultBury // this and those that follow have runs of their own
+	faultBury
 	faultHandBack
 	faultRollBack
 	faultScheduled
@@ -45,8 +45,10 @@ const (
 	faultSkew
 	faultDetector
 	faultChanges // of the ring: no fault, but what can be taken away as well
-	faultDuel    // a recipe of the runs that use the register
+	faultDuel    // a recipe of the register
 	faultSick
+	faultDisks
+	faultTier
 	faultEnd
 
 	faultKinds = int(faultScheduled)
@@ -57,6 +59,7 @@ func (f fault) String() string {
 		"burst", "cut", "rift", "split", "isolate", "crash", "blackout", "pause", "slowdisk", "full", "clockstep", "suspect",
 		"usurp", "snatch", "stray", "brink", "aim", "laggard", "deaf", "rival", "outdate", "halfway", "shrink", "strand",
 		"linger", "bury", "handback", "rollback", "loss", "repeat", "tail", "skew", "detector", "changes", "duel", "sick",
+		"disks", "tier",
 	}[f]
 }
 
@@ -97,31 +100,68 @@ next:
 // faultPlan is how often a kind of fault begins, on average, and how long it lasts.
 type faultPlan struct{ every, lasts Time }
 
-func (p *plan) drawFaults(r rng, without FaultSet) {
+func (p *plan) drawFaults(without FaultSet) {
 	// A third of the runs are mild, so that long-lived mistakes are not drowned in faults.
-	likely := oneOf(r, 0.15, 0.4, 0.7)
-	for f := range p.faults[:faultShrink] {
+	likely := oneOf(p.rng("severity"), 0.15, 0.4, 0.7)
+	for f := range faultUsurp { // recipes are for runs that dwell on them
+		r := p.rng("rate of " + f.String())
 		every, lasts := r.log(200*millisecond, 10*second), r.log(20*millisecond, 2*second)
-		use := r.chance(likely) && fault(f) < faultUsurp // recipes are for runs that dwell on them
-		if fault(f) == faultBlackout {
+		use := r.chance(likely)
+		if f == faultBlackout {
 			use, every = use && r.chance(0.3), every*4
 		}
-		if use && !without.has(fault(f)) {
+		if use && !without.has(f) {
 			p.faults[f] = faultPlan{every: every, lasts: lasts}
 		}
 	}
 }
 
-// scheduleFaults starts each kind's own sequence.
-func (w *world) scheduleFaults() {
-	sickNodes{w, newRNG(w.seed, drawSickness+1)}.schedule()
-	for i := range w.plan.faults {
-		f := fault(i)
-		if fp := w.plan.faults[f]; fp.every > 0 {
-			r := newRNG(w.seed, drawFault+uint64(f))
+// addEarly adds a recipe that begins with the run.
+func (p *plan) addEarly(f fault, fp faultPlan) {
+	p.faults[f] = fp
+	p.early |= 1 << f
+}
+
+// scheduleFaults starts the sequence of each fault in a set.
+func (w *world) scheduleFaults(set FaultSet) {
+	for f := range faultScheduled {
+		if fp := w.plan.faults[f]; fp.every > 0 && set.has(f) {
+			r := w.plan.rng("fault " + f.String())
 			w.after(r.around(fp.every), nil, func() { w.strike(f, r) })
 		}
 	}
+}
+
+// awaitStorm begins the storm, which is all faults except the delicate recipes. In a run with such a recipe, the storm waits until half of
+// the operations or half of the time is used up. The recipes go on during the storm.
+func (w *world) awaitStorm() {
+	p := w.plan
+	if w.phase != chaos {
+		return
+	}
+	if p.featureSet&delicateRecipes != 0 && w.opsLeft > p.ops/2 && w.now < maxChaos/2 {
+		w.after(20*millisecond, nil, w.awaitStorm)
+		return
+	}
+	w.storm = true
+	w.scheduleFaults(^p.early)
+	sickNodes{w, p.rng("sick nodes")}.schedule()
+	w.disks.start()
+	w.tier.start()
+	w.audits.schedule()
+	w.scheduleRevivals()
+	w.scheduleOrders()
+	w.scheduleRounds()
+	w.scheduleDuels()
+	w.hideIncrements()
+}
+
+// maySplit reports whether a worker or a visitor may cause a fault of its own.
+func (w *world) maySplit() bool { return w.storm && w.plan.profile == ProfileChaos }
+
+// undisturbed reports whether the recipe of a feature has been the only fault so far.
+func (w *world) undisturbed(f feature) bool {
+	return !w.storm && w.plan.featureSet&delicateRecipes == 1<<f
 }
 
 // strike lets one fault of a kind happen and the next be due.
@@ -230,7 +270,7 @@ func (w *world) inflict(f fault, a, b *node, mask uint64, lasts Time, r rng) {
 	case faultHandBack:
 		w.handBack(r)
 	case faultRollBack:
-		if w.plan.parties.recipes {
+		if w.plan.has(featureParticipants) && (!w.plan.has(featureRollBack) || r.chance(0.5)) {
 			parties{w, r}.strike()
 			return
 		}

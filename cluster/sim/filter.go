@@ -10,18 +10,14 @@ import (
 
 // Only adders act on the key of class filter. They run package bloom, as the commands do. An item is one byte.
 
-const (
-	// drawFilters names the random streams of the adders.
-	drawFilters = drawDocuments + 1<<8
-	// filterItems is so low that some items are added twice.
-	filterItems = 200
-)
+// filterItems is so low that some items are added twice.
+const filterItems = 200
 
 // adder is a client of the Bloom filter.
 type adder struct{ visitor }
 
-func (a *adder) start(number uint64) {
-	a.r, a.ops = newRNG(a.w.seed, drawFilters+number), 30
+func (a *adder) start(number int) {
+	a.r, a.ops = a.w.plan.rng("adder", number), 30
 	a.pause(a.next)
 }
 
@@ -30,7 +26,7 @@ func (a *adder) next() {
 		return
 	}
 	a.ops--
-	if a.w.plan.profile == ProfileChaos && a.r.chance(0.08) {
+	if a.w.maySplit() && a.r.chance(0.08) {
 		a.split(func(one, other *node) {
 			a.sendAtOne(one, a.drawCommand())
 			a.sendAtOne(other, a.drawCommand())

@@ -34,7 +34,7 @@ func (w *world) heal() {
 	w.phase = healing
 	sickNodes{w: w}.cure()
 	w.trace.line(w.now, -1, onPhase, [3]uint64{uint64(healing), 0, 0}, nil)
-	w.final = &finale{w: w, r: newRNG(w.seed, drawEnd+1), since: w.now}
+	w.final = &finale{w: w, r: w.plan.rng("finale"), since: w.now}
 	// A clock that was ahead stays so: it must not issue a stamp twice. So the right time catches up with all of them.
 	for _, n := range w.nodes {
 		n.steady()
@@ -58,9 +58,7 @@ func (w *world) heal() {
 			n.resume()
 		}
 	}
-	if w.plan.faults[faultRollBack].every > 0 {
-		w.order() // the operator has been idle, and must remove a node that is found rolled back
-	}
+	w.keepCustody()
 	w.after(50*millisecond, nil, w.final.wait)
 }
 
@@ -333,7 +331,7 @@ func (n *node) keyState(key int) (k object.KeyState) {
 		k.Forgotten = n.forgotten(key)
 	}
 	first := n.w.partitionOf(plan.slot) * n.w.ring.SlotsPerPartition()
-	if row, err := n.store.Get(nil, object.AppendDatabaseKey(nil, object.Slot(first), 0)); err != nil {
+	if row, err := n.store.Get(nil, object.AppendDatabaseKey(nil, object.Slot(first), plan.db)); err != nil {
 		panic(err)
 	} else if row != nil {
 		var d object.DatabaseRow

@@ -2,11 +2,11 @@ package sim
 
 import "github.com/rondokv/rondo/cluster/quorum"
 
-// drawHandovers makes half of the stable runs handovers, in which only the primaries change: live nodes are held down by others,
-// each from another moment on and for another time, or the ring changes by plan. The operations on a key must still have the
-// results of a single Redis.
+// drawHandovers makes about half of the stable runs handovers, in which only the primaries change: live nodes are held down by others,
+// each from another moment on and for another time, nodes are sick, or the ring changes by plan. The operations on a key must still have
+// the results of a single Redis.
 func (p *plan) drawHandovers(r rng, c Config) {
-	if p.handovers = r.chance(0.5) && p.profile == ProfileStable && len(p.members) > 1; !p.handovers {
+	if p.handovers = (r.chance(0.4) || p.has(featureSick)) && p.profile == ProfileStable; !p.handovers {
 		return
 	}
 	p.faults = [faultKinds]faultPlan{}

@@ -58,11 +58,12 @@ func (c *client) coordinate(n *node, rec *record) {
 	}
 	t := &task{node: n, rec: rec, timeout: rec.timeout, ambush: c.ambush}
 	t.start(func() error {
-		_, err := t.coordinator().Run(&tx, w.plan.homes)
+		_, err := t.coordinator().Run(&tx, w.plan.has(featureHomes))
 		return err
 	}, func(err error) {
 		w.conclude(rec, err, o.results)
 		w.totals.Spans[rec.outcome]++
+		w.totals.effects[mixedSpans] += b2u(rec.outcome == succeeded && w.plan.groupOf(rec.commands[0].key) == nil)
 		if rec.outcome == succeeded {
 			w.chaser.chase(rec)
 		}

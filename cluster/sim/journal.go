@@ -24,10 +24,10 @@ type journals struct {
 
 // replicaRows are the rows and the journal of one partition on one node.
 type replicaRows struct {
-	keys     []string // of the rows, in order
-	rows     map[string]rowVersion
-	database object.Stamp
-	entries  []journal.Node
+	keys      []string // of the rows, in order
+	rows      map[string]rowVersion
+	databases map[uint8]object.Stamp
+	entries   []journal.Node
 }
 
 type rowVersion struct {
@@ -37,13 +37,18 @@ type rowVersion struct {
 
 // has reports whether the rows include a write with this stamp, a later write, or a clear that covers it.
 func (r *replicaRows) has(key string, stamp object.Stamp) bool {
-	owner := key[:object.KeyRowLen([]byte(key))]
-	return !object.MaxOf(r.rows[key].latest, object.MaxOf(r.database, r.rows[owner].tombstone)).Before(stamp)
+	return !object.MaxOf(r.rows[key].latest, r.clear(key)).Before(stamp)
+}
+
+// clear returns the latest tombstone of a row's key or database.
+func (r *replicaRows) clear(key string) object.Stamp {
+	at, _ := object.ParseRowKey([]byte(key))
+	return object.MaxOf(r.databases[at.Ref.DB], r.rows[key[:object.KeyRowLen([]byte(key))]].tombstone)
 }
 
 func (j *journals) read(n *node, p int) *replicaRows {
 	slots := n.w.ring.SlotsPerPartition()
-	r, hasher := &replicaRows{rows: map[string]rowVersion{}}, merkle.NewHasher(merkle.Secret(n.w.secret))
+	r, hasher := &replicaRows{rows: map[string]rowVersion{}, databases: map[uint8]object.Stamp{}}, merkle.NewHasher(merkle.Secret(n.w.secret))
 	err := rows.Scan(n.store, object.AppendSlotKey(nil, uint16(p*slots)), object.AppendSlotKey(nil, uint16((p+1)*slots)), func(key, row []byte) bool {
 		at, _ := object.ParseRowKey(key)
 		var k object.KeyRow
@@ -54,10 +59,10 @@ func (j *journals) read(n *node, p int) *replicaRows {
 			v, canonical = rowVersion{latest: e.Stamp, dead: e.Tombstone || e.Key != nil && e.Key.Expiry.At != 0}, e.AppendCanonical(nil)
 		} else if k.DecodeRow(row) == nil {
 			k.StripLocal()
-			v, canonical = rowVersion{k.Version(), k.Tombstone, !k.Stored(r.database) || k.Expiry.At != 0}, k.AppendCanonical(nil)
+			v, canonical = rowVersion{k.Version(), k.Tombstone, !k.Stored(r.databases[at.Ref.DB]) || k.Expiry.At != 0}, k.AppendCanonical(nil)
 		}
-		if at.Database && at.Ref.DB == 0 {
-			r.database, v.dead = k.Tombstone, false
+		if at.Database {
+			r.databases[at.Ref.DB], v.dead = k.Tombstone, false
 		}
 		r.keys, r.rows[string(key)] = append(r.keys, string(key)), v
 		j.stamps[hasher.RowHash(key, canonical)] = v.latest
@@ -152,8 +157,7 @@ func (j *journals) checkOffers(n, other *node, p int, mine *replicaRows) {
 	}
 	for _, key := range mine.keys {
 		v := mine.rows[key]
-		owner := mine.rows[key[:object.KeyRowLen([]byte(key))]]
-		covered := v.latest.Before(object.MaxOf(mine.database, owner.tombstone))
+		covered := v.latest.Before(mine.clear(key))
 		purged := (v.dead || isCacheRow([]byte(key))) && v.latest.HLC <= j.watermark(n.w, p, []byte(key)) && theirs.rows[key].latest.IsZero()
 		if !covered && !purged && !offered[key] && !theirs.has(key, v.latest) {
 			n.w.fail("I56 offer", -1, "node %d lacks row %q at %v, and node %d has no entry for it", other.index, key, v.latest, n.index)

@@ -29,7 +29,7 @@ func (n *node) keepMoving(m hlc.MovingCeiling) error {
 // outlive decides whether a crash was the process's or the machine's: what the kernel had been handed is lost with the machine only. In
 // some runs it always is.
 func (n *node) outlive(lost int) {
-	if lost > 0 || newRNG(n.w.seed, drawOutages).chance(0.3) {
+	if lost > 0 || n.w.plan.rng("outages").chance(0.3) {
 		n.outages++
 		n.w.outage = true
 	}

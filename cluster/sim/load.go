@@ -9,9 +9,6 @@ import (
 	"github.com/rondokv/rondo/engine/object"
 )
 
-// drawLoads names the random stream of the loads.
-const drawLoads = 1 << 57
-
 // loading drives one partition's loads during one life of a node. It implements load.Target and load.Origin.
 type loading struct {
 	object.Rows
@@ -28,7 +25,7 @@ type loading struct {
 
 func (t *transfer) loadingOf(n *node, part int) *loading {
 	if t.loading == nil {
-		r := newRNG(n.w.seed, drawLoads+uint64(n.index)<<32+uint64(n.life)<<16+uint64(part))
+		r := n.w.plan.rng("load", n.index, int(n.life), part)
 		t.loading = &loading{Rows: n.store, n: n, part: part, r: r, sources: map[*node]*load.Source{}}
 	}
 	return t.loading
@@ -90,7 +87,7 @@ func (l *loading) ask() {
 // carry runs arrive on another node, unless the message is lost.
 func (l *loading) carry(to *node, arrive func()) {
 	w := l.n.w
-	lost := w.phase == chaos && (w.link(l.n, to).cuts > 0 || l.r.chance(w.plan.loss))
+	lost := w.phase == chaos && (w.link(l.n, to).cuts > 0 || l.r.chance(w.loss()))
 	if to.up && !to.guard.oldDisk && !lost {
 		w.after(w.plan.netMin+l.r.around(w.plan.netMean), to, arrive)
 	}

@@ -11,25 +11,15 @@ import (
 // In a mixed run, transactions over several slots use the clients' ordinary keys. So they meet flushes, expiry, pages, siblings and
 // writes at every level, and all checks of single keys apply to them.
 
-// mutantSeeds covers most of the seeds that are recorded for mutants. None of them is mixed, so they catch what they have caught.
-const mutantSeeds = 300
-
 // mixedLongBytes is dynamo.Limits.LongBytes in a mixed run. A padded value is longer.
 const mixedLongBytes = 4 << 10
 
-// drawMixed decides whether a run is mixed. Half of the mixed runs keep one primary, since I10 is the only check that follows a key
-// through a flush. Whole hundreds are left out, because some are known seeds.
-func (p *plan) drawMixed(seed uint64, c Config) {
-	p.mixed = c.Mixed || seed > mutantSeeds && seed%5 == 0 && seed%100 != 0 && !c.Spans
-	if p.mixed && c.Profile == ProfileDrawn {
-		p.profile = []Profile{ProfileChaos, ProfileStable, ProfileCalm}[newRNG(seed, drawMixed).pick([]int{5, 4, 1})]
-	}
-}
-
 // mix spreads the clients' keys over slots, and turns some hashes into paged strings.
 func (p *plan) mix(r rng) {
-	p.register = registerPlan{spans: true, batches: r.chance(0.7)}
-	p.ops, p.multi, p.flush = min(p.ops, 400), 0.4, 4*p.flush
+	if !p.has(featureMixed) {
+		return
+	}
+	p.ops, p.multi, p.flush = min(p.ops, 600), 0.4, 4*p.flush
 	p.limits.InFlight, p.limits.LongBytes = 0, mixedLongBytes
 	p.padded = r.chance(0.3)
 	if p.profile == ProfileCalm {
@@ -48,7 +38,7 @@ func (p *plan) mix(r rng) {
 // mayJoin reports whether one operation may have two of the clients' keys. A standalone node does not use package span.
 func (c *client) mayJoin(first, key int) bool {
 	p := c.w.plan
-	return p.keys[key].slot == p.keys[first].slot || p.mixed && len(c.w.doc.Members) > 1
+	return p.keys[key].slot == p.keys[first].slot || p.has(featureMixed) && len(c.w.doc.Members) > 1
 }
 
 // levelsFor returns the levels at which a node runs commands: a transaction over several slots runs at QUORUM.
@@ -59,11 +49,11 @@ func (p *plan) levelsFor(commands []command, asked [2]quorum.Choice) [2]quorum.C
 	return asked
 }
 
-// hideIncrements begins a mixed run with a split. One replica adds to a field of a tally at ONE, and a transaction over several slots then
+// hideIncrements begins the storm of a mixed run with a split. One replica adds to a field of a tally at ONE, and a transaction over several slots then
 // adds to that field without seeing it.
 func (w *world) hideIncrements() {
-	p, r := w.plan, newRNG(w.seed, drawMixed+2)
-	if !p.mixed || p.profile != ProfileChaos {
+	p, r := w.plan, w.plan.rng("hidden increments")
+	if !p.has(featureMixed) || p.profile != ProfileChaos {
 		return
 	}
 	for key, k := range p.keys[:p.common] {
@@ -108,7 +98,7 @@ func fieldOf(sub []byte) byte {
 }
 
 // ordered reports whether the links of a run keep the order of messages as real links do: see link.arrival.
-func (p *plan) ordered() bool { return p.mixed && p.profile == ProfileCalm }
+func (p *plan) ordered() bool { return p.has(featureMixed) && p.profile == ProfileCalm }
 
 // startFollowers lets a client of each node follow the stream of an ordered run, as with XREAD. Its read repairs bring a slow replica
 // entries without the earlier entries.
@@ -117,7 +107,7 @@ func (l *streamLog) startFollowers() {
 		return
 	}
 	for i, n := range l.w.nodes {
-		s := &streamer{visitor{w: l.w, key: l.key, r: newRNG(l.w.seed, drawMixed+3+uint64(i)), ops: 200}}
+		s := &streamer{visitor{w: l.w, key: l.key, r: l.w.plan.rng("follower", i), ops: 200}}
 		s.follow(n, stream.ID{Seq: 1})
 	}
 }

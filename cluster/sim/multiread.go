@@ -41,7 +41,7 @@ func (rs *multiReads) start(c *call) {
 	}
 	keys := c.op.Reads().Keys
 	for i := range w.plan.keys {
-		if k := &w.plan.keys[i]; k.slot != c.Slot && (i+int(rec.id))%3 == 0 {
+		if k := &w.plan.keys[i]; k.slot != c.Slot && k.db == keys[0].DB && (i+int(rec.id))%3 == 0 {
 			keys = append(keys, k.ref())
 		}
 	}

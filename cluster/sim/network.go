@@ -69,7 +69,7 @@ func (w *world) send(from *node, e dynamo.Envelope) {
 		}
 		p.frame = frame
 	}
-	loss := w.plan.loss
+	loss := w.loss()
 	if w.bursts > 0 {
 		loss = 0.3
 	}
@@ -93,11 +93,14 @@ func (w *world) send(from *node, e dynamo.Envelope) {
 		return
 	}
 	w.fly(p)
-	if w.phase == chaos && again < w.plan.repeat && !carries(e.Message, wire.KindForward) {
+	if w.phase == chaos && w.storm && again < w.plan.repeat && !carries(e.Message, wire.KindForward) {
 		w.totals.Faults[faultRepeat]++
 		w.fly(p)
 	}
 }
+
+// loss returns the share of messages that every link loses at present.
+func (w *world) loss() float64 { return w.plan.loss * float64(b2u(w.storm)) }
 
 // release lets what a link holds go on its way.
 func (w *world) release(l *link) {
@@ -112,7 +115,7 @@ func (w *world) release(l *link) {
 // fly lets a message arrive after a while.
 func (w *world) fly(p parcel) {
 	in := w.plan.netMin + w.network.around(w.plan.netMean)
-	if draw := w.network.Float64(); w.phase == chaos && draw < w.plan.tail {
+	if draw := w.network.Float64(); w.phase == chaos && w.storm && draw < w.plan.tail {
 		w.totals.Faults[faultTail]++
 		in += w.network.around(w.plan.tailMean)
 	}
@@ -132,6 +135,10 @@ func (w *world) fly(p parcel) {
 			l.flying--
 		}
 		// The receiver may have started anew since: it must see that replies are not meant for it.
+		if p.to.up && p.to.pausedUntil <= w.now {
+			w.deliver(p)
+			return
+		}
 		w.push(event{at: w.now, node: p.to, do: func() { w.deliver(p) }})
 	}})
 }

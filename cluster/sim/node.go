@@ -86,7 +86,7 @@ func (n *node) steady() {
 }
 
 func newNode(w *world, index int, m ring.Node) *node {
-	n := &node{w: w, index: index, id: object.NodeID(m.ID), dc: m.DC, place: m, store: memstore.New(), random: newRNG(w.seed, drawNode+uint64(index))}
+	n := &node{w: w, index: index, id: object.NodeID(m.ID), dc: m.DC, place: m, store: memstore.New(), random: w.plan.rng("node", index)}
 	n.origin = Time(n.random.Int64N(int64(1000 * second)))
 	if s := w.plan.skew; s > 0 {
 		n.offset = Time(n.random.Int64N(int64(s))) - s/2
@@ -97,7 +97,7 @@ func newNode(w *world, index int, m ring.Node) *node {
 	n.detector.init(n)
 	n.sickness = sickView{}
 	n.guard.n, n.outbox.n, n.multiReads.n = n, n, n
-	n.spans.random = newRNG(w.seed, drawSpans+drawNode+uint64(index))
+	n.spans.random = w.plan.rng("coordinator", index)
 	return n
 }
 

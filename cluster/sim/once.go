@@ -31,7 +31,7 @@ func (r *record) evaluationOf(stamp object.Stamp) (first object.Stamp) {
 
 func (r *record) checkOnce(w *world) {
 	key := r.commands[0].key
-	if len(r.runs) == 0 || w.plan.register.lazy && (w.plan.groupOf(key) == nil || w.plan.power) {
+	if len(r.runs) == 0 || w.plan.has(featureLazy) && (w.plan.groupOf(key) == nil || w.plan.groupOf(key).ledger) {
 		return
 	}
 	w.totals.once += b2u(len(r.evaluations) > 1)

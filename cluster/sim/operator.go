@@ -21,24 +21,19 @@ type operator struct {
 
 // scheduleOrders lets the operator begin.
 func (w *world) scheduleOrders() {
-	if w.plan.rings.changes {
-		relabeller{w, newRNG(w.seed, drawLabels)}.start()
-		parties{w, newRNG(w.seed, drawParties+1)}.toggle()
-		w.after(w.orders.around(w.plan.rings.every), nil, w.order)
+	relabeller{w, w.plan.rng("labels")}.start()
+	if every := w.plan.rings.every; every > 0 {
+		parties{w, w.plan.rng("fallback rule")}.toggle()
+		w.repeat(w.orders, every, func() { w.orderOne(w.orders) })
 	}
 }
 
-// order is the next thing that the operator does.
-func (w *world) order() {
-	r := w.orders
-	switch w.phase {
-	case chaos:
-		w.orderOne(r)
-		w.after(r.around(w.plan.rings.every), nil, w.order)
-	case healing:
+// keepCustody repeats custody until the cluster has healed.
+func (w *world) keepCustody() {
+	if w.phase == healing {
 		w.custody()
-		w.after(300*millisecond, nil, w.order)
 	}
+	w.after(300*millisecond, nil, w.keepCustody)
 }
 
 func (w *world) orderOne(r rng) {
@@ -47,7 +42,7 @@ func (w *world) orderOne(r rng) {
 		return
 	}
 	weights := []int{30, 22, 12, 0, 0, 8, 8, 8}
-	if g.loses {
+	if w.plan.has(featureLosses) {
 		weights[3], weights[4] = 14, 10
 	}
 	if g.hasty {
@@ -183,7 +178,8 @@ func (w *world) expel(r rng) {
 // mayLose reports whether the cluster can survive the loss of a node. Only one at a time may be lost, and a majority of every
 // list must remain, and of the voters of every epoch that some node may still be in.
 func (w *world) mayLose(m *node) bool {
-	if w.absentee() != nil || w.fewest() < 3 {
+	oldDisk := func(m ring.Member) bool { return w.nodeWith(m.ID).guard.oldDisk }
+	if w.absentee() != nil || w.fewest() < 3 || slices.ContainsFunc(w.doc.Members, oldDisk) {
 		return false
 	}
 	known := w.doc.Epoch

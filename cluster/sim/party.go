@@ -10,30 +10,17 @@ import (
 	"github.com/rondokv/rondo/engine/object"
 )
 
-// drawParties names the random stream of runs with the nearest fallbacks.
-const drawParties = 1 << 57
-
-// partyPlan says how a run uses ring.NearestFallbacks.
-type partyPlan struct {
-	nearest bool // the cluster is founded with that rule
-	recipes bool // parties.strike is the only fault
-}
-
-// drawParties gives a tenth of the seeds the nearest fallbacks, and enough members for that to matter.
-func (p *plan) drawParties(seed uint64) {
-	if seed <= mutantSeeds || seed%20 != 2 && seed%20 != 14 {
-		return
-	}
-	p.parties, p.slots = partyPlan{nearest: true, recipes: seed%40 == 2}, 1024
-	r, racked, dced := newRNG(seed, drawParties), p.members[0].Rack != "", p.members[0].DC != ""
-	for len(p.members) < 8 {
-		p.members = append(p.members, drawMember(r, len(p.members), racked, dced))
+// drawParties gives a cluster with ring.NearestFallbacks enough members for that rule to matter.
+func (p *plan) drawParties(r rng) {
+	if p.has(featureNearest) {
+		p.slots = 1024
+		p.addMembers(r, 8)
 	}
 }
 
 // spreadTime returns how long pings take to tell all members of a purge. A ping carries only a few requirements of single members.
 func (p *plan) spreadTime() Time {
-	if p.parties.nearest {
+	if p.has(featureNearest) {
 		return 6 * p.rings.look
 	}
 	return 2 * p.rings.look
@@ -48,7 +35,7 @@ type parties struct {
 // toggle changes the rule now and then.
 func (ps parties) toggle() {
 	w := ps.w
-	if !w.plan.parties.nearest || w.plan.rings.staged {
+	if !w.plan.has(featureNearest) {
 		return
 	}
 	w.after(ps.r.around(second), nil, func() {
@@ -71,9 +58,10 @@ func (ps parties) strike() {
 		w.purge(key, func() {
 			p := ring.Partition(w.partitionOf(w.plan.keys[key].slot))
 			i := slices.IndexFunc(w.doc.Members, func(m ring.Member) bool { return w.ring.Excludes(p, m.ID) })
-			if i < 0 {
+			if i < 0 || w.ring.Replicas() < 3 {
 				return
 			}
+			w.totals.effects[purgesOfParticipants]++
 			switch outsider := w.nodeWith(w.doc.Members[i].ID); ps.r.IntN(5) {
 			case 0:
 				ps.purgeWithout(key, outsider)
@@ -110,8 +98,7 @@ func (ps parties) purgeWithout(key int, outsider *node) {
 	w.staging = w.now + second
 	w.purge(key, func() { purged = true })
 	w.after(second, nil, func() {
-		disturbed := w.suspected > w.now-2*second // a split delays a round until the writes that it has lost time out
-		if !purged && !disturbed && w.phase == chaos {
+		if !purged && w.undisturbed(featureParticipants) && w.phase == chaos {
 			w.fail("I50 participants", key, "no round has purged while node %d is down, which is no participant", outsider.index)
 		}
 	})
@@ -120,6 +107,9 @@ func (ps parties) purgeWithout(key int, outsider *node) {
 // strandHint stops a node that keeps a hint of a key. It then deletes the key, and begins a round under the nearest fallbacks.
 func (ps parties) strandHint(key int, keeper *node) {
 	w, replicas := ps.w, ps.w.replicasOf(key)
+	if len(replicas) < 3 {
+		return
+	}
 	w.staging = w.now + 2*second
 	keeper.suspect(replicas[2], w.now+50*millisecond)
 	for _, m := range w.doc.Members {

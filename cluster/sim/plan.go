@@ -49,13 +49,17 @@ type keyPlan struct {
 	paged  bool // a hash whose fields are the pages of a string
 	group  int  // its number in registerPlan.groups, from 1 on; 0: none
 
+	db uint8 // see plan.addKey
+
 	receipts bool // its plain SETs and pops leave receipts
 }
 
-func (k *keyPlan) ref() object.KeyRef { return object.KeyRef{Name: k.name} }
+func (k *keyPlan) ref() object.KeyRef { return object.KeyRef{DB: k.db, Name: k.name} }
 
 // plan is everything about a run that is drawn before it begins.
 type plan struct {
+	seed uint64
+	featureSet
 	profile  Profile
 	emphasis emphasis
 	members  []ring.Node // that found the cluster
@@ -64,8 +68,10 @@ type plan struct {
 	slots    int // a partition
 
 	keys       []keyPlan
-	common     int // so many of the keys are for clients, the others for workers
-	cacheKeys  int // the last so many keys are a cache
+	common     int   // so many of the keys are for clients, the others for workers, groups, visitors and recipes
+	idle       []int // the keys of the recipes of rounds
+	recovered  int   // the first of the three keys of the recipe failover
+	cacheKeys  int   // the last so many keys are a cache
 	workers    int
 	clients    int
 	ops        int
@@ -102,15 +108,8 @@ type plan struct {
 	detect   Time // the fastest failure detector's interval
 
 	rings     ringPlan
-	parties   partyPlan
 	register  registerPlan
-	mixed     bool // see drawMixed
-	recovery  bool // see drawRecovery
-	failovers bool // the recipe of a recovery run is on
-	homes     bool // transactions on hot keys of several slots go to a home
-	power     bool // see drawPower
-	disks     bool // see drawDisks
-	tier      bool // see drawTier
+	failovers bool // the recipe failover is on
 	handovers bool // primaries change, though no node and no message is ever lost
 
 	rounds    Time // how often deletion rounds begin; 0: only at the end
@@ -118,76 +117,72 @@ type plan struct {
 	limits    dynamo.Limits
 	hintBytes int // of hints that a node takes; 0: any number
 	faults    [faultKinds]faultPlan
+	early     FaultSet // the recipes among the faults that begin before the storm
 	sickness  faultPlan
 }
 
+// drawPlanOf draws the plain run first. Then each feature adds its keys and faults, and sets the times and sizes that it needs.
 func drawPlanOf(seed uint64, c Config) *plan {
-	r := newRNG(seed, drawPlan)
-	p := &plan{profile: c.Profile}
-	// Drawn whether it is used or not, as everything here: a config takes away, it changes nothing else.
-	drawn := []Profile{ProfileChaos, ProfileStable, ProfileCalm}[r.pick([]int{82, 15, 3})]
-	if p.profile == ProfileDrawn {
-		p.profile = drawn
-	}
-	c = p.drawRecovery(seed, c)
-	p.drawMixed(seed, c)
-	c = p.drawPower(seed, c)
-	c = p.drawTier(p.drawDisks(seed, c))
-	p.emphasis = emphasis(r.pick([]int{8, 12, 18, 28, 8, 18, 48, 46}))
-	if p.profile != ProfileChaos {
-		p.emphasis = onNothing
-	}
-	p.drawRing(r)
-	rings := newRNG(seed, drawRings)
-	p.drawRings(rings, c.Without)
-	p.drawParties(seed)
-	p.drawKeys(r)
-	p.drawTallies(newRNG(seed, drawTallies))
-	p.drawScripts(newRNG(seed, drawScripts))
-	p.drawLevels(r)
-	p.drawLoad(r)
-	p.drawEdges(r)
-	p.drawClocks(r)
-	p.drawLimits(r)
-	p.drawBounds(newRNG(seed, drawBounds))
-	f := newRNG(seed, drawFault-1)
-	p.drawFaults(f, c.Without)
-	p.emphasize(f, c.Without)
-	p.paceRings(rings, c.Without)
-	p.stage(newRNG(seed, drawStaged), c.Without)
+	p := &plan{seed: seed}
+	p.drawFeatures(c)
+	p.drawEmphasis(c.Without)
+	p.drawRing(p.rng("ring"))
+	p.drawRings(p.rng("spares"))
+	p.drawKeys(p.rng("keys"))
+	p.drawTallies(p.rng("tallies"))
+	p.drawLevels(p.rng("levels"))
+	p.drawLoad(p.rng("load"))
+	p.drawEdges(p.rng("edges"))
+	p.drawClocks(p.rng("clocks"))
+	p.drawLimits(p.rng("limits"))
+	p.drawRounds(p.rng("round limits"))
+	p.drawFaults(c.Without)
+	p.emphasize(p.rng("emphasis settings"), c.Without)
+	p.paceRings(p.rng("ring pace"), c.Without)
+	p.common = len(p.keys)
+
+	p.stage(p.rng("staged"), c.Without)
+	p.stageFailovers(p.rng("failovers"), c.Without)
+	p.stageRounds(p.rng("round recipes"))
+	p.drawParties(p.rng("parties"))
 	p.restrict(c)
-	p.drawHandovers(newRNG(seed, drawHandovers), c)
-	p.drawSickness(seed, c.Without)
-	p.drawRounds(newRNG(seed, drawRounds), c.Without)
-	if p.recovery {
-		p.stageFailovers(seed, c)
-		return p
-	}
-	if p.power {
-		p.addLedgers(newRNG(seed, drawPower), c.Without)
-		return p
-	}
-	p.drawPurges(newRNG(seed, drawPurges), c.Without)
-	p.drawWorkers(newRNG(seed, drawWorkers))
-	p.addStream(seed)
-	if p.mixed {
-		p.mix(newRNG(seed, drawMixed+1))
-	} else {
-		p.drawRegister(seed, c)
-	}
-	if p.hasModuleTypes(seed) {
-		for _, c := range []class{classDocument, classFilter} {
-			p.keys = append(p.keys, keyPlan{class: c, name: []byte(c.String()), slot: p.keys[0].slot})
-		}
-	}
-	p.addCacheKeys()
+	p.drawHandovers(p.rng("handovers"), c)
+	p.drawSickness(p.rng("sickness"))
+	p.mix(p.rng("mixed"))
+	p.drawWorkers(p.rng("workers"))
+	p.addVisitorKeys()
+	p.drawRegister(p.rng("register"))
+	p.addLedgers(p.rng("ledgers"), c.Without)
+	p.addRecipeKeys()
 	return p
+}
+
+// addKey adds a key whose checks do not follow a flush, and returns its index. In a run with flushes it lies in a second database, which is
+// never flushed.
+func (p *plan) addKey(k keyPlan) int {
+	k.db = uint8(b2u(p.has(featureFlush)))
+	p.keys = append(p.keys, k)
+	return len(p.keys) - 1
+}
+
+// addMembers adds founders until there are so many.
+func (p *plan) addMembers(r rng, count int) {
+	for len(p.members) < count {
+		p.members = append(p.members, p.drawMember(r, len(p.members)))
+	}
+}
+
+// addSpares adds spares until the run has so many nodes.
+func (p *plan) addSpares(r rng, count int) {
+	for i := len(p.members) + len(p.spares); i < count; i++ {
+		p.spares = append(p.spares, p.drawMember(r, i))
+	}
 }
 
 func (p *plan) drawRing(r rng) {
 	p.replicas = oneOf(r, 3, 3, 3, 3, 3, 3, 1, 2, 5, 4)
 	n := r.between(3, 9)
-	if r.chance(0.5) {
+	if r.chance(0.5) || p.featureSet&delicateRecipes != 0 {
 		n = r.between(3, 5) // so that nodes meet
 	}
 	if p.emphasis == onTies || p.emphasis == onFlips {
@@ -234,6 +229,9 @@ func (p *plan) drawKeys(r rng) {
 		slots[i] = object.Slot(r.IntN(object.SlotCount))
 	}
 	weights, most := []int{40, 20, 25, 15}, r.between(2, 6)
+	if p.has(featureStaged) {
+		most = r.between(2, 12)
+	}
 	switch p.emphasis {
 	case onHints:
 		// What is lost being delivered is soon written over: many keys, so that some are not.
@@ -296,7 +294,12 @@ func (p *plan) drawLoad(r rng) {
 	p.multi = oneOf(r, 0, 0.1, 0.2)
 	p.retry = oneOf(r, 0, 0.5, 1)
 	p.padded = r.chance(0.05)
-	p.flush = oneOf(r, 0, 0, 0.01, 0.02)
+	if p.has(featureFlush) {
+		p.flush = oneOf(r, 0.01, 0.02)
+	}
+	if p.has(featureScripts) {
+		p.scripts = 0.3
+	}
 }
 
 func (p *plan) drawEdges(r rng) {
@@ -326,23 +329,19 @@ func (p *plan) drawLimits(r rng) {
 		HintTimeout: oneOf(r, 0, 50*millisecond), ReplayTimeout: oneOf(r, 0, 100*millisecond), ReplayRows: oneOf(r, 0, 1, 2),
 		Reissues: oneOf(r, 0, 0, 0, 1),
 	}
-}
-
-func (p *plan) drawBounds(r rng) {
 	p.hintBytes = oneOf(r, 0, 0, 0, 1000, 10000)
 	p.limits.HintWindow = oneOf(r, 0, 0, 0, second/2, 5*second)
 	p.limits.PackBytes = oneOf(r, 0, 0, 1, 80, 120)
 	p.limits.TellRecent = 1
 }
 
-func (p *plan) drawRounds(r rng, without FaultSet) {
+func (p *plan) drawRounds(r rng) {
 	p.rounds = oneOf(r, 0, 100*millisecond, 500*millisecond, 2*second)
 	p.limits.RoundTimeout = oneOf(r, 10*second, 60*second)
 	p.limits.RoundPause = oneOf(r, 0, 20*millisecond, 200*millisecond)
 	p.limits.RoundAsk = oneOf(r, 10*millisecond, 100*millisecond)
 	p.limits.DeadWindow = oneOf[uint8](r, 4, 7, 9)
 	p.unread = r.chance(0.5)
-	p.buries(r, without)
 }
 
 // restrict takes away what the profile and the config do not allow.
@@ -399,13 +398,7 @@ func (p *plan) String() string {
 		p.netMin/microsecond, p.netMean/microsecond, p.loss, p.repeat, p.tail, p.tailMean/millisecond, p.syncMean/microsecond,
 		p.skew/millisecond, p.maxDrift/millisecond, p.codec)
 	text += p.rings.String() + p.register.String()
-	if p.homes && p.register.spans {
-		text += ", homes"
-	}
-	if p.failovers {
-		text += ", failovers"
-	}
-	text += ", faults"
+	text += "; features " + p.featureSet.String() + "; faults"
 	for f := range p.faults {
 		if p.faults[f].every > 0 {
 			text += fmt.Sprintf(" %v/%dms", fault(f), p.faults[f].every/millisecond)

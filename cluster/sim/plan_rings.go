@@ -11,8 +11,8 @@ import (
 // ringPlan is how a run's ring changes, and how its nodes go about it.
 type ringPlan struct {
 	changes bool
-	staged  bool // the recipes' changes are all that there is
-	every   Time // between orders of the operator
+	staged  bool // recipes change the ring, one plan at a time
+	every   Time // between orders of the operator; 0: there are none
 	auto    bool // plans are made by themselves
 	limits  epoch.Limits
 	look    Time // between gossip's news
@@ -24,22 +24,13 @@ type ringPlan struct {
 	park     Time // for how long, at most
 	saves    Time // of the ring's documents and of promises
 	hasty    bool // only what brings the ring on: no changes of N and weights
-	loses    bool // nodes are lost for good
 }
 
-// drawRings draws whether the ring changes, and who founds it then.
-func (p *plan) drawRings(r rng, without FaultSet) {
+// drawRings draws who founds a ring that changes, and who may join it.
+func (p *plan) drawRings(r rng) {
 	g := &p.rings
-	share := 0.3
-	switch {
-	case p.profile == ProfileCalm:
-		share = 0
-	case p.profile == ProfileStable:
-		share = 0.4
-	case p.emphasis == onMoves || p.emphasis == onNothing:
-		share = 1
-	}
-	g.changes = r.chance(share) && !without.has(faultChanges)
+	g.staged = p.featureSet&(1<<featureStaged|purgeRecipes) != 0
+	g.changes = g.staged || p.has(featureChanges) || p.has(featureLabels)
 	if !g.changes {
 		return
 	}
@@ -51,29 +42,22 @@ func (p *plan) drawRings(r rng, without FaultSet) {
 	case p.emphasis != onNothing:
 		founders = len(p.members) // what they dwell on needs so many
 	}
-	racked, dced := p.members[0].Rack != "", p.members[0].DC != ""
-	place := func(i int) ring.Node { return drawMember(r, i, racked, dced) }
-	if founders != len(p.members) {
-		p.members = nil
-		for i := range founders {
-			p.members = append(p.members, place(i))
-		}
-	}
+	p.members = p.members[:min(founders, len(p.members))]
+	p.addMembers(r, founders)
 	most := 8
 	if p.emphasis == onMoves {
 		most = 16 // recipes want some as well
 	}
-	for i := range r.between(3, most) {
-		p.spares = append(p.spares, place(founders+i))
-	}
+	p.addSpares(r, founders+r.between(3, most))
 }
 
-func drawMember(r rng, i int, racked, dced bool) ring.Node {
+// drawMember draws a node with labels like those of the first founder.
+func (p *plan) drawMember(r rng, i int) ring.Node {
 	m := ring.Node{ID: ring.NodeID(r.Uint64() | 1), Weight: 1}
-	if racked {
+	if p.members[0].Rack != "" {
 		m.Rack = "r" + strconv.Itoa(i%3)
 	}
-	if dced {
+	if p.members[0].DC != "" {
 		m.DC = "d" + strconv.Itoa(i%2)
 	}
 	if r.chance(0.1) {
@@ -95,15 +79,17 @@ func (p *plan) paceRings(r rng, without FaultSet) {
 		g.look, g.limits = second, epoch.Limits{}
 		return
 	}
-	g.every = r.log(50*millisecond, 2*second)
-	if p.emphasis == onMoves {
-		g.every = r.log(200*millisecond, 4*second) // recipes have wishes of their own
-	}
-	g.auto, g.mute = r.chance(0.5), r.chance(0.3)
+	g.auto, g.mute = r.chance(0.5) && !g.staged, r.chance(0.3)
 	g.switches = oneOf(r, 0, 0, millisecond, 20*millisecond)
 	g.pace = oneOf(r, 20*microsecond, 200*microsecond, 2*millisecond, 10*millisecond)
 	g.parks, g.park = r.chance(0.7), oneOf(r, 20*millisecond, 200*millisecond, second)
-	g.hasty, g.loses = r.chance(0.5), p.profile == ProfileChaos && r.chance(0.35)
+	if !p.has(featureChanges) {
+		return
+	}
+	g.every, g.hasty = r.log(50*millisecond, 2*second), r.chance(0.5)
+	if p.dwellsOnMoves() {
+		g.every = r.log(200*millisecond, 4*second) // recipes have wishes of their own
+	}
 	if p.profile != ProfileChaos {
 		return
 	}
@@ -125,25 +111,23 @@ func (p *plan) paceRings(r rng, without FaultSet) {
 	often(faultHalfway, aimed, 300*millisecond, 0)
 }
 
-// stage makes a run of changes of the ring one of recipes, each of which finds a ring at rest and nothing in its way.
+// stage adds a recipe that changes the ring, and needs to find the ring at rest.
 func (p *plan) stage(r rng, without FaultSet) {
-	g := &p.rings
-	g.staged = g.changes && p.emphasis == onMoves && r.chance(0.6)
-	if !g.staged {
+	if !p.has(featureStaged) {
 		return
 	}
-	p.faults = [faultKinds]faultPlan{}
-	recipe := oneOf(r, faultLaggard, faultOutdate, faultOutdate, faultHalfway, faultHalfway, faultShrink, faultShrink, faultStrand, faultStrand, faultLinger)
+	g := &p.rings
+	recipe := oneOf(r, faultLaggard, faultOutdate, faultHalfway, faultShrink, faultStrand, faultLinger)
 	if !without.has(recipe) {
-		p.faults[recipe] = faultPlan{every: r.around(300 * millisecond), lasts: r.around(500 * millisecond)}
+		p.addEarly(recipe, faultPlan{every: r.around(300 * millisecond), lasts: r.around(500 * millisecond)})
 	}
-	g.every, g.auto, g.loses = 1000*second, false, false
+	p.addMembers(r, 3)
 	g.pace, g.switches = oneOf(r, 20*microsecond, millisecond), oneOf(r, 0, 0, millisecond)
 	g.limits.ReportEvery, g.look = epoch.Time(50*millisecond), 100*millisecond
 	p.deadline = 800 * millisecond
-	p.clients, p.ops = r.between(2, 3), max(p.ops, 800) // some seconds of it
-	p.think, p.slides, p.padded, p.flush, p.multi, p.hurried = r.log(10*millisecond, 40*millisecond), true, false, 0, 0, 0
-	p.loss, p.tail = oneOf(r, 0, 0, 0.01), 0
+	p.clients, p.ops = r.between(2, 3), 1000 // some seconds of it
+	p.think, p.slides, p.padded, p.multi, p.hurried = r.log(10*millisecond, 40*millisecond), true, false, 0, 0
+	p.netMin = min(p.netMin, millisecond)
 	p.netMean, p.syncMean = r.log(100*microsecond, 2*millisecond), r.log(50*microsecond, 5*millisecond)
 	p.detect, p.hintBytes, p.limits.RepairOneIn = 20*millisecond, 1, 1<<20
 	switch recipe {
@@ -153,10 +137,7 @@ func (p *plan) stage(r rng, without FaultSet) {
 		p.hintBytes, p.limits.HintWindow, p.limits.HintTimeout = 0, 0, 0
 	}
 	p.skew, p.rate, g.saves = oneOf(r, 0, 5*millisecond), 0, p.syncMean
-	racked, dced := p.members[0].Rack != "", p.members[0].DC != ""
-	for i := len(p.members) + len(p.spares); i < 30; i++ {
-		p.spares = append(p.spares, drawMember(r, i, racked, dced))
-	}
+	p.addSpares(r, 24)
 }
 
 // moves makes a run of changes of the ring: clients are slow enough to see several, most writes reach few, and little but the
@@ -197,7 +178,7 @@ func (g *ringPlan) String() string {
 	if !g.changes {
 		return ""
 	}
-	return fmt.Sprintf("; ring changes each %d ms, staged %t, auto %t, look %d ms, report %d ms, stable for %d ms, propose %d ms, switch %d us, pace %d us, parks %t %d ms, loses %t",
+	return fmt.Sprintf("; ring changes each %d ms, staged %t, auto %t, look %d ms, report %d ms, stable for %d ms, propose %d ms, switch %d us, pace %d us, parks %t %d ms",
 		g.every/millisecond, g.staged, g.auto, g.look/millisecond, Time(g.limits.ReportEvery)/millisecond, Time(g.limits.StableFor)/millisecond,
-		Time(g.limits.ProposeTimeout)/millisecond, g.switches/microsecond, g.pace/microsecond, g.parks, g.park/millisecond, g.loses)
+		Time(g.limits.ProposeTimeout)/millisecond, g.switches/microsecond, g.pace/microsecond, g.parks, g.park/millisecond)
 }

@@ -1,45 +1,24 @@
 package sim
 
-import "math/rand/v2"
+import (
+	"math/rand/v2"
+
+	"github.com/rondokv/rondo/engine/object"
+)
 
 // rng draws for one concern.
 type rng struct{ *rand.Rand }
 
-// The concerns that draw, each from its own generator. Clients, nodes and faults come above the last, numbered.
-const (
-	drawPlan uint64 = iota + 1
-	drawNetwork
-	drawDisk
-	drawEnd
-	_ // drawEnd+1 is the finale's
-	drawBounds
-	drawRings  // what a ring's changes are
-	drawOrders // when and which
-	drawStaged // whether recipes have them for themselves
-	drawOutages
-	drawHandovers
-	drawTallies
-	drawRounds
-	drawWorkers
-	drawScripts // and of clients, whether the next operation is one
-	drawPurges
-	drawStreams
-	drawClient = 1 << 8
-	drawNode   = 1 << 16
-	drawFault  = 1 << 24
-	// drawRegister is chosen so that nearly all seeds which alone catch a mutant of other code do not use the register.
-	drawRegister = 1<<32 + 72559193
-	drawSpans    = 1 << 33
-	drawMixed    = 1 << 34
-	drawPower    = 1 << 44
-	drawLabels   = 1 << 47
-	drawRecovery = 1 << 35
-	drawSickness = 1 << 45
-)
-
-func newRNG(seed, concern uint64) rng {
-	return rng{rand.New(rand.NewPCG(seed, concern*0x9e3779b97f4a7c15+1))}
+// newRNG returns the random stream of a concern, such as a fault. Numbers tell apart the clients or nodes that share a concern.
+func newRNG(seed uint64, concern string, numbers ...int) rng {
+	stream := hashOf([]byte(concern), object.Stamp{}, seed)
+	for _, n := range numbers {
+		stream = hashOf(nil, object.Stamp{HLC: object.HLC(stream)}, uint64(n))
+	}
+	return rng{rand.New(rand.NewPCG(seed, stream))}
 }
+
+func (p *plan) rng(concern string, numbers ...int) rng { return newRNG(p.seed, concern, numbers...) }
 
 // chance is true with probability p.
 func (r rng) chance(p float64) bool { return p > 0 && r.Float64() < p }

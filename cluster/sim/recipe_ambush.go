@@ -33,6 +33,9 @@ func (a *ambush) watch(t *task, step *span.Call, key int) {
 	w, r := a.w, a.r
 	a.at = 0
 	other := oneOf(r, t.rec.commands...).key
+	if w.plan.groupOf(key) == nil { // the slot of a home
+		key = other
+	}
 	w.after(oneOf(r, 0, r.around(a.trip/2), r.around(a.trip), r.around(2*a.trip)), nil, func() {
 		if w.phase != chaos {
 			return

@@ -9,15 +9,6 @@ import (
 	"github.com/rondokv/rondo/engine/object"
 )
 
-// takesBackups reports whether a run with groups takes backups. The listed seeds catch mutants or old bugs, with schedules that a backup
-// would change.
-func takesBackups(seed uint64) bool {
-	return !slices.Contains([]uint64{6, 19, 39, 49, 55, 77, 101, 102, 131, 136, 139, 259, 400, 468, 1017}, seed)
-}
-
-// firstPartialBackup is the first seed that takes backups while a minority is down. Lower seeds keep their schedules, for the same reason.
-const firstPartialBackup = 1500
-
 // backup takes a backup of the cluster as the admin command does. Each step reaches each node after a delay of its own, and begins when all
 // nodes have done the step before.
 type backup struct {
@@ -45,7 +36,7 @@ type backupMember struct {
 // scheduleBackup takes one backup after the other while clients work.
 func (w *world) scheduleBackup(r rng) {
 	every := 150 * millisecond
-	if w.plan.register.spans && w.plan.profile == ProfileCalm {
+	if (w.plan.has(featureSpans) || w.plan.has(featureMixed)) && w.plan.profile == ProfileCalm {
 		every = 2 * second // each pause makes the transactions over several slots begin again, and one must fit between two pauses
 	}
 	w.after(r.around(every), nil, func() {
@@ -57,7 +48,7 @@ func (w *world) scheduleBackup(r rng) {
 		for _, n := range w.nodes {
 			switch {
 			case b.doc.Member(ring.NodeID(n.id)) == nil:
-			case !n.up && w.seed >= firstPartialBackup:
+			case !n.up:
 				b.down = append(b.down, n)
 			default:
 				b.members = append(b.members, &backupMember{node: n})
@@ -78,7 +69,7 @@ func (w *world) scheduleBackup(r rng) {
 func (b *backup) straggle() {
 	w, r, t := b.w, b.r, transactor{b.w, b.r}
 	keys := slices.DeleteFunc(slices.Clone(oneOf(r, w.plan.register.groups...).keys), func(key int) bool { return w.plan.keys[key].expire })
-	if len(keys) < 2 || w.plan.profile != ProfileChaos || r.chance(0.5) {
+	if len(keys) < 2 || !w.maySplit() || r.chance(0.5) {
 		return
 	}
 	owners := w.replicasOf(keys[0])

@@ -14,19 +14,7 @@ const (
 	fullNews = 50 * millisecond
 	// garbage is a row that fails its checksum.
 	garbage = "damaged"
-	// drawDisks names the random stream of these faults.
-	drawDisks = 1 << 51
 )
-
-// drawDisks decides whether a run has diskFaults, and returns the config that the rest of the plan is drawn with.
-func (p *plan) drawDisks(seed uint64, c Config) Config {
-	drawn := seed > mutantSeeds && (seed%20 == 13 || seed%20 == 16)
-	p.disks = (drawn || c.Disks) && p.profile == ProfileChaos
-	if p.disks {
-		c.Without |= 1<<faultBury | 1<<faultHandBack | 1<<faultRollBack // these recipes need their writes to succeed
-	}
-	return c
-}
 
 // diskFaults fills several disks at once, and damages the registers of nodes that crash. Its methods take a nil receiver.
 //
@@ -42,7 +30,7 @@ type diskFaults struct {
 type damagedRegister []object.Write
 
 func (d *diskFaults) start() {
-	if d != nil && !d.w.plan.recovery { // a recovery run has crashes of its own, and needs its writes to succeed
+	if d != nil {
 		d.w.after(d.r.around(second), nil, d.strike)
 	}
 }
@@ -73,7 +61,7 @@ func (d *diskFaults) refuses(n *node, part *dynamo.Partition) bool {
 	if !part.MayUseReserve() {
 		return true
 	}
-	d.w.totals.reserved++
+	d.w.totals.effects[reserved]++
 	return false
 }
 
@@ -116,7 +104,7 @@ func (d *diskFaults) forgetFetched(n *node) {
 		head, err := n.store.Get(nil, rows[0].Key)
 		return err == nil && string(head) != garbage
 	})
-	d.w.totals.refetched += uint64(before - len(n.damaged))
+	d.w.totals.effects[refetched] += uint64(before - len(n.damaged))
 }
 
 func (*diskFaults) store(n *node, writes []object.Write) {

@@ -7,7 +7,7 @@ func (t transactor) duel() {
 	if w.now < w.truce {
 		return
 	}
-	if w.plan.register.spans && r.chance(0.8) {
+	if w.plan.has(featureSpans) && r.chance(0.8) {
 		t.layAmbush(key)
 		return
 	}

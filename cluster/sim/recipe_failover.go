@@ -8,42 +8,29 @@ import (
 	"github.com/rondokv/rondo/cluster/quorum"
 )
 
-// A recovery run has one recipe and no other faults: the primary of a key fails during a write. A plain pop loses no element only if links
-// lose no message, and if its primary stays down until the renewal. Transactions need neither, and are recovered in all other runs too.
+// A recovery run recovers all that a real node does. Its recipe makes the primary of a key fail during a write.
 
-// drawRecovery decides whether a run is a recovery run, and returns the config that the rest of the plan is drawn with.
-func (p *plan) drawRecovery(seed uint64, c Config) Config {
-	drawn := seed > mutantSeeds && seed%10 == 3 && !c.Spans
-	p.recovery = (drawn || c.Recovery) && !c.Mixed && c.Profile <= ProfileChaos
-	p.homes = p.recovery || seed > mutantSeeds && newRNG(seed, drawRecovery).chance(0.5)
-	if p.recovery {
-		p.profile, p.failovers = ProfileChaos, !c.Without.has(faultDuel)
-		c.Spans, c.Without = true, 1<<faultEnd-1
+// stageFailovers adds the recipe of a recovery run.
+func (p *plan) stageFailovers(r rng, without FaultSet) {
+	if !p.has(featureRecovery) {
+		return
 	}
-	return c
-}
-
-// stageFailovers makes the plan that of a recovery run.
-func (p *plan) stageFailovers(seed uint64, c Config) {
-	r := newRNG(seed, drawRecovery+1)
-	p.emphasis, p.replicas, p.members = onNothing, oneOf(r, 3, 3, 3, 4), nil
-	for i := range r.between(p.replicas, 5) {
-		p.members = append(p.members, drawMember(r, i, false, false))
-	}
-	p.levels, p.weights = []quorum.Choice{atQuorum, atOne}, []int{4, 1}
+	p.failovers, p.replicas = !without.has(faultDuel), oneOf(r, 3, 3, 3, 4)
+	p.addMembers(r, p.replicas)
 	p.clients, p.ops, p.think, p.deadline = 2, 900, 300*millisecond, 300*millisecond
-	p.flush, p.scripts, p.hurried, p.padded, p.unasked, p.rounds = 0, 0, 0, false, false, 0
+	p.hurried, p.unasked, p.skew, p.rate, p.hintBytes = 0, false, 0, 0, 0
 	p.netMin, p.netMean, p.syncMean = 100*microsecond, r.log(100*microsecond, 2*millisecond), r.log(50*microsecond, millisecond)
 	p.detect, p.maxDrift = r.log(10*millisecond, 40*millisecond), 60*second // each start moves clocks on
-	p.faults, p.hintBytes = [faultKinds]faultPlan{}, 0
 	p.limits.InFlight, p.limits.Speculate = 0, dynamo.Millisecond
-	p.restrict(c)
-	p.common = len(p.keys)
+}
+
+// addRecoveredKeys adds the keys whose plain SETs and pops leave receipts.
+func (p *plan) addRecoveredKeys() {
+	p.recovered = len(p.keys)
 	for i, class := range []class{classText, classText, classQueue} {
 		name := append([]byte("recovered"+class.String()), fieldName(i))
-		p.keys = append(p.keys, keyPlan{class: class, name: name, slot: p.keys[0].slot, receipts: true})
+		p.addKey(keyPlan{class: class, name: name, slot: p.keys[0].slot, receipts: true})
 	}
-	p.drawRegister(seed, c)
 }
 
 // failover is the recipe of a recovery run. It is a client that is busy until its last round has ended.
@@ -97,7 +84,10 @@ func (f *failover) ended(*record) {
 
 func (f *failover) round() {
 	groups := f.w.plan.register.groups
-	key := oneOf(f.r, groups[oneOf(f.r, 0, 1, 1)].keys...) // no vote on the first group is decisive, since it is at LINEAR
+	if f.w.ring.Replicas() < 3 { // the ring has shrunk
+		return
+	}
+	key := oneOf(f.r, groups[oneOf(f.r, 0, len(groups)-1, len(groups)-1)].keys...) // no vote on the first group is decisive, since it is at LINEAR
 	switch f.r.IntN(8) {
 	case 0, 1:
 		f.isolateVote(key)
@@ -121,7 +111,7 @@ func (f *failover) suspectHome(key int) {
 // failPrimary sends a write whose primary fails. Sometimes another client uses the key during the recovery.
 func (f *failover) failPrimary() {
 	w, r := f.w, f.r
-	text, list, side := w.plan.common, w.plan.common+2, oneOf(r, int64(-1), 1)
+	text, list, side := w.plan.recovered, w.plan.recovered+2, oneOf(r, int64(-1), 1)
 	key := oneOf(r, text, text, text+1, list, list, -1, -1, -1, -1)
 	write, other := []command{{verb: verbSet, key: key}}, command{verb: verbGetSet, key: key}
 	switch key {
@@ -136,6 +126,9 @@ func (f *failover) failPrimary() {
 		write[0], other = f.draw(key, false), f.draw(key, false)
 	}
 	f.after(10*f.trip, func() {
+		if w.ring.Replicas() < 3 {
+			return
+		}
 		n := f.disturb(w.replicasOf(key))
 		f.write(n, write...)
 		if w.plan.groupOf(key) != nil && r.chance(0.5) {
@@ -157,7 +150,8 @@ func (f *failover) guest(n *node) *client {
 	return c
 }
 
-// write sends one operation. A write of two keys outside the groups is a transaction at ALL.
+// write sends one operation. A write of two keys outside the groups is a transaction at ALL. Most pops are below QUORUM, so that
+// they need a renewal.
 func (f *failover) write(n *node, commands ...command) {
 	w, c := f.w, f.guest(n)
 	switch {
@@ -168,9 +162,11 @@ func (f *failover) write(n *node, commands ...command) {
 		levels := [2]quorum.Choice{atQuorum, atQuorum}
 		if len(commands) > 1 {
 			levels[1].Level = quorum.All
+		} else if commands[0].verb == verbPop && f.r.chance(0.8) {
+			levels[1] = oneOf(f.r, atOne, sloppily)
 		}
 		rec := w.invoke(c.index, n, commands, levels, false, w.plan.deadline)
-		rec.transacts = commands[0].verb != verbPop // only a plain pop needs a renewal
+		rec.transacts = true
 		w.begin(n, rec, c)
 	}
 }
@@ -189,7 +185,7 @@ func (f *failover) burst(n *node, key int) {
 // disturb prepares the failure of the first replica, and returns the node to which the client is to send its write.
 func (f *failover) disturb(replicas []*node) (origin *node) {
 	w, r, primary := f.w, f.r, replicas[0]
-	origin = oneOf(r, slices.DeleteFunc(slices.Clone(w.nodes), func(n *node) bool { return n == primary })...)
+	origin = oneOf(r, slices.DeleteFunc(slices.Clone(w.nodes), func(n *node) bool { return n == primary || w.doc.Member(n.place.ID) == nil })...)
 	lasts, kind := r.around(w.plan.deadline), r.IntN(8)
 	w.totals.Faults[faultDuel]++
 	w.trace.line(w.now, primary.index, onFault, [3]uint64{uint64(faultDuel), uint64(kind), uint64(lasts)}, faultDuel.String)

@@ -73,8 +73,8 @@ func (w *world) disorder(primary, dead, fallback *node, key int, r rng) {
 // read elsewhere as soon as the answer is there.
 func (w *world) half(key int, r rng) {
 	other := -1
-	for k := range w.plan.keys {
-		if k != key && !w.plan.keys[k].class.forVisitors() && w.plan.keys[k].group == 0 && w.plan.keys[k].slot == w.plan.keys[key].slot {
+	for k := range w.plan.common {
+		if k != key && w.plan.keys[k].slot == w.plan.keys[key].slot {
 			other = k
 		}
 	}

@@ -154,7 +154,7 @@ func (w *world) insist(tries int, plan ...ring.Change) {
 
 // revisit reads the keys of partitions that have moved, at each of their owners.
 func (w *world) revisit(moved []ring.Partition) {
-	if w.plan.emphasis != onMoves || w.phase != chaos || w.plan.faults[faultLinger].every > 0 {
+	if !w.plan.dwellsOnMoves() || w.phase != chaos || w.plan.faults[faultLinger].every > 0 {
 		return
 	}
 	r := w.orders
@@ -162,7 +162,7 @@ func (w *world) revisit(moved []ring.Partition) {
 	for key := range w.plan.common {
 		p := ring.Partition(w.partitionOf(w.plan.keys[key].slot))
 		for _, m := range moved {
-			if m != p || len(w.plan.keys) > 8 && !r.chance(0.4) {
+			if m != p || w.plan.common > 8 && !r.chance(0.4) {
 				continue
 			}
 			replicas := w.replicasOf(key)
@@ -190,8 +190,8 @@ func (w *world) copiedPart(n *node, p int) {
 	if w.phase != chaos || h.until < w.now || h.early || w.doc.Stage != ring.Copying || w.doc.Loading || n.target.Epoch != w.doc.Epoch {
 		return
 	}
-	for key := range w.plan.keys {
-		if k := &w.plan.keys[key]; w.partitionOf(k.slot) == p && k.group == 0 {
+	for key := range w.plan.common {
+		if w.partitionOf(w.plan.keys[key].slot) == p {
 			h.until = 0
 			w.writeHalfway(n, key, h.r)
 			return

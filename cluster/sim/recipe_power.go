@@ -5,51 +5,42 @@ import (
 	"strconv"
 )
 
-// A power run has lazy disks, and all its nodes lose power at once, again and again. Its groups are ledgers at QUORUM: counters between which
+// A power run has lazy disks, and all its nodes lose power at once, again and again. It has ledgers at QUORUM: counters between which
 // transactions move money. Single increments of the same counters run in between. They are not synced, and may be lost.
 
 // coin is the unit of transfers. All other increments add 1, and never add up to a coin. So a counter shows its balance whichever of them are lost.
 const coin = 1 << 20
 
-// drawPower decides whether a run is a power run, and returns the config that the rest of the plan is drawn with.
-func (p *plan) drawPower(seed uint64, c Config) Config {
-	drawn := seed > mutantSeeds && seed%20 == 9 && !c.Spans
-	p.power = (drawn || c.Power) && !p.recovery && !p.mixed && c.Profile <= ProfileChaos
-	if !p.power {
-		return c
-	}
-	p.profile = ProfileChaos
-	c.Without |= 1<<faultBury | 1<<faultHandBack | 1<<faultRollBack // these recipes rely on acknowledged writes
-	if newRNG(seed, drawPower+1).chance(0.7) {                      // among many faults, few transfers get as far as their commit
-		c.Without |= (1<<faultEnd - 1) &^ (1<<faultBlackout | 1<<faultTail)
-	}
-	return c
-}
-
-// addLedgers makes the plan that of a power run. The first ledger lies in several slots, and the second ledger in one slot.
+// addLedgers adds the groups of a power run. The first ledger lies in several slots, and the second ledger in one slot.
 func (p *plan) addLedgers(r rng, without FaultSet) {
-	p.register = registerPlan{lazy: true, spans: true, batches: r.chance(0.7), share: 0.95}
-	p.common = len(p.keys)
-	p.ops, p.flush, p.cacheKeys, p.maxDrift = min(p.ops, 300), 0, 0, 600*second // each start moves clocks on
-	p.clients, p.think = min(p.clients, 2), max(p.think, 400*millisecond)       // the syncs of a busy node leave nothing to lose
+	if !p.has(featurePower) {
+		return
+	}
+	p.ops, p.maxDrift = min(p.ops, 400), 600*second                       // each start moves clocks on
+	p.clients, p.think = min(p.clients, 2), max(p.think, 400*millisecond) // the syncs of a busy node leave nothing to lose
+	p.scatterGroup(r, p.addLedger(r))
 	p.addLedger(r)
-	p.scatter(r)
-	p.addLedger(r)
-	if duels := oneOf(r, 0, 2*second); !p.rings.staged && !without.has(faultDuel) {
-		p.register.duels = duels
+	if r.chance(0.7) { // among many faults, few transfers get as far as their commit
+		p.loss, p.register.duels = p.loss/10, 5*p.register.duels
+		for f := range faultScheduled {
+			if !p.early.has(f) {
+				p.faults[f].every *= 10
+			}
+		}
 	}
 	if !without.has(faultBlackout) {
 		p.register.cuts = second
 	}
 }
 
-func (p *plan) addLedger(r rng) {
+func (p *plan) addLedger(r rng) group {
 	g, slot := group{level: atQuorum, ledger: true}, p.keys[r.IntN(p.common)].slot
 	for range r.between(2, maxGroup) {
 		k := keyPlan{class: classCounter, name: []byte("account" + strconv.Itoa(len(p.keys))), slot: slot, group: len(p.register.groups) + 1}
-		g.keys, p.keys = append(g.keys, len(p.keys)), append(p.keys, k)
+		g.keys = append(g.keys, p.addKey(k))
 	}
 	p.register.groups = append(p.register.groups, g)
+	return g
 }
 
 // makeTransfer adds coins to the increments of an operation, which sum to zero.
@@ -68,7 +59,7 @@ func makeTransfer(r rng, commands []command) {
 // one of its rows inside a later increment.
 func (t transactor) cutAllPower() {
 	w, r := t.w, t.r
-	keys := oneOf(r, w.plan.register.groups...).keys
+	keys := oneOf(r, w.plan.register.groups[1:]...).keys
 	trip := 2*(w.plan.netMin+w.plan.netMean) + w.plan.syncMean
 	key, deaf := oneOf(r, keys...), oneOf(r, w.replicasOf(oneOf(r, keys...))...)
 	// The audit takes the ballots, whose first versions are synced.
@@ -90,6 +81,7 @@ func (t transactor) blackout(keys []int) {
 		return
 	}
 	w.totals.Faults[faultBlackout]++
+	w.totals.effects[powerCuts]++
 	for _, n := range w.nodes {
 		if n.up {
 			unsynced := n.store.Unsynced()

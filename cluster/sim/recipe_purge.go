@@ -3,7 +3,6 @@ package sim
 import (
 	"bytes"
 	"slices"
-	"strconv"
 
 	"github.com/rondokv/rondo/cluster/dynamo"
 	"github.com/rondokv/rondo/cluster/epoch"
@@ -20,56 +19,33 @@ func cacheLifetime(name []byte) int64 {
 	return 0
 }
 
-// drawPurges turns some runs into runs of one recipe that combines purged tombstones with changes of the ring. A purge needs every member and
-// a stable ring, so these runs have no other faults.
-func (p *plan) drawPurges(r rng, without FaultSet) {
-	g := &p.rings
-	drawn, recipe := r.chance(0.1), oneOf(r, faultHandBack, faultRollBack)
-	if p.parties.recipes {
-		drawn, recipe = true, faultRollBack
-		p.sickness = faultPlan{} // a sick node begins no round, and cannot sync a checkpoint
-	}
-	if !drawn || p.profile != ProfileChaos || g.staged || p.faults[faultBury].every > 0 || len(p.members) < 3 {
+// stagePurges adds the recipes that combine purged tombstones with changes of the ring.
+func (p *plan) stagePurges(r rng) {
+	if p.featureSet&purgeRecipes == 0 {
 		return
 	}
-	if without.has(recipe) || without.has(faultChanges) {
-		return
+	if p.has(featureHandBack) {
+		p.addEarly(faultHandBack, faultPlan{every: 300 * millisecond})
 	}
-	p.calmForRecipe(r, recipe)
-	p.levels, p.weights = []quorum.Choice{atQuorum}, []int{1}
-	p.unasked, p.limits.CacheGrace = false, 100*millisecond
-	*g = ringPlan{changes: true, staged: true, every: 1000 * second, look: 50 * millisecond, pace: g.pace, saves: p.syncMean}
-	soon := epoch.Time(50 * millisecond)
+	if p.has(featureRollBack) || p.has(featureParticipants) {
+		p.addEarly(faultRollBack, faultPlan{every: 300 * millisecond})
+	}
+	g, soon := &p.rings, epoch.Time(50*millisecond)
+	g.look, g.mute, g.switches, g.saves = 50*millisecond, false, 0, p.syncMean
 	g.limits = epoch.Limits{ReportEvery: soon, StableFor: soon, FetchTimeout: soon, Retry: soon}
-	racked, dced := p.members[0].Rack != "", p.members[0].DC != ""
-	for i := len(p.members) + len(p.spares); i < 20; i++ {
-		p.spares = append(p.spares, drawMember(r, i, racked, dced))
-	}
-	p.cacheKeys = 4
+	p.addSpares(r, 20)
+	p.cacheKeys, p.limits.CacheGrace = 4, 100*millisecond
 }
 
-// addCacheKeys appends the cache keys. Only recipes use them, because a cache gives up guarantees that the clients' checks rely on.
-func (p *plan) addCacheKeys() {
-	for i := range p.cacheKeys {
-		p.keys = append(p.keys, keyPlan{class: classText, slot: p.keys[0].slot, name: []byte("cache" + strconv.Itoa(i))})
-	}
-}
+// idleKey draws a key that no client uses.
+func (w *world) idleKey(r rng) int { return oneOf(r, w.plan.idle...) }
 
-// idleKey draws a key that the clients are done with, or have not come to yet.
-func (w *world) idleKey(r rng) int {
-	done, most := w.plan.ops-min(w.plan.ops, w.opsLeft), w.plan.common
-	return (done*most/w.plan.ops + 3 + r.IntN(most-4)) % most
+func (w *world) allUp() bool {
+	return !slices.ContainsFunc(w.doc.Members, func(m ring.Member) bool { return !w.nodeWith(m.ID).up })
 }
 
 // atRest reports whether the ring is stable, every member is up, and no node has rows to hand over.
-func (w *world) atRest() bool {
-	for i := range w.doc.Members {
-		if !w.nodeWith(w.doc.Members[i].ID).up {
-			return false
-		}
-	}
-	return !w.occupied() && w.settledRing() == ""
-}
+func (w *world) atRest() bool { return w.allUp() && !w.occupied() && w.settledRing() == "" }
 
 func (w *world) nodeWith(id ring.NodeID) *node { return w.nodeOf(object.NodeID(id)) }
 
@@ -98,7 +74,7 @@ func (w *world) callAtAll(key int, r rng, v verb, then func()) {
 // checkHandedOver is part of I21: without loss a node sends each row once and deletes it once. So a handover that repeats itself fails the run
 // long before the run's time is over.
 func (w *world) checkHandedOver(n *node, s dynamo.TransferStatus) {
-	if w.plan.faults[faultHandBack].every > 0 && s.Role == dynamo.TransferClear && s.Rows > 2000 {
+	if w.undisturbed(featureHandBack) && s.Role == dynamo.TransferClear && s.Rows > 2000 {
 		w.fail("I21 ends", -1, "node %d has handed over %d rows, and goes on", n.index, s.Rows)
 	}
 }
@@ -114,7 +90,10 @@ func (w *world) handBack(r rng) {
 		key, leave = len(w.plan.keys)-1-r.IntN(w.plan.cacheKeys), w.leaveAfterCacheGrace
 	}
 	w.callAtAll(key, r, verbSet, func() {
-		w.callAtAll(key, r, verbDel, func() { leave(key, r) })
+		w.callAtAll(key, r, verbDel, func() {
+			w.totals.effects[handBacks]++
+			leave(key, r)
+		})
 	})
 }
 
@@ -124,7 +103,7 @@ func (w *world) leaveAfterCacheGrace(key int, r rng) {
 		replicas, p := w.replicasOf(key), w.partitionOf(w.plan.keys[key].slot)
 		leaver := replicas[r.IntN(len(replicas))]
 		for _, n := range replicas {
-			if n != leaver && n.up {
+			if n != leaver && len(n.parts) > 0 {
 				n.step(p, func(part *dynamo.Partition) { part.BeginPurge() })
 			}
 		}

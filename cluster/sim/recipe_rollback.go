@@ -1,7 +1,10 @@
 package sim
 
 import (
+	"slices"
+
 	"github.com/rondokv/rondo/cluster/ring"
+	"github.com/rondokv/rondo/cluster/rollback"
 )
 
 // rollBack starts a member from a copy of its disk that holds a key which was deleted and purged since. Or it cuts a member's power during the
@@ -22,9 +25,13 @@ func (w *world) rollBack(r rng) {
 		return
 	}
 	w.callAtAll(key, r, verbSet, func() {
-		restore := victim.copyDisk()
+		restore, checkpoint := victim.copyDisk(), victim.guard.record.Own
 		w.callAtAll(key, r, verbDel, func() {
-			start := func() { w.startOldDisk(r, victim, restore) }
+			start := func() {
+				if w.undisturbed(featureRollBack) || w.undisturbed(featureParticipants) || w.refusedByAll(victim, checkpoint) {
+					w.startOldDisk(r, victim, restore)
+				}
+			}
 			if r.chance(0.6) {
 				w.purge(key, start)
 				return
@@ -34,10 +41,20 @@ func (w *world) rollBack(r rng) {
 	})
 }
 
+// refusedByAll reports whether every other member has stored a requirement above a node's checkpoint. Among other faults, a member may not
+// have heard of a purge yet, and then cannot detect an old disk.
+func (w *world) refusedByAll(n *node, c rollback.Checkpoint) bool {
+	return !slices.ContainsFunc(w.doc.Members, func(m ring.Member) bool {
+		other := w.nodeWith(m.ID)
+		stored := rollback.New(rollback.Options{Node: other.id, Epoch: w.doc.Epoch, Stored: other.guard.record})
+		return other != n && stored.AdmitsMember(n.id, rollback.Status{Own: c})
+	})
+}
+
 // purge runs a round in a key's partition, and calls then once pings have told all members of it.
 func (w *world) purge(key int, then func()) {
 	primary, p := w.replicasOf(key)[0], w.partitionOf(w.plan.keys[key].slot)
-	if !primary.up {
+	if len(primary.parts) == 0 {
 		return
 	}
 	if primary.parts[p].Round() { // its checkpoint is from before this call

@@ -8,33 +8,44 @@ import (
 	"github.com/rondokv/rondo/cluster/wire"
 )
 
-// buries makes some runs ones in which keys are deleted and forgotten while something older of them is still about. Rounds end early where
-// nodes come and go, so there is nothing else in these runs.
-func (p *plan) buries(r rng, without FaultSet) {
-	if !r.chance(0.12) || p.profile != ProfileChaos || p.rings.changes || len(p.members) < 3 || without.has(faultBury) {
+// stageRounds adds the recipes in which keys are deleted and purged while something older of them is still about. These recipes need a fast
+// network and short rounds.
+func (p *plan) stageRounds(r rng) {
+	if p.featureSet&(1<<featureBury|purgeRecipes) == 0 {
 		return
 	}
-	p.calmForRecipe(r, faultBury)
-}
-
-// calmForRecipe leaves one recipe as the only fault of a run, with a fast network and short rounds.
-func (p *plan) calmForRecipe(r rng, recipe fault) {
-	p.faults = [faultKinds]faultPlan{}
-	p.faults[recipe] = faultPlan{every: 300 * millisecond}
-	p.emphasis, p.replicas, p.unasked, p.rounds = onNothing, 3, true, 0
-	slot := p.keys[0].slot
-	p.keys = p.keys[:0]
-	for i := range 12 {
-		p.keys = append(p.keys, keyPlan{class: classText, slot: slot, name: []byte("text" + strconv.Itoa(i))})
-	}
-	p.clients, p.ops, p.think, p.deadline = 2, 800, r.log(10*millisecond, 40*millisecond), 800*millisecond
-	p.slides, p.padded, p.blind, p.flush, p.multi, p.hurried = true, false, false, 0, 0, 0
-	p.loss, p.repeat, p.tail, p.skew, p.rate, p.maxDrift = 0, 0, 0, 0, 0, 60*second // each start moves clocks on
+	p.addMembers(r, 3)
+	p.replicas, p.unasked = 3, p.has(featureBury)
+	p.clients, p.ops, p.think, p.deadline = 2, 1500, r.log(10*millisecond, 40*millisecond), 800*millisecond
+	p.padded, p.hurried, p.skew, p.rate, p.maxDrift = false, 0, 0, 0, 60*second // each start moves clocks on
 	p.netMin, p.netMean, p.syncMean = 100*microsecond, r.log(100*microsecond, millisecond), r.log(50*microsecond, millisecond)
 	p.detect, p.hintBytes, p.rings.pace = 20*millisecond, 0, 20*microsecond
 	p.limits = dynamo.Limits{
 		RepairOneIn: 1 << 20, HintTimeout: 10 * millisecond, ReplayTimeout: 50 * millisecond, TellRecent: 1,
 		RoundTimeout: 10 * second, RoundPause: 20 * millisecond, RoundAsk: 10 * millisecond, DeadWindow: 4,
+	}
+	if p.has(featureBury) {
+		p.addEarly(faultBury, faultPlan{every: 300 * millisecond})
+	}
+	p.stagePurges(r)
+}
+
+// addRecipeKeys adds the keys that only recipes use. The cache keys come last. Clients never use a cache key, because a cache gives up
+// guarantees that their checks rely on.
+func (p *plan) addRecipeKeys() {
+	if p.has(featureRecovery) {
+		p.addRecoveredKeys()
+	}
+	text := func(name string, i int) keyPlan {
+		return keyPlan{class: classText, slot: p.keys[0].slot, name: []byte(name + strconv.Itoa(i))}
+	}
+	if p.featureSet&(1<<featureBury|purgeRecipes) != 0 {
+		for i := range 8 {
+			p.idle = append(p.idle, p.addKey(text("idle", i)))
+		}
+	}
+	for i := range p.cacheKeys {
+		p.addKey(text("cache", i))
 	}
 }
 
@@ -89,13 +100,8 @@ func (b *burial) watch(w *world, from *node, m wire.Message) (lost bool) {
 func (w *world) bury(r rng) {
 	key := w.idleKey(r)
 	replicas := w.replicasOf(key)
-	if w.burial.until > w.now || len(replicas) < 3 {
+	if w.burial.until > w.now || len(replicas) < 3 || !w.allUp() {
 		return
-	}
-	for _, n := range w.nodes {
-		if !n.up {
-			return
-		}
 	}
 	w.burial = burial{by: replicas[0], until: w.now + second}
 	w.after(second-20*millisecond, nil, func() { // before others write over it
@@ -117,7 +123,9 @@ func (w *world) bury(r rng) {
 func (w *world) beginRound(key int) {
 	n, p := w.burial.by, w.partitionOf(w.plan.keys[key].slot)
 	w.after(2*millisecond<<w.plan.limits.DeadWindow, n, func() {
-		n.step(p, func(part *dynamo.Partition) { part.BeginRound(n.time()) })
+		if len(n.parts) > 0 {
+			n.step(p, func(part *dynamo.Partition) { part.BeginRound(n.time()) })
+		}
 	})
 }
 
@@ -182,7 +190,7 @@ func (w *world) buryBeneathHint(key int, replicas []*node, r rng) {
 		}
 		b.suspect(a, w.now+5*millisecond)
 		// What it shows goes to the others, too, since the third does not have it.
-		w.call(b, key, r, [2]quorum.Choice{atQuorum, atQuorum}, nil, verbGet, command{verb: verbSet, key: (key + 1) % w.plan.common})
+		w.call(b, key, r, [2]quorum.Choice{atQuorum, atQuorum}, nil, verbGet, command{verb: verbSet, key: w.plan.idle[b2u(key == w.plan.idle[0])]})
 		w.after(5*millisecond, nil, func() {
 			if a.up && b.up {
 				b.view(a, true)

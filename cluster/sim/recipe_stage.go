@@ -110,7 +110,7 @@ func (w *world) strand(r rng) {
 // blind reports whether a key may be SET by who does not look first.
 func (w *world) blind(key int) bool {
 	k := &w.plan.keys[key]
-	return k.group == 0 && (k.class == classText || k.class == classHash)
+	return k.class == classText || k.class == classHash
 }
 
 // linger begins a plan while an operation that was answered still waits for one of its replicas, and aborts it.
@@ -150,7 +150,7 @@ func (w *world) beginsToCopy(n *node, p int) {
 	if w.phase != chaos || h.until < w.now || !h.early || w.doc.Stage != ring.Copying || w.doc.Loading {
 		return
 	}
-	for key := range w.plan.keys {
+	for key := range w.plan.common {
 		if w.partitionOf(w.plan.keys[key].slot) == p && w.blind(key) {
 			h.until = 0
 			w.writeEarly(n, key, h.r)

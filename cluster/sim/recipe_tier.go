@@ -4,18 +4,6 @@ import (
 	"github.com/rondokv/rondo/engine/object"
 )
 
-// drawTier names the random stream of tierFaults.
-const drawTier = 1<<51 + 1<<40
-
-// drawTier decides whether a run has tierFaults, and returns the config that the rest of the plan is drawn with.
-func (p *plan) drawTier(c Config) Config {
-	p.tier = c.Tier && p.profile == ProfileChaos && !p.recovery // a recovery run needs its writes to succeed, like the recipes below
-	if p.tier {
-		c.Without |= 1<<faultBury | 1<<faultHandBack | 1<<faultRollBack
-	}
-	return c
-}
-
 // tierFaults makes reads of keys and elements fail for a while, on one node or on all nodes. Each read draws anew whether it fails, since a
 // cache can evict a block between two reads. Its methods take a nil receiver.
 type tierFaults struct {
@@ -42,7 +30,7 @@ func (f *tierFaults) fails(n *node, key []byte) bool {
 		return false
 	}
 	failed := f.r.chance(f.share)
-	f.w.totals.unreachable += b2u(failed)
+	f.w.totals.effects[failedReads] += b2u(failed)
 	return failed
 }
 

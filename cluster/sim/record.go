@@ -177,6 +177,7 @@ func (w *world) invoke(client int, n *node, commands []command, levels [2]quorum
 		invoked: w.now, timeout: timeout,
 		written: make([]object.Stamp, len(commands)), knew: make([]object.Stamp, len(commands)), texts: make([][]string, len(commands)), ends: make([][]int64, len(commands)), gone: make([][]uint64, len(commands)),
 	}
+	rec.transacts = (rec.id%5 == 0) == w.plan.has(featurePlain)
 	for i := range commands {
 		c := &commands[i]
 		if k := &w.plan.keys[c.key]; k.class == classTally {
@@ -312,7 +313,7 @@ func (w *world) conclude(rec *record, err error, results []result) {
 		w.checkRefused(rec)
 	case succeeded:
 		rec.checkOnce(w)
-		if w.plan.groupOf(rec.commands[0].key) != nil || w.plan.register.lazy {
+		if w.plan.groupOf(rec.commands[0].key) != nil || w.plan.has(featureLazy) {
 			return // see checkGroupOrder
 		}
 		if rec.commands[0].verb == verbFlush {
@@ -347,9 +348,9 @@ func (w *world) outcomeOf(rec *record, err error) outcome {
 		return succeeded
 	case errors.As(err, &timeout) && timeout.Progress == dynamo.NotStarted:
 		return refused
-	case rec.leftToPrimary(err), w.plan.disks && (errors.Is(err, dynamo.ErrDiskFull) || errors.Is(err, object.ErrCorrupt)):
+	case rec.leftToPrimary(err), w.disks != nil && (errors.Is(err, dynamo.ErrDiskFull) || errors.Is(err, object.ErrCorrupt)):
 		return refused
-	case w.plan.tier && errors.Is(err, object.ErrUnreachable):
+	case w.tier != nil && errors.Is(err, object.ErrUnreachable):
 		return refused
 	case errors.Is(err, errBroken), errors.As(err, &timeout), errors.As(err, &remote):
 		return unknown

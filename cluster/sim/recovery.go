@@ -26,7 +26,7 @@ const keepReceipts = 10 * time.Second
 // needsRecovery reports whether a call that has ended is recovered. A recovery run recovers all that a real node does. Other runs recover
 // only transactions, and leave a quarter of them open for the checks of unknown outcomes.
 func (c *call) needsRecovery() bool {
-	if c.node.w.plan.recovery {
+	if c.node.w.plan.has(featureRecovery) {
 		return c.Err != nil && c.pending
 	}
 	timeout, ok := errors.AsType[*dynamo.TimeoutError](c.Err)
@@ -106,7 +106,7 @@ func (r *recoverer) ask(s *recovery.Step) ([]byte, error) {
 	}
 	clock, delay := n.Now(), w.plan.netMin+w.questions.around(w.plan.netMean)
 	r.Sleep(delay)
-	lost := w.phase == chaos && (w.link(n, peer).cuts+w.link(peer, n).cuts > 0 || w.questions.chance(w.plan.loss))
+	lost := w.phase == chaos && (w.link(n, peer).cuts+w.link(peer, n).cuts > 0 || w.questions.chance(w.loss()))
 	if lost || !peer.up || peer.pausedUntil > w.now {
 		r.Sleep(max(s.Duration-delay, 0))
 		return nil, errNoAnswer

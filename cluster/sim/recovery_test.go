@@ -7,12 +7,15 @@ import (
 	"github.com/rondokv/rondo/cluster/internal/recovery"
 )
 
-// TestRecovery runs recovery seeds, since TestSeeds has none. They must reach every decision of the recovery and every outcome at a home.
+// TestRecovery runs recovery seeds without other faults. They must reach every decision of the recovery and every outcome at a home.
 func TestRecovery(t *testing.T) {
+	if testing.Short() {
+		t.Skip("runs up to 100 seeds")
+	}
 	var all Totals
 	// Only about one seed in 15 has a silent replica, so further seeds run until every decision was reached.
 	for seed := uint64(1); seed <= 20 || seed <= 100 && slices.Contains(all.recoveries[:], 0); seed++ {
-		r := mustHold(t, seed, Config{Recovery: true})
+		r := mustHold(t, seed, Config{Recovery: true, Without: (1<<faultEnd - 1) &^ (1 << faultDuel)})
 		all.Add(&r.Totals)
 	}
 	for d, count := range all.recoveries {

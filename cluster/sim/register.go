@@ -12,16 +12,12 @@ import (
 	"github.com/rondokv/rondo/engine/object"
 )
 
-// Most MULTIs, scripts and writes of several keys are transactions in the register. Most runs also have groups:
+// Most MULTIs, scripts and writes of several keys are transactions in the register. Runs also have groups:
 // keys of one slot whose writes all use the register, at one level.
 
 // registerPlan is how a run uses the register.
 type registerPlan struct {
-	batches bool
-	// lazy is the policy "everysec": a batch counts as durable once the kernel has it. Only LINEAR keys and ledgers are checked then.
-	lazy   bool
-	spans  bool // the keys of each group lie in several slots
-	groups []group
+	groups []group // the first is at LINEAR
 	share  float64 // of the clients' operations that are on a group
 	duels  Time    // how often the leader of a group is disturbed; 0: never
 	cuts   Time    // how often all nodes lose power; 0: never
@@ -37,43 +33,36 @@ type group struct {
 func (g *group) linear() bool { return g.level == atLinear }
 
 func (g *registerPlan) String() string {
-	return fmt.Sprintf(", register (batches %t, lazy %t, spans %t, duels %d ms)", g.batches, g.lazy, g.spans, g.duels/millisecond)
+	return fmt.Sprintf("; %g on groups, duels %d ms", g.share, g.duels/millisecond)
 }
 
-func (p *plan) drawRegister(seed uint64, c Config) {
-	g, r := &p.register, newRNG(seed, drawRegister)
+// drawRegister adds the groups. With lazy disks ("durability everysec") a batch counts as durable once the kernel has it. A crash may then
+// lose a write at QUORUM, so there is no group at that level.
+func (p *plan) drawRegister(r rng) {
+	g := &p.register
 	p.ops = p.ops * 2 / 3 // a transaction takes more messages
 	if p.multi == 0 && p.emphasis != onHints && p.emphasis != onUsurp {
 		p.multi = 0.3
 	}
-	g.batches = r.chance(0.7)
-	if flushes := r.chance(0.2); flushes && p.flush > 0 && !c.Spans {
-		return // a flush is no transaction, and would clear the groups
+	g.share = oneOf(r, 0.1, 0.1, 0.3, 0.6)
+	if duels := oneOf(r, 200*millisecond, 600*millisecond); p.has(featureDuels) {
+		g.duels = duels
 	}
-	p.flush, g.share = 0, oneOf(r, 0.3, 0.6)
-	spans := newRNG(seed, drawSpans)
-	g.spans = drawsSpans(seed, spans) || c.Spans
 	p.addGroup(r, atLinear)
-	if p.profile == ProfileChaos && p.faults[faultBury].every == 0 && p.cacheKeys == 0 {
-		g.lazy = r.chance(0.35) && !p.recovery && !slices.ContainsFunc(p.keys, func(k keyPlan) bool { return k.class == classStream })
-		if duels := oneOf(r, 0, 200*millisecond, 600*millisecond); !p.rings.staged && !c.Without.has(faultDuel) {
-			g.duels = duels
-		}
-	}
-	if g.lazy {
+	if p.has(featureLazy) {
 		g.share = 0.9
-	} else if r.chance(0.6) || g.spans {
+	} else if r.chance(0.6) || p.has(featureSpans) {
 		p.addGroup(r, atQuorum)
 	}
-	if g.spans {
-		p.scatter(spans)
+	if p.has(featureSpans) {
+		p.scatter(p.rng("spans"))
 	}
 }
 
 func (p *plan) addGroup(r rng, level quorum.Choice) {
 	g, slot := group{level: level}, p.keys[r.IntN(p.common)].slot
 	least := 1
-	if p.register.spans {
+	if p.has(featureSpans) {
 		least = maxGroup - 1
 	}
 	for range r.between(least, maxGroup) {
@@ -81,7 +70,7 @@ func (p *plan) addGroup(r rng, level quorum.Choice) {
 		k.name = []byte(level.String() + k.class.String() + strconv.Itoa(len(p.keys)))
 		// A sweep uses the register only for the sake of LINEAR keys.
 		k.resets, k.expire = r.chance(0.5), r.chance(0.5) && g.linear() && k.class != classQueue
-		g.keys, p.keys = append(g.keys, len(p.keys)), append(p.keys, k)
+		g.keys = append(g.keys, p.addKey(k))
 	}
 	p.register.groups = append(p.register.groups, g)
 }
@@ -99,7 +88,7 @@ func (n *node) useRegister(opts *dynamo.Options) {
 	n.spans.opts, opts.SyncTransactions = opts, func() bool { return true }
 	n.spans.directory = home.Directory{}
 	opts.Registers, opts.KeepReceipt, opts.Receipts = func() bool { return true }, n.receipts.Keep, n.receipts
-	if n.w.plan.register.batches {
+	if n.w.plan.has(featureBatches) {
 		opts.Batch = batchOf
 	}
 }
@@ -157,7 +146,7 @@ func (t transactor) draw(key int, reads bool) command {
 		cmd.n = lease
 	case verbIncr:
 		cmd.n = 1
-		if !p.power {
+		if !p.groupOf(key).ledger {
 			cmd.n = int64(t.r.between(1, 99))
 		}
 	case verbHIncr:
@@ -265,23 +254,24 @@ func (t transactor) chase(rec *record) {
 
 // scheduleGroups starts what happens to groups beside the clients' operations.
 func (w *world) scheduleGroups() {
-	g := &w.plan.register
-	if len(g.groups) == 0 {
-		return
-	}
-	sweeps, duels := transactor{w, newRNG(w.seed, drawRegister+1)}, transactor{w, newRNG(w.seed, drawRegister+2)}
+	sweeps := transactor{w, w.plan.rng("sweeps")}
 	w.repeat(sweeps.r, 50*millisecond, sweeps.sweep)
 	if w.plan.failovers {
-		(&failover{transactor: duels}).start()
+		(&failover{transactor: transactor{w, w.plan.rng("failover")}}).start()
 	}
+	if w.plan.has(featureBackups) {
+		w.scheduleBackup(w.plan.rng("backups"))
+	}
+}
+
+// scheduleDuels starts the faults that aim at transactions.
+func (w *world) scheduleDuels() {
+	g, duels, cuts := &w.plan.register, transactor{w, w.plan.rng("duels")}, transactor{w, w.plan.rng("power cuts")}
 	if g.duels > 0 {
 		w.repeat(duels.r, g.duels, duels.duel)
 	}
 	if g.cuts > 0 {
-		w.repeat(duels.r, g.cuts, duels.cutAllPower)
-	}
-	if takesBackups(w.seed) && !w.plan.power {
-		w.scheduleBackup(newRNG(w.seed, drawRegister+4))
+		w.repeat(cuts.r, g.cuts, cuts.cutAllPower)
 	}
 }
 
@@ -356,7 +346,7 @@ func (f *finale) transact() bool {
 	key := oneOf(f.r, w.plan.register.groups[f.group].keys...)
 	n, g := oneOf(f.r, w.replicasOf(key)...), w.plan.groupOf(key)
 	commands := t.commands(key, false)
-	if w.plan.register.spans {
+	if w.plan.has(featureSpans) {
 		commands = t.onAll(key)
 	}
 	rec := w.invoke(w.plan.clients, n, commands, [2]quorum.Choice{atLinear, g.level}, true, 5*second)

@@ -142,6 +142,7 @@ func (w *world) stopRolledBack(n *node) {
 	}
 	n.gone, w.lost = true, true
 	w.totals.NodesLost++
+	w.totals.effects[oldDisks]++
 	w.after(0, n, func() { n.die(0, 0) })
 	// A node that is replaced while it seems alive is expected to hand over its rows. So the order waits until all members see it down.
 	seenDown := func() bool {

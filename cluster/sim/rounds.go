@@ -34,7 +34,7 @@ func (n *node) checkPurged(p int) {
 		return
 	}
 	for key := range n.w.plan.keys {
-		if n.w.partitionOf(n.w.plan.keys[key].slot) != p {
+		if k := &n.w.plan.keys[key]; k.db != 0 || n.w.partitionOf(k.slot) != p {
 			continue
 		}
 		n.w.totals.Checks[checkForgets]++
@@ -53,7 +53,7 @@ func (w *world) scheduleRounds() {
 	if every == 0 {
 		return
 	}
-	r := newRNG(w.seed, drawRounds)
+	r := w.plan.rng("rounds")
 	var next func()
 	next = func() {
 		if w.phase != chaos {

@@ -17,24 +17,16 @@ type scripted struct {
 	shallow []int
 }
 
-// drawScripts lets clients send scripts in some runs.
-func (p *plan) drawScripts(r rng) {
-	p.scripts = oneOf(r, 0, 0, 0, 0.3)
-}
-
 // drawScript returns a script in place of a command, if it is time for one and there are other keys in the slot.
 func (c *client) drawScript(commands []command) ([]command, bool) {
 	p := c.w.plan
 	if first := commands[0]; !c.scripts.chance(p.scripts) || first.verb == verbFlush || first.verb.blind() {
 		return commands, false
 	}
-	for k := range p.keys {
+	for k := range p.common {
 		has := false
 		for i := range commands {
 			has = has || commands[i].key == k
-		}
-		if class := p.keys[k].class; class == classQueue || class == classBoard || class.forVisitors() || p.keys[k].group != 0 {
-			continue // other clients act there
 		}
 		if !has && p.keys[k].slot == p.keys[commands[0].key].slot && len(commands) < 4 {
 			commands = append(commands, c.drawCommand(k))

@@ -78,7 +78,7 @@ type serial struct {
 // allowOvertaking moves the beginning of plain reads back as far as overtaken permits. Such a read still comes after all operations on its own
 // slot that were answered before it began.
 func (s *serial) allowOvertaking(all []*record) {
-	if !s.plan.register.spans {
+	if !s.plan.has(featureSpans) {
 		return
 	}
 	s.follows = map[uint32][]*record{}

@@ -12,12 +12,8 @@ type sickView map[object.NodeID]sickness.State
 func (v sickView) of(id object.NodeID) sickness.State { return v[id] }
 func (v sickView) sick(id object.NodeID) bool         { return v[id].Sick() }
 
-// drawSickness adds sick nodes to a third of the seeds, and to fewer of the seeds that catch mutants.
-// Sickness moves primaries, so it needs a run in which they may move.
-func (p *plan) drawSickness(seed uint64, without FaultSet) {
-	drawn := seed < 100 && seed%13 == 8 || seed > mutantSeeds && seed%3 == 1
-	if drawn && !without.has(faultSick) && (p.profile == ProfileChaos || p.handovers) {
-		r := newRNG(seed, drawSickness)
+func (p *plan) drawSickness(r rng) {
+	if p.has(featureSick) {
 		p.sickness = faultPlan{every: r.log(100*millisecond, 2*second), lasts: r.log(50*millisecond, 3*second)}
 	}
 }
@@ -41,7 +37,7 @@ func (s sickNodes) strike() {
 	}
 	n, lasts := w.nodes[r.IntN(len(w.nodes))], r.around(w.plan.sickness.lasts)
 	cause := oneOf(r, sickness.DiskFull, sickness.DiskSlow, sickness.CPUStarved)
-	w.totals.sickened++
+	w.totals.effects[sickened]++
 	w.trace.line(w.now, n.index, onFault, [3]uint64{uint64(faultSick), uint64(cause), uint64(lasts)}, faultSick.String)
 	if !w.plan.handovers && r.chance(0.7) {
 		s.impair(n, cause, lasts)

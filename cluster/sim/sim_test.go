@@ -1,14 +1,14 @@
 package sim
 
 import (
-	"bufio"
 	"bytes"
 	"fmt"
 	"os"
 	"os/exec"
-	"slices"
+	"runtime"
 	"strconv"
-	"strings"
+	"sync"
+	"sync/atomic"
 	"testing"
 )
 
@@ -23,23 +23,33 @@ func mustHold(t *testing.T, seed uint64, c Config) Result {
 	return r
 }
 
-// TestSeeds runs a few hundred seeds, and makes sure that nothing of what the simulator can do was left out of them.
+// TestSeeds runs the first 100 seeds, and makes sure that they leave out nothing that the simulator can do.
 func TestSeeds(t *testing.T) {
-	n := uint64(300)
-	if testing.Short() {
-		n = 60
+	results := make([]Result, 100)
+	var next atomic.Int64
+	var workers sync.WaitGroup
+	for range runtime.GOMAXPROCS(0) {
+		workers.Go(func() {
+			for seed := next.Add(1); seed <= int64(len(results)); seed = next.Add(1) {
+				results[seed-1] = mustHold(t, uint64(seed), Config{})
+			}
+		})
+	}
+	workers.Wait()
+	if t.Failed() {
+		return
 	}
 	var all Totals
-	for seed := uint64(1); seed <= n && !t.Failed(); seed++ {
-		r := mustHold(t, seed, Config{})
-		all.Add(&r.Totals)
+	var worked featureSet
+	for i := range results {
+		one := &results[i].Totals
+		all.Add(one)
+		for f := range featureCount {
+			worked |= featureSet(b2u(one.features[f] > 0 && effectOf(f, one) > 0) << f)
+		}
 	}
-	for i := range n / 15 {
-		r := mustHold(t, firstModuleSeed+6*i, Config{})
-		all.Add(&r.Totals)
-	}
-	if testing.Short() || t.Failed() {
-		return
+	if idle := (1<<featureCount - 1) &^ worked; idle != 0 {
+		t.Errorf("never drawn, or without effect: %v", idle)
 	}
 	for i, count := range all.allChecks() {
 		if count == 0 && check(i) != checkUndecided {
@@ -68,7 +78,7 @@ func TestSeeds(t *testing.T) {
 		"hints stored": c.HintsStored, "hints replayed": c.HintsReplayed, "hints dropped": c.HintsDropped,
 		"hints refused": c.HintsRefused, "speculations": c.Speculations, "budgets spent": c.OverBudget, "overloaded": c.Overloaded, "timeouts": c.Timeouts,
 		"plans finished": all.Finished, "plans aborted": all.Aborted, "copies": all.Copies, "clears": all.Clears, "parked": all.Parked, "fenced": c.Fenced,
-		"ballots": c.Ballots, "commits": c.Commits, "batches": c.Batched, "diverted": c.Diverted, "duels": all.Faults[faultDuel], "sick nodes": all.sickened,
+		"ballots": c.Ballots, "commits": c.Commits, "batches": c.Batched, "diverted": c.Diverted, "duels": all.Faults[faultDuel],
 		"spans": all.Spans[succeeded], "refused spans": all.Spans[refused], "wounds": c.Wounded, "doubts": all.Doubts, "ambushes": all.Ambushes,
 		"nodes lost": all.NodesLost, "nodes that left": all.Left, "withdrawn": all.Withdrawn, "rows moved in": c.MovedIn, "rows moved out": c.MovedOut,
 	} {
@@ -78,28 +88,6 @@ func TestSeeds(t *testing.T) {
 	}
 	if all.Checks[checkUndecided]*20 > all.Checks[checkLinear] {
 		t.Errorf("%d of %d histories were too long to decide", all.Checks[checkUndecided], all.Checks[checkLinear])
-	}
-}
-
-// TestKnownSeeds runs the seeds that once found something.
-func TestKnownSeeds(t *testing.T) {
-	text, err := os.ReadFile("testdata/seeds")
-	if err != nil {
-		t.Fatal(err)
-	}
-	lines := bufio.NewScanner(bytes.NewReader(text))
-	for lines.Scan() {
-		word, found, _ := strings.Cut(lines.Text(), "\t")
-		if strings.HasPrefix(word, "#") {
-			continue
-		}
-		word, flags, _ := strings.Cut(word, " ")
-		has := func(flag string) bool { return slices.Contains(strings.Fields(flags), flag) }
-		seed, err := strconv.ParseUint(word, 10, 64)
-		if err != nil || found == "" {
-			t.Fatalf("a bad line: %q", lines.Text())
-		}
-		mustHold(t, seed, Config{Spans: has("-spans"), Mixed: has("-mixed"), Tier: has("-tier"), Disks: has("-disks")})
 	}
 }
 
@@ -183,7 +171,7 @@ func TestProfiles(t *testing.T) {
 	}
 }
 
-// TestNoDeadlock runs a calm seed with transactions over several slots, since TestSeeds has none. I12 fails if a step waits until its timeout.
+// TestNoDeadlock runs a calm seed with transactions over several slots. I12 fails if a step waits until its timeout.
 func TestNoDeadlock(t *testing.T) {
 	r := mustHold(t, 3, Config{Profile: ProfileCalm, Spans: true})
 	if r.Totals.Core.Wounded == 0 {
@@ -191,15 +179,7 @@ func TestNoDeadlock(t *testing.T) {
 	}
 }
 
-// TestMixed runs mixed seeds, since TestSeeds has none. Without their fixes, several of these seeds find old data above a flush, a discarded
-// increment, or a gap in a stream.
-func TestMixed(t *testing.T) {
-	for seed := uint64(1); seed <= 40; seed++ {
-		mustHold(t, seed, Config{Mixed: true})
-	}
-}
-
-// In this run a read repair brings a replica an entry of a stream without the entry before it.
+// In a calm mixed run, read repairs bring a replica an entry of a stream without the entry before it. I41 fails if a read shows that gap.
 func TestFollowerSkipsNoEntry(t *testing.T) {
 	mustHold(t, 1, Config{Mixed: true, Profile: ProfileCalm})
 }

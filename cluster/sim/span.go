@@ -11,13 +11,8 @@ import (
 	"github.com/rondokv/rondo/engine/object"
 )
 
-// In half of the runs with groups, the keys of each group lie in several slots. An operation on keys of several slots then runs through
+// With the feature spans, the keys of each group lie in several slots. An operation on keys of several slots then runs through
 // package span, and the other operations on the same keys run as before.
-
-// drawsSpans reports whether the groups of a seed lie in several slots. The listed seeds catch mutants or old bugs with groups of one slot.
-func drawsSpans(seed uint64, r rng) bool {
-	return r.chance(0.5) && !slices.Contains([]uint64{39, 55, 77, 101, 102, 131, 136, 1017}, seed)
-}
 
 // scatter moves the keys of the groups to several slots. Some keys still share a slot, and some slots share a partition. The
 // fields of some hashes become counters.
@@ -32,15 +27,19 @@ func (p *plan) scatter(r rng) {
 		for _, key := range g.keys {
 			p.keys[key].counts = p.keys[key].class == classHash && r.chance(0.5)
 		}
-		for i, key := range g.keys[1:] {
-			switch earlier := p.keys[oneOf(r, g.keys[:i+1]...)].slot; r.IntN(5) {
-			case 0:
-				p.keys[key].slot = earlier ^ object.Slot(b2u(i == 0))
-			case 1:
-				p.keys[key].slot = earlier ^ object.Slot(r.between(1, 15))
-			default:
-				p.keys[key].slot = (earlier + object.Slot(r.between(1, object.SlotCount-1))) % object.SlotCount
-			}
+		p.scatterGroup(r, g)
+	}
+}
+
+func (p *plan) scatterGroup(r rng, g group) {
+	for i, key := range g.keys[1:] {
+		switch earlier := p.keys[oneOf(r, g.keys[:i+1]...)].slot; r.IntN(5) {
+		case 0:
+			p.keys[key].slot = earlier ^ object.Slot(b2u(i == 0))
+		case 1:
+			p.keys[key].slot = earlier ^ object.Slot(r.between(1, 15))
+		default:
+			p.keys[key].slot = (earlier + object.Slot(r.between(1, object.SlotCount-1))) % object.SlotCount
 		}
 	}
 }
@@ -156,7 +155,7 @@ func (w *world) spanOutcome(rec *record, err error) outcome {
 // checkCalm is a part of I12: without faults, no operation fails on a group of several slots, and no step does. So none starves, and there is
 // no deadlock. A coordinator would get out of a deadlock after the timeout of a step, and its client would never know.
 func (w *world) checkCalm(rec *record) {
-	if key := rec.commands[0].key; w.plan.profile == ProfileCalm && w.plan.register.spans && w.plan.groupOf(key) != nil &&
+	if key := rec.commands[0].key; w.plan.profile == ProfileCalm && w.plan.has(featureSpans) && w.plan.groupOf(key) != nil &&
 		rec.err != nil && !errors.Is(rec.err, span.ErrAlone) && !rec.leftToPrimary(rec.err) {
 		w.fail("I12 answers", key, "nothing is wrong, yet %v", rec)
 	}

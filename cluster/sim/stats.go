@@ -69,6 +69,27 @@ var checkNames = [checks]string{
 	"I60 document", "I61 filter",
 }
 
+// The effects of features that no other total shows.
+const (
+	sickened = iota
+	refetched
+	reserved
+	failedReads
+	powerCuts
+	oldDisks
+	handBacks
+	purgesOfParticipants
+	relabellings
+	mixedSpans
+	auditsBegun
+	effects
+)
+
+var effectNames = [effects]string{
+	"sick nodes", "registers fetched", "batches in the reserve", "failed reads", "power cuts", "old disks found", "hand-backs",
+	"purges that leave members out", "changes of labels", "mixed transactions", "audits begun",
+}
+
 type verbTotals = struct {
 	Outcomes [4]uint64 // by outcome
 	Applied  uint64    // evaluations that changed something
@@ -95,14 +116,12 @@ type Totals struct {
 	Spans                          [4]uint64 // transactions over several slots, by outcome
 	SpanAttempts, Doubts, Ambushes uint64
 
-	recoveries  [recovery.Decisions]uint64
-	homes       [homeEvents]uint64
-	audits      uint64 // checks of I44
-	sickened    uint64 // faults of the kind faultSick
-	refetched   uint64 // damaged registers that were fetched
-	unreachable uint64 // reads that failed
-	reserved    uint64 // batches that have used the reserve of a disk
-	once        uint64 // checks of I42 on writes that were evaluated more than once
+	recoveries [recovery.Decisions]uint64
+	homes      [homeEvents]uint64
+	audits     uint64               // checks of I44
+	features   [featureCount]uint64 // runs that have each
+	effects    [effects]uint64
+	once       uint64 // checks of I42 on writes that were evaluated more than once
 
 	RingTotals
 
@@ -166,10 +185,8 @@ func (t *Totals) Add(o *Totals) {
 	addAll(t.homes[:], o.homes[:])
 	t.once += o.once
 	t.audits += o.audits
-	t.sickened += o.sickened
-	t.refetched += o.refetched
-	t.unreachable += o.unreachable
-	t.reserved += o.reserved
+	addAll(t.features[:], o.features[:])
+	addAll(t.effects[:], o.effects[:])
 	t.Doubts += o.Doubts
 	t.Ambushes += o.Ambushes
 	t.RingTotals.add(&o.RingTotals)
@@ -246,7 +263,15 @@ func (t *Totals) WriteTo(out io.Writer) (int64, error) {
 		p.text(" %s %d,", checkNames[i], n)
 	}
 	p.line(" I42 once %d I44 ledger %d", t.once, t.audits)
-	p.line("sickness      sick nodes %d, registers fetched %d, batches in the reserve %d", t.sickened, t.refetched, t.reserved)
+	p.text("features     ")
+	for f, n := range t.features {
+		p.text(" %v %d,", feature(f), n)
+	}
+	p.text("\neffects      ")
+	for e, n := range t.effects {
+		p.text(" %s %d,", effectNames[e], n)
+	}
+	p.line("")
 	return p.n, p.err
 }
 

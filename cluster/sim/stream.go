@@ -10,14 +10,6 @@ import (
 
 // The key of class stream has one consumer group. Only streamers act on it, and they run the rules of package stream, as the commands do.
 
-// addStream gives every sixth seed a stream. It draws nothing, so the other seeds run as they would without streams. The checks do not
-// follow a flush, which lets ids and the group begin again.
-func (p *plan) addStream(seed uint64) {
-	if (seed%6 == 0 || p.ordered()) && p.flush == 0 {
-		p.keys = append(p.keys, keyPlan{class: classStream, name: []byte(classStream.String()), slot: p.keys[0].slot})
-	}
-}
-
 // streamLog is what the whole world knows of the stream.
 type streamLog struct {
 	w       *world
@@ -47,8 +39,8 @@ func (l *streamLog) start(w *world) {
 		return
 	}
 	l.tokens, l.skipped = map[stream.ID]uint64{}, map[stream.ID]*record{}
-	for i := range uint64(4) {
-		s := &streamer{visitor{w: l.w, key: l.key, r: newRNG(w.seed, drawStreams+(i+1)*drawClient/8), ops: 100}}
+	for i := range 4 {
+		s := &streamer{visitor{w: l.w, key: l.key, r: w.plan.rng("streamer", i), ops: 100}}
 		s.rest(nil)
 	}
 	l.startFollowers()
@@ -71,7 +63,7 @@ func (s *streamer) next() {
 	case verbXDel:
 		cmd.entry = w.stream.recent
 	}
-	if w.plan.profile == ProfileChaos && s.r.chance(0.03) {
+	if w.maySplit() && s.r.chance(0.03) {
 		s.split(s.addOnBothSides)
 	}
 	s.sendAnywhere(cmd, s.rest)
@@ -118,7 +110,7 @@ func (o *streamOp) eval(of *op, in *object.Input, v *object.View, m *object.Muta
 	switch c.verb {
 	case verbXAdd:
 		o.effect.added, _ = s.NextID()
-		s.Add(m, o.effect.added, [][]byte{c.value(of.w.plan.mixed && of.w.plan.padded)})
+		s.Add(m, o.effect.added, [][]byte{c.value(of.w.plan.has(featureMixed) && of.w.plan.padded)})
 	case verbXDel:
 		if _, there := s.Entry(c.entry); there {
 			o.effect.deleted = c.entry
@@ -220,7 +212,7 @@ func (l *streamLog) stored(sub []byte, row *object.ElementRow) {
 
 // finalVerb returns what the finale does with the stream. Once replicas have everything, it reads for the group until nothing changes.
 func (l *streamLog) finalVerb(f *finale) verb {
-	if f.key == l.key && !l.drained && (f.last.began || len(l.w.doc.Members) == 1) {
+	if f.key == l.key && !l.drained && !l.w.plan.has(featureLazy) && (f.last.began || len(l.w.doc.Members) == 1) {
 		return verbXRead
 	}
 	return verbGet

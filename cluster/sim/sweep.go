@@ -15,7 +15,7 @@ func (w *world) scheduleSweeps() {
 	if !slices.ContainsFunc(w.plan.keys, expires) {
 		return
 	}
-	r := newRNG(w.seed, drawTallies+drawClient/4)
+	r := w.plan.rng("field sweeps")
 	var next func()
 	next = func() {
 		if w.phase != chaos {

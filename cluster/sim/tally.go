@@ -11,9 +11,8 @@ import (
 
 // drawTallies makes some of the hashes tallies.
 func (p *plan) drawTallies(r rng) {
-	some := r.chance(0.5)
 	for i := range p.keys {
-		if chosen := r.chance(0.7); some && chosen && p.keys[i].class == classHash {
+		if chosen := r.chance(0.7); chosen && p.has(featureTallies) && p.keys[i].class == classHash {
 			p.keys[i].class = classTally
 		}
 	}
@@ -57,10 +56,10 @@ func tallyFieldTTL(k *keyPlan, r rng) int64 {
 
 // scheduleRevivals lets, now and then, one node delete a field of a tally while another, which does not hear it, gives the field an expiry.
 func (w *world) scheduleRevivals() {
-	if w.plan.profile != ProfileChaos || w.plan.handovers {
+	if w.plan.profile != ProfileChaos {
 		return
 	}
-	r := newRNG(w.seed, drawTallies+drawClient/2)
+	r := w.plan.rng("revivals")
 	var next func()
 	next = func() {
 		if w.phase != chaos {

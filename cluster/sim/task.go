@@ -104,13 +104,9 @@ func (t *task) send(steps []*span.Call, ended func()) {
 	var calls []*call
 	w.after(0, n, func() { n.outbox.start(calls) })
 	for _, s := range steps {
-		key := slices.IndexFunc(w.plan.keys, func(k keyPlan) bool { return (k.group != 0 || w.plan.mixed) && k.slot == s.Slot })
-		switch { // a home that a node has chosen for itself has no key
-		case key >= 0:
-		case w.plan.mixed:
-			key = 0
-		default:
-			key = w.plan.register.groups[0].keys[0]
+		key := slices.IndexFunc(w.plan.keys, func(k keyPlan) bool { return k.group != 0 && k.slot == s.Slot })
+		if key < 0 { // a home that a node has chosen for itself has no key
+			key = max(0, slices.IndexFunc(w.plan.keys, func(k keyPlan) bool { return k.slot == s.Slot }))
 		}
 		rec := t.stepRecord(key)
 		describe := func() string { return fmt.Sprintf("%s of %v", stepNames[s.Step.Kind], s.Step.ID) }

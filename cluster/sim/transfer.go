@@ -34,7 +34,7 @@ func (n *node) watchTransfer(p int) {
 			w.copiedPart(n, p)
 		case s.Role == dynamo.TransferCopy && (was.role != s.Role || was.done):
 			w.beginsToCopy(n, p)
-		case s.Role == dynamo.TransferClear && w.phase == chaos && w.plan.emphasis == onMoves && w.orders.chance(0.7):
+		case s.Role == dynamo.TransferClear && w.phase == chaos && w.plan.dwellsOnMoves() && w.orders.chance(0.7):
 			w.mumble(n, second) // not all that it hands over arrives
 		case was.role == dynamo.TransferClear && s.Role == dynamo.TransferNone:
 			w.totals.Clears++
@@ -84,7 +84,7 @@ func (n *node) watchTransfer(p int) {
 
 // canMove reports whether Move has something to do.
 func canMove(s dynamo.TransferStatus) bool {
-	return s.Serves || s.Role != dynamo.TransferNone && !s.Done && !s.Busy
+	return s.Role != dynamo.TransferNone && !s.Done && !s.Busy
 }
 
 // moving lets those crash that were aimed at.

@@ -10,9 +10,20 @@ type visitor struct {
 	ops int // how many commands it may still draw
 }
 
+func (p *plan) addVisitorKeys() {
+	add := func(c class, wanted bool) {
+		if wanted {
+			p.addKey(keyPlan{class: c, name: []byte(c.String()), slot: p.keys[0].slot})
+		}
+	}
+	add(classStream, p.has(featureStream) || p.ordered())
+	add(classDocument, p.has(featureDocument))
+	add(classFilter, p.has(featureFilter))
+}
+
 // startVisitors starts three clients for a document or a filter.
 func (c class) startVisitors(w *world, key int) {
-	for number := range uint64(3) {
+	for number := range 3 {
 		switch v := (visitor{w: w, key: key}); c {
 		case classDocument:
 			(&editor{v}).start(number)

@@ -1,6 +1,8 @@
 package sim
 
 import (
+	"slices"
+
 	"github.com/rondokv/rondo/cluster/quorum"
 	"github.com/rondokv/rondo/cluster/turn"
 	"github.com/rondokv/rondo/engine/object"
@@ -29,14 +31,9 @@ type worker struct {
 	pauses  uint64 // so far
 }
 
-// drawWorkers gives some runs a queue and a board.
+// drawWorkers adds a queue and a board. They follow the clients' keys.
 func (p *plan) drawWorkers(r rng) {
-	p.common = len(p.keys)
-	often := 0.3
-	if p.profile != ProfileChaos {
-		often = 0.8
-	}
-	if !r.chance(often) {
+	if !p.has(featureWorkers) {
 		return
 	}
 	for _, class := range []class{classQueue, classBoard} {
@@ -48,7 +45,7 @@ func (p *plan) drawWorkers(r rng) {
 
 func (w *world) startWorkers() {
 	for i := range w.plan.workers {
-		h := &worker{w: w, r: newRNG(w.seed, drawWorkers+uint64(i+1)*drawClient/8), ops: 120, key: w.plan.common}
+		h := &worker{w: w, r: w.plan.rng("worker", i), ops: 120, key: w.plan.common}
 		w.workers = append(w.workers, h)
 		w.after(h.r.around(10*millisecond), nil, h.next)
 	}
@@ -65,7 +62,7 @@ func (h *worker) next() {
 	if h.node = w.nodes[h.r.IntN(len(w.nodes))]; h.r.chance(0.4) {
 		h.node = w.replicasOf(h.key)[0] // where those who wait keep their places
 	}
-	if w.plan.profile == ProfileChaos {
+	if w.maySplit() {
 		switch recipe := h.r.Float64(); {
 		case recipe < 0.04:
 			h.rankRefused()
@@ -279,7 +276,10 @@ func (w *world) checkTurns() {
 	k := w.replicasOf(key)[0].keyState(key)
 	clear := object.MaxOf(k.Database, k.Row.Tombstone)
 	for i := range k.Elements {
-		if k.Elements[i].Row.Alive(clear, 0) {
+		// The follower with the deciding vote answers a pop before the primary stores the removal.
+		token, _ := lastToken(k.Elements[i].Row.Value)
+		popped := func(t touch) bool { return t.rec.popped(t.i) == token }
+		if k.Elements[i].Row.Alive(clear, 0) && !slices.ContainsFunc(w.keys[key].touched, popped) {
 			w.fail("I28 turns", key, "nobody was woken for the element that was pushed at %v, and workers wait", k.Elements[i].Row.Stamp)
 			return
 		}

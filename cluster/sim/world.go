@@ -26,7 +26,6 @@ type world struct {
 	disks *diskFaults // nil unless the plan has them
 	tier  *tierFaults // likewise
 
-	seed   uint64
 	plan   *plan
 	ring   *ring.Ring // of the newest document
 	secret object.Secret
@@ -36,6 +35,7 @@ type world struct {
 	queue  events
 	handed uint64 // events so far
 	phase  phase
+	storm  bool // see awaitStorm
 
 	nodes   []*node
 	links   []link // from*len(nodes)+to
@@ -46,7 +46,6 @@ type world struct {
 	questions rng // the delays and losses of questions for receipts
 
 	holdsUntil Time // a node is held down by others, see hold
-	suspected  Time // when a fault last made a node take another for dead
 	disk       rng
 	encoder    wire.Encoder
 
@@ -106,15 +105,17 @@ func Run(seed uint64, c Config) (res Result) {
 }
 
 func newWorld(seed uint64, c Config) *world {
-	w := &world{seed: seed, plan: drawPlanOf(seed, c), network: newRNG(seed, drawNetwork), disk: newRNG(seed, drawDisk)}
-	w.trace, w.questions = newTrace(c.Trace), newRNG(seed, drawRecovery+2)
-	w.orders = newRNG(seed, drawOrders)
-	w.opsLeft, w.chaser = w.plan.ops, transactor{w, newRNG(seed, drawRegister+3)}
-	if w.plan.disks {
-		w.disks = &diskFaults{w: w, r: newRNG(seed, drawDisks)}
+	p := drawPlanOf(seed, c)
+	w := &world{plan: p, network: p.rng("network"), disk: p.rng("disk"), questions: p.rng("questions"), trace: newTrace(c.Trace), opsLeft: p.ops}
+	w.orders, w.chaser = p.rng("orders"), transactor{w, p.rng("chaser")}
+	if p.has(featureDisks) {
+		w.disks = &diskFaults{w: w, r: p.rng("disks")}
 	}
-	if w.plan.tier {
-		w.tier = &tierFaults{w: w, r: newRNG(seed, drawTier)}
+	if p.has(featureTier) {
+		w.tier = &tierFaults{w: w, r: p.rng("tier")}
+	}
+	for f := range featureCount {
+		w.totals.features[f] = b2u(p.has(f))
 	}
 	w.totals.Runs = 1
 	w.totals.Profiles[w.plan.profile]++
@@ -124,7 +125,7 @@ func newWorld(seed uint64, c Config) *world {
 func (w *world) start() {
 	p := w.plan
 	w.found()
-	draw := newRNG(w.seed, drawEnd)
+	draw := p.rng("secret")
 	w.secret = object.Secret{K0: draw.Uint64(), K1: draw.Uint64()}
 	w.history.start(w)
 	w.spy.start()
@@ -138,13 +139,8 @@ func (w *world) start() {
 		n.saved.doc = w.doc
 		n.appear()
 	}
-	w.scheduleFaults()
-	w.disks.start()
-	w.tier.start()
-	w.scheduleRevivals()
+	w.scheduleFaults(p.early)
 	w.scheduleSweeps()
-	w.scheduleOrders()
-	w.scheduleRounds()
 	for i := range p.clients {
 		c := newClient(w, i)
 		w.clients = append(w.clients, c)
@@ -156,8 +152,8 @@ func (w *world) start() {
 		w.plan.keys[key].class.startVisitors(w, key)
 	}
 	w.scheduleGroups()
-	w.hideIncrements()
-	w.trace.line(w.now, -1, onPhase, [3]uint64{w.seed, uint64(p.profile), 0}, p.String)
+	w.awaitStorm()
+	w.trace.line(w.now, -1, onPhase, [3]uint64{p.seed, uint64(p.profile), 0}, p.String)
 }
 
 // after lets do happen in a while; with a node, in its present life and not while it is paused.

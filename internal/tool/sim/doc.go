@@ -3,6 +3,8 @@
 //
 //	sim -seeds 2000               seeds 1 to 2000
 //	sim -seeds 1 -seed 77 -trace  one seed, with its trace
-//	sim -seeds 2000 -plan shrink  only the seeds whose plan has the recipe shrink
-//	sim -for 1h -seed 1000000     seeds from there on, for an hour
+//	sim -seeds 2000 -plan shrink  only the seeds whose plan has that word, such as a feature
+//	sim -for 1h                   fresh seeds for an hour, from a random first seed
+//
+// It uses all processors. Progress goes to standard error, and the result to standard output.
 package main

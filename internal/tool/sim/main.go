@@ -5,8 +5,10 @@ import (
 	"flag"
 	"fmt"
 	"io"
+	"math/rand/v2"
 	"os"
 	"runtime"
+	"runtime/debug"
 	"strings"
 	"sync"
 	"time"
@@ -25,7 +27,11 @@ type options struct {
 	trace   bool
 	plan    string
 	config  sim.Config
+
+	progress io.Writer // gets each failure at once, and a count now and then
 }
+
+const progressEvery = 15 * time.Second
 
 func main() {
 	o, err := parse(os.Args[1:])
@@ -33,15 +39,18 @@ func main() {
 		fmt.Fprintln(os.Stderr, err)
 		os.Exit(2)
 	}
+	debug.SetGCPercent(800) // a run has a small heap and allocates much
+	o.progress = os.Stderr
 	os.Exit(run(o, os.Stdout))
 }
 
 func parse(args []string) (o options, err error) {
+	o.progress = io.Discard
 	f := flag.NewFlagSet("sim", flag.ContinueOnError)
 	f.Uint64Var(&o.seeds, "seeds", 100, "how many seeds")
 	f.Uint64Var(&o.first, "seed", 1, "the first of them")
 	f.IntVar(&o.workers, "workers", runtime.GOMAXPROCS(0), "how many run at once")
-	f.DurationVar(&o.long, "for", 0, "run for so long, whatever -seeds says")
+	f.DurationVar(&o.long, "for", 0, "run for so long, whatever -seeds says; without -seed, the first seed is random")
 	f.BoolVar(&o.stop, "stop-at-first", false, "end at the first failure")
 	f.BoolVar(&o.shrink, "shrink", true, "make the first failure smaller before it is shown")
 	f.BoolVar(&o.trace, "trace", false, "print the trace of each run")
@@ -64,6 +73,11 @@ func parse(args []string) (o options, err error) {
 	if f.NArg() > 0 {
 		return o, fmt.Errorf("what is %q?", f.Arg(0))
 	}
+	seeded := false
+	f.Visit(func(given *flag.Flag) { seeded = seeded || given.Name == "seed" })
+	if o.long > 0 && !seeded {
+		o.first = 1e6 + rand.Uint64N(1e12)
+	}
 	if o.config.Profile, err = sim.ParseProfile(*profile); err != nil {
 		return o, err
 	}
@@ -78,6 +92,7 @@ type tally struct {
 	totals   sim.Totals
 	failed   []sim.Result
 	finished uint64
+	reported time.Duration // when progress was last printed
 }
 
 // run runs the seeds and returns the exit status.
@@ -116,13 +131,22 @@ func (t *tally) work(o options, start time.Time) {
 			continue
 		}
 		r := sim.Run(seed, o.config)
-		t.mu.Lock()
-		t.finished++
-		t.totals.Add(&r.Totals)
-		if r.Violation != nil {
-			t.failed = append(t.failed, r)
-		}
-		t.mu.Unlock()
+		t.add(&r, o, time.Since(start))
+	}
+}
+
+func (t *tally) add(r *sim.Result, o options, took time.Duration) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	t.finished++
+	t.totals.Add(&r.Totals)
+	if r.Violation != nil {
+		t.failed = append(t.failed, *r)
+		fmt.Fprintf(o.progress, "sim: seed %d fails: %s\n", r.Seed, r.Violation.Invariant)
+	}
+	if took >= t.reported+progressEvery {
+		t.reported = took
+		fmt.Fprintf(o.progress, "sim: %d seeds from %d on, %d failed, %.0f s\n", t.finished, o.first, len(t.failed), took.Seconds())
 	}
 }
 

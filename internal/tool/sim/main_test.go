@@ -58,6 +58,31 @@ func TestPrintFailure(t *testing.T) {
 	}
 }
 
+func TestSearchTakesFreshSeeds(t *testing.T) {
+	first := func(args string) uint64 {
+		o, err := parse(strings.Fields(args))
+		if err != nil {
+			t.Fatal(err)
+		}
+		return o.first
+	}
+	if a, b, given := first("-for 1m"), first("-for 1m"), first("-for 1m -seed 1"); a == b || given != 1 {
+		t.Errorf("searches begin at %d and %d, and at %d with -seed 1", a, b, given)
+	}
+}
+
+func TestProgress(t *testing.T) {
+	var out bytes.Buffer
+	var all tally
+	o := options{first: 7, progress: &out}
+	all.add(&sim.Result{Seed: 7, Violation: &sim.Violation{Invariant: "I9 fresh"}}, o, 0)
+	all.add(&sim.Result{Seed: 8}, o, progressEvery)
+	all.add(&sim.Result{Seed: 9}, o, progressEvery+1)
+	if want := "sim: seed 7 fails: I9 fresh\nsim: 2 seeds from 7 on, 1 failed, 15 s\n"; out.String() != want {
+		t.Errorf("got %q, want %q", &out, want)
+	}
+}
+
 func TestParse(t *testing.T) {
 	for _, bad := range []string{"-profile wild", "-without flood", "-seeds x", "seven"} {
 		if _, err := parse(strings.Fields(bad)); err == nil {
