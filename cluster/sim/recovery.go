@@ -13,8 +13,8 @@ import (
 
 // recoverer carries out the steps of a recovery.Machine, as a real node does.
 //
-// I37: the machine's result becomes the client's answer. So all other checks require that an aborted transaction never shows, and that a
-// committed transaction shows with the reply of its receipt.
+// I37: the machine's result becomes the client's answer. So all other checks require that a write never shows if its recovery says
+// that it has stored nothing, and that a committed transaction shows with the reply of its receipt.
 type recoverer struct {
 	*task
 	call *call
@@ -59,9 +59,9 @@ func (r *recoverer) drive() error {
 	c.rec.decisions = m.Path()
 	for _, d := range m.Path() {
 		w.totals.recoveries[d]++
-		w.totals.Checks[checkAborted] += b2u(d == recovery.Aborted)
-		w.totals.Checks[checkCommitted] += b2u(d == recovery.Committed || d == recovery.Resent)
+		w.totals.Checks[checkCommitted] += b2u(d == recovery.Resent)
 	}
+	w.totals.Checks[checkAborted] += b2u(c.Write && recovery.Transient(m.Err()))
 	return m.Err()
 }
 
