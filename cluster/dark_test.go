@@ -5,7 +5,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/rondokv/rondo/cluster/dynamo"
 	"github.com/rondokv/rondo/cluster/keyspace"
 	"github.com/rondokv/rondo/cluster/quorum"
 	"github.com/rondokv/rondo/engine/object"
@@ -40,25 +39,19 @@ func TestUnreadableDatabase(t *testing.T) {
 	}
 	c.must(0, "SET key11 v", quorum.All, "OK")
 	old := c.nodes[2]
-	c.down[2].Store(true)
+	c.Down[2].Store(true)
 	old.Close()
 	store := &blind{brittle: c.stores[2], span: old.partitions.span(old.partitions.of(slotOf("key10")).number)}
 	store.damaged = []object.Span{store.span}
-	n, err := NewNode(Options{
-		Store: store, ID: 3, Inc: 1000, Secret: object.Secret{K0: 1, K1: 2}, SlotsPerPartition: 512,
-		RaiseCeiling: func(object.HLC) error { return nil }, Ring: old.Ring(), Links: gate{c, 2}, Alive: old.view.Alive,
-		Parse: func(_ object.Slot, body []byte) (dynamo.ForwardedOp, error) { return parseTownOp(string(body)), nil },
-	})
-	if err != nil {
-		t.Fatal(err)
-	}
+	n := c.newNode(2, func(o *Options) { o.Store, o.Inc = store, 1000 })
 	for i := range n.partitions {
 		if err := n.partitions[i].unreadable; err != nil {
 			t.Fatal("a partition is not served:", err)
 		}
 	}
-	c.replace(2, n)
-	c.down[2].Store(false)
+	c.nodes[2] = n
+	c.Attach(2, n.Receive)
+	c.Down[2].Store(false)
 	for end := time.Now().Add(30 * time.Second); len(store.Lost()) > 0 || n.scrubber.Status().Healed == 0; <-time.After(time.Millisecond) {
 		if got, err := c.run(2, "GET key10", quorum.One); err != nil || got != "" {
 			t.Fatalf("a flushed key: %q, %v", got, err)

@@ -24,7 +24,7 @@ func TestLocalLevelsFollowTheOption(t *testing.T) {
 		})
 		c.must(0, "SET k v", quorum.All, "OK")
 		c.must(0, "GET k", quorum.LocalQuorum, "v")
-		c.down[0].Store(true)
+		c.Down[0].Store(true)
 		for _, command := range []string{"GET k", "SET k w"} {
 			var unavailable *UnavailableError
 			_, err := c.run(0, command, quorum.LocalQuorum)

@@ -89,7 +89,7 @@ func TestOnlyExpiredKeysEnd(t *testing.T) {
 // primaryOf returns a bench on the node that is the primary of a key now.
 func (c *town) primaryOf(name string) *bench {
 	for i, n := range c.nodes {
-		if !c.down[i].Load() && n.view.IsPrimary(slotOf(name)) {
+		if !c.Down[i].Load() && n.view.IsPrimary(slotOf(name)) {
 			return &bench{t: c.t, node: n}
 		}
 	}
@@ -192,7 +192,7 @@ func TestSweepComesToRest(t *testing.T) {
 }
 
 // cutOff makes the node of a bench unreachable, and all others for it.
-func (c *town) cutOff(b *bench, down bool) { c.down[b.node.id-1].Store(down) }
+func (c *town) cutOff(b *bench, down bool) { c.Down[b.node.id-1].Store(down) }
 
 // fieldOp reads one field of a hash, or with a value writes it.
 type fieldOp struct {
@@ -250,15 +250,15 @@ func TestSweepSparesUnseenWrite(t *testing.T) {
 		first := c.primaryOf("h")
 		first.setField("h", "f", "old", time.Second)
 		synctest.Wait()
-		for i := range c.down { // nobody has a quorum
-			c.down[i].Store(true)
+		for i := range c.Down { // nobody has a quorum
+			c.Down[i].Store(true)
 		}
 		time.Sleep(5 * time.Second)
 		until := first.node.NowMillis() + 1_000_000
 		first.at(quorum.One, &fieldOp{key: "h", value: "new", until: until})
 		time.Sleep(time.Second)
 		for i, n := range c.nodes {
-			c.down[i].Store(n == first.node)
+			c.Down[i].Store(n == first.node)
 		}
 		time.Sleep(10 * time.Second)
 		c.cutOff(first, false)

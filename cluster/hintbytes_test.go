@@ -32,7 +32,7 @@ func storedHints(t *testing.T, s Store) map[object.NodeID]int64 {
 // while others were being stored.
 func TestHintBytes(t *testing.T) {
 	c := newTown(t, 3, 3)
-	c.down[2].Store(true)
+	c.Down[2].Store(true)
 	set := func(key, value string) { c.must(0, "SET "+key+" "+value, quorum.Quorum, "OK") }
 	for i := range 300 {
 		set(fmt.Sprint("key:", i%200), strings.Repeat("v", 1+i))
@@ -68,7 +68,7 @@ func TestHintBound(t *testing.T) {
 	for _, n := range c.nodes {
 		n.hints.bound = 500
 	}
-	c.down[2].Store(true)
+	c.Down[2].Store(true)
 	for i := range 100 {
 		c.must(0, fmt.Sprintf("SET key:%d %s", i, strings.Repeat("v", 100)), quorum.Quorum, "OK")
 	}

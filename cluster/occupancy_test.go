@@ -35,14 +35,14 @@ func TestFlushSkipsEmptyPartitions(t *testing.T) {
 func TestFlushCoversKeysOfOneReplica(t *testing.T) {
 	for _, down := range []bool{false, true} {
 		c := newTown(t, 3, 3)
-		c.down[2].Store(true)
+		c.Down[2].Store(true)
 		c.must(2, "SET k v", quorum.One, "OK")
 		if err := c.nodes[0].clock.Observe(c.nodes[2].clock.Read()); err != nil { // the flush is the later write
 			t.Fatal(err)
 		}
-		c.down[2].Store(down)
+		c.Down[2].Store(down)
 		flushAll(t, c.nodes[0])
-		c.down[2].Store(false)
+		c.Down[2].Store(false)
 		c.must(0, "GET k", quorum.All, "")
 	}
 }

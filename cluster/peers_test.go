@@ -13,139 +13,50 @@ import (
 	"github.com/rondokv/rondo/cluster/keyspace"
 	"github.com/rondokv/rondo/cluster/quorum"
 	"github.com/rondokv/rondo/cluster/ring"
-	"github.com/rondokv/rondo/cluster/wire"
 	"github.com/rondokv/rondo/engine/object"
+	"github.com/rondokv/rondo/internal/test/memnet"
 )
 
-// town is a ring of nodes in one process. Their messages are encoded and decoded by package wire.
+// town is a ring of nodes in one process.
 type town struct {
+	*memnet.Network
 	t      *testing.T
-	mu     sync.Mutex // guards what replace changes
 	nodes  []*Node
 	stores []*brittle
-	roads  []*road
-	down   []atomic.Bool // by node: it is cut off in both directions
 }
-
-// road holds the messages that are on their way to one node.
-type road struct {
-	mu    sync.Mutex
-	mail  map[object.NodeID][]wire.Message
-	order []object.NodeID
-	ready chan struct{}
-}
-
-type gate struct {
-	town *town
-	from int
-}
-
-func (g gate) Send(to object.NodeID, m wire.Message) bool {
-	from := object.NodeID(g.from + 1)
-	if g.town.down[g.from].Load() || g.town.down[to-1].Load() {
-		return false
-	}
-	m, err := wire.Decode(wire.AppendFrame(nil, m))
-	if err != nil {
-		panic(err)
-	}
-	r := g.town.roads[to-1]
-	r.mu.Lock()
-	if len(r.mail[from]) == 0 {
-		r.order = append(r.order, from)
-	}
-	r.mail[from] = append(r.mail[from], m)
-	r.mu.Unlock()
-	select {
-	case r.ready <- struct{}{}:
-	default:
-	}
-	return true
-}
-
-func (gate) AllReadPages() bool { return true }
-
-func (g gate) Linked(to object.NodeID) bool {
-	return !g.town.down[g.from].Load() && !g.town.down[to-1].Load()
-}
-func (gate) Crowded(object.NodeID) bool                       { return false }
-func (gate) TakesLong(object.NodeID, int, time.Duration) bool { return true }
 
 func newTown(t *testing.T, nodes, replicas int, changes ...func(*Options)) *town {
-	c := &town{t: t, down: make([]atomic.Bool, nodes)}
-	members := make([]ring.Node, nodes)
-	for i := range members {
-		members[i] = ring.Node{ID: ring.NodeID(i + 1), Weight: 1}
-	}
-	r, err := ring.Build(members, ring.Options{Replicas: replicas, SlotsPerPartition: 512})
-	if err != nil {
-		t.Fatal(err)
-	}
-	stop := make(chan struct{})
-	var carriers sync.WaitGroup
-	for range nodes { // nodes send from their start on
-		c.roads = append(c.roads, &road{mail: map[object.NodeID][]wire.Message{}, ready: make(chan struct{}, 1)})
-	}
-	for i := range nodes {
-		c.stores = append(c.stores, newBrittle())
-		o := Options{
-			Store: c.stores[i], ID: object.NodeID(i + 1), Inc: object.Incarnation(100 + i), Secret: object.Secret{K0: 1, K1: 2},
-			SlotsPerPartition: 512, RaiseCeiling: func(object.HLC) error { return nil }, Ring: r, Links: gate{c, i},
-			Alive: func(id object.NodeID) bool { return !c.down[id-1].Load() && !c.down[i].Load() },
-			Parse: func(_ object.Slot, body []byte) (dynamo.ForwardedOp, error) { return parseTownOp(string(body)), nil },
-		}
-		for _, change := range changes {
-			change(&o)
-		}
-		n, err := NewNode(o)
-		if err != nil {
-			t.Fatal(err)
-		}
-		c.nodes = append(c.nodes, n)
-	}
-	for i, r := range c.roads {
-		carriers.Add(1)
-		go func() {
-			defer carriers.Done()
-			for {
-				select {
-				case <-stop:
-					return
-				case <-r.ready:
-				}
-				for {
-					r.mu.Lock()
-					if len(r.order) == 0 {
-						r.mu.Unlock()
-						break
-					}
-					from := r.order[0]
-					ms := r.mail[from]
-					r.order, r.mail[from] = r.order[1:], nil
-					r.mu.Unlock()
-					c.mu.Lock()
-					n := c.nodes[i]
-					c.mu.Unlock()
-					n.Receive(from, ms)
-				}
-			}
-		}()
-	}
+	c := &town{Network: memnet.New(t, nodes, ring.Options{Replicas: replicas, SlotsPerPartition: 512}), t: t}
 	t.Cleanup(func() {
-		close(stop)
-		carriers.Wait()
+		c.Close()
 		for _, n := range c.nodes {
 			n.Close()
 		}
 	})
+	for i := range nodes {
+		c.stores = append(c.stores, newBrittle())
+		c.nodes = append(c.nodes, c.newNode(i, changes...))
+	}
+	for i, n := range c.nodes {
+		c.Attach(i, n.Receive)
+	}
 	return c
 }
 
-// replace puts a node in the place of one that was closed.
-func (c *town) replace(i int, n *Node) {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	c.nodes[i] = n
+func (c *town) newNode(i int, changes ...func(*Options)) *Node {
+	o := Options{
+		Store: c.stores[i], ID: object.NodeID(i + 1), Inc: object.Incarnation(100 + i), Secret: object.Secret{K0: 1, K1: 2},
+		SlotsPerPartition: 512, RaiseCeiling: func(object.HLC) error { return nil }, Ring: c.Ring, Links: c.Links(i), Alive: c.Links(i).Linked,
+		Parse: func(_ object.Slot, body []byte) (dynamo.ForwardedOp, error) { return parseTownOp(string(body)), nil },
+	}
+	for _, change := range changes {
+		change(&o)
+	}
+	n, err := NewNode(o)
+	if err != nil {
+		c.t.Fatal(err)
+	}
+	return n
 }
 
 type townOp struct {
@@ -279,7 +190,7 @@ func TestIncrementsFromEverywhere(t *testing.T) {
 func TestNodeDiesAndReturns(t *testing.T) {
 	c := newTown(t, 3, 3)
 	c.must(0, "SET k 1", quorum.All, "OK")
-	c.down[2].Store(true)
+	c.Down[2].Store(true)
 	for i := range 2 {
 		c.nodes[i].PeerDown(3)
 	}
@@ -293,7 +204,7 @@ func TestNodeDiesAndReturns(t *testing.T) {
 	if _, err := c.run(2, "SET k 3", quorum.Quorum); !errors.As(err, &unavailable) {
 		t.Errorf("the minority: %v", err)
 	}
-	c.down[2].Store(false)
+	c.Down[2].Store(false)
 	for i := range 2 {
 		c.nodes[i].PeerUp(3)
 	}

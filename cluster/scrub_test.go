@@ -197,7 +197,7 @@ func TestDamageIsReplaced(t *testing.T) {
 	}
 	for i := range c.nodes {
 		if i != at {
-			c.down[i].Store(true)
+			c.Down[i].Store(true)
 			n.PeerDown(object.NodeID(i + 1))
 		}
 	}
@@ -211,7 +211,7 @@ func TestDamageIsReplaced(t *testing.T) {
 func TestDamageStays(t *testing.T) {
 	c := newTown(t, 3, 3)
 	c.must(0, "SET k v", quorum.All, "OK")
-	c.down[2].Store(true)
+	c.Down[2].Store(true)
 	n, b := c.nodes[0], c.stores[0]
 	b.mu.Lock()
 	b.damaged = []object.Span{{Lo: object.AppendSlotKey(nil, 0), Hi: object.AppendSlotKey(nil, object.SlotCount)}}

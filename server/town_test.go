@@ -20,13 +20,14 @@ import (
 	peerwire "github.com/rondokv/rondo/cluster/wire"
 	"github.com/rondokv/rondo/engine/memstore"
 	"github.com/rondokv/rondo/engine/object"
+	"github.com/rondokv/rondo/internal/test/memnet"
 	"github.com/rondokv/rondo/resp"
 	"github.com/rondokv/rondo/server/command"
 	"github.com/rondokv/rondo/server/script"
 	"github.com/rondokv/rondo/server/topology"
 )
 
-// town is a ring of servers in one process: real nodes over stores in memory. Their messages are encoded and decoded.
+// town is a ring of servers in one process: real nodes over stores in memory.
 type town struct {
 	t       testing.TB
 	ring    *ring.Ring
@@ -34,7 +35,6 @@ type town struct {
 	servers []*rig
 	nodes   []*cluster.Node
 	maps    []*changing
-	mail    []*mailbox
 	down    []atomic.Bool
 	mute    []atomic.Bool           // messages to the node are lost, though it counts as alive
 	full    []atomic.Bool           // the queue to the node is full
@@ -76,21 +76,9 @@ func (b brokenStore) ApplyFreeing(ws []object.Write) (object.Commit, error) {
 	return b.Apply(ws)
 }
 
-// mailbox holds the messages that are on their way to one node.
-type mailbox struct {
-	mu     sync.Mutex
-	some   sync.Cond
-	queue  []letter
-	closed bool
-}
-
-type letter struct {
-	from object.NodeID
-	m    peerwire.Message
-}
-
-// street is the Links of one node.
+// street is the Links of one node, with the faults that the town has set.
 type street struct {
+	memnet.Links
 	town *town
 	from object.NodeID
 }
@@ -109,23 +97,11 @@ func (s street) Send(to object.NodeID, m peerwire.Message) bool {
 	if lose := s.town.lose.Load(); s.town.mute[to-1].Load() || lose != nil && (*lose)(s.from, to, m) {
 		return true
 	}
-	if s.town.down[s.from-1].Load() || s.town.down[to-1].Load() {
-		return false
-	}
-	m, err := peerwire.Decode(peerwire.AppendFrame(nil, m))
-	if err != nil {
-		panic(err)
-	}
-	box := s.town.mail[to-1]
-	box.mu.Lock()
-	defer box.mu.Unlock()
-	box.queue = append(box.queue, letter{s.from, m})
-	box.some.Signal()
-	return true
+	return s.Links.Send(to, m)
 }
 
 func (s street) Linked(to object.NodeID) bool {
-	return s.town.mute[to-1].Load() || !s.town.down[s.from-1].Load() && !s.town.down[to-1].Load()
+	return s.town.mute[to-1].Load() || s.Links.Linked(to)
 }
 
 func (s street) CommonLevel() peerwire.FeatureLevel {
@@ -135,30 +111,7 @@ func (s street) CommonLevel() peerwire.FeatureLevel {
 	return peerwire.OwnFeatureLevel
 }
 
-func (street) AllReadPages() bool { return true }
-
-func (street) TakesLong(object.NodeID, int, time.Duration) bool { return true }
-
 func (s street) Crowded(to object.NodeID) bool { return to == 0 || s.town.full[to-1].Load() }
-
-// deliver hands messages to a node until the mailbox is closed.
-func (b *mailbox) deliver(n *cluster.Node) {
-	for {
-		b.mu.Lock()
-		for len(b.queue) == 0 && !b.closed {
-			b.some.Wait()
-		}
-		queue := b.queue
-		b.queue = nil
-		b.mu.Unlock()
-		if len(queue) == 0 {
-			return
-		}
-		for _, l := range queue {
-			n.Receive(l.from, []peerwire.Message{l.m})
-		}
-	}
-}
 
 func newTown(t testing.TB, nodes, replicas int, change ...func(*Options)) *town {
 	return newTownBy(t, 0, nodes, replicas, change...)
@@ -184,19 +137,15 @@ type townShape struct {
 
 func startTown(t testing.TB, shape townShape, change ...func(*Options)) *town {
 	layout, nodes, replicas := shape.layout, shape.nodes, shape.replicas
-	w := &town{t: t, down: make([]atomic.Bool, nodes), mute: make([]atomic.Bool, nodes), full: make([]atomic.Bool, nodes), broken: make([]atomic.Pointer[error], nodes)}
+	network := memnet.New(t, nodes, ring.Options{Replicas: replicas, SlotsPerPartition: cmp.Or(shape.slots, 512)})
+	w := &town{t: t, ring: network.Ring, down: network.Down, mute: make([]atomic.Bool, nodes), full: make([]atomic.Bool, nodes), broken: make([]atomic.Pointer[error], nodes)}
 	w.sick = shape.sick
-	all := make([]ring.Node, nodes)
-	for i := range all {
-		all[i] = ring.Node{ID: ring.NodeID(i + 1), Weight: 1}
-		w.mail = append(w.mail, new(mailbox))
-		w.mail[i].some.L = &w.mail[i].mu
-	}
-	var err error
-	if w.ring, err = ring.Build(all, ring.Options{Replicas: replicas, SlotsPerPartition: cmp.Or(shape.slots, 512)}); err != nil {
-		t.Fatal(err)
-	}
-	var carriers sync.WaitGroup
+	t.Cleanup(func() { // after the servers have stopped
+		network.Close()
+		for _, n := range w.nodes {
+			n.Close()
+		}
+	})
 	engines := make([]*script.Engine, nodes)
 	events := make([]KeyEvents, nodes)
 	for i := range nodes {
@@ -205,7 +154,7 @@ func startTown(t testing.TB, shape townShape, change ...func(*Options)) *town {
 		w.conflicts = append(w.conflicts, conflict.NewMonitor([]string{"cart:"}, slog.New(slog.DiscardHandler)))
 		n, err := cluster.NewNode(cluster.Options{
 			Store: brokenStore{meteredStore{memstore.WithLock(memstore.New()), &w.rowsRead}, &w.broken[i]}, ID: object.NodeID(i + 1), Inc: object.Incarnation(100 + i), Secret: object.Secret{K0: 1, K1: 2},
-			SlotsPerPartition: cmp.Or(shape.slots, 512), RaiseCeiling: func(object.HLC) error { return nil }, Ring: w.ring, Links: street{w, object.NodeID(i + 1)},
+			SlotsPerPartition: cmp.Or(shape.slots, 512), RaiseCeiling: func(object.HLC) error { return nil }, Ring: w.ring, Links: street{network.Links(i), w, object.NodeID(i + 1)},
 			Alive: func(id object.NodeID) bool {
 				return !w.down[id-1].Load() && (w.held.Load() != uint64(id) || id == object.NodeID(i+1))
 			}, Parse: ForwardedParser(ForwardedOptions{Layout: layout, StoreError: townStoreError, Scripts: engines[i], Events: &events[i],
@@ -222,20 +171,8 @@ func startTown(t testing.TB, shape townShape, change ...func(*Options)) *town {
 		}
 		w.nodes = append(w.nodes, n)
 	}
-	t.Cleanup(func() { // after the servers have stopped
-		for _, b := range w.mail {
-			b.mu.Lock()
-			b.closed = true
-			b.some.Signal()
-			b.mu.Unlock()
-		}
-		carriers.Wait()
-		for _, n := range w.nodes {
-			n.Close()
-		}
-	})
 	for i, n := range w.nodes {
-		carriers.Go(func() { w.mail[i].deliver(n) })
+		network.Attach(i, n.Receive)
 		w.maps = append(w.maps, new(changing))
 		w.maps[i].now.Store(topology.NewRingOfOne(1, topology.Member{Node: object.NodeID(i + 1), Host: "127.0.0.1", Port: 1}).Topology()) // until all nodes exist
 		w.servers = append(w.servers, newRig(t, append([]func(*Options){func(o *Options) {
