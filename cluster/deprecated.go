@@ -90,3 +90,8 @@ func (n *Node) SaveCounts() []byte { return n.counts.Save() }
 //
 // Deprecated: Every node does.
 func Spans(*Node) bool { return true }
+
+// ErrOlderMembers was the error of an operation at LINEAR while a member had no registers.
+//
+// Deprecated: No operation returns it.
+var ErrOlderMembers = dynamo.ErrOlderMembers //nolint:staticcheck // the same error under its old name

@@ -53,9 +53,8 @@ var ErrStarting = dynamo.ErrStarting
 
 // Errors of operations that stored nothing.
 var (
-	ErrOverloaded   = dynamo.ErrOverloaded
-	ErrTooLarge     = dynamo.ErrTooLarge
-	ErrOlderMembers = dynamo.ErrOlderMembers
+	ErrOverloaded = dynamo.ErrOverloaded
+	ErrTooLarge   = dynamo.ErrTooLarge
 	// ErrClockCeiling: no stamp could be issued below the durable ceiling.
 	ErrClockCeiling = dynamo.ErrClockCeiling
 )

@@ -245,8 +245,6 @@ func (n *Node) openPartitions(o *Options) {
 	}
 	opts.Snapshot, opts.Sickness = n.long.snapshot, n.view.Sickness
 	opts.Peek, opts.SyncTransactions = n.store.Get, o.SyncTransactions
-	always := func() bool { return true }
-	opts.Registers, opts.Upgraded = always, always
 	opts.HasRoom, opts.LargeStrings = o.HasRoom, newStringCache(o.LongRowVersion, o.LargeStringBytes, n.partitions.of)
 	opts.Disks, opts.AcceptDataLoss = o.Disks, o.AcceptDataLoss
 	opts.KeepsSiblings, opts.LinearOnly, opts.NoCache = o.KeepsSiblings, o.LinearOnly, o.NoCache

@@ -48,7 +48,7 @@ func (a *Auditor) Status() AuditStatus {
 		Comparing: a.comparing(), Interrupted: len(r.Next) > 0, Unsaved: r.unsaved, Moving: a.owner.transfers.moving(), Ended: r.Ended,
 	}
 	s.Unswept = r.mustSweep() && !s.Moving
-	s.Possible = !en.alone && !s.Moving && en.upgraded() && en.isPrimary()
+	s.Possible = !en.alone && !s.Moving && en.isPrimary()
 	s.Passing = a.pass != nil
 	s.AllAlive = true
 	for _, id := range en.place.ids {

@@ -9,7 +9,7 @@ import (
 	"github.com/rondokv/rondo/engine/object"
 )
 
-// auditStage is three upgraded owners whose audit takes several ranges.
+// auditStage is three owners whose audit takes several ranges.
 type auditStage struct {
 	*stage
 	t       *testing.T
@@ -23,10 +23,7 @@ func newAuditStage(t *testing.T) auditStage {
 	if err != nil {
 		t.Fatal(err)
 	}
-	s.quiet, s.upgraded = true, true
-	for _, n := range s.nodes {
-		s.step(n, "saves", func(p *Partition) { p.Audit.Save() })
-	}
+	s.quiet = true
 	for i := range auditKeys {
 		mustRun(t, s, fmt.Sprintf([]string{"a: SET k%d 1", "a: INCR k%d", "a: HSET k%d f 1"}[i%3], i))
 	}
@@ -118,7 +115,7 @@ func TestAuditRepairsAndReportsLostRows(t *testing.T) {
 // After a flush, the writer of a counter drops the old totals, and the other owners keep them.
 func TestAuditDoesNotReportFlushedTotals(t *testing.T) {
 	s := newAuditStage(t)
-	s.a.p.opts.Limits.AuditRows = stepRows // so that a leaf has several rows
+	s.plain, s.a.p.opts.Limits.AuditRows = true, stepRows // so that a leaf has several rows
 	s.do("advance 1s", "a: FLUSH", "advance 1s")
 	for i := range auditKeys {
 		s.do(fmt.Sprintf("a: INCR k%d", i))
@@ -131,6 +128,18 @@ func TestAuditDoesNotReportFlushedTotals(t *testing.T) {
 	if a, b := s.a.p.Audit.Status(), s.b.p.Audit.Status(); a.Repaired != 0 || b.Repaired != removed {
 		t.Errorf("a reports %+v, and b %+v; want only the %d missing keys of b", a, b, removed)
 	}
+}
+
+// TestAuditFindsPackedField: c lacks a field that is packed in its key's row, and no hint or journal names that field.
+func TestAuditFindsPackedField(t *testing.T) {
+	j := newJournalStage(t, "")
+	s := auditStage{j.stage, t, j.nodes[0], j.nodes[1], j.nodes[2]}
+	s.do("a: HSET h f 1")
+	j.withoutC(func() { s.do("a: HSET h g 2") })
+	s.do("a: HSET h f 3", "c: HGET h g ONE", "expect #4 nil")
+	s.dropJournals(s.a, s.b, s.c)
+	s.audit()
+	s.do("c: HGET h g ONE", "expect #5 2")
 }
 
 func TestUnauditedOwnerStopsThePurge(t *testing.T) {

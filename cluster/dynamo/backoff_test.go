@@ -6,21 +6,20 @@ import (
 )
 
 func TestUnansweredQuestionsBackOff(t *testing.T) {
-	const upgraded = "cluster nodes=3 replicas=3 register upgraded"
 	for _, c := range []struct {
-		name, stage string
-		lines       []string
+		name  string
+		lines []string
 	}{
-		{"prepare", upgraded, []string{"unasked", "hold prepare", "a: INCR k"}},
-		{"accept", upgraded, []string{"unasked", "a: INCR k", "hold accept", "a: INCR k"}},
-		{"permission", "cluster nodes=3 replicas=3", []string{"crash a", "restart a", "hold claim", "a: SET k 1"}},
-		{"receipt", upgraded, []string{
+		{"prepare", []string{"unasked", "hold prepare", "a: INCR k"}},
+		{"accept", []string{"unasked", "a: INCR k", "hold accept", "a: INCR k"}},
+		{"permission", []string{"crash a", "restart a", "hold claim", "a: SET k 1"}},
+		{"receipt", []string{
 			"unasked", "a: INCR k", "hold pass", "c: INCR k", "advance 1s", "drop pass", "unhold", "crash a", "b suspects a", "c suspects a",
 			"hold recall", "resend #2",
 		}},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			s, err := newStageOf(c.stage)
+			s, err := newStageOf("cluster nodes=3 replicas=3")
 			if err != nil {
 				t.Fatal(err)
 			}
@@ -40,7 +39,7 @@ func TestUnansweredQuestionsBackOff(t *testing.T) {
 }
 
 func TestPreparedEntryCostsFewReminders(t *testing.T) {
-	s, err := newStageOf("cluster nodes=4 replicas=3 register upgraded")
+	s, err := newStageOf("cluster nodes=4 replicas=3")
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -54,15 +54,9 @@ func (co *coordinator) begin(now Time, r *Request) {
 	}
 	r.Write = r.Write || reads.Frequency // a write that changes nothing is a read at the primary
 	if reads.Flush != 0 {
-		r.register = plainly // whatever an older peer has decided: an entry has no place for a flush
-	} else if r.register == plainly {
-		switch needs, err := needsRegister(co.env, r); {
-		case err != nil:
-			co.ops.refuse(r, err)
-			return
-		case needs:
-			r.register = decidedHere
-		}
+		r.register = plainly // whatever a peer has decided: an entry has no place for a flush
+	} else if r.register == plainly && needsRegister(co.env, r) {
+		r.register = decidedHere
 	}
 	if co.votes && co.voter.lost != nil {
 		co.forwarder.refuseHere(now, r, errRegisterLost)

@@ -33,10 +33,6 @@ func (o *benchOp) Eval(_ *object.Input, v *object.View, m *object.Mutation) {
 // benchmark runs operations at the primary of three replicas, all in this goroutine, every message delivered as a value.
 func benchmark(b *testing.B, value []byte, atomic bool) {
 	c := newTestCluster(b, 3, 3)
-	for _, m := range c.members {
-		m.p.opts.Registers = func() bool { return true }
-		m.p.opts.Upgraded = m.p.opts.Registers
-	}
 	primary := c.replica(0)
 	o := &benchOp{keys: [1]object.KeyRef{{Name: []byte("key:000000000012")}}, value: bytes.Repeat([]byte("v"), 100)}
 	r := &Request{}

@@ -30,8 +30,6 @@ import (
 // AskClaim is the question for a permission, as wire.Ask.What: flags u8 -> verdict u8. Flag 1 says that the asker has bypassed
 // the other node: it could not reach it, and runs writes without its permission. Verdict 1 gives permission. Verdict 2 says
 // that the other node is the primary.
-//
-// A node of a version that does not know the question answers with an error, which counts as permission.
 const AskClaim = 6
 
 const (

@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/rondokv/rondo/cluster/merkle"
 	"github.com/rondokv/rondo/cluster/rows"
 	"github.com/rondokv/rondo/cluster/wire"
 	"github.com/rondokv/rondo/engine/object"
@@ -23,7 +22,7 @@ type clearing struct {
 	asked     bool                         // for those
 }
 
-func (*clearing) wants(d *merkle.Difference) bool { return d.Mine.Rows > 0 }
+func (*clearing) wants(mine, _ bool) bool { return mine }
 
 func (*clearing) waits(x *exchange) bool {
 	return slices.ContainsFunc(x.asks, func(a *ask) bool { return a.about == askClears })

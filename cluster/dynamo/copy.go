@@ -3,7 +3,6 @@ package dynamo
 import (
 	"slices"
 
-	"github.com/rondokv/rondo/cluster/merkle"
 	"github.com/rondokv/rondo/cluster/ring"
 	"github.com/rondokv/rondo/cluster/wire"
 	"github.com/rondokv/rondo/engine/object"
@@ -13,7 +12,7 @@ import (
 // then, in that range, that this node lacks.
 type copying struct{}
 
-func (copying) wants(d *merkle.Difference) bool { return d.Theirs.Rows > 0 }
+func (copying) wants(_, theirs bool) bool { return theirs }
 
 func (copying) waits(*exchange) bool { return false }
 
@@ -158,9 +157,7 @@ func (tr *transfers) copiedFrom(now Time, asked copyOf) bool {
 type copyOf struct {
 	from   object.NodeID
 	number uint64
-
-	byJournal bool
-	seal      object.HLC // see journal.Question
+	seal   object.HLC // see journal.Question
 }
 
 // cancelRepair stops the copy that a round has asked for, if there is one.

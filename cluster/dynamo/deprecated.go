@@ -1,5 +1,12 @@
 package dynamo
 
+import "errors"
+
+// ErrOlderMembers was the error of an operation at LINEAR while a member had no registers.
+//
+// Deprecated: No operation returns it.
+var ErrOlderMembers = errors.New("LINEAR needs every node of the cluster to run a version that has it; finish the upgrade first")
+
 // Barrier is an operation that reads and changes nothing, and waits for earlier transactions.
 //
 // Deprecated: Implement Operation, and set Needs.Barrier.

@@ -26,7 +26,7 @@ type detour struct {
 // consider begins a detour if an owner's vote shows a ballot of an earlier owner that this node takes for dead. A ballot of which this node
 // has a version is no sign of life, so a failover takes no detour.
 func (d *detour) consider(en *env, from object.NodeID, b wire.Ballot) (begun bool) {
-	if !en.place.precedes(b.Node) || !en.isPrimary() || !en.upgraded() || !slices.Contains(en.place.ids[:en.place.lead], from) || !en.host.Alive(from) {
+	if !en.place.precedes(b.Node) || !en.isPrimary() || !slices.Contains(en.place.ids[:en.place.lead], from) || !en.host.Alive(from) {
 		return false
 	}
 	if en.sick(b.Node) || b.Compare(d.ballot) <= 0 || b.Compare(en.voter.need().Version().Ballot) <= 0 {
@@ -61,7 +61,7 @@ func (tx *transactions) receiveRemind(from object.NodeID) {
 	tx.co.ops.endDetour(from) // that owner has lost the leader too
 	tx.leader.toAll = true
 	earlier := slices.IndexFunc(tx.place.ids, func(id object.NodeID) bool { return tx.place.precedes(id) && tx.healthy(id) })
-	if earlier < 0 || tx.leader.proposer != nil || !tx.place.leads() || !tx.upgraded() {
+	if earlier < 0 || tx.leader.proposer != nil || !tx.place.leads() {
 		tx.reminded(from)
 		return
 	}
@@ -111,7 +111,7 @@ func (fw *forwarder) relays(now Time, r *Request, first int) bool {
 // asksRelay reports whether a transaction goes to an owner only because this node cannot reach the earlier owners.
 func (fw *forwarder) asksRelay(r *Request, to object.NodeID) bool {
 	at := slices.Index(fw.place.ids, to)
-	if at <= 0 || !r.mayRelay() || !fw.upgraded() {
+	if at <= 0 || !r.mayRelay() {
 		return false
 	}
 	if tx := fw.ops.txns; tx != nil && tx.detour.via == to {

@@ -3,20 +3,8 @@ package dynamo
 import "github.com/rondokv/rondo/cluster/wire"
 
 // needsRegister reports whether a request is a transaction by its own nature.
-func needsRegister(en *env, r *Request) (bool, error) {
-	if r.spanStep() != nil || r.homeOp() != nil || r.Repeat != nil {
-		return true, nil
-	}
-	if !r.linear() && (!r.Atomic || !en.place.exclusive(r)) {
-		return false, nil
-	}
-	if en.opts.Registers != nil && en.opts.Registers() {
-		return true, nil
-	}
-	if r.linear() {
-		return false, ErrOlderMembers
-	}
-	return false, nil
+func needsRegister(en *env, r *Request) bool {
+	return r.spanStep() != nil || r.homeOp() != nil || r.Repeat != nil || r.linear() || r.Atomic && en.place.exclusive(r)
 }
 
 // guardOf returns what replicas check before their rows count for an operation.
@@ -24,7 +12,7 @@ func guardOf(en *env, op *operation) wire.Guard {
 	switch {
 	case op.txn.ticket != nil:
 		return wire.GuardBallot
-	case en.opts.Registers == nil || op.choice.Sloppy || !op.meetsMajority(&en.place):
+	case op.choice.Sloppy || !op.meetsMajority(&en.place):
 		return wire.GuardNone
 	case op.reads.Flush != 0: // it shows no rows, and the clocks of a majority put its stamp above all committed entries
 		return wire.GuardNone

@@ -77,7 +77,7 @@
 //	                                                                                            a majority of the old owners
 //	clear   the same with one owner, but fetch to compare, and send what it lacks ─> again, until it lacks nothing ─> delete
 //
-// The asked node keeps no state, except for the tokens of its journal, and the hash tree that it makes while a member is older (source.go).
+// The asked node keeps no state, except for the tokens of its journal.
 //
 // # The life of an operation
 //

@@ -54,8 +54,6 @@ func (en *env) isPrimary() bool {
 	return en.place.leads() && en.primaryIndex() == en.place.self
 }
 
-func (en *env) upgraded() bool { return en.opts.Upgraded != nil && en.opts.Upgraded() }
-
 func (en *env) busyUntil(id object.NodeID) Time {
 	if en.opts.BusyUntil == nil {
 		return 0
@@ -120,7 +118,7 @@ func (en *env) unable(from object.NodeID, m wire.Message, ref object.KeyRef, err
 	}
 	status := wire.StatusUnable
 	if m.Kind() == wire.KindRead {
-		status = en.unableStatus(err)
+		status = unableStatus(err)
 	}
 	en.out.reject(from, m, status)
 }

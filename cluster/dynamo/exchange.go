@@ -44,11 +44,8 @@ type finder interface {
 
 // begin begins an exchange that compares all rows with a peer's.
 func (tr *transfers) begin(t *transfer, peer object.NodeID) {
-	t.x = &exchange{peer: peer, finder: &treeFinder{}}
-	if tr.upgraded() {
-		lo, hi := tr.place.bounds()
-		t.x.finder = &rangeFinder{next: lo, end: hi}
-	}
+	lo, hi := tr.place.bounds()
+	t.x = &exchange{peer: peer, finder: &rangeFinder{next: lo, end: hi}}
 }
 
 func (x *exchange) canFind() bool { return x.finder != nil && x.finder.ready(x) }
@@ -64,8 +61,6 @@ func (x *exchange) ended() bool {
 // piece is a range of engine keys whose rows are to be gone through.
 type piece struct {
 	from, to []byte
-	rows     int  // about how many there are
-	leaf     bool // of each database only the rows with key hashes between those of from and to: see fetchLeaf
 	// When clearing: the last key row that was looked at, and up to where the peer's version clears its elements.
 	key   []byte
 	clear object.Stamp
@@ -115,11 +110,7 @@ func (tr *transfers) answerTime(a *ask, n int) Time {
 
 func (tr *transfers) askFetch(now Time, x *exchange, a *ask, from, to []byte) {
 	tr.askPeer(now, x, a, func(h wire.Header) wire.Message {
-		limit := uint32(stepBytes)
-		if a.piece.leaf {
-			limit |= fetchLeaf
-		}
-		return &wire.Fetch{Header: h, From: from, To: to, Limit: limit}
+		return &wire.Fetch{Header: h, From: from, To: to, Limit: stepBytes}
 	})
 }
 
@@ -156,10 +147,6 @@ func (tr *transfers) advance(now Time, t *transfer) (ended bool) {
 	}
 	return false
 }
-
-// fetchLeaf, in Fetch.Limit, asks for a leaf alone: in each database for the rows with key hashes from that of From on, before that of To. A node
-// that does not know the flag sends all that is between the two keys.
-const fetchLeaf = 1 << 31
 
 // receiveCompared passes an answer to the finder.
 func (tr *transfers) receiveCompared(now Time, from object.NodeID, m *wire.Compared) {
@@ -225,10 +212,6 @@ func (tr *transfers) refusedBy(now Time, t *transfer, h *wire.Header, s wire.Sta
 	switch {
 	case tr.out.outdated(t.x.peer, h, s):
 		t.x.asks = append(t.x.asks, a)
-	case a.about == askTree && s == wire.StatusOverloaded:
-		a.tries, a.due = 1, now+tr.opts.Limits.ReplayTimeout
-		t.x.asks = append(t.x.asks, a)
-		tr.agenda.wake(a.due)
 	case t.role == TransferRepair && s == wire.StatusUnable && tr.round.abort():
 		// The peer has damaged rows, and will not have healed them soon.
 	case s == wire.StatusUnable && !slices.Contains(t.unaudited, t.x.peer):

@@ -38,17 +38,14 @@ func storedRows(t *testing.T, a *actor) (count int) {
 	return count
 }
 
-// TestCopyOfManyRows: a new owner gets all rows by a comparison of several steps, also while a member is older.
+// TestCopyOfManyRows: a new owner gets all rows by a comparison of several steps.
 func TestCopyOfManyRows(t *testing.T) {
-	for _, upgraded := range []bool{false, true} {
-		s := stageWithManyKeys(t, "cluster nodes=4 replicas=3", "a: SET k%d 1", "a: HSET k%d f 1")
-		s.upgraded = upgraded
-		mustRun(t, s, "plan copying abc>bcd", "adopt all")
-		if err := s.moveAll(); err != nil {
-			t.Fatal(err)
-		}
-		if got := storedRows(t, s.nodes[3]); got != manyKeys {
-			t.Errorf("upgraded: %t. The new owner has %d of %d rows", upgraded, got, manyKeys)
-		}
+	s := stageWithManyKeys(t, "cluster nodes=4 replicas=3", "a: SET k%d 1", "a: HSET k%d f 1")
+	mustRun(t, s, "plan copying abc>bcd", "adopt all")
+	if err := s.moveAll(); err != nil {
+		t.Fatal(err)
+	}
+	if got := storedRows(t, s.nodes[3]); got != manyKeys {
+		t.Errorf("the new owner has %d of %d rows", got, manyKeys)
 	}
 }

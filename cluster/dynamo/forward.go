@@ -149,7 +149,7 @@ func (ot *operations) forwardReply(r *Request) Envelope {
 	case errors.Is(err, errMoved):
 		m.Status = wire.StatusEpoch
 	case r.mayRunElsewhere(err):
-		m.Status = ot.unableStatus(err)
+		m.Status = unableStatus(err)
 	case isTimeout:
 		m.Status, m.Count = wire.StatusTimeout, wireCount(timeout.Acks)
 	case errors.Is(err, ErrOverloaded):

@@ -391,7 +391,7 @@ func (co *coordinator) gathered(now Time, op *operation) {
 	op.gather.speculateAt = 0
 	r := op.req
 	co.ops.resume(op)
-	if !op.write && op.gather.rows != nil && len(op.reads.Keys) > 1 && guardOf(co.env, op) == wire.GuardEntries && co.opts.Registers() {
+	if !op.write && op.gather.rows != nil && len(op.reads.Keys) > 1 && guardOf(co.env, op) == wire.GuardEntries {
 		co.transactions().divert(now, op) // a repair may have brought a replica a part of a transaction
 		return
 	}

@@ -14,7 +14,7 @@ import (
 func (t *transfer) beginMove(tr *transfers, peer object.NodeID) {
 	pl := &tr.place
 	switch {
-	case !tr.upgraded(), !tr.record.Audited, tr.lost.any(), pl.ring.Lossy(), slices.Contains(t.unaudited, peer):
+	case !tr.record.Audited, tr.lost.any(), pl.ring.Lossy(), slices.Contains(t.unaudited, peer):
 		tr.begin(t, peer)
 	case t.role == TransferClear:
 		t.x = &exchange{peer: peer, finder: &handover{left: tr.journal.entries.Span(journal.Changes)}}

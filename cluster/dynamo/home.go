@@ -162,7 +162,7 @@ func (hs *homes) wake() {
 // rivalOf returns wire.StepReply.Rival for the keys of a lock. It leaves out conflicts that the coordinator sees by itself.
 func (hs *holds) rivalOf(s *SpanStep, keys []keyID) (rival wire.Home) {
 	for _, k := range keys {
-		if h := hs.owners[k]; h != nil && hs.upgraded() && (h.id.Node != s.ID.Node || h.home != s.Home) {
+		if h := hs.owners[k]; h != nil && (h.id.Node != s.ID.Node || h.home != s.Home) {
 			rival = rival.Min(h.home).Min(wire.HomeAt(h.slot))
 		}
 	}

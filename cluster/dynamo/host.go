@@ -101,11 +101,6 @@ type Options struct {
 	Progress func(pause Time)
 	// Snapshot returns a snapshot of the slot of a request. It is called within a step, and only for requests with ReadsLong.
 	Snapshot func(*Request) object.Snapshot
-	// Registers reports whether transactions may begin: no member is known to be of a version without registers. nil: the cluster has none.
-	Registers func() bool
-	// Upgraded reports whether every member has wire.FeatureLevel3. Until then, the node sends and stores only what commit 010f5807
-	// understands. It never turns false again, but nodes see it turn true at different times. nil: it is false.
-	Upgraded func() bool
 	// SyncTransactions reports whether a compound transaction that changes several rows is synced, so that a power cut cannot split it.
 	// nil: it is false.
 	SyncTransactions func() bool
@@ -121,6 +116,11 @@ type Options struct {
 	Receipts ReceiptLog
 
 	Limits Limits
+
+	// Registers and Upgraded are ignored.
+	//
+	// Deprecated: Every cluster has registers, and all members have wire.FeatureLevel4 or later.
+	Registers, Upgraded func() bool
 
 	rows rows.Options // made of the others
 }

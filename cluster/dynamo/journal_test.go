@@ -2,9 +2,6 @@ package dynamo
 
 import (
 	"fmt"
-	"os"
-	"path"
-	"regexp"
 	"strings"
 	"testing"
 
@@ -12,7 +9,7 @@ import (
 	"github.com/rondokv/rondo/engine/object"
 )
 
-// journalStage is an upgraded cluster of the owners a, b and c, and the fallback d.
+// journalStage is a cluster of the owners a, b and c, and the fallback d.
 type journalStage struct {
 	*stage
 	t *testing.T
@@ -24,12 +21,8 @@ func newJournalStage(t *testing.T, options string) journalStage {
 	if err != nil {
 		t.Fatal(err)
 	}
-	s.quiet, s.upgraded = true, true
-	j := journalStage{s, t}
-	for _, a := range s.nodes {
-		s.step(a, "", func(p *Partition) { p.Audit.Save() })
-	}
-	return j
+	s.quiet = true
+	return journalStage{s, t}
 }
 
 func (s journalStage) do(commands ...string) {
@@ -95,23 +88,6 @@ func (s journalStage) reads(commands ...string) (count int) {
 		count += a.reads
 	}
 	return count
-}
-
-// TestStoriesByJournal plays the stories of rounds on an upgraded cluster. Only their expectations are checked.
-func TestStoriesByJournal(t *testing.T) {
-	for _, file := range storyFiles(t) {
-		if !strings.Contains(file, "/round-") && !strings.Contains(file, "/cache-") {
-			continue
-		}
-		text, err := os.ReadFile(file)
-		if err != nil {
-			t.Fatal(err)
-		}
-		t.Run(path.Base(file), func(t *testing.T) {
-			commands := regexp.MustCompile(`(?m)^[a-z].*`).FindAllString(string(text), -1)
-			newJournalStage(t, strings.TrimPrefix(commands[0], "cluster")).do(commands[1:]...)
-		})
-	}
 }
 
 func TestRoundCostFollowsChanges(t *testing.T) {

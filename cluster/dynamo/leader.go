@@ -22,7 +22,7 @@ const (
 	firstBackoff, longestBackoff = 2 * Millisecond, 128 * Millisecond
 	// calmAfter is how long after the end of a ballot the limit is the first one again.
 	calmAfter = 1000 * Millisecond
-	// prepareTimeout is how long promises are awaited. Live owners may never give one, if they are of an older version.
+	// prepareTimeout is how long promises are awaited. A live owner gives none while its register is damaged.
 	prepareTimeout = 2000 * Millisecond
 )
 
@@ -109,7 +109,7 @@ func (l *leader) prepare(now Time) {
 }
 
 // light reports whether the latest round may be decisive, and may be overlapped by the next round. A long message can be overtaken.
-func (l *leader) light() bool { return l.upgraded() && l.proposer.Light(l.opts.Limits.LongBytes) }
+func (l *leader) light() bool { return l.proposer.Light(l.opts.Limits.LongBytes) }
 
 // due reports whether the next Accept is to begin.
 func (l *leader) due() bool {

@@ -21,7 +21,7 @@ func (p *Partition) Lose(now Time, spans []object.Span) {
 	p.beginStep()
 	p.Audit.dropJournal() // its entries would claim that this node has the lost versions
 	p.lost.spans = object.JoinSpans(append(slices.Clone(p.lost.spans), spans...))
-	p.conductor.inSync, p.source.compares = false, nil
+	p.conductor.inSync = false
 	p.store.Reset()
 	p.transfers.plan(false)
 	p.agenda.wake(now)

@@ -6,7 +6,7 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/rondokv/rondo/cluster/merkle"
+	"github.com/rondokv/rondo/cluster/internal/audit"
 	"github.com/rondokv/rondo/cluster/wire"
 	"github.com/rondokv/rondo/engine/object"
 	"github.com/rondokv/rondo/engine/testseed"
@@ -20,7 +20,7 @@ func TestBogusMoves(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		s.quiet, s.upgraded = true, seed%2 == 1
+		s.quiet = true
 		for _, c := range []string{"a: SET k 1", "a: HFILL h 700", "a: FLUSH", "a: SET l 1", "plan copying abc>cde", "adopt all"} {
 			if err := s.run(c); err != nil {
 				t.Fatal(err)
@@ -70,13 +70,10 @@ func bogusMove(r *rand.Rand, s *stage, a *actor) {
 	var m wire.Message
 	switch r.IntN(5) {
 	case 0:
-		q, ok := walkQuestion(r, a)
-		m = &wire.Compare{Header: h, Body: junk()}
-		if ok {
-			m = &wire.Compare{Header: h, Body: q}
-		}
+		q := audit.Question{From: slices.Concat(lo, junk()), Leaves: []audit.Leaf{{End: slices.Concat(hi[:2], junk()), Hash: r.Uint64()}}}
+		m = &wire.Compare{Header: h, Body: [][]byte{junk(), q.Append(nil)}[r.IntN(2)]}
 	case 1:
-		m = &wire.Compared{Header: h, Status: status, Body: bogusReply(r, a)}
+		m = &wire.Compared{Header: h, Status: status, Body: bogusVerdicts(r, a)}
 	case 2:
 		m = &wire.Fetch{Header: h, From: append(lo, junk()...), To: slices.Concat(hi[:2], junk()), Limit: r.Uint32()}
 	case 3:
@@ -113,33 +110,15 @@ func bogusRow(r *rand.Rand) wire.KeyedRow {
 	return row
 }
 
-func walkQuestion(r *rand.Rand, a *actor) ([]byte, bool) {
-	w := merkle.Begin(a.p.place.shape(), r.Uint32())
-	q, ok := w.Next(a.p.place.shape().New())
-	if r.IntN(2) == 0 {
-		q.Level, q.Root, q.Nodes = 1, 0, []uint16{uint16(r.IntN(40))}
+// bogusVerdicts returns random verdicts, mostly as many as an open question has leaves.
+func bogusVerdicts(r *rand.Rand, a *actor) []byte {
+	n := r.IntN(3)
+	if t := a.p.transfers.active; t != nil && t.x != nil && len(t.x.asks) > 0 && r.IntN(4) > 0 {
+		n = len(t.x.asks[0].ranges.Leaves)
 	}
-	return merkle.AppendQuestion(nil, &q), ok
-}
-
-func bogusReply(r *rand.Rand, a *actor) []byte {
-	t := a.p.transfers.active
-	if t == nil || t.x == nil {
-		return nil
+	verdicts := make([]byte, n)
+	for i := range verdicts {
+		verdicts[i] = byte(r.IntN(4))
 	}
-	f, ok := t.x.finder.(*treeFinder)
-	if !ok || !f.scan.done {
-		return []byte{1, 'r'}
-	}
-	other := a.p.place.shape().New()
-	other.Set(merkle.Leaf(r.IntN(1024)), merkle.Sum{Hash: r.Uint64(), Rows: 1})
-	q, ok := f.walk.Next(f.scan.tree)
-	if !ok {
-		return nil
-	}
-	reply, err := other.Answer(&q)
-	if err != nil {
-		return nil
-	}
-	return merkle.AppendReply(nil, &reply)
+	return verdicts
 }

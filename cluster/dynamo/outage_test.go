@@ -27,7 +27,7 @@ func (s journalStage) outage(nodes int) {
 }
 
 func TestCommitThatNoOwnerCanStore(t *testing.T) {
-	s := newOutageStage(t, "nodes=3 replicas=3 register upgraded")
+	s := newOutageStage(t, "nodes=3 replicas=3")
 	s.do("a: INCR cold LINEAR", "hold accept", "a: INCR cold LINEAR")
 	s.outage(3)
 	s.do("release", "expect #2 2", "advance 3s", "a: INCR local LINEAR", "advance 200ms", "expect #3 1")
@@ -36,7 +36,7 @@ func TestCommitThatNoOwnerCanStore(t *testing.T) {
 }
 
 func TestCommitThatTheLeaderCannotStore(t *testing.T) {
-	s := newOutageStage(t, "nodes=3 replicas=3 register upgraded")
+	s := newOutageStage(t, "nodes=3 replicas=3")
 	s.do("a: INCR cold LINEAR", "hold accept", "a: INCR cold LINEAR")
 	s.outage(1)
 	s.do("release", "expect #2 2", "advance 11s", "expect entries 0 at a")
@@ -45,7 +45,7 @@ func TestCommitThatTheLeaderCannotStore(t *testing.T) {
 }
 
 func TestSharedOutageMovesNoBallot(t *testing.T) {
-	s := newOutageStage(t, "nodes=3 replicas=3 register upgraded")
+	s := newOutageStage(t, "nodes=3 replicas=3")
 	s.do("a: INCR cold LINEAR")
 	s.outage(3)
 	s.do("a: INCR cold LINEAR", "advance 200ms", "expect #2 ERROR")
@@ -58,7 +58,7 @@ func TestSharedOutageMovesNoBallot(t *testing.T) {
 }
 
 func TestOnlyOwnerKeepsAnEntryInAnOutage(t *testing.T) {
-	s := newOutageStage(t, "nodes=2 replicas=2 register")
+	s := newOutageStage(t, "nodes=2 replicas=2")
 	s.do("b: t1 lock cold", "b: t1 prepare SET cold 1", "plan copying ab>a", "adopt all", "move a", "plan reading ab>a", "adopt all",
 		"plan stable a", "adopt all", "move b", "plan without b", "adopt a", "crash b")
 	s.outage(1)

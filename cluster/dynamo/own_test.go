@@ -10,7 +10,7 @@ import (
 // nothing new, but the leader must still record that it continues its total.
 func TestLeaderContinuesTotalAfterEarlyRows(t *testing.T) {
 	for increment, read := range map[string]string{"INCR n": "GET n", "HINCRBY n f 1": "HGET n f"} {
-		s, err := newStageOf("cluster nodes=3 replicas=3 register upgraded")
+		s, err := newStageOf("cluster nodes=3 replicas=3")
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -99,10 +99,8 @@ func (pt *participant) perform(now Time, from object.NodeID, number uint64, q *q
 		pt.mark.floor = max(pt.mark.floor, q.floor) // in memory: a later stage stores it
 		done = len(pt.hints.targets) == 0
 	case stageSpread:
-		if q.byJournal {
-			g.seal = q.floor
-		}
-		done = pt.place.self >= 0 && pt.copied(now, copyOf{from: from, number: number, byJournal: q.byJournal})
+		g.seal = q.floor
+		done = pt.place.self >= 0 && pt.copied(now, copyOf{from: from, number: number})
 	case stageAgree:
 		if !g.fromStart {
 			return roundRefused

@@ -16,7 +16,7 @@ type peek struct {
 
 // hasRegisterOf reports whether this node has copied the register of a source, and asks for it if not.
 func (tr *transfers) hasRegisterOf(now Time, t *transfer, source object.NodeID) bool {
-	if tr.opts.Registers == nil || !tr.opts.Registers() || t.peek == (peek{source: source}) {
+	if t.peek == (peek{source: source}) {
 		return true
 	}
 	if t.peek.source != source {

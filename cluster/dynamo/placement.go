@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"slices"
 
-	"github.com/rondokv/rondo/cluster/merkle"
 	"github.com/rondokv/rondo/cluster/quorum"
 	"github.com/rondokv/rondo/cluster/ring"
 	"github.com/rondokv/rondo/engine/object"
@@ -80,16 +79,6 @@ func (pl *placement) exclusive(r *Request) bool {
 func (pl *placement) precedes(id object.NodeID) bool {
 	i := slices.Index(pl.ids[:pl.lead], id)
 	return i >= 0 && (!pl.leads() || i < pl.self)
-}
-
-// shape is how the partition is cut into leaves: the same on all nodes.
-func (pl *placement) shape() merkle.Shape {
-	slots := pl.ring.SlotsPerPartition()
-	s, err := merkle.NewShape(slots, max(slots, merkle.DefaultLeaves))
-	if err != nil {
-		panic("dynamo: no tree for a partition: " + err.Error())
-	}
-	return s
 }
 
 // bounds returns between which engine keys the rows of the partition lie.

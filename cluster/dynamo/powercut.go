@@ -18,7 +18,7 @@ import (
 //	a        reads x with c, and repairs it
 //	a        reads y with b, and writes a new value above that of T
 func (r *Request) needsSync(o *Options) bool {
-	if !changesSeveralRows(r.exec.mutation.Changes) || o.SyncTransactions == nil || !o.SyncTransactions() || o.Upgraded == nil || !o.Upgraded() {
+	if !changesSeveralRows(r.exec.mutation.Changes) || o.SyncTransactions == nil || !o.SyncTransactions() {
 		return false
 	}
 	for member := range r.each {

@@ -4,7 +4,6 @@ import (
 	"bytes"
 
 	"github.com/rondokv/rondo/cluster/internal/audit"
-	"github.com/rondokv/rondo/cluster/merkle"
 	"github.com/rondokv/rondo/cluster/wire"
 	"github.com/rondokv/rondo/engine/object"
 )
@@ -89,22 +88,13 @@ func (f *rangeFinder) compared(tr *transfers, now Time, t *transfer, a *ask, ver
 	for i, l := range q.Leaves {
 		if verdicts[i] != audit.Same {
 			f.differs = hull(f.differs, object.Span{Lo: from, Hi: l.End})
-			d := merkle.Difference{Mine: someRows(l.Hash != 0), Theirs: someRows(verdicts[i] != audit.Empty)}
-			if t.does.wants(&d) {
+			if t.does.wants(l.Hash != 0, verdicts[i] != audit.Empty) {
 				x.addPiece(from, l.End)
 			}
 		}
 		from = l.End
 	}
 	return nil
-}
-
-// someRows returns a sum that only says whether there are rows.
-func someRows(some bool) merkle.Sum {
-	if some {
-		return merkle.Sum{Rows: 1}
-	}
-	return merkle.Sum{}
 }
 
 // hull returns the smallest span that includes two spans, of which each may be zero.

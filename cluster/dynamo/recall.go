@@ -20,7 +20,7 @@ func MajorityMeets(l quorum.Level) bool {
 }
 
 // repeatable reports whether the transactions that begin now are recovered by repeats.
-func (en *env) repeatable() bool { return en.opts.Receipts != nil && en.upgraded() }
+func (en *env) repeatable() bool { return en.opts.Receipts != nil }
 
 // receiptGaps records for which transactions of a partition the node's receipts prove nothing.
 type receiptGaps struct {

@@ -75,7 +75,7 @@ func (p *Partition) Receive(now Time, from object.NodeID, m wire.Message) {
 	case *wire.Recalled:
 		p.receiveRecalled(from, m)
 	case *wire.Compare:
-		p.source.receiveCompare(now, from, m)
+		p.source.receiveCompare(from, m)
 	case *wire.Compared:
 		p.transfers.receiveCompared(now, from, m)
 	case *wire.Fetch:

@@ -70,7 +70,7 @@ func (co *coordinator) sendRows(now Time, op *operation, reason wire.Reason, row
 // completeWrite adds what replicas need to know of a client's plain write.
 func (op *operation) completeWrite(now Time, en *env, m *wire.Write) {
 	m.Receipt, m.Guarded = op.req.receipt(), op.blind && guardOf(en, op) != wire.GuardNone
-	m.Frees = !op.req.exec.addsData() && en.upgraded()
+	m.Frees = !op.req.exec.addsData()
 	en.opts.keepReceipt(m)
 	if op.blind || en.single {
 		return

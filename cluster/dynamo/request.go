@@ -74,8 +74,6 @@ var (
 	ErrClockCeiling = errors.New("dynamo: the clock's ceiling is in the way")
 	// ErrTooLarge: the rows fit into no message between nodes.
 	ErrTooLarge = errors.New("dynamo: the rows are too large to be replicated")
-	// ErrOlderMembers: the operation is at LINEAR, and a member cannot take part in that.
-	ErrOlderMembers = errors.New("LINEAR needs every node of the cluster to run a version that has it; finish the upgrade first")
 	// ErrNotForwardable: the operation must run on another node, and cannot.
 	ErrNotForwardable = errors.New("dynamo: the operation cannot be forwarded")
 )

@@ -43,22 +43,19 @@ func holdsData(kind byte) bool {
 }
 
 // Frees returns the value of wire.Step.Frees for the last evaluation.
-func (a *Assembly) Frees() bool {
-	return !a.r.exec.addsData() && a.opts.Upgraded != nil && a.opts.Upgraded()
-}
+func (a *Assembly) Frees() bool { return !a.r.exec.addsData() }
 
 // reserve decides which writes of a partition may use the reserve of a full disk.
 type reserve struct{ *env }
 
-// admit decides on an evaluated write. Full replicas of an older release refuse deletes too.
+// admit decides on an evaluated write.
 func (rs reserve) admit(r *Request, frees bool) error {
-	rs.out.undo.frees = frees && (rs.single || rs.upgraded())
-	rs.out.undo.grows = !rs.out.undo.frees
+	rs.out.undo.frees, rs.out.undo.grows = frees, !frees
 	disks := rs.opts.Disks
 	switch {
 	case rs.alone, rs.out.undo.frees, disks == nil, !slices.ContainsFunc(rs.place.ids, disks.Full):
 		return nil
-	case disks.Full(rs.opts.ID), r.register != plainly && rs.lacksMajority(), !takesFallbacks(r) && rs.lacks(r.WriteLevel, rs.localDC(r)):
+	case disks.Full(rs.opts.ID), r.register != plainly && rs.needed(), !takesFallbacks(r) && rs.lacks(r.WriteLevel, rs.localDC(r)):
 		return ErrDiskFull
 	}
 	return nil
@@ -87,10 +84,8 @@ func (rs reserve) lacks(level quorum.Choice, localDC string) bool {
 	return reachable && t.Check() != nil
 }
 
-func (rs reserve) lacksMajority() bool { return rs.lacks(quorum.Choice{Level: quorum.Quorum}, "") }
-
 // needed reports whether the partition cannot do without its full owners. Then primaries begin no transaction that adds data.
-func (rs reserve) needed() bool { return rs.upgraded() && rs.lacksMajority() }
+func (rs reserve) needed() bool { return rs.lacks(quorum.Choice{Level: quorum.Quorum}, "") }
 
 // neededByReads is needed, or the same for the majority of this node's datacenter.
 func (rs reserve) neededByReads() bool {

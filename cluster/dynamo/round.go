@@ -28,23 +28,20 @@ import (
 //
 // Under ring.NearestFallbacks, "all members" are usually the partition's participants only: see party.go.
 //
-// Where some member cannot be reached, or is of a version that does not know the questions, only gather and spread are done, with those that
-// can: then replicas are repaired, and nothing is purged.
+// Where some member cannot be reached, only gather and spread are done, with the others: then replicas are repaired, and nothing is purged.
 
 // AskRound is a question of a round, as wire.Ask.What: stage u8 | round u64 | mark u64 | floor u64 | checkpointed u8 ? -> verdict u8 | checkpointed u8 ?. There is no answer until it is
 // done, so the question is repeated. Verdict 1 says that it is done, 2 that the node takes no part.
 //
 // In the answer to agree, checkpointed says that the node has synced the round's checkpoint (package rollback). In the question to purge it says
-// that all members have, or with the value 2 that the participants have. Versions without checkpoints send neither byte, and ignore both.
-// In the question to spread, the value 3 asks for a comparison of journals.
-//
-// A node of a version that does not know the question answers with an error.
+// that all members have, or with the value 2 that the participants have.
+// In the question to spread, the byte is 3, and floor is the round's seal.
 const AskRound = 10
 
 const (
 	roundDone    = 1
 	roundRefused = 2
-	// roundUnaudited follows the verdict of an unaudited owner in the stages up to spread. Older versions ignore it.
+	// roundUnaudited follows the verdict of an unaudited owner in the stages up to spread.
 	roundUnaudited = 3
 
 	// roundIDs marks the IDs of these questions beside claimIDs.
@@ -97,19 +94,17 @@ type round struct {
 	until    Time            // when the round is given up
 
 	unaudited bool       // an owner was unaudited at some stage
-	byJournal bool       // the owners compare their journals, and not all rows
-	seal      object.HLC // when gather began, if the round purges by the journal. The purge stage deletes the entries of earlier periods
+	seal      object.HLC // when gather began, if the round purges. The purge stage deletes the entries of earlier periods
 }
 
 // question is what a stage asks for.
 type question struct {
 	stage       roundStage
 	round       uint64
-	mark, floor object.HLC
+	mark, floor object.HLC // in spread, floor is the round's seal
 
 	checkpointed bool
 	limited      bool // see roundParty
-	byJournal    bool // in spread; floor is the round's seal then
 }
 
 func (q *question) append(dst []byte) []byte {
@@ -117,7 +112,7 @@ func (q *question) append(dst []byte) []byte {
 	dst = binary.BigEndian.AppendUint64(dst, uint64(q.mark))
 	dst = binary.BigEndian.AppendUint64(dst, uint64(q.floor))
 	switch {
-	case q.byJournal:
+	case q.stage == stageSpread:
 		dst = append(dst, 3)
 	case q.checkpointed && q.limited:
 		dst = append(dst, 2)
@@ -133,7 +128,9 @@ func parseQuestion(b []byte) (q question, ok bool) {
 	}
 	q.stage, q.round = roundStage(b[0]), binary.BigEndian.Uint64(b[1:])
 	q.mark, q.floor = object.HLC(binary.BigEndian.Uint64(b[9:])), object.HLC(binary.BigEndian.Uint64(b[17:]))
-	q.byJournal = len(b) > roundBody && b[roundBody] == 3
+	if q.stage == stageSpread {
+		return q, len(b) > roundBody && b[roundBody] == 3 // else floor is no seal
+	}
 	q.limited = len(b) > roundBody && b[roundBody] == 2
 	q.checkpointed = q.limited || len(b) > roundBody && b[roundBody] == 1
 	return q, q.stage >= stageSettle && q.stage < stageEnd && q.stage != stageGather
@@ -167,7 +164,7 @@ func (cd *conductor) begin(now Time) {
 	if !r.purges {
 		r.stage = stageGather
 	}
-	r.unaudited, r.byJournal = !cd.record.Audited, cd.upgraded()
+	r.unaudited = !cd.record.Audited
 	cd.round, cd.outOfSync.recently().sinceBegun = r, nil
 	cd.enter(now, r.stage)
 }
@@ -180,7 +177,7 @@ func (cd *conductor) enter(now Time, s roundStage) {
 	r.question = cd.out.nextID() & (roundIDs - 1)
 	switch s {
 	case stageGather:
-		if r.purges && r.byJournal {
+		if r.purges {
 			r.seal = cd.host.Now()
 		}
 		r.waits = append(r.waits, r.owners...)
@@ -218,7 +215,7 @@ func (cd *conductor) enter(now Time, s roundStage) {
 func (cd *conductor) next(now Time) {
 	r := cd.round
 	if r.stage <= stageSpread { // journals do not show all differences of an unaudited owner
-		cd.needsAudit = r.unaudited && r.byJournal
+		cd.needsAudit = r.unaudited
 		r.purges = r.purges && !cd.needsAudit
 	}
 	switch {
@@ -247,7 +244,7 @@ func (cd *conductor) tick(now Time) {
 	r.again = now + cd.opts.Limits.RoundAsk
 	if r.stage == stageGather {
 		id := r.waits[0]
-		if cd.participant.copied(now, copyOf{from: id, number: r.question, byJournal: r.byJournal, seal: r.seal}) {
+		if cd.participant.copied(now, copyOf{from: id, number: r.question, seal: r.seal}) {
 			cd.answered(now, id, roundDone)
 		}
 		return
@@ -255,8 +252,8 @@ func (cd *conductor) tick(now Time) {
 	q := question{stage: r.stage, round: r.id, mark: r.mark, floor: r.floor, limited: r.limited}
 	// This node has passed agree, so it has synced the checkpoint if it keeps any.
 	q.checkpointed = r.stage == stagePurge && cd.opts.Checkpoints != nil && r.synced == len(r.members)-1
-	if r.stage == stageSpread && r.byJournal {
-		q.byJournal, q.floor = true, r.seal
+	if r.stage == stageSpread {
+		q.floor = r.seal
 	}
 	body := q.append(nil)
 	for _, id := range slices.Clone(r.waits) {
@@ -302,17 +299,8 @@ func (cd *conductor) receiveAnswer(now Time, from object.NodeID, m *wire.Answer)
 	case m.Status == wire.StatusEpoch:
 		cd.out.outdated(from, &m.Header, m.Status)
 		cd.abort()
-	case m.Status == wire.StatusError && r.stage > stageSpread:
-		cd.abort() // the member was restarted since the round began, and may hold hints
 	case m.Status == wire.StatusError:
-		// It does not know the question. Then nothing is purged, and it copies nothing.
-		r.purges = false
-		r.owners = slices.DeleteFunc(r.owners, func(id object.NodeID) bool { return id == from })
-		if r.stage == stageSettle {
-			cd.enter(now, stageGather)
-			return
-		}
-		cd.answered(now, from, roundDone)
+		cd.abort()
 	case m.Status == wire.StatusOK && len(m.Body) > 0:
 		if r.stage == stageAgree && m.Body[0] == roundDone && len(m.Body) > 1 && m.Body[1] == 1 {
 			r.synced++

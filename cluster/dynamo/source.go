@@ -4,43 +4,19 @@ import (
 	"bytes"
 	"errors"
 	"fmt"
-	"slices"
 
 	"github.com/rondokv/rondo/cluster/internal/audit"
 	"github.com/rondokv/rondo/cluster/internal/journal"
-	"github.com/rondokv/rondo/cluster/merkle"
 	"github.com/rondokv/rondo/cluster/rows"
 	"github.com/rondokv/rondo/cluster/wire"
 	"github.com/rondokv/rondo/engine/object"
 )
 
-const (
-	// maxCompares is how many nodes may compare their rows with this node's at once.
-	maxCompares = 4
-	// compareKeeps is how long a tree is kept for the next question about it.
-	compareKeeps = 10_000 * Millisecond
-)
-
-// transferSource serves other nodes' transfers: it answers questions about this node's hash tree, and sends pages of rows.
-type transferSource struct {
-	*env
-	compares []*compare
-}
-
-// compare is another node's comparison of its rows with this node's. Each has a tree of its own, which is of rows as they were
-// after its first question: a copy must find whatever was here when it began.
-type compare struct {
-	asker  object.NodeID
-	inc    object.Incarnation
-	begun  uint64 // the id of the first question
-	scan   treeScan
-	header wire.Header // of the question that waits for the tree
-	open   *merkle.Question
-	until  Time
-}
+// transferSource serves other nodes' transfers: it answers the questions of their finders, and sends pages of rows.
+type transferSource struct{ *env }
 
 // receiveCompare answers the question of a finder.
-func (ts *transferSource) receiveCompare(now Time, from object.NodeID, m *wire.Compare) {
+func (ts *transferSource) receiveCompare(from object.NodeID, m *wire.Compare) {
 	switch {
 	case ts.place.self < 0:
 		ts.stats.Refused++
@@ -52,94 +28,8 @@ func (ts *transferSource) receiveCompare(now Time, from object.NodeID, m *wire.C
 	case audit.IsQuestion(m.Body):
 		ts.answerRanges(from, m)
 	default:
-		ts.receiveTreeQuestion(now, from, m)
-	}
-}
-
-// receiveTreeQuestion answers a question about the hash tree of this node's rows, once there is one.
-func (ts *transferSource) receiveTreeQuestion(now Time, from object.NodeID, m *wire.Compare) {
-	q, err := merkle.DecodeQuestion(m.Body)
-	if err != nil || q.Shape != ts.place.shape() {
 		ts.stats.Refused++
 		ts.out.reject(from, m, wire.StatusError)
-		return
-	}
-	i := slices.IndexFunc(ts.compares, func(c *compare) bool { return c.asker == from })
-	if q.Level == 0 && (i < 0 || ts.compares[i].begun != m.ID || ts.compares[i].inc != m.Asker) {
-		c := &compare{asker: from, inc: m.Asker, begun: m.ID}
-		switch {
-		case i >= 0:
-			ts.compares[i] = c
-		case len(ts.compares) == maxCompares:
-			ts.out.reject(from, m, wire.StatusOverloaded)
-			return
-		default:
-			i = len(ts.compares)
-			ts.compares = append(ts.compares, c)
-		}
-	}
-	if i < 0 || ts.compares[i].inc != m.Asker {
-		ts.out.reject(from, m, wire.StatusExpired) // the tree is gone: begin again
-		return
-	}
-	c := ts.compares[i]
-	again := c.open != nil && c.header.ID == m.ID
-	c.header, c.open, c.until = m.Header, &q, now+compareKeeps
-	ts.agenda.wake(c.until)
-	switch {
-	case c.scan.done:
-		ts.answerCompare(c)
-	case again:
-		ts.out.reject(from, m, wire.StatusOverloaded) // not yet
-	default:
-		ts.scanFor(c) // that is enough for a small partition
-	}
-}
-
-// answerCompare answers the question that waits.
-func (ts *transferSource) answerCompare(c *compare) {
-	m := &wire.Compared{Header: ts.out.reply(&c.header)}
-	r, err := c.scan.tree.Answer(c.open)
-	if err != nil {
-		m.Status = wire.StatusError
-	} else {
-		m.Body = merkle.AppendReply(nil, &r)
-	}
-	c.open = nil
-	ts.out.sendDurable(c.asker, m)
-}
-
-// hasWork reports whether a question waits for work.
-func (ts *transferSource) hasWork() bool { return slices.ContainsFunc(ts.compares, (*compare).scans) }
-
-func (c *compare) scans() bool { return !c.scan.done }
-
-// work does one step's reading for the first question that waits. It stores nothing.
-func (ts *transferSource) work() {
-	if i := slices.IndexFunc(ts.compares, (*compare).scans); i >= 0 {
-		ts.scanFor(ts.compares[i])
-	}
-}
-
-func (ts *transferSource) scanFor(c *compare) {
-	if err := c.scan.step(ts.env); err != nil {
-		ts.out.event(Event{Kind: EventCorrupt, Err: err})
-		ts.out.send(c.asker, &wire.Compared{Header: ts.out.reply(&c.header), Status: wire.StatusUnable})
-		ts.compares = slices.DeleteFunc(ts.compares, func(other *compare) bool { return other == c })
-	} else if c.scan.done {
-		ts.answerCompare(c)
-	}
-}
-
-// tick drops the trees that nobody asks about.
-func (ts *transferSource) tick(now Time) {
-	ts.compares = slices.DeleteFunc(ts.compares, func(c *compare) bool { return c.until <= now })
-}
-
-// wake lets the next tick come when a comparison needs it.
-func (ts *transferSource) wake() {
-	for _, c := range ts.compares {
-		ts.agenda.wake(c.until)
 	}
 }
 
@@ -177,7 +67,7 @@ func (ts *transferSource) receiveFetch(from object.NodeID, m *wire.Fetch) {
 // page reads the rows that a Fetch asks for, at least one if there is any.
 func (ts *transferSource) page(m *wire.Fetch) (*wire.Fetched, int, error) {
 	reply := &wire.Fetched{Header: ts.out.reply(&m.Header)}
-	limit := min(int(m.Limit&^fetchLeaf), stepBytes)
+	limit := int(min(m.Limit, stepBytes))
 	size, seen := 0, 0
 	left := leftovers{env: ts.env}
 	var bad error
@@ -209,29 +99,11 @@ func (ts *transferSource) page(m *wire.Fetch) (*wire.Fetched, int, error) {
 		}
 		return true
 	}
-	var err error
-	for _, r := range rangesOf(m) {
-		if err = rows.Scan(ts.host, r[0], r[1], take); err != nil || bad != nil || reply.Next != nil {
-			break
-		}
-	}
+	err := rows.Scan(ts.host, m.From, m.To, take)
 	if err = errors.Join(err, bad); err != nil {
 		return nil, 0, fmt.Errorf("read a page of rows: %w", err)
 	}
 	return reply, size, nil
-}
-
-// rangesOf returns the ranges of engine keys that a Fetch asks for.
-func rangesOf(m *wire.Fetch) (ranges [][2][]byte) {
-	if m.Limit&fetchLeaf == 0 || len(m.From) != object.ScanKeyLen || len(m.To) != object.ScanKeyLen {
-		return [][2][]byte{{m.From, m.To}}
-	}
-	slot, first, lo := object.ParseScanKey(m.From)
-	_, last, hi := object.ParseScanKey(m.To)
-	for db := first; db <= min(last, object.DBCount-1); db++ {
-		ranges = append(ranges, [2][]byte{object.AppendScanKey(nil, slot, db, lo), object.AppendScanKey(nil, slot, db, hi)})
-	}
-	return ranges
 }
 
 // sentRow returns a stored row as it is sent, without its local fields; nil for one that holds nothing else.

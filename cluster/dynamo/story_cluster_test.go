@@ -27,15 +27,14 @@ var errStoreFull = errors.New("the disk is full")
 // virtual time. All keys are of one partition, whose preference list is a, b, c ... in order; the nodes behind them are its
 // fallbacks, in order.
 type stage struct {
-	unasked  bool // see linked
-	register bool // transactions use the register
-	upgraded bool // Options.Upgraded
-	now      Time
-	nodes    []*actor
-	ring     *ring.Ring
-	moving   string // of the latest plan, "abc>cde", or the lists as they are
-	epochs   map[*actor]*ring.Ring
-	limits   Limits
+	unasked bool // see linked
+	plain   bool // the setting plain-transactions
+	now     Time
+	nodes   []*actor
+	ring    *ring.Ring
+	moving  string // of the latest plan, "abc>cde", or the lists as they are
+	epochs  map[*actor]*ring.Ring
+	limits  Limits
 
 	queue    []letter // to deliver now, in order
 	held     []letter
@@ -164,13 +163,7 @@ func (a *actor) start() error {
 		Raise:     func(to object.HLC) error { a.ceiling = to; return nil },
 	})
 	a.receipts = receipt.NewLog(a.clock.Read(), time.Minute)
-	var registers func() bool
-	if a.s.register {
-		registers = func() bool { return true }
-	}
 	p, err := NewPartition(a, 0, a.s.epochs[a], &Options{
-		Registers:     registers,
-		Upgraded:      func() bool { return a.s.upgraded },
 		KeepsSiblings: func(name []byte) bool { return string(name) == "kept" },
 		Lifetime:      storyLifetime, Elements: elementcache.New(1 << 20),
 		ID: a.id, Inc: object.Incarnation(a.lives), Secret: object.Secret{K0: 1, K1: 2}, Limits: a.s.limits, Founds: a.lives == 1,
@@ -178,11 +171,31 @@ func (a *actor) start() error {
 		KeepReceipt: a.receipts.Keep, Receipts: a.receipts, Disks: storyDisks{a},
 	})
 	a.p, a.waiting, a.durable, a.waiters = p, nil, 0, nil
-	if err == nil && len(a.lost) > 0 {
+	if err != nil {
+		return err
+	}
+	if len(a.lost) > 0 {
 		p.Lose(a.s.now, a.lost)
 		p.Ready()
 	}
-	return err
+	return a.saveAudit()
+}
+
+// saveAudit stores that a new partition is audited, as the driver does soon after the start. Otherwise no round would purge after a restart.
+func (a *actor) saveAudit() error {
+	if !a.p.Audit.Status().Unsaved {
+		return nil
+	}
+	a.p.Audit.Save()
+	r := a.p.Ready()
+	commit, err := a.store.Apply(r.Writes)
+	if err != nil {
+		return err
+	}
+	a.durable = r.Batch
+	a.p.Durable(a.s.now, r.Batch)
+	a.p.Ready()
+	return commit.Wait()
 }
 
 // The Host of the node's core.
@@ -284,12 +297,6 @@ func (s *stage) stepInto(v *visit, step func(*Partition)) {
 	a.regain()
 	if len(a.waiting) > 0 && !a.slow {
 		s.sync(v)
-	}
-	if a.p.Transfer().Serves { // without Move, which would also take this node's own transfer further
-		s.stepInto(v, func(p *Partition) {
-			p.beginStep()
-			p.source.work()
-		})
 	}
 }
 
@@ -422,14 +429,13 @@ func (s *stage) begin(a *actor, text string) (*play, error) {
 		}
 	}
 	s.forward(Millisecond)
-	p.r = &Request{Op: p.op.marked(), Write: p.op.write, Atomic: p.op.write && len(p.op.verbs) > 1, ReadLevel: levels.read, WriteLevel: levels.write, Deadline: s.now + levels.within}
+	p.r = &Request{Op: p.op.marked(), Write: p.op.write, Atomic: home || p.op.atomic(s.plain), ReadLevel: levels.read, WriteLevel: levels.write, Deadline: s.now + levels.within}
 	if p.step != nil {
 		p.r.Op = p.step
 	}
 	if home {
 		p.r.Op = &HomeOp{Body: []byte(rest[1])}
 	}
-	p.r.Atomic = p.r.Atomic || home || s.upgraded && p.op.unrepeatable()
 	s.submit(p, text)
 	return p, nil
 }

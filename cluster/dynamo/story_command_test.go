@@ -16,7 +16,7 @@ import (
 
 // The commands of a story, one a line. Nodes are a, b, c ... in the order of the preference list, fallbacks behind.
 //
-//	cluster nodes=5 replicas=3 [dcs=east,west] [inflight=n] [reissues=n] [repair-one-in=n] [pack=bytes] [register] [upgraded]
+//	cluster nodes=5 replicas=3 [dcs=east,west] [inflight=n] [reissues=n] [repair-one-in=n] [pack=bytes] [plain-transactions]
 //	a: SET k v [LEVEL | R=LEVEL W=LEVEL] [within=100ms]   begins an operation at a, 1 ms later than all before; QUORUM by default
 //	a: t1 lock k                a step of a transaction over several slots: see story_span_test.go
 //	a: home x                   a transaction for the leader to coordinate: see story_home_test.go
@@ -481,12 +481,12 @@ func parseTime(text string) (Time, error) {
 func newStageOf(line string) (*stage, error) {
 	nodes, replicas := 3, 3
 	var dcs []string
-	register, upgraded := false, false
+	plain := false
 	limits := Limits{RepairOneIn: 1 << 30}
 	for _, arg := range strings.Fields(line)[1:] {
 		key, value, _ := strings.Cut(arg, "=")
-		if key == "register" || key == "upgraded" {
-			register, upgraded = true, upgraded || key == "upgraded"
+		if key == "plain-transactions" {
+			plain = true
 			continue
 		}
 		if key == "dcs" {
@@ -516,5 +516,5 @@ func newStageOf(line string) (*stage, error) {
 			return nil, fmt.Errorf("unknown setting %q", key)
 		}
 	}
-	return (&stage{limits: limits, register: register, upgraded: upgraded}).open(nodes, replicas, dcs)
+	return (&stage{limits: limits, plain: plain}).open(nodes, replicas, dcs)
 }

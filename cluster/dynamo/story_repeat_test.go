@@ -10,13 +10,17 @@ import (
 	"github.com/rondokv/rondo/cluster/wire"
 )
 
-// unrepeatable reports whether the server would route the operation through the register, although it has one key.
-func (op *storyOp) unrepeatable() bool {
-	return slices.ContainsFunc(op.verbs, func(v []string) bool { return slices.Contains([]string{"INCR", "HBUMP", "SETNX", "APPEND"}, v[0]) })
+// atomic returns Request.Atomic as the server sets it: see package route.
+func (op *storyOp) atomic(plainTransactions bool) bool {
+	has := func(verbs ...string) bool {
+		return slices.ContainsFunc(op.verbs, func(v []string) bool { return slices.Contains(verbs, v[0]) })
+	}
+	overwrites := len(op.verbs) == 0 || len(op.verbs) == 1 && has("SET", "SETEX", "DEL", "EXPIRE", "PERSIST", "HSET", "HFILL", "HDEL", "ZADD", "FLUSH")
+	return op.write && !overwrites && (!plainTransactions || has("POP", "LPOP", "ZPOPMIN"))
 }
 
 // WantsReceipt implements Recoverable.
-func (op *storyOp) WantsReceipt() bool { return op.s.upgraded && strings.HasPrefix(op.text, "POP ") }
+func (op *storyOp) WantsReceipt() bool { return strings.HasPrefix(op.text, "POP ") }
 
 // expectReceipt checks that a node can tell the client's node the reply of a write whose primary has failed.
 func (s *stage) expectReceipt(f []string) error {

@@ -39,7 +39,6 @@ func (p *Partition) SwitchRing(now Time, r *ring.Ring) {
 	if p.voter.doubtAlone(); p.voter.unsettled() {
 		p.agenda.first(work{kind: workSettle})
 	}
-	p.source.compares = nil
 	p.transfers.plan(true)
 	p.coord.ops.forEach(work{kind: workSwitch}, nil)
 	if len(p.hints.targets) > 0 {

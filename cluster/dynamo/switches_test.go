@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"slices"
+	"strconv"
 	"strings"
 	"testing"
 
@@ -17,6 +18,10 @@ import (
 // between, every operation is answered as if the ring had stood still: no TIMEOUT, no UNAVAILABLE, no error, and every INCR counts
 // once. But where the primary moves there may be two for a moment: a blind write that one of them shadows from the other ends as
 // TIMEOUT when nobody can tell whether it was seen.
+//
+// Three seeds in four, which are quicker, run with plain-transactions. In the others a switch may end the ballot of an INCR, which is then
+// repeated, as the driver does. Only a single new replica cannot answer such a repeat. A SET ends as TIMEOUT too
+// if a replica has missed an entry since it was sent.
 func TestSwitchesEndNothing(t *testing.T) {
 	moves := []struct{ name, from, to string }{
 		{"join", "abc", "abd"},
@@ -60,7 +65,9 @@ type switches struct {
 	seed     uint64
 	late     []*actor            // have not adopted the present epoch
 	parked   map[*actor][]letter // of a later epoch than a node's: its driver keeps them until it is there
+	repeated map[*play]bool
 	incs     map[string]int
+	unknown  map[string]int // of incs, those that may not have run
 	begun    int
 	epochs   int // of the plan that are left
 	unclear  int // operations of which nobody can say whether another primary's hid them rightly
@@ -77,12 +84,13 @@ func newSwitches(t *testing.T, from, to string, seed uint64) *switches {
 	}
 	w := &switches{
 		t: t, s: s, r: rand.New(rand.NewPCG(seed, 77)), from: from, to: to, seed: seed,
-		parked: map[*actor][]letter{}, incs: map[string]int{}, epochs: 3,
+		parked: map[*actor][]letter{}, repeated: map[*play]bool{}, incs: map[string]int{}, epochs: 3,
 	}
 	if from != "abc"[:min(3, len(from))] {
 		w.run("plan stable " + from)
 		w.run("adopt all")
 	}
+	s.plain = seed%4 != 0
 	s.holds = []rule{{}} // every message waits for its turn
 	for _, a := range s.nodes {
 		a.slow = w.r.IntN(3) == 0
@@ -135,12 +143,9 @@ func (w *switches) play() {
 			w.fail("%v", err)
 		}
 		w.s.forward(500 * Millisecond)
-		want := fmt.Sprint(w.incs[key])
-		if w.incs[key] == 0 {
-			want = "nil"
-		}
-		if p.result != want {
-			w.fail("%s is %s after %s increments", key, p.result, want)
+		got, err := strconv.Atoi(strings.Replace(p.result, "nil", "0", 1))
+		if err != nil || got > w.incs[key] || got < w.incs[key]-w.unknown[key] {
+			w.fail("%s is %s after %d increments, %d of them of unknown outcome", key, p.result, w.incs[key], w.unknown[key])
 		}
 	}
 }
@@ -148,12 +153,19 @@ func (w *switches) play() {
 // check looks at the answers that there are and returns how many operations have none.
 func (w *switches) check() (open int) {
 	w.t.Helper()
-	w.unclear = 0
+	w.unclear, w.unknown = 0, map[string]int{}
 	for _, p := range w.s.requests {
 		switch {
 		case !p.done:
 			open++
-		case w.from[0] != w.to[0] && strings.HasPrefix(p.text, "SET ") && strings.HasPrefix(p.result, "TIMEOUT "):
+		case w.repeated[p]:
+		case !w.s.plain && strings.HasPrefix(p.text, "INCR ") && strings.HasPrefix(p.result, "TIMEOUT "):
+			w.repeated[p] = true
+			w.run(fmt.Sprintf("resend #%d", p.number))
+			open++
+		case len(w.to) == 1 && p.result == "ERROR "+errUnanswerable.Error():
+			w.unknown[strings.TrimPrefix(p.text, "INCR ")]++
+		case (w.from[0] != w.to[0] || !w.s.plain) && strings.HasPrefix(p.text, "SET ") && strings.HasPrefix(p.result, "TIMEOUT "):
 			w.unclear++
 		case strings.Contains(p.result, " "):
 			w.fail("#%d %s at %s: %s", p.number, p.text, p.at.name, p.result)
@@ -232,7 +244,7 @@ func (w *switches) deliver(i int) {
 		w.parked[l.to] = append(w.parked[l.to], l)
 		return
 	}
-	if reply, ok := l.m.(*wire.WriteReply); ok && reply.Status == wire.StatusShadowed {
+	if reply, ok := l.m.(*wire.WriteReply); ok && (reply.Status == wire.StatusShadowed || reply.Status == wire.StatusLocked) {
 		w.hidden++
 	}
 	w.s.deliver(l)

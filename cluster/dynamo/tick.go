@@ -130,7 +130,6 @@ func (p *Partition) setTimer() {
 	}
 	p.hints.wake()
 	p.transfers.wake()
-	p.source.wake()
 	p.conductor.wake()
 	p.Audit.wake()
 	p.claim.wake()
@@ -186,7 +185,6 @@ func (p *Partition) Tick(now Time) {
 		tx.tick(now)
 	}
 	p.transfers.tick(now)
-	p.source.tick(now)
 	p.conductor.tick(now)
 	if p.Audit.due(now) {
 		p.agenda.add(work{kind: workAudit})

@@ -3,7 +3,6 @@ package dynamo
 import (
 	"slices"
 
-	"github.com/rondokv/rondo/cluster/merkle"
 	"github.com/rondokv/rondo/cluster/ring"
 	"github.com/rondokv/rondo/cluster/wire"
 	"github.com/rondokv/rondo/engine/object"
@@ -46,7 +45,9 @@ type TransferStatus struct {
 	Left bool
 	// Loads: the driver is to run a load.Loader. Move has nothing to do.
 	Loads bool
-	// Serves: Move has work for another node's comparison, whatever the other fields say.
+	// Serves is always false.
+	//
+	// Deprecated: Each question of another node is answered in the step that receives it.
 	Serves bool
 	// Rows and Bytes were taken in, or handed over and let go, since the role began: Move is paced by how Bytes grows.
 	Rows, Bytes uint64
@@ -103,8 +104,8 @@ type transfer struct {
 
 // mover is what a transfer does with what an exchange finds.
 type mover interface {
-	// wants reports whether a leaf that differs is of interest.
-	wants(*merkle.Difference) bool
+	// wants reports whether a leaf that differs is of interest, given which sides have rows in it.
+	wants(mine, theirs bool) bool
 	// waits reports whether no page may be asked for until what is under way was answered.
 	waits(*exchange) bool
 	// page asks for the next page of a piece.
@@ -147,11 +148,7 @@ func (tr *transfers) awaitsCopy() bool {
 }
 
 // Transfer returns what there is to be moved. A driver asks after NewPartition and SwitchRing, and around each Move.
-func (p *Partition) Transfer() TransferStatus {
-	s := p.transfers.status()
-	s.Serves = p.source.hasWork()
-	return s
-}
+func (p *Partition) Transfer() TransferStatus { return p.transfers.status() }
 
 func (tr *transfers) status() TransferStatus {
 	t := tr.active
@@ -169,16 +166,15 @@ func (tr *transfers) status() TransferStatus {
 	return s
 }
 
-// Repairs reports whether this node has something to copy or to remove because of a round, or to read for another node: Move does it.
+// Repairs reports whether this node has something to copy or to remove because of a round: Move does it.
 func (p *Partition) Repairs() bool {
-	return p.transfers.active != nil && p.transfers.active.role.repairs() || p.source.hasWork()
+	return p.transfers.active != nil && p.transfers.active.role.repairs()
 }
 
 // Move is the step that goes on with a copy or with clearing, by a bounded piece of work: a few hundred rows are scanned, or a
 // question is sent. It does nothing when there is nothing to do.
 func (p *Partition) Move(now Time) {
 	p.beginStep()
-	p.source.work()
 	p.transfers.move(now)
 }
 
@@ -207,10 +203,8 @@ func (tr *transfers) move(now Time) {
 		tr.active = nil
 	case t.role == TransferHeal:
 		tr.healFromNext(now, t)
-	case t.role == TransferRepair && tr.host.Alive(t.copies.from) && t.copies.byJournal:
-		tr.beginByJournal(t, t.copies.from)
 	case t.role == TransferRepair && tr.host.Alive(t.copies.from):
-		tr.begin(t, t.copies.from)
+		tr.beginByJournal(t, t.copies.from)
 	case t.role == TransferRepair:
 		tr.pause(now, t)
 	default:
@@ -225,7 +219,7 @@ func (tr *transfers) exchanged(now Time, t *transfer) {
 		return
 	}
 	t.settles = true
-	if t.role == TransferCopy && tr.opts.Registers != nil && (tr.voter.acceptor != nil || tr.place.lead == 1) {
+	if t.role == TransferCopy && (tr.voter.acceptor != nil || tr.place.lead == 1) {
 		tr.out.undo.move = &moved{t: t, now: now}
 		tr.voter.sync() // the rows may be those of LINEAR writes
 	}

@@ -47,8 +47,8 @@ func (r *Request) mayRunElsewhere(err error) bool {
 }
 
 // unableStatus returns the status of a Read or a Forward whose rows cannot be read.
-func (en *env) unableStatus(err error) wire.Status {
-	if errors.Is(err, object.ErrUnreachable) && en.upgraded() {
+func unableStatus(err error) wire.Status {
+	if errors.Is(err, object.ErrUnreachable) {
 		return wire.StatusUnreachable
 	}
 	return wire.StatusUnable

@@ -115,9 +115,6 @@ func (v *voter) receiveAccept(now Time, from object.NodeID, m *wire.Accept) {
 }
 
 func (v *voter) accept(now Time, m *wire.Accept) *wire.Accepted {
-	if v.en.upgraded() {
-		v.need().Inline()
-	}
 	reply, change := v.need().AcceptIn(&v.en.heads, m)
 	v.store(change)
 	if len(change.Writes) > 0 {
@@ -186,7 +183,7 @@ func (v *voter) holdsUpTo(h object.HLC) bool {
 // bring back a deleted key from such an entry.
 func (v *voter) keepsIdle() bool {
 	o := v.en.opts
-	return v.en.upgraded() && (o.Limits.CacheGrace > 3*dropAfter || !o.HasCache())
+	return o.Limits.CacheGrace > 3*dropAfter || !o.HasCache()
 }
 
 // allApplied reports whether no entry is open.

@@ -4,7 +4,7 @@ import "testing"
 
 // An entry must not outlast the tombstone of a cache's key.
 func TestShortCacheGraceDropsEntriesSoon(t *testing.T) {
-	s, err := newStageOf("cluster nodes=3 replicas=3 register upgraded")
+	s, err := newStageOf("cluster nodes=3 replicas=3")
 	if err != nil {
 		t.Fatal(err)
 	}

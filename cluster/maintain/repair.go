@@ -213,7 +213,7 @@ func (r *Repairer) stepActive(ctx context.Context) (busy bool, bytes uint64) {
 				r.mu.Unlock()
 			case s.Unsynced:
 				unsynced = append(unsynced, i)
-			case !s.Busy || s.Serves:
+			case !s.Busy:
 				p.Move()
 				busy = true
 			}

@@ -16,7 +16,6 @@ type Acceptor struct {
 	entries  []*wire.Entry
 	states   []entryState // of entries
 	spare    []entryState // for the next version
-	inlines  bool         // see Inline
 
 	// In memory only. After a restart all entries are open again, and the floor is the time of the start.
 	open  openSet
@@ -40,9 +39,6 @@ type Change struct {
 
 // NewAcceptor returns the empty register of the partition that begins at a slot.
 func NewAcceptor(first object.Slot) *Acceptor { return &Acceptor{first: first} }
-
-// Inline lets the acceptor store small entries in its head, so a version usually takes one write. That needs format 9 of the store.
-func (a *Acceptor) Inline() { a.inlines = true }
 
 // Promised returns the ballot below which the acceptor refuses.
 func (a *Acceptor) Promised() wire.Ballot { return a.promised }
@@ -164,7 +160,7 @@ func (a *Acceptor) add(c *Change, e *wire.Entry, room int) entryState {
 	a.linear = a.linear || e.Linear
 	a.open.add(e)
 	c.Adds, c.Sync = true, c.Sync || e.Synced()
-	if size := e.Size(); a.inlines && size <= room {
+	if size := e.Size(); size <= room {
 		return entryState{inline: uint16(size)}
 	}
 	c.Writes = append(c.Writes, entryRow(a.first, e))

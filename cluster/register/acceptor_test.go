@@ -22,18 +22,12 @@ func TestVersionsOfAnySize(t *testing.T) {
 			a = d.load(t, 0)
 			clear(applied)
 		}
-		if n > 60 {
-			a.Inline()
-		}
 		entries = slices.DeleteFunc(slices.Clone(entries), func(*wire.Entry) bool { return random.IntN(2+n%100/2) == 0 })
 		entries = append(entries, entryOf(n, strconv.Itoa(n%7), strings.Repeat("x", 1<<random.IntN(13))))
 		_, c := a.Accept(accept(1, uint64(n), 0, entries...))
 		d.store(c)
 		if !slices.EqualFunc(d.load(t, 0).Entries(), entries, func(x, y *wire.Entry) bool { return bytes.Equal(x.Append(nil), y.Append(nil)) }) {
 			t.Fatalf("version %d loads with other entries", n)
-		}
-		if n <= 60 && len(d) != 1+len(entries) {
-			t.Fatalf("version %d has inline entries, which an older build cannot read", n)
 		}
 		done := entries[random.IntN(len(entries))]
 		a.Applied(done.Stamp)
@@ -50,10 +44,26 @@ func TestVersionsOfAnySize(t *testing.T) {
 	}
 }
 
+// Releases up to 0.3 gave every entry a row of its own, however small.
+func TestSmallEntryInItsOwnRow(t *testing.T) {
+	d, old, e := disk{}, NewAcceptor(16), entryOf(1, "k")
+	old.Accept(accept(1, 1, 0, e))
+	old.states[0].inline = 0
+	d.store(Change{Writes: old.Rows()})
+	a := d.load(t, 0)
+	if len(d) != 2 || len(a.Locks(e.Keys[0])) != 1 {
+		t.Fatalf("%d rows load as the entries %v", len(d), a.Entries())
+	}
+	_, c := a.Accept(accept(1, 2, 0, entryOf(2, "k")))
+	d.store(c)
+	if len(d) != 1 {
+		t.Errorf("%d rows are left after the entry was dropped", len(d))
+	}
+}
+
 func TestBufferKeepsRowsUntilReset(t *testing.T) {
 	var b Buffer
 	a := NewAcceptor(16)
-	a.Inline()
 	vote := func(n int, key string) []byte {
 		_, c := a.AcceptIn(&b, accept(1, uint64(n), 0, entryOf(n, key)))
 		return c.Writes[0].Row

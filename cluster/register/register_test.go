@@ -4,6 +4,7 @@ import (
 	"errors"
 	"math/rand/v2"
 	"slices"
+	"strings"
 	"testing"
 
 	"github.com/rondokv/rondo/cluster/quorum"
@@ -205,7 +206,7 @@ func TestCopyTakesOnlyWhatIsHigher(t *testing.T) {
 
 func TestDamagedRowsAreRefused(t *testing.T) {
 	d := disk{}
-	_, change := NewAcceptor(16).Accept(accept(1, 1, 0, entryOf(1, "k")))
+	_, change := NewAcceptor(16).Accept(accept(1, 1, 0, entryOf(1, strings.Repeat("k", maxInlineBytes)), entryOf(2, "k")))
 	d.store(change)
 	for key, row := range d {
 		for i := range row {
