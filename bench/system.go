@@ -9,8 +9,8 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/rondokv/rondo/bench/internal/delay"
 	"github.com/rondokv/rondo/bench/proc"
+	"github.com/rondokv/rondo/internal/delay"
 	"github.com/rondokv/rondo/internal/memshare"
 )
 

@@ -8,8 +8,8 @@ import (
 	"path/filepath"
 	"time"
 
-	"github.com/rondokv/rondo/bench/internal/delay"
 	"github.com/rondokv/rondo/bench/internal/workload"
+	"github.com/rondokv/rondo/internal/delay"
 )
 
 // MeasureWorkloads runs application workloads on a Rondo cluster, and prints the cost of each unit of work.
