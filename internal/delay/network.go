@@ -13,6 +13,8 @@ import (
 // Network is a set of proxies with a common delay. Any goroutine may use it.
 type Network struct {
 	oneWay atomic.Int64 // a time.Duration
+	rate   atomic.Int64 // bytes a second; 0: no limit
+	held   sync.RWMutex
 	open   context.Context
 	cancel context.CancelFunc
 	done   sync.WaitGroup
@@ -28,12 +30,27 @@ func NewNetwork() *Network {
 // SetRoundTrip sets the delay for the bytes that arrive from now on. Each direction gets half of it.
 func (n *Network) SetRoundTrip(d time.Duration) { n.oneWay.Store(int64(d / 2)) }
 
+// SetRate limits each direction of each connection to so many bytes a second. 0 means no limit.
+func (n *Network) SetRate(bytes int) { n.rate.Store(int64(bytes)) }
+
+// Hold stops all delivery until release is called.
+func (n *Network) Hold() (release func()) {
+	n.held.Lock()
+	return n.held.Unlock
+}
+
 // Proxy listens at an address, and connects each caller with target. It returns the address that it has bound.
 func (n *Network) Proxy(listen, target string) (string, error) {
 	l, err := net.Listen("tcp", listen)
 	if err != nil {
 		return "", fmt.Errorf("proxy for %s: %w", target, err)
 	}
+	n.Serve(l, target)
+	return l.Addr().String(), nil
+}
+
+// Serve connects each caller of a listener with target. Close closes the listener.
+func (n *Network) Serve(l net.Listener, target string) {
 	context.AfterFunc(n.open, func() { _ = l.Close() })
 	n.done.Go(func() {
 		for {
@@ -44,7 +61,6 @@ func (n *Network) Proxy(listen, target string) (string, error) {
 			n.done.Go(func() { n.connect(caller, target) })
 		}
 	})
-	return l.Addr().String(), nil
 }
 
 // Close closes all proxies and their connections.
@@ -68,7 +84,7 @@ func (n *Network) connect(caller net.Conn, target string) {
 		n.done.Go(func() { n.receive(ctx, ends[0], inFlight) })
 		n.done.Go(func() {
 			defer hangUp()
-			deliver(inFlight, ends[1])
+			n.deliver(ctx, inFlight, ends[1])
 		})
 	}
 	<-ctx.Done()
@@ -99,18 +115,31 @@ func (n *Network) receive(ctx context.Context, from net.Conn, inFlight chan<- se
 	}
 }
 
-func deliver(inFlight <-chan segment, to net.Conn) {
+func (n *Network) deliver(ctx context.Context, inFlight <-chan segment, to net.Conn) {
 	t, err := newTimer()
 	if err != nil {
 		return
 	}
 	defer t.close()
+	var free time.Time // when the line has carried the earlier segments
 	for s := range inFlight {
-		if err := t.sleep(time.Until(s.arrival)); err != nil {
+		if free.Before(s.arrival) {
+			free = s.arrival
+		}
+		if rate := n.rate.Load(); rate > 0 {
+			free = free.Add(time.Duration(len(s.data)) * time.Second / time.Duration(rate))
+		}
+		if err := t.sleep(time.Until(free)); err != nil || ctx.Err() != nil {
 			return
 		}
+		n.awaitRelease()
 		if _, err := to.Write(s.data); err != nil {
 			return
 		}
 	}
+}
+
+func (n *Network) awaitRelease() {
+	n.held.RLock()
+	defer n.held.RUnlock()
 }

@@ -57,6 +57,8 @@ func TestEachDirectionIsDelayed(t *testing.T) {
 func TestBytesInFlightOutliveTheSender(t *testing.T) {
 	n := NewNetwork()
 	n.SetRoundTrip(20 * time.Millisecond)
+	n.SetRate(4 << 20)
+	begin := time.Now()
 	a, b := connected(t, n)
 	sent := make([]byte, 1<<20)
 	_, _ = rand.NewChaCha8([32]byte{}).Read(sent)
@@ -66,5 +68,8 @@ func TestBytesInFlightOutliveTheSender(t *testing.T) {
 	}()
 	if got, err := io.ReadAll(b); err != nil || !bytes.Equal(got, sent) {
 		t.Errorf("%d of %d bytes have arrived, or in another order: %v", len(got), len(sent), err)
+	}
+	if took := time.Since(begin); took < time.Second/4 {
+		t.Errorf("1 MiB took %s at 4 MiB a second", took)
 	}
 }

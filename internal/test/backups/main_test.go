@@ -65,13 +65,7 @@ func (s *site) do(want string, command ...string) {
 
 func (s *site) await(what string, done func() bool) {
 	s.Helper()
-	tick := time.NewTicker(20 * time.Millisecond)
-	defer tick.Stop()
-	for deadline := time.Now().Add(90 * time.Second); !done(); <-tick.C {
-		if time.Now().After(deadline) {
-			s.Fatalf("waited too long until %s", what)
-		}
-	}
+	harness.Until(s, 90*time.Second, what, done)
 }
 
 // bulk is the value of the key bulk:i. It cannot be compressed.

@@ -10,6 +10,8 @@ import (
 	"time"
 
 	"github.com/rondokv/rondo/internal/test/harness"
+	"github.com/rondokv/rondo/internal/test/ledger"
+	"github.com/rondokv/rondo/internal/test/load"
 	"github.com/rondokv/rondo/internal/test/siblings"
 )
 
@@ -25,46 +27,43 @@ type cart struct {
 	key, control string
 	homeless     bool // it has no replica on the small side
 
-	mu                  sync.Mutex
-	next                int // item
-	sent                siblings.Cart
-	acked, ackedControl siblings.Cart
-	edits               [2]int // acknowledged, by side
-	failed              int    // edits
-	unread              int    // edits whose GETCTX was refused
+	items, controlItems ledger.Items
+
+	mu     sync.Mutex
+	edits  [2]int // acknowledged, by side
+	failed int    // edits
+	unread int    // edits whose GETCTX was refused
 }
 
 // TestCarts: two of five nodes lose the others for SPLIT seconds, and both sides add items to the same carts at sloppy quorum. Afterwards the
 // merged siblings hold every acknowledged item, while the control keys have lost items.
 func TestCarts(t *testing.T) {
 	if testing.Short() {
-		t.Skip("no short form: make siblings runs it")
+		t.Skip("no short form: TestGate has carts too")
 	}
-	needSplit(t)
 	length := time.Duration(harness.Number(t, "SPLIT", 60, 0)) * time.Second
-	s := &scene{cluster: startClusterOf(t, 5, func(int) []string { return []string{"--keyspaces", cartRules} })}
-	sides := [2][]*node{s.nodes[:2], s.nodes[2:]}
-	s.whole()
-	k := &siblings.Client{Addr: s.nodes[0].forward}
+	s := newScene(t, 5, "--keyspaces", cartRules)
+	sides := [2][]*harness.Node{s.Nodes[:2], s.Nodes[2:]}
+	k := &siblings.Client{Client: load.Client{Addr: s.Nodes[0].Forward}}
 	defer k.Close()
-	carts := newCarts(t, k, sides[0])
+	carts := newCarts(s, k, sides[0])
 
-	s.cutBothWays(sides[0], s.net.cut)
-	shop(t, carts, sides, length)
+	heal := s.net.Cut(sides[0], sides[1])
+	shop(s, carts, sides, length)
 	reportEdits(t, carts)
-	s.cutBothWays(sides[0], s.net.mend)
+	heal()
 	// Half of the carts are edited while the hints are delivered. The other half keep the siblings of the split.
 	resting := carts[cartCount/2:]
-	shop(t, carts[:cartCount/2], sides, 2*noticed)
+	shop(s, carts[:cartCount/2], sides, 2*noticed)
 	s.whole()
-	for _, n := range s.nodes {
-		s.awaitMetric(n, "rondo_hint_bytes", "", 0)
+	for _, n := range s.Nodes {
+		s.awaitMetric(n, "rondo_hint_bytes", 0)
 	}
 
 	var sum cartFigures
 	for i, c := range carts {
 		k.Close()
-		k.Addr = s.nodes[i%len(s.nodes)].forward
+		k.Addr = s.Nodes[i%len(s.Nodes)].Forward
 		values := c.settle(t, k, &sum)
 		if slices.Contains(resting, c) && min(c.edits[0], c.edits[1]) > 0 && values < 2 {
 			t.Errorf("%s was edited on both sides, and has %d values", c.key, values)
@@ -78,18 +77,25 @@ func TestCarts(t *testing.T) {
 	}
 }
 
+func newCart(i int) *cart {
+	c := &cart{key: fmt.Sprintf("cart:{%d}", i), control: fmt.Sprintf("control:{%d}", i)}
+	c.items.Key = c.key
+	return c
+}
+
 // newCarts makes carts with one item each.
-func newCarts(t *testing.T, k *siblings.Client, small []*node) (carts []*cart) {
+func newCarts(s *scene, k *siblings.Client, small []*harness.Node) (carts []*cart) {
 	for i := range cartCount {
-		c := &cart{key: fmt.Sprintf("cart:{%d}", i), control: fmt.Sprintf("control:{%d}", i)}
+		c := newCart(i)
 		replicas, err := k.Replicas(c.key)
-		if err != nil {
-			t.Fatal(err)
-		}
+		harness.Must(s.t, err)
 		c.homeless = !slices.ContainsFunc(replicas, func(r siblings.Replica) bool {
-			return slices.ContainsFunc(small, func(n *node) bool { return n.listen == r.Address })
+			return slices.ContainsFunc(small, func(n *harness.Node) bool { return n.Clients == r.Address })
 		})
-		c.add(t, k, 0)
+		harness.Must(s.t, s.load.Insist("", func(w *load.Worker) error {
+			c.add(w, 0)
+			return harness.Unless(!w.Failed, "%s cannot be written", c.key)
+		}))
 		c.edits, c.failed = [2]int{}, 0
 		carts = append(carts, c)
 	}
@@ -97,67 +103,82 @@ func newCarts(t *testing.T, k *siblings.Client, small []*node) (carts []*cart) {
 }
 
 // shop adds items on both sides for a while. A cart has one shopper on each side, so that only the split causes conflicts.
-func shop(t *testing.T, carts []*cart, sides [2][]*node, length time.Duration) {
-	end := time.Now().Add(length)
-	var shoppers sync.WaitGroup
+func shop(s *scene, carts []*cart, sides [2][]*harness.Node, length time.Duration) {
+	l := load.New(s.t, s.Ring)
+	defer l.Stop()
 	for side, nodes := range sides {
+		first := slices.Index(s.Nodes, nodes[0])
 		for own := range slices.Chunk(carts, len(carts)/cartShoppers) {
-			shoppers.Go(func() {
-				clients := make([]siblings.Client, len(nodes))
-				for i, n := range nodes {
-					clients[i].Addr = n.forward
-					defer clients[i].Close()
-				}
-				tick := time.NewTicker(cartPace)
-				defer tick.Stop()
-				for i := 0; time.Now().Before(end); i++ {
-					own[i%len(own)].add(t, &clients[(i/len(own))%len(clients)], side) // each pass through another node
-					<-tick.C
-				}
+			i := 0
+			l.Go(load.Spec{Home: first, Pace: cartPace}, func(w *load.Worker) {
+				own[i%len(own)].add(w, side)
+				i++
+				w.Home = first + i/len(own)%len(nodes) // each pass through another node
 			})
 		}
 	}
-	shoppers.Wait()
+	time.Sleep(length)
+}
+
+// startShoppers has a shopper at each node. All shoppers edit the same cart at the same time, which makes siblings without a split too.
+func startShoppers(s *scene) {
+	const pace = 4 * tick
+	var carts []*cart
+	for i := range 20 {
+		carts = append(carts, newCart(i))
+	}
+	for i := range s.Nodes {
+		s.load.Go(load.Spec{Group: "carts", Home: i, Pace: pace}, func(w *load.Worker) { carts[int(s.load.Elapsed()/pace)%len(carts)].add(w, 0) })
+	}
+	conflicts := 0
+	s.load.OnAudit(func() {
+		for _, c := range carts {
+			s.load.Report("carts", s.load.Insist("", func(w *load.Worker) error {
+				read, err := siblings.ReadOf(siblings.Decode(w.Do("AT", "ALL", "GETCTX", c.key)))
+				if len(read.Values) > 1 {
+					conflicts++
+				}
+				if err == nil {
+					err = c.items.Judge(siblings.Merge(read.Values...).Items(), ledger.Slack{}) // an item may still be in a hint
+				}
+				return err
+			}))
+		}
+	})
+	s.coverage = append(s.coverage, func() {
+		s.require(load.Filter{Group: "carts", Kind: "SET CTX"}, s.ticks()/2)
+		if conflicts == 0 {
+			s.t.Error("no cart had siblings")
+		}
+	})
 }
 
 // add puts a new item into the cart and into its control key. It does not repeat a command that failed.
 //
 // A sloppy read counts a fallback only if it holds a hint for the key. So on a side with too few replicas a key cannot be read until it has been
 // written there. The shopper then begins with an empty cart and an empty context.
-func (c *cart) add(t *testing.T, k *siblings.Client, side int) {
-	c.mu.Lock()
-	item := c.next
-	c.next++
-	c.sent.Add(item)
-	c.mu.Unlock()
-
-	read, err := siblings.ReadOf(k.Do("GETCTX", c.key))
-	unread := siblings.Refused(err)
-	if err == nil || unread {
-		_, err = k.Do("SET", c.key, siblings.Merge(read.Values...).Add(item).Value(), "CTX", read.Context)
+func (c *cart) add(w *load.Worker, side int) {
+	item, reply := c.items.Send(), w.Do("GETCTX", c.key)
+	read, _ := siblings.ReadOf(siblings.Decode(reply)) // empty after a failure
+	unread, end := reply.Outcome == ledger.Refused, ledger.Unreached
+	if reply.OK() || unread {
+		end = w.Run("SET CTX", []string{"SET", c.key, siblings.Merge(read.Values...).Add(item).Value(), "CTX", read.Context}).Outcome
 	}
-	old, errControl := k.Do("GET", c.control)
-	if errControl == nil || siblings.Refused(errControl) {
-		_, errControl = k.Do("SET", c.control, siblings.Merge(old.Str).Add(item).Value())
+	c.items.End(item, end)
+	item, reply = c.controlItems.Send(), w.Do("GET", c.control)
+	if old, _ := siblings.Decode(reply); reply.OK() || reply.Outcome == ledger.Refused {
+		c.controlItems.End(item, w.Do("SET", c.control, siblings.Merge(old.Str).Add(item).Value()).Outcome)
 	}
-	if err != nil && !siblings.Refused(err) && !siblings.Unknown(err) {
-		t.Errorf("%s on side %d: %v", c.key, side, err)
-	}
-
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if unread {
 		c.unread++
 	}
-	if errControl == nil {
-		c.ackedControl.Add(item)
-	}
-	if err != nil {
+	if end == ledger.OK {
+		c.edits[side]++
+	} else {
 		c.failed++
-		return
 	}
-	c.acked.Add(item)
-	c.edits[side]++
 }
 
 // reportEdits checks that both sides could edit every cart during the split, also the carts of which they had no replica.
@@ -208,20 +229,19 @@ func (c *cart) settle(t *testing.T, k *siblings.Client, sum *cartFigures) int {
 	control, err := k.Do("AT", "ALL", "GET", c.control)
 	must(err)
 
-	merged, none := siblings.Merge(after.Values...), &siblings.Cart{}
-	lost, foreign := c.acked.Without(merged), merged.Without(&c.sent)
-	if len(after.Values) != 1 || len(lost) > 0 || len(foreign) > 0 {
-		t.Errorf("%s after the merge: %d values, lost items %v, foreign items %v", c.key, len(after.Values), lost, foreign)
+	merged := siblings.Merge(after.Values...).Items()
+	if err := c.items.Judge(merged, ledger.Slack{}); err != nil || len(after.Values) != 1 {
+		t.Errorf("%s after the merge: %d values: %v", c.key, len(after.Values), err)
 	}
 	const mostEntries = 5 // one for each node
 	if replicas[0].Clock > mostEntries || len(after.Context) > siblings.ContextLimit(mostEntries) {
 		t.Errorf("%s after %v edits by side has a clock of %d entries and a context of %d bytes; without a replica on the small side: %v",
 			c.key, c.edits, replicas[0].Clock, len(after.Context), c.homeless)
 	}
-	sum.items += len(c.acked.Without(none))
-	sum.lost += len(lost)
-	sum.itemsControl += len(c.ackedControl.Without(none))
-	sum.lostControl += len(c.ackedControl.Without(siblings.Merge(control.Str)))
+	sum.items += len(c.items.Missing(nil))
+	sum.lost += len(c.items.Missing(merged))
+	sum.itemsControl += len(c.controlItems.Missing(nil))
+	sum.lostControl += len(c.controlItems.Missing(siblings.Merge(control.Str).Items()))
 	if len(before.Values) > 1 {
 		sum.conflicts++
 	}

@@ -3,167 +3,143 @@
 package chaos
 
 import (
-	"fmt"
-	"math/rand/v2"
-	"os"
 	"slices"
-	"strconv"
-	"strings"
 	"testing"
 	"time"
 
 	"github.com/rondokv/rondo/internal/test/harness"
+	"github.com/rondokv/rondo/internal/test/ledger"
+	"github.com/rondokv/rondo/internal/test/load"
 )
 
-func TestChaos(t *testing.T) {
-	seed := uint64(harness.Number(t, "SEED", int(time.Now().UnixNano()%1e6), 1))
-	t.Logf("SEED=%d", seed)
-	sizes := sizesOf(t)
-	for _, size := range sizes {
-		t.Run(fmt.Sprintf("%d nodes", size), func(t *testing.T) {
-			c := startCluster(t, size)
-			s := &scene{cluster: c, crew: newCrew(t, c, seed), rng: rand.New(rand.NewPCG(seed, 1<<32))}
-			defer func() { t.Logf("%d nodes:\n%s", size, Table(s.figures)) }()
-			possible := s.possible()
-			s.crew.begin()
-			pass(time.Second)
-			s.report("steady", "")
-			length := lengthOf(t) / time.Duration(len(sizes))
-			for end := time.Now().Add(length); ; {
-				// All of them, in an order that is another each time.
-				for _, i := range s.rng.Perm(len(possible)) {
-					s.suffer(possible[i])
-					if s.broken() || length > 0 && !time.Now().Before(end) {
-						return
-					}
-				}
-				if length == 0 {
-					return
-				}
+// The groups of startKeys.
+const (
+	moving  = "moving"  // through the forwarding ports, to another node when one fails
+	routed  = "routed"  // through the cluster ports, following MOVED
+	staying = "staying" // with one node, to see what it says when it is cut off
+	loose   = "loose"   // with one node, at ANY and ONE
+)
+
+// startKeys runs the workloads Keys and Scribbles.
+func startKeys(s *scene, pace, loosePace time.Duration) {
+	keys, scribble := load.NewKeys(s.load), load.Scribbles(s.load)
+	impatient, patient := time.Second, answerWithin
+	roamers := []load.Route{load.Wander, load.Wander, load.Follow}
+	if s.brief {
+		impatient, patient = txnPatience, txnPatience // a reply tells the ledger more
+	} else {
+		roamers = slices.Repeat(roamers, 3)
+	}
+	for i, route := range roamers {
+		group := map[load.Route]string{load.Wander: moving, load.Follow: routed}[route]
+		s.load.Go(load.Spec{Group: group, Route: route, Home: i, Pace: pace, Patience: impatient}, keys.Writer(6, 2))
+	}
+	for i := range s.Nodes {
+		s.load.Go(load.Spec{Group: staying, Home: i, Pace: pace, Patience: patient}, keys.Writer(6, 2))
+		s.load.Go(load.Spec{Group: loose, Home: i, Pace: loosePace, Patience: patient}, scribble)
+	}
+	if s.brief {
+		s.coverage = append(s.coverage, func() {
+			for _, group := range []string{moving, routed, staying, loose} {
+				s.require(load.Filter{Group: group}, s.ticks())
 			}
 		})
 	}
 }
 
-// broken tells whether anything was lost or stale: what comes after it would be hard to read.
-func (s *scene) broken() bool {
-	for _, f := range s.figures {
-		if f.Breaches[Lost]+f.Breaches[Stale] > 0 {
-			return true
-		}
-	}
-	return false
-}
+const (
+	chaosPace = 5 * time.Millisecond
+	// maxGap is how long a client that has all addresses may be without a success during a fault.
+	maxGap = 2 * time.Second
+)
 
-// suffer has one fault happen, waits until it has healed, and checks.
-func (s *scene) suffer(f fault) {
-	s.crew.begin()
-	began := time.Now()
-	what := f.run(s)
-	during := s.crew.tallies()
-	late := s.crew.metronome.Late()
-	// A client waits for two answers at the worst, and for the machine each time. It also rests before each of its three commands.
-	if gap := s.crew.of(moving, during); f.gap && gap.Gap > maxGap+2*late+3*pace {
-		s.t.Errorf("%s: a client that knows all nodes had no success for %v, from %v on; the machine was late by up to %v", f.name, gap.Gap,
-			gap.GapFrom.Sub(began), late)
-	}
-	if f.planned {
-		for _, k := range []kind{moving, staying, routed} {
-			if sum := s.crew.of(k, during); sum.Counts[Timeout]+sum.Counts[Other] > 0 {
-				s.t.Errorf("%s: planned, and yet: %s", f.name, &sum)
+// TestChaos checks the promises about time as well as the ledger, with an audit after each fault.
+func TestChaos(t *testing.T) {
+	forSizes(t, func(t *testing.T, size, sizes int) {
+		s, names := newScene(t, size), "kill,pause,cut,rolling,slow"
+		if !testing.Short() {
+			names += ",mute,deaf,full,clock,astray"
+			if size >= 5 {
+				names += ",halves"
 			}
 		}
-	}
-	healed := s.whole()
-	figures := s.report(f.name, what)
-	found := s.settle()
-	figures.Apart += found.loose
-	for b, n := range s.crew.breached() {
-		figures.Breaches[b] += n
-	}
-	s.t.Logf("%-8s the machine was late by up to %v; whole again after %v; %d keys read from every node, %d of those at QUORUM and %d of those at ANY and ONE differed at ONE before", f.name,
-		late.Round(time.Millisecond), healed.Round(time.Millisecond), found.keys, found.apart, found.loose)
-}
-
-// report adds what the workers met to the figures of a fault.
-func (s *scene) report(name, what string) *Figures {
-	tallies := s.crew.tallies()
-	forward, cluster := s.crew.of(moving, tallies), s.crew.of(routed, tallies)
-	s.t.Logf("%-8s %s", name, what)
-	s.t.Logf("%-8s forwarding ports: %s", name, &forward)
-	s.t.Logf("%-8s cluster ports: %s", name, &cluster)
-	for i := range s.nodes {
-		at, free := s.crew.at(staying, i, tallies), s.crew.at(loose, i, tallies)
-		s.t.Logf("%-8s at node %d: %s; at ANY and ONE: %s", name, i+1, &at, &free)
-	}
-	if forward.Counts[OK] == 0 {
-		s.t.Errorf("%s: nothing succeeded", name)
-	}
-	figures := s.figuresOf(name)
-	figures.Runs++
-	figures.Forward.Add(forward)
-	figures.Cluster.Add(cluster)
-	figures.Staying.Add(s.crew.of(staying, tallies))
-	figures.Loose.Add(s.crew.of(loose, tallies))
-	return figures
-}
-
-func (s *scene) figuresOf(name string) *Figures {
-	for _, f := range s.figures {
-		if f.Name == name {
-			return f
-		}
-	}
-	s.figures = append(s.figures, &Figures{Name: name})
-	return s.figures[len(s.figures)-1]
-}
-
-// possible are the faults that can be had here and were asked for.
-func (s *scene) possible() []fault {
-	only := os.Getenv("CHAOS_ONLY")
-	return slices.DeleteFunc(faults(), func(f fault) bool {
-		asked := slices.Contains(strings.Split(only, ","), f.name)
-		if only == "" {
-			asked = f.short || !testing.Short()
-		}
-		if asked && f.apart && !s.net.apart {
-			if os.Getenv("REQUIRE_TOOLS") == "1" {
-				s.t.Errorf("%s needs network namespaces and REQUIRE_TOOLS=1", f.name)
+		all, length := faultsOr(names), harness.Duration(t, "CHAOS", 0, 0)/time.Duration(sizes)
+		s.load.Deadline, s.load.Patience = s.deadline, 10*time.Second
+		startKeys(s, chaosPace, 5*chaosPace)
+		defer s.conclude(nil)
+		time.Sleep(time.Second)
+		s.report("steady")
+		for more := true; more; more = length > 0 {
+			for _, i := range s.rng.Perm(len(all)) {
+				s.suffer(all[i])
+				if s.load.Violated("keys") || s.load.Violated("scribbles") || length > 0 && s.load.Elapsed() >= length {
+					return
+				}
 			}
-			s.t.Logf("SKIPPED: %s needs network namespaces and mounts: root, ip, nsenter", f.name)
 		}
-		return !asked || f.apart && !s.net.apart || len(s.nodes) < f.atLeast
 	})
 }
 
-func sizesOf(t *testing.T) []int {
-	text := os.Getenv("CHAOS_NODES")
+// deadline is longer on slow links, where a first try can time out.
+func (s *scene) deadline(began time.Time, command []string) time.Duration {
+	const operation = 800 * time.Millisecond
 	switch {
-	case text != "":
-	case testing.Short():
-		text = "3"
-	default:
-		text = "3,5"
+	case began.UnixNano() >= s.slowUntil.Load():
+		return answerWithin
+	case command[0] == "INCR":
+		return answerWithin + 4*operation // a recovery may take the time of five operations
 	}
-	var sizes []int
-	for _, one := range strings.Split(text, ",") {
-		n, err := strconv.Atoi(one)
-		if err != nil || n < 3 {
-			t.Fatalf("CHAOS_NODES=%s: expected sizes from 3 on, such as 3,5", text)
-		}
-		sizes = append(sizes, n)
-	}
-	return sizes
+	return answerWithin + operation // a read or an overwrite is tried twice
 }
 
-func lengthOf(t *testing.T) time.Duration {
-	text := os.Getenv("CHAOS")
-	if text == "" {
-		return 0
+// suffer runs a fault, waits until it has healed, and checks the clients' tallies and all keys.
+func (s *scene) suffer(f fault) {
+	if f.name == "cut" {
+		f.run = cutAndListen
 	}
-	d, err := time.ParseDuration(text)
-	if err != nil || d <= 0 {
-		t.Fatalf("CHAOS=%s: expected a duration such as 30m", text)
+	s.load.Begin(f.name)
+	f.run(s, s.victim())
+	// A client waits for two answers at the worst, and for the machine each time. It also rests before each of its three commands.
+	if gap, late := s.load.Recent(load.Filter{Group: moving}).Gap, s.load.Late(); gap > maxGap+2*late+3*chaosPace {
+		s.t.Errorf("%s: a client that knows all nodes had no success for %v; the machine was late by up to %v", f.name, gap, late)
 	}
-	return d
+	for _, group := range []string{moving, staying, routed} {
+		if sum := s.load.Recent(load.Filter{Group: group}); f.name == "rolling" && sum.Counts[ledger.Timeout] > 0 {
+			s.t.Errorf("a planned restart has left %s clients in doubt: %s", group, sum)
+		}
+	}
+	s.whole()
+	s.report(f.name)
+	s.load.Audit()
+}
+
+func (s *scene) report(phase string) {
+	for _, group := range []string{moving, routed, staying, loose} {
+		sum := s.load.Recent(load.Filter{Group: group})
+		s.t.Logf("%-8s %-8s %s", phase, group, sum)
+		if group == moving && sum.OK() == 0 {
+			s.t.Errorf("%s: nothing succeeded", phase)
+		}
+	}
+}
+
+// cutAndListen cuts a node off. Once the node has noticed, it must refuse QUORUM, and still take writes at ANY and ONE.
+func cutAndListen(s *scene, n *harness.Node) {
+	// since returns a function that counts an outcome from now on.
+	since := func(group, kind string) func(ledger.Outcome) int {
+		f := load.Filter{Group: group, Kind: kind, Node: n.Number}
+		before := s.load.Recent(f)
+		return func(o ledger.Outcome) int { return s.load.Recent(f).Counts[o] - before.Counts[o] }
+	}
+	defer s.net.Cut([]*harness.Node{n}, s.Except(n))()
+	time.Sleep(noticed)
+	quorum, weak, atAny := since(staying, ""), since(loose, ""), since(loose, "ANY")
+	time.Sleep(s.between(time.Second, 5*time.Second))
+	if quorum(ledger.Refused) == 0 || quorum(ledger.Timeout) > 1 || quorum(ledger.OK) > 0 { // one command may have been under way
+		s.t.Errorf("%s, cut off for %v, does not say UNAVAILABLE: %d ok, %d refused, %d timeout", n, noticed,
+			quorum(ledger.OK), quorum(ledger.Refused), quorum(ledger.Timeout))
+	}
+	if weak(ledger.OK) == 0 || atAny(ledger.Refused) > 0 {
+		s.t.Errorf("%s, cut off, took %d writes at ANY and ONE, and refused %d at ANY", n, weak(ledger.OK), atAny(ledger.Refused))
+	}
 }

@@ -4,16 +4,17 @@ package chaos
 
 import (
 	"fmt"
-	"os"
 	"regexp"
 	"slices"
 	"strconv"
 	"strings"
-	"sync"
 	"testing"
 	"time"
 
+	"github.com/rondokv/rondo/internal/delay"
 	"github.com/rondokv/rondo/internal/test/harness"
+	"github.com/rondokv/rondo/internal/test/ledger"
+	"github.com/rondokv/rondo/internal/test/load"
 )
 
 const (
@@ -25,40 +26,36 @@ const (
 
 // dcs are two datacenters of a cluster.
 type dcs struct {
-	*cluster
+	*scene
 	names []string
-	of    [][]*node
-	far   []func()     // ends of the delays between them
-	hold  sync.RWMutex // stops the traffic between them
+	of    [][]*harness.Node
+	links *delay.Network // between the datacenters
+	heal  func()         // ends the delay or the cut between them
 	table strings.Builder
 }
 
 // TestDatacenters has two datacenters 60 ms apart, which lose each other for a while.
 func TestDatacenters(t *testing.T) {
-	if os.Getenv(apartVariable) == "" {
-		harness.Missing(t, "network namespaces (root, ip, nsenter)")
-	}
 	d := &dcs{names: []string{"east", "west"}}
 	replicas := fmt.Sprintf("east=%d,west=%d", dcNodes, dcNodes)
-	d.cluster = startClusterOf(t, 2*dcNodes, func(i int) []string { return []string{"--dc", d.names[i/dcNodes], "--replicas-by-dc", replicas} })
-	d.of = [][]*node{d.nodes[:dcNodes], d.nodes[dcNodes:]}
+	d.scene = newSceneOf(t, 2*dcNodes, harness.Options{FlagsOf: func(number int) []string {
+		return []string{"--dc", d.names[(number-1)/dcNodes], "--replicas-by-dc", replicas}
+	}})
+	d.of = [][]*harness.Node{d.Nodes[:dcNodes], d.Nodes[dcNodes:]}
 	defer func() { t.Logf("two datacenters, %v there and back\n%s", 2*oneWay, d.table.String()) }()
 	fmt.Fprintf(&d.table, "%-46s %6s %9s %9s %9s %7s %7s %7s\n", "", "calls", "p50", "p90", "longest", "ok", "UNAVAIL", "TIMEOUT")
 	d.delay()
-	d.await(d.nodes[0], "AT EACH_QUORUM SET dcs:ready 1", readyWithin)
+	d.await(d.Nodes[0], "AT EACH_QUORUM SET dcs:ready 1")
 	d.levels()
 	d.checkHold()
 	d.apart()
 }
 
-// delay puts relays into all links between the datacenters.
+// delay slows all links between the datacenters.
 func (d *dcs) delay() {
-	slow := Slowness{Delay: oneWay, Rate: 64 << 20, Hold: &d.hold}
-	for side, nodes := range d.of {
-		for _, to := range nodes {
-			d.far = append(d.far, d.net.slow(d.of[1-side], to, slow))
-		}
-	}
+	d.links = delay.NewNetwork()
+	d.links.SetRoundTrip(2 * oneWay)
+	d.heal = d.net.Delay(d.of[0], d.of[1], d.links)
 }
 
 // levels measures what each level costs while all is well. At the local levels nothing leaves the datacenter, wherever the key's primary is;
@@ -77,9 +74,9 @@ func (d *dcs) levels() {
 	}
 }
 
-// expect checks that all calls succeeded. Calls that are not near must have paid the delay of the relays, which no machine can shorten.
+// expect checks that all calls succeeded. Calls that are not near must have paid the delay of the proxies, which no machine can shorten.
 func (d *dcs) expect(near bool, m measured) {
-	if m.ends[OK] != len(m.took) {
+	if m.ends[ledger.OK] != len(m.took) {
 		d.t.Errorf("%s: %v", m.name, m.ends)
 	}
 	if took := m.part(0.5); !near && took < 2*oneWay {
@@ -90,14 +87,14 @@ func (d *dcs) expect(near bool, m measured) {
 // keys finds so many whose primary is in a datacenter, and so many whose is not.
 func (d *dcs) keys(side, count int) (here, there []string) {
 	first := regexp.MustCompile(`address\r\n\$[0-9]+\r\n([^\r]+)\r\n`)
-	c := harness.Dial(d.t, d.of[side][0].forward)
+	c := harness.Dial(d.t, d.of[side][0].Forward)
 	for i := 0; len(here) < count || len(there) < count; i++ {
 		key := fmt.Sprintf("dcs:%s:%d", d.names[side], i)
 		found := first.FindStringSubmatch(c.Do("KEYINFO", key))
 		switch {
 		case found == nil:
 			d.t.Fatalf("KEYINFO %s names no replica", key)
-		case slices.ContainsFunc(d.of[side], func(n *node) bool { return n.listen == found[1] }):
+		case slices.ContainsFunc(d.of[side], func(n *harness.Node) bool { return n.Clients == found[1] }):
 			here = append(here, key)
 		default:
 			there = append(there, key)
@@ -112,15 +109,15 @@ func (d *dcs) apart() {
 	<-time.After(noticed)
 	for side, nodes := range d.of {
 		for _, n := range nodes {
-			d.await(n, "AT LOCAL_QUORUM SET dcs:ready 2", readyWithin)
+			d.await(n, "AT LOCAL_QUORUM SET dcs:ready 2")
 		}
 		for _, op := range []string{"SET", "GET"} {
 			const some = 20
-			if m := d.measure("cut off", side, "LOCAL_QUORUM", op, numbered(d.names[side], 5*some)); m.ends[OK] != len(m.took) {
+			if m := d.measure("cut off", side, "LOCAL_QUORUM", op, numbered(d.names[side], 5*some)); m.ends[ledger.OK] != len(m.took) {
 				d.t.Errorf("%s: %v", m.name, m.ends)
 			}
 			for _, level := range []string{"QUORUM", "EACH_QUORUM"} {
-				if m := d.measure("cut off", side, level, op, numbered(d.names[side], some)); m.ends[Refused] != some {
+				if m := d.measure("cut off", side, level, op, numbered(d.names[side], some)); m.ends[ledger.Refused] != some {
 					d.t.Errorf("%s: %v", m.name, m.ends)
 				}
 			}
@@ -128,30 +125,14 @@ func (d *dcs) apart() {
 	}
 	written := d.write()
 	began := time.Now()
-	d.join()
+	d.heal()
+	d.delay()
 	d.converge(written, began)
 }
 
 func (d *dcs) sever() {
-	for _, end := range d.far {
-		end()
-	}
-	d.far = nil
-	d.between(d.net.cut)
-}
-
-func (d *dcs) join() {
-	d.between(d.net.mend)
-	d.delay()
-}
-
-func (d *dcs) between(do func(from, to int)) {
-	for _, a := range d.of[0] {
-		for _, b := range d.of[1] {
-			do(a.number-1, b.number-1)
-			do(b.number-1, a.number-1)
-		}
-	}
+	d.heal()
+	d.heal = d.net.Cut(d.of[0], d.of[1])
 }
 
 // write has each datacenter write keys of its own, and both the same ones. It returns what each key may show.
@@ -159,68 +140,40 @@ func (d *dcs) write() map[string][]string {
 	const keys = 50
 	written := map[string][]string{}
 	for side, nodes := range d.of {
-		k := newClient(nodes[1])
+		k := &load.Client{Addr: nodes[1].Forward, Patience: answerWithin}
 		for i := range keys {
 			value := fmt.Sprintf("%s-%d", d.names[side], i)
 			for _, key := range []string{"dcs:" + value, fmt.Sprintf("dcs:both:%d", i)} {
-				reply, end := k.do(AnswerWithin, "AT", "LOCAL_QUORUM", "SET", key, value)
-				if end != OK {
-					d.t.Errorf("SET %s in %s, which is cut off: %s %q", key, d.names[side], end, reply)
+				if reply := k.Do("AT", "LOCAL_QUORUM", "SET", key, value); !reply.OK() {
+					d.t.Errorf("SET %s in %s, which is cut off: %s", key, d.names[side], reply)
 					continue
 				}
 				written[key] = append(written[key], value)
-				if reply, end := k.do(AnswerWithin, "AT", "LOCAL_QUORUM", "GET", key); end != OK || !shows(reply, value) {
-					d.t.Errorf("GET %s in %s after it was acknowledged: %s %q", key, d.names[side], end, reply)
+				if reply := k.Do("AT", "LOCAL_QUORUM", "GET", key); reply.Value() != value {
+					d.t.Errorf("GET %s in %s after it was acknowledged: %s", key, d.names[side], reply)
 				}
 			}
 		}
-		_ = k.Close() // nothing is under way
+		k.Close()
 	}
 	return written
 }
 
 // converge waits until all nodes show the same of each key, and that is something that was acknowledged.
 func (d *dcs) converge(written map[string][]string, began time.Time) {
-	clients := make([]*client, len(d.nodes))
-	for i, n := range d.nodes {
-		clients[i] = newClient(n)
-	}
-	defer closeAll(clients)
+	clients := load.Clients(d.t, d.Nodes)
 	for _, level := range []string{"LOCAL_ONE", "LOCAL_QUORUM"} {
 		for key, values := range written {
-			for {
-				seen, wrong := d.agreed(clients, level, key, values)
-				if wrong == "" {
-					break
+			harness.Eventually(d.t, convergeWithin-time.Since(began), "the nodes agree on "+key+" at "+level, func() error {
+				var seen []string
+				for _, k := range clients {
+					seen = append(seen, k.Do("AT", level, "GET", key).Value())
 				}
-				if time.Since(began) > convergeWithin {
-					d.t.Errorf("%v after the cut was mended %s shows at %s: %q; %s", time.Since(began).Round(time.Second), key, level, seen, wrong)
-					return
-				}
-				<-time.After(100 * time.Millisecond)
-			}
+				return harness.Unless(slices.Min(seen) == slices.Max(seen) && slices.Contains(values, seen[0]), "they show %q of %q", seen, values)
+			})
 		}
 		fmt.Fprintf(&d.table, "%d keys that were written apart are the same on all nodes at %s %v after the cut was mended\n", len(written), level, time.Since(began).Round(time.Millisecond))
 	}
-}
-
-// agreed reads a key from every node and says what is wrong with that.
-func (d *dcs) agreed(clients []*client, level, key string, values []string) (seen []string, wrong string) {
-	for _, k := range clients {
-		reply, end := k.do(AnswerWithin, "AT", level, "GET", key)
-		if end != OK {
-			return seen, fmt.Sprintf("node %d: %s %q", k.node.number, end, reply)
-		}
-		_, text, _ := strings.Cut(strings.TrimSuffix(string(reply), "\r\n"), "\r\n")
-		seen = append(seen, text)
-	}
-	if len(slices.Compact(slices.Clone(seen))) > 1 {
-		return seen, "the nodes differ"
-	}
-	if !slices.Contains(values, seen[0]) {
-		return seen, fmt.Sprintf("acknowledged were %q", values)
-	}
-	return seen, ""
 }
 
 // numbered are keys that are spread over the ring.
@@ -235,7 +188,7 @@ func numbered(name string, count int) (keys []string) {
 type measured struct {
 	name string
 	took []time.Duration // in order of length
-	ends [outcomes]int
+	ends [ledger.Outcomes]int
 }
 
 // part is the time within which a part of the calls ended.
@@ -246,8 +199,8 @@ func (m *measured) part(p float64) time.Duration {
 // measure makes a call for each key from a datacenter and adds a line to the table.
 func (d *dcs) measure(when string, side int, level, op string, keys []string) measured {
 	m := measured{name: fmt.Sprintf("%s at %s from %s, %s", op, level, d.names[side], when)}
-	k := newClient(d.of[side][0])
-	defer func() { _ = k.Close() }() // nothing is under way
+	k := &load.Client{Addr: d.of[side][0].Forward, Patience: answerWithin}
+	defer k.Close()
 	for i, key := range keys {
 		args := []string{"AT", level, op, key}
 		if op == "SET" {
@@ -261,26 +214,24 @@ func (d *dcs) measure(when string, side int, level, op string, keys []string) me
 	slices.Sort(m.took)
 	ms := func(t time.Duration) string { return fmt.Sprintf("%.1fms", float64(t.Microseconds())/1000) }
 	fmt.Fprintf(&d.table, "%-46s %6d %9s %9s %9s %7d %7d %7d\n", m.name, len(keys), ms(m.part(0.5)), ms(m.part(0.9)), ms(m.part(1)),
-		m.ends[OK], m.ends[Refused], m.ends[Timeout])
+		m.ends[ledger.OK], m.ends[ledger.Refused], m.ends[ledger.Timeout])
 	return m
 }
 
-// call runs a command. During a local call the relays deliver nothing, so it fails if it waits for the other datacenter.
-func (d *dcs) call(k *client, local bool, args []string) Outcome {
+// call runs a command. During a local call the proxies deliver nothing, so it fails if it waits for the other datacenter.
+func (d *dcs) call(k *load.Client, local bool, args []string) ledger.Outcome {
 	if local {
-		d.hold.Lock()
-		defer d.hold.Unlock()
+		defer d.links.Hold()()
 	}
-	_, end := k.do(AnswerWithin, args...)
-	return end
+	return k.Do(args...).Outcome
 }
 
 // checkHold shows that a local call can fail.
 func (d *dcs) checkHold() {
-	k := newClient(d.nodes[0])
-	defer func() { _ = k.Close() }() // nothing is under way
+	k := &load.Client{Addr: d.Nodes[0].Forward, Patience: answerWithin}
+	defer k.Close()
 	end := d.call(k, true, []string{"AT", "EACH_QUORUM", "SET", "dcs:held", "1"})
-	if end == OK {
-		d.t.Error("a write reached the other datacenter while the relays were on hold")
+	if end == ledger.OK {
+		d.t.Error("a write reached the other datacenter while the proxies were on hold")
 	}
 }

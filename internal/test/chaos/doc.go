@@ -1,82 +1,53 @@
-// Package chaos runs clusters of real nodes, does to them what happens to
-// machines and networks, and looks whether the cluster kept its word meanwhile.
+// Package chaos runs clusters of real nodes under faults of machines and networks, and checks their promises meanwhile.
+// Each node has a host and a disk of its own, so the tests need root: see harness.StartRingApart.
 //
-// Workers write without pause and keep a Ledger. At QUORUM a key is written by one
-// worker only, with numbers that grow, one operation at a time, so that it is known
-// at any moment what a read may show:
+// A scene is a ring with a load. A workload adds its workers, audits and requirements to the scene, and faults_test.go lists the faults.
+// So any workloads run together, under any faults:
 //
-//	acknowledged           the newest such number, or one above it
-//	TIMEOUT, no answer     may show, now or later; set down with the key for good
-//	UNAVAILABLE            may never show
+//	s := newScene(t, 3)
+//	startHistories(s, "LINEAR")
+//	startQueue(s)
+//	s.inject(faultsNamed("kill")[0], s.victim())
+//	s.audit()
+//	s.conclude(nil)
 //
-// Workers read their own keys and each other's. A read that begins after an
-// acknowledgement, or after another read, must not show less: that would be stale.
-// Counters lie between the increments acknowledged and those sent. Every command is
-// answered within AnswerWithin, unless its node was made unable to. On slow links it gets the time of a recovery.
+// TestGate runs each fault once on five nodes, under all workloads. It asserts no real time. With -short it has a kill, a split and a pause.
+// The long forms run one workload harder, and check its promises about time:
 //
-//	moving    through the forwarding ports, to another node when one fails, as a
-//	          client library with several addresses does; the longest time
-//	          without a success is the gap
-//	routed    through the cluster ports, following MOVED
-//	staying   with one node, to see what it says when it is cut off
-//	loose     with one node, at ANY and ONE, each key once
+//	TestChaos         load.Keys and load.Scribbles; each reply comes in time, and a client with all addresses waits at most 2 s
+//	TestLinear        histories at LINEAR, which package linear checks; TestQuorumIsNotLinear must find a violation
+//	TestTransactions  transfers and list appends over slots, which package serial checks; TestMultiBySlotIsNotAtomic must find violations
+//	TestOnce...       load.Once; no command may fail, although other nodes are killed or a link is cut
+//	TestTracking      the caches of go-redis and rueidis; a copy may be out of date until its node notices that it has lost other nodes
+//	TestCarts         siblings on both sides of a split lose no item, while keys where the last write wins must lose some
+//	TestSentinel      five client libraries through Sentinel, beside Redis
 //
-// After each fault has healed the workers rest, and every key is read from every
-// node: at QUORUM, at ALL, and at ONE, which by then shows the same everywhere. What
-// was acknowledged at ANY or ONE must be there at ALL. What is missing is lost.
+// The other tests have workloads of their own:
 //
-// The network: the test moves into namespaces of its own and is the router between
-// one network namespace a node. A cut is a rule there that drops what one node sends
-// to another, silently and in one direction; a slow link is a rule that hands it to a
-// Relay instead. The clients still reach all nodes. A node's disk is a small file
-// system in memory. Namespaces and mounts end with their processes and leave nothing
-// behind. Where they cannot be made (it takes root) all nodes are on loopback and
-// what needs them is left out, visibly; REQUIRE_TOOLS=1 makes that a failure.
+//	TestSplit, TestDocumentsMerge          both sides of a split write the same hashes, sets, JSON documents and Bloom filters
+//	TestHints, TestAway, TestRepair        a node catches up
+//	TestDatacenters, TestSecondDatacenter  levels over delayed links, and the recipes of docs/datacenters.md
+//	TestHotKeys, TestLongValues            50 clients on ten keys; small writes beside long values
+//	TestFailoverGap, TestLockedAfterKill   print how long writes stop after a failure
+//	TestEndurance                          applications, a tier and backups; nothing is lost, and the use of resources does not grow
 //
-// A node whose clock is wrong runs a binary built with tag clockoffset, which takes
-// CLOCK_OFFSET from its environment.
+// Variables:
 //
-// TestDatacenters has two datacenters with relays between them, 60 ms apart, measures what each level costs from each, cuts them
-// off from each other, has both write at LOCAL_QUORUM, and looks that they agree once they hear each other.
-//
-// TestSecondDatacenter follows the recipes of docs/datacenters.md under load, and checks every acknowledged write after each of them.
-//
-// TestSplit has two sides of a split write to the same hashes and sets at ONE. The History of each element says what it may show afterwards:
-// what its newest write made, or either of two that crossed.
-//
-// TestCarts has two sides of a split add items to the same carts at sloppy quorum. Keys that keep siblings must lose no item, and keys where the
-// last write wins must lose some.
-//
-// TestDocumentsMerge has two sides of a split edit the same JSON documents and Bloom filters, and checks the result on every replica.
-//
-// TestTracking reads through the caches of go-redis and rueidis at every node. A copy may be out of date for as long as a node takes to notice that
-// it has lost others. Clients whose own node does not answer cannot be told anything until it does.
-//
-// TestLinear records histories at LINEAR during faults and ring changes, and package linear checks them. TestQuorumIsNotLinear does the same at QUORUM
-// with plain-transactions, and must find a violation. TestFailoverGap measures how long LINEAR writes stop when their primary fails.
-//
-// TestTransactions runs transfers and list appends over several slots during faults, and package serial checks them. TestMultiBySlotIsNotAtomic must find
-// violations with the same checks. TestLockedAfterKill measures how long keys stay locked. TestHotKeys has 50 clients on ten keys.
-//
-// TestEndurance runs BullMQ, a cache, transfers, a stream, documents and reads of cold data at once, on five nodes with a tier, through
-// faults and backups. No acknowledged write may be lost, and the nodes' use of resources must not grow in the second half.
-//
-// TestOnceThroughKills and TestOnceOverCutLink run INCR, LPUSH and BRPOP at QUORUM. No command may fail, get lost or run twice.
-//
-//	KILLS         kills in TestOnceThroughKills (30; 2 with -short)
-//	CUT_ROUNDS    rounds of 20 commands for each client in TestOnceOverCutLink (100; 5 with -short)
-//	CHAOS         all faults in turn for so long instead of once, "30m"
-//	CHAOS_NODES   sizes of the clusters (3,5; 3 with -short)
-//	CHAOS_ONLY    only these faults, "kill,cut"
-//	HINTS         keys of TestHints (100000; 4000 with -short)
-//	DCS_CALLS     calls of a kind in TestDatacenters (200; 15 with -short)
-//	LINEAR        how long TestLinear runs, "30m"; without it the three tests of LINEAR are skipped
-//	TRANSACTIONS  how long TestTransactions runs, "30m"; without it TestMultiBySlotIsNotAtomic and TestLockedAfterKill are skipped too
-//	ENDURANCE     how long TestEndurance runs, "1h"; without it that test is skipped
-//	HOT_TRANSFERS transfers of each client in TestHotKeys (100; 10 with -short)
-//	GAP_TRIALS    trials of each fault in TestFailoverGap and TestLockedAfterKill (5)
-//	SPLIT         seconds of TestSplit (60; 10 with -short) and of TestCarts (60)
-//	TRACKING      how long TestTracking goes on, "10m" (each fault once)
-//	SENTINEL_TRIALS trials of each fault in TestSentinel; without it that test is skipped
-//	SEED          of the random choices; printed
+//	CHAOS             all faults of TestChaos in turn for so long instead of once, "30m"
+//	CHAOS_NODES       sizes of the clusters of the long forms (3,5; 3 with -short)
+//	CHAOS_ONLY        the faults of TestGate, TestChaos, TestLinear and TestTransactions, "kill,cut"
+//	CHAOS_OFFSET_BIN  a rondo with the build tag clockoffset, in place of a new build
+//	LINEAR            how long TestLinear runs, "30m"; without it TestQuorumIsNotLinear and TestFailoverGap are skipped too
+//	TRANSACTIONS      how long TestTransactions runs, "30m"; without it TestMultiBySlotIsNotAtomic and TestLockedAfterKill are skipped too
+//	ENDURANCE         how long TestEndurance runs, "1h"; without it that test is skipped
+//	TRACKING          how long TestTracking runs, "10m" (each fault once)
+//	SENTINEL_TRIALS   trials of each fault in TestSentinel; without it that test is skipped
+//	KILLS             kills in TestOnceThroughKills (30; 2 with -short)
+//	CUT_ROUNDS        rounds of 20 commands for each client in TestOnceOverCutLink (100; 5 with -short)
+//	HINTS             keys of TestHints (100000; 4000 with -short)
+//	DCS_CALLS         calls of a kind in TestDatacenters (200; 15 with -short)
+//	HOT_TRANSFERS     transfers of each client in TestHotKeys (100; 10 with -short)
+//	GAP_TRIALS        trials of each fault in TestFailoverGap and TestLockedAfterKill (5)
+//	SPLIT             seconds of TestSplit (60; 10 with -short) and of TestCarts (60)
+//	SEED              of the random choices (1)
 package chaos

@@ -115,7 +115,7 @@ func (c contested) expect(t *testing.T, conn *harness.Conn, level string, deadli
 	t.Helper()
 	got := c.run(conn, level, c.read)
 	for ; got != c.want && time.Now().Before(deadline); got = c.run(conn, level, c.read) {
-		pass(100 * time.Millisecond)
+		time.Sleep(100 * time.Millisecond)
 	}
 	if got != c.want {
 		end := func(s string) string { return s[max(len(s)-100, 0):] }
@@ -127,14 +127,12 @@ func (c contested) expect(t *testing.T, conn *harness.Conn, level string, deadli
 // At the end every node is cut off, so that it can only answer from its own rows.
 func TestDocumentsMerge(t *testing.T) {
 	if testing.Short() {
-		t.Skip("no short form: make documents runs it")
+		t.Skip("no short form")
 	}
-	needSplit(t)
-	s := &scene{cluster: startCluster(t, 3)}
-	s.whole()
+	s := newScene(t, 3)
 	var conns []*harness.Conn
-	for _, n := range s.nodes {
-		conns = append(conns, harness.Dial(t, n.forward))
+	for _, n := range s.Nodes {
+		conns = append(conns, harness.Dial(t, n.Forward))
 	}
 	var keys []contested
 	for _, c := range slices.Concat(documentConflicts(0), documentConflicts(1000), filterConflicts(20), filterConflicts(1000)) {
@@ -145,8 +143,8 @@ func TestDocumentsMerge(t *testing.T) {
 		}
 	}
 
-	s.cutBothWays(s.nodes[:1], s.net.cut)
-	pass(3 * noticed)
+	heal := s.net.Cut(s.Nodes[:1], s.Nodes[1:])
+	time.Sleep(3 * noticed)
 	for _, k := range keys {
 		k.write(t, conns[k.first], "ONE", k.earlier)
 	}
@@ -156,7 +154,7 @@ func TestDocumentsMerge(t *testing.T) {
 			t.Errorf("%s is the same on both sides of the split", k.key)
 		}
 	}
-	s.cutBothWays(s.nodes[:1], s.net.mend)
+	heal()
 	s.whole()
 
 	for i, k := range keys {
@@ -172,13 +170,9 @@ func TestDocumentsMerge(t *testing.T) {
 		}
 	}
 	atEveryNode(time.Now().Add(readyWithin))
-	for from := range s.nodes {
-		for _, to := range []int{(from + 1) % 3, (from + 2) % 3} {
-			s.net.cut(from, to)
-			defer s.net.mend(from, to)
-		}
-	}
-	pass(3 * noticed)
+	s.net.Cut(s.Nodes[:1], s.Nodes[1:])
+	s.net.Cut(s.Nodes[1:2], s.Nodes[2:])
+	time.Sleep(3 * noticed)
 	atEveryNode(time.Now())
 	t.Logf("checked %d keys on each of %d replicas", len(keys), len(conns))
 }

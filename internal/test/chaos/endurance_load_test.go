@@ -13,39 +13,33 @@ import (
 	"regexp"
 	"strconv"
 	"strings"
-	"sync/atomic"
 	"time"
 
+	"github.com/rondokv/rondo/internal/test/harness"
+	"github.com/rondokv/rondo/internal/test/ledger"
 	"github.com/rondokv/rondo/internal/test/linear"
+	"github.com/rondokv/rondo/internal/test/load"
 	"github.com/rondokv/rondo/internal/test/serial"
 )
 
-// application is one client of TestEndurance. Its functions return an error if they may be retried, and note wrong data in the journal.
+// application is one client of TestEndurance. Its functions return an error if they may be retried, and report wrong data.
 type application struct {
 	name  string
-	open  func(*txnClient) error // before the first step; may be nil
-	step  func(*txnClient) error
-	audit func(*txnClient) error // after the last step, and again after the restore; may be nil
-	steps atomic.Int64           // that succeeded
+	open  func(*load.Worker) error // before the first step; may be nil
+	step  func(*load.Worker) error
+	audit func(*load.Worker) error // after the last step, and again after the restore; may be nil
 }
 
-// call sends commands, and returns the last reply. An error that no fault explains, such as OOM, is a violation.
-func (c *txnClient) call(commands ...[]string) (string, error) {
-	reply, end := c.exchange(commands...)
-	if end == OK {
-		return string(reply), nil
-	}
-	err := fmt.Errorf("%s at node %d: %s %q", commands[0][0], c.node.number, end, reply)
-	if end == Other || end == Moved {
-		c.note("replies", err)
-	}
-	return "", err
+// call sends commands, and returns the last reply.
+func call(c *load.Worker, commands ...[]string) (string, error) {
+	r := c.Run(commands[0][0], commands...)
+	return r.Text, r.Err()
 }
 
 // inTurn returns a function that calls do for 0 to count-1. After an error, the next call resumes at the same number.
-func inTurn(count int, do func(c *txnClient, i int) error) func(*txnClient) error {
+func inTurn(count int, do func(c *load.Worker, i int) error) func(*load.Worker) error {
 	next := 0
-	return func(c *txnClient) error {
+	return func(c *load.Worker) error {
 		for ; next < count; next++ {
 			if err := do(c, next); err != nil {
 				return err
@@ -68,57 +62,57 @@ func noiseOf(key string) string {
 // archiveApplication writes its keys once, so they move to the tier.
 func archiveApplication() *application {
 	const keys = 800
-	read := func(c *txnClient, i int) error {
+	read := func(c *load.Worker, i int) error {
 		key := fmt.Sprint("archive:", i)
-		reply, err := c.call([]string{"GET", key})
+		reply, err := call(c, []string{"GET", key})
 		if err == nil && !strings.Contains(reply, noiseOf(key)) {
-			c.note("archive", fmt.Errorf("%s is %.40q", key, reply))
+			c.Report("archive", fmt.Errorf("%s is %.40q", key, reply))
 		}
 		return err
 	}
 	return &application{
 		name: "archive",
-		open: inTurn(keys, func(c *txnClient, i int) error {
+		open: inTurn(keys, func(c *load.Worker, i int) error {
 			key := fmt.Sprint("archive:", i)
-			_, err := c.call([]string{"SET", key, noiseOf(key)})
+			_, err := call(c, []string{"SET", key, noiseOf(key)})
 			return err
 		}),
-		step:  func(c *txnClient) error { return read(c, c.rng.IntN(keys)) },
+		step:  func(c *load.Worker) error { return read(c, c.Rand.IntN(keys)) },
 		audit: inTurn(keys, read),
 	}
 }
 
 // cacheApplication stores each page that it misses. A third of the pages expire soon, and the rest exceed maxmemory.
 func cacheApplication() *application {
-	visit := func(c *txnClient, _ int) error {
-		key := fmt.Sprint("page:", c.rng.IntN(10_000))
-		reply, err := c.call([]string{"GET", key})
+	visit := func(c *load.Worker, _ int) error {
+		key := fmt.Sprint("page:", c.Rand.IntN(10_000))
+		reply, err := call(c, []string{"GET", key})
 		if reply == "$-1\r\n" {
-			_, err = c.call(multi([][]string{{"SET", key, noiseOf(key)}, {"EXPIRE", key, pick(c.rng, "5", "600", "600")}})...)
+			_, err = call(c, load.Multi([]string{"SET", key, noiseOf(key)}, []string{"EXPIRE", key, load.Pick(c.Rand, "5", "600", "600")})...)
 		} else if err == nil && !strings.Contains(reply, noiseOf(key)) {
-			c.note("cache", fmt.Errorf("%s is %.40q", key, reply))
+			c.Report("cache", fmt.Errorf("%s is %.40q", key, reply))
 		}
 		return err
 	}
 	return &application{name: "cache", open: inTurn(2000, visit), step: inTurn(6, visit)}
 }
 
-func bankApplication() *application {
-	b := &bank{name: "bank", most: 3, counted: true, Bank: serial.Bank{Accounts: 20}}
+func bankApplication(l *load.Load) *application {
+	b := &bank{load: l, name: "bank", most: 3, counted: true, Bank: serial.Bank{Accounts: 20}}
 	return &application{
 		name: bankWorkload,
 		open: b.open,
-		step: func(c *txnClient) error {
-			if c.rng.IntN(10) == 0 {
-				b.read(c, pick(c.rng, readForms()...))
+		step: func(c *load.Worker) error {
+			if c.Rand.IntN(10) == 0 {
+				b.read(c, load.Pick(c.Rand, readForms()...))
 			}
-			t := b.transfer(c, pick(c.rng, transferForms()...))
+			t := b.transfer(c, load.Pick(c.Rand, transferForms()...))
 			if t.Fate != linear.Done {
 				return errors.New(t.Reply)
 			}
 			return nil
 		},
-		audit: func(c *txnClient) error {
+		audit: func(c *load.Worker) error {
 			b.counts = nil
 			return errors.Join(b.audit(c), b.touch(c))
 		},
@@ -128,37 +122,33 @@ func bankApplication() *application {
 // documentApplication writes rising numbers to the members of JSON documents. It checks each member before it overwrites the member.
 func documentApplication() *application {
 	const documents, members = 20, 400
-	var acknowledged, sent [members]uint64
+	var written [members]ledger.Register
 	key := func(i int) string { return fmt.Sprint("document:", i%documents) }
 	path := func(i int) string { return fmt.Sprint(".m", i) }
-	write := func(c *txnClient, i int) error {
-		sent[i]++
-		_, err := c.call([]string{"JSON.SET", key(i), path(i), fmt.Sprint(sent[i])})
-		if err == nil {
-			acknowledged[i] = sent[i]
-		}
-		return err
+	write := func(c *load.Worker, i int) error {
+		n := written[i].Send(ledger.State{})
+		r := c.Do("JSON.SET", key(i), path(i), strconv.Itoa(n))
+		c.Report("JSON", written[i].End(n, r.Outcome))
+		return r.Err()
 	}
-	check := func(c *txnClient, i int) error {
-		reply, err := c.call([]string{"JSON.GET", key(i), path(i)})
-		if err != nil {
-			return err
+	check := func(c *load.Worker, i int) error {
+		written[i].Key = key(i) + path(i)
+		r := c.Do("JSON.GET", key(i), path(i))
+		if r.OK() {
+			c.Report("JSON", written[i].Judge(written[i].Floor(), ledger.State{Number: r.Number()}))
 		}
-		if n, err := Number([]byte(reply)); err != nil || n < acknowledged[i] || n > sent[i] {
-			c.note("JSON", fmt.Errorf("%s%s is %q, want %d to %d", key(i), path(i), reply, acknowledged[i], sent[i]))
-		}
-		return nil
+		return r.Err()
 	}
 	next := 0
 	return &application{
 		name: "JSON",
-		open: inTurn(members, func(c *txnClient, i int) error {
-			if _, err := c.call([]string{"JSON.SET", key(i), "$", `{"text":"` + strings.Repeat("x", 200*(i%documents)) + `"}`, "NX"}); err != nil {
+		open: inTurn(members, func(c *load.Worker, i int) error {
+			if _, err := call(c, []string{"JSON.SET", key(i), "$", `{"text":"` + strings.Repeat("x", 200*(i%documents)) + `"}`, "NX"}); err != nil {
 				return err
 			}
 			return write(c, i)
 		}),
-		step: func(c *txnClient) error {
+		step: func(c *load.Worker) error {
 			next = (next + 1) % members
 			if err := check(c, next); err != nil {
 				return err
@@ -173,15 +163,15 @@ func documentApplication() *application {
 func streamApplication() *application {
 	entry := regexp.MustCompile(`(\d+-\d+)\r\n\*2\r\n\$6\r\nnumber\r\n\$\d+\r\n(\d+)`)
 	sent, last, undelivered := 0, "", map[string]bool{}
-	consume := func(c *txnClient) error {
+	consume := func(c *load.Worker) error {
 		for _, from := range []string{"0", ">"} { // an entry is pending if a reply was lost
-			reply, err := c.call([]string{"XREADGROUP", "GROUP", "readers", "reader", "STREAMS", "events", from})
+			reply, err := call(c, []string{"XREADGROUP", "GROUP", "readers", "reader", "STREAMS", "events", from})
 			if err != nil {
 				return err
 			}
 			for _, match := range entry.FindAllStringSubmatch(reply, -1) {
 				delete(undelivered, match[2])
-				if _, err := c.call([]string{"XACK", "events", "readers", match[1]}); err != nil {
+				if _, err := call(c, []string{"XACK", "events", "readers", match[1]}); err != nil {
 					return err
 				}
 			}
@@ -190,29 +180,29 @@ func streamApplication() *application {
 	}
 	return &application{
 		name: "stream",
-		open: func(c *txnClient) error {
-			_, err := c.call(multi([][]string{{"DEL", "events"}, {"XGROUP", "CREATE", "events", "readers", "0", "MKSTREAM"}})...)
+		open: func(c *load.Worker) error {
+			_, err := call(c, load.Multi([]string{"DEL", "events"}, []string{"XGROUP", "CREATE", "events", "readers", "0", "MKSTREAM"})...)
 			return err
 		},
-		step: func(c *txnClient) error {
+		step: func(c *load.Worker) error {
 			if err := consume(c); err != nil {
 				return err
 			}
 			sent++
-			_, err := c.call([]string{"XADD", "events", "MAXLEN", "500", "*", "number", strconv.Itoa(sent)})
+			_, err := call(c, []string{"XADD", "events", "MAXLEN", "500", "*", "number", strconv.Itoa(sent)})
 			if err == nil {
 				last = strconv.Itoa(sent)
 				undelivered[last] = true
 			}
 			return err
 		},
-		audit: func(c *txnClient) error {
+		audit: func(c *load.Worker) error {
 			if err := consume(c); err != nil {
 				return err
 			}
-			reply, err := c.call([]string{"XRANGE", "events", "-", "+"})
+			reply, err := call(c, []string{"XRANGE", "events", "-", "+"})
 			if kept := strings.Contains(reply, "\n"+last+"\r"); err == nil && (len(undelivered) > 0 || !kept) {
-				c.note("stream", fmt.Errorf("never delivered: %v; the last entry exists: %v", undelivered, kept))
+				c.Report("stream", fmt.Errorf("never delivered: %v; the last entry exists: %v", undelivered, kept))
 			}
 			return err
 		},
@@ -222,9 +212,9 @@ func streamApplication() *application {
 // queueApplications starts a producer and a worker of BullMQ, each at a node that is spared.
 func queueApplications(s *scene) []*application {
 	donePath := filepath.Join(s.dir, "jobs")
-	command := func(role string, n *node) *exec.Cmd {
+	command := func(role string, n *harness.Node) *exec.Cmd {
 		cmd := exec.Command("node", "testdata/endurance_jobs.js", role)
-		cmd.Env = append(os.Environ(), "REDIS_URL=redis://"+n.forward, "DONE_FILE="+donePath)
+		cmd.Env = append(os.Environ(), "REDIS_URL=redis://"+n.Forward, "DONE_FILE="+donePath)
 		return cmd
 	}
 	producer := command("producer", s.spared[0])
@@ -238,8 +228,8 @@ func queueApplications(s *scene) []*application {
 	accepts, accepted, doneBytes := bufio.NewReader(out), 0, int64(0)
 	return []*application{{
 		name: "BullMQ producer",
-		step: func(*txnClient) error {
-			hung := time.AfterFunc(changeWithin, process.Kill)
+		step: func(*load.Worker) error {
+			hung := time.AfterFunc(s.Patience, process.Kill)
 			defer hung.Stop()
 			if _, err := fmt.Fprintln(numbers, accepted); err != nil {
 				return err
@@ -250,8 +240,8 @@ func queueApplications(s *scene) []*application {
 			}
 			return err
 		},
-		audit: func(c *txnClient) error {
-			r := c.run("audit", []string{"GET", "bull:notes:id"})
+		audit: func(c *load.Worker) error {
+			r := transact(s.load, c, "audit", []string{"GET", "bull:notes:id"})
 			if r.fate != linear.Done || r.values[0].n < accepted {
 				return fmt.Errorf("%d jobs were accepted, but the queue's counter is %+v", accepted, r)
 			}
@@ -259,7 +249,7 @@ func queueApplications(s *scene) []*application {
 		},
 	}, {
 		name: "BullMQ worker",
-		step: func(*txnClient) error {
+		step: func(*load.Worker) error {
 			info, err := os.Stat(donePath)
 			if err != nil || info.Size() == doneBytes {
 				return errors.New("no further job is done")
@@ -267,7 +257,7 @@ func queueApplications(s *scene) []*application {
 			doneBytes = info.Size()
 			return nil
 		},
-		audit: func(*txnClient) error { return checkJobsDone(donePath, accepted) },
+		audit: func(*load.Worker) error { return checkJobsDone(donePath, accepted) },
 	}}
 }
 

@@ -19,28 +19,28 @@ type gauge struct {
 	samples   []float64
 }
 
-func (c *cluster) gaugesOf(n *node, tier string) []*gauge {
-	metric := func(name string, unit float64) func() float64 {
-		return func() float64 { return c.metric(n, name, "") / unit }
+func gaugesOf(n *harness.Node, tier string) []*gauge {
+	scaled := func(name string, unit float64) func() float64 {
+		return func() float64 { return metric(n, name, "") / unit }
 	}
 	return []*gauge{
-		{name: "MB resident", tolerance: 1.15, read: metric("process_resident_memory_bytes", 1e6)},
-		{name: "goroutines", tolerance: 1.1, read: metric("rondo_goroutines", 1)},
+		{name: "MB resident", tolerance: 1.15, read: scaled("process_resident_memory_bytes", 1e6)},
+		{name: "goroutines", tolerance: 1.1, read: scaled("rondo_goroutines", 1)},
 		// Files and disk space rise and fall with compactions.
-		{name: "open files", tolerance: 1.2, read: metric("process_open_fds", 1)},
+		{name: "open files", tolerance: 1.2, read: scaled("process_open_fds", 1)},
 		{name: "MB on disk and in the tier", tolerance: 1.25, read: func() float64 {
-			return (harness.DirBytes(n.dir) + harness.DirBytes(tier)) / 1e6
+			return (harness.DirBytes(n.Dir) + harness.DirBytes(tier)) / 1e6
 		}},
 	}
 }
 
 // watchUsage samples a node until ctx ends, and then checks that no gauge has grown in the second half.
 // A run of a few minutes can fail by chance, because its quarters are shorter than a cycle of compactions.
-func (c *cluster) watchUsage(ctx context.Context, n *node, tier string) {
+func (c *scene) watchUsage(ctx context.Context, n *harness.Node, tier string) {
 	const step, loggedEvery = 5 * time.Second, 6
-	gauges, began := c.gaugesOf(n, tier), time.Now()
+	gauges, began := gaugesOf(n, tier), time.Now()
 	for i := 0; ctx.Err() == nil; i++ {
-		line := fmt.Sprintf("%v: node %d", time.Since(began).Round(time.Second), n.number)
+		line := fmt.Sprintf("%v: node %d", time.Since(began).Round(time.Second), n.Number)
 		for _, g := range gauges {
 			v := g.read()
 			g.samples = append(g.samples, v)
@@ -49,14 +49,14 @@ func (c *cluster) watchUsage(ctx context.Context, n *node, tier string) {
 		if i%loggedEvery == 0 {
 			c.t.Log(line)
 		}
-		pass(step)
+		time.Sleep(step)
 	}
 	for _, g := range gauges {
 		count := len(g.samples)
 		third, last := medianSample(g.samples[count/2:count*3/4]), medianSample(g.samples[count*3/4:])
-		c.t.Logf("node %d: %.0f %s in the third quarter, %.0f in the last", n.number, third, g.name, last)
+		c.t.Logf("node %d: %.0f %s in the third quarter, %.0f in the last", n.Number, third, g.name, last)
 		if last == 0 || last > third*g.tolerance {
-			c.t.Errorf("FAILED: node %d, %s: want samples that grow by a factor of at most %v", n.number, g.name, g.tolerance)
+			c.t.Errorf("FAILED: node %d, %s: want samples that grow by a factor of at most %v", n.Number, g.name, g.tolerance)
 		}
 	}
 }

@@ -3,196 +3,279 @@
 package chaos
 
 import (
+	"cmp"
+	"errors"
 	"fmt"
-	"math/rand/v2"
+	"os"
+	"path/filepath"
 	"slices"
+	"strings"
 	"syscall"
 	"testing"
 	"time"
+
+	"github.com/rondokv/rondo/internal/admin/adminapi"
+	"github.com/rondokv/rondo/internal/delay"
+	"github.com/rondokv/rondo/internal/test/harness"
+	"github.com/rondokv/rondo/internal/test/load"
 )
 
-const (
-	// wholeWithin is how long nodes may take to find together again. One that fell for the third time within minutes is left
-	// alone for longer each time, two minutes at most.
-	wholeWithin = 150 * time.Second
-	downFor     = 3 * time.Second
-	// noticed is when a node knows that it is cut off; until then it answers TIMEOUT.
-	noticed = 5 * time.Second
-	// maxGap is how long a client that has all addresses may be without a success when one node dies.
-	maxGap = 2 * time.Second
-)
-
-// fault is something that happens to a cluster, and is over when run returns.
+// fault happens to a victim, and is over when run returns.
 type fault struct {
-	name    string
-	apart   bool // needs nodes on hosts of their own
-	gap     bool // maxGap holds
-	short   bool // part of a short run
-	planned bool // clients are told nothing that leaves them in doubt
-	run     func(*scene) string
-	atLeast int // nodes
+	name string
+	run  func(s *scene, victim *harness.Node)
+	felt bool // clients must notice it
 }
 
-// scene is where a fault happens.
-type scene struct {
-	*cluster
-	crew    *crew
-	rng     *rand.Rand
-	figures []*Figures // by fault, in the order in which they came
+const downFor = 3 * time.Second
 
-	ticksFrom time.Time // when the ticks of TestLinear began
-
-	spared      []*node                 // are never victims
-	joinerFlags func(host int) []string // further flags of a node that joins; may be nil
-}
-
+// faults returns all faults. Those that wait for the end of a hold-down come before those that cause a hold-down.
 func faults() []fault {
 	return []fault{
-		{name: "kill", short: true, gap: true, run: killed},
-		{name: "pause", short: true, gap: true, run: paused},
-		{name: "cut", short: true, apart: true, gap: true, run: cutOff},
-		{name: "rolling", short: true, gap: true, planned: true, run: rolling},
-		{name: "mute", apart: true, gap: true, run: func(s *scene) string { return s.oneWay(true) }},
-		{name: "deaf", apart: true, gap: true, run: func(s *scene) string { return s.oneWay(false) }},
-		{name: "halves", apart: true, gap: true, atLeast: 5, run: halves},
-		{name: "slow", short: true, apart: true, gap: true, run: slowed},
-		{name: "full", apart: true, gap: true, run: filled},
-		{name: "clock", apart: true, gap: true, run: shifted},
-		{name: "astray", apart: true, gap: true, run: astray},
+		{"join", join, false},
+		{"leave", leave, false},
+		{"rolling", rolling, false},
+		{"clock", shifted, false},
+		{"astray", astray, false},
+		{"full", fillDisk, false},
+		{"slow", slowLinks, false},
+		{"skew", skew, false},
+		{"kill", func(s *scene, n *harness.Node) { s.crash(downFor, n) }, true},
+		{"cut", func(s *scene, n *harness.Node) { s.split([]*harness.Node{n}, s.Except(n)) }, true},
+		{"pause", func(s *scene, n *harness.Node) { s.freeze(s.between(3*time.Second, 30*time.Second), n) }, true},
+		{"mute", func(s *scene, n *harness.Node) { s.lasts(s.net.Drop([]*harness.Node{n}, s.Except(n))) }, true},
+		{"deaf", func(s *scene, n *harness.Node) { s.lasts(s.net.Drop(s.Except(n), []*harness.Node{n})) }, true},
+		{"halves", func(s *scene, n *harness.Node) {
+			all := s.from(n)
+			s.split(all[:len(all)/2], all[len(all)/2:])
+		}, true},
+		{"bridge", func(s *scene, n *harness.Node) { // one node reaches both sides
+			all := s.from(n)
+			s.split(all[:len(all)/2], all[len(all)/2+1:])
+		}, true},
+		{"bounce", func(s *scene, n *harness.Node) { s.crash(s.between(0, downFor), n) }, true},
+		{"hiccup", func(s *scene, n *harness.Node) { s.freeze(s.between(time.Second, 3*time.Second), n) }, true},
+		{"majority", func(s *scene, n *harness.Node) { s.crash(s.between(0, downFor), s.from(n)[:len(s.Nodes)/2+1]...) }, true},
 	}
 }
 
-func (s *scene) victim() *node {
-	return pick(s.rng, slices.DeleteFunc(slices.Clone(s.nodes), func(n *node) bool { return slices.Contains(s.spared, n) })...)
+// faultsNamed returns the faults of a list with commas. It panics at an unknown name.
+func faultsNamed(names string) (chosen []fault) {
+	all := faults()
+	for name := range strings.SplitSeq(names, ",") {
+		i := slices.IndexFunc(all, func(f fault) bool { return f.name == name })
+		if i < 0 {
+			panic("no fault has the name " + name)
+		}
+		chosen = append(chosen, all[i])
+	}
+	return chosen
 }
 
-// between draws a duration; the least in a short run.
+// faultsOr returns the faults in CHAOS_ONLY, or else those of a list.
+func faultsOr(names string) []fault { return faultsNamed(cmp.Or(os.Getenv("CHAOS_ONLY"), names)) }
+
+// between draws a duration. It is the least in a short run, and at most 3 s above that in a brief scene.
 func (s *scene) between(least, most time.Duration) time.Duration {
 	if testing.Short() {
 		return least
 	}
+	if s.brief {
+		most = min(most, least+3*time.Second)
+	}
 	return least + time.Duration(s.rng.Int64N(int64(most-least)))
 }
 
-func pass(d time.Duration) { <-time.After(d) }
-
-func killed(s *scene) string {
-	n := s.victim()
-	n.unable.Add(1)
-	s.kill(n)
-	pass(downFor)
-	s.start(n)
-	took := s.await(n, "SET chaos:probe 1", readyWithin)
-	n.unable.Add(1)
-	return fmt.Sprintf("node %d killed, down %v, wrote again %v after its start", n.number, downFor, took.Round(time.Millisecond))
+// from returns the nodes in a random order that starts with n.
+func (s *scene) from(n *harness.Node) []*harness.Node {
+	rest := s.Except(n)
+	s.rng.Shuffle(len(rest), func(i, j int) { rest[i], rest[j] = rest[j], rest[i] })
+	return append([]*harness.Node{n}, rest...)
 }
 
-func paused(s *scene) string {
-	n, d := s.victim(), s.between(3*time.Second, 30*time.Second)
-	n.unable.Add(1)
-	s.signal(n, syscall.SIGSTOP)
-	pass(d)
-	s.signal(n, syscall.SIGCONT)
-	n.unable.Add(1)
-	return fmt.Sprintf("node %d stopped for %v", n.number, d.Round(time.Millisecond))
+// midOperation waits until the clients have just sent their operations.
+func (s *scene) midOperation() {
+	time.Sleep(tick - s.load.Elapsed()%tick + s.between(0, 2*time.Millisecond))
 }
 
-func rolling(s *scene) string {
-	for _, n := range s.nodes {
-		n.unable.Add(1)
-		s.stop(n)
-		s.start(n)
-		s.await(n, "SET chaos:probe 1", readyWithin)
-		n.unable.Add(1)
+const probe = "SET chaos:probe 1"
+
+func (s *scene) crash(down time.Duration, nodes ...*harness.Node) {
+	s.midOperation()
+	for _, n := range nodes {
+		defer n.Excuse()()
+		n.Kill()
+	}
+	time.Sleep(down)
+	harness.StartAll(nodes...)
+	for _, n := range nodes {
+		s.awaitWithin(healedWithin, n, probe)
+	}
+}
+
+func (s *scene) freeze(d time.Duration, n *harness.Node) {
+	s.midOperation()
+	defer n.Excuse()()
+	n.Signal(syscall.SIGSTOP)
+	time.Sleep(d)
+	n.Signal(syscall.SIGCONT)
+}
+
+func (s *scene) split(a, b []*harness.Node) { s.lasts(s.net.Cut(a, b)) }
+
+// lasts lets a fault of the network go on for a while.
+func (s *scene) lasts(heal func()) {
+	time.Sleep(s.between(4*time.Second, 12*time.Second))
+	heal()
+}
+
+func slowLinks(s *scene, n *harness.Node) {
+	links, d := delay.NewNetwork(), s.between(3*time.Second, 12*time.Second)
+	links.SetRoundTrip(s.between(60*time.Millisecond, 240*time.Millisecond))
+	links.SetRate(256 << 10)
+	s.slowUntil.Store(time.Now().Add(d + time.Second).UnixNano())
+	defer s.net.Delay([]*harness.Node{n}, s.Except(n), links)()
+	time.Sleep(d)
+}
+
+// fillDisk leaves a node half of its reserve for a while.
+func fillDisk(s *scene, n *harness.Node) {
+	var fs syscall.Statfs_t
+	harness.Must(s.t, syscall.Statfs(n.Dir, &fs))
+	filler, err := os.Create(filepath.Join(n.Dir, "filler"))
+	harness.Must(s.t, err)
+	harness.Must(s.t, errors.Join(syscall.Fallocate(int(filler.Fd()), 0, 0, int64(fs.Bavail)*fs.Bsize-reserveBytes/2), filler.Close()))
+	s.awaitMetric(n, "rondo_store_disk_full", 1)
+	time.Sleep(s.between(3*time.Second, 10*time.Second))
+	harness.Must(s.t, os.Remove(filler.Name()))
+	s.awaitMetric(n, "rondo_store_disk_full", 0)
+	if metric(n, "rondo_store_refused_writes_total", "") == 0 {
+		s.t.Errorf("%s had no disk space, and refused nothing", n)
+	}
+}
+
+func rolling(s *scene, _ *harness.Node) {
+	for _, n := range s.Nodes {
+		end := n.Excuse()
+		n.Stop()
+		n.Launch()
+		s.await(n, probe)
+		end()
 		s.whole()
 	}
-	return "each node stopped and started again"
 }
 
-// cutOff cuts one node off, both ways, and listens to what it says.
-func cutOff(s *scene) string {
-	n, d := s.victim(), s.between(time.Second, 5*time.Second)
-	s.cutBothWays([]*node{n}, s.net.cut)
-	pass(noticed)
-	before, refused := s.crew.tallies(), s.crew.refusedAtAny(n.number-1)
-	pass(d)
-	after := s.crew.tallies()
-	refused = s.crew.refusedAtAny(n.number-1) - refused
-	s.cutBothWays([]*node{n}, s.net.mend)
-	was, is := s.crew.at(staying, n.number-1, before).Counts, s.crew.at(staying, n.number-1, after)
-	if is.Counts[Refused] == was[Refused] || is.Counts[Timeout] > was[Timeout]+1 || is.Counts[OK] > was[OK] { // one may have been under way
-		s.t.Errorf("node %d, cut off for %v, does not say UNAVAILABLE: %d ok, %d unavailable, %d timeout in %v", n.number, noticed,
-			is.Counts[OK]-was[OK], is.Counts[Refused]-was[Refused], is.Counts[Timeout]-was[Timeout], d)
+// offsetBinary is the variable that names a rondo with the build tag clockoffset. Its clock is wrong by CLOCK_OFFSET.
+const offsetBinary = "CHAOS_OFFSET_BIN"
+
+// restart stops a node, and launches it with a clock that is off.
+func (s *scene) restart(n *harness.Node, offset time.Duration) {
+	n.Stop()
+	n.Options.Env = s.Options.Env
+	n.SetBinary("")
+	if offset != 0 {
+		n.Options.Env = append(slices.Clone(s.Options.Env), "CLOCK_OFFSET="+offset.String())
+		n.SetBinary(os.Getenv(offsetBinary))
 	}
-	wrote, writes := s.crew.at(loose, n.number-1, before).Counts, s.crew.at(loose, n.number-1, after).Counts
-	if writes[OK] == wrote[OK] || refused > 0 {
-		s.t.Errorf("node %d, cut off, took %d writes at ANY and ONE and refused %d at ANY", n.number, writes[OK]-wrote[OK], refused)
-	}
-	return fmt.Sprintf("node %d cut off for %v; of %d timeouts there %d in the first %v; longest TIMEOUT %v, UNAVAILABLE %v; it took %d writes at ANY and ONE after that", n.number,
-		(noticed + d).Round(time.Millisecond), is.Counts[Timeout], was[Timeout], noticed, is.Longest[Timeout].Round(time.Millisecond),
-		is.Longest[Refused].Round(time.Millisecond), writes[OK]-wrote[OK])
+	n.Launch()
 }
 
-func halves(s *scene) string {
-	order := s.rng.Perm(len(s.nodes))
-	var part []*node
-	for _, i := range order[:len(order)/2] {
-		part = append(part, s.nodes[i])
+// correct restarts a node with the right time. A clock continues 2 s below its last reading, so that may take several restarts.
+func (s *scene) correct(n *harness.Node, offset time.Duration) {
+	for more := true; more; more = offset > 0 {
+		s.restart(n, 0)
+		s.awaitWithin(40*time.Second, n, probe) // a clock that was ahead waits for the other clocks
+		offset -= 2 * time.Second
 	}
-	d := s.between(5*time.Second, 10*time.Second)
-	s.cutBothWays(part, s.net.cut)
-	pass(d)
-	s.cutBothWays(part, s.net.mend)
-	return fmt.Sprintf("nodes %d and %d cut off from the others for %v", part[0].number, part[1].number, d.Round(time.Millisecond))
 }
 
-// cutBothWays does something to each direction between the nodes of a part and the others.
-func (s *scene) cutBothWays(part []*node, do func(from, to int)) {
-	inside := map[int]bool{}
-	for _, n := range part {
-		inside[n.number-1] = true
-	}
-	for i := range s.nodes {
-		for j := range s.nodes {
-			if i < j && inside[i] != inside[j] {
-				do(i, j)
-				do(j, i)
-			}
+// doubts returns how many messages of a node the other nodes have refused because of its clock, and how many nodes have done so.
+func (s *scene) doubts(n *harness.Node, id string) (messages float64, nodes int) {
+	for _, other := range s.Except(n) {
+		if refused := metric(other, "rondo_clock_refused_messages_total", id); refused > 0 {
+			messages, nodes = messages+refused, nodes+1
 		}
 	}
+	return messages, nodes
 }
 
-// oneWay makes a node mute, nobody hears it, or deaf, it hears nobody.
-func (s *scene) oneWay(mute bool) string {
-	n, d := s.victim(), s.between(5*time.Second, 10*time.Second)
-	each := func(do func(from, to int)) {
-		for i := range s.nodes {
-			switch self := n.number - 1; {
-			case i == self:
-			case mute:
-				do(self, i)
-			default:
-				do(i, self)
-			}
-		}
-	}
-	each(s.net.cut)
-	pass(d)
-	each(s.net.mend)
-	if mute {
-		return fmt.Sprintf("node %d heard by nobody for %v", n.number, d.Round(time.Millisecond))
-	}
-	return fmt.Sprintf("node %d hearing nobody for %v", n.number, d.Round(time.Millisecond))
+// idOf returns a node's id, as metrics name it.
+func (s *scene) idOf(n *harness.Node) string {
+	return s.AwaitStatus(n, "an id", func(r *adminapi.Ring) bool { return r.Self != "" }).Self
 }
 
-// whole waits until every node reaches every other one.
-func (s *scene) whole() time.Duration {
-	began := time.Now()
-	for _, n := range s.nodes {
-		for i := range 8 { // keys of several partitions
-			s.await(n, fmt.Sprintf("AT ALL SET chaos:probe:%d 1", i), wholeWithin) // by what the primary knows
-			s.await(n, fmt.Sprintf("AT ALL GET chaos:probe:%d", i), wholeWithin)   // by what the node itself knows
-		}
+const clockFor = 5 * time.Second
+
+// shifted gives a node a clock that is a little wrong, which no node may mind.
+func shifted(s *scene, n *harness.Node) {
+	id, offset := s.idOf(n), load.Pick[time.Duration](s.rng, 1, -1)*s.between(2*time.Second, 4*time.Second)
+	before, _ := s.doubts(n, id)
+	end := n.Excuse()
+	s.restart(n, offset)
+	s.await(n, probe)
+	end()
+	s.whole()
+	time.Sleep(clockFor)
+	if after, _ := s.doubts(n, id); after != before {
+		s.t.Errorf("%s, whose clock is %v off, had %v messages refused", n, offset, after-before)
 	}
-	return time.Since(began)
+	defer n.Excuse()()
+	s.correct(n, offset)
+}
+
+// astray gives a node a clock that is ahead by more than clock.max-drift. Most other nodes must refuse its messages. A node whose own
+// clock was ahead before may find nothing wrong.
+func astray(s *scene, n *harness.Node) {
+	id, offset := s.idOf(n), s.between(5500*time.Millisecond, 6500*time.Millisecond)
+	defer n.Excuse()()
+	s.restart(n, offset)
+	time.Sleep(clockFor)
+	var limit time.Duration
+	if s.brief {
+		limit = readyWithin
+	}
+	harness.Eventually(s.t, limit, "the other nodes name "+n.String(), func() error {
+		_, nodes := s.doubts(n, id)
+		return harness.Unless(nodes > (len(s.Nodes)-1)/2, "%d nodes do, although its clock is %v ahead", nodes, offset)
+	})
+	s.correct(n, offset)
+}
+
+// skew gives a node a wrong clock, which it keeps during later faults. No two clocks differ by more than clock.max-drift.
+func skew(s *scene, n *harness.Node) {
+	defer n.Excuse()()
+	s.restart(n, load.Pick[time.Duration](s.rng, 1, -1)*s.between(time.Second, 2200*time.Millisecond))
+	time.Sleep(2 * time.Second)
+}
+
+func join(s *scene, victim *harness.Node) {
+	n := s.Join(s.t, fmt.Sprint("joiner", s.injected["join"]+1), s.Options)
+	s.disturbChange(victim, len(s.Nodes)+1)
+	s.Admitted(n)
+}
+
+func leave(s *scene, n *harness.Node) {
+	s.Eventually(n.String()+" is asked to leave", func() error {
+		_, err := n.Run("admin", "node", "leave")
+		return err
+	})
+	s.Remove(n)
+	s.disturbChange(s.victim(), len(s.Nodes))
+	s.AwaitStable()
+	s.Until(n.String()+" exits", func() bool { return !n.Running() })
+}
+
+// disturbChange kills or pauses the victim while the ring changes to a new size, in half of the changes.
+func (s *scene) disturbChange(victim *harness.Node, size int) {
+	disturb, kill, d := s.rng.IntN(2) == 0, s.rng.IntN(2) == 0, s.between(time.Second, 7*time.Second)
+	stage := s.AwaitStatus(victim, "the change begins", func(r *adminapi.Ring) bool { return r.Stage != "stable" || len(r.Members) == size }).Stage
+	if !disturb || stage == "stable" {
+		return
+	}
+	s.t.Logf("%s fails in stage %s", victim, stage)
+	if kill {
+		s.crash(s.between(0, downFor), victim)
+	} else {
+		s.freeze(d, victim)
+	}
 }

@@ -16,17 +16,16 @@ const keysOfLevels = 32
 // TestLevelsWithOneDead: of three nodes one is dead, and each level says what it
 // can still promise, by name.
 func TestLevelsWithOneDead(t *testing.T) {
-	c := startCluster(t, 3)
-	dead := c.nodes[2]
-	dead.unable.Add(1)
-	c.kill(dead)
-	for _, n := range c.nodes[:2] {
-		c.await(n, "AT QUORUM SET levels:ready 1", readyWithin)
+	c := newScene(t, 3)
+	dead := c.Nodes[2]
+	dead.Kill()
+	for _, n := range c.Nodes[:2] {
+		c.await(n, "AT QUORUM SET levels:ready 1")
 	}
-	for i, n := range c.nodes[:2] {
-		cluster := harness.Dial(t, n.listen)
+	for i, n := range c.Nodes[:2] {
+		cluster := harness.Dial(t, n.Clients)
 		for k := range keysOfLevels {
-			forward := harness.Dial(t, n.forward) // a new one: WAIT is about all that a connection has written
+			forward := harness.Dial(t, n.Forward) // a new one: WAIT is about all that a connection has written
 			key := fmt.Sprintf("levels:%d:%d", i, k)
 			expect(t, forward, "+OK", "SET", key, "quorum")
 			waits(t, forward, "2")

@@ -3,29 +3,22 @@
 package chaos
 
 import (
-	"bytes"
-	"context"
 	"fmt"
-	"math/rand/v2"
 	"slices"
 	"strconv"
 	"strings"
-	"sync"
 	"time"
 
 	"github.com/rondokv/rondo/internal/test/linear"
+	"github.com/rondokv/rondo/internal/test/load"
 )
 
 const (
-	// All clients wake at the same ticks, so that their operations overlap although the load is light.
-	linearTick = 250 * time.Millisecond
 	// linearPatience covers the recovery of a transaction, which can take five times the 800 ms of an operation.
 	linearPatience = 5 * time.Second
 	// mostUnknown limits the writes of a key that are unknown or under way, since the check is exponential in their number. A client whose last
 	// operation failed has a lower limit. Otherwise the clients of a node that is cut off would use up the key before the other side has written it.
 	mostUnknown, mostUnknownAfterFailure = 5, 2
-	// An operation that takes longer than disturbedAfter has met a fault.
-	disturbedAfter = 500 * time.Millisecond
 )
 
 const (
@@ -58,7 +51,7 @@ type subject struct {
 	dataType
 	key string
 
-	// Under the recorder's mutex.
+	// Under the mutex of histories.
 	history []linear.Op // an operation under way is Unknown, so a copy can be checked at any time
 	open    int         // writes that are unknown or under way
 	last    string      // a recent value, for Swap
@@ -103,47 +96,8 @@ func (s *subject) command(op linear.Op) []string {
 	return []string{"GET", s.key}
 }
 
-// outcomeCounts counts operations by their outcome.
-type outcomeCounts struct {
-	by        [outcomes]int
-	disturbed int // failed or slow
-}
-
-// with returns the counts after one more operation.
-func (c outcomeCounts) with(end Outcome, took time.Duration) outcomeCounts {
-	c.by[end]++
-	if end != OK || took > disturbedAfter {
-		c.disturbed++
-	}
-	return c
-}
-
-func (c outcomeCounts) String() string {
-	var parts []string
-	for o, n := range c.by {
-		if n > 0 {
-			parts = append(parts, fmt.Sprintf("%d %s", n, Outcome(o)))
-		}
-	}
-	return strings.Join(parts, ", ")
-}
-
-// recorder has the state that the clients share.
-type recorder struct {
-	level string
-	began time.Time
-
-	mu         sync.Mutex
-	nodes      []*node
-	inUse      []*subject
-	fault      string
-	byFault    map[string]outcomeCounts
-	byVerb     map[string]outcomeCounts
-	unexpected []string
-}
-
 // call enters an operation into a history and returns its index. It returns -1 for a write if the key has limit open writes already.
-func (r *recorder) call(s *subject, op linear.Op, limit int) int {
+func (r *histories) call(s *subject, op linear.Op, limit int) int {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if op.Verb != linear.Read && op.Verb != linear.Release {
@@ -152,46 +106,41 @@ func (r *recorder) call(s *subject, op linear.Op, limit int) int {
 		}
 		s.open++
 	}
-	op.Fate, op.Call = linear.Unknown, time.Since(r.began)
+	op.Fate, op.Call = linear.Unknown, r.load.Elapsed()
 	s.history = append(s.history, op)
 	return len(s.history) - 1
 }
 
 // finish records the end of an operation.
-func (r *recorder) finish(s *subject, index int, reply []byte, end Outcome) linear.Op {
+func (r *histories) finish(s *subject, index int, reply load.Reply) linear.Op {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	op := &s.history[index]
-	op.Return, op.Reply = time.Since(r.began), string(bytes.TrimSpace(reply))
-	label := s.name + " " + string(op.Verb)
-	switch {
-	case end == OK && op.Verb == linear.Commit && op.Reply == "*-1":
-		op.Fate, label = linear.Refused, label+", aborted"
-	case end == OK:
-		op.Fate, op.Reply = linear.Done, linear.Flatten(reply)
+	op.Return, op.Fate, op.Reply = r.load.Elapsed(), fateOf(reply), strings.TrimSpace(reply.Text)
+	if op.Fate == linear.Done {
+		op.Reply = linear.Flatten([]byte(reply.Text))
 		if op.Verb == linear.Write {
 			s.last = op.Value
 		}
-		if op.Verb == linear.Acquire && op.Reply == "" {
-			label += ", taken"
-		}
-	case end == Refused || end == Full || end == Unreached:
-		op.Fate = linear.Refused
-		if overran(reply) {
-			label += ", overran"
-		}
-	case end != Timeout && end != Silent:
-		r.unexpected = append(r.unexpected, fmt.Sprintf("%s: %s", s.key, op))
 	}
 	if op.Verb != linear.Read && op.Verb != linear.Release && op.Fate != linear.Unknown {
 		s.open--
 	}
-	r.byFault[r.fault] = r.byFault[r.fault].with(end, op.Return-op.Call)
-	r.byVerb[label] = r.byVerb[label].with(end, op.Return-op.Call)
 	return *op
 }
 
-func (r *recorder) historyOf(s *subject) []linear.Op {
+// fateOf counts an EXEC that WATCH has aborted as refused.
+func fateOf(r load.Reply) linear.Fate {
+	switch {
+	case r.Outcome.NoEffect() || r.Text == "*-1\r\n":
+		return linear.Refused
+	case r.OK():
+		return linear.Done
+	}
+	return linear.Unknown
+}
+
+func (r *histories) historyOf(s *subject) []linear.Op {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	return slices.Clone(s.history)
@@ -199,10 +148,9 @@ func (r *recorder) historyOf(s *subject) []linear.Op {
 
 // recordedClient runs one operation at a time, at one node.
 type recordedClient struct {
-	*recorder
+	*histories
+	w      *load.Worker
 	id     int
-	rng    *rand.Rand
-	conn   *client
 	failed bool // the last operation
 	serial int
 
@@ -211,31 +159,27 @@ type recordedClient struct {
 	releasing int // attempts so far
 }
 
-func (c *recordedClient) run(ctx context.Context) {
-	defer c.hangUp()
-	for ctx.Err() == nil {
-		tick := time.Since(c.began)/linearTick + 1
-		pass(time.Until(c.began.Add(tick * linearTick)))
-		c.mu.Lock()
-		// A release that fails is repeated at the next node.
-		n, s := c.nodes[(c.id+c.releasing)%len(c.nodes)], c.inUse[int(tick)%len(c.inUse)]
-		if c.rng.IntN(2) == 0 {
-			s = c.inUse[c.rng.IntN(len(c.inUse))]
-		}
-		last := s.last
-		c.mu.Unlock()
-		c.moveTo(n)
-		if c.lock != nil && (c.failed || c.rng.IntN(3) == 0) {
-			c.release()
-		} else {
-			c.step(s, last)
-		}
+// run is the client's step. At each tick, half of the clients use the same key.
+func (c *recordedClient) run(w *load.Worker) {
+	c.w = w
+	c.mu.Lock()
+	s := c.inUse[c.ticks()%len(c.inUse)]
+	if w.Rand.IntN(2) == 0 {
+		s = load.Pick(w.Rand, c.inUse...)
 	}
+	last := s.last
+	c.mu.Unlock()
+	if c.lock != nil && (c.failed || w.Rand.IntN(3) == 0) {
+		c.release()
+	} else {
+		c.step(s, last)
+	}
+	w.Home = c.id + c.releasing // a release that has failed is repeated at the next node
 }
 
 func (c *recordedClient) step(s *subject, last string) {
 	c.serial++
-	op := linear.Op{Verb: s.verbs[c.rng.IntN(len(s.verbs))]}
+	op := linear.Op{Verb: s.verbs[c.w.Rand.IntN(len(s.verbs))]}
 	switch op.Verb {
 	case linear.Swap:
 		op.Old = last
@@ -243,11 +187,11 @@ func (c *recordedClient) step(s *subject, last string) {
 	case linear.Write, linear.Acquire, linear.Push:
 		op.Value = fmt.Sprintf("c%d.%d", c.id, c.serial)
 	case linear.Transfer, linear.Commit:
-		order := c.rng.Perm(linear.Accounts)
+		order := c.w.Rand.Perm(linear.Accounts)
 		op.From, op.To = order[0], order[1]
 		fallthrough
 	case linear.Add:
-		op.Amount = 1 + c.rng.IntN(1e9) // so that no two sets of amounts are likely to have the same sum
+		op.Amount = 1 + c.w.Rand.IntN(1e9) // so that no two sets of amounts are likely to have the same sum
 	}
 	switch {
 	case op.Verb == linear.Commit:
@@ -283,35 +227,19 @@ func (c *recordedClient) watchAndCommit(s *subject, op linear.Op) {
 			}
 		}
 	}
-	c.hangUp()
+	c.w.HangUp()
 }
 
 // prepare sends a command that changes only the connection.
 func (c *recordedClient) prepare(args ...string) bool {
-	end := Unreached
-	if c.connect() {
-		_, end = c.conn.do(linearPatience, args...)
-	}
-	c.failed = end != OK
-	return end == OK
-}
-
-// connect makes sure that there is a connection at the level of the run.
-func (c *recordedClient) connect() bool {
-	if c.conn.conn != nil {
-		return true
-	}
-	_, end := c.conn.do(linearPatience, "CONSISTENCY", c.level)
-	if end != OK {
-		c.hangUp()
-	}
-	return end == OK
+	c.failed = !c.w.Run("preparing", args).OK()
+	return !c.failed
 }
 
 // do runs and records an operation. It reads instead if the key may take no more writes.
 func (c *recordedClient) do(s *subject, op linear.Op) linear.Op {
-	op.Client, op.Node = c.id, c.conn.node.number
-	connected, limit := c.connect(), mostUnknown
+	op.Client, op.Node = c.id, c.w.Node.Number
+	limit := mostUnknown
 	if c.failed {
 		limit = mostUnknownAfterFailure
 	}
@@ -322,27 +250,10 @@ func (c *recordedClient) do(s *subject, op linear.Op) linear.Op {
 		}
 		return c.do(s, linear.Op{Verb: linear.Read})
 	}
-	var reply []byte
-	end := Unreached
-	if connected {
-		reply, end = c.conn.do(linearPatience, s.command(op)...)
+	reply := c.w.Run(s.name+" "+string(op.Verb), s.command(op))
+	if op.Verb == linear.Commit && reply.Text == "*2\r\n+OK\r\n+OK\r\n" {
+		reply.Text = "+OK\r\n"
 	}
-	if op.Verb == linear.Commit && string(reply) == "*2\r\n+OK\r\n+OK\r\n" {
-		reply = []byte("+OK\r\n")
-	}
-	c.failed = end != OK
-	return c.finish(s, index, reply, end)
-}
-
-func (c *recordedClient) moveTo(n *node) {
-	if c.conn == nil || c.conn.node != n {
-		c.hangUp()
-		c.conn = newClient(n)
-	}
-}
-
-func (c *recordedClient) hangUp() {
-	if c.conn != nil {
-		_ = c.conn.Close() // no reply is due
-	}
+	c.failed = !reply.OK()
+	return c.finish(s, index, reply)
 }

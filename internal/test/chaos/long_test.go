@@ -3,14 +3,14 @@
 package chaos
 
 import (
-	"bytes"
-	"context"
 	"fmt"
 	"math/rand/v2"
 	"strings"
-	"sync"
 	"testing"
 	"time"
+
+	"github.com/rondokv/rondo/internal/test/harness"
+	"github.com/rondokv/rondo/internal/test/load"
 )
 
 const (
@@ -22,89 +22,43 @@ const (
 	lateFor = 200 * time.Millisecond
 )
 
-// smallWrites has a client at each node write small values until the returned function is called, which tells how many there were, how long
-// the slowest took, and what became of those that failed.
-func smallWrites(nodes []*node) func() (all int, slowest time.Duration, failed []string) {
-	var mu sync.Mutex
-	var all int
-	var slowest time.Duration
-	var failed []string
-	stop := make(chan struct{})
-	var writers sync.WaitGroup
-	for _, n := range nodes {
-		writers.Go(func() {
-			k := newClient(n)
-			defer func() { _ = k.Close() }()
-			tick := time.NewTicker(smallEvery)
-			defer tick.Stop()
-			for i := 0; ; i++ {
-				select {
-				case <-stop:
-					return
-				case <-tick.C:
-				}
-				began := time.Now()
-				reply, end := k.do(AnswerWithin, "SET", fmt.Sprintf("small:%d:%d", n.number, i%50), "x")
-				mu.Lock()
-				slowest = max(slowest, time.Since(began))
-				if all++; end != OK {
-					failed = append(failed, fmt.Sprintf("node %d: %q", n.number, bytes.TrimSpace(reply)))
-				}
-				mu.Unlock()
-			}
+// undisturbed runs something with long values, while a client at each of the first nodes writes small values. None of these writes may fail.
+func undisturbed(s *scene, nodes int, what string, run func()) {
+	s.t.Helper()
+	l := load.New(s.t, s.Ring)
+	defer l.Stop()
+	for i := range nodes {
+		l.Go(load.Spec{Home: i, Pace: smallEvery, Patience: answerWithin}, func(w *load.Worker) {
+			w.Do("SET", fmt.Sprintf("small:%d:%d", i, w.Rand.IntN(50)), "x")
 		})
 	}
-	return func() (int, time.Duration, []string) {
-		close(stop)
-		writers.Wait()
-		return all, slowest, failed
-	}
-}
-
-// awaitSteadyWrites waits for a period in which no small write fails. A cluster that has no such period fails the test.
-func awaitSteadyWrites(t *testing.T, nodes []*node, before string) {
-	t.Helper()
-	const periods = 5
-	for range periods {
-		stop := smallWrites(nodes)
-		pass(quietFor)
-		all, _, failed := stop()
-		if len(failed) == 0 {
-			return
-		}
-		t.Logf("%d of %d small writes failed, first at %s", len(failed), all, failed[0])
-	}
-	t.Fatalf("before %s, small writes failed in each of %d periods", before, periods)
-}
-
-// undisturbed runs something with long values while others write small ones, of which none may fail.
-func undisturbed(t *testing.T, nodes []*node, what string, run func()) {
-	t.Helper()
-	var machine Metronome
-	ctx, end := context.WithCancel(context.Background())
-	var beats sync.WaitGroup
-	beats.Go(func() { machine.Run(ctx) })
-	defer beats.Wait()
-	defer end()
-	awaitSteadyWrites(t, nodes, what)
-	machine.Begin()
-	during := smallWrites(nodes)
+	harness.Eventually(s.t, 4*quietFor, "a period without a failed write before "+what, func() error {
+		l.Begin("before")
+		time.Sleep(quietFor)
+		sum := l.Recent(load.Filter{})
+		return harness.Unless(sum.Failed() == 0, "%s", sum)
+	})
+	l.Begin(what)
 	began := time.Now()
 	run()
 	took := time.Since(began)
-	pass(quietFor) // what came of it: flushes, hints, repairs
-	all, slowest, failed := during()
-	late := machine.Late().Round(time.Millisecond)
-	t.Logf("%s took %v; %d small writes meanwhile, the slowest %v; the machine was up to %v late", what, took.Round(time.Millisecond), all,
-		slowest.Round(time.Millisecond), late)
-	if len(failed) == 0 {
-		return
+	time.Sleep(quietFor) // for flushes, hints and repairs
+	l.Stop()
+	sum := l.Recent(load.Filter{})
+	s.t.Logf("%s took %v; small writes meanwhile: %s; the machine was late by up to %v", what, took.Round(time.Millisecond), sum, l.Late())
+	if sum.Failed() > 0 && l.Late() <= lateFor {
+		s.t.Errorf("%s: small writes have failed: %v", what, sum.Errors)
 	}
-	report := t.Errorf
-	if late > lateFor {
-		report = t.Logf // the nodes were let wait as well
+}
+
+// doLong runs a command that must succeed, and whose reply must contain a text.
+func doLong(t *testing.T, n *harness.Node, want string, args ...string) {
+	t.Helper()
+	c := load.Client{Addr: n.Forward, Patience: longWithin}
+	defer c.Close()
+	if r := c.Do(args...); !r.OK() || !strings.Contains(r.Text, want) {
+		t.Errorf("%.20q at %s: %s, %d bytes", args, n, r, len(r.Text))
 	}
-	report("%s: %d of %d small writes of others failed: %s", what, len(failed), all, strings.Join(failed[:min(len(failed), 5)], ", "))
 }
 
 // longValue is bytes that no compression makes shorter.
@@ -118,68 +72,38 @@ func longValue(n int) string {
 // TestLongValues: values of many megabytes are written and read through every way that they can take between nodes, and clients with small ones do
 // not notice.
 func TestLongValues(t *testing.T) {
-	c := startCluster(t, 3)
-	do := func(n *node, args ...string) []byte {
-		k := newClient(n)
-		defer func() { _ = k.Close() }()
-		reply, end := k.do(longWithin, args...)
-		if end != OK {
-			t.Errorf("%s at node %d: %s %.80q", args[0], n.number, end, reply)
-		}
-		return reply
-	}
+	c := newScene(t, 3)
 	value := longValue(40 << 20)
-	undisturbed(t, c.nodes, "SET of 40 MiB", func() { do(c.nodes[0], "SET", "long:one", value) })
-	for _, n := range c.nodes {
-		if got := do(n, "GET", "long:one"); !bytes.Contains(got, []byte(value)) {
-			t.Errorf("node %d shows %d bytes of something else", n.number, len(got))
-		}
+	undisturbed(c, 3, "SET of 40 MiB", func() { doLong(t, c.Nodes[0], "OK", "SET", "long:one", value) })
+	for _, n := range c.Nodes {
+		doLong(t, n, value, "GET", "long:one")
 	}
-	undisturbed(t, c.nodes, "MSET of 4 times 4 MiB", func() {
-		do(c.nodes[1], "MSET", "{long}1", value[:4<<20], "{long}2", value[:4<<20], "{long}3", value[:4<<20], "{long}4", value[:4<<20])
+	undisturbed(c, 3, "MSET of 4 times 4 MiB", func() {
+		doLong(t, c.Nodes[1], "OK", "MSET", "{long}1", value[:4<<20], "{long}2", value[:4<<20], "{long}3", value[:4<<20], "{long}4", value[:4<<20])
 	})
 
-	away, others := c.nodes[2], c.nodes[:2]
-	away.unable.Add(1)
-	c.kill(away)
+	away, others := c.Nodes[2], c.Nodes[:2]
+	away.Kill()
 	for _, n := range others {
-		c.await(n, "SET long:ready 1", readyWithin)
+		c.await(n, "SET long:ready 1")
 	}
-	undisturbed(t, others, "SET of 12 MiB without a replica", func() { do(others[0], "SET", "long:hint", value[:12<<20]) })
-	undisturbed(t, others, "its way home", func() {
-		c.start(away)
-		c.await(away, "GET long:ready", readyWithin)
-		left := func() (bytes float64) {
-			for _, n := range others {
-				bytes += c.metric(n, "rondo_hint_bytes", "")
-			}
-			return bytes
-		}
-		for end := time.Now().Add(levelWithin); left() > 0; pass(50 * time.Millisecond) {
-			if time.Now().After(end) {
-				t.Fatalf("%.0f bytes of hints are left after %v", left(), levelWithin)
-			}
-		}
+	undisturbed(c, 2, "SET of 12 MiB without a replica", func() { doLong(t, others[0], "OK", "SET", "long:hint", value[:12<<20]) })
+	undisturbed(c, 2, "its way home", func() {
+		away.Launch()
+		c.await(away, "GET long:ready")
+		harness.Until(t, levelWithin, "the hints are delivered", func() bool { return c.Sum("rondo_hint_bytes", others...) == 0 })
 	})
-	k := newClient(away)
-	defer func() { _ = k.Close() }()
-	if reply, end := k.do(longWithin, "AT", "ONE", "GET", "long:hint"); end != OK || !bytes.Contains(reply, []byte(value[:12<<20])) {
-		t.Errorf("the node that was away shows %s, %d bytes", end, len(reply))
-	}
+	doLong(t, away, value[:12<<20], "AT", "ONE", "GET", "long:hint")
 }
 
 // TestLongValueFromElsewhere reads a long value through a node that keeps no copy of it.
 func TestLongValueFromElsewhere(t *testing.T) {
-	c := startClusterOf(t, 3, func(int) []string { return []string{"--replicas", "2"} })
+	c := newScene(t, 3, "--replicas", "2")
 	value := longValue(4 << 20)
-	undisturbed(t, c.nodes, "SET and GET of 4 MiB at every node", func() {
-		if reply, end := newClient(c.nodes[0]).do(longWithin, "SET", "long", value); end != OK {
-			t.Errorf("SET: %s %.80q", end, reply)
-		}
-		for _, n := range c.nodes { // one of them has no copy
-			if reply, end := newClient(n).do(longWithin, "GET", "long"); end != OK || !bytes.Contains(reply, []byte(value)) {
-				t.Errorf("GET at node %d: %s, %d bytes", n.number, end, len(reply))
-			}
+	undisturbed(c, 3, "SET and GET of 4 MiB at every node", func() {
+		doLong(t, c.Nodes[0], "OK", "SET", "long", value)
+		for _, n := range c.Nodes { // one of them has no copy
+			doLong(t, n, value, "GET", "long")
 		}
 	})
 }

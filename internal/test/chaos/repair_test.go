@@ -10,49 +10,40 @@ import (
 	"github.com/rondokv/rondo/engine"
 	"github.com/rondokv/rondo/engine/object"
 	"github.com/rondokv/rondo/internal/test/harness"
+	"github.com/rondokv/rondo/internal/test/load"
 )
 
 // TestRepair: one node's store loses a row of two thousand, and has an old version of as many, and nobody reads them. No journal names these
 // rows. An audit repairs them, and moves little more. Another audit finds nothing to do.
 func TestRepair(t *testing.T) {
 	keys := harness.Number(t, "REPAIR", 1_000_000, 40_000)
-	c := startClusterOf(t, 3, func(int) []string { return []string{"--scrub.rate", "off"} })
-	writeAll(t, c.nodes, keys)
-	away := c.nodes[2]
-	away.unable.Add(1)
-	c.stop(away)
-	lost, old := spoil(t, away.dir, 2000)
-	c.start(away)
-	c.await(away, "GET hints:0", readyWithin)
-	away.unable.Add(1)
+	c := newScene(t, 3, "--scrub.rate", "off")
+	load.Dataset(keys).Write(t, c.Nodes...)
+	away := c.Nodes[2]
+	away.Stop()
+	lost, old := spoil(t, away.Dir, 2000)
+	away.Launch()
+	c.await(away, "GET data:0")
 
-	moved := func() (sum float64) {
-		for _, n := range c.nodes {
-			sum += c.metric(n, "rondo_core_moved_in_bytes_total", "")
-		}
-		return sum
-	}
+	moved := func() float64 { return c.Sum("rondo_core_moved_in_bytes_total") }
 	before := moved()
-	took := c.audit(t)
-	bytes, all := moved()-before, float64(keys)*(hintValue+40)
+	took := auditRows(c)
+	bytes, all := moved()-before, float64(keys)*(load.ValueBytes+40)
 	t.Logf("%d rows lost and %d old of %d: level after %v, %.2f MB exchanged, %.2f %% of the data", lost, old, keys, took.Round(time.Millisecond), bytes/1e6, 100*bytes/all)
 	if bytes > 0.02*all {
 		t.Errorf("%.0f bytes exchanged for %d rows of %.0f bytes in all", bytes, lost+old, all)
 	}
 	before = moved()
-	took = c.audit(t)
+	took = auditRows(c)
 	if again := moved() - before; again > 0 {
 		t.Errorf("%.0f bytes exchanged where nothing differs", again)
 	}
 	t.Logf("a second audit took %v", took.Round(time.Millisecond))
 
-	for _, n := range c.nodes[:2] {
-		n.unable.Add(1)
-		c.kill(n)
+	for _, n := range c.Nodes[:2] {
+		n.Kill()
 	}
-	if missing := readAlone(t, away, keys); missing > 0 {
-		t.Errorf("node %d lacks %d of %d keys", away.number, missing, keys)
-	}
+	readAlone(t, away, keys, 0)
 }
 
 // spoil removes every so many rows from the store of a node that does not run, and makes another one of as many older than it is.
@@ -66,7 +57,7 @@ func spoil(t *testing.T, dir string, every int) (lost, old int) {
 	rows := 0
 	err = s.Scan(object.AppendSlotKey(nil, 0), object.AppendSlotKey(nil, object.SlotCount), func(key, row []byte) bool {
 		k, err := object.ParseRowKey(key)
-		if err != nil || k.Database || !bytes.HasPrefix(k.Ref.Name, []byte("hints:")) {
+		if err != nil || k.Database || !bytes.HasPrefix(k.Ref.Name, []byte("data:")) {
 			return true
 		}
 		switch rows++; rows % every {
@@ -104,16 +95,12 @@ func spoil(t *testing.T, dir string, every int) (lost, old int) {
 	return lost, old
 }
 
-// audit compares the rows of all partitions, and returns how long that took. It tries again if a busy machine has made a node seem down.
-func (c *cluster) audit(t *testing.T) time.Duration {
-	t.Helper()
-	for began := time.Now(); ; {
-		out, err := c.admin(c.nodes[0], "audit --watch")
-		if err == nil {
-			return time.Since(began)
-		}
-		if time.Since(began) > 5*time.Minute {
-			t.Fatalf("%v: %s", err, out)
-		}
-	}
+// auditRows compares the rows of all partitions, and returns how long that took. It tries again if a busy machine has made a node seem down.
+func auditRows(s *scene) time.Duration {
+	began := time.Now()
+	s.Eventually("an audit", func() error {
+		_, err := s.Nodes[0].RunWithin(s.Patience, "admin", "audit", "--watch")
+		return err
+	})
+	return time.Since(began)
 }

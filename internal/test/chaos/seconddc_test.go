@@ -5,8 +5,6 @@ package chaos
 import (
 	"context"
 	"fmt"
-	"os"
-	"os/exec"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -16,14 +14,14 @@ import (
 
 	"github.com/redis/go-redis/v9"
 
-	"github.com/rondokv/rondo/bench/proc"
 	"github.com/rondokv/rondo/internal/test/harness"
+	"github.com/rondokv/rondo/internal/test/load"
 )
 
 // expansion is a cluster that follows docs/datacenters.md.
 type expansion struct {
 	*dcs
-	eu, us   []*node
+	eu, us   []*harness.Node
 	finished []*dcLoad
 }
 
@@ -31,18 +29,11 @@ type expansion struct {
 // Then it adds that datacenter again, and loses it as a minority of the voters.
 func TestSecondDatacenter(t *testing.T) {
 	if testing.Short() {
-		t.Skip("takes minutes: make datacenters")
+		t.Skip("no short form: it takes minutes")
 	}
-	if os.Getenv(apartVariable) == "" {
-		harness.Missing(t, "network namespaces (root, ip, nsenter)")
-	}
-	x := &expansion{dcs: &dcs{cluster: startCluster(t, dcNodes)}}
-	x.eu = slices.Clone(x.nodes)
-	t.Cleanup(func() {
-		for _, end := range x.far {
-			end()
-		}
-	})
+	x := &expansion{dcs: &dcs{scene: newScene(t, dcNodes)}}
+	x.eu = slices.Clone(x.Nodes)
+	x.Patience = 5 * time.Minute
 	x.gain()
 	x.outage()
 	x.loseMajority()
@@ -51,55 +42,29 @@ func TestSecondDatacenter(t *testing.T) {
 	x.loseMinority()
 }
 
-// admin runs rondo admin on a node's host.
-func (c *cluster) admin(n *node, args string) (string, error) {
-	_, port := harness.HostPort(c.t, n.admin)
-	argv := slices.Concat(n.wrapper, []string{os.Getenv("RONDO_BIN"), "admin"}, strings.Fields(args), []string{"--addr", fmt.Sprintf("127.0.0.1:%d", port)})
-	ctx, cancel := context.WithTimeout(c.t.Context(), 5*readyWithin)
-	defer cancel()
-	out, err := exec.CommandContext(ctx, argv[0], argv[1:]...).CombinedOutput()
-	return string(out), err
-}
-
-func (x *expansion) must(n *node, commands ...string) {
+func (x *expansion) must(n *harness.Node, commands ...string) {
 	x.t.Helper()
 	for _, args := range commands {
 		began := time.Now()
-		out, err := x.admin(n, args)
-		if err != nil {
-			x.t.Fatalf("%s: %v\n%s", args, err, out)
-		}
+		x.AdminAt(n, strings.Fields(args)...)
 		x.t.Logf("rondo admin %s: %v", args, time.Since(began).Round(100*time.Millisecond))
 	}
 }
 
 func (x *expansion) refused(args, why string) {
 	x.t.Helper()
-	out, err := x.admin(x.eu[0], args)
-	if err == nil || !strings.Contains(out, why) {
+	out, err := x.eu[0].Run(strings.Fields("admin " + args)...)
+	if err == nil || !strings.Contains(string(out)+err.Error(), why) {
 		x.t.Fatalf("%s: want the refusal %q, got %v\n%s", args, why, err, out)
 	}
 }
 
-func (x *expansion) until(what string, check func() error) {
-	x.t.Helper()
-	for began := time.Now(); ; pass(300 * time.Millisecond) {
-		err := check()
-		if err == nil {
-			return
-		}
-		if time.Since(began) > readyWithin {
-			x.t.Fatalf("%s: %v", what, err)
-		}
-	}
-}
-
 // status waits until ring status has all the texts.
-func (x *expansion) status(n *node, texts ...string) {
+func (x *expansion) status(n *harness.Node, texts ...string) {
 	x.t.Helper()
-	x.until("ring status", func() error {
-		out, _ := x.admin(n, "ring status") // the exit status is the verdict
-		out = strings.Join(strings.Fields(out), " ")
+	harness.Eventually(x.t, readyWithin, "ring status", func() error {
+		page, err := n.Run("admin", "ring", "status") // the exit status is the verdict
+		out := strings.Join(strings.Fields(fmt.Sprint(string(page), err)), " ")
 		if slices.ContainsFunc(texts, func(text string) bool { return !strings.Contains(out, text) }) {
 			return fmt.Errorf("want %q in: %s", texts, out)
 		}
@@ -111,8 +76,8 @@ func (x *expansion) status(n *node, texts ...string) {
 func (x *expansion) finish(level string, loads ...*dcLoad) {
 	x.t.Helper()
 	for _, l := range loads {
-		l.stop()
-		x.t.Log(l)
+		l.Stop()
+		x.t.Logf("%s: %s", l.name, l.Total(load.Filter{}))
 	}
 	x.finished = append(x.finished, loads...)
 	reader := plainClient(x.t, x.us[1], level)
@@ -124,19 +89,13 @@ func (x *expansion) finish(level string, loads ...*dcLoad) {
 }
 
 // serves checks that the next rounds of an application succeed.
-func (x *expansion) serves(l *dcLoad, rounds int64, meanwhile func()) {
+func (x *expansion) serves(l *dcLoad, rounds int, meanwhile func()) {
 	x.t.Helper()
-	failed := l.failed.Load()
+	l.Begin("serving")
 	meanwhile()
-	end := l.rounds.Load() + rounds
-	x.until(l.name, func() error {
-		if left := end - l.rounds.Load(); left > 0 {
-			return fmt.Errorf("%d rounds are left", left)
-		}
-		return nil
-	})
-	if n := l.failed.Load() - failed; n > 0 {
-		x.t.Errorf("%s: %d rounds failed", l.name, n)
+	l.AwaitProgress(rounds)
+	if sum := l.Recent(load.Filter{}); sum.Failed() > 0 {
+		x.t.Errorf("%s: %s: %v", l.name, sum, sum.Errors)
 	}
 }
 
@@ -144,27 +103,23 @@ const waitHealthy = "ring wait --healthy"
 
 func (x *expansion) gain() {
 	t, first := x.t, x.eu[0]
-	global := startLoad(t, "eu-quorum-during-growth", plainClient(t, x.eu[1], "QUORUM"), true)
-	for i := dcNodes; i < 2*dcNodes; i++ {
-		port, err := proc.FreePort()
-		if err != nil {
-			t.Fatal(err)
-		}
-		x.net.hosts, x.net.in = append(x.net.hosts, ""), append(x.net.in, "")
-		x.net.addHost(i)
-		x.us = append(x.us, x.add(i, port, []string{"--dc", "us", "--name", fmt.Sprintf("us%d", i-dcNodes+1), "--join", first.gossip}))
+	global := x.startLoad("eu-quorum-during-growth", plainClient(t, x.eu[1], "QUORUM"), true)
+	for i := range dcNodes {
+		o := x.Options
+		o.Named, o.Flags = true, append(slices.Clone(o.Flags), "--dc", "us")
+		x.us = append(x.us, x.Join(t, fmt.Sprint("us", i+1), o))
 	}
-	x.of = [][]*node{x.eu, x.us}
+	x.of = [][]*harness.Node{x.eu, x.us}
 	x.delay()
 	x.status(first, "us1, us2 and us3 wait", "--dc all=")
-	pass(12 * time.Second) // longer than an automatic admission takes
+	time.Sleep(12 * time.Second) // longer than an automatic admission takes
 	x.refused("ring plan", "new to this cluster")
 	x.refused("ring plan --join all --replicas eu=3,us=3", `"eu" would have no nodes`)
 	x.refused("ring plan --join all --replicas us=3", "would take all data")
 	x.refused("ring plan --dc all="+strings.Repeat("x", 64), "at most 63 bytes")
 
 	x.must(first, "ring plan --dc all=eu", "ring commit --watch")
-	local := startLoad(t, "eu-local-during-growth", localClient(t, x.eu), false)
+	local := x.startLoad("eu-local-during-growth", localClient(t, x.eu), false)
 	x.must(first, "ring plan --join all --replicas eu=3,us=3", "ring commit --watch", waitHealthy)
 	x.refused("ring plan --dc us1=eu", "LOCAL_QUORUM could miss")
 	x.serves(global, 3, func() {})
@@ -180,7 +135,7 @@ func (x *expansion) wholeKeyspace() {
 		t.Fatal(err)
 	}
 	c, keys := localClient(t, x.us), numbered("events", 20)
-	subscriptions := make(chan *redis.PubSub, len(x.nodes))
+	subscriptions := make(chan *redis.PubSub, 2*dcNodes)
 	var listed atomic.Int64
 	err := c.ForEachMaster(ctx, func(ctx context.Context, n *redis.Client) error {
 		listed.Add(int64(len(n.Keys(ctx, "*").Val())))
@@ -214,21 +169,21 @@ func (x *expansion) wholeKeyspace() {
 func (x *expansion) blackout() {
 	x.sever()
 	for _, n := range x.eu {
-		x.kill(n)
+		n.Kill()
 	}
 }
 
 func (x *expansion) powerOn() {
-	x.between(x.net.mend)
+	x.heal()
 	for _, n := range x.eu {
-		x.start(n)
+		n.Launch()
 	}
 }
 
 func (x *expansion) outage() {
 	t := x.t
-	local := startLoad(t, "us-local-during-outage", localClient(t, x.us), false)
-	global := startLoad(t, "us-quorum-during-outage", plainClient(t, x.us[2], "QUORUM"), true)
+	local := x.startLoad("us-local-during-outage", localClient(t, x.us), false)
+	global := x.startLoad("us-quorum-during-outage", plainClient(t, x.us[2], "QUORUM"), true)
 	x.serves(global, 3, func() {})
 	x.serves(local, 100, x.blackout)
 	x.status(x.us[0], "NO QUORUM", "Datacenter eu has lost its local quorum")
@@ -236,9 +191,9 @@ func (x *expansion) outage() {
 	if !redis.HasErrorPrefix(err, "UNAVAILABLE") {
 		t.Errorf("LMOVE over two slots: %v", err)
 	}
-	local.stop()
-	x.delay()
+	local.Stop()
 	x.powerOn()
+	x.delay()
 	x.must(x.us[0], waitHealthy)
 	if err := local.missing(t.Context(), plainClient(t, x.eu[0], "LOCAL_ONE")); err != nil {
 		t.Errorf("eu has not caught up: %v", err)
@@ -249,12 +204,12 @@ func (x *expansion) outage() {
 
 func (x *expansion) loseMajority() {
 	t := x.t
-	local := startLoad(t, "us-local-during-recovery", localClient(t, x.us), false)
-	global := startLoad(t, "us-quorum-during-recovery", plainClient(t, x.us[2], "QUORUM"), true)
-	doomed := startLoad(t, "eu-quorum-until-lost", plainClient(t, x.eu[2], "QUORUM"), true)
+	local := x.startLoad("us-local-during-recovery", localClient(t, x.us), false)
+	global := x.startLoad("us-quorum-during-recovery", plainClient(t, x.us[2], "QUORUM"), true)
+	doomed := x.startLoad("eu-quorum-until-lost", plainClient(t, x.eu[2], "QUORUM"), true)
 	x.serves(doomed, 3, func() {})
 	x.serves(local, 50, x.blackout)
-	doomed.stop()
+	doomed.Stop()
 	x.status(x.us[0], "rondo admin ring recover")
 	x.must(x.us[0], "ring recover --yes --watch", waitHealthy)
 	x.serves(global, 20, func() {})
@@ -265,19 +220,20 @@ func (x *expansion) loseMajority() {
 // The links have no delay from here on, which saves two minutes of copying.
 func (x *expansion) returnTooLate() {
 	t := x.t
-	global := startLoad(t, "us-quorum-during-return", plainClient(t, x.us[2], "QUORUM"), true)
+	global := x.startLoad("us-quorum-during-return", plainClient(t, x.us[2], "QUORUM"), true)
 	x.serves(global, 200, x.powerOn)
 	if err := plainClient(t, x.eu[0], "QUORUM").Set(t.Context(), "stale", 1, 0).Err(); err == nil {
 		t.Error("a node that was given up accepts a write at QUORUM")
 	}
 	x.status(x.eu[0], "This node was left behind")
 	for _, n := range x.eu {
-		x.kill(n)
+		n.Kill()
 	}
 	for i, n := range x.eu {
-		n.argv[slices.Index(n.argv, "--dir")+1] = filepath.Join(n.dir, "empty")
-		n.argv = append(n.argv[:slices.Index(n.argv, "--founders")], "--dc", "eu", "--name", fmt.Sprintf("eu%d", i+1), "--join", x.us[0].gossip)
-		x.start(n)
+		n.Dir = filepath.Join(n.Dir, "empty")
+		flags := n.Options.Flags
+		n.Options.Flags = append(flags[:slices.Index(flags, "--founders")], "--dc", "eu", "--name", fmt.Sprint("eu", i+1), "--join", x.us[0].Gossip)
+		n.Launch()
 	}
 	x.status(x.us[0], "eu1, eu2 and eu3 wait")
 	x.must(x.us[0], "ring plan --join all --replicas eu=3,us=3", "ring commit --watch", waitHealthy)
@@ -299,8 +255,8 @@ func (x *expansion) flush() {
 
 func (x *expansion) loseMinority() {
 	t := x.t
-	local := startLoad(t, "us-local-during-removal", localClient(t, x.us), false)
-	global := startLoad(t, "us-quorum-during-removal", plainClient(t, x.us[2], "QUORUM"), true)
+	local := x.startLoad("us-local-during-removal", localClient(t, x.us), false)
+	global := x.startLoad("us-quorum-during-removal", plainClient(t, x.us[2], "QUORUM"), true)
 	x.serves(global, 3, func() {})
 	x.serves(local, 50, x.blackout)
 	x.status(x.us[0], "--replicas us=3 --accept-data-loss")

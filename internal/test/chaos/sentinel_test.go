@@ -11,8 +11,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/redis/go-redis/v9/logging"
-
 	"github.com/rondokv/rondo/internal/test/harness"
 )
 
@@ -29,7 +27,9 @@ func sentinelFaults() []sentinelFault {
 	return []sentinelFault{
 		{"killed", signal(syscall.SIGKILL), func(s *sentinelSystem, i int) { s.restart(i) }},
 		{"paused", signal(syscall.SIGSTOP), signal(syscall.SIGCONT)},
-		{"cut off", func(s *sentinelSystem, i int) { s.links(i, s.net.cut) }, func(s *sentinelSystem, i int) { s.links(i, s.net.mend) }},
+		{"cut off", func(s *sentinelSystem, i int) {
+			s.heal = s.net.Cut(s.hosts[i:i+1], slices.Concat(s.hosts[:i], s.hosts[i+1:]))
+		}, func(s *sentinelSystem, _ int) { s.heal() }},
 		{"restarted", func(s *sentinelSystem, i int) {
 			s.signal(i, syscall.SIGTERM)
 			s.restart(i)
@@ -47,17 +47,11 @@ const (
 // clients must work again while the fault lasts.
 func TestSentinel(t *testing.T) {
 	if os.Getenv("SENTINEL_TRIALS") == "" {
-		t.Skip("a long test: make sentinel")
+		t.Skip("a long test: set SENTINEL_TRIALS=5")
 	}
-	if os.Getenv(apartVariable) == "" {
-		harness.Missing(t, "network namespaces (root, ip, nsenter)")
-	}
-	logging.Disable()
-	c := startClusterOf(t, 3, func(int) []string { return []string{"--sentinel", "0.0.0.0:26379"} })
+	c := newScene(t, 3, "--sentinel", "0.0.0.0:26379")
 	systems := []*sentinelSystem{rondoSystem(c), redisSystem(c)}
-	for i := range c.net.hosts { // the clients are one host, with one address
-		c.net.ip("route", "add", c.net.hosts[i], "dev", fmt.Sprint("n", i+1), "src", c.net.address(0, 1))
-	}
+	c.net.UseOneAddress()
 	for _, s := range systems {
 		s.awaitSteady(t)
 		s.clients = startSentinelClients(t, c.dir, s.addresses())

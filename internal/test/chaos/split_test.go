@@ -6,8 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"maps"
-	"math/rand/v2"
-	"os"
+	"slices"
 	"strconv"
 	"strings"
 	"sync"
@@ -15,12 +14,15 @@ import (
 	"time"
 
 	"github.com/rondokv/rondo/internal/test/harness"
+	"github.com/rondokv/rondo/internal/test/load"
 )
 
 const (
-	splitPace   = 10 * time.Millisecond // between two writes of one kind on one side
-	splitAside  = 20                    // writes by which a side is ahead or behind at most
-	splitErrors = 20                    // of each kind are told
+	splitPace  = 10 * time.Millisecond // between two writes of one kind on one side
+	splitAside = 20                    // writes by which a side is ahead or behind at most
+	// arriveWithin is how long a write at ONE may take to reach all replicas after a split.
+	arriveWithin = 15 * time.Second
+	splitErrors  = 20 // of each kind are told
 )
 
 // rivalry is one kind of writes on two sides of a split, to the same keys.
@@ -72,32 +74,26 @@ func (r *rivalry) key(number int) string {
 // TestSplit: two of five nodes lose the others for SPLIT seconds. Both sides write to the same hashes and sets at ONE. Once they hear each
 // other again every node shows at ALL what docs/consistency.md says that stays.
 func TestSplit(t *testing.T) {
-	needSplit(t)
 	length := time.Duration(harness.Number(t, "SPLIT", 60, 10)) * time.Second
-	s := &scene{cluster: startCluster(t, 5)}
-	sides := [2][]*node{s.nodes[:2], s.nodes[2:]}
-	s.whole()
+	s := newScene(t, 5)
+	sides := [2][]*harness.Node{s.Nodes[:2], s.Nodes[2:]}
 	rivals := rivalries(int(length / splitPace))
 	for _, r := range rivals {
-		r.prepare(s.cluster)
+		r.prepare(s)
 	}
-	s.await(sides[0][0], "ACL SETUSER app on nopass", readyWithin)
-	s.cutBothWays(sides[0], s.net.cut)
-	pass(noticed)
+	s.await(sides[0][0], "ACL SETUSER app on nopass")
+	heal := s.net.Cut(sides[0], sides[1])
+	time.Sleep(noticed)
 	removeUserDuringSplit(s, sides)
-	write(rivals, sides, length)
-	s.cutBothWays(sides[0], s.net.mend)
+	write(s, rivals, sides, length)
+	heal()
 	healed := time.Now()
 	s.whole()
 	whole := time.Since(healed)
 	for _, n := range sides[0] {
 		awaitRemovedUser(s, n)
 	}
-	clients := make([]*client, len(s.nodes))
-	for i, n := range s.nodes {
-		clients[i] = newClient(n)
-	}
-	defer closeAll(clients)
+	clients := load.Clients(t, s.Nodes)
 	for _, r := range rivals {
 		for i := range r.keys {
 			r.agree(t, clients, i, healed.Add(whole+arriveWithin))
@@ -117,36 +113,24 @@ func TestSplit(t *testing.T) {
 }
 
 // removeUserDuringSplit shows that only the larger side can change users. The smaller side keeps the users that it knows.
-func removeUserDuringSplit(s *scene, sides [2][]*node) {
-	small := harness.Dial(s.t, sides[0][0].forward)
+func removeUserDuringSplit(s *scene, sides [2][]*harness.Node) {
+	small := harness.Dial(s.t, sides[0][0].Forward)
 	if reply := small.Do("ACL", "SETUSER", "app", "off"); !strings.HasPrefix(reply, "-UNAVAILABLE") {
 		s.t.Errorf("ACL SETUSER on the smaller side = %q", reply)
 	}
-	s.await(sides[1][0], "ACL DELUSER app", readyWithin)
+	s.await(sides[1][0], "ACL DELUSER app")
 	if reply := small.Do("AUTH", "app", "any"); reply != "+OK\r\n" {
 		s.t.Errorf("AUTH on the smaller side = %q", reply)
 	}
 }
 
-func awaitRemovedUser(s *scene, n *node) {
-	c := harness.Dial(s.t, n.forward)
-	for deadline := time.Now().Add(arriveWithin); strings.Contains(c.Do("ACL", "USERS"), "app"); pass(20 * time.Millisecond) {
-		if time.Now().After(deadline) {
-			s.t.Fatalf("node %d still has the user that the other side has removed", n.number)
-		}
-	}
-}
-
-// needSplit ends a test on a machine where the network cannot be split.
-func needSplit(t *testing.T) {
-	t.Helper()
-	if os.Getenv(apartVariable) == "" {
-		harness.Missing(t, "network namespaces (root, ip, nsenter)")
-	}
+func awaitRemovedUser(s *scene, n *harness.Node) {
+	c := harness.Dial(s.t, n.Forward)
+	harness.Until(s.t, arriveWithin, n.String()+" has removed the user", func() bool { return !strings.Contains(c.Do("ACL", "USERS"), "app") })
 }
 
 // prepare writes the elements that are there before the split, on all replicas.
-func (r *rivalry) prepare(c *cluster) {
+func (r *rivalry) prepare(c *scene) {
 	for i := range r.keys {
 		if r.fields == 0 {
 			continue
@@ -160,7 +144,7 @@ func (r *rivalry) prepare(c *cluster) {
 			command = append(command, strconv.Itoa(f), makes.Value) // what is empty is left out below
 		}
 		from := time.Now()
-		c.await(c.nodes[0], strings.Join(command, " "), readyWithin)
+		c.await(c.Nodes[0], strings.Join(command, " "))
 		for f := range r.fields {
 			r.note(i, strconv.Itoa(f), Change{From: from, To: time.Now(), Makes: makes})
 		}
@@ -168,35 +152,26 @@ func (r *rivalry) prepare(c *cluster) {
 }
 
 // write has both sides write all kinds for a while.
-func write(rivals []*rivalry, sides [2][]*node, length time.Duration) {
-	end := time.Now().Add(length)
-	var writers sync.WaitGroup
+func write(s *scene, rivals []*rivalry, sides [2][]*harness.Node, length time.Duration) {
 	for _, r := range rivals {
 		for side, nodes := range sides {
-			writers.Go(func() {
-				rng := rand.New(rand.NewPCG(uint64(side), uint64(len(r.Name))))
-				var clients []*client
-				for _, n := range nodes {
-					clients = append(clients, newClient(n))
-				}
-				defer closeAll(clients)
-				tick := time.NewTicker(splitPace)
-				defer tick.Stop()
-				for i := 0; time.Now().Before(end); i++ {
-					r.step(clients[i%len(clients)], side, i, rng)
-					<-tick.C
-				}
+			first, i := slices.Index(s.Nodes, nodes[0]), 0
+			s.load.Go(load.Spec{Home: first, Pace: splitPace, Patience: answerWithin}, func(w *load.Worker) {
+				r.step(w, side, i)
+				i++
+				w.Home = first + i%len(nodes)
 			})
 		}
 	}
-	writers.Wait()
+	time.Sleep(length)
+	s.load.Stop()
 }
 
 // step is the i-th write of a side.
-func (r *rivalry) step(k *client, side, i int, rng *rand.Rand) {
-	number, element, command := rng.IntN(r.keys), fmt.Sprintf("%d-%d", side, i), r.commands[side]
+func (r *rivalry) step(w *load.Worker, side, i int) {
+	number, element, command := w.Rand.IntN(r.keys), fmt.Sprintf("%d-%d", side, i), r.commands[side]
 	if r.fields > 0 {
-		at := min(max(i+rng.IntN(2*splitAside)-splitAside, 0), r.keys*r.fields-1)
+		at := min(max(i+w.Rand.IntN(2*splitAside)-splitAside, 0), r.keys*r.fields-1)
 		number, element = at/r.fields, strconv.Itoa(at%r.fields)
 	}
 	args := []string{"AT", "ONE", command, r.key(number)}
@@ -216,15 +191,15 @@ func (r *rivalry) step(k *client, side, i int, rng *rand.Rand) {
 		args = append(args, "n", "1")
 	}
 	change.From = time.Now()
-	reply, end := k.do(AnswerWithin, args...)
+	reply := w.Run(command, args)
 	change.To = time.Now()
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	switch end {
-	case OK:
+	switch {
+	case reply.OK():
 		r.Acked[side]++
 		r.sums[number].acked[side]++
-	case Refused, Full, Unreached:
+	case reply.Outcome.NoEffect():
 		r.Refused++
 		return
 	default:
@@ -232,7 +207,7 @@ func (r *rivalry) step(k *client, side, i int, rng *rand.Rand) {
 		r.sums[number].unknown++
 		change.Unknown = true
 	}
-	if !change.Makes.There && string(reply) == ":0\r\n" {
+	if !change.Makes.There && reply.Text == ":0\r\n" {
 		return // there was nothing to remove, so nothing was written
 	}
 	if command == "DEL" {
@@ -255,14 +230,14 @@ func (r *rivalry) noteLocked(number int, element string, c Change) {
 }
 
 // agree waits until all nodes show the same of a key at ONE, which is what they hold themselves where they are replicas.
-func (r *rivalry) agree(t *testing.T, clients []*client, number int, until time.Time) {
+func (r *rivalry) agree(t *testing.T, clients []*load.Client, number int, until time.Time) {
 	t.Helper()
 	for {
 		first, err := r.read(clients[0], "ONE", number)
 		for _, k := range clients[1:] {
 			seen, wrong := r.read(k, "ONE", number)
 			if err = errors.Join(err, wrong); err == nil && !maps.Equal(first, seen) {
-				err = fmt.Errorf("node %d shows %d elements, node %d others: %d", clients[0].node.number, len(first), k.node.number, len(seen))
+				err = fmt.Errorf("%s shows %d elements, %s others: %d", clients[0].Addr, len(first), k.Addr, len(seen))
 			}
 		}
 		if err == nil {
@@ -272,17 +247,17 @@ func (r *rivalry) agree(t *testing.T, clients []*client, number int, until time.
 			t.Errorf("%s at ONE, %v after healing: %v", r.key(number), arriveWithin, err)
 			return
 		}
-		pass(100 * time.Millisecond)
+		time.Sleep(100 * time.Millisecond)
 	}
 }
 
 // judge reads everything at ALL from every node.
-func (r *rivalry) judge(t *testing.T, clients []*client) {
+func (r *rivalry) judge(t *testing.T, clients []*load.Client) {
 	t.Helper()
 	told := 0
-	complain := func(key, element string, k *client, err error) {
+	complain := func(key, element string, k *load.Client, err error) {
 		if told++; told <= splitErrors {
-			t.Errorf("%s of %s at ALL from node %d: %v", element, key, k.node.number, err)
+			t.Errorf("%s of %s at ALL from %s: %v", element, key, k.Addr, err)
 		}
 	}
 	for number, histories := range r.histories {
@@ -324,17 +299,17 @@ func (r *rivalry) judge(t *testing.T, clients []*client) {
 }
 
 // read returns the elements of a key with their values.
-func (r *rivalry) read(k *client, level string, number int) (map[string]string, error) {
+func (r *rivalry) read(k *load.Client, level string, number int) (map[string]string, error) {
 	command := "HGETALL"
 	if r.isSet() {
 		command = "SMEMBERS"
 	}
-	reply, end := k.do(AnswerWithin, "AT", level, command, r.key(number))
-	if end != OK {
-		return nil, fmt.Errorf("%s at %s from node %d: %s %q", command, level, k.node.number, end, reply)
+	reply := k.Do("AT", level, command, r.key(number))
+	if !reply.OK() {
+		return nil, fmt.Errorf("%s at %s from %s: %s", command, level, k.Addr, reply)
 	}
 	// "*2", "$1", "f", "$1", "v": no element holds a line end.
-	lines := strings.Split(strings.TrimSuffix(string(reply), "\r\n"), "\r\n")
+	lines := strings.Split(strings.TrimSuffix(reply.Text, "\r\n"), "\r\n")
 	elements := map[string]string{}
 	for i := 2; i < len(lines); i += 2 {
 		if r.isSet() {

@@ -5,11 +5,8 @@ package chaos
 import (
 	"context"
 	"fmt"
-	"math/rand/v2"
-	"os"
 	"strconv"
 	"sync"
-	"sync/atomic"
 	"testing"
 	"time"
 
@@ -17,6 +14,8 @@ import (
 	"github.com/redis/rueidis"
 
 	"github.com/rondokv/rondo/internal/test/harness"
+	"github.com/rondokv/rondo/internal/test/ledger"
+	"github.com/rondokv/rondo/internal/test/load"
 )
 
 const (
@@ -63,41 +62,33 @@ func (k *cachedKey) outdated(n int, at time.Time) time.Duration {
 }
 
 // write sends the next number to any node, in one of the ways that change a key.
-func (k *cachedKey) write(ctx context.Context, to []*redis.Client, r *rand.Rand) {
-	n, c := k.begin(), to[r.IntN(len(to))]
-	var err error
-	switch r.IntN(4) {
-	case 0:
-		err = c.Set(ctx, k.name, n, 0).Err()
-	case 1:
-		err = c.Set(ctx, k.name, n, time.Hour).Err()
-	case 2:
-		_, err = c.TxPipelined(ctx, func(p redis.Pipeliner) error {
-			p.Del(ctx, k.name)
-			return p.Set(ctx, k.name, n, 0).Err()
-		})
-	default:
-		err = c.Eval(ctx, "return redis.call('set', KEYS[1], ARGV[1])", []string{k.name}, n).Err()
+func (k *cachedKey) write(w *load.Worker) {
+	n := k.begin()
+	set := []string{"SET", k.name, strconv.Itoa(n)}
+	ways := [][][]string{
+		{set}, {append(set, "EX", "3600")}, load.Multi([]string{"DEL", k.name}, set),
+		{{"EVAL", "return redis.call('set', KEYS[1], ARGV[1])", "1", k.name, set[2]}},
 	}
-	if err == nil {
+	if w.Run("write", load.Pick(w.Rand, ways...)...).OK() {
 		k.ack(n)
 	}
+	w.Home = w.Rand.IntN(1 << 20)
 }
 
 // cacher is a client library that keeps copies, with one node.
 type cacher struct {
 	name string
-	node *node
+	node *harness.Node
 	get  func(ctx context.Context, key string) (text string, hit bool, err error)
 
-	reads, hits atomic.Int64
-	longest     atomic.Int64 // ns that a copy was out of date while the node could be reached
+	reads, hits int
+	longest     time.Duration // for which a copy was out of date while the node could be reached
 }
 
-func newCachers(t *testing.T, n *node) []*cacher {
-	plain := redis.NewClient(&redis.Options{Addr: n.forward, ClientSideCacheConfig: &redis.ClientSideCacheConfig{}})
+func newCachers(t *testing.T, n *harness.Node) []*cacher {
+	plain := redis.NewClient(&redis.Options{Addr: n.Forward, ClientSideCacheConfig: &redis.ClientSideCacheConfig{}})
 	t.Cleanup(func() { _ = plain.Close() }) // nothing is under way
-	c, err := rueidis.NewClient(rueidis.ClientOption{InitAddress: []string{n.forward}, ForceSingleClient: true})
+	c, err := rueidis.NewClient(rueidis.ClientOption{InitAddress: []string{n.Forward}, ForceSingleClient: true})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -116,132 +107,82 @@ func newCachers(t *testing.T, n *node) []*cacher {
 	}
 }
 
-// read looks at a key, and reports how long what it shows had been out of date when the read began.
-func (c *cacher) read(ctx context.Context, k *cachedKey) (late time.Duration, ok bool) {
-	ctx, cancel := context.WithTimeout(ctx, AnswerWithin)
+// read looks at a key, and returns for how long its value had been out of date when the read began.
+func (c *cacher) read(ctx context.Context, w *load.Worker, k *cachedKey) (late time.Duration, ok bool) {
+	ctx, cancel := context.WithTimeout(ctx, answerWithin)
 	defer cancel()
 	began := time.Now()
-	text, hit, err := c.get(ctx, k.name)
-	if err != nil {
-		return 0, false // while a node is away
-	}
-	c.reads.Add(1)
-	if hit {
-		c.hits.Add(1)
-	}
-	n, _ := strconv.Atoi(text)
-	return k.outdated(n, began), true
-}
-
-// follow reads until ctx ends. able is since when the node can be reached.
-func (c *cacher) follow(ctx context.Context, t *testing.T, keys []*cachedKey) {
-	tick := time.NewTicker(2 * time.Millisecond)
-	defer tick.Stop()
-	count, able := c.node.unable.Load(), time.Now()
-	for i := 0; ctx.Err() == nil; i++ {
-		k := keys[i%len(keys)]
-		late, ok := c.read(ctx, k)
-		if now := c.node.unable.Load(); now != count || now%2 == 1 {
-			count, able = now, time.Now() // nobody could tell it
+	end := w.Observe(c.name, func() error {
+		text, hit, err := c.get(ctx, k.name)
+		if err != nil {
+			return err
 		}
-		if ok && time.Since(able) > staleFor {
-			c.longest.Store(max(c.longest.Load(), int64(late)))
-			if late > staleFor {
-				t.Errorf("%s at node %d shows %s out of date for %v", c.name, c.node.number, k.name, late)
-				return
-			}
+		c.reads++
+		if hit {
+			c.hits++
 		}
-		<-tick.C
+		n, _ := strconv.Atoi(text)
+		late = k.outdated(n, began)
+		return nil
+	})
+	return late, end == ledger.OK
+}
+
+// follow returns a step that reads the keys in turn. Unless the scene is brief, no copy may be out of date for longer than staleFor.
+func (c *cacher) follow(s *scene, keys []*cachedKey) func(*load.Worker) {
+	excuses, reachable := c.node.Excuses(), time.Now()
+	return func(w *load.Worker) {
+		k := load.Pick(w.Rand, keys...)
+		late, ok := c.read(s.t.Context(), w, k)
+		if now := c.node.Excuses(); now != excuses || now%2 == 1 {
+			excuses, reachable = now, time.Now() // nobody could notify the client
+		}
+		if ok && time.Since(reachable) > staleFor {
+			c.longest = max(c.longest, late)
+			w.Report("tracking", harness.Unless(s.brief || late <= staleFor, "%s at %s shows %s out of date for %v", c.name, c.node, k.name, late))
+		}
 	}
 }
 
-// severed cuts one node off from the others; its clients still reach it.
-func severed(s *scene) string {
-	n, d := s.victim(), s.between(4*time.Second, 12*time.Second)
-	s.cutBothWays([]*node{n}, s.net.cut)
-	pass(d)
-	s.cutBothWays([]*node{n}, s.net.mend)
-	return fmt.Sprintf("node %d cut off for %v", n.number, d.Round(time.Millisecond))
-}
-
-// silent drops what go-redis logs of nodes that are away.
-type silent struct{}
-
-func (silent) Printf(context.Context, string, ...any) {}
-
-// TestTracking reads through the caches of client libraries at every node while others write, and nodes are killed, stopped and cut off.
-func TestTracking(t *testing.T) {
-	long, err := time.ParseDuration(os.Getenv("TRACKING"))
-	if err != nil && os.Getenv("TRACKING") != "" {
-		t.Fatal(err)
-	}
-	seed := uint64(harness.Number(t, "SEED", int(time.Now().UnixNano()%1e6), 1))
-	t.Logf("SEED=%d", seed)
-	s := &scene{cluster: startCluster(t, 3), rng: rand.New(rand.NewPCG(seed, 1))}
-	redis.SetLogger(silent{})
-	var writers []*redis.Client
-	var cachers []*cacher
-	for _, n := range s.nodes {
-		w := redis.NewClient(&redis.Options{Addr: n.forward, MaxRetries: -1, DialTimeout: time.Second, ReadTimeout: 2 * time.Second})
-		t.Cleanup(func() { _ = w.Close() }) // nothing is under way
-		writers, cachers = append(writers, w), append(cachers, newCachers(t, n)...)
-	}
-	ctx, end := context.WithCancel(context.Background())
-	defer end()
+// startTracking reads through the caches of client libraries at some nodes, while other clients write. At an audit, every copy must become right.
+func startTracking(s *scene, nodes []*harness.Node, pace time.Duration) {
 	keys := make([]*cachedKey, cachedKeys)
-	var writing, reading sync.WaitGroup
 	for i := range keys {
-		keys[i] = &cachedKey{name: fmt.Sprintf("tracked:%d", i)}
-		r := rand.New(rand.NewPCG(seed, uint64(i+2)))
-		writing.Go(func() {
-			for ctx.Err() == nil {
-				keys[i].write(ctx, writers, r)
-				pass(time.Duration(1+i*i*3) * 10 * time.Millisecond) // some change often, and the copies of some last
-			}
-		})
-	}
-	watching, stop := context.WithCancel(context.Background())
-	defer stop()
-	for _, c := range cachers {
-		reading.Go(func() { c.follow(watching, t, keys) })
-	}
-	happens := []func(*scene) string{killed, paused}
-	if s.net.apart {
-		happens = append(happens, severed)
-	}
-	for began, i := time.Now(), 0; i < len(happens) || time.Since(began) < long; i++ {
-		if t.Failed() {
-			break
+		keys[i] = &cachedKey{name: fmt.Sprint("tracked:", i)}
+		every := time.Duration(1+i*i*3) * 10 * time.Millisecond // some keys change often, and the copies of some keys last
+		if s.brief {
+			every = time.Duration(1+i/2) * tick
 		}
-		t.Log(happens[i%len(happens)](s))
-		if pass(s.between(time.Second, 5*time.Second)); long > 0 {
-			s.whole() // nodes that fail often are not used for minutes: with two of them there is no quorum
-		}
+		s.load.Go(load.Spec{Group: "tracking", Home: i, Pace: every, Patience: 2 * time.Second}, keys[i].write)
 	}
-	s.whole()
-	end()
-	writing.Wait()
-	// In the end every copy is right.
-	for _, c := range cachers {
-		for _, k := range keys {
-			for began := time.Now(); ; pass(10 * time.Millisecond) {
-				if late, ok := c.read(watching, k); ok && late == 0 {
-					break
+	for _, n := range nodes {
+		for _, c := range newCachers(s.t, n) {
+			s.load.Go(load.Spec{Group: "tracking", Pace: pace}, c.follow(s, keys))
+			s.load.OnAudit(func() {
+				for _, k := range keys {
+					s.load.Report("tracking", s.load.Insist("", func(w *load.Worker) error {
+						late, ok := c.read(s.t.Context(), w, k)
+						return harness.Unless(ok && late == 0, "%s at %s keeps an old %s", c.name, n, k.name)
+					}))
 				}
-				if time.Since(began) > 2*staleFor {
-					t.Errorf("%s at node %d keeps an old %s", c.name, c.node.number, k.name)
-					break
+			})
+			s.coverage = append(s.coverage, func() {
+				s.t.Logf("%s at %s: %d reads, %d of them from its cache, out of date for %v at most", c.name, n, c.reads, c.hits, c.longest.Round(time.Millisecond))
+				if c.hits == 0 {
+					s.t.Errorf("%s at %s never used its cache", c.name, n)
 				}
-			}
+			})
 		}
 	}
-	stop()
-	reading.Wait()
-	for _, c := range cachers {
-		if c.hits.Load() == 0 {
-			t.Errorf("%s at node %d never used its cache", c.name, c.node.number)
-		}
-		t.Logf("%s at node %d: %d reads, %d of them from its cache, out of date for %v at most", c.name, c.node.number, c.reads.Load(), c.hits.Load(),
-			time.Duration(c.longest.Load()).Round(time.Millisecond))
+}
+
+// TestTracking has caches at every node, while nodes are killed, paused and cut off.
+func TestTracking(t *testing.T) {
+	s, length, all := newScene(t, 3), harness.Duration(t, "TRACKING", 0, 0), faultsNamed("kill,pause,cut")
+	startTracking(s, s.Nodes, 2*time.Millisecond)
+	defer s.conclude(all)
+	for i := 0; (i < len(all) || s.load.Elapsed() < length) && !t.Failed(); i++ {
+		s.inject(all[i%len(all)], s.victim())
 	}
+	s.auditWithin(2 * staleFor)
 }

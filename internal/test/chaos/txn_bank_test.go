@@ -3,12 +3,14 @@
 package chaos
 
 import (
-	"errors"
 	"fmt"
 	"slices"
 	"strconv"
+	"sync"
 
+	"github.com/rondokv/rondo/internal/test/harness"
 	"github.com/rondokv/rondo/internal/test/linear"
+	"github.com/rondokv/rondo/internal/test/load"
 	"github.com/rondokv/rondo/internal/test/serial"
 )
 
@@ -24,14 +26,16 @@ if ARGV[1] ~= '' then redis.call('INCR', ARGV[1]) end
 
 // bank is a workload of transfers at the default level. Its keys have no hash tags.
 type bank struct {
+	load  *load.Load
 	name  string
 	named []string // the keys of the accounts, for a test that chooses them
 	most  int      // accounts in a transfer
 	// With counted, each transfer increments a key of its own, which shows how often the transfer took effect.
 	counted bool
 
-	serial.Bank       // under the journal's mutex
-	counts      []int // of the transfers, as of the last audit
+	mu sync.Mutex // guards Transfers
+	serial.Bank
+	counts []int // of the transfers, as of the last audit
 }
 
 func (b *bank) account(i int) string {
@@ -51,38 +55,46 @@ func (b *bank) keys() (keys []string) {
 }
 
 // open creates the accounts. It uses a transaction, so that a write that times out cannot cross a later transfer.
-func (b *bank) open(c *txnClient) error {
+func (b *bank) open(w *load.Worker) error {
 	var sets [][]string
 	for _, key := range b.keys() {
 		sets = append(sets, []string{"SET", key, strconv.Itoa(serial.Opening), "NX"})
 	}
-	if r := c.run("audit", multi(sets)...); r.fate != linear.Done {
-		return errors.New(r.reply)
-	}
-	return nil
+	return transact(b.load, w, "audit", load.Multi(sets...)...).err()
+}
+
+// audited opens the bank, and adds an audit and a write of all accounts to the load's audits.
+func (b *bank) audited(s *scene) *bank {
+	harness.Must(s.t, s.load.Insist("", b.open))
+	s.load.OnAudit(func() {
+		harness.Must(s.t, s.load.Insist("", b.audit))
+		harness.Must(s.t, s.load.Insist("", b.touch))
+	})
+	keep(s, b.name, func() []serial.Transfer { return b.Transfers })
+	return b
 }
 
 // transfer moves random amounts between random accounts, and records the outcome.
-func (b *bank) transfer(c *txnClient, form string) serial.Transfer {
-	t := serial.Transfer{Node: c.node.number, Form: form, Accounts: slices.Clone(c.rng.Perm(b.Accounts)[:2+c.rng.IntN(b.most-1)]), Amounts: []int{0}}
+func (b *bank) transfer(w *load.Worker, form string) serial.Transfer {
+	t := serial.Transfer{Node: w.Node.Number, Form: form, Accounts: slices.Clone(w.Rand.Perm(b.Accounts)[:2+w.Rand.IntN(b.most-1)]), Amounts: []int{0}}
 	for range t.Accounts[1:] {
-		amount := 1 + c.rng.IntN(1e6) // so that no two sets of amounts are likely to have the same sum
+		amount := 1 + w.Rand.IntN(1e6) // so that no two sets of amounts are likely to have the same sum
 		t.Amounts = append(t.Amounts, amount)
 		t.Amounts[0] -= amount
 	}
-	c.mu.Lock()
+	b.mu.Lock()
 	id := len(b.Transfers)
 	b.Transfers = append(b.Transfers, t)
-	c.mu.Unlock()
-	r := b.send(c, t, id)
+	b.mu.Unlock()
+	r := b.send(w, t, id)
 	t.Call, t.Return, t.Fate, t.Reply = r.call, r.ret, r.fate, r.reply
-	c.mu.Lock()
-	defer c.mu.Unlock()
+	b.mu.Lock()
+	defer b.mu.Unlock()
 	b.Transfers[id] = t
 	return t
 }
 
-func (b *bank) send(c *txnClient, t serial.Transfer, id int) result {
+func (b *bank) send(w *load.Worker, t serial.Transfer, id int) result {
 	var keys []string
 	var commands [][]string
 	args := []string{""}
@@ -97,9 +109,9 @@ func (b *bank) send(c *txnClient, t serial.Transfer, id int) result {
 	}
 	kind := b.name + " transfer by " + t.Form
 	if t.Form == byWatch {
-		r := watch(c, kind, keys)
+		r := b.watch(w, kind, keys)
 		if r.fate != linear.Done {
-			c.hangUp() // which ends the WATCH
+			w.HangUp() // which ends the WATCH
 			r.fate = linear.Refused
 			return r
 		}
@@ -113,23 +125,23 @@ func (b *bank) send(c *txnClient, t serial.Transfer, id int) result {
 	}
 	switch t.Form {
 	case byMulti, byWatch:
-		return c.run(kind, multi(commands)...)
+		return transact(b.load, w, kind, load.Multi(commands...)...)
 	case byRunaway:
-		return c.run(kind, eval(t.Form, moveScript+"while true do end", keys, args))
+		return transact(b.load, w, kind, eval(t.Form, moveScript+"while true do end", keys, args))
 	}
-	return c.run(kind, eval(t.Form, moveScript, keys, args))
+	return transact(b.load, w, kind, eval(t.Form, moveScript+"return 0", keys, args))
 }
 
 // watch watches keys, and then reads them.
-func watch(c *txnClient, kind string, keys []string) result {
-	if r := c.run(kind+", preparing", append([]string{"WATCH"}, keys...)); r.fate != linear.Done {
+func (b *bank) watch(w *load.Worker, kind string, keys []string) result {
+	if r := transact(b.load, w, kind+", preparing", append([]string{"WATCH"}, keys...)); r.fate != linear.Done {
 		return r
 	}
-	return c.run(kind+", preparing", append([]string{"MGET"}, keys...))
+	return transact(b.load, w, kind+", preparing", append([]string{"MGET"}, keys...))
 }
 
 // read reads all balances, and checks their total. It reports whether the read succeeded.
-func (b *bank) read(c *txnClient, form string) bool {
+func (b *bank) read(w *load.Worker, form string) bool {
 	keys := b.keys()
 	var commands [][]string
 	switch form {
@@ -147,14 +159,14 @@ func (b *bank) read(c *txnClient, form string) bool {
 		}
 		commands = [][]string{eval(form, script, keys, keys)}
 	}
-	r := c.run(b.name+" read by "+form, commands...)
+	r := transact(b.load, w, b.name+" read by "+form, commands...)
 	if r.fate != linear.Done {
 		return false
 	}
 	balances := integers(r.values)
 	if err := b.CheckTotal(balances); err != nil {
 		const text = "%s, read by %s at node %d from %v: %w; it begins with %v"
-		c.note(bankWorkload, fmt.Errorf(text, b.name, form, c.node.number, r.call, err, balances[:min(10, len(balances))]))
+		w.Report(bankWorkload, fmt.Errorf(text, b.name, form, w.Node.Number, r.call, err, balances[:min(10, len(balances))]))
 	}
 	return true
 }
@@ -165,20 +177,20 @@ func gets(keys []string) [][]string {
 	for _, key := range keys {
 		commands = append(commands, []string{"GET", key})
 	}
-	return multi(commands)
+	return load.Multi(commands...)
 }
 
-// audit checks the balances against the transfers, and reports a violation to the journal. It returns an error if a read failed.
+// audit checks the balances against the transfers, and reports a violation. It returns an error if a read failed.
 // It reads the counters of the transfers that are not in b.counts yet. REQUIRES: the clients have stopped.
-func (b *bank) audit(c *txnClient) error {
+func (b *bank) audit(w *load.Worker) error {
 	for len(b.counts) < len(b.Transfers) {
 		command := []string{"MGET"}
 		for id := len(b.counts); id < len(b.Transfers) && len(command) <= 200; id++ {
 			command = append(command, b.counter(id))
 		}
-		r := c.run("audit", command)
+		r := transact(b.load, w, "audit", command)
 		if r.fate != linear.Done {
-			return errors.New(r.reply)
+			return r.err()
 		}
 		b.counts = append(b.counts, integers(r.values)...)
 	}
@@ -190,27 +202,24 @@ func (b *bank) audit(c *txnClient) error {
 			unknown, keys = append(unknown, id), append(keys, b.counter(id))
 		}
 	}
-	r := c.run("audit", gets(keys)...)
+	r := transact(b.load, w, "audit", gets(keys)...)
 	if r.fate != linear.Done {
-		return errors.New(r.reply)
+		return r.err()
 	}
 	for i, id := range unknown {
 		b.counts[id] = r.values[b.Accounts+i].n
 	}
 	if err := b.Audit(integers(r.values[:b.Accounts]), b.counts); err != nil {
-		c.note(bankWorkload, fmt.Errorf("%s: %w", b.name, err))
+		w.Report(bankWorkload, fmt.Errorf("%s: %w", b.name, err))
 	}
 	return nil
 }
 
 // touch writes every account without changing its balance. It fails while an account is locked.
-func (b *bank) touch(c *txnClient) error {
+func (b *bank) touch(w *load.Worker) error {
 	var commands [][]string
 	for _, key := range b.keys() {
 		commands = append(commands, []string{"INCR", key}, []string{"DECR", key})
 	}
-	if r := c.run("audit", multi(commands)...); r.fate != linear.Done {
-		return errors.New(r.reply)
-	}
-	return nil
+	return transact(b.load, w, "audit", load.Multi(commands...)...).err()
 }

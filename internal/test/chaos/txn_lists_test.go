@@ -3,11 +3,12 @@
 package chaos
 
 import (
-	"errors"
 	"fmt"
 	"strconv"
+	"sync"
 
 	"github.com/rondokv/rondo/internal/test/linear"
+	"github.com/rondokv/rondo/internal/test/load"
 	"github.com/rondokv/rondo/internal/test/serial"
 )
 
@@ -23,7 +24,9 @@ return replies`
 
 // lists is a workload of appends and reads. Each fault gets a new group of lists, so that the lists stay short.
 type lists struct {
-	// Under the journal's mutex.
+	load *load.Load
+
+	mu      sync.Mutex
 	group   int
 	value   int // the last that was appended
 	history []serial.Txn
@@ -31,27 +34,33 @@ type lists struct {
 
 func listKey(group, i int) string { return fmt.Sprintf("list:%d:%d", group, i) }
 
+func (l *lists) nextGroup() {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.group++
+}
+
 // step runs a random transaction on the current group. Single commands are mixed in, because they lock keys in another way.
-func (l *lists) step(c *txnClient) {
-	form, count := pick(c.rng, byMulti, byMulti, byDeclared, byUndeclared, byCommand), 2+c.rng.IntN(4)
+func (l *lists) step(w *load.Worker) {
+	form, count := load.Pick(w.Rand, byMulti, byMulti, byDeclared, byUndeclared, byCommand), 2+w.Rand.IntN(4)
 	if form == byCommand {
 		count = 1
 	}
 	steps := make([]serial.Step, count)
-	c.mu.Lock()
+	l.mu.Lock()
 	for i := range steps {
-		steps[i].Key = listKey(l.group, c.rng.IntN(listsInGroup))
-		if c.rng.IntN(2) == 0 {
+		steps[i].Key = listKey(l.group, w.Rand.IntN(listsInGroup))
+		if w.Rand.IntN(2) == 0 {
 			l.value++
 			steps[i].Value = l.value
 		}
 	}
-	c.mu.Unlock()
-	l.run(c, form, steps)
+	l.mu.Unlock()
+	l.run(w, form, steps)
 }
 
 // run sends a transaction and records it.
-func (l *lists) run(c *txnClient, form string, steps []serial.Step) result {
+func (l *lists) run(w *load.Worker, form string, steps []serial.Step) result {
 	var commands [][]string
 	var keys, args []string
 	for _, s := range steps {
@@ -64,11 +73,11 @@ func (l *lists) run(c *txnClient, form string, steps []serial.Step) result {
 	}
 	switch form {
 	case byMulti:
-		commands = multi(commands)
+		commands = load.Multi(commands...)
 	case byDeclared, byUndeclared:
 		commands = [][]string{eval(form, stepsScript, keys, args)}
 	}
-	r := c.run("lists by "+form, commands...)
+	r := transact(l.load, w, "lists by "+form, commands...)
 	if r.fate == linear.Done {
 		replies := r.values
 		if form == byCommand && steps[0].Value == 0 {
@@ -78,22 +87,19 @@ func (l *lists) run(c *txnClient, form string, steps []serial.Step) result {
 			steps[i].Length, steps[i].Seen = replies[i].n, integers(replies[i].list)
 		}
 	}
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	l.history = append(l.history, serial.Txn{Node: c.node.number, Form: form, Steps: steps, Call: r.call, Return: r.ret, Fate: r.fate})
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.history = append(l.history, serial.Txn{Node: w.Node.Number, Form: form, Steps: steps, Call: r.call, Return: r.ret, Fate: r.fate})
 	return r
 }
 
 // close appends to each list of a group and reads it, in one transaction. That fails while a list is locked, and it reveals lost appends.
 // REQUIRES: the clients have stopped.
-func (l *lists) close(c *txnClient, group int) error {
+func (l *lists) close(w *load.Worker, group int) error {
 	var steps []serial.Step
 	for i := range listsInGroup {
 		l.value++
 		steps = append(steps, serial.Step{Key: listKey(group, i), Value: l.value}, serial.Step{Key: listKey(group, i)})
 	}
-	if r := l.run(c, byMulti, steps); r.fate != linear.Done {
-		return errors.New(r.reply)
-	}
-	return nil
+	return l.run(w, byMulti, steps).err()
 }

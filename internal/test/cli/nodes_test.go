@@ -3,7 +3,6 @@
 package cli
 
 import (
-	"context"
 	"encoding/json"
 	"fmt"
 	"math/rand/v2"
@@ -17,6 +16,7 @@ import (
 
 	"github.com/rondokv/rondo/internal/admin/adminapi"
 	"github.com/rondokv/rondo/internal/dev"
+	"github.com/rondokv/rondo/internal/test/harness"
 )
 
 // testCluster is a cluster of real processes on free ports, with the layout of rondo dev.
@@ -104,17 +104,7 @@ func (c *testCluster) log(t *testing.T, i int) string {
 // eventually repeats f until it returns no error.
 func eventually(t *testing.T, f func() error) {
 	t.Helper()
-	ctx, cancel := context.WithTimeout(t.Context(), patience)
-	defer cancel()
-	tick := time.NewTicker(20 * time.Millisecond)
-	defer tick.Stop()
-	for err := f(); err != nil; err = f() {
-		select {
-		case <-ctx.Done():
-			t.Fatal(err)
-		case <-tick.C:
-		}
-	}
+	harness.Eventually(t, patience, "no error", f)
 }
 
 // ready waits until node i takes clients.

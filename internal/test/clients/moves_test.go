@@ -4,13 +4,12 @@ package clients
 
 import (
 	"cmp"
-	"encoding/json"
 	"fmt"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/rondokv/rondo/internal/test/harness"
+	"github.com/rondokv/rondo/internal/test/load"
 )
 
 // Phases of a round in which the ring changes.
@@ -20,9 +19,8 @@ const (
 )
 
 const (
-	moveWithin = 3 * time.Minute
-	moveRate   = "256kb" // a second, so that clients meet every stage
-	ballast    = 5000    // keys to move, beside those of the clients
+	moveRate = "256kb" // a second, so that clients meet every stage
+	ballast  = 5000    // keys to move, beside those of the clients
 )
 
 // TestMovesClusterClients has a node join a ring of three under cluster clients, and then the node leave that they were given.
@@ -38,24 +36,11 @@ func TestMovesClusterClients(t *testing.T) {
 	enter(loads, steady)
 	lasting(steadyFor)
 	enter(loads, joining)
-	fourth := ring.Join(t, "fourth", options)
-	fourth.Await()
-	ring.Nodes = append(ring.Nodes, fourth)
-	awaitMoved(t, ring)
+	ring.Grow("fourth")
 	enter(loads, down)
 	lasting(downFor)
 	enter(loads, leaving)
-	leaver := ring.Nodes[0]
-	if out, err := leaver.Run("admin", "node", "leave", "--watch"); err != nil {
-		t.Fatalf("%v\n%s", err, out)
-	}
-	select {
-	case <-leaver.Exited():
-	case <-time.After(moveWithin):
-		t.Fatalf("the node that left runs on\n%s", leaver.LogTail())
-	}
-	ring.Nodes = ring.Nodes[1:]
-	awaitMoved(t, ring)
+	ring.Leave(ring.Nodes[0])
 	enter(loads, back)
 	lasting(downFor)
 	enter(loads, after)
@@ -69,42 +54,8 @@ func TestMovesClusterClients(t *testing.T) {
 // fill writes keys that nobody looks at.
 func fill(t *testing.T, n *harness.Node) {
 	t.Helper()
-	c := harness.Dial(t, n.Forward)
 	value := strings.Repeat("v", 200)
-	for i := range ballast {
-		if got := c.Do("SET", fmt.Sprintf("ballast:%d", i), value); got != "+OK\r\n" {
-			t.Fatalf("SET: %q", got)
-		}
-	}
-}
-
-// awaitMoved waits until the ring is stable with the nodes that it is to have, and nothing is left to move.
-func awaitMoved(t *testing.T, ring *harness.Ring) {
-	t.Helper()
-	var page []byte
-	for end := time.Now().Add(moveWithin); time.Now().Before(end); <-time.After(200 * time.Millisecond) {
-		var err error
-		if page, err = ring.Nodes[len(ring.Nodes)-1].Page("/admin/ring"); err != nil {
-			continue
-		}
-		var ringNow struct {
-			Stage   string `json:"stage"`
-			Members []struct {
-				Left int `json:"partitions_left"`
-			} `json:"members"`
-		}
-		if err := json.Unmarshal(page, &ringNow); err != nil {
-			t.Fatal(err)
-		}
-		left := 0
-		for _, m := range ringNow.Members {
-			left += m.Left
-		}
-		if ringNow.Stage == "stable" && len(ringNow.Members) == len(ring.Nodes) && left == 0 {
-			return
-		}
-	}
-	t.Fatalf("still moving after %v: %s", moveWithin, page)
+	load.Bulk{Count: ballast, Command: func(i int) ([]string, string) { return []string{"SET", fmt.Sprint("ballast:", i), value}, "+OK\r\n" }}.Run(t, n.Forward)
 }
 
 // judgeMoves prints what a round with moves showed and fails for what may not be.

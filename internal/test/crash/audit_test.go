@@ -12,6 +12,7 @@ import (
 	"github.com/rondokv/rondo/engine"
 	"github.com/rondokv/rondo/engine/object"
 	"github.com/rondokv/rondo/internal/test/harness"
+	"github.com/rondokv/rondo/internal/test/load"
 )
 
 // TestAudit removes a row from the store of one of three nodes, and leaves its journal and its counts as they are. An audit repairs the row
@@ -33,9 +34,9 @@ func TestAudit(t *testing.T) {
 		admin(t, node, "repair", "--watch")
 	}
 
-	began, cpu := time.Now(), ringCPU(ring)
+	began, cpu := time.Now(), ring.CPU()
 	out, err := node.Run("admin", "audit", "--watch")
-	t.Logf("the audit of %d keys took %v, and %v of CPU on all nodes:\n%s", keys, time.Since(began), ringCPU(ring)-cpu, out)
+	t.Logf("the audit of %d keys took %v, and %v of CPU on all nodes:\n%s", keys, time.Since(began), ring.CPU()-cpu, out)
 	for tries := 0; err != nil && strings.Contains(err.Error(), "audit is incomplete") && tries < 5; tries++ {
 		out, err = node.Run("admin", "audit", "--watch") // an overloaded machine made a node seem down
 	}
@@ -46,7 +47,7 @@ func TestAudit(t *testing.T) {
 	awaitMetric(t, node, "rondo_audit_wrong_counts_total", 1)
 	if !testing.Short() {
 		awaitMetric(t, node, "rondo_audit_keys_lost_total", 1)
-		awaitLog(t, node, "the audit has restored a key")
+		node.AwaitLog("the audit has restored a key")
 
 		removeRow(t, ring, node, "row:2", "--accept-data-loss")
 		awaitMetric(t, node, "rondo_audit_partitions_unaudited", 16)
@@ -68,28 +69,15 @@ func TestAudit(t *testing.T) {
 }
 
 func setAtAll(t *testing.T, node *harness.Node, keys int) {
-	const together = 100
-	c := harness.Dial(t, node.Forward)
-	for first := 0; first < keys; first += together {
-		var batch []byte
-		for i := range together {
-			batch = harness.AppendCommand(batch, "AT", "ALL", "SET", fmt.Sprint("row:", first+i), strings.Repeat("value", 20))
-		}
-		if err := c.Send(batch); err != nil {
-			t.Fatal(err)
-		}
-		for range together {
-			if got, err := c.Receive(); err != nil || string(got) != "+OK\r\n" {
-				t.Fatalf("SET: %q, %v", got, err)
-			}
-		}
-	}
+	load.Bulk{Count: keys, Command: func(i int) ([]string, string) {
+		return []string{"AT", "ALL", "SET", fmt.Sprint("row:", i), strings.Repeat("value", 20)}, "+OK\r\n"
+	}}.Run(t, node.Forward)
 }
 
 // removeRow stops a node, deletes a key's row from its store, and starts it with further flags.
 func removeRow(t *testing.T, ring *harness.Ring, node *harness.Node, name string, flags ...string) {
 	for _, n := range ring.Nodes {
-		awaitLog(t, n, "all members run this release")
+		n.AwaitLog("all members run this release")
 	}
 	node.Stop()
 	store, err := engine.Open(node.Dir, engine.Options{Durability: engine.Always})
@@ -109,9 +97,7 @@ func removeRow(t *testing.T, ring *harness.Ring, node *harness.Node, name string
 		t.Fatal(err)
 	}
 	node.StartWith(flags...)
-	for _, n := range ring.Nodes {
-		ring.AwaitWhole(t, n)
-	}
+	ring.AwaitAll()
 }
 
 // admin runs an admin command, and returns its last three lines.
@@ -132,11 +118,4 @@ func awaitMetric(t *testing.T, node *harness.Node, name string, want float64) {
 			t.Fatalf("%s is %v, want %v\n%s", name, metric(t, node, name), want, node.LogTail())
 		}
 	}
-}
-
-func ringCPU(ring *harness.Ring) (sum time.Duration) {
-	for _, n := range ring.Nodes {
-		sum += n.CPU()
-	}
-	return sum
 }

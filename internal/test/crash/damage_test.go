@@ -106,7 +106,7 @@ func kinds() []string {
 // answers an error. Fewer keys without a word is the one thing that must not be.
 func TestFlippedByteIsReported(t *testing.T) {
 	flips := harness.Number(t, "CRASH_FLIPS", 20, 2)
-	rng := rand.New(rand.NewPCG(seed(t), 200))
+	rng := rand.New(rand.NewPCG(harness.Seed(t), 200))
 	for _, clean := range []bool{true, false} {
 		name := "killed"
 		if clean {
@@ -205,8 +205,8 @@ func (s *specimen) judgeKeys(t *testing.T, node *harness.Node, what string) stri
 		case l.state.Absent:
 			t.Errorf("%s: %s is gone and nobody says so", what, key)
 			return "SILENTLY SHORTER"
-		case l.state.Seq != s.seq[key]:
-			t.Errorf("%s: %s is of operation %d, want %d", what, key, l.state.Seq, s.seq[key])
+		case uint64(l.state.Number) != s.seq[key]:
+			t.Errorf("%s: %s is of operation %d, want %d", what, key, l.state.Number, s.seq[key])
 			return "OLDER VALUE"
 		}
 	}

@@ -2,7 +2,7 @@
 // acknowledged is gone; and damages the files of a stopped node and looks
 // whether it says so.
 //
-// Writers keep a Ledger: each key belongs to one writer, which notes every
+// Writers use package ledger: each key belongs to one writer, which notes every
 // operation before it is sent and again when its reply has come. Replies come
 // in the order of the commands, so at any moment
 //
@@ -20,5 +20,5 @@
 //	CRASH_ROUNDS   kills at each durability (20; 2 with -short)
 //	CRASH_FLIPS    damaged bytes in each kind of file (20; 2 with -short)
 //	SOAK           kill for so long instead of counting rounds, "1h"
-//	SEED           of the random choices; printed
+//	SEED           of the random choices (1)
 package crash

@@ -3,8 +3,8 @@
 package crash
 
 import (
+	"maps"
 	"math/rand/v2"
-	"os"
 	"slices"
 	"strings"
 	"sync"
@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/rondokv/rondo/internal/test/harness"
+	"github.com/rondokv/rondo/internal/test/ledger"
 )
 
 // Bounds of the moment of a kill after the writers began.
@@ -24,24 +25,10 @@ const (
 // maxComplaints is how many keys are described before the test only counts.
 const maxComplaints = 10
 
-func seed(t *testing.T) uint64 {
-	t.Helper()
-	s := uint64(harness.Number(t, "SEED", int(rand.Uint32()), 1))
-	t.Logf("SEED=%d", s)
-	return s
-}
-
 // TestKillLosesNothing is the promise: under every durability, what was
 // acknowledged survives kill -9.
 func TestKillLosesNothing(t *testing.T) {
-	var soak time.Duration
-	if text := os.Getenv("SOAK"); text != "" {
-		d, err := time.ParseDuration(text)
-		if err != nil {
-			t.Fatalf("SOAK: %v", err)
-		}
-		soak = d / 3
-	}
+	soak := harness.Duration(t, "SOAK", 0, 0) / 3
 	for _, durability := range []string{"always", "everysec", "no"} {
 		t.Run(durability, func(t *testing.T) {
 			k := newKiller(t, durability)
@@ -66,19 +53,17 @@ type killer struct {
 	acks       atomic.Int64
 	loaded     time.Duration // time under load
 	ready      []time.Duration
-	lost       int
-	foreign    int
-	torn       int
 	complaints int
 	inc        string // the incarnation that INFO told last
 }
 
 func newKiller(t *testing.T, durability string) *killer {
-	s := seed(t)
+	s := harness.Seed(t)
 	k := &killer{t: t, durability: durability, rng: rand.New(rand.NewPCG(s, 100))}
 	k.node = harness.StartRondo(t, harness.Options{Durability: durability})
+	shared := &ledger.Counter{Key: "shared:counter"}
 	for id := range writers {
-		k.writers = append(k.writers, newWriter(id, s, &k.acks))
+		k.writers = append(k.writers, newWriter(id, s, shared, &k.acks))
 	}
 	return k
 }
@@ -133,84 +118,50 @@ func (k *killer) compare() {
 	} else {
 		k.inc = inc
 	}
-	present := 0
+	present := k.settleCounter(c, k.writers[0].shared)
 	for _, w := range k.writers {
-		present += k.compareWriter(c, w)
+		present += k.settleKeys(c, w) + k.settleCounter(c, w.own)
 	}
-	var all Counter
-	for _, w := range k.writers {
-		all.Acked += w.shared.Acked
-		all.Sent += w.shared.Sent
-	}
-	n := getInt(k.t, c, sharedCounter)
-	k.judge(all.Check(n), sharedCounter, "shows %d, acknowledged %d, sent %d", n, all.Acked, all.Sent)
-	present += exists(n)
-	// Which writer's unknown increments happened cannot be told: count on.
-	for _, w := range k.writers {
-		w.shared = Counter{}
-	}
-	k.writers[0].shared = Counter{Acked: n, Sent: n}
-
-	if size := dbSize(k.t, c); size != int64(present) {
+	if size := dbSize(k.t, c); size != present {
 		k.t.Errorf("DBSIZE is %d, %d keys are there", size, present)
 	}
 }
 
-func exists(counter int64) int {
-	if counter == 0 {
-		return 0
+func (k *killer) settleCounter(c *harness.Conn, counter *ledger.Counter) (present int) {
+	n := getInt(c, counter.Key)
+	k.complain(counter.Settle(n))
+	for _, w := range k.writers {
+		w.replies[counter] = n
 	}
-	return 1
+	return min(n, 1)
 }
 
-func (k *killer) compareWriter(c *harness.Conn, w *writer) (present int) {
-	k.t.Helper()
-	keys := w.ledger.Keys()
-	seen := readKeys(k.t, c, keys)
-	for _, key := range keys {
-		l := seen[key]
-		if l.err != nil {
-			k.judge(Foreign, key, "%v", l.err)
-			continue
+func (k *killer) settleKeys(c *harness.Conn, w *writer) (present int) {
+	seen := readKeys(k.t, c, slices.Sorted(maps.Keys(w.keys)))
+	for key, l := range seen {
+		if l.err == nil {
+			l.err = w.keys[key].Settle(l.state)
 		}
-		k.judge(w.ledger.Check(key, l.state), key, "shows: %v; %s", l.state, w.ledger.Describe(key))
+		k.complain(l.err)
 		if !l.state.Absent {
 			present++
 		}
 	}
 	for n := range pairsAWriter {
 		a, b := w.pairKeys(n)
-		if la, lb := seen[a], seen[b]; la.err == nil && lb.err == nil && la.state != lb.state {
-			k.torn++
-			k.t.Errorf("transaction in part: %s %v, %s %v", a, la.state, b, lb.state)
-		}
+		k.complain(harness.Unless(seen[a].state == seen[b].state, "transaction in part: %s %+v, %s %+v", a, seen[a].state, b, seen[b].state))
 	}
-	for _, key := range keys {
-		if seen[key].err == nil {
-			w.ledger.Settle(key, seen[key].state)
-		}
-	}
-	n := getInt(k.t, c, w.ownCounter())
-	k.judge(w.own.Check(n), w.ownCounter(), "shows %d, acknowledged %d, sent %d", n, w.own.Acked, w.own.Sent)
-	w.own = Counter{Acked: n, Sent: n}
-	return present + exists(n)
+	return present
 }
 
-// judge counts a verdict and describes the first bad ones.
-func (k *killer) judge(v Verdict, key, format string, args ...any) {
-	k.t.Helper()
-	switch v {
-	case Kept:
+// complain counts an error, and describes the first errors.
+func (k *killer) complain(err error) {
+	if err == nil {
 		return
-	case Lost:
-		k.lost++
-	case Foreign:
-		k.foreign++
 	}
-	if k.complaints++; k.complaints <= maxComplaints {
-		k.t.Errorf("%s: %s "+format, append([]any{key, v}, args...)...)
-	} else {
-		k.t.Fail()
+	k.complaints++
+	if k.complaints <= maxComplaints {
+		k.t.Error(err)
 	}
 }
 
@@ -231,7 +182,7 @@ func (k *killer) cleanStop() {
 func (k *killer) report() {
 	slices.Sort(k.ready)
 	acked := k.acks.Load()
-	k.t.Logf("durability %-8s  rounds %d  kills %d  writes acked %d (%.0f/s)  lost %d  foreign %d  torn transactions %d  restart to ready: median %v, max %v",
-		k.durability, len(k.ready), len(k.ready), acked, float64(acked)/k.loaded.Seconds(), k.lost, k.foreign, k.torn,
+	k.t.Logf("durability %-8s  rounds %d  kills %d  writes acked %d (%.0f/s)  wrong keys %d  restart to ready: median %v, max %v",
+		k.durability, len(k.ready), len(k.ready), acked, float64(acked)/k.loaded.Seconds(), k.complaints,
 		k.ready[len(k.ready)/2].Round(time.Millisecond), k.ready[len(k.ready)-1].Round(time.Millisecond))
 }

@@ -6,12 +6,13 @@ import (
 	"bytes"
 	"errors"
 	"fmt"
-	"strconv"
 	"strings"
 	"testing"
 	"time"
 
 	"github.com/rondokv/rondo/internal/test/harness"
+	"github.com/rondokv/rondo/internal/test/ledger"
+	"github.com/rondokv/rondo/internal/test/load"
 )
 
 // errKey is what a look at a key found instead of a value.
@@ -19,7 +20,7 @@ var errKey = errors.New("error reply")
 
 // look is what a key showed.
 type look struct {
-	state State
+	state ledger.State
 	raw   []byte // of the value
 	err   error  // errKey, or bytes that nobody wrote
 }
@@ -62,13 +63,13 @@ func readKey(t *testing.T, c *harness.Conn, key string) look {
 	}
 	raw, ok := bulk(value)
 	if !ok {
-		return look{state: State{Absent: true}}
+		return look{state: ledger.State{Absent: true}}
 	}
 	seq, ok := Parse(key, raw)
 	if !ok {
 		return look{raw: raw, err: fmt.Errorf("%s holds what nobody wrote: %.100q", key, raw)}
 	}
-	return look{state: State{Seq: seq, Expires: string(ttl) != ":-1\r\n"}, raw: raw}
+	return look{state: ledger.State{Number: int(seq), Expires: string(ttl) != ":-1\r\n"}, raw: raw}
 }
 
 // bulk is the payload of a bulk string; false for nil.
@@ -81,17 +82,11 @@ func bulk(reply []byte) ([]byte, bool) {
 }
 
 // getInt reads a counter; an absent one is 0.
-func getInt(t *testing.T, c *harness.Conn, key string) int64 {
-	t.Helper()
-	raw, ok := bulk([]byte(c.Do("GET", key)))
-	if !ok {
-		return 0
-	}
-	n, err := strconv.ParseInt(string(raw), 10, 64)
-	if err != nil {
-		t.Fatalf("counter %s: %v", key, err)
-	}
-	return n
+func getInt(c *harness.Conn, key string) int { return number(c.Do("GET", key)) }
+
+// number is load.Reply.Number for the text of a reply.
+func number(reply string) int {
+	return load.Reply{Text: reply, Outcome: ledger.OutcomeOf(reply)}.Number()
 }
 
 // info is one field of INFO; empty when there is none.
@@ -105,24 +100,12 @@ func info(c *harness.Conn, field string) string {
 }
 
 // dbSize waits until keys are counted and returns how many there are.
-func dbSize(t *testing.T, c *harness.Conn) int64 {
+func dbSize(t *testing.T, c *harness.Conn) int {
 	t.Helper()
-	tick := time.NewTicker(10 * time.Millisecond)
-	defer tick.Stop()
-	end := time.After(time.Minute)
-	for {
-		reply := c.Do("DBSIZE")
-		if !strings.HasPrefix(reply, "-LOADING") {
-			n, err := integer([]byte(reply))
-			if err != nil {
-				t.Fatalf("DBSIZE: %v", err)
-			}
-			return n
-		}
-		select {
-		case <-tick.C:
-		case <-end:
-			t.Fatalf("keys are still being counted after a minute: %q", reply)
-		}
-	}
+	var reply string
+	harness.Until(t, time.Minute, "the keys are counted", func() bool {
+		reply = c.Do("DBSIZE")
+		return !strings.HasPrefix(reply, "-LOADING")
+	})
+	return number(reply)
 }

@@ -9,7 +9,6 @@ import (
 	"slices"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/cockroachdb/pebble/v2"
 	"github.com/cockroachdb/pebble/v2/sstable"
@@ -29,7 +28,7 @@ func TestDamagedRegisters(t *testing.T) {
 		other.Kill()
 		damageRegisters(t, node)
 		node.Start()
-		awaitLog(t, node, "damaged registers wait")
+		node.AwaitLog("damaged registers wait")
 		node.Kill()
 		node.Start()
 		other.Start()
@@ -44,7 +43,7 @@ func TestDamagedRegisters(t *testing.T) {
 			damageRegisters(t, node)
 		}
 		_, _ = ring.Nodes[2].Run("admin", "scrub") // it may report the damage
-		awaitLog(t, ring.Nodes[1], "damaged registers were replaced")
+		ring.Nodes[1].AwaitLog("damaged registers were replaced")
 		checkHealed(t, ring, ring.Nodes[2])
 	})
 	t.Run("two owners", func(t *testing.T) {
@@ -56,7 +55,7 @@ func TestDamagedRegisters(t *testing.T) {
 		for _, node := range ring.Nodes[1:] {
 			node.Start()
 		}
-		awaitLog(t, ring.Nodes[1], "--accept-data-loss")
+		ring.Nodes[1].AwaitLog("--accept-data-loss")
 		ring.Nodes[1].Kill()
 		ring.Nodes[1].StartWith("--accept-data-loss")
 		checkHealed(t, ring, ring.Nodes[2])
@@ -77,7 +76,7 @@ func ringWithRegisters(t *testing.T) *harness.Ring {
 }
 
 func checkHealed(t *testing.T, ring *harness.Ring, node *harness.Node) {
-	awaitLog(t, node, "damaged registers were replaced")
+	node.AwaitLog("damaged registers were replaced")
 	node.Kill()
 	node.Start()
 	ring.AwaitWhole(t, node)
@@ -146,14 +145,4 @@ func damageRegisters(t *testing.T, node *harness.Node) {
 		return
 	}
 	t.Fatal("no table has registers")
-}
-
-func awaitLog(t *testing.T, node *harness.Node, text string) {
-	t.Helper()
-	for end := time.Now().Add(scrubWithin); time.Now().Before(end); <-time.After(50 * time.Millisecond) {
-		if log, err := os.ReadFile(node.Log); err == nil && strings.Contains(string(log), text) {
-			return
-		}
-	}
-	t.Fatalf("the log lacks %q:\n%s", text, node.LogTail())
 }

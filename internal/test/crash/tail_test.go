@@ -82,13 +82,13 @@ func (n *killedNode) prefix(t *testing.T) int {
 			ended = true
 		case ended:
 			t.Fatalf("%s is there, one before it is not", key)
-		case l.state.Seq != uint64(i)+1:
-			t.Fatalf("%s is of operation %d", key, l.state.Seq)
+		case l.state.Number != i+1:
+			t.Fatalf("%s is of operation %d", key, l.state.Number)
 		default:
 			there++
 		}
 	}
-	if size := dbSize(t, c); size != int64(there) {
+	if size := dbSize(t, c); size != there {
 		t.Errorf("DBSIZE is %d, %d keys are there", size, there)
 	}
 	return there

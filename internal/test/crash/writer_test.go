@@ -3,44 +3,42 @@
 package crash
 
 import (
-	"bytes"
 	"errors"
 	"fmt"
 	"math/rand/v2"
-	"strconv"
 	"sync/atomic"
 
 	"github.com/rondokv/rondo/internal/test/harness"
+	"github.com/rondokv/rondo/internal/test/ledger"
 )
 
 const (
-	writers       = 8
-	keysAWriter   = 600
-	pairsAWriter  = 40
-	sharedCounter = "shared:counter"
+	writers      = 8
+	keysAWriter  = 600
+	pairsAWriter = 40
 )
 
 // writer is one connection's load and what it knows of it.
 type writer struct {
-	id     int
-	depth  int // commands, or transactions, sent before replies are read
-	rng    *rand.Rand
-	seq    uint64
-	ledger *Ledger
-	own    Counter // of the counter that only this writer increments
-	shared Counter // this writer's part in the shared one
-	acks   *atomic.Int64
+	id          int
+	depth       int // commands, or transactions, sent before replies are read
+	rng         *rand.Rand
+	keys        map[string]*ledger.Register
+	own, shared *ledger.Counter
+	replies     map[*ledger.Counter]int // the last reply to an increment, or the value after a restart
+	acks        *atomic.Int64
 }
 
-func newWriter(id int, seed uint64, acks *atomic.Int64) *writer {
+func newWriter(id int, seed uint64, shared *ledger.Counter, acks *atomic.Int64) *writer {
 	depth := 1
 	if id%2 == 1 {
 		depth = 1 << (2 + id/2) // 4, 8, 16, 32
 	}
-	return &writer{id: id, depth: depth, rng: rand.New(rand.NewPCG(seed, uint64(id))), ledger: NewLedger(), acks: acks}
+	return &writer{
+		id: id, depth: depth, rng: rand.New(rand.NewPCG(seed, uint64(id))), keys: map[string]*ledger.Register{},
+		own: &ledger.Counter{Key: fmt.Sprintf("w%d:counter", id)}, shared: shared, replies: map[*ledger.Counter]int{}, acks: acks,
+	}
 }
-
-func (w *writer) ownCounter() string { return "w" + strconv.Itoa(w.id) + ":counter" }
 
 // pending is one operation that was sent.
 type pending struct {
@@ -93,15 +91,15 @@ func (w *writer) run(addr string) error {
 func (w *writer) next(out []byte) ([]byte, pending) {
 	switch n := w.rng.IntN(100); {
 	case n < 62:
-		return w.set(out, false)
+		return w.write(out, w.key(), ledger.State{})
 	case n < 70:
-		return w.set(out, true)
+		return w.write(out, w.key(), ledger.State{Expires: true})
 	case n < 80:
-		return w.del(out)
+		return w.write(out, w.key(), ledger.State{Absent: true})
 	case n < 90:
-		return w.incr(out, w.ownCounter(), &w.own, true)
+		return w.incr(out, w.own)
 	case n < 95:
-		return w.incr(out, sharedCounter, &w.shared, false)
+		return w.incr(out, w.shared)
 	default:
 		return w.pair(out)
 	}
@@ -111,55 +109,45 @@ func (w *writer) key() string {
 	return fmt.Sprintf("w%d:k%d", w.id, w.rng.IntN(keysAWriter))
 }
 
-func (w *writer) set(out []byte, expires bool) ([]byte, pending) {
-	w.seq++
-	key := w.key()
-	args := []string{"SET", key, string(Value(key, w.seq))}
-	if expires {
+// write appends a SET or a DEL.
+func (w *writer) write(out []byte, key string, s ledger.State) ([]byte, pending) {
+	if w.keys[key] == nil {
+		w.keys[key] = &ledger.Register{Key: key}
+	}
+	n := w.keys[key].Send(s)
+	args, replies := []string{"SET", key, string(Value(key, uint64(n)))}, []string{"+OK\r\n"}
+	if s.Absent {
+		args, replies = []string{"DEL", key}, []string{":0\r\n", ":1\r\n"}
+	} else if s.Expires {
 		args = append(args, "EX", "100000")
 	}
-	w.ledger.Sent(key, State{Seq: w.seq, Expires: expires})
 	return harness.AppendCommand(out, args...), pending{replies: 1, acked: func(reply []byte) error {
-		w.ledger.Acked(key)
-		return expect(reply, "+OK\r\n")
+		return errors.Join(w.keys[key].End(n, ledger.OK), expect(reply, replies...))
 	}}
 }
 
-func (w *writer) del(out []byte) ([]byte, pending) {
-	w.seq++
-	key := w.key()
-	w.ledger.Sent(key, State{Seq: w.seq, Absent: true})
-	return harness.AppendCommand(out, "DEL", key), pending{replies: 1, acked: func(reply []byte) error {
-		w.ledger.Acked(key)
-		return expect(reply, ":0\r\n", ":1\r\n")
-	}}
-}
-
-func (w *writer) incr(out []byte, key string, c *Counter, alone bool) ([]byte, pending) {
-	c.Sent++
-	return harness.AppendCommand(out, "INCR", key), pending{replies: 1, acked: func(reply []byte) error {
-		c.Acked++
-		n, err := integer(reply)
-		if err == nil && (n < c.Acked || alone && n != c.Acked) {
-			err = fmt.Errorf("%w: INCR %s answered %d after %d were acknowledged", errReply, key, n, c.Acked)
+// incr also checks that a pipeline keeps its order.
+func (w *writer) incr(out []byte, c *ledger.Counter) ([]byte, pending) {
+	floor := c.Send()
+	return harness.AppendCommand(out, "INCR", c.Key), pending{replies: 1, acked: func(reply []byte) error {
+		c.End(ledger.OK)
+		last, n := w.replies[c], number(string(reply))
+		w.replies[c] = n
+		if n <= last || c == w.own && n != last+1 {
+			return fmt.Errorf("%w: INCR %s answered %q after %d", errReply, c.Key, reply, last)
 		}
-		return err
+		return c.JudgeReply(floor, n)
 	}}
 }
 
-// pair writes two keys of one slot in one transaction.
+// pair writes two keys of one slot in one transaction. Nothing else writes them, so they have the same numbers.
 func (w *writer) pair(out []byte) ([]byte, pending) {
-	w.seq++
 	a, b := w.pairKeys(w.rng.IntN(pairsAWriter))
-	w.ledger.Sent(a, State{Seq: w.seq})
-	w.ledger.Sent(b, State{Seq: w.seq})
-	out = harness.AppendCommand(out, "MULTI")
-	out = harness.AppendCommand(out, "SET", a, string(Value(a, w.seq)))
-	out = harness.AppendCommand(out, "SET", b, string(Value(b, w.seq)))
+	out, first := w.write(harness.AppendCommand(out, "MULTI"), a, ledger.State{})
+	out, second := w.write(out, b, ledger.State{})
 	return harness.AppendCommand(out, "EXEC"), pending{replies: 4, acked: func(reply []byte) error {
-		w.ledger.Acked(a)
-		w.ledger.Acked(b)
-		return expect(reply, "*2\r\n+OK\r\n+OK\r\n")
+		ok := []byte("+OK\r\n")
+		return errors.Join(expect(reply, "*2\r\n+OK\r\n+OK\r\n"), first.acked(ok), second.acked(ok))
 	}}
 }
 
@@ -175,12 +163,4 @@ func expect(reply []byte, oneOf ...string) error {
 		}
 	}
 	return fmt.Errorf("%w: %q, want %q", errReply, reply, oneOf)
-}
-
-func integer(reply []byte) (int64, error) {
-	body, ok := bytes.CutPrefix(reply, []byte(":"))
-	if !ok {
-		return 0, fmt.Errorf("%w: %q, want a number", errReply, reply)
-	}
-	return strconv.ParseInt(string(bytes.TrimSpace(body)), 10, 64)
 }

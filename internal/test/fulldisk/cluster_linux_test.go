@@ -90,11 +90,7 @@ func (c *cluster) do(text string) string {
 func (c *cluster) await(what string, done func() bool) time.Duration {
 	c.Helper()
 	began := time.Now()
-	for ; !done(); <-time.After(100 * time.Millisecond) {
-		if time.Since(began) > patience {
-			c.Fatalf("gave up waiting until %s; free MiB: %v\n%s", what, c.freeMB(), c.nodes[0].LogTail())
-		}
-	}
+	harness.Eventually(c, patience, what, func() error { return harness.Unless(done(), "free MiB: %v", c.freeMB()) })
 	return time.Since(began).Round(100 * time.Millisecond)
 }
 

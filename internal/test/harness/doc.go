@@ -14,8 +14,12 @@
 //		node.Start()                   // same directory, same ports
 //	}
 //
-// StartRing starts several nodes with one list of founders. Ring.Join starts one that waits to be admitted to their ring; Node.Run is
-// rondo admin at a node, Node.Page and Node.Metric what its admin HTTP shows, Node.CPU what it has had of processors.
+// StartRing starts a cluster on loopback. A Ring grows and shrinks, runs admin commands, sums metrics, and waits for states.
+// Package load has its clients.
+//
+// StartRingApart gives each node a network namespace and a small disk in memory. The test is the router between the namespaces, so it can
+// cut and delay links, while its clients still reach all nodes. That needs Linux, root, and MainApart in place of Main. Namespaces and mounts
+// end with the test's process.
 //
 // A server listens on loopback, on a port found free together with the ports
 // derived from it; it is ready when a Start function returns, is stopped by
@@ -23,5 +27,5 @@
 // directory and its output are removed unless the test failed; then the test's
 // log names them.
 //
-// RONDO_BIN names a binary to test in place of one built from the tree.
+// RONDO_BIN names a binary to test in place of one built from the tree. SEED changes the seed of the random choices.
 package harness

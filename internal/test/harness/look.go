@@ -3,16 +3,20 @@ package harness
 import (
 	"bufio"
 	"bytes"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
 	"net/http"
+	"os"
 	"os/exec"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
 
 	"github.com/rondokv/rondo/bench/proc"
+	"github.com/rondokv/rondo/internal/admin/adminapi"
 )
 
 // lookWithin bounds a question to a node's admin HTTP, or a command that asks one.
@@ -24,7 +28,8 @@ func (n *Node) Run(args ...string) ([]byte, error) { return n.RunWithin(6*lookWi
 
 // RunWithin is like Run, for a command that may take longer.
 func (n *Node) RunWithin(limit time.Duration, args ...string) ([]byte, error) {
-	cmd := exec.Command(n.opts.Binary, append(args, "--addr", n.Admin)...)
+	argv := slices.Concat(n.enter, []string{n.Options.Binary}, args, []string{"--addr", loopback(n.port + adminDistance)})
+	cmd := exec.Command(argv[0], argv[1:]...)
 	var out, complaint bytes.Buffer
 	cmd.Env, cmd.Stdout, cmd.Stderr = cleanEnvironment(), &out, &complaint
 	if err := cmd.Start(); err != nil {
@@ -53,6 +58,30 @@ func (n *Node) Page(path string) ([]byte, error) {
 		return body, fmt.Errorf("%s: %s: %s", path, reply.Status, bytes.TrimSpace(body))
 	}
 	return body, nil
+}
+
+// Status returns the ring as the node sees it. The node asks all other nodes for it.
+func (n *Node) Status() (*adminapi.Ring, error) {
+	page, err := n.Page("/admin/ring")
+	if err != nil {
+		return nil, err
+	}
+	status := new(adminapi.Ring)
+	return status, json.Unmarshal(page, status)
+}
+
+// Logged returns how often the node's log has a text.
+func (n *Node) Logged(text string) int {
+	n.t.Helper()
+	log, err := os.ReadFile(n.Log)
+	Must(n.t, err)
+	return strings.Count(string(log), text)
+}
+
+// AwaitLog waits until the node's log has a text.
+func (n *Node) AwaitLog(text string) {
+	n.t.Helper()
+	Until(n.t, Patience, fmt.Sprintf("%s logs %q", n, text), func() bool { return n.Logged(text) > 0 })
 }
 
 // Metric reads one of the node's metrics: the sum of those whose labels contain a text.

@@ -5,6 +5,7 @@ import (
 	"os"
 	"strconv"
 	"testing"
+	"time"
 )
 
 // Number is a whole number of the environment, or one of two defaults: the second in a short run.
@@ -23,6 +24,20 @@ func Float(t *testing.T, name string, full, short float64) float64 {
 		}
 		return f, err
 	})
+}
+
+// Duration is a duration of the environment, such as 30m, or one of two defaults: the second in a short run.
+func Duration(t *testing.T, name string, full, short time.Duration) time.Duration {
+	t.Helper()
+	return fromEnvironment(t, name, full, short, time.ParseDuration)
+}
+
+// Seed returns the seed of a test's random choices, and logs it. It is 1 unless the variable SEED is set.
+func Seed(t *testing.T) uint64 {
+	t.Helper()
+	seed := Number(t, "SEED", 1, 1)
+	t.Logf("SEED=%d", seed)
+	return uint64(seed)
 }
 
 func fromEnvironment[T any](t *testing.T, name string, full, short T, parse func(string) (T, error)) T {

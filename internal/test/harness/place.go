@@ -15,7 +15,6 @@ import (
 // place is where a server keeps its things during a test.
 type place struct{ dir, log string }
 
-// newPlace makes a directory that outlives the test only if the test failed.
 func newPlace(t testing.TB, name string) place {
 	t.Helper()
 	dir, err := os.MkdirTemp("", "blackbox-"+name+"-")
@@ -32,6 +31,12 @@ func newPlace(t testing.TB, name string) place {
 		}
 	})
 	return place{dir: dir, log: filepath.Join(dir, name+".log")}
+}
+
+// Dir makes a directory that outlives the test only if the test failed.
+func Dir(t testing.TB, name string) string {
+	t.Helper()
+	return newPlace(t, name).dir
 }
 
 // DirBytes returns the bytes of all files below a directory. Files may be deleted meanwhile.

@@ -2,10 +2,13 @@ package harness
 
 import (
 	"cmp"
+	"fmt"
 	"net"
 	"os"
 	"path/filepath"
+	"slices"
 	"strconv"
+	"sync/atomic"
 	"testing"
 
 	"github.com/rondokv/rondo/bench/proc"
@@ -22,22 +25,39 @@ type Options struct {
 	Wrapper    []string // a command that runs the server, such as taskset -c 0
 	Binary     string   // "": the one that Main built
 	Named      bool     // the nodes of a Ring get names: rondo1, rondo2 and so on, or the name given to Join
+
+	FlagsOf func(number int) []string // more flags for each node of a Ring, by Node.Number; may be nil
 }
 
 // Node is a Rondo server of this test.
 type Node struct {
+	Number  int    // from 1, in the order in which a Ring has made its nodes
+	IP      string // of all its addresses
 	Clients string // host:port of the cluster port
 	Forward string // host:port of the forwarding port
 	Admin   string // host:port of the admin HTTP server
+	Peer    string // host:port of the peer port, of a node of a Ring
 	Gossip  string // host:port of gossip, of a node of a Ring
 	Dir     string
-	Log     string // file with what the server wrote
+	Log     string  // file with what the server wrote
+	Options Options // of the next start
 
 	t       testing.TB
-	opts    Options
 	port    int
+	enter   []string // a command that runs another command on the node's host; nil on loopback
 	running *proc.Process
+	excuses atomic.Int64
 }
+
+func (n *Node) String() string { return fmt.Sprint("node ", n.Number) }
+
+// setPort sets all addresses.
+func (n *Node) setPort(port int) {
+	at := func(distance int) string { return net.JoinHostPort(n.IP, strconv.Itoa(port+distance)) }
+	n.port, n.Clients, n.Forward, n.Peer, n.Gossip, n.Admin = port, at(0), at(1000), at(10000), at(11000), at(adminDistance)
+}
+
+const adminDistance = 12000
 
 // StartRondo starts a node and waits until it answers. The node ends with the
 // test.
@@ -47,15 +67,13 @@ func StartRondo(t testing.TB, o Options) *Node {
 		o.Binary = binary(t)
 	}
 	place := newPlace(t, "rondo")
-	n := &Node{t: t, opts: o, Dir: o.Dir, Log: place.log}
+	n := &Node{Number: 1, IP: "127.0.0.1", t: t, Options: o, Dir: o.Dir, Log: place.log}
 	if n.Dir == "" {
 		n.Dir = filepath.Join(place.dir, "data")
 	}
 	t.Cleanup(n.end)
 	for attempt := 1; ; attempt++ {
-		if n.port = o.Port; n.port == 0 {
-			n.port = mustPort(t)
-		}
+		n.setPort(cmp.Or(o.Port, mustPort(t)))
 		err := n.launch()
 		if err == nil {
 			return n
@@ -89,14 +107,16 @@ func (n *Node) launch() error {
 
 // begin starts the process.
 func (n *Node) begin() error {
-	n.Clients, n.Forward, n.Admin = loopback(n.port), loopback(n.port+1000), loopback(n.port+12000)
-	argv := append([]string{}, n.opts.Wrapper...)
-	argv = append(argv, n.opts.Binary, "server", "--dir", n.Dir,
-		"--listen", n.Clients, "--forward", n.Forward, "--admin", n.Admin)
-	if n.opts.Durability != "" {
-		argv = append(argv, "--durability", n.opts.Durability)
+	admin := n.Admin
+	if n.enter != nil { // also on the loopback of its own host, where admin commands need no password
+		admin = fmt.Sprint("0.0.0.0:", n.port+adminDistance)
 	}
-	p, err := startProcess(n.Log, n.opts.Env, append(argv, n.opts.Flags...)...)
+	argv := append(slices.Concat(n.enter, n.Options.Wrapper), n.Options.Binary, "server", "--dir", n.Dir,
+		"--listen", n.Clients, "--forward", n.Forward, "--admin", admin)
+	if n.Options.Durability != "" {
+		argv = append(argv, "--durability", n.Options.Durability)
+	}
+	p, err := startProcess(n.Log, n.Options.Env, append(argv, n.Options.Flags...)...)
 	if err != nil {
 		return err
 	}
@@ -125,13 +145,38 @@ func (n *Node) Start() {
 	}
 }
 
+// Launch is like Start, but does not wait for the node.
+func (n *Node) Launch() {
+	n.t.Helper()
+	Must(n.t, n.begin())
+}
+
+// StartAll starts nodes together, so that none waits for a majority in vain.
+func StartAll(nodes ...*Node) {
+	for _, n := range nodes {
+		n.Launch()
+	}
+	for _, n := range nodes {
+		n.Await()
+	}
+}
+
+// Excuse declares that the node owes its clients no replies until end is called. Excuses must not overlap.
+func (n *Node) Excuse() (end func()) {
+	n.excuses.Add(1)
+	return func() { n.excuses.Add(1) }
+}
+
+// Excuses counts the beginnings and ends of excuses, so it is odd during an excuse. Any goroutine may call it.
+func (n *Node) Excuses() int64 { return n.excuses.Load() }
+
 // StartWith is Start with more flags, for this start only.
 func (n *Node) StartWith(flags ...string) {
 	n.t.Helper()
-	usual := n.opts.Flags
-	n.opts.Flags = append(flags, usual...)
+	usual := n.Options.Flags
+	n.Options.Flags = append(flags, usual...)
 	n.Start()
-	n.opts.Flags = usual
+	n.Options.Flags = usual
 }
 
 // Upgrade is Start with the binary that Main built, for a node that was started with another Options.Binary.
@@ -142,7 +187,11 @@ func (n *Node) Upgrade() {
 }
 
 // SetBinary changes Options.Binary for the next start.
-func (n *Node) SetBinary(path string) { n.opts.Binary = cmp.Or(path, binary(n.t)) }
+func (n *Node) SetBinary(path string) {
+	if n.Options.Binary = path; path == "" {
+		n.Options.Binary = binary(n.t)
+	}
+}
 
 // TryStart is Start for a test that expects the node to refuse; what it said
 // is at the end of the file n.Log.
@@ -179,7 +228,7 @@ func (n *Node) Exited() <-chan struct{} { return n.running.Done() }
 func (n *Node) Running() bool { return n.running != nil && !n.running.Exited() }
 
 // Binary is the program that the node runs.
-func (n *Node) Binary() string { return n.opts.Binary }
+func (n *Node) Binary() string { return n.Options.Binary }
 
 // PID is the process id of the node, or of its wrapper.
 func (n *Node) PID() int { return n.running.PID() }
@@ -192,7 +241,7 @@ func (n *Node) end() {
 		n.running.Kill()
 	}
 	if n.t.Failed() {
-		n.t.Logf("rondo at %s ended its log with:\n%s", n.Clients, logTail(n.Log))
+		n.t.Logf("%s at %s ended its log with:\n%s", n, n.Clients, logTail(n.Log))
 	}
 }
 

@@ -32,7 +32,7 @@ func TestNodeStopsAndStartsAgain(t *testing.T) {
 func TestNodeThatRefusesToStart(t *testing.T) {
 	n := StartRondo(t, Options{})
 	n.Stop()
-	n.opts.Flags = []string{"--durability", "sometimes"}
+	n.Options.Flags = []string{"--durability", "sometimes"}
 	if err := n.TryStart(); err == nil {
 		t.Fatal("it started with a durability that does not exist")
 	}

@@ -181,11 +181,5 @@ func await(t *testing.T, what string, done func() bool) {
 	if testing.Short() {
 		patience = 2 * time.Minute
 	}
-	tick := time.NewTicker(10 * time.Millisecond)
-	defer tick.Stop()
-	for deadline := time.Now().Add(patience); !done(); <-tick.C {
-		if time.Now().After(deadline) {
-			t.Fatalf("waited %v for %s", patience, what)
-		}
-	}
+	harness.Until(t, patience, what, done)
 }

@@ -58,7 +58,7 @@ func TestPrometheus(t *testing.T) {
 	p := startPrometheus(t, program, secure, plain, standalone)
 	d := readDashboard(t)
 
-	stop := load(t, append([]*harness.Node{standalone}, secure.Nodes...))
+	stop := startLoad(t, append([]*harness.Node{standalone}, secure.Nodes...))
 	secure.backUp(t)
 	await(t, "each node is scraped ten times", func() error {
 		return p.expect(`count(sum_over_time(rondo:up[1h]) >= 10)`, "7")
@@ -95,14 +95,7 @@ func TestPrometheus(t *testing.T) {
 func await(t *testing.T, goal string, check func() error) {
 	t.Helper()
 	began := time.Now()
-	tick := time.NewTicker(500 * time.Millisecond)
-	defer tick.Stop()
-	for err := check(); err != nil; err = check() {
-		if time.Since(began) > 3*time.Minute {
-			t.Fatalf("waiting until %s:\n%v", goal, err)
-		}
-		<-tick.C
-	}
+	harness.Eventually(t, 3*time.Minute, goal, check)
 	t.Logf("after %v: %s", time.Since(began).Round(time.Second), goal)
 }
 

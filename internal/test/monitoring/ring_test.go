@@ -6,17 +6,17 @@ import (
 	"crypto/tls"
 	"crypto/x509"
 	"errors"
+	"fmt"
 	"io"
 	"net/http"
 	"os"
 	"os/exec"
 	"path/filepath"
-	"strconv"
-	"sync"
 	"testing"
 	"time"
 
 	"github.com/rondokv/rondo/internal/test/harness"
+	"github.com/rondokv/rondo/internal/test/load"
 )
 
 // secureRing is a cluster with TLS between its nodes, whose admin ports serve metrics only over TLS.
@@ -74,51 +74,16 @@ func (r *secureRing) metrics(t *testing.T) string {
 	return string(page)
 }
 
-// load has one client at each node write and read keys of its own, until stop is called or the test ends.
-func load(t *testing.T, nodes []*harness.Node) (stop func()) {
-	t.Helper()
-	var clients sync.WaitGroup
-	done := make(chan struct{})
-	stop = sync.OnceFunc(func() {
-		close(done)
-		clients.Wait()
-	})
-	var conns []*harness.Conn
-	for _, n := range nodes {
-		conns = append(conns, harness.Dial(t, n.Forward))
-	}
-	t.Cleanup(stop) // runs before the connections are closed
-	for client, c := range conns {
-		clients.Go(func() {
-			if err := writeAndRead(c, strconv.Itoa(client)+":", done); err != nil {
-				t.Errorf("client %d: %v", client, err)
-			}
+// startLoad has one client at each node write and read new keys. No command may fail.
+func startLoad(t *testing.T, nodes []*harness.Node) (stop func()) {
+	l := load.New(t, &harness.Ring{Nodes: nodes})
+	l.Strict = true
+	for i := range nodes {
+		l.Go(load.Spec{Home: i, Pace: 10 * time.Millisecond}, func(w *load.Worker) {
+			key := fmt.Sprint(w.Rand.Uint64())
+			w.Do("SET", key, "value")
+			w.Do("GET", key)
 		})
 	}
-	return stop
-}
-
-func writeAndRead(c *harness.Conn, prefix string, done <-chan struct{}) error {
-	pace := time.NewTicker(10 * time.Millisecond)
-	defer pace.Stop()
-	for i := 0; ; i++ {
-		select {
-		case <-done:
-			return nil
-		case <-pace.C:
-		}
-		key := prefix + strconv.Itoa(i)
-		if err := c.Send(harness.AppendCommand(harness.AppendCommand(nil, "SET", key, "value"), "GET", key)); err != nil {
-			return err
-		}
-		for range 2 {
-			reply, err := c.Receive()
-			if err != nil {
-				return err
-			}
-			if reply[0] == '-' {
-				return errors.New(string(reply))
-			}
-		}
-	}
+	return l.Stop
 }

@@ -18,37 +18,7 @@ type outage struct {
 	t *testing.T
 }
 
-func (o outage) admin(command string) string {
-	o.t.Helper()
-	out, err := o.Nodes[0].Run(strings.Fields("admin " + command)...)
-	if err != nil && command != "advise" { // its exit status is its advice
-		o.t.Fatalf("%s: %v\n%s", command, err, out)
-	}
-	return string(out)
-}
-
-func (o outage) sum(metric string) (all int) {
-	o.t.Helper()
-	for _, n := range o.Nodes {
-		if n.Running() {
-			value, err := n.Metric("rondo_core_"+metric+"_total", "")
-			if err != nil {
-				o.t.Fatal(err)
-			}
-			all += int(value)
-		}
-	}
-	return all
-}
-
-func (o outage) until(what string, done func() bool) {
-	o.t.Helper()
-	for deadline := time.Now().Add(2 * time.Minute); !done(); <-time.After(200 * time.Millisecond) {
-		if time.Now().After(deadline) {
-			o.t.Fatalf("waited in vain until %s", what)
-		}
-	}
-}
+func (o outage) sum(metric string) int { return int(o.Sum("rondo_core_" + metric + "_total")) }
 
 // repair returns how many partitions have purged.
 func (o outage) repair() int {
@@ -65,7 +35,7 @@ func (o outage) each(n *harness.Node, count int, command, want string) {
 	c := harness.Dial(o.t, n.Forward)
 	for i := range count {
 		text, got := strings.ReplaceAll(command, "#", strconv.Itoa(i)), ""
-		o.until(text+" succeeds", func() bool {
+		o.Until(text+" succeeds", func() bool {
 			got = c.Do(strings.Fields(text)...)
 			return !strings.HasPrefix(got, "-")
 		})
@@ -86,12 +56,13 @@ func TestPurgeWhileANodeIsDown(t *testing.T) {
 	first, last := o.Nodes[0], o.Nodes[11]
 	o.each(first, keys, "AT ALL SET deleted:# v", "+OK")
 	o.each(first, keys, "AT ALL SET kept:# v", "+OK")
-	if advice := o.admin("advise"); !strings.Contains(advice, "--fallbacks") {
+	advice, _ := first.Run("admin", "advise") // its exit status is its advice
+	if !strings.Contains(string(advice), "--fallbacks") {
 		t.Errorf("the nearest fallbacks are not recommended:\n%s", advice)
 	}
-	o.admin("ring plan --fallbacks nearest")
-	o.admin("ring commit --watch")
-	o.until("all partitions have purged once", func() bool { return o.repair() == partitions })
+	o.Admin("ring", "plan", "--fallbacks", "nearest")
+	o.Admin("ring", "commit", "--watch")
+	o.Until("all partitions have purged once", func() bool { return o.repair() == partitions })
 
 	last.Kill()
 	old := t.TempDir()
@@ -105,14 +76,14 @@ func TestPurgeWhileANodeIsDown(t *testing.T) {
 	if purged < partitions/4 || purged > partitions*3/4 {
 		t.Fatalf("%d of %d partitions have purged, want about half", purged, partitions)
 	}
-	o.until("their tombstones are purged", func() bool { return o.sum("forgotten") >= keys*replicas*purged/partitions*3/4 })
+	o.Until("their tombstones are purged", func() bool { return o.sum("forgotten") >= keys*replicas*purged/partitions*3/4 })
 	t.Logf("with one node down, %d of %d partitions purged %d of %d tombstones", purged, partitions, o.sum("forgotten"), keys*replicas)
 
 	last.Start()
 	o.AwaitWhole(t, last)
 	o.each(last, keys, "AT ALL EXISTS deleted:#", ":0")
-	o.until("all partitions purge", func() bool { return o.repair() == partitions })
-	o.until("all tombstones are purged", func() bool { return o.sum("forgotten") >= keys*replicas })
+	o.Until("all partitions purge", func() bool { return o.repair() == partitions })
+	o.Until("all tombstones are purged", func() bool { return o.sum("forgotten") >= keys*replicas })
 
 	last.Stop()
 	present := last.Dir

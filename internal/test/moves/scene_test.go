@@ -5,107 +5,113 @@ package moves
 import (
 	"encoding/json"
 	"fmt"
+	"maps"
+	"regexp"
 	"slices"
-	"sync"
+	"strings"
 	"testing"
 	"time"
 
+	"github.com/rondokv/rondo/engine"
+	"github.com/rondokv/rondo/engine/object"
+	"github.com/rondokv/rondo/internal/admin/adminapi"
+	"github.com/rondokv/rondo/internal/test/clients"
 	"github.com/rondokv/rondo/internal/test/harness"
+	"github.com/rondokv/rondo/internal/test/ledger"
+	"github.com/rondokv/rondo/internal/test/load"
 )
 
-// scene is a ring with keys in it and a crew at work.
+const (
+	workersEach = 4 // of each group
+	// stall is how long the machine may hold up an operation, which has 800 ms, without being to blame.
+	stall = 250 * time.Millisecond
+)
+
+// routes are the groups of workers, by the ports that they use.
+func routes() map[string]load.Route {
+	return map[string]load.Route{"forwarding": load.Failover, "cluster": load.Follow}
+}
+
+// scene is a ring with a dataset and a load.
 type scene struct {
 	*harness.Ring
-	t       *testing.T
-	crew    *crew
-	bulk    bulk
-	options harness.Options // of nodes to come
-	limit   int             // transfer.rate, bytes a second
-	base    float64         // processors that the nodes are kept busy by the crew alone
-	rows    []Row
+	t     *testing.T
+	load  *load.Load
+	data  load.Dataset
+	limit int // transfer.rate, bytes a second
 }
 
 // newScene starts a ring whose nodes copy no faster than limit bytes a second.
 func newScene(t *testing.T, size, keys, limit int, flags ...string) *scene {
 	t.Helper()
-	seed := uint64(harness.Number(t, "SEED", int(time.Now().UnixNano()%1e6), 1))
-	t.Logf("SEED=%d", seed)
 	o := harness.Options{Flags: append([]string{
 		"--transfer.rate", fmt.Sprint(limit), "--memory.limit", "1gb", "--cache.rows", "64mb", "--cache.blocks", "64mb",
 	}, flags...)}
-	s := &scene{Ring: harness.StartRing(t, size, o), t: t, bulk: bulk{keys}, options: o, limit: limit}
-	began := time.Now()
-	s.bulk.load(t, s.Nodes)
-	t.Logf("%d keys were loaded in %v", keys, time.Since(began).Round(10*time.Millisecond))
-	s.crew = newCrew(t, seed, s.Nodes)
-	t.Cleanup(func() { t.Logf("\n%s", Table(s.rows)) })
+	s := &scene{Ring: harness.StartRing(t, size, o), t: t, data: load.Dataset(keys), limit: limit}
+	s.Patience += time.Duration(keys*(size+1)) * 200 * time.Second / time.Duration(limit)
+	s.data.Write(t, s.Nodes...)
+	s.load = load.New(t, s.Ring)
+	s.load.Patience = 20 * time.Second
+	workload := load.NewKeys(s.load)
+	for _, group := range slices.Sorted(maps.Keys(routes())) {
+		for i := range workersEach {
+			spec := load.Spec{Group: group, Route: routes()[group], Home: i, Pace: 5 * time.Millisecond, Patience: 10 * time.Second}
+			s.load.Go(spec, workload.Writer(150, 10)) // so that each partition has some keys
+		}
+	}
 	return s
 }
 
-// cpu is what the nodes that run have had of processors.
-func (s *scene) cpu(more ...*harness.Node) (sum time.Duration) {
-	for _, n := range append(slices.Clone(s.Nodes), more...) {
-		if n.Running() {
-			sum += n.CPU()
-		}
-	}
-	return sum
+// change is what the clients met during a change of the ring.
+type change struct {
+	name    string
+	met     map[string]load.Tally // by group
+	stalled string                // what held the machine up, so that an operation may have been too late
+	copied  int                   // copies of partitions
 }
 
-// steady measures the load without a change, to compare with.
-func (s *scene) steady(d time.Duration) {
+// measure runs a phase of the load.
+func (s *scene) measure(name string, run func()) change {
 	s.t.Helper()
-	s.crew.begin()
-	before, began := s.cpu(), time.Now()
-	<-time.After(d)
-	s.base = float64(s.cpu()-before) / float64(time.Since(began))
-	met, stale := s.crew.end()
-	s.rows = append(s.rows, Row{Change: fmt.Sprintf("none, %.0f%% of a CPU", 100*s.base), Took: time.Since(began), Forward: met[forward], Cluster: met[cluster], Stale: stale})
-	s.faultless(&s.rows[len(s.rows)-1], 0)
+	s.load.Pause()()
+	s.load.Begin(name)
+	began, disk, early := time.Now(), s.longestSync(), s.Sum("rondo_core_lost_total")
+	run()
+	defer s.load.Pause()() // the operations under way count too
+	c := change{name: name, met: map[string]load.Tally{}}
+	for group := range routes() {
+		c.met[group] = s.load.Recent(load.Filter{Group: group})
+		s.t.Logf("%s: %s ports: %s %v", name, group, c.met[group], c.met[group].Errors)
+	}
+	if late := s.load.Late(); late > stall {
+		c.stalled = fmt.Sprintf("processors were late by %v", late)
+	}
+	if took := s.longestSync(); took > max(disk, stall) {
+		c.stalled = fmt.Sprintf("a disk took %v to sync", took.Round(time.Millisecond))
+	}
+	s.t.Logf("%s: took %v; the machine was late by up to %v; %.0f operations with an unknown outcome ended before their deadline", name,
+		time.Since(began).Round(100*time.Millisecond), s.load.Late(), max(0, s.Sum("rondo_core_lost_total")-early))
+	return c
 }
 
-// change measures what happens while run changes the ring, and reads everything afterwards.
-func (s *scene) change(name string, run func(*Row)) *Row {
+// change measures a change of the ring, which must move no more partitions than it needs to. Then it reads all keys.
+func (s *scene) change(name string, run func()) change {
 	s.t.Helper()
 	before := placementOf(s.t, s.alive())
-	s.crew.begin()
-	began, disk, early := time.Now(), s.longestSync(), s.early()
-	row := Row{Change: name, Limit: float64(s.limit)}
-	run(&row)
-	row.Took = time.Since(began)
-	met, stale := s.crew.end()
-	row.Forward, row.Cluster, row.Stale = met[forward], met[cluster], stale
-	if early = s.early() - early; early > 0 {
-		s.t.Logf("%s: %.0f operations of unknown outcome ended before their deadline", name, early)
-	}
-	late := s.crew.metronome.Late()
-	if late > stall {
-		row.Stalled = fmt.Sprintf("processors were late by %v", late.Round(time.Millisecond))
-	}
-	if sync := s.longestSync(); sync > max(disk, stall) {
-		row.Stalled = fmt.Sprintf("a disk took %v to sync", sync.Round(time.Millisecond))
-	}
+	c := s.measure(name, run)
 	after := placementOf(s.t, s.alive())
-	row.Copied, row.Bound = before.Copied(after), before.Bound(after)
-	row.Rows = row.Copied * s.bulk.keys / len(after)
-	if row.Copied > row.Bound {
-		s.t.Errorf("%s: %d copies of partitions moved where %d are enough", name, row.Copied, row.Bound)
+	c.copied = before.Copied(after)
+	if bound := before.Bound(after); c.copied > bound {
+		s.t.Errorf("%s: %d copies of partitions moved where %d are enough", name, c.copied, bound)
 	}
-	began = time.Now()
-	row.Lost = s.bulk.check(s.t, s.running()) + s.crew.settle(s.running())
-	s.t.Logf("%s: forwarding ports: %s", name, &row.Forward)
-	s.t.Logf("%s: cluster ports: %s", name, &row.Cluster)
-	s.t.Logf("%s: the machine was late by up to %v; all keys were read in %v", name, late.Round(time.Millisecond), time.Since(began).Round(10*time.Millisecond))
-	s.rows = append(s.rows, row)
-	return &s.rows[len(s.rows)-1]
+	s.data.Check(s.t, s.Running()...)
+	s.load.Audit()
+	return c
 }
-
-// stall is how long the machine may hold up an operation, which has 800 ms, without being to blame.
-const stall = 250 * time.Millisecond
 
 // longestSync is the longest that a disk has taken since the nodes started.
 func (s *scene) longestSync() (longest time.Duration) {
-	for _, n := range s.running() {
+	for _, n := range s.Running() {
 		seconds, err := n.Metric("rondo_store_sync_longest_seconds", "")
 		if err != nil {
 			s.t.Error(err)
@@ -115,165 +121,133 @@ func (s *scene) longestSync() (longest time.Duration) {
 	return longest
 }
 
-// early is how many operations of unknown outcome ended before their deadline, for too many replicas had failed or refused: of a
-// TIMEOUT it tells that nothing was too slow.
-func (s *scene) early() (sum float64) {
-	for _, n := range s.running() {
-		count, err := n.Metric("rondo_core_lost_total", "")
-		if err != nil {
-			s.t.Error(err)
-		}
-		sum += count
-	}
-	return sum
-}
-
-// faultless fails for any command that failed, and for more connections that broke than a node took with it that left. Where the
-// machine was held up itself, what came too late is excused.
-func (s *scene) faultless(row *Row, broken int) {
+// faultless fails for any command that failed, and for more broken connections than a node took with it that left.
+// If the machine was held up, late replies are excused.
+func (s *scene) faultless(c change, broken int) {
 	s.t.Helper()
-	for port, t := range map[string]*Tally{"forward": &row.Forward, "cluster": &row.Cluster} {
-		failed := t.Failed()
-		if row.Stalled != "" && t.Late() > 0 {
-			s.t.Logf("%s: %d late answers through the %s ports are excused: %s", row.Change, t.Late(), port, row.Stalled)
-			failed -= t.Late()
+	for group, met := range c.met {
+		breaks := met.Counts[ledger.Silent] + met.Counts[ledger.Unreached]
+		failed := met.Failed() - breaks
+		for text, count := range met.Errors {
+			if c.stalled != "" && (strings.Contains(text, "TIMEOUT") || strings.Contains(text, "UNAVAILABLE")) {
+				s.t.Logf("%s: %d late replies through the %s ports are excused: %s", c.name, count, group, c.stalled)
+				failed -= count
+			}
 		}
-		if failed > 0 || t.Broken > broken || len(t.Calls) == 0 {
-			s.t.Errorf("%s: through the %s ports: %s", row.Change, port, t)
+		if failed > 0 || breaks > broken || met.OK() == 0 {
+			s.t.Errorf("%s: through the %s ports: %s %v", c.name, group, met, met.Errors)
 		}
 	}
 }
 
-// kept fails unless the ring kept its word.
-func (s *scene) kept(row *Row) {
-	s.t.Helper()
-	if row.Lost > 0 || row.Stale > 0 {
-		s.t.Errorf("%s: %d keys lost, %d stale reads", row.Change, row.Lost, row.Stale)
-	}
-}
+func (s *scene) alive() *harness.Node { return s.Running()[0] }
 
-// running are the members that run.
-func (s *scene) running() (nodes []*harness.Node) {
-	for _, n := range s.Nodes {
-		if n.Running() {
-			nodes = append(nodes, n)
+// memberOf finds a node in a list. It returns the zero value if the node is missing.
+func memberOf(members []adminapi.Member, n *harness.Node) adminapi.Member {
+	for _, m := range members {
+		if m.Client == n.Clients {
+			return m
 		}
 	}
-	return nodes
+	return adminapi.Member{}
 }
 
-func (s *scene) alive() *harness.Node { return s.running()[0] }
-
-// order gives the ring an order, at a node that lives.
-func (s *scene) order(args ...string) []byte {
+// waiting starts a node, and returns when the ring knows that it asks to be admitted.
+func (s *scene) waiting(name string) *harness.Node {
 	s.t.Helper()
-	out, err := s.alive().Run(append([]string{"admin"}, args...)...)
-	if err != nil {
-		s.t.Fatalf("%v\n%s", err, out)
-	}
-	return out
-}
-
-// join starts a node that waits to be admitted. The crew hears of it when the ring names it.
-func (s *scene) join(name string, flags ...string) *harness.Node {
-	s.t.Helper()
-	o := s.options
-	o.Flags = append(slices.Clone(o.Flags), flags...)
-	n := s.Join(s.t, name, o)
-	s.t.Cleanup(s.crew.stop) // before the node ends
-	s.crew.meet(n)
+	n := s.Join(s.t, name, s.Options)
+	s.AwaitStatus(s.alive(), name+" waits", func(r *adminapi.Ring) bool { return memberOf(r.Waiting, n).ID != "" })
 	return n
 }
 
-// awaitWaiting waits until the ring knows of a node that wants in.
-func (s *scene) awaitWaiting(n *harness.Node) {
+// admit starts a node, plans its join, and commits the plan.
+func (s *scene) admit(name string) *harness.Node {
 	s.t.Helper()
-	await(s.t, s.alive(), time.Minute, "waiting: "+n.Clients, func(st *status) bool {
-		return slices.ContainsFunc(st.Waiting, func(m member) bool { return m.Client == n.Clients })
-	})
-}
-
-// plan is what rondo admin ring plan --json tells.
-type plan struct {
-	OK      bool   `json:"ok"`
-	Text    string `json:"text"`
-	Figures struct {
-		Moves int `json:"moves"`
-		Bound int `json:"bound"`
-	} `json:"figures"`
-}
-
-// admit plans to let a node in that waits, and has the plan carried out.
-func (s *scene) admit(n *harness.Node) {
-	s.t.Helper()
-	s.awaitWaiting(n)
-	var p plan
-	if err := json.Unmarshal(s.order("ring", "plan", "--json"), &p); err != nil {
-		s.t.Fatal(err)
+	n := s.waiting(name)
+	var plan struct {
+		OK      bool
+		Text    string
+		Figures struct{ Moves, Bound int }
 	}
-	if !p.OK || p.Figures.Moves == 0 || p.Figures.Moves > p.Figures.Bound {
-		s.t.Errorf("the plan: %+v", p)
+	harness.Must(s.t, json.Unmarshal([]byte(s.Admin("ring", "plan", "--json")), &plan))
+	if !plan.OK || plan.Figures.Moves == 0 || plan.Figures.Moves > plan.Figures.Bound {
+		s.t.Errorf("the plan: %+v", plan)
 	}
-	s.order("ring", "commit")
+	s.Admin("ring", "commit")
+	return n
 }
 
-// comes waits until a node that joins is one of the ring's, and has clients use it.
-func (s *scene) comes(n *harness.Node, after uint64) {
-	n.Await()
-	s.Nodes = append(s.Nodes, n)
-	s.settled(after, s.Nodes)
-	s.crew.use(s.Nodes)
-}
-
-// settled waits until nothing is under way any more and all members have the same epoch, later than one.
-func (s *scene) settled(after uint64, members []*harness.Node) status {
-	s.t.Helper()
-	within := changeWithin + time.Duration(s.bulk.keys*len(members))*200*time.Second/time.Duration(s.limit)
-	return await(s.t, members[0], within, "settled", func(st *status) bool {
-		if !calm(st) || st.Epoch <= after || len(st.Members) != len(members) {
-			return false
-		}
-		return !slices.ContainsFunc(members, func(n *harness.Node) bool { m := st.of(n); return m == nil || !m.Alive || m.Adopted != st.Epoch })
-	})
-}
-
-// rowsEach stops all nodes, counts what each has on its disk, and starts them again. The crew rests.
+// rowsEach stops all nodes, counts the rows on their disks, and starts them again. The load rests.
 func (s *scene) rowsEach() map[string]int {
 	s.t.Helper()
-	s.crew.gate.Lock()
-	defer s.crew.gate.Unlock()
-	for _, o := range s.crew.workers {
-		o.hangUp()
-	}
+	defer s.load.Pause()()
 	held := map[string]int{}
 	for _, n := range s.Nodes {
 		n.Stop()
 		rows, hints := rowsIn(s.t, n)
-		s.t.Logf("%s holds %d rows and %d hints", n.Clients, rows, hints)
+		s.t.Logf("%s holds %d rows and %d hints", n, rows, hints)
 		held[n.Clients] = rows
 	}
-	var starting sync.WaitGroup
-	errs := make([]error, len(s.Nodes))
-	for i, n := range s.Nodes {
-		starting.Go(func() { errs[i] = n.TryStart() })
-	}
-	starting.Wait()
-	for i, err := range errs {
-		if err != nil {
-			s.t.Fatalf("%v\n%s", err, s.Nodes[i].LogTail())
-		}
-	}
-	for _, n := range s.Nodes {
-		s.AwaitWhole(s.t, n)
-	}
+	s.Revive()
 	return held
 }
 
-// equal are weights that are all the same.
-func equal(nodes []*harness.Node) map[string]int {
+// checkEven checks that each node holds its share of the partitions and of the rows, within a tenth. A node has the weight 1 unless it is heavy.
+func (s *scene) checkEven(heavy *harness.Node) {
 	weight := map[string]int{}
-	for _, n := range nodes {
+	for _, n := range s.Nodes {
 		weight[n.Clients] = 1
 	}
-	return weight
+	if heavy != nil {
+		weight[heavy.Clients] = 2
+	}
+	for what, held := range map[string]map[string]int{"partitions": placementOf(s.t, s.alive()).Held(), "rows": s.rowsEach()} {
+		uneven := Uneven(held, weight)
+		s.t.Logf("%s by node: %v, off their weights by %.1f%%", what, held, 100*uneven)
+		if uneven > 0.1 {
+			s.t.Errorf("the %s are held unevenly", what)
+		}
+	}
+}
+
+// placementOf asks for a key in each partition who holds it, in the order of the lists. It waits for the answers of all.
+func placementOf(t *testing.T, n *harness.Node) (p Placement) {
+	t.Helper()
+	address := regexp.MustCompile(`\naddress\r\n\$[0-9]+\r\n([^\r]+)\r\n`)
+	c := harness.Dial(t, n.Forward)
+	for _, key := range clients.EvenKeys() {
+		reply := c.Do("KEYINFO", key)
+		homes, _, _ := strings.Cut(reply, "$5\r\nhints\r\n")
+		var list []string
+		for _, found := range address.FindAllStringSubmatch(homes, -1) {
+			list = append(list, found[1])
+		}
+		if len(list) == 0 {
+			t.Fatalf("KEYINFO %s: %q", key, reply)
+		}
+		p = append(p, list)
+	}
+	return p
+}
+
+// rowsIn counts the rows and the hints in the directory of a node that does not run.
+func rowsIn(t *testing.T, n *harness.Node) (rows, hints int) {
+	t.Helper()
+	s, err := engine.Open(n.Dir, engine.Options{})
+	if err != nil {
+		t.Fatalf("open what %s has left: %v", n.Clients, err)
+	}
+	for space, count := range map[byte]*int{object.SpaceData: &rows, object.SpaceHint: &hints} {
+		err := s.Scan([]byte{space}, []byte{space + 1}, func(_, _ []byte) bool {
+			*count++
+			return true
+		})
+		if err != nil {
+			t.Error(err)
+		}
+	}
+	if err := s.Close(); err != nil {
+		t.Error(err)
+	}
+	return rows, hints
 }

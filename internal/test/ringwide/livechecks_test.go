@@ -197,7 +197,7 @@ func checkLogLevel(x *trial) {
 	x.causes("error", func() bool {
 		depth++
 		x.configure("list-compress-depth", fmt.Sprint(depth)) // a ring-wide value is logged at the level info
-		return !logged(x.T, x.nodes[0], fmt.Sprint("ring=", depth))
+		return x.nodes[0].Logged(fmt.Sprint("ring=", depth)) == 0
 	})
 }
 

@@ -5,7 +5,6 @@ package ringwide
 import (
 	"os"
 	"strings"
-	"sync"
 	"testing"
 	"time"
 
@@ -37,36 +36,5 @@ func login(t *testing.T, n *harness.Node, credentials ...string) *harness.Conn {
 
 func await(t *testing.T, what string, done func() bool) {
 	t.Helper()
-	tick := time.NewTicker(20 * time.Millisecond)
-	defer tick.Stop()
-	for deadline := time.Now().Add(time.Minute); !done(); <-tick.C {
-		if time.Now().After(deadline) {
-			t.Fatalf("waited a minute until %s", what)
-		}
-	}
-}
-
-// startAll starts nodes together, so that none waits for a majority in vain.
-func startAll(t *testing.T, nodes ...*harness.Node) {
-	t.Helper()
-	var starting sync.WaitGroup
-	for _, n := range nodes {
-		starting.Go(func() {
-			if err := n.TryStart(); err != nil {
-				t.Error(err)
-			}
-		})
-	}
-	if starting.Wait(); t.Failed() {
-		t.FailNow()
-	}
-}
-
-func logged(t *testing.T, n *harness.Node, text string) bool {
-	t.Helper()
-	log, err := os.ReadFile(n.Log)
-	if err != nil {
-		t.Fatal(err)
-	}
-	return strings.Contains(string(log), text)
+	harness.Until(t, time.Minute, what, done)
 }

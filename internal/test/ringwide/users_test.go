@@ -72,7 +72,7 @@ func TestUsers(t *testing.T) {
 		t.Fatal(err)
 	}
 	checkAccess(t, victim)
-	if !logged(t, victim, "the ring overrides a user of this node") || !logged(t, victim, "the ring overrides a setting of this node") {
+	if victim.Logged("the ring overrides a user of this node") == 0 || victim.Logged("the ring overrides a setting of this node") == 0 {
 		t.Error("the node has not logged that the ring overrides its flags")
 	}
 
@@ -80,7 +80,7 @@ func TestUsers(t *testing.T) {
 	for _, n := range ring.Nodes {
 		n.Kill()
 	}
-	startAll(t, ring.Nodes...)
+	harness.StartAll(ring.Nodes...)
 	for _, n := range ring.Nodes {
 		checkAccess(t, n)
 	}
@@ -106,7 +106,7 @@ func TestUsers(t *testing.T) {
 	first.Kill()
 	first.Start()
 	checkAccess(t, first)
-	if !logged(t, first, "no majority of the nodes is reachable") {
+	if first.Logged("no majority of the nodes is reachable") == 0 {
 		t.Error("the node has not logged that its users may be out of date")
 	}
 }

@@ -29,7 +29,7 @@ func TestWorkFollowsChanges(t *testing.T) {
 	small, large := loadedCluster(t, keys), loadedCluster(t, 10*keys)
 	harness.AwaitPurgeWindow(time.Now())
 	for _, c := range []*cluster{small, large} {
-		c.admin("repair", "--watch")
+		c.Admin("repair", "--watch")
 		c.quiet()
 	}
 	for _, work := range []struct {
@@ -67,7 +67,7 @@ func (c *cluster) moveRowsToTables() {
 		n.Stop()
 		n.Start()
 	}
-	c.agree()
+	c.AwaitStable()
 	c.quiet()
 }
 
@@ -83,7 +83,7 @@ func (c *cluster) costOf(work func()) cost {
 func (c *cluster) used() (sum cost) {
 	for _, n := range c.Nodes {
 		if n.Running() {
-			sum.cpu += c.cpu(n)
+			sum.cpu += c.CPU(n)
 			sum.read += (&node{Node: n, t: c.t}).figure("io", "rchar")
 		}
 	}
@@ -92,7 +92,7 @@ func (c *cluster) used() (sum cost) {
 
 func (c *cluster) repairCost() cost {
 	c.write(c.Nodes[0], changedKeys, 2)
-	return c.costOf(func() { c.admin("repair", "--watch") })
+	return c.costOf(func() { c.Admin("repair", "--watch") })
 }
 
 func (c *cluster) restartCost() cost {
@@ -100,7 +100,7 @@ func (c *cluster) restartCost() cost {
 	c.Nodes[2].Kill()
 	return c.costOf(func() {
 		c.Nodes[2].Start()
-		c.agree()
+		c.AwaitStable()
 	})
 }
 
@@ -111,26 +111,21 @@ func (c *cluster) returnCost() cost {
 	c.write(first, 1, 4)
 	<-time.After(3 * time.Second)
 	c.write(first, changedKeys, 5)
-	if dropped := c.metric("rondo_core_hints_dropped_total", c.Nodes[:2]...); dropped < changedKeys {
+	if dropped := c.Sum("rondo_core_hints_dropped_total", c.Nodes[:2]...); dropped < changedKeys {
 		c.t.Fatalf("only %.0f hints were dropped", dropped)
 	}
 	defer c.check(last, "ONE", changedKeys, 5)
 	return c.costOf(func() {
 		last.Start()
-		c.agree()
-		c.admin("repair", "--watch")
+		c.AwaitStable()
+		c.Admin("repair", "--watch")
 	})
 }
 
 func (c *cluster) expiryCost() cost {
 	return c.costOf(func() {
 		c.each(c.Nodes[0], nil, changedKeys, func(key int) ([]string, string) { return []string{"EXPIRE", c.name(key), "3"}, ":1\r\n" })
-		c.await("the expiry", func() string {
-			if expired := c.expiredKeys(); expired < changedKeys {
-				return fmt.Sprint(expired, " keys have expired")
-			}
-			return ""
-		})
+		c.Until("the expiry", func() bool { return c.expiredKeys() >= changedKeys })
 	})
 }
 
@@ -139,7 +134,7 @@ func (c *cluster) expiredKeys() (sum int) {
 		var count int
 		_, rest, _ := strings.Cut(harness.Dial(c.t, n.Clients).Do("INFO", "stats"), "\nexpired_keys:")
 		_, err := fmt.Sscan(rest, &count)
-		c.must(err)
+		harness.Must(c.t, err)
 		sum += count
 	}
 	return sum
@@ -148,22 +143,18 @@ func (c *cluster) expiredKeys() (sum int) {
 // awaitMetric waits until the sum of a metric over some nodes has reached a value. It asks seldom, because each answer takes CPU time.
 func (c *cluster) awaitMetric(name string, least float64, nodes ...*harness.Node) {
 	c.t.Helper()
-	c.await(name, func() string {
+	c.Eventually(name, func() error {
 		<-time.After(time.Second)
-		if got := c.metric(name, nodes...); got < least {
-			return fmt.Sprintf("it is %.0f, want %.0f", got, least)
-		}
-		return ""
+		got := c.Sum(name, nodes...)
+		return harness.Unless(got >= least, "it is %.0f, want %.0f", got, least)
 	})
 }
 
 func (c *cluster) awaitKeys(n *harness.Node, keys int) {
 	c.t.Helper()
 	conn := harness.Dial(c.t, n.Forward)
-	c.await(fmt.Sprint(keys, " keys"), func() string {
-		if got := conn.Do("DBSIZE"); got != fmt.Sprintf(":%d\r\n", keys) {
-			return got
-		}
-		return ""
+	c.Eventually(fmt.Sprint(keys, " keys"), func() error {
+		got := conn.Do("DBSIZE")
+		return harness.Unless(got == fmt.Sprintf(":%d\r\n", keys), "%q", got)
 	})
 }

@@ -9,6 +9,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/rondokv/rondo/internal/admin/adminapi"
 	"github.com/rondokv/rondo/internal/test/harness"
 )
 
@@ -24,34 +25,32 @@ func TestJoinCost(t *testing.T) {
 	c.write(c.Nodes[0], keys, 1)
 	if harness.Number(t, "AGED", 1, 0) == 1 {
 		harness.AwaitPurgeWindow(time.Now())
-		c.admin("repair", "--watch")
+		c.Admin("repair", "--watch")
 	}
 	added := c.plan()
 	c.phase("join", func() {
-		c.admin("ring", "commit")
+		c.Admin("ring", "commit")
 		added.Await()
-		c.agree()
-		c.awaitView("the former owners to clear", c.Nodes[:1], func(v *view) bool { return v.Cleared })
+		c.AwaitStable()
+		c.AwaitStatus(c.Nodes[0], "the former owners to clear", func(v *adminapi.Ring) bool { return v.Cleared })
 	})
 	for _, n := range c.Nodes {
-		t.Logf("%s: %.1f s of CPU since its start, %.0f MB in tables", n.Clients, c.cpu(n).Seconds(), c.metric("rondo_store_table_bytes", n)/1e6)
+		t.Logf("%s: %.1f s of CPU since its start, %.0f MB in tables", n.Clients, c.CPU(n).Seconds(), c.Sum("rondo_store_table_bytes", n)/1e6)
 	}
 	c.check(added, "ONE", min(keys, 20_000), 1)
 }
 
 // plan starts a further node, and stages its join.
 func (c *cluster) plan(flags ...string) *harness.Node {
-	added := c.Join(c.t, "added", c.options)
+	added := c.Join(c.t, "added", c.Options)
 	for _, n := range c.Nodes {
-		c.await("the new node", func() string {
-			if page, _ := n.Page("/admin/ring"); !strings.Contains(string(page), added.Clients) {
-				return n.Clients + " does not know it"
-			}
-			return ""
+		c.Until(n.String()+" knows the new node", func() bool {
+			page, _ := n.Page("/admin/ring")
+			return strings.Contains(string(page), added.Clients)
 		})
 	}
-	c.admin(append([]string{"ring", "plan"}, flags...)...)
-	c.Nodes = append(c.Nodes, added)
+	c.Admin(append([]string{"ring", "plan"}, flags...)...)
+	c.Add(added)
 	return added
 }
 
@@ -81,7 +80,7 @@ func TestLoadResumes(t *testing.T) {
 
 	const moved = "rondo_core_moved_in_bytes_total"
 	added := c.plan("--join", "all", "--replicas", "4")
-	c.admin("ring", "commit")
+	c.Admin("ring", "commit")
 	added.Await()
 	c.awaitMetric(moved, 70e6, added)
 	added.Kill()
@@ -93,8 +92,8 @@ func TestLoadResumes(t *testing.T) {
 	for _, n := range c.Nodes[:3] {
 		n.Start()
 	}
-	c.agree()
-	if got := c.metric(moved, added); got > 80e6 {
+	c.AwaitStable()
+	if got := c.Sum(moved, added); got > 80e6 {
 		t.Errorf("%.0f MB were loaded after the restart; the keys before the hash should have stayed", got/1e6)
 	}
 	for _, n := range c.Nodes[:3] {

@@ -5,12 +5,14 @@ package scale
 import (
 	"context"
 	"math/rand/v2"
+	"slices"
 	"strconv"
 	"sync"
 	"testing"
 	"time"
 
 	"github.com/rondokv/rondo/internal/test/harness"
+	"github.com/rondokv/rondo/internal/test/load"
 )
 
 // TestLargePartition fills one partition far beyond memory. Under writes, repairs must end and purge, and a new node must take over a replica.
@@ -24,7 +26,7 @@ func TestLargePartition(t *testing.T) {
 	c := startCluster(t, 3, valueBytes, "--partition.slots", strconv.Itoa(slots), "--memory.limit", strconv.Itoa(memoryMB)+"mb",
 		"--repair.interval", "30s", "--rebalance", "manual", "--transfer.rate", "off")
 	tags := firstTags(slots)
-	c.tag, c.patience = func(key int) string { return tags[key*slots/keys^key&1] }, 30*time.Minute // two slots at a time, which saves compactions
+	c.tag, c.Patience = func(key int) string { return tags[key*slots/keys^key&1] }, 30*time.Minute // two slots at a time, which saves compactions
 	c.phase("load", func() { c.write(c.Nodes[0], keys, 1) })
 
 	w := writer{c: c, keys: keys, rate: harness.Number(t, "RATE", 2000, 0), replies: map[int]string{}}
@@ -35,15 +37,15 @@ func TestLargePartition(t *testing.T) {
 			c.awaitMetric("rondo_core_forgotten_total", float64(w.rate), n)
 		}
 	})
-	t.Logf("%.0f repairs ended, %.0f were given up, %.0f rows were purged", c.metric("rondo_core_repairs_complete_total", c.Nodes...),
-		c.metric("rondo_core_repairs_given_up_total", c.Nodes...), c.metric("rondo_core_forgotten_total", c.Nodes...))
+	t.Logf("%.0f repairs ended, %.0f were given up, %.0f rows were purged", c.Sum("rondo_core_repairs_complete_total"),
+		c.Sum("rondo_core_repairs_given_up_total"), c.Sum("rondo_core_forgotten_total"))
 	c.replaceLast()
 	stop()
-	c.phase("last repair", func() { c.admin("repair", "--watch") })
+	c.phase("last repair", func() { c.Admin("repair", "--watch") })
 	for _, n := range c.Nodes {
 		c.phase("read all keys", func() { w.checkAt(n) })
 		peak := (&node{Node: n, t: t}).figure("status", "VmHWM") >> 10
-		t.Logf("%s has %.0f MB in tables, and had at most %d MB of memory", n.Clients, c.metric("rondo_store_table_bytes", n)/1e6, peak)
+		t.Logf("%s has %.0f MB in tables, and had at most %d MB of memory", n.Clients, c.Sum("rondo_store_table_bytes", n)/1e6, peak)
 		if peak > memoryMB {
 			t.Errorf("%s has passed its memory limit", n.Clients)
 		}
@@ -53,26 +55,23 @@ func TestLargePartition(t *testing.T) {
 // phase logs the cost of a part of a test.
 func (c *cluster) phase(name string, work func()) {
 	c.t.Helper()
-	before, began := c.cpu(c.Nodes...), time.Now()
+	before, began := c.CPU(), time.Now()
 	work()
-	c.t.Logf("%s: %.0f s, %.0f s of CPU, load %s", name, time.Since(began).Seconds(), (c.cpu(c.Nodes...) - before).Seconds(), loadAverage())
+	c.t.Logf("%s: %.0f s, %.0f s of CPU, load %s", name, time.Since(began).Seconds(), (c.CPU() - before).Seconds(), loadAverage())
 }
 
 // replaceLast gives the replicas of the last node to a new node, which becomes the first.
 func (c *cluster) replaceLast() {
-	added, last := c.Join(c.t, "added", c.options), c.Nodes[2]
-	c.await("a plan", func() string {
+	added, last := c.Join(c.t, "added", c.Options), c.Nodes[2]
+	c.Eventually("a plan", func() error {
 		_, err := c.Nodes[0].Run("admin", "ring", "plan", "--replace", last.Clients+"="+added.Clients)
-		if err != nil {
-			return err.Error()
-		}
-		return ""
+		return err
 	})
-	c.admin("ring", "commit")
+	c.Admin("ring", "commit")
 	added.Await()
 	c.Nodes = []*harness.Node{added, c.Nodes[0], c.Nodes[1]}
-	c.phase("move", c.agree)
-	c.t.Logf("the new node has used %.0f s of CPU", c.cpu(added).Seconds())
+	c.phase("move", c.AwaitStable)
+	c.t.Logf("the new node has used %.0f s of CPU", c.CPU(added).Seconds())
 }
 
 // writer overwrites and deletes random keys. It changes only every tenth key, so that the data keeps most of its size.
@@ -137,18 +136,7 @@ func (w *writer) send(conn *harness.Conn, request []byte) bool {
 
 // checkAt reads all keys from one replica. Several connections keep its disk busy.
 func (w *writer) checkAt(n *harness.Node) {
-	const readers = 8
-	var running sync.WaitGroup
-	for r := range readers {
-		running.Go(func() {
-			w.c.t.Run("reader", func(t *testing.T) {
-				c, first, end := *w.c, w.keys*r/readers, w.keys*(r+1)/readers
-				c.t = t
-				c.each(n, []string{"CONSISTENCY", "READ", "ONE"}, end-first, func(i int) ([]string, string) { return w.expect(first + i) })
-			})
-		})
-	}
-	running.Wait()
+	load.Bulk{Count: w.keys, Command: w.expect, Setup: []string{"CONSISTENCY", "READ", "ONE"}, Patience: w.c.Patience}.Run(w.c.t, slices.Repeat([]string{n.Forward}, 8)...)
 }
 
 // expect returns a GET of a key, and its reply. REQUIRES: the writer has stopped.

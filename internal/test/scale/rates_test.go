@@ -7,6 +7,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/rondokv/rondo/internal/admin/adminapi"
 	"github.com/rondokv/rondo/internal/test/harness"
 )
 
@@ -22,8 +23,8 @@ func TestRates(t *testing.T) {
 	first, last := c.Nodes[0], c.Nodes[2]
 	c.write(first, keys, 1)
 	c.moveRowsToTables()
-	rowBytes := c.metric("rondo_maxmemory_data_bytes", first) / float64(keys)
-	t.Logf("%d rows of %.0f bytes, %.0f bytes in tables", keys, rowBytes, c.metric("rondo_store_table_bytes", first)/float64(keys))
+	rowBytes := c.Sum("rondo_maxmemory_data_bytes", first) / float64(keys)
+	t.Logf("%d rows of %.0f bytes, %.0f bytes in tables", keys, rowBytes, c.Sum("rondo_store_table_bytes", first)/float64(keys))
 	row := func(what string, rows int, cpu, took time.Duration) {
 		t.Helper()
 		each := cpu.Seconds() / float64(rows)
@@ -33,16 +34,16 @@ func TestRates(t *testing.T) {
 	measure := func(what string, rows int, work func()) {
 		t.Helper()
 		nodes := c.Nodes
-		before, began := c.cpu(nodes...), time.Now()
+		before, began := c.CPU(nodes...), time.Now()
 		work()
 		took := time.Since(began)
 		c.quiet()
-		row(what, rows, c.cpu(nodes...)-before, took)
+		row(what, rows, c.CPU(nodes...)-before, took)
 	}
-	repair := func() { c.admin("repair", "--watch") }
+	repair := func() { c.Admin("repair", "--watch") }
 
-	measure("scrub", 3*keys, func() { c.admin("scrub", "--watch") })
-	measure("audit", 3*keys, func() { c.admin("audit", "--watch") })
+	measure("scrub", 3*keys, func() { c.Admin("scrub", "--watch") })
+	measure("audit", 3*keys, func() { c.Admin("audit", "--watch") })
 	harness.AwaitPurgeWindow(time.Now()) // so that the rows are old when they move, as on a large node
 	measure("repair after the load", 3*keys, repair)
 	measure("repair without changes", 3*keys, repair)
@@ -55,48 +56,38 @@ func TestRates(t *testing.T) {
 	c.write(first, differing, 3)
 	measure("repair, for a differing row", differing, func() {
 		last.Signal(syscall.SIGCONT)
-		c.agree()
+		c.AwaitStable()
 		repair()
 	})
-	t.Logf("%.0f rows were sent for %d that differed", c.metric("rondo_core_moved_in_rows_total", c.Nodes...), differing)
+	t.Logf("%.0f rows were sent for %d that differed", c.Sum("rondo_core_moved_in_rows_total"), differing)
 	c.check(last, "ONE", differing, 3)
 	c.write(first, differing, 1)
 	c.quiet()
 
-	old, before := c.Nodes, c.cpu(c.Nodes...)
-	added := c.Join(t, "added", c.options)
-	c.Nodes = append(c.Nodes, added)
-	c.awaitView("a plan", old[:1], func(v *view) bool { return len(v.Members) == len(c.Nodes) })
+	old, before := c.Nodes, c.CPU()
+	added := c.Join(t, "added", c.Options)
+	c.Add(added)
+	c.AwaitStatus(old[0], "a plan", func(v *adminapi.Ring) bool { return len(v.Members) == len(c.Nodes) })
 	began := time.Now()
-	c.agree()
+	c.AwaitStable()
 	took := time.Since(began)
-	c.awaitView("the end of the move", old[:1], func(v *view) bool { return v.Cleared })
+	c.AwaitStatus(old[0], "the end of the move", func(v *adminapi.Ring) bool { return v.Cleared })
 	c.quiet()
-	moved := int(c.metric("rondo_core_moved_in_rows_total", added))
-	row("move, the new node", moved, c.cpu(added), took)
-	row("move, sources and clearing", moved, c.cpu(old...)-before, time.Since(began))
-	t.Logf("%d rows of %.0f bytes were moved", moved, c.metric("rondo_core_moved_in_bytes_total", added)/float64(moved))
+	moved := int(c.Sum("rondo_core_moved_in_rows_total", added))
+	row("move, the new node", moved, c.CPU(added), took)
+	row("move, sources and clearing", moved, c.CPU(old...)-before, time.Since(began))
+	t.Logf("%d rows of %.0f bytes were moved", moved, c.Sum("rondo_core_moved_in_bytes_total", added)/float64(moved))
 	c.check(added, "QUORUM", keys/10, 1)
-}
-
-// admin runs an admin command at the first node.
-func (c *cluster) admin(args ...string) {
-	c.t.Helper()
-	if out, err := c.Nodes[0].RunWithin(c.patience, append([]string{"admin"}, args...)...); err != nil {
-		c.t.Fatalf("%v\n%s", err, out)
-	}
 }
 
 // quiet waits until the nodes have done the work that they put off.
 func (c *cluster) quiet() {
 	c.t.Helper()
 	const span, idle = time.Second, 20 * time.Millisecond
-	c.await("idle nodes", func() string {
-		before := c.cpu(c.Nodes...)
+	c.Eventually("idle nodes", func() error {
+		before := c.CPU()
 		<-time.After(span)
-		if used := c.cpu(c.Nodes...) - before; used > idle*time.Duration(len(c.Nodes)) {
-			return "they use " + used.String() + " a second"
-		}
-		return ""
+		used := c.CPU() - before
+		return harness.Unless(used <= idle*time.Duration(len(c.Nodes)), "they use %v a second", used)
 	})
 }

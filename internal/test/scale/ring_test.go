@@ -6,7 +6,6 @@ import (
 	"encoding/json"
 	"fmt"
 	"os"
-	"slices"
 	"strconv"
 	"strings"
 	"syscall"
@@ -14,6 +13,7 @@ import (
 	"time"
 
 	"github.com/rondokv/rondo/bench/proc"
+	"github.com/rondokv/rondo/internal/admin/adminapi"
 	"github.com/rondokv/rondo/internal/test/harness"
 )
 
@@ -27,8 +27,8 @@ func TestRing(t *testing.T) {
 	began := time.Now()
 	memory := fmt.Sprint(max(128, 512/slots), "mb") // each partition takes memory on each node
 	c := startCluster(t, nodes, 100, "--memory.limit", memory, "--partition.slots", strconv.Itoa(slots))
-	c.agree()
-	c.report("form", time.Since(began), c.cpu(c.Nodes...))
+	c.AwaitStable()
+	c.report("form", time.Since(began), c.CPU())
 
 	c.write(c.Nodes[0], keys, 1)
 	c.idle(time.Duration(harness.Number(t, "IDLE", 30, 0)) * time.Second)
@@ -38,23 +38,23 @@ func TestRing(t *testing.T) {
 	c.write(c.Nodes[0], keys, 2)
 	began = time.Now()
 	victim.Start()
-	c.agree()
+	c.AwaitStable()
 	c.report("restart", time.Since(began), 0)
 
 	victim = c.Nodes[nodes-2]
 	c.notice("SIGSTOP", victim, func() { victim.Signal(syscall.SIGSTOP) })
 	c.check(c.Nodes[0], "QUORUM", keys, 2)
 	victim.Signal(syscall.SIGCONT)
-	c.agree()
+	c.AwaitStable()
 
-	began, before := time.Now(), c.cpu(c.Nodes...)
-	added := c.Join(t, "added", c.options)
-	c.Nodes = append(c.Nodes, added)
-	c.awaitView("a plan", c.Nodes[:1], func(v *view) bool { return len(v.Members) == len(c.Nodes) })
+	began, before := time.Now(), c.CPU()
+	added := c.Join(t, "added", c.Options)
+	c.Add(added)
+	c.AwaitStatus(c.Nodes[0], "a plan", func(v *adminapi.Ring) bool { return len(v.Members) == len(c.Nodes) })
 	c.report("admit a node", time.Since(began), 0)
-	c.agree()
-	c.awaitView("the end of the move", c.Nodes[:1], func(v *view) bool { return v.Cleared })
-	c.report("add a node", time.Since(began), c.cpu(c.Nodes...)-before)
+	c.AwaitStable()
+	c.AwaitStatus(c.Nodes[0], "the end of the move", func(v *adminapi.Ring) bool { return v.Cleared })
+	c.report("add a node", time.Since(began), c.CPU()-before)
 	c.check(added, "ALL", keys, 2)
 }
 
@@ -70,23 +70,22 @@ func (c *cluster) report(what string, took, cpu time.Duration) {
 
 // notice makes a node fail, and waits until no other node counts it as alive.
 func (c *cluster) notice(what string, victim *harness.Node, fail func()) {
-	others := slices.DeleteFunc(slices.Clone(c.Nodes), func(n *harness.Node) bool { return n == victim })
 	began := time.Now()
 	fail()
-	for _, n := range others {
-		c.await("a dead member", func() string {
+	for _, n := range c.Except(victim) {
+		c.Eventually("a dead member", func() error {
 			var list struct {
 				Nodes []struct{ Client, State string }
 			}
 			page, err := n.Page("/admin/nodes")
-			c.must(err)
-			c.must(json.Unmarshal(page, &list))
+			harness.Must(c.t, err)
+			harness.Must(c.t, json.Unmarshal(page, &list))
 			for _, m := range list.Nodes {
 				if m.Client == victim.Clients && m.State != "alive" {
-					return ""
+					return nil
 				}
 			}
-			return fmt.Sprintf("%s has %+v", n.Clients, list)
+			return fmt.Errorf("%s has %+v", n.Clients, list)
 		})
 	}
 	c.report("notice "+what, time.Since(began), 0)
@@ -95,17 +94,17 @@ func (c *cluster) notice(what string, victim *harness.Node, fail func()) {
 // idle prints what a node uses while no client is connected.
 func (c *cluster) idle(span time.Duration) {
 	<-time.After(3 * time.Second) // links with recent traffic are pinged more often
-	cpu, was, began := c.cpu(c.Nodes...), c.loopback(), time.Now()
+	cpu, was, began := c.CPU(), c.loopback(), time.Now()
 	<-time.After(span)
-	cpu, is := c.cpu(c.Nodes...)-cpu, c.loopback()
+	cpu, is := c.CPU()-cpu, c.loopback()
 	nodeSeconds := time.Since(began).Seconds() * float64(len(c.Nodes))
 	var resident int64
 	var files int
 	for _, n := range c.Nodes {
 		bytes, err := proc.RSS(n.PID())
-		c.must(err)
+		harness.Must(c.t, err)
 		open, err := os.ReadDir(fmt.Sprintf("/proc/%d/fd", n.PID()))
-		c.must(err)
+		harness.Must(c.t, err)
 		resident, files = resident+bytes, files+len(open)
 	}
 	c.t.Logf("an idle node: %.2f %% of a core, %d MB resident, %d descriptors; sends %.0f packets and %.0f bytes a second; load %s",
@@ -118,9 +117,9 @@ type traffic struct{ bytes, packets float64 }
 // loopback returns what all processes of the network namespace have sent over loopback, with the headers.
 func (c *cluster) loopback() (sent traffic) {
 	text, err := os.ReadFile("/proc/net/dev")
-	c.must(err)
+	harness.Must(c.t, err)
 	_, line, _ := strings.Cut(string(text), " lo:")
 	_, err = fmt.Sscan(line, &sent.bytes, &sent.packets)
-	c.must(err)
+	harness.Must(c.t, err)
 	return sent
 }

@@ -23,11 +23,7 @@ func withSentinel(flags ...string) harness.Options {
 
 func await(t *testing.T, what string, done func() bool) {
 	t.Helper()
-	for deadline := time.Now().Add(time.Minute); !done(); <-time.After(20 * time.Millisecond) {
-		if time.Now().After(deadline) {
-			t.Fatalf("waited in vain for %s", what)
-		}
-	}
+	harness.Until(t, time.Minute, what, done)
 }
 
 // sentinelOf returns the Sentinel address that a node has printed at its last start.

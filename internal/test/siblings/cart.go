@@ -32,3 +32,6 @@ func (c *Cart) Without(other *Cart) (items []int) {
 	}
 	return items
 }
+
+// Items returns all items.
+func (c *Cart) Items() []int { return c.Without(new(Cart)) }

@@ -6,43 +6,25 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/rondokv/rondo/internal/test/harness"
+	"github.com/rondokv/rondo/internal/test/load"
 	"github.com/rondokv/rondo/resp"
 )
 
-// Client is a connection to a forwarding port. It connects at its first command, and again after the connection broke.
-type Client struct {
-	Addr string
-	conn *harness.Conn
-}
+// Client is a connection to a forwarding port.
+type Client struct{ load.Client }
 
-// Do sends one command. An error reply is returned as a resp.Error.
-func (c *Client) Do(args ...string) (v resp.Value, err error) {
-	if c.conn == nil {
-		if c.conn, err = harness.Connect(c.Addr); err != nil {
-			return v, err
-		}
+// Do sends one command, and decodes its reply.
+func (c *Client) Do(args ...string) (resp.Value, error) { return Decode(c.Client.Do(args...)) }
+
+// Decode returns the value of a reply. An error reply is returned as a resp.Error.
+func Decode(r load.Reply) (v resp.Value, err error) {
+	if r.Text == "" {
+		return v, r.Err()
 	}
-	var raw []byte
-	if err = c.conn.Send(harness.AppendCommand(nil, args...)); err == nil {
-		raw, err = c.conn.Receive()
-	}
-	if err != nil {
-		c.Close()
-		return v, err
-	}
-	if v, _, err = resp.Decode(raw); err == nil && v.IsError() {
+	if v, _, err = resp.Decode([]byte(r.Text)); err == nil && v.IsError() {
 		err = resp.Error(v.Str)
 	}
 	return v, err
-}
-
-// Close drops the connection, if there is one.
-func (c *Client) Close() {
-	if c.conn != nil {
-		_ = c.conn.Close() // no reply is awaited
-		c.conn = nil
-	}
 }
 
 // Broken is the Code of an error of the connection.

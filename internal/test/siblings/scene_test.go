@@ -3,18 +3,16 @@
 package siblings
 
 import (
-	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
 	"slices"
 	"strconv"
-	"strings"
-	"sync"
 	"testing"
 	"time"
 
 	"github.com/rondokv/rondo/internal/test/harness"
+	"github.com/rondokv/rondo/internal/test/load"
 	"github.com/rondokv/rondo/resp"
 )
 
@@ -28,7 +26,6 @@ const (
 type scene struct {
 	*harness.Ring
 	t       *testing.T
-	options harness.Options
 	config  string // the file that all nodes read when they start
 	clients map[*harness.Node]*Client
 	turn    int
@@ -38,10 +35,11 @@ type scene struct {
 func newScene(t *testing.T, size int, config string, flags ...string) *scene {
 	s := &scene{t: t, config: filepath.Join(t.TempDir(), "rondo.yml"), clients: map[*harness.Node]*Client{}}
 	s.configure(config)
-	s.options.Flags = append([]string{
+	flags = append([]string{
 		"--config", s.config, "--repair.interval", "off", "--partition.slots", "256", "--cache.rows", "16mb", "--cache.blocks", "16mb",
 	}, flags...)
-	s.Ring = harness.StartRing(t, size, s.options)
+	s.Ring = harness.StartRing(t, size, harness.Options{Flags: flags})
+	s.Patience = patience
 	return s
 }
 
@@ -56,44 +54,19 @@ func newStory(t *testing.T, config string, flags ...string) *scene {
 }
 
 func (s *scene) configure(text string) {
-	s.check(os.WriteFile(s.config, []byte(text+"\n"), 0o600))
-}
-
-func (s *scene) check(err error) {
-	s.t.Helper()
-	if err != nil {
-		s.t.Fatal(err)
-	}
-}
-
-// await repeats try until it returns nil.
-func (s *scene) await(try func() error) {
-	s.t.Helper()
-	for end := time.Now().Add(patience); ; <-time.After(50 * time.Millisecond) {
-		err := try()
-		if err == nil {
-			return
-		}
-		if time.Now().After(end) {
-			s.t.Fatalf("after %v: %v", patience, err)
-		}
-	}
-}
-
-func (s *scene) running() []*harness.Node {
-	return slices.DeleteFunc(slices.Clone(s.Nodes), func(n *harness.Node) bool { return !n.Running() })
+	harness.Must(s.t, os.WriteFile(s.config, []byte(text+"\n"), 0o600))
 }
 
 func (s *scene) clientOf(n *harness.Node) *Client {
 	if s.clients[n] == nil {
-		s.clients[n] = &Client{Addr: n.Forward}
+		s.clients[n] = &Client{load.Client{Addr: n.Forward}}
 		s.t.Cleanup(s.clients[n].Close)
 	}
 	return s.clients[n]
 }
 
 func (s *scene) client() *Client {
-	nodes := s.running()
+	nodes := s.Running()
 	s.turn++
 	return s.clientOf(nodes[s.turn%len(nodes)])
 }
@@ -101,10 +74,10 @@ func (s *scene) client() *Client {
 // try sends a command, and repeats it while the cluster refuses it for lack of nodes. The only node that runs is asked at ONE.
 func (s *scene) try(args ...string) (v resp.Value, err error) {
 	s.t.Helper()
-	if len(s.running()) == 1 {
+	if len(s.Running()) == 1 {
 		args = append([]string{"AT", "ONE"}, args...)
 	}
-	s.await(func() error {
+	s.Eventually("a reply", func() error {
 		if v, err = s.client().Do(args...); Refused(err) {
 			return fmt.Errorf("%q: %w", args, err)
 		}
@@ -137,7 +110,7 @@ func (s *scene) expect(want string, args ...string) {
 // shows checks the values of a key at every node that runs, and returns its context.
 func (s *scene) shows(key string, want ...string) (context string) {
 	s.t.Helper()
-	for range s.running() {
+	for range s.Running() {
 		r, err := ReadOf(s.try("GETCTX", key))
 		if err != nil || !slices.Equal(r.Values, want) {
 			s.t.Fatalf("GETCTX %s: %q, %v; expected %q", key, r.Values, err, want)
@@ -151,7 +124,7 @@ func (s *scene) shows(key string, want ...string) (context string) {
 func (s *scene) awaitReplicas(keys []planted, want string, holds func(Replica) bool) {
 	s.t.Helper()
 	for _, k := range keys {
-		s.await(func() error {
+		s.Eventually(want, func() error {
 			replicas, err := s.client().Replicas(k.name)
 			if err == nil && slices.ContainsFunc(replicas, func(r Replica) bool { return !holds(r) }) {
 				err = fmt.Errorf("%s: expected %s on every replica: %+v", k.name, want, replicas)
@@ -173,52 +146,19 @@ func (s *scene) kill(nodes ...*harness.Node) {
 		n.Kill()
 		s.clientOf(n).Close()
 	}
-	up := s.running()
+	up := s.Running()
 	for _, n := range up {
-		s.await(func() error {
-			alive, err := n.Metric("rondo_ring_members_alive", "")
-			if err == nil && int(alive) != len(up) {
-				err = fmt.Errorf("%s counts %v live members, not %d", n.Clients, alive, len(up))
-			}
-			return err
-		})
+		s.Until(n.String()+" notices the kill", func() bool { return int(s.Sum("rondo_ring_members_alive", n)) == len(up) })
 	}
 }
 
-// revive starts all nodes that do not run, and waits until every node sees the whole cluster.
+// revive is Revive for a scene whose clients have connections to the old processes.
 func (s *scene) revive() {
 	s.t.Helper()
-	errs := make([]error, len(s.Nodes))
-	var starting sync.WaitGroup
-	for i, n := range s.Nodes {
-		if !n.Running() {
-			s.clientOf(n).Close()
-			starting.Go(func() { errs[i] = n.TryStart() })
-		}
+	for _, n := range s.Except(s.Running()...) {
+		s.clientOf(n).Close()
 	}
-	starting.Wait()
-	s.check(errors.Join(errs...))
-	for _, n := range s.Nodes {
-		s.AwaitWhole(s.t, n)
-	}
-}
-
-func (s *scene) admin(n *harness.Node, command string) {
-	s.t.Helper()
-	if out, err := n.Run(strings.Fields("admin " + command)...); err != nil {
-		s.t.Fatalf("%v\n%s", err, out)
-	}
-}
-
-// metric returns the sum of a metric over the nodes that run.
-func (s *scene) metric(name string) (sum float64) {
-	s.t.Helper()
-	for _, n := range s.running() {
-		v, err := n.Metric(name, "")
-		s.check(err)
-		sum += v
-	}
-	return sum
+	s.Revive()
 }
 
 // planted is a key with the siblings c, b and a, which have replaced the value old.

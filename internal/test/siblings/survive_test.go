@@ -3,7 +3,6 @@
 package siblings
 
 import (
-	"encoding/json"
 	"fmt"
 	"os"
 	"os/exec"
@@ -36,9 +35,9 @@ func TestPurge(t *testing.T) {
 	empty := slices.Concat(wholly, expired)
 	s.awaitSiblings(empty, 0)
 	harness.AwaitPurgeWindow(time.Now())
-	s.admin(s.Nodes[0], "repair --watch")
+	s.Admin("repair", "--watch")
 	s.awaitReplicas(empty, "no row", func(r Replica) bool { return r.Bytes == 0 })
-	t.Logf("%.0f rows were purged", s.metric("rondo_core_forgotten_total"))
+	t.Logf("%.0f rows were purged", s.Sum("rondo_core_forgotten_total"))
 
 	for _, k := range partly {
 		s.shows(k.name, "c")
@@ -60,7 +59,7 @@ func TestPurge(t *testing.T) {
 func TestHints(t *testing.T) {
 	s := newStory(t, rule)
 	keys := s.plant("hints", func() { s.kill(s.Nodes[2]) })
-	if s.metric("rondo_hint_bytes") == 0 {
+	if s.Sum("rondo_hint_bytes") == 0 {
 		t.Fatal("no hints are stored")
 	}
 	s.revive()
@@ -80,7 +79,7 @@ func TestRepair(t *testing.T) {
 		}
 		return r.Siblings == 3
 	})
-	s.admin(s.Nodes[0], "repair --watch")
+	s.Admin("repair", "--watch")
 	s.kill(s.Nodes[:2]...)
 	s.survived(keys)
 }
@@ -102,20 +101,11 @@ func (s *scene) killPastHints(n *harness.Node, group string) {
 func TestJoinAndLeave(t *testing.T) {
 	s := newStory(t, rule)
 	first, second := s.plant("join", nil), s.plant("leave", nil)
-	joiner := s.Join(t, "joiner", s.options)
-	joiner.Await()
-	s.await(func() error {
-		out, err := joiner.Run("admin", "ring", "status", "--json")
-		if err != nil {
-			return err
-		}
-		return stable(out, 4)
-	})
-	s.Nodes = append(s.Nodes, joiner)
+	joiner := s.Grow("joiner")
 	s.awaitSiblings(first, 3)
 	if !slices.ContainsFunc(first, func(k planted) bool {
 		replicas, err := s.client().Replicas(k.name)
-		s.check(err)
+		harness.Must(s.t, err)
 		return replicas[0].Address == joiner.Clients
 	}) {
 		t.Fatal("the new node is the primary of no key")
@@ -123,28 +113,12 @@ func TestJoinAndLeave(t *testing.T) {
 	s.survived(first)
 
 	leaver := s.Nodes[0]
-	s.Nodes = s.Nodes[1:]
-	s.admin(leaver, "node leave --watch")
+	s.Leave(leaver)
 	s.awaitReplicas(second, "3 siblings, and another node than the one that left", func(r Replica) bool {
 		return r.Siblings == 3 && r.Address != leaver.Clients
 	})
 	s.kill(s.Nodes[:2]...)
 	s.survived(second)
-}
-
-// stable returns an error unless the output of `rondo admin ring status --json` shows so many members, and no plan that runs.
-func stable(status []byte, members int) error {
-	var ring struct {
-		Stage   string
-		Members []struct{}
-	}
-	if err := json.Unmarshal(status, &ring); err != nil {
-		return err
-	}
-	if ring.Stage != "stable" || len(ring.Members) != members {
-		return fmt.Errorf("the ring has %d members and is %s", len(ring.Members), ring.Stage)
-	}
-	return nil
 }
 
 // TestKill: all nodes are killed at once.
@@ -167,7 +141,7 @@ func TestExpiry(t *testing.T) {
 		s.expect("1", "EXPIRE", long[i].name, "3600")
 	}
 	for _, k := range short {
-		s.await(func() error {
+		s.Eventually("the expiry", func() error {
 			if s.do("EXISTS", k.name).Int != 0 {
 				return fmt.Errorf("%s has not expired", k.name)
 			}
@@ -181,7 +155,7 @@ func TestExpiry(t *testing.T) {
 		s.do("SET", k.name, "new", "CTX", "")
 	}
 	s.revive()
-	s.admin(s.Nodes[0], "repair --watch")
+	s.Admin("repair", "--watch")
 	s.kill(s.Nodes[:2]...)
 	for _, k := range late {
 		s.shows(k.name)
@@ -200,7 +174,7 @@ func TestExpiry(t *testing.T) {
 func TestBackup(t *testing.T) {
 	s := newStory(t, rule)
 	keys, overwritten := s.plant("backup", nil), s.plant("overwritten", nil)
-	s.admin(s.Nodes[0], "backup monday")
+	s.Admin("backup", "monday")
 	var later []string
 	for _, k := range overwritten {
 		s.do("SET", k.name, "lost", "CTX", k.ab)
@@ -208,7 +182,7 @@ func TestBackup(t *testing.T) {
 	}
 	s.kill(s.Nodes...)
 	for _, n := range s.Nodes {
-		s.check(os.Rename(n.Dir, n.Dir+".old"))
+		harness.Must(s.t, os.Rename(n.Dir, n.Dir+".old"))
 		restore := exec.Command(os.Getenv("RONDO_BIN"), "restore", filepath.Join(n.Dir+".old", "backups", "monday"), "--dir", n.Dir, "--as", "test")
 		if out, err := restore.CombinedOutput(); err != nil {
 			t.Fatalf("rondo restore: %v\n%s", err, out)

@@ -4,7 +4,6 @@ package siblings
 
 import (
 	"math/rand/v2"
-	"slices"
 	"sync"
 	"testing"
 	"time"
@@ -36,8 +35,8 @@ func TestWriters(t *testing.T) {
 		defer writers[i].Close()
 	}
 	replicas, err := s.client().Replicas(sharedKey)
-	s.check(err)
-	primary := s.Nodes[slices.IndexFunc(s.Nodes, func(n *harness.Node) bool { return n.Clients == replicas[0].Address })]
+	harness.Must(s.t, err)
+	primary := s.Find(replicas[0].Address)
 	// A replica that was cut off from a write may have filled the key by itself, and merges are exempt from the limit.
 	mostSiblings, mostEntries := object.MaxSiblings*len(replicas), len(replicas)+1
 	var all Cart
@@ -51,12 +50,12 @@ func TestWriters(t *testing.T) {
 		{"all nodes up again", func() {}},
 	} {
 		w := &wave{t: t, first: number * len(writers), replies: map[string]int{}, quarter: make(chan struct{})}
-		began, nodes, ballots := time.Now(), s.running(), s.metric(ballotsMetric)
+		began, nodes, ballots := time.Now(), s.Running(), s.Sum(ballotsMetric)
 		w.run(writers, nodes, event.happen)
 		took := time.Since(began)
-		if len(s.running()) > len(nodes) {
+		if len(s.Running()) > len(nodes) {
 			// The returning primary and its stand-in may take the ballot from each other. Each lost ballot ends an actor.
-			contests := max(0, int(s.metric(ballotsMetric)-ballots)-1)
+			contests := max(0, int(s.Sum(ballotsMetric)-ballots)-1)
 			t.Logf("%s: %d further ballots", event.name, contests)
 			mostEntries += min(contests, mostContests)
 		}
@@ -64,7 +63,7 @@ func TestWriters(t *testing.T) {
 			all.Add(w.first + i)
 		}
 		last, err := ReadOf(s.try("GETCTX", sharedKey))
-		s.check(err)
+		harness.Must(s.t, err)
 		t.Logf("%s: %d writers in %v, at most %d siblings, contexts of at most %d bytes; replies %v", event.name, len(writers),
 			took.Round(time.Millisecond), w.siblings, w.context, w.replies)
 		if cart := Merge(last.Values...); cart.Value() != all.Value() {
@@ -80,12 +79,12 @@ func TestWriters(t *testing.T) {
 	}
 
 	last, err := ReadOf(s.try("AT", "ALL", "GETCTX", sharedKey))
-	s.check(err)
+	harness.Must(s.t, err)
 	s.do("SET", sharedKey, Merge(last.Values...).Value(), "CTX", last.Context)
 	context := s.shows(sharedKey, all.Value())
 	s.awaitSiblings([]planted{{name: sharedKey}}, 1)
 	replicas, err = s.client().Replicas(sharedKey)
-	s.check(err)
+	harness.Must(s.t, err)
 	t.Logf("merged: 1 value, a clock of %d entries, a context of %d bytes", replicas[0].Clock, len(context))
 	for _, r := range replicas {
 		if r.Clock < 2 || r.Clock > mostEntries {

@@ -40,13 +40,6 @@ func faults() []fault {
 	}
 }
 
-func must(t *testing.T, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
-}
-
 func mountTmpfs(t *testing.T, dir string) { mount(t, dir, "-t", "tmpfs", "-o", "size=400m", "tmpfs") }
 
 // mountExt4 keeps its image in memory, so that the machine's own disk adds no delay.
@@ -54,7 +47,7 @@ func mountExt4(t *testing.T, dir string) {
 	memory := t.TempDir()
 	mountTmpfs(t, memory)
 	image := filepath.Join(memory, "image")
-	must(t, exec.CommandContext(t.Context(), harness.Tool(t, "mkfs.ext4"), "-q", image, "390m").Run())
+	harness.Must(t, exec.CommandContext(t.Context(), harness.Tool(t, "mkfs.ext4"), "-q", image, "390m").Run())
 	mount(t, dir, "-o", "loop", image)
 }
 
@@ -62,7 +55,7 @@ func mount(t *testing.T, dir string, args ...string) {
 	if out, err := exec.CommandContext(t.Context(), "mount", append(args, dir)...).CombinedOutput(); err != nil {
 		harness.Missing(t, "the right to mount a file system: "+string(out))
 	}
-	t.Cleanup(func() { must(t, syscall.Unmount(dir, syscall.MNT_DETACH)) })
+	t.Cleanup(func() { harness.Must(t, syscall.Unmount(dir, syscall.MNT_DETACH)) })
 }
 
 // freeze must also thaw after the test's context has ended.
@@ -76,10 +69,10 @@ func freeze(t *testing.T, mount, flag string) {
 func fill(leave int64) func(*testing.T, *harness.Node, string) func() {
 	return func(t *testing.T, _ *harness.Node, mount string) func() {
 		f, err := os.Create(filepath.Join(mount, "other"))
-		must(t, err)
+		harness.Must(t, err)
 		for size := int64(0); ; { // in steps, since the node writes too
 			var fs syscall.Statfs_t
-			must(t, syscall.Statfs(mount, &fs))
+			harness.Must(t, syscall.Statfs(mount, &fs))
 			step := min(int64(fs.Bavail)*fs.Bsize-leave, 8<<20)
 			if step <= 0 {
 				break
@@ -88,8 +81,8 @@ func fill(leave int64) func(*testing.T, *harness.Node, string) func() {
 				size += step
 			}
 		}
-		must(t, f.Close())
-		return func() { must(t, os.Remove(f.Name())) }
+		harness.Must(t, f.Close())
+		return func() { harness.Must(t, os.Remove(f.Name())) }
 	}
 }
 

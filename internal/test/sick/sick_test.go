@@ -10,7 +10,10 @@ import (
 	"testing"
 	"time"
 
+	"github.com/redis/go-redis/v9"
+
 	"github.com/rondokv/rondo/internal/test/harness"
+	"github.com/rondokv/rondo/internal/test/load"
 )
 
 func TestMain(m *testing.M) { os.Exit(harness.Main(m)) }
@@ -18,7 +21,7 @@ func TestMain(m *testing.M) { os.Exit(harness.Main(m)) }
 const (
 	grace      = 10 * time.Second
 	leastShare = 0.7
-	paced      = 200 * time.Millisecond
+	paced      = 40 * time.Millisecond
 )
 
 // trial is one fault in a cluster of its own.
@@ -27,9 +30,10 @@ type trial struct {
 	fault
 	node    *harness.Node // the sick node
 	dir     string        // its file system
-	peer    *harness.Node
+	ring    *harness.Ring
 	healthy []*harness.Conn // to the cluster ports of the other nodes
-	load    load
+	keys    *load.Keys
+	writers []func(*load.Worker)
 	measure time.Duration
 }
 
@@ -60,16 +64,38 @@ func start(t *testing.T, f fault) *trial {
 	ring := harness.StartRing(t, 3, o)
 	n, data := ring.Nodes[2], filepath.Join(dir, "data")
 	n.Stop()
-	must(t, os.CopyFS(data, os.DirFS(n.Dir)))
+	harness.Must(t, os.CopyFS(data, os.DirFS(n.Dir)))
 	n.Dir = data
-	n.Start()
-	for _, member := range ring.Nodes {
-		ring.AwaitWhole(t, member)
-	}
-	return &trial{
-		T: t, fault: f, node: n, dir: dir, peer: ring.Nodes[0], load: newLoad(t, ring.Nodes[:2]), measure: time.Duration(harness.Number(t, "SICK", 10, 0)) * time.Second,
+	ring.Revive()
+	tr := &trial{
+		T: t, fault: f, node: n, dir: dir, ring: ring, keys: &load.Keys{Spans: true}, measure: time.Duration(harness.Number(t, "SICK", 10, 0)) * time.Second,
 		healthy: []*harness.Conn{harness.Dial(t, ring.Nodes[0].Clients), harness.Dial(t, ring.Nodes[1].Clients)},
 	}
+	for range 16 {
+		tr.writers = append(tr.writers, tr.keys.Writer(40, 120))
+	}
+	return tr
+}
+
+// during runs the writers at the healthy nodes while wait runs.
+func (t *trial) during(pace time.Duration, wait func(*load.Load)) (rate float64, met load.Tally) {
+	l := load.New(t.T, t.ring)
+	defer l.Stop()
+	for i, write := range t.writers {
+		l.Go(load.Spec{Home: i % 2, Pace: pace, Patience: time.Minute}, write)
+	}
+	wait(l)
+	l.Stop()
+	met = l.Total(load.Filter{})
+	return float64(met.OK()+met.Failed()) / l.Elapsed().Seconds(), met
+}
+
+// run runs the writers at full speed for a while, and for at least ten commands each.
+func (t *trial) run(d time.Duration) (rate float64, met load.Tally) {
+	return t.during(0, func(l *load.Load) {
+		time.Sleep(d)
+		l.AwaitProgress(10)
+	})
 }
 
 // slotMaps returns how many of the healthy nodes send cluster clients to the sick node.
@@ -85,44 +111,35 @@ func (t *trial) slotMaps() (count int) {
 
 // await keeps a light load going until done returns true.
 func (t *trial) await(what string, done func() bool) {
-	for deadline := time.Now().Add(90 * time.Second); !done(); t.load.run(t.Context(), 0, paced) {
-		if time.Now().After(deadline) {
-			t.Fatalf("the node has not %s\n%s", what, t.node.LogTail())
-		}
-	}
-}
-
-func (t *trial) logged(text string) int {
-	log, err := os.ReadFile(t.node.Log)
-	must(t.T, err)
-	return strings.Count(string(log), text)
+	t.during(paced, func(*load.Load) { harness.Until(t, 90*time.Second, "the node has "+what, done) })
 }
 
 func (t *trial) whileSick() (rate float64) {
 	ctx := t.Context()
-	t.load.run(ctx, t.measure/5, 0)
+	t.run(t.measure / 5)
 	end := t.begin(t.T, t.node, t.dir)
 	defer end()
 	if testing.Short() {
 		t.await("given up its slots", func() bool { return t.slotMaps() == 0 })
 	} else {
-		_, early := t.load.run(ctx, grace, 0)
-		t.Logf("errors in the first %v: %v", grace, early)
+		_, early := t.during(0, func(*load.Load) { time.Sleep(grace) })
+		t.Logf("errors in the first %v: %v", grace, early.Errors)
 	}
-	rate, failures := t.load.run(ctx, t.measure, 0)
-	if len(failures) > 0 {
-		t.Errorf("errors beside the sick node: %v", failures)
+	rate, met := t.run(t.measure)
+	if met.Failed() > 0 {
+		t.Errorf("errors beside the sick node: %s %v", met, met.Errors)
 	}
-	if !t.node.Running() || t.slotMaps() != 0 || t.logged(t.cause) == 0 {
+	if !t.node.Running() || t.slotMaps() != 0 || t.node.Logged(t.cause) == 0 {
 		t.Errorf("want a running node without slots that has logged %s\n%s", t.cause, t.node.LogTail())
 	}
 	t.await("been named in the verdict", func() bool {
-		out, _ := t.peer.Run("admin", "ring", "status") // it exits with 1
+		out, _ := t.ring.Nodes[0].Run("admin", "ring", "status") // it exits with 1
 		return strings.Contains(string(out), t.cause)
 	})
-	c := t.load[0]
+	c := redis.NewClient(&redis.Options{Addr: t.ring.Nodes[0].Forward, MaxRetries: -1, ReadTimeout: time.Minute})
+	defer func() { _ = c.Close() }()
 	keys, err := c.Keys(ctx, "*").Result()
-	must(t.T, err)
+	harness.Must(t.T, err)
 	if size, err := c.DBSize(ctx).Result(); err != nil || int(size) != len(keys) {
 		t.Errorf("DBSIZE is %d (%v), but KEYS has returned %d keys", size, err, len(keys))
 	}
@@ -139,24 +156,19 @@ func (t *trial) whileSick() (rate float64) {
 
 func (t *trial) awaitReturn() {
 	began := time.Now()
-	t.await("returned", func() bool { return t.slotMaps() == 2 && t.logged("healthy again") > 0 })
+	t.await("returned", func() bool { return t.slotMaps() == 2 && t.node.Logged("healthy again") > 0 })
 	t.Logf("the node has returned after %.0f s", time.Since(began).Seconds())
-	own := dial(t.T, t.node)
-	// The last writes may still be on their way. The load has ended, so that it covers up no missing write.
-	for wrong := "unread"; wrong != ""; wrong = t.load.wrong(t.Context(), own) {
-		if time.Since(began) > 2*time.Minute {
-			t.Fatal(wrong)
-		}
-	}
-	if returns := t.logged("healthy again"); returns != 1 {
+	// The last writes may still be on their way. The load has ended, so that it covers up no missing write. Reads at ONE repair nothing.
+	harness.Eventually(t, 2*time.Minute-time.Since(began), "the node has all writes", func() error { return t.keys.Check(0, []*harness.Node{t.node}, "ONE") })
+	if returns := t.node.Logged("healthy again"); returns != 1 {
 		t.Errorf("the node has returned %d times\n%s", returns, t.node.LogTail())
 	}
 }
 
 func (t *trial) compareWithDead(sick float64) {
 	t.node.Kill()
-	t.load.run(t.Context(), 3*time.Second, 0)
-	dead, _ := t.load.run(t.Context(), t.measure, 0)
+	t.run(3 * time.Second)
+	dead, _ := t.run(t.measure)
 	t.Logf("%s: %.0f commands a second, %.0f with the node dead: %.0f %%", t.name, sick, dead, 100*sick/dead)
 	if sick < leastShare*dead {
 		t.Errorf("want at least %.0f %%", 100*leastShare)

@@ -18,13 +18,7 @@ const patience = 3 * time.Minute
 // await waits until done returns true.
 func await(t testing.TB, what string, done func() bool) {
 	t.Helper()
-	tick := time.NewTicker(50 * time.Millisecond)
-	defer tick.Stop()
-	for deadline := time.Now().Add(patience); !done(); <-tick.C {
-		if time.Now().After(deadline) {
-			t.Fatalf("waited too long until %s", what)
-		}
-	}
+	harness.Until(t, patience, what, done)
 }
 
 func must(t testing.TB, err error) {

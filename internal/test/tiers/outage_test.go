@@ -12,13 +12,13 @@ import (
 	"slices"
 	"strconv"
 	"strings"
-	"sync"
 	"testing"
 	"time"
 
 	"github.com/rondokv/rondo/cluster/maintain"
 	"github.com/rondokv/rondo/internal/admin/adminapi"
 	"github.com/rondokv/rondo/internal/test/harness"
+	"github.com/rondokv/rondo/internal/test/load"
 )
 
 // tieredRing is a cluster whose data is in one bucket. Each node has its own proxy.
@@ -26,7 +26,6 @@ type tieredRing struct {
 	*harness.Ring
 	t       *testing.T
 	storage *storage
-	options harness.Options
 	proxies []*proxy
 	load    *traffic
 	spare   []tally // that the load leaves cold
@@ -39,16 +38,16 @@ func TestClusterOutage(t *testing.T) {
 	if testing.Short() || os.Getenv("TIER") == "directory" {
 		t.Skip("it needs SeaweedFS and several minutes: run make tiers")
 	}
-	outage, err := time.ParseDuration(cmp.Or(os.Getenv("OUTAGE"), "5m"))
-	must(t, err)
+	outage := harness.Duration(t, "OUTAGE", 5*time.Minute, 0)
 	r := startTieredRing(t, outage)
-	stop := r.load.start(r.Nodes)
+	r.load.start(len(r.Nodes))
 	r.sharedOutage(outage)
 	r.outageOfOneNode()
 	r.repairs("a damaged object", 0, r.storage.damage)
 	r.repairs("a missing object", 1, r.storage.remove)
-	r.join()
-	stop()
+	r.Grow("joiner")
+	r.load.report("a node joins")
+	r.load.Stop()
 	r.raiseAll(r.load.tallies)
 	r.raiseAll(r.spare)
 	r.checkCopies()
@@ -57,13 +56,12 @@ func TestClusterOutage(t *testing.T) {
 
 func startTieredRing(t *testing.T, outage time.Duration) *tieredRing {
 	s := startStorage(t)
-	r := &tieredRing{t: t, storage: s, options: s.small("--scrub.rate", "4mb", "--partition.slots", "256")}
-	r.Ring = harness.StartRing(t, 3, r.options)
+	r := &tieredRing{t: t, storage: s, Ring: harness.StartRing(t, 3, s.small("--scrub.rate", "4mb", "--partition.slots", "256"))}
 	tallies := make([]tally, 660)
 	for i := range tallies {
 		tallies[i].id = i
 	}
-	r.load, r.spare = &traffic{t: t, data: dataset{prefix: "cold", keys: 2000, valueBytes: 12 << 10}, tallies: tallies[60:]}, tallies[:60]
+	r.load, r.spare = &traffic{Load: load.New(t, r.Ring), t: t, data: dataset{prefix: "cold", keys: 2000, valueBytes: 12 << 10}, tallies: tallies[60:]}, tallies[:60]
 	r.raiseAll(tallies)
 	long, expiring := []string{"HSET", "long"}, [][]string{{"SELECT", "1"}}
 	for i := range longFields {
@@ -74,7 +72,7 @@ func startTieredRing(t *testing.T, outage time.Duration) *tieredRing {
 	r.settled(0, long)
 	r.settled(0, expiring...)
 	r.load.data.load(t, r.Nodes[0].Forward)
-	r.admin("repair", "--watch") // for the reads at ONE
+	r.Admin("repair", "--watch") // for the reads at ONE
 	for i, n := range r.Nodes {
 		awaitRemote(t, n, r.load.data.bytes()/2)
 		r.proxies = append(r.proxies, startProxy(t, s.s3.Endpoint))
@@ -86,40 +84,26 @@ func startTieredRing(t *testing.T, outage time.Duration) *tieredRing {
 
 func (r *tieredRing) start(node int) {
 	r.Nodes[node].StartWith("--backup.endpoint", r.proxies[node].url)
-	for _, n := range r.Nodes {
-		r.AwaitWhole(r.t, n)
-	}
-}
-
-func (r *tieredRing) admin(args ...string) {
-	r.t.Helper()
-	if out, err := r.Nodes[0].Run(append([]string{"admin"}, args...)...); err != nil {
-		r.t.Fatalf("rondo admin %v: %v\n%s", args, err, out)
-	}
+	r.AwaitAll()
 }
 
 // retry repeats a request to a node until it succeeds or names the tier. A busy machine can cause the other errors.
-func (r *tieredRing) retry(node int, request func(*caller) string) (reply string) {
+func (r *tieredRing) retry(node int, request func(*load.Worker) load.Reply) string {
 	r.t.Helper()
-	c := &caller{addr: r.Nodes[node].Forward}
-	defer c.close()
-	await(r.t, "a request succeeds or names the tier", func() bool {
-		before := reply
-		reply = request(c)
-		done := reply[0] != '-' || strings.Contains(reply, tierError)
-		if !done && reply != before {
-			r.t.Logf("a request is repeated after %q", reply)
-		}
-		return done
-	})
-	return reply
+	var reply load.Reply
+	must(r.t, r.load.Insist("", func(w *load.Worker) error {
+		w.Node, w.Patience = r.Nodes[node], patience
+		reply = request(w)
+		return harness.Unless(reply.OK() || strings.Contains(reply.Text, tierError), "%s: %s", w.Node, reply)
+	}))
+	return reply.Text
 }
 
 func (r *tieredRing) settled(node int, commands ...[]string) string {
-	return r.retry(node, func(c *caller) string { return c.do(commands...) })
+	return r.retry(node, func(w *load.Worker) load.Reply { return inTurn(w, commands...) })
 }
 
-func (r *tieredRing) served(node int, request func(*caller) string) {
+func (r *tieredRing) served(node int, request func(*load.Worker) load.Reply) {
 	r.t.Helper()
 	if reply := r.retry(node, request); reply[0] == '-' {
 		r.t.Errorf("node %d: %s", node+1, reply)
@@ -129,7 +113,7 @@ func (r *tieredRing) served(node int, request func(*caller) string) {
 func (r *tieredRing) raiseAll(tallies []tally) {
 	r.t.Helper()
 	for i := range tallies {
-		r.served(i%len(r.Nodes), func(c *caller) string { return tallies[i].raise(r.t, c) })
+		r.served(i%len(r.Nodes), func(w *load.Worker) load.Reply { return tallies[i].raise(w) })
 	}
 }
 
@@ -178,16 +162,14 @@ func (r *tieredRing) awaitTier() {
 
 func (r *tieredRing) logLines() (lines int) {
 	for _, n := range r.Nodes {
-		log, err := os.ReadFile(n.Log)
-		must(r.t, err)
-		lines += strings.Count(string(log), "\n")
+		lines += n.Logged("\n")
 	}
 	return lines
 }
 
 func (r *tieredRing) sharedOutage(outage time.Duration) {
 	r.scrub()
-	r.admin("audit")
+	r.Admin("audit")
 	requests, lines, began := r.setAll(hanging), r.logLines(), time.Now()
 	for i, state := range []condition{hanging, refusing, unavailable} {
 		r.setAll(state)
@@ -217,7 +199,7 @@ func (r *tieredRing) checkOutage() {
 	const tries = 60
 	var cold, written int
 	for i := range tries {
-		cold += strings.Count(r.retry(i%3, func(c *caller) string { return r.load.get(c, "QUORUM", i) }), tierError)
+		cold += strings.Count(r.retry(i%3, func(w *load.Worker) load.Reply { return r.load.get(w, "QUORUM", i) }), tierError)
 		written += 1 - strings.Count(r.retry(i%3, r.load.writeNew), tierError)
 	}
 	if cold == 0 || written < tries*2/3 { // a filter can take a new key for a cold key
@@ -237,11 +219,13 @@ func (r *tieredRing) checkOutage() {
 func (r *tieredRing) outageOfOneNode() {
 	r.proxies[0].set(refusing)
 	for i := range 180 {
-		r.served(i%3, func(c *caller) string { return r.load.get(c, []string{"ONE", "QUORUM", "LINEAR"}[i/3%3], 100+i) })
+		r.served(i%3, func(w *load.Worker) load.Reply {
+			return r.load.get(w, []string{"ONE", "QUORUM", "LINEAR"}[i/3%3], 100+i)
+		})
 	}
 	for i := range r.spare {
 		if y := &r.spare[i]; !y.spansSlots() {
-			r.served(i%3, func(c *caller) string { return y.raise(r.t, c) })
+			r.served(i%3, func(w *load.Worker) load.Reply { return y.raise(w) })
 		}
 	}
 	await(r.t, "the node has noticed its outage", func() bool { return figure(r.t, r.Nodes[0], "unreachable") == 1 })
@@ -267,36 +251,9 @@ func (r *tieredRing) repairs(what string, store int, spoil func(key string)) {
 
 // checkCopies reads each node's own copy of all keys of the dataset.
 func (r *tieredRing) checkCopies() {
-	const connections = 4 // to each node
-	var readers sync.WaitGroup
-	for reader := range connections * len(r.Nodes) {
-		readers.Go(func() {
-			c := &caller{addr: r.Nodes[reader/connections].Forward}
-			defer c.close()
-			for i := reader % connections; i < r.load.data.keys; i += connections {
-				reply := "-"
-				for try := 0; try < 10 && reply[0] == '-'; try++ {
-					reply = r.load.get(c, "ONE", i)
-				}
-				if reply[0] == '-' {
-					r.t.Errorf("key %d at %s: %s", i, c.addr, reply)
-					return
-				}
-			}
-		})
+	d := r.load.data
+	get := func(i int) ([]string, string) { return []string{"AT", "ONE", "GET", d.key(i)}, d.reply(i) }
+	for _, n := range r.Nodes {
+		load.Bulk{Count: d.keys, Command: get, Patience: 10 * time.Second}.Run(r.t, slices.Repeat([]string{n.Forward}, 4)...)
 	}
-	readers.Wait()
-}
-
-func (r *tieredRing) join() {
-	n := r.Join(r.t, "joiner", r.options)
-	n.Await()
-	r.Nodes = append(r.Nodes, n)
-	await(r.t, "the partitions have moved", func() bool {
-		<-time.After(time.Second)
-		out, err := n.Run("admin", "ring", "status", "--json")
-		var status adminapi.Ring
-		return err == nil && json.Unmarshal(out, &status) == nil && status.Stage == "stable" && len(status.Members) == len(r.Nodes)
-	})
-	r.load.report("a node joins")
 }

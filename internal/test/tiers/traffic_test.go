@@ -3,18 +3,17 @@
 package tiers
 
 import (
-	"context"
 	"fmt"
-	"math/rand/v2"
 	"slices"
 	"strconv"
 	"strings"
-	"sync"
 	"sync/atomic"
 	"testing"
 	"time"
 
 	"github.com/rondokv/rondo/internal/test/harness"
+	"github.com/rondokv/rondo/internal/test/ledger"
+	"github.com/rondokv/rondo/internal/test/load"
 )
 
 // tierError is a part of the reply to a command that needs an unreachable tier.
@@ -26,8 +25,8 @@ const stepScript = `return {redis.pcall('INCR', KEYS[1]), redis.pcall('HINCRBY',
 
 // tally is a number that only one client raises. By its id it is a plain counter, or four keys of different types that a transaction raises together.
 type tally struct {
-	id          int
-	least, most int // they differ after a write with an unknown outcome
+	id int
+	ledger.Counter
 }
 
 func (y *tally) spansSlots() bool { return y.id%5 > 2 }
@@ -51,135 +50,75 @@ func (y *tally) commands() [][]string {
 }
 
 // raise adds one, checks the result, and returns the reply.
-func (y *tally) raise(t testing.TB, c *caller) string {
-	reply := c.do(y.commands()...)
-	if reply[0] == '-' || reply == "*-1\r\n" {
-		if !strings.HasPrefix(reply, "-UNAVAILABLE") {
-			y.most++
-		}
+func (y *tally) raise(w *load.Worker) load.Reply {
+	floor, reply := y.Send(), inTurn(w, y.commands()...)
+	if reply.Null() { // WATCH has aborted it
+		reply.Outcome = ledger.Refused
+	}
+	y.End(reply.Outcome)
+	if !reply.OK() {
 		return reply
 	}
-	numbers := slices.DeleteFunc(strings.Fields(strings.ReplaceAll(reply, ":", "")), func(line string) bool { return line[0] == '*' || line[0] == '$' })
-	got, _ := strconv.Atoi(strings.Join(slices.Compact(numbers), " "))
-	if got <= y.least || got > y.most+1 {
-		t.Errorf("tally %d was %d to %d, and is now %q", y.id, y.least, y.most, reply)
-		got = y.least
+	numbers := slices.DeleteFunc(strings.Fields(strings.ReplaceAll(reply.Text, ":", "")), func(line string) bool { return line[0] == '*' || line[0] == '$' })
+	got, _ := strconv.Atoi(strings.Join(slices.Compact(numbers), " ")) // 0 if the keys differ
+	if err := y.JudgeReply(floor, got); err != nil {
+		w.Report("tallies", fmt.Errorf("tally %d: %s: %w", y.id, reply, err))
 	}
-	y.least, y.most = got, y.most+1
 	return reply
 }
 
-// caller is a client that connects again after a failure.
-type caller struct {
-	addr string
-	conn *harness.Conn
-}
-
-// do returns the reply to the last command, or the first error.
-func (c *caller) do(commands ...[]string) string {
-	var reply []byte
-	var err error
-	if c.conn == nil {
-		c.conn, err = harness.Connect(c.addr)
-	}
-	for i := 0; i < len(commands) && err == nil && (i == 0 || reply[0] != '-'); i++ {
-		c.conn.Timeout = patience
-		err = c.conn.Send(harness.AppendCommand(nil, commands[i]...))
-		if err == nil {
-			reply, err = c.conn.Receive()
+// inTurn sends commands one by one. It returns the last reply, or the first error.
+func inTurn(w *load.Worker, commands ...[]string) (reply load.Reply) {
+	for _, command := range commands {
+		if reply = w.Do(command...); !reply.OK() {
+			w.HangUp() // which ends a MULTI
+			w.Report("replies", harness.Unless(reply.Outcome != ledger.Full && !strings.HasPrefix(reply.Text, "-CLUSTERDOWN"), "%s", reply))
+			break
 		}
 	}
-	if err != nil {
-		c.close()
-		return "-DISCONNECTED " + err.Error()
-	}
-	return string(reply)
-}
-
-func (c *caller) close() {
-	if c.conn != nil {
-		_ = c.conn.Close() // it may be broken
-		c.conn = nil
-	}
+	return reply
 }
 
 // traffic is a paced load with one client for each node. It accepts errors, but no wrong answer.
 type traffic struct {
+	*load.Load
 	t       testing.TB
 	data    dataset
 	tallies []tally
 	fresh   atomic.Int64 // names new keys
-
-	mu      sync.Mutex
-	replies map[string]int // by kind
 }
 
-// start runs the load until stop is called.
-func (f *traffic) start(nodes []*harness.Node) (stop func()) {
-	ctx, cancel := context.WithCancel(f.t.Context())
-	var clients sync.WaitGroup
-	f.replies = map[string]int{}
-	for i, n := range nodes {
-		c, share := &caller{addr: n.Forward}, len(f.tallies)/len(nodes)
-		clients.Go(func() { f.run(ctx, c, f.tallies[i*share:][:share]) })
-	}
-	stop = func() {
-		cancel()
-		clients.Wait()
-	}
-	f.t.Cleanup(stop)
-	return stop
-}
-
-func (f *traffic) run(ctx context.Context, c *caller, own []tally) {
-	defer c.close()
-	random := rand.New(rand.NewPCG(uint64(own[0].id), 0))
-	for tick := time.Tick(200 * time.Millisecond); ctx.Err() == nil; <-tick {
-		f.count(own[random.IntN(5)].raise(f.t, c)) // these stay local
-		f.count(own[random.IntN(len(own))].raise(f.t, c))
-		f.count(f.get(c, []string{"ONE", "QUORUM", "ALL", "LINEAR"}[random.IntN(4)], random.IntN(f.data.keys)))
-		f.count(f.writeNew(c))
+func (f *traffic) start(nodes int) {
+	share := len(f.tallies) / nodes
+	for i := range nodes {
+		own := f.tallies[i*share:][:share]
+		f.Go(load.Spec{Home: i, Pace: 200 * time.Millisecond, Patience: patience}, func(w *load.Worker) {
+			own[w.Rand.IntN(5)].raise(w) // these stay local
+			own[w.Rand.IntN(len(own))].raise(w)
+			f.get(w, load.Pick(w.Rand, "ONE", "QUORUM", "ALL", "LINEAR"), w.Rand.IntN(f.data.keys))
+			f.writeNew(w)
+		})
 	}
 }
 
-func (f *traffic) get(c *caller, level string, i int) string {
-	reply := c.do([]string{"AT", level, "GET", f.data.key(i)})
-	if reply[0] != '-' && reply != f.data.reply(i) {
-		f.t.Errorf("GET %s at %s = %.80q", f.data.key(i), level, reply)
-	}
+func (f *traffic) get(w *load.Worker, level string, i int) load.Reply {
+	reply := inTurn(w, []string{"AT", level, "GET", f.data.key(i)})
+	w.Report("cold keys", harness.Unless(!reply.OK() || reply.Text == f.data.reply(i), "GET %s at %s: %s", f.data.key(i), level, reply))
 	return reply
 }
 
 // writeNew writes a new key, reads it back, and lets it expire.
-func (f *traffic) writeNew(c *caller) string {
+func (f *traffic) writeNew(w *load.Worker) load.Reply {
 	key := fmt.Sprint("new", f.fresh.Add(1))
-	reply := c.do([]string{"SET", key, "v"}, []string{"GETEX", key, "EX", "2"})
-	if reply[0] != '-' && reply != "$1\r\nv\r\n" {
-		f.t.Errorf("GETEX %s = %q", key, reply)
-	}
+	reply := inTurn(w, []string{"SET", key, "v"}, []string{"GETEX", key, "EX", "2"})
+	w.Report("new keys", harness.Unless(!reply.OK() || reply.Value() == "v", "GETEX %s: %s", key, reply))
 	return reply
-}
-
-func (f *traffic) count(reply string) {
-	kind, _, _ := strings.Cut(reply, " ")
-	switch {
-	case reply[0] != '-':
-		kind = "right"
-	case strings.Contains(reply, tierError):
-		kind = "tier unreachable"
-	case !slices.Contains([]string{"-UNAVAILABLE", "-TIMEOUT", "-OVERLOADED", "-DISCONNECTED", "-LOADING"}, kind):
-		f.t.Errorf("unexpected error: %s", reply)
-	}
-	f.mu.Lock()
-	defer f.mu.Unlock()
-	f.replies[kind]++
 }
 
 // report logs the replies since the last report.
 func (f *traffic) report(phase string) {
 	f.t.Helper()
-	f.mu.Lock()
-	defer f.mu.Unlock()
-	f.t.Logf("%s: %v", phase, f.replies)
-	clear(f.replies)
+	met := f.Recent(load.Filter{})
+	f.t.Logf("%s: %s %v", phase, met, met.Errors)
+	f.Begin("after " + phase)
 }

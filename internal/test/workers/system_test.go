@@ -21,6 +21,7 @@ import (
 	"github.com/redis/go-redis/v9"
 
 	"github.com/rondokv/rondo/bench/proc"
+	"github.com/rondokv/rondo/internal/test/harness"
 )
 
 const (
@@ -185,7 +186,7 @@ func (s *system) awaitEmpty() {
 	client := redis.NewClient(options)
 	defer func() { _ = client.Close() }()
 	for _, key := range s.keys {
-		eventually(s.t, func() error {
+		harness.Eventually(s.t, stalled, "empty queues", func() error {
 			n, err := client.Exists(s.t.Context(), key).Result()
 			if err == nil && n > 0 {
 				err = fmt.Errorf("all jobs are done, but %s is not empty", key)
