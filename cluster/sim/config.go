@@ -31,8 +31,9 @@ const (
 // String returns the profile's name.
 func (p Profile) String() string { return [...]string{"drawn", "chaos", "stable", "calm"}[p] }
 
-// Config narrows what a seed draws: the zero Config runs the seed as it is. A limit can only lower what was drawn, so that
-// a failure can be made smaller step by step.
+// Config changes what a seed draws: the zero Config runs the seed as it is. A limit can only lower what was drawn, so that
+// a failure can be made smaller step by step. A flag forces its feature on, and takes no other feature away. Recovery, Power, Disks and Tier
+// need the profile chaos: they turn it on, unless Profile names another.
 type Config struct {
 	Profile Profile
 	Ops     int      // at most so many operations; 0: as drawn
@@ -42,19 +43,18 @@ type Config struct {
 	//
 	// Deprecated: every run uses the register.
 	Register bool
-	// Spans makes the run use the register, with groups whose keys lie in several slots.
+	// Spans makes the keys of each group lie in several slots.
 	Spans bool
 	// Mixed makes transactions over several slots meet flushes, expiry, pages and weak writes.
 	Mixed bool
 	Trace io.Writer
-	// Recovery makes primaries fail during writes, and nothing else. It has no effect with Mixed, or in a stable or calm run.
+	// Recovery makes primaries fail during writes.
 	Recovery bool
-	// Power makes all nodes lose power during transfers. It has no effect in a mixed, recovery, stable or calm run.
+	// Power makes all nodes lose power during transfers.
 	Power bool
-	// Disks makes the run use the register, fill several disks at once, and damage registers. It has no effect in a stable or calm run.
+	// Disks fills several disks at once, and damages registers.
 	Disks bool
-
-	// Tier makes the run use the register, and makes reads fail for a while. It has no effect in a recovery, stable or calm run.
+	// Tier makes reads fail for a while, as in an outage of a storage tier.
 	Tier bool
 	// Upgrade has no effect.
 	//

@@ -28,60 +28,88 @@
 // up and seen to be up; so the operations on a key must have the results of a single Redis. Calm has no faults, and nothing may
 // fail.
 //
-// Half of the stable runs are handovers: the primaries change all the time, though nothing is lost, because nodes are held down by
-// others that hear them, or because the ring changes by plan. The operations on a key must have the results of a single Redis there
+// About half of the stable runs are handovers: the primaries change all the time, though nothing is lost, because nodes are held down by
+// others that hear them, are sick, or because the ring changes by plan. The operations on a key must have the results of a single Redis there
 // too.
 //
-// In a quarter of the runs clients also send scripts: operations that name one key and go on to others of its slot, or do not, depending on what
-// they see. All checks hold for them as for transactions.
+// # Features
+//
+// Each seed draws each feature from a random stream that is derived from the seed and the feature's name. No feature takes another away, so
+// every pair of features meets in some seed. Only the profile limits them: a stable or calm run has none of the faults that its checks rule out.
+// Some features turn others on, as power does with lazy and spans. Result.Plan lists the features of a run, and Config can force some.
+//
+//	plain      four in five operations run with plain-transactions; without it, one in five
+//	batches    transactions in one slot run in batches
+//	spans      the keys of each group lie in several slots
+//	mixed      transactions over several slots use the clients' ordinary keys
+//	homes      transactions on hot keys run in batches at their homes
+//	flush      clients flush the database; the keys of groups, streams, documents, filters and recipes then lie in a second database
+//	scripts    operations name one key and go on to others of its slot, or do not, depending on what they see
+//	tallies    the fields of some hashes count, expire and are deleted
+//	workers, stream, document, filter   see their sections
+//	backups    backups are taken one after the other
+//	audits     audits begin, and journals are dropped, at any time
+//	nearest    the cluster has eight or more members, and uses the nearest fallbacks
+//	changes    an operator changes the ring
+//	losses     nodes are lost for good, or are removed while they only seem dead
+//	labels     an operator changes racks and datacenters
+//	sick       nodes announce a full disk, a slow disk or a starved processor
+//	duels, lazy, power, disks, tier, recovery   see their sections
+//	staged     one recipe changes the ring whenever the ring is at rest: laggard, outdate, halfway, shrink, strand or linger
+//	bury, handback, rollback   the recipes of these names
+//	participants   a round purges while members that take no part in it are down, or keep hints
+//
+// The recipes of recovery, staged, bury, handback, rollback and participants seldom get to their last step among other faults. So a run with
+// one of them holds all other faults back for its first half. In the second half, the storm, the recipes go on among these faults.
 //
 // # Workers
 //
-// Some runs have a list and a sorted set on which no client acts but workers: they push and pop at both ends, wait where there is nothing, in
+// The feature workers adds a list and a sorted set on which no client acts but workers: they push and pop at both ends, wait where there is nothing, in
 // queues of package turn, and give points to members and ask for their ranks.
 //
 // # Streams
 //
-// Every sixth seed has a stream with a consumer group, unless it flushes. Four clients add, delete, trim and read for the group, at all levels.
+// The stream has a consumer group. Four clients add, delete, trim and read for the group, at all levels.
 // Now and then they split two replicas and add on both sides.
 //
 // # Documents
 //
-// Every sixth seed from 305 on has a JSON document, unless it flushes or is a recovery or power run. Three clients set, delete and read its
-// members, at all levels. Now and then they split two replicas, and replace an object on one side while the other side changes its members.
+// Three clients set, delete and read the members of a JSON document, at all levels.
+// Now and then they split two replicas, and replace an object on one side while the other side changes its members.
 //
 // # Filters
 //
-// A seed with a document also has a Bloom filter. Three clients add and look up items at all levels, also on both sides of a split.
+// Three clients add and look up the items of a Bloom filter at all levels, also on both sides of a split.
 // Now and then they delete the filter or let it expire, and create it again with other options.
 //
 // # The register
 //
-// A third of the seeds use the register; Config.Register makes every seed do so. Most MULTIs, scripts and writes of several keys are then
-// transactions, which may run in batches, and a client's node recovers most of those that time out. These runs also have groups of up to four
+// As in a real cluster, MULTIs, scripts and all writes that are no plain overwrites are transactions at QUORUM and above. A client's node
+// recovers most transactions that time out. Every run also has one or two groups of up to four
 // strings, counters, hashes and lists in one slot. All writes of a group use the register: those of the first group at LINEAR, with short
 // leases that nodes sweep, and those of the second at QUORUM.
 //
-// Some of these runs have lazy disks, as under "durability everysec": a batch counts as durable before it is synced, unless the core asks for
+// Duels disturb the leader of a group in the middle of a transaction.
+//
+// Lazy disks are those of "durability everysec": a batch counts as durable before it is synced, unless the core asks for
 // a sync. A crash may then lose acknowledged writes, so only the answers on the LINEAR group are checked.
 //
 // # Several slots
 //
-// In half of the runs with groups, the keys of each group lie in several slots, some of them in one partition; Config.Spans makes every seed
-// do so. An operation on keys of several slots runs through package span, between the operations of one slot on the same keys. Scripts
+// With the feature spans, the keys of each group lie in several slots, some of them in one partition.
+// An operation on keys of several slots runs through package span, between the operations of one slot on the same keys. Scripts
 // declare some keys, and load other keys and elements as they run. A few transactions have limits that they exceed. The fields of some
 // hashes are counters.
 //
 // A coordinator, and the resolver of an entry in doubt, is a coroutine. It stands still while its node is paused, and ends when its node
-// crashes. In half of the seeds above 300, transactions on hot keys run in batches at their homes, as in a real node.
-// The other seeds have no homes, so that transactions take keys from each other more often.
+// crashes. Without the feature homes, transactions take keys from each other more often.
 //
 // I35 has one exception in these groups. A plain read at QUORUM takes no lock. If a transaction is about to write the read's slot and has only
 // read another slot, the read may come before that transaction, although a write that follows the transaction has been answered.
 //
 // # Mixed runs
 //
-// A fifth of the seeds above 300 are mixed; Config.Mixed makes every seed so. A mixed run has no groups. Its transactions over several slots
+// In a mixed run, transactions over several slots
 // use the clients' ordinary keys, beside flushes, expiry, paged strings, siblings and writes at all levels. In a calm mixed run the links keep
 // the order of messages as real links do: only short messages overtake long ones.
 //
@@ -90,41 +118,39 @@
 // Package route chooses between quorums, the register and two-phase commit for each operation. Package recovery decides what happens after
 // a timeout. Its steps run in a coroutine, and its questions for receipts take time and may be lost.
 //
-// Seeds above 300 that end in 3 are recovery runs; Config.Recovery makes every seed so. Their only fault is a duel in which a primary
-// crashes, pauses or is cut off during a write, sometimes with a second replica. These runs also recover reads, plain SETs and plain pops,
-// and send bursts of transactions to their homes. Totals.WriteTo prints how often each decision of the recovery and the homes was taken.
+// The feature recovery adds a duel in which a primary crashes, pauses or is cut off during a write, sometimes with a second replica.
+// These runs also recover reads, plain SETs and pops below QUORUM, and send bursts of transactions to their homes. Totals.WriteTo prints how
+// often each decision of the recovery and the homes was taken.
 //
 // In a quarter of the duels, an Accept reaches only one follower. The leader or that follower then crashes, the leader serves a read,
 // or another owner takes a ballot first.
 //
 // # Power cuts
 //
-// One seed in twenty above 300 is a power run; Config.Power makes every seed so. Its disks are lazy, and its groups are ledgers: counters between
+// A power run has lazy disks and two ledgers: groups of counters between
 // which transactions at QUORUM move money, in one slot and in several. All nodes lose power at once during a transfer.
-// Each node loses its own number of unsynced batches, and some nodes return late. Three runs in ten keep the seed's other faults too.
+// Each node loses its own number of unsynced batches, and some nodes return late. In seven runs of ten, other faults are rarer than drawn.
 //
 // # Full disks, damaged registers and failed reads
 //
-// Two seeds in twenty above 300 have these faults beside their others; Config.Disks gives them to every seed. Several disks fill up at once, and
+// With the feature disks, several disks fill up at once, and
 // accept only the batches that may use the reserve. Peers learn of that late. Half of the crashes damage the node's registers.
 //
-// With Config.Tier, some or all reads of keys and elements fail for a while, on one node or on all. No seed has that fault by itself.
+// With the feature tier, some or all reads of keys and elements fail for a while, on one node or on all.
 //
 // # Rings that change
 //
-// In most runs an operator, or the nodes by themselves, change the ring meanwhile. One to three nodes join; members leave, or are
+// With the feature changes an operator, or the nodes by themselves, change the ring meanwhile. One to three nodes join; members leave, or are
 // replaced or removed, dead or only thought dead; N and weights change; plans are aborted; nodes are lost for good with their
 // disks. Documents and promises are saved on virtual disks. Partitions switch one after the other, perhaps with pauses, copies go
 // at a drawn pace, and requests of newer epochs are parked or not. Times are shorter than in a real cluster.
-//
-// Many runs with an emphasis on moves are staged: one recipe alone changes the ring.
 //
 // What replicas are known to hold (see floor) counts until the key's owners first change; from then on only majorities count.
 //
 // # Determinism
 //
 // Events are ordered by (virtual time, number). Each concern (plan, network, disks, clocks, each fault, each client) has its own
-// random generator, seeded by the run's seed and its own number. So without one fault the draws of the others stay the same. No map
+// random generator, seeded by the run's seed and its own name. So without one fault the draws of the others stay the same. No map
 // is iterated. The trace has a line for each event and is hashed in every run.
 //
 // # Faults
@@ -201,7 +227,7 @@
 //	I34 group       at the end the group has delivered every entry of the stream at least once
 //	I35 serial      under all faults, one order of the operations on a group explains all answers, also those of reads at QUORUM
 //	I36 whole       outside groups, whoever sees one write of a transaction at QUORUM sees the others too, and so do later reads
-//	I37 recovery    a transaction that is called aborted never shows, and one with a receipt does: the other checks take that for its answer
+//	I37 recovery    a write never shows if its recovery says that it stored nothing, and does if it has a receipt: see I8 and I1
 //	I38 empty       at the end each group takes a transaction, no register has an entry, no key is locked, and only owners have a register
 //	I39 totals      a counter does not get a total for each transaction
 //	I40 backup      a backup has a state that each group had while the backup was taken
@@ -221,6 +247,6 @@
 //	I61 filter      at the end a filter has each acknowledged item that is later than every DEL and expiry, and only added items
 //
 // The reasoning of each check is with its code. Not simulated are new lineages after a majority of voters is lost, FLUSHALL, lost or corrupt
-// disks, restores, members without registers, operations that are split by slot, the joint operations of a standalone node, and the
+// disks, restores, operations that are split by slot, the joint operations of a standalone node, and the
 // effects of a real kernel on sockets.
 package sim

@@ -1,6 +1,7 @@
 package sim
 
 import (
+	"encoding/binary"
 	"errors"
 
 	"github.com/rondokv/rondo/cluster/dynamo"
@@ -16,11 +17,12 @@ type loading struct {
 	part int
 	r    rng
 
-	loader  *load.Loader
-	epoch   ring.Epoch // of the loader
-	turn    int        // counts the questions and their ends
-	busy    bool
-	sources map[*node]*load.Source
+	loader     *load.Loader
+	epoch      ring.Epoch // of the loader
+	turn       int        // counts the questions and their ends
+	busy       bool
+	sources    map[*node]*load.Source
+	emptyBelow object.Slot // during an answer: the slots from the last snapshot up to this slot have no rows
 }
 
 func (t *transfer) loadingOf(n *node, part int) *loading {
@@ -46,7 +48,25 @@ func (l *loading) Offer(epoch ring.Epoch, rows, bytes int) (dynamo.LoadOffer, er
 	return l.n.parts[l.part].Load.Offer(epoch, rows, bytes)
 }
 
-func (l *loading) Snapshot(slot object.Slot) object.Snapshot { return l.n.store.SnapshotSlot(slot) }
+// Snapshot is called for every slot of the partition in turn, and nearly all are empty.
+func (l *loading) Snapshot(slot object.Slot) object.Snapshot {
+	if slot >= l.emptyBelow {
+		l.emptyBelow = object.SlotCount
+		_ = l.n.store.Scan(object.AppendSlotKey(nil, uint16(slot)), object.AppendSlotKey(nil, object.SlotCount), func(key, _ []byte) bool { // the store is open
+			l.emptyBelow = object.Slot(binary.BigEndian.Uint16(key[1:]))
+			return false
+		})
+	}
+	if slot < l.emptyBelow {
+		return emptySnapshot{}
+	}
+	return l.n.store.SnapshotSlot(slot)
+}
+
+type emptySnapshot struct{}
+
+func (emptySnapshot) Scan(_, _ []byte, _ func(key, row []byte) bool) error { return nil }
+func (emptySnapshot) Close() error                                         { return nil }
 
 // schedule lets the next question be asked at the run's pace.
 func (l *loading) schedule() {
@@ -99,6 +119,7 @@ func (l *loading) answer(asker *node, q *load.Question, reply func([]byte)) {
 	if l.sources[asker] == nil {
 		l.sources[asker] = new(load.Source)
 	}
+	l.emptyBelow = 0
 	page, err := l.sources[asker].Answer(l, q)
 	l.check(err)
 	batch := n.parts[l.part].Applied()
