@@ -87,7 +87,6 @@ func (n *node) makeParts(d *ring.Document) {
 	n.works = make([]ring.Epoch, r.Partitions())
 	n.transfers = make([]transfer, r.Partitions())
 	opts := dynamo.Options{ID: n.id, Inc: n.inc, Secret: w.secret, Limits: w.plan.limits, Founds: n.life == 1 && d.Epoch == 1, Elements: elementcache.New(elementBytes)}
-	opts.Upgraded = func() bool { return true }
 	opts.Checkpoints, opts.KeepsSiblings = &n.guard, keepsSiblings
 	opts.Sickness = n.sickness.of
 	n.useRegister(&opts)

@@ -43,7 +43,7 @@ func (c *call) startRecovery() {
 func (r *recoverer) drive() error {
 	c, n, w := r.call, r.node, r.node.w
 	m := recovery.New(
-		recovery.Call{Op: r.op, Slot: c.Slot, Atomic: c.Atomic, WriteLevel: c.WriteLevel.Level, Deadline: c.Deadline, Err: c.Err},
+		recovery.Call{Op: r.op, Slot: c.Slot, Atomic: c.Atomic, Deadline: c.Deadline, Err: c.Err},
 		recovery.View{
 			Timeout: r.timeout, Time: n.time, Clock: n.Now, Alive: n.Alive,
 			Ring:   func() *ring.Ring { return w.ringOf(n.target) },
