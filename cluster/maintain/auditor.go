@@ -222,7 +222,7 @@ func (a *Auditor) turn(now time.Time) {
 		}
 		atOnce = maxTierAudits
 	}
-	a.limit.setRate(a.o.Rate())
+	a.limit.setRate(now, a.o.Rate())
 	steps := pacedSteps
 	if a.limit.wait(now) > 0 {
 		steps = 0
@@ -234,7 +234,7 @@ func (a *Auditor) turn(now time.Time) {
 			bytes := t.observe(&s, now)
 			ended = t.ended(&s)
 			if t.reason != auditRepair {
-				a.limit.take(bytes)
+				a.limit.take(now, bytes)
 			}
 			if !ended && t.ready(&s, now) && (steps > 0 || t.reason == auditRepair) {
 				steps--

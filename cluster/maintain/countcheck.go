@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/rondokv/rondo/engine/object"
+	"github.com/rondokv/rondo/internal/sleep"
 )
 
 // tierPause is the pause before work is repeated that the storage tier has failed.
@@ -67,10 +68,11 @@ func (c *countChecker) run(ctx context.Context) {
 	due := time.Tick(c.o.Interval) // nil without an interval
 	var limit bucket
 	pace := func(bytes int) {
-		limit.setRate(c.o.Rate())
-		limit.take(uint64(bytes))
-		if wait := limit.wait(time.Now()); wait > 0 {
-			sleep(ctx, wait)
+		now := time.Now()
+		limit.setRate(now, c.o.Rate())
+		limit.take(now, uint64(bytes))
+		if wait := limit.wait(now); wait > 0 {
+			_ = sleep.For(ctx, wait)
 		}
 	}
 	for {
@@ -116,14 +118,6 @@ func (c *countChecker) checkNext(ctx context.Context, pace func(int)) {
 // awaitTier pauses after a failed read from a storage tier, until there is no outage. outage may be nil.
 func awaitTier(ctx context.Context, outage func() error) {
 	for down := true; down && ctx.Err() == nil; down = outage != nil && outage() != nil {
-		sleep(ctx, tierPause)
-	}
-}
-
-// sleep returns after a time, or when ctx ends.
-func sleep(ctx context.Context, d time.Duration) {
-	select {
-	case <-ctx.Done():
-	case <-time.After(d):
+		_ = sleep.For(ctx, tierPause)
 	}
 }

@@ -6,6 +6,7 @@ import (
 
 	"github.com/rondokv/rondo/cluster/dynamo"
 	"github.com/rondokv/rondo/engine/object"
+	"github.com/rondokv/rondo/internal/sleep"
 )
 
 // A journal is measured only when no round has shortened it for journalRounds repair intervals, and for journalPatience at least. Between
@@ -44,7 +45,7 @@ func limitJournals(ctx context.Context, o *AuditOptions) {
 			r.o.Logger.Warn("journals have outgrown their partitions, and were dropped", "partitions", dropped,
 				"next", "start or remove the members that are down; an audit then repairs the replicas")
 		}
-		sleep(ctx, max(journalRounds*time.Duration(r.interval.Load()), journalPatience))
+		_ = sleep.For(ctx, max(journalRounds*time.Duration(r.interval.Load()), journalPatience))
 	}
 }
 

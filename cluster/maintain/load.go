@@ -13,6 +13,7 @@ import (
 	"github.com/rondokv/rondo/cluster/hlc"
 	"github.com/rondokv/rondo/cluster/internal/load"
 	"github.com/rondokv/rondo/engine/object"
+	"github.com/rondokv/rondo/internal/sleep"
 )
 
 const (
@@ -95,10 +96,7 @@ func (j *loadJob) rest(ctx context.Context, err error) {
 	if n == maxDoublings {
 		j.o.Load.Logger.Warn("cannot load a partition", "partition", j.partition, "error", err, "next", "check this node's disk and the old owners")
 	}
-	select {
-	case <-ctx.Done():
-	case <-time.After(loadRetry << min(n-1, maxDoublings)):
-	}
+	_ = sleep.For(ctx, loadRetry<<min(n-1, maxDoublings))
 }
 
 func (j *loadJob) endAttempt() {

@@ -207,7 +207,7 @@ func (m *Mover) pass(now time.Time) time.Duration {
 		}
 		return idleMove
 	}
-	m.limit.setRate(m.rate.Load())
+	m.limit.setRate(now, m.rate.Load())
 	if wait := m.limit.wait(now); wait > 0 {
 		m.advanced = now
 		return min(wait, moveRest)
@@ -217,7 +217,7 @@ func (m *Mover) pass(now time.Time) time.Duration {
 		l := w.active[i]
 		s, moved := m.step(l)
 		if s.Bytes > l.bytes || s.Rows > l.rows {
-			m.limit.take(s.Bytes - min(l.bytes, s.Bytes))
+			m.limit.take(now, s.Bytes-min(l.bytes, s.Bytes))
 			w.bytes += s.Bytes - min(l.bytes, s.Bytes)
 			w.rows += s.Rows - min(l.rows, s.Rows)
 			l.bytes, l.rows, l.since = s.Bytes, s.Rows, now

@@ -82,14 +82,16 @@ func TestProgressWaitsForCatalog(t *testing.T) {
 }
 
 func TestBucket(t *testing.T) {
-	b, now := bucket{rate: 1000}, time.Now()
+	var b bucket
+	now := time.Now()
+	b.setRate(now, 1000)
 	if w := b.wait(now); w != 0 {
 		t.Errorf("the first byte waits %v", w)
 	}
 	moved := 0
 	for at := now; at.Before(now.Add(10 * time.Second)); at = at.Add(time.Millisecond) {
 		if b.wait(at) == 0 {
-			b.take(250)
+			b.take(at, 250)
 			moved += 250
 		}
 	}
@@ -101,13 +103,13 @@ func TestBucket(t *testing.T) {
 func TestBucketFollowsItsRate(t *testing.T) {
 	var b bucket
 	now := time.Now()
-	b.take(1 << 40) // without a limit
-	b.setRate(1000)
+	b.take(now, 1<<40) // without a limit
+	b.setRate(now, 1000)
 	if w := b.wait(now); w != 0 {
 		t.Errorf("a new limit waits %v for earlier bytes", w)
 	}
-	b.take(1000)
-	b.setRate(2000)
+	b.take(now, 1000)
+	b.setRate(now, 2000)
 	if w := b.wait(now); w != time.Second/2 {
 		t.Errorf("1000 bytes at 2000 a second wait %v", w)
 	}

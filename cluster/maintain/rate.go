@@ -1,41 +1,48 @@
 package maintain
 
-import "time"
+import (
+	"math"
+	"time"
 
-// bucket limits a rate. One piece may exceed the limit; the next piece then waits for it.
-type bucket struct {
-	rate float64 // bytes a second; 0: no limit
-	have float64
-	at   time.Time
-}
+	"golang.org/x/time/rate"
+)
+
+// bucket limits a rate of bytes. The size of a piece is known only after it has moved, so one piece may exceed the limit, and the next
+// piece then waits for it. The zero bucket has no limit.
+type bucket struct{ limiter *rate.Limiter }
 
 // bucketSpan bounds how much of the rate may be saved up while nothing moves.
 const bucketSpan = 50 * time.Millisecond
 
-// setRate changes the rate. Bytes that were taken without a limit are no debt.
-func (b *bucket) setRate(rate int64) {
-	if b.rate <= 0 {
-		*b = bucket{}
+// setRate changes the rate; 0 is no limit. Bytes that were taken without a limit are no debt.
+func (b *bucket) setRate(now time.Time, bytesPerSecond int64) {
+	if bytesPerSecond <= 0 {
+		b.limiter = nil
+		return
 	}
-	b.rate = float64(rate)
+	if b.limiter == nil {
+		b.limiter = new(rate.Limiter)
+	}
+	b.limiter.SetLimitAt(now, rate.Limit(bytesPerSecond))
+	b.limiter.SetBurstAt(now, int(float64(bytesPerSecond)*bucketSpan.Seconds()))
 }
 
-func (b *bucket) take(bytes uint64) { b.have -= float64(bytes) }
+func (b *bucket) take(now time.Time, bytes uint64) {
+	if b.limiter == nil {
+		return
+	}
+	burst := b.limiter.Burst()
+	b.limiter.SetBurstAt(now, math.MaxInt) // ReserveN refuses more than the burst
+	b.limiter.ReserveN(now, int(bytes))
+	b.limiter.SetBurstAt(now, burst)
+}
 
 // wait returns how long to wait before the next piece.
 func (b *bucket) wait(now time.Time) time.Duration {
-	if b.rate <= 0 {
+	if b.limiter == nil {
 		return 0
 	}
-	if !b.at.IsZero() {
-		b.have += b.rate * now.Sub(b.at).Seconds()
-	}
-	b.at = now
-	b.have = min(b.have, b.rate*bucketSpan.Seconds())
-	if b.have >= 0 {
-		return 0
-	}
-	return time.Duration(-b.have / b.rate * float64(time.Second))
+	return b.limiter.ReserveN(now, 0).DelayFrom(now)
 }
 
 // meter measures a rate over about two seconds.

@@ -178,13 +178,13 @@ func (r *Repairer) Run(ctx context.Context) {
 		began := time.Now()
 		r.beginPurges(began)
 		rest := min(r.beginRounds(began), purgeInterval)
-		limit.setRate(r.rate.Load())
+		limit.setRate(began, r.rate.Load())
 		if wait := limit.wait(began); wait > 0 {
 			t.Reset(min(wait, rest))
 			continue
 		}
 		busy, bytes := r.stepActive(ctx)
-		limit.take(bytes)
+		limit.take(began, bytes)
 		if busy {
 			rest = max(time.Since(began)*repairRest, time.Millisecond)
 		} else if len(r.running) > 0 || len(r.activePartitions()) > 0 {
