@@ -64,7 +64,7 @@ func (c *Call) send() *dynamo.Request {
 	r := &c.coreRequest.Request
 	r.Op, r.Slot, r.Write, r.Deadline, r.ReadLevel, r.WriteLevel = c.Op, c.Slot, c.Write, c.Deadline, c.ReadLevel, c.WriteLevel
 	r.ReadsLong, r.FixedDeadline, r.Bytes, r.Atomic = c.ReadsLong, c.FixedDeadline, c.Bytes, c.Atomic
-	r.Repeat = c.Repeat
+	r.Route, r.Repeat = c.Route, c.Repeat
 	return r
 }
 
@@ -145,10 +145,7 @@ func (n *Node) Start(c *Call) {
 	c.Bytes = dynamo.NeedsOf(c.Op).Bytes
 	c.setDefaults(now, n.timeout)
 	if c.Multi != nil {
-		c.Finished, c.Err, c.pending = false, nil, true
-		if alone && !c.Multi.Deferred {
-			c.startJoint(n)
-		}
+		c.startMulti(n, alone)
 		return
 	}
 	if c.MultiRead != nil {

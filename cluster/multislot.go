@@ -5,6 +5,7 @@ import (
 
 	"github.com/rondokv/rondo/cluster/span"
 	"github.com/rondokv/rondo/engine/object"
+	"github.com/rondokv/rondo/internal/route"
 )
 
 // MultiSlot is the part of a Call whose keys are in several slots. Such a call is atomic.
@@ -33,7 +34,8 @@ type MultiSlot struct {
 	// Keys has the keys that a copy of the operation has touched. It is nil if the operation itself has run.
 	Keys []object.KeyRef
 
-	joint *Joint // the latest run on a standalone node, until it is finished
+	path  route.Path // Joint or TwoPhase
+	joint *Joint     // the latest run on a standalone node, until it is finished
 }
 
 // Program is an operation that finds keys while it runs, such as a script. Start and Finish call its methods with no mutex held.
@@ -59,9 +61,24 @@ var errInterrupted = errors.New("cluster: a panic has interrupted the transactio
 const (
 	// jointTries is how often a program runs with the locks of the partitions that it has touched so far. Then it gets all locks.
 	jointTries = 3
-	// switchTries is how often Finish tries both two-phase commit and a joint operation.
-	switchTries = 2
+	// switchTries is how often Finish tries two-phase commit or a joint operation, in turn.
+	switchTries = 4
 )
+
+// startMulti is Node.Start for a call on several slots.
+func (c *Call) startMulti(n *Node, alone bool) {
+	m := c.Multi
+	c.Finished, c.Err, c.pending, m.path = false, nil, true, c.Route.Path
+	if m.path != route.Joint && m.path != route.TwoPhase { // a program has left the choice to the node
+		m.path = route.Choose(route.Operation{SeveralSlots: true}, route.Cluster{Standalone: alone && !m.Deferred}).Path
+	}
+	if m.path == route.Joint && !alone {
+		m.path = m.path.After(route.RingChanged)
+	}
+	if m.path == route.Joint && !m.Deferred {
+		c.startJoint(n)
+	}
+}
 
 // startJoint runs a call on several slots under the locks of their partitions. If the node is in a cluster, the call becomes pending.
 func (c *Call) startJoint(n *Node) {
@@ -117,12 +134,16 @@ func (c *Call) finishJoint() {
 // multiCalls are the pending calls on several slots of one Finish, in the order in which they must take effect.
 type multiCalls []*Call
 
-// finish runs the calls.
+// finish runs the calls on the path of the first call. If the ring does not allow that path, the calls that are left take the other path.
 func (calls multiCalls) finish(n *Node) {
-	for range switchTries {
-		if len(calls) > 0 {
-			calls = calls.runTwoPhase(n).runJoint(n)
+	path := calls[0].Multi.path
+	for try := 0; try < switchTries && len(calls) > 0; try++ {
+		if path == route.Joint {
+			calls = calls.runJoint(n)
+		} else {
+			calls = calls.runTwoPhase(n)
 		}
+		path = path.After(route.RingChanged)
 	}
 	for _, c := range calls {
 		c.end(ErrRingChanging)

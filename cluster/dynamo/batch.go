@@ -50,7 +50,7 @@ func (tx *transactions) batch(now Time, op *operation, waiting []*ticket) {
 	class := op.req.class(tx.env)
 	r := &Request{
 		Op: all, Slot: op.slot, ReadLevel: class.Read, WriteLevel: class.Write, Deadline: op.deadline, FixedDeadline: true,
-		register: decidedByPeer, readLocks: true, age: op.req.age, members: make([]*Request, n),
+		route: op.req.route, readLocks: true, age: op.req.age, members: make([]*Request, n),
 	}
 	r.needMemory()
 	r.exec.in.Lifetime = tx.opts.Lifetime

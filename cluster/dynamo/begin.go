@@ -7,6 +7,7 @@ import (
 	"github.com/rondokv/rondo/cluster/ring"
 	"github.com/rondokv/rondo/cluster/rows"
 	"github.com/rondokv/rondo/engine/object"
+	"github.com/rondokv/rondo/internal/route"
 )
 
 // coordinator runs clients' operations: it gathers rows from replicas, evaluates, stores, replicates and counts the acks. See "The life of
@@ -32,14 +33,19 @@ func (p *Partition) Begin(now Time, r *Request) {
 	p.beginStep()
 	p.out.current.req = r
 	r.Finished, r.Err, r.Seq, r.passes, r.pages, r.afterMissing = false, nil, 0, 0, nil, 0
-	r.register, r.readLocks, r.unbatched, r.age, r.slack = plainly, false, false, object.Stamp{}, 0
+	r.route, r.readLocks, r.unbatched, r.age, r.slack = route.Route{}, false, false, object.Stamp{}, 0
 	r.byElements, r.weak, r.standsIn, r.patientUntil = false, notWaited, false, 0
+	if r.Route.Fits(p.cluster()) {
+		r.route = r.Route
+	}
 	p.coord.begin(now, r)
 }
 
 func (co *coordinator) begin(now Time, r *Request) {
 	co.begun++
 	r.needMemory()
+	reads := r.reads()
+	r.ensureRoute(co.cluster(), &reads)
 	// The only replica may still need the permission of a former owner.
 	single := co.single && (co.alone || len(co.claim.missing) == 0 || !co.place.exclusive(r)) && !co.needsLeader(r)
 	if !single && co.ops.overloaded() {
@@ -47,17 +53,11 @@ func (co *coordinator) begin(now Time, r *Request) {
 		co.ops.answer(r, ErrOverloaded, 0)
 		return
 	}
-	reads := r.reads()
 	if single {
 		co.runAlone(r, &reads)
 		return
 	}
 	r.Write = r.Write || reads.Frequency // a write that changes nothing is a read at the primary
-	if reads.Flush != 0 {
-		r.register = plainly // whatever a peer has decided: an entry has no place for a flush
-	} else if r.register == plainly && needsRegister(co.env, r) {
-		r.register = decidedHere
-	}
 	if co.votes && co.voter.lost != nil {
 		co.forwarder.refuseHere(now, r, errRegisterLost)
 		return
@@ -71,7 +71,7 @@ func (co *coordinator) begin(now Time, r *Request) {
 	if relayed {
 		return
 	}
-	switch forwarded := r.from.node != 0 && r.register != decidedHere; {
+	switch forwarded := r.from.node != 0 && !r.divertedHere(); {
 	case r.atPrimary() && co.place.leads() && (first == co.place.self || forwarded || r.standsIn):
 		co.runPrimary(now, r, &reads)
 	case first >= 0 && !forwarded:
@@ -95,7 +95,7 @@ func (co *coordinator) begin(now Time, r *Request) {
 func (co *coordinator) choose(r *Request) int {
 	dc := co.ownDC()
 	if r.atPrimary() {
-		if l := r.WriteLevel.Level; l != quorum.LocalOne && l != quorum.LocalQuorum || r.register != plainly {
+		if l := r.WriteLevel.Level; l != quorum.LocalOne && l != quorum.LocalQuorum || r.inRegister() {
 			dc = ""
 		} else {
 			dc = co.localDC(r)
@@ -111,16 +111,16 @@ func (co *coordinator) choose(r *Request) int {
 
 // takesFallbacks reports whether a write may be answered when only fallbacks have it.
 func takesFallbacks(r *Request) bool {
-	return (r.WriteLevel.Sloppy || r.WriteLevel.Level == quorum.Any) && r.register == plainly
+	return (r.WriteLevel.Sloppy || r.WriteLevel.Level == quorum.Any) && !r.inRegister()
 }
 
 // atPrimary reports whether a request has to run at the primary.
-func (r *Request) atPrimary() bool { return r.Write || r.register != plainly }
+func (r *Request) atPrimary() bool { return r.Write || r.inRegister() }
 
 // beginWithoutReplicas is for when no replica is alive: the first live fallback takes blind writes at ANY or SLOPPY, and
 // answers SLOPPY reads from its hints. All else needs a replica.
 func (co *coordinator) beginWithoutReplicas(now Time, r *Request, reads *object.ReadSet) {
-	allowed := r.ReadLevel.Sloppy && r.register == plainly
+	allowed := r.ReadLevel.Sloppy && !r.inRegister()
 	if r.Write {
 		allowed = reads.Blind && reads.Flush == 0 && takesFallbacks(r)
 	}
@@ -197,7 +197,7 @@ func (co *coordinator) runAlone(r *Request, reads *object.ReadSet) {
 		co.ops.refuse(r, err)
 		return
 	}
-	if r.register != plainly || r.Repeat != nil { // the test only saves time
+	if r.from.register || r.Repeat != nil { // the test only saves time
 		if err := co.receipts.admitAlone(r.try()); err != nil {
 			co.ops.refuse(r, err)
 			return

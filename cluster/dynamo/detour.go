@@ -84,14 +84,14 @@ func (ot *operations) endDetour(via object.NodeID) {
 // mayRelay reports whether a request may take one more hop. The leader finds the datacenter of a local level from the last sender.
 func (r *Request) mayRelay() bool {
 	local := r.WriteLevel.Level == quorum.LocalQuorum || r.WriteLevel.Level == quorum.LocalOne
-	return r.register != plainly && !local && (r.from.node == 0 || r.from.relay || r.register == decidedHere) && NeedsOf(r.Op).Forward != nil
+	return r.inRegister() && !local && (r.from.node == 0 || r.from.relay || r.divertedHere()) && NeedsOf(r.Op).Forward != nil
 }
 
 // relays sends a transaction around a cut link, and reports whether it has dealt with the request. first is the primary in this node's view.
 func (fw *forwarder) relays(now Time, r *Request, first int) bool {
 	tx := fw.ops.txns
 	switch {
-	case r.register == plainly || first < 0:
+	case !r.inRegister() || first < 0:
 		return false
 	case first == fw.place.self:
 		if tx == nil || !tx.detour.inUse(fw.env) || !r.mayRelay() || r.from.node == tx.detour.via {

@@ -1,11 +1,46 @@
 package dynamo
 
-import "github.com/rondokv/rondo/cluster/wire"
+import (
+	"github.com/rondokv/rondo/cluster/wire"
+	"github.com/rondokv/rondo/engine/object"
+	"github.com/rondokv/rondo/internal/route"
+)
 
-// needsRegister reports whether a request is a transaction by its own nature.
-func needsRegister(en *env, r *Request) bool {
-	return r.spanStep() != nil || r.homeOp() != nil || r.Repeat != nil || r.linear() || r.Atomic && en.place.exclusive(r)
+// cluster returns what the path of an operation depends on in this partition.
+func (en *env) cluster() route.Cluster {
+	if en.alone {
+		return route.Cluster{Standalone: true}
+	}
+	return route.Cluster{Replicas: en.place.least()}
 }
+
+// ensureRoute gives a route to a request that has arrived without one, or whose route a change of the ring has made void.
+func (r *Request) ensureRoute(c route.Cluster, reads *object.ReadSet) {
+	if r.route.Fits(c) {
+		return
+	}
+	r.reroute(route.RingChanged)
+	if r.route.Path != route.Unchosen {
+		return
+	}
+	op := route.Operation{
+		Write: r.Write || reads.Frequency, Level: r.ReadLevel, Unrepeatable: r.Atomic, Flush: reads.Flush != 0,
+		InTransaction: r.from.register || r.Repeat != nil || r.spanStep() != nil || r.homeOp() != nil,
+	}
+	if op.Write {
+		op.Level = r.WriteLevel
+	}
+	r.route = route.Choose(op, c)
+}
+
+// reroute changes the path of a request that has stored nothing. The caller begins the request again.
+func (r *Request) reroute(why route.Reason) { r.route.Path = r.route.Path.After(why) }
+
+// inRegister reports whether a request runs as a transaction.
+func (r *Request) inRegister() bool { return r.route.Path == route.Register }
+
+// divertedHere reports whether a request that a peer has forwarded became a transaction on this node. It may then be forwarded once more.
+func (r *Request) divertedHere() bool { return r.inRegister() && !r.from.register }
 
 // guardOf returns what replicas check before their rows count for an operation.
 func guardOf(en *env, op *operation) wire.Guard {
@@ -47,8 +82,8 @@ func (co *coordinator) meetsTransaction(op *operation) bool {
 }
 
 // divert begins a plain operation again as a transaction.
-func (tx *transactions) divert(now Time, op *operation) {
+func (tx *transactions) divert(now Time, op *operation, why route.Reason) {
 	tx.stats.Diverted++
-	op.req.register = decidedHere
+	op.req.reroute(why)
 	tx.co.beginAgain(now, op)
 }

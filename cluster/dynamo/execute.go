@@ -8,15 +8,16 @@ import (
 	"github.com/rondokv/rondo/cluster/rows"
 	"github.com/rondokv/rondo/cluster/wire"
 	"github.com/rondokv/rondo/engine/object"
+	"github.com/rondokv/rondo/internal/route"
 )
 
 // runWrite coordinates an operation that may write, at the primary.
 func (co *coordinator) runWrite(now Time, r *Request, reads *object.ReadSet, from source) {
-	if r.register != plainly && co.single && !co.needsLeader(r) {
+	if r.inRegister() && co.single && !co.needsLeader(r) {
 		co.runAlone(r, reads) // it has waited for the permission of a former owner
 		return
 	}
-	if r.register != plainly {
+	if r.inRegister() {
 		co.transactions().enqueue(now, r, reads)
 		return
 	}
@@ -81,7 +82,7 @@ func (co *coordinator) execute(now Time, op *operation) {
 		return
 	}
 	if op.write && co.meetsTransaction(op) {
-		co.transactions().divert(now, op)
+		co.transactions().divert(now, op, route.Locked)
 		return
 	}
 	co.out.undo.op = op

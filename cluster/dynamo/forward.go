@@ -34,10 +34,11 @@ type forwardedBy struct {
 	node   object.NodeID
 	header wire.Header
 	// As in wire.Forward.
-	limit  object.HLC
-	origin wire.Origin
-	try    wire.Try
-	relay  bool
+	limit    object.HLC
+	origin   wire.Origin
+	try      wire.Try
+	relay    bool
+	register bool
 
 	receipt *wire.Receipt // answers the request in place of its Op; nil: none
 }
@@ -66,7 +67,7 @@ func (fw *forwarder) forwardTo(now Time, op *operation, to object.NodeID) {
 	m := &wire.Forward{
 		Header: fw.out.header(op.id, op.budget(now)), Slot: r.Slot, Write: r.Write,
 		ReadLevel: uint8(r.ReadLevel.Level), WriteLevel: uint8(r.WriteLevel.Level),
-		Sloppy: sloppyBits(r), Register: r.register != plainly, Body: NeedsOf(r.Op).Forward.AppendBody(nil),
+		Sloppy: sloppyBits(r), Register: r.inRegister(), Body: NeedsOf(r.Op).Forward.AppendBody(nil),
 	}
 	m.Relay = m.Register && fw.asksRelay(r, to)
 	if r.Write {
@@ -112,16 +113,12 @@ func (fw *forwarder) receiveForward(now Time, from object.NodeID, m *wire.Forwar
 		return
 	}
 	long := NeedsOf(op).Long != nil
-	register := plainly
-	if m.Register {
-		register = decidedByPeer
-	}
 	fw.runner.begin(now, &Request{
-		Op: op, Slot: m.Slot, Write: m.Write, Bytes: len(m.Body), ReadsLong: long, register: register,
+		Op: op, Slot: m.Slot, Write: m.Write, Bytes: len(m.Body), ReadsLong: long,
 		ReadLevel:  quorum.Choice{Level: quorum.Level(m.ReadLevel), Sloppy: m.Sloppy&sloppyRead != 0},
 		WriteLevel: quorum.Choice{Level: quorum.Level(m.WriteLevel), Sloppy: m.Sloppy&sloppyWrite != 0},
 		Deadline:   now + Time(m.Budget)*Millisecond,
-		from:       forwardedBy{node: from, header: m.Header, limit: m.Limit, origin: m.Origin, try: m.Try, relay: m.Relay},
+		from:       forwardedBy{node: from, header: m.Header, limit: m.Limit, origin: m.Origin, try: m.Try, relay: m.Relay, register: m.Register},
 
 		requestMemory: fw.takeSpare(),
 	})

@@ -7,6 +7,7 @@ import (
 	"github.com/rondokv/rondo/cluster/quorum"
 	"github.com/rondokv/rondo/cluster/wire"
 	"github.com/rondokv/rondo/engine/object"
+	"github.com/rondokv/rondo/internal/route"
 )
 
 // runRead coordinates an operation that writes nothing.
@@ -37,7 +38,7 @@ func (co *coordinator) beginGather(now Time, op *operation, choice quorum.Choice
 	}
 	r := op.req
 	if co.meetsTransaction(op) {
-		co.transactions().divert(now, op)
+		co.transactions().divert(now, op, route.Locked)
 		return nil
 	}
 	if err := co.ops.txns.unreadable(op); err != nil {
@@ -392,7 +393,7 @@ func (co *coordinator) gathered(now Time, op *operation) {
 	r := op.req
 	co.ops.resume(op)
 	if !op.write && op.gather.rows != nil && len(op.reads.Keys) > 1 && guardOf(co.env, op) == wire.GuardEntries {
-		co.transactions().divert(now, op) // a repair may have brought a replica a part of a transaction
+		co.transactions().divert(now, op, route.ReplicasDiffer) // a repair may have brought a replica a part of a transaction
 		return
 	}
 	straddles := slices.ContainsFunc(r.exec.View.Keys, func(k object.KeyState) bool { return co.expiredSince(op, &k) })

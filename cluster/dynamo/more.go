@@ -5,6 +5,7 @@ import (
 
 	"github.com/rondokv/rondo/cluster/quorum"
 	"github.com/rondokv/rondo/engine/object"
+	"github.com/rondokv/rondo/internal/route"
 )
 
 // A replica cannot tell a page that it has missed from a page of zeros. So a paged string is read and written at a strict majority, and the
@@ -62,6 +63,10 @@ func (r *Request) raiseLevels(replicas int) (raised bool) {
 	raise(&r.ReadLevel)
 	if r.Write {
 		raise(&r.WriteLevel)
+	}
+	if raised {
+		r.Route = route.Route{} // it was chosen for the old level
+		r.reroute(route.LevelRaised)
 	}
 	return raised
 }

@@ -72,7 +72,7 @@ func (pl *placement) set(r *ring.Ring, self object.NodeID) {
 
 // exclusive reports whether an operation needs the claim. Levels below QUORUM promise nothing that two primaries could break.
 func (pl *placement) exclusive(r *Request) bool {
-	return r.register != plainly || r.Write && !r.WriteLevel.Sloppy && r.WriteLevel.Level.Majority(pl.least())
+	return r.inRegister() || r.Write && !r.WriteLevel.Sloppy && r.WriteLevel.Level.Majority(pl.least())
 }
 
 // precedes reports whether a node comes before this one on the list.

@@ -90,9 +90,9 @@ func (op *operation) setLimit(now Time, m *wire.Forward, en *env) {
 		m.Origin, m.Try = r.from.origin, r.from.try
 	case r.Repeat != nil:
 		m.Origin, m.Try = r.Repeat.Origin, r.Repeat.Try
-	case r.register != plainly && en.repeatable():
+	case r.inRegister() && en.repeatable():
 		m.Origin, m.Try.Born, ms = own, m.HLC, ms+int64(r.slack/Millisecond)
-	case r.register != plainly || o != nil && o.WantsReceipt():
+	case r.inRegister() || o != nil && o.WantsReceipt():
 		m.Origin, ms = own, ms/2+int64(r.slack/Millisecond)
 	}
 	m.Limit = object.LastOf(m.HLC.Millis() + ms)
@@ -120,7 +120,7 @@ func (op *operation) timeoutError() *TimeoutError {
 			e.Progress = NotStarted
 		case f.origin.Node != 0:
 			e.Progress, e.Attempt = Forwarded, Attempt{Node: f.tried[len(f.tried)-1], Origin: f.origin, After: f.sent, Limit: f.limit}
-			if op.req.register != plainly {
+			if op.req.inRegister() {
 				e.Attempt.Ring, e.Attempt.Repeatable = f.ring, f.repeatable
 			}
 		}
@@ -186,7 +186,7 @@ func (r *Request) addReceipts(tx *transactions, e *wire.Entry) error {
 // needsEntry reports whether a transaction that was evaluated must be committed even if it has changed no row. Without a receipt, the node that
 // forwarded it could run it again, and repeat its effects outside the data. And a late try could run after a repeat has been answered.
 func (r *Request) needsEntry() bool {
-	if r.register == plainly {
+	if !r.inRegister() {
 		return false
 	}
 	for member := range r.each {

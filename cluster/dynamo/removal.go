@@ -56,8 +56,6 @@ func (o *output) watchRemoval(now Time, m *wire.Write, timeout Time) {
 	rs.pending = append(rs.pending, removal{write: m, sentAt: now, dueAt: now + voteAgainAfter, until: until})
 }
 
-func isListElement(r wire.Row) bool { return len(r.Sub) > 0 && r.Sub[0] == object.SubListElement }
-
 // find returns the pending pop that has written a row; nil if there is none.
 func (rs *removals) find(r *wire.Row) *removal {
 	var e object.ElementRow

@@ -79,8 +79,8 @@ func (op *operation) completeWrite(now Time, en *env, m *wire.Write) {
 	if weak && !op.replicate.countsShown {
 		m.Rows = en.out.removals.without(m.Rows)
 	}
-	// Only pops and overwrites have receipts. An overwrite has its receipt only at QUORUM, and changes no list.
-	if m.Receipt != nil && (weak || slices.ContainsFunc(m.Rows, isListElement)) {
+	// Only pops and overwrites have receipts. An overwrite has its receipt only at QUORUM, where a pop takes the register.
+	if m.Receipt != nil && weak {
 		en.out.watchRemoval(now, m, op.deadline-now)
 	}
 }

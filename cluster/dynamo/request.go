@@ -7,6 +7,7 @@ import (
 	"github.com/rondokv/rondo/cluster/quorum"
 	"github.com/rondokv/rondo/cluster/wire"
 	"github.com/rondokv/rondo/engine/object"
+	"github.com/rondokv/rondo/internal/route"
 )
 
 // Request is one client operation at the node whose client sent it. Set the first group and hand it to Partition.Begin; the
@@ -15,6 +16,8 @@ type Request struct {
 	Op    Op
 	Slot  object.Slot
 	Write bool // may change rows: it gets a stamp
+	// Route is the path that the server has chosen. A program leaves it zero, and the partition chooses from the other fields.
+	Route route.Route
 	// Atomic asks that a write at QUORUM or above runs as a transaction: it never shows in part, and its outcome can be found out.
 	Atomic bool
 	// Repeat is set to send a transaction again whose Attempt is Repeatable. An error then says nothing about the earlier tries.
@@ -56,7 +59,7 @@ type Request struct {
 	byElements   bool       // it does not gather by summaries
 	weak         weakWait
 
-	register  viaRegister
+	route     route.Route  // Route, until reroute changes it
 	readLocks bool         // it is a read that waits for its keys
 	unbatched bool         // it may not join a batch
 	age       object.Stamp // its place in the lock queue; zero: it has not been there
@@ -104,7 +107,7 @@ func (r *Request) Reset() {
 	}
 	r.CloseSnapshot()
 	// from is set only in those that the core makes for peers, which nobody uses again.
-	r.Op, r.Err, r.Repeat, r.Atomic, r.Aside = nil, nil, nil, false, false
+	r.Op, r.Err, r.Repeat, r.Route, r.Atomic, r.Aside = nil, nil, nil, route.Route{}, false, false
 	r.Slot, r.Write, r.Deadline, r.ReadLevel, r.WriteLevel = 0, false, 0, quorum.Choice{}, quorum.Choice{}
 	r.Finished, r.Seq, r.ReadsLong, r.FixedDeadline, r.Bytes, r.busyWait = false, 0, false, false, 0, 0
 }

@@ -55,7 +55,7 @@ func (rs reserve) admit(r *Request, frees bool) error {
 	switch {
 	case rs.alone, rs.out.undo.frees, disks == nil, !slices.ContainsFunc(rs.place.ids, disks.Full):
 		return nil
-	case disks.Full(rs.opts.ID), r.register != plainly && rs.needed(), !takesFallbacks(r) && rs.lacks(r.WriteLevel, rs.localDC(r)):
+	case disks.Full(rs.opts.ID), r.inRegister() && rs.needed(), !takesFallbacks(r) && rs.lacks(r.WriteLevel, rs.localDC(r)):
 		return ErrDiskFull
 	}
 	return nil

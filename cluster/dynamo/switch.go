@@ -7,6 +7,7 @@ import (
 	"github.com/rondokv/rondo/cluster/ring"
 	"github.com/rondokv/rondo/cluster/wire"
 	"github.com/rondokv/rondo/engine/object"
+	"github.com/rondokv/rondo/internal/route"
 )
 
 // SwitchRing is the step that takes the partition into a later epoch. Where its lists or stage change, what is under way goes
@@ -77,7 +78,7 @@ func (co *coordinator) beginAgain(now Time, op *operation) {
 		return
 	}
 	if r.weak != notWaited && waited && !co.ops.txns.leader.mayWin() {
-		r.register = plainly
+		r.reroute(route.NoMajority)
 	}
 	co.begun-- // it was counted when it was begun
 	co.begin(now, r)

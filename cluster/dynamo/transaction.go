@@ -7,6 +7,7 @@ import (
 	"github.com/rondokv/rondo/cluster/register"
 	"github.com/rondokv/rondo/cluster/wire"
 	"github.com/rondokv/rondo/engine/object"
+	"github.com/rondokv/rondo/internal/route"
 )
 
 // A transaction is an operation that runs through the partition's register (docs/design/transactions.md). It gathers and is evaluated like
@@ -17,15 +18,6 @@ import (
 //
 // A read takes no keys. It can show no part of a transaction, and it may come before one that is not committed yet, but see racesRenewal and
 // mayBeAnswered.
-
-// viaRegister says whether a request runs as a transaction, and who has decided that.
-type viaRegister uint8
-
-const (
-	plainly     viaRegister = iota
-	decidedHere             // so it may be forwarded to the primary, even if a peer has forwarded it here
-	decidedByPeer
-)
 
 // transaction is the state of an operation that runs through the register. It is zero for any other operation.
 type transaction struct {
@@ -87,7 +79,7 @@ func (tx *transactions) lockedOut(now Time, op *operation) {
 	switch {
 	case op.phase != gathering:
 	case op.txn.ticket == nil:
-		tx.divert(now, op)
+		tx.divert(now, op, route.Locked)
 	case tx.leader.holds(op.txn.ballot):
 		tx.leader.end(now, nil)
 	}

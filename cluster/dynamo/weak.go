@@ -1,5 +1,7 @@
 package dynamo
 
+import "github.com/rondokv/rondo/internal/route"
+
 // A weak write is a write whose level is no strict majority: ONE, SLOPPY or a local level. It waits for the transactions of its own node,
 // since both would take the next number of the same counter, sibling or stream. But it must not depend on a majority:
 //
@@ -38,7 +40,8 @@ func (tx *transactions) holdsUp(op *operation) bool {
 // hot key would never leave the register.
 func (tx *transactions) release(op *operation) {
 	r := op.req
-	r.register, r.weak = plainly, waitedBefore
+	r.reroute(route.Unlocked)
+	r.weak = waitedBefore
 	tx.co.ops.detach(op)
 	tx.co.ops.beginLater(r)
 }

@@ -12,6 +12,8 @@ const (
 	Unlocked
 	// NoMajority says that a write below QUORUM waits for its key, and that the register has lost its majority.
 	NoMajority
+	// LevelRaised says that the operation has met a string that is stored as pages, and so needs a majority.
+	LevelRaised
 	// FurtherSlot says that a script has touched a key of another slot.
 	FurtherSlot
 	// HotKeys says that transactions of several nodes have taken the locks of the operation's keys from each other.
@@ -40,7 +42,7 @@ func (p Path) After(why Reason) Path {
 		return TwoPhase
 	case change{TwoPhase, HotKeys}:
 		return AtHome
-	case change{Local, RingChanged}, change{Quorum, RingChanged}: // a transaction stays in the register: its key may still be locked
+	case change{Local, RingChanged}, change{Quorum, RingChanged}, change{Quorum, LevelRaised}:
 		return Unchosen
 	}
 	return p

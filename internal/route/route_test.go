@@ -108,6 +108,7 @@ func TestChangesOfPath(t *testing.T) {
 		ReplicasDiffer: {Quorum: Register},
 		Unlocked:       {Register: Quorum},
 		NoMajority:     {Register: Quorum},
+		LevelRaised:    {Quorum: Unchosen},
 		FurtherSlot:    {Local: Joint, Quorum: TwoPhase, Register: TwoPhase},
 		HotKeys:        {TwoPhase: AtHome},
 		Declined:       {AtHome: TwoPhase},

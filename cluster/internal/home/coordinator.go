@@ -11,6 +11,7 @@ import (
 	"github.com/rondokv/rondo/cluster/span"
 	"github.com/rondokv/rondo/cluster/wire"
 	"github.com/rondokv/rondo/engine/object"
+	"github.com/rondokv/rondo/internal/route"
 )
 
 // Coordinator runs the transactions of a node's clients, and the batches of the homes that it leads. It has no state of its own.
@@ -61,7 +62,11 @@ func (c *Coordinator) Run(t *span.Transaction, portable bool) (Result, error) {
 	var home wire.Home
 	c.Directory(func(d *Directory) { home = d.begin(c.Host.Time(), keys) })
 	defer c.Directory(func(d *Directory) { d.end(keys) })
+	path := route.TwoPhase
 	if home != 0 {
+		path = path.After(route.HotKeys)
+	}
+	for ; path == route.AtHome; path = path.After(route.Declined) {
 		if result, err := c.runAt(home.Slot(), t, keys); !errors.Is(err, errDeclined) {
 			return result, err
 		}

@@ -2,11 +2,11 @@
 //
 // A connection has one Executor. The executors of a server have one Shared. Each operation is a Step, and all steps take the same way:
 //
-//	Run          a command ────────────┐
-//	RunScript    a script or function ─┼─> sequencer ─┐
-//	RunGroup     writes of one key ────┘              ├─> start: levels, route.Choose ─> submit: Node.Start
-//	Transaction  EXEC ────────────────────────────────┤                                    ^
-//	Watch        WATCH ───────────────────────────────┘   StartRead: SCAN, SYNC, WAIT ─────┘
+//	Run          a command ────────────┬─> decide ─> sequencer ─┐
+//	RunGroup     writes of one key ────┘                        │
+//	RunScript    a script or function ───> sequencer ─> decide ─┼─> dispatch ─> submit: Node.Start
+//	Transaction  EXEC ─────────────────┬─> decide ──────────────┘                 ^
+//	Watch        WATCH ────────────────┘          StartRead: SCAN, SYNC, WAIT ────┘
 //
 //	Settle       Node.Finish, once for all steps that were started
 //	Complete     turns the result of a step into its reply
@@ -14,7 +14,8 @@
 // In a cluster, the sequencer queues consecutive writes until a read arrives or Settle is called. It then starts them in the stages that
 // package order chooses.
 //
-// If the route is BySlot, each part goes through start again. So does a script that has met a key of a further slot.
+// decide finds the levels and calls route.Choose. The route then travels to the node in the call. If the route is BySlot, each part gets
+// a decision of its own.
 //
 // # Invariants
 //

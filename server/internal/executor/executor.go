@@ -171,8 +171,14 @@ func (x *Executor) choose(op *route.Operation, slot object.Slot) route.Route {
 	return route.Choose(*op, c)
 }
 
-// start runs a client's operation as far as possible without waiting. REQUIRES: t.write is set, and t.Command or t.body.
-func (x *Executor) start(t *Step, op command.Op, at Location, split route.Split) {
+// decision is how an operation runs. It is made once, when the executor takes the operation.
+type decision struct {
+	route.Route
+	levels consistency.Levels
+}
+
+// decide returns the decision for a client's operation. REQUIRES: t.write is set, and t.Command or t.body.
+func (x *Executor) decide(t *Step, op command.Op, at Location, split route.Split) decision {
 	levels := x.Levels.forOp(x.Topology, op, at.Slot)
 	facts := route.Operation{
 		Write: t.write, Level: levelOf(levels, t.write), SeveralSlots: at.Several, Split: split,
@@ -182,27 +188,37 @@ func (x *Executor) start(t *Step, op command.Op, at Location, split route.Split)
 		facts.Compound, facts.Unrepeatable = t.compound(op), !t.overwrites()
 		facts.Pops = facts.Unrepeatable && t.hasPop()
 	}
-	r := x.choose(&facts, at.Slot)
-	if r.Path == route.BySlot {
+	return decision{x.choose(&facts, at.Slot), levels}
+}
+
+// start is decide and dispatch, for an operation that does not pass the sequencer.
+func (x *Executor) start(t *Step, op command.Op, at Location, split route.Split) {
+	x.dispatch(t, op, at.Slot, x.decide(t, op, at, split))
+}
+
+// dispatch runs an operation on its path as far as possible without waiting. slot is the slot of its first key.
+func (x *Executor) dispatch(t *Step, op command.Op, slot object.Slot, d decision) {
+	if d.Path == route.BySlot {
 		x.shared.opt.Totals.Scattered.Add(1)
 		if !x.readsTogether(t, op) {
 			x.scatter(t, nil)
 			return
 		}
-		t.call.MultiRead, at.Several = &cluster.MultiRead{SlotOf: x.shared.slotOf}, false
+		t.call.MultiRead = &cluster.MultiRead{SlotOf: x.shared.slotOf}
 	}
+	at := Location{Slot: slot, Several: d.Path == route.Joint || d.Path == route.TwoPhase}
 	if len(x.pending) > 0 && x.mustWait(at, t) {
 		x.Settle()
 	}
-	x.fill(t, op, at.Slot, levels.For(t.write))
+	x.fill(t, op, slot, d.levels.For(t.write))
 	if x.shared.WaitingBytes() >= x.shared.opt.MaxWaitingBytes {
 		t.call.Err = errWaiting
 		return
 	}
-	t.call.Atomic, t.call.ReadsLong = r.Atomic, !t.awaited
+	t.call.Route, t.call.Atomic, t.call.ReadsLong = d.Route, d.Atomic, !t.awaited
 	if at.Several {
 		// Two-phase commit waits for Settle, so that the commands of a pipeline can share a transaction.
-		t.call.Multi = x.multiSlot(op, r.Path == route.TwoPhase || len(x.pending) > 0)
+		t.call.Multi = x.multiSlot(op, len(x.pending) > 0)
 		if limit := &t.call.Multi.Limits.Bytes; t.shared && (*limit == 0 || *limit > maxSharedBytes) {
 			*limit = maxSharedBytes
 		}

@@ -92,6 +92,21 @@ func TestOrderOfSteps(t *testing.T) {
 	}
 }
 
+func TestRouteTravelsInTheCall(t *testing.T) {
+	for several, want := range map[bool]route.Path{false: route.Local, true: route.Joint} {
+		x, s := newExecutor(new(fakeNode)), new(Step)
+		x.start(s, okOp{}, Location{Several: several}, route.Never)
+		if got := s.call.Route.Path; got != want || (s.call.Multi != nil) != several {
+			t.Errorf("got %v, want %v", got, want)
+		}
+		x.Settle()
+		s.Reset()
+		if s.call.Route.Path != route.Unchosen {
+			t.Errorf("%v: the next operation of the step would inherit the path", want)
+		}
+	}
+}
+
 func TestPanicOfAStep(t *testing.T) {
 	x, s := newExecutor(new(fakeNode)), new(Step)
 	x.start(s, panickingOp{}, Location{}, route.Never)

@@ -2,6 +2,7 @@ package executor
 
 import (
 	"github.com/rondokv/rondo/engine/object"
+	"github.com/rondokv/rondo/internal/route"
 	"github.com/rondokv/rondo/server/command"
 )
 
@@ -65,7 +66,8 @@ func (g *Group) Attach(t *Step) {
 func (x *Executor) RunGroup(g *Group, slot object.Slot) {
 	t := &g.step
 	t.DB, t.body, t.write, t.grouped = g.members[0].DB, &g.body, true, true
-	x.sequencer().add(&request{t: t, op: command.NewMulti(g.ops, nil).Using(&x.shared.buffers), at: Location{Slot: slot}, group: g})
+	op, at := command.NewMulti(g.ops, nil).Using(&x.shared.buffers), Location{Slot: slot}
+	x.sequencer().add(&request{t: t, op: op, at: at, decision: x.decide(t, op, at, route.Never), group: g})
 }
 
 // DiscardGroup gives back a group that will not run.

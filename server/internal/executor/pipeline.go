@@ -21,13 +21,13 @@ const errClientGone resp.Error = "UNAVAILABLE the connection is closed, so the c
 
 // request is a command, or a Group, that is ready to start.
 type request struct {
-	t       *Step
-	op      command.Op
-	at      Location
-	split   route.Split
-	group   *Group           // whose step t is, or nil
-	program *command.Program // of RunScript, or nil; op is this program, or its clone in a shared transaction
-	options command.Options  // of the program
+	t        *Step
+	op       command.Op
+	at       Location
+	decision decision         // of a command or a Group. A program gets its decision when it starts
+	group    *Group           // whose step t is, or nil
+	program  *command.Program // of RunScript, or nil; op is this program, or its clone in a shared transaction
+	options  command.Options  // of the program
 	// levels are the connection's levels when the command arrived. AT or CONSISTENCY may change them before it starts.
 	levels Levels
 }
@@ -95,12 +95,13 @@ func (q sequencer) add(r *request) {
 
 // describe returns the facts of a request that its order depends on.
 func (q sequencer) describe(r *request) order.Step {
-	x, write := q.x, r.t.write
-	levels := x.Levels.forOp(x.Topology, r.op, r.at.Slot)
+	x, write, levels := q.x, r.t.write, r.decision.levels
+	if r.program != nil {
+		levels = x.Levels.forOp(x.Topology, r.op, r.at.Slot)
+	}
 	s := order.Step{Write: write, Linear: levels.Linear(write), Slot: r.at.Slot}
-	several := route.Operation{Write: write, Level: levelOf(levels, write), SeveralSlots: true, Split: r.split}
 	switch p := r.program; {
-	case r.at.Several && x.choose(&several, r.at.Slot).Path == route.BySlot:
+	case r.decision.Path == route.BySlot:
 		s.Reach = order.BySlot
 	case r.at.Several || p != nil && (p.Elsewhere() || p.NeedsAll()):
 		s.Reach = order.Spanning
@@ -221,8 +222,8 @@ func (r *request) start(x *Executor) {
 		x.startProgram(r.t, r.program)
 		return
 	}
-	x.start(r.t, r.op, r.at, r.split)
-	x.groups.add(r.group) // only now, since start may settle the earlier groups
+	x.dispatch(r.t, r.op, r.at.Slot, r.decision)
+	x.groups.add(r.group) // only now, since dispatch may settle the earlier groups
 }
 
 // answer sets the reply of a request that gets no call of its own.

@@ -57,20 +57,19 @@ func (x *Executor) applyOptions(p *command.Program, options command.Options) {
 // several slots. REQUIRES: its scripts were probed.
 func (x *Executor) startProgram(t *Step, p *command.Program) {
 	at, reach := x.Locate(p.Reads().Keys), p.Reach()
-	if !at.Several && !p.NeedsAll() && !p.Elsewhere() {
-		x.start(t, p, at, route.Never)
-		if reach == command.ReachSlot {
-			return
-		}
-		if reach == command.ReachTry || t.call.Pending() {
-			x.Settle() // a later command on any slot may depend on the program
-		}
-		if t.call.Err != nil || !p.Elsewhere() {
-			return
-		}
+	at.Several = at.Several || p.NeedsAll() || p.Elsewhere()
+	d := x.decide(t, p, at, route.Never)
+	x.dispatch(t, p, at.Slot, d)
+	if at.Several || reach == command.ReachSlot {
+		return
 	}
-	at.Several = true
-	x.start(t, p, at, route.Never)
+	if reach == command.ReachTry || t.call.Pending() {
+		x.Settle() // a later command on any slot may depend on the program
+	}
+	if t.call.Err == nil && p.Elsewhere() {
+		d.Path, d.levels = d.Path.After(route.FurtherSlot), x.Levels.forOp(x.Topology, p, at.Slot) // the further key may have a rule
+		x.dispatch(t, p, at.Slot, d)
+	}
 }
 
 // multiSlot returns cluster.Call.Multi for an operation.
