@@ -39,7 +39,7 @@ func (w *world) begin(n *node, rec *record, cl *client) {
 	c := &call{rec: rec, node: n, client: cl, op: &op{w: w, rec: rec}}
 	c.Op, c.Slot, c.Write = c.op, w.plan.keys[rec.commands[0].key].slot, rec.write
 	c.ReadLevel, c.WriteLevel = rec.levels[0], rec.levels[1]
-	c.Atomic, c.Aside = rec.atomic, rec.commands[0].verb.sweeps()
+	c.Route, c.Atomic, c.Aside = chosen, chosen.Atomic, rec.commands[0].verb.sweeps()
 	c.submit()
 }
 
@@ -51,7 +51,7 @@ func (r *record) route(w *world) route.Route {
 	op := route.Operation{
 		Write: r.write, Level: r.levels[b2u(r.write)], Compound: compound, SeveralSlots: compound && w.plan.spans(r.commands),
 		OneSlotDB: w.plan.groupOf(first.key) != nil, Unrepeatable: slices.ContainsFunc(r.commands, func(c command) bool { return c.verb.unrepeatable() }),
-		Pops: slices.ContainsFunc(r.commands, func(c command) bool { return c.verb == verbPop }),
+		Pops: slices.ContainsFunc(r.commands, func(c command) bool { return c.verb == verbPop }), Flush: first.verb == verbFlush,
 	}
 	return route.Choose(op, route.Cluster{Replicas: w.ring.Replicas(), PlainTransactions: !r.transacts})
 }
