@@ -27,3 +27,26 @@ func TestWholeLoadSkipsClearedRows(t *testing.T) {
 		}
 	}
 }
+
+// A collection of a cluster has sums of its tombstones, which a packed row must not have. A standalone node packs a collection that it replaces.
+func TestReplacedCollectionDecodes(t *testing.T) {
+	h := newTestHost(t, false, Options{MinGap: DefaultMinGap, Elements: elementcache.New(1 << 20)})
+	h.write([]byte("v"), object.Field([]byte("a")), object.Field([]byte("b")))
+	h.write(nil, object.Field([]byte("b")))
+	h.standalone, h.store.opts.PackBytes = true, object.PackMax
+	h.clock++
+	var m object.Mutation
+	m.Delete(0)
+	m.SetElement(0, object.Field([]byte("c")), []byte("v"))
+	w := Write{Scratch: new(Scratch)}
+	k := h.load(w.Scratch, object.ElementRef{Sub: object.Field([]byte("c"))})
+	if k.Row.Dead == nil {
+		t.Fatal("the collection has no sums of tombstones")
+	}
+	k.Apply(&m.Changes[0], object.Stamp{HLC: h.clock, Node: 1})
+	h.clock++
+	h.commit(w, k, &object.Mutation{Changes: m.Changes[1:]})
+	if k = h.load(new(Scratch), object.ElementRef{}); k.Row.Packed == nil || k.Count(object.SubHashField) != 1 {
+		t.Errorf("stored as %+v", k.Row)
+	}
+}

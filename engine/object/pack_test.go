@@ -162,3 +162,31 @@ func TestPackLetsTombstonesGo(t *testing.T) {
 		t.Errorf("%d bytes of tombstones are left", len(k.Row.Packed))
 	}
 }
+
+// After a recount, no summary knows of an element that a flush covers. That element still leaves the pack once it is in the view.
+func TestPackDropsFlushedElements(t *testing.T) {
+	k := KeyState{Secret: &Secret{K0: 1}}
+	at := func(ms int64) Stamp { return Stamp{HLC: HLCOf(ms), Node: 1, Inc: 1} }
+	set := func(name string, s Stamp) {
+		var m Mutation
+		m.SetElement(0, Field([]byte(name)), []byte("v"))
+		k.Look(s.HLC)
+		k.Apply(&m.Changes[0], s)
+		if !k.Pack(PackMax, new([]byte)) {
+			t.Fatalf("%s does not fit", name)
+		}
+		k.Elements = nil
+	}
+	set("a", at(10))
+	set("b", at(30))
+	for sub, e := range k.Row.Packed.All() {
+		k.Elements = append(k.Elements, ElementState{Sub: sub, Row: *e})
+	}
+	k.Database, k.AllElements = at(20), true
+	k.Look(at(40).HLC)
+	k.Recount(func(func([]byte, *ElementRow) bool) {})
+	set("c", at(40))
+	if _, kept := k.Row.Packed.Find(Field([]byte("a"))); kept {
+		t.Error("the flushed element is still packed")
+	}
+}
