@@ -13,14 +13,16 @@ import (
 // Assembly evaluates an operation on keys that the primaries of several slots have lent, by the rules of an evaluation in a partition.
 type Assembly struct {
 	opts *Options
-	r    Request
+	req  Request
+	r    *call
 }
 
 // NewAssembly returns the assembly of an operation. level is its write level if it may write, and else its read level.
 func NewAssembly(opts *Options, op Op, write bool, level quorum.Choice) *Assembly {
-	a := &Assembly{opts: opts, r: Request{Op: op, Write: write, ReadLevel: level, WriteLevel: level}}
+	a := &Assembly{opts: opts, req: Request{Op: op, Write: write, ReadLevel: level, WriteLevel: level}}
+	a.r = callOf(&a.req)
 	a.r.needMemory()
-	a.r.limitMemory(opts)
+	a.r.limitMemory(opts.HasRoom)
 	return a
 }
 
@@ -41,7 +43,7 @@ func (a *Assembly) Begin(keys int) *object.View {
 
 // Evaluate runs the operation once. Of in, the caller sets Stamp, Rand, First and Load. It reports whether the operation has to read more.
 func (a *Assembly) Evaluate(in object.Input) (more bool, err error) {
-	r, o := &a.r, a.opts
+	r, o := a.r, a.opts
 	in.Frequency, in.Secret, in.MayPage = o.Frequency, &o.Secret, o.MayPage
 	in.Lifetime = o.Lifetime
 	r.exec.in = in

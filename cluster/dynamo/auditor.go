@@ -3,21 +3,27 @@ package dynamo
 import (
 	"fmt"
 
+	"github.com/rondokv/rondo/cluster/internal/audit"
 	"github.com/rondokv/rondo/cluster/wire"
 	"github.com/rondokv/rondo/engine/object"
 )
 
-// Auditor compares the stored rows of a partition's owners, whatever their journals say: see docs/design/repair.md#the-audit. Its driver polls
-// Status, and sets the pace. Begin, Continue, Sweep, Save and DropJournal are steps of the partition.
-type Auditor struct {
-	en          *env
-	steps       *Partition
-	conductor   *conductor
-	participant *participant
+// auditor compares the stored rows of a partition's owners, whatever their journals say: see docs/design/repair.md#the-audit.
+type auditor struct {
+	en        *env
+	conductor *conductor
 
 	owner auditOwner
 	pass  *auditPass // that this node conducts; nil for none
 }
+
+// newAuditor returns the auditor of a partition.
+func newAuditor(en *env, tr *transfers, rounds *conductor) auditor {
+	return auditor{en: en, conductor: rounds, owner: auditOwner{env: en, transfers: tr}}
+}
+
+// receive answers a request of the node that conducts a pass.
+func (a *auditor) receive(now Time, from object.NodeID, m *wire.Ask) { a.owner.receive(now, from, m) }
 
 // AuditStatus is the state of a partition's audit on one node.
 type AuditStatus struct {
@@ -40,11 +46,11 @@ type AuditStatus struct {
 	Ended object.HLC
 }
 
-// Status returns the audit's state. It is no step.
-func (a *Auditor) Status() AuditStatus {
+// Status returns the audit's state.
+func (a *auditor) Status() AuditStatus {
 	en, r := a.en, &a.en.record
 	s := AuditStatus{
-		AuditCounts: a.owner.counts, Unaudited: !r.Audited && en.place.self >= 0 && !en.alone, Needed: a.conductor.needsAudit,
+		AuditCounts: a.en.audits, Unaudited: !r.Audited && en.place.self >= 0 && !en.alone, Needed: a.conductor.needsAudit,
 		Comparing: a.comparing(), Interrupted: len(r.Next) > 0, Unsaved: r.unsaved, Moving: a.owner.transfers.moving(), Ended: r.Ended,
 	}
 	s.Unswept = r.mustSweep() && !s.Moving
@@ -57,30 +63,14 @@ func (a *Auditor) Status() AuditStatus {
 	return s
 }
 
-// NextRows returns the rows from whose beginning the next Move hashes a step's worth; false if it hashes none. It is no step.
-func (a *Auditor) NextRows() (object.Span, bool) {
-	if t := a.owner.transfers.active; t != nil && t.x != nil {
-		if f, ok := t.x.finder.(*rangeFinder); ok && f.ready(t.x) {
-			return object.Span{Lo: f.next, Hi: f.end}, true
-		}
-	}
-	return object.Span{}, false
-}
-
 // Begin begins a pass in place of the current one, if that is possible. It goes on from the stored positions, unless restart is set.
-func (a *Auditor) Begin(now Time, restart bool) {
-	a.steps.beginStep()
+func (a *auditor) Begin(now Time, restart bool) {
 	a.pass = &auditPass{env: a.en, self: &a.owner, restart: restart}
 	a.nextRange(now)
 }
 
-// Continue begins the next range of the pass, or repeats a range that has failed. It gives up a pass that is no longer possible.
-func (a *Auditor) Continue(now Time) {
-	a.steps.beginStep()
-	a.nextRange(now)
-}
-
-func (a *Auditor) nextRange(now Time) {
+// nextRange begins the next range of the pass, or repeats a range that has failed. It gives up a pass that is no longer possible.
+func (a *auditor) nextRange(now Time) {
 	switch s := a.Status(); {
 	case !s.Passing || s.Comparing:
 	case !s.Possible:
@@ -91,23 +81,21 @@ func (a *Auditor) nextRange(now Time) {
 }
 
 // Sweep purges the next dead rows that no journal names.
-func (a *Auditor) Sweep() {
-	a.steps.beginStep()
+func (a *auditor) Sweep() {
 	if !a.Status().Unswept {
 		return
 	}
 	en, record := a.en, a.en.record.Record
-	span, b := en.place.span(), budget{rows: en.opts.Limits.AuditRows, bytes: stepBytes}
+	span := en.place.span()
 	span.Lo = object.MaxKey(span.Lo, record.Swept)
-	s := sweep{leftovers: leftovers{env: en}}
-	next, err := s.purgeSpan(span, &b)
+	next, read, err := a.owner.transfers.sweepSpan(span)
 	if err != nil {
 		en.rollBack()
-		en.out.event(Event{Kind: EventCorrupt, Err: fmt.Errorf("remove dead rows: %w", err)})
-		a.owner.counts.Failures++
+		en.out.event(localEvent{Kind: EventCorrupt, Err: fmt.Errorf("remove dead rows: %w", err)})
+		a.en.audits.Failures++
 		return
 	}
-	a.owner.counts.Bytes += uint64(stepBytes - b.bytes)
+	a.en.audits.Bytes += uint64(read)
 	record.Swept = next
 	if next == nil {
 		record.Unswept = 0
@@ -116,21 +104,14 @@ func (a *Auditor) Sweep() {
 }
 
 // Save stores the record that says whether the partition is audited.
-func (a *Auditor) Save() {
-	a.steps.beginStep()
+func (a *auditor) Save() {
 	a.en.record.putAlone(a.en.record.Record)
 }
 
-// DropJournal deletes this node's journal because it is damaged or too large. The partition is unaudited afterwards.
-func (a *Auditor) DropJournal() {
-	a.steps.beginStep()
-	a.dropJournal()
-}
-
-func (a *Auditor) dropJournal() {
+// dropJournal deletes this node's journal. The partition is unaudited afterwards.
+func (a *auditor) dropJournal() {
 	en := a.en
-	a.conductor.abort()
-	a.participant.round = nil
+	a.conductor.leave()
 	a.interrupt()
 	en.journal.drop()
 	en.record.Record = en.record.unaudited()
@@ -138,41 +119,92 @@ func (a *Auditor) dropJournal() {
 }
 
 // interrupt makes the ranges fail in which this node takes part.
-func (a *Auditor) interrupt() {
+func (a *auditor) interrupt() {
 	a.en.record.token = 0
-	a.owner.cancelCopy()
+	a.owner.transfers.cancelAudit()
 	if a.comparing() {
 		a.pass.abortRange()
 	}
 }
 
-func (a *Auditor) comparing() bool { return a.pass != nil && a.pass.run != nil }
+func (a *auditor) comparing() bool { return a.pass != nil && a.pass.run != nil }
 
-func (a *Auditor) due(now Time) bool { return a.comparing() && now >= a.pass.run.again }
+// stage returns how far the range is that this node conducts; false if there is none.
+func (a *auditor) stage() (audit.Stage, bool) {
+	if !a.comparing() {
+		return 0, false
+	}
+	return a.pass.run.stage, true
+}
+
+// due reports whether work has a question to ask.
+func (a *auditor) due(now Time) bool { return a.comparing() && now >= a.pass.run.again }
 
 // work is the pass's share of a tick.
-func (a *Auditor) work(now Time) {
+func (a *auditor) work(now Time) {
 	if a.due(now) {
 		a.pass.ask(now)
 		a.noteEnd()
 	}
 }
 
-func (a *Auditor) receiveAnswer(now Time, from object.NodeID, m *wire.Answer) {
+// receiveAnswer takes an owner's reply in the pass that this node conducts.
+func (a *auditor) receiveAnswer(now Time, from object.NodeID, m *wire.Answer) {
 	if a.comparing() {
 		a.pass.receiveAnswer(now, from, m)
 		a.noteEnd()
 	}
 }
 
-func (a *Auditor) noteEnd() {
+func (a *auditor) noteEnd() {
 	if a.pass.ended {
 		a.pass, a.conductor.needsAudit = nil, false
 	}
 }
 
-func (a *Auditor) wake() {
+// wake lets the next tick come when the pass needs it.
+func (a *auditor) wake() {
 	if a.comparing() {
 		a.en.agenda.wake(a.pass.run.again)
 	}
+}
+
+// Auditor compares the stored rows of a partition's owners, whatever their journals say: see docs/design/repair.md#the-audit. Its driver polls
+// Status, and sets the pace. Begin, Continue, Sweep, Save and DropJournal are steps of the partition.
+type Auditor struct{ p *Partition }
+
+// Status returns the audit's state. It is no step.
+func (a *Auditor) Status() AuditStatus { return a.p.audit.Status() }
+
+// NextRows returns the rows from whose beginning the next Move hashes a step's worth; false if it hashes none. It is no step.
+func (a *Auditor) NextRows() (object.Span, bool) { return a.p.transfers.nextRows() }
+
+// Begin begins a pass in place of the current one, if that is possible. It goes on from the stored positions, unless restart is set.
+func (a *Auditor) Begin(now Time, restart bool) {
+	a.p.beginStep()
+	a.p.audit.Begin(now, restart)
+}
+
+// Continue begins the next range of the pass, or repeats a range that has failed. It gives up a pass that is no longer possible.
+func (a *Auditor) Continue(now Time) {
+	a.p.beginStep()
+	a.p.audit.nextRange(now)
+}
+
+// Sweep purges the next dead rows that no journal names.
+func (a *Auditor) Sweep() {
+	a.p.beginStep()
+	a.p.audit.Sweep()
+}
+
+// Save stores the record that says whether the partition is audited.
+func (a *Auditor) Save() {
+	a.p.beginStep()
+	a.p.audit.Save()
+}
+
+// DropJournal deletes this node's journal because it is damaged or too large. The partition is unaudited afterwards.
+func (a *Auditor) DropJournal() {
+	a.p.beginStep()
+	a.p.audit.dropJournal()
 }

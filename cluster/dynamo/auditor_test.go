@@ -38,7 +38,7 @@ func (s auditStage) do(commands ...string) {
 // remove deletes the nth row from a store, without the node's knowledge.
 func (s auditStage) remove(from *actor, nth int) {
 	var keys [][]byte
-	lo, hi := from.p.place.bounds()
+	lo, hi := from.p.en.place.bounds()
 	err := from.store.Scan(lo, hi, func(key, _ []byte) bool {
 		keys = append(keys, bytes.Clone(key))
 		return true
@@ -115,7 +115,7 @@ func TestAuditRepairsAndReportsLostRows(t *testing.T) {
 // After a flush, the writer of a counter drops the old totals, and the other owners keep them.
 func TestAuditDoesNotReportFlushedTotals(t *testing.T) {
 	s := newAuditStage(t)
-	s.plain, s.a.p.opts.Limits.AuditRows = true, stepRows // so that a leaf has several rows
+	s.plain, s.a.p.en.opts.Limits.AuditRows = true, rowsInStep // so that a leaf has several rows
 	s.do("advance 1s", "a: FLUSH", "advance 1s")
 	for i := range auditKeys {
 		s.do(fmt.Sprintf("a: INCR k%d", i))
@@ -196,7 +196,10 @@ func TestAuditBeginsAgainAfterALoss(t *testing.T) {
 	for ranges := range uint64(3) {
 		s := newAuditStage(t)
 		s.auditUntil(s.ranges(ranges))
-		s.auditUntil(func() bool { return s.a.p.Audit.comparing() && s.a.p.Audit.pass.run.stage == audit.Spread })
+		s.auditUntil(func() bool {
+			stage, ok := s.a.p.audit.stage()
+			return ok && stage == audit.Spread
+		})
 		s.remove(s.b, 0)
 		s.dropJournals(s.b)
 		s.audit()
@@ -219,10 +222,13 @@ func TestLatePageOfAnAuditRevivesNothing(t *testing.T) {
 	s := newAuditStage(t)
 	s.remove(s.a, 0)
 	s.do("hold page b->a")
+	limits := &s.a.p.en.opts.Limits
+	usual := limits.ReplayTimeout
+	limits.ReplayTimeout = 1000_000 * Millisecond // as on a slow link
 	s.auditUntil(func() bool { return len(s.held) > 0 })
 	s.do("unhold")
 	late := s.held
-	s.held, s.a.p.transfers.active.x.asks[0].due = nil, s.now+1000_000*Millisecond // as on a slow link
+	s.held, limits.ReplayTimeout = nil, usual
 	for i := range auditKeys {
 		s.do(fmt.Sprintf("b: DEL k%d", i))
 	}
@@ -241,18 +247,18 @@ func TestLatePageOfAnAuditRevivesNothing(t *testing.T) {
 func TestCausesOfUnaudited(t *testing.T) {
 	store := func(row []byte) func(auditStage) {
 		return func(s auditStage) {
-			if _, err := s.a.store.Apply([]object.Write{{Key: s.a.p.record.key(), Row: row}}); err != nil {
+			if _, err := s.a.store.Apply([]object.Write{{Key: s.a.p.en.record.key(), Row: row}}); err != nil {
 				s.t.Fatal(err)
 			}
-			s.a.p.record.open()
+			s.a.p.en.record.open()
 		}
 	}
 	for name, cause := range map[string]func(auditStage){
 		"no record":         store(nil),
 		"unreadable record": store([]byte{1, 1}),
 		"accepted loss": func(s auditStage) {
-			s.a.p.opts.AcceptDataLoss = true
-			s.a.p.record.open()
+			s.a.p.en.opts.AcceptDataLoss = true
+			s.a.p.en.record.open()
 		},
 		"full disk": func(s auditStage) {
 			s.a.full = true

@@ -13,9 +13,6 @@ import (
 type auditOwner struct {
 	*env
 	transfers *transfers
-
-	copy   *auditCopy // the latest
-	counts AuditCounts
 }
 
 // AuditCounts are what the audits of a partition have done on this node since it started.
@@ -58,9 +55,9 @@ func (o *auditOwner) perform(now Time, which copyOf, q *audit.Request) (reply au
 	}
 	switch q.Stage {
 	case audit.Gather, audit.Spread:
-		t := o.continueCopy(now, which, q)
-		if !t.done {
-			return audit.Reply{}, t.last != 0
+		copied, failed := o.transfers.continueAudit(now, which, q)
+		if !copied {
+			return audit.Reply{}, failed
 		}
 	case audit.Store:
 		o.storePosition(q.Range)
@@ -71,40 +68,56 @@ func (o *auditOwner) perform(now Time, which copyOf, q *audit.Request) (reply au
 func (o *auditOwner) storePosition(compared object.Span) {
 	record := o.record.Record
 	if !record.Audited {
-		o.counts.UnauditedRanges++
+		o.audits.UnauditedRanges++
 	}
 	if record.Advance(compared, o.place.span(), o.host.Now()) {
-		o.counts.Passes++
+		o.audits.Passes++
 	}
 	o.record.putAlone(record)
 }
 
-// continueCopy begins or resumes a copy, unless the partition has another transfer: rounds and purges come first.
-func (o *auditOwner) continueCopy(now Time, which copyOf, q *audit.Request) *transfer {
-	if before := o.copy; before == nil || before.t.copies != which {
-		o.cancelCopy()
-		c := &auditCopy{counts: &o.counts, routine: q.Routine, finder: rangeFinder{next: q.Range.Lo, end: q.Range.Hi}}
+// continueAudit begins or resumes the copy of a range, unless the partition has another transfer: rounds and purges come first.
+func (tr *transfers) continueAudit(now Time, which copyOf, q *audit.Request) (done, failed bool) {
+	if before := tr.audit; before == nil || before.t.copies != which {
+		tr.cancelAudit()
+		c := &auditCopy{routine: q.Routine, finder: rangeFinder{next: q.Range.Lo, end: q.Range.Hi}}
 		c.t = transfer{role: TransferAudit, does: c, copies: which, x: &exchange{peer: which.from, finder: &c.finder}}
 		if q.Stage == audit.Gather {
-			c.finder.limit, c.finder.total = o.opts.Limits.AuditBytes, &o.counts.Bytes
+			c.finder.limit, c.finder.total = tr.opts.Limits.AuditBytes, &tr.audits.Bytes
 		}
 		if before != nil && !before.t.done {
 			c.t.slow = before.t.slow
 		}
-		o.copy = c
+		tr.audit = c
 	}
-	t := &o.copy.t
-	if o.transfers.active == nil && !t.done && t.last == 0 {
-		o.transfers.active, t.settles = t, false
-		o.agenda.wake(now)
+	t := &tr.audit.t
+	if tr.active == nil && !t.done && t.last == 0 {
+		tr.active, t.settles = t, false
+		tr.agenda.wake(now)
 	}
-	return t
+	return t.done, t.last != 0
 }
 
-func (o *auditOwner) cancelCopy() {
-	if o.copy != nil && o.transfers.active == &o.copy.t {
-		o.transfers.active = nil
+// cancelAudit stops the copy of a range, if there is one.
+func (tr *transfers) cancelAudit() {
+	if tr.audit != nil && tr.active == &tr.audit.t {
+		tr.active = nil
 	}
+}
+
+// audited returns where the latest copy of a range has ended, and a span that includes all differences which it has met.
+func (tr *transfers) audited() (end []byte, differs object.Span) {
+	return tr.audit.finder.end, tr.audit.finder.differs
+}
+
+// nextRows returns the rows from whose beginning the next step hashes its share; false if it hashes none.
+func (tr *transfers) nextRows() (object.Span, bool) {
+	if t := tr.active; t != nil && t.x != nil {
+		if f, ok := t.x.finder.(*rangeFinder); ok && f.ready(t.x) {
+			return object.Span{Lo: f.next, Hi: f.end}, true
+		}
+	}
+	return object.Span{}, false
 }
 
 // auditCopy copies the rows of a range that this node lacks, and counts them.
@@ -113,7 +126,6 @@ type auditCopy struct {
 	t       transfer
 	finder  rangeFinder
 	routine bool // see audit.Request
-	counts  *AuditCounts
 }
 
 func (c *auditCopy) took(tr *transfers, now Time, t *transfer, a *ask, m *wire.Fetched) {
@@ -143,12 +155,12 @@ func (c *auditCopy) took(tr *transfers, now Time, t *transfer, a *ask, m *wire.F
 
 // count counts a key that some rows have changed.
 func (c *auditCopy) count(en *env, rows []wire.KeyedRow) {
-	c.counts.Repaired++
+	en.audits.Repaired++
 	if !c.routine || slices.ContainsFunc(rows, func(r wire.KeyedRow) bool { return mayBeMissing(&r.Row, en) }) {
 		return
 	}
-	c.counts.Lost++
-	en.out.event(Event{Kind: EventLostRow, Peer: c.t.copies.from, Ref: rows[0].Ref})
+	en.audits.Lost++
+	en.out.event(localEvent{Kind: EventLostRow, Peer: c.t.copies.from, Ref: rows[0].Ref})
 }
 
 // mayBeMissing reports whether a sound owner may lack a row. It has all writes up to the agreed mark, but it purges dead rows and cache

@@ -78,7 +78,7 @@ func (ap *auditPass) nextStage(now Time) {
 		ap.enter(now, r.stage+1)
 		return
 	}
-	ap.self.counts.Ranges++
+	ap.audits.Ranges++
 	ap.restart = ap.restart && r.stage != audit.Store
 	ap.run, ap.owners, ap.next, ap.ended = nil, r.owners, r.span.Hi, bytes.Equal(r.span.Hi, ap.place.span().Hi)
 }
@@ -139,7 +139,7 @@ func (ap *auditPass) ask(now Time) {
 			ap.replied(now, i, reply)
 			return
 		}
-		h := ap.out.header(claimIDs|uint64(ap.place.number)<<claimShift|roundIDs|r.question, uint32(ap.opts.Limits.RoundAsk/Millisecond))
+		h := ap.out.header(ap.place.askID(roundIDs|r.question), uint32(ap.opts.Limits.RoundAsk/Millisecond))
 		ap.out.send(r.owners[i].id, &wire.Ask{Header: h, What: AskRound, Body: q.Append(nil)})
 	}
 }
@@ -154,8 +154,8 @@ func (ap *auditPass) gather(now Time, q *audit.Request) {
 		return
 	}
 	if reply.Token != 0 {
-		f := &ap.self.copy.finder
-		r.span.Hi, r.differs, r.again = f.end, hull(r.differs, f.differs), now
+		end, differs := ap.self.transfers.audited()
+		r.span.Hi, r.differs, r.again = end, hull(r.differs, differs), now
 		ap.agenda.wake(now)
 	}
 	ap.replied(now, i, reply)
@@ -192,6 +192,6 @@ func (ap *auditPass) replied(now Time, owner int, reply audit.Reply) {
 
 func (ap *auditPass) abortRange() {
 	ap.run = nil
-	ap.self.counts.Failures++
-	ap.self.cancelCopy()
+	ap.audits.Failures++
+	ap.self.transfers.cancelAudit()
 }

@@ -18,11 +18,13 @@ type auditRecord struct {
 	batch   uint64 // the latest that stores the record
 }
 
+// span is bounds as a span.
 func (pl *placement) span() object.Span {
 	lo, hi := pl.bounds()
 	return object.Span{Lo: lo, Hi: hi}
 }
 
+// key returns the engine key of the record.
 func (r *auditRecord) key() []byte {
 	return object.AppendSideKey(nil, object.SpaceJournal, r.en.place.firstSlot)
 }
@@ -71,6 +73,7 @@ func (r *auditRecord) empty() bool {
 	return err == nil && !some
 }
 
+// unaudited returns the record of a partition that loses its trust now.
 func (r *auditRecord) unaudited() audit.Record { return audit.Record{Unswept: r.en.host.Now()} }
 
 // trust makes the partition audited. Auditor.Save stores that later.

@@ -12,7 +12,7 @@ import (
 // of its own, whose members get its outcome.
 
 // each yields the members of a batch, or the request itself.
-func (r *Request) each(yield func(*Request) bool) {
+func (r *call) each(yield func(*call) bool) {
 	if r.members == nil {
 		yield(r)
 		return
@@ -39,7 +39,7 @@ func (tx *transactions) batch(now Time, op *operation, waiting []*ticket) {
 	}
 	joined, ops := make([]*operation, len(selected)), make([]Op, len(selected))
 	for i, at := range selected {
-		joined[i] = tx.co.ops.find(waiting[at].op)
+		joined[i] = tx.ops.find(waiting[at].op)
 		ops[i] = joined[i].req.Op
 	}
 	all, n := join(ops)
@@ -48,16 +48,16 @@ func (tx *transactions) batch(now Time, op *operation, waiting []*ticket) {
 	}
 	// The deadline does not move, since the members' drivers would not learn of it.
 	class := op.req.class(tx.env)
-	r := &Request{
+	r := callOf(&Request{
 		Op: all, Slot: op.slot, ReadLevel: class.Read, WriteLevel: class.Write, Deadline: op.deadline, FixedDeadline: true,
-		route: op.req.route, readLocks: true, age: op.req.age, members: make([]*Request, n),
-	}
+	})
+	r.taken, r.readLocks, r.age, r.members = op.req.taken, true, op.req.age, make([]*call, n)
 	r.needMemory()
 	r.exec.in.Lifetime = tx.opts.Lifetime
 	for i, member := range joined[:n] {
 		r.members[i], r.Deadline, r.Write = member.req, min(r.Deadline, member.deadline), r.Write || member.write
 		if member != op {
-			tx.co.ops.detach(member)
+			tx.ops.detach(member)
 		}
 	}
 	tx.stats.Batched += uint64(n)
@@ -69,7 +69,7 @@ func (tx *transactions) candidate(now Time, t *ticket) batch.Candidate {
 	if t.granted || !tx.queue.free(t.keys) {
 		return batch.Candidate{}
 	}
-	op := tx.co.ops.find(t.op)
+	op := tx.ops.find(t.op)
 	if op == nil || op.phase != queued || !op.batchable() || !tx.tries.permits(op.req) || tx.hurried(now, op) || op.write && tx.voter.paused() {
 		return batch.Candidate{}
 	}
@@ -77,7 +77,7 @@ func (tx *transactions) candidate(now Time, t *ticket) batch.Candidate {
 }
 
 // class returns the settings that a request needs of its batch. A read joins the writes at its own level.
-func (r *Request) class(en *env) batch.Class {
+func (r *call) class(en *env) batch.Class {
 	c := batch.Class{Slot: r.Slot, Read: r.ReadLevel, Write: r.WriteLevel}
 	if !r.Write {
 		c.Write = r.ReadLevel
@@ -132,24 +132,24 @@ func (tx *transactions) shrink(now Time, op *operation) (ended bool) {
 		tx.co.beginAgain(now, op)
 		return true
 	default:
-		tx.co.ops.dissolve(&Request{members: r.members[o.Members:]})
+		tx.ops.dissolve(r.members[o.Members:])
 		r.members = r.members[:o.Members]
 	}
 	return false
 }
 
 // answerMembers gives the outcome of a batch to each member.
-func (ot *operations) answerMembers(r *Request, err error, durable uint64) {
+func (ot *opTable) answerMembers(r *call, err error, durable uint64) {
 	_, ofOne := errors.AsType[*KeyLevelError](err) // only the member that has caused such an error is to get it
 	if ofOne || errors.Is(err, object.ErrMemory) || errors.Is(err, ErrDiskFull) || errors.Is(err, object.ErrUnreachable) {
 		for _, member := range r.members {
 			member.unbatched = true
 		}
-		ot.dissolve(r)
+		ot.dissolve(r.members)
 		return
 	}
 	if errors.Is(err, errOtherTry) {
-		ot.dissolve(r)
+		ot.dissolve(r.members)
 		return
 	}
 	if errors.Is(err, errPastLimit) {
@@ -171,14 +171,14 @@ func (ot *operations) answerMembers(r *Request, err error, durable uint64) {
 }
 
 // dissolve lets the members of a batch begin again one by one.
-func (ot *operations) dissolve(r *Request) {
-	for _, member := range r.members {
+func (ot *opTable) dissolve(members []*call) {
+	for _, member := range members {
 		ot.beginLater(member)
 	}
 }
 
 // beginLater lets a request begin again in a step of its own.
-func (ot *operations) beginLater(r *Request) {
+func (ot *opTable) beginLater(r *call) {
 	op := ot.create(r)
 	op.phase = claiming
 	ot.list(op)

@@ -22,26 +22,25 @@ type coordinator struct {
 	hints     *hintStore
 	forwarder forwarder
 	actors    fallbackActors
-	// No total or actor that was named up to this time is continued. An entry of an ended ballot may have its next number, and may be
-	// committed without this node.
-	disowned object.HLC
+	voter     *voter
 }
 
-// Begin starts a client's operation, or starts one again that ended with ErrClockCeiling. The core holds on to r until it is
+// Begin starts a client's operation, or starts one again that ended with ErrClockCeiling. The core holds on to req until it is
 // Finished.
-func (p *Partition) Begin(now Time, r *Request) {
+func (p *Partition) Begin(now Time, req *Request) {
+	r := callOf(req)
 	p.beginStep()
-	p.out.current.req = r
+	p.en.out.current.req = r
 	r.Finished, r.Err, r.Seq, r.passes, r.pages, r.afterMissing = false, nil, 0, 0, nil, 0
-	r.route, r.readLocks, r.unbatched, r.age, r.slack = route.Route{}, false, false, object.Stamp{}, 0
+	r.taken, r.readLocks, r.unbatched, r.age, r.slack = route.Route{}, false, false, object.Stamp{}, 0
 	r.byElements, r.weak, r.standsIn, r.patientUntil = false, notWaited, false, 0
-	if r.Route.Fits(p.cluster()) {
-		r.route = r.Route
+	if r.Route.Fits(p.en.cluster()) {
+		r.taken = r.Route
 	}
 	p.coord.begin(now, r)
 }
 
-func (co *coordinator) begin(now Time, r *Request) {
+func (co *coordinator) begin(now Time, r *call) {
 	co.begun++
 	r.needMemory()
 	reads := r.reads()
@@ -58,7 +57,7 @@ func (co *coordinator) begin(now Time, r *Request) {
 		return
 	}
 	r.Write = r.Write || reads.Frequency // a write that changes nothing is a read at the primary
-	if co.votes && co.voter.lost != nil {
+	if co.votes && co.voter.isLost() {
 		co.forwarder.refuseHere(now, r, errRegisterLost)
 		return
 	}
@@ -92,7 +91,7 @@ func (co *coordinator) begin(now Time, r *Request) {
 
 // choose returns which replica is to run an operation, -1 when none is alive: of a write the primary, but at the local
 // levels the first in the client's datacenter, so that nobody waits for another one; of a read the first in this node's.
-func (co *coordinator) choose(r *Request) int {
+func (co *coordinator) choose(r *call) int {
 	dc := co.ownDC()
 	if r.atPrimary() {
 		if l := r.WriteLevel.Level; l != quorum.LocalOne && l != quorum.LocalQuorum || r.inRegister() {
@@ -110,16 +109,16 @@ func (co *coordinator) choose(r *Request) int {
 }
 
 // takesFallbacks reports whether a write may be answered when only fallbacks have it.
-func takesFallbacks(r *Request) bool {
+func takesFallbacks(r *call) bool {
 	return (r.WriteLevel.Sloppy || r.WriteLevel.Level == quorum.Any) && !r.inRegister()
 }
 
 // atPrimary reports whether a request has to run at the primary.
-func (r *Request) atPrimary() bool { return r.Write || r.inRegister() }
+func (r *call) atPrimary() bool { return r.Write || r.inRegister() }
 
 // beginWithoutReplicas is for when no replica is alive: the first live fallback takes blind writes at ANY or SLOPPY, and
 // answers SLOPPY reads from its hints. All else needs a replica.
-func (co *coordinator) beginWithoutReplicas(now Time, r *Request, reads *object.ReadSet) {
+func (co *coordinator) beginWithoutReplicas(now Time, r *call, reads *object.ReadSet) {
 	allowed := r.ReadLevel.Sloppy && !r.inRegister()
 	if r.Write {
 		allowed = reads.Blind && reads.Flush == 0 && takesFallbacks(r)
@@ -165,7 +164,7 @@ func (co *coordinator) nextFallback(it *ring.FallbackIter, op *operation) (objec
 }
 
 // unavailable answers that too few nodes are alive. Nothing was stored.
-func (co *coordinator) unavailable(r *Request) {
+func (co *coordinator) unavailable(r *call) {
 	choice, nodes := r.ReadLevel, co.place.looks
 	if r.Write {
 		choice, nodes = r.WriteLevel, co.place.replicas
@@ -184,13 +183,15 @@ func (co *coordinator) unavailable(r *Request) {
 }
 
 // runAlone runs an operation of a partition that has one replica, this node.
-func (co *coordinator) runAlone(r *Request, reads *object.ReadSet) {
-	if co.votes && co.voter.lost != nil {
+func (co *coordinator) runAlone(r *call, reads *object.ReadSet) {
+	if co.votes && co.voter.isLost() {
 		co.ops.refuse(r, errRegisterLost)
 		return
 	}
 	if s := r.spanStep(); s != nil {
-		co.stepAlone(r, s)
+		co.out.current.alone = r
+		err := co.voter.stepAlone(r, s)
+		co.ops.answer(r, err, co.out.applied)
 		return
 	}
 	if err := co.meetsAlone(r); err != nil {
@@ -203,7 +204,7 @@ func (co *coordinator) runAlone(r *Request, reads *object.ReadSet) {
 			return
 		}
 	}
-	if co.owesRows() {
+	if co.votes && co.voter.owesRows() {
 		co.voter.doubtAlone()
 		co.ops.refuse(r, ErrOverloaded)
 		return
@@ -234,7 +235,7 @@ func (co *coordinator) runAlone(r *Request, reads *object.ReadSet) {
 
 // runHere evaluates an operation on this node's own rows, more than once if it has to read more. load reads the rows of
 // reads, from one partition or from the partitions of a Joint.
-func (co *coordinator) runHere(r *Request, reads *object.ReadSet, load func() error) (object.Stamp, error) {
+func (co *coordinator) runHere(r *call, reads *object.ReadSet, load func() error) (object.Stamp, error) {
 	for {
 		r.steps.ReadOnly = !r.Write
 		var stamp object.Stamp
@@ -254,7 +255,7 @@ func (co *coordinator) runHere(r *Request, reads *object.ReadSet, load func() er
 }
 
 // putHere adds the changes of runHere to the batches of the keys' partitions. The batch of en reports the operation as stored.
-func (r *Request) putHere(en *env, keys int, w rows.Write, key func(i int) rows.Key) {
+func (r *call) putHere(en *env, keys int, w rows.Write, key func(i int) rows.Key) {
 	w.Scratch = &r.steps
 	buf := r.steps.Out[:0]
 	for w.Index = range keys {
@@ -272,9 +273,9 @@ func lastTick(stamp object.Stamp, reads *object.ReadSet) object.HLC {
 
 // evaluate runs the operation on the view of its request. Of one that writes it returns the stamp, which has a node only if
 // anything changed.
-func (co *coordinator) evaluate(r *Request, reads *object.ReadSet) (object.Stamp, error) {
+func (co *coordinator) evaluate(r *call, reads *object.ReadSet) (object.Stamp, error) {
 	r.exec.in.Frequency, r.exec.in.Secret, r.exec.in.MayPage = co.opts.Frequency, &co.opts.Secret, r.mayPage(co.env)
-	r.limitMemory(co.opts)
+	r.limitMemory(co.opts.HasRoom)
 	// The step runs even so, since it learns which pages the operation touches.
 	r.exec.void = !co.single && !reads.Blind && r.raiseForPages(co.env)
 	if !co.alone && co.disowned != 0 && r.Write && !co.disown(r) {

@@ -185,7 +185,7 @@ func TestTickWorksOnWhatIsDue(t *testing.T) {
 	}
 	c.now += 705 * Millisecond
 	a.step(func(p *Partition) { p.Tick(c.now) })
-	if n := cap(a.p.agenda.works); n > 500 {
+	if n := cap(a.p.en.agenda.works); n > 500 {
 		t.Fatalf("100 of 1000 operations were due, and there was work for %d", n)
 	}
 }

@@ -13,15 +13,15 @@ const (
 )
 
 // limitMemory puts the next load and evaluation of a request under a budget. Expiry and eviction have none, since they free memory.
-func (r *Request) limitMemory(o *Options) {
-	if r.exec.budget.HasRoom, r.steps.Budget = o.HasRoom, &r.exec.budget; r.Aside {
+func (r *call) limitMemory(hasRoom func(bytes int) bool) {
+	if r.exec.budget.HasRoom, r.steps.Budget = hasRoom, &r.exec.budget; r.Aside {
 		r.exec.budget.HasRoom = nil
 	}
 }
 
 // admitWrite asks the budget for the memory to store the rows that the last Step has changed, and to send them if there are other replicas.
 // It is the last point at which the operation can be refused: replicas take whatever their primary has stored.
-func (r *Request) admitWrite(reads *object.ReadSet, sent bool) error {
+func (r *call) admitWrite(reads *object.ReadSet, sent bool) error {
 	x, keys := &r.exec, reads.Keys
 	if len(keys) < len(x.View.Keys) {
 		keys = r.Op.Reads().Keys // it has found more

@@ -40,7 +40,7 @@ func (en *env) around(used object.HLC) (more, less object.HLC) {
 }
 
 // limit gives the keys that the operation has written an expiry, where they need one and have none.
-func (x *Execution) limit(keys []object.KeyRef, lifetime func([]byte) int64, stamp object.Stamp) {
+func (x *execution) limit(keys []object.KeyRef, lifetime func([]byte) int64, stamp object.Stamp) {
 	last := 0
 	for i := range x.mutation.Changes {
 		last = max(last, x.mutation.Changes[i].Tick)

@@ -32,7 +32,7 @@ func TestCheckpointIsRequiredOnlyIfAllHaveIt(t *testing.T) {
 		logs := make([]checkpointLog, len(s.nodes))
 		for i, a := range s.nodes {
 			if i != older {
-				a.p.opts.Checkpoints = &logs[i]
+				a.p.en.opts.Checkpoints = &logs[i]
 			}
 		}
 		if err := s.round(s.nodes[0], nil); err != nil || s.nodes[0].p.Stats().RoundsForgot != 1 {
@@ -61,18 +61,17 @@ func TestErrorLateInRoundPurgesNothing(t *testing.T) {
 			t.Fatal(err)
 		}
 		a, d := s.nodes[0], s.nodes[3]
-		if err := s.round(a, []string{"spread"}); err != nil {
+		if err := s.round(a, []string{stage}); err != nil {
 			t.Fatal(err)
 		}
-		s.step(a, "skips ahead", func(p *Partition) {
-			p.beginStep()
-			p.conductor.enter(s.now, roundStage(slices.Index(stageNames, stage)))
-		})
-		refusal := &wire.Answer{Header: wire.Header{ID: a.p.conductor.round.question, Asker: a.p.opts.Inc}, Status: wire.StatusError}
-		s.step(a, "gets an error", func(p *Partition) {
-			p.beginStep()
-			p.conductor.receiveAnswer(s.now, d.id, refusal)
-		})
+		s.holds = []rule{{}}
+		s.forward(a.p.en.opts.Limits.RoundPause + 50*Millisecond)
+		asked := slices.IndexFunc(s.held, func(l letter) bool { return l.to == d && l.m.Kind() == wire.KindAsk })
+		if asked < 0 || !a.p.Round() {
+			t.Fatalf("no round waits in %s", stage)
+		}
+		refusal := &wire.Answer{Header: *s.held[asked].m.Head(), Status: wire.StatusError}
+		s.step(a, "gets an error", func(p *Partition) { p.Receive(s.now, d.id, refusal) })
 		if a.p.Round() {
 			t.Errorf("after an error in %s the round goes on", stage)
 		}

@@ -38,11 +38,6 @@ const (
 	claimGiven   = 1 // verdicts
 	claimRefused = 2
 
-	// claimIDs marks the IDs of these questions, which hold the partition and the number of the question: an answer names
-	// neither.
-	claimIDs   = 1 << 63
-	claimShift = 47
-
 	// deferFor is how long a refused node forwards operations to the primary before it asks again.
 	deferFor = 50 * Millisecond
 	// askAgainAfter is how long an answer is awaited before the question is first repeated.
@@ -61,7 +56,7 @@ func ClaimOf(m wire.Message) (ring.Partition, bool) {
 	if !ok || answer.ID&claimIDs == 0 || answer.ID&roundIDs != 0 {
 		return 0, false
 	}
-	return ring.Partition(answer.ID &^ claimIDs >> claimShift), true
+	return askedPartition(answer.ID), true
 }
 
 // claim is a node's right to run the writes of a partition.
@@ -185,13 +180,13 @@ func (c *claim) ringChanged(before *placement) {
 
 // StoodStill says that the node did not run for a while: others may have taken it for dead. It is no step.
 func (p *Partition) StoodStill() {
-	if p.single {
+	if p.en.single {
 		return
 	}
-	if ops := &p.coord.ops; ops.table.len() > 0 || ops.txns != nil && len(ops.txns.lender.all) > 0 {
+	if ops := &p.coord.ops; ops.table.len() > 0 || ops.txns.holdsKeys() {
 		p.claim.contested().timesBypassed++ // what operations have gathered or lent is older than that
 	}
-	p.claim.losePermissions(p.place.ids)
+	p.claim.losePermissions(p.en.place.ids)
 }
 
 // beginAsking opens the questions for the missing permissions.
@@ -218,7 +213,7 @@ func (c *claim) askPermissions(now Time) {
 
 // send sends a question. Number 0 asks nothing: it only brings the flags.
 func (c *claim) send(to object.NodeID, question uint64, flags byte, budget uint32) {
-	id := claimIDs | uint64(c.place.number)<<claimShift | question&(roundIDs-1)
+	id := c.place.askID(question & (roundIDs - 1))
 	c.out.send(to, &wire.Ask{Header: c.out.header(id, budget), What: AskClaim, Body: []byte{flags}})
 }
 
@@ -269,7 +264,7 @@ func (c *claim) receive(now Time, from object.NodeID, m *wire.Ask) {
 	default:
 		c.deferred = slices.DeleteFunc(c.deferred, func(d deferred) bool { return d.from == from })
 		c.deferred = append(c.deferred, deferred{from, m.Header})
-		if tx := c.ops.txns; tx != nil && len(tx.lender.all) > 0 {
+		if tx := c.ops.txns; tx.holdsKeys() {
 			tx.kick() // see blocksPermission
 		}
 	}
@@ -278,7 +273,7 @@ func (c *claim) receive(now Time, from object.NodeID, m *wire.Ask) {
 // keepsLead reports whether this node goes on as the primary in place of one that is back, and has yet to get what it has missed: a pop there would
 // begin with elements that are long gone.
 func (c *claim) keepsLead(from object.NodeID) bool {
-	return len(c.hints.targets) > 0 && c.place.leads() && !c.asking() && len(c.missing) == 0 && c.place.precedes(from) && c.hints.target(from) != nil &&
+	return !c.hints.empty() && c.place.leads() && !c.asking() && len(c.missing) == 0 && c.place.precedes(from) && c.hints.keepsFor(from) &&
 		!c.sick(c.opts.ID)
 }
 
@@ -348,8 +343,8 @@ func (c *claim) wakeWaiting() {
 // Unasked says that a question for permission was not sent, since there is no link to the node: it is bypassed. A driver calls
 // it while it carries out Ready, and More afterwards.
 func (p *Partition) Unasked(id object.NodeID) {
-	p.agenda.add(work{kind: workUnasked, node: id})
-	p.out.ready.More = true
+	p.en.agenda.add(work{kind: workUnasked, node: id})
+	p.en.out.ready.More, p.mem.ready.More = true, true
 }
 
 // stopAwaiting bypasses an owner if a message that was refused for its clock is its answer.

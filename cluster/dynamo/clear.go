@@ -33,7 +33,7 @@ func (tr *transfers) clearWithNext(now Time, t *transfer) {
 	some, err := tr.storesSome()
 	switch {
 	case err != nil:
-		tr.out.event(Event{Kind: EventCorrupt, Err: err})
+		tr.out.event(localEvent{Kind: EventCorrupt, Err: err})
 		tr.pause(now, t)
 		return
 	case !tr.ops.drained():
@@ -66,7 +66,7 @@ func (c *clearing) page(tr *transfers, now Time, t *transfer, next piece) {
 	}
 	first, last, err := tr.ownPage(next)
 	if err != nil {
-		tr.out.event(Event{Kind: EventCorrupt, Err: err})
+		tr.out.event(localEvent{Kind: EventCorrupt, Err: err})
 		tr.giveUp(now, t)
 		return
 	}
@@ -122,7 +122,7 @@ func (c *clearing) took(tr *transfers, now Time, t *transfer, a *ask, m *wire.Fe
 		err = c.compare(tr, now, t, a, m)
 	}
 	if err != nil {
-		tr.out.event(Event{Kind: EventCorrupt, Peer: t.x.peer, Err: err})
+		tr.out.event(localEvent{Kind: EventCorrupt, Peer: t.x.peer, Err: err})
 		tr.giveUp(now, t)
 	}
 }
@@ -295,7 +295,8 @@ func (tr *transfers) offered(now Time, t *transfer) {
 // deleteAll deletes the partition in one batch: its rows, its journal and the position of its load. Few rows are deleted one by one, because the
 // deletion of a range makes the store search its whole cache.
 func (tr *transfers) deleteAll(now Time, t *transfer) {
-	tr.out.undo.move, t.deleted = &moved{t: t, now: now}, true
+	tr.ownBatch(now, t)
+	t.deleted = true
 	span := tr.place.span()
 	var few []object.Write
 	b := budget{rows: 8 * tr.opts.Limits.AuditRows, bytes: 4 * stepBytes}

@@ -24,55 +24,48 @@ type committed struct {
 	offered, stored nodeSet
 }
 
-// keyNote is what the evaluation of a transaction has found out about a key, and its entry's rows do not say.
-type keyNote struct {
-	owns      []object.Own
-	leftovers object.Type // as in rows.News
-}
-
 // propose stages the entry of a transaction that has changed rows. Nothing enters the data before the commit.
 func (tx *transactions) propose(now Time, op *operation, send []bool) {
-	co, r := tx.co, op.req
+	r := op.req
 	e := &wire.Entry{Stamp: op.replicate.stamp, Last: op.last(), Slot: op.slot}
 	e.Sync = r.needsSync(tx.opts)
 	for i, ref := range op.reads.Keys {
 		k := &r.exec.View.Keys[i]
 		ref.Name = bytes.Clone(ref.Name)
-		e.Keys, op.txn.notes = append(e.Keys, ref), append(op.txn.notes, keyNote{object.Owns(k), rows.NewsOf(k).Leftovers})
+		e.Keys, op.txn.notes = append(e.Keys, ref), append(op.txn.notes, wire.KeyNote{Owns: object.Owns(k), Leftovers: rows.NewsOf(k).Leftovers})
 		if send[i] {
 			e.Rows = op.appendSent(e.Rows, i, ref, nil)
 			e.Rows = appendDatabaseRow(e.Rows, ref.DB, k.Database)
 		}
 	}
 	if err := r.addReceipts(tx, e); err != nil {
-		co.drop(now, op, err)
+		tx.co.drop(now, op, err)
 		return
 	}
 	if !tx.leader.proposer.Add(e, op.id, maxSendBytes) {
-		co.drop(now, op, ErrOverloaded)
+		tx.co.drop(now, op, ErrOverloaded)
 		return
 	}
 	op.phase, op.forward.ring, op.forward.repeatable = proposing, tx.place.ring, tx.repeatable()
-	co.ops.extend(op, 2*workOfRows(e.Rows).Time())
+	tx.ops.extend(op, 2*workOfRows(e.Rows).Time())
 	tx.kick()
 }
 
 // answersAtCommit reports whether a request is answered before a majority has its rows.
-func (tx *transactions) answersAtCommit(r *Request) bool {
+func (tx *transactions) answersAtCommit(r *call) bool {
 	s := r.spanStep()
 	return tx.commitMeets(r) && (s == nil || s.Kind != wire.StepFinish)
 }
 
 // commitMeets reports whether every read that must see a transaction asks a majority, and so meets its entry. Otherwise the answer waits
 // until the rows meet the level: with two replicas, a read at ONE sees a write at QUORUM.
-func (tx *transactions) commitMeets(r *Request) bool {
+func (tx *transactions) commitMeets(r *call) bool {
 	_, level := tx.levels(r)
 	return r.linear() || level.Level == quorum.Quorum && len(tx.place.ids)%2 == 1 && len(tx.place.ids) == tx.place.least()
 }
 
 // apply stores the rows of a committed entry, sends them to the other owners, and answers the transaction if it still waits.
 func (tx *transactions) apply(now Time, e *register.Proposal) {
-	co := tx.co
 	e.State, tx.out.undo.applies = register.Applied, now
 	tx.stats.Commits++
 	if e.Adopted {
@@ -81,11 +74,11 @@ func (tx *transactions) apply(now Time, e *register.Proposal) {
 	if e.Span != nil {
 		tx.lender.end(tx.lender.find(e.Span.ID, e.Slot))
 	}
-	var r *Request
-	var notes []keyNote
-	if waiting := co.ops.find(e.Op); waiting != nil && waiting.phase == proposing {
+	var r *call
+	var notes []wire.KeyNote
+	if waiting := tx.ops.find(e.Op); waiting != nil && waiting.phase == proposing {
 		r, notes = waiting.req, waiting.txn.notes
-		co.ops.detach(waiting)
+		tx.ops.detach(waiting)
 	}
 	err := tx.mergeEntry(e.Entry, notes)
 	if err != nil {
@@ -94,7 +87,7 @@ func (tx *transactions) apply(now Time, e *register.Proposal) {
 	} else {
 		tx.voter.applied(e.Stamp, &e.Commit)
 	}
-	op := co.ops.createIn(e.Slot, now+spreadTimeout)
+	op := tx.ops.createIn(e.Slot, now+spreadTimeout)
 	op.write = true
 	level := quorum.Choice{Level: quorum.Quorum}
 	if r != nil {
@@ -102,7 +95,7 @@ func (tx *transactions) apply(now Time, e *register.Proposal) {
 			tx.out.stored(member.Op)
 		}
 		if tx.answersAtCommit(r) {
-			co.ops.answer(r, nil, 0)
+			tx.ops.answer(r, nil, 0)
 		} else {
 			_, level = tx.levels(r)
 			op.req, op.deadline = r, max(r.Deadline, now+group)
@@ -111,35 +104,27 @@ func (tx *transactions) apply(now Time, e *register.Proposal) {
 	op.phase, op.committed = awaiting, committed{entry: e, ballot: tx.leader.proposer.Ballot()}
 	op.replicate.stamp, op.replicate.ticks = e.Stamp, int(e.Last-e.Stamp.HLC)+1
 	tx.offers.attach(op)
-	co.joinFallbacks(op)
-	if err := co.require(op, level, true); err != nil {
-		panic("dynamo: a level that was possible under this ballot is not: " + err.Error())
-	}
-	if err != nil {
-		op.fail(op.self)
-	}
-	co.ops.list(op)
-	co.sendRows(now, op, wire.ReasonClient, e.Rows, nil)
+	tx.co.spread(now, op, level, err == nil)
 }
 
 // mergeEntry merges the rows of an entry into this node's own. notes is by key of the entry, or nil.
-func (tx *transactions) mergeEntry(e *wire.Entry, notes []keyNote) error {
+func (tx *transactions) mergeEntry(e *wire.Entry, notes []wire.KeyNote) error {
 	reads := tx.rowRefs(e.Rows)
 	x := &tx.local
 	defer x.Release()
 	var index refIndex
 	_, err := tx.mergeKeys(x, e.Slot, &reads, &wire.Write{Rows: e.Rows}, func(ref object.KeyRef, k *object.KeyState) {
 		if notes != nil {
-			object.Continue(k, notes[index.find(e.Keys, ref)].owns)
+			object.Continue(k, notes[index.find(e.Keys, ref)].Owns)
 		}
 	})
-	if err != nil || !slices.ContainsFunc(notes, func(n keyNote) bool { return n.leftovers != object.TypeNone }) {
+	if err != nil || !slices.ContainsFunc(notes, func(n wire.KeyNote) bool { return n.Leftovers != object.TypeNone }) {
 		return err
 	}
 	for i := range tx.ready.Counts {
 		c := &tx.ready.Counts[i]
 		if key, err := object.ParseRowKey(c.Key); err == nil && c.News.Leftovers == object.TypeNone {
-			c.News.Leftovers = notes[index.find(e.Keys, key.Ref)].leftovers
+			c.News.Leftovers = notes[index.find(e.Keys, key.Ref)].Leftovers
 		}
 	}
 	return nil
@@ -147,7 +132,7 @@ func (tx *transactions) mergeEntry(e *wire.Entry, notes []keyNote) error {
 
 // disown keeps a write from taking a number that an entry of an ended ballot has taken. It continues no total and no actor from before. A write
 // that meets no entries also gets a later millisecond, for the ids of streams. It returns false if the clock's ceiling is in the way.
-func (co *coordinator) disown(r *Request) bool {
+func (co *coordinator) disown(r *call) bool {
 	for i := range r.exec.View.Keys {
 		object.Disown(&r.exec.View.Keys[i], co.disowned)
 	}

@@ -21,10 +21,10 @@ func (copying) page(tr *transfers, now Time, t *transfer, next piece) {
 }
 
 func (copying) took(tr *transfers, now Time, t *transfer, a *ask, m *wire.Fetched) {
-	tr.out.undo.move = &moved{t: t, now: now}
+	tr.ownBatch(now, t)
 	if err := tr.mergePage(m.Rows); err != nil {
 		tr.rollBack()
-		tr.out.event(Event{Kind: EventCorrupt, Peer: t.x.peer, Err: err})
+		tr.out.event(localEvent{Kind: EventCorrupt, Peer: t.x.peer, Err: err})
 		tr.giveUp(now, t)
 		return
 	}
@@ -40,7 +40,7 @@ func (copying) took(tr *transfers, now Time, t *transfer, a *ask, m *wire.Fetche
 
 // countMoved counts rows that came in, or went.
 func (tr *transfers) countMoved(t *transfer, rows, size int, in bool) {
-	m := tr.out.undo.move
+	m := &tr.moved
 	m.rows, m.bytes = m.rows+uint64(rows), m.bytes+uint64(size)
 	t.rows, t.bytes = t.rows+uint64(rows), t.bytes+uint64(size)
 	if in {
@@ -114,7 +114,7 @@ func (tr *transfers) copiedDurably(t *transfer) {
 func (p *Partition) Synced(now Time) {
 	p.beginStep()
 	if p.transfers.synced() {
-		p.conductor.hurry(now)
+		p.rounds.hurry(now)
 	}
 }
 
@@ -138,10 +138,13 @@ func (tr *transfers) synced() bool {
 }
 
 // copiedFrom reports whether this node has copied what another owner had when it was first asked for it under this number, and begins to copy
-// if it has not.
+// if it has not. It waits for the audit of an unaudited partition, which frequent rounds would otherwise keep from ending.
 func (tr *transfers) copiedFrom(now Time, asked copyOf) bool {
 	if tr.copied == asked {
 		return true
+	}
+	if c := tr.audit; c != nil && tr.active == &c.t && !c.routine {
+		return false
 	}
 	if t := tr.active; t != nil && t.sweeps != 0 {
 		return false // the copy may need the disk space that this purge frees

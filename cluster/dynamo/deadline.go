@@ -83,6 +83,7 @@ func WorkOf(m wire.Message) Work {
 	return Work{}
 }
 
+// workOfRows returns the work of carrying some rows.
 func workOfRows(rows []wire.Row) Work {
 	w := Work{Rows: len(rows)}
 	for i := range rows {
@@ -91,6 +92,7 @@ func workOfRows(rows []wire.Row) Work {
 	return w
 }
 
+// workOfEntries returns the work of carrying the rows of some entries.
 func workOfEntries(entries []*wire.Entry) (w Work) {
 	for _, e := range entries {
 		rows := workOfRows(e.Rows)
@@ -113,7 +115,7 @@ func workOfGather(keys []object.KeyState, reads *object.ReadSet) Work {
 func ArgumentWork(bytes int) Work { return Work{Rows: min(bytes/8, wire.MaxRows)} }
 
 // resume reports to the driver that this step continues an operation, if the operation is large.
-func (ot *operations) resume(op *operation) {
+func (ot *opTable) resume(op *operation) {
 	w := ArgumentWork(op.req.Bytes)
 	w.Rows = max(w.Rows, len(op.reads.Keys)+len(op.reads.Elements))
 	if w.Rows >= largeRows && ot.opts.Working != nil {
@@ -121,9 +123,9 @@ func (ot *operations) resume(op *operation) {
 	}
 }
 
-// MayRunScript reports whether the next step may evaluate an open operation, which can take seconds. It is no step.
-func (en *env) MayRunScript() bool {
-	for _, e := range en.underWay.entries {
+// mayRunScript reports whether the next step may evaluate an open operation.
+func (ot *opTable) mayRunScript() bool {
+	for _, e := range ot.table.entries {
 		if op := e.op; op != nil && op.req != nil && (op.reads.Open || op.phase == claiming || op.phase == forwarding) {
 			return true
 		}
@@ -132,7 +134,7 @@ func (en *env) MayRunScript() bool {
 }
 
 // extend moves the deadline of an operation back by t, here and at the node that forwarded it.
-func (ot *operations) extend(op *operation, t Time) {
+func (ot *opTable) extend(op *operation, t Time) {
 	r := op.req
 	if t == 0 || r != nil && r.FixedDeadline {
 		return
@@ -147,7 +149,8 @@ func (ot *operations) extend(op *operation, t Time) {
 	}
 }
 
-func (ot *operations) receiveDelay(m *wire.Notice) {
+// receiveDelay gives an operation the time by which a peer's reply will be late.
+func (ot *opTable) receiveDelay(m *wire.Notice) {
 	if m.What != NoticeDelay || len(m.Body) < delayLen || m.Asker != ot.opts.Inc {
 		return
 	}
@@ -158,7 +161,7 @@ func (ot *operations) receiveDelay(m *wire.Notice) {
 }
 
 // waitsForBusy is called when an operation is out of time. If a node that the operation depends on is busy, it moves the deadline and returns true.
-func (ot *operations) waitsForBusy(now Time, op *operation) bool {
+func (ot *opTable) waitsForBusy(now Time, op *operation) bool {
 	if op.req != nil && !op.req.mayWait() {
 		return false
 	}
@@ -182,7 +185,7 @@ func (ot *operations) waitsForBusy(now Time, op *operation) bool {
 }
 
 // mayWait reports whether a request waits for busy nodes. A batch does if its members do, since their nodes get the busy notices too.
-func (r *Request) mayWait() bool {
+func (r *call) mayWait() bool {
 	for member := range r.each {
 		if member.FixedDeadline {
 			return false

@@ -91,7 +91,7 @@ func TestDeadlineGrowsWithRowsRead(t *testing.T) {
 // A node that waits for a long reply is notified, and gives it time to arrive.
 func TestDeadlineGrowsWithTheReply(t *testing.T) {
 	c := newTrial(t, 4, 3, Limits{})
-	value := strings.Repeat("x", carryRate)
+	value := strings.Repeat("x", 4<<20) // it takes one second more
 	c.write(c.node(1), opSet("k", value))
 	c.deliver(anything)
 	r := c.begin(c.node(4), opGet("k"), false, strict, strict)
@@ -147,7 +147,7 @@ func TestWriteOfManyKeys(t *testing.T) {
 // busy makes all nodes take one node for busy until then.
 func (c *trial) busy(node object.NodeID, until Time) {
 	for _, n := range c.nodes {
-		n.p.opts.BusyUntil = func(id object.NodeID) Time {
+		n.p.en.opts.BusyUntil = func(id object.NodeID) Time {
 			if id == node {
 				return until
 			}
@@ -217,7 +217,7 @@ func TestEvaluationIsAnnounced(t *testing.T) {
 	r := &Request{Op: opFill("h"), Write: true, ReadLevel: strict, WriteLevel: strict, Deadline: c.now + 800*Millisecond, Bytes: 8 * manyFields}
 	c.node(1).step(func(p *Partition) { p.Begin(c.now, r) })
 	rows := 0
-	c.node(1).p.opts.Working = func(_ ring.Partition, w Work) { rows += w.Rows }
+	c.node(1).p.en.opts.Working = func(_ ring.Partition, w Work) { rows += w.Rows }
 	c.deliver(anything)
 	if c.done(r, "OK"); rows != manyFields {
 		t.Errorf("%d rows were announced", rows)

@@ -21,6 +21,7 @@ func (pl *placement) twoDecide() bool {
 //
 // The rows are never earlier in the log than the version, so a crash cannot leave them without it. offer.go has the leader's side.
 type decisiveVote struct {
+	voter   *voter
 	leader  object.NodeID
 	accept  *wire.Accept
 	reply   *wire.Accepted
@@ -39,7 +40,7 @@ func (v *voter) decide(now Time) {
 	if d == nil {
 		return // the store has refused an earlier step
 	}
-	v.deciding, en.out.undo.vote = nil, d
+	v.deciding, en.out.undo.vote, en.out.undo.replyTo = nil, d.accept, d.leader
 	if e := v.acceptor.Open(); e != nil {
 		if err := en.mergeRows(e.Slot, e.Rows); err != nil { // the leader's Write will meet the error again, and report it
 			if v.lost != nil {
@@ -53,33 +54,32 @@ func (v *voter) decide(now Time) {
 		if d.entries == nil {
 			d.entries = d.one[:0]
 		}
-		if en.out.embargo == nil {
-			en.out.embargo = new(embargo)
-		}
-		d.entries, en.out.embargo.until = append(d.entries, e), en.out.applied
+		d.entries = append(d.entries, e)
+		en.out.embargoWrites()
 	}
 	switch {
 	case v.acceptor.Open() != nil:
 		v.deciding = d
 		en.agenda.first(work{kind: workDecide})
 	case en.out.applied > en.out.durable:
-		en.out.hold(en.out.applied, held{decided: d})
+		en.out.hold(en.out.applied, held{waiter: d})
 	default:
-		d.announce(now, v.forwarder)
+		d.onDurable(now, 0)
 	}
 }
 
-// announce is called once the vote and its rows are durable. The ack leaves first, so that a client's next request finds the keys free.
-func (d *decisiveVote) announce(now Time, fw *forwarder) {
+// onDurable announces the vote. The ack leaves first, so that a client's next request finds the keys free.
+func (d *decisiveVote) onDurable(now Time, _ uint64) {
+	en := d.voter.en
 	for _, e := range d.entries {
-		fw.opts.keepReceipt(writeOf(d.accept.Header, e))
+		en.keepReceipt(writeOf(d.accept.Header, e))
 	}
 	d.reply.Stored = true
-	fw.out.send(d.leader, d.reply)
+	en.out.send(d.leader, d.reply)
 	for _, r := range d.accept.Results {
 		m := wire.ForwardReply{Header: d.accept.Header, Body: r.Body}
 		m.ID, m.Asker = r.ID, r.Asker
-		fw.receiveForwardReply(now, d.leader, &m)
+		d.voter.forwarder.receiveForwardReply(now, d.leader, &m)
 	}
 }
 

@@ -1,6 +1,10 @@
 package dynamo
 
-import "errors"
+import (
+	"errors"
+
+	"github.com/rondokv/rondo/engine/object"
+)
 
 // ErrOlderMembers was the error of an operation at LINEAR while a member had no registers.
 //
@@ -67,4 +71,32 @@ func (a adapter) Outcome() (o Outcome) {
 		o.Batch, o.Members = true, b.Len()
 	}
 	return o
+}
+
+// Execution is the state of one operation's step at the primary. It may be used again after Begin.
+//
+// Deprecated: Use Assembly.
+type Execution struct {
+	// View holds the rows that the operation sees. The driver fills Row and Database of each key between Begin and Step.
+	View object.View
+
+	x execution
+}
+
+// Begin makes room for n keys, all without rows.
+func (e *Execution) Begin(n int) { e.with(func() { e.x.Begin(n) }) }
+
+// Step evaluates op at stamp and applies its changes to the rows of the view. It reports whether any row changed.
+func (e *Execution) Step(op Op, stamp object.Stamp, random uint64) (changed bool) {
+	e.with(func() { changed = e.x.Step(op, stamp, random) })
+	return changed
+}
+
+// Release drops the rows, so that an idle Execution keeps no values alive.
+func (e *Execution) Release() { e.with(e.x.Release) }
+
+func (e *Execution) with(do func()) {
+	e.x.View = e.View
+	do()
+	e.View = e.x.View
 }

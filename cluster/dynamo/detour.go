@@ -25,11 +25,12 @@ type detour struct {
 
 // consider begins a detour if an owner's vote shows a ballot of an earlier owner that this node takes for dead. A ballot of which this node
 // has a version is no sign of life, so a failover takes no detour.
-func (d *detour) consider(en *env, from object.NodeID, b wire.Ballot) (begun bool) {
+func (d *detour) consider(v *voter, from object.NodeID, b wire.Ballot) (begun bool) {
+	en := v.en
 	if !en.place.precedes(b.Node) || !en.isPrimary() || !slices.Contains(en.place.ids[:en.place.lead], from) || !en.host.Alive(from) {
 		return false
 	}
-	if en.sick(b.Node) || b.Compare(d.ballot) <= 0 || b.Compare(en.voter.need().Version().Ballot) <= 0 {
+	if en.sick(b.Node) || b.Compare(d.ballot) <= 0 || b.Compare(v.need().Version().Ballot) <= 0 {
 		return false
 	}
 	*d = detour{via: from, ballot: b}
@@ -47,10 +48,10 @@ func (d *detour) inUse(en *env) bool {
 // giveWay looks at an owner's vote. If the vote begins a detour, it ends the ballot and sends the waiting transactions there.
 func (tx *transactions) giveWay(now Time, from object.NodeID, shown ...wire.Ballot) {
 	for _, b := range shown {
-		begun := tx.detour.consider(tx.env, from, b)
+		begun := tx.detour.consider(tx.voter, from, b)
 		if begun {
 			tx.leader.end(now, nil)
-			tx.co.ops.forEach(work{kind: workSwitch}, func(op *operation) bool { return op.phase == queued })
+			tx.ops.forEach(work{kind: workSwitch}, func(op *operation) bool { return op.phase == queued })
 		}
 	}
 }
@@ -58,7 +59,7 @@ func (tx *transactions) giveWay(now Time, from object.NodeID, shown ...wire.Ball
 // receiveRemind handles an owner that has held entries for long, and takes this node for the primary. If an earlier owner is alive, the
 // reminder goes there. A ballot of this node would end that owner's ballot, and leave the sender with new entries to remind of.
 func (tx *transactions) receiveRemind(from object.NodeID) {
-	tx.co.ops.endDetour(from) // that owner has lost the leader too
+	tx.endDetour(from) // that owner has lost the leader too
 	tx.leader.toAll = true
 	earlier := slices.IndexFunc(tx.place.ids, func(id object.NodeID) bool { return tx.place.precedes(id) && tx.healthy(id) })
 	if earlier < 0 || tx.leader.proposer != nil || !tx.place.leads() {
@@ -75,29 +76,29 @@ func leadsNowhere(s wire.Status) bool {
 }
 
 // endDetour lets this node lead again, if its detour goes through a node that has failed it.
-func (ot *operations) endDetour(via object.NodeID) {
-	if tx := ot.txns; tx != nil && tx.detour.via == via {
+func (tx *transactions) endDetour(via object.NodeID) {
+	if tx != nil && tx.detour.via == via {
 		tx.detour.via = 0
 	}
 }
 
 // mayRelay reports whether a request may take one more hop. The leader finds the datacenter of a local level from the last sender.
-func (r *Request) mayRelay() bool {
+func (r *call) mayRelay() bool {
 	local := r.WriteLevel.Level == quorum.LocalQuorum || r.WriteLevel.Level == quorum.LocalOne
 	return r.inRegister() && !local && (r.from.node == 0 || r.from.relay || r.divertedHere()) && NeedsOf(r.Op).Forward != nil
 }
 
 // relays sends a transaction around a cut link, and reports whether it has dealt with the request. first is the primary in this node's view.
-func (fw *forwarder) relays(now Time, r *Request, first int) bool {
+func (fw *forwarder) relays(now Time, r *call, first int) bool {
 	tx := fw.ops.txns
 	switch {
 	case !r.inRegister() || first < 0:
 		return false
 	case first == fw.place.self:
-		if tx == nil || !tx.detour.inUse(fw.env) || !r.mayRelay() || r.from.node == tx.detour.via {
+		if !tx.takesDetour() || !r.mayRelay() || r.from.node == tx.detourVia() {
 			return false
 		}
-		fw.forward(now, r, tx.detour.via)
+		fw.forward(now, r, tx.detourVia())
 	case !r.from.relay || !fw.place.leads():
 		return false
 	case fw.place.ids[first] == r.from.node: // the sender's detour leads nowhere
@@ -109,12 +110,12 @@ func (fw *forwarder) relays(now Time, r *Request, first int) bool {
 }
 
 // asksRelay reports whether a transaction goes to an owner only because this node cannot reach the earlier owners.
-func (fw *forwarder) asksRelay(r *Request, to object.NodeID) bool {
+func (fw *forwarder) asksRelay(r *call, to object.NodeID) bool {
 	at := slices.Index(fw.place.ids, to)
 	if at <= 0 || !r.mayRelay() {
 		return false
 	}
-	if tx := fw.ops.txns; tx != nil && tx.detour.via == to {
+	if fw.ops.txns.detourVia() == to {
 		return true
 	}
 	earlier, dead := fw.place.ids[:at], func(id object.NodeID) bool { return id != fw.opts.ID && !fw.host.Alive(id) }

@@ -15,12 +15,12 @@ func (en *env) cluster() route.Cluster {
 }
 
 // ensureRoute gives a route to a request that has arrived without one, or whose route a change of the ring has made void.
-func (r *Request) ensureRoute(c route.Cluster, reads *object.ReadSet) {
-	if r.route.Fits(c) {
+func (r *call) ensureRoute(c route.Cluster, reads *object.ReadSet) {
+	if r.taken.Fits(c) {
 		return
 	}
 	r.reroute(route.RingChanged)
-	if r.route.Path != route.Unchosen {
+	if r.taken.Path != route.Unchosen {
 		return
 	}
 	op := route.Operation{
@@ -30,17 +30,17 @@ func (r *Request) ensureRoute(c route.Cluster, reads *object.ReadSet) {
 	if op.Write {
 		op.Level = r.WriteLevel
 	}
-	r.route = route.Choose(op, c)
+	r.taken = route.Choose(op, c)
 }
 
 // reroute changes the path of a request that has stored nothing. The caller begins the request again.
-func (r *Request) reroute(why route.Reason) { r.route.Path = r.route.Path.After(why) }
+func (r *call) reroute(why route.Reason) { r.taken.Path = r.taken.Path.After(why) }
 
 // inRegister reports whether a request runs as a transaction.
-func (r *Request) inRegister() bool { return r.route.Path == route.Register }
+func (r *call) inRegister() bool { return r.taken.Path == route.Register }
 
 // divertedHere reports whether a request that a peer has forwarded became a transaction on this node. It may then be forwarded once more.
-func (r *Request) divertedHere() bool { return r.inRegister() && !r.from.register }
+func (r *call) divertedHere() bool { return r.inRegister() && !r.from.register }
 
 // guardOf returns what replicas check before their rows count for an operation.
 func guardOf(en *env, op *operation) wire.Guard {
@@ -69,16 +69,16 @@ func (op *operation) meetsMajority(pl *placement) bool {
 //
 // A write below QUORUM waits only for this node's own transactions: see weak.go.
 func (co *coordinator) meetsTransaction(op *operation) bool {
-	if co.voter.acceptor == nil && co.ops.txns == nil || op.txn.ticket != nil || op.from == fromHints {
+	if !co.voter.exists() && co.ops.txns == nil || op.txn.ticket != nil || op.from == fromHints {
 		return false
 	}
 	keys := op.reads.Keys
-	own := op.write && (co.voter.lockedByOwn(keys) || co.ops.txns != nil && co.ops.txns.queue.contested(co.opts.Secret, keys))
+	own := op.write && (co.voter.lockedByOwn(keys) || co.ops.txns.contested(keys))
 	if own && co.transactions().holdsUp(op) {
 		return true
 	}
 	guard := guardOf(co.env, op)
-	return guard != wire.GuardNone && (co.voter.locked(keys) || guard == wire.GuardLeases && co.voter.acceptor != nil && co.voter.acceptor.Linear())
+	return guard != wire.GuardNone && (co.voter.locked(keys) || guard == wire.GuardLeases && co.voter.linear())
 }
 
 // divert begins a plain operation again as a transaction.

@@ -19,25 +19,30 @@ type env struct {
 	single      bool         // this node is the only replica
 	alone       bool         // the ring has no other member: nobody else holds rows or hints of the partition
 	votes       bool         // the voter may have an acceptor
-	led         bool         // this node has a ballot
 	halfLoaded  bool         // see Loading.Unfinished
 	leftover    object.DBSet // DatabaseRow.Leftover of each database
 	out         output
 
 	place     placement
 	agenda    agenda
-	stats     *Stats
 	mark      mark
 	record    auditRecord
 	journal   localJournal
 	loaded    loadPosition
-	voter     voter
 	receipts  receiptGaps
 	lost      lostRows
 	outOfSync outOfSync
-	underWay  *table // the operations of this node, for rowHost.Contended
+	rowHost   rowHost
 
 	tombstones databaseTombstones
+	// disowned is the time up to which no total or actor is continued. An entry of an ended ballot may have its next number, and may be
+	// committed without this node.
+	disowned object.HLC
+
+	hooks hooks
+
+	audits AuditCounts
+	stats  Stats
 }
 
 // setRing puts the partition into an epoch. r must have as many slots a partition as every ring before.
@@ -54,6 +59,7 @@ func (en *env) isPrimary() bool {
 	return en.place.leads() && en.primaryIndex() == en.place.self
 }
 
+// busyUntil is Options.BusyUntil, or 0 without that option.
 func (en *env) busyUntil(id object.NodeID) Time {
 	if en.opts.BusyUntil == nil {
 		return 0
@@ -70,7 +76,7 @@ func (en *env) ownDC() string {
 }
 
 // localDC returns the datacenter that LOCAL_ONE and LOCAL_QUORUM count in: that of the node whose client it is.
-func (en *env) localDC(r *Request) string {
+func (en *env) localDC(r *call) string {
 	if r != nil && len(r.members) > 0 {
 		r = r.members[0] // see batch.Class
 	}
@@ -89,8 +95,8 @@ func (en *env) remember() error {
 	return nil
 }
 
-// SetDatabaseRow takes over the row of a database that the driver has stored itself.
-func (en *env) SetDatabaseRow(db uint8, row object.DatabaseRow) {
+// setDatabaseRow takes over the stored row of a database.
+func (en *env) setDatabaseRow(db uint8, row object.DatabaseRow) {
 	en.tombstones.set(db, row.Tombstone)
 	en.leftover &^= object.DBSetOf(db)
 	if row.Leftover {
@@ -98,23 +104,25 @@ func (en *env) SetDatabaseRow(db uint8, row object.DatabaseRow) {
 	}
 }
 
+// conflict reports a write that a merge has lost, if there is one.
 func (en *env) conflict(lost *object.Loss, ref object.KeyRef) {
 	if lost != nil {
 		en.stats.Conflicts++
 		ref.Name = slices.Clone(ref.Name) // the driver may answer the operation, whose bytes these are, before it reads the event
-		en.out.event(Event{Kind: EventConflict, Ref: ref, Loss: lost})
+		en.out.event(localEvent{Kind: EventConflict, Ref: ref, Loss: lost})
 	}
 }
 
 // doubt asks the driver to resolve an entry.
 func (en *env) doubt(e *wire.Entry) {
-	en.out.event(Event{Kind: EventDoubt, Entry: e})
+	en.out.event(localEvent{Kind: EventDoubt, Entry: e})
 }
 
+// unable refuses a peer's request because this node cannot read its rows.
 func (en *env) unable(from object.NodeID, m wire.Message, ref object.KeyRef, err error) {
 	en.stats.Refused++
 	if !en.lost.any() { // else it is known
-		en.out.event(Event{Kind: EventCorrupt, Ref: ref, Err: err})
+		en.out.event(localEvent{Kind: EventCorrupt, Ref: ref, Err: err})
 	}
 	status := wire.StatusUnable
 	if m.Kind() == wire.KindRead {
@@ -130,7 +138,7 @@ func (en *env) rollBack() {
 	}
 	en.record.rolledBack()
 	if err := en.load(); err != nil {
-		en.out.event(Event{Kind: EventCorrupt, Err: err})
+		en.out.event(localEvent{Kind: EventCorrupt, Err: err})
 	}
 }
 
@@ -142,4 +150,35 @@ func (en *env) storesSome() (some bool, err error) {
 		return false
 	})
 	return some, err
+}
+
+// hooks are the two questions that the rows have for the roles.
+type hooks struct {
+	// Contended implements rows.Host.
+	Contended func(object.KeyRef) int
+	// LoadRegister reads the stored register, when the partition is opened and after a batch was discarded.
+	LoadRegister func()
+}
+
+// init prepares the environment of a partition, and gives the limits of opts their defaults. load reads the stored state.
+func (en *env) init(host Host, opts *Options, number ring.Partition, r *ring.Ring, h hooks) {
+	opts.Limits = opts.Limits.withDefaults()
+	opts.rows = rows.Options{
+		Secret: opts.Secret, Elements: opts.Elements, LargeStrings: opts.LargeStrings, Peek: opts.Peek, KeepsSiblings: opts.KeepsSiblings,
+		PackBytes: opts.Limits.PackBytes, TellRecent: opts.Limits.TellRecent, RankBlock: opts.Limits.RankBlock, MinGap: opts.Limits.MinGap,
+	}
+	*en = env{host: host, opts: opts, hooks: h, rowHost: rowHost{host, en}}
+	en.store = rows.NewStore(&en.rowHost, &opts.rows)
+	en.out = output{host: host, opts: opts, stats: &en.stats, place: &en.place, lastID: host.Random() >> 1}
+	en.record.en, en.place.number = en, number
+	en.setRing(r)
+	en.journal.open(en)
+}
+
+// peek reads a stored row, without counting that as a use of its key.
+func (en *env) peek(key []byte) ([]byte, error) {
+	if peek := en.opts.Peek; peek != nil {
+		return peek(nil, key)
+	}
+	return en.host.Get(nil, key)
 }

@@ -13,8 +13,6 @@ const (
 	maxAsks = 8
 	// askTries is how often a question is sent until the exchange is given up.
 	askTries = 4
-	// mostPatience is how often the time for an answer is doubled, at most.
-	mostPatience = 6
 	// movePause is how long a transfer waits after something went wrong.
 	movePause = 500 * Millisecond
 )
@@ -135,7 +133,7 @@ func (tr *transfers) advance(now Time, t *transfer) (ended bool) {
 	switch {
 	case x.canFind():
 		if err := x.finder.find(tr, now, t); err != nil {
-			tr.out.event(Event{Kind: EventCorrupt, Err: err})
+			tr.out.event(localEvent{Kind: EventCorrupt, Err: err})
 			tr.giveUp(now, t)
 		}
 	case x.canPage(t.does):

@@ -12,7 +12,7 @@ import (
 )
 
 // runWrite coordinates an operation that may write, at the primary.
-func (co *coordinator) runWrite(now Time, r *Request, reads *object.ReadSet, from source) {
+func (co *coordinator) runWrite(now Time, r *call, reads *object.ReadSet, from source) {
 	if r.inRegister() && co.single && !co.needsLeader(r) {
 		co.runAlone(r, reads) // it has waited for the permission of a former owner
 		return
@@ -37,13 +37,13 @@ func (co *coordinator) runWrite(now Time, r *Request, reads *object.ReadSet, fro
 func (co *coordinator) beginWrite(now Time, op *operation) error {
 	r := op.req
 	co.joinFallbacks(op)
-	if err := co.requireNow(op, r.WriteLevel, true); err != nil {
+	if err := co.ops.requireNow(op, r.WriteLevel, true); err != nil {
 		return err
 	}
 	if op.from == fromHints && !co.host.HintRoom() {
 		return co.hintsFull(op)
 	}
-	if gathersSiblings(co.opts, r, &op.reads) {
+	if gathersSiblings(co.env, r, &op.reads) {
 		op.blind, op.reads.Blind = false, false
 		return co.beginGather(now, op, siblingLevel(r.WriteLevel, co.place.least()))
 	}
@@ -62,7 +62,7 @@ func (co *coordinator) beginWrite(now Time, op *operation) error {
 
 // gatherLevel is at which level an operation looks before it writes: a write that a quorum acks must have seen what one
 // acked before. While the number of replicas changes, ONE may be a majority of the new list and none of the other.
-func (co *coordinator) gatherLevel(r *Request) quorum.Choice {
+func (co *coordinator) gatherLevel(r *call) quorum.Choice {
 	sloppier := r.ReadLevel.Sloppy && !r.WriteLevel.Sloppy
 	if r.WriteLevel.Level.Majority(co.place.least()) && (sloppier || !r.ReadLevel.Level.Majority(co.place.most())) {
 		return quorum.Choice{Level: quorum.Quorum, Sloppy: r.WriteLevel.Sloppy}
@@ -85,7 +85,7 @@ func (co *coordinator) execute(now Time, op *operation) {
 		co.transactions().divert(now, op, route.Locked)
 		return
 	}
-	co.out.undo.op = op
+	co.ops.storing = op
 	if op.gather.rows != nil {
 		co.stats.Differing++
 	}
@@ -106,7 +106,7 @@ func (co *coordinator) execute(now Time, op *operation) {
 			own = co.latestAreOwn(r.exec.View.Keys)
 		}
 	}
-	stamp, err := op.evaluate(co)
+	stamp, err := co.evaluateGathered(op)
 	if r.members != nil && co.ops.txns.shrink(now, op) {
 		return
 	}
@@ -140,7 +140,7 @@ func (co *coordinator) execute(now Time, op *operation) {
 		return
 	}
 	if op.txn.ticket != nil && wrote {
-		co.out.undo.op = nil
+		co.ops.storing = nil
 		co.ops.txns.propose(now, op, send)
 		return
 	}
@@ -159,10 +159,10 @@ func (co *coordinator) execute(now Time, op *operation) {
 	co.sendRows(now, op, reason, rows, send)
 }
 
-// evaluate runs an operation that has gathered what it needs.
-func (op *operation) evaluate(co *coordinator) (object.Stamp, error) {
+// evaluateGathered runs an operation that has gathered what it needs.
+func (co *coordinator) evaluateGathered(op *operation) (object.Stamp, error) {
 	if op.gather.summaries {
-		return co.ops.txns.evaluateCompared(op)
+		return co.evaluateCompared(op)
 	}
 	in := &op.req.exec.in
 	in.Bypass = op.bypassesLock
@@ -193,11 +193,11 @@ func (co *coordinator) requireAcks(op *operation, wrote bool, send []bool) error
 		}
 		co.stats.WriteBacks++
 		op.blind = false
-		return co.requireNow(op, op.choice, false)
+		return co.ops.requireNow(op, op.choice, false)
 	}
 	if op.txn.ticket != nil {
 		_, level := co.ops.txns.levels(r)
-		return co.requireNow(op, level, true)
+		return co.ops.requireNow(op, level, true)
 	}
 	if op.choice != r.WriteLevel && co.showsMore(op, send) {
 		if err := op.replicate.shown.Start(quorum.Requirement{Choice: op.choice, Local: co.localDC(r), Nodes: op.nodes}); err != nil {
@@ -209,7 +209,7 @@ func (co *coordinator) requireAcks(op *operation, wrote bool, send []bool) error
 		return nil // beginWrite has started the tally
 	}
 	// The tally has counted the gather, and nodes may have died since.
-	return co.requireNow(op, r.WriteLevel, true)
+	return co.ops.requireNow(op, r.WriteLevel, true)
 }
 
 // sendable reports rows that no message can carry: they would be stored here and nowhere else.
@@ -267,8 +267,8 @@ func (co *coordinator) showsMore(op *operation, send []bool) bool {
 }
 
 // requireNow starts the tally for a level and makes sure that enough nodes are alive.
-func (co *coordinator) requireNow(op *operation, choice quorum.Choice, write bool) error {
-	if err := co.require(op, choice, write); err != nil {
+func (ot *opTable) requireNow(op *operation, choice quorum.Choice, write bool) error {
+	if err := ot.require(op, choice, write); err != nil {
 		return err
 	}
 	return op.tally.Check()
@@ -289,7 +289,7 @@ func (co *coordinator) reload(op *operation) error {
 		}
 		lost, err := r.exec.View.Keys[i].Merge(&op.gather.rows[i])
 		if err != nil {
-			co.out.event(Event{Kind: EventCorrupt, Ref: op.reads.Keys[i], Err: err})
+			co.out.event(localEvent{Kind: EventCorrupt, Ref: op.reads.Keys[i], Err: err})
 			return err
 		}
 		co.conflict(lost, op.reads.Keys[i])
@@ -395,7 +395,7 @@ func (co *coordinator) storeView(op *operation, keys []object.KeyState, send []b
 }
 
 // runPrimary runs a write at the node that is the primary in its own view, or in the view of the node that forwarded the write.
-func (co *coordinator) runPrimary(now Time, r *Request, reads *object.ReadSet) {
+func (co *coordinator) runPrimary(now Time, r *call, reads *object.ReadSet) {
 	c := co.claim
 	if !co.place.exclusive(r) || len(c.missing) == 0 && (!c.defers() || c.decided) {
 		co.runWrite(now, r, reads, fromData)

@@ -5,8 +5,8 @@ import (
 	"github.com/rondokv/rondo/engine/object"
 )
 
-// Execution is the state of one operation's step at the primary. It may be used again after Begin.
-type Execution struct {
+// execution is the state of one operation's step at the primary. It may be used again after Begin.
+type execution struct {
 	// View holds the rows that the operation sees; the driver fills Row and Database of each key between Begin and Step.
 	// After Step the keys that are Dirty hold the whole rows to store.
 	View     object.View
@@ -21,7 +21,7 @@ type Execution struct {
 }
 
 // Begin makes room for n keys, all without rows.
-func (x *Execution) Begin(n int) {
+func (x *execution) Begin(n int) {
 	if !x.released {
 		x.clear() // what is behind them is clear
 		x.arena.Reset()
@@ -39,7 +39,7 @@ func (x *Execution) Begin(n int) {
 
 // Step evaluates op at stamp and applies what it changes to the rows of the view. It reports whether any row changed.
 // REQUIRES: stamp and the ticks that op takes above it are after every stamp in the rows; a read's stamp has no node.
-func (x *Execution) Step(op Op, stamp object.Stamp, random uint64) bool {
+func (x *execution) Step(op Op, stamp object.Stamp, random uint64) bool {
 	for i := range x.View.Keys {
 		x.View.Keys[i].Look(stamp.HLC)
 	}
@@ -73,8 +73,8 @@ func (x *Execution) Step(op Op, stamp object.Stamp, random uint64) bool {
 	return len(x.mutation.Changes) > 0
 }
 
-// Release lets go of the rows, so that an idle Execution keeps no values alive.
-func (x *Execution) Release() {
+// Release lets go of the rows, so that an idle execution keeps no values alive.
+func (x *execution) Release() {
 	x.clear()
 	x.arena.Reset()
 	x.released, x.in.Load, x.in.Keyspace, x.written = true, nil, nil, nil
@@ -87,9 +87,10 @@ func (x *Execution) Release() {
 	}
 }
 
+// maxIdleKeys is for how many keys an idle buffer keeps its capacity.
 const maxIdleKeys = 16
 
-func (x *Execution) clear() {
+func (x *execution) clear() {
 	for i := range x.View.Keys {
 		elementcache.GiveRoom(x.View.Keys[i].Elements)
 	}
@@ -97,7 +98,7 @@ func (x *Execution) clear() {
 }
 
 // apply applies the mutation of the last Step at stamp, to the keys that which names.
-func (x *Execution) apply(stamp object.Stamp, which func(key int) bool) {
+func (x *execution) apply(stamp object.Stamp, which func(key int) bool) {
 	for i := range x.mutation.Changes {
 		c := &x.mutation.Changes[i]
 		if which(c.Key) {
@@ -110,7 +111,7 @@ func (x *Execution) apply(stamp object.Stamp, which func(key int) bool) {
 }
 
 // wrote reports whether the last Step changed a key.
-func (x *Execution) wrote(key int) bool {
+func (x *execution) wrote(key int) bool {
 	if x.written != nil {
 		return x.written[key]
 	}
@@ -123,7 +124,7 @@ func (x *Execution) wrote(key int) bool {
 }
 
 // latest returns the latest reading in the view.
-func (x *Execution) latest() (h object.HLC) {
+func (x *execution) latest() (h object.HLC) {
 	for i := range x.View.Keys {
 		h = max(h, x.View.Keys[i].Latest().HLC)
 	}

@@ -5,8 +5,11 @@ import (
 	"testing"
 )
 
+// rowsInStep is how many rows one step of a transfer reads.
+const rowsInStep = 512
+
 // manyKeys is enough for a scan of several steps.
-const manyKeys = 6 * stepRows
+const manyKeys = 6 * rowsInStep
 
 // stageWithManyKeys returns a stage on which a command was run for each of manyKeys numbers.
 func stageWithManyKeys(t *testing.T, cluster string, commands ...string) *stage {
@@ -31,7 +34,7 @@ func mustRun(t *testing.T, s *stage, commands ...string) {
 
 func storedRows(t *testing.T, a *actor) (count int) {
 	t.Helper()
-	lo, hi := a.p.place.bounds()
+	lo, hi := a.p.en.place.bounds()
 	if err := a.store.Scan(lo, hi, func(_, _ []byte) bool { count++; return true }); err != nil {
 		t.Fatal(err)
 	}

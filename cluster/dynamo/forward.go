@@ -14,19 +14,20 @@ type forwarder struct {
 	*env
 	ops    *operations
 	runner runner
+	voter  *voter
 }
 
 // runner is the coordinator, as the forwarder needs it.
 type runner interface {
 	// begin starts a request, and beginAgain restarts an operation of which nothing was stored. Both may forward it.
-	begin(Time, *Request)
+	begin(Time, *call)
 	beginAgain(Time, *operation)
 	// runAsOwner starts a request at this node, although another node would be chosen.
-	runAsOwner(Time, *Request)
+	runAsOwner(Time, *call)
 	// choose returns the index of the owner that is to run a request, -1 when none is alive.
-	choose(*Request) int
+	choose(*call) int
 	// unavailable answers that too few nodes are alive.
-	unavailable(*Request)
+	unavailable(*call)
 }
 
 // forwardedBy is who forwarded an operation; node 0 for nobody.
@@ -44,7 +45,7 @@ type forwardedBy struct {
 }
 
 // forward hands an operation to the node that is to run it.
-func (fw *forwarder) forward(now Time, r *Request, to object.NodeID) {
+func (fw *forwarder) forward(now Time, r *call, to object.NodeID) {
 	if r.staysHere() {
 		fw.ops.refuse(r, ErrNotForwardable)
 		return
@@ -87,7 +88,7 @@ const (
 	sloppyWrite
 )
 
-func sloppyBits(r *Request) (bits uint8) {
+func sloppyBits(r *call) (bits uint8) {
 	if r.ReadLevel.Sloppy {
 		bits |= sloppyRead
 	}
@@ -113,19 +114,19 @@ func (fw *forwarder) receiveForward(now Time, from object.NodeID, m *wire.Forwar
 		return
 	}
 	long := NeedsOf(op).Long != nil
-	fw.runner.begin(now, &Request{
+	r := callOf(&Request{
 		Op: op, Slot: m.Slot, Write: m.Write, Bytes: len(m.Body), ReadsLong: long,
 		ReadLevel:  quorum.Choice{Level: quorum.Level(m.ReadLevel), Sloppy: m.Sloppy&sloppyRead != 0},
 		WriteLevel: quorum.Choice{Level: quorum.Level(m.WriteLevel), Sloppy: m.Sloppy&sloppyWrite != 0},
 		Deadline:   now + Time(m.Budget)*Millisecond,
-		from:       forwardedBy{node: from, header: m.Header, limit: m.Limit, origin: m.Origin, try: m.Try, relay: m.Relay, register: m.Register},
-
-		requestMemory: fw.takeSpare(),
 	})
+	r.from = forwardedBy{node: from, header: m.Header, limit: m.Limit, origin: m.Origin, try: m.Try, relay: m.Relay, register: m.Register}
+	r.requestMemory = fw.ops.takeSpare()
+	fw.runner.begin(now, r)
 }
 
 // forwardReply puts what became of a request into words for the node that forwarded it.
-func (ot *operations) forwardReply(r *Request) Envelope {
+func (ot *opTable) forwardReply(r *call) Envelope {
 	m := &wire.ForwardReply{Header: ot.out.reply(&r.from.header)}
 	unavailable, isUnavailable := errors.AsType[*quorum.UnavailableError](r.Err)
 	timeout, isTimeout := errors.AsType[*TimeoutError](r.Err)
@@ -162,7 +163,7 @@ func (ot *operations) forwardReply(r *Request) Envelope {
 }
 
 // errorWords puts an error into the operation's own words, or else into those of Options.Errors.
-func (ot *operations) errorWords(op Op, err error) []byte {
+func (ot *opTable) errorWords(op Op, err error) []byte {
 	if own := NeedsOf(op).Errors; own != nil {
 		return own.AppendError(nil, err)
 	}
@@ -192,7 +193,7 @@ func (fw *forwarder) receiveForwardReply(now Time, from object.NodeID, m *wire.F
 	}
 	r := op.req
 	if leadsNowhere(m.Status) {
-		fw.ops.endDetour(from)
+		fw.ops.txns.endDetour(from)
 	}
 	var err error
 	switch m.Status {

@@ -11,7 +11,7 @@ import (
 )
 
 // runRead coordinates an operation that writes nothing.
-func (co *coordinator) runRead(now Time, r *Request, reads *object.ReadSet, from source) {
+func (co *coordinator) runRead(now Time, r *call, reads *object.ReadSet, from source) {
 	if reads.Open && from == fromData {
 		co.explore(r, reads)
 	}
@@ -83,7 +83,7 @@ func (co *coordinator) beginGather(now Time, op *operation, choice quorum.Choice
 	co.ops.extend(op, workOfGather(keys, &op.reads).Time())
 	co.ops.list(op)
 	co.askReplicas(now, op, own)
-	co.ownWhenDurable(now, held{op: op.id, phase: gathering})
+	co.ownWhenDurable(now, held{op: op.id})
 	return nil
 }
 
@@ -157,7 +157,7 @@ func (co *coordinator) askReplicas(now Time, op *operation, own []uint64) {
 			if op.self < co.place.lead && i < co.place.lead {
 				i = (op.self + i) % co.place.lead
 			}
-			if i == op.self || op.tally.Failed(i) || rank != co.hints.rank(op.ids[i]) {
+			if i == op.self || op.tally.Failed(i) || rank != co.rank(op.ids[i]) {
 				continue
 			}
 			if probe.Needs(i) || all && rank == inSync && co.looksAt(op, i) {
@@ -243,13 +243,13 @@ func (co *coordinator) ownWhenDurable(now Time, h held) {
 // ownRowsDurable counts this node's own rows, as read or as stored, toward the level.
 func (co *coordinator) ownRowsDurable(now Time, h work) {
 	op := co.ops.find(h.op)
-	if op == nil || op.phase != h.phase || op.replicate.attempt != h.attempt {
+	if op == nil || op.replicate.attempt != h.attempt {
 		return
 	}
-	switch op.phase {
-	case gathering:
+	switch {
+	case op.phase == gathering && !h.stored:
 		co.looked(now, op, op.self)
-	case awaiting:
+	case op.phase == awaiting && h.stored:
 		co.counted(now, op, op.ack(op.self))
 	}
 }
@@ -290,7 +290,7 @@ func (co *coordinator) receiveReadReply(now Time, from object.NodeID, m *wire.Re
 	}
 	states, err := co.takeRows(op, i, m)
 	if err != nil {
-		co.out.event(Event{Kind: EventCorrupt, Peer: from, Ref: op.gather.read.Keys[0].Ref, Err: err})
+		co.out.event(localEvent{Kind: EventCorrupt, Peer: from, Ref: op.gather.read.Keys[0].Ref, Err: err})
 		co.readFailed(now, op, i)
 		return
 	}

@@ -33,10 +33,12 @@ func (co *coordinator) handOff(now Time, op *operation, replica int) {
 	co.deposit(now, op, replica, id)
 }
 
+// hasDeposit reports whether a hint for a replica is on its way to a fallback.
 func (op *operation) hasDeposit(replica int) bool {
 	return slices.ContainsFunc(op.replicate.deposits, func(d deposit) bool { return d.replica == replica })
 }
 
+// dropDeposit stops waiting for such a hint.
 func (op *operation) dropDeposit(replica int) {
 	op.replicate.deposits = slices.DeleteFunc(op.replicate.deposits, func(d deposit) bool { return d.replica == replica })
 }
@@ -50,7 +52,7 @@ func (co *coordinator) keepHints(op *operation, replica int) {
 		return
 	}
 	if err := co.hints.merge(target, op.replicate.sent); err != nil {
-		co.out.event(Event{Kind: EventCorrupt, Peer: target, Err: err})
+		co.out.event(localEvent{Kind: EventCorrupt, Peer: target, Err: err})
 	}
 }
 
@@ -60,7 +62,7 @@ func (co *coordinator) keepCounted(op *operation, rows []wire.Row) {
 	m := &wire.Write{Slot: op.slot, Stamp: op.replicate.stamp, Rows: rows}
 	for _, id := range co.place.ids {
 		if err := co.hints.merge(id, m); err != nil {
-			co.out.event(Event{Kind: EventCorrupt, Peer: id, Err: err})
+			co.out.event(localEvent{Kind: EventCorrupt, Peer: id, Err: err})
 		}
 	}
 }

@@ -232,7 +232,7 @@ func (hs *hintStore) read(target object.NodeID, from []byte) (*replay, *wire.Wri
 func (hs *hintStore) send(now Time, target object.NodeID, from []byte) bool {
 	b, m, err := hs.read(target, from)
 	if err != nil {
-		hs.out.event(Event{Kind: EventCorrupt, Peer: target, Err: err})
+		hs.out.event(localEvent{Kind: EventCorrupt, Peer: target, Err: err})
 		return true
 	}
 	if len(b.keys) == 0 {
@@ -334,7 +334,7 @@ func (hs *hintStore) retarget() bool {
 	}
 	b, m, err := hs.read(hs.targets[i].node, hs.targets[i].takeCursor())
 	if err != nil {
-		hs.out.event(Event{Kind: EventCorrupt, Peer: hs.targets[i].node, Err: err})
+		hs.out.event(localEvent{Kind: EventCorrupt, Peer: hs.targets[i].node, Err: err})
 		return false
 	}
 	if len(b.keys) == 0 {
@@ -350,7 +350,7 @@ func (hs *hintStore) retarget() bool {
 		}
 		if err != nil {
 			hs.rollBack()
-			hs.out.event(Event{Kind: EventCorrupt, Peer: id, Err: err})
+			hs.out.event(localEvent{Kind: EventCorrupt, Peer: id, Err: err})
 			return false
 		}
 	}
@@ -359,4 +359,38 @@ func (hs *hintStore) retarget() bool {
 	}
 	hs.advanceCursor(b)
 	return true
+}
+
+// newHintStore returns an empty store. load finds the hints that the node has kept before.
+func newHintStore(en *env) hintStore { return hintStore{env: en} }
+
+// empty reports whether no hints are kept.
+func (hs *hintStore) empty() bool { return len(hs.targets) == 0 }
+
+// replaying reports whether a batch of hints is on its way.
+func (hs *hintStore) replaying() bool { return len(hs.replays) > 0 }
+
+// ringChanged gives up the batches that are on their way, since they name an earlier epoch. They are sent again.
+func (hs *hintStore) ringChanged() { hs.replays = nil }
+
+// nodes returns the nodes for which hints may be kept.
+func (hs *hintStore) nodes() (ids []object.NodeID) {
+	for i := range hs.targets {
+		ids = append(ids, hs.targets[i].node)
+	}
+	return ids
+}
+
+// keepsFor reports whether hints may be kept for a node.
+func (hs *hintStore) keepsFor(id object.NodeID) bool { return hs.target(id) != nil }
+
+// hasBacklog reports whether hints are kept for any node that was down or impaired.
+func (hs *hintStore) hasBacklog() bool {
+	return slices.ContainsFunc(hs.targets, func(h hintTarget) bool { return h.outage })
+}
+
+// behind reports whether a node lacks writes from a time when it was down or impaired.
+func (hs *hintStore) behind(id object.NodeID) bool {
+	h := hs.target(id)
+	return h != nil && h.outage || slices.Contains(hs.outOfSync.nodes, id)
 }

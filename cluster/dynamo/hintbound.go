@@ -30,22 +30,14 @@ type hintTarget struct {
 }
 
 // Hinted returns whom hints may be kept for here.
-func (p *Partition) Hinted() []object.NodeID {
-	var nodes []object.NodeID
-	for i := range p.hints.targets {
-		nodes = append(nodes, p.hints.targets[i].node)
-	}
-	return nodes
-}
+func (p *Partition) Hinted() []object.NodeID { return p.hints.nodes() }
 
 // HasBacklog reports whether hints are kept here for a node that was down. Hints for a node that was only slow are no backlog.
-func (p *Partition) HasBacklog() bool {
-	return slices.ContainsFunc(p.hints.targets, func(h hintTarget) bool { return h.outage })
-}
+func (p *Partition) HasBacklog() bool { return p.hints.hasBacklog() }
 
 // OutOfSync returns the nodes that lack rows of the partition of which this node keeps no hint, since it was started: it takes a
 // comparison of all rows to bring them in sync.
-func (p *Partition) OutOfSync() []object.NodeID { return slices.Clone(p.outOfSync.nodes) }
+func (p *Partition) OutOfSync() []object.NodeID { return slices.Clone(p.en.outOfSync.nodes) }
 
 func (hs *hintStore) target(target object.NodeID) *hintTarget {
 	i := slices.IndexFunc(hs.targets, func(h hintTarget) bool { return h.node == target })
@@ -94,6 +86,7 @@ type recentlyMissed struct {
 	sinceJoined []object.NodeID // added since this node began to participate in the latest round
 }
 
+// add records that a node has missed a write.
 func (s *outOfSync) add(node object.NodeID) {
 	if s.recent == nil {
 		s.recent = new(recentlyMissed)

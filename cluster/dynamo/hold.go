@@ -27,7 +27,7 @@ type hold struct {
 	checked        bool // the transaction waits for no more keys, so older transactions need not take these
 
 	entry   *register.Proposal // nil: none yet
-	notes   []keyNote
+	notes   []wire.KeyNote
 	doubtAt Time // of a prepared entry
 }
 

@@ -16,7 +16,7 @@ import (
 // operation may end or begin again like any other that has stored nothing, since the driver works on its own copies.
 type homes struct {
 	tx      *transactions
-	running []*HomeBatch // at most one for each slot, and batches whose operations have just ended
+	running []*homeBatch // at most one for each slot, and batches whose operations have just ended
 }
 
 // homeKey is the key that the HomeOps of a slot wait for. No real key is in its database.
@@ -30,7 +30,7 @@ func (hs *homes) begin(now Time, op *operation) {
 	tx, r := hs.tx, op.req
 	tx.queue.take(op.txn.ticket.keys)
 	op.phase, op.txn.ticket.granted, op.txn.ballot = coordinating, true, tx.leader.proposer.Ballot()
-	b := &HomeBatch{
+	b := &homeBatch{
 		ID: op.id, Slot: op.slot, ReadOnly: r.homeOp().ReadOnly, ReadLevel: r.ReadLevel, WriteLevel: r.WriteLevel, Until: now + (op.deadline-now)/2,
 	}
 	for member := range r.each {
@@ -38,26 +38,26 @@ func (hs *homes) begin(now Time, op *operation) {
 	}
 	hs.running = append(hs.running, b)
 	tx.agenda.wake(b.Until)
-	tx.out.event(Event{Kind: EventHome, Batch: b})
+	tx.out.event(localEvent{Kind: EventHome, Batch: b})
 }
 
 // find returns the operation of a batch if it is in a phase, and else nil.
 func (hs *homes) find(id uint64, in phase) *operation {
-	op := hs.tx.co.ops.find(id)
-	if op == nil || op.phase != in || !slices.ContainsFunc(hs.running, func(b *HomeBatch) bool { return b.ID == id }) {
+	op := hs.tx.ops.find(id)
+	if op == nil || op.phase != in || !slices.ContainsFunc(hs.running, func(b *homeBatch) bool { return b.ID == id }) {
 		return nil
 	}
 	return op
 }
 
 func (hs *homes) remove(id uint64) {
-	hs.running = slices.DeleteFunc(hs.running, func(b *HomeBatch) bool { return b.ID == id })
+	hs.running = slices.DeleteFunc(hs.running, func(b *homeBatch) bool { return b.ID == id })
 }
 
 // setReplies gives the first members their replies, and queues the other members again. Without replies, all members are declined.
-func (hs *homes) setReplies(r *Request, replies [][]byte) {
+func (hs *homes) setReplies(r *call, replies [][]byte) {
 	if n := len(replies); n > 0 && n < len(r.members) {
-		hs.tx.co.ops.dissolve(&Request{members: r.members[n:]})
+		hs.tx.ops.dissolve(r.members[n:])
 		r.members = r.members[:n]
 	}
 	for member := range r.each {
@@ -92,12 +92,12 @@ func (hs *homes) sign(now Time, s *SpanStep) bool {
 // error. REQUIRES: if the batch was committed, these are the members of its Commit.
 func (b *HomeBatch) End(p *Partition, now Time, replies [][]byte) {
 	p.beginStep()
-	p.coord.transactions().homes.end(now, b.ID, replies)
+	p.coord.transactions().endHome(now, b.ID, replies)
 	p.doWork(now)
 }
 
 func (hs *homes) end(now Time, id uint64, replies [][]byte) {
-	ops, undecided, decided := &hs.tx.co.ops, hs.find(id, coordinating), hs.find(id, proposing)
+	ops, undecided, decided := hs.tx.ops, hs.find(id, coordinating), hs.find(id, proposing)
 	hs.remove(id)
 	switch {
 	case undecided != nil:
@@ -118,8 +118,8 @@ func (hs *homes) end(now Time, id uint64, replies [][]byte) {
 func (hs *homes) endUnchanged(now Time, op *operation) {
 	tx := hs.tx
 	if !op.req.needsEntry() {
-		tx.co.ops.answer(op.req, nil, 0)
-		tx.co.ops.detach(op)
+		tx.ops.answer(op.req, nil, 0)
+		tx.ops.detach(op)
 		return
 	}
 	hlc, ok := tx.host.Tick(0, 1)
@@ -135,8 +135,8 @@ func (hs *homes) endUnchanged(now Time, op *operation) {
 func (hs *homes) ballotEnded() {
 	for _, b := range hs.running {
 		if op := hs.find(b.ID, proposing); op != nil {
-			hs.tx.co.ops.timeout(op)
-			hs.tx.co.ops.detach(op)
+			hs.tx.ops.timeout(op)
+			hs.tx.ops.detach(op)
 		}
 	}
 	hs.running = nil
@@ -168,3 +168,6 @@ func (hs *holds) rivalOf(s *SpanStep, keys []keyID) (rival wire.Home) {
 	}
 	return rival
 }
+
+// HomeBatch is the HomeOps that the driver is to run as one transaction. The driver calls End afterwards.
+type HomeBatch homeBatch

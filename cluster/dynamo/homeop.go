@@ -35,7 +35,7 @@ func parseHomeOp(body []byte) *HomeOp {
 }
 
 // homeOp returns the operation of a request, or of the first member of a batch; nil if that is no HomeOp.
-func (r *Request) homeOp() *HomeOp {
+func (r *call) homeOp() *HomeOp {
 	o, _ := r.Op.(*HomeOp)
 	return o
 }
@@ -67,13 +67,13 @@ func (o *HomeOp) AppendReply(dst []byte) []byte { return append(append(dst, 0), 
 func (o *HomeOp) TakeReply(reply []byte) { o.Reply = bytes.Clone(reply[min(len(reply), 1):]) }
 
 // staysHere reports whether a request must not be forwarded.
-func (r *Request) staysHere() bool {
+func (r *call) staysHere() bool {
 	o, s := r.homeOp(), r.spanStep()
 	return o != nil && o.Local || s != nil && s.Batch != 0 || NeedsOf(r.Op).Forward == nil
 }
 
-// HomeBatch is the HomeOps that the driver is to run as one transaction. The driver calls End afterwards.
-type HomeBatch struct {
+// homeBatch is the HomeOps that the driver is to run as one transaction.
+type homeBatch struct {
 	ID                    uint64 // for SpanStep.Batch
 	Slot                  object.Slot
 	ReadOnly              bool

@@ -29,12 +29,12 @@ type Joint struct {
 // Begin runs the operation. It is Finished then, but not stored: the driver asks every partition for its Ready, stores the Writes of all
 // of them as one batch, synced if the first one says so, and tells each partition Refused when the store did not take it.
 func (j *Joint) Begin() {
-	r := &j.Request
+	r := callOf(&j.Request)
 	r.needMemory()
 	r.Finished, r.Err, r.Seq, r.pages = true, nil, 0, nil
 	for _, p := range j.Partitions {
 		p.beginStep()
-		p.out.current = current{req: r, alone: r}
+		p.en.out.current = current{req: r, alone: r}
 	}
 	first := j.Partitions[0]
 	first.coord.begun++
@@ -45,7 +45,7 @@ func (j *Joint) Begin() {
 		r.Err = errRegisterLost
 		return
 	}
-	if slices.ContainsFunc(j.Partitions, (*Partition).owesRows) {
+	if slices.ContainsFunc(j.Partitions, func(p *Partition) bool { return p.en.votes && p.voter.owesRows() }) {
 		r.Err = ErrOverloaded
 		return
 	}
@@ -55,7 +55,7 @@ func (j *Joint) Begin() {
 	if err != nil || stamp.Node == 0 {
 		return
 	}
-	r.putHere(&first.env, len(reads.Keys), rows.Write{Purge: lastTick(stamp, &reads)}, func(i int) rows.Key { return j.key(i, reads.Keys[i]) })
+	r.putHere(&first.en, len(reads.Keys), rows.Write{Purge: lastTick(stamp, &reads)}, func(i int) rows.Key { return j.key(i, reads.Keys[i]) })
 	if reads.Flush != 0 {
 		j.flush(reads.Flush, stamp)
 	}
@@ -64,11 +64,11 @@ func (j *Joint) Begin() {
 
 // refuseIfUnread discards the batches of all partitions if one batch lacks rows that could not be read.
 func (j *Joint) refuseIfUnread() {
-	i := slices.IndexFunc(j.Partitions, func(p *Partition) bool { return p.out.undo.unread != nil })
+	i := slices.IndexFunc(j.Partitions, func(p *Partition) bool { return p.en.out.undo.unread != nil })
 	if i < 0 {
 		return
 	}
-	j.Err = j.Partitions[i].out.undo.unread
+	j.Err = j.Partitions[i].en.out.undo.unread
 	for _, p := range j.Partitions {
 		p.Refused(j.Err)
 	}
@@ -91,17 +91,18 @@ func (j *Joint) grow(more *object.ReadSet) error {
 	if err := j.locate(more); err != nil {
 		return err
 	}
-	return j.Request.grow(more, func(key int) (*env, object.Slot) { return &j.Partitions[j.Places[key]].env, j.Slots[key] })
+	return callOf(&j.Request).grow(more, func(key int) (*env, object.Slot) { return &j.Partitions[j.Places[key]].en, j.Slots[key] })
 }
 
 // key returns key i of the operation in its partition.
 func (j *Joint) key(i int, ref object.KeyRef) rows.Key {
-	return j.Partitions[j.Places[i]].store.Key(&j.exec.View.Keys[i], j.Slots[i], ref)
+	return j.Partitions[j.Places[i]].en.store.Key(&callOf(&j.Request).exec.View.Keys[i], j.Slots[i], ref)
 }
 
 // load reads the keys of the operation, each from its own partition.
 func (j *Joint) load(reads *object.ReadSet) error {
-	x, s := &j.exec, &j.steps
+	r := callOf(&j.Request)
+	x, s := &r.exec, &r.steps
 	if reads.Open {
 		if err := j.locate(reads); err != nil {
 			return err
@@ -110,7 +111,7 @@ func (j *Joint) load(reads *object.ReadSet) error {
 	}
 	x.Begin(len(reads.Keys))
 	s.Begin(reads)
-	j.limitMemory(j.Partitions[0].opts)
+	r.limitMemory(j.Partitions[0].en.opts.HasRoom)
 	s.ReadOnly = !j.Write
 	room := s.Rows[:0]
 	for i, ref := range reads.Keys {
@@ -121,7 +122,7 @@ func (j *Joint) load(reads *object.ReadSet) error {
 	}
 	for i, e := range reads.Elements {
 		one := object.ReadSet{Keys: reads.Keys, Elements: reads.Elements[i : i+1]}
-		if err := j.Partitions[j.Places[e.Key]].store.LoadElements(x.View.Keys, s, j.Slots[e.Key], &one); err != nil {
+		if err := j.Partitions[j.Places[e.Key]].en.store.LoadElements(x.View.Keys, s, j.Slots[e.Key], &one); err != nil {
 			return fmt.Errorf("read key: %w", err)
 		}
 	}
@@ -139,18 +140,18 @@ func (j *Joint) flush(dbs object.DBSet, stamp object.Stamp) {
 		for db := range uint8(object.DBCount) {
 			switch {
 			case dbs.Has(db) && j.DropsRows:
-				p.putPurged(db, stamp)
+				p.en.putPurged(db, stamp)
 			case dbs.Has(db):
-				p.putDatabase(db, stamp)
-			case j.DropsRows && !p.tombstones.of(db).IsZero():
-				p.putPurged(db, p.tombstones.of(db))
+				p.en.putDatabase(db, stamp)
+			case j.DropsRows && !p.en.tombstones.of(db).IsZero():
+				p.en.putPurged(db, p.en.tombstones.of(db))
 			}
 		}
 	}
 }
 
 // meetsAlone returns the error of an operation whose level asks for more replicas than this node, or for none that there is.
-func (co *coordinator) meetsAlone(r *Request) error {
+func (co *coordinator) meetsAlone(r *call) error {
 	choice := r.ReadLevel
 	if r.Write {
 		choice = r.WriteLevel

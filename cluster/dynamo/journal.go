@@ -31,6 +31,7 @@ func (j *localJournal) open(en *env) {
 	}
 }
 
+// reader returns a reader of the stored entries.
 func (j *localJournal) reader() journal.Reader {
 	return journal.Reader{Keys: j.entries.Keys, Store: j.en.host, Run: 4 * j.en.opts.Limits.AuditRows, Count: &j.en.stats.JournalRead}
 }
@@ -49,6 +50,7 @@ func (j *localJournal) bookmark(peer object.NodeID) *journal.Bookmark {
 // dropBookmarks is called when this node may lose rows, or get entries in another way than by a batch of the core.
 func (j *localJournal) dropBookmarks() { j.bookmarks, j.tokens = nil, journal.Tokens{} }
 
+// ringChanged drops the bookmarks. A node that has become standalone deletes its journal.
 func (j *localJournal) ringChanged(wasAlone bool) {
 	j.dropBookmarks()
 	if j.en.alone && !wasAlone {
@@ -99,7 +101,7 @@ func (j *localJournal) change(key []byte, v journal.Version) {
 
 // visit makes a later purge visit a row.
 func (j *localJournal) visit(lane journal.Lane, key []byte, at object.HLC) {
-	if j.en.out.undo.move == nil {
+	if !j.en.out.undo.moves {
 		at = max(at, j.sealed) // an expiry's tombstone can have an old stamp, and must stay until a round has spread it
 	}
 	if j.purging {
@@ -137,10 +139,9 @@ func (j *localJournal) drop() {
 	j.removeRange(j.entries.All())
 }
 
+// removeRange deletes a range of engine keys without reading it.
 func (j *localJournal) removeRange(span object.Span) {
-	out := &j.en.out
-	out.put(span.Lo, nil)
-	out.ready.Writes[len(out.ready.Writes)-1].End = span.Hi
+	j.en.out.putRange(object.Write{Key: span.Lo, End: span.Hi})
 }
 
 // remove deletes the entries of a span.

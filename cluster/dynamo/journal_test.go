@@ -49,7 +49,7 @@ func (s journalStage) plant(a *actor, name string, k *object.KeyState) {
 	s.t.Helper()
 	s.step(a, "", func(p *Partition) {
 		p.beginStep()
-		if err := p.mergeRows(0, appendKeyRows(nil, object.KeyRef{Name: []byte(name)}, k, nil)); err != nil {
+		if err := p.en.mergeRows(0, appendKeyRows(nil, object.KeyRef{Name: []byte(name)}, k, nil)); err != nil {
 			s.t.Fatal(err)
 		}
 	})
@@ -164,7 +164,8 @@ func TestClearComesWithElements(t *testing.T) {
 	s.do("a: HSET h f 1")
 	s.withoutC(func() { s.do("a: HDEL h f") })
 	s.do("advance 200s", "round a spread")
-	for c := &s.nodes[2].p.transfers; !c.exchanging() || c.active.x.finder.(*journalFinder).walk == nil; s.mends() {
+	c := s.nodes[2]
+	for c.asked = nil; c.asked == nil; s.mends() {
 		s.forward(Millisecond)
 	}
 	s.plant(s.nodes[0], "h", &object.KeyState{Row: object.KeyRow{Tombstone: s.stamp()}})
@@ -217,7 +218,7 @@ func TestLostRowsDropTheJournal(t *testing.T) {
 	s := newJournalStage(t, "")
 	s.do("a: SET k 1")
 	b := s.nodes[1]
-	s.step(b, "", func(p *Partition) { p.Lose(s.now, []object.Span{p.place.span()}) })
+	s.step(b, "", func(p *Partition) { p.Lose(s.now, []object.Span{p.en.place.span()}) })
 	if entries := s.count(b, journal.Of(0).All()); entries != 0 || !b.p.Audit.Status().Unaudited {
 		t.Errorf("%d entries, and the audit has the status %+v", entries, b.p.Audit.Status())
 	}
@@ -267,7 +268,7 @@ func TestPurgeResumes(t *testing.T) {
 	s.do("crash a", "restart a")
 	purge()
 	s.plant(a, "cache:late", &object.KeyState{Row: object.KeyRow{Tombstone: old}})
-	if reads := s.reads("forget a"); reads > stepRows {
+	if reads := s.reads("forget a"); reads > rowsInStep {
 		t.Errorf("the last step of the walk reads %d rows", reads)
 	}
 	s.do("advance 200s", "forget a")

@@ -156,7 +156,7 @@ func (v *purgeVisit) key(e *purgeEntry, early bool) (next []byte, err error) {
 		v.budget.bytes = max(v.budget.bytes, 1) // a long key row must not keep the walk from advancing
 		return v.sweep.purgeSpan(object.Span{Lo: lo, Hi: hi}, &v.budget)
 	}
-	row, err := v.named.peek(key)
+	row, err := v.named.en.peek(key)
 	if err != nil || row == nil {
 		return nil, err
 	}

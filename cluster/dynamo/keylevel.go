@@ -24,7 +24,7 @@ func (e *KeyLevelError) Error() string {
 // touches, and which keys an operation changes.
 //
 // A cache's key cannot be linearizable: a replica that was down for long can bring it back after its deletion.
-func checkKeyLevels(o *Options, r *Request, reads *object.ReadSet, changed bool) error {
+func checkKeyLevels(o *Options, r *call, reads *object.ReadSet, changed bool) error {
 	linear := r.linear()
 	if linear && o.Lifetime == nil || !linear && (o.LinearOnly == nil || !changed || r.Aside) {
 		return nil

@@ -22,7 +22,7 @@ func TestLatestReadingOfAView(t *testing.T) {
 	} {
 		older := object.KeyState{Row: object.KeyRow{Tombstone: object.Stamp{HLC: 3}, Value: object.Value{Stamp: object.Stamp{HLC: 5}}}}
 		for _, keys := range [][]object.KeyState{{k}, {k, older}, {older, k}} {
-			x := Execution{View: object.View{Keys: keys}}
+			x := execution{View: object.View{Keys: keys}}
 			want := object.HLC(0)
 			for i := range keys {
 				want = max(want, keys[i].Latest().HLC)

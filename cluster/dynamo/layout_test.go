@@ -9,7 +9,7 @@ import (
 // cache, and those of the coordinator within the length of one.
 func TestPartitionLines(t *testing.T) {
 	var p Partition
-	if end := unsafe.Offsetof(p.out) + unsafe.Offsetof(p.out.opts) + unsafe.Sizeof(p.out.opts); end > 2*64 {
+	if end := unsafe.Offsetof(p.en) + unsafe.Offsetof(p.en.out) + unsafe.Offsetof(p.en.out.opts) + unsafe.Sizeof(p.en.out.opts); end > 2*64 {
 		t.Errorf("the fields of env end at %d", end)
 	}
 	if end := unsafe.Offsetof(p.coord.ops) + unsafe.Offsetof(p.coord.ops.table) + unsafe.Sizeof(p.coord.ops.table); end > 64 {

@@ -10,8 +10,6 @@ import (
 )
 
 const (
-	// voteAgainAfter is how long a vote is awaited before the question is first repeated.
-	voteAgainAfter = 50 * Millisecond
 	// dropAfter is how long dropped entries wait for a version that is needed anyway. Above maxIdleBytes they wait for dropSoonAfter.
 	dropAfter, dropSoonAfter = 10_000 * Millisecond, 100 * Millisecond
 	maxIdleBytes             = 16 << 10
@@ -32,6 +30,7 @@ type leader struct {
 	*env
 	proposer *register.Proposer // nil: this node has no ballot
 	follower follower
+	voter    *voter
 	hints    *hintStore
 
 	highest wire.Ballot       // the highest promise that other owners have shown
@@ -101,7 +100,7 @@ func (l *leader) prepare(now Time) {
 		panic("dynamo: no majority of the owners is defined: " + err.Error())
 	}
 	l.stats.Ballots++
-	l.led = true
+	l.voter.led = true
 	l.proposer, l.highest, l.dropAt, l.takenAt = p, b, 0, now
 	l.voter.store(l.voter.need().Prepare(b))
 	l.rounds = [maxRounds]uint64{}
@@ -146,10 +145,10 @@ func (l *leader) beginRound(now Time) {
 		l.ask(now)
 	}
 	if l.out.applied > l.out.durable {
-		l.out.hold(l.out.applied, held{vote: l.rounds[0]})
+		l.out.hold(l.out.applied, held{waiter: l, token: l.rounds[0]})
 		return
 	}
-	l.ownVote(now, l.rounds[0])
+	l.onDurable(now, l.rounds[0])
 }
 
 // ask sends the latest round to the live owners that have not voted. It is not decisive.
@@ -197,7 +196,8 @@ func (l *leader) roundOf(name uint64) uint64 {
 	return 0
 }
 
-func (l *leader) ownVote(now Time, name uint64) {
+// onDurable counts this node's own vote in a round.
+func (l *leader) onDurable(now Time, name uint64) {
 	switch round := l.roundOf(name); {
 	case round == 0:
 		return
@@ -267,7 +267,7 @@ func (l *leader) end(now Time, err error) {
 		l.backoff = 0
 	}
 	l.backoff = min(max(2*l.backoff, firstBackoff), longestBackoff)
-	l.led = false
+	l.voter.led = false
 	l.proposer, l.retryAt = nil, now+Time(l.host.Random()%uint64(l.backoff))
 	l.follower.ballotEnded(p, err)
 }

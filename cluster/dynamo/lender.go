@@ -43,7 +43,7 @@ func (l *lender) run(now Time, op *operation, s *SpanStep) {
 	tx := l.tx
 	s.Reply, op.txn.ballot = wire.StepReply{Verdict: wire.VerdictDone}, l.ballot
 	h, e := l.find(s.ID, op.slot), tx.leader.proposer.FindSpan(s.ID, op.slot)
-	if h != nil && h.entry == nil && (h.losses != tx.co.claim.lossCount() || l.flushed(h)) {
+	if h != nil && h.entry == nil && (h.losses != tx.claim.lossCount() || l.flushed(h)) {
 		l.end(h)
 		h = nil
 	}
@@ -65,7 +65,7 @@ func (l *lender) run(now Time, op *operation, s *SpanStep) {
 		l.forget(now, e)
 	}
 	if !waits {
-		tx.co.ops.succeed(op, 0)
+		tx.ops.succeed(op, 0)
 		tx.kick()
 	}
 }
@@ -84,9 +84,9 @@ func (l *lender) confirm(op *operation) { op.txn.round = l.tx.leader.proposer.Co
 
 // lock adds the keys to the hold, and gathers them like a read.
 func (l *lender) lock(now Time, op *operation, h *hold) (waits bool) {
-	co, s, t := l.tx.co, op.req.spanStep(), op.txn.ticket
+	s, t := op.req.spanStep(), op.txn.ticket
 	if s.Batch != 0 && l.tx.homes.find(s.Batch, coordinating) == nil {
-		co.drop(now, op, ErrBatchEnded)
+		l.tx.co.drop(now, op, ErrBatchEnded)
 		return true
 	}
 	if (s.Token != 0 || h != nil && h.entry != nil) && !intact(s, h) {
@@ -99,26 +99,26 @@ func (l *lender) lock(now Time, op *operation, h *hold) (waits bool) {
 	}
 	issued, ok := l.host.Tick(0, 1)
 	if !ok {
-		co.drop(now, op, ErrClockCeiling)
+		l.tx.co.drop(now, op, ErrClockCeiling)
 		return true
 	}
 	if h == nil {
 		h = l.add(s.ID, op.slot, s.Age)
-		h.losses, h.home = co.claim.lossCount(), s.Home
+		h.losses, h.home = l.tx.claim.lossCount(), s.Home
 	}
 	l.give(h, t.keys)
 	t.keys, t.granted = nil, true
 	h.yieldAt, h.endAt, h.yields = now+Time(s.Patience)*Millisecond, now+Time(s.Lasts)*Millisecond, false
 	l.wakeFor(h)
-	s.Reply.Token, s.Reply.First, s.Reply.Disowned = h.ticket.op, l.place.first, co.disowned
+	s.Reply.Token, s.Reply.First, s.Reply.Disowned = h.ticket.op, l.place.first, l.disowned
 	s.Reply.Lender = object.Stamp{HLC: issued, Node: l.opts.ID, Inc: l.opts.Inc}
-	s.Reply.Rival = s.rival
+	s.Reply.Rival = op.txn.rival
 	if len(s.Keys) == 0 {
 		return false
 	}
 	level, _ := l.tx.levels(op.req)
-	if err := co.beginGather(now, op, level); err != nil {
-		co.drop(now, op, err)
+	if err := l.tx.co.beginGather(now, op, level); err != nil {
+		l.tx.co.drop(now, op, err)
 	}
 	return true
 }
@@ -146,8 +146,8 @@ func (l *lender) stage(now Time, op *operation, h *hold) bool {
 		l.tx.co.drop(now, op, err)
 		return false
 	}
-	h.entry, h.notes, h.doubtAt = p.FindSpan(s.ID, op.slot), s.notes(), now+doubtAfter+Time(s.Delay)*Millisecond
-	l.tx.co.ops.extend(op, 2*workOfRows(s.Entry.Rows).Time())
+	h.entry, h.notes, h.doubtAt = p.FindSpan(s.ID, op.slot), slices.Clone(s.Notes), now+doubtAfter+Time(s.Delay)*Millisecond
+	l.tx.ops.extend(op, 2*workOfRows(s.Entry.Rows).Time())
 	l.wakeFor(h)
 	return true
 }
@@ -156,7 +156,7 @@ func (l *lender) prepare(now Time, op *operation, h *hold, e *register.Proposal)
 	s := op.req.spanStep()
 	switch {
 	case e != nil: // the step is repeated
-	case l.voter.paused(): // to wait would keep the transaction's other entries in their registers
+	case l.tx.voter.paused(): // to wait would keep the transaction's other entries in their registers
 		s.Reply.Verdict = wire.VerdictLost
 		return false
 	case !intact(s, h):
@@ -175,7 +175,7 @@ func (l *lender) decide(now Time, op *operation, h *hold, e *register.Proposal) 
 	switch {
 	case e != nil:
 		s.Reply.Verdict, op.txn.awaits = wire.VerdictSettled, e
-	case s.Kind == wire.StepCommit && !l.voter.paused() && intact(s, h):
+	case s.Kind == wire.StepCommit && !l.tx.voter.paused() && intact(s, h):
 		signed := l.tx.homes.sign(now, s)
 		if !signed {
 			l.abort(op, h)
@@ -214,7 +214,7 @@ func (l *lender) finish(op *operation, h *hold, e *register.Proposal) (waits boo
 	s := op.req.spanStep()
 	if e != nil && e.Undecided() {
 		e.Decided = true
-		l.tx.co.ops.extend(op, workOfRows(e.Rows).Time())
+		l.tx.ops.extend(op, workOfRows(e.Rows).Time())
 		l.answerOnApply(op, h)
 		return true
 	}
@@ -244,17 +244,14 @@ func (l *lender) forget(now Time, e *register.Proposal) {
 }
 
 // needsLeader reports whether the only replica of a partition has to lead its register, because of transactions over several slots.
-func (co *coordinator) needsLeader(r *Request) bool {
-	return !co.alone && (r.spanStep() != nil || r.homeOp() != nil || co.votes && (co.voter.spans() || co.ops.txns != nil && len(co.ops.txns.queue.tickets) > 0))
+func (co *coordinator) needsLeader(r *call) bool {
+	return !co.alone && (r.spanStep() != nil || r.homeOp() != nil || co.votes && (co.voter.spans() || co.ops.txns.waiting()))
 }
 
 // stepAlone does a step on a node that has become standalone. Such a node only settles the entries that it still has.
-func (co *coordinator) stepAlone(r *Request, s *SpanStep) {
-	v := &co.voter
-	co.out.current.alone = r
+func (v *voter) stepAlone(r *call, s *SpanStep) (err error) {
 	at := slices.IndexFunc(v.entries(), func(e *wire.Entry) bool { return e.Span != nil && e.Span.ID == s.ID && e.Slot == r.Slot })
 	s.Reply = wire.StepReply{Verdict: wire.VerdictSettled}
-	var err error
 	switch asks := s.Kind == wire.StepCommit || s.Kind == wire.StepOutcome; {
 	case v.unsettled():
 		err = ErrOverloaded
@@ -271,5 +268,5 @@ func (co *coordinator) stepAlone(r *Request, s *SpanStep) {
 			v.keepAlone(func(o *wire.Entry) bool { return o.Stamp != e.Stamp })
 		}
 	}
-	co.ops.answer(r, err, co.out.applied)
+	return err
 }

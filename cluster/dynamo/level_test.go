@@ -24,7 +24,7 @@ func TestGatherLevel(t *testing.T) {
 		{"ONE is a majority of one of the lists", 1, 3, quorum.One, quorum.One, quorum.Quorum},
 	} {
 		co := coordinator{env: &env{place: placement{lead: c.least, other: uint8(c.most)}}}
-		if got := co.gatherLevel(&Request{ReadLevel: level(c.read), WriteLevel: level(c.write)}); got != level(c.want) {
+		if got := co.gatherLevel(callOf(&Request{ReadLevel: level(c.read), WriteLevel: level(c.write)})); got != level(c.want) {
 			t.Errorf("%s: looks at %v", c.name, got)
 		}
 	}

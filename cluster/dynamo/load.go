@@ -17,15 +17,11 @@ var (
 	// ErrLoadStopped ends an attempt to load, because the ring has changed or the store has refused a batch.
 	ErrLoadStopped = errors.New("dynamo: the load was interrupted")
 
-	errNoSource   = errors.New("dynamo: this node cannot send the partition in this epoch")
-	errHalfLoaded = errors.New("dynamo: the rows of an unfinished load are not deleted yet")
+	errNoSource = errors.New("dynamo: this node cannot send the partition in this epoch")
 )
 
 // Loading is the core's part in a load, on the new owner and on the source. Package load moves the rows, outside the partition's lock.
-type Loading struct {
-	tr    *transfers
-	steps *Partition
-}
+type Loading struct{ p *Partition }
 
 // LoadHead is the state of a source on which its stored rows depend.
 type LoadHead struct {
@@ -65,11 +61,8 @@ type LoadBatch struct {
 	Rows, Bytes int    // were received
 }
 
-// Offer returns the state of this node as a source, and counts the rows that it sends. It is no step.
-//
-// A source must be in the loading epoch. From then on it joins no round, so no owner drops the journal entry of a version that it lacks.
-func (l *Loading) Offer(epoch ring.Epoch, rows, bytes int) (LoadOffer, error) {
-	tr := l.tr
+// offerLoad returns the state of this node as a source, and counts the rows that it sends.
+func (tr *transfers) offerLoad(epoch ring.Epoch, rows, bytes int) (LoadOffer, error) {
 	if tr.place.ring.Epoch() != epoch || !tr.place.beingLoaded() || tr.place.self < 0 || tr.lost.any() || tr.halfLoaded {
 		return LoadOffer{}, errNoSource
 	}
@@ -80,12 +73,10 @@ func (l *Loading) Offer(epoch ring.Epoch, rows, bytes int) (LoadOffer, error) {
 }
 
 // Unfinished reports whether the partition has the rows of an incomplete load. Only the load may change them. It is no step.
-func (l *Loading) Unfinished() bool { return l.tr.halfLoaded }
+func (l *Loading) Unfinished() bool { return l.p.en.halfLoaded }
 
-// Begin is the step that begins an attempt, and ends the previous attempt. REQUIRES: TransferStatus.Loads, or it fails.
-func (l *Loading) Begin(now Time) (LoadAttempt, error) {
-	l.steps.beginStep()
-	tr := l.tr
+// beginLoad begins an attempt, and ends the previous attempt.
+func (tr *transfers) beginLoad(now Time) (LoadAttempt, error) {
 	if !tr.status().Loads {
 		return LoadAttempt{}, ErrLoadStopped
 	}
@@ -98,34 +89,31 @@ func (l *Loading) Begin(now Time) (LoadAttempt, error) {
 		a.Rest.Lo = tr.loaded.next
 		return a, nil
 	}
-	tr.out.undo.move = &moved{t: tr.active, now: now}
+	tr.ownBatch(now, tr.active)
 	loadPosition{epoch: a.Ring.Epoch(), next: a.Rest.Lo}.put(tr.env)
 	tr.record.trust()
 	tr.record.put(tr.record.Record)
 	return a, nil
 }
 
-// Store is the step that stores a batch. If the store refuses it, the attempt ends.
-func (l *Loading) Store(now Time, a *LoadAttempt, b *LoadBatch) error {
-	l.steps.beginStep()
-	tr := l.tr
+// storeLoad stores a batch of an attempt.
+func (tr *transfers) storeLoad(now Time, a *LoadAttempt, b *LoadBatch) error {
 	if a.version != tr.version {
 		return ErrLoadStopped
 	}
 	if b.Table != nil { // under the lock, so that the node cannot become an owner meanwhile
 		return b.Table.Ingest()
 	}
-	tr.out.undo.move = &moved{t: tr.active, now: now}
+	tr.ownBatch(now, tr.active)
 	if b.Head != nil {
-		l.adopt(b.Head)
+		tr.adopt(b.Head)
 		a.Databases = tr.tombstones.all()
 	}
 	tr.countMoved(tr.active, b.Rows, b.Bytes, true)
 	for _, w := range b.Writes {
-		tr.out.put(w.Key, w.Row)
-		tr.out.ready.Writes[len(tr.out.ready.Writes)-1].End = w.End
+		tr.out.putRange(w)
 	}
-	tr.out.ready.load = b
+	tr.out.ready.Load = &loadCounts{Counted: b.Counted, Recount: b.Recount}
 	switch {
 	case bytes.Equal(b.Position, a.Rest.Hi):
 		loadPosition{epoch: a.Ring.Epoch()}.put(tr.env)
@@ -137,8 +125,7 @@ func (l *Loading) Store(now Time, a *LoadAttempt, b *LoadBatch) error {
 }
 
 // adopt takes over the state of a source. Its rows leave out what its tombstones cover, and what it has purged.
-func (l *Loading) adopt(h *LoadHead) {
-	tr := l.tr
+func (tr *transfers) adopt(h *LoadHead) {
 	m := tr.mark
 	m.agreed, m.used = max(m.agreed, h.Agreed), max(m.used, h.Purged)
 	if m != tr.mark {
@@ -161,11 +148,13 @@ func (r *Ready) Change() inventory.Change {
 	return c
 }
 
+// beingLoaded reports whether any node loads the partition in this epoch.
 func (pl *placement) beingLoaded() bool { return len(pl.ring.Loaders(pl.number)) > 0 }
 
 // changes reports whether the plan under way gives the partition another list.
 func (pl *placement) changes() bool { return pl.beingLoaded() || len(pl.ring.Moving(pl.number)) > 0 }
 
+// loads reports whether a node loads the partition in this epoch.
 func (pl *placement) loads(id object.NodeID) bool {
 	return slices.Contains(pl.ring.Loaders(pl.number), ring.NodeID(id))
 }
@@ -220,3 +209,25 @@ func (at *loadPosition) useless(en *env) bool {
 	}
 	return en.halfLoaded
 }
+
+// Offer returns the state of this node as a source, and counts the rows that it sends. It is no step.
+//
+// A source must be in the loading epoch. From then on it joins no round, so no owner drops the journal entry of a version that it lacks.
+func (l *Loading) Offer(epoch ring.Epoch, rows, bytes int) (LoadOffer, error) {
+	return l.p.transfers.offerLoad(epoch, rows, bytes)
+}
+
+// Begin is the step that begins an attempt, and ends the previous attempt. REQUIRES: TransferStatus.Loads, or it fails.
+func (l *Loading) Begin(now Time) (LoadAttempt, error) {
+	l.p.beginStep()
+	return l.p.transfers.beginLoad(now)
+}
+
+// Store is the step that stores a batch. If the store refuses it, the attempt ends.
+func (l *Loading) Store(now Time, a *LoadAttempt, b *LoadBatch) error {
+	l.p.beginStep()
+	return l.p.transfers.storeLoad(now, a, b)
+}
+
+// errHalfLoaded refuses to read a partition while its rows are those of an unfinished load.
+var errHalfLoaded = errors.New("dynamo: the rows of an unfinished load are not deleted yet")

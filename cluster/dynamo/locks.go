@@ -10,6 +10,7 @@ import (
 // keyID stands for a key in the lock queue.
 type keyID = batch.Key
 
+// keyIDs returns the ids of some keys, in their order.
 func keyIDs(secret object.Secret, keys []object.KeyRef) []keyID {
 	ids := make([]keyID, len(keys))
 	for i, k := range keys {
@@ -43,12 +44,14 @@ type lockQueue struct {
 // keptTickets limits the buffers of an empty queue.
 const keptTickets = 16
 
+// add inserts a ticket by its age.
 func (q *lockQueue) add(t *ticket) {
 	at, _ := slices.BinarySearchFunc(q.tickets, t.age, func(o *ticket, age object.Stamp) int { return o.age.Compare(age) })
 	q.tickets = slices.Insert(q.tickets, at, t)
 	q.want(t.keys)
 }
 
+// want notes that a ticket needs some keys.
 func (q *lockQueue) want(keys []keyID) { q.wanted.Add(keys) }
 
 // contested reports whether a transaction has or waits for one of the keys.
@@ -89,6 +92,7 @@ func (q *lockQueue) inPass() []*ticket {
 // take keeps keys from the remaining tickets of the pass.
 func (q *lockQueue) take(keys []keyID) { q.taken.Add(keys) }
 
+// free reports whether no earlier ticket of the pass has taken one of the keys.
 func (q *lockQueue) free(keys []keyID) bool { return !q.taken.HasAny(keys) }
 
 // onlyWeakWait reports whether all tickets that want one of the keys are weak.

@@ -17,8 +17,8 @@ import (
 // The driver also does the walk that a scan or a random pick may need first: see rows.Unwalked. It completes a peer's operation too: see LongOp.
 
 // loadOrLeave loads the view of an operation, without the elements of long collections where the driver can read them.
-func (co *coordinator) loadOrLeave(r *Request, reads *object.ReadSet, from source) error {
-	r.limitMemory(co.opts)
+func (co *coordinator) loadOrLeave(r *call, reads *object.ReadSet, from source) error {
+	r.limitMemory(co.opts.HasRoom)
 	r.steps.MayLong = r.ReadsLong && (!r.Write || co.single)
 	// The driver of a local request can begin it again only while it waits for the first step.
 	r.steps.MayWalk = r.ReadsLong && (r.from.node != 0 || co.out.current.req == r)
@@ -26,7 +26,7 @@ func (co *coordinator) loadOrLeave(r *Request, reads *object.ReadSet, from sourc
 	r.steps.MayLong, r.steps.MayWalk = false, false
 	if err == nil && r.steps.Long || Unwalked(err) != nil {
 		r.CloseSnapshot()
-		r.Snapshot = co.opts.Snapshot(r)
+		r.Snapshot = co.opts.Snapshot(r.Request)
 	}
 	return err
 }
@@ -46,12 +46,12 @@ func (r *Request) CloseSnapshot() {
 }
 
 // needsDriver reports whether the driver has to complete a peer's request before it is answered.
-func (r *Request) needsDriver() bool {
+func (r *call) needsDriver() bool {
 	return r.ReadsLong && r.from.receipt == nil && (r.Snapshot != nil || r.Err == nil && NeedsOf(r.Op).Long.Unfinished())
 }
 
 // handOver gives a peer's request to the driver. The peer is notified that the driver may have to walk over all elements.
-func (ot *operations) handOver(r *Request, batch uint64) {
+func (ot *opTable) handOver(r *call, batch uint64) {
 	var walk Work
 	for i := range r.exec.View.Keys {
 		if k := &r.exec.View.Keys[i]; k.Long && r.Err == nil {
@@ -69,15 +69,16 @@ func (ot *operations) handOver(r *Request, batch uint64) {
 }
 
 // Resume is the step that follows the driver's work on a LongOp. It runs the operation again if the driver has walked for it. Otherwise it sends the reply, or
-// r.Err.
-func (p *Partition) Resume(now Time, r *Request, again bool) {
+// req.Err.
+func (p *Partition) Resume(now Time, req *Request, again bool) {
+	r := callOf(req)
 	p.beginStep()
 	r.CloseSnapshot()
-	if again && r.from.limit != 0 && p.host.Now() > r.from.limit {
+	if again && r.from.limit != 0 && p.en.host.Now() > r.from.limit {
 		r.Err, again = errPastLimit, false
 	}
 	if !again {
-		p.out.letOut(held{message: p.coord.ops.forwardReply(r)})
+		p.en.out.letOut(held{message: p.coord.ops.forwardReply(r)})
 		return
 	}
 	r.Finished, r.ReadsLong = false, false // if the names are evicted already, the core walks

@@ -36,6 +36,6 @@ func (l *lender) awaitHolders(now Time, op *operation) {
 	}
 	if more := min(until-op.deadline, MaxBusyWait-op.busyWait); more >= recheckAfter {
 		op.busyWait += more
-		l.tx.co.ops.extend(op, more)
+		l.tx.ops.extend(op, more)
 	}
 }

@@ -19,29 +19,29 @@ import (
 // While Transfer says Left, Move needs to see what is left, and what was merged since: for that call only the Host reads these rows.
 func (p *Partition) Lose(now Time, spans []object.Span) {
 	p.beginStep()
-	p.Audit.dropJournal() // its entries would claim that this node has the lost versions
-	p.lost.spans = object.JoinSpans(append(slices.Clone(p.lost.spans), spans...))
-	p.conductor.inSync = false
-	p.store.Reset()
+	p.audit.dropJournal() // its entries would claim that this node has the lost versions
+	p.en.lost.spans = object.JoinSpans(append(slices.Clone(p.en.lost.spans), spans...))
+	p.rounds.setInSync(false)
+	p.en.store.Reset()
 	p.transfers.plan(false)
-	p.agenda.wake(now)
+	p.en.agenda.wake(now)
 }
 
 // CanRegain reports whether rows that this node loses can be had from others: all other owners can be reached, and there are some. Who is no owner
 // needs none.
 func (p *Partition) CanRegain() bool {
-	for i, id := range p.place.ids {
-		if i != p.place.self && !p.host.Alive(id) {
+	for i, id := range p.en.place.ids {
+		if i != p.en.place.self && !p.en.host.Alive(id) {
 			return false
 		}
 	}
-	return p.place.self < 0 || len(p.place.ids) > 1
+	return p.en.place.self < 0 || len(p.en.place.ids) > 1
 }
 
 // LoseHints says that hints of this node are gone: those that they may have been for lack rows until the next repair. It is no step.
 func (p *Partition) LoseHints() {
-	for _, h := range p.hints.targets {
-		p.outOfSync.add(h.node)
+	for _, id := range p.hints.nodes() {
+		p.en.outOfSync.add(id)
 	}
 }
 
@@ -55,13 +55,11 @@ type lostRows struct {
 func (l *lostRows) any() bool { return len(l.spans) > 0 }
 
 // Lost returns the spans of the partition that this node has lost.
-func (en *env) Lost() []object.Span {
-	return en.lost.spans
-}
+func (p *Partition) Lost() []object.Span { return p.en.lost.spans }
 
 // Regained returns the spans of which all rows are there again, and durable: the Host reads them from now on. They are returned once.
 func (p *Partition) Regained() (spans []object.Span) {
-	spans, p.lost.regained = p.lost.regained, nil
+	spans, p.en.lost.regained = p.en.lost.regained, nil
 	return spans
 }
 

@@ -31,7 +31,7 @@ func TestOneOperationOnManyKeysCostsNoMoreThanManySmallOnes(t *testing.T) {
 		op := opSweep(each)
 		return testenv.CPUTime(t, func() {
 			for range keys / each {
-				var x Execution
+				var x execution
 				x.Begin(each)
 				for i := range x.View.Keys {
 					x.View.Keys[i].AllElements = true

@@ -73,7 +73,7 @@ func (en *env) purged() object.HLC {
 }
 
 // Purged returns up to where the node has purged dead rows of the partition.
-func (p *Partition) Purged() object.HLC { return p.purged() }
+func (p *Partition) Purged() object.HLC { return p.en.purged() }
 
 // tellWindows sets what the digests of a key have to know of deletion rounds.
 func (en *env) tellWindows(k *object.KeyState, name []byte) {

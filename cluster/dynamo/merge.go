@@ -10,7 +10,7 @@ import (
 
 // mergePage merges a page of rows, which is in the order of their keys, key by key into this node's own.
 func (en *env) mergePage(rows []wire.KeyedRow) error {
-	en.bufs.Out = make([]byte, 0, stepBytes/4)
+	en.bufs.Out = make([]byte, 0, 64<<10)
 	x := &en.local
 	defer x.Release()
 	var run []wire.Row
@@ -56,7 +56,7 @@ func (en *env) mergeRows(slot object.Slot, rows []wire.Row) error {
 
 // mergeKeys loads the keys of rows, merges the rows into them and adds what changed to the batch. It returns the rows as
 // states, in the order of the keys. merged is called with each key before it is stored; it may be nil.
-func (en *env) mergeKeys(x *Execution, slot object.Slot, reads *object.ReadSet, m *wire.Write, merged func(object.KeyRef, *object.KeyState)) ([]object.KeyState, error) {
+func (en *env) mergeKeys(x *execution, slot object.Slot, reads *object.ReadSet, m *wire.Write, merged func(object.KeyRef, *object.KeyState)) ([]object.KeyState, error) {
 	states, err := keyStates(en.states[:0], reads.Keys, m.Rows)
 	en.states = states
 	if err != nil {

@@ -11,7 +11,7 @@ import "github.com/rondokv/rondo/cluster/rows"
 //	c    answers reader Y, who would skip entry 1
 //
 // Entry 1 is on a majority by now, so a second read at QUORUM finds it. What that read still misses was deleted, or is late because of a fault.
-func (r *Request) checkMissing(en *env) error {
+func (r *call) checkMissing(en *env) error {
 	if en.single {
 		return nil
 	}

@@ -25,7 +25,7 @@ func isStrictMajority(c quorum.Choice, replicas int) bool {
 }
 
 // mayPage returns object.Input.MayPage for a request. A write below a majority converts no string, so its key stays usable at that level.
-func (r *Request) mayPage(en *env) func() bool {
+func (r *call) mayPage(en *env) func() bool {
 	if en.single || isStrictMajority(r.WriteLevel, en.place.most()) {
 		return en.opts.MayPage
 	}
@@ -34,7 +34,7 @@ func (r *Request) mayPage(en *env) func() bool {
 
 // raiseForPages raises the levels and widens the read set of a request whose view has a paged string. It reports whether it has changed
 // either: the request then has to begin again.
-func (r *Request) raiseForPages(en *env) (raised bool) {
+func (r *call) raiseForPages(en *env) (raised bool) {
 	for i := range r.exec.View.Keys {
 		k := &r.exec.View.Keys[i]
 		if !object.Paged(k) {
@@ -51,7 +51,7 @@ func (r *Request) raiseForPages(en *env) (raised bool) {
 }
 
 // raiseLevels makes the levels of a request strict majorities, and reports whether it has changed any.
-func (r *Request) raiseLevels(replicas int) (raised bool) {
+func (r *call) raiseLevels(replicas int) (raised bool) {
 	raise := func(c *quorum.Choice) {
 		if isStrictMajority(*c, replicas) {
 			return
@@ -87,7 +87,7 @@ func majorityAlive(en *env) bool {
 
 // checkPages judges an evaluated read that has seen pages below a majority. Its reply may be stale, but must not show zeros that the string
 // never had. It returns errReadMore if the read has to run again, on all pages or at QUORUM.
-func (r *Request) checkPages(en *env, reads *object.ReadSet) error {
+func (r *call) checkPages(en *env, reads *object.ReadSet) error {
 	if en.single || len(reads.Elements) == 0 || isStrictMajority(r.ReadLevel, en.place.most()) {
 		return nil
 	}
@@ -109,7 +109,7 @@ func (r *Request) checkPages(en *env, reads *object.ReadSet) error {
 }
 
 // wantsMore returns errReadMore if the last Step has to run again on more, and object.ErrMemory if it was refused.
-func (r *Request) wantsMore() error {
+func (r *call) wantsMore() error {
 	if err := r.exec.budget.Err(); err != nil {
 		return err
 	}
@@ -122,7 +122,7 @@ func (r *Request) wantsMore() error {
 
 // reads returns the read set of the operation, with what it needs of paged strings: see object.LackingPages and raiseForPages.
 // A LINEAR write also has the replicas compare the count of each key.
-func (r *Request) reads() object.ReadSet {
+func (r *call) reads() object.ReadSet {
 	reads := r.Op.Reads()
 	if r.pages != nil {
 		reads.Elements = slices.Concat(r.pages, reads.Elements)

@@ -57,16 +57,16 @@ func TestBogusMoves(t *testing.T) {
 // bogusMove lets a node receive what nobody sent.
 func bogusMove(r *rand.Rand, s *stage, a *actor) {
 	from := object.NodeID(r.IntN(len(s.nodes)) + 1)
-	h := wire.Header{Epoch: uint64(s.ring.Epoch()), Asker: object.Incarnation(1 + r.IntN(2)), ID: a.p.out.lastID - uint64(r.IntN(20)), HLC: a.Now()}
-	if t := a.p.transfers.active; t != nil && t.x != nil && len(t.x.asks) > 0 {
-		from, h.ID, h.Asker = t.x.peer, t.x.asks[r.IntN(len(t.x.asks))].id, object.Incarnation(a.lives)
+	h := wire.Header{Epoch: uint64(s.ring.Epoch()), Asker: object.Incarnation(1 + r.IntN(2)), ID: a.p.en.out.lastID - uint64(r.IntN(20)), HLC: a.Now()}
+	if l := a.asked; l != nil && r.IntN(4) > 0 { // a transfer has several questions under way, with consecutive ids
+		from, h.ID, h.Asker = l.to.id, l.m.Head().ID-uint64(r.IntN(2)*r.IntN(8)), object.Incarnation(a.lives)
 	}
 	junk := func() []byte { return []byte(fmt.Sprint("d\x00", r.Uint64())[:r.IntN(12)]) }
 	status := wire.Status(0)
 	if r.IntN(3) == 0 {
 		status = wire.Status(r.IntN(14))
 	}
-	lo, hi := a.p.place.bounds()
+	lo, hi := a.p.en.place.bounds()
 	var m wire.Message
 	switch r.IntN(5) {
 	case 0:
@@ -113,8 +113,9 @@ func bogusRow(r *rand.Rand) wire.KeyedRow {
 // bogusVerdicts returns random verdicts, mostly as many as an open question has leaves.
 func bogusVerdicts(r *rand.Rand, a *actor) []byte {
 	n := r.IntN(3)
-	if t := a.p.transfers.active; t != nil && t.x != nil && len(t.x.asks) > 0 && r.IntN(4) > 0 {
-		n = len(t.x.asks[0].ranges.Leaves)
+	if l := a.asked; l != nil && l.m.Kind() == wire.KindCompare && r.IntN(4) > 0 {
+		q, _ := audit.ParseQuestion(l.m.(*wire.Compare).Body) // a question about journals has no leaves
+		n = len(q.Leaves)
 	}
 	verdicts := make([]byte, n)
 	for i := range verdicts {

@@ -30,18 +30,10 @@ func (n *namedRows) parse(key []byte) (object.RowKey, error) {
 	return k, nil
 }
 
-// peek reads a stored row, without counting that as a use of its key.
-func (n *namedRows) peek(key []byte) ([]byte, error) {
-	if peek := n.en.opts.Peek; peek != nil {
-		return peek(nil, key)
-	}
-	return n.en.host.Get(nil, key)
-}
-
 // get returns a row, or nil if there is none.
 func (n *namedRows) get(key []byte, k *object.RowKey) ([]byte, error) {
 	if owner := key[:len(key)-len(k.Sub)]; !bytes.Equal(owner, n.owner) {
-		row, err := n.peek(owner)
+		row, err := n.en.peek(owner)
 		n.owner, n.decoded = nil, object.KeyRow{}
 		if err == nil && row != nil {
 			err = n.decoded.DecodeRow(row)
@@ -55,7 +47,7 @@ func (n *namedRows) get(key []byte, k *object.RowKey) ([]byte, error) {
 	case len(k.Sub) == 0:
 		return n.ownerRow, nil
 	case n.decoded.HasElements && n.decoded.Packed == nil:
-		return n.peek(key)
+		return n.en.peek(key)
 	}
 	if e, ok := n.decoded.Packed.Find(k.Sub); ok {
 		return e.AppendRow(nil), nil

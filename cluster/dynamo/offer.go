@@ -12,21 +12,23 @@ import (
 // offer is a decisive round at the leader. Its Accept replaces the Writes of the round's entries, and the ForwardReplies to the owners.
 // An owner that votes without storing the rows, or refuses, gets these messages after all. decisive.go has the owner's side.
 type offer struct {
+	ops     *opTable
 	id      uint64 // of the round
 	sentAt  Time
 	owners  []object.NodeID
 	waiting nodeSet // the owners that were sent the Accept, and have not replied
 	stored  nodeSet // the owners that have replied with Stored
 
-	writes  []uint64   // the operations that count the acks for the entries' rows
-	replies []*Request // whose ForwardReplies are withheld from waiting owners
-	late    bool       // replies are not withheld any more
-	room    int        // for the bytes of Results
+	writes  []uint64 // the operations that count the acks for the entries' rows
+	replies []*call  // whose ForwardReplies are withheld from waiting owners
+	late    bool     // replies are not withheld any more
+	room    int      // for the bytes of Results
 }
 
 // offers are the decisive rounds whose replies still matter, oldest first. They outlive their ballot.
 type offers struct {
-	co  *coordinator
+	co  runsOperations
+	ops *opTable
 	all []*offer
 }
 
@@ -46,12 +48,12 @@ func (tx *transactions) offer(now Time, h wire.Header) {
 			continue
 		}
 		e.Offer = o.id
-		if op := tx.co.ops.find(e.Op); op != nil && op.phase == proposing && tx.answersAtCommit(op.req) {
+		if op := tx.ops.find(e.Op); op != nil && op.phase == proposing && tx.answersAtCommit(op.req) {
 			o.addResults(accepts[:], op.req)
 		}
 	}
 	for _, t := range tx.queue.tickets {
-		if op := tx.co.ops.find(t.op); op != nil && op.awaitsOnly(p) {
+		if op := tx.ops.find(t.op); op != nil && op.awaitsOnly(p) {
 			o.addResults(accepts[:], op.req)
 		}
 	}
@@ -73,7 +75,7 @@ func (op *operation) awaitsOnly(p *register.Proposer) bool {
 
 // addResults puts the replies of a request into the Accepts for the owners that have forwarded it. A write that publishes is left out:
 // its messages and events must be sent before its client can send more.
-func (o *offer) addResults(accepts []*wire.Accept, r *Request) {
+func (o *offer) addResults(accepts []*wire.Accept, r *call) {
 	for member := range r.each {
 		i := slices.Index(o.owners, member.from.node)
 		if i < 0 || accepts[i] == nil || o.room < 0 || member.needsDriver() {
@@ -93,7 +95,8 @@ func (o *offer) addResults(accepts []*wire.Accept, r *Request) {
 }
 
 // answer sends the ForwardReply to a request that has succeeded, unless the Accept has taken its place, or still may.
-func (o *offer) answer(ot *operations, r *Request) {
+func (o *offer) answer(r *call) {
+	ot := o.ops
 	switch i := slices.Index(o.owners, r.from.node); {
 	case o.stored.has(i):
 		ot.retire(r)
@@ -107,7 +110,7 @@ func (o *offer) answer(ot *operations, r *Request) {
 
 func (os *offers) add(now Time, id uint64) *offer {
 	os.prune(now)
-	o := &offer{id: id, sentAt: now, owners: os.co.place.ids, room: os.co.opts.Limits.LongBytes}
+	o := &offer{ops: os.ops, id: id, sentAt: now, owners: os.ops.place.ids, room: os.ops.opts.Limits.LongBytes}
 	os.all = append(os.all, o)
 	return o
 }
@@ -135,7 +138,7 @@ func (os *offers) attach(op *operation) {
 
 // receive takes an owner's reply to any round. Its missing replies to earlier rounds are probably lost.
 func (os *offers) receive(now Time, from object.NodeID, m *wire.Accepted) {
-	if m.Asker != os.co.opts.Inc {
+	if m.Asker != os.ops.opts.Inc {
 		return
 	}
 	end, _ := os.search(m.ID + 1)
@@ -155,18 +158,18 @@ func (o *offer) awaits(node object.NodeID) bool {
 
 // settle counts the rows of an owner, or sends it the messages that the Accept was to replace.
 func (os *offers) settle(now Time, o *offer, owner object.NodeID, stored bool) {
-	co, bit := os.co, nodeSet(1)<<slices.Index(o.owners, owner)
+	bit := nodeSet(1) << slices.Index(o.owners, owner)
 	o.waiting &^= bit
 	if stored {
 		o.stored |= bit
 	}
 	for _, id := range o.writes {
-		switch op := co.ops.find(id); {
+		switch op := os.ops.find(id); {
 		case op == nil:
 		case stored:
-			co.receiveWriteReply(now, owner, &wire.WriteReply{Header: wire.Header{ID: id}})
+			os.co.receiveWriteReply(now, owner, &wire.WriteReply{Header: wire.Header{ID: id}})
 		default:
-			co.out.send(owner, op.replicate.sent)
+			os.ops.out.send(owner, op.replicate.sent)
 		}
 	}
 	for _, r := range o.replies {
@@ -174,11 +177,11 @@ func (os *offers) settle(now Time, o *offer, owner object.NodeID, stored bool) {
 			continue
 		}
 		if !stored {
-			co.out.letOut(held{message: co.ops.forwardReply(r)})
+			os.ops.out.letOut(held{message: os.ops.forwardReply(r)})
 		}
-		co.retire(r)
+		os.ops.retire(r)
 	}
-	o.replies = slices.DeleteFunc(o.replies, func(r *Request) bool { return r.from.node == owner })
+	o.replies = slices.DeleteFunc(o.replies, func(r *call) bool { return r.from.node == owner })
 }
 
 // tick sends the withheld replies to owners that are slow, or have lost the Accept.
@@ -188,7 +191,7 @@ func (os *offers) tick(now Time) {
 			break
 		}
 		for _, r := range o.replies {
-			os.co.out.letOut(held{message: os.co.ops.forwardReply(r)})
+			os.ops.out.letOut(held{message: os.ops.forwardReply(r)})
 		}
 		o.replies, o.late = nil, true
 	}
@@ -197,7 +200,7 @@ func (os *offers) tick(now Time) {
 
 func (os *offers) wake() {
 	if i := slices.IndexFunc(os.all, func(o *offer) bool { return len(o.replies) > 0 }); i >= 0 {
-		os.co.agenda.wake(os.all[i].sentAt + voteAgainAfter)
+		os.ops.agenda.wake(os.all[i].sentAt + voteAgainAfter)
 	}
 }
 

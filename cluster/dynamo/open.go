@@ -20,10 +20,10 @@ var errLate = errors.New("dynamo: a loaded row is later than the operation")
 const exploreTries = 8
 
 // explore runs an open operation on this node's own rows, to learn what it reads.
-func (co *coordinator) explore(r *Request, reads *object.ReadSet) {
+func (co *coordinator) explore(r *call, reads *object.ReadSet) {
 	x := &r.exec
 	x.in.Frequency, x.in.Secret, x.in.MayPage = co.opts.Frequency, &co.opts.Secret, r.mayPage(co.env)
-	r.limitMemory(co.opts)
+	r.limitMemory(co.opts.HasRoom)
 	for range exploreTries {
 		r.steps.ReadOnly = true
 		err := co.loadView(x, &r.steps, r.Slot, reads, fromData)
@@ -44,24 +44,24 @@ func (co *coordinator) explore(r *Request, reads *object.ReadSet) {
 
 // answerIfLeft answers a transaction that has left its slot when it was explored, and reports whether it has. Nothing need be gathered: the
 // operation is right over several slots, whatever the replicas have.
-func (co *coordinator) answerIfLeft(op *operation) bool {
+func (tx *transactions) answerIfLeft(op *operation) bool {
 	if !OutcomeOf(op.req.Op).Left || op.req.needsEntry() {
 		return false
 	}
-	co.ops.answer(op.req, nil, 0)
-	co.ops.linger(op)
+	tx.ops.answer(op.req, nil, 0)
+	tx.ops.linger(op)
 	return true
 }
 
 // loader returns what adds rows of this partition to the view of a request.
-func (co *coordinator) loader(r *Request) func(*object.ReadSet) error {
+func (co *coordinator) loader(r *call) func(*object.ReadSet) error {
 	return func(more *object.ReadSet) error {
 		return r.grow(more, func(int) (*env, object.Slot) { return co.env, r.Slot })
 	}
 }
 
 // grow adds keys and elements to a view. where says which partition and slot a key is of.
-func (r *Request) grow(more *object.ReadSet, where func(key int) (*env, object.Slot)) error {
+func (r *call) grow(more *object.ReadSet, where func(key int) (*env, object.Slot)) error {
 	x, s := &r.exec, &r.steps
 	if len(more.Keys) > cap(x.View.Keys) { // states are large, and append would copy them more often
 		x.View.Keys = slices.Grow(x.View.Keys, len(more.Keys))
@@ -90,7 +90,7 @@ func (r *Request) grow(more *object.ReadSet, where func(key int) (*env, object.S
 }
 
 // settleGrown makes a key ready to be seen after something of it was loaded.
-func (r *Request) settleGrown(key int, more *object.ReadSet, where func(key int) (*env, object.Slot)) error {
+func (r *call) settleGrown(key int, more *object.ReadSet, where func(key int) (*env, object.Slot)) error {
 	en, slot := where(key)
 	k := &r.exec.View.Keys[key]
 	counts := k.Row.Summaries

@@ -34,7 +34,7 @@ const (
 //	                                                                          └──┘ shadowed: stamped again above what shadows it
 type operation struct {
 	id     uint64         // names it in messages
-	req    *Request       // nil once it was answered
+	req    *call          // nil once it was answered
 	reads  object.ReadSet // of the request; empty once it was answered
 	phase  phase
 	listed bool   // it is in operations.table
@@ -71,6 +71,7 @@ type operation struct {
 // nodeSet is a set of an operation's nodes: bit i is nodes[i].
 type nodeSet uint64
 
+// has reports whether node i is in the set.
 func (s nodeSet) has(i int) bool { return s>>i&1 != 0 }
 
 // gather is what an operation has read at other nodes. It holds until the operation ends: late replies are compared with it.
@@ -182,8 +183,8 @@ func (op *operation) replica(i int) int {
 }
 
 // require starts the tally for a level of who is to hold rows, with the nodes that are dead as failed.
-func (co *coordinator) require(op *operation, choice quorum.Choice, write bool) error {
-	return co.requireOf(op, choice, write, op.nodes)
+func (ot *opTable) require(op *operation, choice quorum.Choice, write bool) error {
+	return ot.requireOf(op, choice, write, op.nodes)
 }
 
 // requireLook is require for who is to be asked: while a partition moves and reads have left its old owners, not those.
@@ -196,17 +197,18 @@ func (co *coordinator) requireLook(op *operation, choice quorum.Choice) error {
 		}
 		nodes = op.gather.nodes
 	}
-	return co.requireOf(op, choice, false, nodes)
+	return co.ops.requireOf(op, choice, false, nodes)
 }
 
-func (co *coordinator) requireOf(op *operation, choice quorum.Choice, write bool, nodes []quorum.Node) error {
+// requireOf is require over other nodes than those of the operation.
+func (ot *opTable) requireOf(op *operation, choice quorum.Choice, write bool, nodes []quorum.Node) error {
 	op.choice = choice
-	err := op.tally.Start(quorum.Requirement{Choice: choice, Write: write, Local: co.localDC(op.req), Nodes: nodes})
+	err := op.tally.Start(quorum.Requirement{Choice: choice, Write: write, Local: ot.localDC(op.req), Nodes: nodes})
 	if err != nil {
 		return err
 	}
 	for i, id := range op.ids {
-		if i != op.self && !co.host.Alive(id) {
+		if i != op.self && !ot.host.Alive(id) {
 			op.tally.Fail(i)
 		}
 	}
@@ -245,15 +247,17 @@ func (co *coordinator) addFallback(op *operation, id object.NodeID, replica int)
 	op.standIn = append(op.standIn, replica)
 }
 
-// ack counts node i for what was sent, fail counts it out.
+// ack counts node i for what was sent.
 func (op *operation) ack(i int) quorum.Verdict {
 	return op.verdict(op.tally.Ack(i), op.replicate.shown.Ack(i))
 }
 
+// fail counts node i out.
 func (op *operation) fail(i int) quorum.Verdict {
 	return op.verdict(op.tally.Fail(i), op.replicate.shown.Fail(i))
 }
 
+// verdict combines the verdicts on the written rows and on the rows that the answer only shows.
 func (op *operation) verdict(written, shown quorum.Verdict) quorum.Verdict {
 	switch {
 	case !op.replicate.countsShown || written == quorum.Lost:

@@ -9,17 +9,40 @@ import (
 	"github.com/rondokv/rondo/engine/object"
 )
 
-// operations holds the operations that are under way at this node, from their creation through their answer to their end. It also
-// moves their deadlines (deadline.go).
-type operations struct {
+// opTable holds the operations that are under way at this node, from their creation through their answer to their end. It also
+// moves their deadlines.
+type opTable struct {
 	*env
-	table table
-	blind []*operation  // the blind writes that may still be stamped again
-	txns  *transactions // nil until the partition has one
+	*opMemory // the partition's own, or that of a Workspace
+	table     table
+	blind     []*operation // the blind writes that may still be stamped again
+	locks     locker       // nil until the partition has a transaction
+}
+
+// locker is the role that runs transactions. Their operations hold locks, which it frees.
+type locker interface {
+	// confirmed reports whether a transaction that has changed nothing may be answered.
+	confirmed(*operation) bool
+	// ended is called for an operation that ends with a ticket or an entry.
+	ended(*operation)
+	// waiting reports whether the lock queue has tickets, and kick asks for a pass over it.
+	waiting() bool
+	kick()
+	// holdsEndedUpTo reports whether all locks of transactions over several slots have ended that began before an id was given out.
+	holdsEndedUpTo(id uint64) bool
+}
+
+// newOpTable returns an empty table.
+func newOpTable(en *env) opTable { return opTable{env: en} }
+
+// operations are the operations under way, and the role that runs the transactions among them.
+type operations struct {
+	opTable
+	txns *transactions // nil until the partition has one
 }
 
 // overloaded reports whether too many clients wait, or too many operations linger for replicas that are silent.
-func (ot *operations) overloaded() bool {
+func (ot *opTable) overloaded() bool {
 	if n := ot.table.len(); n == 0 || n < ot.opts.Limits.InFlight {
 		return false
 	}
@@ -36,7 +59,7 @@ func (ot *operations) overloaded() bool {
 const maxLingering = 8
 
 // refuse answers with an error of an operation of which nothing was stored.
-func (ot *operations) refuse(r *Request, err error) {
+func (ot *opTable) refuse(r *call, err error) {
 	var unavailable *quorum.UnavailableError
 	if errors.As(err, &unavailable) {
 		ot.stats.Unavailable++
@@ -45,7 +68,7 @@ func (ot *operations) refuse(r *Request, err error) {
 }
 
 // answer finishes a request: with err, or with the reply that it holds once batch is durable.
-func (ot *operations) answer(r *Request, err error, batch uint64) {
+func (ot *opTable) answer(r *call, err error, batch uint64) {
 	r.Err = err
 	switch {
 	case r.members != nil:
@@ -55,7 +78,7 @@ func (ot *operations) answer(r *Request, err error, batch uint64) {
 	case r.from.node != 0 && r.needsDriver():
 		ot.handOver(r, batch)
 	case r.offer != nil && err == nil:
-		r.offer.answer(ot, r)
+		r.offer.answer(r)
 	case r.from.node != 0:
 		ot.out.release(batch, held{message: ot.forwardReply(r)})
 		ot.retire(r)
@@ -65,7 +88,7 @@ func (ot *operations) answer(r *Request, err error, batch uint64) {
 }
 
 // drained reports whether this node has no write under way that needs the claim.
-func (ot *operations) drained() bool {
+func (ot *opTable) drained() bool {
 	return !slices.ContainsFunc(ot.table.entries, func(e tableEntry) bool {
 		op := e.op
 		return op != nil && op.req != nil && op.phase != claiming && op.phase != forwarding && op.phase != coordinating && ot.place.exclusive(op.req)
@@ -73,27 +96,27 @@ func (ot *operations) drained() bool {
 }
 
 // detach ends an operation without answering its request.
-func (ot *operations) detach(op *operation) {
+func (ot *opTable) detach(op *operation) {
 	op.req = nil
 	ot.end(op)
 }
 
 // endedUpTo reports whether all operations up to an id have ended. Those that another node runs hold no rows here.
-func (ot *operations) endedUpTo(id uint64) bool {
-	return (ot.txns == nil || ot.txns.lender.endedUpTo(id)) && !slices.ContainsFunc(ot.table.entries, func(e tableEntry) bool {
+func (ot *opTable) endedUpTo(id uint64) bool {
+	return (ot.locks == nil || ot.locks.holdsEndedUpTo(id)) && !slices.ContainsFunc(ot.table.entries, func(e tableEntry) bool {
 		return e.op != nil && e.id <= id && e.op.phase != forwarding && e.op.phase != claiming
 	})
 }
 
 // create returns an operation with an id, not yet listed.
-func (ot *operations) create(r *Request) *operation {
+func (ot *opTable) create(r *call) *operation {
 	op := ot.createIn(r.Slot, r.Deadline)
 	op.req, op.write, op.busyWait = r, r.Write, r.busyWait
 	return op
 }
 
 // createIn is create for an operation without a request.
-func (ot *operations) createIn(slot object.Slot, deadline Time) *operation {
+func (ot *opTable) createIn(slot object.Slot, deadline Time) *operation {
 	var op *operation
 	if n := len(ot.free); n > 0 {
 		op = ot.free[n-1]
@@ -109,7 +132,7 @@ func (ot *operations) createIn(slot object.Slot, deadline Time) *operation {
 }
 
 // list makes the operation findable. It is listed last: ids ascend.
-func (ot *operations) list(op *operation) {
+func (ot *opTable) list(op *operation) {
 	if !op.listed {
 		op.listed = true
 		ot.table.add(op)
@@ -117,10 +140,11 @@ func (ot *operations) list(op *operation) {
 	}
 }
 
-func (ot *operations) find(id uint64) *operation { return ot.table.find(id) }
+// find returns an operation that is under way, or nil.
+func (ot *opTable) find(id uint64) *operation { return ot.table.find(id) }
 
 // end ends an operation.
-func (ot *operations) end(op *operation) {
+func (ot *opTable) end(op *operation) {
 	if op.listed {
 		ot.table.remove(op.id)
 		ot.agenda.stale = true
@@ -128,12 +152,13 @@ func (ot *operations) end(op *operation) {
 		ot.endReissue(op)
 	}
 	if op.txn.ticket != nil || op.committed.entry != nil && !op.committed.spread {
-		ot.txns.ended(op)
+		ot.locks.ended(op)
 	}
 	ot.recycle(op)
 }
 
-func (ot *operations) recycle(op *operation) {
+// recycle keeps an operation that is not listed for reuse.
+func (ot *opTable) recycle(op *operation) {
 	if !ot.wantsFree() {
 		return
 	}
@@ -148,26 +173,26 @@ func (ot *operations) recycle(op *operation) {
 }
 
 // endReissue is for an operation that will not be stamped again.
-func (ot *operations) endReissue(op *operation) {
+func (ot *opTable) endReissue(op *operation) {
 	if i := slices.Index(ot.blind, op); i >= 0 {
 		ot.blind = slices.Delete(ot.blind, i, i+1)
-		if ot.txns != nil && len(ot.txns.queue.tickets) > 0 {
-			ot.txns.kick()
+		if ot.locks != nil && ot.locks.waiting() {
+			ot.locks.kick()
 		}
 	}
 }
 
 // timeout answers that nobody knows whether the operation takes effect, before its deadline: nothing can make it succeed any
 // more.
-func (ot *operations) timeout(op *operation) {
+func (ot *opTable) timeout(op *operation) {
 	ot.stats.Timeouts++
 	ot.stats.Lost++
 	ot.answer(op.req, op.timeoutError(), 0)
 }
 
 // succeed answers an operation with its reply once batch is durable. A transaction may have to wait for a round first.
-func (ot *operations) succeed(op *operation, batch uint64) {
-	if op.txn.ticket != nil && !ot.txns.confirmed(op) {
+func (ot *opTable) succeed(op *operation, batch uint64) {
+	if op.txn.ticket != nil && !ot.locks.confirmed(op) {
 		op.phase = confirming
 		return
 	}
@@ -176,13 +201,13 @@ func (ot *operations) succeed(op *operation, batch uint64) {
 }
 
 // linger keeps an answered operation for what comes late, as long as that is of use.
-func (ot *operations) linger(op *operation) {
+func (ot *opTable) linger(op *operation) {
 	op.req, op.reissue.waits = nil, false
 	op.reads = object.ReadSet{} // the request's
 	ot.endReissue(op)
 	if op.txn.ticket != nil {
 		op.txn = transaction{}
-		ot.txns.kick()
+		ot.locks.kick()
 	}
 	if !op.listed {
 		ot.recycle(op)
@@ -196,7 +221,7 @@ func (ot *operations) linger(op *operation) {
 }
 
 // finishLingering lets an answered operation go once nothing is missing.
-func (ot *operations) finishLingering(op *operation) {
+func (ot *opTable) finishLingering(op *operation) {
 	if op.phase != lingering {
 		return
 	}
@@ -214,7 +239,7 @@ func (ot *operations) finishLingering(op *operation) {
 }
 
 // forEach adds work for every operation under way that wanted names; nil names all.
-func (ot *operations) forEach(w work, wanted func(*operation) bool) {
+func (ot *opTable) forEach(w work, wanted func(*operation) bool) {
 	for _, e := range ot.table.entries {
 		if e.op != nil && (wanted == nil || wanted(e.op)) {
 			w.op = e.id

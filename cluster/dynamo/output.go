@@ -5,10 +5,12 @@ import (
 	"errors"
 	"math"
 
+	"github.com/rondokv/rondo/cluster/internal/inventory"
 	"github.com/rondokv/rondo/cluster/ring"
 	"github.com/rondokv/rondo/cluster/rows"
 	"github.com/rondokv/rondo/cluster/wire"
 	"github.com/rondokv/rondo/engine/object"
+	"github.com/rondokv/rondo/engine/prefetch"
 )
 
 // output collects what the roles produce in a step: the batch, messages, answers and events. It holds back whatever must not leave the node
@@ -17,10 +19,9 @@ type output struct {
 	current current
 	step    step
 	applied uint64 // the number of the latest batch
-	ready   *Ready // in the stepMemory
+	*stepMemory
 
 	opts *Options
-	undo *undo // in the stepMemory
 
 	durable uint64 // batches up to this number are durable
 	held    queue  // what waits for later batches
@@ -46,21 +47,22 @@ type step struct {
 
 // current is the request that this step executes.
 type current struct {
-	req   *Request // that Begin was called with; nil in any other step
-	alone *Request // that runs without an operation, as all do on a ring of one; it may be a peer's
+	req   *call // that Begin was called with; nil in any other step
+	alone *call // that runs without an operation, as all do on a ring of one; it may be a peer's
 }
 
 // undo is what else the present step has done, so that Refused can take it back.
 type undo struct {
-	op      *operation
-	move    *moved // by a transfer
+	// A transfer has made the batch. If repairs is set, the transfer is no move.
+	moves, repairs bool
+
 	write   *wire.Write
 	reply   *wire.WriteReply
 	replyTo object.NodeID
-	vote    *decisiveVote
-	unread  error // of a read that the batch needed for a count or an index, so it must not be stored
-	audit   bool  // the batch is that of auditRecord.putAlone
-	adds    bool  // the register has got an entry
+	vote    *wire.Accept // that has got a decisive vote; replyTo has sent it
+	unread  error        // of a read that the batch needed for a count or an index, so it must not be stored
+	audit   bool         // the batch is that of auditRecord.putAlone
+	adds    bool         // the register has got an entry
 	// The step has evaluated a write that adds no data, or a write that does.
 	frees, grows bool
 	// The time of a step that begins a round of the register, applies an entry, or settles the register; 0 for any other step.
@@ -88,6 +90,7 @@ func (o *output) hold(batch uint64, h held) {
 	o.held.push(h)
 }
 
+// letOut sends a reply, or finishes a request.
 func (o *output) letOut(h held) {
 	if m := h.message.Message; m != nil {
 		if t := WorkOf(m).Time(); t > 0 { // all that is held is a reply
@@ -100,7 +103,7 @@ func (o *output) letOut(h held) {
 	}
 	if h.request != nil {
 		h.request.Finished = true
-		o.ready.Done = append(o.ready.Done, h.request)
+		o.ready.Done = append(o.ready.Done, h.request.Request)
 	}
 }
 
@@ -125,7 +128,7 @@ func (o *output) outdated(from object.NodeID, h *wire.Header, s wire.Status) boo
 	if s != wire.StatusEpoch || ring.Epoch(h.Epoch) <= o.place.ring.Epoch() {
 		return false
 	}
-	o.event(Event{Kind: EventNewer, Peer: from, Epoch: ring.Epoch(h.Epoch)})
+	o.event(localEvent{Kind: EventNewer, Peer: from, Epoch: ring.Epoch(h.Epoch)})
 	return true
 }
 
@@ -136,6 +139,7 @@ func (o *output) reject(from object.NodeID, m wire.Message, s wire.Status) {
 	}
 }
 
+// header returns the header of a request to a peer. budget is in ms.
 func (o *output) header(id uint64, budget uint32) wire.Header {
 	return wire.Header{
 		Partition: uint16(o.place.number), Epoch: uint64(o.place.ring.Epoch()), HLC: o.host.Now(), ID: id, Asker: o.opts.Inc, Budget: budget,
@@ -149,6 +153,7 @@ func (o *output) reply(to *wire.Header) wire.Header {
 	return h
 }
 
+// send queues a message. It may be withheld for a while: see emit.
 func (o *output) send(to object.NodeID, m wire.Message) {
 	e := Envelope{To: to, Message: m}
 	barrier := isBarrier(m, o.opts.Limits.LongBytes)
@@ -187,7 +192,8 @@ func (o *output) sendDurable(to object.NodeID, m wire.Message) {
 	o.release(o.applied, held{message: Envelope{To: to, Message: m}})
 }
 
-func (o *output) event(e Event) {
+// event notifies the driver.
+func (o *output) event(e localEvent) {
 	// Neither is damage. The tier reports its outage once, and a transfer replaces the rows of an unfinished load.
 	if errors.Is(e.Err, object.ErrUnreachable) || errors.Is(e.Err, errHalfLoaded) {
 		return
@@ -227,8 +233,103 @@ func (o *output) dropBatch() bool {
 	o.applied--
 	o.embargo.dropAfter(o.applied)
 	o.removals.dropAfter(o.applied)
-	r := o.ready
+	r := &o.ready
 	o.opts.Elements.Forget(r.Writes)
 	r.Writes, r.Counts, r.Clears, r.Hints, r.Batch, r.Sync = r.Writes[:0], r.Counts[:0], 0, r.Hints[:0], 0, false
 	return true
 }
+
+// effects are the results of a step. dynamo.Ready shows them to the driver, and describes each field.
+type effects struct {
+	Writes   []object.Write
+	Counts   []rows.Count
+	Clears   object.DBSet
+	Hints    []HintChange
+	Batch    uint64
+	Messages []Envelope
+	Done     []*Request
+	Events   []localEvent
+	Stored   []Storer
+	Sync     bool
+	Purge    bool
+	More     bool
+	Load     *loadCounts // nil unless a load has made the batch
+}
+
+// loadCounts is what a batch of a load means for the partition's inventory.
+type loadCounts struct {
+	Counted *inventory.Load
+	Recount inventory.Range
+}
+
+// localEvent is a notification for the driver. dynamo.Event describes each field.
+type localEvent struct {
+	Kind  EventKind
+	Peer  object.NodeID
+	Epoch ring.Epoch
+	Ref   object.KeyRef
+	Loss  *object.Loss
+	Entry *wire.Entry
+	Batch *homeBatch
+	Err   error
+}
+
+// reset drops all that the last step has produced.
+func (o *output) reset() {
+	r := &o.ready
+	empty(&r.Writes)
+	empty(&r.Counts)
+	empty(&r.Hints)
+	empty(&r.Messages)
+	empty(&r.Done)
+	empty(&r.Events)
+	empty(&r.Stored)
+	r.Clears, r.Batch, r.Purge, r.Sync, r.More, r.Load = 0, 0, false, false, false, nil
+	o.releaseRows()
+	o.step, o.current, o.undo = step{}, current{}, undo{}
+}
+
+// holds reports whether anything waits for a batch to be durable.
+func (o *output) holds() bool { return o.held.len() > 0 || o.embargo.holds() }
+
+// madeDurable releases all that has waited for the batches up to one.
+func (en *env) madeDurable(now Time, batch uint64) {
+	o := &en.out
+	o.durable = max(o.durable, batch)
+	o.ready.Messages = o.embargo.lift(o.ready.Messages, o.durable)
+	for {
+		h, ok := o.held.pop(o.durable)
+		switch {
+		case !ok:
+			return
+		case h.op != 0:
+			en.agenda.add(h.work())
+		case h.waiter != nil:
+			h.waiter.onDurable(now, h.token)
+		default:
+			o.letOut(h)
+		}
+	}
+}
+
+// embargoWrites keeps later Writes at this node until the batch of this step is durable.
+func (o *output) embargoWrites() {
+	if o.embargo == nil {
+		o.embargo = new(embargo)
+	}
+	o.embargo.until = o.applied
+}
+
+// writeAnswered is called when any node has answered a Write.
+func (o *output) writeAnswered(id uint64) {
+	o.endRemovals(func(pop removal) bool { return pop.write.ID == id })
+}
+
+// putRange is put for a write that may delete a range.
+func (o *output) putRange(w object.Write) {
+	o.put(w.Key, w.Row)
+	o.ready.Writes[len(o.ready.Writes)-1].End = w.End
+}
+
+// prefetchHeld prefetches the queue that most operations with other nodes extend.
+func (o *output) prefetchHeld() { prefetch.Front(o.held.items) }

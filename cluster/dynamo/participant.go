@@ -11,11 +11,28 @@ import (
 // participant does this node's part in the rounds of a partition, whichever node conducts them.
 type participant struct {
 	*env
-	ops       *operations
-	hints     *hintStore
+	roundSources
 	transfers *transfers
 
 	round *joinedRound // the latest; nil: none
+}
+
+// roundSources are the places beside the stored rows in which a node may keep old rows. A round waits until they have none.
+type roundSources struct {
+	Operations interface {
+		// endedUpTo reports whether all operations up to an id have ended.
+		endedUpTo(id uint64) bool
+	}
+	Hints interface {
+		empty() bool
+	}
+	Register interface {
+		// holdsUpTo reports whether there is an entry with a stamp up to a reading, and hurry asks the leader to drop such entries.
+		holdsUpTo(object.HLC) bool
+		hurry(Time)
+		// paused reports whether a backup is under way.
+		paused() bool
+	}
 }
 
 // joinedRound is a participant's state in one round. It is in memory only: a node that has restarted has no part in a round that began before.
@@ -39,17 +56,6 @@ func (pt *participant) seal(round uint64, at object.HLC) {
 		g.seal = at
 		pt.journal.seal(at)
 	}
-}
-
-// copied is this node's part of gather and spread. It waits for the audit of an unaudited partition, which frequent rounds would
-// otherwise keep from ending.
-func (pt *participant) copied(now Time, asked copyOf) bool {
-	if t := pt.transfers.active; t != nil {
-		if c, audits := t.does.(*auditCopy); audits && !c.routine {
-			return pt.transfers.copied == asked
-		}
-	}
-	return pt.transfers.copiedFrom(now, asked)
 }
 
 // receive answers a question of a round once it is done.
@@ -91,21 +97,21 @@ func (pt *participant) perform(now Time, from object.NodeID, number uint64, q *q
 	done := false
 	switch q.stage {
 	case stageSettle, stageSettleAgain:
-		done = pt.ops.endedUpTo(g.before) && !pt.voter.holdsUpTo(g.askedAt)
+		done = pt.Operations.endedUpTo(g.before) && !pt.Register.holdsUpTo(g.askedAt)
 		if !done {
-			pt.voter.hurry(now)
+			pt.Register.hurry(now)
 		}
 	case stageDeliver, stageDeliverAgain:
 		pt.mark.floor = max(pt.mark.floor, q.floor) // in memory: a later stage stores it
-		done = len(pt.hints.targets) == 0
+		done = pt.Hints.empty()
 	case stageSpread:
 		g.seal = q.floor
-		done = pt.place.self >= 0 && pt.copied(now, copyOf{from: from, number: number})
+		done = pt.place.self >= 0 && pt.transfers.copiedFrom(now, copyOf{from: from, number: number})
 	case stageAgree:
 		if !g.fromStart {
 			return roundRefused
 		}
-		if pt.voter.paused() {
+		if pt.Register.paused() {
 			return 0 // the backup may lack a tombstone here, which other owners must not purge before their copies
 		}
 		if m := (mark{agreed: q.mark, used: pt.mark.used, before: pt.mark.before, floor: q.floor, epoch: pt.place.ring.Epoch(), drained: pt.mark.drained}); m != pt.mark {
@@ -130,9 +136,9 @@ func (pt *participant) perform(now Time, from object.NodeID, number uint64, q *q
 		}
 		if m != pt.mark {
 			pt.putMark(m)
-			pt.transfers.beginPurge(nil)
-		} else if pt.journal.purging && pt.transfers.active == nil { // this round has interrupted the last purge
-			pt.transfers.beginPurge(nil)
+			pt.transfers.purgeAll()
+		} else if pt.journal.purging && pt.transfers.idle() { // this round has interrupted the last purge
+			pt.transfers.purgeAll()
 		}
 		done = true
 	}

@@ -15,21 +15,21 @@ import (
 type Partition struct {
 	// The order matters: there are a thousand partitions, and each is cold when its turn comes. Reads and writes of clients touch the
 	// fields before source.
-	env
+	mem       *memory // the partition's own, or that of a Workspace; nil after Return
+	en        env
 	coord     coordinator
-	rowHost   rowHost
+	voter     voter
 	claim     claim
 	replica   replica
 	hints     hintStore
 	transfers transfers
 
-	source      transferSource
-	conductor   conductor
-	participant participant
-	Audit       Auditor // compares the stored rows of the owners
-	Load        Loading // stores a partition that arrives as sorted rows
-	stats       Stats
-	own         *stepMemory // for steps outside a Workspace; nil until the first
+	source transferSource
+	rounds conductor
+	audit  auditor
+	Audit  Auditor // compares the stored rows of the owners
+	Load   Loading // stores a partition that arrives as sorted rows
+	own    *memory // for steps outside a Workspace; nil until the first
 }
 
 // Ready is what a step asks of its driver, in this order:
@@ -59,7 +59,7 @@ type Ready struct {
 	Purge    bool     // Writes only purge dead rows: no client sees a change, and a full disk should accept them
 	More     bool     // call More before anything else: the input has more to it than fits in one batch
 
-	load *LoadBatch // see Change
+	load *loadCounts // see Change
 }
 
 // Envelope is a message and whom it is for.
@@ -111,28 +111,21 @@ type Event struct {
 // stopped. opts may be shared by partitions and must not change; limits that it leaves open get their defaults. If NextTimer says that a
 // tick is due, the driver steps Tick before any operation.
 func NewPartition(host Host, number ring.Partition, r *ring.Ring, opts *Options) (*Partition, error) {
-	opts.Limits = opts.Limits.withDefaults()
-	opts.rows = rows.Options{
-		Secret: opts.Secret, Elements: opts.Elements, LargeStrings: opts.LargeStrings, Peek: opts.Peek, KeepsSiblings: opts.KeepsSiblings,
-		PackBytes: opts.Limits.PackBytes, TellRecent: opts.Limits.TellRecent, RankBlock: opts.Limits.RankBlock, MinGap: opts.Limits.MinGap,
-	}
 	p := new(Partition)
-	p.connect(host, opts)
-	p.place.number = number
-	p.out.lastID = host.Random() >> 1
-	p.setRing(r)
-	p.journal.open(&p.env)
-	if opts.Founds && p.place.self >= 0 {
-		p.conductor.inSync = !p.alone
-		p.claim.losePermissions(p.place.ids[:p.place.self])
+	en := &p.en
+	en.init(host, opts, number, r, hooks{Contended: p.coord.ops.table.spare, LoadRegister: p.voter.load})
+	p.connect()
+	if opts.Founds && en.place.self >= 0 {
+		p.rounds.setInSync(!en.alone)
+		p.claim.losePermissions(en.place.ids[:en.place.self])
 	} else {
-		p.claim.losePermissions(p.place.ids)
+		p.claim.losePermissions(en.place.ids)
 	}
-	if err := p.load(); err != nil {
+	if err := en.load(); err != nil {
 		return nil, err
 	}
 	p.transfers.plan(false)
-	p.record.open()
+	en.record.open()
 	if opts.NoHints {
 		return p, nil
 	}
@@ -140,55 +133,49 @@ func NewPartition(host Host, number ring.Partition, r *ring.Ring, opts *Options)
 }
 
 // connect gives each role its dependencies.
-func (p *Partition) connect(host Host, opts *Options) {
-	en, ops := &p.env, &p.coord.ops
-	p.env = env{host: host, opts: opts, stats: &p.stats, underWay: &ops.table}
-	p.voter.en, p.voter.forwarder = en, &p.coord.forwarder
-	p.rowHost = rowHost{host, en}
-	p.store = rows.NewStore(&p.rowHost, &opts.rows)
-	p.out = output{host: host, opts: opts, stats: &p.stats, place: &p.place}
-	p.hints = hintStore{env: en}
+func (p *Partition) connect() {
+	en, co, ops := &p.en, &p.coord, &p.coord.ops
+	p.hints = newHintStore(en)
+	p.voter = newVoter(en, &co.forwarder)
 	p.claim = claim{env: en, ops: ops, hints: &p.hints}
-	p.coord = coordinator{env: en, ops: operations{env: en}, claim: &p.claim, hints: &p.hints}
-	p.coord.forwarder = forwarder{env: en, ops: ops, runner: &p.coord}
-	p.transfers = transfers{env: en, ops: ops, round: &p.conductor}
-	p.source = transferSource{env: en}
-	p.replica = replica{env: en, claim: &p.claim, hints: &p.hints, transfers: &p.transfers}
-	p.participant = participant{env: en, ops: ops, hints: &p.hints, transfers: &p.transfers}
-	p.conductor = conductor{env: en, participant: &p.participant, transfers: &p.transfers}
-	p.record.en = en
-	p.Load = Loading{tr: &p.transfers, steps: p}
-	p.Audit = Auditor{en: en, steps: p, conductor: &p.conductor, participant: &p.participant, owner: auditOwner{env: en, transfers: &p.transfers}}
+	*co = coordinator{env: en, ops: operations{opTable: newOpTable(en)}, claim: &p.claim, hints: &p.hints, voter: &p.voter}
+	co.forwarder = forwarder{env: en, ops: ops, runner: co, voter: &p.voter}
+	p.transfers = newTransfers(en, ops, &p.voter, &p.rounds)
+	p.source = newTransferSource(en)
+	p.replica = replica{env: en, claim: &p.claim, hints: &p.hints, transfers: &p.transfers, voter: &p.voter}
+	p.rounds = newConductor(en, &p.transfers, roundSources{Operations: ops, Hints: &p.hints, Register: &p.voter})
+	p.audit = newAuditor(en, &p.transfers, &p.rounds)
+	p.Audit, p.Load = Auditor{p}, Loading{p}
 }
 
 // DatabaseTombstone returns the tombstone of a database, as stored.
-func (p *Partition) DatabaseTombstone(db uint8) object.Stamp { return p.tombstones.of(db) }
+func (p *Partition) DatabaseTombstone(db uint8) object.Stamp { return p.en.tombstones.of(db) }
 
 // DatabaseRow returns the row of a database, as stored; zero for none.
 func (p *Partition) DatabaseRow(db uint8) object.DatabaseRow {
-	return object.DatabaseRow{Tombstone: p.tombstones.of(db), Leftover: p.leftover.Has(db)}
+	return object.DatabaseRow{Tombstone: p.en.tombstones.of(db), Leftover: p.en.leftover.Has(db)}
 }
 
 // Batch returns the next batch's number, for one that the driver has stored itself: all batches of a partition are counted
 // here, in the order in which the store took them. Never between a step and its Ready. ws are its writes of elements.
 func (p *Partition) Batch(ws []object.Write) uint64 {
-	p.opts.Elements.Forget(ws)
-	p.out.applied++
-	return p.out.applied
+	p.en.opts.Elements.Forget(ws)
+	p.en.out.applied++
+	return p.en.out.applied
 }
 
 // Applied returns the number of the latest batch.
-func (p *Partition) Applied() uint64 { return p.out.applied }
+func (p *Partition) Applied() uint64 { return p.en.out.applied }
 
 // Holds reports whether anything waits for a batch to be durable. While nothing does, a driver need not step Durable; once
 // something does, it steps Durable with what is durable already, too.
-func (p *Partition) Holds() bool { return p.out.held.len() > 0 || p.out.embargo.holds() }
+func (p *Partition) Holds() bool { return p.en.out.holds() }
 
 // Stats returns what the partition has counted.
 func (p *Partition) Stats() Stats {
-	s := p.stats
+	s := p.en.stats
 	s.Operations = p.coord.begun
-	if len(p.outOfSync.nodes) > 0 {
+	if len(p.en.outOfSync.nodes) > 0 {
 		s.Apart = 1
 	}
 	return s
@@ -197,44 +184,36 @@ func (p *Partition) Stats() Stats {
 // Busy reports whether operations, hints being delivered, or questions of a transfer are under way: whether it matters that a
 // node was found dead.
 func (p *Partition) Busy() bool {
-	if tx := p.coord.ops.txns; tx != nil && len(tx.lender.all) > 0 {
-		return true
-	}
-	return p.coord.ops.table.len() > 0 || len(p.hints.replays) > 0 || p.transfers.exchanging()
+	return p.coord.ops.txns.holdsKeys() || p.coord.ops.table.len() > 0 || p.hints.replaying() || p.transfers.exchanging()
 }
 
 // AtRest reports whether the partition's readable data rows are all that this node has of it: there are no operations, unfinished entries, hints or lost rows.
 func (p *Partition) AtRest() bool {
-	return !p.Busy() && p.OldestEntry() == 0 && len(p.hints.targets) == 0 && !p.lost.any() && p.voter.lost == nil
+	return !p.Busy() && p.OldestEntry() == 0 && p.hints.empty() && !p.en.lost.any() && !p.voter.isLost()
 }
 
 // Ready ends the step. See the type.
 func (p *Partition) Ready() *Ready {
 	p.needMemory()
-	if err := p.out.undo.unread; err != nil && p.out.step.batch {
+	if err := p.en.out.undo.unread; err != nil && p.en.out.step.batch {
 		p.Refused(err)
 	}
-	p.out.step.open = false
-	return p.out.ready
+	p.en.out.step.open = false
+	p.mem.ready.show(&p.en.out.ready)
+	return &p.mem.ready
 }
 
 // Release lets go of what the last step and its Ready hold on to. A driver of many partitions calls it once it has done what
 // Ready says: an idle partition would keep the last request and its rows alive.
 func (p *Partition) Release() {
-	if !p.out.step.kept {
+	if !p.en.out.step.kept {
 		return
 	}
-	r := p.out.ready
-	empty(&r.Writes)
-	empty(&r.Counts)
-	empty(&r.Hints)
-	empty(&r.Messages)
-	empty(&r.Done)
-	empty(&r.Events)
-	empty(&r.Stored)
-	r.Clears, r.Batch, r.Purge, r.Sync, r.More, r.load = 0, 0, false, false, false, nil
-	p.releaseRows()
-	p.out.step, p.out.current, *p.out.undo = step{}, current{}, undo{}
+	m := p.mem
+	empty(&m.ready.Events)
+	m.ready = Ready{Events: m.ready.Events}
+	m.ops.reset()
+	p.en.out.reset()
 }
 
 // idle empties a slice, and lets one go that has grown large.
@@ -264,10 +243,34 @@ func empty[T any](s *[]T) {
 
 // beginStep opens a step.
 func (p *Partition) beginStep() {
-	if p.out.step.open {
+	if p.en.out.step.open {
 		panic("dynamo: a step before Ready of the one before")
 	}
 	p.Release()
 	p.needMemory()
-	p.out.step.open, p.out.step.kept = true, true
+	p.en.out.step.open, p.en.out.step.kept = true, true
+}
+
+// show makes r the driver's view of a step's effects.
+func (r *Ready) show(e *effects) {
+	r.Writes, r.Counts, r.Clears, r.Hints, r.Batch, r.load = e.Writes, e.Counts, e.Clears, e.Hints, e.Batch, e.Load
+	r.Messages, r.Done, r.Stored, r.Sync, r.Purge, r.More = e.Messages, e.Done, e.Stored, e.Sync, e.Purge, e.More
+	r.Events = r.Events[:0]
+	for _, v := range e.Events {
+		r.Events = append(r.Events, Event{
+			Kind: v.Kind, Peer: v.Peer, Epoch: v.Epoch, Ref: v.Ref, Loss: v.Loss, Entry: v.Entry, Batch: (*HomeBatch)(v.Batch), Err: v.Err,
+		})
+	}
+}
+
+// SetDatabaseRow takes over the row of a database that the driver has stored itself.
+func (p *Partition) SetDatabaseRow(db uint8, row object.DatabaseRow) { p.en.setDatabaseRow(db, row) }
+
+// MayRunScript reports whether the next step may evaluate an open operation, which can take seconds. It is no step.
+func (p *Partition) MayRunScript() bool { return p.coord.ops.mayRunScript() }
+
+// MayUseReserve reports whether a full disk should accept the step's writes.
+func (p *Partition) MayUseReserve() bool {
+	op := p.coord.ops.storing
+	return p.en.mayUseReserve(op != nil && op.replicate.attempt > 0)
 }

@@ -28,6 +28,7 @@ func (cd *conductor) nextParty() roundParty {
 	return all
 }
 
+// participants returns the owners and the fallbacks that may keep hints.
 func (pl *placement) participants() (ids []object.NodeID) {
 	for _, id := range pl.ring.Participants(pl.number) {
 		ids = append(ids, object.NodeID(id))

@@ -47,9 +47,8 @@ func (tr *transfers) receiveRegister(now Time, from object.NodeID, m *wire.Promi
 		return true
 	}
 	if m.Promised != (wire.Ballot{}) {
-		tr.out.undo.move = &moved{t: t, now: now}
-		tr.voter.store(tr.voter.need().Copy(m))
-		tr.voter.wake()
+		tr.ownBatch(now, t)
+		tr.voter.copy(m)
 	}
 	if tr.repeatable() {
 		t.peek.receipts = true

@@ -71,7 +71,7 @@ func (pl *placement) set(r *ring.Ring, self object.NodeID) {
 }
 
 // exclusive reports whether an operation needs the claim. Levels below QUORUM promise nothing that two primaries could break.
-func (pl *placement) exclusive(r *Request) bool {
+func (pl *placement) exclusive(r *call) bool {
 	return r.inRegister() || r.Write && !r.WriteLevel.Sloppy && r.WriteLevel.Level.Majority(pl.least())
 }
 
@@ -104,3 +104,18 @@ func (pl *placement) isMember(id object.NodeID) bool {
 
 // owns reports whether a node is on either list.
 func (pl *placement) owns(id object.NodeID) bool { return slices.Contains(pl.ids, id) }
+
+// A wire.Answer names neither its partition nor its question, so the ID of an Ask holds both.
+const (
+	claimIDs   = 1 << 63 // marks the questions of a partition's core
+	claimShift = 47      // of the partition's number
+	roundIDs   = 1 << 46 // marks the questions of rounds and audits. The lower bits number the question
+)
+
+// askID returns the ID for a question of the partition.
+func (pl *placement) askID(question uint64) uint64 {
+	return claimIDs | uint64(pl.number)<<claimShift | question
+}
+
+// askedPartition returns the partition in an askID.
+func askedPartition(id uint64) ring.Partition { return ring.Partition(id &^ claimIDs >> claimShift) }

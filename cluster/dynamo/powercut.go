@@ -17,7 +17,7 @@ import (
 //	a, b     lose T in a power cut
 //	a        reads x with c, and repairs it
 //	a        reads y with b, and writes a new value above that of T
-func (r *Request) needsSync(o *Options) bool {
+func (r *call) needsSync(o *Options) bool {
 	if !changesSeveralRows(r.exec.mutation.Changes) || o.SyncTransactions == nil || !o.SyncTransactions() {
 		return false
 	}

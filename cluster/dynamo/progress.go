@@ -147,7 +147,7 @@ func startsAgain(err error) bool {
 }
 
 // receipt returns the receipt of a request that was evaluated; nil if none is wanted.
-func (r *Request) receipt() *wire.Receipt {
+func (r *call) receipt() *wire.Receipt {
 	if r.from.origin.Node == 0 {
 		return nil
 	}
@@ -155,13 +155,13 @@ func (r *Request) receipt() *wire.Receipt {
 }
 
 // pastLimit reports whether a forwarded write must not take a stamp, since its node counts on the limit.
-func (r *Request) pastLimit(stamp object.Stamp) bool {
+func (r *call) pastLimit(stamp object.Stamp) bool {
 	return r.from.origin.Node != 0 && r.from.try.Born == 0 && stamp.HLC > r.from.limit
 }
 
 // addReceipts gives an entry the receipts of a request, or of its members. Call it in the step that stages the entry. After an error the
 // entry must not be staged.
-func (r *Request) addReceipts(tx *transactions, e *wire.Entry) error {
+func (r *call) addReceipts(tx *transactions, e *wire.Entry) error {
 	for member := range r.each {
 		e.Linear = e.Linear || member.linear()
 		switch {
@@ -185,7 +185,7 @@ func (r *Request) addReceipts(tx *transactions, e *wire.Entry) error {
 
 // needsEntry reports whether a transaction that was evaluated must be committed even if it has changed no row. Without a receipt, the node that
 // forwarded it could run it again, and repeat its effects outside the data. And a late try could run after a repeat has been answered.
-func (r *Request) needsEntry() bool {
+func (r *call) needsEntry() bool {
 	if !r.inRegister() {
 		return false
 	}
@@ -200,8 +200,9 @@ func (r *Request) needsEntry() bool {
 	return false
 }
 
-func (o *Options) keepReceipt(m *wire.Write) {
-	if (m.Receipt != nil || m.Commit != nil) && o.KeepReceipt != nil {
-		o.KeepReceipt(m)
+// keepReceipt passes a Write to the driver if it has receipts.
+func (en *env) keepReceipt(m *wire.Write) {
+	if (m.Receipt != nil || m.Commit != nil) && en.opts.KeepReceipt != nil {
+		en.opts.KeepReceipt(m)
 	}
 }

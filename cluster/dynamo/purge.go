@@ -10,22 +10,20 @@ import (
 	"github.com/rondokv/rondo/engine/object"
 )
 
-// BeginPurge is the step that begins a purge without a round, if one is due. A standalone node purges the rows of flushed databases. In a cluster
-// the dead keys of a cache are purged while rounds are held up, and a full node purges the rows that tombstones cover. Move does the work.
-func (p *Partition) BeginPurge() {
-	p.beginStep()
-	if p.transfers.needsSpace() {
-		p.transfers.active = &transfer{role: TransferPurge, sweeps: p.out.applied + 1, byJournal: newJournalPurge(&p.env, true), walks: !p.journal.namesAllDead()}
+// purgeIfDue begins a purge without a round: see Partition.BeginPurge.
+func (tr *transfers) purgeIfDue() {
+	if tr.needsSpace() {
+		tr.active = &transfer{role: TransferPurge, sweeps: tr.out.applied + 1, byJournal: newJournalPurge(tr.env, true), walks: !tr.journal.namesAllDead()}
 	}
-	if p.transfers.active != nil || p.place.self < 0 {
+	if tr.active != nil || tr.place.self < 0 {
 		return
 	}
-	late := p.windowAt(p.host.Now().Millis() - 2*int64(p.opts.Limits.CacheGrace/Millisecond))
+	late := tr.windowAt(tr.host.Now().Millis() - 2*int64(tr.opts.Limits.CacheGrace/Millisecond))
 	switch {
-	case p.alone && p.leftover != 0:
-		p.transfers.beginPurge(&flushes{p.leftover, p.tombstones.all()})
-	case !p.alone && p.opts.HasCache() && p.purged() < late && !p.place.changes(): // a new owner may have loaded what the tombstones cover
-		p.transfers.beginPurge(nil)
+	case tr.alone && tr.leftover != 0:
+		tr.beginPurge(&flushes{tr.leftover, tr.tombstones.all()})
+	case !tr.alone && tr.opts.HasCache() && tr.purged() < late && !tr.place.changes(): // a new owner may have loaded what the tombstones cover
+		tr.beginPurge(nil)
 	}
 }
 
@@ -71,7 +69,7 @@ func (tr *transfers) purgeSome(t *transfer) {
 	ended, err := t.purgeNext(tr.env)
 	if err != nil {
 		tr.rollBack()
-		tr.out.event(Event{Kind: EventCorrupt, Err: fmt.Errorf("remove dead rows: %w", err)})
+		tr.out.event(localEvent{Kind: EventCorrupt, Err: fmt.Errorf("remove dead rows: %w", err)})
 		tr.active = nil // the next purge tries again
 		return
 	}
@@ -109,7 +107,7 @@ func (t *transfer) purgeNext(en *env) (ended bool, err error) {
 // putPurged stores the tombstone of a database that has no rows left which the tombstone covers.
 func (en *env) putPurged(db uint8, tombstone object.Stamp) {
 	row := object.DatabaseRow{Tombstone: tombstone}
-	en.SetDatabaseRow(db, row)
+	en.setDatabaseRow(db, row)
 	en.out.put(en.appendDatabaseKey(nil, db), row.AppendRow(nil))
 }
 
@@ -240,4 +238,25 @@ func (s *sweep) purgeElements(key []byte, at *object.RowKey, k *object.KeyState)
 	}
 	_, less := en.around(k.Forgotten)
 	return k.DropWindows(less) || changed, nil
+}
+
+// BeginPurge is the step that begins a purge without a round, if one is due. A standalone node purges the rows of flushed databases. In a cluster
+// the dead keys of a cache are purged while rounds are held up, and a full node purges the rows that tombstones cover. Move does the work.
+func (p *Partition) BeginPurge() {
+	p.beginStep()
+	p.transfers.purgeIfDue()
+}
+
+// purgeAll starts to remove the dead rows of all databases, in place of any other transfer.
+func (tr *transfers) purgeAll() { tr.beginPurge(nil) }
+
+// purgeRefused ends a purge whose batch the store has refused. The next purge finds these rows again.
+func (tr *transfers) purgeRefused() { tr.active, tr.swept = nil, 0 }
+
+// sweepSpan purges the first rows of a span, whether or not the journal names them. It returns where to continue, which is nil after the
+// last row, and how many bytes it has read.
+func (tr *transfers) sweepSpan(span object.Span) (next []byte, read int, err error) {
+	s, b := sweep{leftovers: leftovers{env: tr.env}}, budget{rows: tr.opts.Limits.AuditRows, bytes: stepBytes}
+	next, err = s.purgeSpan(span, &b)
+	return next, stepBytes - b.bytes, err
 }

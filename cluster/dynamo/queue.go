@@ -4,18 +4,22 @@ package dynamo
 type held struct {
 	batch   uint64
 	message Envelope // to send; without a Message: none
-	request *Request // to answer
+	request *call    // to answer
 	op      uint64   // an operation whose own rows count from then on; 0: none
 	attempt uint8
-	phase   phase
-	vote    uint64 // a round of the register in which this node's vote counts from then on; 0: none
-	decided *decisiveVote
-	copied  *transfer // it has copied from a source
+	stored  bool   // op has stored these rows, and not only read them
+	waiter  waiter // to notify
+	token   uint64 // for waiter
+}
+
+// waiter is a role that goes on once a batch is durable.
+type waiter interface {
+	onDurable(now Time, token uint64)
 }
 
 // work is what a held entry of an operation comes to.
 func (h *held) work() work {
-	return work{kind: workOwnRows, op: h.op, phase: h.phase, attempt: h.attempt}
+	return work{kind: workOwnRows, op: h.op, stored: h.stored, attempt: h.attempt}
 }
 
 // queue holds things in the order of their batches.
@@ -63,4 +67,5 @@ func (q *queue) dropFrom(batch uint64) {
 	q.items = q.items[:n]
 }
 
+// len returns how many items wait.
 func (q *queue) len() int { return len(q.items) - q.first }

@@ -31,15 +31,15 @@ func TestNothingIsLeft(t *testing.T) {
 			}
 			for _, a := range s.nodes {
 				p := a.p
-				if p.coord.ops.table.len() > 0 || p.out.held.len() > 0 || len(p.hints.replays) > 0 || len(p.free) > maxFree {
-					t.Errorf("%s is left with %d operations, %d held, %d replays, %d free", a.name, p.coord.ops.table.len(), p.out.held.len(), len(p.hints.replays), len(p.free))
+				if p.coord.ops.table.len() > 0 || p.en.out.held.len() > 0 || p.hints.replaying() || len(p.coord.ops.free) > maxFree {
+					t.Errorf("%s is left with %d operations, %d held, replaying: %t, %d free", a.name, p.coord.ops.table.len(), p.en.out.held.len(), p.hints.replaying(), len(p.coord.ops.free))
 				}
-				for _, op := range p.free {
+				for _, op := range p.coord.ops.free {
 					if op.req != nil || op.replicate.sent != nil || op.gather.read != nil || op.listed || op.gather.rows != nil {
 						t.Errorf("%s keeps something alive in an operation that may be used again", a.name)
 					}
 				}
-				if p.local.View.Keys = p.local.View.Keys[:cap(p.local.View.Keys)]; len(p.local.View.Keys) > 0 && !p.local.View.Keys[0].Row.IsZero() {
+				if p.en.local.View.Keys = p.en.local.View.Keys[:cap(p.en.local.View.Keys)]; len(p.en.local.View.Keys) > 0 && !p.en.local.View.Keys[0].Row.IsZero() {
 					t.Errorf("%s keeps a row alive", a.name)
 				}
 			}

@@ -30,6 +30,7 @@ type receiptGaps struct {
 	searched object.HLC
 }
 
+// noteSearch records that the receipt of a transaction was searched, so a repeat may follow.
 func (g *receiptGaps) noteSearch(born object.HLC) { g.searched = max(g.searched, born+1) }
 
 // admitAlone decides whether a try may run at the only replica, which neither looks for receipts nor keeps them.
@@ -63,12 +64,12 @@ func (rp *replica) receiveRecall(from object.NodeID, m *wire.Recall) {
 }
 
 // receiveRecalled passes an owner's receipts to the role that has asked for them.
-func (p *Partition) receiveRecalled(from object.NodeID, m *wire.Recalled) {
-	if m.Asker != p.opts.Inc || p.out.outdated(from, &m.Header, m.Status) || m.Status != wire.StatusOK {
+func (p *Partition) receiveRecalled(now Time, from object.NodeID, m *wire.Recalled) {
+	if m.Asker != p.en.opts.Inc || p.en.out.outdated(from, &m.Header, m.Status) || m.Status != wire.StatusOK {
 		return
 	}
 	p.transfers.receiveReceipts(from, m)
 	if tx := p.coord.ops.txns; tx != nil {
-		tx.tries.receive(from, m)
+		tx.receive(now, from, m)
 	}
 }

@@ -16,10 +16,10 @@ import (
 func (p *Partition) Receive(now Time, from object.NodeID, m wire.Message) {
 	p.beginStep()
 	h := m.Head()
-	if err := p.host.Observe(h.HLC); err != nil {
-		p.stats.Refused++
-		p.out.event(Event{Kind: EventDrift, Peer: from, Err: err})
-		p.out.reject(from, m, wire.StatusDrift)
+	if err := p.en.host.Observe(h.HLC); err != nil {
+		p.en.stats.Refused++
+		p.en.out.event(localEvent{Kind: EventDrift, Peer: from, Err: err})
+		p.en.out.reject(from, m, wire.StatusDrift)
 		if !errors.Is(err, ErrClockCeiling) { // its later answers would be refused too
 			p.claim.stopAwaiting(from, m)
 			p.coord.forwarder.stopAwaiting(now, from, m)
@@ -27,14 +27,14 @@ func (p *Partition) Receive(now Time, from object.NodeID, m wire.Message) {
 		}
 		return
 	}
-	if e := ring.Epoch(h.Epoch); (e < p.place.since || e > p.place.ring.Epoch()) && wire.IsRequest(m) {
-		p.stats.Fenced++
-		p.out.reject(from, m, wire.StatusEpoch)
+	if e := ring.Epoch(h.Epoch); (e < p.en.place.since || e > p.en.place.ring.Epoch()) && wire.IsRequest(m) {
+		p.en.stats.Fenced++
+		p.en.out.reject(from, m, wire.StatusEpoch)
 		return
 	}
-	if slot, ok := wire.SlotOf(m); ok && p.place.ring.PartitionOf(ring.Slot(slot)) != p.place.number {
-		p.stats.Refused++
-		p.out.reject(from, m, wire.StatusNotReplica)
+	if slot, ok := wire.SlotOf(m); ok && p.en.place.ring.PartitionOf(ring.Slot(slot)) != p.en.place.number {
+		p.en.stats.Refused++
+		p.en.out.reject(from, m, wire.StatusNotReplica)
 		return
 	}
 	switch m := m.(type) {
@@ -57,14 +57,14 @@ func (p *Partition) Receive(now Time, from object.NodeID, m wire.Message) {
 		case m.What != AskRound:
 			p.claim.receive(now, from, m)
 		case audit.IsRequest(m.Body):
-			p.Audit.owner.receive(now, from, m)
+			p.audit.receive(now, from, m)
 		default:
-			p.participant.receive(now, from, m)
+			p.rounds.receive(now, from, m)
 		}
 	case *wire.Answer:
 		if m.ID&roundIDs != 0 {
-			p.conductor.receiveAnswer(now, from, m)
-			p.Audit.receiveAnswer(now, from, m)
+			p.rounds.receiveAnswer(now, from, m)
+			p.audit.receiveAnswer(now, from, m)
 			break
 		}
 		p.claim.receiveAnswer(now, from, m)
@@ -73,7 +73,7 @@ func (p *Partition) Receive(now Time, from object.NodeID, m wire.Message) {
 	case *wire.Recall:
 		p.replica.receiveRecall(from, m)
 	case *wire.Recalled:
-		p.receiveRecalled(from, m)
+		p.receiveRecalled(now, from, m)
 	case *wire.Compare:
 		p.source.receiveCompare(from, m)
 	case *wire.Compared:
@@ -83,15 +83,15 @@ func (p *Partition) Receive(now Time, from object.NodeID, m wire.Message) {
 	case *wire.Fetched:
 		p.transfers.receiveFetched(now, from, m)
 	}
-	if p.claim.defers() || len(p.agenda.works) > 0 || p.agenda.stale {
+	if p.claim.defers() || len(p.en.agenda.works) > 0 || p.en.agenda.stale {
 		p.doWork(now)
 	}
 }
 
 // receiveOfRegister passes a message about the register to its role.
 func (p *Partition) receiveOfRegister(now Time, from object.NodeID, m wire.Message) {
-	if f := p.voter.lost; f != nil {
-		f.receive(from, m)
+	if p.voter.isLost() {
+		p.voter.receiveWhileLost(from, m)
 		return
 	}
 	tx := p.coord.ops.txns
@@ -102,29 +102,26 @@ func (p *Partition) receiveOfRegister(now Time, from object.NodeID, m wire.Messa
 		p.voter.receiveAccept(now, from, m)
 	case *wire.Promise:
 		if !p.transfers.receiveRegister(now, from, m) && tx != nil {
-			tx.leader.receivePromise(now, from, m)
-			tx.giveWay(now, from, m.Promised, m.Version.Ballot)
+			tx.receive(now, from, m)
 		}
 	case *wire.Accepted:
 		if tx != nil {
-			tx.offers.receive(now, from, m)
-			tx.leader.receiveAccepted(now, from, m)
-			tx.giveWay(now, from, m.Promised)
+			tx.receive(now, from, m)
 		}
 	case *wire.Remind:
 		p.coord.transactions().receiveRemind(from)
 	}
 	if tx != nil {
-		tx.leader.outranked(now, p.voter.promised())
+		tx.checkBallot(now)
 	}
 }
 
 // receiveWriteReply passes an ack to the role that sent the rows.
 func (p *Partition) receiveWriteReply(now Time, from object.NodeID, m *wire.WriteReply) {
-	if m.Asker != p.opts.Inc {
+	if m.Asker != p.en.opts.Inc {
 		return
 	}
-	p.out.endRemovals(func(pop removal) bool { return pop.write.ID == m.ID })
+	p.en.out.writeAnswered(m.ID)
 	if !p.hints.replayed(now, from, m) && !p.transfers.pushed(now, from, m) {
 		p.coord.receiveWriteReply(now, from, m)
 	}

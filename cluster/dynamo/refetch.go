@@ -18,11 +18,11 @@ const (
 	refetchPatience = 10_000 * Millisecond
 )
 
-var (
-	errRegisterLost = fmt.Errorf("this node's register is damaged: %w", object.ErrCorrupt)
-	// ErrMarkUnreadable reports that a partition cannot be opened without its purge watermark, which no other node can send.
-	ErrMarkUnreadable = errors.New("the purge watermark cannot be read")
-)
+// errRegisterLost refuses an operation while the register is damaged.
+var errRegisterLost = fmt.Errorf("this node's register is damaged: %w", object.ErrCorrupt)
+
+// ErrMarkUnreadable reports that a partition cannot be opened without its purge watermark, which no other node can send.
+var ErrMarkUnreadable = errors.New("the purge watermark cannot be read")
 
 // refetch recovers a register that this node cannot read. Until it ends, the node casts no vote, answers no read and runs no operation in the
 // partition. It asks all other owners twice, and stores only the result. docs/design/storage.md has the reasons.
@@ -30,6 +30,7 @@ var (
 //	survey: Prepare without a ballot ──> fence: Prepare above all promises ──> store the highest promise and version
 type refetch struct {
 	*env
+	voter    *voter
 	found    *register.Acceptor // the answers so far; nil before the first question
 	since    ring.Epoch         // of the owners that are asked
 	id       uint64             // of the question
@@ -42,22 +43,19 @@ type refetch struct {
 // lose begins a refetch. The acceptor stays in memory for the step under way, and is never stored again.
 func (v *voter) lose() {
 	v.need().MissUpTo(^object.HLC(0))
-	v.lost = &refetch{env: v.en}
+	v.lost = &refetch{env: v.en, voter: v}
 	v.en.agenda.wake(1)
 }
 
 // RegisterLost reports whether this node's register is damaged, and not fetched yet.
-func (en *env) RegisterLost() bool { return en.votes && en.voter.lost != nil }
+func (p *Partition) RegisterLost() bool { return p.en.votes && p.voter.isLost() }
 
 // StateRows returns the rows of the purge watermark and of the register, made from memory. REQUIRES: not RegisterLost.
-func (en *env) StateRows() (ws []object.Write) {
-	if en.mark != (mark{}) {
-		ws = append(ws, object.Write{Key: appendMarkKey(nil, en.place.firstSlot), Row: en.mark.appendRow(nil)})
+func (p *Partition) StateRows() (ws []object.Write) {
+	if m := &p.en.mark; *m != (mark{}) {
+		ws = append(ws, object.Write{Key: appendMarkKey(nil, p.en.place.firstSlot), Row: m.appendRow(nil)})
 	}
-	if a := en.voter.acceptor; a != nil {
-		ws = append(ws, a.Rows()...)
-	}
-	return ws
+	return append(ws, p.voter.rows()...)
 }
 
 // StateSpan returns the engine keys of the StateRows of all partitions.
@@ -127,7 +125,7 @@ func (f *refetch) receive(from object.NodeID, message wire.Message) {
 
 // finish stores the register. The node may lack the rows of any entry that was dropped before.
 func (f *refetch) finish(now Time) {
-	v := &f.voter
+	v := f.voter
 	f.found.MissUpTo(f.host.Now())
 	v.acceptor, v.lost, f.out.undo.settles = f.found, nil, now
 	v.store(register.Change{Writes: f.found.Rows(), Sync: true})

@@ -7,39 +7,37 @@ import (
 
 // Refused takes back what the step did because the store refused its writes: nothing was stored.
 func (p *Partition) Refused(err error) {
-	empty(&p.out.ready.Stored)
-	if !p.out.step.batch {
+	empty(&p.en.out.ready.Stored)
+	if !p.en.out.step.batch {
 		return
 	}
-	hints := lostHints(p.out.ready.Writes)
-	p.rollBack()
-	undo := p.out.undo
+	hints := lostHints(p.en.out.ready.Writes)
+	p.en.rollBack()
+	undo, op := &p.en.out.undo, p.coord.ops.storing
 	switch {
 	case undo.audit: // the record is as before, and the next pass or sweep repeats the work
-		p.Audit.owner.counts.Failures++
+		p.en.audits.Failures++
 	case undo.round != 0: // no owner may hold a version that the leader's own acceptor lacks
-		p.out.dropMessages()
-		p.coord.ops.txns.leader.end(undo.round, err)
+		p.en.out.dropMessages()
+		p.coord.ops.txns.endBallot(undo.round, err)
 	case undo.applies != 0:
-		p.coord.ops.txns.leader.end(undo.applies, err)
+		p.coord.ops.txns.endBallot(undo.applies, err)
 		p.hints.refused(hints)
 	case undo.vote != nil:
-		p.voter.deciding = nil
-		p.out.reject(undo.vote.leader, undo.vote.accept, wire.StatusFull)
+		p.voter.voteRefused()
 	case undo.settles != 0:
-		p.voter.settleAt = undo.settles + voteAgainAfter
+		p.voter.settleRefused()
 	case undo.reply != nil: // a peer's rows
 		undo.reply.Status, undo.reply.Rows = wire.StatusFull, nil
-		p.out.send(undo.replyTo, undo.reply)
-	case undo.op != nil && undo.op.req != nil:
-		p.coord.operationRefused(undo.op, err)
-	case p.out.current.alone != nil:
-		p.coord.ops.answer(p.out.current.alone, err, 0)
-	case undo.move != nil:
-		undo.move.t.peek = peek{}
+		p.en.out.send(undo.replyTo, undo.reply)
+	case op != nil && op.req != nil:
+		p.coord.operationRefused(op, err)
+	case p.en.out.current.alone != nil:
+		p.coord.ops.answer(p.en.out.current.alone, err, 0)
+	case undo.moves:
 		p.transfers.refused()
-	case p.out.ready.Purge:
-		p.transfers.active, p.transfers.swept = nil, 0 // the next purge finds these rows again
+	case p.en.out.ready.Purge:
+		p.transfers.purgeRefused()
 	default: // hints that this node was to keep, or that were delivered and could go
 		p.hints.refused(hints)
 	}

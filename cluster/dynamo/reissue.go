@@ -25,7 +25,7 @@ const againPause = 5 * Millisecond
 func (co *coordinator) shadowed(now Time, op *operation, i int, m *wire.WriteReply) {
 	again, err := co.mergeShadow(op, m)
 	if err != nil {
-		co.out.event(Event{Kind: EventCorrupt, Peer: op.ids[i], Err: err})
+		co.out.event(localEvent{Kind: EventCorrupt, Peer: op.ids[i], Err: err})
 	}
 	if !again {
 		co.counted(now, op, op.fail(i))
@@ -48,7 +48,7 @@ func (co *coordinator) mergeShadow(op *operation, m *wire.WriteReply) (again boo
 		return false, err
 	}
 	for i := range above {
-		if !co.opts.keepsSiblings(op.reads.Keys[i]) && !op.unseenBy(&above[i], &sent[i]) {
+		if !co.keepsSiblings(op.reads.Keys[i]) && !op.unseenBy(&above[i], &sent[i]) {
 			co.stats.Unclear++
 			return false, co.mergeRows(op.slot, m.Rows)
 		}
@@ -104,8 +104,8 @@ func (co *coordinator) reissue(now Time, op *operation) {
 	for i := range send {
 		send[i] = true
 	}
-	co.out.undo.op = op
-	if err := co.require(op, op.choice, true); err != nil {
+	co.ops.storing = op
+	if err := co.ops.require(op, op.choice, true); err != nil {
 		panic("dynamo: a level that could be met cannot be met: " + err.Error())
 	}
 	rows := co.storeView(op, keys, send)
@@ -139,7 +139,7 @@ func (co *coordinator) mergeAbove(op *operation) (later uint64, ok bool) {
 	for i := range keys {
 		lost, err := keys[i].Merge(&op.reissue.above[i])
 		if err != nil {
-			co.out.event(Event{Kind: EventCorrupt, Ref: op.reads.Keys[i], Err: err})
+			co.out.event(localEvent{Kind: EventCorrupt, Ref: op.reads.Keys[i], Err: err})
 			return 0, false
 		}
 		co.conflict(lost, op.reads.Keys[i])

@@ -41,7 +41,7 @@ func (co *coordinator) mergeLate(op *operation, i int, its []uint64, states []ob
 	x := &co.local
 	defer x.Release()
 	if err := co.loadView(x, &co.bufs, op.slot, &reads, fromData); err != nil {
-		co.out.event(Event{Kind: EventCorrupt, Ref: reads.Keys[0], Err: err})
+		co.out.event(localEvent{Kind: EventCorrupt, Ref: reads.Keys[0], Err: err})
 		return nil
 	}
 	for j, ref := range reads.Keys {
@@ -51,12 +51,12 @@ func (co *coordinator) mergeLate(op *operation, i int, its []uint64, states []ob
 		}
 		if states != nil {
 			if err := co.store.Key(k, op.slot, ref).LoadForMerge(&co.bufs, &op.gather.read.Keys[j], &states[j]); err != nil {
-				co.out.event(Event{Kind: EventCorrupt, Ref: ref, Err: err})
+				co.out.event(localEvent{Kind: EventCorrupt, Ref: ref, Err: err})
 				continue
 			}
 			lost, err := k.Merge(&states[j])
 			if err != nil {
-				co.out.event(Event{Kind: EventCorrupt, Peer: op.ids[i], Ref: ref, Err: err})
+				co.out.event(localEvent{Kind: EventCorrupt, Peer: op.ids[i], Ref: ref, Err: err})
 				continue
 			}
 			co.conflict(lost, ref)

@@ -14,6 +14,7 @@ type replica struct {
 	claim     *claim
 	hints     *hintStore
 	transfers *transfers
+	voter     *voter
 }
 
 // receiveRead answers with what differs from the asker's.
@@ -28,7 +29,7 @@ func (rp *replica) receiveRead(from object.NodeID, m *wire.Read) {
 		rp.out.reject(from, m, wire.StatusNotReplica)
 		return
 	}
-	if rp.voter.lost != nil {
+	if rp.voter.isLost() {
 		rp.out.reject(from, m, wire.StatusUnable)
 		return
 	}

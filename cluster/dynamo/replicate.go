@@ -23,7 +23,7 @@ func (co *coordinator) sendRows(now Time, op *operation, reason wire.Reason, row
 	}
 	if e := op.committed.entry; e != nil {
 		m = writeOf(m.Header, e.Entry)
-		co.opts.keepReceipt(m)
+		co.keepReceipt(m)
 	} else if reason == wire.ReasonClient && op.req != nil {
 		op.completeWrite(now, co.env, m)
 	}
@@ -64,14 +64,14 @@ func (co *coordinator) sendRows(now Time, op *operation, reason wire.Reason, row
 		co.counted(now, op, verdict)
 		return
 	}
-	co.ownWhenDurable(now, held{op: op.id, phase: awaiting, attempt: op.replicate.attempt})
+	co.ownWhenDurable(now, held{op: op.id, stored: true, attempt: op.replicate.attempt})
 }
 
 // completeWrite adds what replicas need to know of a client's plain write.
 func (op *operation) completeWrite(now Time, en *env, m *wire.Write) {
 	m.Receipt, m.Guarded = op.req.receipt(), op.blind && guardOf(en, op) != wire.GuardNone
 	m.Frees = !op.req.exec.addsData()
-	en.opts.keepReceipt(m)
+	en.keepReceipt(m)
 	if op.blind || en.single {
 		return
 	}

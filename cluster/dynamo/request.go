@@ -45,6 +45,12 @@ type Request struct {
 	// Snapshot has the elements of the long collections that the view has left out; it may be nil if there are none. Reset closes it.
 	Snapshot object.Snapshot
 
+	call call
+}
+
+// call is a Request together with all that the core knows about it. It is apart from the Request, so that no driver can see it.
+type call struct {
+	*Request
 	*requestMemory             // its own, or that of a Workspace; nil before Begin
 	shown          []byte      // the rows that it has read in a Workspace
 	from           forwardedBy // whom to answer, of an operation that a peer forwarded
@@ -59,14 +65,20 @@ type Request struct {
 	byElements   bool       // it does not gather by summaries
 	weak         weakWait
 
-	route     route.Route  // Route, until reroute changes it
+	taken     route.Route  // Route, until reroute changes it
 	readLocks bool         // it is a read that waits for its keys
 	unbatched bool         // it may not join a batch
 	age       object.Stamp // its place in the lock queue; zero: it has not been there
 	origin    wire.Origin  // names the receipt of a transaction that this node's own client waits for
-	offer     *offer       // the decisive round that carries its reply; nil: none
-	members   []*Request   // of a batch
+	offer     carrier      // the decisive round that carries its reply; nil: none
+	members   []*call      // of a batch
 	slack     Time         // how much later the limit is, since large work has used up earlier limits
+}
+
+// callOf returns the call of a request.
+func callOf(r *Request) *call {
+	r.call.Request = r
+	return &r.call
 }
 
 // Errors of requests. The first three say that nothing was stored.
@@ -102,12 +114,18 @@ func (e *RemoteError) Error() string { return e.Text }
 
 // Reset makes the request ready for another operation, keeping its scratch room.
 func (r *Request) Reset() {
-	if r.requestMemory != nil {
-		r.release(maxIdleScratch)
+	if r.call.requestMemory != nil {
+		r.call.release(maxIdleScratch)
 	}
 	r.CloseSnapshot()
 	// from is set only in those that the core makes for peers, which nobody uses again.
 	r.Op, r.Err, r.Repeat, r.Route, r.Atomic, r.Aside = nil, nil, nil, route.Route{}, false, false
 	r.Slot, r.Write, r.Deadline, r.ReadLevel, r.WriteLevel = 0, false, 0, quorum.Choice{}, quorum.Choice{}
-	r.Finished, r.Seq, r.ReadsLong, r.FixedDeadline, r.Bytes, r.busyWait = false, 0, false, false, 0, 0
+	r.Finished, r.Seq, r.ReadsLong, r.FixedDeadline, r.Bytes, r.call.busyWait = false, 0, false, false, 0, 0
+}
+
+// carrier is a message that may carry the reply to a forwarded request, in place of a ForwardReply.
+type carrier interface {
+	// answer is called once the request has succeeded.
+	answer(*call)
 }

@@ -28,7 +28,7 @@ type Disks interface {
 
 // addsData reports whether the last Step has written a value or an element. Expiry times do not count. Neither do the rows that a type
 // keeps beside its elements, which trims and consumers change.
-func (x *Execution) addsData() bool {
+func (x *execution) addsData() bool {
 	for i := range x.mutation.Changes {
 		c := &x.mutation.Changes[i]
 		if c.SetValue && c.Kind != object.ValueNone || c.Add || c.PutSibling || c.SetElement && holdsData(c.Sub[0]) {
@@ -49,7 +49,7 @@ func (a *Assembly) Frees() bool { return !a.r.exec.addsData() }
 type reserve struct{ *env }
 
 // admit decides on an evaluated write.
-func (rs reserve) admit(r *Request, frees bool) error {
+func (rs reserve) admit(r *call, frees bool) error {
 	rs.out.undo.frees, rs.out.undo.grows = frees, !frees
 	disks := rs.opts.Disks
 	switch {
@@ -93,15 +93,15 @@ func (rs reserve) neededByReads() bool {
 	return rs.needed() || dc != "" && rs.lacks(quorum.Choice{Level: quorum.LocalQuorum}, dc)
 }
 
-// MayUseReserve reports whether a full disk should accept the step's writes.
-func (en *env) MayUseReserve() bool {
-	rs, u := reserve{en}, en.out.undo
+// mayUseReserve reports whether a full disk should accept the step's writes. restamped says that they are those of a write which is stamped again.
+func (en *env) mayUseReserve(restamped bool) bool {
+	rs, u := reserve{en}, &en.out.undo
 	switch {
 	case u.frees:
 		return true
 	case u.grows:
 		return false
-	case rs.onlyState(), removesRows(en.out.ready):
+	case rs.onlyState(), removesRows(&en.out.ready):
 		return true
 	case en.opts.Disks == nil:
 		return false
@@ -111,9 +111,9 @@ func (en *env) MayUseReserve() bool {
 		return rs.needed()
 	case u.write != nil:
 		return rs.takes(u.replyTo, u.write)
-	case u.move != nil:
-		return u.move.t.role.repairs() && rs.catchesUp()
-	case u.op != nil && u.op.replicate.attempt > 0, len(en.out.ready.Hints) > 0: // a write that this node has stored before
+	case u.moves:
+		return u.repairs && rs.catchesUp()
+	case restamped, len(en.out.ready.Hints) > 0: // a write that this node has stored before
 		return true
 	}
 	return rs.neededByReads() // rows that an operation has gathered
@@ -144,7 +144,7 @@ func (rs reserve) onlyState() bool {
 }
 
 // removesRows reports whether a batch flushes a database, has only deleted keys, or leaves fewer live rows in no more bytes.
-func removesRows(r *Ready) bool {
+func removesRows(r *effects) bool {
 	var rows, bytes int64
 	deleted := len(r.Counts) > 0
 	for i := range r.Counts {

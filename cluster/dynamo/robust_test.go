@@ -92,7 +92,7 @@ func TestRefusedKeepsOthersAcks(t *testing.T) {
 	other := c.write(b, opSet("other", "v"))
 	b.dead[1] = false
 	c.lose(between(2, 3))
-	sent := other.exec.View.Keys[0]
+	sent := callOf(other).exec.View.Keys[0]
 	m := &wire.Write{Header: wire.Header{Epoch: 1, HLC: b.Now(), ID: 77, Asker: b.inc}, Reason: wire.ReasonRepair + 1, Rows: appendKeyRows(nil, keysOf("other")[0], &sent, nil)}
 	a.step(func(p *Partition) { p.Receive(c.now, 2, m) }) // stored, not yet durable: the ack waits
 	c.write(a, opAppend("k", "x"))
@@ -156,7 +156,7 @@ func TestIdleRoomIsBounded(t *testing.T) {
 	c.plant(b, 1, 0, opSet("k", string(make([]byte, 1<<20))))
 	c.plant(b, 1, 0, opSet("j", "v"))
 	b.p.Release()
-	if n := cap(b.p.bufs.Out) + cap(b.p.bufs.Rows); n > 2*maxIdleScratch {
+	if n := cap(b.p.en.bufs.Out) + cap(b.p.en.bufs.Rows); n > 2*maxIdleScratch {
 		t.Fatalf("an idle partition keeps %d bytes of room", n)
 	}
 }

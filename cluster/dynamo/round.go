@@ -44,9 +44,6 @@ const (
 	// roundUnaudited follows the verdict of an unaudited owner in the stages up to spread.
 	roundUnaudited = 3
 
-	// roundIDs marks the IDs of these questions beside claimIDs.
-	roundIDs = 1 << 46
-
 	roundBody = 1 + 3*8
 )
 
@@ -68,7 +65,7 @@ const (
 // conductor leads the rounds of a partition while this node is its primary.
 type conductor struct {
 	*env
-	participant *participant // this node
+	participant participant // this node
 	transfers   *transfers
 
 	round  *round // nil: none is running
@@ -137,15 +134,16 @@ func parseQuestion(b []byte) (q question, ok bool) {
 }
 
 // Round reports whether this node conducts a round. Stats counts those that have ended.
-func (p *Partition) Round() (running bool) { return p.conductor.round != nil }
+func (p *Partition) Round() (running bool) { return p.rounds.stage() != 0 }
 
 // BeginRound is the step that begins a round, if this node is the primary and no rows are being moved. Ask Round afterwards. A node that is alone has
 // none: its summaries do not tell tombstones apart, so what goes would stay in their digests.
 func (p *Partition) BeginRound(now Time) {
 	p.beginStep()
-	p.conductor.begin(now)
+	p.rounds.begin(now)
 }
 
+// begin begins a round, if this node is the primary and no rows are being moved.
 func (cd *conductor) begin(now Time) {
 	if cd.alone || cd.round != nil || !cd.isPrimary() || cd.transfers.moving() || cd.remember() != nil {
 		return
@@ -244,7 +242,7 @@ func (cd *conductor) tick(now Time) {
 	r.again = now + cd.opts.Limits.RoundAsk
 	if r.stage == stageGather {
 		id := r.waits[0]
-		if cd.participant.copied(now, copyOf{from: id, number: r.question, seal: r.seal}) {
+		if cd.transfers.copiedFrom(now, copyOf{from: id, number: r.question, seal: r.seal}) {
 			cd.answered(now, id, roundDone)
 		}
 		return
@@ -267,7 +265,7 @@ func (cd *conductor) tick(now Time) {
 			}
 			continue
 		}
-		h := cd.out.header(claimIDs|uint64(cd.place.number)<<claimShift|roundIDs|r.question, uint32(cd.opts.Limits.RoundAsk/Millisecond))
+		h := cd.out.header(cd.place.askID(roundIDs|r.question), uint32(cd.opts.Limits.RoundAsk/Millisecond))
 		cd.out.send(id, &wire.Ask{Header: h, What: AskRound, Body: body})
 	}
 }
@@ -344,14 +342,12 @@ func (cd *conductor) wake() {
 }
 
 // InSync reports whether this node has brought all replicas in sync, and no owner was down since.
-func (p *Partition) InSync() bool {
-	return p.conductor.inSync && !p.conductor.needsAudit && p.isPrimary()
-}
+func (p *Partition) InSync() bool { return p.rounds.allInSync() }
 
 // NodeDown says that a node was down. It is no step.
 func (p *Partition) NodeDown(node object.NodeID) {
-	if p.place.owns(node) {
-		p.conductor.inSync = false
+	if p.en.place.owns(node) {
+		p.rounds.setInSync(false)
 	}
 }
 
@@ -361,7 +357,43 @@ func RoundOf(m wire.Message) (ring.Partition, bool) {
 	case *wire.Ask:
 		return ring.Partition(m.Partition), m.What == AskRound
 	case *wire.Answer:
-		return ring.Partition(m.ID &^ claimIDs >> claimShift), m.ID&claimIDs != 0 && m.ID&roundIDs != 0
+		return askedPartition(m.ID), m.ID&claimIDs != 0 && m.ID&roundIDs != 0
 	}
 	return 0, false
+}
+
+// newConductor returns the role that conducts rounds, and takes part in those of other nodes.
+func newConductor(en *env, tr *transfers, s roundSources) conductor {
+	return conductor{env: en, transfers: tr, participant: participant{env: en, roundSources: s, transfers: tr}}
+}
+
+// receive answers a question of any node's round, once this node has done its part.
+func (cd *conductor) receive(now Time, from object.NodeID, m *wire.Ask) {
+	cd.participant.receive(now, from, m)
+}
+
+// stage returns how far the round is that this node conducts; 0 if there is none.
+func (cd *conductor) stage() roundStage {
+	if cd.round == nil {
+		return 0
+	}
+	return cd.round.stage
+}
+
+// allInSync reports whether this node has brought all replicas in sync, and no owner was down since.
+func (cd *conductor) allInSync() bool { return cd.inSync && !cd.needsAudit && cd.isPrimary() }
+
+// setInSync records whether all replicas are known to be in sync.
+func (cd *conductor) setInSync(inSync bool) { cd.inSync = inSync }
+
+// leave ends this node's part in all rounds.
+func (cd *conductor) leave() {
+	cd.abort()
+	cd.participant.round = nil
+}
+
+// ringChanged ends the rounds of an earlier epoch.
+func (cd *conductor) ringChanged(before ring.Epoch) {
+	cd.leave()
+	cd.inSync = cd.inSync && cd.place.since <= before
 }

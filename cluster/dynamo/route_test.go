@@ -14,7 +14,8 @@ func TestPathAtTheEntrance(t *testing.T) {
 	chosen := func(level quorum.Choice, replicas int) route.Route {
 		return route.Choose(route.Operation{Write: true, Unrepeatable: true, Level: level}, route.Cluster{Replicas: replicas})
 	}
-	local := route.Choose(route.Operation{}, route.Cluster{Standalone: true})
+	const fromPeer = "a peer has forwarded it as a transaction"
+	standalone := route.Choose(route.Operation{}, route.Cluster{Standalone: true})
 	for _, c := range []struct {
 		name string
 		r    Request
@@ -28,33 +29,36 @@ func TestPathAtTheEntrance(t *testing.T) {
 		{"a repeat", Request{Write: true, Repeat: new(Try), WriteLevel: one}, route.Register},
 		{"a step of two-phase commit", Request{Op: new(SpanStep), ReadLevel: one}, route.Register},
 		{"a request to a home", Request{Op: new(HomeOp), Write: true, WriteLevel: one}, route.Register},
-		{"a peer's transaction", Request{Write: true, WriteLevel: strict, from: forwardedBy{node: 2, register: true}}, route.Register},
+		{"a peer's transaction", Request{Write: true, WriteLevel: strict, Owner: fromPeer}, route.Register},
 		{"a route to the register", Request{Route: chosen(strict, 3), Write: true, WriteLevel: strict}, route.Register},
 		{"a route for one replica", Request{Route: chosen(one, 1), Write: true, Atomic: true, WriteLevel: one}, route.Quorum},
 		{"a route for five replicas", Request{Route: chosen(quorum.Choice{Level: quorum.Two}, 5), Write: true, Atomic: true, WriteLevel: quorum.Choice{Level: quorum.Two}}, route.Register},
-		{"a route of a standalone node", Request{Route: local, ReadLevel: linear}, route.Register},
+		{"a route of a standalone node", Request{Route: standalone, ReadLevel: linear}, route.Register},
 	} {
 		cluster := newTestCluster(t, 3, 3)
-		r := &c.r
+		r := callOf(&c.r)
+		if r.Owner == fromPeer {
+			r.from = forwardedBy{node: 2, register: true}
+		}
 		r.Deadline = cluster.now + 800*Millisecond
 		if r.Op == nil {
 			r.Op = &benchOp{keys: [1]object.KeyRef{{Name: []byte("k")}}}
 		}
-		cluster.replica(0).p.Begin(cluster.now, r)
-		if r.route.Path != c.want {
-			t.Errorf("%s: got %v, want %v", c.name, r.route.Path, c.want)
+		cluster.replica(0).p.Begin(cluster.now, r.Request)
+		if r.taken.Path != c.want {
+			t.Errorf("%s: got %v, want %v", c.name, r.taken.Path, c.want)
 		}
 	}
 }
 
 func TestPathAfterTheLevelIsRaised(t *testing.T) {
 	one, three := quorum.Choice{Level: quorum.One}, route.Cluster{Replicas: 3}
-	r := Request{Write: true, Atomic: true, ReadLevel: one, WriteLevel: one}
+	r := callOf(&Request{Write: true, Atomic: true, ReadLevel: one, WriteLevel: one})
 	r.ensureRoute(three, new(object.ReadSet))
-	before := r.route.Path
+	before := r.taken.Path
 	r.raiseLevels(three.Replicas)
 	r.ensureRoute(three, new(object.ReadSet))
-	if before != route.Quorum || r.route.Path != route.Register {
-		t.Errorf("the path went from %v to %v", before, r.route.Path)
+	if before != route.Quorum || r.taken.Path != route.Register {
+		t.Errorf("the path went from %v to %v", before, r.taken.Path)
 	}
 }

@@ -18,7 +18,7 @@ type rowHost struct {
 }
 
 func (h *rowHost) Database(db uint8) object.Stamp  { return h.tombstones.of(db) }
-func (h *rowHost) Contended(ref object.KeyRef) int { return h.underWay.spare(ref) }
+func (h *rowHost) Contended(ref object.KeyRef) int { return h.hooks.Contended(ref) }
 func (h *rowHost) Standalone() bool                { return h.alone }
 func (h *rowHost) OnlyReplica() bool               { return h.single }
 func (h *rowHost) Pending() bool                   { return h.out.step.rows }
@@ -44,7 +44,7 @@ func (h *rowHost) Corrupt(ref object.KeyRef, err error) {
 	if !errors.Is(err, object.ErrCorrupt) { // the rows will be readable again
 		h.out.undo.unread = err
 	}
-	h.out.event(Event{Kind: EventCorrupt, Ref: ref, Err: err})
+	h.out.event(localEvent{Kind: EventCorrupt, Ref: ref, Err: err})
 }
 
 // load reads the database rows, the register and the mark.
@@ -61,15 +61,16 @@ func (en *env) load() error {
 			// What was cleared is not known, so nothing of the partition may be shown or written.
 			return fmt.Errorf("read the row of database %d: %w", db, err)
 		}
-		en.SetDatabaseRow(uint8(db), r)
+		en.setDatabaseRow(uint8(db), r)
 	}
-	en.voter.load()
+	en.hooks.LoadRegister()
 	if err := en.loaded.read(en); err != nil {
 		return err
 	}
 	return en.loadMark()
 }
 
+// appendDatabaseKey appends the engine key of a database's row.
 func (en *env) appendDatabaseKey(dst []byte, db uint8) []byte {
 	return object.AppendDatabaseKey(dst, en.place.firstSlot, db)
 }
@@ -83,7 +84,7 @@ const (
 )
 
 // loadView reads the keys of an operation.
-func (en *env) loadView(x *Execution, s *rows.Scratch, slot object.Slot, rs *object.ReadSet, from source) error {
+func (en *env) loadView(x *execution, s *rows.Scratch, slot object.Slot, rs *object.ReadSet, from source) error {
 	x.Begin(len(rs.Keys))
 	if from == fromHints {
 		return en.store.LoadHints(x.View.Keys, s, slot, rs, rows.Hints{Replicas: en.place.ids, FirstSlot: en.place.firstSlot})
@@ -101,7 +102,7 @@ func (en *env) putDatabase(db uint8, tombstone object.Stamp) {
 	}
 	en.out.ready.Clears |= object.DBSetOf(db)
 	row := object.DatabaseRow{Tombstone: tombstone, Leftover: true}
-	en.SetDatabaseRow(db, row)
+	en.setDatabaseRow(db, row)
 	key := en.appendDatabaseKey(nil, db)
 	en.out.put(key, row.AppendRow(nil))
 	en.journal.flushed(key, tombstone)

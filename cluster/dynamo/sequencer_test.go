@@ -9,7 +9,7 @@ import (
 )
 
 func TestRowsFollowLongWrites(t *testing.T) {
-	o := output{opts: &Options{Limits: Limits{}.withDefaults()}, ready: new(Ready)}
+	o := output{opts: &Options{Limits: Limits{}.withDefaults()}, stepMemory: new(stepMemory)}
 	element := func(key string, size int) []wire.Row {
 		return []wire.Row{{Ref: object.KeyRef{Name: []byte(key)}, Sub: object.Field([]byte("f")), Bytes: make([]byte, size)}}
 	}

@@ -11,12 +11,13 @@ import (
 // So it gathers first, even if its command is blind. Only a write that fallbacks may acknowledge stays blind.
 
 // gathersSiblings reports whether a blind operation has to gather because one of its keys keeps siblings.
-func gathersSiblings(opts *Options, r *Request, reads *object.ReadSet) bool {
-	return reads.Blind && !takesFallbacks(r) && slices.ContainsFunc(reads.Keys, opts.keepsSiblings)
+func gathersSiblings(en *env, r *call, reads *object.ReadSet) bool {
+	return reads.Blind && !takesFallbacks(r) && slices.ContainsFunc(reads.Keys, en.keepsSiblings)
 }
 
-func (o *Options) keepsSiblings(key object.KeyRef) bool {
-	return o.KeepsSiblings != nil && o.KeepsSiblings(key.Name)
+// keepsSiblings reports whether a key has the rule "conflict: siblings".
+func (en *env) keepsSiblings(key object.KeyRef) bool {
+	return en.opts.KeepsSiblings != nil && en.opts.KeepsSiblings(key.Name)
 }
 
 // siblingLevel returns the level at which such an operation gathers. It ignores the read level, so that the write needs no more nodes than a

@@ -11,13 +11,10 @@ import (
 // A sick owner is alive, and counts toward every level. It is only chosen last, and some messages to it are put off. To the rest of the
 // protocol that is a change of the primary and a slow link, so safety does not depend on any rule here. See docs/design/network.md#sick-nodes.
 
-const (
-	// askSickAfter is how long an operation waits for the healthy owners before it turns to the sick ones.
-	askSickAfter = 50 * Millisecond
-	// sickRest is the pause before work is repeated that an impaired node has failed at: a batch of hints, or the drop of its entries.
-	sickRest = 10_000 * Millisecond
-)
+// askSickAfter is how long an operation waits for the healthy owners before it turns to the sick ones.
+const askSickAfter = 50 * Millisecond
 
+// sickness returns the state that a node has announced.
 func (en *env) sickness(id object.NodeID) sickness.State {
 	if en.opts.Sickness == nil {
 		return sickness.Healthy
@@ -25,6 +22,7 @@ func (en *env) sickness(id object.NodeID) sickness.State {
 	return en.opts.Sickness(id)
 }
 
+// sick reports whether a node is to be chosen last.
 func (en *env) sick(id object.NodeID) bool { return en.sickness(id).Sick() }
 
 // healthy reports whether a node is alive and not sick.
@@ -56,7 +54,7 @@ func (en *env) healthyMajority() bool {
 }
 
 // passesRead reports whether this node is sick, and can leave its client's read to another replica.
-func (en *env) passesRead(r *Request) bool {
+func (en *env) passesRead(r *call) bool {
 	return en.sick(en.opts.ID) && r.from.node == 0 && !r.staysHere()
 }
 
@@ -74,11 +72,11 @@ const (
 	sickReplica
 )
 
-func (hs *hintStore) rank(id object.NodeID) readRank {
+func (co *coordinator) rank(id object.NodeID) readRank {
 	switch {
-	case hs.sick(id):
+	case co.sick(id):
 		return sickReplica
-	case hs.lacksRows(id):
+	case co.hints.lacksRows(id):
 		return staleReplica
 	}
 	return inSync
@@ -101,7 +99,7 @@ func (hs *hintStore) spares(id object.NodeID) bool {
 
 // freesSpaceOf reports whether a node is full, and the rows of this step remove data. As a hint they would be refused along with their batch.
 func (en *env) freesSpaceOf(id object.NodeID) bool {
-	return en.sickness(id) == sickness.DiskFull && removesRows(en.out.ready)
+	return en.sickness(id) == sickness.DiskFull && removesRows(&en.out.ready)
 }
 
 // healthySuffice reports whether the acks of the healthy replicas would answer the operation.
@@ -131,14 +129,11 @@ func (op *operation) sendToSpared(en *env) {
 func (p *Partition) TakeOver(now Time) {
 	p.beginStep()
 	c := &p.claim
-	if c.asking() || !p.isPrimary() || !slices.ContainsFunc(c.missing, func(m missing) bool { return p.sick(m.node) }) {
+	if c.asking() || !p.en.isPrimary() || !slices.ContainsFunc(c.missing, func(m missing) bool { return p.en.sick(m.node) }) {
 		return
 	}
 	c.beginAsking(now)
 }
 
 // Behind reports whether a node lacks writes from a time when it was down or impaired.
-func (p *Partition) Behind(id object.NodeID) bool {
-	h := p.hints.target(id)
-	return h != nil && h.outage || slices.Contains(p.outOfSync.nodes, id)
-}
+func (p *Partition) Behind(id object.NodeID) bool { return p.hints.behind(id) }

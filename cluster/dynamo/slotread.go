@@ -20,7 +20,7 @@ const (
 func (p *Partition) ReadSlot(states []byte, m *wire.MultiRead, i int) (digest uint64, _ []byte) {
 	p.beginStep()
 	s := &m.Slots[i]
-	if len(states) > maxStatesBytes || p.host.Observe(m.HLC) != nil || !p.replica.vouches(m, s) {
+	if len(states) > maxStatesBytes || p.en.host.Observe(m.HLC) != nil || !p.replica.vouches(m, s) {
 		return 0, states
 	}
 	return p.replica.readSlot(states, s)

@@ -158,3 +158,6 @@ func (ts *transferSource) skipLost(from object.NodeID, m *wire.Fetch) (*wire.Fet
 	}
 	return m, false
 }
+
+// newTransferSource returns the source of a partition.
+func newTransferSource(en *env) transferSource { return transferSource{env: en} }

@@ -19,7 +19,6 @@ type SpanStep struct {
 	Batch   uint64
 	Replies [][]byte
 
-	rival wire.Home      // for the reply
 	reads object.ReadSet // of a lock
 	from  []int          // by key, and one more: where its references begin in reads.Elements
 }
@@ -33,7 +32,7 @@ func (s *SpanStep) Needs() Needs { return Needs{Bytes: s.Bytes(), Forward: s} }
 func (*SpanStep) Outcome() Outcome { return Outcome{} }
 
 // spanStep returns the step of a request; nil if it is another operation.
-func (r *Request) spanStep() *SpanStep {
+func (r *call) spanStep() *SpanStep {
 	s, _ := r.Op.(*SpanStep)
 	return s
 }
@@ -137,13 +136,4 @@ func (s *SpanStep) TakeReply(reply []byte) {
 	if s.Reply, err = wire.DecodeStepReply(reply); err != nil {
 		s.Reply = wire.StepReply{}
 	}
-}
-
-// notes returns the notes of the step's entry.
-func (s *SpanStep) notes() []keyNote {
-	notes := make([]keyNote, len(s.Notes))
-	for i, n := range s.Notes {
-		notes[i] = keyNote{n.Owns, n.Leftovers}
-	}
-	return notes
 }

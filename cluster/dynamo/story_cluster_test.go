@@ -80,6 +80,7 @@ type actor struct {
 	durable  uint64
 	waiters  []*play // finished at once, answered when their batch is durable
 	random   uint64
+	asked    *letter // its latest question of a transfer; nil: none
 }
 
 type storedBatch struct {
@@ -365,6 +366,9 @@ func (s *stage) sync(v *visit) {
 func (s *stage) post(v *visit, messages []Envelope) {
 	for _, e := range messages {
 		l := letter{v.at, s.nodes[e.To-1], e.Message}
+		if w, ok := l.m.(*wire.Write); ok && w.Reason == wire.ReasonTransfer || l.m.Kind() == wire.KindCompare || l.m.Kind() == wire.KindFetch {
+			l.from.asked = &l
+		}
 		fate := ""
 		switch {
 		case matches(s.cuts, l):
@@ -474,7 +478,7 @@ func (s *stage) reply(v *visit, p *play) {
 	if p.step != nil && p.r.Err == nil {
 		p.op.reply = p.span.takeReply(p.step)
 	}
-	if o := p.r.homeOp(); o != nil {
+	if o := callOf(p.r).homeOp(); o != nil {
 		p.op.reply = homeAnswer(o)
 	}
 	p.done, p.result = true, outcome(p.op, p.r.Err)

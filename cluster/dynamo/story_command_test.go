@@ -454,7 +454,7 @@ func (s *stage) expectAnswer(n int, want string) error {
 
 // shown returns what a node's own rows show of a key.
 func (s *stage) shown(a *actor, key string) string {
-	x := &Execution{}
+	x := &execution{}
 	op, err := parseStoryOp(s, "0 GET "+key)
 	if err != nil {
 		return err.Error()

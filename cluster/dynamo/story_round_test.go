@@ -31,9 +31,9 @@ var stageNames = []string{"", "settle", "deliver", "gather", "spread", "settle-a
 
 // round lets a node conduct a round, or go on with the one that it conducts, and everybody do what it asks for: to its end, or until a stage begins.
 func (s *stage) round(a *actor, f []string) error {
-	until := stageEnd
+	until := roundStage(len(stageNames) - 1)
 	if len(f) > 0 {
-		if until = roundStage(slices.Index(stageNames, f[0])); until < stageSettle {
+		if until = roundStage(slices.Index(stageNames, f[0])); until < 1 {
 			return fmt.Errorf("no stage is called %q", f[0])
 		}
 	}
@@ -43,7 +43,7 @@ func (s *stage) round(a *actor, f []string) error {
 	}
 	s.deliverAll()
 	for range 1000 {
-		if a.p.Round() && a.p.conductor.round.stage >= until {
+		if a.p.Round() && a.p.rounds.stage() >= until {
 			return nil
 		}
 		if some := s.mends(); a.p.Stats().Rounds > before.Rounds && !some {
@@ -63,7 +63,7 @@ func (s *stage) expectStage(f []string) error {
 	if err != nil {
 		return err
 	}
-	if !a.p.Round() || stageNames[a.p.conductor.round.stage] != f[1] {
+	if !a.p.Round() || stageNames[a.p.rounds.stage()] != f[1] {
 		return fmt.Errorf("%s conducts no round in the stage %s", a.name, f[1])
 	}
 	return nil

@@ -63,6 +63,7 @@ func differs(m *wire.ReadReply, keys int) bool {
 	return m.Status == wire.StatusMany
 }
 
+// isSame reports whether a reply says that a key is as the asker has it.
 func isSame(m *wire.ReadReply, key int) bool {
 	return key/8 < len(m.Same) && m.Same[key/8]>>(key%8)&1 != 0
 }
@@ -71,7 +72,7 @@ func isSame(m *wire.ReadReply, key int) bool {
 func (tx *transactions) summariesDiffer(now Time, op *operation, i int) {
 	op.gather.answered |= 1 << i
 	if op.phase != gathering {
-		tx.co.ops.finishLingering(op)
+		tx.ops.finishLingering(op)
 		return
 	}
 	tx.summariesAt = now + summariesAgainAfter
@@ -83,7 +84,7 @@ var errNotCompared = errors.New("dynamo: the key was not compared")
 
 // evaluateCompared is evaluate for a transaction whose summaries a majority shares. It loads the view itself. It returns errReadMore if the
 // transaction has found another key, or if this node's rows have changed since the comparison.
-func (tx *transactions) evaluateCompared(op *operation) (object.Stamp, error) {
+func (co *coordinator) evaluateCompared(op *operation) (object.Stamp, error) {
 	r, keys := op.req, len(op.reads.Keys)
 	for range exploreTries {
 		reads := r.reads()
@@ -92,20 +93,20 @@ func (tx *transactions) evaluateCompared(op *operation) (object.Stamp, error) {
 		}
 		reads.Elements, reads.Blind = withCounts(reads.Elements, keys), false
 		op.reads = reads
-		tx.co.ops.resume(op)
-		if err := tx.co.loadOrLeave(r, &op.reads, fromData); err != nil {
+		co.ops.resume(op)
+		if err := co.loadOrLeave(r, &op.reads, fromData); err != nil {
 			return object.Stamp{}, err
 		}
-		if op.changedSinceGather(tx.opts.Secret) {
+		if op.changedSinceGather(co.opts.Secret) {
 			r.byElements = true
 			break
 		}
 		if reads.Open {
-			r.exec.in.Load, r.exec.in.LoadsLast = tx.elementLoader(r), true
+			r.exec.in.Load, r.exec.in.LoadsLast = co.elementLoader(r), true
 		}
-		stamp, err := tx.co.evaluate(r, &op.reads)
+		stamp, err := co.evaluate(r, &op.reads)
 		r.exec.in.Load, r.exec.in.LoadsLast = nil, false
-		tx.co.ops.extend(op, workOfGather(r.exec.View.Keys, &op.reads).Time())
+		co.ops.extend(op, workOfGather(r.exec.View.Keys, &op.reads).Time())
 		if o := OutcomeOf(r.Op); !errors.Is(err, errReadMore) || o.Batch && o.Members == 0 {
 			return stamp, err
 		}
@@ -126,16 +127,16 @@ func (op *operation) changedSinceGather(secret object.Secret) bool {
 }
 
 // elementLoader returns an Input.Load that adds elements to the keys of the view, but adds no key.
-func (tx *transactions) elementLoader(r *Request) func(*object.ReadSet) error {
-	load, keys := tx.co.loader(r), r.exec.View.Keys
+func (co *coordinator) elementLoader(r *call) func(*object.ReadSet) error {
+	load, keys := co.loader(r), r.exec.View.Keys
 	return func(more *object.ReadSet) error {
 		if len(more.Keys) > len(keys) {
 			return errNotCompared
 		}
 		err := load(more)
 		for i, e := range more.Elements {
-			if tx.co.disowned != 0 && (i == 0 || e.Key != more.Elements[i-1].Key) {
-				object.Disown(&keys[e.Key], tx.co.disowned) // evaluate has done that only for the first view
+			if co.disowned != 0 && (i == 0 || e.Key != more.Elements[i-1].Key) {
+				object.Disown(&keys[e.Key], co.disowned) // evaluate has done that only for the first view
 			}
 		}
 		return err

@@ -14,36 +14,35 @@ import (
 // on by the new ones: what has stored nothing is begun again, what waits for acks sends its rows to the owners of now.
 func (p *Partition) SwitchRing(now Time, r *ring.Ring) {
 	p.beginStep()
-	old, before, wasAlone := p.place, p.place.ring.Epoch(), p.alone
+	old, before, wasAlone := p.en.place, p.en.place.ring.Epoch(), p.en.alone
 	if r.Epoch() <= before {
 		return
 	}
-	p.setRing(r)
-	p.conductor.abort() // it was of the ring before
-	p.participant.round, p.conductor.inSync = nil, p.conductor.inSync && p.place.since <= before
+	p.en.setRing(r)
+	p.rounds.ringChanged(before)
 	p.claim.ringChanged(&old)
-	p.Audit.interrupt()
-	p.journal.ringChanged(wasAlone)
-	p.record.ringChanged(old.self >= 0, wasAlone)
+	p.audit.interrupt()
+	p.en.journal.ringChanged(wasAlone)
+	p.en.record.ringChanged(old.self >= 0, wasAlone)
 	// A standalone node has no leader, so its ballot ends even if the lists stay.
-	if p.place.since <= before && (wasAlone || !p.alone || !p.votes) {
+	if p.en.place.since <= before && (wasAlone || !p.en.alone || !p.en.votes) {
 		// What a peer of a later epoch refused waits for this one, whatever has changed in it.
 		p.coord.ops.forEach(work{kind: workSwitch}, func(op *operation) bool { return op.forward.fenced })
 		p.doWork(now)
 		return
 	}
-	p.outOfSync.retain(p.place.owns)
-	p.hints.replays = nil // they name the epoch before: they go again
+	p.en.outOfSync.retain(p.en.place.owns)
+	p.hints.ringChanged()
 	if tx := p.coord.ops.txns; tx != nil {
-		tx.leader.end(now, nil)
+		tx.endBallot(now, nil)
 	}
 	if p.voter.doubtAlone(); p.voter.unsettled() {
-		p.agenda.first(work{kind: workSettle})
+		p.en.agenda.first(work{kind: workSettle})
 	}
 	p.transfers.plan(true)
 	p.coord.ops.forEach(work{kind: workSwitch}, nil)
-	if len(p.hints.targets) > 0 {
-		p.agenda.add(work{kind: workReplay})
+	if !p.hints.empty() {
+		p.en.agenda.add(work{kind: workReplay})
 	}
 	p.doWork(now)
 }
@@ -74,10 +73,10 @@ func (co *coordinator) beginAgain(now Time, op *operation) {
 	co.ops.resume(op)
 	co.ops.detach(op)
 	if r.members != nil {
-		co.ops.dissolve(r)
+		co.ops.dissolve(r.members)
 		return
 	}
-	if r.weak != notWaited && waited && !co.ops.txns.leader.mayWin() {
+	if r.weak != notWaited && waited && !co.ops.txns.mayLead() {
 		r.reroute(route.NoMajority)
 	}
 	co.begun-- // it was counted when it was begun
@@ -140,7 +139,7 @@ func (co *coordinator) carryOver(now Time, op *operation) {
 	}
 	verdict := op.verdict(op.tally.Verdict(), op.replicate.shown.Verdict())
 	if anew && verdict == quorum.Pending && op.self >= 0 {
-		co.ownWhenDurable(now, held{op: op.id, phase: awaiting, attempt: op.replicate.attempt})
+		co.ownWhenDurable(now, held{op: op.id, stored: true, attempt: op.replicate.attempt})
 		return
 	}
 	co.counted(now, op, verdict)

@@ -12,11 +12,13 @@ type table struct {
 	holes   int
 }
 
+// tableEntry is an operation with its id, or the hole that it has left.
 type tableEntry struct {
 	id uint64
 	op *operation // nil: a hole
 }
 
+// len returns how many operations there are.
 func (t *table) len() int { return len(t.entries) - t.holes }
 
 // add appends an operation. REQUIRES: its id is above all others.
@@ -33,6 +35,7 @@ func (t *table) find(id uint64) *operation {
 	return nil
 }
 
+// remove removes an operation, if it is there.
 func (t *table) remove(id uint64) {
 	i, ok := t.index(id)
 	if !ok || t.entries[i].op == nil {

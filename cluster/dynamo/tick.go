@@ -31,7 +31,7 @@ func (l Limits) withDefaults() Limits {
 	setDefault(&l.RoundAsk, 100*Millisecond)
 	setDefault(&l.DeadWindow, 17)
 	setDefault(&l.CacheGrace, 600_000*Millisecond)
-	setDefault(&l.AuditRows, stepRows)
+	setDefault(&l.AuditRows, 512)
 	setDefault(&l.AuditBytes, 16<<20)
 	setDefault(&l.Reissues, 4)
 	setDefault(&l.TellRecent, rows.LongElements)
@@ -51,26 +51,7 @@ func setDefault[T int | uint8 | Time](limit *T, value T) {
 // Durable says that all batches up to one are as durable as the policy says.
 func (p *Partition) Durable(now Time, batch uint64) {
 	p.beginStep()
-	p.out.durable = max(p.out.durable, batch)
-	p.out.ready.Messages = p.out.embargo.lift(p.out.ready.Messages, p.out.durable)
-	for {
-		h, ok := p.out.held.pop(p.out.durable)
-		if !ok {
-			break
-		}
-		switch {
-		case h.op != 0:
-			p.agenda.add(h.work())
-		case h.vote != 0:
-			p.coord.ops.txns.leader.ownVote(now, h.vote)
-		case h.decided != nil:
-			h.decided.announce(now, &p.coord.forwarder)
-		case h.copied != nil:
-			p.transfers.copiedDurably(h.copied)
-		default:
-			p.out.letOut(h)
-		}
-	}
+	p.en.madeDurable(now, batch)
 	p.doWork(now)
 }
 
@@ -79,7 +60,7 @@ func (p *Partition) Unreachable(now Time, node object.NodeID) {
 	p.beginStep()
 	p.hints.peerDown(node)
 	p.transfers.peerDown(now, node)
-	p.conductor.peerDown(node)
+	p.rounds.peerDown(node)
 	p.voter.peerDown(now)
 	if p.claim.asking() {
 		p.claim.askPermissions(now) // there may be a link to the node all the same
@@ -111,8 +92,8 @@ func (co *coordinator) nodeDied(now Time, op *operation, node object.NodeID) {
 // NextTimer returns when Tick is due, false when nothing waits for the time to pass. A step can change it, and so can a
 // node that comes back: hints wait for it.
 func (p *Partition) NextTimer() (Time, bool) {
-	at := p.agenda.timer
-	for _, other := range [...]Time{p.hints.replayAt(), p.out.removals.dueAt()} {
+	at := p.en.agenda.timer
+	for _, other := range [...]Time{p.hints.replayAt(), p.en.out.removals.dueAt()} {
 		if other != 0 && (at == 0 || other < at) {
 			at = other
 		}
@@ -122,16 +103,16 @@ func (p *Partition) NextTimer() (Time, bool) {
 
 // setTimer finds out anew when something is due.
 func (p *Partition) setTimer() {
-	p.agenda.timer = 0
+	p.en.agenda.timer = 0
 	for _, e := range p.coord.ops.table.entries {
 		if e.op != nil {
-			p.agenda.wake(e.op.due())
+			p.en.agenda.wake(e.op.due())
 		}
 	}
 	p.hints.wake()
 	p.transfers.wake()
-	p.conductor.wake()
-	p.Audit.wake()
+	p.rounds.wake()
+	p.audit.wake()
 	p.claim.wake()
 	p.voter.wake()
 	if tx := p.coord.ops.txns; tx != nil {
@@ -139,7 +120,7 @@ func (p *Partition) setTimer() {
 	}
 }
 
-// Operations end in groups: thousands that linger for a silent replica must not take a tick each.
+// group is the length of the periods in which operations end together. Thousands that linger for a silent replica must not take a tick each.
 const group = 8 * Millisecond
 
 // ends returns when the operation's time is up, by groups: early while a client waits, late after.
@@ -175,19 +156,19 @@ func (op *operation) due() Time {
 func (p *Partition) Tick(now Time) {
 	p.beginStep()
 	p.coord.ops.forEach(work{kind: workTick}, func(op *operation) bool { return op.due() <= now })
-	p.out.tickRemovals(now)
+	p.en.out.tickRemovals(now)
 	p.hints.tick(now)
 	p.claim.tick(now)
 	if p.voter.tick(now) {
-		p.coord.transactions().reminded(p.opts.ID)
+		p.coord.transactions().reminded(p.en.opts.ID)
 	}
 	if tx := p.coord.ops.txns; tx != nil {
 		tx.tick(now)
 	}
 	p.transfers.tick(now)
-	p.conductor.tick(now)
-	if p.Audit.due(now) {
-		p.agenda.add(work{kind: workAudit})
+	p.rounds.tick(now)
+	if p.audit.due(now) {
+		p.en.agenda.add(work{kind: workAudit})
 	}
 	p.doWork(now)
 	p.setTimer()
@@ -226,7 +207,7 @@ func (co *coordinator) tickOperation(now Time, op *operation) {
 // hint.
 func (co *coordinator) expire(now Time, op *operation) {
 	for _, id := range op.forward.tried {
-		co.ops.endDetour(id)
+		co.ops.txns.endDetour(id)
 	}
 	if op.forward.fenced || op.phase == claiming {
 		r := op.req

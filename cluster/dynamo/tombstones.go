@@ -7,6 +7,7 @@ type databaseTombstones struct {
 	stamps *[object.DBCount]object.Stamp
 }
 
+// of returns the tombstone of a database; zero for none.
 func (d *databaseTombstones) of(db uint8) object.Stamp {
 	if d.stamps == nil {
 		return object.Stamp{}
@@ -14,6 +15,7 @@ func (d *databaseTombstones) of(db uint8) object.Stamp {
 	return d.stamps[db]
 }
 
+// all returns the tombstones by database.
 func (d *databaseTombstones) all() (stamps [object.DBCount]object.Stamp) {
 	if d.stamps != nil {
 		stamps = *d.stamps

@@ -24,14 +24,18 @@ type transaction struct {
 	ticket *ticket
 	ballot wire.Ballot        // under which it was begun
 	round  uint64             // that must be confirmed before the answer; 0: none
-	notes  []keyNote          // by key
+	rival  wire.Home          // for the reply to a lock
+	notes  []wire.KeyNote     // by key
 	awaits *register.Proposal // whose rows a majority must have before the answer; nil: none
 }
 
 // transactions runs the transactions of which this node is the coordinator. A partition has none until its first transaction.
 type transactions struct {
 	*env
-	co     *coordinator
+	co     runsOperations
+	ops    *opTable
+	claim  primaryClaim
+	voter  *voter
 	leader leader
 	queue  lockQueue
 	lender lender
@@ -57,17 +61,148 @@ type transactions struct {
 // transactions returns the role that runs transactions, and makes it on first use.
 func (co *coordinator) transactions() *transactions {
 	if co.ops.txns == nil {
-		tx := &transactions{env: co.env, co: co, offers: offers{co: co}}
-		tx.homes.tx = tx
-		tx.lender = lender{tx: tx, holds: holds{env: co.env, queue: &tx.queue}}
-		tx.tries = tries{env: co.env, leader: &tx.leader}
-		tx.leader, co.ops.txns = leader{env: co.env, follower: tx, hints: co.hints}, tx
+		co.ops.txns = newTransactions(&co.ops.opTable, co, co.claim, co.voter, co.hints)
+		co.ops.locks = co.ops.txns
 	}
 	return co.ops.txns
 }
 
+// runsOperations gathers, evaluates and replicates the rows of a transaction like those of any other operation.
+type runsOperations interface {
+	// explore runs an open operation on this node's own rows, to learn what it reads.
+	explore(*call, *object.ReadSet)
+	// beginGather reads the replicas, and then evaluates the operation. The error says that nothing was stored.
+	beginGather(Time, *operation, quorum.Choice) error
+	// keepGathered stores the rows that an operation has gathered.
+	keepGathered(*operation)
+	// spread sends the rows of a committed entry to the other owners. stored says whether this node has stored them.
+	spread(now Time, op *operation, level quorum.Choice, stored bool)
+	// receiveWriteReply counts an owner's ack of such rows.
+	receiveWriteReply(Time, object.NodeID, *wire.WriteReply)
+	// drop fails an operation that has stored nothing, and beginAgain starts it once more.
+	drop(Time, *operation, error)
+	beginAgain(Time, *operation)
+}
+
+// primaryClaim is this node's right to run the writes of the partition.
+type primaryClaim interface {
+	// bypasses grows when another owner may have run writes without this node's permission, and lossCount when this node loses a permission.
+	bypasses() uint64
+	lossCount() uint64
+	// defers reports whether other owners wait for this node's writes to end.
+	defers() bool
+}
+
+// newTransactions returns the role without a ballot.
+func newTransactions(ops *opTable, co runsOperations, c primaryClaim, v *voter, hints *hintStore) *transactions {
+	en := ops.env
+	tx := &transactions{env: en, co: co, ops: ops, claim: c, voter: v, offers: offers{co: co, ops: ops}}
+	tx.homes.tx = tx
+	tx.lender = lender{tx: tx, holds: holds{env: en, queue: &tx.queue}}
+	tx.tries = tries{env: en, leader: &tx.leader}
+	tx.leader = leader{env: en, follower: tx, voter: v, hints: hints}
+	return tx
+}
+
+// holdsKeys reports whether a transaction over several slots has locked keys here. tx may be nil.
+func (tx *transactions) holdsKeys() bool { return tx != nil && len(tx.lender.all) > 0 }
+
+// holdsEndedUpTo implements locker.
+func (tx *transactions) holdsEndedUpTo(id uint64) bool { return tx.lender.endedUpTo(id) }
+
+// waiting reports whether the lock queue has tickets. tx may be nil.
+func (tx *transactions) waiting() bool { return tx != nil && len(tx.queue.tickets) > 0 }
+
+// contested reports whether a transaction has or waits for one of the keys. tx may be nil.
+func (tx *transactions) contested(keys []object.KeyRef) bool {
+	return tx != nil && tx.queue.contested(tx.opts.Secret, keys)
+}
+
+// mayLead reports whether this node could win a ballot.
+func (tx *transactions) mayLead() bool { return tx.leader.mayWin() }
+
+// endBallot gives up this node's ballot, if it has one. If err is not nil, the store has refused a batch.
+func (tx *transactions) endBallot(now Time, err error) { tx.leader.end(now, err) }
+
+// proposals returns the entries of this node's ballot. tx may be nil.
+func (tx *transactions) proposals() []*register.Proposal {
+	if tx == nil || tx.leader.proposer == nil {
+		return nil
+	}
+	return tx.leader.proposer.Proposals()
+}
+
+// recoveredEntries returns how many entries of earlier ballots this node has committed. tx may be nil.
+func (tx *transactions) recoveredEntries() uint64 {
+	if tx == nil {
+		return 0
+	}
+	return tx.recovered
+}
+
+// dropSoon lets the next tick drop the entries that only wait for that. tx may be nil.
+func (tx *transactions) dropSoon(now Time) {
+	if tx != nil && tx.leader.dropAt != 0 {
+		tx.leader.dropAt = now
+	}
+}
+
+// receive takes an owner's vote or its receipts.
+func (tx *transactions) receive(now Time, from object.NodeID, m wire.Message) {
+	switch m := m.(type) {
+	case *wire.Promise:
+		tx.leader.receivePromise(now, from, m)
+		tx.giveWay(now, from, m.Promised, m.Version.Ballot)
+	case *wire.Accepted:
+		tx.offers.receive(now, from, m)
+		tx.leader.receiveAccepted(now, from, m)
+		tx.giveWay(now, from, m.Promised)
+	case *wire.Recalled:
+		tx.tries.receive(from, m)
+	}
+}
+
+// checkBallot ends this node's ballot if its own voter has promised a higher one.
+func (tx *transactions) checkBallot(now Time) { tx.leader.outranked(now, tx.voter.promised()) }
+
+// endHome follows the driver's work on a batch of HomeOps: see HomeBatch.End.
+func (tx *transactions) endHome(now Time, batch uint64, replies [][]byte) {
+	tx.homes.end(now, batch, replies)
+}
+
+// detourVia returns the owner through which transactions go to the leader; 0 for none. tx may be nil.
+func (tx *transactions) detourVia() object.NodeID {
+	if tx == nil {
+		return 0
+	}
+	return tx.detour.via
+}
+
+// takesDetour reports whether there is a detour, and ends a detour that is not needed or not possible any more. tx may be nil.
+func (tx *transactions) takesDetour() bool { return tx != nil && tx.detour.inUse(tx.env) }
+
+// keepGathered implements runsOperations.
+func (co *coordinator) keepGathered(op *operation) {
+	keys := op.req.exec.View.Keys
+	co.storeView(op, keys, make([]bool, len(keys)))
+	co.ops.storing = nil // if the store refuses them, they are gathered again
+}
+
+// spread implements runsOperations.
+func (co *coordinator) spread(now Time, op *operation, level quorum.Choice, stored bool) {
+	co.joinFallbacks(op)
+	if err := co.ops.require(op, level, true); err != nil {
+		panic("dynamo: a level that was possible under this ballot is not: " + err.Error())
+	}
+	if !stored {
+		op.fail(op.self)
+	}
+	co.ops.list(op)
+	co.sendRows(now, op, wire.ReasonClient, op.committed.entry.Rows, nil)
+}
+
 // linear reports whether a request is at the level LINEAR.
-func (r *Request) linear() bool {
+func (r *call) linear() bool {
 	if r.Write {
 		return r.WriteLevel.Level == quorum.Linear
 	}
@@ -131,17 +266,18 @@ func (tx *transactions) racesRenewal(now Time, op *operation) bool {
 	return false
 }
 
-func (r *Request) locksKeys() bool { return r.Write || r.readLocks || r.spanStep() != nil }
+// locksKeys reports whether a transaction needs its keys for itself.
+func (r *call) locksKeys() bool { return r.Write || r.readLocks || r.spanStep() != nil }
 
 // beginsWrite reports whether a request is a write, or the first step of a write over several slots.
-func (r *Request) beginsWrite() bool {
+func (r *call) beginsWrite() bool {
 	s := r.spanStep()
 	return r.Write || s != nil && s.Writes && s.Token == 0
 }
 
 // levels returns the levels at which a transaction gathers and stores: its own, but at least QUORUM. Its entry stays until a majority has the rows
 // in any case.
-func (tx *transactions) levels(r *Request) (read, write quorum.Choice) {
+func (tx *transactions) levels(r *call) (read, write quorum.Choice) {
 	atLeastQuorum := func(c quorum.Choice) quorum.Choice {
 		if c.Sloppy || c.Level == quorum.Linear || !c.Level.Majority(tx.place.most()) {
 			return quorum.Choice{Level: quorum.Quorum}
@@ -209,7 +345,7 @@ func (tx *transactions) needBallot(now Time) {
 		tx.recover = tx.recover && tx.leader.proposer == nil
 	default:
 		tx.recover = false
-		tx.co.ops.forEach(work{kind: workSwitch}, func(op *operation) bool { return op.phase == queued })
+		tx.ops.forEach(work{kind: workSwitch}, func(op *operation) bool { return op.phase == queued })
 	}
 }
 
@@ -228,12 +364,12 @@ func (tx *transactions) confirmed(op *operation) bool {
 
 // ballotEnded implements follower. A transaction begins again, unless owners may have its entry.
 func (tx *transactions) ballotEnded(p *register.Proposer, err error) {
-	ops := &tx.co.ops
+	ops := tx.ops
 	tx.lender.ballotEnded()
 	tx.homes.ballotEnded()
 	tx.unstored = nil
 	if len(p.Proposals()) > 0 {
-		tx.co.disowned = tx.host.Now()
+		tx.disowned = tx.host.Now()
 	}
 	for _, e := range p.Proposals() {
 		op := ops.find(e.Op)
@@ -286,6 +422,7 @@ func (tx *transactions) peerDown(now Time, node object.NodeID) {
 	}
 }
 
+// tick does what the time has come for.
 func (tx *transactions) tick(now Time) {
 	tx.leader.tick(now)
 	tx.offers.tick(now)
@@ -296,6 +433,7 @@ func (tx *transactions) tick(now Time) {
 	tx.kick()
 }
 
+// wake lets the next tick come when a transaction needs it.
 func (tx *transactions) wake() {
 	tx.leader.wake()
 	tx.offers.wake()

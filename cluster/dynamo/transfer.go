@@ -56,14 +56,51 @@ type TransferStatus struct {
 // transfers runs the one transfer that a partition can have at a time: a copy, a hand-over, a repair, a purge or the recovery of lost rows.
 type transfers struct {
 	*env
-	ops   *operations
+	active *transfer // nil: there is nothing to do
+
+	ops   drainer
+	voter copiedRegister
 	round aborter // that this node conducts
 
-	active *transfer // nil: there is nothing to do
-	copied copyOf    // the latest copy that a round has asked for and that is complete and durable
-	swept  uint64    // the next batch at the beginning of the latest complete purge for disk space
+	audit   *auditCopy // the latest
+	copied  copyOf     // the latest copy that a round has asked for and that is complete and durable
+	swept   uint64     // the next batch at the beginning of the latest complete purge for disk space
+	moved   moved      // of the latest step that has made a batch
+	version uint32     // changes with each plan, attempt to load, and refused batch
+}
 
-	version uint32 // changes with each plan, attempt to load, and refused batch
+// drainer has the operations that are under way at this node.
+type drainer interface {
+	// drained reports whether no write is under way that needs the primary's claim.
+	drained() bool
+	// endedUpTo reports whether all operations up to an id have ended.
+	endedUpTo(id uint64) bool
+}
+
+// copiedRegister is this node's register, which a new owner copies before the rows.
+type copiedRegister interface {
+	exists() bool
+	isLost() bool
+	// copy takes over the register of an old owner.
+	copy(*wire.Promise)
+	// sync makes the step's batch a synced one, and makes a batch if there is none.
+	sync()
+}
+
+// newTransfers returns the role without a transfer. plan finds the first.
+func newTransfers(en *env, ops drainer, voter copiedRegister, round aborter) transfers {
+	return transfers{env: en, ops: ops, voter: voter, round: round}
+}
+
+// idle reports whether there is no transfer.
+func (tr *transfers) idle() bool { return tr.active == nil }
+
+// repairs reports whether the transfer is part of a round or of healing, and of no move.
+func (tr *transfers) repairs() bool { return tr.active != nil && tr.active.role.repairs() }
+
+// ownBatch notes that a transfer makes the batch of this step, so that refused can take it back.
+func (tr *transfers) ownBatch(now Time, t *transfer) {
+	tr.moved, tr.out.undo.moves, tr.out.undo.repairs = moved{t: t, now: now}, true, t.role.repairs()
 }
 
 // aborter ends a round that a transfer cannot complete. It reports whether there was one.
@@ -150,6 +187,7 @@ func (tr *transfers) awaitsCopy() bool {
 // Transfer returns what there is to be moved. A driver asks after NewPartition and SwitchRing, and around each Move.
 func (p *Partition) Transfer() TransferStatus { return p.transfers.status() }
 
+// status returns how far the transfer is.
 func (tr *transfers) status() TransferStatus {
 	t := tr.active
 	if t == nil {
@@ -167,9 +205,7 @@ func (tr *transfers) status() TransferStatus {
 }
 
 // Repairs reports whether this node has something to copy or to remove because of a round: Move does it.
-func (p *Partition) Repairs() bool {
-	return p.transfers.active != nil && p.transfers.active.role.repairs()
-}
+func (p *Partition) Repairs() bool { return p.transfers.repairs() }
 
 // Move is the step that goes on with a copy or with clearing, by a bounded piece of work: a few hundred rows are scanned, or a
 // question is sent. It does nothing when there is nothing to do.
@@ -178,6 +214,7 @@ func (p *Partition) Move(now Time) {
 	p.transfers.move(now)
 }
 
+// move does a bounded piece of the transfer's work.
 func (tr *transfers) move(now Time) {
 	t := tr.active
 	if t == nil || t.done || t.loads || t.settles || t.unsynced || t.paused != 0 {
@@ -219,12 +256,12 @@ func (tr *transfers) exchanged(now Time, t *transfer) {
 		return
 	}
 	t.settles = true
-	if t.role == TransferCopy && (tr.voter.acceptor != nil || tr.place.lead == 1) {
-		tr.out.undo.move = &moved{t: t, now: now}
+	if t.role == TransferCopy && (tr.voter.exists() || tr.place.lead == 1) {
+		tr.ownBatch(now, t)
 		tr.voter.sync() // the rows may be those of LINEAR writes
 	}
 	if tr.out.applied > tr.out.durable {
-		tr.out.hold(tr.out.applied, held{copied: t})
+		tr.out.hold(tr.out.applied, held{waiter: settling{tr, t}})
 		return
 	}
 	tr.copiedDurably(t)
@@ -255,9 +292,9 @@ func (tr *transfers) peerDown(now Time, node object.NodeID) {
 
 // refused is for a batch of a transfer that the store refused: there will be room again, or not.
 func (tr *transfers) refused() {
-	m := tr.out.undo.move
+	m := &tr.moved
 	t := m.t
-	t.settles, t.deleted = false, false
+	t.settles, t.deleted, t.peek = false, false, peek{}
 	tr.version++
 	t.rows, t.bytes = t.rows-m.rows, t.bytes-m.bytes
 	tr.stats.MovedIn, tr.stats.MovedBytesIn = tr.stats.MovedIn-m.in, tr.stats.MovedBytesIn-m.inBytes
@@ -278,5 +315,14 @@ type moved struct {
 
 // moving reports whether the partition has or will have other owners, or rows that are not these owners', or lacks some that this node has lost.
 func (tr *transfers) moving() bool {
-	return tr.place.changes() || tr.lost.any() || tr.voter.lost != nil || tr.active != nil && !tr.active.role.repairs()
+	return tr.place.changes() || tr.lost.any() || tr.voter.isLost() || tr.active != nil && !tr.active.role.repairs()
 }
+
+// settling is a transfer whose rows are not durable yet.
+type settling struct {
+	tr *transfers
+	t  *transfer
+}
+
+// onDurable implements waiter.
+func (s settling) onDurable(Time, uint64) { s.tr.copiedDurably(s.t) }

@@ -105,7 +105,7 @@ func (n *party) Scan(lo, hi []byte, fn func(key, row []byte) bool) error {
 
 // stores reports whether the node has the row of a key.
 func (n *party) stores(name string) bool {
-	return n.rows[string(object.AppendRowKey(nil, n.p.opts.Secret, 0, object.KeyRef{Name: []byte(name)}, nil))] != nil
+	return n.rows[string(object.AppendRowKey(nil, n.p.en.opts.Secret, 0, object.KeyRef{Name: []byte(name)}, nil))] != nil
 }
 
 func (n *party) Now() object.HLC {
@@ -350,7 +350,7 @@ func (c *trial) get(n *party, key string, among ...object.NodeID) string {
 func (c *trial) plant(to *party, writer object.NodeID, ahead Time, o *trialOp) *wire.Write {
 	c.t.Helper()
 	stamp := object.Stamp{HLC: object.HLCOf(int64((c.now+ahead)/Millisecond)) + 1, Node: writer, Inc: c.node(writer).inc}
-	var x Execution
+	var x execution
 	x.Begin(len(o.read.Keys))
 	x.Step(o, stamp, 0)
 	m := &wire.Write{

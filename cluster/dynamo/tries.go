@@ -24,7 +24,7 @@ type Try struct {
 }
 
 // try returns the name of a request. It is zero if no other try can exist, as for the first try of this node's own client.
-func (r *Request) try() Try {
+func (r *call) try() Try {
 	switch {
 	case r.Repeat != nil:
 		return *r.Repeat
@@ -34,11 +34,12 @@ func (r *Request) try() Try {
 	return Try{}
 }
 
-func (r *Request) repeats() bool { return r.Repeat != nil || r.from.try.Number > 0 }
+// repeats reports whether an earlier try of the transaction was sent.
+func (r *call) repeats() bool { return r.Repeat != nil || r.from.try.Number > 0 }
 
 // takeReceipt makes the reply in a receipt the request's reply. The reply is empty if the client's own node has evaluated the transaction,
 // since the operation still holds it there. That try has ended before its commit, so Needs.Stored was not called.
-func (r *Request) takeReceipt(reply []byte) {
+func (r *call) takeReceipt(reply []byte) {
 	switch {
 	case r.from.node != 0:
 		r.from.receipt = &wire.Receipt{Reply: reply}
@@ -104,7 +105,7 @@ func (t *tries) begin() {
 }
 
 // permits reports whether a request may be staged now.
-func (t *tries) permits(r *Request) bool {
+func (t *tries) permits(r *call) bool {
 	try := r.try()
 	if try.Born == 0 {
 		return true
@@ -116,7 +117,7 @@ func (t *tries) permits(r *Request) bool {
 }
 
 // resolve advances the search of a request that is not permitted. It reports whether the request is to be answered, with err or from a receipt.
-func (t *tries) resolve(now Time, r *Request) (ended bool, err error) {
+func (t *tries) resolve(now Time, r *call) (ended bool, err error) {
 	try := r.try()
 	s := t.searches[try.Origin]
 	if s == nil || s.try.Number < try.Number {

@@ -11,19 +11,17 @@ import (
 // A transaction waits in the lock queue for its turn. Each step of the transactions ends with a pass over that queue.
 
 // enqueue lets a request wait for the ballot and for its keys.
-func (tx *transactions) enqueue(now Time, r *Request, reads *object.ReadSet) {
-	co := tx.co
+func (tx *transactions) enqueue(now Time, r *call, reads *object.ReadSet) {
 	tx.detour.via = 0 // the request cannot take it
-	op := co.ops.create(r)
+	op := tx.ops.create(r)
 	op.reads, op.phase = *reads, queued
 	_, level := tx.levels(r)
-	err := co.requireNow(op, level, true)
+	err := tx.ops.requireNow(op, level, true)
 	if err == nil && !tx.leader.mayWin() { // LOCAL_QUORUM can be met without a majority, but a ballot cannot
-		err = co.requireNow(op, quorum.Choice{Level: quorum.Quorum}, true)
+		err = tx.ops.requireNow(op, quorum.Choice{Level: quorum.Quorum}, true)
 	}
 	if err != nil {
-		co.ops.recycle(op)
-		co.forwarder.refuseHere(now, r, err)
+		tx.co.drop(now, op, err)
 		return
 	}
 	s := r.spanStep()
@@ -39,7 +37,7 @@ func (tx *transactions) enqueue(now Time, r *Request, reads *object.ReadSet) {
 		op.txn.ticket.keys, r.unbatched = []keyID{homeKey(op.slot)}, r.homeOp().ReadOnly
 	case s != nil:
 		op.txn.ticket.keys = tx.lender.lacking(tx.lender.find(s.ID, op.slot), reads.Keys)
-		s.rival = tx.lender.rivalOf(s, op.txn.ticket.keys)
+		op.txn.rival = tx.lender.rivalOf(s, op.txn.ticket.keys)
 	case r.locksKeys() || tx.readJoinsWrites(op):
 		r.readLocks, op.txn.ticket.keys = !r.Write, keyIDs(tx.opts.Secret, reads.Keys)
 		if tx.queue.wanted.HasAny(op.txn.ticket.keys) {
@@ -47,7 +45,7 @@ func (tx *transactions) enqueue(now Time, r *Request, reads *object.ReadSet) {
 		}
 	}
 	tx.queue.add(op.txn.ticket)
-	co.ops.list(op)
+	tx.ops.list(op)
 	// A pass follows whenever keys become free. So n writes of a hot key do not take n passes, unless a hold may have to give way.
 	if !tx.leader.leads() || len(tx.lender.all) > 0 || !tx.queue.waitsLast(op.txn.ticket) {
 		tx.kick()
@@ -59,7 +57,7 @@ func (tx *transactions) live(t *ticket) bool {
 	if t.held {
 		return true
 	}
-	if op := tx.co.ops.find(t.op); op != nil && op.req != nil && op.txn.ticket == t {
+	if op := tx.ops.find(t.op); op != nil && op.req != nil && op.txn.ticket == t {
 		return true
 	}
 	p := tx.leader.proposer
@@ -72,7 +70,7 @@ func (tx *transactions) pass(now Time) {
 	if len(q.tickets) == 0 {
 		return
 	}
-	for _, blind := range tx.co.ops.blind { // it may still be stamped again, above a transaction that has seen it
+	for _, blind := range tx.ops.blind { // it may still be stamped again, above a transaction that has seen it
 		q.take(keyIDs(tx.opts.Secret, blind.reads.Keys))
 	}
 	tickets := q.inPass()
@@ -81,10 +79,10 @@ func (tx *transactions) pass(now Time) {
 			tx.kick()
 			return
 		}
-		switch op := tx.co.ops.find(t.op); {
+		switch op := tx.ops.find(t.op); {
 		case op == nil || op.req == nil:
 		case op.phase == confirming:
-			tx.co.ops.succeed(op, 0)
+			tx.ops.succeed(op, 0)
 		case op.phase != queued, tx.voter.paused() && op.req.beginsWrite(), tx.mayBeAnswered(op):
 		case !tx.tries.permits(op.req):
 			tx.awaitSearch(now, op)
@@ -108,21 +106,21 @@ func (tx *transactions) pass(now Time) {
 // blocksPermission reports whether a ticket must leave the queue, because another owner waits for this node's writes to end. The ticket
 // may be waiting for a transaction over several slots, whose next step cannot begin until that owner has the permission.
 func (tx *transactions) blocksPermission(t *ticket) bool {
-	return len(tx.lender.all) > 0 && tx.co.claim.defers() && !tx.queue.free(t.keys)
+	return len(tx.lender.all) > 0 && tx.claim.defers() && !tx.queue.free(t.keys)
 }
 
 // awaitSearch answers a try once the search for its receipt has ended without letting it run.
 func (tx *transactions) awaitSearch(now Time, op *operation) {
 	ended, err := tx.tries.resolve(now, op.req)
 	if ended {
-		tx.co.ops.answer(op.req, err, 0)
-		tx.co.ops.detach(op)
+		tx.ops.answer(op.req, err, 0)
+		tx.ops.detach(op)
 	}
 }
 
 // grant begins a transaction whose keys are free, together with the later ones that can join it. Its ticket is the first of waiting.
 func (tx *transactions) grant(now Time, op *operation, waiting []*ticket) {
-	co, t := tx.co, op.txn.ticket
+	t := op.txn.ticket
 	tx.batch(now, op, waiting)
 	if op.req.homeOp() != nil {
 		tx.homes.begin(now, op)
@@ -132,9 +130,9 @@ func (tx *transactions) grant(now Time, op *operation, waiting []*ticket) {
 	summaries := tx.bySummaries(now, op)
 	if op.reads.Open && (!summaries || !op.reads.Confined) {
 		r.exec.in.LoadsLast = summaries
-		co.explore(r, &op.reads)
+		tx.co.explore(r, &op.reads)
 		r.exec.in.LoadsLast = false
-		if tx.shrink(now, op) || co.answerIfLeft(op) {
+		if tx.shrink(now, op) || tx.answerIfLeft(op) {
 			return
 		}
 	}
@@ -147,7 +145,7 @@ func (tx *transactions) grant(now Time, op *operation, waiting []*ticket) {
 		return
 	}
 	t.granted, op.reads.Blind = true, false
-	op.txn.ballot, op.gather.bypasses = tx.leader.proposer.Ballot(), co.claim.bypasses()
+	op.txn.ballot, op.gather.bypasses = tx.leader.proposer.Ballot(), tx.claim.bypasses()
 	if summaries {
 		op.gather.summaries, op.reads.Elements = true, withCounts(nil, len(op.reads.Keys))
 	}
@@ -158,8 +156,8 @@ func (tx *transactions) grant(now Time, op *operation, waiting []*ticket) {
 		return
 	}
 	level, _ := tx.levels(r)
-	if err := co.beginGather(now, op, level); err != nil {
-		co.drop(now, op, err)
+	if err := tx.co.beginGather(now, op, level); err != nil {
+		tx.co.drop(now, op, err)
 	}
 }
 
@@ -171,11 +169,10 @@ func (tx *transactions) again(now Time, op *operation) {
 	r := op.req
 	keys := r.exec.View.Keys
 	if op.gather.rows != nil && !r.exec.mutation.Applied && !slices.ContainsFunc(keys, func(k object.KeyState) bool { return object.Paged(&k) }) {
-		tx.co.storeView(op, keys, make([]bool, len(keys)))
-		tx.out.undo.op = nil // if the store refuses them, they are gathered again
+		tx.co.keepGathered(op)
 	}
-	tx.co.ops.resume(op)
-	tx.co.ops.detach(op)
+	tx.ops.resume(op)
+	tx.ops.detach(op)
 	reads := r.reads()
 	tx.enqueue(now, r, &reads)
 }

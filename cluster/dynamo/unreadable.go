@@ -11,7 +11,7 @@ import (
 // An owner whose own rows are damaged or unreachable lets another owner run the operation: nothing was stored, and a quorum of the others can answer.
 
 // refuseHere answers with an error of an operation of which nothing was stored, unless another owner may run it.
-func (fw *forwarder) refuseHere(now Time, r *Request, err error) {
+func (fw *forwarder) refuseHere(now Time, r *call, err error) {
 	if !fw.passesOn(r, err) {
 		fw.ops.refuse(r, err)
 		return
@@ -28,7 +28,7 @@ func (fw *forwarder) refuseHere(now Time, r *Request, err error) {
 }
 
 // passesOn reports whether an error is about this node's rows only, and another owner can be asked.
-func (fw *forwarder) passesOn(r *Request, err error) bool {
+func (fw *forwarder) passesOn(r *call, err error) bool {
 	if NeedsOf(r.Op).Forward == nil || r.from.node != 0 || !r.mayRunElsewhere(err) {
 		return false
 	}
@@ -42,7 +42,7 @@ func (fw *forwarder) passesOn(r *Request, err error) bool {
 
 // mayRunElsewhere reports whether an error is about this node's copy of the rows. In an outage, a transaction over several slots stays with the
 // primary: its next step would take the ballot back from the other owner, and so end its own lock.
-func (r *Request) mayRunElsewhere(err error) bool {
+func (r *call) mayRunElsewhere(err error) bool {
 	return errors.Is(err, object.ErrCorrupt) || errors.Is(err, object.ErrUnreachable) && r.spanStep() == nil && r.homeOp() == nil
 }
 
@@ -56,10 +56,9 @@ func unableStatus(err error) wire.Status {
 
 // lacksKeys reports whether the key rows of a write are unreachable here. Without that check, each write of a cold key would move the
 // permission to write and the ballot to owners that cannot use them.
-func (fw *forwarder) lacksKeys(r *Request, reads *object.ReadSet) bool {
-	named := namedRows{en: fw.env}
+func (fw *forwarder) lacksKeys(r *call, reads *object.ReadSet) bool {
 	return slices.ContainsFunc(reads.Keys, func(ref object.KeyRef) bool {
-		_, err := named.peek(object.AppendRowKey(nil, fw.opts.Secret, r.Slot, ref, nil))
+		_, err := fw.peek(object.AppendRowKey(nil, fw.opts.Secret, r.Slot, ref, nil))
 		return errors.Is(err, object.ErrUnreachable)
 	})
 }
@@ -87,7 +86,7 @@ func (fw *forwarder) tryNext(now Time, op *operation) bool {
 	if r.passes++; r.passes > 2*len(fw.place.ids) {
 		return false
 	}
-	if fw.place.leads() && !op.wasAsked(fw.opts.ID) && fw.voter.lost == nil {
+	if fw.place.leads() && !op.wasAsked(fw.opts.ID) && !fw.voter.isLost() {
 		fw.ops.detach(op)
 		fw.runner.runAsOwner(now, r)
 		return true
@@ -96,7 +95,7 @@ func (fw *forwarder) tryNext(now Time, op *operation) bool {
 }
 
 // runAsOwner implements runner.
-func (co *coordinator) runAsOwner(now Time, r *Request) {
+func (co *coordinator) runAsOwner(now Time, r *call) {
 	reads := r.reads()
 	if r.atPrimary() {
 		co.runPrimary(now, r, &reads)

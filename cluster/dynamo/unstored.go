@@ -27,11 +27,11 @@ func (u unstored) hasAny(keys []object.KeyRef) bool {
 
 // notStored records an entry that this node could not merge. Operations that are reading its keys begin again.
 func (tx *transactions) notStored(e *register.Proposal, err error) {
-	tx.out.event(Event{Kind: EventCorrupt, Ref: e.Keys[0], Err: err})
+	tx.out.event(localEvent{Kind: EventCorrupt, Ref: e.Keys[0], Err: err})
 	u := unstored{e, err}
 	tx.unstored = append(tx.unstored, u)
-	tx.co.disowned = tx.host.Now() // the entry may have the next number of a total or an actor
-	tx.co.ops.forEach(work{kind: workSwitch}, func(op *operation) bool { return op.phase == gathering && u.hasAny(op.reads.Keys) })
+	tx.disowned = tx.host.Now() // the entry may have the next number of a total or an actor
+	tx.ops.forEach(work{kind: workSwitch}, func(op *operation) bool { return op.phase == gathering && u.hasAny(op.reads.Keys) })
 }
 
 // unreadable returns why a transaction must not gather its keys yet; nil if it may, and for a plain operation.

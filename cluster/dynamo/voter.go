@@ -14,14 +14,16 @@ type voter struct {
 	acceptor  *register.Acceptor // nil until the partition has a transaction, as most never do
 	lost      *refetch           // nil unless the stored register is damaged
 	en        *env
-	forwarder *forwarder
+	forwarder replyTaker
 	deciding  *decisiveVote // whose next step is on the agenda; nil: none
 	reminder  *reminder     // nil until there is an entry
 	settleAt  Time          // settle does nothing before: the store has refused it
 
+	led         bool // this node has a ballot
 	pausedUntil Time // see Partition.Pause; 0: not paused
 }
 
+// load reads the stored register. If that fails, the register is fetched from the other owners.
 func (v *voter) load() {
 	if v.lost != nil {
 		return
@@ -53,6 +55,7 @@ func (v *voter) promised() wire.Ballot {
 	return v.acceptor.Promised()
 }
 
+// entries returns the entries of the accepted version.
 func (v *voter) entries() []*wire.Entry {
 	if v.acceptor == nil {
 		return nil
@@ -81,6 +84,7 @@ func (v *voter) sync() {
 	v.store(v.need().Touch())
 }
 
+// receivePrepare promises a ballot, unless a higher one was promised. It replies with the accepted version.
 func (v *voter) receivePrepare(from object.NodeID, m *wire.Prepare) {
 	out := &v.en.out
 	if v.en.place.self < 0 {
@@ -96,6 +100,7 @@ func (v *voter) receivePrepare(from object.NodeID, m *wire.Prepare) {
 	out.sendDurable(from, reply)
 }
 
+// receiveAccept votes on a version of the register.
 func (v *voter) receiveAccept(now Time, from object.NodeID, m *wire.Accept) {
 	switch out := &v.en.out; {
 	case v.en.place.self < 0:
@@ -109,7 +114,7 @@ func (v *voter) receiveAccept(now Time, from object.NodeID, m *wire.Accept) {
 			out.sendDurable(from, reply)
 			return
 		}
-		v.deciding = &decisiveVote{leader: from, accept: m, reply: reply}
+		v.deciding = &decisiveVote{voter: v, leader: from, accept: m, reply: reply}
 		v.decide(now)
 	}
 }
@@ -216,6 +221,7 @@ func (v *voter) peerDown(now Time) {
 	}
 }
 
+// wake lets the next tick come when the register needs it.
 func (v *voter) wake() {
 	if v.lost != nil {
 		v.en.agenda.wake(max(v.lost.againAt, v.settleAt, 1))
@@ -268,7 +274,7 @@ func (v *voter) unsettled() bool {
 	case v.en.alone:
 		return v.acceptor.Open() != nil || slices.ContainsFunc(v.entries(), func(e *wire.Entry) bool { return e.Span == nil })
 	}
-	return v.en.single && len(v.entries()) > 0 && !v.en.led && !v.spans()
+	return v.en.single && len(v.entries()) > 0 && !v.led && !v.spans()
 }
 
 // spans reports whether the register has an entry of a transaction over several slots.
@@ -302,7 +308,7 @@ func (v *voter) settle(now Time) {
 		v.acceptor = nil
 	case e != nil:
 		if err := v.applyAlone(e); err != nil {
-			v.settleAt = now + movePause
+			v.settleAt = now + settlePause
 			v.wake()
 			return
 		}
@@ -316,12 +322,12 @@ func (v *voter) settle(now Time) {
 func (v *voter) applyAlone(e *wire.Entry) error {
 	en := v.en
 	if err := en.mergeRows(e.Slot, e.Rows); err != nil {
-		en.out.event(Event{Kind: EventCorrupt, Ref: e.Keys[0], Err: err})
+		en.out.event(localEvent{Kind: EventCorrupt, Ref: e.Keys[0], Err: err})
 		if !errors.Is(err, object.ErrCorrupt) { // no other node can replace damaged rows, so their entry is given up
 			return err
 		}
 	}
-	en.opts.keepReceipt(writeOf(en.out.header(0, 0), e))
+	en.keepReceipt(writeOf(en.out.header(0, 0), e))
 	v.applied(e.Stamp, &e.Commit)
 	return nil
 }
@@ -341,8 +347,8 @@ func (v *voter) keepAlone(keeps func(*wire.Entry) bool) {
 
 // owesRows reports whether the only owner has yet to store the rows of an entry. It runs no operation until then. That takes a full disk or an
 // unreachable tier, since settle comes before all other work, or an entry that waits for another slot.
-func (en *env) owesRows() bool {
-	return en.votes && en.voter.acceptor != nil && (en.voter.acceptor.Open() != nil || en.voter.spans())
+func (v *voter) owesRows() bool {
+	return v.acceptor != nil && (v.acceptor.Open() != nil || v.spans())
 }
 
 // writeOf returns the Write that brings the rows of a committed entry.
@@ -353,10 +359,8 @@ func writeOf(h wire.Header, e *wire.Entry) *wire.Write {
 // OldestEntry returns the stamp of the oldest transaction in the register, except those that only wait to be dropped; 0 if there is none.
 func (p *Partition) OldestEntry() object.HLC {
 	stamps, _ := p.OpenEntries(0)
-	if tx := p.coord.ops.txns; tx != nil && tx.leader.proposer != nil {
-		for _, e := range tx.leader.proposer.Proposals() {
-			stamps = append(stamps, e.Stamp)
-		}
+	for _, e := range p.coord.ops.txns.proposals() {
+		stamps = append(stamps, e.Stamp)
 	}
 	if len(stamps) == 0 {
 		return 0
@@ -365,9 +369,72 @@ func (p *Partition) OldestEntry() object.HLC {
 }
 
 // OpenEntries returns the transactions in the register whose rows this node has not stored. missed is register.Acceptor.Missed.
-func (en *env) OpenEntries(since object.HLC) (open []object.Stamp, missed bool) {
-	if a := en.voter.acceptor; a != nil {
-		return a.OpenStamps(), a.Missed(since)
-	}
-	return nil, false
+func (p *Partition) OpenEntries(since object.HLC) (open []object.Stamp, missed bool) {
+	return p.voter.openEntries(since)
 }
+
+// settlePause is how long the only owner waits before it tries again to store the rows of an entry.
+const settlePause = 500 * Millisecond
+
+// replyTaker answers this node's clients with the replies that a decisive Accept carries.
+type replyTaker interface {
+	receiveForwardReply(Time, object.NodeID, *wire.ForwardReply)
+}
+
+// newVoter returns a voter without a register. load reads the stored register.
+func newVoter(en *env, fw replyTaker) voter { return voter{en: en, forwarder: fw} }
+
+// exists reports whether the partition has a register at this node.
+func (v *voter) exists() bool { return v.acceptor != nil }
+
+// isLost reports whether the register is damaged, and not fetched yet.
+func (v *voter) isLost() bool { return v.lost != nil }
+
+// receiveWhileLost handles all messages about the register. REQUIRES: isLost.
+func (v *voter) receiveWhileLost(from object.NodeID, m wire.Message) { v.lost.receive(from, m) }
+
+// linear reports whether the partition has had a write at LINEAR.
+func (v *voter) linear() bool { return v.acceptor != nil && v.acceptor.Linear() }
+
+// rows returns the stored form of the register.
+func (v *voter) rows() []object.Write {
+	if v.acceptor == nil {
+		return nil
+	}
+	return v.acceptor.Rows()
+}
+
+// openEntries returns the transactions whose rows this node has not stored. missed is register.Acceptor.Missed.
+func (v *voter) openEntries(since object.HLC) (open []object.Stamp, missed bool) {
+	if v.acceptor == nil {
+		return nil, false
+	}
+	return v.acceptor.OpenStamps(), v.acceptor.Missed(since)
+}
+
+// copy takes over the register of an old owner.
+func (v *voter) copy(m *wire.Promise) {
+	v.store(v.need().Copy(m))
+	v.wake()
+}
+
+// pause keeps new entries out of the register until a time.
+func (v *voter) pause(now, until Time) {
+	v.pausedUntil = until
+	if v.reminder != nil {
+		v.reminder.restart(now)
+	}
+}
+
+// unpause ends a pause early.
+func (v *voter) unpause() { v.pausedUntil = 0 }
+
+// voteRefused takes back a decisive vote whose batch the store has refused.
+func (v *voter) voteRefused() {
+	u := &v.en.out.undo
+	v.deciding = nil
+	v.en.out.reject(u.replyTo, u.vote, wire.StatusFull)
+}
+
+// settleRefused puts off settle, whose batch the store has refused.
+func (v *voter) settleRefused() { v.settleAt = v.en.out.undo.settles + voteAgainAfter }

@@ -13,6 +13,7 @@ import "github.com/rondokv/rondo/internal/route"
 // weakWait is how far a weak write has got with a locked key.
 type weakWait uint8
 
+// The steps of a weak write.
 const (
 	notWaited weakWait = iota
 	waitsFirst
@@ -30,7 +31,7 @@ func (tx *transactions) holdsUp(op *operation) bool {
 		return true
 	}
 	if tx.leader.proposer != nil { // else the end of the ballot has done that
-		tx.co.disowned = tx.host.Now()
+		tx.disowned = tx.host.Now()
 	}
 	op.bypassesLock = true
 	return false
@@ -42,6 +43,6 @@ func (tx *transactions) release(op *operation) {
 	r := op.req
 	r.reroute(route.Unlocked)
 	r.weak = waitedBefore
-	tx.co.ops.detach(op)
-	tx.co.ops.beginLater(r)
+	tx.ops.detach(op)
+	tx.ops.beginLater(r)
 }

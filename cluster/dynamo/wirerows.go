@@ -20,6 +20,7 @@ func appendKeyRows(dst []wire.Row, ref object.KeyRef, k *object.KeyState, encode
 	return dst
 }
 
+// appendKeyRow is appendKeyRows without the elements.
 func appendKeyRow(dst []wire.Row, ref object.KeyRef, k *object.KeyState, encoded []byte) []wire.Row {
 	if k.Row.IsZero() {
 		return dst
@@ -30,6 +31,7 @@ func appendKeyRow(dst []wire.Row, ref object.KeyRef, k *object.KeyState, encoded
 	return append(dst, wire.Row{Ref: ref, Bytes: encoded})
 }
 
+// appendElementRow appends the row of an element, unless it is empty.
 func appendElementRow(dst []wire.Row, ref object.KeyRef, e *object.ElementState) []wire.Row {
 	if e.Row.IsZero() {
 		return dst
@@ -68,6 +70,7 @@ func appendDatabaseRow(dst []wire.Row, db uint8, tombstone object.Stamp) []wire.
 	return append(dst, wire.Row{Ref: object.KeyRef{DB: db}, Database: true, Bytes: r.AppendRow(nil)})
 }
 
+// sameRef reports whether two references name one key.
 func sameRef(a, b object.KeyRef) bool { return a.DB == b.DB && bytes.Equal(a.Name, b.Name) }
 
 // keyStates appends the states that rows on the wire give to the keys, one for each of the refs, in their order. Rows of other

@@ -14,6 +14,7 @@ type agenda struct {
 	stale    bool   // the reason for timer has probably gone
 }
 
+// add adds work behind all other work.
 func (ag *agenda) add(w work) { ag.works = append(ag.works, w) }
 
 // A step stores one batch, and the rows of that batch are not in the Host's store until the driver has put them there. So no
@@ -46,7 +47,7 @@ type work struct {
 	op   uint64
 	node object.NodeID
 	// of own rows: what they count for
-	phase   phase
+	stored  bool
 	attempt uint8
 }
 
@@ -62,11 +63,11 @@ func (p *Partition) doWork(now Time) {
 	if p.claim.answerDeferred() {
 		p.doWorks(now)
 	}
-	p.out.ready.More = len(p.agenda.works) > 0
-	if p.agenda.stale && !p.out.ready.More {
-		p.agenda.stale = false
+	p.en.out.ready.More = len(p.en.agenda.works) > 0
+	if p.en.agenda.stale && !p.en.out.ready.More {
+		p.en.agenda.stale = false
 		// An idle partition needs no tick for deadlines that it has met. A timer that is due stays: setTimer knows no request for a tick at once.
-		if p.agenda.timer > now && p.coord.ops.table.len() == 0 {
+		if p.en.agenda.timer > now && p.coord.ops.table.len() == 0 {
 			p.setTimer()
 		}
 	}
@@ -74,12 +75,11 @@ func (p *Partition) doWork(now Time) {
 
 // doWorks is doWork without what the end of it lets others do.
 func (p *Partition) doWorks(now Time) {
-	for int(p.agenda.workDone) < len(p.agenda.works) && !p.out.step.batch {
-		w := p.agenda.works[p.agenda.workDone]
-		p.agenda.workDone++
-		p.out.undo.op, p.out.undo.vote, p.out.current.alone = nil, nil, nil // of what was done before in this step, which made no batch
-		p.out.undo.write, p.out.undo.frees, p.out.undo.grows = nil, false, false
-		p.out.undo.round, p.out.undo.applies, p.out.undo.settles = 0, 0, 0
+	for p.en.agenda.hasNext() && !p.en.out.step.batch {
+		w := p.en.agenda.next()
+		p.coord.ops.storing, p.en.out.undo.vote, p.en.out.current.alone = nil, nil, nil // of what was done before in this step, which made no batch
+		p.en.out.undo.write, p.en.out.undo.frees, p.en.out.undo.grows = nil, false, false
+		p.en.out.undo.round, p.en.out.undo.applies, p.en.out.undo.settles = 0, 0, 0
 		switch w.kind {
 		case workOwnRows:
 			p.coord.ownRowsDurable(now, w)
@@ -92,7 +92,7 @@ func (p *Partition) doWorks(now Time) {
 		case workDecide:
 			p.voter.decide(now)
 		case workAudit:
-			p.Audit.work(now)
+			p.audit.work(now)
 		case workSettle:
 			p.voter.settle(now)
 		default:
@@ -101,12 +101,7 @@ func (p *Partition) doWorks(now Time) {
 			}
 		}
 	}
-	if int(p.agenda.workDone) == len(p.agenda.works) {
-		p.agenda.works, p.agenda.workDone = p.agenda.works[:0], 0
-		if cap(p.agenda.works) > maxIdleWork {
-			p.agenda.works = nil
-		}
-	}
+	p.en.agenda.tidy()
 }
 
 func (co *coordinator) workOn(now Time, op *operation, w work) {
@@ -132,5 +127,25 @@ func (ag *agenda) wake(t Time) {
 	t = max(t, 1)
 	if ag.timer == 0 || t < ag.timer {
 		ag.timer = t
+	}
+}
+
+// hasNext reports whether some work is not done yet.
+func (ag *agenda) hasNext() bool { return int(ag.workDone) < len(ag.works) }
+
+// next takes the next work. REQUIRES: hasNext.
+func (ag *agenda) next() work {
+	ag.workDone++
+	return ag.works[ag.workDone-1]
+}
+
+// tidy empties the list if all its work is done.
+func (ag *agenda) tidy() {
+	if ag.hasNext() {
+		return
+	}
+	ag.works, ag.workDone = ag.works[:0], 0
+	if cap(ag.works) > maxIdleWork {
+		ag.works = nil
 	}
 }

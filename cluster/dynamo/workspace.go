@@ -10,11 +10,12 @@ import (
 
 // requestMemory is what a request needs while it is evaluated and stored.
 type requestMemory struct {
-	exec  Execution
+	exec  execution
 	steps rows.Scratch
 	arena object.Arena
 }
 
+// release drops the rows, and keeps at most so many bytes of each buffer.
 func (m *requestMemory) release(most int) {
 	m.exec.Release()
 	m.steps.Trim(most)
@@ -22,36 +23,47 @@ func (m *requestMemory) release(most int) {
 }
 
 // needMemory gives a request memory of its own, unless it has some.
-func (r *Request) needMemory() {
+func (r *call) needMemory() {
 	if r.requestMemory == nil {
 		r.requestMemory = new(requestMemory)
 	}
 	r.exec.arena = &r.arena
 }
 
-// stepMemory is what a partition needs from the beginning of a step to its Release. Nothing in it says anything to a later step.
+// stepMemory has the effects and the buffers of a step. Nothing in it says anything to a later step.
 type stepMemory struct {
-	ready  Ready
+	ready  effects
 	undo   undo
-	local  Execution // of operations that have no request
+	local  execution // of operations that have no request
 	bufs   rows.Scratch
 	heads  register.Buffer
 	states []object.KeyState // rows on the wire
 	refs   []object.KeyRef   // their keys
-	free   []*operation      // for reuse
 	shared bool              // it is a Workspace's. There are few of those, so they may keep more
 
 	entryBytes   journal.Buffer
 	recordBefore audit.Record // see auditRecord.rolledBack
+}
 
-	retired []*Request       // the peers' requests that this step has answered
+// opMemory is the part of a step's memory that has operations and requests.
+type opMemory struct {
+	storing *operation       // whose rows are in the step's batch, so it fails if the store refuses them
+	free    []*operation     // for reuse
+	retired []*call          // the peers' requests that this step has answered
 	spare   []*requestMemory // for the next requests of peers
 }
 
-// retire lets another request have the memory of a peer's request after this step. REQUIRES: its reply is encoded, or is not needed.
-func (m *stepMemory) retire(r *Request) { m.retired = append(m.retired, r) }
+// memory is what a partition needs from the beginning of a step to its Release. Nothing in it says anything to a later step.
+type memory struct {
+	ready Ready
+	ops   opMemory
+	step  stepMemory
+}
 
-func (m *stepMemory) releaseRetired() {
+// retire lets another request have the memory of a peer's request after this step. REQUIRES: its reply is encoded, or is not needed.
+func (m *opMemory) retire(r *call) { m.retired = append(m.retired, r) }
+
+func (m *opMemory) releaseRetired() {
 	for _, r := range m.retired {
 		if r.requestMemory != nil && len(m.spare) < maxFree {
 			r.release(maxIdleScratch)
@@ -62,7 +74,7 @@ func (m *stepMemory) releaseRetired() {
 }
 
 // takeSpare returns nil if there is no spare memory.
-func (m *stepMemory) takeSpare() (spare *requestMemory) {
+func (m *opMemory) takeSpare() (spare *requestMemory) {
 	if last := len(m.spare) - 1; last >= 0 {
 		spare, m.spare[last] = m.spare[last], nil
 		m.spare = m.spare[:last]
@@ -78,22 +90,22 @@ const (
 
 // needMemory lets the next step run in the partition's own memory, unless it has borrowed a Workspace.
 func (p *Partition) needMemory() {
-	if p.stepMemory != nil {
+	if p.mem != nil {
 		return
 	}
 	if p.own == nil {
-		p.own = new(stepMemory)
+		p.own = new(memory)
 	}
 	p.useMemory(p.own)
 }
 
 // useMemory lets the next steps run in m.
-func (en *env) useMemory(m *stepMemory) {
-	en.stepMemory, en.out.ready, en.out.undo = m, &m.ready, &m.undo
+func (p *Partition) useMemory(m *memory) {
+	p.mem, p.en.stepMemory, p.en.out.stepMemory, p.coord.ops.opMemory = m, &m.step, &m.step, &m.ops
 }
 
 // wantsFree reports whether another operation is kept for reuse.
-func (ot *operations) wantsFree() bool {
+func (ot *opTable) wantsFree() bool {
 	return len(ot.free) < maxFree || ot.shared && len(ot.free) < maxWorkspaceFree
 }
 
@@ -109,9 +121,6 @@ func (m *stepMemory) releaseRows() {
 		m.entryBytes.Reset(maxIdleScratch)
 	}
 	m.states, m.refs = idle(m.states), idle(m.refs)
-	if len(m.retired) > 0 {
-		m.releaseRetired()
-	}
 }
 
 // Workspace is memory for steps, and for a request that is finished within Begin. Hundreds of requests and a thousand partitions take turns,
@@ -122,7 +131,7 @@ func (m *stepMemory) releaseRows() {
 // The zero Workspace is ready for use. One partition at a time may have it.
 type Workspace struct {
 	memory requestMemory
-	steps  stepMemory
+	steps  memory
 }
 
 // maxWorkspaceScratch is how many bytes of each kind a Workspace keeps. There are few of them.
@@ -137,35 +146,47 @@ func (w *Workspace) UseBuffer(b []byte) { w.memory.steps.Rows = b }
 // TakeBuffer takes the buffer with the rows that r has read, if it is too large for an idle request; else it returns nil. Call it just before
 // Reset.
 func (r *Request) TakeBuffer() (b []byte) {
-	if cap(r.shown) > maxIdleScratch {
-		b, r.shown = r.shown, nil
+	if cap(r.call.shown) > maxIdleScratch {
+		b, r.call.shown = r.call.shown, nil
 	}
 	return b
 }
 
 // Borrow lets the next steps run in w. r is nil, or the request of the first, a Begin. On a ring of one r runs in w too.
 func (p *Partition) Borrow(w *Workspace, r *Request) {
-	if !p.alone {
+	if !p.en.alone {
 		p.coord.ops.prefetchLists()
 	}
 	p.Release()
-	w.steps.shared = true
+	w.steps.step.shared = true
 	p.useMemory(&w.steps)
-	if r != nil && p.alone && p.single {
-		r.requestMemory = &w.memory
+	if r != nil && p.en.alone && p.en.single {
+		callOf(r).requestMemory = &w.memory
 	}
 }
 
 // Return frees w for other partitions. The rows that r has read stay with it until its Reset, since the reply may point into them.
 func (p *Partition) Return(w *Workspace, r *Request) {
 	p.Release()
-	p.stepMemory, p.out.ready, p.out.undo = nil, nil, nil
-	if r == nil || r.requestMemory != &w.memory {
+	p.mem, p.en.stepMemory, p.en.out.stepMemory, p.coord.ops.opMemory = nil, nil, nil, nil
+	if r == nil {
 		return
 	}
-	r.requestMemory = nil
+	c := callOf(r)
+	if c.requestMemory != &w.memory {
+		return
+	}
+	c.requestMemory = nil
 	w.memory.release(maxWorkspaceScratch)
 	if !OutcomeOf(r.Op).Detached {
-		r.shown, w.memory.steps.Rows = w.memory.steps.Rows, r.shown
+		c.shown, w.memory.steps.Rows = w.memory.steps.Rows, c.shown
+	}
+}
+
+// reset ends a step.
+func (m *opMemory) reset() {
+	m.storing = nil
+	if len(m.retired) > 0 {
+		m.releaseRetired()
 	}
 }
