@@ -4,6 +4,9 @@ import (
 	"bytes"
 	"slices"
 
+	"github.com/rondokv/rondo/cluster/dynamo/internal/local"
+	"github.com/rondokv/rondo/cluster/dynamo/internal/request"
+	"github.com/rondokv/rondo/cluster/dynamo/internal/txn"
 	"github.com/rondokv/rondo/cluster/quorum"
 	"github.com/rondokv/rondo/cluster/rows"
 	"github.com/rondokv/rondo/cluster/wire"
@@ -14,31 +17,31 @@ import (
 type Assembly struct {
 	opts *Options
 	req  Request
-	r    *call
+	r    *request.Call
 }
 
 // NewAssembly returns the assembly of an operation. level is its write level if it may write, and else its read level.
 func NewAssembly(opts *Options, op Op, write bool, level quorum.Choice) *Assembly {
 	a := &Assembly{opts: opts, req: Request{Op: op, Write: write, ReadLevel: level, WriteLevel: level}}
-	a.r = callOf(&a.req)
-	a.r.needMemory()
-	a.r.limitMemory(opts.HasRoom)
+	a.r = request.CallOf(&a.req)
+	a.r.NeedMemory()
+	a.r.LimitMemory(opts.HasRoom)
 	return a
 }
 
 // Reads returns what the next evaluation has to see.
-func (a *Assembly) Reads() object.ReadSet { return a.r.reads() }
+func (a *Assembly) Reads() object.ReadSet { return a.r.Reads() }
 
 // Reserve makes room for the keys that the next evaluation will probably load.
 func (a *Assembly) Reserve(keys int) {
-	v := &a.r.exec.View
+	v := &a.r.Exec.View
 	v.Keys = slices.Grow(v.Keys, max(keys-len(v.Keys), 0))
 }
 
 // Begin returns the view of the next evaluation, with room for some keys. The caller fills them.
 func (a *Assembly) Begin(keys int) *object.View {
-	a.r.exec.Begin(keys)
-	return &a.r.exec.View
+	a.r.Exec.Begin(keys)
+	return &a.r.Exec.View
 }
 
 // Evaluate runs the operation once. Of in, the caller sets Stamp, Rand, First and Load. It reports whether the operation has to read more.
@@ -46,12 +49,12 @@ func (a *Assembly) Evaluate(in object.Input) (more bool, err error) {
 	r, o := a.r, a.opts
 	in.Frequency, in.Secret, in.MayPage = o.Frequency, &o.Secret, o.MayPage
 	in.Lifetime = o.Lifetime
-	r.exec.in = in
-	changed := r.exec.Step(r.Op, in.Stamp, in.Rand)
-	if err := r.exec.budget.Err(); err != nil {
+	r.Exec.In = in
+	changed := r.Exec.Step(r.Op, in.Stamp, in.Rand)
+	if err := r.Exec.Budget.Err(); err != nil {
 		return false, err
 	}
-	if r.wantsMore() != nil {
+	if r.WantsMore() != nil {
 		return true, nil
 	}
 	reads := r.Op.Reads()
@@ -59,17 +62,17 @@ func (a *Assembly) Evaluate(in object.Input) (more bool, err error) {
 		return false, err
 	}
 	if changed && o.Lifetime != nil {
-		r.exec.limit(reads.Keys, o.Lifetime, in.Stamp)
+		r.Exec.Limit(reads.Keys, o.Lifetime, in.Stamp)
 	}
-	return false, r.admitWrite(&reads, true)
+	return false, r.AdmitWrite(&reads, true)
 }
 
 // Written returns, by key, whether the last evaluation has changed it.
 func (a *Assembly) Written() []bool {
-	x := &a.r.exec
+	x := &a.r.Exec
 	written := make([]bool, len(x.View.Keys))
-	for i := range x.mutation.Changes {
-		written[x.mutation.Changes[i].Key] = a.r.Write
+	for i := range x.Mutation.Changes {
+		written[x.Mutation.Changes[i].Key] = a.r.Write
 	}
 	return written
 }
@@ -77,24 +80,30 @@ func (a *Assembly) Written() []bool {
 // AddKey adds a key of the view to the entry of a step, with its changed rows if it was written. A majority has its other rows, since a
 // lock answers like a read. It returns ErrTooLarge if the entry gets more rows than a message may have.
 func (a *Assembly) AddKey(s *wire.Step, key int, ref object.KeyRef, written bool) error {
-	k, e := &a.r.exec.View.Keys[key], s.Entry
+	k, e := &a.r.Exec.View.Keys[key], s.Entry
 	ref.Name = bytes.Clone(ref.Name)
 	e.Keys, s.Notes = append(e.Keys, ref), append(s.Notes, wire.KeyNote{})
 	if !written {
 		return nil
 	}
 	s.Notes[len(s.Notes)-1] = wire.KeyNote{Owns: object.Owns(k), Leftovers: rows.NewsOf(k).Leftovers}
-	e.Rows = appendKeyRow(e.Rows, ref, k, nil)
+	e.Rows = local.AppendKeyRow(e.Rows, ref, k, nil)
 	for i := range k.Elements {
 		if k.Elements[i].Dirty() {
-			e.Rows = appendElementRow(rows.RoomForOne(e.Rows), ref, &k.Elements[i])
+			e.Rows = local.AppendElementRow(rows.RoomForOne(e.Rows), ref, &k.Elements[i])
 		}
 	}
-	if e.Rows = appendDatabaseRow(e.Rows, ref.DB, k.Database); len(e.Rows) > wire.MaxRows {
+	if e.Rows = local.AppendDatabaseRow(e.Rows, ref.DB, k.Database); len(e.Rows) > wire.MaxRows {
 		return ErrTooLarge
 	}
 	return nil
 }
 
 // MaxEntryBytes is the most bytes that the entry of one slot may have.
-const MaxEntryBytes = maxSendBytes
+const MaxEntryBytes = request.MaxSendBytes
+
+// Frees returns the value of wire.Step.Frees for the last evaluation.
+func (a *Assembly) Frees() bool { return !a.r.Exec.AddsData() }
+
+// NeedsSync returns wire.Commit.Sync for all entries of the last evaluation.
+func (a *Assembly) NeedsSync() bool { return txn.NeedsSync(a.r, a.opts) }

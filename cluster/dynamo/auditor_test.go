@@ -38,7 +38,7 @@ func (s auditStage) do(commands ...string) {
 // remove deletes the nth row from a store, without the node's knowledge.
 func (s auditStage) remove(from *actor, nth int) {
 	var keys [][]byte
-	lo, hi := from.p.en.place.bounds()
+	lo, hi := from.p.en.Place.Bounds()
 	err := from.store.Scan(lo, hi, func(key, _ []byte) bool {
 		keys = append(keys, bytes.Clone(key))
 		return true
@@ -115,7 +115,7 @@ func TestAuditRepairsAndReportsLostRows(t *testing.T) {
 // After a flush, the writer of a counter drops the old totals, and the other owners keep them.
 func TestAuditDoesNotReportFlushedTotals(t *testing.T) {
 	s := newAuditStage(t)
-	s.plain, s.a.p.en.opts.Limits.AuditRows = true, rowsInStep // so that a leaf has several rows
+	s.plain, s.a.p.en.Opts.Limits.AuditRows = true, rowsInStep // so that a leaf has several rows
 	s.do("advance 1s", "a: FLUSH", "advance 1s")
 	for i := range auditKeys {
 		s.do(fmt.Sprintf("a: INCR k%d", i))
@@ -197,7 +197,7 @@ func TestAuditBeginsAgainAfterALoss(t *testing.T) {
 		s := newAuditStage(t)
 		s.auditUntil(s.ranges(ranges))
 		s.auditUntil(func() bool {
-			stage, ok := s.a.p.audit.stage()
+			stage, ok := s.a.p.audit.Stage()
 			return ok && stage == audit.Spread
 		})
 		s.remove(s.b, 0)
@@ -222,7 +222,7 @@ func TestLatePageOfAnAuditRevivesNothing(t *testing.T) {
 	s := newAuditStage(t)
 	s.remove(s.a, 0)
 	s.do("hold page b->a")
-	limits := &s.a.p.en.opts.Limits
+	limits := &s.a.p.en.Opts.Limits
 	usual := limits.ReplayTimeout
 	limits.ReplayTimeout = 1000_000 * Millisecond // as on a slow link
 	s.auditUntil(func() bool { return len(s.held) > 0 })
@@ -247,18 +247,18 @@ func TestLatePageOfAnAuditRevivesNothing(t *testing.T) {
 func TestCausesOfUnaudited(t *testing.T) {
 	store := func(row []byte) func(auditStage) {
 		return func(s auditStage) {
-			if _, err := s.a.store.Apply([]object.Write{{Key: s.a.p.en.record.key(), Row: row}}); err != nil {
+			if _, err := s.a.store.Apply([]object.Write{{Key: s.a.p.en.Record.Key(), Row: row}}); err != nil {
 				s.t.Fatal(err)
 			}
-			s.a.p.en.record.open()
+			s.a.p.en.Record.Open()
 		}
 	}
 	for name, cause := range map[string]func(auditStage){
 		"no record":         store(nil),
 		"unreadable record": store([]byte{1, 1}),
 		"accepted loss": func(s auditStage) {
-			s.a.p.en.opts.AcceptDataLoss = true
-			s.a.p.en.record.open()
+			s.a.p.en.Opts.AcceptDataLoss = true
+			s.a.p.en.Record.Open()
 		},
 		"full disk": func(s auditStage) {
 			s.a.full = true

@@ -61,8 +61,10 @@ func benchmark(b *testing.B, value []byte, atomic bool) {
 	}
 }
 
-func BenchmarkQuorumSet(b *testing.B)   { benchmark(b, bytes.Repeat([]byte("v"), 100), false) }
-func BenchmarkQuorumGet(b *testing.B)   { benchmark(b, nil, false) }
+func BenchmarkQuorumSet(b *testing.B) { benchmark(b, bytes.Repeat([]byte("v"), 100), false) }
+
+func BenchmarkQuorumGet(b *testing.B) { benchmark(b, nil, false) }
+
 func BenchmarkTransaction(b *testing.B) { benchmark(b, bytes.Repeat([]byte("v"), 100), true) }
 
 // BenchmarkCopy copies a partition of 10,000 small rows to a new owner, with the source's work in it.

@@ -8,6 +8,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/rondokv/rondo/cluster/dynamo/internal/local"
 	"github.com/rondokv/rondo/cluster/quorum"
 	"github.com/rondokv/rondo/cluster/ring"
 	"github.com/rondokv/rondo/cluster/wire"
@@ -98,8 +99,8 @@ func bogus(t *testing.T, seed uint64) {
 		}
 	}
 	for _, n := range c.nodes {
-		if n.p.coord.ops.table.len() > 0 {
-			t.Fatalf("seed %d: node %d keeps %d operations", seed, n.id, n.p.coord.ops.table.len())
+		if n.p.coord.ops.All.Len() > 0 {
+			t.Fatalf("seed %d: node %d keeps %d operations", seed, n.id, n.p.coord.ops.All.Len())
 		}
 	}
 }
@@ -111,9 +112,9 @@ func distort(rnd *rand.Rand, c *trial, d parcel) parcel {
 	for range rnd.IntN(3) {
 		k := object.KeyState{Row: object.KeyRow{Tombstone: object.Stamp{HLC: object.HLCOf(int64(c.now / Millisecond)), Node: 9, Inc: 9}}}
 		names := []string{"a", "b", "n", "z"}
-		rows = appendKeyRows(rows, keysOf(names[rnd.IntN(4)])[0], &k, nil)
+		rows = local.AppendKeyRows(rows, keysOf(names[rnd.IntN(4)])[0], &k, nil)
 		if rnd.IntN(3) == 0 {
-			rows = appendDatabaseRow(rows, 0, object.Stamp{HLC: 5, Node: 9, Inc: 9})
+			rows = local.AppendDatabaseRow(rows, 0, object.Stamp{HLC: 5, Node: 9, Inc: 9})
 		}
 	}
 	switch m := d.m.(type) {
@@ -180,12 +181,12 @@ func TestTickWorksOnWhatIsDue(t *testing.T) {
 		c.deliver(amid(1, 2))
 		c.mail = nil
 	}
-	if a.p.coord.ops.table.len() != 1000 {
+	if a.p.coord.ops.All.Len() != 1000 {
 		t.Fatal("the schedule does not fit")
 	}
 	c.now += 705 * Millisecond
 	a.step(func(p *Partition) { p.Tick(c.now) })
-	if n := cap(a.p.en.agenda.works); n > 500 {
+	if n := cap(a.p.en.Agenda.Works); n > 500 {
 		t.Fatalf("100 of 1000 operations were due, and there was work for %d", n)
 	}
 }

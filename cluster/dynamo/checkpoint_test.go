@@ -32,7 +32,7 @@ func TestCheckpointIsRequiredOnlyIfAllHaveIt(t *testing.T) {
 		logs := make([]checkpointLog, len(s.nodes))
 		for i, a := range s.nodes {
 			if i != older {
-				a.p.en.opts.Checkpoints = &logs[i]
+				a.p.en.Opts.Checkpoints = &logs[i]
 			}
 		}
 		if err := s.round(s.nodes[0], nil); err != nil || s.nodes[0].p.Stats().RoundsForgot != 1 {
@@ -65,7 +65,7 @@ func TestErrorLateInRoundPurgesNothing(t *testing.T) {
 			t.Fatal(err)
 		}
 		s.holds = []rule{{}}
-		s.forward(a.p.en.opts.Limits.RoundPause + 50*Millisecond)
+		s.forward(a.p.en.Opts.Limits.RoundPause + 50*Millisecond)
 		asked := slices.IndexFunc(s.held, func(l letter) bool { return l.to == d && l.m.Kind() == wire.KindAsk })
 		if asked < 0 || !a.p.Round() {
 			t.Fatalf("no round waits in %s", stage)

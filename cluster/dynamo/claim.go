@@ -3,6 +3,10 @@ package dynamo
 import (
 	"slices"
 
+	"github.com/rondokv/rondo/cluster/dynamo/internal/hint"
+	"github.com/rondokv/rondo/cluster/dynamo/internal/inflight"
+	"github.com/rondokv/rondo/cluster/dynamo/internal/local"
+	"github.com/rondokv/rondo/cluster/dynamo/internal/timing"
 	"github.com/rondokv/rondo/cluster/ring"
 	"github.com/rondokv/rondo/cluster/wire"
 	"github.com/rondokv/rondo/engine/object"
@@ -53,17 +57,17 @@ func ClaimOf(m wire.Message) (ring.Partition, bool) {
 		return ring.Partition(ask.Partition), ask.What == AskClaim
 	}
 	answer, ok := m.(*wire.Answer)
-	if !ok || answer.ID&claimIDs == 0 || answer.ID&roundIDs != 0 {
+	if !ok || answer.ID&local.ClaimIDs == 0 || answer.ID&local.RoundIDs != 0 {
 		return 0, false
 	}
-	return askedPartition(answer.ID), true
+	return local.AskedPartition(answer.ID), true
 }
 
 // claim is a node's right to run the writes of a partition.
 type claim struct {
-	*env
+	*local.Env
 	ops   *operations
-	hints *hintStore
+	hints *hint.Store
 
 	missing  []missing // permissions; none: this node may run them
 	*contest           // nil until a permission is asked for, here or by another owner: most partitions never need one
@@ -112,24 +116,24 @@ func (c *claim) contested() *contest {
 // asking reports whether this node waits for permissions.
 func (c *claim) asking() bool { return c.contest != nil && c.until != 0 }
 
-// defers reports whether other owners wait for this node's permission.
-func (c *claim) defers() bool { return c.contest != nil && len(c.deferred) > 0 }
+// Defers reports whether other owners wait for this node's permission.
+func (c *claim) Defers() bool { return c.contest != nil && len(c.deferred) > 0 }
 
 // silent reports whether an owner has not answered a question yet.
 func (c *claim) silent(id object.NodeID) bool {
 	return c.asking() && slices.ContainsFunc(c.missing, func(m missing) bool { return m.node == id })
 }
 
-// bypasses returns contest.timesBypassed.
-func (c *claim) bypasses() uint64 {
+// Bypasses returns contest.timesBypassed.
+func (c *claim) Bypasses() uint64 {
 	if c.contest == nil {
 		return 0
 	}
 	return c.timesBypassed
 }
 
-// lossCount returns contest.losses.
-func (c *claim) lossCount() uint64 {
+// LossCount returns contest.losses.
+func (c *claim) LossCount() uint64 {
 	if c.contest == nil {
 		return 0
 	}
@@ -149,44 +153,33 @@ func (c *claim) losePermission(of object.NodeID) {
 	}
 	if i := slices.IndexFunc(c.missing, func(m missing) bool { return m.node == of }); i >= 0 {
 		c.missing[i].question = 0
-	} else if of != c.opts.ID {
+	} else if of != c.Opts.ID {
 		c.missing = append(c.missing, missing{node: of})
 	}
 }
 
 // ringChanged takes the claim into a later epoch. before is the placement that the partition had until now.
-func (c *claim) ringChanged(before *placement) {
-	if before.self < 0 {
+func (c *claim) ringChanged(before *local.Placement) {
+	if before.Self < 0 {
 		c.missing = nil // or it would grow by the owners of every ring
 	}
-	if before.self < 0 || c.place.ring.Epoch() > before.ring.Epoch()+1 {
+	if before.Self < 0 || c.Place.Ring.Epoch() > before.Ring.Epoch()+1 {
 		// Others have agreed without this node.
-		c.losePermissions(c.place.ids)
-		c.losePermissions(before.ids)
+		c.losePermissions(c.Place.Ids)
+		c.losePermissions(before.Ids)
 	}
 	// A node leaves the ring only after its writes have ended: see clearWithNext.
-	c.missing = slices.DeleteFunc(c.missing, func(m missing) bool { return !c.place.isMember(m.node) })
+	c.missing = slices.DeleteFunc(c.missing, func(m missing) bool { return !c.Place.IsMember(m.node) })
 	if c.contest == nil {
 		return
 	}
 	c.primaryUntil = 0 // the primary may not know this ring yet
 	switch {
-	case c.place.since > before.ring.Epoch():
+	case c.Place.Since > before.Ring.Epoch():
 		c.until = 0 // the operations that wait for the open questions begin again
 	case c.asking() && len(c.missing) == 0:
 		c.take()
 	}
-}
-
-// StoodStill says that the node did not run for a while: others may have taken it for dead. It is no step.
-func (p *Partition) StoodStill() {
-	if p.en.single {
-		return
-	}
-	if ops := &p.coord.ops; ops.table.len() > 0 || ops.txns.holdsKeys() {
-		p.claim.contested().timesBypassed++ // what operations have gathered or lent is older than that
-	}
-	p.claim.losePermissions(p.en.place.ids)
 }
 
 // beginAsking opens the questions for the missing permissions.
@@ -198,8 +191,8 @@ func (c *claim) beginAsking(now Time) {
 
 // askPermissions asks every owner whose permission is missing.
 func (c *claim) askPermissions(now Time) {
-	c.again = now + repeatPause(askAgainAfter, now-c.since)
-	c.agenda.wake(min(c.again, c.until))
+	c.again = now + timing.RepeatPause(askAgainAfter, now-c.since)
+	c.Agenda.Wake(min(c.again, c.until))
 	budget := uint32(max(1, (c.until-now)/Millisecond))
 	for i := range c.missing {
 		m := &c.missing[i]
@@ -213,14 +206,14 @@ func (c *claim) askPermissions(now Time) {
 
 // send sends a question. Number 0 asks nothing: it only brings the flags.
 func (c *claim) send(to object.NodeID, question uint64, flags byte, budget uint32) {
-	id := c.place.askID(question & (roundIDs - 1))
-	c.out.send(to, &wire.Ask{Header: c.out.header(id, budget), What: AskClaim, Body: []byte{flags}})
+	id := c.Place.AskID(question & (local.RoundIDs - 1))
+	c.Out.Send(to, &wire.Ask{Header: c.Out.Header(id, budget), What: AskClaim, Body: []byte{flags}})
 }
 
 // wake sets the timer for the open questions.
 func (c *claim) wake() {
 	if c.asking() {
-		c.agenda.wake(min(c.again, c.until))
+		c.Agenda.Wake(min(c.again, c.until))
 	}
 }
 
@@ -228,7 +221,7 @@ func (c *claim) wake() {
 func (c *claim) tick(now Time) {
 	switch {
 	case !c.asking():
-	case c.until <= now && slices.ContainsFunc(c.missing, func(m missing) bool { return c.busyUntil(m.node) > now }):
+	case c.until <= now && slices.ContainsFunc(c.missing, func(m missing) bool { return c.BusyUntil(m.node) > now }):
 		c.until = now + askAgainAfter // the question may be waiting behind a large step
 		if c.again <= now {
 			c.askPermissions(now)
@@ -254,18 +247,18 @@ func (c *claim) receive(now Time, from object.NodeID, m *wire.Ask) {
 		c.timesBypassed++ // what this node has gathered may be older than what the other has written
 		c.losePermission(from)
 		c.answer(from, &m.Header, claimGiven)
-	case c.isPrimary() && !c.host.Alive(from) && c.place.precedes(from),
-		m.Epoch == uint64(c.place.ring.Epoch()) && c.keepsLead(from):
+	case c.IsPrimary() && !c.Host.Alive(from) && c.Place.Precedes(from),
+		m.Epoch == uint64(c.Place.Ring.Epoch()) && c.keepsLead(from):
 		c.answer(from, &m.Header, claimRefused)
-	case c.asking() && c.place.precedes(from) && c.ops.drained():
+	case c.asking() && c.Place.Precedes(from) && c.ops.Drained():
 		c.answer(from, &m.Header, claimGiven)
 		c.losePermission(from)
 		c.askPermissions(now)
 	default:
 		c.deferred = slices.DeleteFunc(c.deferred, func(d deferred) bool { return d.from == from })
 		c.deferred = append(c.deferred, deferred{from, m.Header})
-		if tx := c.ops.txns; tx.holdsKeys() {
-			tx.kick() // see blocksPermission
+		if tx := c.ops.txns; tx.HoldsKeys() {
+			tx.Kick() // see blocksPermission
 		}
 	}
 }
@@ -273,14 +266,14 @@ func (c *claim) receive(now Time, from object.NodeID, m *wire.Ask) {
 // keepsLead reports whether this node goes on as the primary in place of one that is back, and has yet to get what it has missed: a pop there would
 // begin with elements that are long gone.
 func (c *claim) keepsLead(from object.NodeID) bool {
-	return !c.hints.empty() && c.place.leads() && !c.asking() && len(c.missing) == 0 && c.place.precedes(from) && c.hints.keepsFor(from) &&
-		!c.sick(c.opts.ID)
+	return !c.hints.Empty() && c.Place.Leads() && !c.asking() && len(c.missing) == 0 && c.Place.Precedes(from) && c.hints.KeepsFor(from) &&
+		!c.Sick(c.Opts.ID)
 }
 
 // answerDeferred gives permission to the owners that wait for it, once this node's writes have ended. It reports whether
 // operations that wait here are to begin again.
 func (c *claim) answerDeferred() bool {
-	if !c.defers() || c.asking() || len(c.agenda.works) > 0 || !c.ops.drained() {
+	if !c.Defers() || c.asking() || len(c.Agenda.Works) > 0 || !c.ops.Drained() {
 		return false
 	}
 	for _, d := range c.deferred {
@@ -289,23 +282,23 @@ func (c *claim) answerDeferred() bool {
 	}
 	c.deferred = c.deferred[:0]
 	c.wakeWaiting()
-	return len(c.agenda.works) > 0
+	return len(c.Agenda.Works) > 0
 }
 
 func (c *claim) answer(to object.NodeID, h *wire.Header, verdict byte) {
-	c.out.send(to, &wire.Answer{Header: c.out.reply(h), Body: []byte{verdict}})
+	c.Out.Send(to, &wire.Answer{Header: c.Out.Reply(h), Body: []byte{verdict}})
 }
 
 // receiveAnswer takes the answer of an owner that was asked, or that was told that it is bypassed.
 func (c *claim) receiveAnswer(now Time, from object.NodeID, m *wire.Answer) {
-	if c.contest == nil || m.Asker != c.opts.Inc {
+	if c.contest == nil || m.Asker != c.Opts.Inc {
 		return
 	}
 	if m.Status == wire.StatusEpoch {
-		c.out.outdated(from, &m.Header, m.Status)
+		c.Out.Outdated(from, &m.Header, m.Status)
 		return // one of the two is behind, and will not be for long
 	}
-	question := m.ID & (roundIDs - 1)
+	question := m.ID & (local.RoundIDs - 1)
 	if question == 0 {
 		c.bypassed = slices.DeleteFunc(c.bypassed, func(id object.NodeID) bool { return id == from })
 		return
@@ -337,14 +330,7 @@ func (c *claim) take() {
 
 // wakeWaiting lets the operations begin again that have waited for the decision which node runs them.
 func (c *claim) wakeWaiting() {
-	c.ops.forEach(work{kind: workClaim}, func(op *operation) bool { return op.phase == claiming })
-}
-
-// Unasked says that a question for permission was not sent, since there is no link to the node: it is bypassed. A driver calls
-// it while it carries out Ready, and More afterwards.
-func (p *Partition) Unasked(id object.NodeID) {
-	p.en.agenda.add(work{kind: workUnasked, node: id})
-	p.en.out.ready.More, p.mem.ready.More = true, true
+	c.ops.ForEach(local.Work{Kind: local.WorkClaim}, func(op *inflight.Op) bool { return op.Phase == inflight.Claiming })
 }
 
 // stopAwaiting bypasses an owner if a message that was refused for its clock is its answer.

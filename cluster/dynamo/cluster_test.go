@@ -100,9 +100,11 @@ func (m *member) Observe(h object.HLC) error {
 }
 
 func (m *member) Alive(id object.NodeID) bool { return !m.c.down[id] }
-func (m *member) HintRoom() bool              { return true }
+
+func (m *member) HintRoom() bool { return true }
 
 func (m *member) Random() uint64 { m.c.random++; return m.c.random }
+
 func (m *member) Parse(_ object.Slot, body []byte) (ForwardedOp, error) {
 	return parseOp(string(body)), nil
 }
@@ -147,7 +149,7 @@ func newTestCluster(t testing.TB, nodes, replicas int) *testCluster {
 }
 
 // replica returns the i-th node of the preference list, fallback the i-th off it.
-func (c *testCluster) replica(i int) *member { return c.members[c.members[1].p.en.place.ids[i]] }
+func (c *testCluster) replica(i int) *member { return c.members[c.members[1].p.en.Place.Ids[i]] }
 
 func (c *testCluster) drain(m *member) {
 	r := m.p.Ready()
@@ -274,8 +276,10 @@ func (o *testOp) Eval(_ *object.Input, v *object.View, m *object.Mutation) {
 func (o *testOp) AppendBody(dst []byte) []byte {
 	return append(dst, o.verb+" "+o.key+" "+o.value...)
 }
+
 func (o *testOp) AppendReply(dst []byte) []byte { return append(dst, o.reply...) }
-func (o *testOp) TakeReply(b []byte)            { o.reply = string(b) }
+
+func (o *testOp) TakeReply(b []byte) { o.reply = string(b) }
 
 func sortedKeys(m map[string][]byte) []string {
 	keys := make([]string, 0, len(m))

@@ -6,6 +6,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/rondokv/rondo/cluster/dynamo/internal/request"
 	"github.com/rondokv/rondo/cluster/ring"
 	"github.com/rondokv/rondo/cluster/wire"
 	"github.com/rondokv/rondo/engine/object"
@@ -130,7 +131,7 @@ func TestWriteOfManyKeys(t *testing.T) {
 		}
 		return "OK"
 	}}
-	for i := range 10 * fewKeys {
+	for i := range 10 * request.FewKeys {
 		o.read.Keys = append(o.read.Keys, keysOf(fmt.Sprint("k", i))...)
 	}
 	r := c.write(c.node(1), o)
@@ -147,7 +148,7 @@ func TestWriteOfManyKeys(t *testing.T) {
 // busy makes all nodes take one node for busy until then.
 func (c *trial) busy(node object.NodeID, until Time) {
 	for _, n := range c.nodes {
-		n.p.en.opts.BusyUntil = func(id object.NodeID) Time {
+		n.p.en.Opts.BusyUntil = func(id object.NodeID) Time {
 			if id == node {
 				return until
 			}
@@ -217,7 +218,7 @@ func TestEvaluationIsAnnounced(t *testing.T) {
 	r := &Request{Op: opFill("h"), Write: true, ReadLevel: strict, WriteLevel: strict, Deadline: c.now + 800*Millisecond, Bytes: 8 * manyFields}
 	c.node(1).step(func(p *Partition) { p.Begin(c.now, r) })
 	rows := 0
-	c.node(1).p.en.opts.Working = func(_ ring.Partition, w Work) { rows += w.Rows }
+	c.node(1).p.en.Opts.Working = func(_ ring.Partition, w Work) { rows += w.Rows }
 	c.deliver(anything)
 	if c.done(r, "OK"); rows != manyFields {
 		t.Errorf("%d rows were announced", rows)

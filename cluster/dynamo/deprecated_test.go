@@ -12,23 +12,35 @@ type optionalOp struct {
 	left, detached bool
 }
 
-func (*optionalOp) Bytes() int                             { return 7 }
-func (*optionalOp) IsBarrier()                             {}
-func (*optionalOp) Stored()                                {}
-func (*optionalOp) WantsReceipt() bool                     { return true }
-func (*optionalOp) Likely() []object.KeyRef                { return nil }
-func (*optionalOp) Concludes() bool                        { return true }
-func (*optionalOp) Conclude()                              {}
+func (*optionalOp) Bytes() int { return 7 }
+
+func (*optionalOp) IsBarrier() {}
+
+func (*optionalOp) Stored() {}
+
+func (*optionalOp) WantsReceipt() bool { return true }
+
+func (*optionalOp) Likely() []object.KeyRef { return nil }
+
+func (*optionalOp) Concludes() bool { return true }
+
+func (*optionalOp) Conclude() {}
+
 func (*optionalOp) AppendError(dst []byte, _ error) []byte { return dst }
-func (*optionalOp) Unfinished() bool                       { return true }
-func (*optionalOp) Len() int                               { return 3 }
-func (o *optionalOp) Left() bool                           { return o.left }
-func (o *optionalOp) Detached() bool                       { return o.detached }
+
+func (*optionalOp) Unfinished() bool { return true }
+
+func (*optionalOp) Len() int { return 3 }
+
+func (o *optionalOp) Left() bool { return o.left }
+
+func (o *optionalOp) Detached() bool { return o.detached }
 
 // statedOp has the optional methods too, but its fields count.
 type statedOp struct{ optionalOp }
 
-func (o *statedOp) Needs() Needs   { return Needs{Stored: o} }
+func (o *statedOp) Needs() Needs { return Needs{Stored: o} }
+
 func (*statedOp) Outcome() Outcome { return Outcome{Left: true} }
 
 func TestOptionalMethodsBecomeFields(t *testing.T) {

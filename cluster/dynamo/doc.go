@@ -37,27 +37,29 @@
 //
 // # The parts
 //
-// Partition has the entry points, and passes each input to a role. A role has its own state, and depends only on env and on the roles
-// that are named beside it (Partition.connect):
+// This package is the coordinator and the replica of the Dynamo paper (DeCandia et al., SOSP 2007):
 //
-//	role            job                                                     depends on
-//	operations      the operations under way: answers, deadlines, their end
-//	hintStore       keeps hints and replays them
-//	claim           the primary's right to run writes                       operations, hintStore
-//	coordinator     gathers, evaluates, stores, replicates, counts acks     operations, hintStore, claim, forwarder
-//	forwarder       lets another node run an operation                      operations, coordinator (as runner)
-//	voter           this owner's vote in the register, and its locked keys
-//	leader          takes ballots in the register, and counts the votes     voter, transactions (as follower)
-//	transactions    locks keys, proposes entries, applies them              coordinator, leader, voter
-//	lender          holds keys for transactions over several slots          transactions
-//	transfers       copies, hands over, repairs, purges and recovers rows   operations, conductor (as aborter)
-//	transferSource  serves the transfers of other nodes
-//	replica         answers other coordinators' reads and writes            hintStore, claim, transfers
-//	participant     this node's part in a repair and purge round            operations, hintStore, transfers
-//	conductor       leads such a round                                      participant, transfers
+//	section  subject                                                    file
+//	4.5      the first live node of the preference list coordinates     coordinator.go, forward.go, claim.go
+//	4.5      get: ask R replicas, and merge their versions              gather.go, lagging.go
+//	4.4      put: evaluate, and stamp the new version                   evaluate.go, execute.go, reissue.go
+//	4.5, 4.6 send it to N replicas or their fallbacks, and await W      replicate.go
+//	4.5      a replica answers, and merges what it is sent              replica.go
+//	5        read repair                                                lagging.go
+//	4.9      operations that are under way when the ring changes        switch.go
 //
-// env knows no role. It has the Host, the owners (placement), the local rows, the timer (agenda), and the output, to which every role
-// writes its rows, messages and answers.
+// Partition has the entry points (step.go, upkeep.go), and passes each input to a role. All other roles are packages under internal/.
+// None of them knows Partition, and each asks for what it needs through interfaces that it declares:
+//
+//	package   job                                                       imports, beside local
+//	hint      keeps hints and replays them (section 4.6)
+//	transfer  copies, hands over, recovers and purges rows
+//	repair    rounds and audits (section 4.7)                           transfer
+//	txn       transactions, through the partition's register            inflight, locks, hint
+//	inflight  the operations under way: phases, deadlines, answers      locks
+//	local     the node, the owners, the rows, and a step's effects
+//
+// Package request describes operations, and package timing has Time. aliases.go exports the names that a driver needs.
 //
 // # Rings that change
 //
@@ -72,12 +74,6 @@
 //
 // A message of a later epoch than the core's is refused. A driver keeps it back until it has switched instead, for the sender
 // would take the refusal for a failure.
-//
-//	copy    compare with the source, by a finder ──> fetch the rows where they differ, merge ─> durable ─> next source, until
-//	                                                                                            a majority of the old owners
-//	clear   the same with one owner, but fetch to compare, and send what it lacks ─> again, until it lacks nothing ─> delete
-//
-// The asked node keeps no state, except for the tokens of its journal.
 //
 // # The life of an operation
 //
@@ -107,9 +103,8 @@
 // UnavailableError says that nothing was stored anywhere. TimeoutError says that nobody knows. They are never mixed up: from
 // the moment that rows were stored here only success or TimeoutError is possible.
 //
-// The design, with its reasons, is in docs/design/replication.md and docs/design/membership.md#epochs. The sloppy quorum, hinted handoff and read repair are
-// those of the Dynamo paper (DeCandia et al., SOSP 2007, sections 4.5 to 4.7); write-back before an answer is the second
-// phase of ABD (Attiya, Bar-Noy, Dolev, "Sharing memory robustly in message-passing systems", 1995).
+// The design, with its reasons, is in docs/design/replication.md and docs/design/membership.md#epochs. The write-back before an answer is
+// the second phase of ABD (Attiya, Bar-Noy, Dolev, "Sharing memory robustly in message-passing systems", 1995).
 //
 // What this package is not: it does not place partitions (package ring), count answers (quorum), merge rows (object),
 // encode messages (wire), or find out who is alive.

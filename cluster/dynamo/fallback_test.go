@@ -5,6 +5,7 @@ import (
 	"slices"
 	"testing"
 
+	"github.com/rondokv/rondo/cluster/dynamo/internal/local"
 	"github.com/rondokv/rondo/cluster/quorum"
 	"github.com/rondokv/rondo/cluster/wire"
 	"github.com/rondokv/rondo/engine/object"
@@ -82,7 +83,7 @@ func TestHintedFlush(t *testing.T) {
 		t.Fatal("the schedule does not fit")
 	}
 	c.forward(1)
-	rows := appendDatabaseRow(nil, 0, object.Stamp{HLC: d.Now() + 1, Node: 1, Inc: 100})
+	rows := local.AppendDatabaseRow(nil, 0, object.Stamp{HLC: d.Now() + 1, Node: 1, Inc: 100})
 	m := &wire.Write{Header: wire.Header{Epoch: 1, HLC: d.Now() + 1, ID: 5, Asker: 100}, Reason: wire.ReasonClient, For: 2, Rows: rows}
 	d.step(func(p *Partition) { p.Receive(c.now, 1, m) })
 	r = c.begin(d, opGet("k"), false, sloppy, sloppy)

@@ -34,7 +34,7 @@ func mustRun(t *testing.T, s *stage, commands ...string) {
 
 func storedRows(t *testing.T, a *actor) (count int) {
 	t.Helper()
-	lo, hi := a.p.en.place.bounds()
+	lo, hi := a.p.en.Place.Bounds()
 	if err := a.store.Scan(lo, hi, func(_, _ []byte) bool { count++; return true }); err != nil {
 		t.Fatal(err)
 	}

@@ -4,6 +4,10 @@ import (
 	"errors"
 	"slices"
 
+	"github.com/rondokv/rondo/cluster/dynamo/internal/inflight"
+	"github.com/rondokv/rondo/cluster/dynamo/internal/local"
+	"github.com/rondokv/rondo/cluster/dynamo/internal/request"
+	"github.com/rondokv/rondo/cluster/dynamo/internal/txn"
 	"github.com/rondokv/rondo/cluster/quorum"
 	"github.com/rondokv/rondo/cluster/wire"
 	"github.com/rondokv/rondo/engine/object"
@@ -11,84 +15,67 @@ import (
 
 // forwarder sends operations to the nodes that are to run them and waits for the replies. It also accepts the operations that peers forward.
 type forwarder struct {
-	*env
+	*local.Env
 	ops    *operations
 	runner runner
-	voter  *voter
+	voter  *txn.Voter
 }
 
 // runner is the coordinator, as the forwarder needs it.
 type runner interface {
 	// begin starts a request, and beginAgain restarts an operation of which nothing was stored. Both may forward it.
-	begin(Time, *call)
-	beginAgain(Time, *operation)
+	begin(Time, *request.Call)
+	BeginAgain(Time, *inflight.Op)
 	// runAsOwner starts a request at this node, although another node would be chosen.
-	runAsOwner(Time, *call)
+	runAsOwner(Time, *request.Call)
 	// choose returns the index of the owner that is to run a request, -1 when none is alive.
-	choose(*call) int
+	choose(*request.Call) int
 	// unavailable answers that too few nodes are alive.
-	unavailable(*call)
-}
-
-// forwardedBy is who forwarded an operation; node 0 for nobody.
-type forwardedBy struct {
-	node   object.NodeID
-	header wire.Header
-	// As in wire.Forward.
-	limit    object.HLC
-	origin   wire.Origin
-	try      wire.Try
-	relay    bool
-	register bool
-
-	receipt *wire.Receipt // answers the request in place of its Op; nil: none
+	unavailable(*request.Call)
 }
 
 // forward hands an operation to the node that is to run it.
-func (fw *forwarder) forward(now Time, r *call, to object.NodeID) {
-	if r.staysHere() {
-		fw.ops.refuse(r, ErrNotForwardable)
+func (fw *forwarder) forward(now Time, r *request.Call, to object.NodeID) {
+	if r.StaysHere() {
+		fw.ops.Refuse(r, ErrNotForwardable)
 		return
 	}
-	fw.stats.Passed++
-	op := fw.ops.create(r)
-	op.phase, op.self = forwarding, -1
-	if r.from.node == 0 {
+	fw.Stats.Passed++
+	op := fw.ops.Create(r)
+	op.Phase, op.Self = inflight.Forwarding, -1
+	if r.From.Node == 0 {
 		reads := r.Op.Reads()
-		fw.ops.extend(op, Work{Rows: len(reads.Keys) + len(reads.Elements)}.Time())
+		fw.ops.Extend(op, Work{Rows: len(reads.Keys) + len(reads.Elements)}.Time())
 	}
-	fw.ops.list(op)
+	fw.ops.List(op)
 	fw.forwardTo(now, op, to)
 }
 
-func (fw *forwarder) forwardTo(now Time, op *operation, to object.NodeID) {
-	r := op.req
-	op.forward.tried, op.forward.epoch = append(op.forward.tried, to), fw.place.ring.Epoch()
-	op.forward.ring = fw.place.ring
+func (fw *forwarder) forwardTo(now Time, op *inflight.Op, to object.NodeID) {
+	r := op.Req
+	op.Forward.Tried, op.Forward.Epoch = append(op.Forward.Tried, to), fw.Place.Ring.Epoch()
+	op.Forward.Ring = fw.Place.Ring
 	m := &wire.Forward{
-		Header: fw.out.header(op.id, op.budget(now)), Slot: r.Slot, Write: r.Write,
+		Header: fw.Out.Header(op.Id, op.Budget(now)), Slot: r.Slot, Write: r.Write,
 		ReadLevel: uint8(r.ReadLevel.Level), WriteLevel: uint8(r.WriteLevel.Level),
-		Sloppy: sloppyBits(r), Register: r.inRegister(), Body: NeedsOf(r.Op).Forward.AppendBody(nil),
+		Sloppy: sloppyBits(r), Register: r.InRegister(), Body: NeedsOf(r.Op).Forward.AppendBody(nil),
 	}
 	m.Relay = m.Register && fw.asksRelay(r, to)
 	if r.Write {
-		op.setLimit(now, m, fw.env)
+		setLimit(op, now, m, fw.Env)
 	}
-	fw.out.send(to, m)
+	fw.Out.Send(to, m)
 }
 
 // ErrStarting is the error of Host.Parse while the node cannot run the operations of clients yet. Another owner then runs the operation.
 var ErrStarting = errors.New("dynamo: the node is starting")
-
-// errMoved is what a peer is told that forwarded an operation to a node which does not coordinate: nothing was done.
-var errMoved = errors.New("dynamo: this node does not coordinate the partition")
 
 const (
 	sloppyRead = 1 << iota
 	sloppyWrite
 )
 
-func sloppyBits(r *call) (bits uint8) {
+func sloppyBits(r *request.Call) (bits uint8) {
 	if r.ReadLevel.Sloppy {
 		bits |= sloppyRead
 	}
@@ -100,106 +87,54 @@ func sloppyBits(r *call) (bits uint8) {
 
 // receiveForward runs an operation for a peer.
 func (fw *forwarder) receiveForward(now Time, from object.NodeID, m *wire.Forward) {
-	if m.Limit != 0 && fw.host.Now() > m.Limit {
-		fw.out.reject(from, m, wire.StatusExpired)
+	if m.Limit != 0 && fw.Host.Now() > m.Limit {
+		fw.Out.Reject(from, m, wire.StatusExpired)
 		return
 	}
-	op, err := ParseForwarded(fw.host, m)
+	op, err := ParseForwarded(fw.Host, m)
 	if errors.Is(err, ErrStarting) {
-		fw.out.reject(from, m, wire.StatusUnable)
+		fw.Out.Reject(from, m, wire.StatusUnable)
 		return
 	}
 	if err != nil {
-		fw.out.send(from, &wire.ForwardReply{Header: fw.out.reply(&m.Header), Status: wire.StatusError, Body: []byte(err.Error())})
+		fw.Out.Send(from, &wire.ForwardReply{Header: fw.Out.Reply(&m.Header), Status: wire.StatusError, Body: []byte(err.Error())})
 		return
 	}
 	long := NeedsOf(op).Long != nil
-	r := callOf(&Request{
+	r := request.CallOf(&Request{
 		Op: op, Slot: m.Slot, Write: m.Write, Bytes: len(m.Body), ReadsLong: long,
 		ReadLevel:  quorum.Choice{Level: quorum.Level(m.ReadLevel), Sloppy: m.Sloppy&sloppyRead != 0},
 		WriteLevel: quorum.Choice{Level: quorum.Level(m.WriteLevel), Sloppy: m.Sloppy&sloppyWrite != 0},
 		Deadline:   now + Time(m.Budget)*Millisecond,
 	})
-	r.from = forwardedBy{node: from, header: m.Header, limit: m.Limit, origin: m.Origin, try: m.Try, relay: m.Relay, register: m.Register}
-	r.requestMemory = fw.ops.takeSpare()
+	r.From = request.ForwardedBy{Node: from, Header: m.Header, Limit: m.Limit, Origin: m.Origin, Try: m.Try, Relay: m.Relay, Register: m.Register}
+	r.Memory = fw.ops.TakeSpare()
 	fw.runner.begin(now, r)
-}
-
-// forwardReply puts what became of a request into words for the node that forwarded it.
-func (ot *opTable) forwardReply(r *call) Envelope {
-	m := &wire.ForwardReply{Header: ot.out.reply(&r.from.header)}
-	unavailable, isUnavailable := errors.AsType[*quorum.UnavailableError](r.Err)
-	timeout, isTimeout := errors.AsType[*TimeoutError](r.Err)
-	level, isLevel := errors.AsType[*quorum.LevelError](r.Err)
-	switch err := r.Err; {
-	case err == nil && r.from.receipt != nil:
-		m.Body = r.from.receipt.Reply
-	case err == nil:
-		needs := NeedsOf(r.Op)
-		if needs.Effects != nil {
-			needs.Effects.Conclude()
-		}
-		m.Body = needs.Forward.AppendReply(nil)
-	case errors.Is(err, ErrClockCeiling), r.from.limit != 0 && startsAgain(err):
-		m.Status = wire.StatusExpired
-	case isUnavailable:
-		m.Status, m.Count = wire.StatusUnavailable, wireCount(unavailable.Count)
-	case errors.Is(err, errMoved):
-		m.Status = wire.StatusEpoch
-	case r.mayRunElsewhere(err):
-		m.Status = unableStatus(err)
-	case isTimeout:
-		m.Status, m.Count = wire.StatusTimeout, wireCount(timeout.Acks)
-	case errors.Is(err, ErrOverloaded):
-		// Nothing was stored: it may be sent again.
-		m.Status = wire.StatusOverloaded
-	case isLevel:
-		m.Status, m.Body = wire.StatusLevel, ot.errorWords(r.Op, err)
-		m.Count = wire.Count{Need: uint8(level.Need), Have: uint8(level.Have), DC: level.DC}
-	default:
-		m.Status, m.Body = wire.StatusError, ot.errorWords(r.Op, err)
-	}
-	return Envelope{To: r.from.node, Message: m}
-}
-
-// errorWords puts an error into the operation's own words, or else into those of Options.Errors.
-func (ot *opTable) errorWords(op Op, err error) []byte {
-	if own := NeedsOf(op).Errors; own != nil {
-		return own.AppendError(nil, err)
-	}
-	if ot.opts.Errors != nil {
-		return ot.opts.Errors.AppendError(nil, err)
-	}
-	return []byte(err.Error())
-}
-
-func wireCount(c quorum.Count) wire.Count {
-	return wire.Count{Have: uint8(c.Have), Need: uint8(c.Need), Of: uint8(c.Of), DC: c.DC}
 }
 
 func count(c wire.Count) quorum.Count {
 	return quorum.Count{Have: int(c.Have), Need: int(c.Need), Of: int(c.Of), DC: c.DC}
 }
 
-// receiveForwardReply answers the client of an operation that ran elsewhere.
-func (fw *forwarder) receiveForwardReply(now Time, from object.NodeID, m *wire.ForwardReply) {
-	op := fw.ops.find(m.ID)
-	if op == nil || op.phase != forwarding || m.Asker != fw.opts.Inc || !slices.Contains(op.forward.tried, from) {
+// ReceiveForwardReply answers the client of an operation that ran elsewhere.
+func (fw *forwarder) ReceiveForwardReply(now Time, from object.NodeID, m *wire.ForwardReply) {
+	op := fw.ops.Find(m.ID)
+	if op == nil || op.Phase != inflight.Forwarding || m.Asker != fw.Opts.Inc || !slices.Contains(op.Forward.Tried, from) {
 		return
 	}
-	if fw.out.outdated(from, &m.Header, m.Status) {
-		op.forward.fenced = true
+	if fw.Out.Outdated(from, &m.Header, m.Status) {
+		op.Forward.Fenced = true
 		return
 	}
-	r := op.req
+	r := op.Req
 	if leadsNowhere(m.Status) {
-		fw.ops.txns.endDetour(from)
+		fw.ops.txns.EndDetour(from)
 	}
 	var err error
 	switch m.Status {
 	case wire.StatusOK:
-		if r.try().Born != 0 {
-			r.takeReceipt(m.Body)
+		if r.Try().Born != 0 {
+			r.TakeReceipt(m.Body)
 		} else {
 			NeedsOf(r.Op).Forward.TakeReply(m.Body)
 		}
@@ -208,77 +143,77 @@ func (fw *forwarder) receiveForwardReply(now Time, from object.NodeID, m *wire.F
 	case wire.StatusOverloaded:
 		err = ErrOverloaded
 	case wire.StatusTimeout:
-		timeout := op.timeoutError()
+		timeout := op.TimeoutError()
 		timeout.Acks, err = count(m.Count), timeout
 	case wire.StatusExpired:
-		if op.forward.limit == 0 { // a read has met that node's ceiling, which the next try raises
+		if op.Forward.Limit == 0 { // a read has met that node's ceiling, which the next try raises
 			err = ErrClockCeiling
 			break
 		}
-		if op.delayed && now < op.deadline || fw.ops.waitsForBusy(now, op) {
-			r.slack = 2 * (now - op.forward.sentAt)
-			fw.runner.beginAgain(now, op) // large work has used up its time to start
+		if op.Delayed && now < op.Deadline || fw.ops.WaitsForBusy(now, op) {
+			r.Slack = 2 * (now - op.Forward.SentAt)
+			fw.runner.BeginAgain(now, op) // large work has used up its time to start
 			return
 		}
-		if now < op.forward.limitAt && r.passes == 0 && (m.HLC > op.forward.limit || op.forward.repeatable && r.try().Born == 0) {
-			r.passes++
-			fw.runner.beginAgain(now, op) // that node's clock was ahead, and this node's has followed it now
+		if now < op.Forward.LimitAt && r.Passes == 0 && (m.HLC > op.Forward.Limit || op.Forward.Repeatable && r.Try().Born == 0) {
+			r.Passes++
+			fw.runner.BeginAgain(now, op) // that node's clock was ahead, and this node's has followed it now
 			return
 		}
-		err = &TimeoutError{Acks: quorum.Count{Need: 1, Of: len(fw.place.replicas)}, Progress: NotStarted}
+		err = &TimeoutError{Acks: quorum.Count{Need: 1, Of: len(fw.Place.Replicas)}, Progress: NotStarted}
 	case wire.StatusUnable, wire.StatusUnreachable:
-		if from != op.forward.tried[len(op.forward.tried)-1] {
+		if from != op.Forward.Tried[len(op.Forward.Tried)-1] {
 			return // a repeated refusal: the next owner may be running the operation
 		}
 		fw.refusedByOwner(now, op, m.Status)
 		return
 	case wire.StatusEpoch, wire.StatusNotReplica, wire.StatusDrift:
 		// It was not run there.
-		if m.Status == wire.StatusEpoch && (op.forward.epoch < fw.place.ring.Epoch() || r.atPrimary() && fw.runner.choose(r) == fw.place.self && fw.place.leads()) {
-			fw.runner.beginAgain(now, op)
+		if m.Status == wire.StatusEpoch && (op.Forward.Epoch < fw.Place.Ring.Epoch() || r.AtPrimary() && fw.runner.choose(r) == fw.Place.Self && fw.Place.Leads()) {
+			fw.runner.BeginAgain(now, op)
 			return
 		}
 		// To this node the one that should have is as good as unreachable.
-		fw.ops.detach(op)
+		fw.ops.Detach(op)
 		fw.runner.unavailable(r)
 		return
 	default:
 		err = &RemoteError{Text: string(m.Body)}
 	}
-	fw.ops.detach(op)
-	fw.ops.answer(r, err, 0)
+	fw.ops.Detach(op)
+	fw.ops.Answer(r, err, 0)
 }
 
 // stopAwaiting gives a forward up if a message that was refused for its clock is its reply.
 func (fw *forwarder) stopAwaiting(now Time, from object.NodeID, m wire.Message) {
 	reply, ok := m.(*wire.ForwardReply)
-	if !ok || reply.Asker != fw.opts.Inc {
+	if !ok || reply.Asker != fw.Opts.Inc {
 		return
 	}
-	if op := fw.ops.find(reply.ID); op != nil && op.phase == forwarding && op.forward.awaits(from) {
+	if op := fw.ops.Find(reply.ID); op != nil && op.Phase == inflight.Forwarding && op.Forward.Awaits(from) {
 		fw.forwardLost(now, op)
 	}
 }
 
 // forwardLost is for an operation whose node was found dead before it answered. A read goes to another; of a write nobody knows
 // whether it ran.
-func (fw *forwarder) forwardLost(now Time, op *operation) {
-	r := op.req
+func (fw *forwarder) forwardLost(now Time, op *inflight.Op) {
+	r := op.Req
 	if r.Write {
-		fw.ops.timeout(op)
-		fw.ops.detach(op)
+		fw.ops.Timeout(op)
+		fw.ops.Detach(op)
 		return
 	}
 	if !fw.forwardToNext(now, op) {
-		fw.ops.detach(op)
+		fw.ops.Detach(op)
 		fw.runner.unavailable(r)
 	}
 }
 
 // forwardToNext forwards an operation to the first live owner that was not asked yet; false when there is none.
-func (fw *forwarder) forwardToNext(now Time, op *operation) bool {
-	for i, id := range fw.place.ids[:fw.place.lead] {
-		if i != fw.place.self && fw.host.Alive(id) && !op.wasAsked(id) {
+func (fw *forwarder) forwardToNext(now Time, op *inflight.Op) bool {
+	for i, id := range fw.Place.Ids[:fw.Place.Lead] {
+		if i != fw.Place.Self && fw.Host.Alive(id) && !op.WasAsked(id) {
 			fw.forwardTo(now, op, id)
 			return true
 		}
@@ -286,5 +221,138 @@ func (fw *forwarder) forwardToNext(now Time, op *operation) bool {
 	return false
 }
 
-// wasAsked reports whether an operation was forwarded to a node, or that is this one and could not run it.
-func (op *operation) wasAsked(id object.NodeID) bool { return slices.Contains(op.forward.tried, id) }
+// setLimit names a write that is being forwarded, and sets its limit. If its node would wait for the limit after a failure, the write has half
+// of its time to get a stamp: storing it and replying take as many messages as forwarding and gathering do.
+func setLimit(op *inflight.Op, now Time, m *wire.Forward, en *local.Env) {
+	r := op.Req
+	ms, own := int64(m.Budget), wire.Origin{Node: en.Opts.ID, Inc: m.Asker, ID: m.ID}
+	switch o := NeedsOf(r.Op).Recovery; {
+	case r.From.Node != 0: // this node passes on another node's write
+		m.Origin, m.Try = r.From.Origin, r.From.Try
+	case r.Repeat != nil:
+		m.Origin, m.Try = r.Repeat.Origin, r.Repeat.Try
+	case r.InRegister() && en.Repeatable():
+		m.Origin, m.Try.Born, ms = own, m.HLC, ms+int64(r.Slack/Millisecond)
+	case r.InRegister() || o != nil && o.WantsReceipt():
+		m.Origin, ms = own, ms/2+int64(r.Slack/Millisecond)
+	}
+	m.Limit = object.LastOf(m.HLC.Millis() + ms)
+	if r.From.Origin.Node != 0 {
+		m.Limit = min(m.Limit, r.From.Limit)
+	}
+	f := &op.Forward
+	f.Sent, f.Limit, f.LimitAt, f.Origin, f.Unsent = m.HLC, m.Limit, now+Time(ms)*Millisecond, m.Origin, false
+	f.SentAt, f.Repeatable = now, m.Try.Born != 0
+}
+
+// relays sends a transaction around a cut link, and reports whether it has dealt with the request. first is the primary in this node's view.
+func (fw *forwarder) relays(now Time, r *request.Call, first int) bool {
+	tx := fw.ops.txns
+	switch {
+	case !r.InRegister() || first < 0:
+		return false
+	case first == fw.Place.Self:
+		if !tx.TakesDetour() || !r.MayRelay() || r.From.Node == tx.DetourVia() {
+			return false
+		}
+		fw.forward(now, r, tx.DetourVia())
+	case !r.From.Relay || !fw.Place.Leads():
+		return false
+	case fw.Place.Ids[first] == r.From.Node: // the sender's detour leads nowhere
+		fw.ops.Refuse(r, request.ErrMoved)
+	default:
+		fw.forward(now, r, fw.Place.Ids[first])
+	}
+	return true
+}
+
+// asksRelay reports whether a transaction goes to an owner only because this node cannot reach the earlier owners.
+func (fw *forwarder) asksRelay(r *request.Call, to object.NodeID) bool {
+	at := slices.Index(fw.Place.Ids, to)
+	if at <= 0 || !r.MayRelay() {
+		return false
+	}
+	if fw.ops.txns.DetourVia() == to {
+		return true
+	}
+	earlier, dead := fw.Place.Ids[:at], func(id object.NodeID) bool { return id != fw.Opts.ID && !fw.Host.Alive(id) }
+	return !r.From.Relay && slices.ContainsFunc(earlier, dead) && !slices.ContainsFunc(earlier, fw.Healthy) && at < fw.Place.Lead
+}
+
+// leadsNowhere reports whether the status of a ForwardReply ends a detour. A timeout does not: this node's own last ballot may have caused
+// it, and the next ballot would cause the next timeout.
+func leadsNowhere(s wire.Status) bool {
+	return s == wire.StatusUnavailable || s == wire.StatusUnable || s == wire.StatusEpoch || s == wire.StatusNotReplica || s == wire.StatusDrift
+}
+
+// An owner whose own rows are damaged or unreachable lets another owner run the operation: nothing was stored, and a quorum of the others can answer.
+
+// refuseHere answers with an error of an operation of which nothing was stored, unless another owner may run it.
+func (fw *forwarder) refuseHere(now Time, r *request.Call, err error) {
+	if !fw.passesOn(r, err) {
+		fw.ops.Refuse(r, err)
+		return
+	}
+	fw.Stats.Passed++
+	op := fw.ops.Create(r)
+	op.Phase, op.Self = inflight.Forwarding, -1
+	op.Forward.Tried = append(op.Forward.Tried, fw.Opts.ID)
+	fw.ops.List(op)
+	if !fw.tryNext(now, op) {
+		fw.ops.Detach(op)
+		fw.ops.Refuse(r, err)
+	}
+}
+
+// passesOn reports whether an error is about this node's rows only, and another owner can be asked.
+func (fw *forwarder) passesOn(r *request.Call, err error) bool {
+	if NeedsOf(r.Op).Forward == nil || r.From.Node != 0 || !r.MayRunElsewhere(err) {
+		return false
+	}
+	for i, id := range fw.Place.Ids[:fw.Place.Lead] {
+		if i != fw.Place.Self && fw.Host.Alive(id) {
+			return true
+		}
+	}
+	return false
+}
+
+// lacksKeys reports whether the key rows of a write are unreachable here. Without that check, each write of a cold key would move the
+// permission to write and the ballot to owners that cannot use them.
+func (fw *forwarder) lacksKeys(r *request.Call, reads *object.ReadSet) bool {
+	return slices.ContainsFunc(reads.Keys, func(ref object.KeyRef) bool {
+		_, err := fw.Peek(object.AppendRowKey(nil, fw.Opts.Secret, r.Slot, ref, nil))
+		return errors.Is(err, object.ErrUnreachable)
+	})
+}
+
+// refusedByOwner goes on with a forwarded operation whose rows an owner cannot read.
+func (fw *forwarder) refusedByOwner(now Time, op *inflight.Op, s wire.Status) {
+	r := op.Req
+	r.StandsIn = r.StandsIn || s == wire.StatusUnreachable
+	passed := fw.tryNext(now, op)
+	if passed {
+		return
+	}
+	fw.ops.Detach(op)
+	if s == wire.StatusUnreachable {
+		fw.ops.Refuse(r, object.ErrUnreachable)
+	} else {
+		fw.runner.unavailable(r)
+	}
+}
+
+// tryNext lets an owner run a forwarded operation that none of those could that were asked before; false when there is no other. Owners may send an
+// operation to and fro that do not agree on the primary: so there is a bound.
+func (fw *forwarder) tryNext(now Time, op *inflight.Op) bool {
+	r := op.Req
+	if r.Passes++; r.Passes > 2*len(fw.Place.Ids) {
+		return false
+	}
+	if fw.Place.Leads() && !op.WasAsked(fw.Opts.ID) && !fw.voter.IsLost() {
+		fw.ops.Detach(op)
+		fw.runner.runAsOwner(now, r)
+		return true
+	}
+	return fw.forwardToNext(now, op)
+}

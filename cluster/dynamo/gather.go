@@ -4,86 +4,91 @@ import (
 	"errors"
 	"slices"
 
+	"github.com/rondokv/rondo/cluster/dynamo/internal/inflight"
+	"github.com/rondokv/rondo/cluster/dynamo/internal/local"
+	"github.com/rondokv/rondo/cluster/dynamo/internal/request"
+	"github.com/rondokv/rondo/cluster/dynamo/internal/timing"
 	"github.com/rondokv/rondo/cluster/quorum"
+	"github.com/rondokv/rondo/cluster/ring"
 	"github.com/rondokv/rondo/cluster/wire"
 	"github.com/rondokv/rondo/engine/object"
 	"github.com/rondokv/rondo/internal/route"
 )
 
 // runRead coordinates an operation that writes nothing.
-func (co *coordinator) runRead(now Time, r *call, reads *object.ReadSet, from source) {
-	if reads.Open && from == fromData {
-		co.explore(r, reads)
+func (co *coordinator) runRead(now Time, r *request.Call, reads *object.ReadSet, from local.Source) {
+	if reads.Open && from == local.FromData {
+		co.Explore(r, reads)
 	}
-	op := co.ops.create(r)
-	op.reads, op.from = *reads, from
-	if err := co.beginGather(now, op, r.ReadLevel); err != nil {
-		co.ops.recycle(op)
+	op := co.ops.Create(r)
+	op.Reads, op.From = *reads, from
+	if err := co.BeginGather(now, op, r.ReadLevel); err != nil {
+		co.ops.Recycle(op)
 		co.forwarder.refuseHere(now, r, err)
 	}
 }
 
-// beginGather reads this node's rows and asks as many others as the level needs. When it needs none the operation goes on
+// BeginGather reads this node's rows and asks as many others as the level needs. When it needs none the operation goes on
 // at once.
-func (co *coordinator) beginGather(now Time, op *operation, choice quorum.Choice) error {
-	if op.from == fromHints || choice.Sloppy {
+func (co *coordinator) BeginGather(now Time, op *inflight.Op, choice quorum.Choice) error {
+	if op.From == local.FromHints || choice.Sloppy {
 		co.joinFallbacks(op)
 	}
 	err := co.requireLook(op, choice)
 	if err == nil {
-		err = op.tally.Check()
+		err = op.Tally.Check()
 	}
 	if err != nil {
 		return err
 	}
-	r := op.req
+	r := op.Req
 	if co.meetsTransaction(op) {
-		co.transactions().divert(now, op, route.Locked)
+		co.transactions().Divert(now, op, route.Locked)
 		return nil
 	}
-	if err := co.ops.txns.unreadable(op); err != nil {
+	if err := co.ops.txns.Unreadable(op); err != nil {
 		return err
 	}
-	if err := co.loadOrLeave(r, &op.reads, op.from); err != nil {
+	if err := co.loadOrLeave(r, &op.Reads, op.From); err != nil {
 		return err
 	}
-	if op.txn.ticket != nil && co.ops.txns.racesRenewal(now, op) {
+	if op.Txn.Ticket != nil && co.ops.txns.RacesRenewal(now, op) {
 		return nil
 	}
-	if op.gather.summaries && needsElements(r.exec.View.Keys) {
-		co.ops.txns.gatherElements(now, op)
+	if op.Gather.Summaries && needsElements(r.Exec.View.Keys) {
+		co.ops.txns.GatherElements(now, op)
 		return nil
 	}
-	if op.from == fromHints && !op.write && !holdsSome(&r.exec.View) {
+	if op.From == local.FromHints && !op.Write && !holdsSome(&r.Exec.View) {
 		// A fallback without a hint does not know that there is nothing.
-		op.tally.Fail(op.self)
-		if err := op.tally.Check(); err != nil {
+		op.Tally.Fail(op.Self)
+		if err := op.Tally.Check(); err != nil {
 			return err
 		}
 	}
-	op.fixRuns(r.exec.View.Keys)
-	op.phase = gathering
+	fixRuns(op, r.Exec.View.Keys)
+	op.Phase = inflight.Gathering
 	// A level that this node's own rows satisfy.
-	probe := op.tally
-	if probe.Ack(op.self) == quorum.Won {
-		op.gather.answered = 1 << op.self
+	probe := op.Tally
+	if probe.Ack(op.Self) == quorum.Won {
+		op.Gather.Answered = 1 << op.Self
 		co.gathered(now, op)
 		return nil
 	}
-	keys := r.exec.View.Keys
-	op.gather.digests = slices.Grow(op.gather.digests[:0], len(op.nodes)*len(keys))[:len(op.nodes)*len(keys)]
-	own := op.gather.digests[op.self*len(keys):][:len(keys)]
+	keys := r.Exec.View.Keys
+	op.Gather.Digests = slices.Grow(op.Gather.Digests[:0], len(op.Nodes)*len(keys))[:len(op.Nodes)*len(keys)]
+	own := op.Gather.Digests[op.Self*len(keys):][:len(keys)]
 	for i := range keys {
-		own[i] = keys[i].Digest(co.opts.Secret)
+		own[i] = keys[i].Digest(co.Opts.Secret)
 	}
-	op.gather.answered = 1 << op.self
-	if err := co.remember(); err != nil {
+	op.Gather.Answered = 1 << op.Self
+	if err := co.Remember(); err != nil {
 		return err
 	}
-	co.ops.extend(op, workOfGather(keys, &op.reads).Time())
-	co.ops.list(op)
+	co.ops.Extend(op, timing.WorkOfGather(keys, &op.Reads).Time())
+	co.ops.List(op)
 	co.askReplicas(now, op, own)
-	co.ownWhenDurable(now, held{op: op.id})
+	co.ownWhenDurable(now, local.Held{Op: op.Id})
 	return nil
 }
 
@@ -100,35 +105,24 @@ func holdsSome(v *object.View) bool {
 // expiredSince reports whether the expiry of a key, or of a field in the view, has passed since the replicas were asked, at a time that the
 // clock has from their answers, or from the wait for them. Not enough others have heard of that time: what is seen expire now they could show
 // again. Then the answer waits for a write-back, which brings it to them.
-func (co *coordinator) expiredSince(op *operation, k *object.KeyState) bool {
-	return op.gather.read != nil && k.ExpiredBetween(op.gather.read.HLC, co.host.Now())
-}
-
-// joinFallbacks adds the fallbacks to the operation's nodes. At a fallback that coordinates this node is the first.
-func (co *coordinator) joinFallbacks(op *operation) {
-	if len(op.standIn) > 0 {
-		return // joined before
-	}
-	co.addFallbacks(op)
-	if op.from == fromHints {
-		op.self = op.index(co.opts.ID)
-	}
+func (co *coordinator) expiredSince(op *inflight.Op, k *object.KeyState) bool {
+	return op.Gather.Read != nil && k.ExpiredBetween(op.Gather.Read.HLC, co.Host.Now())
 }
 
 // askReplicas sends the Read to the nearest replicas that are enough with this node, now and then to all.
-func (co *coordinator) askReplicas(now Time, op *operation, own []uint64) {
-	refs := op.reads.Keys
+func (co *coordinator) askReplicas(now Time, op *inflight.Op, own []uint64) {
+	refs := op.Reads.Keys
 	m := newRead(len(refs))
-	m.Header, m.Slot, m.Compare = co.out.header(op.id, op.budget(now)), op.slot, true
-	m.Guard, m.Ballot = guardOf(co.env, op), op.txn.ballot
+	m.Header, m.Slot, m.Compare = co.Out.Header(op.Id, op.Budget(now)), op.Slot, true
+	m.Guard, m.Ballot = guardOf(co.Env, op), op.Txn.Ballot
 	for i := range refs {
 		m.Keys[i] = wire.KeyRead{Ref: refs[i], Digest: own[i]}
 	}
-	for _, e := range op.reads.Elements {
+	for _, e := range op.Reads.Elements {
 		switch k := &m.Keys[e.Key]; {
 		case e.Count, e.Long, e.Sample != nil:
 			k.Count = true
-		case e.Run != nil && op.req.exec.View.Keys[e.Key].Scope == object.ScopeCount: // the digest of all elements covers it
+		case e.Run != nil && op.Req.Exec.View.Keys[e.Key].Scope == object.ScopeCount: // the digest of all elements covers it
 		case e.Run != nil:
 			k.Runs = append(k.Runs, wire.Run{From: e.Run.From, To: e.Run.To, Low: e.Run.Low, High: e.Run.High})
 		case len(e.Sub) == 0:
@@ -138,26 +132,26 @@ func (co *coordinator) askReplicas(now Time, op *operation, own []uint64) {
 		}
 	}
 	for i := range m.Keys {
-		if !op.gather.summaries {
-			co.store.Key(&op.req.exec.View.Keys[i], op.slot, refs[i]).TellRecent(&m.Keys[i])
+		if !op.Gather.Summaries {
+			co.Store.Key(&op.Req.Exec.View.Keys[i], op.Slot, refs[i]).TellRecent(&m.Keys[i])
 		}
 		m.Few = m.Few || m.Keys[i].Count
 	}
-	op.gather.read = m
+	op.Gather.Read = m
 	co.reads++
-	all := int(co.reads) >= co.opts.Limits.RepairOneIn
+	all := int(co.reads) >= co.Opts.Limits.RepairOneIn
 	if all {
 		co.reads = 0
 	}
-	probe := op.tally
-	probe.Ack(op.self)
+	probe := op.Tally
+	probe.Ack(op.Self)
 	for rank := inSync; rank == inSync || rank <= sickReplica && probe.Verdict() != quorum.Won; rank++ {
-		for i := range op.nodes {
+		for i := range op.Nodes {
 			// In the order of the list from this node on, so that the load of reads spreads over the replicas.
-			if op.self < co.place.lead && i < co.place.lead {
-				i = (op.self + i) % co.place.lead
+			if op.Self < co.Place.Lead && i < co.Place.Lead {
+				i = (op.Self + i) % co.Place.Lead
 			}
-			if i == op.self || op.tally.Failed(i) || rank != co.rank(op.ids[i]) {
+			if i == op.Self || op.Tally.Failed(i) || rank != co.rank(op.Ids[i]) {
 				continue
 			}
 			if probe.Needs(i) || all && rank == inSync && co.looksAt(op, i) {
@@ -166,14 +160,14 @@ func (co *coordinator) askReplicas(now Time, op *operation, own []uint64) {
 			}
 		}
 	}
-	op.gather.askedAt, op.gather.askedFirst = now, op.gather.asked
-	slow := co.host.ReadBegins()
+	op.Gather.AskedAt, op.Gather.AskedFirst = now, op.Gather.Asked
+	slow := co.Host.ReadBegins()
 	if rest := co.unasked(op); rest != 0 {
-		op.gather.speculateAt = now + co.patience(slow)
-		if op.onlySick(co.env, rest) {
-			op.gather.speculateAt = now + askSickAfter
+		op.Gather.SpeculateAt = now + co.patience(slow)
+		if onlySick(op, co.Env, rest) {
+			op.Gather.SpeculateAt = now + askSickAfter
 		}
-		co.agenda.wake(op.gather.speculateAt)
+		co.Agenda.Wake(op.Gather.SpeculateAt)
 	}
 }
 
@@ -191,25 +185,25 @@ func newRead(keys int) *wire.Read {
 }
 
 // looksAt reports whether node i is a replica that may be read, whether or not it counts.
-func (co *coordinator) looksAt(op *operation, i int) bool {
-	return i < op.replicas && co.place.looks[i].Of != 0
+func (co *coordinator) looksAt(op *inflight.Op, i int) bool {
+	return i < op.Replicas && co.Place.Looks[i].Of != 0
 }
 
-func (co *coordinator) ask(op *operation, i int) {
-	op.gather.asked |= 1 << i
-	m := op.gather.read
-	if i >= op.replicas {
+func (co *coordinator) ask(op *inflight.Op, i int) {
+	op.Gather.Asked |= 1 << i
+	m := op.Gather.Read
+	if i >= op.Replicas {
 		hints := *m
 		hints.Hints = true
 		m = &hints
 	}
-	co.out.send(op.ids[i], m)
+	co.Out.Send(op.Ids[i], m)
 }
 
 // unasked returns the live nodes that were not asked.
-func (co *coordinator) unasked(op *operation) (nodes nodeSet) {
-	for i := range op.nodes {
-		if i != op.self && !op.gather.asked.has(i) && !op.tally.Failed(i) && op.readable(i) {
+func (co *coordinator) unasked(op *inflight.Op) (nodes inflight.NodeSet) {
+	for i := range op.Nodes {
+		if i != op.Self && !op.Gather.Asked.Has(i) && !op.Tally.Failed(i) && readable(op, i) {
 			nodes |= 1 << i
 		}
 	}
@@ -218,53 +212,53 @@ func (co *coordinator) unasked(op *operation) (nodes nodeSet) {
 
 // readable reports whether node i's rows count toward the level: those of a fallback at SLOPPY only, those of another
 // datacenter not at the local levels.
-func (op *operation) readable(i int) bool { return op.tally.Counts(i) }
+func readable(op *inflight.Op, i int) bool { return op.Tally.Counts(i) }
 
 // askRest asks the replicas that were left out: some were slow, failed, or differ.
-func (co *coordinator) askRest(op *operation) {
-	op.gather.speculateAt = 0
+func (co *coordinator) askRest(op *inflight.Op) {
+	op.Gather.SpeculateAt = 0
 	rest := co.unasked(op)
-	for i := range op.nodes {
-		if rest.has(i) {
+	for i := range op.Nodes {
+		if rest.Has(i) {
 			co.ask(op, i)
 		}
 	}
 }
 
 // ownWhenDurable counts this node's own rows once all that it has stored is durable.
-func (co *coordinator) ownWhenDurable(now Time, h held) {
-	if co.out.applied > co.out.durable {
-		co.out.hold(co.out.applied, h)
+func (co *coordinator) ownWhenDurable(now Time, h local.Held) {
+	if co.Out.Applied > co.Out.Durable {
+		co.Out.Hold(co.Out.Applied, h)
 		return
 	}
-	co.ownRowsDurable(now, h.work())
+	co.ownRowsDurable(now, h.Work())
 }
 
 // ownRowsDurable counts this node's own rows, as read or as stored, toward the level.
-func (co *coordinator) ownRowsDurable(now Time, h work) {
-	op := co.ops.find(h.op)
-	if op == nil || op.replicate.attempt != h.attempt {
+func (co *coordinator) ownRowsDurable(now Time, h local.Work) {
+	op := co.ops.Find(h.Op)
+	if op == nil || op.Replicate.Attempt != h.Attempt {
 		return
 	}
 	switch {
-	case op.phase == gathering && !h.stored:
-		co.looked(now, op, op.self)
-	case op.phase == awaiting && h.stored:
-		co.counted(now, op, op.ack(op.self))
+	case op.Phase == inflight.Gathering && !h.Stored:
+		co.looked(now, op, op.Self)
+	case op.Phase == inflight.Awaiting && h.Stored:
+		co.counted(now, op, op.Ack(op.Self))
 	}
 }
 
 func (co *coordinator) receiveReadReply(now Time, from object.NodeID, m *wire.ReadReply) {
-	op := co.ops.find(m.ID)
-	if op == nil || op.gather.read == nil || m.Asker != co.opts.Inc {
+	op := co.ops.Find(m.ID)
+	if op == nil || op.Gather.Read == nil || m.Asker != co.Opts.Inc {
 		return
 	}
-	i := op.index(from)
-	if i < 0 || !op.gather.asked.has(i) || op.gather.answered.has(i) {
+	i := op.Index(from)
+	if i < 0 || !op.Gather.Asked.Has(i) || op.Gather.Answered.Has(i) {
 		return
 	}
-	if op.gather.summaries && differs(m, len(op.gather.read.Keys)) {
-		co.ops.txns.summariesDiffer(now, op, i)
+	if op.Gather.Summaries && differs(m, len(op.Gather.Read.Keys)) {
+		co.ops.txns.SummariesDiffer(now, op, i)
 		return
 	}
 	switch m.Status {
@@ -276,40 +270,40 @@ func (co *coordinator) receiveReadReply(now Time, from object.NodeID, m *wire.Re
 		co.differsInMany(now, op, i)
 		return
 	case wire.StatusUnreachable:
-		op.gather.unreachable = true
+		op.Gather.Unreachable = true
 		co.readFailed(now, op, i)
 		return
 	case wire.StatusLocked:
-		co.transactions().lockedOut(now, op)
+		co.transactions().LockedOut(now, op)
 		return
 	default:
-		if !co.out.outdated(from, &m.Header, m.Status) {
+		if !co.Out.Outdated(from, &m.Header, m.Status) {
 			co.readFailed(now, op, i)
 		}
 		return
 	}
 	states, err := co.takeRows(op, i, m)
 	if err != nil {
-		co.out.event(localEvent{Kind: EventCorrupt, Peer: from, Ref: op.gather.read.Keys[0].Ref, Err: err})
+		co.Out.Event(local.Event{Kind: EventCorrupt, Peer: from, Ref: op.Gather.Read.Keys[0].Ref, Err: err})
 		co.readFailed(now, op, i)
 		return
 	}
-	op.gather.answered |= 1 << i
-	if op.gather.askedFirst.has(i) {
-		co.host.ReadTook(now - op.gather.askedAt)
+	op.Gather.Answered |= 1 << i
+	if op.Gather.AskedFirst.Has(i) {
+		co.Host.ReadTook(now - op.Gather.AskedAt)
 	}
-	if op.phase != gathering {
+	if op.Phase != inflight.Gathering {
 		co.repairLate(op, i, states)
 		return
 	}
-	if !co.looked(now, op, i) && states != nil && op.gather.many == 0 {
+	if !co.looked(now, op, i) && states != nil && op.Gather.Many == 0 {
 		co.askRest(op)
 	}
 }
 
 // looked counts the rows of node i as seen. It reports whether that was enough and the operation went on.
-func (co *coordinator) looked(now Time, op *operation, i int) bool {
-	if op.tally.Ack(i) == quorum.Won {
+func (co *coordinator) looked(now Time, op *inflight.Op, i int) bool {
+	if op.Tally.Ack(i) == quorum.Won {
 		co.gathered(now, op)
 		return true
 	}
@@ -319,68 +313,68 @@ func (co *coordinator) looked(now Time, op *operation, i int) bool {
 }
 
 // readFailed counts a replica out while rows are being gathered.
-func (co *coordinator) readFailed(now Time, op *operation, i int) {
-	if op.phase != gathering {
+func (co *coordinator) readFailed(now Time, op *inflight.Op, i int) {
+	if op.Phase != inflight.Gathering {
 		return
 	}
-	verdict := op.tally.Fail(i)
+	verdict := op.Tally.Fail(i)
 	co.askRest(op)
 	if verdict == quorum.Lost {
-		co.ops.refuse(op.req, op.gatherError())
-		co.ops.end(op)
+		co.ops.Refuse(op.Req, gatherError(op))
+		co.ops.End(op)
 		return
 	}
 	co.settleMany(now, op)
 }
 
 // gatherError returns why too few replicas have shown their rows.
-func (op *operation) gatherError() error {
-	if op.gather.unreachable {
+func gatherError(op *inflight.Op) error {
+	if op.Gather.Unreachable {
 		return object.ErrUnreachable
 	}
-	return &quorum.UnavailableError{Count: op.tally.Reachable()}
+	return &quorum.UnavailableError{Count: op.Tally.Reachable()}
 }
 
 // takeRows takes over what a replica answered: how its keys digest, and while the rows are wanted what they hold. It returns
 // the rows, nil when they are as this node's own were.
-func (co *coordinator) takeRows(op *operation, node int, m *wire.ReadReply) ([]object.KeyState, error) {
-	k := len(op.gather.read.Keys)
-	own, its := op.gather.digests[op.self*k:][:k], op.gather.digests[node*k:][:k]
+func (co *coordinator) takeRows(op *inflight.Op, node int, m *wire.ReadReply) ([]object.KeyState, error) {
+	k := len(op.Gather.Read.Keys)
+	own, its := op.Gather.Digests[op.Self*k:][:k], op.Gather.Digests[node*k:][:k]
 	all := true
 	for i := range k {
 		its[i] = own[i]
-		all = all && isSame(m, i)
+		all = all && local.IsSame(m, i)
 	}
 	if all {
 		return nil, nil
 	}
-	states, err := keyStates(nil, readSetOf(op.gather.read).Keys, m.Rows)
+	states, err := local.KeyStates(nil, readSetOf(op.Gather.Read).Keys, m.Rows)
 	if err != nil {
 		return nil, err
 	}
 	for i := range states {
-		states[i].Scope = scopeOf(&op.gather.read.Keys[i])
+		states[i].Scope = scopeOf(&op.Gather.Read.Keys[i])
 		switch {
-		case op.gather.read.Keys[i].Rest != 0 && differsInFew(m, i, k):
+		case op.Gather.Read.Keys[i].Rest != 0 && local.DiffersInFew(m, i, k):
 			its[i] = ^own[i] // any other
 			states[i].Scope = object.ScopeElements
-		case !isSame(m, i):
-			states[i].Look(co.host.Now())
-			co.tellWindows(&states[i], op.gather.read.Keys[i].Ref.Name)
-			its[i] = states[i].Digest(co.opts.Secret)
+		case !local.IsSame(m, i):
+			states[i].Look(co.Host.Now())
+			co.TellWindows(&states[i], op.Gather.Read.Keys[i].Ref.Name)
+			its[i] = states[i].Digest(co.Opts.Secret)
 		default:
 			states[i].Scope = object.ScopeElements // nothing differs
 		}
 	}
-	if op.phase != gathering || slices.Equal(own, its) {
+	if op.Phase != inflight.Gathering || slices.Equal(own, its) {
 		return states, nil
 	}
-	if op.gather.rows == nil {
-		op.gather.rows = make([]object.KeyState, k)
+	if op.Gather.Rows == nil {
+		op.Gather.Rows = make([]object.KeyState, k)
 	}
 	for i := range states {
-		op.gather.rows[i].Scope = max(op.gather.rows[i].Scope, states[i].Scope)
-		if _, err := op.gather.rows[i].Merge(&states[i]); err != nil {
+		op.Gather.Rows[i].Scope = max(op.Gather.Rows[i].Scope, states[i].Scope)
+		if _, err := op.Gather.Rows[i].Merge(&states[i]); err != nil {
 			return nil, err
 		}
 	}
@@ -388,37 +382,68 @@ func (co *coordinator) takeRows(op *operation, node int, m *wire.ReadReply) ([]o
 }
 
 // gathered goes on once enough replicas have answered.
-func (co *coordinator) gathered(now Time, op *operation) {
-	op.gather.speculateAt = 0
-	r := op.req
-	co.ops.resume(op)
-	if !op.write && op.gather.rows != nil && len(op.reads.Keys) > 1 && guardOf(co.env, op) == wire.GuardEntries {
-		co.transactions().divert(now, op, route.ReplicasDiffer) // a repair may have brought a replica a part of a transaction
+func (co *coordinator) gathered(now Time, op *inflight.Op) {
+	op.Gather.SpeculateAt = 0
+	r := op.Req
+	co.ops.Resume(op)
+	if !op.Write && op.Gather.Rows != nil && len(op.Reads.Keys) > 1 && guardOf(co.Env, op) == wire.GuardEntries {
+		co.transactions().Divert(now, op, route.ReplicasDiffer) // a repair may have brought a replica a part of a transaction
 		return
 	}
-	straddles := slices.ContainsFunc(r.exec.View.Keys, func(k object.KeyState) bool { return co.expiredSince(op, &k) })
-	if op.write || op.gather.rows != nil || straddles {
+	straddles := slices.ContainsFunc(r.Exec.View.Keys, func(k object.KeyState) bool { return co.expiredSince(op, &k) })
+	if op.Write || op.Gather.Rows != nil || straddles {
 		co.execute(now, op)
 		return
 	}
 	// All are as this node's own rows were.
-	switch _, err := co.evaluate(r, &op.reads); {
-	case errors.Is(err, errReadMore):
+	switch _, err := co.evaluate(r, &op.Reads); {
+	case errors.Is(err, request.ErrReadMore):
 		co.readMore(now, op)
 	case err != nil:
-		co.drop(now, op, err)
+		co.Drop(now, op, err)
 	default:
 		co.answerUnchanged(op)
 	}
 }
 
-// drop answers with an error of an operation that stored nothing.
-func (co *coordinator) drop(now Time, op *operation, err error) {
-	if r := op.req; co.forwarder.passesOn(r, err) {
-		co.ops.detach(op)
-		co.forwarder.refuseHere(now, r, err)
-		return
+// requireLook is require for who is to be asked: while a partition moves and reads have left its old owners, not those.
+func (co *coordinator) requireLook(op *inflight.Op, choice quorum.Choice) error {
+	nodes := op.Nodes
+	if co.Place.Ring.Stage() == ring.Reading {
+		op.Gather.Nodes = append(op.Gather.Nodes[:0], nodes...)
+		for i := range op.Gather.Nodes {
+			op.Gather.Nodes[i].Of &= quorum.Before
+		}
+		nodes = op.Gather.Nodes
 	}
-	co.ops.refuse(op.req, err)
-	co.ops.end(op)
+	return co.ops.RequireOf(op, choice, false, nodes)
+}
+
+// readRank is the order in which a read asks replicas. It turns to the next rank only if its level needs that.
+type readRank int
+
+const (
+	inSync readRank = iota
+	staleReplica
+	sickReplica
+)
+
+func (co *coordinator) rank(id object.NodeID) readRank {
+	switch {
+	case co.Sick(id):
+		return sickReplica
+	case co.hints.LacksRows(id):
+		return staleReplica
+	}
+	return inSync
+}
+
+// onlySick reports whether all of some nodes of an operation are sick.
+func onlySick(op *inflight.Op, en *local.Env, nodes inflight.NodeSet) bool {
+	for i, id := range op.Ids {
+		if nodes.Has(i) && !en.Sick(id) {
+			return false
+		}
+	}
+	return true
 }

@@ -5,6 +5,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/rondokv/rondo/cluster/dynamo/internal/local"
 	"github.com/rondokv/rondo/cluster/internal/journal"
 	"github.com/rondokv/rondo/engine/object"
 )
@@ -49,7 +50,7 @@ func (s journalStage) plant(a *actor, name string, k *object.KeyState) {
 	s.t.Helper()
 	s.step(a, "", func(p *Partition) {
 		p.beginStep()
-		if err := p.en.mergeRows(0, appendKeyRows(nil, object.KeyRef{Name: []byte(name)}, k, nil)); err != nil {
+		if err := p.en.MergeRows(0, local.AppendKeyRows(nil, object.KeyRef{Name: []byte(name)}, k, nil)); err != nil {
 			s.t.Fatal(err)
 		}
 	})
@@ -218,7 +219,7 @@ func TestLostRowsDropTheJournal(t *testing.T) {
 	s := newJournalStage(t, "")
 	s.do("a: SET k 1")
 	b := s.nodes[1]
-	s.step(b, "", func(p *Partition) { p.Lose(s.now, []object.Span{p.en.place.span()}) })
+	s.step(b, "", func(p *Partition) { p.Lose(s.now, []object.Span{p.en.Place.Span()}) })
 	if entries := s.count(b, journal.Of(0).All()); entries != 0 || !b.p.Audit.Status().Unaudited {
 		t.Errorf("%d entries, and the audit has the status %+v", entries, b.p.Audit.Status())
 	}

@@ -9,10 +9,10 @@ import (
 // cache, and those of the coordinator within the length of one.
 func TestPartitionLines(t *testing.T) {
 	var p Partition
-	if end := unsafe.Offsetof(p.en) + unsafe.Offsetof(p.en.out) + unsafe.Offsetof(p.en.out.opts) + unsafe.Sizeof(p.en.out.opts); end > 2*64 {
+	if end := unsafe.Offsetof(p.en) + unsafe.Offsetof(p.en.Out) + unsafe.Offsetof(p.en.Out.Opts) + unsafe.Sizeof(p.en.Out.Opts); end > 2*64 {
 		t.Errorf("the fields of env end at %d", end)
 	}
-	if end := unsafe.Offsetof(p.coord.ops) + unsafe.Offsetof(p.coord.ops.table) + unsafe.Sizeof(p.coord.ops.table); end > 64 {
+	if end := unsafe.Offsetof(p.coord.ops) + unsafe.Offsetof(p.coord.ops.All) + unsafe.Sizeof(p.coord.ops.All); end > 64 {
 		t.Errorf("the fields of the coordinator end at %d", end)
 	}
 }

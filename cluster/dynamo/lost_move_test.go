@@ -67,7 +67,7 @@ func (m *mover7) lose() int {
 		return 0
 	}
 	a := m.s.nodes[m.r.IntN(len(m.s.nodes))]
-	if a.p == nil || a.p.en.place.self < 0 {
+	if a.p == nil || a.p.en.Place.Self < 0 {
 		return 0
 	}
 	var spans []object.Span

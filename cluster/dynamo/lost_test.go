@@ -80,7 +80,7 @@ func TestLostRowsComeBack(t *testing.T) {
 			}
 			c.drain(a)
 			c.heal(5000)
-			if len(a.lost) != 0 || a.p.en.lost.any() {
+			if len(a.lost) != 0 || a.p.en.Lost.Any() {
 				t.Fatalf("still lost: %v", a.lost)
 			}
 			for i := range 3 {
@@ -168,7 +168,7 @@ func TestFetchPassesTheLostRowsOfItsSource(t *testing.T) {
 		c.must(c.replica(0), fmt.Sprintf("SET k%d v", i), quorum.All, "OK")
 	}
 	m := c.replica(0)
-	m.lost = []object.Span{m.p.en.place.span()}
+	m.lost = []object.Span{m.p.en.Place.Span()}
 	c.lose(m)
 	m.p.Lose(c.now, m.lost)
 	c.drain(m)

@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"testing"
 
+	"github.com/rondokv/rondo/cluster/dynamo/internal/inflight"
+	"github.com/rondokv/rondo/cluster/dynamo/internal/request"
 	"github.com/rondokv/rondo/engine/object"
 	"github.com/rondokv/rondo/internal/test/testenv"
 )
@@ -31,15 +33,15 @@ func TestOneOperationOnManyKeysCostsNoMoreThanManySmallOnes(t *testing.T) {
 		op := opSweep(each)
 		return testenv.CPUTime(t, func() {
 			for range keys / each {
-				var x execution
+				var x request.Execution
 				x.Begin(each)
 				for i := range x.View.Keys {
 					x.View.Keys[i].AllElements = true
 				}
-				(&operation{reads: op.read}).fixRuns(x.View.Keys)
+				fixRuns((&inflight.Op{Reads: op.read}), x.View.Keys)
 				stamp := object.Stamp{HLC: 1, Node: 1}
 				x.Step(op, stamp, 0)
-				x.limit(op.read.Keys, func([]byte) int64 { return 1000 }, stamp)
+				x.Limit(op.read.Keys, func([]byte) int64 { return 1000 }, stamp)
 			}
 		}).Seconds()
 	}

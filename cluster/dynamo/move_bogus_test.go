@@ -57,7 +57,7 @@ func TestBogusMoves(t *testing.T) {
 // bogusMove lets a node receive what nobody sent.
 func bogusMove(r *rand.Rand, s *stage, a *actor) {
 	from := object.NodeID(r.IntN(len(s.nodes)) + 1)
-	h := wire.Header{Epoch: uint64(s.ring.Epoch()), Asker: object.Incarnation(1 + r.IntN(2)), ID: a.p.en.out.lastID - uint64(r.IntN(20)), HLC: a.Now()}
+	h := wire.Header{Epoch: uint64(s.ring.Epoch()), Asker: object.Incarnation(1 + r.IntN(2)), ID: a.p.en.Out.LastID - uint64(r.IntN(20)), HLC: a.Now()}
 	if l := a.asked; l != nil && r.IntN(4) > 0 { // a transfer has several questions under way, with consecutive ids
 		from, h.ID, h.Asker = l.to.id, l.m.Head().ID-uint64(r.IntN(2)*r.IntN(8)), object.Incarnation(a.lives)
 	}
@@ -66,7 +66,7 @@ func bogusMove(r *rand.Rand, s *stage, a *actor) {
 	if r.IntN(3) == 0 {
 		status = wire.Status(r.IntN(14))
 	}
-	lo, hi := a.p.en.place.bounds()
+	lo, hi := a.p.en.Place.Bounds()
 	var m wire.Message
 	switch r.IntN(5) {
 	case 0:

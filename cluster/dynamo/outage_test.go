@@ -77,7 +77,7 @@ func TestWriteThatCannotCountIsRefused(t *testing.T) {
 		s.outage(0)
 		s.do("a: HSET h j 1")
 		var row object.KeyRow
-		stored, err := s.nodes[0].Get(nil, object.AppendRowKey(nil, s.nodes[0].p.en.opts.Secret, 0, object.KeyRef{Name: []byte("h")}, nil))
+		stored, err := s.nodes[0].Get(nil, object.AppendRowKey(nil, s.nodes[0].p.en.Opts.Secret, 0, object.KeyRef{Name: []byte("h")}, nil))
 		if err := errors.Join(err, row.DecodeRow(stored)); err != nil || row.Summaries[0].Count != 3 {
 			t.Errorf("the hash has 3 fields, but its row says %+v, %v", row.Summaries, err)
 		}
@@ -97,8 +97,8 @@ func TestHalfMergedPageLeavesNoCachedElements(t *testing.T) {
 		s.outage(unreachable)
 		s.step(s.nodes[0], "", func(p *Partition) {
 			p.beginStep()
-			if err := p.en.mergePage(page); err != nil {
-				p.en.rollBack()
+			if err := p.en.MergePage(page); err != nil {
+				p.en.RollBack()
 			}
 		})
 	}

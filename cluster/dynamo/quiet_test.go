@@ -5,6 +5,7 @@ import (
 	"math/rand/v2"
 	"testing"
 
+	"github.com/rondokv/rondo/cluster/dynamo/internal/inflight"
 	"github.com/rondokv/rondo/engine/testseed"
 )
 
@@ -31,15 +32,15 @@ func TestNothingIsLeft(t *testing.T) {
 			}
 			for _, a := range s.nodes {
 				p := a.p
-				if p.coord.ops.table.len() > 0 || p.en.out.held.len() > 0 || p.hints.replaying() || len(p.coord.ops.free) > maxFree {
-					t.Errorf("%s is left with %d operations, %d held, replaying: %t, %d free", a.name, p.coord.ops.table.len(), p.en.out.held.len(), p.hints.replaying(), len(p.coord.ops.free))
+				if p.coord.ops.All.Len() > 0 || p.en.Out.Held.Len() > 0 || p.hints.Replaying() || len(p.coord.ops.Free) > inflight.MaxFree {
+					t.Errorf("%s is left with %d operations, %d held, replaying: %t, %d free", a.name, p.coord.ops.All.Len(), p.en.Out.Held.Len(), p.hints.Replaying(), len(p.coord.ops.Free))
 				}
-				for _, op := range p.coord.ops.free {
-					if op.req != nil || op.replicate.sent != nil || op.gather.read != nil || op.listed || op.gather.rows != nil {
+				for _, op := range p.coord.ops.Free {
+					if op.Req != nil || op.Replicate.Sent != nil || op.Gather.Read != nil || op.Listed || op.Gather.Rows != nil {
 						t.Errorf("%s keeps something alive in an operation that may be used again", a.name)
 					}
 				}
-				if p.en.local.View.Keys = p.en.local.View.Keys[:cap(p.en.local.View.Keys)]; len(p.en.local.View.Keys) > 0 && !p.en.local.View.Keys[0].Row.IsZero() {
+				if p.en.Local.View.Keys = p.en.Local.View.Keys[:cap(p.en.Local.View.Keys)]; len(p.en.Local.View.Keys) > 0 && !p.en.Local.View.Keys[0].Row.IsZero() {
 					t.Errorf("%s keeps a row alive", a.name)
 				}
 			}

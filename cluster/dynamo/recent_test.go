@@ -138,8 +138,8 @@ func TestOldDifferencesAreFound(t *testing.T) {
 		if i == 5 {
 			c.deliver(amid(1, 2))
 			c.lose(anything)
-			a.p.en.store.Reset()
-			c.node(2).p.en.store.Reset()
+			a.p.en.Store.Reset()
+			c.node(2).p.en.Store.Reset()
 		}
 		if c.deliver(anything); !r.Finished {
 			t.Fatalf("write %d is not finished", i)

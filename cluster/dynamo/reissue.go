@@ -5,6 +5,9 @@ import (
 	"math"
 	"slices"
 
+	"github.com/rondokv/rondo/cluster/dynamo/internal/inflight"
+	"github.com/rondokv/rondo/cluster/dynamo/internal/local"
+	"github.com/rondokv/rondo/cluster/dynamo/internal/request"
 	"github.com/rondokv/rondo/cluster/quorum"
 	"github.com/rondokv/rondo/cluster/wire"
 	"github.com/rondokv/rondo/engine/object"
@@ -22,42 +25,42 @@ const againPause = 5 * Millisecond
 // Two kinds of operation are not stamped again, and the replica counts as failed. One that has gathered has seen all that a
 // quorum had acked, so what shadows it is concurrent. And the writer of what shadows a blind write may have seen that write, if
 // it took this node for dead and ran operations on top of it: a new stamp would take those back.
-func (co *coordinator) shadowed(now Time, op *operation, i int, m *wire.WriteReply) {
+func (co *coordinator) shadowed(now Time, op *inflight.Op, i int, m *wire.WriteReply) {
 	again, err := co.mergeShadow(op, m)
 	if err != nil {
-		co.out.event(localEvent{Kind: EventCorrupt, Peer: op.ids[i], Err: err})
+		co.Out.Event(local.Event{Kind: EventCorrupt, Peer: op.Ids[i], Err: err})
 	}
 	if !again {
-		co.counted(now, op, op.fail(i))
+		co.counted(now, op, op.Fail(i))
 		return
 	}
 	co.reissue(now, op)
 }
 
 // mergeShadow takes over the rows that shadow an operation, and reports whether it may be stamped again above them.
-func (co *coordinator) mergeShadow(op *operation, m *wire.WriteReply) (again bool, err error) {
-	if op.req == nil || !op.blind || op.phase != awaiting || op.reissue.times >= co.opts.Limits.Reissues {
-		return false, co.mergeRows(op.slot, m.Rows)
+func (co *coordinator) mergeShadow(op *inflight.Op, m *wire.WriteReply) (again bool, err error) {
+	if op.Req == nil || !op.Blind || op.Phase != inflight.Awaiting || op.Reissue.Times >= co.Opts.Limits.Reissues {
+		return false, co.MergeRows(op.Slot, m.Rows)
 	}
-	above, err := keyStates(nil, op.reads.Keys, m.Rows)
+	above, err := local.KeyStates(nil, op.Reads.Keys, m.Rows)
 	if err != nil {
 		return false, err
 	}
-	sent, err := keyStates(nil, op.reads.Keys, op.replicate.sent.Rows)
+	sent, err := local.KeyStates(nil, op.Reads.Keys, op.Replicate.Sent.Rows)
 	if err != nil {
 		return false, err
 	}
 	for i := range above {
-		if !co.keepsSiblings(op.reads.Keys[i]) && !op.unseenBy(&above[i], &sent[i]) {
-			co.stats.Unclear++
-			return false, co.mergeRows(op.slot, m.Rows)
+		if !co.KeepsSiblings(op.Reads.Keys[i]) && !unseenBy(op, &above[i], &sent[i]) {
+			co.Stats.Unclear++
+			return false, co.MergeRows(op.Slot, m.Rows)
 		}
 	}
-	if op.reissue.above == nil {
-		op.reissue.above = make([]object.KeyState, len(above))
+	if op.Reissue.Above == nil {
+		op.Reissue.Above = make([]object.KeyState, len(above))
 	}
 	for i := range above {
-		if _, err := op.reissue.above[i].Merge(&above[i]); err != nil {
+		if _, err := op.Reissue.Above[i].Merge(&above[i]); err != nil {
 			return false, err
 		}
 	}
@@ -66,9 +69,9 @@ func (co *coordinator) mergeShadow(op *operation, m *wire.WriteReply) (again boo
 
 // unseenBy reports whether those who wrote what shadows the operation in a key had certainly not seen the operation. sent is
 // the key as the operation sent it.
-func (op *operation) unseenBy(above, sent *object.KeyState) bool {
-	m := op.replicate.sent
-	return above.Unseen(&sent.Row, sent.Elements, m.Stamp, m.Last, op.reissue.first)
+func unseenBy(op *inflight.Op, above, sent *object.KeyState) bool {
+	m := op.Replicate.Sent
+	return above.Unseen(&sent.Row, sent.Elements, m.Stamp, m.Last, op.Reissue.First)
 }
 
 // reissue stamps the mutation of a blind operation again, above all that shadows it, and sends the rows again. The operation is
@@ -76,9 +79,9 @@ func (op *operation) unseenBy(above, sent *object.KeyState) bool {
 //
 // A key that a later operation of this primary has written keeps that operation's value: its client may know that it came
 // later. The blind operation then waits for acks of the row as it is.
-func (co *coordinator) reissue(now Time, op *operation) {
-	r := op.req
-	if r == nil || op.phase != awaiting {
+func (co *coordinator) reissue(now Time, op *inflight.Op) {
+	r := op.Req
+	if r == nil || op.Phase != inflight.Awaiting {
 		return
 	}
 	later, ok := co.mergeAbove(op)
@@ -88,24 +91,24 @@ func (co *coordinator) reissue(now Time, op *operation) {
 	}
 	var hlc object.HLC
 	if ok {
-		hlc, ok = co.host.Tick(r.exec.latest(), op.replicate.ticks)
+		hlc, ok = co.Host.Tick(r.Exec.Latest(), op.Replicate.Ticks)
 	}
 	if !ok {
 		co.counted(now, op, quorum.Lost)
 		return
 	}
-	co.stats.Reissues++
-	op.replicate.attempt++
-	op.reissue.times++
-	op.replicate.stamp = object.Stamp{HLC: hlc, Node: co.opts.ID, Inc: co.opts.Inc}
-	keys := r.exec.View.Keys
-	r.exec.apply(op.replicate.stamp, func(key int) bool { return op.overtaker(key) == 0 && !keys[key].KeepsSiblings })
+	co.Stats.Reissues++
+	op.Replicate.Attempt++
+	op.Reissue.Times++
+	op.Replicate.Stamp = object.Stamp{HLC: hlc, Node: co.Opts.ID, Inc: co.Opts.Inc}
+	keys := r.Exec.View.Keys
+	r.Exec.Apply(op.Replicate.Stamp, func(key int) bool { return overtaker(op, key) == 0 && !keys[key].KeepsSiblings })
 	send := make([]bool, len(keys))
 	for i := range send {
 		send[i] = true
 	}
-	co.ops.storing = op
-	if err := co.ops.require(op, op.choice, true); err != nil {
+	co.ops.Storing = op
+	if err := co.ops.Require(op, op.Choice, true); err != nil {
 		panic("dynamo: a level that could be met cannot be met: " + err.Error())
 	}
 	rows := co.storeView(op, keys, send)
@@ -115,35 +118,35 @@ func (co *coordinator) reissue(now Time, op *operation) {
 // mergeAbove reads the operation's keys as they are now, and merges what shadows the operation into them. It returns a later
 // operation of this primary that is shadowed too and must be stamped again first, 0 for none. ok is false when the operation
 // must not be stamped again.
-func (co *coordinator) mergeAbove(op *operation) (later uint64, ok bool) {
-	r, reads := op.req, op.readsAbove()
-	r.steps.Budget = nil // the operation is stored already
-	if err := co.loadView(&r.exec, &r.steps, r.Slot, &reads, op.from); err != nil {
+func (co *coordinator) mergeAbove(op *inflight.Op) (later uint64, ok bool) {
+	r, reads := op.Req, readsAbove(op)
+	r.Steps.Budget = nil // the operation is stored already
+	if err := co.LoadView(&r.Exec, &r.Steps, r.Slot, &reads, op.From); err != nil {
 		return 0, false
 	}
-	sent, err := keyStates(nil, op.reads.Keys, op.replicate.sent.Rows)
+	sent, err := local.KeyStates(nil, op.Reads.Keys, op.Replicate.Sent.Rows)
 	if err != nil {
 		return 0, false
 	}
-	keys := r.exec.View.Keys
+	keys := r.Exec.View.Keys
 	for i := range keys {
 		if keys[i].KeepsSiblings {
 			continue // it is not stamped again
 		}
 		// Another primary may have run an operation on top of this one, whose rows came here since.
-		if op.overtaker(i) == 0 && !op.unseenBy(&keys[i], &sent[i]) {
-			co.stats.Unclear++
+		if overtaker(op, i) == 0 && !unseenBy(op, &keys[i], &sent[i]) {
+			co.Stats.Unclear++
 			return 0, false
 		}
 	}
 	for i := range keys {
-		lost, err := keys[i].Merge(&op.reissue.above[i])
+		lost, err := keys[i].Merge(&op.Reissue.Above[i])
 		if err != nil {
-			co.out.event(localEvent{Kind: EventCorrupt, Ref: op.reads.Keys[i], Err: err})
+			co.Out.Event(local.Event{Kind: EventCorrupt, Ref: op.Reads.Keys[i], Err: err})
 			return 0, false
 		}
-		co.conflict(lost, op.reads.Keys[i])
-		if later := op.overtaker(i); later == overtakenUnseen || later != 0 && !co.latestIsOwn(&keys[i]) {
+		co.Conflict(lost, op.Reads.Keys[i])
+		if later := overtaker(op, i); later == overtakenUnseen || later != 0 && !co.latestIsOwn(&keys[i]) {
 			return later, false
 		}
 	}
@@ -151,10 +154,10 @@ func (co *coordinator) mergeAbove(op *operation) (later uint64, ok bool) {
 }
 
 // readsAbove returns what the operation reads and the elements that shadow it: this node may have newer versions of them by now.
-func (op *operation) readsAbove() object.ReadSet {
-	reads := op.reads
-	for i := range op.reissue.above {
-		for _, e := range op.reissue.above[i].Elements {
+func readsAbove(op *inflight.Op) object.ReadSet {
+	reads := op.Reads
+	for i := range op.Reissue.Above {
+		for _, e := range op.Reissue.Above[i].Elements {
 			if !slices.ContainsFunc(reads.Elements, func(r object.ElementRef) bool {
 				return r.Key == i && (r.Whole() || bytes.Equal(r.Sub, e.Sub))
 			}) {
@@ -166,11 +169,11 @@ func (op *operation) readsAbove() object.ReadSet {
 }
 
 // overtaker returns the later operation of this primary that wrote the operation's key, 0 for none.
-func (op *operation) overtaker(key int) uint64 {
-	if op.reissue.overtaken == nil {
+func overtaker(op *inflight.Op, key int) uint64 {
+	if op.Reissue.Overtaken == nil {
 		return 0
 	}
-	return op.reissue.overtaken[key]
+	return op.Reissue.Overtaken[key]
 }
 
 // overtakenUnseen, in place of an id, is a later operation that was not evaluated on what the earlier one wrote, for what it
@@ -188,41 +191,41 @@ func (co *coordinator) latestAreOwn(keys []object.KeyState) []bool {
 
 // overtake marks the keys that op has written in the earlier blind operations that may still be stamped again. own is
 // latestAreOwn of the rows that op was evaluated on, nil for a blind one.
-func (co *coordinator) overtake(op *operation, own []bool) {
-	for _, before := range co.ops.blind {
+func (co *coordinator) overtake(op *inflight.Op, own []bool) {
+	for _, before := range co.ops.Blind {
 		if before == op {
 			continue
 		}
-		for i, ref := range before.reads.Keys {
-			key, writes := op.writes(before.slot, ref)
+		for i, ref := range before.Reads.Keys {
+			key, writes := writesKey(op, before.Slot, ref)
 			if !writes {
 				continue
 			}
-			if before.reissue.overtaken == nil {
-				before.reissue.overtaken = make([]uint64, len(before.reads.Keys))
+			if before.Reissue.Overtaken == nil {
+				before.Reissue.Overtaken = make([]uint64, len(before.Reads.Keys))
 			}
-			if before.reissue.overtaken[i] == overtakenUnseen && own != nil {
+			if before.Reissue.Overtaken[i] == overtakenUnseen && own != nil {
 				continue // an operation that gathers sees no more of it than the one before
 			}
-			before.reissue.overtaken[i] = op.id
+			before.Reissue.Overtaken[i] = op.Id
 			if key >= 0 && own != nil && !own[key] {
-				before.reissue.overtaken[i] = overtakenUnseen
+				before.Reissue.Overtaken[i] = overtakenUnseen
 			}
 		}
 	}
 }
 
-// writes reports whether the evaluated operation writes a key, and the key's index in its own; -1 when it clears the key's
+// writesKey reports whether the evaluated operation writes a key, and the key's index in its own; -1 when it clears the key's
 // database.
-func (op *operation) writes(slot object.Slot, ref object.KeyRef) (key int, writes bool) {
-	if op.reads.Flush.Has(ref.DB) {
+func writesKey(op *inflight.Op, slot object.Slot, ref object.KeyRef) (key int, writes bool) {
+	if op.Reads.Flush.Has(ref.DB) {
 		return -1, true
 	}
-	if slot != op.slot {
+	if slot != op.Slot {
 		return -1, false
 	}
-	for i := range op.reads.Keys {
-		if op.req.exec.wrote(i) && sameRef(ref, op.reads.Keys[i]) {
+	for i := range op.Reads.Keys {
+		if op.Req.Exec.Wrote(i) && local.SameRef(ref, op.Reads.Keys[i]) {
 			return i, true
 		}
 	}
@@ -233,20 +236,76 @@ func (op *operation) writes(slot object.Slot, ref object.KeyRef) (key int, write
 func (co *coordinator) latestIsOwn(k *object.KeyState) bool {
 	value, clear := k.Row.Value.Stamp, object.MaxOf(k.Database, k.Row.Tombstone)
 	if value.Before(clear) {
-		return clear.Node == co.opts.ID && (clear.Inc == co.opts.Inc || clear.Inc == co.opts.Inc-1) // Stamp.Below lowers Inc
+		return clear.Node == co.Opts.ID && (clear.Inc == co.Opts.Inc || clear.Inc == co.Opts.Inc-1) // Stamp.Below lowers Inc
 	}
-	return value.Node == co.opts.ID && value.Inc == co.opts.Inc
+	return value.Node == co.Opts.ID && value.Inc == co.Opts.Inc
 }
 
 // awaitLater makes an operation wait until a later one, which has written the same key and is shadowed as well, was stamped
 // again. Then this one is sent again, with the rows as they are. If the later one will not be stamped again, nothing can be
 // promised.
-func (co *coordinator) awaitLater(now Time, op *operation, id uint64) {
-	later := co.ops.find(id)
-	if later == nil || later.req == nil || !later.blind || later.phase != awaiting || later.reissue.times >= co.opts.Limits.Reissues {
+func (co *coordinator) awaitLater(now Time, op *inflight.Op, id uint64) {
+	later := co.ops.Find(id)
+	if later == nil || later.Req == nil || !later.Blind || later.Phase != inflight.Awaiting || later.Reissue.Times >= co.Opts.Limits.Reissues {
 		co.counted(now, op, quorum.Lost)
 		return
 	}
-	op.reissue.waits, op.reissue.at = true, now+againPause
-	co.agenda.wake(op.reissue.at)
+	op.Reissue.Waits, op.Reissue.At = true, now+againPause
+	co.Agenda.Wake(op.Reissue.At)
+}
+
+// A write of a key that keeps siblings is never stamped again: it would replace values that it has not seen, or leave its own value twice.
+// So it gathers first, even if its command is blind. Only a write that fallbacks may acknowledge stays blind.
+
+// gathersSiblings reports whether a blind operation has to gather because one of its keys keeps siblings.
+func gathersSiblings(en *local.Env, r *request.Call, reads *object.ReadSet) bool {
+	return reads.Blind && !request.TakesFallbacks(r) && slices.ContainsFunc(reads.Keys, en.KeepsSiblings)
+}
+
+// siblingLevel returns the level at which such an operation gathers. It ignores the read level, so that the write needs no more nodes than a
+// blind write.
+func siblingLevel(write quorum.Choice, replicas int) quorum.Choice {
+	if write.Level.Majority(replicas) {
+		return quorum.Choice{Level: quorum.Quorum}
+	}
+	return write
+}
+
+// maxFallbackActors is for how many keys of a partition a fallback remembers its actor.
+const maxFallbackActors = 1024
+
+// fallbackActors has the last dot that this node has issued for each key that it wrote as a fallback. Hints have no local fields, so without it
+// each write would add an actor to the key's context.
+type fallbackActors map[fallbackKey]object.Dot
+
+type fallbackKey struct {
+	db   uint8
+	name string
+}
+
+// resume lets keys loaded from hints continue this node's actor, if the hints know its last dot.
+func (a fallbackActors) resume(refs []object.KeyRef, keys []object.KeyState) {
+	for i, ref := range refs {
+		row := &keys[i].Row
+		if last, ok := a[fallbackKey{ref.DB, string(ref.Name)}]; ok && row.Siblings != nil && slices.Contains(row.Siblings.Context, last) {
+			row.Own = last.Actor
+		}
+	}
+}
+
+// note records the last dot of this node's actor in a row that is about to be sent.
+func (a *fallbackActors) note(ref object.KeyRef, row *object.KeyRow) {
+	if row.Siblings == nil {
+		return
+	}
+	key := fallbackKey{ref.DB, string(ref.Name)}
+	i := slices.IndexFunc(row.Siblings.Context, func(d object.Dot) bool { return d.Actor == row.Own })
+	if i < 0 {
+		delete(*a, key)
+		return
+	}
+	if _, known := (*a)[key]; *a == nil || !known && len(*a) >= maxFallbackActors {
+		*a = fallbackActors{} // a key without an entry starts a new actor, which is always safe
+	}
+	(*a)[key] = row.Siblings.Context[i]
 }

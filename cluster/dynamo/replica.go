@@ -1,8 +1,16 @@
 package dynamo
 
 import (
+	"encoding/binary"
 	"errors"
+	"math/bits"
+	"slices"
 
+	"github.com/rondokv/rondo/cluster/dynamo/internal/hint"
+	"github.com/rondokv/rondo/cluster/dynamo/internal/local"
+	"github.com/rondokv/rondo/cluster/dynamo/internal/transfer"
+	"github.com/rondokv/rondo/cluster/dynamo/internal/txn"
+	"github.com/rondokv/rondo/cluster/ring"
 	"github.com/rondokv/rondo/cluster/rows"
 	"github.com/rondokv/rondo/cluster/wire"
 	"github.com/rondokv/rondo/engine/object"
@@ -10,87 +18,87 @@ import (
 
 // replica answers the reads and writes that coordinators send to this node, as an owner or as a fallback.
 type replica struct {
-	*env
+	*local.Env
 	claim     *claim
-	hints     *hintStore
-	transfers *transfers
-	voter     *voter
+	hints     *hint.Store
+	transfers *transfer.Transfers
+	voter     *txn.Voter
 }
 
 // receiveRead answers with what differs from the asker's.
 func (rp *replica) receiveRead(from object.NodeID, m *wire.Read) {
 	rp.claim.notifyBypassed(from)
-	src := fromData
+	src := local.FromData
 	if m.Hints {
-		src = fromHints
+		src = local.FromHints
 	}
-	if src == fromData && (rp.place.self < 0 || rp.place.looks[rp.place.self].Of == 0) {
-		rp.stats.Refused++
-		rp.out.reject(from, m, wire.StatusNotReplica)
+	if src == local.FromData && (rp.Place.Self < 0 || rp.Place.Looks[rp.Place.Self].Of == 0) {
+		rp.Stats.Refused++
+		rp.Out.Reject(from, m, wire.StatusNotReplica)
 		return
 	}
-	if rp.voter.isLost() {
-		rp.out.reject(from, m, wire.StatusUnable)
+	if rp.voter.IsLost() {
+		rp.Out.Reject(from, m, wire.StatusUnable)
 		return
 	}
 	reads := readSetOf(m)
 	refs := reads.Keys
-	if rp.voter.refuses(from, m, refs) {
-		rp.out.reject(from, m, wire.StatusLocked)
+	if rp.voter.Refuses(from, m, refs) {
+		rp.Out.Reject(from, m, wire.StatusLocked)
 		return
 	}
-	if src == fromData && rp.transfers.awaitsCopy() {
-		rp.out.reject(from, m, wire.StatusNotCopied)
+	if src == local.FromData && rp.transfers.AwaitsCopy() {
+		rp.Out.Reject(from, m, wire.StatusNotCopied)
 		return
 	}
-	reply := &wire.ReadReply{Header: rp.out.reply(&m.Header)}
-	x := &rp.local
-	if err := rp.loadView(x, &rp.bufs, m.Slot, &reads, src); err != nil {
-		rp.unable(from, m, refs[0], err)
+	reply := &wire.ReadReply{Header: rp.Out.Reply(&m.Header)}
+	x := &rp.Local
+	if err := rp.LoadView(x, &rp.Bufs, m.Slot, &reads, src); err != nil {
+		rp.Unable(from, m, refs[0], err)
 		return
 	}
 	keys := x.View.Keys
 	for i := range keys {
 		if m.Compare && rp.digestsAs(&keys[i], m.Keys[i].Digest) {
-			setSame(reply, i, len(keys))
+			local.SetSame(reply, i, len(keys))
 			continue
 		}
-		if src == fromData {
-			few, err := rp.store.Key(&keys[i], m.Slot, refs[i]).LoadDifference(&rp.bufs, &m.Keys[i], m.Few)
+		if src == local.FromData {
+			few, err := rp.Store.Key(&keys[i], m.Slot, refs[i]).LoadDifference(&rp.Bufs, &m.Keys[i], m.Few)
 			if few {
-				setFew(reply, i, len(keys))
+				local.SetFew(reply, i, len(keys))
 			}
 			if errors.Is(err, rows.ErrMany) {
 				x.Release()
-				rp.out.reject(from, m, wire.StatusMany)
+				rp.Out.Reject(from, m, wire.StatusMany)
 				return
 			}
 			if err != nil {
-				rp.unable(from, m, refs[i], err)
+				rp.Unable(from, m, refs[i], err)
 				return
 			}
 		}
-		reply.Rows = appendKeyRows(reply.Rows, refs[i], &keys[i], nil)
-		reply.Rows = appendDatabaseRow(reply.Rows, refs[i].DB, keys[i].Database)
+		reply.Rows = local.AppendKeyRows(reply.Rows, refs[i], &keys[i], nil)
+		reply.Rows = local.AppendDatabaseRow(reply.Rows, refs[i].DB, keys[i].Database)
 	}
 	if m.Hints && !holdsSome(&x.View) {
 		reply.Status, reply.Rows, reply.Same = wire.StatusNoHint, nil, nil
 	}
 	x.Release()
-	rp.out.sendDurable(from, reply)
+	rp.Out.SendDurable(from, reply)
 }
 
 // digestsAs reports whether a key digests as the asker's, who may have purged less or more: a round reaches one replica after the other.
 func (rp *replica) digestsAs(k *object.KeyState, digest uint64) bool {
-	if k.Digest(rp.opts.Secret) == digest {
+	if k.Digest(rp.Opts.Secret) == digest {
 		return true
 	}
 	used, same := k.Forgotten, false
-	more, less := rp.around(used)
+	more, less := rp.Around(used)
 	for _, other := range [2]object.HLC{more, less} {
-		if other != used && !same && rp.place.self >= 0 {
+		if other != used && !same && rp.Place.Self >= 0 {
 			k.Forgotten = other
-			same = k.Digest(rp.opts.Secret) == digest
+			same = k.Digest(rp.Opts.Secret) == digest
 		}
 	}
 	k.Forgotten = used
@@ -133,60 +141,60 @@ func scopeOf(k *wire.KeyRead) object.Scope {
 
 // receiveWrite merges whole rows into this node's own, or keeps them for another.
 func (rp *replica) receiveWrite(now Time, from object.NodeID, m *wire.Write) {
-	reply := &wire.WriteReply{Header: rp.out.reply(&m.Header), Attempt: m.Attempt}
-	rp.out.undo.write, rp.out.undo.reply, rp.out.undo.replyTo = m, reply, from
+	reply := &wire.WriteReply{Header: rp.Out.Reply(&m.Header), Attempt: m.Attempt}
+	rp.Out.Undo.Write, rp.Out.Undo.Reply, rp.Out.Undo.ReplyTo = m, reply, from
 	rp.claim.notifyBypassed(from)
 	var err error
 	switch {
-	case rp.outdatedRows(m.HLC):
-		rp.stats.Outdated++
-		rp.out.reject(from, m, wire.StatusExpired)
+	case rp.OutdatedRows(m.HLC):
+		rp.Stats.Outdated++
+		rp.Out.Reject(from, m, wire.StatusExpired)
 		return
-	case rp.alone: // the sender was removed, and may have rows whose tombstones this node has purged since
-		rp.stats.Fenced++
-		rp.out.reject(from, m, wire.StatusEpoch)
+	case rp.Alone: // the sender was removed, and may have rows whose tombstones this node has purged since
+		rp.Stats.Fenced++
+		rp.Out.Reject(from, m, wire.StatusEpoch)
 		return
-	case m.For != 0 && m.For != rp.opts.ID:
-		if !rp.hints.accepts(m.For, m) {
+	case m.For != 0 && m.For != rp.Opts.ID:
+		if !rp.hints.Accepts(m.For, m) {
 			if m.Acks {
-				rp.stats.HintsRefused++
-				rp.out.reject(from, m, wire.StatusFull)
+				rp.Stats.HintsRefused++
+				rp.Out.Reject(from, m, wire.StatusFull)
 				return
 			}
-			rp.hints.drop(m.For, m)
+			rp.hints.Drop(m.For, m)
 			break
 		}
-		err = rp.hints.merge(m.For, m)
-	case rp.place.self < 0:
-		rp.stats.Refused++
-		rp.out.reject(from, m, wire.StatusNotReplica)
+		err = rp.hints.Merge(m.For, m)
+	case rp.Place.Self < 0:
+		rp.Stats.Refused++
+		rp.Out.Reject(from, m, wire.StatusNotReplica)
 		return
 	default:
 		err = rp.mergeWrite(from, m, reply)
 	}
 	if err != nil {
-		rp.rollBack()
-		rp.unable(from, m, object.KeyRef{}, err)
+		rp.RollBack()
+		rp.Unable(from, m, object.KeyRef{}, err)
 		return
 	}
 	if m.Reason != wire.ReasonRepair {
-		rp.out.sendDurable(from, reply)
+		rp.Out.SendDurable(from, reply)
 	}
 }
 
 // mergeWrite merges the rows of a Write, and tells what shadows them.
 func (rp *replica) mergeWrite(from object.NodeID, m *wire.Write, reply *wire.WriteReply) error {
-	reads := rp.rowRefs(m.Rows)
-	x := &rp.local
+	reads := rp.RowRefs(m.Rows)
+	x := &rp.Local
 	defer x.Release()
-	states, err := rp.mergeKeys(x, m.Slot, &reads, m, nil)
+	states, err := rp.MergeKeys(x, m.Slot, &reads, m, nil)
 	if err != nil {
 		return err
 	}
 	if m.Commit != nil {
-		rp.voter.applied(m.Stamp, m.Commit)
+		rp.voter.Applied(m.Stamp, m.Commit)
 	}
-	if m.Guarded && rp.voter.hides(from, &m.Header, reads.Keys) {
+	if m.Guarded && rp.voter.Hides(from, &m.Header, reads.Keys) {
 		reply.Status = wire.StatusLocked
 	}
 	if !m.Tell {
@@ -198,8 +206,72 @@ func (rp *replica) mergeWrite(from object.NodeID, m *wire.Write, reply *wire.Wri
 			continue
 		}
 		reply.Status = wire.StatusShadowed
-		reply.Rows = appendKeyRows(reply.Rows, ref, k, nil)
-		reply.Rows = appendDatabaseRow(reply.Rows, ref.DB, k.Database)
+		reply.Rows = local.AppendKeyRows(reply.Rows, ref, k, nil)
+		reply.Rows = local.AppendDatabaseRow(reply.Rows, ref.DB, k.Database)
 	}
 	return nil
+}
+
+// appendRuns appends the runs of a key that a Read asks for.
+func appendRuns(refs []object.ElementRef, k *wire.KeyRead, key int) []object.ElementRef {
+	refs = slices.Grow(refs, len(k.Runs))
+	for i := range k.Runs {
+		refs = append(refs, object.ElementRef{Key: key, Run: &object.Run{From: k.Runs[i].From, To: k.Runs[i].To, Low: k.Runs[i].Low, High: k.Runs[i].High, Compared: true}})
+	}
+	return refs
+}
+
+func (rp *replica) receiveRecall(from object.NodeID, m *wire.Recall) {
+	reply := rp.Recall(m)
+	reply.Header = rp.Out.Reply(&m.Header)
+	rp.Out.SendDurable(from, reply)
+}
+
+// Larger rows are left to a Read, which gets more time for them and copies them less often.
+const (
+	maxStateBytes  = 16 << 10 // of one key
+	maxStatesBytes = 1 << 20  // of one reply
+)
+
+// ReadSlot is a step that answers slot i of a MultiRead. It returns the digest of the keys, and appends their states if these are asked for.
+// The digest is 0 if the slot needs a full operation. The answer counts only once the batches up to Applied are durable.
+func (p *Partition) ReadSlot(states []byte, m *wire.MultiRead, i int) (digest uint64, _ []byte) {
+	p.beginStep()
+	s := &m.Slots[i]
+	if len(states) > maxStatesBytes || p.en.Host.Observe(m.HLC) != nil || !p.replica.vouches(m, s) {
+		return 0, states
+	}
+	return p.replica.readSlot(states, s)
+}
+
+// vouches reports whether this node's rows of a slot may count for a MultiRead. The sender need not be an owner, so it knows no entry.
+func (rp *replica) vouches(m *wire.MultiRead, s *wire.SlotRead) bool {
+	const stranger = 0
+	if ring.Epoch(m.Epoch) != rp.Place.Ring.Epoch() || !rp.Place.Leads() || rp.transfers.AwaitsCopy() {
+		return false
+	}
+	return !m.Guarded || !rp.voter.Hides(stranger, &m.Header, s.Keys)
+}
+
+func (rp *replica) readSlot(states []byte, s *wire.SlotRead) (digest uint64, _ []byte) {
+	x, before := &rp.Local, states
+	defer x.Release()
+	if err := rp.LoadView(x, &rp.Bufs, s.Slot, &object.ReadSet{Keys: s.Keys}, local.FromData); err != nil {
+		return 0, before // the full operation reports the error
+	}
+	for i := range x.View.Keys {
+		k := &x.View.Keys[i]
+		// The key row does not describe a paged string, nor whether a hash has outlived its fields.
+		if k.Row.EncodedLen() > maxStateBytes || object.Paged(k) || k.ElementsExpireAt() != 0 {
+			return 0, before
+		}
+		const odd = 0x9e3779b97f4a7c15 // equal keys must not cancel each other out
+		digest = bits.RotateLeft64(digest*odd, 31) + k.Digest(rp.Opts.Secret)
+		if s.States {
+			start := len(states)
+			states = object.AppendLent(append(states, 0, 0, 0, 0), k, nil)
+			binary.BigEndian.PutUint32(states[start:], uint32(len(states)-start-4))
+		}
+	}
+	return max(digest, 1), states
 }

@@ -3,6 +3,11 @@ package dynamo
 import (
 	"slices"
 
+	"github.com/rondokv/rondo/cluster/dynamo/internal/inflight"
+	"github.com/rondokv/rondo/cluster/dynamo/internal/local"
+	"github.com/rondokv/rondo/cluster/dynamo/internal/request"
+	"github.com/rondokv/rondo/cluster/dynamo/internal/timing"
+	"github.com/rondokv/rondo/cluster/dynamo/internal/txn"
 	"github.com/rondokv/rondo/cluster/quorum"
 	"github.com/rondokv/rondo/cluster/wire"
 	"github.com/rondokv/rondo/engine/object"
@@ -10,89 +15,89 @@ import (
 
 // sendRows sends rows to every replica, or to the fallback that stands in for it, and begins to count the acks. A write-back is
 // not sent to replicas that are known to hold the rows.
-func (co *coordinator) sendRows(now Time, op *operation, reason wire.Reason, rows []wire.Row, send []bool) {
-	co.ops.extend(op, workOfRows(rows).Time())
+func (co *coordinator) sendRows(now Time, op *inflight.Op, reason wire.Reason, rows []wire.Row, send []bool) {
+	co.ops.Extend(op, timing.WorkOfRows(rows).Time())
 	m := &wire.Write{
-		Header: co.out.header(op.id, op.budget(now)), Slot: op.slot, Reason: reason, Attempt: op.replicate.attempt,
-		Tell:  reason == wire.ReasonClient && op.choice.Level.Majority(co.place.least()),
-		Stamp: op.replicate.stamp, Last: op.last(), Rows: rows,
+		Header: co.Out.Header(op.Id, op.Budget(now)), Slot: op.Slot, Reason: reason, Attempt: op.Replicate.Attempt,
+		Tell:  reason == wire.ReasonClient && op.Choice.Level.Majority(co.Place.Least()),
+		Stamp: op.Replicate.Stamp, Last: op.Last(), Rows: rows,
 	}
-	if op.reissue.overtaken != nil {
+	if op.Reissue.Overtaken != nil {
 		// Some of the rows are of later operations: they must show as well.
-		m.Stamp = op.reissue.first
+		m.Stamp = op.Reissue.First
 	}
-	if e := op.committed.entry; e != nil {
-		m = writeOf(m.Header, e.Entry)
-		co.keepReceipt(m)
-	} else if reason == wire.ReasonClient && op.req != nil {
-		op.completeWrite(now, co.env, m)
+	if e := op.Committed.Entry; e != nil {
+		m = txn.WriteOf(m.Header, e.Entry)
+		co.KeepReceipt(m)
+	} else if reason == wire.ReasonClient && op.Req != nil {
+		completeWrite(op, now, co.Env, m)
 	}
-	op.replicate.sent, op.reissue.waits = m, false
-	op.replicate.covered = 1 << op.replica(op.self)
-	if op.from == fromHints {
-		op.replicate.covered = 1<<op.replicas - 1
+	op.Replicate.Sent, op.Reissue.Waits = m, false
+	op.Replicate.Covered = 1 << op.Replica(op.Self)
+	if op.From == local.FromHints {
+		op.Replicate.Covered = 1<<op.Replicas - 1
 	}
-	op.replicate.deposits, op.replicate.spared = op.replicate.deposits[:0], 0
+	op.Replicate.Deposits, op.Replicate.Spared = op.Replicate.Deposits[:0], 0
 	client := reason == wire.ReasonClient
 	verdict := quorum.Pending
-	for i := range op.nodes {
+	for i := range op.Nodes {
 		switch {
-		case i == op.self:
+		case i == op.Self:
 			continue
-		case i >= op.replicas:
-			if client || op.choice.Sloppy {
-				co.deposit(now, op, op.standIn[i-op.replicas], op.ids[i])
+		case i >= op.Replicas:
+			if client || op.Choice.Sloppy {
+				co.deposit(now, op, op.StandIn[i-op.Replicas], op.Ids[i])
 			}
-		case !client && co.holds(op, i, send), op.committed.stored.has(i):
-			op.replicate.covered |= 1 << i
-			verdict = op.ack(i)
-		case op.tally.Failed(i):
-			if client && !op.replicate.covered.has(i) && !slices.Contains(op.standIn, i) {
+		case !client && co.holds(op, i, send), op.Committed.Stored.Has(i):
+			op.Replicate.Covered |= 1 << i
+			verdict = op.Ack(i)
+		case op.Tally.Failed(i):
+			if client && !op.Replicate.Covered.Has(i) && !slices.Contains(op.StandIn, i) {
 				co.keepHints(op, i)
 			}
-		case op.committed.offered.has(i):
-		case client && co.hints.spares(op.ids[i]) && op.healthySuffice(co.env) && !co.freesSpaceOf(op.ids[i]):
+		case op.Committed.Offered.Has(i):
+		case client && co.hints.Spares(op.Ids[i]) && healthySuffice(op, co.Env) && !co.FreesSpaceOf(op.Ids[i]):
 			co.keepHints(op, i)
-			op.replicate.spared, op.replicate.sparedTo = op.replicate.spared|1<<i, now+askSickAfter
-			co.agenda.wake(op.replicate.sparedTo)
+			op.Replicate.Spared, op.Replicate.SparedTo = op.Replicate.Spared|1<<i, now+askSickAfter
+			co.Agenda.Wake(op.Replicate.SparedTo)
 		default:
-			co.out.send(op.ids[i], m)
+			co.Out.Send(op.Ids[i], m)
 		}
 	}
-	co.ops.extend(op, co.out.order.delay(m))
+	co.ops.Extend(op, co.Out.Order.Delay(m))
 	if verdict == quorum.Won {
 		co.counted(now, op, verdict)
 		return
 	}
-	co.ownWhenDurable(now, held{op: op.id, stored: true, attempt: op.replicate.attempt})
+	co.ownWhenDurable(now, local.Held{Op: op.Id, Stored: true, Attempt: op.Replicate.Attempt})
 }
 
 // completeWrite adds what replicas need to know of a client's plain write.
-func (op *operation) completeWrite(now Time, en *env, m *wire.Write) {
-	m.Receipt, m.Guarded = op.req.receipt(), op.blind && guardOf(en, op) != wire.GuardNone
-	m.Frees = !op.req.exec.addsData()
-	en.keepReceipt(m)
-	if op.blind || en.single {
+func completeWrite(op *inflight.Op, now Time, en *local.Env, m *wire.Write) {
+	m.Receipt, m.Guarded = op.Req.Receipt(), op.Blind && guardOf(en, op) != wire.GuardNone
+	m.Frees = !op.Req.Exec.AddsData()
+	en.KeepReceipt(m)
+	if op.Blind || en.Single {
 		return
 	}
-	weak := !isStrictMajority(op.req.WriteLevel, en.place.most())
-	if weak && !op.replicate.countsShown {
-		m.Rows = en.out.removals.without(m.Rows)
+	weak := !request.IsStrictMajority(op.Req.WriteLevel, en.Place.Most())
+	if weak && !op.Replicate.CountsShown {
+		m.Rows = en.Out.Removals.Without(m.Rows)
 	}
 	// Only pops and overwrites have receipts. An overwrite has its receipt only at QUORUM, where a pop takes the register.
 	if m.Receipt != nil && weak {
-		en.out.watchRemoval(now, m, op.deadline-now)
+		en.Out.WatchRemoval(now, m, op.Deadline-now)
 	}
 }
 
 // holds reports whether node i replied with the rows that the answer shows, of all keys that are sent.
-func (co *coordinator) holds(op *operation, i int, send []bool) bool {
-	if !op.gather.answered.has(i) || op.gather.notCopied.has(i) || op.gather.expiredSince {
+func (co *coordinator) holds(op *inflight.Op, i int, send []bool) bool {
+	if !op.Gather.Answered.Has(i) || op.Gather.NotCopied.Has(i) || op.Gather.ExpiredSince {
 		return false
 	}
-	k := len(op.gather.final)
-	for j, d := range op.gather.final {
-		if send[j] && op.gather.digests[i*k+j] != d {
+	k := len(op.Gather.Final)
+	for j, d := range op.Gather.Final {
+		if send[j] && op.Gather.Digests[i*k+j] != d {
 			return false
 		}
 	}
@@ -100,75 +105,162 @@ func (co *coordinator) holds(op *operation, i int, send []bool) bool {
 }
 
 // counted goes on after an ack or a failure of an operation whose rows were sent.
-func (co *coordinator) counted(now Time, op *operation, verdict quorum.Verdict) {
-	if op.committed.entry != nil {
-		if co.ops.txns.counted(now, op); op.req == nil {
-			co.ops.linger(op)
+func (co *coordinator) counted(now Time, op *inflight.Op, verdict quorum.Verdict) {
+	if op.Committed.Entry != nil {
+		if co.ops.txns.Counted(now, op); op.Req == nil {
+			co.ops.Linger(op)
 			return
 		}
 	}
-	if op.req != nil && op.phase != queued {
+	if op.Req != nil && op.Phase != inflight.Queued {
 		switch verdict {
 		case quorum.Won:
-			if op.committed.entry != nil && !op.committed.spread && op.req.spanStep() != nil {
+			if op.Committed.Entry != nil && !op.Committed.Spread && op.Req.SpanStep() != nil {
 				return // LOCAL_QUORUM is met, but the coordinator counts on a majority
 			}
-			co.ops.succeed(op, 0)
+			co.ops.Succeed(op, 0)
 			return
 		case quorum.Lost:
-			co.ops.timeout(op)
-			co.ops.linger(op)
+			co.ops.Timeout(op)
+			co.ops.Linger(op)
 			return
 		}
 	}
-	co.ops.finishLingering(op)
+	co.ops.FinishLingering(op)
 }
 
-func (co *coordinator) receiveWriteReply(now Time, from object.NodeID, m *wire.WriteReply) {
-	op := co.ops.find(m.ID)
-	if op == nil || op.replicate.sent == nil {
+func (co *coordinator) ReceiveWriteReply(now Time, from object.NodeID, m *wire.WriteReply) {
+	op := co.ops.Find(m.ID)
+	if op == nil || op.Replicate.Sent == nil {
 		return
 	}
-	i := op.index(from)
-	if i < 0 || i == op.self || m.Attempt != op.replicate.attempt {
+	i := op.Index(from)
+	if i < 0 || i == op.Self || m.Attempt != op.Replicate.Attempt {
 		return
 	}
 	if m.Status != wire.StatusEpoch {
-		co.out.finishWrite(op.id, from)
+		co.Out.FinishWrite(op.Id, from)
 	}
-	replica := op.replica(i)
+	replica := op.Replica(i)
 	switch m.Status {
 	case wire.StatusOK:
-		op.replicate.covered |= 1 << replica
-		op.dropDeposit(replica)
-		co.counted(now, op, op.ack(i))
+		op.Replicate.Covered |= 1 << replica
+		op.DropDeposit(replica)
+		co.counted(now, op, op.Ack(i))
 	case wire.StatusShadowed:
-		op.replicate.covered |= 1 << replica
+		op.Replicate.Covered |= 1 << replica
 		co.shadowed(now, op, i, m)
 	case wire.StatusLocked:
-		op.replicate.covered |= 1 << replica
-		co.counted(now, op, op.fail(i))
+		op.Replicate.Covered |= 1 << replica
+		co.counted(now, op, op.Fail(i))
 	case wire.StatusEpoch:
 		// It says nothing of the rows: they are on their way to it again since this node switched, or will be when it does. One
 		// that is behind, and whose driver could not keep them until it is not, gets a hint at the deadline.
-		co.out.outdated(from, &m.Header, m.Status)
+		co.Out.Outdated(from, &m.Header, m.Status)
 	default:
 		co.missed(now, op, i)
 	}
 }
 
 // missed counts a node out that refused the rows or is not reachable any more, and sees to a hint.
-func (co *coordinator) missed(now Time, op *operation, i int) {
-	replica := op.replica(i)
-	verdict := op.fail(i)
-	if op.replicate.sent.Reason == wire.ReasonClient && !op.replicate.covered.has(replica) {
-		if i >= op.replicas || op.hasDeposit(replica) {
+func (co *coordinator) missed(now Time, op *inflight.Op, i int) {
+	replica := op.Replica(i)
+	verdict := op.Fail(i)
+	if op.Replicate.Sent.Reason == wire.ReasonClient && !op.Replicate.Covered.Has(replica) {
+		if i >= op.Replicas || op.HasDeposit(replica) {
 			// The fallback failed too.
-			op.dropDeposit(replica)
+			op.DropDeposit(replica)
 			co.keepHints(op, replica)
 		} else {
 			co.handOff(now, op, replica)
 		}
 	}
 	co.counted(now, op, verdict)
+}
+
+// The coordinator's side of hints: a replica that misses a write gets it later from a fallback, or from this node.
+
+// deposit sends the operation's rows to a fallback, which keeps them for a replica.
+func (co *coordinator) deposit(now Time, op *inflight.Op, replica int, node object.NodeID) {
+	m := *op.Replicate.Sent
+	m.For = op.Ids[replica]
+	m.Acks = op.Req != nil && op.Tally.Counts(op.Index(node))
+	co.Out.Send(node, &m)
+	due := now + co.Opts.Limits.HintTimeout + WorkOf(&m).Time()
+	op.Replicate.Deposits = append(op.Replicate.Deposits, inflight.Deposit{Replica: replica, Node: node, Due: due})
+	co.Agenda.Wake(due)
+}
+
+// handOff sees to a hint for a replica that did not take the rows.
+func (co *coordinator) handOff(now Time, op *inflight.Op, replica int) {
+	it := co.Place.Ring.Fallbacks(co.Place.Number)
+	id, ok := co.nextFallback(&it, op)
+	if !ok {
+		co.keepHints(op, replica)
+		return
+	}
+	co.addFallback(op, id, replica)
+	co.deposit(now, op, replica, id)
+}
+
+// keepHints keeps the rows that an operation sent here for a replica, within the bounds: no ack counts them.
+func (co *coordinator) keepHints(op *inflight.Op, replica int) {
+	op.Replicate.Covered |= 1 << replica
+	target := op.Ids[replica]
+	if !co.hints.Accepts(target, op.Replicate.Sent) {
+		co.hints.Drop(target, op.Replicate.Sent)
+		return
+	}
+	if err := co.hints.Merge(target, op.Replicate.Sent); err != nil {
+		co.Out.Event(local.Event{Kind: EventCorrupt, Peer: target, Err: err})
+	}
+}
+
+// keepCounted keeps the rows of an operation that this node coordinates as a fallback for all replicas: its own ack counts
+// them.
+func (co *coordinator) keepCounted(op *inflight.Op, rows []wire.Row) {
+	m := &wire.Write{Slot: op.Slot, Stamp: op.Replicate.Stamp, Rows: rows}
+	for _, id := range co.Place.Ids {
+		if err := co.hints.Merge(id, m); err != nil {
+			co.Out.Event(local.Event{Kind: EventCorrupt, Peer: id, Err: err})
+		}
+	}
+}
+
+// hintsFull is the error of an operation whose hints would be all that there is of it, when no more are taken.
+func (co *coordinator) hintsFull(op *inflight.Op) error {
+	co.Stats.HintsRefused++
+	op.Tally.Fail(op.Self)
+	c := op.Tally.Reachable()
+	c.Have = min(c.Have, c.Need-1)
+	return &quorum.UnavailableError{Count: c}
+}
+
+// A sick owner is alive, and counts toward every level. It is only chosen last, and some messages to it are put off. To the rest of the
+// protocol that is a change of the primary and a slow link, so safety does not depend on any rule here. See docs/design/network.md#sick-nodes.
+
+// askSickAfter is how long an operation waits for the healthy owners before it turns to the sick ones.
+const askSickAfter = 50 * Millisecond
+
+// healthySuffice reports whether the acks of the healthy replicas would answer the operation.
+func healthySuffice(op *inflight.Op, en *local.Env) bool {
+	written, shown := op.Tally, op.Replicate.Shown
+	for i, id := range op.Ids[:op.Replicas] {
+		if en.Healthy(id) {
+			written.Ack(i)
+			shown.Ack(i)
+		}
+	}
+	return op.Verdict(written.Verdict(), shown.Verdict()) == quorum.Won
+}
+
+// sendToSpared sends the rows after all to the replicas that got only a hint, because a healthy replica is late or has failed.
+func sendToSpared(op *inflight.Op, en *local.Env) {
+	r := &op.Replicate
+	for i, id := range op.Ids {
+		if r.Spared.Has(i) && op.Phase == inflight.Awaiting {
+			en.Out.Send(id, r.Sent)
+		}
+	}
+	r.Spared = 0
 }

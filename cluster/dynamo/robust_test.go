@@ -6,6 +6,8 @@ import (
 	"slices"
 	"testing"
 
+	"github.com/rondokv/rondo/cluster/dynamo/internal/local"
+	"github.com/rondokv/rondo/cluster/dynamo/internal/request"
 	"github.com/rondokv/rondo/cluster/quorum"
 	"github.com/rondokv/rondo/cluster/wire"
 	"github.com/rondokv/rondo/engine/object"
@@ -92,8 +94,8 @@ func TestRefusedKeepsOthersAcks(t *testing.T) {
 	other := c.write(b, opSet("other", "v"))
 	b.dead[1] = false
 	c.lose(between(2, 3))
-	sent := callOf(other).exec.View.Keys[0]
-	m := &wire.Write{Header: wire.Header{Epoch: 1, HLC: b.Now(), ID: 77, Asker: b.inc}, Reason: wire.ReasonRepair + 1, Rows: appendKeyRows(nil, keysOf("other")[0], &sent, nil)}
+	sent := request.CallOf(other).Exec.View.Keys[0]
+	m := &wire.Write{Header: wire.Header{Epoch: 1, HLC: b.Now(), ID: 77, Asker: b.inc}, Reason: wire.ReasonRepair + 1, Rows: local.AppendKeyRows(nil, keysOf("other")[0], &sent, nil)}
 	a.step(func(p *Partition) { p.Receive(c.now, 2, m) }) // stored, not yet durable: the ack waits
 	c.write(a, opAppend("k", "x"))
 	c.deliver(amid(1, 2)) // b's answer is there; the own rows are not yet durable
@@ -156,7 +158,7 @@ func TestIdleRoomIsBounded(t *testing.T) {
 	c.plant(b, 1, 0, opSet("k", string(make([]byte, 1<<20))))
 	c.plant(b, 1, 0, opSet("j", "v"))
 	b.p.Release()
-	if n := cap(b.p.en.bufs.Out) + cap(b.p.en.bufs.Rows); n > 2*maxIdleScratch {
+	if n := cap(b.p.en.Bufs.Out) + cap(b.p.en.Bufs.Rows); n > 2*request.MaxIdleScratch {
 		t.Fatalf("an idle partition keeps %d bytes of room", n)
 	}
 }

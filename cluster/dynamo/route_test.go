@@ -3,6 +3,7 @@ package dynamo
 import (
 	"testing"
 
+	"github.com/rondokv/rondo/cluster/dynamo/internal/request"
 	"github.com/rondokv/rondo/cluster/quorum"
 	"github.com/rondokv/rondo/engine/object"
 	"github.com/rondokv/rondo/internal/route"
@@ -36,29 +37,29 @@ func TestPathAtTheEntrance(t *testing.T) {
 		{"a route of a standalone node", Request{Route: standalone, ReadLevel: linear}, route.Register},
 	} {
 		cluster := newTestCluster(t, 3, 3)
-		r := callOf(&c.r)
+		r := request.CallOf(&c.r)
 		if r.Owner == fromPeer {
-			r.from = forwardedBy{node: 2, register: true}
+			r.From = request.ForwardedBy{Node: 2, Register: true}
 		}
 		r.Deadline = cluster.now + 800*Millisecond
 		if r.Op == nil {
 			r.Op = &benchOp{keys: [1]object.KeyRef{{Name: []byte("k")}}}
 		}
 		cluster.replica(0).p.Begin(cluster.now, r.Request)
-		if r.taken.Path != c.want {
-			t.Errorf("%s: got %v, want %v", c.name, r.taken.Path, c.want)
+		if r.Taken.Path != c.want {
+			t.Errorf("%s: got %v, want %v", c.name, r.Taken.Path, c.want)
 		}
 	}
 }
 
 func TestPathAfterTheLevelIsRaised(t *testing.T) {
 	one, three := quorum.Choice{Level: quorum.One}, route.Cluster{Replicas: 3}
-	r := callOf(&Request{Write: true, Atomic: true, ReadLevel: one, WriteLevel: one})
-	r.ensureRoute(three, new(object.ReadSet))
-	before := r.taken.Path
-	r.raiseLevels(three.Replicas)
-	r.ensureRoute(three, new(object.ReadSet))
-	if before != route.Quorum || r.taken.Path != route.Register {
-		t.Errorf("the path went from %v to %v", before, r.taken.Path)
+	r := request.CallOf(&Request{Write: true, Atomic: true, ReadLevel: one, WriteLevel: one})
+	r.EnsureRoute(three, new(object.ReadSet))
+	before := r.Taken.Path
+	r.RaiseLevels(three.Replicas)
+	r.EnsureRoute(three, new(object.ReadSet))
+	if before != route.Quorum || r.Taken.Path != route.Register {
+		t.Errorf("the path went from %v to %v", before, r.Taken.Path)
 	}
 }

@@ -9,9 +9,9 @@ import (
 
 func TestReadSlotRefusals(t *testing.T) {
 	c := newTestCluster(t, 3, 3)
-	leader, m := c.replica(0).p.en.opts.ID, c.replica(1)
+	leader, m := c.replica(0).p.en.Opts.ID, c.replica(1)
 	keys := []object.KeyRef{{Name: []byte("k")}}
-	read := wire.MultiRead{Header: m.p.en.out.header(1, 0), Guarded: true, Slots: []wire.SlotRead{{Slot: m.p.en.place.firstSlot, Keys: keys}}}
+	read := wire.MultiRead{Header: m.p.en.Out.Header(1, 0), Guarded: true, Slots: []wire.SlotRead{{Slot: m.p.en.Place.FirstSlot, Keys: keys}}}
 	want := func(answered bool, when string) {
 		t.Helper()
 		digest, _ := m.p.ReadSlot(nil, &read, 0)
@@ -26,7 +26,7 @@ func TestReadSlotRefusals(t *testing.T) {
 		c.drain(m)
 	}
 	want(true, "at first")
-	accept(1, &wire.Entry{Stamp: object.Stamp{HLC: read.HLC, Node: leader, Inc: 1}, Last: read.HLC, Slot: m.p.en.place.firstSlot, Keys: keys})
+	accept(1, &wire.Entry{Stamp: object.Stamp{HLC: read.HLC, Node: leader, Inc: 1}, Last: read.HLC, Slot: m.p.en.Place.FirstSlot, Keys: keys})
 	want(false, "with an open entry")
 	accept(2)
 	want(false, "after a missed entry")

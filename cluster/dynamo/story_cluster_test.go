@@ -7,6 +7,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/rondokv/rondo/cluster/dynamo/internal/request"
 	"github.com/rondokv/rondo/cluster/elementcache"
 	"github.com/rondokv/rondo/cluster/hlc"
 	"github.com/rondokv/rondo/cluster/quorum"
@@ -478,7 +479,7 @@ func (s *stage) reply(v *visit, p *play) {
 	if p.step != nil && p.r.Err == nil {
 		p.op.reply = p.span.takeReply(p.step)
 	}
-	if o := callOf(p.r).homeOp(); o != nil {
+	if o := request.CallOf(p.r).HomeOp(); o != nil {
 		p.op.reply = homeAnswer(o)
 	}
 	p.done, p.result = true, outcome(p.op, p.r.Err)

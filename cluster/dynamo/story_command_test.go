@@ -8,6 +8,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/rondokv/rondo/cluster/dynamo/internal/request"
 	"github.com/rondokv/rondo/cluster/ring"
 	"github.com/rondokv/rondo/engine/memstore"
 	"github.com/rondokv/rondo/engine/object"
@@ -454,7 +455,7 @@ func (s *stage) expectAnswer(n int, want string) error {
 
 // shown returns what a node's own rows show of a key.
 func (s *stage) shown(a *actor, key string) string {
-	x := &execution{}
+	x := &request.Execution{}
 	op, err := parseStoryOp(s, "0 GET "+key)
 	if err != nil {
 		return err.Error()

@@ -10,8 +10,10 @@ import (
 type storyDisks struct{ a *actor }
 
 func (d storyDisks) Full(id object.NodeID) bool { return d.a.s.nodes[id-1].short }
-func (d storyDisks) RecentlyFull() bool         { return d.a.short }
-func (d storyDisks) CanCatchUp() bool           { return false }
+
+func (d storyDisks) RecentlyFull() bool { return d.a.short }
+
+func (d storyDisks) CanCatchUp() bool { return false }
 
 // onRegister runs the commands damage, damaged and intact.
 func (a *actor) onRegister(word string) error {

@@ -314,8 +314,10 @@ func number(s string) int64 {
 func (op *storyOp) AppendBody(dst []byte) []byte {
 	return fmt.Appendf(dst, "%d %s", op.number, op.text)
 }
+
 func (op *storyOp) AppendReply(dst []byte) []byte { return append(dst, op.reply...) }
-func (op *storyOp) TakeReply(reply []byte)        { op.reply = string(reply) }
+
+func (op *storyOp) TakeReply(reply []byte) { op.reply = string(reply) }
 
 // storyLevels are the levels and the patience of an operation.
 type storyLevels struct {

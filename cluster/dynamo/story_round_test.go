@@ -5,6 +5,8 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+
+	"github.com/rondokv/rondo/cluster/dynamo/internal/repair"
 )
 
 // storyLifetime makes a cache of the keys that begin with "cache".
@@ -26,14 +28,14 @@ func (s *stage) forget(a *actor) error {
 	return errors.New("it forgets for ever")
 }
 
-// stageNames are those of round.go, in order.
+// stageNames are those of repair/round.go, in order.
 var stageNames = []string{"", "settle", "deliver", "gather", "spread", "settle-again", "deliver-again", "agree", "forget", "end"}
 
 // round lets a node conduct a round, or go on with the one that it conducts, and everybody do what it asks for: to its end, or until a stage begins.
 func (s *stage) round(a *actor, f []string) error {
-	until := roundStage(len(stageNames) - 1)
+	until := repair.Stage(len(stageNames) - 1)
 	if len(f) > 0 {
-		if until = roundStage(slices.Index(stageNames, f[0])); until < 1 {
+		if until = repair.Stage(slices.Index(stageNames, f[0])); until < 1 {
 			return fmt.Errorf("no stage is called %q", f[0])
 		}
 	}
@@ -43,7 +45,7 @@ func (s *stage) round(a *actor, f []string) error {
 	}
 	s.deliverAll()
 	for range 1000 {
-		if a.p.Round() && a.p.rounds.stage() >= until {
+		if a.p.Round() && a.p.rounds.Stage() >= until {
 			return nil
 		}
 		if some := s.mends(); a.p.Stats().Rounds > before.Rounds && !some {
@@ -63,7 +65,7 @@ func (s *stage) expectStage(f []string) error {
 	if err != nil {
 		return err
 	}
-	if !a.p.Round() || stageNames[a.p.rounds.stage()] != f[1] {
+	if !a.p.Round() || stageNames[a.p.rounds.Stage()] != f[1] {
 		return fmt.Errorf("%s conducts no round in the stage %s", a.name, f[1])
 	}
 	return nil

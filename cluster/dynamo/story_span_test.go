@@ -83,14 +83,14 @@ func (t *storySpan) evaluate(a *actor, step *wire.Step, commands string) error {
 	if err != nil {
 		return err
 	}
-	assembly := NewAssembly(a.p.en.opts, op, true, quorum.Choice{Level: quorum.Quorum})
+	assembly := NewAssembly(a.p.en.Opts, op, true, quorum.Choice{Level: quorum.Quorum})
 	view, latest := assembly.Begin(len(op.reads.Keys)), object.HLC(0)
 	for i, ref := range op.reads.Keys {
 		k := &view.Keys[i]
 		if err := object.DecodeLent(k, nil, t.loans[string(ref.Name)]); err != nil {
 			return fmt.Errorf("the loan of %s: %w", ref.Name, err)
 		}
-		k.Secret, k.Lender, latest = &a.p.en.opts.Secret, &t.lender, max(latest, k.Latest().HLC)
+		k.Secret, k.Lender, latest = &a.p.en.Opts.Secret, &t.lender, max(latest, k.Latest().HLC)
 		object.Disown(k, t.disowned)
 	}
 	hlc, _ := a.Tick(latest, op.reads.Ticks)
@@ -148,7 +148,7 @@ func (s *stage) expectEntries(f []string) error {
 		if err != nil {
 			return err
 		}
-		if n := len(a.p.voter.entries()); int64(n) != number(f[0]) {
+		if n := len(a.p.voter.Entries()); int64(n) != number(f[0]) {
 			return fmt.Errorf("%s has %d entries", name, n)
 		}
 	}

@@ -3,97 +3,44 @@ package dynamo
 import (
 	"slices"
 
+	"github.com/rondokv/rondo/cluster/dynamo/internal/inflight"
+	"github.com/rondokv/rondo/cluster/dynamo/internal/local"
 	"github.com/rondokv/rondo/cluster/quorum"
-	"github.com/rondokv/rondo/cluster/ring"
 	"github.com/rondokv/rondo/cluster/wire"
 	"github.com/rondokv/rondo/engine/object"
-	"github.com/rondokv/rondo/internal/route"
 )
 
-// SwitchRing is the step that takes the partition into a later epoch. Where its lists or stage change, what is under way goes
-// on by the new ones: what has stored nothing is begun again, what waits for acks sends its rows to the owners of now.
-func (p *Partition) SwitchRing(now Time, r *ring.Ring) {
-	p.beginStep()
-	old, before, wasAlone := p.en.place, p.en.place.ring.Epoch(), p.en.alone
-	if r.Epoch() <= before {
-		return
-	}
-	p.en.setRing(r)
-	p.rounds.ringChanged(before)
-	p.claim.ringChanged(&old)
-	p.audit.interrupt()
-	p.en.journal.ringChanged(wasAlone)
-	p.en.record.ringChanged(old.self >= 0, wasAlone)
-	// A standalone node has no leader, so its ballot ends even if the lists stay.
-	if p.en.place.since <= before && (wasAlone || !p.en.alone || !p.en.votes) {
-		// What a peer of a later epoch refused waits for this one, whatever has changed in it.
-		p.coord.ops.forEach(work{kind: workSwitch}, func(op *operation) bool { return op.forward.fenced })
-		p.doWork(now)
-		return
-	}
-	p.en.outOfSync.retain(p.en.place.owns)
-	p.hints.ringChanged()
-	if tx := p.coord.ops.txns; tx != nil {
-		tx.endBallot(now, nil)
-	}
-	if p.voter.doubtAlone(); p.voter.unsettled() {
-		p.en.agenda.first(work{kind: workSettle})
-	}
-	p.transfers.plan(true)
-	p.coord.ops.forEach(work{kind: workSwitch}, nil)
-	if !p.hints.empty() {
-		p.en.agenda.add(work{kind: workReplay})
-	}
-	p.doWork(now)
-}
-
 // switchOperation takes an operation into the ring of now.
-func (co *coordinator) switchOperation(now Time, op *operation) {
-	switch op.phase {
-	case forwarding:
-		if op.forward.fenced {
-			co.beginAgain(now, op)
+func (co *coordinator) switchOperation(now Time, op *inflight.Op) {
+	switch op.Phase {
+	case inflight.Forwarding:
+		if op.Forward.Fenced {
+			co.BeginAgain(now, op)
 		}
-	case gathering, claiming, queued, confirming:
-		co.beginAgain(now, op)
-	case awaiting:
-		if op.req == nil { // the rows of an entry, which the next ballot sends again
+	case inflight.Gathering, inflight.Claiming, inflight.Queued, inflight.Confirming:
+		co.BeginAgain(now, op)
+	case inflight.Awaiting:
+		if op.Req == nil { // the rows of an entry, which the next ballot sends again
 			co.settleLingering(op)
 			return
 		}
 		co.carryOver(now, op)
-	case lingering:
+	case inflight.Lingering:
 		co.settleLingering(op)
 	}
-}
-
-// beginAgain begins an operation once more of which nothing was stored.
-func (co *coordinator) beginAgain(now Time, op *operation) {
-	r, waited := op.req, op.txn.ticket != nil || op.phase == claiming
-	co.ops.resume(op)
-	co.ops.detach(op)
-	if r.members != nil {
-		co.ops.dissolve(r.members)
-		return
-	}
-	if r.weak != notWaited && waited && !co.ops.txns.mayLead() {
-		r.reroute(route.NoMajority)
-	}
-	co.begun-- // it was counted when it was begun
-	co.begin(now, r)
 }
 
 // carryOver makes an operation whose rows were sent wait for the owners of the new ring. Acks of nodes that are still owners
 // count, unless countsAnew; the other owners are sent the same rows. This node may be no owner any more: then it only counts.
-func (co *coordinator) carryOver(now Time, op *operation) {
-	if op.from == fromHints {
+func (co *coordinator) carryOver(now Time, op *inflight.Op) {
+	if op.From == local.FromHints {
 		// A fallback coordinates for owners that could not be reached. The new ring may have others.
-		co.ops.timeout(op)
+		co.ops.Timeout(op)
 		co.settleLingering(op)
 		return
 	}
-	if op.outlivesClaim(&co.place) {
-		co.ops.timeout(op)
+	if outlivesClaim(op, &co.Place) {
+		co.ops.Timeout(op)
 		co.settleLingering(op)
 		return
 	}
@@ -101,45 +48,45 @@ func (co *coordinator) carryOver(now Time, op *operation) {
 	anew := co.countsAnew(op)
 	co.adoptOwners(op)
 	if err := co.restart(op, &old); err != nil {
-		co.ops.timeout(op) // the new lists can never meet its level
+		co.ops.Timeout(op) // the new lists can never meet its level
 		co.settleLingering(op)
 		return
 	}
-	if op.self < 0 {
+	if op.Self < 0 {
 		// An operation that is stamped again must be stored here.
-		op.blind, op.reissue.waits = false, false
-		co.ops.endReissue(op)
+		op.Blind, op.Reissue.Waits = false, false
+		co.ops.EndReissue(op)
 	}
-	m := *op.replicate.sent
-	m.Header = co.out.header(op.id, op.budget(now))
-	op.replicate.sent = &m
+	m := *op.Replicate.Sent
+	m.Header = co.Out.Header(op.Id, op.Budget(now))
+	op.Replicate.Sent = &m
 	if anew {
-		op.replicate.attempt++
-		m.Attempt = op.replicate.attempt
+		op.Replicate.Attempt++
+		m.Attempt = op.Replicate.Attempt
 	}
-	for i, id := range op.ids {
-		was := slices.Index(old.ids[:old.replicas], id) // -1: it was no owner
+	for i, id := range op.Ids {
+		was := slices.Index(old.Ids[:old.Replicas], id) // -1: it was no owner
 		switch {
-		case !anew && was >= 0 && old.tally.Acked(was):
-			op.ack(i)
-		case i == op.self:
+		case !anew && was >= 0 && old.Tally.Acked(was):
+			op.Ack(i)
+		case i == op.Self:
 			// Its own rows count once they are durable. But not where the store refused them, nor where it was no owner in
 			// between: what it had stored may have been cleared.
-			if was < 0 || old.tally.Failed(was) {
-				op.fail(i)
+			if was < 0 || old.Tally.Failed(was) {
+				op.Fail(i)
 			}
-		case !co.host.Alive(id):
-			op.fail(i)
-			if m.Reason == wire.ReasonClient && !op.replicate.covered.has(i) {
+		case !co.Host.Alive(id):
+			op.Fail(i)
+			if m.Reason == wire.ReasonClient && !op.Replicate.Covered.Has(i) {
 				co.keepHints(op, i)
 			}
 		default:
-			co.out.send(id, op.replicate.sent)
+			co.Out.Send(id, op.Replicate.Sent)
 		}
 	}
-	verdict := op.verdict(op.tally.Verdict(), op.replicate.shown.Verdict())
-	if anew && verdict == quorum.Pending && op.self >= 0 {
-		co.ownWhenDurable(now, held{op: op.id, stored: true, attempt: op.replicate.attempt})
+	verdict := op.Verdict(op.Tally.Verdict(), op.Replicate.Shown.Verdict())
+	if anew && verdict == quorum.Pending && op.Self >= 0 {
+		co.ownWhenDurable(now, local.Held{Op: op.Id, Stored: true, Attempt: op.Replicate.Attempt})
 		return
 	}
 	co.counted(now, op, verdict)
@@ -147,12 +94,12 @@ func (co *coordinator) carryOver(now Time, op *operation) {
 
 // outlivesClaim reports whether a former owner's write is still under way when a later plan puts another node on the preference
 // list. That node does not know the former owner, and runs writes without its permission: this write must not succeed after them.
-func (op *operation) outlivesClaim(pl *placement) bool {
-	if op.self >= 0 || pl.self >= 0 || op.req == nil || !pl.exclusive(op.req) {
+func outlivesClaim(op *inflight.Op, pl *local.Placement) bool {
+	if op.Self >= 0 || pl.Self >= 0 || op.Req == nil || !pl.Exclusive(op.Req) {
 		return false
 	}
-	known := listed(op.ids, op.nodes[:op.replicas], quorum.Before)
-	return slices.ContainsFunc(pl.ids[:pl.lead], func(id object.NodeID) bool { return !slices.Contains(known, id) })
+	known := listed(op.Ids, op.Nodes[:op.Replicas], quorum.Before)
+	return slices.ContainsFunc(pl.Ids[:pl.Lead], func(id object.NodeID) bool { return !slices.Contains(known, id) })
 }
 
 // countsAnew reports whether the acks of a blind operation stop counting. An ack says that the rows are durable at a replica,
@@ -165,20 +112,20 @@ func (op *operation) outlivesClaim(pl *placement) bool {
 //	stable     a, d and e hold W, and show V
 //
 // This node's own rows are not looked at again: had they held V, W would have been stamped above it.
-func (co *coordinator) countsAnew(op *operation) bool {
-	if !op.reads.Blind {
+func (co *coordinator) countsAnew(op *inflight.Op) bool {
+	if !op.Reads.Blind {
 		return false // it has seen what was acked before
 	}
-	if op.reissue.owners == nil {
-		op.reissue.owners = listed(op.ids, op.nodes[:op.replicas], quorum.Before)
+	if op.Reissue.Owners == nil {
+		op.Reissue.Owners = listed(op.Ids, op.Nodes[:op.Replicas], quorum.Before)
 	}
 	for _, of := range [...]quorum.Lists{quorum.Before, quorum.After} {
-		list := listed(co.place.ids, co.place.replicas, of)
-		if len(list) == len(op.reissue.owners) && !slices.ContainsFunc(list, func(id object.NodeID) bool { return !slices.Contains(op.reissue.owners, id) }) {
+		list := listed(co.Place.Ids, co.Place.Replicas, of)
+		if len(list) == len(op.Reissue.Owners) && !slices.ContainsFunc(list, func(id object.NodeID) bool { return !slices.Contains(op.Reissue.Owners, id) }) {
 			return false
 		}
 	}
-	op.reissue.owners = listed(co.place.ids, co.place.replicas, quorum.Before)
+	op.Reissue.Owners = listed(co.Place.Ids, co.Place.Replicas, quorum.Before)
 	return true
 }
 
@@ -194,57 +141,57 @@ func listed(ids []object.NodeID, nodes []quorum.Node, of quorum.Lists) (list []o
 
 // adoptOwners puts the owners of the new ring in place of the operation's nodes. Fallbacks do not stand in any more: where one
 // does not ack in time, this node keeps the hint.
-func (co *coordinator) adoptOwners(op *operation) {
-	old, covered := op.ids[:op.replicas], nodeSet(0)
-	var deposits []deposit
-	for i, id := range co.place.ids {
+func (co *coordinator) adoptOwners(op *inflight.Op) {
+	old, covered := op.Ids[:op.Replicas], inflight.NodeSet(0)
+	var deposits []inflight.Deposit
+	for i, id := range co.Place.Ids {
 		j := slices.Index(old, id)
 		if j < 0 {
 			continue
 		}
-		if op.replicate.covered.has(j) {
+		if op.Replicate.Covered.Has(j) {
 			covered |= 1 << i
 		}
-		for _, d := range op.replicate.deposits {
-			if d.replica == j {
-				d.replica = i
+		for _, d := range op.Replicate.Deposits {
+			if d.Replica == j {
+				d.Replica = i
 				deposits = append(deposits, d)
 			}
 		}
 	}
-	op.replicate.covered, op.replicate.deposits, op.replicate.spared = covered, deposits, 0
-	op.replicas, op.self = len(co.place.replicas), co.place.self
-	op.nodes, op.ids, op.standIn = slices.Clone(co.place.replicas), slices.Clone(co.place.ids), nil
-	if op.self >= 0 {
-		op.replicate.covered |= 1 << op.self
+	op.Replicate.Covered, op.Replicate.Deposits, op.Replicate.Spared = covered, deposits, 0
+	op.Replicas, op.Self = len(co.Place.Replicas), co.Place.Self
+	op.Nodes, op.Ids, op.StandIn = slices.Clone(co.Place.Replicas), slices.Clone(co.Place.Ids), nil
+	if op.Self >= 0 {
+		op.Replicate.Covered |= 1 << op.Self
 	}
 	// It is by index in the old nodes.
-	op.gather = op.gather.emptied()
+	op.Gather = op.Gather.Emptied()
 }
 
 // restart begins the tallies anew over the operation's new nodes. None counts as failed yet: one that cannot be reached may
 // have acked.
-func (co *coordinator) restart(op, old *operation) error {
-	q := quorum.Requirement{Choice: old.choice, Write: op.replicate.stamp.Node != 0, Local: co.localDC(op.req), Nodes: op.nodes}
-	if err := op.tally.Start(q); err != nil {
+func (co *coordinator) restart(op, old *inflight.Op) error {
+	q := quorum.Requirement{Choice: old.Choice, Write: op.Replicate.Stamp.Node != 0, Local: co.LocalDC(op.Req), Nodes: op.Nodes}
+	if err := op.Tally.Start(q); err != nil {
 		return err
 	}
-	if !old.replicate.countsShown {
+	if !old.Replicate.CountsShown {
 		return nil
 	}
-	q.Choice, q.Write = old.replicate.shownChoice, false
-	return op.replicate.shown.Start(q)
+	q.Choice, q.Write = old.Replicate.ShownChoice, false
+	return op.Replicate.Shown.Start(q)
 }
 
 // settleLingering ends an operation that was answered: owners that have not acked get their hints here and now.
-func (co *coordinator) settleLingering(op *operation) {
-	if op.replicate.sent != nil && op.replicate.sent.Reason == wire.ReasonClient {
-		for replica, id := range op.ids[:op.replicas] {
-			if !op.replicate.covered.has(replica) && id != co.opts.ID && co.place.owns(id) {
+func (co *coordinator) settleLingering(op *inflight.Op) {
+	if op.Replicate.Sent != nil && op.Replicate.Sent.Reason == wire.ReasonClient {
+		for replica, id := range op.Ids[:op.Replicas] {
+			if !op.Replicate.Covered.Has(replica) && id != co.Opts.ID && co.Place.Owns(id) {
 				co.keepHints(op, replica)
 			}
 		}
 	}
-	op.req, op.reissue.waits = nil, false
-	co.ops.end(op)
+	op.Req, op.Reissue.Waits = nil, false
+	co.ops.End(op)
 }

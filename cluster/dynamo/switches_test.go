@@ -8,6 +8,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/rondokv/rondo/cluster/dynamo/internal/request"
 	"github.com/rondokv/rondo/cluster/ring"
 	"github.com/rondokv/rondo/cluster/wire"
 	"github.com/rondokv/rondo/engine/testseed"
@@ -163,7 +164,7 @@ func (w *switches) check() (open int) {
 			w.repeated[p] = true
 			w.run(fmt.Sprintf("resend #%d", p.number))
 			open++
-		case len(w.to) == 1 && p.result == "ERROR "+errUnanswerable.Error():
+		case len(w.to) == 1 && p.result == "ERROR "+request.ErrUnanswerable.Error():
 			w.unknown[strings.TrimPrefix(p.text, "INCR ")]++
 		case (w.from[0] != w.to[0] || !w.s.plain) && strings.HasPrefix(p.text, "SET ") && strings.HasPrefix(p.result, "TIMEOUT "):
 			w.unclear++

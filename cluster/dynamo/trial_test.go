@@ -6,6 +6,8 @@ import (
 	"slices"
 	"testing"
 
+	"github.com/rondokv/rondo/cluster/dynamo/internal/local"
+	"github.com/rondokv/rondo/cluster/dynamo/internal/request"
 	"github.com/rondokv/rondo/cluster/elementcache"
 	"github.com/rondokv/rondo/cluster/quorum"
 	"github.com/rondokv/rondo/cluster/ring"
@@ -105,7 +107,7 @@ func (n *party) Scan(lo, hi []byte, fn func(key, row []byte) bool) error {
 
 // stores reports whether the node has the row of a key.
 func (n *party) stores(name string) bool {
-	return n.rows[string(object.AppendRowKey(nil, n.p.en.opts.Secret, 0, object.KeyRef{Name: []byte(name)}, nil))] != nil
+	return n.rows[string(object.AppendRowKey(nil, n.p.en.Opts.Secret, 0, object.KeyRef{Name: []byte(name)}, nil))] != nil
 }
 
 func (n *party) Now() object.HLC {
@@ -122,11 +124,14 @@ func (n *party) Tick(above object.HLC, count int) (object.HLC, bool) {
 	return first, true
 }
 
-func (n *party) Observe(h object.HLC) error  { n.last = max(n.last, h); return nil }
+func (n *party) Observe(h object.HLC) error { n.last = max(n.last, h); return nil }
+
 func (n *party) Alive(id object.NodeID) bool { return !n.dead[id] }
-func (n *party) HintRoom() bool              { return !n.hintsFull }
+
+func (n *party) HintRoom() bool { return !n.hintsFull }
 
 func (n *party) Random() uint64 { n.c.random++; return n.c.random }
+
 func (n *party) Parse(_ object.Slot, body []byte) (ForwardedOp, error) {
 	return n.c.operands[string(body)](), nil
 }
@@ -235,12 +240,16 @@ type trialOp struct {
 }
 
 func (o *trialOp) Reads() object.ReadSet { return o.read }
+
 func (o *trialOp) Eval(in *object.Input, v *object.View, m *object.Mutation) {
 	o.reply = o.eval(in, v, m)
 }
-func (o *trialOp) AppendBody(dst []byte) []byte  { return append(dst, o.name...) }
+
+func (o *trialOp) AppendBody(dst []byte) []byte { return append(dst, o.name...) }
+
 func (o *trialOp) AppendReply(dst []byte) []byte { return append(dst, o.reply...) }
-func (o *trialOp) TakeReply(b []byte)            { o.reply = string(b) }
+
+func (o *trialOp) TakeReply(b []byte) { o.reply = string(b) }
 
 func keysOf(names ...string) (refs []object.KeyRef) {
 	for _, n := range names {
@@ -350,7 +359,7 @@ func (c *trial) get(n *party, key string, among ...object.NodeID) string {
 func (c *trial) plant(to *party, writer object.NodeID, ahead Time, o *trialOp) *wire.Write {
 	c.t.Helper()
 	stamp := object.Stamp{HLC: object.HLCOf(int64((c.now+ahead)/Millisecond)) + 1, Node: writer, Inc: c.node(writer).inc}
-	var x execution
+	var x request.Execution
 	x.Begin(len(o.read.Keys))
 	x.Step(o, stamp, 0)
 	m := &wire.Write{
@@ -358,10 +367,10 @@ func (c *trial) plant(to *party, writer object.NodeID, ahead Time, o *trialOp) *
 		Reason: wire.ReasonClient, Stamp: stamp, Last: stamp.HLC,
 	}
 	for i := range x.View.Keys {
-		m.Rows = appendKeyRows(m.Rows, o.read.Keys[i], &x.View.Keys[i], nil)
+		m.Rows = local.AppendKeyRows(m.Rows, o.read.Keys[i], &x.View.Keys[i], nil)
 	}
 	for db := range o.read.Flush.All() {
-		m.Rows = appendDatabaseRow(m.Rows, db, stamp)
+		m.Rows = local.AppendDatabaseRow(m.Rows, db, stamp)
 	}
 	to.step(func(p *Partition) { p.Receive(c.now, writer, m) })
 	c.lose(between(to.id, writer))

@@ -1,0 +1,262 @@
+package dynamo
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+
+	"github.com/rondokv/rondo/cluster/dynamo/internal/local"
+	"github.com/rondokv/rondo/cluster/dynamo/internal/request"
+	"github.com/rondokv/rondo/cluster/dynamo/internal/txn"
+	"github.com/rondokv/rondo/cluster/quorum"
+	"github.com/rondokv/rondo/cluster/rows"
+	"github.com/rondokv/rondo/engine/object"
+)
+
+// runAlone runs an operation of a partition that has one replica, this node.
+func (co *coordinator) runAlone(r *request.Call, reads *object.ReadSet) {
+	if co.Votes && co.voter.IsLost() {
+		co.ops.Refuse(r, txn.ErrRegisterLost)
+		return
+	}
+	if s := r.SpanStep(); s != nil {
+		co.Out.Current.Alone = r
+		err := co.voter.StepAlone(r, s)
+		co.ops.Answer(r, err, co.Out.Applied)
+		return
+	}
+	if err := co.meetsAlone(r); err != nil {
+		co.ops.Refuse(r, err)
+		return
+	}
+	if r.From.Register || r.Repeat != nil { // the test only saves time
+		if err := co.Receipts.AdmitAlone(r.Try()); err != nil {
+			co.ops.Refuse(r, err)
+			return
+		}
+	}
+	if co.Votes && co.voter.OwesRows() {
+		co.voter.DoubtAlone()
+		co.ops.Refuse(r, ErrOverloaded)
+		return
+	}
+	co.Out.Current.Alone = r
+	stamp, err := co.runHere(r, reads, func() error {
+		if reads.Open {
+			r.Exec.In.Load = co.loader(r)
+		}
+		return co.loadOrLeave(r, reads, local.FromData)
+	})
+	if err != nil {
+		co.ops.Refuse(r, err)
+		return
+	}
+	if stamp.Node != 0 {
+		w := rows.Write{Once: true}
+		if co.Alone {
+			w.Purge = lastTick(stamp, reads)
+		}
+		putHere(r, co.Env, len(reads.Keys), w, func(i int) rows.Key { return co.Store.Key(&r.Exec.View.Keys[i], r.Slot, reads.Keys[i]) })
+		for db := range reads.Flush.All() {
+			co.PutDatabase(db, stamp)
+		}
+	}
+	co.ops.Answer(r, nil, co.Out.Applied)
+}
+
+// meetsAlone returns the error of an operation whose level asks for more replicas than this node, or for none that there is.
+func (co *coordinator) meetsAlone(r *request.Call) error {
+	choice := r.ReadLevel
+	if r.Write {
+		choice = r.WriteLevel
+	}
+	if choice.Level <= quorum.One || choice.Level >= quorum.Any && choice.Level <= quorum.All {
+		return nil // the common ones ask for one replica of one
+	}
+	var t quorum.Tally
+	return t.Start(quorum.Requirement{Choice: choice, Write: r.Write, Local: co.LocalDC(r), Nodes: co.Place.Replicas})
+}
+
+// needsLeader reports whether the only replica of a partition has to lead its register, because of transactions over several slots.
+func (co *coordinator) needsLeader(r *request.Call) bool {
+	return !co.Alone && (r.SpanStep() != nil || r.HomeOp() != nil || co.Votes && (co.voter.Spans() || co.ops.txns.Waiting()))
+}
+
+// runHere evaluates an operation on this node's own rows, more than once if it has to read more. load reads the rows of
+// reads, from one partition or from the partitions of a Joint.
+func (co *coordinator) runHere(r *request.Call, reads *object.ReadSet, load func() error) (object.Stamp, error) {
+	for {
+		r.Steps.ReadOnly = !r.Write
+		var stamp object.Stamp
+		err := load()
+		if err == nil {
+			stamp, err = co.evaluate(r, reads)
+		}
+		r.Steps.ReadOnly, r.Exec.In.Load = false, nil
+		again := errors.Is(err, request.ErrReadMore)
+		if again || reads.Open {
+			*reads = r.Reads()
+		}
+		if !again {
+			return stamp, err
+		}
+	}
+}
+
+// putHere adds the changes of runHere to the batches of the keys' partitions. The batch of en reports the operation as stored.
+func putHere(r *request.Call, en *local.Env, keys int, w rows.Write, key func(i int) rows.Key) {
+	w.Scratch = &r.Steps
+	buf := r.Steps.Out[:0]
+	for w.Index = range keys {
+		buf = key(w.Index).Put(w, buf)
+	}
+	r.Steps.Out = buf
+	en.Out.Ready.Sync = r.Linear()
+	en.Out.Stored(r.Op)
+}
+
+// lastTick returns the last reading of the clock that a write has reserved. A standalone node is the only replica, so it may purge up to there.
+func lastTick(stamp object.Stamp, reads *object.ReadSet) object.HLC {
+	return stamp.HLC + object.HLC(max(reads.Ticks, 1)-1)
+}
+
+// Joint is one operation on keys of several partitions, run as one step of each of them, at one stamp.
+//
+// REQUIRES: this node is alone on the ring of every partition, and none of them is in a step.
+type Joint struct {
+	Request // Slot is not looked at
+
+	Slots      []object.Slot // of the keys that Op reads, in their order
+	Places     []int         // in Partitions, of the same keys
+	Partitions []*Partition  // no two equal
+	// Locate returns the slot of a key and its place in Partitions, -1 for none. Only operations that are Open need it.
+	Locate func(object.KeyRef) (object.Slot, int)
+	// Keyspace is Input.Keyspace. REQUIRES: it is nil unless Partitions are all partitions.
+	Keyspace object.Keyspace
+	// DropsRows is for a flush. It says that the driver deletes all rows of the partitions in the same batch, before it stores the Writes.
+	DropsRows bool
+}
+
+// Begin runs the operation. It is Finished then, but not stored: the driver asks every partition for its Ready, stores the Writes of all
+// of them as one batch, synced if the first one says so, and tells each partition Refused when the store did not take it.
+func (j *Joint) Begin() {
+	r := request.CallOf(&j.Request)
+	r.NeedMemory()
+	r.Finished, r.Err, r.Seq, r.Pages = true, nil, 0, nil
+	for _, p := range j.Partitions {
+		p.beginStep()
+		p.en.Out.Current = local.Current{Req: r, Alone: r}
+	}
+	first := j.Partitions[0]
+	first.coord.begun++
+	if r.Err = first.coord.meetsAlone(r); r.Err != nil {
+		return
+	}
+	if slices.ContainsFunc(j.Partitions, (*Partition).RegisterLost) {
+		r.Err = txn.ErrRegisterLost
+		return
+	}
+	if slices.ContainsFunc(j.Partitions, func(p *Partition) bool { return p.en.Votes && p.voter.OwesRows() }) {
+		r.Err = ErrOverloaded
+		return
+	}
+	reads := r.Reads()
+	stamp, err := first.coord.runHere(r, &reads, func() error { return j.load(&reads) })
+	r.Err, r.Exec.In.Keyspace = err, nil
+	if err != nil || stamp.Node == 0 {
+		return
+	}
+	putHere(r, &first.en, len(reads.Keys), rows.Write{Purge: lastTick(stamp, &reads)}, func(i int) rows.Key { return j.key(i, reads.Keys[i]) })
+	if reads.Flush != 0 {
+		j.flush(reads.Flush, stamp)
+	}
+	j.refuseIfUnread()
+}
+
+// refuseIfUnread discards the batches of all partitions if one batch lacks rows that could not be read.
+func (j *Joint) refuseIfUnread() {
+	i := slices.IndexFunc(j.Partitions, func(p *Partition) bool { return p.en.Out.Undo.Unread != nil })
+	if i < 0 {
+		return
+	}
+	j.Err = j.Partitions[i].en.Out.Undo.Unread
+	for _, p := range j.Partitions {
+		p.Refused(j.Err)
+	}
+}
+
+// locate finds the places of keys that the operation has touched since it began.
+func (j *Joint) locate(reads *object.ReadSet) error {
+	for _, ref := range reads.Keys[len(j.Slots):] {
+		slot, place := j.Locate(ref)
+		if place < 0 {
+			return object.ErrElsewhere
+		}
+		j.Slots, j.Places = append(j.Slots, slot), append(j.Places, place)
+	}
+	return nil
+}
+
+// grow is Input.Load.
+func (j *Joint) grow(more *object.ReadSet) error {
+	if err := j.locate(more); err != nil {
+		return err
+	}
+	return growView(request.CallOf(&j.Request), more, func(key int) (*local.Env, object.Slot) { return &j.Partitions[j.Places[key]].en, j.Slots[key] })
+}
+
+// key returns key i of the operation in its partition.
+func (j *Joint) key(i int, ref object.KeyRef) rows.Key {
+	return j.Partitions[j.Places[i]].en.Store.Key(&request.CallOf(&j.Request).Exec.View.Keys[i], j.Slots[i], ref)
+}
+
+// load reads the keys of the operation, each from its own partition.
+func (j *Joint) load(reads *object.ReadSet) error {
+	r := request.CallOf(&j.Request)
+	x, s := &r.Exec, &r.Steps
+	if reads.Open {
+		if err := j.locate(reads); err != nil {
+			return err
+		}
+		x.In.Load, x.In.Keyspace = j.grow, j.Keyspace
+	}
+	x.Begin(len(reads.Keys))
+	s.Begin(reads)
+	r.LimitMemory(j.Partitions[0].en.Opts.HasRoom)
+	s.ReadOnly = !j.Write
+	room := s.Rows[:0]
+	for i, ref := range reads.Keys {
+		var err error
+		if room, err = j.key(i, ref).LoadRow(s, room, i == 0); err != nil {
+			return err
+		}
+	}
+	for i, e := range reads.Elements {
+		one := object.ReadSet{Keys: reads.Keys, Elements: reads.Elements[i : i+1]}
+		if err := j.Partitions[j.Places[e.Key]].en.Store.LoadElements(x.View.Keys, s, j.Slots[e.Key], &one); err != nil {
+			return fmt.Errorf("read key: %w", err)
+		}
+	}
+	for i, ref := range reads.Keys {
+		if err := j.key(i, ref).Ready(); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// flush adds the tombstones of databases to the batches of all partitions.
+func (j *Joint) flush(dbs object.DBSet, stamp object.Stamp) {
+	for _, p := range j.Partitions {
+		for db := range uint8(object.DBCount) {
+			switch {
+			case dbs.Has(db) && j.DropsRows:
+				p.en.PutPurged(db, stamp)
+			case dbs.Has(db):
+				p.en.PutDatabase(db, stamp)
+			case j.DropsRows && !p.en.Tombstones.Of(db).IsZero():
+				p.en.PutPurged(db, p.en.Tombstones.Of(db))
+			}
+		}
+	}
+}

@@ -1,0 +1,314 @@
+package dynamo
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+
+	"github.com/rondokv/rondo/cluster/dynamo/internal/local"
+	"github.com/rondokv/rondo/cluster/dynamo/internal/request"
+	"github.com/rondokv/rondo/cluster/quorum"
+	"github.com/rondokv/rondo/cluster/rows"
+	"github.com/rondokv/rondo/engine/object"
+)
+
+// evaluate runs the operation on the view of its request. Of one that writes it returns the stamp, which has a node only if
+// anything changed.
+func (co *coordinator) evaluate(r *request.Call, reads *object.ReadSet) (object.Stamp, error) {
+	r.Exec.In.Frequency, r.Exec.In.Secret, r.Exec.In.MayPage = co.Opts.Frequency, &co.Opts.Secret, mayPage(r, co.Env)
+	r.LimitMemory(co.Opts.HasRoom)
+	// The step runs even so, since it learns which pages the operation touches.
+	r.Exec.Void = !co.Single && !reads.Blind && raiseForPages(r, co.Env)
+	if !co.Alone && co.Disowned != 0 && r.Write && !co.disown(r) {
+		return object.Stamp{}, ErrClockCeiling
+	}
+	if !r.Write {
+		r.Exec.Step(r.Op, object.Stamp{HLC: co.Host.Now()}, co.Host.Random())
+		if err := r.WantsMore(); err != nil {
+			return object.Stamp{}, err
+		}
+		if err := checkPages(r, co.Env, reads); err != nil {
+			return object.Stamp{}, err
+		}
+		if err := checkMissing(r, co.Env); err != nil {
+			return object.Stamp{}, err
+		}
+		return object.Stamp{}, checkKeyLevels(co.Opts, r, reads, false)
+	}
+	hlc, ok := co.Host.Tick(r.Exec.Latest(), max(reads.Ticks, 1))
+	if !ok {
+		return object.Stamp{}, ErrClockCeiling
+	}
+	stamp := object.Stamp{HLC: hlc, Node: co.Opts.ID, Inc: co.Opts.Inc}
+	r.Exec.In.Alone, r.Exec.In.First = co.Alone, co.Place.First && !r.Exec.In.Bypass
+	changed := r.Exec.Step(r.Op, stamp, co.Host.Random())
+	if err := r.WantsMore(); err != nil {
+		return object.Stamp{}, err
+	}
+	if err := checkKeyLevels(co.Opts, r, reads, changed); err != nil {
+		return object.Stamp{}, err
+	}
+	if changed && co.Opts.Lifetime != nil {
+		keys := reads.Keys
+		if reads.Open {
+			keys = r.Op.Reads().Keys // it has found more
+		}
+		r.Exec.Limit(keys, co.Opts.Lifetime, stamp)
+	}
+	if !changed && reads.Flush == 0 && (co.Single && !r.Repeats() || !r.NeedsEntry()) {
+		return object.Stamp{}, nil
+	}
+	if err := (local.Reserve{co.Env}).Admit(r, !r.Exec.AddsData()); err != nil {
+		return object.Stamp{}, err
+	}
+	return stamp, r.AdmitWrite(reads, !co.Single)
+}
+
+// disown keeps a write from taking a number that an entry of an ended ballot has taken. It continues no total and no actor from before. A write
+// that meets no entries also gets a later millisecond, for the ids of streams. It returns false if the clock's ceiling is in the way.
+func (co *coordinator) disown(r *request.Call) bool {
+	for i := range r.Exec.View.Keys {
+		object.Disown(&r.Exec.View.Keys[i], co.Disowned)
+	}
+	last := object.LastOf(co.Disowned.Millis())
+	if co.Place.Exclusive(r) || co.Host.Now() > last {
+		return true
+	}
+	_, ok := co.Host.Tick(last, 1)
+	return ok
+}
+
+// checkKeyLevels refuses an evaluated request if one of its keys does not allow its level. Only the evaluation shows which keys a script
+// touches, and which keys an operation changes.
+//
+// A cache's key cannot be linearizable: a replica that was down for long can bring it back after its deletion.
+func checkKeyLevels(o *Options, r *request.Call, reads *object.ReadSet, changed bool) error {
+	linear := r.Linear()
+	if linear && o.Lifetime == nil || !linear && (o.LinearOnly == nil || !changed || r.Aside) {
+		return nil
+	}
+	keys := reads.Keys
+	if reads.Open {
+		keys = r.Op.Reads().Keys
+	}
+	for i, key := range keys {
+		if linear && o.Lifetime(key.Name) != 0 || !linear && o.LinearOnly(key.Name) && r.Exec.Wrote(i) {
+			return &KeyLevelError{Key: string(key.Name), Cache: linear}
+		}
+	}
+	return nil
+}
+
+// A collection can have more elements than a node should load with the partition locked. An operation that can do without them says so
+// (object.ElementRef.Long). It is evaluated on their number, replicas compare the digest of all, and the driver reads the elements from a
+// snapshot, which is taken together with the view:
+//
+//	the replicas agree, or differ in a few recent changes ── Eval describes the reply ── the driver reads Request.Snapshot
+//	they differ in many ── all elements are loaded and merged ── Eval makes the reply
+//
+// The driver also does the walk that a scan or a random pick may need first: see rows.Unwalked. It completes a peer's operation too: see LongOp.
+
+// loadOrLeave loads the view of an operation, without the elements of long collections where the driver can read them.
+func (co *coordinator) loadOrLeave(r *request.Call, reads *object.ReadSet, from local.Source) error {
+	r.LimitMemory(co.Opts.HasRoom)
+	r.Steps.MayLong = r.ReadsLong && (!r.Write || co.Single)
+	// The driver of a local request can begin it again only while it waits for the first step.
+	r.Steps.MayWalk = r.ReadsLong && (r.From.Node != 0 || co.Out.Current.Req == r)
+	err := co.LoadView(&r.Exec, &r.Steps, r.Slot, reads, from)
+	r.Steps.MayLong, r.Steps.MayWalk = false, false
+	if err == nil && r.Steps.Long || Unwalked(err) != nil {
+		r.CloseSnapshot()
+		r.Snapshot = co.Opts.Snapshot(r.Request)
+	}
+	return err
+}
+
+// A script finds out as it runs which keys and elements it has to see (object.ReadSet.Open). On a node that is alone they are loaded into
+// its view on the way, and it runs once. On a ring of several it first runs on this node's own rows, and nothing of that counts. Then all that
+// it has touched is gathered as for any other operation, and it runs again. Where that takes it to other keys, both happen once more.
+// A transaction that writes needs less: see transaction.go.
+
+// errLate says that a row was loaded which is stamped above the operation, or has expired since it began. It runs again with a later stamp.
+var errLate = errors.New("dynamo: a loaded row is later than the operation")
+
+// exploreTries is how often an operation is run to find out what it reads, before it is gathered.
+const exploreTries = 8
+
+// Explore runs an open operation on this node's own rows, to learn what it reads.
+func (co *coordinator) Explore(r *request.Call, reads *object.ReadSet) {
+	x := &r.Exec
+	x.In.Frequency, x.In.Secret, x.In.MayPage = co.Opts.Frequency, &co.Opts.Secret, mayPage(r, co.Env)
+	r.LimitMemory(co.Opts.HasRoom)
+	for range exploreTries {
+		r.Steps.ReadOnly = true
+		err := co.LoadView(x, &r.Steps, r.Slot, reads, local.FromData)
+		if err == nil {
+			if hlc, ok := co.Host.Tick(x.Latest(), max(reads.Ticks, 1)); ok {
+				x.In.Load = co.loader(r)
+				x.Step(r.Op, object.Stamp{HLC: hlc, Node: co.Opts.ID, Inc: co.Opts.Inc}, co.Host.Random())
+				x.In.Load = nil
+			}
+		}
+		r.Steps.ReadOnly = false
+		*reads = r.Reads()
+		if err != nil || x.Budget.Err() != nil || !x.Mutation.WantsMore() {
+			return // an error comes again when the rows are gathered
+		}
+	}
+}
+
+// loader returns what adds rows of this partition to the view of a request.
+func (co *coordinator) loader(r *request.Call) func(*object.ReadSet) error {
+	return func(more *object.ReadSet) error {
+		return growView(r, more, func(int) (*local.Env, object.Slot) { return co.Env, r.Slot })
+	}
+}
+
+// growView adds keys and elements to a view. where says which partition and slot a key is of.
+func growView(r *request.Call, more *object.ReadSet, where func(key int) (*local.Env, object.Slot)) error {
+	x, s := &r.Exec, &r.Steps
+	if len(more.Keys) > cap(x.View.Keys) { // states are large, and append would copy them more often
+		x.View.Keys = slices.Grow(x.View.Keys, len(more.Keys))
+	}
+	for i := len(x.View.Keys); i < len(more.Keys); i++ {
+		en, slot := where(i)
+		x.View.Keys = append(x.View.Keys, object.KeyState{Scope: object.ScopeType})
+		if _, err := en.Store.Key(&x.View.Keys[i], slot, more.Keys[i]).LoadRow(s, nil, false); err != nil {
+			return err
+		}
+		if err := settleGrown(r, i, more, where); err != nil {
+			return err
+		}
+	}
+	for i, e := range more.Elements {
+		en, slot := where(e.Key)
+		one := object.ReadSet{Keys: more.Keys, Elements: more.Elements[i : i+1]}
+		if err := en.Store.LoadElements(x.View.Keys, s, slot, &one); err != nil {
+			return fmt.Errorf("read key: %w", err)
+		}
+		if err := settleGrown(r, e.Key, more, where); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// settleGrown makes a key ready to be seen after something of it was loaded.
+func settleGrown(r *request.Call, key int, more *object.ReadSet, where func(key int) (*local.Env, object.Slot)) error {
+	en, slot := where(key)
+	k := &r.Exec.View.Keys[key]
+	counts := k.Row.Summaries
+	if err := en.Store.Key(k, slot, more.Keys[key]).Ready(); err != nil {
+		return err
+	}
+	now, loadedUnder := r.Exec.In.Stamp.HLC, k.Clear
+	k.Look(now)
+	// Elements are loaded and counted as of the node's clock, which goes on while a script runs. A key or a field that has expired since the
+	// operation's stamp was taken for dead, though the operation sees it alive.
+	keyExpired := k.Row.HasElements && k.Clear.Before(loadedUnder)
+	fieldsExpired := en.Host.Now().Millis() > now.Millis() && !slices.Equal(counts, k.Row.Summaries) &&
+		slices.ContainsFunc(counts, func(s object.Summary) bool { return s.Expires != 0 })
+	if keyExpired || fieldsExpired || r.Write && k.Latest().HLC >= now {
+		return errLate
+	}
+	return nil
+}
+
+// A replica cannot tell a page that it has missed from a page of zeros. So a paged string is read and written at a strict majority, and the
+// replicas compare all its pages. Otherwise a page could spread without the pages that its writer saw:
+//
+//	a    converts a string, and stops before it has sent the pages
+//	a    changes one page at QUORUM, and sends that page with the clear of the conversion
+//	b c  are a quorum, have lost the plain value, and show zeros around the page
+//
+// Without a live majority, a read keeps its level if it cannot show such zeros: see checkPages.
+//
+// See "Replicas" in docs/design/rows.md.
+
+// mayPage returns object.Input.MayPage for a request. A write below a majority converts no string, so its key stays usable at that level.
+func mayPage(r *request.Call, en *local.Env) func() bool {
+	if en.Single || request.IsStrictMajority(r.WriteLevel, en.Place.Most()) {
+		return en.Opts.MayPage
+	}
+	return func() bool { return false }
+}
+
+// raiseForPages raises the levels and widens the read set of a request whose view has a paged string. It reports whether it has changed
+// either: the request then has to begin again.
+func raiseForPages(r *request.Call, en *local.Env) (raised bool) {
+	for i := range r.Exec.View.Keys {
+		k := &r.Exec.View.Keys[i]
+		if !object.Paged(k) {
+			continue
+		}
+		if r.Write || !en.Place.Leads() || majorityAlive(en) {
+			raised = r.RaiseLevels(en.Place.Most()) || raised
+		}
+		if k.Scope != object.ScopeCount {
+			raised, r.Pages = true, append(r.Pages, object.ElementRef{Key: i, Count: true})
+		}
+	}
+	return raised
+}
+
+// majorityAlive reports whether enough replicas are thought to be reachable for a read at QUORUM.
+func majorityAlive(en *local.Env) bool {
+	var t quorum.Tally
+	if err := t.Start(quorum.Requirement{Choice: quorum.Choice{Level: quorum.Quorum}, Nodes: en.Place.Looks}); err != nil {
+		return false
+	}
+	for i, id := range en.Place.Ids {
+		if i != en.Place.Self && !en.Host.Alive(id) {
+			t.Fail(i)
+		}
+	}
+	return t.Check() == nil
+}
+
+// checkPages judges an evaluated read that has seen pages below a majority. Its reply may be stale, but must not show zeros that the string
+// never had. It returns ErrReadMore if the read has to run again, on all pages or at QUORUM.
+func checkPages(r *request.Call, en *local.Env, reads *object.ReadSet) error {
+	if en.Single || len(reads.Elements) == 0 || request.IsStrictMajority(r.ReadLevel, en.Place.Most()) {
+		return nil
+	}
+	for i := range r.Exec.View.Keys {
+		k := &r.Exec.View.Keys[i]
+		if !object.Paged(k) || k.Long || !slices.ContainsFunc(reads.Elements, func(e object.ElementRef) bool { return e.Key == i && !e.Count }) {
+			continue
+		}
+		switch bits := r.Exec.Mutation.ReadsBits(); {
+		case !bits && !k.AllElements:
+			r.Pages = append(r.Pages, object.ElementRef{Key: i})
+			return request.ErrReadMore
+		case !object.HasConversion(k), !bits && !object.Gapless(k):
+			r.RaiseLevels(en.Place.Most())
+			return request.ErrReadMore
+		}
+	}
+	return nil
+}
+
+// checkMissing returns ErrReadMore if a read has seen an element without an element that was written before it. A read repair carries only
+// the range that was read, and the replicas answer a read at different moments:
+//
+//	b    answers reader Y, and has no entry of the stream yet
+//	a b  store the entries 1 and 2, while c lags
+//	c    gets entry 2 by the read repair of reader X, who has read entry 1 before
+//	c    answers reader Y, who would skip entry 1
+//
+// Entry 1 is on a majority by now, so a second read at QUORUM finds it. What that read still misses was deleted, or is late because of a fault.
+func checkMissing(r *request.Call, en *local.Env) error {
+	if en.Single {
+		return nil
+	}
+	latest := r.AfterMissing
+	for i := range r.Exec.View.Keys {
+		latest = max(latest, rows.AfterMissing(&r.Exec.View.Keys[i]))
+	}
+	if latest == r.AfterMissing || !en.Place.Leads() || !majorityAlive(en) {
+		return nil
+	}
+	r.AfterMissing = latest
+	r.RaiseLevels(en.Place.Most())
+	return request.ErrReadMore
+}

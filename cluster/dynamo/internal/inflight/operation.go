@@ -1,0 +1,331 @@
+package inflight
+
+import (
+	"math"
+	"slices"
+
+	"github.com/rondokv/rondo/cluster/dynamo/internal/local"
+	"github.com/rondokv/rondo/cluster/dynamo/internal/locks"
+	"github.com/rondokv/rondo/cluster/dynamo/internal/request"
+	"github.com/rondokv/rondo/cluster/dynamo/internal/timing"
+	"github.com/rondokv/rondo/cluster/quorum"
+	"github.com/rondokv/rondo/cluster/register"
+	"github.com/rondokv/rondo/cluster/ring"
+	"github.com/rondokv/rondo/cluster/wire"
+	"github.com/rondokv/rondo/engine/object"
+)
+
+// Phase is what an operation waits for.
+type Phase uint8
+
+const (
+	Gathering    Phase = iota + 1 // the rows of other replicas, to be evaluated on
+	Claiming                      // the decision which node runs it (dynamo/claim.go)
+	Awaiting                      // the acks that its level needs
+	Forwarding                    // the reply of the node that it was forwarded to
+	Queued                        // a ballot, and the locks of its keys (txn/transactions.go)
+	Coordinating                  // the driver, which runs it over several slots (txn/home.go)
+	Proposing                     // the commit of its entry
+	Confirming                    // a round of the register
+	Lingering                     // nothing: it was answered. Late replies still show which replicas need a repair or a hint
+)
+
+// Op is a request under way with other nodes. It outlives the answer, which is given as soon as the level is met:
+// replicas that have not acked by the deadline get a hint.
+//
+//	             gather? ──> gathering ──Won──┐
+//	Begin ──┤                                 ├─> evaluate, store, send ──> awaiting ──Won──> answer, lingering ──> gone
+//	             blind ───────────────────────┘                               │  ^ └─Lost──> TIMEOUT, lingering
+//	                                                                          └──┘ shadowed: stamped again above what shadows it
+type Op struct {
+	Id     uint64         // names it in messages
+	Req    *request.Call  // nil once it was answered
+	Reads  object.ReadSet // of the request; empty once it was answered
+	Phase  Phase
+	Listed bool         // it is in operations.table
+	Write  bool         // Request.Write
+	Blind  bool         // it writes what it has not read, and may still be stamped again
+	From   local.Source // which rows this node reads and writes: its data, or as a fallback its hints
+	Slot   object.Slot
+
+	BypassesLock bool // it is a weak write of a locked key (txn/turn.go)
+
+	Deadline timing.Time
+	BusyWait timing.Time // how far the deadline has moved for busy nodes
+	Delayed  bool        // a peer has announced a late reply
+
+	// The nodes that can answer: the replicas in the order of the list, then the fallbacks that stand in for some of them.
+	Nodes    []quorum.Node
+	Ids      []object.NodeID // of nodes
+	Replicas int             // how many of nodes are replicas
+	StandIn  []int           // of nodes[replicas+i]: the index of the replica that it stands in for
+	Self     int             // this node's index in nodes; -1: it is none of them
+
+	// tally counts the nodes whose rows were gathered, and once rows were sent the nodes that have acked. choice is its level.
+	Choice quorum.Choice
+	Tally  quorum.Tally
+
+	Gather    gather
+	Replicate replicate
+	Reissue   Reissue
+	Forward   forward
+	Txn       transaction
+	Committed Committed
+}
+
+// NodeSet is a set of an operation's nodes: bit i is nodes[i].
+type NodeSet uint64
+
+// Has reports whether node i is in the set.
+func (s NodeSet) Has(i int) bool { return s>>i&1 != 0 }
+
+// gather is what an operation has read at other nodes. It holds until the operation ends: late replies are compared with it.
+type gather struct {
+	Read  *wire.Read    // the question, as sent; nil: this node's own rows were enough, or the operation is blind
+	Nodes []quorum.Node // Op.Nodes as tally counts them, where reads do not count the old owners; else empty
+
+	Asked      NodeSet // the nodes that read was sent to
+	AskedFirst NodeSet // those of them that were asked at askedAt: their replies are timed
+	AskedAt    timing.Time
+	Answered   NodeSet // this node, and those that have replied, but for refusals
+	NotCopied  NodeSet // those of them that have not begun to copy the partition
+	Confirming bool    // the nodes in notCopied were asked once more, and count now (dynamo/lagging.go)
+
+	Many NodeSet // the nodes in answered that differ in many elements, and were not asked for them (dynamo/lagging.go)
+
+	Summaries bool // only the summaries of the keys are compared (dynamo/transaction.go)
+
+	Takes int // how many elements of a run the operation may remove (dynamo/lagging.go)
+
+	SpeculateAt timing.Time // when to ask the nodes that were not asked; 0: never
+	OverBudget  bool        // it was time to, and the budget did not allow it
+
+	Rows     []object.KeyState // by key: the rows in the replies, merged; nil while no reply differs from this node's rows
+	Digests  []uint64          // by node, then by key: digests of the rows of the nodes in answered, but for notCopied
+	Bypasses uint64            // claim.Bypasses when the operation began: if it has grown, rows may be too old
+
+	// Set by the evaluation:
+	Final        []uint64 // by key: digests of the rows that the answer shows
+	ExpiredSince bool     // the answer shows a key as expired that was not when the nodes were asked
+	Unreachable  bool     // a replica cannot reach its storage tier
+}
+
+// replicate is how far the rows of an operation have got. stamp and ticks are set by the evaluation, all else once rows are sent.
+type replicate struct {
+	Stamp    object.Stamp // of the latest attempt; without a node when the operation changed nothing
+	Ticks    int          // how many clock readings the operation uses, from stamp on
+	Attempt  uint8        // acks of an earlier attempt do not count
+	Sent     *wire.Write  // to the replicas; nil: nothing yet
+	Covered  NodeSet      // the replicas that have the rows, or for which a hint is kept
+	Spared   NodeSet      // the impaired replicas among them that were not sent the rows
+	SparedTo timing.Time  // when these are sent the rows, unless enough acks have come
+	Deposits []Deposit
+	Expired  bool // the deadline has passed: only deposits are waited for
+
+	// Set when the answer shows rows that the operation did not write: as many nodes must hold them as were read. The operation
+	// then needs both tallies.
+	CountsShown bool
+	ShownChoice quorum.Choice
+	Shown       quorum.Tally
+}
+
+// Reissue is what it takes to stamp a blind write again (dynamo/reissue.go). It holds while the client waits.
+type Reissue struct {
+	First object.Stamp      // of the first attempt
+	Times int               // how often it was stamped again
+	Above []object.KeyState // by key: what shadows it at replicas, merged; nil: nothing does
+	// Overtaken names, by key, the later operation of this primary that wrote the key; 0: none. It is nil while there is none
+	// for any key.
+	Overtaken []uint64
+	Waits     bool            // until a later operation was stamped again
+	At        timing.Time     // when to look whether it was
+	Owners    []object.NodeID // the list whose acks say that nothing shadows it; nil: the one that it began with (countsAnew)
+}
+
+// forward is where an operation was forwarded to. It holds in the phase forwarding.
+type forward struct {
+	Tried  []object.NodeID // the nodes, in order: the last one may still reply
+	Epoch  ring.Epoch      // this node's, when it was sent to the last one
+	Fenced bool            // that node refused it, since it is in a later epoch: the operation begins again with the next ring
+
+	Sent    object.HLC // this node's clock when it was sent to the last one
+	SentAt  timing.Time
+	Limit   object.HLC  // wire.Forward.Limit
+	LimitAt timing.Time // when limit passes by this node's clock
+	Origin  wire.Origin // wire.Forward.Origin
+	Ring    *ring.Ring  // by which it was sent, or by which its entry was proposed
+	Unsent  bool        // the link did not take it
+
+	Repeatable bool // Attempt.Repeatable
+}
+
+// Awaits reports whether the operation waits for a node's reply.
+func (f *forward) Awaits(node object.NodeID) bool {
+	return !f.Fenced && f.Tried[len(f.Tried)-1] == node
+}
+
+// Emptied returns a gather without content that keeps the room of the slices.
+func (g *gather) Emptied() gather {
+	return gather{Nodes: g.Nodes[:0], Digests: g.Digests[:0], Final: g.Final[:0]}
+}
+
+// Deposit is a hint on its way to a fallback.
+type Deposit struct {
+	Replica int           // that it is for
+	Node    object.NodeID // the fallback
+	Due     timing.Time   // when this node keeps the hint itself, if the fallback has not acked
+}
+
+// Index returns which of the operation's nodes id is, -1 if none.
+func (op *Op) Index(id object.NodeID) int { return slices.Index(op.Ids, id) }
+
+// Replica returns for whom node i holds what is sent to it, itself or the replica that it stands in for.
+func (op *Op) Replica(i int) int {
+	if i < op.Replicas {
+		return i
+	}
+	return op.StandIn[i-op.Replicas]
+}
+
+// Ack counts node i for what was sent.
+func (op *Op) Ack(i int) quorum.Verdict {
+	return op.Verdict(op.Tally.Ack(i), op.Replicate.Shown.Ack(i))
+}
+
+// Fail counts node i out.
+func (op *Op) Fail(i int) quorum.Verdict {
+	return op.Verdict(op.Tally.Fail(i), op.Replicate.Shown.Fail(i))
+}
+
+// Verdict combines the verdicts on the written rows and on the rows that the answer only shows.
+func (op *Op) Verdict(written, shown quorum.Verdict) quorum.Verdict {
+	switch {
+	case !op.Replicate.CountsShown || written == quorum.Lost:
+		return written
+	case shown == quorum.Won:
+		return written
+	}
+	return shown
+}
+
+// acks returns how far the level that is furthest from being met is.
+func (op *Op) acks() quorum.Count {
+	if op.Replicate.CountsShown && op.Tally.Verdict() == quorum.Won {
+		return op.Replicate.Shown.Acks()
+	}
+	return op.Tally.Acks()
+}
+
+// Last returns the reading of the operation's last stamp.
+func (op *Op) Last() object.HLC {
+	return op.Replicate.Stamp.Tick(max(op.Replicate.Ticks, 1) - 1).HLC
+}
+
+// Budget returns how long the operation still has, in ms, at least 1.
+func (op *Op) Budget(now timing.Time) uint32 {
+	return uint32(min(math.MaxUint32, max(1, (op.Deadline-now)/timing.Millisecond)))
+}
+
+// transaction is the state of an operation that runs through the register. It is zero for any other operation.
+type transaction struct {
+	Ticket *locks.Ticket
+	Ballot wire.Ballot        // under which it was begun
+	Round  uint64             // that must be confirmed before the answer; 0: none
+	Rival  wire.Home          // for the reply to a lock
+	Notes  []wire.KeyNote     // by key
+	Awaits *register.Proposal // whose rows a majority must have before the answer; nil: none
+}
+
+// Committed links an operation that sends the rows of an entry to that entry, until a majority has them.
+type Committed struct {
+	Entry  *register.Proposal // nil for any other operation
+	Ballot wire.Ballot
+	Spread bool
+	// The owners that need no Write, since a decisive Accept is on its way to them, or they have stored its rows.
+	Offered, Stored NodeSet
+}
+
+// Ends returns when the operation's time is up, by groups: early while a client waits, late after.
+func (op *Op) Ends() timing.Time {
+	if op.Req != nil && op.Deadline >= timing.DeadlineGroup {
+		return op.Deadline - op.Deadline%timing.DeadlineGroup
+	}
+	return op.Deadline + timing.DeadlineGroup - op.Deadline%timing.DeadlineGroup
+}
+
+// Due returns when the operation has something to do.
+func (op *Op) Due() timing.Time {
+	at := op.Ends()
+	if op.Replicate.Expired {
+		at = op.Replicate.Deposits[0].Due
+	}
+	if op.Gather.SpeculateAt != 0 {
+		at = min(at, op.Gather.SpeculateAt)
+	}
+	if op.Replicate.Spared != 0 {
+		at = min(at, op.Replicate.SparedTo)
+	}
+	if op.Reissue.Waits {
+		at = min(at, op.Reissue.At)
+	}
+	for _, d := range op.Replicate.Deposits {
+		at = min(at, d.Due)
+	}
+	return at
+}
+
+// TimeoutError returns the error of an operation that ends without meeting its level.
+func (op *Op) TimeoutError() *request.TimeoutError {
+	if op.Phase == Forwarding {
+		e, f := &request.TimeoutError{Acks: quorum.Count{Need: 1, Of: op.Replicas}}, &op.Forward
+		switch {
+		case f.Unsent, !op.Write:
+			e.Progress = request.NotStarted
+		case f.Origin.Node != 0:
+			e.Progress, e.Attempt = request.Forwarded, request.Attempt{Node: f.Tried[len(f.Tried)-1], Origin: f.Origin, After: f.Sent, Limit: f.Limit}
+			if op.Req.InRegister() {
+				e.Attempt.Ring, e.Attempt.Repeatable = f.Ring, f.Repeatable
+			}
+		}
+		return e
+	}
+	stamp := op.Replicate.Stamp
+	if stamp.Node == 0 {
+		return &request.TimeoutError{Acks: op.acks(), Progress: request.NotStarted}
+	}
+	if op.Phase == Proposing {
+		a := request.Attempt{Node: stamp.Node, Origin: op.Req.Origin, After: stamp.HLC - 1, Limit: op.Last(), Ring: op.Forward.Ring, Repeatable: op.Forward.Repeatable}
+		return &request.TimeoutError{Acks: op.acks(), Progress: request.Proposed, Attempt: a}
+	}
+	if op.Committed.Entry != nil {
+		return &request.TimeoutError{Acks: op.acks()} // it is committed, but has not met its level
+	}
+	return &request.TimeoutError{Acks: op.acks(), Progress: request.Stored, Attempt: request.Attempt{Node: stamp.Node, After: stamp.HLC - 1, Limit: op.Last()}}
+}
+
+// HasDeposit reports whether a hint for a replica is on its way to a fallback.
+func (op *Op) HasDeposit(replica int) bool {
+	return slices.ContainsFunc(op.Replicate.Deposits, func(d Deposit) bool { return d.Replica == replica })
+}
+
+// DropDeposit stops waiting for such a hint.
+func (op *Op) DropDeposit(replica int) {
+	op.Replicate.Deposits = slices.DeleteFunc(op.Replicate.Deposits, func(d Deposit) bool { return d.Replica == replica })
+}
+
+// WasAsked reports whether an operation was forwarded to a node, or that is this one and could not run it.
+func (op *Op) WasAsked(id object.NodeID) bool { return slices.Contains(op.Forward.Tried, id) }
+
+// SendsChangesOnly reports whether the operation has written a key of which the replicas that were asked have the same rows as this node had.
+func (op *Op) SendsChangesOnly(key int) bool {
+	return op.Gather.Read != nil && op.Gather.Rows == nil && op.Req.Exec.Wrote(key)
+}
+
+// AppendSent appends the rows that are sent of a key in the view. stored is as encoded in AppendKeyRows.
+func (op *Op) AppendSent(dst []wire.Row, key int, ref object.KeyRef, stored []byte) []wire.Row {
+	k := &op.Req.Exec.View.Keys[key]
+	if op.SendsChangesOnly(key) {
+		return local.AppendChangedRows(local.AppendKeyRow(dst, ref, k, stored), ref, k, op.Gather.Summaries)
+	}
+	return local.AppendKeyRows(dst, ref, k, stored)
+}

@@ -1,0 +1,321 @@
+package local
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+
+	"github.com/rondokv/rondo/cluster/dynamo/internal/request"
+	"github.com/rondokv/rondo/cluster/internal/journal"
+	"github.com/rondokv/rondo/cluster/rows"
+	"github.com/rondokv/rondo/cluster/wire"
+	"github.com/rondokv/rondo/engine/object"
+)
+
+// rowHost is the partition as its rows.Store sees it.
+type rowHost struct {
+	Host
+	*Env
+}
+
+func (h *rowHost) Database(db uint8) object.Stamp { return h.Tombstones.Of(db) }
+
+func (h *rowHost) Contended(ref object.KeyRef) int { return h.hooks.Contended(ref) }
+
+func (h *rowHost) Standalone() bool { return h.Alone }
+
+func (h *rowHost) OnlyReplica() bool { return h.Single }
+
+func (h *rowHost) Pending() bool { return h.Out.Step.rows }
+
+func (h *rowHost) Count(c rows.Count) { h.Ready.Counts = append(h.Ready.Counts, c) }
+
+func (h *rowHost) Purged(name []byte) (object.HLC, uint8) {
+	if h.Alone {
+		return 0, 0
+	}
+	return h.PurgedOf(name), h.Opts.Limits.DeadWindow
+}
+
+func (h *rowHost) Put(w object.Write) {
+	h.Out.Put(w.Key, w.Row)
+	if w.End != nil {
+		ws := h.Ready.Writes[len(h.Ready.Writes)-1:]
+		ws[0].End = w.End
+		h.Opts.Elements.Forget(ws)
+	}
+}
+
+func (h *rowHost) Corrupt(ref object.KeyRef, err error) {
+	if !errors.Is(err, object.ErrCorrupt) { // the rows will be readable again
+		h.Out.Undo.Unread = err
+	}
+	h.Out.Event(Event{Kind: EventCorrupt, Ref: ref, Err: err})
+}
+
+// Load reads the database rows, the register and the mark.
+func (en *Env) Load() error {
+	var key []byte
+	for db := range object.DBCount {
+		key = en.AppendDatabaseKey(key[:0], uint8(db))
+		row, err := en.Host.Get(nil, key)
+		var r object.DatabaseRow
+		if err == nil && row != nil {
+			err = r.DecodeRow(row)
+		}
+		if err != nil {
+			// What was cleared is not known, so nothing of the partition may be shown or written.
+			return fmt.Errorf("read the row of database %d: %w", db, err)
+		}
+		en.SetDatabaseRow(uint8(db), r)
+	}
+	en.hooks.LoadRegister()
+	if err := en.Loaded.read(en); err != nil {
+		return err
+	}
+	return en.loadMark()
+}
+
+// AppendDatabaseKey appends the engine key of a database's row.
+func (en *Env) AppendDatabaseKey(dst []byte, db uint8) []byte {
+	return object.AppendDatabaseKey(dst, en.Place.FirstSlot, db)
+}
+
+// Source is where rows of a key are read from.
+type Source uint8
+
+const (
+	FromData  Source = iota // this node's own rows
+	FromHints               // what the node keeps for replicas, as one
+)
+
+// LoadView reads the keys of an operation.
+func (en *Env) LoadView(x *request.Execution, s *rows.Scratch, slot object.Slot, rs *object.ReadSet, from Source) error {
+	x.Begin(len(rs.Keys))
+	if from == FromHints {
+		return en.Store.LoadHints(x.View.Keys, s, slot, rs, rows.Hints{Replicas: en.Place.Ids, FirstSlot: en.Place.FirstSlot})
+	}
+	if en.HalfLoaded { // a recovery has made this node an owner, or the plan has gone on without its load
+		return errHalfLoaded
+	}
+	return en.Store.Load(x.View.Keys, s, slot, rs)
+}
+
+// PutDatabase raises the tombstone of a database to what a peer knows.
+func (en *Env) PutDatabase(db uint8, tombstone object.Stamp) {
+	if !en.Tombstones.Of(db).Before(tombstone) {
+		return
+	}
+	en.Out.Ready.Clears |= object.DBSetOf(db)
+	row := object.DatabaseRow{Tombstone: tombstone, Leftover: true}
+	en.SetDatabaseRow(db, row)
+	key := en.AppendDatabaseKey(nil, db)
+	en.Out.Put(key, row.AppendRow(nil))
+	en.Journal.flushed(key, tombstone)
+}
+
+// KeyChanged implements rows.Journal.
+func (h *rowHost) KeyChanged(key []byte, k *object.KeyState, cleared bool) {
+	j := &h.Journal
+	j.add(key, j.Entries.KeyVersion(key, &k.Row, k.Database))
+	if cleared {
+		j.Visit(j.Entries.DeadLane(key), journal.AllElements(key), k.Row.Tombstone.HLC)
+	}
+}
+
+// ElementChanged implements rows.Journal.
+func (h *rowHost) ElementChanged(key []byte, e *object.ElementRow) {
+	h.Journal.add(key, h.Journal.Entries.ElementVersion(key, e))
+}
+
+// PutPurged stores the tombstone of a database that has no rows left which the tombstone covers.
+func (en *Env) PutPurged(db uint8, tombstone object.Stamp) {
+	row := object.DatabaseRow{Tombstone: tombstone}
+	en.SetDatabaseRow(db, row)
+	en.Out.Put(en.AppendDatabaseKey(nil, db), row.AppendRow(nil))
+}
+
+// DatabaseTombstones are the tombstones of a partition's databases. They take no memory until the first flush.
+type DatabaseTombstones struct {
+	stamps *[object.DBCount]object.Stamp
+}
+
+// Of returns the tombstone of a database; zero for none.
+func (d *DatabaseTombstones) Of(db uint8) object.Stamp {
+	if d.stamps == nil {
+		return object.Stamp{}
+	}
+	return d.stamps[db]
+}
+
+// All returns the tombstones by database.
+func (d *DatabaseTombstones) All() (stamps [object.DBCount]object.Stamp) {
+	if d.stamps != nil {
+		stamps = *d.stamps
+	}
+	return stamps
+}
+
+func (d *DatabaseTombstones) set(db uint8, tombstone object.Stamp) {
+	if d.Of(db) == tombstone {
+		return
+	}
+	if d.stamps == nil {
+		d.stamps = new([object.DBCount]object.Stamp)
+	}
+	d.stamps[db] = tombstone
+}
+
+// MergePage merges a page of rows, which is in the order of their keys, key by key into this node's own.
+func (en *Env) MergePage(rows []wire.KeyedRow) error {
+	en.Bufs.Out = make([]byte, 0, 64<<10)
+	x := &en.Local
+	defer x.Release()
+	var run []wire.Row
+	for i := 0; i < len(rows); {
+		run = run[:0]
+		first := &rows[i]
+		for i < len(rows) && rows[i].Slot == first.Slot && rows[i].Database == first.Database && SameRef(rows[i].Ref, first.Ref) {
+			run = append(run, rows[i].Row)
+			i++
+		}
+		reads := en.RowRefs(run)
+		if _, err := en.MergeKeys(x, first.Slot, &reads, &wire.Write{Rows: run}, nil); err != nil {
+			return err
+		}
+		// What was written is the batch's.
+		en.Bufs.Out = en.Bufs.Out[len(en.Bufs.Out):]
+	}
+	return nil
+}
+
+// KeyOf appends the engine key of a row on the wire.
+func (en *Env) KeyOf(dst []byte, r *wire.KeyedRow) []byte {
+	if r.Database {
+		return en.AppendDatabaseKey(dst, r.Ref.DB)
+	}
+	return object.AppendRowKey(dst, en.Opts.Secret, r.Slot, r.Ref, r.Sub)
+}
+
+// MergeRows merges whole rows into this node's own.
+func (en *Env) MergeRows(slot object.Slot, rows []wire.Row) error {
+	if en.Place.Self < 0 {
+		return nil
+	}
+	reads := en.RowRefs(rows)
+	x := &en.Local
+	defer x.Release()
+	_, err := en.MergeKeys(x, slot, &reads, &wire.Write{Rows: rows}, nil)
+	if err != nil {
+		en.RollBack()
+	}
+	return err
+}
+
+// MergeKeys loads the keys of rows, merges the rows into them and adds what changed to the batch. It returns the rows as
+// states, in the order of the keys. merged is called with each key before it is stored; it may be nil.
+func (en *Env) MergeKeys(x *request.Execution, slot object.Slot, reads *object.ReadSet, m *wire.Write, merged func(object.KeyRef, *object.KeyState)) ([]object.KeyState, error) {
+	states, err := KeyStates(en.states[:0], reads.Keys, m.Rows)
+	en.states = states
+	if err != nil {
+		return nil, err
+	}
+	for i := range m.Rows {
+		if r := &m.Rows[i]; r.Database {
+			var d object.DatabaseRow
+			if err := d.DecodeRow(r.Bytes); err != nil {
+				return nil, err
+			}
+			en.PutDatabase(r.Ref.DB, d.Tombstone)
+		}
+	}
+	if err := en.LoadView(x, &en.Bufs, slot, reads, FromData); err != nil {
+		return nil, err
+	}
+	buf := en.Bufs.Out[:0]
+	for i := range x.View.Keys {
+		k := &x.View.Keys[i]
+		key := en.Store.Key(k, slot, reads.Keys[i])
+		// An element may outlive the clear of an operation that must not be shadowed.
+		if c := states[i].Row.Tombstone; m.Tell && c.Before(k.Row.LatestElement()) && c.Node == m.Stamp.Node && c.HLC >= m.Stamp.HLC && c.HLC <= m.Last {
+			if err := key.LoadAll(); err != nil {
+				return nil, err
+			}
+		}
+		lost, err := k.Merge(&states[i])
+		if err != nil {
+			return nil, fmt.Errorf("merge key: %w", err)
+		}
+		en.Conflict(lost, reads.Keys[i])
+		if merged != nil {
+			merged(reads.Keys[i], k)
+		}
+		buf = key.Put(rows.Write{Scratch: &en.Bufs, Index: i, Once: true}, buf)
+	}
+	en.Bufs.Out = buf
+	return states, en.Out.Undo.Unread
+}
+
+// RefIndex finds keys in a list that only grows at its end.
+type RefIndex map[refName]int
+
+type refName struct {
+	db   uint8
+	name string
+}
+
+// Find returns the position of ref in refs, which has no key twice; -1 if it is not there.
+func (x *RefIndex) Find(refs []object.KeyRef, ref object.KeyRef) int {
+	if len(refs) <= request.FewKeys {
+		return slices.IndexFunc(refs, func(r object.KeyRef) bool { return SameRef(r, ref) })
+	}
+	if *x == nil {
+		*x = make(RefIndex)
+	}
+	for i := len(*x); i < len(refs); i++ {
+		(*x)[refName{refs[i].DB, string(refs[i].Name)}] = i
+	}
+	if i, ok := (*x)[refName{ref.DB, string(ref.Name)}]; ok {
+		return i
+	}
+	return -1
+}
+
+// RowRefs returns what to read of the keys of rows on the wire. It is good until the next call.
+func (en *Env) RowRefs(rows []wire.Row) object.ReadSet {
+	reads := object.ReadSet{Keys: en.refs[:0]}
+	var index RefIndex
+	for i := range rows {
+		r := &rows[i]
+		if r.Database {
+			continue
+		}
+		at := index.Find(reads.Keys, r.Ref)
+		if at < 0 {
+			at = len(reads.Keys)
+			reads.Keys = append(reads.Keys, r.Ref)
+		}
+		if len(r.Sub) > 0 {
+			if reads.Elements == nil {
+				reads.Elements = make([]object.ElementRef, 0, len(rows)-i)
+			}
+			reads.Elements = append(reads.Elements, object.ElementRef{Key: at, Sub: r.Sub})
+		}
+	}
+	en.refs = reads.Keys
+	return reads
+}
+
+// LaterTombstone reports whether one encoded row of a database has a later tombstone than another, which may be nil.
+func LaterTombstone(own, its []byte) (bool, error) {
+	var mine, theirs object.DatabaseRow
+	if its != nil {
+		if err := theirs.DecodeRow(its); err != nil {
+			return false, err
+		}
+	}
+	if err := mine.DecodeRow(own); err != nil {
+		return false, err
+	}
+	return theirs.Tombstone.Before(mine.Tombstone), nil
+}

@@ -1,0 +1,154 @@
+package local
+
+import (
+	"bytes"
+	"fmt"
+	"slices"
+
+	"github.com/rondokv/rondo/cluster/rows"
+	"github.com/rondokv/rondo/cluster/wire"
+	"github.com/rondokv/rondo/engine/object"
+)
+
+// AppendKeyRows appends the rows of a key as they go on the wire: the key row, and the elements in the view. The key's
+// name is not copied. encoded is the key row's bytes as they go on the wire, nil when they are not there yet.
+func AppendKeyRows(dst []wire.Row, ref object.KeyRef, k *object.KeyState, encoded []byte) []wire.Row {
+	dst = AppendKeyRow(dst, ref, k, encoded)
+	for i := range k.Elements {
+		dst = AppendElementRow(dst, ref, &k.Elements[i])
+	}
+	return dst
+}
+
+// AppendKeyRow is AppendKeyRows without the elements.
+func AppendKeyRow(dst []wire.Row, ref object.KeyRef, k *object.KeyState, encoded []byte) []wire.Row {
+	if k.Row.IsZero() {
+		return dst
+	}
+	if encoded == nil {
+		encoded = k.Row.AppendWireRow(object.Room(k.Row.EncodedLen()))
+	}
+	return append(dst, wire.Row{Ref: ref, Bytes: encoded})
+}
+
+// AppendElementRow appends the row of an element, unless it is empty.
+func AppendElementRow(dst []wire.Row, ref object.KeyRef, e *object.ElementState) []wire.Row {
+	if e.Row.IsZero() {
+		return dst
+	}
+	return append(dst, wire.Row{Ref: ref, Sub: bytes.Clone(e.Sub), Bytes: e.Row.AppendWireRow(nil)}) // a packed one's sub is in the scratch
+}
+
+// SentAfterWrite reports whether an element is sent with a write. Of the runs that were read, or of a whole collection, only the changed elements
+// are. The replicas that were asked have the rest, and a pop or LREM reads more than it takes.
+func SentAfterWrite(k *object.KeyState, e *object.ElementState, allCompared bool) bool {
+	compared := allCompared || k.AllElements && k.Scope != object.ScopeType
+	return e.Dirty() || !compared && !slices.ContainsFunc(k.Runs, func(r object.Run) bool { return r.Holds(e.Sub) })
+}
+
+// AppendChangedRows appends the elements that are SentAfterWrite.
+func AppendChangedRows(dst []wire.Row, ref object.KeyRef, k *object.KeyState, allCompared bool) []wire.Row {
+	for i := range k.Elements {
+		if e := &k.Elements[i]; SentAfterWrite(k, e, allCompared) {
+			dst = AppendElementRow(dst, ref, e)
+		}
+	}
+	return dst
+}
+
+// AppendDatabaseRow appends the row of a key's database when there is a clear.
+func AppendDatabaseRow(dst []wire.Row, db uint8, tombstone object.Stamp) []wire.Row {
+	if tombstone.IsZero() {
+		return dst
+	}
+	for i := range dst {
+		if dst[i].Database && dst[i].Ref.DB == db {
+			return dst
+		}
+	}
+	r := object.DatabaseRow{Tombstone: tombstone}
+	return append(dst, wire.Row{Ref: object.KeyRef{DB: db}, Database: true, Bytes: r.AppendRow(nil)})
+}
+
+// SameRef reports whether two references name one key.
+func SameRef(a, b object.KeyRef) bool { return a.DB == b.DB && bytes.Equal(a.Name, b.Name) }
+
+// KeyStates appends the states that rows on the wire give to the keys, one for each of the refs, in their order. Rows of other
+// keys are an error.
+func KeyStates(dst []object.KeyState, refs []object.KeyRef, sent []wire.Row) ([]object.KeyState, error) {
+	states := slices.Grow(dst, len(refs))[:len(refs)]
+	clear(states)
+	var index RefIndex
+	for i := range sent {
+		r := &sent[i]
+		if r.Database {
+			var d object.DatabaseRow
+			if err := d.DecodeRow(r.Bytes); err != nil {
+				return nil, err
+			}
+			for j := range refs {
+				if refs[j].DB == r.Ref.DB {
+					states[j].Database = object.MaxOf(states[j].Database, d.Tombstone)
+				}
+			}
+			continue
+		}
+		j := index.Find(refs, r.Ref)
+		if j < 0 {
+			return nil, fmt.Errorf("%w: a row of a key that was not asked for", object.ErrCorrupt)
+		}
+		states[j].Elements = rows.RoomForOne(states[j].Elements)
+		if err := decodeInto(&states[j], r); err != nil {
+			return nil, err
+		}
+	}
+	return states, nil
+}
+
+// decodeInto adds one row on the wire to the state of its key.
+func decodeInto(k *object.KeyState, r *wire.Row) error {
+	if len(r.Sub) > 0 {
+		var e object.ElementRow
+		if err := e.DecodeRow(r.Bytes); err != nil {
+			return err
+		}
+		_, err := k.MergeElement(r.Sub, &e)
+		return err
+	}
+	var in object.KeyState
+	if err := in.Row.DecodeRow(r.Bytes); err != nil {
+		return err
+	}
+	in.Row.StripLocal()
+	in.Row.HasElements = k.Row.HasElements // an element row came first
+	k.Row = in.Row
+	return nil
+}
+
+// SetSame says in a reply that key i of n is as the asker has it.
+func SetSame(reply *wire.ReadReply, i, n int) {
+	if reply.Same == nil {
+		reply.Same = make([]byte, (n+7)/8)
+	}
+	reply.Same[i/8] |= 1 << (i % 8)
+}
+
+// SetFew says that key i of n differs in no other elements than the question named and the reply has. The bits for this follow the others.
+func SetFew(reply *wire.ReadReply, i, n int) {
+	size := (n + 7) / 8
+	if len(reply.Same) < 2*size {
+		reply.Same = append(reply.Same, make([]byte, 2*size-len(reply.Same))...)
+	}
+	reply.Same[size+i/8] |= 1 << (i % 8)
+}
+
+// DiffersInFew reports whether a reply says so.
+func DiffersInFew(reply *wire.ReadReply, i, n int) bool {
+	at := (n+7)/8 + i/8
+	return at < len(reply.Same) && reply.Same[at]>>(i%8)&1 != 0
+}
+
+// IsSame reports whether a reply says that a key is as the asker has it.
+func IsSame(m *wire.ReadReply, key int) bool {
+	return key/8 < len(m.Same) && m.Same[key/8]>>(key%8)&1 != 0
+}

@@ -1,0 +1,157 @@
+package request
+
+import "github.com/rondokv/rondo/engine/object"
+
+// Op is one client operation over the rows of one slot, as the core sees it: the reply stays with whoever made it.
+// Most are an Operation too.
+type Op interface {
+	// Reads returns the keys that the operation touches and whether it must see them.
+	Reads() object.ReadSet
+	// Eval decides what changes. It is pure and may run again on a newer view.
+	Eval(in *object.Input, v *object.View, m *object.Mutation)
+}
+
+// ForwardedOp is an operation that can run on another node than the one whose client sent it. See Needs.Forward.
+type ForwardedOp interface {
+	Op
+	// AppendBody appends the operation as Host.Parse reads it.
+	AppendBody(dst []byte) []byte
+	// AppendReply appends the reply that Eval left, for the node whose client waits. It has no side effects.
+	AppendReply(dst []byte) []byte
+	// TakeReply makes what AppendReply gave there the reply here. reply stays valid.
+	TakeReply(reply []byte)
+}
+
+// Operation is an Op that needs more than to be evaluated on the node where it began.
+//
+// Both methods are called several times, also with a partition's mutex held. They must not wait or allocate.
+type Operation interface {
+	Op
+	// Needs returns the same value for as long as the operation runs.
+	Needs() Needs
+	// Outcome describes the latest evaluation.
+	Outcome() Outcome
+}
+
+// Needs lists all that an operation can ask of the core and its driver. A zero field asks for nothing.
+//
+// An operation usually puts itself into the fields. A wrapper returns the Needs of the inner operation, and replaces the fields that it
+// handles itself.
+type Needs struct {
+	// Bytes is the size of the arguments. Large operations get more time, and join no batch.
+	Bytes int
+	// Barrier marks an operation that reads and changes nothing. At LINEAR it succeeds once every transaction with an earlier stamp is
+	// either aborted for good, or has its rows and receipts at a majority.
+	Barrier bool
+	// Forward lets the operation run on another node. Without it, that is ErrNotForwardable. The operations of Host.Parse must set it.
+	Forward ForwardedOp
+	// Stored is notified when the changes are stored.
+	Stored Storer
+	// Compound says whether a power cut must leave the changes of a transaction whole or absent.
+	Compound Compounder
+
+	// For the operation of this node's client:
+
+	// Recovery lets the driver find out what became of a write whose primary has failed.
+	Recovery Recoverable
+	// Guess names more keys for the first round trip of a transaction over several slots.
+	Guess Guesser
+	// Discovery lets such a transaction find its keys in evaluations that do not count: see object.ErrGuessed.
+	Discovery Discoverer
+
+	// For an operation that a peer has forwarded:
+
+	// Effects runs the effects outside the data, such as the PUBLISH of a script.
+	Effects Concluder
+	// Notifies says that Stored may publish events. The reply then waits for that call.
+	Notifies bool
+	// Errors replaces Options.Errors.
+	Errors ErrorWriter
+	// Long lets the driver read a long collection from a snapshot.
+	Long LongOp
+}
+
+// Outcome is the result of an evaluation, apart from its mutation and its reply.
+type Outcome struct {
+	// Left says that an open operation needs keys of other slots, so its client's node must run it again over several slots. No later
+	// evaluation changes anything, or has another reply.
+	Left bool
+	// Detached says that the operation keeps no pointer into the rows that it has read, so their buffer can be reused at once.
+	Detached bool
+	// Batch marks an operation of Options.Batch that may shrink. It has kept its first Members, and the other members begin again. If
+	// Members is 0, the evaluation has asked to read more.
+	Batch   bool
+	Members int
+}
+
+// NeedsOf returns the needs of any Op.
+func NeedsOf(op Op) Needs {
+	if o, ok := op.(Operation); ok {
+		return o.Needs()
+	}
+	return adapter{op}.Needs()
+}
+
+// OutcomeOf returns the outcome of any Op's latest evaluation.
+func OutcomeOf(op Op) Outcome {
+	if o, ok := op.(Operation); ok {
+		return o.Outcome()
+	}
+	return adapter{op}.Outcome()
+}
+
+// Storer is the type of Needs.Stored.
+type Storer interface {
+	Op
+	// Stored is called under the partition's mutex, so in the order in which operations ran. It must not wait. The operation may still
+	// miss its level.
+	Stored()
+}
+
+// Compounder is the type of Needs.Compound.
+type Compounder interface {
+	// IsCompound reports whether the operation is a MULTI, a script or a command on several keys. A batch is compound if any member is.
+	IsCompound() bool
+}
+
+// Recoverable is the type of Needs.Recovery.
+type Recoverable interface {
+	// WantsReceipt reports whether a forwarded write is to leave a receipt. A transaction always does.
+	WantsReceipt() bool
+}
+
+// Guesser is the type of Needs.Guess.
+type Guesser interface {
+	// Likely returns keys that the operation will probably touch. A key that cannot be locked does no harm unless it is touched.
+	Likely() []object.KeyRef
+}
+
+// Discoverer is the type of Needs.Discovery.
+type Discoverer interface {
+	// Programs returns how many scripts the operation consists of. Each may take an element from a list.
+	Programs() int
+	// Forget takes the keys and elements that evaluations have found out of the read set.
+	Forget()
+}
+
+// Concluder is the type of Needs.Effects.
+type Concluder interface {
+	// Concludes reports whether the latest evaluation has left anything for Conclude to do.
+	Concludes() bool
+	// Conclude is called once the operation has succeeded, before its reply is sent.
+	Conclude()
+}
+
+// ErrorWriter is the type of Needs.Errors and Options.Errors.
+type ErrorWriter interface {
+	// AppendError appends the text that the client's node gets as a RemoteError.
+	AppendError(dst []byte, err error) []byte
+}
+
+// LongOp is the type of Needs.Long. The core lists the request in Ready.Done, without an Owner, if it has a Snapshot or is Unfinished.
+// The driver completes the operation without the partition's mutex, and steps Resume.
+type LongOp interface {
+	ForwardedOp
+	// Unfinished reports whether the last Eval has left work for the driver.
+	Unfinished() bool
+}

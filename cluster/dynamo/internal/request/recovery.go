@@ -1,0 +1,140 @@
+package request
+
+import (
+	"errors"
+	"slices"
+
+	"github.com/rondokv/rondo/cluster/ring"
+	"github.com/rondokv/rondo/cluster/wire"
+	"github.com/rondokv/rondo/engine/object"
+)
+
+// Progress is how far a write had got when it timed out. The driver decides from it whether the write may run again: see
+// docs/design/replication.md#recovery.
+type Progress uint8
+
+// The kinds of progress.
+const (
+	// Unknown means that the write may take effect, and that nobody can be asked about it.
+	Unknown Progress = iota
+	// NotStarted means that the operation has changed nothing, and never will.
+	NotStarted
+	// Stored means that this node has stored the write, and that the operation holds its reply. Too few replicas have acked.
+	Stored
+	// Forwarded means that another node was to run the write. If it did, the replicas that got the rows have a receipt.
+	Forwarded
+	// Proposed means that this node has proposed the write as a transaction, and that the operation holds its reply. If it is committed, the
+	// replicas that get the rows have a receipt.
+	Proposed
+)
+
+// Attempt describes a write that timed out.
+type Attempt struct {
+	// Node has stored the write, or is the node that it was forwarded to.
+	Node object.NodeID
+	// Origin names the receipt of a forwarded write.
+	Origin wire.Origin
+	// The first stamp of a forwarded write is above After, and not above Limit. A stored write has exactly the stamps above After and up to Limit.
+	After, Limit object.HLC
+	// Ring is set if the write ran as a transaction. It is the ring of that time.
+	Ring *ring.Ring
+	// Repeatable says that the transaction may be sent again at once, with Origin, and with After as its birth. Limit does not hold then.
+	Repeatable bool
+}
+
+// maxEpochsSince is for how many epochs the lists of two rings name all owners that there have been in between. A plan takes three.
+const maxEpochsSince = 3
+
+func (a *Attempt) lists(current *ring.Ring, p ring.Partition) [][]ring.NodeID {
+	return [][]ring.NodeID{a.Ring.PreferenceList(p), a.Ring.Moving(p), current.PreferenceList(p), current.Moving(p)}
+}
+
+// Witnesses returns the nodes that may have the receipt of a transaction. The primary comes late, since it is most likely not to answer.
+func (a *Attempt) Witnesses(current *ring.Ring, p ring.Partition) (ids []ring.NodeID) {
+	for _, id := range slices.Backward(slices.Concat(a.lists(current, p)...)) {
+		if !slices.Contains(ids, id) {
+			ids = append(ids, id)
+		}
+	}
+	return ids
+}
+
+// Unseen reports whether so many witnesses lack the receipt of a transaction that its rows have not reached a majority. After a barrier
+// that proves that the transaction is aborted.
+func (a *Attempt) Unseen(current *ring.Ring, p ring.Partition, lacks map[ring.NodeID]bool) bool {
+	// The only replica of a partition uses no register, and keeps no receipts.
+	provable := len(a.Ring.Owners(p)) > 1 && len(current.Owners(p)) > 1 &&
+		(current.Since(p) <= a.Ring.Epoch() || current.Epoch() <= a.Ring.Epoch()+maxEpochsSince)
+	return provable && !slices.ContainsFunc(a.lists(current, p), func(list []ring.NodeID) bool {
+		absent := 0
+		for _, id := range list {
+			if lacks[id] {
+				absent++
+			}
+		}
+		return len(list) > 0 && 2*absent <= len(list)
+	})
+}
+
+// StartsAgain reports whether a forwarded write has failed before it started, for a reason that is likely to pass.
+func StartsAgain(err error) bool {
+	var timeout *TimeoutError
+	return errors.Is(err, ErrPastLimit) || errors.As(err, &timeout) && timeout.Progress == NotStarted
+}
+
+// Try returns the name of a request. It is zero if no other try can exist, as for the first try of this node's own client.
+func (r *Call) Try() Try {
+	switch {
+	case r.Repeat != nil:
+		return *r.Repeat
+	case r.From.Try.Born != 0:
+		return Try{r.From.Origin, r.From.Try}
+	}
+	return Try{}
+}
+
+// Repeats reports whether an earlier try of the transaction was sent.
+func (r *Call) Repeats() bool { return r.Repeat != nil || r.From.Try.Number > 0 }
+
+// Receipt returns the receipt of a request that was evaluated; nil if none is wanted.
+func (r *Call) Receipt() *wire.Receipt {
+	if r.From.Origin.Node == 0 {
+		return nil
+	}
+	return &wire.Receipt{Origin: r.From.Origin, Reply: NeedsOf(r.Op).Forward.AppendReply(nil)}
+}
+
+// TakeReceipt makes the reply in a receipt the request's reply. The reply is empty if the client's own node has evaluated the transaction,
+// since the operation still holds it there. That try has ended before its commit, so Needs.Stored was not called.
+func (r *Call) TakeReceipt(reply []byte) {
+	switch {
+	case r.From.Node != 0:
+		r.From.Receipt = &wire.Receipt{Reply: reply}
+	case len(reply) > 0:
+		NeedsOf(r.Op).Forward.TakeReply(reply)
+	case NeedsOf(r.Op).Stored != nil:
+		NeedsOf(r.Op).Stored.Stored()
+	}
+}
+
+// PastLimit reports whether a forwarded write must not take a stamp, since its node counts on the limit.
+func (r *Call) PastLimit(stamp object.Stamp) bool {
+	return r.From.Origin.Node != 0 && r.From.Try.Born == 0 && stamp.HLC > r.From.Limit
+}
+
+// NeedsEntry reports whether a transaction that was evaluated must be committed even if it has changed no row. Without a receipt, the node that
+// forwarded it could run it again, and repeat its effects outside the data. And a late try could run after a repeat has been answered.
+func (r *Call) NeedsEntry() bool {
+	if !r.InRegister() {
+		return false
+	}
+	for member := range r.Each {
+		if member.Repeats() {
+			return true
+		}
+		if effects := NeedsOf(member.Op).Effects; effects != nil && member.From.Origin.Node != 0 && effects.Concludes() {
+			return true
+		}
+	}
+	return false
+}

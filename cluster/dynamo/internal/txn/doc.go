@@ -1,0 +1,20 @@
+// Package txn runs the transactions of one partition through its register, which is a Paxos register with several open entries.
+//
+// Every owner has a Voter, which stores the register and says which keys are locked. The primary also has Transactions:
+//
+//	part     job                                                                  file
+//	queue    gives each transaction its keys, and joins those of a hot key        turn.go, batch.go
+//	leader   takes ballots, sends rounds and counts the votes                     leader.go
+//	commit   stages the changed rows as an entry, and applies a committed entry   commit.go
+//	offers   lets one follower's vote decide, which saves a round trip            decisive.go
+//	tries    commits at most one try of a transaction that was sent again         tries.go
+//	lender   does the steps of two-phase commit for the keys of this partition    lender.go, hold.go
+//	homes    batches transactions over several slots that share hot keys          home.go
+//
+// A transaction gathers rows and is evaluated like any other operation, so the package asks a Coordinator for that.
+//
+// Invariant: no row of a transaction enters the data before a majority has accepted its entry, and the entry stays in the register until
+// a majority has the rows.
+//
+// Package register has the rules of the votes, and package span coordinates two-phase commit. The design is in docs/design/transactions.md.
+package txn

@@ -1,0 +1,267 @@
+package txn
+
+import (
+	"cmp"
+	"slices"
+
+	"github.com/rondokv/rondo/cluster/dynamo/internal/inflight"
+	"github.com/rondokv/rondo/cluster/dynamo/internal/local"
+	"github.com/rondokv/rondo/cluster/dynamo/internal/request"
+	"github.com/rondokv/rondo/cluster/dynamo/internal/timing"
+	"github.com/rondokv/rondo/cluster/register"
+	"github.com/rondokv/rondo/cluster/wire"
+	"github.com/rondokv/rondo/engine/object"
+)
+
+// lender is the primary's part in transactions over several slots. Each step is an operation in the lock queue, so it runs under a ballot
+// that leads, and begins again if that ballot ends.
+//
+//	Lock ──> hold ─┬─ Check ──> Release
+//	               ├─ Prepare ──> prepared entry ──> Finish: its rows are applied, or Release: it is dropped
+//	               └─ Commit ──> decision, whose rows are applied ──> Forget: it is dropped
+type lender struct {
+	tx *Transactions
+	holds
+	ballot wire.Ballot // whose prepared entries have holds
+}
+
+// adopts gives the entries of a new ballot their holds. It reports whether the ballot was new. REQUIRES: the leader leads.
+func (l *lender) adopts(now timing.Time) bool {
+	p := l.tx.leader.proposer
+	if l.ballot == p.Ballot() {
+		return false
+	}
+	l.ballot = p.Ballot()
+	l.adopt(now, p)
+	return len(l.all) > 0
+}
+
+// ballotEnded ends all holds. The next ballot adopts their entries.
+func (l *lender) ballotEnded() {
+	l.endIf(func(*hold) bool { return true })
+	l.sweepAt = 0
+}
+
+// run does a step whose keys are free.
+func (l *lender) run(now timing.Time, op *inflight.Op, s *request.SpanStep) {
+	tx := l.tx
+	s.Reply, op.Txn.Ballot = wire.StepReply{Verdict: wire.VerdictDone}, l.ballot
+	h, e := l.find(s.ID, op.Slot), tx.leader.proposer.FindSpan(s.ID, op.Slot)
+	if h != nil && h.entry == nil && (h.losses != tx.claim.LossCount() || l.flushed(h)) {
+		l.end(h)
+		h = nil
+	}
+	waits := false
+	switch s.Kind {
+	case wire.StepLock:
+		waits = l.lock(now, op, h)
+	case wire.StepCheck:
+		l.check(op, h)
+	case wire.StepPrepare:
+		waits = l.prepare(now, op, h, e)
+	case wire.StepCommit, wire.StepOutcome:
+		waits = l.decide(now, op, h, e)
+	case wire.StepFinish:
+		waits = l.finish(op, h, e)
+	case wire.StepRelease:
+		l.release(now, h, e)
+	case wire.StepForget:
+		l.forget(now, e)
+	}
+	if !waits {
+		tx.ops.Succeed(op, 0)
+		tx.Kick()
+	}
+}
+
+// intact reports whether the keys of a step have been locked without a gap. Otherwise it sets the verdict.
+func intact(s *request.SpanStep, h *hold) bool {
+	if h == nil || h.ticket.Op != s.Token || h.entry != nil {
+		s.Reply.Verdict = wire.VerdictLost
+		return false
+	}
+	return true
+}
+
+// confirm makes the answer wait until a majority has confirmed the ballot. No other leader has committed anything before the step then.
+func (l *lender) confirm(op *inflight.Op) { op.Txn.Round = l.tx.leader.proposer.Confirm() }
+
+// lock adds the keys to the hold, and gathers them like a read.
+func (l *lender) lock(now timing.Time, op *inflight.Op, h *hold) (waits bool) {
+	s, t := op.Req.SpanStep(), op.Txn.Ticket
+	if s.Batch != 0 && l.tx.homes.find(s.Batch, inflight.Coordinating) == nil {
+		l.tx.co.Drop(now, op, request.ErrBatchEnded)
+		return true
+	}
+	if (s.Token != 0 || h != nil && h.entry != nil) && !intact(s, h) {
+		return false
+	}
+	if t.Keys = l.lacking(h, op.Reads.Keys); !l.queue.Free(t.Keys) { // the hold has ended since the step was queued
+		l.queue.Want(t.Keys)
+		l.tx.Kick()
+		return true
+	}
+	issued, ok := l.Host.Tick(0, 1)
+	if !ok {
+		l.tx.co.Drop(now, op, request.ErrClockCeiling)
+		return true
+	}
+	if h == nil {
+		h = l.add(s.ID, op.Slot, s.Age)
+		h.losses, h.home = l.tx.claim.LossCount(), s.Home
+	}
+	l.give(h, t.Keys)
+	t.Keys, t.Granted = nil, true
+	h.yieldAt, h.endAt, h.yields = now+timing.Time(s.Patience)*timing.Millisecond, now+timing.Time(s.Lasts)*timing.Millisecond, false
+	l.wakeFor(h)
+	s.Reply.Token, s.Reply.First, s.Reply.Disowned = h.ticket.Op, l.Place.First, l.Disowned
+	s.Reply.Lender = object.Stamp{HLC: issued, Node: l.Opts.ID, Inc: l.Opts.Inc}
+	s.Reply.Rival = op.Txn.Rival
+	if len(s.Keys) == 0 {
+		return false
+	}
+	level, _ := l.tx.Levels(op.Req)
+	if err := l.tx.co.BeginGather(now, op, level); err != nil {
+		l.tx.co.Drop(now, op, err)
+	}
+	return true
+}
+
+func (l *lender) check(op *inflight.Op, h *hold) {
+	s := op.Req.SpanStep()
+	if !intact(s, h) {
+		return
+	}
+	if h.checked = true; s.Last {
+		l.end(h)
+	}
+	l.confirm(op)
+}
+
+// stage adds the entry of a step to the register. It ends the operation if the register or the disks are full.
+func (l *lender) stage(now timing.Time, op *inflight.Op, h *hold) bool {
+	s, p := op.Req.SpanStep(), l.tx.leader.proposer
+	err := local.Reserve{l.Env}.Admit(op.Req, s.Frees)
+	if err == nil && !p.Add(s.Entry, 0, request.MaxSendBytes) {
+		err = request.ErrOverloaded
+	}
+	if err != nil {
+		l.end(h)
+		l.tx.co.Drop(now, op, err)
+		return false
+	}
+	h.entry, h.notes, h.doubtAt = p.FindSpan(s.ID, op.Slot), slices.Clone(s.Notes), now+doubtAfter+timing.Time(s.Delay)*timing.Millisecond
+	l.tx.ops.Extend(op, 2*timing.WorkOfRows(s.Entry.Rows).Time())
+	l.wakeFor(h)
+	return true
+}
+
+func (l *lender) prepare(now timing.Time, op *inflight.Op, h *hold, e *register.Proposal) (waits bool) {
+	s := op.Req.SpanStep()
+	switch {
+	case e != nil: // the step is repeated
+	case l.tx.voter.Paused(): // to wait would keep the transaction's other entries in their registers
+		s.Reply.Verdict = wire.VerdictLost
+		return false
+	case !intact(s, h):
+		return false
+	case !l.stage(now, op, h):
+		return true
+	}
+	s.Reply.Enough = l.tx.commitMeets(op.Req)
+	l.confirm(op) // that round has the entry
+	return false
+}
+
+// decide commits a transaction at its home slot, or says what has become of it. Without its hold it can never be committed.
+func (l *lender) decide(now timing.Time, op *inflight.Op, h *hold, e *register.Proposal) (waits bool) {
+	s := op.Req.SpanStep()
+	switch {
+	case e != nil:
+		s.Reply.Verdict, op.Txn.Awaits = wire.VerdictSettled, e
+	case s.Kind == wire.StepCommit && !l.tx.voter.Paused() && intact(s, h):
+		signed := l.tx.homes.sign(now, s)
+		if !signed {
+			l.abort(op, h)
+			return false
+		}
+		if l.stage(now, op, h) {
+			l.sweepAt = cmp.Or(l.sweepAt, now+doubtAfter) // a stream of commits must not put it off
+			l.Agenda.Wake(l.sweepAt)
+			l.answerOnApply(op, h)
+		}
+		return true
+	case s.Kind == wire.StepOutcome && !s.Last && h != nil && !h.yields && (s.ID.Node == l.Opts.ID || l.Host.Alive(s.ID.Node)):
+		s.Reply.Verdict = wire.VerdictRunning
+	default:
+		l.abort(op, h)
+	}
+	return false
+}
+
+// abort makes sure that a transaction without a decision never gets one.
+func (l *lender) abort(op *inflight.Op, h *hold) {
+	op.Req.SpanStep().Reply.Verdict = wire.VerdictLost
+	l.end(h)
+	l.confirm(op)
+}
+
+// answerOnApply leaves the answer to Transactions.apply.
+func (l *lender) answerOnApply(op *inflight.Op, h *hold) {
+	h.entry.Op, op.Phase, op.Txn.Notes = op.Id, inflight.Proposing, h.notes
+	l.tx.Kick()
+}
+
+// finish applies a prepared entry. It answers only when a majority has the rows, since the decision may be dropped then. A later leader
+// that still adopts the entry learns that it is aborted, and drops it, which is all that is left to do.
+func (l *lender) finish(op *inflight.Op, h *hold, e *register.Proposal) (waits bool) {
+	s := op.Req.SpanStep()
+	if e != nil && e.Undecided() {
+		e.Decided = true
+		l.tx.ops.Extend(op, timing.WorkOfRows(e.Rows).Time())
+		l.answerOnApply(op, h)
+		return true
+	}
+	s.Reply.Verdict, op.Txn.Awaits = wire.VerdictSettled, e
+	l.confirm(op)
+	return false
+}
+
+func (l *lender) release(now timing.Time, h *hold, e *register.Proposal) {
+	switch {
+	case e == nil:
+		l.end(h)
+	case e.Undecided():
+		l.end(h)
+		l.tx.leader.drop(now, e.Stamp)
+		l.tx.leader.proposer.Confirm() // the other owners divert plain operations until they have dropped it too
+	}
+}
+
+func (l *lender) forget(now timing.Time, e *register.Proposal) {
+	if e == nil || e.Prepared() {
+		return
+	}
+	if e.Forgotten = true; e.Spread {
+		l.tx.leader.drop(now, e.Stamp)
+	}
+}
+
+// awaitHolders gives an operation that waits for holds the time of their busy coordinators. It must do so before the deadline: the node that
+// has forwarded the operation knows nothing of the holds, and waits by itself only for busy owners.
+func (l *lender) awaitHolders(now timing.Time, op *inflight.Op) {
+	if l.Opts.BusyUntil == nil || len(l.all) == 0 {
+		return
+	}
+	var until timing.Time
+	for _, k := range op.Txn.Ticket.Keys {
+		if h := l.owners[k]; h != nil && !slices.Contains(l.Place.Ids, h.id.Node) {
+			until, l.recheckAt = max(until, l.BusyUntil(h.id.Node)), now+recheckAfter
+			l.Agenda.Wake(l.recheckAt)
+		}
+	}
+	if more := min(until-op.Deadline, timing.MaxBusyWait-op.BusyWait); more >= recheckAfter {
+		op.BusyWait += more
+		l.tx.ops.Extend(op, more)
+	}
+}

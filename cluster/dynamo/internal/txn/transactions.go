@@ -1,0 +1,396 @@
+package txn
+
+import (
+	"slices"
+
+	"github.com/rondokv/rondo/cluster/dynamo/internal/hint"
+	"github.com/rondokv/rondo/cluster/dynamo/internal/inflight"
+	"github.com/rondokv/rondo/cluster/dynamo/internal/local"
+	"github.com/rondokv/rondo/cluster/dynamo/internal/locks"
+	"github.com/rondokv/rondo/cluster/dynamo/internal/request"
+	"github.com/rondokv/rondo/cluster/dynamo/internal/timing"
+	"github.com/rondokv/rondo/cluster/quorum"
+	"github.com/rondokv/rondo/cluster/register"
+	"github.com/rondokv/rondo/cluster/wire"
+	"github.com/rondokv/rondo/engine/object"
+	"github.com/rondokv/rondo/internal/route"
+)
+
+// A transaction is an operation that runs through the partition's register (docs/design/transactions.md). It gathers and is evaluated like
+// any other operation, but its rows are stored only after a majority has accepted them as an entry:
+//
+//	queued ── ballot and keys ──> gathering ─┬─ it writes ──> proposing ── committed ──> answer; the rows are sent as a Write
+//	                                         └─ it does not ──> answer, after a round if the replicas differed (confirming)
+//
+// A read takes no keys. It can show no part of a transaction, and it may come before one that is not committed yet, but see RacesRenewal and
+// mayBeAnswered.
+
+// Transactions runs the transactions of which this node is the coordinator. A partition has none until its first transaction.
+type Transactions struct {
+	*local.Env
+	co     Coordinator
+	ops    *inflight.Table
+	claim  Claim
+	voter  *Voter
+	leader leader
+	queue  locks.Queue
+	lender lender
+	homes  homes
+	offers offers
+	tries  tries
+	detour detour
+
+	youngest object.HLC // the latest age that was given out
+
+	summariesAt timing.Time // no transaction gathers by summaries before
+
+	stuck wire.Ballot // a ballot under which the rows of an entry have not reached a majority
+
+	unstored []unstored // of this ballot
+
+	recovered uint64 // see Partition.Recovered
+
+	kicked  bool // a step is on the agenda
+	recover bool // an owner holds old entries, so a ballot is wanted even without an operation
+}
+
+// Coordinator gathers, evaluates and replicates the rows of a transaction like those of any other operation.
+type Coordinator interface {
+	// Explore runs an open operation on this node's own rows, to learn what it reads.
+	Explore(*request.Call, *object.ReadSet)
+	// BeginGather reads the replicas, and then evaluates the operation. The error says that nothing was stored.
+	BeginGather(timing.Time, *inflight.Op, quorum.Choice) error
+	// KeepGathered stores the rows that an operation has gathered.
+	KeepGathered(*inflight.Op)
+	// Spread sends the rows of a committed entry to the other owners. stored says whether this node has stored them.
+	Spread(now timing.Time, op *inflight.Op, level quorum.Choice, stored bool)
+	// ReceiveWriteReply counts an owner's ack of such rows.
+	ReceiveWriteReply(timing.Time, object.NodeID, *wire.WriteReply)
+	// Drop fails an operation that has stored nothing, and beginAgain starts it once more.
+	Drop(timing.Time, *inflight.Op, error)
+	BeginAgain(timing.Time, *inflight.Op)
+}
+
+// Claim is this node's right to run the writes of the partition.
+type Claim interface {
+	// Bypasses grows when another owner may have run writes without this node's permission, and lossCount when this node loses a permission.
+	Bypasses() uint64
+	LossCount() uint64
+	// Defers reports whether other owners wait for this node's writes to end.
+	Defers() bool
+}
+
+// New returns the role without a ballot.
+func New(ops *inflight.Table, co Coordinator, c Claim, v *Voter, hints *hint.Store) *Transactions {
+	en := ops.Env
+	tx := &Transactions{Env: en, co: co, ops: ops, claim: c, voter: v, offers: offers{co: co, ops: ops}}
+	tx.homes.tx = tx
+	tx.lender = lender{tx: tx, holds: holds{Env: en, queue: &tx.queue}}
+	tx.tries = tries{Env: en, leader: &tx.leader}
+	tx.leader = leader{Env: en, follower: tx, voter: v, hints: hints}
+	return tx
+}
+
+// HoldsKeys reports whether a transaction over several slots has locked keys here. tx may be nil.
+func (tx *Transactions) HoldsKeys() bool { return tx != nil && len(tx.lender.all) > 0 }
+
+// HoldsEndedUpTo implements locker.
+func (tx *Transactions) HoldsEndedUpTo(id uint64) bool { return tx.lender.endedUpTo(id) }
+
+// Waiting reports whether the lock queue has tickets. tx may be nil.
+func (tx *Transactions) Waiting() bool { return tx != nil && len(tx.queue.Tickets) > 0 }
+
+// Contested reports whether a transaction has or waits for one of the keys. tx may be nil.
+func (tx *Transactions) Contested(keys []object.KeyRef) bool {
+	return tx != nil && tx.queue.Contested(tx.Opts.Secret, keys)
+}
+
+// MayLead reports whether this node could win a ballot.
+func (tx *Transactions) MayLead() bool { return tx.leader.mayWin() }
+
+// EndBallot gives up this node's ballot, if it has one. If err is not nil, the store has refused a batch.
+func (tx *Transactions) EndBallot(now timing.Time, err error) { tx.leader.end(now, err) }
+
+// Proposals returns the entries of this node's ballot. tx may be nil.
+func (tx *Transactions) Proposals() []*register.Proposal {
+	if tx == nil || tx.leader.proposer == nil {
+		return nil
+	}
+	return tx.leader.proposer.Proposals()
+}
+
+// RecoveredEntries returns how many entries of earlier ballots this node has committed. tx may be nil.
+func (tx *Transactions) RecoveredEntries() uint64 {
+	if tx == nil {
+		return 0
+	}
+	return tx.recovered
+}
+
+// DropSoon lets the next tick drop the entries that only wait for that. tx may be nil.
+func (tx *Transactions) DropSoon(now timing.Time) {
+	if tx != nil && tx.leader.dropAt != 0 {
+		tx.leader.dropAt = now
+	}
+}
+
+// Receive takes an owner's vote or its receipts.
+func (tx *Transactions) Receive(now timing.Time, from object.NodeID, m wire.Message) {
+	switch m := m.(type) {
+	case *wire.Promise:
+		tx.leader.receivePromise(now, from, m)
+		tx.giveWay(now, from, m.Promised, m.Version.Ballot)
+	case *wire.Accepted:
+		tx.offers.receive(now, from, m)
+		tx.leader.receiveAccepted(now, from, m)
+		tx.giveWay(now, from, m.Promised)
+	case *wire.Recalled:
+		tx.tries.receive(from, m)
+	}
+}
+
+// CheckBallot ends this node's ballot if its own voter has promised a higher one.
+func (tx *Transactions) CheckBallot(now timing.Time) { tx.leader.outranked(now, tx.voter.promised()) }
+
+// EndHome follows the driver's work on a batch of HomeOps: see HomeBatch.End.
+func (tx *Transactions) EndHome(now timing.Time, batch uint64, replies [][]byte) {
+	tx.homes.end(now, batch, replies)
+}
+
+// DetourVia returns the owner through which transactions go to the leader; 0 for none. tx may be nil.
+func (tx *Transactions) DetourVia() object.NodeID {
+	if tx == nil {
+		return 0
+	}
+	return tx.detour.via
+}
+
+// TakesDetour reports whether there is a detour, and ends a detour that is not needed or not possible any more. tx may be nil.
+func (tx *Transactions) TakesDetour() bool { return tx != nil && tx.detour.inUse(tx.Env) }
+
+// LockedOut handles a replica that has answered a Read with StatusLocked.
+func (tx *Transactions) LockedOut(now timing.Time, op *inflight.Op) {
+	switch {
+	case op.Phase != inflight.Gathering:
+	case op.Txn.Ticket == nil:
+		tx.Divert(now, op, route.Locked)
+	case tx.leader.holds(op.Txn.Ballot):
+		tx.leader.end(now, nil)
+	}
+}
+
+// Evaluated asks for a round if a transaction that has changed nothing needs one. Replicas that had the same rows as this node have confirmed
+// the ballot with their replies. Other rows may be a part of a transaction of a higher ballot, and such a transaction may also have renewed a
+// key that has expired since the replies.
+func (tx *Transactions) Evaluated(op *inflight.Op) {
+	g := &op.Gather
+	if keys := len(g.Final); g.Read != nil && (g.Rows != nil || g.ExpiredSince || !slices.Equal(g.Final, g.Digests[op.Self*keys:][:keys])) {
+		op.Txn.Round = tx.leader.proposer.Confirm()
+		tx.Kick()
+	}
+}
+
+// RacesRenewal reports whether a read without keys could see a key expire that an entry has changed in time. The read cannot come before
+// that entry then, so it has been queued again, for its keys:
+//
+//	99   EXPIRE finds the lease, which ends at 100, and is proposed
+//	101  GET finds that the lease has ended
+//	102  EXPIRE is committed, and the lease is back
+//
+// A read also waits for the keys of a transaction over several slots, which another slot may have committed.
+func (tx *Transactions) RacesRenewal(now timing.Time, op *inflight.Op) bool {
+	r := op.Req
+	if r.LocksKeys() {
+		return false
+	}
+	if tx.lender.haveAny(op.Reads.Keys) {
+		r.ReadLocks = true
+		tx.Again(now, op)
+		return true
+	}
+	for _, e := range tx.leader.proposer.Proposals() {
+		if e.State == register.Applied {
+			continue
+		}
+		latest := object.LastOf(tx.Host.Now().Millis() + int64(op.Budget(now))) // of the evaluation
+		var index local.RefIndex
+		for i, ref := range op.Reads.Keys {
+			if k := &r.Exec.View.Keys[i]; (k.ExpiredBetween(e.Stamp.HLC, latest) || mayShowPart(k, e)) && index.Find(e.Keys, ref) >= 0 {
+				r.ReadLocks = true
+				tx.Again(now, op)
+				return true
+			}
+		}
+	}
+	return false
+}
+
+// Levels returns the levels at which a transaction gathers and stores: its own, but at least QUORUM. Its entry stays until a majority has the rows
+// in any case.
+func (tx *Transactions) Levels(r *request.Call) (read, write quorum.Choice) {
+	atLeastQuorum := func(c quorum.Choice) quorum.Choice {
+		if c.Sloppy || c.Level == quorum.Linear || !c.Level.Majority(tx.Place.Most()) {
+			return quorum.Choice{Level: quorum.Quorum}
+		}
+		return c
+	}
+	if !r.Write && r.SpanStep() == nil {
+		return atLeastQuorum(r.ReadLevel), atLeastQuorum(quorum.Choice{})
+	}
+	if r.WriteLevel == (quorum.Choice{Level: quorum.LocalQuorum}) { // a majority of all need not be one of the client's datacenter
+		return atLeastQuorum(r.ReadLevel), r.WriteLevel
+	}
+	return atLeastQuorum(r.ReadLevel), atLeastQuorum(r.WriteLevel)
+}
+
+// Kick implements follower.
+func (tx *Transactions) Kick() {
+	if !tx.kicked {
+		tx.kicked = true
+		tx.Agenda.Add(local.Work{Kind: local.WorkTransactions})
+	}
+	tx.Out.Ready.More = true
+}
+
+// Step does the next thing that there is to do. It makes at most one batch.
+func (tx *Transactions) Step(now timing.Time) {
+	tx.kicked = false
+	l := &tx.leader
+	if l.holds(tx.stuck) || tx.voter.lost != nil {
+		l.end(now, nil)
+	}
+	tx.queue.BeginPass(tx.live)
+	if l.proposer == nil {
+		tx.needBallot(now)
+		return
+	}
+	if i := slices.IndexFunc(l.proposer.Proposals(), func(e *register.Proposal) bool { return e.State == register.Committed && !e.Undecided() }); i >= 0 {
+		tx.apply(now, l.proposer.Proposals()[i])
+		tx.Kick()
+		return
+	}
+	if l.due() {
+		l.propose(now)
+		tx.Kick()
+		return
+	}
+	switch {
+	case !l.leads():
+	case tx.lender.adopts(now):
+		tx.Kick()
+	default:
+		tx.tries.begin()
+		tx.pass(now)
+	}
+}
+
+// needBallot takes a ballot if there is work for one. Without a majority it refuses the operations that wait.
+func (tx *Transactions) needBallot(now timing.Time) {
+	switch {
+	case len(tx.queue.Tickets) == 0 && !tx.recover:
+	case tx.detour.inUse(tx.Env):
+		tx.recover = false
+	case tx.leader.mayWin():
+		tx.leader.prepare(now)
+		tx.recover = tx.recover && tx.leader.proposer == nil
+	default:
+		tx.recover = false
+		tx.ops.ForEach(local.Work{Kind: local.WorkSwitch}, func(op *inflight.Op) bool { return op.Phase == inflight.Queued })
+	}
+}
+
+// Confirmed reports whether a transaction that has changed nothing may be answered. A Barrier also waits until a majority has the rows of
+// all earlier entries.
+func (tx *Transactions) Confirmed(op *inflight.Op) bool {
+	p := tx.leader.proposer
+	if !tx.leader.holds(op.Txn.Ballot) || !p.Confirmed(op.Txn.Round) || op.Txn.Awaits != nil && !op.Txn.Awaits.Spread {
+		return false
+	}
+	barrier := request.NeedsOf(op.Req.Op).Barrier
+	return !barrier || !slices.ContainsFunc(p.Proposals(), func(e *register.Proposal) bool {
+		return e.Stamp.HLC <= op.Replicate.Stamp.HLC && !e.Spread && !e.Undecided()
+	})
+}
+
+// ballotEnded implements follower. A transaction begins again, unless owners may have its entry.
+func (tx *Transactions) ballotEnded(p *register.Proposer, err error) {
+	ops := tx.ops
+	tx.lender.ballotEnded()
+	tx.homes.ballotEnded()
+	tx.unstored = nil
+	if len(p.Proposals()) > 0 {
+		tx.Disowned = tx.Host.Now()
+	}
+	for _, e := range p.Proposals() {
+		op := ops.Find(e.Op)
+		switch {
+		case op == nil || op.Phase != inflight.Proposing:
+		case e.State == register.Staged, p.Introduces(e) && err != nil && tx.Out.Undo.Round != 0:
+			op.Phase = inflight.Gathering // no message with the entry has left this node
+			op.Replicate.Stamp = object.Stamp{}
+		default:
+			ops.Timeout(op)
+			ops.Detach(op)
+		}
+	}
+	for _, t := range tx.queue.Tickets {
+		switch op := ops.Find(t.Op); {
+		case op == nil || op.Req == nil || op.Txn.Ticket != t:
+		case err != nil:
+			ops.Refuse(op.Req, err)
+			ops.Detach(op)
+		case op.Phase != inflight.Queued:
+			op.Phase = inflight.Queued // it has changed nothing, so it only waits to begin again
+			tx.Agenda.Add(local.Work{Kind: local.WorkSwitch, Op: op.Id})
+		}
+	}
+	tx.Kick()
+}
+
+// Reminded handles an owner that has held entries for long.
+func (tx *Transactions) Reminded(by object.NodeID) {
+	switch p, owner := tx.leader.proposer, slices.Index(tx.Place.Ids, by); {
+	case p == nil:
+		tx.recover = true
+	case owner >= 0 && p.AwaitsDecision(owner):
+		return // a round would change nothing
+	default:
+		p.Confirm()
+	}
+	tx.Kick()
+}
+
+// PeerDown gives up a round that cannot be won any more, and frees the keys that the node has locked.
+func (tx *Transactions) PeerDown(now timing.Time, node object.NodeID) {
+	if len(tx.lender.all) > 0 {
+		tx.lender.peerDown(now, node)
+		tx.Kick()
+	}
+	if tx.leader.peerDown(now); !tx.leader.mayWin() {
+		tx.leader.end(now, nil)
+		tx.Kick()
+	}
+}
+
+// Tick does what the time has come for.
+func (tx *Transactions) Tick(now timing.Time) {
+	tx.leader.tick(now)
+	tx.offers.tick(now)
+	tx.tries.tick(now)
+	tx.homes.tick(now)
+	tx.lender.prolong(now)
+	tx.lender.tick(now, tx.leader.proposer)
+	tx.Kick()
+}
+
+// Wake lets the next tick come when a transaction needs it.
+func (tx *Transactions) Wake() {
+	tx.leader.wake()
+	tx.offers.wake()
+	tx.tries.wake()
+	tx.lender.wake()
+	tx.homes.wake()
+	if tx.leader.proposer == nil && (len(tx.queue.Tickets) > 0 || tx.recover) {
+		tx.Agenda.Wake(tx.leader.retryAt)
+	}
+}

@@ -1,0 +1,256 @@
+package txn
+
+import (
+	"slices"
+
+	"github.com/rondokv/rondo/cluster/dynamo/internal/inflight"
+	"github.com/rondokv/rondo/cluster/dynamo/internal/local"
+	"github.com/rondokv/rondo/cluster/dynamo/internal/locks"
+	"github.com/rondokv/rondo/cluster/dynamo/internal/request"
+	"github.com/rondokv/rondo/cluster/dynamo/internal/timing"
+	"github.com/rondokv/rondo/cluster/quorum"
+	"github.com/rondokv/rondo/cluster/register"
+	"github.com/rondokv/rondo/engine/object"
+	"github.com/rondokv/rondo/internal/route"
+)
+
+// A transaction waits in the lock queue for its turn. Each step of the transactions ends with a pass over that queue.
+
+// Enqueue lets a request wait for the ballot and for its keys.
+func (tx *Transactions) Enqueue(now timing.Time, r *request.Call, reads *object.ReadSet) {
+	tx.detour.via = 0 // the request cannot take it
+	op := tx.ops.Create(r)
+	op.Reads, op.Phase = *reads, inflight.Queued
+	_, level := tx.Levels(r)
+	err := tx.ops.RequireNow(op, level, true)
+	if err == nil && !tx.leader.mayWin() { // LOCAL_QUORUM can be met without a majority, but a ballot cannot
+		err = tx.ops.RequireNow(op, quorum.Choice{Level: quorum.Quorum}, true)
+	}
+	if err != nil {
+		tx.co.Drop(now, op, err)
+		return
+	}
+	s := r.SpanStep()
+	if s != nil {
+		r.Age = s.Age
+	} else if r.Age == (object.Stamp{}) {
+		tx.youngest = max(tx.youngest, tx.Host.Now())
+		r.Age = object.Stamp{HLC: tx.youngest, Inc: object.Incarnation(op.Id)}
+	}
+	op.Txn.Ticket = &locks.Ticket{Op: op.Id, Age: r.Age, Weak: r.Weak == request.WaitsFirst}
+	switch {
+	case r.HomeOp() != nil:
+		op.Txn.Ticket.Keys, r.Unbatched = []locks.KeyID{homeKey(op.Slot)}, r.HomeOp().ReadOnly
+	case s != nil:
+		op.Txn.Ticket.Keys = tx.lender.lacking(tx.lender.find(s.ID, op.Slot), reads.Keys)
+		op.Txn.Rival = tx.lender.rivalOf(s, op.Txn.Ticket.Keys)
+	case r.LocksKeys() || tx.readJoinsWrites(op):
+		r.ReadLocks, op.Txn.Ticket.Keys = !r.Write, locks.KeyIDs(tx.Opts.Secret, reads.Keys)
+		if tx.queue.Wanted.HasAny(op.Txn.Ticket.Keys) {
+			tx.Stats.LockWaits++
+		}
+	}
+	tx.queue.Add(op.Txn.Ticket)
+	tx.ops.List(op)
+	// A pass follows whenever keys become free. So n writes of a hot key do not take n passes, unless a hold may have to give way.
+	if !tx.leader.leads() || len(tx.lender.all) > 0 || !tx.queue.WaitsLast(op.Txn.Ticket) {
+		tx.Kick()
+	}
+}
+
+// live reports whether a ticket's transaction is under way. Once its entry is staged, the entry keeps the keys, even after a timeout.
+func (tx *Transactions) live(t *locks.Ticket) bool {
+	if t.Held {
+		return true
+	}
+	if op := tx.ops.Find(t.Op); op != nil && op.Req != nil && op.Txn.Ticket == t {
+		return true
+	}
+	p := tx.leader.proposer
+	return p != nil && slices.ContainsFunc(p.Proposals(), func(e *register.Proposal) bool { return e.Op == t.Op && e.State != register.Applied })
+}
+
+// pass begins the transactions whose keys are free, and answers those whose round is confirmed.
+func (tx *Transactions) pass(now timing.Time) {
+	q := &tx.queue
+	if len(q.Tickets) == 0 {
+		return
+	}
+	for _, blind := range tx.ops.Blind { // it may still be stamped again, above a transaction that has seen it
+		q.Take(locks.KeyIDs(tx.Opts.Secret, blind.Reads.Keys))
+	}
+	tickets := q.InPass()
+	for i, t := range tickets {
+		if tx.Out.Step.Batch || !tx.leader.leads() {
+			tx.Kick()
+			return
+		}
+		switch op := tx.ops.Find(t.Op); {
+		case op == nil || op.Req == nil:
+		case op.Phase == inflight.Confirming:
+			tx.ops.Succeed(op, 0)
+		case op.Phase != inflight.Queued, tx.voter.Paused() && op.Req.BeginsWrite(), tx.mayBeAnswered(op):
+		case !tx.tries.permits(op.Req):
+			tx.awaitSearch(now, op)
+		case tx.blocksPermission(t):
+			tx.Agenda.First(local.Work{Kind: local.WorkSwitch, Op: op.Id})
+		case !q.Free(t.Keys):
+			if q.Take(t.Keys); tx.lender.wound(t) {
+				tx.Kick()
+			}
+			tx.lender.awaitHolders(now, op)
+		case op.Req.SpanStep() != nil:
+			tx.lender.run(now, op, op.Req.SpanStep())
+		case t.Weak && q.OnlyWeakWait(t.Keys):
+			tx.release(op)
+		default:
+			tx.grant(now, op, tickets[i:])
+		}
+	}
+}
+
+// blocksPermission reports whether a ticket must leave the queue, because another owner waits for this node's writes to end. The ticket
+// may be waiting for a transaction over several slots, whose next step cannot begin until that owner has the permission.
+func (tx *Transactions) blocksPermission(t *locks.Ticket) bool {
+	return len(tx.lender.all) > 0 && tx.claim.Defers() && !tx.queue.Free(t.Keys)
+}
+
+// awaitSearch answers a try once the search for its receipt has ended without letting it run.
+func (tx *Transactions) awaitSearch(now timing.Time, op *inflight.Op) {
+	ended, err := tx.tries.resolve(now, op.Req)
+	if ended {
+		tx.ops.Answer(op.Req, err, 0)
+		tx.ops.Detach(op)
+	}
+}
+
+// grant begins a transaction whose keys are free, together with the later ones that can join it. Its ticket is the first of waiting.
+func (tx *Transactions) grant(now timing.Time, op *inflight.Op, waiting []*locks.Ticket) {
+	t := op.Txn.Ticket
+	tx.batch(now, op, waiting)
+	if op.Req.HomeOp() != nil {
+		tx.homes.begin(now, op)
+		return
+	}
+	r := op.Req
+	summaries := tx.bySummaries(now, op)
+	if op.Reads.Open && (!summaries || !op.Reads.Confined) {
+		r.Exec.In.LoadsLast = summaries
+		tx.co.Explore(r, &op.Reads)
+		r.Exec.In.LoadsLast = false
+		if tx.Shrink(now, op) || tx.answerIfLeft(op) {
+			return
+		}
+	}
+	if r.LocksKeys() && len(op.Reads.Keys) != len(t.Keys) {
+		t.Keys = locks.KeyIDs(tx.Opts.Secret, op.Reads.Keys)
+		tx.queue.Want(t.Keys)
+	}
+	free := tx.queue.Free(t.Keys)
+	if tx.queue.Take(t.Keys); !free {
+		return
+	}
+	t.Granted, op.Reads.Blind = true, false
+	op.Txn.Ballot, op.Gather.Bypasses = tx.leader.proposer.Ballot(), tx.claim.Bypasses()
+	if summaries {
+		op.Gather.Summaries, op.Reads.Elements = true, request.WithCounts(nil, len(op.Reads.Keys))
+	}
+	if request.NeedsOf(r.Op).Barrier {
+		op.Txn.Round, op.Phase = tx.leader.proposer.Confirm(), inflight.Confirming
+		op.Replicate.Stamp.HLC = tx.Host.Now()
+		tx.Kick()
+		return
+	}
+	level, _ := tx.Levels(r)
+	if err := tx.co.BeginGather(now, op, level); err != nil {
+		tx.co.Drop(now, op, err)
+	}
+}
+
+// Again queues a transaction once more that has to read more. It keeps its age, and so its turn.
+//
+// It stores the rows that it has gathered. A script finds its keys in this node's own rows, so a primary that is behind would otherwise
+// start from nothing with each try.
+func (tx *Transactions) Again(now timing.Time, op *inflight.Op) {
+	r := op.Req
+	keys := r.Exec.View.Keys
+	if op.Gather.Rows != nil && !r.Exec.Mutation.Applied && !slices.ContainsFunc(keys, func(k object.KeyState) bool { return object.Paged(&k) }) {
+		tx.co.KeepGathered(op)
+	}
+	tx.ops.Resume(op)
+	tx.ops.Detach(op)
+	reads := r.Reads()
+	tx.Enqueue(now, r, &reads)
+}
+
+// answerIfLeft answers a transaction that has left its slot when it was explored, and reports whether it has. Nothing need be gathered: the
+// operation is right over several slots, whatever the replicas have.
+func (tx *Transactions) answerIfLeft(op *inflight.Op) bool {
+	if !request.OutcomeOf(op.Req.Op).Left || op.Req.NeedsEntry() {
+		return false
+	}
+	tx.ops.Answer(op.Req, nil, 0)
+	tx.ops.Linger(op)
+	return true
+}
+
+// HoldsUp is called for a plain write whose key a transaction of this node has or wants. It reports whether the write has to wait.
+func (tx *Transactions) HoldsUp(op *inflight.Op) bool {
+	r := op.Req
+	switch {
+	case request.IsStrictMajority(r.WriteLevel, tx.Place.Least()):
+		return true
+	case tx.leader.mayWin():
+		r.Weak = max(r.Weak, request.WaitsFirst)
+		return true
+	}
+	if tx.leader.proposer != nil { // else the end of the ballot has done that
+		tx.Disowned = tx.Host.Now()
+	}
+	op.BypassesLock = true
+	return false
+}
+
+// release returns a weak write to its own path when it has its turn. As a transaction it would lock its key for the next weak write, so a
+// hot key would never leave the register.
+func (tx *Transactions) release(op *inflight.Op) {
+	r := op.Req
+	r.Reroute(route.Unlocked)
+	r.Weak = request.WaitedBefore
+	tx.ops.Detach(op)
+	tx.ops.BeginLater(r)
+}
+
+// Divert begins a plain operation again as a transaction.
+func (tx *Transactions) Divert(now timing.Time, op *inflight.Op, why route.Reason) {
+	tx.Stats.Diverted++
+	op.Req.Reroute(why)
+	tx.co.BeginAgain(now, op)
+}
+
+// summariesAgainAfter is how long a partition gathers elements after summaries have differed. A replica may stay behind until a repair, and
+// each failed comparison costs a round trip.
+const summariesAgainAfter = 1000 * timing.Millisecond
+
+// bySummaries reports whether a transaction that has its turn compares only the summaries of its keys.
+func (tx *Transactions) bySummaries(now timing.Time, op *inflight.Op) bool {
+	searches := op.Reads.Open || slices.ContainsFunc(op.Reads.Elements, func(e object.ElementRef) bool { return e.Run != nil })
+	return searches && op.Write && !op.Req.ByElements && now >= tx.summariesAt && tx.Place.Least() > 1
+}
+
+// GatherElements begins a transaction again whose summaries are not enough.
+func (tx *Transactions) GatherElements(now timing.Time, op *inflight.Op) {
+	op.Req.ByElements = true
+	tx.Again(now, op)
+}
+
+// SummariesDiffer handles the reply of node i that differs.
+func (tx *Transactions) SummariesDiffer(now timing.Time, op *inflight.Op, i int) {
+	op.Gather.Answered |= 1 << i
+	if op.Phase != inflight.Gathering {
+		tx.ops.FinishLingering(op)
+		return
+	}
+	tx.summariesAt = now + summariesAgainAfter
+	tx.GatherElements(now, op)
+}
