@@ -48,7 +48,7 @@ func (x *Executor) Run(t *Step, op command.Op, at Location) {
 
 // Probe starts a read of one key that is a part of another command. Probes overlap at every level. REQUIRES: only probes are pending.
 func (x *Executor) Probe(t *Step, op command.Op) {
-	x.start(t, op, x.Locate(op.Reads().Keys), route.Never)
+	x.start(t, op, x.Locate(op.Reads().Keys))
 }
 
 // Splits reports whether an operation on these keys runs slot by slot. It is for callers that make the parts themselves.

@@ -191,9 +191,9 @@ func (x *Executor) decide(t *Step, op command.Op, at Location, split route.Split
 	return decision{x.choose(&facts, at.Slot), levels}
 }
 
-// start is decide and dispatch, for an operation that does not pass the sequencer.
-func (x *Executor) start(t *Step, op command.Op, at Location, split route.Split) {
-	x.dispatch(t, op, at.Slot, x.decide(t, op, at, split))
+// start is decide and dispatch, for an operation that is never split and does not pass the sequencer.
+func (x *Executor) start(t *Step, op command.Op, at Location) {
+	x.dispatch(t, op, at.Slot, x.decide(t, op, at, route.Never))
 }
 
 // dispatch runs an operation on its path as far as possible without waiting. slot is the slot of its first key.

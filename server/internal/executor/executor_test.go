@@ -70,7 +70,7 @@ func TestOrderOfSteps(t *testing.T) {
 		x := newExecutor(n)
 		start := func(u use) *Step {
 			s := &Step{write: u.write, awaited: true} // it stays pending
-			x.start(s, okOp{}, u.at, route.Never)
+			x.start(s, okOp{}, u.at)
 			if u.linear {
 				s.call.ReadLevel.Level = cluster.LevelLinear
 			}
@@ -95,7 +95,7 @@ func TestOrderOfSteps(t *testing.T) {
 func TestRouteTravelsInTheCall(t *testing.T) {
 	for several, want := range map[bool]route.Path{false: route.Local, true: route.Joint} {
 		x, s := newExecutor(new(fakeNode)), new(Step)
-		x.start(s, okOp{}, Location{Several: several}, route.Never)
+		x.start(s, okOp{}, Location{Several: several})
 		if got := s.call.Route.Path; got != want || (s.call.Multi != nil) != several {
 			t.Errorf("got %v, want %v", got, want)
 		}
@@ -109,7 +109,7 @@ func TestRouteTravelsInTheCall(t *testing.T) {
 
 func TestPanicOfAStep(t *testing.T) {
 	x, s := newExecutor(new(fakeNode)), new(Step)
-	x.start(s, panickingOp{}, Location{}, route.Never)
+	x.start(s, panickingOp{}, Location{})
 	x.Settle()
 	x.Complete(s)
 	if n := x.shared.opt.Totals.Panics.Load(); n != 1 || !x.Panicked || s.Reply.Str != string(ErrInternal) {
@@ -129,7 +129,7 @@ func BenchmarkStep(b *testing.B) {
 	x, s := newExecutor(new(fakeNode)), new(Step)
 	b.ReportAllocs()
 	for b.Loop() {
-		x.start(s, okOp{}, Location{}, route.Never)
+		x.start(s, okOp{}, Location{})
 		x.Settle()
 		s.Reset()
 	}

@@ -3,7 +3,6 @@ package executor
 import (
 	"github.com/rondokv/rondo/cluster"
 	"github.com/rondokv/rondo/engine/object"
-	"github.com/rondokv/rondo/internal/route"
 	"github.com/rondokv/rondo/resp"
 	"github.com/rondokv/rondo/server/command"
 	"github.com/rondokv/rondo/server/internal/tracking"
@@ -120,7 +119,7 @@ func (x *Executor) scatter(t *Step, read *cluster.MultiRead) {
 		p.step = &Step{Invocation: Invocation{t.Command, p.Args, t.DB}, write: t.write}
 		p.step.call.Bundle, p.step.call.Err = bundle, budget.Err()
 		if p.step.call.Err == nil {
-			x.start(p.step, p.op, Location{Slot: p.Slot}, route.Never)
+			x.start(p.step, p.op, Location{Slot: p.Slot})
 		}
 	}
 	t.scatter = s

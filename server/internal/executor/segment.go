@@ -2,7 +2,6 @@ package executor
 
 import (
 	"github.com/rondokv/rondo/engine/object"
-	"github.com/rondokv/rondo/internal/route"
 	"github.com/rondokv/rondo/resp"
 	"github.com/rondokv/rondo/server/command"
 )
@@ -126,7 +125,7 @@ func (tx *Transaction) start(u *unit, options command.Options) {
 	options = command.Options{Admission: admission} // only scripts need the others
 	options.Apply(op)
 	t.body = withOptions(&u.body, options)
-	x.start(t, op, x.Locate(op.Reads().Keys), route.Never)
+	x.start(t, op, x.Locate(op.Reads().Keys))
 }
 
 // distribute gives the commands of a settled unit their results. If whole is set, an error of the node aborts the whole transaction.

@@ -5,7 +5,6 @@ import (
 
 	"github.com/rondokv/rondo/cluster"
 	"github.com/rondokv/rondo/engine/object"
-	"github.com/rondokv/rondo/internal/route"
 	"github.com/rondokv/rondo/resp"
 	"github.com/rondokv/rondo/server/command"
 	"github.com/rondokv/rondo/server/internal/order"
@@ -79,7 +78,7 @@ func (tx *sharedTransaction) start() {
 	}
 	// Even plain overwrites need the register here. On the quorum path, a read could repair a later key before an earlier key has a majority.
 	t.body, t.shared = &multiBody{commands: commands}, true
-	x.start(t, op, x.Locate(op.Reads().Keys), route.Never)
+	x.start(t, op, x.Locate(op.Reads().Keys))
 }
 
 // mayHaveStored reports whether a transaction that has no replies may have taken effect.

@@ -6,7 +6,6 @@ import (
 	"sync/atomic"
 
 	"github.com/rondokv/rondo/engine/object"
-	"github.com/rondokv/rondo/internal/route"
 	"github.com/rondokv/rondo/resp"
 	"github.com/rondokv/rondo/server/command"
 )
@@ -53,7 +52,7 @@ func (x *Executor) Versions(keys []object.KeyRef) ([]command.Watched, resp.Error
 
 func (x *Executor) readVersions(op *command.Watch) ([]command.Watched, resp.Error) {
 	t := &Step{body: op, awaited: true}
-	x.start(t, op, x.Locate(op.Reads().Keys), route.Never)
+	x.start(t, op, x.Locate(op.Reads().Keys))
 	x.Settle()
 	x.countLatency(t)
 	if t.call.Err != nil {
