@@ -1,0 +1,42 @@
+# shellcheck shell=bash
+# The settings of all checks. Each script sources this file first.
+set -euo pipefail
+cd "$(dirname "${BASH_SOURCE[0]}")/.."
+
+# Tests check the product's invariants. With TAGS= they test the build that is shipped, as a measurement must.
+export TAGS=${TAGS-assertions}
+# All checks use the same flags, so each package is compiled once. Stack traces and profiles need no debug information.
+export GOFLAGS="${GOFLAGS:-} -buildvcs=false -gcflags=all=-dwarf=false -ldflags=-w -trimpath -tags=$TAGS"
+# A lazier garbage collector saves the compiler and the simulator a third of their time.
+export GOGC=${GOGC:-400}
+# Every run tests the same cases, unless make search chooses other seeds.
+export RAPID_SEED=${RAPID_SEED:-1}
+
+# The tests find the programs that .ci/tools has installed in bin, unless a variable names other programs.
+for pair in REDIS_72=redis72/bin/redis-server REDIS_74=redis74/bin/redis-server REDIS_8=redis8/bin/redis-server \
+	VALKEY=valkey/bin/valkey-server KVROCKS=kvrocks/bin/kvrocks WEED=seaweedfs/bin/weed \
+	HELM=helm/bin/helm KUBE_APISERVER=kubernetes/bin/kube-apiserver; do
+	variable=${pair%=*}
+	if [ -z "${!variable:-}" ]; then
+		program=bin/${pair#*=}
+		if [ -x "$program" ]; then
+			export "$variable=$PWD/$program"
+		elif [[ $program != *-server ]] && program=$(command -v "${pair##*/}"); then
+			export "$variable=$program"
+		fi
+	fi
+done
+export PATH=$PATH:/usr/sbin${HELM:+:${HELM%/*}}${KUBE_APISERVER:+:${KUBE_APISERVER%/*}}
+
+# rows <file> prints a table without its comments and empty lines.
+rows() { grep -v -e '^#' -e '^$' "$1"; }
+
+# system_packages lists the directories of internal/test that have tests with the tag blackbox.
+system_packages() {
+	grep -l '^//go:build.*blackbox' internal/test/*/*_test.go | cut -d / -f 3 | sort -u
+}
+
+# fuzz_targets [<directory>...] prints a line "<package> <name>" for each fuzz target.
+fuzz_targets() { git grep --untracked -E '^func Fuzz' -- "$@" | sed -En 's,(.*)/[^/]*_test\.go:func (\w+).*,./\1 \2,p'; }
+
+minutes() { printf '%d:%02d' $(($1 / 60)) $(($1 % 60)); }
