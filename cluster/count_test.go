@@ -103,8 +103,12 @@ func TestSizeIsExact(t *testing.T) {
 		r := rand.New(rand.NewPCG(1, 2))
 		b := start(t, newHeldStore(), nil, 0)
 		defer func() { b.node.Close() }()
+		writes := 250
+		if testing.Short() {
+			writes = 80
+		}
 		for round := range 6 {
-			for i := range 250 {
+			for i := range writes {
 				b.writeAtRandom(r)
 				b.wantExactSize(fmt.Sprint("write ", i, " of round ", round))
 			}

@@ -40,7 +40,11 @@ func mustOpen(t testing.TB, dir string, o Options) *Store {
 
 func TestConformanceOnDisk(t *testing.T) {
 	t.Parallel()
-	for _, d := range []Durability{EverySec, Always, No} {
+	all := []Durability{EverySec, Always, No}
+	if testing.Short() {
+		all = all[:1] // TestConformanceCrash has the other durabilities
+	}
+	for _, d := range all {
 		t.Run(d.String(), func(t *testing.T) {
 			enginetest.Run(t, func(t *testing.T) *enginetest.Harness {
 				dir := t.TempDir()

@@ -136,7 +136,11 @@ func TestPowerLossWhileStripesGo(t *testing.T) {
 	t.Parallel()
 	r := rand.New(rand.NewPCG(testseed.First()+1, 2))
 	fs, want := vfs.NewCrashableMem(), map[string]string{}
-	for round := range 12 {
+	rounds := 12
+	if testing.Short() {
+		rounds = 4
+	}
+	for round := range rounds {
 		s := mustOpen(t, "/d", Options{
 			FS: fs, Durability: Always, RowCacheBytes: -1, BlockCacheBytes: 8 << 20, MemTableBytes: 256 << 10, DiskReserve: -1,
 			BootID: func() string { return fmt.Sprint(round) },

@@ -40,7 +40,7 @@ func writesOf(rnd *rand.Rand, tag string, n int) [][]string {
 func TestCoalescing(t *testing.T) {
 	t.Run("alone", func(t *testing.T) {
 		one, many := newRig(t), newRig(t)
-		for seed := range testseed.Range(40) {
+		for seed := range testseed.Sample(40) {
 			playCoalesced(t, one, many, seed, 400)
 		}
 		names := []string{"lpush", "hset", "incr"}
@@ -50,7 +50,7 @@ func TestCoalescing(t *testing.T) {
 	})
 	t.Run("ring", func(t *testing.T) {
 		one, ring := newRig(t), newTown(t, 3, 3)
-		for seed := range testseed.Range(20) {
+		for seed := range testseed.Sample(20) {
 			playCoalesced(t, one, ring.servers[seed%3], seed, 300)
 		}
 	})

@@ -214,11 +214,8 @@ func TestRowsReadFollowTheReply(t *testing.T) {
 	// A rank is found by a walk through one block of the counted index, wherever in the block it lies. Each replica may walk, and a
 	// transaction on a ring loads its rows three times.
 	const slack = 2000
-	replicated := 10_000 // filling two replicas takes most of the time
-	if os.Getenv("RONDO_COST_FULL") != "" {
-		replicated = 100_000
-	}
-	for _, setup := range []struct{ replicas, large int }{{1, 100_000}, {2, replicated}} {
+	single, replicated := costSizes()
+	for _, setup := range []struct{ replicas, large int }{{1, single}, {2, replicated}} {
 		w, name, large := newPatientTown(t, setup.replicas+1, setup.replicas), fmt.Sprint(setup.replicas, " replicas"), setup.large
 		primary, other := w.dialFor("{c}")
 		for _, n := range []int{small, large} {
@@ -258,4 +255,15 @@ func TestRowsReadFollowTheReply(t *testing.T) {
 			}
 		}
 	}
+}
+
+// costSizes returns the elements of a large collection with one replica, and with two replicas, which take much longer to fill.
+func costSizes() (single, replicated int) {
+	switch {
+	case os.Getenv("RONDO_COST_FULL") != "":
+		return 100_000, 100_000
+	case testing.Short():
+		return 10_000, 10_000
+	}
+	return 100_000, 10_000
 }

@@ -52,6 +52,10 @@ func randomLine(rnd *rand.Rand, size int) string {
 // missed the latest writes.
 func TestDraftsAnswerAsPlainCommands(t *testing.T) {
 	const size = 3000
+	rounds := 40
+	if testing.Short() {
+		rounds = 10
+	}
 	for _, nodes := range []int{1, 3} {
 		rnd := rand.New(rand.NewPCG(testseed.First(), uint64(nodes)))
 		w, twin := newTown(t, nodes, nodes), newRig(t)
@@ -61,7 +65,7 @@ func TestDraftsAnswerAsPlainCommands(t *testing.T) {
 		loseWrites := func(_, to object.NodeID, m peerwire.Message) bool {
 			return rowsIn(m) > 0 && to == object.NodeID(last)
 		}
-		for round := range 40 {
+		for round := range rounds {
 			name := strconv.Itoa(round / 20)
 			if w.lose.Store(nil); round%20 == 0 {
 				fillCollections(primary, name, size)

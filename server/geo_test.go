@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"math"
 	"math/rand/v2"
-	"os"
 	"slices"
 	"strings"
 	"testing"
@@ -33,11 +32,8 @@ func fillMap(c *client, key string, n int) []geo.Point {
 // A search finds every member of its area, and reads only rows near it. With RONDO_COST_FULL=1 two replicas get 100,000 members too.
 func TestGeoSearchReadsItsArea(t *testing.T) {
 	const key = "{c}map"
-	replicated := 10_000
-	if os.Getenv("RONDO_COST_FULL") != "" {
-		replicated = 100_000
-	}
-	for _, setup := range []struct{ replicas, members int }{{1, 100_000}, {2, replicated}} {
+	single, replicated := costSizes()
+	for _, setup := range []struct{ replicas, members int }{{1, single}, {2, replicated}} {
 		w := newTown(t, setup.replicas+1, setup.replicas)
 		primary, other := w.dialFor(key)
 		points := fillMap(primary, key, setup.members)

@@ -123,6 +123,7 @@ func TestHotQueueOutlivesItsHome(t *testing.T) {
 	t.Parallel()
 	for _, arrives := range []bool{false, true} {
 		t.Run(fmt.Sprint("the decision arrives: ", arrives), func(t *testing.T) {
+			t.Parallel() // the nodes close only when the steps for the dead node have timed out
 			w := newPatientTown(t, 3, 3)
 			owners, _ := w.replicasOf("b")
 			leader := object.NodeID(owners[0] + 1)

@@ -135,7 +135,7 @@ func (w *world) quiet() bool {
 // Every node takes itself for the conductor, proposes something else, and often dies right after a save. All promises and
 // acceptances must hold.
 func TestDuels(t *testing.T) {
-	for seed := range testseed.Range(150) {
+	for seed := range testseed.Sample(150) {
 		w := newWorld(t, seed, 3)
 		w.auto, w.blind, w.loss, w.dies = false, 1, 0.25, 0.25
 		w.slowest, w.sync = 400*Millisecond, 100*Millisecond

@@ -1,3 +1,3 @@
 // Package testseed gives random tests their seeds. They are the same in every run, unless the environment variable SEED moves them, as
-// make soak does. Only tests and test suites import it.
+// make search does. Only tests and test suites import it.
 package testseed

@@ -6,6 +6,7 @@ import (
 	"math/rand/v2"
 	"os"
 	"strconv"
+	"testing"
 )
 
 // First returns the value of SEED, or 0 if it is not set. It panics if SEED is not a whole number.
@@ -31,6 +32,14 @@ func Range[N int | uint64](n N) iter.Seq[uint64] {
 			}
 		}
 	}
+}
+
+// Sample is like Range, but yields only a fifth of the seeds with -short.
+func Sample(n int) iter.Seq[uint64] {
+	if testing.Short() {
+		n = (n + 4) / 5
+	}
+	return Range(n)
 }
 
 // Rand returns a generator for a test that needs only one seed.

@@ -199,7 +199,7 @@ func TestInsertsBetweenTheLatest(t *testing.T) {
 
 // Random commands on one list, against a slice.
 func TestListsAgainstATwin(t *testing.T) {
-	for seed := range testseed.Range(50) {
+	for seed := range testseed.Sample(50) {
 		rnd := rand.New(rand.NewPCG(seed, 5))
 		s := newStore(t)
 		var twin []string
