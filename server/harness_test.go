@@ -63,9 +63,20 @@ func newRig(t testing.TB, change ...func(*Options)) *rig {
 // newRigOver is newRig with something between the node and the store.
 func newRigOver(t testing.TB, over func(*failingStore) cluster.Store, change ...func(*Options)) *rig {
 	t.Helper()
+	return startRig(t, 16, over, change...)
+}
+
+// newRigFor starts a server whose options name another node. The rig's own node stays unused, and starts much faster with few partitions.
+func newRigFor(t testing.TB, change ...func(*Options)) *rig {
+	t.Helper()
+	return startRig(t, 1024, func(s *failingStore) cluster.Store { return s }, change...)
+}
+
+func startRig(t testing.TB, slotsPerPartition int, over func(*failingStore) cluster.Store, change ...func(*Options)) *rig {
+	t.Helper()
 	r := &rig{t: t, store: &failingStore{Locked: memstore.WithLock(memstore.New())}}
 	node, err := cluster.NewNode(cluster.Options{
-		Store: over(r.store), ID: 1, Inc: 2, Secret: object.Secret{K0: 1, K1: 2}, SlotsPerPartition: 16,
+		Store: over(r.store), ID: 1, Inc: 2, Secret: object.Secret{K0: 1, K1: 2}, SlotsPerPartition: slotsPerPartition,
 		RaiseCeiling: func(object.HLC) error { return nil }, KeepsSiblings: isCart, LinearOnly: isLinearOnly, Lifetime: lifetimeOfCached,
 	})
 	if err != nil {

@@ -175,7 +175,7 @@ func startTown(t testing.TB, shape townShape, change ...func(*Options)) *town {
 		network.Attach(i, n.Receive)
 		w.maps = append(w.maps, new(changing))
 		w.maps[i].now.Store(topology.NewRingOfOne(1, topology.Member{Node: object.NodeID(i + 1), Host: "127.0.0.1", Port: 1}).Topology()) // until all nodes exist
-		w.servers = append(w.servers, newRig(t, append([]func(*Options){func(o *Options) {
+		w.servers = append(w.servers, newRigFor(t, append([]func(*Options){func(o *Options) {
 			o.Keys, o.HasRoom = n.Keyspace(), w.hasRoom
 			o.Node, o.Topology, o.StoreError, o.Scripts, o.Events, o.Layout = n, w.maps[i], townStoreError, engines[i], &events[i], layout
 		}}, change...)...))
