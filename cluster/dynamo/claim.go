@@ -165,8 +165,8 @@ func (c *claim) ringChanged(before *local.Placement) {
 	}
 	if before.Self < 0 || c.Place.Ring.Epoch() > before.Ring.Epoch()+1 {
 		// Others have agreed without this node.
-		c.losePermissions(c.Place.Ids)
-		c.losePermissions(before.Ids)
+		c.losePermissions(c.Place.IDs)
+		c.losePermissions(before.IDs)
 	}
 	// A node leaves the ring only after its writes have ended: see clearWithNext.
 	c.missing = slices.DeleteFunc(c.missing, func(m missing) bool { return !c.Place.IsMember(m.node) })

@@ -149,7 +149,7 @@ func newTestCluster(t testing.TB, nodes, replicas int) *testCluster {
 }
 
 // replica returns the i-th node of the preference list, fallback the i-th off it.
-func (c *testCluster) replica(i int) *member { return c.members[c.members[1].p.en.Place.Ids[i]] }
+func (c *testCluster) replica(i int) *member { return c.members[c.members[1].p.en.Place.IDs[i]] }
 
 func (c *testCluster) drain(m *member) {
 	r := m.p.Ready()

@@ -30,6 +30,12 @@ type coordinator struct {
 	voter     *txn.Voter
 }
 
+// operations are the operations under way, and the role that runs the transactions among them.
+type operations struct {
+	inflight.Table
+	txns *txn.Transactions // nil until the partition has one
+}
+
 func (co *coordinator) begin(now Time, r *request.Call) {
 	co.begun++
 	r.NeedMemory()
@@ -64,7 +70,7 @@ func (co *coordinator) begin(now Time, r *request.Call) {
 	case r.AtPrimary() && co.Place.Leads() && (first == co.Place.Self || forwarded || r.StandsIn):
 		co.runPrimary(now, r, &reads)
 	case first >= 0 && !forwarded:
-		co.forwarder.forward(now, r, co.Place.Ids[first])
+		co.forwarder.forward(now, r, co.Place.IDs[first])
 	case r.From.Node != 0 && co.Place.Excludes(co.Opts.ID):
 		co.ops.Refuse(r, request.ErrMoved) // the ring has changed since it was forwarded
 	case first >= 0 && r.Write && co.Place.Self < 0 && reads.Blind && request.TakesFallbacks(r) && reads.Flush == 0:
@@ -95,7 +101,47 @@ func (co *coordinator) choose(r *request.Call) int {
 			return i
 		}
 	}
-	return co.Preferred(func(i int) bool { return !r.AtPrimary() || !co.claim.keepsLead(co.Place.Ids[i]) })
+	return co.Preferred(func(i int) bool { return !r.AtPrimary() || !co.claim.keepsLead(co.Place.IDs[i]) })
+}
+
+// passesRead reports whether this node is sick, and can leave its client's read to another replica.
+func passesRead(en *local.Env, r *request.Call) bool {
+	return en.Sick(en.Opts.ID) && r.From.Node == 0 && !r.StaysHere()
+}
+
+// runPrimary runs a write at the node that is the primary in its own view, or in the view of the node that forwarded the write.
+func (co *coordinator) runPrimary(now Time, r *request.Call, reads *object.ReadSet) {
+	c := co.claim
+	if !co.Place.Exclusive(r) || len(c.missing) == 0 && (!c.Defers() || c.decided) {
+		co.runWrite(now, r, reads, local.FromData)
+		return
+	}
+	c.contested()
+	switch {
+	case now < c.primaryUntil && c.primary != r.From.Node && (c.decided || co.Host.Alive(c.primary)):
+		co.forwarder.forward(now, r, c.primary)
+	case now < c.primaryUntil && c.primary == r.From.Node && c.decided:
+		co.ops.Refuse(r, request.ErrMoved) // the node that forwarded it has become the primary since
+	case co.forwarder.lacksKeys(r, reads):
+		co.forwarder.refuseHere(now, r, object.ErrUnreachable)
+	default:
+		op := co.ops.Create(r)
+		op.Phase = inflight.Claiming
+		co.ops.List(op)
+		if !c.asking() && len(c.missing) > 0 {
+			c.beginAsking(now)
+		}
+	}
+}
+
+// runAsOwner implements runner.
+func (co *coordinator) runAsOwner(now Time, r *request.Call) {
+	reads := r.Reads()
+	if r.AtPrimary() {
+		co.runPrimary(now, r, &reads)
+	} else {
+		co.runRead(now, r, &reads, local.FromData)
+	}
 }
 
 // beginWithoutReplicas is for when no replica is alive: the first live fallback takes blind writes at ANY or SLOPPY, and
@@ -126,6 +172,25 @@ func (co *coordinator) beginWithoutReplicas(now Time, r *request.Call, reads *ob
 	}
 }
 
+// unavailable answers that too few nodes are alive. Nothing was stored.
+func (co *coordinator) unavailable(r *request.Call) {
+	choice, nodes := r.ReadLevel, co.Place.Looks
+	if r.Write {
+		choice, nodes = r.WriteLevel, co.Place.Replicas
+	}
+	var t quorum.Tally
+	err := t.Start(quorum.Requirement{Choice: choice, Write: r.Write, Local: co.LocalDC(r), Nodes: nodes})
+	for i := range co.Place.Replicas {
+		if i != co.Place.Self && (!co.Host.Alive(co.Place.IDs[i]) || co.claim.silent(co.Place.IDs[i])) {
+			t.Fail(i)
+		}
+	}
+	if err == nil {
+		err = &quorum.UnavailableError{Count: t.Reachable()}
+	}
+	co.ops.Refuse(r, err)
+}
+
 // nextFallback returns the next live node off the list that has no part in op yet; with op nil this node is one too.
 func (co *coordinator) nextFallback(it *ring.FallbackIter, op *inflight.Op) (object.NodeID, bool) {
 	for {
@@ -145,64 +210,49 @@ func (co *coordinator) nextFallback(it *ring.FallbackIter, op *inflight.Op) (obj
 	}
 }
 
-// unavailable answers that too few nodes are alive. Nothing was stored.
-func (co *coordinator) unavailable(r *request.Call) {
-	choice, nodes := r.ReadLevel, co.Place.Looks
-	if r.Write {
-		choice, nodes = r.WriteLevel, co.Place.Replicas
+// countsFallbacks reports whether a fallback may be needed for the operation's level. Otherwise it only keeps a hint, which this node can do.
+func countsFallbacks(op *inflight.Op) bool {
+	return op.Req != nil && (op.Req.ReadLevel.Sloppy || request.TakesFallbacks(op.Req))
+}
+
+// joinFallbacks adds the fallbacks to the operation's nodes. At a fallback that coordinates this node is the first.
+func (co *coordinator) joinFallbacks(op *inflight.Op) {
+	if len(op.StandIn) > 0 {
+		return // joined before
 	}
-	var t quorum.Tally
-	err := t.Start(quorum.Requirement{Choice: choice, Write: r.Write, Local: co.LocalDC(r), Nodes: nodes})
-	for i := range co.Place.Replicas {
-		if i != co.Place.Self && (!co.Host.Alive(co.Place.Ids[i]) || co.claim.silent(co.Place.Ids[i])) {
-			t.Fail(i)
+	co.addFallbacks(op)
+	if op.From == local.FromHints {
+		op.Self = op.Index(co.Opts.ID)
+	}
+}
+
+// addFallbacks lets the next live nodes off the list stand in for the dead replicas.
+func (co *coordinator) addFallbacks(op *inflight.Op) {
+	var it *ring.FallbackIter // made when a replica is down
+	for replica := range op.Replicas {
+		if replica == co.Place.Self || co.Host.Alive(op.IDs[replica]) && op.From == local.FromData {
+			continue
 		}
-	}
-	if err == nil {
-		err = &quorum.UnavailableError{Count: t.Reachable()}
-	}
-	co.ops.Refuse(r, err)
-}
-
-// operations are the operations under way, and the role that runs the transactions among them.
-type operations struct {
-	inflight.Table
-	txns *txn.Transactions // nil until the partition has one
-}
-
-// runAsOwner implements runner.
-func (co *coordinator) runAsOwner(now Time, r *request.Call) {
-	reads := r.Reads()
-	if r.AtPrimary() {
-		co.runPrimary(now, r, &reads)
-	} else {
-		co.runRead(now, r, &reads, local.FromData)
-	}
-}
-
-// runPrimary runs a write at the node that is the primary in its own view, or in the view of the node that forwarded the write.
-func (co *coordinator) runPrimary(now Time, r *request.Call, reads *object.ReadSet) {
-	c := co.claim
-	if !co.Place.Exclusive(r) || len(c.missing) == 0 && (!c.Defers() || c.decided) {
-		co.runWrite(now, r, reads, local.FromData)
-		return
-	}
-	c.contested()
-	switch {
-	case now < c.primaryUntil && c.primary != r.From.Node && (c.decided || co.Host.Alive(c.primary)):
-		co.forwarder.forward(now, r, c.primary)
-	case now < c.primaryUntil && c.primary == r.From.Node && c.decided:
-		co.ops.Refuse(r, request.ErrMoved) // the node that forwarded it has become the primary since
-	case co.forwarder.lacksKeys(r, reads):
-		co.forwarder.refuseHere(now, r, object.ErrUnreachable)
-	default:
-		op := co.ops.Create(r)
-		op.Phase = inflight.Claiming
-		co.ops.List(op)
-		if !c.asking() && len(c.missing) > 0 {
-			c.beginAsking(now)
+		if it == nil {
+			it = new(co.Place.Ring.Fallbacks(co.Place.Number))
 		}
+		// A fallback that coordinates is the first, whoever stands before it in the views of others.
+		id, ok := co.Opts.ID, true
+		if op.From == local.FromData || len(op.StandIn) > 0 {
+			id, ok = co.nextFallback(it, op)
+		}
+		if !ok {
+			return
+		}
+		co.addFallback(op, id, replica)
 	}
+}
+
+// addFallback lets a node off the list stand in for a replica.
+func (co *coordinator) addFallback(op *inflight.Op, id object.NodeID, replica int) {
+	op.Nodes = append(op.Nodes, quorum.Node{DC: co.Place.Ring.DC(ring.NodeID(id)), Of: op.Nodes[replica].Of, Fallback: true})
+	op.IDs = append(op.IDs, id)
+	op.StandIn = append(op.StandIn, replica)
 }
 
 // BeginAgain begins an operation once more of which nothing was stored.
@@ -230,56 +280,6 @@ func (co *coordinator) Drop(now Time, op *inflight.Op, err error) {
 	}
 	co.ops.Refuse(op.Req, err)
 	co.ops.End(op)
-}
-
-// passesRead reports whether this node is sick, and can leave its client's read to another replica.
-func passesRead(en *local.Env, r *request.Call) bool {
-	return en.Sick(en.Opts.ID) && r.From.Node == 0 && !r.StaysHere()
-}
-
-// countsFallbacks reports whether a fallback may be needed for the operation's level. Otherwise it only keeps a hint, which this node can do.
-func countsFallbacks(op *inflight.Op) bool {
-	return op.Req != nil && (op.Req.ReadLevel.Sloppy || request.TakesFallbacks(op.Req))
-}
-
-// joinFallbacks adds the fallbacks to the operation's nodes. At a fallback that coordinates this node is the first.
-func (co *coordinator) joinFallbacks(op *inflight.Op) {
-	if len(op.StandIn) > 0 {
-		return // joined before
-	}
-	co.addFallbacks(op)
-	if op.From == local.FromHints {
-		op.Self = op.Index(co.Opts.ID)
-	}
-}
-
-// addFallbacks lets the next live nodes off the list stand in for the dead replicas.
-func (co *coordinator) addFallbacks(op *inflight.Op) {
-	var it *ring.FallbackIter // made when a replica is down
-	for replica := range op.Replicas {
-		if replica == co.Place.Self || co.Host.Alive(op.Ids[replica]) && op.From == local.FromData {
-			continue
-		}
-		if it == nil {
-			it = new(co.Place.Ring.Fallbacks(co.Place.Number))
-		}
-		// A fallback that coordinates is the first, whoever stands before it in the views of others.
-		id, ok := co.Opts.ID, true
-		if op.From == local.FromData || len(op.StandIn) > 0 {
-			id, ok = co.nextFallback(it, op)
-		}
-		if !ok {
-			return
-		}
-		co.addFallback(op, id, replica)
-	}
-}
-
-// addFallback lets a node off the list stand in for a replica.
-func (co *coordinator) addFallback(op *inflight.Op, id object.NodeID, replica int) {
-	op.Nodes = append(op.Nodes, quorum.Node{DC: co.Place.Ring.DC(ring.NodeID(id)), Of: op.Nodes[replica].Of, Fallback: true})
-	op.Ids = append(op.Ids, id)
-	op.StandIn = append(op.StandIn, replica)
 }
 
 func (co *coordinator) workOn(now Time, op *inflight.Op, w local.Work) {

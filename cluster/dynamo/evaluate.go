@@ -58,7 +58,7 @@ func (co *coordinator) evaluate(r *request.Call, reads *object.ReadSet) (object.
 	if !changed && reads.Flush == 0 && (co.Single && !r.Repeats() || !r.NeedsEntry()) {
 		return object.Stamp{}, nil
 	}
-	if err := (local.Reserve{co.Env}).Admit(r, !r.Exec.AddsData()); err != nil {
+	if err := (local.Reserve{Env: co.Env}).Admit(r, !r.Exec.AddsData()); err != nil {
 		return object.Stamp{}, err
 	}
 	return stamp, r.AdmitWrite(reads, !co.Single)
@@ -257,7 +257,7 @@ func majorityAlive(en *local.Env) bool {
 	if err := t.Start(quorum.Requirement{Choice: quorum.Choice{Level: quorum.Quorum}, Nodes: en.Place.Looks}); err != nil {
 		return false
 	}
-	for i, id := range en.Place.Ids {
+	for i, id := range en.Place.IDs {
 		if i != en.Place.Self && !en.Host.Alive(id) {
 			t.Fail(i)
 		}

@@ -56,7 +56,7 @@ func (fw *forwarder) forwardTo(now Time, op *inflight.Op, to object.NodeID) {
 	op.Forward.Tried, op.Forward.Epoch = append(op.Forward.Tried, to), fw.Place.Ring.Epoch()
 	op.Forward.Ring = fw.Place.Ring
 	m := &wire.Forward{
-		Header: fw.Out.Header(op.Id, op.Budget(now)), Slot: r.Slot, Write: r.Write,
+		Header: fw.Out.Header(op.ID, op.Budget(now)), Slot: r.Slot, Write: r.Write,
 		ReadLevel: uint8(r.ReadLevel.Level), WriteLevel: uint8(r.WriteLevel.Level),
 		Sloppy: sloppyBits(r), Register: r.InRegister(), Body: NeedsOf(r.Op).Forward.AppendBody(nil),
 	}
@@ -212,7 +212,7 @@ func (fw *forwarder) forwardLost(now Time, op *inflight.Op) {
 
 // forwardToNext forwards an operation to the first live owner that was not asked yet; false when there is none.
 func (fw *forwarder) forwardToNext(now Time, op *inflight.Op) bool {
-	for i, id := range fw.Place.Ids[:fw.Place.Lead] {
+	for i, id := range fw.Place.IDs[:fw.Place.Lead] {
 		if i != fw.Place.Self && fw.Host.Alive(id) && !op.WasAsked(id) {
 			fw.forwardTo(now, op, id)
 			return true
@@ -258,24 +258,24 @@ func (fw *forwarder) relays(now Time, r *request.Call, first int) bool {
 		fw.forward(now, r, tx.DetourVia())
 	case !r.From.Relay || !fw.Place.Leads():
 		return false
-	case fw.Place.Ids[first] == r.From.Node: // the sender's detour leads nowhere
+	case fw.Place.IDs[first] == r.From.Node: // the sender's detour leads nowhere
 		fw.ops.Refuse(r, request.ErrMoved)
 	default:
-		fw.forward(now, r, fw.Place.Ids[first])
+		fw.forward(now, r, fw.Place.IDs[first])
 	}
 	return true
 }
 
 // asksRelay reports whether a transaction goes to an owner only because this node cannot reach the earlier owners.
 func (fw *forwarder) asksRelay(r *request.Call, to object.NodeID) bool {
-	at := slices.Index(fw.Place.Ids, to)
+	at := slices.Index(fw.Place.IDs, to)
 	if at <= 0 || !r.MayRelay() {
 		return false
 	}
 	if fw.ops.txns.DetourVia() == to {
 		return true
 	}
-	earlier, dead := fw.Place.Ids[:at], func(id object.NodeID) bool { return id != fw.Opts.ID && !fw.Host.Alive(id) }
+	earlier, dead := fw.Place.IDs[:at], func(id object.NodeID) bool { return id != fw.Opts.ID && !fw.Host.Alive(id) }
 	return !r.From.Relay && slices.ContainsFunc(earlier, dead) && !slices.ContainsFunc(earlier, fw.Healthy) && at < fw.Place.Lead
 }
 
@@ -309,7 +309,7 @@ func (fw *forwarder) passesOn(r *request.Call, err error) bool {
 	if NeedsOf(r.Op).Forward == nil || r.From.Node != 0 || !r.MayRunElsewhere(err) {
 		return false
 	}
-	for i, id := range fw.Place.Ids[:fw.Place.Lead] {
+	for i, id := range fw.Place.IDs[:fw.Place.Lead] {
 		if i != fw.Place.Self && fw.Host.Alive(id) {
 			return true
 		}
@@ -346,7 +346,7 @@ func (fw *forwarder) refusedByOwner(now Time, op *inflight.Op, s wire.Status) {
 // operation to and fro that do not agree on the primary: so there is a bound.
 func (fw *forwarder) tryNext(now Time, op *inflight.Op) bool {
 	r := op.Req
-	if r.Passes++; r.Passes > 2*len(fw.Place.Ids) {
+	if r.Passes++; r.Passes > 2*len(fw.Place.IDs) {
 		return false
 	}
 	if fw.Place.Leads() && !op.WasAsked(fw.Opts.ID) && !fw.voter.IsLost() {

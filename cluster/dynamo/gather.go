@@ -88,8 +88,21 @@ func (co *coordinator) BeginGather(now Time, op *inflight.Op, choice quorum.Choi
 	co.ops.Extend(op, timing.WorkOfGather(keys, &op.Reads).Time())
 	co.ops.List(op)
 	co.askReplicas(now, op, own)
-	co.ownWhenDurable(now, local.Held{Op: op.Id})
+	co.ownWhenDurable(now, local.Held{Op: op.ID})
 	return nil
+}
+
+// requireLook is Table.Require for who is to be asked: while a partition moves and reads have left its old owners, not those.
+func (co *coordinator) requireLook(op *inflight.Op, choice quorum.Choice) error {
+	nodes := op.Nodes
+	if co.Place.Ring.Stage() == ring.Reading {
+		op.Gather.Nodes = append(op.Gather.Nodes[:0], nodes...)
+		for i := range op.Gather.Nodes {
+			op.Gather.Nodes[i].Of &= quorum.Before
+		}
+		nodes = op.Gather.Nodes
+	}
+	return co.ops.RequireOf(op, choice, false, nodes)
 }
 
 // holdsSome reports whether there is any row in the view.
@@ -113,7 +126,7 @@ func (co *coordinator) expiredSince(op *inflight.Op, k *object.KeyState) bool {
 func (co *coordinator) askReplicas(now Time, op *inflight.Op, own []uint64) {
 	refs := op.Reads.Keys
 	m := newRead(len(refs))
-	m.Header, m.Slot, m.Compare = co.Out.Header(op.Id, op.Budget(now)), op.Slot, true
+	m.Header, m.Slot, m.Compare = co.Out.Header(op.ID, op.Budget(now)), op.Slot, true
 	m.Guard, m.Ballot = guardOf(co.Env, op), op.Txn.Ballot
 	for i := range refs {
 		m.Keys[i] = wire.KeyRead{Ref: refs[i], Digest: own[i]}
@@ -151,7 +164,7 @@ func (co *coordinator) askReplicas(now Time, op *inflight.Op, own []uint64) {
 			if op.Self < co.Place.Lead && i < co.Place.Lead {
 				i = (op.Self + i) % co.Place.Lead
 			}
-			if i == op.Self || op.Tally.Failed(i) || rank != co.rank(op.Ids[i]) {
+			if i == op.Self || op.Tally.Failed(i) || rank != co.rank(op.IDs[i]) {
 				continue
 			}
 			if probe.Needs(i) || all && rank == inSync && co.looksAt(op, i) {
@@ -197,7 +210,7 @@ func (co *coordinator) ask(op *inflight.Op, i int) {
 		hints.Hints = true
 		m = &hints
 	}
-	co.Out.Send(op.Ids[i], m)
+	co.Out.Send(op.IDs[i], m)
 }
 
 // unasked returns the live nodes that were not asked.
@@ -406,19 +419,6 @@ func (co *coordinator) gathered(now Time, op *inflight.Op) {
 	}
 }
 
-// requireLook is require for who is to be asked: while a partition moves and reads have left its old owners, not those.
-func (co *coordinator) requireLook(op *inflight.Op, choice quorum.Choice) error {
-	nodes := op.Nodes
-	if co.Place.Ring.Stage() == ring.Reading {
-		op.Gather.Nodes = append(op.Gather.Nodes[:0], nodes...)
-		for i := range op.Gather.Nodes {
-			op.Gather.Nodes[i].Of &= quorum.Before
-		}
-		nodes = op.Gather.Nodes
-	}
-	return co.ops.RequireOf(op, choice, false, nodes)
-}
-
 // readRank is the order in which a read asks replicas. It turns to the next rank only if its level needs that.
 type readRank int
 
@@ -440,7 +440,7 @@ func (co *coordinator) rank(id object.NodeID) readRank {
 
 // onlySick reports whether all of some nodes of an operation are sick.
 func onlySick(op *inflight.Op, en *local.Env, nodes inflight.NodeSet) bool {
-	for i, id := range op.Ids {
+	for i, id := range op.IDs {
 		if nodes.Has(i) && !en.Sick(id) {
 			return false
 		}

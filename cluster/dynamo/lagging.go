@@ -113,7 +113,7 @@ func firstOfMany(op *inflight.Op) int { return bits.TrailingZeros64(uint64(op.Ga
 func (co *coordinator) despiteMany(now Time, op *inflight.Op) {
 	if r := op.Req; mayPassMany(op, co.Env) {
 		r.Passes++
-		to := op.Ids[firstOfMany(op)]
+		to := op.IDs[firstOfMany(op)]
 		co.ops.Detach(op)
 		co.forwarder.forward(now, r, to)
 		return
@@ -177,15 +177,15 @@ func (co *coordinator) confirm(now Time, op *inflight.Op) {
 
 // askAnew sends some nodes a question in place of the first one: under another id, so that no answer to the first passes for one to the second.
 func (co *coordinator) askAnew(op *inflight.Op, m *wire.Read, again inflight.NodeSet) {
-	co.ops.All.Remove(op.Id)
+	co.ops.All.Remove(op.ID)
 	id := co.Out.NextID()
-	co.Out.Held.Rename(op.Id, id) // this node's own rows may still wait for the disk
-	op.Id = id
+	co.Out.Held.Rename(op.ID, id) // this node's own rows may still wait for the disk
+	op.ID = id
 	co.ops.All.Add(op)
 	if t := op.Txn.Ticket; t != nil {
-		t.Op = op.Id
+		t.Op = op.ID
 	}
-	m.ID = op.Id
+	m.ID = op.ID
 	op.Gather.Read = m
 	op.Gather.Asked, op.Gather.AskedFirst = op.Gather.Answered, 0
 	for i := range op.Nodes {
@@ -284,8 +284,8 @@ func (co *coordinator) repairLate(op *inflight.Op, i int, states []object.KeySta
 		return
 	}
 	co.Stats.Repairs++
-	co.Out.Send(op.Ids[i], &wire.Write{
-		Header: co.Out.Header(op.Id, 0), Slot: op.Slot, Reason: wire.ReasonRepair, Rows: rows,
+	co.Out.Send(op.IDs[i], &wire.Write{
+		Header: co.Out.Header(op.ID, 0), Slot: op.Slot, Reason: wire.ReasonRepair, Rows: rows,
 	})
 }
 
@@ -311,7 +311,7 @@ func (co *coordinator) mergeLate(op *inflight.Op, i int, its []uint64, states []
 			}
 			lost, err := k.Merge(&states[j])
 			if err != nil {
-				co.Out.Event(local.Event{Kind: EventCorrupt, Peer: op.Ids[i], Ref: ref, Err: err})
+				co.Out.Event(local.Event{Kind: EventCorrupt, Peer: op.IDs[i], Ref: ref, Err: err})
 				continue
 			}
 			co.Conflict(lost, ref)

@@ -51,9 +51,9 @@ func NewPartition(host Host, number ring.Partition, r *ring.Ring, opts *Options)
 	p.connect()
 	if opts.Founds && en.Place.Self >= 0 {
 		p.rounds.SetInSync(!en.Alone)
-		p.claim.losePermissions(en.Place.Ids[:en.Place.Self])
+		p.claim.losePermissions(en.Place.IDs[:en.Place.Self])
 	} else {
-		p.claim.losePermissions(en.Place.Ids)
+		p.claim.losePermissions(en.Place.IDs)
 	}
 	if err := en.Load(); err != nil {
 		return nil, err

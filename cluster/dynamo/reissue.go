@@ -28,7 +28,7 @@ const againPause = 5 * Millisecond
 func (co *coordinator) shadowed(now Time, op *inflight.Op, i int, m *wire.WriteReply) {
 	again, err := co.mergeShadow(op, m)
 	if err != nil {
-		co.Out.Event(local.Event{Kind: EventCorrupt, Peer: op.Ids[i], Err: err})
+		co.Out.Event(local.Event{Kind: EventCorrupt, Peer: op.IDs[i], Err: err})
 	}
 	if !again {
 		co.counted(now, op, op.Fail(i))
@@ -207,7 +207,7 @@ func (co *coordinator) overtake(op *inflight.Op, own []bool) {
 			if before.Reissue.Overtaken[i] == overtakenUnseen && own != nil {
 				continue // an operation that gathers sees no more of it than the one before
 			}
-			before.Reissue.Overtaken[i] = op.Id
+			before.Reissue.Overtaken[i] = op.ID
 			if key >= 0 && own != nil && !own[key] {
 				before.Reissue.Overtaken[i] = overtakenUnseen
 			}

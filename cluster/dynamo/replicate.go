@@ -18,7 +18,7 @@ import (
 func (co *coordinator) sendRows(now Time, op *inflight.Op, reason wire.Reason, rows []wire.Row, send []bool) {
 	co.ops.Extend(op, timing.WorkOfRows(rows).Time())
 	m := &wire.Write{
-		Header: co.Out.Header(op.Id, op.Budget(now)), Slot: op.Slot, Reason: reason, Attempt: op.Replicate.Attempt,
+		Header: co.Out.Header(op.ID, op.Budget(now)), Slot: op.Slot, Reason: reason, Attempt: op.Replicate.Attempt,
 		Tell:  reason == wire.ReasonClient && op.Choice.Level.Majority(co.Place.Least()),
 		Stamp: op.Replicate.Stamp, Last: op.Last(), Rows: rows,
 	}
@@ -46,7 +46,7 @@ func (co *coordinator) sendRows(now Time, op *inflight.Op, reason wire.Reason, r
 			continue
 		case i >= op.Replicas:
 			if client || op.Choice.Sloppy {
-				co.deposit(now, op, op.StandIn[i-op.Replicas], op.Ids[i])
+				co.deposit(now, op, op.StandIn[i-op.Replicas], op.IDs[i])
 			}
 		case !client && co.holds(op, i, send), op.Committed.Stored.Has(i):
 			op.Replicate.Covered |= 1 << i
@@ -56,12 +56,12 @@ func (co *coordinator) sendRows(now Time, op *inflight.Op, reason wire.Reason, r
 				co.keepHints(op, i)
 			}
 		case op.Committed.Offered.Has(i):
-		case client && co.hints.Spares(op.Ids[i]) && healthySuffice(op, co.Env) && !co.FreesSpaceOf(op.Ids[i]):
+		case client && co.hints.Spares(op.IDs[i]) && healthySuffice(op, co.Env) && !co.FreesSpaceOf(op.IDs[i]):
 			co.keepHints(op, i)
 			op.Replicate.Spared, op.Replicate.SparedTo = op.Replicate.Spared|1<<i, now+askSickAfter
 			co.Agenda.Wake(op.Replicate.SparedTo)
 		default:
-			co.Out.Send(op.Ids[i], m)
+			co.Out.Send(op.IDs[i], m)
 		}
 	}
 	co.ops.Extend(op, co.Out.Order.Delay(m))
@@ -69,7 +69,7 @@ func (co *coordinator) sendRows(now Time, op *inflight.Op, reason wire.Reason, r
 		co.counted(now, op, verdict)
 		return
 	}
-	co.ownWhenDurable(now, local.Held{Op: op.Id, Stored: true, Attempt: op.Replicate.Attempt})
+	co.ownWhenDurable(now, local.Held{Op: op.ID, Stored: true, Attempt: op.Replicate.Attempt})
 }
 
 // completeWrite adds what replicas need to know of a client's plain write.
@@ -139,7 +139,7 @@ func (co *coordinator) ReceiveWriteReply(now Time, from object.NodeID, m *wire.W
 		return
 	}
 	if m.Status != wire.StatusEpoch {
-		co.Out.FinishWrite(op.Id, from)
+		co.Out.FinishWrite(op.ID, from)
 	}
 	replica := op.Replica(i)
 	switch m.Status {
@@ -183,7 +183,7 @@ func (co *coordinator) missed(now Time, op *inflight.Op, i int) {
 // deposit sends the operation's rows to a fallback, which keeps them for a replica.
 func (co *coordinator) deposit(now Time, op *inflight.Op, replica int, node object.NodeID) {
 	m := *op.Replicate.Sent
-	m.For = op.Ids[replica]
+	m.For = op.IDs[replica]
 	m.Acks = op.Req != nil && op.Tally.Counts(op.Index(node))
 	co.Out.Send(node, &m)
 	due := now + co.Opts.Limits.HintTimeout + WorkOf(&m).Time()
@@ -206,7 +206,7 @@ func (co *coordinator) handOff(now Time, op *inflight.Op, replica int) {
 // keepHints keeps the rows that an operation sent here for a replica, within the bounds: no ack counts them.
 func (co *coordinator) keepHints(op *inflight.Op, replica int) {
 	op.Replicate.Covered |= 1 << replica
-	target := op.Ids[replica]
+	target := op.IDs[replica]
 	if !co.hints.Accepts(target, op.Replicate.Sent) {
 		co.hints.Drop(target, op.Replicate.Sent)
 		return
@@ -220,7 +220,7 @@ func (co *coordinator) keepHints(op *inflight.Op, replica int) {
 // them.
 func (co *coordinator) keepCounted(op *inflight.Op, rows []wire.Row) {
 	m := &wire.Write{Slot: op.Slot, Stamp: op.Replicate.Stamp, Rows: rows}
-	for _, id := range co.Place.Ids {
+	for _, id := range co.Place.IDs {
 		if err := co.hints.Merge(id, m); err != nil {
 			co.Out.Event(local.Event{Kind: EventCorrupt, Peer: id, Err: err})
 		}
@@ -245,7 +245,7 @@ const askSickAfter = 50 * Millisecond
 // healthySuffice reports whether the acks of the healthy replicas would answer the operation.
 func healthySuffice(op *inflight.Op, en *local.Env) bool {
 	written, shown := op.Tally, op.Replicate.Shown
-	for i, id := range op.Ids[:op.Replicas] {
+	for i, id := range op.IDs[:op.Replicas] {
 		if en.Healthy(id) {
 			written.Ack(i)
 			shown.Ack(i)
@@ -257,7 +257,7 @@ func healthySuffice(op *inflight.Op, en *local.Env) bool {
 // sendToSpared sends the rows after all to the replicas that got only a hint, because a healthy replica is late or has failed.
 func sendToSpared(op *inflight.Op, en *local.Env) {
 	r := &op.Replicate
-	for i, id := range op.Ids {
+	for i, id := range op.IDs {
 		if r.Spared.Has(i) && op.Phase == inflight.Awaiting {
 			en.Out.Send(id, r.Sent)
 		}

@@ -207,7 +207,7 @@ func (p *Partition) StoodStill() {
 	if ops := &p.coord.ops; ops.All.Len() > 0 || ops.txns.HoldsKeys() {
 		p.claim.contested().timesBypassed++ // what operations have gathered or lent is older than that
 	}
-	p.claim.losePermissions(p.en.Place.Ids)
+	p.claim.losePermissions(p.en.Place.IDs)
 }
 
 // TakeOver lets the primary ask for the permission of a sick owner ahead of the next write, which would have to wait for that owner.

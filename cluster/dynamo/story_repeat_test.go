@@ -53,7 +53,7 @@ func (s *stage) resend(name string) error {
 	s.forward(Millisecond)
 	p.r = &Request{
 		Op: first.r.Op, Write: true, ReadLevel: first.r.ReadLevel, WriteLevel: first.r.WriteLevel, Deadline: s.now + 800*Millisecond,
-		Repeat: &Try{timeout.Attempt.Origin, wire.Try{Born: timeout.Attempt.After, Number: uint32(p.number)}},
+		Repeat: &Try{Origin: timeout.Attempt.Origin, Try: wire.Try{Born: timeout.Attempt.After, Number: uint32(p.number)}},
 	}
 	s.submit(p, "repeats "+name)
 	return nil

@@ -58,14 +58,14 @@ func (co *coordinator) carryOver(now Time, op *inflight.Op) {
 		co.ops.EndReissue(op)
 	}
 	m := *op.Replicate.Sent
-	m.Header = co.Out.Header(op.Id, op.Budget(now))
+	m.Header = co.Out.Header(op.ID, op.Budget(now))
 	op.Replicate.Sent = &m
 	if anew {
 		op.Replicate.Attempt++
 		m.Attempt = op.Replicate.Attempt
 	}
-	for i, id := range op.Ids {
-		was := slices.Index(old.Ids[:old.Replicas], id) // -1: it was no owner
+	for i, id := range op.IDs {
+		was := slices.Index(old.IDs[:old.Replicas], id) // -1: it was no owner
 		switch {
 		case !anew && was >= 0 && old.Tally.Acked(was):
 			op.Ack(i)
@@ -86,7 +86,7 @@ func (co *coordinator) carryOver(now Time, op *inflight.Op) {
 	}
 	verdict := op.Verdict(op.Tally.Verdict(), op.Replicate.Shown.Verdict())
 	if anew && verdict == quorum.Pending && op.Self >= 0 {
-		co.ownWhenDurable(now, local.Held{Op: op.Id, Stored: true, Attempt: op.Replicate.Attempt})
+		co.ownWhenDurable(now, local.Held{Op: op.ID, Stored: true, Attempt: op.Replicate.Attempt})
 		return
 	}
 	co.counted(now, op, verdict)
@@ -98,8 +98,8 @@ func outlivesClaim(op *inflight.Op, pl *local.Placement) bool {
 	if op.Self >= 0 || pl.Self >= 0 || op.Req == nil || !pl.Exclusive(op.Req) {
 		return false
 	}
-	known := listed(op.Ids, op.Nodes[:op.Replicas], quorum.Before)
-	return slices.ContainsFunc(pl.Ids[:pl.Lead], func(id object.NodeID) bool { return !slices.Contains(known, id) })
+	known := listed(op.IDs, op.Nodes[:op.Replicas], quorum.Before)
+	return slices.ContainsFunc(pl.IDs[:pl.Lead], func(id object.NodeID) bool { return !slices.Contains(known, id) })
 }
 
 // countsAnew reports whether the acks of a blind operation stop counting. An ack says that the rows are durable at a replica,
@@ -117,15 +117,15 @@ func (co *coordinator) countsAnew(op *inflight.Op) bool {
 		return false // it has seen what was acked before
 	}
 	if op.Reissue.Owners == nil {
-		op.Reissue.Owners = listed(op.Ids, op.Nodes[:op.Replicas], quorum.Before)
+		op.Reissue.Owners = listed(op.IDs, op.Nodes[:op.Replicas], quorum.Before)
 	}
 	for _, of := range [...]quorum.Lists{quorum.Before, quorum.After} {
-		list := listed(co.Place.Ids, co.Place.Replicas, of)
+		list := listed(co.Place.IDs, co.Place.Replicas, of)
 		if len(list) == len(op.Reissue.Owners) && !slices.ContainsFunc(list, func(id object.NodeID) bool { return !slices.Contains(op.Reissue.Owners, id) }) {
 			return false
 		}
 	}
-	op.Reissue.Owners = listed(co.Place.Ids, co.Place.Replicas, quorum.Before)
+	op.Reissue.Owners = listed(co.Place.IDs, co.Place.Replicas, quorum.Before)
 	return true
 }
 
@@ -142,9 +142,9 @@ func listed(ids []object.NodeID, nodes []quorum.Node, of quorum.Lists) (list []o
 // adoptOwners puts the owners of the new ring in place of the operation's nodes. Fallbacks do not stand in any more: where one
 // does not ack in time, this node keeps the hint.
 func (co *coordinator) adoptOwners(op *inflight.Op) {
-	old, covered := op.Ids[:op.Replicas], inflight.NodeSet(0)
+	old, covered := op.IDs[:op.Replicas], inflight.NodeSet(0)
 	var deposits []inflight.Deposit
-	for i, id := range co.Place.Ids {
+	for i, id := range co.Place.IDs {
 		j := slices.Index(old, id)
 		if j < 0 {
 			continue
@@ -161,7 +161,7 @@ func (co *coordinator) adoptOwners(op *inflight.Op) {
 	}
 	op.Replicate.Covered, op.Replicate.Deposits, op.Replicate.Spared = covered, deposits, 0
 	op.Replicas, op.Self = len(co.Place.Replicas), co.Place.Self
-	op.Nodes, op.Ids, op.StandIn = slices.Clone(co.Place.Replicas), slices.Clone(co.Place.Ids), nil
+	op.Nodes, op.IDs, op.StandIn = slices.Clone(co.Place.Replicas), slices.Clone(co.Place.IDs), nil
 	if op.Self >= 0 {
 		op.Replicate.Covered |= 1 << op.Self
 	}
@@ -186,7 +186,7 @@ func (co *coordinator) restart(op, old *inflight.Op) error {
 // settleLingering ends an operation that was answered: owners that have not acked get their hints here and now.
 func (co *coordinator) settleLingering(op *inflight.Op) {
 	if op.Replicate.Sent != nil && op.Replicate.Sent.Reason == wire.ReasonClient {
-		for replica, id := range op.Ids[:op.Replicas] {
+		for replica, id := range op.IDs[:op.Replicas] {
 			if !op.Replicate.Covered.Has(replica) && id != co.Opts.ID && co.Place.Owns(id) {
 				co.keepHints(op, replica)
 			}

@@ -62,14 +62,14 @@ func (co *coordinator) meetsTransaction(op *inflight.Op) bool {
 	return guard != wire.GuardNone && (co.voter.Locked(keys) || guard == wire.GuardLeases && co.voter.Linear())
 }
 
-// KeepGathered implements Coordinator.
+// KeepGathered implements txn.Coordinator.
 func (co *coordinator) KeepGathered(op *inflight.Op) {
 	keys := op.Req.Exec.View.Keys
 	co.storeView(op, keys, make([]bool, len(keys)))
 	co.ops.Storing = nil // if the store refuses them, they are gathered again
 }
 
-// Spread implements Coordinator.
+// Spread implements txn.Coordinator.
 func (co *coordinator) Spread(now Time, op *inflight.Op, level quorum.Choice, stored bool) {
 	co.joinFallbacks(op)
 	if err := co.ops.Require(op, level, true); err != nil {

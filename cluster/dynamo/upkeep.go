@@ -92,12 +92,12 @@ func (p *Partition) Lose(now Time, spans []object.Span) {
 // CanRegain reports whether rows that this node loses can be had from others: all other owners can be reached, and there are some. Who is no owner
 // needs none.
 func (p *Partition) CanRegain() bool {
-	for i, id := range p.en.Place.Ids {
+	for i, id := range p.en.Place.IDs {
 		if i != p.en.Place.Self && !p.en.Host.Alive(id) {
 			return false
 		}
 	}
-	return p.en.Place.Self < 0 || len(p.en.Place.Ids) > 1
+	return p.en.Place.Self < 0 || len(p.en.Place.IDs) > 1
 }
 
 // Lost returns the spans of the partition that this node has lost.

@@ -220,7 +220,7 @@ func (hs *Store) retarget() bool {
 		return true
 	}
 	m.Reason, m.Acks = wire.ReasonTransfer, true // whether an ack counted them is not known
-	for _, id := range hs.Place.Ids {
+	for _, id := range hs.Place.IDs {
 		if id == hs.Opts.ID {
 			err = hs.MergeRows(m.Slot, m.Rows)
 		} else {

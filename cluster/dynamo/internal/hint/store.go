@@ -27,7 +27,7 @@ type Store struct {
 	nextReplay timing.Time  // when hints may be sent next
 }
 
-// NewStore returns an empty store. load finds the hints that the node has kept before.
+// NewStore returns an empty store. Load finds the hints that the node has kept before.
 func NewStore(en *local.Env) Store { return Store{Env: en} }
 
 // hintTarget is a node that hints are kept for.
@@ -74,22 +74,9 @@ func (hs *Store) Spares(id object.NodeID) bool {
 	return hs.LacksRows(id) && hs.Sickness(id).Impaired() && hs.HealthyMajority()
 }
 
-func (hs *Store) target(target object.NodeID) *hintTarget {
-	i := slices.IndexFunc(hs.targets, func(h hintTarget) bool { return h.node == target })
-	if i < 0 {
-		return nil
-	}
-	return &hs.targets[i]
-}
-
 // LacksRows reports whether a node is known to have missed writes: hints are kept for it here, or are no more.
 func (hs *Store) LacksRows(node object.NodeID) bool {
 	return hs.target(node) != nil || slices.Contains(hs.OutOfSync.Nodes, node)
-}
-
-func (hs *Store) addTarget(target object.NodeID, since object.HLC) {
-	at, _ := slices.BinarySearchFunc(hs.targets, target, func(h hintTarget, id object.NodeID) int { return cmp.Compare(h.node, id) })
-	hs.targets = slices.Insert(hs.targets, at, hintTarget{node: target, since: since})
 }
 
 // Accepts reports whether a Write's rows are within the bounds of what is kept for a node.
@@ -105,6 +92,19 @@ func (hs *Store) Accepts(target object.NodeID, m *wire.Write) bool {
 func (hs *Store) Drop(target object.NodeID, m *wire.Write) {
 	hs.Stats.HintsDropped += uint64(len(m.Rows))
 	hs.OutOfSync.Add(target)
+}
+
+func (hs *Store) target(target object.NodeID) *hintTarget {
+	i := slices.IndexFunc(hs.targets, func(h hintTarget) bool { return h.node == target })
+	if i < 0 {
+		return nil
+	}
+	return &hs.targets[i]
+}
+
+func (hs *Store) addTarget(target object.NodeID, since object.HLC) {
+	at, _ := slices.BinarySearchFunc(hs.targets, target, func(h hintTarget, id object.NodeID) int { return cmp.Compare(h.node, id) })
+	hs.targets = slices.Insert(hs.targets, at, hintTarget{node: target, since: since})
 }
 
 // put adds to the batch that a hint changes from one row to another; nil for none.

@@ -56,7 +56,7 @@ func (ot *Table) WaitsForBusy(now timing.Time, op *Op) bool {
 		return false
 	}
 	until := ot.BusyUntil(ot.Opts.ID)
-	for _, id := range op.Ids {
+	for _, id := range op.IDs {
 		until = max(until, ot.BusyUntil(id))
 	}
 	until = min(until, op.Deadline+timing.MaxBusyWait-op.BusyWait)

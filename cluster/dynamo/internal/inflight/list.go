@@ -27,7 +27,7 @@ type Entry struct {
 func (t *List) Len() int { return len(t.Entries) - t.holes }
 
 // Add appends an operation. REQUIRES: its id is above all others.
-func (t *List) Add(op *Op) { t.Entries = append(t.Entries, Entry{op.Id, op}) }
+func (t *List) Add(op *Op) { t.Entries = append(t.Entries, Entry{op.ID, op}) }
 
 func (t *List) index(id uint64) (int, bool) {
 	return slices.BinarySearchFunc(t.Entries, id, func(e Entry, id uint64) int { return cmp.Compare(e.id, id) })

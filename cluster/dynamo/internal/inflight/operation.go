@@ -18,6 +18,7 @@ import (
 // Phase is what an operation waits for.
 type Phase uint8
 
+// The phases, and what an operation waits for in each.
 const (
 	Gathering    Phase = iota + 1 // the rows of other replicas, to be evaluated on
 	Claiming                      // the decision which node runs it (dynamo/claim.go)
@@ -38,11 +39,11 @@ const (
 //	             blind ───────────────────────┘                               │  ^ └─Lost──> TIMEOUT, lingering
 //	                                                                          └──┘ shadowed: stamped again above what shadows it
 type Op struct {
-	Id     uint64         // names it in messages
+	ID     uint64         // names it in messages
 	Req    *request.Call  // nil once it was answered
 	Reads  object.ReadSet // of the request; empty once it was answered
 	Phase  Phase
-	Listed bool         // it is in operations.table
+	Listed bool         // it is in Table.All
 	Write  bool         // Request.Write
 	Blind  bool         // it writes what it has not read, and may still be stamped again
 	From   local.Source // which rows this node reads and writes: its data, or as a fallback its hints
@@ -56,12 +57,12 @@ type Op struct {
 
 	// The nodes that can answer: the replicas in the order of the list, then the fallbacks that stand in for some of them.
 	Nodes    []quorum.Node
-	Ids      []object.NodeID // of nodes
+	IDs      []object.NodeID // of nodes
 	Replicas int             // how many of nodes are replicas
 	StandIn  []int           // of nodes[replicas+i]: the index of the replica that it stands in for
 	Self     int             // this node's index in nodes; -1: it is none of them
 
-	// tally counts the nodes whose rows were gathered, and once rows were sent the nodes that have acked. choice is its level.
+	// Tally counts the nodes whose rows were gathered, and once rows were sent the nodes that have acked. Choice is its level.
 	Choice quorum.Choice
 	Tally  quorum.Tally
 
@@ -84,14 +85,14 @@ type gather struct {
 	Read  *wire.Read    // the question, as sent; nil: this node's own rows were enough, or the operation is blind
 	Nodes []quorum.Node // Op.Nodes as tally counts them, where reads do not count the old owners; else empty
 
-	Asked      NodeSet // the nodes that read was sent to
-	AskedFirst NodeSet // those of them that were asked at askedAt: their replies are timed
+	Asked      NodeSet // the nodes that Read was sent to
+	AskedFirst NodeSet // those of them that were asked at AskedAt: their replies are timed
 	AskedAt    timing.Time
 	Answered   NodeSet // this node, and those that have replied, but for refusals
 	NotCopied  NodeSet // those of them that have not begun to copy the partition
-	Confirming bool    // the nodes in notCopied were asked once more, and count now (dynamo/lagging.go)
+	Confirming bool    // the nodes in NotCopied were asked once more, and count now (dynamo/lagging.go)
 
-	Many NodeSet // the nodes in answered that differ in many elements, and were not asked for them (dynamo/lagging.go)
+	Many NodeSet // the nodes in Answered that differ in many elements, and were not asked for them (dynamo/lagging.go)
 
 	Summaries bool // only the summaries of the keys are compared (dynamo/transaction.go)
 
@@ -101,7 +102,7 @@ type gather struct {
 	OverBudget  bool        // it was time to, and the budget did not allow it
 
 	Rows     []object.KeyState // by key: the rows in the replies, merged; nil while no reply differs from this node's rows
-	Digests  []uint64          // by node, then by key: digests of the rows of the nodes in answered, but for notCopied
+	Digests  []uint64          // by node, then by key: digests of the rows of the nodes in Answered, but for NotCopied
 	Bypasses uint64            // claim.Bypasses when the operation began: if it has grown, rows may be too old
 
 	// Set by the evaluation:
@@ -110,7 +111,7 @@ type gather struct {
 	Unreachable  bool     // a replica cannot reach its storage tier
 }
 
-// replicate is how far the rows of an operation have got. stamp and ticks are set by the evaluation, all else once rows are sent.
+// replicate is how far the rows of an operation have got. Stamp and Ticks are set by the evaluation, all else once rows are sent.
 type replicate struct {
 	Stamp    object.Stamp // of the latest attempt; without a node when the operation changed nothing
 	Ticks    int          // how many clock readings the operation uses, from stamp on
@@ -177,7 +178,7 @@ type Deposit struct {
 }
 
 // Index returns which of the operation's nodes id is, -1 if none.
-func (op *Op) Index(id object.NodeID) int { return slices.Index(op.Ids, id) }
+func (op *Op) Index(id object.NodeID) int { return slices.Index(op.IDs, id) }
 
 // Replica returns for whom node i holds what is sent to it, itself or the replica that it stands in for.
 func (op *Op) Replica(i int) int {

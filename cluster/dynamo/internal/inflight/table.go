@@ -28,7 +28,7 @@ type Locker interface {
 	Confirmed(*Op) bool
 	// Ended is called for an operation that ends with a ticket or an entry.
 	Ended(*Op)
-	// Waiting reports whether the lock queue has tickets, and kick asks for a pass over it.
+	// Waiting reports whether the lock queue has tickets, and Kick asks for a pass over it.
 	Waiting() bool
 	Kick()
 	// HoldsEndedUpTo reports whether all locks of transactions over several slots have ended that began before an id was given out.
@@ -83,7 +83,7 @@ func (ot *Table) Create(r *request.Call) *Op {
 	return op
 }
 
-// CreateIn is create for an operation without a request.
+// CreateIn is Create for an operation without a request.
 func (ot *Table) CreateIn(slot object.Slot, deadline timing.Time) *Op {
 	var op *Op
 	if n := len(ot.Free); n > 0 {
@@ -92,10 +92,10 @@ func (ot *Table) CreateIn(slot object.Slot, deadline timing.Time) *Op {
 	} else {
 		op = new(Op)
 	}
-	op.Id, op.Slot, op.Deadline = ot.Out.NextID(), slot, deadline
+	op.ID, op.Slot, op.Deadline = ot.Out.NextID(), slot, deadline
 	op.Replicas, op.Self = len(ot.Place.Replicas), ot.Place.Self
 	op.Nodes = append(op.Nodes[:0], ot.Place.Replicas...)
-	op.Ids = append(op.Ids[:0], ot.Place.Ids...)
+	op.IDs = append(op.IDs[:0], ot.Place.IDs...)
 	return op
 }
 
@@ -114,9 +114,9 @@ func (ot *Table) Find(id uint64) *Op { return ot.All.find(id) }
 // End ends an operation.
 func (ot *Table) End(op *Op) {
 	if op.Listed {
-		ot.All.Remove(op.Id)
+		ot.All.Remove(op.ID)
 		ot.Agenda.Stale = true
-		ot.Out.FinishWrite(op.Id, local.EveryNode)
+		ot.Out.FinishWrite(op.ID, local.EveryNode)
 		ot.EndReissue(op)
 	}
 	if op.Txn.Ticket != nil || op.Committed.Entry != nil && !op.Committed.Spread {
@@ -132,7 +132,7 @@ func (ot *Table) Recycle(op *Op) {
 	}
 	// All phases become zero; slices that are worth it keep their room.
 	*op = Op{
-		Nodes: op.Nodes[:0], Ids: op.Ids[:0], StandIn: op.StandIn[:0],
+		Nodes: op.Nodes[:0], IDs: op.IDs[:0], StandIn: op.StandIn[:0],
 		Gather:    op.Gather.Emptied(),
 		Replicate: replicate{Deposits: op.Replicate.Deposits[:0]},
 		Forward:   forward{Tried: op.Forward.Tried[:0]},
@@ -188,6 +188,22 @@ func (ot *Table) FinishLingering(op *Op) {
 	ot.End(op)
 }
 
+// BeginLater lets a request begin again in a step of its own.
+func (ot *Table) BeginLater(r *request.Call) {
+	op := ot.Create(r)
+	op.Phase = Claiming
+	ot.List(op)
+	ot.Agenda.Add(local.Work{Kind: local.WorkSwitch, Op: op.ID})
+	ot.Out.Ready.More = true
+}
+
+// Dissolve lets the members of a batch begin again one by one.
+func (ot *Table) Dissolve(members []*request.Call) {
+	for _, member := range members {
+		ot.BeginLater(member)
+	}
+}
+
 // ForEach adds work for every operation under way that wanted names; nil names all.
 func (ot *Table) ForEach(w local.Work, wanted func(*Op) bool) {
 	for _, e := range ot.All.Entries {
@@ -203,14 +219,14 @@ func (ot *Table) Require(op *Op, choice quorum.Choice, write bool) error {
 	return ot.RequireOf(op, choice, write, op.Nodes)
 }
 
-// RequireOf is require over other nodes than those of the operation.
+// RequireOf is Require over other nodes than those of the operation.
 func (ot *Table) RequireOf(op *Op, choice quorum.Choice, write bool, nodes []quorum.Node) error {
 	op.Choice = choice
 	err := op.Tally.Start(quorum.Requirement{Choice: choice, Write: write, Local: ot.LocalDC(op.Req), Nodes: nodes})
 	if err != nil {
 		return err
 	}
-	for i, id := range op.Ids {
+	for i, id := range op.IDs {
 		if i != op.Self && !ot.Host.Alive(id) {
 			op.Tally.Fail(i)
 		}
@@ -229,22 +245,6 @@ func (ot *Table) RequireNow(op *Op, choice quorum.Choice, write bool) error {
 	return op.Tally.Check()
 }
 
-// BeginLater lets a request begin again in a step of its own.
-func (ot *Table) BeginLater(r *request.Call) {
-	op := ot.Create(r)
-	op.Phase = Claiming
-	ot.List(op)
-	ot.Agenda.Add(local.Work{Kind: local.WorkSwitch, Op: op.Id})
-	ot.Out.Ready.More = true
-}
-
-// Dissolve lets the members of a batch begin again one by one.
-func (ot *Table) Dissolve(members []*request.Call) {
-	for _, member := range members {
-		ot.BeginLater(member)
-	}
-}
-
 // MayRunScript reports whether the next step may evaluate an open operation.
 func (ot *Table) MayRunScript() bool {
 	for _, e := range ot.All.Entries {
@@ -260,6 +260,6 @@ func (ot *Table) PrefetchLists() {
 	prefetch.Front(ot.All.Entries)
 	prefetch.Front(ot.Blind)
 	ot.Out.PrefetchHeld()
-	prefetch.Front(ot.Place.Ids)
+	prefetch.Front(ot.Place.IDs)
 	prefetch.Front(ot.Place.Replicas)
 }

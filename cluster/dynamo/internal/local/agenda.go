@@ -15,9 +15,6 @@ type Agenda struct {
 	Stale    bool        // the reason for timer has probably gone
 }
 
-// Add adds work behind all other work.
-func (ag *Agenda) Add(w Work) { ag.Works = append(ag.Works, w) }
-
 // A step stores one batch, and the rows of that batch are not in the Host's store until the driver has put them there. So no
 // two operations may read and write rows in one step: the second would not see what the first put. What one input brings
 // for several operations is done one after the other, each in a step of its own.
@@ -25,6 +22,7 @@ func (ag *Agenda) Add(w Work) { ag.Works = append(ag.Works, w) }
 // WorkKind says what is to be done.
 type WorkKind uint8
 
+// The kinds of work, by their cause.
 const (
 	WorkOwnRows      WorkKind = iota + 1 // own rows have become durable: they count
 	WorkDead                             // a node was found dead
@@ -52,16 +50,11 @@ type Work struct {
 	Attempt uint8
 }
 
+// Add adds work behind all other work.
+func (ag *Agenda) Add(w Work) { ag.Works = append(ag.Works, w) }
+
 // First adds work that comes before all other work.
 func (ag *Agenda) First(w Work) { ag.Works = slices.Insert(ag.Works, int(ag.workDone), w) }
-
-// Wake lets the next tick be at t at the latest. Invariant: timer is not later than anything that is due.
-func (ag *Agenda) Wake(t timing.Time) {
-	t = max(t, 1)
-	if ag.Timer == 0 || t < ag.Timer {
-		ag.Timer = t
-	}
-}
 
 // HasNext reports whether some work is not done yet.
 func (ag *Agenda) HasNext() bool { return int(ag.workDone) < len(ag.Works) }
@@ -80,5 +73,13 @@ func (ag *Agenda) Tidy() {
 	ag.Works, ag.workDone = ag.Works[:0], 0
 	if cap(ag.Works) > maxIdleWork {
 		ag.Works = nil
+	}
+}
+
+// Wake lets the next tick be at t at the latest. Invariant: timer is not later than anything that is due.
+func (ag *Agenda) Wake(t timing.Time) {
+	t = max(t, 1)
+	if ag.Timer == 0 || t < ag.Timer {
+		ag.Timer = t
 	}
 }

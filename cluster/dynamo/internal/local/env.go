@@ -17,7 +17,7 @@ import (
 
 // Env is what every role of a partition works with: the node, the partition's owners, its local rows and the step's output. It knows no role.
 type Env struct {
-	// An operation on a standalone node touches the fields up to the beginning of out: see TestPartitionLines.
+	// An operation on a standalone node touches the fields up to the beginning of Out: see TestPartitionLines.
 	Host       Host
 	Opts       *Options
 	*Memory    // the partition's own, or that of a Workspace; nil after Return
@@ -51,13 +51,36 @@ type Env struct {
 	Stats  Stats
 }
 
+// Hooks are the two questions that the rows have for the roles.
+type Hooks struct {
+	// Contended implements rows.Host.
+	Contended func(object.KeyRef) int
+	// LoadRegister reads the stored register, when the partition is opened and after a batch was discarded.
+	LoadRegister func()
+}
+
+// Init prepares the environment of a partition, and gives the limits of opts their defaults. Load reads the stored state.
+func (en *Env) Init(host Host, opts *Options, number ring.Partition, r *ring.Ring, h Hooks) {
+	opts.Limits = opts.Limits.withDefaults()
+	opts.rows = rows.Options{
+		Secret: opts.Secret, Elements: opts.Elements, LargeStrings: opts.LargeStrings, Peek: opts.Peek, KeepsSiblings: opts.KeepsSiblings,
+		PackBytes: opts.Limits.PackBytes, TellRecent: opts.Limits.TellRecent, RankBlock: opts.Limits.RankBlock, MinGap: opts.Limits.MinGap,
+	}
+	*en = Env{Host: host, Opts: opts, hooks: h, rowHost: rowHost{host, en}}
+	en.Store = rows.NewStore(&en.rowHost, &opts.rows)
+	en.Out = Output{host: host, Opts: opts, stats: &en.Stats, place: &en.Place, LastID: host.Random() >> 1}
+	en.Record.en, en.Place.Number = en, number
+	en.SetRing(r)
+	en.Journal.open(en)
+}
+
 // SetRing puts the partition into an epoch. r must have as many slots a partition as every ring before.
 func (en *Env) SetRing(r *ring.Ring) {
 	en.Place.set(r, en.Opts.ID)
 	en.Place.Since = max(en.Place.Since, en.Mark.Epoch)
 	en.Receipts.searched = max(en.Receipts.searched, en.Host.Now()) // by other leaders, or in an earlier life
 	en.Alone = len(r.Members()) == 1
-	en.Single = en.Place.Self == 0 && len(en.Place.Ids) == 1
+	en.Single = en.Place.Self == 0 && len(en.Place.IDs) == 1
 }
 
 // IsPrimary reports whether this node is the primary in its own view.
@@ -158,29 +181,6 @@ func (en *Env) StoresSome() (some bool, err error) {
 	return some, err
 }
 
-// Hooks are the two questions that the rows have for the roles.
-type Hooks struct {
-	// Contended implements rows.Host.
-	Contended func(object.KeyRef) int
-	// LoadRegister reads the stored register, when the partition is opened and after a batch was discarded.
-	LoadRegister func()
-}
-
-// Init prepares the environment of a partition, and gives the limits of opts their defaults. load reads the stored state.
-func (en *Env) Init(host Host, opts *Options, number ring.Partition, r *ring.Ring, h Hooks) {
-	opts.Limits = opts.Limits.withDefaults()
-	opts.rows = rows.Options{
-		Secret: opts.Secret, Elements: opts.Elements, LargeStrings: opts.LargeStrings, Peek: opts.Peek, KeepsSiblings: opts.KeepsSiblings,
-		PackBytes: opts.Limits.PackBytes, TellRecent: opts.Limits.TellRecent, RankBlock: opts.Limits.RankBlock, MinGap: opts.Limits.MinGap,
-	}
-	*en = Env{Host: host, Opts: opts, hooks: h, rowHost: rowHost{host, en}}
-	en.Store = rows.NewStore(&en.rowHost, &opts.rows)
-	en.Out = Output{host: host, Opts: opts, stats: &en.Stats, place: &en.Place, LastID: host.Random() >> 1}
-	en.Record.en, en.Place.Number = en, number
-	en.SetRing(r)
-	en.Journal.open(en)
-}
-
 // Peek reads a stored row, without counting that as a use of its key.
 func (en *Env) Peek(key []byte) ([]byte, error) {
 	if peek := en.Opts.Peek; peek != nil {
@@ -228,7 +228,7 @@ func (en *Env) Healthy(id object.NodeID) bool {
 // Preferred returns the index of the first healthy node of the list that fits, or else of the first live node that fits; -1 if there is none.
 func (en *Env) Preferred(fits func(i int) bool) int {
 	sick := -1
-	for i, id := range en.Place.Ids[:en.Place.Lead] {
+	for i, id := range en.Place.IDs[:en.Place.Lead] {
 		switch {
 		case i != en.Place.Self && !en.Host.Alive(id) || !fits(i):
 		case !en.Sick(id):
@@ -245,7 +245,7 @@ func (en *Env) PrimaryIndex() int { return en.Preferred(func(int) bool { return 
 
 // HealthyMajority reports whether the register can do without the sick owners.
 func (en *Env) HealthyMajority() bool {
-	return Majority(en.Place.Replicas, func(i int) bool { return en.Healthy(en.Place.Ids[i]) })
+	return Majority(en.Place.Replicas, func(i int) bool { return en.Healthy(en.Place.IDs[i]) })
 }
 
 // Majority reports whether some owners are a majority of both lists. nodes are the owners, and may be followed by fallbacks.

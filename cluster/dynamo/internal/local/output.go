@@ -70,7 +70,7 @@ type Undo struct {
 	Round, Applies, Settles timing.Time
 }
 
-// NextID returns a new id for an operation or another request to a peer. Ids ascend.
+// NextID returns a new id for an operation or another request to a peer. IDs ascend.
 func (o *Output) NextID() uint64 {
 	o.LastID++
 	return o.LastID
@@ -89,6 +89,29 @@ func (o *Output) Release(batch uint64, h Held) {
 func (o *Output) Hold(batch uint64, h Held) {
 	h.Batch = batch
 	o.Held.push(h)
+}
+
+// Holds reports whether anything waits for a batch to be durable.
+func (o *Output) Holds() bool { return o.Held.Len() > 0 || o.embargo.holds() }
+
+// MadeDurable releases all that has waited for the batches up to one.
+func (en *Env) MadeDurable(now timing.Time, batch uint64) {
+	o := &en.Out
+	o.Durable = max(o.Durable, batch)
+	o.Ready.Messages = o.embargo.lift(o.Ready.Messages, o.Durable)
+	for {
+		h, ok := o.Held.pop(o.Durable)
+		switch {
+		case !ok:
+			return
+		case h.Op != 0:
+			en.Agenda.Add(h.Work())
+		case h.Waiter != nil:
+			h.Waiter.OnDurable(now, h.Token)
+		default:
+			o.LetOut(h)
+		}
+	}
 }
 
 // LetOut sends a reply, or finishes a request.
@@ -217,6 +240,12 @@ func (o *Output) Put(key, row []byte) {
 	o.Ready.Writes = append(rows.RoomForOne(o.Ready.Writes), object.Write{Key: key, Row: row})
 }
 
+// PutRange is Put for a write that may delete a range.
+func (o *Output) PutRange(w object.Write) {
+	o.Put(w.Key, w.Row)
+	o.Ready.Writes[len(o.Ready.Writes)-1].End = w.End
+}
+
 // DropMessages discards the messages that this step has made since its batch began.
 func (o *Output) DropMessages() {
 	clear(o.Ready.Messages[o.Step.messages:])
@@ -253,35 +282,6 @@ func (o *Output) Reset() {
 	r.Clears, r.Batch, r.Purge, r.Sync, r.More, r.Load = 0, 0, false, false, false, nil
 	o.releaseRows()
 	o.Step, o.Current, o.Undo = Step{}, Current{}, Undo{}
-}
-
-// Holds reports whether anything waits for a batch to be durable.
-func (o *Output) Holds() bool { return o.Held.Len() > 0 || o.embargo.holds() }
-
-// MadeDurable releases all that has waited for the batches up to one.
-func (en *Env) MadeDurable(now timing.Time, batch uint64) {
-	o := &en.Out
-	o.Durable = max(o.Durable, batch)
-	o.Ready.Messages = o.embargo.lift(o.Ready.Messages, o.Durable)
-	for {
-		h, ok := o.Held.pop(o.Durable)
-		switch {
-		case !ok:
-			return
-		case h.Op != 0:
-			en.Agenda.Add(h.Work())
-		case h.Waiter != nil:
-			h.Waiter.OnDurable(now, h.Token)
-		default:
-			o.LetOut(h)
-		}
-	}
-}
-
-// PutRange is put for a write that may delete a range.
-func (o *Output) PutRange(w object.Write) {
-	o.Put(w.Key, w.Row)
-	o.Ready.Writes[len(o.Ready.Writes)-1].End = w.End
 }
 
 // PrefetchHeld prefetches the queue that most operations with other nodes extend.

@@ -18,7 +18,7 @@ type Placement struct {
 	Other     uint8 // how many owners the other list of a move has; without a move, lead
 	Ring      *ring.Ring
 	Since     ring.Epoch      // requests of earlier epochs are refused
-	Ids       []object.NodeID // the owners: the preference list, then, while the partition moves, those that are on the other list only
+	IDs       []object.NodeID // the owners: the preference list, then, while the partition moves, those that are on the other list only
 	Replicas  []quorum.Node   // ids, as writes count them
 	Looks     []quorum.Node   // ids, as reads count them
 	Lead      int             // how many of ids are on the preference list: they coordinate, and the first live one is the primary
@@ -45,7 +45,7 @@ func (pl *Placement) set(r *ring.Ring, self object.NodeID) {
 	pl.FirstSlot = object.Slot(int(pl.Number) * r.SlotsPerPartition())
 	pl.Since, pl.Self, pl.Lead = r.Since(pl.Number), -1, len(r.PreferenceList(pl.Number))
 	pl.Other = uint8(cmp.Or(len(r.Moving(pl.Number)), pl.Lead))
-	pl.Replicas, pl.Ids, pl.Looks = nil, nil, nil
+	pl.Replicas, pl.IDs, pl.Looks = nil, nil, nil
 	for i, id := range r.Owners(pl.Number) {
 		node := quorum.Node{DC: r.DC(id)}
 		if i < pl.Lead {
@@ -59,7 +59,7 @@ func (pl *Placement) set(r *ring.Ring, self object.NodeID) {
 			node.Of &= quorum.Before // the old owners are not asked any more
 		}
 		pl.Looks = append(pl.Looks, node)
-		pl.Ids = append(pl.Ids, object.NodeID(id))
+		pl.IDs = append(pl.IDs, object.NodeID(id))
 		if object.NodeID(id) == self {
 			pl.Self = i
 		}
@@ -78,7 +78,7 @@ func (pl *Placement) Exclusive(r *request.Call) bool {
 
 // Precedes reports whether a node comes before this one on the list.
 func (pl *Placement) Precedes(id object.NodeID) bool {
-	i := slices.Index(pl.Ids[:pl.Lead], id)
+	i := slices.Index(pl.IDs[:pl.Lead], id)
 	return i >= 0 && (!pl.Leads() || i < pl.Self)
 }
 
@@ -86,6 +86,12 @@ func (pl *Placement) Precedes(id object.NodeID) bool {
 func (pl *Placement) Bounds() (lo, hi []byte) {
 	first := uint16(pl.FirstSlot)
 	return object.AppendSlotKey(nil, first), object.AppendSlotKey(nil, first+uint16(pl.Ring.SlotsPerPartition()))
+}
+
+// Span is Bounds as a span.
+func (pl *Placement) Span() object.Span {
+	lo, hi := pl.Bounds()
+	return object.Span{Lo: lo, Hi: hi}
 }
 
 // HintRange returns between which engine keys the partition's hints for a node lie.
@@ -104,28 +110,7 @@ func (pl *Placement) IsMember(id object.NodeID) bool {
 }
 
 // Owns reports whether a node is on either list.
-func (pl *Placement) Owns(id object.NodeID) bool { return slices.Contains(pl.Ids, id) }
-
-// A wire.Answer names neither its partition nor its question, so the ID of an Ask holds both.
-const (
-	ClaimIDs   = 1 << 63 // marks the questions of a partition's core
-	claimShift = 47      // of the partition's number
-	RoundIDs   = 1 << 46 // marks the questions of rounds and audits. The lower bits number the question
-)
-
-// AskID returns the ID for a question of the partition.
-func (pl *Placement) AskID(question uint64) uint64 {
-	return ClaimIDs | uint64(pl.Number)<<claimShift | question
-}
-
-// AskedPartition returns the partition in an AskID.
-func AskedPartition(id uint64) ring.Partition { return ring.Partition(id &^ ClaimIDs >> claimShift) }
-
-// Span is bounds as a span.
-func (pl *Placement) Span() object.Span {
-	lo, hi := pl.Bounds()
-	return object.Span{Lo: lo, Hi: hi}
-}
+func (pl *Placement) Owns(id object.NodeID) bool { return slices.Contains(pl.IDs, id) }
 
 // Participants returns the owners and the fallbacks that may keep hints.
 func (pl *Placement) Participants() (ids []object.NodeID) {
@@ -150,3 +135,18 @@ func (pl *Placement) Changes() bool { return pl.BeingLoaded() || len(pl.Ring.Mov
 func (pl *Placement) Loads(id object.NodeID) bool {
 	return slices.Contains(pl.Ring.Loaders(pl.Number), ring.NodeID(id))
 }
+
+// A wire.Answer names neither its partition nor its question, so the ID of an Ask holds both.
+const (
+	ClaimIDs   = 1 << 63 // marks the questions of a partition's core
+	claimShift = 47      // of the partition's number
+	RoundIDs   = 1 << 46 // marks the questions of rounds and audits. The lower bits number the question
+)
+
+// AskID returns the ID for a question of the partition.
+func (pl *Placement) AskID(question uint64) uint64 {
+	return ClaimIDs | uint64(pl.Number)<<claimShift | question
+}
+
+// AskedPartition returns the partition in an AskID.
+func AskedPartition(id uint64) ring.Partition { return ring.Partition(id &^ ClaimIDs >> claimShift) }

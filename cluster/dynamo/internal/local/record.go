@@ -92,7 +92,7 @@ func (r *AuditRecord) Put(record audit.Record) {
 	r.en.recordBefore, r.Record, r.batch, r.Unsaved = r.Record, record, out.Applied, false
 }
 
-// PutAlone is put for a step that otherwise only deletes rows, so that a full disk accepts the batch.
+// PutAlone is Put for a step that otherwise only deletes rows, so that a full disk accepts the batch.
 func (r *AuditRecord) PutAlone(record audit.Record) {
 	r.Put(record)
 	r.en.Out.Ready.Purge, r.en.Out.Undo.Audit = true, true

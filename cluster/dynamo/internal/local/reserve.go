@@ -22,7 +22,7 @@ func (rs Reserve) Admit(r *request.Call, frees bool) error {
 	rs.Out.Undo.Frees, rs.Out.Undo.Grows = frees, !frees
 	disks := rs.Opts.Disks
 	switch {
-	case rs.Alone, rs.Out.Undo.Frees, disks == nil, !slices.ContainsFunc(rs.Place.Ids, disks.Full):
+	case rs.Alone, rs.Out.Undo.Frees, disks == nil, !slices.ContainsFunc(rs.Place.IDs, disks.Full):
 		return nil
 	case disks.Full(rs.Opts.ID), r.InRegister() && rs.needed(), !request.TakesFallbacks(r) && rs.lacks(r.WriteLevel, rs.LocalDC(r)):
 		return request.ErrDiskFull
@@ -39,13 +39,13 @@ func (rs Reserve) lacks(level quorum.Choice, localDC string) bool {
 	if t.Start(quorum.Requirement{Choice: level, Write: true, Local: localDC, Nodes: rs.Place.Replicas}) != nil {
 		return false
 	}
-	for i, id := range rs.Place.Ids {
+	for i, id := range rs.Place.IDs {
 		if i != rs.Place.Self && !rs.Host.Alive(id) {
 			t.Fail(i)
 		}
 	}
 	reachable := t.Check() == nil
-	for i, id := range rs.Place.Ids {
+	for i, id := range rs.Place.IDs {
 		if rs.Opts.Disks.Full(id) {
 			t.Fail(i)
 		}

@@ -53,6 +53,20 @@ func (h *rowHost) Corrupt(ref object.KeyRef, err error) {
 	h.Out.Event(Event{Kind: EventCorrupt, Ref: ref, Err: err})
 }
 
+// KeyChanged implements rows.Journal.
+func (h *rowHost) KeyChanged(key []byte, k *object.KeyState, cleared bool) {
+	j := &h.Journal
+	j.add(key, j.Entries.KeyVersion(key, &k.Row, k.Database))
+	if cleared {
+		j.Visit(j.Entries.DeadLane(key), journal.AllElements(key), k.Row.Tombstone.HLC)
+	}
+}
+
+// ElementChanged implements rows.Journal.
+func (h *rowHost) ElementChanged(key []byte, e *object.ElementRow) {
+	h.Journal.add(key, h.Journal.Entries.ElementVersion(key, e))
+}
+
 // Load reads the database rows, the register and the mark.
 func (en *Env) Load() error {
 	var key []byte
@@ -84,6 +98,7 @@ func (en *Env) AppendDatabaseKey(dst []byte, db uint8) []byte {
 // Source is where rows of a key are read from.
 type Source uint8
 
+// The sources of rows.
 const (
 	FromData  Source = iota // this node's own rows
 	FromHints               // what the node keeps for replicas, as one
@@ -93,7 +108,7 @@ const (
 func (en *Env) LoadView(x *request.Execution, s *rows.Scratch, slot object.Slot, rs *object.ReadSet, from Source) error {
 	x.Begin(len(rs.Keys))
 	if from == FromHints {
-		return en.Store.LoadHints(x.View.Keys, s, slot, rs, rows.Hints{Replicas: en.Place.Ids, FirstSlot: en.Place.FirstSlot})
+		return en.Store.LoadHints(x.View.Keys, s, slot, rs, rows.Hints{Replicas: en.Place.IDs, FirstSlot: en.Place.FirstSlot})
 	}
 	if en.HalfLoaded { // a recovery has made this node an owner, or the plan has gone on without its load
 		return errHalfLoaded
@@ -112,20 +127,6 @@ func (en *Env) PutDatabase(db uint8, tombstone object.Stamp) {
 	key := en.AppendDatabaseKey(nil, db)
 	en.Out.Put(key, row.AppendRow(nil))
 	en.Journal.flushed(key, tombstone)
-}
-
-// KeyChanged implements rows.Journal.
-func (h *rowHost) KeyChanged(key []byte, k *object.KeyState, cleared bool) {
-	j := &h.Journal
-	j.add(key, j.Entries.KeyVersion(key, &k.Row, k.Database))
-	if cleared {
-		j.Visit(j.Entries.DeadLane(key), journal.AllElements(key), k.Row.Tombstone.HLC)
-	}
-}
-
-// ElementChanged implements rows.Journal.
-func (h *rowHost) ElementChanged(key []byte, e *object.ElementRow) {
-	h.Journal.add(key, h.Journal.Entries.ElementVersion(key, e))
 }
 
 // PutPurged stores the tombstone of a database that has no rows left which the tombstone covers.

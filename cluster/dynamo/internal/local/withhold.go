@@ -246,7 +246,7 @@ func (o *Output) TickRemovals(now timing.Time) {
 		if rs.delays(p.write) { // it has an earlier removal, whose Write goes first
 			continue
 		}
-		for owner, id := range o.place.Ids {
+		for owner, id := range o.place.IDs {
 			if owner != o.place.Self {
 				o.emit(Envelope{To: id, Message: p.write})
 			}

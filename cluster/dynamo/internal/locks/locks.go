@@ -30,7 +30,7 @@ type Ticket struct {
 }
 
 // Queue gives transactions their keys, the oldest first. A transaction gets all its keys at once, so there is no deadlock. One that
-// finds more keys gives back what it has, and keeps its age. Transactions over several slots keep their keys meanwhile: see holds.
+// finds more keys gives back what it has, and keeps its age. Transactions over several slots keep their keys meanwhile: see txn/hold.go.
 type Queue struct {
 	Tickets []*Ticket    // by age
 	Wanted  batch.KeySet // the keys of all tickets, and perhaps of tickets that have left since the last pass

@@ -63,7 +63,7 @@ func (a *Auditor) Status() AuditStatus {
 	s.Possible = !en.Alone && !s.Moving && en.IsPrimary()
 	s.Passing = a.pass != nil
 	s.AllAlive = true
-	for _, id := range en.Place.Ids {
+	for _, id := range en.Place.IDs {
 		s.AllAlive = s.AllAlive && (id == en.Opts.ID || en.Host.Alive(id))
 	}
 	return s
@@ -143,7 +143,7 @@ func (a *Auditor) Stage() (audit.Stage, bool) {
 	return a.pass.run.stage, true
 }
 
-// Due reports whether work has a question to ask.
+// Due reports whether Work has a question to ask.
 func (a *Auditor) Due(now timing.Time) bool { return a.comparing() && now >= a.pass.run.again }
 
 // Work is the pass's share of a tick.

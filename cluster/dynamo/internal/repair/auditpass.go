@@ -49,7 +49,7 @@ type auditRange struct {
 // beginRange begins the next range, with the owners that are alive.
 func (ap *auditPass) beginRange(now timing.Time) {
 	r := &auditRange{span: ap.Place.Span(), owners: []auditMember{{id: ap.Opts.ID}}, until: now + ap.Opts.Limits.RoundTimeout}
-	for _, id := range ap.Place.Ids {
+	for _, id := range ap.Place.IDs {
 		if id != ap.Opts.ID && ap.Host.Alive(id) {
 			r.owners = append(r.owners, auditMember{id: id})
 		}
@@ -87,7 +87,7 @@ func (ap *auditPass) nextStage(now timing.Time) {
 }
 
 // complete reports whether all owners take part. Otherwise the rows are repaired, but no position is stored.
-func (ap *auditPass) complete(owners []auditMember) bool { return len(owners) == len(ap.Place.Ids) }
+func (ap *auditPass) complete(owners []auditMember) bool { return len(owners) == len(ap.Place.IDs) }
 
 // start returns where the range begins: after the previous range, but never after the position of an unaudited owner.
 func (ap *auditPass) start() []byte {

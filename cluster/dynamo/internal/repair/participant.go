@@ -31,7 +31,7 @@ type Sources struct {
 		Empty() bool
 	}
 	Register interface {
-		// HoldsUpTo reports whether there is an entry with a stamp up to a reading, and hurry asks the leader to drop such entries.
+		// HoldsUpTo reports whether there is an entry with a stamp up to a reading, and Hurry asks the leader to drop such entries.
 		HoldsUpTo(object.HLC) bool
 		Hurry(timing.Time)
 		// Paused reports whether a backup is under way.

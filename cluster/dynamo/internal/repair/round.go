@@ -77,6 +77,30 @@ type Conductor struct {
 	needsAudit bool // see AuditStatus.Needed
 }
 
+// NewConductor returns the role that conducts rounds, and takes part in those of other nodes.
+func NewConductor(en *local.Env, tr *transfer.Transfers, s Sources) Conductor {
+	return Conductor{Env: en, transfers: tr, participant: participant{Env: en, Sources: s, transfers: tr}}
+}
+
+// Stage returns how far the round is that this node conducts; 0 if there is none.
+func (cd *Conductor) Stage() Stage {
+	if cd.round == nil {
+		return 0
+	}
+	return cd.round.stage
+}
+
+// AllInSync reports whether this node has brought all replicas in sync, and no owner was down since.
+func (cd *Conductor) AllInSync() bool { return cd.inSync && !cd.needsAudit && cd.IsPrimary() }
+
+// SetInSync records whether all replicas are known to be in sync.
+func (cd *Conductor) SetInSync(inSync bool) { cd.inSync = inSync }
+
+// Receive answers a question of any node's round, once this node has done its part.
+func (cd *Conductor) Receive(now timing.Time, from object.NodeID, m *wire.Ask) {
+	cd.participant.receive(now, from, m)
+}
+
 // round is a round that this node conducts.
 type round struct {
 	roundParty
@@ -177,7 +201,7 @@ func (cd *Conductor) enter(now timing.Time, s Stage) {
 		r.waits = append(r.waits, r.owners...)
 	case stageEnd:
 		cd.Stats.Rounds++
-		if len(r.owners) == len(cd.Place.Ids)-1 && !cd.needsAudit {
+		if len(r.owners) == len(cd.Place.IDs)-1 && !cd.needsAudit {
 			cd.inSync = true
 			cd.OutOfSync.Retain(func(id object.NodeID) bool { return slices.Contains(cd.OutOfSync.Recently().SinceBegun, id) })
 		}
@@ -312,6 +336,18 @@ func (cd *Conductor) Abort() bool {
 	return true
 }
 
+// leave ends this node's part in all rounds.
+func (cd *Conductor) leave() {
+	cd.Abort()
+	cd.participant.round = nil
+}
+
+// RingChanged ends the rounds of an earlier epoch.
+func (cd *Conductor) RingChanged(before ring.Epoch) {
+	cd.leave()
+	cd.inSync = cd.inSync && cd.Place.Since <= before
+}
+
 // PeerDown aborts a round that waits for a node.
 func (cd *Conductor) PeerDown(node object.NodeID) {
 	if cd.round != nil && slices.Contains(cd.round.waits, node) {
@@ -343,42 +379,6 @@ func RoundOf(m wire.Message) (ring.Partition, bool) {
 		return local.AskedPartition(m.ID), m.ID&local.ClaimIDs != 0 && m.ID&local.RoundIDs != 0
 	}
 	return 0, false
-}
-
-// NewConductor returns the role that conducts rounds, and takes part in those of other nodes.
-func NewConductor(en *local.Env, tr *transfer.Transfers, s Sources) Conductor {
-	return Conductor{Env: en, transfers: tr, participant: participant{Env: en, Sources: s, transfers: tr}}
-}
-
-// Receive answers a question of any node's round, once this node has done its part.
-func (cd *Conductor) Receive(now timing.Time, from object.NodeID, m *wire.Ask) {
-	cd.participant.receive(now, from, m)
-}
-
-// Stage returns how far the round is that this node conducts; 0 if there is none.
-func (cd *Conductor) Stage() Stage {
-	if cd.round == nil {
-		return 0
-	}
-	return cd.round.stage
-}
-
-// AllInSync reports whether this node has brought all replicas in sync, and no owner was down since.
-func (cd *Conductor) AllInSync() bool { return cd.inSync && !cd.needsAudit && cd.IsPrimary() }
-
-// SetInSync records whether all replicas are known to be in sync.
-func (cd *Conductor) SetInSync(inSync bool) { cd.inSync = inSync }
-
-// leave ends this node's part in all rounds.
-func (cd *Conductor) leave() {
-	cd.Abort()
-	cd.participant.round = nil
-}
-
-// RingChanged ends the rounds of an earlier epoch.
-func (cd *Conductor) RingChanged(before ring.Epoch) {
-	cd.leave()
-	cd.inSync = cd.inSync && cd.Place.Since <= before
 }
 
 // roundParty is the members that take part in a round. See docs/design/repair.md#participants.

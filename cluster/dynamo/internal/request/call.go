@@ -21,14 +21,14 @@ type Call struct {
 	Pages    []object.ElementRef // what it reads beside the read set of Op
 	Passes   int                 // how often it went to the next owner, because rows were unreadable
 	StandsIn bool                // the primary cannot reach the rows, so the request does not return there when it begins again
-	BusyWait timing.Time         // as in operation, which is replaced when the request begins again
+	BusyWait timing.Time         // as in inflight.Op, which is replaced when the request begins again
 
 	AfterMissing object.HLC  // up to which stamp checkMissing has made it read again
 	PatientUntil timing.Time // until when it waits for replicas that differ in many elements to catch up
 	ByElements   bool        // it does not gather by summaries
 	Weak         weakWait
 
-	Taken     route.Route  // Route, until reroute changes it
+	Taken     route.Route  // Route, until Reroute changes it
 	ReadLocks bool         // it is a read that waits for its keys
 	Unbatched bool         // it may not join a batch
 	Age       object.Stamp // its place in the lock queue; zero: it has not been there

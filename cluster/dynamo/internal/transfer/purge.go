@@ -46,6 +46,20 @@ func (tr *Transfers) beginPurge(only *flushes) {
 	}
 }
 
+// PurgeAll starts to remove the dead rows of all databases, in place of any other transfer.
+func (tr *Transfers) PurgeAll() { tr.beginPurge(nil) }
+
+// PurgeRefused ends a purge whose batch the store has refused. The next purge finds these rows again.
+func (tr *Transfers) PurgeRefused() { tr.active, tr.swept = nil, 0 }
+
+// SweepSpan purges the first rows of a span, whether or not the journal names them. It returns where to continue, which is nil after the
+// last row, and how many bytes it has read.
+func (tr *Transfers) SweepSpan(span object.Span) (next []byte, read int, err error) {
+	s, b := sweep{leftovers: leftovers{env: tr.Env}}, budget{rows: tr.Opts.Limits.AuditRows, bytes: stepBytes}
+	next, err = s.purgeSpan(span, &b)
+	return next, stepBytes - b.bytes, err
+}
+
 // flushes are the flushed databases to which a purge is limited, with their tombstones at its beginning.
 type flushes struct {
 	dbs        object.DBSet
@@ -233,20 +247,6 @@ func (s *sweep) purgeElements(key []byte, at *object.RowKey, k *object.KeyState)
 	}
 	_, less := en.Around(k.Forgotten)
 	return k.DropWindows(less) || changed, nil
-}
-
-// PurgeAll starts to remove the dead rows of all databases, in place of any other transfer.
-func (tr *Transfers) PurgeAll() { tr.beginPurge(nil) }
-
-// PurgeRefused ends a purge whose batch the store has refused. The next purge finds these rows again.
-func (tr *Transfers) PurgeRefused() { tr.active, tr.swept = nil, 0 }
-
-// SweepSpan purges the first rows of a span, whether or not the journal names them. It returns where to continue, which is nil after the
-// last row, and how many bytes it has read.
-func (tr *Transfers) SweepSpan(span object.Span) (next []byte, read int, err error) {
-	s, b := sweep{leftovers: leftovers{env: tr.Env}}, budget{rows: tr.Opts.Limits.AuditRows, bytes: stepBytes}
-	next, err = s.purgeSpan(span, &b)
-	return next, stepBytes - b.bytes, err
 }
 
 // removeEvery is after how many visits a purge deletes their entries. An interrupted purge repeats the visits since.

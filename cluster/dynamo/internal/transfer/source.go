@@ -16,6 +16,9 @@ import (
 // Source serves other nodes' transfers: it answers the questions of their finders, and sends pages of rows.
 type Source struct{ *local.Env }
 
+// NewSource returns the source of a partition.
+func NewSource(en *local.Env) Source { return Source{Env: en} }
+
 // ReceiveCompare answers the question of a finder.
 func (ts *Source) ReceiveCompare(from object.NodeID, m *wire.Compare) {
 	switch {
@@ -159,9 +162,6 @@ func (ts *Source) skipLost(from object.NodeID, m *wire.Fetch) (*wire.Fetch, bool
 	}
 	return m, false
 }
-
-// NewSource returns the source of a partition.
-func NewSource(en *local.Env) Source { return Source{Env: en} }
 
 // answerRanges answers the question of a rangeFinder.
 func (ts *Source) answerRanges(from object.NodeID, m *wire.Compare) {

@@ -89,7 +89,10 @@ type Register interface {
 	Sync()
 }
 
-// New returns the role without a transfer. plan finds the first.
+// Round ends a round that a transfer cannot complete. It reports whether there was one.
+type Round interface{ Abort() bool }
+
+// New returns the role without a transfer. Plan finds the first.
 func New(en *local.Env, ops Operations, voter Register, round Round) Transfers {
 	return Transfers{Env: en, ops: ops, voter: voter, round: round}
 }
@@ -104,9 +107,6 @@ func (tr *Transfers) Repairs() bool { return tr.active != nil && tr.active.role.
 func (tr *Transfers) ownBatch(now timing.Time, t *transfer) {
 	tr.moved, tr.Out.Undo.Moves, tr.Out.Undo.Repairs = moved{t: t, now: now}, true, t.role.repairs()
 }
-
-// Round ends a round that a transfer cannot complete. It reports whether there was one.
-type Round interface{ Abort() bool }
 
 // Exchanging reports whether rows are being compared with a peer.
 func (tr *Transfers) Exchanging() bool { return tr.active != nil && tr.active.x != nil }
@@ -313,5 +313,5 @@ type settling struct {
 	t  *transfer
 }
 
-// OnDurable implements waiter.
+// OnDurable implements local.Waiter.
 func (s settling) OnDurable(timing.Time, uint64) { s.tr.copiedDurably(s.t) }

@@ -33,7 +33,7 @@ func (tx *Transactions) Propose(now timing.Time, op *inflight.Op, send []bool) {
 		tx.co.Drop(now, op, err)
 		return
 	}
-	if !tx.leader.proposer.Add(e, op.Id, request.MaxSendBytes) {
+	if !tx.leader.proposer.Add(e, op.ID, request.MaxSendBytes) {
 		tx.co.Drop(now, op, request.ErrOverloaded)
 		return
 	}
@@ -52,7 +52,7 @@ func (tx *Transactions) answersAtCommit(r *request.Call) bool {
 // until the rows meet the level: with two replicas, a read at ONE sees a write at QUORUM.
 func (tx *Transactions) commitMeets(r *request.Call) bool {
 	_, level := tx.Levels(r)
-	return r.Linear() || level.Level == quorum.Quorum && len(tx.Place.Ids)%2 == 1 && len(tx.Place.Ids) == tx.Place.Least()
+	return r.Linear() || level.Level == quorum.Quorum && len(tx.Place.IDs)%2 == 1 && len(tx.Place.IDs) == tx.Place.Least()
 }
 
 // apply stores the rows of a committed entry, sends them to the other owners, and answers the transaction if it still waits.

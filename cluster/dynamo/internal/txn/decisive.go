@@ -18,7 +18,7 @@ const maxDecisiveOwners = 3
 
 // twoDecide reports whether the leader and any other owner are a majority.
 func twoDecide(pl *local.Placement) bool {
-	return len(pl.Ids) > 1 && len(pl.Ids) <= maxDecisiveOwners && len(pl.Ring.Moving(pl.Number)) == 0
+	return len(pl.IDs) > 1 && len(pl.IDs) <= maxDecisiveOwners && len(pl.Ring.Moving(pl.Number)) == 0
 }
 
 // decisiveVote is a follower's vote that completes a majority, so the version is committed as soon as the vote is durable:
@@ -190,7 +190,7 @@ func (o *offer) Answer(r *request.Call) {
 
 func (os *offers) add(now timing.Time, id uint64) *offer {
 	os.prune(now)
-	o := &offer{ops: os.ops, id: id, sentAt: now, owners: os.ops.Place.Ids, room: os.ops.Opts.Limits.LongBytes}
+	o := &offer{ops: os.ops, id: id, sentAt: now, owners: os.ops.Place.IDs, room: os.ops.Opts.Limits.LongBytes}
 	os.all = append(os.all, o)
 	return o
 }
@@ -214,7 +214,7 @@ func (os *offers) search(id uint64) (int, bool) {
 func (os *offers) attach(op *inflight.Op) {
 	if i, ok := os.search(op.Committed.Entry.Offer); ok {
 		o := os.all[i]
-		op.Committed.Offered, op.Committed.Stored, o.writes = o.waiting, o.stored, append(o.writes, op.Id)
+		op.Committed.Offered, op.Committed.Stored, o.writes = o.waiting, o.stored, append(o.writes, op.ID)
 	}
 }
 

@@ -35,7 +35,7 @@ func (hs *homes) begin(now timing.Time, op *inflight.Op) {
 	tx.queue.Take(op.Txn.Ticket.Keys)
 	op.Phase, op.Txn.Ticket.Granted, op.Txn.Ballot = inflight.Coordinating, true, tx.leader.proposer.Ballot()
 	b := &request.HomeBatch{
-		ID: op.Id, Slot: op.Slot, ReadOnly: r.HomeOp().ReadOnly, ReadLevel: r.ReadLevel, WriteLevel: r.WriteLevel, Until: now + (op.Deadline-now)/2,
+		ID: op.ID, Slot: op.Slot, ReadOnly: r.HomeOp().ReadOnly, ReadLevel: r.ReadLevel, WriteLevel: r.WriteLevel, Until: now + (op.Deadline-now)/2,
 	}
 	for member := range r.Each {
 		b.Bodies = append(b.Bodies, member.HomeOp().Body)

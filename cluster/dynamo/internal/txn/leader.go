@@ -69,7 +69,7 @@ func (l *leader) leads() bool { return l.proposer != nil && l.proposer.Leads() }
 func (l *leader) holds(b wire.Ballot) bool { return l.proposer != nil && l.proposer.Ballot() == b }
 
 func (l *leader) reaches(owner int) bool {
-	return owner == l.Place.Self || l.Host.Alive(l.Place.Ids[owner])
+	return owner == l.Place.Self || l.Host.Alive(l.Place.IDs[owner])
 }
 
 // mayWin reports whether this node is on the list and has its register, and a majority seems to be alive.
@@ -145,7 +145,7 @@ func (l *leader) ask(now timing.Time) {
 	wait := voteTime(l.proposer)
 	h := l.Out.Header(l.rounds[0], 0)
 	l.unsent = false
-	for i, id := range l.Place.Ids {
+	for i, id := range l.Place.IDs {
 		switch {
 		case i == l.Place.Self || l.proposer.Voted(i) || !l.asks(id):
 		case l.proposer.Preparing():
@@ -213,7 +213,7 @@ func (l *leader) voterOf(now timing.Time, from object.NodeID, h *wire.Header, s 
 	if l.outranked(now, promised); l.proposer == nil {
 		return -1
 	}
-	return slices.Index(l.Place.Ids, from)
+	return slices.Index(l.Place.IDs, from)
 }
 
 func (l *leader) receivePromise(now timing.Time, from object.NodeID, m *wire.Promise) {
@@ -329,7 +329,7 @@ type detour struct {
 // has a version is no sign of life, so a failover takes no detour.
 func (d *detour) consider(v *Voter, from object.NodeID, b wire.Ballot) (begun bool) {
 	en := v.en
-	if !en.Place.Precedes(b.Node) || !en.IsPrimary() || !slices.Contains(en.Place.Ids[:en.Place.Lead], from) || !en.Host.Alive(from) {
+	if !en.Place.Precedes(b.Node) || !en.IsPrimary() || !slices.Contains(en.Place.IDs[:en.Place.Lead], from) || !en.Host.Alive(from) {
 		return false
 	}
 	if en.Sick(b.Node) || b.Compare(d.ballot) <= 0 || b.Compare(v.need().Version().Ballot) <= 0 {
@@ -363,12 +363,12 @@ func (tx *Transactions) giveWay(now timing.Time, from object.NodeID, shown ...wi
 func (tx *Transactions) ReceiveRemind(from object.NodeID) {
 	tx.EndDetour(from) // that owner has lost the leader too
 	tx.leader.toAll = true
-	earlier := slices.IndexFunc(tx.Place.Ids, func(id object.NodeID) bool { return tx.Place.Precedes(id) && tx.Healthy(id) })
+	earlier := slices.IndexFunc(tx.Place.IDs, func(id object.NodeID) bool { return tx.Place.Precedes(id) && tx.Healthy(id) })
 	if earlier < 0 || tx.leader.proposer != nil || !tx.Place.Leads() {
 		tx.Reminded(from)
 		return
 	}
-	tx.Out.Send(tx.Place.Ids[earlier], &wire.Remind{Header: tx.Out.Header(0, 0)})
+	tx.Out.Send(tx.Place.IDs[earlier], &wire.Remind{Header: tx.Out.Header(0, 0)})
 }
 
 // EndDetour lets this node lead again, if its detour goes through a node that has failed it.

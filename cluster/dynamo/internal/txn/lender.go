@@ -141,7 +141,7 @@ func (l *lender) check(op *inflight.Op, h *hold) {
 // stage adds the entry of a step to the register. It ends the operation if the register or the disks are full.
 func (l *lender) stage(now timing.Time, op *inflight.Op, h *hold) bool {
 	s, p := op.Req.SpanStep(), l.tx.leader.proposer
-	err := local.Reserve{l.Env}.Admit(op.Req, s.Frees)
+	err := local.Reserve{Env: l.Env}.Admit(op.Req, s.Frees)
 	if err == nil && !p.Add(s.Entry, 0, request.MaxSendBytes) {
 		err = request.ErrOverloaded
 	}
@@ -208,7 +208,7 @@ func (l *lender) abort(op *inflight.Op, h *hold) {
 
 // answerOnApply leaves the answer to Transactions.apply.
 func (l *lender) answerOnApply(op *inflight.Op, h *hold) {
-	h.entry.Op, op.Phase, op.Txn.Notes = op.Id, inflight.Proposing, h.notes
+	h.entry.Op, op.Phase, op.Txn.Notes = op.ID, inflight.Proposing, h.notes
 	l.tx.Kick()
 }
 
@@ -255,7 +255,7 @@ func (l *lender) awaitHolders(now timing.Time, op *inflight.Op) {
 	}
 	var until timing.Time
 	for _, k := range op.Txn.Ticket.Keys {
-		if h := l.owners[k]; h != nil && !slices.Contains(l.Place.Ids, h.id.Node) {
+		if h := l.owners[k]; h != nil && !slices.Contains(l.Place.IDs, h.id.Node) {
 			until, l.recheckAt = max(until, l.BusyUntil(h.id.Node)), now+recheckAfter
 			l.Agenda.Wake(l.recheckAt)
 		}

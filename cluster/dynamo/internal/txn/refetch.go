@@ -65,7 +65,7 @@ func (f *refetch) step(now timing.Time) {
 
 func (f *refetch) begin(now timing.Time, b wire.Ballot) {
 	f.id, f.ballot, f.againAt, f.giveUpAt = f.Out.NextID(), b, now, now+refetchPatience
-	f.waits = slices.DeleteFunc(slices.Clone(f.Place.Ids), func(id object.NodeID) bool { return id == f.Opts.ID })
+	f.waits = slices.DeleteFunc(slices.Clone(f.Place.IDs), func(id object.NodeID) bool { return id == f.Opts.ID })
 }
 
 func (f *refetch) ask(now timing.Time) {

@@ -91,10 +91,170 @@ func New(ops *inflight.Table, co Coordinator, c Claim, v *Voter, hints *hint.Sto
 	return tx
 }
 
+// Kick implements follower.
+func (tx *Transactions) Kick() {
+	if !tx.kicked {
+		tx.kicked = true
+		tx.Agenda.Add(local.Work{Kind: local.WorkTransactions})
+	}
+	tx.Out.Ready.More = true
+}
+
+// Step does the next thing that there is to do. It makes at most one batch.
+func (tx *Transactions) Step(now timing.Time) {
+	tx.kicked = false
+	l := &tx.leader
+	if l.holds(tx.stuck) || tx.voter.lost != nil {
+		l.end(now, nil)
+	}
+	tx.queue.BeginPass(tx.live)
+	if l.proposer == nil {
+		tx.needBallot(now)
+		return
+	}
+	if i := slices.IndexFunc(l.proposer.Proposals(), func(e *register.Proposal) bool { return e.State == register.Committed && !e.Undecided() }); i >= 0 {
+		tx.apply(now, l.proposer.Proposals()[i])
+		tx.Kick()
+		return
+	}
+	if l.due() {
+		l.propose(now)
+		tx.Kick()
+		return
+	}
+	switch {
+	case !l.leads():
+	case tx.lender.adopts(now):
+		tx.Kick()
+	default:
+		tx.tries.begin()
+		tx.pass(now)
+	}
+}
+
+// needBallot takes a ballot if there is work for one. Without a majority it refuses the operations that wait.
+func (tx *Transactions) needBallot(now timing.Time) {
+	switch {
+	case len(tx.queue.Tickets) == 0 && !tx.recover:
+	case tx.detour.inUse(tx.Env):
+		tx.recover = false
+	case tx.leader.mayWin():
+		tx.leader.prepare(now)
+		tx.recover = tx.recover && tx.leader.proposer == nil
+	default:
+		tx.recover = false
+		tx.ops.ForEach(local.Work{Kind: local.WorkSwitch}, func(op *inflight.Op) bool { return op.Phase == inflight.Queued })
+	}
+}
+
+// Receive takes an owner's vote or its receipts.
+func (tx *Transactions) Receive(now timing.Time, from object.NodeID, m wire.Message) {
+	switch m := m.(type) {
+	case *wire.Promise:
+		tx.leader.receivePromise(now, from, m)
+		tx.giveWay(now, from, m.Promised, m.Version.Ballot)
+	case *wire.Accepted:
+		tx.offers.receive(now, from, m)
+		tx.leader.receiveAccepted(now, from, m)
+		tx.giveWay(now, from, m.Promised)
+	case *wire.Recalled:
+		tx.tries.receive(from, m)
+	}
+}
+
+// CheckBallot ends this node's ballot if its own voter has promised a higher one.
+func (tx *Transactions) CheckBallot(now timing.Time) { tx.leader.outranked(now, tx.voter.promised()) }
+
+// EndBallot gives up this node's ballot, if it has one. If err is not nil, the store has refused a batch.
+func (tx *Transactions) EndBallot(now timing.Time, err error) { tx.leader.end(now, err) }
+
+// ballotEnded implements follower. A transaction begins again, unless owners may have its entry.
+func (tx *Transactions) ballotEnded(p *register.Proposer, err error) {
+	ops := tx.ops
+	tx.lender.ballotEnded()
+	tx.homes.ballotEnded()
+	tx.unstored = nil
+	if len(p.Proposals()) > 0 {
+		tx.Disowned = tx.Host.Now()
+	}
+	for _, e := range p.Proposals() {
+		op := ops.Find(e.Op)
+		switch {
+		case op == nil || op.Phase != inflight.Proposing:
+		case e.State == register.Staged, p.Introduces(e) && err != nil && tx.Out.Undo.Round != 0:
+			op.Phase = inflight.Gathering // no message with the entry has left this node
+			op.Replicate.Stamp = object.Stamp{}
+		default:
+			ops.Timeout(op)
+			ops.Detach(op)
+		}
+	}
+	for _, t := range tx.queue.Tickets {
+		switch op := ops.Find(t.Op); {
+		case op == nil || op.Req == nil || op.Txn.Ticket != t:
+		case err != nil:
+			ops.Refuse(op.Req, err)
+			ops.Detach(op)
+		case op.Phase != inflight.Queued:
+			op.Phase = inflight.Queued // it has changed nothing, so it only waits to begin again
+			tx.Agenda.Add(local.Work{Kind: local.WorkSwitch, Op: op.ID})
+		}
+	}
+	tx.Kick()
+}
+
+// Reminded handles an owner that has held entries for long.
+func (tx *Transactions) Reminded(by object.NodeID) {
+	switch p, owner := tx.leader.proposer, slices.Index(tx.Place.IDs, by); {
+	case p == nil:
+		tx.recover = true
+	case owner >= 0 && p.AwaitsDecision(owner):
+		return // a round would change nothing
+	default:
+		p.Confirm()
+	}
+	tx.Kick()
+}
+
+// PeerDown gives up a round that cannot be won any more, and frees the keys that the node has locked.
+func (tx *Transactions) PeerDown(now timing.Time, node object.NodeID) {
+	if len(tx.lender.all) > 0 {
+		tx.lender.peerDown(now, node)
+		tx.Kick()
+	}
+	if tx.leader.peerDown(now); !tx.leader.mayWin() {
+		tx.leader.end(now, nil)
+		tx.Kick()
+	}
+}
+
+// Tick does what the time has come for.
+func (tx *Transactions) Tick(now timing.Time) {
+	tx.leader.tick(now)
+	tx.offers.tick(now)
+	tx.tries.tick(now)
+	tx.homes.tick(now)
+	tx.lender.prolong(now)
+	tx.lender.tick(now, tx.leader.proposer)
+	tx.Kick()
+}
+
+// Wake lets the next tick come when a transaction needs it.
+func (tx *Transactions) Wake() {
+	tx.leader.wake()
+	tx.offers.wake()
+	tx.tries.wake()
+	tx.lender.wake()
+	tx.homes.wake()
+	if tx.leader.proposer == nil && (len(tx.queue.Tickets) > 0 || tx.recover) {
+		tx.Agenda.Wake(tx.leader.retryAt)
+	}
+}
+
 // HoldsKeys reports whether a transaction over several slots has locked keys here. tx may be nil.
 func (tx *Transactions) HoldsKeys() bool { return tx != nil && len(tx.lender.all) > 0 }
 
-// HoldsEndedUpTo implements locker.
+// HoldsEndedUpTo implements inflight.Locker.
 func (tx *Transactions) HoldsEndedUpTo(id uint64) bool { return tx.lender.endedUpTo(id) }
 
 // Waiting reports whether the lock queue has tickets. tx may be nil.
@@ -107,9 +267,6 @@ func (tx *Transactions) Contested(keys []object.KeyRef) bool {
 
 // MayLead reports whether this node could win a ballot.
 func (tx *Transactions) MayLead() bool { return tx.leader.mayWin() }
-
-// EndBallot gives up this node's ballot, if it has one. If err is not nil, the store has refused a batch.
-func (tx *Transactions) EndBallot(now timing.Time, err error) { tx.leader.end(now, err) }
 
 // Proposals returns the entries of this node's ballot. tx may be nil.
 func (tx *Transactions) Proposals() []*register.Proposal {
@@ -133,24 +290,6 @@ func (tx *Transactions) DropSoon(now timing.Time) {
 		tx.leader.dropAt = now
 	}
 }
-
-// Receive takes an owner's vote or its receipts.
-func (tx *Transactions) Receive(now timing.Time, from object.NodeID, m wire.Message) {
-	switch m := m.(type) {
-	case *wire.Promise:
-		tx.leader.receivePromise(now, from, m)
-		tx.giveWay(now, from, m.Promised, m.Version.Ballot)
-	case *wire.Accepted:
-		tx.offers.receive(now, from, m)
-		tx.leader.receiveAccepted(now, from, m)
-		tx.giveWay(now, from, m.Promised)
-	case *wire.Recalled:
-		tx.tries.receive(from, m)
-	}
-}
-
-// CheckBallot ends this node's ballot if its own voter has promised a higher one.
-func (tx *Transactions) CheckBallot(now timing.Time) { tx.leader.outranked(now, tx.voter.promised()) }
 
 // EndHome follows the driver's work on a batch of HomeOps: see HomeBatch.End.
 func (tx *Transactions) EndHome(now timing.Time, batch uint64, replies [][]byte) {
@@ -243,62 +382,6 @@ func (tx *Transactions) Levels(r *request.Call) (read, write quorum.Choice) {
 	return atLeastQuorum(r.ReadLevel), atLeastQuorum(r.WriteLevel)
 }
 
-// Kick implements follower.
-func (tx *Transactions) Kick() {
-	if !tx.kicked {
-		tx.kicked = true
-		tx.Agenda.Add(local.Work{Kind: local.WorkTransactions})
-	}
-	tx.Out.Ready.More = true
-}
-
-// Step does the next thing that there is to do. It makes at most one batch.
-func (tx *Transactions) Step(now timing.Time) {
-	tx.kicked = false
-	l := &tx.leader
-	if l.holds(tx.stuck) || tx.voter.lost != nil {
-		l.end(now, nil)
-	}
-	tx.queue.BeginPass(tx.live)
-	if l.proposer == nil {
-		tx.needBallot(now)
-		return
-	}
-	if i := slices.IndexFunc(l.proposer.Proposals(), func(e *register.Proposal) bool { return e.State == register.Committed && !e.Undecided() }); i >= 0 {
-		tx.apply(now, l.proposer.Proposals()[i])
-		tx.Kick()
-		return
-	}
-	if l.due() {
-		l.propose(now)
-		tx.Kick()
-		return
-	}
-	switch {
-	case !l.leads():
-	case tx.lender.adopts(now):
-		tx.Kick()
-	default:
-		tx.tries.begin()
-		tx.pass(now)
-	}
-}
-
-// needBallot takes a ballot if there is work for one. Without a majority it refuses the operations that wait.
-func (tx *Transactions) needBallot(now timing.Time) {
-	switch {
-	case len(tx.queue.Tickets) == 0 && !tx.recover:
-	case tx.detour.inUse(tx.Env):
-		tx.recover = false
-	case tx.leader.mayWin():
-		tx.leader.prepare(now)
-		tx.recover = tx.recover && tx.leader.proposer == nil
-	default:
-		tx.recover = false
-		tx.ops.ForEach(local.Work{Kind: local.WorkSwitch}, func(op *inflight.Op) bool { return op.Phase == inflight.Queued })
-	}
-}
-
 // Confirmed reports whether a transaction that has changed nothing may be answered. A Barrier also waits until a majority has the rows of
 // all earlier entries.
 func (tx *Transactions) Confirmed(op *inflight.Op) bool {
@@ -310,87 +393,4 @@ func (tx *Transactions) Confirmed(op *inflight.Op) bool {
 	return !barrier || !slices.ContainsFunc(p.Proposals(), func(e *register.Proposal) bool {
 		return e.Stamp.HLC <= op.Replicate.Stamp.HLC && !e.Spread && !e.Undecided()
 	})
-}
-
-// ballotEnded implements follower. A transaction begins again, unless owners may have its entry.
-func (tx *Transactions) ballotEnded(p *register.Proposer, err error) {
-	ops := tx.ops
-	tx.lender.ballotEnded()
-	tx.homes.ballotEnded()
-	tx.unstored = nil
-	if len(p.Proposals()) > 0 {
-		tx.Disowned = tx.Host.Now()
-	}
-	for _, e := range p.Proposals() {
-		op := ops.Find(e.Op)
-		switch {
-		case op == nil || op.Phase != inflight.Proposing:
-		case e.State == register.Staged, p.Introduces(e) && err != nil && tx.Out.Undo.Round != 0:
-			op.Phase = inflight.Gathering // no message with the entry has left this node
-			op.Replicate.Stamp = object.Stamp{}
-		default:
-			ops.Timeout(op)
-			ops.Detach(op)
-		}
-	}
-	for _, t := range tx.queue.Tickets {
-		switch op := ops.Find(t.Op); {
-		case op == nil || op.Req == nil || op.Txn.Ticket != t:
-		case err != nil:
-			ops.Refuse(op.Req, err)
-			ops.Detach(op)
-		case op.Phase != inflight.Queued:
-			op.Phase = inflight.Queued // it has changed nothing, so it only waits to begin again
-			tx.Agenda.Add(local.Work{Kind: local.WorkSwitch, Op: op.Id})
-		}
-	}
-	tx.Kick()
-}
-
-// Reminded handles an owner that has held entries for long.
-func (tx *Transactions) Reminded(by object.NodeID) {
-	switch p, owner := tx.leader.proposer, slices.Index(tx.Place.Ids, by); {
-	case p == nil:
-		tx.recover = true
-	case owner >= 0 && p.AwaitsDecision(owner):
-		return // a round would change nothing
-	default:
-		p.Confirm()
-	}
-	tx.Kick()
-}
-
-// PeerDown gives up a round that cannot be won any more, and frees the keys that the node has locked.
-func (tx *Transactions) PeerDown(now timing.Time, node object.NodeID) {
-	if len(tx.lender.all) > 0 {
-		tx.lender.peerDown(now, node)
-		tx.Kick()
-	}
-	if tx.leader.peerDown(now); !tx.leader.mayWin() {
-		tx.leader.end(now, nil)
-		tx.Kick()
-	}
-}
-
-// Tick does what the time has come for.
-func (tx *Transactions) Tick(now timing.Time) {
-	tx.leader.tick(now)
-	tx.offers.tick(now)
-	tx.tries.tick(now)
-	tx.homes.tick(now)
-	tx.lender.prolong(now)
-	tx.lender.tick(now, tx.leader.proposer)
-	tx.Kick()
-}
-
-// Wake lets the next tick come when a transaction needs it.
-func (tx *Transactions) Wake() {
-	tx.leader.wake()
-	tx.offers.wake()
-	tx.tries.wake()
-	tx.lender.wake()
-	tx.homes.wake()
-	if tx.leader.proposer == nil && (len(tx.queue.Tickets) > 0 || tx.recover) {
-		tx.Agenda.Wake(tx.leader.retryAt)
-	}
 }

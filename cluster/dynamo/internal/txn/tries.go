@@ -134,7 +134,7 @@ func (t *tries) question(s *search) *wire.Recall {
 // ask asks the live owners that have not answered, if that is due. It returns false if there is no such owner.
 func (t *tries) ask(now timing.Time, s *search) (open bool) {
 	due := s.askAt <= now
-	for i, id := range t.Place.Ids {
+	for i, id := range t.Place.IDs {
 		if s.answered.Has(i) || !t.Host.Alive(id) {
 			continue
 		}
@@ -152,7 +152,7 @@ func (t *tries) ask(now timing.Time, s *search) (open bool) {
 }
 
 func (t *tries) receive(from object.NodeID, m *wire.Recalled) {
-	s, owner := t.byID[m.ID], slices.Index(t.Place.Ids, from)
+	s, owner := t.byID[m.ID], slices.Index(t.Place.IDs, from)
 	if s != nil && owner >= 0 && t.leader.holds(t.ballot) {
 		t.count(s, owner, m)
 	}

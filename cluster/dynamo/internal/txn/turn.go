@@ -35,9 +35,9 @@ func (tx *Transactions) Enqueue(now timing.Time, r *request.Call, reads *object.
 		r.Age = s.Age
 	} else if r.Age == (object.Stamp{}) {
 		tx.youngest = max(tx.youngest, tx.Host.Now())
-		r.Age = object.Stamp{HLC: tx.youngest, Inc: object.Incarnation(op.Id)}
+		r.Age = object.Stamp{HLC: tx.youngest, Inc: object.Incarnation(op.ID)}
 	}
-	op.Txn.Ticket = &locks.Ticket{Op: op.Id, Age: r.Age, Weak: r.Weak == request.WaitsFirst}
+	op.Txn.Ticket = &locks.Ticket{Op: op.ID, Age: r.Age, Weak: r.Weak == request.WaitsFirst}
 	switch {
 	case r.HomeOp() != nil:
 		op.Txn.Ticket.Keys, r.Unbatched = []locks.KeyID{homeKey(op.Slot)}, r.HomeOp().ReadOnly
@@ -93,7 +93,7 @@ func (tx *Transactions) pass(now timing.Time) {
 		case !tx.tries.permits(op.Req):
 			tx.awaitSearch(now, op)
 		case tx.blocksPermission(t):
-			tx.Agenda.First(local.Work{Kind: local.WorkSwitch, Op: op.Id})
+			tx.Agenda.First(local.Work{Kind: local.WorkSwitch, Op: op.ID})
 		case !q.Free(t.Keys):
 			if q.Take(t.Keys); tx.lender.wound(t) {
 				tx.Kick()

@@ -27,6 +27,14 @@ type Voter struct {
 	pausedUntil timing.Time // see Partition.Pause; 0: not paused
 }
 
+// Forwarder answers this node's clients with the replies that a decisive Accept carries.
+type Forwarder interface {
+	ReceiveForwardReply(timing.Time, object.NodeID, *wire.ForwardReply)
+}
+
+// NewVoter returns a voter without a register. Load reads the stored register.
+func NewVoter(en *local.Env, fw Forwarder) Voter { return Voter{en: en, forwarder: fw} }
+
 // Load reads the stored register. If that fails, the register is fetched from the other owners.
 func (v *Voter) Load() {
 	if v.lost != nil {
@@ -65,6 +73,31 @@ func (v *Voter) Entries() []*wire.Entry {
 		return nil
 	}
 	return v.acceptor.Entries()
+}
+
+// Exists reports whether the partition has a register at this node.
+func (v *Voter) Exists() bool { return v.acceptor != nil }
+
+// IsLost reports whether the register is damaged, and not fetched yet.
+func (v *Voter) IsLost() bool { return v.lost != nil }
+
+// Linear reports whether the partition has had a write at LINEAR.
+func (v *Voter) Linear() bool { return v.acceptor != nil && v.acceptor.Linear() }
+
+// Rows returns the stored form of the register.
+func (v *Voter) Rows() []object.Write {
+	if v.acceptor == nil {
+		return nil
+	}
+	return v.acceptor.Rows()
+}
+
+// OpenEntries returns the transactions whose rows this node has not stored. missed is register.Acceptor.Missed.
+func (v *Voter) OpenEntries(since object.HLC) (open []object.Stamp, missed bool) {
+	if v.acceptor == nil {
+		return nil, false
+	}
+	return v.acceptor.OpenStamps(), v.acceptor.Missed(since)
 }
 
 func (v *Voter) store(c register.Change) {
@@ -121,6 +154,22 @@ func (v *Voter) ReceiveAccept(now timing.Time, from object.NodeID, m *wire.Accep
 		v.deciding = &decisiveVote{voter: v, leader: from, accept: m, reply: reply}
 		v.Decide(now)
 	}
+}
+
+// ReceiveWhileLost handles all messages about the register. REQUIRES: IsLost.
+func (v *Voter) ReceiveWhileLost(from object.NodeID, m wire.Message) { v.lost.receive(from, m) }
+
+// Copy takes over the register of an old owner.
+func (v *Voter) Copy(m *wire.Promise) {
+	v.store(v.need().Copy(m))
+	v.Wake()
+}
+
+// VoteRefused takes back a decisive vote whose batch the store has refused.
+func (v *Voter) VoteRefused() {
+	u := &v.en.Out.Undo
+	v.deciding = nil
+	v.en.Out.Reject(u.ReplyTo, u.Vote, wire.StatusFull)
 }
 
 func (v *Voter) accept(now timing.Time, m *wire.Accept) *wire.Accepted {
@@ -260,7 +309,7 @@ func (v *Voter) Tick(now timing.Time) (own bool) {
 	}
 	primary := en.PrimaryIndex()
 	if primary >= 0 && primary != en.Place.Self {
-		en.Out.Send(en.Place.Ids[primary], &wire.Remind{Header: en.Out.Header(0, 0)})
+		en.Out.Send(en.Place.IDs[primary], &wire.Remind{Header: en.Out.Header(0, 0)})
 		if !v.Paused() && en.Sickness(en.Opts.ID).Impaired() {
 			v.reminder.at = now + timing.SickRest
 		}
@@ -322,6 +371,9 @@ func (v *Voter) Settle(now timing.Time) {
 	}
 }
 
+// SettleRefused puts off Settle, whose batch the store has refused.
+func (v *Voter) SettleRefused() { v.settleAt = v.en.Out.Undo.Settles + timing.VoteAgainAfter }
+
 // applyAlone stores the rows of an entry at the only owner. After an error the entry must stay.
 func (v *Voter) applyAlone(e *wire.Entry) error {
 	en := v.en
@@ -349,94 +401,6 @@ func (v *Voter) keepAlone(keeps func(*wire.Entry) bool) {
 	v.store(change)
 }
 
-// OwesRows reports whether the only owner has yet to store the rows of an entry. It runs no operation until then. That takes a full disk or an
-// unreachable tier, since settle comes before all other work, or an entry that waits for another slot.
-func (v *Voter) OwesRows() bool {
-	return v.acceptor != nil && (v.acceptor.Open() != nil || v.Spans())
-}
-
-// WriteOf returns the Write that brings the rows of a committed entry.
-func WriteOf(h wire.Header, e *wire.Entry) *wire.Write {
-	return &wire.Write{Header: h, Slot: e.Slot, Reason: wire.ReasonClient, Stamp: e.Stamp, Last: e.Last, Commit: &e.Commit, Rows: e.Rows}
-}
-
-// settlePause is how long the only owner waits before it tries again to store the rows of an entry.
-const settlePause = 500 * timing.Millisecond
-
-// Forwarder answers this node's clients with the replies that a decisive Accept carries.
-type Forwarder interface {
-	ReceiveForwardReply(timing.Time, object.NodeID, *wire.ForwardReply)
-}
-
-// NewVoter returns a voter without a register. load reads the stored register.
-func NewVoter(en *local.Env, fw Forwarder) Voter { return Voter{en: en, forwarder: fw} }
-
-// Exists reports whether the partition has a register at this node.
-func (v *Voter) Exists() bool { return v.acceptor != nil }
-
-// IsLost reports whether the register is damaged, and not fetched yet.
-func (v *Voter) IsLost() bool { return v.lost != nil }
-
-// ReceiveWhileLost handles all messages about the register. REQUIRES: isLost.
-func (v *Voter) ReceiveWhileLost(from object.NodeID, m wire.Message) { v.lost.receive(from, m) }
-
-// Linear reports whether the partition has had a write at LINEAR.
-func (v *Voter) Linear() bool { return v.acceptor != nil && v.acceptor.Linear() }
-
-// Rows returns the stored form of the register.
-func (v *Voter) Rows() []object.Write {
-	if v.acceptor == nil {
-		return nil
-	}
-	return v.acceptor.Rows()
-}
-
-// OpenEntries returns the transactions whose rows this node has not stored. missed is register.Acceptor.Missed.
-func (v *Voter) OpenEntries(since object.HLC) (open []object.Stamp, missed bool) {
-	if v.acceptor == nil {
-		return nil, false
-	}
-	return v.acceptor.OpenStamps(), v.acceptor.Missed(since)
-}
-
-// Copy takes over the register of an old owner.
-func (v *Voter) Copy(m *wire.Promise) {
-	v.store(v.need().Copy(m))
-	v.Wake()
-}
-
-// Pause keeps new entries out of the register until a time.
-func (v *Voter) Pause(now, until timing.Time) {
-	v.pausedUntil = until
-	if v.reminder != nil {
-		v.reminder.restart(now)
-	}
-}
-
-// Unpause ends a pause early.
-func (v *Voter) Unpause() { v.pausedUntil = 0 }
-
-// VoteRefused takes back a decisive vote whose batch the store has refused.
-func (v *Voter) VoteRefused() {
-	u := &v.en.Out.Undo
-	v.deciding = nil
-	v.en.Out.Reject(u.ReplyTo, u.Vote, wire.StatusFull)
-}
-
-// SettleRefused puts off settle, whose batch the store has refused.
-func (v *Voter) SettleRefused() { v.settleAt = v.en.Out.Undo.Settles + timing.VoteAgainAfter }
-
-// Paused reports whether a backup keeps new entries out of the register.
-func (v *Voter) Paused() bool { return v.pausedUntil != 0 }
-
-// patience returns how long an unchanged version with entries is held before the primary is reminded.
-func (v *Voter) patience() timing.Backoff {
-	if v.Paused() {
-		return timing.Backoff{Shortest: timing.VoteAgainAfter, Longest: timing.LongestRepeatPause}
-	}
-	return timing.Backoff{Shortest: remindAfter, Longest: longestRemindPause}
-}
-
 // StepAlone does a step on a node that has become standalone. Such a node only settles the entries that it still has.
 func (v *Voter) StepAlone(r *request.Call, s *request.SpanStep) (err error) {
 	at := slices.IndexFunc(v.Entries(), func(e *wire.Entry) bool { return e.Span != nil && e.Span.ID == s.ID && e.Slot == r.Slot })
@@ -458,6 +422,42 @@ func (v *Voter) StepAlone(r *request.Call, s *request.SpanStep) (err error) {
 		}
 	}
 	return err
+}
+
+// OwesRows reports whether the only owner has yet to store the rows of an entry. It runs no operation until then. That takes a full disk or an
+// unreachable tier, since settle comes before all other work, or an entry that waits for another slot.
+func (v *Voter) OwesRows() bool {
+	return v.acceptor != nil && (v.acceptor.Open() != nil || v.Spans())
+}
+
+// WriteOf returns the Write that brings the rows of a committed entry.
+func WriteOf(h wire.Header, e *wire.Entry) *wire.Write {
+	return &wire.Write{Header: h, Slot: e.Slot, Reason: wire.ReasonClient, Stamp: e.Stamp, Last: e.Last, Commit: &e.Commit, Rows: e.Rows}
+}
+
+// settlePause is how long the only owner waits before it tries again to store the rows of an entry.
+const settlePause = 500 * timing.Millisecond
+
+// Pause keeps new entries out of the register until a time.
+func (v *Voter) Pause(now, until timing.Time) {
+	v.pausedUntil = until
+	if v.reminder != nil {
+		v.reminder.restart(now)
+	}
+}
+
+// Unpause ends a pause early.
+func (v *Voter) Unpause() { v.pausedUntil = 0 }
+
+// Paused reports whether a backup keeps new entries out of the register.
+func (v *Voter) Paused() bool { return v.pausedUntil != 0 }
+
+// patience returns how long an unchanged version with entries is held before the primary is reminded.
+func (v *Voter) patience() timing.Backoff {
+	if v.Paused() {
+		return timing.Backoff{Shortest: timing.VoteAgainAfter, Longest: timing.LongestRepeatPause}
+	}
+	return timing.Backoff{Shortest: remindAfter, Longest: longestRemindPause}
 }
 
 // An owner reminds the primary once it has held an unchanged version with open entries for remindAfter. A long transaction has entries in
