@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"math/bits"
 	"slices"
+
+	"github.com/rondokv/rondo/internal/invariants"
 )
 
 // phase is where a proposal stands.
@@ -78,6 +80,9 @@ func (r *Register) Tick(now Time) {
 // Invariant: this node has durably promised every ballot that it began, before the first Prepare left. (This includes a node that
 // is no voter, whose promise has no other effect.) So no round above the promised one was ever used here, in any life.
 func (r *Register) begin(now Time) {
+	if invariants.Enabled {
+		defer r.state.assertSince(r.state)
+	}
 	p := &r.proposal
 	round := max(r.state.Promised.Round, p.round) + 1
 	p.at = now + r.wait()

@@ -6,6 +6,8 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"slices"
+
+	"github.com/rondokv/rondo/internal/invariants"
 )
 
 // MaxVoters is how many voters a register can have.
@@ -140,6 +142,9 @@ func (r *Register) Ready() Ready {
 
 // Receive handles a message. After an error nothing has changed. Only ErrConflict needs more than counting.
 func (r *Register) Receive(now Time, m Message) error {
+	if invariants.Enabled {
+		defer r.state.assertSince(r.state)
+	}
 	err := r.receive(now, &m)
 	if err != nil {
 		r.stats.Refused++

@@ -1,6 +1,11 @@
 package paxos
 
-import "fmt"
+import (
+	"bytes"
+	"fmt"
+
+	"github.com/rondokv/rondo/internal/invariants"
+)
 
 // State is what a node has promised and accepted at one register, and the decided value if it knows it. It survives every
 // restart: see the rules for the driver in the package comment.
@@ -26,4 +31,14 @@ func (s *State) check() error {
 			ErrMalformed, s.Epoch, s.Promised, s.Accepted, len(s.Value), s.Decided)
 	}
 	return nil
+}
+
+// assertSince checks a state after a step, given the state before that step.
+func (s *State) assertSince(was State) {
+	same := bytes.Equal(s.Value, was.Value)
+	invariants.Assert(s.check() == nil, "paxos: the state could not be restored")
+	invariants.Assert(!s.Promised.Less(was.Promised), "paxos: a promise has fallen")
+	invariants.Assert(s.Decided || !s.Accepted.Less(was.Accepted), "paxos: the accepted ballot has fallen")
+	invariants.Assert(s.Decided || s.Accepted != was.Accepted || same, "paxos: a ballot has got another value")
+	invariants.Assert(!was.Decided || s.Decided && same, "paxos: a decision has changed")
 }

@@ -5,6 +5,7 @@ import (
 
 	"github.com/rondokv/rondo/cluster/wire"
 	"github.com/rondokv/rondo/engine/object"
+	"github.com/rondokv/rondo/internal/invariants"
 )
 
 // Acceptor is one owner's register. Its methods return what has to be stored before any reply is sent.
@@ -59,6 +60,9 @@ func (a *Acceptor) Promise() *wire.Promise {
 
 // Prepare promises to refuse the ballots below b, unless a higher ballot has the promise.
 func (a *Acceptor) Prepare(b wire.Ballot) Change {
+	if invariants.Enabled {
+		defer a.assertSince(a.promised, a.version)
+	}
 	if b.Compare(a.promised) <= 0 {
 		return Change{}
 	}
@@ -71,6 +75,9 @@ func (a *Acceptor) Accept(m *wire.Accept) (*wire.Accepted, Change) { return a.Ac
 
 // AcceptIn is Accept with the change in a buffer. The slice Writes is valid until the buffer's next use, and its keys and rows until Reset.
 func (a *Acceptor) AcceptIn(b *Buffer, m *wire.Accept) (*wire.Accepted, Change) {
+	if invariants.Enabled {
+		defer a.assertSince(a.promised, a.version)
+	}
 	var c Change
 	order := m.Version.Ballot.Compare(a.promised)
 	if order >= 0 && m.Version.Compare(a.version) > 0 {
@@ -95,9 +102,10 @@ func (a *Acceptor) AcceptIn(b *Buffer, m *wire.Accept) (*wire.Accepted, Change) 
 
 // Copy takes the promise and the version of an old owner, where they are higher. A new owner does that before it copies the owner's rows.
 func (a *Acceptor) Copy(m *wire.Promise) Change {
-	if m.Promised.Compare(a.promised) > 0 {
-		a.promised = m.Promised
+	if invariants.Enabled {
+		defer a.assertSince(a.promised, a.version)
 	}
+	a.promised = slices.MaxFunc([]wire.Ballot{a.promised, m.Promised, m.Version.Ballot}, wire.Ballot.Compare)
 	a.linear = a.linear || m.Linear
 	if m.Version.Compare(a.version) > 0 {
 		c := a.replace(new(Buffer), m.Version, m.Entries, m.HLC)
@@ -123,6 +131,7 @@ func (a *Acceptor) Erase() Change {
 
 // replace makes the acceptor hold another version, which came in a message that was sent at the given time.
 func (a *Acceptor) replace(b *Buffer, v wire.RegisterVersion, entries []*wire.Entry, sent object.HLC) (c Change) {
+	entries = distinct(entries)
 	old, states, room := finder{entries: a.entries}, a.spare[:0], maxInlineBytes
 	for _, e := range entries {
 		var s entryState
@@ -169,6 +178,9 @@ func (a *Acceptor) add(c *Change, e *wire.Entry, room int) entryState {
 
 // Applied records that this node has stored the rows of an entry. Its keys are free then.
 func (a *Acceptor) Applied(name object.Stamp) {
+	if invariants.Enabled {
+		defer a.assertSince(a.promised, a.version)
+	}
 	if i := indexOf(a.entries, name); i >= 0 && !a.states[i].applied {
 		a.states[i].applied = true
 		a.open.remove(name)

@@ -78,6 +78,19 @@ func indexOf(entries []*wire.Entry, name object.Stamp) int {
 	return slices.IndexFunc(entries, func(e *wire.Entry) bool { return e.Stamp == name })
 }
 
+// distinct returns the entries without repeats, which only a faulty peer sends.
+func distinct(entries []*wire.Entry) []*wire.Entry {
+	var latest object.Stamp
+	for i, e := range entries {
+		if latest.Before(e.Stamp) { // stamps usually ascend
+			latest = e.Stamp
+		} else if indexOf(entries[:i], e.Stamp) >= 0 {
+			return distinct(slices.Concat(entries[:i], entries[i+1:]))
+		}
+	}
+	return entries
+}
+
 // finder is indexOf for many searches in one version.
 type finder struct {
 	entries []*wire.Entry

@@ -6,6 +6,7 @@ import (
 	"github.com/rondokv/rondo/cluster/quorum"
 	"github.com/rondokv/rondo/cluster/wire"
 	"github.com/rondokv/rondo/engine/object"
+	"github.com/rondokv/rondo/internal/invariants"
 )
 
 // Proposer is a leader in one ballot. Owners are named by their index. The leader is one of them, and votes through its own Acceptor.
@@ -121,6 +122,9 @@ func (p *Proposer) Promised(owner int, m *wire.Promise) {
 
 // Add stages an entry for the next round. It returns false if the register would have more than limit bytes. REQUIRES: Leads.
 func (p *Proposer) Add(e *wire.Entry, op uint64, limit int) bool {
+	if invariants.Enabled {
+		invariants.Assert(p.Leads(), "register: an entry is added before the adoption has ended")
+	}
 	size := e.Size()
 	if len(p.proposals) > 0 && p.bytes+size > limit || len(p.proposals) == wire.MaxEntries {
 		return false
@@ -133,6 +137,10 @@ func (p *Proposer) Add(e *wire.Entry, op uint64, limit int) bool {
 // Drop leaves an entry out of the next version. REQUIRES: it is Done, or its transaction is aborted.
 func (p *Proposer) Drop(name object.Stamp) {
 	if i := slices.IndexFunc(p.proposals, func(e *Proposal) bool { return e.Stamp == name }); i >= 0 {
+		if invariants.Enabled {
+			e := p.proposals[i]
+			invariants.Assert(e.Done() || e.Undecided(), "register: an entry is dropped before a majority has its rows")
+		}
 		p.bytes -= p.proposals[i].size
 		p.proposals = slices.Delete(p.proposals, i, i+1)
 	}
@@ -170,6 +178,10 @@ func (p *Proposer) DueWithin(rounds int) bool { return p.wanted && int(p.begun-p
 
 // Begin begins the next round. REQUIRES: Due or DueWithin.
 func (p *Proposer) Begin() {
+	if invariants.Enabled {
+		invariants.Assert(!p.Preparing(), "register: an Accept begins before the promises of a majority")
+		p.assertProgress()
+	}
 	p.begun++
 	p.wanted = false
 	if !p.changed {
@@ -216,6 +228,9 @@ func (p *Proposer) Accepted(owner int) { p.AcceptedIn(owner, p.begun) }
 func (p *Proposer) AcceptedIn(owner int, round uint64) {
 	if p.Preparing() {
 		return
+	}
+	if invariants.Enabled {
+		defer p.assertProgress()
 	}
 	p.voted[owner] = max(p.voted[owner], round)
 	for p.ended < round && p.won(p.ended+1) {

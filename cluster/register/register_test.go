@@ -87,6 +87,7 @@ func (r *race) advance(p *Proposer, random *rand.Rand) {
 				r.committed[e.Stamp] = p.Ballot()
 			}
 		} else if e.State == Applied && random.IntN(20) == 0 {
+			e.Spread = true
 			p.Drop(e.Stamp)
 			r.dropped[e.Stamp] = true
 		}

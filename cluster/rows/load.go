@@ -4,6 +4,7 @@ import (
 	"fmt"
 
 	"github.com/rondokv/rondo/engine/object"
+	"github.com/rondokv/rondo/internal/invariants"
 )
 
 // Load reads what rs asks for into keys, which has an empty state for each of rs.Keys. A row that cannot be read is an error, not an absent row.
@@ -40,7 +41,8 @@ func (key Key) LoadRow(s *Scratch, room []byte, first bool) ([]byte, error) {
 	k.Database, k.KeepsSiblings = key.host.Database(key.ref.DB), key.keepsSiblings()
 	k.Forgotten, k.Window = key.host.Purged(key.ref.Name)
 	if !s.ReadOnly {
-		s.loaded = append(s.loaded, loadedRow{PresenceOf(k), stampsOf(&k.Row), k.Row.Expiry.At, exists})
+		unsound := invariants.Enabled && !packIsSound(&k.Row, object.Stamp{})
+		s.loaded = append(s.loaded, loadedRow{PresenceOf(k), stampsOf(&k.Row), k.Row.Expiry.At, exists, unsound})
 	}
 	return room, nil
 }

@@ -6,6 +6,7 @@ import (
 
 	"github.com/rondokv/rondo/engine/hll"
 	"github.com/rondokv/rondo/engine/object"
+	"github.com/rondokv/rondo/internal/invariants"
 )
 
 // Presence is what the counts of keys need to know of a key row.
@@ -67,6 +68,9 @@ func Changed(k *object.KeyState) bool {
 // Put adds the changed rows of the key to the batch. It encodes them in the spare room of buf, which it returns.
 func (key Key) Put(w Write, buf []byte) []byte {
 	k := key.state
+	if invariants.Enabled {
+		assertSorted(k)
+	}
 	packed, news := false, NewsOf(k) // before dead elements are dropped
 	if k.Row.HasElements && Changed(k) {
 		key.sumElements(w.Purge)
@@ -97,6 +101,9 @@ func (key Key) Put(w Write, buf []byte) []byte {
 			end := len(buf)
 			buf = k.Row.AppendRow(buf)
 			at, row = buf[start:end:end], buf[end:len(buf):len(buf)]
+			if invariants.Enabled {
+				assertKeyRow(k, row, was)
+			}
 		}
 		key.put(at, row)
 		key.host.Count(Count{
@@ -155,6 +162,9 @@ func (key Key) putElement(sub []byte, e *object.ElementRow, buf []byte) []byte {
 	key.noteStored(sub, e)
 	key.widenEdges(sub)
 	buf = e.AppendRow(buf)
+	if invariants.Enabled {
+		assertElementRow(e, buf[end:])
+	}
 	key.put(buf[start:end:end], buf[end:len(buf):len(buf)])
 	return buf
 }

@@ -155,6 +155,7 @@ type loadedRow struct {
 	stamps   keyStamps
 	expiry   int64
 	exists   bool // the store has the row
+	unsound  bool // its pack was wrong on the disk; only assertions find that out
 }
 
 // Trim frees the buffers that have more than most bytes.

@@ -8,6 +8,7 @@ import (
 	"github.com/rondokv/rondo/cluster/quorum"
 	"github.com/rondokv/rondo/cluster/wire"
 	"github.com/rondokv/rondo/engine/object"
+	"github.com/rondokv/rondo/internal/invariants"
 )
 
 // committer takes an attempt that was evaluated through two-phase commit.
@@ -140,8 +141,20 @@ func (c *committer) prepare() error {
 	})
 }
 
+// assertPrepared checks all that a decision relies on.
+func (c *committer) assertPrepared() {
+	invariants.Assert(!c.void && c.failed == nil && c.discovery.guesses == 0, "span: an evaluation is committed that has not run under all its locks")
+	invariants.Assert(len(c.writers) <= c.ticks, "span: an entry has a stamp that the clock has not issued")
+	for _, call := range c.steps[1:] {
+		invariants.Assert(call.failure() == nil, "span: a transaction is decided before all its slots are prepared")
+	}
+}
+
 // decide commits at the home slot, and asks for the outcome if that fails. met says that the home slot's rows meet the level.
 func (c *committer) decide() (committed, met bool, err error) {
+	if invariants.Enabled {
+		c.assertPrepared()
+	}
 	call := c.steps[0]
 	wait := patience*c.Timeout + 2*dynamo.CarryTime(call.Step.Bytes())
 	end, until := c.host.Time()+wait, object.LastOf(c.host.Now().Millis()+int64((wait+c.Timeout)/dynamo.Millisecond))

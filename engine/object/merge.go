@@ -4,6 +4,8 @@ import (
 	"bytes"
 	"fmt"
 	"slices"
+
+	"github.com/rondokv/rondo/internal/invariants"
 )
 
 // Merge takes over what in has that r has not: field by field the greater stamp wins, totals and seen entries go by the
@@ -15,6 +17,13 @@ import (
 func (r *KeyRow) Merge(in *KeyRow) (lost bool, err error) {
 	if err := r.compatible(in); err != nil {
 		return false, err
+	}
+	if invariants.Enabled {
+		was := *r
+		defer func() {
+			r.assertCovers(&was)
+			r.assertCovers(in)
+		}()
 	}
 	lost = r.lostTo(in) || in.lostTo(r)
 	r.Tombstone = MaxOf(r.Tombstone, in.Tombstone)

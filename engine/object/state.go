@@ -1,6 +1,10 @@
 package object
 
-import "slices"
+import (
+	"slices"
+
+	"github.com/rondokv/rondo/internal/invariants"
+)
 
 // StripLocal empties the row's local fields.
 func (r *KeyRow) StripLocal() {
@@ -84,6 +88,9 @@ func (k *KeyState) mergeElement(sub []byte, in *ElementRow, added *[]ElementStat
 	some, err := next.MergeAs(sub[0], in)
 	if err != nil {
 		return nil, err
+	}
+	if invariants.Enabled {
+		next.assertLatest(&mine, in)
 	}
 	if some && clear.Before(was.Stamp) {
 		lost = elementLoss(sub, &mine, in)
