@@ -84,11 +84,14 @@ func completeWrite(op *inflight.Op, now Time, en *local.Env, m *wire.Write) {
 	if weak && !op.Replicate.CountsShown {
 		m.Rows = en.Out.Removals.Without(m.Rows)
 	}
-	// Only pops and overwrites have receipts. An overwrite has its receipt only at QUORUM, where a pop takes the register.
-	if m.Receipt != nil && weak {
+	// Only pops and overwrites have receipts. An overwrite has its receipt only at QUORUM, and changes no list. A pop at QUORUM comes here
+	// only without Request.Atomic: from a Go program, or from a node that has just ceased to be standalone.
+	if m.Receipt != nil && (weak || slices.ContainsFunc(m.Rows, isListElement)) {
 		en.Out.WatchRemoval(now, m, op.Deadline-now)
 	}
 }
+
+func isListElement(r wire.Row) bool { return len(r.Sub) > 0 && r.Sub[0] == object.SubListElement }
 
 // holds reports whether node i replied with the rows that the answer shows, of all keys that are sent.
 func (co *coordinator) holds(op *inflight.Op, i int, send []bool) bool {
