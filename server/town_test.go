@@ -2,6 +2,7 @@ package server
 
 import (
 	"cmp"
+	"context"
 	"errors"
 	"fmt"
 	"log/slog"
@@ -141,6 +142,13 @@ func startTown(t testing.TB, shape townShape, change ...func(*Options)) *town {
 	w := &town{t: t, ring: network.Ring, down: network.Down, mute: make([]atomic.Bool, nodes), full: make([]atomic.Bool, nodes), broken: make([]atomic.Pointer[error], nodes)}
 	w.sick = shape.sick
 	t.Cleanup(func() { // after the servers have stopped
+		if shape.timeout > 0 { // Close waits for the last steps of transactions, which would run into the long timeout without the network
+			ctx, cancel := context.WithTimeout(context.Background(), time.Second)
+			defer cancel()
+			for _, n := range w.nodes {
+				_ = n.Drain(ctx) // a test may have lost messages on purpose
+			}
+		}
 		network.Close()
 		for _, n := range w.nodes {
 			n.Close()
