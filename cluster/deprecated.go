@@ -20,8 +20,6 @@ type Sized interface{ Bytes() int }
 // Batch is an operation that runs the operations of several clients.
 //
 // Deprecated: Implement Operation, and set Outcome.Batch and Outcome.Members.
-//
-//lint:ignore SA1019 the alias is deprecated too
 type Batch = dynamo.Batch //nolint:staticcheck // the alias is deprecated too
 
 // StartJoint runs a joint operation. When it returns, its writes are visible.

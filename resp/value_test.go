@@ -82,8 +82,7 @@ func TestMapWantsPairs(t *testing.T) {
 			t.Error("a map of one key was made")
 		}
 	}()
-	//lint:ignore SA5012 an odd number is what is tested
-	Map(Int(1))
+	Map(Int(1)) //nolint:staticcheck // an odd number is what is tested
 }
 
 // TestDoublesEqualRedis checks that the real server reads each double as
