@@ -26,10 +26,25 @@ func (n *node) checkIndexes(writes []object.Write) {
 	}
 }
 
+// awaitsReindex reports whether a flush has fallen among the increments of a score. A flush writes no row of the key, so the index keeps the old
+// score. Reads notice that and pass over the index, and the next write builds it again.
+func (n *node) awaitsReindex(k object.KeyState) bool {
+	k.Secret = &n.w.secret
+	k.Look(0)
+	if k.Clear != k.Database || !k.Uncounted() {
+		return false
+	}
+	k.Recount(func(func([]byte, *object.ElementRow) bool) {})
+	return k.Reindex()
+}
+
 // checkIndex compares the index rows of a key with its members.
 func (n *node) checkIndex(key int) {
 	k, plan := n.keyState(key), &n.w.plan.keys[key]
 	clear := object.MaxOf(k.Database, k.Row.Tombstone)
+	if n.awaitsReindex(k) {
+		return
+	}
 	members := map[string]object.Stamp{}
 	for i := range k.Elements {
 		if e := &k.Elements[i]; k.Row.Indexed && e.Sub[0] == object.SubZSetMember && e.Row.Alive(clear, 0) {

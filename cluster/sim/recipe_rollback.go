@@ -28,7 +28,10 @@ func (w *world) rollBack(r rng) {
 		restore, checkpoint := victim.copyDisk(), victim.guard.record.Own
 		w.callAtAll(key, r, verbDel, func() {
 			start := func() {
-				if w.undisturbed(featureRollBack) || w.undisturbed(featureParticipants) || w.refusedByAll(victim, checkpoint) {
+				// While clocks are ahead of the time, a round's watermark may lie before the deletion.
+				left := w.replicasOf(key)[0].keyState(key).Row
+				quiet := w.undisturbed(featureRollBack) || w.undisturbed(featureParticipants)
+				if left.IsZero() && (quiet || w.refusedByAll(victim, checkpoint)) {
 					w.startOldDisk(r, victim, restore)
 				}
 			}
