@@ -5,6 +5,7 @@ import (
 
 	"github.com/rondokv/rondo/cluster/internal/batch"
 	"github.com/rondokv/rondo/engine/object"
+	"github.com/rondokv/rondo/internal/invariants"
 )
 
 // KeyID stands for a key in the lock queue.
@@ -75,7 +76,12 @@ func (q *Queue) BeginPass(live func(*Ticket) bool) {
 	}
 	q.Wanted.Clear()
 	q.taken.Clear()
-	for _, t := range q.Tickets {
+	for i, t := range q.Tickets {
+		if invariants.Enabled {
+			invariants.Assert(i == 0 || !t.Age.Before(q.Tickets[i-1].Age), "locks: the tickets are out of order")
+			// Adopted entries have no age. They may share a key, since the earlier entry may be finished already.
+			invariants.Assert(!t.Granted || t.Age.IsZero() || q.Free(t.Keys), "locks: a key has two holders")
+		}
 		q.Want(t.Keys)
 		if t.Granted {
 			q.Take(t.Keys)

@@ -13,6 +13,7 @@ import (
 	"github.com/rondokv/rondo/cluster/register"
 	"github.com/rondokv/rondo/cluster/wire"
 	"github.com/rondokv/rondo/engine/object"
+	"github.com/rondokv/rondo/internal/invariants"
 	"github.com/rondokv/rondo/internal/route"
 )
 
@@ -108,6 +109,9 @@ func (tx *Transactions) Step(now timing.Time) {
 		l.end(now, nil)
 	}
 	tx.queue.BeginPass(tx.live)
+	if invariants.Enabled {
+		tx.lender.assertLocks(l.proposer)
+	}
 	if l.proposer == nil {
 		tx.needBallot(now)
 		return
