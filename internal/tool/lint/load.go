@@ -31,26 +31,20 @@ type listed struct {
 	Error      *struct{ Err string }
 }
 
-// load type-checks the packages of the module at root. Those that they
-// import are read as the compiler left them. A package that does not build is
-// a finding.
+// load type-checks the packages of the module at root, without compiling them. Only the packages of other modules are read from the
+// build cache. A package that does not build is a finding.
 func (w *world) load(root string, r Rules) ([]*typedPackage, error) {
-	all, err := goList(root)
+	all, err := goList(root, "-deps", "./...")
 	if err != nil {
 		return nil, err
 	}
-	exports := map[string]string{}
-	for _, l := range all {
-		exports[l.ImportPath] = l.Export
+	foreign, err := w.foreignImporter(root, all)
+	if err != nil {
+		return nil, err
 	}
-	imports := importer.ForCompiler(w.fset, "gc", func(path string) (io.ReadCloser, error) {
-		if exports[path] == "" {
-			return nil, fmt.Errorf("package %s did not build", path)
-		}
-		return os.Open(exports[path])
-	})
+	imports := sourceImporter{checked: map[string]*types.Package{}, foreign: foreign}
 	var loaded []*typedPackage
-	for _, l := range all {
+	for _, l := range all { // a package comes after its dependencies
 		if l.DepOnly {
 			continue
 		}
@@ -61,7 +55,7 @@ func (w *world) load(root string, r Rules) ([]*typedPackage, error) {
 				p.files = append(p.files, f)
 			}
 		}
-		_, err := (&types.Config{Importer: imports}).Check(l.ImportPath, w.fset, p.files, p.info)
+		imports.checked[l.ImportPath], err = (&types.Config{Importer: imports}).Check(l.ImportPath, w.fset, p.files, p.info)
 		if err == nil && l.Error != nil {
 			err = errors.New(l.Error.Err)
 		}
@@ -74,6 +68,40 @@ func (w *world) load(root string, r Rules) ([]*typedPackage, error) {
 	return loaded, nil
 }
 
+// foreignImporter returns an importer for the listed packages of other modules.
+func (w *world) foreignImporter(root string, all []listed) (types.Importer, error) {
+	args := []string{"-export"}
+	for _, l := range all {
+		if l.DepOnly {
+			args = append(args, l.ImportPath)
+		}
+	}
+	compiled, err := goList(root, args...)
+	exports := map[string]string{}
+	for _, l := range compiled {
+		exports[l.ImportPath] = l.Export
+	}
+	return importer.ForCompiler(w.fset, "gc", func(path string) (io.ReadCloser, error) {
+		if exports[path] == "" {
+			return nil, fmt.Errorf("package %s did not build", path)
+		}
+		return os.Open(exports[path])
+	}), err
+}
+
+// sourceImporter prefers the packages that were checked from their sources.
+type sourceImporter struct {
+	checked map[string]*types.Package
+	foreign types.Importer
+}
+
+func (i sourceImporter) Import(path string) (*types.Package, error) {
+	if p := i.checked[path]; p != nil {
+		return p, nil
+	}
+	return i.foreign.Import(path)
+}
+
 func newTypedPackage(pure bool) *typedPackage {
 	info := &types.Info{Defs: map[*ast.Ident]types.Object{}, Uses: map[*ast.Ident]types.Object{}, Selections: map[*ast.SelectorExpr]*types.Selection{}}
 	if pure { // the types of expressions are costly to record, and only mapOrder needs them
@@ -82,8 +110,8 @@ func newTypedPackage(pure bool) *typedPackage {
 	return &typedPackage{pure: pure, info: info}
 }
 
-func goList(dir string) ([]listed, error) {
-	cmd := exec.Command("go", "list", "-e", "-export", "-deps", "-json=ImportPath,Export,GoFiles,DepOnly,Error", "./...")
+func goList(dir string, args ...string) ([]listed, error) {
+	cmd := exec.Command("go", append([]string{"list", "-e", "-json=ImportPath,Export,GoFiles,DepOnly,Error"}, args...)...)
 	cmd.Dir = dir
 	var stderr bytes.Buffer
 	cmd.Stderr = &stderr
@@ -92,13 +120,12 @@ func goList(dir string) ([]listed, error) {
 		return nil, fmt.Errorf("go list: %w: %s", err, stderr.Bytes())
 	}
 	var all []listed
-	for dec := json.NewDecoder(bytes.NewReader(out)); ; {
+	for dec := json.NewDecoder(bytes.NewReader(out)); dec.More(); {
 		var l listed
-		if err := dec.Decode(&l); errors.Is(err, io.EOF) {
-			return all, nil
-		} else if err != nil {
+		if err := dec.Decode(&l); err != nil {
 			return nil, fmt.Errorf("go list: %w", err)
 		}
 		all = append(all, l)
 	}
+	return all, nil
 }
