@@ -9,12 +9,12 @@ contain() (
 	# The name is the same in each run, because Go's cache of test results depends on it.
 	tmp=${TMPDIR:-/tmp}/job$(cksum <<<"$PWD $2" | cut -d ' ' -f 1)
 	rm -rf "$tmp" && mkdir -m 1777 "$tmp" || exit 1
-	end=$((SECONDS + $1))
+	end=$((SECONDS + $1)) log=$2
 	TMPDIR=$tmp setsid timeout --foreground --signal KILL "$1" bash -ec "$3" </dev/null >"$2" 2>&1 &
 	session=$!
-	trap 'sweep "$session" "$tmp"' EXIT
+	trap 'sweep "$session" "$tmp" 2>>"$log"' EXIT
 	trap 'exit 130' INT TERM HUP
-	if wait $session; then exit 0; fi
+	if wait $session 2>/dev/null; then exit 0; fi
 	exit $((SECONDS >= end ? 124 : 1))
 )
 

@@ -16,7 +16,7 @@ func TestProbeSetsItsEntries(t *testing.T) {
 	}
 	for n := range int64(40) {
 		key, value := p.Entry(n)
-		if got, err := ask(server.addr(), "GET " + key); err != nil || (got == "$100\r\n"+value+"\r\n") != (n >= 10 && n < 30) {
+		if got, err := ask(server.addr(), "GET "+key); err != nil || (got == "$100\r\n"+value+"\r\n") != (n >= 10 && n < 30) {
 			t.Errorf("%s: %q, %v", key, got, err)
 		}
 	}
