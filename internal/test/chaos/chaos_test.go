@@ -22,14 +22,14 @@ const (
 
 // startKeys runs the workloads Keys and Scribbles.
 func startKeys(s *scene, pace, loosePace time.Duration) {
-	keys, scribble := load.NewKeys(s.load), load.Scribbles(s.load)
-	impatient, patient := time.Second, answerWithin
+	impatient, patient, arrival := time.Second, answerWithin, arriveWithin
 	roamers := []load.Route{load.Wander, load.Wander, load.Follow}
 	if s.brief {
-		impatient, patient = txnPatience, txnPatience // a reply tells the ledger more
+		impatient, patient, arrival = txnPatience, txnPatience, s.load.Patience // a reply tells the ledger more
 	} else {
 		roamers = slices.Repeat(roamers, 3)
 	}
+	keys, scribble := load.NewKeys(s.load), load.Scribbles(s.load, arrival)
 	for i, route := range roamers {
 		group := map[load.Route]string{load.Wander: moving, load.Follow: routed}[route]
 		s.load.Go(load.Spec{Group: group, Route: route, Home: i, Pace: pace, Patience: impatient}, keys.Writer(6, 2))

@@ -47,7 +47,7 @@ func undisturbed(s *scene, nodes int, what string, run func()) {
 	sum := l.Recent(load.Filter{})
 	s.t.Logf("%s took %v; small writes meanwhile: %s; the machine was late by up to %v", what, took.Round(time.Millisecond), sum, l.Late())
 	if sum.Failed() > 0 && l.Late() <= lateFor {
-		s.t.Errorf("%s: small writes have failed: %v", what, sum.Errors)
+		s.t.Errorf("%s: small writes have failed: %s %v", what, sum, sum.Errors)
 	}
 }
 

@@ -183,8 +183,8 @@ func (k *Keys) Check(limit time.Duration, nodes []*harness.Node, levels ...strin
 }
 
 // Scribbles returns a step that writes a new key at ANY or ONE, which is also its kind. Any number of workers may share the step.
-// The audit waits until each key that was acknowledged since the last audit shows at ALL on each node.
-func Scribbles(l *Load) func(*Worker) {
+// The audit waits up to limit until each key that was acknowledged since the last audit shows at ALL on each node.
+func Scribbles(l *Load, limit time.Duration) func(*Worker) {
 	var (
 		sent  atomic.Int64
 		mu    sync.Mutex
@@ -193,7 +193,7 @@ func Scribbles(l *Load) func(*Worker) {
 	l.OnAudit(func() {
 		for i, c := range Clients(l.t, l.ring.Nodes) {
 			for _, key := range acked {
-				err := harness.Retry(l.Patience, func() error {
+				err := harness.Retry(limit, func() error {
 					r := c.Do("AT", "ALL", "GET", key)
 					return harness.Unless(r.Value() == key, "%s at ALL from %s is %s: %w", key, l.ring.Nodes[i], r, ledger.ErrLost)
 				})

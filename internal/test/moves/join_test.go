@@ -29,7 +29,7 @@ func TestJoinAndLeave(t *testing.T) {
 		before, began := s.CPU(), time.Now()
 		n := s.Join(t, "fourth", s.Options)
 		bytes, rate = s.meter(n, func() { s.Admitted(n) })
-		cpu = s.CPU() - before - time.Duration(busy*float64(time.Since(began)))
+		cpu = max(0, s.CPU()-before-time.Duration(busy*float64(time.Since(began))))
 	})
 	s.faultless(c, 0)
 	rows := c.copied * int(s.data) / len(clients.EvenKeys())
