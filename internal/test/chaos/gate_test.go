@@ -66,7 +66,7 @@ func startQueue(s *scene) {
 		spec.Home++
 	}
 	s.coverage = append(s.coverage, func() {
-		s.require(load.Filter{Group: "queue", Kind: "BLMOVE"}, int(s.load.Elapsed()/spec.Pace)/2)
+		s.require(load.Filter{Group: "queue", Kind: "BLMOVE"}, int(s.load.Busy()/spec.Pace)/2)
 		s.t.Logf("jobs from push to pop: %s", q.TakeWaits())
 	})
 }

@@ -226,7 +226,7 @@ func (s *scene) conclude(wanted []fault) {
 }
 
 // ticks returns how many ticks the load has run.
-func (s *scene) ticks() int { return int(s.load.Elapsed() / tick) }
+func (s *scene) ticks() int { return int(s.load.Busy() / tick) }
 
 // require fails the test unless so many commands have succeeded. A brief scene may have a slow machine, and requires only a tenth.
 func (s *scene) require(f load.Filter, least int) {

@@ -34,7 +34,7 @@ func (r Reply) Err() error { return harness.Unless(r.OK(), "%s", r) }
 
 // Value returns the last value in a reply, which must have no line break. It is empty for a missing value and for a failure.
 func (r Reply) Value() string {
-	if !r.OK() || r.Null() {
+	if !r.OK() || r.endsWithNull() {
 		return ""
 	}
 	text := strings.TrimSuffix(r.Text, "\r\n")
@@ -44,10 +44,12 @@ func (r Reply) Value() string {
 	return text[1:]
 }
 
+func (r Reply) endsWithNull() bool { return r.Null() || strings.HasSuffix(r.Text, "\n$-1\r\n") }
+
 // Number returns Value as a number. It is 0 for a missing value, and -1 for any other text, which no ledger accepts.
 func (r Reply) Number() int {
 	n, err := strconv.Atoi(r.Value())
-	if err != nil && !r.Null() {
+	if err != nil && !r.endsWithNull() {
 		return -1
 	}
 	return n

@@ -35,6 +35,7 @@ type Load struct {
 	running   sync.WaitGroup
 	gate      sync.RWMutex // each step holds it for reading
 	rushUntil atomic.Int64 // a duration since began
+	rested    atomic.Int64 // the duration of all pauses
 	audits    []func()
 
 	mu            sync.Mutex
@@ -90,6 +91,7 @@ func (l *Load) Stop() {
 // Pause lets each worker end its step and close its connections. The workers then rest until resume is called. The rest counts as no gap.
 func (l *Load) Pause() (resume func()) {
 	l.gate.Lock()
+	began := time.Now()
 	for _, w := range l.workers {
 		w.HangUp()
 	}
@@ -99,6 +101,7 @@ func (l *Load) Pause() (resume func()) {
 		for _, w := range l.workers {
 			w.succeeded = time.Now()
 		}
+		l.rested.Add(int64(time.Since(began)))
 		l.gate.Unlock()
 	}
 }
@@ -144,6 +147,9 @@ func (l *Load) AwaitProgress(steps int) {
 
 // Elapsed returns the time since New. The ticks of all workers are multiples of their pace on this clock.
 func (l *Load) Elapsed() time.Duration { return time.Since(l.began) }
+
+// Busy is Elapsed without the pauses.
+func (l *Load) Busy() time.Duration { return l.Elapsed() - time.Duration(l.rested.Load()) }
 
 // Rush lets the workers with Spec.Rushes ignore their pace for a while.
 func (l *Load) Rush(d time.Duration) { l.rushUntil.Store(int64(l.Elapsed() + d)) }

@@ -128,6 +128,16 @@ func TestWorkloadsFindFlaws(t *testing.T) {
 	}
 }
 
+func TestNumber(t *testing.T) {
+	for text, want := range map[string]int{
+		":7\r\n": 7, "$2\r\n12\r\n": 12, "$-1\r\n": 0, "*2\r\n$1\r\n1\r\n$-1\r\n": 0, "*2\r\n$-1\r\n$1\r\n3\r\n": 3, "+OK\r\n": -1, "-TIMEOUT 1\r\n": -1,
+	} {
+		if got := (Reply{text, ledger.OutcomeOf(text)}).Number(); got != want {
+			t.Errorf("%q is %d, want %d", text, got, want)
+		}
+	}
+}
+
 func TestTallies(t *testing.T) {
 	l := New(t, nil)
 	w := l.newWorker(Spec{Group: "writers"})
