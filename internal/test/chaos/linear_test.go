@@ -31,27 +31,27 @@ func TestLinear(t *testing.T) {
 	forSizes(t, func(t *testing.T, size, _ int) {
 		s := newSceneOf(t, size, light())
 		defer s.conclude(faultsOr(linearFaults))
-		recordFor(s, "LINEAR", length)
+		recordFor(s, "LINEAR", linearFaults, length)
 	})
 }
 
-// TestQuorumIsNotLinear shows that the check can fail. It stops at the first fault that leaves a violation.
+// TestQuorumIsNotLinear shows that the check can fail. Its faults leave an old primary running. It stops at the first fault that leaves a violation.
 func TestQuorumIsNotLinear(t *testing.T) {
 	length := longLength(t, "LINEAR")
 	s := newSceneOf(t, 3, light("--plain-transactions=yes"))
 	s.load.Expected = []string{linearWorkload}
-	recordFor(s, "QUORUM", length)
+	recordFor(s, "QUORUM", "mute,deaf,cut,pause", length)
 	if !s.load.Violated(linearWorkload) {
 		t.Error("the check found no violation at QUORUM")
 	}
 }
 
 // recordFor injects faults until the time is over, or a history is not linearizable.
-func recordFor(s *scene, level string, length time.Duration) {
+func recordFor(s *scene, level, names string, length time.Duration) {
 	startHistories(s, level)
 	over := func() bool { return s.load.Elapsed() >= length || s.load.Violated(linearWorkload) }
 	for !over() {
-		s.round(faultsOr(linearFaults), over)
+		s.round(faultsOr(names), over)
 	}
 	if !s.load.Violated(linearWorkload) {
 		s.audit()
