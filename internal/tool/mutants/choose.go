@@ -13,7 +13,7 @@ const commonSeeds = 100
 // simulator that has stopped checking.
 func common() []string {
 	return []string{
-		"clock-not-advanced", "hint-dropped-when-sent", "deadline-forgotten", "levels-swapped-when-passed", "totals-not-stored",
+		"clock-not-advanced", "hint-dropped-when-sent", "deadline-forgotten", "set-keeps-elements", "totals-not-stored",
 		"write-back-skipped", "context-replaces-unseen", "barrier-skipped", "clear-before-verified", "retried-after-unknown",
 	}
 }
