@@ -7,6 +7,7 @@ import (
 	"math/rand/v2"
 	"time"
 
+	"github.com/rondokv/rondo/cluster/ask"
 	"github.com/rondokv/rondo/cluster/quorum"
 	"github.com/rondokv/rondo/cluster/ring"
 	"github.com/rondokv/rondo/engine/object"
@@ -184,4 +185,30 @@ func (r Reader) readsLocally(slot object.Slot) bool {
 		return o.Counts.In(slot, 0).Keys == 0
 	}
 	return r.level.Level == quorum.One || r.keys.standalone()
+}
+
+const (
+	// A question that has met a ring change, an unfinished transaction or an overloaded node is repeated after retryPause, for up to retryTime.
+	retryPause = 10 * time.Millisecond
+	retryTime  = 3 * time.Second
+	// busyRetryTime replaces retryTime during a large operation. Operations on keys wait as long.
+	busyRetryTime = 2 * time.Minute
+)
+
+// errSilent says that a replica counts as alive, and has not answered.
+var errSilent = errors.New("keyspace: a replica has not answered")
+
+// retries reports whether a failed question is repeated. began is the time of the first try.
+//
+// A large transaction keeps its entries open for long, and a replica answers nothing about a partition while it stores their rows.
+func (r Reader) retries(err error, began time.Time) bool {
+	refused := errors.Is(err, errNotNow) || errors.Is(err, ask.ErrOverloaded)
+	switch took, busy := time.Since(began), r.keys.o.Busy; {
+	case refused && took <= retryTime:
+		return true
+	case !refused && !errors.Is(err, errSilent), took > busyRetryTime, busy == nil:
+		return false
+	default:
+		return busy(retryTime) && (r.client == nil || r.client.Stopped() == nil)
+	}
 }

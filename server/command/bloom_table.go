@@ -2,7 +2,9 @@ package command
 
 import (
 	"github.com/rondokv/rondo/engine/object"
+	"github.com/rondokv/rondo/internal/bloom"
 	"github.com/rondokv/rondo/resp"
+	"github.com/rondokv/rondo/resp/rdb"
 )
 
 type bloomType struct{}
@@ -27,3 +29,13 @@ func (bloomType) commands(Limits) []Command {
 func (bloomType) encoding(*object.KeyState, []element) string             { return "raw" }
 func (bloomType) arrange([]element)                                       {}
 func (bloomType) scanned(dst []resp.Value, _ []byte, _ bool) []resp.Value { return dst }
+
+func (bloomType) payload() payloadCodec {
+	return moduleCodec(rdb.TypeBloom,
+		func(dst []byte, rows []bloom.Row) ([]byte, error) { return bloom.AppendDump(dst, rows), nil },
+		func(dump []byte, _ *object.Mutation) ([]bloom.Row, error) { return bloom.ParseDump(dump) })
+}
+
+func (bloomType) excerpt(int) Excerpt {
+	return Excerpt{Command: "BF.INFO", Columns: []string{"Property", "Value"}}
+}
