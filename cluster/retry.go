@@ -54,7 +54,7 @@ func (n *Node) retryCall(c *Call) {
 		return
 	}
 	m := recovery.New(
-		recovery.Call{Op: recoveredOp{op}, Slot: c.Slot, Atomic: c.Atomic, WriteLevel: c.WriteLevel.Level, Deadline: c.Deadline, Err: c.Err},
+		recovery.Call{Op: recoveredOp{op}, Slot: c.Slot, Atomic: c.Atomic, Deadline: c.Deadline, Err: c.Err},
 		recovery.View{Timeout: n.timeout, Time: n.Time, Clock: n.clock.Read, Ring: n.view.Ring, Alive: n.view.Reachable, Linked: n.links.Linked},
 	)
 	for s := range m.Steps {
@@ -68,7 +68,7 @@ func (n *Node) retryCall(c *Call) {
 			}
 		case recovery.Ask:
 			s.Answer, s.Err = n.receipts.ask(s.Node, s.Question, time.Duration(s.Duration))
-		case recovery.Rerun, recovery.Resend, recovery.Write, recovery.Barrier:
+		case recovery.Rerun, recovery.Resend, recovery.Write:
 			try := c.callFor(s)
 			try.Present, try.Deadline = 0, min(s.Until, n.Time()+try.budget(n.timeout)) // Finish recovers no call that has a deadline
 			n.Start(try)
@@ -85,8 +85,6 @@ func (n *Node) retryCall(c *Call) {
 // callFor returns the call that a step of c's recovery runs.
 func (c *Call) callFor(s *recovery.Step) *Call {
 	switch s.Kind {
-	case recovery.Barrier:
-		return newBarrier(c.Slot)
 	case recovery.Resend:
 		return &Call{Request: dynamo.Request{
 			Op: c.Op, Slot: c.Slot, Write: true, Atomic: c.Atomic, Bytes: c.Bytes, ReadLevel: c.ReadLevel, WriteLevel: c.WriteLevel, Repeat: &s.Try,

@@ -12,7 +12,6 @@
 //	the try             the steps                                          the result
 //	stored nothing      Sleep, Rerun                                       that of the new try
 //	was a transaction   Resend, until a receipt answers                    committed once
-//	the same, upgrading Barrier, Ask; both again after the limit           committed, or it has stored nothing
 //	was a weak pop      Ask, Write a renewal; both again after the limit   delivered, or it has stored nothing
 //	was an overwrite    Ask, again after the limit; Write a repeat         done, unless another write came in between
 //	was another write   none                                               TIMEOUT

@@ -12,12 +12,11 @@ import (
 
 // Call is a client's operation whose first try has failed.
 type Call struct {
-	Op         Op
-	Slot       object.Slot
-	Atomic     bool
-	WriteLevel quorum.Level
-	Deadline   dynamo.Time // of the first try
-	Err        error
+	Op       Op
+	Slot     object.Slot
+	Atomic   bool
+	Deadline dynamo.Time // of the first try
+	Err      error
 }
 
 // Op is a client's operation. No method may block.
@@ -69,10 +68,9 @@ type Machine struct {
 	view  View
 	yield func(*Step) bool // nil once the driver has stopped
 
-	end            dynamo.Time // of the last Rerun
-	transactionEnd dynamo.Time // of the search for the outcomes of all tries; 0 before the first search
-	pause          dynamo.Time // the latest pause
-	path           []Decision
+	end   dynamo.Time // of the last Rerun
+	pause dynamo.Time // the latest pause
+	path  []Decision
 }
 
 // New returns the recovery of a call.
@@ -108,9 +106,7 @@ func (m *Machine) advance() bool {
 	case timeout.Attempt.Repeatable:
 		m.resend(timeout.Attempt)
 		return false
-	case timeout.Attempt.Ring != nil:
-		return m.recoverTransaction(timeout)
-	case !op.WantsReceipt():
+	case timeout.Attempt.Ring != nil, !op.WantsReceipt(): // a transaction is no overwrite, and only its repeats find its outcome
 	case op.Pops():
 		return m.recoverPop(timeout)
 	default:

@@ -13,15 +13,13 @@ import (
 	"github.com/rondokv/rondo/engine/object"
 )
 
-// story is one recovery. The replicas are A, B, C and so on, and A is the primary.
+// story is one recovery. The replicas are A, B and C, and A is the primary.
 type story struct {
-	op       string // "pop", "overwrite", or empty for any other operation
-	first    string // how the first try has ended: see errorOf
-	level    quorum.Level
-	replicas int    // 0 for 3
-	others   int    // nodes that are no replicas; each is called F
-	down     string // the replicas that seem dead
-	gone     bool   // the client has gone
+	op     string // "pop", "overwrite", or empty for any other operation
+	first  string // how the first try has ended: see errorOf
+	others int    // nodes that are no replicas; each is called F
+	down   string // the replicas that seem dead
+	gone   bool   // the client has gone
 	// steps are the expected steps with their results, as "step=result". A replica's name is a question to it. Sleeps are left out.
 	steps string
 	want  string // the reply, "unknown" or "refused"
@@ -38,20 +36,7 @@ func TestStories(t *testing.T) {
 		"tries end at the deadline":       {first: "unstarted", steps: "rerun=slow", want: "refused"},
 		"an increment does not run again": {first: "stored", want: "unknown"},
 
-		"a receipt proves the commit":         {first: "transaction", steps: "barrier=unknown C=absent B=found", want: "receipt"},
-		"the proposer keeps its own reply":    {first: "proposed", steps: "barrier C=found", want: "own"},
-		"a commit does not meet ALL":          {first: "proposed", level: quorum.All, steps: "barrier C=found", want: "unknown"},
-		"four replicas need the barrier":      {first: "proposed", replicas: 4, steps: "barrier=unknown D=found barrier D=found", want: "own"},
-		"no majority leaves the outcome open": {first: "proposed", down: "BC", steps: "barrier=unavailable A=absent", want: "unknown"},
-		"an abort is final after the limit": {
-			first: "transaction", steps: "barrier C=absent B=absent clock barrier C=absent B=absent rerun", want: "own",
-		},
-		"an abort needs the barrier": {first: "proposed", steps: "barrier=unknown C=absent B=absent barrier C=found", want: "own"},
-		"a restarted replica proves no abort": {
-			first: "proposed", down: "A", gone: true, steps: "barrier C=restarted B=absent", want: "unknown",
-		},
-		"a clock below the limit proves no abort": {first: "transaction", steps: "barrier C=absent B=absent clock=unknown", want: "unknown"},
-
+		"a transaction without an id is no overwrite":  {op: "overwrite", first: "transaction", want: "unknown"},
 		"a transaction is resent at once":              {first: "repeatable", steps: "resend", want: "own"},
 		"a repeat that stored nothing allows no rerun": {first: "repeatable", steps: "resend=unstarted resend=unavailable resend=repeatable resend", want: "own"},
 		"a refused repeat leaves the outcome open":     {first: "repeatable", down: "BC", steps: "resend=unavailable", want: "unknown"},
@@ -140,7 +125,7 @@ type driver struct {
 
 func newDriver(t *testing.T, s story) *driver {
 	var nodes []ring.Node
-	for i := range max(s.replicas, 3) + s.others {
+	for i := range 3 + s.others {
 		nodes = append(nodes, ring.Node{ID: ring.NodeID(i + 1), Weight: 1})
 	}
 	r, err := ring.Build(nodes, ring.Options{Replicas: len(nodes) - s.others, SlotsPerPartition: 1024})
@@ -149,7 +134,7 @@ func newDriver(t *testing.T, s story) *driver {
 	}
 	d := &driver{t: t, ring: r, op: &fakeOp{name: s.op, gone: s.gone, reply: "own"}, script: strings.Fields(s.steps)}
 	alive := func(id object.NodeID) bool { return !strings.Contains(s.down, d.nameOf(id)) }
-	d.machine = New(Call{Op: d.op, WriteLevel: s.level, Err: d.errorOf(s.first)}, View{
+	d.machine = New(Call{Op: d.op, Err: d.errorOf(s.first)}, View{
 		Timeout: 800 * dynamo.Millisecond, Alive: alive, Linked: alive,
 		Time:  func() dynamo.Time { return d.now },
 		Clock: func() object.HLC { return object.LastOf(int64(d.now / dynamo.Millisecond)) },
@@ -159,7 +144,7 @@ func newDriver(t *testing.T, s story) *driver {
 }
 
 func (d *driver) nameOf(id object.NodeID) string {
-	return string("FABCD"[1+slices.Index(d.ring.Lookup(0), ring.NodeID(id))])
+	return string("FABC"[1+slices.Index(d.ring.Lookup(0), ring.NodeID(id))])
 }
 
 func (d *driver) errorOf(result string) error {
@@ -172,13 +157,12 @@ func (d *driver) errorOf(result string) error {
 		"forwarded":   &dynamo.TimeoutError{Progress: dynamo.Forwarded, Attempt: dynamo.Attempt{Limit: limit}},
 		"transaction": &dynamo.TimeoutError{Progress: dynamo.Forwarded, Attempt: dynamo.Attempt{Limit: limit, Ring: d.ring}},
 		"repeatable":  &dynamo.TimeoutError{Progress: dynamo.Forwarded, Attempt: dynamo.Attempt{Ring: d.ring, Repeatable: true}},
-		"proposed":    &dynamo.TimeoutError{Progress: dynamo.Proposed, Attempt: dynamo.Attempt{Ring: d.ring}},
 		"unavailable": &quorum.UnavailableError{Count: quorum.Count{Have: 1, Need: 2}},
 	}[result]
 }
 
 func (d *driver) do(s *Step) {
-	name := map[Kind]string{Rerun: "rerun", Resend: "resend", Barrier: "barrier", AdvanceClock: "clock", Ask: d.nameOf(s.Node)}[s.Kind]
+	name := map[Kind]string{Rerun: "rerun", Resend: "resend", AdvanceClock: "clock", Ask: d.nameOf(s.Node)}[s.Kind]
 	switch {
 	case s.Kind == Sleep:
 		d.now += s.Duration

@@ -16,8 +16,6 @@ const (
 	Rerun
 	// Write runs Op as a plain write, in the slot and at the levels of the call.
 	Write
-	// Barrier runs a barrier at LINEAR in the slot of the call.
-	Barrier
 	// Ask sends Question to Node, which may be this node, and waits at most for Duration. That node calls Answer.
 	Ask
 	// AdvanceClock makes the node's hybrid clock observe Clock.
@@ -30,7 +28,7 @@ const (
 type Step struct {
 	Kind     Kind
 	Duration dynamo.Time
-	// Until ends a Rerun, a Resend, a Write or a Barrier, if its usual timeout has not ended it before.
+	// Until ends a Rerun, a Resend or a Write, if its usual timeout has not ended it before.
 	Until    dynamo.Time
 	Op       dynamo.ForwardedOp
 	Try      dynamo.Try
@@ -55,10 +53,6 @@ const (
 	NotRecoverable
 	WaitedForLimit
 	AskedAgain
-	Committed
-	CommittedBelowLevel
-	Aborted
-	TransactionUnknown
 	Resent
 	ResendFailed
 	PopStored
@@ -80,29 +74,25 @@ const (
 // String describes the decision.
 func (d Decision) String() string {
 	return [Decisions]string{
-		RanAgain:            "ran again",
-		ReplicasBack:        "replicas are back",
-		OutOfTime:           "out of time",
-		ClientGone:          "client has gone",
-		NotRecoverable:      "not recoverable",
-		WaitedForLimit:      "waited for the limit",
-		AskedAgain:          "asked again",
-		Committed:           "committed",
-		CommittedBelowLevel: "committed below its level",
-		Aborted:             "aborted",
-		TransactionUnknown:  "transaction unknown",
-		Resent:              "resent",
-		ResendFailed:        "resend failed",
-		PopStored:           "pop stored here",
-		PopAtFallback:       "pop at a fallback",
-		PopFound:            "pop found",
-		PopRenewed:          "pop renewed",
-		PopUnknown:          "pop unknown",
-		OverwriteStored:     "overwrite stored here",
-		OverwriteFound:      "overwrite found",
-		OverwriteAbsent:     "overwrite absent",
-		OverwriteUnknown:    "overwrite unknown",
-		Repeated:            "repeated",
-		RepeatFailed:        "repeat failed",
+		RanAgain:         "ran again",
+		ReplicasBack:     "replicas are back",
+		OutOfTime:        "out of time",
+		ClientGone:       "client has gone",
+		NotRecoverable:   "not recoverable",
+		WaitedForLimit:   "waited for the limit",
+		AskedAgain:       "asked again",
+		Resent:           "resent",
+		ResendFailed:     "resend failed",
+		PopStored:        "pop stored here",
+		PopAtFallback:    "pop at a fallback",
+		PopFound:         "pop found",
+		PopRenewed:       "pop renewed",
+		PopUnknown:       "pop unknown",
+		OverwriteStored:  "overwrite stored here",
+		OverwriteFound:   "overwrite found",
+		OverwriteAbsent:  "overwrite absent",
+		OverwriteUnknown: "overwrite unknown",
+		Repeated:         "repeated",
+		RepeatFailed:     "repeat failed",
 	}[d]
 }
