@@ -34,7 +34,6 @@ type member struct {
 	disk     []byte
 	diskErr  error
 	granted  Stamp
-	old      bool // its version knows only the exchange
 	clock    int64
 	side     int // members of different sides cannot reach each other
 	received int // bytes
@@ -149,9 +148,6 @@ func (l link) Settled()                  {}
 func (l link) Ask(to ring.NodeID, message []byte, _ time.Duration) ([]byte, error) {
 	if !l.deliver(l.from.id, to, message) {
 		return nil, errLost
-	}
-	if l.from.net.nodes[to].old && message[0] > messageTransfer {
-		message = nil // gets the answer to an unknown message
 	}
 	answer := l.from.net.nodes[to].Answer(message)
 	if !l.deliver(to, l.from.id, answer) {

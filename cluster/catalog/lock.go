@@ -17,7 +17,6 @@ const (
 	verdictYes    verdict = 1 // the writer has got the lock, or has held it until its release
 	verdictNo     verdict = 2 // another writer has the lock, or has had it with a later stamp
 	verdictFailed verdict = 3 // the member cannot save the stamp, or has not answered
-	verdictOld    verdict = 4 // the member's version has no lock; never sent
 )
 
 // ticket is one attempt of a node to change the catalog. The records of the change get its stamp.

@@ -71,7 +71,7 @@ func (d *deletions) purge(s *Snapshot, kind Kind) (edit Edit, due bool) {
 }
 
 // listedByAll returns the names that the members have listed. It fails unless every member has granted the turn and declared the marker:
-// a member that is down, still starting or of an older version may have names or changes that a purge would miss.
+// a member that is down or still starting may have names or changes that a purge would miss.
 func (t *turn) listedByAll(kind Kind, marker string) (listed []string, ok bool) {
 	var members []ring.NodeID
 	for _, m := range t.replicator.cluster.Ring().Members() {

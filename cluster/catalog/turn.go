@@ -68,7 +68,7 @@ func (t *turn) members() []ring.NodeID {
 // acquire takes a member's lock first, and fetches its records then.
 func (t *turn) acquire(id ring.NodeID) vote {
 	v := t.ask(id, messageLock)
-	if id != t.replicator.self && (v.verdict == verdictYes || v.verdict == verdictOld) {
+	if id != t.replicator.self && v.verdict == verdictYes {
 		v.err = t.replicator.exchange(id)
 	}
 	return v
@@ -104,15 +104,12 @@ func (t *turn) commit() (o outcome) {
 	return o
 }
 
-// count returns nil if a majority has agreed, and reports whether another writer was in the way. A member without a lock would agree
-// with every writer, so it counts only if no member has refused.
+// count returns nil if a majority has agreed, and reports whether another writer was in the way.
 func (t *turn) count(votes map[ring.NodeID]vote) (short *QuorumError, contended bool) {
-	for _, v := range votes {
-		contended = contended || v.verdict == verdictNo
-	}
 	agreed := nodeSet{}
 	for id, v := range votes {
-		if v.err == nil && (v.verdict == verdictYes || v.verdict == verdictOld && !contended) {
+		contended = contended || v.verdict == verdictNo
+		if v.err == nil && v.verdict == verdictYes {
 			agreed[id] = true
 		}
 	}
@@ -124,10 +121,7 @@ func (t *turn) ask(id ring.NodeID, message byte) vote {
 	d := newDecoder(answer)
 	first := d.Uint8()
 	v := vote{verdict: verdict(d.Uint8()), floor: Stamp(d.Uint64())}
-	switch {
-	case first == answerFailed:
-		return vote{verdict: verdictOld}
-	case err != nil || first != answerVerdict || d.End() != nil:
+	if err != nil || first != answerVerdict || d.End() != nil {
 		return vote{verdict: verdictFailed}
 	}
 	return v

@@ -25,13 +25,13 @@ func (m *member) extend(text string) error {
 	})
 }
 
-// extendAtOnce lets all upgraded members extend one record, and expects each acknowledged text in it exactly once.
+// extendAtOnce lets all members extend one record, and expects each acknowledged text in it exactly once.
 func (n *network) extendAtOnce(each int) (acknowledged int) {
 	var writers sync.WaitGroup
 	texts := make(chan string, each*len(n.nodes))
 	for _, m := range n.nodes {
 		writers.Go(func() {
-			for i := 0; i < each && !m.old; i++ {
+			for i := range each {
 				text := fmt.Sprintf("(%d.%d)", m.id, i)
 				err := m.extend(text)
 				if err == nil {
@@ -55,14 +55,8 @@ func (n *network) extendAtOnce(each int) (acknowledged int) {
 
 func TestConcurrentChangesOfOneNameAllStay(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		for old := range 4 {
-			n := newNetwork(t, 5)
-			for id := range ring.NodeID(old) {
-				n.nodes[5-id].old = true
-			}
-			if got, want := n.extendAtOnce(20), 20*(5-old); got != want {
-				t.Errorf("with %d old nodes, %d of %d changes were acknowledged", old, got, want)
-			}
+		if got := newNetwork(t, 5).extendAtOnce(20); got != 100 {
+			t.Errorf("%d of 100 changes were acknowledged", got)
 		}
 	})
 }
@@ -164,9 +158,6 @@ func TestPurge(t *testing.T) {
 	n.split(3)
 	wantNoPurge("down")
 	n.split()
-	other.old = true
-	wantNoPurge("old")
-	other.old = false
 
 	err := errors.Join(putEverywhere(writer, "other kinds"), writer.extend("1"))
 	if got := len(writer.Snapshot().records); err != nil || got != 6 {
