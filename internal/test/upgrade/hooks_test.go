@@ -31,7 +31,7 @@ exec "$BINARY" "$@" --help
 // During a rollout, a container of an earlier release can restart with the new hooks, because all pods mount one ConfigMap.
 func TestHooksSuitEveryRelease(t *testing.T) {
 	harness.Tool(t, "sh")
-	for name, binary := range map[string]string{"0.3": lastRelease().binary(t), "this build": os.Getenv("RONDO_BIN")} {
+	for name, binary := range map[string]string{"0.4": lastRelease(t), "this build": os.Getenv("RONDO_BIN")} {
 		for _, c := range []struct{ hook, env, call string }{
 			{"start", "POD_NAME=rondo-0", "server --founders"},
 			{"start", "POD_NAME=rondo-0 READY=yes", "server --join"},
@@ -42,7 +42,7 @@ func TestHooksSuitEveryRelease(t *testing.T) {
 		} {
 			out, calls := runHook(t, binary, c.hook, strings.Fields(c.env))
 			replaces := strings.Contains(out, "replace: pod.rondo-nodes.shop.svc:6379")
-			if !strings.Contains(calls, c.call) || replaces != (name != "0.3" && c.call == "server --join") {
+			if !strings.Contains(calls, c.call) || replaces != (c.call == "server --join") {
 				t.Errorf("%s, %s with %s: want %q, got the calls\n%s%s", name, c.hook, c.env, c.call, calls, out)
 			}
 		}
@@ -52,7 +52,7 @@ func TestHooksSuitEveryRelease(t *testing.T) {
 func runHook(t *testing.T, binary, hook string, env []string) (output, calls string) {
 	t.Helper()
 	dir := t.TempDir()
-	must(t, os.WriteFile(filepath.Join(dir, "rondo"), []byte(checkingRondo), 0o700))
+	harness.Must(t, os.WriteFile(filepath.Join(dir, "rondo"), []byte(checkingRondo), 0o700))
 	cmd := exec.Command("sh", "-c", standIns, "sh", "../../../deploy/helm/rondo/hooks/"+hook)
 	cmd.Env = append(env, "PATH="+dir+":"+os.Getenv("PATH"), "BINARY="+binary, "CALLS="+dir+"/calls", "RONDO_DIR="+dir+"/data",
 		"POD_NAMESPACE=shop", "POD_DOMAIN=rondo-nodes.shop.svc", "RONDO_ADVERTISE=pod.rondo-nodes.shop.svc", "STATEFULSET=rondo", "KEEP=0")
@@ -61,6 +61,6 @@ func runHook(t *testing.T, binary, hook string, env []string) (output, calls str
 		t.Errorf("%s with %v, for %s: %v\n%s", hook, env, binary, err, out)
 	}
 	called, err := os.ReadFile(dir + "/calls")
-	must(t, err)
+	harness.Must(t, err)
 	return string(out), string(called)
 }

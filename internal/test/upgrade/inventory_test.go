@@ -5,6 +5,8 @@ package upgrade
 import (
 	"fmt"
 	"os"
+	"os/exec"
+	"path/filepath"
 	"regexp"
 	"strconv"
 	"strings"
@@ -24,7 +26,7 @@ func setKeys(t *testing.T, c *redis.Client, prefix string, n int, ttl time.Durat
 		p.Set(t.Context(), fmt.Sprint(prefix, i), "v", ttl)
 		if p.Len() == 500 || i == n-1 {
 			_, err := p.Exec(t.Context())
-			must(t, err)
+			harness.Must(t, err)
 		}
 	}
 }
@@ -32,7 +34,7 @@ func setKeys(t *testing.T, c *redis.Client, prefix string, n int, ttl time.Durat
 // scanReports returns the percentages that all scans of a node have logged.
 func scanReports(t *testing.T, n *harness.Node) (percents []int) {
 	log, err := os.ReadFile(n.Log)
-	must(t, err)
+	harness.Must(t, err)
 	for _, m := range regexp.MustCompile(`building the counts.*percent\W+(\d+)`).FindAllSubmatch(log, -1) {
 		percent, _ := strconv.Atoi(string(m[1]))
 		percents = append(percents, percent)
@@ -44,7 +46,7 @@ func scanReports(t *testing.T, n *harness.Node) (percents []int) {
 func awaitKeys(t *testing.T, n *harness.Node, keys, expiring int) {
 	t.Helper()
 	c, want := connect(t, n, 0), fmt.Sprintf("db0:keys=%d,expires=%d,", keys, expiring)
-	eventually(t, want, func() error {
+	harness.Eventually(t, harness.Patience, want, func() error {
 		if info := c.Info(t.Context(), "keyspace"); !strings.Contains(info.Val(), want) {
 			return fmt.Errorf("got %s", info)
 		}
@@ -52,26 +54,35 @@ func awaitKeys(t *testing.T, n *harness.Node, keys, expiring int) {
 	})
 }
 
+// A node counts its keys by the same scan after a restore as after an upgrade from a store format before 10.
 func TestMigrationSurvivesKills(t *testing.T) {
 	skipIfShort(t)
 	const lasting = 400_000
-	node := harness.StartRondo(t, harness.Options{Binary: lastRelease().binary(t)})
+	node := harness.StartRondo(t, harness.Options{})
 	c := connect(t, node, 0)
 	setKeys(t, c, "lasting", lasting, 24*time.Hour)
-	must(t, c.HSet(t.Context(), "hash", "field", "v").Err())
+	harness.Must(t, c.HSet(t.Context(), "hash", "field", "v").Err())
 	setKeys(t, c, "brief", 1000, 3*time.Second)
-	must(t, c.HExpire(t.Context(), "hash", 3*time.Second, "field").Err())
+	harness.Must(t, c.HExpire(t.Context(), "hash", 3*time.Second, "field").Err())
+	_, err := node.Run("admin", "backup", "monday")
+	harness.Must(t, err)
 	node.Kill()
+	backup := filepath.Join(node.Dir, "backups", "monday")
+	node.Dir = filepath.Join(t.TempDir(), "restored")
+	out, err := exec.CommandContext(t.Context(), node.Binary(), "restore", backup, "--dir", node.Dir).CombinedOutput()
+	if err != nil {
+		t.Fatalf("%v\n%s", err, out)
+	}
 	added := 0
 	for range 4 {
-		node.Upgrade()
+		node.Start()
 		setKeys(t, connect(t, node, 0), fmt.Sprint("added", added, ":"), 5000, 0)
 		added += 5000
 		node.Kill()
 	}
 	node.Start()
 	awaitKeys(t, node, lasting+added, lasting)
-	eventually(t, "the scan ends", func() error { return connect(t, node, 0).DBSize(t.Context()).Err() })
+	harness.Eventually(t, harness.Patience, "the scan ends", func() error { return connect(t, node, 0).DBSize(t.Context()).Err() })
 	percents := scanReports(t, node)
 	t.Logf("the scans began at %v percent", percents)
 	if len(percents) < 2 || percents[len(percents)-1] == 0 {

@@ -5,6 +5,7 @@ package upgrade
 import (
 	"fmt"
 	"strings"
+	"time"
 )
 
 // command is the arguments of one command.
@@ -19,21 +20,31 @@ type kind struct {
 	// reads returns alternative ways to read the first count items. Each way is a list of commands whose replies together contain all items.
 	reads   func(key string, count int) [][]command
 	counter bool // the reply is the number of items
+	small   bool // no key gets largeItems or longItems
 	repeats bool // a restart may store an item twice
 }
 
 const (
 	itemPrefix = "item"
 	largeItems = 4000 // so many items make a key larger than 1 MB
+	longItems  = 160  // a ledger named "long" has that size with so many items, which compress far better
+	// lifetime is that of the strings. It outlasts the fixtures.
+	lifetime = 100 * 365 * 24 * time.Hour
 )
 
-func item(n int) string { return fmt.Sprintf("%s%06d%s", itemPrefix, n, strings.Repeat("x", 270)) }
+func item(key string, n int) string {
+	padding := 270
+	if strings.HasSuffix(key, ":long}") {
+		padding *= largeItems / longItems
+	}
+	return fmt.Sprintf("%s%06d%s", itemPrefix, n, strings.Repeat("x", padding))
+}
 
 func kinds() []kind {
 	return []kind{{
 		name: "strings", format: 1,
 		add: func(k string, n int) []command {
-			return []command{{"SET", fmt.Sprint(k, ":", n), item(n), "EX", 86400}}
+			return []command{{"SET", fmt.Sprint(k, ":", n), item(k, n), "EX", int64(lifetime.Seconds())}}
 		},
 		remove: func(k string, n int) command { return command{"DEL", fmt.Sprint(k, ":", n)} },
 		reads: func(k string, count int) [][]command {
@@ -45,7 +56,7 @@ func kinds() []kind {
 		},
 	}, {
 		name: "append", format: 1,
-		add:   func(k string, n int) []command { return []command{{"APPEND", k, item(n) + " "}} },
+		add:   func(k string, n int) []command { return []command{{"APPEND", k, item(k, n) + " "}} },
 		reads: func(k string, _ int) [][]command { return [][]command{{{"GET", k}}} },
 	}, {
 		name: "counter", format: 1, counter: true,
@@ -61,22 +72,22 @@ func kinds() []kind {
 		reads: func(k string, _ int) [][]command { return [][]command{{{"ZSCORE", k, "m"}}} },
 	}, {
 		name: "hash", format: 2,
-		add:    func(k string, n int) []command { return []command{{"HSET", k, n, item(n)}} },
+		add:    func(k string, n int) []command { return []command{{"HSET", k, n, item(k, n)}} },
 		remove: func(k string, n int) command { return command{"HDEL", k, n} },
 		reads: func(k string, count int) [][]command {
 			return [][]command{{{"HGETALL", k}}, {{"HSCAN", k}}, {{"HRANDFIELD", k, count, "WITHVALUES"}}, {{"HVALS", k}}}
 		},
 	}, {
 		name: "set", format: 2,
-		add:    func(k string, n int) []command { return []command{{"SADD", k, item(n)}} },
-		remove: func(k string, n int) command { return command{"SREM", k, item(n)} },
+		add:    func(k string, n int) []command { return []command{{"SADD", k, item(k, n)}} },
+		remove: func(k string, n int) command { return command{"SREM", k, item(k, n)} },
 		reads: func(k string, count int) [][]command {
 			return [][]command{{{"SMEMBERS", k}}, {{"SSCAN", k}}, {{"SRANDMEMBER", k, count}}, {{"SUNION", k}}}
 		},
 	}, {
 		name: "zset", format: 2,
-		add:    func(k string, n int) []command { return []command{{"ZADD", k, n, item(n)}} },
-		remove: func(k string, n int) command { return command{"ZREM", k, item(n)} },
+		add:    func(k string, n int) []command { return []command{{"ZADD", k, n, item(k, n)}} },
+		remove: func(k string, n int) command { return command{"ZREM", k, item(k, n)} },
 		reads: func(k string, count int) [][]command {
 			return [][]command{
 				{{"ZRANGE", k, 0, -1}}, {{"ZSCAN", k}}, pages("ZRANGE", k, count),
@@ -85,27 +96,40 @@ func kinds() []kind {
 		},
 	}, {
 		name: "list", format: 2,
-		add:    func(k string, n int) []command { return []command{{"RPUSH", k, item(n)}} },
-		remove: func(k string, n int) command { return command{"LREM", k, -1, item(n)} },
+		add:    func(k string, n int) []command { return []command{{"RPUSH", k, item(k, n)}} },
+		remove: func(k string, n int) command { return command{"LREM", k, -1, item(k, n)} },
 		reads: func(k string, count int) [][]command {
 			return [][]command{{{"LRANGE", k, 0, -1}}, pages("LRANGE", k, count)}
 		},
 	}, {
 		name: "queue", format: 2, repeats: true,
 		add: func(k string, n int) []command {
-			return []command{{"RPUSH", k, item(n)}, {"LMOVE", k, k + ":done", "LEFT", "RIGHT"}}
+			return []command{{"RPUSH", k, item(k, n)}, {"LMOVE", k, k + ":done", "LEFT", "RIGHT"}}
 		},
 		reads: func(k string, _ int) [][]command {
 			return [][]command{{{"LRANGE", k, 0, -1}, {"LRANGE", k + ":done", 0, -1}}}
 		},
 	}, {
 		name: "stream", format: 8,
-		add:   func(k string, n int) []command { return []command{{"XADD", k, "*", "f", item(n)}} },
+		add:   func(k string, n int) []command { return []command{{"XADD", k, "*", "f", item(k, n)}} },
 		reads: func(k string, _ int) [][]command { return [][]command{{{"XRANGE", k, "-", "+"}}} },
 	}, {
 		name: "two-slots", format: 8, counter: true,
 		add:   func(k string, _ int) []command { return []command{{"HINCRBY", k, "f", 1}, {"INCR", "{other}" + k}} },
 		reads: func(k string, _ int) [][]command { return [][]command{{{"HGET", k, "f"}}, {{"GET", "{other}" + k}}} },
+	}, {
+		name: "document", format: 11, small: true,
+		add: func(k string, n int) []command {
+			return []command{{"JSON.SET", k, "$", "{}", "NX"}, {"JSON.SET", k, fmt.Sprint("$.f", n), `" ` + item(k, n) + ` "`}}
+		},
+		remove: func(k string, n int) command { return command{"JSON.DEL", k, fmt.Sprint("$.f", n)} },
+		reads:  func(k string, _ int) [][]command { return [][]command{{{"JSON.GET", k}}} },
+	}, {
+		name: "filter", format: 11, counter: true, small: true,
+		add: func(k string, n int) []command {
+			return []command{{"BF.INSERT", k, "ERROR", 1e-9, "ITEMS", item(k, n)}}
+		},
+		reads: func(k string, _ int) [][]command { return [][]command{{{"BF.CARD", k}}} },
 	}}
 }
 

@@ -28,12 +28,64 @@ const (
 // ledger is the only writer of a key, and records which of its writes were acknowledged.
 type ledger struct {
 	kind
-	key   string
-	items []state
+	Key   string
+	Items []state
+}
+
+// records are all that the clients of a test know about their writes.
+type records struct {
+	Ledgers  []*ledger
+	Accounts []*account
+}
+
+func (r *records) verifyAll(ctx context.Context, c *redis.Client) (err error) {
+	for _, l := range r.Ledgers {
+		err = errors.Join(err, l.verifyAll(ctx, c))
+	}
+	for _, a := range r.Accounts {
+		err = errors.Join(err, a.verify(ctx, c))
+	}
+	return err
+}
+
+// fill adds count items to each ledger.
+func (r *records) fill(ctx context.Context, c *redis.Client, count int) (err error) {
+	for _, l := range r.Ledgers {
+		err = errors.Join(err, l.fill(ctx, c, count))
+	}
+	return err
+}
+
+// account is the only writer of two keys in different slots. Each transfer moves 1 from one key to the other.
+type account struct {
+	Name                string
+	Tried, Acknowledged int
+}
+
+func (a *account) transfer(ctx context.Context, c *redis.Client, send sender) error {
+	a.Tried++
+	_, err := send(ctx, c, []command{{"DECR", "from:" + a.Name}, {"INCR", "to:" + a.Name}})
+	if err != nil {
+		return fmt.Errorf("transfer in account %s: %w", a.Name, err)
+	}
+	a.Acknowledged++
+	return nil
+}
+
+// verify checks that each transfer has happened whole or not at all, and at most once, and that no acknowledged transfer is lost.
+func (a *account) verify(ctx context.Context, c *redis.Client) error {
+	replies, err := inMulti(ctx, c, []command{{"INCRBY", "from:" + a.Name, 0}, {"INCRBY", "to:" + a.Name, 0}})
+	if err != nil {
+		return fmt.Errorf("read account %s: %w", a.Name, err)
+	}
+	if from, to := int(replies[0].(int64)), int(replies[1].(int64)); from != -to || to < a.Acknowledged || to > a.Tried {
+		return fmt.Errorf("%w: the balances are %d and %d after %+v", errWrong, from, to, *a)
+	}
+	return nil
 }
 
 func newLedger(k kind, name string) *ledger {
-	return &ledger{kind: k, key: "{" + k.name + ":" + name + "}"}
+	return &ledger{kind: k, Key: "{" + k.name + ":" + name + "}"}
 }
 
 // write adds count items. After every fourth item it removes an earlier item.
@@ -41,19 +93,19 @@ func (l *ledger) write(ctx context.Context, c *redis.Client, send sender, count 
 	var commands []command
 	after := map[int]state{}
 	for range count {
-		n := len(l.items)
-		l.items = append(l.items, unknown)
-		commands, after[n] = append(commands, l.add(l.key, n)...), present
-		if old := n - 2; l.remove != nil && n%4 == 3 && (l.items[old] == present || after[old] == present) {
-			l.items[old] = unknown
-			commands, after[old] = append(commands, l.remove(l.key, old)), absent
+		n := len(l.Items)
+		l.Items = append(l.Items, unknown)
+		commands, after[n] = append(commands, l.add(l.Key, n)...), present
+		if old := n - 2; l.remove != nil && n%4 == 3 && (l.Items[old] == present || after[old] == present) {
+			l.Items[old] = unknown
+			commands, after[old] = append(commands, l.remove(l.Key, old)), absent
 		}
 	}
 	if _, err := send(ctx, c, joinAppends(commands)); err != nil {
-		return fmt.Errorf("write %s: %w", l.key, err)
+		return fmt.Errorf("write %s: %w", l.Key, err)
 	}
 	for n, s := range after {
-		l.items[n] = s
+		l.Items[n] = s
 	}
 	return nil
 }
@@ -82,7 +134,7 @@ func (l *ledger) fill(ctx context.Context, c *redis.Client, count int) error {
 
 // verifyAll reads the key in every way.
 func (l *ledger) verifyAll(ctx context.Context, c *redis.Client) (err error) {
-	for _, read := range l.reads(l.key, len(l.items)) {
+	for _, read := range l.reads(l.Key, len(l.Items)) {
 		err = errors.Join(err, l.verify(ctx, c, plainly, read))
 	}
 	return err
@@ -106,20 +158,20 @@ func (l *ledger) verify(ctx context.Context, c *redis.Client, send sender, read 
 		err = l.compareItems(words(replies), l.repeats || scans || len(read) > 1)
 	}
 	if err != nil {
-		return fmt.Errorf("%s %s: %w", read[0][0], l.key, err)
+		return fmt.Errorf("%s %s: %w", read[0][0], l.Key, err)
 	}
 	return nil
 }
 
 func (l *ledger) compareCount(reply []string) error {
 	acknowledged := 0
-	for _, s := range l.items {
+	for _, s := range l.Items {
 		if s == present {
 			acknowledged++
 		}
 	}
-	if got, err := strconv.Atoi(strings.Join(reply, " ")); err != nil || got < acknowledged || got > len(l.items) {
-		return fmt.Errorf("%w: %q after %d increments, of which %d were acknowledged", errWrong, reply, len(l.items), acknowledged)
+	if got, err := strconv.Atoi(strings.Join(reply, " ")); err != nil || got < acknowledged || got > len(l.Items) {
+		return fmt.Errorf("%w: %q after %d increments, of which %d were acknowledged", errWrong, reply, len(l.Items), acknowledged)
 	}
 	return nil
 }
@@ -131,16 +183,16 @@ func (l *ledger) compareItems(reply []string, mayRepeat bool) error {
 			seen[word]++
 		}
 	}
-	for n, s := range l.items {
-		switch times := seen[item(n)]; {
+	for n, s := range l.Items {
+		switch times := seen[item(l.Key, n)]; {
 		case s == present && times == 0:
-			return fmt.Errorf("%w: item %d of %d is lost", errWrong, n, len(l.items))
+			return fmt.Errorf("%w: item %d of %d is lost", errWrong, n, len(l.Items))
 		case s == absent && times > 0:
-			return fmt.Errorf("%w: deleted item %d of %d is back", errWrong, n, len(l.items))
+			return fmt.Errorf("%w: deleted item %d of %d is back", errWrong, n, len(l.Items))
 		case times > 1 && !mayRepeat:
-			return fmt.Errorf("%w: item %d of %d appears %d times", errWrong, n, len(l.items), times)
+			return fmt.Errorf("%w: item %d of %d appears %d times", errWrong, n, len(l.Items), times)
 		}
-		delete(seen, item(n))
+		delete(seen, item(l.Key, n))
 	}
 	if len(seen) > 0 {
 		return fmt.Errorf("%w: %d items were never written", errWrong, len(seen))
@@ -153,6 +205,8 @@ func words(reply any) (all []string) {
 	switch reply := reply.(type) {
 	case string:
 		return strings.Fields(reply)
+	case int64:
+		return []string{fmt.Sprint(reply)}
 	case []any:
 		for _, r := range reply {
 			all = append(all, words(r)...)

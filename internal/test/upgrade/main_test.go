@@ -17,31 +17,19 @@ import (
 
 func TestMain(m *testing.M) { os.Exit(harness.Main(m)) }
 
-// release is a commit that writes a store format.
-type release struct {
-	format int
-	commit string
-}
+// lastCommit is release 0.4, the oldest release that can share a cluster with this build.
+const lastCommit = "41b0ddc7"
 
-// lastRelease is the oldest release that can share a cluster with this build.
-func lastRelease() release { return release{8, "010f5807"} }
-
-// releaseOfLevel3 has today's protocol, but neither JSON documents nor Bloom filters.
-func releaseOfLevel3() release { return release{10, "2aeb5f17"} }
-
-// refusedRelease is the release before lastRelease.
-func refusedRelease() release { return release{3, "c0c2524"} }
-
-// binary returns the path of the release's build, which is kept in bin/releases for the next run.
-func (r release) binary(t *testing.T) string {
+// lastRelease returns the path of the build of lastCommit, which is kept in bin/releases for the next run.
+func lastRelease(t *testing.T) string {
 	t.Helper()
-	variable := fmt.Sprintf("UPGRADE_FORMAT%d", r.format)
+	const variable = "UPGRADE_FROM"
 	if path := os.Getenv(variable); path != "" {
 		return path
 	}
 	const root = "../../.."
-	kept, err := filepath.Abs(filepath.Join(root, "bin", "releases", "rondo-"+r.commit))
-	must(t, err)
+	kept, err := filepath.Abs(filepath.Join(root, "bin", "releases", "rondo-"+lastCommit))
+	harness.Must(t, err)
 	_, err = os.Stat(kept)
 	if err == nil {
 		return kept
@@ -51,20 +39,20 @@ func (r release) binary(t *testing.T) string {
 		cmd := exec.Command(argv[0], argv[1:]...)
 		cmd.Dir = in
 		if out, err := cmd.CombinedOutput(); err != nil {
-			t.Fatalf("cannot build %s (%s can name a binary): %v: %v\n%s", r.commit, variable, argv, err, out)
+			t.Fatalf("cannot build %s (%s can name a binary): %v: %v\n%s", lastCommit, variable, argv, err, out)
 		}
 	}
-	run(root, "git", "archive", "--output", filepath.Join(dir, "source.tar"), r.commit)
+	run(root, "git", "archive", "--output", filepath.Join(dir, "source.tar"), lastCommit)
 	run(dir, "tar", "-xf", "source.tar")
 	partial := fmt.Sprint(kept, ".", os.Getpid())                      // the next run must not find an interrupted build
-	run(dir, "go", "build", "-trimpath", "-o", partial, "./cmd/rondo") // -trimpath lets releases share the build cache
-	must(t, os.Rename(partial, kept))
+	run(dir, "go", "build", "-trimpath", "-o", partial, "./cmd/rondo") // with -trimpath, the build cache ignores the directory
+	harness.Must(t, os.Rename(partial, kept))
 	return kept
 }
 
 func skipIfShort(t *testing.T) {
 	if testing.Short() {
-		t.Skip("long: run make upgrade")
+		t.Skip("long: run it without -short")
 	}
 }
 
@@ -79,14 +67,39 @@ func connect(t *testing.T, n *harness.Node, db int) *redis.Client {
 	return c
 }
 
-// eventually polls check until it returns nil.
-func eventually(t *testing.T, what string, check func() error) {
-	t.Helper()
-	deadline := time.Now().Add(time.Minute)
-	for err := check(); err != nil; err = check() {
-		if time.Now().After(deadline) {
-			t.Fatalf("%s: %v", what, err)
-		}
-		time.Sleep(50 * time.Millisecond)
+// The ends of the lines that a node logs when all members run 0.4, and when all members run this build.
+const (
+	allOnLastRelease = "feature_level=4"
+	allUpgraded      = "feature_level=5"
+)
+
+// patient are the flags of a cluster. With the default timeout, a busy machine could cause TIMEOUT.
+func patient() []string { return []string{"--operation-timeout", "10s"} }
+
+// startLastRelease starts a cluster of release 0.4 that is ready for a rolling upgrade.
+func startLastRelease(t *testing.T, size int) *harness.Ring {
+	ring := harness.StartRing(t, size, harness.Options{Binary: lastRelease(t), Flags: patient()})
+	for _, n := range ring.Nodes {
+		n.AwaitLog(allOnLastRelease)
 	}
+	return ring
+}
+
+func awaitWhole(t *testing.T, ring *harness.Ring) {
+	t.Helper()
+	for _, n := range ring.Nodes {
+		ring.AwaitWhole(t, n)
+	}
+}
+
+// awaitHints waits until a node has delivered all its hints.
+func awaitHints(t *testing.T, n *harness.Node) {
+	t.Helper()
+	harness.Eventually(t, harness.Patience, "the hints of "+n.Clients, func() error {
+		hints, err := n.Metric("rondo_hint_bytes", "")
+		if hints > 0 {
+			return fmt.Errorf("%v bytes are left", hints)
+		}
+		return err
+	})
 }

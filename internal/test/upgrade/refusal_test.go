@@ -3,122 +3,168 @@
 package upgrade
 
 import (
-	"errors"
-	"os"
+	"os/exec"
+	"path/filepath"
 	"strings"
 	"testing"
 
 	"github.com/rondokv/rondo/internal/test/harness"
 )
 
-const advice = "upgrade every node to commit 010f5807 first"
+// Parts of the messages about refused peers.
+const (
+	tooOld     = "A running cluster must finish its upgrade to 0.4 first"
+	unfinished = "it has not finished its upgrade to 0.4"
+	outdated   = "upgrade that node too"
+	goOn       = "start release 0.4 on it now"
+)
 
-// An operator who skips a release is stopped at the first node, and loses nothing by following the message.
-func TestSkippedRelease(t *testing.T) {
-	c := startOldCluster(t)
-	first := c.Nodes[0]
-	first.Stop()
-	first.SetBinary("")
-	err := first.TryStart()
-	if err == nil {
-		t.Fatal("the node serves beside members that are too old")
-	}
-	awaitLog(t, first, advice)
-	awaitLog(t, first, "start commit 010f5807 on it now")
-	c.verifyAndWrite(c.Nodes[1])
-	for _, binary := range []string{lastRelease().binary(t), ""} {
-		for _, n := range c.Nodes {
-			if n.Running() {
-				n.Stop()
-			}
-			n.SetBinary(binary)
-			n.Start()
-			c.awaitWhole()
-			c.verifyAndWrite(n)
-		}
-	}
-}
-
-// A cluster that is stopped as a whole can skip a release. A node that was forgotten does not keep the others from restarting.
-func TestStoppedClusterSkipsRelease(t *testing.T) {
-	c := startOldCluster(t)
-	for _, n := range c.Nodes {
+// wantRefusal restarts a node with a binary, and expects it to exit with some messages.
+func wantRefusal(t *testing.T, n *harness.Node, binary string, messages ...string) {
+	t.Helper()
+	if n.Running() {
 		n.Stop()
 	}
-	first, forgotten := c.Nodes[0], c.Nodes[2]
-	first.Upgrade()
-	c.Nodes[1].Upgrade()
-	forgotten.Start()
-	awaitLog(t, first, advice)
+	n.SetBinary(binary)
+	err := n.TryStart()
+	if err == nil {
+		t.Fatalf("the node serves, and should say %q", messages)
+	}
+	for _, text := range messages {
+		n.AwaitLog(text)
+	}
+}
+
+// An operator who goes on before 0.4 has met all members is stopped at the first node, and loses nothing by following the message.
+func TestUnfinishedUpgrade(t *testing.T) {
+	skipIfShort(t)
+	c, old := openCluster(t, release03()), lastRelease(t)
+	first, second := c.start(0, old), c.start(1, old)
+	c.verifyAndWrite(first)
+	wantRefusal(t, first, "", unfinished, goOn)
+	c.start(0, old)
+	c.verifyAndWrite(second)
+
+	// The members of 0.4 finish as soon as the missing member says hello, even if it runs this build and refuses them.
+	c.start(2, "")
+	awaitWhole(t, c.Ring)
+	for i := range c.Nodes {
+		c.verifyAndWrite(c.start(i, ""))
+		awaitWhole(t, c.Ring)
+	}
+	checkSwitch(t, c.Ring, true)
+}
+
+// A node that was forgotten in the upgrade of a stopped cluster can come back by way of 0.4, unless it has to finish without a member.
+func TestForgottenMember(t *testing.T) {
+	skipIfShort(t)
+	c := openCluster(t, release03())
+	first, second := c.start(0, ""), c.start(1, "")
+	c.verifyAndWrite(first)
+	second.Stop()
+	forgotten := c.start(2, lastRelease(t))
+	first.AwaitLog(unfinished)
+	second.Start()
+	awaitWhole(t, c.Ring)
+	c.verifyAndWrite(forgotten)
+	checkSwitch(t, c.Ring, false)
+}
+
+// An upgraded cluster stays upgraded, even after a restart with a member down. A node that joins then learns that from the members.
+func TestNoWayBack(t *testing.T) {
+	skipIfShort(t)
+	ring, old := startLastRelease(t, 3), lastRelease(t)
+	for _, n := range ring.Nodes {
+		n.Stop()
+		n.Upgrade()
+	}
+	checkSwitch(t, ring, true)
+	first, second, last := ring.Nodes[0], ring.Nodes[1], ring.Nodes[2]
+	last.Stop()
+	last.SetBinary(old)
+	last.Start()
+	second.AwaitLog(outdated)
+	last.Stop()
+
 	first.Stop()
 	first.Start()
-	c.verifyAndWrite(first)
-	forgotten.Stop()
-	forgotten.Upgrade()
-	c.awaitWhole()
-	for _, n := range c.Nodes {
-		c.verifyAndWrite(n)
-	}
+	stranger := ring.Join(t, "old", harness.Options{Binary: old})
+	stranger.AwaitLog("no common version")
+	stranger.Kill()
+	ring.Join(t, "new", harness.Options{Flags: []string{"--replace", last.Clients}}).AwaitLog(allUpgraded)
 }
 
-func TestJoinOfTooOldCluster(t *testing.T) {
-	c := startOldCluster(t)
-	n := c.Join(t, "new", harness.Options{})
-	awaitLog(t, n, "cannot join")
-	awaitLog(t, n, advice)
-	<-n.Exited()
-	c.verifyAndWrite(c.Nodes[0])
-}
-
-// oldCluster is a cluster of refusedRelease with keys of all its types, and a function library.
-type oldCluster struct {
-	*harness.Ring
-	t       *testing.T
-	ledgers []*ledger
-}
-
-func startOldCluster(t *testing.T) *oldCluster {
+// A standalone node of 0.4 has finished its upgrade by itself, so nodes of this build can join it.
+func TestJoinOfStandaloneNode(t *testing.T) {
 	skipIfShort(t)
-	o := harness.Options{Binary: refusedRelease().binary(t), Flags: []string{"--operation-timeout", "10s"}}
-	c := &oldCluster{Ring: harness.StartRing(t, 3, o), t: t}
-	client := connect(t, c.Nodes[0], 0)
-	must(t, client.FunctionLoad(t.Context(), "#!lua name=old\nredis.register_function('answer', function() return 42 end)").Err())
-	for _, k := range kinds() {
-		if k.format <= refusedRelease().format {
-			l := newLedger(k, "small")
-			must(t, l.fill(t.Context(), client, 10))
-			c.ledgers = append(c.ledgers, l)
-		}
-	}
-	return c
+	first := harness.StartRondo(t, harness.Options{Binary: lastRelease(t)})
+	harness.Must(t, connect(t, first, 0).Set(t.Context(), "key", "value", 0).Err())
+	second := harness.StartRondo(t, harness.Options{Flags: []string{"--join", first.Clients}})
+	harness.Eventually(t, harness.Patience, "a read at the new node", func() error { return connect(t, second, 0).Get(t.Context(), "key").Err() })
 }
 
-func (c *oldCluster) awaitWhole() {
-	for _, n := range c.Nodes {
-		c.AwaitWhole(c.t, n)
+// An operator who skips 0.4 is stopped at the first node, and loses nothing. The node can even go back.
+func TestTooOldCluster(t *testing.T) {
+	for _, r := range []release{release02(), release03()} {
+		t.Run(r.commit, func(t *testing.T) {
+			old := r.binary(t)
+			ring := harness.StartRing(t, 3, harness.Options{Binary: old, Flags: patient()})
+			first, second, third := ring.Nodes[0], ring.Nodes[1], ring.Nodes[2]
+			data := records{Ledgers: []*ledger{newLedger(kinds()[0], "small")}}
+			use := func(n *harness.Node) {
+				t.Helper()
+				c := connect(t, n, 0)
+				harness.Must(t, data.fill(t.Context(), c, 10))
+				harness.Must(t, data.verifyAll(t.Context(), c))
+			}
+			use(first)
+			joining := ring.Join(t, "new", harness.Options{})
+			joining.AwaitLog("cannot join")
+			joining.AwaitLog(tooOld)
+			<-joining.Exited()
+			wantRefusal(t, first, "", tooOld, goOn)
+			use(second)
+			if r == release03() {
+				first.SetBinary(old)
+				first.Start()
+				awaitWhole(t, ring)
+				use(first)
+				first.Stop()
+			}
+
+			// A node that was forgotten does not keep the others from restarting.
+			second.Stop()
+			third.Stop()
+			first.Upgrade()
+			second.Upgrade()
+			third.Start()
+			second.AwaitLog(tooOld)
+			first.Stop()
+			first.Start()
+			use(first)
+
+			third.Stop()
+			third.Upgrade()
+			awaitWhole(t, ring)
+			use(third)
+			_, err := third.Run("admin", "backup", "monday")
+			harness.Must(t, err)
+			restore := exec.CommandContext(t.Context(), old, "restore", filepath.Join(third.Dir, "backups", "monday"), "--dir", filepath.Join(t.TempDir(), "data"))
+			out, err := restore.CombinedOutput()
+			if err == nil || r == release03() && !strings.Contains(string(out), "newer version of rondo") {
+				t.Errorf("the restore by the older build: %v\n%s", err, out)
+			}
+			wantRefusal(t, third, old, "has format 11")
+		})
 	}
 }
 
-// verifyAndWrite checks the keys and the library through node n, and adds items.
-func (c *oldCluster) verifyAndWrite(n *harness.Node) {
-	c.t.Helper()
-	ctx, client := c.t.Context(), connect(c.t, n, 0)
-	for _, l := range c.ledgers {
-		must(c.t, errors.Join(l.verifyAll(ctx, client), l.fill(ctx, client, 10)))
+// A node of 0.2 would ignore --to, and keep its part of the backup on its own disk.
+func TestTooOldNodeGetsNoBackupToARepository(t *testing.T) {
+	n := harness.StartRondo(t, harness.Options{Binary: release02().binary(t)})
+	n.SetBinary("") // for the command only: the old server still runs
+	out, err := n.Run("admin", "backup", "monday", "--to", filepath.Join(t.TempDir(), "repository"))
+	if err == nil || !strings.Contains(err.Error(), "older version") {
+		t.Fatalf("%v\n%s", err, out)
 	}
-	got, err := client.FCall(ctx, "answer", nil).Int()
-	if err != nil || got != 42 {
-		c.t.Errorf("FCALL of the old library: %d, %v", got, err)
-	}
-}
-
-func awaitLog(t *testing.T, n *harness.Node, text string) {
-	t.Helper()
-	eventually(t, text, func() error {
-		log, err := os.ReadFile(n.Log)
-		if err == nil && !strings.Contains(string(log), text) {
-			return errors.New("the log lacks this text")
-		}
-		return err
-	})
 }

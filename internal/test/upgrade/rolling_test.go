@@ -3,6 +3,7 @@
 package upgrade
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -28,14 +29,13 @@ const (
 )
 
 func TestRollingUpgrade(t *testing.T) {
-	binary, sizes := lastRelease().binary(t), []int{3, 4} // of four nodes, one is no replica of a key
+	sizes := []int{3, 4} // of four nodes, one is no replica of a key
 	if testing.Short() {
 		sizes = sizes[:1]
 	}
 	for _, size := range sizes {
 		t.Run(fmt.Sprint(size, "nodes"), func(t *testing.T) {
-			// With the default timeout, a busy machine could cause TIMEOUT between restarts.
-			ring := harness.StartRing(t, size, harness.Options{Binary: binary, Flags: []string{"--operation-timeout", "10s"}})
+			ring := startLastRelease(t, size)
 			l := startLoad(t, ring)
 			l.runPhase()
 			for i, n := range ring.Nodes {
@@ -53,11 +53,21 @@ func TestRollingUpgrade(t *testing.T) {
 			}
 			l.stop()
 			for _, c := range l.clients {
-				for _, ledger := range l.ledgers {
-					must(t, ledger.verifyAll(t.Context(), c))
-				}
+				harness.Must(t, l.verifyAll(t.Context(), c))
 			}
 		})
+	}
+}
+
+// checkSwitch checks that all nodes have recorded the end of the upgrade, or that none has.
+func checkSwitch(t *testing.T, ring *harness.Ring, want bool) {
+	t.Helper()
+	for i, n := range ring.Nodes {
+		if want {
+			n.AwaitLog(allUpgraded)
+		} else if n.Logged(allUpgraded) > 0 {
+			t.Errorf("node %d has ended the upgrade beside an older member", i+1)
+		}
 	}
 }
 
@@ -66,9 +76,9 @@ type load struct {
 	t       *testing.T
 	clients []*redis.Client // by node
 	fixed   []*redis.Client // by node, for database 1
-	ledgers []*ledger
-	steps   []*atomic.Int64 // by worker
-	stop    func()          // returns when all workers have ended
+	records
+	steps []*atomic.Int64 // by worker
+	stop  func()          // returns when all workers have ended
 
 	restarts           atomic.Int64 // odd during a restart
 	succeeded, excused atomic.Int64
@@ -85,20 +95,26 @@ func startLoad(t *testing.T, ring *harness.Ring) *load {
 		sets = append(sets, command{"SET", n, n})
 	}
 	_, err := plainly(ctx, l.fixed[0], sets)
-	must(t, err)
+	harness.Must(t, err)
 	steps := []func() error{
 		func() error { return checkKeyspace(ctx, pick(l.fixed), fixedKeys) },
 		func() error { return pick(l.clients).Publish(ctx, "load", "message").Err() },
 	}
 	for _, k := range kinds() {
 		for name, count := range map[string]int{"a": 1, "b": 1, "large": largeItems} {
-			if name == "large" && k.counter {
+			if name == "large" && (k.counter || k.small) {
 				continue
 			}
 			ledger := newLedger(k, name)
-			must(t, ledger.fill(ctx, l.clients[0], count))
-			l.ledgers, steps = append(l.ledgers, ledger), append(steps, func() error { return l.step(ctx, ledger) })
+			harness.Must(t, ledger.fill(ctx, l.clients[0], count))
+			l.Ledgers, steps = append(l.Ledgers, ledger), append(steps, func() error { return l.step(ctx, ledger) })
 		}
+	}
+	for i := range 2 * stepsPerWorker {
+		a := &account{Name: fmt.Sprint(i)}
+		l.Accounts, steps = append(l.Accounts, a), append(steps, func() error {
+			return cmp.Or(a.transfer(ctx, pick(l.clients), pick([]sender{inMulti, inScript})), a.verify(ctx, pick(l.clients)))
+		})
 	}
 	running, cancel := context.WithCancel(ctx)
 	var workers sync.WaitGroup
@@ -118,10 +134,10 @@ func (l *load) step(ctx context.Context, ledger *ledger) error {
 	if err := ledger.write(ctx, pick(l.clients), pick(senders), 1); err != nil {
 		return err
 	}
-	if len(ledger.items) >= largeItems && rand.N(8) > 0 {
+	if len(ledger.Items) >= largeItems && rand.N(8) > 0 {
 		return nil
 	}
-	return ledger.verify(ctx, pick(l.clients), pick(senders), pick(ledger.reads(ledger.key, len(ledger.items))))
+	return ledger.verify(ctx, pick(l.clients), pick(senders), pick(ledger.reads(ledger.Key, len(ledger.Items))))
 }
 
 // work runs the steps in turn until ctx ends, and fails the test for any error that no restart explains.
@@ -171,7 +187,7 @@ func (l *load) awaitSteps(count int64) {
 		goals = append(goals, done.Load()+count)
 	}
 	for i, done := range l.steps {
-		eventually(l.t, "the load goes on", func() error {
+		harness.Eventually(l.t, harness.Patience, "the load goes on", func() error {
 			if left := goals[i] - done.Load(); left > 0 {
 				return fmt.Errorf("worker %d has %d steps left", i, left)
 			}
@@ -185,14 +201,11 @@ func (l *load) awaitRecovery(ring *harness.Ring) {
 	ctx := l.t.Context()
 	for i, n := range ring.Nodes {
 		ring.AwaitWhole(l.t, n)
-		eventually(l.t, "recovery of "+n.Clients, func() error {
+		harness.Eventually(l.t, harness.Patience, "recovery of "+n.Clients, func() error {
 			_, notReady := n.Page("/readyz")
-			hints, err := n.Metric("rondo_hint_bytes", "")
-			if hints > 0 {
-				err = fmt.Errorf("%v bytes of hints", hints)
-			}
-			return errors.Join(notReady, err, l.clients[i].Ping(ctx).Err(), l.fixed[i].DBSize(ctx).Err())
+			return errors.Join(notReady, l.clients[i].Ping(ctx).Err(), l.fixed[i].DBSize(ctx).Err())
 		})
+		awaitHints(l.t, n)
 	}
 }
 
@@ -200,21 +213,21 @@ func (l *load) awaitRecovery(ring *harness.Ring) {
 func (l *load) checkLinearWorks() {
 	ctx := l.t.Context()
 	for i, c := range l.clients {
-		eventually(l.t, "the register has a leader", func() error { return c.Do(ctx, "AT", "LINEAR", "EXISTS", "linear").Err() })
+		harness.Eventually(l.t, harness.Patience, "the register has a leader", func() error { return c.Do(ctx, "AT", "LINEAR", "EXISTS", "linear").Err() })
 		if n, err := c.Do(ctx, "AT", "LINEAR", "INCR", "linear").Int(); err != nil || n != i+1 {
 			l.t.Errorf("INCR at LINEAR through node %d: %d, %v", i+1, n, err)
 		}
 	}
-	must(l.t, l.clients[0].Do(ctx, "AT", "LINEAR", "DEL", "linear").Err())
+	harness.Must(l.t, l.clients[0].Do(ctx, "AT", "LINEAR", "DEL", "linear").Err())
 }
 
-// checkFlush checks that each node can flush a database, also if older nodes cannot say which partitions have keys.
+// checkFlush checks that each node can flush a database.
 func (l *load) checkFlush(ring *harness.Ring) {
 	ctx := l.t.Context()
 	for i, n := range ring.Nodes {
 		c := connect(l.t, n, 2)
-		must(l.t, c.MSet(ctx, "a", 1, "b", 2, "c", 3).Err())
-		must(l.t, c.FlushDB(ctx).Err())
+		harness.Must(l.t, c.MSet(ctx, "a", 1, "b", 2, "c", 3).Err())
+		harness.Must(l.t, c.FlushDB(ctx).Err())
 		if left, err := c.Exists(ctx, "a", "b", "c").Result(); err != nil || left != 0 {
 			l.t.Errorf("FLUSHDB through node %d has left %d keys: %v", i+1, left, err)
 		}
@@ -228,15 +241,15 @@ func (l *load) checkPubSub() {
 		channel := fmt.Sprint("check:", l.restarts.Load(), ":", to)
 		subscriber := c.Subscribe(ctx, channel)
 		_, err := subscriber.ReceiveTimeout(ctx, time.Minute)
-		must(l.t, err)
+		harness.Must(l.t, err)
 		for from, publisher := range l.clients {
-			must(l.t, publisher.Publish(ctx, channel, from).Err())
+			harness.Must(l.t, publisher.Publish(ctx, channel, from).Err())
 			got, err := subscriber.ReceiveTimeout(ctx, 10*time.Second)
 			if m, ok := got.(*redis.Message); !ok || m.Payload != fmt.Sprint(from) {
 				l.t.Errorf("message from node %d to node %d: %v, %v", from+1, to+1, got, err)
 			}
 		}
-		must(l.t, subscriber.Close())
+		harness.Must(l.t, subscriber.Close())
 	}
 }
 

@@ -12,7 +12,7 @@ import (
 // Commands that change the whole ring work while most nodes are old, and each node keeps the changes through its upgrade.
 func TestSettingsAndUsersDuringUpgrade(t *testing.T) {
 	skipIfShort(t)
-	ring := harness.StartRing(t, 3, harness.Options{Binary: lastRelease().binary(t), Flags: []string{"--operation-timeout", "10s"}})
+	ring := startLastRelease(t, 3)
 	want := func(n *harness.Node, text string, command ...string) {
 		t.Helper()
 		if got := harness.Dial(t, n.Forward).Do(command...); !strings.Contains(got, text) {
