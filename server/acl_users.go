@@ -33,9 +33,6 @@ func (s *Server) IsPassword(text string) bool { return s.users.Get(acl.DefaultUs
 
 // aclSetUser changes or adds a user. It applies all modifiers or none.
 func aclSetUser(s *session, _ *resp.Command, args [][]byte) resp.Value {
-	if older := s.srv.opt.OlderMembers; older != nil && slices.ContainsFunc(args[3:], forbidsModule) && older() {
-		return errCategoryTooNew.Value()
-	}
 	return s.usersReply(resp.OK(), s.srv.users.Set(string(args[2]), args[3:], s.srv.live.Load().UserDefaults))
 }
 

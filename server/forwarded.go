@@ -25,11 +25,12 @@ type ForwardedOptions struct {
 	Events *KeyEvents
 	// Full reports that commands which need room are refused; nil: never.
 	Full func() bool
-	// LiveMaxString, Encodings, IdleTimes and OlderMembers are those of command.Limits.
+	// LiveMaxString, Encodings and IdleTimes are those of command.Limits.
 	LiveMaxString func() int64
 	Encodings     func() command.Encodings
 	IdleTimes     command.IdleTimes
-	OlderMembers  func() bool
+	// Deprecated: OlderMembers is ignored. Every member that gets a link has the types of modules.
+	OlderMembers func() bool
 }
 
 // ForwardedParser returns a function that makes operations from the bodies that other nodes forward. The operation keeps the
@@ -41,7 +42,6 @@ func ForwardedParser(o ForwardedOptions) func(slot object.Slot, body []byte) (cl
 	}
 	limits.Events, limits.Full, limits.Layout = o.Events.notifier().Classes, o.Full, o.Layout
 	limits.LiveMaxString, limits.Encodings, limits.IdleTimes = o.LiveMaxString, o.Encodings, o.IdleTimes
-	limits.OlderMembers = o.OlderMembers
 	table := command.New(limits)
 	if o.Scripts == nil {
 		o.Scripts = script.NewEngine(script.Options{Layout: o.Layout})

@@ -3,12 +3,10 @@ package server
 import (
 	"fmt"
 	"strings"
-	"sync/atomic"
 	"testing"
 
 	"github.com/rondokv/rondo/cluster/evict"
 	"github.com/rondokv/rondo/resp/rdb"
-	"github.com/rondokv/rondo/server/command"
 )
 
 const listedModules = `[{"name" "ReJSON" "ver" :80000 "path" "" "args" []} {"name" "bf" "ver" :80000 "path" "" "args" []}]`
@@ -112,29 +110,4 @@ func TestCategoriesAndEventsOfModules(t *testing.T) {
 			}
 		}
 	}
-}
-
-func TestOlderMembersStopModules(t *testing.T) {
-	var older atomic.Bool
-	r := newRig(t, func(o *Options) { o.OlderMembers = older.Load })
-	c, refusal := r.dial(r.forward), "-"+string(command.ErrOlderMembers)
-	for _, k := range moduleKeys(1) {
-		older.Store(false)
-		c.do(k.create...)
-		c.want("OK", "ACL", "SETUSER", "u", "-@"+k.category)
-		payload := c.do("DUMP", "k").Str
-		c.want(":1", "DEL", "k")
-		older.Store(true)
-		for _, words := range [][]string{k.create, {"RESTORE", "k", "0", payload}, {"RESTORE-ASKING", "k", "0", payload}} {
-			c.want(refusal, words...)
-			c.want(refusal, append([]string{"EVAL", "return redis.pcall(unpack(ARGV))", "1", "k"}, words...)...)
-			c.do("MULTI")
-			c.do(words...)
-			c.want("["+refusal+"]", "EXEC")
-		}
-		c.want(":0", "EXISTS", "k")
-		c.want("-"+string(errCategoryTooNew), "ACL", "SETUSER", "u", "(+@all -@"+strings.ToUpper(k.category)+")")
-		c.want("OK", "ACL", "SETUSER", "u", "+@"+k.category, "-@hash", "-"+k.create[0])
-	}
-	c.want("OK", "RESTORE", "k", "0", string((&rdb.Value{String: []byte("v")}).AppendPayload(nil)))
 }

@@ -79,7 +79,7 @@ type Options struct {
 	HasRoom func(bytes int) bool
 	// Deprecated: Upgraded is ignored. Every member that gets a link has the protocol of release 0.4.
 	Upgraded func() bool
-	// OlderMembers is that of command.Limits.
+	// Deprecated: OlderMembers is ignored. Every member that gets a link has the types of modules.
 	OlderMembers func() bool
 	// WaitingBytes bounds the bytes of commands that wait for other nodes. Further commands are answered with OVERLOADED. 0: 256
 	// MB.

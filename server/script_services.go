@@ -76,7 +76,7 @@ type scriptCall struct {
 
 const (
 	whyNotInScripts = "send it as a command of its own, not from a script"
-	whyNoKeyspace   = "until all nodes are upgraded, send the command outside the script, and pass the keys to the script"
+	whyNoKeyspace   = "send the command outside the script, and pass the keys to the script"
 	whyNoRingInfo   = "the section Ring is not available in scripts; send INFO ring as a command of its own"
 )
 

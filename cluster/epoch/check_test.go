@@ -46,8 +46,9 @@ func (w *world) checkBarrier(d *ring.Document, next ring.Stage, text string) {
 	h := d.Hash()
 	member := func(i uint16) *node { return w.node(d.Members[i].ID) }
 	for k, p := range d.Moving {
+		// While new owners load, no operation uses a second list, so no majority is needed.
 		for _, list := range [][]uint16{d.Lists[p], d.Pending[k]} {
-			if d.Plan.AcceptLoss && k >= 0 && &list[0] == &d.Lists[p][0] {
+			if d.Loading || d.Plan.AcceptLoss && k >= 0 && &list[0] == &d.Lists[p][0] {
 				continue
 			}
 			have := 0

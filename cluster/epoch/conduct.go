@@ -276,7 +276,7 @@ func (m *Machine) show(c Command) Outcome {
 }
 
 func (m *Machine) planOptions(c Command) ring.PlanOptions {
-	return ring.PlanOptions{AcceptLoss: c.AcceptLoss, By: c.By, Alive: m.alive, Guard: true, Load: m.view.Upgraded}
+	return ring.PlanOptions{AcceptLoss: c.AcceptLoss, By: c.By, Alive: m.alive, Guard: true, Load: true}
 }
 
 func codeOf(err error) Code {

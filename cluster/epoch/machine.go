@@ -63,10 +63,13 @@ var (
 
 // View is what gossip shows at one instant. Its func and slices must not change their content.
 type View struct {
-	Alive    func(ring.NodeID) bool // nil: all nodes are alive. This node itself always is
-	Waiting  []ring.Member          // alive nodes that want to be admitted
-	Leaving  []ring.NodeID          // members that want to leave
-	Upgraded bool                   // all members can read ring.Document.Loading
+	Alive   func(ring.NodeID) bool // nil: all nodes are alive. This node itself always is
+	Waiting []ring.Member          // alive nodes that want to be admitted
+	Leaving []ring.NodeID          // members that want to leave
+	// Upgraded is ignored.
+	//
+	// Deprecated: Every member that gets a link can read ring.Document.Loading.
+	Upgraded bool
 }
 
 // Progress is this node's progress in copying and clearing. Epochs only increase.

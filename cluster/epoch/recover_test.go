@@ -95,7 +95,7 @@ func TestRecoveryTakesTheNewest(t *testing.T) {
 	w.wait(3 * Second)
 	w.node(5).crash()
 	w.join(6)
-	w.run(60*Second, "node 6 is in", func() bool { return w.newest(oldCluster).Epoch == 4 })
+	w.run(60*Second, "node 6 is in", func() bool { return w.newest(oldCluster).Epoch == 5 })
 	w.wait(3 * Second)
 	for _, id := range []ring.NodeID{1, 2, 3} {
 		w.node(id).crash()
@@ -108,7 +108,7 @@ func TestRecoveryTakesTheNewest(t *testing.T) {
 		t.Fatalf("%+v", o)
 	}
 	w.run(2*Minute, "it goes on", w.membersOf(next, 4, 5, 6))
-	if d := w.documents[next][5]; d == nil || d.Parent != w.documents[oldCluster][4].Hash() {
+	if d := w.documents[next][6]; d == nil || d.Parent != w.documents[oldCluster][5].Hash() {
 		t.Error("not from the newest document")
 	}
 }

@@ -18,8 +18,8 @@ func TestOneJoins(t *testing.T) {
 	if took := w.now - from; took < 10*Second {
 		t.Errorf("planned after %v s: who waits was not the same for 10 s", float64(took)/1e9)
 	}
-	if e := w.newest(oldCluster).Epoch; e != 4 {
-		t.Errorf("epoch %d, want copying, reading, stable", e)
+	if e := w.newest(oldCluster).Epoch; e != 5 {
+		t.Errorf("epoch %d, want loading, copying, reading, stable", e)
 	}
 }
 
@@ -28,7 +28,7 @@ func TestThreeJoinAtOnceOverABadNetwork(t *testing.T) {
 	w.loss, w.double, w.slowest = 0.2, 0.2, 300*Millisecond
 	w.join(4, 5, 6)
 	w.run(200*Second, "all are in", w.members(1, 2, 3, 4, 5, 6))
-	if e := w.newest(oldCluster).Epoch; e != 4 {
+	if e := w.newest(oldCluster).Epoch; e != 5 {
 		t.Errorf("epoch %d: not one plan", e)
 	}
 	if v := w.newest(oldCluster).Voters; len(v) != 5 {
@@ -164,10 +164,10 @@ func TestANodeSleepsThroughManyEpochs(t *testing.T) {
 	sleeper := w.node(5)
 	sleeper.crash()
 	w.join(6)
-	w.run(60*Second, "node 6 is in", func() bool { return w.newest(oldCluster).Epoch == 4 })
+	w.run(60*Second, "node 6 is in", func() bool { return w.newest(oldCluster).Epoch == 5 })
 	w.wait(3 * Second)
 	w.join(7)
-	w.run(60*Second, "node 7 is in", func() bool { return w.newest(oldCluster).Epoch == 7 })
+	w.run(60*Second, "node 7 is in", func() bool { return w.newest(oldCluster).Epoch == 9 })
 	had := w.counts["epochs"]
 	sleeper.start()
 	w.run(10*Second, "it has caught up", w.members(1, 2, 3, 4, 5, 6, 7))

@@ -20,7 +20,7 @@ import (
 	"github.com/rondokv/rondo/engine/object"
 )
 
-// Options are the hooks of a Membership into the rest of the node. All must be set.
+// Options are the hooks of a Membership into the rest of the node. All except BeforeFirstMessage must be set.
 type Options struct {
 	// End is called with the reason when the node must stop: a *Stop if its store is intact. It must not block.
 	End func(error)
@@ -30,6 +30,8 @@ type Options struct {
 	ClientID func(object.NodeID) string
 	// Load returns how busy the node is, in thousandths; false if that has not changed. It is called every second.
 	Load func(now time.Time) (uint32, bool)
+	// BeforeFirstMessage is called once, before the node handles any message of a peer.
+	BeforeFirstMessage func()
 	// Auto lets the node make plans by itself while it is the conductor.
 	Auto bool
 	// AcceptDataLoss lets the node serve although its data directory is an old copy, or a cluster expects a member at its address.
@@ -60,6 +62,7 @@ type Membership struct {
 	wipe   *wipeCheck
 	entry  *cluster.Applicant
 	early  early
+	first  sync.Once                                      // calls Options.BeforeFirstMessage
 	links  atomic.Pointer[peer.Links]                     // nil before Connect: nothing is sent
 	core   atomic.Pointer[cluster.Node]                   // nil before the node serves: no operations are taken
 	view   atomic.Pointer[RingView]                       // nil: no ring yet
@@ -234,17 +237,18 @@ func (m *Membership) Settle(ctx context.Context) {
 const verifyFor = 3 * time.Second
 
 // Verify waits until the handshake with a member has shown that the data directory is no old copy, and returns Guard.Err. It does not wait while
-// all other members are down. On a standalone node it may return ErrWiped. It returns peer.ErrTooOld if half of the running
-// members or more are too old for a link.
+// all other members are down. On a standalone node it may return ErrWiped. It returns peer.ErrTooOld or peer.ErrUnfinished
+// if half of the running members or more are refused for these reasons.
 func (m *Membership) Verify(ctx context.Context) error {
 	err := m.wipe.start(ctx, m.view.Load().Document)
 	if err != nil {
 		return err
 	}
-	ctx, done := context.WithTimeout(ctx, verifyFor)
+	linking, done := context.WithTimeout(ctx, verifyFor)
 	defer done()
-	poll(ctx, func() bool { return m.guard.Err() != nil || !m.awaitsFirstLink() })
-	return cmp.Or(m.guard.Err(), m.releases().check())
+	poll(linking, func() bool { return m.guard.Err() != nil || !m.awaitsFirstLink() })
+	err = m.checkReleases(ctx)
+	return cmp.Or(m.guard.Err(), err)
 }
 
 // awaitsFirstLink reports whether gossip shows another member alive, and no member is linked.

@@ -57,7 +57,7 @@ func (m *Membership) relay(c *RingView, v gossip.View) {
 func (m *Membership) inform(v gossip.View) {
 	c := m.view.Load()
 	alive := map[ring.NodeID]bool{}
-	view := epoch.View{Alive: func(id ring.NodeID) bool { return alive[id] }, Upgraded: m.Upgraded()}
+	view := epoch.View{Alive: func(id ring.NodeID) bool { return alive[id] }}
 	for g := range v.All() {
 		if g.ID == m.self {
 			continue

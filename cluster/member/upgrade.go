@@ -16,9 +16,8 @@ import (
 // levelState is the name in the store of the feature level that all members have reached.
 const levelState = "feature-level"
 
-// upgrade records the feature level that every member has, from level 3 on. A member cannot go back, since older builds refuse its data
-// directory, or the other members refuse its links. The record is durable, so a node that restarts while a member is down keeps the new
-// protocol.
+// upgrade records the feature level that every member has, from level 4 on. A member cannot go back, since the other members refuse its
+// links. The record is durable, so a node that restarts while a member is down keeps the features of that level.
 type upgrade struct {
 	store   Store
 	log     *slog.Logger
@@ -52,8 +51,7 @@ func (u *upgrade) loadLevel(store Store, log *slog.Logger) error {
 
 // FeatureLevelOf returns the level that a node's store records for its cluster. It may be called while the node serves.
 //
-// A restore changes the node's id, so the levels 3 and 5 do not pass to a cluster that may run an older build. Level 4 does pass, because
-// older builds refuse such a backup, and could not serve its keys.
+// A restore changes the node's id, so level 5 does not pass to a cluster that may run release 0.4.
 func FeatureLevelOf(store Store) (wire.FeatureLevel, error) {
 	b, err := store.LoadState(levelState)
 	if err != nil && !errors.Is(err, object.ErrCorrupt) {
@@ -65,19 +63,19 @@ func FeatureLevelOf(store Store) (wire.FeatureLevel, error) {
 	self, _, _ := store.Identity()
 	id, level := object.NodeID(binary.BigEndian.Uint64(b)), wire.FeatureLevel(binary.BigEndian.Uint16(b[8:]))
 	switch {
-	case level >= wire.FeatureLevel3 && id == self:
-		return min(level, wire.OwnFeatureLevel), nil
-	case level >= wire.FeatureLevel4:
+	case level < wire.FeatureLevel4:
+		return 0, nil
+	case id != self:
 		return wire.FeatureLevel4, nil
 	}
-	return 0, nil
+	return min(level, wire.OwnFeatureLevel), nil
 }
 
 // raise stores a higher level, and makes the links refuse older peers before any new message is sent. It reports whether this call did so.
 func (u *upgrade) raise(level wire.FeatureLevel, links *peer.Links) (raised bool, err error) {
 	u.mu.Lock()
 	defer u.mu.Unlock()
-	if level < wire.FeatureLevel3 || level <= u.level() {
+	if level < wire.FeatureLevel4 || level <= u.level() {
 		return false, nil
 	}
 	if err := u.store.SaveState(levelState, u.record(level)); err != nil {
@@ -91,20 +89,8 @@ func (u *upgrade) raise(level wire.FeatureLevel, links *peer.Links) (raised bool
 	return true, nil
 }
 
-// Upgraded reports whether every member has wire.FeatureLevel3.
-func (u *upgrade) Upgraded() bool { return u.level() >= wire.FeatureLevel3 }
-
 // CommonLevel returns a level that every member has. It implements pubsub.Leveled.
 func (u *upgrade) CommonLevel() wire.FeatureLevel { return u.level() }
-
-// OlderMembers reports that a member may be below wire.FeatureLevel4. It does not wait for the next periodic check, so a new cluster
-// has the level as soon as it has its links. The one call that raises the level syncs the store.
-func (u *upgrade) OlderMembers() bool {
-	if u.level() < wire.FeatureLevel4 {
-		u.checkLevel()
-	}
-	return u.level() < wire.FeatureLevel4
-}
 
 // checkLevel raises the level to the lowest that the handshakes have shown, among the members and the nodes that wait for admission.
 func (u *upgrade) checkLevel() {

@@ -92,7 +92,7 @@ func closed(t testing.TB, conn net.Conn) {
 
 func greet(t testing.TB, conn net.Conn, change func(*hello)) (welcome, error) {
 	t.Helper()
-	h := hello{lowest: 1, highest: wire.Version, cluster: ours, from: 2, to: 1, inc: 5, able: ableAll}
+	h := hello{lowest: 1, highest: wire.Version, cluster: ours, from: 2, to: 1, inc: 5, able: ableAll, levels: ownLevels}
 	if change != nil {
 		change(&h)
 	}
@@ -132,7 +132,7 @@ func TestHello(t *testing.T) {
 		var refused *RefusedError
 		switch {
 		case c.reason == 0:
-			if err != nil || w != (welcome{version: wire.Version, node: 1, inc: 7, able: ableAll}) {
+			if err != nil || w != (welcome{version: wire.Version, node: 1, inc: 7, able: ableAll, levels: ownLevels}) {
 				t.Errorf("%+v, %v", w, err)
 			}
 		case !errors.As(err, &refused) || refused.Reason != c.reason:
@@ -153,7 +153,7 @@ func TestHello(t *testing.T) {
 
 func TestGarbageInsteadOfHello(t *testing.T) {
 	n, dial := victim(t, Limits{Handshake: 200 * time.Millisecond})
-	good := appendHello(nil, &hello{lowest: 1, highest: 1, from: 2, to: 1, inc: 5, able: ableAll})
+	good := appendHello(nil, &hello{lowest: 1, highest: 1, from: 2, to: 1, inc: 5, able: ableAll, levels: ownLevels})
 	bad := bytes.Clone(good)
 	bad[60] ^= 4
 	long := bytes.Clone(good)
@@ -333,7 +333,7 @@ func TestTwoLives(t *testing.T) {
 }
 
 func FuzzAccept(f *testing.F) {
-	good := appendHello(nil, &hello{lowest: 1, highest: 1, from: 2, to: 1, inc: 5, able: ableAll})
+	good := appendHello(nil, &hello{lowest: 1, highest: 1, from: 2, to: 1, inc: 5, able: ableAll, levels: ownLevels})
 	f.Add(good)
 	f.Add(append(bytes.Clone(good), appendBeat(nil, kindPing, 1)...))
 	f.Add(append(bytes.Clone(good), wire.AppendFrame(nil, request(1, 800, 9))...))

@@ -19,6 +19,7 @@ func (k *link) run() {
 	for !k.gone() {
 		h, err := k.connect()
 		k.tooOld.Store(errors.Is(err, ErrTooOld))
+		k.unfinished.Store(errors.Is(err, ErrUnfinished))
 		if err != nil {
 			k.failed(err)
 		} else {
@@ -122,7 +123,7 @@ func (k *link) greet(raw net.Conn, addr string, until time.Time) (*half, error) 
 		return nil, err
 	}
 	w, err := decodeWelcome(kind, body)
-	switch {
+	switch release := l.checkRelease(w.able, w.levels); {
 	case err != nil:
 		l.guard.Admit(k.id, w.status) // a refusal may say that this node is rolled back
 		return nil, err
@@ -130,8 +131,8 @@ func (k *link) greet(raw net.Conn, addr string, until time.Time) (*half, error) 
 		return nil, fmt.Errorf("%w: %016x", errMeant, uint64(w.node))
 	case w.version < lowestVersion || w.version > wire.Version:
 		return nil, fmt.Errorf("%w: version %d, this node speaks %d to %d", errGreeting, w.version, lowestVersion, wire.Version)
-	case w.able.tooOld():
-		return nil, ErrTooOld
+	case release != nil:
+		return nil, release
 	case !l.guard.Admit(k.id, w.status):
 		return nil, errRolledBack
 	}
@@ -161,7 +162,7 @@ func (k *link) failed(err error) {
 	}
 	level := slog.LevelInfo
 	if refused != nil || errors.Is(err, errOlder) || errors.Is(err, errMeant) || errors.Is(err, errRolledBack) || errors.Is(err, ErrTooOld) ||
-		errors.Is(err, errOutdated) || errors.Is(err, ErrIdentity) {
+		errors.Is(err, ErrUnfinished) || errors.Is(err, errOutdated) || errors.Is(err, ErrIdentity) {
 		level = slog.LevelWarn // waiting will not help
 	}
 	k.links.log.Log(k.links.ctx, level, "cannot connect to peer", "peer", k.name(), "addr", addr, "err", err, "unreported", more)

@@ -89,7 +89,7 @@
 //
 //   - of another cluster, or of this cluster before a recovery that the dialing node did not survive;
 //   - with this node's own id, an id other than the intended one (addresses change hands), or an id that is no member;
-//   - without a common version, or with a peer that is older than commit 010f5807 (ErrTooOld; the dialing side checks this too);
+//   - without a common version, or with a peer of an unsuitable release (ErrTooOld, ErrUnfinished; the dialing side checks this too);
 //   - if the Guard finds that either node runs from an old copy of its data directory;
 //   - with an older incarnation than one met before.
 //

@@ -32,8 +32,36 @@ func (l *Links) TooOld(id object.NodeID) bool {
 	return k != nil && k.tooOld.Load()
 }
 
-// errOutdated is the reason for refusing a peer after RequireLevel.
-var errOutdated = errors.New("it runs an older release, and all members of this cluster are upgraded: upgrade that node too")
+// Unfinished reports whether the last attempt to connect to a peer failed with ErrUnfinished.
+func (l *Links) Unfinished(id object.NodeID) bool {
+	k := (*l.links.Load())[id]
+	return k != nil && k.unfinished.Load()
+}
+
+// The reasons for refusing a peer because of its release. docs/design/network.md#older-releases has the rules.
+var (
+	// ErrTooOld refuses a peer of a release before 0.4.
+	ErrTooOld = errors.New("it runs a release that is too old for this one: upgrade that node. " +
+		"A running cluster must finish its upgrade to 0.4 first")
+	// ErrUnfinished refuses a peer of release 0.4 that still speaks the protocol of 0.3. It stops doing so when it has met all members.
+	ErrUnfinished = errors.New("it has not finished its upgrade to 0.4: start, upgrade or remove each member that is down or older than 0.4. " +
+		"If that node is joining, start it with this release")
+	// errOutdated refuses a peer after RequireLevel.
+	errOutdated = errors.New("it runs an older release, and all members of this cluster are upgraded: upgrade that node too")
+)
+
+// checkRelease returns why a peer with this greeting gets no link; nil if it gets one.
+func (l *Links) checkRelease(able abilities, peer levels) error {
+	switch {
+	case able != ableAll || peer.level < wire.FeatureLevel4:
+		return ErrTooOld
+	case l.outdated(peer.level):
+		return errOutdated
+	case peer.level == wire.FeatureLevel4 && peer.required < wire.FeatureLevel4:
+		return ErrUnfinished
+	}
+	return nil
+}
 
 // RequireLevel ends the connections of peers below a level, and refuses such peers from now on.
 func (l *Links) RequireLevel(level wire.FeatureLevel) {

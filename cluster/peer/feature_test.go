@@ -2,6 +2,13 @@ package peer
 
 import (
 	"encoding/hex"
+	"errors"
+	"fmt"
+	"log/slog"
+	"net"
+	"os"
+	"path/filepath"
+	"strings"
 	"testing"
 	"time"
 
@@ -30,43 +37,137 @@ func TestHelloOfTooOldRelease(t *testing.T) {
 	}
 }
 
-// Both sides use the lower of their levels. The hello of commit 010f5807 ends before the level, and a later hello may be longer.
-func TestFeatureLevel(t *testing.T) {
-	for name, tt := range map[string]struct {
-		end  []byte
-		want wire.FeatureLevel
+// ownLevels are those of this build before it has met all members.
+var ownLevels = levels{level: wire.OwnFeatureLevel}
+
+// Both sides use the lower of their levels. A later hello may be longer.
+func TestLaterFeatureLevel(t *testing.T) {
+	n, dial := victim(t, Limits{})
+	if _, known := n.links.FeatureLevel(2); known {
+		t.Fatal("the level is known before a handshake")
+	}
+	_, body, err := wire.Control(appendHello(nil, &hello{lowest: 1, highest: 1, cluster: ours, from: 2, to: 1, inc: 5, able: ableAll}))
+	if err != nil {
+		t.Fatal(err)
+	}
+	conn := dial()
+	write(t, conn, wire.AppendControl(nil, kindHello, append(body[:helloLen+2+rollback.StatusLen], 1, 0, 7, 7)))
+	kind, answer, err := readGreeting(conn)
+	if err != nil {
+		t.Fatal(err)
+	}
+	if w, err := decodeWelcome(kind, answer); err != nil || w.levels != ownLevels {
+		t.Fatalf("the welcome has the levels %v: %v", w.levels, err)
+	}
+	wantLevel(t, n, wire.OwnFeatureLevel)
+}
+
+func wantLevel(t *testing.T, n *node, want wire.FeatureLevel) {
+	t.Helper()
+	level, known := n.links.FeatureLevel(2)
+	for ; !known; level, known = n.links.FeatureLevel(2) {
+		<-time.After(time.Millisecond) // until the link has taken the connection
+	}
+	if level != want {
+		t.Errorf("the link has level %d, want %d", level, want)
+	}
+}
+
+// recordedGreeting returns a frame that an earlier release has sent as node 2 to node 1.
+func recordedGreeting(t *testing.T, name string) []byte {
+	text, err := os.ReadFile(filepath.Join("testdata", "greetings.txt"))
+	_, rest, found := strings.Cut(string(text), "\n"+name+" ")
+	line, _, _ := strings.Cut(rest, "\n")
+	frame, bad := hex.DecodeString(line)
+	if err != nil || !found || bad != nil {
+		t.Fatalf("no greeting %q: %v, %v", name, err, bad)
+	}
+	return frame
+}
+
+// Both sides of a connection refuse the same peers, and log what to do.
+func TestGreetingsOfEarlierReleases(t *testing.T) {
+	for _, c := range []struct {
+		release  string
+		required wire.FeatureLevel // of this node
+		want     error
 	}{
-		"010f5807": {nil, wire.FeatureLevel0},
-		"level 1":  {[]byte{0, 1}, wire.FeatureLevel1},
-		"later":    {[]byte{1, 0, 7, 7}, wire.OwnFeatureLevel},
+		{"0.3", 0, ErrTooOld},
+		{"0.4-without-record", 0, ErrUnfinished},
+		{"0.4-without-record", wire.FeatureLevel4, ErrUnfinished},
+		{"0.4-with-level-3", 0, ErrUnfinished},
+		{"0.4-finished", 0, nil},
+		{"0.4-finished", wire.FeatureLevel4, nil},
+		{"0.4-finished", wire.FeatureLevel5, errOutdated},
+		{"0.4-without-record", wire.FeatureLevel5, errOutdated},
 	} {
-		t.Run(name, func(t *testing.T) {
-			n, dial := victim(t, Limits{})
-			if _, known := n.links.FeatureLevel(2); known {
-				t.Fatal("the level is known before a handshake")
+		start := func(t *testing.T, own net.Listener, peer string) (*node, logLines) {
+			lines := make(logLines, 100)
+			n := newNode(t, Options{Self: 1, Listener: own, Cluster: ours, Logger: slog.New(slog.NewTextHandler(lines, &slog.HandlerOptions{Level: slog.LevelWarn}))})
+			n.links.RequireLevel(c.required)
+			n.links.SetPeers([]Peer{{ID: 2, Addr: peer}})
+			return n, lines
+		}
+		check := func(t *testing.T, n *node, lines logLines) {
+			if c.want == nil {
+				wantLevel(t, n, wire.FeatureLevel4)
+				return
 			}
-			_, body, err := wire.Control(appendHello(nil, &hello{lowest: 1, highest: 1, cluster: ours, from: 2, to: 1, inc: 5, able: ableAll}))
+			select {
+			case line := <-lines:
+				if _, known := n.links.FeatureLevel(2); known || !strings.Contains(line, c.want.Error()) {
+					t.Errorf("the peer has a link: %t; the log has %s", known, line)
+				}
+			case <-time.After(20 * time.Second):
+				t.Fatal("no refusal was logged")
+			}
+		}
+		t.Run(fmt.Sprint(c.release, " dials level ", c.required), func(t *testing.T) {
+			own := listen(t)
+			n, lines := start(t, own, listen(t).Addr().String())
+			conn, err := dialTCP(t.Context(), own.Addr().String())
 			if err != nil {
 				t.Fatal(err)
 			}
-			conn := dial()
-			write(t, conn, wire.AppendControl(nil, kindHello, append(body[:helloLen+2+rollback.StatusLen], tt.end...)))
+			t.Cleanup(func() { _ = conn.Close() })
+			write(t, conn, recordedGreeting(t, c.release+" hello"))
 			kind, answer, err := readGreeting(conn)
+			if refused := kind == kindRefusal && Refusal(answer[0]) == RefusedVersion; err != nil || refused != (c.want != nil) {
+				t.Fatalf("%s %x, %v", kind, answer, err)
+			}
+			check(t, n, lines)
+		})
+		t.Run(fmt.Sprint(c.release, " answers level ", c.required), func(t *testing.T) {
+			far := listen(t)
+			n, lines := start(t, listen(t), far.Addr().String())
+			conn, err := far.Accept()
 			if err != nil {
 				t.Fatal(err)
 			}
-			if w, err := decodeWelcome(kind, answer); err != nil || w.level != tt.want {
-				t.Fatalf("the welcome has level %d, want %d: %v", w.level, tt.want, err)
+			t.Cleanup(func() { _ = conn.Close() })
+			_, body, err := readGreeting(conn)
+			// A higher level than the recorded one would make an unfinished peer cut its links to older members.
+			if h, bad := decodeHello(body); err != nil || bad != nil || h.able != ableAll || h.levels != (levels{wire.OwnFeatureLevel, c.required}) {
+				t.Fatalf("the hello is %+v: %v, %v", h, err, bad)
 			}
-			level, known := n.links.FeatureLevel(2)
-			for ; !known; level, known = n.links.FeatureLevel(2) {
-				<-time.After(time.Millisecond) // until the link has taken the connection
-			}
-			if level != tt.want {
-				t.Errorf("the link has level %d, want %d", level, tt.want)
+			write(t, conn, recordedGreeting(t, c.release+" welcome"))
+			check(t, n, lines)
+			if n.links.TooOld(2) != errors.Is(c.want, ErrTooOld) || n.links.Unfinished(2) != errors.Is(c.want, ErrUnfinished) {
+				t.Errorf("too old: %t, unfinished: %t", n.links.TooOld(2), n.links.Unfinished(2))
 			}
 		})
 	}
+}
+
+// logLines passes on the lines of a log, and drops those that nobody takes.
+type logLines chan string
+
+func (l logLines) Write(line []byte) (int, error) {
+	select {
+	case l <- string(line):
+	default:
+	}
+	return len(line), nil
 }
 
 // A peer whose welcome lacks a required ability gets no link until it is upgraded.
@@ -84,10 +185,7 @@ func TestWelcomeOfTooOldRelease(t *testing.T) {
 		if err != nil || kind != kindHello || len(body) != helloLen+2+rollback.StatusLen+2 {
 			t.Fatalf("%s of %d bytes: %v", kind, len(body), err)
 		}
-		if got := hex.EncodeToString(body[helloLen:][:2]); got != "ffff" {
-			t.Errorf("the hello announces the abilities %s, but commit 010f5807 needs all bits", got)
-		}
-		write(t, conn, appendWelcome(nil, &welcome{version: 1, node: 2, inc: 1, able: able}))
+		write(t, conn, appendWelcome(nil, &welcome{version: 1, node: 2, inc: 1, able: able, levels: ownLevels}))
 		old := able != ableAll
 		for n.links.TooOld(2) != old {
 			<-time.After(time.Millisecond) // until the welcome was read

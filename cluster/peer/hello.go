@@ -31,16 +31,11 @@ const lowestVersion = 1
 type abilities uint16
 
 const (
-	// ableAll is required of every peer. It is still announced, since 010f5807 checks the bits one by one.
+	// ableAll is required of every peer. It is still announced, since release 0.4 requires it too.
 	ableAll abilities = 0xffff
 	// ableStatus says that a rollback.Status follows. A greeting without it is parsed too, so that its refusal can name the reason.
 	ableStatus abilities = 0x8000
 )
-
-// ErrTooOld is the reason for refusing a peer that lacks an ability.
-var ErrTooOld = errors.New("it runs a release that is too old for this one: upgrade every node to commit 010f5807 first, then to this release")
-
-func (a abilities) tooOld() bool { return a != ableAll }
 
 // maxGreeting bounds a frame of the handshake, in bytes.
 const maxGreeting = 512

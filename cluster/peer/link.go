@@ -20,9 +20,10 @@ type link struct {
 	wake  chan struct{} // for the writer: there are messages, or its connection is lost
 	kick  chan struct{} // for the dialer: do not wait any longer
 
-	crowded  atomic.Bool // see Links.Crowded
-	survivor atomic.Bool // Peer.Former
-	tooOld   atomic.Bool // see Links.TooOld
+	crowded    atomic.Bool // see Links.Crowded
+	survivor   atomic.Bool // Peer.Former
+	tooOld     atomic.Bool // see Links.TooOld
+	unfinished atomic.Bool // see Links.Unfinished
 
 	mu      sync.Mutex
 	addr    string

@@ -50,7 +50,7 @@ type PlanOptions struct {
 	// Guard refuses likely mistakes: a new datacenter without a SetReplicas, and a SetReplicas that names a datacenter without nodes
 	// or empties members that stay.
 	Guard bool
-	// Load begins the plan with an epoch in which new owners load sorted files, unless the plan accepts loss. Older releases cannot read it.
+	// Load begins the plan with an epoch in which new owners load sorted files, unless the plan accepts loss.
 	Load bool
 }
 

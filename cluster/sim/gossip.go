@@ -38,7 +38,6 @@ func (n *node) look() {
 		x := w.nodeOf(object.NodeID(id))
 		return x != nil && (x == n || dead>>x.index&1 == 0)
 	}}
-	v.Upgraded = true
 	for _, x := range w.nodes {
 		if x.up && x.present && x.saved.doc == nil && n.alive(x) {
 			v.Waiting = append(v.Waiting, ring.Member{Node: x.place})

@@ -18,7 +18,7 @@ const (
 	MaxPartSize = 4 << 10
 )
 
-// Envelope carries several short messages to one node in one frame. The receiver handles them in their order. It needs FeatureLevel2.
+// Envelope carries several short messages to one node in one frame. The receiver handles them in their order.
 type Envelope struct {
 	// Header has only a Budget, which links reduce while the envelope waits.
 	Header

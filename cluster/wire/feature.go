@@ -10,13 +10,14 @@ const (
 	FeatureLevel0 FeatureLevel = 0
 	// FeatureLevel1 is the first level that is announced.
 	FeatureLevel1 FeatureLevel = 1
-	// FeatureLevel2 has the messages of cheaper transactions. They are sent only when all members have this level.
+	// FeatureLevel2 has the messages of cheaper transactions.
 	FeatureLevel2 FeatureLevel = 2
-	// FeatureLevel3 compares journals, audits ranges of rows, and moves partitions as sorted rows. It too needs all members.
+	// FeatureLevel3 compares journals, audits ranges of rows, and moves partitions as sorted rows.
 	FeatureLevel3 FeatureLevel = 3
-	// FeatureLevel4 has the data types that Redis keeps in modules. Keys of these types are created only when all members have it.
+	// FeatureLevel4 has the data types that Redis keeps in modules. It is the level of release 0.4, and the lowest that gets a link.
 	FeatureLevel4 FeatureLevel = 4
 	// FeatureLevel5 sends a copy of a forwarded write's messages and keyspace events through its client's node. It needs all members.
+	// A node of this level speaks at least level 4 from its start.
 	FeatureLevel5 FeatureLevel = 5
 	// OwnFeatureLevel is the level of this build.
 	OwnFeatureLevel = FeatureLevel5

@@ -18,7 +18,7 @@ func (h Home) Slot() object.Slot { return object.Slot(h - 1) }
 // Min returns the lower of two homes. A zero home does not count.
 func (h Home) Min(other Home) Home { return min(h-1, other-1) + 1 }
 
-// hasHome is the flag of a Step or a StepReply that says that a slot follows the flags. It needs FeatureLevel2.
+// hasHome is the flag of a Step or a StepReply that says that a slot follows the flags.
 const hasHome = 4
 
 func appendFlagsAndHome(dst []byte, flags byte, h Home) []byte {

@@ -6,7 +6,7 @@ import (
 	"github.com/rondokv/rondo/engine/object"
 )
 
-// MultiRead asks a node for keys of many slots, without their elements. It concerns no single partition, and needs FeatureLevel2.
+// MultiRead asks a node for keys of many slots, without their elements. It concerns no single partition.
 type MultiRead struct {
 	Header
 	// Guarded asks for the check of GuardEntries.

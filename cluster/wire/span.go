@@ -88,7 +88,7 @@ type Step struct {
 
 	// Of StepPrepare and StepCommit:
 	Delay uint32 // ms by which the decision may be late, because of the transaction's size or level
-	Frees bool   // the transaction adds no data, so full disks accept it. It needs FeatureLevel2
+	Frees bool   // the transaction adds no data, so full disks accept it
 	Entry *Entry
 	Notes []KeyNote // by key of Entry
 }

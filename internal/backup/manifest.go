@@ -21,9 +21,7 @@ import (
 const (
 	manifestName    = "BACKUP.json"
 	manifestVersion = 4 // 2: the rows are of store format 4. 3: of store format 8. 4: they may have the types of feature level 4
-	// upgradingVersion is written until all members are upgraded, since the members read each other's manifests.
-	upgradingVersion = 3
-	rowsName         = "rows"
+	rowsName        = "rows"
 )
 
 // Manifest says what a backup is of.

@@ -15,7 +15,6 @@ import (
 
 	"github.com/rondokv/rondo/cluster/founding"
 	"github.com/rondokv/rondo/cluster/member"
-	"github.com/rondokv/rondo/cluster/wire"
 	"github.com/rondokv/rondo/engine"
 	"github.com/rondokv/rondo/internal/statefile"
 )
@@ -74,7 +73,7 @@ func (t *Taking) Take(ctx context.Context, store *engine.Store, copied func(*fou
 			return nil, err
 		}
 	}
-	m = &Manifest{Name: t.Name, Program: t.Program, Began: time.Now().UTC()}
+	m = &Manifest{Version: manifestVersion, Name: t.Name, Program: t.Program, Began: time.Now().UTC()}
 	m.Node, _, m.Secret = store.Identity()
 	ring, err := member.RingOf(store)
 	if err != nil {
@@ -91,10 +90,6 @@ func (t *Taking) Take(ctx context.Context, store *engine.Store, copied func(*fou
 		}
 		return t.Confirm(ctx)
 	})
-	if err != nil {
-		return nil, err
-	}
-	m.Version, err = versionFor(store, ring)
 	if err != nil {
 		return nil, err
 	}
@@ -246,13 +241,4 @@ func (p *pace) sum(name string, w io.Writer) (string, error) {
 		err = errors.Join(err, p.advance(n))
 	}
 	return hex.EncodeToString(h.Sum(nil)), errors.Join(err, f.Close())
-}
-
-// versionFor returns the version of the manifest for a copy that has just been made.
-func versionFor(store *engine.Store, ring *founding.Document) (int, error) {
-	level, err := member.FeatureLevelOf(store)
-	if ring != nil && len(ring.Members) > 1 && level < wire.FeatureLevel4 {
-		return upgradingVersion, err
-	}
-	return manifestVersion, err
 }

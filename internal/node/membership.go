@@ -13,6 +13,7 @@ import (
 	"github.com/rondokv/rondo/cluster/member"
 	"github.com/rondokv/rondo/cluster/ring"
 	"github.com/rondokv/rondo/conf"
+	"github.com/rondokv/rondo/engine"
 	"github.com/rondokv/rondo/engine/object"
 	"github.com/rondokv/rondo/internal/usage"
 	"github.com/rondokv/rondo/server"
@@ -71,6 +72,8 @@ func newMembership(cfg conf.Config, n *Node) (m *membership, err error) {
 			default: // the node is stopping already
 			}
 		},
+		// A peer can make the node store entries that older releases cannot read. After a failure, the store refuses all writes.
+		BeforeFirstMessage: func() { _ = engine.NewFormat(n.store).Raise() },
 		Tell: func(l member.Layout) error {
 			n.probe.layout.Store(&l)
 			n.eraser.Observe(l.View.Document)

@@ -317,7 +317,6 @@ func startCluster(cfg conf.Config, n *Node) (*cluster.Node, error) {
 		o.SyncTransactions = func() bool { return n.settings.current().SyncTransactions }
 		o.Errors = server.StoreErrors(n.storeError)
 		parse := server.ForwardedParser(server.ForwardedOptions{
-			OlderMembers:  n.members.OlderMembers,
 			LiveMaxString: func() int64 { return n.settings.current().MaxBulk },
 			Layout:        server.LayoutOf(cfg.OneSlotDatabases()), StoreError: n.storeError, Scripts: n.scripts,
 			OnPanic: func(cause any, stack []byte) {

@@ -96,7 +96,7 @@ func (n *Node) sentinelStatus() (s sentinel.Status) {
 		s.Condition = choice.Serving
 	}
 	l := n.probe.layout.Load()
-	if l == nil || !n.members.Upgraded() {
+	if l == nil {
 		return s
 	}
 	self := l.View.Member(l.Self)

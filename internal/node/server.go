@@ -84,7 +84,7 @@ func newServer(cfg conf.Config, ln listeners, n *Node) (*server.Server, error) {
 	o.OutsideMemory = func() int64 { return outsideBytes(n.store.Metrics()) }
 	if n.members != nil {
 		o.Topology, o.Links = n.members, n.members.clientLinks
-		o.ReplicationInfo, o.OlderMembers = n.members.replicationInfo, n.members.OlderMembers
+		o.ReplicationInfo = n.members.replicationInfo
 	}
 	n.sentinel.connect(cfg, ln, n, &o)
 	if cfg.RecoverAccess {

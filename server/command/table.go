@@ -137,9 +137,6 @@ func New(l Limits) Table {
 		case table[c.Name] != nil:
 			panic(fmt.Sprintf("command: %q has two rows", c.Name))
 		}
-		if l.OlderMembers != nil {
-			c.Parse = c.refuseBesideOlder(l.OlderMembers)
-		}
 		if l.Events != nil {
 			c.Parse = c.noteEvents(l.Events)
 		}
@@ -171,7 +168,7 @@ type Limits struct {
 	Events func() EventClass
 	// Full reports that commands which need room are refused; nil: never. Any goroutine may call it.
 	Full func() bool
-	// OlderMembers reports that a member of the cluster may lack the types of Modules; nil: never. Any goroutine may call it.
+	// Deprecated: OlderMembers is ignored. Every member that gets a link has the types of modules.
 	OlderMembers func() bool
 }
 

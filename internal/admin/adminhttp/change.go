@@ -111,9 +111,6 @@ func ringChanges(m *member.Membership, o adminapi.Change) (changes []ring.Change
 		return nil, err
 	}
 	if o.Fallbacks != "" {
-		if !m.Upgraded() {
-			return nil, errors.New("--fallbacks needs this release on all members: finish the upgrade first")
-		}
 		changes = append(changes, ring.Change{Kind: ring.SetFallbacks, Fallbacks: ring.FallbackRule(o.Fallbacks)})
 	}
 	if o.Action == "plan" && len(changes)+len(o.Join)+len(o.Leave)+len(o.Remove)+len(o.Replace)+len(o.Weights)+len(o.PerDC) == 0 && o.Replicas == 0 {

@@ -105,10 +105,6 @@ func (api *API) serveAudit(w http.ResponseWriter, r *http.Request) {
 	if !ok {
 		return
 	}
-	if len(begin) > 0 && len(n.core.Ring().Members()) > 1 && !n.member.Upgraded() {
-		http.Error(w, "an audit needs all members on this release: finish the upgrade. Until then, rondo admin repair compares all rows", http.StatusConflict)
-		return
-	}
 	all, silent := n.core.Repairer().Auditor().StatusOfAll(begin)
 	slices.SortFunc(all, func(a, b maintain.Audit) int { return cmp.Compare(a.Node, b.Node) })
 	page := adminapi.AuditStatus{Silent: silent}

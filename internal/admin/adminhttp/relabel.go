@@ -1,7 +1,6 @@
 package adminhttp
 
 import (
-	"errors"
 	"fmt"
 	"strings"
 
@@ -15,9 +14,6 @@ import (
 func labelChanges(m *member.Membership, v gossip.View, o adminapi.Change) ([]ring.Change, error) {
 	if len(o.DCs)+len(o.Racks) == 0 {
 		return nil, nil
-	}
-	if !m.Upgraded() {
-		return nil, errors.New("--dc and --rack need this release on all members: finish the upgrade first")
 	}
 	dcs, err := labelsByMember(m, v, o.DCs)
 	if err != nil {
