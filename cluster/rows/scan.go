@@ -37,6 +37,9 @@ func restOfPack(r Reader, lo, hi []byte, fn func(key, row []byte) bool) (more bo
 		return true, nil // lo is a bound, or the key of a key row
 	}
 	owner := lo[:len(lo)-len(k.Sub)]
+	if _, end := object.ElementRange(owner); bytes.Compare(lo, end) >= 0 {
+		return true, nil // lo is behind the key, which may be lost: a fetch goes on from there
+	}
 	row, err := r.Get(nil, owner)
 	if err != nil || row == nil {
 		return true, err
