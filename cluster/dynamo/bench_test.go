@@ -32,23 +32,20 @@ func (o *benchOp) Eval(_ *object.Input, v *object.View, m *object.Mutation) {
 
 // benchmark runs operations at the primary of three replicas, all in this goroutine, every message delivered as a value.
 func benchmark(b *testing.B, value []byte, atomic bool) {
-	c := newTestCluster(b, 3, 3)
-	primary := c.replica(0)
+	c := newTrial(b, 3, 3, Limits{})
+	primary := c.nodes[0]
 	o := &benchOp{keys: [1]object.KeyRef{{Name: []byte("key:000000000012")}}, value: bytes.Repeat([]byte("v"), 100)}
 	r := &Request{}
 	run := func(write bool) {
 		r.Reset()
 		r.Op, r.Write, r.Atomic, r.Deadline = o, write, atomic, c.now+800*Millisecond
 		r.ReadLevel, r.WriteLevel = quorum.Choice{Level: quorum.Quorum}, quorum.Choice{Level: quorum.Quorum}
-		primary.p.Begin(c.now, r)
-		c.drain(primary)
-		for i := 0; i < len(c.queue); i++ {
-			d := c.queue[i]
-			m := c.members[d.to]
-			m.p.Receive(c.now, d.from, d.m)
-			c.drain(m)
+		primary.step(func(p *Partition) { p.Begin(c.now, r) })
+		for i := 0; i < len(c.mail); i++ {
+			d := c.mail[i]
+			c.node(d.to).step(func(p *Partition) { p.Receive(c.now, d.from, d.m) })
 		}
-		c.queue = c.queue[:0]
+		c.mail, primary.answers = c.mail[:0], primary.answers[:0]
 		if !r.Finished || r.Err != nil {
 			b.Fatal("not finished", r.Err)
 		}

@@ -36,7 +36,7 @@ func TestPathAtTheEntrance(t *testing.T) {
 		{"a route for five replicas", Request{Route: chosen(quorum.Choice{Level: quorum.Two}, 5), Write: true, Atomic: true, WriteLevel: quorum.Choice{Level: quorum.Two}}, route.Register},
 		{"a route of a standalone node", Request{Route: standalone, ReadLevel: linear}, route.Register},
 	} {
-		cluster := newTestCluster(t, 3, 3)
+		cluster := newTrial(t, 3, 3, Limits{})
 		r := request.CallOf(&c.r)
 		if r.Owner == fromPeer {
 			r.From = request.ForwardedBy{Node: 2, Register: true}
@@ -45,7 +45,7 @@ func TestPathAtTheEntrance(t *testing.T) {
 		if r.Op == nil {
 			r.Op = &benchOp{keys: [1]object.KeyRef{{Name: []byte("k")}}}
 		}
-		cluster.replica(0).p.Begin(cluster.now, r.Request)
+		cluster.nodes[0].p.Begin(cluster.now, r.Request)
 		if r.Taken.Path != c.want {
 			t.Errorf("%s: got %v, want %v", c.name, r.Taken.Path, c.want)
 		}

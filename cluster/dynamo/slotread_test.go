@@ -8,22 +8,23 @@ import (
 )
 
 func TestReadSlotRefusals(t *testing.T) {
-	c := newTestCluster(t, 3, 3)
-	leader, m := c.replica(0).p.en.Opts.ID, c.replica(1)
+	s := newScene(t, 3, 3)
+	leader, m := s.nodes[0].id, s.nodes[1]
 	keys := []object.KeyRef{{Name: []byte("k")}}
 	read := wire.MultiRead{Header: m.p.en.Out.Header(1, 0), Guarded: true, Slots: []wire.SlotRead{{Slot: m.p.en.Place.FirstSlot, Keys: keys}}}
 	want := func(answered bool, when string) {
 		t.Helper()
-		digest, _ := m.p.ReadSlot(nil, &read, 0)
-		c.drain(m)
+		var digest uint64
+		s.step(m, "reads", func(p *Partition) { digest, _ = p.ReadSlot(nil, &read, 0) })
 		if answered != (digest != 0) {
 			t.Errorf("%s: the digest is %x", when, digest)
 		}
 	}
 	accept := func(number uint64, entries ...*wire.Entry) {
 		version := wire.RegisterVersion{Ballot: wire.Ballot{Counter: 1, Node: leader, Inc: 1}, Number: number}
-		m.p.Receive(0, leader, &wire.Accept{Header: read.Header, Version: version, Entries: entries})
-		c.drain(m)
+		s.step(m, "accepts", func(p *Partition) {
+			p.Receive(0, leader, &wire.Accept{Header: read.Header, Version: version, Entries: entries})
+		})
 	}
 	want(true, "at first")
 	accept(1, &wire.Entry{Stamp: object.Stamp{HLC: read.HLC, Node: leader, Inc: 1}, Last: read.HLC, Slot: m.p.en.Place.FirstSlot, Keys: keys})

@@ -64,6 +64,7 @@ type actor struct {
 	home     *HomeBatch // the latest, until the story serves it
 	clock    *hlc.Clock
 	ceiling  object.HLC // durable
+	stuckAt  object.HLC // a ceiling that cannot be raised; 0: none
 	wall     time.Duration
 	suspects map[object.NodeID]bool
 	starting bool                  // it parses no forwarded operation yet
@@ -242,10 +243,16 @@ func (a *actor) ScanBack(lo, hi []byte, fn func(key, row []byte) bool) error {
 func (a *actor) Now() object.HLC { return a.clock.Read() }
 
 func (a *actor) Tick(above object.HLC, n int) (object.HLC, bool) {
+	if a.stuckAt != 0 && max(a.Now(), above)+1 >= a.stuckAt {
+		return 0, false
+	}
 	return a.clock.Tick(max(a.clock.Physical(), above+1), n)
 }
 
 func (a *actor) Observe(peer object.HLC) error {
+	if a.stuckAt != 0 && peer >= a.stuckAt {
+		return ErrClockCeiling
+	}
 	if err := a.clock.Observe(peer); err != nil {
 		return err
 	}

@@ -18,7 +18,7 @@ import (
 // trial is a cluster whose every message and sync is in the test's hands. The replicas of the partition are nodes 1 to
 // replicas in order, the fallbacks those after them in order.
 type trial struct {
-	t        *testing.T
+	t        testing.TB
 	now      Time
 	random   uint64
 	nodes    []*party
@@ -53,7 +53,7 @@ type party struct {
 	answers   []*Request
 }
 
-func newTrial(t *testing.T, nodes, replicas int, limits Limits) *trial {
+func newTrial(t testing.TB, nodes, replicas int, limits Limits) *trial {
 	t.Helper()
 	c := &trial{t: t, now: 1e6 * Millisecond, operands: map[string]func() *trialOp{}}
 	members := make([]ring.Node, nodes)
@@ -85,7 +85,14 @@ func newTrial(t *testing.T, nodes, replicas int, limits Limits) *trial {
 func (n *party) Get(_, key []byte) ([]byte, error) { return n.rows[string(key)], nil }
 
 func (n *party) ScanBack(lo, hi []byte, fn func(key, row []byte) bool) error {
-	return scanBack(n, lo, hi, fn)
+	var keys []string
+	err := n.Scan(lo, hi, func(key, _ []byte) bool { keys = append(keys, string(key)); return true })
+	for _, key := range slices.Backward(keys) {
+		if !fn([]byte(key), n.rows[key]) {
+			break
+		}
+	}
+	return err
 }
 
 func (n *party) Scan(lo, hi []byte, fn func(key, row []byte) bool) error {
@@ -138,7 +145,6 @@ func (n *party) Parse(_ object.Slot, body []byte) (ForwardedOp, error) {
 
 // step runs one step and all that the driver owes it.
 func (n *party) step(f func(*Partition)) {
-	n.c.t.Helper()
 	f(n.p)
 	n.drain()
 	if n.batch > 0 && !n.lazy {
