@@ -50,6 +50,8 @@ func (a *Attempt) lists(current *ring.Ring, p ring.Partition) [][]ring.NodeID {
 }
 
 // Witnesses returns the nodes that may have the receipt of a transaction. The primary comes late, since it is most likely not to answer.
+//
+// Deprecated: Send the transaction again, with Request.Repeat.
 func (a *Attempt) Witnesses(current *ring.Ring, p ring.Partition) (ids []ring.NodeID) {
 	for _, id := range slices.Backward(slices.Concat(a.lists(current, p)...)) {
 		if !slices.Contains(ids, id) {
@@ -61,6 +63,8 @@ func (a *Attempt) Witnesses(current *ring.Ring, p ring.Partition) (ids []ring.No
 
 // Unseen reports whether so many witnesses lack the receipt of a transaction that its rows have not reached a majority. After a barrier
 // that proves that the transaction is aborted.
+//
+// Deprecated: Send the transaction again, with Request.Repeat.
 func (a *Attempt) Unseen(current *ring.Ring, p ring.Partition, lacks map[ring.NodeID]bool) bool {
 	// The only replica of a partition uses no register, and keeps no receipts.
 	provable := len(a.Ring.Owners(p)) > 1 && len(current.Owners(p)) > 1 &&
