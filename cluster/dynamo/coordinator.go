@@ -134,7 +134,7 @@ func (co *coordinator) runPrimary(now Time, r *request.Call, reads *object.ReadS
 	}
 }
 
-// runAsOwner implements runner.
+// runAsOwner starts a request at this node, although another node would be chosen.
 func (co *coordinator) runAsOwner(now Time, r *request.Call) {
 	reads := r.Reads()
 	if r.AtPrimary() {

@@ -54,7 +54,7 @@
 //	package   job                                                       imports, beside local
 //	hint      keeps hints and replays them (section 4.6)
 //	transfer  copies, hands over, recovers and purges rows
-//	repair    rounds and audits (section 4.7)                           transfer
+//	repair    rounds and audits (section 4.7)                           transfer, hint
 //	txn       transactions, through the partition's register            inflight, locks, hint
 //	inflight  the operations under way: phases, deadlines, answers      locks
 //	local     the node, the owners, the rows, and a step's effects

@@ -7,7 +7,6 @@ import (
 	"github.com/rondokv/rondo/cluster/dynamo/internal/inflight"
 	"github.com/rondokv/rondo/cluster/dynamo/internal/local"
 	"github.com/rondokv/rondo/cluster/dynamo/internal/request"
-	"github.com/rondokv/rondo/cluster/dynamo/internal/txn"
 	"github.com/rondokv/rondo/cluster/quorum"
 	"github.com/rondokv/rondo/cluster/wire"
 	"github.com/rondokv/rondo/engine/object"
@@ -17,21 +16,7 @@ import (
 type forwarder struct {
 	*local.Env
 	ops    *operations
-	runner runner
-	voter  *txn.Voter
-}
-
-// runner is the coordinator, as the forwarder needs it.
-type runner interface {
-	// begin starts a request, and beginAgain restarts an operation of which nothing was stored. Both may forward it.
-	begin(Time, *request.Call)
-	BeginAgain(Time, *inflight.Op)
-	// runAsOwner starts a request at this node, although another node would be chosen.
-	runAsOwner(Time, *request.Call)
-	// choose returns the index of the owner that is to run a request, -1 when none is alive.
-	choose(*request.Call) int
-	// unavailable answers that too few nodes are alive.
-	unavailable(*request.Call)
+	runner *coordinator // begins the operations that run here after all
 }
 
 // forward hands an operation to the node that is to run it.
@@ -349,7 +334,7 @@ func (fw *forwarder) tryNext(now Time, op *inflight.Op) bool {
 	if r.Passes++; r.Passes > 2*len(fw.Place.IDs) {
 		return false
 	}
-	if fw.Place.Leads() && !op.WasAsked(fw.Opts.ID) && !fw.voter.IsLost() {
+	if fw.Place.Leads() && !op.WasAsked(fw.Opts.ID) && !fw.runner.voter.IsLost() {
 		fw.ops.Detach(op)
 		fw.runner.runAsOwner(now, r)
 		return true

@@ -23,7 +23,7 @@ import (
 // Every call of Begin, Receive, Durable, Unreachable, Tick, Pause, Unpause, SwitchRing, Move and More is one step, and each is followed by Ready.
 type Partition struct {
 	// The order matters: there are a thousand partitions, and each is cold when its turn comes. Reads and writes of clients touch the
-	// fields before source.
+	// fields before rounds.
 	mem       *memory // the partition's own, or that of a Workspace; nil after Return
 	en        local.Env
 	coord     coordinator
@@ -33,7 +33,6 @@ type Partition struct {
 	hints     hint.Store
 	transfers transfer.Transfers
 
-	source transfer.Source
 	rounds repair.Conductor
 	audit  repair.Auditor
 	Audit  Auditor // compares the stored rows of the owners
@@ -73,12 +72,11 @@ func (p *Partition) connect() {
 	p.voter = txn.NewVoter(en, &co.forwarder)
 	p.claim = claim{Env: en, ops: ops, hints: &p.hints}
 	*co = coordinator{Env: en, ops: operations{Table: inflight.NewTable(en)}, claim: &p.claim, hints: &p.hints, voter: &p.voter}
-	co.forwarder = forwarder{Env: en, ops: ops, runner: co, voter: &p.voter}
+	co.forwarder = forwarder{Env: en, ops: ops, runner: co}
 	p.transfers = transfer.New(en, ops, &p.voter, &p.rounds)
-	p.source = transfer.NewSource(en)
 	p.replica = replica{Env: en, claim: &p.claim, hints: &p.hints, transfers: &p.transfers, voter: &p.voter}
 	p.rounds = repair.NewConductor(en, &p.transfers, repair.Sources{Operations: ops, Hints: &p.hints, Register: &p.voter})
-	p.audit = repair.NewAuditor(en, &p.transfers, &p.rounds)
+	p.audit = repair.NewAuditor(&p.rounds)
 	p.Audit, p.Load = Auditor{p}, Loading{p}
 }
 
@@ -136,7 +134,7 @@ func (p *Partition) MayRunScript() bool { return p.coord.ops.MayRunScript() }
 // of their cache lines in turn. It reads nothing, so it needs no mutex.
 func (p *Partition) PrefetchFields() {
 	prefetch.At(p, int(unsafe.Offsetof(p.en)+unsafe.Offsetof(p.en.Audits)))
-	prefetch.At(&p.coord, int(unsafe.Offsetof(p.source)-unsafe.Offsetof(p.coord)))
+	prefetch.At(&p.coord, int(unsafe.Offsetof(p.rounds)-unsafe.Offsetof(p.coord)))
 }
 
 // OldestEntry returns the stamp of the oldest transaction in the register, except those that only wait to be dropped; 0 if there is none.

@@ -7,6 +7,7 @@ import (
 	"github.com/rondokv/rondo/cluster/dynamo/internal/inflight"
 	"github.com/rondokv/rondo/cluster/dynamo/internal/local"
 	"github.com/rondokv/rondo/cluster/dynamo/internal/request"
+	"github.com/rondokv/rondo/cluster/dynamo/internal/transfer"
 	"github.com/rondokv/rondo/cluster/internal/audit"
 	"github.com/rondokv/rondo/cluster/ring"
 	"github.com/rondokv/rondo/cluster/wire"
@@ -112,11 +113,11 @@ func (p *Partition) Receive(now Time, from object.NodeID, m wire.Message) {
 	case *wire.Recalled:
 		p.receiveRecalled(now, from, m)
 	case *wire.Compare:
-		p.source.ReceiveCompare(from, m)
+		transfer.NewSource(&p.en).ReceiveCompare(from, m)
 	case *wire.Compared:
 		p.transfers.ReceiveCompared(now, from, m)
 	case *wire.Fetch:
-		p.source.ReceiveFetch(from, m)
+		transfer.NewSource(&p.en).ReceiveFetch(from, m)
 	case *wire.Fetched:
 		p.transfers.ReceiveFetched(now, from, m)
 	}

@@ -83,7 +83,7 @@ func (s NodeSet) Has(i int) bool { return s>>i&1 != 0 }
 // gather is what an operation has read at other nodes. It holds until the operation ends: late replies are compared with it.
 type gather struct {
 	Read  *wire.Read    // the question, as sent; nil: this node's own rows were enough, or the operation is blind
-	Nodes []quorum.Node // Op.Nodes as tally counts them, where reads do not count the old owners; else empty
+	Nodes []quorum.Node // Op.Nodes as Tally counts them, where reads do not count the old owners; else empty
 
 	Asked      NodeSet // the nodes that Read was sent to
 	AskedFirst NodeSet // those of them that were asked at AskedAt: their replies are timed

@@ -25,6 +25,7 @@ type Env struct {
 	Single     bool         // this node is the only replica
 	Alone      bool         // the ring has no other member: nobody else holds rows or hints of the partition
 	Votes      bool         // the voter may have an acceptor
+	Led        bool         // this node has a ballot
 	HalfLoaded bool         // see Loading.Unfinished
 	Leftover   object.DBSet // DatabaseRow.Leftover of each database
 	Out        Output

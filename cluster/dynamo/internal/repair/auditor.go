@@ -14,7 +14,6 @@ import (
 
 // Auditor compares the stored rows of a partition's owners, whatever their journals say: see docs/design/repair.md#the-audit.
 type Auditor struct {
-	en        *local.Env
 	conductor *Conductor
 
 	owner auditOwner
@@ -22,8 +21,8 @@ type Auditor struct {
 }
 
 // NewAuditor returns the auditor of a partition.
-func NewAuditor(en *local.Env, tr *transfer.Transfers, rounds *Conductor) Auditor {
-	return Auditor{en: en, conductor: rounds, owner: auditOwner{Env: en, transfers: tr}}
+func NewAuditor(rounds *Conductor) Auditor {
+	return Auditor{conductor: rounds, owner: auditOwner{&rounds.participant}}
 }
 
 // Receive answers a request of the node that conducts a pass.
@@ -54,9 +53,9 @@ type AuditStatus struct {
 
 // Status returns the audit's state.
 func (a *Auditor) Status() AuditStatus {
-	en, r := a.en, &a.en.Record
+	en, r := a.owner.Env, &a.owner.Record
 	s := AuditStatus{
-		AuditCounts: a.en.Audits, Unaudited: !r.Audited && en.Place.Self >= 0 && !en.Alone, Needed: a.conductor.needsAudit,
+		AuditCounts: a.owner.Audits, Unaudited: !r.Audited && en.Place.Self >= 0 && !en.Alone, Needed: a.conductor.needsAudit,
 		Comparing: a.comparing(), Interrupted: len(r.Next) > 0, Unsaved: r.Unsaved, Moving: a.owner.transfers.Moving(), Ended: r.Ended,
 	}
 	s.Unswept = r.MustSweep() && !s.Moving
@@ -71,7 +70,7 @@ func (a *Auditor) Status() AuditStatus {
 
 // Begin begins a pass in place of the current one, if that is possible. It goes on from the stored positions, unless restart is set.
 func (a *Auditor) Begin(now timing.Time, restart bool) {
-	a.pass = &auditPass{Env: a.en, self: &a.owner, restart: restart}
+	a.pass = &auditPass{Env: a.owner.Env, self: &a.owner, restart: restart}
 	a.NextRange(now)
 }
 
@@ -91,17 +90,17 @@ func (a *Auditor) Sweep() {
 	if !a.Status().Unswept {
 		return
 	}
-	en, record := a.en, a.en.Record.Record
+	en, record := a.owner.Env, a.owner.Record.Record
 	span := en.Place.Span()
 	span.Lo = object.MaxKey(span.Lo, record.Swept)
 	next, read, err := a.owner.transfers.SweepSpan(span)
 	if err != nil {
 		en.RollBack()
 		en.Out.Event(local.Event{Kind: local.EventCorrupt, Err: fmt.Errorf("remove dead rows: %w", err)})
-		a.en.Audits.Failures++
+		a.owner.Audits.Failures++
 		return
 	}
-	a.en.Audits.Bytes += uint64(read)
+	a.owner.Audits.Bytes += uint64(read)
 	record.Swept = next
 	if next == nil {
 		record.Unswept = 0
@@ -111,12 +110,12 @@ func (a *Auditor) Sweep() {
 
 // Save stores the record that says whether the partition is audited.
 func (a *Auditor) Save() {
-	a.en.Record.PutAlone(a.en.Record.Record)
+	a.owner.Record.PutAlone(a.owner.Record.Record)
 }
 
 // DropJournal deletes this node's journal. The partition is unaudited afterwards.
 func (a *Auditor) DropJournal() {
-	en := a.en
+	en := a.owner.Env
 	a.conductor.leave()
 	a.Interrupt()
 	en.Journal.Drop()
@@ -126,7 +125,7 @@ func (a *Auditor) DropJournal() {
 
 // Interrupt makes the ranges fail in which this node takes part.
 func (a *Auditor) Interrupt() {
-	a.en.Record.Token = 0
+	a.owner.Record.Token = 0
 	a.owner.transfers.CancelAudit()
 	if a.comparing() {
 		a.pass.abortRange()
@@ -171,15 +170,12 @@ func (a *Auditor) noteEnd() {
 // Wake lets the next tick come when the pass needs it.
 func (a *Auditor) Wake() {
 	if a.comparing() {
-		a.en.Agenda.Wake(a.pass.run.again)
+		a.owner.Agenda.Wake(a.pass.run.again)
 	}
 }
 
 // auditOwner does this node's part in the audits of a partition, whichever node conducts them.
-type auditOwner struct {
-	*local.Env
-	transfers *transfer.Transfers
-}
+type auditOwner struct{ *participant }
 
 // receive answers a request once it is done.
 func (o *auditOwner) receive(now timing.Time, from object.NodeID, m *wire.Ask) {

@@ -3,6 +3,7 @@ package repair
 import (
 	"slices"
 
+	"github.com/rondokv/rondo/cluster/dynamo/internal/hint"
 	"github.com/rondokv/rondo/cluster/dynamo/internal/local"
 	"github.com/rondokv/rondo/cluster/dynamo/internal/timing"
 	"github.com/rondokv/rondo/cluster/dynamo/internal/transfer"
@@ -27,9 +28,7 @@ type Sources struct {
 		// EndedUpTo reports whether all operations up to an id have ended.
 		EndedUpTo(id uint64) bool
 	}
-	Hints interface {
-		Empty() bool
-	}
+	Hints    *hint.Store
 	Register interface {
 		// HoldsUpTo reports whether there is an entry with a stamp up to a reading, and Hurry asks the leader to drop such entries.
 		HoldsUpTo(object.HLC) bool

@@ -67,9 +67,7 @@ const (
 
 // Conductor leads the rounds of a partition while this node is its primary.
 type Conductor struct {
-	*local.Env
-	participant participant // this node
-	transfers   *transfer.Transfers
+	participant // this node
 
 	round  *round // nil: none is running
 	inSync bool   // see Partition.InSync
@@ -79,7 +77,7 @@ type Conductor struct {
 
 // NewConductor returns the role that conducts rounds, and takes part in those of other nodes.
 func NewConductor(en *local.Env, tr *transfer.Transfers, s Sources) Conductor {
-	return Conductor{Env: en, transfers: tr, participant: participant{Env: en, Sources: s, transfers: tr}}
+	return Conductor{participant: participant{Env: en, Sources: s, transfers: tr}}
 }
 
 // Stage returns how far the round is that this node conducts; 0 if there is none.

@@ -42,7 +42,7 @@ func (copying) took(tr *Transfers, now timing.Time, t *transfer, a *ask, m *wire
 
 // countMoved counts rows that came in, or went.
 func (tr *Transfers) countMoved(t *transfer, rows, size int, in bool) {
-	m := &tr.moved
+	m := tr.moved
 	m.rows, m.bytes = m.rows+uint64(rows), m.bytes+uint64(size)
 	t.rows, t.bytes = t.rows+uint64(rows), t.bytes+uint64(size)
 	if in {

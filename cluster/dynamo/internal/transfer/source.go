@@ -20,7 +20,7 @@ type Source struct{ *local.Env }
 func NewSource(en *local.Env) Source { return Source{Env: en} }
 
 // ReceiveCompare answers the question of a finder.
-func (ts *Source) ReceiveCompare(from object.NodeID, m *wire.Compare) {
+func (ts Source) ReceiveCompare(from object.NodeID, m *wire.Compare) {
 	switch {
 	case ts.Place.Self < 0:
 		ts.Stats.Refused++
@@ -38,7 +38,7 @@ func (ts *Source) ReceiveCompare(from object.NodeID, m *wire.Compare) {
 }
 
 // ReceiveFetch answers with a page of this node's rows.
-func (ts *Source) ReceiveFetch(from object.NodeID, m *wire.Fetch) {
+func (ts Source) ReceiveFetch(from object.NodeID, m *wire.Fetch) {
 	lo, hi := ts.Place.Bounds()
 	switch {
 	case ts.Place.Self < 0:
@@ -69,7 +69,7 @@ func (ts *Source) ReceiveFetch(from object.NodeID, m *wire.Fetch) {
 }
 
 // page reads the rows that a Fetch asks for, at least one if there is any.
-func (ts *Source) page(m *wire.Fetch) (*wire.Fetched, int, error) {
+func (ts Source) page(m *wire.Fetch) (*wire.Fetched, int, error) {
 	reply := &wire.Fetched{Header: ts.Out.Reply(&m.Header)}
 	limit := int(min(m.Limit, stepBytes))
 	size, seen := 0, 0
@@ -141,7 +141,7 @@ func sentRow(k *object.RowKey, row []byte) ([]byte, error) {
 }
 
 // skipLost answers a Fetch that begins with rows that this node has lost as well, and shortens one that meets them later.
-func (ts *Source) skipLost(from object.NodeID, m *wire.Fetch) (*wire.Fetch, bool) {
+func (ts Source) skipLost(from object.NodeID, m *wire.Fetch) (*wire.Fetch, bool) {
 	asked := object.Span{Lo: m.From, Hi: m.To}
 	for _, s := range ts.Lost.Spans {
 		gap, some := s.Clip(asked)
@@ -164,7 +164,7 @@ func (ts *Source) skipLost(from object.NodeID, m *wire.Fetch) (*wire.Fetch, bool
 }
 
 // answerRanges answers the question of a rangeFinder.
-func (ts *Source) answerRanges(from object.NodeID, m *wire.Compare) {
+func (ts Source) answerRanges(from object.NodeID, m *wire.Compare) {
 	q, err := audit.ParseQuestion(m.Body)
 	lo, hi := ts.Place.Bounds()
 	if err != nil || bytes.Compare(q.From, lo) < 0 || bytes.Compare(q.End(), hi) > 0 {
@@ -195,7 +195,7 @@ func (ts *Source) answerRanges(from object.NodeID, m *wire.Compare) {
 }
 
 // answerJournal answers the question of a journalFinder.
-func (ts *Source) answerJournal(from object.NodeID, m *wire.Compare) {
+func (ts Source) answerJournal(from object.NodeID, m *wire.Compare) {
 	j := &ts.Journal
 	q, err := j.Entries.ParseQuestion(m.Body)
 	var a journal.Answer
@@ -225,7 +225,7 @@ func (ts *Source) answerJournal(from object.NodeID, m *wire.Compare) {
 	ts.Out.SendDurable(from, &wire.Compared{Header: ts.Out.Reply(&m.Header), Body: a.Append(nil)})
 }
 
-func (ts *Source) answerRows(from object.NodeID, m *wire.Compare, keys [][]byte) {
+func (ts Source) answerRows(from object.NodeID, m *wire.Compare, keys [][]byte) {
 	named, reply := namedRows{en: ts.Env}, &wire.Fetched{Header: ts.Out.Reply(&m.Header)}
 	size, err := named.page(reply, keys)
 	switch {

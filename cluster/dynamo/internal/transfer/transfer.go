@@ -67,7 +67,7 @@ type Transfers struct {
 	audit   *auditCopy // the latest
 	copied  CopyOf     // the latest copy that a round has asked for and that is complete and durable
 	swept   uint64     // the next batch at the beginning of the latest complete purge for disk space
-	moved   moved      // of the latest step that has made a batch
+	moved   *moved     // of the latest step that has made a batch
 	version uint32     // changes with each plan, attempt to load, and refused batch
 }
 
@@ -105,7 +105,7 @@ func (tr *Transfers) Repairs() bool { return tr.active != nil && tr.active.role.
 
 // ownBatch notes that a transfer makes the batch of this step, so that refused can take it back.
 func (tr *Transfers) ownBatch(now timing.Time, t *transfer) {
-	tr.moved, tr.Out.Undo.Moves, tr.Out.Undo.Repairs = moved{t: t, now: now}, true, t.role.repairs()
+	tr.moved, tr.Out.Undo.Moves, tr.Out.Undo.Repairs = &moved{t: t, now: now}, true, t.role.repairs()
 }
 
 // Exchanging reports whether rows are being compared with a peer.
@@ -281,7 +281,7 @@ func (tr *Transfers) PeerDown(now timing.Time, node object.NodeID) {
 
 // Refused is for a batch of a transfer that the store refused: there will be room again, or not.
 func (tr *Transfers) Refused() {
-	m := &tr.moved
+	m := tr.moved
 	t := m.t
 	t.settles, t.deleted, t.peek = false, false, peek{}
 	tr.version++

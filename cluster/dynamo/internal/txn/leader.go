@@ -89,7 +89,7 @@ func (l *leader) prepare(now timing.Time) {
 		panic("dynamo: no majority of the owners is defined: " + err.Error())
 	}
 	l.Stats.Ballots++
-	l.voter.led = true
+	l.Led = true
 	l.proposer, l.highest, l.dropAt, l.takenAt = p, b, 0, now
 	l.voter.store(l.voter.need().Prepare(b))
 	l.rounds = [maxRounds]uint64{}
@@ -256,7 +256,7 @@ func (l *leader) end(now timing.Time, err error) {
 		l.backoff = 0
 	}
 	l.backoff = min(max(2*l.backoff, firstBackoff), longestBackoff)
-	l.voter.led = false
+	l.Led = false
 	l.proposer, l.retryAt = nil, now+timing.Time(l.Host.Random()%uint64(l.backoff))
 	l.follower.ballotEnded(p, err)
 }

@@ -23,7 +23,6 @@ type Voter struct {
 	reminder  *reminder     // nil until there is an entry
 	settleAt  timing.Time   // settle does nothing before: the store has refused it
 
-	led         bool        // this node has a ballot
 	pausedUntil timing.Time // see Partition.Pause; 0: not paused
 }
 
@@ -327,7 +326,7 @@ func (v *Voter) Unsettled() bool {
 	case v.en.Alone:
 		return v.acceptor.Open() != nil || slices.ContainsFunc(v.Entries(), func(e *wire.Entry) bool { return e.Span == nil })
 	}
-	return v.en.Single && len(v.Entries()) > 0 && !v.led && !v.Spans()
+	return v.en.Single && len(v.Entries()) > 0 && !v.en.Led && !v.Spans()
 }
 
 // Spans reports whether the register has an entry of a transaction over several slots.
