@@ -94,13 +94,13 @@
 //	    was gathered. So the primary puts all operations on a key into one order. There is one primary at a time as long
 //	    as the owners can reach each other (claim.go).
 //	  - Acks: own rows count once they are durable; a replica's ack is sent once they are durable there. Only replicas
-//	    count, but for ANY and SLOPPY.
+//	    count, except at ANY and SLOPPY.
 //	  - An answer that shows what not enough replicas are known to hold waits until they do: the blocking write-back.
 //	  - A blind write that a replica finds shadowed by a greater stamp is stamped again above it (reissue.go).
-//	  - After the answer the operation lingers: replicas that have not acked by the deadline get a hint, and what comes in
-//	    late repairs who is behind.
+//	  - After the answer the operation lingers: replicas that have not acked by the deadline get a hint. A late reply that
+//	    differs starts a read repair.
 //
-// UnavailableError says that nothing was stored anywhere. TimeoutError says that nobody knows. They are never mixed up: from
+// UnavailableError says that nothing was stored anywhere. TimeoutError says that the outcome is unknown. They are never mixed up: from
 // the moment that rows were stored here only success or TimeoutError is possible.
 //
 // The design, with its reasons, is in docs/design/replication.md and docs/design/membership.md#epochs. The write-back before an answer is

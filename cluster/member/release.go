@@ -58,6 +58,6 @@ func (r releases) check() error {
 	if len(refused) == 0 {
 		refused, reason = r.unfinished, peer.ErrUnfinished
 	}
-	return fmt.Errorf("cannot work with node %s: %w. This node's data is intact: start release 0.4 on it now, "+
-		"or stop all nodes and then start this release on every node", HexID(refused[0]), reason)
+	return fmt.Errorf("this node cannot be upgraded yet, and its data is intact. Stop no further node: start release 0.4 on this node now. "+
+		"Or stop all nodes, and then start this release on every node. It cannot work with node %s: %w", HexID(refused[0]), reason)
 }

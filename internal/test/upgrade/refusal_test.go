@@ -16,7 +16,7 @@ const (
 	tooOld     = "A running cluster must finish its upgrade to 0.4 first"
 	unfinished = "it has not finished its upgrade to 0.4"
 	outdated   = "upgrade that node too"
-	goOn       = "start release 0.4 on it now"
+	goOn       = "start release 0.4 on this node now"
 )
 
 // wantRefusal restarts a node with a binary, and expects it to exit with some messages.
