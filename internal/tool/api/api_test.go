@@ -42,9 +42,10 @@ func edited(from, to string) tree {
 
 func added(name, text string) tree { return tree{"a/a.go": releasedSource, name: text} }
 
-func movedWithoutMethod() tree {
-	files := edited("type T struct{ Field int }\nfunc (*T) Method() {}", `import "m/internal/b"; type T = b.T`)
-	files["internal/b/b.go"] = "package b; type T struct{ Field int }"
+// moved makes T an alias of an internal type, which is declared by text.
+func moved(text string) tree {
+	files := edited("type T struct{ Field int }\nfunc (*T) Method() {}", `import "m/internal/b"; type T = b.U`)
+	files["internal/b/b.go"] = "package b; " + text
 	return files
 }
 
@@ -59,7 +60,9 @@ func TestCompare(t *testing.T) {
 		"new internal package": {added("a/internal/b/b.go", "package b"), ""},
 		"new command":          {added("cmd/main.go", "package main; func main() {}"), ""},
 		"intended package":     {added("intended/b.go", "package intended"), ""},
-		"moved without method": {movedWithoutMethod(), "m/a: T: changed"},
+		"moved type":           {moved("type U struct{ Field int }; func (*U) Method() {}"), ""},
+		"moved without method": {moved("type U struct{ Field int }"), "m/a: (*T).Method: removed"},
+		"moved with a change":  {moved("type U struct{ Field bool }; func (*U) Method() {}"), "m/a: T.Field: changed"},
 		"new public package":   {added("b/b.go", "package b"), "m/b: new public package"},
 		"moved package":        {tree{"internal/a/a.go": releasedSource}, "m/a: the package has moved"},
 		"removed function":     {edited("func F", "func f"), "m/a: F: removed"},

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"go/types"
 	"slices"
 	"strings"
 
@@ -14,8 +15,29 @@ func isNewVersion(change apidiff.Change) bool {
 	return changed && (name == "IdentityFormat" || name == "OwnFeatureLevel")
 }
 
+// followAliases finds the types that old declares and that now exports as aliases of internal types, and gives these their public names.
+// No program can tell such a move, but apidiff would take it for a new type. Now it compares their fields and methods.
+func followAliases(old, now *types.Package) {
+	for _, name := range old.Scope().Names() {
+		was, isType := old.Scope().Lookup(name).(*types.TypeName)
+		alias, stillType := now.Scope().Lookup(name).(*types.TypeName)
+		if !isType || !stillType || was.IsAlias() {
+			continue
+		}
+		moved, isNamed := types.Unalias(alias.Type()).(*types.Named)
+		if isNamed && moved.Obj().Pkg() != nil && strings.Contains(moved.Obj().Pkg().Path()+"/", "/internal/") {
+			*moved.Obj() = *types.NewTypeName(alias.Pos(), now, name, moved)
+		}
+	}
+}
+
 // compare returns the changes that break a program written against released.
 func compare(released, current publicPackages) (problems []string) {
+	for path, old := range released {
+		if now := current[path]; now != nil {
+			followAliases(old, now)
+		}
+	}
 	for path, old := range released {
 		now := current[path]
 		if now == nil {
