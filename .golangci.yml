@@ -122,6 +122,7 @@ linters:
           files:
             - "$all"
             - "!${base-path}/{bench,embedded,internal/migrate,internal/test}/**"
+            - "!$test"
           deny:
             - {pkg: github.com/redis/go-redis, desc: a node is no Redis client}
     revive:

@@ -92,4 +92,4 @@ func Spans(*Node) bool { return true }
 // ErrOlderMembers was the error of an operation at LINEAR while a member had no registers.
 //
 // Deprecated: No operation returns it.
-var ErrOlderMembers = dynamo.ErrOlderMembers //nolint:staticcheck // the same error under its old name
+var ErrOlderMembers = dynamo.ErrOlderMembers

@@ -37,7 +37,7 @@ func (n *Node) stopEmbedded(ctx context.Context, failed, killed bool) (err error
 		}
 	}
 	select {
-	case <-done: //nolint:errcheck // its errors follow from the failure
+	case <-done: // its errors follow from the failure
 	case <-ctx.Done():
 	}
 	return err

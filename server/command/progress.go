@@ -36,7 +36,7 @@ func (p *progress) stuck(reads *object.ReadSet) bool {
 	}
 	h := fnv.New64a()
 	for _, e := range reads.Elements {
-		_, _ = fmt.Fprintln(h, e.Key, e.Sub, e.Count, e.Run, e.Sample) // it prints the fields of a run or a sample, and cannot fail
+		_, _ = fmt.Fprintf(h, "%d %q %v %v %v\n", e.Key, e.Sub, e.Count, e.Run, e.Sample) // it prints the fields of a run or a sample, and cannot fail
 	}
 	if p.asked[h.Sum64()] {
 		p.repeats++

@@ -36,7 +36,7 @@ func gaugesOf(n *harness.Node, tier string) []*gauge {
 
 // watchUsage samples a node until ctx ends, and then checks that no gauge has grown in the second half.
 // A run of a few minutes can fail by chance, because its quarters are shorter than a cycle of compactions.
-func (c *scene) watchUsage(ctx context.Context, n *harness.Node, tier string) {
+func (s *scene) watchUsage(ctx context.Context, n *harness.Node, tier string) {
 	const step, loggedEvery = 5 * time.Second, 6
 	gauges, began := gaugesOf(n, tier), time.Now()
 	for i := 0; ctx.Err() == nil; i++ {
@@ -47,16 +47,16 @@ func (c *scene) watchUsage(ctx context.Context, n *harness.Node, tier string) {
 			line += fmt.Sprintf(", %.0f %s", v, g.name)
 		}
 		if i%loggedEvery == 0 {
-			c.t.Log(line)
+			s.t.Log(line)
 		}
 		time.Sleep(step)
 	}
 	for _, g := range gauges {
 		count := len(g.samples)
 		third, last := medianSample(g.samples[count/2:count*3/4]), medianSample(g.samples[count*3/4:])
-		c.t.Logf("node %d: %.0f %s in the third quarter, %.0f in the last", n.Number, third, g.name, last)
+		s.t.Logf("node %d: %.0f %s in the third quarter, %.0f in the last", n.Number, third, g.name, last)
 		if last == 0 || last > third*g.tolerance {
-			c.t.Errorf("FAILED: node %d, %s: want samples that grow by a factor of at most %v", n.Number, g.name, g.tolerance)
+			s.t.Errorf("FAILED: node %d, %s: want samples that grow by a factor of at most %v", n.Number, g.name, g.tolerance)
 		}
 	}
 }

@@ -58,7 +58,7 @@ func TestHints(t *testing.T) {
 }
 
 // hints are how many rows nodes keep for others, by their counters.
-func (c *scene) hints(nodes []*harness.Node) (sum float64) {
+func (s *scene) hints(nodes []*harness.Node) (sum float64) {
 	for _, n := range nodes {
 		sum += metric(n, "rondo_core_hints_stored_total", "") - metric(n, "rondo_core_hints_replayed_total", "")
 	}

@@ -34,7 +34,7 @@ func (hs *holds) assertLocks(p *register.Proposer) {
 		invariants.Assert(h.entry == nil || h.entry.State != register.Applied && slices.Contains(p.Proposals(), h.entry),
 			"txn: a transaction that has ended holds keys")
 	}
-	for _, h := range hs.owners {
+	for _, h := range hs.owners { //lint:sorted it only checks each hold
 		invariants.Assert(h.ticket.Held, "txn: a transaction that has ended holds keys")
 	}
 	for _, e := range p.Proposals() {
