@@ -69,6 +69,7 @@ func (s *site) interruptAndPrune() {
 	s.hurry()
 	for _, n := range s.nodes {
 		s.await("each node knows that the backup is finished", func() bool { return s.lastSuccess(n) > 0 })
+		n.AwaitLog("name=first state=done") // the backup can be finished before this node has ended its own part
 	}
 	s.repository("verify", "first").expect(0, "finished", "Nothing is damaged")
 	s.noLocalCopies()
