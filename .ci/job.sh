@@ -5,7 +5,8 @@ export REQUIRE_TOOLS=${REQUIRE_TOOLS:-1}
 
 # contain <seconds> <log> <command line> runs a command in a session of its own. It returns 124 if the time has run out.
 # Afterwards, also after Ctrl-C, none of the command's processes, mounts and temporary files is left.
-contain() (
+# Call it in the background. A subshell of its own would not get the signal of stop.
+contain() {
 	# The name is the same in each run, because Go's cache of test results depends on it.
 	tmp=${TMPDIR:-/tmp}/job$(cksum <<<"$PWD $2" | cut -d ' ' -f 1)
 	rm -rf "$tmp" && mkdir -m 1777 "$tmp" || exit 1
@@ -16,7 +17,7 @@ contain() (
 	trap 'exit 130' INT TERM HUP
 	if wait $session 2>/dev/null; then exit 0; fi
 	exit $((SECONDS >= end ? 124 : 1))
-)
+}
 
 # sweep <session> <directory> ends the processes of the session, and removes the directory.
 sweep() {
