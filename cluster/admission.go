@@ -31,6 +31,9 @@ func (a *Applicant) Receive(ms []wire.Message) {
 	}
 }
 
+// PeerDown ends the wait for the answers of a member that has failed.
+func (a *Applicant) PeerDown(id object.NodeID) { a.asks.PeerDown(id) }
+
 // errStranger refuses the secret to a node that is no member.
 var errStranger = errors.New("cluster: the node is no member of the ring")
 

@@ -101,13 +101,14 @@ func (p *partition) sendLocked(e dynamo.Envelope) {
 
 // PeerDown reports that a node is not reachable any more, so operations stop waiting for it.
 func (n *Node) PeerDown(id object.NodeID) {
+	n.asks.PeerDown(id) // before the partitions, of which one may be in a long step
+	n.pubsub.Down(id)
 	n.partitions.eachLocked(func(p *partition) {
 		if p.core.Busy() {
 			n.commitWaiters.hand(p.stepLocked(n.Time(), nil, func(now dynamo.Time) { p.core.Unreachable(now, id) }))
 		}
 	})
 	n.partitions.eachLocked(func(p *partition) { p.core.NodeDown(id) }) // its replicas may be behind from now on
-	n.pubsub.Down(id)
 }
 
 // PeerUp reports that a node is reachable again, so its hints may be delivered.

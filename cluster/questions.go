@@ -16,6 +16,7 @@ import (
 func (n *Node) openQuestions(ctx context.Context, o *Options) {
 	n.asks = ask.New(ctx, ask.Options{
 		Send: n.links.Send, Header: func() wire.Header { return n.view.Header(0) },
+		Down: func(id object.NodeID) bool { return !n.links.Linked(id) && !n.view.Reachable(id) },
 		Peers: func() []object.NodeID {
 			return slices.DeleteFunc(n.view.Others(), func(id object.NodeID) bool { return !n.view.Reachable(id) })
 		},

@@ -45,6 +45,9 @@ type Options struct {
 	Header func() wire.Header
 	// Peers returns the other members that are reachable. Only AskAll and Exchange.Peers need it.
 	Peers func() []object.NodeID
+	// Down reports whether a node has failed, so that no question is sent to it. It must turn true before PeerDown is called.
+	// nil: only Send refuses questions.
+	Down func(object.NodeID) bool
 	// Upgraded is never called.
 	//
 	// Deprecated: Every member that gets a link has the protocol of release 0.4.
@@ -62,14 +65,23 @@ type Exchange struct {
 
 	mu     sync.Mutex
 	lastID uint64
-	open   map[uint64]func(*wire.Answer)
+	open   map[uint64]expected
 }
+
+// expected is a question whose answer is awaited.
+type expected struct {
+	to   object.NodeID // 0 until the question is sent
+	take func(*wire.Answer)
+}
+
+// StatusDown is the status of the answer that PeerDown gives in place of a node. No node answers a question with this status.
+const StatusDown = wire.StatusUnable
 
 // New returns an Exchange without handlers. When ctx ends, Ask returns ErrClosed.
 func New(ctx context.Context, o Options) *Exchange {
 	return &Exchange{
 		o: o, closed: ctx.Done(), slots: make(chan struct{}, maxAnswering),
-		handlers: map[Question]func(object.NodeID, wire.Header, []byte){}, open: map[uint64]func(*wire.Answer){},
+		handlers: map[Question]func(object.NodeID, wire.Header, []byte){}, open: map[uint64]expected{},
 	}
 }
 
@@ -131,7 +143,8 @@ func (e *Exchange) Reply(to object.NodeID, asked wire.Header, status wire.Status
 	return e.o.Send(to, m)
 }
 
-// Ask sends a question and waits for its answer. It returns dynamo.ErrOverloaded if the other node refuses to answer now.
+// Ask sends a question and waits for its answer, or until the other node goes down. It returns dynamo.ErrOverloaded if the other node
+// refuses to answer now.
 func (e *Exchange) Ask(to object.NodeID, q Question, body []byte, timeout time.Duration) ([]byte, error) {
 	answered := make(chan *wire.Answer, 1)
 	id := e.Expect(0, func(m *wire.Answer) { answered <- m })
@@ -143,7 +156,7 @@ func (e *Exchange) Ask(to object.NodeID, q Question, body []byte, timeout time.D
 	defer timer.Stop()
 	select {
 	case m := <-answered:
-		return e.bodyOf(m)
+		return e.bodyOf(to, m)
 	case <-e.closed:
 		return nil, ErrClosed
 	case <-timer.C:
@@ -152,8 +165,10 @@ func (e *Exchange) Ask(to object.NodeID, q Question, body []byte, timeout time.D
 }
 
 // bodyOf returns the body of an answer, or the error that it stands for.
-func (e *Exchange) bodyOf(m *wire.Answer) ([]byte, error) {
+func (e *Exchange) bodyOf(from object.NodeID, m *wire.Answer) ([]byte, error) {
 	switch {
+	case m.Status == StatusDown:
+		return nil, fmt.Errorf("%w: node %016x is down", ErrNoAnswer, uint64(from))
 	case m.Asker != e.o.Header().Asker:
 		return nil, ErrMalformed
 	case m.Status == wire.StatusOverloaded:
@@ -185,6 +200,7 @@ func (e *Exchange) AskAll(q Question, body []byte, timeout time.Duration, take f
 }
 
 // Expect makes fn get the next answer to the question with an ID, and returns that ID. With 0 it picks a new ID. fn must not block.
+// If the node that the question is sent to goes down, fn gets an answer with StatusDown.
 func (e *Exchange) Expect(id uint64, fn func(*wire.Answer)) uint64 {
 	e.mu.Lock()
 	defer e.mu.Unlock()
@@ -192,7 +208,7 @@ func (e *Exchange) Expect(id uint64, fn func(*wire.Answer)) uint64 {
 		e.lastID++
 		id = e.lastID
 	}
-	e.open[id] = fn
+	e.open[id] = expected{take: fn}
 	return id
 }
 
@@ -204,16 +220,48 @@ func (e *Exchange) Forget(id uint64) {
 }
 
 // Send sends a question under an ID from Expect, without waiting. budget tells the other node how long the question is valid.
+// If Send returns false, the function of Expect is not called.
 func (e *Exchange) Send(to object.NodeID, id uint64, q Question, body []byte, budget time.Duration) bool {
 	m := q.encode(e.o.Header(), body)
 	m.ID, m.Budget = id, uint32(budget.Milliseconds())
-	return e.o.Send(to, m)
+	awaited := e.address(id, to) // first, so that either PeerDown finds the question or Down is true
+	if down := awaited && e.o.Down != nil && e.o.Down(to); !down && e.o.Send(to, m) {
+		return true
+	}
+	return awaited && !e.address(id, 0) // PeerDown may have answered meanwhile
+}
+
+// address records the node that a question goes to. It returns false if no answer to the question is expected.
+func (e *Exchange) address(id uint64, to object.NodeID) bool {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	q, ok := e.open[id]
+	if ok {
+		e.open[id] = expected{to, q.take}
+	}
+	return ok
+}
+
+// PeerDown ends the wait for all answers of a node that has failed.
+func (e *Exchange) PeerDown(node object.NodeID) {
+	lost := map[uint64]expected{}
+	e.mu.Lock()
+	for id, q := range e.open {
+		if q.to == node {
+			lost[id] = q
+			delete(e.open, id)
+		}
+	}
+	e.mu.Unlock()
+	for id, q := range lost {
+		q.take(&wire.Answer{Header: wire.Header{ID: id}, Status: StatusDown})
+	}
 }
 
 // Answered handles an answer of another node. An answer that nobody expects is dropped.
 func (e *Exchange) Answered(m *wire.Answer) {
 	e.mu.Lock()
-	fn := e.open[m.ID]
+	fn := e.open[m.ID].take
 	delete(e.open, m.ID)
 	e.mu.Unlock()
 	if fn != nil {

@@ -85,3 +85,36 @@ func TestSlowHandlers(t *testing.T) {
 		}
 	})
 }
+
+func TestQuestionsEndWhenTheirNodeGoesDown(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var down object.NodeID
+		e := New(t.Context(), Options{
+			Header: func() wire.Header { return wire.Header{} }, Send: func(object.NodeID, wire.Message) bool { return true },
+			Down: func(id object.NodeID) bool { return id == down },
+		})
+		ended := make(chan error, 4)
+		question := func(to object.NodeID) {
+			_, err := e.Ask(to, Usage, nil, Timeout)
+			ended <- err
+		}
+		poll := e.Poll()
+		poll.Ask(2, Usage, nil, func(_ []byte, err error) { ended <- err })
+		go poll.Next(Timeout)
+		go question(2)
+		go question(3)
+		synctest.Wait()
+		down = 2
+		e.PeerDown(2)
+		go question(2)
+		synctest.Wait()
+		if len(ended) != 3 {
+			t.Errorf("%d questions have ended, want the three to node 2", len(ended))
+		}
+		for range cap(ended) {
+			if err := <-ended; !errors.Is(err, ErrNoAnswer) {
+				t.Errorf("a question ends with %v", err)
+			}
+		}
+	})
+}

@@ -107,7 +107,7 @@ func (p *Poll) finish(i int, m *wire.Answer) {
 		q.take(nil, fmt.Errorf("%w from node %016x", ErrNoAnswer, uint64(q.to)))
 		return
 	}
-	q.take(p.e.bodyOf(m))
+	q.take(p.e.bodyOf(q.to, m))
 }
 
 func (p *Poll) remove(i int) polled {

@@ -76,6 +76,7 @@ func (m *Membership) Down(id object.NodeID) {
 	if up := (*m.linked.Load())[id]; up != nil {
 		up.Store(false)
 	}
+	m.entry.PeerDown(id)
 	if core := m.core.Load(); core != nil {
 		core.PeerDown(id)
 	}

@@ -146,7 +146,7 @@ func (s *Seat) join() (behind bool) {
 func (s *Seat) askForPlace() {
 	s.unplaced.Store(false)
 	s.ask = s.queues.asks.Expect(s.ask, func(m *wire.Answer) {
-		if m.Status == wire.StatusOK {
+		if m.Status == wire.StatusOK || m.Status == ask.StatusDown { // the waiter then joins the queue of the next primary
 			s.wake()
 		} else {
 			s.unplaced.Store(true)
