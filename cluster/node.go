@@ -137,7 +137,7 @@ func NewNode(o Options) (*Node, error) {
 
 // openParts makes the parts that ask no questions of other nodes.
 func (n *Node) openParts(o *Options) {
-	v := view.New(view.Options{ID: o.ID, Inc: o.Inc, DC: o.DC, Clock: n.clock, Timeout: n.timeout, Alive: o.Alive})
+	v := view.New(view.Options{ID: o.ID, Inc: o.Inc, DC: o.DC, Clock: n.clock, Timeout: n.timeout, Alive: o.Alive, Held: o.HeldDown})
 	if o.Sickness != nil {
 		v.Sickness = o.Sickness.Sickness
 	}
@@ -244,7 +244,7 @@ func (n *Node) openPartitions(o *Options) {
 		BusyUntil: n.busy.Until, Progress: n.busy.Progress, Working: func(p ring.Partition, w dynamo.Work) { n.partitions[p].workedLocked(w) },
 		KeepReceipt: n.receipts.log.Keep, Receipts: n.receipts.log, Checkpoints: o.Checkpoints, Batch: o.Batch, Errors: o.Errors,
 	}
-	opts.Snapshot, opts.Sickness = n.long.snapshot, n.view.Sickness
+	opts.Snapshot, opts.Sickness, opts.HeldDown = n.long.snapshot, n.view.Sickness, n.view.HeldDown
 	opts.Peek, opts.SyncTransactions = n.store.Get, o.SyncTransactions
 	opts.HasRoom, opts.LargeStrings = o.HasRoom, newStringCache(o.LongRowVersion, o.LargeStringBytes, n.partitions.of)
 	opts.Disks, opts.AcceptDataLoss = o.Disks, o.AcceptDataLoss

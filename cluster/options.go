@@ -78,6 +78,9 @@ type Options struct {
 	Registers, Spans, Upgraded func() bool
 	// SyncTransactions is that of dynamo.Options. It is called with mutexes held.
 	SyncTransactions func() bool
+	// HeldDown reports whether a node is up although Alive is false. Operations use such a node if their level cannot be met without it.
+	// It is called with mutexes held. nil: no node is held down.
+	HeldDown func(object.NodeID) bool
 	// Sickness lets the cluster avoid sick nodes; nil: no node is ever sick. Writable returns why Store refuses writes, and must not
 	// wait; nil: it never refuses.
 	Sickness SicknessGossip

@@ -163,6 +163,7 @@ func startTown(t testing.TB, shape townShape, change ...func(*Options)) *town {
 		n, err := cluster.NewNode(cluster.Options{
 			Store: brokenStore{meteredStore{memstore.WithLock(memstore.New()), &w.rowsRead}, &w.broken[i]}, ID: object.NodeID(i + 1), Inc: object.Incarnation(100 + i), Secret: object.Secret{K0: 1, K1: 2},
 			SlotsPerPartition: cmp.Or(shape.slots, 512), RaiseCeiling: func(object.HLC) error { return nil }, Ring: w.ring, Links: street{network.Links(i), w, object.NodeID(i + 1)},
+			HeldDown: func(id object.NodeID) bool { return !w.down[id-1].Load() && w.held.Load() == uint64(id) },
 			Alive: func(id object.NodeID) bool {
 				return !w.down[id-1].Load() && (w.held.Load() != uint64(id) || id == object.NodeID(i+1))
 			}, Parse: ForwardedParser(ForwardedOptions{Layout: layout, StoreError: townStoreError, Scripts: engines[i], Events: &events[i],

@@ -75,7 +75,7 @@ func (co *coordinator) carryOver(now Time, op *inflight.Op) {
 			if was < 0 || old.Tally.Failed(was) {
 				op.Fail(i)
 			}
-		case !co.Host.Alive(id):
+		case !co.Host.Alive(id) && !co.HeldDown(id):
 			op.Fail(i)
 			if m.Reason == wire.ReasonClient && !op.Replicate.Covered.Has(i) {
 				co.keepHints(op, i)

@@ -33,6 +33,7 @@ type Gossip struct {
 	alive  atomic.Pointer[map[object.NodeID]struct{}]
 	sick   atomic.Pointer[map[object.NodeID]sickness.State] // nil while no member is sick
 	full   atomic.Pointer[map[object.NodeID]bool]           // nil while no member has a full disk
+	held   atomic.Uint64                                    // the member that is held down; 0: none
 	missed atomic.Pointer[Missing]
 
 	ctx    context.Context
@@ -152,6 +153,9 @@ func (g *Gossip) Alive(id object.NodeID) bool {
 	return ok
 }
 
+// HeldDown reports whether a hold-down is the only reason why a member is not alive. It never blocks.
+func (g *Gossip) HeldDown(id object.NodeID) bool { return g.held.Load() == uint64(id) }
+
 // View returns all that is known. It is built for each call, so it is not for the data path.
 func (g *Gossip) View() View {
 	g.mu.Lock()
@@ -194,6 +198,15 @@ func (g *Gossip) Update(m Meta) error {
 	return nil
 }
 
+// SetOwners names the nodes of the ring, and how many of them store each partition. Only owners are held down, and only their failures end
+// a hold-down. Until the first call, every member counts as an owner. The slice must not change afterwards.
+func (g *Gossip) SetOwners(ids []object.NodeID, replicas int) {
+	g.change(func(time.Time) bool {
+		g.table.owners, g.table.needsAll = ids, replicas < 3
+		return true
+	})
+}
+
 // ReportLink tells whether the peer link to a node works. Call it whenever that changes, after every failed attempt to connect,
 // and now and then while the link is up, which saves a ping. A member whose link is down does not count as alive, whatever
 // memberlist has heard. A link that is up proves that the member answers, but does not revive a dead one. A report ends with the
@@ -230,7 +243,11 @@ func (g *Gossip) publish(now time.Time) {
 	g.latest = g.view(now)
 	alive := make(map[object.NodeID]struct{}, g.latest.Len())
 	alive[g.id] = struct{}{}
+	var held object.NodeID
 	for m := range g.latest.All() {
+		if m.Doubt == Flapping {
+			held = m.ID
+		}
 		if m.State == Alive {
 			alive[m.ID] = struct{}{}
 		}
@@ -238,6 +255,7 @@ func (g *Gossip) publish(now time.Time) {
 	g.sick.Store(g.latest.sickMembers())
 	g.full.Store(g.latest.fullMembers())
 	g.alive.Store(&alive)
+	g.held.Store(uint64(held))
 	signal(g.tell)
 	signal(g.look)
 }

@@ -2,6 +2,7 @@ package gossip
 
 import (
 	"fmt"
+	"slices"
 	"testing"
 	"time"
 
@@ -45,4 +46,40 @@ func TestHoldDownLeavesAMajority(t *testing.T) {
 	want("3 is back", "false true")
 	flap(3, 6)
 	want("3 has flapped more", "true false")
+}
+
+// Gossip remembers nodes that have left the ring, and hears nodes that wait for admission. They own no partition.
+func TestHoldDownIgnoresNodesOutsideTheRing(t *testing.T) {
+	now := time.Now()
+	falls := slices.Repeat([]time.Time{now}, 4)
+	for name, outside := range map[string]*entry{
+		"has left":    {id: 4},
+		"has no link": {id: 4, up: true},
+		"fails more":  {id: 4, up: true, link: linkUp, falls: falls},
+	} {
+		members := newTable(1, DefaultHoldDown())
+		members.owners = []object.NodeID{1, 2, 3}
+		members.entries = map[object.NodeID]*entry{2: {id: 2, up: true, link: linkUp, falls: falls[:3]}, 3: {id: 3, up: true, link: linkUp}, 4: outside}
+		members.holdDown()
+		if !members.entries[2].held.After(now) {
+			t.Errorf("member 2 is not held down beside a node that %s", name)
+		}
+	}
+}
+
+func TestHoldDownNeedsASpareReplica(t *testing.T) {
+	inBubble(t, func(t *testing.T, n *network) {
+		g := cluster(t, n, 3)[0]
+		g.ReportLink(2, true)
+		for range 3 {
+			g.ReportLink(3, false)
+			g.ReportLink(3, true)
+		}
+		for _, replicas := range []int{3, 2, 1} {
+			g.SetOwners([]object.NodeID{1, 2, 3}, replicas)
+			if want := replicas == 3; g.HeldDown(3) != want || g.Alive(3) == want || g.HeldDown(2) {
+				t.Errorf("with %d replicas:\n%s", replicas, g.picture())
+			}
+		}
+	})
 }

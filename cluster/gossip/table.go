@@ -59,11 +59,13 @@ type entry struct {
 // table is what this node knows of the other members. It has no lock, clock or I/O: every method is given the time. Results do
 // not depend on map order.
 type table struct {
-	self    object.NodeID
-	lineage uint64 // this node's
-	hold    HoldDown
-	entries map[object.NodeID]*entry
-	changed bool // since the last judge, in more than load and times
+	self     object.NodeID
+	lineage  uint64 // this node's
+	hold     HoldDown
+	entries  map[object.NodeID]*entry
+	owners   []object.NodeID // see Gossip.SetOwners
+	needsAll bool            // a majority needs every replica of a partition, so no member is held down
+	changed  bool            // since the last judge, in more than load and times
 }
 
 func newTable(self object.NodeID, hold HoldDown) *table {
@@ -211,7 +213,7 @@ func (t *table) judge(now time.Time) bool {
 }
 
 // holdDown sets until when members are not used. Two members that are not used can be the majority of a partition. So only the member with the
-// longest hold-down is held, and only while all others are up and linked. Gossip hears of a restarted member before it can be used.
+// longest hold-down is held, and only while all other owners are up and linked. Gossip hears of a restarted member before it can be used.
 func (t *table) holdDown() {
 	var worst *entry
 	var until time.Time
@@ -221,6 +223,9 @@ func (t *table) holdDown() {
 		if e.told.Sickness == sickness.CatchingUp {
 			e.falls = nil // its sickness explains them, and has its own wait against flapping
 		}
+		if !t.owns(e) {
+			continue
+		}
 		if !e.up || e.link != linkUp || e.told.Sickness.Impaired() { // also after a goodbye, since a stopped node still owns its partitions
 			away = append(away, e)
 		}
@@ -228,10 +233,13 @@ func (t *table) holdDown() {
 			worst, until = e, u
 		}
 	}
-	if worst != nil && (len(away) == 0 || len(away) == 1 && away[0] == worst) {
+	if worst != nil && !t.needsAll && (len(away) == 0 || len(away) == 1 && away[0] == worst) {
 		worst.held = until
 	}
 }
+
+// owns reports whether a member is in the ring. A node that has left, was removed or waits for admission is not.
+func (t *table) owns(e *entry) bool { return t.owners == nil || slices.Contains(t.owners, e.id) }
 
 // foreign says whether a member is of another lineage.
 func (t *table) foreign(e *entry) bool {
@@ -276,6 +284,7 @@ func (t *table) blameSelf(now time.Time) {
 	up, fell := 0, 0
 	for _, e := range t.entries {
 		switch {
+		case !t.owns(e):
 		case !e.up && len(e.falls) > 0 && recent(e.falls[len(e.falls)-1]):
 			fell++
 		case e.up:

@@ -58,6 +58,9 @@ func (m *Membership) Linked(id object.NodeID) bool {
 // messages sent in between would be lost. So both must agree.
 func (m *Membership) Alive(id object.NodeID) bool { return m.Linked(id) && m.gossip.Alive(id) }
 
+// HeldDown reports whether a member is up and linked, but is not Alive because it has failed too often.
+func (m *Membership) HeldDown(id object.NodeID) bool { return m.Linked(id) && m.gossip.HeldDown(id) }
+
 // Up implements peer.Handler.
 func (m *Membership) Up(id object.NodeID) {
 	if up := (*m.linked.Load())[id]; up != nil {

@@ -147,6 +147,11 @@ func (m *Membership) Core() *cluster.Node { return m.core.Load() }
 // place puts a ring in force for links and clients, but not for the core.
 func (m *Membership) place(c *RingView) error {
 	m.view.Store(c)
+	var owners []object.NodeID
+	for i := range c.Document.Members {
+		owners = append(owners, object.NodeID(c.Document.Members[i].ID))
+	}
+	m.gossip.SetOwners(owners, c.Ring.Replicas())
 	v := m.gossip.View()
 	m.link(v)
 	return m.tell(m.layout(v))

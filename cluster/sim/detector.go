@@ -94,6 +94,12 @@ func (n *node) suspect(other *node, until Time) {
 	n.view(other, false)
 }
 
+// holdsDown reports whether the node avoids another node that is up.
+func (n *node) holdsDown(id object.NodeID) bool {
+	other := n.w.nodeOf(id)
+	return other != nil && other.up && n.until[other.index] > n.w.now
+}
+
 // refused reports whether a connection to another node would be refused at once: its process is gone.
 func (n *node) refused(other *node) bool { return !other.up && n.confirm == 1 }
 

@@ -23,6 +23,8 @@ type Options struct {
 	Timeout dynamo.Time // of an operation
 	// Alive is the verdict of the failure detector. Most callers want View.Reachable.
 	Alive func(object.NodeID) bool
+	// Held is cluster.Options.HeldDown. Most callers want View.HeldDown.
+	Held func(object.NodeID) bool
 	// Sickness is dynamo.Options.Sickness.
 	Sickness func(object.NodeID) sickness.State
 }
@@ -125,6 +127,11 @@ func (v *View) Header(id uint64) wire.Header {
 // Reachable reports whether a member seems alive, and its clock was not refused within AvoidFor.
 func (v *View) Reachable(id object.NodeID) bool {
 	return id == v.ID || v.Alive(id) && !v.refusedWithin(id, AvoidFor)
+}
+
+// HeldDown reports whether a member is not Reachable only because of a hold-down.
+func (v *View) HeldDown(id object.NodeID) bool {
+	return v.Held != nil && v.Held(id) && !v.refusedWithin(id, AvoidFor)
 }
 
 // SicknessOf returns the state that a member or this node has announced.

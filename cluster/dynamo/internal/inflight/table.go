@@ -214,7 +214,8 @@ func (ot *Table) ForEach(w local.Work, wanted func(*Op) bool) {
 	}
 }
 
-// Require starts the tally for a level of who is to hold rows, with the nodes that are dead as failed.
+// Require starts the tally for a level of who is to hold rows, with the nodes that are dead as failed. A replica that is held down
+// counts as dead, unless the level needs it.
 func (ot *Table) Require(op *Op, choice quorum.Choice, write bool) error {
 	return ot.RequireOf(op, choice, write, op.Nodes)
 }
@@ -226,9 +227,21 @@ func (ot *Table) RequireOf(op *Op, choice quorum.Choice, write bool, nodes []quo
 	if err != nil {
 		return err
 	}
+	held := -1
 	for i, id := range op.IDs {
-		if i != op.Self && !ot.Host.Alive(id) {
+		switch {
+		case i == op.Self || ot.Host.Alive(id):
+		case held < 0 && i < op.Replicas && ot.HeldDown(id):
+			held = i
+		default:
 			op.Tally.Fail(i)
+		}
+	}
+	if held >= 0 {
+		without := op.Tally
+		without.Fail(held)
+		if without.Verdict() != quorum.Lost {
+			op.Tally = without
 		}
 	}
 	if op.Self < 0 || (op.Self >= op.Replicas) != (op.From == local.FromHints) {

@@ -88,6 +88,8 @@ type Options struct {
 	// BusyUntil returns until when a node counts as busy with a large step; nil: no node ever is. Operations that depend on the node do not time
 	// out before that.
 	BusyUntil func(object.NodeID) timing.Time
+	// HeldDown reports whether a node is up although Host.Alive is false; nil: none is. See Env.HeldDown.
+	HeldDown func(object.NodeID) bool
 	// Sickness returns the state that a node has announced; nil: all are healthy.
 	Sickness func(object.NodeID) sickness.State
 	// Working is called within a step, before a large operation that began in an earlier step is loaded and evaluated; it may be nil.
