@@ -23,7 +23,7 @@ func (s *session) Serve(cmds [][][]byte, readAt int64) (outcome conn.Outcome) {
 	s.pipe.sampleEvery = s.srv.hotKeys.Every()
 	s.exec.Topology, s.single = s.srv.topology(), len(cmds) == 1
 	s.turn()
-	s.exec.BeginPipeline()
+	s.exec.BeginPipeline(len(cmds))
 	s.exec.Levels.SetPolicy(s.srv.policy.Load())
 	s.refreshLogin()
 	s.out.box.OpenIfRequested()

@@ -81,8 +81,9 @@ type Options struct {
 	Upgraded func() bool
 	// Deprecated: OlderMembers is ignored. Every member that gets a link has the types of modules.
 	OlderMembers func() bool
-	// WaitingBytes bounds the bytes of commands that wait for other nodes. Further commands are answered with OVERLOADED. 0: 256
-	// MB.
+	// OperationTimeout is cluster.Options.Timeout. Admission control keeps the delay of running operations well below it.
+	OperationTimeout time.Duration
+	// WaitingBytes limits the bytes of the commands that wait for other nodes. Further commands wait for admission. 0: 256 MB.
 	WaitingBytes int64
 	// Users are the users besides the default one. They may include the default user, to change it; its password is
 	// RequirePass. RecoverAccess is acl.Options.Recover.

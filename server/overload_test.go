@@ -1,46 +1,54 @@
 package server
 
 import (
+	"slices"
 	"strconv"
 	"strings"
 	"testing"
+	"time"
+
+	"github.com/rondokv/rondo/server/internal/admission"
 )
 
-const overloaded = "-OVERLOADED the queue of operations is full, nothing was done, try again later"
-
-// An operation that needs a node with a full queue is refused at once, on the node that the client asked or on the one that it
-// was forwarded to. An operation that can do without that node runs.
+// An operation that needs a node with a full queue waits, on the node that the client asked or on the one that it was forwarded to.
+// An operation that can do without that node runs.
 func TestCrowdedPeers(t *testing.T) {
 	w := newTown(t, 5, 3)
 	homes, other := w.replicasOf("k")
 	primary := w.servers[homes[0]].dial(w.servers[homes[0]].forward)
+	second := w.servers[homes[0]].dial(w.servers[homes[0]].forward)
 	stranger := w.servers[other].dial(w.servers[other].forward)
 	stranger.want("OK", "SET", "k", "v")
+	// waits sends commands, and empties the queue of a node when another node has refused them several times.
+	waits := func(c *client, full, refuser int, commands ...[]byte) {
+		t.Helper()
+		w.full[full].Store(true)
+		before := w.nodes[refuser].Overload().Crowded
+		c.send(slices.Concat(commands...))
+		eventually(t, "the operation is tried again", func() bool { return w.nodes[refuser].Overload().Crowded >= before+3 })
+		second.want("OK", "AT", "ONE", "SET", "{k}other", "x")
+		w.full[full].Store(false)
+	}
 
 	w.full[homes[1]].Store(true)
 	primary.want("OK", "SET", "k", "v") // two of three replicas are left, a quorum
 	stranger.want("OK", "SET", "k", "v")
-	w.full[homes[2]].Store(true)
-	primary.want(overloaded, "SET", "k", "w")
-	primary.want(overloaded, "GET", "k")
-	stranger.want(overloaded, "SET", "k", "w")
-	primary.want("OK", "AT", "ONE", "SET", "k", "x")
-	primary.want(`"x"`, "AT", "ONE", "GET", "k")
-	primary.want("OK", "MULTI")
-	primary.want("QUEUED", "SET", "k", "w")
-	primary.want(overloaded, "EXEC")
-	w.full[homes[1]].Store(false)
-	w.full[homes[2]].Store(false)
-	w.full[homes[0]].Store(true)
-	stranger.want(overloaded, "SET", "k", "w")
-	primary.want("OK", "SET", "k", "y")
-	w.full[homes[0]].Store(false)
-	stranger.want(`"y"`, "GET", "k")
-
-	if n := w.nodes[homes[0]].Overload().Crowded; n < 3 {
-		t.Errorf("%d counted at the primary", n)
+	for _, c := range []*client{primary, stranger} {
+		waits(c, homes[2], homes[0], encode("SET", "k", "1"), encode("AT", "ONE", "INCR", "k"))
+		c.next("OK")
+		c.next(":2") // it has not overtaken the SET
+		waits(c, homes[2], homes[0], encode("MULTI"), encode("INCR", "k"), encode("EXEC"))
+		c.next("OK")
+		c.next("QUEUED")
+		c.next("[:3]")
 	}
-	if info := w.servers[other].dial(w.servers[other].forward).do("INFO", "consistency").Str; !strings.Contains(info, "level_write_QUORUM:operations=4,unavailable=0,timeouts=0,overloaded=2,") {
+	waits(primary, homes[2], homes[0], encode("GET", "k"))
+	primary.next(`"3"`)
+	w.full[homes[1]].Store(false)
+	waits(stranger, homes[0], other, encode("INCR", "k"))
+	stranger.next(":4")
+
+	if info := stranger.do("INFO", "consistency").Str; !strings.Contains(info, "overloaded=0,") || strings.Contains(info, "overloaded=1") {
 		t.Errorf("INFO: %s", info)
 	}
 }
@@ -55,37 +63,41 @@ func (w *town) keyOf(node int) string {
 	}
 }
 
-// The bytes of commands that wait for other nodes are bounded. Beyond the bound commands are refused until others have finished.
-func TestWaitingBytes(t *testing.T) {
-	w := newTown(t, 3, 3, func(o *Options) { o.WaitingBytes = 1000 })
-	for i := 1; i < 3; i++ {
-		w.mute[i].Store(true)
+// Beyond the limit on the bytes of running commands, larger commands wait for admission. Small commands and commands without keys go on.
+func TestCommandsWaitForAdmission(t *testing.T) {
+	w := newTown(t, 3, 3, func(o *Options) { o.WaitingBytes, o.OperationTimeout = 40000, time.Hour })
+	r, key, big := w.servers[0], w.keyOf(0), strings.Repeat("x", 30000)
+	clients := make([]*client, 6)
+	for i := range clients {
+		clients[i] = r.dial(r.forward)
 	}
-	r := w.servers[0]
-	slow, quick := r.dial(r.forward), r.dial(r.forward)
-	key := w.keyOf(0)
-	big := strings.Repeat("x", 2000)
-	slow.send(encode("SET", key, big))
-	eventually(t, "half of the room is taken", func() bool { return r.srv.executors.WaitingBytes() == 500 })
-	second := r.dial(r.forward)
-	second.send(encode("SET", key, big))
-	eventually(t, "all of it is taken", func() bool { return r.srv.executors.WaitingBytes() == 1000 })
-	const full = "-OVERLOADED the room for commands that wait for other nodes is full, nothing was done, try again later"
-	quick.want(full, "SET", "j", "v")
-	quick.want(full, "MSET", "j", "v", "i", "v")
-	quick.want("OK", "MULTI")
-	quick.want("QUEUED", "SET", "j", "v")
-	quick.want(full, "EXEC")
-	second.next("-UNAVAILABLE need 2 of 3 replicas, 1 reachable")
-	slow.next("-UNAVAILABLE need 2 of 3 replicas, 1 reachable") // the silent nodes give no permission to write, so nothing was stored
-	eventually(t, "nothing waits", func() bool { return r.srv.executors.WaitingBytes() == 0 })
-	for i := 1; i < 3; i++ {
-		w.mute[i].Store(false)
+	blocked, quick := clients[4], clients[5]
+	blocked.send(encode("BLPOP", "queue", "0"))
+	eventually(t, "the client is blocked", func() bool { return strings.Contains(quick.do("INFO", "clients").Str, "blocked_clients:1") })
+	eventually(t, "it holds no place", func() bool { return r.srv.gate.Stats().Running == 0 })
+
+	var running [2]admission.Ticket
+	for i := range running {
+		r.srv.gate.Hold(&running[i], admission.CostOf(1, len(big)))
 	}
-	quick.want("OK", "SET", "j", "v")
-	quick.want("OK", "MSET", "j", "v", "i", "v")
-	quick.want("OK", "MULTI")
-	quick.want("QUEUED", "SET", "j", "v")
-	quick.want("[OK]", "EXEC")
-	eventually(t, "nothing waits", func() bool { return r.srv.executors.WaitingBytes() == 0 })
+	clients[0].send(encode("SET", key, big))
+	clients[1].send(encode("MSET", "i", "v", "j", "v"))
+	clients[2].send(slices.Concat(encode("MULTI"), encode("INCR", "n"), encode("EXEC")))
+	clients[3].send(slices.Concat(encode("EVAL", "return redis.call('incr', KEYS[1])", "1", "m"), encode("GET", "m")))
+	eventually(t, "four clients wait", func() bool { return strings.Contains(quick.do("INFO", "rondo").Str, "admission_waiting_clients:4") })
+	quick.want(":0", "EXISTS", key)
+	quick.want(":1", "RPUSH", "queue", "job")
+	blocked.next(`["queue" "job"]`)
+
+	r.srv.gate.Leave(&running[0], false)
+	r.srv.gate.Leave(&running[1], false)
+	for i, replies := range [][]string{{"OK"}, {"OK"}, {"OK", "QUEUED", "[:1]"}, {":1", `"1"`}} {
+		for _, reply := range replies {
+			clients[i].next(reply)
+		}
+	}
+	eventually(t, "all places are free", func() bool { s := r.srv.gate.Stats(); return s.Bytes == 0 && s.Running == 0 })
+	if s := r.srv.gate.Stats(); s.Waiting != 0 || s.Waits != 4 {
+		t.Errorf("afterwards: %+v", s)
+	}
 }

@@ -1,6 +1,7 @@
 package server
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -11,9 +12,11 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/rondokv/rondo/cluster"
 	"github.com/rondokv/rondo/server/acl"
 	"github.com/rondokv/rondo/server/command"
 	"github.com/rondokv/rondo/server/conn"
+	"github.com/rondokv/rondo/server/internal/admission"
 	"github.com/rondokv/rondo/server/internal/counter"
 	"github.com/rondokv/rondo/server/internal/executor"
 	"github.com/rondokv/rondo/server/internal/info"
@@ -49,6 +52,7 @@ type Server struct {
 	totals       counter.Totals
 	levels       counter.Levels
 	executors    *executor.Shared
+	gate         *admission.Gate
 	exports      atomic.Int32 // that are under way
 	pause        pauseGate
 	slowlog      stats.Slowlog
@@ -108,8 +112,9 @@ func New(o Options) (*Server, error) {
 	s = &Server{opt: o, node: o.Node, keys: o.Keys, log: o.Logger, table: table, conns: conn.NewGroup(o.TLS, o.Logger), closed: make(chan struct{}), drained: make(chan struct{})}
 	s.conns.Ports, s.sessions.idBase = o.Ports, randomIDBase()
 	s.connectPushes()
+	s.gate = admission.New(cmp.Or(o.OperationTimeout, cluster.DefaultTimeout), o.WaitingBytes, func() time.Duration { return time.Duration(s.nanos()) })
 	s.executors = executor.NewShared(executor.Options{
-		Node: o.Node, Layout: o.Layout, Hints: o.Scripts.Habits(), Events: s.events, MaxWaitingBytes: o.WaitingBytes,
+		Node: o.Node, Layout: o.Layout, Hints: o.Scripts.Habits(), Events: s.events, Gate: s.gate,
 		HasRoom: o.HasRoom, StoreError: o.StoreError, Now: s.conns.Now, Totals: &s.totals, Levels: &s.levels, Log: o.Logger,
 		StoodStill: o.Node.StoodStill, Spanner: o.Spanner.forExecutors(), DatesAbsence: o.Node.PubSub().Upgraded,
 	})

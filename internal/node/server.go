@@ -68,9 +68,10 @@ func newServer(cfg conf.Config, ln listeners, n *Node) (*server.Server, error) {
 		Collectors: n.collectors(cfg.MemoryLimit), NoProfiles: n.embedded,
 		Topology: topology.NewRingOfOne(founding.FirstEpoch, topology.Member{Node: id, Host: host, Port: port, PeerPort: peer}),
 		TLS:      ln.clientTLS, AdminGuard: ln.guardWith(n.gate.GuardProfiles),
-		HasRoom:      hasRoomWithin(cfg.MemoryLimit, n.lender),
-		WaitingBytes: cfg.MemoryLimit / 8, // 0 if there is no limit; then the server's default applies
-		Users:        users, RequirePass: cfg.RequirePass, RecoverAccess: cfg.RecoverAccess, Catalog: n.catalog,
+		HasRoom:          hasRoomWithin(cfg.MemoryLimit, n.lender),
+		OperationTimeout: cfg.OperationTimeout,
+		WaitingBytes:     cfg.MemoryLimit / 8, // 0 if there is no limit; then the server's default applies
+		Users:            users, RequirePass: cfg.RequirePass, RecoverAccess: cfg.RecoverAccess, Catalog: n.catalog,
 		Version: n.version, ConfigFile: cfg.File, SpoolDir: cfg.Dir,
 		Settings: serverSettings(cfg), Config: n.settings,
 		EngineInfo: func() []server.Figure {

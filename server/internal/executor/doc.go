@@ -17,12 +17,15 @@
 // decide finds the levels and calls route.Choose. The route then travels to the node in the call. If the route is BySlot, each part gets
 // a decision of its own.
 //
+// In a cluster, dispatch waits at the node's admission.Gate before the first step of a command, unless the step joins steps that are under way.
+//
 // # Invariants
 //
 //   - From submit until Settle, a pending step belongs to the node, which may evaluate it on any goroutine.
 //   - The steps of two commands are pending together only if order.Overlaps allows it.
 //   - A step waits for the pending steps of its slot, unless all are reads below LINEAR.
 //   - Steps on one slot and steps on several slots are never pending together.
+//   - An executor waits at the gate only while it has no step under way, and holds no place after Settle.
 //   - No reply is sent before Settle has returned.
 //   - No panic of an evaluation reaches the node, whose locks other clients need.
 //

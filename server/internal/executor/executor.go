@@ -13,6 +13,7 @@ import (
 	"github.com/rondokv/rondo/resp"
 	"github.com/rondokv/rondo/server/command"
 	"github.com/rondokv/rondo/server/consistency"
+	"github.com/rondokv/rondo/server/internal/admission"
 	"github.com/rondokv/rondo/server/internal/counter"
 	"github.com/rondokv/rondo/server/internal/order"
 	"github.com/rondokv/rondo/server/internal/push"
@@ -45,8 +46,8 @@ type Options struct {
 	// Hints remember in which slots each script has run.
 	Hints  *script.Habits
 	Events *push.Notifier
-	// MaxWaitingBytes limits the bytes of all commands that wait for other nodes. At the limit, further commands fail with OVERLOADED.
-	MaxWaitingBytes int64
+	// Gate admits the steps of a cluster's node.
+	Gate *admission.Gate
 	// HasRoom reports whether there is memory for the replies of a split read; nil: always.
 	HasRoom func(bytes int) bool
 	// StoreError returns the reply to an error of the store, if it knows the error. It may be nil.
@@ -68,7 +69,6 @@ type Shared struct {
 	slotOf   func(object.KeyRef) object.Slot // opt.Layout.Slot, bound once
 	settings atomic.Pointer[Settings]
 	buffers  sync.Pool      // in which groups are evaluated
-	waiting  atomic.Int64   // bytes of commands that wait for other nodes
 	blocked  blockedClients // opt.Node; nil if it is none
 	watches  watchTable
 }
@@ -84,9 +84,6 @@ func NewShared(o Options) *Shared {
 
 // Configure replaces the settings, also for existing executors.
 func (s *Shared) Configure(settings Settings) { s.settings.Store(&settings) }
-
-// WaitingBytes returns the size of all commands that wait for other nodes.
-func (s *Shared) WaitingBytes() int64 { return s.waiting.Load() }
 
 // ReportPanic counts and logs the panic of a command.
 func (s *Shared) ReportPanic(cause any, stack []byte) {
@@ -118,11 +115,11 @@ type Executor struct {
 	shared      *Shared
 	client      Client
 
-	calls        []*cluster.Call // started, and not finished
-	pending      []*Step         // whose results Settle collects
-	unsplit      []*Step         // see splitReads
-	replyBytes   int             // see ReplyBytes
-	waitingBytes int64           // this executor's part of Shared.waiting
+	calls      []*cluster.Call // started, and not finished
+	pending    []*Step         // whose results Settle collects
+	unsplit    []*Step         // see splitReads
+	replyBytes int             // see ReplyBytes
+	pass       pass
 	// present is the wall clock. It is read once for all steps that start while Since is presentFor.
 	present    object.HLC
 	presentFor int64
@@ -137,13 +134,11 @@ const (
 	maxPending = 128
 	// keptCalls limits the capacity that an idle executor keeps.
 	keptCalls = 32
-	// commandOverhead is roughly the memory of a command without its arguments.
-	commandOverhead = 512
 )
 
 // New returns the executor of a connection. The port decides the form of some errors.
 func New(shared *Shared, client Client, clusterPort bool) Executor {
-	return Executor{shared: shared, client: client, clusterPort: clusterPort}
+	return Executor{shared: shared, client: client, clusterPort: clusterPort, pass: pass{gate: shared.opt.Gate}}
 }
 
 // Location says in which slots the keys of an operation are.
@@ -200,19 +195,21 @@ func (x *Executor) start(t *Step, op command.Op, at Location) {
 func (x *Executor) dispatch(t *Step, op command.Op, slot object.Slot, d decision) {
 	if d.Path == route.BySlot {
 		x.shared.opt.Totals.Scattered.Add(1)
-		if !x.readsTogether(t, op) {
+		if x.readsTogether(t, op) {
+			t.call.MultiRead = &cluster.MultiRead{SlotOf: x.shared.slotOf}
+		} else if refusal := x.admit(t, op); refusal == nil {
 			x.scatter(t, nil)
 			return
 		}
-		t.call.MultiRead = &cluster.MultiRead{SlotOf: x.shared.slotOf}
 	}
 	at := Location{Slot: slot, Several: d.Path == route.Joint || d.Path == route.TwoPhase}
 	if len(x.pending) > 0 && x.mustWait(at, t) {
 		x.Settle()
 	}
+	refusal := x.admit(t, op)
 	x.fill(t, op, slot, d.levels.For(t.write))
-	if x.shared.WaitingBytes() >= x.shared.opt.MaxWaitingBytes {
-		t.call.Err = errWaiting
+	if refusal != nil {
+		t.call.Err = refusal
 		return
 	}
 	t.call.Route, t.call.Atomic, t.call.ReadsLong = d.Route, d.Atomic, !t.awaited
@@ -225,9 +222,7 @@ func (x *Executor) dispatch(t *Step, op command.Op, slot object.Slot, d decision
 		t.batched = command.MemberState{Spans: true}
 	}
 	x.submit(t)
-	if t.call.Pending() {
-		x.addWaiting(t)
-	} else if x.unsplit != nil {
+	if !t.call.Pending() && x.unsplit != nil {
 		x.splitReads()
 	}
 }
@@ -273,18 +268,18 @@ func (x *Executor) submit(t *Step) {
 	if n := len(x.calls); n == 0 || x.calls[n-1] != &t.call { // a script may start twice
 		x.calls = append(x.calls, &t.call)
 	}
-	if t.call.Pending() || t.awaited {
+	if !x.Topology.Standalone() {
+		x.pass.round = x.pass.round.Plus(costOf(t, t.op))
+	}
+	switch {
+	case crowdedOut(&t.call): // it runs again, and no later step may overtake it
 		x.pending = append(x.pending, t)
-	} else {
+		x.finish()
+	case t.call.Pending() || t.awaited:
+		x.pending = append(x.pending, t)
+	default:
 		x.collect(t)
 	}
-}
-
-// addWaiting counts a step that waits for other nodes. It counts as half of the limit at most, so that it cannot shut out all other clients.
-func (x *Executor) addWaiting(t *Step) {
-	size := min(int64(commandOverhead*max(len(t.commands()), 1)+t.argumentBytes()), x.shared.opt.MaxWaitingBytes/2)
-	x.waitingBytes += size
-	x.shared.waiting.Add(size)
 }
 
 // Settle waits until all steps may be answered.
@@ -296,15 +291,16 @@ func (x *Executor) Settle() {
 			x.splitReads()
 		}
 	}
+	x.pass.leave(nil) // an admitted command may have started nothing
 	x.groups.distribute()
 }
 
 func (x *Executor) finish() {
+	x.pass.hold()
 	x.shared.opt.Node.Finish(x.calls)
-	if x.waitingBytes != 0 {
-		x.shared.waiting.Add(-x.waitingBytes)
-	}
-	x.waitingBytes, x.presentFor = 0, 0 // the wait may have been long
+	x.awaitQueues()
+	x.pass.leave(x.calls)
+	x.presentFor = 0 // the wait may have been long
 	x.logWrites(x.calls)
 	x.sequencer().finished(x.calls)
 	clear(x.calls)
@@ -357,6 +353,7 @@ func (x *Executor) ReplyBytes() int { return x.replyBytes }
 // Release recycles the memory that replies may point into. REQUIRES: all steps are settled, and their replies are encoded.
 func (x *Executor) Release() {
 	x.groups.release()
+	x.pass.nextCommand()
 	x.replyBytes = 0
 }
 

@@ -27,9 +27,6 @@ const (
 	errMemory       resp.Error = "OOM the command needs more memory than memory.limit leaves free; nothing was stored. Work on the data in parts, or raise memory.limit"
 )
 
-// errWaiting refuses an operation, before any of it is done, because the commands that wait for other nodes hold too many bytes.
-var errWaiting = fmt.Errorf("server: commands wait for other nodes: %w", cluster.ErrOverloaded)
-
 // Outcome says what is known of an operation.
 type Outcome uint8
 
@@ -124,8 +121,6 @@ func errorText(err error, storeError func(error) (resp.Error, bool)) (resp.Error
 		return resp.ErrCrossSlot, true
 	case errors.Is(err, cluster.ErrRingChanging):
 		return errRingChanging, true
-	case errors.Is(err, errWaiting):
-		return resp.Overloaded("the room for commands that wait for other nodes"), true
 	case errors.Is(err, cluster.ErrOverloaded):
 		return resp.Overloaded("the queue of operations"), true
 	case errors.Is(err, cluster.ErrClockCeiling):

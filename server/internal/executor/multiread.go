@@ -36,9 +36,9 @@ func (l *Levels) sameReadLevel(keys []object.KeyRef) bool {
 
 // splitReads starts the parts of the multi-reads that have ended with cluster.ErrBySlot.
 func (x *Executor) splitReads() {
-	steps, levels := x.unsplit, x.Levels
-	x.unsplit = nil // a part that starts may call Settle
-	defer func() { x.Levels = levels }()
+	steps, levels, admitted := x.unsplit, x.Levels, x.pass.admitted
+	x.unsplit, x.pass.admitted = nil, true // a part that starts may call Settle
+	defer func() { x.Levels, x.pass.admitted = levels, admitted }()
 	for _, t := range steps {
 		read := t.call.MultiRead
 		x.Levels.Force(t.call.ReadLevel) // AT or CONSISTENCY may have changed the connection's level since

@@ -59,8 +59,10 @@ type sequencer struct {
 
 func (x *Executor) sequencer() sequencer { return sequencer{x, &x.pipeline} }
 
-// BeginPipeline says that the client may have seen the replies to all earlier commands.
-func (x *Executor) BeginPipeline() { x.pipeline.timedOut = false }
+// BeginPipeline says that some commands have arrived together, and that the client may have seen the replies to all earlier commands.
+func (x *Executor) BeginPipeline(commands int) {
+	x.pipeline.timedOut, x.pass.batch, x.pass.refusal = false, commands, nil
+}
 
 // InDoubt reports whether a settled write of a strict pipeline may still take effect. A command with an effect must get ErrAfterTimeout then.
 func (x *Executor) InDoubt() bool { return x.pipeline.timedOut }
@@ -218,6 +220,7 @@ func mayTakeEffect(c *cluster.Call) bool {
 }
 
 func (r *request) start(x *Executor) {
+	x.pass.nextCommand()
 	if r.program != nil {
 		x.startProgram(r.t, r.program)
 		return

@@ -54,6 +54,7 @@ func (tx *sharedTransaction) run() (done int) {
 
 func (tx *sharedTransaction) start() {
 	x, t := tx.x, &tx.step
+	x.pass.nextCommand()
 	ops, commands := make([]command.Op, 0, len(tx.requests)), make([]command.Invocation, 0, len(tx.requests))
 	var options command.Options
 	for i := range tx.requests {

@@ -58,6 +58,7 @@ func (p *Plan) Report() *command.Report {
 // NewTransaction returns a transaction of so many commands. It runs only if the watched keys still have their versions.
 func (x *Executor) NewTransaction(commands int, watched []command.Watched) Transaction {
 	x.pipeline.running = transactionStep()
+	x.pass.nextCommand()
 	tx := Transaction{x: x, Plans: make([]Plan, commands), watched: watched}
 	for i := range watched {
 		tx.AddSlot(x.shared.slotOf(watched[i].Key))

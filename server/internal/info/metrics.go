@@ -8,6 +8,7 @@ import (
 	"github.com/rondokv/rondo/cluster"
 	"github.com/rondokv/rondo/engine/object"
 	"github.com/rondokv/rondo/server/conn"
+	"github.com/rondokv/rondo/server/internal/admission"
 	"github.com/rondokv/rondo/server/internal/counter"
 	"github.com/rondokv/rondo/server/stats"
 	"github.com/rondokv/rondo/server/topology"
@@ -50,7 +51,7 @@ func (r *Reporter) collectTotals(w metricWriter) {
 	w.gauge("ring_members_alive", "Members of the ring that this node takes for reachable.", int64(ring.Alive()))
 	w.gauge("ring_slots_without_home", "Slots of which no replica is reachable.", int64(object.SlotCount-ring.ServedSlots))
 	w.gauge("ring_slots_without_quorum", "Slots of which no majority of the replicas is reachable.", slotsWithoutQuorum(ring))
-	w.gauge("waiting_bytes", "Bytes of commands that wait for other nodes.", r.src.WaitingBytes())
+	w.admission(r.src.Admission())
 	w.gauge("connected_clients", "Client connections open.", int64(r.src.Clients.Count()))
 
 	in, out := r.src.Clients.NetBytes()
@@ -124,6 +125,17 @@ func (r *Reporter) collectLevels(w metricWriter) {
 type metricWriter struct {
 	ch     chan<- prometheus.Metric
 	labels prometheus.Labels
+}
+
+func (w metricWriter) admission(s admission.Stats) {
+	w.gauge("waiting_bytes", "Bytes of commands that wait for other nodes.", s.Bytes)
+	w.gauge("admission_limit", "Places that running operations may take: one for each key or command, and for each 16 KiB.", int64(s.Limit))
+	w.gauge("admission_running", "Places that running operations take.", int64(s.Running))
+	w.gauge("admission_waiting_clients", "Connections whose next command waits for admission.", int64(s.Waiting))
+	w.value("admission_wait_seconds", "How long the oldest waiting command has waited for admission.", prometheus.GaugeValue, s.Wait.Seconds())
+	w.value("admission_delay_seconds", "How long admitted operations have taken lately.", prometheus.GaugeValue, s.Delay.Seconds())
+	w.counter("admission_waits_total", "Waits for admission that have ended.", s.Waits)
+	w.value("admission_waited_seconds_total", "Time of the waits for admission that have ended.", prometheus.CounterValue, s.Waited.Seconds())
 }
 
 func (w metricWriter) desc(name, help string) *prometheus.Desc {

@@ -31,6 +31,7 @@ func (r *reply) rondo() {
 	r.Int("spanning_transactions", spanning)
 	r.Int("spanning_transaction_partitions", partitions)
 	r.Int("messages_lost", r.src.Hub.Lost())
+	r.admission()
 	r.denials()
 	r.Int("command_panics", r.src.Totals.Panics.Load())
 	r.Int("closed_protocol_error", r.src.Conns.Counters.Closed[conn.ProtocolError].Load())
@@ -42,6 +43,15 @@ func (r *reply) rondo() {
 	for _, f := range r.src.Store.Figures.all() {
 		r.Text(f.Name, f.Value)
 	}
+}
+
+func (r *reply) admission() {
+	s := r.src.Admission()
+	r.Int("admission_limit", int64(s.Limit))
+	r.Int("admission_running", int64(s.Running))
+	r.Int("admission_delay_ms", s.Delay.Milliseconds())
+	r.Int("admission_waiting_clients", int64(s.Waiting))
+	r.Int("admission_wait_ms", s.Wait.Milliseconds())
 }
 
 // denials shows the counts of the ACL. Redis 7.2 has them in the section Stats, and older programs for Rondo read them in the section

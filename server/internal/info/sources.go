@@ -7,6 +7,7 @@ import (
 	"github.com/rondokv/rondo/engine/object"
 	"github.com/rondokv/rondo/resp"
 	"github.com/rondokv/rondo/server/conn"
+	"github.com/rondokv/rondo/server/internal/admission"
 	"github.com/rondokv/rondo/server/internal/counter"
 	"github.com/rondokv/rondo/server/internal/push"
 	"github.com/rondokv/rondo/server/internal/tracking"
@@ -33,8 +34,8 @@ type Sources struct {
 	Totals   *counter.Totals
 	Levels   *counter.Levels
 	Commands []Command
-	// WaitingBytes returns the size of the commands that wait for other nodes.
-	WaitingBytes func() int64
+	// Admission describes the commands that run, and the commands that wait to begin.
+	Admission func() admission.Stats
 
 	// Config returns the settings as CONFIG GET shows them.
 	Config Fields

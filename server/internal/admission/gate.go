@@ -1,0 +1,290 @@
+package admission
+
+import (
+	"sync"
+	"time"
+)
+
+// MaxWait is how long a command waits before it is refused.
+const MaxWait = time.Minute
+
+const (
+	// placeBytes is how many bytes of arguments cost about as much as a further operation.
+	placeBytes = 16 << 10
+	// generations is in how many steps a ticket ages. A step lasts a quarter of the operation timeout.
+	generations = 3
+)
+
+// Cost is the size of some operations.
+type Cost struct {
+	Places int
+	Bytes  int64
+}
+
+// CostOf returns the cost of an operation with so many keys or commands, and so many bytes of arguments.
+func CostOf(parts, bytes int) Cost { return Cost{max(parts, 1) + bytes/placeBytes, int64(bytes)} }
+
+// Plus returns the sum of two costs.
+func (c Cost) Plus(o Cost) Cost { return Cost{c.Places + o.Places, c.Bytes + o.Bytes} }
+
+// Ticket is the part of one connection in a Gate. The zero Ticket holds nothing. Only one goroutine may use it at a time.
+type Ticket struct {
+	cost       Cost
+	lane       *lane         // nil: the ticket neither waits nor runs
+	since      time.Duration // when it began to wait, or to run
+	generation int64
+	wasStuck   bool
+	next       *Ticket   // in its lane's queue
+	turn       chan bool // gets the result of a wait
+}
+
+// Held reports whether the ticket was admitted, and has not left.
+func (t *Ticket) Held() bool { return t.lane != nil }
+
+// The lanes. They get equal parts of the places, so no kind of client waits behind all clients of another kind.
+const (
+	single  = iota // a command on one key that has arrived alone
+	larger         // pipelines, several keys and large values
+	delayed        // the connections whose last work was stuck
+	laneCount
+)
+
+// lane is a queue of tickets, and the places of those that have passed it.
+type lane struct {
+	first, last *Ticket
+	taken       [generations]int // by generation
+}
+
+func (l *lane) places() (n int) {
+	for _, taken := range l.taken {
+		n += taken
+	}
+	return n
+}
+
+// Gate admits the work of one node. Any goroutine may use it.
+type Gate struct {
+	now      func() time.Duration
+	maxBytes int64
+	step     time.Duration // of a generation
+
+	mu         sync.Mutex
+	lanes      [laneCount]lane
+	limit      limit
+	bytes      int64
+	generation int64
+	lastLeft   time.Duration
+	timer      *time.Timer // runs while tickets wait, because stuck operations do not call Leave
+	ticking    bool
+	stats      Stats
+}
+
+// Stats describes a Gate.
+type Stats struct {
+	Limit, Running int           // in places
+	Bytes          int64         // of the running operations
+	Delay          time.Duration // that running operations have met lately
+	Waiting        int           // connections
+	Wait           time.Duration // of the connection that has waited for longest
+
+	Waits  int64 // that have ended since the start
+	Waited time.Duration
+}
+
+// New returns a gate for operations with the given timeout, whose arguments may take maxBytes together. now reads a monotonic clock.
+func New(timeout time.Duration, maxBytes int64, now func() time.Duration) *Gate {
+	return &Gate{now: now, maxBytes: maxBytes, step: timeout / 4, limit: newLimit(timeout)}
+}
+
+// Enter waits until work of some cost may begin, and returns how long it has waited. It returns false after MaxWait. Work is admitted while
+// any place is free, so its cost may exceed the limit.
+//
+// REQUIRES: the ticket is not held, and no admitted work waits for the caller.
+func (g *Gate) Enter(t *Ticket, c Cost) (waited time.Duration, ok bool) {
+	now := g.now()
+	g.mu.Lock()
+	g.beginLocked(now, t, c)
+	l := t.lane
+	if l.first == nil && g.hasRoomLocked(l) {
+		g.takeLocked(now, t)
+		g.mu.Unlock()
+		return 0, true
+	}
+	if t.turn == nil {
+		t.turn = make(chan bool, 1)
+	}
+	if l.first == nil {
+		l.first = t
+	} else {
+		l.last.next = t
+	}
+	l.last = t
+	g.stats.Waiting++
+	g.armLocked()
+	g.mu.Unlock()
+	ok = <-t.turn
+	return t.since - now, ok
+}
+
+// Hold sets the cost of a ticket without waiting. It corrects the estimate of Enter, or lets admitted work go on after Leave.
+func (g *Gate) Hold(t *Ticket, c Cost) {
+	if t.Held() && t.cost == g.capped(c) {
+		return
+	}
+	now := g.now()
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	if !t.Held() {
+		g.beginLocked(now, t, c)
+		g.takeLocked(now, t)
+		return
+	}
+	g.countLocked(t, -1)
+	t.cost = g.capped(c)
+	g.countLocked(t, 1)
+	g.admitLocked(now)
+}
+
+// Leave ends the work of a ticket, and says whether any of it has failed. REQUIRES: the ticket is held.
+func (g *Gate) Leave(t *Ticket, failed bool) {
+	now := g.now()
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	g.limit.use(g.runningLocked())
+	g.limit.observe(now, now-t.since, t.cost.Places, failed)
+	g.countLocked(t, -1)
+	t.lane, t.wasStuck, g.lastLeft = nil, now-t.since >= g.limit.stuckAfter, now
+	g.admitLocked(now)
+}
+
+// Stats returns the present state.
+func (g *Gate) Stats() Stats {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	s, now := g.stats, g.now()
+	s.Limit, s.Running, s.Bytes = int(g.limit.places), g.runningLocked(), g.bytes
+	if s.Running > 0 || now-g.lastLeft < g.step {
+		s.Delay = time.Duration(g.limit.delay)
+	}
+	for i := range g.lanes {
+		if t := g.lanes[i].first; t != nil {
+			s.Wait = max(s.Wait, now-t.since)
+		}
+	}
+	return s
+}
+
+// capped counts at most half of the bytes for one ticket, so that one large command cannot shut out all others.
+func (g *Gate) capped(c Cost) Cost { return Cost{c.Places, min(c.Bytes, g.maxBytes/2)} }
+
+func (g *Gate) beginLocked(now time.Duration, t *Ticket, c Cost) {
+	if now-g.lastLeft > g.step && g.runningLocked() == 0 {
+		g.limit.restart(now)
+	}
+	g.admitLocked(now)
+	t.cost, t.since = g.capped(c), now
+	switch {
+	case t.wasStuck:
+		t.lane = &g.lanes[delayed]
+	case c.Places > 1:
+		t.lane = &g.lanes[larger]
+	default:
+		t.lane = &g.lanes[single]
+	}
+}
+
+func (g *Gate) runningLocked() (n int) {
+	for i := range g.lanes {
+		n += g.lanes[i].places()
+	}
+	return n
+}
+
+// hasRoomLocked reports whether a lane may start its next ticket. Each lane can use a quarter of the limit, whatever the other lanes have taken.
+func (g *Gate) hasRoomLocked(l *lane) bool {
+	if l != &g.lanes[single] && g.bytes >= g.maxBytes {
+		return false
+	}
+	places := int(g.limit.places)
+	return g.runningLocked() < places || l.places() < places/4
+}
+
+func (g *Gate) takeLocked(now time.Duration, t *Ticket) {
+	t.since, t.generation = now, g.generation
+	g.countLocked(t, 1)
+}
+
+// countLocked adds the cost of a running ticket, or with sign -1 takes it away.
+func (g *Gate) countLocked(t *Ticket, sign int) {
+	g.bytes += int64(sign) * t.cost.Bytes
+	if g.generation-t.generation < generations {
+		t.lane.taken[t.generation%generations] += sign * t.cost.Places
+	}
+}
+
+// admitLocked frees the places of stuck operations, and starts waiting tickets. The lane with the fewest places goes first.
+func (g *Gate) admitLocked(now time.Duration) {
+	present := int64(now / g.step)
+	for g.generation = max(g.generation, present-generations); g.generation < present; {
+		g.generation++
+		for i := range g.lanes {
+			g.lanes[i].taken[g.generation%generations] = 0
+		}
+	}
+	for g.stats.Waiting > 0 {
+		var next *lane
+		for i := range g.lanes {
+			if l := &g.lanes[i]; l.first != nil && g.hasRoomLocked(l) && (next == nil || l.places() < next.places()) {
+				next = l
+			}
+		}
+		if next == nil {
+			return
+		}
+		t := g.popLocked(now, next)
+		g.takeLocked(now, t)
+		t.turn <- true
+	}
+}
+
+func (g *Gate) popLocked(now time.Duration, l *lane) *Ticket {
+	t := l.first
+	l.first, t.next = t.next, nil
+	if l.first == nil {
+		l.last = nil
+	}
+	g.stats.Waiting--
+	g.stats.Waits++
+	g.stats.Waited += now - t.since
+	return t
+}
+
+func (g *Gate) armLocked() {
+	switch {
+	case g.ticking:
+	case g.timer == nil:
+		g.timer = time.AfterFunc(g.step/2, g.tick)
+	default:
+		g.timer.Reset(g.step / 2)
+	}
+	g.ticking = true
+}
+
+// tick admits tickets in place of stuck operations, and refuses the tickets that have waited for MaxWait.
+func (g *Gate) tick() {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	now := g.now()
+	g.admitLocked(now)
+	for i := range g.lanes {
+		for l := &g.lanes[i]; l.first != nil && now-l.first.since >= MaxWait; {
+			t := g.popLocked(now, l)
+			t.lane, t.since = nil, now
+			t.turn <- false
+		}
+	}
+	g.ticking = false
+	if g.stats.Waiting > 0 {
+		g.armLocked()
+	}
+}

@@ -1,0 +1,113 @@
+package executor
+
+import (
+	"errors"
+	"slices"
+	"time"
+
+	"github.com/rondokv/rondo/cluster"
+	"github.com/rondokv/rondo/server/command"
+	"github.com/rondokv/rondo/server/internal/admission"
+)
+
+const (
+	// longWait is the wait after which a client may have given up, and repeated its commands at another node.
+	longWait = time.Second
+	// The pause before another try of a refused call doubles from firstPause to longestPause.
+	firstPause, longestPause = 2 * time.Millisecond, 128 * time.Millisecond
+)
+
+// pass is an executor's way through the gate of a cluster's node. The steps that are started and not finished are a round, and share one ticket.
+type pass struct {
+	gate   *admission.Gate
+	ticket admission.Ticket
+	round  admission.Cost
+
+	batch int // how many commands arrived together, which may join a round
+	// admitted says that the present command has begun, so that its further rounds do not wait.
+	admitted bool
+	// refusal is the error of all further commands of the batch, which must neither overtake a refused command nor wait as long again.
+	refusal error
+}
+
+func costOf(t *Step, op command.Op) admission.Cost {
+	return admission.CostOf(max(len(t.commands()), len(op.Reads().Keys)), t.argumentBytes())
+}
+
+// admit waits until a step may start. After an error it must not start.
+func (x *Executor) admit(t *Step, op command.Op) error {
+	p := &x.pass
+	switch {
+	case x.Topology.Standalone(): // its steps take effect when they start, and have no deadline
+		return nil
+	case x.InTurn: // other clients yield to a blocked client whose turn it is
+		return nil
+	case p.refusal != nil:
+		return p.refusal
+	case p.admitted || p.ticket.Held() || len(x.calls) > 0:
+		p.admitted = true
+		return nil
+	}
+	cost := costOf(t, op)
+	cost.Places = max(cost.Places, min(p.batch, maxPending))
+	waited, ok := p.gate.Enter(&p.ticket, cost)
+	if waited > 0 {
+		x.presentFor = 0
+	}
+	switch {
+	case !ok:
+		p.refusal = cluster.ErrOverloaded
+	case waited >= longWait && x.client.PeerClosed():
+		p.leave(nil)
+		p.refusal = errClientGone
+	}
+	p.admitted = true
+	return p.refusal
+}
+
+// nextCommand says that the next step belongs to a command that has not begun.
+func (p *pass) nextCommand() { p.admitted = false }
+
+// hold counts the steps of a round, before they are awaited.
+func (p *pass) hold() {
+	if p.round.Places > 0 {
+		p.gate.Hold(&p.ticket, p.round)
+	}
+}
+
+// leave ends a round, whose calls are finished.
+func (p *pass) leave(calls []*cluster.Call) {
+	if p.ticket.Held() {
+		p.gate.Leave(&p.ticket, slices.ContainsFunc(calls, func(c *cluster.Call) bool { return c.Err != nil }))
+	}
+	p.round = admission.Cost{}
+}
+
+// crowdedOut reports whether a call has stored nothing because a queue of this node or of another node was full.
+func crowdedOut(c *cluster.Call) bool {
+	return c.Err != nil && c.Multi == nil && !c.FixedDeadline && errors.Is(c.Err, cluster.ErrOverloaded)
+}
+
+// awaitQueues runs the finished calls again that have met a full queue, until they pass or admission.MaxWait is over.
+func (x *Executor) awaitQueues() {
+	if !slices.ContainsFunc(x.calls, crowdedOut) {
+		return
+	}
+	o, calls := &x.shared.opt, slices.Clone(x.calls)
+	began := o.Now()
+	for pause := firstPause; ; pause = min(2*pause, longestPause) {
+		if calls = slices.DeleteFunc(calls, func(c *cluster.Call) bool { return !crowdedOut(c) }); len(calls) == 0 {
+			return
+		}
+		time.Sleep(pause)
+		if waited := time.Duration(o.Now() - began); waited >= admission.MaxWait || waited >= longWait && x.client.PeerClosed() {
+			x.pass.refusal = cluster.ErrOverloaded
+			return
+		}
+		for _, c := range calls {
+			c.Err, c.Deadline, c.Present, c.Bundle = nil, 0, 0, nil
+			o.Node.Start(c)
+		}
+		o.Node.Finish(calls)
+	}
+}
