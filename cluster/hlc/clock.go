@@ -44,7 +44,7 @@ type Options struct {
 	// Moving is what KeepMoving was last called with, by this node in any life; the zero value where that is not known.
 	Moving MovingCeiling
 	// KeepMoving keeps a moving ceiling where the death of the process does not take it back, before it returns. It must be set with
-	// Uptime, and is called by MakeRoom only.
+	// Uptime, and is called by MakeRoom only. While it fails, the clock relies on the fixed ceiling alone.
 	KeepMoving func(MovingCeiling) error
 
 	// MaxDrift is how far ahead of the present a peer's reading may be, in whole milliseconds; 0 for DefaultMaxDrift.
@@ -72,6 +72,7 @@ type Clock struct {
 
 	raising sync.Mutex // held while the ceilings are being made durable
 	durable object.HLC // guarded by raising: the fixed ceiling
+	kept    object.HLC // guarded by raising: no moving ceiling that may be on the disk goes with a higher fixed one
 }
 
 // New returns a clock that goes on where the ceilings say that the one before it may have got to. It has no room until the
@@ -99,7 +100,7 @@ func New(o Options) *Clock {
 	}
 	c.startMillis = max(c.start.UnixMilli(), present)
 	c.least = last.Millis() + counted
-	c.durable = o.Ceiling
+	c.durable, c.kept = o.Ceiling, o.Moving.Ceiling
 	c.last.Store(uint64(last))
 	return c
 }
@@ -196,8 +197,9 @@ func (c *Clock) MakeRoom(low time.Duration) error {
 			return errEnd
 		}
 		reach, err := c.keepMoving(max(present, last), ceiling) // first: below a fixed one that it does not know it is void
-		if err != nil {
-			return fmt.Errorf("keep the clock's moving ceiling: %w", err)
+		c.kept = max(c.kept, ceiling)
+		if err != nil { // as on a disk without space, where the fixed ceiling can still be overwritten
+			ceiling, reach = c.kept+1, suspended
 		}
 		if ceiling > c.durable {
 			if err := c.raise(ceiling); err != nil {

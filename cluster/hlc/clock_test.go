@@ -1,6 +1,7 @@
 package hlc
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"math"
@@ -21,6 +22,7 @@ type machine struct {
 	ceiling object.HLC    // what the disk holds
 	raised  int           // how often
 	fails   error         // what the disk answers
+	noSpace error         // what it answers for the moving ceiling, which needs new space
 
 	boots  uint64        // 0: it does not tell for how long it is up
 	up     time.Duration // since it came up
@@ -50,10 +52,11 @@ func (m *machine) boot(maxDrift time.Duration) *Clock {
 		o.Uptime = func() Uptime { return Uptime{Boot: m.boots, Since: m.up.Truncate(uptimeStep)} }
 		o.Moving = ParseMovingCeiling(m.moving.Append(nil))
 		o.KeepMoving = func(to MovingCeiling) error {
-			if m.fails == nil {
+			err := cmp.Or(m.fails, m.noSpace)
+			if err == nil {
 				m.moving = to
 			}
-			return m.fails
+			return err
 		}
 	}
 	return New(o)
@@ -311,6 +314,9 @@ func lives(t *testing.T, seed, boots uint64) {
 		case 3:
 			if m.fails = nil; r.IntN(3) == 0 {
 				m.fails = errors.New("full")
+			}
+			if m.noSpace = nil; r.IntN(2) == 0 {
+				m.noSpace = errors.New("no space")
 			}
 		case 4:
 			_ = c.MakeRoom(Low)

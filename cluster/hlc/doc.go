@@ -26,6 +26,9 @@
 // takes the clock above it. Nothing is issued until that is done. A process that was killed is followed by one that begins there, some 40 ms ahead of
 // the time. Where others hear of that and are killed within a second, they begin as much further ahead.
 //
+// A disk without space takes no moving ceiling. The clock then raises the fixed ceiling above the one that the last moving ceiling names,
+// which makes that moving ceiling void. So a full node keeps its clock, and a kill has the effect of a power failure.
+//
 // After a power failure the present is taken as Ahead before the fixed ceiling, where it was when the ceiling was set. Until the
 // wall clock has caught up, for Ahead at most, readings go on from the ceiling by their counters. So a node that crashes repeatedly
 // does not get further ahead each time, and its peers do not refuse it.

@@ -35,6 +35,8 @@ const (
 	counted = 10
 	// unbounded is the reach where no moving ceiling is kept.
 	unbounded = math.MaxInt64
+	// suspended is the reach while the fixed ceiling has made the last moving ceiling void. The next MakeRoom tries to keep one again.
+	suspended = unbounded - 1
 )
 
 // at returns what the present is at an uptime, and a reading that none is above; false when m says nothing of that. ceiling is the fixed one.

@@ -1,6 +1,7 @@
 package hlc
 
 import (
+	"errors"
 	"runtime"
 	"testing"
 	"time"
@@ -116,5 +117,27 @@ func TestMachineUptime(t *testing.T) {
 	}
 	if b := MachineUptime(); b.Boot != a.Boot || b.Since < a.Since || a.Since == 0 {
 		t.Errorf("%+v after %+v", b, a)
+	}
+}
+
+func TestClockNeedsNoDiskSpace(t *testing.T) {
+	m := newMachine()
+	m.boots = 1
+	c := m.boot(0)
+	write(t, m, c, time.Second)
+	m.noSpace = errors.New("no space")
+	write(t, m, c, 3*time.Second)
+	if err := c.Observe(m.at(time.Second)); err != nil { // far above the last moving ceiling
+		t.Fatal(err)
+	}
+	last := issue(t, c, 1)
+	c = m.boot(0)
+	if first := issue(t, c, 1); first <= last {
+		t.Fatalf("%v after %v", first, last)
+	}
+	m.noSpace = nil
+	write(t, m, c, 5*time.Second)
+	if ahead := issue(t, m.boot(0), 1).Millis() - m.at(0).Millis(); ahead > 2*slack {
+		t.Errorf("with disk space again, a kill takes the clock %d ms ahead", ahead)
 	}
 }

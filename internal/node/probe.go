@@ -15,7 +15,7 @@ import (
 
 var (
 	errStarting  = errors.New("this node does not serve yet: /readyz says what it waits for")
-	errDiskStuck = errors.New("this node cannot store its clock, so it cannot read: its disk hangs or has almost no free space")
+	errDiskStuck = errors.New("the disk of this node hangs or has almost no free space")
 	errStopping  = errors.New("shutting down")
 )
 
