@@ -1,6 +1,7 @@
 package engine
 
 import (
+	"fmt"
 	"hash/maphash"
 	"math/bits"
 	"slices"
@@ -174,7 +175,10 @@ func (s *Store) bufferRows(rest *pebble.Batch, ws []object.Write, holdsMoving bo
 	if holdsMoving || buf.pool.Used() > used {
 		buf.wakeDrain()
 	}
-	return many, err
+	if err != nil {
+		return many, fmt.Errorf("%w: %w", object.ErrMayBeStored, err)
+	}
+	return many, nil
 }
 
 // addLocked adds a row, and returns its entry.

@@ -80,7 +80,7 @@ func (s *Store) commitBuffered(ws []object.Write, size int, steps stepFunc) (obj
 	steps.reached(stepBuffered)
 	if many {
 		if err := s.logPending(); err != nil {
-			return nil, err
+			return nil, fmt.Errorf("engine: apply: %w: %w", object.ErrMayBeStored, err)
 		}
 	}
 	for i := range ws {
@@ -121,7 +121,7 @@ func (s *Store) commitWrites(ws []object.Write, size int, steps stepFunc) (objec
 		defer s.buffer.moving.Unlock()
 	}
 	if err := errors.Join(s.publish(b, long.rows, exclusive, steps), b.Close()); err != nil {
-		return nil, fmt.Errorf("engine: apply: %w", err)
+		return nil, fmt.Errorf("engine: apply: %w: %w", object.ErrMayBeStored, err)
 	}
 	s.unmarked.Store(true)
 	c := s.join(size)

@@ -6,6 +6,7 @@ import (
 	"github.com/rondokv/rondo/cluster/dynamo/internal/hint"
 	"github.com/rondokv/rondo/cluster/dynamo/internal/inflight"
 	"github.com/rondokv/rondo/cluster/dynamo/internal/local"
+	"github.com/rondokv/rondo/cluster/dynamo/internal/request"
 	"github.com/rondokv/rondo/cluster/dynamo/internal/timing"
 	"github.com/rondokv/rondo/cluster/ring"
 	"github.com/rondokv/rondo/cluster/wire"
@@ -49,6 +50,8 @@ const (
 	// permissionTimeout is longer than it takes to find a silent node dead, which ends the wait. So it passes only when a node
 	// is up and never answers.
 	permissionTimeout = 2000 * Millisecond
+	// yieldFor is how long a node whose store has refused an operation leaves the writes to the owner that has taken over.
+	yieldFor = 1000 * Millisecond
 )
 
 // ClaimOf returns the partition that such a question or its answer is for, false for any other message.
@@ -96,6 +99,9 @@ type contest struct {
 	primary      object.NodeID // the owner that refused permission, since it is the primary
 	primaryUntil Time          // until when operations are forwarded to it
 
+	refusal      error      // of this node's store, for a client's operation
+	refusalUntil object.HLC // until when this node does not ask for permission, since its store would refuse again
+
 	decided bool // set while an operation begins that has waited for the answers: it does not wait again
 }
 
@@ -138,6 +144,21 @@ func (c *claim) LossCount() uint64 {
 		return 0
 	}
 	return c.losses
+}
+
+// storeRefused records that this node's store has refused a client's operation.
+func (c *claim) storeRefused(err error) {
+	if c.Single || c.Opts.Disks != nil && c.Opts.Disks.Full(c.Opts.ID) { // the other nodes hear of a full disk, and of its end
+		return
+	}
+	c.contested()
+	c.refusal, c.refusalUntil = err, object.HLCOf(c.Host.Now().Millis()+int64(yieldFor/Millisecond))
+}
+
+// yields reports whether a request gets the store's last refusal without a try. The try would take the permission from another owner, and
+// so end the locks of that owner's transactions over several slots.
+func (c *claim) yields(r *request.Call) bool {
+	return c.Host.Now() < c.refusalUntil && len(c.missing) > 0 && (local.Reserve{Env: c.Env}).OthersSuffice(r, c.Opts.ID)
 }
 
 // losePermissions takes the permissions of some nodes from this node.
@@ -267,7 +288,7 @@ func (c *claim) receive(now Time, from object.NodeID, m *wire.Ask) {
 // begin with elements that are long gone.
 func (c *claim) keepsLead(from object.NodeID) bool {
 	return !c.hints.Empty() && c.Place.Leads() && !c.asking() && len(c.missing) == 0 && c.Place.Precedes(from) && c.hints.KeepsFor(from) &&
-		!c.Sick(c.Opts.ID)
+		!c.Sick(c.Opts.ID) && !(local.Reserve{Env: c.Env}).Relieves(c.Opts.ID)
 }
 
 // answerDeferred gives permission to the owners that wait for it, once this node's writes have ended. It reports whether

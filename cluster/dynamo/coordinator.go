@@ -89,6 +89,7 @@ func (co *coordinator) begin(now Time, r *request.Call) {
 // levels the first in the client's datacenter, so that nobody waits for another one; of a read the first in this node's.
 func (co *coordinator) choose(r *request.Call) int {
 	dc := co.OwnDC()
+	usable := func(i int) bool { return !(local.Reserve{Env: co.Env}).Avoids(r, co.Place.IDs[i]) }
 	if r.AtPrimary() {
 		if l := r.WriteLevel.Level; l != quorum.LocalOne && l != quorum.LocalQuorum || r.InRegister() {
 			dc = ""
@@ -97,16 +98,18 @@ func (co *coordinator) choose(r *request.Call) int {
 		}
 	}
 	if dc != "" {
-		if i := co.Preferred(func(i int) bool { return co.Place.Replicas[i].DC == dc }); i >= 0 {
+		if i := co.Preferred(func(i int) bool { return co.Place.Replicas[i].DC == dc && usable(i) }); i >= 0 {
 			return i
 		}
 	}
-	return co.Preferred(func(i int) bool { return !r.AtPrimary() || !co.claim.keepsLead(co.Place.IDs[i]) })
+	return co.Preferred(func(i int) bool {
+		return usable(i) && (!r.AtPrimary() || !co.claim.keepsLead(co.Place.IDs[i]) || r.RefusedBy(co.Opts.ID))
+	})
 }
 
-// passesRead reports whether this node is sick, and can leave its client's read to another replica.
+// passesRead reports whether this node is sick or has refused a read, and can leave its client's read to another replica.
 func passesRead(en *local.Env, r *request.Call) bool {
-	return en.Sick(en.Opts.ID) && r.From.Node == 0 && !r.StaysHere()
+	return (en.Sick(en.Opts.ID) || r.RefusedBy(en.Opts.ID)) && r.From.Node == 0 && !r.StaysHere()
 }
 
 // runPrimary runs a write at the node that is the primary in its own view, or in the view of the node that forwarded the write.
@@ -122,6 +125,8 @@ func (co *coordinator) runPrimary(now Time, r *request.Call, reads *object.ReadS
 		co.forwarder.forward(now, r, c.primary)
 	case now < c.primaryUntil && c.primary == r.From.Node && c.decided:
 		co.ops.Refuse(r, request.ErrMoved) // the node that forwarded it has become the primary since
+	case c.yields(r):
+		co.ops.Refuse(r, c.refusal)
 	case co.forwarder.lacksKeys(r, reads):
 		co.forwarder.refuseHere(now, r, object.ErrUnreachable)
 	default:

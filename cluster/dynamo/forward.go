@@ -150,7 +150,11 @@ func (fw *forwarder) ReceiveForwardReply(now Time, from object.NodeID, m *wire.F
 		if from != op.Forward.Tried[len(op.Forward.Tried)-1] {
 			return // a repeated refusal: the next owner may be running the operation
 		}
-		fw.refusedByOwner(now, op, m.Status)
+		if len(m.Body) > 0 {
+			fw.refusedByStore(op, from, &RemoteError{Text: string(m.Body)})
+		} else {
+			fw.refusedByOwner(now, op, m.Status)
+		}
 		return
 	case wire.StatusEpoch, wire.StatusNotReplica, wire.StatusDrift:
 		// It was not run there.
@@ -309,6 +313,20 @@ func (fw *forwarder) lacksKeys(r *request.Call, reads *object.ReadSet) bool {
 		_, err := fw.Peek(object.AppendRowKey(nil, fw.Opts.Secret, r.Slot, ref, nil))
 		return errors.Is(err, object.ErrUnreachable)
 	})
+}
+
+// refusedByStore goes on with a forwarded operation that an owner's store has refused with err.
+func (fw *forwarder) refusedByStore(op *inflight.Op, owner object.NodeID, err error) {
+	r := op.Req
+	fw.ops.Detach(op)
+	switch {
+	case r.RefusedBy(owner): // it has not given up the permission to write yet, so the driver tries again later
+		fw.runner.unavailable(r)
+	case (local.Reserve{Env: fw.Env}).OthersSuffice(r, owner):
+		fw.ops.BeginWithout(r, owner)
+	default:
+		fw.ops.Refuse(r, err)
+	}
 }
 
 // refusedByOwner goes on with a forwarded operation whose rows an owner cannot read.

@@ -4,6 +4,7 @@ import (
 	"github.com/rondokv/rondo/cluster/dynamo/internal/hint"
 	"github.com/rondokv/rondo/cluster/dynamo/internal/inflight"
 	"github.com/rondokv/rondo/cluster/dynamo/internal/local"
+	"github.com/rondokv/rondo/cluster/dynamo/internal/request"
 	"github.com/rondokv/rondo/cluster/internal/inventory"
 	"github.com/rondokv/rondo/cluster/ring"
 	"github.com/rondokv/rondo/cluster/rows"
@@ -114,7 +115,8 @@ func (p *Partition) MayUseReserve() bool {
 	return p.en.MayUseReserve(op != nil && op.Replicate.Attempt > 0)
 }
 
-// Refused takes back what the step did because the store refused its writes: nothing was stored.
+// Refused takes back what the step did because the store refused its writes: nothing was stored. Another owner runs the step's
+// operation if it can. The exception is an err that wraps object.ErrMayBeStored.
 func (p *Partition) Refused(err error) {
 	local.Empty(&p.en.Out.Ready.Stored)
 	if !p.en.Out.Step.Batch {
@@ -122,12 +124,14 @@ func (p *Partition) Refused(err error) {
 	}
 	hints := hint.LostHints(p.en.Out.Ready.Writes)
 	p.en.RollBack()
+	err = &request.StoreError{Err: err}
 	undo, op := &p.en.Out.Undo, p.coord.ops.Storing
 	switch {
 	case undo.Audit: // the record is as before, and the next pass or sweep repeats the work
 		p.en.Audits.Failures++
 	case undo.Round != 0: // no owner may hold a version that the leader's own acceptor lacks
 		p.en.Out.DropMessages()
+		p.claim.storeRefused(err)
 		p.coord.ops.txns.EndBallot(undo.Round, err)
 	case undo.Applies != 0:
 		p.coord.ops.txns.EndBallot(undo.Applies, err)
@@ -162,6 +166,7 @@ func (co *coordinator) operationRefused(op *inflight.Op, err error) {
 	if op.Replicate.Attempt > 0 {
 		co.ops.Timeout(op) // it was stored under an earlier stamp
 	} else {
+		co.claim.storeRefused(err)
 		co.ops.Answer(op.Req, err, 0)
 	}
 	co.ops.End(op)

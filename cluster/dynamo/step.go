@@ -23,7 +23,7 @@ func (p *Partition) Begin(now Time, req *Request) {
 	p.en.Out.Current.Req = r
 	r.Finished, r.Err, r.Seq, r.Passes, r.Pages, r.AfterMissing = false, nil, 0, 0, nil, 0
 	r.Taken, r.ReadLocks, r.Unbatched, r.Age, r.Slack = route.Route{}, false, false, object.Stamp{}, 0
-	r.ByElements, r.Weak, r.StandsIn, r.PatientUntil = false, request.NotWaited, false, 0
+	r.ByElements, r.Weak, r.StandsIn, r.PatientUntil, r.Refusers = false, request.NotWaited, false, 0, nil
 	if r.Route.Fits(p.en.Cluster()) {
 		r.Taken = r.Route
 	}

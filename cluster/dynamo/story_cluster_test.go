@@ -69,6 +69,7 @@ type actor struct {
 	suspects map[object.NodeID]bool
 	starting bool                  // it parses no forwarded operation yet
 	full     bool                  // the store refuses batches
+	failed   bool                  // with full: it has failed
 	short    bool                  // the store has only its reserve left, and all nodes know
 	slow     bool                  // batches wait for a sync
 	lazy     bool                  // a batch counts as durable before it is synced, unless the core asks for a sync
@@ -316,7 +317,11 @@ func (s *stage) drain(v *visit) {
 	if len(r.Writes) > 0 {
 		if a.full || a.short && !a.p.MayUseReserve() {
 			v.note("the store refuses")
-			a.p.Refused(errStoreFull)
+			if a.failed {
+				a.p.Refused(object.ErrMayBeStored)
+			} else {
+				a.p.Refused(errStoreFull)
+			}
 			r = a.p.Ready()
 			if len(r.Writes) > 0 {
 				panic("writes are left after Refused")

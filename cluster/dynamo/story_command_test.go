@@ -40,6 +40,7 @@ import (
 //	slow b, sync b              b's batches wait until sync; sync b ends that once, fast b for good
 //	lazy b                      b syncs only the batches that must be, and those before them: a crash loses the others
 //	full b, room b              b's store refuses batches, or not any more
+//	failed b                    like full, but b cannot say that the batches are not on its disk
 //	sick b, recovering b, healthy b   the state that b announces; takeover a: a asks sick owners for their permission
 //	short b                     b has only its reserve left, until room b
 //	damage b                    the register of b, which has crashed, cannot be read any more
@@ -164,8 +165,8 @@ func (s *stage) onNode(word string, a *actor, f []string) error {
 	case "fast", "sync":
 		a.slow = a.slow && word == "sync"
 		s.stepSync(a)
-	case "full", "short", "room":
-		a.full, a.short = word == "full", word == "short"
+	case "full", "failed", "short", "room":
+		a.full, a.failed, a.short = word == "full" || word == "failed", word == "failed", word == "short"
 	case "damage", "intact", "damaged":
 		return a.onRegister(word)
 	case "sick", "recovering", "healthy":

@@ -127,7 +127,7 @@ type ForwardReply struct {
 	Header
 	Status Status
 	Count  Count  // StatusUnavailable, StatusTimeout
-	Body   []byte // StatusOK: the reply. StatusLevel, StatusError: the error's text
+	Body   []byte // StatusOK: the reply. StatusLevel, StatusError, and StatusUnable for a store that refuses: the error's text
 }
 
 // Kind returns KindForwardReply.

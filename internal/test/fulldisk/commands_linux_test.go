@@ -75,7 +75,7 @@ func TestCommands(t *testing.T) {
 	}
 }
 
-// A node reads until its disk has almost no free byte, and /quorumz says whether it still does.
+// A node reads even if its disk has no free byte, but /quorumz then sends clients to other nodes.
 func TestLastBytes(t *testing.T) {
 	t.Parallel()
 	c := start(t, 3, 200)
@@ -136,4 +136,44 @@ func (c *cluster) setReserve(value string, full int) {
 		}
 	}
 	c.await("the reserve is in force", func() bool { return c.full() == full })
+}
+
+// Clients of the only full node, and of the other nodes, get no error from the moment when the disk is full.
+func TestOneFullNode(t *testing.T) {
+	for name, left := range map[string]int64{"below the reserve": 40 << 20, "last megabyte": 1 << 20} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			c := start(t, 3, 200)
+			healthy := &cluster{T: t, client: harness.Dial(t, c.nodes[1].Forward)}
+			healthy.client.Timeout = patience
+			c.fillFirst(left)
+			var fullAt time.Time
+			for i := 0; !t.Failed() && (fullAt.IsZero() || time.Since(fullAt) < 4*time.Second); i++ { // the clock needs new ceilings
+				for _, step := range besideFullNode {
+					[]*cluster{c, healthy}[i%2].want(strings.ReplaceAll(step.commands, "@", fmt.Sprint(i, ":")), step.want)
+				}
+				if fullAt.IsZero() && c.full() == 1 {
+					fullAt = time.Now()
+				}
+			}
+			c.want("AT ALL SET k v", "-MISCONF")
+		})
+	}
+}
+
+var besideFullNode = []struct{ commands, want string }{
+	{"SET @a 1; INCR @n; INCR @n; GET @a; MGET @a @n", "+OK :1 :2 $1 1 *2 $1 1 $1 2"},
+	{"BLPOP @l 0.001; RPUSH @l x y; BLPOP @l 1; LPOP @l", "$1 x $1 y"},
+	{"BLPOP @none 0.001", "*-1"},
+	{"MULTI; INCR {@}a; INCR {@}b; EXEC", "*2 :1 :1"},
+	{"EVAL return(redis.call('incr',KEYS[1])+redis.call('incr',KEYS[2])) 2 @x @y", ":2"},
+	{"RENAME @a @b; DEL @b; AT LINEAR GET @n", "+OK :1 $1 2"},
+}
+
+// fillFirst leaves so many bytes free on the disk of the first node.
+func (c *cluster) fillFirst(left int64) {
+	f, err := os.Create(filepath.Join(c.nodes[0].Dir, "other"))
+	harness.Must(c.T, err)
+	size := int64(c.freeMB()[0])<<20 - left
+	harness.Must(c.T, errors.Join(syscall.Fallocate(int(f.Fd()), 0, 0, size), f.Close()))
 }

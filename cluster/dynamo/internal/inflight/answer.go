@@ -22,6 +22,13 @@ func (ot *Table) Refuse(r *request.Call, err error) {
 
 // Answer finishes a request: with err, or with the reply that it holds once batch is durable.
 func (ot *Table) Answer(r *request.Call, err error, batch uint64) {
+	if err != nil && r.Members == nil {
+		if refusal, ok := errors.AsType[*request.StoreError](err); ok {
+			if err = ot.ownRefusal(r, refusal); err == nil {
+				return
+			}
+		}
+	}
 	r.Err = err
 	switch {
 	case r.Members != nil:
@@ -114,6 +121,7 @@ func (ot *Table) ForwardReply(r *request.Call) local.Envelope {
 	unavailable, isUnavailable := errors.AsType[*quorum.UnavailableError](r.Err)
 	timeout, isTimeout := errors.AsType[*request.TimeoutError](r.Err)
 	level, isLevel := errors.AsType[*quorum.LevelError](r.Err)
+	_, refused := errors.AsType[*request.StoreError](r.Err)
 	switch err := r.Err; {
 	case err == nil && r.From.Receipt != nil:
 		m.Body = r.From.Receipt.Reply
@@ -123,6 +131,8 @@ func (ot *Table) ForwardReply(r *request.Call) local.Envelope {
 			needs.Effects.Conclude()
 		}
 		m.Body = needs.Forward.AppendReply(nil)
+	case refused:
+		m.Status, m.Body = wire.StatusUnable, ot.errorWords(r.Op, err)
 	case errors.Is(err, request.ErrClockCeiling), r.From.Limit != 0 && request.StartsAgain(err):
 		m.Status = wire.StatusExpired
 	case isUnavailable:

@@ -24,10 +24,59 @@ func (rs Reserve) Admit(r *request.Call, frees bool) error {
 	switch {
 	case rs.Alone, rs.Out.Undo.Frees, disks == nil, !slices.ContainsFunc(rs.Place.IDs, disks.Full):
 		return nil
-	case disks.Full(rs.Opts.ID), r.InRegister() && rs.needed(), !request.TakesFallbacks(r) && rs.lacks(r.WriteLevel, rs.LocalDC(r)):
+	case disks.Full(rs.Opts.ID):
+		return &request.StoreError{Err: request.ErrDiskFull}
+	case r.InRegister() && rs.needed(), !request.TakesFallbacks(r) && rs.lacks(r.WriteLevel, rs.LocalDC(r)):
 		return request.ErrDiskFull
 	}
 	return nil
+}
+
+// Avoids reports whether a request is kept from an owner: its store has refused the request, or other owners relieve it. The level plays
+// no part, since all steps of a transaction over several slots must reach the same owner.
+func (rs Reserve) Avoids(r *request.Call, id object.NodeID) bool {
+	if r.RefusedBy(id) {
+		return true
+	}
+	return rs.Relieves(id) && (id != rs.Opts.ID || !r.StaysHere()) // a full primary still expires keys
+}
+
+// Relieves reports whether an owner is full while the owners with disk space are a majority.
+func (rs Reserve) Relieves(id object.NodeID) bool {
+	return rs.full(id) && Majority(rs.Place.Replicas, rs.hasSpace)
+}
+
+// OthersSuffice reports whether the live owners with disk space can run a request without one owner, and without its earlier refusers.
+func (rs Reserve) OthersSuffice(r *request.Call, without object.NodeID) bool {
+	fit := func(i int) bool { return rs.hasSpace(i) && rs.Place.IDs[i] != without && !r.RefusedBy(rs.Place.IDs[i]) }
+	level := r.ReadLevel
+	if r.Write || r.SpanStep() != nil {
+		level = r.WriteLevel
+	}
+	switch {
+	case rs.Preferred(fit) < 0, r.InRegister() && !Majority(rs.Place.Replicas, fit):
+		return false
+	case level.Level == quorum.Linear, r.Write && request.TakesFallbacks(r):
+		return true
+	}
+	var t quorum.Tally
+	if t.Start(quorum.Requirement{Choice: level, Write: r.Write, Local: rs.LocalDC(r), Nodes: rs.Place.Replicas}) != nil {
+		return false
+	}
+	for i := range rs.Place.IDs {
+		if !fit(i) {
+			t.Fail(i)
+		}
+	}
+	return t.Check() == nil
+}
+
+func (rs Reserve) full(id object.NodeID) bool { return rs.Opts.Disks != nil && rs.Opts.Disks.Full(id) }
+
+// hasSpace reports whether owner i is alive, and not known to be full.
+func (rs Reserve) hasSpace(i int) bool {
+	id := rs.Place.IDs[i]
+	return (i == rs.Place.Self || rs.Host.Alive(id)) && !rs.full(id)
 }
 
 // lacks reports whether the live owners meet a level only together with full owners.

@@ -23,6 +23,8 @@ type Call struct {
 	StandsIn bool                // the primary cannot reach the rows, so the request does not return there when it begins again
 	BusyWait timing.Time         // as in inflight.Op, which is replaced when the request begins again
 
+	Refusers []object.NodeID // the owners whose stores have refused it
+
 	AfterMissing object.HLC  // up to which stamp checkMissing has made it read again
 	PatientUntil timing.Time // until when it waits for replicas that differ in many elements to catch up
 	ByElements   bool        // it does not gather by summaries
@@ -166,6 +168,9 @@ func (r *Call) MayWait() bool {
 func (r *Call) MayRunElsewhere(err error) bool {
 	return errors.Is(err, object.ErrCorrupt) || errors.Is(err, object.ErrUnreachable) && r.SpanStep() == nil && r.HomeOp() == nil
 }
+
+// RefusedBy reports whether an owner's store has refused the request.
+func (r *Call) RefusedBy(id object.NodeID) bool { return slices.Contains(r.Refusers, id) }
 
 // NeedsDriver reports whether the driver has to complete a peer's request before it is answered.
 func (r *Call) NeedsDriver() bool {

@@ -20,8 +20,14 @@ var (
 	ErrNotForwardable = errors.New("dynamo: the operation cannot be forwarded")
 )
 
-// ErrDiskFull refuses a write that adds data, because the primary or too many replicas are full. Nothing was stored.
+// ErrDiskFull refuses a write that adds data, because too many replicas are full. Nothing was stored.
 var ErrDiskFull = errors.New("dynamo: too few replicas have disk space")
+
+// StoreError says that this node's store does not take a request's rows, while the stores of other owners may. It never reaches a driver.
+type StoreError struct{ Err error }
+
+func (e *StoreError) Error() string { return e.Err.Error() }
+func (e *StoreError) Unwrap() error { return e.Err }
 
 // ErrMoved is what a peer is told that forwarded an operation to a node which does not coordinate: nothing was done.
 var ErrMoved = errors.New("dynamo: this node does not coordinate the partition")
