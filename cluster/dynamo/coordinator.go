@@ -7,6 +7,7 @@ import (
 	"github.com/rondokv/rondo/cluster/dynamo/internal/inflight"
 	"github.com/rondokv/rondo/cluster/dynamo/internal/local"
 	"github.com/rondokv/rondo/cluster/dynamo/internal/request"
+	"github.com/rondokv/rondo/cluster/dynamo/internal/transfer"
 	"github.com/rondokv/rondo/cluster/dynamo/internal/txn"
 	"github.com/rondokv/rondo/cluster/quorum"
 	"github.com/rondokv/rondo/cluster/ring"
@@ -28,6 +29,7 @@ type coordinator struct {
 	forwarder forwarder
 	actors    fallbackActors
 	voter     *txn.Voter
+	syncs     *transfer.Syncs // nil until a key needs a sync
 }
 
 // operations are the operations under way, and the role that runs the transactions among them.

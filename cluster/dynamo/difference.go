@@ -2,32 +2,115 @@ package dynamo
 
 import (
 	"math/bits"
+	"slices"
 
 	"github.com/rondokv/rondo/cluster/dynamo/internal/inflight"
 	"github.com/rondokv/rondo/cluster/dynamo/internal/local"
+	"github.com/rondokv/rondo/cluster/dynamo/internal/timing"
+	"github.com/rondokv/rondo/cluster/dynamo/internal/transfer"
+	"github.com/rondokv/rondo/cluster/wire"
+	"github.com/rondokv/rondo/engine/object"
 )
 
-// A replica that was away can lack hundreds of thousands of elements of a long collection. While they are sent and merged, which takes seconds, both
-// nodes do nothing else for the partition. Who asks how many elements there are needs none of them, if enough others agree:
+// A replica that was down can differ in thousands of elements of a long collection. Sending all elements would stop the partition on both
+// nodes for seconds, once for each operation. An operation needs none of them if enough other replicas agree:
 //
 //	a  asks b, and names what has changed lately
 //	b  replies that more than that differs
 //	a  asks c ── c agrees ── a answers
-//	          └─ c does not agree either: a may be the one that was away. It lets b run the operation
+//	          └─ c does not agree either: a may be the one that was down. It lets b run the operation
 //
 // Mostly a replica is only late, and its writes are on their way. So for half of its time, the operation waits for c, and compares again.
-// Only where that does not help, all elements are asked for, with all their tombstones.
+// If that does not help, it waits for a sync of the key with b. Only if syncs do not help either, it asks for all elements.
+//
+// See "Large differences" in docs/design/collections.md.
 
-// catchUpPause is how long late replicas get before the next comparison.
-const catchUpPause = 25 * Millisecond
+const (
+	// catchUpPause is how long late replicas get before the next comparison.
+	catchUpPause = 25 * Millisecond
+	// syncsPerReplica limits the syncs that one operation waits for. A sync with one replica can make the key differ from another.
+	syncsPerReplica = 2
+	// maxRereads is how often an operation reads further in a run that differs, before it compares all elements.
+	maxRereads = 4
+)
 
-// differsInMany takes the reply of node i that it does not send what differs.
-func (co *coordinator) differsInMany(now Time, op *inflight.Op, i int) {
-	op.Gather.Answered |= 1 << i
+func ofAllElements(k wire.KeyRead) bool { return k.Count || k.Whole }
+
+// wantsFew returns wire.Read.Few. A replica does not know how many rows the runs have here, so it can refuse only long replies to short runs.
+func (co *coordinator) wantsFew(m *wire.Read, keys []object.KeyState) bool {
+	runs, loaded := false, 0
+	for i := range m.Keys {
+		if ofAllElements(m.Keys[i]) {
+			return true
+		}
+		if len(m.Keys[i].Runs) > 0 {
+			runs, loaded = true, loaded+len(keys[i].Elements)
+		}
+	}
+	return runs && loaded <= co.Store.ManyRows()/2
+}
+
+// compareAllIfBehind makes an operation compare all elements of the keys whose runs keep turning out too short. This node may have missed
+// thousands of pops, and each try shows it only a few of them.
+func compareAllIfBehind(op *inflight.Op) {
+	r := op.Req
+	if op.Gather.Rows == nil {
+		return
+	}
+	if r.Rereads++; r.Rereads < maxRereads {
+		return
+	}
+	for i := range min(len(op.Gather.Rows), len(r.Exec.View.Keys)) {
+		ask := &op.Gather.Read.Keys[i]
+		if len(ask.Runs) > 0 && !ask.Count && len(op.Gather.Rows[i].Elements) > 0 && r.Exec.View.Keys[i].Track {
+			r.Pages = append(r.Pages, object.ElementRef{Key: i, Count: true})
+		}
+	}
+}
+
+// needsSync reports whether this node has too many elements of a key to merge all elements of a replica with them.
+func (co *coordinator) needsSync(k *object.KeyState, slot object.Slot, ask *wire.KeyRead) bool {
+	return co.Store.Key(k, slot, ask.Ref).TooLargeToExchange(ask) && !object.Paged(k)
+}
+
+// tooLargeHere returns the keys of which a replica has sent all elements, because it has few, while this node has many; nil for none.
+func (co *coordinator) tooLargeHere(op *inflight.Op, m *wire.ReadReply) (keys []int) {
+	read := op.Gather.Read
+	if !read.Few || op.Phase != inflight.Gathering {
+		return nil
+	}
+	for i := range read.Keys {
+		if !local.IsSame(m, i) && !local.DiffersInFew(m, i, len(read.Keys)) && co.needsSync(&op.Req.Exec.View.Keys[i], op.Slot, &read.Keys[i]) {
+			keys = append(keys, i)
+		}
+	}
+	return keys
+}
+
+// keysToSync returns the keys that may have made a replica answer StatusMany, except paged strings.
+func keysToSync(op *inflight.Op, m *wire.ReadReply) (keys []int) {
+	if op.Phase != inflight.Gathering {
+		return nil
+	}
+	for i, ask := range op.Gather.Read.Keys {
+		if !local.IsSame(m, i) && (ofAllElements(ask) || len(ask.Runs) > 0) && !object.Paged(&op.Req.Exec.View.Keys[i]) {
+			keys = append(keys, i)
+		}
+	}
+	return keys
+}
+
+// differsInMany takes a reply of node i that cannot be merged, because too many elements of some keys may differ.
+func (co *coordinator) differsInMany(now Time, op *inflight.Op, i int, keys []int) {
+	g := &op.Gather
+	g.Answered |= 1 << i
 	if op.Phase != inflight.Gathering {
 		return // a round sees to it
 	}
-	op.Gather.Many |= 1 << i
+	g.Many |= 1 << i
+	g.ManyKeys = append(g.ManyKeys, keys...)
+	slices.Sort(g.ManyKeys)
+	g.ManyKeys = slices.Compact(g.ManyKeys)
 	co.askRest(op)
 	co.settleMany(now, op)
 }
@@ -67,7 +150,8 @@ func mayPassMany(op *inflight.Op, en *local.Env) bool {
 
 func firstOfMany(op *inflight.Op) int { return bits.TrailingZeros64(uint64(op.Gather.Many)) }
 
-// despiteMany lets a node run the operation that differs in many elements from this one, or asks for these.
+// despiteMany lets a node run the operation that differs in many elements from this one, or waits for a sync with that node, or asks for
+// all elements.
 func (co *coordinator) despiteMany(now Time, op *inflight.Op) {
 	if r := op.Req; mayPassMany(op, co.Env) {
 		r.Passes++
@@ -76,10 +160,73 @@ func (co *coordinator) despiteMany(now Time, op *inflight.Op) {
 		co.forwarder.forward(now, r, to)
 		return
 	}
+	if peer := syncPeer(op); peer != 0 {
+		co.awaitSync(now, op, peer)
+		return
+	}
 	many := op.Gather.Many
 	op.Gather.Answered &^= many
-	op.Gather.Many, op.Gather.SpeculateAt = 0, 0
+	op.Gather.Many, op.Gather.SpeculateAt, op.Gather.SyncsWith = 0, 0, 0
 	m := *op.Gather.Read
 	m.Few = false
 	co.askAnew(op, &m, many)
+}
+
+// syncPeer returns the replica with which a sync may help the operation; 0 for none.
+func syncPeer(op *inflight.Op) object.NodeID {
+	if op.From != local.FromData || len(op.Gather.ManyKeys) == 0 || op.Req.Syncs >= syncsPerReplica*op.Replicas {
+		return 0
+	}
+	for i, id := range op.IDs[:op.Replicas] {
+		if op.Gather.Many.Has(i) && !op.Tally.Failed(i) && readable(op, i) {
+			return id
+		}
+	}
+	return 0
+}
+
+// awaitSync lets an operation wait for the syncs of its keys. It compares again before they end, since the rest of a key may not differ.
+func (co *coordinator) awaitSync(now Time, op *inflight.Op, peer object.NodeID) {
+	if co.syncs == nil {
+		co.syncs = transfer.NewSyncs(co.Env, co)
+	}
+	g, r := &op.Gather, op.Req
+	if r.SyncsSince == 0 {
+		r.SyncsSince = now
+	}
+	pause := timing.RepeatPause(catchUpPause, (now-r.SyncsSince)/2) + timing.WorkOfGather(r.Exec.View.Keys, &op.Reads).Time()
+	g.SyncsWith, g.SpeculateAt = peer, now+pause
+	for _, key := range g.ManyKeys {
+		co.syncs.Want(now, transfer.SyncOf{Peer: peer, Slot: op.Slot, Ref: g.Read.Keys[key].Ref}, g.SpeculateAt)
+	}
+	co.Agenda.Wake(g.SpeculateAt)
+}
+
+// Synced implements transfer.Waiters. The operations that have waited only for this sync compare again.
+func (co *coordinator) Synced(now Time, ended transfer.SyncOf, helped bool) {
+	for _, e := range co.ops.All.Entries {
+		op := e.Op
+		if op == nil || op.Phase != inflight.Gathering || op.Gather.SyncsWith != ended.Peer || !co.awaitsOnly(op, ended) {
+			continue
+		}
+		if helped {
+			op.Req.Syncs++
+		} else {
+			op.Req.Syncs += op.Replicas
+		}
+		op.Gather.SpeculateAt = max(now, 1)
+		co.Agenda.Add(local.Work{Kind: local.WorkTick, Op: op.ID})
+	}
+}
+
+// awaitsOnly reports whether an operation has waited for a sync that has ended, and waits for no other sync.
+func (co *coordinator) awaitsOnly(op *inflight.Op, ended transfer.SyncOf) (awaits bool) {
+	for _, key := range op.Gather.ManyKeys {
+		of := transfer.SyncOf{Peer: ended.Peer, Slot: op.Slot, Ref: op.Gather.Read.Keys[key].Ref}
+		if co.syncs.Has(of) {
+			return false
+		}
+		awaits = awaits || of.Equal(ended)
+	}
+	return awaits
 }

@@ -42,6 +42,7 @@
 //	section  subject                                                    file
 //	4.5      the first live node of the preference list coordinates     coordinator.go, forward.go, claim.go
 //	4.5      get: ask R replicas, and merge their versions              gather.go, lagging.go
+//	4.5      wait until large collections are in sync                   difference.go
 //	4.4      put: evaluate, and stamp the new version                   evaluate.go, execute.go, reissue.go
 //	4.5, 4.6 send it to N replicas or their fallbacks, and await W      replicate.go
 //	4.5      a replica answers, and merges what it is sent              replica.go

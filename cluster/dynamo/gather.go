@@ -148,8 +148,8 @@ func (co *coordinator) askReplicas(now Time, op *inflight.Op, own []uint64) {
 		if !op.Gather.Summaries {
 			co.Store.Key(&op.Req.Exec.View.Keys[i], op.Slot, refs[i]).TellRecent(&m.Keys[i])
 		}
-		m.Few = m.Few || m.Keys[i].Count
 	}
+	m.Few = co.wantsFew(m, op.Req.Exec.View.Keys)
 	op.Gather.Read = m
 	co.reads++
 	all := int(co.reads) >= co.Opts.Limits.RepairOneIn
@@ -276,11 +276,15 @@ func (co *coordinator) receiveReadReply(now Time, from object.NodeID, m *wire.Re
 	}
 	switch m.Status {
 	case wire.StatusOK:
+		if keys := co.tooLargeHere(op, m); keys != nil {
+			co.differsInMany(now, op, i, keys)
+			return
+		}
 	case wire.StatusNotCopied:
 		co.notCopied(now, op, i)
 		return
 	case wire.StatusMany:
-		co.differsInMany(now, op, i)
+		co.differsInMany(now, op, i, keysToSync(op, m))
 		return
 	case wire.StatusUnreachable:
 		op.Gather.Unreachable = true

@@ -27,7 +27,7 @@ func (co *coordinator) patience(slow Time) Time {
 // speculate asks the replicas that were left out because one is late, if the budget allows. If not it tries again, and when half
 // of its time is gone it asks anyway: it would fail for lack of an answer that others can give.
 func (co *coordinator) speculate(now Time, op *inflight.Op) {
-	if op.Gather.Many != 0 && now < op.Req.PatientUntil { // late replicas may have caught up
+	if op.Gather.Many != 0 && (now < op.Req.PatientUntil || op.Gather.SyncsWith != 0) { // the replicas may have caught up
 		op.Gather.Rows = nil // they were not merged, so a transaction must not store its view
 		co.readMore(now, op)
 		return
@@ -179,6 +179,7 @@ func (co *coordinator) readMore(now Time, op *inflight.Op) {
 		co.expire(now, op)
 		return
 	}
+	compareAllIfBehind(op)
 	if op.Txn.Ticket != nil {
 		co.ops.txns.Again(now, op)
 		return
@@ -228,6 +229,9 @@ func (co *coordinator) mergeLate(op *inflight.Op, i int, its []uint64, states []
 			continue
 		}
 		if states != nil {
+			if ask := &op.Gather.Read.Keys[j]; (ask.Whole || states[j].Scope == object.ScopeCount) && co.needsSync(k, op.Slot, ask) {
+				continue // nobody waits, so that is left to hints and repair
+			}
 			if err := co.Store.Key(k, op.Slot, ref).LoadForMerge(&co.Bufs, &op.Gather.Read.Keys[j], &states[j]); err != nil {
 				co.Out.Event(local.Event{Kind: EventCorrupt, Ref: ref, Err: err})
 				continue

@@ -11,7 +11,7 @@ import (
 )
 
 // TestNumberWhileOneWasAway: c has missed hundreds of changes of a hash. Who asks for the number of its fields, at any node, gets it without all
-// fields being sent; where only c is there to agree with, they are.
+// fields being sent, also where only c is there to agree with.
 func TestNumberWhileOneWasAway(t *testing.T) {
 	for _, dead := range []object.NodeID{0, 2} {
 		for _, heard := range []int{0, 50} {
@@ -52,7 +52,7 @@ func countWithOneBehind(t *testing.T, dead object.NodeID, heard int) {
 		if got := r.Op.(*trialOp).reply; !r.Finished || r.Err != nil || got != fmt.Sprint(fields) {
 			t.Errorf("node %d, without %d, c having heard of %d, counts %s, %v", asker, dead, heard, got, r.Err)
 		}
-		if dead == 0 && most > 0 {
+		if most > 0 {
 			t.Errorf("node %d is sent %d rows in one message", asker, most)
 		}
 	}
@@ -77,13 +77,13 @@ func TestNumberWaitsForLateReplicas(t *testing.T) {
 	}
 }
 
-// TestNumberWithReplicasThatStayBehind: the wait for late replicas leaves time to exchange all fields.
+// TestNumberWithReplicasThatStayBehind: the wait for late replicas leaves time for a sync.
 func TestNumberWithReplicasThatStayBehind(t *testing.T) {
 	c, r := countAheadOfReplicas(t)
 	most := c.largestReply(500, func(d parcel) bool { return !isWrite(d) || d.m.(*wire.Write).Reason == wire.ReasonWriteBack })
 	c.done(r, "900")
-	if most < 400 {
-		t.Errorf("a is sent only %d rows", most)
+	if most > 0 {
+		t.Errorf("a is sent %d rows in place of a sync", most)
 	}
 }
 

@@ -116,7 +116,7 @@ func (p *Partition) Stats() Stats {
 // Busy reports whether operations, hints being delivered, or questions of a transfer are under way: whether it matters that a
 // node was found dead.
 func (p *Partition) Busy() bool {
-	return p.coord.ops.txns.HoldsKeys() || p.coord.ops.All.Len() > 0 || p.hints.Replaying() || p.transfers.Exchanging()
+	return p.coord.ops.txns.HoldsKeys() || p.coord.ops.All.Len() > 0 || p.hints.Replaying() || p.transfers.Exchanging() || p.coord.syncs.Running()
 }
 
 // AtRest reports whether the partition's readable data rows are all that this node has of it: there are no operations, unfinished entries, hints or lost rows.

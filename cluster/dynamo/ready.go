@@ -151,8 +151,9 @@ func (p *Partition) Refused(err error) {
 		p.transfers.Refused()
 	case p.en.Out.Ready.Purge:
 		p.transfers.PurgeRefused()
-	default: // hints that this node was to keep, or that were delivered and could go
+	default: // hints that this node was to keep, or that were delivered and could go, or the rows of a sync
 		p.hints.Refused(hints)
+		p.coord.syncs.Refused()
 	}
 }
 

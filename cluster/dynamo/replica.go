@@ -53,11 +53,17 @@ func (rp *replica) receiveRead(from object.NodeID, m *wire.Read) {
 	}
 	reply := &wire.ReadReply{Header: rp.Out.Reply(&m.Header)}
 	x := &rp.Local
-	if err := rp.LoadView(x, &rp.Bufs, m.Slot, &reads, src); err != nil {
+	switch err := rp.loadAsked(m, &reads, src); {
+	case errors.Is(err, rows.ErrMany):
+		x.Release()
+		rp.Out.Reject(from, m, wire.StatusMany)
+		return
+	case err != nil:
 		rp.Unable(from, m, refs[0], err)
 		return
 	}
 	keys := x.View.Keys
+	var many []int
 	for i := range keys {
 		if m.Compare && rp.digestsAs(&keys[i], m.Keys[i].Digest) {
 			local.SetSame(reply, i, len(keys))
@@ -69,9 +75,8 @@ func (rp *replica) receiveRead(from object.NodeID, m *wire.Read) {
 				local.SetFew(reply, i, len(keys))
 			}
 			if errors.Is(err, rows.ErrMany) {
-				x.Release()
-				rp.Out.Reject(from, m, wire.StatusMany)
-				return
+				many = append(many, i)
+				continue
 			}
 			if err != nil {
 				rp.Unable(from, m, refs[i], err)
@@ -81,11 +86,38 @@ func (rp *replica) receiveRead(from object.NodeID, m *wire.Read) {
 		reply.Rows = local.AppendKeyRows(reply.Rows, refs[i], &keys[i], nil)
 		reply.Rows = local.AppendDatabaseRow(reply.Rows, refs[i].DB, keys[i].Database)
 	}
+	if many != nil {
+		reply = manyReply(reply.Header, keys, many)
+		x.Release()
+		rp.Out.Send(from, reply)
+		return
+	}
 	if m.Hints && !holdsSome(&x.View) {
 		reply.Status, reply.Rows, reply.Same = wire.StatusNoHint, nil, nil
 	}
 	x.Release()
 	rp.Out.SendDurable(from, reply)
+}
+
+// loadAsked loads the view for a Read. It returns rows.ErrMany if the runs have far more rows here than at the asker.
+func (rp *replica) loadAsked(m *wire.Read, reads *object.ReadSet, src local.Source) error {
+	if m.Few && !slices.ContainsFunc(m.Keys, ofAllElements) {
+		rp.Bufs.MaxRunRows = rp.Store.ManyRows()
+	}
+	err := rp.LoadView(&rp.Local, &rp.Bufs, m.Slot, reads, src)
+	rp.Bufs.MaxRunRows = 0
+	return err
+}
+
+// manyReply says that some keys differ in many elements, and which of them a sync may move.
+func manyReply(h wire.Header, keys []object.KeyState, many []int) *wire.ReadReply {
+	reply := &wire.ReadReply{Header: h, Status: wire.StatusMany}
+	for i := range keys {
+		if _, differs := slices.BinarySearch(many, i); !differs || object.Paged(&keys[i]) {
+			local.SetSame(reply, i, len(keys))
+		}
+	}
+	return reply
 }
 
 // digestsAs reports whether a key digests as the asker's, who may have purged less or more: a round reaches one replica after the other.

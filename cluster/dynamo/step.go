@@ -24,6 +24,7 @@ func (p *Partition) Begin(now Time, req *Request) {
 	r.Finished, r.Err, r.Seq, r.Passes, r.Pages, r.AfterMissing = false, nil, 0, 0, nil, 0
 	r.Taken, r.ReadLocks, r.Unbatched, r.Age, r.Slack = route.Route{}, false, false, object.Stamp{}, 0
 	r.ByElements, r.Weak, r.StandsIn, r.PatientUntil, r.Refusers = false, request.NotWaited, false, 0, nil
+	r.SyncsSince, r.Syncs, r.Rereads = 0, 0, 0
 	if r.Route.Fits(p.en.Cluster()) {
 		r.Taken = r.Route
 	}
@@ -115,11 +116,17 @@ func (p *Partition) Receive(now Time, from object.NodeID, m wire.Message) {
 	case *wire.Compare:
 		transfer.NewSource(&p.en).ReceiveCompare(from, m)
 	case *wire.Compared:
-		p.transfers.ReceiveCompared(now, from, m)
+		taken := p.coord.syncs.Receive(now, from, m)
+		if !taken {
+			p.transfers.ReceiveCompared(now, from, m)
+		}
 	case *wire.Fetch:
 		transfer.NewSource(&p.en).ReceiveFetch(from, m)
 	case *wire.Fetched:
-		p.transfers.ReceiveFetched(now, from, m)
+		taken := p.coord.syncs.Receive(now, from, m)
+		if !taken {
+			p.transfers.ReceiveFetched(now, from, m)
+		}
 	}
 	if p.claim.Defers() || len(p.en.Agenda.Works) > 0 || p.en.Agenda.Stale {
 		p.doWork(now)
@@ -160,7 +167,7 @@ func (p *Partition) receiveWriteReply(now Time, from object.NodeID, m *wire.Writ
 		return
 	}
 	p.en.Out.WriteAnswered(m.ID)
-	if !p.hints.Replayed(now, from, m) && !p.transfers.Pushed(now, from, m) {
+	if !p.hints.Replayed(now, from, m) && !p.transfers.Pushed(now, from, m) && !p.coord.syncs.Receive(now, from, m) {
 		p.coord.ReceiveWriteReply(now, from, m)
 	}
 }
@@ -188,6 +195,7 @@ func (p *Partition) Unreachable(now Time, node object.NodeID) {
 	p.beginStep()
 	p.hints.PeerDown(node)
 	p.transfers.PeerDown(now, node)
+	p.coord.syncs.PeerDown(node)
 	p.rounds.PeerDown(node)
 	p.voter.PeerDown(now)
 	if p.claim.asking() {
@@ -251,6 +259,7 @@ func (p *Partition) SwitchRing(now Time, r *ring.Ring) {
 		p.en.Agenda.First(local.Work{Kind: local.WorkSettle})
 	}
 	p.transfers.Plan(true)
+	p.coord.syncs.Cancel()
 	p.coord.ops.ForEach(local.Work{Kind: local.WorkSwitch}, nil)
 	if !p.hints.Empty() {
 		p.en.Agenda.Add(local.Work{Kind: local.WorkReplay})
@@ -280,6 +289,7 @@ func (p *Partition) setTimer() {
 	}
 	p.hints.Wake()
 	p.transfers.Wake()
+	p.coord.syncs.Wake()
 	p.rounds.Wake()
 	p.audit.Wake()
 	p.claim.wake()
@@ -303,6 +313,7 @@ func (p *Partition) Tick(now Time) {
 		tx.Tick(now)
 	}
 	p.transfers.Tick(now)
+	p.coord.syncs.Tick(now)
 	p.rounds.Tick(now)
 	if p.audit.Due(now) {
 		p.en.Agenda.Add(local.Work{Kind: local.WorkAudit})
@@ -353,6 +364,8 @@ func (p *Partition) doWorks(now Time) {
 			p.voter.Decide(now)
 		case local.WorkAudit:
 			p.audit.Work(now)
+		case local.WorkSyncs:
+			p.coord.syncs.Work(now)
 		case local.WorkSettle:
 			p.voter.Settle(now)
 		default:

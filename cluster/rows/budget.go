@@ -9,7 +9,18 @@ const (
 )
 
 // loadBudget is the budget of an operation, as its loads ask it. The zero loadBudget allows everything.
-type loadBudget struct{ *object.Budget }
+type loadBudget struct {
+	*object.Budget
+	runRows *int // how many more rows runs may load; nil: any number
+}
+
+// Err returns why the load has stopped: object.ErrMemory or ErrMany.
+func (b loadBudget) Err() error {
+	if b.runRows != nil && *b.runRows < 0 {
+		return ErrMany
+	}
+	return b.Budget.Err()
+}
 
 // admitAll asks the budget for all elements of a key, before any is read. An evaluation is expected to copy their bytes once.
 func (b loadBudget) admitAll(k *object.KeyState, now object.HLC) error {
@@ -27,8 +38,13 @@ func (b loadBudget) admitAll(k *object.KeyState, now object.HLC) error {
 	return b.Err()
 }
 
-// admit asks the budget for an element that admitAll has not announced, and reports whether the load may go on.
-func (b loadBudget) admit(sub []byte, e *object.ElementRow) bool {
+// admit asks the budget for an element of a run, which admitAll has not announced. It reports whether the load may go on.
+func (b loadBudget) admit(k *object.KeyState, sub []byte, e *object.ElementRow) bool {
+	if b.runRows != nil && k.Clear.Before(e.Stamp) && !e.Forgotten(k.Clear, k.Forgotten) { // the asker may have purged the other rows
+		if *b.runRows--; *b.runRows < 0 {
+			return false
+		}
+	}
 	b.Expect(evaluatedCost + len(sub) + e.EncodedLen())
 	return b.take(sub, e)
 }

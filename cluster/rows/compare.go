@@ -132,10 +132,20 @@ func (key Key) LoadDifference(s *Scratch, ask *wire.KeyRead, onlyFew bool) (few 
 	if few, err = key.differRecently(s, ask); few || err != nil {
 		return few, err
 	}
-	if onlyFew && ask.Count && key.state.Track {
+	if onlyFew && key.TooLargeToExchange(ask) {
 		return false, ErrMany
 	}
 	return false, key.disagree()
+}
+
+// ManyRows is the most rows that replicas exchange for the runs of an operation, or for a whole key, without trying a sync first.
+func (s *shared) ManyRows() int { return 8 * s.opts.TellRecent }
+
+// TooLargeToExchange reports whether too many of this node's elements would travel if a replica differs in unknown elements. REQUIRES: the
+// state was loaded for ask.
+func (key Key) TooLargeToExchange(ask *wire.KeyRead) bool {
+	k := key.state
+	return k.Track && (ask.Count || ask.Whole && len(k.Elements) > key.ManyRows()+len(ask.Elements))
 }
 
 // disagree reads what the asker needs to see of a key's elements when its digest is another, beside the elements that it named.

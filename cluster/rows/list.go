@@ -112,7 +112,7 @@ func (p *places) load(r *object.Run, seek func(rank int) (from []byte, skip int,
 			addStored(k, sub, &row)
 		}
 		n--
-		return n > 0 && key.budget.admit(sub, e)
+		return n > 0 && key.budget.admit(k, sub, e)
 	})
 	sortElements(k)
 	k.Runs = append(k.Runs, covered)

@@ -52,7 +52,7 @@ func (st *Store) LoadElements(keys []object.KeyState, s *Scratch, slot object.Sl
 	for _, e := range rs.Elements {
 		k := &keys[e.Key]
 		key := st.Key(k, slot, rs.Keys[e.Key])
-		key.budget = loadBudget{s.Budget}
+		key.budget = s.budget()
 		if e.Sample != nil { // its result decides the scope
 			if err := key.loadSample(s, e.Sample); err != nil {
 				return err
@@ -72,7 +72,7 @@ func (st *Store) LoadElements(keys []object.KeyState, s *Scratch, slot object.Sl
 	}
 	for _, e := range rs.Elements {
 		key := st.Key(&keys[e.Key], slot, rs.Keys[e.Key])
-		key.budget = loadBudget{s.Budget}
+		key.budget = s.budget()
 		var err error
 		switch {
 		case e.Run == nil && len(e.Sub) > 0 && !hasAllRows(key.state):
@@ -87,7 +87,7 @@ func (st *Store) LoadElements(keys []object.KeyState, s *Scratch, slot object.Sl
 			return err
 		}
 	}
-	return s.Budget.Err()
+	return s.budget().Err()
 }
 
 // widenScope makes the digest of a key cover what e asks for.

@@ -30,7 +30,7 @@ func (key Key) loadRun(r *object.Run) error {
 		if !shows && covered.Bare(sub) {
 			return true
 		}
-		if !key.budget.admit(sub, e) {
+		if !key.budget.admit(k, sub, e) {
 			return false
 		}
 		if len(have) == 0 || !holdsElement(have, sub) {

@@ -137,6 +137,9 @@ type Scratch struct {
 	Out  []byte // keys and rows to store, if they are not sent
 	// Budget limits what is loaded; it may be nil.
 	Budget *object.Budget
+	// MaxRunRows is how many rows the runs of a read set may have, or the load fails with ErrMany; 0: any number.
+	MaxRunRows int
+	runRows    int // how many more
 
 	key    []byte
 	pack   []byte
@@ -171,9 +174,16 @@ func (s *Scratch) Trim(most int) {
 	}
 }
 
+func (s *Scratch) budget() loadBudget {
+	if s.MaxRunRows == 0 {
+		return loadBudget{Budget: s.Budget}
+	}
+	return loadBudget{s.Budget, &s.runRows}
+}
+
 // Begin prepares s for the keys of a read set.
 func (s *Scratch) Begin(rs *object.ReadSet) {
-	s.Long, s.peek, s.loaded = false, rs.Frequency, s.loaded[:0]
+	s.Long, s.peek, s.loaded, s.runRows = false, rs.Frequency, s.loaded[:0], s.MaxRunRows
 }
 
 // RoomForOne doubles a long slice that is full. append would add only a quarter, and so copy each element five times.

@@ -142,7 +142,7 @@ func (s *indexScan) members(r *object.Run, spare int, take func(object.ElementSt
 		}
 		take(object.Indexed(sub, e))
 		if n != most {
-			return s.key.budget.admit(sub, e)
+			return s.key.budget.admit(s.key.state, sub, e)
 		}
 		if r.Skip == 0 && back {
 			covered.From = bytes.Clone(sub)

@@ -54,11 +54,19 @@ func (c loadCheck) sends(m wire.Message) {
 	switch {
 	case c.unfinished():
 		n.w.fail("I58 loading", -1, "node %d compares the rows of an unfinished load", n.index)
-	case len(r.Loaders(p)) > 0 && r.Owns(p, id):
+	case len(r.Loaders(p)) > 0 && r.Owns(p, id) && !ofOneKey(q.Body):
 		n.w.fail("I58 loading", -1, "node %d repairs a partition that is being loaded", n.index)
 	case isNew && journal.IsQuestion(q.Body) && !bytes.Equal(c.position(), binary.BigEndian.AppendUint64(nil, q.Epoch-1)):
 		n.w.fail("I58 loading", -1, "node %d copies only changes, but has not loaded the partition", n.index)
 	}
+}
+
+// ofOneKey reports whether a question is about the elements of one key. That is the sync of a key for an operation, which purges nothing and
+// leaves the journal complete. An audit begins with a question about more.
+func ofOneKey(body []byte) bool {
+	q, err := audit.ParseQuestion(body)
+	n := object.KeyRowLen(q.From)
+	return err == nil && n > 0 && bytes.HasPrefix(q.End(), q.From[:n])
 }
 
 // loadState is what a new owner must take over from each source.

@@ -16,6 +16,7 @@ type Read struct {
 	// Hints: asks a fallback for what it holds for replicas.
 	Hints bool
 	// Few: of a key with Count, if it has many elements, only those are wanted that have changed lately, else StatusMany.
+	// A node of level 5 also answers StatusMany in place of thousands of elements of a Whole key, or of Runs.
 	Few    bool
 	Guard  Guard
 	Ballot Ballot // with GuardBallot
@@ -233,6 +234,7 @@ type ReadReply struct {
 	Status Status
 	// Same has bit i%8 of byte i/8 set when key i digests as the asker's does; nothing is sent of it then.
 	// As many bits behind these say that key i differs in no other elements than KeyRead.Elements, told with KeyRead.Rest, and Rows.
+	// With StatusMany, bit i says that key i needs no sync. A node below level 5 neither sets nor reads the bits then.
 	Same []byte
 	// Rows are those of the other keys: the key row, the elements that were asked for and exist, and the database rows
 	// of their databases where there are any.

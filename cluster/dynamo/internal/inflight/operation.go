@@ -92,7 +92,9 @@ type gather struct {
 	NotCopied  NodeSet // those of them that have not begun to copy the partition
 	Confirming bool    // the nodes in NotCopied were asked once more, and count now (dynamo/lagging.go)
 
-	Many NodeSet // the nodes in Answered that differ in many elements, and were not asked for them (dynamo/lagging.go)
+	Many      NodeSet       // the nodes in Answered that differ in many elements, and were not asked for them (dynamo/difference.go)
+	ManyKeys  []int         // the keys in which they may differ so, except paged strings
+	SyncsWith object.NodeID // the node with which these keys are being brought in sync; 0: the operation waits for no sync
 
 	Summaries bool // only the summaries of the keys are compared (dynamo/transaction.go)
 

@@ -35,6 +35,7 @@ const (
 	WorkAudit                            // the range of an audit may go on
 	WorkSettle                           // the register has no leader any more
 	WorkDecide                           // a decisive vote has more entries
+	WorkSyncs                            // the syncs of keys may go on
 )
 
 // maxIdleWork is for how much work an idle partition keeps room.

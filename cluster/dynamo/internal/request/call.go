@@ -27,6 +27,9 @@ type Call struct {
 
 	AfterMissing object.HLC  // up to which stamp checkMissing has made it read again
 	PatientUntil timing.Time // until when it waits for replicas that differ in many elements to catch up
+	SyncsSince   timing.Time // when it first waited for the sync of a key; 0: never
+	Syncs        int         // how many syncs it has waited for; a useless sync counts several times
+	Rereads      int         // how often it has begun again after replicas differed
 	ByElements   bool        // it does not gather by summaries
 	Weak         weakWait
 

@@ -127,14 +127,14 @@ func (tr *Transfers) Synced() bool {
 		t.done = true
 		return false
 	}
-	tr.copied = t.copies
+	tr.copied = new(t.copies)
 	return true
 }
 
 // CopiedFrom reports whether this node has copied what another owner had when it was first asked for it under this number, and begins to copy
 // if it has not. It waits for the audit of an unaudited partition, which frequent rounds would otherwise keep from ending.
 func (tr *Transfers) CopiedFrom(now timing.Time, asked CopyOf) bool {
-	if tr.copied == asked {
+	if tr.copied != nil && *tr.copied == asked {
 		return true
 	}
 	if c := tr.audit; c != nil && tr.active == &c.t && !c.routine {

@@ -13,6 +13,8 @@
 // fetches or sends the rows that differ. Source answers the peer's side of an exchange. It keeps no state, except for the tokens of
 // its journal.
 //
+// Syncs runs beside the transfer, at its own pace. It brings single keys in sync for the operations that wait for them (syncs.go, keysync.go).
+//
 // Invariant: a copy counts only once its rows are durable, and rows are deleted only once an owner has acknowledged them.
 //
 // Package repair decides when to repair, audit and purge. docs/design/membership.md and docs/design/repair.md have the reasons.

@@ -181,7 +181,7 @@ func (tr *Transfers) ReceiveFetched(now timing.Time, from object.NodeID, m *wire
 		return
 	}
 	asked := a.m.(*wire.Fetch)
-	if !tr.fits(asked, m) {
+	if !fits(tr.Env, asked, m) {
 		tr.Stats.Refused++
 		tr.giveUp(now, t)
 		return
@@ -190,12 +190,12 @@ func (tr *Transfers) ReceiveFetched(now timing.Time, from object.NodeID, m *wire
 }
 
 // fits reports whether a page holds what was asked for: rows of the range in the order of their keys.
-func (tr *Transfers) fits(asked *wire.Fetch, m *wire.Fetched) bool {
+func fits(en *local.Env, asked *wire.Fetch, m *wire.Fetched) bool {
 	last := asked.From
 	var key []byte
 	for i := range m.Rows {
 		r := &m.Rows[i]
-		key = tr.KeyOf(nil, r)
+		key = en.KeyOf(nil, r)
 		if c := bytes.Compare(key, last); c < 0 || c == 0 && i > 0 || bytes.Compare(key, asked.To) >= 0 {
 			return false
 		}

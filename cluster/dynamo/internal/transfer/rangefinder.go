@@ -3,6 +3,7 @@ package transfer
 import (
 	"bytes"
 
+	"github.com/rondokv/rondo/cluster/dynamo/internal/local"
 	"github.com/rondokv/rondo/cluster/dynamo/internal/timing"
 	"github.com/rondokv/rondo/cluster/internal/audit"
 	"github.com/rondokv/rondo/cluster/wire"
@@ -35,32 +36,42 @@ func (f *rangeFinder) ready(x *exchange) bool {
 }
 
 func (f *rangeFinder) find(tr *Transfers, now timing.Time, t *transfer) error {
-	b := budget{rows: tr.Opts.Limits.AuditRows, bytes: stepBytes}
-	q, whole := audit.Question{From: f.next}, b
+	q, read, err := hashLeaves(tr.Env, object.Span{Lo: f.next, Hi: f.end})
+	if err != nil {
+		return err
+	}
+	f.next, f.read = q.End(), f.read+read
+	if f.total != nil {
+		*f.total += uint64(read)
+	}
+	if f.limit > 0 && f.read >= f.limit {
+		f.end = f.next
+	}
+	t.begun = true
+	f.ask(tr, now, t.x, rangeAsk{Question: q, root: len(q.Leaves) > 1})
+	return nil
+}
+
+// questionBudget returns how much one question may cover.
+func questionBudget(en *local.Env) budget {
+	return budget{rows: en.Opts.Limits.AuditRows, bytes: stepBytes}
+}
+
+// hashLeaves returns the question about the first rows of a span, and how many bytes it has read.
+func hashLeaves(en *local.Env, span object.Span) (q audit.Question, read int, err error) {
+	b := questionBudget(en)
+	q.From = span.Lo
 	var sum uint64
-	leafBegan := b
-	scan := newRowHashes(tr.Env)
-	next, err := scan.each(object.Span{Lo: f.next, Hi: f.end}, &b, func(key []byte, _ *object.RowKey, hash uint64) {
+	whole, leafBegan := b, b
+	next, err := newRowHashes(en).each(span, &b, func(key []byte, _ *object.RowKey, hash uint64) {
 		if sum != 0 && (leafBegan.rows-b.rows >= whole.rows/leavesInStep || leafBegan.bytes-b.bytes >= whole.bytes/leavesInStep) {
 			q.Leaves = append(q.Leaves, audit.Leaf{End: bytes.Clone(key), Hash: sum})
 			sum, leafBegan = 0, b
 		}
 		sum ^= hash
 	})
-	if err != nil {
-		return err
-	}
 	q.Leaves = append(q.Leaves, audit.Leaf{End: next, Hash: sum})
-	f.next, f.read = next, f.read+whole.bytes-b.bytes
-	if f.total != nil {
-		*f.total += uint64(whole.bytes - b.bytes)
-	}
-	if f.limit > 0 && f.read >= f.limit {
-		f.end = next
-	}
-	t.begun = true
-	f.ask(tr, now, t.x, rangeAsk{Question: q, root: len(q.Leaves) > 1})
-	return nil
+	return q, whole.bytes - b.bytes, err
 }
 
 func (*rangeFinder) ask(tr *Transfers, now timing.Time, x *exchange, a rangeAsk) {

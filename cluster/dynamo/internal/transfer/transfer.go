@@ -65,7 +65,7 @@ type Transfers struct {
 	round Round // that this node conducts
 
 	audit   *auditCopy // the latest
-	copied  CopyOf     // the latest copy that a round has asked for and that is complete and durable
+	copied  *CopyOf    // the latest copy that a round has asked for and that is complete and durable; nil: none
 	swept   uint64     // the next batch at the beginning of the latest complete purge for disk space
 	moved   *moved     // of the latest step that has made a batch
 	version uint32     // changes with each plan, attempt to load, and refused batch
