@@ -23,9 +23,10 @@ func (n *Node) Scrubber() *maintain.Scrubber { return n.scrubber }
 
 // openMaintenance makes the mover, the repair scheduler, its auditor and the scrubber. Opening a partition may already call them.
 func (n *Node) openMaintenance(o *Options) {
+	n.bandwidth = maintain.NewBandwidth(o.TransferRate)
 	node := maintainedNode{view: n.view, partitions: n.partitions, warmer: n.prefetcher.warmer, log: n.log}
 	mover := maintain.MoverOptions{
-		Self: n.id, Node: node, Rate: o.TransferRate, CatalogSettled: func(e ring.Epoch) bool { return n.catalog.Settled(e) },
+		Self: n.id, Node: node, Bandwidth: n.bandwidth, CatalogSettled: func(e ring.Epoch) bool { return n.catalog.Settled(e) },
 		Load: &maintain.LoadOptions{
 			Store: n.store, NewTable: o.NewTable, AwaitDurable: node.awaitDurable, Counting: node.counting, Clock: n.clock, Asks: n.asks, Logger: n.log,
 		},
@@ -36,7 +37,7 @@ func (n *Node) openMaintenance(o *Options) {
 	n.mover = maintain.NewMover(mover)
 	n.repairer = maintain.NewRepairer(maintain.RepairOptions{
 		Self: n.id, Node: node, Asks: n.asks, Clock: n.clock, Logger: n.log, Sync: n.store.Sync,
-		Interval: o.RepairInterval, Rate: o.TransferRate, Cache: func() bool { return n.spans.opts.HasCache() }, Disks: o.Disks,
+		Interval: o.RepairInterval, Bandwidth: n.bandwidth, Cache: func() bool { return n.spans.opts.HasCache() }, Disks: o.Disks,
 	})
 	configured, interval := o.ScrubRate, o.ScrubInterval
 	rate := func() int64 { return scrubRate(configured, interval, n.counts.Bytes()) }

@@ -81,13 +81,14 @@ type Node struct {
 	blockedClients
 
 	// Background work:
-	evictor  *evict.Evictor
-	expirer  Expirer
-	mover    *maintain.Mover
-	repairer *maintain.Repairer
-	scrubber *maintain.Scrubber
-	healer   healer
-	sickness sicknessDriver
+	evictor   *evict.Evictor
+	expirer   Expirer
+	mover     *maintain.Mover
+	bandwidth *maintain.Bandwidth
+	repairer  *maintain.Repairer
+	scrubber  *maintain.Scrubber
+	healer    healer
+	sickness  sicknessDriver
 
 	stop context.CancelFunc
 	done sync.WaitGroup
@@ -247,7 +248,7 @@ func (n *Node) openPartitions(o *Options) {
 	opts.Snapshot, opts.Sickness, opts.HeldDown = n.long.snapshot, n.view.Sickness, n.view.HeldDown
 	opts.Peek, opts.SyncTransactions = n.store.Get, o.SyncTransactions
 	opts.HasRoom, opts.LargeStrings = o.HasRoom, newStringCache(o.LongRowVersion, o.LargeStringBytes, n.partitions.of)
-	opts.Disks, opts.AcceptDataLoss = o.Disks, o.AcceptDataLoss
+	opts.Disks, opts.AcceptDataLoss, opts.HintPacer = o.Disks, o.AcceptDataLoss, n.bandwidth
 	opts.KeepsSiblings, opts.LinearOnly, opts.NoCache = o.KeepsSiblings, o.LinearOnly, o.NoCache
 	opts.Frequency = func(key object.KeyRef) (int, bool) {
 		return n.evictor.Frequency(object.AppendRowKey(nil, n.secret, 0, key, nil))

@@ -98,7 +98,7 @@ type Options struct {
 	MaxDrift time.Duration
 
 	// Keeper takes the node from ring to ring; nil: the ring never changes. TransferRate bounds how fast the node receives and
-	// hands over partitions that move, in bytes a second; 0 for no bound.
+	// hands over rows in moves, repairs and hints together, in bytes a second; 0 for no bound.
 	Keeper       Keeper
 	TransferRate int64
 

@@ -27,6 +27,8 @@ type (
 	Limits = local.Limits
 	// Disks reports on the disk space of the members.
 	Disks = local.Disks
+	// HintPacer limits the rate at which a node delivers hints.
+	HintPacer = local.HintPacer
 	// Checkpoints lets the cluster recognise an old copy of a node's disk.
 	Checkpoints = local.Checkpoints
 	// MemberCheckpoints are Checkpoints that can be required of single members.

@@ -53,6 +53,7 @@ type stage struct {
 type actor struct {
 	sickness sickness.State // as all nodes know it
 	receipts *receipt.Log
+	pacer    storyPacer
 	Pace
 	s     *stage
 	name  string
@@ -172,7 +173,7 @@ func (a *actor) start() error {
 		Lifetime:      storyLifetime, Elements: elementcache.New(1 << 20),
 		ID: a.id, Inc: object.Incarnation(a.lives), Secret: object.Secret{K0: 1, K1: 2}, Limits: a.s.limits, Founds: a.lives == 1,
 		Sickness:    func(id object.NodeID) sickness.State { return a.s.nodes[id-1].sickness },
-		KeepReceipt: a.receipts.Keep, Receipts: a.receipts, Disks: storyDisks{a},
+		KeepReceipt: a.receipts.Keep, Receipts: a.receipts, Disks: storyDisks{a}, HintPacer: &a.pacer,
 	})
 	a.p, a.waiting, a.durable, a.waiters = p, nil, 0, nil
 	if err != nil {

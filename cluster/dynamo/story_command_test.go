@@ -41,6 +41,7 @@ import (
 //	lazy b                      b syncs only the batches that must be, and those before them: a crash loses the others
 //	full b, room b              b's store refuses batches, or not any more
 //	failed b                    like full, but b cannot say that the batches are not on its disk
+//	throttled b, unthrottled b  b may deliver no hints, or all; one-batch b: it may deliver one batch
 //	sick b, recovering b, healthy b   the state that b announces; takeover a: a asks sick owners for their permission
 //	short b                     b has only its reserve left, until room b
 //	damage b                    the register of b, which has crashed, cannot be read any more
@@ -167,6 +168,8 @@ func (s *stage) onNode(word string, a *actor, f []string) error {
 		s.stepSync(a)
 	case "full", "failed", "short", "room":
 		a.full, a.failed, a.short = word == "full" || word == "failed", word == "failed", word == "short"
+	case "throttled", "one-batch", "unthrottled":
+		a.pacer = storyPacer{limited: word != "unthrottled", spent: word == "throttled"}
 	case "damage", "intact", "damaged":
 		return a.onRegister(word)
 	case "sick", "recovering", "healthy":
@@ -520,3 +523,9 @@ func newStageOf(line string) (*stage, error) {
 	}
 	return (&stage{limits: limits, plain: plain}).open(nodes, replicas, dcs)
 }
+
+// storyPacer is a HintPacer that one batch uses up.
+type storyPacer struct{ limited, spent bool }
+
+func (p *storyPacer) MaySendHints() bool { return !p.spent }
+func (p *storyPacer) SentHints(int)      { p.spent = p.limited }

@@ -58,6 +58,8 @@ type MoverOptions struct {
 	Node Node
 	// Rate limits the bytes that are copied or cleared in a second; 0 for no limit.
 	Rate int64
+	// Bandwidth replaces Rate by a limit that is shared with other transfers; it may be nil.
+	Bandwidth *Bandwidth
 	// Report gives the keeper the node's progress. A report that is not taken is repeated. nil: the ring never changes.
 	Report func(epoch.Progress) (taken bool)
 	// CatalogSettled reports whether the catalog has moved for an epoch too.
@@ -72,13 +74,12 @@ type Mover struct {
 	o       MoverOptions
 	wake    signal
 	scanned atomic.Bool // work is that of the present ring
-	rate    atomic.Int64
+	limit   *Bandwidth
 	sources loadSources
 
 	// Used by Run only:
 	work       work
 	startJob   func(*loadJob)
-	limit      bucket
 	meter      meter
 	reported   epoch.Progress
 	reportedAt time.Time
@@ -113,8 +114,7 @@ type transfer struct {
 
 // NewMover returns a Mover.
 func NewMover(o MoverOptions) *Mover {
-	m := &Mover{o: o, wake: newSignal()}
-	m.rate.Store(o.Rate)
+	m := &Mover{o: o, wake: newSignal(), limit: bandwidthOr(o.Bandwidth, o.Rate)}
 	m.sources.o, m.sources.held = &m.o, map[loadID]*load.Source{}
 	if o.Load != nil {
 		o.Load.Asks.Handle(ask.Load, m.sources.answer)
@@ -122,8 +122,8 @@ func NewMover(o MoverOptions) *Mover {
 	return m
 }
 
-// SetRate replaces MoverOptions.Rate, also for the partitions under way.
-func (m *Mover) SetRate(rate int64) { m.rate.Store(rate) }
+// SetRate replaces MoverOptions.Rate or the rate of the shared Bandwidth, also for the partitions under way.
+func (m *Mover) SetRate(rate int64) { m.limit.setRate(time.Now(), rate) }
 
 // Wake tells the Mover that something it waits for may have happened.
 func (m *Mover) Wake() { m.wake.send() }
@@ -207,8 +207,7 @@ func (m *Mover) pass(now time.Time) time.Duration {
 		}
 		return idleMove
 	}
-	m.limit.setRate(now, m.rate.Load())
-	if wait := m.limit.wait(now); wait > 0 {
+	if wait := m.limit.wait(now, forMoves); wait > 0 {
 		m.advanced = now
 		return min(wait, moveRest)
 	}
@@ -217,12 +216,12 @@ func (m *Mover) pass(now time.Time) time.Duration {
 		l := w.active[i]
 		s, moved := m.step(l)
 		if s.Bytes > l.bytes || s.Rows > l.rows {
-			m.limit.take(now, s.Bytes-min(l.bytes, s.Bytes))
+			m.limit.take(now, forMoves, s.Bytes-min(l.bytes, s.Bytes))
 			w.bytes += s.Bytes - min(l.bytes, s.Bytes)
 			w.rows += s.Rows - min(l.rows, s.Rows)
 			l.bytes, l.rows, l.since = s.Bytes, s.Rows, now
 		}
-		if s.Loads && m.limit.wait(now) == 0 {
+		if s.Loads && m.limit.wait(now, forMoves) == 0 {
 			m.loadPage(l)
 		}
 		blocked = blocked && !moved
@@ -306,7 +305,7 @@ func (m *Mover) loadPage(l *transfer) {
 		l.job = &loadJob{LoadStore: m.o.Load.Store, o: &m.o, partition: l.partition, turns: make(chan int, 1)}
 		m.startJob(l.job)
 	}
-	l.job.turn(m.rate.Load())
+	l.job.turn(m.limit.currentRate())
 }
 
 // loadsDurable makes the loads durable before they are reported. After a power cut, an unfinished load would be deleted.

@@ -1,7 +1,6 @@
 package maintain
 
 import (
-	"math"
 	"time"
 
 	"golang.org/x/time/rate"
@@ -24,17 +23,15 @@ func (b *bucket) setRate(now time.Time, bytesPerSecond int64) {
 		b.limiter = new(rate.Limiter)
 	}
 	b.limiter.SetLimitAt(now, rate.Limit(bytesPerSecond))
-	b.limiter.SetBurstAt(now, int(float64(bytesPerSecond)*bucketSpan.Seconds()))
+	b.limiter.SetBurstAt(now, max(int(float64(bytesPerSecond)*bucketSpan.Seconds()), 1))
 }
 
 func (b *bucket) take(now time.Time, bytes uint64) {
-	if b.limiter == nil {
-		return
+	for b.limiter != nil && bytes > 0 {
+		n := min(bytes, uint64(b.limiter.Burst())) // ReserveN refuses more
+		b.limiter.ReserveN(now, int(n))
+		bytes -= n
 	}
-	burst := b.limiter.Burst()
-	b.limiter.SetBurstAt(now, math.MaxInt) // ReserveN refuses more than the burst
-	b.limiter.ReserveN(now, int(bytes))
-	b.limiter.SetBurstAt(now, burst)
 }
 
 // wait returns how long to wait before the next piece.

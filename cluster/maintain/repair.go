@@ -40,6 +40,8 @@ type RepairOptions struct {
 	Interval time.Duration
 	// Rate limits the bytes that are copied in a second; 0 for no limit.
 	Rate int64
+	// Bandwidth replaces Rate by a limit that is shared with other transfers; it may be nil.
+	Bandwidth *Bandwidth
 	// Cache reports whether some keys are a cache, whose dead rows are purged even while a member is down.
 	Cache func() bool
 	// Disks may be nil. A node that was recently full purges without waiting for rounds.
@@ -53,7 +55,7 @@ type Repairer struct {
 	auditor  *Auditor // may be nil
 	wake     signal
 	interval atomic.Int64 // a time.Duration
-	rate     atomic.Int64
+	limit    *Bandwidth
 
 	// Used by Run only:
 	dueBy     time.Duration // the interval by which due was computed
@@ -73,8 +75,8 @@ type Repairer struct {
 
 // NewRepairer returns a Repairer, which answers ask.Repair and ask.Copies.
 func NewRepairer(o RepairOptions) *Repairer {
-	r := &Repairer{o: o, wake: newSignal(), copied: byteCounts{}}
-	r.SetPace(o.Interval, o.Rate)
+	r := &Repairer{o: o, wake: newSignal(), copied: byteCounts{}, limit: bandwidthOr(o.Bandwidth, o.Rate)}
+	r.SetPace(o.Interval, r.limit.currentRate())
 	o.Asks.Handle(ask.Repair, r.answerRepair)
 	o.Asks.Handle(ask.Copies, r.answerCopies)
 	return r
@@ -83,7 +85,7 @@ func NewRepairer(o RepairOptions) *Repairer {
 // SetPace replaces RepairOptions.Interval and Rate, also for the rounds under way.
 func (r *Repairer) SetPace(interval time.Duration, rate int64) {
 	r.interval.Store(int64(interval))
-	r.rate.Store(rate)
+	r.limit.setRate(time.Now(), rate)
 	r.wake.send()
 }
 
@@ -165,7 +167,6 @@ func (r *Repairer) Run(ctx context.Context) {
 		others.Go(func() { r.auditor.run(ctx) })
 	}
 	r.lastRound, r.due = make([]time.Time, r.o.Node.Ring().Partitions()), time.Now()
-	var limit bucket
 	t := time.NewTimer(0)
 	defer t.Stop()
 	for {
@@ -178,13 +179,12 @@ func (r *Repairer) Run(ctx context.Context) {
 		began := time.Now()
 		r.beginPurges(began)
 		rest := min(r.beginRounds(began), purgeInterval)
-		limit.setRate(began, r.rate.Load())
-		if wait := limit.wait(began); wait > 0 {
+		if wait := r.limit.wait(time.Now(), forRepairs); wait > 0 {
 			t.Reset(min(wait, rest))
 			continue
 		}
 		busy, bytes := r.stepActive(ctx)
-		limit.take(began, bytes)
+		r.limit.take(time.Now(), forRepairs, bytes)
 		if busy {
 			rest = max(time.Since(began)*repairRest, time.Millisecond)
 		} else if len(r.running) > 0 || len(r.activePartitions()) > 0 {

@@ -29,6 +29,7 @@ type replay struct {
 	due    timing.Time
 	keys   [][]byte // of the hints
 	rows   [][]byte // as they were sent
+	more   bool     // there were hints behind the batch
 }
 
 // Replaying reports whether a batch of hints is on its way.
@@ -105,7 +106,7 @@ func (hs *Store) Replay(now timing.Time) {
 	for i := 0; i < len(hs.targets); {
 		target := hs.targets[i].node
 		sending := slices.ContainsFunc(hs.replays, func(r *replay) bool { return r.target == target })
-		if sending || !hs.Host.Alive(target) || now < hs.restEnd(&hs.targets[i]) || hs.send(now, target, hs.targets[i].takeCursor()) {
+		if sending || !hs.Host.Alive(target) || now < hs.restEnd(&hs.targets[i]) || hs.send(now, &hs.targets[i]) {
 			i++
 			continue
 		}
@@ -129,6 +130,7 @@ func (hs *Store) read(target object.NodeID, from []byte) (*replay, *wire.Write, 
 			return false
 		}
 		if len(b.keys) > 0 && (k.Slot != m.Slot || len(b.keys) == hs.Opts.Limits.ReplayRows || size > hs.Opts.Limits.ReplayBytes) {
+			b.more = true
 			return false
 		}
 		m.Slot = k.Slot
@@ -147,9 +149,16 @@ func (hs *Store) read(target object.NodeID, from []byte) (*replay, *wire.Write, 
 	return b, m, nil
 }
 
-// send sends a batch of a node's hints, from a key on; false when there are none at all.
-func (hs *Store) send(now timing.Time, target object.NodeID, from []byte) bool {
-	b, m, err := hs.read(target, from)
+// send sends the next batch of a node's hints, if the rate allows that. It returns false when there are no hints at all. Finding that out
+// does not wait for the rate, since the node cannot become the primary before.
+func (hs *Store) send(now timing.Time, h *hintTarget) bool {
+	target, pacer := h.node, hs.Opts.HintPacer
+	waits := pacer != nil && !pacer.MaySendHints()
+	if waits && !h.mayBeDone {
+		return true
+	}
+	h.mayBeDone = false
+	b, m, err := hs.read(target, h.takeCursor())
 	if err != nil {
 		hs.Out.Event(local.Event{Kind: local.EventCorrupt, Peer: target, Err: err})
 		return true
@@ -157,12 +166,17 @@ func (hs *Store) send(now timing.Time, target object.NodeID, from []byte) bool {
 	if len(b.keys) == 0 {
 		return false
 	}
-	wait := hs.Opts.Limits.ReplayTimeout
-	for _, row := range b.rows {
-		wait += timing.CarryTime(len(row))
+	if waits {
+		return true
 	}
-	wait = hs.target(target).timer.timeout(wait)
-	hs.target(target).unackedAt = now
+	wait, size := hs.Opts.Limits.ReplayTimeout, 0
+	for i, row := range b.rows {
+		wait, size = wait+timing.CarryTime(len(row)), size+len(b.keys[i])+len(row)
+	}
+	if pacer != nil {
+		pacer.SentHints(size)
+	}
+	wait, h.unackedAt = h.timer.timeout(wait), now
 	b.id, b.sent, b.due = hs.Out.NextID(), now, now+wait
 	hs.replays = append(hs.replays, b)
 	hs.Agenda.Wake(b.due)
@@ -196,6 +210,7 @@ func (hs *Store) Replayed(now timing.Time, from object.NodeID, m *wire.WriteRepl
 	}
 	if h := hs.target(from); h != nil {
 		h.since, h.unackedAt = hs.Host.Now(), 0 // it takes them
+		h.mayBeDone = !b.more
 		h.timer.ackedInTime(now, b)
 	}
 	// Clients come first: on a busy machine a batch takes long, and so does the pause.

@@ -42,6 +42,8 @@ type hintTarget struct {
 	timer  replayTimer
 	// unackedAt is when the last batch was sent; 0 once the node has taken it.
 	unackedAt timing.Time
+	// mayBeDone says that the node has just taken a batch with no hint behind it.
+	mayBeDone bool
 }
 
 // Empty reports whether no hints are kept.

@@ -65,6 +65,8 @@ type Options struct {
 	HasRoom func(bytes int) bool
 	// Disks is nil if only the store knows when it is full.
 	Disks Disks
+	// HintPacer is nil if hints are delivered as fast as their targets take them.
+	HintPacer HintPacer
 	// AcceptDataLoss lets a damaged register be rebuilt without the owners that cannot answer. Committed transactions may be lost then.
 	AcceptDataLoss bool
 	// LargeStrings may be nil.
@@ -121,6 +123,14 @@ type Options struct {
 	Registers, Upgraded func() bool
 
 	rows rows.Options // made of the others
+}
+
+// HintPacer limits the rate at which all partitions of a node deliver hints. Its methods are called within a step, and must not block.
+type HintPacer interface {
+	// MaySendHints reports whether a batch of any size may leave now. Otherwise the partition asks again after 100 ms.
+	MaySendHints() bool
+	// SentHints counts a batch that has left.
+	SentHints(bytes int)
 }
 
 // Limits bound what a partition's core holds and how long it waits. Zero fields take the defaults.
