@@ -170,6 +170,7 @@ type Config struct {
 	MaxBulk          int64         // longest argument
 	QueryBufferLimit int64         // longest unfinished command of one client
 	OutputBuffer     OutputLimits  // most unread bytes of one client
+	MaxMemoryClients ClientMemory  // of all clients together
 	KeyEvents        string        // classes of events that are published, as Redis writes them
 	WriteTimeout     time.Duration // a client that takes no byte of a waiting reply for so long is closed
 	CommandTimeout   time.Duration // a client whose unfinished command comes in at less than 1 KB/s for so long is closed
@@ -245,6 +246,7 @@ func Default() Config {
 		MaxBulk:                 64 * mb,
 		QueryBufferLimit:        1 * gb,
 		OutputBuffer:            OutputLimits{Replies: 256 * mb, Messages: PushLimits{Hard: 32 * mb, Soft: 8 * mb, SoftFor: 60 * time.Second}},
+		MaxMemoryClients:        ClientMemory{Bytes: Auto},
 		WriteTimeout:            60 * time.Second,
 		CommandTimeout:          60 * time.Second,
 		HashEntries:             512,

@@ -235,6 +235,10 @@ func clientSettings() []Setting {
 			Doc:   "Limit on the bytes that a client has not read yet: `normal` for replies, `pubsub` for messages. A client above the limit is closed. Written as Redis writes it, or as one size, which is that of `normal`. A class that is not named stays as it is.",
 			codec: outputLimit(1*mb, 64*gb, func(c *Config) *OutputLimits { return &c.OutputBuffer }),
 		}, {
+			Name: "maxmemory-clients", Group: groupClients, Redis: "maxmemory-clients", Unit: "bytes", Runtime: true,
+			Doc:   "Limit on the [memory of all clients together](operations.md#memory-of-clients). At the limit, large commands wait, and the largest stalled clients are closed. A percentage is of `memory.limit`. `auto`: an eighth of `memory.limit`. 0: no limit.",
+			codec: clientMemory(),
+		}, {
 			Name: "write-timeout", Group: groupClients, Runtime: true,
 			Doc:   "Close a client that reads nothing of a waiting reply for this long. It counts anew for each 256 KB: a client that never reads is closed within three times this.",
 			codec: duration("a duration from 100ms to 24h, such as 60s", span{lo: 100 * time.Millisecond, hi: 24 * time.Hour}, func(c *Config) *time.Duration { return &c.WriteTimeout }),

@@ -126,8 +126,7 @@ func killReply(args [][]byte, killed int64) resp.Value {
 	return resp.OK()
 }
 
-// clientSwitch is CLIENT NO-EVICT and NO-TOUCH. Rondo never closes a client to save memory, and a replica does not know for which client it
-// reads. So both have no effect. CLIENT LIST shows what the client chose.
+// clientSwitch is CLIENT NO-EVICT and NO-TOUCH. A replica does not know for which client it reads, so NO-TOUCH shows only in CLIENT LIST.
 func clientSwitch(s *session, c *resp.Command, args [][]byte) resp.Value {
 	on := resp.EqualFold(args[2], "on")
 	if !on && !resp.EqualFold(args[2], "off") {
@@ -136,7 +135,7 @@ func clientSwitch(s *session, c *resp.Command, args [][]byte) resp.Value {
 	s.attrs.mu.Lock()
 	defer s.attrs.mu.Unlock()
 	if c.Name == "client|no-evict" {
-		s.attrs.noEvict = on
+		s.buffers.SetExempt(on)
 	} else {
 		s.attrs.noTouch = on
 	}

@@ -6,6 +6,7 @@ import (
 	"unsafe"
 
 	"github.com/rondokv/rondo/cluster/pubsub"
+	"github.com/rondokv/rondo/server/internal/quota"
 )
 
 // clientInfo is one connection as CLIENT LIST shows it.
@@ -27,8 +28,7 @@ type clientInfo struct {
 	redirects   bool // CLIENT CAPA redirect
 }
 
-// clientMemory is the memory that the server holds for a client, in bytes. It leaves out what lasts no longer than one command,
-// and the buffer of short replies.
+// clientMemory is the memory that the server holds for a client, in bytes. It leaves out short commands that run, and short replies.
 type clientMemory struct {
 	fd          int64
 	query, room int64 // received bytes of unfinished commands; free room behind them
@@ -44,13 +44,15 @@ func (s *session) memory() clientMemory {
 	w := s.conn
 	query, room := w.QueryBuffer()
 	m := clientMemory{fd: w.Descriptor(), query: query, multi: s.tx.shownBytes.Load(), output: w.Unsent()}
-	m.writing = m.output > 0
+	if m.writing = m.output > 0; m.writing {
+		m.output = max(m.output, s.buffers.Held(quota.Replies)+s.buffers.Held(quota.Output))
+	}
 	if queued, ok := s.srv.monitors.QueuedBytes(s.id); ok {
 		m.output += queued
 	}
 	m.output += s.out.box.QueuedBytes()
 	m.room = room - m.query
-	m.total = int64(unsafe.Sizeof(*s)+unsafe.Sizeof(*w)) + room + m.multi + m.output
+	m.total = int64(unsafe.Sizeof(*s)+unsafe.Sizeof(*w)) + max(room, s.buffers.Held(quota.Request)) + m.multi + m.output
 	return m
 }
 
@@ -74,7 +76,7 @@ func (s *session) describe() clientInfo {
 	}
 	s.attrs.mu.Lock()
 	c.name, c.libName, c.libVer = s.attrs.name, s.attrs.libName, s.attrs.libVer
-	noEvict, noTouch := s.attrs.noEvict, s.attrs.noTouch
+	noTouch := s.attrs.noTouch
 	c.redirects = s.attrs.redirects
 	s.attrs.mu.Unlock()
 	var flags []byte
@@ -97,7 +99,7 @@ func (s *session) describe() clientInfo {
 	if s.conn.SocketPath() != "" {
 		flags = append(flags, 'U')
 	}
-	if noEvict {
+	if s.buffers.Exempt() {
 		flags = append(flags, 'e')
 	}
 	if noTouch {

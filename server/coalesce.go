@@ -6,6 +6,7 @@ import (
 	"github.com/rondokv/rondo/engine/object"
 	"github.com/rondokv/rondo/resp"
 	"github.com/rondokv/rondo/server/command"
+	"github.com/rondokv/rondo/server/internal/quota"
 	"github.com/rondokv/rondo/server/rights"
 )
 
@@ -18,6 +19,9 @@ func (s *session) coalesce(cmds [][][]byte) int {
 	for _, args := range cmds {
 		e := s.srv.table.find(args[0])
 		if e == nil || !e.joins || !e.cmd.ArityOK(len(args)) || !sameKey(cmds[0], args) {
+			break
+		}
+		if e.forecast.Load() >= quota.Unit { // each command must reserve memory for its reply
 			break
 		}
 		if len(entries) > 0 && e.cmd.Is(resp.DenyOOM) != entries[0].cmd.Is(resp.DenyOOM) && s.srv.opt.AnyDiskFull != nil && s.srv.opt.AnyDiskFull() {

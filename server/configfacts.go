@@ -34,9 +34,9 @@ func (s *Server) facts(f mode) []fact {
 		changeable("bind", host),
 		fixed("cluster-enabled", clusterEnabled),
 		fixed("databases", strconv.Itoa(databases)),
-		changeable("key-load-delay", "0"),    // a start loads no keys
-		changeable("maxmemory", "0"),         // the data is on disk, so memory does not limit it
-		changeable("maxmemory-clients", "0"), // no client is closed to save memory
+		changeable("key-load-delay", "0"), // a start loads no keys
+		changeable("maxmemory", "0"),      // the data is on disk, so memory does not limit it
+		changeable("maxmemory-clients", "0"),
 		changeable("maxmemory-policy", "noeviction"),
 		changeable("min-replicas-to-write", "0"), // the setting consistency.write takes its place
 		changeable("min-slaves-to-write", "0"),

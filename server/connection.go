@@ -191,6 +191,7 @@ func resetCommand(s *session, _ *resp.Command, _ [][]byte) resp.Value {
 	s.setDB(0)
 	s.setProto(2)
 	s.attrs.reset()
+	s.buffers.SetExempt(false)
 	s.sync = export.Request{}
 	s.reply, s.readOnly, s.plain = replyOn, false, false
 	s.exec.ForgetWrites()

@@ -29,10 +29,12 @@ type entry struct {
 
 	row // for all others, or only a driver; empty for a container without a row of its own
 
-	write     bool     // the command changes keys
-	script    bool     // it runs a script or a function
-	joins     bool     // it may run together with others of its key
-	transient bool     // see isTransient
+	write     bool // the command changes keys
+	script    bool // it runs a script or a function
+	joins     bool // it may run together with others of its key
+	transient bool // see isTransient
+	forecast  replyForecast
+	bit       commandSet
 	subs      []*entry // sorted by name
 	stats     stats.Command
 }
@@ -102,6 +104,7 @@ func (t *dispatchTable) fill(entries map[string]*entry) error {
 		e.script = e.onKeys[plainMode].Parse != nil && e.cmd.Is(resp.NoScript)
 		e.write = e.cmd.Is(resp.Write) || e.script && !e.cmd.Is(resp.ReadOnly)
 		e.onKeys[plainMode].Write, e.onKeys[clusterMode].Write = e.write, e.write
+		e.bit = 1 << (len(t.all) % 64)
 		e.joins, e.transient = e.mayJoinOthers(), e.isTransient()
 		isSub := strings.Contains(name, "|")
 		if e.refused != "" && !isSub {

@@ -19,6 +19,7 @@ func (s *session) Serve(cmds [][][]byte, readAt int64) (outcome conn.Outcome) {
 			outcome = conn.Disconnect
 		}
 	}()
+	s.borrowScratch()
 	s.exec.Since, s.pipe.argsKept = readAt, s.exec.Tracking != nil
 	s.pipe.sampleEvery = s.srv.hotKeys.Every()
 	s.exec.Topology, s.single = s.srv.topology(), len(cmds) == 1
@@ -52,9 +53,10 @@ func (s *session) Serve(cmds [][][]byte, readAt int64) (outcome conn.Outcome) {
 	s.answer()
 	s.out.flush()
 	s.out.endBatch()
-	s.pipe.trim()
 	s.exec.Trim()
 	s.out.returnBuffer()
+	s.returnScratch()
+	s.settleMemory()
 	if s.feed != nil {
 		s.feed.Start(&s.srv.loops, s.out.box.WriteDirect, s.kill)
 	}
@@ -116,6 +118,9 @@ func (s *session) execute(e *entry, args [][]byte) {
 	}
 	if s.tx.open && !e.inMulti {
 		s.enqueue(e, args)
+		return
+	}
+	if s.mayHaveLargeReply(e) && !s.reserveReply(e, args) {
 		return
 	}
 	switch {

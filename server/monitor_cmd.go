@@ -6,7 +6,7 @@ import "github.com/rondokv/rondo/resp"
 // administration. They are queued from now on, and Serve starts the feed after the batch was answered.
 func monitorCommand(s *session, _ *resp.Command, _ [][]byte) resp.Value {
 	if s.feed == nil {
-		s.feed = s.srv.monitors.Subscribe(s.id)
+		s.feed = s.srv.monitors.Subscribe(s.id, &s.buffers)
 	}
 	return resp.OK()
 }

@@ -200,6 +200,14 @@ func (l *LatencyTracking) shown() []float64 {
 	return nil
 }
 
+// ClientMemoryLimits limit the memory that the server holds for its clients, in bytes.
+type ClientMemoryLimits struct {
+	// Total is the memory of all clients from which large commands wait, and stalled clients are evicted. 0: no limits.
+	Total int64
+	// Ceiling limits one command, one transaction, and the queued messages of all clients together.
+	Ceiling int64
+}
+
 // Settings are the settings that CONFIG SET can change at run time.
 type Settings struct {
 	ProtectedMode bool
@@ -211,6 +219,7 @@ type Settings struct {
 	QueryBufferLimit  int64 // the longest unfinished command, in bytes
 	OutputBufferLimit int64 // the longest reply, and the most bytes that wait for a slow client
 	PubSubLimits      PushLimits
+	ClientMemory      ClientMemoryLimits
 	WriteTimeout      time.Duration // a client that takes no byte of a waiting reply for longer is disconnected
 	// CommandTimeout is how long a command may stay unfinished if it arrives at less than 1 KB/s.
 	CommandTimeout time.Duration

@@ -10,6 +10,7 @@ import (
 	"github.com/rondokv/rondo/server/conn"
 	"github.com/rondokv/rondo/server/internal/executor"
 	"github.com/rondokv/rondo/server/internal/push"
+	"github.com/rondokv/rondo/server/internal/quota"
 )
 
 // directBulk is the length from which a string is written directly, without a copy in the buffer.
@@ -25,6 +26,7 @@ type replyWriter struct {
 	broken   bool       // writing has failed or must stop: nothing more is sent
 	own      []byte     // the small buffer, while buf is one from the pool
 	pool     *sync.Pool // of large empty buffers (*[]byte), shared by all sessions
+	memory   *quota.Account
 	settings *atomic.Pointer[Settings]
 	box      push.Outbox
 }
@@ -123,6 +125,10 @@ func (w *replyWriter) write(b []byte) {
 	}
 	if w.box.Hold() {
 		defer w.box.Release()
+	}
+	if cap(w.buf) > keptBytes {
+		w.memory.Set(quota.Output, int64(cap(w.buf)))
+		defer w.memory.Set(quota.Output, 0)
 	}
 	if _, err := w.conn.Write(b); err != nil {
 		w.abort()

@@ -6,6 +6,7 @@ import (
 	"github.com/rondokv/rondo/server/command"
 	"github.com/rondokv/rondo/server/internal/counter"
 	"github.com/rondokv/rondo/server/internal/executor"
+	"github.com/rondokv/rondo/server/internal/quota"
 )
 
 // pipeline is the batch that a session works on: started operations, and replies that wait for them, in the order of the
@@ -15,10 +16,14 @@ import (
 // pipeline that would be a twentieth of their cost. The time of a chunk counts as the time of each of its commands, since the
 // client had to wait for all of them.
 type pipeline struct {
-	steps  []*step // the first used steps belong to this chunk; the others are kept for later
-	used   int
-	held   int      // roughly the bytes of the handlers' replies that wait
-	joined []*entry // scratch memory of coalesce
+	steps    []*step // the first used steps belong to this chunk; the others are kept for later
+	used     int
+	held     int      // roughly the bytes of the handlers' replies that wait
+	expected int64    // the sum of the chunk's reply forecasts
+	scratch  *scratch // where steps came from; nil between batches
+	joined   []*entry // scratch memory of coalesce
+	// smallReplies are the commands whose last reply on this connection was smaller than quota.Unit.
+	smallReplies commandSet
 	// sampleEvery is stats.HotKeys.Every as it was when the batch began.
 	sampleEvery int64
 	argsKept    bool // something may refer to arguments of the batch
@@ -28,7 +33,7 @@ type pipeline struct {
 const (
 	chunkSteps = 512
 	chunkBytes = 1 << 20
-	// keptSteps and keptBytes bound what an idle session keeps.
+	// keptSteps and keptBytes bound a scratch.
 	keptSteps = 32
 	keptBytes = 32 << 10
 	// writeAt is how many encoded bytes are collected before they are written.
@@ -65,7 +70,9 @@ func (s *session) answer() {
 	steps := p.steps[:p.used]
 	s.exec.Settle()
 	now := s.srv.nanos()
-	took, walked := now-s.exec.Since, s.writeReplies(steps)
+	size := int64(p.held + s.exec.ReplyBytes())
+	s.buffers.Set(quota.Replies, size)
+	took, walked := now-s.exec.Since, s.writeReplies(steps, max(size, p.expected) >= quota.Unit)
 	if walked > 0 {
 		took, now = took+walked, s.srv.nanos()
 	}
@@ -86,11 +93,13 @@ func (s *session) answer() {
 		t.e, t.silent = nil, false
 	}
 	s.exec.Release()
-	p.used, p.held, s.exec.Since = 0, 0, now
+	s.buffers.Set(quota.Replies, 0)
+	p.used, p.held, p.expected, s.exec.Since = 0, 0, 0, now
 }
 
-// writeReplies encodes the replies of settled steps. It returns the ns that it has spent reading long collections.
-func (s *session) writeReplies(steps []*step) (walked int64) {
+// writeReplies encodes the replies of settled steps. It returns the ns that it has spent reading long collections. The replies of a large
+// chunk change the forecasts of their commands.
+func (s *session) writeReplies(steps []*step, large bool) (walked int64) {
 	check := s.tracked // whether the node is cut off: once is enough for steps that ran together
 	for i, t := range steps {
 		if i+2 < len(steps) {
@@ -107,10 +116,17 @@ func (s *session) writeReplies(steps []*step) (walked int64) {
 		}
 		s.exec.TimedOut = false
 		long := t.Long()
+		if t.e != nil {
+			s.pipe.smallReplies |= t.e.bit
+			if large || long != nil {
+				s.pipe.learnReply(t.e, int64(executor.ReplySize(&t.Reply))+longBytes(long))
+			}
+		}
 		if t.silent {
 			continue
 		}
 		if long != nil {
+			s.buffers.Set(quota.Replies, int64(s.pipe.held+s.exec.ReplyBytes())+longBytes(long))
 			w := longWriter{out: &s.out, clock: s.srv.conns, log: s.srv.log}
 			err := w.send(t.Elements(long), long)
 			walked += w.walked
@@ -122,6 +138,18 @@ func (s *session) writeReplies(steps []*step) (walked int64) {
 		s.out.emit(&t.Reply)
 	}
 	return walked
+}
+
+// longBytes returns roughly the memory that sending a long reply takes. l may be nil.
+func longBytes(l *command.Long) int64 {
+	const sortedElement = 64
+	switch {
+	case l == nil:
+		return 0
+	case l.Sorted != nil:
+		return writeAt + int64(l.Count)*sortedElement
+	}
+	return writeAt
 }
 
 // kind returns whether the step counts as a read or a write.
@@ -175,12 +203,30 @@ func (s *session) account(took int64) {
 	}
 }
 
-// trim releases what a large batch needed and an idle connection does not.
-func (p *pipeline) trim() {
+// scratch is the memory that a session needs only during a batch. Sessions share it, so that an idle connection holds none.
+type scratch struct {
+	steps []*step
+	buf   []byte // for replyWriter
+}
+
+func (s *session) borrowScratch() {
+	b, ok := s.srv.scratch.Get().(*scratch)
+	if !ok {
+		b = new(scratch)
+	}
+	s.pipe.scratch, s.pipe.steps, s.out.buf = b, b.steps, b.buf
+}
+
+// returnScratch ends a batch. REQUIRES: its replies are written.
+func (s *session) returnScratch() {
+	p := &s.pipe
 	if len(p.steps) > keptSteps {
 		clear(p.steps[keptSteps:])
 		p.steps = p.steps[:keptSteps:keptSteps]
 	}
+	*p.scratch = scratch{p.steps, s.out.buf}
+	s.srv.scratch.Put(p.scratch)
+	p.scratch, p.steps, s.out.buf = nil, nil, nil
 }
 
 // keepsArgs reports whether anything may refer to the arguments of a step after its reply was written.

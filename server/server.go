@@ -23,6 +23,7 @@ import (
 	"github.com/rondokv/rondo/server/internal/monitor"
 	"github.com/rondokv/rondo/server/internal/order"
 	"github.com/rondokv/rondo/server/internal/push"
+	"github.com/rondokv/rondo/server/internal/quota"
 	"github.com/rondokv/rondo/server/internal/tracking"
 	"github.com/rondokv/rondo/server/script"
 	"github.com/rondokv/rondo/server/stats"
@@ -45,8 +46,10 @@ type Server struct {
 	// observeFrom is the duration in ns from which a command is reported to SLOWLOG or LATENCY; negative: never.
 	observeFrom atomic.Int64
 
-	sessions sessionSet
-	// replyBuffers holds empty buffers (*[]byte) that are too large for an idle session.
+	sessions     sessionSet
+	clientMemory *quota.Pool
+	scratch      sync.Pool // of *scratch
+	// replyBuffers holds empty buffers (*[]byte) that are too large for a scratch.
 	replyBuffers sync.Pool
 	upcoming     sync.Pool // of *cluster.Upcoming
 	totals       counter.Totals
@@ -111,6 +114,7 @@ func New(o Options) (*Server, error) {
 	}
 	s = &Server{opt: o, node: o.Node, keys: o.Keys, log: o.Logger, table: table, conns: conn.NewGroup(o.TLS, o.Logger), closed: make(chan struct{}), drained: make(chan struct{})}
 	s.conns.Ports, s.sessions.idBase = o.Ports, randomIDBase()
+	s.clientMemory = quota.NewPool()
 	s.connectPushes()
 	s.gate = admission.New(cmp.Or(o.OperationTimeout, cluster.DefaultTimeout), o.WaitingBytes, func() time.Duration { return time.Duration(s.nanos()) })
 	s.executors = executor.NewShared(executor.Options{
@@ -161,6 +165,7 @@ func (s *Server) apply(n Settings) {
 	s.executors.Configure(executor.Settings{
 		PlainTransactions: n.PlainTransactions, MultiBySlot: n.MultiBySlot, Limits: n.Transactions, Order: order.Mode(n.PipelineOrder),
 	})
+	s.clientMemory.SetLimits(quota.Limits(n.ClientMemory))
 	s.pushes.SetLimits(push.Limits(n.PubSubLimits))
 	s.tracker.SetMaxKeys(n.TrackingMaxKeys)
 	s.events.Configure(n.KeyEvents)
@@ -225,6 +230,7 @@ func (s *Server) Start() {
 		s.loops.Go(s.serveAdmin)
 	}
 	s.loops.Go(s.sample)
+	s.loops.Go(func() { s.clientMemory.Run(s.drained) })
 	s.loops.Go(s.watchSlots)
 	s.loops.Go(func() { s.pushes.Run(s.drained) })
 	s.loops.Go(func() { s.tracker.Run(s.closed) })

@@ -12,6 +12,7 @@ import (
 	"github.com/rondokv/rondo/server/export"
 	"github.com/rondokv/rondo/server/internal/executor"
 	"github.com/rondokv/rondo/server/internal/monitor"
+	"github.com/rondokv/rondo/server/internal/quota"
 	"github.com/rondokv/rondo/server/internal/tracking"
 )
 
@@ -64,6 +65,7 @@ type session struct {
 
 	out     replyWriter
 	pipe    pipeline
+	buffers quota.Account
 	lastCmd atomic.Pointer[resp.Command] // other goroutines read it
 	exec    executor.Executor
 	tx      transaction
@@ -116,6 +118,10 @@ func newSession(srv *Server, f mode, c *conn.Conn) *session {
 	s.addr, s.laddr = c.Addresses()
 	s.out.conn, s.out.pool, s.out.settings = c, &srv.replyBuffers, &srv.live
 	s.out.box.Init(srv.pushes, c, s.kill)
+	s.buffers.Open(srv.clientMemory, s, c.Done())
+	s.out.memory = &s.buffers
+	s.out.box.SetAccount(&s.buffers)
+	c.SetAccount(&s.buffers)
 	s.setProto(2)
 	s.tx.publish()
 	s.exec = executor.New(srv.executors, c, f == clusterMode)
@@ -141,6 +147,7 @@ func (s *session) Closed(err error) {
 	s.tx.close()
 	s.out.box.Close()
 	s.srv.hub.UnsubscribeAll(&s.out.box)
+	s.buffers.Close()
 	s.srv.sessions.remove(s)
 	if why := s.conn.CloseReason(); why != "" {
 		s.srv.log.Warn("connection cut", "client", s.addr, "id", s.id, "reason", why)
@@ -182,13 +189,12 @@ func (s *session) setProto(proto int) {
 	s.out.box.SetProtocol(proto)
 }
 
-// clientAttrs is what a client has set with CLIENT SETNAME, SETINFO, NO-EVICT and NO-TOUCH. Any goroutine may use it.
+// clientAttrs is what a client has set with CLIENT SETNAME, SETINFO and NO-TOUCH. Any goroutine may use it.
 type clientAttrs struct {
 	mu      sync.Mutex
 	name    string
 	libName string
 	libVer  string
-	noEvict bool
 	noTouch bool
 	// redirects is the capability redirect of CLIENT CAPA.
 	redirects bool
@@ -212,7 +218,7 @@ func (a *clientAttrs) clientName() string {
 func (a *clientAttrs) reset() {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	a.name, a.noEvict, a.noTouch = "", false, false
+	a.name, a.noTouch = "", false
 }
 
 // validClientName reports whether Redis accepts the name of a client: printable ASCII without spaces.

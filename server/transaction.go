@@ -62,6 +62,9 @@ func (s *session) holdInTransaction(args [][]byte) {
 	if s.tx.bytes > s.srv.live.Load().QueryBufferLimit {
 		s.conn.RecordClose(conn.QueryLimit, "transaction over client-query-buffer-limit")
 		s.out.closing = true
+	} else if !s.buffers.Allows(s.tx.bytes) {
+		s.conn.RecordClose(conn.Evicted, "transaction over maxmemory-clients")
+		s.out.closing = true
 	}
 }
 

@@ -197,6 +197,7 @@ func (s *settings) rememberPassword(password string) {
 
 // serverSettings returns the settings of package server.
 func serverSettings(c conf.Config) server.Settings {
+	total, ceiling := c.ClientMemoryLimits()
 	return server.Settings{
 		CloseOnTimeout:    c.CloseOnTimeout,
 		PlainTransactions: c.PlainTransactions,
@@ -212,6 +213,7 @@ func serverSettings(c conf.Config) server.Settings {
 		QueryBufferLimit:  c.QueryBufferLimit,
 		OutputBufferLimit: c.OutputBuffer.Replies,
 		PubSubLimits:      server.PushLimits(c.OutputBuffer.Messages),
+		ClientMemory:      server.ClientMemoryLimits{Total: total, Ceiling: ceiling},
 		WriteTimeout:      c.WriteTimeout,
 		CommandTimeout:    c.CommandTimeout,
 		KeyEvents:         c.KeyEvents,

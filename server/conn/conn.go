@@ -10,6 +10,7 @@ import (
 
 	"github.com/rondokv/rondo/engine/object"
 	"github.com/rondokv/rondo/resp"
+	"github.com/rondokv/rondo/server/internal/quota"
 )
 
 // Conn is a client connection that redcon accepted, and the parser of what the client sends. It finds whole commands, checks them
@@ -25,6 +26,7 @@ type Conn struct {
 	net.Conn
 	group   *Group
 	handler Handler
+	account *quota.Account // may be nil
 
 	// The fields of the reading side belong to the connection's goroutine.
 	first  []byte // buffer for reads while no unfinished command is in buf
@@ -44,6 +46,7 @@ type Conn struct {
 	began       int64        // when the unfinished command began; 0: there is none
 	deadline    int64        // the read deadline that is set; 0: none
 	unsure      bool         // the client may have closed its side with the last read, see drain
+	serving     atomic.Bool  // the handler has a batch
 	bytesIn     atomic.Int64
 	bytesOut    atomic.Int64
 	reads       atomic.Int64
@@ -66,6 +69,8 @@ const (
 	ReadBufferSize = 4 << 10
 	// shownWrite is the length from which CLIENT LIST shows a write under way.
 	shownWrite = 16 << 10
+	// writePiece is the most bytes of one write to the socket, so that Progress sees a long reply advance.
+	writePiece = 512 << 10
 	// readRoom is the size of a read once a command did not arrive whole with one read.
 	readRoom = 16 << 10
 	// MinRate is the least rate, in bytes a second, at which a command must arrive once it is older than the command timeout.
@@ -107,12 +112,6 @@ func (c *Conn) begin() {
 func (c *Conn) room() []byte {
 	if len(c.buf) == 0 {
 		return c.first
-	}
-	// buf holds the beginning of a command. It grows as bytes arrive, to at most twice their number, whatever length the command
-	// declares.
-	want := max(readRoom, c.frame.Needed()-len(c.buf))
-	if cap(c.buf)-len(c.buf) < min(want, readRoom/4) {
-		c.grow(want)
 	}
 	return c.buf[len(c.buf):cap(c.buf)]
 }
@@ -165,23 +164,30 @@ func (c *Conn) complete() error {
 			}
 		case int64(len(c.buf)) > c.group.limits.Load().QueryBuffer:
 			return c.abort(QueryLimit, "unfinished command over client-query-buffer-limit")
+		case !c.account.Allows(int64(len(c.buf))):
+			return c.abort(Evicted, "unfinished command over maxmemory-clients")
 		default:
-			c.unfinished()
-			return nil
+			return c.unfinished()
 		}
 	}
 	return nil
 }
 
-// unfinished sets the deadline of the command at the front of buf.
-func (c *Conn) unfinished() {
+// unfinished makes room for more of the command at the front of buf, and sets its deadline.
+func (c *Conn) unfinished() error {
 	if c.began == 0 {
 		c.began = c.readAt.Load()
 	}
 	c.showBuf()
+	if cap(c.buf)-len(c.buf) < readRoom/4 {
+		if err := c.grow(); err != nil {
+			return err
+		}
+	}
 	if due := c.began + int64(c.group.limits.Load().CommandTimeout); c.deadline == 0 || due < c.deadline {
 		c.arm()
 	}
+	return nil
 }
 
 // line serves the inline or empty commands at the front of buf as one batch. whole is false if the first is not complete, or the
@@ -197,8 +203,7 @@ func (c *Conn) line() (whole bool, err error) {
 	case used == 0 && len(c.buf) > resp.MaxInline:
 		return false, c.refuse(resp.ErrProtoInlineTooBig)
 	case used == 0:
-		c.unfinished()
-		return false, nil
+		return false, c.unfinished()
 	}
 	end := 0
 	for ok && used > 0 {
@@ -212,6 +217,7 @@ func (c *Conn) line() (whole bool, err error) {
 	}
 	c.drop(end)
 	err = c.runBatch()
+	c.account.Set(quota.Request, c.requestBytes())
 	return err == nil, err
 }
 
@@ -219,7 +225,9 @@ func (c *Conn) line() (whole bool, err error) {
 func (c *Conn) runBatch() error {
 	outcome := Continue
 	if len(c.batch) > 0 {
+		c.serving.Store(true)
 		outcome = c.handler.Serve(c.batch, c.readAt.Load())
+		c.serving.Store(false)
 	}
 	c.reusing = outcome == Recycle
 	clear(c.batch)
@@ -250,12 +258,18 @@ func (c *Conn) take(end int) {
 	}
 }
 
-func (c *Conn) grow(want int) {
+// grow enlarges buf to at most twice the bytes that have arrived, whatever length the command declares. It may wait for memory.
+func (c *Conn) grow() error {
+	want := max(readRoom, c.frame.Needed()-len(c.buf))
 	size := len(c.buf) + max(len(c.buf)/4, min(want, max(len(c.buf), readRoom)))
+	if err := c.reserve(size); err != nil {
+		return err
+	}
 	next := append(object.Room(size), c.buf...)
 	c.release()
 	c.buf = next
 	c.showBuf()
+	return nil
 }
 
 // refuse answers a violation of the protocol and ends the connection.

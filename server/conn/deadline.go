@@ -142,11 +142,11 @@ func (c *Conn) Write(b []byte) (int, error) {
 	}
 	total := 0
 	for {
-		n, err := c.out.Write(b)
+		n, err := c.out.Write(b[:min(len(b), writePiece)])
 		total += n
 		c.writes.Add(1)
 		c.bytesOut.Store(c.bytesOut.Load() + int64(n))
-		if err == nil || !errors.Is(err, os.ErrDeadlineExceeded) {
+		if n == len(b) || err != nil && !errors.Is(err, os.ErrDeadlineExceeded) {
 			return total, err
 		}
 		if n == 0 && fresh {
@@ -157,8 +157,9 @@ func (c *Conn) Write(b []byte) (int, error) {
 		if len(b) >= shownWrite {
 			c.unsent.Store(int64(len(b)))
 		}
-		c.armWrite(timeout)
-		fresh = true
+		if fresh = err != nil; fresh {
+			c.armWrite(timeout)
+		}
 	}
 }
 

@@ -6,7 +6,8 @@
 // A [Group] holds what the connections of one server share: limits, counters and buffers.
 //
 // Memory grows with the bytes that a client has sent, not with the lengths that it declares. An unfinished command is limited by
-// proto-max-bulk-len, client-query-buffer-limit, 64 KB for inline commands, and 10 arguments of 16 KB before AUTH.
+// proto-max-bulk-len, client-query-buffer-limit, 64 KB for inline commands, and 10 arguments of 16 KB before AUTH. A connection
+// with an account stops reading while the memory of all clients is full.
 //
 // A command that is unfinished for longer than the command timeout (60 s) must arrive at 1 KB/s or more, otherwise the connection is
 // closed; Redis would wait for ever. Between commands only the setting timeout closes a connection. Deadlines are set rarely and checked

@@ -15,3 +15,20 @@ func (c *Conn) PeerClosed() (gone bool) {
 	})
 	return gone || err != nil
 }
+
+func (c *Conn) socketState() (s socketState) {
+	raw := rawSocket(c.plain())
+	if raw == nil {
+		return s
+	}
+	_ = raw.Control(func(fd uintptr) { // it fails if the socket is closed already
+		fds := []unix.PollFd{{Fd: int32(fd), Events: unix.POLLIN | unix.POLLOUT}}
+		if _, err := unix.Poll(fds, 0); err == nil {
+			s.readable, s.writable = fds[0].Revents&unix.POLLIN != 0, fds[0].Revents&unix.POLLOUT != 0
+		}
+		if n, err := unix.IoctlGetInt(int(fd), unix.SIOCOUTQ); err == nil {
+			s.unsent = int64(n)
+		}
+	})
+	return s
+}

@@ -58,6 +58,7 @@ const (
 	Unread              // the client did not read its replies
 	Idle
 	BrokenReply // the rest of a reply could not be read from the store
+	Evicted     // all clients together held too much memory
 	causes
 )
 

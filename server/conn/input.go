@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"github.com/rondokv/rondo/resp"
+	"github.com/rondokv/rondo/server/internal/quota"
 )
 
 // input is the memory of one batch: the bytes of its commands, and their arguments, which point into them.
@@ -34,11 +35,14 @@ func (c *Conn) hand() error {
 		args, b = resp.SplitArgs(args, b)
 		c.batch = append(c.batch, args[from:len(args):len(args)])
 	}
+	c.in.args = args
+	c.account.Set(quota.Request, c.requestBytes())
 	err := c.runBatch()
 	if c.reusing && c.borrowed != nil {
-		*c.borrowed = input{c.in.bytes, args}
+		*c.borrowed = c.in
 		c.group.inputs.Put(c.borrowed)
 	}
 	c.in, c.borrowed = input{}, nil
+	c.account.Set(quota.Request, c.requestBytes())
 	return err
 }

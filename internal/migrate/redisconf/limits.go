@@ -12,6 +12,7 @@ import (
 // limits translates the limits of clients and scripts, and the classes of keyspace events.
 func (t *translator) limits() error {
 	t.requestLimits()
+	t.clientMemory()
 	t.scriptLimit()
 	t.eventClasses()
 	return t.outputLimits()
@@ -33,6 +34,22 @@ func (t *translator) requestLimits() {
 		t.config.MaxBulk = min(t.config.MaxBulk, t.config.QueryBufferLimit)
 	} else if size < wanted {
 		bulk.remark(Manual, "Rondo allows at most 512mb, and no more than client-query-buffer-limit. Split longer values.")
+	}
+}
+
+// clientMemory keeps Rondo's default in place of Redis's, which is no limit.
+func (t *translator) clientMemory() {
+	e := t.last["maxmemory-clients"]
+	if e == nil {
+		return
+	}
+	number, percent := strings.CutSuffix(e.value(), "%")
+	if n, err := conf.ParseSize(number); err == nil && n == 0 {
+		e.note(NotNeeded, "Rondo's default limits the memory of clients to an eighth of memory.limit, and closes only stalled clients.")
+		return
+	}
+	if t.set(e, e.key, e.value()); percent {
+		e.remark(Translated, "In Rondo it is a percentage of memory.limit, not of maxmemory.")
 	}
 }
 

@@ -23,7 +23,6 @@ var others = []other{
 	{names: "replicaof", harmless: []string{"", "no one"}, manual: "No node of Rondo is a master or a replica of another. For copies of the data, run a cluster: see docs/install.md#run-a-cluster."},
 	{names: "cluster-enabled", harmless: []string{"no"}, manual: "These settings start a standalone node. For a cluster, add founders, gossip-key and peer-tls: see docs/install.md#run-a-cluster."},
 	{names: "min-replicas-to-write", harmless: []string{"0"}, manual: "In a cluster, consistency.write sets how many replicas must have a write. The default is a majority: see docs/consistency.md#choose-a-level."},
-	{names: "maxmemory-clients", harmless: []string{"0"}, manual: "Rondo limits each client by itself. Set client-output-buffer-limit and client-query-buffer-limit."},
 	{names: "locale-collate", harmless: []string{"", "c", "posix"}, manual: "Rondo compares strings by their bytes. Check the results of SORT ALPHA and of comparisons in scripts."},
 	{names: "rdma-port", harmless: []string{"0"}, manual: "Rondo has no RDMA. Connect these clients over TCP."},
 	{names: "gopher-enabled", harmless: []string{"no"}, manual: "Rondo does not serve Gopher. Connect these clients with the Redis protocol."},

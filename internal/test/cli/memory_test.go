@@ -10,8 +10,10 @@ import (
 	"strconv"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/rondokv/rondo/internal/admin/adminapi"
+	"github.com/rondokv/rondo/internal/test/harness"
 )
 
 const mib = 1 << 20
@@ -45,6 +47,38 @@ func TestMemoryLimit(t *testing.T) {
 	}
 	if log := c.log(t, 0); !strings.Contains(log, "the caches are made smaller, to fit memory.limit") {
 		t.Errorf("it does not say that caches were made smaller:\n%s", log)
+	}
+}
+
+// Clients that do not read their replies are evicted, and the node keeps within memory.limit with the default of maxmemory-clients.
+func TestSlowReadersAreEvicted(t *testing.T) {
+	if _, err := os.Stat("/proc/self/statm"); err != nil {
+		t.Skip("the system does not tell what a process takes")
+	}
+	const limit, readers = 256, 60
+	c := newCluster(t, 1, "--memory.limit", fmt.Sprint(limit, "mb"))
+	c.start(t, 0)
+	c.ready(t, 0)
+	node := c.Nodes[0]
+	healthy, mget := harness.Dial(t, node.Forward), []string{"MGET"}
+	for i := range 50 {
+		mget = append(mget, fmt.Sprint("page:", i))
+		healthy.Do("SET", mget[i+1], strings.Repeat("v", 200_000))
+	}
+	for range readers {
+		if err := harness.Dial(t, node.Forward).Send(harness.AppendCommand(nil, mget...)); err != nil {
+			t.Fatal(err)
+		}
+	}
+	tick := time.NewTicker(50 * time.Millisecond)
+	defer tick.Stop()
+	for began := time.Now(); numberAfter(t, healthy.Do("INFO", "stats"), "\nevicted_clients:") == 0; <-tick.C {
+		if resident := gaugeOf(t, node.Admin, "rondo_memory_resident_bytes"); resident > 1.2*limit*mib || time.Since(began) > time.Minute {
+			t.Fatalf("no client is evicted, and %.0f MiB are resident at a limit of %d", resident/mib, limit)
+		}
+	}
+	if waiting := gaugeOf(t, node.Admin, "rondo_client_memory_waiting_clients"); waiting == 0 {
+		t.Error("no client waits")
 	}
 }
 

@@ -68,6 +68,9 @@ func standaloneChecks() checks {
 			x.conn.Do("SET", "k", strings.Repeat("v", 2<<20))
 			x.causes("1mb", func() bool { return x.closes(harness.AppendCommand(nil, "GET", "k")) })
 		},
+		"maxmemory-clients": func(x *trial) {
+			x.causes("1mb", func() bool { return x.closes(harness.AppendCommand(nil, "SET", "k", strings.Repeat("v", 3<<20))) })
+		},
 		"timeout":           closesAfter("1", ""),
 		"command-timeout":   closesAfter("100ms", "*2\r\n"),
 		"write-timeout":     checkWriteTimeout,

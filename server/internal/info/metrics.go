@@ -54,13 +54,18 @@ func (r *Reporter) collectTotals(w metricWriter) {
 	w.admission(r.src.Admission())
 	w.gauge("connected_clients", "Client connections open.", int64(r.src.Clients.Count()))
 
+	memory := r.src.ClientMemory()
+	w.gauge("client_memory_bytes", "Large commands, replies and messages of all clients: the figure that maxmemory-clients limits.", memory.Bytes)
+	w.gauge("client_memory_limit_bytes", "The setting maxmemory-clients; 0 is none.", memory.Limit)
+	w.gauge("client_memory_waiting_clients", "Connections that wait because of maxmemory-clients.", int64(memory.Waiting))
+
 	in, out := r.src.Clients.NetBytes()
 	w.counter("net_input_bytes_total", "Bytes received from clients.", in)
 	w.counter("net_output_bytes_total", "Bytes sent to clients.", out)
 	w.value("uptime_seconds", "Time since the server was made.", prometheus.GaugeValue, float64(r.src.Conns.Now())/1e9)
 	for limit, cause := range map[string]conn.Cause{
 		"protocol": conn.ProtocolError, "query-buffer": conn.QueryLimit, "slow-command": conn.SlowCommand,
-		"output-buffer": conn.OutputLimit, "unread": conn.Unread, "idle": conn.Idle,
+		"output-buffer": conn.OutputLimit, "unread": conn.Unread, "idle": conn.Idle, "maxmemory-clients": conn.Evicted,
 	} {
 		w.labels = prometheus.Labels{"limit": limit}
 		w.counter("connections_cut_total", "Client connections closed at a limit, by which.", conns.Closed[cause].Load())

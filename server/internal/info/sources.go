@@ -10,6 +10,7 @@ import (
 	"github.com/rondokv/rondo/server/internal/admission"
 	"github.com/rondokv/rondo/server/internal/counter"
 	"github.com/rondokv/rondo/server/internal/push"
+	"github.com/rondokv/rondo/server/internal/quota"
 	"github.com/rondokv/rondo/server/internal/tracking"
 	"github.com/rondokv/rondo/server/script"
 	"github.com/rondokv/rondo/server/stats"
@@ -36,6 +37,8 @@ type Sources struct {
 	Commands []Command
 	// Admission describes the commands that run, and the commands that wait to begin.
 	Admission func() admission.Stats
+	// ClientMemory returns the figures of maxmemory-clients.
+	ClientMemory func() quota.Usage
 
 	// Config returns the settings as CONFIG GET shows them.
 	Config Fields

@@ -3,6 +3,8 @@ package monitor
 import (
 	"sync"
 	"sync/atomic"
+
+	"github.com/rondokv/rondo/server/internal/quota"
 )
 
 // Limits of a monitor's feed.
@@ -21,6 +23,9 @@ type Feed struct {
 	writing sync.Mutex // held while lines are written
 	once    sync.Once
 	slow    atomic.Bool
+
+	charging sync.Mutex
+	account  *quota.Account // nil after stop
 }
 
 // Start begins to write the lines on a goroutine of group. That goroutine calls disconnect if a write fails or the queue
@@ -43,7 +48,20 @@ func (f *Feed) overflow() {
 	f.stop()
 }
 
-func (f *Feed) stop() { f.once.Do(func() { close(f.done) }) }
+func (f *Feed) stop() {
+	f.once.Do(func() { close(f.done) })
+	f.charging.Lock()
+	defer f.charging.Unlock()
+	f.account.Set(quota.Monitor, 0)
+	f.account = nil
+}
+
+// charge brings the client's account up to date.
+func (f *Feed) charge() {
+	f.charging.Lock()
+	defer f.charging.Unlock()
+	f.account.Set(quota.Monitor, f.bytes.Load())
+}
 
 // run writes the lines with write until that fails, and returns the error, or until the feed is stopped. Queued lines are written
 // together.
@@ -67,6 +85,7 @@ func (f *Feed) run(write func([]byte) error) error {
 		if stopped, err := f.send(buf, write); stopped || err != nil {
 			return err
 		}
+		f.charge()
 	}
 }
 

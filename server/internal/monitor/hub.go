@@ -7,6 +7,7 @@ import (
 
 	"github.com/rondokv/rondo/resp"
 	"github.com/rondokv/rondo/server/command"
+	"github.com/rondokv/rondo/server/internal/quota"
 )
 
 // Hub holds the feeds of all monitors. The zero Hub is ready, and its methods may be called concurrently.
@@ -20,9 +21,9 @@ type Hub struct {
 // Active reports whether there are any monitors. It costs one atomic load.
 func (h *Hub) Active() bool { return h.count.Load() > 0 }
 
-// Subscribe makes a client a monitor. Its lines are queued until Feed.Start.
-func (h *Hub) Subscribe(client int64) *Feed {
-	f := &Feed{lines: make(chan []byte, maxQueuedLines), done: make(chan struct{})}
+// Subscribe makes a client a monitor. Its lines are queued until Feed.Start, and count against account, which may be nil.
+func (h *Hub) Subscribe(client int64, account *quota.Account) *Feed {
+	f := &Feed{lines: make(chan []byte, maxQueuedLines), done: make(chan struct{}), account: account}
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	if h.feeds == nil {
@@ -112,6 +113,7 @@ func (h *Hub) publish(line []byte) {
 		select {
 		case f.lines <- line:
 			f.bytes.Add(int64(len(line)))
+			f.charge()
 		default:
 			f.overflow()
 		}

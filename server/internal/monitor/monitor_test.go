@@ -57,7 +57,7 @@ func TestMonitorFeedKeepsOrder(t *testing.T) {
 	if h.Active() {
 		t.Error("active without a monitor")
 	}
-	f := h.Subscribe(7)
+	f := h.Subscribe(7, nil)
 	if !h.Active() || !h.Has(7) || h.Has(8) {
 		t.Error("the monitor is not known")
 	}
@@ -95,7 +95,7 @@ func TestMonitorFeedKeepsOrder(t *testing.T) {
 // A monitor that does not read is disconnected when its queue is full. Other monitors are not affected.
 func TestSlowMonitorIsCut(t *testing.T) {
 	var h Hub
-	slow, quick := h.Subscribe(1), h.Subscribe(2)
+	slow, quick := h.Subscribe(1, nil), h.Subscribe(2, nil)
 	line := make([]byte, 1<<20)
 	for range maxQueuedBytes/len(line) + 1 {
 		h.publish(line)

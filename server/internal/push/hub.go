@@ -118,7 +118,7 @@ func (h *Hub) deliver(m *pubsub.Message, local bool) (clients int) {
 	send := func(a *audience, p *frame) {
 		for o, clusterWide := range a.clients {
 			if !m.Event || (local || clusterWide) && o.share.Load().includes(m) {
-				o.Put(p.bytes(o.Protocol()))
+				o.putShared(p.bytes(o.Protocol()), len(a.clients))
 				clients++
 			}
 		}

@@ -7,6 +7,7 @@ import (
 
 	"github.com/rondokv/rondo/cluster/pubsub"
 	"github.com/rondokv/rondo/server/conn"
+	"github.com/rondokv/rondo/server/internal/quota"
 )
 
 // writeBytes is the most bytes of short pushes that are joined into one write.
@@ -35,7 +36,8 @@ type Outbox struct {
 	conn       Conn
 	disconnect func()
 	dispatcher *Dispatcher
-	worker     *worker // set by Open
+	account    *quota.Account // may be nil
+	worker     *worker        // set by Open
 
 	writing sync.Mutex // the write lock
 
@@ -45,6 +47,8 @@ type Outbox struct {
 	mu            sync.Mutex
 	queue         [][]byte // the bytes are shared with other outboxes
 	bytes         int64
+	sending       int64 // bytes of the write under way
+	own           int64 // this client's share of bytes and sending
 	overSoftSince int64 // when bytes exceeded the soft limit; 0 while it is within the limit
 	scheduled     bool  // the worker was notified of the queue
 	closed        bool
@@ -57,6 +61,9 @@ func (o *Outbox) Init(d *Dispatcher, c Conn, disconnect func()) {
 	o.dispatcher, o.conn, o.disconnect = d, c, disconnect
 	o.SetProtocol(2)
 }
+
+// SetAccount makes the outbox count its pushes. Call it before Open.
+func (o *Outbox) SetAccount(a *quota.Account) { o.account = a }
 
 // SetProtocol sets the RESP version of later pushes: 2 or 3.
 func (o *Outbox) SetProtocol(version int) { o.protocol.Store(int32(version)) }
@@ -159,7 +166,10 @@ func (o *Outbox) Subscribed() bool {
 }
 
 // Put queues an encoded push, and never waits. b must not change afterwards. REQUIRES: the outbox is open.
-func (o *Outbox) Put(b []byte) {
+func (o *Outbox) Put(b []byte) { o.putShared(b, 1) }
+
+// putShared is Put for a push whose bytes are shared by so many clients.
+func (o *Outbox) putShared(b []byte, clients int) {
 	limits := o.dispatcher.limits.Load()
 	o.mu.Lock()
 	if o.closed {
@@ -168,6 +178,8 @@ func (o *Outbox) Put(b []byte) {
 	}
 	o.queue = append(o.queue, b)
 	o.bytes += int64(len(b))
+	o.own += int64(len(b) / clients)
+	o.chargeLocked()
 	over := o.overLimitLocked(limits)
 	scheduled := o.scheduled
 	o.scheduled = true
@@ -178,6 +190,22 @@ func (o *Outbox) Put(b []byte) {
 	} else if !scheduled {
 		o.worker.add(o)
 	}
+}
+
+func (o *Outbox) chargeLocked() {
+	const sliceHeader = 24
+	o.account.Set(quota.Pushes, o.own+sliceHeader*int64(len(o.queue)))
+	o.account.Set(quota.SharedPushes, o.bytes+o.sending-o.own)
+}
+
+// sentLocked releases the bytes of the last write. The queue does not remember the share of each push, so it uses their average.
+func (o *Outbox) sentLocked() {
+	if o.sending == 0 {
+		return
+	}
+	o.own = int64(float64(o.own) * float64(o.bytes) / float64(o.bytes+o.sending))
+	o.sending = 0
+	o.chargeLocked()
 }
 
 func (o *Outbox) overLimitLocked(l *Limits) bool {
@@ -200,6 +228,8 @@ func (o *Outbox) Close() {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	o.closed, o.queue, o.bytes = true, nil, 0
+	o.sending, o.own = 0, 0
+	o.chargeLocked()
 }
 
 // QueuedBytes returns the size of the pushes that are not written yet.
@@ -210,10 +240,11 @@ func (o *Outbox) QueuedBytes() int64 {
 }
 
 // next removes the bytes of one write from the queue: a single push, or several short ones copied into scratch.
-// It returns nil if the queue is empty.
+// It returns nil if the queue is empty. The bytes count against the account until the next call.
 func (o *Outbox) next(scratch []byte) []byte {
 	o.mu.Lock()
 	defer o.mu.Unlock()
+	o.sentLocked()
 	if len(o.queue) == 0 {
 		o.scheduled = false
 		return nil
@@ -226,7 +257,8 @@ func (o *Outbox) next(scratch []byte) []byte {
 			b = append(b, o.queue[n]...)
 		}
 	}
-	o.bytes -= int64(len(b))
+	o.sending = int64(len(b))
+	o.bytes -= o.sending
 	clear(o.queue[:n])
 	if o.queue = o.queue[n:]; len(o.queue) == 0 {
 		o.queue = nil

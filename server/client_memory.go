@@ -1,0 +1,161 @@
+package server
+
+import (
+	"sync/atomic"
+
+	"github.com/rondokv/rondo/server/command"
+	"github.com/rondokv/rondo/server/conn"
+	"github.com/rondokv/rondo/server/internal/quota"
+)
+
+// replyForecast is the expected size of a command's next reply, in bytes. It is 0 until the command is part of a chunk with large
+// replies. So the sessions that share it only read it while replies are small.
+type replyForecast struct {
+	atomic.Int64
+	tried atomic.Bool // the command had a reply since the server started
+}
+
+const (
+	// leastForecast keeps a full chunk of smaller replies below quota.Unit.
+	leastForecast = quota.Unit / chunkSteps
+	// A burst of clients would all run before the first reply shows its size. So a read that has never run reserves this part of
+	// the limit, and a connection's first MGET reserves unknownValue for each key.
+	untriedShare = 8
+	unknownValue = 64 << 10
+)
+
+// learn rises to a larger reply at once, and falls by a quarter with each much smaller one.
+func (f *replyForecast) learn(size int64) {
+	if !f.tried.Load() {
+		f.tried.Store(true)
+	}
+	switch old := f.Load(); {
+	case size > old && size >= leastForecast:
+		f.Store(size)
+	case size < old/2 && old < 2*leastForecast:
+		f.Store(0)
+	case size < old/2:
+		f.Store(old - old/4)
+	}
+}
+
+// commandSet is a set of commands. It may wrongly include a command, since entries share its bits.
+type commandSet uint64
+
+func (set commandSet) has(e *entry) bool { return set&e.bit != 0 }
+
+// learnReply notes the size of a reply in a large chunk.
+func (p *pipeline) learnReply(e *entry, size int64) {
+	if !e.mayWaitForMemory() {
+		return
+	}
+	e.forecast.learn(size)
+	if size >= quota.Unit {
+		p.smallReplies &^= e.bit
+	}
+}
+
+// mayWaitForMemory reports whether a command reserves memory for its reply. PING, INFO and the commands that control a connection or
+// the node must work while the memory is full.
+func (e *entry) mayWaitForMemory() bool {
+	if e.timeout != nil { // it would hold the reservation while it is blocked
+		return false
+	}
+	return e.run == nil || e.cmd.Name == "exec" || e.cmd.Name == "keys" || e.cmd.Name == "scan"
+}
+
+// mayHaveLargeReply reports whether a command needs reserveReply. Most commands do not.
+func (s *session) mayHaveLargeReply(e *entry) bool {
+	return (e.forecast.Load() != 0 || !s.pipe.smallReplies.has(e)) && e.mayWaitForMemory()
+}
+
+// expectedReply returns how many bytes to reserve for the reply to a command.
+func (s *session) expectedReply(e *entry, args [][]byte) int64 {
+	size, limit := e.forecast.Load(), s.srv.live.Load().ClientMemory.Total
+	switch {
+	case s.pipe.smallReplies.has(e):
+		if size >= quota.Unit && !s.buffers.Overrun() {
+			return 0 // the large replies were for other clients, and must not delay this one
+		}
+	case limit == 0:
+	case !e.forecast.tried.Load() && (e.script || !e.write):
+		size = limit / untriedShare
+	case e.split == command.SplitArray:
+		size = max(size, int64(len(args)-1)*unknownValue)
+	}
+	if limit > 0 {
+		size = min(size, limit/2) // the forecast may be wrong, and only a reply can correct it
+	}
+	return size
+}
+
+// reserveReply reserves memory for the reply to a command, and waits for that if necessary. Earlier commands are answered before a wait.
+// It returns false if the command must not run.
+func (s *session) reserveReply(e *entry, args [][]byte) bool {
+	p, size := &s.pipe, s.expectedReply(e, args)
+	if size > 0 && (e.run != nil || p.expected+size > chunkBytes) {
+		s.answer()
+		size = s.expectedReply(e, args)
+	}
+	p.expected += size
+	want := p.expected
+	if want <= s.buffers.Held(quota.Replies) {
+		return true
+	}
+	if p.used > 0 && want >= quota.Unit {
+		want = min(2*want, chunkBytes) // a long pipeline asks the pool only a few times
+	}
+	return s.buffers.TryReserve(quota.Replies, want) || s.awaitReplyMemory(e, args)
+}
+
+func (s *session) awaitReplyMemory(e *entry, args [][]byte) bool {
+	s.answer()
+	s.out.flush()
+	s.pipe.expected = 0
+	// The replies to other clients may raise the forecast during the wait.
+	for size := s.expectedReply(e, args); size > s.pipe.expected; size = s.expectedReply(e, args) {
+		s.pipe.expected = size
+		if s.out.closing || !s.buffers.Reserve(quota.Replies, size) {
+			s.closeAfterReply()
+			return false
+		}
+	}
+	s.exec.Since, s.exec.Topology = s.srv.nanos(), s.srv.topology()
+	if bad := s.recheckRights(e, args); bad != "" {
+		s.reject(e, args, bad)
+		return false
+	}
+	return true
+}
+
+// settleMemory ends a batch. If a transaction has grown beyond the free memory, its next commands wait in the socket.
+func (s *session) settleMemory() {
+	if s.tx.bytes >= quota.Unit && !s.out.closing && !s.buffers.Reserve(quota.Transaction, s.tx.bytes) {
+		s.closeAfterReply()
+	}
+	s.buffers.Set(quota.Transaction, s.tx.bytes)
+	if !s.tx.open {
+		s.buffers.EndBatch()
+	}
+}
+
+// Progress implements quota.Client. A command that waits for a key may do so for ever, so its client counts as awaited.
+func (s *session) Progress() (bytes int64, awaited bool) {
+	bytes, awaited = s.conn.Progress()
+	return bytes, awaited || s.blocked.waitsForKey()
+}
+
+// Evict implements quota.Client.
+func (s *session) Evict() {
+	if !s.conn.Ended() {
+		s.conn.RecordClose(conn.Evicted, "evicted by maxmemory-clients")
+	}
+	s.kill()
+}
+
+// waitsForKey reports whether a command waits for a write. Any goroutine may call it.
+func (b *blockState) waitsForKey() bool {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	return b.cancel != nil
+}
