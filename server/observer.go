@@ -40,6 +40,12 @@ func (o Observer) Load() Load {
 	return l
 }
 
+// Backlog returns how many connections wait for admission, and how long the oldest waiting command has waited.
+func (o Observer) Backlog() (clients int, wait time.Duration) {
+	s := o.srv.gate.Stats()
+	return s.Waiting, s.Wait
+}
+
 // Slow returns the newest n entries of SLOWLOG, newest first.
 func (o Observer) Slow(n int) []stats.SlowEntry { return o.srv.slowlog.Newest(n) }
 

@@ -25,11 +25,13 @@ func TestTopFitsAnyScreenAndShowsNoControlCharacters(t *testing.T) {
 	}
 	s.Nodes[20] = topNode{Name: "node20", State: "DOWN"}
 	s.Nodes[1].Stats = nil
+	s.Nodes[2].Stats.Admission, s.Nodes[3].Stats.Admission = &adminapi.Admission{WaitMs: 2500}, new(adminapi.Admission)
 	for _, x := range []struct {
 		screen
 		want []string
 	}{
 		{screen{}, []string{`node0 `, `P50`, `older release`, `"a\\x1b\[2J\\r\\n\\x9b\\xe2\\x80\\xaex+"\.\.\. \(500 bytes\)`, `total +760000 `}},
+		{screen{}, []string{` WAIT\n`, `node2 .* 2.5s\n`, `node3 .* 0\n`, `node4 .* -\n`}},
 		{screen{79, 23}, []string{`node20 +DOWN`, `node39 +up +39000 `, `more nodes`, `total +760000 `, `HOT KEY`, `SLOW COMMAND\n.*node0`}},
 		{screen{40, 60}, []string{`CMD/S +P99`, `1.50ms`, `--addr x`}},
 		{screen{1, 1}, nil},

@@ -85,7 +85,7 @@ func (sc screen) wrap(text string) (lines []string) {
 
 // nodeTable returns a line for at most limit nodes, and their total. It drops columns until the table fits.
 func (sc screen) nodeTable(nodes []topNode, limit int) []string {
-	rows := [][]string{{"NAME", "STATE", "CMD/S", "ERR/S", "P50", "P99", "CPU", "MEMORY", "DISK", "KEYS", "CLIENTS"}}
+	rows := [][]string{{"NAME", "STATE", "CMD/S", "ERR/S", "P50", "P99", "CPU", "MEMORY", "DISK", "KEYS", "CLIENTS", "WAIT"}}
 	shown := mostTelling(nodes, limit)
 	for _, n := range shown {
 		rows = append(rows, nodeRow(n))
@@ -94,7 +94,7 @@ func (sc screen) nodeTable(nodes []topNode, limit int) []string {
 		rows = append(rows, totalRow(nodes))
 	}
 	lines := columnsOf(rows, 0, 1)
-	for _, name := range []string{"P50", "ERR/S", "DISK", "KEYS", "CLIENTS", "MEMORY", "CPU"} {
+	for _, name := range []string{"P50", "ERR/S", "DISK", "KEYS", "CLIENTS", "MEMORY", "CPU", "WAIT"} {
 		if sc.columns == 0 || utf8.RuneCountInString(lines[0]) <= sc.columns {
 			break
 		}
@@ -123,17 +123,28 @@ func mostTelling(nodes []topNode, limit int) []topNode {
 }
 
 func nodeRow(n topNode) []string {
-	rates, gauges := []string{"-", "-", "-", "-", "-"}, []string{"-", "-", "-", "-"}
+	rates, gauges := []string{"-", "-", "-", "-", "-"}, []string{"-", "-", "-", "-", "-"}
 	if r := n.Rates; r != nil {
 		rates = []string{rateText(r.Commands), rateText(r.Errors), millisText(r.P50Ms), millisText(r.P99Ms), fmt.Sprintf("%.0f%%", 100*r.CPU)}
 	}
 	if s := n.Stats; s != nil && !s.Starting {
-		gauges = []string{shortSize(s.MemoryBytes), shortSize(s.DiskBytes), strconv.FormatInt(s.Keys, 10), strconv.Itoa(s.Clients)}
+		gauges = []string{shortSize(s.MemoryBytes), shortSize(s.DiskBytes), strconv.FormatInt(s.Keys, 10), strconv.Itoa(s.Clients), admissionText(s.Admission)}
 	}
 	return slices.Concat([]string{n.Name, n.State}, rates, gauges)
 }
 
-// totalRow adds up the nodes. It leaves out the latencies, which have no sum, and the keys, of which each node has copies.
+// admissionText shows the wait for admission. A node of an older release has no such figure.
+func admissionText(a *adminapi.Admission) string {
+	switch {
+	case a == nil:
+		return "-"
+	case a.WaitMs == 0:
+		return "0"
+	}
+	return millisText(a.WaitMs)
+}
+
+// totalRow adds up the nodes. It leaves out the times, which have no sum, and the keys, of which each node has copies.
 func totalRow(nodes []topNode) []string {
 	var rates adminapi.Rates
 	var sum adminapi.NodeStats
@@ -147,7 +158,7 @@ func totalRow(nodes []topNode) []string {
 	}
 	return []string{
 		"total", "", rateText(rates.Commands), rateText(rates.Errors), "", "", fmt.Sprintf("%.0f%%", 100*rates.CPU),
-		shortSize(sum.MemoryBytes), shortSize(sum.DiskBytes), "", strconv.Itoa(sum.Clients),
+		shortSize(sum.MemoryBytes), shortSize(sum.DiskBytes), "", strconv.Itoa(sum.Clients), "",
 	}
 }
 

@@ -38,6 +38,14 @@ type NodeStats struct {
 	Tier Tier `json:"tier,omitzero"` // zero without a tier
 
 	Backup *LastBackup `json:"backup,omitempty"` // nil if the node runs an older release
+
+	Admission *Admission `json:"admission,omitempty"` // nil if the node is starting, or runs an older release
+}
+
+// Admission describes the commands that wait because the cluster is busy.
+type Admission struct {
+	WaitMs         float64 `json:"wait_ms"` // how long the oldest waiting command has waited; 0 if no command waits
+	WaitingClients int     `json:"waiting_clients"`
 }
 
 // LastBackup is the outcome of the backups that a node has taken part in.

@@ -158,7 +158,10 @@ func (api *API) sample() adminapi.NodeStats {
 	n.Backup = &adminapi.LastBackup{SuccessMs: 1000 * backups.LastSuccess, Failed: backups.LastFailed}
 	var load server.Load
 	if s := api.node.Server(); s != nil {
-		load, n.Starting = server.ObserverOf(s).Load(), false
+		o := server.ObserverOf(s)
+		clients, wait := o.Backlog()
+		load, n.Starting = o.Load(), false
+		n.Admission = &adminapi.Admission{WaitMs: 1000 * wait.Seconds(), WaitingClients: clients}
 	}
 	n.TimeMs, n.UptimeSeconds = time.Now().UnixMilli(), time.Since(api.watched.started).Seconds()
 	n.Commands, n.Errors, n.Latency = load.Commands, load.Errors, latencyOf(&load.Latency)

@@ -72,6 +72,7 @@ func testRing(t *testing.T, b browser) {
 
 	b.logIn("", password)
 	b.see("#verdict h1", "HEALTHY")
+	b.see("#nodes td:nth-child(7)", "none")
 	b.see("#hot", "product:0")
 	b.see("#clients", "web-3")
 	<-time.After(time.Duration(harness.Number(t, "CONSOLE_LOAD", 60, 0)) * time.Second) // fills the charts for the screenshots
@@ -174,6 +175,9 @@ func testStandalone(t *testing.T, b browser) {
 		b.see("#chart-requests .legend b", ",") // a rate, which is at first that of the last point
 		b.want("true", "evaluate", `document.querySelector("#chart-requests .plot .ink").getAttribute("d").split("L").length >= 120`)
 		b.see("#nodes tbody tr:first-child", "Down")
+		b.see("#nodes tr:has(:text-is('rondo-2')) td:nth-child(7)", "none")
+		b.see("#nodes tr:has(:text-is('rondo-3')):has-text('480 clients wait') td:nth-child(7)", "2.5 s")
+		b.see("#nodes tr:has(:text-is('rondo-4')) td:nth-child(7)", "–")
 		b.see("#tier tbody tr:first-child:has-text('Unreachable'):has-text('1 TB')", "75%")
 		if !testing.Short() { // a rate needs a second sample
 			b.see("#tier td", "154")

@@ -6,6 +6,8 @@ import { badge, foot, state, table } from "./parts.js";
 
 // A longer table scrolls, so the nodes that need attention come first.
 const visibleRows = 6;
+// As in the alert RondoOverloaded.
+const longWaitMs = 100;
 const urgency = ["bad", "warn", "busy", "good"];
 
 export function showNodes({ ring, members, waiting }, { latest }, selected) {
@@ -23,6 +25,7 @@ export function showNodes({ ring, members, waiting }, { latest }, selected) {
     ["Partitions", "number medium", partitionsCell],
     ["Keys", "number wide", (n) => format.short(figures(n).keys)],
     ["Requests/s", "number medium", (n) => format.rate(figures(n).requests)],
+    ["Wait", "number medium", (n) => waitText(figures(n))],
     ["CPU", "number wide", (n) => format.percent(figures(n).cpu)],
     ["Uptime", "number wide", (n) => format.seconds(figures(n).uptime)],
   ], rows, (n) => n.id === selected && "selected"),
@@ -39,6 +42,9 @@ function nameCell(node, isSelected) {
       node.waiting ? html("strong", {}, node.name) : html("button", { type: "button", class: "plain", "data-node": node.id, "aria-pressed": String(isSelected) }, node.name),
       html("div", { class: "muted small" }, details.map((part, i) => [i > 0 && " · ", html("span", { class: "nowrap" }, part)]))));
 }
+
+// waitText is how long the oldest waiting command has waited for admission. A node of an older release has no such figure.
+const waitText = ({ waitMs }) => (waitMs === 0 ? "none" : format.micros(1000 * waitMs));
 
 // partitionsCell shows how many partitions a node owns, before and after the moves.
 function partitionsCell({ vnodes, owns = 0, gains = 0, loses = 0 }) {
@@ -63,6 +69,7 @@ function stateCell(node, figures, ring) {
     state(...conditionOf(node)),
     detail(node.unwritable || (causes[node.sickness] ?? node.sickness)),
     !node.alive && detail(node.last_heard_ms_ago > 0 && `last heard ${format.seconds(node.last_heard_ms_ago / 1000)} ago`),
+    detail(figures.waitMs > longWaitMs && `overloaded: ${format.plural(figures.waitingClients, "client waits", "clients wait")}`),
     detail(figures.hintBytes > 0 && `holds ${format.bytes(figures.hintBytes)} of hints`),
     node.alive && progress(node, ring, detail),
   ];

@@ -1,5 +1,6 @@
 // Makes up the answers of a ring that is too large to start in a test. Nodes 5 and 9 are down, nodes 2 and 3 run a newer version, and
-// the last node is joining. The first three nodes have a tier, which node 3 cannot reach.
+// the last node is joining. The first three nodes have a tier, which node 3 cannot reach. Only the newer version reports
+// the wait for admission, and node 3 is overloaded.
 
 export async function pretend(page, size, partitions) {
   const answers = { overview: overview(size, partitions), stats: stats(size), timeline: () => timeline(size) };
@@ -53,6 +54,7 @@ function stats(size) {
       latency: { limits_ns: [1e5, 1e6, 1e7], counts: [80 * round, 19 * round, 2 * round] }, keys: 2e7, clients: 40,
       memory_bytes: 3e9 + 2e7 * i, memory_limit_bytes: 2 ** 33, disk_bytes: 9e10 + 1e9 * i, disk_free_bytes: 4e11,
       time_ms: 9e7, backup: { success_ms: 9e7 - 3 * 3600_000, failed: i === 1 },
+      admission: i === 1 || i === 2 ? { wait_ms: 2500 * (i - 1), waiting_clients: 480 * (i - 1) } : undefined,
       tier: i < 3 ? {
         state: i === 2 ? "unreachable" : "tiering", local_bytes: 8e10, local_limit_bytes: 9e10, remote_bytes: 2 ** 40, cache_hits: 3, cache_misses: 1,
         gets: 300 * round, puts: 8 * round, lists: 1, deletes: 0, failures: i,
