@@ -25,8 +25,11 @@ type Usage struct {
 	BusyMille    uint64 `json:"busy_permille"`    // of Cores, on average
 	PeakMille    uint64 `json:"peak_permille"`    // of Cores, in the busiest ten seconds
 	Operations   uint64 `json:"operations"`       // begun here and not forwarded
-	Overloaded   uint64 `json:"overloaded"`       // of those, refused because too much was under way
+	Overloaded   uint64 `json:"overloaded"`       // of those, refused by a full queue, even if a retry has succeeded
 	DiskRefused  uint64 `json:"no_room_refusals"` // writes, since the start
+
+	// BacklogMille is the share of the window in which commands had waited long for admission. Release 0.4 does not report it.
+	BacklogMille uint64 `json:"backlog_permille"`
 
 	Tier TierUsage `json:"tier,omitzero"`
 }
@@ -48,6 +51,7 @@ func (u *Usage) fields() []*uint64 {
 		&u.DiskBytes, &u.FreeBytes, &u.ReserveBytes, &u.FileSystem, &u.Keys, &u.Machine, &u.MachineCores, &u.Cores,
 		&u.WindowMillis, &u.BusyMille, &u.PeakMille, &u.Operations, &u.Overloaded, &u.DiskRefused,
 		&u.Tier.LimitBytes, &u.Tier.LocalBytes, &u.Tier.RemoteBytes, &u.Tier.CacheHits, &u.Tier.CacheMisses, &u.Tier.Requests, &u.Tier.Faulty,
+		&u.BacklogMille,
 	}
 }
 

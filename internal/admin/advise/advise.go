@@ -267,8 +267,8 @@ func (a *advisor) lacks(g *group) (why []Reason) {
 	if p := g.now.cpu; p.over(a.l.CPU) && g.sure(growWindow) {
 		say("cpu", "%s, node %s would use %s of its CPU. The limit is %s", p.after(), p.node.name(), percent(p.share), percent(a.l.CPU))
 	}
-	if refused, share := g.refused(); share > overloadShare && g.sure(growWindow) && g.whole() {
-		say("overload", "%d operations (%s) were refused with OVERLOADED in the last few minutes", refused, percent(share))
+	if text := g.overload(); text != "" && g.sure(growWindow) && g.whole() {
+		say("overload", "%s", text)
 	}
 	return why
 }
@@ -276,7 +276,7 @@ func (a *advisor) lacks(g *group) (why []Reason) {
 // size is how many nodes more a group needs, and whether those are enough.
 func (a *advisor) size(g *group) (k int, enough bool) {
 	least := max(0, g.copies-len(g.nodes), g.floor(a.l)-len(g.nodes))
-	if _, share := g.refused(); share > overloadShare {
+	if g.overload() != "" {
 		least = max(1, least)
 	}
 	most := max(least, maxAdd(len(g.nodes)))
@@ -349,6 +349,11 @@ func (a *advisor) mustStay() string {
 	}
 	if a.f.NoQuorum > 0 || a.f.Partial > 0 {
 		return "some replicas are unreachable"
+	}
+	for _, g := range a.groups {
+		if text := g.overload(); text != "" {
+			return text
+		}
 	}
 	return ""
 }

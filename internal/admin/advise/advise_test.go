@@ -66,6 +66,9 @@ func TestAdvise(t *testing.T) {
 			each(f, func(_ int, m *Member) { m.BusyMille, m.PeakMille = mille, mille })
 		}
 	}
+	backlog := func(mille uint64) func(*Facts) {
+		return func(f *Facts) { f.Members[1].BacklogMille = mille }
+	}
 	racks := func(names ...string) func(*Facts) {
 		return func(f *Facts) { each(f, func(i int, m *Member) { m.Rack = names[i%len(names)] }) }
 	}
@@ -96,6 +99,9 @@ func TestAdvise(t *testing.T) {
 		{name: "the loss of a node would fill the processors", facts: usualFacts(3, 3, busy(600)), want: "add 1 of 4", first: "cpu"},
 		{name: "busy for a moment only", facts: usualFacts(3, 3, both(busy(600), func(f *Facts) { f.Members[1].WindowMillis = growWindow - 1 })), want: "keep 0 of 3", first: "fits"},
 		{name: "disk and processors", facts: usualFacts(4, 3, both(fill(70), busy(700))), want: "add 1 of 5", first: "disk", also: []string{"cpu"}},
+		{name: "commands wait", facts: usualFacts(3, 3, backlog(300)), want: "add 1 of 4", first: "overload"},
+		{name: "commands waited in a burst", facts: usualFacts(3, 3, backlog(200)), want: "keep 0 of 3", first: "fits"},
+		{name: "commands wait, at --max-nodes", facts: usualFacts(4, 3, backlog(300)), limits: func(l *Limits) { l.MaxNodes = 4 }, want: "keep 0 of 4", first: "overload", also: []string{"bound", "stay"}},
 		{name: "refuses work", facts: usualFacts(3, 3, func(f *Facts) { f.Members[0].Overloaded = 9000 }), want: "add 1 of 4", first: "overload"},
 		{name: "no more than asked for", facts: usualFacts(4, 3, fill(90)), limits: func(l *Limits) { l.MaxNodes = 5 }, want: "add 1 of 5", first: "disk", also: []string{"bound"}},
 		{name: "no more at all", facts: usualFacts(4, 3, fill(90)), limits: func(l *Limits) { l.MaxNodes = 4 }, want: "keep 0 of 4", first: "disk", also: []string{"bound"}},

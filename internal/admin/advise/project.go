@@ -15,6 +15,8 @@ const (
 	ShrinkWindow = 9 * 30 * 1000
 	// overloadShare of operations refused is more than a burst leaves behind.
 	overloadShare = 0.01
+	// backlogMille is the same for the share of the time in which commands wait for admission, in thousandths.
+	backlogMille = 250
 )
 
 // member is a member, or one that might join, with what it can hold and do.

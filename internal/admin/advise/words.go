@@ -148,7 +148,25 @@ func (g *group) whole() bool {
 	return !slices.ContainsFunc(g.nodes, func(m *member) bool { return !m.Alive })
 }
 
-// refused returns how many operations were refused because too much was under way, and their share of all.
+// overload says why the group cannot keep up with its clients. It returns "" if the group keeps up.
+func (g *group) overload() string {
+	var worst *member
+	for _, m := range g.nodes {
+		if m.known() && m.BacklogMille > backlogMille && (worst == nil || m.BacklogMille > worst.BacklogMille) {
+			worst = m
+		}
+	}
+	if worst != nil {
+		return fmt.Sprintf("commands waited for admission at node %s during %s of the last few minutes", worst.name(), percent(float64(worst.BacklogMille)/1000))
+	}
+	// A node of release 0.4 has no wait, and refuses operations instead.
+	if refused, share := g.refused(); share > overloadShare {
+		return fmt.Sprintf("%d operations (%s) met a full queue in the last few minutes", refused, percent(share))
+	}
+	return ""
+}
+
+// refused returns how many operations a full queue has refused, and their share of all.
 func (g *group) refused() (n uint64, share float64) {
 	var all uint64
 	for _, m := range g.nodes {
