@@ -76,10 +76,14 @@ groups:
       manual: docs/consistency.md#errors
 
   - alert: RondoOverloaded
-    expr: sum by (job) (rate(rondo_operations_overloaded_total[5m])) > 0
+    # The median ignores a short burst. OVERLOADED follows a wait of a minute, and a node of release 0.4 answers it without a wait.
+    expr: >
+      max by (job) (quantile_over_time(0.5, rondo_admission_wait_seconds[5m])) > 0.1
+      or sum by (job) (rate(rondo_operations_overloaded_total[5m])) > 0
+    for: 2m
     labels: {severity: warning}
     annotations:
-      summary: "{{ $labels.job }}: clients get OVERLOADED."
+      summary: "{{ $labels.job }}: the cluster cannot keep up with its clients."
       manual: docs/monitoring.md#overload
 
   - alert: RondoTransactionStuck

@@ -97,6 +97,21 @@ tests:
     - exp_labels: {job: a, severity: warning}
       exp_annotations: {summary: "a: a transaction has been unfinished for 14m 0s.", manual: docs/monitoring.md#transactions}
 
+- name: commands wait for ten minutes in cluster a, in a burst in cluster b, and briefly in cluster c
+  interval: 1m
+  input_series:
+  - {series: 'rondo_admission_wait_seconds{job="a", instance="1"}', values: 0x4 3x4 0 3x3 0x5}
+  - {series: 'rondo_admission_wait_seconds{job="a", instance="2"}', values: 0x4 2x4 0 2x3 0x5}
+  - {series: 'rondo_admission_wait_seconds{job="b", instance="3"}', values: 0x8 20 20 0x9}
+  - {series: 'rondo_admission_wait_seconds{job="c", instance="4"}', values: 0.02x20}
+  promql_expr_test:
+  - {eval_time: 7m, expr: *firing, exp_samples: []}
+  - eval_time: 12m
+    expr: *firing
+    exp_samples:
+    - {value: 1, labels: '{alertname="RondoOverloaded", job="a"}'}
+  - {eval_time: 19m, expr: *firing, exp_samples: []}
+
 - name: disks of 100 GiB are 70 % full, 85 % full and full
   interval: 1m
   input_series:
