@@ -157,6 +157,7 @@ contention:                                  ; $(call measure,scale,TestContenti
 endurance:       tools-workers tools-bullmq  ; $(call for,ENDURANCE,1h) $(call measure,chaos,TestEndurance)
 growth:                                      ; $(call measure,scale,TestGrowth)
 large-nodes:                                 ; $(call measure,scale,TestWorkFollowsChanges|TestLargePartition|TestLoadResumes|TestJoinCost)
+overload:        tools-test                  ; $(call measure,overload)
 rates:                                       ; $(call measure,scale,TestRates)
 redis-benchmark: tools-test                  ; $(call measure,collections,TestDefaultList|TestCPU)
 ring:                                        ; $(call measure,scale,TestRing)

@@ -1,7 +1,6 @@
 package load
 
 import (
-	"bytes"
 	"cmp"
 	"fmt"
 	"math/rand/v2"
@@ -71,17 +70,30 @@ func (c *Client) Do(args ...string) Reply { return c.Run(args) }
 
 // Run sends commands as a pipeline, and returns the last reply. If that is EXECABORT, it returns the first error instead.
 func (c *Client) Run(commands ...[]string) Reply {
-	if c.conn == nil && !c.connect() {
-		return Reply{Outcome: ledger.Unreached}
+	replies := c.Pipeline(commands...)
+	last := replies[len(replies)-1]
+	if strings.HasPrefix(last.Text, "-EXECABORT") {
+		return replies[slices.IndexFunc(replies, func(r Reply) bool { return !r.OK() })]
 	}
-	var request, reply, firstError []byte
+	return last
+}
+
+// Pipeline sends commands together, and returns a reply for each command.
+func (c *Client) Pipeline(commands ...[]string) []Reply {
+	if c.conn == nil && !c.connect() {
+		return slices.Repeat([]Reply{{Outcome: ledger.Unreached}}, len(commands))
+	}
+	var request []byte
 	for _, command := range commands {
 		request = harness.AppendCommand(request, command...)
 	}
+	replies := slices.Repeat([]Reply{{Outcome: ledger.Silent}}, len(commands))
 	err := c.conn.Send(request)
 	for i := 0; i < len(commands) && err == nil; i++ {
-		if reply, err = c.conn.Receive(); err == nil && reply[0] == '-' && firstError == nil {
-			firstError = reply
+		var reply []byte
+		if reply, err = c.conn.Receive(); err == nil {
+			text := string(reply)
+			replies[i] = Reply{text, ledger.OutcomeOf(text)}
 		}
 	}
 	if err != nil {
@@ -90,13 +102,8 @@ func (c *Client) Run(commands ...[]string) Reply {
 			c.conn = nil
 		}
 		c.Close()
-		return Reply{Outcome: ledger.Silent}
 	}
-	if bytes.HasPrefix(reply, []byte("-EXECABORT")) && firstError != nil {
-		reply = firstError
-	}
-	text := string(reply)
-	return Reply{text, ledger.OutcomeOf(text)}
+	return replies
 }
 
 func (c *Client) connect() bool {
