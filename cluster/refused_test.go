@@ -16,7 +16,7 @@ type void struct{ nobody }
 
 func (void) Send(_ object.NodeID, m wire.Message) bool { return m.Kind() != wire.KindAsk }
 
-// A blind write is stored in the step that begins it. If the store refuses it there, the call must be finished at once: no other
+// A blind write is stored in the step that begins it. If the store refuses it there, a call at ALL must be finished at once: no other
 // node was asked, so no answer will wake it.
 func TestBlindWriteThatTheStoreRefuses(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
@@ -27,7 +27,7 @@ func TestBlindWriteThatTheStoreRefuses(t *testing.T) {
 		refused := 0
 		for slot := object.Slot(0); slot < object.SlotCount; slot += 512 {
 			call := &Call{Request: dynamo.Request{
-				Op: &townOp{verb: "SET", key: "k", value: "v"}, Slot: slot, Write: true, WriteLevel: Level{Level: quorum.Quorum},
+				Op: &townOp{verb: "SET", key: "k", value: "v"}, Slot: slot, Write: true, WriteLevel: Level{Level: quorum.All},
 			}}
 			n.Start(call)
 			finished := call.Finished
