@@ -12,23 +12,21 @@ import (
 // replies. So the sessions that share it only read it while replies are small.
 type replyForecast struct {
 	atomic.Int64
-	tried atomic.Bool // the command had a reply since the server started
+	tried atomic.Bool  // the command had a reply since the server started
+	first atomic.Int64 // the id of the first client that ran it
 }
 
 const (
 	// leastForecast keeps a full chunk of smaller replies below quota.Unit.
 	leastForecast = quota.Unit / chunkSteps
-	// A burst of clients would all run before the first reply shows its size. So a read that has never run reserves this part of
-	// the limit, and a connection's first MGET reserves unknownValue for each key.
+	// A burst of clients would all run before the first reply shows its size. So until a read has had a reply, all clients but
+	// the first reserve this part of the limit. A connection's first MGET, or pipeline of scripts, reserves unknownValue for each key or script.
 	untriedShare = 8
 	unknownValue = 64 << 10
 )
 
 // learn rises to a larger reply at once, and falls by a quarter with each much smaller one.
 func (f *replyForecast) learn(size int64) {
-	if !f.tried.Load() {
-		f.tried.Store(true)
-	}
 	switch old := f.Load(); {
 	case size > old && size >= leastForecast:
 		f.Store(size)
@@ -37,6 +35,11 @@ func (f *replyForecast) learn(size int64) {
 	case size < old/2:
 		f.Store(old - old/4)
 	}
+}
+
+// awaitsFirstReply reports whether only another client's reply can show the size of the command's replies.
+func (f *replyForecast) awaitsFirstReply(client int64) bool {
+	return !f.tried.Load() && !f.first.CompareAndSwap(0, client) && f.first.Load() != client
 }
 
 // commandSet is a set of commands. It may wrongly include a command, since entries share its bits.
@@ -78,8 +81,10 @@ func (s *session) expectedReply(e *entry, args [][]byte) int64 {
 			return 0 // the large replies were for other clients, and must not delay this one
 		}
 	case limit == 0:
-	case !e.forecast.tried.Load() && (e.script || !e.write):
+	case (e.script || !e.write) && e.forecast.awaitsFirstReply(s.id):
 		size = limit / untriedShare
+	case e.script && !s.single:
+		size = max(size, unknownValue)
 	case e.split == command.SplitArray:
 		size = max(size, int64(len(args)-1)*unknownValue)
 	}

@@ -137,12 +137,19 @@ func TestQueuedCommandsAndMessagesAreCounted(t *testing.T) {
 
 func TestBurstOfUnknownRepliesReservesMemory(t *testing.T) {
 	r := memoryRig(t, 8<<20, 8<<20)
+	var clients int64
 	expected := func(words ...string) int64 {
 		args := argsOf(words)
-		return r.session(plainMode).expectedReply(r.srv.table.find(args[0]), args)
+		s := r.session(plainMode)
+		clients++
+		s.id = clients
+		return s.expectedReply(r.srv.table.find(args[0]), args)
+	}
+	if first := expected("GET", "a"); first != 0 {
+		t.Errorf("the first read reserves %d bytes", first)
 	}
 	if read, write := expected("GET", "a"), expected("INCR", "a"); read != 1<<20 || write != 0 {
-		t.Errorf("the first read reserves %d bytes, and the first write %d", read, write)
+		t.Errorf("the second read reserves %d bytes, and a write %d", read, write)
 	}
 	c := r.dial(r.forward)
 	c.do("GET", "a")

@@ -118,6 +118,9 @@ func (s *session) writeReplies(steps []*step, large bool) (walked int64) {
 		long := t.Long()
 		if t.e != nil {
 			s.pipe.smallReplies |= t.e.bit
+			if f := &t.e.forecast; !f.tried.Load() {
+				f.tried.Store(true)
+			}
 			if large || long != nil {
 				s.pipe.learnReply(t.e, int64(executor.ReplySize(&t.Reply))+longBytes(long))
 			}

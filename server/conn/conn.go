@@ -164,7 +164,7 @@ func (c *Conn) complete() error {
 			}
 		case int64(len(c.buf)) > c.group.limits.Load().QueryBuffer:
 			return c.abort(QueryLimit, "unfinished command over client-query-buffer-limit")
-		case !c.account.Allows(int64(len(c.buf))):
+		case !c.account.Allows(int64(max(len(c.buf), c.frame.Needed()))):
 			return c.abort(Evicted, "unfinished command over maxmemory-clients")
 		default:
 			return c.unfinished()

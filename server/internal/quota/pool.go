@@ -32,6 +32,9 @@ type Pool struct {
 	stopped      bool // Run has ended, so nobody may wait
 }
 
+// shortShare is the part of the limit up to which a reply is short.
+const shortShare = 32
+
 // waiter is a call of Reserve that waits.
 type waiter struct {
 	account *Account
@@ -116,7 +119,9 @@ func (p *Pool) reserve(a *Account, part Part, bytes int64, granted chan<- struct
 	}
 	w := waiter{a, part, bytes, granted}
 	place, _ := slices.BinarySearchFunc(p.waiters, a.ticket, func(w waiter, ticket uint64) int { return cmp.Compare(w.account.ticket, ticket) })
-	if a == p.overdraft || a.Exempt() || p.fitsLocked(w) && !slices.ContainsFunc(p.waiters[:place], p.canFitLocked) {
+	// A short reply may use the gap that older waiters leave. They cannot starve, because the overdraft goes to the oldest.
+	mayPass := part == Replies && bytes <= p.limits.Load().Total/shortShare || !slices.ContainsFunc(p.waiters[:place], p.canFitLocked)
+	if a == p.overdraft || a.Exempt() || mayPass && p.fitsLocked(w) {
 		p.setLocked(a, part, bytes)
 		return true
 	}

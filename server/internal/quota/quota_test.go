@@ -98,6 +98,10 @@ func TestOldestCommandGoesFirst(t *testing.T) {
 		if c[3].ask(2*mb) || c[4].ask(1*mb) || c[0].ask(9*mb) {
 			t.Fatal("a command has passed the limit, or an older command")
 		}
+		if c[5].TryReserve(Replies, mb) || !c[5].TryReserve(Replies, mb/4) {
+			t.Fatal("only a short reply may pass older commands")
+		}
+		c[5].Set(Replies, 0)
 		c[1].finish()
 		if !c[0].isGranted() || c[3].isGranted() || c[4].isGranted() {
 			t.Fatal("only the oldest command must get the free memory")
