@@ -35,7 +35,7 @@ func TestFlood(t *testing.T) {
 		t.Run(c.name, func(t *testing.T) {
 			tr := startTrial(t)
 			tr.flood(c.clients, c.workload)
-			tr.load.AwaitProgress(c.steps * rounds(t))
+			tr.await(c.steps * rounds(t))
 			tr.finish(c.workload)
 			if c.queues && (!tr.waitInInfo.Load() || !tr.waitInStats.Load()) {
 				t.Errorf("a wait for admission showed in INFO: %t, in /admin/stats: %t", tr.waitInInfo.Load(), tr.waitInStats.Load())
@@ -79,8 +79,8 @@ func TestKillUnderFlood(t *testing.T) {
 	counters, values := newIncrements(50, incr), newOverwrites(50, 100)
 	tr.flood(250, counters)
 	tr.flood(250, values)
-	tr.load.AwaitProgress(1)
+	tr.await(1)
 	tr.kill(tr.ring.Nodes[2])
-	tr.load.AwaitProgress(1 + rounds(t)) // the first step began before the kill
+	tr.await(1 + rounds(t)) // the first step began before the kill
 	tr.finish(counters, values)
 }

@@ -149,6 +149,13 @@ func (tr *trial) probe(w *load.Worker) {
 	})
 }
 
+// await waits until each client has done so many more steps. The test goes on after a failure, because the other checks may explain it.
+func (tr *trial) await(steps int) {
+	if err := tr.load.Progress(steps); err != nil {
+		tr.Error(err)
+	}
+}
+
 func (tr *trial) kill(n *harness.Node) {
 	tr.checkNodes()
 	tr.load.Begin(killedPhase)
