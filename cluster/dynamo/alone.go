@@ -11,6 +11,7 @@ import (
 	"github.com/rondokv/rondo/cluster/quorum"
 	"github.com/rondokv/rondo/cluster/rows"
 	"github.com/rondokv/rondo/engine/object"
+	"github.com/rondokv/rondo/internal/progress"
 )
 
 // runAlone runs an operation of a partition that has one replica, this node.
@@ -85,6 +86,7 @@ func (co *coordinator) needsLeader(r *request.Call) bool {
 // runHere evaluates an operation on this node's own rows, more than once if it has to read more. load reads the rows of
 // reads, from one partition or from the partitions of a Joint.
 func (co *coordinator) runHere(r *request.Call, reads *object.ReadSet, load func() error) (object.Stamp, error) {
+	var tries progress.Guard
 	for {
 		r.Steps.ReadOnly = !r.Write
 		var stamp object.Stamp
@@ -99,6 +101,9 @@ func (co *coordinator) runHere(r *request.Call, reads *object.ReadSet, load func
 		}
 		if !again {
 			return stamp, err
+		}
+		if tries.Stuck(reads) {
+			return object.Stamp{}, progress.ErrStuck
 		}
 	}
 }

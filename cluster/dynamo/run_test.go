@@ -1,12 +1,14 @@
 package dynamo
 
 import (
+	"errors"
 	"fmt"
 	"strings"
 	"testing"
 
 	"github.com/rondokv/rondo/cluster/wire"
 	"github.com/rondokv/rondo/engine/object"
+	"github.com/rondokv/rondo/internal/progress"
 )
 
 // opPop removes the first fields of a hash, or the last, and answers with them. It asks for one at first.
@@ -53,6 +55,21 @@ func opFields(key string, n, length int) *trialOp {
 		return "OK"
 	}
 	return o
+}
+
+func TestOperationThatAlwaysReadsMoreIsEnded(t *testing.T) {
+	c := newTrial(t, 1, 1, Limits{})
+	tries := 0
+	r := c.write(c.node(1), &trialOp{name: "circle", read: object.ReadSet{Keys: keysOf("k")},
+		eval: func(_ *object.Input, _ *object.View, m *object.Mutation) string {
+			if tries++; tries < 1000 {
+				m.ReadMore()
+			}
+			return ""
+		}})
+	if !errors.Is(r.Err, progress.ErrStuck) {
+		t.Errorf("after %d tries, the error is %v", tries, r.Err)
+	}
 }
 
 // A pop gets the first elements that live, however many it asked for at first, from either end, packed or in rows of their own.

@@ -263,3 +263,21 @@ func TestBatchGivesCacheKeysTheirExpiry(t *testing.T) {
 		}
 	}
 }
+
+// Together the members read so many fields that a script would load the whole hash. That would dissolve the batch.
+func TestBatchReadsOnlyPartsOfALargeKey(t *testing.T) {
+	s := newStore(t)
+	fill := []string{"HSET", "h"}
+	for i := range 4500 {
+		fill = append(fill, fmt.Sprint(i), "v")
+	}
+	s.do(fill...)
+	ops := make([]command.Op, 100)
+	for i := range ops {
+		lines := []string{fmt.Sprint("HGET h ", 3*i), fmt.Sprint("HGET h ", 3*i+1), fmt.Sprint("HGET h ", 3*i+2)}
+		ops[i] = s.script(lines, command.Options{}, new([]string))
+	}
+	if sizes := s.runQueue(membersOf(ops...), stoppedClock); len(sizes) != 1 {
+		t.Errorf("the batches have %v members", sizes)
+	}
+}

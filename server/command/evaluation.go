@@ -6,6 +6,7 @@ import (
 
 	"github.com/rondokv/rondo/cluster/rows/draft"
 	"github.com/rondokv/rondo/engine/object"
+	"github.com/rondokv/rondo/internal/progress"
 	"github.com/rondokv/rondo/resp"
 )
 
@@ -80,7 +81,7 @@ func (x *evaluation) run(op Op, reads *object.ReadSet, tick int, random uint64) 
 	x.within = inputWithin(x.in, stamp, random)
 	x.within.IDTime = x.idTime
 	var pages []object.ElementRef // of the strings that the command has tried to read
-	var tries progress
+	var tries progress.Guard
 	for try := 0; ; try++ {
 		if x.guesses.stalled(try) {
 			return resp.Value{}, errNotInView
@@ -105,11 +106,14 @@ func (x *evaluation) run(op Op, reads *object.ReadSet, tick int, random uint64) 
 		if pages != nil {
 			reads.Elements = slices.Concat(pages, reads.Elements)
 		}
-		if tries.stuck(reads) {
-			return errNoProgress.Value(), nil
+		if tries.Stuck(reads) {
+			return stuckReply(), nil
 		}
 	}
 }
+
+// stuckReply is the reply of a command that a progress.Guard has ended.
+func stuckReply() resp.Value { return resp.Error("ERR " + progress.ErrStuck.Error()).Value() }
 
 // eval evaluates a command on what the drafts at place show.
 func (x *evaluation) eval(op Op) resp.Value {
@@ -269,11 +273,15 @@ func (x *evaluation) needPart(e object.ElementRef, stuck bool) {
 const manyReads = 256 * elementCost
 
 // need adds elements to the footprint and to the next load. Once the parts of a key have cost as much as all of it, it asks for all.
+// A batch does so only for a small key, since too many rows would dissolve it.
 func (x *evaluation) need(e object.ElementRef) {
 	if x.checked(e.Key) || x.reads.has(&e) {
 		return
 	}
 	if cost := x.reads.touched[e.Key].cost; cost >= manyReads && e.Key < len(x.keys) {
+		if x.waits != nil {
+			cost = maxBatchRows / 4
+		}
 		if k := &x.v.Keys[e.Key]; k.Alive() <= cost && x.mayLoad(wholeSize(k)) {
 			e = object.ElementRef{Key: e.Key}
 		}

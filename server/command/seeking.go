@@ -7,6 +7,7 @@ import (
 
 	"github.com/rondokv/rondo/engine/object"
 	"github.com/rondokv/rondo/engine/stream"
+	"github.com/rondokv/rondo/internal/progress"
 	"github.com/rondokv/rondo/resp"
 )
 
@@ -122,6 +123,7 @@ func (s *seeking) Eval(in *object.Input, v *object.View, m *object.Mutation) res
 	}
 	s.in, s.v, s.m = in, v, m
 	defer func() { s.in, s.v, s.m, s.writes = nil, nil, nil, nil }()
+	var tries progress.Guard
 	for {
 		s.round++
 		s.used = make([]object.ElementRef, 0, len(s.reads)+4) // the driver may still hold reads
@@ -136,6 +138,9 @@ func (s *seeking) Eval(in *object.Input, v *object.View, m *object.Mutation) res
 				s.commit()
 			}
 			return reply
+		}
+		if tries.Stuck(&object.ReadSet{Elements: s.reads}) {
+			return stuckReply()
 		}
 		if in.Load == nil || len(s.lacks) > manyLoads || in.Load(&object.ReadSet{Keys: s.keys, Elements: s.lacks}) != nil {
 			m.ReadMore()

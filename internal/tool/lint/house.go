@@ -16,7 +16,7 @@ func Rondo() Rules {
 			"cluster/internal/journal", "cluster/internal/load", "cluster/internal/multiread", "cluster/internal/recovery",
 			"engine/geo", "engine/hll", "engine/object", "engine/prefetch", "engine/stream",
 			"internal/bloom", "internal/invariants", "internal/jsonpath", "internal/jsonrows", "internal/jsonvalue", "internal/migrate/selection",
-			"internal/migrate/translate", "internal/reach", "internal/route", "internal/sentinel/choice", "internal/sickness",
+			"internal/migrate/translate", "internal/progress", "internal/reach", "internal/route", "internal/sentinel/choice", "internal/sickness",
 			"resp", "resp/aof", "resp/rdb",
 			"server/causal", "server/command", "server/internal/order", "server/rights",
 		},

@@ -7,6 +7,7 @@ import (
 
 	"github.com/rondokv/rondo/cluster"
 	"github.com/rondokv/rondo/engine/object"
+	"github.com/rondokv/rondo/internal/progress"
 	"github.com/rondokv/rondo/resp"
 	"github.com/rondokv/rondo/server/command"
 	"github.com/rondokv/rondo/server/internal/counter"
@@ -133,6 +134,8 @@ func errorText(err error, storeError func(error) (resp.Error, bool)) (resp.Error
 		return errTooLarge, true
 	case errors.Is(err, object.ErrMemory):
 		return errMemory, true
+	case errors.Is(err, progress.ErrStuck):
+		return resp.Error("ERR " + progress.ErrStuck.Error()), true
 	case errors.As(err, &coded):
 		return coded, true
 	case errors.Is(err, cluster.ErrClosed):
