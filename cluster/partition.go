@@ -141,7 +141,11 @@ func (p *partition) stepLocked(now dynamo.Time, batches []stored, step func(now 
 // which the core may have moved. If it is neither finished nor moved, the core has its answer and only holds it back until a batch is durable.
 func (p *partition) hurry(e *coreRequest) (finished bool, deadline dynamo.Time) {
 	p.mu.Lock()
-	batches := p.stepLocked(p.node.Time(), nil, p.core.Tick)
+	var batches []stored
+	now := p.node.Time()
+	if at, due := p.core.NextTimer(); due && at <= now { // a tick visits all operations, and thousands of callers may come at once
+		batches = p.stepLocked(now, nil, p.core.Tick)
+	}
 	deadline = e.Deadline
 	p.mu.Unlock()
 	p.node.commitWaiters.hand(batches)

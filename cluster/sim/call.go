@@ -21,6 +21,7 @@ type call struct {
 	again  bool    // it will begin again, for the ceiling's sake. What was answered within Begin is looked at twice
 
 	pending bool // it has waited for other nodes
+	due     Time // its first deadline
 
 	stepped func(error) // of a step of a task, which has no op and no client: it gets the result
 }
@@ -65,9 +66,15 @@ func (c *call) submit() {
 func (c *call) register() {
 	n, w, rec := c.node, c.node.w, c.rec
 	c.part, c.Deadline = w.partitionOf(c.Slot), n.time()+rec.timeout
-	n.calls = append(n.calls, c)
+	c.due, n.calls = c.Deadline, append(n.calls, c)
 	life := n.life
-	w.after(rec.timeout+rec.timeout/50+patience, nil, func() { c.giveUp(life) })
+	w.after(rec.timeout+rec.timeout/50+patience, nil, func() { c.giveUp(life, 0) })
+}
+
+// postponed returns how far the core has moved the deadline, because the call has waited for its turn. A real driver follows that too.
+func (c *call) postponed() Time {
+	t := c.Deadline - c.due
+	return t + t/50
 }
 
 func (c *call) start() {
@@ -129,7 +136,7 @@ func (c *call) answered(inTime bool) {
 		return
 	}
 	w.totals.Checks[checkInTime]++
-	late := w.now - c.rec.invoked - c.rec.timeout - c.rec.timeout/50
+	late := w.now - c.rec.invoked - c.rec.timeout - c.rec.timeout/50 - c.postponed()
 	if inTime && !c.held && late > c.mayBeLate() && n.lastPause < c.rec.invoked && !c.slowed() {
 		w.fail("I12 answers", c.rec.commands[0].key, "answered %d ms late: %v", late/millisecond, c.rec)
 	}
@@ -194,11 +201,16 @@ func (c *call) broken() {
 	c.gone = true
 }
 
-func (c *call) giveUp(life uint32) {
+// giveUp ends the client's wait. allowed is how much of postponed it has waited for already.
+func (c *call) giveUp(life uint32, allowed Time) {
 	if c.gone {
 		return
 	}
 	n := c.node
+	if t := c.postponed(); t > allowed {
+		n.w.after(t-allowed, nil, func() { c.giveUp(life, t) })
+		return
+	}
 	if n.life == life && n.pausedUntil == 0 && n.lastPause < c.rec.invoked && !c.held && !c.slowed() {
 		n.w.fail("I12 answers", c.rec.commands[0].key, "never answered: %v", c.rec)
 	}

@@ -28,6 +28,8 @@ type Class struct {
 	Read, Write quorum.Choice
 	// DC is the client's datacenter if the write level depends on it.
 	DC string
+	// ReadOnly is set for requests to a home whose transactions change nothing.
+	ReadOnly bool
 }
 
 // scans limits how often Select looks at a candidate. Each scan finds the candidates that share a key only with a later member.

@@ -8,11 +8,12 @@ import (
 	"github.com/rondokv/rondo/cluster/wire"
 )
 
-// A deadline moves for two reasons, and never for a small operation among idle nodes:
+// A deadline moves for three reasons, and never for a small operation on free keys among idle nodes:
 //
 //   - The operation is large. It gets the Time of its Work when it asks replicas and when it sends rows. A node that waits for the operation,
 //     or for a large reply, gets the same time by a NoticeDelay.
 //   - An owner of the partition, or this node, is busy with a large step of any operation: see Options.BusyUntil.
+//   - The operation waits for keys that other transactions use in turn: see txn/wait.go.
 
 // Resume reports to the driver that this step continues an operation, if the operation is large.
 func (ot *Table) Resume(op *Op) {
@@ -37,6 +38,23 @@ func (ot *Table) Extend(op *Op, t timing.Time) {
 	if r.From.Node != 0 {
 		ot.Out.SendDelay(r.From.Node, &r.From.Header, t)
 	}
+}
+
+// Postpone is Extend for an operation that waits for other operations. It also moves the deadlines of the members of a batch. All waits of
+// a request together last MaxBusyWait at most.
+func (ot *Table) Postpone(op *Op, t timing.Time) {
+	r := op.Req
+	if t = min(t, timing.MaxBusyWait-op.BusyWait); t <= 0 || !r.MayWait() {
+		return
+	}
+	op.Deadline, op.BusyWait = op.Deadline+t, op.BusyWait+t
+	for member := range r.Each {
+		member.Deadline, member.BusyWait = member.Deadline+t, member.BusyWait+t
+		if member.From.Node != 0 {
+			ot.Out.SendDelay(member.From.Node, &member.From.Header, t)
+		}
+	}
+	r.Deadline, r.BusyWait = op.Deadline, op.BusyWait
 }
 
 // ReceiveDelay gives an operation the time by which a peer's reply will be late.

@@ -27,6 +27,8 @@ type Ticket struct {
 	Keys    []KeyID
 	Granted bool
 	Held    bool // it is that of a hold which has not ended
+	Blocked bool // its operation waits for nothing but the keys. A pass need not look at that operation until they are free
+	Served  bool // its transaction has used the keys, and has not failed with them
 	Weak    bool // it is that of a weak write which may still leave the queue
 }
 

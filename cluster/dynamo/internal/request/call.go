@@ -40,6 +40,7 @@ type Call struct {
 	Origin    wire.Origin  // names the receipt of a transaction that this node's own client waits for
 	Offer     Carrier      // the decisive round that carries its reply; nil: none
 	Members   []*Call      // of a batch
+	Allowance timing.Time  // how much time it had when it got its Age
 	Slack     timing.Time  // how much later the limit is, since large work has used up earlier limits
 }
 

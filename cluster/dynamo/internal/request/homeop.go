@@ -13,7 +13,7 @@ import (
 // batched and repeated like any transaction. The core reads neither Body nor Reply.
 type HomeOp struct {
 	Body     []byte
-	ReadOnly bool        // the transaction changes nothing, and joins no batch
+	ReadOnly bool        // the transaction changes nothing, and joins only a batch of such transactions
 	Local    bool        // it must not be forwarded
 	Recovery Recoverable // see Needs
 
@@ -73,7 +73,7 @@ type HomeBatch struct {
 	Slot                  object.Slot
 	ReadOnly              bool
 	ReadLevel, WriteLevel quorum.Choice
-	Until                 timing.Time // the core declines the batch if it has no decision by then
+	Until                 timing.Time // after that, the driver gives up at any failure except a conflict
 	Bodies                [][]byte
 }
 

@@ -36,12 +36,13 @@ func (tx *Transactions) batch(now timing.Time, op *inflight.Op, waiting []*locks
 	if n < 2 {
 		return
 	}
-	// The deadline does not move, since the members' drivers would not learn of it.
+	// Large work does not move the deadline, since a batch is small. Only a wait does.
 	class := classOf(op.Req, tx.Env)
 	r := request.CallOf(&request.Request{
 		Op: all, Slot: op.Slot, ReadLevel: class.Read, WriteLevel: class.Write, Deadline: op.Deadline, FixedDeadline: true,
 	})
 	r.Taken, r.ReadLocks, r.Age, r.Members = op.Req.Taken, true, op.Req.Age, make([]*request.Call, n)
+	r.Allowance = op.Req.Allowance
 	r.NeedMemory()
 	r.Exec.In.Lifetime = tx.Opts.Lifetime
 	for i, member := range joined[:n] {
@@ -72,6 +73,9 @@ func classOf(r *request.Call, en *local.Env) batch.Class {
 	if !r.Write {
 		c.Write = r.ReadLevel
 	}
+	if o := r.HomeOp(); o != nil {
+		c.ReadOnly = o.ReadOnly
+	}
 	if c.Write.Level == quorum.LocalQuorum {
 		c.DC = en.LocalDC(r)
 	}
@@ -86,8 +90,12 @@ func batchable(op *inflight.Op) bool {
 
 // hurried reports whether a transaction has so little time left that it would cut the time of other members short.
 func (tx *Transactions) hurried(now timing.Time, op *inflight.Op) bool {
-	limit := op.Req.From.Limit
-	return op.Deadline <= now+timing.VoteAgainAfter || limit != 0 && tx.Host.Now().Millis()+int64(timing.VoteAgainAfter/timing.Millisecond) > limit.Millis()
+	return op.Deadline <= now+timing.VoteAgainAfter || tx.nearLimit(op.Req)
+}
+
+// nearLimit reports whether a forwarded write would probably get its stamp after its limit.
+func (tx *Transactions) nearLimit(r *request.Call) bool {
+	return r.From.Limit != 0 && r.PastLimit(object.Stamp{HLC: object.LastOf(tx.Host.Now().Millis() + int64(timing.VoteAgainAfter/timing.Millisecond))})
 }
 
 // readJoinsWrites reports whether a read is to wait for its keys, since it can then run in their next batch without any message.

@@ -69,6 +69,7 @@ func (tx *Transactions) apply(now timing.Time, e *register.Proposal) {
 	var notes []wire.KeyNote
 	if waiting := tx.ops.Find(e.Op); waiting != nil && waiting.Phase == inflight.Proposing {
 		r, notes = waiting.Req, waiting.Txn.Notes
+		waiting.Txn.Ticket.Served = true
 		tx.ops.Detach(waiting)
 	}
 	err := tx.mergeEntry(e.Entry, notes)
@@ -141,6 +142,9 @@ func (tx *Transactions) Counted(now timing.Time, op *inflight.Op) {
 func (tx *Transactions) Ended(op *inflight.Op) {
 	if c := &op.Committed; c.Entry != nil && !c.Spread && tx.leader.holds(c.Ballot) {
 		tx.stuck = c.Ballot
+	}
+	if t := op.Txn.Ticket; t != nil {
+		t.Blocked = false
 	}
 	tx.Kick()
 }

@@ -4,6 +4,7 @@
 //
 //	part     job                                                                  file
 //	queue    gives each transaction its keys, and joins those of a hot key        turn.go, batch.go
+//	waits    moves the deadlines of transactions that wait for their turn         wait.go
 //	leader   takes ballots, sends rounds and counts the votes                     leader.go
 //	commit   stages the changed rows as an entry, and applies a committed entry   commit.go
 //	offers   lets one follower's vote decide, which saves a round trip            decisive.go

@@ -50,8 +50,6 @@ type holds struct {
 	owners map[locks.KeyID]*hold
 	// sweepAt is when the register is searched for decisions that their coordinators have left behind; 0: it has none.
 	sweepAt timing.Time
-	// recheckAt is when awaitHolders is due again; 0: never.
-	recheckAt timing.Time
 }
 
 func (hs *holds) find(id object.Stamp, slot object.Slot) *hold {
@@ -123,14 +121,27 @@ func (hs *holds) endIf(ends func(*hold) bool) {
 
 // wound ends the holds that keep keys from a ticket and have to give way. It reports whether there was any.
 func (hs *holds) wound(t *locks.Ticket) (some bool) {
+	if len(hs.all) == 0 {
+		return false
+	}
 	for _, k := range t.Keys {
-		if h := hs.owners[k]; h != nil && h.entry == nil && (h.yields || !h.checked && !h.ticket.Age.Before(t.Age)) {
+		if h := hs.owners[k]; h.givesWayTo(t) {
 			hs.Stats.Wounded++
 			hs.end(h)
 			some = true
 		}
 	}
 	return some
+}
+
+// mayWound reports whether wound would end a hold.
+func (hs *holds) mayWound(t *locks.Ticket) bool {
+	return len(hs.all) > 0 && slices.ContainsFunc(t.Keys, func(k locks.KeyID) bool { return hs.owners[k].givesWayTo(t) })
+}
+
+// givesWayTo reports whether a ticket may take the keys of a hold, which may be nil.
+func (h *hold) givesWayTo(t *locks.Ticket) bool {
+	return h != nil && h.entry == nil && (h.yields || !h.checked && !h.ticket.Age.Before(t.Age))
 }
 
 // haveAny reports whether one of the keys is held.
@@ -193,9 +204,6 @@ func (hs *holds) tick(now timing.Time, p *register.Proposer) {
 func (h *hold) inDoubt() bool { return h.entry != nil && h.entry.Undecided() }
 
 func (hs *holds) wake() {
-	if hs.recheckAt != 0 {
-		hs.Agenda.Wake(hs.recheckAt)
-	}
 	if hs.sweepAt != 0 {
 		hs.Agenda.Wake(hs.sweepAt)
 	}
@@ -229,12 +237,8 @@ func (hs *holds) rivalOf(s *request.SpanStep, keys []locks.KeyID) (rival wire.Ho
 // A long script over several slots keeps its coordinator busy: see Options.BusyUntil. Meanwhile its holds do not yield, and the operations
 // that wait for them do not time out. Only time is at stake, since any hold may end at any moment.
 
-// recheckAfter is how often a waiting operation looks whether the coordinator of a hold is busy.
-const recheckAfter = 100 * timing.Millisecond
-
 // prolong puts off the times at which the holds of busy coordinators yield and end. That has a limit, since a Release may have been lost.
 func (hs *holds) prolong(now timing.Time) {
-	hs.recheckAt = 0 // the pass after this tick sets it again
 	for _, h := range hs.all {
 		if h.entry != nil || min(h.yieldAt, h.endAt) > now {
 			continue

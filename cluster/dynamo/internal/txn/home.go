@@ -1,6 +1,7 @@
 package txn
 
 import (
+	"cmp"
 	"slices"
 
 	"github.com/rondokv/rondo/cluster/dynamo/internal/inflight"
@@ -29,11 +30,14 @@ func homeKey(slot object.Slot) locks.KeyID { return locks.KeyID(slot)<<8 | 0xff 
 // batchOfHome is Options.Batch for HomeOps. The driver makes the real batch.
 func batchOfHome(ops []request.Op) (all request.Op, n int) { return ops[0], len(ops) }
 
-// begin hands an operation whose turn has come to the driver. It leaves half of the time for the answer, and for the operations behind it.
+// begin hands an operation whose turn has come to the driver. Its deadline moves for as long as the driver works on it. If a slow batch were
+// declined, its members would compete for the hot keys, and so make the next batch slow too.
 func (hs *homes) begin(now timing.Time, op *inflight.Op) {
 	tx, r := hs.tx, op.Req
 	tx.queue.Take(op.Txn.Ticket.Keys)
 	op.Phase, op.Txn.Ticket.Granted, op.Txn.Ballot = inflight.Coordinating, true, tx.leader.proposer.Ballot()
+	tx.waits.renew(now, op)
+	tx.waits.watch(now, op)
 	b := &request.HomeBatch{
 		ID: op.ID, Slot: op.Slot, ReadOnly: r.HomeOp().ReadOnly, ReadLevel: r.ReadLevel, WriteLevel: r.WriteLevel, Until: now + (op.Deadline-now)/2,
 	}
@@ -41,9 +45,12 @@ func (hs *homes) begin(now timing.Time, op *inflight.Op) {
 		b.Bodies = append(b.Bodies, member.HomeOp().Body)
 	}
 	hs.running = append(hs.running, b)
-	tx.Agenda.Wake(b.Until)
+	tx.Agenda.Wake(declineAt(op))
 	tx.Out.Event(local.Event{Kind: local.EventHome, Batch: b})
 }
+
+// declineAt returns when a batch without a decision is declined. That leaves time for the answer.
+func declineAt(op *inflight.Op) timing.Time { return op.Deadline - op.Req.Allowance/2 }
 
 // find returns the operation of a batch if it is in a phase, and else nil.
 func (hs *homes) find(id uint64, in inflight.Phase) *inflight.Op {
@@ -95,6 +102,9 @@ func (hs *homes) sign(now timing.Time, s *request.SpanStep) bool {
 func (hs *homes) end(now timing.Time, id uint64, replies [][]byte) {
 	ops, undecided, decided := hs.tx.ops, hs.find(id, inflight.Coordinating), hs.find(id, inflight.Proposing)
 	hs.remove(id)
+	if op := cmp.Or(undecided, decided); op != nil {
+		op.Txn.Ticket.Served = replies != nil
+	}
 	switch {
 	case undecided != nil:
 		hs.setReplies(undecided.Req, replies)
@@ -138,10 +148,10 @@ func (hs *homes) ballotEnded() {
 	hs.running = nil
 }
 
-// tick declines the batches that take too long. Their clients' nodes then run the members, each with its own limit on time.
+// tick declines the batches whose deadlines cannot move any further. Their clients' nodes then run the members, each with its own limit on time.
 func (hs *homes) tick(now timing.Time) {
 	for _, b := range slices.Clone(hs.running) {
-		if b.Until <= now && hs.find(b.ID, inflight.Proposing) == nil {
+		if op := hs.find(b.ID, inflight.Coordinating); op != nil && declineAt(op) <= now {
 			hs.end(now, b.ID, nil)
 		}
 	}
@@ -149,8 +159,8 @@ func (hs *homes) tick(now timing.Time) {
 
 func (hs *homes) wake() {
 	for _, b := range hs.running {
-		if hs.find(b.ID, inflight.Coordinating) != nil {
-			hs.tx.Agenda.Wake(b.Until)
+		if op := hs.find(b.ID, inflight.Coordinating); op != nil {
+			hs.tx.Agenda.Wake(declineAt(op))
 		}
 	}
 }

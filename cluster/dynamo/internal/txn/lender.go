@@ -132,6 +132,7 @@ func (l *lender) check(op *inflight.Op, h *hold) {
 	if !intact(s, h) {
 		return
 	}
+	h.ticket.Served = true
 	if h.checked = true; s.Last {
 		l.end(h)
 	}
@@ -150,6 +151,7 @@ func (l *lender) stage(now timing.Time, op *inflight.Op, h *hold) bool {
 		l.tx.co.Drop(now, op, err)
 		return false
 	}
+	h.ticket.Served = true
 	h.entry, h.notes, h.doubtAt = p.FindSpan(s.ID, op.Slot), slices.Clone(s.Notes), now+doubtAfter+timing.Time(s.Delay)*timing.Millisecond
 	l.tx.ops.Extend(op, 2*timing.WorkOfRows(s.Entry.Rows).Time())
 	l.wakeFor(h)
@@ -244,24 +246,5 @@ func (l *lender) forget(now timing.Time, e *register.Proposal) {
 	}
 	if e.Forgotten = true; e.Spread {
 		l.tx.leader.drop(now, e.Stamp)
-	}
-}
-
-// awaitHolders gives an operation that waits for holds the time of their busy coordinators. It must do so before the deadline: the node that
-// has forwarded the operation knows nothing of the holds, and waits by itself only for busy owners.
-func (l *lender) awaitHolders(now timing.Time, op *inflight.Op) {
-	if l.Opts.BusyUntil == nil || len(l.all) == 0 {
-		return
-	}
-	var until timing.Time
-	for _, k := range op.Txn.Ticket.Keys {
-		if h := l.owners[k]; h != nil && !slices.Contains(l.Place.IDs, h.id.Node) {
-			until, l.recheckAt = max(until, l.BusyUntil(h.id.Node)), now+recheckAfter
-			l.Agenda.Wake(l.recheckAt)
-		}
-	}
-	if more := min(until-op.Deadline, timing.MaxBusyWait-op.BusyWait); more >= recheckAfter {
-		op.BusyWait += more
-		l.tx.ops.Extend(op, more)
 	}
 }

@@ -35,6 +35,7 @@ type Transactions struct {
 	voter  *Voter
 	leader leader
 	queue  locks.Queue
+	waits  waits
 	lender lender
 	homes  homes
 	offers offers
@@ -85,7 +86,7 @@ type Claim interface {
 func New(ops *inflight.Table, co Coordinator, c Claim, v *Voter, hints *hint.Store) *Transactions {
 	en := ops.Env
 	tx := &Transactions{Env: en, co: co, ops: ops, claim: c, voter: v, offers: offers{co: co, ops: ops}}
-	tx.homes.tx = tx
+	tx.homes.tx, tx.waits.tx = tx, tx
 	tx.lender = lender{tx: tx, holds: holds{Env: en, queue: &tx.queue}}
 	tx.tries = tries{Env: en, leader: &tx.leader}
 	tx.leader = leader{Env: en, follower: tx, voter: v, hints: hints}
@@ -108,7 +109,8 @@ func (tx *Transactions) Step(now timing.Time) {
 	if l.holds(tx.stuck) || tx.voter.lost != nil {
 		l.end(now, nil)
 	}
-	tx.queue.BeginPass(tx.live)
+	tx.queue.BeginPass(tx.stays)
+	tx.waits.check(now)
 	if invariants.Enabled {
 		tx.lender.assertLocks(l.proposer)
 	}
@@ -237,8 +239,9 @@ func (tx *Transactions) Tick(now timing.Time) {
 	tx.leader.tick(now)
 	tx.offers.tick(now)
 	tx.tries.tick(now)
-	tx.homes.tick(now)
 	tx.lender.prolong(now)
+	tx.waits.check(now)
+	tx.homes.tick(now)
 	tx.lender.tick(now, tx.leader.proposer)
 	tx.Kick()
 }
@@ -249,6 +252,7 @@ func (tx *Transactions) Wake() {
 	tx.offers.wake()
 	tx.tries.wake()
 	tx.lender.wake()
+	tx.waits.wake()
 	tx.homes.wake()
 	if tx.leader.proposer == nil && (len(tx.queue.Tickets) > 0 || tx.recover) {
 		tx.Agenda.Wake(tx.leader.retryAt)
@@ -326,6 +330,7 @@ func (tx *Transactions) LockedOut(now timing.Time, op *inflight.Op) {
 // the ballot with their replies. Other rows may be a part of a transaction of a higher ballot, and such a transaction may also have renewed a
 // key that has expired since the replies.
 func (tx *Transactions) Evaluated(op *inflight.Op) {
+	op.Txn.Ticket.Served = true
 	g := &op.Gather
 	if keys := len(g.Final); g.Read != nil && (g.Rows != nil || g.ExpiredSince || !slices.Equal(g.Final, g.Digests[op.Self*keys:][:keys])) {
 		op.Txn.Round = tx.leader.proposer.Confirm()

@@ -30,6 +30,9 @@ func (tx *Transactions) Enqueue(now timing.Time, r *request.Call, reads *object.
 		tx.co.Drop(now, op, err)
 		return
 	}
+	if r.Age == (object.Stamp{}) {
+		r.Allowance = op.Deadline - now
+	}
 	s := r.SpanStep()
 	if s != nil {
 		r.Age = s.Age
@@ -40,7 +43,7 @@ func (tx *Transactions) Enqueue(now timing.Time, r *request.Call, reads *object.
 	op.Txn.Ticket = &locks.Ticket{Op: op.ID, Age: r.Age, Weak: r.Weak == request.WaitsFirst}
 	switch {
 	case r.HomeOp() != nil:
-		op.Txn.Ticket.Keys, r.Unbatched = []locks.KeyID{homeKey(op.Slot)}, r.HomeOp().ReadOnly
+		op.Txn.Ticket.Keys = []locks.KeyID{homeKey(op.Slot)}
 	case s != nil:
 		op.Txn.Ticket.Keys = tx.lender.lacking(tx.lender.find(s.ID, op.Slot), reads.Keys)
 		op.Txn.Rival = tx.lender.rivalOf(s, op.Txn.Ticket.Keys)
@@ -53,14 +56,39 @@ func (tx *Transactions) Enqueue(now timing.Time, r *request.Call, reads *object.
 	tx.queue.Add(op.Txn.Ticket)
 	tx.ops.List(op)
 	// A pass follows whenever keys become free. So n writes of a hot key do not take n passes, unless a hold may have to give way.
-	if !tx.leader.leads() || len(tx.lender.all) > 0 || !tx.queue.WaitsLast(op.Txn.Ticket) {
+	t := op.Txn.Ticket
+	if !tx.leader.leads() || !tx.queue.WaitsLast(t) || tx.lender.mayWound(t) || tx.blocksPermission(t) || !tx.tries.permits(r) {
+		tx.Kick()
+		return
+	}
+	tx.block(now, op)
+}
+
+// block notes that an operation waits only for its keys.
+func (tx *Transactions) block(now timing.Time, op *inflight.Op) {
+	op.Txn.Ticket.Blocked = true
+	tx.waits.watch(now, op)
+}
+
+// claimKeys keeps the keys of a waiting ticket from younger tickets, and ends the holds that must give way to it.
+func (tx *Transactions) claimKeys(t *locks.Ticket) {
+	if tx.queue.Take(t.Keys); tx.lender.wound(t) {
 		tx.Kick()
 	}
 }
 
+// stays reports whether a ticket stays in the queue for the next pass.
+func (tx *Transactions) stays(t *locks.Ticket) bool {
+	if tx.live(t) {
+		return true
+	}
+	tx.waits.left(t)
+	return false
+}
+
 // live reports whether a ticket's transaction is under way. Once its entry is staged, the entry keeps the keys, even after a timeout.
 func (tx *Transactions) live(t *locks.Ticket) bool {
-	if t.Held {
+	if t.Held || t.Blocked {
 		return true
 	}
 	if op := tx.ops.Find(t.Op); op != nil && op.Req != nil && op.Txn.Ticket == t {
@@ -79,11 +107,15 @@ func (tx *Transactions) pass(now timing.Time) {
 	for _, blind := range tx.ops.Blind { // it may still be stamped again, above a transaction that has seen it
 		q.Take(locks.KeyIDs(tx.Opts.Secret, blind.Reads.Keys))
 	}
-	tickets := q.InPass()
+	tickets, usual := q.InPass(), !tx.voter.Paused() && !tx.claim.Defers()
 	for i, t := range tickets {
 		if tx.Out.Step.Batch || !tx.leader.leads() {
 			tx.Kick()
 			return
+		}
+		if t.Blocked = t.Blocked && usual && !q.Free(t.Keys); t.Blocked {
+			tx.claimKeys(t)
+			continue
 		}
 		switch op := tx.ops.Find(t.Op); {
 		case op == nil || op.Req == nil:
@@ -95,10 +127,8 @@ func (tx *Transactions) pass(now timing.Time) {
 		case tx.blocksPermission(t):
 			tx.Agenda.First(local.Work{Kind: local.WorkSwitch, Op: op.ID})
 		case !q.Free(t.Keys):
-			if q.Take(t.Keys); tx.lender.wound(t) {
-				tx.Kick()
-			}
-			tx.lender.awaitHolders(now, op)
+			tx.claimKeys(t)
+			tx.block(now, op)
 		case op.Req.SpanStep() != nil:
 			tx.lender.run(now, op, op.Req.SpanStep())
 		case t.Weak && q.OnlyWeakWait(t.Keys):
@@ -148,6 +178,7 @@ func (tx *Transactions) grant(now timing.Time, op *inflight.Op, waiting []*locks
 	}
 	free := tx.queue.Free(t.Keys)
 	if tx.queue.Take(t.Keys); !free {
+		tx.waits.watch(now, op)
 		return
 	}
 	t.Granted, op.Reads.Blind = true, false
@@ -189,6 +220,7 @@ func (tx *Transactions) answerIfLeft(op *inflight.Op) bool {
 	if !request.OutcomeOf(op.Req.Op).Left || op.Req.NeedsEntry() {
 		return false
 	}
+	op.Txn.Ticket.Served = true
 	tx.ops.Answer(op.Req, nil, 0)
 	tx.ops.Linger(op)
 	return true
