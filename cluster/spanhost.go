@@ -2,6 +2,7 @@ package cluster
 
 import (
 	"context"
+	"errors"
 	"math/rand/v2"
 	"slices"
 	"sync"
@@ -10,6 +11,7 @@ import (
 
 	"github.com/rondokv/rondo/cluster/dynamo"
 	"github.com/rondokv/rondo/cluster/internal/ceiling"
+	"github.com/rondokv/rondo/cluster/internal/home"
 	"github.com/rondokv/rondo/cluster/internal/view"
 	"github.com/rondokv/rondo/cluster/span"
 	"github.com/rondokv/rondo/engine/object"
@@ -45,7 +47,9 @@ func (s *spanStats) add(t *span.Transaction) {
 func (h *spanHost) transact(t *span.Transaction) error {
 	t.Options, t.Timeout, t.Detach = h.opts, h.view.Timeout, h.detach
 	err := t.Run(h)
-	h.stats.add(t)
+	if !errors.Is(err, home.ErrHot) { // its batch is counted
+		h.stats.add(t)
+	}
 	return err
 }
 

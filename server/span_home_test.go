@@ -93,6 +93,42 @@ func TestHotQueueRunsInBatches(t *testing.T) {
 	}
 }
 
+// Scripts that meet on hot keys share transactions, however they name and use these keys. No script fails or runs twice.
+func TestContendersShareTransactions(t *testing.T) {
+	t.Parallel()
+	for name, c := range map[string]struct{ command, script, check string }{
+		"an undeclared key":  {"EVAL", "redis.call('incr', 'a') return redis.call('incr', KEYS[1])", "return redis.call('get', 'a') + 0"},
+		"undeclared keys":    {"EVAL", "local n = redis.call('incr', KEYS[1]) redis.call('incr', 'a') redis.call('incr', 'b') return n", "return redis.call('get', 'b') + 0"},
+		"a key that is read": {"EVAL", "redis.call('get', 'a') return redis.call('incr', KEYS[1])", ""},
+		"read-only scripts":  {"EVAL_RO", "redis.call('get', KEYS[1]) redis.call('get', 'a') redis.call('get', 'b') return ARGV[1] + 0", ""},
+	} {
+		t.Run(name, func(t *testing.T) {
+			w := newPatientTown(t, 3, 3)
+			const all = 3 * hotClients * hotRounds
+			var clients sync.WaitGroup
+			for i := range 3 * hotClients {
+				client := w.servers[i%3].dialPatient()
+				clients.Go(func() {
+					for round := 1; round <= hotRounds; round++ {
+						client.want(fmt.Sprint(":", round), c.command, c.script, "1", fmt.Sprint("own:", i), fmt.Sprint(round))
+					}
+				})
+			}
+			clients.Wait()
+			runs := 0
+			for _, n := range w.nodes {
+				runs += int(n.Stats().Spans)
+			}
+			if runs > 2*all/3 {
+				t.Errorf("%d scripts have taken %d transactions", all, runs)
+			}
+			if c.check != "" {
+				w.servers[0].dialPatient().want(fmt.Sprint(":", all), "EVAL", c.check, "0")
+			}
+		})
+	}
+}
+
 // Other transactions on the keys of a hot queue keep their own replies and errors.
 func TestHotQueueBesideOtherTransactions(t *testing.T) {
 	t.Parallel()

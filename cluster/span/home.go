@@ -13,6 +13,8 @@ import (
 type Home struct {
 	Slot  object.Slot
 	Batch uint64
+	// After Until, only a conflict leads to another attempt, since other batches wait. Zero is no limit.
+	Until dynamo.Time
 	// Replies returns the replies for the receipts of the decision. An error aborts the transaction.
 	Replies func(*Unfinished) ([][]byte, error)
 }
@@ -34,6 +36,9 @@ func (u *Unfinished) Finish(h Host, level quorum.Choice) error {
 	}
 	return nil
 }
+
+// overdue reports whether a batch must not be tried again after a failure. h may be nil.
+func (h *Home) overdue(now dynamo.Time) bool { return h != nil && h.Until != 0 && now > h.Until }
 
 func (t *Transaction) noteRival(slot object.Slot, rival wire.Home) {
 	if rival == 0 {

@@ -1,6 +1,7 @@
 package span
 
 import (
+	"errors"
 	"slices"
 	"strings"
 	"testing"
@@ -81,5 +82,29 @@ func TestAnswerAtTheDecision(t *testing.T) {
 			}
 			later()
 		})
+	}
+}
+
+// A batch waits for its turn after Until, but gives up at another failure.
+func TestOverdueBatch(t *testing.T) {
+	const locked, released = "lock 5, lock 1\n", "\n post release 5, release 1\n"
+	h := newScriptedHost(t, locked+"prepare 1 = lost"+released+"lock 5, lock 1 = timeout"+released)
+	h.time = 2
+	tx := transactionOf(&testOp{keys: keysOf("w1")})
+	tx.Home = &Home{Slot: 5, Batch: 1, Until: 1}
+	if got := resultOf(tx.Run(h)); got != "not started" {
+		t.Errorf("the result is %q", got)
+	}
+}
+
+func TestFoundKeyMayEndTheTransaction(t *testing.T) {
+	var found []object.KeyRef
+	tx := transactionOf(&testOp{keys: keysOf("w1"), finds: keysOf("w2")})
+	tx.Finds = func(keys []object.KeyRef) error {
+		found = append(found, keys...)
+		return errBroken
+	}
+	if err := tx.Run(newScriptedHost(t, "lock 1\n post release 1")); !errors.Is(err, errBroken) || len(found) != 1 || string(found[0].Name) != "w2" {
+		t.Errorf("the error is %v, after finding %v", err, found)
 	}
 }

@@ -18,7 +18,7 @@ import (
 //	prepare 2, check 3 = lost
 //
 // A call is its kind, "!" if it has Step.Last, and its slot. It is answered with "done", unless another verdict or an error follows it.
-// "= late" is the verdict "lost" after Span.Until, and "= enough" is "done" with StepReply.Enough.
+// "= late" is the verdict "lost" after Span.Until, and "= enough" is "done" with StepReply.Enough. "= queued" is "done" after ten timeouts.
 type scriptedHost struct {
 	t     *testing.T
 	lines []string
@@ -85,6 +85,9 @@ func (h *scriptedHost) answer(c *Call, answer string) {
 		h.t.Errorf("a step of kind %d for slot %d has the token %d", s.Kind, c.Slot, s.Token)
 	}
 	switch answer {
+	case "queued":
+		h.time += 10 * testTimeout
+		fallthrough
 	case "", "enough":
 		s.Reply = wire.StepReply{Verdict: wire.VerdictDone, Enough: answer == "enough", Token: tokenOf(c.Slot)}
 		for _, k := range s.Keys {

@@ -105,6 +105,9 @@ func (l *loan) serves(w *want) bool {
 
 // borrow locks and fetches what is wanted and not there yet, and tries the same for the likely keys.
 func (ls *loans) borrow(wants []want, likely []object.KeyRef) error {
+	if err := ls.announce(wants); err != nil {
+		return err
+	}
 	var calls []*Call
 	count := len(ls.keys)
 	ends := len(ls.parts) == 0 && len(wants)+len(likely) <= maxKeysWithEnds
@@ -135,7 +138,40 @@ func (ls *loans) borrow(wants []want, likely []object.KeyRef) error {
 	for _, c := range calls {
 		ls.completeLock(&c.Step.Step)
 	}
-	return run(ls.host, calls, ls.take)
+	return ls.lock(calls)
+}
+
+// lock runs the locks. A few locks take longer than the timeout only if their primaries have let them wait for other work.
+func (ls *loans) lock(calls []*Call) error {
+	if len(calls) == 0 {
+		return nil
+	}
+	sent := ls.host.Time()
+	err := run(ls.host, calls, ls.take)
+	if len(calls) <= window {
+		ls.t.queued += max(ls.host.Time()-sent-ls.t.Timeout, 0)
+	}
+	return err
+}
+
+// spent returns how long the transaction has run, without its waits for a turn.
+func (ls *loans) spent() dynamo.Time { return ls.host.Time() - ls.began - ls.t.queued }
+
+// announce calls Transaction.Finds with the keys that borrow is about to lock.
+func (ls *loans) announce(wants []want) error {
+	if ls.t.Finds == nil || len(ls.parts) == 0 && ls.t.Attempts == 1 {
+		return nil
+	}
+	var found []object.KeyRef
+	for i := range wants {
+		if w := &wants[i]; !w.guessed && ls.keys[nameOf(w.ref)] == nil {
+			found = append(found, w.ref)
+		}
+	}
+	if found == nil {
+		return nil
+	}
+	return ls.t.Finds(found)
 }
 
 func (ls *loans) askLikely(calls []*Call, wants []want, likely []object.KeyRef, ends bool) []*Call {
@@ -192,7 +228,7 @@ const (
 // completeLock sets the limits of a lock. Others may take its keys after a time that grows with each attempt: so a lost Release delays
 // them for one timeout only, and yet a long transaction comes to its end.
 func (ls *loans) completeLock(s *wire.Step) {
-	t, spent := ls.t, ls.host.Time()-ls.began
+	t, spent := ls.t, ls.spent()
 	millis := func(d dynamo.Time) uint32 { return uint32(min(max(d/dynamo.Millisecond, 1), math.MaxUint32)) }
 	lasts := longestHold
 	if t.Limits.Time > 0 {
@@ -274,7 +310,7 @@ func (ls *loans) checkBytes() error {
 }
 
 func (ls *loans) checkTime() error {
-	if most := ls.t.Limits.Time; most > 0 && ls.host.Time()-ls.began > ls.t.timeLimit() {
+	if most := ls.t.Limits.Time; most > 0 && ls.spent() > ls.t.timeLimit() {
 		return &LimitError{LimitTime, int64(most)}
 	}
 	return nil

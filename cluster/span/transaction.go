@@ -23,13 +23,17 @@ type Transaction struct {
 	Detach func(calls []*Call, then func(Host))
 	// Home is set for the transaction of a dynamo.HomeBatch.
 	Home *Home
+	// Finds is called before keys are locked, except for the first keys of the first attempt. An error ends Run, and nothing was stored.
+	// Finds may be nil, and must not keep the keys.
+	Finds func([]object.KeyRef) error
 
 	// Results of Run:
 	Touched, Written []object.Slot // the slots that the last attempt has read or changed, and those that it has changed
 	Attempts         int
 	Rivals           map[object.Slot]wire.Home // see wire.StepReply.Rival
 
-	mostKeys int // that an attempt has asked for
+	mostKeys int         // that an attempt has asked for
+	queued   dynamo.Time // how long its locks have waited for their turn, as far as that is known
 }
 
 // Limits bound a transaction. A zero field has no limit.
@@ -68,7 +72,7 @@ var (
 )
 
 const (
-	// patience is for how many timeouts a transaction is tried again, and how long an unknown outcome is asked for.
+	// patience is for how many timeouts a transaction is tried again after failures, and how long an unknown outcome is asked for.
 	patience = 4
 	// leastAttempts is how often it is tried in any case. An attempt of a large transaction may take longer than all patience.
 	leastAttempts = 4
@@ -80,6 +84,7 @@ const (
 // effect. After any other error nothing was stored.
 func (t *Transaction) Run(h Host) error {
 	began := h.Time()
+	failing := began // since when all attempts have failed for other reasons than a conflict
 	var age object.Stamp
 	var failures pauses
 	discoverer := dynamo.NeedsOf(t.Op).Discovery
@@ -98,7 +103,14 @@ func (t *Transaction) Run(h Host) error {
 		if !mayPass(err, failures.tries) {
 			return err
 		}
-		if t.Attempts >= leastAttempts && h.Time() > began+patience*t.Timeout {
+		// A conflict uses up no patience. The transaction keeps its age, so it gets its turn after the older transactions.
+		now := h.Time()
+		if errors.Is(err, errLost) {
+			failing = min(now, began+dynamo.MaxBusyWait)
+		} else if t.Home.overdue(now) {
+			return err
+		}
+		if t.Attempts >= leastAttempts && now > failing+patience*t.Timeout {
 			return givenUp(err)
 		}
 		if late := a.checkTime(); late != nil {

@@ -48,7 +48,10 @@ func TestRun(t *testing.T) {
 		"the node is standalone": {script: "lock 1 = alone, lock 2 = alone\n post release 1, release 2", want: ErrAlone.Error()},
 		"a reply is unreadable":  {script: "lock 1, lock 2\n prepare 2 = unreadable\n post release 1, release 2", want: errReply.Error()},
 		"replicas are missing":   {script: strings.Repeat("lock 1, lock 2 = unavailable\n post release 1, release 2\n", unavailableAttempts+1), want: "unavailable"},
-		"locks time out":         {script: strings.Repeat("lock 1, lock 2 = timeout\n post release 1, release 2\n", leastAttempts), want: "not started"},
+		"conflicts use up no patience": {script: "lock 1, lock 2\n prepare 2 = lost\n post release 1, release 2\n" +
+			strings.Repeat(prepared+"commit 1 = timeout\n outcome! 1 = lost\n post release 1, release 2\n", 2*patience) + prepared + finished},
+		"a wait for a turn is not limited": {limits: Limits{Time: 2 * testTimeout}, script: "lock 1 = queued, lock 2\n prepare 2\n" + finished},
+		"locks time out":                   {script: strings.Repeat("lock 1, lock 2 = timeout\n post release 1, release 2\n", leastAttempts), want: "not started"},
 
 		"the outcome is a commit": {script: prepared + "commit 1 = timeout\n outcome! 1 = unavailable\n outcome! 1 = settled\n finish 2\n post forget 1"},
 		"the outcome is an abort": {script: prepared + "commit 1 = timeout\n outcome! 1 = lost\n post release 1, release 2\n" + prepared + finished},

@@ -1,12 +1,10 @@
 package home
 
 import (
-	"cmp"
 	"errors"
 	"slices"
 
 	"github.com/rondokv/rondo/cluster/dynamo"
-	"github.com/rondokv/rondo/cluster/internal/batch"
 	"github.com/rondokv/rondo/cluster/quorum"
 	"github.com/rondokv/rondo/cluster/span"
 	"github.com/rondokv/rondo/cluster/wire"
@@ -43,7 +41,7 @@ type Op interface {
 // Timeouts is how many operation timeouts one try of a dynamo.HomeOp gets. It waits for one batch, and runs in the next.
 const Timeouts = 3
 
-// A transaction with more declared keys or more bytes of arguments has no home. It would gain little from a batch.
+// A transaction with more keys or more bytes of arguments has no home. It would gain little from a batch.
 const maxMemberKeys, maxMemberBytes = 256, 128 << 10
 
 // Result describes a transaction that has run.
@@ -55,24 +53,35 @@ type Result struct {
 
 // Run runs the transaction of a client. It has the errors of span.Transaction.Run. portable says that Parse can read its operation.
 func (c *Coordinator) Run(t *span.Transaction, portable bool) (Result, error) {
-	var keys []key
+	ch := &chooser{c: c, slotOf: t.SlotOf}
+	defer ch.end()
 	if needs := dynamo.NeedsOf(t.Op); portable && needs.Forward != nil && needs.Bytes <= maxMemberBytes {
-		keys = c.declared(t.Op, t.SlotOf)
+		ch.begin(t)
 	}
-	var home wire.Home
-	c.Directory(func(d *Directory) { home = d.begin(c.Host.Time(), keys) })
-	defer c.Directory(func(d *Directory) { d.end(keys) })
 	path := route.TwoPhase
-	if home != 0 {
+	if ch.home != 0 {
 		path = path.After(route.HotKeys)
 	}
-	for ; path == route.AtHome; path = path.After(route.Declined) {
-		if result, err := c.runAt(home.Slot(), t, keys); !errors.Is(err, errDeclined) {
+	for {
+		if path == route.AtHome {
+			result, err := c.runAt(ch.home.Slot(), t, ch.keys)
+			if !errors.Is(err, errDeclined) {
+				return result, err
+			}
+			path, t.Finds, t.Attempts, t.Rivals = path.After(route.Declined), nil, 0, nil
+		}
+		result, err := c.runHere(t, ch)
+		if !errors.Is(err, ErrHot) {
 			return result, err
 		}
+		path = path.After(route.HotKeys)
 	}
+}
+
+// runHere coordinates a transaction on this node.
+func (c *Coordinator) runHere(t *span.Transaction, ch *chooser) (Result, error) {
 	err := c.Transact(t)
-	c.learn(keys, t.Rivals)
+	c.learn(ch.keys, t.Rivals)
 	result := Result{Partitions: c.partitions(t.Touched)}
 	if err == nil {
 		result.Written = t.Written
@@ -148,25 +157,6 @@ func (c *Coordinator) ownSlotFrom(slot object.Slot) object.Slot {
 		}
 	}
 	return slot
-}
-
-// declared returns the different keys that an operation is known or likely to touch; nil if they are too many.
-func (c *Coordinator) declared(op dynamo.Op, slotOf func(object.KeyRef) object.Slot) []key {
-	refs := [2][]object.KeyRef{op.Reads().Keys}
-	if g := dynamo.NeedsOf(op).Guess; g != nil {
-		refs[1] = g.Likely()
-	}
-	if max(len(refs[0]), len(refs[1])) > maxMemberKeys {
-		return nil
-	}
-	keys := make([]key, 0, len(refs[0])+len(refs[1]))
-	for _, some := range refs {
-		for _, ref := range some {
-			keys = append(keys, key{id: batch.KeyOf(c.Options.Secret, ref), slot: slotOf(ref)})
-		}
-	}
-	slices.SortFunc(keys, func(a, b key) int { return cmp.Compare(a.id, b.id) })
-	return slices.Compact(keys)
 }
 
 // learn notes the conflicts that the primaries of some keys have reported, one for each key at most.

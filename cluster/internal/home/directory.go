@@ -29,7 +29,7 @@ type record struct {
 	conflicts uint8
 }
 
-// key is a key that a transaction has declared.
+// key is a key that a transaction has declared or found.
 type key struct {
 	id      batch.Key
 	slot    object.Slot
@@ -59,9 +59,13 @@ func (r *record) conflict(now dynamo.Time, rival wire.Home) {
 	r.conflicts, r.coolAt, r.home = min(r.conflicts+1, hotConflicts), now+coolAfter, r.home.Min(rival)
 }
 
-// begin counts a transaction as running, and returns its home; zero if no key is hot. REQUIRES: the keys differ.
+// begin counts a transaction as running, and returns its home; zero if no key is hot. It may be called again with further keys.
+// REQUIRES: the keys differ.
 func (d *Directory) begin(now dynamo.Time, keys []key) wire.Home {
 	for i := range keys {
+		if keys[i].running {
+			continue
+		}
 		r := d.recordOf(now, keys[i])
 		if r == nil {
 			continue

@@ -6,6 +6,8 @@
 //	                                       Coordinator.Serve runs it with package span; the decision has the receipts
 //	                <── the reply, or a refusal: then the client's node runs the transaction itself
 //
+// A script names some keys only while it runs. If such a key is hot, the client's node releases the script's locks, and sends it to the home.
+//
 // Invariant: the client's node runs a transaction itself only if the home never will. Isolation does not depend on the choice of a home.
 //
 // The body and the reply of a HomeOp have these bytes. Counts and limits are uvarints, and a name has its length before it.

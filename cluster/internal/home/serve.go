@@ -10,7 +10,7 @@ import (
 	"github.com/rondokv/rondo/engine/object"
 )
 
-// A home declines a batch above these limits. Other transactions wait for it, and replicas keep its replies.
+// A home splits a batch above these limits, and declines a single transaction. Other transactions wait for it, and replicas keep its replies.
 const maxKeys, maxBytes, maxReplyBytes = 4096, 8 << 20, 1 << 20
 
 // service is the work on one dynamo.HomeBatch.
@@ -18,7 +18,7 @@ type service struct {
 	*Coordinator
 	batch  *dynamo.HomeBatch
 	ops    []dynamo.Op // of the first members
-	keys   []key       // that they have declared
+	keys   []key       // that they have declared or found
 	slotOf func(object.KeyRef) object.Slot
 	limits span.Limits
 
@@ -31,15 +31,18 @@ type service struct {
 // Serve runs a batch, and returns the replies for dynamo.HomeBatch.End. It does not return errors: the clients' nodes run the members of
 // a batch that has stored nothing, so each member gets only its own error.
 func (c *Coordinator) Serve(b *dynamo.HomeBatch) [][]byte {
-	s := service{Coordinator: c, batch: b, limits: span.Limits{Keys: maxKeys, Bytes: maxBytes, Time: max(b.Until-c.Host.Time(), 1)}}
+	s := service{Coordinator: c, batch: b, limits: span.Limits{Keys: maxKeys, Bytes: maxBytes, Time: dynamo.MaxBusyWait}}
 	s.parse()
 	if len(s.ops) == 0 {
 		return [][]byte{nil}
 	}
 	err := s.run()
-	for errors.Is(err, span.ErrDissolved) && len(s.ops) > 1 {
+	for (errors.Is(err, span.ErrDissolved) || tooLarge(err)) && len(s.ops) > 1 {
 		s.ops = s.ops[:max(s.size/2, 1)]
 		err = s.run()
+	}
+	if tooLarge(err) {
+		return [][]byte{nil}
 	}
 	if err != nil {
 		return nil
@@ -50,7 +53,15 @@ func (c *Coordinator) Serve(b *dynamo.HomeBatch) [][]byte {
 	return s.replies
 }
 
-// parse reads the members up to the first that cannot be read.
+// tooLarge reports whether a transaction has ended before its Commit because of its size.
+func tooLarge(err error) bool {
+	if limit, ok := errors.AsType[*span.LimitError](err); ok {
+		return limit.Limit != span.LimitTime
+	}
+	return errors.Is(err, dynamo.ErrTooLarge)
+}
+
+// parse reads the members up to the first that cannot be read. It leaves half of maxKeys for the keys that they find.
 func (s *service) parse() {
 	for _, body := range s.batch.Bodies {
 		body, err := cutLimits(&s.limits, body)
@@ -61,7 +72,11 @@ func (s *service) parse() {
 		if err != nil {
 			return
 		}
-		s.ops, s.keys, s.slotOf = append(s.ops, op), append(s.keys, s.declared(op, op.SlotOf)...), op.SlotOf
+		keys, _ := s.declared(op, op.SlotOf)
+		if len(s.keys)+len(keys) > maxKeys/2 {
+			return
+		}
+		s.ops, s.keys, s.slotOf = append(s.ops, op), append(s.keys, keys...), op.SlotOf
 	}
 }
 
@@ -69,7 +84,8 @@ func (s *service) parse() {
 func (s *service) run() error {
 	b := s.batch
 	s.t = span.Transaction{Op: s.ops[0], Write: !b.ReadOnly, ReadLevel: b.ReadLevel, WriteLevel: b.WriteLevel, SlotOf: s.slotOf, Limits: s.limits}
-	s.t.Home = &span.Home{Slot: b.Slot, Batch: b.ID, Replies: s.forReceipts}
+	s.t.Home = &span.Home{Slot: b.Slot, Batch: b.ID, Until: b.Until, Replies: s.forReceipts}
+	s.t.Finds = s.finds
 	s.size, s.replies = 1, nil
 	if len(s.ops) > 1 && s.Options.Batch != nil {
 		if all, n := s.Options.Batch(s.ops); n > 1 {
@@ -79,6 +95,14 @@ func (s *service) run() error {
 	err := s.Transact(&s.t)
 	s.learn(s.keys, s.t.Rivals)
 	return err
+}
+
+// finds is span.Transaction.Finds. If another home wants a found key too, the members' nodes learn of that home from their replies.
+func (s *service) finds(refs []object.KeyRef) error {
+	if len(refs) <= maxKeys {
+		s.keys = distinct(s.appendKeys(s.keys, refs, s.slotOf))
+	}
+	return nil
 }
 
 // members returns the members that the latest evaluation has run.
