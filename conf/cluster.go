@@ -242,7 +242,7 @@ func clusterSettings() []Setting {
 			codec: enum(func(c *Config) *Rebalance { return &c.Rebalance }, RebalanceAuto, RebalanceManual),
 		}, {
 			Name: "transfer.rate", Group: groupCluster, Unit: "bytes", Runtime: true, Ring: true,
-			Doc:   "Limit in bytes a second on the data that each node receives or hands over while partitions move or are repaired. A change applies to transfers that are running. `off`: no limit.",
+			Doc:   "Limit in bytes a second on the data that each node receives or hands over in partition moves, repairs and hints together. A change applies to transfers that are running. `off`: no limit.",
 			codec: size(64*1024, 64*gb, func(c *Config) *int64 { return &c.TransferRate }).orWord(Off, 0, func(c *Config) *int64 { return &c.TransferRate }),
 		}, {
 			Name: "cluster.name", Group: groupCluster,
