@@ -153,7 +153,6 @@ func TestFailureReplies(t *testing.T) {
 	}{
 		{unavailable(1, 2, 3), "-CLUSTERDOWN UNAVAILABLE need 2 of 3 replicas, 1 reachable", "-UNAVAILABLE need 2 of 3 replicas, 1 reachable"},
 		{timedOut(1, 2), "-TIMEOUT unknown, acks 1 of 2", ""},
-		{cluster.ErrOverloaded, "-OVERLOADED the queue of operations is full, nothing was done, try again later", ""},
 		{&cluster.LevelError{Level: 3, Need: 3, Have: 1}, "-ERR THREE needs 3 replicas, the ring has 1", ""},
 		{&cluster.RemoteError{Text: "MISCONF no room"}, "-MISCONF no room", ""},
 		{&cluster.RemoteError{Text: "store: no room"}, "-ERR the node that ran the operation refused it: store: no room", ""},

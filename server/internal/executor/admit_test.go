@@ -1,0 +1,86 @@
+package executor
+
+import (
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/rondokv/rondo/cluster"
+	"github.com/rondokv/rondo/engine/object"
+	"github.com/rondokv/rondo/server/internal/admission"
+	"github.com/rondokv/rondo/server/topology"
+)
+
+// crowdedNode refuses all calls until a time.
+type crowdedNode struct {
+	fakeNode
+	until time.Time
+	ran   int
+}
+
+func (n *crowdedNode) Start(c *cluster.Call) {
+	if time.Now().Before(n.until) {
+		c.Err = cluster.ErrOverloaded
+		return
+	}
+	n.ran++
+	n.fakeNode.Start(c)
+}
+
+type fakeClient struct{ gone bool }
+
+func (c fakeClient) PeerClosed() bool { return c.gone }
+
+// A pipeline of two commands waits for a full queue or at the gate. It fails as a whole, and only after a minute or if its client has gone.
+func TestEndOfAWait(t *testing.T) {
+	members := []topology.Member{{Node: 1, Host: "127.0.0.1", Port: 1}, {Node: 2, Host: "127.0.0.1", Port: 2}}
+	pair, err := topology.New(topology.View{Version: 1, Epoch: 1, Self: 1, Members: members, Lists: [][]object.NodeID{{1, 2}}})
+	if err != nil {
+		t.Fatal(err)
+	}
+	const overloaded = "OVERLOADED the queue of operations is full, nothing was done, try again later"
+	for _, c := range []struct {
+		name        string
+		queue, gate time.Duration // how long each is full
+		gone        bool
+		reply       string
+		after       time.Duration
+	}{
+		{name: "a full queue", queue: 50 * time.Second, reply: "OK", after: 50 * time.Second},
+		{name: "a full gate", gate: 50 * time.Second, reply: "OK", after: 50 * time.Second},
+		{name: "a queue that stays full", queue: time.Hour, reply: overloaded, after: time.Minute},
+		{name: "a gate that stays full", gate: time.Hour, reply: overloaded, after: time.Minute},
+		{name: "a client that sends and closes", gate: time.Second / 2, gone: true, reply: "OK", after: time.Second / 2},
+		{name: "a client that gives up at the gate", gate: 5 * time.Second, gone: true, reply: "UNAVAILABLE the connection is closed", after: 5 * time.Second},
+		{name: "a client that gives up at a queue", queue: 5 * time.Second, gone: true, reply: overloaded, after: time.Second},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			began := time.Now()
+			n, gate := &crowdedNode{until: began.Add(c.queue)}, admission.New(time.Second, 2, func() time.Duration { return time.Since(began) })
+			x := newExecutor(n)
+			x.Topology, x.client, x.pass.gate = pair, fakeClient{c.gone}, gate
+			x.shared.opt.Now = func() int64 { return int64(time.Since(began)) }
+			var others [2]admission.Ticket
+			for i := range others {
+				gate.Hold(&others[i], admission.CostOf(1, 1))
+			}
+			defer time.AfterFunc(c.gate, func() { gate.Leave(&others[0], false) }).Stop()
+
+			var steps [2]Step
+			x.BeginPipeline(len(steps))
+			for i := range steps {
+				x.start(&steps[i], okOp{}, Location{})
+				x.Settle()
+				x.Complete(&steps[i])
+				if got := steps[i].Reply.Str; !strings.HasPrefix(got, c.reply) {
+					t.Errorf("%s: command %d has got %q", c.name, i, got)
+				}
+				x.Release()
+			}
+			if took := time.Since(began); took < c.after || took > c.after+time.Second/4 || (n.ran > 0) != (c.reply == "OK") || x.pass.ticket.Held() {
+				t.Errorf("%s: after %v, %d commands have run, and the ticket is held: %v", c.name, took, n.ran, x.pass.ticket.Held())
+			}
+		})
+	}
+}
