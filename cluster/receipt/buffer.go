@@ -18,7 +18,7 @@ type buffer struct {
 }
 
 func (b *buffer) add(name Name, r *Receipt) {
-	p := int(name.partition())
+	p := int(name.Partition())
 	if p >= len(b.heads) {
 		b.heads = append(b.heads, make([]uint32, p+1-len(b.heads))...)
 	}

@@ -7,7 +7,9 @@
 //	link   = offset u32 | the latest stamp in the buffer so far, hlc u64
 //	record = partition u16 | origin: node u64, incarnation u64, id u64 | primary u64 | first hlc u64 | last hlc u64 | length u32 | reply
 //
-// Invariant: a Log has every receipt that it was given with a stamp above its horizon.
+// A receipt with a large reply is kept apart, and its record has no primary and no reply. So large replies do not move the horizon.
+//
+// Invariant: a Log has a record of every receipt that it was given with a stamp above its horizon.
 //
 // Receipts are in memory only. A restarted node has the time of its start as its horizon, and so says that it does not know.
 package receipt

@@ -39,7 +39,8 @@ func NameOf(partition uint16, o wire.Origin) (name Name) {
 	return name
 }
 
-func (n *Name) partition() uint16 { return binary.BigEndian.Uint16(n[:]) }
+// Partition returns the partition of the write.
+func (n *Name) Partition() uint16 { return binary.BigEndian.Uint16(n[:]) }
 
 // Append appends the bytes of a receipt.
 func (r *Receipt) Append(dst []byte) []byte {
@@ -81,6 +82,7 @@ type Log struct {
 
 	mu           sync.Mutex
 	older, newer buffer
+	large        largeReplies
 	horizon      object.HLC
 }
 
@@ -112,9 +114,14 @@ func (l *Log) add(name Name, r *Receipt) {
 	if used := len(b.records); used >= bufferBytes || used > 0 && r.Last.Millis()-b.first.Millis() > l.keepMs {
 		l.horizon = max(l.horizon, l.older.latest)
 		l.older, l.newer = l.newer, buffer{}
+		l.large.dropUpTo(l.horizon)
 	}
 	if len(b.records) == 0 {
 		b.first = max(r.Last, l.older.latest) // the receipt of an adopted entry may be old
+	}
+	if len(r.Reply) > largeReply {
+		l.large.add(name, r)
+		r = &Receipt{First: r.First, Last: r.Last}
 	}
 	b.add(name, r)
 }
@@ -126,13 +133,27 @@ func (l *Log) chains(partition uint16) (_ [2]chain, horizon object.HLC) {
 	return [2]chain{l.newer.chain(partition), l.older.chain(partition)}, l.horizon
 }
 
+// complete returns the receipt of a record. It returns false if the record stands for a large reply that was dropped.
+func (l *Log) complete(name Name, record Receipt) (Receipt, bool) {
+	if record.Primary != 0 {
+		return record, true
+	}
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return l.large.find(name, record.Last)
+}
+
 func (l *Log) search(name Name, after object.HLC) (_ Receipt, found bool, horizon object.HLC) {
-	chains, horizon := l.chains(name.partition())
+	chains, horizon := l.chains(name.Partition())
 	for _, c := range chains {
 		for n, r := range c.since(after) {
-			if n == name {
-				return r, true, horizon
+			if n != name {
+				continue
 			}
+			if whole, ok := l.complete(name, r); ok {
+				return whole, true, horizon
+			}
+			return Receipt{}, false, max(horizon, r.Last)
 		}
 	}
 	return Receipt{}, false, horizon
@@ -166,11 +187,12 @@ func (l *Log) export(partition uint16) *wire.Recalled {
 	m := &wire.Recalled{Horizon: horizon}
 	for _, c := range chains {
 		for name, r := range c.since(0) {
-			if len(m.Body)+nameLen+fixedLen+len(r.Reply) > exportBytes {
+			whole, ok := l.complete(name, r)
+			if !ok || len(m.Body)+nameLen+fixedLen+len(whole.Reply) > exportBytes {
 				m.Horizon = max(m.Horizon, r.Last)
 				continue
 			}
-			m.Body = r.Append(append(m.Body, name[:]...))
+			m.Body = whole.Append(append(m.Body, name[:]...))
 		}
 	}
 	return m

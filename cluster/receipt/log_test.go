@@ -55,6 +55,25 @@ func TestDroppedReceiptsAreUnknown(t *testing.T) {
 	}
 }
 
+// While one primary is silent, the large replies of another primary push out neither its receipts nor the knowledge that a write never came.
+func TestLargeRepliesOfOtherPrimaries(t *testing.T) {
+	l, large := NewLog(0, time.Minute), make([]byte, 1<<20)
+	keep(l, 1, 100, large)
+	keep(l, 2, 100, []byte("small"))
+	for id := range uint64(40) {
+		at := object.HLCOf(200 + int64(id))
+		l.Keep(&wire.Write{Stamp: object.Stamp{HLC: at, Node: 4}, Last: at, Receipt: &wire.Receipt{Origin: wire.Origin{Node: 1, ID: 10 + id}, Reply: large}})
+	}
+	for id, want := range map[uint64]Verdict{1: Found, 2: Found, 3: Absent, 10: Unknown, 49: Found} {
+		if r, got := find(l, id, 99); got != want || id == 1 && (r.Primary != 3 || len(r.Reply) != len(large)) {
+			t.Errorf("write %d has the verdict %d, and %d bytes from node %d", id, got, len(r.Reply), r.Primary)
+		}
+	}
+	if m := l.Recall(new(wire.Recall)); m.Horizon < object.HLCOf(239) {
+		t.Errorf("a new owner gets the horizon %v", m.Horizon)
+	}
+}
+
 func TestParseRefusesAShortReceipt(t *testing.T) {
 	b := (&Receipt{Primary: 1, Reply: []byte("reply")}).Append(nil)
 	for n := range b {
