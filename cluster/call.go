@@ -10,6 +10,7 @@ import (
 	"github.com/rondokv/rondo/cluster/hlc"
 	"github.com/rondokv/rondo/cluster/internal/home"
 	"github.com/rondokv/rondo/cluster/quorum"
+	"github.com/rondokv/rondo/cluster/ring"
 	"github.com/rondokv/rondo/engine/object"
 )
 
@@ -40,6 +41,7 @@ type Call struct {
 	open        bool         // no Deadline was set by the caller
 	aside       bool         // it expires or evicts, which is no use of its keys. A standalone node runs it on a full disk too
 	several     bool         // begun on a ring of several nodes, where the Deadline is kept
+	epoch       ring.Epoch   // of the ring when it was started with no Deadline, for its recovery
 	storeWait   dynamo.Time  // how far the Deadline has moved while this node's store was busy
 	coreRequest *coreRequest // for the core of such a ring; nil: the next operation makes it
 }
@@ -141,7 +143,9 @@ func (n *Node) Start(c *Call) {
 	}
 	alone, now := n.view.Alone(), n.Time()
 	n.ticker.Standstill.Check(now)
-	c.open = c.Deadline == 0
+	if c.open = c.Deadline == 0; c.open && !alone {
+		c.epoch = n.view.Ring().Epoch()
+	}
 	c.Bytes = dynamo.NeedsOf(c.Op).Bytes
 	c.setDefaults(now, n.timeout)
 	if c.Multi != nil {
@@ -205,6 +209,7 @@ func (n *Node) makeRoom(c *Call, alone bool) error {
 func (n *Node) Finish(calls []*Call) {
 	commitCalls(calls, n.commitWaiters)
 	var multi multiCalls
+	var failed []*Call
 	for _, c := range calls {
 		switch {
 		case c.Multi != nil:
@@ -224,7 +229,7 @@ func (n *Node) Finish(calls []*Call) {
 				n.Finish([]*Call{c})
 			}
 			if c.Err != nil && open {
-				n.retryCall(c)
+				failed = append(failed, c)
 			}
 		case c.Err != nil || c.part == nil:
 		case c.several:
@@ -232,6 +237,9 @@ func (n *Node) Finish(calls []*Call) {
 		default:
 			c.Err = c.part.await(c.Seq, noDeadline)
 		}
+	}
+	if failed != nil {
+		n.retryCalls(failed)
 	}
 	if multi != nil {
 		multi.finish(n)

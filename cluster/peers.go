@@ -38,6 +38,7 @@ func (p *partition) receive(from object.NodeID, m wire.Message, at *instant, bat
 	} else {
 		p.workedLocked(dynamo.WorkOf(m))
 	}
+	n.receipts.trail.Hear(from, m)
 	p.core.Receive(at.now, from, m)
 	return p.readyLocked(at.now, batches)
 }
@@ -89,6 +90,7 @@ func refuseUnable(v *view.View, links Links, from object.NodeID, m wire.Message)
 // sendLocked sends a message of the core. If a question for the permission to write cannot be sent, the core is told not to wait
 // for the answer.
 func (p *partition) sendLocked(e dynamo.Envelope) {
+	p.node.receipts.trail.Sent(e.To, e.Message)
 	sent := p.node.outbox.send(&p.bundle, e)
 	if m, ok := e.Message.(*wire.Forward); ok && !sent {
 		p.core.Unsent(m)
@@ -113,6 +115,7 @@ func (n *Node) PeerDown(id object.NodeID) {
 
 // PeerUp reports that a node is reachable again, so its hints may be delivered.
 func (n *Node) PeerUp(id object.NodeID) {
+	n.receipts.trail.PeerUp(id, n.clock.Read())
 	n.pubsub.Up(id)
 	n.catalog.Wake()
 	n.partitions.eachLocked(func(p *partition) {

@@ -6,27 +6,32 @@ import (
 	"github.com/rondokv/rondo/cluster/ask"
 	"github.com/rondokv/rondo/cluster/hlc"
 	"github.com/rondokv/rondo/cluster/internal/recovery"
+	"github.com/rondokv/rondo/cluster/internal/trail"
 	"github.com/rondokv/rondo/cluster/receipt"
 	"github.com/rondokv/rondo/cluster/wire"
 	"github.com/rondokv/rondo/engine/object"
 )
 
-// receipts keeps this node's receipts, and carries the questions for receipts between nodes.
+// receipts keeps this node's receipts and its trail, and carries the questions for receipts between nodes.
 type receipts struct {
 	self  object.NodeID
 	clock *hlc.Clock
 	asks  *ask.Exchange
 	log   *receipt.Log
+	trail *trail.Trail
 }
 
-func newReceipts(self object.NodeID, clock *hlc.Clock, asks *ask.Exchange, timeout Time) receipts {
-	return receipts{self: self, clock: clock, asks: asks, log: receipt.NewLog(clock.Read(), time.Duration(recovery.ReceiptLife*timeout))}
+func newReceipts(self object.NodeID, clock *hlc.Clock, asks *ask.Exchange, timeout Time, upgraded func() bool) receipts {
+	now := clock.Read()
+	return receipts{
+		self: self, clock: clock, asks: asks, log: receipt.NewLog(now, time.Duration(recovery.ReceiptLife*timeout)), trail: trail.New(now, upgraded),
+	}
 }
 
 // ask carries out a recovery.Ask step.
 func (r *receipts) ask(id object.NodeID, question []byte, timeout time.Duration) ([]byte, error) {
 	if id == r.self {
-		return recovery.Answer(r.log, question)
+		return recovery.Answer(r.log, r.trail, question)
 	}
 	return r.asks.Ask(id, ask.Receipt, question, timeout)
 }
@@ -36,7 +41,7 @@ func (r *receipts) answer(from object.NodeID, h wire.Header, question []byte) {
 	var answer []byte
 	err := r.clock.Observe(h.HLC)
 	if err == nil {
-		answer, err = recovery.Answer(r.log, question)
+		answer, err = recovery.Answer(r.log, r.trail, question)
 	}
 	if err != nil {
 		r.asks.Reply(from, h, wire.StatusError, nil)

@@ -1,6 +1,7 @@
 package cluster
 
 import (
+	"sync"
 	"time"
 
 	"github.com/rondokv/rondo/cluster/dynamo"
@@ -13,7 +14,7 @@ import (
 type Receipt = receipt.Receipt
 
 // ClientOp is the operation of a client's command. When another node fails, Finish tries it again as far as that is safe: see
-// docs/design/replication.md#recovery. The methods are called by the goroutine that called Finish.
+// docs/design/replication.md#recovery. The methods are called during Finish, one at a time for each operation.
 type ClientOp interface {
 	ForwardedOp
 	dynamo.Recoverable
@@ -36,6 +37,19 @@ type Repeat interface {
 	Decided() bool
 }
 
+// ContendedRepeat is a Repeat that can be decided although another write has come in between.
+type ContendedRepeat interface {
+	Repeat
+	// Cover says that no earlier run has a stamp above limit. It comes before the first try, and only if all members have feature level 5.
+	Cover(limit object.HLC)
+	// Confirm decides an undecided repeat with the reply of the receipt.
+	Confirm()
+	// Excuse lets the next try pass over the writes that have left the latest try undecided. It returns false if that cannot help.
+	Excuse() bool
+}
+
+var _ recovery.ContendedRepeat = ContendedRepeat(nil)
+
 // Transient reports whether an operation has failed without storing anything, although enough replicas seem to be reachable.
 func Transient(err error) bool { return recovery.Transient(err) }
 
@@ -47,6 +61,29 @@ func (o recoveredOp) Repeat(after object.HLC, first *Receipt) recovery.Repeat {
 	return o.ClientOp.Repeat(after, first)
 }
 
+// retryCalls recovers the failed calls of one Finish. A recovery mostly waits, and receipts are kept only for seconds. So the slots are
+// recovered side by side, as their calls have run. The calls of one slot keep their order.
+func (n *Node) retryCalls(calls []*Call) {
+	if len(calls) == 1 {
+		n.retryCall(calls[0])
+		return
+	}
+	bySlot := map[object.Slot][]*Call{}
+	for _, c := range calls {
+		c.Bundle, c.Earlier = nil, nil // both belong to the caller's goroutine
+		bySlot[c.Slot] = append(bySlot[c.Slot], c)
+	}
+	var running sync.WaitGroup
+	for _, ofSlot := range bySlot {
+		running.Go(func() {
+			for _, c := range ofSlot {
+				n.retryCall(c)
+			}
+		})
+	}
+	running.Wait()
+}
+
 // retryCall carries out the recovery of a call that has failed while it waited for other nodes. The call has its final result afterwards.
 func (n *Node) retryCall(c *Call) {
 	op, ok := dynamo.NeedsOf(c.Op).Recovery.(ClientOp)
@@ -54,9 +91,13 @@ func (n *Node) retryCall(c *Call) {
 		return
 	}
 	m := recovery.New(
-		recovery.Call{Op: recoveredOp{op}, Slot: c.Slot, Atomic: c.Atomic, Deadline: c.Deadline, Err: c.Err},
-		recovery.View{Timeout: n.timeout, Time: n.Time, Clock: n.clock.Read, Ring: n.view.Ring, Alive: n.view.Reachable, Linked: n.links.Linked},
+		recovery.Call{Op: recoveredOp{op}, Slot: c.Slot, Atomic: c.Atomic, Deadline: c.Deadline, Epoch: c.epoch, Err: c.Err},
+		recovery.View{
+			Timeout: n.timeout, Time: n.Time, Clock: n.clock.Read, Ring: n.view.Ring, Alive: n.view.Reachable, Linked: n.links.Linked,
+			Upgraded: n.pubsub.Upgraded,
+		},
 	)
+	var latest error // of a step
 	for s := range m.Steps {
 		switch s.Kind {
 		case recovery.Sleep:
@@ -73,12 +114,12 @@ func (n *Node) retryCall(c *Call) {
 			try.Present, try.Deadline = 0, min(s.Until, n.Time()+try.budget(n.timeout)) // Finish recovers no call that has a deadline
 			n.Start(try)
 			n.Finish([]*Call{try})
-			s.Err = try.Err
+			s.Err, latest = try.Err, try.Err
 		}
 	}
 	c.Err = m.Err()
 	if path := m.Path(); c.Err != nil && path[0] != recovery.NotRecoverable {
-		n.log.Debug("the recovery of an operation has failed", "slot", c.Slot, "decisions", path, "error", c.Err)
+		n.log.Debug("the recovery of an operation has failed", "slot", c.Slot, "decisions", path, "error", c.Err, "latest", latest)
 	}
 }
 

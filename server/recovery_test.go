@@ -230,29 +230,94 @@ func TestExpiriesOutliveThePrimary(t *testing.T) {
 
 func TestWritesThatKeepTheirTimeout(t *testing.T) {
 	t.Parallel()
-	for _, c := range []struct{ write, between, left string }{
-		{"INCR k", "", ""},
-		{"SET k 1 NX", "", ""},
-		{"RPUSH k a", "", ""},
-		{"SET k 1", "SET k 2", `"2"`}, // a repeat would undo the other write
-		{"DEL k", "SET k 2", `"2"`},
-		{"EXPIRE k 0", "SET k 2", `"2"`},
-	} {
-		t.Run(c.write, func(t *testing.T) {
+	for _, write := range []string{"INCR k", "SET k 1 NX", "RPUSH k a"} {
+		t.Run(write, func(t *testing.T) {
 			t.Parallel()
 			f := newFailover(t, 1)
 			f.withoutRegister()
-			var between func()
-			if c.between != "" {
-				between = func() { f.other.want("OK", strings.Fields(c.between)...) }
-			}
-			f.dies(deaths[0], between, c.write)
+			f.dies(deaths[0], nil, write)
 			f.c.next("-TIMEOUT unknown, acks 0 of 1")
-			if c.left != "" {
-				f.c.want(c.left, "GET", "k")
-			}
 		})
 	}
+}
+
+// Another client writes the key during the recovery. A write that a replica has got comes before that write, and any other write after it.
+func TestSharedOverwritesOutliveThePrimary(t *testing.T) {
+	t.Parallel()
+	type result struct{ reply, between, left string }
+	for i, c := range []struct {
+		fill, write, between, read string
+		first, second              result
+	}{
+		{"SET k 0", "SET k 1", "SET k 2", "GET k", result{"OK", "OK", `"2"`}, result{"OK", "OK", `"1"`}},
+		{"SET k 0", "DEL k", "SET k 2", "GET k", result{":1", "OK", `"2"`}, result{":1", "OK", "nil"}},
+		{"SADD k b", "SADD k a", "SADD k a", "SCARD k", result{":1", ":0", ":2"}, result{":0", ":1", ":2"}},
+		{"HSET k f 0", "HSET k f 1", "HDEL k f", "HGET k f", result{":0", ":1", "nil"}, result{":1", ":1", `"1"`}},
+		{"SET k 0", "EXPIREAT k 5000000000", "EXPIREAT k 6000000000", "EXPIRETIME k", result{":1", ":1", ":6000000000"}, result{":1", ":1", ":5000000000"}},
+	} {
+		for j, d := range deaths[i%2 : i%2+3] {
+			t.Run(c.write+" "+d.name, func(t *testing.T) {
+				t.Parallel()
+				f, want := newFailover(t, (i+j)%3), c.first
+				if d.replicas == 0 {
+					want = c.second
+				}
+				f.c.do(strings.Fields("AT ALL " + c.fill)...)
+				f.dies(d, func() { f.other.want(want.between, strings.Fields(c.between)...) }, c.write)
+				f.c.next(want.reply)
+				f.returns()
+				f.c.want(want.left, strings.Fields("AT ALL "+c.read)...)
+			})
+		}
+	}
+}
+
+// The receipt is lost, but a client of the primary sees the value and deletes it. A repeat would bring the value back.
+func TestSeenOverwriteIsNotRepeated(t *testing.T) {
+	t.Parallel()
+	f, reached := newFailover(t, 1), make(chan struct{}, 16)
+	lose := func(_, _ object.NodeID, m peerwire.Message) bool {
+		w, ok := m.(*peerwire.Write)
+		if ok = ok && w.Receipt != nil; ok {
+			reached <- struct{}{}
+		}
+		return ok
+	}
+	f.lose.Store(&lose)
+	f.c.send(encode("SET", "k", "v"))
+	<-reached
+	r := f.servers[f.primary]
+	r.dial(r.forward).want(":1", "DEL", "k")
+	f.kill(f.primary, 2)
+	f.c.next("-TIMEOUT unknown, acks 0 of 1")
+	f.c.want("nil", "GET", "k")
+}
+
+// Until all members are upgraded, a repeat passes over another write only if it changes nothing.
+func TestSharedOverwritesDuringAnUpgrade(t *testing.T) {
+	t.Parallel()
+	for between, want := range map[string]string{"1": "OK", "2": "-TIMEOUT unknown, acks 0 of 1"} {
+		t.Run(between, func(t *testing.T) {
+			t.Parallel()
+			f := newFailover(t, 1)
+			f.upgrading.Store(true)
+			f.dies(deaths[0], func() { f.other.want("OK", "SET", "k", between) }, "SET k 1")
+			f.c.next(want)
+		})
+	}
+}
+
+// The primary loses the replies to a write and to its repeat, and is never found dead.
+func TestLostRepeatIsRecovered(t *testing.T) {
+	t.Parallel()
+	f := newFailover(t, 1)
+	var replies atomic.Int32
+	lose := func(_, _ object.NodeID, m peerwire.Message) bool {
+		_, reply := m.(*peerwire.ForwardReply)
+		return reply && replies.Add(1) <= 2
+	}
+	f.lose.Store(&lose)
+	f.c.want(":1", "SADD", "k", "a")
 }
 
 // A write that no link has taken has not started, whatever the command.

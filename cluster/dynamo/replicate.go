@@ -76,6 +76,9 @@ func (co *coordinator) sendRows(now Time, op *inflight.Op, reason wire.Reason, r
 func completeWrite(op *inflight.Op, now Time, en *local.Env, m *wire.Write) {
 	m.Receipt, m.Guarded = op.Req.Receipt(), op.Blind && guardOf(en, op) != wire.GuardNone
 	m.Frees = !op.Req.Exec.AddsData()
+	if en.Opts.LinkWrite != nil {
+		en.Opts.LinkWrite(m)
+	}
 	en.KeepReceipt(m)
 	if op.Blind || en.Single {
 		return

@@ -245,6 +245,7 @@
 //	I58 loading     a load begins in an empty partition, no round runs beside it, and only a complete load is compared
 //	I60 document    at the end a document has each acknowledged member that no later edit has removed, and no removed member
 //	I61 filter      at the end a filter has each acknowledged item that is later than every DEL and expiry, and only added items
+//	I62 overwrite   a SET whose primary had stopped gets no error, whatever others write to its key, if nothing else has failed
 //
 // The reasoning of each check is with its code. Not simulated are new lineages after a majority of voters is lost, FLUSHALL, lost or corrupt
 // disks, restores, operations that are split by slot, the joint operations of a standalone node, and the

@@ -52,6 +52,10 @@ func (w *world) send(from *node, e dynamo.Envelope) {
 	to := w.nodeOf(e.To)
 	kind := e.Message.Kind()
 	w.totals.countMessage(kind)
+	anyPart(e.Message, func(m wire.Message) bool {
+		from.trail.Sent(e.To, m)
+		return false
+	})
 	parties{w: w}.checkPurge(e.Message)
 	lost := anyPart(e.Message, func(m wire.Message) bool { return w.burial.watch(w, from, m) || w.vote.intercepts(from, to, m) })
 	if to == nil || to == from {
@@ -150,6 +154,10 @@ func (w *world) deliver(p parcel) {
 	if !p.to.guard.admits(&p) {
 		return
 	}
+	if p.to.lives[p.from] != p.life {
+		p.to.lives[p.from] = p.life
+		p.to.trail.PeerUp(p.from.id, p.to.Now())
+	}
 	if w.plan.frozen {
 		w.totals.Checks[checkFrozen]++
 		if frame, err := w.encoder.AppendFrame(nil, m); err != nil || !bytes.Equal(frame, p.frame) {
@@ -200,6 +208,7 @@ func (n *node) receive(from *node, p int, m wire.Message) {
 		n.makeRoom()
 	}
 	arrival{from, n, p}.note(m)
+	n.trail.Hear(from.id, m)
 	accept, ok := m.(*wire.Accept)
 	n.voting = ok && accept.Decisive
 	n.step(p, func(part *dynamo.Partition) { part.Receive(n.time(), from.id, m) })

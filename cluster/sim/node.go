@@ -7,6 +7,7 @@ import (
 
 	"github.com/rondokv/rondo/cluster/dynamo"
 	"github.com/rondokv/rondo/cluster/hlc"
+	"github.com/rondokv/rondo/cluster/internal/trail"
 	"github.com/rondokv/rondo/cluster/receipt"
 	"github.com/rondokv/rondo/cluster/ring"
 	"github.com/rondokv/rondo/cluster/turn"
@@ -47,6 +48,8 @@ type node struct {
 	life        uint32
 	clock       *hlc.Clock
 	receipts    *receipt.Log
+	trail       *trail.Trail
+	lives       map[*node]uint32 // of each peer, as the handshakes of this life have said
 	parts       []*dynamo.Partition
 	stocks      []*stock            // of parts
 	workspaces  []*dynamo.Workspace // idle
@@ -134,6 +137,7 @@ func (n *node) start() {
 		loseStock(n.store)
 	}
 	n.receipts = receipt.NewLog(n.clock.Read(), keepReceipts)
+	n.trail, n.lives = trail.New(n.clock.Read(), upgraded), map[*node]uint32{}
 	n.Pace = dynamo.Pace{}
 	n.parts, n.timers, n.durable, n.turns = n.parts[:0], nil, nil, turn.Queues{}
 	w.trace.line(w.now, n.index, onStart, [3]uint64{uint64(n.inc), uint64(n.ceiling), 0}, nil)

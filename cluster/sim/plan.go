@@ -107,10 +107,11 @@ type plan struct {
 	rate     int  // parts per million that clocks run fast or slow, at most
 	detect   Time // the fastest failure detector's interval
 
-	rings     ringPlan
-	register  registerPlan
-	failovers bool // the recipe failover is on
-	handovers bool // primaries change, though no node and no message is ever lost
+	rings         ringPlan
+	register      registerPlan
+	failovers     bool // the recipe failover is on
+	onlyFailovers bool // no other fault is on
+	handovers     bool // primaries change, though no node and no message is ever lost
 
 	rounds    Time // how often deletion rounds begin; 0: only at the end
 	unread    bool // the last round comes before each key is read

@@ -16,6 +16,7 @@ func (p *plan) stageFailovers(r rng, without FaultSet) {
 		return
 	}
 	p.failovers, p.replicas = !without.has(faultDuel), oneOf(r, 3, 3, 3, 4)
+	p.onlyFailovers = without|1<<faultDuel == 1<<faultEnd-1
 	p.addMembers(r, p.replicas)
 	p.clients, p.ops, p.think, p.deadline = 2, 900, 300*millisecond, 300*millisecond
 	p.hurried, p.unasked, p.skew, p.rate, p.hintBytes = 0, false, 0, 0, 0
@@ -88,11 +89,13 @@ func (f *failover) round() {
 		return
 	}
 	key := oneOf(f.r, groups[oneOf(f.r, 0, len(groups)-1, len(groups)-1)].keys...) // no vote on the first group is decisive, since it is at LINEAR
-	switch f.r.IntN(8) {
+	switch f.r.IntN(10) {
 	case 0, 1:
 		f.isolateVote(key)
 	case 2:
 		f.suspectHome(key)
+	case 3, 4:
+		f.contend()
 	default:
 		f.failPrimary()
 	}

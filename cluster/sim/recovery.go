@@ -23,6 +23,9 @@ type recoverer struct {
 
 const keepReceipts = 10 * time.Second
 
+// upgraded says that all members have feature level 5.
+func upgraded() bool { return true }
+
 // needsRecovery reports whether a call that has ended is recovered. A recovery run recovers all that a real node does. Other runs recover
 // only transactions, and leave a quarter of them open for the checks of unknown outcomes.
 func (c *call) needsRecovery() bool {
@@ -43,11 +46,12 @@ func (c *call) startRecovery() {
 func (r *recoverer) drive() error {
 	c, n, w := r.call, r.node, r.node.w
 	m := recovery.New(
-		recovery.Call{Op: r.op, Slot: c.Slot, Atomic: c.Atomic, Deadline: c.Deadline, Err: c.Err},
+		recovery.Call{Op: r.op, Slot: c.Slot, Atomic: c.Atomic, Deadline: c.Deadline, Epoch: c.rec.epoch, Err: c.Err},
 		recovery.View{
 			Timeout: r.timeout, Time: n.time, Clock: n.Now, Alive: n.Alive,
-			Ring:   func() *ring.Ring { return w.ringOf(n.target) },
-			Linked: func(id object.NodeID) bool { return n.linked(w.nodeOf(id)) },
+			Ring:     func() *ring.Ring { return w.ringOf(n.target) },
+			Linked:   func(id object.NodeID) bool { return n.linked(w.nodeOf(id)) },
+			Upgraded: upgraded,
 		},
 	)
 	for s := range m.Steps {
@@ -102,7 +106,7 @@ var errNoAnswer = errors.New("sim: a node has not answered")
 func (r *recoverer) ask(s *recovery.Step) ([]byte, error) {
 	n, w, peer := r.node, r.node.w, r.node.w.nodeOf(s.Node)
 	if peer == n {
-		return recovery.Answer(n.receipts, s.Question)
+		return recovery.Answer(n.receipts, n.trail, s.Question)
 	}
 	clock, delay := n.Now(), w.plan.netMin+w.questions.around(w.plan.netMean)
 	r.Sleep(delay)
@@ -114,7 +118,7 @@ func (r *recoverer) ask(s *recovery.Step) ([]byte, error) {
 	var answer []byte
 	err := peer.Observe(clock)
 	if err == nil {
-		answer, err = recovery.Answer(peer.receipts, s.Question)
+		answer, err = recovery.Answer(peer.receipts, peer.trail, s.Question)
 	}
 	r.Sleep(delay)
 	return answer, err

@@ -28,6 +28,9 @@ func TestRecovery(t *testing.T) {
 			t.Errorf("the homes have counted no %q", homeEvent(e))
 		}
 	}
+	if all.contended == 0 {
+		t.Error("I62 has checked no write")
+	}
 	if all.once == 0 {
 		t.Error("I42 has checked no write that was evaluated twice")
 	}

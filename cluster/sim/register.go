@@ -87,7 +87,7 @@ func (p *plan) groupOf(key int) *group {
 func (n *node) useRegister(opts *dynamo.Options) {
 	n.spans.opts, opts.SyncTransactions = opts, func() bool { return true }
 	n.spans.directory = home.Directory{}
-	opts.KeepReceipt, opts.Receipts = n.receipts.Keep, n.receipts
+	opts.KeepReceipt, opts.Receipts, opts.LinkWrite = n.receipts.Keep, n.receipts, n.trail.Link
 	if n.w.plan.has(featureBatches) {
 		opts.Batch = batchOf
 	}

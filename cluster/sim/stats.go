@@ -117,6 +117,7 @@ type Totals struct {
 	SpanAttempts, Doubts, Ambushes uint64
 
 	recoveries [recovery.Decisions]uint64
+	contended  uint64 // checks of I62
 	homes      [homeEvents]uint64
 	audits     uint64               // checks of I44
 	features   [featureCount]uint64 // runs that have each
@@ -184,6 +185,7 @@ func (t *Totals) Add(o *Totals) {
 	addAll(t.recoveries[:], o.recoveries[:])
 	addAll(t.homes[:], o.homes[:])
 	t.once += o.once
+	t.contended += o.contended
 	t.audits += o.audits
 	addAll(t.features[:], o.features[:])
 	addAll(t.effects[:], o.effects[:])
@@ -262,7 +264,7 @@ func (t *Totals) WriteTo(out io.Writer) (int64, error) {
 	for i, n := range t.allChecks() {
 		p.text(" %s %d,", checkNames[i], n)
 	}
-	p.line(" I42 once %d I44 ledger %d", t.once, t.audits)
+	p.line(" I42 once %d I44 ledger %d I62 overwrite %d", t.once, t.audits, t.contended)
 	p.text("features     ")
 	for f, n := range t.features {
 		p.text(" %v %d,", feature(f), n)

@@ -98,8 +98,9 @@
 //	  shape     1 whole, 2 subs follow, 4 digest follows, 8 count, 16 ranges follow, 32 they have low and high, 64 rest follows
 //	  range     from bytes | to bytes | low bytes ? | high bytes ?
 //	ReadReply   status u8 | same bytes | n rows
-//	Write       slot u16 | reason u8 | attempt u8 | flags u8 | last hlc u64 | stamp | for u64 ? | receipt ? | commit ? | n rows
-//	  flags     1 tell when shadowed, 2 for follows, 4 the level counts this hint, 8 receipt follows, 16 commit follows, 32 guarded
+//	Write       slot u16 | reason u8 | attempt u8 | flags u8 | last hlc u64 | stamp | for u64 ? | previous hlc u64 ? | receipt ? | commit ? | n rows
+//	  flags     1 tell when shadowed, 2 for follows, 4 the level counts this hint, 8 receipt follows, 16 commit follows, 32 guarded,
+//	            64 it adds no data, 128 previous follows
 //	  commit    linear u8 | n receipts
 //	  receipt   origin | reply bytes
 //	  origin    node u64 | incarnation u64 | id u64

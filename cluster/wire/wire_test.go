@@ -91,7 +91,7 @@ var (
 				Header: anyHead.Draw(t, "head"), Slot: anySlot.Draw(t, "slot"), Reason: Reason(rapid.IntRange(1, int(reasonEnd)-1).Draw(t, "reason")),
 				Attempt: rapid.Uint8().Draw(t, "attempt"), Tell: rapid.Bool().Draw(t, "tell"), Acks: rapid.Bool().Draw(t, "acks"), Last: object.HLC(rapid.Uint64().Draw(t, "last")),
 				Stamp: anyStamp.Draw(t, "stamp"), For: object.NodeID(rapid.Uint64().Draw(t, "for")), Rows: list(t, anyRow, 6),
-				Receipt: rapid.Ptr(anyReceipt, true).Draw(t, "receipt"),
+				Receipt: rapid.Ptr(anyReceipt, true).Draw(t, "receipt"), Previous: object.HLC(rapid.Uint64().Draw(t, "previous")),
 			}
 		}),
 		rapid.Custom(func(t *rapid.T) Message {

@@ -21,7 +21,10 @@ type Write struct {
 	Commit  *Commit  // ReasonClient: the rows are those of the committed entry that Stamp names; else nil
 	Guarded bool     // StatusLocked is wanted as by GuardEntries
 	Frees   bool     // ReasonClient: as Step.Frees
-	Rows    []Row
+	// Previous is the Last of the sender's previous plain write with a Receipt in the partition, or the sender's clock at its start. Only a
+	// plain write with ReasonClient has it, and only if all members have FeatureLevel5; else it is 0.
+	Previous object.HLC
+	Rows     []Row
 }
 
 // Kind returns KindWrite.
@@ -56,11 +59,15 @@ const (
 	writeCommit  = 1 << 4 // Commit follows
 	writeGuarded = 1 << 5
 	writeFrees   = 1 << 6
+	writeLinked  = 1 << 7 // Previous follows
 )
 
 func (m *Write) bodySize() (s sizer) {
 	s.add(2 + 3 + 8 + 24)
 	if m.For != 0 {
+		s.add(8)
+	}
+	if m.Previous != 0 {
 		s.add(8)
 	}
 	if m.Receipt != nil {
@@ -76,11 +83,15 @@ func (m *Write) bodySize() (s sizer) {
 func (m *Write) appendBody(dst []byte) []byte {
 	dst = binary.BigEndian.AppendUint16(dst, uint16(m.Slot))
 	dst = append(dst, byte(m.Reason), m.Attempt, bit(m.Tell, writeTell)|bit(m.For != 0, writeFor)|bit(m.Acks, writeAcks)|
-		bit(m.Receipt != nil, writeReceipt)|bit(m.Commit != nil, writeCommit)|bit(m.Guarded, writeGuarded)|bit(m.Frees, writeFrees))
+		bit(m.Receipt != nil, writeReceipt)|bit(m.Commit != nil, writeCommit)|bit(m.Guarded, writeGuarded)|bit(m.Frees, writeFrees)|
+		bit(m.Previous != 0, writeLinked))
 	dst = binary.BigEndian.AppendUint64(dst, uint64(m.Last))
 	dst = appendStamp(dst, m.Stamp)
 	if m.For != 0 {
 		dst = binary.BigEndian.AppendUint64(dst, uint64(m.For))
+	}
+	if m.Previous != 0 {
+		dst = binary.BigEndian.AppendUint64(dst, uint64(m.Previous))
 	}
 	if r := m.Receipt; r != nil {
 		dst = appendBytes(appendOrigin(dst, r.Origin), r.Reply)
@@ -109,7 +120,7 @@ func decodeWrite(r reader, h Header) (Message, error) {
 		r.Fail(ErrUnknown)
 	}
 	m.Attempt = r.Uint8()
-	f := r.flags(writeTell | writeFor | writeAcks | writeReceipt | writeCommit | writeGuarded | writeFrees)
+	f := r.flags(writeTell | writeFor | writeAcks | writeReceipt | writeCommit | writeGuarded | writeFrees | writeLinked)
 	m.Frees = f&writeFrees != 0
 	m.Tell, m.Acks, m.Guarded = f&writeTell != 0, f&writeAcks != 0, f&writeGuarded != 0
 	m.Last = object.HLC(r.Uint64())
@@ -117,6 +128,10 @@ func decodeWrite(r reader, h Header) (Message, error) {
 	if f&writeFor != 0 {
 		m.For = object.NodeID(r.Uint64())
 		r.Require(m.For != 0)
+	}
+	if f&writeLinked != 0 {
+		m.Previous = object.HLC(r.Uint64())
+		r.Require(m.Previous != 0)
 	}
 	if f&writeReceipt != 0 {
 		m.Receipt = &Receipt{Origin: r.origin(), Reply: r.Bytes()}

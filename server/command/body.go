@@ -25,6 +25,7 @@ import (
 //	        = count | source | command ...             kind 10: a pipeline with scripts, within the kinds 4, 7 and 8
 //	        = count | key ...                          kind 11: WATCH with Watch.DateAbsence
 //	        = node u64 | kind u8 | rest                kind 12: kind 7 or 8, with Options.Node
+//	        = limit hlc u64 | excuse u64 | as kind 5    kind 13: a Repeat with FirstRun.Limit
 //	source  = uvarint: 0, or the number of an earlier command, from 1 on, whose first argument replaces this command's
 //	run     = from | to | most | last u8               from and to are bytes
 //	options = the Admission, plus 4 for all rights except channels, 8 Report, 16 Monitored, 32 ClusterPort, 64 ClusterMode, 128 Spans
@@ -50,6 +51,7 @@ const (
 
 	bodyDatedWatch = 11
 	bodyNode       = 12
+	bodyCovering   = 13
 )
 
 // Invocation is a command as its parser gets it.
@@ -184,8 +186,8 @@ func (r *bodyReader) operation() Op {
 		r.Fail(fmt.Errorf("version %d", version))
 	}
 	kind := r.Uint8()
-	if kind == bodyRepeat {
-		return r.repeat()
+	if kind == bodyRepeat || kind == bodyCovering {
+		return r.repeat(kind)
 	}
 	return r.withOptions(kind)
 }

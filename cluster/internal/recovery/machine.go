@@ -16,6 +16,7 @@ type Call struct {
 	Slot     object.Slot
 	Atomic   bool
 	Deadline dynamo.Time // of the first try
+	Epoch    ring.Epoch  // of the node's ring before the first try
 	Err      error
 }
 
@@ -41,6 +42,17 @@ type Repeat interface {
 	Decided() bool
 }
 
+// ContendedRepeat is a Repeat that can be decided although another write has come in between.
+type ContendedRepeat interface {
+	Repeat
+	// Cover says that no earlier run has a stamp above limit. It comes before the first try, and only if all members have feature level 5.
+	Cover(limit object.HLC)
+	// Confirm decides an undecided repeat with the reply of the receipt.
+	Confirm()
+	// Excuse lets the next try pass over the writes that have left the latest try undecided. It returns false if that cannot help.
+	Excuse() bool
+}
+
 // View is what the node knows at present. Its functions only read, and do not block.
 type View struct {
 	Timeout dynamo.Time // of an operation
@@ -49,10 +61,12 @@ type View struct {
 	Ring    func() *ring.Ring
 	// Alive is the failure detector, and is true for the node itself. Linked reports whether the link to a node works.
 	Alive, Linked func(object.NodeID) bool
+	// Upgraded reports whether all members have feature level 5.
+	Upgraded func() bool
 }
 
 const (
-	// patience is how many operation timeouts the recovery of a pop or a transaction may take. Other recoveries may take one.
+	// patience is how many operation timeouts the recovery of a write may take. An operation that has stored nothing may take one.
 	patience = 4
 	// ReceiptLife is for how many operation timeouts a replica must keep a receipt.
 	ReceiptLife = 2 + patience
@@ -170,9 +184,13 @@ func (m *Machine) backOff(end dynamo.Time) bool {
 // It returns false if the clock refuses that. A missing receipt proves nothing then.
 func (m *Machine) passLimit(a dynamo.Attempt) bool {
 	m.note(WaitedForLimit)
-	left := dynamo.Time(a.Limit.Millis()-m.view.Clock().Millis()) * dynamo.Millisecond
-	m.do(Step{Kind: Sleep, Duration: max(left+receiptDelay, 0)})
+	m.do(Step{Kind: Sleep, Duration: m.untilPast(a)})
 	return m.do(Step{Kind: AdvanceClock, Clock: a.Limit + 1}).Err == nil
+}
+
+// untilPast returns how long the rows of a forwarded write may still take to reach a replica.
+func (m *Machine) untilPast(a dynamo.Attempt) dynamo.Time {
+	return max(dynamo.Time(a.Limit.Millis()-m.view.Clock().Millis())*dynamo.Millisecond+receiptDelay, 0)
 }
 
 // replicas returns how many replicas of the call's slot seem to be alive, and how many there are.

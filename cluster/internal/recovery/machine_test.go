@@ -7,9 +7,11 @@ import (
 	"testing"
 
 	"github.com/rondokv/rondo/cluster/dynamo"
+	"github.com/rondokv/rondo/cluster/internal/trail"
 	"github.com/rondokv/rondo/cluster/quorum"
 	"github.com/rondokv/rondo/cluster/receipt"
 	"github.com/rondokv/rondo/cluster/ring"
+	"github.com/rondokv/rondo/cluster/wire"
 	"github.com/rondokv/rondo/engine/object"
 )
 
@@ -26,6 +28,10 @@ type story struct {
 }
 
 func TestStories(t *testing.T) {
+	const (
+		overwritten = "B=absent C=found clock repeat=undecided "
+		passed      = "B=absent C=absent clock B=absent C=absent repeat=undecided "
+	)
 	for name, s := range map[string]story{
 		"a try that stored nothing runs again": {first: "unstarted", steps: "rerun=unstarted rerun", want: "own"},
 		"nothing runs for a client that left":  {first: "unstarted", gone: true, want: "refused"},
@@ -66,15 +72,47 @@ func TestStories(t *testing.T) {
 
 		"an overwrite that is stored here is repeated": {op: "overwrite", first: "stored", steps: "repeat", want: "own"},
 		"a repeat has the first reply": {
-			op: "overwrite", first: "forwarded", steps: "C=found repeat=unstarted repeat", want: "receipt",
+			op: "overwrite", first: "forwarded", down: "A", steps: "B=absent C=found clock repeat=unstarted repeat", want: "receipt",
+		},
+		"a repeat waits for a silent primary": {
+			op: "overwrite", first: "forwarded", steps: "A=unknown A=unknown A=found B=found C=found clock repeat", want: "receipt",
 		},
 		"an absent overwrite is repeated after the limit": {
-			op: "overwrite", first: "forwarded", down: "A", steps: "C=absent B=absent clock C=absent B=absent repeat", want: "second",
+			op: "overwrite", first: "forwarded", down: "A", steps: "B=absent C=absent clock B=absent C=absent repeat", want: "second",
 		},
 		"a clock below the limit allows no repeat": {
-			op: "overwrite", first: "forwarded", down: "A", steps: "C=absent B=absent clock=unknown", want: "unknown",
+			op: "overwrite", first: "forwarded", down: "A", steps: "B=absent C=absent clock=unknown", want: "unknown",
 		},
-		"another write has come in between": {op: "overwrite", first: "forwarded", steps: "C=found repeat=undecided", want: "unknown"},
+		"a lost repeat is recovered too": {
+			op: "overwrite", first: "stored", down: "A", want: "own",
+			steps: "repeat=forwarded B=absent C=absent clock B=absent C=absent repeat",
+		},
+		"an acknowledged overwrite needs no repeat": {
+			op: "overwrite", first: "forwarded", down: "A", steps: overwritten + "B=absent C=acked", want: "receipt",
+		},
+		"a receipt is no ack": {op: "overwrite", first: "forwarded", down: "A", steps: overwritten + "B=found C=found", want: "unknown"},
+		"a primary that has come back may have lost its write": {
+			op: "overwrite", first: "forwarded", down: "A", steps: overwritten + "B=returned C=acked", want: "unknown",
+		},
+		"an ack does not count for a later repeat": {
+			op: "overwrite", first: "forwarded", down: "A", want: "unknown",
+			steps: "B=acked C=acked clock repeat=forwarded B=absent C=absent clock B=absent C=absent repeat=undecided",
+		},
+		"an unseen overwrite passes over other writes": {
+			op: "overwrite", first: "forwarded", down: "A", steps: passed + "B=absent C=absent repeat", want: "second",
+		},
+		"unvouched rows may have shown an overwrite": {
+			op: "overwrite", first: "forwarded", down: "A", steps: passed + "B=absent C=unvouched", want: "unknown",
+		},
+		"a late receipt may have shown an overwrite": {
+			op: "overwrite", first: "forwarded", down: "A", steps: passed + "B=absent C=found", want: "unknown",
+		},
+		"a restarted replica vouches for nothing": {
+			op: "overwrite", first: "forwarded", down: "A", steps: passed + "B=absent C=restarted", want: "unknown",
+		},
+		"an older replica vouches for nothing": {
+			op: "overwrite", first: "forwarded", down: "A", steps: passed + "B=absent C=older", want: "unknown",
+		},
 	} {
 		t.Run(name, func(t *testing.T) {
 			d := newDriver(t, s)
@@ -99,19 +137,23 @@ func TestStories(t *testing.T) {
 func TestAnswer(t *testing.T) {
 	question := make([]byte, len(receipt.Name{})+8)
 	for started, want := range map[object.HLC]receipt.Verdict{0: receipt.Absent, 1: receipt.Unknown} {
-		answer, err := Answer(receipt.NewLog(started, 0), question)
+		answer, err := Answer(receipt.NewLog(started, 0), trail.New(started, nil), question)
 		if err != nil || receipt.Verdict(answer[0]) != want {
 			t.Errorf("a node that started at %d answers %x, %v", started, answer, err)
 		}
 	}
-	_, err := Answer(receipt.NewLog(0, 0), question[1:])
+	_, err := Answer(receipt.NewLog(0, 0), trail.New(0, nil), question[1:])
 	if !errors.Is(err, errQuestion) {
 		t.Errorf("a short question: %v", err)
 	}
 }
 
-// limitMillis is the limit of every forwarded write. Both clocks start at 0.
-const limitMillis = 400
+const (
+	// limitMillis is the limit of every forwarded write. Both clocks start at 0.
+	limitMillis = 400
+	// receiptStamp is the stamp in every receipt.
+	receiptStamp = 7
+)
 
 // driver plays a story.
 type driver struct {
@@ -134,8 +176,8 @@ func newDriver(t *testing.T, s story) *driver {
 	}
 	d := &driver{t: t, ring: r, op: &fakeOp{name: s.op, gone: s.gone, reply: "own"}, script: strings.Fields(s.steps)}
 	alive := func(id object.NodeID) bool { return !strings.Contains(s.down, d.nameOf(id)) }
-	d.machine = New(Call{Op: d.op, Err: d.errorOf(s.first)}, View{
-		Timeout: 800 * dynamo.Millisecond, Alive: alive, Linked: alive,
+	d.machine = New(Call{Op: d.op, Epoch: r.Epoch(), Err: d.errorOf(s.first)}, View{
+		Timeout: 800 * dynamo.Millisecond, Alive: alive, Linked: alive, Upgraded: func() bool { return true },
 		Time:  func() dynamo.Time { return d.now },
 		Clock: func() object.HLC { return object.LastOf(int64(d.now / dynamo.Millisecond)) },
 		Ring:  func() *ring.Ring { return r },
@@ -154,7 +196,7 @@ func (d *driver) errorOf(result string) error {
 		"slow":        &dynamo.TimeoutError{Progress: dynamo.NotStarted},
 		"unknown":     &dynamo.TimeoutError{Progress: dynamo.Unknown},
 		"stored":      &dynamo.TimeoutError{Progress: dynamo.Stored},
-		"forwarded":   &dynamo.TimeoutError{Progress: dynamo.Forwarded, Attempt: dynamo.Attempt{Limit: limit}},
+		"forwarded":   &dynamo.TimeoutError{Progress: dynamo.Forwarded, Attempt: dynamo.Attempt{Origin: wire.Origin{Node: 9}, Limit: limit}},
 		"transaction": &dynamo.TimeoutError{Progress: dynamo.Forwarded, Attempt: dynamo.Attempt{Limit: limit, Ring: d.ring}},
 		"repeatable":  &dynamo.TimeoutError{Progress: dynamo.Forwarded, Attempt: dynamo.Attempt{Ring: d.ring, Repeatable: true}},
 		"unavailable": &quorum.UnavailableError{Count: quorum.Count{Have: 1, Need: 2}},
@@ -169,7 +211,7 @@ func (d *driver) do(s *Step) {
 		return
 	case s.Kind == Write:
 		name = s.Op.(*fakeOp).name
-	case s.Kind == AdvanceClock && (d.now <= limitMillis*dynamo.Millisecond || s.Clock <= object.LastOf(limitMillis)):
+	case s.Kind == AdvanceClock && s.Clock != receiptStamp+1 && (d.now <= limitMillis*dynamo.Millisecond || s.Clock <= object.LastOf(limitMillis)):
 		d.t.Errorf("the limit has not passed: the time is %v and the clock %v", d.now, s.Clock)
 	}
 	if len(d.script) == 0 {
@@ -180,8 +222,7 @@ func (d *driver) do(s *Step) {
 		d.t.Fatalf("step %s, want %v", name, d.script)
 	}
 	d.script, s.Err = d.script[1:], d.errorOf(result)
-	verdict := map[string]receipt.Verdict{"found": receipt.Found, "absent": receipt.Absent, "restarted": receipt.Unknown}[result]
-	s.Answer = (&receipt.Receipt{Reply: []byte("receipt")}).Append([]byte{byte(verdict)})
+	s.Answer = d.answerOf(result)
 	switch result {
 	case "slow":
 		d.now = s.Until
@@ -190,6 +231,23 @@ func (d *driver) do(s *Step) {
 	case "undecided":
 		s.Op.TakeReply(nil)
 	}
+}
+
+func (d *driver) answerOf(result string) []byte {
+	primary, verdict, report := object.NodeID(d.ring.Lookup(0)[0]), receipt.Absent, new(trail.Report)
+	switch result {
+	case "found", "acked":
+		verdict, report.Acked = receipt.Found, result == "acked"
+	case "restarted", "unknown":
+		verdict = receipt.Unknown
+	case "unvouched":
+		report.Unvouched = []object.NodeID{primary}
+	case "returned":
+		report.Returned = []object.NodeID{primary}
+	case "older":
+		report = nil
+	}
+	return report.Append((&receipt.Receipt{Primary: primary, Last: receiptStamp, Reply: []byte("receipt")}).Append([]byte{byte(verdict)}))
 }
 
 func (d *driver) result() string {
@@ -207,6 +265,7 @@ func (d *driver) result() string {
 type fakeOp struct {
 	dynamo.ForwardedOp
 	name, reply string
+	planned     string // the reply of a repeat that is decided
 	gone        bool
 }
 
@@ -216,11 +275,18 @@ func (o *fakeOp) Abandoned() bool                       { return o.gone }
 func (o *fakeOp) WantsReceipt() bool                    { return o.name != "" }
 func (o *fakeOp) Pops() bool                            { return o.name == "pop" }
 func (o *fakeOp) Decided() bool                         { return o.reply != "" }
+func (o *fakeOp) Cover(object.HLC)                      {}
+func (o *fakeOp) Confirm()                              { o.reply = o.planned }
 func (o *fakeOp) Renewal(object.HLC) dynamo.ForwardedOp { return &fakeOp{name: "renewal"} }
+
+func (o *fakeOp) Excuse() bool {
+	o.reply = o.planned
+	return true
+}
 
 func (o *fakeOp) Repeat(_ object.HLC, first *receipt.Receipt) Repeat {
 	if first == nil {
-		return &fakeOp{name: "repeat", reply: "second"}
+		return &fakeOp{name: "repeat", reply: "second", planned: "second"}
 	}
-	return &fakeOp{name: "repeat", reply: string(first.Reply)}
+	return &fakeOp{name: "repeat", reply: string(first.Reply), planned: string(first.Reply)}
 }

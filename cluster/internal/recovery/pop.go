@@ -75,10 +75,10 @@ func (m *Machine) findPop(a dynamo.Attempt, end dynamo.Time) (receipt.Receipt, r
 			continue
 		}
 		left--
-		kept, answer, _ := m.ask(id, p, a)
-		if answer == receipt.Found {
+		kept, _ := m.ask(id, p, a)
+		if kept.verdict == receipt.Found {
 			m.note(PopAtFallback)
-			return kept, answer
+			return kept.receipt, kept.verdict
 		}
 	}
 	return found, verdict

@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"github.com/rondokv/rondo/cluster/dynamo"
+	"github.com/rondokv/rondo/cluster/internal/trail"
 	"github.com/rondokv/rondo/cluster/quorum"
 	"github.com/rondokv/rondo/cluster/receipt"
 	"github.com/rondokv/rondo/cluster/ring"
@@ -15,35 +16,46 @@ import (
 // The bytes of an Ask step:
 //
 //	question = receipt.Name | after hlc u64
-//	answer   = receipt.Verdict u8 | receipt.Receipt
+//	answer   = receipt.Verdict u8 | receipt.Receipt | trail.Report ?
 
 var errQuestion = errors.New("recovery: malformed question for a receipt")
 
-// Answer answers the question of an Ask step from a node's receipts.
+// Answer answers the question of an Ask step from a node's receipts and its trail.
 //
 // REQUIRES: the node's clock has observed the asker's clock. So after a question that follows the limit, the write cannot start here.
-func Answer(log *receipt.Log, question []byte) ([]byte, error) {
+func Answer(log *receipt.Log, t *trail.Trail, question []byte) ([]byte, error) {
 	var name receipt.Name
 	if len(question) != len(name)+8 {
 		return nil, errQuestion
 	}
 	copy(name[:], question)
-	found, verdict := log.Find(name, object.HLC(binary.BigEndian.Uint64(question[len(name):])))
-	return found.Append([]byte{byte(verdict)}), nil
+	after := object.HLC(binary.BigEndian.Uint64(question[len(name):]))
+	found, verdict := log.Find(name, after)
+	report := t.Report(name.Partition(), after, object.Stamp{HLC: found.Last, Node: found.Primary})
+	return report.Append(found.Append([]byte{byte(verdict)})), nil
+}
+
+// answer is what one node knows of a write.
+type answer struct {
+	node    object.NodeID
+	verdict receipt.Verdict
+	receipt receipt.Receipt
+	report  *trail.Report // nil if the node has none
 }
 
 // ask asks one node for the receipt of a write. The verdict is Unknown if the node has not answered.
-func (m *Machine) ask(id ring.NodeID, p ring.Partition, a dynamo.Attempt) (found receipt.Receipt, verdict receipt.Verdict, answered bool) {
+func (m *Machine) ask(id ring.NodeID, p ring.Partition, a dynamo.Attempt) (_ answer, answered bool) {
 	name := receipt.NameOf(uint16(p), a.Origin)
 	question := binary.BigEndian.AppendUint64(name[:], uint64(a.After))
 	s := m.do(Step{Kind: Ask, Node: object.NodeID(id), Question: question, Duration: m.view.Timeout / 4})
-	if s.Err == nil && len(s.Answer) > 0 {
-		found, _, answered = receipt.Parse(s.Answer[1:])
+	if s.Err != nil || len(s.Answer) == 0 {
+		return answer{}, false
 	}
-	if !answered {
-		return receipt.Receipt{}, receipt.Unknown, false
+	found, rest, ok := receipt.Parse(s.Answer[1:])
+	if !ok {
+		return answer{}, false
 	}
-	return found, receipt.Verdict(s.Answer[0]), true
+	return answer{node: s.Node, verdict: receipt.Verdict(s.Answer[0]), receipt: found, report: trail.ParseReport(rest)}, true
 }
 
 // mayAnswer reports whether a node is worth asking. A node that is held down still answers, and may be the only replica that has not
@@ -52,7 +64,7 @@ func (m *Machine) mayAnswer(id ring.NodeID) bool {
 	return m.view.Alive(object.NodeID(id)) || m.view.Linked(object.NodeID(id))
 }
 
-// find looks for the receipt of a plain write. It asks again while a replica that seems alive does not answer.
+// find looks for the receipt of a pop. It asks again while a replica that seems alive does not answer.
 func (m *Machine) find(a dynamo.Attempt, end dynamo.Time) (receipt.Receipt, receipt.Verdict) {
 	for {
 		found, verdict, silent := m.poll(a)
@@ -83,13 +95,13 @@ func (m *Machine) poll(a dynamo.Attempt) (_ receipt.Receipt, _ receipt.Verdict, 
 		if !m.mayAnswer(id) {
 			continue
 		}
-		found, verdict, answered := m.ask(id, p, a)
+		got, answered := m.ask(id, p, a)
 		switch {
 		case !answered:
 			silent = true
-		case verdict == receipt.Found:
-			return found, verdict, false
-		case verdict == receipt.Absent:
+		case got.verdict == receipt.Found:
+			return got.receipt, got.verdict, false
+		case got.verdict == receipt.Absent:
 			absent++
 		}
 	}

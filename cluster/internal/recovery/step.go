@@ -64,7 +64,10 @@ const (
 	OverwriteFound
 	OverwriteAbsent
 	OverwriteUnknown
+	OverwriteAcked
+	OverwriteUnseen
 	Repeated
+	RepeatLost
 	RepeatFailed
 
 	// Decisions is the number of decisions.
@@ -92,7 +95,10 @@ func (d Decision) String() string {
 		OverwriteFound:   "overwrite found",
 		OverwriteAbsent:  "overwrite absent",
 		OverwriteUnknown: "overwrite unknown",
+		OverwriteAcked:   "overwrite acknowledged",
+		OverwriteUnseen:  "overwrite unseen",
 		Repeated:         "repeated",
+		RepeatLost:       "repeat lost",
 		RepeatFailed:     "repeat failed",
 	}[d]
 }

@@ -20,7 +20,7 @@ func Rondo() Rules {
 			"resp", "resp/aof", "resp/rdb",
 			"server/causal", "server/command", "server/internal/order", "server/rights",
 		},
-		Locking: []string{"cluster/elementcache", "cluster/receipt"},
+		Locking: []string{"cluster/elementcache", "cluster/internal/trail", "cluster/receipt"},
 		// The texts are written in pieces, so that this file does not contain them.
 		Words: []Word{
 			{Text: "../" + "shared", Why: "names a place outside the repository"},

@@ -47,6 +47,9 @@ func (t *Step) recovery() command.Recovery {
 
 // WantsReceipt implements cluster.ClientOp. A repeat looks at a quorum and waits for one, which proves nothing at other levels.
 func (t *Step) WantsReceipt() bool {
+	if _, repeats := t.body.(*repeatBody); repeats {
+		return true
+	}
 	switch t.recovery() {
 	case command.ByRepeat:
 		return t.call.WriteLevel == cluster.Level{Level: cluster.LevelQuorum}
@@ -77,7 +80,9 @@ func (t *Step) Repeat(after object.HLC, first *cluster.Receipt) cluster.Repeat {
 		e.publish(t.events)                   // the repeat has no events of its own then
 		b.first = command.FirstRun{After: after, Primary: first.Primary, First: first.First, Last: first.Last, Reply: decodeReply(t.op, reply)}
 	}
-	return repeatStep{&Step{op: command.NewRepeat(t.op, b.first), body: b, events: t.events, noLoop: t.noLoop}}
+	r := repeatStep{&Step{body: b, events: t.events, noLoop: t.noLoop}, b}
+	r.prepare()
+	return r
 }
 
 // repeatBody is the second run of a write, to be sent to another node.
@@ -91,7 +96,32 @@ func (b *repeatBody) AppendBody(dst []byte) []byte {
 }
 
 // repeatStep is the step of a command.Repeat.
-type repeatStep struct{ *Step }
+type repeatStep struct {
+	*Step
+	repeat *repeatBody
+}
+
+var _ cluster.ContendedRepeat = repeatStep{}
+
+func (r repeatStep) prepare() { r.op = command.NewRepeat(r.repeat.write.op, r.repeat.first) }
+
+// Cover implements cluster.ContendedRepeat.
+func (r repeatStep) Cover(limit object.HLC) {
+	r.repeat.first.Limit = limit
+	r.prepare()
+}
+
+// Confirm implements cluster.ContendedRepeat.
+func (r repeatStep) Confirm() { r.Reply = r.repeat.first.Reply }
+
+// Excuse implements cluster.ContendedRepeat.
+func (r repeatStep) Excuse() bool {
+	excuse, _ := command.Undecided(r.Reply)
+	helps := excuse != 0 && excuse != r.repeat.first.Excuse
+	r.repeat.first.Excuse = excuse
+	r.prepare()
+	return helps
+}
 
 // AppendReply hands the reply and the effects to the step of the first run.
 func (r repeatStep) AppendReply(dst []byte) []byte {
@@ -100,5 +130,6 @@ func (r repeatStep) AppendReply(dst []byte) []byte {
 
 // Decided implements cluster.Repeat.
 func (r repeatStep) Decided() bool {
-	return !r.Reply.IsError() || r.Reply.Str != string(command.ErrUndecided)
+	_, undecided := command.Undecided(r.Reply)
+	return !undecided
 }

@@ -112,6 +112,8 @@ type Options struct {
 	Errors request.ErrorWriter
 	// KeepReceipt is called with each Write that this node makes with receipts; nil: none is kept. The driver keeps those that it receives.
 	KeepReceipt func(*wire.Write)
+	// LinkWrite may set Previous in each plain write that this node has stamped, before it is sent; nil: no write has Previous.
+	LinkWrite func(*wire.Write)
 	// Receipts has the receipts that were kept; nil: no transaction is repeated.
 	Receipts ReceiptLog
 
