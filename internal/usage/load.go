@@ -3,6 +3,8 @@ package usage
 import (
 	"runtime"
 	"time"
+
+	"github.com/rondokv/rondo/internal/cputime"
 )
 
 // loadEvery is over how long the load is averaged.
@@ -19,7 +21,7 @@ func (l *Load) Read(now time.Time) (uint32, bool) {
 	if !l.at.IsZero() && now.Sub(l.at) < loadEvery {
 		return 0, false
 	}
-	used, known := processorTime()
+	used, known := cputime.Used()
 	if !known {
 		return 0, false
 	}

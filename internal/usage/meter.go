@@ -8,6 +8,7 @@ import (
 
 	"github.com/rondokv/rondo/cluster"
 	"github.com/rondokv/rondo/engine"
+	"github.com/rondokv/rondo/internal/cputime"
 )
 
 const (
@@ -71,7 +72,7 @@ func (u *Meter) Close() {
 }
 
 func (u *Meter) take(now time.Time, core *cluster.Node) {
-	busy, _ := processorTime() // where the system does not tell, it stays 0
+	busy, _ := cputime.Used() // where the system does not tell, it stays 0
 	s := core.Stats()
 	var keys int64
 	for _, db := range core.Keyspace().Databases() {
