@@ -24,6 +24,8 @@ const (
 	// A delay is a symptom if it reaches its threshold, and is factor times that of the peers.
 	slowSync, hangingSync, starvedLag = 50 * time.Millisecond, 2 * time.Second, 25 * time.Millisecond
 	factor                            = 5
+	// workingCPU is the Sample.CPU from which late timers are due to the node's own work. That work would make the next primary as slow.
+	workingCPU = 0.25
 	// queuesPerSync is a generous count of how often a synced write waits behind other goroutines: after each system call and handover.
 	queuesPerSync = 30
 	// unknownDelay is assumed for peers that do not answer, so that only a severe symptom counts.
@@ -48,6 +50,7 @@ type Sample struct {
 	Vitals
 	Peers  []Vitals      // the Detector.Recent of some peers
 	Queue  time.Duration // how long a goroutine waits behind the node's own work, on average
+	CPU    float64       // the share of its processors that the process has used, 0 to 1
 	Busy   bool          // a large operation explains delays
 	Behind bool          // a peer knows of writes that this node lacks, or has not answered
 }
@@ -114,7 +117,7 @@ func (d *Detector) symptomOf(s Sample) State {
 		return DiskFull
 	case s.Sync >= hangingSync && exceeds(s.Sync, explained, usual.Sync):
 		return DiskHanging
-	case exceeds(s.Lag, starvedLag, usual.Lag):
+	case s.CPU < workingCPU && exceeds(s.Lag, starvedLag, usual.Lag):
 		return CPUStarved
 	case exceeds(s.Sync, max(slowSync, explained), usual.Sync), exceeds(s.Log, max(slowSync, explained), usual.Log):
 		return DiskSlow

@@ -18,6 +18,7 @@ func play(samples string) string {
 		'F': among(full, well, full), 'S': among(slow, well, slow), 'H': among(hangs, hangs, hangs), 'C': among(starved, starved, starved),
 		'5': among(slow, well, slow, well, well), 'm': among(Vitals{Sync: 30 * ms}, well, well), '?': among(slow), '!': among(hangs),
 		'q': {Vitals: slow, Peers: []Vitals{well, well}, Queue: 20 * ms},
+		'o': {Vitals: starved, Peers: []Vitals{well, well}, CPU: 0.6},
 		'w': among(Vitals{Sync: 200 * ms, Log: 100 * ms}, slow, slow),
 		'p': among(Vitals{Sync: 9000 * ms, Lag: 3000 * ms}, well, well), 'L': {Vitals: hangs, Peers: []Vitals{well, well}, Busy: true},
 	}
@@ -42,6 +43,7 @@ func TestDetector(t *testing.T) {
 		{"the peers fill up later", "ffFFFFFFF", ".ffffffff"},
 		{"the peers slow down later", "ssssSSSSSS", "...sssssu."},
 		{"large operations", "LLLLLLs", "......."},
+		{"more work than the peers have", "oooooo", "......"},
 		{"many clients", "qqqqqq", "......"},
 		{"all sync slowly, but only this log stalls", "wwww", "...s"},
 		{"silent peers", "?????!!", "......h"},

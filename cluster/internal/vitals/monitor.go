@@ -10,7 +10,9 @@ import (
 
 	"github.com/rondokv/rondo/cluster/ask"
 	"github.com/rondokv/rondo/cluster/internal/view"
+	"github.com/rondokv/rondo/cluster/wire"
 	"github.com/rondokv/rondo/engine/object"
+	"github.com/rondokv/rondo/internal/cputime"
 	"github.com/rondokv/rondo/internal/sickness"
 	"github.com/rondokv/rondo/internal/sleep"
 )
@@ -47,11 +49,12 @@ const meanNap = 125 * time.Millisecond
 func New(o Options) *Monitor {
 	m := &Monitor{o: o, peers: survey{view: o.View, asks: o.Asks}}
 	m.recent.Store(new(sickness.Vitals))
-	o.Asks.Handle(ask.Vitals, func(object.NodeID, []byte) ([]byte, error) {
+	// Inline, because a busy node refuses other questions. Its peers would then take their own load for a sickness.
+	o.Asks.HandleInline(ask.Vitals, func(from object.NodeID, h wire.Header, _ []byte) {
 		o.Probe()
 		v := *m.recent.Load()
 		v.Full, v.Sync, v.Log = o.Writable() != nil, max(v.Sync, o.Sync()), max(v.Log, o.LogWrite())
-		return appendVitals(nil, v), nil
+		o.Asks.Reply(from, h, wire.StatusOK, appendVitals(nil, v))
 	})
 	o.Asks.Handle(ask.Behind, func(from object.NodeID, _ []byte) ([]byte, error) { return appendFlag(nil, o.Lacks(from)), nil })
 	return m
@@ -78,13 +81,16 @@ func (m *Monitor) Run(ctx context.Context) {
 
 func (m *Monitor) sample(ctx context.Context) (s sickness.Sample) {
 	var late, queued, naps time.Duration
-	for end := time.Now().Add(sickness.Interval - meanNap/2); naps == 0 || time.Now().Before(end) && ctx.Err() == nil; naps++ {
+	began := time.Now()
+	before, _ := cputime.Used() // where the system does not tell, the share stays 0
+	for end := began.Add(sickness.Interval - meanNap/2); naps == 0 || time.Now().Before(end) && ctx.Err() == nil; naps++ {
 		late += nap(ctx, meanNap/2+rand.N(meanNap))
 		queued += yield()
 		s.Busy = s.Busy || m.o.Busy()
 	}
 	s.Vitals = sickness.Vitals{Full: m.o.Writable() != nil, Sync: m.o.Sync(), Log: m.o.LogWrite(), Lag: late / naps}
-	s.Queue = queued / naps
+	used, _ := cputime.Used()
+	s.Queue, s.CPU = queued/naps, float64(used-before)/float64(max(1, time.Since(began)))/float64(runtime.GOMAXPROCS(0))
 	if state := m.detector.State(); state.Sick() || s.Suspicious() {
 		m.o.Probe()
 		s.Peers = m.peers.vitals()
