@@ -61,10 +61,11 @@ type delivery struct {
 	batches []stored
 	detach  func()
 
-	steps   uint64        // grows with each step, also across reads
-	step    atomic.Uint64 // the number of the step under way; 0: none
-	part    *partition    // of that step
-	message wire.Message  // of that step
+	steps    uint64        // grows with each step, also across reads
+	step     atomic.Uint64 // the number of the step under way; 0: none
+	advances atomic.Uint64 // grows with every few messages
+	part     *partition    // of that step
+	message  wire.Message  // of that step
 
 	// guarded by Inbox.mu:
 	seen     uint64 // step, when the ticker last looked
@@ -100,6 +101,18 @@ func (in *Inbox) Receive(from object.NodeID, ms []wire.Message, detach func()) {
 	clear(d.batches)
 	d.rest, d.parts, d.bundle, d.batches, d.detach, d.message = nil, nil, nil, d.batches[:0], nil, nil
 	in.idle.Put(d)
+}
+
+// Progress implements peer.Options.Progress.
+func (in *Inbox) Progress(from object.NodeID) (sum uint64) {
+	in.mu.Lock()
+	defer in.mu.Unlock()
+	for _, d := range in.watched {
+		if d.from == from {
+			sum += d.advances.Load()
+		}
+	}
+	return sum
 }
 
 // keepReceipts comes before the rows, which may wait behind a large step or be refused: the primary has stored them in any case.
@@ -162,6 +175,7 @@ func (in *Inbox) deliver(d *delivery) bool {
 			continue
 		}
 		if p.backlog.Load() != nil && in.postpone(p, from, m, &at) {
+			d.advances.Add(1) // it may have waited for space
 			continue
 		}
 		step := d.begin(p, m)
@@ -187,6 +201,7 @@ func (in *Inbox) deliver(d *delivery) bool {
 
 // prefetch prefetches the rows of the next messages. It returns false if it was detached.
 func (in *Inbox) prefetch(d *delivery) bool {
+	d.advances.Add(1)
 	if in.busy.Self() {
 		return true
 	}

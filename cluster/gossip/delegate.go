@@ -95,7 +95,7 @@ func (d *delegate) rose(n *memberlist.Node) {
 // NotifyLeave: memberlist found a member dead, or heard that it leaves. The last meta bytes say which.
 func (d *delegate) NotifyLeave(n *memberlist.Node) {
 	if id, ok := parseName(n.Name); ok && id != d.g.id {
-		d.g.change(func(now time.Time) bool { return d.g.table.sank(now, id) })
+		d.g.change(func(now time.Time) bool { return d.g.table.unanswered(now, id) })
 	}
 }
 

@@ -16,7 +16,7 @@
 //	Left     it said goodbye
 //
 // Alive(id) is State == Alive. memberlist's own suspicion changes no state until it ends in death, because memberlist does not
-// report it.
+// report it. memberlist's verdict of death is put off while the member's link is up and busy: see SpareBusy.
 //
 // Invariant: a source can only take a member out of Alive. A member is alive when memberlist has it up AND it has answered this
 // node since it came up AND its link is not down AND no majority of the others fails to hear it AND it is not held down. So packets

@@ -207,6 +207,14 @@ func (g *Gossip) SetOwners(ids []object.NodeID, replicas int) {
 	})
 }
 
+// SpareBusy sets a function that reports whether the link to a member is up and under load. Such a member stays alive although memberlist
+// finds it dead. busy must not block or call Gossip.
+func (g *Gossip) SpareBusy(busy func(object.NodeID) bool) {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	g.table.busy = busy
+}
+
 // ReportLink tells whether the peer link to a node works. Call it whenever that changes, after every failed attempt to connect,
 // and now and then while the link is up, which saves a ping. A member whose link is down does not count as alive, whatever
 // memberlist has heard. A link that is up proves that the member answers, but does not revive a dead one. A report ends with the

@@ -83,7 +83,7 @@ func (g *Gossip) collectDead(now time.Time, targets map[string]*target) {
 	defer g.mu.Unlock()
 	dead := map[string]bool{}
 	for _, e := range g.table.entries {
-		if e.swim || e.told.leaving {
+		if e.swim && !e.spared || e.told.leaving {
 			continue
 		}
 		name := nodeName(e.id) // never that of a seed, which has a port
@@ -194,7 +194,7 @@ func (g *Gossip) isUp(addr string) bool {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	for _, e := range g.table.entries {
-		if e.swim && e.addr == addr {
+		if e.swim && !e.spared && e.addr == addr {
 			return true
 		}
 	}

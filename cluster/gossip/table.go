@@ -37,6 +37,7 @@ type entry struct {
 	addr string // of its gossip, ip:port
 
 	swim    bool      // memberlist has it up
+	spared  bool      // memberlist has found it dead, but swim stays set while its link is busy
 	since   time.Time // of swim's last change
 	proven  bool      // it has answered since it came up
 	misses  int       // packets in a row that it did not answer
@@ -62,6 +63,7 @@ type table struct {
 	self     object.NodeID
 	lineage  uint64 // this node's
 	hold     HoldDown
+	busy     func(object.NodeID) bool // see Gossip.SpareBusy; may be nil
 	entries  map[object.NodeID]*entry
 	owners   []object.NodeID // see Gossip.SetOwners
 	needsAll bool            // a majority needs every replica of a partition, so no member is held down
@@ -110,7 +112,7 @@ func (t *table) rose(now time.Time, id object.NodeID, a announcement, addr strin
 		}
 	}
 	t.changed = t.changed || !e.told.sameButLoad(&a) || e.addr != addr
-	e.swim, e.told, e.addr = true, a, addr
+	e.swim, e.spared, e.told, e.addr = true, false, a, addr
 	return true
 }
 
@@ -130,8 +132,23 @@ func (t *table) sank(now time.Time, id object.NodeID) bool {
 	if e == nil || !e.swim {
 		return false
 	}
-	e.swim, e.since = false, now
+	e.swim, e.spared, e.since = false, false, now
 	return true
+}
+
+// unanswered records that memberlist has found a member dead, or heard it leave. Its probes have fixed timeouts, which a busy node misses
+// as the prober or as the probed node. So a member is spared while its link is up and busy.
+func (t *table) unanswered(now time.Time, id object.NodeID) bool {
+	e := t.entries[id]
+	if e == nil || !t.spares(e) {
+		return t.sank(now, id)
+	}
+	e.spared, t.changed = true, true // the change wakes joinLoop
+	return true
+}
+
+func (t *table) spares(e *entry) bool {
+	return e.swim && e.link == linkUp && !e.told.leaving && t.busy != nil && t.busy(e.id)
 }
 
 // answered records that this life of a member answered a packet of this node.
@@ -181,6 +198,11 @@ func (t *table) linkMet(id object.NodeID, inc object.Incarnation) {
 // judge decides the state of every member, and reports whether anything has changed since its last call, load and times aside.
 // REQUIRES: a call after every other method that changes the table.
 func (t *table) judge(now time.Time) bool {
+	for id, e := range t.entries {
+		if e.spared && !t.spares(e) {
+			t.sank(now, id)
+		}
+	}
 	unheard := t.unheard()
 	for id, e := range t.entries {
 		state, doubt := e.verdict(t.foreign(e), unheard[id])

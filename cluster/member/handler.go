@@ -48,6 +48,14 @@ func (m *Membership) Receive(from object.NodeID, ms []wire.Message, detach func(
 	}
 }
 
+// progress implements peer.Options.Progress.
+func (m *Membership) progress(from object.NodeID) uint64 {
+	if core := m.core.Load(); core != nil {
+		return core.Inbox().Progress(from)
+	}
+	return 0
+}
+
 // Linked implements cluster.Links: it reports whether the link to a node works.
 func (m *Membership) Linked(id object.NodeID) bool {
 	up := (*m.linked.Load())[id]

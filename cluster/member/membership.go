@@ -176,13 +176,14 @@ func (m *Membership) link(v gossip.View) {
 
 // Connect starts the links to the other nodes and follows changes.
 func (m *Membership) Connect(o peer.Options) error {
-	o.Handler, o.Guard = m, m.guard
+	o.Handler, o.Guard, o.Progress = m, m.guard, m.progress
 	links, err := peer.New(o)
 	if err != nil {
 		return err
 	}
 	links.RequireLevel(m.level())
 	m.links.Store(links)
+	m.gossip.SpareBusy(links.Busy)
 	ctx, cancel := context.WithCancel(context.Background())
 	m.cancel = cancel
 	m.refresh()

@@ -75,7 +75,7 @@ func (k *link) complain(err error) {
 
 // welcome does the handshake of an accepted connection; nil if it is refused.
 func (l *Links) welcome(raw net.Conn) (*link, *half) {
-	if err := raw.SetDeadline(time.Now().Add(l.limits.Handshake)); err != nil {
+	if err := raw.SetDeadline(l.handshakeEnd()); err != nil {
 		return nil, nil // closed
 	}
 	conn := raw

@@ -66,7 +66,7 @@ func (k *link) connect() (*half, error) {
 	k.mu.Lock()
 	addr := k.addr
 	k.mu.Unlock()
-	until := time.Now().Add(l.limits.Handshake)
+	until := l.handshakeEnd()
 	ctx, cancel := context.WithDeadline(l.ctx, until)
 	defer cancel()
 	raw, err := l.dialer(ctx, addr)

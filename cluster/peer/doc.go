@@ -58,10 +58,14 @@
 // A peer found down by silence is dialed anew, since TCP itself would take long to notice the end of a cut. A peer that connects
 // with a newer incarnation counts as having gone down and up, even if no node noticed.
 //
-// At most one ping is under way. The next one goes DownAfter/4 after the last with traffic, and IdlePing after it without. A late
-// pong is excused in two cases: this node itself stood still, or a backlog or a long frame is moving in front of the pong, for ten
-// times DownAfter at most. One ticker serves all links. Reads and writes have no deadlines, since a stuck writer shows in a ping
-// without an answer.
+// At most one ping is under way. The next one goes DownAfter/4 after the last with traffic, and IdlePing after it without. One ticker
+// serves all links. Reads and writes have no deadlines, since a stuck writer shows in a ping without an answer.
+//
+// Load must not look like a failure, so a late pong is excused in these cases:
+//
+//   - The peer sends progress reports: it is working through the messages in front of the ping, or the pong is in its queue.
+//   - This node is working through the messages in front of the pong, has stood still, or is slow to run its goroutines.
+//   - The peer's last answers were slow too, or bytes are moving in front of the ping or the pong. This lasts ten times DownAfter at most.
 //
 // Latency is averaged over pings, and so includes the time in queues.
 //
@@ -72,7 +76,7 @@
 //	0x44 refusal  reason u8 | status ?          the status comes with RefusedRollback
 //	0x46 status   status                        before each ping
 //	0x42 ping     number u64
-//	0x43 pong     number u64, that of the ping
+//	0x43 pong     number u64, that of the ping  0: a progress report
 //	0x45 piece    left u32 | flags u8 | data    of the frame of a long message: left bytes of it follow in later pieces
 //	  flags       1 data is an S2 block
 //	  able        little-endian bits, which are all required. 32768 announces the status.

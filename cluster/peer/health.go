@@ -1,6 +1,11 @@
 package peer
 
-import "time"
+import (
+	"time"
+
+	"github.com/rondokv/rondo/cluster/wire"
+	"github.com/rondokv/rondo/engine/object"
+)
 
 // watch is the goroutine that checks the health of all links, with one ticker for all of them.
 func (l *Links) watch() {
@@ -18,32 +23,53 @@ func (l *Links) watch() {
 			late = now // this node stood still, so silence until now does not count
 		}
 		last = now
-		for _, k := range *l.links.Load() {
-			k.check(now, late)
-		}
+		l.checkAll(now, late)
 	}
 }
 
-// check pings the peer when a ping is due, and marks the link down when the peer has been silent for too long.
-func (k *link) check(now, late time.Duration) {
+func (l *Links) checkAll(now, late time.Duration) {
+	var jobs []func()
+	links, lag := *l.links.Load(), l.lag.read(now)
+	for _, k := range links {
+		if report := k.check(now, late, lag); report != nil {
+			jobs = append(jobs, report)
+		}
+	}
+	if len(links) > 0 && l.lag.begin(now) {
+		jobs = append(jobs, func() { l.lag.probe(l.now) })
+	}
+	l.runInTurn(jobs)
+}
+
+// check pings the peer when a ping is due, and marks the link down when the peer has been silent for too long. It returns the
+// result of reportLocked.
+func (k *link) check(now, late, lag time.Duration) (report func()) {
 	limits := &k.links.limits
 	var out, in *half // to close
 	k.mu.Lock()
+	watched := k.in
+	k.mu.Unlock()
+	behind := watched != nil && k.behind(watched, now, lag) // the peer's answer may be in this node's backlog
+	k.mu.Lock()
 	if k.in != nil {
-		if k.heard.Swap(false) {
+		if k.heard.Swap(false) || behind {
 			k.in.heard = now
 		} else if now-max(k.in.heard, late) > limits.silence() {
 			in = k.in
 		}
+		k.creditMessagesLocked(now)
 	}
-	if k.up && k.broken != 0 && now-max(k.broken, late) > limits.remake() {
+	if k.up && k.broken != 0 && now-max(k.broken, late) > max(limits.remake(), k.links.ownDelay(now)) {
 		k.fallLocked("connection broken")
 	}
 	since := now - k.ping.at
+	if behind || max(lag, k.gaps.read(now)) >= limits.tick() || k.ping.open && since >= limits.busyPing() {
+		k.busyAt = now
+	}
 	switch {
 	case k.out == nil:
 	case k.ping.open && k.in != nil:
-		if k.silentLocked(now, late) {
+		if !behind && k.silentLocked(now, late) {
 			k.counts.silences++
 			k.fallLocked("no answer to a ping")
 			out = k.out
@@ -55,18 +81,63 @@ func (k *link) check(now, late time.Duration) {
 		k.pingLocked(now)
 		k.wakeLocked()
 	}
+	report = k.reportLocked(now, behind)
 	k.mu.Unlock()
 	k.loseOut(out)
 	k.loseIn(in)
+	return report
 }
 
-// silentLocked reports whether the ping has gone unanswered for too long. If a backlog or a long frame is moving in front of the
-// ping or its pong, the peer has more time, up to a limit.
+// silentLocked reports whether the ping has gone unanswered for too long. Each progress report begins the wait anew. If bytes
+// are moving in front of the ping or its pong, the peer has more time, up to a limit.
 func (k *link) silentLocked(now, late time.Duration) bool {
-	limits := &k.links.limits
-	asked := max(k.ping.at, late)
+	asked := max(k.ping.at, late, k.reported)
 	moved := max(asked, time.Duration(k.moved.Load()))
-	return now-moved >= limits.DownAfter || now-asked >= limits.most()
+	own := k.links.ownDelay(now)
+	return now-moved >= max(k.patienceLocked(moved), own) || now-asked >= max(k.links.limits.most(), own)
+}
+
+// gapsOfPatience is how many of its recent gaps a peer may be silent for.
+const gapsOfPatience = 3
+
+// patienceLocked returns how long a silence that began at a time may last. A peer whose answers have lately been slow has longer.
+func (k *link) patienceLocked(began time.Duration) time.Duration {
+	limits := &k.links.limits
+	return min(max(limits.DownAfter, gapsOfPatience*k.gaps.read(began)), limits.most())
+}
+
+// signLocked records a sign that the peer works, and how long this node has waited for it.
+func (k *link) signLocked(now time.Duration) {
+	if !k.up || !k.ping.open {
+		return
+	}
+	began := max(k.ping.at, time.Duration(k.moved.Swap(int64(now))))
+	k.gaps.add(min(now-began, k.patienceLocked(began)), now) // a longer gap was this node's own delay
+}
+
+// creditMessagesLocked takes the messages of a 0.4 peer for signs that it works, since that release sends no progress reports. If such
+// a peer cannot hear this node, it closes its own connection.
+func (k *link) creditMessagesLocked(now time.Duration) {
+	received := k.received.Load()
+	if received != k.credited && k.in.level < wire.FeatureLevel5 {
+		k.signLocked(now)
+	}
+	k.credited = received
+}
+
+// busyFor is how long a link counts as busy after its last delay.
+const busyFor = 10 * time.Second
+
+// Busy reports whether the link to a peer is up, and one of the two nodes has lately had a backlog or has been slow to run its
+// goroutines. A lost probe then says nothing about the peer.
+func (l *Links) Busy(id object.NodeID) bool {
+	k := (*l.links.Load())[id]
+	if k == nil {
+		return false
+	}
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	return k.up && k.busyAt != 0 && l.now()-k.busyAt < busyFor
 }
 
 // pingLocked sends a ping, and stops waiting for the answer to the previous one.
@@ -82,12 +153,14 @@ func (k *link) pingLocked(now time.Duration) {
 func (k *link) pinged(h *half, n uint64) {
 	k.mu.Lock()
 	defer k.mu.Unlock()
+	h.pinged = n
 	switch {
 	case k.in != h, k.stuck():
 	case k.out == nil:
 		k.owed, k.owes = n, true
 	default:
 		k.queue.control(kindPong, beat(n))
+		k.out.pongAt = k.links.now()
 		k.wakeLocked()
 	}
 }
@@ -95,21 +168,30 @@ func (k *link) pinged(h *half, n uint64) {
 // stuck reports whether the handler has had a long message for longer than any successful one takes. Then the disk hangs.
 // Messages that the handler takes on the connection's own goroutine need no such check: while it is busy no ping is read.
 func (k *link) stuck() bool {
-	since := time.Duration(k.handled.Load())
-	return since != 0 && k.links.now()-since > k.links.limits.most()
+	since, now := time.Duration(k.handled.Load()), k.links.now()
+	return since != 0 && now-since > k.links.limits.most()+turnsPerStep*k.links.lag.read(now)
 }
 
-// ponged handles the answer to a ping.
+// ponged handles the answer to a ping, or a progress report.
 func (k *link) ponged(h *half, n uint64) {
 	k.mu.Lock()
 	defer k.mu.Unlock()
-	if k.in != h || k.out == nil || !k.ping.open || n != k.ping.n {
+	if k.in != h || k.out == nil || !k.ping.open || n != k.ping.n && n != progressNumber {
+		return
+	}
+	now := k.links.now()
+	k.signLocked(now)
+	if n == progressNumber {
+		k.reported, k.busyAt = now, now
+		if k.up {
+			k.broken = 0 // the report has come over the present connection in, and the ping is open on the present connection out
+		}
 		return
 	}
 	k.ping.open = false
 	k.broken = 0
 	k.out.proof = true
-	took := k.links.now() - k.ping.at
+	took := now - k.ping.at
 	if k.latency == 0 {
 		k.latency = took
 	}
@@ -134,7 +216,7 @@ func (k *link) fallLocked(why string) {
 	if !k.up {
 		return
 	}
-	k.up, k.fell, k.broken, k.why = false, true, 0, why
+	k.up, k.fell, k.broken, k.why, k.gaps = false, true, 0, why, peak{}
 	k.links.report(k)
 }
 

@@ -47,6 +47,11 @@ type link struct {
 	told   bool          // what the handler was told last: up
 	former bool          // send the hello with the cluster id before the recovery
 
+	gaps     peak          // of the waits for a sign of the peer while a ping was open
+	reported time.Duration // when the last progress report came
+	credited uint64        // received, at the last check
+	busyAt   time.Duration // see Links.Busy
+
 	latency time.Duration // of pings, averaged
 	pace    pace
 	counts  counts
@@ -54,7 +59,7 @@ type link struct {
 	// Written without the lock, by the reader and by the writer of long messages. The padding keeps them out of the cache line
 	// that senders use.
 	_        [64]byte
-	moved    atomic.Int64 // when a part of a long message was last written or read
+	moved    atomic.Int64 // of the last sign of the peer, or when a part of a backlog or a long message was last written or read
 	heard    atomic.Bool  // the connection in has received something
 	received atomic.Uint64
 	badRows  atomic.Uint64
@@ -74,6 +79,15 @@ type half struct {
 	levels               // as the peer has sent them
 	heard  time.Duration // when it last received something, as the health goroutine saw it
 	proof  bool          // the ping that proved the link went over it
+
+	// Of a connection in:
+	intake
+	pinged uint64 // the number of the last ping that was read
+
+	// Of a connection out:
+	turn      chan struct{} // holds an element during a write
+	pongAt    time.Duration // when a pong was queued that is not written yet; 0: there is none
+	reporting bool          // a progress report is being written
 }
 
 // ping is the last ping that was sent.
@@ -212,6 +226,7 @@ func (k *link) holdOut(h *half, addr string) error {
 		return errStale
 	}
 	stale := k.meetLocked(h.inc)
+	h.turn = make(chan struct{}, 1)
 	k.out = h
 	k.level.Store(uint32(h.level))
 	k.required.Store(uint32(h.required))

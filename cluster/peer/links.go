@@ -27,6 +27,7 @@ type Links struct {
 	tls      *identity // nil: no TLS
 	addrOf   func(object.NodeID) string
 	handler  Handler
+	progress func(object.NodeID) uint64 // may be nil
 	guard    Guard
 	limits   Limits
 	log      *slog.Logger
@@ -42,6 +43,7 @@ type Links struct {
 	shaking atomic.Int64 // accepted connections during their handshake
 	packers sync.Pool    // of *packer
 
+	lag      lagMeter
 	minLevel atomic.Uint32 // see RequireLevel
 
 	mu       sync.Mutex
@@ -62,7 +64,7 @@ func New(o Options) (*Links, error) {
 	}
 	l := &Links{
 		self: o.Self, inc: o.Incarnation, listener: o.Listener, dialer: o.Dial, handler: o.Handler, guard: o.Guard,
-		limits: o.Limits.withDefaults(), log: o.Logger, start: time.Now(),
+		progress: o.Progress, limits: o.Limits.withDefaults(), log: o.Logger, start: time.Now(),
 		news: make(chan struct{}, 1), accepted: make(map[net.Conn]struct{}),
 	}
 	if l.log == nil {

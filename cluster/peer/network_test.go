@@ -7,6 +7,7 @@ import (
 	"log/slog"
 	"net"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -159,17 +160,24 @@ type node struct {
 	hold   chan struct{}
 	more   chan struct{} // signalled by every call
 
+	takes time.Duration // how long Receive works on each message
+	done  atomic.Uint64 // messages that Receive has worked on
+
 	detaches bool // Receive detaches before it waits for hold
 }
 
 func (n *node) Receive(from object.NodeID, ms []wire.Message, detach func()) {
 	n.mu.Lock()
 	n.got = append(n.got, ms...)
-	hold, detaches := n.hold, n.detaches
+	hold, detaches, takes := n.hold, n.detaches, n.takes
 	n.mu.Unlock()
 	n.poke()
 	if detaches {
 		detach()
+	}
+	for i := 0; takes > 0 && i < len(ms); i++ {
+		time.Sleep(takes)
+		n.done.Add(1)
 	}
 	if hold != nil {
 		<-hold
@@ -234,7 +242,7 @@ func (n *node) has(e string) func() bool {
 func newNode(t testing.TB, o Options) *node {
 	t.Helper()
 	n := &node{id: o.Self, more: make(chan struct{}, 1)}
-	o.Handler = n
+	o.Handler, o.Progress = n, func(object.NodeID) uint64 { return n.done.Load() }
 	if o.Incarnation == 0 {
 		o.Incarnation = 1
 	}

@@ -30,7 +30,7 @@ type Handler interface {
 	// Receive takes all messages of one read from a peer, in the order in which they were sent. The slice is valid during the
 	// call, the messages for ever; some tens of them share memory.
 	//
-	// It is called on the connection's goroutine, so nothing more is read from that peer meanwhile. If pings wait for longer than
+	// It is called on the connection's goroutine, so nothing more is read from that peer meanwhile. If a call makes no progress for
 	// Limits.DownAfter, the peer takes this node for dead. Messages above 256 KiB come one at a time on another goroutine,
 	// concurrently with the others. While a peer replaces its connection, two calls of each kind may be under way.
 	//
@@ -65,6 +65,10 @@ type Options struct {
 	// called concurrently, to check certificates without a node id. nil knows no address.
 	AddrOf func(object.NodeID) string
 
+	// Progress returns a number that changes while the calls of Handler.Receive for a peer advance. It must not block. nil: only the
+	// end of a call is progress.
+	Progress func(from object.NodeID) uint64
+
 	Handler Handler
 	Guard   Guard
 	Limits  Limits
@@ -81,7 +85,7 @@ type Limits struct {
 	LongBytes int
 	// DownAfter is how long a ping may stay unanswered until the peer is down (default 700 ms, a little less than an operation
 	// may take, so that the next operations go to other nodes). A link with traffic is pinged every quarter of it. A broken
-	// connection may take as long to be replaced before the peer is down.
+	// connection may take as long to be replaced before the peer is down. Both times grow under load: see the package comment.
 	DownAfter time.Duration
 	// IdlePing is how often a link without traffic is pinged (default 2 s). A connection that receives nothing for five times as
 	// long is closed.

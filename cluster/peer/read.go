@@ -71,7 +71,9 @@ func (r *reader) next() ([]wire.Message, bool) {
 		r.messages = nil
 	}
 	k := r.link
+	r.half.reading.Store(true)
 	n, err := r.conn.Read(r.buf[r.have:])
+	r.half.reading.Store(false)
 	if n > 0 {
 		r.have += n
 		if !k.heard.Load() {

@@ -13,7 +13,7 @@ import (
 // write writes queued messages until the connection is lost.
 func (k *link) write(h *half) {
 	k.links.owned.Go(func() { k.guard(h) })
-	w := writer{link: k, conn: sys.Socket(h.conn)}
+	w := writer{link: k, half: h, conn: sys.Socket(h.conn)}
 	for {
 		k.mu.Lock()
 		for k.out == h && !w.hasWorkLocked() {
@@ -29,6 +29,7 @@ func (k *link) write(h *half) {
 			return
 		}
 		k.awake, k.writing = true, true
+		pongAt := h.pongAt
 		w.pieces = k.queue.take(w.pieces[:0])
 		if len(w.long.rest) == 0 && w.encoded == nil {
 			if next, some := k.queue.takeLong(); some {
@@ -49,6 +50,9 @@ func (k *link) write(h *half) {
 		lost := k.out != h
 		if !lost {
 			k.writing = false
+			if h.pongAt == pongAt {
+				h.pongAt = 0
+			}
 			k.queue.done(bytes, count+longCount, spare)
 			k.wroteLocked(longBytes, longCount, w.longSize)
 			if k.queue.bytes <= k.links.limits.QueueBytes/2 {
@@ -88,6 +92,7 @@ func sum(pieces []piece) (bytes, count int, spare []byte) {
 // writer turns queued messages into write calls.
 type writer struct {
 	link     *link
+	half     *half
 	conn     io.Writer
 	pieces   []piece
 	encoded  chan []byte // capacity 1: the frame of the next long message, empty if its budget is spent; nil: none is being encoded
@@ -206,8 +211,18 @@ func (w *writer) append(by *packer, buf []byte, p *piece) []byte {
 	return buf[:start+len(left)]
 }
 
-// put writes b, in parts if it is long, and records progress. more says that more follows.
+// write writes whole frames between two calls of writer.put.
+func (h *half) write(frames []byte) error {
+	h.turn <- struct{}{}
+	defer func() { <-h.turn }()
+	_, err := h.conn.Write(frames)
+	return err
+}
+
+// put writes whole frames, in parts if they are long, and records progress. more says that more follows.
 func (w *writer) put(b []byte, more bool) error {
+	w.half.turn <- struct{}{}
+	defer func() { <-w.half.turn }()
 	for len(b) > 0 {
 		n, err := w.conn.Write(b[:min(len(b), 2*pieceBytes)])
 		w.written += uint64(n)

@@ -12,3 +12,12 @@ func LimitUnsent(c net.Conn, n int) {
 		_ = raw.Control(func(fd uintptr) { _ = unix.SetsockoptInt(int(fd), unix.IPPROTO_TCP, unix.TCP_NOTSENT_LOWAT, n) }) // it works without
 	}
 }
+
+// HasUnread reports whether the kernel holds bytes of a TCP connection that no read has taken yet. It does not wait for a read under way.
+func HasUnread(c net.Conn) bool {
+	unread := 0
+	if raw := Raw(c); raw != nil {
+		_ = raw.Control(func(fd uintptr) { unread, _ = unix.IoctlGetInt(int(fd), unix.SIOCINQ) }) // a closed connection has none
+	}
+	return unread > 0
+}

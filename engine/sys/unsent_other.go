@@ -6,3 +6,6 @@ import "net"
 
 // LimitUnsent does nothing on this system.
 func LimitUnsent(net.Conn, int) {}
+
+// HasUnread returns false on this system.
+func HasUnread(net.Conn) bool { return false }

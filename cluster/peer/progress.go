@@ -1,0 +1,96 @@
+package peer
+
+import (
+	"sync/atomic"
+	"time"
+
+	"github.com/rondokv/rondo/cluster/wire"
+	"github.com/rondokv/rondo/engine/sys"
+)
+
+// A ping waits behind all messages that were sent before it, and so does its pong. A node that is working through such a backlog sends
+// progress reports, which wait in no queue. It sends none if it receives nothing, or if its handler stands still.
+
+const (
+	// progressNumber is the number of a pong that is a progress report. No ping has it.
+	progressNumber = 0
+	// turnsPerStep is how often one step of the handler may wait for another goroutine, such as the holder of a lock or the log's writer.
+	turnsPerStep = 8
+	// pingsAhead is how many pings a 0.4 peer sends during a backlog of about six seconds.
+	pingsAhead = 32
+)
+
+// intake is what the reader of a connection in has done lately.
+type intake struct {
+	reading atomic.Bool // the reader is in Read, and not in the handler
+
+	// Only the health goroutine uses these:
+	work     uint64        // a count that grows with the handler's work
+	workedAt time.Duration // when it last grew
+}
+
+// behind reports whether this node has not handled all that a connection has brought, and is making progress with it.
+func (k *link) behind(in *half, now, lag time.Duration) bool {
+	l := k.links
+	work := k.received.Load()
+	reading := in.reading.Load()
+	if !reading && l.progress != nil {
+		work += l.progress(k.id)
+	}
+	worked := work != in.work
+	if worked {
+		in.work, in.workedAt = work, now
+	}
+	if reading { // it waits for bytes, or for a processor
+		return (worked || lag >= l.limits.tick()/4) && sys.HasUnread(in.raw)
+	}
+	return worked || now-in.workedAt < turnsPerStep*lag
+}
+
+// reportLocked returns a function that sends a progress report, or nil if none is due. The function may block.
+func (k *link) reportLocked(now time.Duration, behind bool) func() {
+	out := k.out
+	if out == nil || k.in == nil || out.reporting || k.stuck() {
+		return nil
+	}
+	pongWaits := out.pongAt != 0 && now-out.pongAt >= k.links.limits.tick()/2
+	if !behind && !pongWaits {
+		return nil
+	}
+	out.reporting = true
+	frames := appendReport(nil, k.in)
+	return func() {
+		err := out.write(frames)
+		k.mu.Lock()
+		out.reporting = false
+		k.counts.bytesOut += uint64(len(frames))
+		k.counts.writes++
+		k.mu.Unlock()
+		if err != nil {
+			k.loseOut(out)
+		}
+	}
+}
+
+// appendReport appends a progress report. Release 0.4 knows only pongs, and ignores those that do not match its open ping. So it gets the
+// pongs for all pings that may be waiting in the backlog.
+func appendReport(dst []byte, in *half) []byte {
+	if in.level >= wire.FeatureLevel5 || in.pinged == 0 {
+		return wire.AppendControl(dst, kindPong, beat(progressNumber))
+	}
+	for ahead := range uint64(pingsAhead) {
+		dst = wire.AppendControl(dst, kindPong, beat(in.pinged+ahead))
+	}
+	return dst
+}
+
+// runInTurn runs each job on a goroutine of its own. The scheduler runs only the newest goroutine ahead of those that wait, so each
+// goroutine starts the next.
+func (l *Links) runInTurn(jobs []func()) {
+	if len(jobs) > 0 {
+		l.owned.Go(func() {
+			l.runInTurn(jobs[1:])
+			jobs[0]()
+		})
+	}
+}

@@ -1,0 +1,145 @@
+package peer
+
+import (
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/rondokv/rondo/cluster/wire"
+)
+
+func (n *node) slowDown(takes time.Duration, hold chan struct{}) {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	n.takes, n.hold = takes, hold
+}
+
+// meetAs makes the node take its only peer for a node of a level.
+func (n *node) meetAs(level wire.FeatureLevel) {
+	for _, k := range *n.links.links.Load() {
+		k.mu.Lock()
+		k.in.level = level
+		k.mu.Unlock()
+	}
+}
+
+// A ping waits behind 30 seconds of work, and one read alone takes seconds.
+func TestBacklogIsNoFailure(t *testing.T) {
+	for _, both := range []bool{false, true} {
+		synctest.Test(t, func(t *testing.T) {
+			_, nodes := inMemory(t, 2, Limits{})
+			a, b := nodes[0], nodes[1]
+			a.slowDown(10*time.Millisecond, nil)
+			b.slowDown(10*time.Millisecond, nil)
+			for i := range uint64(3000) {
+				a.links.Send(2, request(i, 0, 100))
+				if both {
+					b.links.Send(1, request(i, 0, 100))
+				}
+			}
+			time.Sleep(20 * time.Second)
+			if !a.links.Busy(2) || !b.links.Busy(1) {
+				t.Error("the link is not busy")
+			}
+			time.Sleep(30 * time.Second)
+			if e, f := a.take(), b.take(); e != "[]" || f != "[]" || b.count() != 3000 || a.links.Busy(2) {
+				t.Errorf("both ways %v: events %s and %s, %d messages, busy %v", both, e, f, b.count(), a.links.Busy(2))
+			}
+		})
+	}
+}
+
+// Release 0.4 accepts only the pong of its open ping. So this test looks at nothing else.
+func TestBacklogAnswersThePingsOfRelease04(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		_, nodes := inMemory(t, 2, Limits{})
+		a, b := nodes[0], nodes[1]
+		b.meetAs(wire.FeatureLevel4)
+		b.slowDown(10*time.Millisecond, nil)
+		for i := range uint64(400) {
+			a.links.Send(2, request(i, 0, 100))
+		}
+		k := (*a.links.links.Load())[2]
+		for range 50 {
+			a.links.Send(2, request(0, 0, 100))
+			time.Sleep(100 * time.Millisecond)
+			k.mu.Lock()
+			if age := a.links.now() - k.ping.at; k.ping.open && age > a.links.limits.DownAfter/2 {
+				t.Errorf("ping %d is open for %v", k.ping.n, age)
+			}
+			k.mu.Unlock()
+		}
+		b.slowDown(0, nil)
+		time.Sleep(5 * time.Second)
+	})
+}
+
+// The peer reads nothing, and sends no reports.
+func TestMessagesOfRelease04AreSignsOfLife(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		_, nodes := inMemory(t, 2, Limits{})
+		a, b := nodes[0], nodes[1]
+		a.meetAs(wire.FeatureLevel4)
+		k := (*a.links.links.Load())[2]
+		k.mu.Lock()
+		k.ping = ping{n: 1 << 40, at: a.links.now(), open: true} // it is never answered
+		k.mu.Unlock()
+		for range 30 {
+			b.links.Send(1, request(0, 0, 100))
+			time.Sleep(100 * time.Millisecond)
+		}
+		if e := a.take(); e != "[]" {
+			t.Errorf("while messages come: %s", e)
+		}
+		within(t, time.Second, "down without messages", func() bool { return a.links.Stats()[0].Silences > 0 })
+	})
+}
+
+// The handler stops in the middle of a backlog, as it does when the disk hangs. Its node goes on sending.
+func TestHandlerThatStandsStill(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		_, nodes := inMemory(t, 2, Limits{})
+		a, b := nodes[0], nodes[1]
+		hold := make(chan struct{})
+		defer close(hold)
+		b.slowDown(time.Millisecond, nil)
+		exchange := func() bool {
+			for range 10 {
+				a.links.Send(2, request(0, 0, 1000))
+			}
+			b.links.Send(1, request(0, 0, 100))
+			return a.has("down 2")()
+		}
+		for range 200 {
+			exchange()
+			time.Sleep(5 * time.Millisecond)
+		}
+		b.slowDown(0, hold)
+		within(t, time.Second, "down", exchange)
+	})
+}
+
+func TestPatienceFollowsDelays(t *testing.T) {
+	const began = time.Minute
+	for name, c := range map[string]struct {
+		lag, gap peak
+		probe    time.Duration
+		want     time.Duration
+	}{
+		"no load":         {want: 700 * time.Millisecond},
+		"short delays":    {lag: peak{100 * time.Millisecond, began}, gap: peak{200 * time.Millisecond, began}, want: 700 * time.Millisecond},
+		"a slow peer":     {gap: peak{time.Second, began}, want: 3 * time.Second},
+		"long ago":        {lag: peak{time.Second, time.Second}, gap: peak{time.Second, time.Second}, want: 700 * time.Millisecond},
+		"this node lags":  {lag: peak{time.Second, began + time.Hour}, want: 4 * time.Second},
+		"its probe waits": {probe: began, want: time.Minute},
+	} {
+		k := &link{links: &Links{limits: Limits{}.withDefaults(), lag: lagMeter{peak: c.lag, began: c.probe}}, gaps: c.gap, ping: ping{at: began, open: true}}
+		var waited time.Duration
+		for waited < time.Minute && !k.silentLocked(began+waited, 0) {
+			waited += 100 * time.Millisecond
+		}
+		if waited != c.want {
+			t.Errorf("%s: down after %v, want %v", name, waited, c.want)
+		}
+	}
+}
