@@ -7,26 +7,7 @@ import (
 	"github.com/rondokv/rondo/engine/object"
 )
 
-// watch is the goroutine that checks the health of all links, with one ticker for all of them.
-func (l *Links) watch() {
-	t := time.NewTicker(l.limits.tick())
-	defer t.Stop()
-	last, late := l.now(), time.Duration(0)
-	for {
-		select {
-		case <-l.ctx.Done():
-			return
-		case <-t.C:
-		}
-		now := l.now()
-		if now-last > l.limits.DownAfter/2 {
-			late = now // this node stood still, so silence until now does not count
-		}
-		last = now
-		l.checkAll(now, late)
-	}
-}
-
+// checkAll is the check of the watch.
 func (l *Links) checkAll(now, late time.Duration) {
 	var jobs []func()
 	links, lag := *l.links.Load(), l.lag.read(now)

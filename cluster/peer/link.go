@@ -77,7 +77,7 @@ type half struct {
 	raw    net.Conn // to close: closing TLS would send a message and wait
 	inc    object.Incarnation
 	levels               // as the peer has sent them
-	heard  time.Duration // when it last received something, as the health goroutine saw it
+	heard  time.Duration // when it last received something, as the watch saw it
 	proof  bool          // the ping that proved the link went over it
 
 	// Of a connection in:

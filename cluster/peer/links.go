@@ -44,6 +44,7 @@ type Links struct {
 	packers sync.Pool    // of *packer
 
 	lag      lagMeter
+	watch    *watch
 	minLevel atomic.Uint32 // see RequireLevel
 
 	mu       sync.Mutex
@@ -86,9 +87,11 @@ func New(o Options) (*Links, error) {
 	l.cluster.Store(&lineage{now: o.Cluster, before: o.Former})
 	l.links.Store(&map[object.NodeID]*link{})
 	l.ctx, l.cancel = context.WithCancel(context.Background())
-	for _, f := range []func(){l.accept, l.watch, l.tell} {
+	for _, f := range []func(){l.accept, l.tell} {
 		l.owned.Go(f)
 	}
+	l.watch = &watch{clock: l.now, tick: l.limits.tick(), check: l.checkAll, standstill: l.limits.DownAfter / 2}
+	l.watch.start()
 	return l, nil
 }
 
@@ -206,6 +209,7 @@ func (l *Links) Close() error {
 	accepted := slices.Collect(maps.Keys(l.accepted))
 	l.mu.Unlock()
 	l.cancel()
+	l.watch.stop()
 	err := l.listener.Close()
 	for _, conn := range accepted {
 		_ = conn.Close()

@@ -24,7 +24,7 @@ const (
 type intake struct {
 	reading atomic.Bool // the reader is in Read, and not in the handler
 
-	// Only the health goroutine uses these:
+	// Only the watch uses these:
 	work     uint64        // a count that grows with the handler's work
 	workedAt time.Duration // when it last grew
 }
