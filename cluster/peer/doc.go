@@ -4,7 +4,7 @@
 // # Connections
 //
 // Each direction has its own connection. A node dials every peer for what it sends, requests and replies alike, and accepts what
-// peers dial. After the handshake the accepting side writes nothing more.
+// peers dial. After the handshake the accepting side writes only progress reports: single zero bytes, beneath TLS, from level 5 on.
 //
 //	node 1                                                      node 2
 //	sender ──> queue ──> writer ──[ out: dialed by 1 ]──> reader ──> Handler.Receive
@@ -76,7 +76,7 @@
 //	0x44 refusal  reason u8 | status ?          the status comes with RefusedRollback
 //	0x46 status   status                        before each ping
 //	0x42 ping     number u64
-//	0x43 pong     number u64, that of the ping  0: a progress report
+//	0x43 pong     number u64, that of the ping
 //	0x45 piece    left u32 | flags u8 | data    of the frame of a long message: left bytes of it follow in later pieces
 //	  flags       1 data is an S2 block
 //	  able        little-endian bits, which are all required. 32768 announces the status.

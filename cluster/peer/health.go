@@ -5,6 +5,7 @@ import (
 
 	"github.com/rondokv/rondo/cluster/wire"
 	"github.com/rondokv/rondo/engine/object"
+	"github.com/rondokv/rondo/engine/sys"
 )
 
 // checkAll is the check of the watch.
@@ -50,7 +51,7 @@ func (k *link) check(now, late, lag time.Duration) (report func()) {
 	switch {
 	case k.out == nil:
 	case k.ping.open && k.in != nil:
-		if !behind && k.silentLocked(now, late) {
+		if !behind && k.silentLocked(now, late) && !sys.HasUnread(k.out.raw) {
 			k.counts.silences++
 			k.fallLocked("no answer to a ping")
 			out = k.out
@@ -153,22 +154,15 @@ func (k *link) stuck() bool {
 	return since != 0 && now-since > k.links.limits.most()+turnsPerStep*k.links.lag.read(now)
 }
 
-// ponged handles the answer to a ping, or a progress report.
+// ponged handles the answer to a ping.
 func (k *link) ponged(h *half, n uint64) {
 	k.mu.Lock()
 	defer k.mu.Unlock()
-	if k.in != h || k.out == nil || !k.ping.open || n != k.ping.n && n != progressNumber {
+	if k.in != h || k.out == nil || !k.ping.open || n != k.ping.n {
 		return
 	}
 	now := k.links.now()
 	k.signLocked(now)
-	if n == progressNumber {
-		k.reported, k.busyAt = now, now
-		if k.up {
-			k.broken = 0 // the report has come over the present connection in, and the ping is open on the present connection out
-		}
-		return
-	}
 	k.ping.open = false
 	k.broken = 0
 	k.out.proof = true

@@ -87,7 +87,7 @@ type half struct {
 	// Of a connection out:
 	turn      chan struct{} // holds an element during a write
 	pongAt    time.Duration // when a pong was queued that is not written yet; 0: there is none
-	reporting bool          // a progress report is being written
+	answering bool          // see pongAheadLocked
 }
 
 // ping is the last ping that was sent.

@@ -12,8 +12,6 @@ import (
 // progress reports, which wait in no queue. It sends none if it receives nothing, or if its handler stands still.
 
 const (
-	// progressNumber is the number of a pong that is a progress report. No ping has it.
-	progressNumber = 0
 	// turnsPerStep is how often one step of the handler may wait for another goroutine, such as the holder of a lock or the log's writer.
 	turnsPerStep = 8
 	// pingsAhead is how many pings a 0.4 peer sends during a backlog of about six seconds.
@@ -48,21 +46,42 @@ func (k *link) behind(in *half, now, lag time.Duration) bool {
 }
 
 // reportLocked returns a function that sends a progress report, or nil if none is due. The function may block.
+//
+// A report is one byte against the direction of the connection in, beneath TLS. So it needs no lock, whose holder might wait for a
+// processor. It does not show that the connection out works, so only a link that is up sends it.
 func (k *link) reportLocked(now time.Duration, behind bool) func() {
-	out := k.out
-	if out == nil || k.in == nil || out.reporting || k.stuck() {
+	out, in := k.out, k.in
+	if out == nil || in == nil || k.stuck() {
 		return nil
 	}
 	pongWaits := out.pongAt != 0 && now-out.pongAt >= k.links.limits.tick()/2
-	if !behind && !pongWaits {
+	switch {
+	case !behind && !pongWaits:
+		return nil
+	case in.level < wire.FeatureLevel5:
+		return k.pongAheadLocked()
+	case !k.up:
 		return nil
 	}
-	out.reporting = true
-	frames := appendReport(nil, k.in)
+	return func() { sys.Offer(in.raw, 0) }
+}
+
+// pongAheadLocked is reportLocked for release 0.4, which accepts only the pong of its open ping. So it gets the pongs for all pings that may
+// be waiting in the backlog. They pass the queue.
+func (k *link) pongAheadLocked() func() {
+	out := k.out
+	if out.answering || k.in.pinged == 0 {
+		return nil
+	}
+	out.answering = true
+	var frames []byte
+	for ahead := range uint64(pingsAhead) {
+		frames = wire.AppendControl(frames, kindPong, beat(k.in.pinged+ahead))
+	}
 	return func() {
 		err := out.write(frames)
 		k.mu.Lock()
-		out.reporting = false
+		out.answering = false
 		k.counts.bytesOut += uint64(len(frames))
 		k.counts.writes++
 		k.mu.Unlock()
@@ -72,16 +91,25 @@ func (k *link) reportLocked(now time.Duration, behind bool) func() {
 	}
 }
 
-// appendReport appends a progress report. Release 0.4 knows only pongs, and ignores those that do not match its open ping. So it gets the
-// pongs for all pings that may be waiting in the backlog.
-func appendReport(dst []byte, in *half) []byte {
-	if in.level >= wire.FeatureLevel5 || in.pinged == 0 {
-		return wire.AppendControl(dst, kindPong, beat(progressNumber))
+// readReports takes the peer's progress reports from the connection out, until the connection ends.
+func (k *link) readReports(h *half) {
+	var reports [16]byte
+	for {
+		if _, err := h.raw.Read(reports[:]); err != nil {
+			k.loseOut(h)
+			return
+		}
+		k.mu.Lock()
+		if k.out == h {
+			now := k.links.now()
+			k.signLocked(now)
+			k.reported, k.busyAt = now, now
+			if k.in != nil {
+				k.broken = 0 // both connections are there, and the pong that would show it is in a backlog
+			}
+		}
+		k.mu.Unlock()
 	}
-	for ahead := range uint64(pingsAhead) {
-		dst = wire.AppendControl(dst, kindPong, beat(in.pinged+ahead))
-	}
-	return dst
 }
 
 // runInTurn runs each job on a goroutine of its own. The scheduler runs only the newest goroutine ahead of those that wait, so each

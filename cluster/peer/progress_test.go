@@ -1,6 +1,7 @@
 package peer
 
 import (
+	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -108,10 +109,12 @@ func TestHandlerThatStandsStill(t *testing.T) {
 				a.links.Send(2, request(0, 0, 1000))
 			}
 			b.links.Send(1, request(0, 0, 100))
-			return a.has("down 2")()
+			return strings.Contains(a.take(), "down 2")
 		}
 		for range 200 {
-			exchange()
+			if down := exchange(); down {
+				t.Fatal("down while the handler works")
+			}
 			time.Sleep(5 * time.Millisecond)
 		}
 		b.slowDown(0, hold)

@@ -12,7 +12,7 @@ import (
 
 // write writes queued messages until the connection is lost.
 func (k *link) write(h *half) {
-	k.links.owned.Go(func() { k.guard(h) })
+	k.links.owned.Go(func() { k.readReports(h) })
 	w := writer{link: k, half: h, conn: sys.Socket(h.conn)}
 	for {
 		k.mu.Lock()
@@ -68,13 +68,6 @@ func (k *link) write(h *half) {
 			k.loseOut(h)
 		}
 	}
-}
-
-// guard waits for the peer to close the connection out. Nothing else is ever received over it.
-func (k *link) guard(h *half) {
-	var one [1]byte
-	_, _ = h.conn.Read(one[:])
-	k.loseOut(h)
 }
 
 // sum returns the bytes and messages of some pieces, and a buffer for reuse.

@@ -21,3 +21,13 @@ func HasUnread(c net.Conn) bool {
 	}
 	return unread > 0
 }
+
+// Offer writes one byte to a connection, and ignores a failure. On a TCP connection it waits neither for space nor for another write.
+func Offer(c net.Conn, b byte) {
+	raw := Raw(c)
+	if raw == nil {
+		_, _ = c.Write([]byte{b})
+		return
+	}
+	_ = raw.Control(func(fd uintptr) { _ = unix.Send(int(fd), []byte{b}, unix.MSG_DONTWAIT|unix.MSG_NOSIGNAL) })
+}
