@@ -50,6 +50,7 @@ func (s *Store) CloseAt(last object.HLC) error {
 	s.pacer.Close()
 	if err == nil {
 		s.wg.Wait()
+		s.tree.Wait()
 		s.tiering.moving.Wait()
 		s.points.Close()
 		s.fs.RemoveSpare()

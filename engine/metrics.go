@@ -3,6 +3,8 @@ package engine
 import (
 	"time"
 
+	"github.com/cockroachdb/pebble/v2"
+
 	"github.com/rondokv/rondo/engine/object"
 	"github.com/rondokv/rondo/engine/rowcache"
 )
@@ -53,7 +55,8 @@ func (s *Store) Metrics() Metrics {
 	if s.latch.Err() != nil { // Pebble may stand with its lock held
 		return Metrics{Failed: true, QuarantinedRows: s.stats.quarantined.Load(), DamagedBlocks: s.damaged.Load()}
 	}
-	p, syncs := s.db.Metrics(), s.fs.SyncStats()
+	tree, _ := s.tree.Get(s.treeMetrics)
+	p, syncs := &tree.Metrics, s.fs.SyncStats()
 	m := Metrics{
 		BlockCacheHits: p.BlockCache.Hits, BlockCacheMisses: p.BlockCache.Misses, BlockCacheBytes: p.BlockCache.Size,
 		Applies: s.stats.applies.Load(), BytesIn: s.stats.bytesIn.Load(), DiskReads: s.stats.diskReads.Load(),
@@ -74,11 +77,23 @@ func (s *Store) Metrics() Metrics {
 	m.WALFiles, m.WALBytes, m.DiskBytes = m.WALFiles+files, m.WALBytes+bytes, max(m.DiskBytes+bytes-s.tiering.savedBytes(), 0)
 	total := p.Total()
 	m.Tables, m.TableBytes, m.WriteAmp = total.TablesCount, total.TablesSize, total.WriteAmp()
-	if size, err := s.db.EstimateDiskUsage([]byte{object.SpaceJournal}, []byte{object.SpaceJournal + 1}); err == nil {
-		m.JournalBytes = int64(size)
-	}
+	m.JournalBytes = tree.journalBytes
 	if s.cache != nil {
 		m.RowCache = s.cache.Metrics()
+	}
+	return m
+}
+
+// treeMetrics are the figures that Pebble gives only between two writes of its manifest, which a slow disk delays.
+type treeMetrics struct {
+	pebble.Metrics
+	journalBytes int64
+}
+
+func (s *Store) treeMetrics() treeMetrics {
+	m := treeMetrics{Metrics: *s.db.Metrics()}
+	if size, err := s.db.EstimateDiskUsage([]byte{object.SpaceJournal}, []byte{object.SpaceJournal + 1}); err == nil {
+		m.journalBytes = int64(size)
 	}
 	return m
 }

@@ -17,6 +17,7 @@ import (
 	"github.com/rondokv/rondo/engine/rowbuffer"
 	"github.com/rondokv/rondo/engine/rowcache"
 	"github.com/rondokv/rondo/internal/loglimit"
+	"github.com/rondokv/rondo/internal/recent"
 )
 
 // Store is an ordered map of rows on Pebble. All methods may be called concurrently, with one exception that callers keep
@@ -25,6 +26,7 @@ type Store struct {
 	opts     Options
 	dir      string
 	db       *pebble.DB
+	tree     recent.Value[treeMetrics]
 	fs       *logfs.FS
 	latch    *logfs.Latch
 	id       *identityFile

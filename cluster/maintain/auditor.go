@@ -9,6 +9,7 @@ import (
 
 	"github.com/rondokv/rondo/cluster/ask"
 	"github.com/rondokv/rondo/cluster/dynamo"
+	"github.com/rondokv/rondo/internal/recent"
 )
 
 const (
@@ -63,6 +64,7 @@ type Auditor struct {
 	log    *slog.Logger
 	wake   signal
 	counts *countChecker
+	sums   recent.Value[Audit] // of the partitions
 
 	// Used by run only:
 	tasks []*auditTask
@@ -117,6 +119,7 @@ func (a *Auditor) ask(partition int, reason auditReason) {
 func (a *Auditor) run(ctx context.Context) {
 	var others sync.WaitGroup
 	defer others.Wait()
+	defer a.sums.Wait()
 	others.Go(func() { a.counts.run(ctx) })
 	others.Go(func() { limitJournals(ctx, &a.o) })
 	a.seen = make([]auditHistory, a.node.Ring().Partitions())

@@ -33,11 +33,18 @@ type auditAnswer struct {
 	Audit
 }
 
-// Status returns the state of the audits on this node.
+// Status returns the state of the audits on this node. While a partition stays locked, the sums of the partitions are earlier ones.
 func (a *Auditor) Status() Audit {
 	a.mu.Lock()
-	status := Audit{Node: a.o.Repairer.o.Self, Left: a.pending + len(a.asked), Incomplete: a.skipped}
+	pending, skipped := a.pending+len(a.asked), a.skipped
 	a.mu.Unlock()
+	status, _ := a.sums.Get(a.sumPartitions)
+	left, wrong := a.counts.status()
+	status.Node, status.Left, status.Incomplete, status.WrongCounts = a.o.Repairer.o.Self, pending+left, skipped, wrong
+	return status
+}
+
+func (a *Auditor) sumPartitions() (status Audit) {
 	for i := range a.node.Ring().Partitions() {
 		a.node.Lock(i, func(p Partition) {
 			s := p.Core().Audit.Status()
@@ -51,8 +58,6 @@ func (a *Auditor) Status() Audit {
 			status.Lost += s.Lost
 		})
 	}
-	left, wrong := a.counts.status()
-	status.Left, status.WrongCounts = status.Left+left, wrong
 	return status
 }
 

@@ -97,9 +97,11 @@ func (r *Repairer) Survey() Survey {
 			})
 		}
 	}
-	own := r.localCopies()
+	own, fresh := r.copies.Get(r.localCopies)
 	asked.Wait()
-	answers[r.o.Self] = own
+	if fresh { // else it counts as silent: an old answer could call a cluster healthy
+		answers[r.o.Self] = own
+	}
 	return summarize(answers, current.Partitions(), otherMembers(r.o.Node, r.o.Self)+1)
 }
 

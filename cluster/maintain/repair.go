@@ -12,6 +12,7 @@ import (
 	"github.com/rondokv/rondo/cluster/dynamo"
 	"github.com/rondokv/rondo/cluster/hlc"
 	"github.com/rondokv/rondo/engine/object"
+	"github.com/rondokv/rondo/internal/recent"
 )
 
 const (
@@ -52,7 +53,8 @@ type RepairOptions struct {
 // the node's part in the rounds of other nodes. A round gets the replicas in sync and purges dead rows.
 type Repairer struct {
 	o        RepairOptions
-	auditor  *Auditor // may be nil
+	auditor  *Auditor             // may be nil
+	copies   recent.Value[[]byte] // of localCopies
 	wake     signal
 	interval atomic.Int64 // a time.Duration
 	limit    *Bandwidth
@@ -162,6 +164,7 @@ func (r *Repairer) activePartitions() []int {
 func (r *Repairer) Run(ctx context.Context) {
 	var others sync.WaitGroup
 	defer others.Wait()
+	defer r.copies.Wait()
 	others.Go(func() { r.runCatchUp(ctx) })
 	if r.auditor != nil {
 		others.Go(func() { r.auditor.run(ctx) })
