@@ -256,6 +256,9 @@ func TestSharedOverwritesOutliveThePrimary(t *testing.T) {
 		{"SET k 0", "EXPIREAT k 5000000000", "EXPIREAT k 6000000000", "EXPIRETIME k", result{":1", ":1", ":6000000000"}, result{":1", ":1", ":5000000000"}},
 	} {
 		for j, d := range deaths[i%2 : i%2+3] {
+			if testing.Short() && j != i%3 {
+				continue
+			}
 			t.Run(c.write+" "+d.name, func(t *testing.T) {
 				t.Parallel()
 				f, want := newFailover(t, (i+j)%3), c.first
@@ -309,6 +312,9 @@ func TestSharedOverwritesDuringAnUpgrade(t *testing.T) {
 
 // The primary loses the replies to a write and to its repeat, and is never found dead.
 func TestLostRepeatIsRecovered(t *testing.T) {
+	if testing.Short() {
+		t.Skip("waits for two timeouts")
+	}
 	t.Parallel()
 	f := newFailover(t, 1)
 	var replies atomic.Int32
