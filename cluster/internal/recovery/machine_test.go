@@ -20,6 +20,7 @@ type story struct {
 	op     string // "pop", "overwrite", or empty for any other operation
 	first  string // how the first try has ended: see errorOf
 	others int    // nodes that are no replicas; each is called F
+	moves  bool   // the partition moves to a new node, N
 	down   string // the replicas that seem dead
 	gone   bool   // the client has gone
 	// steps are the expected steps with their results, as "step=result". A replica's name is a question to it. Sleeps are left out.
@@ -60,6 +61,7 @@ func TestStories(t *testing.T) {
 		"a pop that has reached only a fallback is delivered": {
 			op: "pop", first: "forwarded", down: "A", others: 3, steps: "C=absent B=absent F=absent F=found", want: "receipt",
 		},
+		"a pop that has reached only a new replica is delivered": {op: "pop", first: "forwarded", down: "A", moves: true, steps: "N=found", want: "receipt"},
 		"a silent fallback does not stop a renewal": {
 			op: "pop", first: "forwarded", down: "A", others: 1, want: "own",
 			steps: "C=absent B=absent F=unknown renewal clock C=absent B=absent renewal C=absent B=absent F=unknown rerun",
@@ -161,6 +163,7 @@ type driver struct {
 	machine *Machine
 	op      *fakeOp
 	ring    *ring.Ring
+	slot    ring.Slot
 	now     dynamo.Time
 	script  []string
 }
@@ -175,18 +178,48 @@ func newDriver(t *testing.T, s story) *driver {
 		t.Fatal(err)
 	}
 	d := &driver{t: t, ring: r, op: &fakeOp{name: s.op, gone: s.gone, reply: "own"}, script: strings.Fields(s.steps)}
+	if s.moves {
+		d.ring, d.slot = movingRing(t, nodes)
+	}
 	alive := func(id object.NodeID) bool { return !strings.Contains(s.down, d.nameOf(id)) }
-	d.machine = New(Call{Op: d.op, Epoch: r.Epoch(), Err: d.errorOf(s.first)}, View{
+	d.machine = New(Call{Op: d.op, Slot: object.Slot(d.slot), Epoch: d.ring.Epoch(), Err: d.errorOf(s.first)}, View{
 		Timeout: 800 * dynamo.Millisecond, Alive: alive, Linked: alive, Upgraded: func() bool { return true },
 		Time:  func() dynamo.Time { return d.now },
 		Clock: func() object.HLC { return object.LastOf(int64(d.now / dynamo.Millisecond)) },
-		Ring:  func() *ring.Ring { return r },
+		Ring:  func() *ring.Ring { return d.ring },
 	})
 	return d
 }
 
 func (d *driver) nameOf(id object.NodeID) string {
-	return string("FABC"[1+slices.Index(d.ring.Lookup(0), ring.NodeID(id))])
+	return string("FABCN"[1+slices.Index(d.ring.Owners(d.ring.PartitionOf(d.slot)), ring.NodeID(id))])
+}
+
+// movingRing returns a ring that a further node is joining, and a slot that moves to that node.
+func movingRing(t *testing.T, nodes []ring.Node) (*ring.Ring, ring.Slot) {
+	founding := ring.Founding{Cluster: strings.Repeat("1", 32), Name: "test", Replicas: len(nodes), Slots: 1024}
+	for _, n := range nodes {
+		founding.Members = append(founding.Members, ring.Member{Node: n})
+	}
+	document, err := ring.Found(founding)
+	if err != nil {
+		t.Fatal(err)
+	}
+	plan, err := document.Propose([]ring.Change{{Kind: ring.Join, Member: ring.Member{Node: ring.Node{ID: 9, Weight: 1}}}}, ring.PlanOptions{})
+	if err != nil {
+		t.Fatal(err)
+	}
+	r, err := plan.Next.Ring()
+	if err != nil {
+		t.Fatal(err)
+	}
+	for slot := range ring.Slot(object.SlotCount) {
+		if len(r.Owners(r.PartitionOf(slot))) > len(nodes) {
+			return r, slot
+		}
+	}
+	t.Fatal("no slot moves")
+	return nil, 0
 }
 
 func (d *driver) errorOf(result string) error {

@@ -86,12 +86,12 @@ func (m *Machine) findAfterLimit(a dynamo.Attempt, end dynamo.Time) (receipt.Rec
 }
 
 // poll asks each replica once, until one has the receipt. Absent needs that answer from a majority, and some answer from every replica
-// that seems alive. silent reports that such a replica has not answered.
+// that seems alive. silent reports that such a replica has not answered. During a move, the nodes of the other list get the rows too.
 func (m *Machine) poll(a dynamo.Attempt) (_ receipt.Receipt, _ receipt.Verdict, silent bool) {
 	current := m.view.Ring()
 	p := current.PartitionOf(ring.Slot(m.call.Slot))
-	owners, absent := current.PreferenceList(p), 0
-	for _, id := range slices.Backward(owners) { // the primary is the least likely to answer
+	replicas, absent := current.PreferenceList(p), 0
+	for _, id := range slices.Backward(current.Owners(p)) { // the primary is the least likely to answer
 		if !m.mayAnswer(id) {
 			continue
 		}
@@ -101,11 +101,11 @@ func (m *Machine) poll(a dynamo.Attempt) (_ receipt.Receipt, _ receipt.Verdict, 
 			silent = true
 		case got.verdict == receipt.Found:
 			return got.receipt, got.verdict, false
-		case got.verdict == receipt.Absent:
+		case got.verdict == receipt.Absent && slices.Contains(replicas, id):
 			absent++
 		}
 	}
-	if silent || absent < quorum.Majority(len(owners)) {
+	if silent || absent < quorum.Majority(len(replicas)) {
 		return receipt.Receipt{}, receipt.Unknown, silent
 	}
 	return receipt.Receipt{}, receipt.Absent, false
