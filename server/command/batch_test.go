@@ -266,16 +266,20 @@ func TestBatchGivesCacheKeysTheirExpiry(t *testing.T) {
 
 // Together the members read so many fields that a script would load the whole hash. That would dissolve the batch.
 func TestBatchReadsOnlyPartsOfALargeKey(t *testing.T) {
+	if testing.Short() {
+		t.Skip("the store of these tests is slow on a large key")
+	}
 	s := newStore(t)
 	fill := []string{"HSET", "h"}
 	for i := range 4500 {
 		fill = append(fill, fmt.Sprint(i), "v")
 	}
 	s.do(fill...)
-	ops := make([]command.Op, 100)
+	ops := make([]command.Op, 80)
 	for i := range ops {
-		lines := []string{fmt.Sprint("HGET h ", 3*i), fmt.Sprint("HGET h ", 3*i+1), fmt.Sprint("HGET h ", 3*i+2)}
-		ops[i] = s.script(lines, command.Options{}, new([]string))
+		ops[i] = command.NewScript(command.ScriptOptions{Keys: []object.KeyRef{ref("h")}, Table: s.table}, func(c *command.Caller) resp.Value {
+			return c.Call(byteArgs(words(fmt.Sprint("HMGET h ", 4*i, 4*i+1, 4*i+2, 4*i+3))))
+		})
 	}
 	if sizes := s.runQueue(membersOf(ops...), stoppedClock); len(sizes) != 1 {
 		t.Errorf("the batches have %v members", sizes)
