@@ -290,7 +290,7 @@ func clusterSettings() []Setting {
 			codec: size(1024, 1*gb, func(c *Config) *int64 { return &c.TransactionBytes }),
 		}, {
 			Name: "transaction-max-time", Group: groupCluster, Runtime: true, Ring: true,
-			Doc:   "How long a transaction over several slots may take, with its retries and its waits for locked keys. Then it returns an error, and writes nothing. From 4,096 keys on, each 5,000 keys add a second.",
+			Doc:   "How long a transaction over several slots may take, with its retries. Then it returns an error, and writes nothing. A wait for locked keys counts as one `operation-timeout` at most. From 4,096 keys on, each 5,000 keys add a second.",
 			codec: duration("a duration from 10ms to 1h, such as 30s", span{lo: 10 * time.Millisecond, hi: time.Hour}, func(c *Config) *time.Duration { return &c.TransactionTime }),
 		}, {
 			Name: "keyspaces", Group: groupCluster, Runtime: true, Ring: true,
