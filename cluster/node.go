@@ -26,6 +26,7 @@ import (
 	"github.com/rondokv/rondo/cluster/ring"
 	"github.com/rondokv/rondo/cluster/wire"
 	"github.com/rondokv/rondo/engine/object"
+	"github.com/rondokv/rondo/internal/recent"
 )
 
 // Node runs operations on the rows of its store.
@@ -89,6 +90,7 @@ type Node struct {
 	scrubber  *maintain.Scrubber
 	healer    healer
 	sickness  sicknessDriver
+	stats     recent.Value[Stats]
 
 	stop context.CancelFunc
 	done sync.WaitGroup
@@ -217,6 +219,7 @@ func (n *Node) Close() {
 	n.stop()
 	n.asks.Wait()
 	n.done.Wait()
+	n.stats.Wait()
 	n.long.close()
 }
 

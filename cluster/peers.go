@@ -162,8 +162,13 @@ type Stats struct {
 	SpanRetries  uint64        // how often they began again
 }
 
-// Stats returns the figures of all partitions.
-func (n *Node) Stats() (s Stats) {
+// Stats returns the figures of all partitions. While a partition stays locked for half a second or more, it returns earlier figures.
+func (n *Node) Stats() Stats {
+	s, _ := n.stats.Get(n.gatherStats)
+	return s
+}
+
+func (n *Node) gatherStats() (s Stats) {
 	now := n.NowMillis()
 	s.Spans, s.SpanRetries = n.spans.stats.runs.Load(), n.spans.stats.retries.Load()
 	n.partitions.eachLocked(func(p *partition) {
