@@ -73,7 +73,7 @@ func TestRedisBenchmark(t *testing.T) {
 	}
 }
 
-// The clients of the killed node move to the next node, so two nodes get the whole flood.
+// The clients of the killed node move to the other two nodes, which then get the whole flood.
 func TestKillUnderFlood(t *testing.T) {
 	tr := startTrial(t)
 	counters, values := newIncrements(50, incr), newOverwrites(50, 100)

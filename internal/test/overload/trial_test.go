@@ -90,13 +90,13 @@ func (tr *trial) startClient(spec load.Spec, work workload) {
 	})
 }
 
-// firstFailure returns the first failure that the kill of the worker's node does not explain. After that kill, it moves the worker to the next node.
+// firstFailure returns the first failure that the kill of the worker's node does not explain. After that kill, it moves the worker to another node.
 func (tr *trial) firstFailure(w *load.Worker, replies []load.Reply) error {
 	for _, r := range replies {
 		switch {
 		case r.OK():
 		case r.Text == "" && w.Node == tr.killed.Load():
-			w.Home, w.Failed = w.Home+1, true
+			w.Home, w.Failed = w.Home+1+w.Rand.IntN(2), true
 			return nil
 		default:
 			return r.Err()
