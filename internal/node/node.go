@@ -10,6 +10,7 @@ import (
 	"os"
 	"sync"
 	"sync/atomic"
+	"time"
 
 	"github.com/rondokv/rondo/cluster"
 	"github.com/rondokv/rondo/cluster/ask"
@@ -173,7 +174,7 @@ func Start(ctx context.Context, cfg conf.Config, o Options) (_ *Node, err error)
 		return nil, err
 	}
 	n.publisher.start(ctx, n.settings)
-	n.meter.Start(n.core)
+	n.meter.Start(n.core, n.admissionWait)
 	n.disks.shareDelays(n.core)
 	if err = ln.bindSentinel(ctx, cfg); err != nil {
 		return nil, err
@@ -194,6 +195,14 @@ func Start(ctx context.Context, cfg conf.Config, o Options) (_ *Node, err error)
 // Ended receives the reason when the node ends by itself: nil after SHUTDOWN, or a *member.Stop if the node must stop but its store
 // is intact. Any other error means that the store has failed; then Stop must not be called.
 func (n *Node) Ended() <-chan error { return n.ended }
+
+// admissionWait returns how long the oldest waiting command has waited for admission. It is 0 until the node serves.
+func (n *Node) admissionWait() (wait time.Duration) {
+	if s := n.serving.Load(); s != nil {
+		_, wait = server.ObserverOf(s).Backlog()
+	}
+	return wait
+}
 
 // openAdmin makes the admin API and the console. REQUIRES: n.state no longer changes.
 func (n *Node) openAdmin(cfg conf.Config) {

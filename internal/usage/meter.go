@@ -16,6 +16,8 @@ const (
 	samples     = 30
 	// Window is over how long load is told at most.
 	Window = samples * sampleEvery
+	// longWait for admission counts as a backlog. The alert RondoOverloaded has the same limit.
+	longWait = 100 * time.Millisecond
 )
 
 // sample is what a process had used, and done, by some time.
@@ -23,6 +25,7 @@ type sample struct {
 	at               time.Time
 	busy             time.Duration
 	done, overloaded uint64
+	wait             time.Duration // for admission, at that moment
 }
 
 // Meter measures what this node uses, for who asks.
@@ -46,13 +49,13 @@ func New(store *engine.Store, dir string) *Meter {
 	return u
 }
 
-// Start measures until Close.
-func (u *Meter) Start(core *cluster.Node) {
+// Start measures until Close. wait returns how long the oldest waiting command has waited for admission.
+func (u *Meter) Start(core *cluster.Node, wait func() time.Duration) {
 	u.done.Go(func() {
 		t := time.NewTicker(sampleEvery)
 		defer t.Stop()
 		for {
-			u.take(time.Now(), core)
+			u.take(time.Now(), core, wait())
 			select {
 			case <-u.stop:
 				return
@@ -71,14 +74,14 @@ func (u *Meter) Close() {
 	u.done.Wait()
 }
 
-func (u *Meter) take(now time.Time, core *cluster.Node) {
+func (u *Meter) take(now time.Time, core *cluster.Node, wait time.Duration) {
 	busy, _ := cputime.Used() // where the system does not tell, it stays 0
 	s := core.Stats()
 	var keys int64
 	for _, db := range core.Keyspace().Databases() {
 		keys += db.Keys
 	}
-	u.add(sample{at: now, busy: busy, done: s.Operations - min(s.Operations, s.Passed), overloaded: s.Overloaded}, uint64(max(keys, 0)))
+	u.add(sample{at: now, busy: busy, done: s.Operations - min(s.Operations, s.Passed), overloaded: s.Overloaded, wait: wait}, uint64(max(keys, 0)))
 }
 
 func (u *Meter) add(s sample, keys uint64) {
@@ -142,9 +145,14 @@ func window(out *cluster.Usage, past []sample) {
 	out.WindowMillis = natural(last.at.Sub(first.at).Milliseconds())
 	out.Operations, out.Overloaded = last.done-first.done, last.overloaded-first.overloaded
 	out.BusyMille = busyMille(first, last, out.Cores)
-	for i := range past[1:] {
-		out.PeakMille = max(out.PeakMille, busyMille(past[i], past[i+1], out.Cores))
+	backlogs := 0
+	for i, s := range past[1:] {
+		out.PeakMille = max(out.PeakMille, busyMille(past[i], s, out.Cores))
+		if s.wait > longWait {
+			backlogs++
+		}
 	}
+	out.BacklogMille = uint64(1000 * backlogs / (len(past) - 1))
 }
 
 // busyMille is which share of the processors was used from one sample to another, in thousandths.

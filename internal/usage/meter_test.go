@@ -18,11 +18,11 @@ func TestUsageWindow(t *testing.T) {
 		}
 		busy += step
 		at = at.Add(sampleEvery)
-		u.add(sample{at: at, busy: busy, done: uint64(100 * i), overloaded: uint64(i)}, uint64(i))
+		u.add(sample{at: at, busy: busy, done: uint64(100 * i), overloaded: uint64(i), wait: time.Duration(i%3) * longWait}, uint64(i))
 	}
 	out := cluster.Usage{Cores: 2}
 	window(&out, u.past)
-	want := cluster.Usage{Cores: 2, WindowMillis: samples * 10_000, BusyMille: 65, PeakMille: 500, Operations: 100 * samples, Overloaded: samples}
+	want := cluster.Usage{Cores: 2, WindowMillis: samples * 10_000, BusyMille: 65, PeakMille: 500, Operations: 100 * samples, Overloaded: samples, BacklogMille: 333}
 	if out != want || len(u.past) != samples+1 || u.keys != 2*samples-1 {
 		t.Errorf("%+v of %d samples, want %+v", out, len(u.past), want)
 	}
