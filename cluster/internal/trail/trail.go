@@ -23,10 +23,24 @@ type Trail struct {
 	start object.HLC
 	links func() bool
 
+	shards  [shards]shard // by partition
+	returns shard         // its first partition lists the peers that have come up; unvouched is the clock at that time
+}
+
+// shards is so many that the writes of different partitions rarely share a mutex.
+const shards = 64
+
+type shard struct {
 	mu         sync.Mutex
 	partitions []partition
-	returns    []peer     // only node and unvouched are set: the clock at which the node came up
 	forgotten  object.HLC // the latest unvouched stamp of a replaced peer
+}
+
+// lock returns the locked shard of a partition.
+func (t *Trail) lock(partition uint16) *shard {
+	s := &t.shards[partition%shards]
+	s.mu.Lock()
+	return s
 }
 
 type partition struct {
@@ -60,9 +74,9 @@ func New(now object.HLC, links func() bool) *Trail { return &Trail{start: now, l
 // Link sets Previous in a plain write that this node has just stamped. REQUIRES: the writes of a partition come in the order of their stamps.
 func (t *Trail) Link(m *wire.Write) {
 	linked := t.links()
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	p := t.partitionLocked(m.Partition)
+	s := t.lock(m.Partition)
+	defer s.mu.Unlock()
+	p := s.partitionLocked(m.Partition)
 	if linked {
 		m.Previous = max(p.sent, t.start)
 	}
@@ -81,9 +95,9 @@ func (t *Trail) Hear(from object.NodeID, m wire.Message) {
 	if stamp == 0 {
 		return
 	}
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	p := t.peerLocked(&t.partitionLocked(m.Head().Partition).peers, from)
+	s := t.lock(m.Head().Partition)
+	defer s.mu.Unlock()
+	p := s.peerLocked(m.Head().Partition, from)
 	if !exact || stamp > p.vouched {
 		p.unvouched = max(p.unvouched, stamp)
 	}
@@ -91,9 +105,9 @@ func (t *Trail) Hear(from object.NodeID, m wire.Message) {
 
 // follow notes a linked write. A late or repeated write counts as a gap, which is safe.
 func (t *Trail) follow(from object.NodeID, m *wire.Write) {
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	p := t.peerLocked(&t.partitionLocked(m.Partition).peers, from)
+	s := t.lock(m.Partition)
+	defer s.mu.Unlock()
+	p := s.peerLocked(m.Partition, from)
 	if m.Previous != p.receipt {
 		p.unvouched = max(p.unvouched, m.Previous)
 	}
@@ -113,9 +127,9 @@ func (t *Trail) Sent(to object.NodeID, m wire.Message) {
 	if !ok {
 		return
 	}
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	p := t.peerLocked(&t.partitionLocked(reply.Partition).peers, to)
+	s := t.lock(reply.Partition)
+	defer s.mu.Unlock()
+	p := s.peerLocked(reply.Partition, to)
 	at := slices.IndexFunc(p.open, func(w openWrite) bool {
 		return w.id == reply.ID && w.asker == reply.Asker && w.attempt == reply.Attempt
 	})
@@ -137,20 +151,22 @@ func (t *Trail) Sent(to object.NodeID, m wire.Message) {
 
 // PeerUp notes that a peer has become reachable, perhaps after a restart. now is this node's clock.
 func (t *Trail) PeerUp(id object.NodeID, now object.HLC) {
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	t.peerLocked(&t.returns, id).unvouched = now
+	s := &t.returns
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.peerLocked(0, id).unvouched = now
 }
 
-func (t *Trail) partitionLocked(number uint16) *partition {
-	if missing := int(number) + 1 - len(t.partitions); missing > 0 {
-		t.partitions = append(t.partitions, make([]partition, missing)...)
+func (s *shard) partitionLocked(number uint16) *partition {
+	if missing := int(number/shards) + 1 - len(s.partitions); missing > 0 {
+		s.partitions = append(s.partitions, make([]partition, missing)...)
 	}
-	return &t.partitions[number]
+	return &s.partitions[number/shards]
 }
 
-// peerLocked returns a node's entry in a list, and adds the entry if it is missing.
-func (t *Trail) peerLocked(list *[]peer, id object.NodeID) *peer {
+// peerLocked returns a node's entry in a partition, and adds the entry if it is missing.
+func (s *shard) peerLocked(partition uint16, id object.NodeID) *peer {
+	list := &s.partitionLocked(partition).peers
 	for i := range *list {
 		if (*list)[i].node == id {
 			return &(*list)[i]
@@ -158,7 +174,7 @@ func (t *Trail) peerLocked(list *[]peer, id object.NodeID) *peer {
 	}
 	if len(*list) == maxPeers {
 		oldest := slices.MinFunc(*list, func(a, b peer) int { return cmp.Compare(max(a.vouched, a.unvouched), max(b.vouched, b.unvouched)) })
-		t.forgotten = max(t.forgotten, oldest.unvouched)
+		s.forgotten = max(s.forgotten, oldest.unvouched)
 		*list = slices.DeleteFunc(*list, func(p peer) bool { return p.node == oldest.node })
 	}
 	*list = append(*list, peer{node: id})
