@@ -1,6 +1,8 @@
 package cluster
 
 import (
+	"fmt"
+	"runtime/debug"
 	"sync"
 	"time"
 
@@ -74,14 +76,23 @@ func (n *Node) retryCalls(calls []*Call) {
 		bySlot[c.Slot] = append(bySlot[c.Slot], c)
 	}
 	var running sync.WaitGroup
+	panics := make(chan string, len(bySlot))
 	for _, ofSlot := range bySlot {
 		running.Go(func() {
+			defer func() {
+				if cause := recover(); cause != nil {
+					panics <- fmt.Sprintf("%v\n%s", cause, debug.Stack())
+				}
+			}()
 			for _, c := range ofSlot {
 				n.retryCall(c)
 			}
 		})
 	}
 	running.Wait()
+	if len(panics) > 0 {
+		panic(<-panics) // on the caller's goroutine, it ends only one connection
+	}
 }
 
 // retryCall carries out the recovery of a call that has failed while it waited for other nodes. The call has its final result afterwards.
