@@ -131,7 +131,7 @@ func TestQueuedCommandsAndMessagesAreCounted(t *testing.T) {
 	for range 4 {
 		c.do("PUBLISH", "one", value)
 	}
-	eventually(t, "the largest subscriber is evicted", func() bool { return r.srv.conns.Counters.Closed[conn.Evicted].Load() == 1 })
+	eventually(t, "the largest subscriber is evicted", func() bool { return r.srv.conns.Counters.ClosedBy(conn.Evicted).Load() == 1 })
 	c.want(":8", "PUBLISH", "all", "x")
 }
 

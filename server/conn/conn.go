@@ -384,7 +384,7 @@ func (c *Conn) Unsent() int64 { return c.unsent.Load() }
 
 // RecordClose counts the connection as closed by the server, and keeps the reason for the log. The caller ends the connection.
 func (c *Conn) RecordClose(cause Cause, why string) {
-	c.group.Counters.Closed[cause].Add(1)
+	c.group.Counters.ClosedBy(cause).Add(1)
 	c.closeReason.Store(&why)
 }
 

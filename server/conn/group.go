@@ -58,20 +58,31 @@ const (
 	Unread              // the client did not read its replies
 	Idle
 	BrokenReply // the rest of a reply could not be read from the store
-	Evicted     // all clients together held too much memory
 	causes
 )
+
+// Evicted says that all clients together held too much memory. It is no index of Counters.Closed.
+const Evicted = causes
 
 // Counters count connections since the start or the last Reset.
 type Counters struct {
 	Accepted, Rejected atomic.Int64
 	TLS, TLSFailed     atomic.Int64 // handshakes
 	Closed             [causes]atomic.Int64
+	evicted            atomic.Int64
+}
+
+// ClosedBy returns the counter of any cause.
+func (c *Counters) ClosedBy(cause Cause) *atomic.Int64 {
+	if cause == Evicted {
+		return &c.evicted
+	}
+	return &c.Closed[cause]
 }
 
 // Reset clears all counters.
 func (c *Counters) Reset() {
-	for _, n := range []*atomic.Int64{&c.Accepted, &c.Rejected, &c.TLS, &c.TLSFailed} {
+	for _, n := range []*atomic.Int64{&c.Accepted, &c.Rejected, &c.TLS, &c.TLSFailed, &c.evicted} {
 		n.Store(0)
 	}
 	for i := range c.Closed {

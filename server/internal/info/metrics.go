@@ -68,7 +68,7 @@ func (r *Reporter) collectTotals(w metricWriter) {
 		"output-buffer": conn.OutputLimit, "unread": conn.Unread, "idle": conn.Idle, "maxmemory-clients": conn.Evicted,
 	} {
 		w.labels = prometheus.Labels{"limit": limit}
-		w.counter("connections_cut_total", "Client connections closed at a limit, by which.", conns.Closed[cause].Load())
+		w.counter("connections_cut_total", "Client connections closed at a limit, by which.", conns.ClosedBy(cause).Load())
 	}
 	for reason, n := range map[string]int64{
 		"auth": t.DeniedAuth.Load(), "command": t.DeniedCommand.Load(), "key": t.DeniedKey.Load(), "channel": t.DeniedChannel.Load(),

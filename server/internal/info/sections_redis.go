@@ -192,7 +192,7 @@ func (r *reply) stats() {
 	r.Text("expired_stale_perc", "0.00")
 	r.Int("expired_time_cap_reached_count", 0)
 	r.Int("evicted_keys", run.evicted)
-	r.Int("evicted_clients", r.src.Conns.Counters.Closed[conn.Evicted].Load())
+	r.Int("evicted_clients", r.src.Conns.Counters.ClosedBy(conn.Evicted).Load())
 	r.Int("total_eviction_exceeded_time", 0)
 	r.Int("current_eviction_exceeded_time", 0)
 	r.Int("keyspace_hits", t.Hits.Load())
