@@ -215,6 +215,37 @@ func TestWriteStallMakesTheNodeBusy(t *testing.T) {
 	})
 }
 
+// A peer learns of a stall, but not of other work that makes a node busy, and forgets the stall soon.
+func TestPeersLearnOfAWriteStall(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var stall stalledStore
+		n, sent := amongSilent(t, newHeldStore(), stall.connect)
+		peer, _ := amongSilent(t, newHeldStore())
+		relay := func() (own, peers bool) {
+			time.Sleep(300 * time.Millisecond)
+			for len(sent) > 0 {
+				if m, ok := (<-sent).(*wire.Notice); ok {
+					peer.Receive(2, []wire.Message{m})
+				}
+			}
+			return n.AnyWriteStall(), peer.AnyWriteStall()
+		}
+		n.busy.Progress(0)
+		if own, peers := relay(); own || peers || peer.busy.Until(2) == 0 {
+			t.Errorf("during a script: %v and %v", own, peers)
+		}
+		stall.begin()
+		n.ticker.Need(0)
+		if own, peers := relay(); !own || !peers {
+			t.Errorf("during a stall: %v and %v", own, peers)
+		}
+		time.Sleep(300 * time.Millisecond)
+		if peer.AnyWriteStall() {
+			t.Error("the stall counts without further notices")
+		}
+	})
+}
+
 func TestNobodyWaitsForTheStallOfASickNode(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var stall stalledStore

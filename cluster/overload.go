@@ -11,3 +11,7 @@ func (n *Node) Overload() Overload {
 	crowded, expired := n.overload.Counts()
 	return Overload{Crowded: crowded, Expired: expired}
 }
+
+// AnyWriteStall reports whether the store of any healthy member waits for a flush or a compaction. That member keeps the writes that it
+// receives meanwhile in memory, even if the other replicas make the quorums. It takes no lock.
+func (n *Node) AnyWriteStall() bool { return n.busy.AnyStall() }

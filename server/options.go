@@ -83,6 +83,8 @@ type Options struct {
 	OlderMembers func() bool
 	// OperationTimeout is cluster.Options.Timeout. Admission control keeps the delay of running operations well below it.
 	OperationTimeout time.Duration
+	// RoundTrip returns the round trip to the most distant member without load, for admission control. It must not wait. nil: 0.
+	RoundTrip func() time.Duration
 	// WaitingBytes limits the bytes of the commands that wait for other nodes. Further commands wait for admission. 0: 256 MB.
 	WaitingBytes int64
 	// Users are the users besides the default one. They may include the default user, to change it; its password is

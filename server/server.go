@@ -116,7 +116,7 @@ func New(o Options) (*Server, error) {
 	s.conns.Ports, s.sessions.idBase = o.Ports, randomIDBase()
 	s.clientMemory = quota.NewPool()
 	s.connectPushes()
-	s.gate = admission.New(cmp.Or(o.OperationTimeout, cluster.DefaultTimeout), o.WaitingBytes, func() time.Duration { return time.Duration(s.nanos()) })
+	s.openGate()
 	s.executors = executor.NewShared(executor.Options{
 		Node: o.Node, Layout: o.Layout, Hints: o.Scripts.Habits(), Events: s.events, Gate: s.gate,
 		HasRoom: o.HasRoom, StoreError: o.StoreError, Now: s.conns.Now, Totals: &s.totals, Levels: &s.levels, Log: o.Logger,
@@ -138,6 +138,22 @@ func New(o Options) (*Server, error) {
 		}
 	}
 	return s, nil
+}
+
+// stallReporter is a Node that knows the write stalls of all members.
+type stallReporter interface{ AnyWriteStall() bool }
+
+var _ stallReporter = (*cluster.Node)(nil)
+
+func (s *Server) openGate() {
+	o := admission.Options{
+		Timeout: cmp.Or(s.opt.OperationTimeout, cluster.DefaultTimeout), MaxBytes: s.opt.WaitingBytes,
+		Now: func() time.Duration { return time.Duration(s.nanos()) }, RoundTrip: s.opt.RoundTrip,
+	}
+	if n, ok := s.node.(stallReporter); ok {
+		o.Stalled = n.AnyWriteStall
+	}
+	s.gate = admission.New(o)
 }
 
 // connectPushes makes the parts that send pushes, and registers them with the node.

@@ -154,6 +154,9 @@ func (k *link) stuck() bool {
 	return since != 0 && now-since > k.links.limits.most()+turnsPerStep*k.links.lag.read(now)
 }
 
+// latencyCreep is how far the least latency may rise with each ping, so that it follows a route that has become longer.
+const latencyCreep = 200 * time.Microsecond
+
 // ponged handles the answer to a ping.
 func (k *link) ponged(h *half, n uint64) {
 	k.mu.Lock()
@@ -171,8 +174,9 @@ func (k *link) ponged(h *half, n uint64) {
 		k.latency = took
 	}
 	k.latency += (took - k.latency) / 8
+	k.leastLatency = min(took, k.leastLatency+latencyCreep)
 	if !k.up {
-		k.up = true
+		k.up, k.leastLatency = true, took
 		k.links.repeats.Forget(k.name())
 		k.links.report(k)
 	}

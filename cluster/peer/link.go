@@ -52,9 +52,9 @@ type link struct {
 	credited uint64        // received, at the last check
 	busyAt   time.Duration // see Links.Busy
 
-	latency time.Duration // of pings, averaged
-	pace    pace
-	counts  counts
+	latency, leastLatency time.Duration // of pings: see LinkStats
+	pace                  pace
+	counts                counts
 
 	// Written without the lock, by the reader and by the writer of long messages. The padding keeps them out of the cache line
 	// that senders use.

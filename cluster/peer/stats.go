@@ -16,6 +16,8 @@ type LinkStats struct {
 	Out, In     bool               // there is a connection
 	Up          bool
 	Latency     time.Duration // of pings, including what is queued before them, averaged (1/8 of each); 0: none was answered yet
+	// LeastLatency is that of the quickest recent ping, so it hardly depends on load.
+	LeastLatency time.Duration
 
 	Sent, Received uint64 // messages queued; messages handed to the handler
 	BytesOut       uint64 // as written, above TLS
@@ -54,7 +56,7 @@ func (k *link) stats() LinkStats {
 		ID: k.id, Addr: k.addr, Incarnation: k.newest, Out: k.out != nil, In: k.in != nil, Up: k.up, Latency: k.latency,
 		Sent: c.sent, Received: k.received.Load(), BytesOut: c.bytesOut, Writes: c.writes, Queued: k.queue.bytes + k.queue.longBytes, Held: int(k.held.Load()),
 		DroppedNoLink: c.noLink, DroppedFull: c.full, DroppedLong: c.tooLarge, Expired: c.expired, Lost: c.lost, BadRows: k.badRows.Load(),
-		Unheld:   k.unheld.Load(),
+		Unheld: k.unheld.Load(), LeastLatency: k.leastLatency,
 		Connects: c.dials, Failures: c.failures, Silences: c.silences,
 	}
 }

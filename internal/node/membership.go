@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strconv"
 	"sync/atomic"
+	"time"
 
 	"github.com/rondokv/rondo/cluster/founding"
 	"github.com/rondokv/rondo/cluster/gossip"
@@ -142,4 +143,14 @@ func (m *membership) clientLinks() []server.Link {
 		}
 	}
 	return all
+}
+
+// roundTrip is server.Options.RoundTrip.
+func (m *membership) roundTrip() (longest time.Duration) {
+	for _, s := range m.Links().Stats() {
+		if s.Up {
+			longest = max(longest, s.LeastLatency)
+		}
+	}
+	return longest
 }

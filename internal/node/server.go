@@ -84,7 +84,7 @@ func newServer(cfg conf.Config, ln listeners, n *Node) (*server.Server, error) {
 	}
 	o.OutsideMemory = func() int64 { return outsideBytes(n.store.Metrics()) }
 	if n.members != nil {
-		o.Topology, o.Links = n.members, n.members.clientLinks
+		o.Topology, o.Links, o.RoundTrip = n.members, n.members.clientLinks, n.members.roundTrip
 		o.ReplicationInfo = n.members.replicationInfo
 	}
 	n.sentinel.connect(cfg, ln, n, &o)

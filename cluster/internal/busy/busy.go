@@ -23,7 +23,8 @@ type Tracker struct {
 	// Applies must see every batch of a step. It is nil if the store reports its own stalls.
 	Applies *Applies
 
-	self atomic.Bool // this node is busy
+	self    atomic.Bool  // this node is busy
+	stalled atomic.Int64 // the dynamo.Time until which AnyStall is true
 
 	mu       sync.Mutex // taken with the mutexes of partitions held
 	steps    []*Step
@@ -67,6 +68,10 @@ const (
 	dueFactor = 4
 	// longestStall is how long one write stall keeps the node busy. A flush that takes longer has probably met a disk that hangs.
 	longestStall = 10_000 * dynamo.Millisecond
+	// stallLasts is how long a stall counts after it was last seen or reported.
+	stallLasts = 2 * notifyEvery
+	// stallBody is the body of a notice during a write stall. Release 0.4 neither sends nor reads it.
+	stallBody = "\x01"
 )
 
 // Grow gives a step time for more work. If s is nil, the step becomes a large one. durable is the number of its
@@ -114,22 +119,29 @@ func (s *Step) counts(now dynamo.Time) bool { return now-s.began >= busyAfter &&
 
 // Tick marks this node as busy while it has a large step or a write stall, and notifies the other members. Only the ticker calls it.
 func (b *Tracker) Tick(now dynamo.Time) {
-	notify := b.refresh(now, dynamo.Time(b.stall()))
+	stall := dynamo.Time(b.stall())
+	// The other nodes take over the work of a sick node, and must not wait for it.
+	awaited := stall >= busyAfter && stall < longestStall && !b.view.SicknessOf(b.view.ID).Impaired()
+	if awaited {
+		b.stalled.Store(int64(now + stallLasts))
+	}
+	notify := b.refresh(now, stall, awaited)
 	if !notify {
 		return
 	}
 	notice := &wire.Notice{Header: b.view.Header(0), What: dynamo.NoticeBusy}
 	notice.Budget = uint32(max(1, b.view.Timeout/dynamo.Millisecond))
+	if awaited {
+		notice.Body = []byte(stallBody)
+	}
 	for _, id := range b.view.Others() {
 		b.send(id, notice)
 	}
 }
 
-// refresh reports whether it is time to notify the other members.
-func (b *Tracker) refresh(now, stall dynamo.Time) bool {
+// refresh reports whether it is time to notify the other members. awaited says that operations wait for the stall.
+func (b *Tracker) refresh(now, stall dynamo.Time, awaited bool) bool {
 	stalled := stall >= busyAfter
-	// The other nodes take over the work of a sick node, and must not wait for it.
-	awaited := stalled && stall < longestStall && !b.view.SicknessOf(b.view.ID).Impaired()
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	// A large batch can fill the store's write buffer, so that later batches wait although it is durable.
@@ -160,7 +172,11 @@ func (b *Tracker) refresh(now, stall dynamo.Time) bool {
 
 // Receive handles the notice of a busy peer.
 func (b *Tracker) Receive(from object.NodeID, m *wire.Notice) {
-	until := b.view.Time() + dynamo.Time(m.Budget)*dynamo.Millisecond
+	now := b.view.Time()
+	until := now + dynamo.Time(m.Budget)*dynamo.Millisecond
+	if string(m.Body) == stallBody {
+		b.stalled.Store(int64(now + stallLasts))
+	}
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	b.markLocked(from, until)
@@ -183,6 +199,9 @@ func (b *Tracker) markLocked(id object.NodeID, until dynamo.Time) {
 
 // Self reports whether this node is busy, as of the latest tick or large step.
 func (b *Tracker) Self() bool { return b.self.Load() }
+
+// AnyStall reports whether a write stall makes any node busy. It takes no lock.
+func (b *Tracker) AnyStall() bool { return b.view.Time() < dynamo.Time(b.stalled.Load()) }
 
 // Large reports whether large work makes this node busy. Such work explains delays, while a write stall may be the sign of a slow disk.
 func (b *Tracker) Large() bool {

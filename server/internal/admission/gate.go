@@ -11,6 +11,8 @@ const MaxWait = time.Minute
 const (
 	// placeBytes is how many bytes of arguments cost about as much as a further operation.
 	placeBytes = 16 << 10
+	// bulkBytes is the size from which work waits for the write stalls of all members.
+	bulkBytes = 64 << 10
 	// generations is in how many steps a ticket ages. A step lasts a quarter of the operation timeout.
 	generations = 3
 )
@@ -44,7 +46,8 @@ func (t *Ticket) Held() bool { return t.lane != nil }
 // The lanes. They get equal parts of the places, so no kind of client waits behind all clients of another kind.
 const (
 	single  = iota // a command on one key that has arrived alone
-	larger         // pipelines, several keys and large values
+	larger         // pipelines and several keys
+	bulk           // arguments of bulkBytes or more
 	delayed        // the connections whose last work was stuck
 	laneCount
 )
@@ -65,6 +68,7 @@ func (l *lane) places() (n int) {
 // Gate admits the work of one node. Any goroutine may use it.
 type Gate struct {
 	now      func() time.Duration
+	stalled  func() bool
 	maxBytes int64
 	step     time.Duration // of a generation
 
@@ -91,9 +95,28 @@ type Stats struct {
 	Waited time.Duration
 }
 
-// New returns a gate for operations with the given timeout, whose arguments may take maxBytes together. now reads a monotonic clock.
-func New(timeout time.Duration, maxBytes int64, now func() time.Duration) *Gate {
-	return &Gate{now: now, maxBytes: maxBytes, step: timeout / 4, limit: newLimit(timeout)}
+// Options are the parameters of New. The functions must not block.
+type Options struct {
+	Timeout  time.Duration // of an operation
+	MaxBytes int64         // of the arguments of all running operations
+	// Now reads a monotonic clock.
+	Now func() time.Duration
+	// Stalled reports whether the store of a member takes no writes for a moment; nil: never. The delay does not show that, since a quorum
+	// does not wait for the slowest replica.
+	Stalled func() bool
+	// RoundTrip returns the round trip to the most distant member, without any load; nil: 0.
+	RoundTrip func() time.Duration
+}
+
+// New returns an idle gate.
+func New(o Options) *Gate {
+	if o.Stalled == nil {
+		o.Stalled = func() bool { return false }
+	}
+	if o.RoundTrip == nil {
+		o.RoundTrip = func() time.Duration { return 0 }
+	}
+	return &Gate{now: o.Now, stalled: o.Stalled, maxBytes: o.MaxBytes, step: o.Timeout / 4, limit: newLimit(o.Timeout, o.RoundTrip)}
 }
 
 // Enter waits until work of some cost may begin, and returns how long it has waited. It returns false after MaxWait. Work is admitted while
@@ -184,6 +207,8 @@ func (g *Gate) beginLocked(now time.Duration, t *Ticket, c Cost) {
 	g.admitLocked(now)
 	t.cost, t.since = g.capped(c), now
 	switch {
+	case c.Bytes >= bulkBytes:
+		t.lane = &g.lanes[bulk]
 	case t.wasStuck:
 		t.lane = &g.lanes[delayed]
 	case c.Places > 1:
@@ -202,7 +227,7 @@ func (g *Gate) runningLocked() (n int) {
 
 // hasRoomLocked reports whether a lane may start its next ticket. Each lane can use a quarter of the limit, whatever the other lanes have taken.
 func (g *Gate) hasRoomLocked(l *lane) bool {
-	if l != &g.lanes[single] && g.bytes >= g.maxBytes {
+	if l != &g.lanes[single] && g.bytes >= g.maxBytes || l == &g.lanes[bulk] && g.stalled() {
 		return false
 	}
 	places := int(g.limit.places)

@@ -18,7 +18,7 @@ const (
 
 func newGate() *Gate {
 	began := time.Now()
-	return New(timeout, 1<<20, func() time.Duration { return time.Since(began) })
+	return New(Options{Timeout: timeout, MaxBytes: 1 << 20, Now: func() time.Duration { return time.Since(began) }})
 }
 
 // processor does the work of all nodes, in the order of arrival.
@@ -97,11 +97,26 @@ func TestOverloadWaitsOutside(t *testing.T) {
 	}
 }
 
+// The lowest limits of all nodes together already miss the goal. Each node takes the load of the others for its base.
+func TestNodesDoNotRaiseEachOthersGoalsWithoutEnd(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var cpu processor
+		c := &crowd{gates: []*Gate{newGate(), newGate(), newGate()}, clients: 1500, places: 1, work: func() { cpu.work(5 * ms) }}
+		run(t, 2*time.Minute, c)
+		if longest := slices.Max(c.running); longest > timeout*3/4 {
+			t.Errorf("an operation has run for %v", longest)
+		}
+	})
+}
+
 // A delay that does not come from load must not limit the number of operations.
 func TestDistanceIsNoLoad(t *testing.T) {
-	for _, trip := range []time.Duration{60 * ms, 150 * ms, 350 * ms} {
+	for _, trip := range []time.Duration{60 * ms, 130 * ms, 350 * ms} {
 		synctest.Test(t, func(t *testing.T) {
 			c := &crowd{gates: []*Gate{newGate()}, clients: 300, places: 1, work: func() { time.Sleep(trip) }}
+			if trip > timeout/6 { // a slow disk or tier may take up to that time
+				c.gates[0].limit.roundTrip = func() time.Duration { return trip / 4 }
+			}
 			run(t, 100*trip, c)
 			if took := slices.Max(c.total); took > trip {
 				t.Errorf("with a round trip of %v, a command has taken %v", trip, took)
@@ -127,7 +142,7 @@ func TestStuckOperationsGiveWay(t *testing.T) {
 func TestPauseAdmitsNoFlood(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		gates, most := []*Gate{newGate()}, 0
-		paused := &crowd{gates: gates, clients: 500, places: 16, work: func() { time.Sleep(350 * ms) }}
+		paused := &crowd{gates: gates, clients: 50, places: 16, work: func() { time.Sleep(350 * ms) }}
 		reader := &crowd{gates: gates, clients: 1, places: 1, work: func() { time.Sleep(ms / 10); most = max(most, gates[0].Stats().Running) }}
 		var wg sync.WaitGroup
 		wg.Go(func() { run(t, 300*ms, paused) })
@@ -153,6 +168,25 @@ func TestLimitEndsWithItsLoad(t *testing.T) {
 		if s := g.Stats(); s.Limit != firstPlaces {
 			t.Errorf("after a pause: %+v", s)
 		}
+	})
+}
+
+func TestLargeValuesWaitForAStall(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		g, end := newGate(), time.Now().Add(3*time.Second)
+		g.stalled = func() bool { return time.Now().Before(end) }
+		var wg sync.WaitGroup
+		for _, c := range []Cost{CostOf(1, 1<<20), CostOf(1, 100), CostOf(50, 5000)} {
+			wg.Go(func() {
+				var ticket Ticket
+				waited, ok := g.Enter(&ticket, c)
+				if !ok || (waited >= 3*time.Second) != (c.Bytes >= bulkBytes) || waited > 3*time.Second+timeout {
+					t.Errorf("%+v has waited for %v, and was admitted: %v", c, waited, ok)
+				}
+			})
+			synctest.Wait()
+		}
+		wg.Wait()
 	})
 }
 

@@ -16,19 +16,30 @@ const (
 	shortestWindow = 10 * time.Millisecond
 	// slack is how many times its base delay an operation may take, if that is more than the target.
 	slack = 1.5
+	// roundTrips is how many round trips between nodes a transaction may need.
+	roundTrips = 6
+	// baseWindows is how many windows must miss the goal at the lowest limit, until their delay counts as the base.
+	baseWindows = 3
+	// baseDecay is the part of the base that is kept when the delay exceeds the goal.
+	baseDecay = 0.99
 )
 
-// limit computes how many places may be taken. It is pure.
+// limit computes how many places may be taken. It reads no clock.
 //
 // It collects delays for a window, which lasts as long as an operation does, and then corrects the number of places once.
 type limit struct {
 	places float64
 	base   float64 // the delay without load, in ns
 	delay  float64 // of the last window, in ns
+	// So many windows in a row have missed the goal at the lowest limit, and this was their lowest delay.
+	misses int
+	least  float64
 
 	target     time.Duration
 	stuckAfter time.Duration
+	roundTrip  func() time.Duration
 
+	raised       time.Duration // when places last grew
 	began        time.Duration // of the window
 	peak         int           // the most places that were taken in the window
 	quick, stuck delays
@@ -48,8 +59,8 @@ func (d *delays) add(places int, delay time.Duration) {
 // mean weights each operation by the time for which it has held its places. So many quick reads do not hide the writes that queue.
 func (d *delays) mean() float64 { return d.squares / max(d.sum, 1) }
 
-func newLimit(timeout time.Duration) limit {
-	return limit{places: firstPlaces, target: min(longestTarget, timeout/16), stuckAfter: timeout / 2}
+func newLimit(timeout time.Duration, roundTrip func() time.Duration) limit {
+	return limit{places: firstPlaces, target: min(longestTarget, timeout/16), stuckAfter: timeout / 2, roundTrip: roundTrip}
 }
 
 // use notes how many places are taken.
@@ -82,26 +93,52 @@ func (l *limit) observe(now, delay time.Duration, places int, failed bool) {
 		seen = &l.stuck
 	}
 	if age := now - l.began; age >= shortestWindow && float64(age) >= min(seen.mean(), float64(l.stuckAfter)) {
-		l.adjust(seen.mean(), l.quick.sum/float64(age))
+		l.adjust(now, seen.mean(), l.quick.sum/float64(age))
 		l.open(now)
 	}
 }
 
 // adjust moves the limit towards the number of places at which the delay meets its goal. The quick operations have taken used places on average.
-func (l *limit) adjust(delay, used float64) {
+func (l *limit) adjust(now time.Duration, delay, used float64) {
 	l.delay = delay
-	// Distant replicas or a slow disk first look like load. They drive the limit down to where the delay is known to be their own.
-	if unloaded := min(l.places, float64(l.peak)) <= 2*minPlaces; unloaded || delay < l.base {
-		l.base = min((l.base+delay)/2, float64(l.stuckAfter)/slack)
-	}
-	goal := max(float64(l.target), slack*l.base)
+	l.learnBase(delay)
+	goal := l.goal()
 	// The root makes the steps smaller, because other nodes correct their limits for the same delay.
 	factor := min(max(math.Sqrt((goal-l.base)/max(delay-l.base, 1)), 0.5), 2)
 	if delay > goal {
 		l.places = max(min(l.places, float64(l.peak))*factor, minPlaces)
 		return
 	}
+	if float64(now-l.raised) < 2*delay {
+		return // these operations began before the last raise
+	}
+	l.raised = now
 	// The constant favours the nodes with few places. A place is known to be safe only if its operation has ended, so a few
 	// quick operations raise nothing while all others hang.
 	l.places = min(l.places*factor+minPlaces/2, max(2*used, l.places/2, firstPlaces))
+}
+
+func (l *limit) goal() float64 { return max(float64(l.target), slack*l.base) }
+
+// highestGoal leaves room for swings below the timeout. Only the distance between nodes is a proven reason to come closer.
+func (l *limit) highestGoal() time.Duration {
+	return min(l.stuckAfter/2+roundTrips*l.roundTrip(), l.stuckAfter)
+}
+
+// learnBase updates the base. Distant replicas or a slow disk first look like load, and drive the limit down to where it cannot be the cause.
+// The load of other nodes can do the same. So the base decays under load and has a limit, or the nodes would keep raising each other's goals.
+func (l *limit) learnBase(delay float64) {
+	switch {
+	case delay <= l.goal():
+		l.base, l.misses = min(l.base, (l.base+delay)/2), 0
+	case l.places > minPlaces:
+		l.base, l.misses = l.base*baseDecay, 0
+	default:
+		if l.misses++; l.misses == 1 || delay < l.least {
+			l.least = delay
+		}
+		if l.misses == baseWindows {
+			l.base, l.misses = min(l.least, float64(l.highestGoal())/slack), 0
+		}
+	}
 }

@@ -57,7 +57,8 @@ func TestEndOfAWait(t *testing.T) {
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			began := time.Now()
-			n, gate := &crowdedNode{until: began.Add(c.queue)}, admission.New(time.Second, 2, func() time.Duration { return time.Since(began) })
+			n := &crowdedNode{until: began.Add(c.queue)}
+			gate := admission.New(admission.Options{Timeout: time.Second, MaxBytes: 2, Now: func() time.Duration { return time.Since(began) }})
 			x := newExecutor(n)
 			x.Topology, x.client, x.pass.gate = pair, fakeClient{c.gone}, gate
 			x.shared.opt.Now = func() int64 { return int64(time.Since(began)) }
