@@ -366,7 +366,11 @@ func TestStoreErrorsOfOtherNodes(t *testing.T) {
 	c := w.servers[0].dial(w.servers[0].forward)
 	c.want("OK", "SET", "k", "v")
 	strange := errors.New("strange")
+	w = newTown(t, 5, 3) // a replica repeats its last refusal for a second
 	homes, other := w.replicasOf("k")
-	w.broken[homes[0]].Store(&strange)
+	w.servers[other].dial(w.servers[other].forward).want("OK", "SET", "k", "v")
+	for _, i := range homes {
+		w.broken[i].Store(&strange)
+	}
 	w.servers[other].dial(w.servers[other].forward).want("-ERR the node that ran the operation refused it: store: strange", "SET", "k", "v")
 }
