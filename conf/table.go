@@ -236,7 +236,7 @@ func clientSettings() []Setting {
 			codec: outputLimit(1*mb, 64*gb, func(c *Config) *OutputLimits { return &c.OutputBuffer }),
 		}, {
 			Name: "maxmemory-clients", Group: groupClients, Redis: "maxmemory-clients", Unit: "bytes", Runtime: true,
-			Doc:   "Limit on the [memory of all clients together](operations.md#memory-of-clients). At the limit, large commands wait, and the largest stalled clients are closed. A percentage is of `memory.limit`. `auto`: an eighth of `memory.limit`. 0: no limit.",
+			Doc:   "Limit on the [memory of all clients together](operations.md#memory-of-clients). At the limit, large commands wait, and the largest stalled clients are closed. A whole percentage is of `memory.limit`. `auto`: an eighth of `memory.limit`, which `CONFIG GET` shows in bytes. 0: no limit.",
 			codec: clientMemory(),
 		}, {
 			Name: "write-timeout", Group: groupClients, Runtime: true,

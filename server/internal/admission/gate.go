@@ -8,9 +8,20 @@ import (
 // MaxWait is how long a command waits before it is refused.
 const MaxWait = time.Minute
 
+// LongWait is the wait after which the owner of a ticket is called.
+const LongWait = 250 * time.Millisecond
+
+// Owner is the connection of a ticket.
+type Owner interface {
+	// WaitsLong is called by Enter, once it has waited for LongWait. It must not block.
+	WaitsLong()
+}
+
 const (
 	// placeBytes is how many bytes of arguments cost about as much as a further operation.
 	placeBytes = 16 << 10
+	// manyPlaces divides the lanes few and many.
+	manyPlaces = 16
 	// bulkBytes is the size from which work waits for the write stalls of all members.
 	bulkBytes = 64 << 10
 	// generations is in how many steps a ticket ages. A step lasts a quarter of the operation timeout.
@@ -38,6 +49,7 @@ type Ticket struct {
 	wasStuck   bool
 	next       *Ticket   // in its lane's queue
 	turn       chan bool // gets the result of a wait
+	long       *time.Timer
 }
 
 // Held reports whether the ticket was admitted, and has not left.
@@ -46,7 +58,8 @@ func (t *Ticket) Held() bool { return t.lane != nil }
 // The lanes. They get equal parts of the places, so no kind of client waits behind all clients of another kind.
 const (
 	single  = iota // a command on one key that has arrived alone
-	larger         // pipelines and several keys
+	few            // under manyPlaces, as in the requests of an application
+	many           // bulk loads, and commands on many keys
 	bulk           // arguments of bulkBytes or more
 	delayed        // the connections whose last work was stuck
 	laneCount
@@ -120,10 +133,10 @@ func New(o Options) *Gate {
 }
 
 // Enter waits until work of some cost may begin, and returns how long it has waited. It returns false after MaxWait. Work is admitted while
-// any place is free, so its cost may exceed the limit.
+// any place is free, so its cost may exceed the limit. owner may be nil.
 //
 // REQUIRES: the ticket is not held, and no admitted work waits for the caller.
-func (g *Gate) Enter(t *Ticket, c Cost) (waited time.Duration, ok bool) {
+func (g *Gate) Enter(t *Ticket, c Cost, owner Owner) (waited time.Duration, ok bool) {
 	now := g.now()
 	g.mu.Lock()
 	g.beginLocked(now, t, c)
@@ -145,8 +158,27 @@ func (g *Gate) Enter(t *Ticket, c Cost) (waited time.Duration, ok bool) {
 	g.stats.Waiting++
 	g.armLocked()
 	g.mu.Unlock()
-	ok = <-t.turn
+	ok = t.await(owner)
 	return t.since - now, ok
+}
+
+func (t *Ticket) await(owner Owner) bool {
+	if owner == nil {
+		return <-t.turn
+	}
+	if t.long == nil {
+		t.long = time.NewTimer(LongWait)
+	} else {
+		t.long.Reset(LongWait)
+	}
+	select {
+	case ok := <-t.turn:
+		t.long.Stop()
+		return ok
+	case <-t.long.C:
+		owner.WaitsLong()
+		return <-t.turn
+	}
 }
 
 // Hold sets the cost of a ticket without waiting. It corrects the estimate of Enter, or lets admitted work go on after Leave.
@@ -211,8 +243,10 @@ func (g *Gate) beginLocked(now time.Duration, t *Ticket, c Cost) {
 		t.lane = &g.lanes[bulk]
 	case t.wasStuck:
 		t.lane = &g.lanes[delayed]
+	case c.Places >= manyPlaces:
+		t.lane = &g.lanes[many]
 	case c.Places > 1:
-		t.lane = &g.lanes[larger]
+		t.lane = &g.lanes[few]
 	default:
 		t.lane = &g.lanes[single]
 	}

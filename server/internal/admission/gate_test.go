@@ -59,7 +59,7 @@ func run(t *testing.T, d time.Duration, crowds ...*crowd) {
 				var ticket Ticket
 				for g := c.gates[i%len(c.gates)]; time.Since(start) < d; {
 					began := time.Now()
-					waited, ok := g.Enter(&ticket, CostOf(c.places, 0))
+					waited, ok := g.Enter(&ticket, CostOf(c.places, 0), nil)
 					if !ok {
 						t.Error("refused")
 						return
@@ -78,7 +78,7 @@ func run(t *testing.T, d time.Duration, crowds ...*crowd) {
 	wg.Wait()
 }
 
-// Three nodes share one processor. They keep it busy, no operation nears its deadline, and a client with single commands overtakes the pipelines.
+// Three nodes share one processor. They keep it busy, no operation nears its deadline, and clients with short requests overtake the pipelines.
 func TestOverloadWaitsOutside(t *testing.T) {
 	for _, each := range []time.Duration{ms / 10, ms / 2} {
 		synctest.Test(t, func(t *testing.T) {
@@ -86,12 +86,13 @@ func TestOverloadWaitsOutside(t *testing.T) {
 			gates := []*Gate{newGate(), newGate(), newGate()}
 			flood := &crowd{gates: gates, clients: 600, places: 16, work: func() { cpu.work(16 * each) }}
 			lone := &crowd{gates: gates, clients: 1, places: 1, work: func() { cpu.work(each) }}
-			run(t, time.Minute, flood, lone)
+			short := &crowd{gates: gates, clients: 1, places: 4, work: func() { cpu.work(4 * each) }}
+			run(t, time.Minute, flood, lone, short)
 			if done, possible := len(flood.running), int(30*time.Second/(16*each)); done < possible*9/10 {
 				t.Errorf("%v each: %d of %d possible pipelines have run", each, done, possible)
 			}
-			if running, total := slices.Max(flood.running), slices.Max(lone.total); running > timeout/4 || total > timeout/4 {
-				t.Errorf("%v each: a pipeline has run for %v, and a single command has taken %v", each, running, total)
+			if running, total := slices.Max(flood.running), slices.Max(append(lone.total, short.total...)); running > timeout/4 || total > timeout/4 {
+				t.Errorf("%v each: a pipeline has run for %v, and a short request has taken %v", each, running, total)
 			}
 		})
 	}
@@ -164,7 +165,7 @@ func TestLimitEndsWithItsLoad(t *testing.T) {
 		}
 		time.Sleep(time.Second)
 		var ticket Ticket
-		g.Enter(&ticket, CostOf(1, 0))
+		g.Enter(&ticket, CostOf(1, 0), nil)
 		if s := g.Stats(); s.Limit != firstPlaces {
 			t.Errorf("after a pause: %+v", s)
 		}
@@ -179,7 +180,7 @@ func TestLargeValuesWaitForAStall(t *testing.T) {
 		for _, c := range []Cost{CostOf(1, 1<<20), CostOf(1, 100), CostOf(50, 5000)} {
 			wg.Go(func() {
 				var ticket Ticket
-				waited, ok := g.Enter(&ticket, c)
+				waited, ok := g.Enter(&ticket, c, nil)
 				if !ok || (waited >= 3*time.Second) != (c.Bytes >= bulkBytes) || waited > 3*time.Second+timeout {
 					t.Errorf("%+v has waited for %v, and was admitted: %v", c, waited, ok)
 				}
@@ -195,7 +196,7 @@ func TestBytesOrderAndRefusal(t *testing.T) {
 		g := newGate()
 		var huge [2]Ticket
 		for i := range huge {
-			if _, ok := g.Enter(&huge[i], CostOf(1, 1<<30)); !ok {
+			if _, ok := g.Enter(&huge[i], CostOf(1, 1<<30), nil); !ok {
 				t.Fatal("one large command shuts out the next")
 			}
 		}
@@ -203,7 +204,7 @@ func TestBytesOrderAndRefusal(t *testing.T) {
 		var refused atomic.Int64
 		enter := func(i int) {
 			var ticket Ticket
-			waited, ok := g.Enter(&ticket, CostOf(1, 1<<30))
+			waited, ok := g.Enter(&ticket, CostOf(1, 1<<30), nil)
 			if ok {
 				order = append(order, i)
 				g.Leave(&ticket, false)

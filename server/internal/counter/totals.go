@@ -18,6 +18,7 @@ type Totals struct {
 	Spanned    stats.Sizes  // the number of partitions of each spanning transaction
 	Moved      atomic.Int64 // MOVED replies, including Nudges
 	Nudges     atomic.Int64 // MOVED replies that only make a client refresh its map of slots
+	GivenUp    atomic.Int64 // clients that have closed their connection while their commands waited for admission
 	DeniedAuth atomic.Int64 // logins with a wrong user or password
 
 	// Commands that the ACL has denied, by the missing right.
@@ -35,7 +36,7 @@ func (t *Totals) CountError(text string) {
 // Reset sets all counts to zero, except Panics.
 func (t *Totals) Reset() {
 	for _, c := range []*atomic.Int64{
-		&t.Commands, &t.Hits, &t.Misses, &t.Errors, &t.Scattered, &t.SplitMulti, &t.Moved, &t.Nudges,
+		&t.Commands, &t.Hits, &t.Misses, &t.Errors, &t.Scattered, &t.SplitMulti, &t.Moved, &t.Nudges, &t.GivenUp,
 		&t.DeniedAuth, &t.DeniedCommand, &t.DeniedKey, &t.DeniedChannel,
 	} {
 		c.Store(0)

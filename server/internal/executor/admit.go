@@ -11,8 +11,8 @@ import (
 )
 
 const (
-	// longWait is the wait after which a client may have given up, and repeated its commands at another node.
-	longWait = time.Second
+	// staleAfter is the wait after which a client may have given up, and repeated its commands at another node.
+	staleAfter = time.Second
 	// The pause before another try of a refused call doubles from firstPause to longestPause.
 	firstPause, longestPause = 2 * time.Millisecond, 128 * time.Millisecond
 )
@@ -28,6 +28,29 @@ type pass struct {
 	admitted bool
 	// refusal is the error of all further commands of the batch, which must neither overtake a refused command nor wait as long again.
 	refusal error
+	gaveUp  bool // the refusal lasts, since more commands of the client may wait in the socket
+
+	client Client
+	stayed bool // the client was still there when the present wait became long
+}
+
+// WaitsLong implements admission.Owner. A client that has closed its side by now sends and closes on purpose, and its commands must run.
+func (p *pass) WaitsLong() { p.stayed = !p.client.PeerClosed() }
+
+// dropIfGivenUp refuses all further commands if the client has closed its connection during a long wait.
+func (x *Executor) dropIfGivenUp(waited time.Duration) bool {
+	p := &x.pass
+	if p.stayed && waited >= staleAfter && p.client.PeerClosed() {
+		p.refusal, p.gaveUp = errClientGone, true
+		x.shared.opt.Totals.GivenUp.Add(1)
+	}
+	return p.gaveUp
+}
+
+func (p *pass) beginBatch(commands int) {
+	if p.batch = commands; !p.gaveUp {
+		p.refusal = nil
+	}
 }
 
 func costOf(t *Step, op command.Op) admission.Cost {
@@ -50,16 +73,16 @@ func (x *Executor) admit(t *Step, op command.Op) error {
 	}
 	cost := costOf(t, op)
 	cost.Places = max(cost.Places, min(p.batch, maxPending))
-	waited, ok := p.gate.Enter(&p.ticket, cost)
+	p.stayed = false
+	waited, ok := p.gate.Enter(&p.ticket, cost, p)
 	if waited > 0 {
 		x.presentFor = 0
 	}
 	switch {
 	case !ok:
 		p.refusal = cluster.ErrOverloaded
-	case waited >= longWait && x.client.PeerClosed():
+	case x.dropIfGivenUp(waited):
 		p.leave(nil)
-		p.refusal = errClientGone
 	}
 	p.admitted = true
 	return p.refusal
@@ -94,14 +117,24 @@ func (x *Executor) awaitQueues() {
 		return
 	}
 	o, calls := &x.shared.opt, slices.Clone(x.calls)
-	began := o.Now()
+	began, long := o.Now(), false
+	x.pass.stayed = false
 	for pause := firstPause; ; pause = min(2*pause, longestPause) {
 		if calls = slices.DeleteFunc(calls, func(c *cluster.Call) bool { return !crowdedOut(c) }); len(calls) == 0 {
 			return
 		}
 		time.Sleep(pause)
-		if waited := time.Duration(o.Now() - began); waited >= admission.MaxWait || waited >= longWait && x.client.PeerClosed() {
+		switch waited := time.Duration(o.Now() - began); {
+		case waited >= admission.MaxWait:
 			x.pass.refusal = cluster.ErrOverloaded
+			return
+		case waited >= admission.LongWait && !long:
+			long = true
+			x.pass.WaitsLong()
+		case x.dropIfGivenUp(waited):
+			for _, c := range calls {
+				c.Err = errClientGone
+			}
 			return
 		}
 		for _, c := range calls {

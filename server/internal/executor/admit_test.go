@@ -1,6 +1,7 @@
 package executor
 
 import (
+	"cmp"
 	"strings"
 	"testing"
 	"testing/synctest"
@@ -28,11 +29,12 @@ func (n *crowdedNode) Start(c *cluster.Call) {
 	n.fakeNode.Start(c)
 }
 
-type fakeClient struct{ gone bool }
+// fakeClient closes its connection at a time.
+type fakeClient struct{ closes time.Time }
 
-func (c fakeClient) PeerClosed() bool { return c.gone }
+func (c fakeClient) PeerClosed() bool { return !time.Now().Before(c.closes) }
 
-// A pipeline of two commands waits for a full queue or at the gate. It fails as a whole, and only after a minute or if its client has gone.
+// A pipeline of two commands waits for a full queue or at the gate. It fails as a whole, and only after a minute or if its client has given up.
 func TestEndOfAWait(t *testing.T) {
 	members := []topology.Member{{Node: 1, Host: "127.0.0.1", Port: 1}, {Node: 2, Host: "127.0.0.1", Port: 2}}
 	pair, err := topology.New(topology.View{Version: 1, Epoch: 1, Self: 1, Members: members, Lists: [][]object.NodeID{{1, 2}}})
@@ -40,10 +42,11 @@ func TestEndOfAWait(t *testing.T) {
 		t.Fatal(err)
 	}
 	const overloaded = "OVERLOADED the queue of operations is full, nothing was done, try again later"
+	const closed = "UNAVAILABLE the connection is closed"
 	for _, c := range []struct {
 		name        string
 		queue, gate time.Duration // how long each is full
-		gone        bool
+		closes      time.Duration // 0: never
 		reply       string
 		after       time.Duration
 	}{
@@ -51,16 +54,17 @@ func TestEndOfAWait(t *testing.T) {
 		{name: "a full gate", gate: 50 * time.Second, reply: "OK", after: 50 * time.Second},
 		{name: "a queue that stays full", queue: time.Hour, reply: overloaded, after: time.Minute},
 		{name: "a gate that stays full", gate: time.Hour, reply: overloaded, after: time.Minute},
-		{name: "a client that sends and closes", gate: time.Second / 2, gone: true, reply: "OK", after: time.Second / 2},
-		{name: "a client that gives up at the gate", gate: 5 * time.Second, gone: true, reply: "UNAVAILABLE the connection is closed", after: 5 * time.Second},
-		{name: "a client that gives up at a queue", queue: 5 * time.Second, gone: true, reply: overloaded, after: time.Second},
+		{name: "send and close at the gate", gate: 5 * time.Second, closes: time.Millisecond, reply: "OK", after: 5 * time.Second},
+		{name: "send and close at a queue", queue: 5 * time.Second, closes: time.Millisecond, reply: "OK", after: 5 * time.Second},
+		{name: "giving up at the gate", gate: 5 * time.Second, closes: 2 * time.Second, reply: closed, after: 5 * time.Second},
+		{name: "giving up at a queue", queue: 5 * time.Second, closes: 2 * time.Second, reply: closed, after: 2 * time.Second},
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			began := time.Now()
 			n := &crowdedNode{until: began.Add(c.queue)}
 			gate := admission.New(admission.Options{Timeout: time.Second, MaxBytes: 2, Now: func() time.Duration { return time.Since(began) }})
 			x := newExecutor(n)
-			x.Topology, x.client, x.pass.gate = pair, fakeClient{c.gone}, gate
+			x.Topology, x.pass.client, x.pass.gate = pair, fakeClient{began.Add(cmp.Or(c.closes, time.Hour))}, gate
 			x.shared.opt.Now = func() int64 { return int64(time.Since(began)) }
 			var others [2]admission.Ticket
 			for i := range others {
@@ -78,6 +82,9 @@ func TestEndOfAWait(t *testing.T) {
 					t.Errorf("%s: command %d has got %q", c.name, i, got)
 				}
 				x.Release()
+			}
+			if x.BeginPipeline(1); (x.pass.refusal != nil) != (c.reply == closed) {
+				t.Errorf("%s: the next pipeline gets %v", c.name, x.pass.refusal)
 			}
 			if took := time.Since(began); took < c.after || took > c.after+time.Second/4 || (n.ran > 0) != (c.reply == "OK") || x.pass.ticket.Held() {
 				t.Errorf("%s: after %v, %d commands have run, and the ticket is held: %v", c.name, took, n.ran, x.pass.ticket.Held())

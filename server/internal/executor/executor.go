@@ -138,7 +138,7 @@ const (
 
 // New returns the executor of a connection. The port decides the form of some errors.
 func New(shared *Shared, client Client, clusterPort bool) Executor {
-	return Executor{shared: shared, client: client, clusterPort: clusterPort, pass: pass{gate: shared.opt.Gate}}
+	return Executor{shared: shared, client: client, clusterPort: clusterPort, pass: pass{gate: shared.opt.Gate, client: client}}
 }
 
 // Location says in which slots the keys of an operation are.

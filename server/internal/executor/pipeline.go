@@ -61,7 +61,8 @@ func (x *Executor) sequencer() sequencer { return sequencer{x, &x.pipeline} }
 
 // BeginPipeline says that some commands have arrived together, and that the client may have seen the replies to all earlier commands.
 func (x *Executor) BeginPipeline(commands int) {
-	x.pipeline.timedOut, x.pass.batch, x.pass.refusal = false, commands, nil
+	x.pipeline.timedOut = false
+	x.pass.beginBatch(commands)
 }
 
 // InDoubt reports whether a settled write of a strict pipeline may still take effect. A command with an effect must get ErrAfterTimeout then.

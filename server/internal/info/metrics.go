@@ -52,6 +52,7 @@ func (r *Reporter) collectTotals(w metricWriter) {
 	w.gauge("ring_slots_without_home", "Slots of which no replica is reachable.", int64(object.SlotCount-ring.ServedSlots))
 	w.gauge("ring_slots_without_quorum", "Slots of which no majority of the replicas is reachable.", slotsWithoutQuorum(ring))
 	w.admission(r.src.Admission())
+	w.counter("admission_dropped_clients_total", "Connections whose waiting commands were dropped, because their client had given up.", t.GivenUp.Load())
 	w.gauge("connected_clients", "Client connections open.", int64(r.src.Clients.Count()))
 
 	memory := r.src.ClientMemory()
