@@ -80,6 +80,28 @@ func TestReadsJumpOverDeletedElements(t *testing.T) {
 	}
 }
 
+// A transaction that pops from an emptied set reads none of its tombstones.
+func TestPicksFromAnEmptiedKey(t *testing.T) {
+	c := numbered{newTestHost(t, false, Options{MinGap: DefaultMinGap}), object.SubHashField}
+	for n := range 1000 {
+		c.add(n)
+	}
+	picks := func() []int {
+		return c.live(object.ElementRef{Sample: &object.Sample{Kind: c.kind, Pick: true, Most: 1, Dead: true}})
+	}
+	for n := range 999 {
+		c.remove(n)
+	}
+	if got := picks(); !slices.Equal(got, []int{999}) {
+		t.Errorf("with one element: %v", got)
+	}
+	c.remove(999)
+	c.cost = 0
+	if got := picks(); got != nil || c.cost > 2 {
+		t.Errorf("found %v, and passed %d rows", got, c.cost)
+	}
+}
+
 // Gaps never hide a live element.
 func TestGapsAgainstATwin(t *testing.T) {
 	const size = 60

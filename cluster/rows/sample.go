@@ -42,7 +42,9 @@ func (key Key) loadSample(s *Scratch, sample *object.Sample) error {
 	if err := key.Count(); err != nil {
 		return err
 	}
-	if k.AllElements || k.Row.Packed != nil || !key.isLong() || k.Alive() <= 2*sample.Most {
+	// An emptied set may have any number of tombstones, and workers keep popping from it.
+	emptied := sample.Pick && sample.Dead && k.Alive() == 0 && k.Row.HasElements
+	if k.AllElements || k.Row.Packed != nil || !emptied && (!key.isLong() || k.Alive() <= 2*sample.Most) {
 		return key.loadInPlaceOf(sample)
 	}
 	if k.Count(sample.Kind) == 0 || sample.Cursor >= object.HashEnd {

@@ -191,6 +191,9 @@ func (o *sampling) pick(k *object.KeyState, count int64, random uint64, m *objec
 	if k.SeesAll() {
 		return choose(random, liveElements(k, o.shows), count), true
 	}
+	if !k.Exists() {
+		return nil, true
+	}
 	n, seen := max(count, -count), make(map[string]bool)
 	for _, sub := range o.sample.Subs {
 		if value, lives := k.Element(sub); lives && !seen[string(sub)] && int64(len(picked)) < n {
