@@ -36,6 +36,7 @@ type Call struct {
 	Taken     route.Route  // Route, until Reroute changes it
 	ReadLocks bool         // it is a read that waits for its keys
 	Unbatched bool         // it may not join a batch
+	Batches   uint8        // how many batches of a home it has joined, except those that have left it out; see txn.futile
 	Age       object.Stamp // its place in the lock queue; zero: it has not been there
 	Origin    wire.Origin  // names the receipt of a transaction that this node's own client waits for
 	Offer     Carrier      // the decisive round that carries its reply; nil: none

@@ -36,7 +36,12 @@ func (hs *homes) begin(now timing.Time, op *inflight.Op) {
 	tx, r := hs.tx, op.Req
 	tx.queue.Take(op.Txn.Ticket.Keys)
 	op.Phase, op.Txn.Ticket.Granted, op.Txn.Ballot = inflight.Coordinating, true, tx.leader.proposer.Ballot()
-	tx.waits.renew(now, op)
+	for member := range r.Each {
+		member.Batches = min(member.Batches, mostBatches) + 1
+	}
+	if !futile(op) {
+		tx.waits.renew(now, op)
+	}
 	tx.waits.watch(now, op)
 	b := &request.HomeBatch{
 		ID: op.ID, Slot: op.Slot, ReadOnly: r.HomeOp().ReadOnly, ReadLevel: r.ReadLevel, WriteLevel: r.WriteLevel, Until: now + (op.Deadline-now)/2,
@@ -47,6 +52,24 @@ func (hs *homes) begin(now timing.Time, op *inflight.Op) {
 	hs.running = append(hs.running, b)
 	tx.Agenda.Wake(declineAt(op))
 	tx.Out.Event(local.Event{Kind: local.EventHome, Batch: b})
+}
+
+// mostBatches is how many batches may move the deadline of a request. A failover or a ring change interrupts one or two.
+const mostBatches = 3
+
+// futile reports whether a running batch has a member whose batches keep being interrupted. Such a batch does not count as progress. Two
+// owners may each have a request for the same home, and each request takes the ballot again until its deadline:
+//
+//	a begins a batch
+//	b takes the ballot and begins a batch. a queues its request again
+//	a takes the ballot and begins a batch. b queues its request again
+func futile(op *inflight.Op) bool {
+	for member := range op.Req.Each {
+		if member.Batches > mostBatches {
+			return true
+		}
+	}
+	return false
 }
 
 // declineAt returns when a batch without a decision is declined. That leaves time for the answer.
@@ -68,6 +91,9 @@ func (hs *homes) remove(id uint64) {
 // setReplies gives the first members their replies, and queues the other members again. Without replies, all members are declined.
 func (hs *homes) setReplies(r *request.Call, replies [][]byte) {
 	if n := len(replies); n > 0 && n < len(r.Members) {
+		for _, member := range r.Members[n:] {
+			member.Batches--
+		}
 		hs.tx.ops.Dissolve(r.Members[n:])
 		r.Members = r.Members[:n]
 	}

@@ -12,7 +12,7 @@ import (
 //
 //   - a transaction with the key has succeeded since the last check;
 //   - a hold has the key, and will yield or has a busy coordinator;
-//   - the key is that of a home, whose batch is running;
+//   - the key is that of a home, whose batch is running and is not futile;
 //   - an older transaction wants the key, and waits for another key that is moving.
 //
 // A failure moves no key. So the transactions behind a lost majority or an entry in doubt still time out together.
@@ -59,7 +59,7 @@ func (w *waits) check(now timing.Time) {
 			continue
 		}
 		w.watch(now, op)
-		if op.Phase == inflight.Queued && !w.moving.HasAny(t.Keys) {
+		if op.Phase == inflight.Queued && !w.moving.HasAny(t.Keys) || op.Phase == inflight.Coordinating && futile(op) {
 			continue
 		}
 		w.moving.Add(t.Keys)
