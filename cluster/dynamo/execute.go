@@ -98,7 +98,7 @@ func (co *coordinator) execute(now Time, op *inflight.Op) {
 			co.Drop(now, op, err)
 			return
 		}
-		if cameLate(op) {
+		if cameLate(op) || becameDoubtful(op) {
 			co.readMore(now, op)
 			return
 		}

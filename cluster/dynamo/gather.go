@@ -66,6 +66,9 @@ func (co *coordinator) BeginGather(now Time, op *inflight.Op, choice quorum.Choi
 			return err
 		}
 	}
+	if err := co.compareDoubtful(op); err != nil {
+		return err
+	}
 	fixRuns(op, r.Exec.View.Keys)
 	op.Phase = inflight.Gathering
 	// A level that this node's own rows satisfy.
