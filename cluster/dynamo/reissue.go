@@ -93,7 +93,7 @@ func (co *coordinator) reissue(now Time, op *inflight.Op) {
 	if ok {
 		hlc, ok = co.Host.Tick(r.Exec.Latest(), op.Replicate.Ticks)
 	}
-	if !ok {
+	if !ok || r.PastLimit(object.Stamp{HLC: hlc}) { // the client's node may have repeated the write above its limit
 		co.counted(now, op, quorum.Lost)
 		return
 	}

@@ -1,6 +1,7 @@
 package dynamo
 
 import (
+	"errors"
 	"slices"
 	"testing"
 
@@ -219,5 +220,48 @@ func TestHidingElementsDoNotGoBack(t *testing.T) {
 	}
 	if a.p.Stats().Reissues != 1 || fields != 1 && !cleared {
 		t.Fatalf("the schedule does not fit: %d re-issues, %d fields, cleared %t", a.p.Stats().Reissues, fields, cleared)
+	}
+}
+
+// A recovery counts on the limit: a write above the limit covers the first run for good.
+func TestNotStampedAgainAboveTheLimit(t *testing.T) {
+	for ahead, reissues := range map[Time]uint64{100 * Millisecond: 1, 500 * Millisecond: 0} {
+		c := newTrial(t, 3, 3, Limits{})
+		a, set := c.node(1), opSet("k", "a")
+		c.operands[set.name] = func() *trialOp { return set }
+		c.plant(c.node(2), 2, ahead, opSet("k", "b"))
+		r := &Request{Op: recoverableOp{set}, Write: true, ReadLevel: strict, WriteLevel: strict, Deadline: c.now + 800*Millisecond}
+		c.node(3).step(func(p *Partition) { p.Begin(c.now, r) })
+		c.deliver(between(3, 1))
+		c.deliver(amid(1, 2))
+		if got := a.p.Stats().Reissues; got != reissues {
+			t.Errorf("below a write that is %d ms ahead: %d re-issues, want %d", ahead/Millisecond, got, reissues)
+		}
+	}
+}
+
+type recoverableOp struct{ *trialOp }
+
+func (recoverableOp) WantsReceipt() bool { return true }
+
+// SET 1 gets a new stamp, but its key keeps the value of SET 2. A repeat would find no later stamp than that of SET 1, and undo SET 2.
+func TestOvertakenWriteIsNotOfferedForARepeat(t *testing.T) {
+	c := newTrial(t, 5, 5, Limits{})
+	a := c.node(1)
+	c.plant(c.node(2), 2, 100*Millisecond, opSet("k", "b"))
+	one := c.write(a, opSet("k", "1"))
+	c.deliver(between(1, 2))
+	c.lose(between(1, 0))
+	c.now += 200 * Millisecond
+	c.write(a, opSet("k", "2"))
+	c.deliver(between(2, 1))
+	c.lose(between(1, 0))
+	c.forward(700)
+	timeout, ok := errors.AsType[*TimeoutError](one.Err)
+	if !ok || a.p.Stats().Reissues != 1 {
+		t.Fatalf("the schedule does not fit: %v after %d re-issues", one.Err, a.p.Stats().Reissues)
+	}
+	if timeout.Progress != Unknown {
+		t.Errorf("the progress is %d", timeout.Progress)
 	}
 }

@@ -303,6 +303,9 @@ func (op *Op) TimeoutError() *request.TimeoutError {
 	if op.Committed.Entry != nil {
 		return &request.TimeoutError{Acks: op.acks()} // it is committed, but has not met its level
 	}
+	if op.Reissue.Overtaken != nil && op.Reissue.Times > 0 {
+		return &request.TimeoutError{Acks: op.acks()} // its latest stamp may be above a later write, which a repeat would undo
+	}
 	return &request.TimeoutError{Acks: op.acks(), Progress: request.Stored, Attempt: request.Attempt{Node: stamp.Node, After: stamp.HLC - 1, Limit: op.Last()}}
 }
 
