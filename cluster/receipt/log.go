@@ -2,6 +2,7 @@ package receipt
 
 import (
 	"encoding/binary"
+	"math"
 	"slices"
 	"sync"
 	"time"
@@ -12,10 +13,18 @@ import (
 
 // Receipt says that a primary has stored a write.
 type Receipt struct {
-	Primary     object.NodeID
-	First, Last object.HLC // the stamps of the write
+	Primary object.NodeID
+	// Last is the write's latest stamp. Rows of the primary with a stamp from First to Last are the write's own result. First is above Last
+	// if the write has travelled with later writes, so that no stamp proves this.
+	First, Last object.HLC
 	Reply       []byte
 }
+
+// committed is the First of a write in a transaction's entry. The entry's stamps are those of a whole batch.
+const committed = object.HLC(math.MaxUint64)
+
+// Committed reports whether the write has run in a transaction, which is committed. Release 0.4 does not say so.
+func (r *Receipt) Committed() bool { return r.First == committed }
 
 // Name names a forwarded write in the whole ring.
 type Name [nameLen]byte
@@ -94,17 +103,21 @@ func NewLog(now object.HLC, keep time.Duration) *Log {
 // Keep copies the receipts of a write into the log.
 func (l *Log) Keep(m *wire.Write) {
 	if m.Receipt != nil {
-		l.keep(m, m.Receipt)
+		first := m.Stamp.HLC
+		if m.Attempt > 0 && first != m.Last { // it was stamped again, and some rows may be those of later writes
+			first = m.Last + 1
+		}
+		l.keep(m, m.Receipt, first)
 	}
 	if m.Commit != nil {
 		for i := range m.Commit.Receipts {
-			l.keep(m, &m.Commit.Receipts[i])
+			l.keep(m, &m.Commit.Receipts[i], committed)
 		}
 	}
 }
 
-func (l *Log) keep(m *wire.Write, of *wire.Receipt) {
-	l.add(NameOf(m.Partition, of.Origin), &Receipt{Primary: m.Stamp.Node, First: m.Stamp.HLC, Last: m.Last, Reply: of.Reply})
+func (l *Log) keep(m *wire.Write, of *wire.Receipt, first object.HLC) {
+	l.add(NameOf(m.Partition, of.Origin), &Receipt{Primary: m.Stamp.Node, First: first, Last: m.Last, Reply: of.Reply})
 }
 
 func (l *Log) add(name Name, r *Receipt) {

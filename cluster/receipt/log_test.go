@@ -33,6 +33,27 @@ func TestFind(t *testing.T) {
 	}
 }
 
+func TestReceiptClaimsNoStampOfAnotherWrite(t *testing.T) {
+	of := wire.Receipt{Origin: wire.Origin{Node: 1, ID: 1}}
+	for name, c := range map[string]struct {
+		write             wire.Write
+		claims, committed bool
+	}{
+		"several commands":                  {write: wire.Write{Stamp: object.Stamp{HLC: 10}, Receipt: &of}, claims: true},
+		"stamped again":                     {write: wire.Write{Stamp: object.Stamp{HLC: 12}, Attempt: 1, Receipt: &of}, claims: true},
+		"stamped again after a later write": {write: wire.Write{Stamp: object.Stamp{HLC: 10}, Attempt: 1, Receipt: &of}},
+		"a member of a batch":               {write: wire.Write{Stamp: object.Stamp{HLC: 10}, Commit: &wire.Commit{Receipts: []wire.Receipt{of}}}, committed: true},
+	} {
+		l := NewLog(0, time.Second)
+		c.write.Stamp.Node, c.write.Last = 3, 12
+		l.Keep(&c.write)
+		r, v := find(l, 1, 0)
+		if v != Found || r.Last != 12 || (r.First <= r.Last) != c.claims || r.Committed() != c.committed {
+			t.Errorf("%s: %+v, %d", name, r, v)
+		}
+	}
+}
+
 // Whether time or size makes the log drop receipts, it never calls one of them absent, and its memory is bounded.
 func TestDroppedReceiptsAreUnknown(t *testing.T) {
 	for _, c := range []struct {

@@ -72,7 +72,7 @@ func (o *coverOp) Cover(limit object.HLC) {
 }
 
 // Confirm implements recovery.ContendedRepeat.
-func (o *coverOp) Confirm() { o.op.TakeReply(o.first.Reply) }
+func (o *coverOp) Confirm() { o.TakeReply(o.first.Reply) }
 
 // Excuse implements recovery.ContendedRepeat.
 func (o *coverOp) Excuse() bool {

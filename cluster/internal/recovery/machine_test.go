@@ -92,6 +92,13 @@ func TestStories(t *testing.T) {
 		"an acknowledged overwrite needs no repeat": {
 			op: "overwrite", first: "forwarded", down: "A", steps: overwritten + "B=absent C=acked", want: "receipt",
 		},
+		"a committed overwrite needs no ack": {
+			op: "overwrite", first: "forwarded", down: "A", steps: "B=found C=committed clock repeat=undecided", want: "receipt",
+		},
+		"a commit does not count for a later repeat": {
+			op: "overwrite", first: "forwarded", down: "A", want: "unknown",
+			steps: "B=absent C=committed clock repeat=forwarded B=absent C=absent clock B=absent C=absent repeat=undecided",
+		},
 		"a receipt is no ack": {op: "overwrite", first: "forwarded", down: "A", steps: overwritten + "B=found C=found", want: "unknown"},
 		"a primary that has come back may have lost its write": {
 			op: "overwrite", first: "forwarded", down: "A", steps: overwritten + "B=returned C=acked", want: "unknown",
@@ -268,7 +275,12 @@ func (d *driver) do(s *Step) {
 
 func (d *driver) answerOf(result string) []byte {
 	primary, verdict, report := object.NodeID(d.ring.Lookup(0)[0]), receipt.Absent, new(trail.Report)
+	kept := receipt.Receipt{Primary: primary, Last: receiptStamp, Reply: []byte("receipt")}
 	switch result {
+	case "committed":
+		log := receipt.NewLog(0, 0)
+		log.Keep(&wire.Write{Stamp: object.Stamp{Node: primary}, Last: kept.Last, Commit: &wire.Commit{Receipts: []wire.Receipt{{Reply: kept.Reply}}}})
+		kept, verdict = log.Find(receipt.Name{}, 0)
 	case "found", "acked":
 		verdict, report.Acked = receipt.Found, result == "acked"
 	case "restarted", "unknown":
@@ -280,7 +292,7 @@ func (d *driver) answerOf(result string) []byte {
 	case "older":
 		report = nil
 	}
-	return report.Append((&receipt.Receipt{Primary: primary, Last: receiptStamp, Reply: []byte("receipt")}).Append([]byte{byte(verdict)}))
+	return report.Append(kept.Append([]byte{byte(verdict)}))
 }
 
 func (d *driver) result() string {

@@ -91,13 +91,22 @@ func (o *overwrite) trace(timeout *dynamo.TimeoutError, ran dynamo.ForwardedOp) 
 // repeat runs a repeat until it is decided, or nothing can decide it. The error is that of its latest try.
 func (o *overwrite) repeat(second Repeat) error {
 	contended, ok := second.(ContendedRepeat)
-	if ok = ok && o.view.Upgraded(); ok {
+	trails := ok && o.view.Upgraded()
+	if trails {
 		contended.Cover(o.limit)
 	}
 	for {
 		err := o.try(second, o.end)
 		if err != nil || second.Decided() || !ok {
 			return err
+		}
+		if o.found && o.first.Committed() {
+			o.note(OverwriteAcked)
+			contended.Confirm()
+			return nil
+		}
+		if !trails {
+			return nil
 		}
 		// The replicas are asked after the repeat. So their answers cover all that the repeat has seen.
 		if o.first != nil {

@@ -66,8 +66,13 @@ func (m *Machine) surveyUntilFinal(a dynamo.Attempt) (_ survey, complete bool) {
 // receipt returns the receipt with the latest stamp, or nil if no replica has a receipt.
 func (s *survey) receipt() (latest *receipt.Receipt) {
 	for i := range s.answers {
-		if a := &s.answers[i]; a.verdict == receipt.Found && (latest == nil || a.receipt.Last > latest.Last) {
-			latest = &a.receipt
+		a := &s.answers[i]
+		if a.verdict != receipt.Found {
+			continue
+		}
+		// Release 0.4 claims too many stamps for some writes, so the receipt with fewer stamps wins a tie.
+		if r := &a.receipt; latest == nil || r.Last > latest.Last || r.Last == latest.Last && r.First > latest.First {
+			latest = r
 		}
 	}
 	return latest
