@@ -264,12 +264,12 @@ func (x *Executor) fill(t *Step, op command.Op, slot object.Slot, levels consist
 
 // submit hands a step to the node. It is the only place in the server that starts an operation.
 func (x *Executor) submit(t *Step) {
+	if !x.Topology.Standalone() { // before Start, since the node may then evaluate the operation on another goroutine
+		x.pass.round = x.pass.round.Plus(costOf(t, t.op))
+	}
 	x.shared.opt.Node.Start(&t.call)
 	if n := len(x.calls); n == 0 || x.calls[n-1] != &t.call { // a script may start twice
 		x.calls = append(x.calls, &t.call)
-	}
-	if !x.Topology.Standalone() {
-		x.pass.round = x.pass.round.Plus(costOf(t, t.op))
 	}
 	switch {
 	case crowdedOut(&t.call): // it runs again, and no later step may overtake it
