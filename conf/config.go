@@ -145,6 +145,7 @@ type Config struct {
 	CacheRows   int64 // row cache; Auto before Resolve
 	CacheBlocks int64 // block cache; Auto before Resolve
 
+	AsCache          int64 // size of a cache; 0: off. See ApplyCacheDefaults
 	MaxMemory        int64 // most bytes of data; 0: no bound
 	MaxMemoryPolicy  EvictionPolicy
 	MaxMemorySamples int // keys that are looked at for each that is let go

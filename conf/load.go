@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"errors"
 	"regexp"
+	"slices"
 	"strings"
 
 	"github.com/spf13/pflag"
@@ -23,7 +24,7 @@ type Loaded struct {
 	Config
 	Ignored []Ignored         // variables that are no setting
 	Skipped []error           // variables with a value that was probably meant for another program
-	sources map[string]string // by name: "--listen", "RONDO_LISTEN", "rondo.yaml:3"; absent: the default
+	sources map[string]string // by name: "--listen", "RONDO_LISTEN", "rondo.yaml:3", SourceCache; absent: the default
 }
 
 // Source says where the value of a setting came from.
@@ -31,7 +32,7 @@ func (l Loaded) Source(name string) string {
 	if s := l.sources[name]; s != "" {
 		return s
 	}
-	return "default"
+	return SourceDefault
 }
 
 // Bind adds --config and a flag for every setting.
@@ -91,6 +92,9 @@ func Load(flags *pflag.FlagSet, file string, env []string) (Loaded, error) {
 			errs = append(errs, err)
 		}
 	}
+	for _, name := range l.ApplyCacheDefaults(func(name string) bool { return IsGiven(l.Source(name)) }) {
+		l.sources[name] = SourceCache
+	}
 	errs = append(errs, l.strays(strays)...)
 	if len(errs) == 0 {
 		// Each value is fine alone; this finds those that do not go together.
@@ -114,6 +118,7 @@ func Reread(c Config, covered func(name string) bool) (now Config, inFile []stri
 			err = errors.Join(err, s.Set(&c, s.Default()))
 		}
 	}
+	c.ApplyCacheDefaults(func(name string) bool { return covered(name) || slices.Contains(inFile, name) })
 	return c, inFile, err
 }
 

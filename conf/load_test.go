@@ -133,6 +133,7 @@ func TestEverySettingByEveryWay(t *testing.T) {
 		if err := s.Set(&want, text); err != nil || want == Default() {
 			t.Fatalf("%s: %q is no test: %v", s.Name, text, err)
 		}
+		want.ApplyCacheDefaults(func(string) bool { return false })
 		group, rest, nested := strings.Cut(s.Name, ".")
 		ways := map[string]func() (Config, error){
 			"flag":     func() (Config, error) { return loadConfig(flagsFor(t, "--"+s.Name+"="+text), "", nil) },

@@ -140,6 +140,10 @@ type EvictionPolicy string
 func boundSettings() []Setting {
 	return []Setting{
 		{
+			Name: "as-cache", Group: groupMemory, Unit: "bytes",
+			Doc:   "Run as a [cache](cache.md#start-a-cache) that evicts keys above this size of data. It only chooses defaults: this size for `maxmemory`, `allkeys-lru` for `maxmemory-policy`, and `no` for `durability` unless `founders` or `join` is set.",
+			codec: size(1*mb, 64*tb, func(c *Config) *int64 { return &c.AsCache }).orWord(Off, 0, func(c *Config) *int64 { return &c.AsCache }),
+		}, {
 			Name: "maxmemory", Group: groupMemory, Redis: "maxmemory", Unit: "bytes", Runtime: true, Ring: true,
 			Doc:   "Size limit of each node's data, in order to [use it as a cache](cache.md). It counts the rows of live keys before compression, on the disk or in memory. 0: no limit.",
 			codec: size(0, 64*tb, func(c *Config) *int64 { return &c.MaxMemory }),

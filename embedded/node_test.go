@@ -43,6 +43,19 @@ func TestMistakesAreNamed(t *testing.T) {
 	}
 }
 
+func TestAsCache(t *testing.T) {
+	var log bytes.Buffer
+	n := must(embedded.Start(t.Context(), embedded.Config{
+		Dir: t.TempDir(), Settings: settings{"as-cache": "8mb", "appendfsync": "everysec"}, Logger: slog.New(slog.NewTextHandler(&log, nil)),
+	}))
+	source := harness.Dial(t, n.Addr()).Do("CONFIG", "SOURCE", "maxmemory")
+	closeNode(t, n)
+	const want = "as-cache=8mb durability=everysec durability.source=program maxmemory=8mb maxmemory-policy=allkeys-lru\n"
+	if !strings.Contains(log.String(), want) || !strings.Contains(source, "as-cache") {
+		t.Errorf("CONFIG SOURCE returns %q, log:\n%s", source, &log)
+	}
+}
+
 func TestLogFollowsTheSetting(t *testing.T) {
 	var log bytes.Buffer
 	n := must(embedded.Start(t.Context(), embedded.Config{

@@ -88,6 +88,9 @@ The passwords of users are hashed. requirepass is not, so protect the output.`,
 				return err
 			}
 			cmd.PrintErrln(t.Summary() + ". The comments in the output explain each.")
+			if t.Cache != nil {
+				cmd.PrintErrln(`This file describes a cache. To use as-cache, see "Suggested for a cache" in the output.`)
+			}
 			return nil
 		},
 	}

@@ -47,7 +47,7 @@ func newConfigCheck(p process) *cobra.Command {
 			}
 			set := 0
 			for _, s := range conf.Settings() {
-				if l.Source(s.Name) != "default" {
+				if conf.IsGiven(l.Source(s.Name)) {
 					set++
 				}
 			}

@@ -26,6 +26,7 @@ func newServer(p process) *cobra.Command {
 in the file that --config names; docs/configuration.md lists them.`,
 		Example: `  rondo server --dir /var/lib/rondo --listen 127.0.0.1:6380
   rondo server --config /etc/rondo/rondo.yml
+  rondo server --as-cache 4gb
   # each of the first three nodes of a cluster, and a further node
   rondo server --dir d1 --listen 127.0.0.1:7001 --founders 127.0.0.1:7001,127.0.0.1:7002,127.0.0.1:7003
   rondo server --dir d4 --listen 127.0.0.1:7004 --join 127.0.0.1:7001`,
@@ -70,13 +71,14 @@ func serve(ctx context.Context, l conf.Loaded, p process) (err error) {
 	o := node.Options{Log: log.Logger, LogLevel: log.level, Out: p.out, Version: version(), Source: l.Source, Lender: lender}
 	return node.Run(ctx, cfg, o, func(n *node.Node) {
 		if cfg.LogFormat == conf.LogText {
-			_, _ = fmt.Fprint(p.out, welcome(n.Info(), cfg)) // a closed stdout is no reason not to serve
+			_, _ = fmt.Fprint(p.out, welcome(n.Info())) // a closed stdout is no reason not to serve
 		}
 	})
 }
 
 // welcome tells a person at a terminal where the node is and what to try.
-func welcome(info node.Info, cfg conf.Config) string {
+func welcome(info node.Info) string {
+	cfg := info.Settings
 	var b strings.Builder
 	line := func(name, value string) {
 		if value != "" {
@@ -98,6 +100,9 @@ func welcome(info node.Info, cfg conf.Config) string {
 		line("admin", adminURL(info)+"/metrics")
 	}
 	line("data", cfg.Dir+", durability "+string(cfg.Durability))
+	if cfg.AsCache > 0 {
+		line("cache", "maxmemory "+conf.FormatSize(cfg.MaxMemory)+", maxmemory-policy "+string(cfg.MaxMemoryPolicy))
+	}
 	options := ""
 	if d := info.Ring; d != nil {
 		if len(d.Members) > 1 {

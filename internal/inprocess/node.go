@@ -62,7 +62,7 @@ func Start(ctx context.Context, o Options) (*Node, error) {
 	}
 }
 
-func run(ctx context.Context, cfg conf.Config, named given, logger *slog.Logger, ready func(*node.Node)) error {
+func run(ctx context.Context, cfg conf.Config, named sources, logger *slog.Logger, ready func(*node.Node)) error {
 	level := new(slog.LevelVar)
 	level.Set(cfg.LogLevel)
 	defer level.Set(silent) // a failed store leaves goroutines behind

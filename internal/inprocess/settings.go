@@ -1,6 +1,7 @@
 package inprocess
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"maps"
@@ -19,19 +20,14 @@ var refusals = map[string]string{
 	"memory.limit": "it would limit the whole process; set cache.rows and cache.blocks",
 }
 
-// given is the set of the settings that the caller has named.
-type given map[string]bool
+// sources has the source of each setting that the caller has named, or that as-cache has chosen.
+type sources map[string]string
 
 // source implements node.Options.Source.
-func (g given) source(name string) string {
-	if g[name] {
-		return "program"
-	}
-	return "default"
-}
+func (s sources) source(name string) string { return cmp.Or(s[name], conf.SourceDefault) }
 
 // resolve returns the settings of the node, or all mistakes in them.
-func (o Options) resolve() (conf.Config, given, error) {
+func (o Options) resolve() (conf.Config, sources, error) {
 	if o.Dir == "" {
 		return conf.Config{}, nil, errors.New("Config.Dir is empty: name a data directory")
 	}
@@ -43,12 +39,15 @@ func (o Options) resolve() (conf.Config, given, error) {
 	if err := errors.Join(badDefaults, badSettings); err != nil {
 		return cfg, nil, err
 	}
+	for _, name := range cfg.ApplyCacheDefaults(func(name string) bool { return named[name] != "" }) {
+		named[name] = conf.SourceCache
+	}
 	cfg, err := cfg.Resolve(conf.Probe(cfg.Dir))
 	return cfg, named, err
 }
 
-func apply(cfg *conf.Config, values map[string]string) (given, error) {
-	named := given{}
+func apply(cfg *conf.Config, values map[string]string) (sources, error) {
+	named := sources{}
 	var errs []error
 	for _, name := range slices.Sorted(maps.Keys(values)) {
 		s, known := conf.Lookup(name)
@@ -57,10 +56,10 @@ func apply(cfg *conf.Config, values map[string]string) (given, error) {
 			errs = append(errs, &conf.Error{Setting: name, Unknown: true, Meant: conf.Suggest(name)})
 		case refusals[s.Name] != "":
 			errs = append(errs, fmt.Errorf("an embedded node has no setting %s: %s", name, refusals[s.Name]))
-		case named[s.Name]:
+		case named[s.Name] != "":
 			errs = append(errs, fmt.Errorf("setting %s is given under two names: remove one", s.Name))
 		default:
-			named[s.Name] = true
+			named[s.Name] = "program"
 			errs = append(errs, s.Set(cfg, values[name]))
 		}
 	}

@@ -51,7 +51,7 @@ type configEdits struct {
 // newConfigEdits compares the configuration with the state that save got last. Without that state, nothing counts as edited.
 // REQUIRES: the catalog has only the records of the node's last run.
 func newConfigEdits(cfg conf.Config, o settingsOptions, state []byte, save func([]byte) error) (*configEdits, error) {
-	values, err := configValues(cfg, func(name string) bool { return o.source(name) != "default" })
+	values, err := configValues(cfg, func(name string) bool { return conf.IsGiven(o.source(name)) })
 	if err != nil {
 		return nil, err
 	}
@@ -164,7 +164,7 @@ func (e *configEdits) rereadLocked() {
 		return
 	}
 	e.file = string(content)
-	covered := func(name string) bool { return e.source(name) != "default" && !isLineOf(e.cfg.File, e.source(name)) }
+	covered := func(name string) bool { return conf.IsGiven(e.source(name)) && !isLineOf(e.cfg.File, e.source(name)) }
 	cfg, inFile, err := conf.Reread(e.cfg, covered)
 	if err != nil {
 		return

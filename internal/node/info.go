@@ -1,6 +1,9 @@
 package node
 
-import "github.com/rondokv/rondo/cluster/ring"
+import (
+	"github.com/rondokv/rondo/cluster/ring"
+	"github.com/rondokv/rondo/conf"
+)
 
 // Info describes a running node.
 type Info struct {
@@ -10,12 +13,14 @@ type Info struct {
 	Advertise               string         // the address that cluster clients get
 	Replicas, Configured    int            // the effective and the configured number of replicas
 	Ring                    *ring.Document // nil if the node cannot be joined
+	Settings                conf.Config    // the values in force
 }
 
 // Info returns the addresses and the ring of the node.
 func (n *Node) Info() Info {
 	i := Info{Clients: n.clients, Forward: n.forward, Admin: n.admin, Advertise: n.advertise, Replicas: n.replicas, Configured: n.configured}
 	i.Sentinel, i.Master = n.sentinel.address, n.sentinel.name
+	i.Settings = *n.settings.current()
 	i.AdminTLS = n.settings.clientCerts != nil
 	if n.members != nil {
 		i.Ring = n.members.View().Document

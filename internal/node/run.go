@@ -28,6 +28,7 @@ func Run(ctx context.Context, cfg conf.Config, o Options, ready func(*Node)) err
 		}
 		if err == nil {
 			cfg.Listen, cfg.Forward, cfg.Admin = keepPort(cfg.Listen, n.clients), keepPort(cfg.Forward, n.forward), keepPort(cfg.Admin, n.admin)
+			n.settings.logCache()
 			o.Log.Info("ready", "version", o.Version, "clients", n.clients, "forward", n.forward, "admin", n.admin, "advertise", n.advertise,
 				"dir", cfg.Dir, "durability", cfg.Durability, "replicas.configured", n.configured, "replicas.effective", n.replicas)
 			ready(n)

@@ -75,6 +75,29 @@ func (t *translator) eviction() {
 	limit.remark(Translated, "It limits each node's data on disk, so it may be larger than memory. See docs/cache.md.")
 }
 
+// The suggestion for a cache. Rondo gains over Redis only if its data is several times its memory.
+const (
+	leastCacheMemory = 128 << 20 // what a node under load needs
+	cacheToMemory    = 4
+	largestCache     = 64 << 40 // the highest value of as-cache
+)
+
+// cacheSuggestion returns settings that serve a larger cache with Redis's memory. They are only suggested, because the size of the disk
+// is unknown.
+func (t *translator) cacheSuggestion() []Value {
+	if t.config.MaxMemory == 0 { // it is left out with noeviction
+		return nil
+	}
+	values := []Value{
+		{Name: "as-cache", Text: conf.FormatSize(min(max(cacheToMemory*t.config.MaxMemory, leastCacheMemory), largestCache))},
+		{Name: "memory.limit", Text: conf.FormatSize(max(t.config.MaxMemory, leastCacheMemory))},
+	}
+	if t.last["appendonly"].is("yes") && t.config.Durability == conf.DurabilityEverySec { // as-cache would change this default
+		values = append(values, Value{Name: "durability", Text: string(t.config.Durability)})
+	}
+	return values
+}
+
 func (t *translator) logs() {
 	if e := t.last["log.file"]; !e.is("", "stdout", "/dev/stdout", "/dev/stderr") {
 		e.note(Manual, "Rondo logs to standard error, so that it does not write to Redis's log. For a file of its own, set log.file.")

@@ -204,6 +204,40 @@ func TestUsers(t *testing.T) {
 	}
 }
 
+func TestCacheIsSuggested(t *testing.T) {
+	const lru = "\nmaxmemory-policy allkeys-lru"
+	for text, want := range map[string]string{ // maxmemory, its policy, memory.limit and durability with the suggestion
+		"maxmemory 2gb":        "",
+		"maxmemory 0" + lru:    "",
+		"maxmemory 2gb" + lru:  "8gb allkeys-lru 2gb no",
+		"maxmemory 1k" + lru:   "128mb allkeys-lru 128mb no",
+		"maxmemory 64tb" + lru: "65536gb allkeys-lru 65536gb no",
+		"maxmemory 2gb\nappendonly yes\nmaxmemory-policy volatile-ttl": "8gb volatile-ttl 2gb everysec",
+		"maxmemory 2gb\nappendonly yes\nappendfsync always" + lru:      "8gb allkeys-lru 2gb always",
+	} {
+		tr, err := translateFile(write(t, text, nil))
+		if err != nil {
+			t.Fatal(err)
+		}
+		before, yaml := load(t, tr)
+		settings, rest, found := strings.Cut(yaml, "# Suggested for a cache")
+		if found != (want != "") || before.AsCache != 0 {
+			t.Errorf("%q becomes:\n%s", text, yaml)
+		}
+		if !found {
+			continue
+		}
+		// Follow the advice.
+		lines, _, _ := strings.Cut(strings.Split(rest, "\n#\n")[2], "\n\n")
+		edited := strings.Replace(settings, "\nmaxmemory:", "\n# maxmemory:", 1) + strings.ReplaceAll(lines, "# ", "")
+		l, err := conf.Load(nil, write(t, edited, nil), nil)
+		got := fmt.Sprintf("%s %s %s %s", conf.FormatSize(l.MaxMemory), l.MaxMemoryPolicy, conf.FormatSize(l.MemoryLimit), l.Durability)
+		if err != nil || got != want {
+			t.Errorf("%q: got %s, %v; want %s", text, got, err, want)
+		}
+	}
+}
+
 func TestIncludesAreReadInPlace(t *testing.T) {
 	tr, err := translateFile(write(t, "timeout 1\ninclude conf.d/*.conf\ninclude none/*\ninclude common\nmaxclients 9", map[string]string{
 		"conf.d/b.conf": "timeout 3\ninclude deeper", "conf.d/a.conf": "\ntimeout 2", "conf.d/.c.conf": "timeout 4",

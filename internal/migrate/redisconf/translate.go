@@ -41,7 +41,8 @@ type Value struct {
 type Translation struct {
 	Values []Value // in the order of the manual, without users
 	Users  []User
-	Notes  []Note // one for each directive, in their order
+	Notes  []Note  // one for each directive, in their order
+	Cache  []Value // suggested in place of maxmemory; nil unless the configuration describes a cache
 }
 
 // Count returns how many directives have one of the outcomes.
@@ -85,7 +86,7 @@ func Translate(directives []Directive) (Translation, error) {
 			out.Values = append(out.Values, Value{Name: s.Name, Text: text, Secret: s.Secret, Implied: t.implied(s.Name)})
 		}
 	}
-	out.Users = t.users
+	out.Users, out.Cache = t.users, t.cacheSuggestion()
 	return out, nil
 }
 

@@ -29,11 +29,25 @@ func (t Translation) WriteYAML(w io.Writer) error {
 	for _, u := range t.Users {
 		fmt.Fprintf(&b, "  - %s\n", u.yaml())
 	}
+	t.writeCache(&b)
 	t.writeNotes(&b, "Without a counterpart", Manual, Unknown)
 	t.writeNotes(&b, "Translated", Translated)
 	t.writeNotes(&b, "Not needed", NotNeeded)
 	_, err := io.WriteString(w, b.String())
 	return err
+}
+
+func (t Translation) writeCache(b *strings.Builder) {
+	if t.Cache == nil {
+		return
+	}
+	b.WriteString("\n# Suggested for a cache\n#\n")
+	b.WriteString(Wrap("Rondo keeps a cache on disk, so the memory that Redis had can serve more keys. Replace the line of maxmemory "+
+		"with the lines below. Then set as-cache to a size that fits your disk: see docs/cache.md#start-a-cache.", "# "))
+	b.WriteString("#\n")
+	for _, v := range t.Cache {
+		fmt.Fprintf(b, "# %s: %s\n", v.Name, scalar(v.Text))
+	}
 }
 
 // Summary counts the directives by outcome.
