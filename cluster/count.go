@@ -28,8 +28,12 @@ func (p *partition) announceLocked(changes []rows.Count) {
 				p.node.conflicts.Siblings(key.Ref.Name)
 			}
 		}
-		if e := p.node.evictor; c.Before.Stored != c.After.Stored && e.Tracking() {
+		switch e := p.node.evictor; {
+		case !e.Tracking():
+		case c.Before.Stored != c.After.Stored:
 			e.Changed(c.Key, c.After.Stored, p.present)
+		case c.After.Stored:
+			e.Written(c.Key, p.present)
 		}
 	}
 }

@@ -22,9 +22,6 @@ func (p *partition) Get(dst, key []byte) ([]byte, error) {
 	if p.dark && err != nil && isDatabase(key) {
 		return nil, nil
 	}
-	if e := p.node.evictor; e.Tracking() && !p.aside {
-		e.Read(key, row != nil, p.present)
-	}
 	return row, err
 }
 

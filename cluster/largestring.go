@@ -43,7 +43,7 @@ func newStringCache(version func(key []byte) ([16]byte, bool), limit int, partit
 }
 
 // Get implements rows.LargeStrings.
-func (c *stringCache) Get(slot object.Slot, key []byte, peek bool) (rows.LargeString, bool) {
+func (c *stringCache) Get(slot object.Slot, key []byte, _ bool) (rows.LargeString, bool) {
 	if c.counts[slot%countedSlots].Load() == 0 {
 		return rows.LargeString{}, false
 	}
@@ -56,9 +56,6 @@ func (c *stringCache) Get(slot object.Slot, key []byte, peek bool) (rows.LargeSt
 		defer c.mu.Unlock()
 		c.removeLocked(c.entries[e.key])
 		return rows.LargeString{}, false
-	}
-	if evictor := p.node.evictor; evictor.Tracking() && !p.aside && !peek {
-		evictor.Read(key, true, p.present)
 	}
 	return e.LargeString, true
 }

@@ -170,6 +170,7 @@ func (n *Node) openParts(o *Options) {
 	host := &evictionHost{view: v, partitions: n.partitions, writer: writer, expirer: &n.expirer}
 	n.evictor = evict.New(evict.Options{
 		Node: host, Counts: &n.counts, Rows: n.store, SlotsPerPartition: o.SlotsPerPartition, Now: n.clock.Read, Logger: n.log,
+		Secret: n.secret, Cluster: useCarrier{n},
 	})
 	host.evicted = n.evictor.Evicted
 	n.books = bookkeeper{partitions: n.partitions, store: n.store, counts: &n.counts, due: due, log: n.log, resized: n.evictor.Resized}
@@ -202,6 +203,7 @@ func (n *Node) startGoroutines(ctx context.Context) {
 	n.done.Go(func() { n.scrubber.Run(ctx) })
 	n.done.Go(func() { tickPubSub(ctx, n.pubsub) })
 	n.done.Go(func() { n.evictor.Run(ctx) })
+	n.done.Go(func() { n.evictor.RelayUses(ctx) })
 	n.done.Go(func() { n.conflicts.Run(ctx) })
 	if d := &n.sickness; d.monitor != nil {
 		n.done.Go(func() { d.monitor.Run(ctx) })

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/rondokv/rondo/cluster/dynamo"
+	"github.com/rondokv/rondo/cluster/evict"
 	"github.com/rondokv/rondo/cluster/keyspace"
 	"github.com/rondokv/rondo/engine/object"
 )
@@ -107,6 +108,9 @@ func (b *bench) get(db uint8, name string) (string, bool) {
 	c, o := b.call(name, false, nil)
 	o.ref.DB = db
 	b.run(c)
+	if o.had { // as the server does
+		b.node.evictor.Used([]evict.Use{{Key: o.ref, Found: true}}, func(object.KeyRef) object.Slot { return c.Slot })
+	}
 	return o.saw, o.had
 }
 

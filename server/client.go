@@ -126,7 +126,7 @@ func killReply(args [][]byte, killed int64) resp.Value {
 	return resp.OK()
 }
 
-// clientSwitch is CLIENT NO-EVICT and NO-TOUCH. A replica does not know for which client it reads, so NO-TOUCH shows only in CLIENT LIST.
+// clientSwitch is CLIENT NO-EVICT and NO-TOUCH.
 func clientSwitch(s *session, c *resp.Command, args [][]byte) resp.Value {
 	on := resp.EqualFold(args[2], "on")
 	if !on && !resp.EqualFold(args[2], "off") {

@@ -25,6 +25,7 @@ type entry struct {
 	onKeys  [2]executor.Command // by mode
 	split   command.Split
 	hits    command.Hits
+	use     command.Use
 	timeout command.Timeout // of a command that waits when there is nothing yet; nil for others
 
 	row // for all others, or only a driver; empty for a container without a row of its own
@@ -59,7 +60,7 @@ const dispatchSlots = 2048 // a power of two, at least four times the commands
 func newDispatchTable(onKeys [2]command.Table, others []row) (*dispatchTable, error) {
 	entries := make(map[string]*entry)
 	for name, c := range onKeys[plainMode] {
-		e := &entry{cmd: c.Facts, split: c.Split, hits: c.Hits, timeout: c.Timeout}
+		e := &entry{cmd: c.Facts, split: c.Split, hits: c.Hits, use: c.Use, timeout: c.Timeout}
 		for m := range e.onKeys {
 			e.onKeys[m] = executor.Command{Facts: c.Facts, Parse: onKeys[m][name].Parse, Split: c.Split}
 		}

@@ -72,9 +72,7 @@ func TestObjectIdleTime(t *testing.T) {
 				t.Errorf("%d nodes: %s", nodes, show(got))
 			}
 		}
-		refused("in a transaction", "EVAL", "return redis.call('object', 'idletime', KEYS[1])", "1", "k")
-		c.want("OK", "MULTI")
-		c.want("QUEUED", "OBJECT", "IDLETIME", "k")
-		refused("in a transaction", "EXEC")
+		c.want(":1", "EVAL", "return redis.call('object', 'idletime', KEYS[1]) < 3600", "1", "k")
+		refused("not tracked", "EVAL", "return redis.call('object', 'idletime', KEYS[1])", "1", "before")
 	}
 }

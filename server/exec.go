@@ -61,6 +61,9 @@ func execCommand(s *session, _ *resp.Command, _ [][]byte) resp.Value {
 	if reply.Kind == resp.KindArray { // otherwise no command ran
 		x.showMonitors()
 		x.account()
+		if uses := s.uses(); uses != nil {
+			uses.transaction(&x)
+		}
 		if s.pipe.sampleEvery != 0 {
 			keySampler{&s.srv.hotKeys, s.pipe.sampleEvery}.transaction(&x)
 		}

@@ -135,6 +135,10 @@ func (s *session) execute(e *entry, args [][]byte) {
 		}
 		s.runWaiting(e, args)
 	default:
+		if e.use == command.UseAsks { // the reply must show the uses of earlier commands
+			s.answer()
+			s.srv.node.Evictor().FlushUses()
+		}
 		t := s.pipe.push(e, args, s.db)
 		t.silent = s.nextSilent()
 		s.runOperation(t)

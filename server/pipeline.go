@@ -77,6 +77,9 @@ func (s *session) answer() {
 		took, now = took+walked, s.srv.nanos()
 	}
 	s.account(took)
+	if uses := s.uses(); uses != nil {
+		uses.chunk(steps)
+	}
 	if p.sampleEvery != 0 {
 		keySampler{&s.srv.hotKeys, p.sampleEvery}.chunk(steps)
 	}
@@ -210,6 +213,7 @@ func (s *session) account(took int64) {
 type scratch struct {
 	steps []*step
 	buf   []byte // for replyWriter
+	uses  useCounter
 }
 
 func (s *session) borrowScratch() {
@@ -227,7 +231,7 @@ func (s *session) returnScratch() {
 		clear(p.steps[keptSteps:])
 		p.steps = p.steps[:keptSteps:keptSteps]
 	}
-	*p.scratch = scratch{p.steps, s.out.buf}
+	p.scratch.steps, p.scratch.buf = p.steps, s.out.buf
 	s.srv.scratch.Put(p.scratch)
 	p.scratch, p.steps, s.out.buf = nil, nil, nil
 }

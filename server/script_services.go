@@ -38,9 +38,11 @@ func (s *Server) scriptServices() command.Services {
 		busy = node.MarkBusy
 	}
 	return command.Services{
-		Busy:      busy,
-		Pool:      new(sync.Pool),
-		SkipClock: skipClock,
+		Busy:       busy,
+		Pool:       new(sync.Pool),
+		SkipClock:  skipClock,
+		TracksUses: s.node.Evictor().Tracking,
+		Upgraded:   s.node.PubSub().Upgraded,
 		Publish: func(shard bool, channel, payload []byte) {
 			s.hub.Publish(&pubsub.Message{Topic: topic(shard), Name: channel, Payload: payload})
 		},

@@ -104,6 +104,8 @@ const (
 	WaitYield Question = nested | 121
 	// WaitRest: the ID u64 of a Wait whose waiter was woken and has found nothing. It gets no answer.
 	WaitRest Question = nested | 122
+	// Uses: u64*, the uses of keys that package evict defines. It gets no answer, and needs feature level 5.
+	Uses Question = nested | 124
 	// Catalog: a message of package catalog -> its answer, which is never empty
 	Catalog Question = nested | 128
 )

@@ -6,24 +6,72 @@ import (
 	"github.com/rondokv/rondo/engine/object"
 )
 
-// Tracking reports whether the policy needs to know the uses of keys. If not, Read and Changed need not be called.
+// Tracking reports whether the policy needs to know the uses of keys. If not, Used, Changed and Written need not be called.
 func (e *Evictor) Tracking() bool { return e.uses.Load() != nil }
 
-// Read records that an operation has read the row under an engine key. found is false if there was no row.
-func (e *Evictor) Read(key []byte, found bool, now object.HLC) {
-	if uses := e.uses.Load(); uses != nil && (found || uses.Frequent()) && isKeyRow(key) {
-		uses.Touch(useHash(key), ticksOf(now))
+// Use is one use of a key by a command.
+type Use struct {
+	Key object.KeyRef
+	// Found says that the key certainly existed. Other uses count only for keys that a replica knows, so missing keys take no memory.
+	Found bool
+}
+
+// Used records uses by this node's clients. In a cluster, the replicas of the keys learn of them a moment later. It keeps no argument.
+func (e *Evictor) Used(all []Use, slotOf func(object.KeyRef) object.Slot) {
+	uses := e.uses.Load()
+	if uses == nil {
+		return
+	}
+	if e.o.Cluster == nil || e.o.Cluster.Alone() {
+		now := ticksOf(e.o.Now())
+		for _, use := range all {
+			e.noteOf(use).recordIn(uses, now)
+		}
+		return
+	}
+	notes := make([]note, 0, 64)
+	for _, use := range all {
+		notes = append(notes, e.noteOf(use)|note(slotOf(use.Key))<<useHashBits)
+	}
+	e.relay.add(notes)
+}
+
+// noteOf returns the note of a use, without a slot.
+func (e *Evictor) noteOf(use Use) note {
+	var room [object.ScanKeyLen]byte
+	n := note(useHash(object.AppendScanKey(room[:0], 0, use.Key.DB, e.o.Secret.KeyHash(use.Key.Name))))
+	if use.Found {
+		n |= noteFound
+	}
+	return n
+}
+
+func (n note) recordIn(uses *Uses, now int64) {
+	if n&noteFound != 0 {
+		uses.Touch(n.hash(), now)
+	} else {
+		uses.refresh(n.hash(), now)
 	}
 }
 
 // Changed records that a key was created or deleted. key is the engine key of its row.
 func (e *Evictor) Changed(key []byte, created bool, now object.HLC) {
 	switch uses := e.uses.Load(); {
-	case uses == nil || uses.Frequent(): // a counter outlives its key, and Read has counted the miss
-	case created:
-		uses.Touch(useHash(key), ticksOf(now))
-	default:
+	case uses == nil:
+	case !created:
 		uses.Forget(useHash(key))
+	case uses.Frequent():
+		uses.add(useHash(key), ticksOf(now))
+	default:
+		uses.Touch(useHash(key), ticksOf(now))
+	}
+}
+
+// Written records that an existing key was written. That is no use of a known key, since the write may be a repair. It makes a key known
+// that was unused since the node started, so that the use by the write's command counts.
+func (e *Evictor) Written(key []byte, now object.HLC) {
+	if uses := e.uses.Load(); uses != nil {
+		uses.add(useHash(key), ticksOf(now))
 	}
 }
 
@@ -66,11 +114,10 @@ func (e *Evictor) fitUses(l *parsedLimit) {
 // ticksOf returns a time in the ticks of Uses.
 func ticksOf(t object.HLC) int64 { return t.Millis() / Tick }
 
-// useHash returns the hash by which the uses of a key are recorded, from the engine key of its row: its database and its key hash.
-func useHash(key []byte) uint64 { return binary.BigEndian.Uint64(key[1:]) & (1<<48 - 1) }
+const (
+	useHashBits = 48
+	useHashMask = 1<<useHashBits - 1
+)
 
-// isKeyRow reports whether an engine key is that of a key's own row.
-func isKeyRow(key []byte) bool {
-	const database = 4 // bytes of the key of a database's row
-	return key[0] == object.SpaceData && len(key) > database && object.KeyRowLen(key) == 0
-}
+// useHash returns the hash by which the uses of a key are recorded, from the engine key of its row: its database and its key hash.
+func useHash(key []byte) uint64 { return binary.BigEndian.Uint64(key[1:]) & useHashMask }

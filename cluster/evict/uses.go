@@ -11,9 +11,10 @@ import (
 // forgotten, which makes it look as if it had never been used.
 //
 //	entry   tag 10 bits | 22 bits: time of the last use
-//	                    | 8 bits: counter, 14 bits: minute of its last change
+//	                    | 8 bits: counter, 1 bit: new, 13 bits: minute of its last change
 //
-// The counter is that of Redis's LFU: it grows by chance, ever more slowly, and falls by one a minute.
+// The counter is that of Redis's LFU: it grows by chance, ever more slowly, and falls by one a minute. A replica learns of a new key
+// twice: from its row, and from the command that wrote the row. The bit "new" keeps that command from counting as a second use.
 type Uses struct {
 	frequent bool
 	lines    []line
@@ -26,10 +27,12 @@ const (
 	stateBits = 22
 	stateMask = 1<<stateBits - 1
 
-	minuteBits = 14
-	minuteMask = 1<<minuteBits - 1
-	newCounter = 5  // of a key that is new, so that it is not the first to go
-	growth     = 10 // the chance to count a use is 1 in growth times what the counter is above newCounter
+	minuteBits   = 13
+	minuteMask   = 1<<minuteBits - 1
+	newBit       = 1 << minuteBits
+	counterShift = minuteBits + 1
+	newCounter   = 5  // of a key that is new, so that it is not the first to go
+	growth       = 10 // the chance to count a use is 1 in growth times what the counter is above newCounter
 
 	// Tick is the unit of time, in ms: recency is told for six days.
 	Tick           = 125
@@ -73,41 +76,81 @@ func (u *Uses) place(hash uint64) (*line, uint32) {
 	return &u.lines[hash&uint64(len(u.lines)-1)], max(uint32(hash>>54), 1)
 }
 
-// Touch notes a use of a key at a time in ticks.
-func (u *Uses) Touch(hash uint64, now int64) {
-	l, tag := u.place(hash)
-	oldest, most := 0, int64(-1)
+// find returns the entry with a tag and its state; nil if there is none.
+func (l *line) find(tag uint32) (*atomic.Uint32, uint32) {
 	for i := range l {
-		e := l[i].Load()
-		if e>>stateBits == tag {
-			l[i].Store(tag<<stateBits | u.again(e&stateMask, now))
-			return
-		}
-		age := int64(stateMask + 1) // an empty place
-		if e != 0 {
-			age = u.idle(e&stateMask, now)
-		}
-		if age > most {
-			oldest, most = i, age
+		if e := l[i].Load(); e>>stateBits == tag {
+			return &l[i], e & stateMask
 		}
 	}
-	l[oldest].Store(tag<<stateBits | u.first(now))
+	return nil, 0
+}
+
+// insert puts an entry in the place of the least used entry of a line.
+func (u *Uses) insert(l *line, tag, state uint32, now int64) {
+	// Many entries have the same counter. If the search always began at 0, each new key would displace the key before it.
+	start := rand.Uint32()
+	least, most := start%ways, int64(-1)
+	for n := range uint32(ways) {
+		i := (start + n) % ways
+		e := l[i].Load()
+		if e == 0 {
+			least = i
+			break
+		}
+		if idle := u.idle(e&stateMask, now); idle > most {
+			least, most = i, idle
+		}
+	}
+	l[least].Store(tag<<stateBits | state)
+}
+
+// Touch notes a use of an existing key at a time in ticks.
+func (u *Uses) Touch(hash uint64, now int64) {
+	l, tag := u.place(hash)
+	if e, state := l.find(tag); e != nil {
+		e.Store(tag<<stateBits | u.again(state, now))
+	} else {
+		u.insert(l, tag, u.again(u.first(now), now), now)
+	}
+}
+
+// refresh notes a use of a key that may not exist. It ignores a key that the table does not know.
+func (u *Uses) refresh(hash uint64, now int64) {
+	l, tag := u.place(hash)
+	switch e, state := l.find(tag); {
+	case e == nil:
+	case u.frequent && state&newBit != 0:
+		e.Store(tag<<stateBits | state&^newBit)
+	default:
+		e.Store(tag<<stateBits | u.again(state, now))
+	}
+}
+
+// add makes a key known as a new key. It changes nothing for a key that the table knows.
+func (u *Uses) add(hash uint64, now int64) {
+	l, tag := u.place(hash)
+	if e, _ := l.find(tag); e != nil {
+		return
+	}
+	state := u.first(now)
+	if u.frequent {
+		state |= newBit
+	}
+	u.insert(l, tag, state, now)
 }
 
 // Forget drops a key that is gone, which leaves its place to others.
 func (u *Uses) Forget(hash uint64) {
 	l, tag := u.place(hash)
-	for i := range l {
-		if l[i].Load()>>stateBits == tag {
-			l[i].Store(0)
-			return
-		}
+	if e, _ := l.find(tag); e != nil {
+		e.Store(0)
 	}
 }
 
 func (u *Uses) first(now int64) uint32 {
 	if u.frequent {
-		return newCounter<<minuteBits | uint32(now/ticksPerMinute)&minuteMask
+		return newCounter<<counterShift | uint32(now/ticksPerMinute)&minuteMask
 	}
 	return uint32(now) & stateMask
 }
@@ -120,13 +163,16 @@ func (u *Uses) again(state uint32, now int64) uint32 {
 	if counter < 255 && rand.Uint32N(uint32(max(0, counter-newCounter)*growth+1)) == 0 {
 		counter++
 	}
-	return uint32(counter)<<minuteBits | uint32(now/ticksPerMinute)&minuteMask
+	return uint32(counter)<<counterShift | state&newBit | uint32(now/ticksPerMinute)&minuteMask
 }
 
 // counter returns a key's counter, less what has passed since in minutes.
 func (u *Uses) counter(state uint32, now int64) int {
 	passed := (uint32(now/ticksPerMinute) - state) & minuteMask
-	return max(0, int(state>>minuteBits)-int(passed))
+	if passed == minuteMask { // a concurrent use has noted the next minute
+		passed = 0
+	}
+	return max(0, int(state>>counterShift)-int(passed))
 }
 
 // idle orders keys: the greater, the sooner a key may go.
@@ -134,16 +180,18 @@ func (u *Uses) idle(state uint32, now int64) int64 {
 	if u.frequent {
 		return int64(255 - u.counter(state, now))
 	}
-	return int64((uint32(now) - state) & stateMask)
+	passed := (uint32(now) - state) & stateMask
+	if passed > stateMask-ticksPerMinute { // a concurrent use has noted a later time
+		return 0
+	}
+	return int64(passed)
 }
 
 // Idle returns how little a key is used, for comparison with others only. A key that the table does not know is used less than all others.
 func (u *Uses) Idle(hash uint64, now int64) int64 {
 	l, tag := u.place(hash)
-	for i := range l {
-		if e := l[i].Load(); e>>stateBits == tag {
-			return u.idle(e&stateMask, now)
-		}
+	if e, state := l.find(tag); e != nil {
+		return u.idle(state, now)
 	}
 	return stateMask + 1
 }
@@ -153,12 +201,8 @@ func (u *Uses) Counter(hash uint64, now int64) int { return int(max(0, 255-u.Idl
 
 // SinceUse returns the ticks since the last use of a key; false for a key that the table does not know. REQUIRES: not Frequent.
 func (u *Uses) SinceUse(hash uint64, now int64) (int64, bool) {
-	switch idle := u.Idle(hash, now); {
-	case idle > stateMask:
-		return 0, false
-	case idle > stateMask-ticksPerMinute: // a concurrent use has noted a later time
-		return 0, true
-	default:
+	if idle := u.Idle(hash, now); idle <= stateMask {
 		return idle, true
 	}
+	return 0, false
 }

@@ -67,3 +67,52 @@ func BenchmarkTouch(b *testing.B) {
 		})
 	}
 }
+
+// A key that is used while the evictor ranks keys has a time that is later than the evictor's.
+func TestLaterUseIsTheLatest(t *testing.T) {
+	const now = 1000*ticksPerMinute - 1
+	for _, frequent := range []bool{false, true} {
+		u := NewUses(1, frequent)
+		u.add(1, now-2*ticksPerMinute)
+		u.Touch(2, now+1)
+		if old, recent := u.Idle(1, now), u.Idle(2, now); recent >= old {
+			t.Errorf("frequent %v: the old key ranks %d, the recent key %d", frequent, old, recent)
+		}
+	}
+}
+
+// Uses of keys that may not exist displace no key.
+func TestMissingKeysTakeNoPlace(t *testing.T) {
+	const now = 1 << 30
+	u := NewUses(1, false)
+	u.Touch(0, now)
+	for k := range uint64(200_000) {
+		u.refresh(1+k, now+1)
+	}
+	if _, known := u.SinceUse(0, now+1); !known {
+		t.Error("the only key is forgotten")
+	}
+}
+
+// The table knows the newest keys, although growth has filled its lines with copies.
+func TestGrownTableKnowsNewKeys(t *testing.T) {
+	const keys, newest, now = 190_000, 20_000, 1 << 30
+	for _, frequent := range []bool{false, true} {
+		u := NewUses(0, frequent)
+		for k := range int64(keys) {
+			if u.Small(k) {
+				u = u.Grown(k)
+			}
+			u.add(uint64(k), now+k/1000)
+		}
+		unknown := 0
+		for k := range uint64(newest) {
+			if u.Idle(keys-1-k, now+keys/1000) > stateMask {
+				unknown++
+			}
+		}
+		if unknown > newest/20 {
+			t.Errorf("frequent %v: %d of the %d newest keys are unknown", frequent, unknown, newest)
+		}
+	}
+}

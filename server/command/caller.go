@@ -54,6 +54,9 @@ type Services struct {
 	SkipClock func(present object.HLC, n int) object.HLC
 	// Busy is called again and again while scripts keep keys for long, so that other operations do not time out. It must not wait, and may be nil.
 	Busy func()
+	// TracksUses reports whether a Report must have the keys that its script uses, and Upgraded whether all members have feature level 5.
+	// Both are nil if uses are never tracked.
+	TracksUses, Upgraded func() bool
 	// Pool may be nil.
 	Pool Pool
 }
@@ -250,6 +253,11 @@ func (c *Caller) onKeys(row *Command, args [][]byte) resp.Value {
 	hits, misses := row.Hits.Found(op, args, &reply)
 	c.report.Hits += hits
 	c.report.Misses += misses
+	if s := c.opt.Services; s != nil && s.TracksUses != nil && s.TracksUses() {
+		f := Finished{Facts: row.Facts, Hits: row.Hits, Use: row.Use, DB: c.db, Args: args, Op: op, Reply: reply}
+		f.EachUse(c.report.uses.add)
+		c.report.sendsUses = c.report.sendsUses || s.Upgraded()
+	}
 	return reply
 }
 

@@ -36,7 +36,6 @@ func NewMulti(ops []Op, watched []Watched) *Multi {
 	t.init()
 	for _, op := range ops {
 		r, first := op.Reads(), len(t.place)
-		noteWithin(op, &r)
 		t.blind, t.local, t.open = t.blind && r.Blind, t.local || r.Local, t.open || r.Open
 		for _, k := range r.Keys {
 			t.place = append(t.place, t.touch(k))

@@ -96,7 +96,6 @@ func (s *Steps) step(op Op, reads *object.ReadSet, random uint64) resp.Value {
 	if s.idTime = 0; s.p != nil && !s.in.Alone && s.p.reruns.idTime < s.in.Now() {
 		s.idTime = s.p.reruns.idTime
 	}
-	noteWithin(op, reads)
 	s.reads.look(reads, s.place)
 	reply, err := s.run(op, reads, s.tick, random)
 	s.end(err)

@@ -15,6 +15,7 @@ type Command struct {
 	Parse Parser
 	Split Split
 	Hits  Hits
+	Use   Use
 	// Timeout is set for a command that waits when there is nothing yet. Parse gives what it does at once, which is all that it does in a
 	// transaction; its reply is then nil, and the server tries again after each write of one of the keys.
 	Timeout Timeout
@@ -39,7 +40,7 @@ func commands(l Limits) []Command {
 func stringCommands(l Limits) []Command {
 	return []Command{
 		{Name: "get", Parse: parseGet, Hits: HitUnlessNil},
-		{Name: "getdel", Parse: onlyKey(object.TypeString, evalGetDel), Hits: HitUnlessNil},
+		{Name: "getdel", Parse: onlyKey(object.TypeString, evalGetDel), Hits: HitUnlessNil, Use: UseNone},
 		{Name: "getex", Parse: parseGetEx, Hits: HitUnlessNil, notify: notifyExpiry},
 		{Name: "getset", Parse: parseGetSet, Hits: HitUnlessNil, notify: notifyAs("set")},
 		{Name: "mget", Parse: onlyKeys(evalMGet), Split: SplitArray, Hits: HitEach},
@@ -74,13 +75,13 @@ func stringCommands(l Limits) []Command {
 func keyCommands(l Limits) []Command {
 	const anyType = object.TypeNone
 	return []Command{
-		{Name: "del", Parse: onlyKeys(evalDelete), Split: SplitSum},
-		{Name: "unlink", Parse: onlyKeys(evalDelete), Split: SplitSum},
+		{Name: "del", Parse: onlyKeys(evalDelete), Split: SplitSum, Use: UseNone},
+		{Name: "unlink", Parse: onlyKeys(evalDelete), Split: SplitSum, Use: UseNone},
 		{Name: "delex", Parse: parseDelEx},
 		{Name: "delifeq", Parse: parseDelIfEq},
-		{Name: "exists", Parse: onlyKeys(evalExists), Split: SplitSum, Hits: HitCount},
-		{Name: "touch", Parse: onlyKeys(evalExists), Split: SplitSum, Hits: HitCount},
-		{Name: "type", Parse: onlyKey(anyType, evalType), Hits: HitUnlessNone},
+		{Name: "exists", Parse: onlyKeys(evalExists), Split: SplitSum, Hits: HitCount, Use: UseNone},
+		{Name: "touch", Parse: onlyKeys(evalExists), Split: SplitSum, Hits: HitCount, Use: UseAlways},
+		{Name: "type", Parse: onlyKey(anyType, evalType), Hits: HitUnlessNone, Use: UseNone},
 		{Name: "rename", Parse: renaming(true), notify: notifyTransfer("rename")},
 		{Name: "sort", Parse: l.sorting("sort"), Hits: HitSeen, notify: notifyAs("sortstore")},
 		{Name: "sort_ro", Parse: l.sorting("sort_ro"), Hits: HitSeen},
@@ -94,16 +95,16 @@ func keyCommands(l Limits) []Command {
 		{Name: "expireat", Parse: expiring("expireat", atSeconds), notify: notifyExpiry},
 		{Name: "pexpireat", Parse: expiring("pexpireat", atMillis), notify: notifyExpiry},
 		{Name: "persist", Parse: parsePersist, notify: notifyExpiry},
-		{Name: "ttl", Parse: onlyKey(anyType, timeLeft(afterSeconds)), Hits: HitUnlessMinus2},
-		{Name: "pttl", Parse: onlyKey(anyType, timeLeft(afterMillis)), Hits: HitUnlessMinus2},
-		{Name: "expiretime", Parse: onlyKey(anyType, timeLeft(atSeconds)), Hits: HitUnlessMinus2},
-		{Name: "pexpiretime", Parse: onlyKey(anyType, timeLeft(atMillis)), Hits: HitUnlessMinus2},
+		{Name: "ttl", Parse: onlyKey(anyType, timeLeft(afterSeconds)), Hits: HitUnlessMinus2, Use: UseNone},
+		{Name: "pttl", Parse: onlyKey(anyType, timeLeft(afterMillis)), Hits: HitUnlessMinus2, Use: UseNone},
+		{Name: "expiretime", Parse: onlyKey(anyType, timeLeft(atSeconds)), Hits: HitUnlessMinus2, Use: UseNone},
+		{Name: "pexpiretime", Parse: onlyKey(anyType, timeLeft(atMillis)), Hits: HitUnlessMinus2, Use: UseNone},
 
-		{Name: "object|encoding", Parse: l.parseEncoding, Hits: HitUnlessNil},
-		{Name: "object|refcount", Parse: onlyKey(anyType, ifThere(resp.Int(1))), Hits: HitUnlessNil},
-		{Name: "object|idletime", Parse: l.parseIdleTime, Hits: HitSeen},
-		{Name: "object|freq", Parse: parseFrequency, Hits: HitSeen},
-		{Name: "memory|usage", Parse: parseMemoryUsage},
+		{Name: "object|encoding", Parse: l.parseEncoding, Hits: HitUnlessNil, Use: UseNone},
+		{Name: "object|refcount", Parse: onlyKey(anyType, ifThere(resp.Int(1))), Hits: HitUnlessNil, Use: UseNone},
+		{Name: "object|idletime", Parse: l.parseIdleTime, Hits: HitSeen, Use: UseAsks},
+		{Name: "object|freq", Parse: parseFrequency, Hits: HitSeen, Use: UseAsks},
+		{Name: "memory|usage", Parse: parseMemoryUsage, Use: UseNone},
 	}
 }
 

@@ -1,0 +1,132 @@
+package server
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/rondokv/rondo/cluster/ask"
+	"github.com/rondokv/rondo/cluster/evict"
+	peerwire "github.com/rondokv/rondo/cluster/wire"
+	"github.com/rondokv/rondo/engine/object"
+)
+
+// useCases say which commands are a use of the string K or the set S. The answers are those of Redis's OBJECT FREQ.
+var useCases = []struct {
+	commands string
+	uses     int
+}{
+	{"PING", 0}, {"EXISTS K S", 0}, {"TYPE K", 0}, {"TTL K; PTTL K; EXPIRETIME K; PEXPIRETIME K", 0}, {"MEMORY USAGE S", 0},
+	{"OBJECT ENCODING K; OBJECT REFCOUNT K; OBJECT FREQ K", 0}, {"SCAN 0 COUNT 1000 TYPE set", 0}, {"WATCH K; UNWATCH", 0},
+	{"MULTI; EXISTS K; TTL K; EXEC", 0}, {"MULTI; GET K; DISCARD", 0}, {"EVAL return(redis.call('exists',KEYS[1])) 1 K", 0}, {"EVAL return(1) 1 K", 0},
+	{"DEL K; GET K; MGET K other; SET K v", 0},
+	{"CLIENT NO-TOUCH ON; GET K; SET K w; MULTI; GET K; EXEC; EVAL return(redis.call('get',KEYS[1])) 1 K; CLIENT NO-TOUCH OFF", 0},
+
+	{"GET K", 1}, {"AT ONE GET K", 1}, {"AT ALL GET K", 1}, {"AT LINEAR GET K", 1}, {"MGET other K third", 1}, {"AT LINEAR MGET other K", 1},
+	{"TOUCH K other", 1}, {"DUMP K", 1}, {"SET K w", 1}, {"APPEND K w", 1}, {"EXPIRE K 1000", 1}, {"SET K w NX", 1},
+	{"SMEMBERS S", 1}, {"SISMEMBER S absent", 1}, {"SADD S n", 1}, {"SINTER S other", 1},
+	{"MULTI; GET K; EXEC", 1}, {"MULTI; SET other v; GET K; DEL other; EXEC", 1},
+	{"EVAL return(redis.call('get',KEYS[1])) 1 K", 1}, {"EVAL_RO return(redis.call('get',ARGV[1])) 0 K", 1},
+	{"EVAL redis.call('get','other')return(redis.call('append',ARGV[1],'w')) 0 K", 1}, {"MULTI; EVAL return(redis.call('scard',KEYS[1])) 1 S; EXEC", 1},
+	{"CLIENT NO-TOUCH ON; TOUCH K; CLIENT NO-TOUCH OFF", 1}, {"CLIENT NO-TOUCH ON; RESET; GET K", 1},
+}
+
+// A command counts once at each replica of its key, whichever node serves it. The first use of a key always raises its counter from 5 to 6.
+func TestWhatCountsAsAUse(t *testing.T) {
+	t.Parallel()
+	var wrong []string
+	defer func() { t.Log(strings.Join(wrong, "\n")) }()
+	for _, nodes := range []int{1, 4} {
+		w := newPatientTown(t, nodes, min(nodes, 3))
+		for _, s := range w.servers {
+			s.bind(evict.Limit{Policy: "allkeys-lfu"})
+		}
+		for round := 0; round == 0 || wrong != nil; round++ { // again if a new minute has lowered the counters
+			minute := time.Now().Unix() / 60
+			keys := runUseCases(w, round)
+			eventually(t, "the counters are right", func() bool {
+				wrong = wrongCounters(w, keys)
+				return wrong == nil || time.Now().Unix()/60 != minute
+			})
+		}
+	}
+}
+
+// runUseCases runs each case through each node, on a new key. It returns the keys by case.
+func runUseCases(w *town, round int) [][]string {
+	keys := make([][]string, len(useCases))
+	for n, s := range w.servers {
+		c := s.dial(s.forward)
+		for i, tc := range useCases {
+			key, commands := fmt.Sprint("key", round, "-", n, "-", i), strings.Split(tc.commands, "; ")
+			keys[i] = append(keys[i], key)
+			if strings.Contains(tc.commands+" ", " S ") || strings.Contains(tc.commands, " S;") {
+				c.want(":1", "AT", "ALL", "SADD", key, "m")
+			} else {
+				c.want("OK", "AT", "ALL", "SET", key, "v")
+			}
+			s.srv.node.Evictor().FlushUses()
+			for _, command := range commands {
+				words := strings.Fields(command)
+				for j, word := range words {
+					if word == "K" || word == "S" {
+						words[j] = key
+					}
+				}
+				if reply := c.do(words...); reply.IsError() {
+					s.t.Fatalf("%s: %s", command, reply.Str)
+				}
+			}
+		}
+	}
+	return keys
+}
+
+func wrongCounters(w *town, keys [][]string) (wrong []string) {
+	for i, tc := range useCases {
+		for _, key := range keys[i] {
+			var counters []int
+			right := 0
+			for _, n := range w.nodes {
+				counter, _ := n.Evictor().Frequency(object.AppendRowKey(nil, object.Secret{K0: 1, K1: 2}, 0, object.KeyRef{Name: []byte(key)}, nil))
+				if counters = append(counters, counter); counter == 5+tc.uses {
+					right++
+				}
+			}
+			if right != min(len(w.nodes), 3) {
+				wrong = append(wrong, fmt.Sprintf("%s: %s has the counters %v, want %d at each replica", tc.commands, key, counters, 5+tc.uses))
+			}
+		}
+	}
+	return wrong
+}
+
+// Uses travel only if the policy tracks them, and all members know the message.
+func TestUsesAreSentOnlyWhenNeeded(t *testing.T) {
+	t.Parallel()
+	w := newPatientTown(t, 3, 3)
+	sent := make(chan struct{}, 100)
+	w.refuse.Store(new(func(_ object.NodeID, m peerwire.Message) bool {
+		if q, ok := m.(*peerwire.Ask); ok && ask.Question(q.What) == ask.Uses>>8 && q.Body[0] == byte(ask.Uses&0xff) {
+			sent <- struct{}{}
+		}
+		return false
+	}))
+	s := w.servers[0]
+	c := s.dial(s.forward)
+	c.want("OK", "SET", "k", "v")
+	for _, tc := range []struct {
+		policy    string
+		upgrading bool
+		messages  int
+	}{{"allkeys-random", false, 0}, {"allkeys-lru", true, 0}, {"allkeys-lru", false, 2}} {
+		w.upgrading.Store(tc.upgrading)
+		s.bind(evict.Limit{Policy: tc.policy, Bytes: 1 << 30})
+		c.want(`"v"`, "GET", "k")
+		s.srv.node.Evictor().FlushUses()
+		if len(sent) != tc.messages {
+			t.Errorf("%+v: %d messages", tc, len(sent))
+		}
+	}
+}
