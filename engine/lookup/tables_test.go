@@ -35,6 +35,7 @@ type tree struct {
 type watchedFS struct {
 	vfs.FS
 	open, reads, prefetches atomic.Int64
+	bytesRead               atomic.Int64
 	cold                    atomic.Bool
 }
 
@@ -54,6 +55,7 @@ func (fs *watchedFS) Open(name string, o ...vfs.OpenOption) (vfs.File, error) {
 
 func (f watchedFile) ReadCached(p []byte, offset int64) bool {
 	f.fs.reads.Add(1)
+	f.fs.bytesRead.Add(int64(len(p)))
 	if f.fs.cold.Load() {
 		return false
 	}

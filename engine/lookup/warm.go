@@ -75,7 +75,10 @@ func (w *warming) file(f *file, k wanted) Answer {
 		}
 		return Unknown
 	}
-	read := w.block(f, h, w.wait)
+	read := false
+	if w.tables.opts.SlowReads || !w.seemsCached(f, h) {
+		read = w.block(f, h, w.wait)
+	}
 	has := f.filter != nil || remote
 	// A filter is seldom wrong, and to find that out the block must be unpacked twice. Only a remote read under a lock costs more.
 	if read && w.tables.opts.SlowReads {
@@ -85,6 +88,14 @@ func (w *warming) file(f *file, k wanted) Answer {
 		return Found
 	}
 	return Absent
+}
+
+// probedBlock is the length from which the middle of a block is in a page that no other block shares.
+const probedBlock = 8 << 10
+
+// seemsCached reports whether the page cache has the middle of a large block. Its pages come and go together, so one byte saves a copy of all.
+func (w *warming) seemsCached(f *file, h block.Handle) bool {
+	return h.Length >= probedBlock && f.cached != nil && f.cached.ReadCached(w.reader.room(h)[:1], int64(h.Offset+h.Length/2))
 }
 
 // block reports whether the reader has the block now.
