@@ -140,9 +140,11 @@ func endTableWithPieces(first []byte) (_ pebble.SpanPolicy, end []byte, _ error)
 // levelCompression returns the compression of a level. Rows in the upper levels are rewritten soon, so these use the fastest one. Nine tenths of the
 // data are at the bottom, where zstd pays off.
 func levelCompression(level, levels int) func() *sstable.CompressionProfile {
-	profile := *sstable.FastestCompression
-	if level == levels-1 {
-		profile = *sstable.BalancedCompression
+	profile := *sstable.BalancedCompression
+	if level < levels-1 {
+		// Pebble tries every tenth block. While the codec saves too little, it treats the rest like index blocks: it stores them as they are.
+		profile = *sstable.FastestCompression
+		profile.OtherBlocks, profile.AdaptiveReductionCutoffPercent = sstable.NoCompression.OtherBlocks, leastSaving
 	}
 	profile.MinReductionPercent = leastSaving
 	return func() *sstable.CompressionProfile { return &profile }

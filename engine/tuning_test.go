@@ -5,6 +5,9 @@ import (
 	"testing"
 	"time"
 
+	"github.com/cockroachdb/pebble/v2/sstable/block"
+	"github.com/cockroachdb/pebble/v2/sstable/block/blockkind"
+
 	"github.com/rondokv/rondo/engine/enginetest"
 	"github.com/rondokv/rondo/engine/object"
 )
@@ -40,6 +43,28 @@ func TestSmallRandomRowsAreCompressed(t *testing.T) {
 	written = write(1000)
 	if stored := s.db.Metrics().Levels[0].TablesSize; stored > written {
 		t.Errorf("%d bytes take %d in level 0", written, stored)
+	}
+}
+
+func TestUpperLevelsStopCompressingWhatDoesNotShrink(t *testing.T) {
+	c, r := block.MakeCompressor(levelCompression(1, 7)()), rand.NewChaCha8([32]byte{})
+	defer c.Close()
+	compressed := func(data []byte) bool {
+		kind, _ := c.Compress(nil, data, blockkind.SSTableData)
+		return kind != block.NoCompressionIndicator
+	}
+	for range 100 {
+		compressed(randomRow(r, 10_000))
+	}
+	// This block saves a fifth, which one sample cannot make the average.
+	if compressed(append(randomRow(r, 800), make([]byte, 200)...)) {
+		t.Error("a block among random ones was compressed")
+	}
+	for range 1000 {
+		compressed(make([]byte, 10_000))
+	}
+	if !compressed(make([]byte, 10_000)) {
+		t.Error("compression did not resume")
 	}
 }
 
