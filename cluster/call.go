@@ -39,7 +39,7 @@ type Call struct {
 	stored      []stored     // batches of Start that Finish waits for
 	pending     bool         // Start left it unfinished: it waits for other nodes
 	open        bool         // no Deadline was set by the caller
-	aside       bool         // it expires or evicts, which is no use of its keys. A standalone node runs it on a full disk too
+	aside       bool         // it expires or evicts. A standalone node runs it on a full disk too
 	several     bool         // begun on a ring of several nodes, where the Deadline is kept
 	epoch       ring.Epoch   // of the ring when it was started with no Deadline, for its recovery
 	storeWait   dynamo.Time  // how far the Deadline has moved while this node's store was busy

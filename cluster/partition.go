@@ -32,7 +32,7 @@ type partition struct {
 	// guarded by mu:
 	alone bool // the ring by which core works has one member
 	watch maintain.Watch
-	aside bool // the step under way expires or evicts: it is no use of its keys, and frees disk space
+	aside bool // the step under way expires or evicts, and so frees disk space
 	left  bool // the step under way looks at what is left of lost rows
 	dark  bool // rows of databases may be unreadable, and all others are quarantined
 

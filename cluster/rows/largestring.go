@@ -14,7 +14,7 @@ type LargeString struct {
 
 // LargeStrings caches key rows that are too large to be copied for each operation. It is called within the steps of the slot's partition.
 type LargeStrings interface {
-	// Get returns the row under an engine key, if the cache has its stored version. With peek the read is no use of the key.
+	// Get returns the row under an engine key, if the cache has its stored version. peek is always false.
 	Get(slot object.Slot, key []byte, peek bool) (LargeString, bool)
 	// Put offers the row that was just read under an engine key. It keeps s, but not key.
 	Put(slot object.Slot, key []byte, s LargeString)
@@ -25,20 +25,15 @@ const largeString = 1 << 20
 
 // readRow decodes the stored key row, whose engine key is s.key. It returns what is left of room, and whether there is a row.
 func (key Key) readRow(s *Scratch, room []byte, first bool) (left []byte, exists bool, err error) {
-	k, cache, peek := key.state, key.opts.LargeStrings, s.peek && key.opts.Peek != nil
+	k, cache := key.state, key.opts.LargeStrings
 	if cache != nil {
-		if large, ok := cache.Get(key.slot, s.key, peek); ok {
+		if large, ok := cache.Get(key.slot, s.key, false); ok {
 			err = k.Row.DecodeRowIn(k.Arena, large.Row)
 			k.Row.Value.Bytes = large.Value
 			return room, true, err
 		}
 	}
-	var row []byte
-	if peek {
-		row, err = key.opts.Peek(room, s.key)
-	} else {
-		row, err = key.host.Get(room, s.key)
-	}
+	row, err := key.host.Get(room, s.key)
 	if err == nil && row != nil {
 		err = k.Row.DecodeRowIn(k.Arena, row)
 	}

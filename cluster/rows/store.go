@@ -54,7 +54,9 @@ type Options struct {
 	Elements *elementcache.Cache
 	// LargeStrings may be nil.
 	LargeStrings LargeStrings
-	// Peek is Reader.Get for a read that must not count as a use of the key; nil if uses are not counted.
+	// Peek is never called.
+	//
+	// Deprecated: No read of a row counts as a use of its key.
 	Peek func(dst, key []byte) (row []byte, err error)
 	// KeepsSiblings sets object.KeyState.KeepsSiblings of each key that is loaded; nil: no key keeps siblings.
 	KeepsSiblings func(name []byte) bool
@@ -149,7 +151,6 @@ type Scratch struct {
 	MayLong  bool // the driver reads the elements of long collections itself: see LongElements
 	MayWalk  bool // the driver walks over a long collection for a sample: see Unwalked
 	Long     bool // the elements of such a collection were left out
-	peek     bool // reading a key does not count as a use
 }
 
 // loadedRow describes a key row as it was loaded.
@@ -183,7 +184,7 @@ func (s *Scratch) budget() loadBudget {
 
 // Begin prepares s for the keys of a read set.
 func (s *Scratch) Begin(rs *object.ReadSet) {
-	s.Long, s.peek, s.loaded, s.runRows = false, rs.Frequency, s.loaded[:0], s.MaxRunRows
+	s.Long, s.loaded, s.runRows = false, s.loaded[:0], s.MaxRunRows
 }
 
 // RoomForOne doubles a long slice that is full. append would add only a quarter, and so copy each element five times.

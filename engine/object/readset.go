@@ -17,8 +17,7 @@ type ReadSet struct {
 	Blind bool
 	// Local qualifies Blind: Eval does look at the View, but its write is right whatever the View lacks. That holds for an update among siblings.
 	Local bool
-	// Frequency says that the operation asks how often its keys are used. It is no use of them, and it runs at the primary, which takes part in
-	// more uses than the other replicas.
+	// Frequency says that the operation asks how often its keys are used. It runs at the primary, whose record decides on eviction.
 	Frequency bool
 	// Flush are databases that the operation clears, in the partition of its slot. It looks at no keys, but is above whatever
 	// the replicas that its read level asks had seen.

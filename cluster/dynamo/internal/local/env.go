@@ -64,7 +64,7 @@ type Hooks struct {
 func (en *Env) Init(host Host, opts *Options, number ring.Partition, r *ring.Ring, h Hooks) {
 	opts.Limits = opts.Limits.withDefaults()
 	opts.rows = rows.Options{
-		Secret: opts.Secret, Elements: opts.Elements, LargeStrings: opts.LargeStrings, Peek: opts.Peek, KeepsSiblings: opts.KeepsSiblings,
+		Secret: opts.Secret, Elements: opts.Elements, LargeStrings: opts.LargeStrings, KeepsSiblings: opts.KeepsSiblings,
 		PackBytes: opts.Limits.PackBytes, TellRecent: opts.Limits.TellRecent, RankBlock: opts.Limits.RankBlock, MinGap: opts.Limits.MinGap,
 	}
 	*en = Env{Host: host, Opts: opts, hooks: h, rowHost: rowHost{host, en}}
@@ -182,7 +182,7 @@ func (en *Env) StoresSome() (some bool, err error) {
 	return some, err
 }
 
-// Peek reads a stored row, without counting that as a use of its key.
+// Peek reads a stored row, without counting that as work of the step.
 func (en *Env) Peek(key []byte) ([]byte, error) {
 	if peek := en.Opts.Peek; peek != nil {
 		return peek(nil, key)

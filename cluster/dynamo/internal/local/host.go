@@ -58,7 +58,7 @@ type Options struct {
 	NoHints bool
 	// Founds says that nobody has run a write of the partition yet.
 	Founds bool
-	// Frequency is object.Input's. Peek is Host.Get for a read that it must not count as a use. Both are nil where uses are never counted.
+	// Frequency is object.Input's. Peek is Host.Get for a read that does not count as work of the step. Both may be nil.
 	Frequency func(key object.KeyRef) (counter int, counted bool)
 	Peek      func(dst, key []byte) (row []byte, err error)
 	// HasRoom is object.Budget's; nil: no operation is refused for its memory.
