@@ -107,6 +107,9 @@ bench-disk: build tools-kvrocks
 bench-report: build tools-test
 	$(RONDO) bench report --time $(or $(REPORT),12m) $(COMMIT) $(ARGS)
 
+bench-cache: build tools-memcached
+	$(RONDO) bench cache $(ARGS)
+
 # System tests in their full forms. ARGS goes to go test. `go doc ./internal/test/<name>` lists the variables of a package.
 
 system  = .ci/system $1 $(if $2,-run '$2') $(ARGS)

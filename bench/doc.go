@@ -13,6 +13,7 @@
 //   - MeasureWorkloads does the same for the scripts, transactions and queues of applications, and counts messages and round trips.
 //   - MeasureYCSB gives several servers the core workloads of YCSB, in turns as Compare does, through go-redis at a constant rate;
 //     then Compare's commands on strings in the same way.
+//   - MeasureCache uses Rondo, Redis and memcached as a cache, and compares their hits and costs.
 //   - MeasureOutage loads a cluster at a constant rate while one of its nodes is killed and comes back.
 //   - Probe puts single loads of Compare on a server that its caller runs.
 //
@@ -31,7 +32,7 @@
 //
 // # What this package is not
 //
-// It does not check what values hold, only that replies are of the kind that
+// Except in MeasureCache, it does not check what values hold, only that replies are of the kind that
 // a cell is named for, and it holds no flags: the command line belongs to its caller.
 // It needs Linux.
 package bench

@@ -182,3 +182,27 @@ func TestOutage(t *testing.T) {
 		t.Errorf("%+v", r)
 	}
 }
+
+func TestBenchCacheCalibratesTheLimit(t *testing.T) {
+	if runtime.GOOS != "linux" {
+		t.Skip("comparing needs Linux")
+	}
+	path := filepath.Join(t.TempDir(), "report.json")
+	code, out, errs := command(t, nil, "bench", "cache", "--run", "policies", "--systems", "rondo", "--policies", "allkeys-lru",
+		"--held", "5000", "--keys", "25000", "--requests", "10000", "--duration", "1s", "--temp-dir", t.TempDir(), "--json", path)
+	if code != 0 || !strings.Contains(out, "| Rondo, standalone | allkeys-lru |") {
+		t.Fatalf("exit status %d: %s%s", code, out, errs)
+	}
+	var reports []bench.CacheReport
+	text, err := os.ReadFile(path)
+	if err == nil {
+		err = json.Unmarshal(text, &reports)
+	}
+	if err != nil {
+		t.Fatal(err)
+	}
+	// Without eviction the node would hold over 8,000 keys.
+	if r := reports[0].Results[0]; r.Keys < 4000 || r.Keys > 6500 || r.Hits < 50 || r.Hits > 75 || r.CPU <= 0 || r.RSS == 0 {
+		t.Errorf("%+v", r)
+	}
+}

@@ -1,0 +1,103 @@
+package main
+
+import (
+	"errors"
+	"fmt"
+
+	"github.com/spf13/cobra"
+
+	"github.com/rondokv/rondo/bench"
+)
+
+// cacheBench is the command line of rondo bench cache.
+type cacheBench struct {
+	o    bench.CacheOptions
+	runs []string
+	json string
+}
+
+func newBenchCache() *cobra.Command {
+	b := &cacheBench{}
+	cmd := &cobra.Command{
+		Use:   "cache",
+		Short: "Measure Rondo as a cache beside Redis and memcached",
+		Long: `Start each system in turn, fill it, and send it the same requests: GET, and SET
+after a miss. Print the hits, the CPU time for a request, the resident memory
+and the bytes written.
+
+--run selects the comparisons, and the defaults of most other flags:
+  large     equal memory; a working set of 3 GB in values of 10 KB
+  small     equal memory; values of 100 bytes that all fit
+  policies  each cache holds 2 million keys in database 1, under LRU and LFU
+
+The exit status is 1 if a request fails or a comparison is unfair. In the run
+"policies", it is also 1 if Rondo's hits are over one point below Redis's.`,
+		Args: cobra.NoArgs,
+		RunE: func(cmd *cobra.Command, _ []string) error { return b.run(cmd) },
+	}
+	f, o := cmd.Flags(), &b.o
+	f.SortFlags = false
+	f.StringSliceVar(&b.runs, "run", []string{string(bench.CacheLarge), string(bench.CacheSmall)}, "comparisons: large, small, policies")
+	f.StringSliceVar(&o.Systems, "systems", nil, "systems to measure: redis, memcached, extstore, rondo, cluster")
+	f.StringSliceVar(&o.Policies, "policies", nil, "eviction policies: allkeys-lru, allkeys-lfu, allkeys-random")
+	f.StringVar(&o.Rondo, "rondo", "", "rondo to measure (default this program)")
+	f.StringArrayVar(&o.RondoArgs, "rondo-arg", nil, "further argument of every node; may be given again")
+	f.StringVar(&o.Redis, "redis", "redis-server", "redis-server to compare with")
+	f.StringVar(&o.Memcached, "memcached", "memcached", "memcached to compare with")
+	f.Var((*sizeFlag)(&o.Memory), "memory", "memory.limit of a node, for which the other servers are sized too")
+	f.Var((*sizeFlag)(&o.Disk), "disk", "large, small: maxmemory of a node, and the size of extstore's file")
+	f.Int64Var(&o.Held, "held", 0, "policies: keys that each cache holds")
+	f.Int64Var(&o.Keys, "keys", 0, "keys of the working set")
+	f.IntVar(&o.ValueSize, "value-size", 0, "bytes of a value")
+	f.DurationVar(&o.TTL, "ttl", 0, "expiry of each key; with -1s, keys do not expire")
+	f.Int64Var(&o.Requests, "requests", 0, "keys that are read; the first quarter is not counted")
+	f.DurationVar(&o.Duration, "duration", 0, "spread the requests over at least this time")
+	f.IntVar(&o.Clients, "clients", 0, "connections")
+	f.IntVar(&o.Batch, "batch", 0, "keys that a connection reads at once, with MGET")
+	f.StringVar(&o.TempDir, "temp-dir", "", "directory for the servers' data")
+	f.StringVar(&b.json, "json", "", "file to write the results to")
+	return cmd
+}
+
+// options returns the options of each run. It checks them all before the first run starts.
+func (b *cacheBench) options(cmd *cobra.Command) (all []bench.CacheOptions, err error) {
+	o := b.o
+	o.Progress = cmd.ErrOrStderr()
+	if o.Rondo, err = programPath(o.Rondo); err != nil {
+		return nil, err
+	}
+	if len(b.runs) == 0 {
+		return nil, o.Validate() // names the runs
+	}
+	for _, run := range b.runs {
+		o.Run = bench.CacheRun(run)
+		if err := o.Validate(); err != nil {
+			return nil, err
+		}
+		all = append(all, o)
+	}
+	return all, nil
+}
+
+// run prints the table of each run as soon as that run ends, even if the run failed halfway.
+func (b *cacheBench) run(cmd *cobra.Command) error {
+	all, err := b.options(cmd)
+	if err != nil {
+		return err
+	}
+	var reports []bench.CacheReport
+	var verdict error
+	for _, o := range all {
+		r, err := bench.MeasureCache(cmd.Context(), o)
+		if len(r.Results) > 0 {
+			reports = append(reports, r)
+			_, printErr := fmt.Fprintf(cmd.OutOrStdout(), "\n## %s\n\n%s", r.Run, r.Markdown())
+			err = errors.Join(err, printErr, bench.WriteJSON(b.json, reports))
+		}
+		verdict = errors.Join(verdict, r.Check())
+		if err != nil {
+			return errors.Join(verdict, err)
+		}
+	}
+	return verdict
+}
