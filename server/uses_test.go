@@ -130,3 +130,34 @@ func TestUsesAreSentOnlyWhenNeeded(t *testing.T) {
 		}
 	}
 }
+
+// Keys that are older than the table of uses become known by a read or a write.
+func TestUsesOfUnknownKeys(t *testing.T) {
+	r := newRig(t)
+	c := r.dial(r.forward)
+	c.want("OK", "MSET", "read", "v", "written", "v", "weight:1", "7", "seen", "v")
+	c.want(":1", "RPUSH", "list", "1")
+	r.bind(evict.Limit{Policy: "allkeys-lru", Bytes: 1 << 30})
+	c.want(`"v"`, "GET", "read")
+	c.want("OK", "SET", "written", "w")
+	c.want(`["7"]`, "SORT", "list", "GET", "weight:*")
+	c.want(":1", "EXISTS", "seen")
+	for _, key := range []string{"read", "written", "list", "weight:1", "seen"} {
+		if got := c.do("OBJECT", "IDLETIME", key); got.IsError() != (key == "seen") {
+			t.Errorf("%s: %s", key, show(got))
+		}
+	}
+}
+
+func TestCountingUsesAllocatesNothing(t *testing.T) {
+	for _, nodes := range []int{1, 3} {
+		s := newTown(t, nodes, nodes).servers[0]
+		s.bind(evict.Limit{Policy: "allkeys-lfu"})
+		c := useCounter{evictor: s.srv.node.Evictor()}
+		steps := []*step{{e: s.srv.table.named["set"]}}
+		steps[0].Args = batchOf("SET k v")[0]
+		if n := testing.AllocsPerRun(1000, func() { c.chunk(steps) }); n != 0 {
+			t.Errorf("%d nodes: %v allocations for a use", nodes, n)
+		}
+	}
+}

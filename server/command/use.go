@@ -45,9 +45,9 @@ func (f *Finished) EachUse(fn UseFunc) {
 	always := f.Use == UseAlways
 	var room [16]resp.KeyRef
 	refs, _ := f.Facts.AppendKeyRefs(room[:0], f.Args)                                           // none if the arguments are wrong
-	if p := programOf(f.Op); p != nil && !f.Reply.IsError() && len(p.Reads().Keys) > len(refs) { // SORT has found keys by patterns
+	if p := programOf(f.Op); p != nil && !f.Reply.IsError() && len(p.Reads().Keys) > len(refs) { // SORT has found keys by patterns, and does not say which of them exist
 		for _, key := range p.Reads().Keys {
-			fn(key, false, always)
+			fn(key, true, always)
 		}
 		return
 	}
