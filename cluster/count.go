@@ -23,6 +23,9 @@ func (p *partition) announceLocked(changes []rows.Count) {
 		if c.News.Leftovers != object.TypeNone {
 			p.node.expirer.leftovers.Add(leftover.Key{Row: string(c.Key), Type: c.News.Leftovers})
 		}
+		if c.Before.Stored != c.After.Stored || c.Before.Expires != c.After.Expires {
+			p.node.evictor.Moved(c.Key, evictionPresence(c.Before), evictionPresence(c.After))
+		}
 		if c.Siblings {
 			if key, err := object.ParseRowKey(c.Key); err == nil { // it is a key that this node has just made
 				p.node.conflicts.Siblings(key.Ref.Name)

@@ -44,6 +44,7 @@ type dueIndex struct {
 
 	// Used by find only:
 	resume         inventory.Entry // so that entries which stay do not hide later entries
+	latest         inventory.Entry // the last entry in the index that was due
 	ahead          int64
 	retry, retryAt int64 // the entries from retry on are read again at retryAt; 0: none
 }
@@ -75,7 +76,7 @@ func (f *dueFinder) lower(partition int, at int64) {
 	}
 }
 
-// find returns the keys of up to limit rows that expire before now, in ascending order. more says that it has reached the limit. A partition that
+// find returns the keys of up to limit rows whose entries are due, in ascending order. more says that it has reached the limit. A partition that
 // cannot be read does not stop the others.
 func (f *dueFinder) find(now int64, limit int) (rows [][]byte, more bool, failed error) {
 	f.passes++
@@ -94,7 +95,11 @@ func (f *dueFinder) find(now int64, limit int) (rows [][]byte, more bool, failed
 		due, unread := f.read(i, now, limit)
 		limit -= len(due)
 		for _, e := range due {
-			entries = append(entries, dueEntry{e, &f.partitions[i]})
+			first := x.latest.Before(e)
+			if first {
+				x.latest = e
+			}
+			entries = append(entries, dueEntry{e, &f.partitions[i], first && object.KeyRowLen(e.Row) == 0 && !f.warmer.Tiered()})
 		}
 		failed = cmp.Or(failed, unread)
 	}
@@ -140,13 +145,20 @@ func (f *dueFinder) read(partition int, now int64, limit int) (due []inventory.E
 type dueEntry struct {
 	inventory.Entry
 	part *partition
+	// trusted saves a read of the key's value, since its removal checks the row anyway. An entry that stays is not trusted again.
+	trusted bool
 }
 
-// confirmAll returns the rows that match their entries. An unreachable row keeps its entry, and is no reason to slow down for the other rows.
+// confirmAll returns the rows that match their entries, or whose entries are trusted. An unreachable row keeps its entry, and is no reason to
+// slow down for the other rows.
 func (f *dueFinder) confirmAll(entries []dueEntry) (rows [][]byte, failed error) {
 	for some := range slices.Chunk(entries, warmAtOnce) {
 		f.warm(some)
 		for _, e := range some {
+			if e.trusted {
+				rows = append(rows, e.Row)
+				continue
+			}
 			holds, err := f.confirm(e.part, e.Entry)
 			if holds {
 				rows = append(rows, e.Row)

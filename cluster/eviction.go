@@ -1,18 +1,24 @@
 package cluster
 
 import (
+	"math"
+	"sync/atomic"
+
 	"github.com/rondokv/rondo/cluster/evict"
 	"github.com/rondokv/rondo/cluster/internal/view"
+	"github.com/rondokv/rondo/cluster/keyspace"
+	"github.com/rondokv/rondo/cluster/rows"
 	"github.com/rondokv/rondo/engine/object"
 )
 
 // Evictor returns the part of the node that keeps its data within maxmemory.
 func (n *Node) Evictor() *evict.Evictor { return n.evictor }
 
-// evictionHost implements evict.Node: it deletes the keys that the evictor has chosen.
+// evictionHost implements evict.Node and evict.Remover: it deletes the keys that the evictor has chosen.
 type evictionHost struct {
 	view       *view.View
 	partitions partitionTable
+	counts     *keyspace.Counts
 	writer     backgroundWriter
 	expirer    *Expirer            // is notified of a key that had expired already
 	evicted    func(object.KeyRef) // is called for any other key
@@ -31,22 +37,56 @@ func (e *evictionHost) Tombstones(slot object.Slot) (tombstones [object.DBCount]
 }
 
 func (e *evictionHost) Delete(keys []object.RowKey) []error {
-	calls, errs := make([]*Call, len(keys)), make([]error, len(keys))
+	victims, errs := make([]evict.Victim, len(keys)), make([]error, len(keys))
 	for i, k := range keys {
-		calls[i] = e.writer.start(k.Slot, &evictOp{keys: [1]object.KeyRef{k.Ref}, slot: k.Slot, host: e})
+		victims[i].Key = k
 	}
-	e.writer.finish(calls)
-	for i, c := range calls {
-		errs[i] = c.Err
+	e.Remove(victims, math.MaxInt64)
+	for i := range victims {
+		errs[i] = victims[i].Err
 	}
 	return errs
 }
 
-// evictOp deletes a key as DEL does.
+// Remove implements evict.Remover.
+func (e *evictionHost) Remove(victims []evict.Victim, bytes int64) {
+	var wanted atomic.Int64
+	wanted.Store(bytes)
+	calls, ops := make([]*Call, 0, len(victims)), make([]evictOp, len(victims))
+	for i := range victims {
+		v := &victims[i]
+		if v.Spared = wanted.Load() <= 0; !v.Spared {
+			ops[len(calls)] = evictOp{keys: [1]object.KeyRef{v.Key.Ref}, host: e, victim: v, wanted: &wanted}
+			calls = append(calls, e.writer.start(v.Key.Slot, &ops[len(calls)]))
+		}
+	}
+	e.writer.finish(calls)
+	for i, c := range calls {
+		if v := ops[i].victim; c.Err != nil {
+			v.Freed, v.Err = 0, c.Err
+		}
+	}
+}
+
+// RemoveExpired implements evict.Remover. Concurrent writes hide freed bytes, so a removed key counts as one byte at least.
+func (e *evictionHost) RemoveExpired() int64 {
+	bytes, keys := e.counts.Bytes(), e.expirer.Count()
+	if !e.expirer.catchUp() {
+		return 0
+	}
+	return max(bytes-e.counts.Bytes(), e.expirer.Count()-keys)
+}
+
+func evictionPresence(p rows.Presence) evict.Presence {
+	return evict.Presence{Stored: p.Stored, Expires: p.Expires}
+}
+
+// evictOp deletes a key as DEL does, if the key qualifies and its bytes are still wanted.
 type evictOp struct {
-	keys [1]object.KeyRef
-	slot object.Slot
-	host *evictionHost
+	keys   [1]object.KeyRef
+	host   *evictionHost
+	victim *evict.Victim
+	wanted *atomic.Int64 // bytes that the batch has yet to free
 
 	existed, expired bool // when it was evaluated. If neither, only expired fields were left
 }
@@ -54,8 +94,14 @@ type evictOp struct {
 func (o *evictOp) Reads() object.ReadSet { return object.ReadSet{Keys: o.keys[:]} }
 
 func (o *evictOp) Eval(_ *object.Input, v *object.View, m *object.Mutation) {
-	k := &v.Keys[0]
-	if o.existed, o.expired = k.Exists(), k.HidesExpired(); o.existed || o.expired || k.Row.HasElements {
+	k, victim := &v.Keys[0], o.victim
+	wanted := o.wanted.Add(victim.Freed) // an operation may be evaluated again
+	if victim.Freed, victim.Spared = 0, wanted <= 0; victim.Spared {
+		return
+	}
+	if victim.Freed = victim.Size(k); victim.Freed > 0 {
+		o.wanted.Add(-victim.Freed)
+		o.existed, o.expired = k.Exists(), k.HidesExpired()
 		m.Delete(0)
 	}
 }
@@ -68,10 +114,11 @@ func (*evictOp) Outcome() Outcome { return Outcome{} }
 func (o *evictOp) Stored() {
 	e, key := o.host, o.keys[0]
 	switch {
+	case o.victim.Freed == 0:
 	case o.expired:
 		e.expirer.keyExpired(key)
 	case !o.existed:
-		e.expirer.fieldsRemoved(e.partitions.of(o.slot), key)
+		e.expirer.fieldsRemoved(e.partitions.of(o.victim.Key.Slot), key)
 	default:
 		e.evicted(key)
 	}

@@ -40,10 +40,13 @@ type Expirer struct {
 
 	leftovers leftover.List
 
-	// Used by run only:
-	calls   []*Call  // started, not finished
-	batches []stored // that have dropped covered expiries, and may not be durable
-	changed bool     // the current pass has removed something
+	turn chan struct{} // capacity 1: full during a pass. A mutex would not do, because a pass waits for other nodes
+
+	// Used by the current pass only:
+	nextPass time.Time // when the next pass is due
+	calls    []*Call   // started, not finished
+	batches  []stored  // that have dropped covered expiries, and may not be durable
+	changed  bool      // the current pass has removed something
 }
 
 // ExpiryWatch is notified of expired keys and fields. Only the key's primary notifies, when it has stored the removal. So each expiry is
@@ -74,22 +77,43 @@ func (e *Expirer) run(ctx context.Context) {
 			return
 		case <-timer.C:
 		}
-		begun, pause := time.Now(), sweepInterval
-		keys, more, err := e.due.find(e.view.Clock.Read().Millis(), sweepBatch)
-		if err != nil {
-			err = fmt.Errorf("find expired rows: %w", err)
-		}
-		err = errors.Join(err, e.sweep(ctx, keys))
-		purging := e.leftovers.Purge(ctx, e.view, e.writer.run)
-		switch {
-		case err != nil && ctx.Err() == nil:
-			e.log.Error("expired keys not removed", "error", err)
-			pause = sweepBackoff
-		case more && e.changed, purging:
+		e.turn <- struct{}{}
+		begun := time.Now()
+		pause := e.pass(ctx)
+		<-e.turn
+		if purging := e.leftovers.Purge(ctx, e.view, e.writer.run); pause == 0 || purging && pause != sweepBackoff {
 			pause = min(max(time.Since(begun), sweepHurry), sweepInterval)
 		}
 		timer.Reset(pause)
 	}
+}
+
+// pass removes a batch of expired keys and fields. It returns the time until the next pass; 0 if there is more to do. REQUIRES: the turn.
+func (e *Expirer) pass(ctx context.Context) (pause time.Duration) {
+	keys, more, err := e.due.find(e.view.Clock.Read().Millis(), sweepBatch)
+	if err != nil {
+		err = fmt.Errorf("find expired rows: %w", err)
+	}
+	switch err = errors.Join(err, e.sweep(ctx, keys)); {
+	case err != nil && ctx.Err() == nil:
+		e.log.Error("expired keys not removed", "error", err)
+		pause = sweepBackoff
+	case !more || !e.changed:
+		pause = sweepInterval
+	}
+	e.nextPass = time.Now().Add(pause)
+	return pause
+}
+
+// catchUp runs a pass if one is due, so that expired keys are removed before live keys are evicted. It reports whether it has run a pass.
+func (e *Expirer) catchUp() bool {
+	e.turn <- struct{}{}
+	defer func() { <-e.turn }()
+	due := !time.Now().Before(e.nextPass)
+	if due {
+		e.pass(context.Background())
+	}
+	return due
 }
 
 func (e *Expirer) newSearch(list *leftover.List) *leftover.Search {

@@ -166,8 +166,8 @@ func (n *Node) openParts(o *Options) {
 
 	writer := backgroundWriter{calls: n}
 	due := newDueFinder(n.partitions, n.store, n.prefetcher.warmer, v.IsPrimary)
-	n.expirer = Expirer{view: v, due: due, partitions: n.partitions, store: n.store, writer: writer, log: n.log}
-	host := &evictionHost{view: v, partitions: n.partitions, writer: writer, expirer: &n.expirer}
+	n.expirer = Expirer{view: v, due: due, partitions: n.partitions, store: n.store, writer: writer, log: n.log, turn: make(chan struct{}, 1)}
+	host := &evictionHost{view: v, partitions: n.partitions, counts: &n.counts, writer: writer, expirer: &n.expirer}
 	n.evictor = evict.New(evict.Options{
 		Node: host, Counts: &n.counts, Rows: n.store, SlotsPerPartition: o.SlotsPerPartition, Now: n.clock.Read, Logger: n.log,
 		Secret: n.secret, Cluster: useCarrier{n},

@@ -28,6 +28,11 @@ type Entry struct {
 	Row []byte // the engine key
 }
 
+// Before reports whether e precedes another entry in the index.
+func (e Entry) Before(other Entry) bool {
+	return e.At < other.At || e.At == other.At && bytes.Compare(e.Row, other.Row) < 0
+}
+
 // AppendKey appends the key of the entry in the partition that begins at a slot.
 func (e Entry) AppendKey(dst []byte, first object.Slot) []byte {
 	dst = append(object.AppendSideKey(dst, object.SpaceExpiry, first), kindExpiry)
@@ -42,9 +47,14 @@ func AppendLeftoversKey(dst []byte, first object.Slot, owner []byte) []byte {
 // entryWrite stores an entry. Its row means nothing, but must not be empty.
 func entryWrite(key []byte) object.Write { return object.Write{Key: key, Row: key[:1]} }
 
+// Scanner is the part of a store that Entries reads.
+type Scanner interface {
+	Scan(lo, hi []byte, fn func(key, row []byte) bool) error
+}
+
 // Entries calls fn with a partition's entries in [from, until), the earliest first, until fn returns false. Row is valid during the call.
 // It needs no lock.
-func Entries(r rows.Reader, first object.Slot, from, until Entry, fn func(Entry) bool) error {
+func Entries(r Scanner, first object.Slot, from, until Entry, fn func(Entry) bool) error {
 	var bad error
 	err := r.Scan(from.AppendKey(nil, first), until.AppendKey(nil, first), func(key, _ []byte) bool {
 		if len(key) <= entryLen {
