@@ -36,7 +36,7 @@ func (d Disk) Spare() int64 {
 		return unknownSpace
 	}
 	d.gauge.check()
-	return d.gauge.left() - d.gauge.floors().data
+	return d.gauge.spare()
 }
 
 // Full reports whether Apply refuses the writes that grow the store.
@@ -84,6 +84,7 @@ type diskGauge struct {
 	freeAtOpen int64
 
 	throttle throttle.Deletes
+	space    spaceReport
 }
 
 // logSpace is the most disk space that compactions leave to the logs.
@@ -106,6 +107,9 @@ func (d *diskGauge) floors() floors {
 
 // left returns an estimate of the free space.
 func (d *diskGauge) left() int64 { return d.free.Load() - d.spent.Load() }
+
+// spare returns an estimate of the free space above the reserve.
+func (d *diskGauge) spare() int64 { return d.left() - d.floors().data }
 
 // unknownSpace is the free space of a disk without figures.
 const unknownSpace = 1 << 62

@@ -43,8 +43,12 @@ func (r *reclaimer) effort() effort {
 	switch d := (Disk{r.disk, r.db}); {
 	case d.Full():
 		return effort{interval: time.Second, surveyRate: 64 << 20, deadShare: 1.0 / maxSamples, piece: tableL0}
+	case r.disk.space.now() == tight:
+		return effort{interval: 250 * time.Millisecond, surveyRate: 256 << 20, deadShare: 1.0 / 6, piece: tableMax}
 	case d.RecentlyFull():
 		return effort{interval: 2 * time.Second, surveyRate: 32 << 20, deadShare: 1.0 / 8, piece: tableL0}
+	case r.disk.space.now() == watched:
+		return effort{interval: 2 * time.Second, surveyRate: 32 << 20, deadShare: usualDeadShare, piece: tableMax}
 	}
 	return effort{interval: 10 * time.Second, surveyRate: 8 << 20, deadShare: usualDeadShare, piece: tableMax}
 }
@@ -107,7 +111,9 @@ func (r *reclaimer) run(ctx context.Context) {
 			continue
 		case <-time.After(wait):
 		}
-		wait = reclaimTick
+		if wait = reclaimTick; r.disk.space.now() != noPressure {
+			wait /= 8
+		}
 		if time.Since(last) < r.effort().pause(cost, err != nil) {
 			continue
 		}
@@ -136,7 +142,7 @@ func (r *reclaimer) due() bool {
 	}
 	pinned := m.Snapshots.Count > 0 && m.Snapshots.EarliestSeqNum == r.snapshot
 	r.snapshot = m.Snapshots.EarliestSeqNum
-	return !pinned && (r.disk.full.Load() || float64(r.seen-before) <= busyShare*float64(m.Total().TablesSize))
+	return !pinned && (r.disk.full.Load() || r.disk.space.now() != noPressure || float64(r.seen-before) <= busyShare*float64(m.Total().TablesSize))
 }
 
 // enough returns how many dead bytes are worth a survey: half of a range, in a large store.
@@ -166,6 +172,9 @@ func (r *reclaimer) round(ctx context.Context) (cost int64, err error) {
 	v := survey{tables: r.tables, buffer: r.buffer, yield: r.yield}
 	v.remote = !down && (killed-r.remoteDead >= r.enough(size) || time.Since(r.remoteEnded) >= remoteIdle)
 	failed := v.take(ctx, tables, max(size/maxSamples, r.least/rangeSamples))
+	if failed == nil && ctx.Err() == nil {
+		r.disk.space.liveBytes.Store(int64(v.liveShare() * float64(size)))
+	}
 	ranges := slices.DeleteFunc(v.deadRanges(e.deadShare), func(d deadRange) bool {
 		return (down || 1-d.liveShare < usualDeadShare) && r.downloads(d.Span, tables)
 	})

@@ -103,6 +103,17 @@ func (v *survey) isDead(w object.Write) (bool, error) {
 	return dead, closer.Close()
 }
 
+// liveShare returns the share of the tables' bytes that is not dead; 0 without a sample.
+func (v *survey) liveShare() float64 {
+	live := 0
+	for _, s := range v.samples {
+		if !s.dead {
+			live++
+		}
+	}
+	return float64(live) / float64(max(1, len(v.samples)))
+}
+
 // deadRanges divides all keys into ranges of rangeSamples samples or more, and returns those with at least a share of dead bytes, in ascending order.
 func (v *survey) deadRanges(share float64) (ranges []deadRange) {
 	slices.SortFunc(v.samples, func(a, b sample) int { return bytes.Compare(a.key, b.key) })
