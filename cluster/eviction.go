@@ -20,6 +20,7 @@ type evictionHost struct {
 	partitions partitionTable
 	counts     *keyspace.Counts
 	writer     backgroundWriter
+	levels     *removalLevels
 	expirer    *Expirer            // is notified of a key that had expired already
 	evicted    func(object.KeyRef) // is called for any other key
 }
@@ -57,7 +58,7 @@ func (e *evictionHost) Remove(victims []evict.Victim, bytes int64) {
 		v := &victims[i]
 		if v.Spared = wanted.Load() <= 0; !v.Spared {
 			ops[len(calls)] = evictOp{keys: [1]object.KeyRef{v.Key.Ref}, host: e, victim: v, wanted: &wanted}
-			calls = append(calls, e.writer.start(v.Key.Slot, &ops[len(calls)]))
+			calls = append(calls, e.writer.start(v.Key.Slot, &ops[len(calls)], e.levels.ofEviction(v.Key)))
 		}
 	}
 	e.writer.finish(calls)

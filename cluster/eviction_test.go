@@ -3,6 +3,7 @@ package cluster
 import (
 	"fmt"
 	"runtime"
+	"slices"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -11,6 +12,7 @@ import (
 	"time"
 
 	"github.com/rondokv/rondo/cluster/evict"
+	"github.com/rondokv/rondo/engine/object"
 )
 
 // Each policy keeps the data within the limit, and evicts the keys that its name says.
@@ -159,6 +161,73 @@ func TestDeadHashesAreEvictedFirst(t *testing.T) {
 		synctest.Wait()
 		if live := b.scanAll(0, 100); len(live) != 20 || b.node.evictor.Count() != 0 || b.node.DataBytes() > limit.Bytes {
 			t.Errorf("%d live keys are left, %d were evicted, %d of %d bytes", len(live), b.node.evictor.Count(), b.node.DataBytes(), limit.Bytes)
+		}
+	})
+}
+
+// slowDeletes is a node at which each batch of evictions takes 50 ms.
+type slowDeletes struct{ evict.Node }
+
+func (s slowDeletes) Delete(keys []object.RowKey) []error {
+	time.Sleep(50 * time.Millisecond)
+	return s.Node.Delete(keys)
+}
+
+// failingDeletes is a node that cannot evict.
+type failingDeletes struct{ evict.Node }
+
+func (failingDeletes) Delete(keys []object.RowKey) []error {
+	return slices.Repeat([]error{ErrOverloaded}, len(keys))
+}
+
+// evictorWith runs a second evictor for a node with so many keys, whose limit is half of their size.
+func evictorWith(t *testing.T, keys int, wrap func(evict.Node) evict.Node) (*evict.Evictor, func(key string, bytes int)) {
+	store := newHeldStore()
+	b := start(t, store, nil, 0)
+	t.Cleanup(b.node.Close)
+	for i := range keys {
+		b.set(0, fmt.Sprint("k", i), "v", 0)
+	}
+	n := b.node
+	host := &evictionHost{
+		view: n.view, partitions: n.partitions, counts: &n.counts, writer: n.expirer.writer, levels: &n.removals, evicted: func(object.KeyRef) {},
+	}
+	e := evict.New(evict.Options{
+		Node: wrap(host), Counts: &n.counts, Rows: store, SlotsPerPartition: n.Ring().SlotsPerPartition(), Now: n.clock.Read, Logger: n.log,
+	})
+	e.SetLimit(evict.Limit{Bytes: n.DataBytes() / 2, Policy: evict.AllKeysRandom.String(), Samples: 5})
+	var running sync.WaitGroup
+	t.Cleanup(running.Wait)
+	running.Go(func() { e.Run(t.Context()) })
+	synctest.Wait()
+	return e, func(key string, bytes int) {
+		b.set(0, key, strings.Repeat("v", bytes), 0)
+		e.Resized(n.DataBytes())
+	}
+}
+
+// While the excess of a lowered limit is evicted, writers wait only if the excess grows.
+func TestLoweredLimitHoldsUpOnlyGrowth(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		e, set := evictorWith(t, 500, func(n evict.Node) evict.Node { return slowDeletes{n} })
+		if set("k0", 1); e.Behind() {
+			t.Error("an overwrite waits")
+		}
+		if set("large", 5000); !e.Behind() {
+			t.Error("a write that adds to the excess does not wait")
+		}
+	})
+}
+
+// A node whose evictions fail holds no writer up, and refuses writes only once the data has grown by a quarter of the limit.
+func TestFailingEvictionsKeepALimit(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		e, set := evictorWith(t, 100, func(n evict.Node) evict.Node { return failingDeletes{n} })
+		for i, wantFull := range []bool{false, true} {
+			set(fmt.Sprint("more", i), int(e.MaxBytes()/7))
+			if time.Sleep(time.Second); e.Full() != wantFull || e.Behind() {
+				t.Errorf("after write %d: full: %v, behind: %v", i, e.Full(), e.Behind())
+			}
 		}
 	})
 }

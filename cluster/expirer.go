@@ -33,6 +33,7 @@ type Expirer struct {
 	store      Store
 	due        *dueFinder
 	writer     backgroundWriter
+	levels     *removalLevels
 	log        *slog.Logger
 
 	watch atomic.Pointer[ExpiryWatch]
@@ -168,7 +169,7 @@ func (e *Expirer) remove(rows [][]byte) error {
 			op.Fields = append(op.Fields, row[len(owner):])
 		}
 	}
-	e.calls = append(e.calls, e.writer.start(rk.Slot, op))
+	e.calls = append(e.calls, e.writer.start(rk.Slot, op, e.levels.ofSweep(rk)))
 	return nil
 }
 

@@ -84,6 +84,7 @@ type Node struct {
 	// Background work:
 	evictor   *evict.Evictor
 	expirer   Expirer
+	removals  removalLevels
 	mover     *maintain.Mover
 	bandwidth *maintain.Bandwidth
 	repairer  *maintain.Repairer
@@ -166,13 +167,16 @@ func (n *Node) openParts(o *Options) {
 
 	writer := backgroundWriter{calls: n}
 	due := newDueFinder(n.partitions, n.store, n.prefetcher.warmer, v.IsPrimary)
-	n.expirer = Expirer{view: v, due: due, partitions: n.partitions, store: n.store, writer: writer, log: n.log, turn: make(chan struct{}, 1)}
-	host := &evictionHost{view: v, partitions: n.partitions, counts: &n.counts, writer: writer, expirer: &n.expirer}
+	n.expirer = Expirer{
+		view: v, due: due, partitions: n.partitions, store: n.store, writer: writer, levels: &n.removals, log: n.log, turn: make(chan struct{}, 1),
+	}
+	host := &evictionHost{view: v, partitions: n.partitions, counts: &n.counts, writer: writer, levels: &n.removals, expirer: &n.expirer}
 	n.evictor = evict.New(evict.Options{
 		Node: host, Counts: &n.counts, Rows: n.store, SlotsPerPartition: o.SlotsPerPartition, Now: n.clock.Read, Logger: n.log,
-		Secret: n.secret, Cluster: useCarrier{n},
+		Secret: n.secret, Cluster: useCarrier{n}, Disk: o.CacheSpace,
 	})
 	host.evicted = n.evictor.Evicted
+	n.removals = removalLevels{view: v, partitions: n.partitions, policy: n.evictor.Policy, writeLevel: o.WriteLevel, lifetime: o.Lifetime}
 	n.books = bookkeeper{partitions: n.partitions, store: n.store, counts: &n.counts, due: due, log: n.log, resized: n.evictor.Resized}
 }
 
@@ -250,7 +254,7 @@ func (n *Node) openPartitions(o *Options) {
 		BusyUntil: n.busy.Until, Progress: n.busy.Progress, Working: func(p ring.Partition, w dynamo.Work) { n.partitions[p].workedLocked(w) },
 		KeepReceipt: n.receipts.log.Keep, Receipts: n.receipts.log, Checkpoints: o.Checkpoints, Batch: o.Batch, Errors: o.Errors,
 	}
-	opts.LinkWrite = n.receipts.trail.Link
+	opts.LinkWrite, opts.WeakWrite = n.receipts.trail.Link, n.removals.weakWrite
 	opts.Snapshot, opts.Sickness, opts.HeldDown = n.long.snapshot, n.view.Sickness, n.view.HeldDown
 	opts.Peek, opts.SyncTransactions = n.store.Get, o.SyncTransactions
 	opts.HasRoom, opts.LargeStrings = o.HasRoom, newStringCache(o.LongRowVersion, o.LargeStringBytes, n.partitions.of)

@@ -10,6 +10,7 @@ import (
 	"github.com/rondokv/rondo/cluster/catalog"
 	"github.com/rondokv/rondo/cluster/conflict"
 	"github.com/rondokv/rondo/cluster/dynamo"
+	"github.com/rondokv/rondo/cluster/evict"
 	"github.com/rondokv/rondo/cluster/hlc"
 	"github.com/rondokv/rondo/cluster/maintain"
 	"github.com/rondokv/rondo/cluster/ring"
@@ -127,6 +128,11 @@ type Options struct {
 	KeepsSiblings func(name []byte) bool
 	// LinearOnly is that of dynamo.Options.
 	LinearOnly func(name []byte) bool
+	// WriteLevel returns the level at which a key is written unless its client chooses another; nil: QUORUM. If that is below QUORUM, the keys
+	// of a cache are evicted and swept even without a majority.
+	WriteLevel func(name []byte) Level
+	// CacheSpace lets a filling disk cause eviction; nil: only maxmemory does.
+	CacheSpace evict.Disk
 
 	// ScrubInterval is how often the store's files are compared with their checksums; 0 for only when damage is met. ScrubRate bounds how many
 	// bytes a second are read for that; 0 for no bound, and below 0 for a rate that follows the size of the data. Both apply to audits too.

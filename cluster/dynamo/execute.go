@@ -46,6 +46,9 @@ func (co *coordinator) beginWrite(now Time, op *inflight.Op) error {
 	if op.From == local.FromHints && !co.Host.HintRoom() {
 		return co.hintsFull(op)
 	}
+	if l := r.WriteLevel; co.Opts.WeakWrite != nil && !r.Aside && (l.Sloppy || !l.Level.ReadsMajority(co.Place.Least(), co.Place.Ring)) {
+		co.Opts.WeakWrite()
+	}
 	if gathersSiblings(co.Env, r, &op.Reads) {
 		op.Blind, op.Reads.Blind = false, false
 		return co.BeginGather(now, op, siblingLevel(r.WriteLevel, co.Place.Least()))

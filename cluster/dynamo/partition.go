@@ -154,6 +154,9 @@ func (p *Partition) OpenEntries(since object.HLC) (open []object.Stamp, missed b
 	return p.voter.OpenEntries(since)
 }
 
+// HadLinearWrite reports whether this node knows of a write at LINEAR in the partition.
+func (p *Partition) HadLinearWrite() bool { return p.voter.Linear() }
+
 // RegisterLost reports whether this node's register is damaged, and not fetched yet.
 func (p *Partition) RegisterLost() bool { return p.en.Votes && p.voter.IsLost() }
 

@@ -72,7 +72,7 @@ func TestRulesOfUsers(t *testing.T) {
 
 func rulesOf(rules []conf.KeyspaceRule) *keyRules {
 	k := new(keyRules)
-	k.set(rules)
+	k.set(rules, "QUORUM")
 	return k
 }
 
@@ -98,5 +98,14 @@ func TestLongestPrefixDecidesOnSiblings(t *testing.T) {
 	}
 	if rulesOf(rules[1:]).now.Load().siblings != nil {
 		t.Error("keys are looked up although no rule keeps siblings")
+	}
+}
+
+func TestWriteLevelOfAKey(t *testing.T) {
+	of := rulesOf([]conf.KeyspaceRule{{Prefix: "page:", Write: "ONE"}, {Prefix: "page:r:", Read: "ONE"}}).writeLevel
+	for name, want := range map[string]string{"page:1": "ONE", "page:r:1": "QUORUM", "other": "QUORUM"} {
+		if got := of([]byte(name)).String(); got != want {
+			t.Errorf("%q is written at %s, want %s", name, got, want)
+		}
 	}
 }

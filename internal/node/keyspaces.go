@@ -1,11 +1,13 @@
 package node
 
 import (
+	"cmp"
 	"slices"
 	"sync/atomic"
 	"time"
 
 	"github.com/rondokv/rondo/cluster/prefix"
+	"github.com/rondokv/rondo/cluster/quorum"
 	"github.com/rondokv/rondo/conf"
 )
 
@@ -16,13 +18,18 @@ type keyRules struct{ now atomic.Pointer[keyRuleTables] }
 type keyRuleTables struct {
 	lifetime             prefix.Table[time.Duration]
 	siblings, linearOnly prefix.Table[bool]
+	write                prefix.Table[quorum.Choice]
+	defaultWrite         quorum.Choice
 }
 
-func (k *keyRules) set(rules []conf.KeyspaceRule) {
+func (k *keyRules) set(rules []conf.KeyspaceRule, defaultWrite string) {
 	k.now.Store(&keyRuleTables{
 		lifetime:   byPrefix(rules, (*conf.KeyspaceRule).Lifetime),
 		siblings:   byPrefix(rules, func(r *conf.KeyspaceRule) bool { return r.Conflict == conf.ConflictSiblings }),
 		linearOnly: byPrefix(rules, func(r *conf.KeyspaceRule) bool { return r.Write == conf.LevelLinear }),
+
+		write:        byPrefix(rules, func(r *conf.KeyspaceRule) quorum.Choice { return choiceOf(r.Write) }),
+		defaultWrite: cmp.Or(choiceOf(defaultWrite), quorum.Choice{Level: quorum.Quorum}),
 	})
 }
 
@@ -30,6 +37,17 @@ func (k *keyRules) lifetime(name []byte) time.Duration { return k.now.Load().lif
 func (k *keyRules) noCache() bool                      { return len(k.now.Load().lifetime) == 0 }
 func (k *keyRules) keepsSiblings(name []byte) bool     { return k.now.Load().siblings.Find(name) }
 func (k *keyRules) linearOnly(name []byte) bool        { return k.now.Load().linearOnly.Find(name) }
+
+func (k *keyRules) writeLevel(name []byte) quorum.Choice {
+	t := k.now.Load()
+	return cmp.Or(t.write.Find(name), t.defaultWrite)
+}
+
+// choiceOf parses a level that the settings have checked. It returns no level for an empty text.
+func choiceOf(text string) quorum.Choice {
+	c, _ := quorum.Parse(text)
+	return c
+}
 
 // byPrefix returns a table with a value of each rule; nil if all values are zero.
 func byPrefix[T comparable](rules []conf.KeyspaceRule, valueOf func(*conf.KeyspaceRule) T) prefix.Table[T] {
@@ -46,7 +64,7 @@ func (n *Node) followKeyspaces() *keyRules {
 	k := new(keyRules)
 	n.settings.watch(func(cfg *conf.Config) {
 		rules := cfg.KeyspaceRules()
-		k.set(rules)
+		k.set(rules, cfg.WriteLevel)
 		prefixes := make([]string, len(rules))
 		for i := range rules {
 			prefixes[i] = rules[i].Prefix

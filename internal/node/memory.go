@@ -18,7 +18,8 @@ import (
 const (
 	largestMemtable  = engine.DefaultMemTableBytes
 	smallestMemtable = 4 << 20
-	memtableShare    = 9 // each takes this part of the store's memory, and all writes together about half
+	memtableShare    = 9   // each takes this part of the store's memory, and all writes together about half
+	memtableOfDisk   = 100 // each takes at most this part of the disk. The logs and the write buffer need the space of ten
 	smallestStore    = 32 << 20
 	programBytes     = 48 << 20 // the code, stacks of C, and what its allocator holds
 	smallestCache    = 1 << 20
@@ -31,6 +32,14 @@ func memtableBytes(limit int64) int64 {
 		return largestMemtable
 	}
 	return min(max(storeBytes(limit)/memtableShare>>20<<20, smallestMemtable), largestMemtable)
+}
+
+// memtableOnDisk shrinks a memtable so that its logs fit a small disk; 0 means a disk of unknown size.
+func memtableOnDisk(memtable, disk int64) int64 {
+	if disk <= 0 {
+		return memtable
+	}
+	return min(memtable, max(disk/memtableOfDisk>>20<<20, smallestMemtable))
 }
 
 // largeStringBytes returns the size of the cache of large strings, which is a part of the runtime's memory; a limit of 0 means none.

@@ -249,7 +249,7 @@ func engineOptions(cfg conf.Config, log *slog.Logger, ended chan<- error) engine
 		Durability:      policy,
 		RowCacheBytes:   cfg.CacheRows,
 		BlockCacheBytes: cfg.CacheBlocks,
-		MemTableBytes:   memtableBytes(cfg.MemoryLimit),
+		MemTableBytes:   memtableOnDisk(memtableBytes(cfg.MemoryLimit), conf.Probe(cfg.Dir).DiskBytes),
 		DiskReserve:     cfg.DiskReserve,
 		MaxOpenFiles:    tableFiles(fileLimit(), mostConnections(cfg)+tierFiles(cfg)),
 		AcceptDataLoss:  cfg.AcceptDataLoss,
@@ -305,6 +305,7 @@ func startCluster(cfg conf.Config, n *Node) (*cluster.Node, error) {
 		NoCache:           rules.noCache,
 		KeepsSiblings:     rules.keepsSiblings,
 		LinearOnly:        rules.linearOnly,
+		WriteLevel:        rules.writeLevel,
 		CacheGrace:        cfg.CacheGrace,
 		ScrubInterval:     cfg.ScrubInterval,
 		ScrubRate:         cfg.ScrubRate,
@@ -315,6 +316,9 @@ func startCluster(cfg conf.Config, n *Node) (*cluster.Node, error) {
 		TierOutage:        tierOutage(n.store),
 		WriteStall:        engine.WriteStalls{Store: n.store}.Current,
 		Questions:         n.sentinel.prepare(cfg, n),
+	}
+	if cfg.TierLocation == "" { // a tier frees the disk by itself
+		o.CacheSpace = engine.NewCacheSpace(n.store)
 	}
 	if n.embedded {
 		o.LargeStringBytes = min(o.LargeStringBytes, int(cfg.CacheRows))

@@ -83,6 +83,8 @@ type Options struct {
 	KeepsSiblings func(name []byte) bool
 	// LinearOnly reports whether only writes at LINEAR may change a key, except for expiry, eviction and flushes; nil: no key is like that.
 	LinearOnly func(name []byte) bool
+	// WeakWrite is called when this node begins a client's write that needs no majority of the replicas; it may be nil.
+	WeakWrite func()
 	// Checkpoints lets the cluster recognise an old copy of this node's disk; nil: the node keeps no checkpoints.
 	Checkpoints Checkpoints
 	// Elements has what was read lately of long collections; nil keeps nothing. The driver tells it of rows that it removes itself: see Batch.
