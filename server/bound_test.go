@@ -17,6 +17,22 @@ func (r *rig) bind(b evict.Limit) {
 	r.srv.apply(set)
 }
 
+// Redis's tools compare used_memory with maxmemory.
+func TestUsedMemoryFollowsMaxMemory(t *testing.T) {
+	r := newRig(t)
+	c := r.dial(r.forward)
+	c.want("OK", "SET", "a", "b")
+	for _, limit := range []int64{1 << 30, 0} {
+		r.bind(evict.Limit{Bytes: limit})
+		info := string(c.do("INFO", "memory").Str)
+		for _, field := range []string{"used_memory", "used_memory_peak", "used_memory_dataset"} {
+			if isData := strings.Contains(info, fmt.Sprintf("\n%s:%d\r", field, r.srv.node.DataBytes())); isData != (limit > 0) {
+				t.Errorf("with maxmemory %d, %s is the size of the data: %v", limit, field, isData)
+			}
+		}
+	}
+}
+
 // The replies are those of redis-server 7.0.
 func TestOutOfRoom(t *testing.T) {
 	const oom = "-OOM command not allowed when used memory > 'maxmemory'."

@@ -94,6 +94,27 @@ groups:
       summary: "{{ $labels.job }}: a transaction has been unfinished for {{ $value | humanizeDuration }}."
       manual: docs/monitoring.md#transactions
 
+  # maxmemory
+
+  # A node that evicts is always at its limit, so that is no reason for an alert.
+  - alert: RondoMaxmemoryNear
+    expr: >-
+      rondo_maxmemory_data_bytes / (rondo_maxmemory_bytes > 0) > 0.9
+      and rondo_maxmemory_evicts == 0 and rondo_maxmemory_full == 0
+    for: 5m
+    labels: {severity: warning}
+    annotations:
+      summary: "{{ $labels.job }}: {{ $labels.instance }} has used {{ $value | humanizePercentage }} of maxmemory, and evicts no keys."
+      manual: docs/cache.md#what-is-counted
+
+  - alert: RondoMaxmemoryReached
+    expr: rondo_maxmemory_full == 1
+    for: 1m
+    labels: {severity: critical}
+    annotations:
+      summary: "{{ $labels.job }}: {{ $labels.instance }} is above maxmemory and cannot evict, so writes return OOM."
+      manual: docs/cache.md#what-is-counted
+
   # Disks
 
   - alert: RondoDiskNearlyFull

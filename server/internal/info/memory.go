@@ -8,6 +8,18 @@ import (
 	"github.com/rondokv/rondo/server/stats"
 )
 
+// usedMemory has the figures of INFO's used_memory and its variants, in bytes.
+type usedMemory struct{ all, peak, startup, dataset int64 }
+
+// usedMemory describes the data while there is a maxmemory, because Redis's tools compare the two. Otherwise it describes the process.
+func (r *Reporter) usedMemory(m memoryFigures, maxMemory int64) usedMemory {
+	if maxMemory > 0 {
+		data := r.src.Node.DataBytes()
+		return usedMemory{all: data, peak: raise(&r.dataPeak, data), dataset: data}
+	}
+	return usedMemory{all: m.used, peak: m.peak, startup: m.startup, dataset: min(max(r.storeBytes().cached, 0), m.used)}
+}
+
 // MemoryDoctor returns the text of MEMORY DOCTOR, with Redis's thresholds.
 func (r *Reporter) MemoryDoctor() string {
 	const enough = 5 << 20

@@ -6,6 +6,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/rondokv/rondo/cluster"
+	"github.com/rondokv/rondo/cluster/evict"
 	"github.com/rondokv/rondo/engine/object"
 	"github.com/rondokv/rondo/server/conn"
 	"github.com/rondokv/rondo/server/internal/admission"
@@ -27,8 +28,12 @@ func (r *Reporter) Collect(ch chan<- prometheus.Metric) {
 
 func (r *Reporter) collectTotals(w metricWriter) {
 	t, conns := r.src.Totals, &r.src.Conns.Counters
-	w.counter("evicted_keys_total", "Keys that this node evicted because of maxmemory.", r.src.Node.Evictor().Count())
+	w.counter("evicted_keys_total", "Keys that this node evicted because of maxmemory or a filling disk.", r.src.Node.Evictor().Count())
 	w.gauge("maxmemory_data_bytes", "Size of the keys on this node before compression: the figure that maxmemory limits.", r.src.Node.DataBytes())
+	e := r.src.Node.Evictor()
+	w.gauge("maxmemory_bytes", "The setting maxmemory; 0 is none.", e.MaxBytes())
+	w.gauge("maxmemory_evicts", "1 unless maxmemory-policy is noeviction.", one(e.Policy() != evict.None))
+	w.gauge("maxmemory_full", "1 while writes that add data return OOM.", one(e.Full()))
 	w.counter("connections_received_total", "Client connections accepted.", conns.Accepted.Load())
 	w.counter("connections_rejected_total", "Client connections turned away: over maxclients, or by protected mode.", conns.Rejected.Load())
 	w.counter("keyspace_hits_total", "Keys that reads found.", t.Hits.Load())
@@ -177,4 +182,11 @@ func (w metricWriter) latency(name, help string, h stats.Snapshot) {
 		}
 	}
 	w.ch <- prometheus.MustNewConstHistogram(w.desc(name, help), uint64(h.Total), float64(h.Nanos)/1e9, buckets)
+}
+
+func one(b bool) int64 {
+	if b {
+		return 1
+	}
+	return 0
 }

@@ -21,6 +21,7 @@ type Reporter struct {
 	rates    stats.Rates
 	ttls     ttlMeans
 	peak     atomic.Int64                   // the highest memory use so far, in bytes
+	dataPeak atomic.Int64                   // the largest size of the data so far
 	startup  atomic.Int64                   // the memory use at the first reading
 	baseline atomic.Pointer[lifetimeCounts] // at the last ResetStats
 
@@ -42,6 +43,7 @@ func (r *Reporter) Sample() {
 	in, out := r.src.Clients.NetBytes()
 	r.rates.Sample(r.src.Conns.Now(), stats.Totals{Commands: r.src.Totals.Commands.Load(), BytesIn: in, BytesOut: out})
 	r.readMemory()
+	raise(&r.dataPeak, r.src.Node.DataBytes())
 	_ = r.ttls.sample(r.src.Node) // the sweeper reports unreadable rows
 }
 

@@ -112,6 +112,36 @@ tests:
     - {value: 1, labels: '{alertname="RondoOverloaded", job="a"}'}
   - {eval_time: 19m, expr: *firing, exp_samples: []}
 
+- name: nodes are at 80 %, 95 % and 101 % of maxmemory, one evicts, and one has no limit
+  interval: 1m
+  input_series:
+  - {series: 'rondo_maxmemory_data_bytes{job="a", instance="1"}', values: 80x10}
+  - {series: 'rondo_maxmemory_bytes{job="a", instance="1"}', values: 100x10}
+  - {series: 'rondo_maxmemory_evicts{job="a", instance="1"}', values: 0x10}
+  - {series: 'rondo_maxmemory_full{job="a", instance="1"}', values: 0x10}
+  - {series: 'rondo_maxmemory_data_bytes{job="a", instance="2"}', values: 95x10}
+  - {series: 'rondo_maxmemory_bytes{job="a", instance="2"}', values: 100x10}
+  - {series: 'rondo_maxmemory_evicts{job="a", instance="2"}', values: 0x10}
+  - {series: 'rondo_maxmemory_full{job="a", instance="2"}', values: 0x10}
+  - {series: 'rondo_maxmemory_data_bytes{job="a", instance="3"}', values: 101x10}
+  - {series: 'rondo_maxmemory_bytes{job="a", instance="3"}', values: 100x10}
+  - {series: 'rondo_maxmemory_evicts{job="a", instance="3"}', values: 0x10}
+  - {series: 'rondo_maxmemory_full{job="a", instance="3"}', values: 1x10}
+  - {series: 'rondo_maxmemory_data_bytes{job="a", instance="4"}', values: 101x10}
+  - {series: 'rondo_maxmemory_bytes{job="a", instance="4"}', values: 100x10}
+  - {series: 'rondo_maxmemory_evicts{job="a", instance="4"}', values: 1x10}
+  - {series: 'rondo_maxmemory_full{job="a", instance="4"}', values: 0x10}
+  - {series: 'rondo_maxmemory_data_bytes{job="a", instance="5"}', values: 500x10}
+  - {series: 'rondo_maxmemory_bytes{job="a", instance="5"}', values: 0x10}
+  - {series: 'rondo_maxmemory_evicts{job="a", instance="5"}', values: 0x10}
+  - {series: 'rondo_maxmemory_full{job="a", instance="5"}', values: 0x10}
+  promql_expr_test:
+  - eval_time: 10m
+    expr: *firing
+    exp_samples:
+    - {value: 1, labels: '{alertname="RondoMaxmemoryNear", job="a", instance="2"}'}
+    - {value: 1, labels: '{alertname="RondoMaxmemoryReached", job="a", instance="3"}'}
+
 - name: disks of 100 GiB are 70 % full, 85 % full and full
   interval: 1m
   input_series:
