@@ -58,9 +58,6 @@ func (d *diskWatch) follow(evicts bool) (limit int64) {
 		d.ampleAt = now
 	}
 	d.waits.Store(limit > 0 && now.Sub(d.ampleAt) < diskPatience)
-	if limit > 0 {
-		d.filled.Store(true)
-	}
 	if limit == 0 || d.o.Counts.Bytes() <= limit {
 		return limit
 	}

@@ -49,6 +49,18 @@ func TestTarget(t *testing.T) {
 	}
 }
 
+// Without maxmemory, LRU needs the uses of keys once the disk fills.
+func TestAFillingDiskStartsTracking(t *testing.T) {
+	disk := new(fixedDisk)
+	e := New(Options{Counts: new(keyspace.Counts), Disk: disk})
+	for _, disk.limit = range []int64{0, 100} {
+		e.target(&parsedLimit{policy: AllKeysLRU})
+		if e.SetLimit(Limit{Policy: AllKeysLRU.String()}); e.Tracking() != (disk.limit > 0) {
+			t.Errorf("with a limit of %d for the disk, uses are tracked: %v", disk.limit, e.Tracking())
+		}
+	}
+}
+
 func TestWritersWaitForTheDiskWhileThereIsHope(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		disk := &fixedDisk{limit: 1, short: true}

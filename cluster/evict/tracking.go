@@ -102,7 +102,7 @@ func (e *Evictor) fitUses(l *parsedLimit) {
 		keys += e.o.Counts.Keys(db)
 	}
 	switch p := l.policy; {
-	case !p.Frequent() && (!p.Recent() || l.Bytes <= 0 && !e.disk.filled.Load()):
+	case !p.Frequent() && (!p.Recent() || l.Bytes <= 0):
 		e.uses.Store(nil)
 	case uses == nil || uses.Frequent() != p.Frequent():
 		e.uses.CompareAndSwap(uses, NewUses(keys, p.Frequent()))

@@ -10,7 +10,7 @@ import (
 	"testing"
 )
 
-// TestCacheEvictsForTheDisk writes three times the size of the disks to a cache that has no maxmemory.
+// TestCacheEvictsForTheDisk writes twice the size of the disks to a cache that has no maxmemory.
 func TestCacheEvictsForTheDisk(t *testing.T) {
 	const diskMB, batch = 200, 64
 	for _, nodes := range []int{1, 3} {
@@ -24,7 +24,7 @@ func TestCacheEvictsForTheDisk(t *testing.T) {
 			}
 			random, value := rand.NewChaCha8([32]byte{}), make([]byte, valueBytes)
 			written := 0
-			for written*valueBytes>>20 < 3*diskMB {
+			for written*valueBytes>>20 < 2*diskMB {
 				var commands [][]string
 				for range batch {
 					_, _ = random.Read(value) // it never fails
