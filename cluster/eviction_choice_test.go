@@ -246,3 +246,49 @@ func TestEvictionAndExpiryReadOnlyTheirVictims(t *testing.T) {
 		})
 	}
 }
+
+// primaryOfHot leads one slot of a node's data.
+type primaryOfHot struct {
+	evict.Node
+	evict.Remover
+	slot object.Slot
+}
+
+func (p primaryOfHot) IsPrimary(slot object.Slot) bool { return slot/16 == p.slot/16 }
+
+// A primary whose keys are all in use waits while other primaries evict idle keys. It evicts its own keys if they do not.
+func TestPrimaryOfUsedKeysYields(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		b := start(t, newHeldStore(), nil, 0)
+		defer b.node.Close()
+		hot, cold := population{prefix: "hot", keys: 100, slots: 1}, population{prefix: "cold", keys: 400, slots: 1}
+		hot.write(b)
+		cold.write(b)
+		n := b.node
+		host := &evictionHost{
+			view: n.view, partitions: n.partitions, counts: &n.counts, writer: n.expirer.writer, levels: &n.removals, expirer: &n.expirer,
+		}
+		first, _ := hot.call(b, 0, nil)
+		e := evict.New(evict.Options{
+			Node: primaryOfHot{host, host, first.Slot}, Counts: &n.counts, Rows: n.store, SlotsPerPartition: 16, Now: n.clock.Read, Secret: n.secret,
+		})
+		host.evicted = e.Evicted
+		e.SetLimit(evict.Limit{Bytes: n.DataBytes() / 2, Policy: evict.AllKeysLRU.String(), Samples: 5})
+		for i := range hot.keys {
+			c, o := hot.call(b, i, nil)
+			e.Used([]evict.Use{{Key: o.ref, Found: true}}, func(object.KeyRef) object.Slot { return c.Slot })
+		}
+		go e.Run(t.Context())
+		for i := range 10 {
+			time.Sleep(300 * time.Millisecond)
+			c, _ := cold.call(b, i, func(m *object.Mutation, _ *object.Input) { m.Delete(0) })
+			b.run(c)
+		}
+		if e.Count() != 0 || e.Full() {
+			t.Errorf("%d used keys were evicted while the data shrank; full: %v", e.Count(), e.Full())
+		}
+		if time.Sleep(2 * time.Second); e.Count() == 0 {
+			t.Error("the node waits for other primaries that evict nothing")
+		}
+	})
+}

@@ -116,11 +116,11 @@ func (b *nameBook) emptyLocked(p *namePage) {
 	p.names, p.text, p.live = nil, nil, 0
 }
 
+// crowded reports whether the book is nearly full.
+func (b *nameBook) crowded() bool { return b != nil && b.used.Load() > b.limit-b.limit/4 }
+
 // close leaves the memory of a partition to the other partitions.
 func (b *nameBook) close(first object.Slot) {
-	if b == nil {
-		return
-	}
 	p := b.lock(first)
 	defer p.mu.Unlock()
 	b.emptyLocked(p)
