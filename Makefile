@@ -128,6 +128,7 @@ console:         tools-clients               ; mkdir -p bin/console && SCREENSHO
 crash:                                       ; $(call system,crash)
 datacenters:     tools-test                  ; $(call system,chaos,TestSecondDatacenter)
 differential:    tools-test tools-servers tools-redis72 tools-redis74 ; $(call system,differential)
+django:          tools-clients tools-django  ; $(call system,django)
 documents:       tools-clients tools-kvrocks ; .ci/system documents,clients,chaos -run 'TestAgreesWithKvrocks|TestDocuments' $(ARGS)
 embedding:                                   ; STARTS=100 .ci/gotest -tags blackbox ./embedded/... && .ci/system embedding,cli -run 'OutsideModule|UnixSocket'
 exports:         tools-test tools-servers    ; $(call system,export)
