@@ -173,7 +173,7 @@ func (n *Node) openParts(o *Options) {
 	host := &evictionHost{view: v, partitions: n.partitions, counts: &n.counts, writer: writer, levels: &n.removals, expirer: &n.expirer}
 	n.evictor = evict.New(evict.Options{
 		Node: host, Counts: &n.counts, Rows: n.store, SlotsPerPartition: o.SlotsPerPartition, Now: n.clock.Read, Logger: n.log,
-		Secret: n.secret, Cluster: useCarrier{n}, Disk: o.CacheSpace,
+		Secret: n.secret, Cluster: useCarrier{n}, Disk: o.CacheSpace, MayEvict: n.removals.mayEvict,
 	})
 	host.evicted = n.evictor.Evicted
 	n.removals = removalLevels{view: v, partitions: n.partitions, policy: n.evictor.Policy, writeLevel: o.WriteLevel, lifetime: o.Lifetime}

@@ -53,6 +53,11 @@ func (l *removalLevels) ofEviction(k object.RowKey) quorum.Level {
 	return quorum.One
 }
 
+// mayEvict reports whether the level of a key's eviction can be met.
+func (l *removalLevels) mayEvict(k object.RowKey) bool {
+	return l.hasMajority(k.Slot) || l.mayRemoveAlone(k)
+}
+
 // ofSweep returns the level at which an expired key or field is removed now.
 func (l *removalLevels) ofSweep(k object.RowKey) quorum.Level {
 	if l.hasMajority(k.Slot) {

@@ -21,6 +21,53 @@ func (*expiringSet) Eval(_ *object.Input, _ *object.View, m *object.Mutation) {
 	m.Set(0, []byte("v"), time.Now().Add(time.Minute).UnixMilli())
 }
 
+func setExpiring(t *testing.T, n *Node, key string, level quorum.Level) {
+	t.Helper()
+	op, at := &expiringSet{key: [1]object.KeyRef{{Name: []byte(key)}}}, Level{Level: level}
+	call := &Call{Request: dynamo.Request{Op: op, Slot: slotOf(key), Write: true, ReadLevel: at, WriteLevel: at}}
+	n.Start(call)
+	if n.Finish([]*Call{call}); call.Err != nil {
+		t.Fatal(call.Err)
+	}
+}
+
+// Keys that need a majority do not hide the keys that can be evicted, although the policy prefers them.
+func TestEvictionPassesOverKeysThatNeedAMajority(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		const sessions, pages = 400, 100
+		c := newTown(t, 3, 3, func(o *Options) {
+			o.WriteLevel = func(name []byte) Level {
+				if name[0] == 'p' {
+					return Level{Level: quorum.One}
+				}
+				return Level{Level: quorum.Quorum}
+			}
+		})
+		n := c.nodes[0]
+		c.Down[1].Store(true)
+		c.Down[2].Store(true)
+		for i := range sessions {
+			setExpiring(t, n, fmt.Sprint("session", i), quorum.One)
+		}
+		limit := evict.Limit{Bytes: n.DataBytes(), Policy: evict.VolatileTTL.String(), Samples: 5}
+		time.Sleep(time.Second)
+		for i := range pages {
+			setExpiring(t, n, fmt.Sprint("page", i), quorum.One)
+		}
+		n.evictor.SetLimit(limit)
+		if time.Sleep(time.Second); n.DataBytes() > limit.Bytes || n.counts.Keys(0) != sessions {
+			t.Errorf("%d keys are left, with %d of %d bytes", n.counts.Keys(0), n.DataBytes(), limit.Bytes)
+		}
+		for i := range 2 * pages {
+			setExpiring(t, n, fmt.Sprint("session", sessions+i), quorum.One)
+			time.Sleep(10 * time.Millisecond)
+		}
+		if time.Sleep(2 * time.Second); !n.evictor.Full() {
+			t.Errorf("writes are accepted with %d of %d bytes", n.DataBytes(), limit.Bytes)
+		}
+	})
+}
+
 // A node without a majority evicts and sweeps the keys of a cache that clients may write, and no other keys.
 func TestRemovalWithoutMajority(t *testing.T) {
 	for _, tc := range []struct {
@@ -54,27 +101,18 @@ func TestRemovalWithoutMajority(t *testing.T) {
 						}
 					})
 					n := c.nodes[0]
-					write := func(key string, level quorum.Level) {
-						op := &expiringSet{key: [1]object.KeyRef{{Name: []byte(key)}}}
-						at := Level{Level: level}
-						call := &Call{Request: dynamo.Request{Op: op, Slot: slotOf(key), Write: true, ReadLevel: at, WriteLevel: at}}
-						n.Start(call)
-						if n.Finish([]*Call{call}); call.Err != nil {
-							t.Fatal(call.Err)
-						}
-					}
 					key := "k"
 					for !n.view.IsPrimary(slotOf(key)) {
 						key += "k"
 					}
-					write(key, max(tc.past, quorum.Quorum))
+					setExpiring(t, n, key, max(tc.past, quorum.Quorum))
 					time.Sleep(time.Second)
 					for i := 1; i < tc.replicas; i++ {
 						c.Down[i].Store(true)
 					}
 					time.Sleep(50 * time.Second)
 					if tc.client != 0 {
-						write("other", tc.client)
+						setExpiring(t, n, "other", tc.client)
 					}
 					limit := evict.Limit{Bytes: 1, Policy: tc.policy.String(), Samples: 5}
 					if sweep {
