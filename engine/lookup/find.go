@@ -106,7 +106,7 @@ func (t *Tables) newest(r *blockReader, f *file, k wanted) (v version, has bool)
 
 // read reads a block into the room of r, and reports whether it could.
 func (t *Tables) read(r *blockReader, f *file, h block.Handle) bool {
-	if !t.readCached(r, f, h) {
+	if !t.readCached(f, r.room(h), h.Offset) {
 		if _, err := f.disk.ReadAt(r.room(h), int64(h.Offset)); err != nil {
 			return false
 		}
@@ -115,12 +115,12 @@ func (t *Tables) read(r *blockReader, f *file, h block.Handle) bool {
 	return true
 }
 
-// readCached reads a block if that needs no wait, and keeps track of whether the disk is in use.
-func (t *Tables) readCached(r *blockReader, f *file, h block.Handle) bool {
+// readCached fills p if that needs no wait, and keeps track of whether the disk is in use.
+func (t *Tables) readCached(f *file, p []byte, offset uint64) bool {
 	if f.cached == nil {
 		return false
 	}
-	if !f.cached.ReadCached(r.room(h), int64(h.Offset)) {
+	if !f.cached.ReadCached(p, int64(offset)) {
 		t.cold.Store(coldReads)
 		return false
 	}

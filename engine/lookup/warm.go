@@ -76,8 +76,10 @@ func (w *warming) file(f *file, k wanted) Answer {
 		return Unknown
 	}
 	read := false
-	if w.tables.opts.SlowReads || !w.seemsCached(f, h) {
+	if h.Length < probedBlock || w.tables.opts.SlowReads {
 		read = w.block(f, h, w.wait)
+	} else if !w.tables.readCached(f, w.reader.room(h)[:1], h.Offset+h.Length/2) {
+		w.fetch(f, h, w.wait)
 	}
 	has := f.filter != nil || remote
 	// A filter is seldom wrong, and to find that out the block must be unpacked twice. Only a remote read under a lock costs more.
@@ -90,20 +92,17 @@ func (w *warming) file(f *file, k wanted) Answer {
 	return Absent
 }
 
-// probedBlock is the length from which the middle of a block is in a page that no other block shares.
+// probedBlock is the length from which the middle of a block is in a page that no other block shares. The pages of a block come and go
+// together, so a read of that byte tells whether the block is cached, and saves a copy.
 const probedBlock = 8 << 10
-
-// seemsCached reports whether the page cache has the middle of a large block. Its pages come and go together, so one byte saves a copy of all.
-func (w *warming) seemsCached(f *file, h block.Handle) bool {
-	return h.Length >= probedBlock && f.cached != nil && f.cached.ReadCached(w.reader.room(h)[:1], int64(h.Offset+h.Length/2))
-}
 
 // block reports whether the reader has the block now.
 func (w *warming) block(f *file, h block.Handle, wait bool) (read bool) {
-	cached := w.tables.readCached(w.reader, f, h)
-	if cached {
-		return true
-	}
+	return w.tables.readCached(f, w.reader.room(h), h.Offset) || w.fetch(f, h, wait)
+}
+
+// fetch is block for a block that is not cached.
+func (w *warming) fetch(f *file, h block.Handle, wait bool) (read bool) {
 	w.missing = true
 	if !wait {
 		f.prefetchBlock(h)
