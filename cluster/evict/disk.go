@@ -30,8 +30,7 @@ const (
 type diskWatch struct {
 	o *Options
 
-	waits  atomic.Bool // writers wait while the disk is short
-	filled atomic.Bool // the disk has had a limit since the start
+	waits atomic.Bool // writers wait while the disk is short
 
 	ampleAt time.Time // when the disk was last not short
 

@@ -34,8 +34,8 @@ func TestTarget(t *testing.T) {
 		{"a large disk", AllKeysLRU, 900, 0, 500, 500, 900},
 		{"maxmemory is lower", AllKeysLRU, 700, 800, 500, 300, 700},
 		{"the disk is lower", AllKeysLRU, 900, 800, 700, 300, 800},
-		{"no maxmemory", VolatileTTL, 0, 800, 700, 300, 800},
-		{"the node keeps its share, whatever other primaries keep", AllKeysLRU, 0, 800, 500, 700, 1100},
+		{"a database without maxmemory", AllKeysLFU, 0, 800, 700, 300, 0},
+		{"the node keeps its share, whatever other primaries keep", AllKeysLRU, 2000, 800, 500, 700, 1100},
 		{"no eviction", None, 900, 800, 700, 300, 0},
 	} {
 		counts, disk := new(keyspace.Counts), &fixedDisk{limit: tc.disk}
@@ -43,20 +43,8 @@ func TestTarget(t *testing.T) {
 		counts.Add(1, 3, keyspace.Tally{Keys: 1, Bytes: tc.others})
 		e := New(Options{Node: leadsSlotZero{}, Counts: counts, Disk: disk})
 		got := e.target(&parsedLimit{Limit: Limit{Bytes: tc.maxMemory}, policy: tc.policy})
-		if got != tc.want || disk.released != (tc.policy == None) {
+		if got != tc.want || disk.released != (tc.want == 0) {
 			t.Errorf("%s: the target is %d, want %d; released: %v", tc.name, got, tc.want, disk.released)
-		}
-	}
-}
-
-// Without maxmemory, LRU needs the uses of keys once the disk fills.
-func TestAFillingDiskStartsTracking(t *testing.T) {
-	disk := new(fixedDisk)
-	e := New(Options{Counts: new(keyspace.Counts), Disk: disk})
-	for _, disk.limit = range []int64{0, 100} {
-		e.target(&parsedLimit{policy: AllKeysLRU})
-		if e.SetLimit(Limit{Policy: AllKeysLRU.String()}); e.Tracking() != (disk.limit > 0) {
-			t.Errorf("with a limit of %d for the disk, uses are tracked: %v", disk.limit, e.Tracking())
 		}
 	}
 }

@@ -10,7 +10,7 @@ import (
 	"testing"
 )
 
-// TestCacheEvictsForTheDisk writes twice the size of the disks to a cache that has no maxmemory.
+// TestCacheEvictsForTheDisk writes twice the size of the disks to a cache whose maxmemory is far larger.
 func TestCacheEvictsForTheDisk(t *testing.T) {
 	const diskMB, batch = 200, 64
 	for _, nodes := range []int{1, 3} {
@@ -19,7 +19,7 @@ func TestCacheEvictsForTheDisk(t *testing.T) {
 				t.Skip("make full-disks runs it")
 			}
 			c := start(t, nodes, diskMB)
-			if got := c.do("CONFIG SET maxmemory-policy allkeys-lru"); got != "+OK" {
+			if got := c.do("CONFIG SET maxmemory 1tb maxmemory-policy allkeys-lru"); got != "+OK" {
 				t.Fatal(got)
 			}
 			random, value := rand.NewChaCha8([32]byte{}), make([]byte, valueBytes)
