@@ -152,6 +152,11 @@ func (k *bookkeeper) prepareLocked(p *partition, c *inventory.Change) *booking {
 	if p.core != nil && len(c.Counts) > 0 {
 		c.Lost = p.core.Lost()
 	}
+	if c.Emptied {
+		p.node.evictor.Flushed(k.partitions.firstSlot(p.number), inventory.AllDBs)
+	} else if c.Clears != 0 {
+		p.node.evictor.Flushed(k.partitions.firstSlot(p.number), c.Clears)
+	}
 	b := k.idle.Get().(*booking)
 	p.inventory.Prepare(&b.Batch, c)
 	return b

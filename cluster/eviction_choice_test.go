@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/rondokv/rondo/cluster/evict"
+	"github.com/rondokv/rondo/cluster/keyspace"
 	"github.com/rondokv/rondo/engine/object"
 )
 
@@ -64,6 +65,10 @@ func (b *bench) limit(policy evict.Policy, bytes int64) {
 	b.node.evictor.SetLimit(evict.Limit{Bytes: bytes, Policy: policy.String(), Samples: 5})
 }
 
+func inBubble(t *testing.T, name string, test func(*testing.T)) {
+	t.Run(name, func(t *testing.T) { synctest.Test(t, test) })
+}
+
 // Used keys outlive idle keys, wherever the keys are and wherever their names come from.
 func TestWhichKeysSurvive(t *testing.T) {
 	for _, layout := range []struct {
@@ -84,8 +89,8 @@ func TestWhichKeysSurvive(t *testing.T) {
 					hot, cold := layout.hot, layout.cold
 					hot.keys, cold.keys, hot.ttl, cold.ttl = 100, 300, 2*ttl, ttl
 					hot.prefix, cold.prefix = "hot", "cold"
-					t.Run(fmt.Sprintf("%s/%s/ttl %s/known %v", layout.name, policy, ttl, known), func(t *testing.T) {
-						synctest.Test(t, func(t *testing.T) { wantSurvivors(t, policy, hot, cold, known) })
+					inBubble(t, fmt.Sprintf("%s/%s/ttl %s/known %v", layout.name, policy, ttl, known), func(t *testing.T) {
+						wantSurvivors(t, policy, hot, cold, known)
 					})
 				}
 			}
@@ -144,7 +149,7 @@ func TestFewKeysExpire(t *testing.T) {
 			b := start(t, newHeldStore(), nil, 0)
 			defer b.node.Close()
 			counters := population{prefix: "counter", keys: 2000, slots: 4}
-			pages := population{prefix: "page", keys: 4, slots: 4, ttl: time.Hour, bytes: 10_000}
+			pages := population{prefix: "page", keys: 12, slots: 4, ttl: time.Hour, bytes: 10_000}
 			counters.write(b)
 			pages.write(b)
 			for want := pages.keys - 1; want >= -1; want-- {
@@ -167,7 +172,7 @@ func TestCandidatesAreCheckedAgain(t *testing.T) {
 		policy evict.Policy
 		ttl    time.Duration
 	}{{evict.AllKeysLRU, time.Hour}, {evict.VolatileRandom, 0}, {evict.VolatileTTL, 9 * time.Hour}} {
-		synctest.Test(t, func(t *testing.T) {
+		inBubble(t, tc.policy.String(), func(t *testing.T) {
 			b := start(t, newHeldStore(), nil, 0)
 			defer b.node.Close()
 			b.limit(tc.policy, 1<<30)
@@ -191,7 +196,7 @@ func TestCandidatesAreCheckedAgain(t *testing.T) {
 	}
 }
 
-// valueCounter counts the reads of large rows.
+// valueCounter counts the reads of large rows, and of missing keys.
 type valueCounter struct {
 	Store
 	values atomic.Int64
@@ -201,7 +206,7 @@ const countedValue = 1000
 
 func (s *valueCounter) Get(dst, key []byte) ([]byte, error) {
 	row, err := s.Store.Get(dst, key)
-	s.values.Add(int64(one(len(row) > countedValue)))
+	s.values.Add(int64(one(len(row) > countedValue || row == nil && len(key) > object.ScanKeyLen)))
 	return row, err
 }
 
@@ -212,6 +217,8 @@ func (s *valueCounter) Scan(lo, hi []byte, fn func(key, row []byte) bool) error 
 	})
 }
 
+func (s *valueCounter) Left() object.Rows { return s }
+
 // Only the deletion of a key reads its row, and only once.
 func TestEvictionAndExpiryReadOnlyTheirVictims(t *testing.T) {
 	for _, tc := range []struct {
@@ -220,10 +227,10 @@ func TestEvictionAndExpiryReadOnlyTheirVictims(t *testing.T) {
 		known, expire bool
 	}{
 		{"names in the index", time.Hour, false, false},
-		{"names in memory", 0, true, false},
+		{"names in memory, after a flush", 0, true, false},
 		{"expiry", 100 * time.Millisecond, false, true},
 	} {
-		synctest.Test(t, func(t *testing.T) {
+		inBubble(t, tc.name, func(t *testing.T) {
 			store := &valueCounter{Store: newHeldStore()}
 			n, err := NewNode(Options{Store: store, ID: 1, Inc: 2, SlotsPerPartition: 16, RaiseCeiling: func(object.HLC) error { return nil }})
 			if err != nil {
@@ -233,6 +240,11 @@ func TestEvictionAndExpiryReadOnlyTheirVictims(t *testing.T) {
 			b := &bench{t: t, node: n}
 			if tc.known {
 				b.limit(evict.AllKeysLRU, 1<<30)
+				population{prefix: "flushed", tag: "k", keys: 100, slots: 5}.write(b)
+				if err := n.Flush(keyspace.All, 0, Level{}); err != nil {
+					t.Fatal(err)
+				}
+				time.Sleep(time.Second)
 			}
 			population{prefix: "k", keys: 300, slots: 5, ttl: tc.ttl, bytes: countedValue}.write(b)
 			store.values.Store(0)

@@ -5,6 +5,7 @@ import (
 	"sync"
 	"sync/atomic"
 
+	"github.com/rondokv/rondo/cluster/internal/inventory"
 	"github.com/rondokv/rondo/engine/object"
 )
 
@@ -90,20 +91,39 @@ func (b *nameBook) remove(key []byte) {
 	slot, _, _ := object.ParseScanKey(key)
 	p := b.lock(slot)
 	defer p.mu.Unlock()
-	at, known := p.names[idOf(key)]
-	if !known {
-		return
-	}
-	delete(p.names, idOf(key))
-	p.live -= int(at.to - at.from)
-	b.used.Add(-namesCost(1, int(at.to-at.from)))
-	if len(p.text) > 2*p.live {
+	if at, known := p.names[idOf(key)]; known {
+		b.removeLocked(p, idOf(key), at)
 		p.compactLocked()
 	}
 }
 
-// compactLocked frees the memory of removed names.
+func (b *nameBook) removeLocked(p *namePage, id keyID, at extent) {
+	delete(p.names, id)
+	p.live -= int(at.to - at.from)
+	b.used.Add(-namesCost(1, int(at.to-at.from)))
+}
+
+// flush removes a partition's names in some databases.
+func (b *nameBook) flush(first object.Slot, dbs object.DBSet) {
+	if b == nil {
+		return
+	}
+	p := b.lock(first)
+	defer p.mu.Unlock()
+	for id, at := range p.names {
+		if _, db, _ := object.ParseScanKey(p.text[at.from:]); dbs.Has(db) {
+			b.removeLocked(p, id, at)
+		}
+	}
+	p.compactLocked()
+	p.closed = p.closed && dbs != inventory.AllDBs
+}
+
+// compactLocked frees the memory of removed names, if they are most of the text.
 func (p *namePage) compactLocked() {
+	if len(p.text) <= 2*p.live {
+		return
+	}
 	names, text := p.names, p.text
 	p.names, p.text, p.live = make(map[keyID]extent, len(names)), make([]byte, 0, 2*p.live), 0
 	for _, at := range names {
@@ -135,7 +155,7 @@ func (b *nameBook) draw(first object.Slot, keys int64, limit int, fn func(key []
 	}
 	p := b.lock(first)
 	defer p.mu.Unlock()
-	if int64(len(p.names)) > 2*keys+runKeys { // a flush reports no names
+	if int64(len(p.names)) > 2*keys+runKeys { // rows were removed without a report, as after damage
 		b.emptyLocked(p)
 	}
 	if int64(len(p.names)) < keys {
@@ -162,4 +182,10 @@ func (e *Evictor) Moved(key []byte, before, after Presence) {
 	if after.Stored {
 		e.own.book(after.Expires).Load().add(key)
 	}
+}
+
+// Flushed must be called when some databases are flushed in the partition that begins at a slot, because a flush reports no single keys.
+func (e *Evictor) Flushed(first object.Slot, dbs object.DBSet) {
+	e.own.expiringNames.Load().flush(first, dbs)
+	e.own.lastingNames.Load().flush(first, dbs)
 }
