@@ -24,7 +24,7 @@ func TestUsedMemoryFollowsMaxMemory(t *testing.T) {
 	c.want("OK", "SET", "a", "b")
 	for _, limit := range []int64{1 << 30, 0} {
 		r.bind(evict.Limit{Bytes: limit})
-		info := string(c.do("INFO", "memory").Str)
+		info := c.do("INFO", "memory").Str
 		for _, field := range []string{"used_memory", "used_memory_peak", "used_memory_dataset"} {
 			if isData := strings.Contains(info, fmt.Sprintf("\n%s:%d\r", field, r.srv.node.DataBytes())); isData != (limit > 0) {
 				t.Errorf("with maxmemory %d, %s is the size of the data: %v", limit, field, isData)
