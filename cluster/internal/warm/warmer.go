@@ -21,8 +21,9 @@ type Disk interface {
 }
 
 const (
-	// coolAfter is after how many operations without a wait for the disk a Warmer stops asking.
-	coolAfter = 4096
+	// coolAfter is after how many operations without a wait for the disk a Warmer stops asking. Asking costs about
+	// a hundredth of a wait for a fast disk.
+	coolAfter = 256
 	// maxRows and maxBytes limit the keys that are warmed for one operation. Further rows are read under the lock.
 	maxRows  = 1024
 	maxBytes = 256 << 10
