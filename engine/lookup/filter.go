@@ -65,7 +65,10 @@ type filterWriter struct {
 	keys   int
 }
 
-const chunkHashes = 4 << 10
+const (
+	chunkHashes    = 4 << 10
+	mostExtraLines = 32
+)
 
 // AddKey implements pebble.FilterWriter.
 func (w *filterWriter) AddKey(key []byte) {
@@ -80,7 +83,9 @@ func (w *filterWriter) AddKey(key []byte) {
 // Finish implements pebble.FilterWriter.
 func (w *filterWriter) Finish(dst []byte) []byte {
 	begin := len(dst)
-	dst = append(dst, make([]byte, (w.keys*bitsAKey/(8*lineBytes)+1)*lineBytes)...)
+	// A table with few keys may have large rows, which are costly to read in vain. Its filter gets 8 more bits a key.
+	lines := w.keys*bitsAKey/(8*lineBytes) + 1 + min(w.keys/lineBytes, mostExtraLines)
+	dst = append(dst, make([]byte, lines*lineBytes)...)
 	for _, chunk := range w.chunks {
 		for _, hash := range chunk {
 			line := lineOf(dst[begin:], hash)

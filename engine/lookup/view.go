@@ -92,20 +92,25 @@ type wanted struct {
 func newWanted(key []byte) wanted { return wanted{newSearchKey(key), filterHash(key)} }
 
 // usualRuns is how many runs a tree has at most while compactions keep up.
-const usualRuns = 16
+const usualRuns = 32
 
 // appendFiles appends the files of the tables whose range has k, the newest first. It ends with nil at a file that is not loaded. It prefetches
 // all filters, and the index of the oldest file, which most likely has the key.
 func (v *view) appendFiles(files []*file, k wanted) []*file {
+	// Each loop follows one pointer for each run. Separate loops let the processor wait for the memory of all runs at once.
+	entries := make([]*entry, 0, usualRuns)
 	for _, r := range v.runs {
-		e := r.entryOf(k.searchKey)
-		if e == nil {
-			continue
+		if e := r.entryOf(k.searchKey); e != nil {
+			entries = append(entries, e)
 		}
+	}
+	for _, e := range entries {
 		f := e.loaded.Load()
 		if files = append(files, f); f == nil {
 			return files
 		}
+	}
+	for _, f := range files {
 		f.prefetchFilter(k)
 	}
 	if len(files) > 0 {
