@@ -3,6 +3,7 @@ package engine
 import (
 	"errors"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/cockroachdb/pebble/v2"
@@ -13,19 +14,20 @@ import (
 // compactions says when Pebble may begin a compaction: as many run at once as Pebble wants, but none begins while Pebble opens. Open waits for those
 // that run, and would take seconds after a crash.
 type compactions struct {
-	held func() bool            // Pebble opens, or a compaction has just failed
-	db   pebble.DBForCompaction // set once, by Register
-	poke chan struct{}          // capacity 1: one more may be allowed
-	stop chan struct{}
-	done sync.WaitGroup
+	held  func() bool            // Pebble opens, or a compaction has just failed
+	rests func() bool            // optional compactions wait
+	db    pebble.DBForCompaction // set once, by Register
+	poke  chan struct{}          // capacity 1: one more may be allowed
+	stop  chan struct{}
+	done  sync.WaitGroup
 
 	mu      sync.Mutex // after the locks of Pebble
 	running int
 	stopped bool
 }
 
-func newCompactions(held func() bool) *compactions {
-	return &compactions{held: held, poke: make(chan struct{}, 1), stop: make(chan struct{})}
+func newCompactions(held, rests func() bool) *compactions {
+	return &compactions{held: held, rests: rests, poke: make(chan struct{}, 1), stop: make(chan struct{})}
 }
 
 // Register implements pebble.CompactionScheduler.
@@ -44,7 +46,13 @@ func (c *compactions) Unregister() {
 }
 
 // TrySchedule implements pebble.CompactionScheduler.
-func (c *compactions) TrySchedule() (bool, pebble.CompactionGrantHandle) { return c.take(), c }
+func (c *compactions) TrySchedule() (bool, pebble.CompactionGrantHandle) {
+	if c.rests() {
+		c.wake() // only run may ask for the kind of the compaction, because the caller holds Pebble's mutex
+		return false, c
+	}
+	return c.take(), c
+}
 
 // UpdateGetAllowedWithoutPermission implements pebble.CompactionScheduler.
 func (c *compactions) UpdateGetAllowedWithoutPermission() { c.wake() }
@@ -86,13 +94,22 @@ func (c *compactions) run() {
 		case <-c.poke:
 		case <-tick.C:
 		}
-		for c.take() {
+		for !c.putsOff() && c.take() {
 			if !c.db.Schedule(c) { // none waits
 				c.giveBack()
 				break
 			}
 		}
 	}
+}
+
+// putsOff reports whether the next compaction is optional, and must wait.
+func (c *compactions) putsOff() bool {
+	if !c.rests() {
+		return false
+	}
+	waits, next := c.db.GetWaitingCompaction()
+	return !waits || next.Optional
 }
 
 // The rest of pebble.CompactionGrantHandle has nothing to do.
@@ -141,4 +158,26 @@ func (b *compactionBackoff) unreachable() bool {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	return time.Since(b.outage) < failureMemory
+}
+
+const (
+	// restFactor is how many times as long as a compaction of tombstones the rest after it is, up to longestRest.
+	restFactor  = 30
+	longestRest = 10 * time.Second
+)
+
+// tombstoneRest limits the time that goes into compactions of tombstones. Pebble starts one for each new table that has many, and rewrites
+// up to 40 times the size of that table. Under steady eviction, it would rewrite the whole expiry index after each flush.
+type tombstoneRest struct{ until atomic.Pointer[time.Time] }
+
+// note is for EventListener.CompactionEnd.
+func (r *tombstoneRest) note(info pebble.CompactionInfo) {
+	if info.Reason == "tombstone-density" {
+		r.until.Store(new(time.Now().Add(min(restFactor*info.Duration, longestRest))))
+	}
+}
+
+func (r *tombstoneRest) lasts() bool {
+	until := r.until.Load()
+	return until != nil && time.Now().Before(*until)
 }

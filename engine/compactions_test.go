@@ -3,6 +3,7 @@ package engine
 import (
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/cockroachdb/pebble/v2"
@@ -10,14 +11,15 @@ import (
 
 // backlog is a database that always has one more compaction to run.
 type backlog struct {
-	allowed atomic.Int32
-	began   chan pebble.CompactionGrantHandle
+	allowed  atomic.Int32
+	optional atomic.Bool
+	began    chan pebble.CompactionGrantHandle
 }
 
 func (b *backlog) GetAllowedWithoutPermission() int { return int(b.allowed.Load()) }
 
 func (b *backlog) GetWaitingCompaction() (bool, pebble.WaitingCompaction) {
-	return true, pebble.WaitingCompaction{}
+	return true, pebble.WaitingCompaction{Optional: b.optional.Load()}
 }
 
 func (b *backlog) Schedule(h pebble.CompactionGrantHandle) bool {
@@ -30,7 +32,7 @@ func TestCompactionsWaitForTheirTurn(t *testing.T) {
 	opens.Store(true)
 	db := &backlog{began: make(chan pebble.CompactionGrantHandle, 100)}
 	db.allowed.Store(2)
-	c := newCompactions(opens.Load)
+	c := newCompactions(opens.Load, func() bool { return false })
 	c.Register(2, db)
 	next := func() pebble.CompactionGrantHandle {
 		select {
@@ -58,4 +60,30 @@ func TestCompactionsWaitForTheirTurn(t *testing.T) {
 	if ok, _ := c.TrySchedule(); ok || len(db.began) > 0 {
 		t.Error("a compaction began after the end")
 	}
+}
+
+func TestOptionalCompactionsRestAfterTombstones(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var rest tombstoneRest
+		db := &backlog{began: make(chan pebble.CompactionGrantHandle, 100)}
+		db.allowed.Store(1)
+		c := newCompactions(func() bool { return false }, rest.lasts)
+		c.Register(2, db)
+		defer c.Unregister()
+		rest.note(pebble.CompactionInfo{Reason: "tombstone-density", Duration: 100 * time.Millisecond})
+		began := time.Now()
+		if ok, _ := c.TrySchedule(); ok {
+			t.Fatal("a compaction of unknown kind began during the rest")
+		}
+		needed := <-db.began
+		if waited := time.Since(began); waited != 0 {
+			t.Errorf("a needed compaction waited for %v", waited)
+		}
+		db.optional.Store(true)
+		needed.Done()
+		<-db.began
+		if waited := time.Since(began); waited != 3*time.Second {
+			t.Errorf("an optional compaction waited for %v", waited)
+		}
+	})
 }

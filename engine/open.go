@@ -89,6 +89,7 @@ func Open(dir string, o Options) (*Store, error) {
 		s.fs.RemoveUnneeded()
 	})
 	s.wg.Go(func() { s.newReclaimer().run(ctx) })
+	s.countSublevels(s.db.Metrics())
 	s.wg.Go(func() { flattener{&s.tables, &s.sublevels, s.canFlush, s.complain}.run(ctx) })
 	s.onPoke(s.markWanted, s.moveMark)
 	s.onPoke(s.points.changed, func() { s.points.load(s.Background(), s.stop) })
@@ -312,7 +313,7 @@ func (s *Store) inspector() *inspector {
 }
 
 func (s *Store) openPebble(dir string, o *pebble.Options) (db *pebble.DB, err error) {
-	c := newCompactions(func() bool { return s.fs.Opening() || s.backoff.pauses() })
+	c := newCompactions(func() bool { return s.fs.Opening() || s.backoff.pauses() }, s.restsFromCompactions)
 	o.Experimental.CompactionScheduler = c
 	defer c.wake()
 	opened := make(chan *pebble.DB, 1)
@@ -325,6 +326,11 @@ func (s *Store) openPebble(dir string, o *pebble.Options) (db *pebble.DB, err er
 		return nil, err
 	}
 	return <-opened, nil
+}
+
+// restsFromCompactions reports whether optional compactions wait. They never do on a filling disk, because the reclaimer would wait behind them.
+func (s *Store) restsFromCompactions() bool {
+	return s.rest.lasts() && !s.disk.full.Load() && s.disk.space.now() != tight
 }
 
 func (s *Store) rowsPath() string { return s.opts.FS.PathJoin(s.dir, rowsDir) }

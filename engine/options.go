@@ -48,6 +48,9 @@ type Options struct {
 	BlockCacheBytes int64
 	// MemTableBytes is the size of one memtable; up to three exist at once.
 	MemTableBytes int64
+	// CacheBytes is the size of the data if the store is a cache; 0 if it is none. A cache compacts less often, and so takes more disk
+	// space and scans more slowly.
+	CacheBytes int64
 	// MaxOpenFiles bounds the tables that are kept open.
 	MaxOpenFiles int
 	// DiskReserve is the room in bytes below which writes that grow the store are refused; writes that free room may use

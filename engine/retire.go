@@ -80,8 +80,8 @@ func (s *Store) retire(set stripeSet) error {
 	}
 	s.fs.Kept().Release(first)
 	m := s.db.Metrics()
-	s.sublevels.Store(m.Levels[0].Sublevels)
-	s.level0.follow(m, w.size)
+	s.countSublevels(m)
+	s.compression.follow(m, w.size)
 	return nil
 }
 

@@ -33,7 +33,6 @@ type flattener struct {
 
 // run returns when ctx ends.
 func (f flattener) run(ctx context.Context) {
-	f.sublevels.Store(f.tables.db.Metrics().Levels[0].Sublevels)
 	for seen, wait := int32(0), staircaseTick; ; {
 		if sleep.For(ctx, wait) != nil {
 			return

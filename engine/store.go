@@ -49,14 +49,15 @@ type Store struct {
 
 	tiering tiering
 	backoff compactionBackoff
+	rest    tombstoneRest
 	gate    *level0Gate     // nil without a tier
 	copies  *databaseCopies // nil without a tier
 
-	quiet     lull // without any write
-	lull      lull
-	pacer     *pace.Pacer
-	level0    level0Compression
-	sublevels atomic.Int32 // of level 0, after the last flush of the write buffer
+	quiet       lull // without any write
+	lull        lull
+	pacer       *pace.Pacer
+	compression compression
+	sublevels   atomic.Int32 // of level 0, after the last flush of the write buffer, less the extra sublevels of its shape
 
 	pebbleStall  stall // Pebble's memtables or its level 0 are full
 	ceilingStall ceilingStall

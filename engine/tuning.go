@@ -4,7 +4,6 @@ import (
 	"errors"
 	"fmt"
 	"runtime"
-	"sync/atomic"
 	"time"
 
 	"github.com/cockroachdb/pebble/v2"
@@ -21,8 +20,6 @@ func mostCompactions() int { return min(4, max(1, runtime.GOMAXPROCS(0)/2)) }
 
 // Tuning: every figure is argued in docs/design/storage.md.
 const (
-	// leastSaving is the percentage by which a block must shrink to be stored compressed. Small rows with random values shrink by 16 %.
-	leastSaving    = 10
 	blockSize      = 4 << 10
 	indexBlockSize = 8 << 10
 	indexBlockL0   = 64 << 10 // one for a table: a scan opens each sublevel
@@ -53,6 +50,7 @@ func WriteMemory(memTable int64) int64 {
 
 // pebbleOptions returns the options of a store. The caller adds FS and cache.
 func (s *Store) pebbleOptions() *pebble.Options {
+	shape := s.opts.shape()
 	o := &pebble.Options{
 		FS:                          edgeFS{FS: s.fs, edges: &s.edges},
 		Comparer:                    pebble.DefaultComparer,
@@ -60,12 +58,12 @@ func (s *Store) pebbleOptions() *pebble.Options {
 		MemTableSize:                uint64(s.opts.MemTableBytes),
 		MemTableStopWritesThreshold: memTables,
 		Cleaner:                     promptCleaner{},
-		L0CompactionThreshold:       2 * l0Compaction, // Pebble compares it with twice the sublevels
-		L0StopWritesThreshold:       l0Stop,
-		LBaseMaxBytes:               levelBase * bufferBytes(s.opts.MemTableBytes),
+		L0CompactionThreshold:       2 * (l0Compaction + shape.extraSublevels), // Pebble compares it with twice the sublevels
+		L0StopWritesThreshold:       l0Stop + shape.extraSublevels,
+		LBaseMaxBytes:               shape.baseBytes,
 		MaxOpenFiles:                s.opts.MaxOpenFiles - lookupFiles(s.opts.MaxOpenFiles),
 		BytesPerSync:                1 << 20,
-		FlushSplitBytes:             tableL0,
+		FlushSplitBytes:             shape.tableBytes,
 		FlushDelayDeleteRange:       dropDelay,
 		CacheSize:                   s.opts.BlockCacheBytes + usualMemTables*s.opts.MemTableBytes,
 		CompactionConcurrencyRange:  func() (int, int) { return 1, mostCompactions() },
@@ -79,12 +77,18 @@ func (s *Store) pebbleOptions() *pebble.Options {
 			},
 			TableDeleted: func(pebble.TableDeleteInfo) { poke(s.points.removed) },
 			FlushBegin:   s.points.flushes.Begin,
-			FlushEnd:     s.points.flushes.End,
+			FlushEnd: func(info pebble.FlushInfo) {
+				s.points.flushes.End(info)
+				s.compression.flushed(info)
+			},
 
 			WriteStallBegin: func(pebble.WriteStallBeginInfo) { s.pebbleStall.begin() },
 			WriteStallEnd:   s.pebbleStall.end,
 			CompactionBegin: func(pebble.CompactionInfo) { s.ceilingStall.beginTables() },
-			CompactionEnd:   func(pebble.CompactionInfo) { s.ceilingStall.endTables() },
+			CompactionEnd: func(info pebble.CompactionInfo) {
+				s.ceilingStall.endTables()
+				s.rest.note(info)
+			},
 
 			DataCorruption: func(i pebble.DataCorruptionInfo) {
 				s.damagedBlock(i.Path, i.Details)
@@ -96,16 +100,15 @@ func (s *Store) pebbleOptions() *pebble.Options {
 	o.Experimental.DisableIngestAsFlushable = func() bool { return true } // a cut that fails must not stop flushes
 	o.Experimental.SpanPolicyFunc = endTableWithStripe
 	// These count from the first level that has tables, so only a large store reaches the large sizes.
-	o.TargetFileSizes = [...]int64{tableL0, 8 << 20, 16 << 20, 32 << 20, 128 << 20, tableMax, tableMax}
+	o.TargetFileSizes = [...]int64{shape.tableBytes, 8 << 20, 16 << 20, 32 << 20, 128 << 20, tableMax, tableMax}
 	for i := range o.Levels {
 		l := &o.Levels[i]
 		l.BlockSize = blockSize
 		l.IndexBlockSize = indexBlockSize
 		l.FilterPolicy = lookup.Filter{}
-		l.Compression = levelCompression(i, len(o.Levels))
+		l.Compression = func() *sstable.CompressionProfile { return s.compression.profile(i, len(o.Levels)) }
 	}
 	o.Levels[0].IndexBlockSize = indexBlockL0
-	o.Levels[0].Compression = s.level0.when(o.Levels[0].Compression)
 	s.tiering.tune(o)
 	return o
 }
@@ -123,7 +126,7 @@ func endTableWithStripe(first []byte) (_ pebble.SpanPolicy, end []byte, _ error)
 	default:
 		end = []byte{first[0] + 1}
 	}
-	return pebble.SpanPolicy{}, end, nil
+	return pebble.SpanPolicy{PreferFastCompression: object.IsSide(first)}, end, nil // side rows are few, and rewritten often
 }
 
 // endTableWithPieces also gives the pieces of long rows their own tables, so that they can move to the tier without the node's state.
@@ -135,39 +138,6 @@ func endTableWithPieces(first []byte) (_ pebble.SpanPolicy, end []byte, _ error)
 		end = []byte{max(spacePieces, first[0]+1)}
 	}
 	return pebble.SpanPolicy{}, end, nil
-}
-
-// levelCompression returns the compression of a level. Rows in the upper levels are rewritten soon, so these use the fastest one. Nine tenths of the
-// data are at the bottom, where zstd pays off.
-func levelCompression(level, levels int) func() *sstable.CompressionProfile {
-	profile := *sstable.BalancedCompression
-	if level < levels-1 {
-		// Pebble tries every tenth block. While the codec saves too little, it treats the rest like index blocks: it stores them as they are.
-		profile = *sstable.FastestCompression
-		profile.OtherBlocks, profile.AdaptiveReductionCutoffPercent = sstable.NoCompression.OtherBlocks, leastSaving
-	}
-	profile.MinReductionPercent = leastSaving
-	return func() *sstable.CompressionProfile { return &profile }
-}
-
-// level0Compression turns on the compression of level 0 in a store that is not small. In a small store under load, level 0 has ever new versions of the
-// same rows, and compressing them took a tenth of the CPU time.
-type level0Compression struct{ on atomic.Bool }
-
-// smallStore is how many write buffers the lower levels of a small store hold at most.
-const smallStore = 3
-
-func (c *level0Compression) follow(m *pebble.Metrics, bufferBytes int) {
-	c.on.Store(m.Total().TablesSize-m.Levels[0].TablesSize > smallStore*int64(bufferBytes))
-}
-
-func (c *level0Compression) when(on func() *sstable.CompressionProfile) func() *sstable.CompressionProfile {
-	return func() *sstable.CompressionProfile {
-		if c.on.Load() {
-			return on()
-		}
-		return sstable.NoCompression
-	}
 }
 
 // pebbleLog forwards Pebble's log lines. Pebble calls Fatalf, which ends the process, when it cannot trust its state any more,

@@ -5,11 +5,13 @@ import (
 	"testing"
 	"time"
 
+	"github.com/cockroachdb/pebble/v2"
 	"github.com/cockroachdb/pebble/v2/sstable/block"
 	"github.com/cockroachdb/pebble/v2/sstable/block/blockkind"
 
 	"github.com/rondokv/rondo/engine/enginetest"
 	"github.com/rondokv/rondo/engine/object"
+	"github.com/rondokv/rondo/internal/tier"
 )
 
 // randomRow returns a row whose value cannot be compressed.
@@ -46,26 +48,49 @@ func TestSmallRandomRowsAreCompressed(t *testing.T) {
 	}
 }
 
-func TestUpperLevelsStopCompressingWhatDoesNotShrink(t *testing.T) {
-	c, r := block.MakeCompressor(levelCompression(1, 7)()), rand.NewChaCha8([32]byte{})
-	defer c.Close()
-	compressed := func(data []byte) bool {
-		kind, _ := c.Compress(nil, data, blockkind.SSTableData)
-		return kind != block.NoCompressionIndicator
+func TestCompressionStopsWhileBlocksDoNotShrink(t *testing.T) {
+	var policy compression
+	policy.flushed(pebble.FlushInfo{InputBytes: 1000, Output: []pebble.TableInfo{{Size: 990}}})
+	for _, level := range []int{1, 6} {
+		c, r := block.MakeCompressor(policy.profile(level, 7)), rand.NewChaCha8([32]byte{})
+		compressed := func(data []byte) bool {
+			kind, _ := c.Compress(nil, data, blockkind.SSTableData)
+			return kind != block.NoCompressionIndicator
+		}
+		for range 100 {
+			compressed(randomRow(r, 2500))
+		}
+		// This block saves a fifth, and is too small to change the average.
+		if compressed(append(randomRow(r, 800), make([]byte, 250)...)) {
+			t.Errorf("level %d: a block among random ones was compressed", level)
+		}
+		for range 300 {
+			compressed(make([]byte, 10_000))
+		}
+		if !compressed(make([]byte, 10_000)) {
+			t.Errorf("level %d: compression did not resume", level)
+		}
+		c.Close()
 	}
-	for range 100 {
-		compressed(randomRow(r, 10_000))
+	if policy.flushed(pebble.FlushInfo{InputBytes: 1000, Output: []pebble.TableInfo{{Size: 500}}}); policy.futile.Load() {
+		t.Error("flushes that save a quarter count as futile")
 	}
-	// This block saves a fifth, which one sample cannot make the average.
-	if compressed(append(randomRow(r, 800), make([]byte, 200)...)) {
-		t.Error("a block among random ones was compressed")
+}
+
+func TestOnlyALargeCacheCompactsLater(t *testing.T) {
+	const gb = 1 << 30
+	usual := Options{MemTableBytes: DefaultMemTableBytes}.shape()
+	for _, tc := range []struct {
+		cache int64
+		tier  *tier.Options
+		extra int
+	}{{0, nil, 0}, {gb / 2, nil, 0}, {gb, nil, 2}, {100 * gb, nil, 16}, {100 * gb, new(tier.Options), 0}} {
+		got := Options{MemTableBytes: DefaultMemTableBytes, CacheBytes: tc.cache, Tier: tc.tier}.shape()
+		if got.extraSublevels != tc.extra || (got.baseBytes > usual.baseBytes) != (tc.extra > 0) {
+			t.Errorf("a cache of %d MiB: %+v, want %d extra sublevels", tc.cache>>20, got, tc.extra)
+		}
 	}
-	for range 1000 {
-		compressed(make([]byte, 10_000))
-	}
-	if !compressed(make([]byte, 10_000)) {
-		t.Error("compression did not resume")
-	}
+	noError(t, mustOpen(t, t.TempDir(), small(Options{CacheBytes: 100 * gb})).Close()) // Pebble checks its limits against each other
 }
 
 // BenchmarkWriteAmplification is a model of a store of 8 GiB at a sixteenth of its sizes. The writes wait for compactions, as a moderate load does.

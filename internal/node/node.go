@@ -16,6 +16,7 @@ import (
 	"github.com/rondokv/rondo/cluster/ask"
 	"github.com/rondokv/rondo/cluster/catalog"
 	"github.com/rondokv/rondo/cluster/conflict"
+	"github.com/rondokv/rondo/cluster/evict"
 	"github.com/rondokv/rondo/cluster/gossip"
 	"github.com/rondokv/rondo/cluster/member"
 	"github.com/rondokv/rondo/conf"
@@ -250,6 +251,7 @@ func engineOptions(cfg conf.Config, log *slog.Logger, ended chan<- error) engine
 		RowCacheBytes:   cfg.CacheRows,
 		BlockCacheBytes: cfg.CacheBlocks,
 		MemTableBytes:   memtableOnDisk(memtableBytes(cfg.MemoryLimit), conf.Probe(cfg.Dir).DiskBytes),
+		CacheBytes:      cacheBytes(cfg),
 		DiskReserve:     cfg.DiskReserve,
 		MaxOpenFiles:    tableFiles(fileLimit(), mostConnections(cfg)+tierFiles(cfg)),
 		AcceptDataLoss:  cfg.AcceptDataLoss,
@@ -265,6 +267,14 @@ func engineOptions(cfg conf.Config, log *slog.Logger, ended chan<- error) engine
 			}
 		},
 	}
+}
+
+// cacheBytes returns the size of the data if every key may be evicted, and otherwise 0.
+func cacheBytes(cfg conf.Config) int64 {
+	if p := evict.ParsePolicy(string(cfg.MaxMemoryPolicy)); p == evict.None || p.Volatile() {
+		return 0
+	}
+	return cfg.MaxMemory
 }
 
 func startCluster(cfg conf.Config, n *Node) (*cluster.Node, error) {
