@@ -109,6 +109,35 @@ func check(t *testing.T, c *Cache) {
 }
 
 // TestScanResistance: rows that are asked for now and then outlive a scan over twenty times what the cache holds.
+func TestAFullCacheCopiesLargeRowsOnlyIfTheyAreReadAgain(t *testing.T) {
+	c, row := New(4<<20, nil), make([]byte, largeRow)
+	defer c.Close()
+	read := func(i int) (hit bool) {
+		if _, hit = c.Get(nil, key(i)); !hit {
+			c.Put(key(i), row)
+		}
+		return hit
+	}
+	for i := range 3600 {
+		read(i % 1200)
+	}
+	copied, kept := 0, 0
+	for i := 1200; i < 1300; i++ {
+		if read(i); read(i) {
+			copied++
+		}
+		for range maxCount {
+			read(i)
+		}
+		if read(i) {
+			kept++
+		}
+	}
+	if copied > 70 || kept < 70 {
+		t.Errorf("of 100 new rows, %d were cached after one read, and %d after many", copied, kept)
+	}
+}
+
 func TestScanResistance(t *testing.T) {
 	c := New(1<<20, nil)
 	defer c.Close()

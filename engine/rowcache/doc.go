@@ -19,6 +19,8 @@
 // each record has a reference count of two bits, and a record that was hit goes round once more. The sketch is not kept until a
 // shard is half full, since it would cost every hit a miss of the processor's cache.
 //
+// A row of 4 KiB or more must also pass that test before it enters the window of a full cache.
+//
 // A Loan adds memory that can be taken back at any time (annex.go).
 //
 // A row may have a parent, as the elements of a collection have. All children of one are forgotten at once, by a number that each

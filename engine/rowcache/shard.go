@@ -168,6 +168,9 @@ func (s *shard) put(tag uint32, key, row []byte) {
 		if s.warm {
 			s.sketch.add(tag)
 		}
+		if s.full && len(row) >= largeRow && s.losesToVictim(tag, n) {
+			return
+		}
 	}
 	for {
 		if r, place, ok := q.push(n); ok {
@@ -192,6 +195,17 @@ func (s *shard) put(tag uint32, key, row []byte) {
 	if ok && !s.warm {
 		s.compact(q, n)
 	}
+}
+
+// largeRow is the length from which a row must earn its place before it enters the window. Most rows are read once, and the copy of a
+// large row costs more than the test.
+const largeRow = 4 << 10
+
+// losesToVictim reports whether a new record of n units would replace a row of the main ring that was seen at least as often.
+func (s *shard) losesToVictim(tag, n uint32) bool {
+	q := s.ringFor(tag)
+	v, ok := s.victim(q)
+	return ok && q.used()+2*uint64(n) > q.units && s.sketch.count(tag) <= s.sketch.count(v.tag())
 }
 
 // leaveWindow takes the oldest record out of the window, into the main ring if it has been seen more often than what would
