@@ -31,10 +31,8 @@ func (c *compression) profile(level, levels int) *sstable.CompressionProfile {
 	switch bottom := level == levels-1; {
 	case level == 0 && !c.notSmall.Load():
 		return sstable.NoCompression
-	case !bottom:
+	case !bottom || c.futile.Load():
 		return whileItSaves(*sstable.FastestCompression)
-	case c.futile.Load():
-		return whileItSaves(*sstable.BalancedCompression)
 	}
 	profile := *sstable.BalancedCompression // zstd, or the fastest codec if that saves nearly as much
 	profile.MinReductionPercent = leastSaving
@@ -54,6 +52,10 @@ func (c *compression) follow(m *pebble.Metrics, bufferBytes int) {
 
 // flushed is for EventListener.FlushEnd. The input includes the memtable's overhead, so small rows always seem to shrink.
 func (c *compression) flushed(info pebble.FlushInfo) {
+	if !c.notSmall.Load() { // the flush has not tried
+		c.futile.Store(false)
+		return
+	}
 	c.flushedIn += info.InputBytes
 	for _, t := range info.Output {
 		c.flushedOut += t.Size

@@ -50,6 +50,7 @@ func TestSmallRandomRowsAreCompressed(t *testing.T) {
 
 func TestCompressionStopsWhileBlocksDoNotShrink(t *testing.T) {
 	var policy compression
+	policy.notSmall.Store(true)
 	policy.flushed(pebble.FlushInfo{InputBytes: 1000, Output: []pebble.TableInfo{{Size: 990}}})
 	for _, level := range []int{1, 6} {
 		c, r := block.MakeCompressor(policy.profile(level, 7)), rand.NewChaCha8([32]byte{})
@@ -84,7 +85,7 @@ func TestOnlyALargeCacheCompactsLater(t *testing.T) {
 		cache int64
 		tier  *tier.Options
 		extra int
-	}{{0, nil, 0}, {gb / 2, nil, 0}, {gb, nil, 2}, {100 * gb, nil, 16}, {100 * gb, new(tier.Options), 0}} {
+	}{{0, nil, 0}, {gb / 2, nil, 0}, {gb, nil, 6}, {100 * gb, nil, 20}, {100 * gb, new(tier.Options), 0}} {
 		got := Options{MemTableBytes: DefaultMemTableBytes, CacheBytes: tc.cache, Tier: tc.tier}.shape()
 		if got.extraSublevels != tc.extra || (got.baseBytes > usual.baseBytes) != (tc.extra > 0) {
 			t.Errorf("a cache of %d MiB: %+v, want %d extra sublevels", tc.cache>>20, got, tc.extra)

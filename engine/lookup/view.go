@@ -92,7 +92,7 @@ type wanted struct {
 func newWanted(key []byte) wanted { return wanted{newSearchKey(key), filterHash(key)} }
 
 // usualRuns is how many runs a tree has at most while compactions keep up.
-const usualRuns = 32
+const usualRuns = 40
 
 // appendFiles appends the files of the tables whose range has k, the newest first. It ends with nil at a file that is not loaded. It prefetches
 // all filters, and the index of the oldest file, which most likely has the key.
