@@ -1,9 +1,11 @@
 package cluster
 
 import (
+	"errors"
 	"math"
 	"sync/atomic"
 
+	"github.com/rondokv/rondo/cluster/dynamo"
 	"github.com/rondokv/rondo/cluster/evict"
 	"github.com/rondokv/rondo/cluster/internal/view"
 	"github.com/rondokv/rondo/cluster/keyspace"
@@ -63,7 +65,10 @@ func (e *evictionHost) Remove(victims []evict.Victim, bytes int64) {
 	}
 	e.writer.finish(calls)
 	for i, c := range calls {
-		if v := ops[i].victim; c.Err != nil {
+		switch v := ops[i].victim; {
+		case errors.Is(c.Err, dynamo.ErrNotForwardable): // another node acts as the primary, as it does while this node returns
+			v.Freed = 0
+		case c.Err != nil:
 			v.Freed, v.Err = 0, c.Err
 		}
 	}

@@ -11,6 +11,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/rondokv/rondo/cluster/dynamo"
 	"github.com/rondokv/rondo/cluster/evict"
 	"github.com/rondokv/rondo/engine/object"
 )
@@ -190,7 +191,8 @@ func evictorWith(t *testing.T, keys int, wrap func(evict.Node) evict.Node) (*evi
 	}
 	n := b.node
 	host := &evictionHost{
-		view: n.view, partitions: n.partitions, counts: &n.counts, writer: n.expirer.writer, levels: &n.removals, evicted: func(object.KeyRef) {},
+		view: n.view, partitions: n.partitions, counts: &n.counts, writer: n.expirer.writer, levels: &n.removals, expirer: &n.expirer,
+		evicted: func(object.KeyRef) {},
 	}
 	e := evict.New(evict.Options{
 		Node: wrap(host), Counts: &n.counts, Rows: store, SlotsPerPartition: n.Ring().SlotsPerPartition(), Now: n.clock.Read, Logger: n.log,
@@ -215,6 +217,26 @@ func TestLoweredLimitHoldsUpOnlyGrowth(t *testing.T) {
 		}
 		if set("large", 5000); !e.Behind() {
 			t.Error("a write that adds to the excess does not wait")
+		}
+	})
+}
+
+// notPrimary runs no write, as a node that has not regained the permission to write.
+type notPrimary struct{}
+
+func (notPrimary) Start(c *Call)  { c.Err = dynamo.ErrNotForwardable }
+func (notPrimary) Finish([]*Call) {}
+
+// A returning node neither reports an error nor refuses writes while another node evicts in its place.
+func TestEvictionIsLeftToTheActingPrimary(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		e, set := evictorWith(t, 100, func(n evict.Node) evict.Node {
+			n.(*evictionHost).writer = backgroundWriter{notPrimary{}}
+			return n
+		})
+		set("more", int(e.MaxBytes()/2))
+		if time.Sleep(time.Second); e.Full() || e.Behind() {
+			t.Errorf("full: %v, behind: %v", e.Full(), e.Behind())
 		}
 	})
 }
