@@ -24,4 +24,7 @@ func (s *settings) logCache() {
 		}
 	}
 	s.log.Info("this node is a cache", attrs...)
+	if cfg.MaxMemory != cfg.AsCache {
+		s.log.Warn("maxmemory overrides the size in as-cache", "as-cache", conf.FormatSize(cfg.AsCache), "maxmemory", conf.FormatSize(cfg.MaxMemory))
+	}
 }

@@ -88,9 +88,10 @@ func (t *translator) cacheSuggestion() []Value {
 	if t.config.MaxMemory == 0 { // it is left out with noeviction
 		return nil
 	}
+	memory := t.config.MaxMemory >> 20 << 20 // whole megabytes are easier to read
 	values := []Value{
-		{Name: "as-cache", Text: conf.FormatSize(min(max(cacheToMemory*t.config.MaxMemory, leastCacheMemory), largestCache))},
-		{Name: "memory.limit", Text: conf.FormatSize(max(t.config.MaxMemory, leastCacheMemory))},
+		{Name: "as-cache", Text: conf.FormatSize(min(max(cacheToMemory*memory, leastCacheMemory), largestCache))},
+		{Name: "memory.limit", Text: conf.FormatSize(max(memory, leastCacheMemory))},
 	}
 	if t.last["appendonly"].is("yes") && t.config.Durability == conf.DurabilityEverySec { // as-cache would change this default
 		values = append(values, Value{Name: "durability", Text: string(t.config.Durability)})

@@ -210,6 +210,7 @@ func TestCacheIsSuggested(t *testing.T) {
 		"maxmemory 2gb":        "",
 		"maxmemory 0" + lru:    "",
 		"maxmemory 2gb" + lru:  "8gb allkeys-lru 2gb no",
+		"maxmemory 1g" + lru:   "3812mb allkeys-lru 953mb no",
 		"maxmemory 1k" + lru:   "128mb allkeys-lru 128mb no",
 		"maxmemory 64tb" + lru: "65536gb allkeys-lru 65536gb no",
 		"maxmemory 2gb\nappendonly yes\nmaxmemory-policy volatile-ttl": "8gb volatile-ttl 2gb everysec",

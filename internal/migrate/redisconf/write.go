@@ -42,8 +42,8 @@ func (t Translation) writeCache(b *strings.Builder) {
 		return
 	}
 	b.WriteString("\n# Suggested for a cache\n#\n")
-	b.WriteString(Wrap("Rondo keeps a cache on disk, so the memory that Redis had can serve more keys. Replace the line of maxmemory "+
-		"with the lines below. Then set as-cache to a size that fits your disk: see docs/cache.md#start-a-cache.", "# "))
+	b.WriteString(Wrap("Rondo keeps a cache on disk, so the memory that Redis had can serve more keys. A node needs at least 128mb. "+
+		"Delete the maxmemory line, and uncomment the lines below. Then set as-cache to a size that fits your disk: see docs/cache.md#start-a-cache.", "# "))
 	b.WriteString("#\n")
 	for _, v := range t.Cache {
 		fmt.Fprintf(b, "# %s: %s\n", v.Name, scalar(v.Text))
