@@ -22,14 +22,15 @@ var ErrNotAlone = errors.New("cluster: the node is not alone on its ring")
 type Joint struct {
 	dynamo.Joint
 	Present object.HLC // as in Call
-	// SlotOf returns the slot of a key, for operations that are Open. All lets them touch and list keys of any partition; else they touch those of the
-	// partitions that Slots are in, and another key is an object.ErrElsewhere to them.
+	// SlotOf returns the slot of a key, for operations that are Open. All lets them touch and list keys of any partition. Without All, a
+	// key outside the partitions of Slots is an object.ErrElsewhere if its partition cannot be locked at once.
 	SlotOf func(key object.KeyRef) object.Slot
 	All    bool
 
 	node   *Node
 	flush  object.DBSet // the databases of a flushOp
-	parts  []*partition // ascending
+	parts  []*partition // in the order of Partitions
+	placed int          // how many of parts were locked in ascending order; add has appended the others
 	seen   []uint64     // the latest batch of each of parts
 	commit object.Commit
 	freed  []stored // batches that the cores stored in addition
@@ -38,17 +39,20 @@ type Joint struct {
 	earlier *Joint // the previous run of the same call, which lacked a partition
 }
 
+// maxAdded limits the partitions that a running operation adds, since they are searched one by one. Beyond it, the operation starts again.
+const maxAdded = 64
+
 // start runs the operation. When it returns, its writes are visible.
 func (j *Joint) start(n *Node) {
 	j.node = n
-	if j.Err = j.place(); j.Err != nil {
-		return
-	}
 	present := j.Present
 	if present == 0 {
 		present = n.clock.Physical()
 	}
 	for range ceilingTries {
+		if j.Err = j.place(); j.Err != nil { // the previous try may have added partitions out of order
+			return
+		}
 		if j.Write && !n.clock.HasRoom(present) {
 			if j.Err = n.clock.MakeRoom(hlc.Margin); j.Err != nil {
 				return
@@ -67,7 +71,8 @@ func (j *Joint) start(n *Node) {
 
 // place finds the partitions of the operation's keys.
 func (j *Joint) place() error {
-	n := j.node
+	n, room := j.node, len(j.Slots)+1 // for a key that a script finds
+	j.parts, j.Partitions, j.Places = make([]*partition, 0, room), make([]*dynamo.Partition, 0, room), make([]int, 0, room)
 	for _, s := range j.Slots {
 		j.parts = append(j.parts, n.partitions.of(s))
 	}
@@ -84,9 +89,9 @@ func (j *Joint) place() error {
 			return n.partitions[0].unreadable
 		}
 	}
-	byNumber := func(a, b *partition) int { return a.number - b.number }
 	slices.SortFunc(j.parts, byNumber)
 	j.parts = slices.Compact(j.parts)
+	j.placed = len(j.parts)
 	for _, p := range j.parts {
 		if p.core == nil {
 			return p.unreadable
@@ -94,20 +99,56 @@ func (j *Joint) place() error {
 		j.Partitions = append(j.Partitions, p.core)
 	}
 	for _, s := range j.Slots {
-		i, _ := slices.BinarySearchFunc(j.parts, n.partitions.of(s), byNumber)
-		j.Places = append(j.Places, i)
+		j.Places = append(j.Places, j.index(n.partitions.of(s)))
 	}
 	if j.SlotOf != nil {
-		j.Locate = func(ref object.KeyRef) (object.Slot, int) {
-			slot := j.SlotOf(ref)
-			i, ok := slices.BinarySearchFunc(j.parts, n.partitions.of(slot), byNumber)
-			if !ok {
-				i = -1
-			}
-			return slot, i
-		}
+		j.Locate = j.locate
 	}
 	return nil
+}
+
+func byNumber(a, b *partition) int { return a.number - b.number }
+
+// index returns the place of a partition in parts; -1 if it is not there.
+func (j *Joint) index(p *partition) int {
+	if i, ok := slices.BinarySearchFunc(j.parts[:j.placed], p, byNumber); ok {
+		return i
+	}
+	if i := slices.Index(j.parts[j.placed:], p); i >= 0 {
+		return j.placed + i
+	}
+	return -1
+}
+
+// locate implements dynamo.Joint.Locate.
+func (j *Joint) locate(key object.KeyRef) (object.Slot, int) {
+	slot := j.SlotOf(key)
+	p := j.node.partitions.of(slot)
+	i := j.index(p)
+	if i < 0 {
+		i = j.add(p, key)
+	}
+	return slot, i
+}
+
+// add locks the partition of a key that the running operation has found, and returns its place in parts. It must not wait, because it takes
+// the mutex out of order. So it returns -1 if the mutex is held, or a blocked client must go first.
+func (j *Joint) add(p *partition, key object.KeyRef) int {
+	if p.core == nil || len(j.parts)-j.placed == maxAdded {
+		return -1
+	}
+	if locked := p.mu.TryLock(); !locked {
+		return -1
+	}
+	n := j.node
+	if p.alone && (!j.yield.due(n.queues) || n.queues.TurnAt(n.keySecret.KeyHash(key.Name)) == nil) {
+		if added := j.Add(p.core); added {
+			p.present, j.parts = j.parts[0].present, append(j.parts, p)
+			return len(j.parts) - 1
+		}
+	}
+	p.mu.Unlock()
+	return -1
 }
 
 // begin takes the mutexes in the order of the partitions, so that it cannot deadlock. If a blocked client must go first, it does nothing
@@ -118,8 +159,8 @@ func (j *Joint) begin(present object.HLC) (done <-chan struct{}) {
 	} else {
 		for _, p := range j.parts {
 			p.mu.Lock()
-			defer p.mu.Unlock()
 		}
+		defer j.unlock()
 	}
 	for _, p := range j.parts {
 		if !p.alone {
@@ -136,11 +177,17 @@ func (j *Joint) begin(present object.HLC) (done <-chan struct{}) {
 	j.DropsRows = j.flush != 0 && j.flushesAllLocked()
 	j.Begin()
 	j.storeLocked()
-	j.seen = j.seen[:0]
-	for _, p := range j.parts {
-		j.seen = append(j.seen, p.core.Applied())
+	j.seen = make([]uint64, len(j.parts))
+	for i, p := range j.parts {
+		j.seen[i] = p.core.Applied()
 	}
 	return nil
+}
+
+func (j *Joint) unlock() {
+	for _, p := range j.parts {
+		p.mu.Unlock()
+	}
 }
 
 // storeLocked stores the writes of all partitions as one batch, and ends their steps.

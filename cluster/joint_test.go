@@ -3,6 +3,7 @@ package cluster
 import (
 	"errors"
 	"fmt"
+	"sync"
 	"testing"
 	"testing/synctest"
 
@@ -113,6 +114,119 @@ func TestJointsOfTwoPipelines(t *testing.T) {
 		store.Release()
 		synctest.Wait() // a deadlock fails the test
 	})
+}
+
+// findingOp is a Program that starts with the first of its keys, and finds the others one by one. Then it does the work of a sumOp.
+type findingOp struct {
+	sumOp
+	hidden    []string
+	onFind    func() // called before each load; may be nil
+	elsewhere bool
+	runs      int
+	hadAll    bool // the last evaluation had the locks of all partitions
+	stamp     object.Stamp
+}
+
+func (o *findingOp) Widen(bool)      {}
+func (o *findingOp) Elsewhere() bool { return o.elsewhere }
+func (o *findingOp) NeedsAll() bool  { return false }
+
+func (o *findingOp) Reads() object.ReadSet {
+	r := o.sumOp.Reads()
+	r.Open = true
+	return r
+}
+
+func (o *findingOp) Eval(in *object.Input, v *object.View, m *object.Mutation) {
+	o.runs++
+	o.elsewhere, o.hadAll, o.stamp = false, in.Keyspace != nil, in.Stamp
+	for len(o.hidden) > 0 {
+		o.keys, o.hidden = append(o.keys, o.hidden[0]), o.hidden[1:]
+		if o.onFind != nil && !o.hadAll {
+			o.onFind()
+		}
+		if err := in.Load(new(o.Reads())); err != nil {
+			if o.elsewhere = errors.Is(err, object.ErrElsewhere); !o.elsewhere {
+				m.ReadMore()
+			}
+			return
+		}
+	}
+	o.sumOp.Eval(in, v, m)
+}
+
+func newFindingOp(keys ...string) *findingOp {
+	return &findingOp{sumOp: sumOp{keys: keys[:1:1], write: true}, hidden: keys[1:]}
+}
+
+func (b *bench) runFinding(o *findingOp) {
+	b.t.Helper()
+	c, _ := joint(true)
+	c.Op, c.Multi.Program = o, o
+	b.run(c)
+}
+
+func TestProgramLocksPartitionsAsItFindsThem(t *testing.T) {
+	b := start(t, newHeldStore(), nil, 0)
+	defer b.node.Close()
+	b.set(0, "b", "5", 0)
+	o := newFindingOp("cccc", "zzzzzzzzz", "b", "c", "dd")
+	b.runFinding(o)
+	if o.runs != 1 || fmt.Sprint(o.saw) != "[0 0 5 0 0]" {
+		t.Errorf("%d evaluations, saw %v", o.runs, o.saw)
+	}
+	if saw, err := b.runJoint(false, o.keys...); saw != "[6 6 6 6 6]" || err != nil {
+		t.Errorf("stored %s, %v", saw, err)
+	}
+	if n, err := b.node.Keyspace().Size(keyspace.All, 0); n != 5 || err != nil {
+		t.Errorf("%d keys are counted, %v", n, err)
+	}
+}
+
+// Another client writes to the further partition between the program's stamp and its lock. The write leaves no row that could show that.
+func TestOvertakenProgramTakesALaterStamp(t *testing.T) {
+	b := start(t, newHeldStore(), nil, 0)
+	defer b.node.Close()
+	var other object.Stamp
+	o := newFindingOp("cccc", "b")
+	o.onFind = func() {
+		other = b.set(0, "b", "5", 0)
+		b.del("b")
+	}
+	b.runFinding(o)
+	if v, _ := b.get(0, "b"); v != "1" || o.runs != 2 || o.hadAll || !other.Before(o.stamp) {
+		t.Errorf("value %q after %d evaluations; stamp %v, that of the other client %v", v, o.runs, o.stamp, other)
+	}
+}
+
+func TestProgramThatIsAlwaysOvertakenGetsAllLocks(t *testing.T) {
+	b := start(t, newHeldStore(), nil, 0)
+	defer b.node.Close()
+	o := newFindingOp("a", "bb", "ccc", "dddd", "eeeee", "ffffff")
+	o.onFind = func() { b.set(0, "zzzzzzzzz", "5", 0) }
+	b.runFinding(o)
+	if v, _ := b.get(0, "ffffff"); v != "1" || o.runs != jointTries+1 || !o.hadAll {
+		t.Errorf("value %q after %d evaluations; all locks: %v", v, o.runs, o.hadAll)
+	}
+}
+
+// Each program holds the partition that the other program finds. Neither may wait for it.
+func TestProgramsThatFindEachOthersPartitions(t *testing.T) {
+	b := start(t, newHeldStore(), nil, 0)
+	defer b.node.Close()
+	var began, ended sync.WaitGroup
+	began.Add(2)
+	for _, o := range []*findingOp{newFindingOp("a", "zzzz"), newFindingOp("zzzz", "a")} {
+		o.onFind = func() {
+			began.Done()
+			began.Wait()
+		}
+		ended.Go(func() { b.runFinding(o) })
+	}
+	ended.Wait()
+	if saw, err := b.runJoint(false, "a", "zzzz"); saw != "[3 3]" || err != nil {
+		t.Errorf("stored %s, %v", saw, err)
+	}
 }
 
 func TestJointRefused(t *testing.T) {

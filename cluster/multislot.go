@@ -42,7 +42,7 @@ type MultiSlot struct {
 type Program interface {
 	// Widen allows the next evaluations to touch any slot. In a cluster, loading a key then waits for other nodes.
 	Widen(standalone bool)
-	// Elsewhere reports whether the last evaluation stopped, without effect, at a key whose partition was not locked.
+	// Elsewhere reports whether the last evaluation stopped, without effect, at a key whose partition could not be locked.
 	Elsewhere() bool
 	// NeedsAll reports whether the program lists keys, and so needs the locks of all partitions.
 	NeedsAll() bool
@@ -59,7 +59,7 @@ var (
 var errInterrupted = errors.New("cluster: a panic has interrupted the transaction")
 
 const (
-	// jointTries is how often a program runs with the locks of the partitions that it has touched so far. Then it gets all locks.
+	// jointTries is how often a program is evaluated with the locks of the partitions that it touches. Then it gets all locks.
 	jointTries = 3
 	// switchTries is how often Finish tries two-phase commit or a joint operation, in turn.
 	switchTries = 4
@@ -86,10 +86,10 @@ func (c *Call) startJoint(n *Node) {
 	if m.Program != nil {
 		m.Program.Widen(true)
 	}
-	for try := 0; ; try++ {
+	for tries := jointTries; ; tries = m.joint.Reruns {
 		j := c.newJoint()
 		if m.Program != nil {
-			j.SlotOf, j.All = m.SlotOf, m.Program.NeedsAll() || try == jointTries || len(j.Slots) == 0
+			j.SlotOf, j.All, j.Reruns = m.SlotOf, m.Program.NeedsAll() || tries == 0 || len(j.Slots) == 0, max(tries-1, 0)
 		}
 		j.earlier, m.joint = m.joint, j
 		j.start(n)
@@ -107,7 +107,7 @@ func (c *Call) newJoint() *Joint {
 	j := &Joint{Present: c.Present, yield: turnWait{earlier: c.Earlier}}
 	j.Op, j.Write, j.ReadLevel, j.WriteLevel = c.Op, c.Write, c.ReadLevel, c.WriteLevel
 	keys := c.Op.Reads().Keys
-	j.Slots = make([]object.Slot, len(keys))
+	j.Slots = make([]object.Slot, len(keys), len(keys)+1) // a script may find another key
 	for i := range keys {
 		j.Slots[i] = c.Multi.SlotOf(keys[i])
 	}

@@ -134,12 +134,17 @@ type Joint struct {
 	Slots      []object.Slot // of the keys that Op reads, in their order
 	Places     []int         // in Partitions, of the same keys
 	Partitions []*Partition  // no two equal
-	// Locate returns the slot of a key and its place in Partitions, -1 for none. Only operations that are Open need it.
+	// Locate returns the slot of a key and its place in Partitions, -1 for none. It may call Add. Only operations that are Open need it.
 	Locate func(object.KeyRef) (object.Slot, int)
+	// Reruns is how often the evaluation may begin again because a partition was added too late. Begin counts it down. At 0, a key of such
+	// a partition is an object.ErrElsewhere.
+	Reruns int
 	// Keyspace is Input.Keyspace. REQUIRES: it is nil unless Partitions are all partitions.
 	Keyspace object.Keyspace
 	// DropsRows is for a flush. It says that the driver deletes all rows of the partitions in the same batch, before it stores the Writes.
 	DropsRows bool
+
+	ticks int // how many readings of the clock the evaluation takes if it writes
 }
 
 // Begin runs the operation. It is Finished then, but not stored: the driver asks every partition for its Ready, stores the Writes of all
@@ -149,8 +154,7 @@ func (j *Joint) Begin() {
 	r.NeedMemory()
 	r.Finished, r.Err, r.Seq, r.Pages = true, nil, 0, nil
 	for _, p := range j.Partitions {
-		p.beginStep()
-		p.en.Out.Current = local.Current{Req: r, Alone: r}
+		j.enter(p)
 	}
 	first := j.Partitions[0]
 	first.coord.begun++
@@ -161,7 +165,7 @@ func (j *Joint) Begin() {
 		r.Err = txn.ErrRegisterLost
 		return
 	}
-	if slices.ContainsFunc(j.Partitions, func(p *Partition) bool { return p.en.Votes && p.voter.OwesRows() }) {
+	if slices.ContainsFunc(j.Partitions, owesRows) {
 		r.Err = ErrOverloaded
 		return
 	}
@@ -176,6 +180,25 @@ func (j *Joint) Begin() {
 		j.flush(reads.Flush, stamp)
 	}
 	j.refuseIfUnread()
+}
+
+func (j *Joint) enter(p *Partition) {
+	r := request.CallOf(&j.Request)
+	p.beginStep()
+	p.en.Out.Current = local.Current{Req: r, Alone: r}
+}
+
+func owesRows(p *Partition) bool { return p.en.Votes && p.voter.OwesRows() }
+
+// Add appends a partition to Partitions while the operation runs, and begins its step. It returns false if the partition takes no operations
+// now. REQUIRES: Locate is the caller.
+func (j *Joint) Add(p *Partition) bool {
+	if p.RegisterLost() || owesRows(p) {
+		return false
+	}
+	j.enter(p)
+	j.Partitions = append(j.Partitions, p)
+	return true
 }
 
 // refuseIfUnread discards the batches of all partitions if one batch lacks rows that could not be read.
@@ -204,10 +227,28 @@ func (j *Joint) locate(reads *object.ReadSet) error {
 
 // grow is Input.Load.
 func (j *Joint) grow(more *object.ReadSet) error {
+	had := len(j.Partitions)
 	if err := j.locate(more); err != nil {
 		return err
 	}
+	if len(j.Partitions) > had && j.overtaken() {
+		if j.Reruns == 0 {
+			return object.ErrElsewhere
+		}
+		j.Reruns--
+		return errLate
+	}
 	return growView(request.CallOf(&j.Request), more, func(key int) (*local.Env, object.Slot) { return &j.Partitions[j.Places[key]].en, j.Slots[key] })
+}
+
+// overtaken reports whether the node has issued a stamp after the operation's. A partition that is added now may have a write with that
+// stamp, and each partition must store its writes in the order of their stamps. The rows cannot tell, since a deletion leaves no row.
+func (j *Joint) overtaken() bool {
+	last := request.CallOf(&j.Request).Exec.In.Stamp.HLC
+	if j.Write {
+		last += object.HLC(j.ticks - 1)
+	}
+	return j.Partitions[0].en.Host.Now() > last
 }
 
 // key returns key i of the operation in its partition.
@@ -223,7 +264,7 @@ func (j *Joint) load(reads *object.ReadSet) error {
 		if err := j.locate(reads); err != nil {
 			return err
 		}
-		x.In.Load, x.In.Keyspace = j.grow, j.Keyspace
+		x.In.Load, x.In.Keyspace, j.ticks = j.grow, j.Keyspace, max(reads.Ticks, 1)
 	}
 	x.Begin(len(reads.Keys))
 	s.Begin(reads)
