@@ -175,8 +175,12 @@ func (j *Joint) begin(present object.HLC) (done <-chan struct{}) {
 		}
 	}
 	j.DropsRows = j.flush != 0 && j.flushesAllLocked()
+	first, w := j.parts[0].core, j.node.workspaces.get()
+	first.Borrow(w, &j.Request)
 	j.Begin()
 	j.storeLocked()
+	first.Return(w, &j.Request)
+	j.node.workspaces.idle.Put(w)
 	j.seen = make([]uint64, len(j.parts))
 	for i, p := range j.parts {
 		j.seen[i] = p.core.Applied()
@@ -190,10 +194,17 @@ func (j *Joint) unlock() {
 	}
 }
 
+// sideRows is how many side rows the batch of a partition usually gets: the counts of a slot, and an entry of the expiry index.
+const sideRows = 2
+
 // storeLocked stores the writes of all partitions as one batch, and ends their steps.
 func (j *Joint) storeLocked() {
 	n := j.node
-	var writes []object.Write
+	count := 0
+	for _, p := range j.parts {
+		count += len(p.core.Ready().Writes)
+	}
+	writes := make([]object.Write, 0, count+sideRows*min(count, len(j.parts)))
 	for _, p := range j.parts {
 		writes = append(writes, p.core.Ready().Writes...)
 	}
