@@ -95,7 +95,7 @@ func (p *Partition) Release() {
 	m := p.mem
 	local.Empty(&m.ready.Events)
 	m.ready = Ready{Events: m.ready.Events}
-	m.ops.Reset()
+	p.coord.ops.EndStep()
 	p.en.Out.Reset()
 }
 
