@@ -7,6 +7,7 @@ import (
 
 	"github.com/rondokv/rondo/cluster/wire"
 	"github.com/rondokv/rondo/engine/object"
+	"github.com/rondokv/rondo/engine/prefetch"
 )
 
 const (
@@ -32,8 +33,8 @@ const shards = 64
 
 type shard struct {
 	mu         sync.Mutex
-	partitions []partition
-	forgotten  object.HLC // the latest unvouched stamp of a replaced peer
+	partitions []*partition // nil until the first write
+	forgotten  object.HLC   // the latest unvouched stamp of a replaced peer
 }
 
 // lock returns the locked shard of a partition.
@@ -46,6 +47,10 @@ func (t *Trail) lock(partition uint16) *shard {
 type partition struct {
 	sent  object.HLC // of this node's latest write with a receipt
 	peers []peer
+
+	// A partition usually has one primary, with one unanswered write. Their memory lies here, which saves two misses of the processor's cache.
+	firstPeer [1]peer
+	firstOpen [1]openWrite
 }
 
 // peer is what one node has sent in one partition.
@@ -159,14 +164,24 @@ func (t *Trail) PeerUp(id object.NodeID, now object.HLC) {
 
 func (s *shard) partitionLocked(number uint16) *partition {
 	if missing := int(number/shards) + 1 - len(s.partitions); missing > 0 {
-		s.partitions = append(s.partitions, make([]partition, missing)...)
+		s.partitions = append(s.partitions, make([]*partition, missing)...)
 	}
-	return &s.partitions[number/shards]
+	p := s.partitions[number/shards]
+	if p == nil {
+		p = new(partition)
+		p.peers, s.partitions[number/shards] = p.firstPeer[:0], p
+	}
+	prefetch.Of(p)
+	return p
 }
 
 // peerLocked returns a node's entry in a partition, and adds the entry if it is missing.
 func (s *shard) peerLocked(partition uint16, id object.NodeID) *peer {
-	list := &s.partitionLocked(partition).peers
+	in := s.partitionLocked(partition)
+	list := &in.peers
+	if len(*list) == 0 {
+		*list = append(*list, peer{node: id, open: in.firstOpen[:0]})
+	}
 	for i := range *list {
 		if (*list)[i].node == id {
 			return &(*list)[i]
