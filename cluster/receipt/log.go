@@ -124,12 +124,12 @@ func (l *Log) add(name Name, r *Receipt) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	b := &l.newer
-	if used := len(b.records); used >= bufferBytes || used > 0 && r.Last.Millis()-b.first.Millis() > l.keepMs {
+	if b.used >= bufferBytes || b.used > 0 && r.Last.Millis()-b.first.Millis() > l.keepMs {
 		l.horizon = max(l.horizon, l.older.latest)
 		l.older, l.newer = l.newer, buffer{}
 		l.large.dropUpTo(l.horizon)
 	}
-	if len(b.records) == 0 {
+	if b.used == 0 {
 		b.first = max(r.Last, l.older.latest) // the receipt of an adopted entry may be old
 	}
 	if len(r.Reply) > largeReply {

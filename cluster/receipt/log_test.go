@@ -1,6 +1,7 @@
 package receipt
 
 import (
+	"bytes"
 	"testing"
 	"time"
 
@@ -30,6 +31,21 @@ func TestFind(t *testing.T) {
 	}
 	if _, v := find(l, 3, 99); v != Unknown {
 		t.Errorf("a write from before the start: %d", v)
+	}
+}
+
+// Records of all sizes fill several chunks, and end at all distances from the end of a chunk.
+func TestFindInAllChunks(t *testing.T) {
+	l := NewLog(0, time.Hour)
+	reply := func(id uint64) []byte { return bytes.Repeat([]byte{byte(id)}, int(id*37%(largeReply+1))) }
+	const writes = 500
+	for id := range uint64(writes) {
+		keep(l, id, 1+int64(id), reply(id))
+	}
+	for id := range uint64(writes) {
+		if r, v := find(l, id, int64(id)); v != Found || !bytes.Equal(r.Reply, reply(id)) {
+			t.Fatalf("write %d: verdict %d, and %d bytes", id, v, len(r.Reply))
+		}
 	}
 }
 
