@@ -66,7 +66,7 @@ func (f *prefetcher) messages(ms []wire.Message) {
 		u = new(Upcoming)
 	}
 	for _, m := range ms {
-		prefetch.Of(f.partitions.namedBy(m))
+		prefetch.At(f.partitions.namedBy(m), 2*prefetch.Line)
 		switch m := m.(type) {
 		case *wire.Write:
 			if len(m.Rows) > 0 {
@@ -81,29 +81,8 @@ func (f *prefetcher) messages(ms []wire.Message) {
 	f.keys(u)
 	f.upcoming.Put(u)
 	for _, m := range ms {
-		p := f.partitions.namedBy(m)
-		if p.prefetchCore(); mayStore(m) {
-			p.prefetchBooks()
-		}
+		f.partitions.namedBy(m).prefetchCore()
 	}
-}
-
-// mayStore reports whether a message usually makes its partition store a batch.
-func mayStore(m wire.Message) bool {
-	switch m := m.(type) {
-	case *wire.Write, *wire.Accept:
-		return true
-	case *wire.Forward:
-		return m.Write
-	}
-	return false
-}
-
-// prefetchBooks prefetches what the node keeps about the batches of a partition.
-func (p *partition) prefetchBooks() {
-	prefetch.Of(p.inventory)
-	prefetch.Of(&p.node.books.due.indexes[p.number].earliest)
-	prefetch.Of(&p.node.syncWaiter.upTo[p.number])
 }
 
 func (p *partition) prefetchCore() {

@@ -186,19 +186,11 @@ func (s *Store) addLocked(w *object.Write) []byte {
 	s.buffer.written.add(w.Key)
 	slot := bufferSlot(w.Key)
 	rows := s.writableLocked(slot / stripeSlots)
-	entry := s.buffer.addTo(rows, slot, w.Key, w.Row)
+	entry := rows.Add(slot%stripeSlots, upper(s.buffer.hash(w.Key)), w.Key, w.Row)
 	if long, ok := rows.Long(); ok {
 		s.buffer.sortSoon(slot - slot%stripeSlots + long)
 	}
 	return entry
-}
-
-// addTo adds a write to the rows of its stripe, and returns its entry.
-func (w *writeBuffer) addTo(rows *rowbuffer.Rows, slot int, key, row []byte) []byte {
-	if isListed(key) {
-		return rows.Append(slot%stripeSlots, key, row)
-	}
-	return rows.Add(slot%stripeSlots, upper(w.hash(key)), key, row)
 }
 
 // writableLocked returns the rows that take the writes of a stripe.

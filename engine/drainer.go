@@ -112,8 +112,7 @@ func (d *drainer) slot() {
 
 // sortedRow stands for a row while a slot is sorted: most rows of a slot differ in begins.
 type sortedRow struct {
-	// begins has 16 bytes of the key, and zeros where it is shorter. The entries of a journal share their first 10 bytes for a second.
-	begins [2]uint64
+	begins uint64 // eight bytes of the key behind the slot, zeros where it is shorter
 	row    uint32 // in rows
 }
 
@@ -121,20 +120,17 @@ type sortedRow struct {
 func (d *drainer) sort() {
 	d.order = d.order[:0]
 	for i := range d.rows {
-		var b [16]byte
+		var b [8]byte
 		if key := d.rows[i].key; object.IsSide(key) {
 			copy(b[:], key[1:]) // the chain has several slots
 		} else if len(key) > 3 {
 			copy(b[:], key[3:])
 		}
-		d.order = append(d.order, sortedRow{[2]uint64{binary.BigEndian.Uint64(b[:]), binary.BigEndian.Uint64(b[8:])}, uint32(i)})
+		d.order = append(d.order, sortedRow{binary.BigEndian.Uint64(b[:]), uint32(i)})
 	}
 	slices.SortFunc(d.order, func(a, b sortedRow) int {
-		if a.begins[0] != b.begins[0] {
-			return cmp.Compare(a.begins[0], b.begins[0])
-		}
-		if a.begins[1] != b.begins[1] {
-			return cmp.Compare(a.begins[1], b.begins[1])
+		if a.begins != b.begins {
+			return cmp.Compare(a.begins, b.begins)
 		}
 		if c := bytes.Compare(d.rows[a.row].key, d.rows[b.row].key); c != 0 {
 			return c

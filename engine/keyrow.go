@@ -12,12 +12,6 @@ func isBuffered(key []byte) bool {
 	return len(key) > 0 && key[0] >= object.SpaceData && key[0] <= object.SpaceJournal
 }
 
-// isListed reports whether the row under key is an entry of the expiry index or of the journal. Every write has such rows, and only scans read
-// them. So the write buffer does not index them.
-func isListed(key []byte) bool {
-	return len(key) > object.SideKeyLen && (key[0] == object.SpaceExpiry || key[0] == object.SpaceJournal)
-}
-
 // isRegister reports whether a row belongs to the register of a partition. Each transaction writes such a row, and only a start reads it. So it
 // goes through the registerBuffer, and is not in the row cache.
 func isRegister(key []byte) bool {

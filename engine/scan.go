@@ -21,15 +21,6 @@ func (s *Store) ScanBack(lo, hi []byte, fn func(key, row []byte) bool) error {
 	return s.scan(s.iterate, true, lo, hi, fn)
 }
 
-// scanOne appends the row under key to dst, as a scan finds it; nil for none.
-func (s *Store) scanOne(dst, key []byte) (found []byte, err error) {
-	err = s.Scan(key, append(bytes.Clone(key), 0), func(_, row []byte) bool {
-		found = append(dst, row...)
-		return false
-	})
-	return found, err
-}
-
 // rowAt returns the row that an iterator is at, a long one put together, after a look at its checksum.
 func rowAt(it *pebble.Iterator) ([]byte, error) {
 	row, err := it.ValueAndErr()

@@ -144,9 +144,6 @@ func (s *Store) load(dst, key []byte) ([]byte, error) {
 	if s.closed.Load() {
 		return nil, ErrClosed
 	}
-	if isListed(key) {
-		return s.scanOne(dst, key)
-	}
 	if isBuffered(key) {
 		if row, found := s.buffer.get(dst, key); found != rowbuffer.Unknown {
 			return s.buffered(dst, key, row)

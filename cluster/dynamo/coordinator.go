@@ -40,6 +40,7 @@ type operations struct {
 
 func (co *coordinator) begin(now Time, r *request.Call) {
 	co.begun++
+	r.NeedMemory()
 	reads := r.Reads()
 	r.EnsureRoute(co.Cluster(), &reads)
 	// The only replica may still need the permission of a former owner.
@@ -50,7 +51,6 @@ func (co *coordinator) begin(now Time, r *request.Call) {
 		return
 	}
 	if single {
-		co.ops.NeedMemory(r)
 		co.runAlone(r, &reads)
 		return
 	}

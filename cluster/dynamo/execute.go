@@ -16,7 +16,6 @@ import (
 
 // runWrite coordinates an operation that may write, at the primary.
 func (co *coordinator) runWrite(now Time, r *request.Call, reads *object.ReadSet, from local.Source) {
-	co.ops.NeedMemory(r)
 	if r.InRegister() && co.Single && !co.needsLeader(r) {
 		co.runAlone(r, reads) // it has waited for the permission of a former owner
 		return
@@ -164,9 +163,6 @@ func (co *coordinator) execute(now Time, op *inflight.Op) {
 	co.ops.List(op)
 	op.Phase = inflight.Awaiting
 	co.sendRows(now, op, reason, rows, send)
-	if op.Blind && op.Req == r {
-		co.ops.Unload(op)
-	}
 }
 
 // evaluateGathered runs an operation that has gathered what it needs.

@@ -85,12 +85,15 @@ func (fw *forwarder) receiveForward(now Time, from object.NodeID, m *wire.Forwar
 		fw.Out.Send(from, &wire.ForwardReply{Header: fw.Out.Reply(&m.Header), Status: wire.StatusError, Body: []byte(err.Error())})
 		return
 	}
-	r := request.CallOf(fw.ops.NewRequest())
-	r.Op, r.Slot, r.Write, r.Bytes, r.ReadsLong = op, m.Slot, m.Write, len(m.Body), NeedsOf(op).Long != nil
-	r.ReadLevel = quorum.Choice{Level: quorum.Level(m.ReadLevel), Sloppy: m.Sloppy&sloppyRead != 0}
-	r.WriteLevel = quorum.Choice{Level: quorum.Level(m.WriteLevel), Sloppy: m.Sloppy&sloppyWrite != 0}
-	r.Deadline = now + Time(m.Budget)*Millisecond
+	long := NeedsOf(op).Long != nil
+	r := request.CallOf(&Request{
+		Op: op, Slot: m.Slot, Write: m.Write, Bytes: len(m.Body), ReadsLong: long,
+		ReadLevel:  quorum.Choice{Level: quorum.Level(m.ReadLevel), Sloppy: m.Sloppy&sloppyRead != 0},
+		WriteLevel: quorum.Choice{Level: quorum.Level(m.WriteLevel), Sloppy: m.Sloppy&sloppyWrite != 0},
+		Deadline:   now + Time(m.Budget)*Millisecond,
+	})
 	r.From = request.ForwardedBy{Node: from, Header: m.Header, Limit: m.Limit, Origin: m.Origin, Try: m.Try, Relay: m.Relay, Register: m.Register}
+	r.Memory = fw.ops.TakeSpare()
 	fw.runner.begin(now, r)
 }
 
@@ -100,7 +103,7 @@ func count(c wire.Count) quorum.Count {
 
 // ReceiveForwardReply answers the client of an operation that ran elsewhere.
 func (fw *forwarder) ReceiveForwardReply(now Time, from object.NodeID, m *wire.ForwardReply) {
-	op := fw.ops.FindForReply(m.ID)
+	op := fw.ops.Find(m.ID)
 	if op == nil || op.Phase != inflight.Forwarding || m.Asker != fw.Opts.Inc || !slices.Contains(op.Forward.Tried, from) {
 		return
 	}

@@ -17,7 +17,6 @@ import (
 
 // runRead coordinates an operation that writes nothing.
 func (co *coordinator) runRead(now Time, r *request.Call, reads *object.ReadSet, from local.Source) {
-	co.ops.NeedMemory(r)
 	if reads.Open && from == local.FromData {
 		co.Explore(r, reads)
 	}
@@ -266,7 +265,7 @@ func (co *coordinator) ownRowsDurable(now Time, h local.Work) {
 }
 
 func (co *coordinator) receiveReadReply(now Time, from object.NodeID, m *wire.ReadReply) {
-	op := co.ops.FindForReply(m.ID)
+	op := co.ops.Find(m.ID)
 	if op == nil || op.Gather.Read == nil || m.Asker != co.Opts.Inc {
 		return
 	}

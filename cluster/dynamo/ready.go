@@ -95,7 +95,7 @@ func (p *Partition) Release() {
 	m := p.mem
 	local.Empty(&m.ready.Events)
 	m.ready = Ready{Events: m.ready.Events}
-	p.coord.ops.EndStep()
+	m.ops.Reset()
 	p.en.Out.Reset()
 }
 

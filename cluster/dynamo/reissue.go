@@ -119,7 +119,6 @@ func (co *coordinator) reissue(now Time, op *inflight.Op) {
 // operation of this primary that is shadowed too and must be stamped again first, 0 for none. ok is false when the operation
 // must not be stamped again.
 func (co *coordinator) mergeAbove(op *inflight.Op) (later uint64, ok bool) {
-	co.ops.Reload(op)
 	r, reads := op.Req, readsAbove(op)
 	r.Steps.Budget = nil // the operation is stored already
 	if err := co.LoadView(&r.Exec, &r.Steps, r.Slot, &reads, op.From); err != nil {

@@ -136,7 +136,7 @@ func (co *coordinator) counted(now Time, op *inflight.Op, verdict quorum.Verdict
 }
 
 func (co *coordinator) ReceiveWriteReply(now Time, from object.NodeID, m *wire.WriteReply) {
-	op := co.ops.FindForReply(m.ID)
+	op := co.ops.Find(m.ID)
 	if op == nil || op.Replicate.Sent == nil {
 		return
 	}

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"testing"
 
+	"github.com/rondokv/rondo/cluster/dynamo/internal/local"
 	"github.com/rondokv/rondo/cluster/dynamo/internal/request"
 	"github.com/rondokv/rondo/cluster/quorum"
 	"github.com/rondokv/rondo/cluster/wire"
@@ -90,11 +91,11 @@ func TestRefusedKeepsOthersAcks(t *testing.T) {
 	a, b := c.node(1), c.node(2)
 	a.lazy = true
 	b.dead[1] = true
-	c.write(b, opSet("other", "v"))
+	other := c.write(b, opSet("other", "v"))
 	b.dead[1] = false
 	c.lose(between(2, 3))
-	sent := b.p.coord.ops.Blind[0].Replicate.Sent
-	m := &wire.Write{Header: wire.Header{Epoch: 1, HLC: b.Now(), ID: 77, Asker: b.inc}, Reason: wire.ReasonRepair + 1, Rows: sent.Rows}
+	sent := request.CallOf(other).Exec.View.Keys[0]
+	m := &wire.Write{Header: wire.Header{Epoch: 1, HLC: b.Now(), ID: 77, Asker: b.inc}, Reason: wire.ReasonRepair + 1, Rows: local.AppendKeyRows(nil, keysOf("other")[0], &sent, nil)}
 	a.step(func(p *Partition) { p.Receive(c.now, 2, m) }) // stored, not yet durable: the ack waits
 	c.write(a, opAppend("k", "x"))
 	c.deliver(amid(1, 2)) // b's answer is there; the own rows are not yet durable

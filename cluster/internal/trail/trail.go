@@ -7,7 +7,6 @@ import (
 
 	"github.com/rondokv/rondo/cluster/wire"
 	"github.com/rondokv/rondo/engine/object"
-	"github.com/rondokv/rondo/engine/prefetch"
 )
 
 const (
@@ -33,8 +32,8 @@ const shards = 64
 
 type shard struct {
 	mu         sync.Mutex
-	partitions []*partition // nil until the first write
-	forgotten  object.HLC   // the latest unvouched stamp of a replaced peer
+	partitions []partition
+	forgotten  object.HLC // the latest unvouched stamp of a replaced peer
 }
 
 // lock returns the locked shard of a partition.
@@ -47,10 +46,6 @@ func (t *Trail) lock(partition uint16) *shard {
 type partition struct {
 	sent  object.HLC // of this node's latest write with a receipt
 	peers []peer
-
-	// A partition usually has one primary, with one unanswered write. Their memory lies here, which saves two misses of the processor's cache.
-	firstPeer [1]peer
-	firstOpen [1]openWrite
 }
 
 // peer is what one node has sent in one partition.
@@ -164,24 +159,14 @@ func (t *Trail) PeerUp(id object.NodeID, now object.HLC) {
 
 func (s *shard) partitionLocked(number uint16) *partition {
 	if missing := int(number/shards) + 1 - len(s.partitions); missing > 0 {
-		s.partitions = append(s.partitions, make([]*partition, missing)...)
+		s.partitions = append(s.partitions, make([]partition, missing)...)
 	}
-	p := s.partitions[number/shards]
-	if p == nil {
-		p = new(partition)
-		p.peers, s.partitions[number/shards] = p.firstPeer[:0], p
-	}
-	prefetch.Of(p)
-	return p
+	return &s.partitions[number/shards]
 }
 
 // peerLocked returns a node's entry in a partition, and adds the entry if it is missing.
 func (s *shard) peerLocked(partition uint16, id object.NodeID) *peer {
-	in := s.partitionLocked(partition)
-	list := &in.peers
-	if len(*list) == 0 {
-		*list = append(*list, peer{node: id, open: in.firstOpen[:0]})
-	}
+	list := &s.partitionLocked(partition).peers
 	for i := range *list {
 		if (*list)[i].node == id {
 			return &(*list)[i]

@@ -99,7 +99,6 @@ func (ot *Table) answerMembers(r *request.Call, err error, durable uint64) {
 
 // handOver gives a peer's request to the driver. The peer is notified that the driver may have to walk over all elements.
 func (ot *Table) handOver(r *request.Call, batch uint64) {
-	ot.NeedMemory(r) // it has none if another node has run it
 	var walk timing.Work
 	for i := range r.Exec.View.Keys {
 		if k := &r.Exec.View.Keys[i]; k.Long && r.Err == nil {

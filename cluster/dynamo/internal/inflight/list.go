@@ -5,6 +5,8 @@ import (
 	"cmp"
 	"slices"
 
+	"github.com/rondokv/rondo/cluster/dynamo/internal/local"
+	"github.com/rondokv/rondo/cluster/dynamo/internal/request"
 	"github.com/rondokv/rondo/engine/object"
 )
 
@@ -75,4 +77,53 @@ func (op *Op) takesFrom(ref object.KeyRef) bool {
 		at := &op.Reads.Keys[e.Key]
 		return e.Run != nil && at.DB == ref.DB && bytes.Equal(at.Name, ref.Name)
 	})
+}
+
+// Memory is the part of a step's memory that has operations and requests.
+type Memory struct {
+	Storing *Op               // whose rows are in the step's batch, so it fails if the store refuses them
+	Free    []*Op             // for reuse
+	retired []*request.Call   // the peers' requests that this step has answered
+	spare   []*request.Memory // for the next requests of peers
+}
+
+// Reset ends a step.
+func (m *Memory) Reset() {
+	m.Storing = nil
+	if len(m.retired) > 0 {
+		m.releaseRetired()
+	}
+}
+
+// Retire lets another request have the memory of a peer's request after this step. REQUIRES: its reply is encoded, or is not needed.
+func (m *Memory) Retire(r *request.Call) { m.retired = append(m.retired, r) }
+
+func (m *Memory) releaseRetired() {
+	for _, r := range m.retired {
+		if r.Memory != nil && len(m.spare) < MaxFree {
+			r.Release(request.MaxIdleScratch)
+			m.spare, r.Memory = append(m.spare, r.Memory), nil
+		}
+	}
+	local.Empty(&m.retired)
+}
+
+// TakeSpare returns nil if there is no spare memory.
+func (m *Memory) TakeSpare() (spare *request.Memory) {
+	if last := len(m.spare) - 1; last >= 0 {
+		spare, m.spare[last] = m.spare[last], nil
+		m.spare = m.spare[:last]
+	}
+	return spare
+}
+
+// MaxFree is how many operations a partition keeps for reuse. A Workspace keeps as many as 64 pipelines have under way.
+const (
+	MaxFree          = 64
+	maxWorkspaceFree = 1024
+)
+
+// wantsFree reports whether another operation is kept for reuse.
+func (ot *Table) wantsFree() bool {
+	return len(ot.Free) < MaxFree || ot.Shared && len(ot.Free) < maxWorkspaceFree
 }

@@ -143,18 +143,6 @@ type Reissue struct {
 	Waits     bool            // until a later operation was stamped again
 	At        timing.Time     // when to look whether it was
 	Owners    []object.NodeID // the list whose acks say that nothing shadows it; nil: the one that it began with (countsAnew)
-
-	changes []object.Change // see Memory.Unload
-}
-
-// keptChanges is for how many changes a recycled operation keeps room.
-const keptChanges = 2
-
-func (r *Reissue) dropChanges() {
-	clear(r.changes)
-	if r.changes = r.changes[:0]; cap(r.changes) > keptChanges {
-		r.changes = nil
-	}
 }
 
 // forward is where an operation was forwarded to. It holds in the phase forwarding.

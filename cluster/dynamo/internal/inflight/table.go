@@ -85,13 +85,17 @@ func (ot *Table) Create(r *request.Call) *Op {
 
 // CreateIn is Create for an operation without a request.
 func (ot *Table) CreateIn(slot object.Slot, deadline timing.Time) *Op {
-	op := pop(&ot.Free)
-	if op == nil {
+	var op *Op
+	if n := len(ot.Free); n > 0 {
+		op = ot.Free[n-1]
+		ot.Free = ot.Free[:n-1]
+	} else {
 		op = new(Op)
 	}
 	op.ID, op.Slot, op.Deadline = ot.Out.NextID(), slot, deadline
 	op.Replicas, op.Self = len(ot.Place.Replicas), ot.Place.Self
-	op.Nodes, op.IDs = slices.Clip(ot.Place.Replicas), slices.Clip(ot.Place.IDs) // a fallback is appended to a copy
+	op.Nodes = append(op.Nodes[:0], ot.Place.Replicas...)
+	op.IDs = append(op.IDs[:0], ot.Place.IDs...)
 	return op
 }
 
@@ -106,15 +110,6 @@ func (ot *Table) List(op *Op) {
 
 // Find returns an operation that is under way, or nil.
 func (ot *Table) Find(id uint64) *Op { return ot.All.find(id) }
-
-// FindForReply is Find for a peer's reply. The operation has left the processor's caches since it has asked.
-func (ot *Table) FindForReply(id uint64) *Op {
-	op := ot.Find(id)
-	if op != nil {
-		prefetch.Of(op)
-	}
-	return op
-}
 
 // End ends an operation.
 func (ot *Table) End(op *Op) {
@@ -132,15 +127,14 @@ func (ot *Table) End(op *Op) {
 
 // Recycle keeps an operation that is not listed for reuse.
 func (ot *Table) Recycle(op *Op) {
-	if !ot.wantsMore(len(ot.Free)) {
+	if !ot.wantsFree() {
 		return
 	}
 	// All phases become zero; slices that are worth it keep their room.
 	*op = Op{
-		StandIn:   op.StandIn[:0],
+		Nodes: op.Nodes[:0], IDs: op.IDs[:0], StandIn: op.StandIn[:0],
 		Gather:    op.Gather.Emptied(),
 		Replicate: replicate{Deposits: op.Replicate.Deposits[:0]},
-		Reissue:   Reissue{changes: op.Reissue.changes},
 		Forward:   forward{Tried: op.Forward.Tried[:0]},
 	}
 	ot.Free = append(ot.Free, op)
@@ -148,7 +142,6 @@ func (ot *Table) Recycle(op *Op) {
 
 // EndReissue is for an operation that will not be stamped again.
 func (ot *Table) EndReissue(op *Op) {
-	op.Reissue.dropChanges()
 	if i := slices.Index(ot.Blind, op); i >= 0 {
 		ot.Blind = slices.Delete(ot.Blind, i, i+1)
 		if ot.Locks != nil && ot.Locks.Waiting() {

@@ -10,8 +10,7 @@ import (
 	"github.com/rondokv/rondo/engine/object"
 )
 
-// Placement says which nodes own a partition in the current ring, and which of them this node is. Operations share its slices, so a new ring
-// gets new slices.
+// Placement says which nodes own a partition in the current ring, and which of them this node is.
 type Placement struct {
 	Number    ring.Partition
 	FirstSlot object.Slot

@@ -14,7 +14,7 @@ import (
 // Call is a Request together with all that the core knows about it. It is apart from the Request, so that no driver can see it.
 type Call struct {
 	*Request
-	*Memory             // its own, or that of a Workspace; nil while it needs no rows
+	*Memory             // its own, or that of a Workspace; nil before Begin
 	Shown   []byte      // the rows that it has read in a Workspace
 	From    ForwardedBy // whom to answer, of an operation that a peer forwarded
 

@@ -52,7 +52,7 @@ func (r *Request) Reset() {
 		r.call.Release(MaxIdleScratch)
 	}
 	r.CloseSnapshot()
-	// From is set only in the requests that the core makes for peers, which it reuses itself.
+	// from is set only in those that the core makes for peers, which nobody uses again.
 	r.Op, r.Err, r.Repeat, r.Route, r.Atomic, r.Aside = nil, nil, nil, route.Route{}, false, false
 	r.Slot, r.Write, r.Deadline, r.ReadLevel, r.WriteLevel = 0, false, 0, quorum.Choice{}, quorum.Choice{}
 	r.Finished, r.Seq, r.ReadsLong, r.FixedDeadline, r.Bytes, r.call.BusyWait = false, 0, false, false, 0, 0
