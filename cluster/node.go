@@ -116,7 +116,7 @@ func NewNode(o Options) (*Node, error) {
 	n.openParts(&o)
 	ctx, stop := context.WithCancel(context.Background())
 	n.stop = stop
-	n.spans = spanHost{view: n.view, partitions: n.partitions, ceiling: n.ceiling, calls: n, running: &n.done, ctx: ctx}
+	n.spans = spanHost{courier: newCourier(n), view: n.view, partitions: n.partitions, ceiling: n.ceiling, calls: n, running: &n.done, ctx: ctx}
 	n.openQuestions(ctx, &o)
 	n.sickness.open(&o, n)
 	n.openMaintenance(&o)
@@ -187,7 +187,7 @@ func (n *Node) openInbox(keeper Keeper) {
 		keepReceipt: n.receipts.log.Keep, running: &n.done, cold: warm.NewPool(n.prefetcher.warmer, &n.done, n.inbox.receiveWarmed),
 		router: router{
 			view: n.view, overload: n.overload, partitions: n.partitions, asks: n.asks, busy: n.busy, pubsub: n.pubsub, keeper: keeper,
-			multiReads: n.multiReads,
+			multiReads: n.multiReads, courier: n.spans.courier,
 		},
 	}
 }

@@ -23,6 +23,7 @@ type router struct {
 	// The receivers:
 	partitions partitionTable
 	multiReads *multiReads
+	courier    *courier
 	asks       *ask.Exchange
 	busy       *busy.Tracker
 	pubsub     *pubsub.Exchange
@@ -78,6 +79,12 @@ func (r *router) receiveOfNode(from object.NodeID, m wire.Message) bool {
 		}
 	case *wire.MultiReadReply:
 		r.multiReads.receive(from, m)
+	case *wire.MultiStep:
+		if expired := r.overload.Refuses(from, m, r.view.Clock.Physical()); !expired {
+			r.courier.replica.serve(from, m)
+		}
+	case *wire.MultiStepReply:
+		r.courier.receive(m)
 	case *wire.Ring:
 		if r.keeper != nil {
 			r.keeper.Receive(from, m)

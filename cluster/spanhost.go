@@ -20,6 +20,7 @@ import (
 
 // spanHost is the node as the coordinator of transactions over several slots.
 type spanHost struct {
+	*courier
 	view       *view.View
 	partitions partitionTable
 	ceiling    *ceiling.Raiser
@@ -75,6 +76,10 @@ func (h *spanHost) Post(steps []*span.Call) {
 
 // detach is span.Transaction.Detach.
 func (h *spanHost) detach(steps []*span.Call, then func(span.Host)) {
+	if len(steps) == 0 {
+		h.running.Go(func() { then(h) })
+		return
+	}
 	calls := h.start(steps)
 	h.running.Go(func() {
 		h.finish(steps, calls)

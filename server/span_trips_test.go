@@ -20,6 +20,12 @@ func stepKind(m peerwire.Message) peerwire.StepKind {
 	return 0
 }
 
+// hasSlotStep reports whether a message is a multi-step that begins with a kind of step.
+func hasSlotStep(m peerwire.Message, kind peerwire.SlotStepKind) bool {
+	s, ok := m.(*peerwire.MultiStep)
+	return ok && len(s.Steps) > 0 && s.Steps[0].Kind == kind
+}
+
 // Each script has one key at the coordinator, and its other keys in one slot of another node. So each Lock message is one round trip.
 func TestScriptsFindKeysInFewRoundTrips(t *testing.T) {
 	t.Parallel()
@@ -30,7 +36,7 @@ func TestScriptsFindKeysInFewRoundTrips(t *testing.T) {
 		redis.call('set', KEYS[1] .. i, i + 1) redis.call('hset', KEYS[1] .. 'job' .. i, 'next', i) end`, "1", there)
 	var locks atomic.Int64
 	count := func(_, _ object.NodeID, m peerwire.Message) bool {
-		if stepKind(m) == peerwire.StepLock {
+		if stepKind(m) == peerwire.StepLock || hasSlotStep(m, peerwire.SlotLock) {
 			locks.Add(1)
 		}
 		return false
@@ -70,7 +76,9 @@ func TestGuessedRowsDoNotCountInLimits(t *testing.T) {
 func TestSpanIsAnsweredAtTheDecision(t *testing.T) {
 	t.Parallel()
 	w := newPatientTown(t, 3, 3)
-	lose := func(_, _ object.NodeID, m peerwire.Message) bool { return stepKind(m) == peerwire.StepFinish }
+	lose := func(_, _ object.NodeID, m peerwire.Message) bool {
+		return stepKind(m) == peerwire.StepFinish || hasSlotStep(m, peerwire.SlotApply)
+	}
 	w.lose.Store(&lose)
 	c := w.servers[0].dial(w.servers[0].forward)
 	write := func(name string) string {

@@ -126,6 +126,9 @@ func (p *Partition) Refused(err error) {
 	p.en.RollBack()
 	err = &request.StoreError{Err: err}
 	undo, op := &p.en.Out.Undo, p.coord.ops.Storing
+	if undo.Result != nil {
+		undo.Result.Done = false
+	}
 	switch {
 	case undo.Audit: // the record is as before, and the next pass or sweep repeats the work
 		p.en.Audits.Failures++
@@ -136,6 +139,7 @@ func (p *Partition) Refused(err error) {
 	case undo.Applies != 0:
 		p.coord.ops.txns.EndBallot(undo.Applies, err)
 		p.hints.Refused(hints)
+	case undo.Result != nil: // a follower's entry stays open
 	case undo.Vote != nil:
 		p.voter.VoteRefused()
 	case undo.Settles != 0:

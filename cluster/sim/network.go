@@ -185,7 +185,7 @@ func (p *parcel) hand(m wire.Message) {
 		}
 		return
 	}
-	if handled := p.to.multiReads.receive(p.from, m); handled {
+	if handled := p.to.multiReads.receive(p.from, m) || p.to.receiveSteps(p.from, m); handled {
 		return
 	}
 	if rows, ok := m.(*wire.Write); ok {

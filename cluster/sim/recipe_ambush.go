@@ -1,9 +1,6 @@
 package sim
 
-import (
-	"github.com/rondokv/rondo/cluster/span"
-	"github.com/rondokv/rondo/cluster/wire"
-)
+import "github.com/rondokv/rondo/cluster/wire"
 
 // ambush is a duel in a transaction over several slots. At one of its steps a node fails: the coordinator, the primary that gets the step,
 // or the primary of another slot. Other clients then use the keys.
@@ -26,8 +23,8 @@ func (t transactor) layAmbush(key int) {
 }
 
 // watch is called for each step that a task sends. key lies in the step's slot.
-func (a *ambush) watch(t *task, step *span.Call, key int) {
-	if step.Step.Kind != a.at {
+func (a *ambush) watch(t *task, step wire.StepKind, key int) {
+	if step != a.at {
 		return
 	}
 	w, r := a.w, a.r

@@ -55,6 +55,8 @@ type spanning struct {
 	random    rng
 	tasks     []*task
 	directory home.Directory
+	sent      map[uint64]*sentSteps // the multi-steps that have time left, by ID
+	lastID    uint64
 }
 
 // guessingOp is a script that declares keys. It may touch other keys, and need not touch these.

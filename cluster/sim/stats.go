@@ -101,7 +101,7 @@ type Totals struct {
 	Profiles [4]uint64
 	Verbs    [verbJSONSet]verbTotals             // its length is part of the public API: see ofVerb
 	Messages [wire.KindRemind + 1]uint64         // by kind, for the kinds of commit 010f5807
-	messages [wire.KindMultiReadReply + 1]uint64 // by kind, for all kinds
+	messages [wire.KindMultiStepReply + 1]uint64 // by kind, for all kinds
 	Lost     uint64
 	Faults   [faultSick]uint64 // its length is part of the public API, so later faults have their own fields
 	Crashes  uint64
@@ -119,8 +119,9 @@ type Totals struct {
 	recoveries [recovery.Decisions]uint64
 	contended  uint64 // checks of I62
 	homes      [homeEvents]uint64
-	audits     uint64               // checks of I44
-	features   [featureCount]uint64 // runs that have each
+	slotSteps  [wire.SlotApply + 1]uint64 // that were done, by kind
+	audits     uint64                     // checks of I44
+	features   [featureCount]uint64       // runs that have each
 	effects    [effects]uint64
 	once       uint64 // checks of I42 on writes that were evaluated more than once
 
@@ -184,6 +185,7 @@ func (t *Totals) Add(o *Totals) {
 	t.SpanAttempts += o.SpanAttempts
 	addAll(t.recoveries[:], o.recoveries[:])
 	addAll(t.homes[:], o.homes[:])
+	addAll(t.slotSteps[:], o.slotSteps[:])
 	t.once += o.once
 	t.contended += o.contended
 	t.audits += o.audits
@@ -241,13 +243,14 @@ func (t *Totals) WriteTo(out io.Writer) (int64, error) {
 	}
 	p.line("; lost messages %d, changes of view %d, drift refused %d, clock ceiling %d", t.Lost, t.Views, t.Drifts, t.Ceilings)
 	p.text("messages     ")
-	for k := wire.KindRead; k <= wire.KindMultiReadReply; k++ {
+	for k := wire.KindRead; k <= wire.KindMultiStepReply; k++ {
 		if k == wire.KindAsk || k == wire.KindAnswer || k == wire.KindNotice {
 			continue
 		}
 		p.text(" %v %d", k, t.messages[k])
 	}
 	p.line("")
+	p.line("multi-steps   locked %d, compared %d, applied %d", t.slotSteps[wire.SlotLock], t.slotSteps[wire.SlotCompare], t.slotSteps[wire.SlotApply])
 	p.line("disks         batches %d, lost in crashes %d, refused %d; hint rows %d", t.Batches, t.BatchesLost, t.Refused, t.HintRows)
 	c := &t.Core
 	p.line("core          passed %d, differing %d, write-backs %d, repairs %d, conflicts %d, re-issues %d, hints stored %d, replayed %d, dropped %d, refused %d, unclear %d, speculations %d, over budget %d",

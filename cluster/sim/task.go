@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"github.com/rondokv/rondo/cluster/span"
+	"github.com/rondokv/rondo/cluster/wire"
 	"github.com/rondokv/rondo/engine/object"
 )
 
@@ -67,6 +68,7 @@ func (t *task) wait() {
 func (s *spanning) kill() []*task {
 	tasks := s.tasks
 	s.tasks = nil
+	clear(s.sent)
 	for _, t := range tasks {
 		t.stop()
 	}
@@ -104,11 +106,7 @@ func (t *task) send(steps []*span.Call, ended func()) {
 	var calls []*call
 	w.after(0, n, func() { n.outbox.start(calls) })
 	for _, s := range steps {
-		key := slices.IndexFunc(w.plan.keys, func(k keyPlan) bool { return k.group != 0 && k.slot == s.Slot })
-		if key < 0 { // a home that a node has chosen for itself has no key
-			key = max(0, slices.IndexFunc(w.plan.keys, func(k keyPlan) bool { return k.slot == s.Slot }))
-		}
-		rec := t.stepRecord(key)
+		rec := t.stepRecord(w.plan.keyIn(s.Slot))
 		describe := func() string { return fmt.Sprintf("%s of %v", stepNames[s.Step.Kind], s.Step.ID) }
 		w.trace.line(w.now, n.index, onStep, [3]uint64{uint64(rec.id), uint64(s.Slot), uint64(s.Step.Kind)}, describe)
 		c := &call{rec: rec, node: n, stepped: func(err error) {
@@ -122,10 +120,24 @@ func (t *task) send(steps []*span.Call, ended func()) {
 		c.Op, c.Slot, c.ReadLevel, c.WriteLevel = &s.Step, s.Slot, s.Level, s.Level
 		c.register()
 		calls = append(calls, c)
-		if t.ambush != nil {
-			t.ambush.watch(t, s, key)
-		}
+		t.watch(s.Step.Kind, s.Slot)
 	}
+}
+
+// watch shows a step to the task's ambush.
+func (t *task) watch(kind wire.StepKind, slot object.Slot) {
+	if t.ambush != nil {
+		t.ambush.watch(t, kind, t.node.w.plan.keyIn(slot))
+	}
+}
+
+// keyIn returns a key of a slot.
+func (p *plan) keyIn(slot object.Slot) int {
+	key := slices.IndexFunc(p.keys, func(k keyPlan) bool { return k.group != 0 && k.slot == slot })
+	if key < 0 { // a home that a node has chosen for itself has no key
+		key = max(0, slices.IndexFunc(p.keys, func(k keyPlan) bool { return k.slot == slot }))
+	}
+	return key
 }
 
 // stepRecord returns the record of a step in the slot of a key. It is not in the history, but I12 holds for it.

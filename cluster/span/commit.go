@@ -186,7 +186,12 @@ func (c *committer) finish() (met bool) {
 	if c.Detach == nil || len(f.left) == 0 || len(f.left) > window || c.bytes > wire.LongAbove || !f.enough() || !meetsEntries(c.ReadLevel) {
 		return f.conclude(c.host, f.send(c.host), c.host.Post)
 	}
+	a := c.applyTogether(f)
 	calls := f.calls()
+	if a != nil {
+		c.Detach(calls, func(h Host) { a.conclude(h, f, calls) })
+		return true
+	}
 	c.Detach(calls, func(h Host) { f.conclude(h, calls, h.Run) })
 	return true
 }

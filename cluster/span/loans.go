@@ -30,6 +30,8 @@ type part struct {
 	token uint64 // 0: no lock has succeeded
 	first bool   // object.Input.First
 	local bool   // this node is its primary
+	// together says that multi-steps have locked all its keys.
+	together bool
 
 	call    *Call   // that is being put together
 	waiting []*want // by key of call
@@ -147,7 +149,10 @@ func (ls *loans) lock(calls []*Call) error {
 		return nil
 	}
 	sent := ls.host.Time()
-	err := run(ls.host, calls, ls.take)
+	left, err := ls.lockTogether(calls)
+	if err == nil {
+		err = run(ls.host, left, ls.take)
+	}
 	if len(calls) <= window {
 		ls.t.queued += max(ls.host.Time()-sent-ls.t.Timeout, 0)
 	}
@@ -248,7 +253,7 @@ func (ls *loans) completeLock(s *wire.Step) {
 func (ls *loans) take(c *Call) error {
 	p, reply := ls.bySlot[c.Slot], &c.Step.Reply
 	waiting, err := p.waiting, c.failure()
-	p.call, p.waiting = nil, nil
+	p.call, p.waiting, p.together = nil, nil, false
 	if err == nil && len(reply.Keys) != len(waiting) {
 		err = errReply
 	}

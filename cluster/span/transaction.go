@@ -32,6 +32,7 @@ type Transaction struct {
 	Attempts         int
 	Rivals           map[object.Slot]wire.Home // see wire.StepReply.Rival
 
+	courier  Courier     // nil if the Host is none
 	mostKeys int         // that an attempt has asked for
 	queued   dynamo.Time // how long its locks have waited for their turn, as far as that is known
 }
@@ -88,6 +89,7 @@ func (t *Transaction) Run(h Host) error {
 	var age object.Stamp
 	var failures pauses
 	discoverer := dynamo.NeedsOf(t.Op).Discovery
+	t.courier, _ = h.(Courier)
 	for {
 		t.Attempts++
 		a := newAttempt(t, metered(h, t.Options), began, discoverer)

@@ -16,9 +16,10 @@
 //	Prepare   the leader of a register, or a new owner        the owners: see package register
 //	Accept    the leader of a register                        the owners
 //	MultiRead the node of a client that reads many slots      replicas of these slots
+//	MultiStep the coordinator of a transaction over slots     replicas of these slots
 //	Recall    the leader of a register, or a new owner        the owners: their receipts
 //
-// ReadReply, WriteReply, ForwardReply, Answer, Compared, Fetched, Promise, Accepted, MultiReadReply and Recalled answer them.
+// ReadReply, WriteReply, ForwardReply, Answer, Compared, Fetched, Promise, Accepted, MultiReadReply, MultiStepReply and Recalled answer them.
 // An Envelope carries several messages. Remind has no reply. Ring carries messages about the ring itself, and
 // Notice those of package pubsub, and that replies will be late (package dynamo); they have no reply.
 // A request is answered at most once. The network may repeat, delay, reorder and lose requests and replies. So a
@@ -132,6 +133,10 @@
 //	Remind      reserved u8, 0
 //	MultiRead   guarded u8 | n slots, each: slot u16 | states u8 | n keys, each db u8 and name bytes
 //	MultiReadReply  status u8 | n slots, each digest u64 and states bytes
+//	MultiStep   flags u8 | home slot u16 ? | attempt stamp | patience ms u32 | lasts ms u32 | n steps | n drops, each attempt stamp and slot u16
+//	  step      kind u8 (1 lock, 2 compare, 3 apply) | slot u16 | n keys, as in a Step | for kind 2: a digest u64 of each key
+//	MultiStepReply  status u8 | n results
+//	  result    flags u8 (1 done, 2 first) | n | if n is not 0: token u64 | lender stamp | disowned hlc u64 | n digests u64 | n lent keys, each bytes
 //	Envelope    first budget u32 | n parts
 //	  part      kind u8 | flags u8 | partition u16 | id u64 | epoch u64 ? | hlc u64 ? | asker u64 ? | budget u32 ? | length u16 | body
 //	  flags     1, 2, 4 and 8 announce these four fields. A missing field is that of the previous part, or 0 in the first part

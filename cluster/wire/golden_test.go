@@ -59,6 +59,13 @@ func samples() []sample {
 			{Slot: 5, States: true, Keys: []object.KeyRef{{Name: name}, {DB: 1}}}, {Slot: 9, Keys: []object.KeyRef{{Name: name}}},
 		}}},
 		{"multi-read reply", &MultiReadReply{Header: reply, Slots: []SlotReply{{Digest: 7, States: []byte("states")}, {}}}},
+		{"multi-step", &MultiStep{Header: sampleHead, Attempt: sampleStamp(1), Patience: 800, Lasts: 9000, Home: HomeAt(4), Steps: []SlotStep{
+			{Kind: SlotLock, Slot: 5, Keys: []AskedKey{{Ref: object.KeyRef{DB: 1, Name: name}, Refs: []byte{2}}}},
+			{Kind: SlotCompare, Slot: 9, Keys: []AskedKey{{Ref: object.KeyRef{Name: name}, Refs: []byte{2}}}, Digests: []uint64{7}}, {Kind: SlotApply, Slot: 11},
+		}, Drops: []SlotDrop{{Attempt: sampleStamp(0), Slot: 3}}}},
+		{"multi-step reply", &MultiStepReply{Header: reply, Results: []SlotResult{
+			{Done: true, First: true, Token: 4, Lender: sampleStamp(2), Disowned: 6, Keys: [][]byte{[]byte("lent")}, Digests: []uint64{7}}, {Done: true}, {},
+		}}},
 		{"envelope", NewEnvelope([]Message{&Remind{Header: sampleHead}, &Remind{Header: sampleHead}, &ReadReply{Header: reply, Same: []byte{1}}})},
 		{"read reply, same", &ReadReply{Header: reply, Same: []byte{1}}},
 		{"read reply, rows", &ReadReply{Header: reply, Rows: []Row{

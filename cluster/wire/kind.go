@@ -36,6 +36,8 @@ const (
 	KindEnvelope       Kind = 22
 	KindMultiRead      Kind = 23
 	KindMultiReadReply Kind = 24
+	KindMultiStep      Kind = 25
+	KindMultiStepReply Kind = 26
 )
 
 // kindInfo is a row of the table of messages.
@@ -94,6 +96,10 @@ var kinds = [...]kindInfo{
 		name: "MultiRead", decode: decodeMultiRead, expires: true,
 		refuse: func(_ Message, h Header, s Status) Message { return &MultiReadReply{Header: h, Status: s} },
 	},
+	KindMultiStep: {
+		name: "MultiStep", decode: decodeMultiStep, expires: true,
+		refuse: func(_ Message, h Header, s Status) Message { return &MultiStepReply{Header: h, Status: s} },
+	},
 	KindRecall: {
 		name: "Recall", decode: decodeRecall,
 		refuse: func(_ Message, h Header, s Status) Message { return &Recalled{Header: h, Status: s} },
@@ -113,6 +119,7 @@ var kinds = [...]kindInfo{
 	KindRecalled:     {name: "Recalled", decode: decodeRecalled},
 
 	KindMultiReadReply: {name: "MultiReadReply", decode: decodeMultiReadReply},
+	KindMultiStepReply: {name: "MultiStepReply", decode: decodeMultiStepReply},
 	KindEnvelope:       {name: "Envelope"}, // decodeEnvelope uses this table
 }
 

@@ -126,10 +126,7 @@ func (s *Step) Append(dst []byte) []byte {
 		for _, n := range [...]uint32{s.Patience, s.Lasts, s.MaxBytes} {
 			dst = binary.BigEndian.AppendUint32(dst, n)
 		}
-		dst = binary.AppendUvarint(dst, uint64(len(s.Keys)))
-		for _, k := range s.Keys {
-			dst = appendBytes(appendBytes(append(dst, k.Ref.DB), k.Ref.Name), k.Refs)
-		}
+		dst = appendAskedKeys(dst, s.Keys)
 	case StepPrepare, StepCommit:
 		dst = binary.BigEndian.AppendUint32(dst, s.Delay)
 		dst = s.Entry.Append(object.Grow(dst, s.Entry.Size()+len(s.Notes)*(stampLen+3)))
@@ -153,10 +150,7 @@ func DecodeStep(body []byte) (s Step, err error) {
 	s.Last, s.Writes, s.ID, s.Token = f&1 != 0, f&2 != 0, r.stamp(), r.Uint64()
 	switch s.Kind {
 	case StepLock:
-		s.Age, s.Patience, s.Lasts, s.MaxBytes = r.stamp(), r.Uint32(), r.Uint32(), r.Uint32()
-		for range r.Count(3, MaxKeys) {
-			s.Keys = append(s.Keys, AskedKey{Ref: object.KeyRef{DB: r.database(), Name: r.Bytes()}, Refs: r.Bytes()})
-		}
+		s.Age, s.Patience, s.Lasts, s.MaxBytes, s.Keys = r.stamp(), r.Uint32(), r.Uint32(), r.Uint32(), r.askedKeys()
 		r.Require(len(s.Keys) > 0)
 	case StepPrepare, StepCommit:
 		s.Delay, s.Entry = r.Uint32(), r.entry()
@@ -166,6 +160,21 @@ func DecodeStep(body []byte) (s Step, err error) {
 		}
 	}
 	return s, r.End()
+}
+
+func appendAskedKeys(dst []byte, keys []AskedKey) []byte {
+	dst = binary.AppendUvarint(dst, uint64(len(keys)))
+	for _, k := range keys {
+		dst = appendBytes(appendBytes(append(dst, k.Ref.DB), k.Ref.Name), k.Refs)
+	}
+	return dst
+}
+
+func (r *reader) askedKeys() (keys []AskedKey) {
+	for range r.Count(3, MaxKeys) {
+		keys = append(keys, AskedKey{Ref: object.KeyRef{DB: r.database(), Name: r.Bytes()}, Refs: r.Bytes()})
+	}
+	return keys
 }
 
 func (r *reader) keyNote() KeyNote {

@@ -55,11 +55,11 @@ func ParseForwarded(host Parser, m *wire.Forward) (ForwardedOp, error) {
 		return nil, err
 	}
 	s := &SpanStep{Step: step}
-	return s, s.decodeReads()
+	return s, s.DecodeReads()
 }
 
-// decodeReads makes the read set of a lock. Replicas always compare the count of each key, so the digest covers all its elements.
-func (s *SpanStep) decodeReads() (err error) {
+// DecodeReads makes the read set of a lock. Replicas always compare the count of each key, so the digest covers all its elements.
+func (s *SpanStep) DecodeReads() (err error) {
 	if s.Kind != wire.StepLock {
 		return nil
 	}
@@ -78,7 +78,7 @@ func (s *SpanStep) decodeReads() (err error) {
 // Reads implements Op.
 func (s *SpanStep) Reads() object.ReadSet {
 	if s.from == nil {
-		if err := s.decodeReads(); err != nil {
+		if err := s.DecodeReads(); err != nil {
 			panic("dynamo: this node's own step cannot be read: " + err.Error())
 		}
 	}

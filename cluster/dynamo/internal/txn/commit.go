@@ -79,8 +79,7 @@ func (tx *Transactions) apply(now timing.Time, e *register.Proposal) {
 	} else {
 		tx.voter.Applied(e.Stamp, &e.Commit)
 	}
-	op := tx.ops.CreateIn(e.Slot, now+timing.SpreadTimeout)
-	op.Write = true
+	op := tx.spreader(now, e)
 	level := quorum.Choice{Level: quorum.Quorum}
 	if r != nil {
 		for member := range r.Each {
@@ -93,10 +92,16 @@ func (tx *Transactions) apply(now timing.Time, e *register.Proposal) {
 			op.Req, op.Deadline = r, max(r.Deadline, now+timing.DeadlineGroup)
 		}
 	}
-	op.Phase, op.Committed = inflight.Awaiting, inflight.Committed{Entry: e, Ballot: tx.leader.proposer.Ballot()}
-	op.Replicate.Stamp, op.Replicate.Ticks = e.Stamp, int(e.Last-e.Stamp.HLC)+1
 	tx.offers.attach(op)
 	tx.co.Spread(now, op, level, err == nil)
+}
+
+// spreader returns the operation that sends the rows of an applied entry.
+func (tx *Transactions) spreader(now timing.Time, e *register.Proposal) *inflight.Op {
+	op := tx.ops.CreateIn(e.Slot, now+timing.SpreadTimeout)
+	op.Write, op.Phase, op.Committed = true, inflight.Awaiting, inflight.Committed{Entry: e, Ballot: tx.leader.proposer.Ballot()}
+	op.Replicate.Stamp, op.Replicate.Ticks = e.Stamp, int(e.Last-e.Stamp.HLC)+1
+	return op
 }
 
 // mergeEntry merges the rows of an entry into this node's own. notes is by key of the entry, or nil.

@@ -48,6 +48,7 @@ type holds struct {
 	queue  *locks.Queue
 	all    []*hold
 	owners map[locks.KeyID]*hold
+	unsent []unsent
 	// sweepAt is when the register is searched for decisions that their coordinators have left behind; 0: it has none.
 	sweepAt timing.Time
 }
@@ -209,6 +210,9 @@ func (hs *holds) wake() {
 	}
 	for _, h := range hs.all {
 		hs.wakeFor(h)
+	}
+	for _, u := range hs.unsent {
+		hs.Agenda.Wake(u.sendAt)
 	}
 }
 

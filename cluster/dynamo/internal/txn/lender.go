@@ -39,7 +39,7 @@ func (l *lender) adopts(now timing.Time) bool {
 // ballotEnded ends all holds. The next ballot adopts their entries.
 func (l *lender) ballotEnded() {
 	l.endIf(func(*hold) bool { return true })
-	l.sweepAt = 0
+	l.sweepAt, l.unsent = 0, nil
 }
 
 // run does a step whose keys are free.
@@ -62,6 +62,7 @@ func (l *lender) run(now timing.Time, op *inflight.Op, s *request.SpanStep) {
 	case wire.StepCommit, wire.StepOutcome:
 		waits = l.decide(now, op, h, e)
 	case wire.StepFinish:
+		l.sendSoon(now, e)
 		waits = l.finish(op, h, e)
 	case wire.StepRelease:
 		l.release(now, h, e)
@@ -107,15 +108,11 @@ func (l *lender) lock(now timing.Time, op *inflight.Op, h *hold) (waits bool) {
 		return true
 	}
 	if h == nil {
-		h = l.add(s.ID, op.Slot, s.Age)
-		h.losses, h.home = l.tx.claim.LossCount(), s.Home
+		h = l.begin(s, op.Slot)
 	}
 	l.give(h, t.Keys)
 	t.Keys, t.Granted = nil, true
-	h.yieldAt, h.endAt, h.yields = now+timing.Time(s.Patience)*timing.Millisecond, now+timing.Time(s.Lasts)*timing.Millisecond, false
-	l.wakeFor(h)
-	s.Reply.Token, s.Reply.First, s.Reply.Disowned = h.ticket.Op, l.Place.First, l.Disowned
-	s.Reply.Lender = object.Stamp{HLC: issued, Node: l.Opts.ID, Inc: l.Opts.Inc}
+	l.renew(now, h, s, issued)
 	s.Reply.Rival = op.Txn.Rival
 	if len(s.Keys) == 0 {
 		return false
@@ -125,6 +122,21 @@ func (l *lender) lock(now timing.Time, op *inflight.Op, h *hold) (waits bool) {
 		l.tx.co.Drop(now, op, err)
 	}
 	return true
+}
+
+// begin makes the hold of a first lock, without keys.
+func (l *lender) begin(s *request.SpanStep, slot object.Slot) *hold {
+	h := l.add(s.ID, slot, s.Age)
+	h.losses, h.home = l.tx.claim.LossCount(), s.Home
+	return h
+}
+
+// renew gives a hold the times of a lock, and describes the hold in the reply. issued is a new reading of the clock.
+func (l *lender) renew(now timing.Time, h *hold, s *request.SpanStep, issued object.HLC) {
+	h.yieldAt, h.endAt, h.yields = now+timing.Time(s.Patience)*timing.Millisecond, now+timing.Time(s.Lasts)*timing.Millisecond, false
+	l.wakeFor(h)
+	s.Reply.Token, s.Reply.First, s.Reply.Disowned = h.ticket.Op, l.Place.First, l.Disowned
+	s.Reply.Lender = object.Stamp{HLC: issued, Node: l.Opts.ID, Inc: l.Opts.Inc}
 }
 
 func (l *lender) check(op *inflight.Op, h *hold) {

@@ -130,7 +130,7 @@ func (tx *Transactions) Step(now timing.Time) {
 	}
 	switch {
 	case !l.leads():
-	case tx.lender.adopts(now):
+	case tx.lender.adopts(now), tx.lender.sendsDue(now):
 		tx.Kick()
 	default:
 		tx.tries.begin()

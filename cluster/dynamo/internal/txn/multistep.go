@@ -1,0 +1,133 @@
+package txn
+
+import (
+	"slices"
+
+	"github.com/rondokv/rondo/cluster/dynamo/internal/inflight"
+	"github.com/rondokv/rondo/cluster/dynamo/internal/local"
+	"github.com/rondokv/rondo/cluster/dynamo/internal/locks"
+	"github.com/rondokv/rondo/cluster/dynamo/internal/request"
+	"github.com/rondokv/rondo/cluster/dynamo/internal/timing"
+	"github.com/rondokv/rondo/cluster/quorum"
+	"github.com/rondokv/rondo/cluster/register"
+	"github.com/rondokv/rondo/engine/object"
+)
+
+// The steps of a wire.MultiStep are no operations, and never wait in the lock queue. They use the same holds and entries as the lender:
+//
+//	Lend ──> hold ── Prepare ──> prepared entry ── ApplyPrepared ──> unsent ─┬─ DropStored: it is dropped
+//	                                                                        └─ Finish, or doubtAfter: its rows are sent as usual
+
+// unsent is a prepared entry whose rows the leader has stored, but not sent. The coordinator has the other owners store them.
+type unsent struct {
+	entry  *register.Proposal
+	sendAt timing.Time
+}
+
+// lends reports whether the ballot leads, and has given its adopted entries their holds. tx may be nil.
+func (tx *Transactions) lends() bool {
+	return tx != nil && tx.leader.leads() && tx.leader.holds(tx.lender.ballot)
+}
+
+// MayLend reports whether the first lock of a slot would get its keys at once. tx may be nil. REQUIRES: this node has the permission to write.
+func (tx *Transactions) MayLend(id object.Stamp, slot object.Slot, keys []object.KeyRef) bool {
+	if !tx.lends() || tx.voter.Paused() || len(tx.unstored) > 0 || tx.lender.find(id, slot) != nil || tx.Contested(keys) {
+		return false
+	}
+	if tx.Out.Order != nil { // the followers must not apply the entry before a long write of its keys
+		return false
+	}
+	var index local.RefIndex
+	isAsked := func(k object.KeyRef) bool { return index.Find(keys, k) >= 0 }
+	return !slices.ContainsFunc(tx.ops.Blind, func(op *inflight.Op) bool { return slices.ContainsFunc(op.Reads.Keys, isAsked) })
+}
+
+// Lend gives a lock its hold, and completes its reply. issued is a new reading of the clock. REQUIRES: MayLend.
+func (tx *Transactions) Lend(now timing.Time, s *request.SpanStep, slot object.Slot, issued object.HLC) {
+	l := &tx.lender
+	h := l.begin(s, slot)
+	l.give(h, locks.KeyIDs(tx.Opts.Secret, s.Reads().Keys))
+	l.renew(now, h, s, issued)
+}
+
+// ApplyPrepared is the leader's part in wire.SlotApply. It reports whether it has stored the rows. REQUIRES: this node has a ballot.
+func (tx *Transactions) ApplyPrepared(now timing.Time, id object.Stamp, slot object.Slot) bool {
+	l := &tx.lender
+	h := l.find(id, slot)
+	if !tx.lends() || h == nil || !h.inDoubt() || h.entry.Adopted || h.entry.State != register.Committed {
+		return false
+	}
+	e := h.entry
+	if err := tx.mergeEntry(e.Entry, h.notes); err != nil { // Finish will meet the error again, and report it
+		tx.RollBack()
+		return false
+	}
+	e.Decided, e.State, tx.Out.Undo.Applies = true, register.Applied, now
+	tx.Stats.Commits++
+	tx.voter.Applied(e.Stamp, &e.Commit)
+	l.end(h)
+	u := unsent{e, now + doubtAfter}
+	// A transaction that has waited would otherwise read followers that the coordinator's message has not reached yet.
+	if slices.ContainsFunc(tx.queue.Tickets, func(t *locks.Ticket) bool { return t.Blocked }) {
+		u.sendAt = now
+	}
+	l.unsent = append(l.unsent, u)
+	tx.Agenda.Wake(u.sendAt)
+	tx.Kick()
+	return true
+}
+
+// ApplyPrepared is a follower's part in wire.SlotApply. It reports whether it has stored the rows.
+func (v *Voter) ApplyPrepared(id object.Stamp, slot object.Slot) bool {
+	for _, e := range v.Entries() {
+		if !e.Prepared() || e.Span.ID != id || e.Slot != slot {
+			continue
+		}
+		if err := v.en.MergeRows(e.Slot, e.Rows); err != nil { // the leader's Write will meet the error again, and report it
+			return false
+		}
+		v.Applied(e.Stamp, &e.Commit)
+		return true
+	}
+	return false
+}
+
+// DropStored is wire.SlotDrop. tx may be nil.
+func (tx *Transactions) DropStored(now timing.Time, id object.Stamp, slot object.Slot) {
+	if !tx.lends() {
+		return
+	}
+	l := &tx.lender
+	e := tx.leader.proposer.FindSpan(id, slot)
+	l.forget(now, e)
+	if i := l.findUnsent(e); i >= 0 {
+		l.unsent, e.Spread, tx.Agenda.Stale = slices.Delete(l.unsent, i, i+1), true, true
+		tx.leader.drop(now, e.Stamp)
+	}
+	if len(tx.queue.Tickets) > 0 {
+		tx.Kick() // a Barrier may wait
+	}
+}
+
+func (hs *holds) findUnsent(e *register.Proposal) int {
+	return slices.IndexFunc(hs.unsent, func(u unsent) bool { return u.entry == e })
+}
+
+// sendSoon has the rows of an entry sent in the next step, if they are unsent.
+func (hs *holds) sendSoon(now timing.Time, e *register.Proposal) {
+	if i := hs.findUnsent(e); i >= 0 {
+		hs.unsent[i].sendAt = now
+	}
+}
+
+// sendsDue sends the rows of one unsent entry whose time has come. It reports whether there was such an entry.
+func (l *lender) sendsDue(now timing.Time) bool {
+	i := slices.IndexFunc(l.unsent, func(u unsent) bool { return u.sendAt <= now })
+	if i < 0 {
+		return false
+	}
+	e := l.unsent[i].entry
+	l.unsent = slices.Delete(l.unsent, i, i+1)
+	l.tx.co.Spread(now, l.tx.spreader(now, e), quorum.Choice{Level: quorum.Quorum}, true)
+	return true
+}

@@ -1,0 +1,102 @@
+package span
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/rondokv/rondo/cluster/ring"
+	"github.com/rondokv/rondo/cluster/wire"
+	"github.com/rondokv/rondo/engine/object"
+)
+
+// scriptedCourier is a scriptedHost on node 1 that carries multi-steps. It names a step by its kind, its slot and the role of its node, as
+// in "apply 2 at follower", and does all steps except the declined steps.
+type scriptedCourier struct {
+	*scriptedHost
+	ring     *ring.Ring
+	sick     object.NodeID
+	declined string
+	dropped  []object.Slot
+	locked   []object.Slot // whose replies have been awaited, or are this node's
+}
+
+func (c *scriptedCourier) Ring() *ring.Ring              { return c.ring }
+func (c *scriptedCourier) Healthy(id object.NodeID) bool { return id != c.sick }
+
+func (c *scriptedCourier) Drop(to object.NodeID, d wire.SlotDrop) {
+	if c.dropped = append(c.dropped, d.Slot); c.roleOf(to, d.Slot) != "primary" {
+		c.t.Errorf("slot %d is dropped at a follower", d.Slot)
+	}
+}
+
+func (c *scriptedCourier) roleOf(id object.NodeID, slot object.Slot) string {
+	if c.ring.Lookup(ring.Slot(slot))[0] == ring.NodeID(id) {
+		return "primary"
+	}
+	return "follower"
+}
+
+func (c *scriptedCourier) Send(call *MultiCall) {
+	for _, s := range call.Message.Steps {
+		if s.Kind == wire.SlotCompare && (!slices.Contains(c.locked, s.Slot) || c.roleOf(call.To, s.Slot) != "follower") {
+			c.t.Errorf("slot %d is compared before its lock, or at its primary", s.Slot)
+		}
+	}
+	if call.To == 1 {
+		c.Await(call)
+	}
+}
+
+func (c *scriptedCourier) Await(call *MultiCall) {
+	if call.Results != nil {
+		return
+	}
+	for _, s := range call.Message.Steps {
+		name := fmt.Sprint([]string{"", "lock", "compare", "apply"}[s.Kind], " ", s.Slot, " at ", c.roleOf(call.To, s.Slot))
+		r := wire.SlotResult{Done: name != c.declined}
+		if s.Kind == wire.SlotLock && r.Done {
+			c.locked, r.Token, r.Digests = append(c.locked, s.Slot), tokenOf(s.Slot), make([]uint64, len(s.Keys))
+			for _, k := range s.Keys {
+				r.Keys = append(r.Keys, c.lend(string(k.Ref.Name)))
+			}
+		}
+		call.Results = append(call.Results, r)
+	}
+}
+
+func TestMultiSteps(t *testing.T) {
+	const commits = "prepare 2 = enough, prepare 3 = enough\n commit 1\n"
+	three, err := ring.Build([]ring.Node{{ID: 1, Weight: 1}, {ID: 2, Weight: 1}, {ID: 3, Weight: 1}}, ring.Options{Replicas: 3, SlotsPerPartition: 1})
+	if err != nil {
+		t.Fatal(err)
+	}
+	for name, c := range map[string]struct {
+		declined, script, dropped string
+		sick                      object.NodeID
+	}{
+		"all steps are done":      {script: commits, dropped: "[2 3 1]"},
+		"a key is locked":         {declined: "lock 2 at primary", script: "lock 2\n" + commits + "finish 2\n forget 1", dropped: "[3]"},
+		"a follower differs":      {declined: "compare 3 at follower", script: "lock 3\n" + commits + "finish 3\n forget 1", dropped: "[2]"},
+		"the home slot is locked": {declined: "lock 1 at primary", script: "lock 1\n" + commits + "forget 1", dropped: "[2 3]"},
+		"an entry is missing":     {declined: "apply 2 at follower", script: commits + "finish 2\n forget 1", dropped: "[3]"},
+		"the leader has changed":  {declined: "apply 3 at primary", script: commits + "finish 3\n forget 1", dropped: "[2]"},
+		"Finish fails too":        {declined: "apply 3 at primary", script: commits + strings.Repeat("finish 3 = timeout\n", finishTries), dropped: "[2]"},
+		"a node is sick":          {sick: 3, script: "lock 1, lock 2, lock 3\n" + commits + "finish 2, finish 3\n forget 1", dropped: "[]"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			h := &scriptedCourier{scriptedHost: newScriptedHost(t, c.script), ring: three, sick: c.sick, declined: c.declined}
+			tx := transactionOf(&testOp{keys: keysOf("w1 w2 w3")})
+			tx.Detach = func(calls []*Call, then func(Host)) {
+				if len(calls) > 0 {
+					h.Run(calls)
+				}
+				then(h)
+			}
+			if err := tx.Run(h); err != nil || fmt.Sprint(h.dropped) != c.dropped {
+				t.Errorf("the error is %v, and the slots %v are dropped", err, h.dropped)
+			}
+		})
+	}
+}

@@ -1,0 +1,200 @@
+package wire
+
+import (
+	"encoding/binary"
+
+	"github.com/rondokv/rondo/engine/object"
+)
+
+// MultiStep asks a node for steps of one transaction in many slots (package span). It concerns no single partition, and needs FeatureLevel5.
+// The node does each step at once or declines it. A message without steps gets no reply.
+type MultiStep struct {
+	Header
+	Attempt object.Stamp // Step.ID. Only a first attempt locks by MultiStep, so it is Step.Age too
+	// Patience, Lasts and Home are those of Step, for all locks.
+	Patience, Lasts uint32
+	Home            Home
+	Steps           []SlotStep
+	// Drops are those of earlier transactions. They get no result.
+	Drops []SlotDrop
+}
+
+// SlotDrop has a primary drop a prepared entry whose rows all replicas have stored, or a decision that nobody will ask for.
+type SlotDrop struct {
+	Attempt object.Stamp
+	Slot    object.Slot
+}
+
+const slotDropLen = stampLen + 2
+
+// SlotStepKind says what a SlotStep asks of a replica. Values are for ever: append only.
+type SlotStepKind uint8
+
+// The kinds of step. Each may be repeated.
+const (
+	// SlotLock is a first StepLock that reads only the primary's rows. Its loan counts once a SlotCompare has succeeded.
+	SlotLock SlotStepKind = iota + 1
+	// SlotCompare asks a follower whether it has the rows that a SlotLock has returned.
+	SlotCompare
+	// SlotApply has a replica store the rows of its prepared entry. The transaction is committed.
+	SlotApply
+)
+
+// SlotStep is one slot of a MultiStep.
+type SlotStep struct {
+	Kind    SlotStepKind
+	Slot    object.Slot
+	Keys    []AskedKey // of SlotLock and SlotCompare
+	Digests []uint64   // of SlotCompare, by key
+}
+
+// Kind returns KindMultiStep.
+func (*MultiStep) Kind() Kind { return KindMultiStep }
+
+func (m *MultiStep) bodySize() (s sizer) {
+	s.bound(len(m.Steps), object.SlotCount)
+	s.bound(len(m.Drops), object.SlotCount)
+	if m.Home != 0 {
+		s.add(2)
+	}
+	s.add(1 + stampLen + 4 + 4 + uvarintLen(len(m.Steps)) + uvarintLen(len(m.Drops)) + slotDropLen*len(m.Drops))
+	for i := range m.Steps {
+		step := &m.Steps[i]
+		s.bound(len(step.Keys), MaxKeys)
+		s.add(1 + 2 + uvarintLen(len(step.Keys)) + 8*len(step.Digests))
+		for _, k := range step.Keys {
+			s.add(1 + bytesLen(k.Ref.Name) + bytesLen(k.Refs))
+		}
+	}
+	return s
+}
+
+func (m *MultiStep) appendBody(dst []byte) []byte {
+	dst = appendStamp(appendFlagsAndHome(dst, 0, m.Home), m.Attempt)
+	dst = binary.BigEndian.AppendUint32(binary.BigEndian.AppendUint32(dst, m.Patience), m.Lasts)
+	dst = binary.AppendUvarint(dst, uint64(len(m.Steps)))
+	for i := range m.Steps {
+		step := &m.Steps[i]
+		dst = appendAskedKeys(binary.BigEndian.AppendUint16(append(dst, byte(step.Kind)), uint16(step.Slot)), step.Keys)
+		dst = appendDigests(dst, step.Digests)
+	}
+	dst = binary.AppendUvarint(dst, uint64(len(m.Drops)))
+	for _, d := range m.Drops {
+		dst = binary.BigEndian.AppendUint16(appendStamp(dst, d.Attempt), uint16(d.Slot))
+	}
+	return dst
+}
+
+func decodeMultiStep(r reader, h Header) (Message, error) {
+	const minStep = 4
+	m := &MultiStep{Header: h, Home: r.home(r.flags(hasHome)), Attempt: r.stamp(), Patience: r.Uint32(), Lasts: r.Uint32()}
+	m.Steps = sliceOf[SlotStep](r.Count(minStep, object.SlotCount))
+	for i := range m.Steps {
+		step := &m.Steps[i]
+		step.Kind, step.Slot, step.Keys = SlotStepKind(r.Uint8()), r.slot(), r.askedKeys()
+		r.Require(step.Kind >= SlotLock && step.Kind <= SlotApply && (len(step.Keys) == 0) == (step.Kind == SlotApply))
+		if step.Kind == SlotCompare {
+			step.Digests = r.digests(len(step.Keys))
+		}
+	}
+	m.Drops = sliceOf[SlotDrop](r.Count(slotDropLen, object.SlotCount))
+	for i := range m.Drops {
+		m.Drops[i] = SlotDrop{Attempt: r.stamp(), Slot: r.slot()}
+	}
+	return m, r.End()
+}
+
+func appendDigests(dst []byte, digests []uint64) []byte {
+	for _, d := range digests {
+		dst = binary.BigEndian.AppendUint64(dst, d)
+	}
+	return dst
+}
+
+func (r *reader) digests(n int) []uint64 {
+	digests := sliceOf[uint64](n)
+	for i := range digests {
+		digests[i] = r.Uint64()
+	}
+	return digests
+}
+
+// MultiStepReply answers a MultiStep. With StatusOK it has one result for each step, and the rows that these have read or stored are durable.
+type MultiStepReply struct {
+	Header
+	Status  Status
+	Results []SlotResult
+}
+
+// SlotResult is the result of a SlotStep. The zero value says that the step was declined, so the slot needs a Step.
+type SlotResult struct {
+	Done bool
+
+	// Of SlotLock, as in StepReply:
+	First    bool
+	Token    uint64
+	Lender   object.Stamp
+	Disowned object.HLC
+	Keys     [][]byte
+	Digests  []uint64 // by key
+}
+
+// Loan returns the result of a SlotLock as the reply to a StepLock.
+func (r *SlotResult) Loan() StepReply {
+	return StepReply{Verdict: VerdictDone, First: r.First, Token: r.Token, Lender: r.Lender, Disowned: r.Disowned, Keys: r.Keys}
+}
+
+// Kind returns KindMultiStepReply.
+func (*MultiStepReply) Kind() Kind { return KindMultiStepReply }
+
+func (m *MultiStepReply) bodySize() (s sizer) {
+	s.bound(len(m.Results), object.SlotCount)
+	s.add(1 + uvarintLen(len(m.Results)))
+	for i := range m.Results {
+		keys := m.Results[i].Keys
+		s.bound(len(keys), MaxKeys)
+		s.add(1 + uvarintLen(len(keys)))
+		if len(keys) > 0 {
+			s.add(8 + stampLen + 8 + 8*len(keys))
+		}
+		for _, k := range keys {
+			s.add(bytesLen(k))
+		}
+	}
+	return s
+}
+
+func (m *MultiStepReply) appendBody(dst []byte) []byte {
+	dst = binary.AppendUvarint(append(dst, byte(m.Status)), uint64(len(m.Results)))
+	for i := range m.Results {
+		r := &m.Results[i]
+		dst = binary.AppendUvarint(append(dst, bit(r.Done, 1)|bit(r.First, 2)), uint64(len(r.Keys)))
+		if len(r.Keys) == 0 {
+			continue
+		}
+		dst = binary.BigEndian.AppendUint64(appendStamp(binary.BigEndian.AppendUint64(dst, r.Token), r.Lender), uint64(r.Disowned))
+		dst = appendDigests(dst, r.Digests)
+		for _, k := range r.Keys {
+			dst = appendBytes(dst, k)
+		}
+	}
+	return dst
+}
+
+func decodeMultiStepReply(r reader, h Header) (Message, error) {
+	const minResult, minKey = 2, 9
+	m := &MultiStepReply{Header: h, Status: r.status()}
+	m.Results = sliceOf[SlotResult](r.Count(minResult, object.SlotCount))
+	for i := range m.Results {
+		result, f := &m.Results[i], r.flags(3)
+		result.Done, result.First, result.Keys = f&1 != 0, f&2 != 0, sliceOf[[]byte](r.Count(minKey, MaxKeys))
+		if len(result.Keys) == 0 {
+			continue
+		}
+		result.Token, result.Lender, result.Disowned, result.Digests = r.Uint64(), r.stamp(), object.HLC(r.Uint64()), r.digests(len(result.Keys))
+		for j := range result.Keys {
+			result.Keys[j] = r.Bytes()
+		}
+	}
+	return m, r.End()
+}

@@ -1,0 +1,40 @@
+package server
+
+import (
+	"fmt"
+	"testing"
+
+	peerwire "github.com/rondokv/rondo/cluster/wire"
+)
+
+// Only Prepare and Commit are operations: one at the primary of each slot, and one at the client's node if that is another node.
+func TestSpanLocksAndFinishesByMultiSteps(t *testing.T) {
+	t.Parallel()
+	for _, nodes := range []int{3, 5} {
+		w := newPatientTown(t, nodes, 3)
+		c, runs := w.servers[0].dialPatient(), 0
+		run := func() {
+			runs++
+			c.want("OK", "MULTI")
+			for i := range nodes {
+				c.want("QUEUED", "INCR", w.tagAt(i))
+			}
+			if got := c.do("EXEC"); len(got.Elems) != nodes || show(got.Elems[nodes-1]) != fmt.Sprint(":", runs) {
+				t.Fatalf("run %d: %s", runs, show(got))
+			}
+			for i, n := range w.nodes {
+				eventually(t, "the entries are applied", func() bool { return n.Stats().Commits >= uint64(runs) })
+				c.want(fmt.Sprintf(`"%d"`, runs), "AT", "ALL", "GET", w.tagAt(i))
+			}
+		}
+		run() // it takes the ballots
+		reads := 2 * nodes
+		w.wantCost(t, 2*nodes-1+reads, 0, run, peerwire.KindWrite)
+
+		w.upgrading.Store(true)
+		eventually(t, "a cluster that is being upgraded gets no multi-step", func() bool {
+			_, sent := w.costOf(run, peerwire.KindMultiStep)
+			return sent == 0
+		})
+	}
+}
