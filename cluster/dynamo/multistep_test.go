@@ -17,7 +17,9 @@ type steppedScene struct {
 func newSteppedScene(t *testing.T) steppedScene {
 	s := newScene(t, 4, 3)
 	s.do("d: t0 lock k", "d: t0 release", "d: SET k 0")
-	return steppedScene{s, s.nodes[0], s.nodes[1], s.nodes[2], s.spanNamed("t1", s.nodes[3])}
+	t1 := s.spanNamed("t1", s.nodes[3])
+	s.do("advance 5ms") // so the next transaction gets another ID
+	return steppedScene{s, s.nodes[0], s.nodes[1], s.nodes[2], t1}
 }
 
 // ask does one step at a node. change may alter the message.
