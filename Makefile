@@ -86,6 +86,9 @@ cover: ## the unit tests with their coverage
 	@$(GO) tool cover -func=bin/cover.out | tail -n 1
 	@echo "by line: go tool cover -html=bin/cover.out"
 
+budgets: ## write the budgets of the workloads anew, 15% above their counts
+	$(CHECK) $(GO) test -vet=off ./bench/internal/workload -run TestBudgets -rewrite
+
 bench: build tools-test ## measure a node beside Redis (ARGS)
 	$(RONDO) bench compare $(ARGS)
 
