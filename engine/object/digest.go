@@ -32,16 +32,16 @@ func (k *KeyState) Digest(secret Secret) uint64 {
 		return siphash.Hash(secret.K0, secret.K1, row.appendFields(b, row.flags()))
 	}
 	d := digester{secret: secret, b: append(make([]byte, 0, digestRoom), b...)}
-	d.fields(&row)
+	d = d.fields(&row)
 	for i := range covered {
-		d.summary(k.Scope, &covered[i])
+		d = d.summary(k.Scope, &covered[i])
 	}
 	if k.Scope != ScopeElements {
 		return siphash.Hash(secret.K0, secret.K1, d.b)
 	}
 	for i := range k.Elements {
 		if e := &k.Elements[i]; clear.Before(e.Row.Stamp) && !k.ignored(e) && !e.Row.gone(k.Forgotten) {
-			d.element(e, clear)
+			d = d.element(e, clear)
 		}
 	}
 	return siphash.Hash(secret.K0, secret.K1, d.b)
@@ -62,75 +62,83 @@ const (
 	digestRoom  = 512
 )
 
-// digester gathers what is hashed in a bounded room. When that is full its hash stands for it.
+// digester gathers what is hashed in a bounded room. When that is full its hash stands for it. It is passed by value, so that
+// the room stays on the stack.
 type digester struct {
 	secret Secret
 	b      []byte
 }
 
 // room makes room for n more bytes.
-func (d *digester) room(n int) {
+func (d digester) room(n int) digester {
 	if len(d.b)+n <= digestRoom {
-		return
+		return d
 	}
 	h := siphash.Hash(d.secret.K0, d.secret.K1, d.b)
 	d.b = binary.BigEndian.AppendUint64(d.b[:0], h)
+	return d
 }
 
 // fields takes the lists of a row apart from the rest, for they can be of any length.
-func (d *digester) fields(row *KeyRow) {
+func (d digester) fields(row *KeyRow) digester {
 	plain := *row
 	plain.Totals, plain.Seen, plain.Siblings = nil, nil, nil
 	d.b = plain.appendFields(d.b, plain.flags())
-	d.totals('t', row.Totals)
-	d.totals('s', row.Seen)
+	d = d.totals('t', row.Totals)
+	d = d.totals('s', row.Seen)
 	if row.Siblings != nil {
-		d.siblings(row.Siblings)
+		d = d.siblings(row.Siblings)
 	}
+	return d
 }
 
-func (d *digester) totals(name byte, ts []Total) {
-	d.list(name, len(ts))
+func (d digester) totals(name byte, ts []Total) digester {
+	d = d.list(name, len(ts))
 	for i := range ts {
-		d.room(totalLen)
+		d = d.room(totalLen)
 		d.b = appendTotal(d.b, &ts[i])
 	}
+	return d
 }
 
-func (d *digester) siblings(s *SiblingSet) {
-	d.list('v', len(s.Values))
-	d.room(stampLen)
+func (d digester) siblings(s *SiblingSet) digester {
+	d = d.list('v', len(s.Values))
+	d = d.room(stampLen)
 	d.b = appendStamp(d.b, s.Updated)
 	for i := range s.Values {
-		d.room(dotLen + stampLen)
+		d = d.room(dotLen + stampLen)
 		d.b = appendStamp(appendDot(d.b, s.Values[i].Dot), s.Values[i].Stamp)
 	}
-	d.list('c', len(s.Context))
+	d = d.list('c', len(s.Context))
 	for _, dot := range s.Context {
-		d.room(dotLen)
+		d = d.room(dotLen)
 		d.b = appendDot(d.b, dot)
 	}
+	return d
 }
 
 // list begins a list of n entries.
-func (d *digester) list(name byte, n int) {
-	d.room(1 + 4)
+func (d digester) list(name byte, n int) digester {
+	d = d.room(1 + 4)
 	d.b = binary.BigEndian.AppendUint32(append(d.b, name), uint32(n))
+	return d
 }
 
-func (d *digester) element(e *ElementState, clear Stamp) {
-	row := e.Row.Under(clear)
-	d.room(1 + 8 + 2 + 2*stampLen)
+func (d digester) element(e *ElementState, clear Stamp) digester {
+	var left KeyRow
+	row := e.Row.under(clear, &left)
+	d = d.room(1 + 8 + 2 + 2*stampLen)
 	d.b = binary.BigEndian.AppendUint64(append(d.b, 'e'), siphash.Hash(d.secret.K0, ^d.secret.K1, e.Sub))
 	if row.Key != nil {
 		wire := row.Key.Wire()
-		d.fields(&wire)
-		return
+		d = d.fields(&wire)
+		return d
 	}
 	f := row.flags()
 	d.b = append(d.b, byte(f>>8), byte(f))
 	d.b = appendStamp(d.b, row.Stamp)
 	d.b = appendStamp(d.b, row.Replaced)
+	return d
 }
 
 // covered returns the summaries of the types that have elements above the clear. Rows that came from another node have none, but all the
@@ -149,10 +157,11 @@ func (k *KeyState) covered(secret Secret, clear Stamp) (all []Summary) {
 	return slices.DeleteFunc(all, func(s Summary) bool { return s.Count == 0 && (k.Scope == ScopeType || s.Digest == 0) })
 }
 
-func (d *digester) summary(scope Scope, s *Summary) {
-	d.room(2 + 2*8)
+func (d digester) summary(scope Scope, s *Summary) digester {
+	d = d.room(2 + 2*8)
 	d.b = append(d.b, 'c', s.Kind)
 	if scope == ScopeCount {
 		d.b = binary.BigEndian.AppendUint64(binary.BigEndian.AppendUint64(d.b, s.Count), s.Digest)
 	}
+	return d
 }

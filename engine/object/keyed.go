@@ -31,19 +31,28 @@ func (e *ElementRow) keyed() KeyRow {
 
 // elementOf returns a key row as an element, plain if it says nothing more than that.
 func elementOf(r KeyRow) ElementRow {
+	e, needsKey := withoutKey(&r)
+	if needsKey {
+		e.Key = new(r)
+	}
+	return e
+}
+
+// withoutKey is elementOf, but leaves it to the caller to point Key at the row. It may change the row.
+func withoutKey(r *KeyRow) (_ ElementRow, needsKey bool) {
 	v := &r.Value
 	if r.IsZero() {
-		return ElementRow{}
+		return ElementRow{}, false
 	}
 	if r.Siblings != nil {
-		return unionOf(r.Siblings.appendVersions(nil))
+		return unionOf(r.Siblings.appendVersions(nil)), false
 	}
 	if !v.Stamp.IsZero() && r.Tombstone == v.Stamp.Below() && r.Expiry == (Expiry{Stamp: v.Stamp}) && len(r.Totals)+len(r.Seen) == 0 {
 		e := ElementRow{Stamp: v.Stamp, Replaced: v.Replaced, Tombstone: v.Kind == ValueNone}
 		if !e.Tombstone {
 			e.Value = Text{IsInt: v.Kind == ValueBase, Int: v.Int, Bytes: v.Bytes}.Slice()
 		}
-		return e
+		return e, false
 	}
 	if len(r.Totals) == 0 {
 		r.Own = Stamp{}
@@ -52,7 +61,7 @@ func elementOf(r KeyRow) ElementRow {
 	for i := range r.Seen {
 		latest = MaxOf(latest, r.Seen[i].Stamp)
 	}
-	return ElementRow{Stamp: latest, Key: &r}
+	return ElementRow{Stamp: latest}, true
 }
 
 // above returns what is left of an element's row under a clear of its key. Each part goes by its own stamp, but for what resets saw of a
@@ -81,13 +90,27 @@ func (r KeyRow) above(clear Stamp) KeyRow {
 
 // Under returns what is left of the element under a clear of its key.
 func (e *ElementRow) Under(clear Stamp) ElementRow {
+	var room *KeyRow
+	if e.Key != nil {
+		room = new(KeyRow)
+	}
+	return e.under(clear, room)
+}
+
+// under is Under with memory for the result's Key, which a plain element does not need.
+func (e *ElementRow) under(clear Stamp, room *KeyRow) ElementRow {
 	switch {
 	case !clear.Before(e.Stamp):
 		return ElementRow{}
 	case e.Key == nil:
 		return *e
 	}
-	return elementOf(e.Key.above(clear))
+	*room = e.Key.above(clear)
+	left, needsKey := withoutKey(room)
+	if needsKey {
+		left.Key = room
+	}
+	return left
 }
 
 // look returns the element as a key that is looked at, under what clears its own key at now.
@@ -112,7 +135,7 @@ func (e *ElementRow) Shown(kind byte, clear Stamp, now HLC) ([]byte, bool) {
 	if kind == SubZSetMember {
 		return k.countedScore()
 	}
-	t, ok := k.plainText()
+	t, ok := k.rowText()
 	if !ok {
 		return nil, false
 	}
@@ -259,14 +282,16 @@ func (e *ElementRow) collect(clear Stamp, g HLC) ElementRow {
 
 // hashElement returns the keyed hash of one version of an element, as summaries add it up: of all that is above the clear.
 func (s *Secret) hashElement(sub []byte, e *ElementRow, clear Stamp) uint64 {
-	if e.Key != nil {
-		left := e.Under(clear)
-		e = &left
-	}
 	if e.Key == nil {
 		return s.ElementHash(sub, e.Stamp)
 	}
-	return siphash.Hash(s.K0, ^s.K1, append(e.Key.AppendCanonical(nil), sub...))
+	var key KeyRow
+	left := e.under(clear, &key)
+	if left.Key == nil {
+		return s.ElementHash(sub, left.Stamp)
+	}
+	var room [digestRoom]byte
+	return siphash.Hash(s.K0, ^s.K1, append(left.Key.AppendCanonical(room[:0]), sub...))
 }
 
 // AppendWireRow appends the encoded row without its local fields.

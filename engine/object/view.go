@@ -325,6 +325,14 @@ func (k *KeyState) Text() (Text, bool) {
 }
 
 func (k *KeyState) plainText() (Text, bool) {
+	if t, ok := k.rowText(); ok {
+		return t, true
+	}
+	return k.pagedText()
+}
+
+// rowText is plainText for a string that has no pages.
+func (k *KeyState) rowText() (Text, bool) {
 	r := &k.Row
 	base := int64(0)
 	if r.Value.Kind != ValueNone && k.Clear.Before(r.Value.Stamp) {
@@ -333,7 +341,7 @@ func (k *KeyState) plainText() (Text, bool) {
 		}
 		base = r.Value.Int
 	} else if r.totalsShown(k.Clear).IsZero() {
-		return k.pagedText()
+		return Text{}, false
 	}
 	return Text{IsInt: true, Int: r.unseenSum(base, k.Clear)}, true
 }
