@@ -143,7 +143,6 @@ func (n *Node) Start(c *Call) {
 	}
 	alone, now := n.view.Alone(), n.Time()
 	n.ticker.Standstill.Check(now)
-	n.rounds.startCall()
 	if c.open = c.Deadline == 0; c.open && !alone {
 		c.epoch = n.view.Ring().Epoch()
 	}
@@ -209,9 +208,6 @@ func (n *Node) makeRoom(c *Call, alone bool) error {
 // Pending calls on several slots run last, in their order.
 func (n *Node) Finish(calls []*Call) {
 	commitCalls(calls, n.commitWaiters)
-	if counted := n.rounds.awaitCalls(); counted {
-		defer n.rounds.endCalls()
-	}
 	var multi multiCalls
 	var failed []*Call
 	for _, c := range calls {

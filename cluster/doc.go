@@ -42,7 +42,6 @@
 //	internal/leftover   purges rows that no longer show
 //	partitionTable      finds and visits partitions
 //	Inbox, router       deliver the messages of peers
-//	rounds              lets the goroutines of a quiet node write their own messages
 //	commitWaiters       wait for the disk in place of goroutines with deadlines
 //	syncWaiter          waits for the syncs that transactions need, so that other writes do not
 //	Expirer             removes expired keys and fields

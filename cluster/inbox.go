@@ -31,7 +31,6 @@ type Inbox struct {
 	busy          *busy.Tracker
 	prefetcher    *prefetcher
 	commitWaiters commitWaiters
-	rounds        *rounds
 	keepReceipt   func(*wire.Write)
 	running       *sync.WaitGroup // counts the goroutines that continue deliveries
 
@@ -156,9 +155,6 @@ func (d *delivery) take() (m wire.Message, b *Bundle) {
 func (in *Inbox) deliver(d *delivery) bool {
 	var at instant
 	var room [2]stored
-	round := in.rounds.join()
-	round.begin()
-	defer round.end()
 	for i := 0; d.open(); i++ {
 		if i%receiveAtOnce == 0 {
 			at = readClocks(in.view)
@@ -194,7 +190,7 @@ func (in *Inbox) deliver(d *delivery) bool {
 	}
 	d.bundle.Send()
 	d.batches = handSyncs(d.batches)
-	if len(d.batches) > 0 && !in.settle(d, &round) {
+	if len(d.batches) > 0 && !in.settle(d) {
 		return false
 	}
 	if d.detach != nil {
@@ -218,7 +214,7 @@ func (in *Inbox) prefetch(d *delivery) bool {
 }
 
 // settle waits until the batches of a delivery are durable. It returns false if it was detached.
-func (in *Inbox) settle(d *delivery, r *round) bool {
+func (in *Inbox) settle(d *delivery) bool {
 	batches := d.batches
 	if d.detach != nil && in.busy.Self() {
 		in.commitWaiters.hand(batches)
@@ -226,7 +222,7 @@ func (in *Inbox) settle(d *delivery, r *round) bool {
 	}
 	d.batches = nil
 	step := d.begin(nil, nil)
-	err := settleIn(r, batches)
+	err := settleAll(batches)
 	if err != nil {
 		in.log.Error("what peers sent is not durable", "error", err)
 	}

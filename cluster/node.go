@@ -65,7 +65,6 @@ type Node struct {
 	// The parts that talk to other nodes:
 	inbox     Inbox
 	outbox    bundleOutbox
-	rounds    rounds
 	asks      *ask.Exchange
 	pubsub    *pubsub.Exchange
 	catalog   *catalog.Replicator
@@ -158,8 +157,6 @@ func (n *Node) openParts(o *Options) {
 		n.prefetcher.warmer.UseTier(n.store)
 	}
 	n.outbox = bundleOutbox{view: v, links: n.links, ticker: n.ticker}
-	n.rounds.view, n.rounds.ticker = v, n.ticker
-	n.rounds.links, _ = n.links.(corker)
 	n.multiReads = newMultiReads(o, n)
 	n.long = &longReads{take: n.store.SnapshotSlot, secret: n.secret, log: n.log, walks: make(chan struct{}, maxWalks)}
 	n.hints = hintBytes{partitions: n.partitions, store: n.store, bound: o.HintBytes}
@@ -187,7 +184,7 @@ func (n *Node) openParts(o *Options) {
 func (n *Node) openInbox(keeper Keeper) {
 	n.inbox = Inbox{
 		view: n.view, log: n.log, ticker: n.ticker, busy: n.busy, prefetcher: &n.prefetcher, commitWaiters: n.commitWaiters,
-		rounds: &n.rounds, keepReceipt: n.receipts.log.Keep, running: &n.done, cold: warm.NewPool(n.prefetcher.warmer, &n.done, n.inbox.receiveWarmed),
+		keepReceipt: n.receipts.log.Keep, running: &n.done, cold: warm.NewPool(n.prefetcher.warmer, &n.done, n.inbox.receiveWarmed),
 		router: router{
 			view: n.view, overload: n.overload, partitions: n.partitions, asks: n.asks, busy: n.busy, pubsub: n.pubsub, keeper: keeper,
 			multiReads: n.multiReads, courier: n.spans.courier,

@@ -273,16 +273,6 @@ func (p *partition) tombstoneLocked(db uint8) object.Stamp {
 // settleAll waits for the batches, and for further ones that the cores store once these are durable. Further batches that need a
 // sync go to the syncWaiter.
 func settleAll(batches []stored) error {
-	if len(batches) == 0 {
-		return nil
-	}
-	r := batches[0].part.node.rounds.join()
-	defer r.end()
-	return settleIn(&r, batches)
-}
-
-// settleIn is settleAll for a goroutine that takes part in a round already.
-func settleIn(r *round, batches []stored) error {
 	var first error
 	var at instant // one for all, since they are settled one after the other
 	var bundle *Bundle
@@ -295,7 +285,7 @@ func settleIn(r *round, batches []stored) error {
 			}
 		}
 		b := batches[i]
-		if err := r.await(b.commit); err != nil {
+		if err := b.commit.Wait(); err != nil {
 			b.part.fail()
 			if first == nil {
 				first = err

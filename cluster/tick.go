@@ -18,7 +18,6 @@ func (n *Node) runTicks(ctx context.Context) {
 		n.outbox.tick(now)
 		n.ticker.EachDue(now, func(i int) { batches = n.partitions[i].timerDue(now, batches) })
 		n.commitWaiters.hand(batches)
-		n.rounds.tick()
 		clear(batches)
 		batches = batches[:0]
 	})

@@ -42,9 +42,6 @@ type commit struct {
 // Wait returns when the writes are as durable as the policy says, or with the error that stopped the store.
 func (c *commit) Wait() error { return c.group.wait(c.number) }
 
-// Done reports whether Wait would return at once.
-func (c *commit) Done() bool { return c.group.synced.Load() >= c.number }
-
 // Harden implements object.Commit. The group of c may have begun its write, so the batch joins the open group.
 func (c *commit) Harden() object.Commit {
 	c.group.harden.Store(true)

@@ -13,19 +13,6 @@ func (m *Membership) Send(to object.NodeID, msg wire.Message) bool {
 	return links != nil && !m.guard.rolledBack.Load() && links.Send(to, msg)
 }
 
-// Cork is peer.Links.Cork.
-func (m *Membership) Cork() bool {
-	links := m.links.Load()
-	return links != nil && links.Cork()
-}
-
-// Flush is peer.Links.Flush.
-func (m *Membership) Flush() {
-	if links := m.links.Load(); links != nil {
-		links.Flush()
-	}
-}
-
 // Crowded implements cluster.Links.
 func (m *Membership) Crowded(to object.NodeID) bool {
 	links := m.links.Load()

@@ -29,9 +29,6 @@
 // writer encodes and packs frames above 4 KiB itself, since senders may hold a lock. Frames above 256 KiB have a queue of their own
 // and are sent in pieces, a few after each write of other messages.
 //
-// While a quiet node works through a round, it corks the links: Send then wakes no writer. The round ends with Flush, whose caller writes in
-// the writers' place.
-//
 // The buffer is bounded in bytes; beyond the bound Send drops the message and says so. It is bounded in time too: the time that a
 // request waits is taken off its budget, and a request without budget left is dropped.
 //

@@ -1,7 +1,6 @@
 package peer
 
 import (
-	"io"
 	"net"
 	"sync"
 	"sync/atomic"
@@ -9,7 +8,6 @@ import (
 
 	"github.com/rondokv/rondo/cluster/wire"
 	"github.com/rondokv/rondo/engine/object"
-	"github.com/rondokv/rondo/engine/sys"
 )
 
 // link is the pair of connections to one peer: out, which this node dialed and alone writes to, and in, which the peer dialed.
@@ -32,11 +30,8 @@ type link struct {
 	removed bool
 	queue   queue
 	awake   bool // the writer is awake
-	writing bool // the writer is busy, or a Flush in its place
+	writing bool // the writer is busy
 	traffic bool // messages were sent since the last ping
-
-	corked     bool  // the link is in the cork's list
-	nextCorked *link // in that list
 
 	out    *half
 	in     *half
@@ -91,7 +86,6 @@ type half struct {
 
 	// Of a connection out:
 	turn      chan struct{} // holds an element during a write
-	socket    io.Writer     // conn, for the holder of the turn
 	pongAt    time.Duration // when a pong was queued that is not written yet; 0: there is none
 	answering bool          // see pongAheadLocked
 }
@@ -148,9 +142,7 @@ func (k *link) send(m wire.Message) bool {
 	}
 	k.counts.sent++
 	k.traffic = true
-	if !k.holdLocked() {
-		k.wakeLocked()
-	}
+	k.wakeLocked()
 	return true
 }
 
@@ -167,14 +159,6 @@ func (k *link) crowd(yes bool) {
 		} else {
 			k.links.crowds.Add(-1)
 		}
-	}
-}
-
-// doneLocked takes written messages off the queue.
-func (k *link) doneLocked(bytes, count int, spare []byte) {
-	k.queue.done(bytes, count, spare)
-	if k.queue.bytes <= k.links.limits.QueueBytes/2 {
-		k.crowd(false)
 	}
 }
 
@@ -242,7 +226,7 @@ func (k *link) holdOut(h *half, addr string) error {
 		return errStale
 	}
 	stale := k.meetLocked(h.inc)
-	h.turn, h.socket = make(chan struct{}, 1), sys.Socket(h.conn)
+	h.turn = make(chan struct{}, 1)
 	k.out = h
 	k.level.Store(uint32(h.level))
 	k.required.Store(uint32(h.required))

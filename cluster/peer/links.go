@@ -42,7 +42,6 @@ type Links struct {
 	crowds  atomic.Int64 // number of crowded links
 	shaking atomic.Int64 // accepted connections during their handshake
 	packers sync.Pool    // of *packer
-	cork    cork
 
 	lag      lagMeter
 	watch    *watch

@@ -107,11 +107,6 @@ func (q *queue) close() {
 
 func (q *queue) hasShort() bool { return len(q.open) > 0 || len(q.closed) > 0 }
 
-// small reports whether all that waits is a short open buffer.
-func (q *queue) small() bool {
-	return len(q.closed) == 0 && q.longBytes == 0 && len(q.open) <= corkBytes
-}
-
 func (q *queue) empty() bool { return !q.hasShort() && len(q.long) == 0 }
 
 // take appends all waiting buffers to dst and empties the queue. bytes and count still include what was taken.
@@ -123,16 +118,11 @@ func (q *queue) take(dst []piece) []piece {
 		q.closed = nil
 	}
 	if len(q.open) > 0 {
-		dst = append(dst, q.takeOpen())
+		dst = append(dst, piece{bytes: q.open, size: len(q.open), frames: q.frames, came: q.opened})
+		q.open, q.spare = q.spare, nil
+		q.frames = 0
 	}
 	return dst
-}
-
-// takeOpen is take for the open buffer alone.
-func (q *queue) takeOpen() piece {
-	p := piece{bytes: q.open, size: len(q.open), frames: q.frames, came: q.opened}
-	q.open, q.spare, q.frames = q.spare, nil, 0
-	return p
 }
 
 // done subtracts what was written or lost from bytes and count, and returns a buffer for reuse.

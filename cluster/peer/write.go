@@ -1,20 +1,22 @@
 package peer
 
 import (
+	"io"
 	"runtime"
 	"time"
 
 	"github.com/rondokv/rondo/cluster/wire"
 	"github.com/rondokv/rondo/engine/object"
+	"github.com/rondokv/rondo/engine/sys"
 )
 
 // write writes queued messages until the connection is lost.
 func (k *link) write(h *half) {
 	k.links.owned.Go(func() { k.readReports(h) })
-	w := writer{link: k, half: h}
+	w := writer{link: k, half: h, conn: sys.Socket(h.conn)}
 	for {
 		k.mu.Lock()
-		for k.out == h && (k.writing || !w.hasWorkLocked()) {
+		for k.out == h && !w.hasWorkLocked() {
 			k.awake = false
 			k.mu.Unlock()
 			<-k.wake
@@ -51,8 +53,11 @@ func (k *link) write(h *half) {
 			if h.pongAt == pongAt {
 				h.pongAt = 0
 			}
-			k.doneLocked(bytes, count+longCount, spare)
+			k.queue.done(bytes, count+longCount, spare)
 			k.wroteLocked(longBytes, longCount, w.longSize)
+			if k.queue.bytes <= k.links.limits.QueueBytes/2 {
+				k.crowd(false)
+			}
 			k.counts.bytesOut += w.written
 			k.counts.writes += w.writes
 			k.counts.expired += w.expired
@@ -81,6 +86,7 @@ func sum(pieces []piece) (bytes, count int, spare []byte) {
 type writer struct {
 	link     *link
 	half     *half
+	conn     io.Writer
 	pieces   []piece
 	encoded  chan []byte // capacity 1: the frame of the next long message, empty if its budget is spent; nil: none is being encoded
 	longSize int         // frame length of the last long message that was begun
@@ -211,7 +217,7 @@ func (w *writer) put(b []byte, more bool) error {
 	w.half.turn <- struct{}{}
 	defer func() { <-w.half.turn }()
 	for len(b) > 0 {
-		n, err := w.half.socket.Write(b[:min(len(b), 2*pieceBytes)])
+		n, err := w.conn.Write(b[:min(len(b), 2*pieceBytes)])
 		w.written += uint64(n)
 		w.writes++
 		if err != nil {

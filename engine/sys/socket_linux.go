@@ -17,10 +17,6 @@ func Socket(c net.Conn) io.ReadWriter {
 	}
 	s := &socket{raw: raw}
 	s.in.try, s.out.try = s.in.read, s.out.write
-	s.once = func(fd uintptr) (done bool) {
-		s.out.write(fd)
-		return true
-	}
 	return s
 }
 
@@ -40,7 +36,6 @@ func Raw(c net.Conn) syscall.RawConn {
 type socket struct {
 	raw     syscall.RawConn
 	in, out call
-	once    func(fd uintptr) (done bool) // out.try for a write that must not wait
 }
 
 // call is a read or write under way. It belongs to the socket, so that it allocates nothing.
@@ -59,13 +54,6 @@ func (s *socket) Read(b []byte) (int, error) {
 func (s *socket) Write(b []byte) (int, error) {
 	s.out.b = b
 	return s.out.end(s.raw.Write(s.out.try))
-}
-
-// TryWrite writes as much of b as the socket takes at once. It counts as a write. An error is left for the next Write to meet.
-func (s *socket) TryWrite(b []byte) int {
-	s.out.b = b
-	n, _ := s.out.end(s.raw.Write(s.once))
-	return n
 }
 
 func (c *call) read(fd uintptr) (done bool) {
