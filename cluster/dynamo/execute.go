@@ -268,6 +268,7 @@ func (co *coordinator) reload(op *inflight.Op) error {
 				return err
 			}
 		}
+		loadedUnder := r.Exec.View.Keys[i].Clear
 		lost, err := r.Exec.View.Keys[i].Merge(&op.Gather.Rows[i])
 		if err != nil {
 			co.Out.Event(local.Event{Kind: EventCorrupt, Ref: op.Reads.Keys[i], Err: err})
@@ -275,7 +276,7 @@ func (co *coordinator) reload(op *inflight.Op) error {
 		}
 		co.Conflict(lost, op.Reads.Keys[i])
 		if op.From == local.FromData {
-			if err := key.Merged(); err != nil {
+			if err := key.MergedFrom(loadedUnder); err != nil {
 				return err
 			}
 			if r.Exec.View.Keys[i].Long {

@@ -5,6 +5,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/rondokv/rondo/cluster/quorum"
 	"github.com/rondokv/rondo/cluster/wire"
 	"github.com/rondokv/rondo/engine/object"
 )
@@ -190,4 +191,38 @@ func TestIndexOfOlderRows(t *testing.T) {
 	ask(ranksFrom(0, 1, false), "001=11")
 	ask(ranksFrom(0, 2, true), "000=1000 299=309")
 	ask(ranksFrom(200, 1, false), "201=211")
+}
+
+// TestRanksAfterAMissedDelete: a has missed a DEL, and has added members since. A read brings the DEL, but not all members, because the
+// replicas differ in only one. By then a has counted that deleted member.
+func TestRanksAfterAMissedDelete(t *testing.T) {
+	count, old := object.ByRank(), object.ElementRef{Sub: object.Ranked([]byte("old"))}
+	count.Tally = true
+	one := quorum.Choice{Level: quorum.One}
+	for want, run := range map[string]object.Run{"600": count, "300=310": ranksFrom(300, 1, false)} {
+		t.Run(want, func(t *testing.T) {
+			c := newTrial(t, 3, 3, Limits{})
+			a, b := c.node(1), c.node(2)
+			add, del := opRank("z", 0, 1), opGetDel("z")
+			add.read.Elements[0] = old
+			del.eval = func(_ *object.Input, _ *object.View, m *object.Mutation) string {
+				m.Delete(0)
+				return "1"
+			}
+			c.write(a, add)
+			c.deliver(anything)
+			b.dead[a.id] = true
+			c.begin(b, del, true, one, one)
+			c.deliver(amid(2, 3))
+			c.forward(5)
+			c.lose(anything)
+			c.begin(a, opRank("z", 10, 600), true, one, one)
+			c.deliver(anything)
+			read := opRanked("z", run, false)
+			read.read.Elements = append(read.read.Elements, old)
+			r := c.begin(a, read, false, strict, strict)
+			c.deliver(anything)
+			c.done(r, want)
+		})
+	}
 }

@@ -2,6 +2,7 @@ package rows
 
 import (
 	"fmt"
+	"slices"
 
 	"github.com/rondokv/rondo/engine/object"
 	"github.com/rondokv/rondo/internal/invariants"
@@ -159,6 +160,21 @@ func (key Key) Ready() error {
 func (key Key) Merged() error {
 	if err := key.Count(); err != nil || !key.state.Long || key.isLong() {
 		return err
+	}
+	return key.LoadAll()
+}
+
+// MergedFrom is Merged for a state with runs. loadedUnder is the state's Clear before the merge.
+//
+// The ranks and counts of runs were taken from the store under that clear. A view corrects them for each changed element, but another clear
+// removes elements without changing them. So all elements are loaded then.
+func (key Key) MergedFrom(loadedUnder object.Stamp) error {
+	if err := key.Merged(); err != nil {
+		return err
+	}
+	k := key.state
+	if k.Clear == loadedUnder || k.AllElements || !slices.ContainsFunc(k.Runs, func(r object.Run) bool { return r.OfAll() }) {
+		return nil
 	}
 	return key.LoadAll()
 }
