@@ -323,6 +323,8 @@ func voteTime(p *register.Proposer) timing.Time {
 type detour struct {
 	via    object.NodeID // 0: no detour is in use
 	ballot wire.Ballot   // of that leader. It stays when the detour ends, so only a later ballot begins the next detour
+
+	remindAt timing.Time // no reminder is passed on before, so none goes in a circle
 }
 
 // consider begins a detour if an owner's vote shows a ballot of an earlier owner that this node takes for dead. A ballot of which this node
@@ -341,10 +343,23 @@ func (d *detour) consider(v *Voter, from object.NodeID, b wire.Ballot) (begun bo
 
 // inUse reports whether there is a detour, and ends a detour that is not needed or not possible any more.
 func (d *detour) inUse(en *local.Env) bool {
-	if d.via != 0 && (!en.IsPrimary() || !en.Host.Alive(d.via)) {
+	if d.via != 0 && (!en.IsPrimary() || !en.Host.Alive(d.via) || !d.fits(&en.Place)) {
 		d.via = 0
 	}
 	return d.via != 0
+}
+
+// fits reports whether the detour still leads through the list to an earlier owner. The ring may have changed since it began.
+func (d *detour) fits(pl *local.Placement) bool {
+	return pl.Precedes(d.ballot.Node) && slices.Contains(pl.IDs[:pl.Lead], d.via)
+}
+
+// remind passes a reminder on. If the owner on the way has lost the leader too, the reminder comes back and ends the detour.
+func (d *detour) remind(now timing.Time, en *local.Env) {
+	if now >= d.remindAt {
+		d.remindAt = now + longestRemindPause
+		en.Out.Send(d.via, &wire.Remind{Header: en.Out.Header(0, 0)})
+	}
 }
 
 // giveWay looks at an owner's vote. If the vote begins a detour, it ends the ballot and sends the waiting transactions there.

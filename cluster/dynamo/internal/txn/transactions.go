@@ -143,6 +143,9 @@ func (tx *Transactions) needBallot(now timing.Time) {
 	switch {
 	case len(tx.queue.Tickets) == 0 && !tx.recover:
 	case tx.detour.inUse(tx.Env):
+		if tx.recover {
+			tx.detour.remind(now, tx.Env)
+		}
 		tx.recover = false
 	case tx.leader.mayWin():
 		tx.leader.prepare(now)
