@@ -278,3 +278,22 @@ func TestCausesOfUnaudited(t *testing.T) {
 		})
 	}
 }
+
+// A round takes the place of an audit's copy, so the answers to that copy are dropped. The audit must not wait for their timeout.
+func TestAuditContinuesRightAfterARound(t *testing.T) {
+	s := newAuditStage(t)
+	s.a.p.en.Opts.Limits.ReplayTimeout = 1000_000 * Millisecond
+	s.remove(s.a, 0)
+	s.do("hold page b->a")
+	s.auditUntil(func() bool { return len(s.held) > 0 })
+	s.step(s.a, "begins a round", func(p *Partition) { p.BeginRound(s.now) })
+	for i := 0; s.a.p.Transfer().Role != TransferRepair; i++ {
+		if i == 1000 {
+			t.Fatal("the round does not interrupt the audit")
+		}
+		s.do("advance 20ms")
+	}
+	s.do("release")
+	s.audit()
+	s.wantRows(auditKeys, s.nodes...)
+}

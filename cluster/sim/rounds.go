@@ -100,7 +100,7 @@ func (f *finale) rounds() {
 		return
 	}
 	if w.now-l.since > maxQuiet {
-		w.fail("I29 forgets", -1, "after %d s without faults no round has ended: %+v", maxQuiet/second, f.primary(l.due[0]).parts[l.due[0]].Stats())
+		w.fail("I29 forgets", -1, "after %d s without faults no round has purged without an audit beside it: %+v", maxQuiet/second, f.primary(l.due[0]).parts[l.due[0]].Stats())
 		return
 	}
 	p := l.due[0]

@@ -40,6 +40,20 @@ func (tr *Transfers) ContinueAudit(now timing.Time, which CopyOf, q *audit.Reque
 	return t.done, t.last != 0
 }
 
+// missed notes an answer that is dropped because another transfer has taken the copy's place. The question is repeated as soon as the copy
+// resumes, and the answered try does not count.
+func (c *auditCopy) missed(from object.NodeID, id uint64) {
+	x := c.t.x
+	if x == nil || x.peer != from {
+		return
+	}
+	for _, a := range x.asks {
+		if a.id == id && a.due != 0 {
+			a.due, a.tries = 0, a.tries-1
+		}
+	}
+}
+
 // CancelAudit stops the copy of a range, if there is one.
 func (tr *Transfers) CancelAudit() {
 	if tr.audit != nil && tr.active == &tr.audit.t {

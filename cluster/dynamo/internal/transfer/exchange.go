@@ -117,6 +117,9 @@ func (tr *Transfers) askFetch(now timing.Time, x *exchange, a *ask, from, to []b
 // answered takes the question that an answer is for off the list; nil when there is none.
 func (tr *Transfers) answered(from object.NodeID, h *wire.Header, about ...askKind) *ask {
 	t := tr.active
+	if c := tr.audit; c != nil && t != &c.t && h.Asker == tr.Opts.Inc {
+		c.missed(from, h.ID)
+	}
 	if t == nil || t.x == nil || t.x.peer != from || h.Asker != tr.Opts.Inc {
 		return nil
 	}
