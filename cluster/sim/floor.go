@@ -66,6 +66,10 @@ func (w *world) snapshot(rec *record, c *command) (b before) {
 		if !w.lost {
 			b.floor = k.floors[0] // hints are delivered: all that was ever acknowledged
 		}
+	case b.need <= 1 && w.nodes[rec.node].guard.oldDisk:
+		// Floors assume that a replica keeps its acknowledged rows. This node has not, and only a peer can tell it so. Levels that need
+		// a peer stay checked.
+		b.need, b.forgotten = 0, floor{}
 	case b.need > 0:
 		b.floor = k.floors[k.replicas-b.need+1]
 	}
