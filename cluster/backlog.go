@@ -84,7 +84,7 @@ func (in *Inbox) drain(p *partition) {
 		if !ok {
 			return
 		}
-		in.commitWaiters.hand(p.receive(next.from, next.message, &at, nil, nil))
+		in.commitWaiters.hand(p.receive(next.from, next.message, &at, nil))
 	}
 }
 

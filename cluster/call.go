@@ -29,7 +29,7 @@ type Call struct {
 	Multi *MultiSlot
 	// MultiRead is set in place of Slot and Multi for a read of several slots that need not be atomic.
 	MultiRead *MultiRead
-	// Bundle holds the messages of Start until its Send, or until Finish; nil: they leave at once.
+	// Deprecated: Bundle has no effect.
 	Bundle *Bundle
 	// Earlier makes Start on a standalone node wait while blocked clients have their turns at the call's keys. It points to the caller's
 	// calls that are started and not finished, which Start commits before it waits.
@@ -249,19 +249,15 @@ func (n *Node) Finish(calls []*Call) {
 	}
 }
 
-// commitCalls sends the bundles of started calls, and sees to it that their batches become durable.
+// commitCalls sees to it that the batches of started calls become durable.
 func commitCalls(calls []*Call, waiters commitWaiters) {
-	var bundled []stored
 	for _, c := range calls {
-		c.Bundle.Send()
 		if c.Multi != nil {
 			c.commitJoint()
 		}
 		switch {
 		case len(c.stored) == 0:
 			continue
-		case c.several && c.Bundle != nil:
-			bundled = append(bundled, c.stored...)
 		case c.several:
 			waiters.hand(c.stored)
 		default:
@@ -272,7 +268,6 @@ func commitCalls(calls []*Call, waiters commitWaiters) {
 		clear(c.stored)
 		c.stored = c.stored[:0]
 	}
-	waiters.hand(bundled)
 }
 
 // await waits until the core has finished a call, or its deadline has passed.

@@ -93,3 +93,11 @@ func Spans(*Node) bool { return true }
 //
 // Deprecated: No operation returns it.
 var ErrOlderMembers = dynamo.ErrOlderMembers
+
+// Bundle has no effect.
+//
+// Deprecated: the calls of all connections share the writes of links and of the log by themselves.
+type Bundle struct{}
+
+// Send does nothing, since messages are never held back.
+func (*Bundle) Send() {}

@@ -43,7 +43,6 @@
 //	partitionTable      finds and visits partitions
 //	Inbox, router       deliver the messages of peers
 //	commitWaiters       wait for the disk in place of goroutines with deadlines
-//	syncWaiter          waits for the syncs that transactions need, so that other writes do not
 //	Expirer             removes expired keys and fields
 //	healer              replaces damaged rows
 //	keyInspector        reports what each member holds of a key

@@ -56,8 +56,6 @@ const (
 type delivery struct {
 	from    object.NodeID
 	rest    []wire.Message // not handled yet
-	parts   []wire.Message // of the envelope that is being handled; they come before rest
-	bundle  *Bundle        // for the messages that envelopes cause; nil before the first
 	batches []stored
 	detach  func()
 
@@ -78,7 +76,7 @@ func (n *Node) Inbox() *Inbox { return &n.inbox }
 
 // Receive handles the messages of one read from a peer. Unless a step is detached, or a message waits in a backlog or for the disk, it returns when all that
 // the messages stored is as durable as the policy says. Messages that arrive meanwhile are handled together and share the next sync.
-// It does not wait for a sync beyond the policy: see syncWaiter.
+// It does not wait for a sync beyond the policy: see commitWaiters.
 //
 // detach is that of peer.Handler. If it is nil, no step is detached.
 func (in *Inbox) Receive(from object.NodeID, ms []wire.Message, detach func()) {
@@ -87,7 +85,7 @@ func (in *Inbox) Receive(from object.NodeID, ms []wire.Message, detach func()) {
 	if !ok {
 		d = new(delivery)
 	}
-	d.from, d.rest, d.detach = from, ms, detach
+	d.from, d.rest, d.detach = from, openEnvelopes(ms), detach
 	if detach != nil {
 		in.mu.Lock()
 		in.watched = append(in.watched, d)
@@ -99,7 +97,7 @@ func (in *Inbox) Receive(from object.NodeID, ms []wire.Message, detach func()) {
 		return
 	}
 	clear(d.batches)
-	d.rest, d.parts, d.bundle, d.batches, d.detach, d.message = nil, nil, nil, d.batches[:0], nil, nil
+	d.rest, d.batches, d.detach, d.message = nil, d.batches[:0], nil, nil
 	in.idle.Put(d)
 }
 
@@ -129,33 +127,27 @@ func (in *Inbox) keepReceipts(ms []wire.Message) {
 	}
 }
 
-// open opens envelopes until the next message is no envelope. It returns false if there is no next message.
-func (d *delivery) open() bool {
-	for len(d.parts) == 0 && len(d.rest) > 0 {
-		e, ok := d.rest[0].(*wire.Envelope)
-		if !ok {
-			return true
+// openEnvelopes replaces the envelopes of release 0.4 with their parts.
+func openEnvelopes(ms []wire.Message) []wire.Message {
+	if !slices.ContainsFunc(ms, func(m wire.Message) bool { return m.Kind() == wire.KindEnvelope }) {
+		return ms
+	}
+	var all []wire.Message
+	for _, m := range ms {
+		if e, ok := m.(*wire.Envelope); ok {
+			all = append(all, e.Open()...)
+		} else {
+			all = append(all, m)
 		}
-		d.parts, d.rest = e.Open(), d.rest[1:]
 	}
-	return len(d.parts) > 0
-}
-
-// take returns the next message, and a bundle if it has come in an envelope. REQUIRES: open has returned true.
-func (d *delivery) take() (m wire.Message, b *Bundle) {
-	if len(d.parts) == 0 {
-		m, d.rest = d.rest[0], d.rest[1:]
-		return m, nil
-	}
-	m, d.parts = d.parts[0], d.parts[1:]
-	return m, bundleIf(true, &d.bundle)
+	return all
 }
 
 // deliver handles the rest of a delivery. It returns false if one of its steps was detached: another goroutine has the delivery then.
 func (in *Inbox) deliver(d *delivery) bool {
 	var at instant
 	var room [2]stored
-	for i := 0; d.open(); i++ {
+	for i := 0; len(d.rest) > 0; i++ {
 		if i%receiveAtOnce == 0 {
 			at = readClocks(in.view)
 			in.ticker.Standstill.Check(at.now)
@@ -163,8 +155,8 @@ func (in *Inbox) deliver(d *delivery) bool {
 		if i%UpcomingKeys == 0 && !in.prefetch(d) {
 			return false
 		}
-		from := d.from
-		m, bundle := d.take()
+		from, m := d.from, d.rest[0]
+		d.rest = d.rest[1:]
 		p := in.router.route(from, m, at)
 		if p == nil {
 			continue
@@ -179,17 +171,15 @@ func (in *Inbox) deliver(d *delivery) bool {
 			continue
 		}
 		step := d.begin(p, m)
-		batches := p.receive(from, m, &at, room[:0], bundle)
+		batches := p.receive(from, m, &at, room[:0])
 		if !d.end(step) {
-			bundle.Send()
 			in.commitWaiters.hand(batches)
 			in.drain(p)
 			return false
 		}
 		d.batches = append(d.batches, batches...)
 	}
-	d.bundle.Send()
-	d.batches = handSyncs(d.batches)
+	d.batches = in.commitWaiters.handSyncs(d.batches)
 	if len(d.batches) > 0 && !in.settle(d) {
 		return false
 	}
@@ -206,8 +196,7 @@ func (in *Inbox) prefetch(d *delivery) bool {
 		return true
 	}
 	var next [UpcomingKeys]wire.Message // rest is not valid after a detach
-	count := copy(next[:], d.parts)
-	count += copy(next[count:], d.rest)
+	count := copy(next[:], d.rest)
 	step := d.begin(nil, nil)
 	in.prefetcher.messages(next[:count])
 	return d.end(step)

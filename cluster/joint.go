@@ -276,7 +276,7 @@ func (j *Joint) settle() {
 			if err != nil {
 				p.fail()
 			} else {
-				j.freed = p.settled(new(instant), j.seen[i], j.freed, nil)
+				j.freed = p.settled(new(instant), j.seen[i], j.freed)
 			}
 		}
 		if err != nil {

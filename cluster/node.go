@@ -51,7 +51,6 @@ type Node struct {
 	busy          *busy.Tracker
 	ceiling       *ceiling.Raiser
 	commitWaiters commitWaiters
-	syncWaiter    *syncWaiter
 	workspaces    workspacePool
 	prefetcher    prefetcher
 	elements      *elementcache.Cache
@@ -64,7 +63,6 @@ type Node struct {
 
 	// The parts that talk to other nodes:
 	inbox     Inbox
-	outbox    bundleOutbox
 	asks      *ask.Exchange
 	pubsub    *pubsub.Exchange
 	catalog   *catalog.Replicator
@@ -151,12 +149,11 @@ func (n *Node) openParts(o *Options) {
 	n.overload = overload.New(v, n.links)
 	n.busy = busy.New(v, n.ticker, n.links.Send, o.WriteStall)
 	n.ceiling = ceiling.New(v, n.busy, n.log)
-	n.commitWaiters, n.syncWaiter = newCommitWaiters(len(n.partitions)), newSyncWaiter(len(n.partitions))
+	n.commitWaiters = newCommitWaiters(len(n.partitions))
 	n.prefetcher = prefetcher{partitions: n.partitions, store: n.store, secret: n.secret, warmer: warm.New(o.Disk, n.secret)}
 	if o.TierOutage != nil {
 		n.prefetcher.warmer.UseTier(n.store)
 	}
-	n.outbox = bundleOutbox{view: v, links: n.links, ticker: n.ticker}
 	n.multiReads = newMultiReads(o, n)
 	n.long = &longReads{take: n.store.SnapshotSlot, secret: n.secret, log: n.log, walks: make(chan struct{}, maxWalks)}
 	n.hints = hintBytes{partitions: n.partitions, store: n.store, bound: o.HintBytes}
@@ -196,10 +193,7 @@ func (n *Node) openInbox(keeper Keeper) {
 func (n *Node) startGoroutines(ctx context.Context) {
 	n.done.Go(func() { n.catalog.Run(ctx) })
 	n.done.Go(func() { n.ceiling.Run(ctx) })
-	n.done.Go(func() { n.syncWaiter.run(ctx, n.log) })
-	for i := range n.commitWaiters {
-		n.done.Go(func() { n.commitWaiters[i].run(ctx, n.log) })
-	}
+	n.commitWaiters.start(ctx, &n.done, n.log)
 	n.done.Go(func() { n.expirer.run(ctx) })
 	n.done.Go(func() { n.runTicks(ctx) })
 	n.done.Go(func() { n.mover.Run(ctx) })

@@ -44,7 +44,7 @@ type partition struct {
 	// guarded by mu:
 	standstills uint32 // of the node, that the core knows of
 	meter       stepMeter
-	bundle      bundling
+	syncsUpTo   uint64 // the latest batch that needs a sync
 	told        uint64 // the core knows that batches up to this number are durable
 	reads       uint32 // reads that asked other nodes
 	answers     uint32 // answers to them
@@ -55,15 +55,15 @@ type partition struct {
 	unreadable error // why the partition is not served. Set before the node runs, like core
 
 	// The size is a multiple of a line's: partitions lie next to each other, and each begins one.
+	_ [8]byte
 }
 
 // stored is a batch that the store has taken and that may not be durable yet.
 type stored struct {
-	part    *partition
-	commit  object.Commit
-	batch   uint64
-	bundled bool // its step had a Bundle, so the messages that wait for it get one too
-	syncs   bool // it waits for a sync that the batches of other partitions do not wait for
+	part   *partition
+	commit object.Commit
+	batch  uint64
+	syncs  bool // it waits for a sync that the batches of other partitions do not wait for
 }
 
 // begin steps the core with a call. On a ring of one the call is Finished then. again reports that nothing was done because the
@@ -90,7 +90,7 @@ func (p *partition) begin(c *Call, now dynamo.Time, present object.HLC) (again b
 	r := &c.Request
 	if c.several {
 		p.core.PrefetchFields()
-		r, p.bundle.step = c.send(), c.Bundle
+		r = c.send()
 	}
 	r.Aside = c.aside
 	w := p.node.workspaces.get()
@@ -124,7 +124,6 @@ func (p *partition) borrowLocked() *dynamo.Workspace {
 
 func (p *partition) returnLocked(w *dynamo.Workspace, r *dynamo.Request) {
 	p.leaveLocked()
-	p.bundle.step = nil
 	p.core.Return(w, r)
 	p.node.workspaces.idle.Put(w)
 }
@@ -178,8 +177,8 @@ func (p *partition) readyLocked(now dynamo.Time, batches []stored) []stored {
 				p.core.Refused(fmt.Errorf("store: %w", err))
 				r = p.core.Ready()
 			} else {
-				b := stored{part: p, commit: commit, batch: r.Batch, bundled: p.bundle.step != nil}
-				batches = append(batches, p.node.syncWaiter.hardenLocked(b, r.Sync))
+				b := stored{part: p, commit: commit, batch: r.Batch}
+				batches = append(batches, p.hardenLocked(b, r.Sync))
 				if !r.Purge {
 					p.node.rowWatch.notify(r.Writes, r.Stored)
 				}
@@ -271,15 +270,13 @@ func (p *partition) tombstoneLocked(db uint8) object.Stamp {
 }
 
 // settleAll waits for the batches, and for further ones that the cores store once these are durable. Further batches that need a
-// sync go to the syncWaiter.
+// sync go to the commit waiters.
 func settleAll(batches []stored) error {
 	var first error
 	var at instant // one for all, since they are settled one after the other
-	var bundle *Bundle
 	for i, round := 0, len(batches); i < len(batches); i++ {
 		if i == round { // the further batches need another commit
-			bundle.Send()
-			round += len(handSyncs(batches[round:]))
+			round += len(batches[0].part.node.commitWaiters.handSyncs(batches[round:]))
 			if batches = batches[:round]; i == round {
 				break
 			}
@@ -292,9 +289,8 @@ func settleAll(batches []stored) error {
 			}
 			continue
 		}
-		batches = b.part.settled(&at, b.batch, batches, bundleIf(b.bundled, &bundle))
+		batches = b.part.settled(&at, b.batch, batches)
 	}
-	bundle.Send()
 	return first
 }
 
@@ -302,7 +298,7 @@ func settleAll(batches []stored) error {
 // partition durable in order. It appends the batches that the core stores as a result.
 //
 // It takes the mutex only if a read or the core waits for the batch. at is a shared reading of the clocks, taken when it is first needed.
-func (p *partition) settled(at *instant, seq uint64, batches []stored, bundle *Bundle) []stored {
+func (p *partition) settled(at *instant, seq uint64, batches []stored) []stored {
 	for {
 		d := p.durable.Load()
 		if d >= seq || p.durable.CompareAndSwap(d, seq) {
@@ -315,26 +311,28 @@ func (p *partition) settled(at *instant, seq uint64, batches []stored, bundle *B
 	if p.node.view.Alone() {
 		p.mu.Lock()
 	} else if !p.mu.TryLock() {
-		p.whenFree(&p.settling, func() []stored { return p.settledLocked(new(instant), nil, nil) })
+		p.whenFree(&p.settling, func() []stored { return p.settledLocked(new(instant), nil) })
 		return batches
 	}
 	defer p.mu.Unlock()
-	return p.settledLocked(at, batches, bundle)
+	return p.settledLocked(at, batches)
 }
 
 // settledLocked notifies the core and the waiting reads that batches are durable.
-func (p *partition) settledLocked(at *instant, batches []stored, bundle *Bundle) []stored {
+func (p *partition) settledLocked(at *instant, batches []stored) []stored {
 	if p.holds.Load() {
 		p.prefetchCore()
 		if at.present == 0 {
 			*at = readClocks(p.node.view)
 		}
-		p.present, p.bundle.step = at.present, bundle
+		p.present = at.present
 		w := p.borrowLocked()
 		batches = p.freeLocked(at.now, batches)
 		p.returnLocked(w, nil)
 	}
-	p.wake.Broadcast()
+	if p.waiting.Load() > 0 {
+		p.wake.Broadcast()
+	}
 	return batches
 }
 

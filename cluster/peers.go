@@ -23,7 +23,7 @@ type instant struct {
 func readClocks(v *view.View) instant { return instant{v.Clock.Physical(), v.Time()} }
 
 // receive steps the core with a message, and appends the batches that it stores. It updates at if it has to wait for the mutex.
-func (p *partition) receive(from object.NodeID, m wire.Message, at *instant, batches []stored, bundle *Bundle) []stored {
+func (p *partition) receive(from object.NodeID, m wire.Message, at *instant, batches []stored) []stored {
 	n := p.node
 	if err := p.lockWithRoom(m, at); err != nil {
 		n.log.Error("clock ceiling not raised", "error", err)
@@ -31,7 +31,7 @@ func (p *partition) receive(from object.NodeID, m wire.Message, at *instant, bat
 		return batches
 	}
 	defer p.mu.Unlock()
-	p.present, p.bundle.step = at.present, bundle
+	p.present = at.present
 	defer p.returnLocked(p.borrowLocked(), nil)
 	if f, ok := m.(*wire.Forward); ok {
 		p.workedLocked(dynamo.ArgumentWork(len(f.Body)))
@@ -91,7 +91,7 @@ func refuseUnable(v *view.View, links Links, from object.NodeID, m wire.Message)
 // for the answer.
 func (p *partition) sendLocked(e dynamo.Envelope) {
 	p.node.receipts.trail.Sent(e.To, e.Message)
-	sent := p.node.outbox.send(&p.bundle, e)
+	sent := p.node.links.Send(e.To, e.Message)
 	if m, ok := e.Message.(*wire.Forward); ok && !sent {
 		p.core.Unsent(m)
 	}

@@ -72,7 +72,7 @@ func (n *Node) retryCalls(calls []*Call) {
 	}
 	bySlot := map[object.Slot][]*Call{}
 	for _, c := range calls {
-		c.Bundle, c.Earlier = nil, nil // both belong to the caller's goroutine
+		c.Earlier = nil // it belongs to the caller's goroutine
 		bySlot[c.Slot] = append(bySlot[c.Slot], c)
 	}
 	var running sync.WaitGroup

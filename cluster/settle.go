@@ -4,105 +4,145 @@ import (
 	"context"
 	"log/slog"
 	"runtime"
-	"slices"
 	"sync"
 	"sync/atomic"
+
+	"github.com/rondokv/rondo/engine/object"
 )
 
-// commitWaiters wait for the disk in place of goroutines that have deadlines to keep: those of connections, and the ticker. Each
-// has a share of the partitions. Its work is bounded: it waits only for the latest batch of each partition, because a store makes
-// them durable in order.
-type commitWaiters []commitWaiter
+// commitWaiters wait for the disk in place of goroutines that have deadlines to keep: those of connections, and the ticker. A sync takes far
+// longer than a write of the log, so batches that need one have a queue of their own.
+type commitWaiters struct{ writes, syncs *commitQueue }
 
-type commitWaiter struct {
-	wake chan struct{} // there is a batch to wait for
-
-	mu      sync.Mutex
-	latest  []stored // by partition; batch 0: none
-	waiting []int    // which of latest
-	bundled []stored // of any partition
-}
-
-// maxBundledBatches limits commitWaiter.bundled. Further batches go to the commit waiters of their partitions.
-const maxBundledBatches = 4096
-
-// newCommitWaiters makes one commit waiter for each processor, because each durable batch takes a step of its partition's core.
 func newCommitWaiters(partitions int) commitWaiters {
-	s := make(commitWaiters, min(runtime.GOMAXPROCS(0), partitions))
-	for i := range s {
-		s[i] = commitWaiter{wake: make(chan struct{}, 1), latest: make([]stored, (partitions+len(s)-1)/len(s))}
-	}
-	return s
+	return commitWaiters{newCommitQueue(partitions), newCommitQueue(partitions)}
 }
 
-// hand gives batches to the commit waiters. It does not wait. The batches of a bundle stay together, so that they share one wait, and their
-// messages one envelope.
-func (s commitWaiters) hand(batches []stored) {
-	batches = handSyncs(batches)
-	if len(batches) > 1 && slices.ContainsFunc(batches, func(b stored) bool { return b.bundled }) {
-		if taken := s[batches[0].part.number%len(s)].takeAll(batches); taken {
-			return
+// start gives the writes one goroutine for each processor, because each durable batch takes a step of its partition's core.
+func (w commitWaiters) start(ctx context.Context, running *sync.WaitGroup, log *slog.Logger) {
+	running.Go(func() { w.syncs.run(ctx, log) })
+	for range runtime.GOMAXPROCS(0) {
+		running.Go(func() { w.writes.run(ctx, log) })
+	}
+}
+
+// hand queues batches. It does not wait.
+func (w commitWaiters) hand(batches []stored) { w.writes.add(w.handSyncs(batches)) }
+
+// handSyncs queues the batches that wait for a sync. It moves the other batches to the front, and returns them.
+func (w commitWaiters) handSyncs(batches []stored) []stored {
+	kept := 0
+	for i := range batches {
+		if !batches[i].syncs {
+			batches[kept], batches[i] = batches[i], batches[kept]
+			kept++
 		}
 	}
+	w.syncs.add(batches[kept:])
+	return batches[:kept]
+}
+
+// commitQueue settles batches in rounds. A round takes the batches of all connections, and waits once for the disk. The next round may begin
+// on another goroutine while this round steps its partitions.
+//
+// The queue keeps only the latest batch of each partition, because a store makes them durable in order.
+type commitQueue struct {
+	wake chan struct{} // capacity 1: a round is to begin
+
+	mu      sync.Mutex
+	batches []stored
+	places  []int32 // by partition: 1 + its index in batches; 0: none
+	called  bool    // a round is about to begin, or waits for the disk
+}
+
+func newCommitQueue(partitions int) *commitQueue {
+	return &commitQueue{wake: make(chan struct{}, 1), places: make([]int32, partitions)}
+}
+
+func (q *commitQueue) add(batches []stored) {
+	if len(batches) == 0 {
+		return
+	}
+	q.mu.Lock()
+	defer q.mu.Unlock()
 	for _, b := range batches {
-		s[b.part.number%len(s)].take(b.part.number/len(s), b)
+		switch place := &q.places[b.part.number]; {
+		case *place == 0:
+			q.batches = append(q.batches, b)
+			*place = int32(len(q.batches))
+		case b.batch > q.batches[*place-1].batch:
+			q.batches[*place-1] = b
+		}
+	}
+	if !q.called {
+		q.called = true
+		poke(q.wake)
 	}
 }
 
-func (s *commitWaiter) take(at int, b stored) {
-	s.mu.Lock()
-	if s.latest[at].batch == 0 {
-		s.waiting = append(s.waiting, at)
+// take returns all queued batches, and keeps the empty slice for the next batches.
+func (q *commitQueue) take(empty []stored) (round []stored) {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	for _, b := range q.batches {
+		q.places[b.part.number] = 0
 	}
-	if b.batch > s.latest[at].batch {
-		s.latest[at] = b
-	}
-	s.mu.Unlock()
-	poke(s.wake)
+	round, q.batches = q.batches, empty
+	return round
 }
 
-func (s *commitWaiter) takeAll(batches []stored) bool {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	if len(s.bundled)+len(batches) > maxBundledBatches {
-		return false
+// callNext lets the next round begin.
+func (q *commitQueue) callNext() {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	q.called = len(q.batches) > 0
+	if q.called {
+		poke(q.wake)
 	}
-	s.bundled = append(s.bundled, batches...)
-	poke(s.wake)
-	return true
 }
 
-// next moves all waiting batches to batches.
-func (s *commitWaiter) next(batches []stored) []stored {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	for _, at := range s.waiting {
-		batches = append(batches, s.latest[at])
-		s.latest[at] = stored{}
-	}
-	batches = append(batches, s.bundled...)
-	clear(s.bundled)
-	s.waiting, s.bundled = s.waiting[:0], s.bundled[:0]
-	return batches
-}
-
-// run is the goroutine of a commit waiter.
-func (s *commitWaiter) run(ctx context.Context, log *slog.Logger) {
-	var batches []stored
+func (q *commitQueue) run(ctx context.Context, log *slog.Logger) {
+	var round []stored
 	for {
 		select {
 		case <-ctx.Done():
 			return
-		case <-s.wake:
+		case <-q.wake:
 		}
-		for batches = s.next(batches[:0]); len(batches) > 0; batches = s.next(batches[:0]) {
-			err := settleAll(batches)
-			if err != nil {
-				log.Error("what was written is not durable", "error", err)
-			}
-			clear(batches)
+		runtime.Gosched() // the other connections that are ready join the round
+		round = q.take(round[:0])
+		_ = round[0].commit.Wait() // settleAll meets the error again
+		q.callNext()
+		err := settleAll(round)
+		if err != nil {
+			log.Error("what was written is not durable", "error", err)
 		}
+		clear(round)
 	}
+}
+
+// separateCommit is a commit that can be synced without delaying the store's other commits.
+type separateCommit interface {
+	// HardenApart is Harden, except that later commits do not wait for the sync.
+	HardenApart() object.Commit
+}
+
+// hardenLocked makes a batch wait for a sync if the core asks for that. A partition's batches become durable in order, so a batch also
+// waits while an earlier batch needs a sync.
+func (p *partition) hardenLocked(b stored, asked bool) stored {
+	if !asked && p.syncsUpTo <= p.durable.Load() {
+		return b
+	}
+	separate, ok := b.commit.(separateCommit)
+	if !ok || p.alone {
+		b.commit = b.commit.Harden()
+		return b
+	}
+	if asked {
+		p.syncsUpTo = b.batch
+	}
+	b.commit, b.syncs = separate.HardenApart(), true
+	return b
 }
 
 // whenFree calls fn on a goroutine of its own once the mutex is free, unless pending says that an earlier call still waits for it. The holder may be

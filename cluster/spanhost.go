@@ -88,15 +88,13 @@ func (h *spanHost) detach(steps []*span.Call, then func(span.Host)) {
 }
 
 func (h *spanHost) start(steps []*span.Call) []*Call {
-	calls, bundle := make([]*Call, len(steps)), new(Bundle)
-	defer bundle.Send()
+	calls := make([]*Call, len(steps))
 	for i, s := range steps {
 		c, ok := h.idle.Get().(*Call)
 		if !ok {
 			c = new(Call)
 		}
 		c.Op, c.Slot, c.ReadLevel, c.WriteLevel = &s.Step, s.Slot, s.Level, s.Level
-		c.Bundle = bundle
 		h.calls.Start(c)
 		calls[i] = c
 	}

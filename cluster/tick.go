@@ -15,7 +15,6 @@ func (n *Node) runTicks(ctx context.Context) {
 	n.ticker.Run(ctx, func(now dynamo.Time) {
 		n.busy.Tick(now)
 		n.inbox.tick(now)
-		n.outbox.tick(now)
 		n.ticker.EachDue(now, func(i int) { batches = n.partitions[i].timerDue(now, batches) })
 		n.commitWaiters.hand(batches)
 		clear(batches)

@@ -49,7 +49,7 @@ func (in *Inbox) receiveWarmed(from object.NodeID, m wire.Message) {
 	p, at := in.router.partitions.namedBy(m), readClocks(in.view)
 	in.ticker.Standstill.Check(at.now)
 	if postponed := p.backlog.Load() != nil && in.postpone(p, from, m, &at); !postponed {
-		in.commitWaiters.hand(p.receive(from, m, &at, nil, nil))
+		in.commitWaiters.hand(p.receive(from, m, &at, nil))
 	}
 }
 

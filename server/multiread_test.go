@@ -39,7 +39,7 @@ func (w *town) costOf(do func(), kinds ...peerwire.Kind) (operations, messages i
 	return operations, messages
 }
 
-// wantCost repeats a command until it is as cheap as expected: on a busy machine, a read may ask more nodes, and a bundle may leave in parts.
+// wantCost repeats a command until it is as cheap as expected: on a busy machine, a read may ask more nodes.
 func (w *town) wantCost(t *testing.T, operations, messages int, do func(), kinds ...peerwire.Kind) {
 	t.Helper()
 	for try := 0; ; try++ {
@@ -70,15 +70,16 @@ func TestMGetAsksEachNodeOnce(t *testing.T) {
 	}
 }
 
-func TestWritesOfManySlotsShareMessages(t *testing.T) {
+// The links join these messages into few writes, which TestBudgets counts.
+func TestCostOfWritesOfManySlots(t *testing.T) {
 	w := newTown(t, 3, 3)
 	c := w.servers[0].dialPatient()
 	keys, _ := storeKeys(c, 50)
 	kinds := []peerwire.Kind{
-		peerwire.KindEnvelope, peerwire.KindForward, peerwire.KindForwardReply, peerwire.KindRead, peerwire.KindReadReply,
+		peerwire.KindForward, peerwire.KindForwardReply, peerwire.KindRead, peerwire.KindReadReply,
 		peerwire.KindWrite, peerwire.KindWriteReply, peerwire.KindAccept, peerwire.KindAccepted,
 	}
-	w.wantCost(t, 100, 24, func() { storeKeys(c, 50) }, kinds...)
+	w.wantCost(t, 100, 6*len(keys), func() { storeKeys(c, 50) }, kinds...)
 	var sets [][]string
 	for _, k := range keys[:10] {
 		sets = append(sets, []string{"SET", k, "v"})

@@ -86,12 +86,6 @@ type street struct {
 
 func (s street) Send(to object.NodeID, m peerwire.Message) bool {
 	s.town.sent[m.Kind()].Add(1)
-	if e, ok := m.(*peerwire.Envelope); ok && (s.town.refuse.Load() != nil || s.town.lose.Load() != nil) {
-		for _, part := range e.Parts { // tests choose single messages
-			s.Send(to, part)
-		}
-		return true
-	}
 	if refuse := s.town.refuse.Load(); refuse != nil && (*refuse)(to, m) {
 		return false
 	}

@@ -9,7 +9,8 @@ import (
 	"github.com/rondokv/rondo/engine/object"
 )
 
-// outbox bundles the messages of one input, as a real node does. The parts of an envelope are then lost, repeated and delayed together.
+// outbox packs the messages of one input into envelopes, as a node of release 0.4 does. They also stand for one write of a link.
+// The parts of an envelope are then lost, repeated and delayed together.
 type outbox struct {
 	n      *node
 	open   bool

@@ -138,7 +138,7 @@ func (x *Executor) awaitQueues() {
 			return
 		}
 		for _, c := range calls {
-			c.Err, c.Deadline, c.Present, c.Bundle = nil, 0, 0, nil
+			c.Err, c.Deadline, c.Present = nil, 0, 0
 			o.Node.Start(c)
 		}
 		o.Node.Finish(calls)

@@ -17,7 +17,7 @@ const fewSlots = 3
 // One transaction keeps that order with far fewer round trips, so it is tried first.
 func (tx *Transaction) runBySlot(units []*unit, options command.Options) (abort resp.Value, ok bool) {
 	if tx.x.sequencer().mode() == order.Off {
-		return tx.runEach(units, options, new(cluster.Bundle))
+		return tx.runEach(units, options, true)
 	}
 	if all, begun := tx.joinUnits(units), tx.begun; all != nil {
 		tx.start(all, options)
@@ -27,7 +27,7 @@ func (tx *Transaction) runBySlot(units []*unit, options command.Options) (abort 
 		}
 		tx.begun = begun // nothing was stored, and a slot must not fail because of another slot
 	}
-	return tx.runEach(units, options, nil)
+	return tx.runEach(units, options, false)
 }
 
 // joinUnits returns one unit with the operations of all units. It returns nil if two-phase commit would cost more, or need a higher level.
@@ -54,12 +54,11 @@ func (tx *Transaction) joinUnits(units []*unit) *unit {
 	return all
 }
 
-// runEach runs units one after the other, or at once if it has a bundle. Units that need no other node share one wait for the disk.
-func (tx *Transaction) runEach(units []*unit, options command.Options, bundle *cluster.Bundle) (abort resp.Value, ok bool) {
+// runEach runs units one after the other, or all at once. Units that need no other node share one wait for the disk.
+func (tx *Transaction) runEach(units []*unit, options command.Options, atOnce bool) (abort resp.Value, ok bool) {
 	done := 0
 	for i, u := range units {
-		overlaps := bundle != nil && (tx.begun || !u.step.write) // maxmemory may refuse the first write, and with it the transaction
-		u.step.call.Bundle = bundle
+		overlaps := atOnce && (tx.begun || !u.step.write) // maxmemory may refuse the first write, and with it the transaction
 		tx.start(u, options)
 		if pending := u.step.call.Pending(); i < len(units)-1 && (pending && overlaps || !pending && !u.step.Reply.IsError()) {
 			continue

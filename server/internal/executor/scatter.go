@@ -101,8 +101,6 @@ func (x *Executor) scatter(t *Step, read *cluster.MultiRead) {
 		return
 	}
 	s.track(x.Tracking)
-	bundle := new(cluster.Bundle)
-	defer bundle.Send()
 	budget, counted := object.Budget{HasRoom: x.shared.opt.HasRoom}, 0
 	for i := range s.Parts {
 		// The replies of a read stay in memory until its last part is done.
@@ -117,7 +115,7 @@ func (x *Executor) scatter(t *Step, read *cluster.MultiRead) {
 			continue
 		}
 		p.step = &Step{Invocation: Invocation{t.Command, p.Args, t.DB}, write: t.write}
-		p.step.call.Bundle, p.step.call.Err = bundle, budget.Err()
+		p.step.call.Err = budget.Err()
 		if p.step.call.Err == nil {
 			x.start(p.step, p.op, Location{Slot: p.Slot})
 		}
