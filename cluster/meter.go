@@ -4,6 +4,7 @@ import (
 	"github.com/rondokv/rondo/cluster/dynamo"
 	"github.com/rondokv/rondo/cluster/internal/busy"
 	"github.com/rondokv/rondo/engine/object"
+	"github.com/rondokv/rondo/internal/cores"
 )
 
 // stepMeter counts the work of a partition's step. The partition's mutex guards it.
@@ -59,6 +60,7 @@ func (p *partition) workedLocked(w dynamo.Work) {
 	m.work.Rows += w.Rows
 	m.work.Bytes += w.Bytes
 	if t := m.work.Time(); t > 0 {
+		cores.UseAll()
 		m.work, m.large = dynamo.Work{}, p.node.busy.Grow(m.large, &p.durable, t)
 	}
 }

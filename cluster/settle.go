@@ -8,6 +8,7 @@ import (
 	"sync/atomic"
 
 	"github.com/rondokv/rondo/engine/object"
+	"github.com/rondokv/rondo/internal/cores"
 )
 
 // commitWaiters wait for the disk in place of goroutines that have deadlines to keep: those of connections, and the ticker. A sync takes far
@@ -21,7 +22,7 @@ func newCommitWaiters(partitions int) commitWaiters {
 // start gives the writes one goroutine for each processor, because each durable batch takes a step of its partition's core.
 func (w commitWaiters) start(ctx context.Context, running *sync.WaitGroup, log *slog.Logger) {
 	running.Go(func() { w.syncs.run(ctx, log) })
-	for range runtime.GOMAXPROCS(0) {
+	for range cores.Limit() {
 		running.Go(func() { w.writes.run(ctx, log) })
 	}
 }

@@ -17,6 +17,7 @@ import (
 	"github.com/rondokv/rondo/engine/object"
 	"github.com/rondokv/rondo/engine/pace"
 	"github.com/rondokv/rondo/engine/rowcache"
+	"github.com/rondokv/rondo/internal/cores"
 	"github.com/rondokv/rondo/internal/statefile"
 	"github.com/rondokv/rondo/internal/tier"
 )
@@ -276,6 +277,7 @@ func (s *Store) openRows() error {
 			return err
 		}
 	}
+	cores.UseAll() // Pebble shards its caches by the cores in use
 	o := s.pebbleOptions()
 	o.ErrorIfNotExists, o.Cache = true, pebble.NewCache(o.CacheSize)
 	defer o.Cache.Unref() // Pebble has a reference of its own

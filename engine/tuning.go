@@ -3,7 +3,6 @@ package engine
 import (
 	"errors"
 	"fmt"
-	"runtime"
 	"time"
 
 	"github.com/cockroachdb/pebble/v2"
@@ -13,10 +12,11 @@ import (
 	"github.com/rondokv/rondo/engine/logfs"
 	"github.com/rondokv/rondo/engine/lookup"
 	"github.com/rondokv/rondo/engine/object"
+	"github.com/rondokv/rondo/internal/cores"
 )
 
 // mostCompactions returns how many compactions may run at once when they fall behind.
-func mostCompactions() int { return min(4, max(1, runtime.GOMAXPROCS(0)/2)) }
+func mostCompactions() int { return min(4, max(1, cores.Limit()/2)) }
 
 // Tuning: every figure is argued in docs/design/storage.md.
 const (

@@ -70,7 +70,7 @@ func TestMGetAsksEachNodeOnce(t *testing.T) {
 	}
 }
 
-// The links join these messages into few writes, which TestBudgets counts.
+// The links join these messages into few writes, as TestBurstSharesWrites of package peer shows.
 func TestCostOfWritesOfManySlots(t *testing.T) {
 	w := newTown(t, 3, 3)
 	c := w.servers[0].dialPatient()

@@ -3,9 +3,9 @@ package rowcache
 import (
 	"hash/maphash"
 	"math/bits"
-	"runtime"
 
 	"github.com/rondokv/rondo/engine/offheap"
+	"github.com/rondokv/rondo/internal/cores"
 )
 
 // Sizes.
@@ -29,7 +29,7 @@ type Cache struct {
 // New returns a cache that uses about capacity bytes at most. Close gives them back. parent is for DropChildren; nil: no key has one.
 func New(capacity int64, parent ParentLen) *Cache {
 	n := 1
-	for n < min(maxShards, shardsPerProc*runtime.GOMAXPROCS(0)) && capacity/int64(2*n) >= minShardBytes {
+	for n < min(maxShards, shardsPerProc*cores.Limit()) && capacity/int64(2*n) >= minShardBytes {
 		n *= 2
 	}
 	c := &Cache{seed: maphash.MakeSeed(), shards: make([]shard, n), shift: uint(64 - bits.TrailingZeros(uint(n)))}

@@ -134,10 +134,7 @@ func runtimeResident() int64 {
 // the rest. Below that limit garbage is collected less often while the live heap is small. GOMEMLIMIT in the environment applies
 // unless memory.limit was set too. GOGC applies always. The Lender is for Options.
 func LimitMemory(l conf.Loaded, cfg conf.Config, env []string, log *slog.Logger) (conf.Config, *Lender) {
-	set := func(name string) bool {
-		return slices.ContainsFunc(env, func(kv string) bool { return strings.HasPrefix(kv, name+"=") })
-	}
-	if cfg.MemoryLimit <= 0 || l.Source("memory.limit") == "default" && set("GOMEMLIMIT") {
+	if cfg.MemoryLimit <= 0 || l.Source("memory.limit") == "default" && hasVariable(env, "GOMEMLIMIT") {
 		return cfg, nil
 	}
 	fitted, changed := fitCaches(cfg)
@@ -153,10 +150,14 @@ func LimitMemory(l conf.Loaded, cfg conf.Config, env []string, log *slog.Logger)
 	lender := newLender(cfg.MemoryLimit, cfg.CacheRows-fitted.CacheRows, usage.Resident, newRuntimeLimit(fitted).adjust)
 	afterCollections(lender.collected)
 	reserveHeap(cfg.MemoryLimit)
-	if !set("GOGC") {
+	if !hasVariable(env, "GOGC") {
 		paceGC()
 	}
 	return fitted, lender
+}
+
+func hasVariable(env []string, name string) bool {
+	return slices.ContainsFunc(env, func(kv string) bool { return strings.HasPrefix(kv, name+"=") })
 }
 
 // outsideBytes returns what the store has allocated outside of the Go runtime.

@@ -65,6 +65,7 @@ func (n *Node) collectors(memoryLimit int64) []prometheus.Collector {
 		collector{"rondo_tier_", "", func() []figure { return tierFigures(n.store) }},
 		collector{"rondo_capacity_", "", func() []figure { return adviceFigures(n.api.Advice(context.Background())) }},
 		collector{"rondo_memory_", "", func() []figure { return memoryFigures(n.store.Metrics(), memoryLimit) }},
+		collector{"rondo_cores_", "", coresFigures},
 		collector{"rondo_certificate_", "", n.expiry.figures},
 		collector{"rondo_audit_", "", func() []figure { return auditFigures(n.core.Repairer().Auditor().Status()) }},
 		collector{"rondo_scrub_", "", func() []figure { return scrubFigures(n.core.Scrubber().Status()) }},

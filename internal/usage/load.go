@@ -1,9 +1,9 @@
 package usage
 
 import (
-	"runtime"
 	"time"
 
+	"github.com/rondokv/rondo/internal/cores"
 	"github.com/rondokv/rondo/internal/cputime"
 )
 
@@ -30,6 +30,6 @@ func (l *Load) Read(now time.Time) (uint32, bool) {
 	if last.at.IsZero() {
 		return 0, false
 	}
-	share := 1000 * float64(used-last.used) / float64(now.Sub(last.at)) / float64(runtime.GOMAXPROCS(0))
+	share := 1000 * float64(used-last.used) / float64(now.Sub(last.at)) / float64(cores.Limit())
 	return uint32(min(max(share, 0), 1000)), true
 }

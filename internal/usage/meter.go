@@ -8,6 +8,7 @@ import (
 
 	"github.com/rondokv/rondo/cluster"
 	"github.com/rondokv/rondo/engine"
+	"github.com/rondokv/rondo/internal/cores"
 	"github.com/rondokv/rondo/internal/cputime"
 )
 
@@ -98,7 +99,7 @@ func (u *Meter) Usage() cluster.Usage {
 	m := u.store.Metrics()
 	out := cluster.Usage{
 		DiskBytes: natural(m.DiskBytes), FileSystem: u.disk,
-		Machine: u.machine, MachineCores: uint64(runtime.NumCPU()), Cores: uint64(runtime.GOMAXPROCS(0)),
+		Machine: u.machine, MachineCores: uint64(runtime.NumCPU()), Cores: uint64(cores.Limit()),
 		DiskRefused: natural(m.Refused), Tier: tierUsage(u.store),
 	}
 	// A store without a reserve does not ask how much is free; a file system that does not tell has no end.

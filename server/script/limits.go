@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/rondokv/rondo/internal/cores"
 	"github.com/rondokv/rondo/resp"
 	"github.com/rondokv/rondo/server/command"
 	"github.com/rondokv/rondo/server/lua"
@@ -30,6 +31,9 @@ const errLoadTimeout resp.Error = registerFailed + "ERR FUNCTION LOAD timeout"
 // longestInBatch is how long a script may run in a batch, whose other members can cause further evaluations.
 const longestInBatch = 100 * time.Millisecond
 
+// A script asks for all cores after this time and so many polls. The time alone would also count a short script whose thread had to wait.
+const longestOnOneCore, pollsOnOneCore = time.Millisecond, 16
+
 // budget holds the limits of one run. It implements command.Limiter.
 type budget struct {
 	engine  *Engine
@@ -37,6 +41,7 @@ type budget struct {
 	timeout time.Duration // of FUNCTION LOAD; 0 in any other run
 	began   int64
 	kills   int64
+	polls   int
 
 	caller *command.Caller // nil for the load of a library
 }
@@ -98,6 +103,10 @@ func (b *budget) Wait(wait func()) {
 func (b *budget) poll() error {
 	if bad := b.Stopped(); bad != "" {
 		return bad
+	}
+	b.polls++
+	if b.polls%pollsOnOneCore == 0 && time.Duration(b.engine.opt.Now()-b.began) > longestOnOneCore {
+		cores.UseAll()
 	}
 	return nil
 }

@@ -12,6 +12,7 @@ import (
 	"github.com/rondokv/rondo/cluster/internal/view"
 	"github.com/rondokv/rondo/cluster/wire"
 	"github.com/rondokv/rondo/engine/object"
+	"github.com/rondokv/rondo/internal/cores"
 	"github.com/rondokv/rondo/internal/cputime"
 	"github.com/rondokv/rondo/internal/sickness"
 	"github.com/rondokv/rondo/internal/sleep"
@@ -90,7 +91,7 @@ func (m *Monitor) sample(ctx context.Context) (s sickness.Sample) {
 	}
 	s.Vitals = sickness.Vitals{Full: m.o.Writable() != nil, Sync: m.o.Sync(), Log: m.o.LogWrite(), Lag: late / naps}
 	used, _ := cputime.Used()
-	s.Queue, s.CPU = queued/naps, float64(used-before)/float64(max(1, time.Since(began)))/float64(runtime.GOMAXPROCS(0))
+	s.Queue, s.CPU = queued/naps, float64(used-before)/float64(max(1, time.Since(began)))/float64(cores.Limit())
 	if state := m.detector.State(); state.Sick() || s.Suspicious() {
 		m.o.Probe()
 		s.Peers = m.peers.vitals()

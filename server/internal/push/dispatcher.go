@@ -1,10 +1,11 @@
 package push
 
 import (
-	"runtime"
 	"sync"
 	"sync/atomic"
 	"time"
+
+	"github.com/rondokv/rondo/internal/cores"
 )
 
 // Limits restrict the bytes that are queued for one client. The client is disconnected above Hard, or when it stays
@@ -27,7 +28,7 @@ type Dispatcher struct {
 
 // NewDispatcher returns a dispatcher without limits. now returns a positive monotonic time in nanoseconds.
 func NewDispatcher(now func() int64) *Dispatcher {
-	d := &Dispatcher{now: now, workers: make([]worker, min(runtime.GOMAXPROCS(0), maxWorkers))}
+	d := &Dispatcher{now: now, workers: make([]worker, min(cores.Limit(), maxWorkers))}
 	for i := range d.workers {
 		d.workers[i].wake = make(chan struct{}, 1)
 	}

@@ -1,0 +1,78 @@
+package cores
+
+import (
+	"context"
+	"runtime"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/rondokv/rondo/internal/cputime"
+)
+
+// scheduler is the state of Go's scheduler as this package has set it.
+type scheduler struct {
+	longWork atomic.Bool // UseAll was called since the last sample
+
+	mu    sync.Mutex   // held during a change, which waits for the end of a garbage collection
+	limit atomic.Int32 // GOMAXPROCS before it was set to 1; 0: the process has all cores
+}
+
+//lint:global a process has one scheduler
+var process scheduler
+
+// Limit returns how many cores the process may use. Ask it in place of runtime.GOMAXPROCS, which follows the load.
+func Limit() int {
+	before := process.limit.Load() // a change may come between the readings
+	return max(int(before), runtime.GOMAXPROCS(0), int(process.limit.Load()))
+}
+
+// UseAll gives the process all its cores for at least a second. Call it before or during work that would keep other clients waiting.
+func UseAll() {
+	if !process.longWork.Load() {
+		process.longWork.Store(true)
+	}
+	if process.limit.Load() != 0 {
+		process.use(false)
+	}
+}
+
+// Govern adapts GOMAXPROCS to the load until ctx ends. REQUIRES: nothing else sets GOMAXPROCS, not even the environment.
+func Govern(ctx context.Context) {
+	used, known := cputime.Used()
+	if !known {
+		return
+	}
+	defer process.use(false)
+	var p policy
+	timer := time.NewTimer(p.interval())
+	defer timer.Stop()
+	for began := time.Now(); ; {
+		select {
+		case <-ctx.Done():
+			return
+		case <-timer.C:
+		}
+		runtime.Gosched() // the goroutine of a timer runs ahead of the queue that it is to measure
+		took := time.Since(began)
+		total, _ := cputime.Used()
+		p.observe(sample{took: took, used: total - used, waited: took - p.interval(), longWork: process.longWork.Swap(false)})
+		process.use(p.one)
+		used, _ = cputime.Used() // a change may have taken long
+		began = time.Now()
+		timer.Reset(p.interval())
+	}
+}
+
+func (s *scheduler) use(one bool) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	switch hasOne := s.limit.Load() != 0; {
+	case one && !hasOne && !s.longWork.Load():
+		s.limit.Store(int32(runtime.GOMAXPROCS(0)))
+		runtime.GOMAXPROCS(1)
+	case !one && hasOne:
+		runtime.SetDefaultGOMAXPROCS() // it follows the CPU limit of a container again
+		s.limit.Store(0)
+	}
+}
