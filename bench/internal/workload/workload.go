@@ -17,6 +17,7 @@ type Workload struct {
 }
 
 // All returns the workloads. Each has keys of its own, except that get, set, mget-50 and multi-10 share the strings.
+// A pipeline shares the keys of the workload that it is named after.
 func All() []Workload {
 	return []Workload{
 		{"get", 1, get},
@@ -31,6 +32,10 @@ func All() []Workload {
 		{"stream-queue", 3, streamQueue},
 		{"job-tagged", 3, jobQueue("{tasks}:").runJob},
 		{"job", 3, jobQueue("tasks:").runJob},
+		{"pipe-set", 1, pipeline(setTwo)},
+		{"pipe-incr", 1, pipeline(incrTwo)},
+		{"pipe-mixed", 1, pipeline(setAndGet)},
+		{"pipe-session", 1, pipeline(renewSession)},
 	}
 }
 
@@ -73,9 +78,8 @@ func limit(ctx context.Context, c *client) error {
 }
 
 func saveSession(ctx context.Context, c *client) error {
-	key, tx := c.key("session:"), c.TxPipeline()
-	tx.HSet(ctx, key, "cart", c.value)
-	tx.Expire(ctx, key, lifetime)
+	tx := c.TxPipeline()
+	renewSession(ctx, c, tx)
 	_, err := tx.Exec(ctx)
 	return err
 }
@@ -87,6 +91,39 @@ func multi(ctx context.Context, c *client) error {
 	}
 	_, err := tx.Exec(ctx)
 	return err
+}
+
+// pipeline returns a unit that sends eight pairs of commands as one request, without MULTI.
+func pipeline(pair func(context.Context, *client, redis.Pipeliner)) func(context.Context, *client) error {
+	return func(ctx context.Context, c *client) error {
+		p := c.Pipeline()
+		for range 8 {
+			pair(ctx, c, p)
+		}
+		_, err := p.Exec(ctx)
+		return err
+	}
+}
+
+func setTwo(ctx context.Context, c *client, p redis.Pipeliner) {
+	p.Set(ctx, c.key(stringPrefix), c.value, 0)
+	p.Set(ctx, c.key(stringPrefix), c.value, 0)
+}
+
+func incrTwo(ctx context.Context, c *client, p redis.Pipeliner) {
+	p.Incr(ctx, c.key("views:"))
+	p.Incr(ctx, c.key("views:"))
+}
+
+func setAndGet(ctx context.Context, c *client, p redis.Pipeliner) {
+	p.Set(ctx, c.key(stringPrefix), c.value, 0)
+	p.Get(ctx, c.key(stringPrefix))
+}
+
+func renewSession(ctx context.Context, c *client, p redis.Pipeliner) {
+	key := c.key("session:")
+	p.HSet(ctx, key, "cart", c.value)
+	p.Expire(ctx, key, lifetime)
 }
 
 const transferScript = `
