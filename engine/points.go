@@ -53,7 +53,13 @@ func foundByKey(key []byte) bool {
 
 // find appends a data row that the write buffer lacks. Unknown means that Pebble must be asked.
 func (p *pointReads) find(dst, key []byte) ([]byte, lookup.Answer) {
-	if !isBuffered(key) || !foundByKey(key) {
+	if !isBuffered(key) {
+		return nil, lookup.Unknown
+	}
+	if !foundByKey(key) {
+		if p.Lacks(key) { // a replica looks for each element that is pushed
+			return nil, lookup.Absent
+		}
 		return nil, lookup.Unknown
 	}
 	row, answer := p.Find(dst, key)

@@ -50,6 +50,27 @@ func (t *Tables) Find(dst, key []byte) (row []byte, answer Answer) {
 	return nil, Absent
 }
 
+// Lacks reports whether the filters and indexes in memory prove that there is no row under key. It reads no block.
+func (t *Tables) Lacks(key []byte) bool {
+	v := t.enter()
+	if v == nil {
+		return false
+	}
+	k := newWanted(key)
+	files := t.hold(v, k, make([]*file, 0, usualRuns))
+	defer t.release(v, files)
+	for _, f := range files {
+		if f == nil {
+			t.demand(v, k)
+			return false
+		}
+		if _, may := f.locate(k); may {
+			return false
+		}
+	}
+	return true
+}
+
 // enter returns the view with its lock shared, or nil if there is none.
 func (t *Tables) enter() *view {
 	for {

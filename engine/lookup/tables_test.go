@@ -242,6 +242,9 @@ func (tr *tree) compare(key []byte) {
 		return
 	}
 	tr.must(err)
+	if tr.Lacks(key) {
+		tr.t.Errorf("%q is said to be absent, but Pebble has it", key)
+	}
 	if answer != Found || string(row) != "front"+string(want) {
 		tr.t.Errorf("%q: answer %d and %q, but Pebble has %q", key, answer, row, want)
 	}
@@ -378,5 +381,20 @@ func TestReadAheadFollowsTheDisk(t *testing.T) {
 	tr.fs.cold.Store(false)
 	if tr.found(coldReads); tr.Cold() {
 		t.Error("still cold after many cached reads")
+	}
+}
+
+func TestLacksReadsNoBlock(t *testing.T) {
+	const keys = 1000
+	tr := newTree(t, 1<<30, 1000)
+	tr.fill(keys)
+	before, absent := tr.fs.reads.Load(), 0
+	for i := range keys {
+		if tr.Lacks(append(numbered(i), 'x')) {
+			absent++
+		}
+	}
+	if reads := tr.fs.reads.Load() - before; absent < keys*9/10 || reads > 0 {
+		t.Errorf("%d of %d keys were found absent, with %d reads", absent, keys, reads)
 	}
 }
