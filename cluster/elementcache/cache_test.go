@@ -275,3 +275,24 @@ func TestForget(t *testing.T) {
 		t.Errorf("after all was removed %q", got)
 	}
 }
+
+// A consumer of a stream asks for one entry from the next possible id on, which need not be stored.
+func TestReadingOnByIDReadsAhead(t *testing.T) {
+	const entries = 200
+	for _, step := range []int{1, 5} {
+		f, c := &fake{rows: map[string]string{}}, New(16<<20)
+		sub := func(id int) []byte { return fmt.Appendf([]byte{object.SubStreamEntry}, "%04d", id) }
+		for i := range entries {
+			both(f, c, append(owner("s"), sub((i+1)*step)...), []byte("row"))
+		}
+		for i := range entries {
+			in := Range{Owner: owner("s"), From: sub(i*step + 1), To: []byte{object.SubStreamEntry + 1}, Fill: true}
+			if got, want := read(t, c, f, in, 1), read(t, nil, &fake{rows: f.rows}, in, 1); !slices.Equal(got, want) {
+				t.Fatalf("entry %d is %q, want %q", i, got, want)
+			}
+		}
+		if f.scans > 2+entries/aheadRows {
+			t.Errorf("ids %d apart: %d entries took %d scans", step, entries, f.scans)
+		}
+	}
+}

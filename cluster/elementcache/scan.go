@@ -35,6 +35,9 @@ func (c *Cache) Scan(s Store, in Range, fn func(sub, row []byte) bool) error {
 	at := c.shardOf(in.Owner)
 	latest := at.find(in.Owner)
 	r := latest.pick(func(r *run) bool { return r.begins(&in) })
+	if r == nil && !in.Back { // the reader of a stream goes on where it has stopped
+		r = latest.pick(func(r *run) bool { return bytes.Equal(r.to, in.From) && !r.full() })
+	}
 	known := r != nil
 	if known {
 		if r.each(&in, fn) {
@@ -152,7 +155,8 @@ func (r *run) begins(in *Range) bool {
 	return r.holds(in.From)
 }
 
-// each calls fn with the rows of the run that are in a range. It reports whether the scan has ended with them. REQUIRES: begins.
+// each calls fn with the rows of the run that are in a range. It reports whether the scan has ended with them. REQUIRES: the scan begins in the run, or
+// at its end.
 func (r *run) each(in *Range, fn func(sub, row []byte) bool) (ended bool) {
 	from, _ := r.find(in.From)
 	to, _ := r.find(in.To)
@@ -197,13 +201,16 @@ const fewRows = 12
 func (r *run) extend(s Store, in Range, ahead int, fn func(sub, row []byte) bool) error {
 	read := make([]stored, 0, max(ahead, fewRows))
 	wants, whole := true, true // fn wants more; read has all rows of the range
+	var next []byte            // the sub of the first row that read lacks
 	wide := in
 	if ahead > 0 {
 		wide.toEnd()
 	}
 	err := wide.each(s, func(sub, row []byte) bool {
 		wants = wants && in.holds(sub)
-		whole = whole && !r.full() && (wants || ahead > 0)
+		if whole && (r.full() || !wants && ahead <= 0) {
+			whole, next = false, bytes.Clone(sub)
+		}
 		if !whole && !wants {
 			return false
 		}
@@ -222,25 +229,31 @@ func (r *run) extend(s Store, in Range, ahead int, fn func(sub, row []byte) bool
 		}
 		return wants || whole
 	})
-	whole = whole && err == nil
 	switch {
-	case in.Back && whole:
+	case whole && err == nil && in.Back:
 		r.from = bytes.Clone(wide.From)
-	case whole:
+	case whole && err == nil:
 		r.to = bytes.Clone(wide.To)
 	case len(read) == 0:
 	case in.Back:
 		r.from = read[len(read)-1].sub
+	case next != nil:
+		r.to = next
 	default:
 		r.to = after(read[len(read)-1].sub)
 	}
-	if in.Back {
+	r.add(read, in.Back)
+	return err
+}
+
+// add adds the rows of a scan at the end of the run, or with back at its beginning.
+func (r *run) add(read []stored, back bool) {
+	if back {
 		slices.Reverse(read)
 	}
-	if in.Back || len(r.rows) == 0 {
+	if back || len(r.rows) == 0 {
 		r.rows = append(read, r.rows...)
 	} else {
 		r.rows = append(r.rows, read...)
 	}
-	return err
 }
