@@ -3,15 +3,12 @@ package object
 // Arena is memory for the summaries and the first elements of the keys in a view, so that an operation on one element allocates none. What
 // it gives out is valid until Reset. The nil Arena allocates.
 type Arena struct {
-	summaries []Summary
-	elements  []ElementState // its length says whether a key has it
+	summaries slab[Summary]
+	elements  slab[ElementState]
 }
 
-// Bounds of an Arena. Each change of an element takes a new summary, and a removal two.
-const (
-	arenaSummaries = 64
-	arenaElements  = 2
-)
+// firstElements is how many elements of a key are in the Arena.
+const firstElements = 2
 
 // Reset takes back all that was given out.
 func (a *Arena) Reset() {
@@ -27,22 +24,29 @@ func (a *Arena) newSummaries(n int) []Summary {
 	if a == nil {
 		return make([]Summary, n)
 	}
-	if cap(a.summaries)-len(a.summaries) < n {
-		a.summaries = make([]Summary, 0, max(2*n, min(2*cap(a.summaries), arenaSummaries)))
-	}
-	from, to := len(a.summaries), len(a.summaries)+n
-	a.summaries = a.summaries[:to]
-	return a.summaries[from:to:to]
+	return a.summaries.take(n)
 }
 
-// newElements returns an empty slice, with room for the first who asks.
+// newElements returns an empty slice for the first elements of a key.
 func (a *Arena) newElements() []ElementState {
-	if a == nil || len(a.elements) > 0 {
+	if a == nil {
 		return nil
 	}
-	if a.elements == nil {
-		a.elements = make([]ElementState, arenaElements)
+	return a.elements.take(firstElements)[:0]
+}
+
+// slab is an array whose first items are in use.
+type slab[T any] []T
+
+// maxSlab limits the items of a slab. A full slab is left to its users, and a new slab replaces it.
+const maxSlab = 64
+
+// take returns n zero items.
+func (s *slab[T]) take(n int) []T {
+	if cap(*s)-len(*s) < n {
+		*s = make([]T, 0, max(n, min(2*cap(*s), maxSlab)))
 	}
-	a.elements = a.elements[:arenaElements]
-	return a.elements[:0]
+	from, to := len(*s), len(*s)+n
+	*s = (*s)[:to]
+	return (*s)[from:to:to]
 }

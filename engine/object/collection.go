@@ -32,18 +32,34 @@ func (k *KeyState) holdElements(kind byte) {
 	}
 	r.HasElements, r.Packed, k.dirty = true, Pack{}, true
 	if k.Secret != nil {
-		r.Summaries = []Summary{{Kind: kind, Floor: k.Clear}}
+		r.Summaries = k.Arena.newSummaries(1)
+		r.Summaries[0] = Summary{Kind: kind, Floor: k.Clear}
 	}
 }
 
 // summarize changes the summaries for an element that has changed. was is nil or zero where there was none.
 func (k *KeyState) summarize(sub []byte, was, now *ElementRow) {
-	if k.Secret == nil || len(k.Row.Summaries) == 0 {
-		return // not kept, or to be counted
+	k.copySummaries()
+	k.summarizeInPlace(sub, was, now)
+}
+
+// keepsSummaries reports whether the summaries follow each change. Otherwise they are not kept, or have to be counted.
+func (k *KeyState) keepsSummaries() bool { return k.Secret != nil && len(k.Row.Summaries) > 0 }
+
+// copySummaries gives the row its own summaries, since copies of the row share the old ones.
+func (k *KeyState) copySummaries() {
+	if k.keepsSummaries() {
+		k.Row.Summaries = append(k.Arena.newSummaries(len(k.Row.Summaries))[:0], k.Row.Summaries...)
+	}
+}
+
+// summarizeInPlace is summarize for one of many changes. REQUIRES: the row was not copied since copySummaries.
+func (k *KeyState) summarizeInPlace(sub []byte, was, now *ElementRow) {
+	if !k.keepsSummaries() {
+		return
 	}
 	k.dirty = true
-	all := k.Arena.newSummaries(len(k.Row.Summaries))
-	copy(all, k.Row.Summaries)
+	all := k.Row.Summaries
 	for i := range all {
 		s, ok := &all[i], true
 		if s.Floor != k.Clear {

@@ -26,7 +26,7 @@ func (k *KeyState) Digest(secret Secret) uint64 {
 	var covered []Summary
 	if k.Scope != ScopeElements && (k.Row.HasElements || len(k.Elements) > 0) {
 		// Under the clear in force: what a passed expiry hides must not stand for elements that came after it.
-		covered = k.covered(secret, MaxOf(clear, k.Clear))
+		covered = k.covered(make([]Summary, 0, 2), secret, MaxOf(clear, k.Clear))
 	}
 	if len(row.Totals)+len(row.Seen) == 0 && row.Siblings == nil && len(covered) == 0 && (k.Scope != ScopeElements || !k.holdsElements(clear)) {
 		return siphash.Hash(secret.K0, secret.K1, row.appendFields(b, row.flags()))
@@ -142,12 +142,12 @@ func (d digester) element(e *ElementState, clear Stamp) digester {
 }
 
 // covered returns the summaries of the types that have elements above the clear. Rows that came from another node have none, but all the
-// elements that matter.
-func (k *KeyState) covered(secret Secret, clear Stamp) (all []Summary) {
+// elements that matter. all is an empty buffer for the result.
+func (k *KeyState) covered(all []Summary, secret Secret, clear Stamp) []Summary {
 	if len(k.Row.Summaries) == 0 {
-		from := KeyState{Elements: k.Elements, Clear: clear, Secret: &secret, now: k.now, Forgotten: k.Forgotten, Window: k.Window, Scope: k.Scope}
+		from := KeyState{Elements: k.Elements, Clear: clear, Secret: new(secret), now: k.now, Forgotten: k.Forgotten, Window: k.Window, Scope: k.Scope}
 		from.Recount(func(func([]byte, *ElementRow) bool) {})
-		return from.covered(secret, clear)
+		return from.covered(all, secret, clear)
 	}
 	for i := range k.Row.Summaries {
 		s := k.Row.Summaries[i].shown(clear)

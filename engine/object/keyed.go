@@ -120,6 +120,9 @@ func (r KeyRow) look(clear Stamp, now HLC) KeyState {
 	return k
 }
 
+// onlyOwnClear reports whether nothing but its own tombstone hides a part of an element's row. It need not be copied for a look then.
+func (r *KeyRow) onlyOwnClear(clear Stamp) bool { return clear.IsZero() && r.Expiry.At == 0 }
+
 // Shown returns what the element shows at now, above the clear of its key that is in force. kind is the type byte of its sub.
 func (e *ElementRow) Shown(kind byte, clear Stamp, now HLC) ([]byte, bool) {
 	if e.Key == nil {
@@ -131,9 +134,12 @@ func (e *ElementRow) Shown(kind byte, clear Stamp, now HLC) ([]byte, bool) {
 	if e.severalVersions() {
 		return e.unitedBits(clear)
 	}
+	if kind == SubZSetMember && e.Key.onlyOwnClear(clear) {
+		return e.Key.countedScore(e.Key.Tombstone)
+	}
 	k := e.Key.look(clear, now)
 	if kind == SubZSetMember {
-		return k.countedScore()
+		return k.Row.countedScore(k.Clear)
 	}
 	t, ok := k.rowText()
 	if !ok {
@@ -146,6 +152,9 @@ func (e *ElementRow) Shown(kind byte, clear Stamp, now HLC) ([]byte, bool) {
 func (e *ElementRow) Alive(clear Stamp, now HLC) bool {
 	if e.Key == nil {
 		return e.plainAlive(clear)
+	}
+	if e.Key.onlyOwnClear(clear) {
+		return e.Key.aliveAt(e.Key.Tombstone)
 	}
 	k := e.Key.look(clear, now)
 	return k.Row.aliveAt(k.Clear)
@@ -165,7 +174,7 @@ func (e *ElementRow) shownStamp(clear Stamp, now HLC) Stamp {
 
 // ExpireAt returns when the element expires, in ms since the Unix epoch; 0 for never, and for an expiry that has passed.
 func (e *ElementRow) ExpireAt(clear Stamp, now HLC) int64 {
-	if e.Key == nil {
+	if e.Key == nil || e.Key.Expiry.At == 0 {
 		return 0
 	}
 	k := e.Key.look(clear, now)

@@ -139,15 +139,15 @@ func (k *KeyState) withScore(e *ElementState) ElementState {
 }
 
 // countedScore returns the score of a member as a key: the one that it was given, and what was added since.
-func (k *KeyState) countedScore() ([]byte, bool) {
-	r, given := &k.Row, 0.0
+func (r *KeyRow) countedScore(clear Stamp) ([]byte, bool) {
+	given := 0.0
 	switch v := &r.Value; {
-	case !r.aliveAt(k.Clear):
+	case !r.aliveAt(clear):
 		return nil, false
-	case v.Kind != ValueNone && k.Clear.Before(v.Stamp):
+	case v.Kind != ValueNone && clear.Before(v.Stamp):
 		given = Score(Text{IsInt: v.Kind == ValueBase, Int: v.Int, Bytes: v.Bytes}.Slice())
 	}
-	return AppendScore(make([]byte, 0, ScoreLen), given+float64(r.unseenSum(0, k.Clear))), true
+	return AppendScore(make([]byte, 0, ScoreLen), given+float64(r.unseenSum(0, clear))), true
 }
 
 // ScoreCounts reports whether adding to a score can be an increment that counts: all numbers are integers that a score holds exactly.

@@ -35,6 +35,13 @@ func (k *KeyState) Merge(in *KeyState) (lost *Loss, err error) {
 	}
 	k.dirty = k.dirty || !sameRow(&was, &k.Row)
 	k.Look(k.now)
+	if len(in.Elements) == 0 {
+		return lost, nil
+	}
+	k.copySummaries()
+	if k.Track {
+		k.changes = slices.Grow(k.changes, len(in.Elements))
+	}
 	var added *[]ElementState
 	if len(in.Elements) >= manyInserts {
 		added = new(make([]ElementState, 0, max(len(in.Elements)-len(k.Elements), 0)))
@@ -54,10 +61,12 @@ func (k *KeyState) Merge(in *KeyState) (lost *Loss, err error) {
 // MergeElement takes over one element row; sub and the row's value are kept. It ignores an element that a clear covers, since
 // that is dead wherever the clear is known. REQUIRES: the key row and Database were merged before.
 func (k *KeyState) MergeElement(sub []byte, in *ElementRow) (lost *Loss, err error) {
+	k.copySummaries()
 	return k.mergeElement(sub, in, nil)
 }
 
 // mergeElement is MergeElement. If added is not nil, an element that the view lacks is appended to it instead of being inserted.
+// REQUIRES: copySummaries was called.
 func (k *KeyState) mergeElement(sub []byte, in *ElementRow, added *[]ElementState) (lost *Loss, err error) {
 	clear := MaxOf(k.Database, k.Row.Tombstone)
 	if in.IsZero() || !clear.Before(in.Stamp) {
@@ -74,9 +83,9 @@ func (k *KeyState) mergeElement(sub []byte, in *ElementRow, added *[]ElementStat
 		if e := (ElementState{Sub: sub, Row: *in, dirty: true}); added != nil {
 			*added = append(*added, e)
 		} else {
-			k.Elements = slices.Insert(k.Elements, i, e)
+			*k.InsertElement(i, sub) = e
 		}
-		k.summarize(sub, nil, in)
+		k.summarizeInPlace(sub, nil, in)
 		return nil, nil
 	}
 	e := &k.Elements[i]
@@ -97,7 +106,7 @@ func (k *KeyState) mergeElement(sub []byte, in *ElementRow, added *[]ElementStat
 	}
 	if e.Row = next; !next.same(&was) {
 		k.changed(e, &was)
-		k.summarize(sub, &was, &e.Row)
+		k.summarizeInPlace(sub, &was, &e.Row)
 	}
 	return lost, nil
 }
