@@ -52,7 +52,11 @@ func (p *Partition) Borrow(w *Workspace, r *Request) {
 		p.coord.ops.PrefetchLists()
 	}
 	p.Release()
-	w.steps.step.Shared = true
+	if !w.steps.step.Shared {
+		w.steps.step.Shared = true
+		w.steps.step.Local.Share()
+		w.memory.Exec.Share()
+	}
 	p.useMemory(&w.steps)
 	if r != nil && p.en.Alone && p.en.Single {
 		request.CallOf(r).Memory = &w.memory

@@ -17,7 +17,7 @@ func (key Key) loadElement(s *Scratch, sub []byte) error {
 	}
 	e, stored, err := key.readElement(s, sub)
 	if stored {
-		k.Elements = RoomForOne(k.Elements)
+		k.Elements = elementcache.Grow(k.Elements, 1)
 		k.InsertElement(at, sub).Row = e
 		key.budget.take(sub, &e)
 	}

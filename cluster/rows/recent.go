@@ -47,14 +47,26 @@ func (key Key) noteRecent() {
 		r = &recent{key: string(row)}
 		key.cache().recents = append(key.cache().recents, r)
 	}
+	r.add(changes)
+	r.sum = k.Sum()
+}
+
+// add appends copies of changes. At twice maxRecent, it drops all but the latest maxRecent.
+func (r *recent) add(changes []object.ElementChange) {
+	if len(r.changes)+len(changes) > 2*maxRecent {
+		changes = changes[max(len(changes)-maxRecent, 0):]
+		r.changes = slices.Delete(r.changes, 0, len(r.changes)+len(changes)-maxRecent)
+	}
+	size := 0
+	for i := range changes {
+		size += len(changes[i].Sub)
+	}
+	subs := make([]byte, 0, size)
 	for _, c := range changes {
-		c.Sub = bytes.Clone(c.Sub)
+		subs = append(subs[len(subs):], c.Sub...)
+		c.Sub = slices.Clip(subs)
 		r.changes = append(r.changes, c)
 	}
-	if n := len(r.changes); n > 2*maxRecent {
-		r.changes = slices.Clone(r.changes[n-maxRecent:])
-	}
-	r.sum = k.Sum()
 }
 
 // recentOf returns the changes that have led to the elements with this sum, and notes that they were of use; nil when they are not known.

@@ -9,6 +9,9 @@ import (
 	"github.com/rondokv/rondo/engine/object"
 )
 
+// usualRun is for how many elements a run makes room at once.
+const usualRun = 4
+
 // loadRun reads a run of elements, beside those that the view has, and notes in k.Runs which range that is.
 func (key Key) loadRun(r *object.Run) error {
 	k := key.state
@@ -19,9 +22,8 @@ func (key Key) loadRun(r *object.Run) error {
 		most += key.host.Contended(key.ref)
 	}
 	have := k.Elements
-	k.Elements = nil
 	if k.Row.HasElements {
-		k.Elements = elementcache.TakeRoom()
+		k.Elements = elementcache.Grow(have, usualRun)
 	}
 	live := 0
 	var near, far []byte // the living elements that came first and last
@@ -61,10 +63,9 @@ func (key Key) loadRun(r *object.Run) error {
 		key.rememberEdges(&covered, near, far, r.Last)
 	}
 	if r.Last {
-		slices.Reverse(k.Elements)
+		slices.Reverse(k.Elements[len(have):])
 	}
 	if len(have) > 0 {
-		k.Elements = append(k.Elements, have...)
 		sortElements(k)
 	}
 	k.Runs = append(k.Runs, covered)

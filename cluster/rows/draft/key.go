@@ -46,6 +46,9 @@ type anchor struct {
 // The first size of an order, and the limit of the buffers that a released Key keeps.
 const firstElements, keptElements = 16, 128
 
+// keptOfBatch is that limit for the buffer that all commands fill together.
+const keptOfBatch = 512
+
 // Open starts the draft from a loaded key, which it does not change. REQUIRES: Look was called with the operation's stamp.
 func (d *Key) Open(from *object.KeyState) {
 	d.view[0], d.counted, d.clear = *from, from.Row.Summaries, from.Clear
@@ -55,7 +58,7 @@ func (d *Key) Open(from *object.KeyState) {
 // Release empties the draft for another Open. It keeps no rows alive.
 func (d *Key) Release() {
 	c := d.collection
-	if *d = (Key{}); c == nil || max(cap(c.elements), cap(c.shown), cap(c.bounds)/8) > keptElements {
+	if *d = (Key{}); c == nil || cap(c.elements) > keptOfBatch || max(cap(c.shown), cap(c.bounds)/8) > keptElements {
 		return
 	}
 	clear(c.elements)

@@ -82,14 +82,13 @@ const (
 
 // Memory has the effects and the buffers of a step. Nothing in it says anything to a later step.
 type Memory struct {
-	Ready  Effects
-	Undo   Undo
-	Local  request.Execution // of operations that have no request
-	Bufs   rows.Scratch
-	Heads  register.Buffer
-	states []object.KeyState // rows on the wire
-	refs   []object.KeyRef   // their keys
-	Shared bool              // it is a Workspace's. There are few of those, so they may keep more
+	Ready    Effects
+	Undo     Undo
+	Local    request.Execution // of operations that have no request
+	Bufs     rows.Scratch
+	Heads    register.Buffer
+	incoming incoming
+	Shared   bool // it is a Workspace's. There are few of those, so they may keep more
 
 	entryBytes   journal.Buffer
 	recordBefore audit.Record // see AuditRecord.rolledBack
@@ -106,30 +105,25 @@ func (m *Memory) releaseRows() {
 		m.Heads.Reset(request.MaxIdleScratch)
 		m.entryBytes.Reset(request.MaxIdleScratch)
 	}
-	m.states, m.refs = idle(m.states), idle(m.refs)
+	m.incoming.release(m.Local.IdleKeys())
 }
 
 // MaxWorkspaceScratch is how many bytes of each kind a Workspace keeps. There are few of them.
 const MaxWorkspaceScratch = 64 << 10
 
-// idle empties a slice, and lets one go that has grown large.
-func idle[T any](s []T) []T {
-	if cap(s) > request.MaxIdleKeys {
-		return nil
-	}
-	if len(s) > 0 { // most steps do not use the slice
-		clear(s[:cap(s)])
-	}
-	return s[:0]
-}
+// idleRowsPerKey is for how many rows an idle buffer keeps room, for each key that it may keep.
+const idleRowsPerKey = 4
 
 // maxIdleReady is for how many elements each slice of an idle Ready keeps room.
 const maxIdleReady = 64
 
 // Empty keeps the room of a slice, if that is not much.
-func Empty[T any](s *[]T) {
+func Empty[T any](s *[]T) { emptyUpTo(s, maxIdleReady) }
+
+// emptyUpTo empties a slice, and frees it if it has room for more than most items.
+func emptyUpTo[T any](s *[]T, most int) {
 	switch {
-	case cap(*s) > maxIdleReady:
+	case cap(*s) > most:
 		*s = nil
 	case len(*s) > 0:
 		clear(*s)

@@ -273,8 +273,8 @@ func (o *Output) dropBatch() bool {
 // Reset drops all that the last step has produced.
 func (o *Output) Reset() {
 	r := &o.Ready
-	Empty(&r.Writes)
-	Empty(&r.Counts)
+	emptyUpTo(&r.Writes, idleRowsPerKey*o.Local.IdleKeys())
+	emptyUpTo(&r.Counts, idleRowsPerKey*o.Local.IdleKeys())
 	Empty(&r.Hints)
 	Empty(&r.Messages)
 	Empty(&r.Done)

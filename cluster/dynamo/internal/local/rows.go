@@ -4,12 +4,15 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"unsafe"
 
 	"github.com/rondokv/rondo/cluster/dynamo/internal/request"
+	"github.com/rondokv/rondo/cluster/elementcache"
 	"github.com/rondokv/rondo/cluster/internal/journal"
 	"github.com/rondokv/rondo/cluster/rows"
 	"github.com/rondokv/rondo/cluster/wire"
 	"github.com/rondokv/rondo/engine/object"
+	"github.com/rondokv/rondo/engine/prefetch"
 )
 
 // rowHost is the partition as its rows.Store sees it.
@@ -116,6 +119,15 @@ func (en *Env) LoadView(x *request.Execution, s *rows.Scratch, slot object.Slot,
 	return en.Store.Load(x.View.Keys, s, slot, rs)
 }
 
+// PrefetchForLoad prefetches the fields that LoadView touches, and the placement.
+func (en *Env) PrefetchForLoad() {
+	prefetch.At(en, int(unsafe.Offsetof(en.Out)+unsafe.Offsetof(en.Out.Memory)))
+	prefetch.Of(&en.Place)
+	prefetch.Of(&en.Mark)
+	prefetch.Of(&en.rowHost)
+	prefetch.Of(&en.Tombstones)
+}
+
 // PutDatabase raises the tombstone of a database to what a peer knows.
 func (en *Env) PutDatabase(db uint8, tombstone object.Stamp) {
 	if !en.Tombstones.Of(db).Before(tombstone) {
@@ -216,8 +228,7 @@ func (en *Env) MergeRows(slot object.Slot, rows []wire.Row) error {
 // MergeKeys loads the keys of rows, merges the rows into them and adds what changed to the batch. It returns the rows as
 // states, in the order of the keys. merged is called with each key before it is stored; it may be nil.
 func (en *Env) MergeKeys(x *request.Execution, slot object.Slot, reads *object.ReadSet, m *wire.Write, merged func(object.KeyRef, *object.KeyState)) ([]object.KeyState, error) {
-	states, err := KeyStates(en.states[:0], reads.Keys, m.Rows)
-	en.states = states
+	states, err := en.incoming.decode(reads.Keys, m.Rows)
 	if err != nil {
 		return nil, err
 	}
@@ -243,6 +254,7 @@ func (en *Env) MergeKeys(x *request.Execution, slot object.Slot, reads *object.R
 				return nil, err
 			}
 		}
+		k.Elements = elementcache.Grow(k.Elements, max(len(states[i].Elements)-len(k.Elements), 0))
 		lost, err := k.Merge(&states[i])
 		if err != nil {
 			return nil, fmt.Errorf("merge key: %w", err)
@@ -258,7 +270,13 @@ func (en *Env) MergeKeys(x *request.Execution, slot object.Slot, reads *object.R
 }
 
 // RefIndex finds keys in a list that only grows at its end.
-type RefIndex map[refName]int
+type RefIndex struct {
+	last   int             // the previous result
+	byName map[refName]int // only for a long list
+}
+
+// searchedRefs is up to how many keys a RefIndex searches one by one.
+const searchedRefs = 64
 
 type refName struct {
 	db   uint8
@@ -267,16 +285,27 @@ type refName struct {
 
 // Find returns the position of ref in refs, which has no key twice; -1 if it is not there.
 func (x *RefIndex) Find(refs []object.KeyRef, ref object.KeyRef) int {
-	if len(refs) <= request.FewKeys {
+	for i := max(x.last, 0); i < min(x.last+2, len(refs)); i++ { // rows usually come in the order of their keys
+		if SameRef(refs[i], ref) {
+			x.last = i
+			return i
+		}
+	}
+	x.last = x.search(refs, ref)
+	return x.last
+}
+
+func (x *RefIndex) search(refs []object.KeyRef, ref object.KeyRef) int {
+	if len(refs) <= searchedRefs {
 		return slices.IndexFunc(refs, func(r object.KeyRef) bool { return SameRef(r, ref) })
 	}
-	if *x == nil {
-		*x = make(RefIndex)
+	if x.byName == nil {
+		x.byName = make(map[refName]int)
 	}
-	for i := len(*x); i < len(refs); i++ {
-		(*x)[refName{refs[i].DB, string(refs[i].Name)}] = i
+	for i := len(x.byName); i < len(refs); i++ {
+		x.byName[refName{refs[i].DB, string(refs[i].Name)}] = i
 	}
-	if i, ok := (*x)[refName{ref.DB, string(ref.Name)}]; ok {
+	if i, ok := x.byName[refName{ref.DB, string(ref.Name)}]; ok {
 		return i
 	}
 	return -1
@@ -284,7 +313,10 @@ func (x *RefIndex) Find(refs []object.KeyRef, ref object.KeyRef) int {
 
 // RowRefs returns what to read of the keys of rows on the wire. It is good until the next call.
 func (en *Env) RowRefs(rows []wire.Row) object.ReadSet {
-	reads := object.ReadSet{Keys: en.refs[:0]}
+	reads := &en.incoming.reads
+	clear(reads.Keys)
+	clear(reads.Elements)
+	reads.Keys, reads.Elements = reads.Keys[:0], reads.Elements[:0]
 	var index RefIndex
 	for i := range rows {
 		r := &rows[i]
@@ -297,14 +329,11 @@ func (en *Env) RowRefs(rows []wire.Row) object.ReadSet {
 			reads.Keys = append(reads.Keys, r.Ref)
 		}
 		if len(r.Sub) > 0 {
-			if reads.Elements == nil {
-				reads.Elements = make([]object.ElementRef, 0, len(rows)-i)
-			}
+			reads.Elements = slices.Grow(reads.Elements, len(rows)-i)
 			reads.Elements = append(reads.Elements, object.ElementRef{Key: at, Sub: r.Sub})
 		}
 	}
-	en.refs = reads.Keys
-	return reads
+	return *reads
 }
 
 // LaterTombstone reports whether one encoded row of a database has a later tombstone than another, which may be nil.

@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/rondokv/rondo/cluster/rows"
+	"github.com/rondokv/rondo/cluster/elementcache"
 	"github.com/rondokv/rondo/cluster/wire"
 	"github.com/rondokv/rondo/engine/object"
 )
@@ -36,7 +36,9 @@ func AppendElementRow(dst []wire.Row, ref object.KeyRef, e *object.ElementState)
 	if e.Row.IsZero() {
 		return dst
 	}
-	return append(dst, wire.Row{Ref: ref, Sub: bytes.Clone(e.Sub), Bytes: e.Row.AppendWireRow(nil)}) // a packed one's sub is in the scratch
+	n := len(e.Sub)
+	both := e.Row.AppendWireRow(append(object.Room(n+e.Row.EncodedLen()), e.Sub...)) // a packed one's sub is in the scratch
+	return append(dst, wire.Row{Ref: ref, Sub: both[:n:n], Bytes: both[n:]})
 }
 
 // SentAfterWrite reports whether an element is sent with a write. Of the runs that were read, or of a whole collection, only the changed elements
@@ -78,13 +80,58 @@ func SameRef(a, b object.KeyRef) bool { return a.DB == b.DB && bytes.Equal(a.Nam
 func KeyStates(dst []object.KeyState, refs []object.KeyRef, sent []wire.Row) ([]object.KeyState, error) {
 	states := slices.Grow(dst, len(refs))[:len(refs)]
 	clear(states)
+	if err := decodeStates(states, refs, sent); err != nil {
+		return nil, err
+	}
+	return states, nil
+}
+
+// incoming is the memory for rows on the wire while they are merged.
+type incoming struct {
+	reads  object.ReadSet
+	states []object.KeyState
+	arena  object.Arena
+}
+
+// decode is KeyStates. The result is valid until the next call.
+func (in *incoming) decode(refs []object.KeyRef, sent []wire.Row) ([]object.KeyState, error) {
+	in.dropStates()
+	in.states = slices.Grow(in.states, len(refs))[:len(refs)]
+	for i := range in.states {
+		in.states[i].Arena = &in.arena
+	}
+	return in.states, decodeStates(in.states, refs, sent)
+}
+
+func (in *incoming) dropStates() {
+	for i := range in.states {
+		elementcache.GiveRoom(in.states[i].Elements)
+	}
+	clear(in.states)
+	in.states = in.states[:0]
+	in.arena.Reset()
+}
+
+// release drops the rows, and keeps memory for at most so many keys.
+func (in *incoming) release(keys int) {
+	if len(in.reads.Keys)+len(in.states) == 0 { // most steps merge nothing
+		return
+	}
+	in.dropStates()
+	emptyUpTo(&in.states, keys)
+	emptyUpTo(&in.reads.Keys, keys)
+	emptyUpTo(&in.reads.Elements, idleRowsPerKey*keys)
+}
+
+// decodeStates fills the empty state of each of refs.
+func decodeStates(states []object.KeyState, refs []object.KeyRef, sent []wire.Row) error {
 	var index RefIndex
 	for i := range sent {
 		r := &sent[i]
 		if r.Database {
 			var d object.DatabaseRow
 			if err := d.DecodeRow(r.Bytes); err != nil {
-				return nil, err
+				return err
 			}
 			for j := range refs {
 				if refs[j].DB == r.Ref.DB {
@@ -95,14 +142,13 @@ func KeyStates(dst []object.KeyState, refs []object.KeyRef, sent []wire.Row) ([]
 		}
 		j := index.Find(refs, r.Ref)
 		if j < 0 {
-			return nil, fmt.Errorf("%w: a row of a key that was not asked for", object.ErrCorrupt)
+			return fmt.Errorf("%w: a row of a key that was not asked for", object.ErrCorrupt)
 		}
-		states[j].Elements = rows.RoomForOne(states[j].Elements)
 		if err := decodeInto(&states[j], r); err != nil {
-			return nil, err
+			return err
 		}
 	}
-	return states, nil
+	return nil
 }
 
 // decodeInto adds one row on the wire to the state of its key.
@@ -112,6 +158,7 @@ func decodeInto(k *object.KeyState, r *wire.Row) error {
 		if err := e.DecodeRow(r.Bytes); err != nil {
 			return err
 		}
+		k.Elements = elementcache.Grow(k.Elements, 1)
 		_, err := k.MergeElement(r.Sub, &e)
 		return err
 	}

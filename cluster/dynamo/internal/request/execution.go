@@ -19,6 +19,22 @@ type Execution struct {
 	Void     bool                // the next Step has to run again, whatever it finds
 	written  []bool              // by key, if the last Step made many changes; else nil
 	released bool                // all that View.Keys has room for is zero
+	shared   bool                // see Share
+}
+
+// Share says that x serves many partitions in turn. There are few such executions, so each keeps the memory for a whole batch.
+func (x *Execution) Share() {
+	if x.shared = true; x.arena == nil {
+		x.arena = new(object.Arena)
+	}
+}
+
+// IdleKeys returns for how many keys x keeps memory after Release.
+func (x *Execution) IdleKeys() int {
+	if x.shared {
+		return maxSharedKeys
+	}
+	return MaxIdleKeys
 }
 
 // Begin makes room for n keys, all without rows.
@@ -80,16 +96,18 @@ func (x *Execution) Release() {
 	x.arena.Reset()
 	x.released, x.In.Load, x.In.Keyspace, x.written = true, nil, nil, nil
 	x.Mutation.Reset()
-	if cap(x.View.Keys) > MaxIdleKeys {
+	if cap(x.View.Keys) > x.IdleKeys() {
 		x.View.Keys = nil
 	}
-	if cap(x.Mutation.Changes) > 2*MaxIdleKeys {
+	if cap(x.Mutation.Changes) > 2*x.IdleKeys() {
 		x.Mutation = object.Mutation{}
 	}
 }
 
 // MaxIdleKeys is for how many keys an idle buffer keeps its capacity.
 const MaxIdleKeys = 16
+
+const maxSharedKeys = 256
 
 func (x *Execution) clear() {
 	for i := range x.View.Keys {
