@@ -49,6 +49,7 @@ func (j *Joint) start(n *Node) {
 	if present == 0 {
 		present = n.clock.Physical()
 	}
+	j.prefetch()
 	for range ceilingTries {
 		if j.Err = j.place(); j.Err != nil { // the previous try may have added partitions out of order
 			return
@@ -67,6 +68,23 @@ func (j *Joint) start(n *Node) {
 		}
 		present = n.clock.Physical()
 	}
+}
+
+// prefetch lets the waits for the memory of the keys and their partitions overlap.
+func (j *Joint) prefetch() {
+	const fewKeys, manyKeys = 4, 256 // more keys would push each other out of the processor's caches
+	if len(j.Slots) < fewKeys || len(j.Slots) > manyKeys {
+		return
+	}
+	f := &j.node.prefetcher
+	u := f.idleUpcoming()
+	for i, ref := range j.Op.Reads().Keys[:len(j.Slots)] {
+		if u.Add(ref, j.Slots[i]); u.n == UpcomingKeys {
+			f.keys(u)
+		}
+	}
+	f.keys(u)
+	f.upcoming.Put(u)
 }
 
 // place finds the partitions of the operation's keys.

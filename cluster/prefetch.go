@@ -45,26 +45,36 @@ type prefetcher struct {
 }
 
 func (f *prefetcher) keys(u *Upcoming) {
+	slots := u.slots[:u.n]
+	f.rows(u)
+	for _, slot := range slots {
+		f.partitions.of(slot).prefetchCore()
+	}
+}
+
+// rows is keys without the cores of the partitions.
+func (f *prefetcher) rows(u *Upcoming) {
 	if u.n > 0 {
 		for i, slot := range u.slots[:u.n] {
-			prefetch.At(f.partitions.of(slot), prefetch.Line)
+			prefetch.At(f.partitions.of(slot), 2*prefetch.Line)
 			u.rows[i] = object.AppendRowKey(u.rows[i][:0], f.secret, slot, u.refs[i], nil)
 		}
 		f.store.Prefetch(u.rows[:u.n])
-		for _, slot := range u.slots[:u.n] {
-			f.partitions.of(slot).prefetchCore()
-		}
 	}
 	clear(u.refs[:u.n])
 	u.n = 0
 }
 
+func (f *prefetcher) idleUpcoming() *Upcoming {
+	if u, ok := f.upcoming.Get().(*Upcoming); ok {
+		return u
+	}
+	return new(Upcoming)
+}
+
 // messages prefetches the partitions of some messages, and the first row of each.
 func (f *prefetcher) messages(ms []wire.Message) {
-	u, ok := f.upcoming.Get().(*Upcoming)
-	if !ok {
-		u = new(Upcoming)
-	}
+	u := f.idleUpcoming()
 	for _, m := range ms {
 		prefetch.At(f.partitions.namedBy(m), 2*prefetch.Line)
 		switch m := m.(type) {

@@ -27,6 +27,7 @@ type slotReader struct {
 }
 
 type slotScratch struct {
+	reader   dynamo.SlotReader
 	upcoming Upcoming
 	states   []byte
 }
@@ -72,7 +73,7 @@ func (r *slotReader) read(m *wire.MultiRead) (slots []wire.SlotReply, seen []sto
 	s.states = s.states[:0]
 	for i := range m.Slots {
 		if i%UpcomingKeys == 0 {
-			r.prefetch(&s.upcoming, m.Slots[i:min(i+UpcomingKeys, len(m.Slots))])
+			r.prefetch(s, m.Slots[i:min(i+UpcomingKeys, len(m.Slots))])
 		}
 		var last stored
 		slots[i], last = r.readSlot(s, m, i, &at)
@@ -88,14 +89,19 @@ func (r *slotReader) read(m *wire.MultiRead) (slots []wire.SlotReply, seen []sto
 	return slots, seen
 }
 
-func (r *slotReader) prefetch(u *Upcoming, slots []wire.SlotRead) {
+func (r *slotReader) prefetch(s *slotScratch, slots []wire.SlotRead) {
 	for i := range slots {
-		u.Add(slots[i].Keys[0], slots[i].Slot)
+		s.upcoming.Add(slots[i].Keys[0], slots[i].Slot)
 	}
-	r.prefetcher.keys(u)
+	r.prefetcher.rows(&s.upcoming)
+	for i := range slots {
+		if p := r.partitions.of(slots[i].Slot); p.core != nil {
+			s.reader.Prefetch(p.core)
+		}
+	}
 }
 
-// readSlot steps the partition of slot i. It also returns the partition's latest batch, without its commit.
+// readSlot answers slot i. It also returns its partition's latest batch, without its commit.
 func (r *slotReader) readSlot(s *slotScratch, m *wire.MultiRead, i int, at *instant) (reply wire.SlotReply, last stored) {
 	p, start := r.partitions.of(m.Slots[i].Slot), len(s.states)
 	if p.core == nil {
@@ -106,10 +112,10 @@ func (r *slotReader) readSlot(s *slotScratch, m *wire.MultiRead, i int, at *inst
 	}
 	defer p.mu.Unlock()
 	p.present = at.present
-	defer p.returnLocked(p.borrowLocked(), nil)
-	reply.Digest, s.states = p.core.ReadSlot(s.states, m, i)
+	p.meter.on = !p.alone // counting the elements of a key may take long
+	defer p.leaveLocked()
+	reply.Digest, s.states = s.reader.Read(p.core, s.states, m, i)
 	reply.States, last = s.states[start:], stored{part: p, batch: p.core.Applied()}
-	r.commitWaiters.hand(p.readyLocked(at.now, nil))
 	return reply, last
 }
 

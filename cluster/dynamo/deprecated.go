@@ -4,6 +4,7 @@ import (
 	"errors"
 
 	"github.com/rondokv/rondo/cluster/dynamo/internal/request"
+	"github.com/rondokv/rondo/cluster/wire"
 	"github.com/rondokv/rondo/engine/object"
 )
 
@@ -59,3 +60,11 @@ type (
 	// Deprecated: Implement Operation, and set Outcome.Detached.
 	Detacher = request.Detacher
 )
+
+// ReadSlot is SlotReader.Read as a step.
+//
+// Deprecated: Use a SlotReader.
+func (p *Partition) ReadSlot(states []byte, m *wire.MultiRead, i int) (digest uint64, _ []byte) {
+	p.beginStep()
+	return new(SlotReader).Read(p, states, m, i)
+}

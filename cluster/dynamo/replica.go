@@ -1,16 +1,13 @@
 package dynamo
 
 import (
-	"encoding/binary"
 	"errors"
-	"math/bits"
 	"slices"
 
 	"github.com/rondokv/rondo/cluster/dynamo/internal/hint"
 	"github.com/rondokv/rondo/cluster/dynamo/internal/local"
 	"github.com/rondokv/rondo/cluster/dynamo/internal/transfer"
 	"github.com/rondokv/rondo/cluster/dynamo/internal/txn"
-	"github.com/rondokv/rondo/cluster/ring"
 	"github.com/rondokv/rondo/cluster/rows"
 	"github.com/rondokv/rondo/cluster/wire"
 	"github.com/rondokv/rondo/engine/object"
@@ -149,13 +146,14 @@ func readSetOf(m *wire.Read) object.ReadSet {
 		if k.Count {
 			reads.Elements = append(reads.Elements, object.ElementRef{Key: i, Count: true})
 		}
+		// The runs come first, because they usually load the named elements too.
+		reads.Elements = appendRuns(slices.Grow(reads.Elements, len(k.Runs)+len(k.Elements)), k, i)
 		for _, sub := range k.Elements {
 			if k.Rest != 0 {
 				break // they are of use only where the digests differ
 			}
-			reads.Elements = append(rows.RoomForOne(reads.Elements), object.ElementRef{Key: i, Sub: sub})
+			reads.Elements = append(reads.Elements, object.ElementRef{Key: i, Sub: sub})
 		}
-		reads.Elements = appendRuns(reads.Elements, k, i)
 	}
 	return reads
 }
@@ -246,7 +244,6 @@ func (rp *replica) mergeWrite(from object.NodeID, m *wire.Write, reply *wire.Wri
 
 // appendRuns appends the runs of a key that a Read asks for.
 func appendRuns(refs []object.ElementRef, k *wire.KeyRead, key int) []object.ElementRef {
-	refs = slices.Grow(refs, len(k.Runs))
 	for i := range k.Runs {
 		refs = append(refs, object.ElementRef{Key: key, Run: &object.Run{From: k.Runs[i].From, To: k.Runs[i].To, Low: k.Runs[i].Low, High: k.Runs[i].High, Compared: true}})
 	}
@@ -257,53 +254,4 @@ func (rp *replica) receiveRecall(from object.NodeID, m *wire.Recall) {
 	reply := rp.Recall(m)
 	reply.Header = rp.Out.Reply(&m.Header)
 	rp.Out.SendDurable(from, reply)
-}
-
-// Larger rows are left to a Read, which gets more time for them and copies them less often.
-const (
-	maxStateBytes  = 16 << 10 // of one key
-	maxStatesBytes = 1 << 20  // of one reply
-)
-
-// ReadSlot is a step that answers slot i of a MultiRead. It returns the digest of the keys, and appends their states if these are asked for.
-// The digest is 0 if the slot needs a full operation. The answer counts only once the batches up to Applied are durable.
-func (p *Partition) ReadSlot(states []byte, m *wire.MultiRead, i int) (digest uint64, _ []byte) {
-	p.beginStep()
-	s := &m.Slots[i]
-	if len(states) > maxStatesBytes || p.en.Host.Observe(m.HLC) != nil || !p.replica.vouches(m, s) {
-		return 0, states
-	}
-	return p.replica.readSlot(states, s)
-}
-
-// vouches reports whether this node's rows of a slot may count for a MultiRead. The sender need not be an owner, so it knows no entry.
-func (rp *replica) vouches(m *wire.MultiRead, s *wire.SlotRead) bool {
-	const stranger = 0
-	if ring.Epoch(m.Epoch) != rp.Place.Ring.Epoch() || !rp.Place.Leads() || rp.transfers.AwaitsCopy() {
-		return false
-	}
-	return !m.Guarded || !rp.voter.Hides(stranger, &m.Header, s.Keys)
-}
-
-func (rp *replica) readSlot(states []byte, s *wire.SlotRead) (digest uint64, _ []byte) {
-	x, before := &rp.Local, states
-	defer x.Release()
-	if err := rp.LoadView(x, &rp.Bufs, s.Slot, &object.ReadSet{Keys: s.Keys}, local.FromData); err != nil {
-		return 0, before // the full operation reports the error
-	}
-	for i := range x.View.Keys {
-		k := &x.View.Keys[i]
-		// The key row does not describe a paged string, nor whether a hash has outlived its fields.
-		if k.Row.EncodedLen() > maxStateBytes || object.Paged(k) || k.ElementsExpireAt() != 0 {
-			return 0, before
-		}
-		const odd = 0x9e3779b97f4a7c15 // equal keys must not cancel each other out
-		digest = bits.RotateLeft64(digest*odd, 31) + k.Digest(rp.Opts.Secret)
-		if s.States {
-			start := len(states)
-			states = object.AppendLent(append(states, 0, 0, 0, 0), k, nil)
-			binary.BigEndian.PutUint32(states[start:], uint32(len(states)-start-4))
-		}
-	}
-	return max(digest, 1), states
 }

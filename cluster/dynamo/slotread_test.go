@@ -14,8 +14,7 @@ func TestReadSlotRefusals(t *testing.T) {
 	read := wire.MultiRead{Header: m.p.en.Out.Header(1, 0), Guarded: true, Slots: []wire.SlotRead{{Slot: m.p.en.Place.FirstSlot, Keys: keys}}}
 	want := func(answered bool, when string) {
 		t.Helper()
-		var digest uint64
-		s.step(m, "reads", func(p *Partition) { digest, _ = p.ReadSlot(nil, &read, 0) })
+		digest, _ := new(SlotReader).Read(m.p, nil, &read, 0)
 		if answered != (digest != 0) {
 			t.Errorf("%s: the digest is %x", when, digest)
 		}

@@ -15,6 +15,7 @@ import (
 // multiReads is a node's driver of package multiread.
 type multiReads struct {
 	n       *node
+	reader  dynamo.SlotReader
 	reads   []*multiRead
 	waiting []durableWait
 }
@@ -108,12 +109,11 @@ func (rs *multiReads) read(m *wire.MultiRead) (slots []wire.SlotReply, seen []ba
 	slots = make([]wire.SlotReply, len(m.Slots))
 	for i := 0; i < len(slots) && len(n.parts) > 0; i++ {
 		p := n.w.partitionOf(m.Slots[i].Slot)
-		n.step(p, func(part *dynamo.Partition) {
-			slots[i].Digest, slots[i].States = part.ReadSlot(nil, m, i)
-			if part.Applied() > n.durable[p] {
-				seen = append(seen, batch{part: p, number: part.Applied()})
-			}
-		})
+		part := n.parts[p]
+		slots[i].Digest, slots[i].States = rs.reader.Read(part, nil, m, i)
+		if part.Applied() > n.durable[p] {
+			seen = append(seen, batch{part: p, number: part.Applied()})
+		}
 	}
 	return slots, seen
 }

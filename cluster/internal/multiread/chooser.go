@@ -18,7 +18,19 @@ type chooser struct {
 	dc    string
 	nodes [quorum.MaxReplicas]quorum.Node // of tally
 	tally quorum.Tally
+
+	choices [keptChoices]choice // of the current window; the oldest is replaced
+	chosen  int
 }
+
+// choice is the result of fewest for the partitions that have one preference list and are not moving.
+type choice struct {
+	list []ring.NodeID
+	set  uint64
+}
+
+// keptChoices is enough for every order of three nodes.
+const keptChoices = 6
 
 func newChooser(host Host, o *Options) chooser {
 	return chooser{host: host, opt: o, dc: cmp.Or(o.DC, o.Ring.DC(ring.NodeID(o.Self)))}
@@ -36,18 +48,37 @@ func (c *chooser) bit(s object.Slot, id object.NodeID) uint64 {
 	return 0
 }
 
-// begin starts the tally of a slot. It returns false if the level cannot be met, or the partition is moving and so has two lists.
+// begin starts the tally of a slot. It returns false if the level cannot be met.
 func (c *chooser) begin(s object.Slot) bool {
 	r, list := c.opt.Ring, c.list(s)
 	for i, id := range list {
 		c.nodes[i] = quorum.Node{Of: quorum.Before, DC: r.DC(id)}
 	}
 	err := c.tally.Start(quorum.Requirement{Choice: quorum.Choice{Level: c.opt.Level}, Local: c.dc, Nodes: c.nodes[:len(list)]})
-	return err == nil && len(r.Moving(r.PartitionOf(ring.Slot(s)))) == 0
+	return err == nil
 }
 
 // fewest returns live replicas that just meet the level; 0 if there are none. This node is among them if it is a replica.
-func (c *chooser) fewest(s object.Slot) (set uint64) {
+func (c *chooser) fewest(s object.Slot) uint64 {
+	r, list := c.opt.Ring, c.list(s)
+	if len(r.Moving(r.PartitionOf(ring.Slot(s)))) > 0 { // the partition has two lists
+		return 0
+	}
+	for _, known := range c.choices[:min(c.chosen, keptChoices)] {
+		if slices.Equal(known.list, list) {
+			return known.set
+		}
+	}
+	set := c.choose(s)
+	c.choices[c.chosen%keptChoices] = choice{list, set}
+	c.chosen++
+	return set
+}
+
+// forget drops the choices so far, since a node may have become slow or gone down.
+func (c *chooser) forget() { c.chosen = 0 }
+
+func (c *chooser) choose(s object.Slot) (set uint64) {
 	usable, list := c.begin(s), c.list(s)
 	for seen := uint64(0); usable && seen != 1<<len(list)-1; {
 		best, least := 0, uint64(math.MaxUint64)

@@ -168,6 +168,7 @@ func (r *Read) lastID() uint64 { return r.opt.Number<<roundBits | r.rounds }
 // readOwn chooses the replicas of the window's slots, and reads the slots that this node owns.
 func (r *Read) readOwn() {
 	w := &r.window
+	r.chooser.forget()
 	for i := w.from; i < w.to; i++ {
 		s := &r.slots[i]
 		s.first = r.chooser.fewest(s.number)

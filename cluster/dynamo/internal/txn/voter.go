@@ -11,6 +11,7 @@ import (
 	"github.com/rondokv/rondo/cluster/register"
 	"github.com/rondokv/rondo/cluster/wire"
 	"github.com/rondokv/rondo/engine/object"
+	"github.com/rondokv/rondo/engine/prefetch"
 )
 
 // Voter is this node's part in the partition's register as an owner: it stores what its acceptor takes, and says which keys are locked.
@@ -210,6 +211,13 @@ func (v *Voter) LockedByOwn(keys []object.KeyRef) bool {
 		return e.Stamp.Node == v.en.Opts.ID && e.Stamp.Inc == v.en.Opts.Inc
 	}
 	return len(v.Entries()) > 0 && slices.ContainsFunc(keys, func(k object.KeyRef) bool { return slices.ContainsFunc(v.acceptor.Locks(k), own) })
+}
+
+// Prefetch prefetches the memory that Hides reads.
+func (v *Voter) Prefetch() {
+	if v.acceptor != nil {
+		prefetch.Of(v.acceptor)
+	}
 }
 
 // Hides reports whether this node's rows may lack a committed transaction that the sender of a request does not know.

@@ -1,0 +1,75 @@
+package dynamo
+
+import (
+	"encoding/binary"
+	"math/bits"
+
+	"github.com/rondokv/rondo/cluster/dynamo/internal/local"
+	"github.com/rondokv/rondo/cluster/dynamo/internal/request"
+	"github.com/rondokv/rondo/cluster/ring"
+	"github.com/rondokv/rondo/cluster/rows"
+	"github.com/rondokv/rondo/cluster/wire"
+	"github.com/rondokv/rondo/engine/object"
+	"github.com/rondokv/rondo/engine/prefetch"
+)
+
+// Larger rows are left to a Read, which gets more time for them and copies them less often.
+const (
+	maxStateBytes  = 16 << 10 // of one key
+	maxStatesBytes = 1 << 20  // of one reply
+)
+
+// SlotReader answers the slots of MultiReads. That changes nothing in a partition, so it is no step, and needs no Workspace and no Ready.
+// A SlotReader keeps only scratch memory. The zero value is ready.
+type SlotReader struct {
+	exec    request.Execution
+	scratch rows.Scratch
+}
+
+// Prefetch prefetches the fields of a partition that Read touches. It needs no mutex.
+func (*SlotReader) Prefetch(p *Partition) {
+	p.en.PrefetchForLoad()
+	prefetch.Of(&p.voter)
+}
+
+// Read answers slot i of m from its partition. It returns the digest of the keys, and appends their states if these are asked for.
+// The digest is 0 if the slot needs a full operation. The answer counts only once the batches up to Applied are durable.
+func (r *SlotReader) Read(p *Partition, states []byte, m *wire.MultiRead, i int) (digest uint64, _ []byte) {
+	en, s := &p.en, &m.Slots[i]
+	p.voter.Prefetch() // its memory arrives while the rows are read
+	if len(states) > maxStatesBytes || en.Host.Observe(m.HLC) != nil || ring.Epoch(m.Epoch) != en.Place.Ring.Epoch() || !en.Place.Leads() {
+		return 0, states
+	}
+	digest, all := r.describe(en, states, s)
+	r.exec.Release()
+	r.scratch.Trim(local.MaxWorkspaceScratch)
+	const stranger = 0 // the sender need not be an owner, so it knows no entry
+	if m.Guarded && p.voter.Hides(stranger, &m.Header, s.Keys) {
+		return 0, states
+	}
+	return digest, all
+}
+
+// describe is Read without the checks of whether this node's rows may count.
+func (r *SlotReader) describe(en *local.Env, states []byte, s *wire.SlotRead) (digest uint64, _ []byte) {
+	x, before := &r.exec, states
+	r.scratch.ReadOnly = true
+	if err := en.LoadView(x, &r.scratch, s.Slot, &object.ReadSet{Keys: s.Keys}, local.FromData); err != nil {
+		return 0, before // the full operation reports the error
+	}
+	for i := range x.View.Keys {
+		k := &x.View.Keys[i]
+		// The key row does not describe a paged string, nor whether a hash has outlived its fields.
+		if k.Row.EncodedLen() > maxStateBytes || object.Paged(k) || k.ElementsExpireAt() != 0 {
+			return 0, before
+		}
+		const odd = 0x9e3779b97f4a7c15 // equal keys must not cancel each other out
+		digest = bits.RotateLeft64(digest*odd, 31) + k.Digest(en.Opts.Secret)
+		if s.States {
+			start := len(states)
+			states = object.AppendLent(append(states, 0, 0, 0, 0), k, nil)
+			binary.BigEndian.PutUint32(states[start:], uint32(len(states)-start-4))
+		}
+	}
+	return max(digest, 1), states
+}
