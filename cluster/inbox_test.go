@@ -195,7 +195,7 @@ func TestOthersPassALongStep(t *testing.T) {
 	n, _, _ := blockedStep(t)
 	p := &n.partitions[0]
 	p.holds.Store(true)
-	eventually(t, "the commit waiter", inBackground(func() { p.settled(new(instant), 0, nil, nil) }))
+	eventually(t, "the commit waiter", inBackground(func() { p.settled(new(instant), 0, nil) }))
 	eventually(t, "the standstill", inBackground(func() { n.ticker.Standstill.Check(n.Time() + 1000*dynamo.Millisecond) }))
 }
 

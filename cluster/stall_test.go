@@ -230,7 +230,7 @@ func TestCeilingPassesWhileAMessageWaits(t *testing.T) {
 	p, at := &n.partitions[0], readClocks(n.view)
 	p.mu.Lock()
 	time.AfterFunc(hlc.Ahead+hlc.Low/2, p.mu.Unlock)
-	p.receive(2, m, &at, nil, nil)
+	p.receive(2, m, &at, nil)
 	for len(sent) > 0 {
 		switch m := (<-sent).(type) {
 		case *wire.ForwardReply:
