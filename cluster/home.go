@@ -75,7 +75,7 @@ func (h *homeDriver) serve(p *partition, b *dynamo.HomeBatch) {
 	if h.spans.ctx.Err() != nil {
 		return
 	}
-	h.spans.running.Go(func() {
+	h.spans.replica.workers.Go(func() {
 		replies := h.run(b)
 		p.mu.Lock()
 		batches := p.stepLocked(h.spans.Time(), nil, func(now dynamo.Time) { b.End(p.core, now, replies) })

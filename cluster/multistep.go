@@ -1,13 +1,16 @@
 package cluster
 
 import (
+	"context"
 	"maps"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
 
 	"github.com/rondokv/rondo/cluster/dynamo"
 	"github.com/rondokv/rondo/cluster/internal/ticker"
+	"github.com/rondokv/rondo/cluster/internal/worker"
 	"github.com/rondokv/rondo/cluster/ring"
 	"github.com/rondokv/rondo/cluster/span"
 	"github.com/rondokv/rondo/cluster/wire"
@@ -19,10 +22,11 @@ import (
 type courier struct {
 	replica  slotStepper
 	upgraded func() bool // all members have wire.FeatureLevel5
+	idle     sync.Pool   // of *sentSteps
 
 	mu      sync.Mutex
 	last    uint64 // the ID of the latest message
-	waiting map[uint64]chan *wire.MultiStepReply
+	waiting map[uint64]*sentSteps
 	drops   map[object.NodeID][]wire.SlotDrop // that wait for a message
 	flushes bool                              // a timer will send them
 }
@@ -32,8 +36,12 @@ var _ span.Courier = (*courier)(nil)
 // sentSteps is span.MultiCall.Owner.
 type sentSteps struct {
 	deadline dynamo.Time
-	reply    chan *wire.MultiStepReply // of a peer
-	seen     []stored                  // of this node
+	seen     []stored // of this node
+
+	// Of a peer:
+	results []wire.SlotResult // guarded by courier.mu
+	replied chan struct{}
+	alarm   alarm
 }
 
 const (
@@ -43,10 +51,10 @@ const (
 	maxDropWait, maxWaitingDrops = 20 * time.Millisecond, 256
 )
 
-func newCourier(n *Node) *courier {
+func newCourier(ctx context.Context, n *Node) *courier {
 	return &courier{
-		replica: slotStepper{slotReader: &n.multiReads.replica, ticker: n.ticker}, upgraded: n.pubsub.Upgraded,
-		waiting: make(map[uint64]chan *wire.MultiStepReply), drops: make(map[object.NodeID][]wire.SlotDrop),
+		replica: slotStepper{slotReader: &n.multiReads.replica, ticker: n.ticker, workers: worker.NewPool(ctx, &n.done)}, upgraded: n.pubsub.Upgraded,
+		waiting: make(map[uint64]*sentSteps), drops: make(map[object.NodeID][]wire.SlotDrop),
 	}
 }
 
@@ -67,16 +75,18 @@ func (c *courier) Healthy(id object.NodeID) bool {
 // Send implements span.Courier.
 func (c *courier) Send(call *span.MultiCall) {
 	r, m := &c.replica, &call.Message
-	sent := &sentSteps{deadline: r.deadlineOf(m)}
-	call.Owner = sent
+	sent, ok := c.idle.Get().(*sentSteps)
+	if !ok {
+		sent = &sentSteps{replied: make(chan struct{}, 1)}
+	}
+	call.Owner, sent.deadline = sent, r.deadlineOf(m)
 	if call.To == r.view.ID {
-		call.Results, sent.seen = r.step(m, sent.deadline)
+		call.Results, sent.seen = r.step(m, sent.deadline, sent.seen[:0])
 		return
 	}
-	sent.reply = make(chan *wire.MultiStepReply, 1)
 	c.mu.Lock()
 	c.last++
-	m.ID, m.Drops, c.waiting[c.last] = c.last, c.drops[call.To], sent.reply
+	m.ID, m.Drops, c.waiting[c.last] = c.last, c.drops[call.To], sent
 	delete(c.drops, call.To)
 	c.mu.Unlock()
 	if taken := r.links.Send(call.To, m); !taken {
@@ -99,7 +109,7 @@ func (c *courier) Drop(to object.NodeID, d wire.SlotDrop) {
 	}
 	c.mu.Unlock()
 	if full {
-		c.flush()
+		c.Flush()
 	}
 }
 
@@ -108,11 +118,11 @@ func (c *courier) flushLater() {
 	c.mu.Lock()
 	c.flushes = false
 	c.mu.Unlock()
-	c.flush()
+	c.Flush()
 }
 
-// flush sends the drops that no other message has taken.
-func (c *courier) flush() {
+// Flush implements span.Courier.
+func (c *courier) Flush() {
 	c.mu.Lock()
 	drops := maps.Clone(c.drops)
 	clear(c.drops)
@@ -125,33 +135,29 @@ func (c *courier) flush() {
 // Await implements span.Courier.
 func (c *courier) Await(call *span.MultiCall) {
 	sent := call.Owner.(*sentSteps)
-	if sent.reply == nil {
+	call.Owner = nil
+	defer c.idle.Put(sent)
+	if call.To == c.replica.view.ID {
 		if durable := awaitAll(sent.seen, sent.deadline); !durable {
 			call.Results = nil
 		}
 		return
 	}
-	call.Results = c.awaitReply(call.To, sent)
+	c.awaitReply(call.To, sent)
 	c.mu.Lock()
+	defer c.mu.Unlock()
 	delete(c.waiting, call.Message.ID)
-	c.mu.Unlock()
+	call.Results, sent.results = sent.results, nil // a reply that has waited for this goroutine is not late
+	if len(sent.replied) > 0 {
+		<-sent.replied
+	}
 }
 
-func (c *courier) awaitReply(from object.NodeID, sent *sentSteps) []wire.SlotResult {
+func (c *courier) awaitReply(from object.NodeID, sent *sentSteps) {
 	v := c.replica.view
-	for {
-		var due <-chan time.Time
-		if len(sent.reply) == 0 { // a reply that has waited for this goroutine is not late
-			left := sent.deadline - v.Time()
-			if left <= 0 || !v.Reachable(from) {
-				return nil
-			}
-			due = time.After(time.Duration(min(left, lookAgainAfter)))
-		}
-		select {
-		case <-due:
-		case m := <-sent.reply:
-			return m.Results
+	for now := v.Time(); now < sent.deadline && v.Reachable(from); now = v.Time() {
+		if replied := sent.alarm.wait(sent.replied, min(sent.deadline, now+lookAgainAfter), v.Time); replied {
+			return
 		}
 	}
 }
@@ -166,11 +172,11 @@ func (c *courier) receive(m *wire.MultiStepReply) {
 		m = &wire.MultiStepReply{Header: m.Header, Status: wire.StatusDrift} // the full operations report the node's clock
 	}
 	c.mu.Lock()
-	reply := c.waiting[m.ID]
-	c.mu.Unlock()
-	select {
-	case reply <- m:
-	default:
+	defer c.mu.Unlock()
+	if sent := c.waiting[m.ID]; sent != nil {
+		delete(c.waiting, m.ID)
+		sent.results = m.Results
+		poke(sent.replied)
 	}
 }
 
@@ -178,10 +184,17 @@ func (c *courier) receive(m *wire.MultiStepReply) {
 type slotStepper struct {
 	*slotReader
 	ticker   *ticker.Ticker
+	workers  *worker.Pool
 	stepping atomic.Int32 // the peers' requests under way
+	scratch  sync.Pool    // of *stepScratch
 }
 
-// serve answers a peer on a new goroutine, since the link must not wait for a partition in a long step.
+type stepScratch struct {
+	upcoming Upcoming
+	batches  []stored
+}
+
+// serve answers a peer on another goroutine, since the link must not wait for a partition in a long step.
 func (r *slotStepper) serve(from object.NodeID, m *wire.MultiStep) {
 	answer := func(status wire.Status, results []wire.SlotResult) {
 		if len(m.Steps) > 0 {
@@ -196,9 +209,10 @@ func (r *slotStepper) serve(from object.NodeID, m *wire.MultiStep) {
 		return
 	}
 	deadline := r.deadlineOf(m)
-	r.running.Go(func() {
+	r.workers.Go(func() {
 		defer r.stepping.Add(-1)
-		results, seen := r.step(m, deadline)
+		var room [UpcomingKeys]stored
+		results, seen := r.step(m, deadline, room[:0])
 		for _, d := range m.Drops {
 			r.drop(d)
 		}
@@ -210,8 +224,8 @@ func (r *slotStepper) serve(from object.NodeID, m *wire.MultiStep) {
 	})
 }
 
-// step returns the results of a request, and the batches that must be durable before they count.
-func (r *slotStepper) step(m *wire.MultiStep, deadline dynamo.Time) (results []wire.SlotResult, seen []stored) {
+// step returns the results of a request, and appends the batches that must be durable before they count.
+func (r *slotStepper) step(m *wire.MultiStep, deadline dynamo.Time, seen []stored) (results []wire.SlotResult, _ []stored) {
 	results = make([]wire.SlotResult, len(m.Steps))
 	r.warmSteps(m)
 	at, clock := readClocks(r.view), r.view.Clock
@@ -219,10 +233,15 @@ func (r *slotStepper) step(m *wire.MultiStep, deadline dynamo.Time) (results []w
 		return results, nil
 	}
 	r.ticker.Standstill.Check(at.now)
-	var batches []stored
+	s, ok := r.scratch.Get().(*stepScratch)
+	if !ok {
+		s = new(stepScratch)
+	}
+	defer r.scratch.Put(s)
+	batches := s.batches[:0]
 	for i := range m.Steps {
 		if i%UpcomingKeys == 0 {
-			r.prefetchSteps(m.Steps[i:min(i+UpcomingKeys, len(m.Steps))])
+			r.prefetchSteps(&s.upcoming, m.Steps[i:min(i+UpcomingKeys, len(m.Steps))])
 		}
 		p := r.partitions.of(m.Steps[i].Slot)
 		if p.core == nil {
@@ -231,7 +250,7 @@ func (r *slotStepper) step(m *wire.MultiStep, deadline dynamo.Time) (results []w
 		if !p.mu.TryLock() {
 			r.commitWaiters.hand(batches) // this partition may be in a long step
 			p.mu.Lock()
-			at, batches = readClocks(r.view), nil
+			at, batches = readClocks(r.view), batches[:0]
 			r.ticker.Standstill.Check(at.now)
 		}
 		var last uint64
@@ -245,6 +264,8 @@ func (r *slotStepper) step(m *wire.MultiStep, deadline dynamo.Time) (results []w
 		}
 	}
 	r.commitWaiters.hand(batches)
+	clear(batches)
+	s.batches = batches
 	return results, seen
 }
 
@@ -252,6 +273,7 @@ func (r *slotStepper) step(m *wire.MultiStep, deadline dynamo.Time) (results []w
 func (p *partition) stepSlotLocked(at instant, m *wire.MultiStep, i int, result *wire.SlotResult, batches []stored) (last uint64, _ []stored) {
 	p.present = at.present
 	defer p.returnLocked(p.borrowLocked(), nil)
+	p.node.receipts.trail.HearStep(uint16(p.number), m, i)
 	p.core.StepSlot(at.now, m, i, result)
 	last = p.core.Applied()
 	return last, p.readyLocked(at.now, batches)
@@ -268,23 +290,20 @@ func (r *slotStepper) drop(d wire.SlotDrop) {
 	r.commitWaiters.hand(batches)
 }
 
-func (r *slotStepper) prefetchSteps(steps []wire.SlotStep) {
-	s, ok := r.idle.Get().(*slotScratch)
-	if !ok {
-		s = new(slotScratch)
-	}
-	defer r.idle.Put(s)
+func (r *slotStepper) prefetchSteps(u *Upcoming, steps []wire.SlotStep) {
 	for i := range steps {
 		if step := &steps[i]; len(step.Keys) > 0 {
-			s.upcoming.Add(step.Keys[0].Ref, step.Slot)
+			u.Add(step.Keys[0].Ref, step.Slot)
+		} else if step.Kind == wire.SlotApply && step.Entry != nil {
+			u.Add(step.Entry.Keys[0], step.Slot)
 		} else {
 			r.partitions.of(step.Slot).prefetchCore()
 		}
 	}
-	r.prefetcher.keys(&s.upcoming)
+	r.prefetcher.keys(u)
 }
 
-// warmSteps waits for the rows that locks and comparisons name. The Accept of an entry has brought the rows for SlotApply.
+// warmSteps waits for the rows that the steps name. The vote for an entry brings the rows for its SlotApply.
 func (r *slotStepper) warmSteps(m *wire.MultiStep) {
 	w := r.prefetcher.warmer
 	if !w.Cold() {
@@ -293,6 +312,13 @@ func (r *slotStepper) warmSteps(m *wire.MultiStep) {
 	rows := w.Rows()
 	for i := range m.Steps {
 		step := &m.Steps[i]
+		if step.Entry != nil && step.Kind != wire.SlotPropose {
+			for _, row := range step.Entry.Rows {
+				if !row.Database {
+					rows.Add(step.Slot, row.Ref, row.Sub)
+				}
+			}
+		}
 		for _, k := range step.Keys {
 			rows.Add(step.Slot, k.Ref, nil)
 			refs, _ := object.DecodeRefs(nil, 0, k.Refs) // the step meets the error again
@@ -310,9 +336,9 @@ func (r *slotStepper) deadlineOf(m *wire.MultiStep) dynamo.Time {
 	return r.view.Time() + dynamo.Time(m.Budget)*dynamo.Millisecond
 }
 
-// awaitAll reports whether batches become durable by a deadline.
+// awaitAll reports whether batches become durable by a deadline. The last batch usually takes longest, so one wait is enough.
 func awaitAll(batches []stored, deadline dynamo.Time) bool {
-	for _, b := range batches {
+	for _, b := range slices.Backward(batches) {
 		if err := b.part.await(b.batch, deadline); err != nil {
 			return false
 		}

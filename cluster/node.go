@@ -114,7 +114,7 @@ func NewNode(o Options) (*Node, error) {
 	n.openParts(&o)
 	ctx, stop := context.WithCancel(context.Background())
 	n.stop = stop
-	n.spans = spanHost{courier: newCourier(n), view: n.view, partitions: n.partitions, ceiling: n.ceiling, calls: n, running: &n.done, ctx: ctx}
+	n.spans = spanHost{courier: newCourier(ctx, n), view: n.view, partitions: n.partitions, ceiling: n.ceiling, calls: n, running: &n.done, ctx: ctx}
 	n.openQuestions(ctx, &o)
 	n.sickness.open(&o, n)
 	n.openMaintenance(&o)

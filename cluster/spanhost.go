@@ -25,7 +25,7 @@ type spanHost struct {
 	partitions partitionTable
 	ceiling    *ceiling.Raiser
 	calls      runner
-	running    *sync.WaitGroup // counts the goroutines of Post and resolve
+	running    *sync.WaitGroup // counts the goroutines of resolve
 
 	ctx    context.Context // ends when the node stops
 	opts   *dynamo.Options
@@ -64,7 +64,7 @@ const postWindow = 256
 func (h *spanHost) Post(steps []*span.Call) {
 	first := min(len(steps), postWindow)
 	calls := h.start(steps[:first])
-	h.running.Go(func() {
+	h.replica.workers.Go(func() {
 		h.finish(steps[:first], calls)
 		for some := range slices.Chunk(steps[first:], postWindow) {
 			if h.ctx.Err() == nil {
@@ -77,11 +77,11 @@ func (h *spanHost) Post(steps []*span.Call) {
 // detach is span.Transaction.Detach.
 func (h *spanHost) detach(steps []*span.Call, then func(span.Host)) {
 	if len(steps) == 0 {
-		h.running.Go(func() { then(h) })
+		h.replica.workers.Go(func() { then(h) })
 		return
 	}
 	calls := h.start(steps)
-	h.running.Go(func() {
+	h.replica.workers.Go(func() {
 		h.finish(steps, calls)
 		then(h)
 	})

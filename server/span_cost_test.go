@@ -7,8 +7,8 @@ import (
 	peerwire "github.com/rondokv/rondo/cluster/wire"
 )
 
-// Only Prepare and Commit are operations: one at the primary of each slot, and one at the client's node if that is another node.
-func TestSpanLocksAndFinishesByMultiSteps(t *testing.T) {
+// No step is an operation, and no leader begins a round.
+func TestSpanRunsByMultiSteps(t *testing.T) {
 	t.Parallel()
 	for _, nodes := range []int{3, 5} {
 		w := newPatientTown(t, nodes, 3)
@@ -29,7 +29,7 @@ func TestSpanLocksAndFinishesByMultiSteps(t *testing.T) {
 		}
 		run() // it takes the ballots
 		reads := 2 * nodes
-		w.wantCost(t, 2*nodes-1+reads, 0, run, peerwire.KindWrite)
+		w.wantCost(t, reads, 0, run, peerwire.KindWrite, peerwire.KindAccept)
 
 		w.upgrading.Store(true)
 		eventually(t, "a cluster that is being upgraded gets no multi-step", func() bool {

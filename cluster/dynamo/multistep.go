@@ -9,7 +9,7 @@ import (
 	"github.com/rondokv/rondo/engine/object"
 )
 
-// maxLentBytes limits the keys in the reply to a MultiStep. Each step gets an equal share.
+// maxLentBytes limits the keys or entries in the reply to a MultiStep. Each step gets an equal share.
 const maxLentBytes = 4 << 20
 
 // StepSlot is a step that does step i of a MultiStep, and fills its result. Refused may still clear the result. It counts only once the
@@ -25,15 +25,23 @@ func (p *Partition) StepSlot(now Time, m *wire.MultiStep, i int, result *wire.Sl
 		*result = p.coord.lend(now, m, s)
 	case wire.SlotCompare:
 		result.Done = p.replica.hasLent(s)
+	case wire.SlotCheck, wire.SlotPropose:
+		result.Carried = p.coord.carry(now, m, s)
+		result.Done = result.Carried != nil
+	case wire.SlotVote:
+		result.Done = p.voter.VoteCarried(now, s)
+		if en.Led {
+			tx.CheckBallot(now)
+		}
 	case wire.SlotApply:
 		if en.Led {
-			result.Done = tx.ApplyPrepared(now, m.Attempt, s.Slot)
+			result.Done = tx.ApplySpan(now, m.Attempt, s.Slot)
 		} else {
-			result.Done = p.voter.ApplyPrepared(m.Attempt, s.Slot)
+			result.Done = p.voter.ApplySpan(m.Attempt, s)
 		}
-		if en.Out.Step.Batch {
-			en.Out.Undo.Result = result
-		}
+	}
+	if en.Out.Step.Batch {
+		en.Out.Undo.Result = result
 	}
 	p.doWork(now)
 }
@@ -59,7 +67,7 @@ func (co *coordinator) lend(now Time, m *wire.MultiStep, step *wire.SlotStep) (d
 		Kind: wire.StepLock, ID: m.Attempt, Age: m.Attempt, Patience: m.Patience, Lasts: m.Lasts, Home: m.Home,
 		Keys: step.Keys, MaxBytes: uint32(maxLentBytes / len(m.Steps)),
 	}}
-	if len(co.claim.missing) > 0 || co.claim.Defers() || s.DecodeReads() != nil {
+	if !co.claim.undisputed() || s.DecodeReads() != nil {
 		return declined
 	}
 	reads, x := s.Reads(), &co.Local
@@ -84,7 +92,20 @@ func (co *coordinator) lend(now Time, m *wire.MultiStep, step *wire.SlotStep) (d
 	}
 	co.ops.txns.Lend(now, &s, step.Slot, issued)
 	r := &s.Reply
-	return wire.SlotResult{Done: true, First: r.First, Token: r.Token, Lender: r.Lender, Disowned: r.Disowned, Keys: r.Keys, Digests: digests}
+	return wire.SlotResult{
+		Done: true, Crowded: co.ops.txns.Crowded(), First: r.First, Token: r.Token, Lender: r.Lender, Disowned: r.Disowned, Keys: r.Keys, Digests: digests,
+	}
+}
+
+// carry does a SlotCheck or a SlotPropose. It returns nil if it declines.
+func (co *coordinator) carry(now Time, m *wire.MultiStep, s *wire.SlotStep) *wire.Carried {
+	switch {
+	case !co.claim.undisputed():
+		return nil
+	case s.Kind == wire.SlotCheck:
+		return co.ops.txns.CheckCarried(m, s)
+	}
+	return co.ops.txns.ProposeCarried(now, m, s, maxLentBytes/len(m.Steps))
 }
 
 // lendable reports whether equal summaries at a follower are enough for some keys, and whether their rows have at most so many bytes.
@@ -127,3 +148,6 @@ func (rp *replica) hasLent(s *wire.SlotStep) bool {
 
 // owesNotice reports whether an owner has yet to learn that this node has bypassed it.
 func (c *claim) owesNotice() bool { return c.contest != nil && len(c.bypassed) > 0 }
+
+// undisputed reports whether this node has the permission to write, and no other owner waits for it.
+func (c *claim) undisputed() bool { return len(c.missing) == 0 && !c.Defers() }

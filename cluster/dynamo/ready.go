@@ -139,7 +139,7 @@ func (p *Partition) Refused(err error) {
 	case undo.Applies != 0:
 		p.coord.ops.txns.EndBallot(undo.Applies, err)
 		p.hints.Refused(hints)
-	case undo.Result != nil: // a follower's entry stays open
+	case undo.Result != nil: // a follower's register is as before
 	case undo.Vote != nil:
 		p.voter.VoteRefused()
 	case undo.Settles != 0:

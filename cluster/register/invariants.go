@@ -28,7 +28,7 @@ func (p *Proposer) assertProgress() {
 	size := 0
 	for _, e := range p.proposals {
 		size += e.size
-		chosen := e.since != 0 && e.round <= p.ended
+		chosen := e.since != 0 && e.round <= p.ended || e.carried && e.Decided
 		invariants.Assert(e.State < Committed || chosen, "register: an entry is committed or applied, but no majority has it")
 		invariants.Assert(e.State < Applied || !e.Undecided(), "register: a prepared entry is applied before its decision")
 		invariants.Assert(e.State == Applied || !e.Spread, "register: an entry is spread before it is applied")

@@ -23,6 +23,7 @@ type Proposer struct {
 	proposals []*Proposal          // the entries of the next version
 	sent      []*Proposal          // the entries of the latest version
 	number    uint64               // of the latest version
+	issued    uint64               // the highest number of any version. Only this field counts the versions of Carry
 	sync      bool                 // the latest version must be synced
 	linear    bool                 // it has a LINEAR entry
 	sentBytes int                  // of sent
@@ -55,9 +56,10 @@ type Proposal struct {
 	// Decided, of a prepared entry, says that its transaction is committed. Forgotten, of a decision, says that nobody will ask for it.
 	Decided, Forgotten bool
 
-	since uint64 // the number of the first version that has it
-	round uint64 // the first round that has it
-	size  int
+	carried bool   // see Carry
+	since   uint64 // the number of the first version that has it
+	round   uint64 // the first round that has it
+	size    int
 }
 
 // Undecided reports whether the entry is prepared, and must not be applied yet.
@@ -187,7 +189,8 @@ func (p *Proposer) Begin() {
 	if !p.changed {
 		return
 	}
-	p.number++
+	p.issued++
+	p.number = p.issued
 	clear(p.sent)
 	p.sent, p.sentBytes = append(p.sent[:0], p.proposals...), p.bytes
 	p.changed, p.sync, p.linear = false, p.number == 1, false

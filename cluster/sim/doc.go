@@ -54,6 +54,7 @@
 //	losses     nodes are lost for good, or are removed while they only seem dead
 //	labels     an operator changes racks and datacenters
 //	sick       nodes announce a full disk, a slow disk or a starved processor
+//	streaks    calm sequences of transactions over several slots, which use multi-steps and end in an ambush
 //	duels, lazy, power, disks, tier, recovery   see their sections
 //	staged     one recipe changes the ring whenever the ring is at rest: laggard, outdate, halfway, shrink, strand or linger
 //	bury, handback, rollback   the recipes of these names

@@ -37,6 +37,7 @@ const (
 	featureHandBack
 	featureRollBack
 	featureParticipants
+	featureStreaks
 	featureCount
 )
 
@@ -74,6 +75,8 @@ var features = [featureCount]struct {
 	featurePower:  {name: "power", share: 0.07, mildest: ProfileChaos, implies: 1<<featureLazy | 1<<featureSpans},
 	featureDisks:  {name: "disks", share: 0.15, mildest: ProfileChaos, fault: 1 << faultDisks},
 	featureTier:   {name: "tier", share: 0.2, mildest: ProfileChaos, fault: 1 << faultTier},
+
+	featureStreaks: {name: "streaks", share: 0.08, mildest: ProfileChaos, fault: 1 << faultDuel, implies: 1 << featureSpans},
 
 	featureRecovery:     {name: "recovery", share: 0.1, mildest: ProfileChaos, implies: 1<<featureSpans | 1<<featureHomes},
 	featureStaged:       {name: "staged", share: 0.15, mildest: ProfileChaos, fault: 1 << faultChanges},

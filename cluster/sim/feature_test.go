@@ -3,6 +3,8 @@ package sim
 import (
 	"strings"
 	"testing"
+
+	"github.com/rondokv/rondo/cluster/wire"
 )
 
 // effectOf returns a count that only grows if a feature does its work.
@@ -15,7 +17,8 @@ func effectOf(f feature, t *Totals) uint64 {
 		featureDocument: *t.ofCheck(checkDocument), featureFilter: *t.ofCheck(checkFilter), featureBackups: t.Checks[checkBackup],
 		featureAudits: t.effects[auditsBegun], featureNearest: t.effects[purgesOfParticipants], featureChanges: t.Finished,
 		featureLabels: t.effects[relabellings], featureSick: t.effects[sickened], featureLosses: t.NodesLost, featureDuels: t.Ambushes,
-		featureLazy: t.BatchesLost, featurePower: min(t.effects[powerCuts], t.audits, t.BatchesLost),
+		featureStreaks: t.slotSteps[wire.SlotPropose],
+		featureLazy:    t.BatchesLost, featurePower: min(t.effects[powerCuts], t.audits, t.BatchesLost),
 		featureDisks: min(t.effects[refetched], t.effects[reserved]), featureTier: t.effects[failedReads],
 		featureRecovery: min(t.Faults[faultDuel], t.once), featureStaged: t.PartitionsMoved, featureBury: min(t.Faults[faultBury], c.RoundsForgot),
 		featureHandBack: t.effects[handBacks], featureRollBack: t.effects[oldDisks], featureParticipants: t.effects[purgesOfParticipants],

@@ -49,7 +49,7 @@ func (t *task) Send(call *span.MultiCall) {
 	n, m, sent := t.node, &call.Message, &sentSteps{call: call}
 	call.Owner = sent
 	for _, s := range m.Steps {
-		t.watch([...]wire.StepKind{wire.SlotLock: wire.StepLock, wire.SlotCompare: wire.StepLock, wire.SlotApply: wire.StepFinish}[s.Kind], s.Slot)
+		t.watch(phaseOf(&s), s.Slot)
 	}
 	if n.spans.sent == nil {
 		n.spans.sent = map[uint64]*sentSteps{}
@@ -69,6 +69,21 @@ func (t *task) Send(call *span.MultiCall) {
 	n.multiReads.whenDurable(seen, func() { sent.end(results) })
 }
 
+// phaseOf returns the kind of the Call that a step replaces.
+func phaseOf(s *wire.SlotStep) wire.StepKind {
+	switch {
+	case len(s.Keys) > 0:
+		return wire.StepLock
+	case s.Kind == wire.SlotApply:
+		return wire.StepFinish
+	case s.Entry == nil:
+		return wire.StepCheck
+	case s.Entry.Prepared():
+		return wire.StepPrepare
+	}
+	return wire.StepCommit
+}
+
 // Drop implements span.Courier. Each drop waits for a time of its own, so a decision may be dropped before the prepared entries.
 func (t *task) Drop(to object.NodeID, d wire.SlotDrop) {
 	n := t.node
@@ -82,6 +97,9 @@ func (t *task) Drop(to object.NodeID, d wire.SlotDrop) {
 		}
 	})
 }
+
+// Flush implements span.Courier. The wait of a drop stands for a slow link then.
+func (*task) Flush() {}
 
 // Await implements span.Courier.
 func (t *task) Await(call *span.MultiCall) {
@@ -118,6 +136,7 @@ func (n *node) stepSlots(m *wire.MultiStep) (results []wire.SlotResult, seen []b
 	results = make([]wire.SlotResult, len(m.Steps))
 	for i := 0; i < len(results) && len(n.parts) > 0; i++ {
 		p, last := n.w.partitionOf(m.Steps[i].Slot), uint64(0)
+		n.trail.HearStep(uint16(p), m, i)
 		n.step(p, func(part *dynamo.Partition) {
 			part.StepSlot(n.time(), m, i, &results[i])
 			last = part.Applied()

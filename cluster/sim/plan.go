@@ -154,6 +154,7 @@ func drawPlanOf(seed uint64, c Config) *plan {
 	p.addVisitorKeys()
 	p.drawRegister(p.rng("register"))
 	p.addLedgers(p.rng("ledgers"), c.Without)
+	p.addStreaks(p.rng("streaks"))
 	p.addRecipeKeys()
 	return p
 }
@@ -200,6 +201,9 @@ func (p *plan) drawRing(r rng) {
 		p.replicas = oneOf(r, 1, 1, 1, 2, 3, 3)
 	case onFlips, onTies, onUsurp:
 		p.replicas = oneOf(r, 3, 3, 3, 5)
+	}
+	if p.has(featureStreaks) {
+		p.replicas = 3
 	}
 	p.slots = oneOf(r, 1024, 4096, 16384)
 	if p.emphasis == onHints {

@@ -20,16 +20,21 @@ func (p *plan) addLedgers(r rng, without FaultSet) {
 	p.clients, p.think = min(p.clients, 2), max(p.think, 400*millisecond) // the syncs of a busy node leave nothing to lose
 	p.scatterGroup(r, p.addLedger(r))
 	p.addLedger(r)
-	if r.chance(0.7) { // among many faults, few transfers get as far as their commit
-		p.loss, p.register.duels = p.loss/10, 5*p.register.duels
-		for f := range faultScheduled {
-			if !p.early.has(f) {
-				p.faults[f].every *= 10
-			}
-		}
+	if r.chance(0.7) {
+		p.calmDown()
 	}
 	if !without.has(faultBlackout) {
 		p.register.cuts = second
+	}
+}
+
+// calmDown makes faults rare. Among many faults, few transactions get as far as their commit.
+func (p *plan) calmDown() {
+	p.loss, p.register.duels = p.loss/10, 5*p.register.duels
+	for f := range faultScheduled {
+		if !p.early.has(f) {
+			p.faults[f].every *= 10
+		}
 	}
 }
 

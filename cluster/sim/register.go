@@ -67,6 +67,9 @@ func (p *plan) addGroup(r rng, level quorum.Choice) {
 	}
 	for range r.between(least, maxGroup) {
 		k := keyPlan{class: oneOf(r, classText, classText, classCounter, classHash, classQueue), slot: slot, group: len(p.register.groups) + 1}
+		if p.has(featureStreaks) && !g.linear() { // no multi-step locks a whole collection
+			k.class = oneOf(r, classText, classCounter)
+		}
 		k.name = []byte(level.String() + k.class.String() + strconv.Itoa(len(p.keys)))
 		// A sweep uses the register only for the sake of LINEAR keys.
 		k.resets, k.expire = r.chance(0.5), r.chance(0.5) && g.linear() && k.class != classQueue
@@ -269,6 +272,9 @@ func (w *world) scheduleDuels() {
 	g, duels, cuts := &w.plan.register, transactor{w, w.plan.rng("duels")}, transactor{w, w.plan.rng("power cuts")}
 	if g.duels > 0 {
 		w.repeat(duels.r, g.duels, duels.duel)
+	}
+	if w.plan.has(featureStreaks) {
+		transactor{w, w.plan.rng("streak")}.scheduleStreaks()
 	}
 	if g.cuts > 0 {
 		w.repeat(cuts.r, g.cuts, cuts.cutAllPower)

@@ -119,9 +119,9 @@ type Totals struct {
 	recoveries [recovery.Decisions]uint64
 	contended  uint64 // checks of I62
 	homes      [homeEvents]uint64
-	slotSteps  [wire.SlotApply + 1]uint64 // that were done, by kind
-	audits     uint64                     // checks of I44
-	features   [featureCount]uint64       // runs that have each
+	slotSteps  [wire.SlotVote + 1]uint64 // that were done, by kind
+	audits     uint64                    // checks of I44
+	features   [featureCount]uint64      // runs that have each
 	effects    [effects]uint64
 	once       uint64 // checks of I42 on writes that were evaluated more than once
 
@@ -250,7 +250,8 @@ func (t *Totals) WriteTo(out io.Writer) (int64, error) {
 		p.text(" %v %d", k, t.messages[k])
 	}
 	p.line("")
-	p.line("multi-steps   locked %d, compared %d, applied %d", t.slotSteps[wire.SlotLock], t.slotSteps[wire.SlotCompare], t.slotSteps[wire.SlotApply])
+	p.line("multi-steps   locked %d, compared %d, checked %d, proposed %d, voted %d, applied %d", t.slotSteps[wire.SlotLock], t.slotSteps[wire.SlotCompare],
+		t.slotSteps[wire.SlotCheck], t.slotSteps[wire.SlotPropose], t.slotSteps[wire.SlotVote], t.slotSteps[wire.SlotApply])
 	p.line("disks         batches %d, lost in crashes %d, refused %d; hint rows %d", t.Batches, t.BatchesLost, t.Refused, t.HintRows)
 	c := &t.Core
 	p.line("core          passed %d, differing %d, write-backs %d, repairs %d, conflicts %d, re-issues %d, hints stored %d, replayed %d, dropped %d, refused %d, unclear %d, speculations %d, over budget %d",

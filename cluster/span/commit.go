@@ -14,15 +14,16 @@ import (
 // committer takes an attempt that was evaluated through two-phase commit.
 type committer struct {
 	*attempt
-	readers []*part // the slots that were only read
-	writers []*part // the first is the home slot
-	steps   []*Call // by writer: the Commit, and the Prepares
+	readers []*part  // the slots that were only read
+	writers []*part  // the first is the home slot
+	steps   []*Call  // by writer: the Commit, and the Prepares
+	carrier *stepper // nil: Prepare, Check and Commit are Calls
 }
 
 func commit(a *attempt) error {
 	c := committer{attempt: a}
 	keys, written := a.Op.Reads().Keys, a.assembly.Written()
-	a.release(c.chooseHome(c.sortParts(keys, written)))
+	a.releaseUnchanged(c.chooseHome(c.sortParts(keys, written)))
 	err := c.makeEntries(keys, written)
 	if err == nil {
 		err = c.prepare()
@@ -45,7 +46,7 @@ func commit(a *attempt) error {
 		a.release(slices.Concat(c.readers, c.writers))
 		return err
 	}
-	a.release(c.readers)
+	a.releaseUnchanged(c.readers)
 	if !c.finish() || !met {
 		return timeout(dynamo.Unknown)
 	}
@@ -59,17 +60,18 @@ func mayTakeEffect(err error) bool {
 
 // sortParts finds the readers and the writers, and returns the slots that were not touched.
 func (c *committer) sortParts(keys []object.KeyRef, written []bool) (untouched []*part) {
-	writes := make(map[*part]bool, len(c.parts))
+	n := len(c.parts)
+	c.writers, c.Touched = make([]*part, 0, n), make([]object.Slot, 0, n)
 	for i := range written {
 		p := c.keys[nameOf(keys[i])].part
-		writes[p] = writes[p] || written[i]
+		p.touched, p.changed = true, p.changed || written[i]
 	}
 	for _, p := range c.parts {
-		switch changed, touched := writes[p]; {
-		case !touched:
+		switch {
+		case !p.touched:
 			untouched = append(untouched, p)
 			continue
-		case changed:
+		case p.changed:
 			c.writers, c.Written = append(c.writers, p), append(c.Written, p.slot)
 		default:
 			c.readers = append(c.readers, p)
@@ -86,19 +88,19 @@ func (c *committer) makeEntries(keys []object.KeyRef, written []bool) error {
 	}
 	delay := uint32(c.delay() / dynamo.Millisecond)
 	frees := c.assembly.Frees()
-	steps := make(map[*part]*wire.Step, len(c.writers))
+	c.steps = make([]*Call, 0, len(c.writers))
 	sync := c.assembly.NeedsSync()
 	for i, p := range c.writers {
 		e := &wire.Entry{Stamp: c.stamp.Tick(i), Last: c.stamp.Tick(c.ticks - 1).HLC, Slot: p.slot}
 		e.Sync = sync
 		e.Linear, e.Span = c.WriteLevel.Level == quorum.Linear, &wire.Span{ID: c.id, Prepared: true, Home: c.writers[0].slot}
-		call := newCall(p.slot, c.WriteLevel, wire.Step{Kind: wire.StepPrepare, ID: c.id, Token: p.token, Delay: delay, Frees: frees, Entry: e})
-		c.steps, steps[p] = append(c.steps, call), &call.Step.Step
+		call := p.newCall(c.WriteLevel, wire.Step{Kind: wire.StepPrepare, ID: c.id, Token: p.token, Delay: delay, Frees: frees, Entry: e})
+		c.steps, p.step = append(c.steps, call), &call.Step.Step
 	}
 	home := &c.steps[0].Step
 	home.Kind, home.Entry.Span.Prepared, home.Entry.Span.Others = wire.StepCommit, false, slotsOf(c.writers[1:])
 	for i := range written {
-		if s := steps[c.keys[nameOf(keys[i])].part]; s != nil {
+		if s := c.keys[nameOf(keys[i])].part.step; s != nil {
 			if err := c.assembly.AddKey(s, i, keys[i], written[i]); err != nil {
 				return err
 			}
@@ -131,9 +133,10 @@ func (c *committer) delay() dynamo.Time {
 func (c *committer) prepare() error {
 	calls := slices.Clone(c.steps[min(len(c.steps), 1):])
 	for _, p := range c.readers {
-		calls = append(calls, newCall(p.slot, atQuorum(), wire.Step{Kind: wire.StepCheck, ID: c.id, Token: p.token, Last: len(c.writers) == 0}))
+		calls = append(calls, p.newCall(atQuorum(), wire.Step{Kind: wire.StepCheck, ID: c.id, Token: p.token, Last: len(c.writers) == 0}))
 	}
-	return run(c.host, calls, func(call *Call) error {
+	c.carrier = c.newCarrier()
+	return run(c.host, c.carry(calls), func(call *Call) error {
 		if err := call.failure(); err != nil {
 			return err
 		}
@@ -161,7 +164,7 @@ func (c *committer) decide() (committed, met bool, err error) {
 	call.Step.Entry.Span.Until = until
 	var failures pauses
 	for cause := errLost; ; {
-		c.host.Run([]*Call{call})
+		c.runDecision(call)
 		switch err := call.failure(); {
 		case err == nil:
 			return true, call.Step.Reply.Verdict == wire.VerdictDone || dynamo.MajorityMeets(c.WriteLevel.Level), nil
@@ -178,12 +181,19 @@ func (c *committer) decide() (committed, met bool, err error) {
 	}
 }
 
+// answersEarly reports whether the answer precedes Finish, because the client's later reads will meet the prepared entries. A large
+// transaction waits even so: SCAN waits only briefly for entries. REQUIRES: prepare has succeeded.
+func (c *committer) answersEarly() bool {
+	prepares := c.steps[1:]
+	enough := !slices.ContainsFunc(prepares, func(call *Call) bool { return !call.Step.Reply.Enough })
+	small := len(prepares) <= window && c.bytes <= wire.LongAbove
+	return c.Detach != nil && len(prepares) > 0 && small && enough && meetsEntries(c.ReadLevel)
+}
+
 // finish has the prepared entries applied. It reports whether their rows meet the level.
-//
-// It does not wait if the client's later reads will meet these entries. A large transaction waits even so: SCAN waits only briefly for entries.
 func (c *committer) finish() (met bool) {
 	f := c.finisher()
-	if c.Detach == nil || len(f.left) == 0 || len(f.left) > window || c.bytes > wire.LongAbove || !f.enough() || !meetsEntries(c.ReadLevel) {
+	if !c.answersEarly() {
 		return f.conclude(c.host, f.send(c.host), c.host.Post)
 	}
 	a := c.applyTogether(f)

@@ -60,7 +60,7 @@ func (ls *loans) askHome(calls []*Call) []*Call {
 // chooseHome moves the slot of the decision to the front of the writers. It returns the slots that stay untouched.
 func (c *committer) chooseHome(untouched []*part) []*part {
 	var home *part
-	switch local := slices.IndexFunc(c.writers, func(p *part) bool { return p.local }); {
+	switch local := slices.IndexFunc(c.writers, func(p *part) bool { return p.lender == c.Options.ID }); {
 	case c.Home != nil && len(c.writers) > 0:
 		home = c.bySlot[c.Home.Slot]
 	case local > 0: // a decision at this node needs no forward

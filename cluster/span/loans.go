@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"github.com/rondokv/rondo/cluster/dynamo"
+	"github.com/rondokv/rondo/cluster/quorum"
 	"github.com/rondokv/rondo/cluster/wire"
 	"github.com/rondokv/rondo/engine/object"
 )
@@ -22,19 +23,37 @@ type loans struct {
 	bySlot map[object.Slot]*part
 	keys   map[keyName]*loan
 	bytes  int // of the latest loan of each key, and of the rows to commit
+
+	stepper *stepper // of the latest lock by multi-steps; nil if there was none
+	crowded bool     // wire.SlotResult.Crowded, of any slot
 }
 
 // part is a slot in which the attempt has asked for locks.
 type part struct {
-	slot  object.Slot
-	token uint64 // 0: no lock has succeeded
-	first bool   // object.Input.First
-	local bool   // this node is its primary
+	slot   object.Slot
+	token  uint64        // 0: no lock has succeeded
+	first  bool          // object.Input.First
+	lender object.NodeID // the primary that has its hold
+	voter  object.NodeID // the follower to which multi-steps have carried its entry; 0: none
 	// together says that multi-steps have locked all its keys.
 	together bool
 
 	call    *Call   // that is being put together
 	waiting []*want // by key of call
+	spare   *Call   // that has ended without reaching a partition, which could still refer to it
+
+	// Of the evaluation that counts:
+	touched, changed bool
+	step             *wire.Step // its Prepare or Commit
+}
+
+func (p *part) newCall(level quorum.Choice, step wire.Step) *Call {
+	c := p.spare
+	if c == nil {
+		return newCall(p.slot, level, step)
+	}
+	*c, p.spare = Call{Slot: p.slot, Level: level, Step: dynamo.SpanStep{Step: step}}, nil
+	return c
 }
 
 type keyName struct {
@@ -111,6 +130,10 @@ func (ls *loans) borrow(wants []want, likely []object.KeyRef) error {
 		return err
 	}
 	var calls []*Call
+	if ls.bySlot == nil {
+		n := min(len(wants)+len(likely), maxMultiKeys)
+		ls.bySlot, ls.keys, ls.parts, calls = make(map[object.Slot]*part, n), make(map[keyName]*loan, n), make([]*part, 0, n), make([]*Call, 0, n)
+	}
 	count := len(ls.keys)
 	ends := len(ls.parts) == 0 && len(wants)+len(likely) <= maxKeysWithEnds
 	if len(ls.parts) == 0 && ls.t.Home != nil {
@@ -197,9 +220,6 @@ func (ls *loans) askLikely(calls []*Call, wants []want, likely []object.KeyRef, 
 func (ls *loans) partOf(calls []*Call, slot object.Slot) (*part, []*Call) {
 	p := ls.bySlot[slot]
 	if p == nil {
-		if ls.bySlot == nil {
-			ls.bySlot, ls.keys = make(map[object.Slot]*part), make(map[keyName]*loan)
-		}
 		p = &part{slot: slot, first: true}
 		ls.bySlot[slot], ls.parts = p, append(ls.parts, p)
 	}
@@ -267,7 +287,7 @@ func (ls *loans) take(c *Call) error {
 		return err
 	}
 	ls.t.noteRival(c.Slot, reply.Rival)
-	p.token, p.first, p.local = reply.Token, reply.First, reply.Lender.Node == ls.t.Options.ID
+	p.token, p.first, p.lender = reply.Token, reply.First, reply.Lender.Node
 	for i, w := range waiting {
 		name := nameOf(w.ref)
 		if old := ls.keys[name]; old != nil {

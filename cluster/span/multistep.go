@@ -12,8 +12,11 @@ import (
 // A Call costs an operation in each partition that it passes. So a small transaction on healthy replicas first tries multi-steps, which
 // take one message for each node and phase, and no operation:
 //
-//	Lock      SlotLock at the primary ── SlotCompare at one follower
-//	Finish    SlotApply at all replicas ── SlotDrop at the primary, which at the home slot is Forget
+//	Lock              SlotLock at the primary ── SlotCompare at one follower
+//	Check             SlotCheck at the primary ── SlotVote at one follower
+//	Prepare, Commit   SlotPropose at the primary ── SlotVote at one follower
+//	Finish            SlotApply at all replicas ── SlotDrop at the primary, which at the home slot is Forget
+//	Release           SlotDrop at the primary
 //
 // A multi-step never waits for keys, merges or repairs. A slot whose step is declined or not answered continues with a Call.
 
@@ -30,6 +33,8 @@ type Courier interface {
 	Await(*MultiCall)
 	// Drop sends a drop to a node, which may be this one. The drop may wait briefly for another message, and may be lost.
 	Drop(to object.NodeID, d wire.SlotDrop)
+	// Flush sends the drops that wait.
+	Flush()
 }
 
 // MultiCall is the steps for one node.
@@ -57,6 +62,7 @@ type stepper struct {
 	self     object.NodeID
 	template wire.MultiStep
 	healthy  []ring.NodeID // as far as the Courier was asked
+	room     int           // how many steps a new call will probably get
 }
 
 // newStepper returns nil if the transaction cannot use multi-steps.
@@ -97,8 +103,8 @@ func (s *stepper) serves(c Courier, slot object.Slot) bool {
 	return slices.Contains(list, ring.NodeID(s.self)) || slices.ContainsFunc(list, s.near)
 }
 
-// comparer chooses the follower that compares a slot: this node, else a node of this datacenter, else a node that the wave asks anyway.
-func (s *stepper) comparer(slot object.Slot, w wave) object.NodeID {
+// follower chooses the follower that compares or votes: this node, else a node of this datacenter, else a node that the wave asks anyway.
+func (s *stepper) follower(slot object.Slot, w wave) object.NodeID {
 	followers := s.replicas(slot)[1:]
 	a, b := followers[int(slot)%len(followers)], followers[(int(slot)+1)%len(followers)]
 	switch {
@@ -128,28 +134,28 @@ func (w wave) find(to object.NodeID) *MultiCall {
 func (s *stepper) add(w *wave, to object.NodeID, step wire.SlotStep, item int) {
 	c := w.find(to)
 	if c == nil {
-		const room = 8
-		c = &MultiCall{To: to, Message: s.template, items: make([]int, 0, room)}
-		c.Message.Steps, *w = make([]wire.SlotStep, 0, room), append(*w, c)
+		c = &MultiCall{To: to, Message: s.template, items: make([]int, 0, s.room)}
+		c.Message.Steps, *w = make([]wire.SlotStep, 0, s.room), append(*w, c)
 	}
 	c.Message.Steps, c.items = append(c.Message.Steps, step), append(c.items, item)
 }
 
 // send sends a wave. The peers come first, so they work while this node does.
-func (s *stepper) send(c Courier, now object.HLC, w wave) {
+func (s *stepper) send(c Courier, now object.HLC, w wave, patience dynamo.Time) {
 	for _, call := range w {
-		m := &call.Message
-		if m.HLC = now; call.To == s.self {
-			continue
+		call.Message.HLC = now
+		call.limit(patience)
+		if call.To != s.self {
+			c.Send(call)
 		}
-		if m.Steps[0].Kind == wire.SlotCompare { // locks come first
-			m.Budget = min(m.Budget, uint32(comparePatience/dynamo.Millisecond))
-		}
-		c.Send(call)
 	}
 	if own := w.find(s.self); own != nil {
 		c.Send(own)
 	}
+}
+
+func (c *MultiCall) limit(patience dynamo.Time) {
+	c.Message.Budget = min(c.Message.Budget, uint32(patience/dynamo.Millisecond))
 }
 
 func (w wave) await(c Courier) {
@@ -159,14 +165,14 @@ func (w wave) await(c Courier) {
 }
 
 // eachDone calls fn for the steps that were done.
-func (w wave) eachDone(fn func(item int, step *wire.SlotStep, result *wire.SlotResult)) {
+func (w wave) eachDone(fn func(c *MultiCall, step int)) {
 	for _, c := range w {
 		if len(c.Results) != len(c.items) {
 			continue
 		}
-		for i, item := range c.items {
+		for i := range c.items {
 			if c.Results[i].Done {
-				fn(item, &c.Message.Steps[i], &c.Results[i])
+				fn(c, i)
 			}
 		}
 	}
@@ -182,17 +188,36 @@ func (ls *loans) lockTogether(calls []*Call) (left []*Call, err error) {
 	if s == nil || slices.ContainsFunc(calls, func(c *Call) bool { return !s.serves(t.courier, c.Slot) }) {
 		return calls, nil
 	}
-	for i, agreed := range s.lock(t.courier, ls.host, calls) {
-		if !agreed {
+	ls.stepper = s
+	for i, o := range s.lock(t.courier, ls.host, calls) {
+		if !o.agreed() {
 			left = append(left, calls[i]) // it joins the hold, if there is one
 			continue
 		}
+		calls[i].Step.Reply, ls.crowded = o.result.Loan(), ls.crowded || o.result.Crowded
 		if err := ls.take(calls[i]); err != nil {
 			return nil, err
 		}
-		ls.bySlot[calls[i].Slot].together = true
+		p := ls.bySlot[calls[i].Slot]
+		p.together, p.spare = true, calls[i]
 	}
 	return left, nil
+}
+
+// releaseUnchanged is release for slots without an entry.
+func (ls *loans) releaseUnchanged(parts []*part) {
+	var left []*part
+	for _, p := range parts {
+		if p.together {
+			ls.t.courier.Drop(p.lender, wire.SlotDrop{Attempt: ls.id, Slot: p.slot})
+		} else {
+			left = append(left, p)
+		}
+	}
+	if len(left) < len(parts) {
+		ls.t.courier.Flush()
+	}
+	ls.release(left)
 }
 
 // firstAndSmall reports whether locks are the first of their slots, and ask for little. A multi-step gets no more time for its size.
@@ -219,106 +244,18 @@ func mayBeMany(e object.ElementRef) bool {
 	return len(e.Sub) == 0 && !e.Count
 }
 
-// lock gives the calls their replies. It returns, by call, whether a majority has the lent rows.
-//
-// Invariant: a follower compares after the primary has locked. An earlier comparison could miss a write that the primary lacks too.
-func (s *stepper) lock(c Courier, h Host, calls []*Call) (agreed []bool) {
+// lock runs locks. Where a follower agrees, a majority has the lent rows.
+func (s *stepper) lock(c Courier, h Host, calls []*Call) []outcome {
 	s.template.Patience, s.template.Lasts, s.template.Home = calls[0].Step.Patience, calls[0].Step.Lasts, calls[0].Step.Home
-	var own, peers, last wave
-	for i, call := range calls {
-		w, to := &peers, s.primary(call.Slot)
-		if to == s.self {
-			w = &own
+	x := exchange{stepper: s, calls: calls, patience: multiPatience, followerPatience: comparePatience}
+	x.atPrimary = func(call *Call, _ wave) wire.SlotStep {
+		return wire.SlotStep{Kind: wire.SlotLock, Slot: call.Slot, Keys: call.Step.Keys}
+	}
+	x.atFollower = func(step *wire.SlotStep, r *wire.SlotResult, w wave) (object.NodeID, wire.SlotStep) {
+		if len(r.Digests) != len(step.Keys) {
+			return 0, wire.SlotStep{}
 		}
-		s.add(w, to, wire.SlotStep{Kind: wire.SlotLock, Slot: call.Slot, Keys: call.Step.Keys}, i)
+		return s.follower(step.Slot, w), wire.SlotStep{Kind: wire.SlotCompare, Slot: step.Slot, Keys: step.Keys, Digests: r.Digests}
 	}
-	s.send(c, h.Now(), own)
-	s.addCompares(&peers, own)
-	s.send(c, h.Now(), peers)
-	peers.await(c)
-	s.addCompares(&last, peers)
-	s.send(c, h.Now(), last)
-	last.await(c)
-	own.await(c)
-
-	lent, same := make([]bool, len(calls)), make([]bool, len(calls))
-	slices.Concat(own, peers, last).eachDone(func(i int, step *wire.SlotStep, result *wire.SlotResult) {
-		if step.Kind == wire.SlotCompare {
-			same[i] = true
-			return
-		}
-		lent[i], calls[i].Step.Reply = true, result.Loan()
-	})
-	for i := range lent {
-		lent[i] = lent[i] && same[i]
-	}
-	return lent
-}
-
-// addCompares adds a SlotCompare to a wave for each loan of an earlier wave.
-func (s *stepper) addCompares(w *wave, locks wave) {
-	locks.eachDone(func(i int, step *wire.SlotStep, result *wire.SlotResult) {
-		if step.Kind == wire.SlotLock && len(result.Digests) == len(step.Keys) {
-			s.add(w, s.comparer(step.Slot, *w), wire.SlotStep{Kind: wire.SlotCompare, Slot: step.Slot, Keys: step.Keys, Digests: result.Digests}, i)
-		}
-	})
-}
-
-// applier has prepared entries applied by multi-steps.
-type applier struct {
-	*stepper
-	slots []preparedSlot
-	sent  wave
-	home  bool // the home slot may use multi-steps too
-}
-
-// applyTogether sends SlotApply for the entries that qualify, and removes them from the finisher. It returns nil if there are none.
-//
-// These rows do not travel behind the primary's earlier messages. So only slots qualify whose keys were free and in sync at the Lock.
-func (c *committer) applyTogether(f *finisher) *applier {
-	s := newStepper(c.Transaction, c.id)
-	if s == nil {
-		return nil
-	}
-	qualifies := func(slot object.Slot) bool { return c.bySlot[slot].together && s.serves(c.courier, slot) }
-	a, left := &applier{stepper: s, home: qualifies(f.home)}, f.left[:0]
-	for _, p := range f.left {
-		if !qualifies(p.slot) {
-			left = append(left, p)
-			continue
-		}
-		for _, id := range s.replicas(p.slot) {
-			s.add(&a.sent, object.NodeID(id), wire.SlotStep{Kind: wire.SlotApply, Slot: p.slot}, len(a.slots))
-		}
-		a.slots = append(a.slots, p)
-	}
-	if f.left = left; len(a.slots) == 0 {
-		return nil
-	}
-	s.send(c.courier, c.host.Now(), a.sent)
-	return a
-}
-
-// conclude is finisher.conclude for a transaction with an applier. calls are the ended calls of the finisher.
-//
-// An entry is dropped only if all replicas have its rows. Otherwise Finish has the primary send the rows, or keep hints.
-func (a *applier) conclude(h Host, f *finisher, calls []*Call) {
-	c := h.(Courier)
-	a.sent.await(c)
-	stored := make([]int, len(a.slots))
-	a.sent.eachDone(func(i int, _ *wire.SlotStep, _ *wire.SlotResult) { stored[i]++ })
-	drop := func(slot object.Slot) { c.Drop(a.primary(slot), wire.SlotDrop{Attempt: f.id, Slot: slot}) }
-	missed := finisher{id: f.id, level: f.level}
-	for i, p := range a.slots {
-		if stored[i] == len(a.replicas(p.slot)) {
-			drop(p.slot)
-		} else {
-			missed.left = append(missed.left, p)
-		}
-	}
-	if f.left = append(f.left, missed.left...); a.home && len(f.left) == 0 {
-		drop(f.home)
-		return
-	}
-	f.conclude(h, append(calls, missed.send(h)...), h.Run)
+	return x.run(c, h)
 }

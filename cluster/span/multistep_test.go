@@ -18,12 +18,15 @@ type scriptedCourier struct {
 	ring     *ring.Ring
 	sick     object.NodeID
 	declined string
+	carries  bool // no register is crowded
 	dropped  []object.Slot
 	locked   []object.Slot // whose replies have been awaited, or are this node's
 }
 
 func (c *scriptedCourier) Ring() *ring.Ring              { return c.ring }
 func (c *scriptedCourier) Healthy(id object.NodeID) bool { return id != c.sick }
+
+func (*scriptedCourier) Flush() {}
 
 func (c *scriptedCourier) Drop(to object.NodeID, d wire.SlotDrop) {
 	if c.dropped = append(c.dropped, d.Slot); c.roleOf(to, d.Slot) != "primary" {
@@ -54,8 +57,11 @@ func (c *scriptedCourier) Await(call *MultiCall) {
 		return
 	}
 	for _, s := range call.Message.Steps {
-		name := fmt.Sprint([]string{"", "lock", "compare", "apply"}[s.Kind], " ", s.Slot, " at ", c.roleOf(call.To, s.Slot))
-		r := wire.SlotResult{Done: name != c.declined}
+		name := fmt.Sprint([]string{"", "lock", "compare", "apply", "check", "propose", "vote"}[s.Kind], " ", s.Slot, " at ", c.roleOf(call.To, s.Slot))
+		r := wire.SlotResult{Done: name != c.declined, Crowded: !c.carries, Lender: object.Stamp{Node: call.To}, Carried: new(wire.Carried)}
+		if s.Kind == wire.SlotLock && !c.carries {
+			r.Lender.Node = 0 // so the first slot is the home slot
+		}
 		if s.Kind == wire.SlotLock && r.Done {
 			c.locked, r.Token, r.Digests = append(c.locked, s.Slot), tokenOf(s.Slot), make([]uint64, len(s.Keys))
 			for _, k := range s.Keys {
@@ -77,8 +83,8 @@ func TestMultiSteps(t *testing.T) {
 		sick                      object.NodeID
 	}{
 		"all steps are done":      {script: commits, dropped: "[2 3 1]"},
-		"a key is locked":         {declined: "lock 2 at primary", script: "lock 2\n" + commits + "finish 2\n forget 1", dropped: "[3]"},
-		"a follower differs":      {declined: "compare 3 at follower", script: "lock 3\n" + commits + "finish 3\n forget 1", dropped: "[2]"},
+		"a key is locked":         {declined: "lock 2 at primary", script: "lock 2\n" + commits + "finish 2", dropped: "[3 1]"},
+		"a follower differs":      {declined: "compare 3 at follower", script: "lock 3\n" + commits + "finish 3", dropped: "[2 1]"},
 		"the home slot is locked": {declined: "lock 1 at primary", script: "lock 1\n" + commits + "forget 1", dropped: "[2 3]"},
 		"an entry is missing":     {declined: "apply 2 at follower", script: commits + "finish 2\n forget 1", dropped: "[3]"},
 		"the leader has changed":  {declined: "apply 3 at primary", script: commits + "finish 3\n forget 1", dropped: "[2]"},
@@ -94,6 +100,32 @@ func TestMultiSteps(t *testing.T) {
 				}
 				then(h)
 			}
+			if err := tx.Run(h); err != nil || fmt.Sprint(h.dropped) != c.dropped {
+				t.Errorf("the error is %v, and the slots %v are dropped", err, h.dropped)
+			}
+		})
+	}
+}
+
+func TestCarriedVotes(t *testing.T) {
+	others, err := ring.Build([]ring.Node{{ID: 2, Weight: 1}, {ID: 3, Weight: 1}, {ID: 4, Weight: 1}}, ring.Options{Replicas: 3, SlotsPerPartition: 1})
+	if err != nil {
+		t.Fatal(err)
+	}
+	for declined, c := range map[string]struct{ script, dropped string }{
+		"nothing":              {"", "[3 2 1]"},
+		"propose 2 at primary": {"prepare 2 = enough", "[3 2 1]"},
+		"vote 2 at follower":   {"prepare 2 = enough", "[3 2 1]"},
+		"check 3 at primary":   {"check 3", "[3 2 1]"},
+		"vote 3 at follower":   {"check 3", "[3 2 1]"},
+		"vote 1 at follower":   {"commit 1", "[3 2 1]"},
+		"apply 1 at follower":  {"finish 1\n forget 1", "[3 2]"},
+		"apply 2 at primary":   {"finish 2\n forget 1", "[3]"},
+	} {
+		t.Run(declined, func(t *testing.T) {
+			h := &scriptedCourier{scriptedHost: newScriptedHost(t, c.script), ring: others, declined: declined, carries: true}
+			tx := transactionOf(&testOp{keys: keysOf("w1 w2 r3")})
+			tx.Detach = func(_ []*Call, then func(Host)) { then(h) }
 			if err := tx.Run(h); err != nil || fmt.Sprint(h.dropped) != c.dropped {
 				t.Errorf("the error is %v, and the slots %v are dropped", err, h.dropped)
 			}

@@ -133,10 +133,14 @@
 //	Remind      reserved u8, 0
 //	MultiRead   guarded u8 | n slots, each: slot u16 | states u8 | n keys, each db u8 and name bytes
 //	MultiReadReply  status u8 | n slots, each digest u64 and states bytes
-//	MultiStep   flags u8 | home slot u16 ? | attempt stamp | patience ms u32 | lasts ms u32 | n steps | n drops, each attempt stamp and slot u16
-//	  step      kind u8 (1 lock, 2 compare, 3 apply) | slot u16 | n keys, as in a Step | for kind 2: a digest u64 of each key
+//	MultiStep   flags u8 (1 last) | home slot u16 ? | attempt stamp | patience, lasts, delay: each ms u32 | n steps | n drops, each stamp and slot u16
+//	  step      kind u8 (1 lock, 2 compare) | slot u16 | n keys, as in a Step | for kind 2: a digest u64 of each key
+//	  step      kind u8 (3 apply, 4 check, 5 propose, 6 vote) | slot u16 | peer u64 | has entry u8 | entry ?
+//	            | for kinds 4 and 5: token u64, and a note of each key as in a Step | for kind 6: carried
+//	  carried   hlc u64 | version | n kept stamps | n entries
 //	MultiStepReply  status u8 | n results
-//	  result    flags u8 (1 done, 2 first) | n | if n is not 0: token u64 | lender stamp | disowned hlc u64 | n digests u64 | n lent keys, each bytes
+//	  result    flags u8 (1 done, 2 first, 4 crowded, 8 has carried) | carried ? | n
+//	            | if n is not 0: token u64 | lender stamp | disowned hlc u64 | n digests u64 | n lent keys, each bytes
 //	Envelope    first budget u32 | n parts
 //	  part      kind u8 | flags u8 | partition u16 | id u64 | epoch u64 ? | hlc u64 ? | asker u64 ? | budget u32 ? | length u16 | body
 //	  flags     1, 2, 4 and 8 announce these four fields. A missing field is that of the previous part, or 0 in the first part

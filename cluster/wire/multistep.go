@@ -11,42 +11,23 @@ import (
 type MultiStep struct {
 	Header
 	Attempt object.Stamp // Step.ID. Only a first attempt locks by MultiStep, so it is Step.Age too
-	// Patience, Lasts and Home are those of Step, for all locks.
-	Patience, Lasts uint32
-	Home            Home
-	Steps           []SlotStep
+	// These fields are those of Step, for all steps.
+	Patience, Lasts, Delay uint32
+	Last                   bool
+	Home                   Home
+	Steps                  []SlotStep
 	// Drops are those of earlier transactions. They get no result.
 	Drops []SlotDrop
 }
 
-// SlotDrop has a primary drop a prepared entry whose rows all replicas have stored, or a decision that nobody will ask for.
+// SlotDrop has a primary drop a prepared entry whose rows all replicas have stored, or a decision that nobody will ask for. In a slot
+// without an entry, it frees the keys.
 type SlotDrop struct {
 	Attempt object.Stamp
 	Slot    object.Slot
 }
 
 const slotDropLen = stampLen + 2
-
-// SlotStepKind says what a SlotStep asks of a replica. Values are for ever: append only.
-type SlotStepKind uint8
-
-// The kinds of step. Each may be repeated.
-const (
-	// SlotLock is a first StepLock that reads only the primary's rows. Its loan counts once a SlotCompare has succeeded.
-	SlotLock SlotStepKind = iota + 1
-	// SlotCompare asks a follower whether it has the rows that a SlotLock has returned.
-	SlotCompare
-	// SlotApply has a replica store the rows of its prepared entry. The transaction is committed.
-	SlotApply
-)
-
-// SlotStep is one slot of a MultiStep.
-type SlotStep struct {
-	Kind    SlotStepKind
-	Slot    object.Slot
-	Keys    []AskedKey // of SlotLock and SlotCompare
-	Digests []uint64   // of SlotCompare, by key
-}
 
 // Kind returns KindMultiStep.
 func (*MultiStep) Kind() Kind { return KindMultiStep }
@@ -57,26 +38,19 @@ func (m *MultiStep) bodySize() (s sizer) {
 	if m.Home != 0 {
 		s.add(2)
 	}
-	s.add(1 + stampLen + 4 + 4 + uvarintLen(len(m.Steps)) + uvarintLen(len(m.Drops)) + slotDropLen*len(m.Drops))
+	s.add(1 + stampLen + 3*4 + uvarintLen(len(m.Steps)) + uvarintLen(len(m.Drops)) + slotDropLen*len(m.Drops))
 	for i := range m.Steps {
-		step := &m.Steps[i]
-		s.bound(len(step.Keys), MaxKeys)
-		s.add(1 + 2 + uvarintLen(len(step.Keys)) + 8*len(step.Digests))
-		for _, k := range step.Keys {
-			s.add(1 + bytesLen(k.Ref.Name) + bytesLen(k.Refs))
-		}
+		s.slotStep(&m.Steps[i])
 	}
 	return s
 }
 
 func (m *MultiStep) appendBody(dst []byte) []byte {
-	dst = appendStamp(appendFlagsAndHome(dst, 0, m.Home), m.Attempt)
+	dst = appendStamp(appendFlagsAndHome(dst, bit(m.Last, 1), m.Home), m.Attempt)
 	dst = binary.BigEndian.AppendUint32(binary.BigEndian.AppendUint32(dst, m.Patience), m.Lasts)
-	dst = binary.AppendUvarint(dst, uint64(len(m.Steps)))
+	dst = binary.AppendUvarint(binary.BigEndian.AppendUint32(dst, m.Delay), uint64(len(m.Steps)))
 	for i := range m.Steps {
-		step := &m.Steps[i]
-		dst = appendAskedKeys(binary.BigEndian.AppendUint16(append(dst, byte(step.Kind)), uint16(step.Slot)), step.Keys)
-		dst = appendDigests(dst, step.Digests)
+		dst = appendSlotStep(dst, &m.Steps[i])
 	}
 	dst = binary.AppendUvarint(dst, uint64(len(m.Drops)))
 	for _, d := range m.Drops {
@@ -87,15 +61,11 @@ func (m *MultiStep) appendBody(dst []byte) []byte {
 
 func decodeMultiStep(r reader, h Header) (Message, error) {
 	const minStep = 4
-	m := &MultiStep{Header: h, Home: r.home(r.flags(hasHome)), Attempt: r.stamp(), Patience: r.Uint32(), Lasts: r.Uint32()}
+	f := r.flags(1 | hasHome)
+	m := &MultiStep{Header: h, Last: f&1 != 0, Home: r.home(f), Attempt: r.stamp(), Patience: r.Uint32(), Lasts: r.Uint32(), Delay: r.Uint32()}
 	m.Steps = sliceOf[SlotStep](r.Count(minStep, object.SlotCount))
 	for i := range m.Steps {
-		step := &m.Steps[i]
-		step.Kind, step.Slot, step.Keys = SlotStepKind(r.Uint8()), r.slot(), r.askedKeys()
-		r.Require(step.Kind >= SlotLock && step.Kind <= SlotApply && (len(step.Keys) == 0) == (step.Kind == SlotApply))
-		if step.Kind == SlotCompare {
-			step.Digests = r.digests(len(step.Keys))
-		}
+		r.slotStep(&m.Steps[i], m.Attempt)
 	}
 	m.Drops = sliceOf[SlotDrop](r.Count(slotDropLen, object.SlotCount))
 	for i := range m.Drops {
@@ -129,6 +99,8 @@ type MultiStepReply struct {
 // SlotResult is the result of a SlotStep. The zero value says that the step was declined, so the slot needs a Step.
 type SlotResult struct {
 	Done bool
+	// Crowded, of SlotLock, says that many transactions use the register. They should share its rounds, and send no SlotPropose.
+	Crowded bool
 
 	// Of SlotLock, as in StepReply:
 	First    bool
@@ -137,6 +109,8 @@ type SlotResult struct {
 	Disowned object.HLC
 	Keys     [][]byte
 	Digests  []uint64 // by key
+
+	Carried *Carried // of SlotCheck and SlotPropose
 }
 
 // Loan returns the result of a SlotLock as the reply to a StepLock.
@@ -154,6 +128,9 @@ func (m *MultiStepReply) bodySize() (s sizer) {
 		keys := m.Results[i].Keys
 		s.bound(len(keys), MaxKeys)
 		s.add(1 + uvarintLen(len(keys)))
+		if c := m.Results[i].Carried; c != nil {
+			s.carried(c)
+		}
 		if len(keys) > 0 {
 			s.add(8 + stampLen + 8 + 8*len(keys))
 		}
@@ -168,7 +145,11 @@ func (m *MultiStepReply) appendBody(dst []byte) []byte {
 	dst = binary.AppendUvarint(append(dst, byte(m.Status)), uint64(len(m.Results)))
 	for i := range m.Results {
 		r := &m.Results[i]
-		dst = binary.AppendUvarint(append(dst, bit(r.Done, 1)|bit(r.First, 2)), uint64(len(r.Keys)))
+		dst = append(dst, bit(r.Done, 1)|bit(r.First, 2)|bit(r.Crowded, 4)|bit(r.Carried != nil, 8))
+		if r.Carried != nil {
+			dst = appendCarried(dst, r.Carried)
+		}
+		dst = binary.AppendUvarint(dst, uint64(len(r.Keys)))
 		if len(r.Keys) == 0 {
 			continue
 		}
@@ -186,8 +167,11 @@ func decodeMultiStepReply(r reader, h Header) (Message, error) {
 	m := &MultiStepReply{Header: h, Status: r.status()}
 	m.Results = sliceOf[SlotResult](r.Count(minResult, object.SlotCount))
 	for i := range m.Results {
-		result, f := &m.Results[i], r.flags(3)
-		result.Done, result.First, result.Keys = f&1 != 0, f&2 != 0, sliceOf[[]byte](r.Count(minKey, MaxKeys))
+		result, f := &m.Results[i], r.flags(15)
+		if f&8 != 0 {
+			result.Carried = r.carried()
+		}
+		result.Done, result.First, result.Crowded, result.Keys = f&1 != 0, f&2 != 0, f&4 != 0, sliceOf[[]byte](r.Count(minKey, MaxKeys))
 		if len(result.Keys) == 0 {
 			continue
 		}

@@ -130,12 +130,7 @@ func (s *Step) Append(dst []byte) []byte {
 	case StepPrepare, StepCommit:
 		dst = binary.BigEndian.AppendUint32(dst, s.Delay)
 		dst = s.Entry.Append(object.Grow(dst, s.Entry.Size()+len(s.Notes)*(stampLen+3)))
-		for _, n := range s.Notes {
-			dst = binary.AppendUvarint(append(dst, byte(n.Leftovers)), uint64(len(n.Owns)))
-			for _, own := range n.Owns {
-				dst = appendStamp(appendBytes(dst, own.Sub), own.Name)
-			}
-		}
+		dst = appendKeyNotes(dst, s.Notes)
 	}
 	return dst
 }
@@ -175,6 +170,25 @@ func (r *reader) askedKeys() (keys []AskedKey) {
 		keys = append(keys, AskedKey{Ref: object.KeyRef{DB: r.database(), Name: r.Bytes()}, Refs: r.Bytes()})
 	}
 	return keys
+}
+
+func (s *sizer) keyNotes(notes []KeyNote) {
+	for _, n := range notes {
+		s.add(1 + uvarintLen(len(n.Owns)))
+		for _, own := range n.Owns {
+			s.add(bytesLen(own.Sub) + stampLen)
+		}
+	}
+}
+
+func appendKeyNotes(dst []byte, notes []KeyNote) []byte {
+	for _, n := range notes {
+		dst = binary.AppendUvarint(append(dst, byte(n.Leftovers)), uint64(len(n.Owns)))
+		for _, own := range n.Owns {
+			dst = appendStamp(appendBytes(dst, own.Sub), own.Name)
+		}
+	}
+	return dst
 }
 
 func (r *reader) keyNote() KeyNote {

@@ -78,6 +78,17 @@ func sampleStep(kind StepKind, span *Span) *Step {
 	}}
 }
 
+func sampleVoteSteps() []SlotStep {
+	s := sampleStep(StepPrepare, &Span{ID: sampleStamp(0), Prepared: true, Home: 6})
+	carried := &Carried{HLC: 7, Version: RegisterVersion{Ballot{1, 2, 3}, 4}, Kept: []object.Stamp{sampleStamp(3)}, Entries: []*Entry{s.Entry}}
+	return []SlotStep{
+		{Kind: SlotCheck, Slot: 4, Peer: 2, Token: 8},
+		{Kind: SlotPropose, Slot: 5, Peer: 2, Token: 9, Entry: s.Entry, Notes: s.Notes},
+		{Kind: SlotVote, Slot: 5, Peer: 3, Entry: s.Entry, Carried: carried},
+		{Kind: SlotApply, Slot: 5, Peer: 3, Entry: s.Entry},
+	}
+}
+
 type sampleBody struct {
 	name string
 	body []byte

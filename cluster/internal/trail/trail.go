@@ -103,6 +103,18 @@ func (t *Trail) Hear(from object.NodeID, m wire.Message) {
 	}
 }
 
+// HearStep is Hear for step i of a MultiStep. An entry for a follower counts as an Accept of its primary.
+func (t *Trail) HearStep(partition uint16, m *wire.MultiStep, i int) {
+	step := &m.Steps[i]
+	if step.Entry == nil || step.Kind == wire.SlotPropose {
+		return
+	}
+	s := t.lock(partition)
+	defer s.mu.Unlock()
+	p := s.peerLocked(partition, step.Peer)
+	p.unvouched = max(p.unvouched, m.HLC)
+}
+
 // follow notes a linked write. A late or repeated write counts as a gap, which is safe.
 func (t *Trail) follow(from object.NodeID, m *wire.Write) {
 	s := t.lock(m.Partition)

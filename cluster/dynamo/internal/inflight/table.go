@@ -33,6 +33,8 @@ type Locker interface {
 	Kick()
 	// HoldsEndedUpTo reports whether all locks of transactions over several slots have ended that began before an id was given out.
 	HoldsEndedUpTo(id uint64) bool
+	// Uncounted reports whether an entry that has no operation may still be on its way to a majority.
+	Uncounted() bool
 }
 
 // NewTable returns an empty table.
@@ -57,6 +59,9 @@ const maxLingering = 8
 
 // Drained reports whether this node has no write under way that needs the claim.
 func (ot *Table) Drained() bool {
+	if ot.Locks != nil && ot.Locks.Uncounted() {
+		return false
+	}
 	return !slices.ContainsFunc(ot.All.Entries, func(e Entry) bool {
 		op := e.Op
 		return op != nil && op.Req != nil && op.Phase != Claiming && op.Phase != Forwarding && op.Phase != Coordinating && ot.Place.Exclusive(op.Req)

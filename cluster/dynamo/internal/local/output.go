@@ -61,13 +61,13 @@ type Undo struct {
 	Reply   *wire.WriteReply
 	ReplyTo object.NodeID
 	Vote    *wire.Accept     // that has got a decisive vote; ReplyTo has sent it
-	Result  *wire.SlotResult // of a SlotApply that has made the batch
+	Result  *wire.SlotResult // of a SlotStep that has made the batch
 	Unread  error            // of a read that the batch needed for a count or an index, so it must not be stored
 	Audit   bool             // the batch is that of AuditRecord.PutAlone
 	Adds    bool             // the register has got an entry
 	// The step has evaluated a write that adds no data, or a write that does.
 	Frees, Grows bool
-	// The time of a step that begins a round of the register, applies an entry, or settles the register; 0 for any other step.
+	// The time of a step that begins a round of the register, applies or carries an entry, or settles the register; 0 for any other step.
 	Round, Applies, Settles timing.Time
 }
 

@@ -62,11 +62,8 @@ func (tx *Transactions) apply(now timing.Time, e *register.Proposal) {
 	if e.Adopted {
 		tx.recovered++
 	}
-	if e.Span != nil {
-		tx.lender.end(tx.lender.find(e.Span.ID, e.Slot))
-	}
 	var r *request.Call
-	var notes []wire.KeyNote
+	notes := tx.lender.endFor(e)
 	if waiting := tx.ops.Find(e.Op); waiting != nil && waiting.Phase == inflight.Proposing {
 		r, notes = waiting.Req, waiting.Txn.Notes
 		waiting.Txn.Ticket.Served = true

@@ -124,7 +124,7 @@ func (tx *Transactions) offer(now timing.Time, h wire.Header) {
 		}
 	}
 	for _, e := range p.Proposals() {
-		if e.State == register.Staged || e.Offer != 0 || e.Prepared() {
+		if !p.InRound(e) || e.Offer != 0 || e.Prepared() {
 			continue
 		}
 		e.Offer = o.id

@@ -9,7 +9,7 @@
 //	commit   stages the changed rows as an entry, and applies a committed entry   commit.go
 //	offers   lets one follower's vote decide, which saves a round trip            decisive.go
 //	tries    commits at most one try of a transaction that was sent again         tries.go
-//	lender   does the steps of two-phase commit for the keys of this partition    lender.go, hold.go, multistep.go
+//	lender   does the steps of two-phase commit for the keys of this partition    lender.go, hold.go, multistep.go, carry.go
 //	homes    batches transactions over several slots that share hot keys          home.go
 //
 // A transaction gathers rows and is evaluated like any other operation, so the package asks a Coordinator for that.

@@ -111,6 +111,24 @@ func (hs *holds) end(h *hold) {
 	}
 }
 
+// endFor ends the hold of an entry, and returns its notes; nil if there is no hold.
+func (hs *holds) endFor(e *register.Proposal) []wire.KeyNote {
+	if e.Span == nil {
+		return nil
+	}
+	h := hs.find(e.Span.ID, e.Slot)
+	if h == nil {
+		return nil
+	}
+	hs.end(h)
+	return h.notes
+}
+
+// intact reports whether a hold, which may be nil, has had its keys without a gap since a lock returned the token, and has no entry yet.
+func (h *hold) intact(token uint64) bool {
+	return h != nil && h.ticket.Op == token && h.entry == nil
+}
+
 // endIf ends the holds for which a condition is true.
 func (hs *holds) endIf(ends func(*hold) bool) {
 	for _, h := range slices.Clone(hs.all) {
@@ -195,6 +213,9 @@ func (hs *holds) tick(now timing.Time, p *register.Proposer) {
 	for _, e := range p.Proposals() {
 		if e.Span == nil || e.Prepared() {
 			continue
+		}
+		if !p.InRound(e) && !e.Decided { // its carrier may have failed
+			p.Confirm()
 		}
 		if hs.sweepAt = now + doubtAfter; e.Spread && hs.Host.Now() > e.Span.Until {
 			hs.Doubt(e.Entry)

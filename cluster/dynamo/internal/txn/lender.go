@@ -46,11 +46,7 @@ func (l *lender) ballotEnded() {
 func (l *lender) run(now timing.Time, op *inflight.Op, s *request.SpanStep) {
 	tx := l.tx
 	s.Reply, op.Txn.Ballot = wire.StepReply{Verdict: wire.VerdictDone}, l.ballot
-	h, e := l.find(s.ID, op.Slot), tx.leader.proposer.FindSpan(s.ID, op.Slot)
-	if h != nil && h.entry == nil && (h.losses != tx.claim.LossCount() || l.flushed(h)) {
-		l.end(h)
-		h = nil
-	}
+	h, e := l.current(s.ID, op.Slot), tx.leader.proposer.FindSpan(s.ID, op.Slot)
 	waits := false
 	switch s.Kind {
 	case wire.StepLock:
@@ -75,9 +71,20 @@ func (l *lender) run(now timing.Time, op *inflight.Op, s *request.SpanStep) {
 	}
 }
 
+// current returns the hold of a slot, or nil. It ends a hold whose keys may have changed without their locks.
+func (l *lender) current(id object.Stamp, slot object.Slot) *hold {
+	h := l.find(id, slot)
+	if h != nil && h.entry == nil && (h.losses != l.tx.claim.LossCount() || l.flushed(h)) {
+		l.end(h)
+		l.tx.Kick()
+		return nil
+	}
+	return h
+}
+
 // intact reports whether the keys of a step have been locked without a gap. Otherwise it sets the verdict.
 func intact(s *request.SpanStep, h *hold) bool {
-	if h == nil || h.ticket.Op != s.Token || h.entry != nil {
+	if !h.intact(s.Token) {
 		s.Reply.Verdict = wire.VerdictLost
 		return false
 	}
@@ -144,11 +151,16 @@ func (l *lender) check(op *inflight.Op, h *hold) {
 	if !intact(s, h) {
 		return
 	}
-	h.ticket.Served = true
-	if h.checked = true; s.Last {
+	l.checked(h, s.Last)
+	l.confirm(op)
+}
+
+// checked notes that a hold has passed its check. last is wire.Step.Last.
+func (l *lender) checked(h *hold, last bool) {
+	h.ticket.Served, h.checked = true, true
+	if last {
 		l.end(h)
 	}
-	l.confirm(op)
 }
 
 // stage adds the entry of a step to the register. It ends the operation if the register or the disks are full.
@@ -163,11 +175,20 @@ func (l *lender) stage(now timing.Time, op *inflight.Op, h *hold) bool {
 		l.tx.co.Drop(now, op, err)
 		return false
 	}
-	h.ticket.Served = true
-	h.entry, h.notes, h.doubtAt = p.FindSpan(s.ID, op.Slot), slices.Clone(s.Notes), now+doubtAfter+timing.Time(s.Delay)*timing.Millisecond
+	l.attach(now, h, p.FindSpan(s.ID, op.Slot), slices.Clone(s.Notes), s.Delay)
 	l.tx.ops.Extend(op, 2*timing.WorkOfRows(s.Entry.Rows).Time())
-	l.wakeFor(h)
 	return true
+}
+
+// attach gives a hold its entry. delay is wire.Step.Delay.
+func (l *lender) attach(now timing.Time, h *hold, e *register.Proposal, notes []wire.KeyNote, delay uint32) {
+	h.ticket.Served = true
+	h.entry, h.notes, h.doubtAt = e, notes, now+doubtAfter+timing.Time(delay)*timing.Millisecond
+	l.wakeFor(h)
+	if !e.Prepared() {
+		l.sweepAt = cmp.Or(l.sweepAt, now+doubtAfter) // a stream of commits must not put it off
+		l.Agenda.Wake(l.sweepAt)
+	}
 }
 
 func (l *lender) prepare(now timing.Time, op *inflight.Op, h *hold, e *register.Proposal) (waits bool) {
@@ -193,6 +214,8 @@ func (l *lender) decide(now timing.Time, op *inflight.Op, h *hold, e *register.P
 	switch {
 	case e != nil:
 		s.Reply.Verdict, op.Txn.Awaits = wire.VerdictSettled, e
+		l.tx.leader.proposer.CountCarried()
+		l.sendSoon(now, e)
 	case s.Kind == wire.StepCommit && !l.tx.voter.Paused() && intact(s, h):
 		signed := l.tx.homes.sign(now, s)
 		if !signed {
@@ -200,8 +223,6 @@ func (l *lender) decide(now timing.Time, op *inflight.Op, h *hold, e *register.P
 			return false
 		}
 		if l.stage(now, op, h) {
-			l.sweepAt = cmp.Or(l.sweepAt, now+doubtAfter) // a stream of commits must not put it off
-			l.Agenda.Wake(l.sweepAt)
 			l.answerOnApply(op, h)
 		}
 		return true
@@ -231,7 +252,7 @@ func (l *lender) answerOnApply(op *inflight.Op, h *hold) {
 func (l *lender) finish(op *inflight.Op, h *hold, e *register.Proposal) (waits bool) {
 	s := op.Req.SpanStep()
 	if e != nil && e.Undecided() {
-		e.Decided = true
+		e.Decide()
 		l.tx.ops.Extend(op, timing.WorkOfRows(e.Rows).Time())
 		l.answerOnApply(op, h)
 		return true

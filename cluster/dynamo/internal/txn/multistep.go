@@ -10,15 +10,16 @@ import (
 	"github.com/rondokv/rondo/cluster/dynamo/internal/timing"
 	"github.com/rondokv/rondo/cluster/quorum"
 	"github.com/rondokv/rondo/cluster/register"
+	"github.com/rondokv/rondo/cluster/wire"
 	"github.com/rondokv/rondo/engine/object"
 )
 
 // The steps of a wire.MultiStep are no operations, and never wait in the lock queue. They use the same holds and entries as the lender:
 //
-//	Lend ──> hold ── Prepare ──> prepared entry ── ApplyPrepared ──> unsent ─┬─ DropStored: it is dropped
-//	                                                                        └─ Finish, or doubtAfter: its rows are sent as usual
+//	Lend ──> hold ── Prepare, or carry.go ──> entry ── ApplySpan ──> unsent ─┬─ DropStored: it is dropped
+//	                                                                         └─ Finish, or doubtAfter: its rows are sent as usual
 
-// unsent is a prepared entry whose rows the leader has stored, but not sent. The coordinator has the other owners store them.
+// unsent is an entry whose rows the leader has stored, but not sent. The coordinator has the other owners store them.
 type unsent struct {
 	entry  *register.Proposal
 	sendAt timing.Time
@@ -50,19 +51,28 @@ func (tx *Transactions) Lend(now timing.Time, s *request.SpanStep, slot object.S
 	l.renew(now, h, s, issued)
 }
 
-// ApplyPrepared is the leader's part in wire.SlotApply. It reports whether it has stored the rows. REQUIRES: this node has a ballot.
-func (tx *Transactions) ApplyPrepared(now timing.Time, id object.Stamp, slot object.Slot) bool {
+// ApplySpan is the leader's part in wire.SlotApply. It reports whether it has stored the rows. REQUIRES: this node has a ballot.
+func (tx *Transactions) ApplySpan(now timing.Time, id object.Stamp, slot object.Slot) bool {
 	l := &tx.lender
-	h := l.find(id, slot)
-	if !tx.lends() || h == nil || !h.inDoubt() || h.entry.Adopted || h.entry.State != register.Committed {
+	h, e := l.find(id, slot), tx.leader.proposer.FindSpan(id, slot)
+	switch {
+	case !tx.lends() || e == nil || e.Adopted:
+		return false
+	case h == nil: // a round has committed the decision meanwhile
+		return e.State == register.Applied && len(tx.unstored) == 0
+	case e.Op != 0: // a Finish is under way
 		return false
 	}
-	e := h.entry
-	if err := tx.mergeEntry(e.Entry, h.notes); err != nil { // Finish will meet the error again, and report it
+	e.Decide()
+	tx.Kick()
+	if e.State != register.Committed { // the leader applies it when the votes of its round arrive
+		return false
+	}
+	if err := tx.mergeEntry(e.Entry, h.notes); err != nil { // the next step will meet the error again, and report it
 		tx.RollBack()
 		return false
 	}
-	e.Decided, e.State, tx.Out.Undo.Applies = true, register.Applied, now
+	e.State, tx.Out.Undo.Applies = register.Applied, now
 	tx.Stats.Commits++
 	tx.voter.Applied(e.Stamp, &e.Commit)
 	l.end(h)
@@ -73,23 +83,26 @@ func (tx *Transactions) ApplyPrepared(now timing.Time, id object.Stamp, slot obj
 	}
 	l.unsent = append(l.unsent, u)
 	tx.Agenda.Wake(u.sendAt)
-	tx.Kick()
 	return true
 }
 
-// ApplyPrepared is a follower's part in wire.SlotApply. It reports whether it has stored the rows.
-func (v *Voter) ApplyPrepared(id object.Stamp, slot object.Slot) bool {
-	for _, e := range v.Entries() {
-		if !e.Prepared() || e.Span.ID != id || e.Slot != slot {
-			continue
-		}
-		if err := v.en.MergeRows(e.Slot, e.Rows); err != nil { // the leader's Write will meet the error again, and report it
+// ApplySpan is a follower's part in wire.SlotApply. It reports whether it has stored the rows.
+func (v *Voter) ApplySpan(id object.Stamp, s *wire.SlotStep) bool {
+	e := s.Entry
+	if e == nil {
+		i := slices.IndexFunc(v.Entries(), func(e *wire.Entry) bool { return e.Slot == s.Slot && e.Span != nil && e.Span.ID == id })
+		if i < 0 {
 			return false
 		}
-		v.Applied(e.Stamp, &e.Commit)
-		return true
+		e = v.Entries()[i]
+	} else if v.en.OutdatedRows(e.Stamp.HLC) { // the coordinator may have stood still since before a purge
+		return false
 	}
-	return false
+	if err := v.en.MergeRows(e.Slot, e.Rows); err != nil { // the leader's Write will meet the error again, and report it
+		return false
+	}
+	v.Applied(e.Stamp, &e.Commit)
+	return true
 }
 
 // DropStored is wire.SlotDrop. tx may be nil.
@@ -99,13 +112,16 @@ func (tx *Transactions) DropStored(now timing.Time, id object.Stamp, slot object
 	}
 	l := &tx.lender
 	e := tx.leader.proposer.FindSpan(id, slot)
+	if e == nil {
+		l.end(l.find(id, slot))
+	}
 	l.forget(now, e)
 	if i := l.findUnsent(e); i >= 0 {
 		l.unsent, e.Spread, tx.Agenda.Stale = slices.Delete(l.unsent, i, i+1), true, true
 		tx.leader.drop(now, e.Stamp)
 	}
 	if len(tx.queue.Tickets) > 0 {
-		tx.Kick() // a Barrier may wait
+		tx.Kick() // a Barrier may wait, or a transaction for the keys
 	}
 }
 

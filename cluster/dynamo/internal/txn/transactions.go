@@ -123,6 +123,9 @@ func (tx *Transactions) Step(now timing.Time) {
 		tx.Kick()
 		return
 	}
+	if tx.claim.Defers() { // the next primary's plain writes must meet the entries
+		l.proposer.CountCarried()
+	}
 	if l.due() {
 		l.propose(now)
 		tx.Kick()

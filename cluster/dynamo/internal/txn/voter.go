@@ -22,6 +22,7 @@ type Voter struct {
 	forwarder Forwarder
 	deciding  *decisiveVote // whose next step is on the agenda; nil: none
 	reminder  *reminder     // nil until there is an entry
+	early     *earlyRows    // nil until rows have come before their entry
 	settleAt  timing.Time   // settle does nothing before: the store has refused it
 
 	pausedUntil timing.Time // see Partition.Pause; 0: not paused
@@ -41,6 +42,7 @@ func (v *Voter) Load() {
 		return
 	}
 	en := v.en
+	v.early = nil // the store may have refused these rows
 	stored, err := register.Load(en.Host, en.Place.FirstSlot, en.Host.Now())
 	if err != nil {
 		v.lose()
@@ -176,6 +178,7 @@ func (v *Voter) accept(now timing.Time, m *wire.Accept) *wire.Accepted {
 	reply, change := v.need().AcceptIn(&v.en.Heads, m)
 	v.store(change)
 	if len(change.Writes) > 0 {
+		v.early.close(v.acceptor, m.Entries)
 		r := v.needReminder()
 		r.restart(now + v.patience().Shortest)
 		if v.keepsIdle() {
@@ -191,6 +194,12 @@ func (v *Voter) Applied(name object.Stamp, c *wire.Commit) {
 	if v.acceptor != nil {
 		v.acceptor.Applied(name)
 		v.en.Agenda.Stale = true
+	}
+	if !slices.ContainsFunc(v.Entries(), func(e *wire.Entry) bool { return e.Stamp == name }) {
+		if v.early == nil {
+			v.early = new(earlyRows)
+		}
+		v.early.add(name)
 	}
 	if c.Synced() {
 		v.Sync()
