@@ -3,7 +3,7 @@
 // A command begins when all earlier commands of its connection have ended. Two rules save round trips:
 //
 //   - Overlaps says which commands may be under way together. Other clients can see their effects in any order.
-//   - Next says which consecutive writes share a transaction. Other clients see all of these writes at once.
+//   - Next says which consecutive writes share a transaction, and which reads among them. Other clients see all of these writes at once.
 //
 // The package is pure. Package executor follows its decisions, and also keeps the order within each slot in every Mode.
 // docs/design/node.md#pipelines has the reasons for the rules.

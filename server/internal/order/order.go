@@ -79,12 +79,34 @@ const (
 	spanCost = 3
 	// longStage is from how many steps on a stage is cheaper by itself than within a two-phase commit.
 	longStage = 8
+	// mixedCost is spanCost for stages with reads. It is higher, since a read locks its keys only within a transaction.
+	mixedCost = 24
 )
 
-// Next returns the first stage of some writes. REQUIRES: there is at least one step.
+// Next returns the first stage of some steps. REQUIRES: there is at least one step.
 func Next(m Mode, steps []Step) Stage {
-	first, fit := withoutSpan(m, steps), fitting(steps)
-	n, cost := 0, 0
+	writes := 0
+	for writes < len(steps) && steps[writes].Write {
+		writes++
+	}
+	if writes == 0 {
+		return Stage{Len: 1}
+	}
+	if writes < len(steps) && len(steps) > mixedCost {
+		if n, cost := withSpan(m, withoutSpan(m, steps), steps); cost > mixedCost {
+			return Stage{Len: n, Shared: true}
+		}
+	}
+	first := withoutSpan(m, steps[:writes])
+	if n, cost := withSpan(m, first, steps[:writes]); cost > spanCost {
+		return Stage{Len: n, Shared: true}
+	}
+	return first
+}
+
+// withSpan returns how many steps could share a two-phase commit, and the cost of their stages without it.
+func withSpan(m Mode, first Stage, steps []Step) (n, cost int) {
+	fit := fitting(steps)
 	for stage := first; stage.Len < longStage && n+stage.Len <= fit && maySpan(steps[n:n+stage.Len]); {
 		if steps[n].Reach == Spanning {
 			cost += spanCost
@@ -97,10 +119,7 @@ func Next(m Mode, steps []Step) Stage {
 		}
 		stage = withoutSpan(m, steps[n:])
 	}
-	if cost > spanCost {
-		return Stage{Len: n, Shared: true}
-	}
-	return first
+	return n, cost
 }
 
 // withoutSpan returns the first stage if no transaction is shared between slots.
