@@ -19,18 +19,29 @@ type entryWatch struct {
 }
 
 func (w *entryWatch) lose(_, _ object.NodeID, m peerwire.Message) bool {
-	accept, ok := m.(*peerwire.Accept)
-	if !ok {
-		return false
-	}
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	for _, e := range accept.Entries {
+	for _, e := range entriesOf(m) {
 		if !w.seen[e.Stamp] {
 			w.seen[e.Stamp], w.synced = true, append(w.synced, e.Sync)
 		}
 	}
 	return false
+}
+
+// entriesOf returns the entries that a message brings, from their leader or from their coordinator.
+func entriesOf(m peerwire.Message) (entries []*peerwire.Entry) {
+	switch m := m.(type) {
+	case *peerwire.Accept:
+		return m.Entries
+	case *peerwire.MultiStep:
+		for _, s := range m.Steps {
+			if s.Entry != nil {
+				entries = append(entries, s.Entry)
+			}
+		}
+	}
+	return entries
 }
 
 func (w *entryWatch) take() (synced []bool) {
