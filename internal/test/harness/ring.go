@@ -301,7 +301,7 @@ func (r *Ring) Primaries(asked *Node) func(key string) *Node {
 // freePorts are ports of which no two have a derived port in common.
 func freePorts(t testing.TB, count int) (ports []int) {
 	t.Helper()
-	taken := map[int]bool{}
+	taken := map[int]bool{26379: true, 27379: true, 28379: true} // a node may be a Sentinel too
 	for deadline := time.Now().Add(readyWithin); len(ports) < count; {
 		if time.Now().After(deadline) {
 			t.Fatal(proc.ErrNoPort)
