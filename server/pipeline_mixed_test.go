@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"strings"
 	"testing"
+
+	"github.com/rondokv/rondo/server/internal/admission"
 )
 
 func TestReadsShareTheTransactionOfALongPipeline(t *testing.T) {
@@ -27,5 +29,15 @@ func TestReadsShareTheTransactionOfALongPipeline(t *testing.T) {
 	}
 	if stats := show(c.do("INFO", "stats")); !strings.Contains(stats, "keyspace_misses:20") {
 		t.Errorf("the misses are not counted: %s", stats)
+	}
+
+	var other admission.Ticket
+	gate := w.servers[0].srv.gate
+	before := w.nodes[0].Stats().Spans
+	gate.Hold(&other, admission.Cost{Places: 1})
+	defer gate.Leave(&other, false)
+	c.pipelined(strings.Join(commands[:8], "; "))
+	if n := w.nodes[0].Stats().Spans - before; n != 0 {
+		t.Errorf("beside another client, the reads have locked their keys in %d transactions", n)
 	}
 }

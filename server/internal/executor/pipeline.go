@@ -113,7 +113,7 @@ func (q sequencer) describe(r *request) order.Step {
 	}
 	if write {
 		s.Overwrite = r.overwrite()
-	} else if !q.followsWrites(levels) || s.Reach != order.OneSlot || !r.isSmallRead() {
+	} else if !q.followsWrites(levels) || s.Reach != order.OneSlot || !r.isSmallRead() || !q.readsMayLock() {
 		return s
 	}
 	s.Commands, s.Bytes = max(len(r.t.commands()), 1), r.t.argumentBytes()
@@ -132,6 +132,10 @@ func (q sequencer) followsWrites(levels consistency.Levels) bool {
 	return len(q.steps) > 0 && q.steps[len(q.steps)-1].MaySpan && levels.Read == cluster.Level{Level: cluster.LevelQuorum} &&
 		q.x.Tracking == nil && q.mode() != order.Off
 }
+
+// readsMayLock reports whether reads are cheaper within a transaction. Beside other clients they are not: separate stages then share their
+// writes of the links and of the log, and popular keys would make the transactions conflict.
+func (q sequencer) readsMayLock() bool { return q.x.pass.gate.Alone(&q.x.pass.ticket) }
 
 // flush starts all queued commands. Those of the last stage may stay pending.
 func (q sequencer) flush() {
