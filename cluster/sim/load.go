@@ -21,6 +21,7 @@ type loading struct {
 	epoch      ring.Epoch // of the loader
 	turn       int        // counts the questions and their ends
 	busy       bool
+	rest       Time // before the next question, after pages that could not be taken
 	sources    map[*node]*load.Source
 	emptyBelow object.Slot // during an answer: the slots from the last snapshot up to this slot have no rows
 }
@@ -68,11 +69,15 @@ type emptySnapshot struct{}
 func (emptySnapshot) Scan(_, _ []byte, _ func(key, row []byte) bool) error { return nil }
 func (emptySnapshot) Close() error                                         { return nil }
 
+// A real node rests so long after failures. Each attempt stores a batch, so without a rest a lasting failure would keep virtual time
+// nearly still.
+const firstLoadRest, longestLoadRest = 20 * millisecond, 2560 * millisecond
+
 // schedule lets the next question be asked at the run's pace.
 func (l *loading) schedule() {
 	if !l.busy {
 		l.busy = true
-		l.n.w.after(10*microsecond+l.r.around(l.n.w.plan.rings.pace), l.n, l.ask)
+		l.n.w.after(l.rest+10*microsecond+l.r.around(l.n.w.plan.rings.pace), l.n, l.ask)
 	}
 }
 
@@ -151,6 +156,9 @@ func (l *loading) take(page []byte, source loadState) {
 	l.check(err)
 	if err == nil {
 		loadCheck{l.n, l.part}.checkAdopted(source)
+		l.rest = 0
+	} else {
+		l.rest = min(max(2*l.rest, firstLoadRest), longestLoadRest)
 	}
 	if l.n.w.phase == chaos && l.r.chance(0.1) {
 		err = errLoadInterrupted
