@@ -219,7 +219,7 @@ func (en *Env) Sickness(id object.NodeID) sickness.State {
 }
 
 // HeldDown reports whether a node that does not count as alive may be asked by an operation whose level cannot be met without it.
-// Such a node is never part of a needed majority, because ballots do not ask it: a transaction would be admitted and could never run.
+// Such a node is never part of a needed majority, because no ballot counts on it: a transaction would be admitted and could never run.
 func (en *Env) HeldDown(id object.NodeID) bool {
 	return en.Opts.HeldDown != nil && en.Opts.HeldDown(id) &&
 		Majority(en.Place.Replicas, func(i int) bool { return i == en.Place.Self || en.Host.Alive(en.Place.IDs[i]) })

@@ -43,7 +43,7 @@ type leader struct {
 	unsent  bool              // that round waits for this node's vote, to be decisive
 	slow    bool              // this node's latest vote has taken longer than its voteTime
 	toAll   bool              // the next round spares no owner, since one may wait for it to drop its entries
-	spares  bool              // the latest round leaves out impaired owners, until it is repeated
+	spares  bool              // the latest round leaves out impaired and held-down owners, until it is repeated
 	dropped int               // bytes of the entries that were dropped since that round
 	dropAt  timing.Time       // when a round is begun for dropped entries; 0: none waits
 
@@ -163,7 +163,10 @@ func (l *leader) ask(now timing.Time) {
 
 // asks reports whether another owner is sent the latest round.
 func (l *leader) asks(id object.NodeID) bool {
-	return l.Host.Alive(id) && (!l.spares || !l.hints.Spares(id))
+	if l.spares {
+		return l.Host.Alive(id) && !l.hints.Spares(id)
+	}
+	return l.Host.Alive(id) || l.HeldDown(id)
 }
 
 // promiseTime estimates how much longer promises take because of the entries that they carry. Each repeated Prepare gets them all again.
