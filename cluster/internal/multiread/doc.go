@@ -5,5 +5,5 @@
 //
 // A slot is agreed if enough replicas have the same durable rows, and none of them reports an open or missed entry. That is the case in
 // which a read of package dynamo answers without a write-back. The caller runs such a read for each other slot. So a Read never fails,
-// merges or repairs. See docs/design/network.md#envelopes.
+// merges or repairs. See docs/design/replication.md#multi-reads.
 package multiread
