@@ -15,8 +15,8 @@ import (
 // So these members are also asked for by name, as are the live elements of a run that has jumped over a gap.
 // A position or a rank depends on all elements, so replicas compare the digest of all.
 
-// maxNamed is the largest number of elements that replicas are asked for by name. For more, the digest of all is cheaper.
-const maxNamed = 1000
+// Replicas are asked for at most maxNamed elements of a key by name, and for at most maxRuns ranges. For more, the digest of all is cheaper.
+const maxNamed, maxRuns = 1000, 128
 
 // FixRuns replaces the runs of rs with the ranges that they covered in keys, and adds what replicas must compare beside them. It replaces
 // random picks too. It does not modify the array of rs.Elements.
@@ -34,7 +34,7 @@ func FixRuns(rs *object.ReadSet, keys []object.KeyState) {
 		}
 	}
 	for i := range keys {
-		fixKey(rs, i, &keys[i], ofAll[i])
+		fixKey(rs, i, &keys[i], ofAll[i] || len(keys[i].Runs) > maxRuns)
 	}
 	next := make([]int, len(keys)) // by key: which of its Runs belongs to its next reference
 	for i := range rs.Elements {

@@ -65,9 +65,7 @@ func (key Key) loadRun(r *object.Run) error {
 	if r.Last {
 		slices.Reverse(k.Elements[len(have):])
 	}
-	if len(have) > 0 {
-		sortElements(k)
-	}
+	mergeTail(k.Elements, len(have))
 	k.Runs = append(k.Runs, covered)
 	return err
 }
