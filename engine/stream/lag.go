@@ -22,10 +22,20 @@ func (g *Group) Deliver(r *Reader, s *Stream, most int) ([]Entry, bool) {
 	}
 	// A split can make the group deliver an entry twice, or two entries share an id. An import or an older version may have left a wrong count.
 	// The count is right again once nothing is left to deliver.
-	if (len(found) > 0 || len(s.writers) > 1) && g.EntriesRead != Unknown && g.Last == s.Last && g.Gaps() == 0 {
+	if (len(found) > 0 || len(s.writers) > 1) && g.miscounts(s) {
 		g.EntriesRead = int64(s.Added)
 	}
 	return found, ok
+}
+
+// miscounts reports whether the group has delivered all entries, and has counted another number.
+func (g *Group) miscounts(s *Stream) bool {
+	return g.EntriesRead != Unknown && g.EntriesRead != int64(s.Added) && g.Last == s.Last && g.Gaps() == 0
+}
+
+// Idle reports whether the writer rows alone show that Deliver has nothing to do.
+func (g *Group) Idle(s *Stream) bool {
+	return g.caughtUp(s) && (len(s.writers) <= 1 || !g.miscounts(s))
 }
 
 // Lag returns how many entries the group has yet to deliver; false for known if that cannot be said. ok is as for the Reader's methods.
@@ -40,7 +50,7 @@ func (g *Group) Lag(r *Reader, s *Stream) (lag int64, known, ok bool) {
 	case first.IsZero():
 		return 0, true, true
 	case Later(g.Last, s.Deleted).Before(first): // the count lacks the entries that were trimmed before the group read them
-		length, ok := r.Length(s)
+		length, ok := r.length(s)
 		return int64(length), true, ok
 	}
 	read := g.EntriesRead
@@ -50,13 +60,35 @@ func (g *Group) Lag(r *Reader, s *Stream) (lag int64, known, ok bool) {
 	return int64(s.Added) - read, read != Unknown, ok
 }
 
+// answer remembers a result of a Reader, since all groups of a stream ask the same. It also keeps them from adding a missing run again.
+type answer[T any] struct {
+	value     T
+	asked, ok bool
+	floor     ID // under which it was asked
+}
+
+func (a *answer[T]) get(s *Stream, ask func() (T, bool)) (T, bool) {
+	if !a.asked || a.floor != s.Floor {
+		a.value, a.ok = ask()
+		a.asked, a.floor = true, s.Floor
+	}
+	return a.value, a.ok
+}
+
 // first returns the id of the first entry; zero for an empty stream.
 func (r *Reader) first(s *Stream) (ID, bool) {
-	found, ok := r.Range(s, Range{To: MaxID(), Most: 1})
-	if len(found) == 0 {
-		return ID{}, ok
-	}
-	return found[0].ID, ok
+	return s.first.get(s, func() (ID, bool) {
+		found, ok := r.Range(s, Range{To: MaxID(), Most: 1})
+		if len(found) == 0 {
+			return ID{}, ok
+		}
+		return found[0].ID, ok
+	})
+}
+
+// length is Length for many calls.
+func (r *Reader) length(s *Stream) (int, bool) {
+	return s.length.get(s, func() (int, bool) { return r.Length(s) })
 }
 
 // addedThrough returns how many entries were ever added up to an id, inclusive. That is Unknown except at the ends of the stream.
@@ -74,7 +106,7 @@ func (r *Reader) addedThrough(s *Stream, id ID) (int64, bool) {
 	case first.Before(id) || !s.Deleted.Before(first):
 		return Unknown, true
 	}
-	length, ok := r.Length(s)
+	length, ok := r.length(s)
 	if id == first {
 		length--
 	}

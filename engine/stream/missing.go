@@ -23,7 +23,7 @@ func AfterMissing(k *object.KeyState) (latest object.HLC) {
 			continue
 		}
 		if state == nil {
-			state = new(StateOf(k.InRun(writerRows())))
+			state = new(StateOf(k.InRun(StateRows())))
 		}
 		if state.Floor.Before(e.prev) {
 			latest = max(latest, row.Row.Stamp.HLC)

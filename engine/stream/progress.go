@@ -81,6 +81,12 @@ func (p *Progress) Awaits(s *Stream, e *Entry) bool {
 	})
 }
 
+// caughtUp reports whether the writer rows alone show that there is nothing to deliver, not even a late entry.
+func (p *Progress) caughtUp(s *Stream) bool {
+	return s.EndsBy(p.Last) && len(p.gaps) == 0 &&
+		!slices.ContainsFunc(s.writers, func(w writer) bool { return p.markOf(s, w.id).Before(Earlier(w.last, p.Last)) })
+}
+
 // Next returns up to most entries to deliver, 0 for all, and advances past them. Late entries come first: their ids are not above the
 // Last of before the call. After false the view lacks something, as for the Reader's methods, and p must be decoded again.
 func (p *Progress) Next(r *Reader, s *Stream, most int) ([]Entry, bool) {

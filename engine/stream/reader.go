@@ -33,7 +33,7 @@ func (g Range) run() *object.Run {
 
 // Reads appends the elements that the operation has to see of its key.
 func (r *Reader) Reads(dst []object.ElementRef, key int) []object.ElementRef {
-	dst = append(dst, object.ElementRef{Key: key, Run: writerRows()})
+	dst = append(dst, object.ElementRef{Key: key, Run: StateRows()})
 	for _, run := range r.runs {
 		dst = append(dst, object.ElementRef{Key: key, Run: run})
 	}

@@ -87,9 +87,18 @@ func (n *side) progress() Progress {
 
 func (n *side) read(most int) []ID {
 	p := n.progress()
+	caughtUp := p.caughtUp(n.open())
 	entries, _ := p.Next(new(Reader), n.open(), most)
+	if last := n.open().Last; caughtUp && slices.ContainsFunc(entries, func(e Entry) bool { return n.knows(&e) }) {
+		n.t.Fatalf("a group that had caught up with %v delivers %v", last, idsOf(entries))
+	}
 	n.group = p.Append(nil)
 	return idsOf(entries)
+}
+
+// knows reports whether the writer row that came with an entry has arrived.
+func (n *side) knows(e *Entry) bool {
+	return slices.ContainsFunc(n.open().writers, func(w writer) bool { return w.id == e.writer && !w.last.Before(e.ID) })
 }
 
 // drain reads until the group's progress stays as it is.

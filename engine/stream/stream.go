@@ -15,6 +15,9 @@ type State struct {
 	Added   uint64 // how many entries were ever added
 }
 
+// EndsBy reports whether the state rules out an entry above an id.
+func (s *State) EndsBy(id ID) bool { return !Later(id, s.Floor).Before(s.Last) }
+
 // Stream is a stream during one evaluation of an operation. State follows the operation's changes. The entries that a Reader returns do not.
 type Stream struct {
 	State
@@ -26,6 +29,8 @@ type Stream struct {
 	writers []writer
 	highest ID  // no entry ever had a greater id
 	saved   int // 1 + the index of the change that writes the own row; 0 for none
+	first   answer[ID]
+	length  answer[int]
 }
 
 // Open reads the state of the stream under a key of the view. A missing key is an empty stream.
@@ -34,7 +39,7 @@ func Open(in *object.Input, v *object.View, key int) *Stream {
 	k := &v.Keys[key]
 	s := &Stream{in: in, k: k, key: key, self: writerOf(in, k)}
 	var seen []writer
-	for sub, value := range k.InRun(writerRows()) {
+	for sub, value := range k.InRun(StateRows()) {
 		d := decoder{b: value}
 		if len(sub) == len(baseSub()) { // it sorts first
 			s.State, seen = decodeBase(&d)
@@ -71,7 +76,8 @@ func decodeWriter(sub []byte, d *decoder) writer {
 	return writer{id: name.writer(), tally: d.tally(), last: d.id(), floor: d.id(), deleted: d.id()}
 }
 
-func writerRows() *object.Run {
+// StateRows returns the rows that StateOf and Open need.
+func StateRows() *object.Run {
 	return &object.Run{From: baseSub(), To: []byte{object.SubStreamState, SubWriterRows + 1}}
 }
 
