@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"cmp"
 	"slices"
+	"sort"
 
 	"github.com/rondokv/rondo/engine/object"
 	"github.com/rondokv/rondo/engine/stream"
@@ -21,8 +22,8 @@ type seeking struct {
 	keys []object.KeyRef
 	eval func(s *seeking) resp.Value
 
-	reads   []object.ElementRef
-	readers []rowReader // by key, if the type has a reader of its own
+	reads   []object.ElementRef // in loadOrder, if a run of eval has asked for more than manyLoads
+	readers []rowReader         // by key, if the type has a reader of its own
 	rows    map[namedElement]soughtRow
 	round   int // counts the runs of eval
 
@@ -36,31 +37,12 @@ type seeking struct {
 	writes []object.Change
 	events []soughtEvent
 	shown  int // the bytes of the entries in the reply
-
-	inView, inReads runFinder
+	inView runFinder
 }
 
 // rowReader keeps a part of the read set of one key.
 type rowReader interface {
 	Reads(dst []object.ElementRef, key int) []object.ElementRef
-}
-
-// runFinder searches a list of runs. An operation looks for its runs in the order in which it has asked for them, so the search of a long
-// list continues at the previous match.
-type runFinder struct{ at int }
-
-// find returns an index below n that matches, or -1.
-func (f *runFinder) find(n int, matches func(i int) bool) int {
-	if n <= manyLoads {
-		f.at = 0
-	}
-	for step := range n {
-		if i := (f.at + step) % n; matches(i) {
-			f.at = i
-			return i
-		}
-	}
-	return -1
 }
 
 // soughtRow is what is known of a row by its name.
@@ -128,10 +110,10 @@ func (s *seeking) Eval(in *object.Input, v *object.View, m *object.Mutation) res
 		s.round++
 		s.used = make([]object.ElementRef, 0, len(s.reads)+4) // the driver may still hold reads
 		s.lacks, s.ranges, s.writes, s.events = s.lacks[:0], s.ranges[:0], s.writes[:0], s.events[:0]
-		s.shown, s.inView, s.inReads = 0, runFinder{}, runFinder{}
+		s.shown, s.inView = 0, runFinder{}
 		reply := s.eval(s)
 		if s.reads = s.appendReaders(s.used); len(s.reads) > manyLoads {
-			slices.SortStableFunc(s.reads, namesFirst)
+			slices.SortStableFunc(s.reads, loadOrder)
 		}
 		if !s.lacking() {
 			if !reply.IsError() && m.Fits(s.shown+len(s.writes)*changeCost) {
@@ -152,12 +134,16 @@ func (s *seeking) Eval(in *object.Input, v *object.View, m *object.Mutation) res
 // manyLoads is the number of rows from which a new view is cheaper than adding each row to the old view.
 const manyLoads = 64
 
-// namesFirst is the order in which a load appends each named row to the view.
-func namesFirst(a, b object.ElementRef) int {
-	if a.Run != nil || b.Run != nil {
-		return cmp.Compare(len(b.Sub), len(a.Sub))
+// loadOrder is the order in which a load mostly appends to the view.
+func loadOrder(a, b object.ElementRef) int {
+	return cmp.Or(a.Key-b.Key, bytes.Compare(lowestSub(&a), lowestSub(&b)))
+}
+
+func lowestSub(e *object.ElementRef) []byte {
+	if e.Run != nil {
+		return e.Run.From
 	}
-	return cmp.Or(a.Key-b.Key, bytes.Compare(a.Sub, b.Sub))
+	return e.Sub
 }
 
 // lacking reports whether the view has lacked rows in this run of eval. What was read since then may be wrong, so eval should return.
@@ -203,6 +189,14 @@ func (r keyRows) get(sub []byte) (value []byte, found bool) {
 		r.rows[namedElement{r.key, string(sub)}] = r.ask(sub, row)
 	}
 	return r.state().Element(sub)
+}
+
+// byName makes get read a row by its name. That saves the search of all ranges, where the row is unlikely to be in any.
+func (r keyRows) byName(sub []byte) {
+	name := namedElement{r.key, string(sub)}
+	if row := r.rows[name]; row.asked != r.round && row.written != r.round {
+		r.rows[name] = r.ask(sub, row)
+	}
 }
 
 // mustAsk reports whether a row is read by its name in this round. A row that the previous round has named stays named, since it may be in
@@ -311,8 +305,8 @@ func (r keyRows) stored(wanted *object.Run) (found []element, ok bool) {
 	if r.seesAllOf(run) {
 		return r.within(run, &object.Run{From: run.From, To: run.To})
 	}
-	r.inView.find(len(k.Runs), func(i int) bool {
-		found, ok = r.within(run, &k.Runs[i])
+	r.inView.find(k, run, func(have *object.Run) bool {
+		found, ok = r.within(run, have)
 		return ok
 	})
 	if ok {
@@ -332,12 +326,12 @@ func (r keyRows) count(span object.Span) (n int64) {
 		}
 		return n
 	}
-	i := r.inView.find(len(k.Runs), func(i int) bool { return sameRun(&k.Runs[i], run) })
-	if i < 0 {
+	counted := r.inView.find(k, run, func(have *object.Run) bool { return sameRun(have, run) })
+	if counted == nil {
 		r.lacks = append(r.lacks, ref)
 		return 0
 	}
-	n = int64(k.Runs[i].Live)
+	n = int64(counted.Live)
 	at, _ := k.FindElement(span.Lo)
 	for ; at < len(k.Elements) && run.Holds(k.Elements[at].Sub); at++ { // other replicas may have sent newer rows
 		switch e := &k.Elements[at]; {
@@ -353,7 +347,17 @@ func (r keyRows) count(span object.Span) (n int64) {
 
 // seesAllOf reports whether the view has all elements of the key, and the replicas were asked about a run.
 func (r keyRows) seesAllOf(run *object.Run) bool {
-	return r.state().SeesAll() && r.inReads.find(len(r.reads), func(i int) bool { return r.reads[i].Key == r.key && sameRun(r.reads[i].Run, run) }) >= 0
+	if !r.state().SeesAll() {
+		return false
+	}
+	asked := r.reads
+	if len(asked) > manyLoads {
+		ref := object.ElementRef{Key: r.key, Run: run}
+		from, _ := slices.BinarySearchFunc(asked, ref, loadOrder)
+		asked = asked[from:]
+		asked = asked[:sort.Search(len(asked), func(i int) bool { return loadOrder(asked[i], ref) > 0 })]
+	}
+	return slices.ContainsFunc(asked, func(e object.ElementRef) bool { return e.Key == r.key && sameRun(e.Run, run) })
 }
 
 // cover reads all rows of a range in which few are expected, so that the rows of needed, a part of it, need not be read by name.

@@ -75,12 +75,12 @@ func (g *group) save() {
 
 // seenEvery returns how often a consumer that gets nothing has its row written, in ms. Otherwise every poll would be a replicated write.
 // In a cluster the interval grows with the streams of the poll, since each of them would be written.
-func (g *group) seenEvery() int64 {
+func seenEvery(in *object.Input, polled int) int64 {
 	const least, perStream, most = 1000, 100, 30_000
-	if g.in.Alone {
+	if in.Alone {
 		return least
 	}
-	return min(max(least, perStream*int64(g.polled)), most)
+	return min(max(least, perStream*int64(polled)), most)
 }
 
 // visit notes that a consumer has tried to read or claim, and creates it if it is new. active says that it got entries. Call it after the
@@ -91,7 +91,7 @@ func (g *group) visit(name []byte, active bool) {
 	value, found := g.get(sub)
 	if !found {
 		g.notify("xgroup-createconsumer")
-	} else if c = g.ConsumerOf(sub, value); len(g.writes) == 0 && now-c.Seen < g.seenEvery() {
+	} else if c = g.ConsumerOf(sub, value); len(g.writes) == 0 && now-c.Seen < seenEvery(g.in, g.polled) {
 		return
 	}
 	if c.Seen = now; active {
@@ -157,6 +157,7 @@ func (g *group) selectPending(f pendingFilter) (found []stream.Pending, stale []
 		for _, row := range rows {
 			p, there := stream.PendingOf(row.name, row.value), true
 			if f.owned {
+				g.byName(g.PendingSub(p.ID))
 				p, there = g.pending(p.ID)
 			}
 			switch {
