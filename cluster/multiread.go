@@ -75,15 +75,23 @@ func newMultiReads(o *Options, n *Node) *multiReads {
 }
 
 func (rs *multiReads) start(c *Call, now dynamo.Time) {
-	if rs.view.Alone() || c.Linear() || rs.view.Sick(rs.view.ID) {
+	if !rs.usable() || c.Linear() {
 		c.end(ErrBySlot)
 		return
 	}
-	m := c.MultiRead
-	o := multiread.Options{
-		Self: rs.view.ID, Inc: rs.view.Inc, Ring: rs.view.Ring(), Keys: c.Op.Reads().Keys, SlotOf: m.SlotOf, Level: c.ReadLevel.Level,
-		DC: rs.view.DC, Timeout: rs.view.Timeout, HasRoom: rs.hasRoom, Sick: rs.sick,
+	rs.begin(c.MultiRead, now, multiread.Options{Keys: c.Op.Reads().Keys, Level: c.ReadLevel.Level})
+	c.pending = true
+	if c.MultiRead.read.Done() {
+		rs.finish(c)
 	}
+}
+
+func (rs *multiReads) usable() bool { return !rs.view.Alone() && !rs.view.Sick(rs.view.ID) }
+
+// begin starts a read, which the caller must await. It adds the node's part of the options.
+func (rs *multiReads) begin(m *MultiRead, now dynamo.Time, o multiread.Options) {
+	o.Self, o.Inc, o.Ring, o.DC, o.Timeout = rs.view.ID, rs.view.Inc, rs.view.Ring(), rs.view.DC, rs.view.Timeout
+	o.SlotOf, o.HasRoom, o.Sick = m.SlotOf, rs.hasRoom, rs.sick
 	// There is room for two rounds, and for the late replies of the previous window. A further reply counts as lost.
 	m.of, m.replies = rs, make(chan multiReply, 4*min(len(o.Ring.Members()), len(o.Keys)*o.Ring.Replicas()))
 	rs.mu.Lock()
@@ -96,22 +104,13 @@ func (rs *multiReads) start(c *Call, now dynamo.Time) {
 	rs.pace.mu.Lock()
 	rs.pace.ReadBegins()
 	rs.pace.mu.Unlock()
-	m.read, c.pending = multiread.Start(now, rs, o), true
-	if m.read.Done() {
-		rs.finish(c)
-	}
+	m.read = multiread.Start(now, rs, o)
 }
 
 // finish waits for the end of a pending call's read, and evaluates the call.
 func (rs *multiReads) finish(c *Call) {
 	m := c.MultiRead
 	rs.await(m)
-	rs.mu.Lock()
-	delete(rs.waiting, m.number)
-	if m.read.Slow != 0 {
-		rs.slow, rs.slowUntil = m.read.Slow, rs.view.Time()+avoidSlowFor
-	}
-	rs.mu.Unlock()
 	c.end(ErrBySlot)
 	e := rs.evaluator()
 	defer rs.evaluators.Put(e)
@@ -137,6 +136,12 @@ func (rs *multiReads) await(m *MultiRead) {
 			}
 		}
 	}
+	rs.mu.Lock()
+	delete(rs.waiting, m.number)
+	if m.read.Slow != 0 {
+		rs.slow, rs.slowUntil = m.read.Slow, rs.view.Time()+avoidSlowFor
+	}
+	rs.mu.Unlock()
 }
 
 func (rs *multiReads) evaluator() *multiread.Evaluator {

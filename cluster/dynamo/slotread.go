@@ -1,6 +1,7 @@
 package dynamo
 
 import (
+	"bytes"
 	"encoding/binary"
 	"math/bits"
 
@@ -24,6 +25,11 @@ const (
 type SlotReader struct {
 	exec    request.Execution
 	scratch rows.Scratch
+	refs    []object.ElementRef
+
+	// The elements that were last asked of a key. Most requests ask the same of all keys.
+	encoded []byte
+	decoded []object.ElementRef
 }
 
 // Prefetch prefetches the fields of a partition that Read touches. It needs no mutex.
@@ -53,18 +59,20 @@ func (r *SlotReader) Read(p *Partition, states []byte, m *wire.MultiRead, i int)
 // describe is Read without the checks of whether this node's rows may count.
 func (r *SlotReader) describe(en *local.Env, states []byte, s *wire.SlotRead) (digest uint64, _ []byte) {
 	x, before := &r.exec, states
-	r.scratch.ReadOnly = true
-	if err := en.LoadView(x, &r.scratch, s.Slot, &object.ReadSet{Keys: s.Keys}, local.FromData); err != nil {
+	if err := r.load(en, s); err != nil {
 		return 0, before // the full operation reports the error
 	}
 	for i := range x.View.Keys {
 		k := &x.View.Keys[i]
-		// The key row does not describe a paged string, nor whether a hash has outlived its fields.
-		if k.Row.EncodedLen() > maxStateBytes || object.Paged(k) || k.ElementsExpireAt() != 0 {
+		// The key row does not describe a paged string, nor whether a hash has outlived its fields. A key of several types is loaded whole.
+		if k.Row.EncodedLen() > maxStateBytes || object.Paged(k) || k.ElementsExpireAt() != 0 || s.Elements != nil && k.Mixed() {
 			return 0, before
 		}
 		const odd = 0x9e3779b97f4a7c15 // equal keys must not cancel each other out
 		digest = bits.RotateLeft64(digest*odd, 31) + k.Digest(en.Opts.Secret)
+		if s.Elements != nil {
+			k.Row.Packed, k.Runs = nil, k.Runs[:0] // only the elements that were compared are sent
+		}
 		if s.States {
 			start := len(states)
 			states = object.AppendLent(append(states, 0, 0, 0, 0), k, nil)
@@ -72,4 +80,25 @@ func (r *SlotReader) describe(en *local.Env, states []byte, s *wire.SlotRead) (d
 		}
 	}
 	return max(digest, 1), states
+}
+
+// load reads the keys of a slot, and the elements that are asked for.
+func (r *SlotReader) load(en *local.Env, s *wire.SlotRead) error {
+	r.refs = r.refs[:0]
+	for key, encoded := range s.Elements {
+		if !bytes.Equal(encoded, r.encoded) {
+			encoded = bytes.Clone(encoded) // or an idle reader would keep the whole message
+			decoded, err := object.DecodeRefs(nil, 0, encoded)
+			if err != nil {
+				return err
+			}
+			r.encoded, r.decoded = encoded, decoded
+		}
+		for _, e := range r.decoded {
+			e.Key = key
+			r.refs = append(r.refs, e)
+		}
+	}
+	r.scratch.ReadOnly = true
+	return en.LoadView(&r.exec, &r.scratch, s.Slot, &object.ReadSet{Keys: s.Keys, Elements: r.refs}, local.FromData)
 }

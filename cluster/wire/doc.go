@@ -131,7 +131,8 @@
 //	Accept      flags u8 (1 sync, 2 decisive) | version | n stamps | n entries | if decisive: n (asker u64 | id u64 | bytes)
 //	Accepted    status u8 | ballot | number u64 (highest bit: stored)
 //	Remind      reserved u8, 0
-//	MultiRead   guarded u8 | n slots, each: slot u16 | states u8 | n keys, each db u8 and name bytes
+//	MultiRead   guarded u8 | n slots, each: slot u16 | flags u8 (1 states, 2 elements) | n keys, each db u8 and name bytes
+//	            | with elements: bytes for each key
 //	MultiReadReply  status u8 | n slots, each digest u64 and states bytes
 //	MultiStep   flags u8 (1 last) | home slot u16 ? | attempt stamp | patience, lasts, delay: each ms u32 | n steps | n drops, each stamp and slot u16
 //	  step      kind u8 (1 lock, 2 compare) | slot u16 | n keys, as in a Step | for kind 2: a digest u64 of each key

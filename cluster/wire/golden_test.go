@@ -58,6 +58,9 @@ func samples() []sample {
 		{"multi-read", &MultiRead{Header: sampleHead, Guarded: true, Slots: []SlotRead{
 			{Slot: 5, States: true, Keys: []object.KeyRef{{Name: name}, {DB: 1}}}, {Slot: 9, Keys: []object.KeyRef{{Name: name}}},
 		}}},
+		{"multi-read of elements", &MultiRead{Header: sampleHead, Slots: []SlotRead{
+			{Slot: 9, Keys: []object.KeyRef{{Name: name}}, Elements: [][]byte{[]byte("refs")}},
+		}}},
 		{"multi-read reply", &MultiReadReply{Header: reply, Slots: []SlotReply{{Digest: 7, States: []byte("states")}, {}}}},
 		{"multi-step", &MultiStep{Header: sampleHead, Attempt: sampleStamp(1), Patience: 800, Lasts: 9000, Home: HomeAt(4), Steps: []SlotStep{
 			{Kind: SlotLock, Slot: 5, Keys: []AskedKey{{Ref: object.KeyRef{DB: 1, Name: name}, Refs: []byte{2}}}},

@@ -6,7 +6,7 @@ import (
 	"github.com/rondokv/rondo/engine/object"
 )
 
-// MultiRead asks a node for keys of many slots, without their elements. It concerns no single partition.
+// MultiRead asks a node for keys of many slots. It concerns no single partition.
 type MultiRead struct {
 	Header
 	// Guarded asks for the check of GuardEntries.
@@ -20,7 +20,12 @@ type SlotRead struct {
 	// States asks for the keys themselves, beside their digest.
 	States bool
 	Keys   []object.KeyRef
+	// Elements is nil, or has for each key the few elements to read, as object.AppendRef encodes them. They need FeatureLevel5.
+	Elements [][]byte
 }
+
+// The flags of a SlotRead.
+const slotStates, slotElements = 1, 2
 
 // Kind returns KindMultiRead.
 func (*MultiRead) Kind() Kind { return KindMultiRead }
@@ -35,6 +40,9 @@ func (m *MultiRead) bodySize() (s sizer) {
 		for _, k := range keys {
 			s.add(1 + bytesLen(k.Name))
 		}
+		for _, refs := range m.Slots[i].Elements {
+			s.add(bytesLen(refs))
+		}
 	}
 	return s
 }
@@ -43,10 +51,13 @@ func (m *MultiRead) appendBody(dst []byte) []byte {
 	dst = binary.AppendUvarint(append(dst, bit(m.Guarded, 1)), uint64(len(m.Slots)))
 	for i := range m.Slots {
 		s := &m.Slots[i]
-		dst = append(binary.BigEndian.AppendUint16(dst, uint16(s.Slot)), bit(s.States, 1))
+		dst = append(binary.BigEndian.AppendUint16(dst, uint16(s.Slot)), bit(s.States, slotStates)|bit(s.Elements != nil, slotElements))
 		dst = binary.AppendUvarint(dst, uint64(len(s.Keys)))
 		for _, k := range s.Keys {
 			dst = appendBytes(append(dst, k.DB), k.Name)
+		}
+		for _, refs := range s.Elements {
+			dst = appendBytes(dst, refs)
 		}
 	}
 	return dst
@@ -59,12 +70,17 @@ func decodeMultiRead(r reader, h Header) (Message, error) {
 	keys := make([]object.KeyRef, 0, len(m.Slots))
 	for i := range m.Slots {
 		s, first := &m.Slots[i], len(keys)
-		s.Slot, s.States = r.slot(), r.flags(1) != 0
+		s.Slot = r.slot()
+		flags := r.flags(slotStates | slotElements)
+		s.States = flags&slotStates != 0
 		for range r.Count(minKey, MaxKeys) {
 			keys = append(keys, object.KeyRef{DB: r.database(), Name: r.Bytes()})
 		}
 		s.Keys = keys[first:len(keys):len(keys)]
 		r.Require(len(s.Keys) > 0)
+		for flags&slotElements != 0 && len(s.Elements) < len(s.Keys) {
+			s.Elements = append(s.Elements, r.Bytes())
+		}
 	}
 	return m, r.End()
 }

@@ -58,7 +58,7 @@ func (c *chooser) begin(s object.Slot) bool {
 	return err == nil
 }
 
-// fewest returns live replicas that just meet the level; 0 if there are none. This node is among them if it is a replica.
+// fewest returns live replicas that just meet the level; 0 if there are none. They are taken in the order of rank.
 func (c *chooser) fewest(s object.Slot) uint64 {
 	r, list := c.opt.Ring, c.list(s)
 	if len(r.Moving(r.PartitionOf(ring.Slot(s)))) > 0 { // the partition has two lists
@@ -83,7 +83,7 @@ func (c *chooser) choose(s object.Slot) (set uint64) {
 	for seen := uint64(0); usable && seen != 1<<len(list)-1; {
 		best, least := 0, uint64(math.MaxUint64)
 		for i, id := range list {
-			if rank := c.rank(object.NodeID(id), c.nodes[i].DC); seen>>i&1 == 0 && rank < least {
+			if rank := c.rank(s, object.NodeID(id), c.nodes[i].DC); seen>>i&1 == 0 && rank < least {
 				best, least = i, rank
 			}
 		}
@@ -99,15 +99,17 @@ func (c *chooser) choose(s object.Slot) (set uint64) {
 	return 0
 }
 
-// rank puts this node first, then its datacenter, then other datacenters, then the avoided node, and sick nodes last. Within each class the order differs
-// from read to read, which spreads the load and finds stale replicas.
-func (c *chooser) rank(id object.NodeID, dc string) uint64 {
+// rank puts Options.Primary first, then this node, its datacenter, other datacenters, the avoided node, and sick nodes. Within each class the
+// order differs from read to read, which spreads the load and finds stale replicas.
+func (c *chooser) rank(s object.Slot, id object.NodeID, dc string) uint64 {
 	const odd, class = 0x9e3779b97f4a7c15, 1 << 32
 	h := (uint64(id) + c.opt.Number*odd) * odd
 	h = (h ^ h>>29) * odd >> 32
 	switch {
-	case id == c.opt.Self:
+	case c.opt.Primary != nil && id == c.opt.Primary(s):
 		return 0
+	case id == c.opt.Self:
+		return 1
 	case c.opt.Sick != nil && c.opt.Sick(id):
 		return 4*class + h
 	case id == c.opt.Avoid:

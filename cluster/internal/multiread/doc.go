@@ -1,6 +1,6 @@
-// Package multiread reads keys of many slots with one message to each node, for MGET, EXISTS and TOUCH. It is pure.
+// Package multiread reads keys of many slots with one message to each node, for MGET, EXISTS, TOUCH and blocked clients. It is pure.
 //
-//	Start ── own rows ── MultiRead to the fewest nodes that meet the level ──> Receive, OwnDurable ── Done ── Eval or EvalSlot
+//	Start ── own rows ── MultiRead to the fewest nodes that meet the level ──> Receive, OwnDurable ── Done ── Eval, EvalSlot or Each
 //	                                   └─ a node is late or down: Tick asks the other replicas
 //
 // A slot is agreed if enough replicas have the same durable rows, and none of them reports an open or missed entry. That is the case in

@@ -36,11 +36,36 @@ func (e *Evaluator) EvalSlot(r *Read, op dynamo.Op, number object.Slot) bool {
 	return e.eval(r, op, r.slots[i:i+1], func(key int32) int { return int(key - r.slots[i].from) })
 }
 
-// eval decodes the keys of some slots into their places in the view, and runs op.
+// Each calls see for each key of the agreed slots, with its index in Options.Keys and a view of only that key.
+func (e *Evaluator) Each(r *Read, see func(key int, in *object.Input, v *object.View)) {
+	var one object.View
+	for i := range r.slots {
+		s := &r.slots[i]
+		ok := s.verdict == agreed && e.decode(r, r.slots[i:i+1], func(key int32) int { return int(key - s.from) })
+		for j := 0; ok && j < len(e.view.Keys); j++ {
+			one.Keys = e.view.Keys[j : j+1]
+			see(int(uint32(r.places[int(s.from)+j])), &e.in, &one)
+		}
+		clear(e.view.Keys)
+	}
+}
+
+// eval runs op on the keys of some slots.
 func (e *Evaluator) eval(r *Read, op dynamo.Op, slots []slot, place func(key int32) int) bool {
+	ok := e.decode(r, slots, place)
+	defer clear(e.view.Keys)
+	if !ok {
+		return false
+	}
+	e.mutation.Reset()
+	op.Eval(&e.in, &e.view, &e.mutation)
+	return !e.mutation.WantsMore()
+}
+
+// decode puts the keys of some slots into their places in the view. It returns false if they need a full operation.
+func (e *Evaluator) decode(r *Read, slots []slot, place func(key int32) int) bool {
 	keys, now := int(slots[len(slots)-1].to-slots[0].from), r.host.Now()
 	e.view.Keys = slices.Grow(e.view.Keys[:0], keys)[:keys]
-	defer clear(e.view.Keys)
 	for i := range slots {
 		states := codec.NewReader(slots[i].states, object.ErrCorrupt)
 		for key := slots[i].from; key < slots[i].to; key++ {
@@ -54,7 +79,5 @@ func (e *Evaluator) eval(r *Read, op dynamo.Op, slots []slot, place func(key int
 		}
 	}
 	e.in.Stamp = object.Stamp{HLC: now}
-	e.mutation.Reset()
-	op.Eval(&e.in, &e.view, &e.mutation)
-	return !e.mutation.WantsMore()
+	return true
 }

@@ -1,6 +1,7 @@
 package multiread
 
 import (
+	"cmp"
 	"slices"
 
 	"github.com/rondokv/rondo/cluster/dynamo"
@@ -32,13 +33,19 @@ type Options struct {
 	DC string
 	// Number is unique among the reads of this incarnation: see NumberOf. It also spreads the reads over the replicas.
 	Number uint64
-	// Keys must all differ.
+	// Keys must all differ, except for Evaluator.Each.
 	Keys   []object.KeyRef
 	SlotOf func(object.KeyRef) object.Slot
+	// Elements is nil, or has an item of wire.SlotRead.Elements for each key.
+	Elements [][]byte
+	// Primary returns a replica that is asked before all others; nil: this node is. Its result must depend only on the preference list.
+	Primary func(object.Slot) object.NodeID
 	// Level must be below LINEAR. Fallbacks never count.
 	Level quorum.Level
 	// Timeout is that of an operation.
 	Timeout dynamo.Time
+	// Patience is how long a node may take before other replicas are asked; 0: 10 ms.
+	Patience dynamo.Time
 	// Avoid is a node that is asked only if no other replica will do; 0: none.
 	Avoid object.NodeID
 	// HasRoom is that of object.Budget.
@@ -50,7 +57,7 @@ type Options struct {
 const (
 	// windowKeys limits the keys that are asked for at once. A slot with more keys is left to a full operation.
 	windowKeys = 256
-	// patience is how long a node may take before other replicas are asked.
+	// patience is the default of Options.Patience, and the time between later ticks.
 	patience = 10 * dynamo.Millisecond
 	// roundBits is how many bits of a request's ID count the rounds of a read. Each window has two rounds at most.
 	roundBits = 16
@@ -71,10 +78,11 @@ type Read struct {
 	sent    object.HLC // the clock before any row was read. All requests carry it
 	rounds  uint64
 
-	keys   []object.KeyRef // sorted by slot
-	places []uint64        // for each of keys: its slot, and in the low half its index in Options.Keys
-	slots  []slot
-	window window
+	keys     []object.KeyRef // sorted by slot
+	places   []uint64        // for each of keys: its slot, and in the low half its index in Options.Keys
+	elements [][]byte        // for each of keys, or empty
+	slots    []slot
+	window   window
 }
 
 type verdict uint8
@@ -134,6 +142,10 @@ func (r *Read) sortKeys() {
 		}
 		r.slots[len(r.slots)-1].to = int32(i + 1)
 	}
+	r.elements = make([][]byte, len(r.opt.Elements))
+	for i := range r.elements {
+		r.elements[i] = r.opt.Elements[uint32(r.places[i])]
+	}
 }
 
 // Done reports whether the read has ended.
@@ -156,7 +168,7 @@ func (r *Read) advance(now dynamo.Time) {
 		for to < len(r.slots) && r.slots[to].to-r.slots[from].from <= windowKeys {
 			to++
 		}
-		*w = window{from: from, to: to, open: to - from, began: now, tickAt: now + min(patience, r.opt.Timeout/4)}
+		*w = window{from: from, to: to, open: to - from, began: now, tickAt: now + min(cmp.Or(r.opt.Patience, patience), r.opt.Timeout/4)}
 		r.rounds++
 		r.readOwn()
 		r.askPeers(func(s *slot) uint64 { return s.first })
@@ -230,7 +242,11 @@ func (r *Read) want(round int, to object.NodeID, i int, states bool) {
 	}
 	q := &w.requests[round]
 	q.slots = append(q.slots, int32(i))
-	q.message.Slots = append(q.message.Slots, wire.SlotRead{Slot: s.number, States: states, Keys: r.keys[s.from:s.to]})
+	read := wire.SlotRead{Slot: s.number, States: states, Keys: r.keys[s.from:s.to]}
+	if len(r.elements) > 0 {
+		read.Elements = r.elements[s.from:s.to]
+	}
+	q.message.Slots = append(q.message.Slots, read)
 }
 
 // Receive takes a peer's reply. Replies may be late or repeated.
