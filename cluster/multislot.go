@@ -26,6 +26,9 @@ type MultiSlot struct {
 	Portable bool
 	// Spanner runs the call in a cluster; nil: the node does. The calls of one Finish must have the same.
 	Spanner *Spanner
+	// Confirm is that of span.Transaction. A call that has it is never Portable, and fails with ErrUnconfirmed on a standalone node.
+	// REQUIRES: Confirm or Spanner is nil.
+	Confirm func() error
 
 	// Partitions is how many partitions two-phase commit has touched, at least 1. It stays 0 on a standalone node. Written has the slots
 	// that it has changed. If calls shared a transaction, both fields describe the whole transaction.
@@ -52,6 +55,8 @@ type Program interface {
 var (
 	// ErrRingChanging says that the node changed between standalone and cluster several times during the call.
 	ErrRingChanging = errors.New("cluster: nodes are joining and leaving")
+	// ErrUnconfirmed says that the condition of MultiSlot.Confirm does not hold, or cannot be checked.
+	ErrUnconfirmed = errors.New("cluster: the transaction was not confirmed")
 	// ErrNoSpans says that the Spanner of the call is not ready.
 	ErrNoSpans = errors.New("cluster: transactions over several slots are turned off")
 )
@@ -83,6 +88,10 @@ func (c *Call) startMulti(n *Node, alone bool) {
 // startJoint runs a call on several slots under the locks of their partitions. If the node is in a cluster, the call becomes pending.
 func (c *Call) startJoint(n *Node) {
 	m := c.Multi
+	if m.Confirm != nil {
+		c.end(ErrUnconfirmed)
+		return
+	}
 	if m.Program != nil {
 		m.Program.Widen(true)
 	}
@@ -162,7 +171,8 @@ func (calls multiCalls) runTwoPhase(n *Node) (left multiCalls) {
 		}
 		c.end(errInterrupted) // after a panic, a second Finish must not run the call again
 		t := span.Transaction{Op: c.Op, Write: c.Write, ReadLevel: c.ReadLevel, WriteLevel: c.WriteLevel, SlotOf: m.SlotOf, Limits: m.Limits}
-		result, err := n.homes.Run(&t, m.Portable)
+		t.Confirm = m.Confirm
+		result, err := n.homes.Run(&t, m.Portable && m.Confirm == nil)
 		if errors.Is(err, ErrAlone) {
 			return calls[i:]
 		}

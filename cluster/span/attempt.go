@@ -61,6 +61,9 @@ func (a *attempt) run() error {
 		if o := dynamo.OutcomeOf(a.Op); o.Batch && o.Members == 0 && err == nil {
 			err = ErrDissolved
 		}
+		if err == nil && counts && a.Confirm != nil {
+			err = a.Confirm()
+		}
 		if err == nil {
 			err = a.checkTime()
 		}

@@ -26,6 +26,9 @@ type Transaction struct {
 	// Finds is called before keys are locked, except for the first keys of the first attempt. An error ends Run, and nothing was stored.
 	// Finds may be nil, and must not keep the keys.
 	Finds func([]object.KeyRef) error
+	// Confirm is called before the commit, while all keys are locked. An error ends the attempt, and nothing was stored. Confirm may be nil,
+	// and must not wait for a lock.
+	Confirm func() error
 
 	// Results of Run:
 	Touched, Written []object.Slot // the slots that the last attempt has read or changed, and those that it has changed
