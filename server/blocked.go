@@ -7,6 +7,7 @@ import (
 
 	"github.com/rondokv/rondo/cluster"
 	"github.com/rondokv/rondo/cluster/turn"
+	"github.com/rondokv/rondo/engine/object"
 	"github.com/rondokv/rondo/internal/route"
 	"github.com/rondokv/rondo/resp"
 	"github.com/rondokv/rondo/server/command"
@@ -203,6 +204,15 @@ func (b *blockingPop) popFirstOf(keys []int) bool {
 // existing returns the keys that may have an element. It reads them all at once, where pops would have to run one by one,
 // or a move would lock its keys.
 func (b *blockingPop) existing(keys []int) []int {
+	if sieve, ok := newKeySieve(b.s, b.awaited.Keys, false); ok && !b.linear && len(keys) > 0 {
+		keys = sieve.sift(keys, nil, func(key int, _ *object.Input, v *object.View) bool {
+			missing := !v.Keys[0].Exists()
+			if missing {
+				b.empty(key)
+			}
+			return missing
+		})
+	}
 	if len(keys) < 2 && !(b.apart && b.awaited.Moves) || b.linear { // the read level may be lower, and miss an element
 		return keys
 	}

@@ -1,10 +1,13 @@
 package server
 
 import (
+	"errors"
 	"slices"
 
+	"github.com/rondokv/rondo/cluster"
 	"github.com/rondokv/rondo/cluster/turn"
 	"github.com/rondokv/rondo/engine/object"
+	"github.com/rondokv/rondo/internal/route"
 	"github.com/rondokv/rondo/resp"
 	"github.com/rondokv/rondo/server/command"
 	"github.com/rondokv/rondo/server/internal/executor"
@@ -35,9 +38,11 @@ func readWaits(args [][]byte) func(blocking) {
 type blockingRead struct {
 	blocking
 	read command.StreamRead
+	keys []object.KeyRef
 	all  []int // the indexes of its streams
 	// wide says that it has many streams in several slots of a cluster. A try of all streams is expensive then.
-	wide bool
+	wide  bool
+	heads *command.StreamHeads // nil before the first survey
 }
 
 // fewStreams is how many streams a blocked read may have without being wide.
@@ -51,35 +56,50 @@ func (b *blockingRead) serve() {
 	for i, name := range b.read.Keys {
 		keys[i] = object.KeyRef{DB: b.s.db, Name: name}
 	}
+	b.keys = keys
 	b.wide = len(keys) > fewStreams && !s.exec.Topology.Standalone() && s.exec.Locate(keys).Several && !s.exec.Linear(keys, b.e.write)
-	if !b.resolveLast() || !b.wide && b.try(b.all) {
+	if !b.wide && (!b.resolveLast() || b.try(b.all)) {
 		return
 	}
 	waiter := s.srv.node.Wait(keys, turn.For{Type: object.TypeStream, Grouped: b.read.Grouped, Group: string(b.read.Group)}, s.srv.opt.Layout.Slot)
 	defer waiter.End()
-	if b.wide {
-		s.mode = plainMode // the read of a single stream must not get MOVED
-		// It takes its places before the first try, so no second try has to look for entries that came in between.
-		for _, i := range waiter.Due() {
-			waiter.Empty(i)
-		}
-		s.exec.InTurn = true // it must not yield to itself
-		done := b.try(b.all)
-		s.exec.InTurn = false
-		if done {
-			return
-		}
+	if !b.wide || !b.firstWide(waiter) {
+		b.wait(waiter, b.retry)
 	}
-	b.wait(waiter, b.retry)
+}
+
+// firstWide is the first try of a wide read. It reports whether the step has its reply.
+func (b *blockingRead) firstWide(waiter *cluster.Waiter) bool {
+	s := b.s
+	s.mode = plainMode // the read of a single stream must not get MOVED
+	// It takes its places before the first try, so no second try has to look for entries that came in between.
+	for _, i := range waiter.Due() {
+		waiter.Empty(i)
+	}
+	due := b.all
+	if sieve := b.sieve(); sieve != nil && (b.read.Grouped || slices.ContainsFunc(b.read.IDs, isLastID)) {
+		due = sieve.active(due, false) // it also learns the last ids, and the names of the consumer's rows
+	}
+	resolved := b.resolveLast()
+	s.exec.InTurn = true // it must not yield to itself
+	defer func() { s.exec.InTurn = false }()
+	return !resolved || b.tryActive(due)
 }
 
 // resolveLast replaces each $ of an XREAD with the last id of its stream, so that all tries read from the same place. It returns false if the step
 // has an error as its reply.
 func (b *blockingRead) resolveLast() bool {
 	r := &b.read
+	r.IDs = slices.Clone(r.IDs)
 	var asked []int
 	for i, id := range r.IDs {
-		if string(id) == "$" && !r.Grouped {
+		if !isLastID(id) || r.Grouped {
+			continue
+		}
+		if r.IDs[i] = nil; b.heads != nil {
+			r.IDs[i] = b.heads.LastID(i)
+		}
+		if r.IDs[i] == nil {
 			asked = append(asked, i)
 		}
 	}
@@ -87,7 +107,6 @@ func (b *blockingRead) resolveLast() bool {
 		return true
 	}
 	probes := b.probe("xinfo|stream", len(asked), func(i int) [][]byte { return [][]byte{[]byte("xinfo"), []byte("stream"), r.Keys[asked[i]]} })
-	r.IDs = slices.Clone(r.IDs)
 	ok := true
 	for i, at := range asked {
 		t := &probes[i]
@@ -101,6 +120,8 @@ func (b *blockingRead) resolveLast() bool {
 	return ok
 }
 
+func isLastID(id []byte) bool { return string(id) == "$" }
+
 // lastIDOf returns the last id in a reply of XINFO STREAM. A key that is no stream yet is read from its start.
 func lastIDOf(info *resp.Value) []byte {
 	for i := 0; i < len(info.Elems); i += 2 {
@@ -113,27 +134,90 @@ func lastIDOf(info *resp.Value) []byte {
 
 // try reads some of the streams, and reports whether the step has its reply.
 func (b *blockingRead) try(streams []int) bool {
+	done := b.readStreams(streams)
+	if done && b.waiter != nil && b.t.Any(wrongType) && !b.read.Grouped {
+		// A waiting XREAD passes over a key that has become another type: it may become a stream again.
+		ready := slices.DeleteFunc(slices.Clone(streams), func(i int) bool { return !b.readStreams([]int{i}) || b.t.Any(wrongType) })
+		done = len(ready) > 0 && b.readStreams(ready) && !b.t.Any(wrongType)
+	}
+	return done
+}
+
+func (b *blockingRead) readStreams(streams []int) bool {
 	b.run(b.e, b.read.Args(streams))
 	return b.t.Any(b.ends)
 }
 
-// retry is a try of a command that waits. It reads all streams, since the streams that one transaction has written become due one by one.
+// retry is a try of a command that waits.
 func (b *blockingRead) retry(due []int) bool {
-	if len(due) == 0 {
-		return false
-	}
-	done := b.try(b.all)
-	if done && b.t.Any(wrongType) && !b.read.Grouped {
-		// XREAD passes over a key that has become another type: it may become a stream again.
-		ready := slices.DeleteFunc(slices.Clone(b.all), func(i int) bool { return !b.try([]int{i}) || b.t.Any(wrongType) })
-		done = len(ready) > 0 && b.try(ready) && !b.t.Any(wrongType)
-	}
+	done := len(due) > 0 && b.tryActive(due)
 	if !done {
 		for _, i := range due {
 			b.waiter.Empty(i)
 		}
 	}
 	return done
+}
+
+// sieve returns a sieve for one try; nil if the try must read all streams.
+func (b *blockingRead) sieve() *streamSieve {
+	sieve, ok := newKeySieve(b.s, b.keys, b.e.write)
+	if !ok || !b.wide || !b.s.srv.hub.Upgraded() {
+		return nil
+	}
+	if b.heads == nil {
+		b.heads = command.NewStreamHeads(&b.read)
+	}
+	return &streamSieve{keySieve: sieve, heads: b.heads}
+}
+
+// A try reads all streams after narrowReads reads of some, or if more than one in narrowShare is active.
+const narrowReads, narrowShare = 2, 4
+
+// tryActive is a try of all streams that leaves out the quiet streams if it can. A reply covers more than the due streams, since the streams
+// that one transaction has written become due one by one.
+func (b *blockingRead) tryActive(due []int) bool {
+	sieve := b.sieve()
+	if sieve == nil {
+		return b.try(b.all)
+	}
+	active := sieve.active(due, false)
+	if len(active) == 0 {
+		return false
+	}
+	sieve.choose(active)
+	if b.s.exec.Splits(b.keys, b.e.write, route.BelowQuorum) {
+		if len(due) < len(b.all) {
+			sieve.confirm(false)
+		}
+		return b.try(sieve.chosen)
+	}
+	for n := 0; n < narrowReads && len(sieve.chosen)*narrowShare <= len(b.all); n++ {
+		done, valid := b.tryChosen(sieve)
+		if valid {
+			return done
+		}
+	}
+	return b.try(b.all)
+}
+
+// tryChosen is a try of the chosen streams. It is valid if an atomic read of all streams could have had its result, and has no effect otherwise.
+func (b *blockingRead) tryChosen(sieve *streamSieve) (done, valid bool) {
+	if !b.read.Grouped {
+		done = b.try(sieve.chosen)
+		return done, !done || b.t.Err() != nil || sieve.confirm(true)
+	}
+	b.s.exec.Confirm = func() error { // a delivery cannot be undone, so the survey comes before the commit
+		quiet := sieve.confirm(false)
+		if !quiet {
+			return cluster.ErrUnconfirmed
+		}
+		return nil
+	}
+	defer func() { b.s.exec.Confirm = nil }()
+	b.run(b.e, b.read.Args(sieve.chosen))
+	valid = !errors.Is(b.t.Err(), cluster.ErrUnconfirmed)
+	return valid && b.t.Any(b.ends), valid
 }
 
 // splitStreams divides XREAD or XREADGROUP into one part for each slot.

@@ -42,7 +42,7 @@ func (x *Executor) Run(t *Step, op command.Op, at Location) {
 	case command.SplitOwn:
 		split = route.BelowQuorum
 	}
-	t.write = t.Command.Write
+	t.write, at.Several = t.Command.Write, at.Several || x.Confirm != nil
 	x.sequencer().add(&request{t: t, op: op, at: at, decision: x.decide(t, op, at, split)})
 }
 

@@ -106,6 +106,8 @@ type Executor struct {
 	Levels   Levels
 	Order    order.Mode // empty: Settings.Order
 	InTurn   bool       // the client is blocked and looks at its keys, so it yields to no other blocked client
+	// Confirm is cluster.MultiSlot.Confirm. While it is set, Run treats the keys of one slot like those of several. See SurveyLevel.
+	Confirm func() error
 
 	// The executor sets these fields, and the connection acts on them.
 	Panicked bool // an evaluation has panicked, so the connection must be closed

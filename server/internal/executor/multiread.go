@@ -34,6 +34,19 @@ func (l *Levels) sameReadLevel(keys []object.KeyRef) bool {
 	return true
 }
 
+// SurveyLevel returns the level for a cluster.Survey that lets a command leave out some of its keys. It returns false if the command
+// must run on all keys, and Confirm must not be set.
+func (x *Executor) SurveyLevel(keys []object.KeyRef, write bool) (cluster.Level, bool) {
+	levels := x.Levels.forKeys(nil, keys[:1], 0)
+	for i := 1; i < len(keys) && x.Levels.dependOnKeys(); i++ {
+		if x.Levels.forKeys(nil, keys[i:i+1], 0) != levels {
+			return cluster.Level{}, false
+		}
+	}
+	ok := !x.Topology.Standalone() && !levels.Linear(write) && x.Tracking == nil && x.Topology.Disputed == 0 && x.shared.opt.Spanner == nil
+	return levelOf(levels, write), ok
+}
+
 // splitReads starts the parts of the multi-reads that have ended with cluster.ErrBySlot.
 func (x *Executor) splitReads() {
 	steps, levels, admitted := x.unsplit, x.Levels, x.pass.admitted
