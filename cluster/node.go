@@ -269,6 +269,7 @@ func (n *Node) openPartitions(o *Options) {
 	for i := range n.partitions {
 		p := &n.partitions[i]
 		p.node, p.number, p.alone, p.wake = n, i, n.view.Alone(), sync.NewCond(&p.mu)
+		p.present = p.node.clock.Physical() // a partition that begins empty counts as audited at this time
 		core, err := dynamo.NewPartition(p, ring.Partition(i), o.Ring, &opts)
 		if err != nil && p.darken(err) {
 			core, err = dynamo.NewPartition(p, ring.Partition(i), o.Ring, &opts)
