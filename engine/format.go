@@ -1,7 +1,23 @@
 package engine
 
-// previousFormat is the format that a store with Options.DeferFormat has until its Format is raised.
-const previousFormat = 8
+import "cmp"
+
+// The formats of releases 0.3 and 0.4.
+const formatOf03, formatOf04 = 8, 11
+
+// deferredFormat returns the format that a store with Options.DeferFormat keeps until its Format is raised: that of the oldest of these
+// releases that can open it. It returns 0 if neither can.
+func deferredFormat(found uint32) uint32 {
+	switch {
+	case found <= formatOf03:
+		return formatOf03
+	case found <= formatOf04:
+		return formatOf04
+	}
+	return 0
+}
+
+func (id identity) format() uint32 { return cmp.Or(id.Deferred, IdentityFormat) }
 
 // Format is the version of a store's directory.
 type Format struct{ id *identityFile }
@@ -11,8 +27,8 @@ func NewFormat(s *Store) Format { return Format{s.id} }
 
 // Raise gives the directory IdentityFormat, so that older builds refuse it.
 func (f Format) Raise() error {
-	if !f.id.get().Previous {
+	if f.id.get().Deferred == 0 {
 		return nil
 	}
-	return f.id.update(func(id *identity) { id.Previous = false })
+	return f.id.update(func(id *identity) { id.Deferred = 0 })
 }

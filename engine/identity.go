@@ -31,7 +31,8 @@ import (
 //	9  the cluster may use feature level 2, whose messages and entries an older build cannot read; the log has entries of registers
 //	10 the cluster may use feature level 3; side rows hold the counts, the expiry index and the journal
 //	11 the cluster may use feature level 4, whose data types an older build would take for missing keys
-const IdentityFormat = 11
+//	12 the cluster may use feature level 5: large strings are detached from their key rows, and JSON rows hold whole subtrees
+const IdentityFormat = 12
 
 const (
 	identityName = "RONDO"
@@ -62,18 +63,14 @@ type identity struct {
 	Boot        uint64         // hash of the kernel's boot id, 0 = unknown
 	Durability  Durability
 	Flags       uint8
-	Previous    bool // the slot has previousFormat or an older format
-	Sides       bool // the side rows match the data rows
+	Deferred    uint32 // the older format that the slot keeps; 0: it has IdentityFormat
+	Sides       bool   // the side rows match the data rows
 }
 
 func (id *identity) appendTo(b []byte) []byte {
 	start := len(b)
 	b = append(b, identityMagic[:]...)
-	format := uint32(IdentityFormat)
-	if id.Previous {
-		format = previousFormat
-	}
-	b = binary.BigEndian.AppendUint32(b, format)
+	b = binary.BigEndian.AppendUint32(b, id.format())
 	b = binary.BigEndian.AppendUint32(b, slotLen)
 	for _, v := range [...]uint64{
 		id.Seq, uint64(id.Node), id.Secret.K0, id.Secret.K1, uint64(id.Incarnation), uint64(id.Ceiling),
@@ -115,7 +112,7 @@ func parseIdentity(b []byte) (id identity, newer uint32, err error) {
 		Seq: u(0), Node: object.NodeID(u(1)), Secret: object.Secret{K0: u(2), K1: u(3)},
 		Incarnation: object.Incarnation(u(4)), Ceiling: object.HLC(u(5)),
 		Mark: u(6), Synced: logfs.Position{Num: u(7), Offset: u(8)}, Boot: u(9),
-		Durability: Durability(b[96]), Flags: b[97], Sides: b[98] == 1, Previous: binary.BigEndian.Uint32(b[8:]) <= previousFormat,
+		Durability: Durability(b[96]), Flags: b[97], Sides: b[98] == 1, Deferred: deferredFormat(binary.BigEndian.Uint32(b[8:])),
 	}
 	if n == slotLen {
 		id.First = binary.BigEndian.Uint64(b[100:])
@@ -129,7 +126,7 @@ type identityFile struct {
 	latch *logfs.Latch
 	// damaged is set when one of two slots that should both be there could not be read.
 	damaged bool
-	// raised is set once an update has stored IdentityFormat. Writers cannot wait for mu, which is held during a sync.
+	// raised is set once an update has stored a format above formatOf03. Writers cannot wait for mu, which is held during a sync.
 	raised atomic.Bool
 	// wanted is a ceiling that the next update stores, whoever makes it; 0: none.
 	wanted atomic.Uint64
@@ -244,7 +241,7 @@ func (f *identityFile) updateLocked(change func(*identity)) error {
 		return f.latch.Fail("sync identity", err)
 	}
 	f.cur = next
-	f.raised.Store(!next.Previous)
+	f.raised.Store(next.format() > formatOf03)
 	return nil
 }
 

@@ -208,14 +208,21 @@ func TestInterruptedFirstStart(t *testing.T) {
 
 func TestDeferredFormat(t *testing.T) {
 	dir := t.TempDir()
-	lower := func(s *Store) error { return s.id.update(func(id *identity) { id.Previous = true }) }
+	lower := func(format uint32) func(*Store) error {
+		return func(s *Store) error { return s.id.update(func(id *identity) { id.Deferred = format }) }
+	}
 	keep := func(*Store) error { return nil }
 	raise := func(s *Store) error { return NewFormat(s).Raise() }
 	for i, step := range []struct {
 		deferred bool
 		change   func(*Store) error
 		want     byte
-	}{{true, keep, IdentityFormat}, {true, lower, 8}, {true, keep, 8}, {true, raise, IdentityFormat}, {true, keep, IdentityFormat}, {true, lower, 8}, {false, keep, IdentityFormat}} {
+	}{
+		{true, keep, IdentityFormat}, {true, lower(8), 8}, {true, keep, 8}, {true, raise, IdentityFormat}, {true, keep, IdentityFormat},
+		{true, lower(8), 8}, {false, keep, IdentityFormat},
+		{true, lower(10), 10}, {true, keep, 11}, {true, keep, 11}, {true, raise, IdentityFormat},
+		{true, lower(11), 11}, {false, keep, IdentityFormat},
+	} {
 		s := mustOpen(t, dir, small(Options{DeferFormat: step.deferred}))
 		if err := errors.Join(step.change(s), s.Close()); err != nil {
 			t.Fatal(err)

@@ -360,7 +360,9 @@ func (s *Store) begin() error {
 	err = s.id.update(func(id *identity) {
 		id.Incarnation = object.Incarnation(inc)
 		id.Flags &^= flagClean
-		id.Previous = id.Previous && s.opts.DeferFormat
+		if !s.opts.DeferFormat {
+			id.Deferred = 0
+		}
 		id.Sides = id.Sides && !s.recovery.TruncatedLog && !s.recovery.DamagedLog
 		id.Boot = bootHash(s.opts.BootID())
 		id.Durability = s.opts.Durability

@@ -105,7 +105,7 @@ func TestWhenPebbleGetsRegisters(t *testing.T) {
 			t.Errorf("%s: Pebble has %.8x, error %v; want %.8x", when, got, err, want)
 		}
 	}
-	noError(t, s.id.update(func(id *identity) { id.Previous = true }))
+	noError(t, s.id.update(func(id *identity) { id.Deferred = formatOf03 }))
 	vote(t, s, object.Write{Key: registerKey(0), Row: first})
 	check("in the previous format", first)
 	noError(t, NewFormat(s).Raise())

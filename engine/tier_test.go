@@ -207,7 +207,7 @@ func TestTierHostChoosesTables(t *testing.T) {
 	if all := movables("in an idle store", 2); all[0] != bottom[0] {
 		t.Error("level 0 moves first")
 	}
-	noError(t, w.id.update(func(id *identity) { id.Previous = true }))
+	noError(t, w.id.update(func(id *identity) { id.Deferred = formatOf03 }))
 	movables("in the previous format", 0)
 }
 

@@ -37,7 +37,7 @@ func (h *tierHost) Tables() ([]tier.Table, error) {
 		return nil, err
 	}
 	slices.SortFunc(live, func(a, b table) int { return cmp.Or(b.level-a.level, cmp.Compare(a.number, b.number)) })
-	raised, idle := !h.id.get().Previous, h.level0Idle(live)
+	raised, idle := h.id.get().format() > formatOf03, h.level0Idle(live)
 	all := make([]tier.Table, len(live))
 	for i, t := range live {
 		all[i] = tier.Table{Name: t.name, Size: t.size, Movable: raised && (t.level > 0 || idle) && movable(t.first, t.last)}

@@ -20,7 +20,8 @@ import (
 
 const (
 	manifestName    = "BACKUP.json"
-	manifestVersion = 4 // 2: the rows are of store format 4. 3: of store format 8. 4: they may have the types of feature level 4
+	manifestVersion = 5 // 2: the rows are of store format 4. 3: of store format 8. 4 and 5: they may have the forms of that feature level
+	versionOf04     = 4 // the latest that release 0.4 reads
 	rowsName        = "rows"
 )
 

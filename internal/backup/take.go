@@ -15,6 +15,7 @@ import (
 
 	"github.com/rondokv/rondo/cluster/founding"
 	"github.com/rondokv/rondo/cluster/member"
+	"github.com/rondokv/rondo/cluster/wire"
 	"github.com/rondokv/rondo/engine"
 	"github.com/rondokv/rondo/internal/statefile"
 )
@@ -73,7 +74,7 @@ func (t *Taking) Take(ctx context.Context, store *engine.Store, copied func(*fou
 			return nil, err
 		}
 	}
-	m = &Manifest{Version: manifestVersion, Name: t.Name, Program: t.Program, Began: time.Now().UTC()}
+	m = &Manifest{Name: t.Name, Program: t.Program, Began: time.Now().UTC()}
 	m.Node, _, m.Secret = store.Identity()
 	ring, err := member.RingOf(store)
 	if err != nil {
@@ -94,6 +95,9 @@ func (t *Taking) Take(ctx context.Context, store *engine.Store, copied func(*fou
 		return nil, err
 	}
 	copied(ring)
+	if m.Version, err = versionOf(store); err != nil {
+		return nil, err
+	}
 	known := new(checksums)
 	if t.Staged {
 		known = readChecksums(t.Dir, m.Node)
@@ -110,6 +114,15 @@ func (t *Taking) Take(ctx context.Context, store *engine.Store, copied func(*fou
 		return nil, err
 	}
 	return m, m.Write(dir)
+}
+
+// versionOf returns the manifest version of a store's finished copy. Members of release 0.4 must read the backups of an unfinished upgrade.
+func versionOf(store member.Store) (int, error) {
+	level, err := member.FeatureLevelOf(store)
+	if level < wire.FeatureLevel5 {
+		return versionOf04, err
+	}
+	return manifestVersion, err
 }
 
 // makeDir returns the new, empty directory of the backup.

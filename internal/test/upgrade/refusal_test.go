@@ -79,17 +79,14 @@ func TestNoWayBack(t *testing.T) {
 		n.Upgrade()
 	}
 	checkSwitch(t, ring, true)
-	first, second, last := ring.Nodes[0], ring.Nodes[1], ring.Nodes[2]
-	last.Stop()
-	last.SetBinary(old)
-	last.Start()
-	second.AwaitLog(outdated)
-	last.Stop()
+	first, last := ring.Nodes[0], ring.Nodes[2]
+	wantRefusal(t, last, old, "has format 12")
 
 	first.Stop()
 	first.Start()
 	stranger := ring.Join(t, "old", harness.Options{Binary: old})
 	stranger.AwaitLog("no common version")
+	first.AwaitLog(outdated)
 	stranger.Kill()
 	ring.Join(t, "new", harness.Options{Flags: []string{"--replace", last.Clients}}).AwaitLog(allUpgraded)
 }
