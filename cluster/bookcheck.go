@@ -71,7 +71,7 @@ func (c *slotCheck) read(ctx context.Context, snapshot object.Snapshot, slot obj
 	const paceBytes = 256 << 10
 	var bad error
 	read := 0
-	err := snapshot.Scan(object.AppendSlotKey(nil, uint16(slot)), object.AppendDatabaseKey(nil, slot, object.DBCount), func(key, row []byte) bool {
+	err := object.ScanWithoutStrings(snapshot, object.AppendSlotKey(nil, uint16(slot)), object.AppendDatabaseKey(nil, slot, object.DBCount), func(key, row []byte) bool {
 		read += len(key) + len(row)
 		if read >= paceBytes {
 			pace(read)

@@ -4,12 +4,14 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"slices"
+	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
 
 	"github.com/rondokv/rondo/cluster/internal/inventory"
 	"github.com/rondokv/rondo/cluster/keyspace"
+	"github.com/rondokv/rondo/cluster/rows"
 	"github.com/rondokv/rondo/engine/object"
 )
 
@@ -91,6 +93,31 @@ func TestWrongInventoryIsRebuilt(t *testing.T) {
 			wantExactIndex(t, b.node, name)
 		})
 	}
+}
+
+// A string row has an expiry in its bytes, but needs no entry. It must not outlive a flushed key whose expiry is dropped.
+func TestInventoryOfDetachedString(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		b, slot := start(t, newHeldStore(), nil, 0), slotOf("00000x")
+		defer b.node.Close()
+		b.set(0, "00000x", strings.Repeat("v", rows.DefaultStringBytes+1), time.Hour)
+		synctest.Wait()
+		if wrong, err := b.node.books.check(t.Context(), slot, func(int) {}); wrong || err != nil {
+			t.Errorf("the check finds a mistake: %v, %v", wrong, err)
+		}
+		key := object.AppendRowKey(nil, b.node.secret, slot, object.KeyRef{Name: []byte("00000x")}, nil)
+		hasString := func() bool {
+			row, err := b.store.Get(nil, object.AppendStringSub(slices.Clip(key)))
+			return row != nil || err != nil
+		}
+		had, p := hasString(), b.node.partitions.of(slot)
+		p.mu.Lock()
+		_, err := p.rewriteLocked(key, func(k *object.KeyState) bool { return k.Row.DropCoveredExpiry(k.Latest()) })
+		p.mu.Unlock()
+		if err != nil || !had || hasString() {
+			t.Errorf("a string row before: %v, and after: %v: %v", had, hasString(), err)
+		}
+	})
 }
 
 // Entries that stay, such as those of a key that cannot be written, hide no later entry.

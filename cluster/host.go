@@ -19,6 +19,9 @@ var _ dynamo.Host = (*partition)(nil)
 func (p *partition) Get(dst, key []byte) ([]byte, error) {
 	row, err := p.rows().Get(dst, key)
 	p.workedLocked(dynamo.Work{Rows: 1, Bytes: len(row)})
+	if object.PeekDetached(row) != 0 {
+		p.node.prefetcher.warmer.ExpectStrings()
+	}
 	if p.dark && err != nil && isDatabase(key) {
 		return nil, nil
 	}

@@ -134,7 +134,7 @@ func (ki *keyInspector) inspect(to *KeyReport, key object.KeyRef, slot object.Sl
 // slim drops the bytes of the values. A sibling keeps its size in their place, where versions that do not know of it never look.
 func (r *KeyReport) slim() {
 	v := &r.Key.Row.Value
-	r.Text, v.Bytes = len(v.Bytes), nil
+	r.Text, v.Bytes, v.Unloaded = v.Len(), nil, 0
 	if s := r.Key.Row.Siblings; s != nil {
 		for i := range s.Values {
 			s.Values[i].Bytes = binary.AppendUvarint(nil, uint64(len(s.Values[i].Bytes)))

@@ -106,6 +106,7 @@ func (p *partition) rewriteLocked(key []byte, change func(*object.KeyState) bool
 		return nil, err
 	}
 	count := rows.Count{Slot: rk.Slot, DB: rk.Ref.DB, Key: key, Before: rows.PresenceOf(&k)}
+	detached := k.Row.Value.Unloaded != 0
 	if !change(&k) {
 		return nil, nil
 	}
@@ -115,6 +116,9 @@ func (p *partition) rewriteLocked(key []byte, change func(*object.KeyState) bool
 	}
 	count.After = rows.PresenceOf(&k)
 	c := inventory.Change{Writes: []object.Write{w}, Counts: []rows.Count{count}}
+	if detached && k.Row.Value.Unloaded == 0 {
+		c.Writes = append(c.Writes, object.Write{Key: object.AppendStringSub(bytes.Clone(key))})
+	}
 	commit, err := p.node.books.storeLocked(p, c, true)
 	if err != nil {
 		return nil, err

@@ -254,6 +254,7 @@ func (n *Node) openPartitions(o *Options) {
 	opts.HasRoom, opts.LargeStrings = o.HasRoom, newStringCache(o.LongRowVersion, o.LargeStringBytes, n.partitions.of)
 	opts.Disks, opts.AcceptDataLoss, opts.HintPacer = o.Disks, o.AcceptDataLoss, n.bandwidth
 	opts.KeepsSiblings, opts.LinearOnly, opts.NoCache = o.KeepsSiblings, o.LinearOnly, o.NoCache
+	opts.MayDetach = func() bool { return n.links == nobody{} || n.pubsub.Upgraded() }
 	opts.Frequency = func(key object.KeyRef) (int, bool) {
 		return n.evictor.Frequency(object.AppendRowKey(nil, n.secret, 0, key, nil))
 	}

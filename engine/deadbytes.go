@@ -10,9 +10,9 @@ import (
 // Each write counts as the largest row that was read or written, because a row is usually read before it is replaced.
 type deadBytes struct{ largest, total atomic.Int64 }
 
-// saw notes a row's size. A race may lose an update, and the next large row repeats it.
+// saw notes a row's size, with its detached string. A race may lose an update, and the next large row repeats it.
 func (d *deadBytes) saw(key, row []byte) {
-	if size := int64(len(key) + len(row)); size > d.largest.Load() && key[0] == object.SpaceData {
+	if size := int64(len(key) + len(row) + object.PeekDetached(row)); size > d.largest.Load() && key[0] == object.SpaceData {
 		d.largest.Store(size)
 	}
 }

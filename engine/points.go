@@ -48,7 +48,7 @@ func (p *pointReads) relist() time.Duration {
 // foundByKey reports whether a row is usually read by its key. The neighbours of other rows are read next, so their block should be cached.
 func foundByKey(key []byte) bool {
 	n := object.KeyRowLen(key)
-	return n == 0 || object.FoundByName(key[n])
+	return n == 0 || object.FoundByName(key[n]) || object.IsStringRow(key)
 }
 
 // find appends a data row that the write buffer lacks. Unknown means that Pebble must be asked.

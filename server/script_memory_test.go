@@ -103,6 +103,6 @@ func TestScriptsLoadSeveralTimesTheirLimit(t *testing.T) {
 		c.want("OK", "SET", "text"+string(rune('0'+i)), strings.Repeat("x", 1000001))
 	}
 	c.wantPrefix("-"+tookMore, "EVAL", "for i = 0, 9 do redis.call('sintercard', 1, 'set'..i) end", "0")
-	c.wantPrefix("-"+tookMore, "EVAL", "for i = 0, 9 do redis.call('strlen', 'text'..i) end", "0")
+	c.wantPrefix("-"+tookMore, "EVAL", "for i = 0, 9 do redis.call('getbit', 'text'..i, 0) end", "0")
 	c.want(":10", "EVAL", "local n = 0 for i = 0, 9 do n = n + redis.call('del', 'set'..i) end return n", "0")
 }

@@ -54,7 +54,7 @@ func (a *Assembly) Evaluate(in object.Input) (more bool, err error) {
 	if err := r.Exec.Budget.Err(); err != nil {
 		return false, err
 	}
-	if r.WantsMore() != nil {
+	if r.WantsMore() != nil || a.askForStrings() {
 		return true, nil
 	}
 	reads := r.Op.Reads()
@@ -87,7 +87,11 @@ func (a *Assembly) AddKey(s *wire.Step, key int, ref object.KeyRef, written bool
 		return nil
 	}
 	s.Notes[len(s.Notes)-1] = wire.KeyNote{Owns: object.Owns(k), Leftovers: rows.NewsOf(k).Leftovers}
-	e.Rows = local.AppendKeyRow(e.Rows, ref, k, nil)
+	var encoded []byte
+	if a.omitsString(&k.Row) {
+		encoded = k.Row.AppendWithoutString(nil)
+	}
+	e.Rows = local.AppendKeyRow(e.Rows, ref, k, encoded)
 	for i := range k.Elements {
 		if k.Elements[i].Dirty() {
 			e.Rows = local.AppendElementRow(rows.RoomForOne(e.Rows), ref, &k.Elements[i])

@@ -145,6 +145,10 @@ func (co *coordinator) execute(now Time, op *inflight.Op) {
 		co.Drop(now, op, err)
 		return
 	}
+	if err := prepareStrings(op, co.Env, send); err != nil {
+		co.Drop(now, op, err)
+		return
+	}
 	if op.Txn.Ticket != nil && wrote {
 		co.ops.Storing = nil
 		co.ops.txns.Propose(now, op, send)
@@ -338,6 +342,9 @@ func (co *coordinator) storeView(op *inflight.Op, keys []object.KeyState, send [
 	for i := range keys {
 		if send[i] || keys[i].Dirty() {
 			size += object.RowKeyLen(op.Reads.Keys[i]) + keys[i].Row.EncodedLen()
+			if text := len(keys[i].Row.Value.Bytes); text > co.Opts.Limits.StringBytes {
+				size -= text // Put makes room for it, unless it is stored already
+			}
 			n += 1 + len(keys[i].Elements)
 		}
 	}
@@ -351,7 +358,7 @@ func (co *coordinator) storeView(op *inflight.Op, keys []object.KeyState, send [
 			co.PutDatabase(ref.DB, k.Database)
 			at := len(co.Out.Ready.Writes)
 			buf = co.Store.Key(k, op.Slot, ref).Put(rows.Write{Scratch: &r.Steps, Index: i}, buf)
-			if k.Dirty() && k.Row.LocalFree() {
+			if k.Dirty() && k.Row.LocalFree() && object.PeekDetached(co.Out.Ready.Writes[at].Row) == 0 {
 				stored = co.Out.Ready.Writes[at].Row
 			}
 		}

@@ -71,10 +71,12 @@ func (co *coordinator) BeginGather(now Time, op *inflight.Op, choice quorum.Choi
 	}
 	fixRuns(op, r.Exec.View.Keys)
 	op.Phase = inflight.Gathering
+	op.Gather.Strings = largeStrings(co.Opts, op)
 	// A level that this node's own rows satisfy.
 	probe := op.Tally
 	if probe.Ack(op.Self) == quorum.Won {
 		op.Gather.Answered = 1 << op.Self
+		op.Gather.Strings.AddHolder(op.Self)
 		co.gathered(now, op)
 		return nil
 	}
@@ -134,8 +136,12 @@ func (co *coordinator) askReplicas(now Time, op *inflight.Op, own []uint64) {
 	for i := range refs {
 		m.Keys[i] = wire.KeyRead{Ref: refs[i], Digest: own[i]}
 	}
+	for i := range op.Gather.Strings {
+		m.Keys[i].String = op.Gather.Strings[i].Value.Stamp
+	}
 	for _, e := range op.Reads.Elements {
 		switch k := &m.Keys[e.Key]; {
+		case e.IsString():
 		case e.Count, e.Long, e.Sample != nil:
 			k.Count = true
 		case e.Run != nil && op.Req.Exec.View.Keys[e.Key].Scope == object.ScopeCount: // the digest of all elements covers it
@@ -258,6 +264,7 @@ func (co *coordinator) ownRowsDurable(now Time, h local.Work) {
 	}
 	switch {
 	case op.Phase == inflight.Gathering && !h.Stored:
+		op.Gather.Strings.AddHolder(op.Self)
 		co.looked(now, op, op.Self)
 	case op.Phase == inflight.Awaiting && h.Stored:
 		co.counted(now, op, op.Ack(op.Self))
@@ -309,6 +316,7 @@ func (co *coordinator) receiveReadReply(now Time, from object.NodeID, m *wire.Re
 		return
 	}
 	op.Gather.Answered |= 1 << i
+	op.Gather.Strings.AddReply(i, m)
 	if op.Gather.AskedFirst.Has(i) {
 		co.Host.ReadTook(now - op.Gather.AskedAt)
 	}
@@ -381,7 +389,7 @@ func (co *coordinator) takeRows(op *inflight.Op, node int, m *wire.ReadReply) ([
 		case !local.IsSame(m, i):
 			states[i].Look(co.Host.Now())
 			co.TellWindows(&states[i], op.Gather.Read.Keys[i].Ref.Name)
-			its[i] = states[i].Digest(co.Opts.Secret)
+			its[i] = digestOfReply(&states[i], op.Gather.Strings.OmittedBy(m, i), co.Opts.Secret)
 		default:
 			states[i].Scope = object.ScopeElements // nothing differs
 		}

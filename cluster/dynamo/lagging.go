@@ -251,8 +251,7 @@ func (co *coordinator) mergeLate(op *inflight.Op, i int, its []uint64, states []
 		if k.Digest(co.Opts.Secret) == its[j] {
 			continue // the replica was ahead
 		}
-		lacks = local.AppendKeyRows(lacks, ref, k, nil)
-		lacks = local.AppendDatabaseRow(lacks, ref.DB, k.Database)
+		lacks = appendRepair(lacks, op, co.Env, i, j)
 	}
 	return lacks
 }

@@ -156,6 +156,7 @@ func (co *coordinator) mergeAbove(op *inflight.Op) (later uint64, ok bool) {
 // readsAbove returns what the operation reads and the elements that shadow it: this node may have newer versions of them by now.
 func readsAbove(op *inflight.Op) object.ReadSet {
 	reads := op.Reads
+	reads.Strings = true // the rows are sent whole
 	for i := range op.Reissue.Above {
 		for _, e := range op.Reissue.Above[i].Elements {
 			if !slices.ContainsFunc(reads.Elements, func(r object.ElementRef) bool {

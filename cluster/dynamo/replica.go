@@ -80,8 +80,10 @@ func (rp *replica) receiveRead(from object.NodeID, m *wire.Read) {
 				return
 			}
 		}
-		reply.Rows = local.AppendKeyRows(reply.Rows, refs[i], &keys[i], nil)
-		reply.Rows = local.AppendDatabaseRow(reply.Rows, refs[i].DB, keys[i].Database)
+		if err := rp.appendDiffering(reply, m, i); err != nil {
+			rp.Unable(from, m, refs[i], err)
+			return
+		}
 	}
 	if many != nil {
 		reply = manyReply(reply.Header, keys, many)
@@ -234,6 +236,9 @@ func (rp *replica) mergeWrite(from object.NodeID, m *wire.Write, reply *wire.Wri
 		k := &x.View.Keys[i]
 		if !k.Shadows(&states[i].Row, states[i].Elements, m.Stamp, m.Last) {
 			continue
+		}
+		if err := rp.Store.Key(k, m.Slot, ref).LoadString(&rp.Bufs); err != nil {
+			return err
 		}
 		reply.Status = wire.StatusShadowed
 		reply.Rows = local.AppendKeyRows(reply.Rows, ref, k, nil)

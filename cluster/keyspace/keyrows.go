@@ -22,7 +22,7 @@ func ScanKeyRows(store Scanner, lo, hi []byte, fn func(rk object.RowKey, key, ro
 		var bad error
 		var from []byte
 		elements := 0
-		err := store.Scan(lo, hi, func(key, row []byte) bool {
+		err := object.ScanWithoutStrings(store, lo, hi, func(key, row []byte) bool {
 			rk, err := object.ParseRowKey(key)
 			if err != nil {
 				bad = err

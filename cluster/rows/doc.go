@@ -5,6 +5,7 @@
 //
 // A key has a key row. The elements of a small collection are packed into it, and those of a larger one have rows of their own, which follow
 // the key row in the store. The summaries in the key row give the number and the type of the elements, and Put keeps them up to date.
+// A large string has a row of its own too, which is loaded only on demand (detached.go).
 //
 // This is the only package of the cluster that knows data types. A type whose elements are read by more than their names has an index
 // (index.go): lists by position, sorted sets by score and rank.

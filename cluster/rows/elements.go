@@ -148,7 +148,7 @@ func (key Key) eachElement(keep bool, fn func(sub []byte, e *object.ElementRow) 
 
 // scanElements is eachElement for the element rows under an engine key. It skips the rows of indexes, which lie among them.
 func (s *shared) scanElements(owner []byte, keep bool, fn func(sub []byte, e *object.ElementRow) bool) error {
-	in := elementcache.Range{Owner: owner, From: []byte{0}, To: []byte{0xff}, Keep: keep, Fill: keep}
+	in := elementcache.Range{Owner: owner, From: []byte{object.FirstKind}, To: []byte{0xff}, Keep: keep, Fill: keep}
 	var kind, index byte
 	each := func(sub []byte, e *object.ElementRow) bool {
 		if sub[0] != kind && isIndexRow(sub[0]) {

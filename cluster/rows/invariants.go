@@ -41,7 +41,7 @@ func assertElementRow(e *object.ElementRow, row []byte) {
 // sameFields compares the fields that replicas send each other.
 func sameFields(a, b *object.KeyRow) bool {
 	v, w := &a.Value, &b.Value
-	return a.Tombstone == b.Tombstone && a.Expiry == b.Expiry && v.Stamp == w.Stamp && v.Replaced == w.Replaced && v.Kind == w.Kind &&
+	return a.Tombstone == b.Tombstone && a.Expiry == b.Expiry && v.Stamp == w.Stamp && v.Replaced == w.Replaced && v.Kind == w.Kind && v.Len() == w.Len() &&
 		(v.Kind != object.ValueBase || v.Int == w.Int) && (v.Kind != object.ValueBytes || bytes.Equal(v.Bytes, w.Bytes)) &&
 		slices.Equal(a.Totals, b.Totals) && slices.Equal(a.Seen, b.Seen) && a.Version() == b.Version()
 }

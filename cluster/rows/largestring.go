@@ -12,7 +12,7 @@ type LargeString struct {
 	Value []byte // shared, and never changed
 }
 
-// LargeStrings caches key rows that are too large to be copied for each operation. It is called within the steps of the slot's partition.
+// LargeStrings caches key rows and string rows that are too large to be copied for each operation. It is called within the steps of the slot's partition.
 type LargeStrings interface {
 	// Get returns the row under an engine key, if the cache has its stored version. peek is always false.
 	Get(slot object.Slot, key []byte, peek bool) (LargeString, bool)
@@ -23,29 +23,29 @@ type LargeStrings interface {
 // largeString is the length from which a string is offered to LargeStrings.
 const largeString = 1 << 20
 
-// readRow decodes the stored key row, whose engine key is s.key. It returns what is left of room, and whether there is a row.
-func (key Key) readRow(s *Scratch, room []byte, first bool) (left []byte, exists bool, err error) {
-	k, cache := key.state, key.opts.LargeStrings
+// readRow decodes the stored key row or string row whose engine key is s.key. It returns what is left of room, and whether there is a row.
+func (key Key) readRow(to *object.KeyRow, s *Scratch, room []byte, first bool) (left []byte, exists bool, err error) {
+	arena, cache := key.state.Arena, key.opts.LargeStrings
 	if cache != nil {
 		if large, ok := cache.Get(key.slot, s.key, false); ok {
-			err = k.Row.DecodeRowIn(k.Arena, large.Row)
-			k.Row.Value.Bytes = large.Value
+			err = to.DecodeRowIn(arena, large.Row)
+			to.Value.Bytes = large.Value
 			return room, true, err
 		}
 	}
 	row, err := key.host.Get(room, s.key)
 	if err == nil && row != nil {
-		err = k.Row.DecodeRowIn(k.Arena, row)
+		err = to.DecodeRowIn(arena, row)
 	}
 	switch {
 	case err != nil || row == nil:
 		return room, false, err
 	case cap(row) == cap(room):
 		room = row[len(row):]
-	case cache != nil && len(k.Row.Value.Bytes) >= largeString: // the buffer is the cache's from now on
-		bare := k.Row
+	case cache != nil && len(to.Value.Bytes) >= largeString: // the buffer is the cache's from now on
+		bare := *to
 		bare.Value.Bytes = nil
-		cache.Put(key.slot, s.key, LargeString{Row: bare.AppendRow(nil), Value: slices.Clip(k.Row.Value.Bytes)})
+		cache.Put(key.slot, s.key, LargeString{Row: bare.AppendRow(nil), Value: slices.Clip(to.Value.Bytes)})
 	case first:
 		s.Rows = row[:0] // the row did not fit: keep its buffer for the next operation
 		room = row[len(row):]

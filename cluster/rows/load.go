@@ -35,7 +35,7 @@ func (st *Store) Load(keys []object.KeyState, s *Scratch, slot object.Slot, rs *
 func (key Key) LoadRow(s *Scratch, room []byte, first bool) ([]byte, error) {
 	k := key.state
 	s.key = key.appendRowKey(s.key[:0])
-	room, exists, err := key.readRow(s, room, first)
+	room, exists, err := key.readRow(&k.Row, s, room, first)
 	if err != nil {
 		return room, fmt.Errorf("read key: %w", err)
 	}
@@ -43,7 +43,10 @@ func (key Key) LoadRow(s *Scratch, room []byte, first bool) ([]byte, error) {
 	k.Forgotten, k.Window = key.host.Purged(key.ref.Name)
 	if !s.ReadOnly {
 		unsound := invariants.Enabled && !packIsSound(&k.Row, object.Stamp{})
-		s.loaded = append(s.loaded, loadedRow{PresenceOf(k), stampsOf(&k.Row), k.Row.Expiry.At, exists, unsound})
+		s.loaded = append(s.loaded, loadedRow{PresenceOf(k), stampsOf(&k.Row), k.Row.Expiry.At, exists, k.Row.Value.Unloaded != 0, unsound})
+	}
+	if k.Row.Value.Unloaded != 0 && s.strings {
+		return key.readString(s, room, first)
 	}
 	return room, nil
 }
@@ -76,6 +79,8 @@ func (st *Store) LoadElements(keys []object.KeyState, s *Scratch, slot object.Sl
 		key.budget = s.budget()
 		var err error
 		switch {
+		case e.IsString():
+			err = key.LoadString(s)
 		case e.Run == nil && len(e.Sub) > 0 && !hasAllRows(key.state):
 			err = key.loadElement(s, e.Sub)
 		case e.Run == nil, key.state.AllElements:
@@ -94,6 +99,7 @@ func (st *Store) LoadElements(keys []object.KeyState, s *Scratch, slot object.Sl
 // widenScope makes the digest of a key cover what e asks for.
 func widenScope(k *object.KeyState, e object.ElementRef) {
 	switch {
+	case e.IsString():
 	case e.Count, e.Long, e.Sample != nil && !e.Sample.Named():
 		k.Scope = object.ScopeCount
 	case k.Scope != object.ScopeCount:

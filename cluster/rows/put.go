@@ -87,25 +87,18 @@ func (key Key) Put(w Write, buf []byte) []byte {
 	}
 	if k.Dirty() {
 		was, start := &w.Scratch.loaded[w.Index], len(buf)
-		var at, row []byte
+		var at []byte
 		if w.Purge != 0 && k.Row.Collect(k.Database, w.Purge) && !k.Row.HasElements {
 			if !was.exists {
 				return buf
 			}
 			buf = key.appendRowKey(buf)
 			at = buf[start:len(buf):len(buf)]
+			key.put(at, nil)
+			key.dropString(was)
 		} else {
-			buf = roomFor(buf, object.RowKeyLen(key.ref)+k.Row.EncodedLen())
-			start = len(buf)
-			buf = key.appendRowKey(buf)
-			end := len(buf)
-			buf = k.Row.AppendRow(buf)
-			at, row = buf[start:end:end], buf[end:len(buf):len(buf)]
-			if invariants.Enabled {
-				assertKeyRow(k, row, was)
-			}
+			buf, at = key.putKeyRow(was, buf)
 		}
-		key.put(at, row)
 		key.host.Count(Count{
 			Slot: key.slot, DB: key.ref.DB, Key: at, Before: was.presence, After: PresenceOf(k), Siblings: hasSiblings(k), News: news,
 			Loaded: true, OldExpiry: was.expiry, Latest: LatestOf(&k.Row),
@@ -121,6 +114,22 @@ func (key Key) Put(w Write, buf []byte) []byte {
 	}
 	journalChanges(w, key)
 	return buf
+}
+
+// putEncoded adds the key row to the batch as it is. It returns buf, and the row's engine key.
+func (key Key) putEncoded(was *loadedRow, buf []byte) (_, at []byte) {
+	k := key.state
+	buf = roomFor(buf, object.RowKeyLen(key.ref)+k.Row.EncodedLen())
+	start := len(buf)
+	buf = key.appendRowKey(buf)
+	end := len(buf)
+	buf = k.Row.AppendRow(buf)
+	at, row := buf[start:end:end], buf[end:len(buf):len(buf)]
+	if invariants.Enabled {
+		assertKeyRow(k, row, was)
+	}
+	key.put(at, row)
+	return buf, at
 }
 
 // hasSiblings reports whether a key has several live values that a client has to merge. The PF commands merge HyperLogLogs themselves.

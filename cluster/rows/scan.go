@@ -7,14 +7,14 @@ import (
 )
 
 // Scan is Reader.Scan for rows of keys as other nodes know them: each element has a row of its own, also where the store has packed the
-// elements into the key row, and there is no index by score.
+// elements into the key row, and there is no index by score. A key row comes without its detached string: see AttachString.
 func Scan(r Reader, lo, hi []byte, fn func(key, row []byte) bool) error {
 	more, err := restOfPack(r, lo, hi, fn)
 	if !more || err != nil {
 		return err
 	}
 	var bad error
-	err = r.Scan(lo, hi, func(key, row []byte) bool {
+	err = object.ScanWithoutStrings(r, lo, hi, func(key, row []byte) bool {
 		if object.InIndex(key) {
 			return true
 		}

@@ -62,6 +62,10 @@ type Options struct {
 	KeepsSiblings func(name []byte) bool
 	// PackBytes is how many bytes the elements of a key may take inside its key row.
 	PackBytes int
+	// StringBytes is how many bytes a string may take inside its key row. A longer string is detached, if MayDetach allows it.
+	StringBytes int
+	// MayDetach reports whether every node can read a detached string; nil: none can.
+	MayDetach func() bool
 	// TellRecent is the number of elements from which replicas that differ send each other recent changes instead of all elements.
 	TellRecent int
 	// RankBlock is the least number of elements in a block of an index.
@@ -143,9 +147,10 @@ type Scratch struct {
 	MaxRunRows int
 	runRows    int // how many more
 
-	key    []byte
-	pack   []byte
-	loaded []loadedRow // by key
+	key     []byte
+	pack    []byte
+	loaded  []loadedRow // by key
+	strings bool        // object.ReadSet.Strings
 
 	ReadOnly bool // nothing will be stored
 	MayLong  bool // the driver reads the elements of long collections itself: see LongElements
@@ -159,6 +164,7 @@ type loadedRow struct {
 	stamps   keyStamps
 	expiry   int64
 	exists   bool // the store has the row
+	detached bool // the store has a string row too
 	unsound  bool // its pack was wrong on the disk; only assertions find that out
 }
 
@@ -184,7 +190,7 @@ func (s *Scratch) budget() loadBudget {
 
 // Begin prepares s for the keys of a read set.
 func (s *Scratch) Begin(rs *object.ReadSet) {
-	s.Long, s.loaded, s.runRows = false, s.loaded[:0], s.MaxRunRows
+	s.Long, s.loaded, s.runRows, s.strings = false, s.loaded[:0], s.MaxRunRows, rs.Strings
 }
 
 // RoomForOne doubles a long slice that is full. append would add only a quarter, and so copy each element five times.

@@ -138,7 +138,7 @@ func (a *attempt) load(more *object.ReadSet) error {
 
 func (a *attempt) grow(more *object.ReadSet) error {
 	known := len(a.view.Keys)
-	wants := slices.DeleteFunc(wantsOf(more, known), func(w want) bool { return w.key < known && a.view.Keys[w.key].AllElements })
+	wants := slices.DeleteFunc(wantsOf(more, known), func(w want) bool { return w.key < known && a.view.Keys[w.key].AllElements && !w.text })
 	if err := a.checkTime(); err != nil {
 		return err
 	}

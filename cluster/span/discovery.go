@@ -45,7 +45,7 @@ func (d *discovery) guess(w *want, l *loan, void bool) bool {
 	}
 	// A draft that holds a wrong range would ask for ever more of its key.
 	ranged := l != nil && (l.sampled || w.sampled || slices.ContainsFunc(w.elements, func(e object.ElementRef) bool { return e.Run != nil }))
-	if !d.enabled || ranged || d.waits < waits && d.guesses == 0 {
+	if !d.enabled || ranged || w.text && l != nil || d.waits < waits && d.guesses == 0 {
 		d.waits++
 		return false
 	}

@@ -24,6 +24,8 @@ type loans struct {
 	keys   map[keyName]*loan
 	bytes  int // of the latest loan of each key, and of the rows to commit
 
+	stringTrips int // how many round trips have fetched detached strings
+
 	stepper *stepper // of the latest lock by multi-steps; nil if there was none
 	crowded bool     // wire.SlotResult.Crowded, of any slot
 }
@@ -72,6 +74,7 @@ type loan struct {
 	bytes    []byte
 	whole    bool // it is known to have every element, and no result of a sample
 	sampled  bool // it has the results of samples
+	text     bool // it was asked for its detached string
 	ends     bool // it was asked for loans.ends too
 	// merged says that replicas have sent the primary elements of the key. Ranks in a later loan count these as stored, and in this one not.
 	merged bool
@@ -84,6 +87,7 @@ type want struct {
 	elements []object.ElementRef
 	asked    []byte
 	sampled  bool
+	text     bool // its detached string is among the elements
 	optional bool
 	guessed  bool // it is not fetched: see discovery
 	ends     bool // as in loan
@@ -105,13 +109,14 @@ func wantsOf(reads *object.ReadSet, from int) []want {
 		}
 		w := &wants[at]
 		w.elements, w.asked, w.sampled = append(w.elements, e), object.AppendRef(w.asked, &e), w.sampled || e.Sample != nil
+		w.text = w.text || e.IsString()
 	}
 	return wants
 }
 
 // serves reports whether a loan, which may be nil, has all that is wanted.
 func (l *loan) serves(w *want) bool {
-	if l == nil {
+	if l == nil || w.text && l.lacksString() {
 		return false
 	}
 	if !w.sampled && bytes.Equal(l.asked, w.asked) || len(w.asked) == 0 && !l.sampled {
@@ -151,6 +156,9 @@ func (ls *loans) borrow(wants []want, likely []object.KeyRef) error {
 		if !l.serves(&wants[i]) {
 			calls = ls.ask(calls, &wants[i])
 		}
+	}
+	if slices.ContainsFunc(wants, func(w want) bool { return w.text && !ls.keys[nameOf(w.ref)].serves(&w) }) {
+		calls = ls.askOtherStrings(calls, wants)
 	}
 	most := ls.t.Limits.Keys
 	if most > 0 && count > most {
@@ -293,7 +301,7 @@ func (ls *loans) take(c *Call) error {
 		if old := ls.keys[name]; old != nil {
 			ls.bytes -= len(old.bytes)
 		}
-		ls.keys[name] = &loan{part: p, lender: reply.Lender, disowned: reply.Disowned, asked: w.asked, bytes: reply.Keys[i], sampled: w.sampled, ends: w.ends}
+		ls.keys[name] = &loan{part: p, lender: reply.Lender, disowned: reply.Disowned, asked: w.asked, bytes: reply.Keys[i], sampled: w.sampled, text: w.text, ends: w.ends}
 		ls.bytes += len(reply.Keys[i])
 	}
 	return ls.checkBytes()

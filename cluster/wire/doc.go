@@ -95,8 +95,9 @@
 //
 //	Read        slot u16 | flags u8 | ballot ? | n keys
 //	  flags     1 compare, 2 hints, 4 few, 8 and 16 the guard
-//	  key       shape u8 | db u8 | name bytes | digest u64 ? | rest u64 ? | n subs, each bytes ? | n ranges ?
-//	  shape     1 whole, 2 subs follow, 4 digest follows, 8 count, 16 ranges follow, 32 they have low and high, 64 rest follows
+//	  key       shape u8 | db u8 | name bytes | digest u64 ? | rest u64 ? | string stamp ? | n subs, each bytes ? | n ranges ?
+//	  shape     1 whole, 2 subs follow, 4 digest follows, 8 count, 16 ranges follow, 32 they have low and high, 64 rest follows,
+//	            128 string follows
 //	  range     from bytes | to bytes | low bytes ? | high bytes ?
 //	ReadReply   status u8 | same bytes | n rows
 //	Write       slot u16 | reason u8 | attempt u8 | flags u8 | last hlc u64 | stamp | for u64 ? | previous hlc u64 ? | receipt ? | commit ? | n rows

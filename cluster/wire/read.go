@@ -51,6 +51,8 @@ type KeyRead struct {
 	Runs     []Run    // all elements of some ranges
 	// Rest is, with Count, the sum of the hashes of all elements that Elements does not name; 0 when it is not told. See ReadReply.Same.
 	Rest uint64
+	// String is the stamp of a large string that the asker has; zero for none. It needs FeatureLevel5. See ReadReply.Same.
+	String object.Stamp
 }
 
 // Run is a range of subs: those from From on that are below To.
@@ -80,6 +82,7 @@ const (
 	keyRuns     = 1 << 4 // runs of elements follow
 	keyBare     = 1 << 5 // each run has Low and High
 	keyRest     = 1 << 6 // Rest follows; without it Rest is 0
+	keyString   = 1 << 7 // String follows
 )
 
 func (m *Read) bodySize() (s sizer) {
@@ -97,6 +100,9 @@ func (m *Read) bodySize() (s sizer) {
 		}
 		if k.Rest != 0 {
 			s.add(8)
+		}
+		if !k.String.IsZero() {
+			s.add(stampLen)
 		}
 		if len(k.Elements) > 0 {
 			elements += len(k.Elements)
@@ -132,7 +138,7 @@ func (m *Read) appendBody(dst []byte) []byte {
 	for i := range m.Keys {
 		k := &m.Keys[i]
 		shape := bit(k.Whole, keyWhole) | bit(len(k.Elements) > 0, keyElements) | bit(k.Digest != 0, keyDigest) | bit(k.Count, keyCount) |
-			bit(len(k.Runs) > 0, keyRuns) | bit(k.Bare(), keyBare) | bit(k.Rest != 0, keyRest)
+			bit(len(k.Runs) > 0, keyRuns) | bit(k.Bare(), keyBare) | bit(k.Rest != 0, keyRest) | bit(!k.String.IsZero(), keyString)
 		dst = append(dst, shape, k.Ref.DB)
 		dst = appendBytes(dst, k.Ref.Name)
 		if k.Digest != 0 {
@@ -140,6 +146,9 @@ func (m *Read) appendBody(dst []byte) []byte {
 		}
 		if k.Rest != 0 {
 			dst = binary.BigEndian.AppendUint64(dst, k.Rest)
+		}
+		if !k.String.IsZero() {
+			dst = appendStamp(dst, k.String)
 		}
 		if len(k.Elements) > 0 {
 			dst = binary.AppendUvarint(dst, uint64(len(k.Elements)))
@@ -190,7 +199,7 @@ func decodeRead(r reader, h Header) (Message, error) {
 }
 
 func (r *reader) key(k *KeyRead) {
-	f := r.flags(keyWhole | keyElements | keyDigest | keyCount | keyRuns | keyBare | keyRest)
+	f := r.flags(keyWhole | keyElements | keyDigest | keyCount | keyRuns | keyBare | keyRest | keyString)
 	k.Whole, k.Count = f&keyWhole != 0, f&keyCount != 0
 	k.Ref.DB = r.database()
 	k.Ref.Name = r.Bytes()
@@ -201,6 +210,10 @@ func (r *reader) key(k *KeyRead) {
 	if f&keyRest != 0 {
 		k.Rest = r.Uint64()
 		r.Require(k.Rest != 0)
+	}
+	if f&keyString != 0 {
+		k.String = r.stamp()
+		r.Require(!k.String.IsZero())
 	}
 	if f&keyElements != 0 {
 		k.Elements = make([][]byte, r.some(1))
@@ -234,6 +247,7 @@ type ReadReply struct {
 	Status Status
 	// Same has bit i%8 of byte i/8 set when key i digests as the asker's does; nothing is sent of it then.
 	// As many bits behind these say that key i differs in no other elements than KeyRead.Elements, told with KeyRead.Rest, and Rows.
+	// A third such group says that key i has the value that KeyRead.String names, and that its key row is sent without the value.
 	// With StatusMany, bit i says that key i needs no sync. A node below level 5 neither sets nor reads the bits then.
 	Same []byte
 	// Rows are those of the other keys: the key row, the elements that were asked for and exist, and the database rows

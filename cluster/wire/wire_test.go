@@ -53,6 +53,7 @@ var (
 		return KeyRead{
 			Ref:      object.KeyRef{DB: rapid.Uint8Range(0, object.DBCount-1).Draw(t, "db"), Name: anyBytes(300).Draw(t, "name")},
 			Digest:   rapid.SampledFrom([]uint64{0, 1, 1 << 63}).Draw(t, "digest"),
+			String:   rapid.SampledFrom([]object.Stamp{{}, {HLC: 1, Node: 2, Inc: 3}}).Draw(t, "string"),
 			Whole:    rapid.Bool().Draw(t, "whole"),
 			Elements: list(t, anyBytes(20), 5),
 			Count:    rapid.Bool().Draw(t, "count"),

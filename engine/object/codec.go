@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"hash/crc32"
+	"math"
 )
 
 // RowFormat is the version that every row begins with.
@@ -136,9 +137,18 @@ func (r *KeyRow) flags() uint16 {
 	return f
 }
 
+// storedFlags are the flags of the encoded row. Digests use flags, which do not depend on where a string is stored.
+func (r *KeyRow) storedFlags() uint16 {
+	f := r.flags()
+	if r.Value.Unloaded != 0 && f&flagBytes != 0 {
+		f |= flagsDetached
+	}
+	return f
+}
+
 // EncodedLen returns the length of what AppendRow appends, in bytes.
 func (r *KeyRow) EncodedLen() int {
-	f := r.flags()
+	f := r.storedFlags()
 	n := rowHeaderLen + rowCRCLen
 	add := func(flag uint16, size int) {
 		if f&flag != 0 {
@@ -162,10 +172,13 @@ func (r *KeyRow) EncodedLen() int {
 	return n
 }
 
-// AppendWireRow appends the encoded row without its local fields.
+// AppendWireRow appends the encoded row without its local fields. REQUIRES: its string is loaded.
 func (r *KeyRow) AppendWireRow(dst []byte) []byte {
 	if r.LocalFree() {
 		return r.AppendRow(dst)
+	}
+	if r.Value.Unloaded != 0 {
+		panic("object: a row is sent without its detached string")
 	}
 	w := r.Wire()
 	return w.AppendRow(dst)
@@ -173,10 +186,12 @@ func (r *KeyRow) AppendWireRow(dst []byte) []byte {
 
 // AppendRow appends the encoded row: see the package comment for the bytes. Equal rows give equal bytes.
 func (r *KeyRow) AppendRow(dst []byte) []byte {
-	f := r.flags()
+	f := r.storedFlags()
 	start := len(dst)
 	dst = r.appendFields(dst, f)
 	switch {
+	case f&flagsDetached == flagsDetached:
+		dst = binary.BigEndian.AppendUint64(dst, uint64(r.Value.Unloaded))
 	case f&flagBase != 0:
 		dst = binary.BigEndian.AppendUint64(dst, uint64(r.Value.Int))
 	case f&flagBytes != 0:
@@ -286,6 +301,10 @@ func (r *KeyRow) DecodeRowIn(a *Arena, row []byte) error {
 	r.HasElements = f&flagHasElements != 0
 	d.require(r.Packed == nil || r.HasElements)
 	switch {
+	case f&flagsDetached == flagsDetached:
+		n := d.uint64()
+		d.require(n <= math.MaxInt32)
+		r.Value.Kind, r.Value.Unloaded = ValueBytes, uint32(n)
 	case f&flagBase != 0:
 		r.Value.Kind, r.Value.Int = ValueBase, int64(d.uint64())
 	case f&flagBytes != 0:
@@ -295,7 +314,7 @@ func (r *KeyRow) DecodeRowIn(a *Arena, row []byte) error {
 	if d.short || len(d.b) != 0 {
 		return fmt.Errorf("%w: %d bytes do not fit flags %04x", ErrCorrupt, len(row), f)
 	}
-	if r.flags() != f {
+	if r.storedFlags() != f {
 		return fmt.Errorf("%w: flags %04x are not canonical", ErrCorrupt, f)
 	}
 	return nil

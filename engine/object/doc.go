@@ -27,7 +27,7 @@
 // The key hash is the top 38 bits of SipHash-2-4 of the key under the cluster's secret. So slot<<38|key hash is a SCAN cursor that
 // any node can continue, exact in a double. An empty sub is the key row; any other begins with a type byte: 1 hash field, 2 set
 // member, 3 zset member, 4 zset score, 5 list element, 6 stream entry, 7 stream state, 8 string page, 9 JSON member, 10 filter layer,
-// 11 filter block. type.go has the tables of the types and of these bytes.
+// 11 filter block. type.go has the tables of the types and of these bytes. The sub 00 01 is a detached string: see detached.go.
 //
 // # Rows
 //
@@ -40,7 +40,8 @@
 //
 // Flags say which fields are there, and which stamps can be derived from the value's: a plain SET writes its expiry at the value's
 // stamp and its tombstone just below, so neither takes room. A stamp is hlc u64, node u64, incarnation u64. Totals and seen are a
-// u32 count and their entries sorted by name, stamps last. The value is a base as int64 or the string's bytes. Siblings are
+// u32 count and their entries sorted by name, stamps last. The value is a base as int64, the string's bytes, or the length
+// of a detached string as u64. Siblings are
 //
 //	+---------+-----------+-------------------------+-----------+-----------------------------------------------+
 //	| updated | count u32 | actor stamp, seq u64 .. | count u32 | actor stamp, seq u64, stamp, length u32, bytes |

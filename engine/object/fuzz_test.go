@@ -13,6 +13,8 @@ func FuzzDecodeRow(f *testing.F) {
 	f.Add(full.Row.AppendRow(nil))
 	r := KeyRow{Expiry: Expiry{Stamp: Stamp{1, 2, 3}, At: 77}, Value: Value{Stamp: Stamp{4, 5, 6}, Kind: ValueBytes, Bytes: []byte("xyz")}}
 	f.Add(r.AppendRow(nil))
+	r.Value.Detach()
+	f.Add(r.AppendRow(nil))
 	r = KeyRow{HasElements: true}
 	f.Add(r.AppendRow(nil))
 	plain := plainState()
@@ -29,6 +31,12 @@ func FuzzDecodeRow(f *testing.F) {
 		}
 		if CheckRow(again) != nil {
 			t.Fatal("the checksum does not hold")
+		}
+		if n := PeekDetached(b); n != int(r.Value.Unloaded) || n != 0 && r.LocalFree() {
+			t.Fatalf("%d bytes are detached from %+v", n, r)
+		}
+		if r.Value.Unloaded != 0 {
+			return // it is never sent
 		}
 		wire := r.AppendWireRow(nil)
 		var w KeyRow

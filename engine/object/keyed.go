@@ -327,7 +327,7 @@ func (e *ElementRow) decodeKeyed(row []byte) error {
 	v := r.Value.Stamp
 	cleared := v.IsZero() || v.Inc != 0 && r.Tombstone == v.Below() // a value clears all below it; no node has incarnation 0
 	unstamped := r.Expiry.At != 0 && r.Expiry.Stamp.IsZero()
-	if r.HasElements || len(r.Summaries) > 0 || r.Siblings != nil || !cleared || unstamped || len(r.Totals) == 0 && !r.Own.IsZero() {
+	if r.HasElements || len(r.Summaries) > 0 || r.Siblings != nil || r.Value.Unloaded != 0 || !cleared || unstamped || len(r.Totals) == 0 && !r.Own.IsZero() {
 		return fmt.Errorf("%w: no row of an element", ErrCorrupt)
 	}
 	if *e = elementOf(r); e.Key == nil {

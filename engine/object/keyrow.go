@@ -20,6 +20,7 @@ type Value struct {
 	Stamp    Stamp
 	Replaced Stamp // the stamp of the value that the writer saw there; zero for none
 	Kind     ValueKind
+	Unloaded uint32 // ValueBytes: the length of a detached string that Bytes lacks; else 0. See detached.go
 	Int      int64  // ValueBase
 	Bytes    []byte // ValueBytes; never changed in place
 }
@@ -78,7 +79,7 @@ func (r *KeyRow) IsZero() bool {
 }
 
 // LocalFree reports that the row holds no local field: its encoded bytes are what is sent.
-func (r *KeyRow) LocalFree() bool { return r.Own.IsZero() && !r.HasElements }
+func (r *KeyRow) LocalFree() bool { return r.Own.IsZero() && !r.HasElements && r.Value.Unloaded == 0 }
 
 // Wire returns the row without its local fields: what is sent and hashed.
 func (r *KeyRow) Wire() KeyRow {

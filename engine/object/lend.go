@@ -176,6 +176,7 @@ func Extend(k, later *KeyState) bool {
 		slices.ContainsFunc(later.Elements, dirty) {
 		return false
 	}
+	k.Row.Value.TakeBytes(&later.Row.Value)
 	k.addElements(later.Elements)
 	k.Runs, k.AllElements, k.LiveOnly = append(k.Runs, later.Runs...), later.AllElements, later.LiveOnly
 	return true

@@ -35,7 +35,10 @@ func lossOf(a, b *KeyRow) *Loss {
 		loser, winner = b, a
 	}
 	v := &loser.Value
-	l := &Loss{Writes: 1, Winner: winner.Value.Stamp, Loser: v.Stamp, Bytes: Text{IsInt: v.Kind == ValueBase, Int: v.Int, Bytes: v.Bytes}.Len()}
+	l := &Loss{Writes: 1, Winner: winner.Value.Stamp, Loser: v.Stamp, Bytes: v.Len()}
+	if v.Kind == ValueBase {
+		l.Bytes = Text{IsInt: true, Int: v.Int}.Len()
+	}
 	switch {
 	case !l.Loser.Before(l.Winner) || !winner.overrules(l.Loser):
 		l.Kind, l.Winner, l.Loser = LostExpiry, winner.Tombstone, loser.Expiry.Stamp

@@ -1,7 +1,6 @@
 package object
 
 import (
-	"bytes"
 	"fmt"
 	"slices"
 
@@ -64,7 +63,7 @@ func (r *KeyRow) overrules(v Stamp) bool {
 
 func (r *KeyRow) compatible(in *KeyRow) error {
 	v, w := &r.Value, &in.Value
-	if v.Stamp == w.Stamp && (v.Kind != w.Kind || v.Int != w.Int || v.Replaced != w.Replaced || !bytes.Equal(v.Bytes, w.Bytes)) {
+	if v.Stamp == w.Stamp && (v.Kind != w.Kind || v.Int != w.Int || v.Replaced != w.Replaced || !v.sameBytes(w)) {
 		return fmt.Errorf("%w: two values stamped %v", ErrCorrupt, v.Stamp)
 	}
 	if r.Expiry.Stamp == in.Expiry.Stamp && r.Expiry.At != in.Expiry.At {

@@ -138,11 +138,15 @@ func (k *KeyState) pagedText() (Text, bool) {
 
 // LackingPages appends a reference to all elements of each key whose Text was asked for while the view lacked its pages, and forgets these
 // calls. Whoever evaluates an operation calls it afterwards. If it appends anything, the evaluation does not count, and the operation has to run
-// again with these elements added to its read set. So no operation needs to know of pages to read a string.
+// again with these elements added to its read set. So no operation needs to know of pages to read a string. For a detached string that
+// was not loaded, the reference is StringOf.
 func LackingPages(dst []ElementRef, keys []KeyState) []ElementRef {
 	for i := range keys {
 		if k := &keys[i]; k.lacksPages {
 			k.lacksPages, dst = false, append(dst, ElementRef{Key: i})
+		}
+		if k := &keys[i]; k.lacksString {
+			k.lacksString, dst = false, append(dst, StringOf(i))
 		}
 	}
 	return dst

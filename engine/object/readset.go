@@ -19,6 +19,9 @@ type ReadSet struct {
 	Local bool
 	// Frequency says that the operation asks how often its keys are used. It runs at the primary, whose record decides on eviction.
 	Frequency bool
+	// Strings says that the operation reads the bytes of its strings, so detached strings are loaded with their key rows. It only saves a
+	// second evaluation: see LackingPages.
+	Strings bool
 	// Flush are databases that the operation clears, in the partition of its slot. It looks at no keys, but is above whatever
 	// the replicas that its read level asks had seen.
 	Flush DBSet

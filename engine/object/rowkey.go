@@ -98,16 +98,19 @@ func AppendHashedKey(dst []byte, slot Slot, ref KeyRef, keyHash uint64) []byte {
 	return append(dst, ref.Name...)
 }
 
+// FirstKind is the least type byte of an element. The string row of a key lies before it.
+const FirstKind = 1
+
 // ElementRange returns the range of engine keys that the element rows of a key are in. row is the engine key of its key row.
 func ElementRange(row []byte) (lo, hi []byte) {
-	lo = append(append(make([]byte, 0, len(row)+1), row...), 0)
+	lo = append(append(make([]byte, 0, len(row)+1), row...), FirstKind)
 	return lo, append(append(make([]byte, 0, len(row)+1), row...), 0xff)
 }
 
 // WholeElementRange returns the engine key of the key row whose ElementRange is [lo, hi); false when that is another range.
 func WholeElementRange(lo, hi []byte) ([]byte, bool) {
 	n := len(lo) - 1
-	if n < 0 || len(hi) != n+1 || lo[n] != 0 || hi[n] != 0xff || !bytes.Equal(lo[:n], hi[:n]) {
+	if n < 0 || len(hi) != n+1 || lo[n] != FirstKind || hi[n] != 0xff || !bytes.Equal(lo[:n], hi[:n]) {
 		return nil, false
 	}
 	k, err := ParseRowKey(lo[:n])

@@ -19,6 +19,9 @@ const elementOverhead = rowHeaderLen + stampLen + rowCRCLen
 // a tombstone covers. An expired element counts until the summary is made anew or the element is removed.
 func (r *KeyRow) Size(database Stamp) Size {
 	size := Size{Rows: 1, Bytes: int64(r.EncodedLen())}
+	if n := r.Value.Unloaded; n != 0 { // a string counts the same, detached or not
+		size.Bytes += int64(n) - 8
+	}
 	if len(r.Packed) > 0 {
 		return size
 	}

@@ -97,10 +97,11 @@ type KeyState struct {
 	Track   bool
 	changes []ElementChange
 
-	passed     bool // the expiry has passed at now
-	dirty      bool // the key row was changed by Apply
-	lacksPages bool // see LackingPages
-	bare       bool // Apply has cleared every element that is stored
+	passed      bool // the expiry has passed at now
+	dirty       bool // the key row was changed by Apply
+	lacksPages  bool // see LackingPages
+	lacksString bool // likewise
+	bare        bool // Apply has cleared every element that is stored
 }
 
 // ElementState is one element as an operation sees it.
@@ -313,7 +314,7 @@ func (t Text) Len() int {
 }
 
 // Text returns the string that the key shows; false when it shows none. Of siblings the one with the greatest stamp shows. For a string
-// that is stored as pages, see LackingPages.
+// that is detached or stored as pages, see LackingPages.
 func (k *KeyState) Text() (Text, bool) {
 	if v := k.siblingShown(); v != nil && k.plainShown().Before(v.Stamp) {
 		if n, ok := ParseCanonical(v.Bytes); ok {
@@ -337,6 +338,9 @@ func (k *KeyState) rowText() (Text, bool) {
 	base := int64(0)
 	if r.Value.Kind != ValueNone && k.Clear.Before(r.Value.Stamp) {
 		if r.Value.Kind == ValueBytes {
+			if r.Value.Unloaded != 0 {
+				k.lacksString = true
+			}
 			return Text{Bytes: r.Value.Bytes}, true
 		}
 		base = r.Value.Int

@@ -102,6 +102,10 @@ func (x *evaluation) run(op Op, reads *object.ReadSet, tick int, random uint64) 
 			x.apply(tick)
 			return reply, nil
 		}
+		var err error
+		if pages, err = x.loadStrings(pages); err != nil {
+			return resp.Value{}, err
+		}
 		*reads, x.declared = op.Reads(), false
 		if pages != nil {
 			reads.Elements = slices.Concat(pages, reads.Elements)
@@ -110,6 +114,27 @@ func (x *evaluation) run(op Op, reads *object.ReadSet, tick int, random uint64) 
 			return stuckReply(), nil
 		}
 	}
+}
+
+// loadStrings loads the detached strings among the results of object.LackingPages into their drafts, and returns the other results.
+func (x *evaluation) loadStrings(lacking []object.ElementRef) ([]object.ElementRef, error) {
+	x.wanted.Elements = x.wanted.Elements[:0]
+	pages, size := lacking[:0], 0
+	for _, e := range lacking {
+		if !e.IsString() {
+			pages = append(pages, e)
+			continue
+		}
+		e.Key = int(x.place[e.Key])
+		k := x.keys[e.Key]
+		size, k.rowBytes = size+k.State().Row.Value.Len(), 0 // countLoaded counts the row again
+		x.wanted.Elements = append(x.wanted.Elements, x.reads.add(e))
+	}
+	if len(x.wanted.Elements) == 0 {
+		return pages, nil
+	}
+	x.checkLoad(size)
+	return pages, x.load()
 }
 
 // stuckReply is the reply of a command that a progress.Guard has ended.

@@ -57,7 +57,7 @@ func NewExport(key object.KeyRef, runs []object.Run) *Export {
 
 // Reads implements Op.
 func (o *Export) Reads() object.ReadSet {
-	reads := object.ReadSet{Keys: o.keys[:]}
+	reads := object.ReadSet{Keys: o.keys[:], Strings: true}
 	for i := range o.runs {
 		reads.Elements = append(reads.Elements, object.ElementRef{Run: &o.runs[i]})
 	}

@@ -100,6 +100,7 @@ func (f *footprint) has(e *object.ElementRef) bool {
 func (f *footprint) add(e object.ElementRef) object.ElementRef {
 	t := &f.touched[e.Key]
 	switch e.Long = false; { // the operation needs the reply itself, not a description
+	case e.IsString():
 	case e.Count:
 		t.counted = true
 	case len(e.Sub) > 0:

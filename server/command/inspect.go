@@ -20,7 +20,7 @@ func evalEncoding(_ *object.Input, k *object.KeyState, _ *object.Mutation) resp.
 	switch t := k.Type(); {
 	case t == object.TypeNone:
 		return resp.Nil()
-	case object.Paged(k):
+	case object.Paged(k), k.UnloadedLen() > embstrMax:
 		return resp.BulkString("raw")
 	case t != object.TypeString:
 		return resp.BulkString(typeOf(t).encoding(k, liveElements(k, t)))

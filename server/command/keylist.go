@@ -33,6 +33,11 @@ func newKeyOp(t object.Type, name []byte, db uint8, eval evalKey) *keyOp {
 	return &keyOp{oneKey: onKey(name, db), shows: t, eval: eval}
 }
 
+// Reads implements Op.
+func (o *keyOp) Reads() object.ReadSet {
+	return object.ReadSet{Keys: o.keys[:], Strings: o.shows == object.TypeString}
+}
+
 // Eval implements Op.
 func (o *keyOp) Eval(in *object.Input, v *object.View, m *object.Mutation) resp.Value {
 	k := &v.Keys[0]
@@ -116,7 +121,8 @@ func (l *keyList) Reads() object.ReadSet { return object.ReadSet{Keys: l.keys} }
 type keysOp struct {
 	keyList
 	tally
-	eval evalKeys
+	eval    evalKeys
+	strings bool // see object.ReadSet.Strings
 }
 
 type evalKeys func(o *keysOp, v *object.View, m *object.Mutation) resp.Value
@@ -128,6 +134,9 @@ func onlyKeys(eval evalKeys) Parser {
 		return o, resp.Value{}
 	}
 }
+
+// Reads implements Op.
+func (o *keysOp) Reads() object.ReadSet { return object.ReadSet{Keys: o.keys, Strings: o.strings} }
 
 // Eval implements Op.
 func (o *keysOp) Eval(_ *object.Input, v *object.View, m *object.Mutation) resp.Value {

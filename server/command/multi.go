@@ -17,6 +17,7 @@ type Multi struct {
 	blind   bool
 	local   bool    // see object.ReadSet.Local
 	open    bool    // its commands read runs that depend on the commands before them
+	strings bool    // a command has object.ReadSet.Strings
 	exec    bool    // a client has sent it as MULTI and EXEC
 	refused bool    // by maxmemory
 	place   []int32 // of the keys of the ops, one op after the other, in union.keys
@@ -37,6 +38,7 @@ func NewMulti(ops []Op, watched []Watched) *Multi {
 	for _, op := range ops {
 		r, first := op.Reads(), len(t.place)
 		t.blind, t.local, t.open = t.blind && r.Blind, t.local || r.Local, t.open || r.Open
+		t.strings = t.strings || r.Strings
 		for _, k := range r.Keys {
 			t.place = append(t.place, t.touch(k))
 		}
@@ -110,6 +112,7 @@ func (t *Multi) Reads() object.ReadSet {
 	r := t.readSet()
 	r.Blind, r.Local, r.Ticks, r.Open = t.blind, t.local, len(t.ops), t.open
 	r.Confined = true
+	r.Strings = t.strings && len(r.Keys) == 1 // it would load the strings of the other keys too
 	return r
 }
 

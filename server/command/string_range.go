@@ -15,6 +15,8 @@ type rangeOp struct {
 	reads *pageReads // nil until the key has turned out to be paged
 	text  editor
 	bits  bool
+	// lengthOnly says that eval looks at no bytes.
+	lengthOnly bool
 }
 
 // evalRanges may be called on a string whose pages are not loaded yet, to learn which of them it needs. Its reply does not count then.
@@ -32,7 +34,7 @@ func onBits(name []byte, db uint8, eval evalRanges) (Op, resp.Value) {
 // Reads implements Op.
 func (o *rangeOp) Reads() object.ReadSet {
 	if o.reads == nil {
-		return object.ReadSet{Keys: o.keys[:]}
+		return object.ReadSet{Keys: o.keys[:], Strings: !o.lengthOnly}
 	}
 	return object.ReadSet{Keys: o.keys[:], Elements: o.reads.elements}
 }
@@ -52,6 +54,8 @@ func (o *rangeOp) Eval(in *object.Input, v *object.View, m *object.Mutation) res
 			m.ReadBits()
 		}
 		s.length = s.pages.open(k, o.reads)
+	} else if n := k.UnloadedLen(); n != 0 && o.lengthOnly {
+		s.length, s.found = n, true
 	} else {
 		t, found, err := textOf(k)
 		if err != "" {

@@ -12,6 +12,9 @@ func parseGet(args [][]byte, db uint8) (Op, resp.Value) {
 	return &get{onKey(args[1], db)}, resp.Value{}
 }
 
+// Reads implements Op.
+func (o *get) Reads() object.ReadSet { return object.ReadSet{Keys: o.keys[:], Strings: true} }
+
 // Eval implements Op.
 func (*get) Eval(_ *object.Input, v *object.View, _ *object.Mutation) resp.Value {
 	t, found, err := textOf(&v.Keys[0])
@@ -22,7 +25,8 @@ func (*get) Eval(_ *object.Input, v *object.View, _ *object.Mutation) resp.Value
 }
 
 func parseStrlen(args [][]byte, db uint8) (Op, resp.Value) {
-	return onBits(args[1], db, func(s *editor) resp.Value { return resp.Int(int64(s.length)) }) // it shows no bytes either
+	length := func(s *editor) resp.Value { return resp.Int(int64(s.length)) }
+	return &rangeOp{oneKey: onKey(args[1], db), eval: length, bits: true, lengthOnly: true}, resp.Value{}
 }
 
 func evalGetDel(_ *object.Input, k *object.KeyState, m *object.Mutation) resp.Value {
@@ -60,6 +64,12 @@ func parseGetEx(args [][]byte, db uint8) (Op, resp.Value) {
 		}
 		return bulkOrNil(t, found)
 	}), resp.Value{}
+}
+
+func parseMGet(args [][]byte, db uint8) (Op, resp.Value) {
+	o := &keysOp{eval: evalMGet, strings: true}
+	o.fill(args[1:], 1, db)
+	return o, resp.Value{}
 }
 
 // evalMGet: https://redis.io/commands/mget. A key of another type is nil here, not an error.

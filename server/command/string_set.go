@@ -124,6 +124,11 @@ func (o *set) parseOptions(args [][]byte) (err resp.Error) {
 	return err
 }
 
+// Reads implements Op.
+func (o *set) Reads() object.ReadSet {
+	return object.ReadSet{Keys: o.keys[:], Strings: o.get || o.when.compares()}
+}
+
 // Eval implements Op.
 func (o *set) Eval(in *object.Input, v *object.View, m *object.Mutation) resp.Value {
 	k := &v.Keys[0]

@@ -43,7 +43,7 @@ func stringCommands(l Limits) []Command {
 		{Name: "getdel", Parse: onlyKey(object.TypeString, evalGetDel), Hits: HitUnlessNil, Use: UseNone},
 		{Name: "getex", Parse: parseGetEx, Hits: HitUnlessNil, notify: notifyExpiry},
 		{Name: "getset", Parse: parseGetSet, Hits: HitUnlessNil, notify: notifyAs("set")},
-		{Name: "mget", Parse: onlyKeys(evalMGet), Split: SplitArray, Hits: HitEach},
+		{Name: "mget", Parse: parseMGet, Split: SplitArray, Hits: HitEach},
 		{Name: "digest", Parse: onlyKey(object.TypeString, evalDigest), Hits: HitUnlessNil},
 		{Name: "strlen", Parse: parseStrlen, Hits: HitSeen},
 		{Name: "getrange", Parse: parseGetRange, Hits: HitSeen},

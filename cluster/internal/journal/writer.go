@@ -115,7 +115,7 @@ func (w *Writer) StoredVersion(key, row []byte, database object.Stamp) (Version,
 // mark, so these rows get no entry.
 func (w *Writer) AppendStored(dst []object.Write, key, row []byte, database object.Stamp, mark object.HLC) ([]object.Write, error) {
 	k, err := object.ParseRowKey(key)
-	if err != nil || object.InIndex(key) {
+	if err != nil || object.IsLocalRow(key) {
 		return dst, err
 	}
 	add := func(key, row []byte) bool {

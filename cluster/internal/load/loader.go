@@ -261,7 +261,7 @@ func (l *Loader) commit() error {
 	}
 	for {
 		n := 0
-		for size := 0; n < len(writes) && size < l.limits.Batch; n++ {
+		for size := 0; n < len(writes) && (size < l.limits.Batch || object.IsStringRow(writes[n].Key)); n++ {
 			size += len(writes[n].Key) + len(writes[n].Row)
 		}
 		if n == len(writes) {

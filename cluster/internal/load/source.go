@@ -115,6 +115,7 @@ func (w *pageWriter) read(snapshot object.Snapshot, prefix []byte) error {
 		switch {
 		case len(key) < object.ScanKeyLen: // the head has the rows of databases
 			return true
+		case object.IsStringRow(key): // it stays in the page of its key row
 		case w.full() && bytes.Equal(keyOf(key), last):
 			w.next = bytes.Clone(key)
 			return false

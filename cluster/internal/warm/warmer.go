@@ -35,9 +35,10 @@ type Warmer struct {
 	secret object.Secret
 	tiered object.Rows // nil without a storage tier
 
-	misses atomic.Int64 // of the disk, when Cold last looked
-	left   atomic.Int64 // operations until the node counts as warm
-	idle   sync.Pool    // of *Rows
+	misses  atomic.Int64 // of the disk, when Cold last looked
+	left    atomic.Int64 // operations until the node counts as warm
+	strings atomic.Bool  // see ExpectStrings
+	idle    sync.Pool    // of *Rows
 }
 
 // New returns a Warmer. With a nil disk it is never cold.
@@ -48,6 +49,13 @@ func (w *Warmer) UseTier(store object.Rows) { w.tiered = store }
 
 // Tiered reports whether UseTier was called.
 func (w *Warmer) Tiered() bool { return w.tiered != nil }
+
+// ExpectStrings says that the store has detached strings. Until then, no operation pays for warming their rows.
+func (w *Warmer) ExpectStrings() {
+	if !w.strings.Load() {
+		w.strings.Store(true)
+	}
+}
 
 // Cold reports whether reads have lately waited for the disk, or may wait for a tier. Only then is warming worth its cost.
 func (w *Warmer) Cold() bool {
@@ -66,10 +74,12 @@ func (w *Warmer) WatchScan(scan func()) { w.disk.WatchScan(scan) }
 
 // Rows returns an empty list, for Wait. REQUIRES: Cold has returned true.
 func (w *Warmer) Rows() *Rows {
-	if r, ok := w.idle.Get().(*Rows); ok {
-		return r
+	r, ok := w.idle.Get().(*Rows)
+	if !ok {
+		r = &Rows{secret: w.secret}
 	}
-	return &Rows{secret: w.secret}
+	r.strings = w.strings.Load()
+	return r
 }
 
 func (w *Warmer) release(r *Rows) {
@@ -127,6 +137,7 @@ type Rows struct {
 	bytes  []byte
 	span   object.Span // that a message will scan
 
+	strings bool // keys may have detached strings
 	ordered bool // the rows are those of a message, so lanes is filled
 	lanes   []lane
 }
@@ -154,6 +165,9 @@ func (r *Rows) AddOp(op dynamo.Op, slotOf func(object.KeyRef) object.Slot) {
 	reads := op.Reads()
 	for _, ref := range reads.Keys {
 		r.Add(slotOf(ref), ref, nil)
+		if reads.Strings && r.strings {
+			r.Add(slotOf(ref), ref, object.StringOf(0).Sub)
+		}
 	}
 	for _, e := range reads.Elements {
 		if len(e.Sub) > 0 {

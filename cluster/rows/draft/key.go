@@ -86,9 +86,10 @@ func (d *Key) Recounted(from *object.KeyState) bool {
 	return !slices.Equal(d.counted, from.Row.Summaries)
 }
 
-// Add takes the elements and ranges of a load. An element that the draft has already keeps its version. Dirty elements are versions that
+// Add takes the string, elements and ranges of a load. An element that the draft has already keeps its version. Dirty elements are versions that
 // other replicas have sent: they count as pending writes.
 func (d *Key) Add(from *object.KeyState) {
+	d.State().Row.Value.TakeBytes(&from.Row.Value)
 	if d.all {
 		return
 	}

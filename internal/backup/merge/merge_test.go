@@ -95,13 +95,14 @@ func (r replica) load(slot object.Slot, name string) (*writer, *object.KeyState)
 	first := slot - slot%partitionSlots
 	must(r.t, rows.Read(r, object.AppendDatabaseKey(nil, first, 0), &flush))
 	w.host.slot, w.host.flushes[database{first: first}] = slot, flush.Tombstone
-	must(r.t, w.store.Load(keys, &w.scratch, slot, &object.ReadSet{Keys: []object.KeyRef{{Name: []byte(name)}}, Elements: []object.ElementRef{{}}}))
+	must(r.t, w.store.Load(keys, &w.scratch, slot, &object.ReadSet{Keys: []object.KeyRef{{Name: []byte(name)}}, Elements: []object.ElementRef{{}}, Strings: true}))
 	keys[0].Look(0)
 	return w, &keys[0]
 }
 
 func (r replica) write(slot object.Slot, name string, at object.HLC, m *object.Mutation) {
 	w, k := r.load(slot, name)
+	w.detaches = at%2 == 0
 	for i := range m.Changes {
 		k.Apply(&m.Changes[i], object.Stamp{HLC: at, Node: r.id, Inc: 1})
 	}
@@ -126,6 +127,8 @@ func drawChange(random *rand.Rand, key int) *object.Mutation {
 	switch {
 	case random.IntN(8) == 0:
 		m.Delete(0)
+	case key%8 == 0:
+		m.Set(0, append(value, make([]byte, rows.DefaultStringBytes)...), 0)
 	case key%4 == 0:
 		m.Set(0, value, int64(random.IntN(2))<<41)
 	case key%4 == 1:

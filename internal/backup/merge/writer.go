@@ -17,12 +17,15 @@ const (
 	packBytes = 1 << 10
 )
 
-// writer merges rows into a store as a replica does, so summaries and indexes are derived again. Rows may come in any order.
+// writer merges rows into a store as a replica does, so summaries and indexes are derived again. Rows may come in any order, except
+// that a string row follows its key row.
 type writer struct {
 	host    host
 	store   rows.Store
 	scratch rows.Scratch
 	page    page
+	// detaches is set by the first detached string. A backup without any may be restored beside nodes that cannot read them.
+	detaches bool
 }
 
 // page is consecutive rows of one key that are not stored yet.
@@ -35,7 +38,10 @@ type page struct {
 func newWriter(s *engine.Store, partitionSlots int) *writer {
 	_, _, secret := s.Identity()
 	w := &writer{host: host{Store: s, partitionSlots: partitionSlots, flushes: map[database]object.Stamp{}}}
-	w.store = rows.NewStore(&w.host, &rows.Options{Secret: secret, PackBytes: packBytes, RankBlock: rows.DefaultRankBlock, MinGap: pageRows})
+	w.store = rows.NewStore(&w.host, &rows.Options{
+		Secret: secret, PackBytes: packBytes, RankBlock: rows.DefaultRankBlock, MinGap: pageRows,
+		StringBytes: rows.DefaultStringBytes, MayDetach: func() bool { return w.detaches },
+	})
 	return w
 }
 
@@ -44,6 +50,10 @@ func (w *writer) add(key, row []byte) error {
 	at, err := object.ParseRowKey(key)
 	if err != nil || object.InIndex(key) {
 		return err
+	}
+	if object.IsStringRow(key) {
+		w.detaches = true
+		return w.page.addString(row)
 	}
 	p, owner := &w.page, key[:len(key)-len(at.Sub)]
 	if len(at.Sub) == 0 || !bytes.Equal(owner, p.key) || len(p.state.Elements) >= pageRows || p.bytes >= pageBytes {
@@ -75,6 +85,14 @@ func (w *writer) add(key, row []byte) error {
 	return nil
 }
 
+func (p *page) addString(row []byte) error {
+	var stored object.KeyRow
+	if err := stored.DecodeRow(bytes.Clone(row)); err != nil {
+		return err
+	}
+	return p.state.Row.Value.Attach(&stored.Value)
+}
+
 func (p *page) addElement(sub, row []byte) error {
 	var e object.ElementRow
 	if err := e.DecodeRow(bytes.Clone(row)); err != nil {
@@ -93,6 +111,9 @@ func (w *writer) flush() error {
 	at, err := object.ParseRowKey(p.key)
 	if err != nil {
 		return err
+	}
+	if p.state.Row.Value.Unloaded != 0 {
+		return fmt.Errorf("%w: a key of slot %d lacks its string", object.ErrCorrupt, at.Slot)
 	}
 	reads := object.ReadSet{Keys: []object.KeyRef{at.Ref}}
 	for i := range p.state.Elements {

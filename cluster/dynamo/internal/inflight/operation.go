@@ -107,6 +107,8 @@ type gather struct {
 	Digests  []uint64          // by node, then by key: digests of the rows of the nodes in Answered, but for NotCopied
 	Bypasses uint64            // claim.Bypasses when the operation began: if it has grown, rows may be too old
 
+	Strings Strings
+
 	// Set by the evaluation:
 	Final        []uint64 // by key: digests of the rows that the answer shows
 	ExpiredSince bool     // the answer shows a key as expired that was not when the nodes were asked
@@ -330,6 +332,9 @@ func (op *Op) SendsChangesOnly(key int) bool {
 // AppendSent appends the rows that are sent of a key in the view. stored is as encoded in AppendKeyRows.
 func (op *Op) AppendSent(dst []wire.Row, key int, ref object.KeyRef, stored []byte) []wire.Row {
 	k := &op.Req.Exec.View.Keys[key]
+	if s := op.Gather.Strings.Of(key, &k.Row); s != nil && s.Omitted {
+		stored = k.Row.AppendWithoutString(nil)
+	}
 	if op.SendsChangesOnly(key) {
 		return local.AppendChangedRows(local.AppendKeyRow(dst, ref, k, stored), ref, k, op.Gather.Summaries)
 	}

@@ -73,6 +73,8 @@ type Options struct {
 	LargeStrings rows.LargeStrings
 	// MayPage is object.Input's.
 	MayPage func() bool
+	// MayDetach reports whether every member knows detached strings, which need wire.FeatureLevel5; nil: none does.
+	MayDetach func() bool
 	// Lifetime returns after how many ms a key expires that is written without an expiry; 0: never. Only a cache's keys have a lifetime. nil: there is
 	// no cache.
 	Lifetime func(name []byte) int64
@@ -170,6 +172,8 @@ type Limits struct {
 	// PackBytes is how many bytes the elements of a key may take inside its key row (default 1 KiB), twice as many where they are few. More
 	// have rows of their own.
 	PackBytes int
+	// StringBytes is how many bytes a string may take inside its key row (default 16 KiB).
+	StringBytes int
 	// RankBlock is how many members of a sorted set the blocks have at least by which ranks are counted (default 256).
 	RankBlock int
 	// MinGap is about how many deleted elements must follow each other for scans to jump over them (default 32).
@@ -234,6 +238,7 @@ func (l Limits) withDefaults() Limits {
 	setDefault(&l.Reissues, 4)
 	setDefault(&l.TellRecent, rows.LongElements)
 	setDefault(&l.PackBytes, object.PackMax)
+	setDefault(&l.StringBytes, rows.DefaultStringBytes)
 	setDefault(&l.RankBlock, rows.DefaultRankBlock)
 	setDefault(&l.MinGap, rows.DefaultMinGap)
 	setDefault(&l.LongBytes, wire.LongAbove)

@@ -166,34 +166,49 @@ func decodeInto(k *object.KeyState, r *wire.Row) error {
 	if err := in.Row.DecodeRow(r.Bytes); err != nil {
 		return err
 	}
+	if in.Row.Value.Unloaded != 0 {
+		return fmt.Errorf("%w: a row without its detached string", object.ErrCorrupt)
+	}
 	in.Row.StripLocal()
 	in.Row.HasElements = k.Row.HasElements // an element row came first
 	k.Row = in.Row
 	return nil
 }
 
-// SetSame says in a reply that key i of n is as the asker has it.
-func SetSame(reply *wire.ReadReply, i, n int) {
-	if reply.Same == nil {
-		reply.Same = make([]byte, (n+7)/8)
-	}
-	reply.Same[i/8] |= 1 << (i % 8)
-}
+// The groups of bits in wire.ReadReply.Same. Each group has a bit for each key.
+const (
+	groupSame = iota
+	groupFew
+	groupString
+)
 
-// SetFew says that key i of n differs in no other elements than the question named and the reply has. The bits for this follow the others.
-func SetFew(reply *wire.ReadReply, i, n int) {
+func setBit(reply *wire.ReadReply, group, i, n int) {
 	size := (n + 7) / 8
-	if len(reply.Same) < 2*size {
-		reply.Same = append(reply.Same, make([]byte, 2*size-len(reply.Same))...)
+	if lacks := (group+1)*size - len(reply.Same); lacks > 0 {
+		reply.Same = append(reply.Same, make([]byte, lacks)...)
 	}
-	reply.Same[size+i/8] |= 1 << (i % 8)
+	reply.Same[group*size+i/8] |= 1 << (i % 8)
 }
 
-// DiffersInFew reports whether a reply says so.
-func DiffersInFew(reply *wire.ReadReply, i, n int) bool {
-	at := (n+7)/8 + i/8
+func hasBit(reply *wire.ReadReply, group, i, n int) bool {
+	at := group*((n+7)/8) + i/8
 	return at < len(reply.Same) && reply.Same[at]>>(i%8)&1 != 0
 }
+
+// SetSame says in a reply that key i of n is as the asker has it.
+func SetSame(reply *wire.ReadReply, i, n int) { setBit(reply, groupSame, i, n) }
+
+// SetFew says that key i of n differs in no other elements than the question named and the reply has.
+func SetFew(reply *wire.ReadReply, i, n int) { setBit(reply, groupFew, i, n) }
+
+// DiffersInFew reports whether a reply says so.
+func DiffersInFew(reply *wire.ReadReply, i, n int) bool { return hasBit(reply, groupFew, i, n) }
+
+// SetSameString says that key i of n has the string that the question named, and that the reply leaves the string out.
+func SetSameString(reply *wire.ReadReply, i, n int) { setBit(reply, groupString, i, n) }
+
+// HasSameString reports whether a reply says so.
+func HasSameString(reply *wire.ReadReply, i, n int) bool { return hasBit(reply, groupString, i, n) }
 
 // IsSame reports whether a reply says that a key is as the asker has it.
 func IsSame(m *wire.ReadReply, key int) bool {

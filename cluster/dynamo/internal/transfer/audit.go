@@ -84,7 +84,7 @@ func (c *auditCopy) took(tr *Transfers, now timing.Time, t *transfer, a *ask, m 
 	c.copying.took(tr, now, t, a, m)
 	written := map[string]bool{}
 	for _, w := range tr.Out.Ready.Writes {
-		if k, err := object.ParseRowKey(w.Key); err == nil && !object.InIndex(w.Key) && changesLeftovers(tr.Env, w) {
+		if k, err := object.ParseRowKey(w.Key); err == nil && !object.IsLocalRow(w.Key) && changesLeftovers(tr.Env, w) {
 			written[string(w.Key[:len(w.Key)-len(k.Sub)])] = true
 		}
 	}

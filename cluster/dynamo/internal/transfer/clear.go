@@ -98,7 +98,7 @@ func (tr *Transfers) ownPage(next piece) (first, last []byte, err error) {
 		if seen++; seen == 1 {
 			first = bytes.Clone(key)
 		}
-		size += len(key) + len(row)
+		size += len(key) + len(row) + object.PeekDetached(row)
 		last = append(last[:0], key...)
 		return true
 	})
@@ -160,7 +160,7 @@ func (c *clearing) compare(tr *Transfers, now timing.Time, t *transfer, a *ask, 
 			}
 			theirs = theirs[1:]
 		}
-		sent, err := sentRow(&k, row)
+		sent, err := sentRow(tr.Host, own, &k, row)
 		if bad = err; bad != nil {
 			return false
 		}

@@ -131,7 +131,7 @@ type sweep struct {
 // purgeSpan purges rows until the budget is used up, and returns where to continue; nil after the span's last row.
 func (s *sweep) purgeSpan(span object.Span, b *budget) (next []byte, err error) {
 	var bad error
-	err = s.env.Host.Scan(span.Lo, span.Hi, func(key, row []byte) bool {
+	err = object.ScanWithoutStrings(s.env.Host, span.Lo, span.Hi, func(key, row []byte) bool {
 		key = bytes.Clone(key)
 		if !b.left() {
 			next = key
@@ -201,6 +201,9 @@ func (s *sweep) purgeKey(key []byte, at *object.RowKey, row []byte) error {
 	switch {
 	case left.IsZero() && !k.Row.HasElements:
 		en.Out.Put(key, nil)
+		if k.Row.Value.Unloaded != 0 {
+			en.Out.Put(object.AppendStringSub(bytes.Clone(key)), nil)
+		}
 	case changed:
 		en.Out.Put(key, k.Row.AppendRow(nil))
 	default:

@@ -165,7 +165,7 @@ type namedRows struct {
 func (n *namedRows) parse(key []byte) (object.RowKey, error) {
 	k, err := object.ParseRowKey(key)
 	lo, hi := n.en.Place.Bounds()
-	if err != nil || bytes.Compare(key, lo) < 0 || bytes.Compare(key, hi) >= 0 || k.Ref.DB >= object.DBCount || object.InIndex(key) {
+	if err != nil || bytes.Compare(key, lo) < 0 || bytes.Compare(key, hi) >= 0 || k.Ref.DB >= object.DBCount || object.IsLocalRow(key) {
 		return k, journal.ErrMalformed
 	}
 	return k, nil
@@ -224,7 +224,7 @@ func (n *namedRows) sent(key []byte, k *object.RowKey) ([]byte, error) {
 	} else if left := n.decoded.Left(database, 0); left.IsZero() && !k.Database {
 		return nil, nil
 	}
-	return sentRow(k, row)
+	return sentRow(n.en.Host, key, k, row)
 }
 
 // page reads the rows of some keys, up to the limits of a step, and returns their size. Each row comes with its key row and its database

@@ -90,7 +90,7 @@ func (ts Source) page(m *wire.Fetch) (*wire.Fetched, int, error) {
 		case none:
 			row = nil
 		case err == nil:
-			row, err = sentRow(&k, row)
+			row, err = sentRow(ts.Host, key, &k, row)
 		}
 		if bad = err; bad != nil {
 			return false
@@ -110,8 +110,8 @@ func (ts Source) page(m *wire.Fetch) (*wire.Fetched, int, error) {
 	return reply, size, nil
 }
 
-// sentRow returns a stored row as it is sent, without its local fields; nil for one that holds nothing else.
-func sentRow(k *object.RowKey, row []byte) ([]byte, error) {
+// sentRow returns a stored row as it is sent, with its detached string and without its local fields; nil for one that holds nothing else.
+func sentRow(store rows.Reader, key []byte, k *object.RowKey, row []byte) ([]byte, error) {
 	switch {
 	case len(k.Sub) > 0:
 		var e object.ElementRow
@@ -137,7 +137,10 @@ func sentRow(k *object.RowKey, row []byte) ([]byte, error) {
 	case r.LocalFree():
 		return bytes.Clone(row), nil
 	}
-	return r.AppendWireRow(nil), nil
+	if err := rows.AttachString(store, key, &r); err != nil {
+		return nil, err
+	}
+	return r.AppendWireRow(object.Room(r.EncodedLen())), nil
 }
 
 // skipLost answers a Fetch that begins with rows that this node has lost as well, and shortens one that meets them later.
