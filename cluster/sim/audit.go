@@ -107,8 +107,9 @@ func (a *audits) loseRow() {
 		return
 	}
 	want, _ := n.canonical(key)
+	row := object.AppendRowKey(nil, w.secret, k.slot, k.ref(), nil)
 	removal := inventory.Change{
-		Writes:  []object.Write{{Key: object.AppendRowKey(nil, w.secret, k.slot, k.ref(), nil)}},
+		Writes:  []object.Write{{Key: row}, {Key: object.AppendStringSub(bytes.Clone(row))}},
 		Recount: inventory.Range{First: k.slot, End: k.slot + 1, DBs: inventory.AllDBs}, // as the check of the counts would
 	}
 	if _, err := n.store.Apply(n.stocks[w.partitionOf(k.slot)].take(removal)); err != nil {

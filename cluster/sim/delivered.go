@@ -37,7 +37,7 @@ func (w *world) hintTaken(n, target *node, at []byte) {
 // handedOver is the other half of I20: a node that is no owner deletes a row only once an owner holds all that it says.
 func (w *world) handedOver(n *node, at []byte) {
 	rk, row := n.stored(at, at)
-	if row == nil || object.InIndex(at) {
+	if row == nil || object.IsLocalRow(at) {
 		return
 	}
 	w.handedOverRow(n, &rk, row)

@@ -81,6 +81,7 @@ func (n *node) apply(b batch, writes []object.Write) {
 	} else {
 		apply()
 	}
+	n.checkStrings(writes)
 	if !wasLoading {
 		loads.checkBegin()
 		n.checkIndexes(writes)

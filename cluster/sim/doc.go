@@ -247,6 +247,7 @@
 //	I60 document    at the end a document has each acknowledged member that no later edit has removed, and no removed member
 //	I61 filter      at the end a filter has each acknowledged item that is later than every DEL and expiry, and only added items
 //	I62 overwrite   a SET whose primary had stopped gets no error, whatever others write to its key, if nothing else has failed
+//	I63 detached    a key has a string row exactly if its key row says so, and both have the same value
 //
 // The reasoning of each check is with its code. Not simulated are new lineages after a majority of voters is lost, FLUSHALL, lost or corrupt
 // disks, restores, operations that are split by slot, the joint operations of a standalone node, and the

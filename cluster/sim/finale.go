@@ -347,7 +347,9 @@ func (n *node) keyState(key int) (k object.KeyState) {
 		switch {
 		case err != nil:
 		case len(rk.Sub) == 0:
-			err = k.Row.DecodeRow(row)
+			if err = k.Row.DecodeRow(row); err == nil {
+				err = rows.AttachString(n.store, at, &k.Row)
+			}
 		default:
 			e := object.ElementState{Sub: bytes.Clone(rk.Sub)}
 			err = e.Row.DecodeRow(bytes.Clone(row))

@@ -96,7 +96,7 @@ func (s *stock) check() {
 	}
 	n, all := s.n, s.inventory.All()
 	want := make(map[inventory.Place]inventory.Totals)
-	err := s.Scan(object.AppendSlotKey(nil, uint16(all.First)), object.AppendSlotKey(nil, uint16(all.End)), func(key, row []byte) bool {
+	err := object.ScanWithoutStrings(s, object.AppendSlotKey(nil, uint16(all.First)), object.AppendSlotKey(nil, uint16(all.End)), func(key, row []byte) bool {
 		rk, _ := object.ParseRowKey(key)
 		if at, expires := object.PeekExpiry(row); expires {
 			if entry, _ := s.Get(nil, inventory.Entry{At: at, Row: key}.AppendKey(nil, all.First)); entry == nil {

@@ -68,6 +68,7 @@ func (o *op) readsOf(rs *object.ReadSet, at, i int) {
 	c := &o.rec.commands[i]
 	k := &o.w.plan.keys[c.key]
 	rs.Keys = append(rs.Keys, k.ref())
+	rs.Strings = rs.Strings || c.needsString() && o.rec.id%2 == 0
 	switch {
 	case k.class == classQueue || k.class == classBoard:
 		rs.Elements = append(rs.Elements, o.lineReads(at, c)...)
@@ -154,7 +155,7 @@ func (o *op) runOne(in *object.Input, v *object.View, m *object.Mutation, at, i 
 		o.json.eval(o, k, m)
 	default:
 		if !o.rec.blind() {
-			res.looked, res.saw = true, look(k, c)
+			res.looked, res.saw = true, o.w.lookAtString(k, c, m)
 		}
 		o.run(at, c, res, k, m)
 	}

@@ -337,6 +337,7 @@ func (p *plan) drawLimits(r rng) {
 	p.hintBytes = oneOf(r, 0, 0, 0, 1000, 10000)
 	p.limits.HintWindow = oneOf(r, 0, 0, 0, second/2, 5*second)
 	p.limits.PackBytes = oneOf(r, 0, 0, 1, 80, 120)
+	p.limits.StringBytes = oneOf(r, 0, 1, 1, 8)
 	p.limits.TellRecent = 1
 }
 

@@ -16,8 +16,9 @@ import (
 // I8: no row holds anything of an operation that was answered "nothing was stored". Values carry tokens, which name their
 // operation. Clears, expiries and increments are known by their stamps.
 type spy struct {
-	things map[thing]uint64 // hash of what it stands for
-	rows   map[rowMark]bool // rows seen before: replicas hold the same
+	strings map[thing][]byte // the detached strings, by key and stamp
+	things  map[thing]uint64 // hash of what it stands for
+	rows    map[rowMark]bool // rows seen before: replicas hold the same
 }
 
 type thing struct {
@@ -35,7 +36,7 @@ type rowMark struct {
 }
 
 func (s *spy) start() {
-	s.things, s.rows = map[thing]uint64{}, map[rowMark]bool{}
+	s.things, s.rows, s.strings = map[thing]uint64{}, map[rowMark]bool{}, map[thing][]byte{}
 }
 
 func (s *spy) look(w *world, n *node, writes []object.Write) {
@@ -51,6 +52,9 @@ func (s *spy) look(w *world, n *node, writes []object.Write) {
 		}
 		if object.InIndex(at) {
 			continue
+		}
+		if object.IsStringRow(at) { // it is a version of the key row
+			at = object.KeyStart(at)
 		}
 		rk, err := object.ParseRowKey(at)
 		if err != nil {
@@ -154,7 +158,7 @@ func (s *spy) lookAt(w *world, key int, sub, row []byte) error {
 
 // lookAtKey looks at a key row: that of a key, or of an element that counts or expires.
 func (s *spy) lookAtKey(w *world, key int, element byte, k *object.KeyRow) {
-	if v := &k.Value; v.Kind != object.ValueNone {
+	if v := &k.Value; v.Kind != object.ValueNone && v.Unloaded == 0 {
 		s.is(w, thing{key: key, element: element, field: 'V', stamp: v.Stamp}, hashOf(v.Bytes, v.Replaced, uint64(v.Int)))
 		if v.Kind == object.ValueBytes {
 			s.token(w, v.Bytes, v.Stamp)
