@@ -262,6 +262,7 @@ func (n *Node) openPartitions(o *Options) {
 		opts.Lifetime = func(name []byte) int64 { return o.Lifetime(name).Milliseconds() }
 		opts.Limits.CacheGrace = dynamo.Time(o.CacheGrace)
 	}
+	opts.AllUpgraded = func() bool { return n.links == nobody{} || n.pubsub.Upgraded() }
 	n.spans.opts = &opts
 	n.homes = newHomeDriver(&n.spans, n.parse, n.log)
 	if opts.NoHints {

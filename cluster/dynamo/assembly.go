@@ -48,7 +48,7 @@ func (a *Assembly) Begin(keys int) *object.View {
 func (a *Assembly) Evaluate(in object.Input) (more bool, err error) {
 	r, o := a.r, a.opts
 	in.Frequency, in.Secret, in.MayPage = o.Frequency, &o.Secret, o.MayPage
-	in.Lifetime = o.Lifetime
+	in.Lifetime, in.Upgraded = o.Lifetime, o.AllUpgraded
 	r.Exec.In = in
 	changed := r.Exec.Step(r.Op, in.Stamp, in.Rand)
 	if err := r.Exec.Budget.Err(); err != nil {

@@ -15,6 +15,7 @@ import (
 // evaluate runs the operation on the view of its request. Of one that writes it returns the stamp, which has a node only if
 // anything changed.
 func (co *coordinator) evaluate(r *request.Call, reads *object.ReadSet) (object.Stamp, error) {
+	r.Exec.In.Upgraded = co.Opts.AllUpgraded
 	r.Exec.In.Frequency, r.Exec.In.Secret, r.Exec.In.MayPage = co.Opts.Frequency, &co.Opts.Secret, mayPage(r, co.Env)
 	r.LimitMemory(co.Opts.HasRoom)
 	// The step runs even so, since it learns which pages the operation touches.
@@ -137,6 +138,7 @@ const exploreTries = 8
 // Explore runs an open operation on this node's own rows, to learn what it reads.
 func (co *coordinator) Explore(r *request.Call, reads *object.ReadSet) {
 	x := &r.Exec
+	x.In.Upgraded = co.Opts.AllUpgraded
 	x.In.Frequency, x.In.Secret, x.In.MayPage = co.Opts.Frequency, &co.Opts.Secret, mayPage(r, co.Env)
 	r.LimitMemory(co.Opts.HasRoom)
 	for range exploreTries {

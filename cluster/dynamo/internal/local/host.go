@@ -118,6 +118,8 @@ type Options struct {
 	KeepReceipt func(*wire.Write)
 	// LinkWrite may set Previous in each plain write that this node has stamped, before it is sent; nil: no write has Previous.
 	LinkWrite func(*wire.Write)
+	// AllUpgraded is object.Input.Upgraded.
+	AllUpgraded func() bool
 	// Receipts has the receipts that were kept; nil: no transaction is repeated.
 	Receipts ReceiptLog
 
