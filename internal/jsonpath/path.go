@@ -33,6 +33,41 @@ func (p Path) Prefix() []string {
 	return names
 }
 
+// next returns the step after the prefix; nil if there is none, or if the path can read beside that step's matches.
+func (p Path) next() selector {
+	for _, s := range p.steps {
+		if _, named := s.(member); !named && !p.usesRoot {
+			return s
+		}
+	}
+	return nil
+}
+
+// NextNames returns the names of the step after the prefix, if that step is a list of names. The path reads only these members.
+func (p Path) NextNames() (names []string) {
+	list, _ := p.next().(union)
+	for _, s := range list {
+		name, ok := s.(member)
+		if !ok {
+			return nil
+		}
+		names = append(names, string(name))
+	}
+	return names
+}
+
+// NextItems reports whether the step after the prefix is an index or a slice. The path then reads no item before first or after last.
+// A negative index counts from the end.
+func (p Path) NextItems() (first, last int, ok bool) {
+	switch s := p.next().(type) {
+	case index:
+		return int(s), int(s), true
+	case slice:
+		return s.start, s.end, true
+	}
+	return 0, 0, false
+}
+
 // Len returns the number of steps. It equals the length of Prefix if the path has only member names.
 func (p Path) Len() int { return len(p.steps) }
 

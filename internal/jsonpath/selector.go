@@ -24,6 +24,16 @@ func (w walk) from(at Match) {
 
 func (m Match) child(i int) Match { return Match{Value: m.Value.Child(i), Depth: m.Depth + 1} }
 
+// item is child for an index of the whole array. REQUIRES: the item is loaded; see Path.NextItems.
+func (m Match) item(i int) Match { return m.child(i - int(m.Value.Before)) }
+
+func arrayLen(v *jsonvalue.Value) int {
+	if v.Kind != jsonvalue.Array {
+		return 0
+	}
+	return v.Size()
+}
+
 type member string
 
 func (s member) apply(at Match, rest walk) {
@@ -41,12 +51,12 @@ func (s member) apply(at Match, rest walk) {
 type index int
 
 func (s index) apply(at Match, rest walk) {
-	i, n := int(s), len(at.Value.Items)
+	i, n := int(s), arrayLen(at.Value)
 	if i < 0 {
 		i += n
 	}
 	if 0 <= i && i < n {
-		rest.from(at.child(i))
+		rest.from(at.item(i))
 	}
 }
 
@@ -54,9 +64,9 @@ func (s index) apply(at Match, rest walk) {
 type slice struct{ start, end, step int }
 
 func (s slice) apply(at Match, rest walk) {
-	n := len(at.Value.Items)
+	n := arrayLen(at.Value)
 	for i, end := Clamp(s.start, n), Clamp(s.end, n); i < end; i += min(s.step, n) {
-		rest.from(at.child(i))
+		rest.from(at.item(i))
 	}
 }
 

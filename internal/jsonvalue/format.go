@@ -49,6 +49,8 @@ func (w *writer) value(dst []byte, v *Value, level int) []byte {
 		return appendFloat(dst, v.Float())
 	case String:
 		return AppendString(dst, v.Text)
+	case Raw:
+		return append(dst, v.Text...)
 	case Array:
 		return append(w.children(append(dst, '['), v, level), ']')
 	case Object:
@@ -83,7 +85,7 @@ func (w *writer) line(dst []byte, level int) []byte {
 }
 
 // AppendString appends s as a JSON string. Invalid UTF-8 becomes U+FFFD.
-func AppendString(dst []byte, s string) []byte {
+func AppendString[S string | []byte](dst []byte, s S) []byte {
 	dst, _ = jsontext.AppendQuote(dst, s) // the error only reports that replacement
 	return dst
 }

@@ -68,7 +68,7 @@ func Parse(text []byte) (Value, error) {
 
 // ParsedSize estimates the bytes that Parse allocates.
 func ParsedSize(text []byte) int {
-	const valueSize = 96
+	const valueSize = 104
 	values := 1
 	if len(text) > 0 && text[0] != '"' {
 		values += bytes.Count(text, []byte(",")) + bytes.Count(text, []byte("[")) + bytes.Count(text, []byte("{"))

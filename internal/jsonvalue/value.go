@@ -18,20 +18,25 @@ const (
 	String
 	Array
 	Object
+	// Raw is a value of any kind that is not parsed. It can only be stored, or appended in the compact format.
+	Raw
 )
 
 // String returns the name that JSON.TYPE gives the kind.
 func (k Kind) String() string {
-	return [...]string{"null", "boolean", "integer", "number", "string", "array", "object"}[k]
+	return [...]string{"null", "boolean", "integer", "number", "string", "array", "object", "raw"}[k]
 }
 
 // Value is a JSON value. The zero Value is null. A copy shares its Items and Members with the original; see Clone.
 type Value struct {
 	Kind     Kind
 	unsigned bool   // an Integer above math.MaxInt64
-	bits     uint64 // of a Boolean, an Integer or a Float
+	bits     uint64 // of a Boolean, an Integer or a Float; the depth of a Raw value from Compact
 
-	Text    string   // of a String; valid UTF-8
+	// Before and After count the items or members that were not loaded, on each side of the loaded ones.
+	Before, After int32
+
+	Text    string   // of a String or a Raw value; valid UTF-8
 	Items   []Value  // of an Array
 	Members []Member // of an Object, in order. Invariant: the names differ.
 }
@@ -90,7 +95,10 @@ func (v *Value) Float() float64 {
 	return float64(int64(v.bits))
 }
 
-// Len returns the number of items or members.
+// Size returns the number of items or members, whether they are loaded or not.
+func (v *Value) Size() int { return int(v.Before) + v.Len() + int(v.After) }
+
+// Len returns the number of loaded items or members.
 func (v *Value) Len() int { return len(v.Items) + len(v.Members) }
 
 // Child returns item i of an array, or the value of member i of an object.
@@ -113,6 +121,9 @@ func (v *Value) Find(name string) int {
 
 // Depth returns how deeply arrays and objects nest in v: 0 for 7, and 2 for [{}].
 func (v *Value) Depth() int {
+	if v.Kind == Raw {
+		return int(v.bits)
+	}
 	if v.Kind != Array && v.Kind != Object {
 		return 0
 	}
