@@ -1,15 +1,30 @@
-// Package jsonrows stores a JSON document as the element rows of one key: a row for each object member, named by its path.
+// Package jsonrows stores a JSON document as the element rows of one key. A saved value is packed into a few rows, its base. An edit never
+// changes a base: it writes a row that overrides a part of it.
 //
-//	sub     = type byte | segment ...
+// A member row is named by its path:
+//
+//	sub     = type byte | segment ...                      at most 16 segments
 //	segment = length u8 (0 to 16) | name
 //	        = 17 | first 16 bytes of SHA-256(name)
-//	value   = added | index | written - added | [length | name] | text
+//	value   = added | index | written - added | [length | name] | body
+//	body    = compact JSON
+//	        =                                              an object with an empty base
+//	        = 1                                            a marker: the member of the parent's base is deleted
+//	        = 2 | id u64 | entries | buckets | entry ...   the head of an object; it has the entries if it has no buckets
+//	        = 3 | id u64 | items of a chunk | extent       the head of an array
+//	entry   = index | length | name | length | compact JSON
+//	extent  = start | end | peak | bytes
 //
-// The numbers of a value are uvarints. It has the name only if the last segment is a hash. The text is compact JSON, and is empty for an
-// object whose members have rows. An array is one value, and so is an object whose path has 16 names.
+// Numbers without a width are uvarints. A value has the name only if the last segment is a hash. An object whose path has 16 names is one
+// value. A head has part rows, whose subs continue the sub of the head:
 //
-// Invariant: a member is visible if its parent is a visible object, and the member was not written before the parent. That depends on
-// subs and values alone, so rows can be copied under new stamps.
+//	18 | 0 | number u32            id u64 | entry ...      a bucket of an object
+//	18 | 0 | number u32            id u64 | JSON array     a chunk of an array, as it was saved
+//	18 | 1 | id u64 | number u32   JSON array              a chunk that was edited or appended
+//	18 | 2 | id u64                extent | JSON array     the extent and the tail of an edited array
+//
+// Invariant: a member row is visible if its parent is a visible object, and the row was not written before the parent. Otherwise the
+// parent's base decides. That depends on subs and values alone, so rows can be copied under new stamps.
 //
 // A command uses a Selection: Select, then Reads, Load and Store for each evaluation. Split and AppendText convert whole documents.
 // The package is pure, and knows nothing of JSONPath or replies. docs/design/json.md has the reasons for the layout.

@@ -61,28 +61,38 @@ func (c *choices) write(root *jsonvalue.Value, base []string) write {
 
 // FuzzJSONLayouts compares rows with a plain value in memory.
 func FuzzJSONLayouts(f *testing.F) {
-	for seed := range 100 {
-		input := make([]byte, 600)
-		_, _ = rand.NewChaCha8([32]byte{byte(seed)}).Read(input) // it never fails
+	seeds := 400
+	if testing.Short() {
+		seeds = 60
+	}
+	for seed := range seeds {
+		input := make([]byte, 600+seed%4)
+		_, _ = rand.NewChaCha8([32]byte{byte(seed), byte(seed >> 8)}).Read(input) // it never fails
 		f.Add(input)
 	}
 	f.Fuzz(func(t *testing.T, input []byte) {
 		input = input[:min(len(input), 2000)]
-		checkOneReplica(t, input)
-		checkSplit(t, input)
+		sizes := [][]int{{0}, {0, 8, 32, 128}, {32}, {partBytes}}[len(input)%4]
+		checkOneReplica(t, input, sizes)
+		checkSplit(t, input, sizes)
+		checkArraySplit(t, input[:len(input)/3])
 		// Foreign bytes may be refused, but must not panic.
 		cut := min(len(input), len(input)%24)
 		_, _ = AppendText(nil, []Row{{append(rootSub(), input[:cut]...), input[cut:]}})
+		for _, body := range []byte{bodyObject, bodyArray, '{'} {
+			_, _ = AppendText(nil, []Row{{rootSub(), append([]byte{0, 0, 0, body}, input...)}, {rootPlace().basePart(0), input}})
+		}
 	})
 }
 
 // checkOneReplica runs commands of up to three writes, with any selection that has their paths. Half of the inputs work around maxNames.
-func checkOneReplica(t *testing.T, c choices) {
+func checkOneReplica(t *testing.T, c choices, sizes []int) {
 	r, base := newReplica(t), slices.Repeat([]string{"a"}, c.below(2)*(maxNames-2))
 	r.do("$=" + strings.Repeat(`{"a":`, len(base)) + "{}" + strings.Repeat("}", len(base)))
 	twin := r.get(nil, Deep)
 	for len(c) > 0 {
 		var s Selection
+		r.partBytes = sizes[len(c)%len(sizes)]
 		writes := make([]write, 1+c.below(3))
 		for i := range writes {
 			w := c.write(twin, base)
@@ -102,19 +112,32 @@ func checkOneReplica(t *testing.T, c choices) {
 			r.restamp()
 		}
 		r.expect(twin.String())
-		if fresh, _ := Split(twin); len(fresh) != len(Rows(&r.key)) {
+		if fresh, _ := Split(twin, Layout{}); slices.Max(sizes) == 0 && len(fresh) != len(Rows(&r.key)) {
 			t.Fatalf("%v has %d rows, want %d", twin, len(Rows(&r.key)), len(fresh))
 		}
 		names := c.write(twin, base).names
 		if got, want := textOf(r.get(names, Deep)), textOf(valueAt(twin, names)); got != want {
 			t.Fatalf("%q is %s, want %s", names, got, want)
 		}
+		checkOutline(r, names, valueAt(twin, names))
+	}
+}
+
+func checkOutline(r *replica, names []string, want *jsonvalue.Value) {
+	if want == nil {
+		return
+	}
+	sameName := func(a, b jsonvalue.Member) bool { return a.Name == b.Name }
+	if n, got := r.get(names, Count).Size(), r.get(names, Names); n != want.Len() || !slices.EqualFunc(got.Members, want.Members, sameName) {
+		r.t.Fatalf("%v has the length %d and the names %v", want, n, got)
 	}
 }
 
 // checkSplit writes on three replicas that seldom merge. The result must be that of the successful writes in the order of their stamps.
-func checkSplit(t *testing.T, c choices) {
+func checkSplit(t *testing.T, c choices, sizes []int) {
 	first := newReplica(t)
+	first.partBytes = slices.Max(sizes)
+	missedBase := map[*replica]bool{}
 	first.do(`$={"a":{"a":{},"b":1},"b":{}}`)
 	replicas, twin := []*replica{first, first.fork(), first.fork()}, first.get(nil, Deep)
 	for len(c) > 0 {
@@ -123,6 +146,16 @@ func checkSplit(t *testing.T, c choices) {
 			r.merge(replicas[c.below(3)].fork())
 		}
 		w := c.write(r.get(nil, Deep), nil)
+		r.partBytes = sizes[len(c)%len(sizes)]
+		for _, other := range replicas {
+			if w.value == nil && missedBase[r] { // TestDeletionBesideSave has this exception
+				r.merge(other.fork())
+			}
+			if other != r && r.partBytes > 0 && w.value != nil && len(w.value.Members) > 0 {
+				missedBase[other] = true
+			}
+		}
+		missedBase[r] = missedBase[r] && w.value != nil
 		r.must(r.write(selecting(w.names, Replace), w))
 		if r.last.written > 0 {
 			twin, _ = w.applyTo(twin)
@@ -136,6 +169,7 @@ func checkSplit(t *testing.T, c choices) {
 		if !merged.Equal(twin) {
 			t.Fatalf("merged %v, want %v", merged, twin)
 		}
+		checkOutline(forward, nil, merged)
 		backward.clock = first.clock
 		backward.restamp()
 		backward.expect(merged.String())

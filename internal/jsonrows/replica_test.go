@@ -17,6 +17,9 @@ type replica struct {
 	clock *object.HLC // shared by the replicas of a test
 	key   object.KeyState
 	last  cost
+	bytes int // that the last command has read in its last round, and written
+
+	partBytes int
 }
 
 // cost is the rows that a command has read in its last round, and written.
@@ -29,7 +32,7 @@ func newReplica(t testing.TB) *replica {
 // fork returns another replica with the same rows.
 func (r *replica) fork() *replica {
 	other := newReplica(r.t)
-	other.clock = r.clock
+	other.clock, other.partBytes = r.clock, r.partBytes
 	other.merge(r)
 	return other
 }
@@ -44,28 +47,56 @@ func (r *replica) merge(from *replica) {
 	r.key.Recount(func(func([]byte, *object.ElementRow) bool) {})
 }
 
+func isNamed(refs []object.ElementRef, sub []byte) bool {
+	return slices.ContainsFunc(refs, func(e object.ElementRef) bool { return e.Whole() || bytes.Equal(e.Sub, sub) })
+}
+
 // isRead reports whether a view has the stored version of a row, even if that is a tombstone.
-func isRead(refs []object.ElementRef, sub []byte) bool {
-	return slices.ContainsFunc(refs, func(e object.ElementRef) bool {
-		return e.Whole() || bytes.Equal(e.Sub, sub) || e.Run != nil && e.Run.HasDeleted() && e.Run.Holds(sub)
-	})
+func isRead(view *object.KeyState, refs []object.ElementRef, sub []byte) bool {
+	_, found := view.FindElement(sub)
+	return found || isNamed(refs, sub)
+}
+
+// view returns the least that a node may load: runs have no tombstones.
+func (r *replica) view(refs []object.ElementRef) object.KeyState {
+	view := r.key
+	view.Elements, view.AllElements, r.bytes = nil, false, 0
+	for _, e := range refs {
+		if e.Run == nil {
+			continue
+		}
+		run := *e.Run
+		for sub := range r.key.InRun(e.Run) {
+			if run.Most--; run.Most == 0 {
+				run.To = followedBy(sub, 0)
+			}
+		}
+		view.Runs = append(view.Runs, run)
+	}
+	for _, e := range r.key.Elements {
+		if isNamed(refs, e.Sub) || view.Shows(&e.Row) && slices.ContainsFunc(view.Runs, func(r object.Run) bool { return r.Holds(e.Sub) }) {
+			view.Elements, r.bytes = append(view.Elements, e), r.bytes+len(e.Sub)+len(e.Row.Value)
+		}
+	}
+	return view
 }
 
 // run evaluates a command until it has all its rows. edit returns the document to store, or nil.
 func (r *replica) run(s *Selection, edit func(root *jsonvalue.Value) *jsonvalue.Value) error {
-	for r.last.rounds = 1; r.last.rounds <= 4; r.last.rounds++ {
-		view, refs := r.key, s.Reads(0)
-		view.Elements = slices.DeleteFunc(slices.Clone(view.Elements), func(e object.ElementState) bool { return !isRead(refs, e.Sub) })
+	for r.last.rounds = 1; r.last.rounds <= 12; r.last.rounds++ {
+		refs := s.Reads(0)
+		view := r.view(refs)
 		var m object.Mutation
 		root, err := s.Load(&view, &m)
 		if err == nil {
 			root = edit(root)
 		}
 		if err == nil && root != nil {
-			err = s.Store(&m, Target{State: &view, Now: *r.clock + 1}, root)
+			err = s.Store(&m, Target{State: &view, Now: *r.clock + 1, Layout: Layout{r.partBytes, uint64(*r.clock)}}, root)
 		}
 		for _, c := range m.Changes {
-			if err != nil || m.Changes[0].Clear == object.ClearNone && !isRead(refs, c.Sub) {
+			r.bytes += len(c.Sub) + len(c.Bytes)
+			if err != nil || m.Changes[0].Clear == object.ClearNone && !isRead(&view, refs, c.Sub) {
 				r.t.Fatalf("row %q is written unread, or despite the error %v", c.Sub, err)
 			}
 		}

@@ -1,13 +1,15 @@
 package jsonrows
 
 import (
+	"bytes"
 	"cmp"
 	"crypto/sha256"
 	"encoding/binary"
 	"errors"
-	"math"
+	"iter"
+	"slices"
+	"sort"
 
-	"github.com/rondokv/rondo/cluster/codec"
 	"github.com/rondokv/rondo/engine/object"
 )
 
@@ -16,6 +18,10 @@ const (
 	maxNames     = 16               // on the path of a row
 	maxPlainName = 16               // in bytes; also the length of the hash of a longer name
 	hashedName   = maxPlainName + 1 // begins the segment of a longer name
+	partMark     = hashedName + 1   // follows the sub of a head in the subs of its parts
+
+	bodyMarker, bodyObject, bodyArray = 1, 2, 3
+	partBase, partEdited, partTail    = 0, 1, 2
 )
 
 // maxBytes limits the stored size of a document: its subs and values, and rowOverhead for each row.
@@ -28,13 +34,65 @@ var (
 	ErrMalformed = errors.New("JSON document has a malformed row")
 )
 
-// HasRow reports whether a member whose path has that many names has a row of its own.
+// HasRow reports whether a member whose path has that many names can have a row of its own.
 func HasRow(names int) bool { return names <= maxNames }
 
 // Row is a live element of a document.
 type Row struct{ Sub, Value []byte }
 
 func (r Row) size() int { return len(r.Sub) + len(r.Value) + rowOverhead }
+
+// Rows returns the live rows of a document that the view has, in the order of their subs.
+func Rows(k *object.KeyState) []Row {
+	rows := make([]Row, 0, len(k.Elements))
+	for sub, value := range k.InRun(subtree(rootSub())) {
+		rows = append(rows, Row{sub, value})
+	}
+	return rows
+}
+
+// sortedRows is rows in the order of their subs. So a member's row is followed by the rows of its descendants, and then by its parts.
+type sortedRows []Row
+
+// from returns the rows from a sub on.
+func (s sortedRows) from(sub []byte) sortedRows {
+	return s[sort.Search(len(s), func(i int) bool { return bytes.Compare(s[i].Sub, sub) >= 0 }):]
+}
+
+func (s sortedRows) startsAt(sub []byte) bool { return len(s) > 0 && bytes.Equal(s[0].Sub, sub) }
+
+// get returns the value of a row, or nil.
+func (s sortedRows) get(sub []byte) []byte {
+	if s = s.from(sub); s.startsAt(sub) {
+		return s[0].Value
+	}
+	return nil
+}
+
+// subtree returns the row at a sub and the rows under it.
+func (s sortedRows) subtree(sub []byte) sortedRows { return s.from(sub).while(sub) }
+
+// while returns the first rows, as long as their subs have a prefix.
+func (s sortedRows) while(prefix []byte) sortedRows {
+	if len(s) > 1 && !bytes.HasPrefix(s[1].Sub, prefix) { // most subtrees have one row
+		s = s[:1]
+	}
+	return s[:sort.Search(len(s), func(i int) bool { return !bytes.HasPrefix(s[i].Sub, prefix) })]
+}
+
+// byMember yields the sub and the subtree of each member that has rows. REQUIRES: all rows are under parent.
+func (s sortedRows) byMember(parent []byte) iter.Seq2[[]byte, sortedRows] {
+	return func(yield func([]byte, sortedRows) bool) {
+		for rest := s; len(rest) > 0 && rest[0].Sub[len(parent)] < partMark; {
+			sub := memberSub(parent, rest[0].Sub)
+			rows := rest.while(sub)
+			if !yield(sub, rows) {
+				return
+			}
+			rest = rest[len(rows):]
+		}
+	}
+}
 
 // position orders the members of an object.
 type position struct {
@@ -46,60 +104,58 @@ func (p position) compare(q position) int {
 	return cmp.Or(cmp.Compare(p.added, q.added), cmp.Compare(p.index, q.index))
 }
 
-// member is a decoded row. Its slices point into the row.
-type member struct {
-	Row
-	position
-	written    object.HLC
-	name, text []byte
-	parentLen  int // the length of the parent's sub
+// place is the path of a value. The places of one walk share the array of sub.
+type place struct {
+	sub   []byte
+	names int
 }
-
-func (m *member) isObject() bool { return len(m.text) == 0 }
 
 func rootSub() []byte { return []byte{object.SubJSONMember} }
 
+func rootPlace() place { return place{sub: append(make([]byte, 0, 64), object.SubJSONMember)} }
+
+func (p place) child(name []byte) place { return place{appendSegment(p.sub, name), p.names + 1} }
+
+// part begins the sub of a part.
+func (p place) part(kind byte) []byte { return append(p.sub, partMark, kind) }
+
+func (p place) basePart(number int) []byte {
+	return binary.BigEndian.AppendUint32(p.part(partBase), uint32(number))
+}
+
+// holdsObject reports whether a body at this place is an object whose members can have rows.
+func (p place) holdsObject(body []byte) bool {
+	return len(body) == 0 || body[0] == bodyObject || body[0] == '{' && p.names < maxNames
+}
+
 // appendSegment extends the sub of an object to the sub of its member.
-func appendSegment(sub []byte, name string) []byte {
+func appendSegment(sub, name []byte) []byte {
 	if len(name) <= maxPlainName {
 		return append(append(sub, byte(len(name))), name...)
 	}
-	sum := sha256.Sum256([]byte(name))
+	sum := sha256.Sum256(name)
 	return append(append(sub, hashedName), sum[:maxPlainName]...)
 }
 
-// subtree returns the range of a row and all rows under it. Its load must not skip tombstones: a write into the range has to take the
-// tombstone that it replaces out of the key's digest.
-func subtree(sub []byte) *object.Run {
-	return &object.Run{From: sub, To: append(sub[:len(sub):len(sub)], hashedName+1), Compared: true}
+// memberSub returns the sub of the member of parent that a longer sub belongs to.
+func memberSub(parent, sub []byte) []byte {
+	return sub[:min(len(sub), len(parent)+1+min(int(sub[len(parent)]), maxPlainName))]
 }
 
-// appendHeader appends the part of a value before its text. REQUIRES: written is not before at.added.
-func appendHeader(dst []byte, name string, at position, written object.HLC) []byte {
-	dst = binary.AppendUvarint(dst, uint64(at.added))
-	dst = binary.AppendUvarint(dst, at.index)
-	dst = binary.AppendUvarint(dst, uint64(written-at.added))
-	if len(name) > maxPlainName {
-		dst = append(binary.AppendUvarint(dst, uint64(len(name))), name...)
+// subtree returns the range of a row and all rows under it. Its load may skip tombstones.
+func subtree(sub []byte) *object.Run {
+	end := followedBy(sub, partMark+1)
+	return &object.Run{From: slices.Clip(end[:len(sub)]), To: end}
+}
+
+// followedBy returns a copy of sub with one more byte.
+func followedBy(sub []byte, b byte) []byte { return slices.Clip(append(slices.Clip(sub), b)) }
+
+func appendNumbers(dst []byte, numbers ...int) []byte {
+	for _, n := range numbers {
+		dst = binary.AppendUvarint(dst, uint64(n))
 	}
 	return dst
 }
 
-func (m *member) decode(row Row) error {
-	sub, end := row.Sub, 1
-	for names := 0; end < len(sub) && names < maxNames && sub[end] <= hashedName; names++ {
-		m.parentLen, end = end, end+1+min(int(sub[end]), maxPlainName)
-	}
-	if end != len(sub) || sub[0] != object.SubJSONMember {
-		return ErrMalformed
-	}
-	r := codec.NewReader(row.Value, ErrMalformed)
-	m.Row, m.name = row, sub[m.parentLen+1:]
-	m.added, m.index = object.HLC(r.Uvarint(math.MaxUint64)), r.Uvarint(math.MaxUint64)
-	m.written = m.added + object.HLC(r.Uvarint(math.MaxUint64))
-	if m.parentLen > 0 && sub[m.parentLen] == hashedName {
-		m.name = r.Bytes()
-	}
-	m.text = r.Rest()
-	return r.Err()
-}
+func appendBytes(dst, b []byte) []byte { return append(appendNumbers(dst, len(b)), b...) }

@@ -31,21 +31,24 @@ func TestConflicts(t *testing.T) {
 		{"older DEL, nested member", "$", "$.o.x=2", "", `{}`},
 		{"last member without a root", "$", "$.n=2", "$.n", `{}`},
 	} {
-		t.Run(c.name, func(t *testing.T) {
-			a := newReplica(t)
-			a.do(`$={"o":{"x":1},"n":1}`)
-			b := a.fork()
-			a.do(c.older)
-			b.do(c.newer)
-			a.merge(b)
-			if c.afterMerge != "" {
-				a.do(c.afterMerge)
-			}
-			b.merge(a)
-			a.expect(c.want)
-			b.restamp()
-			b.expect(c.want)
-		})
+		for _, size := range []int{0, 4, 16, partBytes} {
+			t.Run(fmt.Sprint(c.name, "/", size), func(t *testing.T) {
+				a := newReplica(t)
+				a.partBytes = size
+				a.do(`$={"o":{"x":1},"n":1}`)
+				b := a.fork()
+				a.do(c.older)
+				b.do(c.newer)
+				a.merge(b)
+				if c.afterMerge != "" {
+					a.do(c.afterMerge)
+				}
+				b.merge(a)
+				a.expect(c.want)
+				b.restamp()
+				b.expect(c.want)
+			})
+		}
 	}
 }
 
@@ -80,7 +83,7 @@ func TestRowsReadAndWritten(t *testing.T) {
 	r.must(r.write(selecting(nil, Deep), write{[]string{"o", "n"}, new(jsonvalue.Value)}))
 	check("one change in the whole document", cost{1, 1003, 1})
 	var many Selection
-	for i := range maxRanges + 1 {
+	for i := range maxSubtrees + 1 {
 		many.Select([]string{"o", fmt.Sprint("m", i)}, Deep)
 	}
 	r.must(r.write(&many))
@@ -92,7 +95,7 @@ func TestRowsReadAndWritten(t *testing.T) {
 		{"$.o.n=2", cost{1, 3, 1}},
 		{"$.o.new=2", cost{1, 2, 1}},
 		{"$.o.m7.x", cost{1, 4, 1}},
-		{`$.o.m8={"y":1}`, cost{2, 4, 3}},
+		{`$.o.m8={"y":1}`, cost{3, 4, 3}}, // unpacked, the new row is read by name
 		{"$.o.m9", cost{2, 4, 2}},
 		{`$={"a":1}`, cost{1, 0, 3}},
 	} {

@@ -33,7 +33,9 @@ func (bloomType) scanned(dst []resp.Value, _ []byte, _ bool) []resp.Value { retu
 func (bloomType) payload() payloadCodec {
 	return moduleCodec(rdb.TypeBloom,
 		func(dst []byte, rows []bloom.Row) ([]byte, error) { return bloom.AppendDump(dst, rows), nil },
-		func(dump []byte, _ *object.Mutation) ([]bloom.Row, error) { return bloom.ParseDump(dump) })
+		func(dump []byte, _ *object.Input, _ *object.Mutation) ([]bloom.Row, error) {
+			return bloom.ParseDump(dump)
+		})
 }
 
 func (bloomType) excerpt(int) Excerpt {

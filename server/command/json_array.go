@@ -29,7 +29,7 @@ func parseJSONIndexes(args [][]byte, indexes ...*int) resp.Error {
 
 // nearestItem returns the position of the item that is nearest to an index, or 0 for an empty array.
 func nearestItem(index int, array *jsonvalue.Value) int {
-	return max(0, min(jsonpath.Clamp(index, array.Len()), array.Len()-1))
+	return max(0, min(jsonpath.Clamp(index, array.Size()), array.Size()-1))
 }
 
 // parseJSONArrAppend: https://redis.io/commands/json.arrappend
@@ -43,7 +43,7 @@ func parseJSONArrInsert(args [][]byte, db uint8) (Op, resp.Value) {
 	if bad := parseJSONIndexes(args[3:4], &index); bad != "" {
 		return nil, bad.Value()
 	}
-	return newJSONOp(args[1:3], db, jsonrows.Shallow, jsonInsert{texts: args[4:], offset: index, fromEnd: index < 0}.eval)
+	return newJSONOp(args[1:3], db, jsonrows.Deep, jsonInsert{texts: args[4:], offset: index, fromEnd: index < 0}.eval)
 }
 
 type jsonInsert struct {
@@ -60,15 +60,15 @@ func (c jsonInsert) eval(r *jsonRun, path jsonpath.Path) resp.Value {
 	return r.edit(path, jsonArray, func(m jsonpath.Match) resp.Value {
 		at := c.offset
 		if c.fromEnd {
-			at += m.Value.Len()
+			at += m.Value.Size()
 		}
-		if at < 0 || at > m.Value.Len() {
+		if at < 0 || at > m.Value.Size() {
 			return r.fail(errJSONIndex)
 		}
 		for i := range items {
 			items[i] = r.instance(&values[i], m.Depth+1)
 		}
-		m.Value.Items = slices.Insert(m.Value.Items, at, items...)
+		m.Value.Items = slices.Insert(m.Value.Items, at-int(m.Value.Before), items...)
 		return jsonLength(m.Value)
 	})
 }
@@ -79,12 +79,12 @@ func parseJSONArrPop(args [][]byte, db uint8) (Op, resp.Value) {
 	if bad := parseJSONIndexes(args[afterPath:], &index); bad != "" {
 		return nil, bad.Value()
 	}
-	return newJSONOp(args[1:afterPath], db, jsonrows.Shallow, func(r *jsonRun, path jsonpath.Path) resp.Value {
+	return newJSONItemsOp(args[1:afterPath], db, index, index, func(r *jsonRun, path jsonpath.Path) resp.Value {
 		return r.edit(path, jsonArray, func(m jsonpath.Match) resp.Value {
-			if m.Value.Len() == 0 {
+			if m.Value.Size() == 0 {
 				return resp.Nil()
 			}
-			at := nearestItem(index, m.Value)
+			at := nearestItem(index, m.Value) - int(m.Value.Before)
 			popped := r.text(m.Value.Child(at), jsonvalue.Format{})
 			m.Value.Items = slices.Delete(m.Value.Items, at, at+1)
 			return popped
@@ -98,11 +98,19 @@ func parseJSONArrTrim(args [][]byte, db uint8) (Op, resp.Value) {
 	if bad := parseJSONIndexes(args[3:], &start, &stop); bad != "" {
 		return nil, bad.Value()
 	}
-	return newJSONOp(args[1:3], db, jsonrows.Shallow, func(r *jsonRun, path jsonpath.Path) resp.Value {
+	first, last := 0, -1 // the removed items lie between them
+	switch {
+	case stop == -1:
+		last = start
+	case start == 0:
+		first = stop
+	}
+	return newJSONItemsOp(args[1:3], db, first, last, func(r *jsonRun, path jsonpath.Path) resp.Value {
 		return r.edit(path, jsonArray, func(m jsonpath.Match) resp.Value {
-			n := m.Value.Len()
+			n := m.Value.Size()
 			from, to := jsonpath.Clamp(start, n), min(jsonpath.Clamp(stop, n)+1, n)
-			m.Value.Items = m.Value.Items[from:max(from, to)]
+			loaded := func(i int) int { return max(0, min(i-int(m.Value.Before), m.Value.Len())) }
+			m.Value.Items = m.Value.Items[loaded(from):loaded(max(from, to))]
 			return jsonLength(m.Value)
 		})
 	})
@@ -115,7 +123,7 @@ func parseJSONArrIndex(args [][]byte, db uint8) (Op, resp.Value) {
 		return nil, bad.Value()
 	}
 	text := args[3]
-	return newJSONOp(args[1:3], db, jsonrows.Shallow, func(r *jsonRun, path jsonpath.Path) resp.Value {
+	return newJSONItemsOp(args[1:3], db, 0, -1, func(r *jsonRun, path jsonpath.Path) resp.Value {
 		wanted := r.parse(text)
 		return r.read(path, jsonArray, func(v *jsonvalue.Value) resp.Value {
 			if err := r.paths.Visit(v); err != nil {

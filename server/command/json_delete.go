@@ -1,8 +1,6 @@
 package command
 
 import (
-	"slices"
-
 	"github.com/rondokv/rondo/engine/object"
 	"github.com/rondokv/rondo/internal/jsonpath"
 	"github.com/rondokv/rondo/internal/jsonrows"
@@ -10,15 +8,7 @@ import (
 	"github.com/rondokv/rondo/resp"
 )
 
-// jsonDel is JSON.DEL and JSON.FORGET below the root: https://redis.io/commands/json.del. It deletes a key whose root it leaves empty.
-type jsonDel struct {
-	oneKey
-	document jsonDocument
-	path     jsonpath.Path
-	// counts is set for one member of the root. The number of rows then shows whether the root has other members.
-	counts bool
-}
-
+// parseJSONDel parses JSON.DEL and JSON.FORGET: https://redis.io/commands/json.del. They delete a key whose root they leave empty.
 func parseJSONDel(args [][]byte, db uint8) (Op, resp.Value) {
 	path, bad := optionalJSONPath(args[2:])
 	switch {
@@ -27,8 +17,11 @@ func parseJSONDel(args [][]byte, db uint8) (Op, resp.Value) {
 	case path.IsRoot():
 		return newKeyOp(object.TypeJSON, args[1], db, deleteJSONRoot), resp.Value{}
 	}
-	o := &jsonDel{oneKey: onKey(args[1], db), path: path, counts: path.Len() == 1 && len(path.Prefix()) == 1}
-	o.document.selectPath(path, jsonrows.Deep)
+	o := &jsonOp{oneKey: onKey(args[1], db), document: jsonDocument{deletesEmpty: true}, path: path, eval: evalJSONDel}
+	o.document.selectPath(path, jsonrows.Shallow)
+	if path.Len() == 1 {
+		o.document.selection.ExpectEmpty()
+	}
 	return o, resp.Value{}
 }
 
@@ -40,32 +33,13 @@ func deleteJSONRoot(_ *object.Input, k *object.KeyState, m *object.Mutation) res
 	return resp.Int(1)
 }
 
-// Reads implements Op.
-func (o *jsonDel) Reads() object.ReadSet {
-	elements := o.document.reads(0)
-	if o.counts {
-		elements = append(slices.Clip(elements), object.ElementRef{Count: true})
-	}
-	return object.ReadSet{Keys: o.keys[:], Elements: elements}
-}
-
-// Eval implements Op.
-func (o *jsonDel) Eval(in *object.Input, v *object.View, m *object.Mutation) resp.Value {
-	k, r := &v.Keys[0], jsonRun{m: m}
-	r.load(&o.document, k)
+func evalJSONDel(r *jsonRun, path jsonpath.Path) resp.Value {
 	deleted := 0
 	if r.root != nil {
-		deleted = jsonTargetsOf(r.matches(o.path)).deleteFrom(r.root)
+		deleted = jsonTargetsOf(r.matches(path)).deleteFrom(r.root)
 	}
-	switch {
-	case deleted == 0:
-	case r.root.Len() == 0 && o.document.selection.LoadedAll(k):
-		dropOthers(m, 0, k)
-		o.document.selection.DeleteLoaded(m, 0)
-	default:
-		r.fail(o.document.store(in, m, 0, k, r.root))
-	}
-	return r.result(resp.Int(int64(deleted)))
+	r.changed = deleted > 0
+	return resp.Int(int64(deleted))
 }
 
 // notifyJSONDel sends json.del also if the whole key is deleted.

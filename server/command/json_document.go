@@ -15,7 +15,10 @@ func (jsonType) scanned(dst []resp.Value, _ []byte, _ bool) []resp.Value { retur
 
 // jsonDocument is a command's access to the document under one key. The parser selects paths. Each evaluation loads the document without
 // the other members, edits that value, and stores it at most once.
-type jsonDocument struct{ selection jsonrows.Selection }
+type jsonDocument struct {
+	selection    jsonrows.Selection
+	deletesEmpty bool // store deletes the key if the root has become empty
+}
 
 // Select adds the value at a path of member names.
 func (d *jsonDocument) Select(names []string, mode jsonrows.Mode) { d.selection.Select(names, mode) }
@@ -34,8 +37,12 @@ func (d *jsonDocument) load(k *object.KeyState, m *object.Mutation) (*jsonvalue.
 
 // store writes the difference between root and the result of load. An error also discards the command's changes of other keys.
 func (d *jsonDocument) store(in *object.Input, m *object.Mutation, key int, k *object.KeyState, root *jsonvalue.Value) resp.Error {
+	store := d.selection.Store
+	if d.deletesEmpty {
+		store = d.selection.StoreOrDelete
+	}
 	dropOthers(m, key, k)
-	err := d.selection.Store(m, jsonrows.Target{Key: key, State: k, Now: in.Stamp.HLC}, root)
+	err := store(m, jsonrows.Target{Key: key, State: k, Now: in.Stamp.HLC, Layout: jsonrows.LayoutOf(in)}, root)
 	if err != nil {
 		clear(m.Changes)
 		m.Changes = m.Changes[:0]
@@ -43,7 +50,17 @@ func (d *jsonDocument) store(in *object.Input, m *object.Mutation, key int, k *o
 	return documentError(err)
 }
 
-// appendJSON appends the compact text of a document without parsing it. m may be nil. REQUIRES: all elements are in the view.
+// compactJSON returns a text that is stored whole as a raw value. It reports false if the text has to be parsed. An unpacked text always
+// is, because its rows take as much memory as the parsed value.
+func compactJSON(text []byte, layout jsonrows.Layout, m *object.Mutation) (jsonvalue.Value, bool) {
+	const copies = 3 // that packing makes of the text
+	if !layout.Packs() || !m.Fits(len(text)) || !m.Budget.Take(jsonvalue.CompactSize(text)+copies*len(text)) {
+		return jsonvalue.Value{}, false
+	}
+	return jsonvalue.Compact(text)
+}
+
+// appendJSON appends the compact text of a document without parsing it. m may be nil. REQUIRES: all live elements are in the view.
 func appendJSON(dst []byte, k *object.KeyState, m *object.Mutation) ([]byte, resp.Error) {
 	if m != nil && !m.Fits(wholeSize(k)) {
 		return dst, documentError(jsonrows.ErrIncomplete)

@@ -25,7 +25,7 @@ func parseJSONGet(args [][]byte, db uint8) (Op, resp.Value) {
 		return nil, bad.Value()
 	}
 	for _, path := range o.query.paths {
-		o.document.selectPath(path, jsonrows.Deep)
+		o.document.selectPath(path, o.query.mode())
 	}
 	return o, resp.Value{}
 }
@@ -55,7 +55,7 @@ func parseJSONMGet(args [][]byte, db uint8) (Op, resp.Value) {
 	o := &jsonMGet{query: jsonQuery{paths: []jsonpath.Path{path}}}
 	o.fill(args[1:len(args)-1], 1, db)
 	for i := range o.documents {
-		o.documents[i].selectPath(path, jsonrows.Deep)
+		o.documents[i].selectPath(path, o.query.mode())
 	}
 	return o, resp.Value{}
 }
@@ -119,10 +119,18 @@ func (q *jsonQuery) option(arg []byte) *string {
 	return nil
 }
 
+// mode returns what the query needs of each match.
+func (q *jsonQuery) mode() jsonrows.Mode {
+	if len(q.paths) == 1 && q.format == (jsonvalue.Format{}) {
+		return jsonrows.Text
+	}
+	return jsonrows.Deep
+}
+
 // answer returns the reply for one key. A legacy path without a match gives an error reply, but does not fail the run.
 func (q *jsonQuery) answer(r *jsonRun, d *jsonDocument, k *object.KeyState) resp.Value {
 	legacy := !slices.ContainsFunc(q.paths, func(p jsonpath.Path) bool { return !p.Legacy })
-	if len(q.paths) == 1 && q.paths[0].IsRoot() && q.format == (jsonvalue.Format{}) && k.Type() == object.TypeJSON {
+	if q.mode() == jsonrows.Text && q.paths[0].IsRoot() && k.Type() == object.TypeJSON {
 		return wholeJSON(r, k, legacy)
 	}
 	r.load(d, k)

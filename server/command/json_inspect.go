@@ -26,7 +26,7 @@ func evalJSONType(r *jsonRun, path jsonpath.Path) resp.Value {
 }
 
 // jsonLength is the number of bytes of a string, items of an array, or members of an object.
-func jsonLength(v *jsonvalue.Value) resp.Value { return resp.Int(int64(len(v.Text) + v.Len())) }
+func jsonLength(v *jsonvalue.Value) resp.Value { return resp.Int(int64(len(v.Text) + v.Size())) }
 
 // evalJSONStrLen: https://redis.io/commands/json.strlen
 func evalJSONStrLen(r *jsonRun, path jsonpath.Path) resp.Value {
@@ -116,7 +116,7 @@ func jsonNumberReply(v *jsonvalue.Value) resp.Value {
 
 // parseJSONMemory parses JSON.DEBUG MEMORY: https://redis.io/commands/json.debug-memory. The size is the length of the compact text.
 func parseJSONMemory(args [][]byte, db uint8) (Op, resp.Value) {
-	return newJSONOp(args[2:], db, jsonrows.Deep, func(r *jsonRun, path jsonpath.Path) resp.Value {
+	return newJSONOp(args[2:], db, jsonrows.Text, func(r *jsonRun, path jsonpath.Path) resp.Value {
 		switch {
 		case r.root == nil && path.Legacy:
 			return resp.Int(0)

@@ -30,6 +30,15 @@ func newJSONOp(keyAndPath [][]byte, db uint8, mode jsonrows.Mode, eval evalJSON)
 	return o, resp.Value{}
 }
 
+// newJSONItemsOp is newJSONOp for a command that needs the items between two indexes of each matched array.
+func newJSONItemsOp(keyAndPath [][]byte, db uint8, first, last int, eval evalJSON) (Op, resp.Value) {
+	op, refusal := newJSONOp(keyAndPath, db, jsonrows.Shallow, eval)
+	if o, ok := op.(*jsonOp); ok && onlyNames(o.path) {
+		o.document.selection.SelectItems(o.path.Prefix(), first, last)
+	}
+	return op, refusal
+}
+
 // onJSONPath parses a command whose arguments are a key and an optional path.
 func onJSONPath(mode jsonrows.Mode, eval evalJSON) Parser {
 	return func(args [][]byte, db uint8) (Op, resp.Value) { return newJSONOp(args[1:], db, mode, eval) }
@@ -42,7 +51,7 @@ func (o *jsonOp) Reads() object.ReadSet {
 
 // Eval implements Op.
 func (o *jsonOp) Eval(in *object.Input, v *object.View, m *object.Mutation) resp.Value {
-	k, r := &v.Keys[0], jsonRun{m: m}
+	k, r := &v.Keys[0], jsonRun{in: in, m: m}
 	o.lookUp(k)
 	r.load(&o.document, k)
 	if r.err != "" {
@@ -76,14 +85,25 @@ func (l *jsonKeys) Reads() object.ReadSet {
 	return reads
 }
 
-// selectPath selects the smallest subtree that has all matches of a path.
+// selectPath selects the values that have all matches of a path.
 func (d *jsonDocument) selectPath(path jsonpath.Path, mode jsonrows.Mode) {
-	names := path.Prefix()
-	if len(names) < path.Len() {
-		mode = jsonrows.Deep
+	names, next := path.Prefix(), path.NextNames()
+	switch first, last, indexed := path.NextItems(); {
+	case len(names) == path.Len():
+		d.Select(names, mode)
+	case indexed:
+		d.selection.SelectItems(names, first, last)
+	case next == nil:
+		d.Select(names, jsonrows.Deep)
+	default:
+		for _, name := range next {
+			d.Select(append(names, name), jsonrows.Search)
+		}
 	}
-	d.Select(names, mode)
 }
+
+// onlyNames reports whether each step of a path is a member name.
+func onlyNames(path jsonpath.Path) bool { return len(path.Prefix()) == path.Len() }
 
 func parseJSONPath(arg []byte) (jsonpath.Path, resp.Error) {
 	path, err := jsonpath.Parse(string(arg))

@@ -22,6 +22,7 @@ const maxJSONOutput = 512 << 20
 // jsonRun is one evaluation of a JSON command. It edits a private copy of the document, and enforces the limits of the command.
 // It keeps its first error; later calls return harmless results, and nothing is stored.
 type jsonRun struct {
+	in          *object.Input // nil for JSON.GET and JSON.MGET
 	m           *object.Mutation
 	root        *jsonvalue.Value // nil for a missing key
 	changed     bool

@@ -21,15 +21,13 @@ type jsonWrite struct {
 	text   []byte
 	nx, xx bool
 	merge  bool
+	shared bool // another write of the command may look into the value
 	fpha   *jsonvalue.Precision
 }
 
 // eval returns OK, or nil if a condition is not met or the parent is missing.
 func (w jsonWrite) eval(r *jsonRun, path jsonpath.Path) resp.Value {
-	value := r.parse(w.text)
-	if w.fpha != nil {
-		r.fail(documentError(w.fpha.RoundShort(&value.Value)))
-	}
+	value := w.value(r, path)
 	var matches []jsonpath.Match
 	if r.root != nil {
 		matches = r.matches(path)
@@ -49,6 +47,20 @@ func (w jsonWrite) eval(r *jsonRun, path jsonpath.Path) resp.Value {
 		return resp.OK()
 	})
 	return resp.OK()
+}
+
+// value reads the argument. A value that is stored whole need not be parsed.
+func (w jsonWrite) value(r *jsonRun, path jsonpath.Path) jsonArgument {
+	if !w.merge && !w.shared && w.fpha == nil && onlyNames(path) {
+		if v, ok := compactJSON(w.text, jsonrows.LayoutOf(r.in), r.m); ok {
+			return jsonArgument{Value: v, bytes: len(v.Text)}
+		}
+	}
+	value := r.parse(w.text)
+	if w.fpha != nil {
+		r.fail(documentError(w.fpha.RoundShort(&value.Value)))
+	}
+	return value
 }
 
 // create adds the value of a path that has no match.
@@ -104,7 +116,7 @@ func parseJSONSet(args [][]byte, db uint8) (Op, resp.Value) {
 // jsonSetOverwrites reports whether a JSON.SET replaces whole rows without a condition, as HSET does. A write into an array does not.
 func jsonSetOverwrites(args [][]byte) bool {
 	path, bad := parseJSONPath(args[2])
-	return bad == "" && len(args) == 4 && len(path.Prefix()) == path.Len() && jsonrows.HasRow(path.Len())
+	return bad == "" && len(args) == 4 && onlyNames(path) && jsonrows.HasRow(path.Len())
 }
 
 // maxPlannedPatch is the length up to which JSON.MERGE reads only the members of its patch. For that the patch is parsed in advance,
@@ -120,7 +132,7 @@ func parseJSONMerge(args [][]byte, db uint8) (Op, resp.Value) {
 	o := &jsonOp{oneKey: onKey(args[1], db), path: path, eval: jsonWrite{text: args[3], merge: true}.eval}
 	names := path.Prefix()
 	if len(names) < path.Len() || len(args[3]) > maxPlannedPatch {
-		o.document.Select(names, jsonrows.Deep)
+		o.document.selectPath(path, jsonrows.Deep)
 		return o, resp.Value{}
 	}
 	patch, err := jsonvalue.Parse(args[3])
@@ -133,7 +145,11 @@ func parseJSONMerge(args [][]byte, db uint8) (Op, resp.Value) {
 
 // selectPatch selects the values that a merge patch at that path replaces or deletes.
 func (d *jsonDocument) selectPatch(names []string, patch *jsonvalue.Value) {
-	if patch.Kind != jsonvalue.Object || !jsonrows.HasRow(len(names)+1) {
+	if patch.Kind != jsonvalue.Object {
+		d.Select(names, jsonrows.Replace)
+		return
+	}
+	if !jsonrows.HasRow(len(names) + 1) {
 		d.Select(names, jsonrows.Deep)
 		return
 	}
@@ -162,7 +178,7 @@ func parseJSONMSet(args [][]byte, db uint8) (Op, resp.Value) {
 		if bad != "" {
 			return nil, bad.Value()
 		}
-		o.paths, o.writes = append(o.paths, path), append(o.writes, jsonWrite{text: args[3*i+3]})
+		o.paths, o.writes = append(o.paths, path), append(o.writes, jsonWrite{text: args[3*i+3], shared: len(o.keys) < o.named()})
 		o.documents[o.at(i)].selectPath(path, jsonrows.Replace)
 	}
 	return o, resp.Value{}
@@ -170,7 +186,7 @@ func parseJSONMSet(args [][]byte, db uint8) (Op, resp.Value) {
 
 // Eval implements Op.
 func (o *jsonMSet) Eval(in *object.Input, v *object.View, m *object.Mutation) resp.Value {
-	r, roots := jsonRun{m: m}, make([]*jsonvalue.Value, len(o.keys))
+	r, roots := jsonRun{in: in, m: m}, make([]*jsonvalue.Value, len(o.keys))
 	for key := range roots {
 		r.load(&o.documents[key], &v.Keys[key])
 		roots[key] = r.root

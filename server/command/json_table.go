@@ -15,8 +15,8 @@ func (jsonType) commands(Limits) []Command {
 		{Name: "json.resp", Parse: onJSONPath(jsonrows.Deep, evalJSONResp), Hits: HitSeen},
 		{Name: "json.strlen", Parse: onJSONPath(jsonrows.Shallow, evalJSONStrLen), Hits: HitSeen},
 		{Name: "json.arrlen", Parse: onJSONPath(jsonrows.Shallow, evalJSONArrLen), Hits: HitSeen},
-		{Name: "json.objlen", Parse: onJSONPath(jsonrows.Deep, evalJSONObjLen), Hits: HitSeen},
-		{Name: "json.objkeys", Parse: onJSONPath(jsonrows.Deep, evalJSONObjKeys), Hits: HitSeen},
+		{Name: "json.objlen", Parse: onJSONPath(jsonrows.Count, evalJSONObjLen), Hits: HitSeen},
+		{Name: "json.objkeys", Parse: onJSONPath(jsonrows.Names, evalJSONObjKeys), Hits: HitSeen},
 		{Name: "json.arrindex", Parse: parseJSONArrIndex, Hits: HitSeen},
 		{Name: "json.debug|memory", Parse: parseJSONMemory},
 
@@ -48,7 +48,11 @@ func (jsonType) payload() payloadCodec {
 
 func (jsonType) excerpt(int) Excerpt { return Excerpt{Command: "JSON.GET", Scans: true} }
 
-func splitDocument(text []byte, m *object.Mutation) ([]jsonrows.Row, error) {
+func splitDocument(text []byte, in *object.Input, m *object.Mutation) ([]jsonrows.Row, error) {
+	layout := jsonrows.LayoutOf(in)
+	if root, ok := compactJSON(text, layout, m); ok {
+		return jsonrows.Split(&root, layout)
+	}
 	if !m.Fits(jsonvalue.ParsedSize(text)) {
 		return nil, jsonrows.ErrIncomplete
 	}
@@ -56,5 +60,5 @@ func splitDocument(text []byte, m *object.Mutation) ([]jsonrows.Row, error) {
 	if err != nil {
 		return nil, err
 	}
-	return jsonrows.Split(&root)
+	return jsonrows.Split(&root, layout)
 }

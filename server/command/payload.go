@@ -95,7 +95,7 @@ func (o *restore) Eval(in *object.Input, v *object.View, m *object.Mutation) res
 	if bad != "" {
 		return bad.Value()
 	}
-	value, bad := o.decode(m)
+	value, bad := o.decode(in, m)
 	if bad != "" {
 		return bad.Value()
 	}
@@ -183,7 +183,7 @@ func (o *restore) holdsString() bool { return len(o.payload) > 0 && o.payload[0]
 const firstRestored = 16 << 10
 
 // decode returns the value of the payload. Within a script the value must fit the script's memory too.
-func (o *restore) decode(m *object.Mutation) (*rdb.Value, resp.Error) {
+func (o *restore) decode(in *object.Input, m *object.Mutation) (*rdb.Value, resp.Error) {
 	value, err := o.unpack(m)
 	if err == nil && slices.ContainsFunc(value.Elements, func(e rdb.Element) bool { return max(len(e.Name), len(e.Value)) > o.limit }) {
 		return nil, resp.ErrPayloadSize
@@ -191,7 +191,7 @@ func (o *restore) decode(m *object.Mutation) (*rdb.Value, resp.Error) {
 	var unsupported rdb.UnsupportedError
 	switch {
 	case err == nil && value.Type.OfModule():
-		return value, codecOf(value.Type).split(m, value)
+		return value, codecOf(value.Type).split(in, m, value)
 	case err == nil:
 		return value, ""
 	case errors.Is(err, rdb.ErrFooter):

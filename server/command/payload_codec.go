@@ -27,7 +27,7 @@ type payloadCodec struct {
 
 	// join takes the place of export for a type whose value is one string. split then sets v.Elements to the rows, before restore.
 	join  func(k *object.KeyState) ([]byte, error)
-	split func(m *object.Mutation, v *rdb.Value) resp.Error
+	split func(in *object.Input, m *object.Mutation, v *rdb.Value) resp.Error
 	// atOnce is ExportsAtOnce.
 	atOnce bool
 }

@@ -18,7 +18,7 @@ type plainRow = struct{ Sub, Value []byte }
 func moduleCodec[R moduleRow](
 	as rdb.Type,
 	join func(dst []byte, rows []R) ([]byte, error),
-	split func(text []byte, m *object.Mutation) ([]R, error),
+	split func(text []byte, in *object.Input, m *object.Mutation) ([]R, error),
 ) payloadCodec {
 	c := payloadCodec{as: as, rows: func(v *rdb.Value) int { return len(v.Elements) }}
 	c.join = func(k *object.KeyState) ([]byte, error) {
@@ -44,8 +44,8 @@ func moduleCodec[R moduleRow](
 		}
 		return w.Module(k, &rdb.Value{Type: as, String: text})
 	}
-	c.split = func(m *object.Mutation, v *rdb.Value) resp.Error {
-		rows, err := split(v.String, m)
+	c.split = func(in *object.Input, m *object.Mutation, v *rdb.Value) resp.Error {
+		rows, err := split(v.String, in, m)
 		if err != nil {
 			return resp.ErrPayloadFormat + resp.Error(": "+err.Error())
 		}

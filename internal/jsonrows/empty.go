@@ -1,0 +1,61 @@
+package jsonrows
+
+import (
+	"bytes"
+
+	"github.com/rondokv/rondo/engine/object"
+	"github.com/rondokv/rondo/internal/jsonvalue"
+)
+
+// ExpectEmpty saves StoreOrDelete a round of reads, if the command deletes members of the root. Call it before Reads.
+func (s *Selection) ExpectEmpty() { s.reads.needCount() }
+
+// StoreOrDelete is Store, but deletes all rows if the document has become empty. Unlike a clear of the key, that leaves a member which the
+// other side of a split has added.
+func (s *Selection) StoreOrDelete(m *object.Mutation, to Target, root *jsonvalue.Value) error {
+	empty := root.Size() == 0 && (root.Kind == jsonvalue.Array || s.loadedAllMembers(to.State)) && s.reads.needSubtree(rootSub())
+	if !empty {
+		return s.Store(m, to, root) // it also asks for the rows that were lacking
+	}
+	if !reserve(m, len(s.doc.rows)) {
+		return ErrIncomplete
+	}
+	for _, row := range s.doc.rows {
+		m.DropElement(to.Key, bytes.Clone(row.Sub))
+	}
+	return nil
+}
+
+// loadedAllMembers reports whether the root object has no members beside the loaded members, not even hidden or undelivered ones.
+// Then the remaining rows are one marker for each remaining entry of the base, so their number usually gives the answer.
+func (s *Selection) loadedAllMembers(k *object.KeyState) bool {
+	o := s.doc.object(rootPlace(), s.doc.root())
+	loaded, rows, entries := map[string]bool{}, k.Count(object.SubJSONMember)-1-o.buckets, o.baseLen()
+	for _, m := range o.loaded(&s.root) {
+		p := o.at.child(m.name)
+		s.doc.needRowsOf(p, m)
+		loaded[string(p.sub)], rows = true, rows-len(s.doc.rows.subtree(p.sub))
+		if s.root.mode&whole == 0 && o.inBase(m.name) {
+			entries--
+		}
+	}
+	counted := s.doc.hasRootRow() && s.root.mode&whole == 0
+	if !s.reads.needCount() || s.reads.lacking || counted && rows != entries {
+		return false
+	}
+	if !s.onlyMarkers(k, &o, loaded) || !s.reads.needSubtree(o.at.sub) {
+		return false
+	}
+	return o.len() == len(loaded) && len(s.doc.rows.subtree(o.at.part(partBase))) == o.buckets
+}
+
+// onlyMarkers reports whether all members that have rows are deleted, except those with some subs. It looks at the last rows early,
+// because members are often deleted in order.
+func (s *Selection) onlyMarkers(k *object.KeyState, o *storedObject, except map[string]bool) bool {
+	for sub, rows := range o.self.under.byMember(o.at.sub) {
+		if m, _ := o.fromRow(sub, rows); !except[string(sub)] && !m.is(bodyMarker) && s.reads.hasInRun(k, rows[0].Sub) {
+			return false
+		}
+	}
+	return s.reads.needLastMembers(o.at.sub) && s.reads.needMembers(k, o.at.sub)
+}
