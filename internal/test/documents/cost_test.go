@@ -194,19 +194,35 @@ func TestCostBesideKvrocks(t *testing.T) {
 	kvrocks := harness.StartKvrocks(t)
 	theirs, ours := newSubject(t, kvrocks.Addr, kvrocks.PID()), rondoSubject(t, harness.StartRondo(t, harness.Options{}))
 	small, large := shape{4, 4}, shape{32, 32, 16}
-	get := func(key string) []string { return []string{"JSON.GET", key} }
 	reserve := func(key string) []string { return []string{"BF.RESERVE", key, "0.01", "100000"} }
 	add := func(key string) []string { return []string{"BF.ADD", key, leaf()} }
 	row := func(w workload, depths ...int) { measure(t, w.name, [2]side{{theirs, w}, {ours, w}}, depths...) }
 
 	t.Logf("%-29s %9s %9s %8s", "CPU us, medians", "Kvrocks", "Rondo", "ratio")
-	row(workload{"JSON.SET all of 1 KB", small.set, small.set, "+OK"}, 1, 16)
-	row(workload{"JSON.GET all of 1 KB", small.set, get, `{"m000"`}, 1, 16)
 	row(small.setMember("JSON.SET member of 1 KB"), 1, 16)
 	row(small.getMember("JSON.GET member of 1 KB"), 1, 16)
 	row(workload{"BF.ADD, capacity 100000", reserve, add, ":"}, 1, 16)
-	row(workload{"JSON.GET all of 1 MB", large.set, get, `{"m000"`}, 1)
 	row(large.getMember("JSON.GET member of 1 MB"), 1)
 	row(large.setMember("JSON.SET member of 1 MB"), 1)
-	row(workload{"JSON.SET all of 1 MB", large.set, large.set, "+OK"}, 1)
+}
+
+func TestCostOfWholeDocuments(t *testing.T) {
+	if testing.Short() {
+		t.Skip("a measurement: make bench-documents")
+	}
+	kvrocks := harness.StartKvrocks(t)
+	theirs, ours := newSubject(t, kvrocks.Addr, kvrocks.PID()), rondoSubject(t, harness.StartRondo(t, harness.Options{}))
+	t.Logf("%-29s %9s %9s %8s", "CPU us, medians", "Kvrocks", "Rondo", "ratio")
+	for _, s := range samples() {
+		for _, kb := range []int{1, 10, 100, 1000} {
+			text, name := s.document(kb<<10), fmt.Sprintf(" %s %d KB", s.name, kb)
+			set := func(key string) []string { return []string{"JSON.SET", key, "$", text} }
+			get := func(key string) []string { return []string{"JSON.GET", key} }
+			for _, w := range []workload{{"JSON.SET" + name, set, set, "+OK"}, {"JSON.GET" + name, set, get, `"u7":`}} {
+				if ratio := measure(t, w.name, [2]side{{theirs, w}, {ours, w}}, 1); ratio > 2 {
+					t.Errorf("%s takes %.2f times the CPU time of Kvrocks, want at most 2", w.name, ratio)
+				}
+			}
+		}
+	}
 }

@@ -15,7 +15,10 @@
 //   - JSON.MSET with a path that the document lacks, and all BF commands.
 //
 // TestCostBySize fails if setting a member of a document of 1 MB takes more than three times the CPU time that it takes in 1 KB.
-// TestCostBesideKvrocks only prints its figures. These three tests have no short form.
+// TestCostOfWholeDocuments fails if saving or loading 1 KB to 1 MB of small members takes more than twice the CPU time of Kvrocks.
+// TestCostBesideKvrocks only prints its figures. These four tests have no short form.
+//
+// TestLargeDocumentInCluster saves, edits and loads 14 MB on three nodes, which must stay within their memory limit.
 //
 //	KVROCKS           the path of the kvrocks program
 //	COMMANDS          for the standalone node (100000)
