@@ -9,10 +9,8 @@ import (
 	"strings"
 	"sync/atomic"
 	"testing"
-	"time"
 
 	"github.com/rondokv/rondo/cluster"
-	"github.com/rondokv/rondo/cluster/ring"
 	"github.com/rondokv/rondo/engine/object"
 	"github.com/rondokv/rondo/resp"
 	"github.com/rondokv/rondo/server/command"
@@ -111,100 +109,6 @@ func TestCostTableHasEveryCommand(t *testing.T) {
 			t.Errorf("%s is not in the table", name)
 		}
 	}
-}
-
-// fillCollections makes a collection of each type, with n elements.
-func fillCollections(c *client, name string, n int) {
-	c.t.Helper()
-	for from := 0; from < n; from += 1000 {
-		h, s, z, l := keyed("HSET H", name), keyed("SADD S", name), keyed("ZADD Z", name), keyed("RPUSH L", name)
-		for i := from; i < min(from+1000, n); i++ {
-			e, v := fmt.Sprintf("e%06d", i), strconv.Itoa(i)
-			h, s, z, l = append(h, e, v), append(s, e), append(z, v, e), append(l, v)
-		}
-		for _, args := range [][]string{h, s, z, l} {
-			if v := c.do(args...); v.IsError() {
-				c.t.Fatal(v.Str)
-			}
-		}
-	}
-}
-
-// keyed returns the arguments of a line, for the collections of one name.
-func keyed(line, name string) []string {
-	args := strings.Fields(line)
-	for i, a := range args {
-		if len(a) == 1 && strings.Contains("HSZLXT", a) {
-			args[i] = "{c}" + a + name
-		}
-	}
-	return args
-}
-
-// way is how commands are run. It returns their replies.
-type way func(c *client, commands ...[]string) []resp.Value
-
-func plainly(c *client, commands ...[]string) (replies []resp.Value) {
-	for _, args := range commands {
-		replies = append(replies, c.do(args...))
-	}
-	return replies
-}
-
-func inMulti(c *client, commands ...[]string) []resp.Value {
-	all := encode("MULTI")
-	for _, args := range commands {
-		all = append(all, encode(args...)...)
-	}
-	c.send(all)
-	c.next("OK")
-	for range commands {
-		c.next("QUEUED")
-	}
-	return repliesOf(c, c.do("EXEC"), len(commands))
-}
-
-func inScript(c *client, commands ...[]string) []resp.Value {
-	const source = `local replies, at = {}, 1
-		while at <= #ARGV do
-			local n = tonumber(ARGV[at])
-			replies[#replies+1], at = redis.pcall(unpack(ARGV, at+1, at+n)), at+n+1
-		end
-		return replies`
-	eval := []string{"EVAL", source, "1", "{c}"}
-	for _, args := range commands {
-		eval = append(append(eval, strconv.Itoa(len(args))), args...)
-	}
-	return repliesOf(c, c.do(eval...), len(commands))
-}
-
-func repliesOf(c *client, v resp.Value, n int) []resp.Value {
-	c.t.Helper()
-	if len(v.Elems) != n {
-		c.t.Fatalf("%d commands: %.200s", n, show(v))
-	}
-	return v.Elems
-}
-
-// dialPatient returns a client for a test that may take minutes on a busy machine.
-func (r *rig) dialPatient() *client {
-	c := r.dial(r.forward)
-	_ = c.conn.SetDeadline(time.Now().Add(5 * time.Minute))
-	return c
-}
-
-// dialFor returns clients of the primary of the collections, and of a node that is no replica; nil if all nodes are replicas.
-func (w *town) dialFor(key string) (primary, other *client) {
-	list := w.replicas(key)
-	for i, r := range w.servers {
-		switch slices.Index(list, ring.NodeID(i+1)) {
-		case 0:
-			primary = r.dialPatient()
-		case -1:
-			other = r.dialPatient()
-		}
-	}
-	return primary, other
 }
 
 // A command reads rows for its reply, not for the size of its key, wherever it runs. With RONDO_COST_FULL=1 two replicas get
