@@ -5,6 +5,7 @@ import (
 	"math/rand/v2"
 	"strconv"
 	"strings"
+	"sync/atomic"
 	"testing"
 
 	peerwire "github.com/rondokv/rondo/cluster/wire"
@@ -94,6 +95,47 @@ func wantAsPlain(c *client, run way, plain *client, commands [][]string) {
 		// A script turns both kinds of nil into one.
 		if show(got) != show(want[i]) && (!got.IsNil() || !want[i].IsNil()) {
 			c.t.Fatalf("%q\nthe last gives %.300s\nwant %.300s", commands[:i+1], show(got), show(want[i]))
+		}
+	}
+}
+
+// A read of a whole key leaves out its tombstones. A later command of the transaction needs the tombstone of the element that it writes,
+// or its node stores a wrong digest.
+func TestDeletedCounterAfterWholeRead(t *testing.T) {
+	w := newTown(t, 3, 3)
+	c, _ := w.dialFor("{c}")
+	fillCollections(c, "", 100)
+	withoutPaxos := func(c *client, commands ...[]string) []resp.Value {
+		c.want("OK", "CONSISTENCY", "ONE")
+		defer c.want("OK", "CONSISTENCY", "QUORUM")
+		return inScript(c, commands...)
+	}
+	var differ atomic.Bool
+	w.lose.Store(new(func(_, _ object.NodeID, m peerwire.Message) bool {
+		if reply, ok := m.(*peerwire.ReadReply); ok && (len(reply.Rows) > 0 || reply.Status == peerwire.StatusMany) {
+			differ.Store(true)
+		}
+		return false
+	}))
+	for _, run := range []way{inMulti, inScript, inTwoSlots, withoutPaxos} {
+		for _, read := range []string{"HGETALL H", "HRANDFIELD H", "HSCAN H 0"} {
+			for _, lookups := range []int{0, 300} { // so many names make a script load all tombstones
+				plainly(c, keyed("HINCRBY H n 5", ""), keyed("HDEL H n", ""))
+				commands := [][]string{keyed("HGET H e000001", ""), keyed(read, "")}
+				for i := range lookups {
+					commands = append(commands, keyed("HGET H "+strconv.Itoa(i), ""))
+				}
+				replies := run(c, append(commands, keyed("HINCRBY H n 1", ""), keyed("HKEYS H", ""))...)
+				if n := len(replies[len(replies)-1].Elems); n != 101 {
+					t.Errorf("after %s, the transaction sees %d fields", read, n)
+				}
+				c.want(`"1"`, keyed("AT ALL HGET H n", "")...)
+				eventually(t, "equal digests", func() bool {
+					differ.Store(false)
+					c.want(":101", keyed("AT ALL HLEN H", "")...)
+					return !differ.Load()
+				})
+			}
 		}
 	}
 }

@@ -5,13 +5,14 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"sync"
 	"time"
 
 	"github.com/rondokv/rondo/cluster/ring"
 	"github.com/rondokv/rondo/resp"
 )
 
-// fillCollections makes a collection of each type, with n elements.
+// fillCollections makes a collection of each type, with n elements. Element i is named e<i> with six digits; its value and its score are i.
 func fillCollections(c *client, name string, n int) {
 	c.t.Helper()
 	for from := 0; from < n; from += 1000 {
@@ -28,7 +29,7 @@ func fillCollections(c *client, name string, n int) {
 	}
 }
 
-// keyed returns the arguments of a line, for the collections of one name.
+// keyed returns the arguments of a line, for the collections of one name. H, S, Z, L and X are the collections, and T is another key.
 func keyed(line, name string) []string {
 	args := strings.Fields(line)
 	for i, a := range args {
@@ -54,7 +55,9 @@ func inMulti(c *client, commands ...[]string) []resp.Value {
 	for _, args := range commands {
 		all = append(all, encode(args...)...)
 	}
-	c.send(all)
+	var sending sync.WaitGroup // a pipe has no buffer for the replies
+	defer sending.Wait()
+	sending.Go(func() { _, _ = c.conn.Write(all) }) // after an error, the replies are missing
 	c.next("OK")
 	for range commands {
 		c.next("QUEUED")
@@ -63,13 +66,22 @@ func inMulti(c *client, commands ...[]string) []resp.Value {
 }
 
 func inScript(c *client, commands ...[]string) []resp.Value {
+	return inScriptOn(c, []string{"{c}"}, commands)
+}
+
+// inTwoSlots runs a script on two slots, which a cluster commits in two phases.
+func inTwoSlots(c *client, commands ...[]string) []resp.Value {
+	return inScriptOn(c, []string{"{c}", "{d}"}, append([][]string{{"SET", "{d}", "v"}}, commands...))[1:]
+}
+
+func inScriptOn(c *client, keys []string, commands [][]string) []resp.Value {
 	const source = `local replies, at = {}, 1
 		while at <= #ARGV do
 			local n = tonumber(ARGV[at])
 			replies[#replies+1], at = redis.pcall(unpack(ARGV, at+1, at+n)), at+n+1
 		end
 		return replies`
-	eval := []string{"EVAL", source, "1", "{c}"}
+	eval := append([]string{"EVAL", source, strconv.Itoa(len(keys))}, keys...)
 	for _, args := range commands {
 		eval = append(append(eval, strconv.Itoa(len(args))), args...)
 	}

@@ -160,7 +160,7 @@ func readsAbove(op *inflight.Op) object.ReadSet {
 	for i := range op.Reissue.Above {
 		for _, e := range op.Reissue.Above[i].Elements {
 			if !slices.ContainsFunc(reads.Elements, func(r object.ElementRef) bool {
-				return r.Key == i && (r.Whole() || bytes.Equal(r.Sub, e.Sub))
+				return r.Key == i && (r.Whole() && !r.Long || bytes.Equal(r.Sub, e.Sub))
 			}) {
 				reads.Elements = append(reads.Elements[:len(reads.Elements):len(reads.Elements)], object.ElementRef{Key: i, Sub: e.Sub})
 			}

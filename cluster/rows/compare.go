@@ -28,7 +28,7 @@ func FixRuns(rs *object.ReadSet, keys []object.KeyState) {
 		switch e := &rs.Elements[i]; {
 		case e.Run == nil:
 		case keys[e.Key].AllElements && ofIndexRows(e.Run):
-			e.Run = nil
+			*e = object.ElementRef{Key: e.Key, Long: keys[e.Key].LiveOnly, InView: true}
 		case e.Run.OfAll():
 			ofAll[e.Key] = true
 		}

@@ -61,12 +61,13 @@ func (key Key) LoadAll() error {
 	return key.loadSome(false)
 }
 
-// loadLive is LoadAll without the deleted elements. REQUIRES: the state has no elements, and they are counted.
+// loadLive is LoadAll without the deleted elements. REQUIRES: the elements have rows of their own, and are counted.
 func (key Key) loadLive() error {
 	if err := key.budget.admitAll(key.state, key.host.Now()); err != nil {
 		return err
 	}
 	k := key.state
+	have := k.Elements
 	k.Elements, k.AllElements, k.LiveOnly = elementcache.TakeRoom(), true, true
 	for i := range k.Row.Summaries {
 		kind := k.Row.Summaries[i].Kind
@@ -75,7 +76,7 @@ func (key Key) loadLive() error {
 		}
 		in := elementcache.Range{Owner: key.rowKey(nil), From: []byte{kind}, To: []byte{kind + 1}, Keep: true, Fill: true}
 		_, err := key.scanLive(in, func(sub []byte, e *object.ElementRow) bool {
-			if !deleted(sub, e, k.Clear) {
+			if !deleted(sub, e, k.Clear) && !holdsElement(have, sub) {
 				addStored(k, sub, e)
 				return key.budget.take(sub, e)
 			}
@@ -85,6 +86,7 @@ func (key Key) loadLive() error {
 			return err
 		}
 	}
+	k.Elements = append(k.Elements, have...)
 	sortElements(k)
 	return nil
 }

@@ -65,7 +65,7 @@ func (st *Store) LoadElements(keys []object.KeyState, s *Scratch, slot object.Sl
 		widenScope(k, e)
 		var err error
 		switch {
-		case e.Long && s.MayLong && !k.AllElements:
+		case e.Long && !e.InView && s.MayLong && !k.AllElements:
 			err = key.loadLong(s)
 		case e.Long && !k.AllElements, e.Whole() && !e.Long && !hasAllRows(k):
 			err = key.loadWhole(e.Long)
@@ -126,7 +126,7 @@ func (key Key) loadLong(s *Scratch) error {
 
 // loadWhole reads all elements of a key. With live it may leave out the deleted ones.
 func (key Key) loadWhole(live bool) error {
-	if !live || !onlyInRows(key.state) {
+	if row := &key.state.Row; !live || !row.HasElements || row.Packed != nil {
 		return key.LoadAll()
 	}
 	if err := key.Count(); err != nil {
@@ -179,6 +179,9 @@ func (key Key) MergedFrom(loadedUnder object.Stamp) error {
 		return err
 	}
 	k := key.state
+	if k.LiveOnly && k.Clear.Before(loadedUnder) { // a late PERSIST has brought back elements that the load left out
+		return key.LoadAll()
+	}
 	if k.Clear == loadedUnder || k.AllElements || !slices.ContainsFunc(k.Runs, func(r object.Run) bool { return r.OfAll() }) {
 		return nil
 	}

@@ -136,7 +136,7 @@ func fixPicks(rs *object.ReadSet, keys []object.KeyState) {
 			return true
 		}
 		if named = append(named, object.ElementRef{Key: e.Key, Count: true}); keys[e.Key].AllElements {
-			named = append(named, object.ElementRef{Key: e.Key, Long: !e.Sample.Dead})
+			named = append(named, object.ElementRef{Key: e.Key, Long: !e.Sample.Dead, InView: true})
 		}
 		return true
 	})

@@ -138,7 +138,9 @@ func (a *attempt) load(more *object.ReadSet) error {
 
 func (a *attempt) grow(more *object.ReadSet) error {
 	known := len(a.view.Keys)
-	wants := slices.DeleteFunc(wantsOf(more, known), func(w want) bool { return w.key < known && a.view.Keys[w.key].AllElements && !w.text })
+	wants := slices.DeleteFunc(wantsOf(more, known), func(w want) bool {
+		return w.key < known && a.view.Keys[w.key].AllElements && !a.view.Keys[w.key].LiveOnly && !w.text
+	})
 	if err := a.checkTime(); err != nil {
 		return err
 	}
@@ -188,7 +190,7 @@ func (a *attempt) show(w *want, known bool) error {
 		}
 	}
 	if w.guessed && slices.ContainsFunc(w.elements, func(e object.ElementRef) bool { return e.Whole() }) {
-		k.AllElements = true
+		k.AllElements, k.LiveOnly = true, false
 	}
 	return nil
 }

@@ -178,7 +178,9 @@ func Extend(k, later *KeyState) bool {
 	}
 	k.Row.Value.TakeBytes(&later.Row.Value)
 	k.addElements(later.Elements)
-	k.Runs, k.AllElements, k.LiveOnly = append(k.Runs, later.Runs...), later.AllElements, later.LiveOnly
+	if k.Runs = append(k.Runs, later.Runs...); later.AllElements {
+		k.AllElements, k.LiveOnly = true, later.LiveOnly
+	}
 	return true
 }
 

@@ -43,6 +43,8 @@ type ElementRef struct {
 	Long  bool   // with an empty Sub: as Count where KeyState.Long says so, else all elements
 	// Sample, with an empty Sub: only its elements. A load sets its result.
 	Sample *Sample
+	// InView qualifies Long: the view has the live elements, however many they are. It may lack the deleted ones: see KeyState.LiveOnly.
+	InView bool
 }
 
 // Whole reports whether it names all elements.

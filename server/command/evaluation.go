@@ -224,7 +224,7 @@ func (x *evaluation) show(reads *object.ReadSet, now object.HLC) error {
 
 // showPart makes a draft show the elements of e. If it lacks some, it changes e to what has to be loaded.
 func (x *evaluation) showPart(e *object.ElementRef) (ok bool) {
-	k, checked := x.keys[e.Key], x.checked(e.Key)
+	k, checked := x.keys[e.Key], x.covers(e)
 	s := e.Sample
 	if s == nil {
 		e.Run, ok = k.Show(e, checked)
@@ -265,7 +265,7 @@ func (x *evaluation) wrote(e *object.ElementRef) bool {
 // needFound asks for an element whose name a command has found in other rows. The name may differ in each evaluation, as the id of an
 // entry that the operation has added does. So the footprint cannot be relied on to have it the next time.
 func (x *evaluation) needFound(e object.ElementRef) {
-	if e.Key < len(x.keys) && x.keys[e.Key].Knows(e.Sub) || x.checked(e.Key) || x.reads.has(&e) {
+	if e.Key < len(x.keys) && x.keys[e.Key].Knows(e.Sub) || x.covers(&e) || x.reads.has(&e) {
 		return
 	}
 	t := &x.reads.touched[e.Key]
@@ -298,20 +298,34 @@ func (x *evaluation) needPart(e object.ElementRef, stuck bool) {
 const manyReads = 256 * elementCost
 
 // need adds elements to the footprint and to the next load. Once the parts of a key have cost as much as all of it, it asks for all.
-// A batch does so only for a small key, since too many rows would dissolve it.
+// A batch does so only for a small key, since too many rows would dissolve it. Each load into a view of all live elements costs
+// as much as these elements, so their number is no reason to wait.
 func (x *evaluation) need(e object.ElementRef) {
-	if x.checked(e.Key) || x.reads.has(&e) {
+	if x.covers(&e) || x.reads.has(&e) {
 		return
 	}
 	if cost := x.reads.touched[e.Key].cost; cost >= manyReads && e.Key < len(x.keys) {
 		if x.waits != nil {
 			cost = maxBatchRows / 4
 		}
-		if k := &x.v.Keys[e.Key]; k.Alive() <= cost && x.mayLoad(wholeSize(k)) {
+		if k := &x.v.Keys[e.Key]; k.LiveOnly || k.Alive() <= cost && x.mayLoad(wholeSize(k)) {
 			e = object.ElementRef{Key: e.Key}
 		}
 	}
 	x.wanted.Elements = append(x.wanted.Elements, x.reads.add(e))
+}
+
+// covers reports whether a key that was read whole needs no load for e. A command that names a deleted element needs its tombstone.
+func (x *evaluation) covers(e *object.ElementRef) bool {
+	switch {
+	case !x.checked(e.Key):
+		return false
+	case !x.v.Keys[e.Key].LiveOnly:
+		return true
+	case len(e.Sub) > 0:
+		return x.keys[e.Key].Has(e.Sub)
+	}
+	return e.Long || !e.Whole()
 }
 
 // checked reports whether the view has all elements of a key, and the replicas are asked about all of them.
@@ -319,8 +333,8 @@ func (x *evaluation) checked(key int) bool {
 	if key >= len(x.keys) {
 		return false
 	}
-	k := &x.v.Keys[key]
-	return k.AllElements && (x.reads.touched[key].whole || k.Scope == object.ScopeCount)
+	k, t := &x.v.Keys[key], &x.reads.touched[key]
+	return k.AllElements && (t.whole || t.live || k.Scope == object.ScopeCount)
 }
 
 // load adds the new keys of the footprint and the wanted elements to the drafts.

@@ -29,6 +29,7 @@ type touched struct {
 	samples        map[sampleID]*object.Sample // shared with footprint.elements too
 	cost           int                         // of the single elements and runs, in rows of a scan
 	misses         int                         // how often the rows that replicas had compared were too few
+	live           bool                        // all live elements
 	whole, counted bool
 	asWhole        bool // a command looked at the key and named no element of it
 }
@@ -80,7 +81,7 @@ func (f *footprint) readSet() object.ReadSet {
 // has reports whether a single element, a count or a whole key is read already. It never says so of a run or a sample, unless the key is read whole.
 func (f *footprint) has(e *object.ElementRef) bool {
 	switch t := &f.touched[e.Key]; {
-	case t.whole:
+	case t.whole, t.live && e.Long:
 		return true
 	case len(e.Sub) == 0:
 		return e.Count && t.counted
@@ -99,10 +100,12 @@ func (f *footprint) has(e *object.ElementRef) bool {
 // add adds what has reports as lacking, and returns what to load for it. It keeps e.Run and e.Sample.
 func (f *footprint) add(e object.ElementRef) object.ElementRef {
 	t := &f.touched[e.Key]
-	switch e.Long = false; { // the operation needs the reply itself, not a description
+	switch e.InView = true; { // the operation needs the reply itself, not a description
 	case e.IsString():
 	case e.Count:
 		t.counted = true
+	case e.Long:
+		t.live, t.counted = true, true
 	case len(e.Sub) > 0:
 		if t.cost += elementCost; f.named != nil {
 			f.named[namedElement{e.Key, string(e.Sub)}] = struct{}{}
@@ -116,7 +119,6 @@ func (f *footprint) add(e object.ElementRef) object.ElementRef {
 		if t.samples == nil {
 			t.samples = make(map[sampleID]*object.Sample)
 		}
-		e.Sample.Dead = true
 		t.cost, t.samples[idOf(e.Sample)] = t.cost+e.Sample.Most*elementCost, e.Sample
 	case e.Run == nil:
 		t.whole = true

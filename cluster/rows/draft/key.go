@@ -12,7 +12,7 @@ type Key struct {
 	counted     []object.Summary   // as loaded
 	clear       object.Stamp       // under which the states of the entries hold
 	cleared     bool               // the key was deleted, replaced or has expired: no stored element lives
-	all         bool               // every stored element was loaded
+	all         bool               // every stored element was loaded; if the state is LiveOnly, every live one
 	written     bool
 	*collection // nil until an element or a range is loaded or written
 }
@@ -91,8 +91,10 @@ func (d *Key) Recounted(from *object.KeyState) bool {
 func (d *Key) Add(from *object.KeyState) {
 	d.State().Row.Value.TakeBytes(&from.Row.Value)
 	if d.all {
+		d.addDeleted(from)
 		return
 	}
+	d.State().LiveOnly = from.LiveOnly
 	if d.all = from.AllElements; len(from.Elements)+len(from.Runs) == 0 {
 		return
 	}
@@ -104,6 +106,29 @@ func (d *Key) Add(from *object.KeyState) {
 		d.addRun(&from.Runs[i])
 		d.noteExact(&from.Runs[i])
 	}
+}
+
+// addDeleted is Add for a draft that has all live elements.
+func (d *Key) addDeleted(from *object.KeyState) {
+	if !d.State().LiveOnly {
+		return
+	}
+	d.State().LiveOnly = from.LiveOnly
+	for i := range from.Elements {
+		if e := &from.Elements[i]; !from.Shows(&e.Row) {
+			d.grow(1)
+			d.addElement(e)
+		}
+	}
+}
+
+// Has reports whether an element was loaded or written.
+func (d *Key) Has(sub []byte) bool {
+	if d.collection == nil {
+		return false
+	}
+	_, _, found := d.byName.seek(sub)
+	return found
 }
 
 func (d *Key) grow(n int) {
