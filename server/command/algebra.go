@@ -26,7 +26,7 @@ func (o *sources) fill(names [][]byte, first int, db uint8) {
 	seen := make([]bool, len(o.keys))
 	for i := first; i < len(names); i++ {
 		if p := o.at(i); !seen[p] {
-			o.elements = append(o.elements, object.ElementRef{Key: p})
+			o.elements = append(o.elements, liveRef(p))
 			seen[p] = true
 		}
 	}

@@ -45,7 +45,7 @@ func (o *operands) reads() (refs []object.ElementRef) {
 	for _, p := range o.all {
 		switch {
 		case p.whole:
-			refs = append(refs, object.ElementRef{Key: p.key})
+			refs = append(refs, liveRef(p.key))
 		case p.subs != nil:
 			refs = append(refs, object.ElementRef{Key: p.key, Count: true}) // scores are added in the order of the sizes
 			for _, sub := range p.subs {

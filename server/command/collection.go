@@ -220,6 +220,9 @@ func removeElements(o *namedElements, _ *object.Input, k *object.KeyState, m *ob
 	return resp.Int(gone)
 }
 
+// liveRef asks for all live elements of a key. The operation may change only these elements, unless it clears the key first.
+func liveRef(key int) object.ElementRef { return object.ElementRef{Key: key, Long: true, InView: true} }
+
 // wholeKey is an operation on one key that sees all its elements, or knows their number.
 type wholeKey struct {
 	keyOp

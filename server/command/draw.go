@@ -180,8 +180,11 @@ const drawMax = 1024
 // picking is fill for the count of a random pick.
 func (o *sampling) picking(t object.Type, key []byte, db uint8, count int64) {
 	o.fill(t, key, db, object.Sample{Pick: true, Most: int(max(-count, count+count/2))}) // some may be equal
-	if count == 0 || count < -drawMax || count > drawMax {
-		o.elements[0] = object.ElementRef{Count: count == 0}
+	switch {
+	case count == 0:
+		o.elements[0] = object.ElementRef{Count: true}
+	case count < -drawMax || count > drawMax:
+		o.elements[0] = liveRef(0)
 	}
 }
 
@@ -204,7 +207,7 @@ func (o *sampling) pick(k *object.KeyState, count int64, random uint64, m *objec
 		return picked, true
 	}
 	if o.sample.Subs, o.sample.Most = nil, 2*o.sample.Most; o.sample.Most > 8*drawMax {
-		o.elements[0].Sample = nil
+		o.elements[0] = liveRef(0)
 	}
 	m.ReadMore()
 	return nil, false

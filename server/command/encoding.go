@@ -76,8 +76,8 @@ func (o *limitedEncoding) Eval(in *object.Input, v *object.View, m *object.Mutat
 	k := &v.Keys[0]
 	switch limit, limited := o.limits.packLimit(k.Type()); {
 	case !limited:
-	case k.Long && o.elements[0].Long && limit.mayPack(k):
-		o.elements[0].Long = false
+	case k.Long && !o.elements[0].InView && limit.mayPack(k):
+		o.elements[0] = liveRef(0)
 		m.ReadMore()
 		return resp.Value{}
 	case !k.Long && !limit.packs(liveElements(k, k.Type())):

@@ -47,7 +47,7 @@ func (o *geoSearch) runOf(r geo.Range) *object.Run {
 // Reads implements Op.
 func (o *geoSearch) Reads() object.ReadSet {
 	if o.tries > maxTries {
-		return object.ReadSet{Keys: o.keys, Elements: []object.ElementRef{{}}}
+		return object.ReadSet{Keys: o.keys, Elements: []object.ElementRef{liveRef(0)}}
 	}
 	refs := make([]object.ElementRef, 0, len(o.cover)+len(o.members))
 	for _, r := range o.cover {

@@ -81,7 +81,7 @@ var (
 // ref is what to read of a key.
 func (r reach) ref(key int) object.ElementRef {
 	if r.n > maxRun {
-		return object.ElementRef{Key: key}
+		return liveRef(key)
 	}
 	run := r.run()
 	return object.ElementRef{Key: key, Run: &run}

@@ -12,7 +12,9 @@ import (
 
 // parseDump parses DUMP: https://redis.io/commands/dump
 func parseDump(args [][]byte, db uint8) (Op, resp.Value) {
-	return onWholeKey(object.TypeNone, args[1], db, evalDump), resp.Value{}
+	o := onWholeKey(object.TypeNone, args[1], db, evalDump)
+	o.elements[0] = liveRef(0)
+	return o, resp.Value{}
 }
 
 func evalDump(in *object.Input, k *object.KeyState, m *object.Mutation) resp.Value {

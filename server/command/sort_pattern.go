@@ -159,7 +159,7 @@ func (x *patternSort) read(reads object.ReadSet, look func(v *object.View)) resp
 // ordered returns all elements in the order that is asked for.
 func (x *patternSort) ordered() (all [][]byte, err resp.Error) {
 	weighed := x.by.starred && !x.unsorted
-	bad := x.read(object.ReadSet{Keys: []object.KeyRef{x.key}, Elements: make([]object.ElementRef, 1)}, func(v *object.View) {
+	bad := x.read(object.ReadSet{Keys: []object.KeyRef{x.key}, Elements: []object.ElementRef{liveRef(0)}}, func(v *object.View) {
 		if weighed {
 			all, err = sortable(&v.Keys[0])
 		} else {

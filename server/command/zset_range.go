@@ -36,7 +36,7 @@ func newPart(s selection) part {
 // elements returns what is read of a key.
 func (p *part) elements(key int) []object.ElementRef {
 	if p.tries > maxTries {
-		return []object.ElementRef{{Key: key}}
+		return []object.ElementRef{liveRef(key)}
 	}
 	run := p.run
 	if run.Most > 0 {
