@@ -120,6 +120,11 @@ func (co *coordinator) loadOrLeave(r *request.Call, reads *object.ReadSet, from 
 	if err == nil && r.Steps.Long || Unwalked(err) != nil {
 		r.CloseSnapshot()
 		r.Snapshot = co.Opts.Snapshot(r.Request)
+		for i := range reads.Keys {
+			if k := &r.Exec.View.Keys[i]; k.Long && err == nil {
+				r.Snapshot, err = co.Store.Key(k, r.Slot, reads.Keys[i]).SkipGaps(r.Snapshot)
+			}
+		}
 	}
 	return err
 }

@@ -34,6 +34,36 @@ func (c numbered) between(from, to, most int, last bool) (found []int) {
 
 func (c numbered) all() []int { return c.live(object.ElementRef{Long: true}) }
 
+// unchanging is the snapshot of a host that is not written meanwhile.
+type unchanging struct{ *testHost }
+
+func (unchanging) Close() error { return nil }
+
+// streamed returns all elements as a long reply reads them, in parts of two.
+func (c numbered) streamed() (found []int) {
+	k := c.load(new(Scratch), object.ElementRef{Count: true})
+	key := c.store.Key(k, 0, testKey)
+	snapshot, err := key.SkipGaps(unchanging{c.testHost})
+	for next := key.rowKey([]byte{c.kind}); next != nil && err == nil; {
+		from := next
+		next = nil
+		err = snapshot.Scan(from, key.rowKey([]byte{c.kind + 1}), func(at, row []byte) bool {
+			var e object.ElementRow
+			if e.DecodeRow(row) != nil || !k.Shows(&e) {
+				return true
+			}
+			if found = append(found, int(object.Score(e.Value))); len(found)%2 == 0 {
+				next = successor(at)
+			}
+			return next == nil
+		})
+	}
+	if err != nil {
+		c.t.Fatal(err)
+	}
+	return found
+}
+
 func (c numbered) live(ref object.ElementRef) (found []int) {
 	k := c.load(new(Scratch), ref)
 	for _, e := range k.Elements {
@@ -131,6 +161,10 @@ func TestGapsAgainstATwin(t *testing.T) {
 			case op < 125:
 				if got := c.all(); !slices.Equal(got, twin) {
 					t.Fatalf("seed %d, step %d: all are %v, want %v", seed, step, got, twin)
+				}
+			case op < 135:
+				if got := c.streamed(); !slices.Equal(got, twin) {
+					t.Fatalf("seed %d, step %d: a snapshot shows %v, want %v", seed, step, got, twin)
 				}
 			default:
 				to, most, last := n+rnd.IntN(size), rnd.IntN(4), op%2 == 0
