@@ -40,6 +40,8 @@ const (
 	maxRanks = 4
 	// Blocks are so large that there are about blocksWanted of them. Above twice as many they are made anew.
 	blocksWanted = 2048
+	// Up to maxCountedRanks smaller indexes may share the memory of maxRanks large ones.
+	maxCountedRanks, keptBlocks = 32, maxRanks * blocksWanted
 )
 
 // ranksOf returns what is known of the index of a key as it is stored, and notes that it was of use; nil when nothing is, or it does not hold
@@ -86,16 +88,17 @@ func (key Key) newRanks(row []byte, kind byte) *ranks {
 	return r
 }
 
-// makeRoomForRanks evicts the least recently used ranks of a kind if that kind is at its limit.
+// makeRoomForRanks evicts the least recently used ranks of a kind if that kind is at its limit. Blocks have cost a walk over their key, so
+// ranks with several blocks stay beyond the limit, while all blocks of the kind are within keptBlocks.
 func (c *caches) makeRoomForRanks(kind byte) {
-	room := maxRanksOf(kind)
+	room, blocks := maxRanksOf(kind), 0
 	for i, r := range slices.Backward(c.ranks) {
 		if r.kind != kind {
 			continue
 		}
-		if room--; room == 0 {
+		room, blocks = room-1, blocks+max(len(r.blocks), keptBlocks/maxCountedRanks)
+		if room <= 0 && (len(r.blocks) <= 1 || blocks > keptBlocks) {
 			c.ranks = slices.Delete(c.ranks, i, i+1)
-			return
 		}
 	}
 }
