@@ -40,12 +40,13 @@ type typeFacts struct {
 }
 
 var types = [...]typeFacts{
-	TypeNone:      {name: "none"},
-	TypeString:    {name: "string"},
-	TypeHash:      {name: "hash", kind: SubHashField},
-	TypeSet:       {name: "set", kind: SubSetMember},
-	TypeSortedSet: {name: "zset", kind: SubZSetMember, popped: true},
-	TypeList:      {name: "list", kind: SubListElement, popped: true},
+	TypeNone:   {name: "none"},
+	TypeString: {name: "string"},
+	TypeHash:   {name: "hash", kind: SubHashField},
+	TypeSet:    {name: "set", kind: SubSetMember},
+	// Commands alternate between the two ends. Each new run there would pass the popped rows that the store has not compacted.
+	TypeSortedSet: {name: "zset", kind: SubZSetMember, popped: true, runs: 2},
+	TypeList:      {name: "list", kind: SubListElement, popped: true, runs: 2},
 	// One command reads the writer rows, a group, pending entries and both ends of the entries.
 	TypeStream: {name: "stream", kind: SubStreamEntry, runs: 8},
 	TypeJSON:   {name: "ReJSON-RL", kind: SubJSONMember, runs: 4},
@@ -108,7 +109,7 @@ func (t Type) Kind() byte { return t.facts().kind }
 // Popped reports whether clients that wait for a key of the type take its elements away from each other, as BLPOP does.
 func (t Type) Popped() bool { return t.facts().popped }
 
-// RunsPerCommand returns how many separate runs of a key a command usually reads. A node caches that many.
+// RunsPerCommand returns how many separate runs of a key its commands usually read. A node caches that many.
 func (t Type) RunsPerCommand() int { return max(t.facts().runs, 1) }
 
 // TypeOfKind returns the type of a key whose elements' subs begin with kind.
