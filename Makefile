@@ -42,8 +42,9 @@ pgo: ## record the CPU profile for which packages are optimized
 	"$$dir/rondo" bench cluster --workloads all --redis= --delay 0 --rounds 1 --profile "$$dir" $(ARGS); \
 	$(GO) tool pprof -proto -output deploy/package/cpu.pgo "$$dir"/*.pprof
 
-docs: ## write docs/configuration.md from the table of settings
+docs: ## write the tables of docs/configuration.md and docs/costs.md
 	$(GO) run ./cmd/rondo config docs docs/configuration.md
+	$(CHECK) $(GO) test -vet=off ./server -run TestCostPage -rewrite-costs
 
 manifest: tools-helm ## write the Kubernetes manifest from the Helm chart
 	$(CHECK) text=$$(deploy/helm/manifest) && printf '%s\n' "$$text" >deploy/kubernetes/rondo.yaml

@@ -2,172 +2,269 @@ package server
 
 import (
 	"fmt"
-	"math"
-	"os"
 	"slices"
-	"strconv"
 	"strings"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
+	"time"
 
-	"github.com/rondokv/rondo/cluster"
+	"github.com/rondokv/rondo/cluster/evict"
+	peerwire "github.com/rondokv/rondo/cluster/wire"
+	"github.com/rondokv/rondo/engine/memstore"
 	"github.com/rondokv/rondo/engine/object"
 	"github.com/rondokv/rondo/resp"
-	"github.com/rondokv/rondo/server/command"
 )
 
-// meteredStore counts the rows that are read from a store and its snapshots.
-type meteredStore struct {
-	cluster.Store
-	rows *atomic.Int64
-}
-
-type rowFunc = func(key, row []byte) bool
-
-func metered(rows *atomic.Int64, fn rowFunc) rowFunc {
-	return func(key, row []byte) bool {
-		rows.Add(1)
-		return fn(key, row)
+// TestCosts runs the lines of testdata/cost/commands.yaml on a small key and on a key with 100 times as many elements, live or deleted.
+// No count may more than triple, except as testdata/cost/exceptions.yaml says.
+//
+// The nodes run on a virtual clock, which stands still while they work. So a busy machine causes no retries and no background work.
+//
+// Nodes cache up to 2,048 rows of a key, the order and the ranks of its elements, and the places of deleted elements. So each line is
+// measured after a warm-up of all replicas, and also as the first command after a restart. Keys with deleted elements are measured
+// only warm, because the first reads have to pass these elements.
+func TestCosts(t *testing.T) {
+	exceptions := readCostFile[costException](t, "exceptions.yaml")
+	for _, key := range readCostKeys(t) {
+		if testing.Short() && key.Short == "" {
+			continue
+		}
+		t.Run(key.Name, func(t *testing.T) {
+			t.Parallel()
+			var excesses []costExcess
+			for _, setup := range costSetups(key) {
+				small, large := setup.measure(t, smallCostSize), setup.measure(t, largeCostSize())
+				excesses = append(excesses, compareCosts(small, large, int64(setup.replicas))...)
+			}
+			reportExcesses(t, key.Name, excesses, exceptions)
+			if !testing.Short() {
+				reportUnusedExceptions(t, key.Name, excesses, exceptions)
+			}
+		})
 	}
 }
 
-func (s meteredStore) Get(dst, key []byte) ([]byte, error) {
-	s.rows.Add(1)
-	return s.Store.Get(dst, key)
-}
+const smallCostSize = 200
 
-func (s meteredStore) Scan(lo, hi []byte, fn rowFunc) error {
-	return s.Store.Scan(lo, hi, metered(s.rows, fn))
-}
-
-func (s meteredStore) ScanBack(lo, hi []byte, fn rowFunc) error {
-	return s.Store.ScanBack(lo, hi, metered(s.rows, fn))
-}
-
-func (s meteredStore) SnapshotSlot(slot object.Slot) object.Snapshot {
-	return meteredSnapshot{s.Store.SnapshotSlot(slot), s.rows}
-}
-
-type meteredSnapshot struct {
-	object.Snapshot
-	rows *atomic.Int64
-}
-
-func (s meteredSnapshot) Scan(lo, hi []byte, fn rowFunc) error {
-	return s.Snapshot.Scan(lo, hi, metered(s.rows, fn))
-}
-
-// In the lines below H, S, Z, L and X are the collections, T is another key, and MID is half their size, END is 50 less than their size. Element i is named e<i> with six
-// digits; its value and its score are i.
-
-// partCommands read as many rows of a large collection as of a small one.
-var partCommands = []string{
-	"HGET H e000007", "HMGET H e000007 none", "HEXISTS H e000007", "HSTRLEN H e000007", "HLEN H", "HSET H e000007 7", "HMSET H e000007 7",
-	"HSETNX H new 1", "HDEL H e000008", "HINCRBY H e000009 1", "HINCRBYFLOAT H e000010 0.5", "HEXPIRE H 9000 FIELDS 1 e000011",
-	"HPEXPIRE H 9000000 FIELDS 1 e000011", "HEXPIREAT H 9000000000 FIELDS 1 e000011", "HPEXPIREAT H 9000000000000 FIELDS 1 e000011",
-	"HTTL H FIELDS 1 e000011", "HPTTL H FIELDS 1 e000011", "HEXPIRETIME H FIELDS 1 e000011", "HPEXPIRETIME H FIELDS 1 e000011",
-	"HPERSIST H FIELDS 1 e000011", "HGETDEL H FIELDS 1 e000012", "HGETEX H EX 9000 FIELDS 1 e000013", "HSETEX H EX 9000 FIELDS 1 e000013 13",
-
-	"SISMEMBER S e000007", "SMISMEMBER S e000007 none", "SCARD S", "SADD S new", "SREM S e000008", "SMOVE S T e000009",
-
-	"ZSCORE Z e000007", "ZMSCORE Z e000007 none", "ZCARD Z", "ZCOUNT Z 5 MID", "ZLEXCOUNT Z [e000100 [e000110", "ZLEXCOUNT Z - +",
-	"ZRANK Z e000400", "ZREVRANK Z e000400", "ZRANGE Z 0 9", "ZRANGE Z -10 -1", "ZRANGE Z MID MID", "ZREVRANGE Z 0 9", "ZREVRANGE Z MID MID",
-	"ZRANGEBYSCORE Z 300 310", "ZRANGEBYSCORE Z MID +inf LIMIT 2 5", "ZREVRANGEBYSCORE Z MID -inf LIMIT 0 5", "ZRANGEBYLEX Z [e000300 + LIMIT 0 5",
-	"ZREVRANGEBYLEX Z + - LIMIT 0 5", "ZADD Z 7 e000007", "ZINCRBY Z 1 e000200", "ZREM Z e000201", "ZREMRANGEBYRANK Z MID MID",
-	"ZREMRANGEBYSCORE Z 250 252", "ZREMRANGEBYLEX Z [e000260 [e000262", "ZRANGESTORE T Z 0 9", "ZPOPMIN Z", "ZPOPMAX Z 2", "ZMPOP 1 Z MIN",
-	"BZPOPMIN Z 1", "BZPOPMAX Z 1", "BZMPOP 1 1 Z MAX",
-
-	"LLEN L", "LRANGE L 0 9", "LRANGE L -10 -1", "LRANGE L MID MID", "LINDEX L 5", "LINDEX L MID", "LINDEX L -MID", "LPOS L 100", "LPUSH L x", "RPUSH L x",
-	"LPUSHX L x", "RPUSHX L x", "LSET L MID x", "LINSERT L BEFORE 100 y", "LREM L 1 y", "LTRIM L 1 -2", "LPOP L", "RPOP L 2", "LMPOP 1 L LEFT",
-	"LMOVE L T LEFT RIGHT", "RPOPLPUSH L T", "BLPOP L 1", "BRPOP L 1", "BLMPOP 1 1 L RIGHT", "BLMOVE L T LEFT LEFT 1", "BRPOPLPUSH L T 1",
-
-	// Entry i has the id i+1.
-	"XLEN X", "XRANGE X 500 + COUNT 5", "XREVRANGE X MID - COUNT 5", "XREAD COUNT 5 STREAMS X 500", "XINFO STREAM X", "XDEL X 600", "XADD X * f v",
-	"XADD X MINID 3 * f v", "XADD X MAXLEN ~ 5 LIMIT 2 * f v", "XTRIM X MAXLEN ~ 5 LIMIT 2", "XTRIM X MINID 40",
-
-	// Indexes from both ends, with a short reply.
-	"LRANGE L END -1", "LRANGE L 3 -END", "LRANGE L -5 9999999", "LRANGE L MID -MID", "LRANGE L -MID MID", "LRANGE L END 9999999",
-	"LRANGE L -9999999 -END", "LTRIM L -9999999 9999999",
-	"ZRANGE Z END -1", "ZRANGE Z 3 -END", "ZRANGE Z -5 9999999", "ZRANGE Z -MID MID",
-
-	"HRANDFIELD H", "HRANDFIELD H -5 WITHVALUES", "HSCAN H 0", "HSCAN H 99999999999 COUNT 100", "SRANDMEMBER S", "SRANDMEMBER S 5", "SPOP S",
-	"SPOP S 5", "SSCAN S 0", "ZRANDMEMBER Z", "ZSCAN Z 0",
-}
-
-// wholeCommands work on the whole key by definition.
-var wholeCommands = []string{
-	"HGETALL H", "HKEYS H", "HVALS H", "SMEMBERS S", "SINTER S S", "SUNION S", "SDIFF S T", "SINTERSTORE T S", "SUNIONSTORE T S", "SDIFFSTORE T S",
-	"SINTERCARD 1 S", "ZUNION 1 Z", "ZINTER 1 Z", "ZDIFF 1 Z", "ZINTERCARD 1 Z", "ZUNIONSTORE T 1 Z", "ZINTERSTORE T 1 Z", "ZDIFFSTORE T 1 Z",
-	"SORT L ALPHA LIMIT 0 1", "SORT_RO L ALPHA LIMIT 0 1",
-}
-
-func TestCostTableHasEveryCommand(t *testing.T) {
-	lines := slices.Concat(partCommands, wholeCommands)
-	for name, c := range command.New(command.DefaultLimits()) {
-		listed := slices.ContainsFunc(lines, func(line string) bool { return strings.HasPrefix(line, strings.ToUpper(name)+" ") })
-		if c.Facts.Categories&(resp.CatHash|resp.CatSet|resp.CatSortedSet|resp.CatList) != 0 && !listed {
-			t.Errorf("%s is not in the table", name)
-		}
+func largeCostSize() int {
+	if testing.Short() {
+		return 25 * smallCostSize
 	}
+	return 100 * smallCostSize
 }
 
-// A command reads rows for its reply, not for the size of its key, wherever it runs. With RONDO_COST_FULL=1 two replicas get
-// 100,000 elements too.
-func TestRowsReadFollowTheReply(t *testing.T) {
-	const small = 1000
-	// A rank is found by a walk through one block of the counted index, wherever in the block it lies. Each replica may walk, and a
-	// transaction on a ring loads its rows three times.
-	const slack = 2000
-	single, replicated := costSizes()
-	for _, setup := range []struct{ replicas, large int }{{1, single}, {2, replicated}} {
-		w, name, large := newPatientTown(t, setup.replicas+1, setup.replicas), fmt.Sprint(setup.replicas, " replicas"), setup.large
-		primary, other := w.dialFor("{c}")
-		for _, n := range []int{small, large} {
-			fillCollections(primary, strconv.Itoa(n), n)
-			fillStream(primary, "{c}X"+strconv.Itoa(n), min(n, replicated)) // each entry is a command of its own
+// cost is the work of all nodes for one command, in the order of costUnits.
+type cost [len(costUnits)]int64
+
+// A count of the small key is raised to its floor, which is for each replica. A small key is often cached whole, while a large key needs
+// one block of its ranks, or reads ahead.
+var costUnits = [...]struct {
+	name  string
+	floor int64
+}{
+	{"rows read", 256}, {"bytes read", 32 << 10}, {"rows skipped", 256}, {"rows written", 4}, {"bytes written", 1 << 10},
+	{"rows sent", 4}, {"bytes sent", 1 << 10},
+}
+
+// readUnits is how many of costUnits count reads. They come first.
+const readUnits = 3
+
+// costSample is one run of a command.
+type costSample struct {
+	step *costStep
+	tags []string // the history, the cluster and the way
+	cost cost
+}
+
+// costExcess is a count that has grown too much. Its tags include its unit.
+type costExcess struct {
+	command      string
+	tags         []string
+	small, large int64
+}
+
+func compareCosts(small, large []costSample, replicas int64) (excesses []costExcess) {
+	for i, s := range small {
+		factor := int64(3)
+		if s.step.whole && slices.Contains(s.tags, grown) {
+			factor *= int64(largeCostSize() / smallCostSize)
 		}
-		// rows returns the least of some runs: the first may count a key's blocks or gather its names, and the node has work of its own.
-		rows := func(c *client, run way, line string, n, runs int) int64 {
-			least, args := int64(math.MaxInt64), keyed(strings.NewReplacer("MID", strconv.Itoa(n/2), "END", strconv.Itoa(n-50)).Replace(line), strconv.Itoa(n))
-			for range runs {
-				c.do(keyed("DEL T", strconv.Itoa(n))...)
-				before := w.rowsRead.Load()
-				if v := run(c, args)[0]; v.IsError() {
-					t.Errorf("%s: %s: %s", name, line, v.Str)
-				}
-				least = min(least, w.rowsRead.Load()-before)
-			}
-			return least
-		}
-		for _, place := range []struct {
-			name string
-			c    *client
-			run  way
-		}{{"plain", primary, plainly}, {"MULTI", primary, inMulti}, {"script", primary, inScript}, {"no replica", other, plainly}} {
-			for _, line := range partCommands {
-				if place.name == "script" && resp.Lookup(strings.ToLower(strings.Fields(line)[0])).Is(resp.NoScript) {
-					continue
-				}
-				if few, many := rows(place.c, place.run, line, small, 2), rows(place.c, place.run, line, large, 2); many > few+slack {
-					t.Errorf("%s, %s: %s reads %d rows of %d elements and %d of %d", name, place.name, line, few, small, many, large)
-				}
-			}
-			for _, line := range wholeCommands {
-				if got := rows(place.c, place.run, line, small, 1); got > 20*small {
-					t.Errorf("%s, %s: %s reads %d rows of %d elements", name, place.name, line, got, small)
-				}
+		for u, unit := range costUnits {
+			if few, many := s.cost[u], large[i].cost[u]; many > factor*max(few, replicas*unit.floor) {
+				excesses = append(excesses, costExcess{s.step.command, append(slices.Clip(s.tags), unit.name), few, many})
 			}
 		}
 	}
+	return excesses
 }
 
-// costSizes returns the elements of a large collection with one replica, and with two replicas, which take much longer to fill.
-func costSizes() (single, replicated int) {
-	switch {
-	case os.Getenv("RONDO_COST_FULL") != "":
-		return 100_000, 100_000
-	case testing.Short():
-		return 10_000, 10_000
+// costCluster is a shape of a cluster. The client uses the key's primary, or a node that is no replica if there is such a node.
+type costCluster struct {
+	name            string
+	nodes, replicas int
+}
+
+// costSetup is a key with a history, on a cluster.
+type costSetup struct {
+	costCluster
+	key     *costKey
+	history string
+}
+
+func costSetups(key *costKey) (setups []costSetup) {
+	standalone, three, forwarded := costCluster{"standalone", 1, 1}, costCluster{"cluster", 3, 3}, costCluster{"forwarded", 2, 1}
+	if testing.Short() {
+		return []costSetup{{three, key, key.Short}}
 	}
-	return 100_000, 10_000
+	for _, history := range key.Histories {
+		setups = append(setups, costSetup{standalone, key, history}, costSetup{three, key, history})
+	}
+	return append(setups, costSetup{forwarded, key, key.Histories[0]})
+}
+
+// measure returns the samples of all lines on a key of size n. Their order does not depend on n.
+func (s costSetup) measure(t *testing.T, n int) (samples []costSample) {
+	stores := make([]*memstore.Locked, s.nodes)
+	for i := range stores {
+		stores[i] = memstore.WithLock(memstore.New())
+	}
+	s.start(t, stores, n, 0, func(r *costRun) {
+		s.key.fill(r.client, s.history, n)
+		<-time.After(2 * time.Second) // for the background work that the writes have caused
+		for _, line := range s.key.lines {
+			if !line.once && (s.history != grown || !line.steps[0].whole) {
+				samples = append(samples, r.warm(line)...)
+			}
+		}
+	})
+	if s.history != grown || s.replicas < s.nodes || testing.Short() {
+		return samples
+	}
+	for _, line := range s.key.lines {
+		if !line.standalone || s.nodes == 1 {
+			s.start(t, reopened(stores), n, time.Hour, func(r *costRun) { samples = append(samples, r.line(line, "restarted", plainly)...) })
+		}
+	}
+	return samples
+}
+
+// reopened returns copies of stores whose nodes have stopped.
+func reopened(stores []*memstore.Locked) (copies []*memstore.Locked) {
+	const allBatches = 1 << 30
+	for _, store := range stores {
+		copies = append(copies, memstore.WithLock(store.Crash(allBatches)))
+	}
+	return copies
+}
+
+// start runs nodes on some stores while it calls fn. Each virtual clock begins at the same time, so a restart needs a delay.
+func (s costSetup) start(t *testing.T, stores []*memstore.Locked, n int, delay time.Duration, fn func(*costRun)) {
+	r := &costRun{t: t, setup: s, size: n}
+	synctest.Test(t, func(t *testing.T) {
+		<-time.After(delay)
+		w, dial := startVirtualCluster(t, townShape{nodes: s.nodes, replicas: s.replicas, slots: 1024, stores: stores})
+		for _, server := range w.servers {
+			if s.key.Policy != "" {
+				server.bind(evict.Limit{Bytes: 1 << 30, Policy: s.key.Policy})
+			}
+		}
+		node := int(w.replicas("{c}")[0]) - 1
+		if s.replicas < s.nodes {
+			_, node = w.replicasOf("{c}")
+		}
+		r.client, r.stores = dial(node), &w.meter
+		_ = r.client.conn.SetDeadline(time.Now().Add(time.Hour)) // it fails only on a closed pipe
+		w.lose.Store(new(r.countMessage))
+		fn(r)
+	})
+}
+
+// costRun measures commands on running nodes.
+type costRun struct {
+	t                   *testing.T // outside the bubble, whose failure would end the test
+	setup               costSetup
+	size                int
+	client              *client
+	stores              *meter
+	rowsSent, bytesSent atomic.Int64
+}
+
+func (r *costRun) countMessage(_, _ object.NodeID, m peerwire.Message) (lost bool) {
+	switch m := m.(type) {
+	case *peerwire.Write:
+		r.rowsSent.Add(int64(len(m.Rows)))
+	case *peerwire.ReadReply:
+		r.rowsSent.Add(int64(len(m.Rows)))
+	case *peerwire.Accept:
+		for _, e := range m.Entries {
+			r.rowsSent.Add(int64(len(e.Rows)))
+		}
+	}
+	r.bytesSent.Add(int64(len(peerwire.AppendFrame(nil, m))))
+	return false
+}
+
+// take waits until the nodes are idle, and returns their work since its last call.
+func (r *costRun) take() cost {
+	synctest.Wait()
+	m := r.stores
+	return cost{
+		m.rowsRead.Swap(0), m.bytesRead.Swap(0), m.rowsSkipped.Swap(0), m.rowsWritten.Swap(0), m.bytesWritten.Swap(0),
+		r.rowsSent.Swap(0), r.bytesSent.Swap(0),
+	}
+}
+
+// finish returns the cost of the command that has just replied. It then lets some time pass, since a replica may learn of a commit later.
+// Reads during that pause are left out, because periodic jobs scan the store.
+func (r *costRun) finish() cost {
+	c := r.take()
+	<-time.After(20 * time.Millisecond)
+	late := r.take()
+	for u := readUnits; u < len(c); u++ {
+		c[u] += late[u]
+	}
+	return c
+}
+
+// warm runs a line to warm up all replicas, and then measures it in each way.
+func (r *costRun) warm(line costLine) []costSample {
+	r.client.want("OK", "CONSISTENCY", "ALL")
+	r.line(line, "warm-up", plainly)
+	if r.setup.history != grown && r.setup.replicas > 1 { // the other replicas look for gaps once the coordinator has found some
+		r.line(line, "warm-up", plainly)
+	}
+	r.client.want("OK", "CONSISTENCY", "QUORUM")
+	samples := r.line(line, "plain", plainly)
+	if r.setup.replicas < r.setup.nodes {
+		return samples
+	}
+	samples = append(samples, r.line(line, "MULTI", inMulti)...)
+	if line.noScript() {
+		return samples
+	}
+	samples = append(samples, r.line(line, "script", inScript)...)
+	if r.setup.nodes == 1 {
+		return samples
+	}
+	return append(samples, r.line(line, "two slots", inTwoSlots)...)
+}
+
+// line runs each command of a line as an operation of its own, and checks its reply.
+func (r *costRun) line(line costLine, wayName string, run way) (samples []costSample) {
+	tags := []string{r.setup.history, r.setup.name, wayName}
+	var reply resp.Value
+	for _, step := range line.steps {
+		r.take()
+		reply = run(r.client, costArguments(step.command, r.size, reply))[0]
+		samples = append(samples, costSample{step, tags, r.finish()})
+		if !step.accepts(reply) {
+			r.t.Errorf("%s (%s, size %d): got %.200s, want %s", step.command, strings.Join(tags, ", "), r.size, show(reply), step.reply)
+		}
+	}
+	return samples
+}
+
+func (e costExcess) String() string {
+	return fmt.Sprintf("%s (%s): %d on the small key, %d on the large key", e.command, strings.Join(e.tags, ", "), e.small, e.large)
 }

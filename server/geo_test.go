@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"math"
 	"math/rand/v2"
+	"os"
 	"slices"
 	"strings"
 	"testing"
@@ -145,4 +146,15 @@ func TestGeoSearchAsksReplicas(t *testing.T) {
 	for _, key := range keys {
 		stale.want(`["center" "missed"]`, "GEORADIUSBYMEMBER", key, "center", "100", "m", "ASC")
 	}
+}
+
+// costSizes returns the elements of a large collection with one replica, and with two replicas, which take much longer to fill.
+func costSizes() (single, replicated int) {
+	switch {
+	case os.Getenv("RONDO_COST_FULL") != "":
+		return 100_000, 100_000
+	case testing.Short():
+		return 10_000, 10_000
+	}
+	return 100_000, 10_000
 }

@@ -47,8 +47,8 @@ type town struct {
 	upgrading atomic.Bool
 	// short says that no node has memory for a large operation.
 	short atomic.Bool
-	// rowsRead counts the rows that all nodes have read from their stores.
-	rowsRead atomic.Int64
+	// meter counts the work of all stores.
+	meter
 	// sent counts the messages of all nodes, by kind.
 	sent [peerwire.KindTransport]atomic.Int64
 	// lose reports whether a message is lost on its way, and refuse whether the link does not take it; nil: none is.
@@ -128,6 +128,15 @@ type townShape struct {
 	timeout         time.Duration // of an operation; 0: the default
 	slots           int           // of a partition; 0: 512
 	sick            oneSick
+	stores          []*memstore.Locked // of the nodes; nil: new stores
+}
+
+// store returns the store of node i. A store that the test has supplied is never compacted.
+func (s townShape) store(i int, m *meter) cluster.Store {
+	if s.stores == nil {
+		return meteredStore{Store: memstore.WithLock(memstore.New()), meter: m}
+	}
+	return meteredStore{Store: s.stores[i], meter: m, uncompacted: true}
 }
 
 func startTown(t testing.TB, shape townShape, change ...func(*Options)) *town {
@@ -155,7 +164,7 @@ func startTown(t testing.TB, shape townShape, change ...func(*Options)) *town {
 		engines[i] = script.NewEngine(script.Options{Layout: layout, Catalog: records})
 		w.conflicts = append(w.conflicts, conflict.NewMonitor([]string{"cart:"}, slog.New(slog.DiscardHandler)))
 		n, err := cluster.NewNode(cluster.Options{
-			Store: brokenStore{meteredStore{memstore.WithLock(memstore.New()), &w.rowsRead}, &w.broken[i]}, ID: object.NodeID(i + 1), Inc: object.Incarnation(100 + i), Secret: object.Secret{K0: 1, K1: 2},
+			Store: brokenStore{shape.store(i, &w.meter), &w.broken[i]}, ID: object.NodeID(i + 1), Inc: object.Incarnation(100 + i), Secret: object.Secret{K0: 1, K1: 2},
 			SlotsPerPartition: cmp.Or(shape.slots, 512), RaiseCeiling: func(object.HLC) error { return nil }, Ring: w.ring, Links: street{network.Links(i), w, object.NodeID(i + 1)},
 			HeldDown: func(id object.NodeID) bool { return !w.down[id-1].Load() && w.held.Load() == uint64(id) },
 			Alive: func(id object.NodeID) bool {

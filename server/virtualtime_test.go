@@ -44,8 +44,12 @@ func (p loopbackPipe) RemoteAddr() net.Addr { return p.addr }
 
 // newVirtualCluster starts a cluster inside synctest.Test. dial connects to the forwarding port of a node.
 func newVirtualCluster(t *testing.T, nodes, replicas int) (w *town, dial func(node int) *client) {
+	return startVirtualCluster(t, townShape{nodes: nodes, replicas: replicas})
+}
+
+func startVirtualCluster(t *testing.T, shape townShape) (w *town, dial func(node int) *client) {
 	var ports []*pipeListener
-	w = newTown(t, nodes, replicas, func(o *Options) {
+	w = startTown(t, shape, func(o *Options) {
 		ports = append(ports, newPipeListener(o.Forward))
 		o.Cluster, o.Forward = newPipeListener(o.Cluster), ports[len(ports)-1]
 	})

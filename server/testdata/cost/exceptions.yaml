@@ -1,0 +1,98 @@
+# The commands whose cost grows more than TestCosts allows. make docs writes them into docs/costs.md, so write "when" and "reason" for users.
+# The test fails if a listed command is no exception any more.
+#
+#   commands  For each key of commands.yaml, the first words of its commands, or "any".
+#   only      The tags that a count must have. A failure prints them: the history, the cluster, the way and the unit.
+#   title     Replaces the names of the commands in the manual.
+
+- commands: {hash: [HSCAN, HRANDFIELD], set: [SSCAN, SRANDMEMBER, SPOP], sorted set: [ZSCAN, ZRANDMEMBER]}
+  only: [restarted, rows read or bytes read]
+  when: The first call on a key
+  reason: The node reads all elements, and caches their names. On a larger key, it repeats that after 110,000 scanned elements or 55,000 picks.
+
+- commands:
+    sorted set: [ZRANK, ZREVRANK, ZCOUNT]
+    ranks: [ZRANK]
+    stream group: [XPENDING, XINFO GROUPS, XINFO CONSUMERS, XINFO STREAM]
+  only: [restarted, rows read or bytes read]
+  when: The first call on a key
+  reason: The node counts all members or pending entries. It keeps the counts for 4 to 32 keys of a type in each partition.
+
+- commands: {ranks: [ZRANGE, ZREVRANGE, ZREMRANGEBYRANK], list indexes: [LINDEX, LSET, LRANGE]}
+  only: [restarted, rows read or bytes read]
+  when: The first call with an index beyond 1,000
+  reason: The node counts all elements, as for `ZRANK`. Later calls read a few hundred elements.
+
+- title: "`HRANDFIELD`, `SPOP`, `SRANDMEMBER`, `ZRANDMEMBER`"
+  commands: {set: [SRANDMEMBER K -1100]}
+  only: [grown, rows read or bytes read or bytes sent]
+  when: A count above 1,024
+  reason: The command loads the whole key.
+
+- commands: {sorted set: ["ZLEXCOUNT K [e005"]}
+  only: [grown]
+  when: Any range except `- +`
+  reason: The command reads the members that it counts.
+
+- title: Ranges and ranks of a sorted set
+  commands: {sorted set: [any]}
+  only: [thinned, rows skipped]
+  when: After thousands of scattered removals
+  reason: The command passes the removed members of its range until a compaction has dropped them.
+
+- commands: {hash with an expired field: [HLEN]}
+  only: [rows read or bytes read]
+  when: After a field has expired
+  reason: The command counts all fields again.
+
+- title: Scripts on a hash
+  commands: {hash with an expired field: [any]}
+  only: [cluster, script or two slots, rows read or bytes read]
+  when: In a cluster, after a field has expired
+  reason: The replicas count all fields again.
+
+- title: Scripts
+  commands: {hash: [EVAL]}
+  only: [cluster, thinned or trimmed or recreated]
+  when: In a cluster, after naming over 256 elements of a key
+  reason: The script may load the whole key, including its deleted elements.
+
+- commands: {hash: [OBJECT ENCODING]}
+  only: [grown, MULTI or script or two slots]
+  when: On a collection, in `MULTI` or a script
+  reason: The command loads the whole key.
+
+- commands: {paged string: [OBJECT ENCODING]}
+  when: On a string with pages
+  reason: The command loads a string of up to 512 KB, and any string in `MULTI` or a script.
+
+- commands: {set: [RENAME, MOVE], string: [RENAME, RENAMENX, COPY, MOVE]}
+  when: Always
+  reason: The command reads and writes the whole value.
+
+- commands: {database: [SWAPDB]}
+  when: Always
+  reason: The command rewrites every key of both databases.
+
+- commands: {string: [APPEND, SETRANGE, SETBIT, BITFIELD]}
+  when: The first change of a string of over 16 KB that `SET` has stored
+  reason: The command converts the whole string to [pages](commands.md#large-strings-and-bitmaps).
+
+- commands: {string: [GETRANGE, GETBIT, BITFIELD_RO]}
+  when: On a string that `SET` has stored
+  reason: The command reads the whole string, unless the node has [cached it](commands.md#large-strings-and-bitmaps).
+
+- title: "`DEL`, `SET`, `UNLINK`"
+  commands: {paged string: [SET K v, UNLINK]}
+  only: [standalone, restarted, bytes read]
+  when: On a standalone node
+  reason: The command reads up to 257 pages or elements of the old value.
+
+- commands: {HyperLogLog: [PFADD K a, PFMERGE]}
+  only: [bytes written or bytes sent]
+  when: The HyperLogLog changes
+  reason: The command writes the whole value of up to 12 KB, so add many elements with one command.
+
+- commands: {stream group: [XGROUP DELCONSUMER K g x]}
+  when: The consumer has pending entries
+  reason: The command deletes each pending entry.
