@@ -3,6 +3,7 @@ package engine
 import (
 	"errors"
 	"fmt"
+	"sync"
 
 	"github.com/cockroachdb/pebble/v2"
 	"github.com/cockroachdb/pebble/v2/vfs"
@@ -30,6 +31,9 @@ func (s *Store) CopyNotifying(dir string, fixed func() error) (object.HLC, error
 	if err := s.refuse(); err != nil {
 		return 0, err
 	}
+	s.bundled.unpacking.Lock()
+	letUnpack := sync.OnceFunc(s.bundled.unpacking.Unlock)
+	defer letUnpack()
 	defer s.fs.Kept().Pin()()
 	s.buffer.copying.RLock()
 	defer s.buffer.copying.RUnlock()
@@ -48,6 +52,7 @@ func (s *Store) CopyNotifying(dir string, fixed func() error) (object.HLC, error
 	select {
 	case err = <-done:
 	case <-reached:
+		letUnpack()
 		refusal := fixed()
 		verdict <- refusal
 		err = <-done

@@ -35,6 +35,7 @@
 //	'm' 05          logs of the write buffer (needed.go): the first of each of 8 stripes, then all that there are, u64 each | crc32c u32
 //	'm' 07          the same for the 3 stripes of side rows: the first log of each, u64 | crc32c u32
 //	'm' 08          copies of the database rows, in a store with a tier (databasecopies.go)
+//	'm' 09          the redo records of large batches (bundle.go)
 //
 // Open verifies before it changes anything, in this order: lock; identity; format of the rows; manifest and live logs, record by
 // record; marker row, through a read-only open. Then it opens Pebble and takes a new incarnation.

@@ -98,6 +98,9 @@ func Open(dir string, o Options) (*Store, error) {
 	s.wg.Go(s.runDrain)
 	s.wg.Go(s.runSort)
 	s.wg.Go(s.runSync)
+	if err := (&bundledBatch{store: s}).redo(); err != nil { // it needs the drain
+		return nil, errors.Join(s.latch.Fail("open", err), s.Close())
+	}
 	return s, nil
 }
 

@@ -14,13 +14,14 @@ import (
 
 // Keys of the state space that belong to this package: 'm' and a byte below 0x20.
 const (
-	stateMark   = 0x01
-	stateSaved  = 0x02
-	stateSince  = 0x04
-	stateNeeded = 0x05
-	stateEpoch  = 0x06
-	stateSides  = 0x07
-	stateCopies = 0x08
+	stateMark    = 0x01
+	stateSaved   = 0x02
+	stateSince   = 0x04
+	stateNeeded  = 0x05
+	stateEpoch   = 0x06
+	stateSides   = 0x07
+	stateCopies  = 0x08
+	stateBundles = 0x09
 )
 
 func markKey() []byte { return []byte{object.SpaceState, stateMark} }

@@ -43,7 +43,18 @@ func stepCases() []stepCase {
 		{"range of a slot", ws{set(key, long), set(e[0], small), set(far, small)}, ws{slot, set(far, small2)}},
 		{"long, then its range", ws{set(e[0], long)}, ws{set(e[0], long2), set(e[1], long2), elements, set(key, small)}},
 		{"two ranges over long", ws{set(e[0], long), set(far, long)}, ws{elements, slot}},
+		{"bundles", ws{set(e[0], small), set(e[1], long), set(far, small)}, ws{
+			elements, set(key, small), bundleOf(set(e[0], small2), object.Write{Key: far}), bundleOf(set(e[1], long2)),
+		}},
 	}
+}
+
+func bundleOf(ws ...object.Write) object.Write {
+	var b object.Bundler
+	for _, w := range ws {
+		b.Add(w.Key, w.Row)
+	}
+	return b.Flush(nil)[0]
 }
 
 // interference is what the rest of the store does while a write is stopped.
@@ -116,6 +127,9 @@ func applied(rows map[string][]byte, ws []object.Write) map[string][]byte {
 	maps.Copy(after, rows)
 	for _, w := range ws {
 		switch {
+		case object.IsBundle(w):
+			bundled, _ := new(object.Unbundler).Writes(w.Row) // the store reports an error too
+			after = applied(after, bundled)
 		case w.End != nil:
 			maps.DeleteFunc(after, func(key string, _ []byte) bool { return key >= string(w.Key) && key < string(w.End) })
 		case w.Row == nil:

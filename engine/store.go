@@ -46,6 +46,7 @@ type Store struct {
 
 	registers registerStore
 	snapshots snapshots
+	bundled   bundledBatches
 
 	tiering tiering
 	backoff compactionBackoff

@@ -15,6 +15,8 @@ import (
 // Apply makes the writes visible in one step and queues them for the log; Wait of the Commit returns when they are as
 // durable as the policy says. Keys and rows are the caller's again when it returns. After an error nothing was stored.
 // It may wait for room in the memtables (flushes fell behind), never for a sync.
+//
+// The rows of bundles (object.Bundler) become visible one by one before Apply returns. A crash still leaves all writes or none.
 func (s *Store) Apply(ws []object.Write) (object.Commit, error) { return s.apply(ws, false, nil) }
 
 // ApplyFreeing is Apply for writes that make the store smaller in the end though they carry rows (a delete writes a small
@@ -27,15 +29,25 @@ func (s *Store) apply(ws []object.Write, freeing bool, steps stepFunc) (object.C
 	if err := s.refuse(); err != nil {
 		return nil, err
 	}
-	size, grows, buffered, removes := writesSize(ws), false, true, false
+	size, grows := writesSize(ws), false
 	for i := range ws {
-		w := &ws[i]
-		grows = grows || w.Row != nil
-		removes = removes || w.End != nil && isBuffered(w.Key)
-		buffered = buffered && w.End == nil && (isBuffered(w.Key) || isRegister(w.Key)) && !isLong(*w) && !s.long.may(w.Key) && !s.copies.covers(w.Key)
+		if object.IsBundle(ws[i]) {
+			return (&bundledBatch{store: s, steps: steps}).apply(ws, freeing)
+		}
+		grows = grows || ws[i].Row != nil
 	}
 	if err := s.admit(size, freeing || !grows); err != nil {
 		return nil, err
+	}
+	return s.applyAdmitted(ws, size, steps)
+}
+
+func (s *Store) applyAdmitted(ws []object.Write, size int, steps stepFunc) (object.Commit, error) {
+	buffered, removes := true, false
+	for i := range ws {
+		w := &ws[i]
+		removes = removes || w.End != nil && isBuffered(w.Key)
+		buffered = buffered && w.End == nil && (isBuffered(w.Key) || isRegister(w.Key)) && !isLong(*w) && !s.long.may(w.Key) && !s.copies.covers(w.Key)
 	}
 	s.stats.dead.add(ws)
 	if buffered {
