@@ -24,7 +24,10 @@ func (p *partition) applyLocked(ws []object.Write, freeing bool) (object.Commit,
 	}
 	var w dynamo.Work
 	for i := range ws {
-		if !object.IsSide(ws[i].Key) { // the time that is allowed for a row covers its side rows
+		if object.IsBundle(ws[i]) {
+			rows, _ := object.BundleSize(ws[i].Row)
+			w.Rows += rows
+		} else if !object.IsSide(ws[i].Key) { // the time that is allowed for a row covers its side rows
 			w.Rows++
 		}
 		w.Bytes += len(ws[i].Row)

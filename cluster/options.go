@@ -36,6 +36,8 @@ type Options struct {
 	KeepClock func([]byte) error
 	Uptime    func() hlc.Uptime
 
+	// Bundles says that Store.Apply and Store.ApplyFreeing take the writes of an object.Bundler. Bulk writes need far less memory then.
+	Bundles bool
 	// HasRoom reports whether the process may grow by some bytes. Large operations call it with mutexes held, and fail with object.ErrMemory
 	// after false. nil: it always may.
 	HasRoom func(bytes int) bool

@@ -49,7 +49,7 @@ func (a *Assembly) Evaluate(in object.Input) (more bool, err error) {
 	r, o := a.r, a.opts
 	in.Frequency, in.Secret, in.MayPage = o.Frequency, &o.Secret, o.MayPage
 	in.Lifetime, in.Upgraded = o.Lifetime, o.AllUpgraded
-	r.Exec.In = in
+	r.Exec.In, r.Exec.MayFill = in, o.MayFill
 	changed := r.Exec.Step(r.Op, in.Stamp, in.Rand)
 	if err := r.Exec.Budget.Err(); err != nil {
 		return false, err
@@ -97,6 +97,7 @@ func (a *Assembly) AddKey(s *wire.Step, key int, ref object.KeyRef, written bool
 			e.Rows = local.AppendElementRow(rows.RoomForOne(e.Rows), ref, &k.Elements[i])
 		}
 	}
+	e.Rows = local.AppendFillRows(e.Rows, ref, k)
 	if e.Rows = local.AppendDatabaseRow(e.Rows, ref.DB, k.Database); len(e.Rows) > wire.MaxRows {
 		return ErrTooLarge
 	}

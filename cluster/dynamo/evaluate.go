@@ -17,6 +17,7 @@ import (
 func (co *coordinator) evaluate(r *request.Call, reads *object.ReadSet) (object.Stamp, error) {
 	r.Exec.In.Upgraded = co.Opts.AllUpgraded
 	r.Exec.In.Frequency, r.Exec.In.Secret, r.Exec.In.MayPage = co.Opts.Frequency, &co.Opts.Secret, mayPage(r, co.Env)
+	r.Exec.MayFill = mayFill(r, co.Env, reads)
 	r.LimitMemory(co.Opts.HasRoom)
 	// The step runs even so, since it learns which pages the operation touches.
 	r.Exec.Void = !co.Single && !reads.Blind && raiseForPages(r, co.Env)
@@ -63,6 +64,14 @@ func (co *coordinator) evaluate(r *request.Call, reads *object.ReadSet) (object.
 		return object.Stamp{}, err
 	}
 	return stamp, r.AdmitWrite(reads, !co.Single)
+}
+
+// mayFill returns object.Mutation.MayFill for a write. A fill is never stamped again, and is never kept as hints.
+func mayFill(r *request.Call, en *local.Env, reads *object.ReadSet) func() bool {
+	if !en.Alone && (reads.Blind || r.WriteLevel.Sloppy || r.WriteLevel.Level == quorum.Any) {
+		return nil
+	}
+	return en.Opts.MayFill
 }
 
 // disown keeps a write from taking a number that an entry of an ended ballot has taken. It continues no total and no actor from before. A write
@@ -146,6 +155,7 @@ func (co *coordinator) Explore(r *request.Call, reads *object.ReadSet) {
 	x.In.Upgraded = co.Opts.AllUpgraded
 	x.In.Frequency, x.In.Secret, x.In.MayPage = co.Opts.Frequency, &co.Opts.Secret, mayPage(r, co.Env)
 	r.LimitMemory(co.Opts.HasRoom)
+	x.MayFill = mayFill(r, co.Env, reads)
 	for range exploreTries {
 		r.Steps.ReadOnly = true
 		err := co.LoadView(x, &r.Steps, r.Slot, reads, local.FromData)

@@ -232,6 +232,9 @@ func sendable(op *inflight.Op, send []bool) error {
 		}
 		k := &keys[i]
 		n, size = n+1, size+k.Row.EncodedLen()
+		if k.Fill != nil {
+			n, size = n+len(k.Fill.Bulk), size+k.Fill.Size().Bytes
+		}
 		changesOnly := op.SendsChangesOnly(i)
 		for j := range k.Elements {
 			if e := &k.Elements[j]; !changesOnly || local.SentAfterWrite(k, e, op.Gather.Summaries) {

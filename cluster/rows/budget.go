@@ -27,15 +27,28 @@ func (b loadBudget) admitAll(k *object.KeyState, now object.HLC) error {
 	if b.Budget == nil {
 		return nil
 	}
-	elements, bytes := 0, 0
+	elements, bytes := countedSize(k, now)
+	b.Expect(elements*evaluatedCost + bytes)
+	b.Take(elements*loadedCost + bytes)
+	return b.Err()
+}
+
+// admitBulk is admitAll for elements that stay encoded.
+func (b loadBudget) admitBulk(elements, bytes int) error {
+	bytes += elements * object.BulkOverhead
+	b.Expect(bytes)
+	b.Take(bytes)
+	return b.Err()
+}
+
+// countedSize returns how many elements of a key are alive, and the length of their subs and values.
+func countedSize(k *object.KeyState, now object.HLC) (elements, bytes int) {
 	k.Look(now)
 	for i := range k.Row.Summaries {
 		s, _ := k.Counted(k.Row.Summaries[i].Kind)
 		elements, bytes = elements+int(s.Count), bytes+int(max(s.Bytes, 0))
 	}
-	b.Expect(elements*evaluatedCost + bytes)
-	b.Take(elements*loadedCost + bytes)
-	return b.Err()
+	return elements, bytes
 }
 
 // admit asks the budget for an element of a run, which admitAll has not announced. It reports whether the load may go on.

@@ -32,6 +32,19 @@ func journalChanges(w Write, key Key) {
 			j.KeyChanged(s.key, k, r.HasElements && r.Tombstone != was.tombstone)
 		}
 	}
+	if len(k.Elements) > 0 {
+		journalElements(w, key)
+	}
+}
+
+// journalElements reports the changed elements of the view.
+func journalElements(w Write, key Key) {
+	j, ok := key.host.(Journal)
+	k, s := key.state, w.Scratch
+	if !ok || key.host.Standalone() {
+		return
+	}
+	s.key = key.appendRowKey(s.key[:0])
 	owner := len(s.key)
 	for i := range k.Elements {
 		if e := &k.Elements[i]; e.Dirty() && !e.Row.IsZero() {

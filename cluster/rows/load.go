@@ -65,6 +65,8 @@ func (st *Store) LoadElements(keys []object.KeyState, s *Scratch, slot object.Sl
 		widenScope(k, e)
 		var err error
 		switch {
+		case e.Bulk && !hasAllRows(k):
+			err = key.loadBulk()
 		case e.Long && !e.InView && s.MayLong && !k.AllElements:
 			err = key.loadLong(s)
 		case e.Long && !k.AllElements, e.Whole() && !e.Long && !hasAllRows(k):
@@ -181,6 +183,11 @@ func (key Key) MergedFrom(loadedUnder object.Stamp) error {
 	k := key.state
 	if k.LiveOnly && k.Clear.Before(loadedUnder) { // a late PERSIST has brought back elements that the load left out
 		return key.LoadAll()
+	}
+	if k.Bulk != nil && (k.Clear != loadedUnder || k.Mixed()) {
+		if err := key.loadBulk(); err != nil {
+			return err
+		}
 	}
 	if k.Clear == loadedUnder || k.AllElements || !slices.ContainsFunc(k.Runs, func(r object.Run) bool { return r.OfAll() }) {
 		return nil

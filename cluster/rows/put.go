@@ -71,6 +71,10 @@ func (key Key) Put(w Write, buf []byte) []byte {
 	if invariants.Enabled {
 		assertSorted(k)
 	}
+	if k.Fill != nil {
+		buf, _ = (&Filler{key: key, fill: k.Fill}).Put(w, buf) // only a merge can fail
+		return buf
+	}
 	packed, news := false, NewsOf(k) // before dead elements are dropped
 	if k.Row.HasElements && Changed(k) {
 		key.sumElements(w.Purge)
@@ -79,12 +83,22 @@ func (key Key) Put(w Write, buf []byte) []byte {
 			room = &w.Scratch.pack
 		}
 		if packed = k.Pack(key.opts.PackBytes, room); !packed {
-			for _, x := range indexes() {
-				x.update(key)
-			}
+			key.updateIndexes()
 			buf = key.unpack(buf)
 		}
 	}
+	return key.putRows(w, news, packed, buf)
+}
+
+func (key Key) updateIndexes() {
+	for _, x := range indexes() {
+		x.update(key)
+	}
+}
+
+// putRows is Put once the summaries, the pack and the indexes are up to date.
+func (key Key) putRows(w Write, news News, packed bool, buf []byte) []byte {
+	k := key.state
 	if k.Dirty() {
 		was, start := &w.Scratch.loaded[w.Index], len(buf)
 		var at []byte
@@ -104,10 +118,8 @@ func (key Key) Put(w Write, buf []byte) []byte {
 			Loaded: true, OldExpiry: was.expiry, Latest: LatestOf(&k.Row),
 		})
 	}
-	for i := range k.Elements {
-		if e := &k.Elements[i]; e.Dirty() && !packed {
-			buf = key.putElement(e.Sub, &e.Row, buf)
-		}
+	if !packed {
+		buf = key.putElements(buf)
 	}
 	if k.Track {
 		key.noteRecent()
@@ -155,6 +167,16 @@ func roomFor(buf []byte, n int) []byte {
 		return slices.Grow(buf, n)
 	}
 	return object.Room(max(n, chunkBytes/n*n))
+}
+
+// putElements calls putElement for the changed elements of the view.
+func (key Key) putElements(buf []byte) []byte {
+	for i := range key.state.Elements {
+		if e := &key.state.Elements[i]; e.Dirty() {
+			buf = key.putElement(e.Sub, &e.Row, buf)
+		}
+	}
+	return buf
 }
 
 // putElement adds the row of an element to the batch, or its removal, written to the spare room of buf, which it returns.

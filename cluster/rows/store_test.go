@@ -125,6 +125,10 @@ func (h *testHost) commit(w Write, k *object.KeyState, m *object.Mutation) {
 		w.Purge = h.clock
 	}
 	h.store.Key(k, 0, testKey).Put(w, nil)
+	h.applyBatch()
+}
+
+func (h *testHost) applyBatch() {
 	for _, w := range h.batch {
 		switch i, ok := h.find(w.Key); {
 		case w.End != nil:

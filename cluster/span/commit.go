@@ -121,7 +121,7 @@ func (c *committer) makeEntries(keys []object.KeyRef, written []bool) error {
 //
 // A slot that finishes by itself proves only a majority. At a higher level, the client would then get a timeout.
 func (c *committer) delay() dynamo.Time {
-	d := dynamo.Time(len(c.Touched)) * timePerSlot
+	d := dynamo.Time(len(c.Touched))*timePerSlot + dynamo.CarryTime(c.bytes)
 	if !dynamo.MajorityMeets(c.WriteLevel.Level) {
 		d += c.Timeout
 	}

@@ -25,6 +25,9 @@ func (k *KeyState) Apply(c *Change, s Stamp) {
 		k.applyFields(c, s)
 	}
 	k.Look(s.HLC)
+	if c.Bulk != nil || k.Fill != nil {
+		k.applyFill(c, s)
+	}
 }
 
 // deletion returns the change that c becomes when its expiry lies in the past.

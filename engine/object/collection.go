@@ -177,6 +177,9 @@ func (k *KeyState) eachElement(stored iter.Seq2[[]byte, *ElementRow], add func(s
 			add(e.Sub, &e.Row)
 		}
 	}
+	if k.Fill != nil {
+		k.Fill.each(add)
+	}
 }
 
 // Count returns how many elements of a kind the key shows.

@@ -11,9 +11,9 @@ import (
 // fields included, so an operation sees it as it would at the primary. These bytes are never stored.
 //
 //	refs    = ref ...
-//	ref     = 1 sub | 2 (whole) | 3 (long) | 4 run | 5 sample
+//	ref     = 1 sub | 2 (whole) | 3 (long) | 4 run | 5 sample | 6 (bulk)
 //	lent    = flags u8 | scope u8 | window u8 | forgotten | now | database | ranked | own | key row | pack
-//	          | count | summary ... | count | element ... | count | run ... | count | sample ...
+//	          | count | summary ... | count | element ... | count | run ... | count | sample ... | piece ...
 //	element = flags u8 | sub | row | score
 //
 // Counts and numbers are uvarints, and bytes have their length before them.
@@ -28,6 +28,7 @@ const (
 	refLong
 	refRun
 	refSample
+	refBulk // needs feature level 5
 )
 
 // AppendRef appends what an ElementRef asks for, without its key. A count is left out, since a lent key is always counted.
@@ -43,6 +44,8 @@ func AppendRef(dst []byte, e *ElementRef) []byte {
 		return dst
 	case e.Long:
 		return append(dst, refLong)
+	case e.Bulk:
+		return append(dst, refBulk)
 	}
 	return append(dst, refWhole)
 }
@@ -61,8 +64,8 @@ func DecodeRefs(dst []ElementRef, key int, b []byte) ([]ElementRef, error) {
 		case refSample:
 			e.Sample = new(d.sample())
 		default:
-			e.Long = kind == refLong
-			d.require(kind == refLong || kind == refWhole)
+			e.Long, e.Bulk = kind == refLong, kind == refBulk
+			d.require(e.Long || e.Bulk || kind == refWhole)
 		}
 		dst = append(dst, e)
 	}
@@ -104,7 +107,7 @@ func AppendLent(dst []byte, k *KeyState, refs []ElementRef) []byte {
 			dst = appendSample(dst, e.Sample)
 		}
 	}
-	return dst
+	return appendLentBulk(dst, k)
 }
 
 // DecodeLent fills k from the bytes of AppendLent, and sets the results of the samples among refs. k points into b. A small collection
@@ -136,6 +139,7 @@ func DecodeLent(k *KeyState, refs []ElementRef, b []byte) error {
 			*e.Sample = d.sample()
 		}
 	}
+	d.lentBulk(k)
 	if d.short || len(d.b) > 0 {
 		return fmt.Errorf("%w: a lent key", ErrCorrupt)
 	}
@@ -178,6 +182,9 @@ func Extend(k, later *KeyState) bool {
 	}
 	k.Row.Value.TakeBytes(&later.Row.Value)
 	k.addElements(later.Elements)
+	if later.Bulk != nil {
+		k.Bulk = later.Bulk
+	}
 	if k.Runs = append(k.Runs, later.Runs...); later.AllElements {
 		k.AllElements, k.LiveOnly = true, later.LiveOnly
 	}

@@ -15,6 +15,7 @@ func sampleRefs() []ElementRef {
 		{Key: 4, Run: &Run{From: []byte("b"), To: []byte("c"), Tally: true, High: []byte("bb")}},
 		{Key: 4, Sample: &Sample{Kind: SubHashField, Pick: true, Cursor: 1 << 40, Most: 5, Subs: [][]byte{[]byte("x"), []byte("y")}, End: 9}},
 		{Key: 4, Sample: &Sample{Kind: SubHashField, Dead: true}},
+		{Key: 4, Bulk: true},
 	}
 }
 
@@ -30,7 +31,7 @@ func TestLentRefs(t *testing.T) {
 	if got, err := DecodeRefs(nil, 4, appendRefs(append(refs, ElementRef{Count: true}))); err != nil || !reflect.DeepEqual(got, refs) {
 		t.Errorf("%+v became %+v, %v", refs, got, err)
 	}
-	bad := [][]byte{{0}, {refSample + 1}, {refElement, 0}}
+	bad := [][]byte{{0}, {refBulk + 1}, {refElement, 0}}
 	for i := range refs {
 		b := AppendRef(nil, &refs[i])
 		for n := 1; n < len(b); n++ {

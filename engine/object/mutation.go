@@ -26,6 +26,7 @@ type Change struct {
 	EndExpiry    bool // an expiry of the element that has passed becomes a tombstone
 	PutSibling   bool
 	DropSiblings bool
+	HasContext   bool // see Context
 
 	Kind     ValueKind // SetValue: ValueBytes or ValueBase
 	Int      int64     // SetValue with ValueBase: the base; Add: the increment
@@ -34,8 +35,9 @@ type Change struct {
 	Sub      []byte    // the element that is changed, from its type byte on, in place of the key; given away
 
 	// PutSibling, DropSiblings: what the writer had seen. Without a context it replaces all siblings in the row.
-	Context    []Dot
-	HasContext bool
+	Context []Dot
+
+	Bulk *Bulk // with ClearOlder: the elements that fill the key; else nil
 }
 
 // Mutation is the list of changes of one operation, in order. The zero Mutation changes nothing.
@@ -48,6 +50,8 @@ type Mutation struct {
 	Limit int
 	// Budget is asked by Fits too; it may be nil.
 	Budget *Budget
+	// MayFill reports whether a Change may have a Bulk; nil: it may not.
+	MayFill func() bool
 	// Buffer is the string that Append has made last of the operation's only key. Its spare capacity is Append's, so that many APPENDs of
 	// one transaction do not copy the string each time.
 	Buffer []byte

@@ -79,6 +79,10 @@ type KeyState struct {
 	LiveOnly bool
 	// Long says that the elements are too many to be in the view: whoever runs the operation reads them from its store as it is now.
 	Long bool
+	// Bulk has the stored elements that were alive when ElementRef.Bulk was loaded; nil if they are in Elements. See Contents.
+	Bulk *Bulk
+	// Fill has changed elements that are not in Elements; nil for none.
+	Fill *Fill
 	// Runs are the ranges of which the view has every element that is stored.
 	Runs []Run
 	// Scope is what the digest speaks of beside the key row.

@@ -302,6 +302,7 @@ func startCluster(cfg conf.Config, n *Node) (*cluster.Node, error) {
 		Clock: clock, KeepClock: func(b []byte) error { return n.store.SaveState(clockState, b) },
 		SlotsPerPartition: cfg.PartitionSlots,
 		Counts:            counts,
+		Bundles:           true,
 		HasRoom:           hasRoomWithin(cfg.MemoryLimit, n.lender),
 		LongRowVersion:    engine.NewLongVersions(n.store).Of,
 		NewTable:          engine.NewIngester(n.store).NewTable,

@@ -36,6 +36,8 @@ type Batch struct {
 	saves bool // the batch stores the state and all totals
 	buf   []byte
 	owner []byte // the last key that was listed for leftovers
+
+	bundles *object.Unbundler // nil until the change has a bundle
 }
 
 func (b *Batch) begin(p *Partition) {
@@ -51,6 +53,9 @@ func (p *Partition) Prepare(b *Batch, c *Change) {
 	counts, data := c.Counts, false
 	for i := range c.Writes {
 		w := &c.Writes[i]
+		if object.IsBundle(*w) {
+			b.indexBundle(w.Row)
+		}
 		if w.Key[0] != object.SpaceData {
 			continue
 		}

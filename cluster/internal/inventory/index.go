@@ -9,6 +9,7 @@ import (
 
 	"github.com/rondokv/rondo/cluster/rows"
 	"github.com/rondokv/rondo/engine/object"
+	"github.com/rondokv/rondo/internal/invariants"
 )
 
 // Never is later than every expiry.
@@ -128,6 +129,21 @@ func (b *Batch) index(w *object.Write, count *rows.Count) {
 		b.state.flags |= expires
 		b.Due = min(b.Due, now)
 	}
+}
+
+// indexBundle is index for the element rows of a bundle.
+func (b *Batch) indexBundle(bundle []byte) {
+	if b.bundles == nil {
+		b.bundles = new(object.Unbundler)
+	}
+	ws, err := b.bundles.Writes(bundle)
+	invariants.Assert(err == nil, "inventory: a new bundle does not decode")
+	for i := range ws {
+		if ws[i].Key[0] == object.SpaceData {
+			b.index(&ws[i], nil)
+		}
+	}
+	b.owner = bytes.Clone(b.owner) // the next bundle overwrites ws
 }
 
 // removeElements leaves the entries of a large hash to Tidy, since there may be millions.

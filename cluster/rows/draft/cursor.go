@@ -15,7 +15,7 @@ import (
 func (d *Key) Show(e *object.ElementRef, checked bool) (load *object.Run, ok bool) {
 	complete := d.cleared || d.all && checked
 	switch r := e.Run; {
-	case e.Count:
+	case e.Count, e.Bulk && d.showEncoded():
 		return nil, true
 	case len(e.Sub) > 0:
 		d.showNamed(e.Sub)

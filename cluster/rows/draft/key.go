@@ -90,11 +90,17 @@ func (d *Key) Recounted(from *object.KeyState) bool {
 // other replicas have sent: they count as pending writes.
 func (d *Key) Add(from *object.KeyState) {
 	d.State().Row.Value.TakeBytes(&from.Row.Value)
+	if d.State().Fill != nil {
+		return
+	}
 	if d.all {
 		d.addDeleted(from)
 		return
 	}
 	d.State().LiveOnly = from.LiveOnly
+	if !d.cleared {
+		d.State().Bulk = from.Bulk
+	}
 	if d.all = from.AllElements; len(from.Elements)+len(from.Runs) == 0 {
 		return
 	}
@@ -213,7 +219,7 @@ func (d *Key) followClear() {
 	if k.Clear == d.clear {
 		return
 	}
-	if d.clear, d.cleared = k.Clear, true; d.collection == nil {
+	if d.clear, d.cleared, k.Bulk = k.Clear, true, nil; d.collection == nil {
 		return
 	}
 	d.byScore, d.scored = order{}, false
@@ -230,10 +236,16 @@ func (d *Key) followClear() {
 func (d *Key) Apply(c *object.Change, stamp object.Stamp) {
 	k := d.State()
 	d.written = true
+	if c.Bulk != nil {
+		d.collection = nil // as in a view, no dead element may stay beside a fill
+	}
 	if len(c.Sub) == 0 {
 		d.applyTo(nil, c, stamp)
 		d.followClear()
 		return
+	}
+	if k.Fill != nil {
+		_ = d.Unfold(&object.ElementRef{Sub: c.Sub}, nil) // only a budget refuses
 	}
 	d.grow(1)
 	l, i, known := d.byName.seek(c.Sub)
@@ -298,7 +310,7 @@ func (d *Key) Commit(to *object.KeyState) {
 		return
 	}
 	k := d.State()
-	k.Elements, k.AllElements, k.Runs, k.Scope = d.appendAll(to.Elements[:0]), to.AllElements, to.Runs, to.Scope
+	k.Elements, k.AllElements, k.Runs, k.Scope = d.appendAll(to.Elements[:0]), to.AllElements && k.Fill == nil, to.Runs, to.Scope
 	*to = *k
 }
 

@@ -81,9 +81,9 @@ func (hs *Store) LacksRows(node object.NodeID) bool {
 	return hs.target(node) != nil || slices.Contains(hs.OutOfSync.Nodes, node)
 }
 
-// Accepts reports whether a Write's rows are within the bounds of what is kept for a node.
+// Accepts reports whether a Write's rows are within the bounds of what is kept for a node. A fill is not: repair brings its rows.
 func (hs *Store) Accepts(target object.NodeID, m *wire.Write) bool {
-	if !hs.Host.HintRoom() {
+	if !hs.Host.HintRoom() || slices.ContainsFunc(m.Rows, func(r wire.Row) bool { return object.IsPiece(r.Sub) }) {
 		return false
 	}
 	h := hs.target(target)

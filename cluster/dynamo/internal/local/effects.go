@@ -90,6 +90,7 @@ type Memory struct {
 	incoming incoming
 	Shared   bool // it is a Workspace's. There are few of those, so they may keep more
 
+	bundler      *object.Bundler // nil unless a fill is being stored
 	entryBytes   journal.Buffer
 	recordBefore audit.Record // see AuditRecord.rolledBack
 }

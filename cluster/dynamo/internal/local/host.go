@@ -71,6 +71,10 @@ type Options struct {
 	AcceptDataLoss bool
 	// LargeStrings may be nil.
 	LargeStrings rows.LargeStrings
+	// MayFill reports whether all members can merge an object.Fill, and lend an object.Bulk; nil: they cannot.
+	MayFill func() bool
+	// Bundles says that the driver's store takes the writes of an object.Bundler.
+	Bundles bool
 	// MayPage is object.Input's.
 	MayPage func() bool
 	// MayDetach reports whether every member knows detached strings, which need wire.FeatureLevel5; nil: none does.

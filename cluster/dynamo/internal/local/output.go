@@ -4,6 +4,7 @@ import (
 	"encoding/binary"
 	"errors"
 	"math"
+	"slices"
 
 	"github.com/rondokv/rondo/cluster/dynamo/internal/request"
 	"github.com/rondokv/rondo/cluster/dynamo/internal/timing"
@@ -230,21 +231,30 @@ func (o *Output) Event(e Event) {
 }
 
 // Put adds a write to the step's batch. key and row are the batch's for good.
-func (o *Output) Put(key, row []byte) {
+func (o *Output) Put(key, row []byte) { o.PutRange(object.Write{Key: key, Row: row}) }
+
+// PutRange is Put for a write that may delete a range.
+func (o *Output) PutRange(w object.Write) {
 	if !o.Step.Batch {
 		o.Step.Batch, o.Step.messages = true, int32(len(o.Ready.Messages))
 		o.Applied++
 		o.Ready.Batch = o.Applied
 	}
-	o.Step.rows = o.Step.rows || key[0] != object.SpaceState
-	o.Opts.Elements.Put(key, row)
-	o.Ready.Writes = append(rows.RoomForOne(o.Ready.Writes), object.Write{Key: key, Row: row})
+	o.Step.rows = o.Step.rows || w.Key[0] != object.SpaceState
+	o.Opts.Elements.Put(w.Key, w.Row)
+	if o.bundler == nil || !mayBundle(w) {
+		o.Ready.Writes = append(rows.RoomForOne(o.Ready.Writes), w)
+		return
+	}
+	o.bundler.Add(w.Key, w.Row)
+	if o.bundler.Full() {
+		o.Ready.Writes = o.bundler.Flush(o.Ready.Writes)
+	}
 }
 
-// PutRange is Put for a write that may delete a range.
-func (o *Output) PutRange(w object.Write) {
-	o.Put(w.Key, w.Row)
-	o.Ready.Writes[len(o.Ready.Writes)-1].End = w.End
+// mayBundle is false for key rows, which are read without the partition's lock, and for ranges, which a fill deletes before it writes.
+func mayBundle(w object.Write) bool {
+	return w.End == nil && (w.Key[0] == object.SpaceJournal || object.KeyRowLen(w.Key) > 0)
 }
 
 // DropMessages discards the messages that this step has made since its batch began.
@@ -266,6 +276,9 @@ func (o *Output) dropBatch() bool {
 	o.Removals.dropAfter(o.Applied)
 	r := &o.Ready
 	o.Opts.Elements.Forget(r.Writes)
+	if slices.ContainsFunc(r.Writes, object.IsBundle) {
+		o.Opts.Elements.Clear()
+	}
 	r.Writes, r.Counts, r.Clears, r.Hints, r.Batch, r.Sync = r.Writes[:0], r.Counts[:0], 0, r.Hints[:0], 0, false
 	return true
 }

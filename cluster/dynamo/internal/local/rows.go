@@ -7,6 +7,7 @@ import (
 	"unsafe"
 
 	"github.com/rondokv/rondo/cluster/dynamo/internal/request"
+	"github.com/rondokv/rondo/cluster/dynamo/internal/timing"
 	"github.com/rondokv/rondo/cluster/elementcache"
 	"github.com/rondokv/rondo/cluster/internal/journal"
 	"github.com/rondokv/rondo/cluster/rows"
@@ -41,12 +42,23 @@ func (h *rowHost) Purged(name []byte) (object.HLC, uint8) {
 }
 
 func (h *rowHost) Put(w object.Write) {
-	h.Out.Put(w.Key, w.Row)
+	h.Out.PutRange(w)
 	if w.End != nil {
-		ws := h.Ready.Writes[len(h.Ready.Writes)-1:]
-		ws[0].End = w.End
-		h.Opts.Elements.Forget(ws)
+		h.Opts.Elements.Forget(h.Ready.Writes[len(h.Ready.Writes)-1:])
 	}
+}
+
+// BeginBundles implements rows.Bundling.
+func (h *rowHost) BeginBundles(f *object.Fill) (end func()) {
+	if h.Opts.Working != nil {
+		size := f.Size()
+		h.Opts.Working(h.Place.Number, timing.Work{Rows: size.Elements, Bytes: size.Bytes})
+	}
+	if !h.Opts.Bundles {
+		return func() {}
+	}
+	h.bundler = new(object.Bundler)
+	return func() { h.Ready.Writes, h.bundler = h.bundler.Flush(h.Ready.Writes), nil }
 }
 
 func (h *rowHost) Corrupt(ref object.KeyRef, err error) {
@@ -248,6 +260,7 @@ func (en *Env) MergeKeys(x *request.Execution, slot object.Slot, reads *object.R
 	for i := range x.View.Keys {
 		k := &x.View.Keys[i]
 		key := en.Store.Key(k, slot, reads.Keys[i])
+		filler := key.Filler(states[i].Fill)
 		// An element may outlive the clear of an operation that must not be shadowed.
 		if c := states[i].Row.Tombstone; m.Tell && c.Before(k.Row.LatestElement()) && c.Node == m.Stamp.Node && c.HLC >= m.Stamp.HLC && c.HLC <= m.Last {
 			if err := key.LoadAll(); err != nil {
@@ -263,7 +276,17 @@ func (en *Env) MergeKeys(x *request.Execution, slot object.Slot, reads *object.R
 		if merged != nil {
 			merged(reads.Keys[i], k)
 		}
-		buf = key.Put(rows.Write{Scratch: &en.Bufs, Index: i, Once: true}, buf)
+		w := rows.Write{Scratch: &en.Bufs, Index: i, Once: true}
+		if filler == nil {
+			buf = key.Put(w, buf)
+			continue
+		}
+		if buf, err = filler.Put(w, buf); err != nil {
+			return nil, err
+		}
+		for _, lost := range filler.Lost {
+			en.Conflict(lost, reads.Keys[i])
+		}
 	}
 	en.Bufs.Out = buf
 	return states, en.Out.Undo.Unread
@@ -328,7 +351,7 @@ func (en *Env) RowRefs(rows []wire.Row) object.ReadSet {
 			at = len(reads.Keys)
 			reads.Keys = append(reads.Keys, r.Ref)
 		}
-		if len(r.Sub) > 0 {
+		if len(r.Sub) > 0 && !object.IsPiece(r.Sub) {
 			reads.Elements = slices.Grow(reads.Elements, len(rows)-i)
 			reads.Elements = append(reads.Elements, object.ElementRef{Key: at, Sub: r.Sub})
 		}

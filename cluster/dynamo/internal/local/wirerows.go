@@ -17,6 +17,16 @@ func AppendKeyRows(dst []wire.Row, ref object.KeyRef, k *object.KeyState, encode
 	for i := range k.Elements {
 		dst = AppendElementRow(dst, ref, &k.Elements[i])
 	}
+	return AppendFillRows(dst, ref, k)
+}
+
+// AppendFillRows appends the pieces of a key's fill, if it has any.
+func AppendFillRows(dst []wire.Row, ref object.KeyRef, k *object.KeyState) []wire.Row {
+	if k.Fill != nil {
+		for _, piece := range k.Fill.Sent() {
+			dst = AppendElementRow(dst, ref, &piece)
+		}
+	}
 	return dst
 }
 
@@ -55,7 +65,7 @@ func AppendChangedRows(dst []wire.Row, ref object.KeyRef, k *object.KeyState, al
 			dst = AppendElementRow(dst, ref, e)
 		}
 	}
-	return dst
+	return AppendFillRows(dst, ref, k)
 }
 
 // AppendDatabaseRow appends the row of a key's database when there is a clear.
@@ -157,6 +167,9 @@ func decodeInto(k *object.KeyState, r *wire.Row) error {
 		var e object.ElementRow
 		if err := e.DecodeRow(r.Bytes); err != nil {
 			return err
+		}
+		if object.IsPiece(r.Sub) {
+			return object.ReceivePiece(k, &e)
 		}
 		k.Elements = elementcache.Grow(k.Elements, 1)
 		_, err := k.MergeElement(r.Sub, &e)

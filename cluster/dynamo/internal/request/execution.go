@@ -13,6 +13,7 @@ type Execution struct {
 	View     object.View
 	Mutation object.Mutation
 	Budget   object.Budget
+	MayFill  func() bool         // see object.Mutation
 	In       object.Input        // its Load is set for the next Step only
 	arena    *object.Arena       // may be nil
 	lacking  []object.ElementRef // the pages of the strings that the last Step could not read
@@ -62,7 +63,7 @@ func (x *Execution) Step(op Op, stamp object.Stamp, random uint64) bool {
 	}
 	x.Mutation.Reset()
 	x.Budget.Evaluating()
-	x.In.Stamp, x.In.Rand, x.Mutation.Budget = stamp, random, &x.Budget
+	x.In.Stamp, x.In.Rand, x.Mutation.Budget, x.Mutation.MayFill = stamp, random, &x.Budget, x.MayFill
 	op.Eval(&x.In, &x.View, &x.Mutation)
 	x.written = nil
 	if x.lacking = object.LackingPages(nil, x.View.Keys); x.lacking != nil || x.Void {
@@ -222,6 +223,11 @@ const (
 
 	storedCopies = 4 // of an element: encoded, in the write buffer, in the log's batch, and in the log's queue
 	sentCopies   = 2 // of any row: encoded, and in a frame
+
+	bundledCost    = 10  // bytes for a row in a bundle, beside its sub and its value
+	journalCost    = 20  // bytes for a journal entry in a bundle
+	expiryCost     = 600 // bytes for an entry of the expiry index, which is in no bundle
+	sentFillCopies = 4   // of a fill: in an entry, in the register's row, and in a frame for each of two replicas
 )
 
 // LimitMemory puts the next load and evaluation of a request under a budget. Expiry and eviction have none, since they free memory.
@@ -238,11 +244,14 @@ func (r *Call) AdmitWrite(reads *object.ReadSet, sent bool) error {
 	if len(keys) < len(x.View.Keys) {
 		keys = r.Op.Reads().Keys // it has found more
 	}
-	var count, elementBytes, stringBytes int
+	var count, elementBytes, stringBytes, fills int
 	for i := range x.View.Keys {
 		k := &x.View.Keys[i]
 		if k.Dirty() {
 			count, stringBytes = count+1, stringBytes+len(k.Row.Value.Bytes)
+		}
+		if k.Fill != nil {
+			fills += fillCost(k.Fill, sent)
 		}
 		for j := range k.Elements {
 			if e := &k.Elements[j]; e.Dirty() {
@@ -258,6 +267,19 @@ func (r *Call) AdmitWrite(reads *object.ReadSet, sent bool) error {
 	if sent {
 		need += count*sentCost + (elementBytes+stringBytes)*sentCopies
 	}
-	x.Budget.Take(need)
+	x.Budget.Take(need + fills)
 	return x.Budget.Err()
+}
+
+// fillCost returns the memory to store a fill, and to send it.
+func fillCost(f *object.Fill, sent bool) int {
+	size := f.Size()
+	need := size.Bytes + size.Elements*bundledCost
+	if f.Bulk[0].First[0] == object.SubZSetMember {
+		need *= 2 // with the index by score
+	}
+	if sent {
+		need += size.Elements*journalCost + size.Bytes*sentFillCopies
+	}
+	return need + size.Expiring*expiryCost
 }

@@ -70,6 +70,9 @@ func WorkOfRows(rows []wire.Row) Work {
 	w := Work{Rows: len(rows)}
 	for i := range rows {
 		w.Bytes += len(rows[i].Sub) + len(rows[i].Bytes)
+		if object.IsPiece(rows[i].Sub) {
+			w.Rows += object.PieceElements
+		}
 	}
 	return w
 }
@@ -87,7 +90,7 @@ func WorkOfEntries(entries []*wire.Entry) (w Work) {
 func WorkOfGather(keys []object.KeyState, reads *object.ReadSet) Work {
 	w := Work{Rows: len(keys)}
 	for i := range keys {
-		w.Rows += len(keys[i].Elements)
+		w.Rows += len(keys[i].Elements) + object.Encoded(&keys[i]).Size().Elements
 	}
 	w.Rows = max(w.Rows, len(reads.Elements))
 	return w

@@ -1,0 +1,147 @@
+package rows
+
+import (
+	"fmt"
+
+	"github.com/rondokv/rondo/cluster/elementcache"
+	"github.com/rondokv/rondo/engine/object"
+)
+
+// Bundling is a Host whose batch can hold the rows of a fill as bundles: see object.Bundler.
+type Bundling interface {
+	// BeginBundles lets the host bundle the writes of element rows and journal entries, until end is called.
+	BeginBundles(f *object.Fill) (end func())
+}
+
+// loadBulk reads the live elements of a large collection into the state's Bulk. It is LoadAll for any other key.
+func (key Key) loadBulk() error {
+	k := key.state
+	scope := k.Scope
+	k.Scope, k.Bulk = object.ScopeCount, nil // replicas compare their summaries, and load nothing
+	b, err := key.encodeLive()
+	switch {
+	case err != nil:
+		return err
+	case b == nil:
+		k.Scope = scope
+		return key.LoadAll()
+	}
+	k.Bulk = new(b)
+	return nil
+}
+
+// encodeLive returns nil for a key that is small, a string, or of several types.
+func (key Key) encodeLive() (object.Bulk, error) {
+	k := key.state
+	elements, bytes := countedSize(k, key.host.Now())
+	if k.AllElements || !object.Bulky(elements, bytes) {
+		return nil, nil
+	}
+	if err := key.Count(); err != nil || k.Mixed() || k.Type() == object.TypeString {
+		return nil, err
+	}
+	if err := key.budget.admitBulk(elements, bytes); err != nil {
+		return nil, err
+	}
+	var b object.BulkBuilder
+	err := key.eachElement(false, func(sub []byte, e *object.ElementRow) bool {
+		b.AddShown(k, &object.ElementState{Sub: sub, Row: *e})
+		return true
+	})
+	return b.Bulk(), err
+}
+
+// Filler stores a key together with a fill. It has only one piece decoded at a time.
+type Filler struct {
+	key  Key
+	fill *object.Fill
+
+	// Of a fill from another node:
+	merges bool
+	pack   object.Pack  // as stored
+	latest object.Stamp // no stored element is later
+	// Lost describes the concurrent writes that Put has discarded; nil for none.
+	Lost []*object.Loss
+}
+
+// Filler prepares the merge of a fill from another node. Call it after the load, and Filler.Put after the merge of the key's other rows.
+// It returns nil for a nil fill.
+func (key Key) Filler(f *object.Fill) *Filler {
+	if f == nil {
+		return nil
+	}
+	r := &key.state.Row
+	latest := r.LatestElement()
+	for i := range r.Summaries {
+		latest = object.MaxOf(latest, r.Summaries[i].Floor) // an expiry may hide elements from the summary
+	}
+	return &Filler{key: key, fill: f, merges: true, pack: r.Packed, latest: latest}
+}
+
+// Put is Key.Put. After an error the batch must be discarded.
+func (f *Filler) Put(w Write, buf []byte) ([]byte, error) {
+	key, k := f.key, f.key.state
+	news := NewsOf(k)
+	if k.Row.HasElements {
+		key.sumElements(w.Purge)
+	}
+	if !k.Row.HasElements || !object.MaxOf(k.Database, k.Row.Tombstone).Before(f.fill.Stamp) { // the fill is dead already
+		k.Fill = nil
+		return key.Put(w, buf), nil
+	}
+	if b, ok := key.host.(Bundling); ok {
+		defer b.BeginBundles(f.fill)()
+	}
+	key.updateIndexes()
+	buf = key.unpack(buf)
+	view := k.Elements
+	for piece := range f.fill.Pieces() {
+		if err := f.show(piece); err != nil {
+			return buf, fmt.Errorf("merge a piece: %w", err)
+		}
+		buf = key.putElements(buf) // first, so that the indexes know that the store lacks rows
+		key.updateIndexes()
+		journalElements(w, key)
+	}
+	k.ShowPiece(view)
+	return key.putRows(w, news, false, buf), nil
+}
+
+// show makes a piece the key's view, merged with the stored versions of its elements.
+func (f *Filler) show(piece []object.ElementState) error {
+	k := f.key.state
+	if !f.merges {
+		k.ShowPiece(piece)
+		return nil
+	}
+	stored, err := f.stored(piece)
+	if err != nil {
+		return err
+	}
+	k.ShowPiece(stored)
+	lost, err := k.Merge(&object.KeyState{Elements: piece})
+	if lost != nil {
+		f.Lost = append(f.Lost, lost)
+	}
+	return err
+}
+
+// stored returns the stored versions of the elements of a piece. Usually the fill's clear covers them all, and nothing is read.
+func (f *Filler) stored(piece []object.ElementState) (found []object.ElementState, err error) {
+	key := f.key
+	if !key.state.Row.Tombstone.Before(f.latest) {
+		return nil, nil
+	}
+	add := func(sub []byte, e *object.ElementRow) bool {
+		if i, ok := object.FindElement(piece, sub); ok {
+			found = append(found, object.ElementState{Sub: piece[i].Sub, Row: e.Clone()})
+		}
+		return true
+	}
+	if f.pack != nil {
+		f.pack.All()(add)
+		return found, nil
+	}
+	err = key.scan(elementcache.Range{Owner: key.rowKey(nil), From: piece[0].Sub, To: successor(piece[len(piece)-1].Sub)}, add)
+	return found, err
+}
