@@ -204,6 +204,9 @@ func (b *Batch) dissolve(alone []Member) {
 func large(s *Steps, written int) bool {
 	rows, bytes := len(s.m.Changes), written
 	for _, k := range s.keys {
+		if object.Encoded(k.State()) != nil {
+			return true
+		}
 		n, size := k.Loaded()
 		rows, bytes = rows+n, bytes+size+rowBytes(&k.State().Row)
 	}

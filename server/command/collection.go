@@ -38,11 +38,14 @@ func storeResult(m *object.Mutation, key int, k *object.KeyState, n int, element
 	switch {
 	case !m.Fits(n * changeCost):
 	case n > 0:
+		first := len(m.Changes)
+		m.Changes = slices.Grow(m.Changes, n+1)
 		m.ClearOld(key, 0)
 		for i := range n {
 			sub, value := element(i)
 			m.SetElement(key, sub, value)
 		}
+		m.Fold(first)
 	case k.Exists():
 		m.Delete(key)
 	}

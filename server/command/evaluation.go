@@ -145,7 +145,7 @@ func (x *evaluation) eval(op Op) resp.Value {
 	if x.own.Reset(); x.limiter != nil {
 		x.own.Limit = x.limiter.MaxMemory()
 	}
-	x.own.Budget = x.m.Budget
+	x.own.Budget, x.own.MayFill = x.m.Budget, x.m.MayFill
 	x.own.Budget.Evaluating()
 	if len(x.place) == 1 { // a state is much to copy
 		k := x.keys[x.place[0]]
@@ -208,7 +208,11 @@ func (x *evaluation) show(reads *object.ReadSet, now object.HLC) error {
 			}
 			for i := range reads.Elements {
 				e := reads.Elements[i]
-				if e.Key = int(x.place[e.Key]); !x.showPart(&e) {
+				e.Key = int(x.place[e.Key])
+				if err := x.keys[e.Key].Unfold(&e, x.m.Budget); err != nil {
+					return err
+				}
+				if !x.showPart(&e) {
 					x.needPart(e, loads >= maxLoads)
 				}
 			}
@@ -334,7 +338,7 @@ func (x *evaluation) checked(key int) bool {
 		return false
 	}
 	k, t := &x.v.Keys[key], &x.reads.touched[key]
-	return k.AllElements && (t.whole || t.live || k.Scope == object.ScopeCount)
+	return k.AllElements && (t.whole || t.live || t.bulk || k.Scope == object.ScopeCount)
 }
 
 // load adds the new keys of the footprint and the wanted elements to the drafts.

@@ -143,5 +143,9 @@ func (m *memory) holdLast(d *values, changes []object.Change) {
 	}
 	if m.limiter != nil {
 		m.hold(changeCost + len(c.Sub) + len(c.Bytes))
+		if c.Bulk != nil { // it usually shares its bytes with a loaded key
+			m.loaded += c.Bulk.Size().Bytes
+			m.checkLoad(0)
+		}
 	}
 }

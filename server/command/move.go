@@ -38,6 +38,8 @@ type transfer struct {
 	renames bool                 // a missing source is an error
 }
 
+func wholeSource() [1]object.ElementRef { return [1]object.ElementRef{{Bulk: true}} }
+
 // Reads implements Op.
 func (o *transfer) Reads() object.ReadSet {
 	r := o.twoKeys.Reads()
@@ -85,7 +87,7 @@ func notifyTransfer(verb string) notifier {
 func renaming(replace bool) Parser {
 	return func(args [][]byte, db uint8) (Op, resp.Value) {
 		keys := fromTo(object.KeyRef{DB: db, Name: args[1]}, object.KeyRef{DB: db, Name: args[2]})
-		return &transfer{twoKeys: keys, replace: replace, renames: true}, resp.Value{}
+		return &transfer{twoKeys: keys, whole: wholeSource(), replace: replace, renames: true}, resp.Value{}
 	}
 }
 
@@ -96,7 +98,20 @@ func copyValue(m *object.Mutation, to int, from *object.KeyState) {
 		m.Set(to, t.Slice(), from.ExpireAt())
 		return
 	}
-	shown := from.Type()
+	if encoded := object.Encoded(from); encoded == nil {
+		copyElements(m, to, from)
+	} else if len(from.Elements) == 0 || m.Budget.Take(encoded.Size().Bytes) {
+		m.Fill(to, object.Contents(from))
+	}
+	// The expiry comes last: when it has passed before the mutation is stamped, it takes the elements along.
+	if at := from.ExpireAt(); at != 0 {
+		m.Expire(to, at)
+	}
+}
+
+// copyElements replaces key to with the elements in the view of from.
+func copyElements(m *object.Mutation, to int, from *object.KeyState) {
+	shown, first := from.Type(), len(m.Changes)
 	if !m.Fits(from.Alive() * changeCost) {
 		return
 	}
@@ -111,15 +126,12 @@ func copyValue(m *object.Mutation, to int, from *object.KeyState) {
 			m.SetElementUntil(to, e.Sub, v, at)
 		}
 	}
-	// The expiry comes last: when it has passed before the mutation is stamped, it takes the elements along.
-	if at := from.ExpireAt(); at != 0 {
-		m.Expire(to, at)
-	}
+	m.Fold(first)
 }
 
 // parseCopy parses COPY: https://redis.io/commands/copy
 func parseCopy(args [][]byte, db uint8) (Op, resp.Value) {
-	o := &transfer{copies: true}
+	o := &transfer{whole: wholeSource(), copies: true}
 	into := int64(db)
 	for i := 3; i < len(args); i++ {
 		switch {
@@ -164,7 +176,7 @@ func parseMove(args [][]byte, db uint8) (Op, resp.Value) {
 	case into == int64(db):
 		return nil, resp.ErrSameObject.Value()
 	}
-	o := new(transfer)
+	o := &transfer{whole: wholeSource()}
 	o.twoKeys = fromTo(object.KeyRef{DB: db, Name: args[1]}, object.KeyRef{DB: uint8(into), Name: args[1]})
 	return o, resp.Value{}
 }

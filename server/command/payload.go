@@ -119,11 +119,13 @@ func (o *restore) Eval(in *object.Input, v *object.View, m *object.Mutation) res
 // restoreCollection replaces key 0 with a value that expires at a time; 0 for never.
 func restoreCollection(in *object.Input, m *object.Mutation, v *rdb.Value, at int64) {
 	c := codecOf(v.Type)
-	if !m.Fits(c.rows(v)*changeCost) || !m.Budget.Take(c.rows(v)*draftCost) {
+	if !m.Fits(c.rows(v)*changeCost) || !m.Budget.Take(c.rows(v)*(object.ChangeSize+changeCost)) {
 		return
 	}
+	first := len(m.Changes)
 	m.ClearOld(0, 0)
 	c.restore(in, m, v)
+	m.Fold(first)
 	if at != 0 { // the expiry comes last, as in copyValue
 		m.Expire(0, at)
 	}
