@@ -250,12 +250,11 @@ func (n *Node) openPartitions(o *Options) {
 	}
 	opts.LinkWrite, opts.WeakWrite = n.receipts.trail.Link, n.removals.weakWrite
 	opts.Snapshot, opts.Sickness, opts.HeldDown = n.long.snapshot, n.view.Sickness, n.view.HeldDown
-	opts.Bundles, opts.MayFill = o.Bundles, func() bool { return n.view.Alone() || n.pubsub.Upgraded() }
+	opts.Bundles = o.Bundles
 	opts.Peek, opts.SyncTransactions = n.store.Get, o.SyncTransactions
 	opts.HasRoom, opts.LargeStrings = o.HasRoom, newStringCache(o.LongRowVersion, o.LargeStringBytes, n.partitions.of)
 	opts.Disks, opts.AcceptDataLoss, opts.HintPacer = o.Disks, o.AcceptDataLoss, n.bandwidth
 	opts.KeepsSiblings, opts.LinearOnly, opts.NoCache = o.KeepsSiblings, o.LinearOnly, o.NoCache
-	opts.MayDetach = func() bool { return n.links == nobody{} || n.pubsub.Upgraded() }
 	opts.Frequency = func(key object.KeyRef) (int, bool) {
 		return n.evictor.Frequency(object.AppendRowKey(nil, n.secret, 0, key, nil))
 	}

@@ -49,7 +49,7 @@ func (a *Assembly) Evaluate(in object.Input) (more bool, err error) {
 	r, o := a.r, a.opts
 	in.Frequency, in.Secret, in.MayPage = o.Frequency, &o.Secret, o.MayPage
 	in.Lifetime, in.Upgraded = o.Lifetime, o.AllUpgraded
-	r.Exec.In, r.Exec.MayFill = in, o.MayFill
+	r.Exec.In, r.Exec.MayFill = in, o.AllUpgraded
 	changed := r.Exec.Step(r.Op, in.Stamp, in.Rand)
 	if err := r.Exec.Budget.Err(); err != nil {
 		return false, err

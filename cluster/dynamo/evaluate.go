@@ -71,7 +71,7 @@ func mayFill(r *request.Call, en *local.Env, reads *object.ReadSet) func() bool 
 	if !en.Alone && (reads.Blind || r.WriteLevel.Sloppy || r.WriteLevel.Level == quorum.Any) {
 		return nil
 	}
-	return en.Opts.MayFill
+	return en.Opts.AllUpgraded
 }
 
 // disown keeps a write from taking a number that an entry of an ended ballot has taken. It continues no total and no actor from before. A write

@@ -116,7 +116,7 @@ func wantsOf(reads *object.ReadSet, from int) []want {
 
 // refsFor returns asked in a form that every member understands.
 func (w *want) refsFor(o *dynamo.Options) (refs []byte) {
-	if !slices.ContainsFunc(w.elements, func(e object.ElementRef) bool { return e.Bulk }) || o.MayFill != nil && o.MayFill() {
+	if !slices.ContainsFunc(w.elements, func(e object.ElementRef) bool { return e.Bulk }) || o.AllUpgraded != nil && o.AllUpgraded() {
 		return w.asked
 	}
 	for _, e := range w.elements {

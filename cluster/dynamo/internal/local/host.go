@@ -71,14 +71,10 @@ type Options struct {
 	AcceptDataLoss bool
 	// LargeStrings may be nil.
 	LargeStrings rows.LargeStrings
-	// MayFill reports whether all members can merge an object.Fill, and lend an object.Bulk; nil: they cannot.
-	MayFill func() bool
 	// Bundles says that the driver's store takes the writes of an object.Bundler.
 	Bundles bool
 	// MayPage is object.Input's.
 	MayPage func() bool
-	// MayDetach reports whether every member knows detached strings, which need wire.FeatureLevel5; nil: none does.
-	MayDetach func() bool
 	// Lifetime returns after how many ms a key expires that is written without an expiry; 0: never. Only a cache's keys have a lifetime. nil: there is
 	// no cache.
 	Lifetime func(name []byte) int64
@@ -122,7 +118,8 @@ type Options struct {
 	KeepReceipt func(*wire.Write)
 	// LinkWrite may set Previous in each plain write that this node has stamped, before it is sent; nil: no write has Previous.
 	LinkWrite func(*wire.Write)
-	// AllUpgraded is object.Input.Upgraded.
+	// AllUpgraded reports whether every member has wire.FeatureLevel5. It is object.Input.Upgraded. With nil, no string is detached and no
+	// write is an object.Fill.
 	AllUpgraded func() bool
 	// Receipts has the receipts that were kept; nil: no transaction is repeated.
 	Receipts ReceiptLog
