@@ -170,7 +170,7 @@ func (rs *multiReads) ReadOwn(m *wire.MultiRead) (slots []wire.SlotReply, durabl
 	slots, seen := rs.replica.read(m)
 	if len(seen) > 0 {
 		rs.replica.running.Go(func() {
-			if durable := rs.replica.await(m, seen); durable {
+			if durable := awaitAll(seen, rs.replica.deadline(m)); durable {
 				rs.receive(rs.view.ID, &wire.MultiReadReply{Header: m.Header})
 			}
 		})

@@ -49,7 +49,7 @@ func (r *slotReader) serve(from object.NodeID, m *wire.MultiRead) {
 	}
 	r.running.Go(func() {
 		slots, seen := r.read(m)
-		if durable := r.await(m, seen); durable {
+		if durable := awaitAll(seen, r.deadline(m)); durable {
 			answer(wire.StatusOK, slots)
 		} else {
 			answer(wire.StatusExpired, nil)
@@ -117,17 +117,6 @@ func (r *slotReader) readSlot(s *slotScratch, m *wire.MultiRead, i int, at *inst
 	reply.Digest, s.states = s.reader.Read(p.core, s.states, m, i)
 	reply.States, last = s.states[start:], stored{part: p, batch: p.core.Applied()}
 	return reply, last
-}
-
-// await reports whether the batches become durable within a request's budget.
-func (r *slotReader) await(m *wire.MultiRead, seen []stored) bool {
-	deadline := r.deadline(m)
-	for _, b := range seen {
-		if err := b.part.await(b.batch, deadline); err != nil {
-			return false
-		}
-	}
-	return true
 }
 
 func (r *slotReader) deadline(m *wire.MultiRead) dynamo.Time {
