@@ -21,8 +21,8 @@ import (
 // Invariant: under one head, no item changes its slot, each version of a chunk is full, and no chunk is deleted. So each version of the tail
 // row fits each version of each chunk, whichever writers win. An edit that would break the invariant saves the array under a new head.
 
-// ErrPartial refuses an edit that would store placeholders for good.
-var ErrPartial = errors.New("a part of the JSON array has not reached this replica; try again, or replace the array")
+// ErrPartial refuses an edit or a copy that would lose the contents of a missing part for good.
+var ErrPartial = errors.New("a part of the JSON value has not reached this replica; try again, or replace the value")
 
 const (
 	maxChunkItems = 256
@@ -111,7 +111,7 @@ func (a *storedArray) items(from, to int) [][]byte {
 			}
 		}
 		for len(items) < end {
-			items, a.partial = append(items, []byte(placeholder)), true
+			items, a.partial, a.doc.partial = append(items, []byte(placeholder)), true, true
 		}
 	}
 	return items[from-first:]

@@ -13,18 +13,37 @@ import (
 
 // AppendText appends the compact text of a document, given all its live rows in the order of their subs. The error is ErrMalformed.
 func AppendText(dst []byte, rows []Row) ([]byte, error) {
-	d := document{rows: rows, reads: &readSet{have: request{all: true}}}
-	root := d.root()
-	dst = d.appendText(slices.Grow(dst, root.textSize()), rootPlace(), root)
+	d := wholeDocument(rows)
+	dst = d.appendRoot(dst)
 	return dst, d.err
+}
+
+// AppendCopy is AppendText for a text that will be stored elsewhere. It returns ErrPartial if a bucket or a chunk is missing.
+func AppendCopy(dst []byte, rows []Row) ([]byte, error) {
+	d := wholeDocument(rows)
+	dst = d.appendRoot(dst)
+	if d.partial {
+		d.fail(ErrPartial)
+	}
+	return dst, d.err
+}
+
+func wholeDocument(rows []Row) *document {
+	return &document{rows: rows, reads: &readSet{have: request{all: true}}}
+}
+
+func (d *document) appendRoot(dst []byte) []byte {
+	root := d.root()
+	return d.appendText(slices.Grow(dst, root.textSize()), rootPlace(), root)
 }
 
 // document decodes the rows of one evaluation. It keeps its first error, and later calls return harmless results.
 type document struct {
-	rows   sortedRows
-	reads  *readSet
-	latest object.HLC // of the decoded rows
-	err    error
+	rows    sortedRows
+	reads   *readSet
+	latest  object.HLC // of the decoded rows
+	partial bool       // a bucket or a chunk was missing
+	err     error
 }
 
 // member is a value that comes from a row, or from the base of its parent. Its slices point into the rows.

@@ -68,7 +68,9 @@ func (o *storedObject) bucket(number int) ([]byte, bool) {
 	if o.buckets == 0 {
 		return o.inline, true
 	}
-	return o.doc.basePart(o.at, o.id, number)
+	list, ok := o.doc.basePart(o.at, o.id, number)
+	o.doc.partial = o.doc.partial || !ok
+	return list, ok
 }
 
 func (o *storedObject) cutEntry(list []byte) (entry, []byte) {

@@ -7,6 +7,7 @@ import (
 
 	"github.com/rondokv/rondo/cluster/codec"
 	"github.com/rondokv/rondo/engine/object"
+	"github.com/rondokv/rondo/internal/jsonrows"
 	"github.com/rondokv/rondo/resp"
 	"github.com/rondokv/rondo/resp/rdb"
 )
@@ -194,6 +195,9 @@ func (s Section) through(later Section) Section {
 	}
 	return later
 }
+
+// ErrPartial says that WriteCollection has written nothing, because the rows belong to different versions of a value.
+var ErrPartial = jsonrows.ErrPartial
 
 // WriteCollection writes a key to an RDB file. parts has the rows of each type byte of t, which were read from the last type byte to the first.
 func WriteCollection(w *rdb.FileWriter, k rdb.Key, t object.Type, parts []Section) error {

@@ -41,7 +41,7 @@ func (jsonType) commands(Limits) []Command {
 }
 
 func (jsonType) payload() payloadCodec {
-	c := moduleCodec(rdb.TypeJSON, jsonrows.AppendText, splitDocument)
+	c := moduleCodec(rdb.TypeJSON, jsonrows.AppendCopy, splitDocument)
 	c.atOnce = true // an object that is replaced between two pages would lose members
 	return c
 }

@@ -16,6 +16,8 @@ import (
 
 	"github.com/rondokv/rondo/cluster/keyspace"
 	"github.com/rondokv/rondo/engine/object"
+	"github.com/rondokv/rondo/internal/jsonrows"
+	"github.com/rondokv/rondo/internal/jsonvalue"
 	"github.com/rondokv/rondo/resp/rdb"
 )
 
@@ -159,6 +161,48 @@ func TestAReplacedKeyIsNotMixed(t *testing.T) {
 	all := s.exportedFields()
 	if len(all) != 3500 || !bytes.Equal(all[0].Value, all[3499].Value) {
 		t.Errorf("%d fields, from %s to %s", len(all), all[0].Value, all[len(all)-1].Value)
+	}
+}
+
+func TestADocumentThatLacksAPartIsReadAgain(t *testing.T) {
+	var members []string
+	for i := range 300 {
+		members = append(members, fmt.Sprintf(`"m%d":1`, i))
+	}
+	for _, text := range []string{"{" + strings.Join(members, ",") + "}", "[{" + strings.Join(members, "},{") + "}]"} {
+		rows, err := jsonrows.Split(&jsonvalue.Value{Kind: jsonvalue.Raw, Text: text}, jsonrows.Layout{PartBytes: 16})
+		if err != nil {
+			t.Fatal(err)
+		}
+		s := newStore(t)
+		write := func(rows []jsonrows.Row) {
+			s.change("doc", func(m *object.Mutation) {
+				for _, row := range rows {
+					m.SetElement(0, row.Sub, row.Value)
+				}
+			})
+		}
+		write(rows[:len(rows)/2])
+		s.before = func() error {
+			if s.reads == 5 {
+				write(rows[len(rows)/2:])
+			}
+			return nil
+		}
+		c, _, err := s.export(t.TempDir())
+		if err != nil {
+			t.Fatal(err)
+		}
+		_, file, _ := bytes.Cut(c.Bytes(), []byte("\r\n"))
+		for f := rdb.NewFile(bufio.NewReader(bytes.NewReader(file))); ; {
+			r, err := f.Next()
+			if err != nil {
+				t.Fatalf("the file lacks %.20s...: %v", text, err)
+			}
+			if string(r.Key) == "doc" && string(r.Value.String) == text {
+				break
+			}
+		}
 	}
 }
 

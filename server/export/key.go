@@ -74,7 +74,7 @@ func (k key) write(listed object.Type, first *Read) error {
 		if head.Type.Kind() == 0 {
 			return k.writeWhole(&head)
 		}
-		if err = k.writeLarge(&head, scale); !errors.Is(err, errReplaced) {
+		if err = k.writeLarge(&head, scale); !errors.Is(err, errReplaced) && !errors.Is(err, command.ErrPartial) {
 			return err
 		}
 		if try < growingTries {
