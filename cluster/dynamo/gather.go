@@ -142,7 +142,7 @@ func (co *coordinator) askReplicas(now Time, op *inflight.Op, own []uint64) {
 	for _, e := range op.Reads.Elements {
 		switch k := &m.Keys[e.Key]; {
 		case e.IsString():
-		case e.Count, e.Long, e.Sample != nil, e.Bulk && op.Req.Exec.View.Keys[e.Key].Bulk != nil:
+		case e.Count, e.Long, e.Sample != nil:
 			k.Count = true
 		case e.Run != nil && op.Req.Exec.View.Keys[e.Key].Scope == object.ScopeCount: // the digest of all elements covers it
 		case e.Run != nil:

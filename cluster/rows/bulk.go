@@ -13,18 +13,16 @@ type Bundling interface {
 	BeginBundles(f *object.Fill) (end func())
 }
 
-// loadBulk reads the live elements of a large collection into the state's Bulk. It is LoadAll for any other key.
+// loadBulk reads the live elements of a large collection into the state's Bulk. It is loadWhole for any other key.
 func (key Key) loadBulk() error {
 	k := key.state
-	scope := k.Scope
-	k.Scope, k.Bulk = object.ScopeCount, nil // replicas compare their summaries, and load nothing
+	k.Bulk = nil
 	b, err := key.encodeLive()
 	switch {
 	case err != nil:
 		return err
 	case b == nil:
-		k.Scope = scope
-		return key.LoadAll()
+		return key.loadWhole(true)
 	}
 	k.Bulk = new(b)
 	return nil

@@ -65,7 +65,7 @@ func (st *Store) LoadElements(keys []object.KeyState, s *Scratch, slot object.Sl
 		widenScope(k, e)
 		var err error
 		switch {
-		case e.Bulk && !hasAllRows(k):
+		case e.Bulk && !k.AllElements:
 			err = key.loadBulk()
 		case e.Long && !e.InView && s.MayLong && !k.AllElements:
 			err = key.loadLong(s)

@@ -42,10 +42,10 @@ func AppendRef(dst []byte, e *ElementRef) []byte {
 		return appendSample(append(dst, refSample), e.Sample)
 	case e.Count:
 		return dst
-	case e.Long:
-		return append(dst, refLong)
 	case e.Bulk:
 		return append(dst, refBulk)
+	case e.Long:
+		return append(dst, refLong)
 	}
 	return append(dst, refWhole)
 }
@@ -64,8 +64,9 @@ func DecodeRefs(dst []ElementRef, key int, b []byte) ([]ElementRef, error) {
 		case refSample:
 			e.Sample = new(d.sample())
 		default:
-			e.Long, e.Bulk = kind == refLong, kind == refBulk
-			d.require(e.Long || e.Bulk || kind == refWhole)
+			e.Bulk = kind == refBulk
+			e.Long, e.InView = e.Bulk || kind == refLong, e.Bulk
+			d.require(e.Long || kind == refWhole)
 		}
 		dst = append(dst, e)
 	}

@@ -41,7 +41,7 @@ type ElementRef struct {
 	Count bool   // with an empty Sub: KeyState.Count is exact, and no element is in the view
 	Run   *Run   // with an empty Sub: only these elements
 	Long  bool   // with an empty Sub: as Count where KeyState.Long says so, else all elements
-	Bulk  bool   // with an empty Sub: all elements, which may come as KeyState.Bulk
+	Bulk  bool   // with Long and InView: the elements may come as KeyState.Bulk
 	// Sample, with an empty Sub: only its elements. A load sets its result.
 	Sample *Sample
 	// InView qualifies Long: the view has the live elements, however many they are. It may lack the deleted ones: see KeyState.LiveOnly.

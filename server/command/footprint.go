@@ -31,7 +31,7 @@ type touched struct {
 	misses         int                         // how often the rows that replicas had compared were too few
 	live           bool                        // all live elements
 	whole, counted bool
-	bulk           bool // all elements, which may stay encoded
+	bulk           bool // all live elements, which may stay encoded
 	asWhole        bool // a command looked at the key and named no element of it
 }
 
@@ -105,6 +105,8 @@ func (f *footprint) add(e object.ElementRef) object.ElementRef {
 	case e.IsString():
 	case e.Count:
 		t.counted = true
+	case e.Bulk:
+		t.bulk, t.counted = true, true
 	case e.Long:
 		t.live, t.counted = true, true
 	case len(e.Sub) > 0:
@@ -121,8 +123,6 @@ func (f *footprint) add(e object.ElementRef) object.ElementRef {
 			t.samples = make(map[sampleID]*object.Sample)
 		}
 		t.cost, t.samples[idOf(e.Sample)] = t.cost+e.Sample.Most*elementCost, e.Sample
-	case e.Bulk:
-		t.bulk = true
 	case e.Run == nil:
 		t.whole = true
 	default:
@@ -167,9 +167,7 @@ func (f *footprint) look(reads *object.ReadSet, place []int32) {
 
 // lacksCount reports whether the number of elements has to be read too. Replicas that are asked about some elements of a key agree on
 // these alone. That is not enough for a key that another command looks at as a whole, as EXISTS does.
-func (t *touched) lacksCount() bool {
-	return t.asWhole && t.cost > 0 && !t.counted && !t.whole && !t.bulk
-}
+func (t *touched) lacksCount() bool { return t.asWhole && t.cost > 0 && !t.counted && !t.whole }
 
 // union is a list of keys without equals, in the order of their first mention.
 type union struct {

@@ -38,7 +38,9 @@ type transfer struct {
 	renames bool                 // a missing source is an error
 }
 
-func wholeSource() [1]object.ElementRef { return [1]object.ElementRef{{Bulk: true}} }
+func wholeSource() [1]object.ElementRef {
+	return [1]object.ElementRef{{Long: true, InView: true, Bulk: true}}
+}
 
 // Reads implements Op.
 func (o *transfer) Reads() object.ReadSet {
