@@ -269,6 +269,18 @@
     JSON.OBJLEN K .members => all
     whole JSON.GET K => all ; whole JSON.OBJKEYS K .members => all
 
+- name: saved JSON object
+  histories: [grown, thinned]
+  create: JSON.SET K $ {}
+  add: JSON.SET K $.$name $value
+  finish: EVAL return(redis.call('JSON.SET',KEYS[1],'$',redis.call('JSON.GET',KEYS[1]))) 1 K
+  remove: JSON.DEL K $.$name
+  lines: |
+    JSON.GET K $.e007 => "[7]"
+    once JSON.SET K $.e008 0 => OK ; JSON.NUMINCRBY K $.e009 1 => "[10]" ; JSON.DEL K $.e010 => :1 ; JSON.SET K $.new 1 => OK
+    JSON.OBJLEN K => all
+    whole JSON.GET K => all ; whole JSON.OBJKEYS K => all
+
 - name: JSON array
   histories: [grown]
   create: JSON.SET K $ {"n":1} ; JSON.SET K $.list $array

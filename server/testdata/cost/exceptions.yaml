@@ -97,27 +97,17 @@
   when: The consumer has pending entries
   reason: The command deletes each pending entry.
 
-- title: "`COPY`, `MOVE`, `RENAME`"
-  commands: {empty queues: [COPY]}
-  only: [cluster or forwarded]
-  when: In a cluster
-  reason: The command also reads the deleted elements of its source.
-
 - commands: {stream group: [XPENDING, XINFO GROUPS, XINFO CONSUMERS, XINFO STREAM]}
   only: [standalone, plain or MULTI or script, rows read or rows skipped]
   when: A group has hundreds of pending entries
   reason: The command reads about 1,000 pending entries, and can pass acknowledged entries until a compaction has dropped them.
 
-- commands: {JSON array: [JSON.ARRLEN, JSON.TYPE, JSON.ARRAPPEND, JSON.ARRPOP, JSON.SET, JSON.GET]}
-  when: On an array, or inside an array
-  reason: The command reads or writes the whole array.
+- commands: {JSON object: [JSON.OBJLEN K .members]}
+  only: [grown, rows read or bytes read]
+  when: Members were added or changed since the object was saved
+  reason: The command reads these members, and the members of over 1 KB.
 
-- commands: {JSON object: [JSON.OBJKEYS, JSON.OBJLEN]}
-  only: [grown]
-  when: Always
-  reason: The command reads the whole object.
-
-- commands: {JSON object: [JSON.OBJKEYS, JSON.OBJLEN, JSON.GET]}
-  only: [thinned, cluster]
-  when: In a cluster, on an object
-  reason: The command also reads the deleted members.
+- commands: {saved JSON object: [JSON.GET, JSON.OBJKEYS, JSON.OBJLEN]}
+  only: [thinned]
+  when: On a whole object, after deleting members that were saved with it
+  reason: The command passes the deleted members until you save the object again.
