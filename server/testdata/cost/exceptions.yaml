@@ -8,7 +8,7 @@
 - commands: {hash: [HSCAN, HRANDFIELD], set: [SSCAN, SRANDMEMBER, SPOP], sorted set: [ZSCAN, ZRANDMEMBER]}
   only: [restarted, rows read or bytes read]
   when: The first call on a key
-  reason: The node reads all elements, and caches their names. On a larger key, it repeats that after 110,000 scanned elements or 55,000 picks.
+  reason: The node reads all elements, and caches their names. It repeats that after every 110,000 scanned elements or 55,000 picks.
 
 - commands:
     sorted set: [ZRANK, ZREVRANK, ZCOUNT]
@@ -38,18 +38,18 @@
   commands: {sorted set: [any]}
   only: [thinned, rows skipped]
   when: After thousands of scattered removals
-  reason: The command passes the removed members of its range until a compaction has dropped them.
+  reason: The command also reads the removed members of its range until a compaction has dropped them.
 
 - commands: {hash with an expired field: [HLEN]}
   only: [rows read or bytes read]
   when: After a field has expired
-  reason: The command counts all fields again.
+  reason: The command counts all fields, until the next write or the removal of the expired field.
 
 - title: Scripts on a hash
   commands: {hash with an expired field: [any]}
   only: [cluster, script or two slots, rows read or bytes read]
   when: In a cluster, after a field has expired
-  reason: The replicas count all fields again.
+  reason: The replicas count all fields, until the next write or the removal of the expired field.
 
 - title: Scripts
   commands: {hash: [EVAL]}
@@ -68,7 +68,7 @@
 
 - commands: {set: [RENAME, MOVE], string: [RENAME, RENAMENX, COPY, MOVE]}
   when: Always
-  reason: The command reads and writes the whole value.
+  reason: The command [reads and writes the whole value](commands.md#large-commands).
 
 - commands: {database: [SWAPDB]}
   when: Always
@@ -100,7 +100,7 @@
 - commands: {stream group: [XPENDING, XINFO GROUPS, XINFO CONSUMERS, XINFO STREAM]}
   only: [standalone, plain or MULTI or script, rows read or rows skipped]
   when: A group has hundreds of pending entries
-  reason: The command reads about 1,000 pending entries, and can pass acknowledged entries until a compaction has dropped them.
+  reason: The command reads about 1,000 pending entries, and may also read acknowledged entries until a compaction has dropped them.
 
 - commands: {JSON object: [JSON.OBJLEN K .members]}
   only: [grown, rows read or bytes read]
@@ -110,4 +110,4 @@
 - commands: {saved JSON object: [JSON.GET, JSON.OBJKEYS, JSON.OBJLEN]}
   only: [thinned]
   when: On a whole object, after deleting members that were saved with it
-  reason: The command passes the deleted members until you save the object again.
+  reason: The command also reads the deleted members until you save the object again.
