@@ -21,8 +21,9 @@ func (co *coordinator) evaluate(r *request.Call, reads *object.ReadSet) (object.
 	r.LimitMemory(co.Opts.HasRoom)
 	// The step runs even so, since it learns which pages the operation touches.
 	r.Exec.Void = !co.Single && !reads.Blind && raiseForPages(r, co.Env)
-	if !co.Alone && co.Disowned != 0 && r.Write && !co.disown(r) {
-		return object.Stamp{}, ErrClockCeiling
+	r.Exec.In.Bypass = false
+	if !co.Alone && co.Disowned != 0 && r.Write {
+		co.disown(r)
 	}
 	if !r.Write {
 		r.Exec.Step(r.Op, object.Stamp{HLC: co.Host.Now()}, co.Host.Random())
@@ -74,18 +75,13 @@ func mayFill(r *request.Call, en *local.Env, reads *object.ReadSet) func() bool 
 	return en.Opts.AllUpgraded
 }
 
-// disown keeps a write from taking a number that an entry of an ended ballot has taken. It continues no total and no actor from before. A write
-// that meets no entries also gets a later millisecond, for the ids of streams. It returns false if the clock's ceiling is in the way.
-func (co *coordinator) disown(r *request.Call) bool {
+// disown keeps a write from taking a number that an entry has taken whose rows this node may lack. The write continues no total and no actor
+// from before. A weak write does not gather such rows, so it is a stream's second writer until every replica has them.
+func (co *coordinator) disown(r *request.Call) {
 	for i := range r.Exec.View.Keys {
 		object.Disown(&r.Exec.View.Keys[i], co.Disowned)
 	}
-	last := object.LastOf(co.Disowned.Millis())
-	if co.Place.Exclusive(r) || co.Host.Now() > last {
-		return true
-	}
-	_, ok := co.Host.Tick(last, 1)
-	return ok
+	r.Exec.In.Bypass = !co.Place.Exclusive(r) && co.Disowned >= co.Purged()
 }
 
 // checkKeyLevels refuses an evaluated request if one of its keys does not allow its level. Only the evaluation shows which keys a script

@@ -174,11 +174,7 @@ func (co *coordinator) evaluateGathered(op *inflight.Op) (object.Stamp, error) {
 	if op.Gather.Summaries {
 		return co.evaluateCompared(op)
 	}
-	in := &op.Req.Exec.In
-	in.Bypass = op.BypassesLock
-	stamp, err := co.evaluate(op.Req, &op.Reads)
-	in.Bypass = false
-	return stamp, err
+	return co.evaluate(op.Req, &op.Reads)
 }
 
 // answerUnchanged answers an operation that changed nothing and shows only what enough replicas hold.

@@ -44,6 +44,17 @@ func TestCommitThatTheLeaderCannotStore(t *testing.T) {
 	s.do("a: INCR cold ONE", "a: GET cold ALL", "expect #4 3")
 }
 
+// An XADD at ONE must not replace the writer row of an entry that its node lacks. No group would find that entry.
+func TestStreamEntryThatTheLeaderCannotStore(t *testing.T) {
+	s := newOutageStage(t, "nodes=3 replicas=3 pack=0")
+	s.do("a: XADD cold LINEAR", "hold accept", "a: XADD cold LINEAR")
+	s.outage(1)
+	s.do("release", "expect #2 2", "advance 11s", "expect entries 0 at a")
+	s.outage(0)
+	s.do("a: XADD cold ONE", "a: XADD cold LINEAR", "expect #4 4", "expect #3 2*")
+	s.do("advance 300s", "round a", "a: XADD cold ONE", "expect #5 5") // the first writer again
+}
+
 func TestSharedOutageMovesNoBallot(t *testing.T) {
 	s := newOutageStage(t, "nodes=3 replicas=3")
 	s.do("a: INCR cold LINEAR")

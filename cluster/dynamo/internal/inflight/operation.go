@@ -49,8 +49,6 @@ type Op struct {
 	From   local.Source // which rows this node reads and writes: its data, or as a fallback its hints
 	Slot   object.Slot
 
-	BypassesLock bool // it is a weak write of a locked key (txn/turn.go)
-
 	Deadline timing.Time
 	BusyWait timing.Time // how far the deadline has moved for busy nodes
 	Delayed  bool        // a peer has announced a late reply

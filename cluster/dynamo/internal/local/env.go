@@ -43,7 +43,7 @@ type Env struct {
 
 	Tombstones DatabaseTombstones
 	// Disowned is the time up to which no total or actor is continued. An entry of an ended ballot may have its next number, and may be
-	// committed without this node.
+	// committed without this node. Weak writes have object.Input.Bypass until the purge watermark passes this time.
 	Disowned object.HLC
 
 	hooks Hooks

@@ -239,7 +239,6 @@ func (tx *Transactions) HoldsUp(op *inflight.Op) bool {
 	if tx.leader.proposer != nil { // else the end of the ballot has done that
 		tx.Disowned = tx.Host.Now()
 	}
-	op.BypassesLock = true
 	return false
 }
 
