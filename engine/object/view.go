@@ -22,7 +22,7 @@ type Input struct {
 	Alone bool
 	// First says that this node is the first of the preference list, and that the list is not changing. It is set for writes.
 	First bool
-	// Bypass says that the write has not waited for an undecided transaction of this node. It must not continue this node's own sequences.
+	// Bypass says that the view may lack a transaction of this node. The write must not continue this node's own sequences.
 	Bypass bool
 	// LoadsLast says that the evaluation which counts has Load too. So the operation need not read ahead for a later evaluation.
 	LoadsLast bool

@@ -82,7 +82,7 @@ type WriterID uint64
 const standalone WriterID = 1
 
 // writerOf returns the writer of an operation on a key. For a lent key that is the primary: its lock protects its writer row, and the view
-// has its entries. A write that bypasses a lock is a second writer of its node, since the view may lack entries of the first.
+// has its entries. A write with Input.Bypass is a second writer of its node, since the view may lack entries of the first.
 func writerOf(in *object.Input, k *object.KeyState) WriterID {
 	if in.Alone {
 		return standalone
