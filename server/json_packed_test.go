@@ -36,7 +36,7 @@ func randomJSONCommand(r *rand.Rand) string {
 		"ARRPOP KEY ROOT.a", "ARRPOP KEY ROOT.a 0", "ARRPOP KEY ROOT.a I",
 		"ARRTRIM KEY ROOT.a I -1", "ARRTRIM KEY ROOT.a 0 I", "ARRTRIM KEY ROOT.a 1 -2",
 		"ARRLEN KEY ROOT.a", "ARRINDEX KEY ROOT.a I", "GET KEY ROOT.a[I]", "GET KEY ROOT.a[I:J]", "GET KEY ROOT.o.NAME", "GET KEY ROOT",
-		"OBJLEN KEY ROOT", "OBJLEN KEY ROOT.o", "OBJKEYS KEY ROOT", "OBJKEYS KEY ROOT.o",
+		"OBJLEN KEY ROOT", "OBJLEN KEY ROOT.o", "OBJKEYS KEY ROOT", "OBJKEYS KEY ROOT.o", "GET KEY ROOT.a[I,J]", "DEL KEY ROOT.a[I,J]",
 	}
 	name, args, _ := strings.Cut(commands[r.IntN(len(commands))], " ")
 	return "JSON." + name + " " + strings.NewReplacer(

@@ -56,16 +56,24 @@ func (p Path) NextNames() (names []string) {
 	return names
 }
 
-// NextItems reports whether the step after the prefix is an index or a slice. The path then reads no item before first or after last.
-// A negative index counts from the end.
-func (p Path) NextItems() (first, last int, ok bool) {
-	switch s := p.next().(type) {
-	case index:
-		return int(s), int(s), true
-	case slice:
-		return s.start, s.end, true
+// NextItems returns the indexes of the step after the prefix, if that step consists of indexes and slices. The path then reads no item
+// outside the outermost of them. A negative index counts from the end.
+func (p Path) NextItems() (indexes []int) {
+	list, ok := p.next().(union)
+	if !ok {
+		list = union{p.next()}
 	}
-	return 0, 0, false
+	for _, s := range list {
+		switch s := s.(type) {
+		case index:
+			indexes = append(indexes, int(s))
+		case slice:
+			indexes = append(indexes, s.start, s.end)
+		default:
+			return nil
+		}
+	}
+	return indexes
 }
 
 // Len returns the number of steps. It equals the length of Prefix if the path has only member names.

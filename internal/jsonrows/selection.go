@@ -98,13 +98,13 @@ func (s *Selection) Select(names []string, mode Mode) {
 	s.root.at(names).mode |= mode
 }
 
-// SelectItems is Select with Shallow, and adds the items of an array between two indexes, inclusive. A negative index counts from the end.
+// SelectItems is Select with Shallow, and adds the items of an array between some indexes, inclusive. A negative index counts from the end.
 // An index outside the array means the nearest item.
-func (s *Selection) SelectItems(names []string, first, last int) {
+func (s *Selection) SelectItems(names []string, indexes ...int) {
 	s.Select(names, Shallow)
 	if len(names) <= maxNames {
 		w := s.root.at(names)
-		w.indexes = append(w.indexes, first, last)
+		w.indexes = append(w.indexes, indexes...)
 	}
 }
 

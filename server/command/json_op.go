@@ -88,11 +88,11 @@ func (l *jsonKeys) Reads() object.ReadSet {
 // selectPath selects the values that have all matches of a path.
 func (d *jsonDocument) selectPath(path jsonpath.Path, mode jsonrows.Mode) {
 	names, next := path.Prefix(), path.NextNames()
-	switch first, last, indexed := path.NextItems(); {
+	switch indexes := path.NextItems(); {
 	case len(names) == path.Len():
 		d.Select(names, mode)
-	case indexed:
-		d.selection.SelectItems(names, first, last)
+	case indexes != nil:
+		d.selection.SelectItems(names, indexes...)
 	case next == nil:
 		d.Select(names, jsonrows.Deep)
 	default:

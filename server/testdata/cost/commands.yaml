@@ -287,7 +287,7 @@
   lines: |
     JSON.ARRLEN K .list => all ; JSON.TYPE K .list => *array* ; JSON.NUMINCRBY K .n 1 => "#"
     JSON.ARRAPPEND K .list 2 => all ; JSON.ARRPOP K .list => "2"
-    JSON.SET K $.list[7] 7 => OK ; JSON.GET K $.list[7] => "[7]"
+    JSON.SET K $.list[7] 7 => OK ; JSON.GET K $.list[7] => "[7]" ; JSON.GET K $.list[7,8] => "[7,123456789]"
     whole JSON.ARRINDEX K .list 1 => all ; whole JSON.ARRINSERT K .list 0 2 => all ; whole JSON.ARRTRIM K .list 1 -1 => all
 
 - name: Bloom filter

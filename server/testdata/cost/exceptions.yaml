@@ -107,6 +107,11 @@
   when: Members were added or changed since the object was saved
   reason: The command reads these members, and the members of over 1 KB.
 
+- commands: {saved JSON object: [JSON.OBJLEN]}
+  only: [grown, cluster, restarted, rows read or bytes read]
+  when: In a cluster, the first call after saving an object that had many edits
+  reason: The command also reads the replaced members, until they are purged.
+
 - commands: {saved JSON object: [JSON.GET, JSON.OBJKEYS, JSON.OBJLEN]}
   only: [thinned]
   when: On a whole object, after deleting members that were saved with it
