@@ -1,7 +1,7 @@
 // Package scale measures how the cost of one node changes with its keys (make growth) and with its processors (make contention).
-// It also measures a ring of many nodes (make ring), and background work (make rates, make large-nodes).
+// It also measures a ring of many nodes (make ring, make scale-out), and background work (make rates, make large-nodes).
 // The tests print times and assert only that replies and values are right. They need Linux.
 //
 // The environment sets their size: KEYS, TURN (seconds of each load), KILLS for growth and ROUNDS for contention; NODES, SLOTS (of a
-// partition) and IDLE (seconds) for ring; KEYS and VALUE (bytes) for rates.
+// partition) and IDLE (seconds) for ring; KEYS and VALUE (bytes) for rates; SHARE (of a core), CLIENTS (of a node) and TURN for scale-out.
 package scale
