@@ -22,16 +22,20 @@ const (
 	boundReady   = 5 * time.Second
 	boundP99     = 10 * time.Millisecond
 	boundFlush   = 100 * time.Millisecond
-	readRate     = 2000 // requests/s
-	valueBytes   = 1024
+	readRate     = 2000    // requests/s
 	cacheSetting = "128mb" // of rows, and of blocks
 )
 
 func TestBigData(t *testing.T) {
 	gigabytes := harness.Float(t, "BIGDATA_GB", 4, 0.03)
-	r := &run{t: t, keys: int64(gigabytes * 1e6)}
-	r.node = harness.StartRondo(t, harness.Options{Flags: []string{"--cache.rows", cacheSetting, "--cache.blocks", cacheSetting}})
-	t.Logf("%d keys with %d random bytes each, %.2f GB; cache.rows and cache.blocks %s each", r.keys, valueBytes, float64(r.keys)*valueBytes/1e9, cacheSetting)
+	r := &run{t: t, valueBytes: harness.Number(t, "BIGDATA_VALUE", 1024, 1024), maxMemory: boundMemory}
+	r.keys = int64(gigabytes * 1e9 / float64(r.valueBytes))
+	flags := []string{"--cache.rows", cacheSetting, "--cache.blocks", cacheSetting}
+	if limit := harness.Number(t, "BIGDATA_MEMORY_MB", 0, 0); limit > 0 {
+		flags, r.maxMemory = []string{"--memory.limit", strconv.Itoa(limit) + "mb"}, int64(limit)*mb
+	}
+	r.node = harness.StartRondo(t, harness.Options{Flags: flags})
+	t.Logf("%d keys with %d random bytes each, %.2f GB; %s", r.keys, r.valueBytes, gigabytes, strings.Join(flags, " "))
 	machine(t, "at the beginning")
 	r.load()
 	r.read("right after the load")
@@ -51,9 +55,11 @@ func machine(t *testing.T, when string) {
 }
 
 type run struct {
-	t    *testing.T
-	node *harness.Node
-	keys int64
+	t          *testing.T
+	node       *harness.Node
+	keys       int64
+	valueBytes int
+	maxMemory  int64
 }
 
 func (r *run) options() load.Options {
@@ -61,7 +67,7 @@ func (r *run) options() load.Options {
 	o.Addrs = []string{r.node.Clients}
 	o.Clients = 8
 	o.Keys = r.keys
-	o.ValueMin, o.ValueMax = valueBytes, valueBytes
+	o.ValueMin, o.ValueMax = r.valueBytes, r.valueBytes
 	o.Timeout = time.Minute
 	return o
 }
@@ -82,13 +88,15 @@ func (r *run) load() {
 	t.Helper()
 	done := profile(t, r.node, "load-cpu.pprof", "profile?seconds=20")
 	begin := time.Now()
-	report, err := load.Fill(context.Background(), r.options(), output{t})
+	o := r.options()
+	o.Progress = output{t}
+	report, err := load.Fill(context.Background(), o, output{t})
 	if err != nil {
 		t.Fatal(err)
 	}
 	done()
 	took := time.Since(begin)
-	mbs := float64(r.keys) * valueBytes / 1e6 / took.Seconds()
+	mbs := float64(r.keys) * float64(r.valueBytes) / 1e6 / took.Seconds()
 	t.Logf("%-42s %10.0f/s, %.0f MB/s, %v; a pipeline: p50 %v p99 %v max %v", "load", float64(r.keys)/took.Seconds(), mbs,
 		took.Round(time.Millisecond), report.Writes.P50, report.Writes.P99, report.Writes.Max)
 	r.memory("after the load")
@@ -106,9 +114,9 @@ func (r *run) memory(when string) {
 		r.t.Fatal(err)
 	}
 	now, peak := usage.RSS, usage.PeakRSS
-	r.t.Logf("%-42s %10d MB, peak %d MB   bound %d MB: %s", "memory "+when, now/mb, peak/mb, boundMemory/mb, verdict(peak < boundMemory))
-	if peak >= boundMemory {
-		r.t.Errorf("memory %s: the peak is %d MB, bound %d MB", when, peak/mb, boundMemory/mb)
+	r.t.Logf("%-42s %10d MB, peak %d MB   bound %d MB: %s", "memory "+when, now/mb, peak/mb, r.maxMemory/mb, verdict(peak < r.maxMemory))
+	if peak >= r.maxMemory {
+		r.t.Errorf("memory %s: the peak is %d MB, bound %d MB", when, peak/mb, r.maxMemory/mb)
 		profile(r.t, r.node, "heap-over-"+strings.ReplaceAll(when, " ", "-")+".pprof", "heap")()
 	}
 }
@@ -163,9 +171,12 @@ func (r *run) killAndStart() {
 	o.ReadRatio = 0
 	o.Pipeline = 16
 	o.Duration = time.Duration(harness.Float(t, "BIGDATA_SECONDS", 60, 3) / 6 * float64(time.Second))
-	if _, err := load.Run(context.Background(), o, output{t}); err != nil {
-		t.Fatal(err)
+	report, err := load.Run(context.Background(), o, output{t})
+	if err != nil || report.ErrorCount() > 0 {
+		t.Fatalf("overwrites: %v, %v", err, report.Errors)
 	}
+	t.Logf("%-42s %10.0f/s; a pipeline: p50 %v p99 %v", "overwrites", report.Throughput, report.Writes.P50, report.Writes.P99)
+	r.memory("after overwrites")
 	r.node.Kill()
 	begin := time.Now()
 	r.node.Start()
