@@ -8,7 +8,7 @@ import (
 
 // iterate returns an iterator over [lo, hi) that sees all rows as they are now.
 func (s *Store) iterate(lo, hi []byte) (*pebble.Iterator, error) {
-	o := &pebble.IterOptions{LowerBound: lo, UpperBound: hi}
+	o := &pebble.IterOptions{LowerBound: lo, UpperBound: hi, PointKeyFilters: s.tiering.blockFilters(lo, hi)}
 	if meetsRegisters(lo, hi) {
 		if err := errors.Join(s.registers.move(), s.registers.show()); err != nil {
 			return nil, err

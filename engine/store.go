@@ -192,6 +192,7 @@ func (s *Store) find(dst, key []byte, filters bool) ([]byte, error) {
 	o := pebble.IterOptions{UseL6Filters: !isBuffered(key), OnlyReadGuaranteedDurable: isBuffered(key)}
 	if s.tiering.on() { // without the bound, a seek goes on to the next table, which may be remote
 		o.UseL6Filters, o.UpperBound = true, append(bytes.Clone(key), 0)
+		o.PointKeyFilters = s.tiering.blockFilters(key, o.UpperBound)
 	}
 	it, err := s.db.NewIter(&o)
 	if err != nil {

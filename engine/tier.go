@@ -8,6 +8,7 @@ import (
 	"github.com/cockroachdb/pebble/v2"
 	"github.com/cockroachdb/pebble/v2/vfs"
 
+	"github.com/rondokv/rondo/engine/internal/blockkeys"
 	"github.com/rondokv/rondo/engine/logfs"
 	"github.com/rondokv/rondo/internal/tier"
 )
@@ -47,10 +48,23 @@ func (t *tiering) on() bool { return t.tier != nil }
 // tune adapts Pebble to tables that are slow to read.
 func (t *tiering) tune(o *pebble.Options) {
 	if t.on() {
+		o.BlockPropertyCollectors = append(o.BlockPropertyCollectors, blockkeys.NewCollector)
 		o.Experimental.SpanPolicyFunc = endTableWithPieces
 		o.Experimental.ReadSamplingMultiplier = -1 // reads must cause no compactions
 		o.L0StopWritesThreshold = 4 * l0Stop       // level0Gate stops writes instead
 	}
+}
+
+// blockFilters lets an iterator over [lo, hi) skip the blocks that only surround that range.
+func (t *tiering) blockFilters(lo, hi []byte) []pebble.BlockPropertyFilter {
+	if !t.on() {
+		return nil
+	}
+	f := blockkeys.NewFilter(lo, hi)
+	if f == nil {
+		return nil
+	}
+	return append(make([]pebble.BlockPropertyFilter, 0, 2), f) // Pebble appends its own filter
 }
 
 // start moves tables until ctx ends.

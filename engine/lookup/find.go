@@ -119,7 +119,14 @@ func (t *Tables) newest(r *blockReader, f *file, k wanted) (v version, has bool)
 	if f.outlined() {
 		h, ok = t.descend(r, f, h, k.whole)
 	}
-	if !ok || h.Length > largestBlock || !t.read(r, f, h) {
+	if !ok || h.Length > largestBlock {
+		return version{answer: Unknown}, true
+	}
+	cached := t.readCached(f, r.room(h), h.Offset)
+	if !cached && t.falseMatch(r, f, k) {
+		return v, false
+	}
+	if !cached && !t.readUncached(r, f, h) {
 		return version{answer: Unknown}, true
 	}
 	return r.search(f, h, k.whole)
@@ -127,12 +134,14 @@ func (t *Tables) newest(r *blockReader, f *file, k wanted) (v version, has bool)
 
 // read reads a block into the room of r, and reports whether it could.
 func (t *Tables) read(r *blockReader, f *file, h block.Handle) bool {
-	if !t.readCached(f, r.room(h), h.Offset) {
-		if _, err := f.disk.ReadAt(r.room(h), int64(h.Offset)); err != nil {
-			return false
-		}
-		t.countMiss(f, h)
+	return t.readCached(f, r.room(h), h.Offset) || t.readUncached(r, f, h)
+}
+
+func (t *Tables) readUncached(r *blockReader, f *file, h block.Handle) bool {
+	if _, err := f.disk.ReadAt(r.room(h), int64(h.Offset)); err != nil {
+		return false
 	}
+	t.countMiss(f, h)
 	return true
 }
 

@@ -2,6 +2,8 @@ package lookup
 
 import (
 	"github.com/cockroachdb/pebble/v2/sstable/block"
+
+	"github.com/rondokv/rondo/engine/internal/blockkeys"
 )
 
 // outline locates the blocks of a table's index. It replaces the index when memory is short: it is some hundred times smaller, and costs a second read.
@@ -31,6 +33,25 @@ func (t *file) outlined() bool { return t.offsets == nil }
 
 // descend reads a block of the index, and returns the block of rows for a key. It reports false if Pebble must be asked.
 func (t *Tables) descend(r *blockReader, f *file, index block.Handle, key []byte) (rows block.Handle, ok bool) {
+	entry, ok := t.indexEntry(r, f, index, key)
+	return entry.Handle, ok
+}
+
+// falseMatch reports whether the local index of a remote table proves that its filter has passed an absent key. It overwrites the block in r.
+func (t *Tables) falseMatch(r *blockReader, f *file, k wanted) bool {
+	if !f.isRemote() {
+		return false
+	}
+	index, ok := f.outline.locate(k.searchKey)
+	if !ok {
+		return false
+	}
+	entry, ok := t.indexEntry(r, f, index, k.whole)
+	return ok && blockkeys.Lacks(f.reader.UserProperties, entry.Props, k.whole)
+}
+
+// indexEntry is descend with the properties of the block, which are valid until r reads again.
+func (t *Tables) indexEntry(r *blockReader, f *file, index block.Handle, key []byte) (rows block.HandleWithProperties, ok bool) {
 	if index.Length > largestIndexBlock || !t.read(r, f, index) {
 		return rows, false
 	}
@@ -38,6 +59,6 @@ func (t *Tables) descend(r *blockReader, f *file, index block.Handle, key []byte
 	if data == nil || r.index.Init(f.reader.Comparer, data, block.NoTransforms) != nil || !r.index.SeekGE(key) {
 		return rows, false
 	}
-	h, err := r.index.BlockHandleWithProperties()
-	return h.Handle, err == nil
+	rows, err := r.index.BlockHandleWithProperties()
+	return rows, err == nil
 }

@@ -63,25 +63,36 @@ func (w *warming) file(f *file, k wanted) Answer {
 		if h.Length > largestIndexBlock {
 			return Unknown
 		}
-		w.block(f, h, w.wait || remote) // a short wait for the local index lets remote reads overlap
+		if !w.tables.readCached(f, w.reader.room(h), h.Offset) {
+			w.fetch(f, h, w.wait || remote) // a short wait for the local index lets remote reads overlap
+		}
 		if w.missing && !w.wait && !remote {
 			return Found
 		}
 		h, may = w.tables.descend(w.reader, f, h, k.whole)
 	}
 	if !may || h.Length > largestBlock {
-		if may && remote && !w.wait {
+		if may && remote && !w.wait && !w.tables.falseMatch(w.reader, f, k) {
 			f.prefetchBlock(h)
 		}
 		return Unknown
 	}
+	return w.rows(f, h, k)
+}
+
+// rows is the last step of file: it warms the block of rows.
+func (w *warming) rows(f *file, h block.Handle, k wanted) Answer {
 	read := false
 	if h.Length < probedBlock || w.tables.opts.SlowReads {
-		read = w.block(f, h, w.wait)
+		read = w.tables.readCached(f, w.reader.room(h), h.Offset)
+		if !read && w.tables.falseMatch(w.reader, f, k) {
+			return Absent
+		}
+		read = read || w.fetch(f, h, w.wait)
 	} else if !w.tables.readCached(f, w.reader.room(h)[:1], h.Offset+h.Length/2) {
 		w.fetch(f, h, w.wait)
 	}
-	has := f.filter != nil || remote
+	has := f.filter != nil || f.isRemote()
 	// A filter is seldom wrong, and to find that out the block must be unpacked twice. Only a remote read under a lock costs more.
 	if read && w.tables.opts.SlowReads {
 		_, has = w.reader.search(f, h, k.whole)
@@ -96,12 +107,7 @@ func (w *warming) file(f *file, k wanted) Answer {
 // together, so a read of that byte tells whether the block is cached, and saves a copy.
 const probedBlock = 8 << 10
 
-// block reports whether the reader has the block now.
-func (w *warming) block(f *file, h block.Handle, wait bool) (read bool) {
-	return w.tables.readCached(f, w.reader.room(h), h.Offset) || w.fetch(f, h, wait)
-}
-
-// fetch is block for a block that is not cached.
+// fetch asks for a block that is not cached, and reports whether the reader has the block now.
 func (w *warming) fetch(f *file, h block.Handle, wait bool) (read bool) {
 	w.missing = true
 	if !wait {

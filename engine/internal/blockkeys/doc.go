@@ -1,0 +1,13 @@
+// Package blockkeys records which keys have rows in each block of a table, so that a read of one key can skip the other blocks.
+//
+// The record is a block property of Pebble. It is stored in the table's index, which stays local when the blocks move to the storage tier:
+//
+//	property   count uvarint | count times: hash u16 of a key row | runs
+//	run        hash u32 of the key row | length u8 | first sub | length u8 | last sub, empty if it equals the first
+//
+// A run stands for the block's elements of one key and one kind. Its subs are cut to 24 bytes. A hash is the low bits of the XXH64 of
+// the key row's engine key, big-endian. An empty property matches every read. Whole tables and blocks of the index have that property.
+//
+// Invariant: a Filter accepts every block that has a row or a point deletion in the Filter's range. Range deletions are not stored in
+// these blocks, and Pebble applies them whatever a Filter says. No block of a table without the property is skipped.
+package blockkeys
