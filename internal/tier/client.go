@@ -19,9 +19,10 @@ const (
 	maxCalls = 512
 )
 
-// client counts the requests to Objects, and limits their time. After a failure, the request may still use its arguments.
+// client counts the requests to Objects, limits their time, and repeats reads. After a failure, the request may still use its arguments.
 type client struct {
 	objects Objects
+	hedger  *hedger
 	calls   chan struct{} // a semaphore
 	failed  chan struct{} // capacity 1: a request has failed
 
@@ -30,7 +31,7 @@ type client struct {
 }
 
 func newClient(objects Objects) *client {
-	return &client{objects: objects, calls: make(chan struct{}, maxCalls), failed: make(chan struct{}, 1)}
+	return &client{objects: objects, hedger: newHedger(), calls: make(chan struct{}, maxCalls), failed: make(chan struct{}, 1)}
 }
 
 var errTimeout = fmt.Errorf("%w: no answer in time", ErrUnreachable)
@@ -53,7 +54,7 @@ func (c *client) call(ctx context.Context, limit time.Duration, request func(con
 	case <-ctx.Done():
 		err = ctx.Err()
 	}
-	if err == nil || errors.Is(err, ErrMissing) {
+	if isAnswer(err) || errors.Is(context.Cause(ctx), errSuperseded) {
 		return err
 	}
 	c.failures.Add(1)
@@ -63,6 +64,9 @@ func (c *client) call(ctx context.Context, limit time.Duration, request func(con
 	}
 	return err
 }
+
+// isAnswer reports whether the storage has served a request.
+func isAnswer(err error) bool { return err == nil || errors.Is(err, ErrMissing) }
 
 func transferTime(bytes int64) time.Duration { return time.Duration(bytes/slowestRate) * time.Second }
 
@@ -76,12 +80,27 @@ func (c *client) Put(ctx context.Context, key string, size int64, r io.Reader) e
 }
 
 func (c *client) ReadAt(ctx context.Context, key string, p []byte, offset int64) error {
-	c.gets.Add(1)
-	err := c.call(ctx, requestTimeout+transferTime(int64(len(p))), func(ctx context.Context) error { return c.objects.ReadAt(ctx, key, p, offset) })
-	if err == nil {
-		c.readBytes.Add(int64(len(p)))
-	}
+	data, err := c.read(ctx, key, span{offset, offset + int64(len(p))})
+	copy(p, data)
 	return err
+}
+
+// read returns a part of an object. Its attempts share one deadline. Each has its own buffer, which it may still fill after it was given up.
+func (c *client) read(ctx context.Context, key string, s span) ([]byte, error) {
+	limit := requestTimeout + transferTime(s.size())
+	ctx, cancel := context.WithTimeoutCause(ctx, limit, errTimeout)
+	defer cancel()
+	r := c.hedger.read(ctx, s.size(), func(ctx context.Context) readResult {
+		c.gets.Add(1)
+		data := make([]byte, s.size())
+		err := c.call(ctx, limit, func(ctx context.Context) error { return c.objects.ReadAt(ctx, key, data, s.lo) })
+		if err != nil {
+			return readResult{err: err}
+		}
+		c.readBytes.Add(s.size())
+		return readResult{data: data}
+	})
+	return r.data, r.err
 }
 
 func (c *client) List(ctx context.Context, dir string) ([]string, error) {

@@ -100,8 +100,8 @@ func (r *reader) download(ctx context.Context, e *extent) ([]byte, error) {
 		return nil, unreachable(context.Cause(ctx))
 	}
 	defer r.memory.Release(weight)
-	key, data := objectKey(r.store, e.object), make([]byte, e.size())
-	err = r.client.ReadAt(ctx, key, data, e.lo)
+	key := objectKey(r.store, e.object)
+	data, err := r.client.read(ctx, key, e.span)
 	if errors.Is(err, ErrMissing) {
 		// In an unmounted directory all objects are missing. The record is read between two attempts, so that one change of the mount cannot mislead.
 		_, err = readRecord(ctx, r.client, r.store)
@@ -109,7 +109,7 @@ func (r *reader) download(ctx context.Context, e *extent) ([]byte, error) {
 			poke(r.client.failed)
 			return nil, unreachable(err)
 		}
-		err = r.client.ReadAt(ctx, key, data, e.lo)
+		data, err = r.client.read(ctx, key, e.span)
 	}
 	switch {
 	case errors.Is(err, ErrMissing):

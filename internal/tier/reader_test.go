@@ -116,7 +116,8 @@ func TestOutageIsTemporaryAndBacksOff(t *testing.T) {
 					pass(200 * time.Millisecond)
 				}
 			})
-			if got > 20 || n.Outage() == nil {
+			const retries = 2 // of the first read
+			if got > 20+retries || n.Outage() == nil {
 				t.Errorf("%v: %d requests in a minute, outage %v", cause, got, n.Outage())
 			}
 			n.bucket.Fail(nil)
