@@ -146,17 +146,21 @@ func (c *claim) renewLocked(ctx context.Context, stored record) error {
 	}
 	c.file = f
 	err = record{Node: c.site.Node, Run: c.run, Count: f.Count}.write(ctx, c.objects, f.Store)
-	if err == nil && f.Location != c.location { // only now, so that the next start reports wrong settings again
-		f.Location = c.location
-		err = f.write(c.site)
-	}
 	if err != nil {
 		return err
 	}
-	c.file, c.force = f, false
+	c.force = false
 	c.renewals++
 	c.publishLocked(func(s *claimState) { s.renewed, s.proven = time.Now(), f.Mount == c.mount })
 	return nil
+}
+
+// confirmLocation records that the location has passed all checks. Later starts take its failures for an outage, not for wrong settings.
+func (c *claim) confirmLocation() error {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.file.Location = c.location
+	return c.file.write(c.site)
 }
 
 // setRecall is durable when it returns.

@@ -75,7 +75,9 @@ func TestStartTellsAnOutageFromWrongSettings(t *testing.T) {
 	withNode(t, func(t *testing.T, n *node) {
 		name, content := n.cold(1, 100_000)
 		n.bucket.Fail(errors.New("access denied"))
-		wantError(t, n.start(), "access denied")
+		wantError(t, newNode(t, n.bucket).start(), "access denied")
+		must(t, n.start())
+		wantError(t, n.Outage(), "access denied")
 		n.bucket.Fail(tier.ErrUnreachable)
 		wantError(t, newNode(t, n.bucket).start(), "unreachable")
 		must(t, n.start())

@@ -15,7 +15,7 @@ import (
 // claimFile is the local half of a claim. It is durable before the owner record is written, so only a stale copy is behind the record.
 type claimFile struct {
 	Store     string   `json:"store"`
-	Location  string   `json:"location"` // where the record was last written
+	Location  string   `json:"location"` // the last location that has passed the checks of a start
 	Inode     uint64   `json:"inode"`    // of the anchor
 	Mount     string   `json:"mount"`    // the boot id and the device on which no rival has appeared
 	Runs      []string `json:"runs"`     // whose record may be the stored one, newest last

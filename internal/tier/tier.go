@@ -56,7 +56,7 @@ type progress struct {
 	wake              chan struct{} // capacity 1
 }
 
-// Open checks that the location can be read, written, listed and deleted from. An outage of the last run's location is no error.
+// Open checks that the location can be read, written, listed and deleted from. Any failure of the last run's location is only an outage.
 func Open(site Site, o Options) (*Tier, error) {
 	t, err := open(site, o)
 	if err != nil {
@@ -80,9 +80,14 @@ func open(site Site, o Options) (*Tier, error) {
 	t.store = t.claim.file.Store
 	known := t.claim.file.Location == o.Location
 	outage := t.checkRights(hasStubs)
-	temporary := errors.Is(outage, ErrUnreachable) || errors.Is(outage, errNoRecord)
-	if outage != nil && !(known && temporary) {
+	if outage != nil && (!known || errors.Is(outage, errRival)) {
 		return nil, outage
+	}
+	if !known {
+		err = t.claim.confirmLocation()
+		if err != nil {
+			return nil, err
+		}
 	}
 	pages, err := openCache(site, o.LocalBytes/cacheShares)
 	if err != nil {

@@ -18,7 +18,7 @@ func isMissing(err error) bool {
 // unreachable keeps only the text of its cause, which must not be taken for an error of the data directory.
 func unreachable(cause error) error { return fmt.Errorf("%w: %s", tier.ErrUnreachable, cause.Error()) }
 
-// fullError counts as temporary, so that a node can start with a full tier and read it.
+// fullError counts as temporary, because deletions or a higher quota end it.
 type fullError struct{ cause error }
 
 func (fullError) Unwrap() error { return tier.ErrUnreachable }
