@@ -110,6 +110,8 @@ type Options struct {
 	// TierOutage returns why the storage tier of Store is unreachable at present, and does not wait; nil: there is no tier.
 	// Only the rows of keys and elements may be in a tier. All other rows, including the rows of databases, must stay readable.
 	TierOutage func() error
+	// ProbeTier begins a check of the tier, whose result TierOutage returns later. It must not block, and may be nil.
+	ProbeTier func()
 	// ResumableScrub keeps the schedule and the position of scrubs across restarts; nil: a scrub begins within an hour of each start.
 	ResumableScrub maintain.ResumableFiles
 	// Checkpoints lets the cluster recognise an old copy of this node's disk; nil: the node keeps no checkpoints.

@@ -86,7 +86,8 @@ const (
 	Tier Question = nested | 69
 	// Clients: JSON with a CLIENT LIST, KILL or UNBLOCK -> JSON with a page of its result on the Sentinel data port; nothing if there is none
 	Clients Question = nested | 70
-	// Vitals: -> full u8 | sync in ns u64 | log write in ns u64 | lag in ns u64
+	// Vitals: probe the tier u8 -> full u8 | sync in ns u64 | log write in ns u64 | lag in ns u64 | sickness.Tier u8
+	// Release 0.4 omits and ignores both bytes about the tier.
 	Vitals Question = nested | 80
 	// Behind: -> u8, 1 if the asked node knows of writes that the asking node has missed
 	Behind Question = nested | 81

@@ -325,6 +325,7 @@ func startCluster(cfg conf.Config, n *Node) (*cluster.Node, error) {
 		Now:               wallClock(),
 		Disk:              engine.Warmer{Store: n.store},
 		TierOutage:        tierOutage(n.store),
+		ProbeTier:         tierProbe(n.store),
 		WriteStall:        engine.WriteStalls{Store: n.store}.Current,
 		Questions:         n.sentinel.prepare(cfg, n),
 	}

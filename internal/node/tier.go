@@ -44,3 +44,11 @@ func tierOutage(store *engine.Store) func() error {
 	}
 	return nil
 }
+
+// tierProbe returns cluster.Options.ProbeTier.
+func tierProbe(store *engine.Store) func() {
+	if t := engine.TierOf(store); t != nil {
+		return t.Probe
+	}
+	return nil
+}

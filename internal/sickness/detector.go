@@ -13,6 +13,8 @@ const (
 	window, slowSamples = 5, 4
 	// stuckSamples is how many samples in a row must show a full or hanging disk. Equal nodes fill up within that time.
 	stuckSamples = 2
+	// tierSamples is the same for an unreachable tier. Peers need up to 3 seconds to notice a shared outage, and 5 to notice its end.
+	tierSamples = 5
 	// A node recovers after firstCalm samples without a symptom. Each relapse within relapseWithin doubles that, up to longestCalm,
 	// because a node may look well only while it is avoided.
 	firstCalm, longestCalm, relapseWithin = 5, 320, 600
@@ -32,17 +34,28 @@ const (
 	unknownDelay = 100 * time.Millisecond
 )
 
+// Tier says whether a node can read its cold keys. Peers exchange the values, so they are permanent.
+type Tier uint8
+
+// The states of a storage tier.
+const (
+	TierUnknown Tier = iota // release 0.4 does not report its tier
+	TierUp                  // also on a node that has no tier
+	TierDown
+)
+
 // Vitals are the measurements of one node.
 type Vitals struct {
 	Full bool          // the store refuses writes
 	Sync time.Duration // of a small synced write; if one is under way, at least its age
 	Log  time.Duration // of a write to the log. It usually needs no sync, so a stall stands out more than in Sync
 	Lag  time.Duration // how late a timer wakes a goroutine, on average
+	Tier Tier
 }
 
 // Suspicious reports whether the vitals could show a symptom, so that those of the peers are needed.
 func (v Vitals) Suspicious() bool {
-	return v.Full || max(v.Sync, v.Log) >= slowSync || v.Lag >= starvedLag
+	return v.Full || v.Tier == TierDown || max(v.Sync, v.Log) >= slowSync || v.Lag >= starvedLag
 }
 
 // Sample is what a node knows after one Interval.
@@ -75,7 +88,7 @@ func (d *Detector) Recent() Vitals {
 		sum.Sync, sum.Log, sum.Lag = sum.Sync+v.Sync, sum.Log+v.Log, sum.Lag+v.Lag
 	}
 	last := d.recent[0]
-	return Vitals{Full: last.Full, Sync: max(last.Sync, sum.Sync/window), Log: max(last.Log, sum.Log/window), Lag: max(last.Lag, sum.Lag/window)}
+	return Vitals{Full: last.Full, Tier: last.Tier, Sync: max(last.Sync, sum.Sync/window), Log: max(last.Log, sum.Log/window), Lag: max(last.Lag, sum.Lag/window)}
 }
 
 // Step takes the next sample, and returns the node's state.
@@ -83,7 +96,7 @@ func (d *Detector) Step(s Sample) State {
 	copy(d.recent[1:], d.recent[:])
 	d.recent[0] = s.Vitals
 	symptom := d.symptomOf(s)
-	if s.Busy && symptom != DiskFull && symptom != Healthy {
+	if s.Busy && symptom != DiskFull && symptom != TierUnreachable && symptom != Healthy {
 		return d.state
 	}
 	copy(d.symptoms[1:], d.symptoms[:])
@@ -117,6 +130,8 @@ func (d *Detector) symptomOf(s Sample) State {
 		return DiskFull
 	case s.Sync >= hangingSync && exceeds(s.Sync, explained, usual.Sync):
 		return DiskHanging
+	case s.Tier == TierDown && mostReachTier(s.Peers):
+		return TierUnreachable
 	case s.CPU < workingCPU && exceeds(s.Lag, starvedLag, usual.Lag):
 		return CPUStarved
 	case exceeds(s.Sync, max(slowSync, explained), usual.Sync), exceeds(s.Log, max(slowSync, explained), usual.Log):
@@ -128,16 +143,24 @@ func (d *Detector) symptomOf(s Sample) State {
 // lasts reports whether the latest symptom makes the node sick, or changes the cause of its sickness.
 func (d *Detector) lasts() bool {
 	latest, count := d.symptoms[0], 0
+	if latest == TierUnreachable {
+		return d.repeats(tierSamples)
+	}
 	stuck := latest == DiskFull || latest == DiskHanging
-	if stuck && !slices.ContainsFunc(d.symptoms[:stuckSamples], func(s State) bool { return s != latest }) {
+	if stuck && d.repeats(stuckSamples) {
 		return true
 	}
 	for _, s := range d.symptoms {
-		if s == latest || s != Healthy && !d.state.Impaired() {
+		if s == latest || s != Healthy && s != TierUnreachable && !d.state.Impaired() {
 			count++
 		}
 	}
 	return count >= slowSamples
+}
+
+// repeats reports whether the last samples have all shown the same symptom.
+func (d *Detector) repeats(samples int) bool {
+	return !slices.ContainsFunc(d.symptoms[:samples], func(s State) bool { return s != d.symptoms[0] })
 }
 
 func (d *Detector) sicken(cause State) {
@@ -149,6 +172,20 @@ func (d *Detector) sicken(cause State) {
 		d.needCalm = firstCalm
 	}
 	d.state, d.age = cause, 0
+}
+
+// mostReachTier counts only the peers that report their tier.
+func mostReachTier(peers []Vitals) bool {
+	lead := 0
+	for _, p := range peers {
+		switch p.Tier {
+		case TierUp:
+			lead++
+		case TierDown:
+			lead--
+		}
+	}
+	return lead > 0
 }
 
 // median returns the vitals that more than half of the peers are at least as good as.

@@ -11,12 +11,14 @@ func play(samples string) string {
 	const ms = time.Millisecond
 	well, full := Vitals{Sync: 2 * ms, Lag: ms}, Vitals{Full: true}
 	slow, hangs, starved := Vitals{Sync: 200 * ms}, Vitals{Sync: 3000 * ms}, Vitals{Sync: 300 * ms, Lag: 200 * ms}
+	up, down, old := Vitals{Tier: TierUp}, Vitals{Tier: TierDown}, Vitals{}
 	among := func(own Vitals, peers ...Vitals) Sample { return Sample{Vitals: own, Peers: peers} }
 	meaning := map[rune]Sample{
 		'.': among(well, well, well), 'b': {Vitals: well, Behind: true},
 		'f': among(full, well, well), 's': among(slow, well, well), 'h': among(hangs, well, well), 'c': among(starved, well, well),
 		'F': among(full, well, full), 'S': among(slow, well, slow), 'H': among(hangs, hangs, hangs), 'C': among(starved, starved, starved),
 		'5': among(slow, well, slow, well, well), 'm': among(Vitals{Sync: 30 * ms}, well, well), '?': among(slow), '!': among(hangs),
+		't': among(down, up, old), 'T': among(down, up, down), 'O': among(down, old, old), 'l': {Vitals: down, Peers: []Vitals{up}, Busy: true},
 		'q': {Vitals: slow, Peers: []Vitals{well, well}, Queue: 20 * ms},
 		'o': {Vitals: starved, Peers: []Vitals{well, well}, CPU: 0.6},
 		'w': among(Vitals{Sync: 200 * ms, Log: 100 * ms}, slow, slow),
@@ -25,7 +27,7 @@ func play(samples string) string {
 	var d Detector
 	var states []byte
 	for _, s := range samples {
-		states = append(states, ".fshcu"[d.Step(meaning[s])])
+		states = append(states, ".fshcut"[d.Step(meaning[s])])
 	}
 	return string(states)
 }
@@ -36,6 +38,11 @@ func TestDetector(t *testing.T) {
 		{"a slow disk", "ss.ss", "....s"},
 		{"a disk that begins to hang", "shh", "..h"},
 		{"too little CPU also delays syncs", "cccc", "...c"},
+		{"an unreachable tier, also during large operations", "ttllt......", "....tttttu."},
+		{"the peers notice a shared outage late", "ttttTTTTT", "........."},
+		{"the peers lose their tiers later", "tttttTTTTTT", "....tttttu."},
+		{"no peer reports its tier", "OOOOOO", "......"},
+		{"a short outage and a slow sync", "ttts", "...."},
 		{"hiccups", "sss..ccc..h.f", "............."},
 		{"pauses of the process", "pp...", "....."},
 		{"half of the peers are no better", "fFFFSSSSHHHHCCCC", "................"},

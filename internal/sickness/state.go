@@ -5,12 +5,13 @@ type State uint8
 
 // The states.
 const (
-	Healthy     State = iota
-	DiskFull          // the store refuses writes: it has too little disk space, or cannot create files
-	DiskSlow          // a synced write takes far longer than at the peers
-	DiskHanging       // a synced write does not return
-	CPUStarved        // the process waits for a processor far longer than its peers
-	CatchingUp        // the cause is gone, and the node is receiving the writes that it has missed
+	Healthy         State = iota
+	DiskFull              // the store refuses writes: it has too little disk space, or cannot create files
+	DiskSlow              // a synced write takes far longer than at the peers
+	DiskHanging           // a synced write does not return
+	CPUStarved            // the process waits for a processor far longer than its peers
+	CatchingUp            // the cause is gone, and the node is receiving the writes that it has missed
+	TierUnreachable       // the node cannot read its storage tier, but most peers can read theirs
 
 	MaxState State = 7
 )
@@ -23,7 +24,7 @@ func (s State) Impaired() bool { return s != Healthy && s != CatchingUp }
 
 // String returns the name that logs, metrics and the admin API use.
 func (s State) String() string {
-	names := [...]string{"healthy", "disk-full", "disk-slow", "disk-hanging", "cpu-starved", "catching-up"}
+	names := [...]string{"healthy", "disk-full", "disk-slow", "disk-hanging", "cpu-starved", "catching-up", "tier-unreachable"}
 	if int(s) >= len(names) {
 		return "sick" // a state of a later release
 	}

@@ -127,6 +127,17 @@ func TestOutageIsTemporaryAndBacksOff(t *testing.T) {
 	}
 }
 
+func TestProbeFindsTheOutageOfAnIdleTier(t *testing.T) {
+	withNode(t, func(t *testing.T, n *node) {
+		n.bucket.Fail(tier.ErrUnreachable)
+		pass(time.Second)
+		must(t, n.Outage())
+		n.Probe()
+		pass(time.Second)
+		wantError(t, n.Outage(), "unreachable")
+	})
+}
+
 func TestAbsentObjectIsDamage(t *testing.T) {
 	withNode(t, func(t *testing.T, n *node) {
 		name, content := n.cold(1, 100_000)

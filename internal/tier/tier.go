@@ -195,6 +195,9 @@ func (t *Tier) Remote(name string) bool { return t.fs.stub(name).Size > 0 }
 // Outage returns nil while the tier answers. The error wraps ErrUnreachable.
 func (t *Tier) Outage() error { return t.breaker.outage() }
 
+// Probe begins a check for an outage, which an idle tier would notice only at its next renewal. It does not wait.
+func (t *Tier) Probe() { poke(t.client.failed) }
+
 // DropReadAhead forgets the bytes of a table that were fetched lately, so the next sequential read sees the object as it is now.
 func (t *Tier) DropReadAhead(name string) { t.reader.extents.forget(t.fs.stub(name).Object) }
 

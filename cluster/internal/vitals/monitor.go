@@ -29,6 +29,9 @@ type Options struct {
 	LogWrite func() time.Duration // sickness.Vitals.Log
 	Probe    func()               // makes an idle node do the write that Sync times
 	Busy     func() bool          // whether this node works on a large operation
+	// TierOutage and ProbeTier are those of cluster.Options, and may be nil.
+	TierOutage func() error
+	ProbeTier  func()
 	// Lacks reports whether this node knows of writes that a peer has missed.
 	Lacks    func(object.NodeID) bool
 	Announce func(sickness.State)
@@ -51,10 +54,14 @@ func New(o Options) *Monitor {
 	m := &Monitor{o: o, peers: survey{view: o.View, asks: o.Asks}}
 	m.recent.Store(new(sickness.Vitals))
 	// Inline, because a busy node refuses other questions. Its peers would then take their own load for a sickness.
-	o.Asks.HandleInline(ask.Vitals, func(from object.NodeID, h wire.Header, _ []byte) {
+	o.Asks.HandleInline(ask.Vitals, func(from object.NodeID, h wire.Header, body []byte) {
 		o.Probe()
+		if parseFlag(body) && o.ProbeTier != nil {
+			o.ProbeTier()
+		}
 		v := *m.recent.Load()
 		v.Full, v.Sync, v.Log = o.Writable() != nil, max(v.Sync, o.Sync()), max(v.Log, o.LogWrite())
+		v.Tier = m.tier()
 		o.Asks.Reply(from, h, wire.StatusOK, appendVitals(nil, v))
 	})
 	o.Asks.Handle(ask.Behind, func(from object.NodeID, _ []byte) ([]byte, error) { return appendFlag(nil, o.Lacks(from)), nil })
@@ -89,15 +96,22 @@ func (m *Monitor) sample(ctx context.Context) (s sickness.Sample) {
 		queued += yield()
 		s.Busy = s.Busy || m.o.Busy()
 	}
-	s.Vitals = sickness.Vitals{Full: m.o.Writable() != nil, Sync: m.o.Sync(), Log: m.o.LogWrite(), Lag: late / naps}
+	s.Vitals = sickness.Vitals{Full: m.o.Writable() != nil, Sync: m.o.Sync(), Log: m.o.LogWrite(), Lag: late / naps, Tier: m.tier()}
 	used, _ := cputime.Used()
 	s.Queue, s.CPU = queued/naps, float64(used-before)/float64(max(1, time.Since(began)))/float64(cores.Limit())
 	if state := m.detector.State(); state.Sick() || s.Suspicious() {
 		m.o.Probe()
-		s.Peers = m.peers.vitals()
+		s.Peers = m.peers.vitals(s.Tier == sickness.TierDown)
 		s.Behind = state == sickness.CatchingUp && m.peers.behind()
 	}
 	return s
+}
+
+func (m *Monitor) tier() sickness.Tier {
+	if m.o.TierOutage != nil && m.o.TierOutage() != nil {
+		return sickness.TierDown
+	}
+	return sickness.TierUp
 }
 
 // announce logs last, since the log may be on a disk that hangs.

@@ -38,15 +38,15 @@ type answer struct {
 	vitals sickness.Vitals
 }
 
-// vitals returns the recent vitals of some peers.
-func (s *survey) vitals() (peers []sickness.Vitals) {
+// vitals returns the recent vitals of some peers. With probeTier they check their tiers, which shows in later answers.
+func (s *survey) vitals(probeTier bool) (peers []sickness.Vitals) {
 	if s.poll == nil {
 		s.poll = s.asks.Poll()
 	}
 	ids, asked := s.reachable(), time.Now()
 	rand.Shuffle(len(ids), func(i, j int) { ids[i], ids[j] = ids[j], ids[i] })
 	for _, id := range ids[:min(len(ids), maxAsked)] {
-		s.poll.Ask(id, ask.Vitals, nil, func(body []byte, err error) {
+		s.poll.Ask(id, ask.Vitals, appendFlag(nil, probeTier), func(body []byte, err error) {
 			if v, ok := parseVitals(body); ok && err == nil {
 				s.answers = append(slices.DeleteFunc(s.answers, func(a answer) bool { return a.from == id }), answer{id, asked, v})
 			}
@@ -66,7 +66,7 @@ func (s *survey) vitals() (peers []sickness.Vitals) {
 func (s *survey) behind() bool {
 	behind := len(s.reachable()) == 0
 	s.asks.AskAll(ask.Behind, nil, sickness.Interval, func(body []byte, err error) {
-		behind = behind || err != nil || bytes.Equal(body, appendFlag(nil, true))
+		behind = behind || err != nil || parseFlag(body)
 	})
 	return behind
 }
@@ -82,16 +82,21 @@ func appendFlag(dst []byte, set bool) []byte {
 	return append(dst, 0)
 }
 
+func parseFlag(body []byte) bool { return bytes.Equal(body, appendFlag(nil, true)) }
+
 func appendVitals(dst []byte, v sickness.Vitals) []byte {
 	dst = appendFlag(dst, v.Full)
 	for _, d := range []time.Duration{v.Sync, v.Log, v.Lag} {
 		dst = binary.BigEndian.AppendUint64(dst, uint64(d))
 	}
-	return dst
+	return append(dst, byte(v.Tier))
 }
 
 func parseVitals(body []byte) (sickness.Vitals, bool) {
 	r := codec.NewReader(body, ask.ErrMalformed)
 	v := sickness.Vitals{Full: r.Uint8() != 0, Sync: time.Duration(r.Uint64()), Log: time.Duration(r.Uint64()), Lag: time.Duration(r.Uint64())}
+	if r.Len() > 0 {
+		v.Tier = sickness.Tier(r.Uint8())
+	}
 	return v, r.Err() == nil
 }

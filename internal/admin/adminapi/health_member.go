@@ -41,6 +41,8 @@ func diagnosis(state string) (why, next string) {
 		return "its disk does not answer", "Check the disk and the kernel log of %s. If the disk has failed, replace the node. Then wait for the ring: " + runWait
 	case sickness.CPUStarved.String():
 		return "it gets too little CPU time", "Raise the CPU limit of %s, or stop other programs on its machine" + then
+	case sickness.TierUnreachable.String():
+		return "it cannot reach its storage tier", "Fix the error that rondo admin tier prints for %s" + then
 	case sickness.CatchingUp.String():
 		return "the cause is gone, and it is receiving the writes that it missed", "Wait until %s has caught up: " + runWait
 	}

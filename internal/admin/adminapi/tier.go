@@ -3,6 +3,8 @@ package adminapi
 import (
 	"context"
 	"encoding/json"
+
+	"github.com/rondokv/rondo/internal/sickness"
 )
 
 // The routes of tiered storage. Each returns a TierStatus. The last two take a TierRequest by POST.
@@ -77,7 +79,9 @@ type Tier struct {
 
 // tiers finds the live members that cannot reach their tier.
 func (j *judgement) tiers(live []Member) {
-	some := where(live, func(m *Member) bool { return m.Tier == TierUnreachable })
+	some := where(live, func(m *Member) bool {
+		return m.Tier == TierUnreachable && m.Sickness != sickness.TierUnreachable.String()
+	})
 	if len(some) > 0 {
 		j.find(Degraded, j.subject(some, "cannot", "cannot")+" reach the storage tier, so commands on cold keys may fail.", "Find the cause: rondo admin tier")
 	}

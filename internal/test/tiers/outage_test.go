@@ -229,8 +229,13 @@ func (r *tieredRing) outageOfOneNode() {
 		}
 	}
 	await(r.t, "the node has noticed its outage", func() bool { return figure(r.t, r.Nodes[0], "unreachable") == 1 })
+	await(r.t, "the other nodes avoid the node", func() bool {
+		page, _ := r.Nodes[1].Page("/metrics")
+		return strings.Contains(string(page), `cause="tier-unreachable"`)
+	})
 	r.proxies[0].set(healthy)
 	r.awaitTier()
+	r.Admin("ring", "wait", "--healthy")
 	r.load.report("one node lacks its tier")
 }
 

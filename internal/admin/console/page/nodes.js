@@ -60,7 +60,7 @@ function versionCell(node) {
 
 const causes = {
   "disk-full": "the disk is full", "disk-slow": "the disk is slow", "disk-hanging": "the disk does not answer",
-  "cpu-starved": "too little CPU time", "catching-up": "catching up",
+  "cpu-starved": "too little CPU time", "tier-unreachable": "tier unreachable", "catching-up": "catching up",
 };
 
 function stateCell(node, figures, ring) {
