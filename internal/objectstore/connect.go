@@ -9,7 +9,6 @@ import (
 	"fmt"
 	"net"
 	"net/http"
-	"net/url"
 	"os"
 	"regexp"
 	"strings"
@@ -31,7 +30,6 @@ const (
 	// clientAttempts is how often the client library tries a request, within about a second. The library also needs an attempt to learn the
 	// bucket's region. Longer outages are left to Retry.
 	clientAttempts  = 3
-	rolePatience    = 2 * time.Second
 	idleConnections = 5
 )
 
@@ -93,50 +91,6 @@ func (o Options) credentials(ctx context.Context, transport *http.Transport) (*c
 		}
 	}
 	return nil, errors.New("there are no S3 credentials: set backup.access-key and backup.secret-key, or AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, or backup.instance-role")
-}
-
-func (o Options) roleCredentials(ctx context.Context, transport *http.Transport) (*credentials.Credentials, error) {
-	// Metadata services use plain HTTP, and a proxy would get the role of its own machine. STS uses TLS, and may need the proxy.
-	direct := transport.Clone()
-	direct.Proxy = func(r *http.Request) (*url.URL, error) {
-		if r.URL.Scheme == "http" {
-			return nil, nil
-		}
-		return transport.Proxy(r)
-	}
-	creds := credentials.New(role{&credentials.IAM{Client: &http.Client{Transport: direct, Timeout: dialTimeout}, Region: o.Region}})
-	if o.FailFast {
-		return creds, nil
-	}
-	err := RetryFor(ctx, rolePatience, func() error {
-		_, err := creds.GetWithContext(nil)
-		if err == nil || os.IsTimeout(errors.Unwrap(err)) { // a second timeout would outlast the wait of the leading node
-			return err
-		}
-		return TransientError{Cause: err}
-	})
-	return creds, err
-}
-
-// role marks the failures of an instance role. Credentials expire, so any request to S3 can end with such a failure.
-type role struct{ *credentials.IAM }
-
-func (r role) RetrieveWithCredContext(c *credentials.CredContext) (credentials.Value, error) {
-	v, err := r.IAM.RetrieveWithCredContext(c)
-	if request := (*url.Error)(nil); errors.As(err, &request) {
-		err = request.Err // without the URL, which may be a secret of the container
-	}
-	if err != nil {
-		return v, roleError{err}
-	}
-	return v, nil
-}
-
-type roleError struct{ cause error }
-
-func (e roleError) Unwrap() error { return e.cause }
-func (e roleError) Error() string {
-	return fmt.Sprintf("got no S3 credentials from the instance role (%v): check that this machine has a role, or turn backup.instance-role off", e.cause)
 }
 
 func (o Options) transport() (*http.Transport, error) {
