@@ -69,17 +69,12 @@ func backupSettings() []Setting {
 				func(text string) (string, bool) { return text, !strings.ContainsRune(text, 0) && !hasPrivateKey(text) }),
 		}, {
 			Name: "backup.endpoint", Group: groupBackup, Secret: true, Private: true,
-			Doc: "URL of the S3 server. Not set: `AWS_ENDPOINT_URL_S3`, `AWS_ENDPOINT_URL`, or Amazon S3.",
-			codec: textCodec(KindText, "a URL without a user or a path, such as https://s3.example.com:9000", func(c *Config) *string { return &c.BackupEndpoint },
-				func(text string) (string, bool) {
-					_, ok := Endpoint(text)
-					return text, ok || text == ""
-				}),
+			Doc:   "URL of the S3 server. Not set: `AWS_ENDPOINT_URL_S3`, `AWS_ENDPOINT_URL`, or Amazon S3.",
+			codec: s3Endpoint(func(c *Config) *string { return &c.BackupEndpoint }),
 		}, {
 			Name: "backup.region", Group: groupBackup, Private: true,
-			Doc: "Region of the bucket. Not set: `AWS_REGION`, `AWS_DEFAULT_REGION`, or the region that the server reports.",
-			codec: textCodec(KindText, "the name of a region, such as eu-west-1", func(c *Config) *string { return &c.BackupRegion },
-				func(text string) (string, bool) { return text, !strings.ContainsAny(text, " /\n") }),
+			Doc:   "Region of the bucket. Not set: `AWS_REGION`, `AWS_DEFAULT_REGION`, or the region that the server reports.",
+			codec: s3Region(func(c *Config) *string { return &c.BackupRegion }),
 		}, {
 			Name: "backup.ca", Group: groupBackup, Private: true,
 			Doc:   "Authorities that sign the certificate of the S3 server, in PEM, in addition to those of the system. Not set: `AWS_CA_BUNDLE`.",
@@ -94,7 +89,7 @@ func backupSettings() []Setting {
 			codec: password(1024, func(c *Config) *string { return &c.BackupSecretKey }),
 		}, {
 			Name: "backup.instance-role", Group: groupBackup, Private: true,
-			Doc:   "Get S3 credentials from the role of the EC2 instance, the ECS task or the Kubernetes service account. Without this setting, Rondo never contacts a metadata service.",
+			Doc:   "Get S3 credentials from the role of the EC2 instance, the ECS task or the Kubernetes service account. Without this setting or `tier.instance-role`, Rondo never contacts a metadata service.",
 			codec: boolean(func(c *Config) *bool { return &c.BackupInstanceRole }),
 		}, {
 			Name: "backup.virtual-host", Group: groupBackup, Private: true,
@@ -102,32 +97,19 @@ func backupSettings() []Setting {
 			codec: boolean(func(c *Config) *bool { return &c.BackupVirtualHost }),
 		}, {
 			Name: "backup.encryption", Group: groupBackup, Private: true,
-			Doc: "Server-side encryption that each upload asks for: `AES256` or `aws:kms`. Not set: the default of the bucket.",
-			codec: textCodec(KindText, "AES256 or aws:kms", func(c *Config) *string { return &c.BackupEncryption },
-				func(text string) (string, bool) {
-					return text, text == "" || text == EncryptionS3 || text == EncryptionKMS
-				}),
+			Doc:   "Server-side encryption that each upload asks for: `AES256` or `aws:kms`. Not set: the default of the bucket.",
+			codec: s3Encryption(func(c *Config) *string { return &c.BackupEncryption }),
 		}, {
 			Name: "backup.kms-key", Group: groupBackup, Private: true,
-			Doc: "KMS key that encrypts the uploads. It implies `backup.encryption: aws:kms`. Not set: the default key of the S3 server.",
-			codec: textCodec(KindText, "the id or the ARN of a key", func(c *Config) *string { return &c.BackupKMSKey },
-				func(text string) (string, bool) { return text, !strings.ContainsAny(text, " \r\n") }),
+			Doc:   "KMS key that encrypts the uploads. It implies `backup.encryption: aws:kms`. Not set: the default key of the S3 server.",
+			codec: kmsKey(func(c *Config) *string { return &c.BackupKMSKey }),
 		},
 	}
 }
 
-// checkBackup returns the settings of backups that do not go together.
-func (c Config) checkBackup() (errs []error) {
-	switch {
-	case c.BackupAccessKey != "" && c.BackupSecretKey == "":
-		errs = append(errs, &Error{Setting: "backup.secret-key", Expected: "a key: backup.access-key and backup.secret-key go together"})
-	case c.BackupAccessKey == "" && c.BackupSecretKey != "":
-		errs = append(errs, &Error{Setting: "backup.access-key", Expected: "a key: backup.access-key and backup.secret-key go together"})
-	case c.BackupAccessKey != "" && c.BackupInstanceRole:
-		errs = append(errs, &Error{Setting: "backup.instance-role", Value: "yes", Expected: "no, since backup.access-key is set"})
+func (c Config) backupS3() s3Settings {
+	return s3Settings{
+		prefix: "backup.", accessKey: c.BackupAccessKey, secretKey: c.BackupSecretKey, instanceRole: c.BackupInstanceRole,
+		encryption: c.BackupEncryption, kmsKey: c.BackupKMSKey,
 	}
-	if c.BackupKMSKey != "" && c.BackupEncryption == EncryptionS3 {
-		errs = append(errs, &Error{Setting: "backup.encryption", Value: c.BackupEncryption, Expected: "aws:kms, since backup.kms-key is set"})
-	}
-	return errs
 }

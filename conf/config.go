@@ -141,6 +141,17 @@ type Config struct {
 	TierLocalBytes int64  // 0 without a tier
 	TierTakeOver   bool
 
+	// The Backup fields of the same names are the defaults of these fields, unless TierEndpoint names another server.
+	TierEndpoint     string
+	TierRegion       string
+	TierCA           string
+	TierAccessKey    string
+	TierSecretKey    string
+	TierInstanceRole bool
+	TierVirtualHost  bool
+	TierEncryption   string
+	TierKMSKey       string
+
 	MemoryLimit int64 // soft limit of the Go runtime; 0 none, Auto before Resolve
 	CacheRows   int64 // row cache; Auto before Resolve
 	CacheBlocks int64 // block cache; Auto before Resolve
@@ -309,7 +320,8 @@ func (c Config) Validate() error {
 		errs = append(errs, err)
 	}
 	errs = append(errs, c.checkTLS()...)
-	errs = append(errs, c.checkBackup()...)
+	errs = append(errs, c.backupS3().check()...)
+	errs = append(errs, c.tierS3().check()...)
 	errs = append(errs, c.checkTier())
 	if c.Founders != "" || c.Join != "" {
 		if err := c.CheckPeers(); err != nil {

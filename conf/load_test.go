@@ -102,9 +102,9 @@ func TestEverySettingByEveryWay(t *testing.T) {
 			text = "age1" + strings.Repeat("q", 58)
 		case s.Name == "backup.to":
 			text = "s3://bucket/x"
-		case s.Name == "backup.encryption":
+		case s.Name == "backup.encryption", s.Name == "tier.encryption":
 			text = EncryptionKMS
-		case s.Name == "backup.endpoint":
+		case s.Name == "backup.endpoint", s.Name == "tier.endpoint":
 			text = "https://s3.test"
 		case s.Name == "keyspaces":
 			text = `[{prefix: "a:", read: one}]`

@@ -10,7 +10,7 @@ func tierSettings() []Setting {
 	return []Setting{
 		{
 			Name: "tier.location", Group: groupTier,
-			Doc: "Storage for cold data: an existing directory, or `s3://bucket/prefix`. Nodes can share a location. S3 is reached with `backup.endpoint` and the other connection settings of backups. Not set: all data stays in `dir`. See [tiered storage](tier.md).",
+			Doc: "Storage for cold data: an existing directory, or `s3://bucket/prefix`. Nodes can share a location. Not set: all data stays in `dir`. See [tiered storage](tier.md).",
 			codec: textCodec(KindText, ExpectLocation, func(c *Config) *string { return &c.TierLocation }, func(text string) (string, bool) {
 				if text == "" {
 					return "", true
@@ -26,6 +26,55 @@ func tierSettings() []Setting {
 			Doc:   "Use the node's objects in `tier.location` although the data directory was copied or moved to another disk, or although the location was emptied. The original directory must never run again. For one start only.",
 			codec: boolean(func(c *Config) *bool { return &c.TierTakeOver }),
 		},
+	}
+}
+
+func tierS3Settings() []Setting {
+	return []Setting{
+		{
+			Name: "tier.endpoint", Group: groupTier, Secret: true, Private: true,
+			Doc:   "URL of the tier's S3 server. Not set: the server of backups. On that server, the settings below default to those of backups. On another server, the tier needs [its own credentials](tier.md#use-another-server-or-key).",
+			codec: s3Endpoint(func(c *Config) *string { return &c.TierEndpoint }),
+		}, {
+			Name: "tier.region", Group: groupTier, Private: true,
+			Doc:   "Region of the tier's bucket.",
+			codec: s3Region(func(c *Config) *string { return &c.TierRegion }),
+		}, {
+			Name: "tier.ca", Group: groupTier, Private: true,
+			Doc:   "Authorities that sign the certificate of the tier's S3 server, in PEM, in addition to those of the system.",
+			codec: filePath("the path of a file", true, func(c *Config) *string { return &c.TierCA }),
+		}, {
+			Name: "tier.access-key", Group: groupTier, Secret: true, Private: true,
+			Doc:   "Access key id for the tier's bucket.",
+			codec: password(1024, func(c *Config) *string { return &c.TierAccessKey }),
+		}, {
+			Name: "tier.secret-key", Group: groupTier, Secret: true, Private: true,
+			Doc:   "Secret key of `tier.access-key`.",
+			codec: password(1024, func(c *Config) *string { return &c.TierSecretKey }),
+		}, {
+			Name: "tier.instance-role", Group: groupTier, Private: true,
+			Doc:   "Get the tier's credentials from the role of the EC2 instance, the ECS task or the Kubernetes service account.",
+			codec: boolean(func(c *Config) *bool { return &c.TierInstanceRole }),
+		}, {
+			Name: "tier.virtual-host", Group: groupTier, Private: true,
+			Doc:   "Always put the tier's bucket into the host name.",
+			codec: boolean(func(c *Config) *bool { return &c.TierVirtualHost }),
+		}, {
+			Name: "tier.encryption", Group: groupTier, Private: true,
+			Doc:   "Server-side encryption that each upload to the tier asks for.",
+			codec: s3Encryption(func(c *Config) *string { return &c.TierEncryption }),
+		}, {
+			Name: "tier.kms-key", Group: groupTier, Private: true,
+			Doc:   "KMS key that encrypts the uploads to the tier. It implies `tier.encryption: aws:kms`.",
+			codec: kmsKey(func(c *Config) *string { return &c.TierKMSKey }),
+		},
+	}
+}
+
+func (c Config) tierS3() s3Settings {
+	return s3Settings{
+		prefix: "tier.", accessKey: c.TierAccessKey, secretKey: c.TierSecretKey, instanceRole: c.TierInstanceRole,
+		encryption: c.TierEncryption, kmsKey: c.TierKMSKey,
 	}
 }
 

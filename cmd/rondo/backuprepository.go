@@ -39,11 +39,14 @@ variables, or the standard AWS variables and credentials file.`,
 type repositoryFlags struct {
 	p      process
 	asJSON bool
+	ofTier bool // the command also takes the S3 settings of the tier
 }
 
 func (o *repositoryFlags) bind(cmd *cobra.Command) *cobra.Command {
 	cmd.Flags().BoolVar(&o.asJSON, "json", false, "print the result as JSON")
-	conf.BindSome(cmd.Flags(), isRepositorySetting)
+	conf.BindSome(cmd.Flags(), func(s conf.Setting) bool {
+		return isRepositorySetting(s) || o.ofTier && s.Private && strings.HasPrefix(s.Name, "tier.")
+	})
 	cmd.Flags().SortFlags = false
 	return cmd
 }

@@ -23,7 +23,7 @@ func newTierStores(p process) *cobra.Command {
 		Long: `Work on the location of a storage tier: a directory, or s3://bucket/prefix. No node needs to run.
 The location has one store for each data directory. For running nodes, use rondo admin tier.
 
-The S3 endpoint and credentials are the same as for rondo backup.`,
+The S3 endpoint and credentials come from the tier.* settings, and default to those of rondo backup.`,
 		Args: knownCommand,
 		RunE: helpAndFail,
 	}
@@ -81,7 +81,7 @@ func tierOwners(p process, cmd *cobra.Command, args []string) (*location.Locatio
 	if !ok {
 		return nil, nil, fmt.Errorf("name the location: %s. Or give a --config that sets tier.location", conf.ExpectLocation)
 	}
-	l, err := location.Open(cmd.Context(), name, location.Options{S3: objectstore.OptionsOf(settings.Config, p.env)})
+	l, err := location.Open(cmd.Context(), name, location.Options{S3: objectstore.TierOptionsOf(settings.Config, p.env)})
 	if err != nil {
 		return nil, nil, err
 	}
@@ -93,7 +93,7 @@ func tierOwners(p process, cmd *cobra.Command, args []string) (*location.Locatio
 }
 
 func newStoreList(p process) *cobra.Command {
-	o := &repositoryFlags{p: p}
+	o := &repositoryFlags{p: p, ofTier: true}
 	return o.bind(&cobra.Command{
 		Use:     "list [location]",
 		Short:   "List the stores in a location, with their nodes and sizes",
@@ -116,7 +116,7 @@ func newStoreList(p process) *cobra.Command {
 }
 
 func newStoreErase(p process) *cobra.Command {
-	o := &repositoryFlags{p: p}
+	o := &repositoryFlags{p: p, ofTier: true}
 	var store string
 	var confirmed bool
 	cmd := &cobra.Command{

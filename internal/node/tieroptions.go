@@ -21,7 +21,7 @@ func TierOptions(ctx context.Context, cfg conf.Config, env []string, log *slog.L
 		return nil, err
 	}
 	objects, err := location.Open(ctx, cfg.TierLocation, location.Options{
-		S3: objectstore.OptionsOf(cfg, env), OpenFiles: tierFiles(cfg), Prepare: last != cfg.TierLocation || cfg.TierTakeOver,
+		S3: objectstore.TierOptionsOf(cfg, env), OpenFiles: tierFiles(cfg), Prepare: last != cfg.TierLocation || cfg.TierTakeOver,
 	})
 	if err != nil {
 		return nil, fmt.Errorf("tier.location %s: %w", cfg.TierLocation, err)

@@ -30,6 +30,7 @@ type Bucket struct {
 	client *minio.Core
 	name   string
 	prefix string // empty, or it ends with a slash
+	origin origin
 
 	encryption encrypt.ServerSide // may be nil
 	patience   time.Duration      // with one request of a multipart upload

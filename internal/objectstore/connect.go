@@ -36,9 +36,10 @@ const (
 // Connect returns the store of an s3:// location. It sends no request to S3.
 func Connect(ctx context.Context, location string, o Options) (*Bucket, error) {
 	name, prefix, _ := strings.Cut(strings.TrimPrefix(location, "s3://")+"/", "/")
+	setting := o.origin.endpoint.orVariable("endpoint", "AWS_ENDPOINT_URL")
 	endpoint, ok := conf.Endpoint(cmp.Or(o.Endpoint, amazon))
 	if !ok {
-		return nil, errors.New("the S3 endpoint must be a URL without a user or a path: check backup.endpoint and AWS_ENDPOINT_URL")
+		return nil, errors.New("the S3 endpoint must be a URL without a user or a path: check " + setting)
 	}
 	transport, err := o.transport()
 	if err != nil {
@@ -58,9 +59,9 @@ func Connect(ctx context.Context, location string, o Options) (*Bucket, error) {
 	}
 	client, err := minio.NewCore(endpoint.Host, &options)
 	if err != nil {
-		return nil, errors.New("the S3 endpoint has no valid host name: check backup.endpoint and AWS_ENDPOINT_URL")
+		return nil, errors.New("the S3 endpoint has no valid host name: check " + setting)
 	}
-	b := &Bucket{client: client, name: name, prefix: prefix, encryption: encryption}
+	b := &Bucket{client: client, name: name, prefix: prefix, origin: o.origin, encryption: encryption}
 	if !o.FailFast {
 		b.patience = Patience
 	}
@@ -84,6 +85,8 @@ func (o Options) credentials(ctx context.Context, transport *http.Transport) (*c
 		return o.roleCredentials(ctx, transport)
 	case o.AccessKey != "" && o.SecretKey != "":
 		return credentials.NewStaticV4(o.AccessKey, o.SecretKey, o.SessionToken), nil
+	case o.origin.credentials == tierSection:
+		return nil, errors.New("there are no S3 credentials for tier.endpoint, which never gets those of backups: set tier.access-key and tier.secret-key, or tier.instance-role")
 	case o.CredentialsFile != "":
 		creds := credentials.NewFileAWSCredentials(o.CredentialsFile, o.Profile)
 		if v, err := creds.GetWithContext(nil); err == nil && v.AccessKeyID != "" && v.SecretAccessKey != "" {
@@ -112,16 +115,17 @@ func (o Options) transport() (*http.Transport, error) {
 	if o.CAFile == "" {
 		return t, nil
 	}
+	setting := o.origin.ca.orVariable("ca", "AWS_CA_BUNDLE")
 	pem, err := os.ReadFile(o.CAFile)
 	if err != nil {
-		return nil, fmt.Errorf("read the file in backup.ca or AWS_CA_BUNDLE: %w", errors.Unwrap(err)) // without its path
+		return nil, fmt.Errorf("read the file in %s: %w", setting, errors.Unwrap(err)) // without its path
 	}
 	pool, err := x509.SystemCertPool()
 	if err != nil {
 		pool = x509.NewCertPool()
 	}
 	if !pool.AppendCertsFromPEM(pem) {
-		return nil, errors.New("the file in backup.ca or AWS_CA_BUNDLE has no certificate in PEM")
+		return nil, fmt.Errorf("the file in %s has no certificate in PEM", setting)
 	}
 	t.TLSClientConfig.RootCAs = pool
 	return t, nil
@@ -150,11 +154,11 @@ var goodCode = regexp.MustCompile(`^[A-Za-z.]{1,64}$`)
 func (b *Bucket) explain(err error) error {
 	var reply minio.ErrorResponse
 	if !errors.As(err, &reply) {
-		return explainNetwork(err)
+		return b.explainNetwork(err)
 	}
 	if reply.StatusCode == http.StatusNotFound && reply.XMLName.Local == "" {
 		// The library makes up NoSuchKey or NoSuchBucket for any 404, such as that of a proxy without a route.
-		return TransientError{Cause: errors.New("the reply is not of S3 (status 404): check backup.endpoint")}
+		return TransientError{Cause: fmt.Errorf("the reply is not of S3 (status 404): check %s.endpoint", b.origin.endpoint)}
 	}
 	code := reply.Code
 	if !goodCode.MatchString(code) {
@@ -170,7 +174,7 @@ func (b *Bucket) explain(err error) error {
 	case "AccessDenied":
 		return errors.New("the S3 server denies access (AccessDenied): check the credentials, and their rights on the bucket")
 	case "AuthorizationHeaderMalformed", "PermanentRedirect", "InvalidRegion":
-		return fmt.Errorf("the bucket is in another region (%s): check backup.region", code)
+		return fmt.Errorf("the bucket is in another region (%s): check %s.region", code, b.origin.region)
 	case "RequestTimeTooSkewed":
 		return errors.New("the S3 server's clock differs too much from this machine's (RequestTimeTooSkewed)")
 	}
@@ -180,7 +184,7 @@ func (b *Bucket) explain(err error) error {
 	case mayPass(status, code):
 		return TransientError{Cause: fmt.Errorf("the S3 server fails (%s): check its log and its free disk space", code)}
 	}
-	return fmt.Errorf("the S3 server refuses the request (%s): check that backup.endpoint is an S3 server", code)
+	return fmt.Errorf("the S3 server refuses the request (%s): check that %s.endpoint is an S3 server", code, b.origin.endpoint)
 }
 
 // mayPass reports whether an error reply of S3 is worth a retry.
@@ -193,7 +197,7 @@ func mayPass(status int, code string) bool {
 	return status >= 500 || status == http.StatusTooManyRequests || status == http.StatusRequestTimeout
 }
 
-func explainNetwork(err error) error {
+func (b *Bucket) explainNetwork(err error) error {
 	var errno syscall.Errno
 	var timeout net.Error
 	cause := "the connection broke, or the reply is not of S3"
@@ -205,9 +209,9 @@ func explainNetwork(err error) error {
 	case errors.As(err, new(roleError)):
 		return TransientError{Cause: err}
 	case errors.As(err, new(*tls.CertificateVerificationError)):
-		return errors.New("the certificate of the S3 endpoint is not trusted, has expired, or is for another host: check backup.ca and backup.endpoint")
+		return fmt.Errorf("the certificate of the S3 endpoint is not trusted, has expired, or is for another host: check %s.ca and %s.endpoint", b.origin.ca, b.origin.endpoint)
 	case errors.Is(err, http.ErrSchemeMismatch) || errors.As(err, new(tls.RecordHeaderError)):
-		return errors.New("the S3 endpoint does not use TLS: check the scheme of backup.endpoint")
+		return fmt.Errorf("the S3 endpoint does not use TLS: check the scheme of %s.endpoint", b.origin.endpoint)
 	case errors.As(err, new(*net.DNSError)):
 		cause = "its host name cannot be resolved"
 	case errors.As(err, &errno):
@@ -215,5 +219,5 @@ func explainNetwork(err error) error {
 	case errors.As(err, &timeout) && timeout.Timeout():
 		cause = "no answer in time"
 	}
-	return TransientError{Cause: fmt.Errorf("the S3 endpoint is unreachable (%s): check backup.endpoint", cause)}
+	return TransientError{Cause: fmt.Errorf("the S3 endpoint is unreachable (%s): check %s.endpoint", cause, b.origin.endpoint)}
 }

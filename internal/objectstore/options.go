@@ -26,9 +26,32 @@ type Options struct {
 	Connections int
 	// FailFast leaves outages of more than about a second to the caller. Connect then does not ask for the instance role yet.
 	FailFast bool
+
+	origin origin
 }
 
-// OptionsOf returns the options in a node's settings. The standard AWS variables in env, as os.Environ gives it, fill the gaps.
+// origin says from which settings the options come, so that an error names the setting to correct.
+type origin struct{ endpoint, region, ca, credentials section }
+
+// section is the first part of a setting's name.
+type section uint8
+
+const (
+	backupSection section = iota
+	tierSection
+)
+
+func (s section) String() string { return [...]string{backupSection: "backup", tierSection: "tier"}[s] }
+
+// orVariable names a setting, and the AWS variable that can replace it. Only the settings of backups have such variables.
+func (s section) orVariable(setting, variable string) string {
+	if s == backupSection {
+		setting += " or " + variable
+	}
+	return s.String() + "." + setting
+}
+
+// OptionsOf returns the options for backups. The standard AWS variables in env, as os.Environ gives it, fill the gaps.
 func OptionsOf(c conf.Config, env []string) Options {
 	vars := map[string]string{}
 	for _, pair := range env {
@@ -54,3 +77,29 @@ func OptionsOf(c conf.Config, env []string) Options {
 	}
 	return o
 }
+
+// TierOptionsOf returns the options for the storage tier. The options for backups fill the gaps only if both use the same server, so
+// their credentials never reach another server.
+func TierOptionsOf(c conf.Config, env []string) Options {
+	o := OptionsOf(c, env)
+	if c.TierEndpoint != "" && !sameEndpoint(c.TierEndpoint, cmp.Or(o.Endpoint, amazon)) {
+		o = Options{Endpoint: c.TierEndpoint, origin: origin{tierSection, tierSection, tierSection, tierSection}}
+	}
+	if c.TierRegion != "" {
+		o.Region, o.origin.region = c.TierRegion, tierSection
+	}
+	if c.TierCA != "" {
+		o.CAFile, o.origin.ca = c.TierCA, tierSection
+	}
+	if c.TierAccessKey != "" || c.TierInstanceRole {
+		o.AccessKey, o.SecretKey, o.SessionToken = c.TierAccessKey, c.TierSecretKey, ""
+		o.InstanceRole, o.origin.credentials = c.TierInstanceRole, tierSection
+	}
+	if c.TierEncryption != "" || c.TierKMSKey != "" {
+		o.Encryption, o.KMSKey = c.TierEncryption, c.TierKMSKey
+	}
+	o.VirtualHost = o.VirtualHost || c.TierVirtualHost
+	return o
+}
+
+func sameEndpoint(a, b string) bool { return strings.TrimSuffix(a, "/") == strings.TrimSuffix(b, "/") }

@@ -30,7 +30,7 @@ func (o Options) roleCredentials(ctx context.Context, transport *http.Transport)
 		return transport.Proxy(r)
 	}
 	iam := &credentials.IAM{Client: &http.Client{Transport: direct, Timeout: dialTimeout}, Region: o.Region}
-	creds := credentials.New(&role{fetch: iam.RetrieveWithCredContext})
+	creds := credentials.New(&role{fetch: iam.RetrieveWithCredContext, section: o.origin.credentials})
 	if o.FailFast {
 		return creds, nil
 	}
@@ -47,7 +47,8 @@ func (o Options) roleCredentials(ctx context.Context, transport *http.Transport)
 // role provides the credentials of an instance role. It renews them in the background, so a slow or failing metadata service affects no request
 // until they expire. The client library calls it under a mutex.
 type role struct {
-	fetch func(*credentials.CredContext) (credentials.Value, error)
+	fetch   func(*credentials.CredContext) (credentials.Value, error)
+	section section
 
 	held    credentials.Value
 	renewAt time.Time
@@ -85,7 +86,7 @@ func (r *role) RetrieveWithCredContext(c *credentials.CredContext) (credentials.
 		err = request.Err // without the URL, which may be a secret of the container
 	}
 	if err != nil {
-		return credentials.Value{}, roleError{err}
+		return credentials.Value{}, roleError{err, r.section}
 	}
 	return r.held, nil
 }
@@ -101,9 +102,12 @@ func (r *role) awaitRenewal() error {
 }
 
 // roleError is a failure of the instance role. Credentials expire, so any request to S3 can end with it.
-type roleError struct{ cause error }
+type roleError struct {
+	cause   error
+	section section
+}
 
 func (e roleError) Unwrap() error { return e.cause }
 func (e roleError) Error() string {
-	return fmt.Sprintf("got no S3 credentials from the instance role (%v): check that this machine has a role, or turn backup.instance-role off", e.cause)
+	return fmt.Sprintf("got no S3 credentials from the instance role (%v): check that this machine has a role, or turn %s.instance-role off", e.cause, e.section)
 }
