@@ -70,6 +70,11 @@ data:
         exit 1
       fi
     fi
+    if [ -n "${STANDALONE:-}" ]; then
+      if [ "$ordinal" = 0 ]; then exec rondo server; fi
+      echo "a standalone release has only one pod. Scale it back to 1" >&2
+      exit 1
+    fi
     if [ "$ordinal" -lt 3 ] && [ -z "$member" ]; then
       exec rondo server --founders "$founders"
     fi
@@ -173,7 +178,8 @@ spec:
     matchLabels: {app.kubernetes.io/name: rondo}
   template:
     metadata:
-      labels: {app.kubernetes.io/name: rondo}
+      labels:
+        app.kubernetes.io/name: rondo
     spec:
       serviceAccountName: rondo
       # Service links would add variables such as RONDO_PORT, which look like settings.
@@ -276,4 +282,4 @@ spec:
       accessModes: [ReadWriteOnce]
       resources:
         requests: {storage: 10Gi}
-# Checksum: f765d247bbbbdca9
+# Checksum: 9d259bdffa484186

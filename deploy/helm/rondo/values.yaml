@@ -15,6 +15,14 @@ imagePullSecrets: []
 replicaCount: 3
 # Makes helm upgrade keep the present number of pods, for autoscalers. It has no effect on helm template.
 autoscaled: false
+# Runs one standalone node in place of a cluster, for a trial. Never change it later.
+standalone: false
+
+# The Service for clients. Outside Kubernetes, only the forwarding port 7379 works.
+service:
+  # ClusterIP, NodePort or LoadBalancer. Empty: the default of Kubernetes.
+  type: ""
+  annotations: {}
 
 # The volume of each pod. Kubernetes refuses a later change: resize the PersistentVolumeClaims instead.
 storage:
@@ -33,7 +41,7 @@ secret: ""
 # The password of the user app is the key user-app of the Secret above.
 users: []
 
-# Further settings of docs/configuration.md, such as {maxmemory: 8gb, consistency.read: ONE}. Put unixsocketperm in quotes.
+# Further settings of docs/configuration.md, such as {maxmemory: 8gb, consistency.read: ONE}. Names can be nested. Put unixsocketperm in quotes.
 # They are stored in a ConfigMap, so use extraEnv for secrets.
 settings: {}
 
@@ -80,6 +88,17 @@ backup:
   resources:
     requests: {cpu: 50m, memory: 128Mi}
 
+# Moves cold data off the volumes. See docs/tier.md, also before you turn it off.
+tier:
+  # s3://bucket/prefix, or a directory of extraVolumeMounts.
+  location: ""
+  # How much data stays on each volume, such as 6gb: at most 60% of storage.size.
+  localBytes: ""
+  # The URL of the S3 server. Empty: the server of backups. tier.region and the other S3 settings go into settings.
+  endpoint: ""
+  # The Secret with the keys access-key and secret-key. Empty: the credentials of backups, but only for the server of backups.
+  credentialsSecret: ""
+
 monitoring:
   # A PodMonitor for the Prometheus Operator.
   podMonitor: false
@@ -94,6 +113,7 @@ terminationGracePeriodSeconds: 7200
 
 serviceAccountAnnotations: {}
 podAnnotations: {}
+podLabels: {}
 
 # These values apply to the nodes and to the backup job.
 podSecurityContext:

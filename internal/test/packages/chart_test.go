@@ -45,7 +45,13 @@ func TestChartRefusesMistakes(t *testing.T) {
 		{"users[0].name=app", "rules"},
 		{"users[0].name=default,users[0].rules=off", "exists already"},
 		{"settings.dir=/tmp", "manages the setting dir"},
-		{"settings.tls.required=yes", "got object"},
+		{"settings.tls.required=yes", "manages the setting tls.required"},
+		{"settings.tier.secret-key=a", "manages the setting tier.secret-key"},
+		{"tier.location=s3://cold", "needs both"},
+		{"tier.credentialsSecret=a", "needs both"},
+		{"tier.location=s3://cold,tier.localBytes=6Gi", "does not match"},
+		{"tier.location=s3://cold,tier.localBytes=6gb,settings.tier.local-bytes=1gb", "would override"},
+		{`podLabels.app\.kubernetes\.io/name=a`, "manages the label"},
 		{"settings.unixsocketperm=432", "in quotes"},
 		{"backup.s3=s3://a,backup.claim=b", "only one of"},
 		{"backup.credentialsSecret=a", "need a repository"},
@@ -55,6 +61,26 @@ func TestChartRefusesMistakes(t *testing.T) {
 	} {
 		if _, err := try("helm", "template", "rondo", checkout(chart), "--set", c.values); err == nil || !strings.Contains(err.Error(), c.want) {
 			t.Errorf("%s: got %v, want an error with %q", c.values, err, c.want)
+		}
+	}
+}
+
+func TestChartRendersItsValues(t *testing.T) {
+	needFullRun(t, "helm")
+	const tier = "tier.location=s3://cold,tier.localBytes=6gb,"
+	for _, c := range []struct{ values, want string }{
+		{tier + "backup.credentialsSecret=a", `RONDO_TIER_LOCAL_BYTES, value: "6gb"`},
+		{tier + "tier.endpoint=https://s3.test", `RONDO_TIER_ENDPOINT, value: "https://s3.test"`},
+		{tier + "tier.credentialsSecret=a", `RONDO_TIER_SECRET_KEY, valueFrom: {secretKeyRef: {name: "a"`},
+		{"settings.tier.location=s3://cold,settings.tier.local-bytes=6gb,backup.credentialsSecret=a", "local-bytes: 6gb"},
+		{"podLabels.team=shop", "team: shop"},
+		{"service.type=NodePort", "type: NodePort"},
+		{"standalone=true", "replicas: 1\n"},
+		{"standalone=true,replicaCount=0", "replicas: 0\n"},
+		{"tier=null,service=null,podLabels=null,standalone=null", "replicas: 3\n"}, // as after --reuse-values from release 0.4
+	} {
+		if out := run(t, "helm", "template", "rondo", checkout(chart), "--set", c.values); !strings.Contains(out, c.want) {
+			t.Errorf("%s: the objects lack %q", c.values, c.want)
 		}
 	}
 }
@@ -71,7 +97,7 @@ func TestChartKeepsTheMeaningOfSettings(t *testing.T) {
 		t.Errorf("an octal mode without quotes: %v", err)
 	}
 	for _, mode := range []string{`"0660"`, "660"} {
-		out, err := render("durability: no, repair.interval: off, pipeline-order: off, transfer.rate: off, unixsocketperm: " + mode)
+		out, err := render("durability: no, repair: {interval: off}, pipeline-order: off, transfer.rate: off, unixsocketperm: " + mode)
 		must(t, err)
 		var hooks struct{ Data map[string]string }
 		must(t, yaml.Unmarshal([]byte(out), &hooks))

@@ -21,3 +21,18 @@ with a second label for that, the release rondo would select the pods of all rel
 {{- define "rondo.clientSecret" -}}
 {{ .Values.tls.clients.secret | default (print (include "rondo.name" .) "-client-tls") | quote }}
 {{- end }}
+
+{{/* The dotted names of a map of settings, which may be nested, as a JSON array. */}}
+{{- define "rondo.settingNames" -}}
+{{- $names := list }}
+{{- range $name, $value := . }}
+{{- if kindIs "map" $value }}
+{{- range include "rondo.settingNames" $value | fromJsonArray }}
+{{- $names = append $names (print $name "." .) }}
+{{- end }}
+{{- else }}
+{{- $names = append $names $name }}
+{{- end }}
+{{- end }}
+{{- toJson $names }}
+{{- end }}

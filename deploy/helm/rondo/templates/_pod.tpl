@@ -41,6 +41,10 @@ securityContext:
 - {name: RONDO_BACKUP_ACCESS_KEY, valueFrom: {secretKeyRef: {name: {{ quote . }}, key: access-key}}}
 - {name: RONDO_BACKUP_SECRET_KEY, valueFrom: {secretKeyRef: {name: {{ quote . }}, key: secret-key}}}
 {{- end }}
+{{- with (.Values.tier).location }}
+- {name: RONDO_TIER_LOCATION, value: {{ quote . }}}
+- {name: RONDO_TIER_LOCAL_BYTES, value: {{ quote $.Values.tier.localBytes }}}
+{{- end }}
 {{- with .Values.extraEnv }}
 {{ toYaml . }}
 {{- end }}

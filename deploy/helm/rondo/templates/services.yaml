@@ -18,7 +18,13 @@ kind: Service
 metadata:
   name: {{ $name }}
   labels: {{ include "rondo.labels" . }}
+  {{- with (.Values.service).annotations }}
+  annotations: {{ toJson . }}
+  {{- end }}
 spec:
+  {{- with (.Values.service).type }}
+  type: {{ . }}
+  {{- end }}
   selector: {{ include "rondo.labels" . }}
   ports:
   - {name: cluster, port: 6379, targetPort: cluster}

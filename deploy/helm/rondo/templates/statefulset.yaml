@@ -4,6 +4,10 @@
 {{- $replicas = lookup "apps/v1" "StatefulSet" .Release.Namespace $name | dig "spec" "replicas" $replicas }}
 {{- end }}
 {{- $annotations := deepCopy (.Values.podAnnotations | default dict) }}
+{{- if .Values.standalone }}
+{{- $replicas = min 1 $replicas }}
+{{- $_ := set $annotations "rondo/standalone" "yes" }}
+{{- end }}
 {{- with .Values.settings }}
 {{- $_ := set $annotations "checksum/settings" (toJson . | sha256sum) }}
 {{- end -}}
@@ -21,7 +25,7 @@ spec:
     matchLabels: {{ include "rondo.labels" . }}
   template:
     metadata:
-      labels: {{ include "rondo.labels" . }}
+      labels: {{- merge (include "rondo.labels" . | fromYaml) (.Values.podLabels | default dict) | toYaml | nindent 8 }}
       {{- with $annotations }}
       annotations: {{ toJson . }}
       {{- end }}
@@ -84,6 +88,16 @@ spec:
         {{- with .Values.backup.publicKeys }}
         - {name: RONDO_BACKUP_PUBLIC_KEYS, value: {{ join "," . | quote }}}
         - {name: RONDO_BACKUP_KEY_FILE, value: /etc/rondo/backup-key/backup.key}
+        {{- end }}
+        {{- with (.Values.tier).endpoint }}
+        - {name: RONDO_TIER_ENDPOINT, value: {{ quote . }}}
+        {{- end }}
+        {{- with (.Values.tier).credentialsSecret }}
+        - {name: RONDO_TIER_ACCESS_KEY, valueFrom: {secretKeyRef: {name: {{ quote . }}, key: access-key}}}
+        - {name: RONDO_TIER_SECRET_KEY, valueFrom: {secretKeyRef: {name: {{ quote . }}, key: secret-key}}}
+        {{- end }}
+        {{- if .Values.standalone }}
+        - {name: STANDALONE, value: "yes"}
         {{- end }}
         {{- include "rondo.env" . | nindent 8 }}
         ports:
