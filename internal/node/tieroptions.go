@@ -26,5 +26,7 @@ func TierOptions(ctx context.Context, cfg conf.Config, env []string, log *slog.L
 	if err != nil {
 		return nil, fmt.Errorf("tier.location %s: %w", cfg.TierLocation, err)
 	}
-	return &tier.Options{Objects: objects, Location: cfg.TierLocation, LocalBytes: cfg.TierLocalBytes, TakeOver: cfg.TierTakeOver, Log: log}, nil
+	return &tier.Options{
+		Objects: objects, Location: cfg.TierLocation, LocalBytes: cfg.TierLocalBytes, Hedge: objects.IsBucket(), TakeOver: cfg.TierTakeOver, Log: log,
+	}, nil
 }

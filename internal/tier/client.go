@@ -30,8 +30,12 @@ type client struct {
 	readBytes, writtenBytes              atomic.Int64
 }
 
-func newClient(objects Objects) *client {
-	return &client{objects: objects, hedger: newHedger(), calls: make(chan struct{}, maxCalls), failed: make(chan struct{}, 1)}
+func newClient(o Options) *client {
+	var hedgeBytes int64
+	if o.Hedge {
+		hedgeBytes = hedgeMemory
+	}
+	return &client{objects: o.Objects, hedger: newHedger(hedgeBytes), calls: make(chan struct{}, maxCalls), failed: make(chan struct{}, 1)}
 }
 
 var errTimeout = fmt.Errorf("%w: no answer in time", ErrUnreachable)

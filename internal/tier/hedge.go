@@ -36,8 +36,9 @@ type hedger struct {
 	failing bool // all attempts of the last read have failed, so more requests would only add to an outage
 }
 
-func newHedger() *hedger {
-	h := &hedger{memory: semaphore.NewWeighted(hedgeMemory)}
+// newHedger takes the limit for the buffers of hedges. With 0, reads are only retried.
+func newHedger(hedgeBytes int64) *hedger {
+	h := &hedger{memory: semaphore.NewWeighted(hedgeBytes)}
 	for class := range h.medians {
 		h.medians[class] = firstMedian << class
 	}

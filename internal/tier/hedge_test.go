@@ -49,7 +49,7 @@ func TestReadsAreRepeatedWithinALimit(t *testing.T) {
 		"an object is gone": {&flaky{nth: 1, err: ErrMissing}, reads, 0},
 	} {
 		synctest.Test(t, func(t *testing.T) {
-			client, bad := newClient(c.storage), int64(0)
+			client, bad := newClient(Options{Objects: c.storage, Hedge: true}), int64(0)
 			for range reads {
 				began := time.Now()
 				data, err := client.read(t.Context(), "key", span{0, pageBytes})

@@ -22,4 +22,4 @@ func LastLocation(dir string) (string, error) {
 }
 
 // WithTimeouts limits the time of each request, even on a hanging mount. After a failure, the request may still use its arguments.
-func WithTimeouts(objects Objects) Objects { return newClient(objects) }
+func WithTimeouts(objects Objects) Objects { return newClient(Options{Objects: objects}) }

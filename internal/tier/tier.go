@@ -19,6 +19,8 @@ type Options struct {
 	Location string // for messages, and to recognise the location of the last run
 	// LocalBytes is the target for tables, stubs and the cache together.
 	LocalBytes int64
+	// Hedge repeats late reads. That helps where another server may answer, but only adds to the queue of a disk.
+	Hedge bool
 	// TakeOver claims the objects although the directory looks like a copy, or the owner record is gone.
 	TakeOver bool
 	Log      *slog.Logger // may be nil
@@ -71,7 +73,7 @@ func open(site Site, o Options) (*Tier, error) {
 	if err != nil {
 		return nil, err
 	}
-	t := &Tier{site: site, location: o.Location, log: cmp.Or(o.Log, slog.New(slog.DiscardHandler)), client: newClient(o.Objects)}
+	t := &Tier{site: site, location: o.Location, log: cmp.Or(o.Log, slog.New(slog.DiscardHandler)), client: newClient(o)}
 	hasStubs := len(stubs) > 0 || site.copiedStub() != ""
 	t.claim, err = openClaim(site, o, t.client, hasStubs)
 	if err != nil {

@@ -74,6 +74,9 @@ func prepare(ctx context.Context, dir string) error {
 	return explainDirectory(objectstore.Directory{Root: dir}.Create(ctx, tier.TablesDir, tier.OwnersDir))
 }
 
+// IsBucket reports whether the location is in S3.
+func (l *Location) IsBucket() bool { return !l.isDir }
+
 // Unused reports whether the location is an existing directory that no node has prepared. An empty mount point looks the same.
 func (l *Location) Unused() bool {
 	dir, ok := l.driver.(objectstore.Directory)
