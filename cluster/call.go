@@ -36,6 +36,7 @@ type Call struct {
 	Earlier *[]*Call
 
 	part        *partition
+	tier        *tierWait    // nil without a storage tier
 	stored      []stored     // batches of Start that Finish waits for
 	pending     bool         // Start left it unfinished: it waits for other nodes
 	open        bool         // no Deadline was set by the caller
@@ -93,7 +94,7 @@ func (c *Call) Reset() {
 		c.coreRequest.Reset()
 	}
 	clear(c.stored)
-	c.Multi, c.MultiRead, c.Bundle, c.Earlier = nil, nil, nil, nil
+	c.Multi, c.MultiRead, c.Bundle, c.Earlier, c.tier = nil, nil, nil, nil, nil
 	c.Present, c.part, c.stored, c.pending, c.several, c.storeWait = 0, nil, c.stored[:0], false, false, 0
 }
 
@@ -138,8 +139,8 @@ func (n *Node) SkipClock(present object.HLC, readings int) object.HLC {
 // Start runs an operation on any keys up to the point where it must wait. Unless the call is Pending then, its order is fixed and its
 // writes are visible. Send the reply only after Finish.
 func (n *Node) Start(c *Call) {
-	if w := n.prefetcher.warmer; w.Cold() {
-		c.warm(w, n.view)
+	if n.prefetcher.warmer.Cold() {
+		c.warm(n)
 	}
 	alone, now := n.view.Alone(), n.Time()
 	n.ticker.Standstill.Check(now)
@@ -160,6 +161,14 @@ func (n *Node) Start(c *Call) {
 		c.Err = ErrOverloaded
 		return
 	}
+	c.startInSlot(n, now, alone)
+	for c.tier != nil && c.tier.fetch(c, c.Err) {
+		c.startInSlot(n, n.Time(), alone)
+	}
+}
+
+// startInSlot begins a call in its partition.
+func (c *Call) startInSlot(n *Node, now dynamo.Time, alone bool) {
 	p := n.partitions.of(c.Slot)
 	present := c.Present
 	if present == 0 {

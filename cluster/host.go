@@ -43,6 +43,9 @@ func (p *partition) rows() object.Rows {
 	if p.left {
 		return p.node.left
 	}
+	if p.tier != nil && p.tier.refuses() {
+		return &p.tier.reader
+	}
 	return p.node.store
 }
 

@@ -35,6 +35,7 @@ type Joint struct {
 	commit object.Commit
 	freed  []stored // batches that the cores stored in addition
 	yield  turnWait
+	tier   *tierWait // may be nil
 
 	earlier *Joint // the previous run of the same call, which lacked a partition
 }
@@ -161,7 +162,7 @@ func (j *Joint) add(p *partition, key object.KeyRef) int {
 	n := j.node
 	if p.alone && (!j.yield.due(n.queues) || n.queues.TurnAt(n.keySecret.KeyHash(key.Name)) == nil) {
 		if added := j.Add(p.core); added {
-			p.present, j.parts = j.parts[0].present, append(j.parts, p)
+			p.present, p.tier, j.parts = j.parts[0].present, j.tier, append(j.parts, p)
 			return len(j.parts) - 1
 		}
 	}
@@ -185,7 +186,7 @@ func (j *Joint) begin(present object.HLC) (done <-chan struct{}) {
 			j.Err = ErrNotAlone
 			return nil
 		}
-		p.present = present
+		p.present, p.tier = present, j.tier
 	}
 	if j.yield.due(j.node.queues) {
 		if done = j.node.turnBefore(j.Op); done != nil {
@@ -208,7 +209,7 @@ func (j *Joint) begin(present object.HLC) (done <-chan struct{}) {
 
 func (j *Joint) unlock() {
 	for _, p := range j.parts {
-		p.mu.Unlock()
+		p.unlock()
 	}
 }
 

@@ -102,6 +102,10 @@ func (c *Call) startJoint(n *Node) {
 		}
 		j.earlier, m.joint = m.joint, j
 		j.start(n)
+		if again := c.tier != nil && c.tier.fetch(c, j.Err); again {
+			j.Reruns = tries
+			continue
+		}
 		if m.Program == nil || j.Err != nil || !m.Program.Elsewhere() {
 			break
 		}
@@ -115,6 +119,9 @@ func (c *Call) startJoint(n *Node) {
 func (c *Call) newJoint() *Joint {
 	j := &Joint{Present: c.Present, yield: turnWait{earlier: c.Earlier}}
 	j.Op, j.Write, j.ReadLevel, j.WriteLevel = c.Op, c.Write, c.ReadLevel, c.WriteLevel
+	if c.tier != nil {
+		j.tier, c.tier.running = c.tier, &j.Request
+	}
 	keys := c.Op.Reads().Keys
 	j.Slots = make([]object.Slot, len(keys), len(keys)+1) // a script may find another key
 	for i := range keys {

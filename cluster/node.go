@@ -152,7 +152,7 @@ func (n *Node) openParts(o *Options) {
 	n.commitWaiters = newCommitWaiters(len(n.partitions))
 	n.prefetcher = prefetcher{partitions: n.partitions, store: n.store, secret: n.secret, warmer: warm.New(o.Disk, n.secret)}
 	if o.TierOutage != nil {
-		n.prefetcher.warmer.UseTier(n.store)
+		n.prefetcher.warmer.UseTier(n.store, func(slot object.Slot, m wire.Message, op dynamo.Op) { newTierWait(n, nil).loadRanges(slot, m, op) })
 	}
 	n.multiReads = newMultiReads(o, n)
 	n.long = &longReads{take: n.store.SnapshotSlot, secret: n.secret, log: n.log, walks: make(chan struct{}, maxWalks)}
@@ -263,6 +263,9 @@ func (n *Node) openPartitions(o *Options) {
 		opts.Limits.CacheGrace = dynamo.Time(o.CacheGrace)
 	}
 	opts.AllUpgraded = func() bool { return n.links == nobody{} || n.pubsub.Upgraded() }
+	if n.Tiered() {
+		opts.WasCold = n.prefetcher.warmer.WasCold
+	}
 	n.spans.opts = &opts
 	n.homes = newHomeDriver(&n.spans, n.parse, n.log)
 	if opts.NoHints {

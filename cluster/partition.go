@@ -17,7 +17,8 @@ import (
 
 // partition drives the core of one partition. It is the unit of locking.
 //
-// The fields that every operation touches come first, in one cache line of the processor.
+// The fields that every operation touches come first, in one cache line of the processor. The size is a multiple of a line's, since
+// partitions lie next to each other.
 type partition struct {
 	mu   sync.Mutex
 	node *Node
@@ -42,7 +43,8 @@ type partition struct {
 	settling atomic.Bool             // a separate goroutine waits for the mutex, to handle durable batches
 
 	// guarded by mu:
-	standstills uint32 // of the node, that the core knows of
+	standstills uint32    // of the node, that the core knows of
+	tier        *tierWait // of the operation that holds the mutex; nil: its reads wait for the tier
 	meter       stepMeter
 	syncsUpTo   uint64 // the latest batch that needs a sync
 	told        uint64 // the core knows that batches up to this number are durable
@@ -53,9 +55,6 @@ type partition struct {
 
 	number     int   // fixed
 	unreadable error // why the partition is not served. Set before the node runs, like core
-
-	// The size is a multiple of a line's: partitions lie next to each other, and each begins one.
-	_ [8]byte
 }
 
 // stored is a batch that the store has taken and that may not be durable yet.
@@ -74,7 +73,7 @@ func (p *partition) begin(c *Call, now dynamo.Time, present object.HLC) (again b
 		return false
 	}
 	waited := p.lock()
-	defer p.mu.Unlock()
+	defer p.unlock()
 	if c.Earlier != nil && p.node.queues.AnyTurn() && p.yieldLocked(c) {
 		present = p.node.clock.Physical()
 	}
@@ -91,6 +90,9 @@ func (p *partition) begin(c *Call, now dynamo.Time, present object.HLC) (again b
 	if c.several {
 		p.core.PrefetchFields()
 		r = c.send()
+	}
+	if c.tier != nil && p.alone {
+		p.tier, c.tier.running = c.tier, r
 	}
 	r.Aside = c.aside
 	w := p.node.workspaces.get()
@@ -385,6 +387,12 @@ func (p *partition) lock() (waited bool) {
 	}
 	p.mu.Lock()
 	return true
+}
+
+// unlock releases the mutex after an operation that may have set tier.
+func (p *partition) unlock() {
+	p.tier = nil
+	p.mu.Unlock()
 }
 
 // enterLocked comes before steps of the core that may run clients' operations, and leaveLocked after them.

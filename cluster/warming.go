@@ -1,7 +1,6 @@
 package cluster
 
 import (
-	"github.com/rondokv/rondo/cluster/internal/view"
 	"github.com/rondokv/rondo/cluster/internal/warm"
 	"github.com/rondokv/rondo/cluster/ring"
 	"github.com/rondokv/rondo/cluster/wire"
@@ -12,21 +11,44 @@ import (
 type Disk = warm.Disk
 
 // warm waits for the rows that the call will read on this node. A cluster's calls on several slots wait in their parts.
-func (c *Call) warm(w *warm.Warmer, v *view.View) {
-	slotOf := func(object.KeyRef) object.Slot { return c.Slot }
+func (c *Call) warm(n *Node) {
+	w, v := n.prefetcher.warmer, n.view
+	c.tier = newTierWait(n, c.Earlier)
 	switch r := v.Ring(); {
 	case c.MultiRead != nil, c.Multi != nil && !v.Alone():
 		return
-	case c.Multi != nil:
-		slotOf = c.Multi.SlotOf
 	case v.Alone():
 	case c.Write && !v.IsPrimary(c.Slot), !r.Holds(r.PartitionOf(ring.Slot(c.Slot)), ring.NodeID(v.ID)):
 		return // it is forwarded
 	}
 	rows := w.Rows()
-	rows.AddOp(c.Op, slotOf)
+	rows.AddOp(c.Op, c.slotOf)
+	if pending := c.tier != nil && w.Fetch(rows); pending {
+		commitEarlier(c.Earlier, n.commitWaiters)
+	}
 	w.Wait(rows)
+	// In a cluster, later steps load the rows too, and these cannot start again.
+	if c.tier != nil && !v.Alone() && warm.HasRanges(c.Op) {
+		c.tier.rehearsalOf(c).Load(new(c.Op.Reads()))
+	}
 	c.Present = 0 // the disk may have taken long
+}
+
+func (c *Call) slotOf(key object.KeyRef) object.Slot {
+	if c.Multi != nil {
+		return c.Multi.SlotOf(key)
+	}
+	return c.Slot
+}
+
+// Tiered reports whether the node has a storage tier, and a Disk to fetch from it.
+func (n *Node) Tiered() bool { return n.prefetcher.warmer.Tiered() && n.prefetcher.warmer.Cold() }
+
+// FetchAhead begins to fetch the row of a key that a pipeline will need, if this node stores it. It does not wait. REQUIRES: Tiered.
+func (n *Node) FetchAhead(key object.KeyRef, slot object.Slot) {
+	if r := n.view.Ring(); r.Holds(r.PartitionOf(ring.Slot(slot)), ring.NodeID(n.id)) {
+		n.prefetcher.warmer.FetchKey(slot, key)
+	}
 }
 
 // warm waits for the rows of a request.

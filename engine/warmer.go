@@ -9,6 +9,9 @@ type Warmer struct{ Store *Store }
 // Misses grows with each block that Get has waited for, and with each block from the storage tier.
 func (w Warmer) Misses() int64 { return w.Store.points.Misses() + w.Store.tiering.fetches() }
 
+// WaitsForTier reports whether any goroutine is reading rows of the storage tier.
+func (w Warmer) WaitsForTier() bool { return w.Store.tiering.on() && w.Store.tiering.tier.Awaited() }
+
 // waits runs read, and reports whether it has waited. It may take a concurrent read of the tier for its own.
 func (w Warmer) waits(read func()) bool {
 	before := w.Store.tiering.fetches()
@@ -54,7 +57,7 @@ func (w Warmer) WatchScan(scan func()) {
 func (w Warmer) needsTables(key []byte) bool {
 	s, keys := w.Store, [][]byte{key}
 	switch {
-	case s.closed.Load(), !foundByKey(key), s.elements.lacks(key):
+	case s.closed.Load(), !foundByKey(key) && !s.tiering.on(), s.elements.lacks(key):
 		return false
 	case s.cache != nil && s.cache.Prefetch(keys) == 0:
 		return false

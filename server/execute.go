@@ -31,7 +31,7 @@ func (s *session) Serve(cmds [][][]byte, readAt int64) (outcome conn.Outcome) {
 	if s.exec.Tracking != nil {
 		s.out.box.Hold() // the batch must be answered before its keys are invalidated
 	}
-	for prefetched := 0; len(cmds) > 0 && !s.out.closing && !s.exec.Panicked; {
+	for prefetched, fetched := 0, 0; len(cmds) > 0 && !s.out.closing && !s.exec.Panicked; {
 		if s.pipe.used >= chunkSteps || s.pipe.held+s.exec.ReplyBytes() >= chunkBytes {
 			s.answer()
 			s.refreshLogin()
@@ -43,12 +43,15 @@ func (s *session) Serve(cmds [][][]byte, readAt int64) (outcome conn.Outcome) {
 		if prefetched <= 0 {
 			prefetched = s.prefetch(cmds)
 		}
+		if s.srv.tier != nil {
+			fetched = s.fetchAhead(cmds, fetched)
+		}
 		n := s.coalesce(cmds)
 		if n == 0 {
 			s.run(cmds[0])
 			n = 1
 		}
-		cmds, prefetched = cmds[n:], prefetched-n
+		cmds, prefetched, fetched = cmds[n:], prefetched-n, fetched-n
 	}
 	s.answer()
 	s.out.flush()

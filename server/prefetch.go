@@ -3,6 +3,7 @@ package server
 import (
 	"github.com/rondokv/rondo/cluster"
 	"github.com/rondokv/rondo/engine/object"
+	"github.com/rondokv/rondo/resp"
 )
 
 // prefetch tells the node the keys of the first commands of a batch, and returns how many commands it has looked at.
@@ -27,6 +28,40 @@ func (s *session) prefetch(cmds [][][]byte) int {
 	s.srv.node.Prefetch(u)
 	s.srv.upcoming.Put(u)
 	return len(cmds)
+}
+
+// tieredNode is a Node that may have a storage tier. See cluster.Node for the contract of each method.
+type tieredNode interface {
+	Tiered() bool
+	FetchAhead(key object.KeyRef, slot object.Slot)
+}
+
+func tierOf(n Node) tieredNode {
+	if t, ok := n.(tieredNode); ok && t.Tiered() {
+		return t
+	}
+	return nil
+}
+
+// fetchWindow is how many commands of a pipeline fetch their keys from the tier together.
+const fetchWindow = 128
+
+// fetchAhead begins to fetch the keys of the commands after the first, except for the first done commands. It returns the new value of done.
+func (s *session) fetchAhead(cmds [][][]byte, done int) int {
+	if !s.login.Authenticated() {
+		return 0
+	}
+	for done = max(done, 1); done < min(len(cmds), fetchWindow); done++ {
+		if resp.EqualFold(cmds[done-1][0], "select") { // the database of the later keys is not known yet
+			break
+		}
+		args := cmds[done]
+		if at := s.srv.table.find(args[0]).firstKey(args); at > 0 && at < len(args) {
+			ref := object.KeyRef{DB: s.db, Name: args[at]}
+			s.srv.tier.FetchAhead(ref, s.srv.opt.Layout.Slot(ref))
+		}
+	}
+	return done
 }
 
 // firstKey returns the place of a command's first key, if that is cheap to tell, else 0. e may be nil.

@@ -51,7 +51,8 @@ type Server struct {
 	scratch      sync.Pool // of *scratch
 	// replyBuffers holds empty buffers (*[]byte) that are too large for a scratch.
 	replyBuffers sync.Pool
-	upcoming     sync.Pool // of *cluster.Upcoming
+	tier         tieredNode // nil without a storage tier
+	upcoming     sync.Pool  // of *cluster.Upcoming
 	totals       counter.Totals
 	levels       counter.Levels
 	executors    *executor.Shared
@@ -112,7 +113,7 @@ func New(o Options) (*Server, error) {
 	if err != nil {
 		return nil, err
 	}
-	s = &Server{opt: o, node: o.Node, keys: o.Keys, log: o.Logger, table: table, conns: conn.NewGroup(o.TLS, o.Logger), closed: make(chan struct{}), drained: make(chan struct{})}
+	s = &Server{opt: o, node: o.Node, tier: tierOf(o.Node), keys: o.Keys, log: o.Logger, table: table, conns: conn.NewGroup(o.TLS, o.Logger), closed: make(chan struct{}), drained: make(chan struct{})}
 	s.conns.Ports, s.sessions.idBase = o.Ports, randomIDBase()
 	s.clientMemory = quota.NewPool()
 	s.connectPushes()

@@ -128,7 +128,8 @@ type townShape struct {
 	timeout         time.Duration // of an operation; 0: the default
 	slots           int           // of a partition; 0: 512
 	sick            oneSick
-	stores          []*memstore.Locked // of the nodes; nil: new stores
+	stores          []*memstore.Locked     // of the nodes; nil: new stores
+	node            func(*cluster.Options) // may be nil
 }
 
 // store returns the store of node i. A store that the test has supplied is never compacted.
@@ -163,7 +164,7 @@ func startTown(t testing.TB, shape townShape, change ...func(*Options)) *town {
 		records := catalog.New(catalog.Options{})
 		engines[i] = script.NewEngine(script.Options{Layout: layout, Catalog: records})
 		w.conflicts = append(w.conflicts, conflict.NewMonitor([]string{"cart:"}, slog.New(slog.DiscardHandler)))
-		n, err := cluster.NewNode(cluster.Options{
+		o := cluster.Options{
 			Store: brokenStore{shape.store(i, &w.meter), &w.broken[i]}, ID: object.NodeID(i + 1), Inc: object.Incarnation(100 + i), Secret: object.Secret{K0: 1, K1: 2},
 			SlotsPerPartition: cmp.Or(shape.slots, 512), RaiseCeiling: func(object.HLC) error { return nil }, Ring: w.ring, Links: street{network.Links(i), w, object.NodeID(i + 1)},
 			HeldDown: func(id object.NodeID) bool { return !w.down[id-1].Load() && w.held.Load() == uint64(id) },
@@ -177,7 +178,11 @@ func startTown(t testing.TB, shape townShape, change ...func(*Options)) *town {
 
 			Errors: StoreErrors(townStoreError), HasRoom: w.hasRoom, Timeout: shape.timeout,
 			Sickness: shape.sick.gossip(), Writable: func() error { return nil },
-		})
+		}
+		if shape.node != nil {
+			shape.node(&o)
+		}
+		n, err := cluster.NewNode(o)
 		if err != nil {
 			t.Fatal(err)
 		}

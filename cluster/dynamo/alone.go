@@ -88,13 +88,13 @@ func (co *coordinator) needsLeader(r *request.Call) bool {
 func (co *coordinator) runHere(r *request.Call, reads *object.ReadSet, load func() error) (object.Stamp, error) {
 	var tries progress.Guard
 	for {
-		r.Steps.ReadOnly = !r.Write
+		r.Steps.ReadOnly, r.InEvaluation = !r.Write, true
 		var stamp object.Stamp
 		err := load()
 		if err == nil {
 			stamp, err = co.evaluate(r, reads)
 		}
-		r.Steps.ReadOnly, r.Exec.In.Load = false, nil
+		r.Steps.ReadOnly, r.InEvaluation, r.Exec.In.Load = false, false, nil
 		again := errors.Is(err, request.ErrReadMore)
 		if again || reads.Open {
 			*reads = r.Reads()

@@ -10,6 +10,7 @@ import (
 	"github.com/rondokv/rondo/cluster/quorum"
 	"github.com/rondokv/rondo/cluster/rows"
 	"github.com/rondokv/rondo/engine/object"
+	"github.com/rondokv/rondo/internal/progress"
 )
 
 // evaluate runs the operation on the view of its request. Of one that writes it returns the stamp, which has a node only if
@@ -157,7 +158,7 @@ func (co *coordinator) Explore(r *request.Call, reads *object.ReadSet) {
 		err := co.LoadView(x, &r.Steps, r.Slot, reads, local.FromData)
 		if err == nil {
 			if hlc, ok := co.Host.Tick(x.Latest(), max(reads.Ticks, 1)); ok {
-				x.In.Load = co.loader(r)
+				x.In.Load = co.explorer(r)
 				x.Step(r.Op, object.Stamp{HLC: hlc, Node: co.Opts.ID, Inc: co.Opts.Inc}, co.Host.Random())
 				x.In.Load = nil
 			}
@@ -167,6 +168,25 @@ func (co *coordinator) Explore(r *request.Call, reads *object.ReadSet) {
 		if err != nil || x.Budget.Err() != nil || !x.Mutation.WantsMore() {
 			return // an error comes again when the rows are gathered
 		}
+	}
+}
+
+// explorer is loader, but stops at a new key in the storage tier if two-phase commit needs no more replicas than the request does.
+func (co *coordinator) explorer(r *request.Call) func(*object.ReadSet) error {
+	load, level := co.loader(r), r.ReadLevel
+	if r.Write {
+		level = r.WriteLevel
+	}
+	if co.Opts.WasCold == nil || !request.IsStrictMajority(level, co.Place.Most()) || !co.Opts.AllUpgraded() {
+		return load
+	}
+	return func(more *object.ReadSet) error {
+		for _, ref := range more.Keys[len(r.Exec.View.Keys):] {
+			if cold := co.Opts.WasCold(object.AppendRowKey(nil, co.Opts.Secret, r.Slot, ref, nil)); cold {
+				return progress.ErrColdKey
+			}
+		}
+		return load(more)
 	}
 }
 

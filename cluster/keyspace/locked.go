@@ -7,7 +7,7 @@ import "github.com/rondokv/rondo/engine/object"
 type Locked struct {
 	Keys      *Keyspace
 	SlotOf    func(key object.KeyRef) object.Slot
-	Tombstone func(slot object.Slot, db uint8) object.Stamp // takes no mutex
+	Tombstone func(slot object.Slot, db uint8) object.Stamp // takes no mutex that the operation holds
 }
 
 // Scan implements object.Keyspace.

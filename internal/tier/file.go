@@ -57,6 +57,8 @@ func (f *file) ReadAt(p []byte, offset int64) (n int, err error) {
 		return f.local.ReadAt(p, offset)
 	}
 	if offset < f.stub.RowBytes && len(p) > 0 {
+		f.fs.awaited.Add(1)
+		defer f.fs.awaited.Add(-1)
 		r := f.request(offset, int64(len(p)))
 		n = int(r.size())
 		err = f.fs.reader.read(r, p[:n])

@@ -5,6 +5,7 @@ import (
 	"maps"
 	"slices"
 	"sync"
+	"sync/atomic"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 	"github.com/zeebo/xxh3"
@@ -15,9 +16,10 @@ import (
 // tableFS shows stubs as whole tables, and knows which objects the store and the open files use.
 type tableFS struct {
 	vfs.FS
-	rows   string
-	reader *reader
-	names  [64]sync.Mutex // a table is opened, linked, replaced and removed under the lock of its name
+	rows    string
+	reader  *reader
+	awaited atomic.Int32   // see Tier.Awaited
+	names   [64]sync.Mutex // a table is opened, linked, replaced and removed under the lock of its name
 
 	mu    sync.Mutex      // after the lock of a name
 	stubs map[string]Stub // of the store, by path

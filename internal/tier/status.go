@@ -21,6 +21,9 @@ type Status struct {
 // Fetches returns Status.CacheMisses, and is cheap.
 func (t *Tier) Fetches() int64 { return t.reader.misses.Load() }
 
+// Awaited reports whether a read of remote rows is under way.
+func (t *Tier) Awaited() bool { return t.fs.awaited.Load() > 0 }
+
 // Status sends no request.
 func (t *Tier) Status() Status {
 	c, claimed := t.client, t.claim.state.Load()

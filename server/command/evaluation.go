@@ -386,20 +386,29 @@ func (x *evaluation) loadWanted() error {
 	return x.fetch(&x.wanted)
 }
 
-// fetch is Input.Load. A wait for other nodes does not count as the time of a script or a batch.
+// fetch is Input.Load. A wait for other nodes or for the tier does not count as the time of a script or a batch.
 func (x *evaluation) fetch(reads *object.ReadSet) error {
-	if !x.remote {
-		return x.in.Load(reads)
+	if x.remote {
+		return x.await(func() error { return x.in.Load(reads) })
 	}
+	err := x.in.Load(reads)
+	if load, slow := errors.AsType[progress.SlowLoad](err); slow {
+		return x.await(load)
+	}
+	return err
+}
+
+// await runs a load with the clocks stopped.
+func (x *evaluation) await(load func() error) error {
 	if w := x.waits; w != nil {
 		began := w.nanos()
 		defer func() { w.waited += w.nanos() - began }()
 	}
 	var err error
 	if x.limiter == nil {
-		err = x.in.Load(reads)
+		err = load()
 	} else {
-		x.limiter.Wait(func() { err = x.in.Load(reads) })
+		x.limiter.Wait(func() { err = load() })
 	}
 	if errors.Is(err, object.ErrGuessed) {
 		x.guesses, err = guesses{made: true}, nil

@@ -4,6 +4,7 @@ import (
 	"errors"
 
 	"github.com/rondokv/rondo/engine/object"
+	"github.com/rondokv/rondo/internal/progress"
 	"github.com/rondokv/rondo/resp"
 )
 
@@ -109,7 +110,8 @@ func (s *Steps) step(op Op, reads *object.ReadSet, random uint64) resp.Value {
 // end ends the evaluation if rows could not be loaded.
 func (s *Steps) end(err error) {
 	if err != nil {
-		panic(more{again: !errors.Is(err, object.ErrElsewhere)})
+		leaves := errors.Is(err, object.ErrElsewhere) || errors.Is(err, progress.ErrColdKey) && s.p != nil && s.p.reach == ReachTry
+		panic(more{again: !leaves})
 	}
 }
 

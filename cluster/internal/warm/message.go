@@ -22,6 +22,13 @@ const (
 	maxParsed = 64 << 10
 )
 
+// ranged is a message that reads ranges of collections, as the arguments of a RangeLoader.
+type ranged struct {
+	slot    object.Slot
+	message wire.Message
+	op      dynamo.Op
+}
+
 func keyLane(ref object.KeyRef) lane { return lane(crc32.ChecksumIEEE(ref.Name)) }
 
 func (r *Rows) follow(l lane) {
@@ -38,6 +45,9 @@ func (r *Rows) addMessage(m wire.Message, to dynamo.Parser) {
 	case *wire.Read:
 		for i := range m.Keys {
 			r.Add(m.Slot, m.Keys[i].Ref, nil)
+			if !m.Hints && (m.Keys[i].Whole || len(m.Keys[i].Runs) > 0) {
+				r.ranged = ranged{slot: m.Slot, message: m}
+			}
 			for _, sub := range m.Keys[i].Elements {
 				r.Add(m.Slot, m.Keys[i].Ref, sub)
 			}
@@ -96,5 +106,8 @@ func (r *Rows) addForward(m *wire.Forward, to dynamo.Parser) {
 	}
 	if op, err := dynamo.ParseForwarded(to, m); err == nil {
 		r.AddOp(op, func(object.KeyRef) object.Slot { return m.Slot })
+		if HasRanges(op) {
+			r.ranged = ranged{m.Slot, m, op}
+		}
 	}
 }

@@ -59,20 +59,28 @@ func NewPool(w *Warmer, running *sync.WaitGroup, deliver func(from object.NodeID
 // Active reports whether messages must be offered to Take.
 func (p *Pool) Active() bool { return p.bytes.Load() > 0 || p.warmer.Cold() }
 
-// Take takes a message that must wait, and reports whether it did. Otherwise the caller delivers it. While storeBusy, the store is not asked.
+// Take takes a message that must wait, and reports whether it did. Otherwise the caller delivers it. While storeBusy, Take does not ask the store.
 //
 // Take waits while the pool is full, so that further messages stay with their senders. It also waits while the disk hangs: the link then
 // answers no pings, and the peers stop using this node.
 func (p *Pool) Take(from object.NodeID, m wire.Message, parser dynamo.Parser, storeBusy bool) bool {
 	r := p.warmer.Rows()
 	r.addMessage(m, parser)
-	if storeBusy {
+	// Only a worker can find out whether a range is cold, or ask a busy store. That detour is worth its cost only with a tier.
+	detour := p.warmer.Tiered() && (storeBusy || r.ranged.message != nil) && p.hasSpareWorkers()
+	if !detour || r.ranged.slot >= object.SlotCount {
+		r.ranged = ranged{}
+	}
+	switch {
+	case !storeBusy:
+		p.warmer.Fetch(r)
+		if p.warmer.Tiered() {
+			r.addScan(m)
+		}
+	case !detour:
 		r.keys = r.keys[:0]
-	} else if p.warmer.Tiered() {
-		r.addScan(m)
 	}
 	p.warmer.left.Add(-1)
-	p.warmer.fetch(r)
 	taken := (r.pending() || p.bytes.Load() > 0) && p.add(from, m, r)
 	if !taken {
 		p.warmer.release(r)
@@ -105,6 +113,13 @@ func (p *Pool) add(from object.NodeID, m wire.Message, r *Rows) bool {
 	return true
 }
 
+// hasSpareWorkers reports whether a message that may be hot would neither queue behind cold messages, nor take their workers.
+func (p *Pool) hasSpareWorkers() bool {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return p.workers < maxWorkers/2
+}
+
 func (p *Pool) hungLocked() bool {
 	limit := hungAfter
 	if p.warmer.Tiered() {
@@ -132,6 +147,9 @@ func (p *Pool) queueLocked(j *job) {
 
 func (p *Pool) work() {
 	for j := p.next(); j != nil; j = p.next() {
+		if p.warmer.Tiered() && len(j.rows.keys) > 1 {
+			p.warmer.Fetch(j.rows) // Take has begun no reads if the store was busy
+		}
 		p.warmer.warm(j.rows)
 		p.endRead()
 		p.deliver(j.from, j.message)

@@ -108,7 +108,7 @@ func TestHangingTierDoesNotStopTheReader(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		disk := &blockedDisk{open: make(chan struct{})}
 		w := New(disk, object.Secret{})
-		w.UseTier(hangingTier{open: disk.open})
+		w.UseTier(hangingTier{open: disk.open}, nil)
 		var running sync.WaitGroup
 		var delivered atomic.Int64
 		p := NewPool(w, &running, func(object.NodeID, wire.Message) { delivered.Add(1) })

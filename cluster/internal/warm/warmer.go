@@ -1,10 +1,12 @@
 package warm
 
 import (
+	"slices"
 	"sync"
 	"sync/atomic"
 
 	"github.com/rondokv/rondo/cluster/dynamo"
+	"github.com/rondokv/rondo/cluster/wire"
 	"github.com/rondokv/rondo/engine/object"
 )
 
@@ -27,6 +29,8 @@ const (
 	// maxRows and maxBytes limit the keys that are warmed for one operation. Further rows are read under the lock.
 	maxRows  = 1024
 	maxBytes = 256 << 10
+	// fetchWindow is how far ahead reads are begun again, since a tier skips the prefetches beyond its limit.
+	fetchWindow = 128
 )
 
 // Warmer brings the rows of operations into memory. It is safe for concurrent use.
@@ -34,6 +38,7 @@ type Warmer struct {
 	disk   Disk
 	secret object.Secret
 	tiered object.Rows // nil without a storage tier
+	ranges RangeLoader // likewise
 
 	misses  atomic.Int64 // of the disk, when Cold last looked
 	left    atomic.Int64 // operations until the node counts as warm
@@ -44,8 +49,11 @@ type Warmer struct {
 // New returns a Warmer. With a nil disk it is never cold.
 func New(disk Disk, secret object.Secret) *Warmer { return &Warmer{disk: disk, secret: secret} }
 
+// RangeLoader fetches the rows of a Read, or those of a Forward with its parsed op. It may wait for the partition's mutex.
+type RangeLoader func(slot object.Slot, m wire.Message, op dynamo.Op)
+
 // UseTier says that some rows of a store are in a storage tier. Call it before any other method.
-func (w *Warmer) UseTier(store object.Rows) { w.tiered = store }
+func (w *Warmer) UseTier(store object.Rows, ranges RangeLoader) { w.tiered, w.ranges = store, ranges }
 
 // Tiered reports whether UseTier was called.
 func (w *Warmer) Tiered() bool { return w.tiered != nil }
@@ -84,7 +92,7 @@ func (w *Warmer) Rows() *Rows {
 
 func (w *Warmer) release(r *Rows) {
 	r.keys, r.bytes, r.lanes, r.ordered = r.keys[:0], r.bytes[:0], r.lanes[:0], false
-	r.span = object.Span{}
+	r.span, r.ranged = object.Span{}, ranged{}
 	w.idle.Put(r)
 }
 
@@ -92,14 +100,14 @@ func (w *Warmer) release(r *Rows) {
 func (w *Warmer) Wait(r *Rows) {
 	w.left.Add(-1)
 	if len(r.keys) > 1 {
-		w.fetch(r) // so the reads overlap
+		w.Fetch(r) // so the reads overlap
 	}
 	w.warm(r)
 	w.release(r)
 }
 
-// fetch begins the reads, and drops the keys that need none.
-func (w *Warmer) fetch(r *Rows) {
+// Fetch begins the reads, drops the keys that need none, and reports whether any key is left.
+func (w *Warmer) Fetch(r *Rows) bool {
 	pending := r.keys[:0]
 	for _, key := range r.keys {
 		if w.disk.Fetch(key) {
@@ -107,6 +115,31 @@ func (w *Warmer) fetch(r *Rows) {
 		}
 	}
 	r.keys = pending
+	return len(pending) > 0
+}
+
+// FetchKey begins to read the row of a key.
+func (w *Warmer) FetchKey(slot object.Slot, ref object.KeyRef) {
+	r := w.Rows()
+	r.Add(slot, ref, nil)
+	w.Fetch(r)
+	w.release(r)
+}
+
+// WasCold waits for a row, and reports whether a Reader would have refused it.
+func (w *Warmer) WasCold(key []byte) bool {
+	r := w.Reader()
+	err := r.warm(key)
+	if err != nil {
+		r.Wait()
+	}
+	return err != nil
+}
+
+// waitsForTier is false if a slow read must have another cause, such as a busy processor.
+func (w *Warmer) waitsForTier() bool {
+	d, ok := w.disk.(interface{ WaitsForTier() bool })
+	return ok && d.WaitsForTier()
 }
 
 // WaitForSpan returns when as many rows of a span are in memory as one step of a comparison reads. REQUIRES: Tiered.
@@ -123,10 +156,16 @@ func (w *Warmer) warm(r *Rows) {
 	if r.span.Lo != nil {
 		w.WaitForSpan(r.span)
 	}
-	for _, key := range r.keys {
+	for i, key := range r.keys {
+		if w.Tiered() && i+fetchWindow < len(r.keys) {
+			w.disk.Fetch(r.keys[i+fetchWindow])
+		}
 		if waited := w.disk.Warm(key); waited {
 			w.left.Store(coolAfter)
 		}
+	}
+	if r.ranged.message != nil {
+		w.ranges(r.ranged.slot, r.ranged.message, r.ranged.op)
 	}
 }
 
@@ -136,6 +175,7 @@ type Rows struct {
 	keys   [][]byte // into bytes
 	bytes  []byte
 	span   object.Span // that a message will scan
+	ranged ranged
 
 	strings bool // keys may have detached strings
 	ordered bool // the rows are those of a message, so lanes is filled
@@ -158,7 +198,7 @@ func (r *Rows) Add(slot object.Slot, ref object.KeyRef, sub []byte) {
 func (r *Rows) AddKey(key []byte) { r.keys = append(r.keys, key) }
 
 // pending reports whether anything is left to wait for.
-func (r *Rows) pending() bool { return len(r.keys) > 0 || r.span.Lo != nil }
+func (r *Rows) pending() bool { return len(r.keys) > 0 || r.span.Lo != nil || r.ranged.message != nil }
 
 // AddOp adds the rows that an operation names, and the keys that a script declares.
 func (r *Rows) AddOp(op dynamo.Op, slotOf func(object.KeyRef) object.Slot) {
@@ -179,4 +219,9 @@ func (r *Rows) AddOp(op dynamo.Op, slotOf func(object.KeyRef) object.Slot) {
 			r.Add(slotOf(ref), ref, nil)
 		}
 	}
+}
+
+// HasRanges reports whether an operation reads elements that it does not name.
+func HasRanges(op dynamo.Op) bool {
+	return slices.ContainsFunc(op.Reads().Elements, func(e object.ElementRef) bool { return len(e.Sub) == 0 && !e.Count })
 }

@@ -193,6 +193,16 @@ func (t *Step) Eval(in *object.Input, v *object.View, m *object.Mutation) {
 	}
 }
 
+// Rehearse implements dynamo.Rehearser.
+func (t *Step) Rehearse(in *object.Input, v *object.View, m *object.Mutation) {
+	defer func() {
+		if recover() != nil { // Eval reports a panic that real data causes too
+			m.Reset()
+		}
+	}()
+	t.op.Eval(in, v, m)
+}
+
 // Outcome implements cluster.Operation. A script is never detached, since it may publish the values that it has read.
 func (t *Step) Outcome() cluster.Outcome {
 	if ProgramOf(t.op) != nil {

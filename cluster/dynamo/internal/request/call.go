@@ -32,6 +32,7 @@ type Call struct {
 	Rereads      int         // how often it has begun again after replicas differed
 	ByElements   bool        // it does not gather by summaries
 	Weak         weakWait
+	InEvaluation bool // see Request.Evaluating
 
 	Taken     route.Route  // Route, until Reroute changes it
 	ReadLocks bool         // it is a read that waits for its keys

@@ -58,6 +58,9 @@ func (r *Request) Reset() {
 	r.Finished, r.Seq, r.ReadsLong, r.FixedDeadline, r.Bytes, r.call.BusyWait = false, 0, false, false, 0, 0
 }
 
+// Evaluating reports whether the only replica is loading or evaluating the request. A failed read then discards no batch.
+func (r *Request) Evaluating() bool { return r.call.InEvaluation }
+
 // CloseSnapshot closes the request's snapshot, if it has one.
 func (r *Request) CloseSnapshot() {
 	if r.Snapshot != nil {

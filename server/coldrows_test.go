@@ -1,0 +1,190 @@
+package server
+
+import (
+	"bytes"
+	"fmt"
+	"strconv"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/rondokv/rondo/cluster"
+	"github.com/rondokv/rondo/server/script"
+)
+
+// fakeTier has the rows of all keys with "cold" in their names, once onWait is set. A wait ends all fetches that have begun.
+type fakeTier struct {
+	cluster.Store
+	onWait         atomic.Pointer[func()]
+	waits, waiting atomic.Int64
+	begun, cached  sync.Map
+	turn           sync.Mutex // of waits
+}
+
+func (*fakeTier) Misses() int64         { return 0 }
+func (*fakeTier) WatchScan(scan func()) { scan() }
+func (f *fakeTier) WaitsForTier() bool  { return f.waiting.Load() > 0 }
+
+func (f *fakeTier) Fetch(key []byte) bool {
+	if _, cached := f.cached.Load(string(key)); cached || f.onWait.Load() == nil || !bytes.Contains(key, []byte("cold")) {
+		return false
+	}
+	f.begun.Store(string(key), true)
+	return true
+}
+
+func (f *fakeTier) Warm(key []byte) bool {
+	if !f.Fetch(key) {
+		return false
+	}
+	f.waiting.Add(1)
+	defer f.waiting.Add(-1)
+	f.turn.Lock()
+	defer f.turn.Unlock()
+	if f.Fetch(key) {
+		f.waits.Add(1)
+		(*f.onWait.Load())()
+		for key := range f.begun.Range {
+			f.cached.Store(key, true)
+		}
+	}
+	return true
+}
+
+func (f *fakeTier) Get(dst, key []byte) ([]byte, error) {
+	f.Warm(key)
+	return f.Store.Get(dst, key)
+}
+
+func (f *fakeTier) Scan(lo, hi []byte, fn func(key, row []byte) bool) error {
+	f.Warm(lo)
+	return f.Store.Scan(lo, hi, fn)
+}
+
+func (f *fakeTier) ScanBack(lo, hi []byte, fn func(key, row []byte) bool) error {
+	f.Warm(hi)
+	return f.Store.ScanBack(lo, hi, fn)
+}
+
+type tieredTown struct {
+	*town
+	tiers []fakeTier
+}
+
+func newTieredTown(t *testing.T, nodes int) tieredTown {
+	tiers := make([]fakeTier, nodes)
+	shape := townShape{nodes: nodes, replicas: nodes, timeout: 30 * time.Second, node: func(o *cluster.Options) {
+		f := &tiers[o.ID-1]
+		f.Store, o.Store, o.Disk, o.TierOutage = o.Store, f, f, func() error { return nil }
+	}}
+	return tieredTown{tiers: tiers, town: startTown(t, shape, func(o *Options) {
+		if nodes == 1 { // each wait seems to take a second
+			o.Scripts = script.NewEngine(script.Options{Now: func() int64 { return tiers[0].waits.Load() * int64(time.Second) }})
+		}
+	})}
+}
+
+func (w tieredTown) client(node int) *client { return w.servers[node].dial(w.servers[node].forward) }
+
+// chill makes the keys cold. A wait then ends only when its node has answered a command.
+func (w tieredTown) chill(command string) {
+	for i := range w.tiers {
+		c := w.client(i)
+		w.tiers[i].onWait.Store(new(func() {
+			c.send(encode(strings.Fields(command)...))
+			if _, err := c.read(); err != nil {
+				w.t.Errorf("%s during a wait for the tier: %v", command, err)
+			}
+		}))
+	}
+}
+
+// index writes 40 keys with the value 1, and a set of their names.
+func (w tieredTown) index(prefix string) {
+	c := w.client(0)
+	for i := range 40 {
+		c.want("OK", "AT", "ALL", "SET", prefix+strconv.Itoa(i), "1")
+		c.want(":1", "AT", "ALL", "SADD", "{t}index", prefix+strconv.Itoa(i))
+	}
+}
+
+const incrIndexed = "local n = 0 for _, k in ipairs(redis.call('smembers', KEYS[1])) do n = n + redis.call('incr', k) end return n"
+
+func TestScriptWaitsForTheTierWithoutLocks(t *testing.T) {
+	for _, prefix := range []string{"cold", "{t}cold"} {
+		w := newTieredTown(t, 1)
+		w.index(prefix)
+		w.chill("INCR {t}hot")
+		c := w.client(0)
+		c.want("OK", "WATCH", "{t}absent")
+		c.want("OK", "MULTI")
+		c.want("QUEUED", "INCR", "{t}absent")
+		c.want("QUEUED", "EVAL", incrIndexed, "1", "{t}index")
+		c.want("[:1 :80]", "EXEC")
+		w.tiers[0].cached.Clear()
+		w.tiers[0].begun.Clear()
+		c.want(":120", "EVAL", incrIndexed, "1", "{t}index")
+		c.want(`"80"`, "GET", "{t}hot")
+	}
+}
+
+func TestScriptSeesWritesDuringItsWait(t *testing.T) {
+	w := newTieredTown(t, 1)
+	c := w.client(0)
+	c.want("OK", "SET", "{t}cold", strings.Repeat("x", 20000))
+	w.chill("INCR {t}hot")
+	c.want(`["2" :20000]`, "EVAL", "return {redis.call('get', KEYS[1]), #redis.call('get', KEYS[2])}", "2", "{t}hot", "{t}cold")
+}
+
+func TestClusterScriptFetchesItsKeysTogether(t *testing.T) {
+	w := newTieredTown(t, 3)
+	w.index("{t}cold")
+	for i := range w.tiers {
+		w.tiers[i].onWait.Store(new(func() { <-time.After(50 * time.Millisecond) }))
+	}
+	w.client(0).want(":80", "EVAL", incrIndexed, "1", "{t}index")
+	for i := range w.tiers {
+		if waits := w.tiers[i].waits.Load(); waits > 20 {
+			t.Errorf("node %d has waited %d times for 40 keys", i, waits)
+		}
+	}
+}
+
+func TestRangeWaitsForTheTierWithoutLocks(t *testing.T) {
+	for _, nodes := range []int{1, 3} {
+		w := newTieredTown(t, nodes)
+		push := []string{"AT", "ALL", "RPUSH", "{t}cold"}
+		for i := range 2000 {
+			push = append(push, strconv.Itoa(i))
+		}
+		c := w.client(0)
+		c.want(":2000", push...)
+		w.chill("AT ONE GET {t}hot")
+		c.want(`["1000" "1001"]`, "AT", "ALL", "LRANGE", "{t}cold", "1000", "1001")
+		if waits := w.tiers[0].waits.Load(); waits < 2 {
+			t.Errorf("%d waits, want one for the key and more for its elements", waits)
+		}
+	}
+}
+
+func TestPipelineFetchesItsKeysTogether(t *testing.T) {
+	for _, nodes := range []int{1, 3} {
+		w := newTieredTown(t, nodes)
+		w.chill("AT ONE GET hot") // it needs the pipeline's SET to be durable
+		in := encode("SET", "hot", "1")
+		for i := range 100 {
+			in = append(in, encode("GET", fmt.Sprint("cold", i))...)
+		}
+		c := w.client(0)
+		c.send(in)
+		c.next("OK")
+		for range 100 {
+			c.next("nil")
+		}
+		if waits := w.tiers[0].waits.Load(); waits < 1 || waits > 3 {
+			t.Errorf("%d nodes: %d waits for 100 keys", nodes, waits)
+		}
+	}
+}
