@@ -99,7 +99,7 @@ func (d *drainer) slot() {
 		}
 		r := &d.rows[o.row]
 		if r.row == nil {
-			d.err = errors.Join(d.err, d.b.Delete(r.key, nil))
+			d.err = errors.Join(d.err, d.delete(r.key))
 		} else {
 			d.err = errors.Join(d.err, d.b.Set(r.key, r.row, nil))
 		}
@@ -182,4 +182,13 @@ func (d *drainer) apply() {
 		d.size = drainBytes + drainBytes/4
 		runtime.Gosched()
 	}
+}
+
+// delete adds a deletion to the batch. With a tier, the deletion of a data row claims to free nothing. Pebble would otherwise rewrite
+// a remote level as soon as a tenth of it is dead.
+func (d *drainer) delete(key []byte) error {
+	if d.s.tiering.on() && !object.IsSide(key) {
+		return d.b.DeleteSized(key, 0, nil)
+	}
+	return d.b.Delete(key, nil)
 }

@@ -24,8 +24,10 @@ const (
 	reclaimIdle = 10 * time.Minute
 	// remoteIdle is the same pause for the tables in the storage tier.
 	remoteIdle = 24 * time.Hour
-	// usualDeadShare is the share of dead bytes from which a range is compacted, unless the disk is full and the range is local.
+	// usualDeadShare is the share of dead bytes from which a local range is compacted, unless the disk is full.
 	usualDeadShare = 1.0 / 2
+	// remoteDeadShare is that share for a range in the storage tier. A compaction then downloads 1.2 bytes for each byte that it frees.
+	remoteDeadShare = 5.0 / 6
 	// busyShare: a store that writes more than this share of its size between two rounds is left to Pebble, which soon rewrites all of it.
 	busyShare = 1.0 / 16
 )
@@ -176,7 +178,7 @@ func (r *reclaimer) round(ctx context.Context) (cost int64, err error) {
 		r.disk.space.liveBytes.Store(int64(v.liveShare() * float64(size)))
 	}
 	ranges := slices.DeleteFunc(v.deadRanges(e.deadShare), func(d deadRange) bool {
-		return (down || 1-d.liveShare < usualDeadShare) && r.downloads(d.Span, tables)
+		return (down || 1-d.liveShare < remoteDeadShare) && r.downloads(d.Span, tables)
 	})
 	slices.SortStableFunc(ranges, func(a, b deadRange) int { return cmp.Compare(a.liveShare, b.liveShare) }) // the first make space for the rest
 	var buffered stripeSet

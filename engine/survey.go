@@ -4,6 +4,8 @@ import (
 	"bytes"
 	"context"
 	"errors"
+	"math/bits"
+	"math/rand/v2"
 	"slices"
 
 	"github.com/cockroachdb/pebble/v2"
@@ -47,9 +49,17 @@ type deadRange struct {
 }
 
 // take samples one row in every step bytes of the tables. It skips tables that cannot be read, and returns the last such error.
+// With a tier, successive surveys sample the same rows of a table, so that the tier's cache has them.
 func (v *survey) take(ctx context.Context, tables []table, step int64) (failed error) {
+	tiered := v.tables.tiering.on()
+	if tiered {
+		step = 1 << bits.Len64(uint64(step-1))
+	}
 	next := step / 2
 	for _, t := range tables {
+		if tiered {
+			next = int64(rand.NewPCG(t.number, 0).Uint64() % uint64(step))
+		}
 		var positions []float64
 		for ; next < t.size; next += step {
 			positions = append(positions, float64(next)/float64(t.size))

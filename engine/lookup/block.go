@@ -62,7 +62,7 @@ func (r *blockReader) search(f *file, h block.Handle, key []byte) (v version, ha
 	switch v.seq = kv.SeqNum(); kv.Kind() {
 	case pebble.InternalKeyKindSet, pebble.InternalKeyKindSetWithDelete:
 		v.answer, v.row = Found, kv.InPlaceValue()
-	case pebble.InternalKeyKindDelete:
+	case pebble.InternalKeyKindDelete, pebble.InternalKeyKindDeleteSized:
 		v.answer = Absent
 	}
 	return v, true

@@ -7,6 +7,7 @@ import (
 
 	"github.com/cockroachdb/pebble/v2/sstable"
 	"github.com/cockroachdb/pebble/v2/sstable/block"
+	"github.com/cockroachdb/pebble/v2/vfs"
 
 	"github.com/rondokv/rondo/engine/object"
 )
@@ -30,7 +31,11 @@ func (t *Table) Sample(positions []float64, fn func(object.Write) error) error {
 		if i > 0 {
 			from = append(bytes.Clone(separators[i-1]), 0)
 		}
+		if i < last {
+			t.fenced.fence = int64(blocks[i+1].Offset)
+		}
 		w, err := t.rowAt(from, separators[i], float64(offset-blocks[i].Offset)/float64(blocks[i].Length))
+		t.fenced.fence = 0
 		if err == nil && w.Key != nil {
 			err = fn(w)
 		}
@@ -60,5 +65,27 @@ func (t *Table) rowAt(first, last []byte, position float64) (w object.Write, err
 			break
 		}
 	}
-	return w, errors.Join(err, it.Error(), it.Close())
+	return w, errors.Join(err, unlessFence(it.Error()), unlessFence(it.Close()))
+}
+
+// fencedFile ends an iterator with its block. Pebble would read the next block to find the upper bound, which a storage tier takes for a scan.
+type fencedFile struct {
+	vfs.File
+	fence int64 // the offset of the block that is not read; 0: none
+}
+
+var errFence = errors.New("verify: the sampled block has ended")
+
+func (f *fencedFile) ReadAt(p []byte, offset int64) (int, error) {
+	if f.fence != 0 && offset == f.fence {
+		return 0, errFence
+	}
+	return f.File.ReadAt(p, offset)
+}
+
+func unlessFence(err error) error {
+	if errors.Is(err, errFence) {
+		return nil
+	}
+	return err
 }

@@ -20,10 +20,11 @@ import (
 
 // Table is a table whose blocks are checked one by one, as they are on the disk: without Pebble's cache.
 type Table struct {
-	f    vfs.File
-	r    *sstable.Reader
-	sum  block.ChecksumType
-	room []byte
+	f      vfs.File
+	r      *sstable.Reader
+	sum    block.ChecksumType
+	room   []byte
+	fenced fencedFile // what r reads
 }
 
 // OpenTable opens a table. Its errors and those of the Table mean damage, unless they wrap ErrUnreadable.
@@ -32,8 +33,8 @@ func OpenTable(fs vfs.FS, name string, o *pebble.Options) (*Table, error) {
 	if err != nil {
 		return nil, err
 	}
-	t := &Table{f: f}
-	readable, err := sstable.NewSimpleReadable(f)
+	t := &Table{f: f, fenced: fencedFile{File: f}}
+	readable, err := sstable.NewSimpleReadable(&t.fenced)
 	if err == nil {
 		t.r, err = sstable.NewReader(context.Background(), readable, o.MakeReaderOptions())
 	}
