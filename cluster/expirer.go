@@ -23,6 +23,9 @@ const (
 	sweepHurry    = 10 * time.Millisecond // the shortest pause, while there is more to do
 	sweepBatch    = 2000                  // rows that one pass checks
 	sweepCalls    = 128                   // operations that a pass has under way at once
+
+	// sweepSkew is how early a replica expects the removal of a key, because the primary's clock may be ahead.
+	sweepSkew = 250 * time.Millisecond
 )
 
 // Expirer removes expired keys and fields, on a standalone node and in a cluster alike. Reads never show them, so it only frees their space,

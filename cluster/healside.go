@@ -22,7 +22,9 @@ func (h *healer) healSide(span object.Span) (done bool, err error) {
 				first, end = min(first, i), i+1
 			}
 		}
-		if first < end {
+		if heads, some := span.Clip(headsSpan()); some && space == object.SpaceExpiry {
+			err = errors.Join(err, h.cutHeads(heads, first))
+		} else if first < end {
 			err = errors.Join(err, h.cutSide(object.SideSpan(space, h.partitions.firstSlot(first), h.partitions.firstSlot(end)), h.partitions[first:end]))
 		}
 	}
@@ -30,6 +32,20 @@ func (h *healer) healSide(span object.Span) (done bool, err error) {
 		h.log.Warn("damaged counts, expiry entries or journal entries were dropped, and are rebuilt from the data")
 	}
 	return err == nil, err
+}
+
+// headsSpan is where a store with a tier keeps the heads of expiring keys. Every partition writes there, and none relies on them.
+func headsSpan() object.Span {
+	return object.SideSpan(object.SpaceExpiry, object.SlotCount, object.SlotCount+1)
+}
+
+// cutHeads cuts out some heads, and the expiry index of the partitions from first on. That takes one cut, because a block can have both.
+func (h *healer) cutHeads(span object.Span, first int) error {
+	defer lockAll(h.partitions[:first])()
+	if first < len(h.partitions) {
+		span.Lo = object.AppendSideKey(nil, object.SpaceExpiry, h.partitions.firstSlot(first))
+	}
+	return h.cutSide(span, h.partitions[first:])
 }
 
 // cutSide cuts out one space of some partitions. They stop relying on it first, since the rows may be gone after an error too. The span stays

@@ -266,6 +266,9 @@ func (n *Node) openPartitions(o *Options) {
 	if n.Tiered() {
 		opts.WasCold = n.prefetcher.warmer.WasCold
 	}
+	if o.UseHeads != nil {
+		o.UseHeads(func(at int64) bool { return at <= n.NowMillis()+sweepSkew.Milliseconds() && opts.AllUpgraded() })
+	}
 	n.spans.opts = &opts
 	n.homes = newHomeDriver(&n.spans, n.parse, n.log)
 	if opts.NoHints {

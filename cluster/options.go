@@ -112,6 +112,8 @@ type Options struct {
 	TierOutage func() error
 	// ProbeTier begins a check of the tier, whose result TierOutage returns later. It must not block, and may be nil.
 	ProbeTier func()
+	// UseHeads is engine.Warmer.UseHeads. It may be nil.
+	UseHeads func(passed func(at int64) bool)
 	// ResumableScrub keeps the schedule and the position of scrubs across restarts; nil: a scrub begins within an hour of each start.
 	ResumableScrub maintain.ResumableFiles
 	// Checkpoints lets the cluster recognise an old copy of this node's disk; nil: the node keeps no checkpoints.

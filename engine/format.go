@@ -20,15 +20,22 @@ func deferredFormat(found uint32) uint32 {
 func (id identity) format() uint32 { return cmp.Or(id.Deferred, IdentityFormat) }
 
 // Format is the version of a store's directory.
-type Format struct{ id *identityFile }
+type Format struct {
+	id    *identityFile
+	heads *keyHeads // may be nil
+}
 
 // NewFormat returns the format of an open store.
-func NewFormat(s *Store) Format { return Format{s.id} }
+func NewFormat(s *Store) Format { return Format{s.id, s.heads} }
 
 // Raise gives the directory IdentityFormat, so that older builds refuse it.
 func (f Format) Raise() error {
 	if f.id.get().Deferred == 0 {
 		return nil
 	}
-	return f.id.update(func(id *identity) { id.Deferred = 0 })
+	err := f.id.update(func(id *identity) { id.Deferred = 0 })
+	if err == nil && f.heads != nil {
+		f.heads.allowed.Store(true)
+	}
+	return err
 }

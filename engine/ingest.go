@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"sync"
 	"sync/atomic"
 
@@ -81,6 +82,7 @@ type newTable struct {
 	name        string
 	writer      *sstable.Writer // nil once it is closed
 	first, last []byte
+	heads       []object.Write
 	admitted    int // bytes that may be added before the free disk space is checked again
 }
 
@@ -98,6 +100,9 @@ func (t *newTable) Add(key, row []byte) (err error) {
 		err = t.in.store.admit(t.admitted, false)
 	}
 	t.admitted -= size
+	if head := t.in.store.heads.derive(key, row); head != nil {
+		t.heads = append(t.heads, object.Write{Key: headKey(key), Row: head})
+	}
 	if err == nil && len(row) > longRow {
 		row, err = t.storeLong(key, row)
 	}
@@ -172,6 +177,10 @@ func (t *newTable) Ingest() error {
 	poke(s.points.changed)
 	if err != nil {
 		return fmt.Errorf("engine: ingest a table: %w", err)
+	}
+	const headsAtOnce = 1024
+	for some := range slices.Chunk(t.heads, headsAtOnce) {
+		_, _ = s.Apply(some) // the rows are stored, and a missing head only costs a download
 	}
 	return nil
 }

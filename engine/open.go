@@ -383,7 +383,7 @@ func (s *Store) begin() error {
 		return err
 	}
 	s.fs.Kept().Release(first)
-	return errors.Join(s.openLong(), s.loadLost(), s.dropStaleSides())
+	return errors.Join(s.openLong(), s.loadLost(), s.dropStaleSides(), s.openHeads())
 }
 
 // release gives back what a failed Open holds.

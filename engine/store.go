@@ -53,6 +53,7 @@ type Store struct {
 	rest    tombstoneRest
 	gate    *level0Gate     // nil without a tier
 	copies  *databaseCopies // nil without a tier
+	heads   *keyHeads       // nil without a tier
 
 	quiet       lull // without any write
 	lull        lull
@@ -114,13 +115,27 @@ func (s *Store) Prefetch(keys [][]byte) {
 	if missing := s.cache.Prefetch(keys); missing != 0 {
 		s.buffer.prefetch(keys, missing)
 		if len(keys) > 1 && s.points.Cold() { // a single read has nothing to overlap with
-			s.points.readAhead(keys, s.buffer.unknown(keys, missing))
+			s.points.readAhead(keys, s.heads.unexpired(keys, s.buffer.unknown(keys, missing)))
 		}
 	}
 }
 
 // get is Get without regard to what is lost.
 func (s *Store) get(dst, key []byte) ([]byte, error) {
+	switch {
+	case !s.heads.inUse():
+	case object.IsStringRow(key):
+		return s.heads.stringRow(dst, key)
+	case isKeyRow(key) && (Warmer{s}).needsTables(key):
+		if head := s.heads.expired(dst, key); head != nil {
+			return head, nil
+		}
+	}
+	return s.stored(dst, key)
+}
+
+// stored is get without regard to heads.
+func (s *Store) stored(dst, key []byte) ([]byte, error) {
 	if s.elements.lacks(key) {
 		return nil, nil
 	}

@@ -1,6 +1,9 @@
 package engine
 
-import "github.com/rondokv/rondo/engine/sys"
+import (
+	"github.com/rondokv/rondo/engine/object"
+	"github.com/rondokv/rondo/engine/sys"
+)
 
 // Warmer lets a caller wait for the disk before it takes the lock that Get needs. It fills no row cache, so its methods may overlap with a
 // write of the same key.
@@ -23,7 +26,8 @@ func (w Warmer) mayFetchPieces(key []byte) bool { return w.Store.tiering.on() &&
 
 // Fetch begins to read a row's block, and does not wait. It reports whether a Get might have to wait.
 func (w Warmer) Fetch(key []byte) (pending bool) {
-	if !w.needsTables(key) {
+	key = w.source(key)
+	if key == nil {
 		return false
 	}
 	missing, known := w.Store.points.Warm(key, false)
@@ -32,7 +36,8 @@ func (w Warmer) Fetch(key []byte) (pending bool) {
 
 // Warm returns when a row's block is in memory. It reports whether it had to wait for the disk.
 func (w Warmer) Warm(key []byte) (waited bool) {
-	if !w.needsTables(key) {
+	key = w.source(key)
+	if key == nil {
 		return false
 	}
 	s := w.Store
@@ -51,6 +56,20 @@ func (w Warmer) WatchScan(scan func()) {
 	if missed := w.waits(scan); missed {
 		w.Store.stats.scanMisses.Add(1)
 	}
+}
+
+// source returns the key of the data row that Get would read from the tables; nil if it would read none.
+func (w Warmer) source(key []byte) []byte {
+	heads := w.Store.heads
+	if heads.inUse() && object.IsStringRow(key) {
+		if owner := key[:object.KeyRowLen(key)]; w.needsTables(owner) && heads.expired(nil, owner) != nil {
+			return owner
+		}
+	}
+	if !w.needsTables(key) || heads.expired(nil, key) != nil {
+		return nil
+	}
+	return key
 }
 
 // needsTables reports whether Get would look for a data row in the tables by its key.

@@ -39,7 +39,14 @@ func (s *Store) apply(ws []object.Write, freeing bool, steps stepFunc) (object.C
 	if err := s.admit(size, freeing || !grows); err != nil {
 		return nil, err
 	}
-	return s.applyAdmitted(ws, size, steps)
+	all, err := s.heads.follow(ws)
+	if err != nil {
+		return nil, err
+	}
+	if len(all) > len(ws) {
+		size = writesSize(all)
+	}
+	return s.applyAdmitted(all, size, steps)
 }
 
 func (s *Store) applyAdmitted(ws []object.Write, size int, steps stepFunc) (object.Commit, error) {
@@ -216,7 +223,10 @@ func (s *Store) DropRange(lo, hi []byte, ws []object.Write) (object.Commit, erro
 	if err := s.refuse(); err != nil {
 		return nil, err
 	}
-	ws = append([]object.Write{{Key: lo, End: hi}}, ws...)
+	ws, err := s.heads.follow(append([]object.Write{{Key: lo, End: hi}}, ws...))
+	if err != nil {
+		return nil, err
+	}
 	size := writesSize(ws)
 	if err := s.admit(size, true); err != nil {
 		return nil, err

@@ -326,6 +326,7 @@ func startCluster(cfg conf.Config, n *Node) (*cluster.Node, error) {
 		Disk:              engine.Warmer{Store: n.store},
 		TierOutage:        tierOutage(n.store),
 		ProbeTier:         tierProbe(n.store),
+		UseHeads:          engine.Warmer{Store: n.store}.UseHeads,
 		WriteStall:        engine.WriteStalls{Store: n.store}.Current,
 		Questions:         n.sentinel.prepare(cfg, n),
 	}
