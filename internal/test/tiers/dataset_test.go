@@ -11,6 +11,7 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
+	"time"
 
 	"github.com/rondokv/rondo/internal/test/harness"
 )
@@ -21,6 +22,9 @@ type dataset struct {
 	keys       int
 	valueBytes int
 	version    int // each version has other values
+
+	expires time.Time     // when the first key expires; zero: no key does
+	spread  time.Duration // how much later the last key expires
 }
 
 func (d dataset) key(i int) string { return d.prefix + ":" + strconv.Itoa(i) }
@@ -41,26 +45,28 @@ func (d dataset) reply(i int) string {
 	return "$" + strconv.Itoa(d.valueBytes) + "\r\n" + d.value(i) + "\r\n"
 }
 
-// load writes all keys in pipelines. addr is a forwarding port.
-func (d dataset) load(t testing.TB, addr string) {
-	t.Helper()
-	d.loadInOrder(t, addr, func(i int) int { return i })
+func (d dataset) appendSet(dst []byte, i int) []byte {
+	if d.expires.IsZero() {
+		return harness.AppendCommand(dst, "SET", d.key(i), d.value(i))
+	}
+	at := d.expires.Add(d.spread / time.Duration(d.keys) * time.Duration(i))
+	return harness.AppendCommand(dst, "SET", d.key(i), d.value(i), "PXAT", strconv.FormatInt(at.UnixMilli(), 10))
 }
 
-// loadInOrder is like load. order returns the key for each position.
-func (d dataset) loadInOrder(t testing.TB, addr string, order func(position int) int) {
+// load writes all keys in pipelines. Keys are hashed, so their order is random to the store. addr is a forwarding port.
+func (d dataset) load(t testing.TB, addr string) {
 	t.Helper()
 	c := harness.Dial(t, addr)
 	c.Timeout = patience
 	var batch []byte
 	for sent, answered := 0, 0; sent < d.keys; batch = batch[:0] {
 		for ; sent < d.keys && len(batch) < 256<<10; sent++ {
-			batch = harness.AppendCommand(batch, "SET", d.key(order(sent)), d.value(order(sent)))
+			batch = d.appendSet(batch, sent)
 		}
 		must(t, c.Send(batch))
 		for ; answered < sent; answered++ {
 			if got, err := c.Receive(); string(got) != "+OK\r\n" {
-				t.Fatalf("SET %s = %q, %v", d.key(order(answered)), got, err)
+				t.Fatalf("SET %s = %q, %v", d.key(answered), got, err)
 			}
 		}
 	}

@@ -5,20 +5,19 @@ package tiers
 import (
 	"context"
 	"errors"
-	"fmt"
 	"io/fs"
 	"math/rand/v2"
 	"net/http"
 	"path/filepath"
 	"slices"
 	"strconv"
-	"strings"
 	"sync"
 	"syscall"
 	"testing"
 	"time"
 
 	"github.com/rondokv/rondo/bench/proc"
+	"github.com/rondokv/rondo/internal/sleep"
 	"github.com/rondokv/rondo/internal/test/harness"
 )
 
@@ -30,99 +29,101 @@ type largeNode struct {
 	proxy *proxy
 }
 
-// TestLargeNode stores DATA_MB on a node that keeps a tenth of it, behind a delay of 20 ms. It compares SAMPLES keys after a kill.
+const largeMemory = 1 << 30
+
+// TestLargeNode writes DATA_MB in random order to a node that keeps a tenth of it. A twentieth of the keys is overwritten, and a fifth expires.
+// It compares SAMPLES keys after a kill.
 func TestLargeNode(t *testing.T) {
 	s := startStorage(t)
 	if s.proxy == nil {
 		t.Skip("it needs SeaweedFS: make tiers")
 	}
+	size, valueBytes := harness.Number(t, "DATA_MB", 10_000, 0)*1_000_000, harness.Number(t, "VALUE", 8000, 0)
+	part := func(prefix string, percent int) dataset {
+		return dataset{prefix: prefix, valueBytes: valueBytes, keys: size / valueBytes * percent / 100}
+	}
+	changed, lasting, expiring := part("changed", 5), part("lasting", 75), part("expiring", 20)
+	o := s.options(strconv.Itoa(size/10), "--memory.limit", strconv.Itoa(largeMemory))
+	o.Env = s.s3.Env() // the proxy would copy each byte once more
+	n := largeNode{harness.StartRondo(t, o), t, lasting, s.proxy}
+	n.write(&changed, &expiring)
+
+	n.Kill()
+	n.StartWith("--backup.endpoint", s.proxy.url)
+	n.phase("expire after a kill", expiring.bytes(), func() {
+		<-time.After(time.Until(expiring.expires.Add(expiring.spread)))
+		awaitSize(t, n.Node, changed.keys+lasting.keys)
+		awaitQuiet(t, n.Node)
+	})
+	samples := harness.Number(t, "SAMPLES", min(20_000, changed.keys), 0)
+	n.phase("compare", 0, func() {
+		lasting.sample(t, n.Forward, samples/2, 16)
+		changed.sample(t, n.Forward, samples/4, 16)
+		n.checkAbsent(expiring, samples/4)
+	})
+	await(t, "the tables and the cache are within the limit", func() bool { return n.diskUse("*.sst")+n.diskUse("cache-*") <= int64(size/10) })
+	n.phase("single reads", 0, n.countReads)
 	s.proxy.setDelay(20 * time.Millisecond)
-	valueBytes := harness.Number(t, "VALUE", 8000, 0)
-	d := dataset{prefix: "large", valueBytes: valueBytes, keys: harness.Number(t, "DATA_MB", 20_000, 0) * 1_000_000 / valueBytes}
-	local := d.bytes() / 10
-	n := largeNode{harness.StartRondo(t, s.options(strconv.FormatInt(local, 10), "--memory.limit", "1gb")), t, d, s.proxy}
-	n.phase("load", func() {
-		order := slices.Concat(bySlot(d)...) // in a random order, compactions would send the data through the tier several times
-		d.loadInOrder(t, n.Forward, func(i int) int { return order[i] })
-		awaitRemote(t, n.Node, d.bytes()-local)
-	})
-	n.phase("restart", func() {
-		n.Kill()
-		n.Start()
-	})
-	samples := harness.Number(t, "SAMPLES", 1_000_000, 0)
-	n.phase("keys of random slots", func() { n.sampleSlots(samples) })
-	n.phase("scattered keys", func() { d.sample(t, n.Forward, samples/25, 64) })
-	await(t, "the tables and the cache are within the limit", func() bool { return n.diskUse("*.sst")+n.diskUse("cache-*") <= local })
-	n.phase("single reads", n.countReads)
-	n.phase("cached beside cold", n.timeCachedKeys)
+	n.phase("cached beside cold", 0, n.timeCachedKeys)
 }
 
-// bySlot returns the keys of each slot.
-func bySlot(d dataset) [][]int {
-	slots := make([][]int, 16384)
-	for i := range d.keys {
-		slot := harness.SlotOf(d.key(i))
-		slots[slot] = append(slots[slot], i)
-	}
-	return slots
+// write stores all keys, and overwrites the oldest. The expiries begin about when it returns.
+func (n largeNode) write(changed, expiring *dataset) {
+	began := time.Now()
+	n.phase("write", changed.bytes()+n.data.bytes()+expiring.bytes(), func() {
+		changed.load(n.t, n.Forward)
+		n.data.load(n.t, n.Forward)
+		expiring.expires, expiring.spread = time.Now().Add(time.Since(began)*2/3+30*time.Second), 30*time.Second
+		expiring.load(n.t, n.Forward)
+		awaitQuiet(n.t, n.Node)
+	})
+	changed.version++
+	n.phase("overwrite", changed.bytes(), func() { changed.load(n.t, n.Forward) })
+	n.t.Logf("%d of %d keys have expired already", expiredKeys(n.t, n.Node), expiring.keys)
 }
 
-// sampleSlots compares all keys of random slots, until there are enough. Neighbouring keys share requests, which makes a large sample affordable.
-func (n largeNode) sampleSlots(keys int) {
-	slots := bySlot(n.data)
-	chosen := make(chan int, len(slots))
-	for _, slot := range rand.Perm(len(slots)) {
-		if keys > 0 {
-			chosen <- slot
-			keys -= len(slots[slot])
+func (n largeNode) checkAbsent(d dataset, samples int) {
+	c := harness.Dial(n.t, n.Forward)
+	for i := range samples {
+		key := d.key(i * d.keys / samples)
+		if got := c.Do("GET", key); got != "$-1\r\n" {
+			n.t.Fatalf("GET %s = %.100q after its expiry", key, got)
 		}
 	}
-	close(chosen)
-	errs := make([]error, 10)
-	var readers sync.WaitGroup
-	for r := range errs {
-		c := harness.Dial(n.t, n.Clients)
-		readers.Go(func() {
-			for slot := range chosen {
-				if errs[r] == nil {
-					errs[r] = n.checkSlot(c, slot, len(slots[slot]))
-				}
-			}
-		})
-	}
-	readers.Wait()
-	must(n.t, errors.Join(errs...))
 }
 
-// checkSlot lists a slot, and reads its keys in that order.
-func (n largeNode) checkSlot(c *harness.Conn, slot, want int) error {
-	err := c.Send(harness.AppendCommand(nil, "CLUSTER", "GETKEYSINSLOT", strconv.Itoa(slot), strconv.Itoa(want+1)))
-	if err != nil {
-		return err
-	}
-	reply, err := c.Receive()
-	listing, seen := string(reply), map[int]bool{}
-	for line := range strings.FieldsSeq(listing) {
-		if i, notKey := strconv.Atoi(strings.TrimPrefix(line, n.data.prefix+":")); notKey == nil && err == nil {
-			seen[i], err = true, n.data.get(c, i)
-		}
-	}
-	if err == nil && len(seen) != want {
-		return fmt.Errorf("slot %d has %d keys, want %d: %.200q", slot, len(seen), want, listing)
-	}
-	return err
-}
-
-func (n largeNode) phase(name string, work func()) {
+// phase prints the traffic of some work, also for each GB unless bytes is 0, and checks the node's peak memory.
+func (n largeNode) phase(name string, bytes int64, work func()) {
 	n.t.Helper()
-	began, gets := time.Now(), n.proxy.requests(http.MethodGet)
+	began, before := time.Now(), billOf(n.t, n.Node)
+	ctx, cancel := context.WithCancel(n.t.Context())
+	var watching sync.WaitGroup
+	defer watching.Wait()
+	defer cancel()
+	watching.Go(func() { n.showProgress(ctx, name) })
 	work()
-	resident, err := proc.RSS(n.PID())
+	usage, err := proc.UsageOf(n.PID())
 	must(n.t, err)
-	n.t.Logf("%s: %.0f s, %d remote reads; %d MB in the directory, %d MB remote, %d MB of memory; since the start %.0f s of CPU and %d MB uploaded",
-		name, time.Since(began).Seconds(), n.proxy.requests(http.MethodGet)-gets, n.diskUse("*")/1e6, figure(n.t, n.Node, "remote_bytes")/1e6,
-		resident/1e6, n.CPU().Seconds(), figure(n.t, n.Node, "written_bytes_total")/1e6)
+	b := billOf(n.t, n.Node).minus(before)
+	n.t.Logf("%s: %.0f s, %v; %d MB in the directory, %d MB remote; since the start %.0f s of CPU and at most %d MB of memory",
+		name, time.Since(began).Seconds(), b, n.diskUse("*")/1e6, figure(n.t, n.Node, "remote_bytes")/1e6, n.CPU().Seconds(), usage.PeakRSS/1e6)
+	if bytes > 0 {
+		n.t.Logf("%s, for each GB: %v", name, b.perGB(bytes))
+	}
+	if usage.PeakRSS > largeMemory {
+		n.t.Errorf("%s: the node has exceeded its memory limit", name)
+	}
+}
+
+func (n largeNode) showProgress(ctx context.Context, phase string) {
+	megabytes := func(name string) float64 {
+		value, _ := n.Metric("rondo_tier_"+name, "") // the phase fails by itself if the node is down
+		return value / 1e6
+	}
+	for sleep.For(ctx, 20*time.Second) == nil {
+		n.t.Logf("  %s: %.0f MB local, %.0f MB remote; since the start %.0f MB down, %.0f MB up",
+			phase, megabytes("local_bytes"), megabytes("remote_bytes"), megabytes("read_bytes_total"), megabytes("written_bytes_total"))
+	}
 }
 
 // diskUse returns the disk space of the node's files whose names match a pattern.
