@@ -224,3 +224,18 @@ func TestDamageStays(t *testing.T) {
 		t.Errorf("healed without all owners: %v, %v", done, err)
 	}
 }
+
+func TestDamagedHeadsAreCutOut(t *testing.T) {
+	c := newTown(t, 3, 3)
+	n, b := c.nodes[0], c.stores[0]
+	for _, from := range []object.Slot{object.SlotCount, object.SlotCount - 1} { // without and with a part of the expiry index
+		span := object.SideSpan(object.SpaceExpiry, from, object.SlotCount+1)
+		b.mu.Lock()
+		b.damaged = []object.Span{span}
+		b.mu.Unlock()
+		done, err := n.healer.heal(span)
+		if left := b.check(span.Lo, span.Hi); !done || err != nil || left != nil {
+			t.Errorf("from slot %d: healed %v, %v; a read gives %v", from, done, err, left)
+		}
+	}
+}
