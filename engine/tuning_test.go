@@ -58,12 +58,19 @@ func TestCompressionStopsWhileBlocksDoNotShrink(t *testing.T) {
 			kind, _ := c.Compress(nil, data, blockkind.SSTableData)
 			return kind != block.NoCompressionIndicator
 		}
-		for range 100 {
-			compressed(randomRow(r, 2500))
+		const probes = 60
+		tried := 0 // Pebble tries a tenth of the blocks, and chooses them at random
+		for range probes {
+			for range 100 {
+				compressed(randomRow(r, 2500))
+			}
+			// This block saves a fifth, and is too small to change the average.
+			if compressed(append(randomRow(r, 800), make([]byte, 250)...)) {
+				tried++
+			}
 		}
-		// This block saves a fifth, and is too small to change the average.
-		if compressed(append(randomRow(r, 800), make([]byte, 250)...)) {
-			t.Errorf("level %d: a block among random ones was compressed", level)
+		if tried > probes/2 {
+			t.Errorf("level %d: %d of %d blocks among random ones were compressed", level, tried, probes)
 		}
 		for range 300 {
 			compressed(make([]byte, 10_000))
