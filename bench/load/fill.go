@@ -15,7 +15,7 @@ import (
 // not what is measured.
 const loadPipeline = 64
 
-// Fill sets every key 0..Keys-1 once, in order but for the workers' overlap,
+// Fill sets every key 0..Keys-1 once, in shuffled order,
 // with values as o asks, and writes one line to out. It uses no rate. The first
 // failed command ends it with an error: a key space with holes would
 // make the numbers that follow wrong.
@@ -78,9 +78,9 @@ type loader struct {
 
 func (l *loader) Do(ctx context.Context, n int, b *Batch) {
 	end := l.next.Add(int64(n))
-	pipe := l.client.Pipeline()
-	for key := end - int64(n); key < end; key++ {
-		pipe.Set(ctx, string(AppendKey(make([]byte, 0, 64), l.o.KeyPrefix, key)), l.values.Next(), 0)
+	pipe, order := l.client.Pipeline(), NewPermutation(l.o.Keys, 0)
+	for i := end - int64(n); i < end; i++ {
+		pipe.Set(ctx, string(AppendKey(make([]byte, 0, 64), l.o.KeyPrefix, order.Apply(i))), l.values.Next(), 0)
 	}
 	if _, err := pipe.Exec(ctx); err != nil {
 		l.fail(err)

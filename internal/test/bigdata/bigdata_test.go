@@ -5,6 +5,7 @@ package bigdata
 import (
 	"context"
 	"os"
+	"slices"
 	"strconv"
 	"strings"
 	"syscall"
@@ -99,6 +100,7 @@ func (r *run) load() {
 	mbs := float64(r.keys) * float64(r.valueBytes) / 1e6 / took.Seconds()
 	t.Logf("%-42s %10.0f/s, %.0f MB/s, %v; a pipeline: p50 %v p99 %v max %v", "load", float64(r.keys)/took.Seconds(), mbs,
 		took.Round(time.Millisecond), report.Writes.P50, report.Writes.P99, report.Writes.Max)
+	t.Logf("%-42s %10.0f s", "CPU time of the load", r.node.CPU().Seconds())
 	r.memory("after the load")
 	t.Logf("%-42s %10d MB", "disk after the load", diskUsage(t, r.node.Dir)/mb)
 	t.Logf("%-42s %s", "store after the load", figures(t, r.node, "write_amplification", "l0_sublevels", "compaction_debt_bytes", "tables", "block_cache_bytes", "row_cache_bytes", "memtable_bytes"))
@@ -170,13 +172,14 @@ func (r *run) killAndStart() {
 	o := r.options()
 	o.ReadRatio = 0
 	o.Pipeline = 16
-	o.Duration = time.Duration(harness.Float(t, "BIGDATA_SECONDS", 60, 3) / 6 * float64(time.Second))
+	o.Duration = time.Duration(harness.Float(t, "BIGDATA_SECONDS", 60, 3) * float64(time.Second))
 	report, err := load.Run(context.Background(), o, output{t})
 	if err != nil || report.ErrorCount() > 0 {
 		t.Fatalf("overwrites: %v, %v", err, report.Errors)
 	}
 	t.Logf("%-42s %10.0f/s; a pipeline: p50 %v p99 %v", "overwrites", report.Throughput, report.Writes.P50, report.Writes.P99)
 	r.memory("after overwrites")
+	before := r.sample()
 	r.node.Kill()
 	begin := time.Now()
 	r.node.Start()
@@ -186,7 +189,24 @@ func (r *run) killAndStart() {
 	if n != r.keys {
 		t.Errorf("DBSIZE after kill -9 is %d, want %d", n, r.keys)
 	}
+	if !slices.Equal(r.sample(), before) {
+		t.Error("sampled values differ after kill -9")
+	}
 	r.memory("after kill -9 and counting")
+}
+
+// sample returns the replies to GETs of evenly spread keys.
+func (r *run) sample() []string {
+	const samples = 10_000
+	c, prefix := harness.Dial(r.t, r.node.Clients), r.options().KeyPrefix
+	replies := make([]string, samples)
+	for i := range replies {
+		key := string(load.AppendKey(nil, prefix, int64(i)*r.keys/samples))
+		if replies[i] = c.Do("GET", key); !strings.HasPrefix(replies[i], "$"+strconv.Itoa(r.valueBytes)+"\r\n") {
+			r.t.Fatalf("GET %s: %.60q", key, replies[i])
+		}
+	}
+	return replies
 }
 
 func (r *run) flush() {

@@ -10,6 +10,6 @@
 //	BIGDATA_GB         gigabytes of values (4; 0.03 with -short)
 //	BIGDATA_VALUE      bytes of a value (1024)
 //	BIGDATA_MEMORY_MB  memory.limit, which replaces the sizes of the caches and the bound on memory
-//	BIGDATA_SECONDS    of reading at 2,000 requests a second (60; 3 with -short)
+//	BIGDATA_SECONDS    of reading at 2,000 requests a second, and of overwriting (60; 3 with -short)
 //	BIGDATA_PROFILES   a directory for CPU and heap profiles; none without
 package bigdata
