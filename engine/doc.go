@@ -48,4 +48,59 @@
 // Package logfs is the file system below Pebble, package verify checks its files, and package lookup reads single rows from them.
 //
 // This package is no replica: it knows nothing of stamps, merging, owners of slots or consistency levels.
+//
+// # Buffers
+//
+// A stripe of the write buffer is flushed at the latest when it holds 22 logs, 140 MiB of logs or 128 removed ranges. An idle store keeps
+// at most 7 MiB of logs.
+//
+// Each vote rewrites a register, so registers have their own write buffer of 3.5 MiB. Its rows move to Pebble together with a new random
+// number, which later log entries repeat. A start replays only the entries with the stored number, so an old entry never hides a newer row.
+//
+// # Absent rows
+//
+// If a slot has been empty at some time since the start, the store keeps short hashes of its elements and of up to 2,048 keys. A row
+// without such a hash is in no table. Elements of lists and entries of streams have no such hashes. The filters show that a new one is
+// absent. Pebble reads a stored one, so that its neighbours are cached.
+//
+// # The row cache
+//
+// Removing a range of rows normally visits every entry of the cache. The frequent removals avoid that visit: those of journal entries, of
+// an index by score, and of all elements of a key.
+//
+// # Compactions
+//
+// A small store does not compress level 0, to save CPU time. Writes in key order add sublevels that Pebble never compacts, so the store
+// compacts them from 12 on.
+//
+// Pebble also compacts tables that have many tombstones, which could rewrite the whole expiry index after each flush. So optional
+// compactions then rest for 30 times as long as that compaction took, up to 10 seconds. They do not rest on a filling disk.
+//
+// # Surveys of dead rows
+//
+// The store samples up to 512 rows, and divides the tables into ranges of 32 samples and at least 8 MB. It compacts in pieces of about 256
+// MB.
+//
+// This survey runs when writes may have made at least 8 MB and a 32nd of the store dead, at most every 10 seconds. Otherwise it waits ten
+// minutes. Heavy writes or a long-lived snapshot postpone it. A cache works harder as its disk fills.
+//
+// On a full disk, the survey runs every second, and compacts every range with a dead sample. For five minutes afterwards, it compacts
+// ranges that are one eighth dead. It does the same after a start with less than twice the reserve free. A range in the storage tier is
+// compacted only when five sixths are dead, even on a full disk. Without many writes, it is sampled at most once a day.
+//
+// # Torn logs
+//
+// The cut of a torn log copies the tail to torn/, removes later logs from the last to the first, and replaces the log by a rename. So an
+// interrupted cut is repeated. Log files are never reused, so no bytes of an older log follow the last record. Pebble cannot detect damage
+// in the first log of a new directory, so a new store is reopened before its first write.
+//
+// # The scrub
+//
+// A pass goes from the newest table to the oldest, so new tables never prolong it.
+//
+// A minute after a restart, the node resumes an unfinished pass, or starts a pass if it had unrepaired damage. Without a valid record of
+// the last pass, it scrubs within an hour.
+//
+// Excise in Pebble v2.1.7 takes an unreadable neighbouring block for the end of its table. It would then drop all rows on that side. So the
+// node reads these blocks first, and keeps them in memory while it cuts out damaged rows.
 package engine

@@ -23,7 +23,7 @@ type Rehearser interface {
 type KeyLoad func(p *Partition, slot object.Slot) error
 
 // Rehearsal reads the rows of an operation one key at a time, so that the driver can fetch them from a storage tier with no partition locked.
-// It stores nothing, and leaves all errors to the operation. See docs/design/node.md, "Reads from the tier".
+// It stores nothing, and leaves all errors to the operation. See package warm.
 type Rehearsal struct {
 	Request // only Op, Write and ReadsLong are used
 

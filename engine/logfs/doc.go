@@ -10,4 +10,9 @@
 //
 // The package starts no lasting goroutine. Its owner calls Sync, WriteBack, Prepare and RemoveUnneeded in the background.
 // It does not read logs or tables: see package verify.
+//
+// # Syncs
+//
+// Only one goroutine syncs a log at a time, because only one of two concurrent fsyncs would see the error. The first sync of a log also
+// syncs its directory entry. Pebble would do that under its commit lock, which stops all writes.
 package logfs

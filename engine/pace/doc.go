@@ -6,4 +6,8 @@
 //	poll | requests, log, replies | workers | poll | requests, log, replies | workers | ...
 //
 // The workers together then run for a share of the time that they had to wait. While a processor is idle they hardly wait.
+//
+// # Turns
+//
+// A turn lasts 0.4 times as long as the requests took, between 0.5 and 2 ms. The factor grows to 3 as the write buffer or level 0 fills.
 package pace

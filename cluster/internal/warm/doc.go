@@ -9,4 +9,30 @@
 //   - The messages that name one key leave a Pool in the order in which they came.
 //
 // See docs/design/node.md, "Reads from the disk".
+//
+// # Reading ahead
+//
+// Reading ahead begins when a read has waited for the disk, and ends after 256 operations without a wait.
+//
+// Peers' messages wait in a pool of 64 goroutines, in order for each key and register. The link's reader blocks at 64 MB, at 16,384
+// messages, or after a second without progress.
+//
+// When reads miss the page cache, a pipeline requests the blocks of 16 commands together.
+//
+// # Reads from the tier
+//
+// A pipeline fetches the first keys of its next 128 commands together. It commits its earlier writes before it waits, because other
+// clients' reads wait for them.
+//
+// Pebble cannot say which blocks a scan will need. So a read that may be cold runs on another goroutine, and is refused if it makes no
+// progress for 2 ms while the tier is being read. It goes on in the background, a scan to four times its bytes. The same rows are never
+// refused twice.
+//
+// A rehearsal loads an operation's rows one key at a time, and unlocks the partition after each refusal. It stores nothing.
+//
+//   - Any operation of a standalone node: A refusal ends its run. The node unlocks, rehearses, and runs the operation again. A script is
+//     evaluated in the rehearsal, with its clock stopped during loads. So one rehearsal finds all its keys, one after the other.
+//   - A range of a collection in a cluster: The coordinator and each replica rehearse before their step, also for hot keys.
+//   - A script in one slot of a cluster, at QUORUM or above: After its first cold undeclared key, it starts again with two-phase commit,
+//     which fetches keys with no partition locked.
 package warm
