@@ -15,6 +15,15 @@ import (
 	"github.com/rondokv/rondo/internal/route"
 )
 
+// Two operations never share a step, because a step's rows become readable only after the node has stored them. quorum.Tally alone decides
+// whether a level is met. Each reply counts once, for its own phase and attempt.
+//
+// A starting node refuses forwarded operations until it can publish their messages and events, so the next replica runs them.
+//
+// A read asks further replicas when a replica differs, fails or is slow. Slow means above the recent 99th percentile, clamped between 1 and
+// 10 ms. Only a tenth of the reads may hedge this way before half their deadline, so a slow network does not double the load. One read in
+// 16 asks all replicas, to find stale rows.
+
 // Begin starts a client's operation, or starts one again that ended with ErrClockCeiling. The core holds on to req until it is
 // Finished.
 func (p *Partition) Begin(now Time, req *Request) {

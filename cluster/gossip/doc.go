@@ -48,4 +48,52 @@
 //
 // This package never decides who owns a partition: the epoch and hash that it carries only say that there is a newer ring to fetch.
 // Nor does it detect failed operations: those have deadlines of their own.
+//
+// # Doubts and long addresses
+//
+// A member is silent if it has missed three packets and has no link. It is unheard if most other nodes, and at least two, list it as
+// unreachable.
+//
+// Each node lists up to 16 unreachable members. A list is ignored if it names most peers or comes from a foreign node.
+//
+// A node announces itself in 512 bytes, which have space for a long DNS name only once. A node with the setting replace first omits its
+// admin address, version and name. If that is not enough, it announces a digest of the setting.
+// Release 0.4 finds no member for a digest, so the node waits until the conductor is upgraded. If addresses, rack and datacenter together
+// exceed about 330 bytes, the node lists fewer unreachable members, but at least four. Releases up to 0.4 do not see such a node.
+// A ring document stores addresses of up to 255 bytes. For a longer address it has the member's IP address, which is used only until gossip
+// has the name.
+//
+// # Hold-down
+//
+// An operation uses a member that is held down if its level needs that member, as ALL does. A leader also answers the member's reminders,
+// so the member can drop its finished transactions.
+//
+// Only one member is held down, and only while all other members are up and healthy. Two unused members could be a partition's majority.
+// For the same reason, a cluster with one or two replicas has no hold-down. Nodes that have left or wait for admission are ignored. Planned
+// stops do not count as failures. Neither does losing most peers within 10 seconds, which means that this node was cut off.
+//
+// Nodes begin and end a hold-down at different times. That is harmless, because writes need the permission of the other replicas.
+//
+// # Finding the other nodes
+//
+// A node that finds its id at another address pings that address, and makes no links meanwhile. Otherwise a copied node could make peers
+// refuse the original. If both are alive, a node that has never joined a peer stops. If both or neither have joined, the node that started
+// later stops.
+//
+// Seeds are retried at least every 5 seconds until a member answers. Afterwards, unused seeds and dead members are tried at least every 30
+// seconds, so the halves of a long split reunite. Dead members stay in the view for 72 hours.
+//
+// A stopping node sends a goodbye to every member, because memberlist reports departures and deaths alike.
+//
+// # Settings
+//
+// A probe runs every 500 ms with a timeout of 250 ms, which leaves time for three indirect probes and TCP. With up to 10 nodes, a suspicion
+// lasts 2 s, or 8 s without confirmations. So a live node has time to object, and a minority still reaches a verdict. A split takes longer
+// to detect, because fewer nodes confirm each suspicion.
+//
+// Gossip goes to 3 nodes every 100 ms, so six rounds reach 300 nodes. A full exchange every 15 s repairs missed updates. A dead node's name
+// may be reused after 1 ms, so that a node can restart at another address.
+//
+// A node announces changed metadata at most five times a second, and its load every 10 seconds. Above 30 members, the whole cluster sends
+// three load updates a second.
 package gossip

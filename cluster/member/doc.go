@@ -24,4 +24,29 @@
 //
 // This package has the goroutines, sockets and store. It decides little itself: packages founding, ring and epoch do, and they are
 // pure.
+//
+// # Restarts
+//
+// A node stores the ring and its Paxos register for the next epoch in one synced value. Documents of format version 1 are still read.
+//
+// A restarted node uses its stored ring and the last known addresses. It listens to gossip for up to a second before it makes links, so a
+// copied data directory learns that its id is in use.
+//
+// A first node that began standalone would make a new ring on an empty directory. So members send gossip.Missing to each unlinked member's
+// address four times a second. A node that is the only member of epoch 1 stops permanently if this packet names another id. With a gossip
+// key, a new node waits 750 ms for the packet before it serves. A node without a key, or a node that no member reaches, serves until the
+// packet arrives.
+//
+// # Members of release 0.4
+//
+// A node announces only the level that it has recorded, although it never speaks a lower level than 4. Otherwise a 0.4 node would adopt
+// level 4, and would cut its links to running 0.3 members.
+//
+// The refusal cannot keep a 0.4 member from finishing. That member takes the level from this node's hello, before this node reads the
+// welcome and hangs up. When it has seen all members, it records level 4, and the next attempt succeeds.
+// Founders of both releases link in this way, and so does a 0.4 member whose record was lost in a restore or by damage. A standalone 0.4
+// node records its level when it starts.
+//
+// A 0.4 node that waits for admission records no level, so it links only to 0.4 members. A conductor that runs 0.4 admits it, and it then
+// adopts the level. With an upgraded conductor, it waits until it is upgraded too.
 package member
