@@ -22,11 +22,11 @@ func keptFiles(limit int) int {
 	return min(mostStoreFiles, max(limit/4, min(leastStoreFiles, limit*3/4)))
 }
 
-// tableFiles returns how many tables the store may keep open. Beside the files that are kept from clients, it takes a quarter of the files
-// that maxclients leaves unused.
+// tableFiles returns how many tables the store may keep open. Beside the files that are kept from clients, it takes three quarters of
+// the files that maxclients leaves unused. Reads become much slower when the store has more tables than it may keep open.
 func tableFiles(limit, maxClients int) int {
 	kept := keptFiles(limit)
-	return max(1, kept-otherFiles) + min(max(limit-kept-maxClients, 0)/4, mostSpareFiles)
+	return max(1, kept-otherFiles) + min(max(limit-kept-maxClients, 0)/4*3, mostSpareFiles)
 }
 
 // tierFiles returns how many sockets or files the storage tier may keep open.

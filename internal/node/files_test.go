@@ -17,7 +17,7 @@ func TestKeptFiles(t *testing.T) {
 }
 
 func TestTableFiles(t *testing.T) {
-	for _, c := range []struct{ limit, clients, want int }{{1024, 768, 156}, {11_100, 10_000, 1000}, {15_100, 10_000, 2000}, {1 << 20, 10_000, 128_000}} {
+	for _, c := range []struct{ limit, clients, want int }{{1024, 768, 156}, {11_100, 10_000, 1000}, {15_100, 10_000, 4000}, {1 << 20, 10_000, 128_000}} {
 		if got := tableFiles(c.limit, c.clients); got != c.want {
 			t.Errorf("%+v: %d", c, got)
 		}
