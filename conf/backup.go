@@ -51,7 +51,7 @@ func backupSettings() []Setting {
 	return []Setting{
 		{
 			Name: "backup.to", Group: groupBackup,
-			Doc: "Repository for `rondo admin backup`: a directory that all nodes share, or `s3://bucket/prefix`. Not set: each node keeps its backups in `dir`. See [backups](backup.md).",
+			Doc: "Repository for [backups](backup.md). Not set: each node keeps its backups in `dir`.",
 			codec: textCodec(KindText, ExpectLocation, func(c *Config) *string { return &c.BackupTo }, func(text string) (string, bool) {
 				if text == "" {
 					return "", true
@@ -60,11 +60,11 @@ func backupSettings() []Setting {
 			}),
 		}, {
 			Name: "backup.public-keys", Group: groupBackup, Private: true,
-			Doc:   "Public keys that [encrypt backups](backup.md#encrypt-backups), the same on all nodes. Each of their private keys can read a backup. Not set: Rondo does not encrypt backups.",
+			Doc:   "Public keys that [encrypt backups](backup.md#encrypt-backups), the same on all nodes.",
 			codec: textCodec(KindList, "public keys from rondo backup keygen, such as age1...,age1...", func(c *Config) *string { return &c.BackupPublicKeys }, parsePublicKeys),
 		}, {
 			Name: "backup.key-file", Group: groupBackup, Private: true,
-			Doc: "File with the private keys of encrypted backups. It needs to exist only during a restore, an export or a verify.",
+			Doc: "File with the private keys of encrypted backups.",
 			codec: textCodec(KindPath, "the path of a file", func(c *Config) *string { return &c.BackupKeyFile },
 				func(text string) (string, bool) { return text, !strings.ContainsRune(text, 0) && !hasPrivateKey(text) }),
 		}, {
@@ -97,11 +97,11 @@ func backupSettings() []Setting {
 			codec: boolean(func(c *Config) *bool { return &c.BackupVirtualHost }),
 		}, {
 			Name: "backup.encryption", Group: groupBackup, Private: true,
-			Doc:   "Server-side encryption that each upload asks for: `AES256` or `aws:kms`. Not set: the default of the bucket.",
+			Doc:   "Server-side encryption that each upload asks for. Not set: the default of the bucket.",
 			codec: s3Encryption(func(c *Config) *string { return &c.BackupEncryption }),
 		}, {
 			Name: "backup.kms-key", Group: groupBackup, Private: true,
-			Doc:   "KMS key that encrypts the uploads. It implies `backup.encryption: aws:kms`. Not set: the default key of the S3 server.",
+			Doc:   "KMS key that encrypts the uploads. It implies `backup.encryption: aws:kms`.",
 			codec: kmsKey(func(c *Config) *string { return &c.BackupKMSKey }),
 		},
 	}

@@ -226,95 +226,95 @@ func clusterSettings() []Setting {
 	return []Setting{
 		{
 			Name: "founders", Group: groupCluster,
-			Doc:   "The first nodes of a new cluster, this one among them, by their client addresses or their gossip addresses. Give all of them the same list, written the same way, and the same `replicas` and `partition.slots`: one that differs is refused by name. They form the ring once all are up, and keep it in their data directories. From then on a node uses the list only to find the other members. A new node with neither `founders` nor `join` begins a ring of its own, which others can join.",
+			Doc:   "The first nodes of a [new cluster](install.md#run-a-cluster), including this node. Give all founders the same list, written the same way. Without `founders` or `join`, a new node is standalone.",
 			codec: founders(func(c *Config) *string { return &c.Founders }),
 		}, {
 			Name: "join", Group: groupCluster,
-			Doc:   "Members of the cluster that this node is to join, by their client addresses or their gossip addresses. One member that answers is enough. The data directory must be empty, except on [a standalone node that grows](operations.md#grow-a-standalone-node). The node waits until the ring admits it: see `rebalance`. From then on it uses the list only to find the other members. A new node with both `join` and `founders` joins.",
+			Doc:   "Members of the cluster that this node [joins](operations.md#add-a-node). One member that answers is enough. It overrides `founders`.",
 			codec: founders(func(c *Config) *string { return &c.Join }),
 		}, {
 			Name: "replace", Group: groupCluster,
-			Doc:   "The lost member whose partitions this new node takes over, by its name, id or address. See [Replace a lost node](operations.md#replace-a-lost-node). A node that is a member already ignores the setting. If the value is this node's own name or address, and no member has it, the node simply joins.",
+			Doc:   "The lost member that this new node [replaces](operations.md#replace-a-lost-node). Members ignore it. A node that names itself, and matches no member, simply joins.",
 			codec: nodeReference(func(c *Config) *string { return &c.Replace }),
 		}, {
 			Name: "rebalance", Group: groupCluster,
-			Doc:   "Who admits nodes that wait to join. `auto`: the cluster, once the waiting nodes have been the same for 10 seconds. `manual`: an operator, with `rondo admin ring plan` and `commit`. Give all nodes the same value: the voter with the least id decides.",
+			Doc:   "Who admits joining nodes. `auto`: the cluster, after 10 seconds. `manual`: [an operator](operations.md#change-the-ring-manually). Give all nodes the same value.",
 			codec: enum(func(c *Config) *Rebalance { return &c.Rebalance }, RebalanceAuto, RebalanceManual),
 		}, {
 			Name: "transfer.rate", Group: groupCluster, Unit: "bytes", Runtime: true, Ring: true,
-			Doc:   "Limit in bytes a second on the data that each node receives or hands over in partition moves, repairs and hints together. A change applies to transfers that are running. `off`: no limit.",
+			Doc:   "Limit in bytes a second on each node's moves, repairs and hints together.",
 			codec: size(64*1024, 64*gb, func(c *Config) *int64 { return &c.TransferRate }).orWord(Off, 0, func(c *Config) *int64 { return &c.TransferRate }),
 		}, {
 			Name: "cluster.name", Group: groupCluster,
-			Doc:   "Name of the cluster: nodes with different names ignore each other. It never changes. A member that is given none takes that of its ring.",
+			Doc:   "Name of the cluster, which never changes. Nodes with different names ignore each other.",
 			codec: label(func(c *Config) *string { return &c.ClusterName }),
 		}, {
 			Name: "replicas", Group: groupCluster,
-			Doc:   "N, how many nodes keep each key. A smaller cluster keeps one replica on each node. Once the cluster exists, `rondo admin ring plan --replicas` changes it.",
+			Doc:   "How many nodes keep each key. A smaller cluster keeps one replica on each node.",
 			codec: integer(1, maxReplicas, func(c *Config) *int { return &c.Replicas }),
 		}, {
 			Name: "replicas-by-dc", Group: groupCluster,
-			Doc:   "N by datacenter, such as `eu=3,us=3`, in place of `replicas`. Datacenters that are not named hold no data. Once the cluster exists, `rondo admin ring plan --replicas` changes it.",
+			Doc:   "Replicas in each datacenter, in place of `replicas`. Other datacenters hold no data.",
 			codec: copiesByDC(func(c *Config) *string { return &c.ReplicasByDC }),
 		}, {
 			Name: "consistency.read", Group: groupCluster, Runtime: true, Ring: true,
-			Doc:   "Default consistency level of reads: how many replicas must answer. See [which level counts](consistency.md#which-level-counts).",
+			Doc:   "Default consistency level of reads.",
 			codec: consistency(func(c *Config) *string { return &c.ReadLevel }),
 		}, {
 			Name: "consistency.write", Group: groupCluster, Runtime: true, Ring: true,
-			Doc:   "Default consistency level of writes: how many replicas must have a write before it is acknowledged.",
+			Doc:   "Default consistency level of writes.",
 			codec: consistency(func(c *Config) *string { return &c.WriteLevel }),
 		}, {
 			Name: "plain-transactions", Group: groupCluster, Runtime: true, Ring: true,
-			Doc:   "Replicate `INCR`, pushes, `MULTI`, scripts and most other writes like a plain `SET`, without [Paxos](design/transactions.md). That is faster. But after a failure such a write can show in part, and its client can get `TIMEOUT`. It also implies `multi-by-slot`. Pops from lists and sorted sets still use Paxos, and so does an operation over several slots that cannot be split. The setting has no effect at `LINEAR`.",
+			Doc:   "Replicate most writes below `LINEAR` [without Paxos](consistency.md#quorum). That is faster, but after a failure a write can show in part, or return `TIMEOUT`. It implies `multi-by-slot`.",
 			codec: boolean(func(c *Config) *bool { return &c.PlainTransactions }),
 		}, {
 			Name: "sync-transactions", Group: groupCluster, Runtime: true, Ring: true,
-			Doc:   "Sync a transaction that changes several keys or elements to the disk, whatever `durability` says. A [power cut](transactions.md#power-cuts) then leaves it whole or absent. `no` is faster on slow disks, but a power cut of several nodes can leave a part of a transaction. The setting has no effect at `LINEAR`, or on a standalone node.",
+			Doc:   "Sync a transaction that changes several keys or elements, whatever `durability` says. With `no`, a [power cut](transactions.md#power-cuts) can leave a part of a transaction.",
 			codec: boolean(func(c *Config) *bool { return &c.SyncTransactions }),
 		}, {
 			Name: "multi-by-slot", Group: groupCluster, Runtime: true, Ring: true,
-			Doc:   "Run `MULTI`, `XREAD` and `XREADGROUP` over several slots [slot by slot](transactions.md#slot-by-slot), not as one transaction. A slot that is down then does not stop the other slots, and with `pipeline-order off` a `MULTI` is faster. But only the part in each slot is atomic. The setting has no effect at `LINEAR`.",
+			Doc:   "Run `MULTI`, `XREAD` and `XREADGROUP` over several slots [slot by slot](transactions.md#slot-by-slot), not as one transaction.",
 			codec: boolean(func(c *Config) *bool { return &c.MultiBySlot }),
 		}, {
 			Name: "pipeline-order", Group: groupCluster, Runtime: true, Ring: true,
-			Doc:   "In which order the commands of a [pipeline](pipelines.md) take effect in a cluster. `normal`: as they were sent, except that consecutive reads may overlap, and so may consecutive uses of the same plain overwrite, such as `SET`. `strict`: as they were sent, without exception. `off`: only the commands of each slot keep their order, which is fastest.",
+			Doc:   "In which order the commands of a [pipeline](pipelines.md) take effect in a cluster.",
 			codec: enum(func(c *Config) *PipelineOrder { return &c.PipelineOrder }, PipelineOrderNormal, PipelineOrderStrict, PipelineOrderOff),
 		}, {
 			Name: "transaction-max-keys", Group: groupCluster, Runtime: true, Ring: true,
-			Doc:   "How many keys a [transaction over several slots](transactions.md#limits) may touch. A transaction that touches more returns an error, and writes nothing.",
+			Doc:   "How many keys a [transaction over several slots](limits.md#transactions) may touch.",
 			codec: integer(1, 10_000_000, func(c *Config) *int { return &c.TransactionKeys }),
 		}, {
 			Name: "transaction-max-bytes", Group: groupCluster, Unit: "bytes", Runtime: true, Ring: true,
-			Doc:   "How many bytes a transaction over several slots may read and write. A transaction that needs more returns an error, and writes nothing.",
+			Doc:   "How many bytes a transaction over several slots may read and write.",
 			codec: size(1024, 1*gb, func(c *Config) *int64 { return &c.TransactionBytes }),
 		}, {
 			Name: "transaction-max-time", Group: groupCluster, Runtime: true, Ring: true,
-			Doc:   "How long a transaction over several slots may take, with its retries. Then it returns an error, and writes nothing. A wait for locked keys counts as one `operation-timeout` at most. From 4,096 keys on, each 5,000 keys add a second.",
+			Doc:   "How long a transaction over several slots may take, with its retries.",
 			codec: duration("a duration from 10ms to 1h, such as 30s", span{lo: 10 * time.Millisecond, hi: time.Hour}, func(c *Config) *time.Duration { return &c.TransactionTime }),
 		}, {
 			Name: "keyspaces", Group: groupCluster, Runtime: true, Ring: true,
-			Doc:   "Rules by key prefix: consistency levels, `cache`, and `conflict`, which is `lww` or `siblings`. Only the rule with the longest matching prefix applies. See [which level counts](consistency.md#which-level-counts), and [how to change the rules](#keyspace-rules).",
+			Doc:   "Rules by key prefix. Only the longest matching prefix applies.",
 			codec: keyspaces(func(c *Config) *string { return &c.Keyspaces }),
 		}, {
 			Name: "local-settings", Group: groupCluster,
-			Doc:   "Cluster-wide settings for which this node [keeps its own value](#keep-a-value-on-one-node), such as `maxmemory` on a smaller disk.",
+			Doc:   "Cluster-wide settings for which this node [keeps its own value](#keep-a-value-on-one-node).",
 			codec: settingNames(func(c *Config) *string { return &c.LocalSettings }),
 		}, {
 			Name: "name", Group: groupCluster,
-			Doc:   "Name of this node, for `rondo admin` and the console. It may change at any restart. Not set: the host name, with the client port added unless that is 6379. See [node names](operations.md#node-names).",
+			Doc:   "Name of this node, for `rondo admin` and the console. Not set: the host name, with the client port added unless that is 6379.",
 			codec: nodeName(func(c *Config) *string { return &c.Name }),
 		}, {
 			Name: "rack", Group: groupCluster,
-			Doc:   "Rack or availability zone of this node. The replicas of a key are put into different racks where there are enough. Not set: a rack of its own. Once the node is a member, `rondo admin ring plan --rack` changes it.",
+			Doc:   "Rack or availability zone of this node. The replicas of a key are put into different racks where there are enough. Not set: a rack of its own.",
 			codec: place("rack", func(c *Config) *string { return &c.Rack }),
 		}, {
 			Name: "dc", Group: groupCluster,
-			Doc:   "Datacenter of this node, for `replicas-by-dc`, LOCAL_ONE, LOCAL_QUORUM and EACH_QUORUM. Once the node is a member, `rondo admin ring plan --dc` changes it.",
+			Doc:   "[Datacenter](datacenters.md) of this node.",
 			codec: place("datacenter", func(c *Config) *string { return &c.DC }),
 		}, {
 			Name: "weight", Group: groupCluster,
-			Doc:   "Share of the data relative to the other nodes, for unequal hardware. Once the node is a member, `rondo admin ring plan --weight` changes it.",
+			Doc:   "Share of the data relative to the other nodes, for unequal hardware.",
 			codec: integer(1, maxWeight, func(c *Config) *int { return &c.Weight }),
 		},
 	}
@@ -329,15 +329,15 @@ func peerSettings() []Setting {
 			codec: advertised(func(c *Config) *string { return &c.PeerAdvertise }),
 		}, {
 			Name: "gossip-key", Group: groupCluster, Secret: true,
-			Doc:   "Key that encrypts gossip (AES-256), the same on all nodes. Required off loopback. See [between nodes](security.md#between-nodes).",
+			Doc:   "Key that [encrypts gossip](security.md#between-nodes), the same on all nodes. Required off loopback.",
 			codec: keyList(func(c *Config) *string { return &c.GossipKey }),
 		}, {
 			Name: "peer-tls", Group: groupCluster,
-			Doc:   "Directory with node.crt, node.key and ca.crt, in PEM, for TLS between nodes. The first two may be called tls.crt and tls.key. Required off loopback. New links use changed files. See [between nodes](security.md#between-nodes).",
+			Doc:   "Directory with the certificates for [TLS between nodes](security.md#between-nodes). Required off loopback.",
 			codec: filePath("the path of a directory", true, func(c *Config) *string { return &c.PeerTLS }),
 		}, {
 			Name: "peer-tls-name", Group: groupCluster,
-			Doc:   "DNS name that the certificates of all nodes have, for issuers that cannot know the nodes' addresses. Not set: a certificate must be valid for the host of its node's peer address. See [other issuers](security.md#certificates-from-another-issuer).",
+			Doc:   "DNS name that the [certificates of all nodes](security.md#certificates-from-another-issuer) share.",
 			codec: dnsName(func(c *Config) *string { return &c.PeerTLSName }),
 		}, {
 			Name: "insecure", Group: groupCluster,

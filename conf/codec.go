@@ -23,7 +23,10 @@ type codec struct {
 	mistake func(text string) string
 }
 
-const expectAddress = "host:port such as 127.0.0.1:6379 (no host: every address; port 0: any free one)"
+const (
+	expectAddress    = "host:port such as 127.0.0.1:6379 (no host: every address; port 0: any free one)"
+	expectAdvertised = "a host or host:port that clients can dial, not a wildcard"
+)
 
 // newCodec returns the codec of a field. parse reports whether a text is acceptable; format is its inverse.
 func newCodec[T any](kind Kind, expects string, field func(*Config) *T, format func(T) string, parse func(text string) (T, bool)) codec {
@@ -94,7 +97,7 @@ func address(derived, closable bool, field func(*Config) *string) codec {
 // advertised reads host or host:port. A wildcard host is refused: clients could
 // not dial it.
 func advertised(field func(*Config) *string) codec {
-	return textCodec(KindAddress, "a host or host:port that clients can dial, not a wildcard", field, func(text string) (string, bool) {
+	return textCodec(KindAddress, expectAdvertised, field, func(text string) (string, bool) {
 		host := trimBrackets(text)
 		if h, port, err := splitAddress(text); err == nil {
 			if port == 0 {

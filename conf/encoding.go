@@ -6,30 +6,27 @@ import "math"
 func encodingSettings() []Setting {
 	count := func(field func(*Config) *int) codec { return integer(0, math.MaxInt32, field) }
 	bytes := func(field func(*Config) *int64) codec { return size(0, 1*tb, field) }
-	const (
-		follows = " `OBJECT ENCODING` and the scans follow it. It does not change how data is stored."
-		inert   = "Accepted for tools that set it in Redis. It has no effect, because "
-	)
+	const inert = "It has no effect, because "
 	all := []Setting{
 		{
 			Name: "hash-max-listpack-entries", Redis: "hash-max-ziplist-entries",
-			Doc:   "The most fields of a hash that counts as a listpack." + follows,
+			Doc:   "The most fields of a hash that counts as a listpack.",
 			codec: count(func(c *Config) *int { return &c.HashEntries }),
 		}, {
 			Name: "hash-max-listpack-value", Redis: "hash-max-ziplist-value", Unit: "bytes",
-			Doc:   "The longest field or value of a hash that counts as a listpack." + follows,
+			Doc:   "The longest field or value of a hash that counts as a listpack.",
 			codec: bytes(func(c *Config) *int64 { return &c.HashValue }),
 		}, {
 			Name:  "set-max-intset-entries",
-			Doc:   "The most members of a set of integers that counts as an intset." + follows,
+			Doc:   "The most members of a set of integers that counts as an intset.",
 			codec: count(func(c *Config) *int { return &c.IntSetEntries }),
 		}, {
 			Name: "zset-max-listpack-entries", Redis: "zset-max-ziplist-entries",
-			Doc:   "The most members of a sorted set that counts as a listpack." + follows,
+			Doc:   "The most members of a sorted set that counts as a listpack.",
 			codec: count(func(c *Config) *int { return &c.ZSetEntries }),
 		}, {
 			Name: "zset-max-listpack-value", Redis: "zset-max-ziplist-value", Unit: "bytes",
-			Doc:   "The longest member of a sorted set that counts as a listpack." + follows,
+			Doc:   "The longest member of a sorted set that counts as a listpack.",
 			codec: bytes(func(c *Config) *int64 { return &c.ZSetValue }),
 		}, {
 			Name: "list-max-listpack-size", Redis: "list-max-ziplist-size", Inert: true,
@@ -49,7 +46,7 @@ func encodingSettings() []Setting {
 			codec: bytes(func(c *Config) *int64 { return &c.StreamNodeBytes }),
 		}, {
 			Name: "hll-sparse-max-bytes", Unit: "bytes", Inert: true,
-			Doc:   inert + "all replicas must encode a HyperLogLog alike. They use the default.",
+			Doc:   inert + "all replicas must encode a HyperLogLog alike.",
 			codec: bytes(func(c *Config) *int64 { return &c.HLLSparseBytes }),
 		},
 	}

@@ -3,6 +3,7 @@ package conf
 import (
 	_ "embed"
 	"fmt"
+	"regexp"
 	"strings"
 )
 
@@ -17,7 +18,7 @@ func Markdown() string {
 	for _, s := range Settings() {
 		if s.Group != group {
 			group = s.Group
-			fmt.Fprintf(&b, "\n## %s\n\n| setting | default | scope | live | description | values |\n|---|---|---|---|---|---|\n", group)
+			fmt.Fprintf(&b, "\n## %s\n\n%s| Setting | Default | Live | Values | Description |\n|---|---|---|---|---|\n", group, groupNote(group))
 		}
 		b.WriteString(s.markdownRow())
 	}
@@ -30,19 +31,14 @@ func (s Setting) markdownRow() string {
 	if s.Redis != "" && s.Redis != s.Name {
 		name += " (`" + s.Redis + "`)"
 	}
-	live := ""
-	if s.Runtime {
-		live = "live"
+	live := "no"
+	switch {
+	case s.Runtime && s.Ring:
+		live = "cluster"
+	case s.Runtime:
+		live = "node"
 	}
-	scope := "node"
-	if s.Ring {
-		scope = "ring"
-	}
-	values := s.Expects
-	if s.Unit != "" {
-		values += "; a bare number counts " + s.Unit
-	}
-	cells := []string{name, orDash(s.Default()), scope, live, s.Doc, values}
+	cells := []string{name, orDash(s.Default()), live, s.markdownValues(), s.Doc}
 	for i, cell := range cells {
 		cells[i] = escape.Replace(cell)
 	}
@@ -54,4 +50,57 @@ func orDash(text string) string {
 		return "not set"
 	}
 	return "`" + text + "`"
+}
+
+// groupNote returns a paragraph that applies to several settings of a group.
+func groupNote(group string) string {
+	switch group {
+	case groupCluster:
+		return "Once a node is a member, only `rondo admin ring plan` changes `replicas`, `replicas-by-dc`, `rack`, `dc` and `weight`.\n\n"
+	case groupEncodings:
+		return "These settings affect only `OBJECT ENCODING` and the scans, and not how data is stored.\n\n"
+	}
+	return ""
+}
+
+// commonSyntax matches the parts of Expects that the page leaves out: the kind of value, and an example.
+var commonSyntax = regexp.MustCompile(`a (size|duration|whole number) from |^one of |^the name of a \w+, |, such as [^ ,]+`)
+
+// markdownValues is Expects without the syntax that markdown.txt explains.
+func (s Setting) markdownValues() string {
+	switch s.Name {
+	case "founders", "join":
+		return "node list"
+	case "name", "cluster.name", "sentinel-name":
+		return "name"
+	case "backup.region", "tier.region":
+		return "region"
+	case "consistency.read", "consistency.write":
+		return "[level](consistency.md#the-levels)"
+	case "keyspaces":
+		return "list of [rules](#keyspace-rules)"
+	case "users":
+		return "list of [users](security.md#users)"
+	case "local-settings":
+		return "list of settings"
+	case "backup.public-keys":
+		return "list of age keys"
+	case "gossip-key":
+		return "32 bytes in hex or base64"
+	case "client-output-buffer-limit":
+		return "output limit"
+	}
+	switch {
+	case s.Expects == expectAdvertised:
+		return "host or host:port"
+	case strings.HasPrefix(s.Expects, expectAddress):
+		return "address"
+	case strings.HasPrefix(s.Expects, "the path of"):
+		return "path"
+	case s.Kind == KindBool:
+		return "boolean"
+	case s.Kind == KindDuration && s.Unit != "":
+		return s.Unit
+	}
+	return commonSyntax.ReplaceAllString(s.Expects, "")
 }

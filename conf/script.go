@@ -7,11 +7,11 @@ func scriptSettings() []Setting {
 	return []Setting{
 		{
 			Name: "busy-reply-threshold", Group: groupClients, Redis: "lua-time-limit", Alias: true, Unit: "milliseconds", Runtime: true, Ring: true,
-			Doc:   "How long a script may run. Then it is ended, and nothing of it is written. Other commands on the keys of its partition wait for it. The name lua-time-limit also works as a flag and in the file.",
+			Doc:   "How long a [script](limits.md#scripts) may run.",
 			codec: duration("whole milliseconds such as 5000 or 5s", span{time.Millisecond, time.Hour, time.Millisecond}, func(c *Config) *time.Duration { return &c.ScriptTime }),
 		}, {
 			Name: "script-max-memory", Group: groupClients, Unit: "bytes", Runtime: true, Ring: true,
-			Doc:   "Memory limit for the values, pending writes and messages of one script. The rows that it reads may take eight times as much. A script that takes more is ended, and nothing of it is written.",
+			Doc:   "Memory limit for the values, pending writes and messages of one script.",
 			codec: size(1*mb, 16*gb, func(c *Config) *int64 { return &c.ScriptMemory }),
 		},
 	}

@@ -16,15 +16,15 @@ func sentinelSettings() []Setting {
 	return []Setting{
 		{
 			Name: "sentinel", Group: groupSentinel,
-			Doc:   "Address of the [Sentinel port](sentinel.md), where clients ask which node to use. `on`: the host of `listen`, its port + 20000. `off`: the node is no Sentinel, and no Sentinel names it.",
+			Doc:   "Address of the [Sentinel port](sentinel.md), or `off`. `on`: the host of `listen`, its port + 20000.",
 			codec: textCodec(KindAddress, expectAddress+", on or off", func(c *Config) *string { return &c.Sentinel }, parseSentinel),
 		}, {
 			Name: "sentinel-data", Group: groupSentinel,
-			Doc:   "Address of the Sentinel data port, which Sentinels name as the master. Not set: the host of `sentinel`, its port + 1000.",
+			Doc:   "Address of the Sentinel data port. Not set: the host of `sentinel`, its port + 1000.",
 			codec: address(true, false, func(c *Config) *string { return &c.SentinelData }),
 		}, {
 			Name: "sentinel-replica", Group: groupSentinel,
-			Doc:   "Address of the Sentinel replica port, which Sentinels list as a replica. Not set: the host of `sentinel-data`, its port + 1000, if that port is free. `off`: this node is not listed.",
+			Doc:   "Address of the Sentinel replica port, or `off`. Not set: the host of `sentinel-data`, its port + 1000, if that port is free.",
 			codec: address(true, true, func(c *Config) *string { return &c.SentinelReplica }),
 		}, {
 			Name: "sentinel-name", Group: groupSentinel,
@@ -32,19 +32,19 @@ func sentinelSettings() []Setting {
 			codec: textCodec(KindText, "at most 63 letters, digits, dots, dashes and underscores", func(c *Config) *string { return &c.SentinelName }, optionalLabel),
 		}, {
 			Name: "sentinel-anonymous", Group: groupSentinel,
-			Doc:   "Let clients ask the Sentinel port for addresses without a password. The Sentinel data port still needs the password.",
+			Doc:   "Let clients ask the Sentinel port for addresses without a password.",
 			codec: boolean(func(c *Config) *bool { return &c.SentinelAnonymous }),
 		}, {
 			Name: "sentinel-advertise", Group: groupSentinel,
-			Doc:   "Host, or host:port, at which clients reach the Sentinel port. Not set: the host of `advertise`, unless the port is bound to another host than `listen`.",
+			Doc:   "Announced address of the Sentinel port. Not set: the host of `advertise`, unless the port has its own host.",
 			codec: advertised(func(c *Config) *string { return &c.SentinelAdvertise }),
 		}, {
 			Name: "sentinel-data-advertise", Group: groupSentinel,
-			Doc:   "Host, or host:port, at which clients reach the Sentinel data port. Not set: the host of `sentinel-advertise`, unless the port is bound to another host than `sentinel`.",
+			Doc:   "Announced address of the Sentinel data port. Not set: the host of `sentinel-advertise`, unless the port has its own host.",
 			codec: advertised(func(c *Config) *string { return &c.SentinelDataAdvertise }),
 		}, {
 			Name: "sentinel-replica-advertise", Group: groupSentinel,
-			Doc:   "Host, or host:port, at which clients reach the Sentinel replica port. Not set: the host of `sentinel-data-advertise`, unless the port is bound to another host than `sentinel-data`. If `sentinel-data-advertise` has a port, the replica port is off without this setting.",
+			Doc:   "Announced address of the Sentinel replica port. Not set: the host of `sentinel-data-advertise`, unless the port has its own host. If `sentinel-data-advertise` has a port, the replica port needs this setting.",
 			codec: advertised(func(c *Config) *string { return &c.SentinelReplicaAdvertise }),
 		},
 	}

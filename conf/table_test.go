@@ -286,8 +286,23 @@ func TestDocumentationIsCurrent(t *testing.T) {
 	lines := strings.Split(Markdown(), "\n")
 	for _, s := range Settings() {
 		row := slices.IndexFunc(lines, func(line string) bool { return strings.HasPrefix(line, "| `"+s.Name+"`") })
-		if row < 0 || !strings.Contains(lines[row], s.Default()) || strings.Count(strings.ReplaceAll(lines[row], `\|`, ""), "|") != 7 {
-			t.Errorf("%s is not documented: its row has six cells, its default among them", s.Name)
+		if row < 0 || !strings.Contains(lines[row], s.Default()) || strings.Count(strings.ReplaceAll(lines[row], `\|`, ""), "|") != 6 {
+			t.Errorf("%s is not documented: its row has five cells, its default among them", s.Name)
+		}
+	}
+}
+
+func TestDocumentedValues(t *testing.T) {
+	for name, want := range map[string]string{
+		"listen":          "| no | address |",
+		"advertise":       "| no | host or host:port |",
+		"timeout":         "| node | seconds |",
+		"disk.reserve":    "| node | auto or 1mb to 1024gb |",
+		"repair.interval": "| cluster | 1s to 720h, or off |",
+		"log.format":      "| no | text, json |",
+	} {
+		if s, _ := Lookup(name); !strings.Contains(s.markdownRow(), want) {
+			t.Errorf("the row %q lacks %q", s.markdownRow(), want)
 		}
 	}
 }

@@ -10,7 +10,7 @@ func tierSettings() []Setting {
 	return []Setting{
 		{
 			Name: "tier.location", Group: groupTier,
-			Doc: "Storage for cold data: an existing directory, or `s3://bucket/prefix`. Nodes can share a location. Not set: all data stays in `dir`. See [tiered storage](tier.md).",
+			Doc: "Storage for [cold data](tier.md).",
 			codec: textCodec(KindText, ExpectLocation, func(c *Config) *string { return &c.TierLocation }, func(text string) (string, bool) {
 				if text == "" {
 					return "", true
@@ -19,11 +19,11 @@ func tierSettings() []Setting {
 			}),
 		}, {
 			Name: "tier.local-bytes", Group: groupTier, Unit: "bytes", Runtime: true,
-			Doc:   "Size of the tables in `dir` above which cold tables move to `tier.location`. It includes the cache of remote blocks, which takes an eighth and is resized at the next start. Logs and compactions need additional disk space.",
+			Doc:   "Size of the tables in `dir` above which cold tables move to `tier.location`.",
 			codec: size(1*mb, 64*tb, localBytes).orWord(Off, 0, localBytes),
 		}, {
 			Name: "tier.take-over", Group: groupTier,
-			Doc:   "Use the node's objects in `tier.location` although the data directory was copied or moved to another disk, or although the location was emptied. The original directory must never run again. For one start only.",
+			Doc:   "Use the node's objects in `tier.location` after the data directory was [moved](tier.md#copy-or-move-a-data-directory). The original directory must never run again. For one start only.",
 			codec: boolean(func(c *Config) *bool { return &c.TierTakeOver }),
 		},
 	}
@@ -33,7 +33,7 @@ func tierS3Settings() []Setting {
 	return []Setting{
 		{
 			Name: "tier.endpoint", Group: groupTier, Secret: true, Private: true,
-			Doc:   "URL of the tier's S3 server. Not set: the server of backups. On that server, the settings below default to those of backups. On another server, the tier needs [its own credentials](tier.md#use-another-server-or-key).",
+			Doc:   "URL of the tier's [S3 server](tier.md#use-another-server-or-key). Not set: the tier uses the server and the S3 settings of backups.",
 			codec: s3Endpoint(func(c *Config) *string { return &c.TierEndpoint }),
 		}, {
 			Name: "tier.region", Group: groupTier, Private: true,
@@ -41,7 +41,7 @@ func tierS3Settings() []Setting {
 			codec: s3Region(func(c *Config) *string { return &c.TierRegion }),
 		}, {
 			Name: "tier.ca", Group: groupTier, Private: true,
-			Doc:   "Authorities that sign the certificate of the tier's S3 server, in PEM, in addition to those of the system.",
+			Doc:   "Like `backup.ca`, for the tier.",
 			codec: filePath("the path of a file", true, func(c *Config) *string { return &c.TierCA }),
 		}, {
 			Name: "tier.access-key", Group: groupTier, Secret: true, Private: true,
@@ -53,19 +53,19 @@ func tierS3Settings() []Setting {
 			codec: password(1024, func(c *Config) *string { return &c.TierSecretKey }),
 		}, {
 			Name: "tier.instance-role", Group: groupTier, Private: true,
-			Doc:   "Get the tier's credentials from the role of the EC2 instance, the ECS task or the Kubernetes service account.",
+			Doc:   "Like `backup.instance-role`, for the tier.",
 			codec: boolean(func(c *Config) *bool { return &c.TierInstanceRole }),
 		}, {
 			Name: "tier.virtual-host", Group: groupTier, Private: true,
-			Doc:   "Always put the tier's bucket into the host name.",
+			Doc:   "Like `backup.virtual-host`, for the tier.",
 			codec: boolean(func(c *Config) *bool { return &c.TierVirtualHost }),
 		}, {
 			Name: "tier.encryption", Group: groupTier, Private: true,
-			Doc:   "Server-side encryption that each upload to the tier asks for.",
+			Doc:   "Like `backup.encryption`, for the tier.",
 			codec: s3Encryption(func(c *Config) *string { return &c.TierEncryption }),
 		}, {
 			Name: "tier.kms-key", Group: groupTier, Private: true,
-			Doc:   "KMS key that encrypts the uploads to the tier. It implies `tier.encryption: aws:kms`.",
+			Doc:   "Like `backup.kms-key`, for the tier.",
 			codec: kmsKey(func(c *Config) *string { return &c.TierKMSKey }),
 		},
 	}
