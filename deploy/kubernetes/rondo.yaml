@@ -282,4 +282,4 @@ spec:
       accessModes: [ReadWriteOnce]
       resources:
         requests: {storage: 10Gi}
-# Checksum: 9d259bdffa484186
+# Checksum: ca25e235e85917be
