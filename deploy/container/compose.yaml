@@ -37,16 +37,19 @@ services:
 
   rondo1:
     <<: *node
+    hostname: rondo1
     command: [server, --config, /etc/rondo/ring/nodes/rondo1/rondo.yml]
     volumes: ["certs:/etc/rondo:ro", "data1:/var/lib/rondo"]
     ports: ["127.0.0.1:7379:7379", "127.0.0.1:18379:18379"]
   rondo2:
     <<: *node
+    hostname: rondo2
     command: [server, --config, /etc/rondo/ring/nodes/rondo2/rondo.yml]
     volumes: ["certs:/etc/rondo:ro", "data2:/var/lib/rondo"]
     ports: ["127.0.0.1:7380:7379"]
   rondo3:
     <<: *node
+    hostname: rondo3
     command: [server, --config, /etc/rondo/ring/nodes/rondo3/rondo.yml]
     volumes: ["certs:/etc/rondo:ro", "data3:/var/lib/rondo"]
     ports: ["127.0.0.1:7381:7379"]
