@@ -100,26 +100,32 @@ budgets: ## write the budgets of the workloads anew, 15% above their counts
 bench: build tools-test ## measure a node beside Redis (ARGS)
 	$(RONDO) bench compare $(ARGS)
 
-# Benchmarks. The first three targets rewrite their tables in PAGE; with PAGE= the first two only print. See docs/benchmarks.md.
+# Benchmarks. ARGS goes to rondo bench.
 
-COMMIT = --commit "$$(git describe --always --dirty 2>/dev/null || true)"
-PAGE  ?= docs/benchmarks.md
+# A rewritten page does not make the build dirty.
+COMMIT = --commit "$$(git describe --always $$(git diff --quiet HEAD -- ':!docs' ':!*.md' 2>/dev/null || echo --dirty) 2>/dev/null || true)"
+BENCH  = PATH="$$PATH:$(CURDIR)/bin/kvrocks/bin" $(RONDO) bench
 
-bench-cluster: build tools-test
-	$(RONDO) bench cluster --page "$(PAGE)" $(COMMIT) $(ARGS)
-ifeq ($(ARGS),)
-	$(RONDO) bench cluster --page "$(PAGE)" $(COMMIT) --workloads all
-	$(RONDO) bench cluster --page "$(PAGE)" $(COMMIT) --workloads all --nodes 5
-endif
+bench-cache:   build tools-memcached ; $(BENCH) cache $(ARGS)
+bench-cluster: build tools-test      ; $(BENCH) cluster $(ARGS)
+bench-disk:    build tools-kvrocks   ; $(BENCH) disk $(COMMIT) $(ARGS)
+bench-report:  build tools-test      ; $(BENCH) report --out bin/report.md --time $(or $(REPORT),12m) $(COMMIT) $(ARGS)
 
-bench-disk: build tools-kvrocks
-	PATH="$$PATH:$(CURDIR)/bin/kvrocks/bin" $(RONDO) bench disk --page "$(PAGE)" $(COMMIT) $(ARGS)
+# Each of these targets rewrites one block of PAGE. Together they take about 20 minutes on two cores.
 
-bench-report: build tools-test
-	$(RONDO) bench report --time $(or $(REPORT),12m) $(COMMIT) $(ARGS)
+PAGE    ?= docs/benchmarks.md
+TO_PAGE  = --page "$(PAGE)" $(COMMIT) $(ARGS)
+section  = $(BENCH) report --section $1 --time $2 --out "$(PAGE)" $(COMMIT) $(ARGS)
 
-bench-cache: build tools-memcached
-	$(RONDO) bench cache $(ARGS)
+page: page-commands page-cluster page-applications page-clients page-cache page-disk page-node-death
+
+page-commands:     build tools-test    ; $(call section,commands,90s)
+page-cluster:      build tools-test    ; $(BENCH) cluster --levels QUORUM --keys 150000 --duration 1s --redis-benchmark= $(TO_PAGE)
+page-applications: build tools-test    ; $(BENCH) cluster --workloads all --rounds 3 --duration 700ms --warm-up 100ms $(TO_PAGE)
+page-clients:      build tools-test    ; $(call section,clients,72s)
+page-cache:        build tools-test    ; $(BENCH) cache --run large --systems redis,rondo --memories 128mb,256mb,512mb,1gb --requests 40000 --duration 8s $(TO_PAGE)
+page-disk:         build tools-kvrocks ; $(BENCH) disk --run cold --rounds 1 --memory 192mb --kvrocks-cache 96mb --keys 4000000 --gets 40000 --sets 80000 $(TO_PAGE)
+page-node-death:   build               ; $(call section,node-death,25s)
 
 # System tests in their full forms. ARGS goes to go test. `go doc ./internal/test/<name>` lists the variables of a package.
 

@@ -17,6 +17,7 @@ type CacheReport struct {
 	Run     CacheRun      `json:"run"`
 	Date    string        `json:"date"`
 	Machine string        `json:"machine"`
+	Memory  int64         `json:"memory_limit_bytes"`
 	Setup   string        `json:"setup"`
 	Results []CacheResult `json:"results"`
 }
@@ -62,7 +63,7 @@ func newCacheReport(o CacheOptions) CacheReport {
 		expiry = "a TTL of " + o.TTL.String()
 	}
 	return CacheReport{
-		Run: o.Run, Date: time.Now().Format(time.DateOnly), Machine: proc.Machine(),
+		Run: o.Run, Date: time.Now().Format(time.DateOnly), Machine: proc.Machine(), Memory: o.Memory,
 		Setup: fmt.Sprintf("%s; a working set of %d keys with %d-byte values and %s; %d reads by Zipf %v in at least %s; %d connections, batches of %d",
 			room, o.Keys, o.ValueSize, expiry, o.Requests, cacheload.Exponent, o.Duration, o.Clients, o.Batch),
 	}

@@ -10,7 +10,6 @@ import (
 	"github.com/rondokv/rondo/bench"
 	"github.com/rondokv/rondo/bench/load"
 	"github.com/rondokv/rondo/internal/migrate/endpoint"
-	"github.com/rondokv/rondo/internal/tool/benchreport"
 )
 
 func newBench() *cobra.Command {
@@ -214,7 +213,7 @@ links between the nodes, and prints the round trips and the rate.`,
 
 func measureCluster(cmd *cobra.Command, o bench.ClusterOptions, page benchPage) error {
 	standard := o.Redis != "" && o.Against == "" && len(o.Only) == 0 && len(o.RondoArgs) == 0 && o.Nodes == bench.DefaultClusterOptions().Nodes
-	page, err := page.forTable(cmd, benchreport.ClusterTable, standard)
+	page, err := page.forTable(cmd, "cluster", standard)
 	if err != nil {
 		return err
 	}
@@ -224,5 +223,5 @@ func measureCluster(cmd *cobra.Command, o bench.ClusterOptions, page benchPage) 
 	}
 	rondo := &r.Systems[len(r.Systems)-1]
 	rondo.Version = page.version(rondo.Version)
-	return page.write(benchreport.ClusterTable, r.Markdown())
+	return page.write(r.Markdown())
 }

@@ -3,17 +3,22 @@ package main
 import (
 	"errors"
 	"fmt"
+	"slices"
 
 	"github.com/spf13/cobra"
 
 	"github.com/rondokv/rondo/bench"
+	"github.com/rondokv/rondo/conf"
+	"github.com/rondokv/rondo/internal/tool/benchreport"
 )
 
 // cacheBench is the command line of rondo bench cache.
 type cacheBench struct {
-	o    bench.CacheOptions
-	runs []string
-	json string
+	o        bench.CacheOptions
+	runs     []string
+	memories []string
+	json     string
+	page     benchPage
 }
 
 func newBenchCache() *cobra.Command {
@@ -30,6 +35,9 @@ and the bytes written.
   small     equal memory; values of 100 bytes that all fit
   policies  each cache holds 2 million keys in database 1, under LRU and LFU
 
+--page draws hits against memory. It needs --run large, --systems redis,rondo and
+at least two --memories.
+
 The exit status is 1 if a request fails or a comparison is unfair. In the run
 "policies", it is also 1 if Rondo's hits are over one point below Redis's.`,
 		Args: cobra.NoArgs,
@@ -45,6 +53,7 @@ The exit status is 1 if a request fails or a comparison is unfair. In the run
 	f.StringVar(&o.Redis, "redis", "redis-server", "redis-server to compare with")
 	f.StringVar(&o.Memcached, "memcached", "memcached", "memcached to compare with")
 	f.Var((*sizeFlag)(&o.Memory), "memory", "memory.limit of a node, for which the other servers are sized too")
+	f.StringSliceVar(&b.memories, "memories", nil, "repeat each run with these values of --memory, such as 128mb,1gb")
 	f.Var((*sizeFlag)(&o.Disk), "disk", "large, small: maxmemory of a node, and the size of extstore's file")
 	f.Int64Var(&o.Held, "held", 0, "policies: keys that each cache holds")
 	f.Int64Var(&o.Keys, "keys", 0, "keys of the working set")
@@ -56,6 +65,8 @@ The exit status is 1 if a request fails or a comparison is unfair. In the run
 	f.IntVar(&o.Batch, "batch", 0, "keys that a connection reads at once, with MGET")
 	f.StringVar(&o.TempDir, "temp-dir", "", "directory for the servers' data")
 	f.StringVar(&b.json, "json", "", "file to write the results to")
+	b.page.addFlags(cmd)
+	cmd.MarkFlagsMutuallyExclusive("memory", "memories")
 	return cmd
 }
 
@@ -69,19 +80,51 @@ func (b *cacheBench) options(cmd *cobra.Command) (all []bench.CacheOptions, err 
 	if len(b.runs) == 0 {
 		return nil, o.Validate() // names the runs
 	}
+	memories, err := b.memorySizes()
+	if err != nil {
+		return nil, err
+	}
 	for _, run := range b.runs {
-		o.Run = bench.CacheRun(run)
-		if err := o.Validate(); err != nil {
-			return nil, err
+		for _, memory := range memories {
+			o.Run, o.Memory = bench.CacheRun(run), memory
+			if err := o.Validate(); err != nil {
+				return nil, err
+			}
+			all = append(all, o)
 		}
-		all = append(all, o)
 	}
 	return all, nil
+}
+
+// memorySizes returns --memories in rising order, or else --memory.
+func (b *cacheBench) memorySizes() (sizes []int64, err error) {
+	if len(b.memories) == 0 {
+		return []int64{b.o.Memory}, nil
+	}
+	for _, text := range b.memories {
+		size, err := conf.ParseSize(text)
+		if err != nil || size == 0 {
+			return nil, fmt.Errorf("--memories %s: expected sizes such as 128mb,1gb", text)
+		}
+		sizes = append(sizes, size)
+	}
+	slices.Sort(sizes)
+	return sizes, nil
+}
+
+// standard reports whether the runs are those that the page shows.
+func (b *cacheBench) standard() bool {
+	return slices.Equal(b.runs, []string{string(bench.CacheLarge)}) && slices.Equal(b.o.Systems, []string{"redis", "rondo"}) &&
+		len(b.memories) > 1 && len(b.o.Policies) == 0 && len(b.o.RondoArgs) == 0
 }
 
 // run prints the table of each run as soon as that run ends, even if the run failed halfway.
 func (b *cacheBench) run(cmd *cobra.Command) error {
 	all, err := b.options(cmd)
+	if err != nil {
+		return err
+	}
+	page, err := b.page.forTable(cmd, "cache", b.standard())
 	if err != nil {
 		return err
 	}
@@ -99,5 +142,8 @@ func (b *cacheBench) run(cmd *cobra.Command) error {
 			return errors.Join(verdict, err)
 		}
 	}
-	return verdict
+	if verdict != nil || !b.standard() {
+		return verdict
+	}
+	return page.writeBlock(benchreport.CacheBlock(reports, page.commit))
 }

@@ -13,7 +13,6 @@ import (
 	"github.com/rondokv/rondo/bench/disk"
 	"github.com/rondokv/rondo/bench/load"
 	"github.com/rondokv/rondo/conf"
-	"github.com/rondokv/rondo/internal/tool/benchreport"
 )
 
 // diskBench is the command line of rondo bench disk.
@@ -119,7 +118,7 @@ func (b *diskBench) run(cmd *cobra.Command) error {
 	pages := make([]benchPage, len(all))
 	for i, o := range all {
 		complete := len(o.Only) == 0 && o.Rondo != "" && (o.Kvrocks != "" || o.Run == disk.Latency)
-		if pages[i], err = b.page.forTable(cmd, benchreport.DiskTable(o.Run), complete); err != nil {
+		if pages[i], err = b.page.forTable(cmd, "disk "+string(o.Run), complete); err != nil {
 			return err
 		}
 	}
@@ -140,7 +139,7 @@ func (b *diskBench) run(cmd *cobra.Command) error {
 		if r.Run == disk.Base {
 			text += r.RoundsMarkdown()
 		}
-		if err := errors.Join(bench.WriteJSON(b.json, reports), pages[i].write(benchreport.DiskTable(r.Run), text)); err != nil {
+		if err := errors.Join(bench.WriteJSON(b.json, reports), pages[i].write(text)); err != nil {
 			return err
 		}
 	}

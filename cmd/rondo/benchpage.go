@@ -12,6 +12,10 @@ import (
 type benchPage struct {
 	path   string // empty = none
 	commit string
+
+	// Set by forTable.
+	table string
+	page  benchreport.Page
 }
 
 func (p *benchPage) addFlags(cmd *cobra.Command) {
@@ -21,32 +25,33 @@ func (p *benchPage) addFlags(cmd *cobra.Command) {
 
 // forTable returns the page for one table, before its measurement starts. A partial measurement gets no page, so that it does not
 // replace a complete table.
-func (p benchPage) forTable(cmd *cobra.Command, t benchreport.Table, complete bool) (benchPage, error) {
+func (p benchPage) forTable(cmd *cobra.Command, table string, complete bool) (_ benchPage, err error) {
 	if cmd.Flags().Changed("rondo") {
 		p.commit = ""
 	}
 	if p.path != "" && !complete {
 		// A closed stderr is no reason to stop.
-		_, _ = fmt.Fprintf(cmd.ErrOrStderr(), "This measurement is not the standard comparison, so the table %q in %s stays as it is.\n", t, p.path)
+		_, _ = fmt.Fprintf(cmd.ErrOrStderr(), "This measurement is not the standard comparison, so the table %q in %s stays as it is.\n", table, p.path)
 		p.path = ""
 	}
 	if p.path == "" {
 		return p, nil
 	}
-	return p, t.Check(p.path)
+	p.table = table
+	p.page, err = benchreport.NewPage(p.path)
+	return p, err
 }
 
-// version adds the commit to the version that Rondo reported.
-func (p benchPage) version(reported string) string {
-	if p.commit == "" {
-		return reported
-	}
-	return fmt.Sprintf("%s (commit %s)", reported, p.commit)
+func (p benchPage) version(reported string) string { return benchreport.Version(reported, p.commit) }
+
+// write replaces the table that forTable has named.
+func (p benchPage) write(text string) error {
+	return p.writeBlock(benchreport.Block{Name: p.table, Text: text})
 }
 
-func (p benchPage) write(t benchreport.Table, text string) error {
+func (p benchPage) writeBlock(b benchreport.Block) error {
 	if p.path == "" {
 		return nil
 	}
-	return t.Write(p.path, text)
+	return p.page.Write(b)
 }

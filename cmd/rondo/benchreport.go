@@ -20,9 +20,14 @@ func newBenchReport() *cobra.Command {
 		Use:   "report",
 		Short: "Measure this rondo beside Redis and write a page about it, with pictures",
 		Long: `Measure this rondo beside redis-server with the workloads of YCSB and with single
-commands, and a ring of three nodes while one of them is killed. Write the page
-that says so, and its pictures into a directory of the same name beside it. The
-tables of "bench cluster" and "bench disk" in that page are kept.
+commands, and a cluster of three nodes while one node is killed. Write the tables
+into a page, and the charts into a directory of the same name beside it. The rest
+of the page is kept.
+
+--section measures one table instead:
+  commands    a few commands of each kind, on a standalone node
+  clients     a cluster with 3 to 2000 clients
+  node-death  a cluster while one node is killed
 
 With --figures the figures are kept as JSON. With --from nothing is measured: the
 page is written again from such a file.`,
@@ -40,7 +45,7 @@ page is written again from such a file.`,
 				if f, err = readFigures(from); err != nil {
 					return err
 				}
-				return page.Write(f)
+				return f.Write(page)
 			}
 			if o.Rondo, err = programPath(o.Rondo); err != nil {
 				return err
@@ -49,12 +54,13 @@ page is written again from such a file.`,
 			if f, err = benchreport.Measure(cmd.Context(), o); err != nil {
 				return err
 			}
-			return errors.Join(page.Write(f), bench.WriteJSON(figures, f))
+			return errors.Join(f.Write(page), bench.WriteJSON(figures, f))
 		},
 	}
 	f := cmd.Flags()
 	f.SortFlags = false
 	f.StringVar(&out, "out", out, "page to write")
+	f.StringVar((*string)(&o.Section), "section", "", "measure only this table: commands, clients, node-death")
 	f.DurationVar(&o.Time, "time", o.Time, "length of all measurements together; starting servers and loading data comes on top")
 	f.StringVar(&o.Redis, "redis", o.Redis, "redis-server to compare with")
 	f.StringVar(&o.Rondo, "rondo", o.Rondo, "rondo to measure (default this program)")

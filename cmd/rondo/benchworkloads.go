@@ -10,7 +10,6 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/rondokv/rondo/bench"
-	"github.com/rondokv/rondo/internal/tool/benchreport"
 )
 
 // workloadFlags are the flags with which rondo bench cluster measures application workloads instead of single commands.
@@ -41,9 +40,8 @@ func (w *workloadFlags) measure(cmd *cobra.Command, cluster bench.ClusterOptions
 	if !cmd.Flags().Changed("keys") {
 		o.Keys = bench.DefaultWorkloadOptions().Keys
 	}
-	table := benchreport.WorkloadTable(o.Nodes)
-	standard := table.Exists() && o.Redis != "" && o.Against == "" && len(o.Only) == 0 && len(o.RondoArgs) == 0 && o.Delay > 0
-	page, err := page.forTable(cmd, table, standard)
+	standard := o.Redis != "" && o.Against == "" && len(o.Only) == 0 && len(o.RondoArgs) == 0 && o.Delay > 0
+	page, err := page.forTable(cmd, fmt.Sprintf("workloads %d", o.Nodes), standard)
 	if err != nil {
 		return err
 	}
@@ -53,5 +51,5 @@ func (w *workloadFlags) measure(cmd *cobra.Command, cluster bench.ClusterOptions
 	}
 	rondo := &r.Systems[len(r.Systems)-1]
 	rondo.Version = page.version(rondo.Version)
-	return page.write(table, r.Markdown())
+	return page.write(r.Markdown())
 }

@@ -70,7 +70,7 @@ func TestLevelsOff(t *testing.T) {
 			t.Fatal(err)
 		}
 		defer func() { _ = f.Close() }() // a failed write is told by OverTime
-		if err := chart.OverTime(f, sampleStep, panels); err != nil {
+		if err := chart.OverTime(f, "A cluster under churn", sampleStep, panels); err != nil {
 			t.Fatal(err)
 		}
 	}

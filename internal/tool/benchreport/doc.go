@@ -1,3 +1,8 @@
-// Package benchreport measures what the page of benchmarks shows, and writes the page: its text is page.txt, a template, and its
-// pictures lie in a directory beside it that has the page's name. Other commands write the tables of its later sections; see Table.
+// Package benchreport writes measured figures into a Markdown page, such as docs/benchmarks.md. People write the text of the page.
+// Each measurement replaces only its own Block, which lies between two comments:
+//
+//	<!-- begin cluster -->
+//	<!-- end cluster -->
+//
+// Charts are SVG files in a directory that has the page's name. Measure runs the measurements of rondo bench report.
 package benchreport

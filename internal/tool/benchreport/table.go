@@ -2,71 +2,71 @@ package benchreport
 
 import (
 	"fmt"
-	"os"
-	"slices"
+	"strconv"
 	"strings"
+	"time"
 
-	"github.com/rondokv/rondo/bench/disk"
+	"github.com/rondokv/rondo/internal/tool/chart"
 )
 
-// Table names a part of the page that another command than rondo bench report writes. The part lies between two comments:
-//
-//	<!-- begin cluster -->
-//	<!-- end cluster -->
-type Table string
+// table is a Markdown table. Its first row is the header.
+type table [][]string
 
-// ClusterTable is written by rondo bench cluster.
-const ClusterTable Table = "cluster"
+func (t *table) add(cells ...string) { *t = append(*t, cells) }
 
-// WorkloadTable returns the table of rondo bench cluster --workloads for a number of nodes.
-func WorkloadTable(nodes int) Table { return Table(fmt.Sprintf("workloads %d", nodes)) }
-
-// Exists reports whether a new page has a place for the table.
-func (t Table) Exists() bool { return slices.Contains(tables(), t) }
-
-// DiskTable returns the table of a run of rondo bench disk.
-func DiskTable(run disk.Run) Table { return Table("disk " + run) }
-
-func tables() []Table {
-	all := []Table{ClusterTable, WorkloadTable(3), WorkloadTable(5)}
-	for _, run := range disk.Runs() {
-		all = append(all, DiskTable(run))
+func (t table) String() string {
+	var b strings.Builder
+	for i, row := range t {
+		fmt.Fprintf(&b, "| %s |\n", strings.Join(row, " | "))
+		if i == 0 {
+			b.WriteString(strings.Repeat("|---", len(row)) + "|\n")
+		}
 	}
-	return all
+	return b.String()
 }
 
-// split cuts a page at the comments of the table. The comments belong to before and after.
-func (t Table) split(page string) (before, text, after string, ok bool) {
-	begin, end := fmt.Sprintf("<!-- begin %s -->\n", t), fmt.Sprintf("<!-- end %s -->", t)
-	before, rest, _ := strings.Cut(page, begin)
-	text, after, ok = strings.Cut(rest, end)
-	return before + begin, text, end + after, ok
+// heading is the paragraph before a table.
+type heading struct{ day, machine, versions, setup string }
+
+func (h heading) String() string {
+	return fmt.Sprintf("Measured on %s: %s; %s.\nSetup: %s.\n\n", h.day, h.machine, h.versions, h.setup)
 }
 
-// read returns the page at path, without the text of the table.
-func (t Table) read(path string) (before, after string, err error) {
-	page, err := os.ReadFile(path)
-	if err != nil {
-		return "", "", fmt.Errorf("read the page of benchmarks: %w", err)
+// Version adds the commit, if it is known, to the version that Rondo reported.
+func Version(reported, commit string) string {
+	if commit == "" {
+		return reported
 	}
-	before, _, after, ok := t.split(string(page))
-	if !ok {
-		return "", "", fmt.Errorf("%s has no place for the table %q: rondo bench report writes a page that has one", path, t)
-	}
-	return before, after, nil
+	return fmt.Sprintf("%s (commit %s)", reported, commit)
 }
 
-// Check returns an error unless the page at path has a place for the table.
-func (t Table) Check(path string) error {
-	_, _, err := t.read(path)
-	return err
+// The indexes of the servers in a comparison.
+const (
+	redis = iota
+	rondo
+)
+
+func versions(commit string, of func(server int) string) string {
+	return "Rondo " + Version(of(rondo), commit) + ", Redis " + of(redis)
 }
 
-// Write replaces the table in the page at path, and leaves the rest of the page as it is. The text ends with a newline.
-func (t Table) Write(path, text string) error {
-	before, after, err := t.read(path)
-	if err != nil {
-		return err
+func bothCurves() []chart.Curve { return []chart.Curve{redis: {Name: "Redis"}, rondo: {Name: "Rondo"}} }
+
+// pairOrder ends the setup of a table with pairs.
+const pairOrder = ". Pairs show Rondo, then Redis"
+
+// pair is a cell with a figure of both servers.
+func pair(format func(server int) string) string { return format(rondo) + ", " + format(redis) }
+
+// figure prints a number with about three significant places.
+func figure(v float64) string {
+	decimals := 2
+	if v >= 100 {
+		decimals = 0
+	} else if v >= 10 {
+		decimals = 1
 	}
-	return os.WriteFile(path, []byte(before+text+"\n"+after), 0o644) // the empty line ends a Markdown table
+	return strconv.FormatFloat(v, 'f', decimals, 64)
 }
+
+func ms(d time.Duration) float64 { return float64(d) / float64(time.Millisecond) }

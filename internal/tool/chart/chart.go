@@ -11,7 +11,8 @@ import (
 
 // Panel is one or more curves with a vertical axis of their own.
 type Panel struct {
-	Title  string // with the unit
+	Title  string
+	Unit   string // label of the vertical axis
 	Curves []Curve
 	Log    bool // the axis is logarithmic; what is not above 0 is drawn at its foot
 }
@@ -31,6 +32,9 @@ type tick struct {
 
 // picture is a chart of any kind.
 type picture struct {
+	title  string
+	unit   string // label of the horizontal axis
+	dots   bool   // each value gets a dot
 	panels []Panel
 	at     []float64 // where the values lie on the horizontal axis, 0 to 1
 	ticks  []tick
@@ -41,6 +45,7 @@ type picture struct {
 const (
 	chartWidth, panelHeight = 760, 150
 	left, right, top        = 60, 20, 26
+	header, footer          = 30, 40
 	gridLines               = 4
 	legendStep              = 110
 )
@@ -50,18 +55,24 @@ func colour(i int) string {
 	return []string{"#1f6fb2", "#d1495b", "#3a8f5c", "#8a6bbf"}[i%4]
 }
 
+// write gives the chart a background of its own, so that it is readable on a dark page too.
 func (p *picture) write(w io.Writer) error {
 	var b strings.Builder
-	height := len(p.panels)*panelHeight + 30
+	bottom := len(p.panels) * panelHeight
+	height := header + bottom + footer
 	fmt.Fprintf(&b, `<svg xmlns="http://www.w3.org/2000/svg" viewBox="0 0 %d %d" font-family="sans-serif" font-size="12" fill="#333">`+"\n", chartWidth, height)
 	fmt.Fprintf(&b, `<rect width="%d" height="%d" fill="#fff"/>`+"\n", chartWidth, height)
+	fmt.Fprintf(&b, `<text x="%d" y="22" font-size="15" font-weight="bold">%s</text>`+"\n", left, escape(p.title))
+	fmt.Fprintf(&b, `<g transform="translate(0 %d)">`+"\n", header)
 	for i := range p.panels {
 		p.drawPanel(&b, &p.panels[i], i*panelHeight)
 	}
+	const centred = `<text x="%.0f" y="%d" text-anchor="middle">%s</text>` + "\n"
 	for _, t := range p.ticks {
-		fmt.Fprintf(&b, `<text x="%.0f" y="%d" text-anchor="middle">%s</text>`+"\n", across(t.at), height-10, escape(t.text))
+		fmt.Fprintf(&b, centred, across(t.at), bottom+8, escape(t.text))
 	}
-	b.WriteString("</svg>\n")
+	fmt.Fprintf(&b, centred, across(0.5), bottom+28, escape(p.unit))
+	b.WriteString("</g></svg>\n")
 	if _, err := io.WriteString(w, b.String()); err != nil {
 		return fmt.Errorf("write the chart: %w", err)
 	}
@@ -74,6 +85,7 @@ func across(at float64) float64 { return left + (chartWidth-left-right)*at }
 func (p *picture) drawPanel(b *strings.Builder, panel *Panel, y int) {
 	bottom, span := float64(y+panelHeight-10), float64(panelHeight-10-top)
 	fmt.Fprintf(b, `<text x="%d" y="%d" font-weight="bold">%s</text>`+"\n", left, y+16, escape(panel.Title))
+	fmt.Fprintf(b, `<text transform="translate(16 %.0f) rotate(-90)" text-anchor="middle">%s</text>`+"\n", bottom-span/2, escape(panel.Unit))
 	axis := panel.axis()
 	for _, v := range axis.lines {
 		at := bottom - span*axis.place(v)
@@ -90,18 +102,27 @@ func (p *picture) drawPanel(b *strings.Builder, panel *Panel, y int) {
 			x := chartWidth - right - legendStep*(len(panel.Curves)-i)
 			fmt.Fprintf(b, `<path d="M%d %dh20" stroke="%s" stroke-width="2"/><text x="%d" y="%d">%s</text>`+"\n", x, y+12, colour(i), x+25, y+16, escape(c.Name))
 		}
-		fmt.Fprintf(b, `<path fill="none" stroke="%s" stroke-width="1.5" d="`, colour(i))
-		pen := 'M'
-		for j, v := range c.Values {
-			if math.IsNaN(v) {
-				pen = 'M'
-				continue
-			}
-			fmt.Fprintf(b, "%c%.1f %.1f", pen, across(p.at[j]), bottom-span*axis.place(v))
-			pen = 'L'
-		}
-		b.WriteString(`"/>` + "\n")
+		p.drawCurve(b, c, colour(i), func(v float64) float64 { return bottom - span*axis.place(v) })
 	}
+}
+
+// drawCurve draws each value at the pixel row that down returns.
+func (p *picture) drawCurve(b *strings.Builder, c Curve, colour string, down func(float64) float64) {
+	var line strings.Builder
+	pen := 'M'
+	for i, v := range c.Values {
+		if math.IsNaN(v) {
+			pen = 'M'
+			continue
+		}
+		x, y := across(p.at[i]), down(v)
+		fmt.Fprintf(&line, "%c%.1f %.1f", pen, x, y)
+		pen = 'L'
+		if p.dots {
+			fmt.Fprintf(b, `<circle cx="%.1f" cy="%.1f" r="3" fill="%s"/>`+"\n", x, y, colour)
+		}
+	}
+	fmt.Fprintf(b, `<path fill="none" stroke="%s" stroke-width="1.5" d="%s"/>`+"\n", colour, line.String())
 }
 
 // axis is a vertical axis: where it begins and ends, and where its grid lines are.

@@ -32,7 +32,7 @@ func curve(v ...float64) []Curve { return []Curve{{Values: v}} }
 func TestOverTime(t *testing.T) {
 	got := draw(t, func(w io.Writer) error {
 		panels := []Panel{{Title: "disk, MB", Curves: curve(0, 150, 300)}, {Title: "p99 < 1, ms", Curves: curve(0, 0, 0)}}
-		return OverTime(w, 5*time.Second, panels, Mark{5 * time.Second, "killed"})
+		return OverTime(w, "", 5*time.Second, panels, Mark{5 * time.Second, "killed"})
 	})
 	for _, want := range []string{
 		`d="M60.0 140.0L400.0 97.2L740.0 54.5"`,       // the greatest value, 300 of 400, is at three quarters of the panel's height
@@ -48,7 +48,7 @@ func TestOverTime(t *testing.T) {
 // TestPercentiles: each nine takes as much room as the one before, and so does each power of ten of the latency.
 func TestPercentiles(t *testing.T) {
 	got := draw(t, func(w io.Writer) error {
-		return Percentiles(w, []float64{90, 99, 99.9}, []Panel{{Title: "A, ms", Log: true, Curves: []Curve{
+		return Percentiles(w, "", []float64{90, 99, 99.9}, []Panel{{Title: "A, ms", Log: true, Curves: []Curve{
 			{Name: "redis", Values: []float64{0.1, 1, 10}}, {Name: "rondo", Values: []float64{1, 1, 0}},
 		}}})
 	})
@@ -63,9 +63,23 @@ func TestPercentiles(t *testing.T) {
 	}
 }
 
+func TestOverSizes(t *testing.T) {
+	got := draw(t, func(w io.Writer) error {
+		return OverSizes(w, "Hits & misses", Sizes{"MB", []int{1, 2, 16}}, []Panel{{Unit: "percent", Curves: curve(0, 50, 100)}})
+	})
+	for _, want := range []string{
+		`d="M60.0 140.0L230.0 83.0L740.0 26.0"`, `<circle cx="230.0" cy="83.0"`, // the first of four doublings
+		`>Hits &amp; misses<`, `>MB (logarithmic)<`, `>percent<`, `>16<`,
+	} {
+		if !strings.Contains(got, want) {
+			t.Errorf("no %s in\n%s", want, got)
+		}
+	}
+}
+
 func TestGap(t *testing.T) {
 	got := draw(t, func(w io.Writer) error {
-		return OverTime(w, time.Second, []Panel{{Log: true, Curves: curve(1, math.NaN(), 10, 10)}})
+		return OverTime(w, "", time.Second, []Panel{{Log: true, Curves: curve(1, math.NaN(), 10, 10)}})
 	})
 	if want := `d="M60.0 140.0M513.3 26.0L740.0 26.0"`; !strings.Contains(got, want) {
 		t.Errorf("no %s in\n%s", want, got)
@@ -73,10 +87,14 @@ func TestGap(t *testing.T) {
 }
 
 func TestEmpty(t *testing.T) {
-	draw(t, func(w io.Writer) error { return OverTime(w, time.Second, nil) })
-	draw(t, func(w io.Writer) error { return Percentiles(w, nil, nil) })
-	draw(t, func(w io.Writer) error { return OverTime(w, time.Second, []Panel{{Title: "one", Curves: curve(1)}}) })
-	draw(t, func(w io.Writer) error { return Percentiles(w, []float64{50}, []Panel{{Log: true, Curves: curve(0)}}) })
+	draw(t, func(w io.Writer) error { return OverTime(w, "", time.Second, nil) })
+	draw(t, func(w io.Writer) error { return Percentiles(w, "", nil, nil) })
+	draw(t, func(w io.Writer) error {
+		return OverTime(w, "", time.Second, []Panel{{Title: "one", Curves: curve(1)}})
+	})
+	draw(t, func(w io.Writer) error {
+		return Percentiles(w, "", []float64{50}, []Panel{{Log: true, Curves: curve(0)}})
+	})
 }
 
 func TestRoundUp(t *testing.T) {

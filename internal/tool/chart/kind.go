@@ -14,8 +14,8 @@ type Mark struct {
 }
 
 // OverTime draws panels whose values are so far apart in time, with a line at each mark.
-func OverTime(w io.Writer, step time.Duration, panels []Panel, marks ...Mark) error {
-	p := picture{panels: panels}
+func OverTime(w io.Writer, title string, step time.Duration, panels []Panel, marks ...Mark) error {
+	p := picture{title: title, unit: "Time", panels: panels}
 	count := longest(panels)
 	if count == 0 {
 		return p.write(w)
@@ -36,8 +36,8 @@ func OverTime(w io.Writer, step time.Duration, panels []Panel, marks ...Mark) er
 
 // Percentiles draws panels whose values belong to the percentiles, which rise and lie below 100. Each further nine takes as much room
 // as the one before, so that the few slowest operations are seen as well as the rest.
-func Percentiles(w io.Writer, percentiles []float64, panels []Panel) error {
-	p := picture{panels: panels}
+func Percentiles(w io.Writer, title string, percentiles []float64, panels []Panel) error {
+	p := picture{title: title, unit: "Percentile", panels: panels}
 	if len(percentiles) == 0 {
 		return p.write(w)
 	}
@@ -47,6 +47,24 @@ func Percentiles(w io.Writer, percentiles []float64, panels []Panel) error {
 		at := (nines(v) - first) / max(last-first, 1)
 		p.at = append(p.at, at)
 		p.ticks = append(p.ticks, tick{at, "p" + strconv.FormatFloat(v, 'f', -1, 64)})
+	}
+	return p.write(w)
+}
+
+// Sizes is a logarithmic horizontal axis, such as the number of clients.
+type Sizes struct {
+	Unit   string
+	Values []int // positive and rising
+}
+
+// OverSizes draws panels that have a value for each size.
+func OverSizes(w io.Writer, title string, sizes Sizes, panels []Panel) error {
+	p := picture{title: title, unit: sizes.Unit + " (logarithmic)", dots: true, panels: panels}
+	for _, v := range sizes.Values {
+		first, last := float64(sizes.Values[0]), float64(sizes.Values[len(sizes.Values)-1])
+		at := math.Log2(float64(v)/first) / max(math.Log2(last/first), 1)
+		p.at = append(p.at, at)
+		p.ticks = append(p.ticks, tick{at, strconv.Itoa(v)})
 	}
 	return p.write(w)
 }

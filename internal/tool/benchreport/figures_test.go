@@ -1,0 +1,196 @@
+package benchreport
+
+import (
+	"errors"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/rondokv/rondo/bench"
+	"github.com/rondokv/rondo/bench/load"
+	"github.com/rondokv/rondo/bench/ycsb"
+)
+
+// fixed are figures as a measurement may give them.
+func fixed() Figures {
+	result := func(rate, cpu, ratio float64, count int64, curve ...time.Duration) bench.YCSBResult {
+		for i := range curve {
+			curve[i] *= time.Microsecond
+		}
+		return bench.YCSBResult{Median: bench.Sample{Throughput: rate, CPUPerOp: cpu}, CPURatio: bench.Ratio{Low: ratio, Median: ratio, High: ratio}, Count: count, Curve: curve}
+	}
+	command := func(c bench.Command, pipeline int, cpu, ratio float64) bench.CellReport {
+		return bench.CellReport{
+			Cell: bench.Cell{Command: c, Pipeline: pipeline}, Median: bench.Sample{CPUPerOp: cpu, Throughput: 1e6 / cpu},
+			CPURatio: bench.Ratio{Low: ratio, Median: ratio, High: ratio},
+		}
+	}
+	f := Figures{Day: "2026-01-02", Time: 12 * time.Minute, Commit: "abc"}
+	f.YCSB = bench.YCSBReport{
+		Machine: "a machine", Options: bench.DefaultYCSBOptions(),
+		Servers: []bench.YCSBServer{{Name: "redis", Version: "7.0.15"}, {Name: "rondo", Version: "1.2.3"}},
+		Cells: []bench.YCSBCell{
+			{Workload: "A", Does: "updates", Choice: ycsb.Zipfian, Rate: 5000, Results: []bench.YCSBResult{
+				result(4990, 20, 1, 100_000, 100, 200, 1000, 2000, 10_000), result(4980, 42.5, 2.125, 100_000, 200, 400, 2000, 4000, 50_000),
+			}},
+			{Workload: "E", Does: "scans", Choice: ycsb.Zipfian, Rate: 100, Results: []bench.YCSBResult{
+				result(100, 1000, 1, 2000, 1000, 2000, 3000, 4000, 5000), result(99, 1500, 1.5, 2000, 1000, 2000, 3000, 4000, 5000),
+			}},
+		},
+	}
+	f.YCSB.Strings = []bench.YCSBCell{{Workload: "SET_EX", Choice: ycsb.Uniform, Rate: 200, Results: f.YCSB.Cells[1].Results}}
+	f.Commands = bench.CompareReport{Setup: "4 rounds", Servers: []bench.ServerReport{
+		{Name: "redis", Cells: []bench.CellReport{command(bench.Get, 1, 8, 1), command(bench.Get, 16, 2, 1)}},
+		{Name: "rondo", Cells: []bench.CellReport{command(bench.Get, 1, 10, 1.25), command(bench.Get, 16, 1.6, 0.8)}},
+	}}
+	f.Outage = bench.OutageReport{Options: bench.DefaultOutageOptions(), Run: load.Report{
+		All: load.Latency{Count: 5990, Max: 1500 * time.Millisecond}, Errors: map[string]int64{"TIMEOUT": 7, "connection refused": 3},
+		Seconds: []load.Second{
+			{Throughput: 2000, P50: time.Millisecond, P99: 10 * time.Millisecond, Max: 20 * time.Millisecond}, {Errors: 10}, {Throughput: 1990, P50: time.Millisecond, P99: 100 * time.Millisecond, Max: 1500 * time.Millisecond},
+		},
+	}}
+	return f
+}
+
+func written(t *testing.T, f Figures) (page, latency, death string) {
+	t.Helper()
+	dir := t.TempDir()
+	p, err := NewPage(filepath.Join(dir, "figures.md"))
+	if err == nil {
+		err = f.Write(p)
+	}
+	if err != nil {
+		t.Fatal(err)
+	}
+	var texts [3]string
+	for i, name := range []string{"figures.md", "figures/latency.svg", "figures/node-death.svg"} {
+		b, err := os.ReadFile(filepath.Join(dir, name))
+		if err != nil {
+			t.Fatal(err)
+		}
+		texts[i] = string(b)
+	}
+	return texts[0], texts[1], texts[2]
+}
+
+func TestPage(t *testing.T) {
+	page, latency, death := written(t, fixed())
+	for _, want := range []string{
+		"| 6000 | 10 (TIMEOUT 7, connection refused 3) | 1500 | 100 |\n",
+		"2026-01-02: a machine; Rondo 1.2.3 (commit abc), Redis 7.0.15",
+		"| A | zipfian | 5000 | 42.5, 20.0 | 2.12x (2.12-2.12) | 0.200, 0.100 | 2.00, 1.00 | 4.00, 2.00 |\n",
+		"| E | zipfian | 100 | 1500, 1000 | 1.50x (1.50-1.50) | 1.00, 1.00 | 3.00, 3.00 | -, - |\n", // 2 of 2000 say little about p99.9
+		"| GET | 100, 125 | 1.25x (1.25-1.25) | 625, 500 | 0.80x (0.80-0.80) |\n",
+		"| SET_EX | uniform | 200 | 1500, 1000 | 1.50x",
+		"- rondo, workload SET_EX, uniform: it answered 99 requests a second.",
+		"](figures/latency.svg)", "](figures/node-death.svg)",
+	} {
+		if !strings.Contains(page, want) {
+			t.Errorf("the page lacks %q", want)
+		}
+	}
+	if strings.Contains(page, "short run") || strings.Contains(page, "\n\n\n") {
+		t.Errorf("the page has holes:\n%s", page)
+	}
+	for _, want := range []string{"A (updates)", "E (scans)", ">p99.99<", ">rondo<"} {
+		if !strings.Contains(latency, want) {
+			t.Errorf("the picture of latencies lacks %q", want)
+		}
+	}
+	for _, want := range []string{">killed<", ">started again<", ">failed<", ">slowest<"} {
+		if !strings.Contains(death, want) {
+			t.Errorf("the picture of a node's death lacks %q", want)
+		}
+	}
+}
+
+// TestFlaws: a server that did not keep up is named, and a short run is called one.
+func TestFlaws(t *testing.T) {
+	f := fixed()
+	if got := f.flaws(f.YCSB.Cells); got != "Both servers kept up.\n" {
+		t.Errorf("flaws of a good run: %s", got)
+	}
+	r := &f.YCSB.Cells[0].Results[1]
+	r.Median.Throughput, r.Unsent, r.Misses, r.Errors = 4000, 5, 2, map[string]int64{"timeout": 3}
+	f.Time = 30 * time.Second
+	page, _, _ := written(t, f)
+	if !strings.Contains(page, "short run") {
+		t.Error("the page does not say that the run was short")
+	}
+	if want := "- rondo, workload A, zipfian: it answered 4000 requests a second; 3 of 100003 requests failed; 2 records were not found; 5 requests were due and never sent.\n"; !strings.Contains(page, want) || strings.Contains(page, "Both servers kept up") {
+		t.Errorf("the page does not say that a server did not keep up:\n%s", page)
+	}
+}
+
+// expectInBlock looks for texts in the table and the chart of a block.
+func expectInBlock(t *testing.T, b Block, texts ...string) {
+	t.Helper()
+	var svg strings.Builder
+	if err := b.Draw(&svg, b.Title); err != nil {
+		t.Fatal(err)
+	}
+	for _, want := range texts {
+		if got := b.Text + svg.String(); !strings.Contains(got, want) {
+			t.Errorf("no %q in\n%s", want, got)
+		}
+	}
+}
+
+// rondoAtTop is Rondo's curve of two values that reach the top of the first panel.
+const rondoAtTop = `stroke="#d1495b" stroke-width="1.5" d="M60.0 26.0L740.0 26.0"`
+
+func TestClients(t *testing.T) {
+	system := func(rate float64, p99 time.Duration, voided int) bench.SystemReport {
+		c := bench.ClusterCellReport{Median: bench.Sample{Throughput: rate, Latency: load.Latency{P99: p99}}}
+		c.Command = bench.Get
+		return bench.SystemReport{Cells: []bench.ClusterCellReport{c}, Voided: voided}
+	}
+	both := [2]bench.SystemReport{system(10_000, time.Millisecond, 0), system(40_000, 5*time.Millisecond, 1)}
+	f := Figures{Section: Clients, Clients: []ClientsRun{{Clients: 3, Systems: both}, {Clients: 2000, Systems: both}}}
+	expectInBlock(t, f.blocks()[0], "| GET p99 ms |", "| 2000 | 5.00, 1.00 |", "errors: 2.", ">2000<", ">40<", rondoAtTop)
+}
+
+func TestCache(t *testing.T) {
+	both := []bench.CacheResult{{Version: "7", Hits: 50, CPU: 20, RSS: 110 << 20}, {Version: "1", Hits: 80, CPU: 70, RSS: 120 << 20, Written: 3}}
+	b := CacheBlock([]bench.CacheReport{
+		{Memory: 128 << 20, Setup: "memory.limit 128 MB, 1024 MB on disk", Results: both}, {Memory: 512 << 20, Results: both},
+	}, "abc")
+	expectInBlock(t, b, "Rondo 1 (commit abc), Redis 7.\nSetup: 1024 MB", "| 512 | 80.0, 50.0 | 70.0, 20.0 | 120, 110 | 3.0, 0.0 |", ">512<", rondoAtTop)
+}
+
+func TestRefused(t *testing.T) {
+	dir := t.TempDir()
+	for _, path := range []string{filepath.Join(dir, "page"), dir + ".md/", filepath.Join("/dev/null", "page.md")} {
+		if _, err := NewPage(path); err == nil {
+			t.Errorf("%s is taken for a page", path)
+		}
+	}
+	p, err := NewPage(filepath.Join(dir, "page.md"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	f := fixed()
+	f.Outage.Run.Seconds = nil
+	if err := f.Write(p); !errors.Is(err, errIncomplete) {
+		t.Errorf("a page without a part of its figures: %v", err)
+	}
+}
+
+func TestKeys(t *testing.T) {
+	for whole, want := range map[time.Duration]int64{time.Second: 10_000, 5 * time.Minute: 500_000, time.Hour: 1_000_000} {
+		if got := keys(whole); got != want {
+			t.Errorf("%d keys in %s, want %d", got, whole, want)
+		}
+	}
+}
+
+func TestTurn(t *testing.T) {
+	if got := turn(12*time.Minute, ycsbPart, 22); got != 3410*time.Millisecond {
+		t.Errorf("a turn of the full form takes %s", got)
+	}
+	if got := turn(time.Second, commandsPart, 36); got != 50*time.Millisecond {
+		t.Errorf("the shortest turn is %s", got)
+	}
+}
