@@ -50,7 +50,7 @@ func storyVerb(verb string) (args int, write, blind, ok bool) {
 		return 3, true, false, true
 	case "HBUMP":
 		return 3, true, false, true
-	case "XADD":
+	case "XADD", "XREADGROUP":
 		return 1, true, false, true
 	case "HTTL":
 		return 2, false, false, true
@@ -121,7 +121,7 @@ func (op *storyOp) add(f []string) error {
 		op.reads.Elements = append(op.reads.Elements, object.ElementRef{Key: at, Sub: hashSub(f[2])})
 	case "ZADD", "ZINCRBY":
 		op.reads.Elements = append(op.reads.Elements, object.ElementRef{Key: at, Sub: object.Ranked([]byte(f[2]))})
-	case "HGETALL", "HLEN", "DEL", "ZRANGE", "ZPOPMIN":
+	case "HGETALL", "HLEN", "DEL", "ZRANGE", "ZPOPMIN", "XREADGROUP":
 		op.reads.Elements = append(op.reads.Elements, object.ElementRef{Key: at})
 	}
 	op.addList(f[0], at)
@@ -162,6 +162,8 @@ func (op *storyOp) eval(f []string, in *object.Input, k *object.KeyState, key in
 	switch f[0] {
 	case "LPUSH", "RPUSH", "PUSH", "LPOP", "POP", "LSET", "LRANGE":
 		return op.evalList(f, in, k, key, m)
+	case "XREADGROUP":
+		return evalGroupRead(in, k, m)
 	case "HBUMP", "XADD":
 		return op.evalSearch(f, in, k, m)
 	case "GET":

@@ -38,3 +38,13 @@ func (op *storyOp) evalSearch(f []string, in *object.Input, k *object.KeyState, 
 	}
 	return op.eval(append([]string{"HINCRBY"}, f[1:]...), in, k, 0, m)
 }
+
+// evalGroupRead runs XREADGROUP for the only group of a stream. It returns how many entries the group has delivered now.
+func evalGroupRead(in *object.Input, k *object.KeyState, m *object.Mutation) string {
+	sub := stream.GroupSub(nil)
+	row, _ := k.Element(sub)
+	p, _, _ := stream.DecodeProgress(row)
+	entries, _ := p.Next(new(stream.Reader), stream.Open(in, &object.View{Keys: []object.KeyState{*k}}, 0), 0)
+	m.SetElement(0, sub, p.Append(nil))
+	return fmt.Sprint(len(entries))
+}

@@ -157,7 +157,7 @@ func (key Key) disagree() error {
 	case k.Scope == object.ScopeElements && !object.Paged(k): // without a page, the key row of a paged string looks like a deletion
 		return nil
 	case k.Scope != object.ScopeCount:
-		return key.loadSome(true)
+		return key.loadEvidence()
 	}
 	return key.LoadAll()
 }

@@ -98,6 +98,18 @@ func hasAllRows(k *object.KeyState) bool { return k.AllElements && !k.LiveOnly }
 // the asker sees what lives here, and of a small collection also what is dead.
 const evidence = 128
 
+// loadEvidence reads the evidence of a key, with its anchors.
+func (key Key) loadEvidence() error {
+	err := key.loadSome(true)
+	k, s := key.state, new(Scratch)
+	for i := 0; i < len(k.Elements) && err == nil; i++ { // an anchor is inserted behind i
+		if anchor := anchorOf(k.Elements[i].Sub, &k.Elements[i].Row); anchor != nil {
+			err = key.loadElement(s, anchor)
+		}
+	}
+	return err
+}
+
 // loadSome reads elements of a key beside those that the view has: all, or as evidence a few of those above the clear.
 func (key Key) loadSome(few bool) error {
 	k := key.state

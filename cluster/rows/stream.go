@@ -33,6 +33,14 @@ func (streamUpkeep) purge(key object.KeyRef) Purge { return stream.NewPurge(key)
 
 func (streamUpkeep) afterMissing(k *object.KeyState) object.HLC { return stream.AfterMissing(k) }
 
+// anchor is the writer row of an entry. Without that row, no group would look for a late entry.
+func (streamUpkeep) anchor(sub, value []byte) []byte {
+	if sub[0] != object.SubStreamEntry {
+		return nil
+	}
+	return stream.WriterSubOf(value)
+}
+
 // streamIndex finds the entry of a rank, and the rank of an id, in a long stream. It has no rows.
 //
 // A search walks from the nearest of the stream's checkpoints, and leaves new checkpoints on its way.

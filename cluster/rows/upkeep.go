@@ -17,6 +17,8 @@ type upkeep interface {
 	purge(key object.KeyRef) Purge
 	// afterMissing implements AfterMissing.
 	afterMissing(k *object.KeyState) object.HLC
+	// anchor implements AnchorOf for an element that has a value.
+	anchor(sub, value []byte) []byte
 }
 
 // News is what the changes of a key mean to the node that stores them.
@@ -54,6 +56,23 @@ func AfterMissing(k *object.KeyState) object.HLC {
 		return u.afterMissing(k)
 	}
 	return 0
+}
+
+// AnchorOf returns the sub of an encoded row's anchor; nil if it has none. An anchor is an element of the same key, with a greater sub, that
+// must travel in the same message as the row. A later message is not enough, because the sender may lose its rows in between.
+func AnchorOf(sub, row []byte) []byte {
+	var e object.ElementRow
+	if len(sub) == 0 || e.DecodeRow(row) != nil {
+		return nil
+	}
+	return anchorOf(sub, &e)
+}
+
+func anchorOf(sub []byte, e *object.ElementRow) []byte {
+	if u := upkeepOf(object.TypeOfKind(sub[0])); u != nil && !e.Tombstone {
+		return u.anchor(sub, e.Value)
+	}
+	return nil
 }
 
 // Purge is an operation that removes some leftover rows of a key. It runs as an ordinary write at the key's primary.

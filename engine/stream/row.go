@@ -34,6 +34,12 @@ func writerSub(w WriterID) []byte {
 	return binary.BigEndian.AppendUint64(append(make([]byte, 0, 10), object.SubStreamState, SubWriterRows), uint64(w))
 }
 
+// WriterSubOf returns the sub of the writer row that was written with an entry, given the entry's value.
+func WriterSubOf(entry []byte) []byte {
+	d := decoder{b: entry}
+	return writerSub(d.writer())
+}
+
 // Entry is one entry of a stream. It points into the view.
 type Entry struct {
 	ID     ID

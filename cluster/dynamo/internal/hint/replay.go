@@ -8,6 +8,7 @@ import (
 
 	"github.com/rondokv/rondo/cluster/dynamo/internal/local"
 	"github.com/rondokv/rondo/cluster/dynamo/internal/timing"
+	"github.com/rondokv/rondo/cluster/rows"
 	"github.com/rondokv/rondo/cluster/wire"
 	"github.com/rondokv/rondo/engine/object"
 )
@@ -146,7 +147,32 @@ func (hs *Store) read(target object.NodeID, from []byte) (*replay, *wire.Write, 
 	if len(b.keys) == 0 && from != nil {
 		return hs.read(target, nil)
 	}
-	return b, m, nil
+	return b, m, hs.addAnchors(b, m)
+}
+
+// addAnchors adds the anchors that lie behind a batch to its message. They stay hints until their own batch is acked.
+func (hs *Store) addAnchors(b *replay, m *wire.Write) error {
+	seen := map[string]bool{}
+	for i, hint := range b.keys {
+		r := m.Rows[i]
+		sub := rows.AnchorOf(r.Sub, r.Bytes)
+		if sub == nil {
+			continue
+		}
+		key := slices.Concat(hint[:len(hint)-len(r.Sub)], sub)
+		if seen[string(key)] || bytes.Compare(key, b.keys[len(b.keys)-1]) <= 0 {
+			continue
+		}
+		seen[string(key)] = true
+		row, err := hs.Host.Get(nil, key)
+		if err != nil {
+			return fmt.Errorf("read the anchor of a hint: %w", err)
+		}
+		if row != nil { // else it was delivered before
+			m.Rows = append(m.Rows, wire.Row{Ref: r.Ref, Sub: sub, Bytes: row})
+		}
+	}
+	return nil
 }
 
 // send sends the next batch of a node's hints, if the rate allows that. It returns false when there are no hints at all. Finding that out

@@ -176,6 +176,10 @@ func (c *clearing) compare(tr *Transfers, now timing.Time, t *transfer, a *ask, 
 	if err = errors.Join(err, bad); err != nil {
 		return fmt.Errorf("compare rows: %w", err)
 	}
+	lacks, err = withAnchors(tr.Env, lacks)
+	if err != nil {
+		return err
+	}
 	if bytes.Compare(next.from, next.to) < 0 {
 		t.x.pieces = append([]piece{next}, t.x.pieces...)
 	}

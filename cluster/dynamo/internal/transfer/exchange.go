@@ -192,11 +192,11 @@ func (tr *Transfers) ReceiveFetched(now timing.Time, from object.NodeID, m *wire
 	t.does.took(tr, now, t, a, m)
 }
 
-// fits reports whether a page holds what was asked for: rows of the range in the order of their keys.
+// fits reports whether a page holds what was asked for: rows of the range in the order of their keys, and their anchors.
 func fits(en *local.Env, asked *wire.Fetch, m *wire.Fetched) bool {
 	last := asked.From
 	var key []byte
-	for i := range m.Rows {
+	for i := range trimAnchors(m.Rows) {
 		r := &m.Rows[i]
 		key = en.KeyOf(nil, r)
 		if c := bytes.Compare(key, last); c < 0 || c == 0 && i > 0 || bytes.Compare(key, asked.To) >= 0 {

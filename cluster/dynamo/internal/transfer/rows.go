@@ -259,7 +259,8 @@ func (n *namedRows) page(reply *wire.Fetched, keys [][]byte) (size int, err erro
 	for _, key := range slices.Sorted(maps.Keys(found)) {
 		reply.Rows = append(reply.Rows, found[key])
 	}
-	return size, nil
+	reply.Rows, err = withAnchors(n.en, reply.Rows)
+	return size, err
 }
 
 // offer files an entry for a live row that a peer has purged before this node got its tombstone. That happens to cache keys and to expired

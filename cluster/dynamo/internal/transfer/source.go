@@ -107,7 +107,10 @@ func (ts Source) page(m *wire.Fetch) (*wire.Fetched, int, error) {
 	if err = errors.Join(err, bad); err != nil {
 		return nil, 0, fmt.Errorf("read a page of rows: %w", err)
 	}
-	return reply, size, nil
+	if upgraded := ts.Opts.AllUpgraded; upgraded != nil && upgraded() { // release 0.4 refuses rows behind the range
+		reply.Rows, err = withAnchors(ts.Env, reply.Rows)
+	}
+	return reply, size, err
 }
 
 // sentRow returns a stored row as it is sent, with its detached string and without its local fields; nil for one that holds nothing else.
