@@ -207,7 +207,11 @@ func (hs *Store) send(now timing.Time, h *hintTarget) bool {
 	hs.replays = append(hs.replays, b)
 	hs.Agenda.Wake(b.due)
 	m.Header = hs.Out.Header(b.id, uint32(wait/timing.Millisecond))
-	hs.Out.Send(target, m)
+	if h.storedIn > hs.Out.Durable { // the batch may have a part of a write, whose other hints a crash would lose
+		hs.Out.SendDurable(target, m)
+	} else {
+		hs.Out.Send(target, m)
+	}
 	return true
 }
 

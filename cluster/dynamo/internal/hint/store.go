@@ -44,6 +44,8 @@ type hintTarget struct {
 	unackedAt timing.Time
 	// mayBeDone says that the node has just taken a batch with no hint behind it.
 	mayBeDone bool
+	// storedIn is the store's batch with the latest hint.
+	storedIn uint64
 }
 
 // Empty reports whether no hints are kept.
@@ -190,6 +192,7 @@ func (hs *Store) Merge(target object.NodeID, m *wire.Write) error {
 		}
 		hs.addTarget(target, since)
 	}
+	hs.target(target).storedIn = hs.Out.Applied
 	if !hs.Host.Alive(target) || hs.Sickness(target).Impaired() {
 		hs.target(target).outage = true
 	}

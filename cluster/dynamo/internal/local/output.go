@@ -116,10 +116,14 @@ func (en *Env) MadeDurable(now timing.Time, batch uint64) {
 	}
 }
 
-// LetOut sends a reply, or finishes a request.
+// LetOut sends a message, or finishes a request.
 func (o *Output) LetOut(h Held) {
-	if m := h.Message.Message; m != nil {
-		if t := timing.WorkOf(m).Time(); t > 0 { // all that is held is a reply
+	switch m := h.Message.Message.(type) {
+	case nil:
+	case *wire.Write:
+		o.Send(h.Message.To, m)
+	default: // a reply
+		if t := timing.WorkOf(m).Time(); t > 0 {
 			o.SendDelay(h.Message.To, m.Head(), t)
 		}
 		o.Send(h.Message.To, m)
