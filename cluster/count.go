@@ -13,8 +13,11 @@ func one(b bool) int {
 	return 0
 }
 
-// announceLocked reports the changed keys of a stored batch to waiting clients and to background work.
-func (p *partition) announceLocked(changes []rows.Count) {
+// announceLocked reports the changed keys and flushed databases of a stored batch to waiting clients and to background work.
+func (p *partition) announceLocked(changes []rows.Count, flushed object.DBSet) {
+	if n := p.node; flushed != 0 && n.queues.Any() {
+		n.queues.Flushed(n.partitions.firstSlot(p.number), n.partitions.firstSlot(p.number+1), flushed)
+	}
 	for i := range changes {
 		c := &changes[i]
 		if !c.News.Quiet && p.node.queues.Any() {

@@ -244,7 +244,7 @@ func (j *Joint) storeLocked() {
 	}
 	for _, p := range j.parts {
 		r := p.core.Ready()
-		p.announceLocked(r.Counts)
+		p.announceLocked(r.Counts, j.flush)
 		p.tellLocked(r)
 		p.core.Release()
 		if p.core.Holds() { // left from a ring with more members

@@ -123,7 +123,7 @@ func (p *partition) rewriteLocked(key []byte, change func(*object.KeyState) bool
 	if err != nil {
 		return nil, err
 	}
-	p.announceLocked(c.Counts)
+	p.announceLocked(c.Counts, 0)
 	return []stored{{part: p, commit: commit, batch: p.core.Batch(nil)}}, nil
 }
 

@@ -184,7 +184,7 @@ func (p *partition) readyLocked(now dynamo.Time, batches []stored) []stored {
 				if !r.Purge {
 					p.node.rowWatch.notify(r.Writes, r.Stored)
 				}
-				p.announceLocked(r.Counts)
+				p.announceLocked(r.Counts, r.Clears)
 				p.node.hints.countLocked(p.number, r.Hints)
 			}
 		}

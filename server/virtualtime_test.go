@@ -6,6 +6,8 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"github.com/rondokv/rondo/resp"
 )
 
 // pipeListener accepts connections in memory. A goroutine that waits for a socket would stop the clock of synctest.
@@ -84,6 +86,34 @@ func TestWaitersAreWoken(t *testing.T) {
 			}
 		}
 	})
+}
+
+// A flush deletes the groups, so it ends the wait of all their consumers at once.
+func TestFlushWakesConsumers(t *testing.T) {
+	for _, nodes := range []int{1, 5} {
+		synctest.Test(t, func(t *testing.T) {
+			_, dial := newVirtualCluster(t, nodes, min(nodes, 3))
+			for db, flush := range map[string]string{"0": "FLUSHALL", "3": "FLUSHDB"} {
+				c, consumers := dial(0), make([]*client, 5)
+				c.want("OK", "SELECT", db)
+				c.want("OK", "XGROUP", "CREATE", "s", "g", "$", "MKSTREAM")
+				for i := range consumers {
+					consumers[i] = dial(i % nodes)
+					consumers[i].want("OK", "SELECT", db)
+					consumers[i].send(encode("XREADGROUP", "GROUP", "g", "c", "BLOCK", "0", "STREAMS", "s", ">"))
+					synctest.Wait()
+				}
+				began := time.Now()
+				c.want("OK", flush)
+				for _, consumer := range consumers {
+					consumer.next("-" + string(resp.NoGroupToRead([]byte("s"), []byte("g"))))
+				}
+				if took := time.Since(began); took > refreshEvery/2 {
+					t.Errorf("%d nodes, %s: the consumers were woken after %v", nodes, flush, took)
+				}
+			}
+		})
+	}
 }
 
 // WAIT for more replicas than answer returns by its timeout.

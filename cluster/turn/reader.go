@@ -88,3 +88,17 @@ func (q *Queues) WakeReaders(rowKey []byte) {
 		}
 	}
 }
+
+// WakeReadersOf is WakeReaders for each row key for which deleted returns true.
+func (q *Queues) WakeReadersOf(deleted func(rowKey string) bool) {
+	var keys []string
+	for key := range q.readers { //lint:sorted the keys are sorted below
+		if deleted(key) {
+			keys = append(keys, key)
+		}
+	}
+	slices.Sort(keys)
+	for _, key := range keys {
+		q.WakeReaders([]byte(key))
+	}
+}

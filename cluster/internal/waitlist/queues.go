@@ -57,6 +57,19 @@ func (q *Queues) Written(rowKey []byte, stored bool) {
 	})
 }
 
+// Flushed wakes the readers of the keys that some databases had in the slots [first, end).
+func (q *Queues) Flushed(first, end object.Slot, dbs object.DBSet) {
+	lo, hi := string(object.AppendSlotKey(nil, uint16(first))), string(object.AppendSlotKey(nil, uint16(end)))
+	deleted := func(rowKey string) bool {
+		if rowKey < lo || rowKey >= hi {
+			return false
+		}
+		key, err := object.ParseRowKey([]byte(rowKey))
+		return err == nil && dbs.Has(key.Ref.DB)
+	}
+	q.change(func(t *turn.Queues) { t.WakeReadersOf(deleted) })
+}
+
 // appendWait appends the body of ask.Wait and ask.WaitEnd: since u64 | (uvarint length | queue)*.
 func appendWait(dst []byte, since object.HLC, queues []string) []byte {
 	dst = binary.BigEndian.AppendUint64(dst, uint64(since))
