@@ -32,7 +32,7 @@ func (key Key) loadBulk() error {
 func (key Key) encodeLive() (object.Bulk, error) {
 	k := key.state
 	elements, bytes := countedSize(k, key.host.Now())
-	if k.AllElements || !object.Bulky(elements, bytes) {
+	if k.AllElements || k.Row.Packed != nil || !object.Bulky(elements, bytes) {
 		return nil, nil
 	}
 	if err := key.Count(); err != nil || k.Mixed() || k.Type() == object.TypeString {
@@ -42,11 +42,16 @@ func (key Key) encodeLive() (object.Bulk, error) {
 		return nil, err
 	}
 	var b object.BulkBuilder
-	err := key.eachElement(false, func(sub []byte, e *object.ElementRow) bool {
+	add := func(sub []byte, e *object.ElementRow) bool {
 		b.AddShown(k, &object.ElementState{Sub: sub, Row: *e})
 		return true
-	})
-	return b.Bulk(), err
+	}
+	for i := range k.Row.Summaries {
+		if _, err := key.scanLive(key.betweenEdges(k.Row.Summaries[i].Kind), add); err != nil {
+			return nil, err
+		}
+	}
+	return b.Bulk(), nil
 }
 
 // Filler stores a key together with a fill. It has only one piece decoded at a time.

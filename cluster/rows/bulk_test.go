@@ -66,3 +66,26 @@ func TestFillMergesLikeItsElements(t *testing.T) {
 		}
 	}
 }
+
+// RENAME of a large queue does not read the popped elements again.
+func TestBulkJumpsOverDeletedElements(t *testing.T) {
+	const popped, left = 2000, 9
+	for _, standalone := range []bool{true, false} {
+		c := numbered{newTestHost(t, standalone, Options{MinGap: DefaultMinGap}), object.SubListElement}
+		for n := range left {
+			c.write(make([]byte, 1<<20), c.sub(popped+n))
+		}
+		for n := range popped {
+			c.add(n)
+		}
+		for n := range popped {
+			c.load(new(Scratch), object.ElementRef{Run: &object.Run{From: []byte{c.kind}, To: []byte{c.kind + 1}, Most: 1}})
+			c.remove(n)
+		}
+		c.cost = 0
+		k := c.load(new(Scratch), object.ElementRef{Long: true, Bulk: true})
+		if got := object.Encoded(k).Size().Elements; got != left || c.cost > 4*DefaultMinGap {
+			t.Errorf("standalone %t: %d elements, want %d; passed %d rows", standalone, got, left, c.cost)
+		}
+	}
+}

@@ -3,6 +3,7 @@ package rows
 import (
 	"bytes"
 
+	"github.com/rondokv/rondo/cluster/elementcache"
 	"github.com/rondokv/rondo/engine/object"
 )
 
@@ -35,6 +36,16 @@ func (key Key) edgesOf(kind byte) edges {
 		return edges{}
 	}
 	return *e
+}
+
+// betweenEdges returns a range that has all live elements of a kind.
+func (key Key) betweenEdges(kind byte) elementcache.Range {
+	known := key.edgesOf(kind)
+	in := elementcache.Range{Owner: key.rowKey(nil), From: object.MaxKey([]byte{kind}, known.first), To: []byte{kind + 1}}
+	if known.last != nil {
+		in.To = object.MinKey(in.To, known.last)
+	}
+	return in
 }
 
 // setEdge remembers that nothing lives before at, or from it on where last is set. What was known of the other end stays.
