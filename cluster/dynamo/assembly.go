@@ -47,9 +47,9 @@ func (a *Assembly) Begin(keys int) *object.View {
 // Evaluate runs the operation once. Of in, the caller sets Stamp, Rand, First and Load. It reports whether the operation has to read more.
 func (a *Assembly) Evaluate(in object.Input) (more bool, err error) {
 	r, o := a.r, a.opts
-	in.Frequency, in.Secret, in.MayPage = o.Frequency, &o.Secret, o.MayPage
-	in.Lifetime, in.Upgraded = o.Lifetime, o.AllUpgraded
-	r.Exec.In, r.Exec.MayFill = in, o.AllUpgraded
+	in.Lifetime = o.Lifetime
+	r.Exec.In = in
+	applyOptions(r, o)
 	changed := r.Exec.Step(r.Op, in.Stamp, in.Rand)
 	if err := r.Exec.Budget.Err(); err != nil {
 		return false, err

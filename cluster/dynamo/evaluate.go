@@ -16,10 +16,7 @@ import (
 // evaluate runs the operation on the view of its request. Of one that writes it returns the stamp, which has a node only if
 // anything changed.
 func (co *coordinator) evaluate(r *request.Call, reads *object.ReadSet) (object.Stamp, error) {
-	r.Exec.In.Upgraded = co.Opts.AllUpgraded
-	r.Exec.In.Frequency, r.Exec.In.Secret, r.Exec.In.MayPage = co.Opts.Frequency, &co.Opts.Secret, mayPage(r, co.Env)
-	r.Exec.MayFill = mayFill(r, co.Env, reads)
-	r.LimitMemory(co.Opts.HasRoom)
+	co.prepare(r, reads)
 	// The step runs even so, since it learns which pages the operation touches.
 	r.Exec.Void = !co.Single && !reads.Blind && raiseForPages(r, co.Env)
 	r.Exec.In.Bypass = false
@@ -66,6 +63,20 @@ func (co *coordinator) evaluate(r *request.Call, reads *object.ReadSet) (object.
 		return object.Stamp{}, err
 	}
 	return stamp, r.AdmitWrite(reads, !co.Single)
+}
+
+// applyOptions gives the node's options to the next evaluation of a request.
+func applyOptions(r *request.Call, o *Options) {
+	x := &r.Exec
+	x.In.Upgraded, x.In.Frequency, x.In.Secret = o.AllUpgraded, o.Frequency, &o.Secret
+	x.In.MayPage, x.MayFill = o.MayPage, o.AllUpgraded
+	r.LimitMemory(o.HasRoom)
+}
+
+// prepare is applyOptions without the row forms that the request's level rules out.
+func (co *coordinator) prepare(r *request.Call, reads *object.ReadSet) {
+	applyOptions(r, co.Opts)
+	r.Exec.In.MayPage, r.Exec.MayFill = mayPage(r, co.Env), mayFill(r, co.Env, reads)
 }
 
 // mayFill returns object.Mutation.MayFill for a write. A fill is never stamped again, and is never kept as hints.
@@ -149,10 +160,7 @@ const exploreTries = 8
 // Explore runs an open operation on this node's own rows, to learn what it reads.
 func (co *coordinator) Explore(r *request.Call, reads *object.ReadSet) {
 	x := &r.Exec
-	x.In.Upgraded = co.Opts.AllUpgraded
-	x.In.Frequency, x.In.Secret, x.In.MayPage = co.Opts.Frequency, &co.Opts.Secret, mayPage(r, co.Env)
-	r.LimitMemory(co.Opts.HasRoom)
-	x.MayFill = mayFill(r, co.Env, reads)
+	co.prepare(r, reads)
 	for range exploreTries {
 		r.Steps.ReadOnly = true
 		err := co.LoadView(x, &r.Steps, r.Slot, reads, local.FromData)

@@ -176,10 +176,8 @@ func (h *Rehearsal) keep(en *local.Env, slot object.Slot, part *object.ReadSet) 
 // prepare sets the input of the evaluation. Its stamp is never stored, so it takes no readings from the clock.
 func (h *Rehearsal) prepare(en *local.Env) {
 	r := request.CallOf(&h.Request)
-	r.LimitMemory(en.Opts.HasRoom)
-	r.Exec.MayFill = en.Opts.AllUpgraded
+	applyOptions(r, en.Opts)
 	in := &r.Exec.In
-	in.Upgraded, in.Frequency, in.Secret, in.MayPage = en.Opts.AllUpgraded, en.Opts.Frequency, &en.Opts.Secret, en.Opts.MayPage
 	in.Stamp, in.Rand, in.Alone, in.First = object.Stamp{HLC: en.Host.Now() + 1}, en.Host.Random(), en.Alone, en.Place.First
 	if h.Write {
 		in.Stamp.Node, in.Stamp.Inc = en.Opts.ID, en.Opts.Inc
