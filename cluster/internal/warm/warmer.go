@@ -92,14 +92,14 @@ func (w *Warmer) Rows() *Rows {
 
 func (w *Warmer) release(r *Rows) {
 	r.keys, r.bytes, r.lanes, r.ordered = r.keys[:0], r.bytes[:0], r.lanes[:0], false
-	r.span, r.ranged = object.Span{}, ranged{}
+	r.span, r.ranged, r.begun = object.Span{}, ranged{}, false
 	w.idle.Put(r)
 }
 
 // Wait returns when the rows are in memory, and takes the list back.
 func (w *Warmer) Wait(r *Rows) {
 	w.left.Add(-1)
-	if len(r.keys) > 1 {
+	if len(r.keys) > 1 && !r.begun {
 		w.Fetch(r) // so the reads overlap
 	}
 	w.warm(r)
@@ -114,7 +114,7 @@ func (w *Warmer) Fetch(r *Rows) bool {
 			pending = append(pending, key)
 		}
 	}
-	r.keys = pending
+	r.keys, r.begun = pending, true
 	return len(pending) > 0
 }
 
@@ -177,6 +177,7 @@ type Rows struct {
 	span   object.Span // that a message will scan
 	ranged ranged
 
+	begun   bool // Fetch was called
 	strings bool // keys may have detached strings
 	ordered bool // the rows are those of a message, so lanes is filled
 	lanes   []lane
