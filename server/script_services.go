@@ -39,6 +39,7 @@ func (s *Server) scriptServices() command.Services {
 	}
 	return command.Services{
 		Busy:       busy,
+		Tiered:     tierOf(s.node) != nil,
 		Pool:       new(sync.Pool),
 		SkipClock:  skipClock,
 		TracksUses: s.node.Evictor().Tracking,

@@ -9,13 +9,11 @@ import (
 	"github.com/rondokv/rondo/cluster/dynamo/internal/request"
 	"github.com/rondokv/rondo/cluster/wire"
 	"github.com/rondokv/rondo/engine/object"
-	"github.com/rondokv/rondo/internal/progress"
 )
 
 // Rehearser is an Op that can be evaluated only to find its rows.
 type Rehearser interface {
-	// Rehearse is Eval without a reply or any other effect. The keys of the view are of different instants, and Input.Load returns a
-	// progress.SlowLoad.
+	// Rehearse is Eval without a reply or any other effect. The keys of the view are of different instants.
 	Rehearse(in *object.Input, v *object.View, m *object.Mutation)
 }
 
@@ -75,9 +73,7 @@ func (h *Rehearsal) Run() {
 	r.NeedMemory()
 	x := &r.Exec
 	x.In.Keyspace = h.Keyspace
-	x.In.Load = func(more *object.ReadSet) error {
-		return progress.SlowLoad(func() error { return h.visitAll(more, len(x.View.Keys), true) })
-	}
+	x.In.Load = func(more *object.ReadSet) error { return h.visitAll(more, len(x.View.Keys), true) }
 	for range rehearsalRuns {
 		reads := h.Op.Reads()
 		x.Begin(0)

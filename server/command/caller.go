@@ -57,6 +57,8 @@ type Services struct {
 	// TracksUses reports whether a Report must have the keys that its script uses, and Upgraded whether all members have feature level 5.
 	// Both are nil if uses are never tracked.
 	TracksUses, Upgraded func() bool
+	// Tiered says that the node has a storage tier. The clock of a script then stops while it loads rows.
+	Tiered bool
 	// Pool may be nil.
 	Pool Pool
 }
@@ -106,7 +108,7 @@ func NewScript(o ScriptOptions, main func(c *Caller) resp.Value) *Program {
 func (c *Caller) run(s *Steps) resp.Value {
 	c.Steps, c.db, c.time.shown = s, c.opt.DB, false
 	s.scripts++
-	c.took = 0
+	c.took, s.tiered = 0, c.opt.Services != nil && c.opt.Services.Tiered
 	if c.clock != nil {
 		c.clock.rewind()
 	}
@@ -129,12 +131,19 @@ func (c *Caller) Limit(l Limiter) { c.limiter = l }
 // busyNanos is after how much time of an evaluation's scripts Services.Busy is called, and called again.
 const busyNanos = 50e6
 
-// Took records for how many ns the script has run so far, without its waits for other nodes.
+// Took records for how many ns the script has run so far, without its waits.
 func (c *Caller) Took(nanos int64) {
 	c.ran, c.took = c.ran+nanos-c.took, nanos
 	if s := c.opt.Services; c.ran >= busyNanos && len(c.v.Keys) > 0 && s != nil && s.Busy != nil {
 		c.ran = 0
 		s.Busy()
+	}
+}
+
+// Waited records a Limiter.Wait of so many ns. A wait for the tier keeps the node busy, since other operations may wait for the script.
+func (c *Caller) Waited(nanos int64) {
+	if c.tiered && !c.remote {
+		c.ran += nanos
 	}
 }
 

@@ -21,8 +21,9 @@ type evaluation struct {
 	keys  []*draftKey // of the footprint, as far as the view has them
 	// declared says that the footprint has every element that the commands name, except for commands that are Open.
 	declared bool
-	// remote says that Input.Load waits for other nodes.
-	remote  bool
+	// remote says that Input.Load waits for other nodes, and tiered that it may wait for a storage tier.
+	remote, tiered bool
+
 	guesses guesses
 	waits   *waitClock // of a batch; else nil
 	idTime  int64      // see object.Input.IDTime
@@ -386,29 +387,21 @@ func (x *evaluation) loadWanted() error {
 	return x.fetch(&x.wanted)
 }
 
-// fetch is Input.Load. A wait for other nodes or for the tier does not count as the time of a script or a batch.
+// fetch is Input.Load. A wait for other nodes does not count as the time of a script or a batch. A wait for the tier counts only for a
+// batch, which then leaves out its later members and so unlocks the partition sooner.
 func (x *evaluation) fetch(reads *object.ReadSet) error {
-	if x.remote {
-		return x.await(func() error { return x.in.Load(reads) })
+	if !x.remote && !x.tiered {
+		return x.in.Load(reads)
 	}
-	err := x.in.Load(reads)
-	if load, slow := errors.AsType[progress.SlowLoad](err); slow {
-		return x.await(load)
-	}
-	return err
-}
-
-// await runs a load with the clocks stopped.
-func (x *evaluation) await(load func() error) error {
-	if w := x.waits; w != nil {
+	if w := x.waits; w != nil && x.remote {
 		began := w.nanos()
 		defer func() { w.waited += w.nanos() - began }()
 	}
 	var err error
 	if x.limiter == nil {
-		err = load()
+		err = x.in.Load(reads)
 	} else {
-		x.limiter.Wait(func() { err = load() })
+		x.limiter.Wait(func() { err = x.in.Load(reads) })
 	}
 	if errors.Is(err, object.ErrGuessed) {
 		x.guesses, err = guesses{made: true}, nil

@@ -96,7 +96,11 @@ func (b *budget) end() {
 func (b *budget) Wait(wait func()) {
 	from := b.engine.opt.Now()
 	wait()
-	b.began += b.engine.opt.Now() - from
+	waited := b.engine.opt.Now() - from
+	b.began += waited
+	if b.caller != nil {
+		b.caller.Waited(waited)
+	}
 }
 
 // poll is Stopped for the interpreter.
