@@ -152,7 +152,7 @@ func (n *Node) openParts(o *Options) {
 	n.commitWaiters = newCommitWaiters(len(n.partitions))
 	n.prefetcher = prefetcher{partitions: n.partitions, store: n.store, secret: n.secret, warmer: warm.New(o.Disk, n.secret)}
 	if o.TierOutage != nil {
-		n.prefetcher.warmer.UseTier(n.store, func(slot object.Slot, m wire.Message, op dynamo.Op) { newTierWait(n, nil).loadRanges(slot, m, op) })
+		n.prefetcher.warmer.UseTier(n.store, func(m wire.Message, op dynamo.Op) { newTierWait(n, nil).rehearseMessage(m, op) })
 	}
 	n.multiReads = newMultiReads(o, n)
 	n.long = &longReads{take: n.store.SnapshotSlot, secret: n.secret, log: n.log, walks: make(chan struct{}, maxWalks)}
@@ -264,7 +264,7 @@ func (n *Node) openPartitions(o *Options) {
 	}
 	opts.AllUpgraded = func() bool { return n.links == nobody{} || n.pubsub.Upgraded() }
 	if n.Tiered() {
-		opts.WasCold = n.prefetcher.warmer.WasCold
+		opts.IsCold = func(key []byte) bool { return n.prefetcher.warmer.IsCold(key, &n.done) }
 	}
 	if o.UseHeads != nil {
 		o.UseHeads(func(at int64) bool { return at <= n.NowMillis()+sweepSkew.Milliseconds() && opts.AllUpgraded() })

@@ -69,6 +69,7 @@ func (t *tierWait) fetch(c *Call, err error) (again bool) {
 func (t *tierWait) rehearsalOf(c *Call) *dynamo.Rehearsal {
 	h, n := t.rehearsal(c.slotOf), t.node
 	h.Op, h.Write, h.ReadsLong = c.Op, c.Write, c.ReadsLong && c.Multi == nil
+	h.Slot, h.ReadLevel, h.WriteLevel = c.Slot, c.ReadLevel, c.WriteLevel
 	if m := c.Multi; m != nil && m.Program != nil && m.Program.NeedsAll() {
 		h.Keyspace = keyspace.Locked{Keys: n.keys, SlotOf: m.SlotOf, Tombstone: func(slot object.Slot, db uint8) object.Stamp {
 			p := n.partitions.of(slot)
@@ -112,13 +113,31 @@ func (t *tierWait) visit(slot object.Slot, probe, keep dynamo.KeyLoad) error {
 	return keep(p.core, slot)
 }
 
-// loadRanges fetches the rows of a peer's message that reads ranges of collections.
-func (t *tierWait) loadRanges(slot object.Slot, m wire.Message, op dynamo.Op) {
-	h := t.rehearsal(func(object.KeyRef) object.Slot { return slot })
-	if read, ok := m.(*wire.Read); ok {
-		h.LoadAsked(read)
-		return
+// rehearseCall fetches the rows of a call in one slot of a cluster. It evaluates only a copy of the operation, since an evaluation fixes a
+// script's time and adds to the rows that the replicas compare.
+func (t *tierWait) rehearseCall(c *Call) {
+	h, needs := t.rehearsalOf(c), dynamo.NeedsOf(c.Op)
+	if dynamo.Searches(c.Op) && needs.Forward != nil && needs.Bytes <= warm.MaxParsed {
+		op, err := t.node.partitions.of(c.Slot).Parse(c.Slot, needs.Forward.AppendBody(nil))
+		if err == nil {
+			h.Op = op
+			h.Run()
+			return
+		}
 	}
-	h.ReadsLong = dynamo.NeedsOf(op).Long != nil
-	h.Load(new(op.Reads()))
+	h.Load(new(c.Op.Reads()))
+}
+
+// rehearseMessage is a warm.Rehearse. op is a copy too, since the core parses the message again.
+func (t *tierWait) rehearseMessage(m wire.Message, op dynamo.Op) {
+	switch m := m.(type) {
+	case *wire.Read:
+		t.rehearsalIn(m.Slot).LoadAsked(m)
+	case *wire.Forward:
+		t.rehearsalIn(m.Slot).RunForwarded(m, op)
+	}
+}
+
+func (t *tierWait) rehearsalIn(slot object.Slot) *dynamo.Rehearsal {
+	return t.rehearsal(func(object.KeyRef) object.Slot { return slot })
 }

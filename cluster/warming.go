@@ -28,8 +28,8 @@ func (c *Call) warm(n *Node) {
 	}
 	w.Wait(rows)
 	// In a cluster, later steps load the rows too, and these cannot start again.
-	if c.tier != nil && !v.Alone() && warm.HasRanges(c.Op) {
-		c.tier.rehearsalOf(c).Load(new(c.Op.Reads()))
+	if c.tier != nil && !v.Alone() && warm.NeedsRehearsal(c.Op) {
+		c.tier.rehearseCall(c)
 	}
 	c.Present = 0 // the disk may have taken long
 }

@@ -179,23 +179,35 @@ func (co *coordinator) Explore(r *request.Call, reads *object.ReadSet) {
 	}
 }
 
-// explorer is loader, but stops at a new key in the storage tier if two-phase commit needs no more replicas than the request does.
+// explorer is loader, but stops at a new key in the storage tier if the request may leave for two-phase commit.
 func (co *coordinator) explorer(r *request.Call) func(*object.ReadSet) error {
-	load, level := co.loader(r), r.ReadLevel
-	if r.Write {
-		level = r.WriteLevel
-	}
-	if co.Opts.WasCold == nil || !request.IsStrictMajority(level, co.Place.Most()) || !co.Opts.AllUpgraded() {
+	load := co.loader(r)
+	if !leavesAtColdKey(r, co.Env) {
 		return load
 	}
 	return func(more *object.ReadSet) error {
-		for _, ref := range more.Keys[len(r.Exec.View.Keys):] {
-			if cold := co.Opts.WasCold(object.AppendRowKey(nil, co.Opts.Secret, r.Slot, ref, nil)); cold {
-				return progress.ErrColdKey
-			}
+		if cold := addsColdKey(r, co.Opts, more); cold {
+			return progress.ErrColdKey
 		}
 		return load(more)
 	}
+}
+
+// leavesAtColdKey reports whether the node has a tier, and two-phase commit needs no more replicas than a request does. That path fetches
+// keys together and at all replicas at once. After a rehearsal, the other replicas would have to fetch all keys within one deadline.
+func leavesAtColdKey(r *request.Call, en *local.Env) bool {
+	level := r.ReadLevel
+	if r.Write {
+		level = r.WriteLevel
+	}
+	return en.Opts.IsCold != nil && !en.Single && request.IsStrictMajority(level, en.Place.Most()) && en.Opts.AllUpgraded()
+}
+
+// addsColdKey reports whether a load would add a key in the storage tier to the view.
+func addsColdKey(r *request.Call, o *Options, more *object.ReadSet) bool {
+	return slices.ContainsFunc(more.Keys[len(r.Exec.View.Keys):], func(ref object.KeyRef) bool {
+		return o.IsCold(object.AppendRowKey(nil, o.Secret, r.Slot, ref, nil))
+	})
 }
 
 // loader returns what adds rows of this partition to the view of a request.

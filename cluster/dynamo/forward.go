@@ -85,16 +85,19 @@ func (fw *forwarder) receiveForward(now Time, from object.NodeID, m *wire.Forwar
 		fw.Out.Send(from, &wire.ForwardReply{Header: fw.Out.Reply(&m.Header), Status: wire.StatusError, Body: []byte(err.Error())})
 		return
 	}
-	long := NeedsOf(op).Long != nil
-	r := request.CallOf(&Request{
-		Op: op, Slot: m.Slot, Write: m.Write, Bytes: len(m.Body), ReadsLong: long,
-		ReadLevel:  quorum.Choice{Level: quorum.Level(m.ReadLevel), Sloppy: m.Sloppy&sloppyRead != 0},
-		WriteLevel: quorum.Choice{Level: quorum.Level(m.WriteLevel), Sloppy: m.Sloppy&sloppyWrite != 0},
-		Deadline:   now + Time(m.Budget)*Millisecond,
-	})
+	r := request.CallOf(new(Request))
+	describeForwarded(r.Request, m, op)
+	r.Deadline = now + Time(m.Budget)*Millisecond
 	r.From = request.ForwardedBy{Node: from, Header: m.Header, Limit: m.Limit, Origin: m.Origin, Try: m.Try, Relay: m.Relay, Register: m.Register}
 	r.Memory = fw.ops.TakeSpare()
 	fw.runner.begin(now, r)
+}
+
+// describeForwarded sets the operation and the levels of a peer's request.
+func describeForwarded(r *Request, m *wire.Forward, op Op) {
+	r.Op, r.Slot, r.Write, r.Bytes, r.ReadsLong = op, m.Slot, m.Write, len(m.Body), NeedsOf(op).Long != nil
+	r.ReadLevel = quorum.Choice{Level: quorum.Level(m.ReadLevel), Sloppy: m.Sloppy&sloppyRead != 0}
+	r.WriteLevel = quorum.Choice{Level: quorum.Level(m.WriteLevel), Sloppy: m.Sloppy&sloppyWrite != 0}
 }
 
 func count(c wire.Count) quorum.Count {

@@ -9,12 +9,21 @@ import (
 	"github.com/rondokv/rondo/cluster/dynamo/internal/request"
 	"github.com/rondokv/rondo/cluster/wire"
 	"github.com/rondokv/rondo/engine/object"
+	"github.com/rondokv/rondo/internal/progress"
 )
 
 // Rehearser is an Op that can be evaluated only to find its rows.
 type Rehearser interface {
+	// Searches reports whether an evaluation may well ask for rows beyond the read set.
+	Searches() bool
 	// Rehearse is Eval without a reply or any other effect. The keys of the view are of different instants.
 	Rehearse(in *object.Input, v *object.View, m *object.Mutation)
+}
+
+// Searches reports whether a Rehearsal evaluates an operation.
+func Searches(op Op) bool {
+	r, ok := op.(Rehearser)
+	return ok && r.Searches()
 }
 
 // KeyLoad reads rows of one key from its partition. It is no step, but needs the partition's mutex and a Workspace.
@@ -23,7 +32,7 @@ type KeyLoad func(p *Partition, slot object.Slot) error
 // Rehearsal reads the rows of an operation one key at a time, so that the driver can fetch them from a storage tier with no partition locked.
 // It stores nothing, and leaves all errors to the operation. See package warm.
 type Rehearsal struct {
-	Request // only Op, Write and ReadsLong are used
+	Request // only Op, Slot, Write, ReadsLong and the levels are used
 
 	// Visit locks the partition of a key, and calls probe. It may fail the reads of probe, unlock, and begin again. After a successful probe
 	// it calls keep under the same lock, unless keep is nil.
@@ -35,6 +44,8 @@ type Rehearsal struct {
 	versions   []keyVersion // of the keys of the view
 	few        bool         // as in wire.Read
 	evaluating bool
+	opts       *Options
+	leaves     bool // see leavesAtColdKey
 }
 
 // keyVersion changes with the elements of a key.
@@ -45,7 +56,7 @@ type keyVersion struct {
 }
 
 const (
-	// rehearsalRuns is how often a rehearsal begins, if other clients change its keys.
+	// rehearsalRuns is how often a rehearsal begins, if the operation asks to read more or other clients change its keys.
 	rehearsalRuns = 4
 	// refsAtOnce limits the elements of one visit, since each refused read repeats the visit's earlier reads.
 	refsAtOnce = 32
@@ -62,20 +73,27 @@ func (h *Rehearsal) LoadAsked(m *wire.Read) {
 	h.Load(new(readSetOf(m)))
 }
 
-// Run reads the rows of Op. It evaluates an open Rehearser, whose read set grows by the rows that it finds.
+// RunForwarded is Run for the operation that a peer has forwarded.
+func (h *Rehearsal) RunForwarded(m *wire.Forward, op Op) {
+	describeForwarded(&h.Request, m, op)
+	h.Run()
+}
+
+// Run reads the rows of Op. It evaluates an operation that Searches, whose read set grows by the rows that it finds.
 func (h *Rehearsal) Run() {
-	op, ok := h.Op.(Rehearser)
-	if reads := h.Op.Reads(); !ok || !reads.Open {
-		h.Load(&reads)
+	if !Searches(h.Op) {
+		h.Load(new(h.Op.Reads()))
 		return
 	}
 	r := request.CallOf(&h.Request)
 	r.NeedMemory()
 	x := &r.Exec
 	x.In.Keyspace = h.Keyspace
-	x.In.Load = func(more *object.ReadSet) error { return h.visitAll(more, len(x.View.Keys), true) }
 	for range rehearsalRuns {
-		reads := h.Op.Reads()
+		reads := r.Reads()
+		if reads.Open {
+			x.In.Load = h.grow
+		}
 		x.Begin(0)
 		r.Steps.Begin(&reads)
 		r.Steps.ReadOnly, h.versions, h.evaluating = true, h.versions[:0], false
@@ -87,19 +105,30 @@ func (h *Rehearsal) Run() {
 			return
 		}
 		h.evaluating = true
-		x.Step(rehearsed{h.Op, op}, x.In.Stamp, x.In.Rand)
-		if !x.Mutation.WantsMore() || x.Budget.Err() != nil {
+		x.Step(rehearsed{h.Op}, x.In.Stamp, x.In.Rand)
+		err = r.WantsMore()
+		if !errors.Is(err, request.ErrReadMore) {
 			return
 		}
 	}
 }
 
-type rehearsed struct {
-	Op
-	Rehearser
+// grow is Input.Load. It stops where coordinator.explorer will stop.
+func (h *Rehearsal) grow(more *object.ReadSet) error {
+	r := request.CallOf(&h.Request)
+	if cold := h.leaves && addsColdKey(r, h.opts, more); cold {
+		return progress.ErrColdKey
+	}
+	return h.visitAll(more, len(r.Exec.View.Keys), true)
 }
 
-func (o rehearsed) Eval(in *object.Input, v *object.View, m *object.Mutation) { o.Rehearse(in, v, m) }
+// rehearsed is a Rehearser whose changes are dropped.
+type rehearsed struct{ Op }
+
+func (o rehearsed) Eval(in *object.Input, v *object.View, m *object.Mutation) {
+	o.Op.(Rehearser).Rehearse(in, v, m)
+	m.Changes = m.Changes[:0]
+}
 
 // visitAll visits the keys of a read set from known on, and all its elements. With keep it adds them to the view.
 func (h *Rehearsal) visitAll(reads *object.ReadSet, known int, keep bool) error {
@@ -173,6 +202,7 @@ func (h *Rehearsal) keep(en *local.Env, slot object.Slot, part *object.ReadSet) 
 func (h *Rehearsal) prepare(en *local.Env) {
 	r := request.CallOf(&h.Request)
 	applyOptions(r, en.Opts)
+	h.opts, h.leaves = en.Opts, leavesAtColdKey(r, en)
 	in := &r.Exec.In
 	in.Stamp, in.Rand, in.Alone, in.First = object.Stamp{HLC: en.Host.Now() + 1}, en.Host.Random(), en.Alone, en.Place.First
 	if h.Write {

@@ -36,6 +36,7 @@ type Program struct {
 
 	tracked *scriptReads // nil: the client keeps no copies
 
+	copied    bool // see MarkCopy
 	began     bool
 	now       int64 // of the first evaluation, in ms
 	rand      uint64

@@ -59,9 +59,9 @@ func (s *Steps) Rand() uint64 { return draw(s.p.rand, -s.scripts) } // commands 
 // runsAlone is the value of a panic that dissolves a batch.
 type runsAlone struct{}
 
-// LeaveBatch ends the evaluation if it is that of a batch. The program then runs alone.
+// LeaveBatch ends the evaluation if it is that of a batch or of a copy. The program then runs alone.
 func (s *Steps) LeaveBatch() {
-	if s.reads != &s.p.footprint {
+	if s.reads != &s.p.footprint || s.p.copied {
 		panic(runsAlone{})
 	}
 }

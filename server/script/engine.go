@@ -183,12 +183,16 @@ func (e *Engine) start(c *command.Caller, timeout time.Duration) *machine {
 		vm = newMachine(e)
 	}
 	vm.begin(c, timeout)
-	e.running.Add(1)
+	if vm.budget.killable() {
+		e.running.Add(1)
+	}
 	return vm
 }
 
 func (e *Engine) finish(vm *machine) {
-	e.running.Add(-1)
+	if vm.budget.killable() {
+		e.running.Add(-1)
+	}
 	vm.end()
 	e.machines.Put(vm)
 }

@@ -31,6 +31,9 @@ const errLoadTimeout resp.Error = registerFailed + "ERR FUNCTION LOAD timeout"
 // longestInBatch is how long a script may run in a batch, whose other members can cause further evaluations.
 const longestInBatch = 100 * time.Millisecond
 
+// longestCopy is the same for a rehearsed copy. It outlasts a pause of the process, and leaves a forwarded script the time to start.
+const longestCopy = 300 * time.Millisecond
+
 // A script asks for all cores after this time and so many polls. The time alone would also count a short script whose thread had to wait.
 const longestOnOneCore, pollsOnOneCore = time.Millisecond, 16
 
@@ -61,11 +64,14 @@ func (b *budget) Stopped() resp.Error {
 		return errLoadTimeout
 	case took > limit:
 		return resp.Error(fmt.Sprintf("ERR the script ran longer than %s and was ended, nothing was written; the setting busy-reply-threshold allows more", limit))
-	case took > longestInBatch && b.caller != nil:
+	case took > longestInBatch && b.caller != nil && (took > longestCopy || !b.caller.IsCopy()):
 		b.caller.LeaveBatch()
 	}
 	return ""
 }
+
+// killable is false for a copy. SCRIPT KILL must not report success then, since the script itself has yet to run.
+func (b *budget) killable() bool { return b.caller == nil || !b.caller.IsCopy() }
 
 // measure returns the time of the run so far, and reports it to the caller.
 func (b *budget) measure() time.Duration {

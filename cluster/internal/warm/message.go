@@ -18,16 +18,9 @@ const (
 	stepLanes     lane = 2 << 32
 	scanLanes     lane = 3 << 32
 
-	// maxParsed limits the forwarded operations that a link's reader parses for their keys, in bytes.
-	maxParsed = 64 << 10
+	// MaxParsed limits the operations that are parsed only to find their rows, in bytes.
+	MaxParsed = 64 << 10
 )
-
-// ranged is a message that reads ranges of collections, as the arguments of a RangeLoader.
-type ranged struct {
-	slot    object.Slot
-	message wire.Message
-	op      dynamo.Op
-}
 
 func keyLane(ref object.KeyRef) lane { return lane(crc32.ChecksumIEEE(ref.Name)) }
 
@@ -46,7 +39,7 @@ func (r *Rows) addMessage(m wire.Message, to dynamo.Parser) {
 		for i := range m.Keys {
 			r.Add(m.Slot, m.Keys[i].Ref, nil)
 			if !m.Hints && (m.Keys[i].Whole || len(m.Keys[i].Runs) > 0) {
-				r.ranged = ranged{slot: m.Slot, message: m}
+				r.rehearses = r.tiered && m.Slot < object.SlotCount
 			}
 			for _, sub := range m.Keys[i].Elements {
 				r.Add(m.Slot, m.Keys[i].Ref, sub)
@@ -101,13 +94,11 @@ func (r *Rows) addForward(m *wire.Forward, to dynamo.Parser) {
 	if wire.IsStep(m.Body) {
 		r.follow(stepLanes | lane(m.Slot))
 	}
-	if len(m.Body) > maxParsed {
+	if len(m.Body) > MaxParsed {
 		return
 	}
 	if op, err := dynamo.ParseForwarded(to, m); err == nil {
 		r.AddOp(op, func(object.KeyRef) object.Slot { return m.Slot })
-		if HasRanges(op) {
-			r.ranged = ranged{m.Slot, m, op}
-		}
+		r.rehearses, r.op = r.tiered && m.Slot < object.SlotCount && NeedsRehearsal(op), op
 	}
 }

@@ -66,11 +66,9 @@ func (p *Pool) Active() bool { return p.bytes.Load() > 0 || p.warmer.Cold() }
 func (p *Pool) Take(from object.NodeID, m wire.Message, parser dynamo.Parser, storeBusy bool) bool {
 	r := p.warmer.Rows()
 	r.addMessage(m, parser)
-	// Only a worker can find out whether a range is cold, or ask a busy store. That detour is worth its cost only with a tier.
-	detour := p.warmer.Tiered() && (storeBusy || r.ranged.message != nil) && p.hasSpareWorkers()
-	if !detour || r.ranged.slot >= object.SlotCount {
-		r.ranged = ranged{}
-	}
+	// Only a worker can rehearse, or ask a busy store. That detour is worth its cost only with a tier.
+	detour := p.warmer.Tiered() && (storeBusy || r.rehearses) && p.hasSpareWorkers()
+	r.rehearses = r.rehearses && detour
 	switch {
 	case !storeBusy:
 		p.warmer.Fetch(r)
@@ -152,6 +150,9 @@ func (p *Pool) work() {
 		}
 		p.warmer.warm(j.rows)
 		p.endRead()
+		if j.rows.rehearses { // it may make any number of reads, so its time says nothing about the disk
+			p.warmer.rehearse(j.message, j.rows.op)
+		}
 		p.deliver(j.from, j.message)
 		p.finish(j)
 	}

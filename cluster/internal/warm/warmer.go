@@ -35,10 +35,10 @@ const (
 
 // Warmer brings the rows of operations into memory. It is safe for concurrent use.
 type Warmer struct {
-	disk   Disk
-	secret object.Secret
-	tiered object.Rows // nil without a storage tier
-	ranges RangeLoader // likewise
+	disk     Disk
+	secret   object.Secret
+	tiered   object.Rows // nil without a storage tier
+	rehearse Rehearse    // likewise
 
 	misses  atomic.Int64 // of the disk, when Cold last looked
 	left    atomic.Int64 // operations until the node counts as warm
@@ -49,11 +49,11 @@ type Warmer struct {
 // New returns a Warmer. With a nil disk it is never cold.
 func New(disk Disk, secret object.Secret) *Warmer { return &Warmer{disk: disk, secret: secret} }
 
-// RangeLoader fetches the rows of a Read, or those of a Forward with its parsed op. It may wait for the partition's mutex.
-type RangeLoader func(slot object.Slot, m wire.Message, op dynamo.Op)
+// Rehearse fetches the rows of a Read, or those of a Forward with its parsed op. It may wait for the partition's mutex.
+type Rehearse func(m wire.Message, op dynamo.Op)
 
 // UseTier says that some rows of a store are in a storage tier. Call it before any other method.
-func (w *Warmer) UseTier(store object.Rows, ranges RangeLoader) { w.tiered, w.ranges = store, ranges }
+func (w *Warmer) UseTier(store object.Rows, r Rehearse) { w.tiered, w.rehearse = store, r }
 
 // Tiered reports whether UseTier was called.
 func (w *Warmer) Tiered() bool { return w.tiered != nil }
@@ -84,7 +84,7 @@ func (w *Warmer) WatchScan(scan func()) { w.disk.WatchScan(scan) }
 func (w *Warmer) Rows() *Rows {
 	r, ok := w.idle.Get().(*Rows)
 	if !ok {
-		r = &Rows{secret: w.secret}
+		r = &Rows{secret: w.secret, tiered: w.Tiered()}
 	}
 	r.strings = w.strings.Load()
 	return r
@@ -92,7 +92,7 @@ func (w *Warmer) Rows() *Rows {
 
 func (w *Warmer) release(r *Rows) {
 	r.keys, r.bytes, r.lanes, r.ordered = r.keys[:0], r.bytes[:0], r.lanes[:0], false
-	r.span, r.ranged, r.begun = object.Span{}, ranged{}, false
+	r.span, r.rehearses, r.op, r.begun = object.Span{}, false, nil, false
 	w.idle.Put(r)
 }
 
@@ -126,12 +126,12 @@ func (w *Warmer) FetchKey(slot object.Slot, ref object.KeyRef) {
 	w.release(r)
 }
 
-// WasCold waits for a row, and reports whether a Reader would have refused it.
-func (w *Warmer) WasCold(key []byte) bool {
+// IsCold reports whether a Reader refuses a row. The read then goes on, and is counted in running.
+func (w *Warmer) IsCold(key []byte, running *sync.WaitGroup) bool {
 	r := w.Reader()
 	err := r.warm(key)
 	if err != nil {
-		r.Wait()
+		running.Go(r.Wait)
 	}
 	return err != nil
 }
@@ -164,18 +164,18 @@ func (w *Warmer) warm(r *Rows) {
 			w.left.Store(coolAfter)
 		}
 	}
-	if r.ranged.message != nil {
-		w.ranges(r.ranged.slot, r.ranged.message, r.ranged.op)
-	}
 }
 
 // Rows lists the rows that an operation will read by their keys.
 type Rows struct {
 	secret object.Secret
+	tiered bool
 	keys   [][]byte // into bytes
 	bytes  []byte
 	span   object.Span // that a message will scan
-	ranged ranged
+
+	rehearses bool      // the message reads rows that it does not name
+	op        dynamo.Op // of a Forward
 
 	begun   bool // Fetch was called
 	strings bool // keys may have detached strings
@@ -199,7 +199,7 @@ func (r *Rows) Add(slot object.Slot, ref object.KeyRef, sub []byte) {
 func (r *Rows) AddKey(key []byte) { r.keys = append(r.keys, key) }
 
 // pending reports whether anything is left to wait for.
-func (r *Rows) pending() bool { return len(r.keys) > 0 || r.span.Lo != nil || r.ranged.message != nil }
+func (r *Rows) pending() bool { return len(r.keys) > 0 || r.span.Lo != nil || r.rehearses }
 
 // AddOp adds the rows that an operation names, and the keys that a script declares.
 func (r *Rows) AddOp(op dynamo.Op, slotOf func(object.KeyRef) object.Slot) {
@@ -211,8 +211,11 @@ func (r *Rows) AddOp(op dynamo.Op, slotOf func(object.KeyRef) object.Slot) {
 		}
 	}
 	for _, e := range reads.Elements {
-		if len(e.Sub) > 0 {
-			r.Add(slotOf(reads.Keys[e.Key]), reads.Keys[e.Key], e.Sub)
+		switch ref := reads.Keys[e.Key]; {
+		case len(e.Sub) > 0:
+			r.Add(slotOf(ref), ref, e.Sub)
+		case r.tiered && r.strings && e.InView: // RENAME and DUMP take a key of any type
+			r.Add(slotOf(ref), ref, object.StringOf(0).Sub)
 		}
 	}
 	if script, ok := op.(dynamo.Guesser); ok {
@@ -222,7 +225,10 @@ func (r *Rows) AddOp(op dynamo.Op, slotOf func(object.KeyRef) object.Slot) {
 	}
 }
 
-// HasRanges reports whether an operation reads elements that it does not name.
-func HasRanges(op dynamo.Op) bool {
-	return slices.ContainsFunc(op.Reads().Elements, func(e object.ElementRef) bool { return len(e.Sub) == 0 && !e.Count })
+// NeedsRehearsal reports whether an operation may read rows that it does not name.
+func NeedsRehearsal(op dynamo.Op) bool { return dynamo.Searches(op) || HasRanges(op.Reads().Elements) }
+
+// HasRanges reports whether any reference stands for elements that it does not name.
+func HasRanges(refs []object.ElementRef) bool {
+	return slices.ContainsFunc(refs, func(e object.ElementRef) bool { return len(e.Sub) == 0 && !e.Count })
 }

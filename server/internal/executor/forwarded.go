@@ -98,6 +98,17 @@ func (o *forwardedOp) Eval(in *object.Input, v *object.View, m *object.Mutation)
 	m.Fits(o.replyCost())
 }
 
+// Searches implements dynamo.Rehearser.
+func (o *forwardedOp) Searches() bool { return command.Searches(o.op) }
+
+// Rehearse implements dynamo.Rehearser. REQUIRES: the operation is a copy that is never run.
+func (o *forwardedOp) Rehearse(in *object.Input, v *object.View, m *object.Mutation) {
+	if p := ProgramOf(o.op); p != nil {
+		p.MarkCopy()
+	}
+	rehearse(o.op, in, v, m)
+}
+
 func (o *forwardedOp) panicked(cause any) {
 	o.reply = ErrInternal.Value()
 	if o.receiver.OnPanic != nil {

@@ -193,14 +193,21 @@ func (t *Step) Eval(in *object.Input, v *object.View, m *object.Mutation) {
 	}
 }
 
+// Searches implements dynamo.Rehearser.
+func (t *Step) Searches() bool { return command.Searches(t.op) }
+
 // Rehearse implements dynamo.Rehearser.
 func (t *Step) Rehearse(in *object.Input, v *object.View, m *object.Mutation) {
+	rehearse(t.op, in, v, m)
+}
+
+func rehearse(op command.Op, in *object.Input, v *object.View, m *object.Mutation) {
 	defer func() {
 		if recover() != nil { // Eval reports a panic that real data causes too
 			m.Reset()
 		}
 	}()
-	t.op.Eval(in, v, m)
+	op.Eval(in, v, m)
 }
 
 // Outcome implements cluster.Operation. A script is never detached, since it may publish the values that it has read.

@@ -61,8 +61,8 @@ type Options struct {
 	// Frequency is object.Input's. Peek is Host.Get for a read that does not count as work of the step. Both may be nil.
 	Frequency func(key object.KeyRef) (counter int, counted bool)
 	Peek      func(dst, key []byte) (row []byte, err error)
-	// WasCold fetches a row, and reports whether it has waited for a storage tier; nil: there is no tier.
-	WasCold func(key []byte) bool
+	// IsCold begins to fetch a row, and reports whether a read would wait for a storage tier; nil: there is no tier. It needs no mutex.
+	IsCold func(key []byte) bool
 	// HasRoom is object.Budget's; nil: no operation is refused for its memory.
 	HasRoom func(bytes int) bool
 	// Disks is nil if only the store knows when it is full.
