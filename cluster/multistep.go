@@ -321,15 +321,12 @@ func (r *slotStepper) warmSteps(m *wire.MultiStep) {
 		}
 		for _, k := range step.Keys {
 			rows.Add(step.Slot, k.Ref, nil)
-			refs, _ := object.DecodeRefs(nil, 0, k.Refs) // the step meets the error again
-			for _, e := range refs {
-				if step.Kind == wire.SlotLock && len(e.Sub) > 0 {
-					rows.Add(step.Slot, k.Ref, e.Sub)
-				}
+			if step.Kind == wire.SlotLock {
+				rows.AddRefs(step.Slot, k.Ref, k.Refs)
 			}
 		}
 	}
-	w.Wait(rows)
+	r.waitFor(rows)
 }
 
 func (r *slotStepper) deadlineOf(m *wire.MultiStep) dynamo.Time {

@@ -59,11 +59,25 @@ func (r *slotReader) warm(m *wire.MultiRead) {
 	}
 	rows := w.Rows()
 	for i := range m.Slots {
-		for _, ref := range m.Slots[i].Keys {
-			rows.Add(m.Slots[i].Slot, ref, nil)
+		s := &m.Slots[i]
+		for key, ref := range s.Keys {
+			rows.Add(s.Slot, ref, nil)
+			if key < len(s.Elements) && w.Tiered() {
+				rows.AddRefs(s.Slot, ref, s.Elements[key])
+			}
 		}
 	}
-	w.Wait(rows)
+	r.waitFor(rows)
+}
+
+// waitFor waits for the named rows of a request over several slots, and then for its ranges.
+func (r *slotReader) waitFor(rows *warm.Rows) {
+	ranges := rows.Ranges
+	r.prefetcher.warmer.Wait(rows)
+	for i := range ranges {
+		slot := ranges[i].Slot
+		newTierWait(r.partitions.of(slot).node, nil).rehearsalIn(slot).Load(&ranges[i].Reads)
+	}
 }
 
 // receiveWarmed runs the step of a message that has waited for the disk.

@@ -92,7 +92,7 @@ func (w *Warmer) Rows() *Rows {
 
 func (w *Warmer) release(r *Rows) {
 	r.keys, r.bytes, r.lanes, r.ordered = r.keys[:0], r.bytes[:0], r.lanes[:0], false
-	r.span, r.rehearses, r.op, r.begun = object.Span{}, false, nil, false
+	r.Ranges, r.span, r.rehearses, r.op, r.begun = nil, object.Span{}, false, nil, false
 	w.idle.Put(r)
 }
 
@@ -168,6 +168,9 @@ func (w *Warmer) warm(r *Rows) {
 
 // Rows lists the rows that an operation will read by their keys.
 type Rows struct {
+	// Ranges are left to the caller of AddRefs. A node without a tier has none.
+	Ranges []KeyRanges
+
 	secret object.Secret
 	tiered bool
 	keys   [][]byte // into bytes
@@ -192,6 +195,28 @@ func (r *Rows) Add(slot object.Slot, ref object.KeyRef, sub []byte) {
 	if len(r.keys) < maxRows && start+len(ref.Name)+len(sub) <= maxBytes && slot < object.SlotCount {
 		r.bytes = object.AppendRowKey(r.bytes, r.secret, slot, ref, sub)
 		r.keys = append(r.keys, r.bytes[start:])
+	}
+}
+
+// KeyRanges is the read set of one key that HasRanges.
+type KeyRanges struct {
+	Slot  object.Slot
+	Reads object.ReadSet
+}
+
+// AddRefs adds the elements of a key, as object.AppendRef encodes them.
+func (r *Rows) AddRefs(slot object.Slot, ref object.KeyRef, encoded []byte) {
+	refs, err := object.DecodeRefs(nil, 0, encoded)
+	if err != nil {
+		return // the step meets the error again
+	}
+	for _, e := range refs {
+		if len(e.Sub) > 0 {
+			r.Add(slot, ref, e.Sub)
+		}
+	}
+	if r.tiered && HasRanges(refs) {
+		r.Ranges = append(r.Ranges, KeyRanges{slot, object.ReadSet{Keys: []object.KeyRef{ref}, Elements: refs}})
 	}
 }
 
