@@ -97,9 +97,15 @@ func (m maintainedNode) Lock(partition int, fn func(maintain.Partition)) {
 func (m maintainedNode) readAhead(p *partition) {
 	p.mu.Lock()
 	span, due := p.core.Audit.NextRows()
+	keys := p.core.Audit.NextKeys()
 	p.mu.Unlock()
 	if due {
 		m.warmer.WaitForSpan(span)
+	}
+	if len(keys) > 0 && m.warmer.Cold() {
+		rows := m.warmer.Rows()
+		rows.AddRepaired(keys, false)
+		m.warmer.Wait(rows)
 	}
 }
 

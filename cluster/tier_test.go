@@ -1,14 +1,18 @@
 package cluster
 
 import (
+	"bytes"
 	"errors"
 	"slices"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
 
 	"github.com/rondokv/rondo/cluster/keyspace"
 	"github.com/rondokv/rondo/cluster/quorum"
+	"github.com/rondokv/rondo/cluster/ring"
+	"github.com/rondokv/rondo/cluster/wire"
 	"github.com/rondokv/rondo/engine/object"
 )
 
@@ -108,6 +112,67 @@ func TestExpiryEntriesOutlastAnOutage(t *testing.T) {
 				t.Errorf("%d rows are due, want %d: %v", len(rows), want, err)
 			}
 			b.set(&b.unreachable)
+		}
+	})
+}
+
+// coldRow is a Store and a Disk with the key "cold" in a tier.
+type coldRow struct {
+	Store
+	cold, missed atomic.Bool
+}
+
+func (*coldRow) Misses() int64         { return 0 }
+func (*coldRow) WatchScan(scan func()) { scan() }
+func (r *coldRow) Fetch(key []byte) bool {
+	return r.cold.Load() && bytes.Equal(key, spanOfKey("cold").Lo)
+}
+func (r *coldRow) Warm(key []byte) bool { return r.Fetch(key) && r.cold.Swap(false) }
+
+func (r *coldRow) Get(dst, key []byte) ([]byte, error) {
+	if waited := r.Warm(key); waited {
+		r.missed.Store(true)
+	}
+	return r.Store.Get(dst, key)
+}
+
+// withoutWrites makes one node acknowledge another key, so it misses a write and gets no hint.
+type withoutWrites struct {
+	Links
+	to object.NodeID
+}
+
+func (l withoutWrites) Send(to object.NodeID, m wire.Message) bool {
+	if w, ok := m.(*wire.Write); ok && to == l.to {
+		other := *w
+		other.Rows = slices.Clone(w.Rows)
+		other.Rows[0].Ref.Name = []byte("{cold}other")
+		m = &other
+	}
+	return l.Links.Send(to, m)
+}
+
+func TestRepairFetchesItsRowsAhead(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var rows [3]coldRow
+		var stale object.NodeID
+		c := newTown(t, 3, 3, withTier, func(o *Options) {
+			r := &rows[o.ID-1]
+			stale = object.NodeID(o.Ring.Lookup(ring.Slot(slotOf("cold")))[2])
+			r.Store, o.Store, o.Disk, o.Links = o.Store, r, r, withoutWrites{o.Links, stale}
+		})
+		c.must(0, "SET cold v", quorum.Quorum, "OK")
+		<-time.After(30 * time.Second)
+		for i := range rows {
+			rows[i].cold.Store(true)
+		}
+		c.nodes[0].Repairer().RepairAll([]int{int(c.Ring.PartitionOf(ring.Slot(slotOf("cold"))))})
+		<-time.After(time.Minute)
+		c.must(int(stale-1), "GET cold", quorum.One, "v")
+		for i := range rows {
+			if rows[i].missed.Load() {
+				t.Errorf("node %d has waited for the tier in a step", i+1)
+			}
 		}
 	})
 }

@@ -119,6 +119,9 @@ func (a *Auditor) Status() AuditStatus { return a.p.audit.Status() }
 // NextRows returns the rows from whose beginning the next Move hashes a step's worth; false if it hashes none. It is no step.
 func (a *Auditor) NextRows() (object.Span, bool) { return a.p.transfers.NextRows() }
 
+// NextKeys returns the engine keys of the rows that the next Move compares with a peer's journal. They may be malformed. It is no step.
+func (a *Auditor) NextKeys() [][]byte { return a.p.transfers.NextKeys() }
+
 // Begin begins a pass in place of the current one, if that is possible. It goes on from the stored positions, unless restart is set.
 func (a *Auditor) Begin(now Time, restart bool) {
 	a.p.beginStep()

@@ -5,6 +5,7 @@ import (
 
 	"github.com/rondokv/rondo/cluster/dynamo"
 	"github.com/rondokv/rondo/cluster/internal/audit"
+	"github.com/rondokv/rondo/cluster/internal/journal"
 	"github.com/rondokv/rondo/cluster/wire"
 	"github.com/rondokv/rondo/engine/object"
 )
@@ -66,18 +67,50 @@ func (r *Rows) addMessage(m wire.Message, to dynamo.Parser) {
 	}
 }
 
-// addScan adds the range that an audit or a copy will read. The lane keeps the reads of a partition sequential.
-func (r *Rows) addScan(m wire.Message) {
+// addTransfer adds the rows that an audit, a repair or a copy will read. The lane keeps the reads of a partition sequential.
+func (r *Rows) addTransfer(m wire.Message) {
+	r.ordered = false // the messages of clients must not wait for a whole page
 	switch m := m.(type) {
 	case *wire.Fetch:
 		r.span = object.Span{Lo: m.From, Hi: m.To}
 	case *wire.Compare:
-		if q, err := audit.ParseQuestion(m.Body); err == nil {
-			r.span = object.Span{Lo: q.From, Hi: q.End()}
+		r.addQuestion(m.Body)
+	case *wire.Fetched:
+		for i := range m.Rows {
+			if row := &m.Rows[i]; !row.Database {
+				r.Add(row.Slot, row.Ref, row.Sub)
+			}
 		}
+	default:
+		return
 	}
-	if r.span.Lo != nil {
+	if r.pending() {
 		r.follow(scanLanes | lane(m.Head().Partition))
+	}
+}
+
+// addQuestion ignores errors, which the core answers.
+func (r *Rows) addQuestion(body []byte) {
+	if q, err := audit.ParseQuestion(body); err == nil {
+		r.span = object.Span{Lo: q.From, Hi: q.End()}
+	} else if q, err := (journal.Keys{}).ParseQuestion(body); err == nil && q.Kind == journal.Rows { // that kind fits any journal
+		r.AddRepaired(q.Keys, r.strings)
+	}
+}
+
+// AddRepaired adds the rows whose engine keys a peer has named, with their key rows, and with their detached strings if strings is set.
+func (r *Rows) AddRepaired(keys [][]byte, strings bool) {
+	for _, key := range keys {
+		k, err := object.ParseRowKey(key)
+		if err != nil || k.Database {
+			continue
+		}
+		r.Add(k.Slot, k.Ref, nil)
+		if len(k.Sub) > 0 {
+			r.Add(k.Slot, k.Ref, k.Sub)
+		} else if strings {
+			r.Add(k.Slot, k.Ref, object.StringOf(0).Sub)
+		}
 	}
 }
 

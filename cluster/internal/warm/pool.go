@@ -69,12 +69,12 @@ func (p *Pool) Take(from object.NodeID, m wire.Message, parser dynamo.Parser, st
 	// Only a worker can rehearse, or ask a busy store. That detour is worth its cost only with a tier.
 	detour := p.warmer.Tiered() && (storeBusy || r.rehearses) && p.hasSpareWorkers()
 	r.rehearses = r.rehearses && detour
+	if p.warmer.Tiered() && (detour || !storeBusy) {
+		r.addTransfer(m)
+	}
 	switch {
 	case !storeBusy:
 		p.warmer.Fetch(r)
-		if p.warmer.Tiered() {
-			r.addScan(m)
-		}
 	case !detour:
 		r.keys = r.keys[:0]
 	}

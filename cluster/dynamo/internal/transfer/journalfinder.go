@@ -40,6 +40,7 @@ func (f *journalFinder) ready(x *exchange) bool {
 }
 
 func (f *journalFinder) find(tr *Transfers, now timing.Time, t *transfer) (err error) {
+	fresh := f.answer != nil
 	if f.answer != nil {
 		f.lacks, err = f.walk.Step(tr.Journal.Reader(), f.answer)
 		f.answer = nil
@@ -53,6 +54,7 @@ func (f *journalFinder) find(tr *Transfers, now timing.Time, t *transfer) (err e
 	case len(f.unsent) > 0:
 		f.ask(tr, now, t, journal.Question{Kind: journal.Rows, Keys: f.unsent[0]})
 		f.unsent = f.unsent[1:]
+	case len(f.lacks) > 0 && fresh && tr.Opts.IsCold != nil: // the driver first fetches NextKeys from the tier
 	case len(f.lacks) > 0:
 		return f.fetchSome(tr, now, t)
 	default: // no question is open, so all rows up to here are stored
@@ -117,6 +119,22 @@ func (f *journalFinder) fetchSome(tr *Transfers, now timing.Time, t *transfer) e
 		f.ask(tr, now, t, journal.Question{Kind: journal.Rows, Keys: keys})
 	}
 	return nil
+}
+
+// NextKeys returns the engine keys, as a peer has sent them, of the rows that the next fetchSome looks up.
+func (tr *Transfers) NextKeys() (keys [][]byte) {
+	if !tr.Exchanging() {
+		return nil
+	}
+	x := tr.active.x
+	if f, ok := x.finder.(*journalFinder); ok && f.ready(x) {
+		for _, n := range f.lacks {
+			if key := journal.RowKey(n.Last); !f.fetched[string(key)] && len(keys) < rowsInQuestion {
+				keys = append(keys, key)
+			}
+		}
+	}
+	return keys
 }
 
 // entryOverhead is about the memory of a key in a map, beside its bytes.
