@@ -11,7 +11,6 @@ import (
 	"time"
 
 	"github.com/rondokv/rondo/cluster"
-	"github.com/rondokv/rondo/server/script"
 )
 
 // fakeTier has the rows of all keys with "cold" in their names, once onWait is set. A wait ends all fetches that have begun.
@@ -19,13 +18,14 @@ type fakeTier struct {
 	cluster.Store
 	onWait         atomic.Pointer[func()]
 	waits, waiting atomic.Int64
+	unnoticed      atomic.Bool // no read is refused
 	begun, cached  sync.Map
 	turn           sync.Mutex // of waits
 }
 
 func (*fakeTier) Misses() int64         { return 0 }
 func (*fakeTier) WatchScan(scan func()) { scan() }
-func (f *fakeTier) WaitsForTier() bool  { return f.waiting.Load() > 0 }
+func (f *fakeTier) WaitsForTier() bool  { return f.waiting.Load() > 0 && !f.unnoticed.Load() }
 
 func (f *fakeTier) Fetch(key []byte) bool {
 	if _, cached := f.cached.Load(string(key)); cached || f.onWait.Load() == nil || !bytes.Contains(key, []byte("cold")) {
@@ -73,17 +73,20 @@ type tieredTown struct {
 	tiers []fakeTier
 }
 
-func newTieredTown(t *testing.T, nodes int) tieredTown {
+func newTieredTown(t *testing.T, nodes int, change ...func(*townShape)) tieredTown {
 	tiers := make([]fakeTier, nodes)
 	shape := townShape{nodes: nodes, replicas: nodes, timeout: 30 * time.Second, node: func(o *cluster.Options) {
 		f := &tiers[o.ID-1]
 		f.Store, o.Store, o.Disk, o.TierOutage = o.Store, f, f, func() error { return nil }
 	}}
-	return tieredTown{tiers: tiers, town: startTown(t, shape, func(o *Options) {
-		if nodes == 1 { // each wait seems to take a second
-			o.Scripts = script.NewEngine(script.Options{Now: func() int64 { return tiers[0].waits.Load() * int64(time.Second) }})
-		}
-	})}
+	shape.scriptClock = func() int64 { return 0 }
+	if nodes == 1 { // each wait seems to take a second
+		shape.scriptClock = func() int64 { return tiers[0].waits.Load() * int64(time.Second) }
+	}
+	for _, fn := range change {
+		fn(&shape)
+	}
+	return tieredTown{tiers: tiers, town: startTown(t, shape)}
 }
 
 func (w tieredTown) client(node int) *client { return w.servers[node].dial(w.servers[node].forward) }
@@ -92,6 +95,11 @@ func (w tieredTown) client(node int) *client { return w.servers[node].dial(w.ser
 func (w tieredTown) chill(command string) {
 	for i := range w.tiers {
 		c := w.client(i)
+		w.t.Cleanup(func() { // a replica may still be fetching
+			w.tiers[i].turn.Lock()
+			defer w.tiers[i].turn.Unlock()
+			w.tiers[i].onWait.Store(nil)
+		})
 		w.tiers[i].onWait.Store(new(func() {
 			c.send(encode(strings.Fields(command)...))
 			if _, err := c.read(); err != nil {
@@ -186,5 +194,86 @@ func TestPipelineFetchesItsKeysTogether(t *testing.T) {
 		if waits := w.tiers[0].waits.Load(); waits < 1 || waits > 3 {
 			t.Errorf("%d nodes: %d waits for 100 keys", nodes, waits)
 		}
+	}
+}
+
+func TestWaitUnderTheLockIsNoRunningTime(t *testing.T) {
+	w := newTieredTown(t, 1)
+	w.index("{t}cold")
+	w.tiers[0].unnoticed.Store(true)
+	w.chill("PING")
+	var busy atomic.Bool
+	s := w.servers[0].srv
+	services := s.scriptServices()
+	services.Busy = func() { busy.Store(true) }
+	s.opt.Scripts.SetServices(services)
+	w.client(0).want(":80", "EVAL", incrIndexed, "1", "{t}index")
+	if !busy.Load() {
+		t.Error("the waits have not kept the node busy")
+	}
+}
+
+func TestClusterFindsRowsWithoutLocks(t *testing.T) {
+	list := "RPUSH {t}cold"
+	for i := range 600 {
+		list += " " + strconv.Itoa(i)
+	}
+	long := strings.Repeat("x", 20000)
+	const pointer, follow = "MSET {t}p {t}cold {t}cold 1", "EVAL return(redis.call('incr',redis.call('get',KEYS[1]))) 1 {t}p"
+	for name, c := range map[string]struct{ setup, commands, reply string }{
+		"undeclared key":  {pointer, follow, ":2"},
+		"below QUORUM":    {pointer, "AT ONE " + follow, ":2"},
+		"script's range":  {list, "EVAL return(redis.call('lindex',KEYS[1],300)) 1 {t}cold", `"300"`},
+		"script's string": {"SET {t}cold " + long, "EVAL return#redis.call('get',KEYS[1]) 1 {t}cold", ":20000"},
+		"string in MULTI": {"SET {t}cold " + long, "MULTI;INCR {t}n;GETRANGE {t}cold 0 0;EXEC", `[:1 "x"]`},
+		"copied string":   {"SET {t}cold " + long + ";STRLEN {t}cold", "COPY {t}cold {t}new", ":1"},
+		"page":            {"SETBIT {t}cold 8000000 1", "GETBIT {t}cold 8000000", ":1"},
+		"subtree":         {`JSON.SET {t}cold $ {"a":{"b":"` + long + `","c":"` + long + `"}}`, "JSON.OBJKEYS {t}cold .a", `["b" "c"]`},
+		"several slots":   {list + ";INCR n", "MULTI;INCR n;LINDEX {t}cold 50;EXEC", `[:2 "50"]`},
+	} {
+		for place, role := range []string{"primary", "follower"} {
+			t.Run(name+" at the "+role, func(t *testing.T) {
+				t.Parallel()
+				w := newTieredTown(t, 3)
+				replicas, _ := w.replicasOf("{t}")
+				w.client(0).runAll("CONSISTENCY ALL;" + c.setup)
+				w.chill("AT ONE GET {t}hot")
+				if got := w.client(replicas[place]).runAll(c.commands); got != c.reply {
+					t.Errorf("got %s, want %s", got, c.reply)
+				}
+			})
+		}
+	}
+}
+
+// runAll runs commands that are separated by semicolons, and returns the last reply.
+func (c *client) runAll(commands string) (last string) {
+	for command := range strings.SplitSeq(commands, ";") {
+		reply := c.do(strings.Fields(command)...)
+		if last = show(reply); reply.IsError() {
+			c.t.Fatalf("%.40s: %s", command, last)
+		}
+	}
+	return last
+}
+
+func TestRehearsedCopyIsNotKilled(t *testing.T) {
+	w := newTieredTown(t, 3)
+	replicas, _ := w.replicasOf("{t}")
+	c, killer := w.client(replicas[0]), w.client(replicas[0])
+	var reply atomic.Value
+	w.tiers[replicas[0]].onWait.Store(new(func() { reply.Store(show(killer.do("SCRIPT", "KILL"))) }))
+	c.want(":1", "AT", "ONE", "EVAL", "return redis.call('incr', KEYS[1] .. 'cold')", "1", "{t}")
+	if got := fmt.Sprint(reply.Load()); !strings.HasPrefix(got, "-NOTBUSY") {
+		t.Errorf("SCRIPT KILL replied %s, although the script has written", got)
+	}
+}
+
+func TestEndlessScriptTakesItsTimeOnce(t *testing.T) {
+	var now atomic.Int64
+	w := newTieredTown(t, 3, func(s *townShape) { s.scriptClock = func() int64 { return now.Add(int64(10 * time.Millisecond)) } })
+	reply := show(w.client(0).do("EVAL", "while true do redis.call('get', KEYS[1]) end", "1", "k"))
+	if took := time.Duration(now.Load()); !strings.Contains(reply, "longer than 5s") || took > 6*time.Second {
+		t.Errorf("after %s on the script's clock: %s", took, reply)
 	}
 }
