@@ -28,11 +28,15 @@
 // progress for 2 ms while the tier is being read. It goes on in the background, a scan to four times its bytes. The same rows are never
 // refused twice.
 //
-// A rehearsal loads an operation's rows one key at a time, and unlocks the partition after each refusal. It stores nothing.
+// A rehearsal loads an operation's rows one key at a time, and unlocks the partition after each refusal. It evaluates an operation that
+// may find more rows, such as a script, and stores nothing.
 //
-//   - Any operation of a standalone node: A refusal ends its run. The node unlocks, rehearses, and runs the operation again. A script is
-//     evaluated in the rehearsal, with its clock stopped during loads. So one rehearsal finds all its keys, one after the other.
-//   - A range of a collection in a cluster: The coordinator and each replica rehearse before their step, also for hot keys.
-//   - A script in one slot of a cluster, at QUORUM or above: After its first cold undeclared key, it starts again with two-phase commit,
-//     which fetches keys with no partition locked.
+//   - On a standalone node, a refusal ends the operation's run. The node unlocks, rehearses, and runs the operation again.
+//   - In a cluster, a step cannot start again. So the coordinator first rehearses a copy of the operation, and each replica the ranges that
+//     it is asked for, also for hot keys.
+//   - At QUORUM or above, a script does not wait for a cold undeclared key. It starts again with two-phase commit, which fetches keys
+//     together.
+//
+// A copy is evaluated only up to 64 KiB of arguments, and for 300 ms of a script's running time. It misses the rows that depend on chance,
+// on the time, or on a write that comes in between. A read of a whole paged string is not rehearsed.
 package warm
