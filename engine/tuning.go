@@ -110,9 +110,6 @@ func (s *Store) pebbleOptions() *pebble.Options {
 	}
 	o.Levels[0].IndexBlockSize = indexBlockL0
 	s.tiering.tune(o)
-	if s.tiering.on() {
-		o.Experimental.TombstoneDenseCompactionThreshold = -1 // the reclaimer decides when dead rows are worth a download
-	}
 	return o
 }
 
