@@ -50,3 +50,15 @@ func TestReplacedCollectionDecodes(t *testing.T) {
 		t.Errorf("stored as %+v", k.Row)
 	}
 }
+
+func TestLongCollectionIsDroppedUnread(t *testing.T) {
+	h := newTestHost(t, true, Options{MinGap: DefaultMinGap})
+	for i := range fewElements + 1 {
+		h.write([]byte("v"), []byte{object.SubHashField, byte(i >> 8), byte(i)})
+	}
+	h.cost = 0
+	h.write(nil)
+	if h.cost != 0 || len(h.rows) != 1 || h.rows[0].Row != nil {
+		t.Errorf("%d rows were read, and %d rows or traces are left", h.cost, len(h.rows))
+	}
+}

@@ -247,6 +247,10 @@ const fewElements = 256
 func (key Key) DropElements() {
 	var ws []object.Write
 	lo, hi := object.ElementRange(key.rowKey(nil))
+	if clearsMany(key.state) { // the scan could download them
+		key.host.Put(object.Write{Key: lo, End: hi})
+		return
+	}
 	err := key.host.Scan(lo, hi, func(at, _ []byte) bool {
 		ws = append(ws, object.Write{Key: bytes.Clone(at)})
 		return len(ws) <= fewElements
@@ -257,4 +261,9 @@ func (key Key) DropElements() {
 	for _, w := range ws {
 		key.host.Put(w)
 	}
+}
+
+// clearsMany reports whether a summary counts more than fewElements under the key's tombstone.
+func clearsMany(k *object.KeyState) bool {
+	return slices.ContainsFunc(k.Row.Summaries, func(s object.Summary) bool { return s.Count > fewElements && !k.Row.Tombstone.Before(s.Latest) })
 }
