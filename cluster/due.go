@@ -153,6 +153,7 @@ type dueEntry struct {
 // slow down for the other rows.
 func (f *dueFinder) confirmAll(entries []dueEntry) (rows [][]byte, failed error) {
 	for some := range slices.Chunk(entries, warmAtOnce) {
+		some, rows = f.confirmByHeads(some, rows)
 		f.warm(some)
 		for _, e := range some {
 			if e.trusted {
@@ -168,6 +169,27 @@ func (f *dueFinder) confirmAll(entries []dueEntry) (rows [][]byte, failed error)
 		}
 	}
 	return rows, failed
+}
+
+// confirmByHeads appends the rows whose heads match their entries, and returns the other entries. dropCovered needs the whole row of a flushed key.
+func (f *dueFinder) confirmByHeads(entries []dueEntry, rows [][]byte) ([]dueEntry, [][]byte) {
+	left := entries[:0]
+	for _, e := range entries {
+		if expiry := f.warmer.HeadExpiry(e.Row); expiry.At == e.At && !e.flushed(expiry.Stamp) {
+			rows = append(rows, e.Row)
+		} else {
+			left = append(left, e)
+		}
+	}
+	return left, rows
+}
+
+// flushed reports whether the tombstone of the entry's database covers a stamp.
+func (e dueEntry) flushed(stamp object.Stamp) bool {
+	_, db, _ := object.ParseScanKey(e.Row)
+	e.part.mu.Lock()
+	defer e.part.mu.Unlock()
+	return !e.part.tombstoneLocked(db).Before(stamp)
 }
 
 func (f *dueFinder) warm(entries []dueEntry) {

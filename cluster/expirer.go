@@ -232,7 +232,8 @@ func (p *partition) dropCovered(owner []byte, db uint8, rows [][]byte) (left [][
 		return nil, nil, nil
 	}
 	if bytes.Equal(rows[0], owner) {
-		if !p.tombstoneLocked(db).IsZero() { // only a flush covers the expiry of a key
+		// Only a flush covers the expiry of a key.
+		if flush := p.tombstoneLocked(db); !flush.IsZero() && !flush.Before(p.node.prefetcher.warmer.HeadExpiry(owner).Stamp) {
 			batches, err = p.rewriteLocked(owner, func(k *object.KeyState) bool { return k.Row.DropCoveredExpiry(k.Database) })
 		}
 		if len(batches) > 0 {

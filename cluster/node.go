@@ -153,6 +153,7 @@ func (n *Node) openParts(o *Options) {
 	n.prefetcher = prefetcher{partitions: n.partitions, store: n.store, secret: n.secret, warmer: warm.New(o.Disk, n.secret)}
 	if o.TierOutage != nil {
 		n.prefetcher.warmer.UseTier(n.store, func(m wire.Message, op dynamo.Op) { newTierWait(n, nil).rehearseMessage(m, op) })
+		n.prefetcher.warmer.PackedHead = o.PackedHead
 	}
 	n.multiReads = newMultiReads(o, n)
 	n.long = &longReads{take: n.store.SnapshotSlot, secret: n.secret, log: n.log, walks: make(chan struct{}, maxWalks)}
@@ -266,6 +267,7 @@ func (n *Node) openPartitions(o *Options) {
 	if n.Tiered() {
 		opts.IsCold = func(key []byte) bool { return n.prefetcher.warmer.IsCold(key, &n.done) }
 	}
+	opts.PackedHead = n.prefetcher.warmer.PackedHead
 	if o.UseHeads != nil {
 		o.UseHeads(func(at int64) bool { return at <= n.NowMillis()+sweepSkew.Milliseconds() && opts.AllUpgraded() })
 	}

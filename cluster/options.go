@@ -114,6 +114,8 @@ type Options struct {
 	ProbeTier func()
 	// UseHeads is engine.Warmer.UseHeads. It may be nil.
 	UseHeads func(passed func(at int64) bool)
+	// PackedHead is engine.Warmer.PackedHead. It may be nil, and is used only with a tier.
+	PackedHead func(key []byte) (head object.KeyRow, packBytes int)
 	// ResumableScrub keeps the schedule and the position of scrubs across restarts; nil: a scrub begins within an hour of each start.
 	ResumableScrub maintain.ResumableFiles
 	// Checkpoints lets the cluster recognise an old copy of this node's disk; nil: the node keeps no checkpoints.

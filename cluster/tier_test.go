@@ -176,3 +176,70 @@ func TestRepairFetchesItsRowsAhead(t *testing.T) {
 		}
 	})
 }
+
+// withHeads gives every packed key a head, which stays readable in an outage.
+func withHeads(o *Options) {
+	local := o.Store.(*brittle).Locked
+	o.PackedHead = func(key []byte) (head object.KeyRow, packBytes int) {
+		if row, err := local.Get(nil, key); err != nil || row == nil || head.DecodeRow(row) != nil || head.Packed == nil {
+			return object.KeyRow{}, 0
+		}
+		head.Packed, packBytes = nil, len(head.Packed)
+		return head, packBytes
+	}
+}
+
+// setExpiringHash writes the hash h with a TTL of 10 s.
+func (b *bench) setExpiringHash() {
+	b.onField("h", "f", func(m *object.Mutation, in *object.Input, sub []byte) {
+		m.SetElement(0, sub, []byte("v"))
+		m.Expire(0, in.Now()+10_000)
+	})
+	synctest.Wait()
+}
+
+func TestExpiredPackIsNotRead(t *testing.T) {
+	for _, nodes := range []int{1, 3} {
+		for _, level := range []quorum.Level{quorum.Quorum, quorum.Linear} { // after a write at LINEAR, the sweep uses the register
+			synctest.Test(t, func(t *testing.T) {
+				c := newTown(t, nodes, nodes, withTier, withHeads)
+				log, first := c.watchExpiry(), c.primaryOf("h")
+				first.at(level, &fieldOp{key: "h", value: "v"})
+				first.setExpiringHash()
+				time.Sleep(9 * time.Second)
+				for _, b := range c.stores {
+					b.set(&b.unreachable, spanOfKey("h"))
+				}
+				time.Sleep(2 * time.Second)
+				synctest.Wait()
+				for _, b := range c.stores {
+					b.set(&b.unreachable)
+				}
+				c.wantSwept(0)
+				if got := log.of("h"); got != "expired" {
+					t.Errorf("%d nodes, written at %v: the events are %q", nodes, level, got)
+				}
+			})
+		}
+	}
+}
+
+func TestPackOutlivesMissedPersist(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := newTown(t, 3, 3, withTier, withHeads)
+		first := c.primaryOf("h")
+		first.setExpiringHash()
+		c.cutOff(first, true)
+		time.Sleep(5 * time.Second)
+		second := c.primaryOf("h")
+		second.onField("h", "other", func(m *object.Mutation, _ *object.Input, _ []byte) { m.Expire(0, 0) })
+		time.Sleep(10 * time.Second)
+		c.cutOff(second, true) // with its hint
+		c.cutOff(first, false)
+		time.Sleep(10 * time.Second)
+		c.wantSwept(1)
+		if got := first.at(quorum.One, &fieldOp{key: "h"}); got.value != "v" || first.node.Stats().Corrupt != 0 {
+			t.Errorf("the field is %+v, after %d failed writes", got, first.node.Stats().Corrupt)
+		}
+	})
+}

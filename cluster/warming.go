@@ -23,6 +23,9 @@ func (c *Call) warm(n *Node) {
 	}
 	rows := w.Rows()
 	rows.AddOp(c.Op, c.slotOf)
+	if _, sweeps := c.Op.(*expiryOp); sweeps {
+		rows.SkipHead(0)
+	}
 	if pending := c.tier != nil && w.Fetch(rows); pending {
 		commitEarlier(c.Earlier, n.commitWaiters)
 	}

@@ -11,8 +11,10 @@ import (
 type deadBytes struct{ largest, total atomic.Int64 }
 
 // saw notes a row's size, with its detached string. A race may lose an update, and the next large row repeats it.
-func (d *deadBytes) saw(key, row []byte) {
-	if size := int64(len(key) + len(row) + object.PeekDetached(row)); size > d.largest.Load() && key[0] == object.SpaceData {
+func (d *deadBytes) saw(key, row []byte) { d.sawBytes(key, len(row)+object.PeekDetached(row)) }
+
+func (d *deadBytes) sawBytes(key []byte, rowBytes int) {
+	if size := int64(len(key) + rowBytes); size > d.largest.Load() && key[0] == object.SpaceData {
 		d.largest.Store(size)
 	}
 }

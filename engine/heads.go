@@ -2,6 +2,7 @@ package engine
 
 import (
 	"bytes"
+	"encoding/binary"
 	"fmt"
 	"slices"
 	"sync/atomic"
@@ -14,10 +15,13 @@ const (
 	maxHead = 256
 	// headString is the length of the longest string that stays in a head.
 	headString = 64
+	// packStub is the length of the u16 that replaces a long pack in a head. Every real pack is longer.
+	packStub = 2
 )
 
 // keyHeads lets a store with a tier remove expired keys without downloading them. The head of an expiring key is a side row with a copy of the
 // key row, in which the string is detached. Once the key has expired, Get returns the head as the key row, and the stored row as its string row.
+// A head can have the length of its packed elements in their place. Only PackedHead returns such a head.
 // See "Expiry" in docs/design/tier.md. It is nil in a store without a tier.
 //
 //	'e' 40 00 row key    the head, behind the expiry index of the last slot
@@ -37,6 +41,22 @@ func (w Warmer) UseHeads(passed func(at int64) bool) {
 	if h := w.Store.heads; h != nil {
 		h.passed.Store(&passed)
 	}
+}
+
+// PackedHead returns the key row of an expired collection without its packed elements, and their length in bytes. It needs no storage tier.
+// The length is 0 if the key has no such head, or if its row is in memory.
+func (w Warmer) PackedHead(key []byte) (head object.KeyRow, packBytes int) {
+	s := w.Store
+	if !s.heads.inUse() || !w.needsTables(key) {
+		return head, 0
+	}
+	row := s.heads.due(nil, key, &head)
+	if row == nil || len(head.Packed) != packStub || s.isLost(key) {
+		return object.KeyRow{}, 0
+	}
+	head.Packed, packBytes = nil, int(binary.BigEndian.Uint16(head.Packed))
+	s.stats.dead.sawBytes(key, len(row)+packBytes)
+	return head, packBytes
 }
 
 func headKey(key []byte) []byte {
@@ -77,6 +97,9 @@ func (h *keyHeads) derive(key, row []byte) []byte {
 	if len(r.Value.Bytes) > headString && r.Siblings == nil {
 		r.Value.Detach()
 	}
+	if len(r.Packed) > 0 && r.EncodedLen() > maxHead && r.Value.Unloaded == 0 && r.LatestElement().HLC.Millis() <= r.Expiry.At {
+		r.Packed = binary.BigEndian.AppendUint16(nil, uint16(len(r.Packed)))
+	}
 	if err != nil || r.EncodedLen() > maxHead {
 		return nil
 	}
@@ -86,6 +109,16 @@ func (h *keyHeads) derive(key, row []byte) []byte {
 
 // expired appends the head of a key row that has expired. It returns nil if the row itself must be read.
 func (h *keyHeads) expired(dst, key []byte) []byte {
+	var r object.KeyRow
+	row := h.due(dst, key, &r)
+	if len(r.Packed) == packStub {
+		return nil
+	}
+	return row
+}
+
+// due appends any head whose expiry has passed, and decodes it into r. It returns nil if there is none.
+func (h *keyHeads) due(dst, key []byte, r *object.KeyRow) []byte {
 	if !h.inUse() || !isKeyRow(key) {
 		return nil
 	}
@@ -94,16 +127,20 @@ func (h *keyHeads) expired(dst, key []byte) []byte {
 		return nil
 	}
 	head, passed := row[len(dst):], h.passed.Load()
-	if at, _ := object.PeekExpiry(head); passed == nil || !(*passed)(at) || object.CheckRow(head) != nil {
+	if at, _ := object.PeekExpiry(head); passed == nil || !(*passed)(at) || object.CheckRow(head) != nil || r.DecodeRow(head) != nil {
 		return nil
 	}
 	return row
 }
 
-// unexpired clears the bits in which of the keys whose heads Get would return.
+// unexpired clears the bits in which of the keys whose heads are due.
 func (h *keyHeads) unexpired(keys [][]byte, which uint32) uint32 {
+	if !h.inUse() {
+		return which
+	}
+	var r object.KeyRow
 	for i, key := range keys {
-		if which&(1<<i) != 0 && h.expired(nil, key) != nil {
+		if which&(1<<i) != 0 && h.due(nil, key, &r) != nil {
 			which &^= 1 << i
 		}
 	}

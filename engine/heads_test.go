@@ -115,3 +115,27 @@ func TestOlderFormatHasNoHeads(t *testing.T) {
 		noError(t, NewFormat(w.Store).Raise())
 	}
 }
+
+func TestOnlyPackedHeadLacksElements(t *testing.T) {
+	t.Parallel()
+	w := newTiered(t)
+	expired, alive := tieredKey(1), tieredKey(2)
+	r := object.KeyRow{Expiry: object.Expiry{Stamp: object.Stamp{HLC: 1, Node: 1}, At: 5}, HasElements: true, Packed: testRow(996, 1)}
+	w.set(object.Write{Key: expired, Row: r.AppendRow(nil)})
+	r.Expiry.At = 1 << 45
+	w.set(object.Write{Key: alive, Row: r.AppendRow(nil)})
+	noError(t, w.Flush())
+	w.reopen()
+	w.evict()
+	warmer := Warmer{w.Store}
+	warmer.UseHeads(before10)
+	var length int
+	cost := w.cost(func() { r, length = warmer.PackedHead(expired) })
+	if cost != 0 || length != 1000 || r.Expiry.At != 5 {
+		t.Errorf("%d remote reads for a row that expires at %d and lacks %d bytes", cost, r.Expiry.At, length)
+	}
+	if _, length = warmer.PackedHead(alive); length != 0 {
+		t.Error("a live key shows its head")
+	}
+	w.checkAll()
+}

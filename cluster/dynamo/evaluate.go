@@ -132,8 +132,11 @@ func (co *coordinator) loadOrLeave(r *request.Call, reads *object.ReadSet, from 
 	r.Steps.MayLong = r.ReadsLong && (!r.Write || co.Single)
 	// The driver of a local request can begin it again only while it waits for the first step.
 	r.Steps.MayWalk = r.ReadsLong && (r.From.Node != 0 || co.Out.Current.Req == r)
+	if co.Opts.PackedHead != nil && removesKey(r.Op) {
+		r.Steps.Clears.HLC = co.Host.Now()
+	}
 	err := co.LoadView(&r.Exec, &r.Steps, r.Slot, reads, from)
-	r.Steps.MayLong, r.Steps.MayWalk = false, false
+	r.Steps.MayLong, r.Steps.MayWalk, r.Steps.Clears.HLC = false, false, 0
 	if err == nil && r.Steps.Long || Unwalked(err) != nil {
 		r.CloseSnapshot()
 		r.Snapshot = co.Opts.Snapshot(r.Request)

@@ -15,6 +15,14 @@ type ExpiryOp struct {
 // MaxExpiryFields is how many fields one ExpiryOp should name. It bounds for how long the operation holds its partition.
 const MaxExpiryFields = 128
 
+// removesKey reports whether an operation is or embeds the ExpiryOp of a whole key.
+func removesKey(op Op) bool {
+	o, ok := op.(interface{ wholeKey() bool })
+	return ok && o.wholeKey()
+}
+
+func (o *ExpiryOp) wholeKey() bool { return len(o.Fields) == 0 }
+
 // Reads implements Op.
 func (o *ExpiryOp) Reads() object.ReadSet {
 	reads := object.ReadSet{Keys: o.Key[:]}

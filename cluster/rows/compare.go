@@ -152,7 +152,7 @@ func (key Key) TooLargeToExchange(ask *wire.KeyRead) bool {
 func (key Key) disagree() error {
 	k := key.state
 	switch {
-	case !k.Row.HasElements || hasAllRows(k):
+	case !k.Row.HasElements || hasAllRows(k), lacksPack(&k.Row): // a head has no elements above its clear
 		return nil
 	case k.Scope == object.ScopeElements && !object.Paged(k): // without a page, the key row of a paged string looks like a deletion
 		return nil
@@ -168,8 +168,9 @@ func (key Key) LoadForMerge(s *Scratch, ask *wire.KeyRead, in *object.KeyState) 
 	if !k.Row.HasElements {
 		return nil
 	}
-	var err error
+	err := key.loadPack(in)
 	switch {
+	case err != nil:
 	case in.Scope != object.ScopeElements:
 		err = key.disagree()
 	case ask.Rest != 0: // the replicas sent only their differences, and may lack what ask names

@@ -25,6 +25,9 @@ const largeString = 1 << 20
 
 // readRow decodes the stored key row or string row whose engine key is s.key. It returns what is left of room, and whether there is a row.
 func (key Key) readRow(to *object.KeyRow, s *Scratch, room []byte, first bool) (left []byte, exists bool, err error) {
+	if loaded := s.head && key.opts.PackedHead != nil && key.readHead(to, s); loaded {
+		return room, true, nil
+	}
 	arena, cache := key.state.Arena, key.opts.LargeStrings
 	if cache != nil {
 		if large, ok := cache.Get(key.slot, s.key, false); ok {

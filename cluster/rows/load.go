@@ -42,7 +42,7 @@ func (key Key) LoadRow(s *Scratch, room []byte, first bool) ([]byte, error) {
 	k.Database, k.KeepsSiblings = key.host.Database(key.ref.DB), key.keepsSiblings()
 	k.Forgotten, k.Window = key.host.Purged(key.ref.Name)
 	if !s.ReadOnly {
-		unsound := invariants.Enabled && !packIsSound(&k.Row, object.Stamp{})
+		unsound := invariants.Enabled && !lacksPack(&k.Row) && !packIsSound(&k.Row, object.Stamp{})
 		s.loaded = append(s.loaded, loadedRow{PresenceOf(k), stampsOf(&k.Row), k.Row.Expiry.At, exists, k.Row.Value.Unloaded != 0, unsound})
 	}
 	if k.Row.Value.Unloaded != 0 && s.strings {

@@ -77,6 +77,10 @@ func (key Key) Put(w Write, buf []byte) []byte {
 	}
 	packed, news := false, NewsOf(k) // before dead elements are dropped
 	if k.Row.HasElements && Changed(k) {
+		if err := dropUnloadedPack(k); err != nil {
+			key.host.Corrupt(key.ref, err)
+			return buf
+		}
 		key.sumElements(w.Purge)
 		room := new([]byte)
 		if w.Once {

@@ -54,6 +54,8 @@ type Options struct {
 	Elements *elementcache.Cache
 	// LargeStrings may be nil.
 	LargeStrings LargeStrings
+	// PackedHead may be nil.
+	PackedHead PackedHead
 	// Peek is never called.
 	//
 	// Deprecated: No read of a row counts as a use of its key.
@@ -146,11 +148,15 @@ type Scratch struct {
 	// MaxRunRows is how many rows the runs of a read set may have, or the load fails with ErrMany; 0: any number.
 	MaxRunRows int
 	runRows    int // how many more
+	// Clears lets a load of one key row leave out packed elements that have expired up to this stamp. A write must then raise the key's
+	// tombstone to the expiry.
+	Clears object.Stamp
 
 	key     []byte
 	pack    []byte
 	loaded  []loadedRow // by key
 	strings bool        // object.ReadSet.Strings
+	head    bool        // a head may do
 
 	ReadOnly bool // nothing will be stored
 	MayLong  bool // the driver reads the elements of long collections itself: see LongElements
@@ -191,6 +197,7 @@ func (s *Scratch) budget() loadBudget {
 // Begin prepares s for the keys of a read set.
 func (s *Scratch) Begin(rs *object.ReadSet) {
 	s.Long, s.loaded, s.runRows, s.strings = false, s.loaded[:0], s.MaxRunRows, rs.Strings
+	s.head = s.Clears.HLC != 0 && len(rs.Keys) == 1 && len(rs.Elements) == 0
 }
 
 // RoomForOne doubles a long slice that is full. append would add only a quarter, and so copy each element five times.

@@ -24,6 +24,16 @@ func (n *node) Get(dst, key []byte) ([]byte, error) {
 	return append(dst, row...), nil
 }
 
+// packedHead implements rows.PackedHead. It offers a head for every packed key, so the core must decide when a head is enough.
+func (n *node) packedHead(key []byte) (head object.KeyRow, packBytes int) {
+	row, err := n.store.Get(nil, key)
+	if err != nil || row == nil || head.DecodeRow(row) != nil {
+		return head, 0
+	}
+	head.Packed, packBytes = nil, len(head.Packed)
+	return head, packBytes
+}
+
 // Scan walks over rows.
 func (n *node) Scan(lo, hi []byte, fn func(key, row []byte) bool) error {
 	return n.w.tier.scan(n, n.store.Scan, object.Span{Lo: lo, Hi: hi}, fn)

@@ -90,6 +90,9 @@ func (n *node) makeParts(d *ring.Document) {
 	opts.Checkpoints, opts.KeepsSiblings, opts.AllUpgraded = &n.guard, keepsSiblings, upgraded
 	opts.Sickness, opts.HeldDown = n.sickness.of, n.holdsDown
 	n.useRegister(&opts)
+	if w.tier == nil && n.index%2 == 0 { // a head would save a read that may fail
+		opts.PackedHead = n.packedHead
+	}
 	if w.disks != nil {
 		opts.Disks = diskView{n}
 	}

@@ -46,6 +46,9 @@ func (r *Rows) addMessage(m wire.Message, to dynamo.Parser) {
 				r.Add(m.Slot, m.Keys[i].Ref, sub)
 			}
 		}
+		if len(m.Keys) == 1 && !m.Keys[0].Count && !r.rehearses {
+			r.SkipHead(0)
+		}
 	case *wire.Write:
 		r.addRows(m.Slot, m.Rows)
 		if m.Commit != nil {
@@ -115,11 +118,13 @@ func (r *Rows) AddRepaired(keys [][]byte, strings bool) {
 }
 
 func (r *Rows) addRows(slot object.Slot, rows []wire.Row) {
+	first := len(r.keys)
 	for i := range rows {
 		if !rows[i].Database {
 			r.Add(slot, rows[i].Ref, rows[i].Sub)
 		}
 	}
+	r.SkipHead(first)
 }
 
 // addForward ignores errors, since the core parses the operation again and answers them.

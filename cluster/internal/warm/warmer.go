@@ -35,6 +35,9 @@ const (
 
 // Warmer brings the rows of operations into memory. It is safe for concurrent use.
 type Warmer struct {
+	// PackedHead may be set together with UseTier.
+	PackedHead func(key []byte) (head object.KeyRow, packBytes int)
+
 	disk     Disk
 	secret   object.Secret
 	tiered   object.Rows // nil without a storage tier
@@ -57,6 +60,15 @@ func (w *Warmer) UseTier(store object.Rows, r Rehearse) { w.tiered, w.rehearse =
 
 // Tiered reports whether UseTier was called.
 func (w *Warmer) Tiered() bool { return w.tiered != nil }
+
+// HeadExpiry returns the expiry in the PackedHead of a key row; zero if there is no such head.
+func (w *Warmer) HeadExpiry(key []byte) object.Expiry {
+	if w.PackedHead == nil {
+		return object.Expiry{}
+	}
+	head, _ := w.PackedHead(key)
+	return head.Expiry
+}
 
 // ExpectStrings says that the store has detached strings. Until then, no operation pays for warming their rows.
 func (w *Warmer) ExpectStrings() {
@@ -84,7 +96,7 @@ func (w *Warmer) WatchScan(scan func()) { w.disk.WatchScan(scan) }
 func (w *Warmer) Rows() *Rows {
 	r, ok := w.idle.Get().(*Rows)
 	if !ok {
-		r = &Rows{secret: w.secret, tiered: w.Tiered()}
+		r = &Rows{warmer: w, tiered: w.Tiered()}
 	}
 	r.strings = w.strings.Load()
 	return r
@@ -171,7 +183,7 @@ type Rows struct {
 	// Ranges are left to the caller of AddRefs. A node without a tier has none.
 	Ranges []KeyRanges
 
-	secret object.Secret
+	warmer *Warmer
 	tiered bool
 	keys   [][]byte // into bytes
 	bytes  []byte
@@ -193,7 +205,7 @@ func (r *Rows) Add(slot object.Slot, ref object.KeyRef, sub []byte) {
 	}
 	start := len(r.bytes)
 	if len(r.keys) < maxRows && start+len(ref.Name)+len(sub) <= maxBytes && slot < object.SlotCount {
-		r.bytes = object.AppendRowKey(r.bytes, r.secret, slot, ref, sub)
+		r.bytes = object.AppendRowKey(r.bytes, r.warmer.secret, slot, ref, sub)
 		r.keys = append(r.keys, r.bytes[start:])
 	}
 }
@@ -222,6 +234,13 @@ func (r *Rows) AddRefs(slot object.Slot, ref object.KeyRef, encoded []byte) {
 
 // AddKey adds a row by its engine key, which must stay valid until Wait returns.
 func (r *Rows) AddKey(key []byte) { r.keys = append(r.keys, key) }
+
+// SkipHead drops the only row from position first on, if the removal of that expired key can load its head.
+func (r *Rows) SkipHead(first int) {
+	if len(r.keys) == first+1 && r.warmer.HeadExpiry(r.keys[first]).At != 0 {
+		r.keys = r.keys[:first]
+	}
+}
 
 // pending reports whether anything is left to wait for.
 func (r *Rows) pending() bool { return len(r.keys) > 0 || r.span.Lo != nil || r.rehearses }

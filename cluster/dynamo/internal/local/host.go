@@ -63,6 +63,8 @@ type Options struct {
 	Peek      func(dst, key []byte) (row []byte, err error)
 	// IsCold begins to fetch a row, and reports whether a read would wait for a storage tier; nil: there is no tier. It needs no mutex.
 	IsCold func(key []byte) bool
+	// PackedHead saves the download of expired collections. It may be nil.
+	PackedHead rows.PackedHead
 	// HasRoom is object.Budget's; nil: no operation is refused for its memory.
 	HasRoom func(bytes int) bool
 	// Disks is nil if only the store knows when it is full.

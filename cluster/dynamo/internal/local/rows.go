@@ -253,7 +253,12 @@ func (en *Env) MergeKeys(x *request.Execution, slot object.Slot, reads *object.R
 			en.PutDatabase(r.Ref.DB, d.Tombstone)
 		}
 	}
-	if err := en.LoadView(x, &en.Bufs, slot, reads, FromData); err != nil {
+	if len(states) == 1 && states[0].Fill == nil {
+		en.Bufs.Clears = states[0].Row.Tombstone
+	}
+	err = en.LoadView(x, &en.Bufs, slot, reads, FromData)
+	en.Bufs.Clears = object.Stamp{}
+	if err != nil {
 		return nil, err
 	}
 	buf := en.Bufs.Out[:0]

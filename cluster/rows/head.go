@@ -1,0 +1,74 @@
+package rows
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+
+	"github.com/rondokv/rondo/engine/object"
+)
+
+// The removal of an expired collection needs none of its elements. So it loads the key's head, if the packed elements may be in a storage
+// tier. Zeros stand in for the pack: they give the row its stored size, and do not decode. See "Expiry" in docs/design/tier.md.
+//
+// Invariant: such a state is stored only under a tombstone that covers the whole pack.
+
+// PackedHead returns the key row under an engine key without its packed elements, and their length in bytes. A length of 0 says that the
+// row must be read as usual. It may be called at any time, and does not keep key.
+type PackedHead func(key []byte) (head object.KeyRow, packBytes int)
+
+var errLacksPack = errors.New("rows: a write would lose packed elements that it has not loaded")
+
+// lacksPack reports whether a row was loaded from its head. The second byte of a real pack is the length of a sub.
+func lacksPack(r *object.KeyRow) bool { return len(r.Packed) > 1 && r.Packed[1] == 0 }
+
+// coversElements reports whether the summaries prove that no element is later than a clear.
+func coversElements(clear object.Stamp, r *object.KeyRow) bool {
+	later := func(s object.Summary) bool { return clear.Before(object.MaxOf(s.Floor, s.Latest)) }
+	return len(r.Summaries) > 0 && !slices.ContainsFunc(r.Summaries, later)
+}
+
+// readHead reads the head under s.key if the key has expired up to s.Clears, with all its elements. It reports whether it has.
+func (key Key) readHead(to *object.KeyRow, s *Scratch) bool {
+	head, packBytes := key.opts.PackedHead(s.key)
+	if packBytes == 0 {
+		return false
+	}
+	k := object.KeyState{Row: head, Database: key.host.Database(key.ref.DB)}
+	k.Look(key.host.Now())
+	if !k.ExpiryPassed() || s.Clears.Before(k.Clear) || !coversElements(k.Clear, &head) {
+		return false
+	}
+	head.Packed = make(object.Pack, packBytes)
+	*to = head
+	return true
+}
+
+// loadPack completes a head before in is merged, which may be a late PERSIST. REQUIRES: the head was loaded in this step.
+func (key Key) loadPack(in *object.KeyState) error {
+	r := &key.state.Row
+	if !lacksPack(r) || len(in.Elements) == 0 && coversElements(in.Row.Tombstone, r) {
+		return nil
+	}
+	var stored object.KeyRow
+	if err := Read(key.host, key.rowKey(nil), &stored); err != nil {
+		return fmt.Errorf("read packed elements: %w", err)
+	}
+	if len(stored.Packed) != len(r.Packed) {
+		return fmt.Errorf("%w: a key row differs from its head", object.ErrCorrupt)
+	}
+	r.Packed = stored.Packed
+	return nil
+}
+
+// dropUnloadedPack prepares a state for Put, if it was loaded from a head.
+func dropUnloadedPack(k *object.KeyState) error {
+	if !lacksPack(&k.Row) {
+		return nil
+	}
+	if !coversElements(k.Row.Tombstone, &k.Row) {
+		return errLacksPack
+	}
+	k.Row.Packed = object.Pack{}
+	return nil
+}
