@@ -76,7 +76,8 @@ func startBilled(t *testing.T) (dataset, harness.Options) {
 	d := dataset{prefix: "billed", valueBytes: harness.Number(t, "VALUE", 1000, 0)}
 	d.keys = harness.Number(t, "DATA_MB", 100, 0) * 1_000_000 / d.valueBytes
 	directory := new(storage).another(t) // it gets the same reads and uploads as a bucket
-	return d, directory.options(strconv.FormatInt(d.bytes()/4, 10), "--memory.limit", "1gb", "--operation-timeout", "20s")
+	return d, directory.options(strconv.FormatInt(d.bytes()/4, 10), "--memory.limit", "1gb", "--operation-timeout", "20s",
+		"--repair.interval", "10s") // in a cluster, only a round frees the rows of elements
 }
 
 // TestCostOfWrites prints the traffic of new and of overwritten keys.
@@ -94,18 +95,24 @@ func TestCostOfWrites(t *testing.T) {
 	d.sample(t, n.Forward, 1000, 8)
 }
 
-// TestCostOfExpiry lets keys expire in the order of their writes, after LEAD and during SPREAD.
+// TestCostOfExpiry lets keys expire in the order of their writes, after LEAD and during SPREAD. A hash has FIELDS fields.
 func TestCostOfExpiry(t *testing.T) {
-	t.Run("standalone", func(t *testing.T) {
-		t.Parallel()
-		d, o := startBilled(t)
-		checkCostOfExpiry(t, d, harness.StartRondo(t, o))
-	})
-	t.Run("cluster", func(t *testing.T) {
-		t.Parallel()
-		d, o := startBilled(t)
-		checkCostOfExpiry(t, d, harness.StartRing(t, 3, o).Nodes...)
-	})
+	for kind, fields := range map[string]int{"strings": 0, "hashes": harness.Number(t, "FIELDS", 10, 0)} {
+		t.Run(kind, func(t *testing.T) {
+			t.Run("standalone", func(t *testing.T) {
+				t.Parallel()
+				d, o := startBilled(t)
+				d.fields = fields
+				checkCostOfExpiry(t, d, harness.StartRondo(t, o))
+			})
+			t.Run("cluster", func(t *testing.T) {
+				t.Parallel()
+				d, o := startBilled(t)
+				d.fields = fields
+				checkCostOfExpiry(t, d, harness.StartRing(t, 3, o).Nodes...)
+			})
+		})
+	}
 }
 
 func checkCostOfExpiry(t *testing.T, d dataset, nodes ...*harness.Node) {

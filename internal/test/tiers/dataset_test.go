@@ -22,6 +22,7 @@ type dataset struct {
 	keys       int
 	valueBytes int
 	version    int // each version has other values
+	fields     int // load splits each expiring value into a hash with so many fields; 0: it writes strings
 
 	expires time.Time     // when the first key expires; zero: no key does
 	spread  time.Duration // how much later the last key expires
@@ -50,8 +51,18 @@ func (d dataset) appendSet(dst []byte, i int) []byte {
 		return harness.AppendCommand(dst, "SET", d.key(i), d.value(i))
 	}
 	at := d.expires.Add(d.spread / time.Duration(d.keys) * time.Duration(i))
-	return harness.AppendCommand(dst, "SET", d.key(i), d.value(i), "PXAT", strconv.FormatInt(at.UnixMilli(), 10))
+	ms := strconv.FormatInt(at.UnixMilli(), 10)
+	if d.fields == 0 {
+		return harness.AppendCommand(dst, "SET", d.key(i), d.value(i), "PXAT", ms)
+	}
+	args, value := []string{"EVAL", hashScript, "1", d.key(i), ms}, d.value(i)
+	for f := range d.fields {
+		args = append(args, "f"+strconv.Itoa(f), value[f*len(value)/d.fields:(f+1)*len(value)/d.fields])
+	}
+	return harness.AppendCommand(dst, args...)
 }
+
+const hashScript = `redis.call('HSET', KEYS[1], unpack(ARGV, 2)) redis.call('PEXPIREAT', KEYS[1], ARGV[1]) return {ok = 'OK'}`
 
 // load writes all keys in pipelines. Keys are hashed, so their order is random to the store. addr is a forwarding port.
 func (d dataset) load(t testing.TB, addr string) {
