@@ -81,7 +81,7 @@ func TestFillBehavesLikeItsSource(t *testing.T) {
 			}
 			t.Run(fmt.Sprint(b.add, place), func(t *testing.T) {
 				const from = "{s}from"
-				c := newTown(t, place.nodes, place.nodes).servers[0].dialPatient()
+				c := newPatientTown(t, place.nodes, place.nodes).servers[0].dialPatient()
 				b.load(c, from)
 				c.want(":2", "ZADD", place.to, "1", "old", "2", "m15000")
 				copies := append(linesOn(from, b.before), "COPY {s}from {s}between", "RENAME {s}between "+place.to)
@@ -99,7 +99,7 @@ func TestFillBehavesLikeItsSource(t *testing.T) {
 
 // Held as single elements, each of these writes would take more than a node without free memory allows.
 func TestBulkWritesNeedLittleMemory(t *testing.T) {
-	w := newTown(t, 3, 2)
+	w := newPatientTown(t, 3, 2)
 	c := w.servers[0].dialPatient()
 	bulkCases()[0].load(c, "a")
 	count, members, payload := show(c.do("SCARD", "a")), show(c.do("SMEMBERS", "a")), c.do("DUMP", "a").Str

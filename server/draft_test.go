@@ -102,7 +102,7 @@ func wantAsPlain(c *client, run way, plain *client, commands [][]string) {
 // A read of a whole key leaves out its tombstones. A later command of the transaction needs the tombstone of the element that it writes,
 // or its node stores a wrong digest.
 func TestDeletedCounterAfterWholeRead(t *testing.T) {
-	w := newTown(t, 3, 3)
+	w := newPatientTown(t, 3, 3)
 	c, _ := w.dialFor("{c}")
 	fillCollections(c, "", 100)
 	withoutPaxos := func(c *client, commands ...[]string) []resp.Value {
