@@ -190,32 +190,35 @@ func TestReadsOfManyStreamsInTrouble(t *testing.T) {
 func TestInfoOfManyGroupsCostsItsReply(t *testing.T) {
 	const groups, entries = 150, 4000
 	for _, nodes := range []int{1, 3} {
-		w := newPatientTown(t, nodes, nodes)
-		c := w.servers[0].dial(w.servers[0].forward)
-		c.do("EVAL", fmt.Sprintf(`for i = 1, %d do redis.call('XADD', KEYS[1], i, 'f', 'v') end for i = 1, %d do
-			redis.call('XGROUP', 'CREATE', KEYS[1], i, 0) redis.call('XREADGROUP', 'GROUP', i, 'c', 'COUNT', 1 + i %% 3, 'STREAMS', KEYS[1], '>') end`,
-			entries, groups), "1", "s")
-		c.want(fmt.Sprint(":", entries), "AT", "ALL", "XLEN", "s")
-		var ranges atomic.Int64
-		w.lose.Store(new(func(_, _ object.NodeID, m peerwire.Message) bool {
-			if read, ok := m.(*peerwire.Read); ok && len(read.Keys) > 0 {
-				ranges.Add(int64(len(read.Keys[0].Runs)))
+		synctest.Test(t, func(t *testing.T) {
+			w, dial := newVirtualCluster(t, nodes, nodes)
+			c := dial(0)
+			c.do("EVAL", fmt.Sprintf(`for i = 1, %d do redis.call('XADD', KEYS[1], i, 'f', 'v') end for i = 1, %d do
+				redis.call('XGROUP', 'CREATE', KEYS[1], i, 0) redis.call('XREADGROUP', 'GROUP', i, 'c', 'COUNT', 1 + i %% 3, 'STREAMS', KEYS[1], '>') end`,
+				entries, groups), "1", "s")
+			c.want(fmt.Sprint(":", entries), "AT", "ALL", "XLEN", "s")
+			synctest.Wait()
+			var ranges atomic.Int64
+			w.lose.Store(new(func(_, _ object.NodeID, m peerwire.Message) bool {
+				if read, ok := m.(*peerwire.Read); ok && len(read.Keys) > 0 {
+					ranges.Add(int64(len(read.Keys[0].Runs)))
+				}
+				return false
+			}))
+			before := w.rowsRead.Load()
+			info := c.do("XINFO", "GROUPS", "s")
+			if rows := w.rowsRead.Load() - before; rows > 20*groups || ranges.Load() > groups || len(info.Elems) != groups {
+				t.Errorf("%d nodes: %d rows read and %d ranges sent for %d groups", nodes, rows, ranges.Load(), len(info.Elems))
 			}
-			return false
-		}))
-		before := w.rowsRead.Load()
-		info := c.do("XINFO", "GROUPS", "s")
-		if rows := w.rowsRead.Load() - before; rows > 20*groups || ranges.Load() > groups || len(info.Elems) != groups {
-			t.Errorf("%d nodes: %d rows read and %d ranges sent for %d groups", nodes, rows, ranges.Load(), len(info.Elems))
-		}
-		for _, g := range info.Elems {
-			name, _ := resp.ParseInt([]byte(g.Elems[1].Str))
-			if pending := 1 + name%3; g.Elems[3].Int != 1 || g.Elems[5].Int != pending || g.Elems[11].Int != entries-pending {
-				t.Fatalf("%d nodes: %s", nodes, show(g))
+			for _, g := range info.Elems {
+				name, _ := resp.ParseInt([]byte(g.Elems[1].Str))
+				if pending := 1 + name%3; g.Elems[3].Int != 1 || g.Elems[5].Int != pending || g.Elems[11].Int != entries-pending {
+					t.Fatalf("%d nodes: %s", nodes, show(g))
+				}
 			}
-		}
-		if got := inMulti(c, strings.Fields("XINFO GROUPS s"))[0]; show(got) != show(info) {
-			t.Errorf("%d nodes: another reply in MULTI", nodes)
-		}
+			if got := inMulti(c, strings.Fields("XINFO GROUPS s"))[0]; show(got) != show(info) {
+				t.Errorf("%d nodes: another reply in MULTI", nodes)
+			}
+		})
 	}
 }
