@@ -277,3 +277,17 @@ func TestEndlessScriptTakesItsTimeOnce(t *testing.T) {
 		t.Errorf("after %s on the script's clock: %s", took, reply)
 	}
 }
+
+func TestRehearsedCopyDoesNotLog(t *testing.T) {
+	logged := func(change ...func(*townShape)) int64 {
+		var lines atomic.Int64
+		w := newTieredTown(t, 3, append(change, func(s *townShape) { s.scriptLog = func(int, string) { lines.Add(1) } })...)
+		replicas, _ := w.replicasOf("{t}")
+		w.client(replicas[0]).want(":1", "AT", "ONE", "EVAL", "redis.log(redis.LOG_WARNING, 'x') return redis.call('incr', KEYS[1] .. 'n')", "1", "{t}")
+		return lines.Load()
+	}
+	withoutTier := func(s *townShape) { s.node = func(*cluster.Options) {} }
+	if got, want := logged(), logged(withoutTier); got != want || got == 0 {
+		t.Errorf("the script logs %d lines with a tier, and %d without", got, want)
+	}
+}

@@ -131,6 +131,7 @@ type townShape struct {
 	stores          []*memstore.Locked     // of the nodes; nil: new stores
 	node            func(*cluster.Options) // may be nil
 	scriptClock     func() int64           // script.Options.Now
+	scriptLog       func(int, string)      // script.Options.Log
 }
 
 // store returns the store of node i. A store that the test has supplied is never compacted.
@@ -163,7 +164,7 @@ func startTown(t testing.TB, shape townShape, change ...func(*Options)) *town {
 	events := make([]KeyEvents, nodes)
 	for i := range nodes {
 		records := catalog.New(catalog.Options{})
-		engines[i] = script.NewEngine(script.Options{Layout: layout, Catalog: records, Now: shape.scriptClock})
+		engines[i] = script.NewEngine(script.Options{Layout: layout, Catalog: records, Now: shape.scriptClock, Log: shape.scriptLog})
 		w.conflicts = append(w.conflicts, conflict.NewMonitor([]string{"cart:"}, slog.New(slog.DiscardHandler)))
 		o := cluster.Options{
 			Store: brokenStore{shape.store(i, &w.meter), &w.broken[i]}, ID: object.NodeID(i + 1), Inc: object.Incarnation(100 + i), Secret: object.Secret{K0: 1, K1: 2},

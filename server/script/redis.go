@@ -19,7 +19,7 @@ func openRedis(s *lua.State, b *bridge, log func(level int, text string)) {
 		{Name: "pcall", Fn: b.pcall},
 		{Name: "setresp", Fn: b.setResp},
 		{Name: "acl_check_cmd", Fn: b.aclCheck},
-		{Name: "log", Fn: func(s *lua.State) int { return writeLog(s, log) }},
+		{Name: "log", Fn: func(s *lua.State) int { return b.writeLog(s, log) }},
 		{Name: "sha1hex", Fn: sha1Hex},
 		{Name: "error_reply", Fn: errorReply},
 		{Name: "status_reply", Fn: statusReply},
@@ -85,7 +85,7 @@ func errorReply(s *lua.State) int {
 	return s.Return(wrap(s, "err", lua.Literal(code+" "+message)))
 }
 
-func writeLog(s *lua.State, log func(level int, text string)) int {
+func (b *bridge) writeLog(s *lua.State, log func(level int, text string)) int {
 	if s.NArgs() < 2 {
 		fail(s, "ERR redis.log() requires two arguments or more.")
 	}
@@ -104,7 +104,7 @@ func writeLog(s *lua.State, log func(level int, text string)) int {
 			separator = " "
 		}
 	}
-	if log != nil {
+	if log != nil && (b.caller == nil || !b.caller.IsCopy()) {
 		log(int(level), line.Value().String())
 	}
 	s.Meter.Poll()
