@@ -23,8 +23,8 @@ func (c *Call) warm(n *Node) {
 	}
 	rows := w.Rows()
 	rows.AddOp(c.Op, c.slotOf)
-	if _, sweeps := c.Op.(*expiryOp); sweeps {
-		rows.SkipHead(0)
+	if _, sweeps := c.Op.(*expiryOp); sweeps && c.tier != nil {
+		rows.SkipHead(0, object.Stamp{HLC: v.Clock.Read()})
 	}
 	if pending := c.tier != nil && w.Fetch(rows); pending {
 		commitEarlier(c.Earlier, n.commitWaiters)

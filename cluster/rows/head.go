@@ -28,6 +28,11 @@ func coversElements(clear object.Stamp, r *object.KeyRow) bool {
 	return len(r.Summaries) > 0 && !slices.ContainsFunc(r.Summaries, later)
 }
 
+// HeadSuffices reports whether a key has expired up to clears, with all its elements. Look comes first.
+func HeadSuffices(k *object.KeyState, clears object.Stamp) bool {
+	return k.ExpiryPassed() && !clears.Before(k.Clear) && coversElements(k.Clear, &k.Row)
+}
+
 // readHead reads the head under s.key if the key has expired up to s.Clears, with all its elements. It reports whether it has.
 func (key Key) readHead(to *object.KeyRow, s *Scratch) bool {
 	head, packBytes := key.opts.PackedHead(s.key)
@@ -36,7 +41,7 @@ func (key Key) readHead(to *object.KeyRow, s *Scratch) bool {
 	}
 	k := object.KeyState{Row: head, Database: key.host.Database(key.ref.DB)}
 	k.Look(key.host.Now())
-	if !k.ExpiryPassed() || s.Clears.Before(k.Clear) || !coversElements(k.Clear, &head) {
+	if !HeadSuffices(&k, s.Clears) {
 		return false
 	}
 	head.Packed = make(object.Pack, packBytes)

@@ -47,7 +47,7 @@ func (r *Rows) addMessage(m wire.Message, to dynamo.Parser) {
 			}
 		}
 		if len(m.Keys) == 1 && !m.Keys[0].Count && !r.rehearses {
-			r.SkipHead(0)
+			r.SkipHead(0, object.Stamp{HLC: m.HLC})
 		}
 	case *wire.Write:
 		r.addRows(m.Slot, m.Rows)
@@ -119,12 +119,25 @@ func (r *Rows) AddRepaired(keys [][]byte, strings bool) {
 
 func (r *Rows) addRows(slot object.Slot, rows []wire.Row) {
 	first := len(r.keys)
+	var last []byte
 	for i := range rows {
 		if !rows[i].Database {
 			r.Add(slot, rows[i].Ref, rows[i].Sub)
+			last = rows[i].Bytes
 		}
 	}
-	r.SkipHead(first)
+	if r.warmer.PackedHead != nil && len(r.keys) == first+1 {
+		r.SkipHead(first, tombstoneOf(last))
+	}
+}
+
+// tombstoneOf returns zero for anything but a key row.
+func tombstoneOf(row []byte) object.Stamp {
+	var k object.KeyRow
+	if err := k.DecodeRow(row); err != nil {
+		return object.Stamp{}
+	}
+	return k.Tombstone
 }
 
 // addForward ignores errors, since the core parses the operation again and answers them.

@@ -76,7 +76,7 @@ func (p *Pool) Take(from object.NodeID, m wire.Message, parser dynamo.Parser, st
 	case !storeBusy:
 		p.warmer.Fetch(r)
 	case !detour:
-		r.keys = r.keys[:0]
+		r.keys, r.heads = r.keys[:0], r.heads[:0]
 	}
 	p.warmer.left.Add(-1)
 	taken := (r.pending() || p.bytes.Load() > 0) && p.add(from, m, r)
@@ -145,7 +145,7 @@ func (p *Pool) queueLocked(j *job) {
 
 func (p *Pool) work() {
 	for j := p.next(); j != nil; j = p.next() {
-		if p.warmer.Tiered() && len(j.rows.keys) > 1 {
+		if p.warmer.Tiered() && (len(j.rows.keys) > 1 || len(j.rows.heads) > 0) {
 			p.warmer.Fetch(j.rows) // Take has begun no reads if the store was busy
 		}
 		p.warmer.warm(j.rows)

@@ -144,3 +144,73 @@ func TestWarmingEndsWithoutMisses(t *testing.T) {
 		t.Error("the node must stay cold exactly while reads wait")
 	}
 }
+
+// expiringHead is the head of a collection that expires at 1000 ms.
+func expiringHead([]byte) (head object.KeyRow, packBytes int) {
+	written := object.Stamp{HLC: object.HLCOf(1), Node: 1, Inc: 1}
+	return object.KeyRow{HasElements: true, Expiry: object.Expiry{At: 1000, Stamp: written}, Summaries: []object.Summary{{Latest: written}}}, 500
+}
+
+func readAt(millis int64) *wire.Read {
+	return &wire.Read{Header: wire.Header{HLC: object.HLCOf(millis)}, Keys: []wire.KeyRead{{Ref: object.KeyRef{Name: []byte("cold")}}}}
+}
+
+func clearAt(tombstone object.Stamp) *wire.Write {
+	m, row := write("cold"), object.KeyRow{Tombstone: tombstone}
+	m.Rows[0].Bytes = row.AppendRow(nil)
+	return m
+}
+
+func TestRowIsFetchedUnlessItsHeadSuffices(t *testing.T) {
+	var expired object.KeyState
+	expired.Row, _ = expiringHead(nil)
+	expired.Look(object.HLCOf(1001))
+	removal, persist := clearAt(expired.Clear), clearAt(expired.Row.Expiry.Stamp)
+	for name, c := range map[string]struct {
+		message wire.Message
+		waits   bool
+	}{
+		"read before the expiry": {readAt(1000), true},
+		"read of the sweep":      {readAt(1001), false},
+		"older tombstone":        {persist, true},
+		"write of the sweep":     {removal, false},
+		"entries of the sweep":   {&wire.Accept{Entries: []*wire.Entry{{Rows: removal.Rows}, {Rows: removal.Rows}}}, false},
+		"mixed entries":          {&wire.Accept{Entries: []*wire.Entry{{Rows: removal.Rows}, {Rows: persist.Rows}}}, true},
+	} {
+		for _, busy := range []bool{false, true} {
+			synctest.Test(t, func(t *testing.T) {
+				disk := &blockedDisk{open: make(chan struct{})}
+				w := New(disk, object.Secret{})
+				w.UseTier(hangingTier{}, nil)
+				w.PackedHead = expiringHead
+				var running sync.WaitGroup
+				var delivered atomic.Bool
+				taken := NewPool(w, &running, func(object.NodeID, wire.Message) { delivered.Store(true) }).Take(2, c.message, nil, busy)
+				synctest.Wait()
+				if waits := taken && !delivered.Load(); waits != c.waits {
+					t.Errorf("%s, busy store %t: waits is %t", name, busy, waits)
+				}
+				close(disk.open)
+				running.Wait()
+			})
+		}
+	}
+}
+
+func TestTakeAsksNoBusyStoreForHeads(t *testing.T) {
+	synctest.Test(t, func(*testing.T) {
+		disk := &blockedDisk{open: make(chan struct{})}
+		w := New(disk, object.Secret{})
+		w.UseTier(hangingTier{}, nil)
+		w.PackedHead = func(key []byte) (object.KeyRow, int) {
+			<-disk.open // a deadlock, if Take is the caller
+			return expiringHead(key)
+		}
+		var running sync.WaitGroup
+		p := NewPool(w, &running, func(object.NodeID, wire.Message) {})
+		p.Take(2, readAt(1001), nil, true)
+		p.Take(2, clearAt(object.Stamp{HLC: 1, Node: 1, Inc: 1}), nil, true)
+		close(disk.open)
+		running.Wait()
+	})
+}

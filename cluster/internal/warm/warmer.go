@@ -6,6 +6,7 @@ import (
 	"sync/atomic"
 
 	"github.com/rondokv/rondo/cluster/dynamo"
+	"github.com/rondokv/rondo/cluster/rows"
 	"github.com/rondokv/rondo/cluster/wire"
 	"github.com/rondokv/rondo/engine/object"
 )
@@ -103,7 +104,7 @@ func (w *Warmer) Rows() *Rows {
 }
 
 func (w *Warmer) release(r *Rows) {
-	r.keys, r.bytes, r.lanes, r.ordered = r.keys[:0], r.bytes[:0], r.lanes[:0], false
+	r.keys, r.bytes, r.heads, r.lanes, r.ordered = r.keys[:0], r.bytes[:0], r.heads[:0], r.lanes[:0], false
 	r.Ranges, r.span, r.rehearses, r.op, r.begun = nil, object.Span{}, false, nil, false
 	w.idle.Put(r)
 }
@@ -120,6 +121,9 @@ func (w *Warmer) Wait(r *Rows) {
 
 // Fetch begins the reads, drops the keys that need none, and reports whether any key is left.
 func (w *Warmer) Fetch(r *Rows) bool {
+	if len(r.heads) > 0 {
+		r.dropHeads()
+	}
 	pending := r.keys[:0]
 	for _, key := range r.keys {
 		if w.disk.Fetch(key) {
@@ -187,6 +191,7 @@ type Rows struct {
 	tiered bool
 	keys   [][]byte // into bytes
 	bytes  []byte
+	heads  []headLoad  // until Fetch
 	span   object.Span // that a message will scan
 
 	rehearses bool      // the message reads rows that it does not name
@@ -235,11 +240,30 @@ func (r *Rows) AddRefs(slot object.Slot, ref object.KeyRef, encoded []byte) {
 // AddKey adds a row by its engine key, which must stay valid until Wait returns.
 func (r *Rows) AddKey(key []byte) { r.keys = append(r.keys, key) }
 
-// SkipHead drops the only row from position first on, if the removal of that expired key can load its head.
-func (r *Rows) SkipHead(first int) {
-	if len(r.keys) == first+1 && r.warmer.HeadExpiry(r.keys[first]).At != 0 {
-		r.keys = r.keys[:first]
+// headLoad is a key row whose step may load only its head.
+type headLoad struct {
+	index  int // in Rows.keys
+	clears object.Stamp
+}
+
+// SkipHead lets Fetch drop the only row from position first on, if the step will load its head instead. clears is the step's
+// rows.Scratch.Clears. SkipHead does not ask the store.
+func (r *Rows) SkipHead(first int, clears object.Stamp) {
+	if r.warmer.PackedHead != nil && len(r.keys) == first+1 && clears.HLC != 0 {
+		r.heads = append(r.heads, headLoad{first, clears})
 	}
+}
+
+func (r *Rows) dropHeads() {
+	for _, h := range slices.Backward(r.heads) {
+		head, packBytes := r.warmer.PackedHead(r.keys[h.index])
+		k := object.KeyState{Row: head}
+		k.Look(object.HLCOf(head.Expiry.At + 1)) // a stamp that covers the expiry comes from a clock that has passed it
+		if packBytes > 0 && rows.HeadSuffices(&k, h.clears) {
+			r.keys = slices.Delete(r.keys, h.index, h.index+1)
+		}
+	}
+	r.heads = r.heads[:0]
 }
 
 // pending reports whether anything is left to wait for.
