@@ -9,6 +9,7 @@ import (
 
 	"github.com/rondokv/rondo/cluster/internal/inventory"
 	"github.com/rondokv/rondo/cluster/internal/warm"
+	"github.com/rondokv/rondo/cluster/rows"
 	"github.com/rondokv/rondo/engine/object"
 )
 
@@ -212,4 +213,28 @@ func (f *dueFinder) confirm(p *partition, e inventory.Entry) (bool, error) {
 		_, err = f.store.ApplyFreeing([]object.Write{{Key: e.AppendKey(nil, f.partitions.firstSlot(p.number))}})
 	}
 	return !stale && err == nil, err
+}
+
+// drops returns the candidates whose removal on a standalone node scans their elements.
+func (f *dueFinder) drops(candidates [][]byte, now object.HLC) [][]byte {
+	keys := slices.DeleteFunc(slices.Clone(candidates), func(key []byte) bool {
+		return object.KeyRowLen(key) != 0 || f.warmer.HeadExpiry(key).At != 0 // a field, or a packed key whose row must not be downloaded
+	})
+	f.warmer.WaitForKeys(keys)
+	return slices.DeleteFunc(keys, func(key []byte) bool { return !f.scansElements(key, now) })
+}
+
+// scansElements leaves errors to the removal.
+func (f *dueFinder) scansElements(key []byte, now object.HLC) bool {
+	at, err := object.ParseRowKey(key)
+	if err != nil {
+		return false
+	}
+	p := f.partitions.of(at.Slot)
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	k, found, _ := p.keyLocked(key, at.Ref.DB)
+	k.Look(now)
+	k.Row.Tombstone = k.Clear // as the removal will set it
+	return found && k.ExpiryPassed() && !k.ShowsElements() && rows.DropScans(&k)
 }

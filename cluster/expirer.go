@@ -129,7 +129,13 @@ func (e *Expirer) newSearch(list *leftover.List) *leftover.Search {
 // sweep removes candidates, which are engine keys in ascending order. A row that cannot be read does not stop the others.
 func (e *Expirer) sweep(ctx context.Context, candidates [][]byte) (first error) {
 	e.batches, e.changed = nil, false
+	unfetched := len(candidates)
 	for len(candidates) > 0 && ctx.Err() == nil {
+		if e.due.warmer.Tiered() && len(candidates) <= unfetched && e.view.Alone() {
+			next := candidates[:min(len(candidates), warmAtOnce)]
+			e.fetchElements(next)
+			unfetched = len(candidates) - len(next)
+		}
 		some := nextOfOneKey(candidates)
 		if err := e.remove(some); first == nil && !errors.Is(err, object.ErrUnreachable) {
 			first = err
@@ -140,6 +146,14 @@ func (e *Expirer) sweep(ctx context.Context, candidates [][]byte) (first error) 
 	}
 	e.finish()
 	return errors.Join(first, settleAll(e.batches))
+}
+
+// fetchElements downloads the elements that a standalone node removes with their keys, so that no partition is locked meanwhile.
+func (e *Expirer) fetchElements(candidates [][]byte) {
+	if keys := e.due.drops(candidates, e.view.Clock.Read()); len(keys) > 0 {
+		e.finish() // clients' reads wait until the earlier removals are durable
+		e.due.warmer.WaitForDrops(keys)
+	}
 }
 
 // nextOfOneKey returns the first candidate if it is a key row, and else the first few fields of one key.

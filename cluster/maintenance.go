@@ -36,7 +36,7 @@ func (n *Node) openMaintenance(o *Options) {
 	}
 	n.mover = maintain.NewMover(mover)
 	n.repairer = maintain.NewRepairer(maintain.RepairOptions{
-		Self: n.id, Node: node, Asks: n.asks, Clock: n.clock, Logger: n.log, Sync: n.store.Sync,
+		Self: n.id, Node: node, Asks: n.asks, Clock: n.clock, Logger: n.log, Sync: n.store.Sync, BeforeMove: node.fetchPurged,
 		Interval: o.RepairInterval, Bandwidth: n.bandwidth, Cache: func() bool { return n.spans.opts.HasCache() }, Disks: o.Disks,
 	})
 	configured, interval := o.ScrubRate, o.ScrubInterval
@@ -107,6 +107,22 @@ func (m maintainedNode) readAhead(p *partition) {
 		rows.AddRepaired(keys, false)
 		m.warmer.Wait(rows)
 	}
+}
+
+// fetchPurged downloads the rows that a purge removes next. It is no part of readAhead, because a status request must not wait for it.
+func (m maintainedNode) fetchPurged(partition int) {
+	p := &m.partitions[partition]
+	if !m.warmer.Tiered() || p.unreadable != nil {
+		return
+	}
+	p.mu.Lock()
+	keys := p.core.Audit.NextPurged()
+	p.mu.Unlock()
+	m.warmer.WaitForKeys(keys)
+	p.mu.Lock()
+	keys = p.core.Audit.NextDrops(keys)
+	p.mu.Unlock()
+	m.warmer.WaitForDrops(keys)
 }
 
 func (m maintainedNode) awaitDurable(partition int) error {

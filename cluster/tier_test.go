@@ -3,7 +3,9 @@ package cluster
 import (
 	"bytes"
 	"errors"
+	"runtime/debug"
 	"slices"
+	"strconv"
 	"sync/atomic"
 	"testing"
 	"testing/synctest"
@@ -242,4 +244,49 @@ func TestPackOutlivesMissedPersist(t *testing.T) {
 			t.Errorf("the field is %+v, after %d failed writes", got, first.node.Stats().Corrupt)
 		}
 	})
+}
+
+// coldElements is a Store that counts the scans of the elements of the key h, once cold is set. The first scan stands for a download.
+type coldElements struct {
+	Store
+	cold   atomic.Bool
+	scans  atomic.Int64
+	locked atomic.Bool // during the download
+}
+
+func (c *coldElements) Scan(lo, hi []byte, fn func(key, row []byte) bool) error {
+	first, _ := object.ElementRange(spanOfKey("h").Lo)
+	if c.cold.Load() && bytes.Equal(lo, first) && c.scans.Add(1) == 1 {
+		c.locked.Store(bytes.Contains(debug.Stack(), []byte("cluster/dynamo"))) // the core runs only under the lock
+	}
+	return c.Store.Scan(lo, hi, fn)
+}
+
+func TestDroppedElementsAreFetchedAhead(t *testing.T) {
+	for _, nodes := range []int{1, 3} {
+		for fields, scanned := range map[int]bool{1: false, 40: true, 300: false} { // packed, short and long
+			synctest.Test(t, func(t *testing.T) {
+				stores := make([]coldElements, nodes)
+				c := newTown(t, nodes, nodes, withTier, func(o *Options) { stores[o.ID-1].Store, o.Store = o.Store, &stores[o.ID-1] })
+				first := c.primaryOf("h")
+				for i := range fields {
+					first.onField("h", strconv.Itoa(i), func(m *object.Mutation, _ *object.Input, sub []byte) { m.SetElement(0, sub, make([]byte, 200)) })
+				}
+				first.setExpiringHash()
+				for i := range stores {
+					stores[i].cold.Store(true)
+				}
+				time.Sleep(150 * time.Second) // until the tombstone may be purged
+				for range 2 {
+					first.node.Repairer().RepairAll([]int{int(c.Ring.PartitionOf(ring.Slot(slotOf("h"))))})
+					time.Sleep(10 * time.Second)
+				}
+				for i := range stores {
+					if s := &stores[i]; s.locked.Load() || (s.scans.Load() > 0) != scanned {
+						t.Errorf("%d fields, node %d of %d: %d scans; the first in a step: %t", fields, i+1, nodes, s.scans.Load(), s.locked.Load())
+					}
+				}
+			})
+		}
+	}
 }

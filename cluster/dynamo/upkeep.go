@@ -122,6 +122,12 @@ func (a *Auditor) NextRows() (object.Span, bool) { return a.p.transfers.NextRows
 // NextKeys returns the engine keys of the rows that the next Move compares with a peer's journal. They may be malformed. It is no step.
 func (a *Auditor) NextKeys() [][]byte { return a.p.transfers.NextKeys() }
 
+// NextPurged returns the engine keys of the key rows that the next Move may purge. It is no step.
+func (a *Auditor) NextPurged() [][]byte { return a.p.transfers.NextPurged() }
+
+// NextDrops reads the rows of NextPurged, and returns the keys whose elements that Move scans to drop them. It is no step.
+func (a *Auditor) NextDrops(keys [][]byte) [][]byte { return a.p.transfers.NextDrops(keys) }
+
 // Begin begins a pass in place of the current one, if that is possible. It goes on from the stored positions, unless restart is set.
 func (a *Auditor) Begin(now Time, restart bool) {
 	a.p.beginStep()

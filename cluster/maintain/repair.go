@@ -47,6 +47,8 @@ type RepairOptions struct {
 	Cache func() bool
 	// Disks may be nil. A node that was recently full purges without waiting for rounds.
 	Disks dynamo.Disks
+	// BeforeMove may wait for the rows of a partition's next Move. The partition is not locked. It may be nil.
+	BeforeMove func(partition int)
 }
 
 // Repairer is the repair scheduler. It begins the rounds of the partitions whose primary this node is, each once an interval, and does
@@ -204,6 +206,9 @@ func (r *Repairer) stepActive(ctx context.Context) (busy bool, bytes uint64) {
 	for _, i := range r.activePartitions() {
 		if ctx.Err() != nil {
 			return false, bytes
+		}
+		if r.o.BeforeMove != nil {
+			r.o.BeforeMove(i)
 		}
 		r.o.Node.Lock(i, func(p Partition) {
 			bytes += r.copied.since(i, p.Core().Stats().MovedBytesIn)

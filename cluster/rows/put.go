@@ -267,6 +267,14 @@ func (key Key) DropElements() {
 	}
 }
 
+// MaxDropScan is how many rows DropElements reads at most.
+const MaxDropScan = fewElements + 1
+
+// DropScans reports whether DropElements has to read the elements of a key.
+func DropScans(k *object.KeyState) bool {
+	return k.Row.HasElements && k.Row.Packed == nil && !clearsMany(k)
+}
+
 // clearsMany reports whether a summary counts more than fewElements under the key's tombstone.
 func clearsMany(k *object.KeyState) bool {
 	return slices.ContainsFunc(k.Row.Summaries, func(s object.Summary) bool { return s.Count > fewElements && !k.Row.Tombstone.Before(s.Latest) })

@@ -32,6 +32,8 @@ const (
 	maxBytes = 256 << 10
 	// fetchWindow is how far ahead reads are begun again, since a tier skips the prefetches beyond its limit.
 	fetchWindow = 128
+	// scansAtOnce is how many collections WaitForDrops reads at the same time.
+	scansAtOnce = 32
 )
 
 // Warmer brings the rows of operations into memory. It is safe for concurrent use.
@@ -159,11 +161,34 @@ func (w *Warmer) waitsForTier() bool {
 }
 
 // WaitForSpan returns when as many rows of a span are in memory as one step of a comparison reads. REQUIRES: Tiered.
-func (w *Warmer) WaitForSpan(span object.Span) {
-	rows, bytes := 0, 0
+func (w *Warmer) WaitForSpan(span object.Span) { w.scan(span, maxRows+1) }
+
+// WaitForDrops returns when the elements are in memory that rows.Key.DropElements reads under some key rows. REQUIRES: Tiered.
+func (w *Warmer) WaitForDrops(keys [][]byte) {
+	for some := range slices.Chunk(keys, scansAtOnce) {
+		var scans sync.WaitGroup
+		for _, key := range some {
+			lo, hi := object.ElementRange(key)
+			scans.Go(func() { w.scan(object.Span{Lo: lo, Hi: hi}, rows.MaxDropScan) })
+		}
+		scans.Wait()
+	}
+}
+
+// WaitForKeys returns when the rows under some engine keys are in memory.
+func (w *Warmer) WaitForKeys(keys [][]byte) {
+	if len(keys) > 0 && w.Cold() {
+		r := w.Rows()
+		r.keys = append(r.keys, keys...)
+		w.Wait(r)
+	}
+}
+
+func (w *Warmer) scan(span object.Span, rowsLeft int) {
+	bytes := 0
 	_ = w.tiered.Scan(span.Lo, span.Hi, func(key, row []byte) bool { // the step will meet an error again
-		more := rows < maxRows && bytes < maxBytes
-		rows, bytes = rows+1, bytes+len(key)+len(row)
+		more := rowsLeft > 1 && bytes < maxBytes
+		rowsLeft, bytes = rowsLeft-1, bytes+len(key)+len(row)
 		return more
 	})
 }

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"errors"
 	"fmt"
+	"slices"
 
 	"github.com/rondokv/rondo/cluster/dynamo/internal/local"
 	"github.com/rondokv/rondo/cluster/dynamo/internal/timing"
@@ -58,6 +59,49 @@ func (tr *Transfers) SweepSpan(span object.Span) (next []byte, read int, err err
 	s, b := sweep{leftovers: leftovers{env: tr.Env}}, budget{rows: tr.Opts.Limits.AuditRows, bytes: stepBytes}
 	next, err = s.purgeSpan(span, &b)
 	return next, stepBytes - b.bytes, err
+}
+
+// NextPurged returns the engine keys of the key rows that the journal names for the next step of a purge. It leaves errors to that step.
+func (tr *Transfers) NextPurged() (keys [][]byte) {
+	if tr.active == nil || tr.active.byJournal == nil {
+		return nil
+	}
+	ahead := *tr.active.byJournal
+	due, _ := ahead.due()
+	if len(due) == 0 && ahead.lane == journal.Dead {
+		ahead.enter(journal.DeadCache)
+		due, _ = ahead.due()
+	}
+	for _, e := range due {
+		if key := journal.RowKey(e.key); !e.row.Database {
+			keys = append(keys, key[:len(key)-len(e.row.Sub)])
+		}
+	}
+	return slices.CompactFunc(keys, bytes.Equal)
+}
+
+// NextDrops reads the rows of NextPurged, and returns the keys whose elements the step scans to drop them. It leaves errors to that step.
+func (tr *Transfers) NextDrops(keys [][]byte) (drops [][]byte) {
+	named, left := namedRows{en: tr.Env}, stepRows
+	for _, key := range keys {
+		at, err := named.parse(key)
+		if err == nil {
+			_, err = named.get(key, &at)
+		}
+		if err != nil || left <= 0 {
+			break
+		}
+		k := object.KeyState{Row: named.decoded, Database: tr.Tombstones.Of(at.Ref.DB), Secret: &tr.Opts.Secret}
+		tr.TellWindows(&k, at.Ref.Name)
+		k.Look(0)
+		if rows.DropScans(&k) && dropsElements(&k) {
+			drops = append(drops, key)
+			for _, s := range k.Row.Summaries {
+				left -= int(s.Count)
+			}
+		}
+	}
+	return drops
 }
 
 // flushes are the flushed databases to which a purge is limited, with their tombstones at its beginning.
@@ -231,7 +275,7 @@ func (s *sweep) purgeElements(key []byte, at *object.RowKey, k *object.KeyState)
 		changed = true
 	}
 	switch {
-	case k.OnlyForgotten() || !s.clear.Before(k.Row.LatestElement()):
+	case dropsElements(k):
 		if k.Row.Packed == nil {
 			stored.DropElements()
 			s.dropped = key
@@ -250,6 +294,11 @@ func (s *sweep) purgeElements(key []byte, at *object.RowKey, k *object.KeyState)
 	}
 	_, less := en.Around(k.Forgotten)
 	return k.DropWindows(less) || changed, nil
+}
+
+// dropsElements reports whether a purge removes all elements of a key.
+func dropsElements(k *object.KeyState) bool {
+	return k.OnlyForgotten() || !object.MaxOf(k.Database, k.Row.Tombstone).Before(k.Row.LatestElement())
 }
 
 // removeEvery is after how many visits a purge deletes their entries. An interrupted purge repeats the visits since.
