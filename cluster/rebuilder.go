@@ -22,6 +22,7 @@ type rebuilder struct {
 	books   *bookkeeper
 	counted func() // is called when all scans have ended
 	yield   func()
+	tiered  bool
 
 	batch    inventory.Batch
 	reported time.Time // zero unless a scan is under way
@@ -29,6 +30,9 @@ type rebuilder struct {
 
 // run works until ctx ends.
 func (r *rebuilder) run(ctx context.Context) {
+	if r.tiered {
+		_ = r.each(ctx, r.saveEmpty) // the next start tries again
+	}
 	for failed := false; ctx.Err() == nil; {
 		pause, work, err := tidyInterval, r.books.work, r.pass(ctx)
 		if err != nil {
@@ -78,6 +82,16 @@ func (r *rebuilder) each(ctx context.Context, step func(*partition) (more bool, 
 		}
 	}
 	return failed
+}
+
+// saveEmpty stores the inventory of a partition that was never written. Otherwise each start would search the storage tier for its rows.
+func (r *rebuilder) saveEmpty(p *partition) (more bool, err error) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if p.inventory.Unsaved() && !p.inventory.Scanning() {
+		_, err = r.books.storeLocked(p, inventory.Change{Save: true}, false)
+	}
+	return false, err
 }
 
 func (r *rebuilder) scanSome(p *partition) (more bool, err error) {

@@ -101,6 +101,31 @@ func TestSharedDamageIsNotCutOut(t *testing.T) {
 	})
 }
 
+// scanless is a store whose data rows cannot be scanned.
+type scanless struct{ *brittle }
+
+func (s scanless) Left() object.Rows { return s }
+
+func (s scanless) Scan(lo, hi []byte, fn func(key, row []byte) bool) error {
+	if len(lo) > 0 && lo[0] == object.SpaceData {
+		return object.ErrUnreachable
+	}
+	return s.brittle.Scan(lo, hi, fn)
+}
+
+func TestEmptyPartitionsAreCountedInAnOutage(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := newTown(t, 1, 1, withTier)
+		c.must(0, "SET cold v", quorum.One, "OK")
+		synctest.Wait()
+		c.nodes[0].Close()
+		c.nodes[0] = c.newNode(0, withTier, func(o *Options) { o.Store, o.Inc = scanless{c.stores[0]}, 1000 })
+		if counts := &c.nodes[0].counts; !counts.Complete() || counts.Keys(0) != 1 {
+			t.Errorf("%d keys, complete: %t", counts.Keys(0), counts.Complete())
+		}
+	})
+}
+
 func TestExpiryEntriesOutlastAnOutage(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := newTown(t, 1, 1, withTier)

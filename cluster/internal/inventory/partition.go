@@ -108,6 +108,9 @@ func (p *Partition) Expires() bool { return p.state.flags&(keysExpire|fieldsExpi
 // Unsave records that the store has lost the state and the totals. The next batch with a data row or Change.Save stores them again.
 func (p *Partition) Unsave() { p.unsaved = true }
 
+// Unsaved reports whether the store lacks the state, as it does until the partition's first write. Open then has to look for data rows.
+func (p *Partition) Unsaved() bool { return p.unsaved }
+
 // Commit records that a batch is stored. The Host takes over its Updates.
 func (p *Partition) Commit(b *Batch) {
 	p.state = b.state
