@@ -63,7 +63,7 @@ func TestOnlyExpiredKeysEnd(t *testing.T) {
 			for _, name := range []string{"k", "for ever"} {
 				rows = append(rows, object.AppendRowKey(nil, b.node.secret, slotOf(name), object.KeyRef{Name: []byte(name)}, nil))
 			}
-			e := Expirer{view: b.node.view, partitions: b.node.partitions, writer: b.node.expirer.writer, levels: &b.node.removals}
+			e := Expirer{due: b.node.expirer.due, view: b.node.view, partitions: b.node.partitions, writer: b.node.expirer.writer, levels: &b.node.removals}
 			e.watch.Store(b.node.expirer.watch.Load())
 			err := e.sweep(t.Context(), rows)
 			if err != nil {

@@ -208,7 +208,7 @@ func (n *Node) startGoroutines(ctx context.Context) {
 		n.done.Go(func() { d.monitor.Run(ctx) })
 		n.done.Go(func() { d.sweep(ctx) })
 	}
-	rebuilder := &rebuilder{books: &n.books, counted: n.evictor.Wake, yield: n.store.Background(), tiered: n.Tiered()}
+	rebuilder := &rebuilder{books: &n.books, counted: n.evictor.Wake, yield: n.store.Background(), tiered: n.prefetcher.warmer.Tiered()}
 	n.done.Go(func() { rebuilder.run(ctx) })
 	if !n.hints.known() {
 		n.done.Go(func() { n.hints.countAll(ctx, n.log) })
