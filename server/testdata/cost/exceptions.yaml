@@ -82,12 +82,6 @@
   when: On a string that `SET` has stored
   reason: The command reads the whole string, unless the node has [cached it](commands.md#large-strings-and-bitmaps).
 
-- title: "`DEL`, `SET`, `UNLINK`"
-  commands: {paged string: [SET K v, UNLINK]}
-  only: [standalone, restarted, bytes read]
-  when: On a standalone node
-  reason: The command reads up to 257 pages or elements of the old value.
-
 - commands: {HyperLogLog: [PFADD K a, PFMERGE]}
   only: [bytes written or bytes sent]
   when: The HyperLogLog changes
