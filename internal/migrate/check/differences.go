@@ -89,7 +89,7 @@ var inCluster = []difference{
 	{subject: "Keyspace events", applies: publishesEvents, page: "docs/messages.md#keyspace-events",
 		text: "A subscriber on the cluster port gets only the events of that node. Subscribe on the forwarding port."},
 	{subject: "Eviction", applies: evicts, page: "docs/cache.md#in-a-cluster",
-		text: "maxmemory counts all replicas that a node stores. Without a quorum, no key is evicted."},
+		text: "maxmemory counts all replicas that a node stores. At the default level, eviction needs a quorum."},
 	{subject: "Client-side caching", commands: "client|tracking", page: "docs/messages.md#client-side-caching",
 		text: "While a node is unreachable, a cached value can be stale for one or two seconds."},
 	{subject: "Commands on all keys", commands: "keys dbsize randomkey flushdb flushall", page: "docs/commands.md#keys-in-several-slots",
