@@ -58,43 +58,15 @@ func copyOptions() *pebble.Options {
 func (r *CopyReader) Close() error { return errors.Join(r.view.Close(), r.db.Close()) }
 
 // Each calls fn for the rows of the spans. key and row are valid only during fn. Rows come in the order of their keys, except that long
-// rows come last, in the order of their pieces. So no table is needed twice.
+// rows come last, in the order of their pieces. So no table is needed twice. A string row always follows its key row.
 func (r *CopyReader) Each(spans []object.Span, fn func(key, row []byte) error) error {
-	type longRow struct {
-		key  []byte
-		stub stub
-	}
-	var long []longRow
-	checked := func(key, row []byte) error {
-		if err := object.CheckRow(row); err != nil {
-			return fmt.Errorf("engine: row %q: %w", key, err)
-		}
-		return fn(key, row)
-	}
+	order := copyOrder{db: r.db, fn: fn}
 	for _, span := range spans {
-		err := r.walk(span, func(key, row []byte) error {
-			p, is := parseStub(row)
-			if !is {
-				return checked(key, row)
-			}
-			long = append(long, longRow{bytes.Clone(key), stub{number: p.number, length: p.length}})
-			return nil
-		})
-		if err != nil {
+		if err := r.walk(span, order.add); err != nil {
 			return err
 		}
 	}
-	slices.SortFunc(long, func(a, b longRow) int { return bytes.Compare(a.stub.number[:], b.stub.number[:]) })
-	for _, l := range long {
-		row, err := appendLong(nil, r.db, &l.stub)
-		if err == nil {
-			err = checked(l.key, row)
-		}
-		if err != nil {
-			return err
-		}
-	}
-	return nil
+	return order.finish()
 }
 
 // LoadState is like Store.LoadState.

@@ -160,6 +160,7 @@ func TestWritesOfSingleReplicas(t *testing.T) {
 	long := new(object.Mutation)
 	long.Set(0, make([]byte, 1<<20+1), 0)
 	all[1].write(0, "0", writes+1, long)
+	all[1].write(slotOf(8), "8", writes+2, long) // this string is detached
 	for i, r := range all {
 		flush := object.DatabaseRow{Tombstone: object.Stamp{HLC: []object.HLC{100, 300, 200}[i], Node: 1, Inc: 1}}
 		r.put(object.AppendDatabaseKey(nil, partitionSlots, 0), flush.AppendRow(nil))
