@@ -29,7 +29,7 @@
 //	TestDatacenters, TestSecondDatacenter  levels over delayed links, and the recipes of docs/datacenters.md
 //	TestHotKeys, TestLongValues            50 clients on ten keys; small writes beside long values
 //	TestFailoverGap, TestLockedAfterKill   print how long writes stop after a failure
-//	TestEndurance                          applications, a tier and backups; nothing is lost, and the use of resources does not grow
+//	TestEndurance                          applications, a tier and backups at half of the capacity; nothing is lost, and the use of resources does not grow
 //
 // Variables:
 //

@@ -32,6 +32,7 @@ func TestEndurance(t *testing.T) {
 	e.applications = append(queueApplications(e.scene),
 		archiveApplication(), cacheApplication(), bankApplication(e.load), documentApplication(), streamApplication())
 	e.forAll(e.load, func(a *application) func(*load.Worker) error { return a.open })
+	e.startClients()
 	defer e.finish() // also after a fault that could not be completed
 	e.run(length)
 }
@@ -40,6 +41,7 @@ func TestEndurance(t *testing.T) {
 type endurance struct {
 	*scene
 	applications []*application
+	traffic      *traffic
 	storage      string        // the directory of the tiers and the backups
 	rest         time.Duration // between two faults
 }
@@ -47,30 +49,36 @@ type endurance struct {
 func (e *endurance) tier(number int) string { return filepath.Join(e.storage, strconv.Itoa(number)) }
 func (e *endurance) repository() string     { return filepath.Join(e.storage, "backups") }
 
-// run injects the faults in turn under load, each at least once.
-func (e *endurance) run(length time.Duration) {
-	ctx, cancel := context.WithCancel(e.t.Context())
-	var running sync.WaitGroup
-	defer running.Wait()
-	defer cancel()
+func (e *endurance) startClients() {
 	for i, a := range e.applications {
 		e.load.Go(load.Spec{Group: a.name, Home: i, Pace: tick, Patience: txnPatience}, func(w *load.Worker) {
 			w.Failed = a.step(w) != nil
 			w.Home = i + e.ticks()/8 // each client visits all nodes
 		})
 	}
+	e.traffic = startTraffic(e.t, e.load)
+}
+
+// run injects the faults in turn under load, each at least once.
+func (e *endurance) run(length time.Duration) {
+	ctx, cancel := context.WithCancel(e.t.Context())
+	var running sync.WaitGroup
+	defer running.Wait()
+	defer cancel()
 	for _, n := range e.spared {
 		running.Go(func() { e.watchUsage(ctx, n, e.tier(n.Number)) })
 	}
 	all := append([]fault{{name: "backup", run: func(*scene, *harness.Node) { e.backUp() }}}, faultsNamed("join,leave,bounce,full,halves")...)
+	var rates []float64
 	for i, end := 0, time.Now().Add(length); i < len(all) || time.Now().Before(end); i++ {
 		f, victim := all[i%len(all)], e.victim()
 		e.load.Begin(f.name)
 		f.run(e.scene, victim)
 		e.load.Report("progress", e.load.Progress(5))
 		e.t.Logf("%v: %s of %s: %s", e.load.Elapsed().Round(time.Second), f.name, victim, e.load.Recent(load.Filter{}))
-		time.Sleep(e.rest)
+		rates = append(rates, e.traffic.measure("rest", e.rest))
 	}
+	e.traffic.requirePace(rates)
 }
 
 // forAll retries one function of each application until it succeeds.
@@ -100,6 +108,7 @@ func (e *endurance) finish() {
 	e.conclude(nil)
 	audit := func(a *application) func(*load.Worker) error { return a.audit }
 	e.forAll(e.load, audit)
+	e.audit()
 	e.checkCoverage()
 	e.backUp()
 	for _, n := range e.Nodes {
@@ -115,6 +124,7 @@ func (e *endurance) finish() {
 	l := load.New(e.t, restored)
 	l.Begin("restored")
 	e.forAll(l, audit)
+	l.Report(trafficGroup, e.traffic.keys.Check(e.Patience, restored.Nodes, "QUORUM"))
 }
 
 // checkCoverage fails a run without eviction, expiry or use of the tier.
