@@ -3,6 +3,7 @@ package verify
 import (
 	"cmp"
 	"context"
+	"encoding/binary"
 	"errors"
 	"fmt"
 	"slices"
@@ -18,11 +19,13 @@ import (
 	"github.com/rondokv/rondo/engine/object"
 )
 
+var errChecksum = fmt.Errorf("%w: checksum mismatch", pebble.ErrCorruption)
+
 // Table is a table whose blocks are checked one by one, as they are on the disk: without Pebble's cache.
 type Table struct {
 	f      vfs.File
 	r      *sstable.Reader
-	sum    block.ChecksumType
+	sum    block.Checksummer
 	room   []byte
 	fenced fencedFile // what r reads
 }
@@ -33,7 +36,7 @@ func OpenTable(fs vfs.FS, name string, o *pebble.Options) (*Table, error) {
 	if err != nil {
 		return nil, err
 	}
-	t := &Table{f: f, fenced: fencedFile{File: f}}
+	t := &Table{f: f, fenced: fencedFile{File: f, damaged: map[int64]bool{}}}
 	readable, err := sstable.NewSimpleReadable(&t.fenced)
 	if err == nil {
 		t.r, err = sstable.NewReader(context.Background(), readable, o.MakeReaderOptions())
@@ -42,7 +45,7 @@ func OpenTable(fs vfs.FS, name string, o *pebble.Options) (*Table, error) {
 		_ = f.Close() // it was only read
 		return nil, err
 	}
-	t.sum = t.r.BlockReader().ChecksumType()
+	t.sum.Init(t.r.BlockReader().ChecksumType())
 	return t, nil
 }
 
@@ -50,13 +53,20 @@ func OpenTable(fs vfs.FS, name string, o *pebble.Options) (*Table, error) {
 func (t *Table) Close() { _ = t.r.Close() } // it was only read
 
 // Check reads a block and compares it with its checksum.
+//
+// Pebble must not see a damaged block: it would search for a flipped bit with up to 327,680 checksums of the whole block.
 func (t *Table) Check(h block.Handle) error {
 	n := int(h.Length) + block.TrailerLen
 	t.room = slices.Grow(t.room[:0], n)[:n]
 	if _, err := t.f.ReadAt(t.room, int64(h.Offset)); err != nil {
 		return err
 	}
-	return block.ValidateChecksum(t.sum, t.room, h)
+	if t.sum.Checksum(t.room[:h.Length], t.room[h.Length]) != binary.LittleEndian.Uint32(t.room[h.Length+1:]) {
+		t.fenced.damaged[int64(h.Offset)] = true
+		return fmt.Errorf("block %d/%d: %w", h.Offset, h.Length, errChecksum)
+	}
+	delete(t.fenced.damaged, int64(h.Offset)) // a second download may be intact
+	return nil
 }
 
 // Blocks returns the blocks of the table's rows in their order, and all others. The table is read no further than its index.
