@@ -7,6 +7,8 @@ import (
 	"github.com/cockroachdb/pebble/v2"
 	"github.com/cockroachdb/pebble/v2/sstable/block"
 	"github.com/cockroachdb/pebble/v2/sstable/colblk"
+
+	"github.com/rondokv/rondo/engine/internal/blocksum"
 )
 
 // largestBlock limits the buffers. Larger blocks are left to Pebble, whose cache keeps the rows that are too large for the row cache.
@@ -24,6 +26,7 @@ type movableFile interface{ Remote() bool }
 // blockReader searches one block at a time.
 type blockReader struct {
 	stored, plain []byte
+	sum           block.Checksummer
 	decoder       colblk.DataBlockDecoder
 	rows          colblk.DataBlockIter
 	index         colblk.IndexIter
@@ -70,7 +73,8 @@ func (r *blockReader) search(f *file, h block.Handle, key []byte) (v version, ha
 
 // unpack checks and decompresses the block. It returns nil for a block that is damaged or too large.
 func (r *blockReader) unpack(f *file, h block.Handle, largest int) []byte {
-	if block.ValidateChecksum(f.checksum, r.stored, h) != nil {
+	r.sum.Init(f.checksum)
+	if !blocksum.Matches(&r.sum, r.stored) {
 		return nil
 	}
 	data, compression := r.stored[:h.Length], block.CompressionIndicator(r.stored[h.Length])

@@ -69,11 +69,9 @@ func (t *Table) rowAt(first, last []byte, position float64) (w object.Write, err
 }
 
 // fencedFile ends an iterator with its block. Pebble would read the next block to find the upper bound, which a storage tier takes for a scan.
-// It also keeps damaged blocks from Pebble: see Table.Check.
 type fencedFile struct {
 	vfs.File
-	fence   int64          // the offset of the block that is not read; 0: none
-	damaged map[int64]bool // by offset
+	fence int64 // the offset of the block that is not read; 0: none
 }
 
 var errFence = errors.New("verify: the sampled block has ended")
@@ -81,9 +79,6 @@ var errFence = errors.New("verify: the sampled block has ended")
 func (f *fencedFile) ReadAt(p []byte, offset int64) (int, error) {
 	if f.fence != 0 && offset == f.fence {
 		return 0, errFence
-	}
-	if f.damaged[offset] {
-		return 0, errChecksum
 	}
 	return f.File.ReadAt(p, offset)
 }

@@ -3,7 +3,6 @@ package verify
 import (
 	"cmp"
 	"context"
-	"encoding/binary"
 	"errors"
 	"fmt"
 	"slices"
@@ -16,6 +15,7 @@ import (
 	"github.com/cockroachdb/pebble/v2/sstable/rowblk"
 	"github.com/cockroachdb/pebble/v2/vfs"
 
+	"github.com/rondokv/rondo/engine/internal/blocksum"
 	"github.com/rondokv/rondo/engine/object"
 )
 
@@ -23,9 +23,8 @@ var errChecksum = fmt.Errorf("%w: checksum mismatch", pebble.ErrCorruption)
 
 // Table is a table whose blocks are checked one by one, as they are on the disk: without Pebble's cache.
 type Table struct {
-	f      vfs.File
+	f      blockFile
 	r      *sstable.Reader
-	sum    block.Checksummer
 	room   []byte
 	fenced fencedFile // what r reads
 }
@@ -36,7 +35,8 @@ func OpenTable(fs vfs.FS, name string, o *pebble.Options) (*Table, error) {
 	if err != nil {
 		return nil, err
 	}
-	t := &Table{f: f, fenced: fencedFile{File: f, damaged: map[int64]bool{}}}
+	t := &Table{f: blockFile{File: f}}
+	t.fenced.File = &t.f
 	readable, err := sstable.NewSimpleReadable(&t.fenced)
 	if err == nil {
 		t.r, err = sstable.NewReader(context.Background(), readable, o.MakeReaderOptions())
@@ -45,7 +45,7 @@ func OpenTable(fs vfs.FS, name string, o *pebble.Options) (*Table, error) {
 		_ = f.Close() // it was only read
 		return nil, err
 	}
-	t.sum.Init(t.r.BlockReader().ChecksumType())
+	t.f.sum.Init(t.r.BlockReader().ChecksumType())
 	return t, nil
 }
 
@@ -53,20 +53,25 @@ func OpenTable(fs vfs.FS, name string, o *pebble.Options) (*Table, error) {
 func (t *Table) Close() { _ = t.r.Close() } // it was only read
 
 // Check reads a block and compares it with its checksum.
-//
-// Pebble must not see a damaged block: it would search for a flipped bit with up to 327,680 checksums of the whole block.
 func (t *Table) Check(h block.Handle) error {
 	n := int(h.Length) + block.TrailerLen
 	t.room = slices.Grow(t.room[:0], n)[:n]
-	if _, err := t.f.ReadAt(t.room, int64(h.Offset)); err != nil {
-		return err
+	_, err := t.f.ReadAt(t.room, int64(h.Offset))
+	return err
+}
+
+// blockFile checks each block that is read. Once a table is open, every read is one block with its trailer.
+type blockFile struct {
+	vfs.File
+	sum block.Checksummer // has no type until the table is open
+}
+
+func (f *blockFile) ReadAt(p []byte, offset int64) (int, error) {
+	n, err := f.File.ReadAt(p, offset)
+	if err == nil && f.sum.Type != block.ChecksumTypeNone && !blocksum.Matches(&f.sum, p) {
+		return 0, fmt.Errorf("block %d/%d: %w", offset, n-block.TrailerLen, errChecksum)
 	}
-	if t.sum.Checksum(t.room[:h.Length], t.room[h.Length]) != binary.LittleEndian.Uint32(t.room[h.Length+1:]) {
-		t.fenced.damaged[int64(h.Offset)] = true
-		return fmt.Errorf("block %d/%d: %w", h.Offset, h.Length, errChecksum)
-	}
-	delete(t.fenced.damaged, int64(h.Offset)) // a second download may be intact
-	return nil
+	return n, err
 }
 
 // Blocks returns the blocks of the table's rows in their order, and all others. The table is read no further than its index.

@@ -36,11 +36,11 @@ func TestPebbleSeesNoDamagedBlock(t *testing.T) {
 	for _, want := range []error{errChecksum, nil} { // the second change undoes the first
 		stored.Data()[0] ^= 0xff
 		must(os.WriteFile(name, stored.Data(), 0o600))
-		if err := table.Check(blocks[0]); !errors.Is(err, want) || pebble.IsCorruptionError(err) != (want != nil) {
-			t.Errorf("Check: got %v, want %v", err, want)
-		}
 		if _, err := table.Nearest(key, false); !errors.Is(err, want) {
 			t.Errorf("Nearest: got %v, want %v", err, want)
+		}
+		if err := table.Check(blocks[0]); !errors.Is(err, want) || pebble.IsCorruptionError(err) != (want != nil) {
+			t.Errorf("Check: got %v, want %v", err, want)
 		}
 	}
 }
