@@ -10,7 +10,6 @@ import (
 	"github.com/cockroachdb/pebble/v2"
 
 	"github.com/rondokv/rondo/engine/object"
-	"github.com/rondokv/rondo/internal/tier"
 )
 
 // Rows in damaged blocks stop every compaction that meets them. On a ring of several nodes they can be had from others. So the owner of the store
@@ -105,11 +104,11 @@ func (s *Store) Quarantine(span object.Span) error {
 
 // Lose removes all rows of a span of the data space, which must not cut a key in two, from memory and from all tables, damaged blocks included. keep
 // are rows of databases in the span, which stay. Until Regain, rows of the span are quarantined. After an error they are, too, if Lost has the span;
-// Lose may be called again. REQUIRES: nobody writes in the span meanwhile.
+// Lose may be called again. Damaged pieces of long rows may be left to a scrub of the suspects. REQUIRES: nobody writes in the span meanwhile.
 func (s *Store) Lose(span object.Span, keep []object.Write) error {
 	s.losing.Lock()
 	defer s.losing.Unlock()
-	cuts, err := s.cutsFor(span)
+	pieces, err := s.prepareCut(span)
 	if err != nil {
 		return err
 	}
@@ -124,10 +123,11 @@ func (s *Store) Lose(span object.Span, keep []object.Write) error {
 		return err
 	}
 	defer poke(s.points.changed)
-	for _, cut := range cuts {
-		if err := s.tables.cutOut(cut); err != nil {
-			return err
-		}
+	if err := s.tables.cutOut(span); err != nil {
+		return err
+	}
+	if err := s.cutOutDeleted(pieces); err != nil {
+		return err
 	}
 	if len(keep) == 0 {
 		return nil
@@ -147,17 +147,21 @@ func (s *Store) dropDurably(span object.Span, ws []object.Write) error {
 	return nil
 }
 
-// cutsFor returns what is to be cut out to lose a span: itself, and the pieces of its long rows.
-func (s *Store) cutsFor(span object.Span) ([]object.Span, error) {
-	cuts, failed := []object.Span{span}, s.tables.cuttable(s.opts.FS, span)
+// prepareCut checks that a span can be cut out, and returns the pieces of its long rows. Damage next to pieces is no obstacle: see cutOutDeleted.
+func (s *Store) prepareCut(span object.Span) (all []object.Span, _ error) {
+	var edge *damagedEdgeError
+	failed := s.tables.cuttable(s.opts.FS, span)
+	if errors.As(failed, &edge) {
+		s.suspects.add(edge.table) // a scrub reports the damage, so that the caller can widen the span
+	}
 	err := s.eachLong(longKey(span.Lo), longKey(span.Hi), func(_ []byte, pieces object.Span) error {
-		// Pieces in a missing table are only deleted. A scrub cuts out that table once no row refers to it.
-		if err := s.tables.cuttable(s.opts.FS, pieces); !errors.Is(err, tier.ErrMissing) {
-			cuts, failed = append(cuts, pieces), cmp.Or(failed, err)
+		all = append(all, pieces)
+		if err := s.tables.cuttable(s.opts.FS, pieces); !errors.As(err, &edge) {
+			failed = cmp.Or(failed, err)
 		}
 		return nil
 	})
-	return cuts, errors.Join(failed, err)
+	return all, errors.Join(failed, err)
 }
 
 // Regain says that the rows of a span are complete again. It is durable once the Commit is.

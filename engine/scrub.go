@@ -311,6 +311,12 @@ func (u *suspects) forget(name string) {
 	delete(u.scrubbed, name)
 }
 
+// renew adds a table even if it was checked before.
+func (u *suspects) renew(name string) {
+	u.forget(name)
+	u.add(name)
+}
+
 // take returns the tables that are to be looked at.
 func (u *suspects) take() map[string]bool {
 	u.mu.Lock()

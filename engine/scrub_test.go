@@ -342,8 +342,11 @@ func TestLoseNextToDamage(t *testing.T) {
 			inside.Lo = key
 		}
 	}
-	if err := s.Lose(inside, nil); err == nil {
-		t.Fatal("cut in the middle of a damaged block")
+	if err := s.Lose(inside, nil); !errors.Is(err, object.ErrCorrupt) {
+		t.Fatalf("a cut in the middle of a damaged block: %v", err)
+	}
+	if len(s.Suspect()) == 0 {
+		t.Error("no scrub of the damaged table was requested")
 	}
 	if len(s.Lost()) != 0 {
 		t.Error("rows are lost that were not cut out")

@@ -149,8 +149,10 @@ func (ts *tableSet) cuttable(fs vfs.FS, span object.Span) error {
 			}
 			err := ts.readableAround(fs, t.name, part, span)
 			if errors.Is(err, tier.ErrMissing) { // a scrub reports all of the table, which can be cut out
-				ts.suspects.forget(ts.fs.PathBase(t.name))
-				ts.suspects.add(ts.fs.PathBase(t.name))
+				ts.suspects.renew(ts.fs.PathBase(t.name))
+			}
+			if errors.Is(err, tier.ErrMissing) || pebble.IsCorruptionError(err) || isMediaError(err) {
+				err = &damagedEdgeError{ts.fs.PathBase(t.name), err}
 			}
 			if err != nil {
 				return fmt.Errorf("engine: %s cannot be read next to the rows that are cut out: %w", t.name, err)
@@ -159,6 +161,15 @@ func (ts *tableSet) cuttable(fs vfs.FS, span object.Span) error {
 	}
 	return nil
 }
+
+// damagedEdgeError means that a cut would end in a damaged part of a table. A wider cut may succeed. It matches object.ErrCorrupt.
+type damagedEdgeError struct {
+	table string // without the directory
+	cause error
+}
+
+func (e *damagedEdgeError) Error() string   { return e.cause.Error() }
+func (e *damagedEdgeError) Unwrap() []error { return []error{object.ErrCorrupt, e.cause} }
 
 // readableAround reports an error when the rows cannot be read that a part of a table keeps next to a span.
 func (ts *tableSet) readableAround(fs vfs.FS, name string, part, span object.Span) (err error) {
