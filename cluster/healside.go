@@ -16,22 +16,33 @@ func isSide(span object.Span) bool {
 // healSide replaces damaged side rows, which needs no other node. It cuts out whole partitions of each space.
 func (h *healer) healSide(span object.Span) (done bool, err error) {
 	for space := byte(object.SpaceExpiry); space <= object.SpaceJournal; space++ {
-		first, end := len(h.partitions), 0
-		for i := range h.partitions {
-			if _, some := span.Clip(object.SideSpan(space, h.partitions.firstSlot(i), h.partitions.firstSlot(i+1))); some {
-				first, end = min(first, i), i+1
-			}
+		failed := h.cutPartitions(space, span)
+		if errors.Is(failed, object.ErrCorrupt) { // the cut would end in other damage, whose cut may in turn end in this damage
+			failed = h.cutPartitions(space, object.SideSpan(space, 0, object.SlotCount+1))
 		}
-		if heads, some := span.Clip(headsSpan()); some && space == object.SpaceExpiry {
-			err = errors.Join(err, h.cutHeads(heads, first))
-		} else if first < end {
-			err = errors.Join(err, h.cutSide(object.SideSpan(space, h.partitions.firstSlot(first), h.partitions.firstSlot(end)), h.partitions[first:end]))
-		}
+		err = errors.Join(err, failed)
 	}
 	if err == nil {
 		h.log.Warn("damaged counts, expiry entries or journal entries were dropped, and are rebuilt from the data")
 	}
 	return err == nil, err
+}
+
+// cutPartitions cuts out one space of the partitions that have rows in a span.
+func (h *healer) cutPartitions(space byte, span object.Span) error {
+	first, end := len(h.partitions), 0
+	for i := range h.partitions {
+		if _, some := span.Clip(object.SideSpan(space, h.partitions.firstSlot(i), h.partitions.firstSlot(i+1))); some {
+			first, end = min(first, i), i+1
+		}
+	}
+	if heads, some := span.Clip(headsSpan()); some && space == object.SpaceExpiry {
+		return h.cutHeads(heads, first)
+	}
+	if first >= end {
+		return nil
+	}
+	return h.cutSide(object.SideSpan(space, h.partitions.firstSlot(first), h.partitions.firstSlot(end)), h.partitions[first:end])
 }
 
 // headsSpan is where a store with a tier keeps the heads of expiring keys. Every partition writes there, and none relies on them.
