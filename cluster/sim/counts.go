@@ -135,7 +135,7 @@ func (n *node) elementDigests(key int) (d elementDigests) {
 	d.clear = k.Clear
 	for i := range k.Elements {
 		e := &k.Elements[i]
-		if left := e.Row.Under(d.clear); !left.IsZero() && !n.w.keys[key].removed(e) {
+		if left := e.Row.Under(d.clear); !left.IsZero() && !n.w.keys[key].removed(e.Sub, &left) {
 			d.above = hashOf(e.Sub, left.Stamp, d.above)
 		}
 		if k.Shows(&e.Row) {

@@ -396,7 +396,7 @@ func (n *node) canonical(key int) (rows []byte, digest uint64) {
 		rows = r.AppendRow(rows)
 	}
 	for i := range k.Elements {
-		if left := k.Elements[i].Row.Under(clear); !left.IsZero() && !n.w.keys[key].removed(&k.Elements[i]) {
+		if left := k.Elements[i].Row.Under(clear); !left.IsZero() && !n.w.keys[key].removed(k.Elements[i].Sub, &left) {
 			rows = left.AppendWireRow(append(rows, k.Elements[i].Sub...))
 		}
 	}

@@ -35,6 +35,13 @@ type rowVersion struct {
 	dead              bool
 }
 
+// elementVersion describes an element under the clear of its key. A removed counter keeps the totals that it has reset. It is a plain
+// tombstone once the clear covers these totals, even if a replica has not rewritten the row.
+func elementVersion(e *object.ElementRow, clear object.Stamp) rowVersion {
+	expires := e.Key != nil && e.Key.Expiry.At != 0
+	return rowVersion{latest: e.Stamp, dead: e.Tombstone || e.Under(clear).Tombstone || expires}
+}
+
 // has reports whether the rows include a write with this stamp, a later write, or a clear that covers it.
 func (r *replicaRows) has(key string, stamp object.Stamp) bool {
 	return !object.MaxOf(r.rows[key].latest, r.clear(key)).Before(stamp)
@@ -56,7 +63,7 @@ func (j *journals) read(n *node, p int) *replicaRows {
 		var v rowVersion
 		var canonical []byte
 		if len(at.Sub) > 0 && e.DecodeRow(row) == nil {
-			v, canonical = rowVersion{latest: e.Stamp, dead: e.Tombstone || e.Key != nil && e.Key.Expiry.At != 0}, e.AppendCanonical(nil)
+			v, canonical = elementVersion(&e, r.clear(string(key))), e.AppendCanonical(nil)
 		} else if k.DecodeRow(row) == nil {
 			k.StripLocal()
 			v, canonical = rowVersion{k.Version(), k.Tombstone, !k.Stored(r.databases[at.Ref.DB]) || k.Expiry.At != 0}, k.AppendCanonical(nil)

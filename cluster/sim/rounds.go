@@ -251,9 +251,9 @@ func (k *keyHistory) without(r *object.KeyRow) {
 	}
 }
 
-// removed reports whether an element is a tombstone that some replica has removed after a round.
-func (k *keyHistory) removed(e *object.ElementState) bool {
-	return e.Row.Tombstone && !k.removals[string(e.Sub)].Before(e.Row.Stamp)
+// removed reports whether an element is a tombstone that some replica has removed after a round. left is the element under its key's clear.
+func (k *keyHistory) removed(sub []byte, left *object.ElementRow) bool {
+	return left.Tombstone && !k.removals[string(sub)].Before(left.Stamp)
 }
 
 // checkForgotten checks that what was gone before an operation began does not show: more of I29, and I3 once more.
