@@ -3,6 +3,7 @@
 package chaos
 
 import (
+	"slices"
 	"testing"
 	"time"
 
@@ -55,7 +56,7 @@ func (tr *traffic) measure(phase string, length time.Duration) float64 {
 
 // requirePace fails a run whose load was too light. The rates are from the rests between the faults.
 func (tr *traffic) requirePace(rates []float64) {
-	got, want := medianSample(rates), float64(tr.pace.Limit())
+	got, want := slices.Sorted(slices.Values(rates))[len(rates)/2], float64(tr.pace.Limit())
 	tr.t.Logf("between the faults, the cluster served a median of %.0f commands a second; half of its capacity is %.0f", got, want)
 	if got < 0.8*want {
 		tr.t.Errorf("FAILED: want at least 80%% of that pace; the rates were %.0f", rates)
