@@ -143,6 +143,7 @@ func (n *Node) openParts(o *Options) {
 	if o.Sickness != nil {
 		v.Sickness = o.Sickness.Sickness
 	}
+	v.CommonLevel = commonLevel(n.links)
 	v.Switch(o.Ring)
 	n.view = v
 	n.ticker = ticker.New(v, len(n.partitions), n.partitions.dueAt)
@@ -251,7 +252,7 @@ func (n *Node) openPartitions(o *Options) {
 	}
 	opts.LinkWrite, opts.WeakWrite = n.receipts.trail.Link, n.removals.weakWrite
 	opts.Snapshot, opts.Sickness, opts.HeldDown = n.long.snapshot, n.view.Sickness, n.view.HeldDown
-	opts.Bundles = o.Bundles
+	opts.Bundles, opts.CommonLevel = o.Bundles, n.view.CommonLevel
 	opts.Peek, opts.SyncTransactions = n.store.Get, o.SyncTransactions
 	opts.HasRoom, opts.LargeStrings = o.HasRoom, newStringCache(o.LongRowVersion, o.LargeStringBytes, n.partitions.of)
 	opts.Disks, opts.AcceptDataLoss, opts.HintPacer = o.Disks, o.AcceptDataLoss, n.bandwidth

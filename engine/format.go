@@ -2,17 +2,19 @@ package engine
 
 import "cmp"
 
-// The formats of releases 0.3 and 0.4.
-const formatOf03, formatOf04 = 8, 11
+// The formats of releases 0.3, 0.4 and 0.5.
+const formatOf03, formatOf04, formatOf05 = 8, 11, 12
 
 // deferredFormat returns the format that a store with Options.DeferFormat keeps until its Format is raised: that of the oldest of these
-// releases that can open it. It returns 0 if neither can.
+// releases that can open it. It returns 0 if none can.
 func deferredFormat(found uint32) uint32 {
 	switch {
 	case found <= formatOf03:
 		return formatOf03
 	case found <= formatOf04:
 		return formatOf04
+	case found <= formatOf05:
+		return formatOf05
 	}
 	return 0
 }

@@ -51,7 +51,7 @@ func (u *upgrade) loadLevel(store Store, log *slog.Logger) error {
 
 // FeatureLevelOf returns the level that a node's store records for its cluster. It may be called while the node serves.
 //
-// A restore changes the node's id, so level 5 does not pass to a cluster that may run release 0.4.
+// A restore changes the node's id, so level 6 does not pass to a cluster that may run release 0.5.
 func FeatureLevelOf(store Store) (wire.FeatureLevel, error) {
 	b, err := store.LoadState(levelState)
 	if err != nil && !errors.Is(err, object.ErrCorrupt) {
@@ -66,7 +66,7 @@ func FeatureLevelOf(store Store) (wire.FeatureLevel, error) {
 	case level < wire.FeatureLevel4:
 		return 0, nil
 	case id != self:
-		return wire.FeatureLevel4, nil
+		return min(level, wire.FeatureLevel5), nil
 	}
 	return min(level, wire.OwnFeatureLevel), nil
 }

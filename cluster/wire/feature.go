@@ -19,6 +19,15 @@ const (
 	// FeatureLevel5 sends a copy of a forwarded write's messages and keyspace events through its client's node. It needs all members.
 	// A node of this level speaks at least level 4 from its start.
 	FeatureLevel5 FeatureLevel = 5
+	// FeatureLevel6 has the additions after release 0.5.
+	FeatureLevel6 FeatureLevel = 6
 	// OwnFeatureLevel is the level of this build.
-	OwnFeatureLevel = FeatureLevel5
+	OwnFeatureLevel = FeatureLevel6
 )
+
+// CommonLevel returns a level that every member of a cluster has. It never falls, and must not block. nil stands for OwnFeatureLevel.
+type CommonLevel func() FeatureLevel
+
+// AllHave reports whether this node may send and store the forms of a level. A node must read these forms in any case, because
+// another member may learn the level first.
+func (c CommonLevel) AllHave(level FeatureLevel) bool { return c == nil || c() >= level }

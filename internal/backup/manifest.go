@@ -20,8 +20,8 @@ import (
 
 const (
 	manifestName    = "BACKUP.json"
-	manifestVersion = 5 // 2: the rows are of store format 4. 3: of store format 8. 4 and 5: they may have the forms of that feature level
-	versionOf04     = 4 // the latest that release 0.4 reads
+	manifestVersion = 6 // 2: the rows are of store format 4. 3: of store format 8. From 4 on: they may have the forms of that feature level
+	versionOf05     = 5 // the latest that release 0.5 reads
 	rowsName        = "rows"
 )
 

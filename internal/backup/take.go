@@ -116,11 +116,11 @@ func (t *Taking) Take(ctx context.Context, store *engine.Store, copied func(*fou
 	return m, m.Write(dir)
 }
 
-// versionOf returns the manifest version of a store's finished copy. Members of release 0.4 must read the backups of an unfinished upgrade.
+// versionOf returns the manifest version of a store's finished copy. Members of release 0.5 must read the backups of an unfinished upgrade.
 func versionOf(store member.Store) (int, error) {
 	level, err := member.FeatureLevelOf(store)
-	if level < wire.FeatureLevel5 {
-		return versionOf04, err
+	if level < wire.FeatureLevel6 {
+		return versionOf05, err
 	}
 	return manifestVersion, err
 }

@@ -27,6 +27,8 @@ type Options struct {
 	Held func(object.NodeID) bool
 	// Sickness is dynamo.Options.Sickness.
 	Sickness func(object.NodeID) sickness.State
+	// CommonLevel gives the view its method AllHave.
+	wire.CommonLevel
 }
 
 // View is one node's view of its cluster.

@@ -122,6 +122,8 @@ type Options struct {
 	KeepReceipt func(*wire.Write)
 	// LinkWrite may set Previous in each plain write that this node has stamped, before it is sent; nil: no write has Previous.
 	LinkWrite func(*wire.Write)
+	// CommonLevel gives the options their method AllHave.
+	wire.CommonLevel
 	// AllUpgraded reports whether every member has wire.FeatureLevel5. It is object.Input.Upgraded. With nil, no string is detached and no
 	// write is an object.Fill.
 	AllUpgraded func() bool
