@@ -37,16 +37,15 @@
 // key, a new node waits 750 ms for the packet before it serves. A node without a key, or a node that no member reaches, serves until the
 // packet arrives.
 //
-// # Members of release 0.4
+// # Members of release 0.5
 //
-// A node announces only the level that it has recorded, although it never speaks a lower level than 4. Otherwise a 0.4 node would adopt
-// level 4, and would cut its links to running 0.3 members.
+// A node announces only the level that it has recorded, although it never speaks a lower level than 5. Otherwise a 0.5 node would adopt
+// level 5, and would cut its links to running 0.4 members.
 //
-// The refusal cannot keep a 0.4 member from finishing. That member takes the level from this node's hello, before this node reads the
-// welcome and hangs up. When it has seen all members, it records level 4, and the next attempt succeeds.
-// Founders of both releases link in this way, and so does a 0.4 member whose record was lost in a restore or by damage. A standalone 0.4
-// node records its level when it starts.
+// The refusal cannot keep a 0.5 member from finishing. That member takes the level from this node's hello, before this node reads the
+// welcome and hangs up. When it has seen all members, it records level 5, and the next attempt succeeds.
+// Founders of both releases link in this way, and so do restored members. A standalone 0.5 node records its level when it starts.
 //
-// A 0.4 node that waits for admission records no level, so it links only to 0.4 members. A conductor that runs 0.4 admits it, and it then
-// adopts the level. With an upgraded conductor, it waits until it is upgraded too.
+// A 0.5 node that waits for admission records no level. It links to the members that have recorded level 5, and adopts that level when
+// it is admitted.
 package member

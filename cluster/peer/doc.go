@@ -4,7 +4,7 @@
 // # Connections
 //
 // Each direction has its own connection. A node dials every peer for what it sends, requests and replies alike, and accepts what
-// peers dial. After the handshake the accepting side writes only progress reports: single zero bytes, beneath TLS, from level 5 on.
+// peers dial. After the handshake the accepting side writes only progress reports: single zero bytes, beneath TLS.
 //
 //	node 1                                                      node 2
 //	sender ──> queue ──> writer ──[ out: dialed by 1 ]──> reader ──> Handler.Receive
@@ -132,7 +132,4 @@
 //
 // A report is one byte against the direction of the connection that brought the messages. It bypasses TLS and takes no lock, because the
 // holder of a lock may wait for a processor for seconds. A forged report could only delay a failover.
-//
-// Release 0.4 accepts only the pong of its open ping, so it gets the pongs for its next 32 pings instead. That release sends no reports, so
-// each of its messages counts as a sign of life, for up to 7 seconds. An overloaded 0.4 node can still take its peers for down.
 package peer

@@ -93,13 +93,16 @@ func TestGreetingsOfEarlierReleases(t *testing.T) {
 		want     error
 	}{
 		{"0.3", 0, ErrTooOld},
-		{"0.4-without-record", 0, ErrUnfinished},
-		{"0.4-without-record", wire.FeatureLevel4, ErrUnfinished},
-		{"0.4-with-level-3", 0, ErrUnfinished},
-		{"0.4-finished", 0, nil},
-		{"0.4-finished", wire.FeatureLevel4, nil},
-		{"0.4-finished", wire.FeatureLevel5, errOutdated},
-		{"0.4-without-record", wire.FeatureLevel5, errOutdated},
+		{"0.4-finished", 0, ErrTooOld},
+		{"0.4-finished", wire.FeatureLevel4, ErrTooOld},
+		{"0.5-without-record", 0, ErrUnfinished},
+		{"0.5-with-level-4", wire.FeatureLevel4, ErrUnfinished},
+		{"0.5-without-record", wire.FeatureLevel5, nil},
+		{"0.5-with-level-4", wire.FeatureLevel5, nil},
+		{"0.5-finished", 0, nil},
+		{"0.5-finished", wire.FeatureLevel5, nil},
+		{"0.5-finished", wire.FeatureLevel6, errOutdated},
+		{"0.5-without-record", wire.FeatureLevel6, errOutdated},
 	} {
 		start := func(t *testing.T, own net.Listener, peer string) (*node, logLines) {
 			lines := make(logLines, 100)
@@ -110,7 +113,7 @@ func TestGreetingsOfEarlierReleases(t *testing.T) {
 		}
 		check := func(t *testing.T, n *node, lines logLines) {
 			if c.want == nil {
-				wantLevel(t, n, wire.FeatureLevel4)
+				wantLevel(t, n, wire.FeatureLevel5)
 				return
 			}
 			select {

@@ -3,7 +3,6 @@ package peer
 import (
 	"time"
 
-	"github.com/rondokv/rondo/cluster/wire"
 	"github.com/rondokv/rondo/engine/object"
 	"github.com/rondokv/rondo/engine/sys"
 )
@@ -39,7 +38,6 @@ func (k *link) check(now, late, lag time.Duration) (report func()) {
 		} else if now-max(k.in.heard, late) > limits.silence() {
 			in = k.in
 		}
-		k.creditMessagesLocked(now)
 	}
 	if k.up && k.broken != 0 && now-max(k.broken, late) > max(limits.remake(), k.links.ownDelay(now)) {
 		k.fallLocked("connection broken")
@@ -97,16 +95,6 @@ func (k *link) signLocked(now time.Duration) {
 	k.gaps.add(min(now-began, k.patienceLocked(began)), now) // a longer gap was this node's own delay
 }
 
-// creditMessagesLocked takes the messages of a 0.4 peer for signs that it works, since that release sends no progress reports. If such
-// a peer cannot hear this node, it closes its own connection.
-func (k *link) creditMessagesLocked(now time.Duration) {
-	received := k.received.Load()
-	if received != k.credited && k.in.level < wire.FeatureLevel5 {
-		k.signLocked(now)
-	}
-	k.credited = received
-}
-
 // busyFor is how long a link counts as busy after its last delay.
 const busyFor = 10 * time.Second
 
@@ -146,7 +134,6 @@ func (k *link) pingEarlyLocked() {
 func (k *link) pinged(h *half, n uint64) {
 	k.mu.Lock()
 	defer k.mu.Unlock()
-	h.pinged = n
 	switch {
 	case k.in != h, k.stuck():
 	case k.out == nil:

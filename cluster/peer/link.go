@@ -49,7 +49,6 @@ type link struct {
 
 	gaps     peak          // of the waits for a sign of the peer while a ping was open
 	reported time.Duration // when the last progress report came
-	credited uint64        // received, at the last check
 	busyAt   time.Duration // see Links.Busy
 
 	latency, leastLatency time.Duration // of pings: see LinkStats
@@ -82,12 +81,10 @@ type half struct {
 
 	// Of a connection in:
 	intake
-	pinged uint64 // the number of the last ping that was read
 
 	// Of a connection out:
-	turn      chan struct{} // holds an element during a write
-	pongAt    time.Duration // when a pong was queued that is not written yet; 0: there is none
-	answering bool          // see pongAheadLocked
+	turn   chan struct{} // holds an element during a write
+	pongAt time.Duration // when a pong was queued that is not written yet; 0: there is none
 }
 
 // ping is the last ping that was sent.

@@ -4,19 +4,14 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/rondokv/rondo/cluster/wire"
 	"github.com/rondokv/rondo/engine/sys"
 )
 
 // A ping waits behind all messages that were sent before it, and so does its pong. A node that is working through such a backlog sends
 // progress reports, which wait in no queue. It sends none if it receives nothing, or if its handler stands still.
 
-const (
-	// turnsPerStep is how often one step of the handler may wait for another goroutine, such as the holder of a lock or the log's writer.
-	turnsPerStep = 8
-	// pingsAhead is how many pings a 0.4 peer sends during a backlog of about six seconds.
-	pingsAhead = 32
-)
+// turnsPerStep is how often one step of the handler may wait for another goroutine, such as the holder of a lock or the log's writer.
+const turnsPerStep = 8
 
 // intake is what the reader of a connection in has done lately.
 type intake struct {
@@ -45,50 +40,20 @@ func (k *link) behind(in *half, now, lag time.Duration) bool {
 	return worked || now-in.workedAt < turnsPerStep*lag
 }
 
-// reportLocked returns a function that sends a progress report, or nil if none is due. The function may block.
+// reportLocked returns a function that sends a progress report, or nil if none is due.
 //
 // A report is one byte against the direction of the connection in, beneath TLS. So it needs no lock, whose holder might wait for a
 // processor. It does not show that the connection out works, so only a link that is up sends it.
 func (k *link) reportLocked(now time.Duration, behind bool) func() {
 	out, in := k.out, k.in
-	if out == nil || in == nil || k.stuck() {
+	if out == nil || in == nil || !k.up || k.stuck() {
 		return nil
 	}
 	pongWaits := out.pongAt != 0 && now-out.pongAt >= k.links.limits.tick()/2
-	switch {
-	case !behind && !pongWaits:
-		return nil
-	case in.level < wire.FeatureLevel5:
-		return k.pongAheadLocked()
-	case !k.up:
+	if !behind && !pongWaits {
 		return nil
 	}
 	return func() { sys.Offer(in.raw, 0) }
-}
-
-// pongAheadLocked is reportLocked for release 0.4, which accepts only the pong of its open ping. So it gets the pongs for all pings that may
-// be waiting in the backlog. They pass the queue.
-func (k *link) pongAheadLocked() func() {
-	out := k.out
-	if out.answering || k.in.pinged == 0 {
-		return nil
-	}
-	out.answering = true
-	var frames []byte
-	for ahead := range uint64(pingsAhead) {
-		frames = wire.AppendControl(frames, kindPong, beat(k.in.pinged+ahead))
-	}
-	return func() {
-		err := out.write(frames)
-		k.mu.Lock()
-		out.answering = false
-		k.counts.bytesOut += uint64(len(frames))
-		k.counts.writes++
-		k.mu.Unlock()
-		if err != nil {
-			k.loseOut(out)
-		}
-	}
 }
 
 // readReports takes the peer's progress reports from the connection out, until the connection ends.

@@ -5,23 +5,12 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
-
-	"github.com/rondokv/rondo/cluster/wire"
 )
 
 func (n *node) slowDown(takes time.Duration, hold chan struct{}) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	n.takes, n.hold = takes, hold
-}
-
-// meetAs makes the node take its only peer for a node of a level.
-func (n *node) meetAs(level wire.FeatureLevel) {
-	for _, k := range *n.links.links.Load() {
-		k.mu.Lock()
-		k.in.level = level
-		k.mu.Unlock()
-	}
 }
 
 // A ping waits behind 30 seconds of work, and one read alone takes seconds.
@@ -48,52 +37,6 @@ func TestBacklogIsNoFailure(t *testing.T) {
 			}
 		})
 	}
-}
-
-// Release 0.4 accepts only the pong of its open ping. So this test looks at nothing else.
-func TestBacklogAnswersThePingsOfRelease04(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		_, nodes := inMemory(t, 2, Limits{})
-		a, b := nodes[0], nodes[1]
-		b.meetAs(wire.FeatureLevel4)
-		b.slowDown(10*time.Millisecond, nil)
-		for i := range uint64(400) {
-			a.links.Send(2, request(i, 0, 100))
-		}
-		k := (*a.links.links.Load())[2]
-		for range 50 {
-			a.links.Send(2, request(0, 0, 100))
-			time.Sleep(100 * time.Millisecond)
-			k.mu.Lock()
-			if age := a.links.now() - k.ping.at; k.ping.open && age > a.links.limits.DownAfter/2 {
-				t.Errorf("ping %d is open for %v", k.ping.n, age)
-			}
-			k.mu.Unlock()
-		}
-		b.slowDown(0, nil)
-		time.Sleep(5 * time.Second)
-	})
-}
-
-// The peer reads nothing, and sends no reports.
-func TestMessagesOfRelease04AreSignsOfLife(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		_, nodes := inMemory(t, 2, Limits{})
-		a, b := nodes[0], nodes[1]
-		a.meetAs(wire.FeatureLevel4)
-		k := (*a.links.links.Load())[2]
-		k.mu.Lock()
-		k.ping = ping{n: 1 << 40, at: a.links.now(), open: true} // it is never answered
-		k.mu.Unlock()
-		for range 30 {
-			b.links.Send(1, request(0, 0, 100))
-			time.Sleep(100 * time.Millisecond)
-		}
-		if e := a.take(); e != "[]" {
-			t.Errorf("while messages come: %s", e)
-		}
-		within(t, time.Second, "down without messages", func() bool { return a.links.Stats()[0].Silences > 0 })
-	})
 }
 
 // The handler stops in the middle of a backlog, as it does when the disk hangs. Its node goes on sending.

@@ -14,12 +14,12 @@ const (
 	FeatureLevel2 FeatureLevel = 2
 	// FeatureLevel3 compares journals, audits ranges of rows, and moves partitions as sorted rows.
 	FeatureLevel3 FeatureLevel = 3
-	// FeatureLevel4 has the data types that Redis keeps in modules. It is the level of release 0.4, and the lowest that gets a link.
+	// FeatureLevel4 has the data types that Redis keeps in modules. It is the level of release 0.4.
 	FeatureLevel4 FeatureLevel = 4
 	// FeatureLevel5 sends a copy of a forwarded write's messages and keyspace events through its client's node. It needs all members.
-	// A node of this level speaks at least level 4 from its start.
+	// It is the level of release 0.5, and the lowest that gets a link.
 	FeatureLevel5 FeatureLevel = 5
-	// FeatureLevel6 has the additions after release 0.5.
+	// FeatureLevel6 has the additions after release 0.5. A node of this level speaks at least level 5 from its start.
 	FeatureLevel6 FeatureLevel = 6
 	// OwnFeatureLevel is the level of this build.
 	OwnFeatureLevel = FeatureLevel6
