@@ -20,9 +20,8 @@ import (
 
 // courier carries the multi-steps of this node's transactions, each on its coordinator's goroutine.
 type courier struct {
-	replica  slotStepper
-	upgraded func() bool // all members have wire.FeatureLevel5
-	idle     sync.Pool   // of *sentSteps
+	replica slotStepper
+	idle    sync.Pool // of *sentSteps
 
 	mu      sync.Mutex
 	last    uint64 // the ID of the latest message
@@ -53,18 +52,13 @@ const (
 
 func newCourier(ctx context.Context, n *Node) *courier {
 	return &courier{
-		replica: slotStepper{slotReader: &n.multiReads.replica, ticker: n.ticker, workers: worker.NewPool(ctx, &n.done)}, upgraded: n.pubsub.Upgraded,
+		replica: slotStepper{slotReader: &n.multiReads.replica, ticker: n.ticker, workers: worker.NewPool(ctx, &n.done)},
 		waiting: make(map[uint64]*sentSteps), drops: make(map[object.NodeID][]wire.SlotDrop),
 	}
 }
 
 // Ring implements span.Courier.
-func (c *courier) Ring() *ring.Ring {
-	if !c.upgraded() {
-		return nil
-	}
-	return c.replica.view.Ring()
-}
+func (c *courier) Ring() *ring.Ring { return c.replica.view.Ring() }
 
 // Healthy implements span.Courier.
 func (c *courier) Healthy(id object.NodeID) bool {

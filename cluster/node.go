@@ -264,13 +264,12 @@ func (n *Node) openPartitions(o *Options) {
 		opts.Lifetime = func(name []byte) int64 { return o.Lifetime(name).Milliseconds() }
 		opts.Limits.CacheGrace = dynamo.Time(o.CacheGrace)
 	}
-	opts.AllUpgraded = func() bool { return n.links == nobody{} || n.pubsub.Upgraded() }
 	if n.Tiered() {
 		opts.IsCold = func(key []byte) bool { return n.prefetcher.warmer.IsCold(key, &n.done) }
 	}
 	opts.PackedHead = n.prefetcher.warmer.PackedHead
 	if o.UseHeads != nil {
-		o.UseHeads(func(at int64) bool { return at <= n.NowMillis()+sweepSkew.Milliseconds() && opts.AllUpgraded() })
+		o.UseHeads(func(at int64) bool { return at <= n.NowMillis()+sweepSkew.Milliseconds() })
 	}
 	n.spans.opts = &opts
 	n.homes = newHomeDriver(&n.spans, n.parse, n.log)

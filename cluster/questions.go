@@ -30,7 +30,7 @@ func (n *Node) openQuestions(ctx context.Context, o *Options) {
 	n.asks.Handle(ask.Reachable, func(from object.NodeID, _ []byte) ([]byte, error) {
 		return []byte{byte(one(n.view.Reachable(from)))}, nil
 	})
-	n.receipts = newReceipts(n.id, n.clock, n.asks, n.timeout, n.pubsub.Upgraded)
+	n.receipts = newReceipts(n.id, n.clock, n.asks, n.timeout)
 	n.asks.HandleInline(ask.Receipt, n.receipts.answer)
 	n.asks.HandleInline(ask.Uses, func(_ object.NodeID, _ wire.Header, body []byte) { n.evictor.ReceiveUses(body) })
 	n.blockedClients = blockedClients{queues: waitlist.New(n.view, n.asks), keySecret: n.secret}

@@ -21,10 +21,10 @@ type receipts struct {
 	trail *trail.Trail
 }
 
-func newReceipts(self object.NodeID, clock *hlc.Clock, asks *ask.Exchange, timeout Time, upgraded func() bool) receipts {
+func newReceipts(self object.NodeID, clock *hlc.Clock, asks *ask.Exchange, timeout Time) receipts {
 	now := clock.Read()
 	return receipts{
-		self: self, clock: clock, asks: asks, log: receipt.NewLog(now, time.Duration(recovery.ReceiptLife*timeout)), trail: trail.New(now, upgraded),
+		self: self, clock: clock, asks: asks, log: receipt.NewLog(now, time.Duration(recovery.ReceiptLife*timeout)), trail: trail.New(now),
 	}
 }
 

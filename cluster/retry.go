@@ -42,7 +42,7 @@ type Repeat interface {
 // ContendedRepeat is a Repeat that can be decided although another write has come in between.
 type ContendedRepeat interface {
 	Repeat
-	// Cover says that no earlier run has a stamp above limit. It comes before the first try, and only if all members have feature level 5.
+	// Cover says that no earlier run has a stamp above limit. It comes before the first try.
 	Cover(limit object.HLC)
 	// Confirm decides an undecided repeat with the reply of the receipt.
 	Confirm()
@@ -105,7 +105,6 @@ func (n *Node) retryCall(c *Call) {
 		recovery.Call{Op: recoveredOp{op}, Slot: c.Slot, Atomic: c.Atomic, Deadline: c.Deadline, Epoch: c.epoch, Err: c.Err},
 		recovery.View{
 			Timeout: n.timeout, Time: n.Time, Clock: n.clock.Read, Ring: n.view.Ring, Alive: n.view.Reachable, Linked: n.links.Linked,
-			Upgraded: n.pubsub.Upgraded,
 		},
 	)
 	var latest error // of a step

@@ -20,11 +20,10 @@ type Survey struct {
 const surveyPatience = 100 * dynamo.Millisecond
 
 // Survey calls see for each key on which the replicas agree, with its index and a view of only that key. The view is valid during the call.
-// A survey never fails and waits for no lock, but it may skip any key. It skips all keys on a standalone node, at LINEAR, and if it has
-// Elements while a member lacks wire.FeatureLevel5.
+// A survey never fails and waits for no lock, but it may skip any key. It skips all keys on a standalone node, and at LINEAR.
 func (n *Node) Survey(s Survey, see func(key int, in *object.Input, v *object.View)) {
 	rs := n.multiReads
-	if !rs.usable() || s.Level.Level == LevelLinear || len(s.Elements) > 0 && !n.pubsub.Upgraded() {
+	if !rs.usable() || s.Level.Level == LevelLinear {
 		return
 	}
 	o := multiread.Options{Keys: s.Keys, Elements: s.Elements, Level: s.Level.Level, Primary: n.view.Primary, Patience: surveyPatience}

@@ -28,7 +28,7 @@ type Usage struct {
 	Overloaded   uint64 `json:"overloaded"`       // of those, refused by a full queue, even if a retry has succeeded
 	DiskRefused  uint64 `json:"no_room_refusals"` // writes, since the start
 
-	// BacklogMille is the share of the window in which commands had waited long for admission. Release 0.4 does not report it.
+	// BacklogMille is the share of the window in which commands had waited long for admission.
 	BacklogMille uint64 `json:"backlog_permille"`
 
 	Tier TierUsage `json:"tier,omitzero"`

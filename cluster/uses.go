@@ -19,7 +19,7 @@ func (c useCarrier) SendUses(to object.NodeID, message []byte) {
 	switch n := c.node; {
 	case to == n.id:
 		n.evictor.ReceiveUses(message)
-	case n.pubsub.Upgraded() && n.view.Reachable(to) && !n.links.Crowded(to):
+	case n.view.Reachable(to) && !n.links.Crowded(to):
 		n.asks.Send(to, 0, ask.Uses, message, 0)
 	}
 }

@@ -130,26 +130,17 @@ func TestEffectsOutliveThePrimaryAfterItsReply(t *testing.T) {
 	})
 }
 
-// Each node delivers one of an original and its copy. Beside an older member there are no copies.
+// Each node delivers one of an original and its copy.
 func TestCopiesAreNotDelivered(t *testing.T) {
-	for _, upgrading := range []bool{false, true} {
-		synctest.Test(t, func(t *testing.T) {
-			w, dial := newVirtualCluster(t, 3, 3)
-			w.upgrading.Store(upgrading)
-			w.notifyOf("EA")
-			c, eval := dial(0), "EVAL "+publishingScript+" 1 "+w.tagAt(2)
-			subscribers := []*client{dial(0).subscribeToAll(), dial(1).subscribeToAll(), dial(2).subscribeToAll()}
-			w.lose.Store(new(func(from, _ object.NodeID, m peerwire.Message) bool {
-				if notice, is := m.(*peerwire.Notice); is && upgrading && notice.What == 4 && notice.Body[0] > 1 {
-					t.Errorf("node %d has sent a message with the flags %d", from, notice.Body[0])
-				}
-				return false
-			}))
-			c.wantPipelined("OK; :1; :1; OK", "SELECT 1; "+eval+"; "+eval+"; SET "+w.tagAt(1)+" v")
-			<-time.After(5 * time.Second)
-			wantHeard(c, subscribers, "incrby news shard incrby news shard set")
-		})
-	}
+	synctest.Test(t, func(t *testing.T) {
+		w, dial := newVirtualCluster(t, 3, 3)
+		w.notifyOf("EA")
+		c, eval := dial(0), "EVAL "+publishingScript+" 1 "+w.tagAt(2)
+		subscribers := []*client{dial(0).subscribeToAll(), dial(1).subscribeToAll(), dial(2).subscribeToAll()}
+		c.wantPipelined("OK; :1; :1; OK", "SELECT 1; "+eval+"; "+eval+"; SET "+w.tagAt(1)+" v")
+		<-time.After(5 * time.Second)
+		wantHeard(c, subscribers, "incrby news shard incrby news shard set")
+	})
 }
 
 // The client's node is the primary, and does not learn that its write is committed.

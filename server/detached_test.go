@@ -188,17 +188,17 @@ func TestReplicasThatMissWritesOfLargeStrings(t *testing.T) {
 	})
 }
 
-func TestStringsStayWholeDuringAnUpgrade(t *testing.T) {
+func TestStringsStayWholeUntilLevel5IsRecorded(t *testing.T) {
 	t.Parallel()
 	onStringTown(t, 3, func(t *testing.T, s *stringTown) {
 		c := s.clients[0]
-		s.upgrading.Store(true)
+		s.unrecorded.Store(true)
 		c.want("OK", "SET", "k", largeString("a"))
-		for i, want := range []stringCopies{{written: 3, sent: 2}, {written: 3}, {}} {
+		for i, want := range []stringCopies{{written: 3}, {written: 3}, {}} {
 			if got := s.copies(func() { c.want(":1", "EXPIRE", "k", "500") }); got.written != want.written || got.sent != want.sent {
 				t.Errorf("EXPIRE %d: copies %+v, want %+v", i, got, want)
 			}
-			s.upgrading.Store(false)
+			s.unrecorded.Store(false)
 		}
 		wantString(c, largeString("a"), "GET", "k")
 	})

@@ -300,7 +300,7 @@ func (s *session) runOperation(t *step) {
 // scriptOptions describes the client to its scripts.
 func (s *session) scriptOptions() command.Options {
 	o := command.Options{Report: true, Monitored: s.srv.monitors.Active(), ClusterPort: s.port == clusterMode, ClusterMode: s.mode == clusterMode}
-	if t := s.exec.Topology; o.ClusterMode && s.srv.hub.Upgraded() {
+	if t := s.exec.Topology; o.ClusterMode {
 		o.Node = t.Members[t.SelfIndex].Node
 	}
 	if !s.login.Unrestricted() {

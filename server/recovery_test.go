@@ -296,20 +296,6 @@ func TestSeenOverwriteIsNotRepeated(t *testing.T) {
 	f.c.want("nil", "GET", "k")
 }
 
-// Until all members are upgraded, a repeat passes over another write only if it changes nothing.
-func TestSharedOverwritesDuringAnUpgrade(t *testing.T) {
-	t.Parallel()
-	for between, want := range map[string]string{"1": "OK", "2": "-TIMEOUT unknown, acks 0 of 1"} {
-		t.Run(between, func(t *testing.T) {
-			t.Parallel()
-			f := newFailover(t, 1)
-			f.upgrading.Store(true)
-			f.dies(deaths[0], func() { f.other.want("OK", "SET", "k", between) }, "SET k 1")
-			f.c.next(want)
-		})
-	}
-}
-
 // The primary loses the replies to a write and to its repeat, and is never found dead.
 func TestLostRepeatIsRecovered(t *testing.T) {
 	if testing.Short() {

@@ -43,7 +43,6 @@ func (s *Server) scriptServices() command.Services {
 		Pool:       new(sync.Pool),
 		SkipClock:  skipClock,
 		TracksUses: s.node.Evictor().Tracking,
-		Upgraded:   s.node.PubSub().Upgraded,
 		Publish: func(shard bool, channel, payload []byte) {
 			s.hub.Publish(&pubsub.Message{Topic: topic(shard), Name: channel, Payload: payload})
 		},

@@ -121,7 +121,7 @@ func New(o Options) (*Server, error) {
 	s.executors = executor.NewShared(executor.Options{
 		Node: o.Node, Layout: o.Layout, Hints: o.Scripts.Habits(), Events: s.events, Gate: s.gate,
 		HasRoom: o.HasRoom, StoreError: o.StoreError, Now: s.conns.Now, Totals: &s.totals, Levels: &s.levels, Log: o.Logger,
-		StoodStill: o.Node.StoodStill, Spanner: o.Spanner.forExecutors(), DatesAbsence: o.Node.PubSub().Upgraded,
+		StoodStill: o.Node.StoodStill, Spanner: o.Spanner.forExecutors(),
 	})
 	s.info = info.New(s.infoSources())
 	s.openUsers()

@@ -30,11 +30,5 @@ func TestSpanRunsByMultiSteps(t *testing.T) {
 		run() // it takes the ballots
 		reads := 2 * nodes
 		w.wantCost(t, reads, 0, run, peerwire.KindWrite, peerwire.KindAccept)
-
-		w.upgrading.Store(true)
-		eventually(t, "a cluster that is being upgraded gets no multi-step", func() bool {
-			_, sent := w.costOf(run, peerwire.KindMultiStep)
-			return sent == 0
-		})
 	}
 }

@@ -162,7 +162,7 @@ func (b *blockingRead) retry(due []int) bool {
 // sieve returns a sieve for one try; nil if the try must read all streams.
 func (b *blockingRead) sieve() *streamSieve {
 	sieve, ok := newKeySieve(b.s, b.keys, b.e.write)
-	if !ok || !b.wide || !b.s.srv.hub.Upgraded() {
+	if !ok || !b.wide {
 		return nil
 	}
 	if b.heads == nil {

@@ -159,28 +159,23 @@ func TestSurveyKeepsReplies(t *testing.T) {
 	})
 }
 
-// Reads of many streams work below QUORUM, without a node, without replies to surveys, and beside nodes that cannot read their elements.
+// Reads of many streams work below QUORUM, without a node, and without replies to surveys.
 func TestReadsOfManyStreamsInTrouble(t *testing.T) {
 	for name, trouble := range map[string]func(w *town, reader *client){
-		"weak":    func(_ *town, reader *client) { reader.want("OK", "CONSISTENCY", "ONE") },
-		"down":    func(w *town, _ *client) { w.kill(2, 2) },
-		"upgrade": func(w *town, _ *client) { w.upgrading.Store(true) },
+		"weak": func(_ *town, reader *client) { reader.want("OK", "CONSISTENCY", "ONE") },
+		"down": func(w *town, _ *client) { w.kill(2, 2) },
 		"refused": func(w *town, _ *client) {
 			w.refuse.Store(new(func(_ object.NodeID, m peerwire.Message) bool { return m.Kind() == peerwire.KindMultiRead }))
 		},
 	} {
 		inRooms(t, name, 3, func(t *testing.T, w *town, reader, writer *client) {
 			trouble(w, reader)
-			before := w.sent[peerwire.KindMultiRead].Load()
 			for i, id := range []string{">", "$"} {
 				reader.sendAll(readRooms(id))
 				<-time.After(1500 * time.Millisecond)
 				room := roomAt(w, 3)
 				writer.do("XADD", room, fmt.Sprint(2+i), "f", "v")
 				reader.next("[" + oneEntry(room, fmt.Sprint(2+i, "-0")) + "]")
-			}
-			if w.upgrading.Load() && w.sent[peerwire.KindMultiRead].Load() > before {
-				t.Error("an older node got a survey of streams")
 			}
 		})
 	}

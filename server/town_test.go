@@ -43,8 +43,8 @@ type town struct {
 	held    atomic.Uint64           // id of a node that the others do not use, though all hear all; 0: none
 	// conflicts are the monitors of the nodes, with the keyspace "cart:".
 	conflicts []*conflict.Monitor
-	// upgrading says that some node may run release 0.4.
-	upgrading atomic.Bool
+	// upgrading says that some node may run release 0.5, and unrecorded that the nodes have recorded no feature level.
+	upgrading, unrecorded atomic.Bool
 	// short says that no node has memory for a large operation.
 	short atomic.Bool
 	// meter counts the work of all stores.
@@ -100,8 +100,11 @@ func (s street) Linked(to object.NodeID) bool {
 }
 
 func (s street) CommonLevel() peerwire.FeatureLevel {
-	if s.town.upgrading.Load() {
-		return peerwire.FeatureLevel4
+	switch {
+	case s.town.unrecorded.Load():
+		return peerwire.FeatureLevel0
+	case s.town.upgrading.Load():
+		return peerwire.FeatureLevel5
 	}
 	return peerwire.OwnFeatureLevel
 }

@@ -102,7 +102,7 @@ func wrongCounters(w *town, keys [][]string) (wrong []string) {
 	return wrong
 }
 
-// Uses travel only if the policy tracks them, and all members know the message.
+// Uses travel only if the policy tracks them.
 func TestUsesAreSentOnlyWhenNeeded(t *testing.T) {
 	t.Parallel()
 	w := newPatientTown(t, 3, 3)
@@ -117,11 +117,9 @@ func TestUsesAreSentOnlyWhenNeeded(t *testing.T) {
 	c := s.dial(s.forward)
 	c.want("OK", "SET", "k", "v")
 	for _, tc := range []struct {
-		policy    string
-		upgrading bool
-		messages  int
-	}{{"allkeys-random", false, 0}, {"allkeys-lru", true, 0}, {"allkeys-lru", false, 2}} {
-		w.upgrading.Store(tc.upgrading)
+		policy   string
+		messages int
+	}{{"allkeys-random", 0}, {"allkeys-lru", 2}} {
 		s.bind(evict.Limit{Policy: tc.policy, Bytes: 1 << 30})
 		c.want(`"v"`, "GET", "k")
 		s.srv.node.Evictor().FlushUses()

@@ -87,7 +87,6 @@ const (
 	// Clients: JSON with a CLIENT LIST, KILL or UNBLOCK -> JSON with a page of its result on the Sentinel data port; nothing if there is none
 	Clients Question = nested | 70
 	// Vitals: probe the tier u8 -> full u8 | sync in ns u64 | log write in ns u64 | lag in ns u64 | sickness.Tier u8
-	// Release 0.4 omits and ignores both bytes about the tier.
 	Vitals Question = nested | 80
 	// Behind: -> u8, 1 if the asked node knows of writes that the asking node has missed
 	Behind Question = nested | 81
@@ -105,7 +104,7 @@ const (
 	WaitYield Question = nested | 121
 	// WaitRest: the ID u64 of a Wait whose waiter was woken and has found nothing. It gets no answer.
 	WaitRest Question = nested | 122
-	// Uses: u64*, the uses of keys that package evict defines. It gets no answer, and needs feature level 5.
+	// Uses: u64*, the uses of keys that package evict defines. It gets no answer.
 	Uses Question = nested | 124
 	// Catalog: a message of package catalog -> its answer, which is never empty
 	Catalog Question = nested | 128

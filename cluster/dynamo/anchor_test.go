@@ -24,9 +24,6 @@ func TestEntriesTravelWithTheirWriterRow(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			for _, n := range s.nodes {
-				n.p.en.Opts.AllUpgraded = func() bool { return true }
-			}
 			mustRun(t, s, "quiet", "throttled a", "split a | b c d")
 			for range 1200 {
 				mustRun(t, s, "a: XADD s ONE")

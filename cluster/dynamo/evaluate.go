@@ -68,8 +68,8 @@ func (co *coordinator) evaluate(r *request.Call, reads *object.ReadSet) (object.
 // applyOptions gives the node's options to the next evaluation of a request.
 func applyOptions(r *request.Call, o *Options) {
 	x := &r.Exec
-	x.In.Upgraded, x.In.Frequency, x.In.Secret = o.AllUpgraded, o.Frequency, &o.Secret
-	x.In.MayPage, x.MayFill = o.MayPage, o.AllUpgraded
+	x.In.Frequency, x.In.Secret = o.Frequency, &o.Secret
+	x.In.MayPage, x.MayFill = o.MayPage, fillAllowed
 	r.LimitMemory(o.HasRoom)
 }
 
@@ -84,8 +84,10 @@ func mayFill(r *request.Call, en *local.Env, reads *object.ReadSet) func() bool 
 	if !en.Alone && (reads.Blind || r.WriteLevel.Sloppy || r.WriteLevel.Level == quorum.Any) {
 		return nil
 	}
-	return en.Opts.AllUpgraded
+	return fillAllowed
 }
+
+func fillAllowed() bool { return true }
 
 // disown keeps a write from taking a number that an entry has taken whose rows this node may lack. The write continues no total and no actor
 // from before. A weak write does not gather such rows, so it is a stream's second writer until every replica has them.
@@ -203,7 +205,7 @@ func leavesAtColdKey(r *request.Call, en *local.Env) bool {
 	if r.Write {
 		level = r.WriteLevel
 	}
-	return en.Opts.IsCold != nil && !en.Single && request.IsStrictMajority(level, en.Place.Most()) && en.Opts.AllUpgraded()
+	return en.Opts.IsCold != nil && !en.Single && request.IsStrictMajority(level, en.Place.Most())
 }
 
 // addsColdKey reports whether a load would add a key in the storage tier to the view.

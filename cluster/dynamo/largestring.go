@@ -15,7 +15,7 @@ import (
 
 // mayOmitString reports whether a row has a large string, and no other field that would mislead a replica without that string.
 func mayOmitString(o *Options, r *object.KeyRow) bool {
-	return r.Value.Len() > o.Limits.StringBytes && len(r.Totals)+len(r.Seen) == 0 && r.Siblings == nil && o.AllUpgraded != nil && o.AllUpgraded()
+	return r.Value.Len() > o.Limits.StringBytes && len(r.Totals)+len(r.Seen) == 0 && r.Siblings == nil
 }
 
 // largeStrings returns the large strings with which a gather begins; nil if there are none.

@@ -13,7 +13,7 @@
 //	2 again    nothing: the receiver shall send its whole list
 //	3 heard    u64: the latest number that has arrived
 //	4 message  flags u8 | topic u8 | uvarint length | name | [id u64] | payload to the end
-//	           flags: 1 a keyspace event; from feature level 5 on: 2 it has an id, 4 a Spare, 8 a Substitute
+//	           flags: 1 a keyspace event, 2 it has an id, 4 a Spare, 8 a Substitute
 //	5 piece    flags u8 | the next bytes of a long message
 //	           flags: 1 the message begins, 2 it ends
 //

@@ -37,7 +37,7 @@ type Message struct {
 	Topic         Topic // Channel or Shard
 	Event         bool
 	Name, Payload []byte
-	// ID is the same for an original and its copy; 0 if there is no copy. REQUIRES: Exchange.Upgraded, unless it is 0.
+	// ID is the same for an original and its copy; 0 if there is no copy.
 	ID   uint64
 	Copy Copy
 }
@@ -122,12 +122,6 @@ func New(o Options) *Exchange {
 
 // Attend sets the user. Messages that arrive before are lost.
 func (x *Exchange) Attend(u User) { x.user.Store(&u) }
-
-// Upgraded reports whether every member has wire.FeatureLevel5. It is false unless the links are Leveled.
-func (x *Exchange) Upgraded() bool {
-	links, ok := x.o.Links.(Leveled)
-	return ok && links.CommonLevel() >= wire.FeatureLevel5
-}
 
 // Lost returns how many messages were not sent to a node that has subscribers for them.
 func (x *Exchange) Lost() int64 { return x.lost.Load() }

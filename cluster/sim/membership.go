@@ -87,7 +87,7 @@ func (n *node) makeParts(d *ring.Document) {
 	n.works = make([]ring.Epoch, r.Partitions())
 	n.transfers = make([]transfer, r.Partitions())
 	opts := dynamo.Options{ID: n.id, Inc: n.inc, Secret: w.secret, Limits: w.plan.limits, Founds: n.life == 1 && d.Epoch == 1, Elements: elementcache.New(elementBytes)}
-	opts.Checkpoints, opts.KeepsSiblings, opts.AllUpgraded = &n.guard, keepsSiblings, upgraded
+	opts.Checkpoints, opts.KeepsSiblings = &n.guard, keepsSiblings
 	opts.Sickness, opts.HeldDown = n.sickness.of, n.holdsDown
 	n.useRegister(&opts)
 	if w.tier == nil && n.index%2 == 0 { // a head would save a read that may fail

@@ -8,7 +8,7 @@ import (
 	"github.com/rondokv/rondo/engine/object"
 )
 
-// Two in three transactions over several slots may use multi-steps. The others run as in a cluster that is being upgraded.
+// Two in three transactions over several slots may use multi-steps. The others take the slow path, to which multi-steps fall back.
 
 var _ span.Courier = (*task)(nil)
 

@@ -23,9 +23,6 @@ type recoverer struct {
 
 const keepReceipts = 10 * time.Second
 
-// upgraded says that all members have feature level 5.
-func upgraded() bool { return true }
-
 // needsRecovery reports whether a call that has ended is recovered. A recovery run recovers all that a real node does. Other runs recover
 // only transactions, and leave a quarter of them open for the checks of unknown outcomes.
 func (c *call) needsRecovery() bool {
@@ -49,9 +46,8 @@ func (r *recoverer) drive() error {
 		recovery.Call{Op: r.op, Slot: c.Slot, Atomic: c.Atomic, Deadline: c.Deadline, Epoch: c.rec.epoch, Err: c.Err},
 		recovery.View{
 			Timeout: r.timeout, Time: n.time, Clock: n.Now, Alive: n.Alive,
-			Ring:     func() *ring.Ring { return w.ringOf(n.target) },
-			Linked:   func(id object.NodeID) bool { return n.linked(w.nodeOf(id)) },
-			Upgraded: upgraded,
+			Ring:   func() *ring.Ring { return w.ringOf(n.target) },
+			Linked: func(id object.NodeID) bool { return n.linked(w.nodeOf(id)) },
 		},
 	)
 	for s := range m.Steps {

@@ -25,7 +25,6 @@
 //
 // A Lock uses multi-steps if all of these conditions hold:
 //
-//   - All members have feature level 5.
 //   - The transaction is in its first attempt, and reads at QUORUM or LINEAR.
 //   - The Lock is the first in each of its slots, and does not include the home slot of a batch on hot keys.
 //   - Each slot has two or three healthy replicas, one of them in the coordinator's datacenter, and is not moving.

@@ -114,18 +114,6 @@ func wantsOf(reads *object.ReadSet, from int) []want {
 	return wants
 }
 
-// refsFor returns asked in a form that every member understands.
-func (w *want) refsFor(o *dynamo.Options) (refs []byte) {
-	if !slices.ContainsFunc(w.elements, func(e object.ElementRef) bool { return e.Bulk }) || o.AllUpgraded != nil && o.AllUpgraded() {
-		return w.asked
-	}
-	for _, e := range w.elements {
-		e.Bulk = false
-		refs = object.AppendRef(refs, &e)
-	}
-	return refs
-}
-
 // serves reports whether a loan, which may be nil, has all that is wanted.
 func (l *loan) serves(w *want) bool {
 	if l == nil || w.text && l.lacksString() {
@@ -255,7 +243,7 @@ func (ls *loans) ask(calls []*Call, w *want) []*Call {
 	p, calls := ls.partOf(calls, ls.t.SlotOf(w.ref))
 	// The partition may keep the step after the client's arguments are used again.
 	ref := object.KeyRef{DB: w.ref.DB, Name: bytes.Clone(w.ref.Name)}
-	refs := w.refsFor(ls.t.Options)
+	refs := w.asked
 	if w.ends && ls.ends != nil {
 		refs = slices.Concat(refs, ls.ends)
 	}

@@ -22,7 +22,7 @@ import (
 
 // Courier is a Host that carries multi-steps. With any other Host, all steps are Calls.
 type Courier interface {
-	// Ring returns the ring in force; nil until all members have wire.FeatureLevel5.
+	// Ring returns the ring in force; nil turns multi-steps off.
 	Ring() *ring.Ring
 	// Healthy reports whether a node, which may be this one, is reachable and neither sick nor overloaded.
 	Healthy(object.NodeID) bool

@@ -76,7 +76,7 @@ groups:
       manual: docs/consistency.md#errors
 
   - alert: RondoOverloaded
-    # The median ignores a short burst. OVERLOADED follows a wait of a minute, and a node of release 0.4 answers it without a wait.
+    # The median ignores a short burst. OVERLOADED follows a wait of a minute.
     expr: >
       max by (job) (quantile_over_time(0.5, rondo_admission_wait_seconds[5m])) > 0.1
       or sum by (job) (rate(rondo_operations_overloaded_total[5m])) > 0

@@ -32,7 +32,9 @@ type Input struct {
 	Frequency func(key KeyRef) (counter int, counted bool)
 	// MayPage reports whether every node can read a string that is stored as pages; nil: all can.
 	MayPage func() bool
-	// Upgraded reports whether every member can read the row forms of feature level 5; nil: all can.
+	// Upgraded is ignored.
+	//
+	// Deprecated: Every member can read the row forms of feature level 5.
 	Upgraded func() bool
 	// Lifetime returns after how many ms a key expires that is written without an expiry; 0: never. The node applies it after the evaluation,
 	// so only a batch needs it, between its members. It may be nil.

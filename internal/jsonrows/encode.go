@@ -11,7 +11,7 @@ import (
 
 // Layout says how a write stores new values. Readers do not need it.
 type Layout struct {
-	// PartBytes is the usual size of a bucket or a chunk. With 0, each member gets a row and each array is one row, as release 0.4 needs.
+	// PartBytes is the usual size of a bucket or a chunk. With 0, each member gets a row and each array is one row, as in the data of release 0.4.
 	PartBytes int
 	// ID tells the heads of this write from the heads of other writes.
 	ID uint64
@@ -22,9 +22,6 @@ const partBytes = 2 << 10
 
 // LayoutOf returns the layout for a command.
 func LayoutOf(in *object.Input) Layout {
-	if in.Upgraded != nil && !in.Upgraded() {
-		return Layout{}
-	}
 	return Layout{PartBytes: partBytes, ID: in.Rand ^ uint64(in.Stamp.HLC)}
 }
 

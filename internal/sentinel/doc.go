@@ -22,9 +22,9 @@
 //
 // Nodes of one datacenter exchange their pins and health after each change, and before their first answer.
 //
-// A node's report has the address of its replica port. Nodes of 0.4 ignore that field, and are not listed.
+// A node's report has the address of its replica port.
 //
 // The data port sends CLIENT LIST, KILL and UNBLOCK to all reachable nodes, as the question Clients. Each node applies the filter to its
-// own data port, and answers in pages of 256 KB, each within a second. A node of 0.4 gives an empty answer to that question. Each node adds
+// own data port, and answers in pages of 256 KB, each within a second. Each node adds
 // a random number to the ids of these clients, so an id names one connection in the cluster without any agreement.
 package sentinel

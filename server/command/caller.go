@@ -54,9 +54,12 @@ type Services struct {
 	SkipClock func(present object.HLC, n int) object.HLC
 	// Busy is called again and again while scripts keep keys for long, so that other operations do not time out. It must not wait, and may be nil.
 	Busy func()
-	// TracksUses reports whether a Report must have the keys that its script uses, and Upgraded whether all members have feature level 5.
-	// Both are nil if uses are never tracked.
-	TracksUses, Upgraded func() bool
+	// TracksUses reports whether a Report must have the keys that its script uses. It is nil if uses are never tracked.
+	TracksUses func() bool
+	// Upgraded is ignored.
+	//
+	// Deprecated: Every member has feature level 5.
+	Upgraded func() bool
 	// Tiered says that the node has a storage tier. The clock of a script then stops while it loads rows.
 	Tiered bool
 	// Pool may be nil.
@@ -265,7 +268,6 @@ func (c *Caller) onKeys(row *Command, args [][]byte) resp.Value {
 	if s := c.opt.Services; s != nil && s.TracksUses != nil && s.TracksUses() {
 		f := Finished{Facts: row.Facts, Hits: row.Hits, Use: row.Use, DB: c.db, Args: args, Op: op, Reply: reply}
 		f.EachUse(c.report.uses.add)
-		c.report.sendsUses = c.report.sendsUses || s.Upgraded()
 	}
 	return reply
 }

@@ -50,11 +50,10 @@ func (d *jsonDocument) store(in *object.Input, m *object.Mutation, key int, k *o
 	return documentError(err)
 }
 
-// compactJSON returns a text that is stored whole as a raw value. It reports false if the text has to be parsed. An unpacked text always
-// is, because its rows take as much memory as the parsed value.
-func compactJSON(text []byte, layout jsonrows.Layout, m *object.Mutation) (jsonvalue.Value, bool) {
+// compactJSON returns a text that is stored whole as a raw value. It reports false if the text has to be parsed.
+func compactJSON(text []byte, m *object.Mutation) (jsonvalue.Value, bool) {
 	const copies = 3 // that packing makes of the text
-	if !layout.Packs() || !m.Fits(len(text)) || !m.Budget.Take(jsonvalue.CompactSize(text)+copies*len(text)) {
+	if !m.Fits(len(text)) || !m.Budget.Take(jsonvalue.CompactSize(text)+copies*len(text)) {
 		return jsonvalue.Value{}, false
 	}
 	return jsonvalue.Compact(text)

@@ -52,7 +52,7 @@ func (w jsonWrite) eval(r *jsonRun, path jsonpath.Path) resp.Value {
 // value reads the argument. A value that is stored whole need not be parsed.
 func (w jsonWrite) value(r *jsonRun, path jsonpath.Path) jsonArgument {
 	if !w.merge && !w.shared && w.fpha == nil && onlyNames(path) {
-		if v, ok := compactJSON(w.text, jsonrows.LayoutOf(r.in), r.m); ok {
+		if v, ok := compactJSON(w.text, r.m); ok {
 			return jsonArgument{Value: v, bytes: len(v.Text)}
 		}
 	}

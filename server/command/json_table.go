@@ -50,7 +50,7 @@ func (jsonType) excerpt(int) Excerpt { return Excerpt{Command: "JSON.GET", Scans
 
 func splitDocument(text []byte, in *object.Input, m *object.Mutation) ([]jsonrows.Row, error) {
 	layout := jsonrows.LayoutOf(in)
-	if root, ok := compactJSON(text, layout, m); ok {
+	if root, ok := compactJSON(text, m); ok {
 		return jsonrows.Split(&root, layout)
 	}
 	if !m.Fits(jsonvalue.ParsedSize(text)) {

@@ -21,7 +21,7 @@ type FirstRun struct {
 	First, Last object.HLC
 	Reply       resp.Value
 
-	// Limit is at least its last stamp. It may be 0, and must be 0 unless all members have wire.FeatureLevel5.
+	// Limit is at least its last stamp. It may be 0.
 	Limit object.HLC
 	// Excuse is the result of Undecided for an earlier try, if the replicas have said since then that nobody has seen the first run; else 0.
 	// REQUIRES: Limit is set.

@@ -21,7 +21,6 @@ type Report struct {
 	Overflow bool
 
 	uses       useRecorder
-	sendsUses  bool // every node can read them
 	shownBytes int
 	lastError  string
 	room       [4]CallCount
@@ -148,7 +147,7 @@ func (p *Program) reports() (all []*Report) {
 //	reply   = 0 u8 | compact form of [ the reply, report ... ]
 //	report  = [ [ name, calls, failed, rejected ... ], [ code, count ... ], hits, misses, overflow, [ [ db, argument ... ] ... ], denial ..., uses ]
 //	denial  = [ reason, object, count ]
-//	uses    = the bytes of a useList; absent if it is empty, and below feature level 5
+//	uses    = the bytes of a useList; absent if it is empty
 //
 // No compact form begins with 0, so a plain reply can be told from it. A 0 with nothing behind it says that a program with
 // Options.Spans has touched another slot, and has changed nothing. No script can make that reply.
@@ -218,7 +217,7 @@ func (r *Report) value() resp.Value {
 	for _, d := range r.Denied {
 		fields = append(fields, resp.Array(resp.Int(int64(d.Reason)), resp.BulkString(d.Object), resp.Int(d.Count)))
 	}
-	if r.sendsUses && len(r.uses.list) > 0 {
+	if len(r.uses.list) > 0 {
 		fields = append(fields, resp.Bulk(r.uses.list))
 	}
 	return resp.Array(fields...)
@@ -248,7 +247,7 @@ func (r *Report) take(fields []resp.Value) {
 	}
 	for _, field := range fields[6:] {
 		if field.Kind == resp.KindBulk {
-			r.uses.list, r.sendsUses = useList(field.Str), true
+			r.uses.list = useList(field.Str)
 		}
 		if d := field.Elems; len(d) == 3 && d[0].Int > int64(rights.Allowed) && d[0].Int <= int64(rights.NoChannel) {
 			r.Denied = append(r.Denied, DenialCount{rights.Reason(d[0].Int), d[1].Str, d[2].Int})

@@ -70,7 +70,7 @@ const (
 	longestStall = 10_000 * dynamo.Millisecond
 	// stallLasts is how long a stall counts after it was last seen or reported.
 	stallLasts = 2 * notifyEvery
-	// stallBody is the body of a notice during a write stall. Release 0.4 neither sends nor reads it.
+	// stallBody is the body of a notice during a write stall.
 	stallBody = "\x01"
 )
 

@@ -45,7 +45,7 @@ type Repeat interface {
 // ContendedRepeat is a Repeat that can be decided although another write has come in between.
 type ContendedRepeat interface {
 	Repeat
-	// Cover says that no earlier run has a stamp above limit. It comes before the first try, and only if all members have feature level 5.
+	// Cover says that no earlier run has a stamp above limit. It comes before the first try.
 	Cover(limit object.HLC)
 	// Confirm decides an undecided repeat with the reply of the receipt.
 	Confirm()
@@ -61,8 +61,6 @@ type View struct {
 	Ring    func() *ring.Ring
 	// Alive is the failure detector, and is true for the node itself. Linked reports whether the link to a node works.
 	Alive, Linked func(object.NodeID) bool
-	// Upgraded reports whether all members have feature level 5.
-	Upgraded func() bool
 }
 
 const (

@@ -146,12 +146,12 @@ func TestStories(t *testing.T) {
 func TestAnswer(t *testing.T) {
 	question := make([]byte, len(receipt.Name{})+8)
 	for started, want := range map[object.HLC]receipt.Verdict{0: receipt.Absent, 1: receipt.Unknown} {
-		answer, err := Answer(receipt.NewLog(started, 0), trail.New(started, nil), question)
+		answer, err := Answer(receipt.NewLog(started, 0), trail.New(started), question)
 		if err != nil || receipt.Verdict(answer[0]) != want {
 			t.Errorf("a node that started at %d answers %x, %v", started, answer, err)
 		}
 	}
-	_, err := Answer(receipt.NewLog(0, 0), trail.New(0, nil), question[1:])
+	_, err := Answer(receipt.NewLog(0, 0), trail.New(0), question[1:])
 	if !errors.Is(err, errQuestion) {
 		t.Errorf("a short question: %v", err)
 	}
@@ -190,7 +190,7 @@ func newDriver(t *testing.T, s story) *driver {
 	}
 	alive := func(id object.NodeID) bool { return !strings.Contains(s.down, d.nameOf(id)) }
 	d.machine = New(Call{Op: d.op, Slot: object.Slot(d.slot), Epoch: d.ring.Epoch(), Err: d.errorOf(s.first)}, View{
-		Timeout: 800 * dynamo.Millisecond, Alive: alive, Linked: alive, Upgraded: func() bool { return true },
+		Timeout: 800 * dynamo.Millisecond, Alive: alive, Linked: alive,
 		Time:  func() dynamo.Time { return d.now },
 		Clock: func() object.HLC { return object.LastOf(int64(d.now / dynamo.Millisecond)) },
 		Ring:  func() *ring.Ring { return d.ring },

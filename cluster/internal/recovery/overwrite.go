@@ -91,8 +91,7 @@ func (o *overwrite) trace(timeout *dynamo.TimeoutError, ran dynamo.ForwardedOp) 
 // repeat runs a repeat until it is decided, or nothing can decide it. The error is that of its latest try.
 func (o *overwrite) repeat(second Repeat) error {
 	contended, ok := second.(ContendedRepeat)
-	trails := ok && o.view.Upgraded()
-	if trails {
+	if ok {
 		contended.Cover(o.limit)
 	}
 	for {
@@ -103,9 +102,6 @@ func (o *overwrite) repeat(second Repeat) error {
 		if o.found && o.first.Committed() {
 			o.note(OverwriteAcked)
 			contended.Confirm()
-			return nil
-		}
-		if !trails {
 			return nil
 		}
 		// The replicas are asked after the repeat. So their answers cover all that the repeat has seen.

@@ -63,7 +63,7 @@ func appendNodes(dst []byte, ids []object.NodeID) []byte {
 	return dst
 }
 
-// ParseReport reads the report at the front of b. It returns nil if b has no whole report, as in the answer of release 0.4.
+// ParseReport reads the report at the front of b. It returns nil if b has no whole report.
 func ParseReport(b []byte) *Report {
 	if len(b) == 0 {
 		return nil

@@ -21,7 +21,6 @@ const (
 // Trail is the record of one node. Any goroutine may call its methods.
 type Trail struct {
 	start object.HLC
-	links func() bool
 
 	shards  [shards]shard // by partition
 	returns shard         // its first partition lists the peers that have come up; unvouched is the clock at that time
@@ -67,19 +66,15 @@ type openWrite struct {
 	previous, last object.HLC
 }
 
-// New returns the trail of a node whose clock reads now, which is above all stamps of its earlier lives. links reports whether all members
-// can read wire.Write.Previous. It must not block.
-func New(now object.HLC, links func() bool) *Trail { return &Trail{start: now, links: links} }
+// New returns the trail of a node whose clock reads now, which is above all stamps of its earlier lives.
+func New(now object.HLC) *Trail { return &Trail{start: now} }
 
 // Link sets Previous in a plain write that this node has just stamped. REQUIRES: the writes of a partition come in the order of their stamps.
 func (t *Trail) Link(m *wire.Write) {
-	linked := t.links()
 	s := t.lock(m.Partition)
 	defer s.mu.Unlock()
 	p := s.partitionLocked(m.Partition)
-	if linked {
-		m.Previous = max(p.sent, t.start)
-	}
+	m.Previous = max(p.sent, t.start)
 	if m.Receipt != nil {
 		p.sent = m.Last
 	}

@@ -14,11 +14,9 @@ const (
 	started = object.HLC(5)
 )
 
-func always() bool { return true }
-
 // writes returns linked writes of the primary with the stamps 10, 20, 30 and 40. The third write has no receipt.
-func writes(links func() bool) (all []*wire.Write) {
-	sender := New(started, links)
+func writes() (all []*wire.Write) {
+	sender := New(started)
 	for stamp := object.HLC(10); stamp <= 40; stamp += 10 {
 		m := &wire.Write{Header: wire.Header{HLC: stamp + 1, ID: uint64(stamp)}, Reason: wire.ReasonClient, Last: stamp}
 		if stamp != 30 {
@@ -36,10 +34,13 @@ func keyRow(stamp object.HLC) []wire.Row {
 }
 
 func TestUnvouchedRows(t *testing.T) {
-	w, old, late := writes(always), writes(func() bool { return false }), wire.Header{HLC: 50}
+	w, old, late := writes(), writes(), wire.Header{HLC: 50}
+	for _, m := range old {
+		m.Previous = 0
+	}
 	element := object.ElementRow{Stamp: object.Stamp{HLC: 20, Node: primary, Inc: 1}}
 	restarted := &wire.Write{Reason: wire.ReasonClient, Last: 60}
-	New(55, always).Link(restarted)
+	New(55).Link(restarted)
 	for name, c := range map[string]struct {
 		heard []wire.Message
 		want  bool // whether the write with the stamp 20 may have come without its receipt
@@ -65,7 +66,7 @@ func TestUnvouchedRows(t *testing.T) {
 		"messages without rows": {[]wire.Message{&wire.Read{Header: late}, &wire.ReadReply{Header: late}, &wire.Accept{Header: late}}, false},
 		"another partition":     {[]wire.Message{&wire.Fetched{Header: wire.Header{HLC: 50, Partition: 1}}}, false},
 	} {
-		replica := New(0, always)
+		replica := New(0)
 		for _, m := range c.heard {
 			replica.Hear(primary, m)
 		}
@@ -76,7 +77,7 @@ func TestUnvouchedRows(t *testing.T) {
 }
 
 func TestAcks(t *testing.T) {
-	w := writes(always)
+	w := writes()
 	type answer struct {
 		write int
 		acked bool
@@ -92,7 +93,7 @@ func TestAcks(t *testing.T) {
 		"shadowed":                     {[]answer{{0, true}, {1, false}, {3, true}}, false},
 		"an earlier write is shadowed": {[]answer{{0, false}, {1, true}}, true},
 	} {
-		replica := New(0, always)
+		replica := New(0)
 		for _, m := range w {
 			replica.Hear(primary, m)
 		}
@@ -113,7 +114,7 @@ func TestAcks(t *testing.T) {
 }
 
 func TestReplacedPeerEndsReportsOfItsTime(t *testing.T) {
-	replica := New(0, always)
+	replica := New(0)
 	for id := range object.NodeID(maxPeers + 1) {
 		replica.PeerUp(id+1, 100+object.HLC(id))
 	}

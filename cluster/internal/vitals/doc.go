@@ -7,8 +7,7 @@
 // samples.
 //
 // An outage of the tier counts only if most peers reach their tiers. The node asks them to check, because an idle peer would notice a
-// shared outage up to a minute later. Peers of release 0.4 do not report their tiers, and are not counted. They avoid a node in any state
-// that they do not know.
+// shared outage up to a minute later.
 //
 // Delays during large operations do not count, but delays during a write stall do. A saturated node sees its syncs end late, so a sync must
 // also take 30 times as long as a goroutine waits to run.

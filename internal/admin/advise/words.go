@@ -159,7 +159,7 @@ func (g *group) overload() string {
 	if worst != nil {
 		return fmt.Sprintf("commands waited for admission at node %s during %s of the last few minutes", worst.name(), percent(float64(worst.BacklogMille)/1000))
 	}
-	// A node of release 0.4 has no wait, and refuses operations instead.
+	// A slow link fills its queue without any wait for admission.
 	if refused, share := g.refused(); share > overloadShare {
 		return fmt.Sprintf("%d operations (%s) met a full queue in the last few minutes", refused, percent(share))
 	}

@@ -54,8 +54,6 @@ type Options struct {
 	StoreError func(error) (resp.Error, bool)
 	// StoodStill is cluster.Node.StoodStill. It may be nil.
 	StoodStill func() bool
-	// DatesAbsence reports whether all members understand command.Watch.DateAbsence; nil: no.
-	DatesAbsence func() bool
 	// Now reads a monotonic clock, in ns.
 	Now    func() int64
 	Totals *counter.Totals

@@ -13,13 +13,10 @@ import (
 // Watch begins to watch keys, for a later Transaction. It waits for the result. Pass the result to Unwatch in the end.
 func (x *Executor) Watch(keys []object.KeyRef) ([]command.Watched, resp.Error) {
 	op := command.NewWatch(keys)
+	op.DateAbsence()
 	if !x.Topology.Standalone() {
-		if dated := x.shared.opt.DatesAbsence; dated != nil && dated() {
-			op.DateAbsence()
-		}
 		return x.readVersions(op)
 	}
-	op.DateAbsence()
 	keys = op.Reads().Keys
 	watches := make([]*watch, len(keys))
 	for i, k := range keys { // before the read, so that no write comes between the two

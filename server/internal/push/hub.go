@@ -54,9 +54,6 @@ func (h *Hub) Publish(m *pubsub.Message) (local, remote int) {
 	return h.receive(m, true), h.exchange.Publish(m)
 }
 
-// Upgraded reports whether every member has wire.FeatureLevel5.
-func (h *Hub) Upgraded() bool { return h.exchange.Upgraded() }
-
 // Receivers returns what Publish would return, and sends nothing. remote counts only one other node, unless that is 0.
 func (h *Hub) Receivers(m *pubsub.Message, node object.NodeID) (local, remote int) {
 	return h.count(m), h.exchange.Receivers(m, node)

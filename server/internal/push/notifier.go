@@ -91,7 +91,7 @@ func (n *Notifier) NewTag(messages []command.Message) Tag {
 		return Tag{}
 	}
 	h := n.hub.Load()
-	if h == nil || !h.Upgraded() {
+	if h == nil {
 		return Tag{}
 	}
 	shardHeard := func(m command.Message) bool {

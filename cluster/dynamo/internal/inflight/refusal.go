@@ -13,7 +13,7 @@ import (
 //   - Nodes skip a replica that announces a full disk, if the live replicas with disk space are a majority. The rule ignores the level,
 //     because all steps of a transaction must reach the same replica.
 //   - Until that news arrives, the refusing replica answers a forward with StatusUnable and the error's text. The client's node begins the
-//     operation again without that replica. Release 0.4 ignores the text, and tries the next replica too.
+//     operation again without that replica.
 //   - The client gets the error if the remaining replicas cannot meet the level, or are no majority for a transaction.
 //   - Gossip has no flag for other refusals. So the refusing replica does not ask for the permission to write for one second. Otherwise
 //     each try would end the locks of the replica that has taken over.

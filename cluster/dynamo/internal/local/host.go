@@ -124,21 +124,22 @@ type Options struct {
 	LinkWrite func(*wire.Write)
 	// CommonLevel gives the options their method AllHave.
 	wire.CommonLevel
-	// AllUpgraded reports whether every member has wire.FeatureLevel5. It is object.Input.Upgraded. With nil, no string is detached and no
-	// write is an object.Fill.
-	AllUpgraded func() bool
 	// Receipts has the receipts that were kept; nil: no transaction is repeated.
 	Receipts ReceiptLog
 
 	Limits Limits
 
-	// Registers and Upgraded are ignored.
+	// Registers, Upgraded and AllUpgraded are ignored.
 	//
-	// Deprecated: Every cluster has registers, and all members have wire.FeatureLevel4 or later.
-	Registers, Upgraded func() bool
+	// Deprecated: Every cluster has registers, and all members have wire.FeatureLevel5 or later.
+	Registers, Upgraded, AllUpgraded func() bool
 
 	rows rows.Options // made of the others
 }
+
+// mayDetach is rows.Options.MayDetach. A node may rewrite key rows before it finds 0.4 members and exits. Release 0.4 must still
+// read that store.
+func (o *Options) mayDetach() bool { return o.AllHave(wire.FeatureLevel5) }
 
 // HintPacer limits the rate at which all partitions of a node deliver hints. Its methods are called within a step, and must not block.
 type HintPacer interface {

@@ -107,9 +107,7 @@ func (ts Source) page(m *wire.Fetch) (*wire.Fetched, int, error) {
 	if err = errors.Join(err, bad); err != nil {
 		return nil, 0, fmt.Errorf("read a page of rows: %w", err)
 	}
-	if upgraded := ts.Opts.AllUpgraded; upgraded != nil && upgraded() { // release 0.4 refuses rows behind the range
-		reply.Rows, err = withAnchors(ts.Env, reply.Rows)
-	}
+	reply.Rows, err = withAnchors(ts.Env, reply.Rows)
 	return reply, size, err
 }
 
