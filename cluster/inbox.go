@@ -85,7 +85,7 @@ func (in *Inbox) Receive(from object.NodeID, ms []wire.Message, detach func()) {
 	if !ok {
 		d = new(delivery)
 	}
-	d.from, d.rest, d.detach = from, openEnvelopes(ms), detach
+	d.from, d.rest, d.detach = from, ms, detach
 	if detach != nil {
 		in.mu.Lock()
 		in.watched = append(in.watched, d)
@@ -116,31 +116,10 @@ func (in *Inbox) Progress(from object.NodeID) (sum uint64) {
 // keepReceipts comes before the rows, which may wait behind a large step or be refused: the primary has stored them in any case.
 func (in *Inbox) keepReceipts(ms []wire.Message) {
 	for _, m := range ms {
-		switch m := m.(type) {
-		case *wire.Envelope:
-			in.keepReceipts(m.Parts)
-		case *wire.Write:
-			if m.Receipt != nil || m.Commit != nil {
-				in.keepReceipt(m)
-			}
+		if w, ok := m.(*wire.Write); ok && (w.Receipt != nil || w.Commit != nil) {
+			in.keepReceipt(w)
 		}
 	}
-}
-
-// openEnvelopes replaces the envelopes of release 0.4 with their parts.
-func openEnvelopes(ms []wire.Message) []wire.Message {
-	if !slices.ContainsFunc(ms, func(m wire.Message) bool { return m.Kind() == wire.KindEnvelope }) {
-		return ms
-	}
-	var all []wire.Message
-	for _, m := range ms {
-		if e, ok := m.(*wire.Envelope); ok {
-			all = append(all, e.Open()...)
-		} else {
-			all = append(all, m)
-		}
-	}
-	return all
 }
 
 // deliver handles the rest of a delivery. It returns false if one of its steps was detached: another goroutine has the delivery then.

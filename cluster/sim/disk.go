@@ -29,8 +29,6 @@ type batch struct {
 	commit object.Commit
 	sync   bool // Ready.Sync
 
-	bundled bool // its step was in a bundle
-
 	vote      bool           // its step has received a decisive Accept
 	tentative []object.Write // rows that the spy has not seen yet
 }
@@ -125,9 +123,6 @@ func (n *node) synced() {
 		break
 	}
 	w.trace.line(w.now, n.index, onSync, [3]uint64{uint64(len(done)), 0, 0}, nil)
-	if slices.ContainsFunc(done, func(b batch) bool { return b.bundled }) {
-		defer n.outbox.begin()()
-	}
 	for p := range n.parts {
 		latest := uint64(0)
 		for i := range done {

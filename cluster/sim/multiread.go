@@ -153,7 +153,10 @@ func (rs *multiReads) Now() object.HLC { return rs.n.Now() }
 func (rs *multiReads) Alive(id object.NodeID) bool { return rs.n.Alive(id) }
 
 // Send implements multiread.Host.
-func (rs *multiReads) Send(to object.NodeID, m wire.Message) bool { return rs.n.outbox.Send(to, m) }
+func (rs *multiReads) Send(to object.NodeID, m wire.Message) bool {
+	rs.n.send(to, m)
+	return true
+}
 
 // Speculate implements multiread.Host.
 func (rs *multiReads) Speculate(questions int) bool { return rs.n.Speculate(questions) }

@@ -61,7 +61,7 @@ func (t *task) Send(call *span.MultiCall) {
 		sent.end(nil)
 	})
 	if call.To != n.id {
-		n.outbox.Send(call.To, m)
+		n.send(call.To, m)
 		return
 	}
 	results, seen := n.stepSlots(m)
@@ -93,7 +93,7 @@ func (t *task) Drop(to object.NodeID, d wire.SlotDrop) {
 		if to == n.id {
 			n.stepSlots(m)
 		} else {
-			n.outbox.Send(to, m)
+			n.send(to, m)
 		}
 	})
 }
@@ -118,7 +118,7 @@ func (n *node) receiveSteps(from *node, m wire.Message) bool {
 			break
 		}
 		n.multiReads.whenDurable(seen, func() {
-			n.outbox.Send(from.id, &wire.MultiStepReply{Header: wire.Header{HLC: n.Now(), ID: m.ID, Asker: m.Asker}, Results: results})
+			n.send(from.id, &wire.MultiStepReply{Header: wire.Header{HLC: n.Now(), ID: m.ID, Asker: m.Asker}, Results: results})
 		})
 	case *wire.MultiStepReply:
 		if sent := n.spans.sent[m.ID]; sent != nil && m.Asker == n.inc && n.Observe(m.HLC) == nil {

@@ -48,16 +48,17 @@ type parcel struct {
 	hello rollback.Status // of the sender, when it sent the message
 }
 
+func (n *node) send(to object.NodeID, m wire.Message) {
+	n.w.send(n, dynamo.Envelope{To: to, Message: m})
+}
+
 func (w *world) send(from *node, e dynamo.Envelope) {
 	to := w.nodeOf(e.To)
 	kind := e.Message.Kind()
 	w.totals.countMessage(kind)
-	anyPart(e.Message, func(m wire.Message) bool {
-		from.trail.Sent(e.To, m)
-		return false
-	})
+	from.trail.Sent(e.To, e.Message)
 	parties{w: w}.checkPurge(e.Message)
-	lost := anyPart(e.Message, func(m wire.Message) bool { return w.burial.watch(w, from, m) || w.vote.intercepts(from, to, m) })
+	lost := w.burial.watch(w, from, e.Message) || w.vote.intercepts(from, to, e.Message)
 	if to == nil || to == from {
 		w.fail("I12 answers", -1, "node %d sends a %v to %016x", from.index, kind, uint64(e.To))
 		return
@@ -78,7 +79,7 @@ func (w *world) send(from *node, e dynamo.Envelope) {
 		loss = 0.3
 	}
 	loss = max(loss, w.link(from, to).loss)
-	if carries(e.Message, wire.KindWrite) {
+	if kind == wire.KindWrite {
 		loss = max(loss, w.link(from, to).sheds)
 	}
 	draw, again := w.network.Float64(), w.network.Float64()
@@ -91,13 +92,13 @@ func (w *world) send(from *node, e dynamo.Envelope) {
 		}
 		return
 	}
-	if l := w.link(from, to); l.holds && carries(e.Message, wire.KindWrite) && w.phase == chaos {
+	if l := w.link(from, to); l.holds && kind == wire.KindWrite && w.phase == chaos {
 		l.held = append(l.held, p)
 		l.flying++
 		return
 	}
 	w.fly(p)
-	if w.phase == chaos && w.storm && again < w.plan.repeat && !carries(e.Message, wire.KindForward) {
+	if w.phase == chaos && w.storm && again < w.plan.repeat && kind != wire.KindForward {
 		w.totals.Faults[faultRepeat]++
 		w.fly(p)
 	}
@@ -175,16 +176,9 @@ func (w *world) deliver(p parcel) {
 	p.hand(m)
 }
 
-// hand gives the parcel's message, or a part of it, to the receiver.
+// hand gives the parcel's message to the receiver.
 func (p *parcel) hand(m wire.Message) {
 	w, head := p.to.w, m.Head()
-	if e, ok := m.(*wire.Envelope); ok {
-		defer p.to.outbox.begin()()
-		for _, part := range e.Open() {
-			p.hand(part)
-		}
-		return
-	}
 	if handled := p.to.multiReads.receive(p.from, m) || p.to.receiveSteps(p.from, m); handled {
 		return
 	}
@@ -255,10 +249,6 @@ func describe(m wire.Message, to *node) string {
 		text += fmt.Sprintf(" %x sync %t decisive %t kept %v", m.Version, m.Sync, m.Decisive, m.Kept) + describeEntries(m.Entries)
 	case *wire.Accepted:
 		text += fmt.Sprintf(" %v promised %x number %x stored %t", m.Status, m.Promised, m.Number, m.Stored)
-	case *wire.Envelope:
-		for _, part := range m.Parts {
-			text += " {" + describe(part, to) + "}"
-		}
 	case *wire.Ring:
 		text += describeRing(m.Body)
 	case *wire.Compared:

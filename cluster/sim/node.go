@@ -42,7 +42,6 @@ type node struct {
 	turns       turn.Queues
 	guard       guard
 	spans       spanning
-	outbox      outbox
 	multiReads  multiReads
 	up          bool
 	life        uint32
@@ -99,7 +98,7 @@ func newNode(w *world, index int, m ring.Node) *node {
 	}
 	n.detector.init(n)
 	n.sickness = sickView{}
-	n.guard.n, n.outbox.n, n.multiReads.n = n, n, n
+	n.guard.n, n.multiReads.n = n, n
 	n.spans.random = w.plan.rng("coordinator", index)
 	return n
 }
@@ -310,7 +309,7 @@ func (n *node) ready(p int) (more bool) {
 		}
 	}
 	if len(r.Writes) > 0 {
-		n.apply(batch{part: p, number: r.Batch, sync: r.Sync, bundled: n.outbox.open}, r.Writes)
+		n.apply(batch{part: p, number: r.Batch, sync: r.Sync}, r.Writes)
 		w.journals.stored(n, p, r.Writes)
 		for i := range r.Hints {
 			n.hints += r.Hints[i].Bytes
@@ -328,7 +327,7 @@ func (n *node) ready(p int) (more bool) {
 			continue
 		}
 		loadCheck{n, p}.sends(e.Message)
-		n.outbox.add(e)
+		w.send(n, e)
 	}
 	for i := range r.Events {
 		switch e := &r.Events[i]; e.Kind {

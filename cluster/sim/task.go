@@ -104,7 +104,11 @@ func (t *task) detach(steps []*span.Call, then func(span.Host)) {
 func (t *task) send(steps []*span.Call, ended func()) {
 	n, w := t.node, t.node.w
 	var calls []*call
-	w.after(0, n, func() { n.outbox.start(calls) })
+	w.after(0, n, func() {
+		for _, c := range calls {
+			c.start()
+		}
+	})
 	for _, s := range steps {
 		rec := t.stepRecord(w.plan.keyIn(s.Slot))
 		describe := func() string { return fmt.Sprintf("%s of %v", stepNames[s.Step.Kind], s.Step.ID) }

@@ -20,7 +20,7 @@
 //	Recall    the leader of a register, or a new owner        the owners: their receipts
 //
 // ReadReply, WriteReply, ForwardReply, Answer, Compared, Fetched, Promise, Accepted, MultiReadReply, MultiStepReply and Recalled answer them.
-// An Envelope carries several messages. Remind has no reply. Ring carries messages about the ring itself, and
+// No node sends an Envelope. Remind has no reply. Ring carries messages about the ring itself, and
 // Notice those of package pubsub, and that replies will be late (package dynamo); they have no reply.
 // A request is answered at most once. The network may repeat, delay, reorder and lose requests and replies. So a
 // missing reply says nothing, and a repeated Write does no harm, since rows merge.

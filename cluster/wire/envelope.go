@@ -18,7 +18,9 @@ const (
 	MaxPartSize = 4 << 10
 )
 
-// Envelope carries several short messages to one node in one frame. The receiver handles them in their order.
+// Envelope carries several short messages to one node in one frame.
+//
+// Deprecated: Only release 0.4 sent envelopes, and nodes no longer open them.
 type Envelope struct {
 	// Header has only a Budget, which links reduce while the envelope waits.
 	Header
@@ -28,6 +30,8 @@ type Envelope struct {
 }
 
 // NewEnvelope returns an envelope that expires with its last part. It never expires if a part has no budget.
+//
+// Deprecated: Send each message by itself.
 func NewEnvelope(parts []Message) *Envelope {
 	var longest uint32
 	for _, m := range parts {
