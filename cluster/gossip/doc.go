@@ -57,9 +57,8 @@
 // Each node lists up to 16 unreachable members. A list is ignored if it names most peers or comes from a foreign node.
 //
 // A node announces itself in 512 bytes, which have space for a long DNS name only once. A node with the setting replace first omits its
-// admin address, version and name. If that is not enough, it announces a digest of the setting.
-// Release 0.4 finds no member for a digest, so the node waits until the conductor is upgraded. If addresses, rack and datacenter together
-// exceed about 330 bytes, the node lists fewer unreachable members, but at least four. Releases up to 0.4 do not see such a node.
+// admin address, version and name. If that is not enough, it announces a digest of the setting. If addresses, rack and datacenter together
+// exceed about 330 bytes, the node lists fewer unreachable members, but at least four.
 // A ring document stores addresses of up to 255 bytes. For a longer address it has the member's IP address, which is used only until gossip
 // has the name.
 //

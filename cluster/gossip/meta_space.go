@@ -10,7 +10,7 @@ import (
 // The meta bytes have space for a DNS name only once. This file decides what a node with long addresses leaves out.
 
 const (
-	// fullListSpace is the space for the longest lists. Releases up to 0.4 refuse the meta bytes of a node that leaves less.
+	// fullListSpace is the space for the longest lists.
 	fullListSpace = maxKeys*4 + maxUnheard*8
 	// leastListSpace is the space for four unheard nodes. It also suffices for an empty description and a digest.
 	leastListSpace = 4 * 8
@@ -19,8 +19,7 @@ const (
 	digestLen   = 1 + 2*digestBytes
 )
 
-// digest returns the short form of a reference to a member. No name, id or address begins with #, so release 0.4 finds no such member,
-// and lets the node wait.
+// digest returns the short form of a reference to a member. No name, id or address begins with #.
 func digest(reference string) string {
 	if len(reference) <= digestLen {
 		return reference
@@ -32,14 +31,6 @@ func digest(reference string) string {
 // Refers reports whether a Meta.Replaces stands for a name, an id or an address.
 func Refers(replaces, text string) bool {
 	return replaces == text || len(replaces) == digestLen && replaces == digest(text)
-}
-
-// CheckForOlder is Check with the limit of releases up to 0.4. These releases do not see a node whose addresses and labels exceed it.
-func (m Meta) CheckForOlder() error {
-	if err := m.Check(); err != nil {
-		return err
-	}
-	return m.checkSpace(fullListSpace)
 }
 
 // checkSpace returns an error unless the addresses and labels leave some bytes for the lists, and Replaces can be announced.
@@ -66,7 +57,7 @@ func (m Meta) size() int {
 }
 
 // formWithin returns the most complete form of m whose size is within limit. It gives up the description before the text of Replaces,
-// because release 0.4 can act only on the text.
+// because an operator cannot read a digest.
 func (m Meta) formWithin(limit int) (form Meta, ok bool) {
 	if m.Replaces == "" {
 		return m, m.size() <= limit
@@ -84,7 +75,7 @@ func (m Meta) formWithin(limit int) (form Meta, ok bool) {
 	return m, false
 }
 
-// fitted returns the announcement as other nodes get it. It is one that release 0.4 reads, if there is such a form.
+// fitted returns the announcement as other nodes get it. It leaves space for the longest lists, if there is such a form.
 func (a *announcement) fitted() announcement {
 	fitted := *a
 	form, ok := a.formWithin(metaMax - fullListSpace)

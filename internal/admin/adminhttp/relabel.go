@@ -26,7 +26,6 @@ func labelChanges(m *member.Membership, v gossip.View, o adminapi.Change) ([]rin
 	var changes []ring.Change
 	for _, d := range m.View().Document.Members {
 		a := m.AddressesOf(&d, v)
-		before := gossip.Meta{Client: a.Client, Forward: a.Forward, Peer: a.Peer, Rack: d.Rack, DC: d.DC, Weight: d.Weight}
 		if dc, ok := dcs[d.ID]; ok {
 			if strings.ContainsAny(dc, ",=") || dc != strings.TrimSpace(dc) {
 				return nil, fmt.Errorf("datacenter %q: choose a name without commas, equals signs and outer spaces", dc)
@@ -39,13 +38,8 @@ func labelChanges(m *member.Membership, v gossip.View, o adminapi.Change) ([]rin
 			changes = append(changes, ring.Change{Kind: ring.SetRack, ID: d.ID, Member: ring.Member{Node: ring.Node{Rack: rack}}})
 		}
 		// A member that cannot announce its labels could not start again.
-		after := before
-		after.Rack, after.DC = d.Rack, d.DC
-		check := after.Check
-		if before.CheckForOlder() == nil { // the member may run an older release, or be seen by one
-			check = after.CheckForOlder
-		}
-		if err := check(); err != nil {
+		meta := gossip.Meta{Client: a.Client, Forward: a.Forward, Peer: a.Peer, Rack: d.Rack, DC: d.DC, Weight: d.Weight}
+		if err := meta.Check(); err != nil {
 			return nil, fmt.Errorf("node %s: %w", member.HexID(a.ID), err)
 		}
 	}
