@@ -17,8 +17,8 @@ import (
 
 func TestMain(m *testing.M) { os.Exit(harness.Main(m)) }
 
-// lastCommit is release 0.4, the oldest release that can share a cluster with this build.
-const lastCommit = "41b0ddc7"
+// lastCommit is release 0.5, the oldest release that can share a cluster with this build.
+const lastCommit = "f3f76b0d"
 
 // lastRelease returns the path of the build of lastCommit, which is kept in bin/releases for the next run.
 func lastRelease(t *testing.T) string {
@@ -67,16 +67,16 @@ func connect(t *testing.T, n *harness.Node, db int) *redis.Client {
 	return c
 }
 
-// The ends of the lines that a node logs when all members run 0.4, and when all members run this build.
+// The ends of the lines that a node logs when all members run 0.5, and when all members run this build.
 const (
-	allOnLastRelease = "feature_level=4"
-	allUpgraded      = "feature_level=5"
+	allOnLastRelease = "feature_level=5"
+	allUpgraded      = "feature_level=6"
 )
 
 // patient are the flags of a cluster. With the default timeout, a busy machine could cause TIMEOUT.
 func patient() []string { return []string{"--operation-timeout", "10s"} }
 
-// startLastRelease starts a cluster of release 0.4 that is ready for a rolling upgrade.
+// startLastRelease starts a cluster of release 0.5 that is ready for a rolling upgrade.
 func startLastRelease(t *testing.T, size int) *harness.Ring {
 	ring := harness.StartRing(t, size, harness.Options{Binary: lastRelease(t), Flags: patient()})
 	for _, n := range ring.Nodes {
