@@ -211,7 +211,7 @@ func TestRepairOfLongRows(t *testing.T) {
 	s := newJournalStage(t, "")
 	s.withoutC(func() { s.each(20, "a: SET k%d "+strings.Repeat("v", 40<<10)) })
 	s.do("round a", "round a")
-	s.expectStored(20, 0)
+	s.expectStored(2*20, 0) // a key row and a detached string for each key
 }
 
 // TestLostRowsDropTheJournal: entries must not claim the versions that a node has lost.
