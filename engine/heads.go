@@ -97,7 +97,7 @@ func (h *keyHeads) derive(key, row []byte) []byte {
 	if len(r.Value.Bytes) > headString && r.Siblings == nil {
 		r.Value.Detach()
 	}
-	if len(r.Packed) > 0 && r.EncodedLen() > maxHead && r.Value.Unloaded == 0 && r.LatestElement().HLC.Millis() <= r.Expiry.At {
+	if len(r.Packed) > 0 && r.EncodedLen() > maxHead && r.Value.Unloaded == 0 && !r.Expiry.Clear().Before(r.LatestElement()) {
 		r.Packed = binary.BigEndian.AppendUint16(nil, uint16(len(r.Packed)))
 	}
 	if err != nil || r.EncodedLen() > maxHead {

@@ -10,6 +10,7 @@ func (k *KeyState) Apply(c *Change, s Stamp) {
 		late := deletion(c)
 		c = &late
 	}
+	k.carryExpiry(s)
 	switch {
 	case c.EndExpiry:
 		k.endElementExpiry(c.Sub)
@@ -75,7 +76,7 @@ func (k *KeyState) applyFields(c *Change, s Stamp) {
 // hidden.
 func (k *KeyState) keepShadowed() {
 	if k.passed {
-		k.Row.Tombstone = MaxOf(k.Row.Tombstone, expiryClear(k.Row.Expiry.At))
+		k.Row.Tombstone = MaxOf(k.Row.Tombstone, k.Row.Expiry.Clear())
 	}
 }
 

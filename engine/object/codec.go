@@ -47,6 +47,9 @@ const (
 	flagsKnown = 1<<iota - 1
 )
 
+// flagsCarried together say that Expiry.Carried follows the expiry's stamp. No single flag is free.
+const flagsCarried = flagExpiryStamp | flagExpiryWithValue
+
 // replacedShift turns an element's two flags for Replaced into flagReplaced and flagReplacedSameWriter.
 const replacedShift = 5
 
@@ -93,12 +96,14 @@ func (r *KeyRow) flags() uint16 {
 		f |= flagExpiryAt
 	}
 	hasValue := !v.Stamp.IsZero()
-	if !r.Expiry.Stamp.IsZero() {
-		if hasValue && r.Expiry.Stamp == v.Stamp {
-			f |= flagExpiryWithValue
-		} else {
-			f |= flagExpiryStamp
-		}
+	switch {
+	case r.Expiry.Stamp.IsZero():
+	case r.Expiry.Carried != 0:
+		f |= flagsCarried
+	case hasValue && r.Expiry.Stamp == v.Stamp:
+		f |= flagExpiryWithValue
+	default:
+		f |= flagExpiryStamp
 	}
 	if !r.Tombstone.IsZero() {
 		if hasValue && r.Tombstone == v.Stamp.Below() {
@@ -159,6 +164,9 @@ func (r *KeyRow) EncodedLen() int {
 	add(flagValue, stampLen)
 	n += replacedLen(f >> replacedShift)
 	add(flagExpiryStamp, stampLen)
+	if f&flagsCarried == flagsCarried {
+		n++
+	}
 	add(flagTombstone, stampLen)
 	add(flagTotals, 4+totalLen*len(r.Totals))
 	add(flagSeen, 4+totalLen*len(r.Seen))
@@ -212,6 +220,9 @@ func (r *KeyRow) appendFields(dst []byte, f uint16) []byte {
 	dst = appendReplaced(dst, r.Value.Replaced, f>>replacedShift)
 	if f&flagExpiryStamp != 0 {
 		dst = appendStamp(dst, r.Expiry.Stamp)
+	}
+	if f&flagsCarried == flagsCarried {
+		dst = append(dst, byte(r.Expiry.Carried))
 	}
 	if f&flagTombstone != 0 {
 		dst = appendStamp(dst, r.Tombstone)
@@ -326,6 +337,8 @@ func (r *KeyRow) decodeStamps(d *reader, f uint16) {
 	}
 	r.Value.Replaced = d.replaced(r.Value.Stamp, f>>replacedShift)
 	switch {
+	case f&flagsCarried == flagsCarried:
+		r.Expiry.Stamp, r.Expiry.Carried = d.stamp(), Era(d.byte())
 	case f&flagExpiryStamp != 0:
 		r.Expiry.Stamp = d.stamp()
 	case f&flagExpiryWithValue != 0:

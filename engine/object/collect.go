@@ -20,8 +20,8 @@ func (r *KeyRow) dropCovered(clear Stamp) {
 // expiry that has passed. It is zero if that is itself after g.
 func (r *KeyRow) CollectClear(database Stamp, g HLC) Stamp {
 	clear := MaxOf(database, r.Tombstone)
-	if r.Expiry.At != 0 && r.Expiry.Stamp.HLC <= g && LastOf(r.Expiry.At) < g && database.Before(r.Expiry.Stamp) {
-		clear = MaxOf(clear, expiryClear(r.Expiry.At))
+	if r.Expiry.passedFor(g) && database.Before(r.Expiry.Stamp) {
+		clear = MaxOf(clear, r.Expiry.Clear())
 	}
 	if clear.HLC > g {
 		return Stamp{}
@@ -47,7 +47,7 @@ func (r *KeyRow) Collect(database Stamp, g HLC) bool {
 		return true
 	}
 	// An expiry that has not passed keeps its row, and so does a PERSIST that not every replica has.
-	return r.Expiry.Stamp.HLC <= g && (r.Expiry.At == 0 || LastOf(r.Expiry.At) < g)
+	return r.Expiry.Stamp.HLC <= g && (r.Expiry.At == 0 || r.Expiry.passedFor(g))
 }
 
 // dropContext removes the context of siblings that are all gone. The row's own actor goes with it, since its next write would

@@ -65,7 +65,7 @@ func (k *KeyState) summarizeInPlace(sub []byte, was, now *ElementRow) {
 		if s.Floor != k.Clear {
 			*s, ok = s.Under(k.Clear)
 		}
-		if !ok {
+		if !ok || s.countedAhead(k.now) {
 			k.Row.Summaries = nil
 			return
 		}
@@ -124,7 +124,11 @@ func (k *KeyState) Uncounted() bool {
 		return false
 	}
 	for i := range k.Row.Summaries {
-		if s := &k.Row.Summaries[i]; s.Floor != k.Clear {
+		s := &k.Row.Summaries[i]
+		if s.countedAhead(k.now) && k.Clear.Before(s.Latest) {
+			return true
+		}
+		if s.Floor != k.Clear {
 			if _, ok := s.Under(k.Clear); !ok {
 				return true
 			}
@@ -273,7 +277,7 @@ func (k *KeyState) ElementsExpireAt() (first int64) {
 
 // ExpiredBetween reports whether the key, or an element in the view, has expired from one reading on up to another.
 func (k *KeyState) ExpiredBetween(from, to HLC) bool {
-	passed := func(at int64) bool { return at != 0 && from.Millis() <= at && at < to.Millis() }
+	passed := func(at int64) bool { return at != 0 && from.UnixMilli() <= at && at < to.UnixMilli() }
 	for i := range k.Elements {
 		if r := k.Elements[i].Row.Key; r != nil && passed(r.Expiry.At) {
 			return true

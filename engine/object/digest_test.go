@@ -35,7 +35,7 @@ func fullState() KeyState {
 	return KeyState{
 		Database: s(1),
 		Row: KeyRow{
-			Tombstone: s(2), Expiry: Expiry{s(30), 77}, Value: Value{Stamp: s(31), Replaced: s(5), Kind: ValueBase, Int: 4},
+			Tombstone: s(2), Expiry: Expiry{Stamp: s(30), At: 77}, Value: Value{Stamp: s(31), Replaced: s(5), Kind: ValueBase, Int: 4},
 			Totals: []Total{{s(10), 2, 5, s(11)}, {s(12), 1, 1, s(12)}}, Seen: []Seen{{s(10), 1, 3, s(13)}},
 			Siblings: &SiblingSet{
 				Updated: s(25), Context: []Dot{{s(20), 2}, {s(21), 1}},
@@ -127,7 +127,7 @@ func TestDigestLeavesOut(t *testing.T) {
 	}
 	covered := Stamp{HLC: 100, Node: 1, Inc: 1}
 	absent := KeyState{Database: covered}
-	dead := KeyState{Database: covered, Row: KeyRow{Tombstone: Stamp{5, 1, 1}, Expiry: Expiry{Stamp{7, 1, 1}, 9}, Value: Value{Stamp: Stamp{6, 1, 1}, Kind: ValueBytes}}}
+	dead := KeyState{Database: covered, Row: KeyRow{Tombstone: Stamp{5, 1, 1}, Expiry: Expiry{Stamp: Stamp{7, 1, 1}, At: 9}, Value: Value{Stamp: Stamp{6, 1, 1}, Kind: ValueBytes}}}
 	if absent.Digest(testSecret) != dead.Digest(testSecret) {
 		t.Error("a row that the database's cleared covers is not as an absent one")
 	}

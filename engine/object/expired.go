@@ -24,7 +24,7 @@ func (e *ElementRow) ExpiryTombstone(clear Stamp, now HLC) (ElementRow, bool) {
 	if e.Key == nil || !expiryPassed(e.Key.Expiry.At, now) || !clear.Before(e.Key.Expiry.Stamp) {
 		return ElementRow{}, false
 	}
-	at := expiryClear(e.Key.Expiry.At)
+	at := e.Key.Expiry.Clear()
 	return ElementRow{Stamp: at, Replaced: at.Below(), Tombstone: true}, true
 }
 

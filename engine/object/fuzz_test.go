@@ -61,7 +61,7 @@ func FuzzDecodeElement(f *testing.F) {
 		elementOf(KeyRow{Tombstone: Stamp{6, 2, 3}, Totals: []Total{{Stamp{5, 2, 3}, 1, 7, Stamp{5, 2, 3}}}}),
 		elementOf(KeyRow{Tombstone: Stamp{6, 2, 3}, Seen: []Seen{{Stamp{5, 2, 3}, 1, 7, Stamp{6, 2, 3}}}}),
 		unionOf([]ElementRow{{Stamp: Stamp{5, 2, 3}, Value: []byte("a")}, {Stamp: Stamp{6, 1, 3}, Value: []byte("b")}}),
-		elementOf(KeyRow{Tombstone: Stamp{5, 2, 2}, Expiry: Expiry{Stamp{6, 2, 3}, 99}, Value: Value{Stamp: Stamp{5, 2, 3}, Kind: ValueBase, Int: 7}}),
+		elementOf(KeyRow{Tombstone: Stamp{5, 2, 2}, Expiry: Expiry{Stamp: Stamp{6, 2, 3}, At: 99}, Value: Value{Stamp: Stamp{5, 2, 3}, Kind: ValueBase, Int: 7}}),
 	} {
 		f.Add(e.AppendRow(nil))
 	}

@@ -261,6 +261,7 @@ func (k *KeyState) changeElement(e *ElementRow, c *Change, s Stamp) ElementRow {
 	case c.DropElement:
 		own.Clear, own.SetExpiry, own.SetValue, own.Kind = ClearOlder, true, true, ValueNone
 	}
+	f.carryExpiry(s)
 	f.applyFields(&own, s)
 	if !durable.Before(s) { // the same operation has cleared the key: the element stays in the view, dead, as a plain one does
 		return elementOf(f.Row)
@@ -277,7 +278,7 @@ func (e *ElementRow) collect(clear Stamp, g HLC) ElementRow {
 		return *e
 	}
 	r := e.Key.above(clear)
-	if c := r.CollectClear(clear, g); r.Expiry.At != 0 && c == expiryClear(r.Expiry.At) {
+	if c := r.CollectClear(clear, g); r.Expiry.At != 0 && c == r.Expiry.Clear() {
 		r.Tombstone, r.Expiry = MaxOf(r.Tombstone, c), Expiry{}
 	}
 	if r.Collect(clear, g) {

@@ -29,6 +29,8 @@ type Value struct {
 type Expiry struct {
 	Stamp Stamp
 	At    int64
+	// Carried is by how many eras later writes have carried the expiry beyond the era of its stamp. It was added to Stamp.Inc too.
+	Carried Era
 }
 
 // Total is what one counter entry of one node has added up to. Its name is the stamp of its first increment (its birth),
@@ -101,15 +103,10 @@ func (r *KeyRow) Version() Stamp {
 }
 
 // expiryPassed reports whether at lies in an earlier millisecond than now.
-func expiryPassed(at int64, now HLC) bool { return at != 0 && now.Millis() > at }
+func expiryPassed(at int64, now HLC) bool { return at != 0 && now.UnixMilli() > at }
 
 // isExpiryClear reports whether a clear was raised by a write over an expiry that had passed.
 func isExpiryClear(c Stamp) bool { return c.Node == math.MaxUint64 && c.Inc == math.MaxUint64 }
-
-// expiryClear is the stamp that a passed expiry at clears up to: the last one of its millisecond.
-func expiryClear(at int64) Stamp {
-	return Stamp{HLC: LastOf(at), Node: math.MaxUint64, Inc: math.MaxUint64}
-}
 
 // aliveAt reports whether anything of the row shows above the clear.
 func (r *KeyRow) aliveAt(clear Stamp) bool {

@@ -51,7 +51,7 @@ func (r *KeyRow) lostTo(w *KeyRow) bool {
 		return true
 	}
 	return isExpiryClear(c) && r.Tombstone.Before(c) && r.Expiry.Stamp != r.Value.Stamp && !c.Before(r.Expiry.Stamp) &&
-		!r.Expiry.Stamp.IsZero() && (r.Expiry.At == 0 || c.HLC < LastOf(r.Expiry.At)) &&
+		!r.Expiry.Stamp.IsZero() && (r.Expiry.At == 0 || c.HLC.UnixMilli() < r.Expiry.At) &&
 		(r.HasElements || r.aliveAt(r.Tombstone))
 }
 

@@ -5,22 +5,22 @@ import (
 	"fmt"
 )
 
-// HLC is a hybrid logical clock reading (Kulkarni et al., "Logical Physical Clocks", 2014): 48 bits of milliseconds since
-// the Unix epoch, then a 16-bit counter.
+// HLC is a hybrid logical clock reading (Kulkarni et al., "Logical Physical Clocks", 2014): an Era of 6 bits, 42 bits of
+// milliseconds since the Unix epoch, and a 16-bit counter.
 type HLC uint64
 
 const hlcCounterBits = 16
 
-// MaxMillis is the greatest time an HLC can hold, in ms since the Unix epoch (the year 10889).
+// MaxMillis is the greatest result of HLC.Millis. As ms since the Unix epoch, it is in the year 10889.
 const MaxMillis = 1<<48 - 1
 
 // HLCOf returns the first reading of millisecond ms.
 func HLCOf(ms int64) HLC { return HLC(clampMillis(ms)) << hlcCounterBits }
 
-// LastOf returns the last reading of millisecond ms: what an expiry at ms clears up to.
+// LastOf returns the last reading of millisecond ms.
 func LastOf(ms int64) HLC { return HLC(clampMillis(ms))<<hlcCounterBits | (1<<hlcCounterBits - 1) }
 
-// Millis returns the reading's physical part, ms since the Unix epoch.
+// Millis returns the reading without its counter, for arithmetic with HLCOf. It includes the era: UnixMilli returns the time.
 func (h HLC) Millis() int64 { return int64(h >> hlcCounterBits) }
 
 func clampMillis(ms int64) uint64 { return uint64(min(max(ms, 0), MaxMillis)) }

@@ -31,7 +31,7 @@ type Summary struct {
 // at returns the time that Count is of.
 func (s *Summary) at(now HLC) HLC {
 	if expiryPassed(s.Expires, now) {
-		return HLCOf(s.Expires)
+		return now.Era().At(s.Expires)
 	}
 	return now
 }
@@ -80,7 +80,7 @@ func (s *Summary) Replace(was, now *ElementRow, wasHash, nowHash uint64, at HLC)
 	if oldest := now.oldest(); s.Oldest.IsZero() || oldest.Before(s.Oldest) {
 		s.Oldest = oldest
 	}
-	s.Latest = MaxOf(s.Latest, now.Stamp)
+	s.raiseLatest(now, at)
 }
 
 const (

@@ -47,7 +47,7 @@ type Input struct {
 }
 
 // Now returns the operation's time in ms since the Unix epoch.
-func (in *Input) Now() int64 { return in.Stamp.HLC.Millis() }
+func (in *Input) Now() int64 { return in.Stamp.HLC.UnixMilli() }
 
 // View is the state of each key of a read set, in its order, at one instant.
 type View struct {
@@ -132,7 +132,7 @@ func (k *KeyState) Look(now HLC) {
 	k.Clear = MaxOf(k.Database, k.Row.Tombstone)
 	k.passed = expiryPassed(k.Row.Expiry.At, now) && k.Database.Before(k.Row.Expiry.Stamp) && !k.IgnoresExpiry
 	if k.passed {
-		k.Clear = MaxOf(k.Clear, expiryClear(k.Row.Expiry.At))
+		k.Clear = MaxOf(k.Clear, k.Row.Expiry.Clear())
 	}
 }
 
