@@ -38,6 +38,7 @@ type dueFinder struct {
 	// Used by find only:
 	turn   int // the partition that is read next
 	passes int
+	last   int64 // the time of the last pass
 }
 
 type dueIndex struct {
@@ -80,6 +81,10 @@ func (f *dueFinder) lower(partition int, at int64) {
 // find returns the keys of up to limit rows whose entries are due, in ascending order. more says that it has reached the limit. A partition that
 // cannot be read does not stop the others.
 func (f *dueFinder) find(now int64, limit int) (rows [][]byte, more bool, failed error) {
+	if now < f.last {
+		f.rewind()
+	}
+	f.last = now
 	f.passes++
 	var entries []dueEntry
 	for left := len(f.indexes); left > 0 && limit > 0; left-- {
@@ -107,6 +112,17 @@ func (f *dueFinder) find(now int64, limit int) (rows [][]byte, more bool, failed
 	rows, unread := f.confirmAll(entries)
 	slices.SortFunc(rows, bytes.Compare)
 	return slices.CompactFunc(rows, bytes.Equal), limit == 0, cmp.Or(failed, unread)
+}
+
+// rewind forgets the progress of earlier passes, after the time was set back.
+func (f *dueFinder) rewind() {
+	for i := range f.indexes {
+		x := &f.indexes[i]
+		if x.retryAt != 0 {
+			f.lower(i, x.retry)
+		}
+		x.resume, x.latest, x.retryAt = inventory.Entry{}, inventory.Entry{}, 0
+	}
 }
 
 // read returns the next due entries of a partition, and raises its bound.

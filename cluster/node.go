@@ -18,6 +18,7 @@ import (
 	"github.com/rondokv/rondo/cluster/internal/ceiling"
 	"github.com/rondokv/rondo/cluster/internal/overload"
 	"github.com/rondokv/rondo/cluster/internal/ticker"
+	"github.com/rondokv/rondo/cluster/internal/timekeeper"
 	"github.com/rondokv/rondo/cluster/internal/view"
 	"github.com/rondokv/rondo/cluster/internal/warm"
 	"github.com/rondokv/rondo/cluster/keyspace"
@@ -62,14 +63,15 @@ type Node struct {
 	multiReads    *multiReads
 
 	// The parts that talk to other nodes:
-	inbox     Inbox
-	asks      *ask.Exchange
-	pubsub    *pubsub.Exchange
-	catalog   *catalog.Replicator
-	keys      *keyspace.Keyspace
-	surveyor  *surveyor
-	inspector keyInspector
-	drifts    drifts
+	inbox      Inbox
+	asks       *ask.Exchange
+	pubsub     *pubsub.Exchange
+	catalog    *catalog.Replicator
+	keys       *keyspace.Keyspace
+	surveyor   *surveyor
+	inspector  keyInspector
+	drifts     drifts
+	timekeeper *timekeeper.Keeper
 
 	// The parts that are notified of stored rows:
 	counts    keyspace.Counts
@@ -110,12 +112,13 @@ func NewNode(o Options) (*Node, error) {
 		n.links = nobody{}
 	}
 	n.sickness.timeCeiling(&o)
-	n.clock = newClock(o)
 	n.openParts(&o)
 	ctx, stop := context.WithCancel(context.Background())
 	n.stop = stop
 	n.spans = spanHost{courier: newCourier(ctx, n), view: n.view, partitions: n.partitions, ceiling: n.ceiling, calls: n, running: &n.done, ctx: ctx}
 	n.openQuestions(ctx, &o)
+	n.timekeeper = timekeeper.New(n.view, n.asks, n.log)
+	n.removals.timeGuessed = n.timekeeper.Guessed
 	n.sickness.open(&o, n)
 	n.openMaintenance(&o)
 	n.openInbox(o.Keeper)
@@ -139,13 +142,14 @@ func NewNode(o Options) (*Node, error) {
 
 // openParts makes the parts that ask no questions of other nodes.
 func (n *Node) openParts(o *Options) {
-	v := view.New(view.Options{ID: o.ID, Inc: o.Inc, DC: o.DC, Clock: n.clock, Timeout: n.timeout, Alive: o.Alive, Held: o.HeldDown})
+	v := view.New(view.Options{ID: o.ID, Inc: o.Inc, DC: o.DC, Timeout: n.timeout, Alive: o.Alive, Held: o.HeldDown})
 	if o.Sickness != nil {
 		v.Sickness = o.Sickness.Sickness
 	}
 	v.CommonLevel = commonLevel(n.links)
 	v.Switch(o.Ring)
-	n.view = v
+	v.Clock = newClock(o, v)
+	n.view, n.clock = v, v.Clock
 	n.ticker = ticker.New(v, len(n.partitions), n.partitions.dueAt)
 	n.overload = overload.New(v, n.links)
 	n.busy = busy.New(v, n.ticker, n.links.Send, o.WriteStall)
@@ -195,6 +199,7 @@ func (n *Node) openInbox(keeper Keeper) {
 func (n *Node) startGoroutines(ctx context.Context) {
 	n.done.Go(func() { n.catalog.Run(ctx) })
 	n.done.Go(func() { n.ceiling.Run(ctx) })
+	n.done.Go(func() { n.timekeeper.Run(ctx) })
 	n.commitWaiters.start(ctx, &n.done, n.log)
 	n.done.Go(func() { n.expirer.run(ctx) })
 	n.done.Go(func() { n.runTicks(ctx) })
@@ -229,7 +234,7 @@ func (n *Node) Close() {
 func (n *Node) Identity() (object.NodeID, object.Incarnation) { return n.id, n.view.Inc }
 
 // NowMillis returns the node's time in ms since the Unix epoch: what expiries are compared with.
-func (n *Node) NowMillis() int64 { return n.clock.Read().Millis() }
+func (n *Node) NowMillis() int64 { return n.clock.Read().UnixMilli() }
 
 // Latest returns the latest reading that the node has issued or observed. A clean stop stores it as the ceiling.
 func (n *Node) Latest() object.HLC { return n.clock.Latest() }

@@ -167,6 +167,8 @@ type Options struct {
 
 	// Now is the wall clock with its monotonic reading; nil for time.Now.
 	Now func() time.Time
+	// Monotonic is that of hlc.Options.
+	Monotonic func() time.Duration
 }
 
 // complete checks the options, and fills in their defaults.
@@ -202,16 +204,4 @@ func (o *Options) complete() (err error) {
 		return fmt.Errorf("cluster: the ring has %d slots a partition, not %d", o.Ring.SlotsPerPartition(), o.SlotsPerPartition)
 	}
 	return nil
-}
-
-func newClock(o Options) *hlc.Clock {
-	c := hlc.Options{Now: o.Now, Ceiling: o.Ceiling, Raise: o.RaiseCeiling, MaxDrift: o.MaxDrift}
-	if o.KeepClock != nil {
-		if c.Uptime = o.Uptime; c.Uptime == nil {
-			c.Uptime = hlc.MachineUptime
-		}
-		c.Moving = hlc.ParseMovingCeiling(o.Clock)
-		c.KeepMoving = func(m hlc.MovingCeiling) error { return o.KeepClock(m.Append(nil)) }
-	}
-	return hlc.New(c)
 }

@@ -174,7 +174,7 @@ func (n *Node) gatherStats() (s Stats) {
 	n.partitions.eachLocked(func(p *partition) {
 		s.Add(p.core.Stats())
 		if at := p.core.OldestEntry(); at != 0 {
-			s.OldestEntry = max(s.OldestEntry, time.Duration(now-at.Millis())*time.Millisecond)
+			s.OldestEntry = max(s.OldestEntry, time.Duration(now-at.UnixMilli())*time.Millisecond)
 		}
 	})
 	return s

@@ -30,6 +30,8 @@ type removalLevels struct {
 	policy     func() evict.Policy
 	writeLevel func(name []byte) Level         // may be nil
 	lifetime   func(name []byte) time.Duration // may be nil
+	// timeGuessed reports whether no peer has confirmed the time by which keys expire.
+	timeGuessed func() bool
 
 	weakUntil atomic.Int64 // a dynamo.Time
 
@@ -68,7 +70,7 @@ func (l *removalLevels) ofSweep(k object.RowKey) quorum.Level {
 		l.missedSince = now
 	}
 	l.missedAt = now
-	if now-l.missedSince < sweepPatience || !l.mayRemoveAlone(k) {
+	if now-l.missedSince < sweepPatience || !l.mayRemoveAlone(k) || l.timeGuessed() {
 		return quorum.Quorum
 	}
 	return quorum.One

@@ -60,7 +60,7 @@ func (s *ttlSample) readSlot(slot object.Slot) error {
 		k.Look(now)
 		if at := k.ExpireAt(); at != 0 && k.Exists() {
 			s.keys--
-			s.take(s.db, at-now.Millis())
+			s.take(s.db, at-now.UnixMilli())
 		}
 		return s.wantsMore(), nil
 	})

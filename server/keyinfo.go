@@ -136,7 +136,7 @@ func (newest *fieldStamps) lag(r *cluster.KeyReport) resp.Value {
 		case have.IsZero():
 			behind.Int(field.String(), -1)
 		default:
-			behind.Int(field.String(), want.HLC.Millis()-have.HLC.Millis())
+			behind.Int(field.String(), max(want.HLC.UnixMilli()-have.HLC.UnixMilli(), 0))
 		}
 	}
 	return resp.Map(behind...)

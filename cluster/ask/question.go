@@ -92,6 +92,8 @@ const (
 	Behind Question = nested | 81
 	// DelayDeletes: -> nothing. The asking node is using up its disk reserve, so the asked node delays its clients' deletes for a moment.
 	DelayDeletes Question = nested | 82
+	// Clock: the asking node's vote -> the asked node's vote. A vote is wall ms u64 | present ms u64 | era u8 | confirmed u8.
+	Clock Question = nested | 90
 	// Audit: (partition u16)*, the partitions to audit now -> JSON with the node's id and its maintain.Audit
 	Audit Question = nested | 96
 	// Readable: uvarint len | lo | hi -> the key up to which the node has read its rows of that span; an error if it cannot

@@ -49,6 +49,9 @@ type Options struct {
 
 	// MaxDrift is how far ahead of the present a peer's reading may be, in whole milliseconds; 0 for DefaultMaxDrift.
 	MaxDrift time.Duration
+
+	// Steering is nil for a clock that is never corrected. Its present is the wall clock, unless that falls behind the monotonic clock.
+	Steering *Steering
 }
 
 // Clock is a hybrid logical clock. Its methods may be called at once from anywhere; only MakeRoom waits.
@@ -61,6 +64,7 @@ type Clock struct {
 	start          time.Time
 	startMonotonic time.Duration
 	startMillis    int64 // the present at the start
+	steering       steering
 
 	last    atomic.Uint64 // the latest reading issued or observed
 	ceiling atomic.Uint64 // nothing at or above it is issued; 0: nothing at all, until MakeRoom
@@ -96,13 +100,25 @@ func New(o Options) *Clock {
 		c.reach.Store(slack)
 		if then, reached, ok := o.Moving.at(o.Uptime(), o.Ceiling); ok {
 			last, present = min(last, reached), min(present, then)
+			if o.Steering != nil {
+				present = max(then, last.Millis()-Ahead.Milliseconds())
+			}
 		}
 	}
-	c.startMillis = max(c.start.UnixMilli(), present)
+	c.steering.Steering, c.steering.tolerance = o.Steering, min(maxTolerance, c.maxDrift/2)
+	c.startMillis = c.firstPresent(object.HLCOf(present), o.Ceiling).Millis()
 	c.least = last.Millis() + counted
 	c.durable, c.kept = o.Ceiling, o.Moving.Ceiling
 	c.last.Store(uint64(last))
 	return c
+}
+
+// firstPresent returns the present at the start, given the present that the ceilings show.
+func (c *Clock) firstPresent(stored, ceiling object.HLC) object.HLC {
+	if ceiling == 0 {
+		return object.HLCOf(min(c.start.UnixMilli(), lastSetTime))
+	}
+	return c.nearWall(max(stored, ceiling.Era().At(0)), c.start.UnixMilli())
 }
 
 // elapsed is the time since the start, which no step of the wall clock changes.
@@ -113,20 +129,38 @@ func (c *Clock) elapsed() time.Duration {
 	return c.now().Sub(c.start)
 }
 
-// Physical returns the present as the first reading of its millisecond: the later of the wall clock and what the monotonic
-// clock makes of the present at the start. So a wall clock that steps back does not stop it, but it may step back as well.
-func (c *Clock) Physical() object.HLC {
+// readTime returns the wall clock in ms since the Unix epoch, and the result of steady.
+func (c *Clock) readTime() (wall, steady int64) {
 	t := c.now()
 	elapsed := t.Sub(c.start)
 	if c.monotonic != nil {
 		elapsed = c.monotonic() - c.startMonotonic
 	}
-	steady := c.startMillis + elapsed.Milliseconds()
-	present := max(t.UnixMilli(), steady)
-	if c.above(present, steady) {
+	return t.UnixMilli(), c.startMillis + elapsed.Milliseconds()
+}
+
+// Physical returns the present as the first reading of its millisecond. The present runs with the monotonic clock, and Options.Steering
+// decides which steps of the wall clock it follows. It may go back.
+func (c *Clock) Physical() object.HLC {
+	s := &c.steering
+	wall, steady := c.readTime()
+	present := object.HLCOf(steady + s.shift.Load())
+	if !c.Agree(wall, present.UnixMilli()) && s.Steering != nil && s.Alone() {
+		c.Set(0, func(t Times) (int64, bool) { return t.Wall, true })
+		present = object.HLCOf(steady + s.shift.Load())
+	}
+	present = c.nearWall(present, wall)
+	if c.above(present.Millis(), steady) {
 		c.ceiling.Store(0)
 	}
-	return object.HLCOf(present)
+	return present
+}
+
+// raiseLatest makes Latest at least h.
+func (c *Clock) raiseLatest(h object.HLC) {
+	for last := c.last.Load(); uint64(h) > last && !c.last.CompareAndSwap(last, uint64(h)); {
+		last = c.last.Load()
+	}
 }
 
 // Latest returns the latest reading issued or observed. A clean stop leaves a ceiling above it.

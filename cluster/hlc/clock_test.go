@@ -24,6 +24,8 @@ type machine struct {
 	fails   error         // what the disk answers
 	noSpace error         // what it answers for the moving ceiling, which needs new space
 
+	steering *Steering
+
 	boots  uint64        // 0: it does not tell for how long it is up
 	up     time.Duration // since it came up
 	moving MovingCeiling // what the disk holds, or the kernel
@@ -46,7 +48,7 @@ func (m *machine) boot(maxDrift time.Duration) *Clock {
 			m.ceiling, m.raised = to, m.raised+1
 			return nil
 		},
-		MaxDrift: maxDrift,
+		MaxDrift: maxDrift, Steering: m.steering,
 	}
 	if m.boots > 0 {
 		o.Uptime = func() Uptime { return Uptime{Boot: m.boots, Since: m.up.Truncate(uptimeStep)} }

@@ -67,7 +67,7 @@ func ParseMovingCeiling(b []byte) (m MovingCeiling) {
 	return MovingCeiling{Boot: u(0), Uptime: time.Duration(u(1)), Present: int64(u(2)), Reach: int64(u(3)), Least: int64(u(4)), Ceiling: object.HLC(u(5))}
 }
 
-// steady returns the present by the monotonic clock alone, in ms.
+// steady returns the present by the monotonic clock alone, without corrections, in the unit of HLC.Millis.
 func (c *Clock) steady() int64 { return c.startMillis + c.elapsed().Milliseconds() }
 
 // beyond reports whether a reading is above the moving ceiling.
@@ -84,7 +84,11 @@ func (c *Clock) keepMoving(h, ceiling object.HLC) (reach int64, err error) {
 		return reach, nil
 	}
 	up := c.uptime() // first: a pause in between takes the ceiling up, not down
-	present := c.steady()
+	shift := c.steering.shift.Load()
+	present := c.steady() + shift
+	if reach != suspended {
+		reach -= shift // c.reach counts from steady, and the kept reach from the present
+	}
 	ahead := int64(0)
 	if h.Millis() > c.least {
 		ahead = max(0, h.Millis()-present)
@@ -92,6 +96,6 @@ func (c *Clock) keepMoving(h, ceiling object.HLC) (reach int64, err error) {
 	if ahead > reach || 2*(ahead+slack) < reach {
 		reach = ahead + slack
 	}
-	c.reach.Store(min(reach, c.reach.Load())) // a lower one holds before it is kept
-	return reach, c.keep(MovingCeiling{Boot: up.Boot, Uptime: up.Since, Present: present, Reach: reach, Least: c.least, Ceiling: ceiling})
+	c.reach.Store(min(reach+shift, c.reach.Load())) // a lower one holds before it is kept
+	return reach + shift, c.keep(MovingCeiling{Boot: up.Boot, Uptime: up.Since, Present: present, Reach: reach, Least: c.least, Ceiling: ceiling})
 }

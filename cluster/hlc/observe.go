@@ -10,11 +10,14 @@ import (
 
 // DriftError refuses a peer's reading: the peer's clock is ahead, or this node's is behind.
 type DriftError struct {
-	Ahead time.Duration // of the present here, in whole milliseconds
+	Ahead time.Duration // of the present here, in whole milliseconds; negative if the peer has set its time back
 	Max   time.Duration // what is accepted
 }
 
 func (e *DriftError) Error() string {
+	if e.Ahead < 0 {
+		return fmt.Sprintf("a peer has set its time back to %v behind this node's", -e.Ahead)
+	}
 	return fmt.Sprintf("a peer's clock is %v ahead of this node's, more than the %v that are accepted", e.Ahead, e.Max)
 }
 
@@ -33,20 +36,17 @@ func (c *Clock) Observe(remote object.HLC) error {
 
 // ObserveAt is Observe for a caller that has read the present just now.
 func (c *Clock) ObserveAt(remote, present object.HLC) error {
-	last := c.last.Load()
-	if uint64(remote) <= last {
+	if remote <= c.Latest() {
 		return nil
 	}
-	if err := c.drift(remote, present); err != nil {
+	if err := c.drift(remote, present); err != nil && !c.follows(remote, true) {
 		return err
 	}
 	beyond := remote.Millis() > present.Millis() && c.beyond(remote)
 	if beyond {
 		c.ceiling.Store(0)
 	}
-	for uint64(remote) > last && !c.last.CompareAndSwap(last, uint64(remote)) {
-		last = c.last.Load()
-	}
+	c.raiseLatest(remote)
 	if beyond {
 		c.ceiling.Store(0) // again: a MakeRoom that was under way knew nothing of it
 	}
@@ -58,14 +58,21 @@ func (c *Clock) Check(remote object.HLC) error {
 	if remote <= c.Latest() {
 		return nil
 	}
-	return c.drift(remote, c.Physical())
+	if err := c.drift(remote, c.Physical()); err != nil && !c.follows(remote, false) {
+		return err
+	}
+	return nil
 }
 
 func (c *Clock) drift(remote, present object.HLC) error {
-	if ahead := remote.Millis() - present.Millis(); ahead > c.maxDrift {
-		return &DriftError{Ahead: durationOf(ahead), Max: durationOf(c.maxDrift)}
+	ahead := remote.Millis() - present.Millis()
+	if ahead <= c.maxDrift {
+		return nil
 	}
-	return nil
+	if c.steering.Steering != nil {
+		ahead = remote.UnixMilli() - present.UnixMilli()
+	}
+	return &DriftError{Ahead: durationOf(ahead), Max: durationOf(c.maxDrift)}
 }
 
 func durationOf(millis int64) time.Duration {

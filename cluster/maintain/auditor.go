@@ -189,7 +189,7 @@ func (h *auditHistory) due(s *dynamo.AuditStatus, now time.Time, interval time.D
 	case s.Unswept:
 		return auditSweep
 	case !s.Possible || !s.AllAlive || s.Unaudited || interval <= 0:
-	case s.Interrupted || now.Sub(time.UnixMilli(s.Ended.Millis())) >= interval:
+	case s.Interrupted || now.Sub(time.UnixMilli(s.Ended.UnixMilli())) >= interval:
 		return auditScheduled
 	}
 	return 0

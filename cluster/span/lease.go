@@ -18,7 +18,7 @@ type leases struct {
 func (a *attempt) keepLease(w *want) {
 	k := &a.view.Keys[w.key]
 	at := k.ExpireAt()
-	if at == 0 || at >= a.stamp.HLC.Millis() || a.mostKeys < largeKeys || a.level().Level == quorum.Linear || a.leases.ended[nameOf(w.ref)] {
+	if at == 0 || at >= a.stamp.HLC.UnixMilli() || a.mostKeys < largeKeys || a.level().Level == quorum.Linear || a.leases.ended[nameOf(w.ref)] {
 		return
 	}
 	k.IgnoresExpiry, a.leases.kept = true, append(a.leases.kept, w.key)

@@ -171,6 +171,9 @@ func Start(ctx context.Context, cfg conf.Config, o Options) (_ *Node, err error)
 	if err = engine.NewFormat(n.store).Raise(); err != nil {
 		return nil, err
 	}
+	if err = n.core.AwaitTime(ctx); err != nil {
+		return nil, err
+	}
 	if err = n.awaitCatalog(ctx, cfg, ln); err != nil {
 		return nil, err
 	}

@@ -22,7 +22,7 @@ func (s *Steps) applyLifetimes(first int) {
 		s.keys[key].Look(last)
 		if k := s.keys[key].State(); k.Exists() && k.ExpireAt() == 0 {
 			s.own.Reset()
-			s.own.Changes = append(s.own.Changes, object.Change{SetExpiry: true, ExpireAt: last.Millis() + ttl})
+			s.own.Changes = append(s.own.Changes, object.Change{SetExpiry: true, ExpireAt: last.UnixMilli() + ttl})
 			s.place = append(s.place[:0], int32(key))
 			s.apply(s.tick - 1)
 		}

@@ -114,7 +114,7 @@ func (r *Repeat) keepState(in *object.Input, v *object.View, m *object.Mutation)
 		k := &v.Keys[c.Key]
 		earliest := c.ExpireAt
 		if until, ok := deadlineOf(r.op); ok {
-			earliest, _ = until.at(min(r.first.After.Millis(), in.Now()))
+			earliest, _ = until.at(min(r.first.After.UnixMilli(), in.Now()))
 		}
 		if c.Clear == object.ClearAll || k.ExpireAt() < earliest || k.ExpireAt() > c.ExpireAt || c.SetValue && !holdsValue(k, c) {
 			return false

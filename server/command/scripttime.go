@@ -29,7 +29,7 @@ func (t *scriptTime) micros(s *Steps, services *Services) int64 {
 		t.choose(s, services)
 		t.shown, s.latest = true, max(s.latest, t.reading)
 	}
-	return t.reading.Millis()*1000 + int64(t.reading%ticksPerMilli)*1000/ticksPerMilli
+	return t.reading.UnixMilli()*1000 + int64(t.reading%ticksPerMilli)*1000/ticksPerMilli
 }
 
 // choose takes a new reading, unless that of an earlier evaluation still serves.

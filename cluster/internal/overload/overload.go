@@ -119,7 +119,7 @@ func (g *Guard) Refuses(from object.NodeID, m wire.Message, present object.HLC) 
 }
 
 func (g *Guard) isExpired(h *wire.Header, present object.HLC) bool {
-	age := present.Millis() - h.HLC.Millis()
+	age := present.UnixMilli() - h.HLC.UnixMilli()
 	if h.Budget == 0 || age <= int64(h.Budget)+g.view.Clock.MaxDrift() {
 		return false
 	}

@@ -89,7 +89,7 @@ func (hs *Store) Accepts(target object.NodeID, m *wire.Write) bool {
 		return false
 	}
 	h := hs.target(target)
-	return m.Acks || h == nil || timing.Time(m.Stamp.HLC.Millis()-h.since.Millis())*timing.Millisecond <= hs.Opts.Limits.HintWindow
+	return m.Acks || h == nil || timing.Time(m.Stamp.HLC.UnixMilli()-h.since.UnixMilli())*timing.Millisecond <= hs.Opts.Limits.HintWindow
 }
 
 // Drop takes note that a node will lack rows.

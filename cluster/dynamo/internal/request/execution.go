@@ -164,7 +164,7 @@ func (x *Execution) Limit(keys []object.KeyRef, lifetime func([]byte) int64, sta
 			continue
 		}
 		at := stamp.Tick(last)
-		c := object.Change{Key: i, Tick: last, SetExpiry: true, ExpireAt: at.HLC.Millis() + ttl}
+		c := object.Change{Key: i, Tick: last, SetExpiry: true, ExpireAt: at.HLC.UnixMilli() + ttl}
 		x.Mutation.Changes = append(x.Mutation.Changes, c)
 		k.Look(at.HLC)
 		k.Apply(&c, at)
