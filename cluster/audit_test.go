@@ -82,11 +82,11 @@ func TestJoinToStandaloneNodeIsAudited(t *testing.T) {
 }
 
 func TestScheduledAuditsFollowTheRate(t *testing.T) {
-	const rate, seconds = 8 << 10, 100
+	const rate, seconds = 2 << 10, 100
 	tune := func(o *Options) { o.ScrubInterval, o.ScrubRate = time.Second, rate }
 	withAudits(t, []ring.Member{member(1), member(2)}, tune, func(t *testing.T, v *hamlet) {
 		v.homes[1].wantUnaudited(t, 0)
-		v.homes[1].writeAll(t, strings.Repeat("x", 50_000))
+		v.homes[1].writeAll(t, strings.Repeat("x", 12_500)) // a longer string is detached, and an audit does not read it
 		time.Sleep(seconds * time.Second)
 		if got := max(v.homes[1].audits().Bytes, v.homes[2].audits().Bytes); got < rate*seconds/2 || got > rate*seconds*3/2 {
 			t.Errorf("%d bytes in %d virtual seconds", got, seconds)
