@@ -1,6 +1,7 @@
 package engine
 
 import (
+	"fmt"
 	"runtime"
 	"sync"
 	"sync/atomic"
@@ -40,7 +41,12 @@ type commit struct {
 }
 
 // Wait returns when the writes are as durable as the policy says, or with the error that stopped the store.
-func (c *commit) Wait() error { return c.group.wait(c.number) }
+func (c *commit) Wait() error {
+	if err := c.group.wait(c.number); err != nil {
+		return fmt.Errorf("%w: %w", object.ErrMayBeStored, err)
+	}
+	return nil
+}
 
 // Harden implements object.Commit. The group of c may have begun its write, so the batch joins the open group.
 func (c *commit) Harden() object.Commit {

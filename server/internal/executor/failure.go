@@ -70,6 +70,9 @@ func (x *Executor) Fail(t *Step, err error) Result {
 	return x.shared.ResultOf(err, x.clusterPort)
 }
 
+// errMayBeStored is no MISCONF, because that code promises that nothing was stored.
+const errMayBeStored resp.Error = "TIMEOUT The store has failed during the command, which may still take effect. See the node's log for the cause."
+
 func failure(reply resp.Error, o Outcome) Result { return Result{Reply: reply.Value(), Outcome: o} }
 
 // ResultOf translates an error of the node for the clients of a port. It logs an error that it does not know.
@@ -82,6 +85,8 @@ func (s *Shared) ResultOf(err error, clusterPort bool) Result {
 		return failure(resp.Unavailable(acksOf(&unavailable.Count), clusterPort), NotStored)
 	case errors.As(err, &timeout):
 		return failure(resp.Timeout(acksOf(&timeout.Acks)), Unknown)
+	case errors.Is(err, object.ErrMayBeStored), errors.Is(err, cluster.ErrNotDurable):
+		return failure(errMayBeStored, Unknown)
 	case errors.As(err, &remote):
 		text := remoteError(remote.Text)
 		if text == resp.ErrStoreFailed {

@@ -24,13 +24,10 @@ import (
 // ownRefusal decides on a request that this node's store has refused. It returns the error to answer with, or nil if the request begins again.
 func (ot *Table) ownRefusal(r *request.Call, refusal *request.StoreError) error {
 	self, failed := ot.Opts.ID, errors.Is(refusal, object.ErrMayBeStored)
-	if r.RefusedBy(self) || !(local.Reserve{Env: ot.Env}).OthersSuffice(r, self) {
-		return refusal.Err
-	}
 	switch {
 	case failed && r.From.Node != 0: // the peer recovers the operation, as if this node had died
 		return &request.TimeoutError{Acks: quorum.Count{Need: 1, Of: len(ot.Place.IDs)}}
-	case failed:
+	case failed, r.RefusedBy(self), !(local.Reserve{Env: ot.Env}).OthersSuffice(r, self):
 		return refusal.Err
 	case r.From.Node != 0:
 		return refusal
