@@ -125,7 +125,7 @@ func (t *newTable) storeLong(key, row []byte) ([]byte, error) {
 	if err := s.eachKey(longKey(key), append(longKey(key), 0), func(_, _ []byte) error { return errTableRange }); err != nil {
 		return nil, err
 	}
-	p, err := s.writePieces(row, nil)
+	p, err := s.writePieces(key, row, nil)
 	if err != nil {
 		return nil, err
 	}

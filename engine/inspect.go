@@ -13,12 +13,13 @@ import (
 	"github.com/rondokv/rondo/engine/verify"
 )
 
-// inspector checks a data directory at Open. It may cut off the end of a log, and changes nothing else.
+// inspector checks a data directory at Open. It may cut off the end of a log or correct a flipped bit, and changes nothing else.
 type inspector struct {
 	fs            vfs.FS
 	dir, rows     string
 	pebbleOptions func() *pebble.Options
 	acceptLoss    bool
+	log           func(string)
 
 	last     identity // as the last run left it
 	wasClean bool
@@ -181,6 +182,9 @@ func (in *inspector) probeMark() error {
 	if err != nil {
 		return openError(in.rows, err)
 	}
+	if err := in.correctBorders(db); err != nil {
+		in.log("check the blocks of the node's state: " + oneLine(err)) // the start may not need them
+	}
 	mark, err := readMark(db)
 	_, logs, neededErr := readNeeded(db)
 	if err = errors.Join(err, neededErr, db.Close()); err != nil {
@@ -191,6 +195,37 @@ func (in *inspector) probeMark() error {
 		return truncatedError(in.dir, in.recovery)
 	}
 	return in.requireLogs(logs...)
+}
+
+// correctBorders corrects a flipped bit in each block that crosses a border. Such a block has the only copy of some state beside a client's
+// value, which is a far larger target.
+func (in *inspector) correctBorders(db *pebble.DB) error {
+	levels, err := db.SSTables()
+	for _, border := range borders() {
+		for _, number := range crossing(levels, border) {
+			err = errors.Join(err, in.correctBlock(in.fs.PathJoin(in.rows, fmt.Sprintf("%06d.sst", number)), border))
+		}
+	}
+	return err
+}
+
+func (in *inspector) correctBlock(name string, key []byte) error {
+	t, err := verify.OpenTable(in.fs, name, in.pebbleOptions())
+	if err != nil {
+		return err
+	}
+	c, err := t.FlippedBit(key)
+	t.Close()
+	if c == nil {
+		return err
+	}
+	f, err := in.fs.OpenReadWrite(name, vfs.WriteCategoryUnspecified)
+	if err != nil {
+		return err
+	}
+	in.log(fmt.Sprintf("correcting a flipped bit at byte %d of %s: check the disk", c.Offset, name))
+	_, err = f.WriteAt([]byte{c.Value}, c.Offset)
+	return errors.Join(err, f.Sync(), f.Close())
 }
 
 // requireLogs refuses to go on if one of some logs is missing that the write buffer needs, and that was on the disk for sure.

@@ -104,7 +104,7 @@ func (l *longWrites) set(s *Store, b *pebble.Batch, w object.Write) error {
 	if !long {
 		return l.put(b, w)
 	}
-	p, err := s.writePieces(w.Row, l.steps)
+	p, err := s.writePieces(w.Key, w.Row, l.steps)
 	if err != nil {
 		return err
 	}
@@ -184,10 +184,13 @@ func (l *longWrites) dropRange(s *Store, b *pebble.Batch, lo, hi []byte) error {
 }
 
 // writePieces stores a row's pieces. The caller stores the stub that refers to them.
-func (s *Store) writePieces(row []byte, steps stepFunc) (*stub, error) {
+func (s *Store) writePieces(key, row []byte, steps stepFunc) (*stub, error) {
 	p := &stub{length: len(row), begins: row[:stubBegins]}
 	binary.BigEndian.PutUint64(p.number[:], uint64(s.start.Incarnation))
 	binary.BigEndian.PutUint64(p.number[8:], s.long.last.Add(1))
+	if key[0] != object.SpaceData {
+		p.number[0] |= localPieces
+	}
 	for index := uint32(0); len(row) > 0; {
 		b := s.db.NewBatchWithSize(batchOverhead + piecesBatch*(pieceLen+2*writeOverhead+stubLen))
 		var err error

@@ -108,7 +108,7 @@ func TestLongRows(t *testing.T) {
 			}
 		}, map[string][]byte{string(b): short}, true},
 		{"a write that was interrupted", func() {
-			if _, err := s.writePieces(longer, nil); err != nil {
+			if _, err := s.writePieces(rowKey("a"), longer, nil); err != nil {
 				t.Fatal(err)
 			}
 			reopen()

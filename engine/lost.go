@@ -191,10 +191,10 @@ func (l left) Get(dst, key []byte) ([]byte, error) { return l.s.get(dst, key) }
 
 // Scan implements object.Rows.
 func (l left) Scan(lo, hi []byte, fn func(key, row []byte) bool) error {
-	return l.s.scanPresent(l.s.iterate, false, lo, hi, fn)
+	return l.s.scanPresent(l.s.iterate, scanMode{}, lo, hi, fn)
 }
 
 // ScanBack implements object.Rows.
 func (l left) ScanBack(lo, hi []byte, fn func(key, row []byte) bool) error {
-	return l.s.scanPresent(l.s.iterate, true, lo, hi, fn)
+	return l.s.scanPresent(l.s.iterate, scanMode{back: true}, lo, hi, fn)
 }

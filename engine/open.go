@@ -92,6 +92,7 @@ func Open(dir string, o Options) (*Store, error) {
 	s.wg.Go(func() { s.newReclaimer().run(ctx) })
 	s.countSublevels(s.db.Metrics())
 	s.wg.Go(func() { flattener{&s.tables, &s.sublevels, s.canFlush, s.complain}.run(ctx) })
+	s.wg.Go(func() { splitter{&s.tables, s.canFlush, s.complain}.run(ctx) })
 	s.onPoke(s.markWanted, s.moveMark)
 	s.onPoke(s.points.changed, func() { s.points.load(s.Background(), s.stop) })
 	s.onPoke(s.points.removed, func() { s.pause(s.points.relist()) })
@@ -313,7 +314,7 @@ func (s *Store) inspector() *inspector {
 	return &inspector{
 		fs: s.opts.FS, dir: s.dir, rows: s.rowsPath(), pebbleOptions: s.pebbleOptions, acceptLoss: s.opts.AcceptDataLoss,
 		last: s.start, wasClean: s.wasClean, sameBoot: s.start.Boot != 0 && s.start.Boot == bootHash(s.opts.BootID()),
-		recovery: &s.recovery,
+		recovery: &s.recovery, log: s.opts.Log,
 	}
 }
 

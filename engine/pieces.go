@@ -37,6 +37,9 @@ const (
 // piecesNumber names the pieces of one row: the store's incarnation and a counter.
 type piecesNumber [16]byte
 
+// localPieces is set in the first byte of a piecesNumber of a hint or register. These pieces get their own tables, which never move to the tier.
+const localPieces = 0x80
+
 // stub stands for a long row.
 type stub struct {
 	number piecesNumber

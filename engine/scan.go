@@ -13,12 +13,12 @@ import (
 // fn; false ends the scan. A damaged row ends it with a QuarantinedError: a caller that can do without goes on
 // behind the error's Key.
 func (s *Store) Scan(lo, hi []byte, fn func(key, row []byte) bool) error {
-	return s.scan(s.iterate, false, lo, hi, fn)
+	return s.scan(s.iterate, scanMode{}, lo, hi, fn)
 }
 
 // ScanBack is Scan in descending order.
 func (s *Store) ScanBack(lo, hi []byte, fn func(key, row []byte) bool) error {
-	return s.scan(s.iterate, true, lo, hi, fn)
+	return s.scan(s.iterate, scanMode{back: true}, lo, hi, fn)
 }
 
 // rowAt returns the row that an iterator is at, a long one put together, after a look at its checksum.
@@ -33,6 +33,12 @@ func rowAt(it *pebble.Iterator) ([]byte, error) {
 		}
 	}
 	return row, object.CheckRow(row)
+}
+
+// scanMode says how a scan moves and reads.
+type scanMode struct {
+	back bool
+	read func(*pebble.Iterator) ([]byte, error) // nil: rowAt
 }
 
 // opener returns an iterator over [lo, hi) of the store as it is, or of a snapshot.
@@ -52,7 +58,7 @@ func firstSpan(spans *[]object.Span, back bool, in object.Span) (first object.Sp
 }
 
 // scan is scanPresent, except that a lost span is a row that cannot be read.
-func (s *Store) scan(open opener, back bool, lo, hi []byte, fn func(key, row []byte) bool) error {
+func (s *Store) scan(open opener, mode scanMode, lo, hi []byte, fn func(key, row []byte) bool) error {
 	lost := s.lost.Load()
 	openUnchanged := func(lo, hi []byte) (*pebble.Iterator, error) {
 		it, err := open(lo, hi)
@@ -61,18 +67,18 @@ func (s *Store) scan(open opener, back bool, lo, hi []byte, fn func(key, row []b
 		}
 		return it, err
 	}
-	gap, some := firstSpan(lost, back, object.Span{Lo: lo, Hi: hi})
+	gap, some := firstSpan(lost, mode.back, object.Span{Lo: lo, Hi: hi})
 	switch {
 	case !some:
-		return s.scanPresent(openUnchanged, back, lo, hi, fn)
-	case back:
+		return s.scanPresent(openUnchanged, mode, lo, hi, fn)
+	case mode.back:
 		lo = gap.Hi
 	default:
 		hi = gap.Lo
 	}
 	if bytes.Compare(lo, hi) < 0 {
 		more := true
-		err := s.scanPresent(openUnchanged, back, lo, hi, func(key, row []byte) bool {
+		err := s.scanPresent(openUnchanged, mode, lo, hi, func(key, row []byte) bool {
 			more = fn(key, row)
 			return more
 		})
@@ -84,7 +90,7 @@ func (s *Store) scan(open opener, back bool, lo, hi []byte, fn func(key, row []b
 }
 
 // scanPresent calls fn for the stored rows, until fn returns false or a row cannot be read.
-func (s *Store) scanPresent(open opener, back bool, lo, hi []byte, fn func(key, row []byte) bool) error {
+func (s *Store) scanPresent(open opener, mode scanMode, lo, hi []byte, fn func(key, row []byte) bool) error {
 	if s.closed.Load() {
 		return ErrClosed
 	}
@@ -93,13 +99,17 @@ func (s *Store) scanPresent(open opener, back bool, lo, hi []byte, fn func(key, 
 		return s.readError(lo, err)
 	}
 	first, next := it.First, it.Next
-	if back {
+	if mode.back {
 		first, next = it.Last, it.Prev
+	}
+	read := mode.read
+	if read == nil {
+		read = rowAt
 	}
 	var damaged error
 	for ok := first(); ok; ok = next() {
 		key := it.Key()
-		row, err := rowAt(it)
+		row, err := read(it)
 		if err != nil {
 			damaged = s.readError(key, err)
 			break

@@ -65,7 +65,7 @@ func (v *snapshot) Scan(lo, hi []byte, fn func(key, row []byte) bool) error {
 	open := func(lo, hi []byte) (*pebble.Iterator, error) {
 		return v.db.NewIter(&pebble.IterOptions{LowerBound: lo, UpperBound: hi, PointKeyFilters: v.s.tiering.blockFilters(lo, hi)})
 	}
-	return v.s.scan(open, false, lo, hi, fn)
+	return v.s.scan(open, scanMode{}, lo, hi, fn)
 }
 
 // Close implements object.Snapshot.

@@ -209,6 +209,9 @@ func (s *Store) find(dst, key []byte, filters bool) ([]byte, error) {
 		o.UseL6Filters, o.UpperBound = true, append(bytes.Clone(key), 0)
 		o.PointKeyFilters = s.tiering.blockFilters(key, o.UpperBound)
 	}
+	if !filters { // the next table may be the damaged table
+		o.UpperBound = append(bytes.Clone(key), 0)
+	}
 	it, err := s.db.NewIter(&o)
 	if err != nil {
 		return nil, err

@@ -49,7 +49,6 @@ func (t *tiering) on() bool { return t.tier != nil }
 func (t *tiering) tune(o *pebble.Options) {
 	if t.on() {
 		o.BlockPropertyCollectors = append(o.BlockPropertyCollectors, blockkeys.NewCollector)
-		o.Experimental.SpanPolicyFunc = endTableWithPieces
 		o.Experimental.ReadSamplingMultiplier = -1            // reads must cause no compactions
 		o.L0StopWritesThreshold = 4 * l0Stop                  // level0Gate stops writes instead
 		o.Experimental.TombstoneDenseCompactionThreshold = -1 // the reclaimer decides when dead rows are worth a download

@@ -112,7 +112,8 @@ func (w *tiered) evict() {
 		live, err := w.tables.list()
 		noError(w.t, err)
 		return !slices.ContainsFunc(live, func(t table) bool {
-			return w.tiering.remote(t.name) != bytes.ContainsAny([]byte{t.first[0], t.last[0]}, "dp")
+			ofData := bytes.ContainsAny([]byte{t.first[0], t.last[0]}, "dp") && bytes.Compare(t.first, []byte{spacePieces, localPieces}) < 0
+			return w.tiering.remote(t.name) != ofData
 		})
 	})
 	TierOf(w.Store).SetLocalBytes(tieredLimit)

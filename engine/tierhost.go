@@ -74,9 +74,12 @@ func (h *tierHost) RowBytes(name string) (int64, error) {
 
 func (h *tierHost) FreeBytes() int64 { return Disk{gauge: h.disk}.Spare() }
 
-// movable reports whether a table with these bounds has only data rows, or only pieces. last may be the end of a range deletion.
+// movable reports whether a table with these bounds has only data rows, or only their pieces. last may be the end of a range deletion.
 func movable(first, last []byte) bool {
-	return len(first) > 0 && (first[0] == object.SpaceData || first[0] == spacePieces) && bytes.Compare(last, []byte{first[0] + 1}) <= 0
+	within := func(space byte, end ...byte) bool {
+		return len(first) > 0 && first[0] == space && bytes.Compare(last, end) <= 0
+	}
+	return within(object.SpaceData, object.SpaceData+1) || within(spacePieces, spacePieces, localPieces)
 }
 
 // rowBytes returns where the data blocks of a table end.

@@ -11,7 +11,6 @@ import (
 
 	"github.com/rondokv/rondo/engine/logfs"
 	"github.com/rondokv/rondo/engine/lookup"
-	"github.com/rondokv/rondo/engine/object"
 	"github.com/rondokv/rondo/internal/cores"
 )
 
@@ -98,7 +97,7 @@ func (s *Store) pebbleOptions() *pebble.Options {
 	}
 	o.Filters = map[string]pebble.FilterPolicy{lookup.Filter{}.Name(): lookup.Filter{}, olderFilter.Name(): olderFilter}
 	o.Experimental.DisableIngestAsFlushable = func() bool { return true } // a cut that fails must not stop flushes
-	o.Experimental.SpanPolicyFunc = endTableWithStripe
+	o.Experimental.SpanPolicyFunc = endTable
 	// These count from the first level that has tables, so only a large store reaches the large sizes.
 	o.TargetFileSizes = [...]int64{shape.tableBytes, 8 << 20, 16 << 20, 32 << 20, 128 << 20, tableMax, tableMax}
 	for i := range o.Levels {
@@ -115,30 +114,6 @@ func (s *Store) pebbleOptions() *pebble.Options {
 
 // largestCompaction returns the size of 32 tables of the bottom level, or more, in a store of some bytes. It has no steps, which could make a disk full at once.
 func largestCompaction(tableBytes int64) int64 { return min(max(tableBytes/32, 2<<30), 32*tableMax) }
-
-// endTableWithStripe keeps other stripes, hints and states out of the tables of a stripe. Otherwise overlapping tables could chain all stripes
-// into one compaction, for which a full disk has no space.
-func endTableWithStripe(first []byte) (_ pebble.SpanPolicy, end []byte, _ error) {
-	switch next := bufferSlot(first)/stripeSlots + 1; {
-	case !isBuffered(first):
-	case next < dataStripes:
-		end = object.AppendSlotKey(nil, uint16(next*stripeSlots))
-	default:
-		end = []byte{first[0] + 1}
-	}
-	return pebble.SpanPolicy{PreferFastCompression: object.IsSide(first)}, end, nil // side rows are few, and rewritten often
-}
-
-// endTableWithPieces also gives the pieces of long rows their own tables, so that they can move to the tier without the node's state.
-func endTableWithPieces(first []byte) (_ pebble.SpanPolicy, end []byte, _ error) {
-	switch {
-	case len(first) == 0 || first[0] <= object.SpaceJournal:
-		return endTableWithStripe(first)
-	case first[0] <= spacePieces:
-		end = []byte{max(spacePieces, first[0]+1)}
-	}
-	return pebble.SpanPolicy{}, end, nil
-}
 
 // pebbleLog forwards Pebble's log lines. Pebble calls Fatalf, which ends the process, when it cannot trust its state any more,
 // for example after a failed sync of the manifest. Here Fatalf stops the store and blocks its goroutine for ever, with the locks
