@@ -7,7 +7,9 @@ import (
 	"fmt"
 	"sync"
 	"sync/atomic"
+	"time"
 
+	"github.com/rondokv/rondo/engine/logfs"
 	"github.com/rondokv/rondo/engine/object"
 )
 
@@ -30,30 +32,37 @@ type bundledBatches struct {
 
 const commitKeyLen = 2 + 8
 
+// unpackPatience is how long step 3 waits for disk space or files that another program has taken. The caller's locks are held meanwhile.
+const unpackPatience = 30 * time.Second
+
 // bundledBatch is one batch with bundles, or the batches that Open finds.
 type bundledBatch struct {
 	store    *Store
 	steps    stepFunc
 	reader   object.Unbundler
 	removals []object.Write // of step 4
+	space    reservation    // for all steps; zero in Open
 }
 
 func (b *bundledBatch) apply(ws []object.Write, freeing bool) (object.Commit, error) {
 	s := b.store
 	plain, bundles, size := splitBundles(ws)
-	if err := s.admit(size, freeing); err != nil {
+	space, err := s.reserve(size, freeing)
+	if err != nil {
 		return nil, err
 	}
+	b.space = space
+	defer b.space.release()
 	key := binary.BigEndian.AppendUint64([]byte{object.SpaceState, stateBundles}, s.bundled.last.Add(1))
 	for i, bundle := range bundles {
 		staged := object.Write{Key: binary.BigEndian.AppendUint32(bytes.Clone(key), uint32(i)), Row: bundle}
-		if err := b.record(nil, staged, freeing); err != nil {
+		if err := b.record(nil, staged); err != nil {
 			return nil, err
 		}
 	}
 	s.bundled.unpacking.RLock()
 	defer s.bundled.unpacking.RUnlock()
-	if err := b.record(plain, object.Write{Key: key, Row: []byte{1}}, freeing); err != nil {
+	if err := b.record(plain, object.Write{Key: key, Row: []byte{1}}); err != nil {
 		return nil, err
 	}
 	commit, err := b.finish(bundles)
@@ -78,9 +87,18 @@ func splitBundles(ws []object.Write) (plain []object.Write, bundles [][]byte, si
 }
 
 // record stores a row of step 1 or 2 together with some writes. If the store refuses them, it deletes the staged bundles.
-func (b *bundledBatch) record(ws []object.Write, row object.Write, freeing bool) error {
+func (b *bundledBatch) record(ws []object.Write, row object.Write) error {
 	b.removals = append(b.removals, object.Write{Key: row.Key})
-	_, err := b.store.apply(append(ws, row), freeing, b.steps)
+	ws = append(ws, row)
+	size := writesSize(ws)
+	err := b.store.refuse()
+	if err == nil {
+		err = b.store.admit(0, true) // another program may have taken the reserved space
+	}
+	if err == nil {
+		_, err = b.store.applyWithHeads(ws, size, b.steps)
+		b.space.use(size)
+	}
 	if err != nil && !errors.Is(err, object.ErrMayBeStored) {
 		_, _ = b.store.ApplyFreeing(b.removals) // or else Open deletes them
 	}
@@ -105,12 +123,21 @@ func (b *bundledBatch) unpack(bundle []byte) error {
 	return err
 }
 
-// write stores writes that were admitted before.
+// write stores writes that were admitted before. They cannot be refused any more, so it outwaits a short lack of space or files.
 func (b *bundledBatch) write(ws []object.Write) (object.Commit, error) {
-	if err := b.store.refuse(); err != nil {
-		return nil, err
+	size := writesSize(ws)
+	b.space.use(size)
+	for waited := time.Duration(0); ; waited += logfs.RetryPause {
+		if err := b.store.refuse(); err != nil {
+			return nil, err
+		}
+		commit, err := b.store.applyAdmitted(ws, size, b.steps)
+		if temporary := errors.Is(err, ErrDiskFull) || errors.Is(err, ErrNoFiles); !temporary || waited >= unpackPatience {
+			return commit, err
+		}
+		b.store.pause(logfs.RetryPause)
+		b.store.disk.check()
 	}
-	return b.store.applyAdmitted(ws, writesSize(ws), b.steps)
 }
 
 // redo completes the batches that a crash has interrupted after step 2, and discards the other batches.

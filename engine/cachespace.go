@@ -6,12 +6,17 @@ import (
 	"time"
 
 	"github.com/cockroachdb/pebble/v2"
+	"github.com/cockroachdb/pebble/v2/vfs"
 )
 
 // The capacity of a disk is the size of the tables plus the free space above the reserve. These are shares of it.
 const (
 	// cacheLive is for the live rows. The rest is for dead rows, so that a compaction frees enough to be worth its writes.
 	cacheLive = 0.6
+	// cacheCrowded replaces cacheLive as far as backups have taken the capacity. A backup should cost compactions before it costs keys.
+	cacheCrowded = 0.75
+	// Tables above cacheShrunk are compacted before a backup. The live rows may not fit beside a copy of larger tables.
+	cacheShrunk = 0.4
 	// Tables above cacheWatched are surveyed, even while the store is busy.
 	cacheWatched = 0.5
 	// Tables above cacheTight are compacted in a hurry, until they are below cacheEased.
@@ -44,6 +49,8 @@ func (p pressure) after(share float64) pressure {
 type spaceReport struct {
 	pressure  atomic.Int32 // set by the CacheSpace
 	liveBytes atomic.Int64 // of the tables, by the last survey. The CacheSpace takes it, and leaves 0
+	large     atomic.Bool  // the tables are above cacheShrunk; set by the CacheSpace
+	shrinking atomic.Bool  // set by Disk.Shrink, and reset by the reclaimer
 }
 
 func (r *spaceReport) now() pressure { return pressure(r.pressure.Load()) }
@@ -62,6 +69,9 @@ type CacheSpace struct {
 	spare      int64 // when capacity was measured
 	measuredAt time.Time
 	cost       float64 // live bytes of tables for each byte of data; 0: unknown
+
+	backups   int64     // bytes in BackupsDir
+	backupsAt time.Time // when they were measured
 }
 
 // NewCacheSpace returns the space of an open store. The store must have a reserve, and no storage tier.
@@ -82,11 +92,37 @@ func (c *CacheSpace) Limit(data int64) int64 {
 	case c.cost == 0:
 		return math.MaxInt64
 	}
-	return 1 + int64(min(cacheLive*float64(c.capacity)/c.cost, unknownSpace))
+	if time.Since(c.backupsAt) >= backupsEvery {
+		c.backups, c.backupsAt = treeBytes(c.gauge.fs, c.gauge.fs.PathJoin(c.gauge.dir, BackupsDir)), time.Now()
+	}
+	space := min(cacheLive*float64(c.capacity+c.backups), cacheCrowded*float64(c.capacity))
+	return 1 + int64(min(space/c.cost, unknownSpace))
+}
+
+// backupsEvery is how often a CacheSpace under pressure measures the backups.
+const backupsEvery = time.Second
+
+// treeBytes returns the size of a file, or of the files below a directory. Unreadable files count as empty.
+func treeBytes(fs vfs.FS, path string) (size int64) {
+	info, err := fs.Stat(path)
+	if err != nil {
+		return 0
+	}
+	if !info.IsDir() {
+		return info.Size()
+	}
+	names, _ := fs.List(path) // a backup may be deleted at any time
+	for _, name := range names {
+		size += treeBytes(fs, fs.PathJoin(path, name))
+	}
+	return size
 }
 
 // Release says that no keys are evicted any more, until the next call of Limit.
-func (c *CacheSpace) Release() { c.gauge.space.pressure.Store(int32(noPressure)) }
+func (c *CacheSpace) Release() {
+	c.gauge.space.pressure.Store(int32(noPressure))
+	c.gauge.space.large.Store(false)
+}
 
 // Short reports whether writers should wait for compactions, because the store will soon refuse writes otherwise.
 func (c *CacheSpace) Short() bool {
@@ -110,5 +146,6 @@ func (c *CacheSpace) measure() {
 		return
 	}
 	c.leastSpare.Store(int64((1 - cacheShort) * float64(c.capacity)))
+	report.large.Store(float64(tables) > cacheShrunk*float64(c.capacity))
 	report.pressure.Store(int32(was.after(float64(tables) / float64(c.capacity))))
 }

@@ -56,6 +56,12 @@ func (d Disk) DelaysDeletes() bool {
 // Exhausted reports whether even the node's own state cannot be stored.
 func (d Disk) Exhausted() bool { return d.gauge.exhausted() }
 
+// Shrink begins to free the space of dead rows, if a copy of the store would otherwise cause evictions. A copy keeps whole tables.
+func (d Disk) Shrink() { d.gauge.space.shrinking.CompareAndSwap(false, d.gauge.space.large.Load()) }
+
+// Shrinking reports whether the work of Shrink goes on.
+func (d Disk) Shrinking() bool { return d.gauge.space.shrinking.Load() }
+
 // recentlyFull is how long after a full disk all dead rows are still freed in a hurry. Deletes usually go on after the first space is back.
 const recentlyFull = 5 * time.Minute
 
@@ -76,6 +82,7 @@ type diskGauge struct {
 
 	free  atomic.Int64 // as last read
 	spent atomic.Int64 // written since
+	held  atomic.Int64 // by reservations
 	full  atomic.Bool
 
 	fullAt atomic.Pointer[time.Time] // when a check last found full set; nil: never
@@ -103,6 +110,22 @@ func (d *diskGauge) floors() floors {
 	reserve := d.reserve.Load()
 	logs := min(reserve/8, logSpace)
 	return floors{data: reserve, low: reserve / 4 * 3, deletes: reserve / 4, compactions: logs, state: logs / 2}
+}
+
+// of returns the floor of a write.
+func (f floors) of(freeing bool) int64 {
+	if freeing {
+		return f.deletes
+	}
+	return f.data
+}
+
+// spend counts bytes that are about to be written.
+func (d *diskGauge) spend(size int64) {
+	if spent := d.spent.Add(size); spent >= recheckBytes {
+		d.check()
+		d.spent.Add(size) // the file system has not seen them yet
+	}
 }
 
 // left returns an estimate of the free space.
@@ -137,14 +160,9 @@ func (d *diskGauge) admit(size int64, freeing bool) error {
 	if reserve < 0 {
 		return nil
 	}
-	if spent := d.spent.Add(size); spent >= recheckBytes {
-		d.check()
-	}
-	floor := d.floors().data
-	if freeing {
-		floor = d.floors().deletes
-	}
-	free, full := d.left(), d.full.Load()
+	d.spend(size)
+	floor := d.floors().of(freeing)
+	free, full := d.left()-d.held.Load(), d.full.Load()
 	if free >= floor && (freeing || !full) {
 		if full {
 			d.throttle.Add(size, reserve)
@@ -182,15 +200,13 @@ func (d *diskGauge) admitFlush(staying int64) error {
 
 // admitCompaction counts bytes that a compaction writes, and reports whether it may go on.
 func (d *diskGauge) admitCompaction(size int64) bool {
-	if spent := d.spent.Add(size); spent >= recheckBytes {
-		d.check()
-	}
+	d.spend(size)
 	return d.fits(1)
 }
 
 // fits reports whether a compaction may write size bytes.
 func (d *diskGauge) fits(size int64) bool {
-	return d.reserve.Load() < 0 || size <= max(0, d.left()-d.floors().compactions)
+	return d.reserve.Load() < 0 || size <= max(0, d.left()-d.held.Load()-d.floors().compactions)
 }
 
 // refuses returns nil unless writes that take room are refused.

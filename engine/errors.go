@@ -19,6 +19,8 @@ var (
 	ErrForeign = errors.New("engine: not a Rondo data directory")
 	// ErrDiskFull reports a write refused because too little room is left. Nothing was stored.
 	ErrDiskFull = errors.New("engine: disk full")
+	// ErrWriteTooLarge is the ErrDiskFull of a large write, while smaller writes still fit.
+	ErrWriteTooLarge = fmt.Errorf("%w for a large write", ErrDiskFull)
 	// ErrNoFiles reports a write refused because the store cannot create files: inodes, quota or file descriptors have run out.
 	// Nothing was stored.
 	ErrNoFiles = logfs.ErrNoFiles

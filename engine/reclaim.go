@@ -45,6 +45,8 @@ func (r *reclaimer) effort() effort {
 	switch d := (Disk{r.disk, r.db}); {
 	case d.Full():
 		return effort{interval: time.Second, surveyRate: 64 << 20, deadShare: 1.0 / maxSamples, piece: tableL0}
+	case d.Shrinking():
+		return effort{surveyRate: 256 << 20, deadShare: 1.0 / 16, piece: tableMax}
 	case r.disk.space.now() == tight:
 		return effort{interval: 250 * time.Millisecond, surveyRate: 256 << 20, deadShare: 1.0 / 6, piece: tableMax}
 	case d.RecentlyFull():
@@ -116,13 +118,17 @@ func (r *reclaimer) run(ctx context.Context) {
 		if wait = reclaimTick; r.disk.space.now() != noPressure {
 			wait /= 8
 		}
-		if time.Since(last) < r.effort().pause(cost, err != nil) {
+		shrinking := r.disk.space.shrinking.Load()
+		if !shrinking && time.Since(last) < r.effort().pause(cost, err != nil) {
 			continue
 		}
 		cost, err = 0, nil
 		due := r.due()
-		if due {
+		if due || shrinking {
 			cost, err = r.round(ctx)
+		}
+		if shrinking {
+			r.disk.space.shrinking.Store(false)
 		}
 		if err != nil && ctx.Err() == nil {
 			r.complain("free the disk space of deleted rows: " + oneLine(err))

@@ -36,9 +36,27 @@ func (s *Store) apply(ws []object.Write, freeing bool, steps stepFunc) (object.C
 		}
 		grows = grows || ws[i].Row != nil
 	}
+	if size >= largeWrite {
+		return s.applyLarge(ws, size, freeing || !grows, steps)
+	}
 	if err := s.admit(size, freeing || !grows); err != nil {
 		return nil, err
 	}
+	return s.applyWithHeads(ws, size, steps)
+}
+
+func (s *Store) applyLarge(ws []object.Write, size int, freeing bool, steps stepFunc) (object.Commit, error) {
+	space, err := s.reserve(size, freeing)
+	if err != nil {
+		return nil, err
+	}
+	defer space.release()
+	defer space.use(size)
+	return s.applyWithHeads(ws, size, steps)
+}
+
+// applyWithHeads stores admitted writes, and the heads of their key rows.
+func (s *Store) applyWithHeads(ws []object.Write, size int, steps stepFunc) (object.Commit, error) {
 	all, err := s.heads.follow(ws)
 	if err != nil {
 		return nil, err

@@ -16,6 +16,9 @@ const ErrDiskFull Error = "MISCONF Free disk space is below disk.reserve. Writes
 // ErrReserveUsed replaces ErrDiskFull when the disk has no space for deletes either.
 const ErrReserveUsed Error = "MISCONF Free disk space is below disk.reserve. Less than a quarter of the reserve is left, so deletes are refused too. Remove other files, enlarge the disk or lower disk.reserve."
 
+// ErrWriteTooLarge refuses one large write on a disk that is not full yet.
+const ErrWriteTooLarge Error = "MISCONF This write needs more disk space than is free above disk.reserve. Nothing was stored. See the node's log for details."
+
 // ErrNoFiles refuses all writes while the store cannot create files, because it has run out of inodes, quota or file descriptors.
 const ErrNoFiles Error = "MISCONF The store cannot create files, so writes are refused. Reads still work. See the node's log for the cause."
 

@@ -20,6 +20,8 @@ func (n *Node) storeError(err error) (resp.Error, bool) {
 	switch {
 	case errors.Is(err, cluster.ErrDiskFull):
 		return n.naming(resp.ErrDiskFull, n.disks.Full), true
+	case errors.Is(err, engine.ErrWriteTooLarge):
+		return n.naming(resp.ErrWriteTooLarge, self), true
 	case errors.Is(err, engine.ErrDiskFull) && n.disks.RefusesDeletes():
 		return n.naming(resp.ErrReserveUsed, self), true
 	case errors.Is(err, engine.ErrDiskFull):

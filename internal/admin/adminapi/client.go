@@ -28,6 +28,9 @@ const Header = "Rondo-Admin"
 // ChangeTimeout is how long a node waits for the outcome of a Change.
 const ChangeTimeout = 25 * time.Second
 
+// CompactTimeout is how long a node waits for the compactions that precede a backup.
+const CompactTimeout = 15 * time.Minute
+
 const (
 	getTimeout    = 5 * time.Second
 	maxReplyBytes = 64 << 20
@@ -64,7 +67,11 @@ func (c Client) Post(ctx context.Context, path string, request any) ([]byte, err
 	if err != nil {
 		return nil, err
 	}
-	ctx, cancel := context.WithTimeout(ctx, ChangeTimeout+getTimeout)
+	timeout := ChangeTimeout + getTimeout
+	if _, backup := request.(BackupRequest); backup {
+		timeout += CompactTimeout
+	}
+	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
 	r, err := c.send(ctx, http.MethodPost, path, text)
 	if err == nil && r.code == http.StatusNotFound {

@@ -13,6 +13,7 @@ import (
 	"github.com/rondokv/rondo/cluster/founding"
 	"github.com/rondokv/rondo/cluster/member"
 	"github.com/rondokv/rondo/cluster/ring"
+	"github.com/rondokv/rondo/engine"
 	"github.com/rondokv/rondo/engine/object"
 	"github.com/rondokv/rondo/internal/admin/adminapi"
 	"github.com/rondokv/rondo/internal/backup"
@@ -180,9 +181,10 @@ func (api *API) ownBackup(req adminapi.BackupRequest) adminapi.NodeBackup {
 		err = errors.New(req.Error) // also on a node that never began this backup
 	}
 	_, m := api.progress()
-	if err != nil || req.Step == stepProbe {
+	if err != nil || req.Step == stepProbe || req.Step == stepCompact {
 		id, _, _ := api.node.Store.Identity()
 		line := adminapi.NodeBackup{Node: member.HexID(id), Client: api.node.Advertise, Name: req.Name, Step: req.Step, ID: req.ID, Reaches: reachedMembers(m)}
+		line.Compacting = engine.NewDisk(api.node.Store).Shrinking()
 		if err != nil {
 			line.Stage, line.Error, line.Step = adminapi.BackupFailed, err.Error(), ""
 		}
@@ -265,6 +267,7 @@ func (api *API) postBackup(w http.ResponseWriter, r *http.Request) {
 			return
 		}
 	}
+	api.leadCompaction()
 	api.backups.noteStarter(starterOf(r))
 	lead := api.leadBackup
 	if location != "" {

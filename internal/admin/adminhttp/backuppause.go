@@ -11,8 +11,10 @@ import (
 	"github.com/rondokv/rondo/cluster"
 	"github.com/rondokv/rondo/cluster/member"
 	"github.com/rondokv/rondo/cluster/ring"
+	"github.com/rondokv/rondo/engine"
 	"github.com/rondokv/rondo/engine/object"
 	"github.com/rondokv/rondo/internal/admin/adminapi"
+	"github.com/rondokv/rondo/internal/sleep"
 )
 
 // The node that gets the admin command leads all members through these steps (docs/design/transactions.md). A step begins when every member
@@ -25,6 +27,7 @@ const (
 	stepResume = "resume" // ends the pause, and fails if the pause did not hold
 	stepFinish = "finish" // lets the copying of files begin, or discards the backup
 
+	stepCompact  = "compact"  // precedes the other steps, and begins engine.Disk.Shrink
 	stepFinished = "finished" // comes from the member that has written the record to the repository
 )
 
@@ -33,7 +36,26 @@ const (
 	pauseLease = 4 * time.Second
 	// stepPatience is how long a node waits for the next step.
 	stepPatience = 20 * time.Second
+	// compactPoll is how often the members are asked whether they still compact.
+	compactPoll = 100 * time.Millisecond
 )
+
+// leadCompaction waits until the members that are short of disk space have freed their dead rows, which the backup would keep.
+// The requests name no backup, so a member of release 0.5 refuses the unknown step without harm.
+func (api *API) leadCompaction() {
+	if l, _ := api.backups.line(""); l.InProgress() {
+		return
+	}
+	ctx, cancel := context.WithTimeout(api.backups.stop, adminapi.CompactTimeout)
+	defer cancel()
+	for step := stepCompact; ctx.Err() == nil; step = stepProbe {
+		p, err := api.askBackup(adminapi.BackupRequest{Step: step})
+		if err != nil || !slices.ContainsFunc(p.Nodes, func(l adminapi.NodeBackup) bool { return l.Compacting }) {
+			return
+		}
+		_ = sleep.For(ctx, compactPoll) // the loop ends with ctx
+	}
+}
 
 // leadBackup begins a local backup of all members.
 func (api *API) leadBackup(name string) (adminapi.BackupStatus, error) {
@@ -131,6 +153,9 @@ func stepError(p *adminapi.BackupStatus, step string, down []adminapi.NodeBackup
 // takeStep does a step on this node.
 func (api *API) takeStep(req adminapi.BackupRequest) error {
 	switch req.Step {
+	case stepCompact:
+		engine.NewDisk(api.node.Store).Shrink()
+		return nil
 	case stepProbe:
 		if req.To != "" {
 			return api.joinUpload(req)
