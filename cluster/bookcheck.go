@@ -57,7 +57,7 @@ func (c *slotCheck) begin(slot object.Slot) object.Snapshot {
 	p := c.part
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if p.core == nil || p.dark || p.inventory.Scanning() || len(p.core.Lost()) > 0 {
+	if !p.open.Load() || p.dark || p.inventory.Scanning() || len(p.core.Lost()) > 0 {
 		return nil
 	}
 	host := inventoryHost{p: p}

@@ -52,7 +52,7 @@ func (h *inventoryHost) Totals(at inventory.Place) inventory.Totals {
 }
 
 func (h *inventoryHost) Tombstone(db uint8) object.Stamp {
-	if h.p.core != nil {
+	if h.p.open.Load() {
 		return h.p.core.DatabaseTombstone(db)
 	}
 	var row object.DatabaseRow // the partition may be served again, with the totals that are counted now
@@ -64,12 +64,12 @@ func (h *inventoryHost) Tombstone(db uint8) object.Stamp {
 }
 
 // open reads all inventories. saved is Options.Counts, and latest is at or above all stored stamps.
-func (k *bookkeeper) open(saved []byte, latest object.HLC) {
+func (k *bookkeeper) open(skim skimFunc, saved []byte, latest object.HLC) {
 	k.idle.New = func() any { return new(booking) }
 	k.work = make(chan struct{}, 1)
 	o := inventory.Options{Latest: latest, StepRows: countChunk}
-	if holdsNone(k.store, object.SpaceCounts) {
-		o.Empty, o.Counted = holdsNone(k.store, object.SpaceData), k.restore(saved)
+	if holdsNone(skim, object.SpaceCounts) {
+		o.Empty, o.Counted = holdsNone(skim, object.SpaceData), k.restore(saved)
 	}
 	options := make([]inventory.Options, len(k.partitions))
 	for i := range k.partitions {
@@ -149,7 +149,7 @@ func (k *bookkeeper) storeJointLocked(
 }
 
 func (k *bookkeeper) prepareLocked(p *partition, c *inventory.Change) *booking {
-	if p.core != nil && len(c.Counts) > 0 {
+	if p.open.Load() && len(c.Counts) > 0 {
 		c.Lost = p.core.Lost()
 	}
 	if c.Emptied {

@@ -94,7 +94,7 @@ func (f *dueFinder) find(now int64, limit int) (rows [][]byte, more bool, failed
 			f.lower(i, x.retry)
 			x.retryAt = 0
 		}
-		if x.earliest.Load() >= now || f.partitions[i].unreadable != nil ||
+		if x.earliest.Load() >= now || !f.partitions[i].open.Load() ||
 			(f.passes+i)%replicaPasses != 0 && !f.isPrimary(f.partitions.firstSlot(i)) {
 			continue
 		}

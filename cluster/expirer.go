@@ -172,7 +172,7 @@ func (e *Expirer) remove(rows [][]byte) error {
 		return fmt.Errorf("key of an expired row: %w", err)
 	}
 	p, owner := e.partitions.of(rk.Slot), rows[0][:len(rows[0])-len(rk.Sub)]
-	if rk.Database || p.unreadable != nil {
+	if rk.Database || !p.open.Load() {
 		return nil
 	}
 	rows, batches, err := p.dropCovered(owner, rk.Ref.DB, rows)
@@ -242,7 +242,7 @@ func (e *Expirer) fieldsRemoved(p *partition, key object.KeyRef) {
 func (p *partition) dropCovered(owner []byte, db uint8, rows [][]byte) (left [][]byte, batches []stored, err error) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if p.core != nil && p.core.Load.Unfinished() {
+	if p.open.Load() && p.core.Load.Unfinished() {
 		return nil, nil, nil
 	}
 	if bytes.Equal(rows[0], owner) {

@@ -30,7 +30,9 @@ func (n *Node) Flush(scope keyspace.Scope, db int, level Level) error {
 		if level.Level == LevelLinear {
 			j.WriteLevel = level // so it is synced
 		}
+		n.opener.flushing.RLock()
 		j.start(n)
+		n.opener.flushing.RUnlock()
 		j.settle()
 		j.awaitSeen()
 		if !errors.Is(j.Err, ErrNotAlone) {
@@ -109,10 +111,10 @@ func (j *Joint) applyFlushLocked(writes []object.Write) (commit object.Commit, e
 	parts := make([]*partition, len(n.partitions))
 	for i := range n.partitions {
 		parts[i] = &n.partitions[i]
-		if parts[i].core != nil {
+		if parts[i].open.Load() {
 			continue
 		}
-		for db := range j.flush.All() { // the partition may be served again after a restart
+		for db := range j.flush.All() { // the partition may open later
 			row := object.DatabaseRow{Tombstone: j.Partitions[0].DatabaseTombstone(db), Leftover: !j.DropsRows}
 			writes = append(writes, object.Write{Key: object.AppendDatabaseKey(nil, n.partitions.firstSlot(i), db), Row: row.AppendRow(nil)})
 		}

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"log/slog"
 	"slices"
+	"sync"
 
 	"github.com/rondokv/rondo/cluster/dynamo"
 	"github.com/rondokv/rondo/cluster/internal/inventory"
@@ -80,7 +81,7 @@ func (h *healer) healHints(span object.Span) (done bool, err error) {
 		return false, err
 	}
 	for i := range h.partitions {
-		if p := &h.partitions[i]; p.core != nil {
+		if p := &h.partitions[i]; p.open.Load() {
 			p.core.LoseHints()
 		}
 	}
@@ -95,7 +96,7 @@ func (h *healer) healState(span object.Span) (done bool, err error) {
 	var keep []object.Write
 	for i := range h.partitions {
 		switch core := h.partitions[i].core; {
-		case core == nil:
+		case !h.partitions[i].open.Load():
 			return false, errOwnState
 		case core.RegisterLost():
 			return false, errRegisters
@@ -126,24 +127,25 @@ func (h *healer) slotLost(slot object.Slot) bool {
 
 // loseAgain tells the cores, before the node runs, what the store has lost in an earlier life. found gets the spans that heal has to finish.
 func (h *healer) loseAgain(found func(object.Span)) {
-	for i := range h.partitions {
-		if core := h.partitions[i].core; core != nil && core.RegisterLost() {
-			found(register.Span()) // as a whole, which also removes the entries of the damaged registers
-			break
-		}
-	}
+	var once sync.Once
+	h.partitions.eachLocked(func(p *partition) {
+		h.loseAgainLocked(p, func(registers object.Span) { once.Do(func() { found(registers) }) })
+	})
 	for _, span := range h.store.Lost() {
 		if within(span, dynamo.StateSpan()) || isSide(span) {
 			found(span)
-			continue
 		}
-		first, last := h.partitions.in(span)
-		for i := first; i <= last; i++ {
-			if p := &h.partitions[i]; p.core != nil && !p.dark {
-				p.mu.Lock()
-				p.loseLocked(span)
-				p.mu.Unlock()
-			}
+	}
+}
+
+// loseAgainLocked is loseAgain for a partition that has just opened.
+func (h *healer) loseAgainLocked(p *partition, found func(object.Span)) {
+	if p.core.RegisterLost() {
+		found(register.Span()) // as a whole, which also removes the entries of the damaged registers
+	}
+	if !p.dark {
+		for _, span := range h.store.Lost() {
+			p.loseLocked(span)
 		}
 	}
 }
@@ -175,7 +177,7 @@ func lockAll(parts []partition) (unlock func()) {
 }
 
 // canRegainLocked reports whether the other owners of a partition have its rows and can all be reached.
-func (p *partition) canRegainLocked() bool { return p.core != nil && !p.alone && p.core.CanRegain() }
+func (p *partition) canRegainLocked() bool { return p.open.Load() && !p.alone && p.core.CanRegain() }
 
 // darken is for a partition that cannot be opened because of a damaged row. If that says what was cleared of a database, nothing of the partition may be
 // shown or written, but other owners have all of it: so it is quarantined as a whole until it can be fetched. It reports whether that is so.

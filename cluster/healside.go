@@ -90,7 +90,7 @@ func (h *healer) distrustLocked(p *partition, space byte) (err error) {
 		_, err = p.node.books.storeLocked(p, inventory.Change{Recount: index}, true)
 	case space == object.SpaceCounts:
 		p.inventory.Unsave() // the counts in memory are intact
-	case p.core != nil:
+	case p.open.Load():
 		batches := p.stepLocked(h.view.Time(), nil, func(dynamo.Time) { p.core.Audit.DropJournal() })
 		if len(batches) == 0 {
 			return errJournalKept

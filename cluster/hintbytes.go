@@ -5,11 +5,14 @@ import (
 	"context"
 	"log/slog"
 	"maps"
+	"slices"
 	"sync"
 	"sync/atomic"
+	"time"
 
 	"github.com/rondokv/rondo/cluster/dynamo"
 	"github.com/rondokv/rondo/engine/object"
+	"github.com/rondokv/rondo/internal/sleep"
 )
 
 // hintBytes counts the bytes of keys and rows in the hints of a node, by target. After a start the hints are counted in the
@@ -20,6 +23,7 @@ import (
 type hintBytes struct {
 	partitions partitionTable
 	store      Store
+	skim       skimFunc
 
 	bound   int64 // 0: none
 	sum     atomic.Int64
@@ -68,6 +72,9 @@ func (n *Node) HintBytes() map[object.NodeID]int64 {
 	return maps.Clone(n.hints.of)
 }
 
+// recountPause is the pause after hints could not be read. A scrub may drop them meanwhile.
+const recountPause = 30 * time.Second
+
 // countAll counts the hints that were stored at the start.
 func (h *hintBytes) countAll(ctx context.Context, log *slog.Logger) {
 	yield := h.store.Background()
@@ -79,7 +86,7 @@ func (h *hintBytes) countAll(ctx context.Context, log *slog.Logger) {
 			var err error
 			if more, err = h.countSome(i); err != nil {
 				log.Error("hints not counted", "partition", i, "error", err)
-				return
+				_ = sleep.For(ctx, recountPause) // the loop ends with ctx
 			}
 		}
 	}
@@ -91,17 +98,19 @@ func (h *hintBytes) countSome(i int) (more bool, err error) {
 	p := &h.partitions[i]
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if p.core != nil {
-		for _, target := range p.core.Hinted() {
-			lo, hi := hintRange(target, uint16(h.partitions.firstSlot(i)), h.partitions.slots())
-			if bytes.Compare(hi, h.countedTo) <= 0 {
-				continue
-			}
-			if bytes.Compare(lo, h.countedTo) < 0 {
-				lo = h.countedTo
-			}
-			return true, h.countRangeLocked(lo, hi, target)
+	targets := p.core.Hinted()
+	if !p.open.Load() { // the core does not know its targets yet
+		targets = slices.Sorted(slices.Values(p.node.view.Others()))
+	}
+	for _, target := range targets {
+		lo, hi := hintRange(target, uint16(h.partitions.firstSlot(i)), h.partitions.slots())
+		if bytes.Compare(hi, h.countedTo) <= 0 {
+			continue
 		}
+		if bytes.Compare(lo, h.countedTo) < 0 {
+			lo = h.countedTo
+		}
+		return true, h.countRangeLocked(lo, hi, target)
 	}
 	h.countedTo = nil
 	h.counted.Store(int64(i) + 1)
@@ -111,13 +120,13 @@ func (h *hintBytes) countSome(i int) (more bool, err error) {
 func (h *hintBytes) countRangeLocked(lo, hi []byte, target object.NodeID) error {
 	next := hi
 	seen, size := 0, 0
-	err := h.store.Scan(lo, hi, func(key, row []byte) bool {
+	err := h.skim(lo, hi, func(key, _ []byte, rowSize int) bool {
 		if seen == countChunk {
 			next = bytes.Clone(key)
 			return false
 		}
 		seen++
-		size += len(key) + len(row)
+		size += len(key) + rowSize
 		return true
 	})
 	if err != nil {

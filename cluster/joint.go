@@ -100,7 +100,7 @@ func (j *Joint) place() error {
 			return n.partitions.of(slot).tombstoneLocked(db)
 		}}
 		for i := range n.partitions {
-			if p := &n.partitions[i]; p.core != nil || j.flush == 0 { // a flush needs no rows
+			if p := &n.partitions[i]; p.open.Load() || j.flush == 0 { // a flush needs no rows
 				j.parts = append(j.parts, p)
 			}
 		}
@@ -112,7 +112,7 @@ func (j *Joint) place() error {
 	j.parts = slices.Compact(j.parts)
 	j.placed = len(j.parts)
 	for _, p := range j.parts {
-		if p.core == nil {
+		if !p.open.Load() {
 			return p.unreadable
 		}
 		j.Partitions = append(j.Partitions, p.core)
@@ -153,7 +153,7 @@ func (j *Joint) locate(key object.KeyRef) (object.Slot, int) {
 // add locks the partition of a key that the running operation has found, and returns its place in parts. It must not wait, because it takes
 // the mutex out of order. So it returns -1 if the mutex is held, or a blocked client must go first.
 func (j *Joint) add(p *partition, key object.KeyRef) int {
-	if p.core == nil || len(j.parts)-j.placed == maxAdded {
+	if !p.open.Load() || len(j.parts)-j.placed == maxAdded {
 		return -1
 	}
 	if locked := p.mu.TryLock(); !locked {
@@ -270,7 +270,7 @@ func (j *Joint) applyLocked(writes []object.Write) (object.Commit, error) {
 
 func (j *Joint) changeLocked(p *partition) inventory.Change {
 	c := inventory.Change{Clears: j.flush, Covers: true, Emptied: j.DropsRows}
-	if p.core != nil {
+	if p.open.Load() {
 		r := p.core.Ready()
 		c.Writes, c.Counts = r.Writes, r.Counts
 	}

@@ -107,7 +107,7 @@ func (ki *keyInspector) replicasOf(slot object.Slot) []object.NodeID {
 // inspect fills in what this node holds. It returns once that is as durable as the policy says.
 func (ki *keyInspector) inspect(to *KeyReport, key object.KeyRef, slot object.Slot) error {
 	p := ki.partitions.of(slot)
-	if p.unreadable != nil {
+	if !p.open.Load() {
 		return p.unreadable
 	}
 	own := object.AppendRowKey(nil, ki.secret, slot, key, nil)

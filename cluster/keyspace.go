@@ -10,7 +10,7 @@ func (n *Node) Keyspace() *keyspace.Keyspace { return n.keys }
 
 // Tombstone implements keyspace.Partition.
 func (p *partition) Tombstone(db uint8) (object.Stamp, error) {
-	if p.unreadable != nil {
+	if !p.open.Load() {
 		return object.Stamp{}, p.unreadable
 	}
 	p.mu.Lock()
@@ -31,7 +31,7 @@ type registers func(object.Slot) *partition
 
 func (find registers) OpenEntries(slot object.Slot, since object.HLC) (open []object.Stamp, missed bool) {
 	p := find(slot)
-	if p.unreadable != nil {
+	if !p.open.Load() {
 		return nil, true
 	}
 	p.mu.Lock()

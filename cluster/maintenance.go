@@ -78,7 +78,7 @@ func (m maintainedNode) OutOfSync() (partitions []int) {
 
 func (m maintainedNode) Lock(partition int, fn func(maintain.Partition)) {
 	p := &m.partitions[partition]
-	if p.unreadable != nil {
+	if !p.open.Load() {
 		return
 	}
 	if m.warmer.Tiered() {
@@ -112,7 +112,7 @@ func (m maintainedNode) readAhead(p *partition) {
 // fetchPurged downloads the rows that a purge removes next. It is no part of readAhead, because a status request must not wait for it.
 func (m maintainedNode) fetchPurged(partition int) {
 	p := &m.partitions[partition]
-	if !m.warmer.Tiered() || p.unreadable != nil {
+	if !m.warmer.Tiered() || !p.open.Load() {
 		return
 	}
 	p.mu.Lock()

@@ -98,7 +98,7 @@ func (p *partition) measure(ctx context.Context, key []byte, yield func()) ([]st
 // other replicas, because none of them gets it.
 func (p *partition) rewriteLocked(key []byte, change func(*object.KeyState) bool) ([]stored, error) {
 	rk, err := object.ParseRowKey(key)
-	if err != nil || p.core == nil {
+	if err != nil || !p.open.Load() {
 		return nil, err
 	}
 	k, found, err := p.keyLocked(key, rk.Ref.DB)

@@ -238,7 +238,7 @@ func (r *slotStepper) step(m *wire.MultiStep, deadline dynamo.Time, seen []store
 			r.prefetchSteps(&s.upcoming, m.Steps[i:min(i+UpcomingKeys, len(m.Steps))])
 		}
 		p := r.partitions.of(m.Steps[i].Slot)
-		if p.core == nil {
+		if !p.open.Load() {
 			continue
 		}
 		if !p.mu.TryLock() {
@@ -275,7 +275,7 @@ func (p *partition) stepSlotLocked(at instant, m *wire.MultiStep, i int, result 
 
 func (r *slotStepper) drop(d wire.SlotDrop) {
 	p := r.partitions.of(d.Slot)
-	if p.core == nil {
+	if !p.open.Load() {
 		return
 	}
 	p.mu.Lock()

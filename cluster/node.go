@@ -90,6 +90,7 @@ type Node struct {
 	repairer  *maintain.Repairer
 	scrubber  *maintain.Scrubber
 	healer    healer
+	opener    opener
 	sickness  sicknessDriver
 	stats     recent.Value[Stats]
 
@@ -127,7 +128,7 @@ func NewNode(o Options) (*Node, error) {
 		Partition: func(slot object.Slot) keyspace.Partition { return n.partitions.of(slot) }, Registers: registers(n.partitions.of), Busy: n.busy.AnyWithin,
 		Sick: n.view.Sick,
 	})
-	n.books.open(o.Counts, max(o.Ceiling, n.clock.Read()))
+	n.books.open(o.Skim, o.Counts, max(o.Ceiling, n.clock.Read()))
 	n.openPartitions(&o)
 	n.partitions.eachLocked(func(p *partition) {
 		if _, due := p.core.NextTimer(); due && (p.core.OldestEntry() != 0 || p.core.RegisterLost()) {
@@ -162,7 +163,7 @@ func (n *Node) openParts(o *Options) {
 	}
 	n.multiReads = newMultiReads(o, n)
 	n.long = &longReads{take: n.store.SnapshotSlot, secret: n.secret, log: n.log, walks: make(chan struct{}, maxWalks)}
-	n.hints = hintBytes{partitions: n.partitions, store: n.store, bound: o.HintBytes}
+	n.hints = hintBytes{partitions: n.partitions, store: n.store, skim: o.Skim, bound: o.HintBytes}
 	n.healer = healer{view: v, partitions: n.partitions, store: n.store, log: n.log}
 	n.pubsub = pubsub.New(pubsub.Options{
 		Links: n.links, Header: func() wire.Header { return v.Header(0) }, Members: v.Others, Wait: o.Timeout,
@@ -203,6 +204,7 @@ func (n *Node) startGoroutines(ctx context.Context) {
 	n.commitWaiters.start(ctx, &n.done, n.log)
 	n.done.Go(func() { n.expirer.run(ctx) })
 	n.done.Go(func() { n.runTicks(ctx) })
+	n.done.Go(func() { n.opener.run(ctx) })
 	n.done.Go(func() { n.mover.Run(ctx) })
 	n.done.Go(func() { n.repairer.Run(ctx) })
 	n.done.Go(func() { n.scrubber.Run(ctx) })
@@ -245,12 +247,12 @@ func (n *Node) Expirer() *Expirer { return &n.expirer }
 // elementBytes bounds what a node keeps in memory of long collections, beside the store's caches.
 const elementBytes = 32 << 20
 
-// openPartitions makes the cores of all partitions. A partition whose database rows cannot be read is not served: its tombstones
-// are unknown, so it must not show or write anything.
+// openPartitions makes the cores of all partitions, and tries to open them.
 func (n *Node) openPartitions(o *Options) {
 	n.elements = elementcache.New(elementBytes)
+	hints := untilDamage(o.Skim)
 	opts := dynamo.Options{
-		ID: n.id, Inc: n.view.Inc, Secret: n.secret, DC: o.DC, NoHints: holdsNone(n.store, object.SpaceHint),
+		ID: n.id, Inc: n.view.Inc, Secret: n.secret, DC: o.DC, NoHints: holdsNone(hints, object.SpaceHint),
 		Limits: dynamo.Limits{HintWindow: dynamo.Time(o.HintWindow)}, Elements: n.elements,
 		BusyUntil: n.busy.Until, Progress: n.busy.Progress, Working: func(p ring.Partition, w dynamo.Work) { n.partitions[p].workedLocked(w) },
 		KeepReceipt: n.receipts.log.Keep, Receipts: n.receipts.log, Checkpoints: o.Checkpoints, Batch: o.Batch, Errors: o.Errors,
@@ -258,6 +260,7 @@ func (n *Node) openPartitions(o *Options) {
 	opts.LinkWrite, opts.WeakWrite = n.receipts.trail.Link, n.removals.weakWrite
 	opts.Snapshot, opts.Sickness, opts.HeldDown = n.long.snapshot, n.view.Sickness, n.view.HeldDown
 	opts.Bundles, opts.CommonLevel = o.Bundles, n.view.CommonLevel
+	opts.Skim = hints
 	opts.Peek, opts.SyncTransactions = n.store.Get, o.SyncTransactions
 	opts.HasRoom, opts.LargeStrings = o.HasRoom, newStringCache(o.LongRowVersion, o.LargeStringBytes, n.partitions.of)
 	opts.Disks, opts.AcceptDataLoss, opts.HintPacer = o.Disks, o.AcceptDataLoss, n.bandwidth
@@ -284,35 +287,12 @@ func (n *Node) openPartitions(o *Options) {
 	for i := range n.partitions {
 		p := &n.partitions[i]
 		p.node, p.number, p.alone, p.wake = n, i, n.view.Alone(), sync.NewCond(&p.mu)
-		p.present = p.node.clock.Physical() // a partition that begins empty counts as audited at this time
-		core, err := dynamo.NewPartition(p, ring.Partition(i), o.Ring, &opts)
-		if err != nil && p.darken(err) {
-			core, err = dynamo.NewPartition(p, ring.Partition(i), o.Ring, &opts)
-		}
-		if err != nil {
-			p.unreadable = fmt.Errorf("open partition %d: %w", i, err)
-			n.log.Error("a partition is not served", "error", p.unreadable, "next", "replace the node")
-			continue
-		}
-		p.core = core
+		p.present = n.clock.Physical()
+		p.core = dynamo.NewClosedPartition(p, ring.Partition(i), o.Ring, &opts)
 	}
+	n.opener = opener{healer: &n.healer, log: n.log}
+	n.opener.openAll(n.partitions)
 	n.healer.loseAgain(n.scrubber.Found)
-}
-
-// holdsNone reports whether the store holds no row in a space; false if that cannot be determined.
-func holdsNone(store Store, space byte) bool {
-	none := true
-	// A store sorts the latest writes of all that a scan may reach. Where there are many, a short range mostly has one.
-	for _, hi := range [][]byte{{space, 1}, {space + 1}} {
-		err := store.Scan([]byte{space}, hi, func(_, _ []byte) bool {
-			none = false
-			return false
-		})
-		if err != nil || !none {
-			return false
-		}
-	}
-	return true
 }
 
 // Time returns the present time, in the clock of the Deadlines of calls.

@@ -77,7 +77,7 @@ func (s *surveyor) occupied(r *ring.Ring, p *partition) (dbs object.DBSet) {
 		return allDatabases
 	}
 	defer p.mu.Unlock()
-	if p.core == nil || p.dark || p.inventory.Counting() || !p.core.AtRest() || p.durable.Load() < p.core.Applied() || r.Moving(ring.Partition(p.number)) != nil {
+	if !p.open.Load() || p.dark || p.inventory.Counting() || !p.core.AtRest() || p.durable.Load() < p.core.Applied() || r.Moving(ring.Partition(p.number)) != nil {
 		return allDatabases
 	}
 	slots := r.SlotsPerPartition()

@@ -41,6 +41,8 @@ type Options struct {
 	// HasRoom reports whether the process may grow by some bytes. Large operations call it with mutexes held, and fail with object.ErrMemory
 	// after false. nil: it always may.
 	HasRoom func(bytes int) bool
+	// Skim is Store.Scan, except that it need not read a long row, and then passes nil and the row's size. nil: Store.Scan is used.
+	Skim func(lo, hi []byte, fn func(key, row []byte, size int) bool) error
 	// LongRowVersion returns a name that no other version of a long row in Store has; false for other rows. With it, the node caches up to
 	// LargeStringBytes of large strings.
 	LongRowVersion   func(key []byte) ([16]byte, bool)
@@ -173,6 +175,9 @@ type Options struct {
 
 // complete checks the options, and fills in their defaults.
 func (o *Options) complete() (err error) {
+	if o.Skim == nil {
+		o.Skim = skimByScan(o.Store)
+	}
 	if slots := o.SlotsPerPartition; slots < 1 || slots > 1024 || slots&(slots-1) != 0 {
 		return fmt.Errorf("cluster: %d slots a partition: want a power of two from 1 to 1024", slots)
 	}

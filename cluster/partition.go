@@ -22,7 +22,7 @@ import (
 type partition struct {
 	mu   sync.Mutex
 	node *Node
-	core *dynamo.Partition // guarded by mu; nil for good when the partition is not served
+	core *dynamo.Partition // guarded by mu
 
 	present object.HLC    // guarded by mu: the time of the step under way
 	durable atomic.Uint64 // the batches up to this number are durable
@@ -37,6 +37,7 @@ type partition struct {
 	left  bool // the step under way looks at what is left of lost rows
 	dark  bool // rows of databases may be unreadable, and all others are quarantined
 
+	open     atomic.Bool             // the core has read its stored state. It is set under mu, and stays set
 	ticking  atomic.Bool             // a separate goroutine is giving the core its tick
 	timer    atomic.Int64            // when the core needs a tick, a dynamo.Time; 0: never
 	backlog  atomic.Pointer[backlog] // nil unless a step was detached from its link
@@ -53,8 +54,8 @@ type partition struct {
 	inventory   *inventory.Partition
 	wake        *sync.Cond // on mu: durable has risen, or a commit has failed
 
-	number     int   // fixed
-	unreadable error // why the partition is not served. Set before the node runs, like core
+	number     int        // fixed
+	unreadable *openError // why the partition did not open at the start. Set before the node runs, like core
 }
 
 // stored is a batch that the store has taken and that may not be durable yet.
@@ -68,10 +69,6 @@ type stored struct {
 // begin steps the core with a call. On a ring of one the call is Finished then. again reports that nothing was done because the
 // clock's ceiling was too near.
 func (p *partition) begin(c *Call, now dynamo.Time, present object.HLC) (again bool) {
-	if p.core == nil {
-		c.Err = p.unreadable
-		return false
-	}
 	waited := p.lock()
 	defer p.unlock()
 	if c.Earlier != nil && p.node.queues.AnyTurn() && p.yieldLocked(c) {
@@ -212,7 +209,7 @@ func (p *partition) readyLocked(now dynamo.Time, batches []stored) []stored {
 
 // scheduleRepairLocked hands the partition to the repair scheduler if its core has rows to copy or to purge.
 func (p *partition) scheduleRepairLocked() {
-	if !p.watch.Repairing && p.core.Repairs() {
+	if !p.watch.Repairing && p.core.Repairs() && p.open.Load() {
 		p.watch.Repairing = true
 		p.node.repairer.Add(p.number)
 	}
@@ -265,7 +262,7 @@ func (p *partition) setTimerLocked() {
 
 // tombstoneLocked returns the tombstone of a database. If it is unknown, it returns zero, which covers nothing.
 func (p *partition) tombstoneLocked(db uint8) object.Stamp {
-	if p.core == nil {
+	if !p.open.Load() {
 		return object.Stamp{}
 	}
 	return p.core.DatabaseTombstone(db)

@@ -95,8 +95,4 @@ func (f *prefetcher) messages(ms []wire.Message) {
 	}
 }
 
-func (p *partition) prefetchCore() {
-	if p.core != nil {
-		p.core.PrefetchFields()
-	}
-}
+func (p *partition) prefetchCore() { p.core.PrefetchFields() }

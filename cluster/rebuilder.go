@@ -144,7 +144,7 @@ func (r *rebuilder) storeLocked(p *partition) error {
 // measure completes the sizes that store formats 1 to 3 lack.
 func (r *rebuilder) measure(ctx context.Context, p *partition) error {
 	p.mu.Lock()
-	unsized := p.core != nil && p.inventory.Unsized() && !p.core.Load.Unfinished()
+	unsized := p.open.Load() && p.inventory.Unsized() && !p.core.Load.Unfinished()
 	p.mu.Unlock()
 	if !unsized {
 		return nil

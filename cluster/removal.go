@@ -112,5 +112,5 @@ func (l *removalLevels) mayRemoveAlone(k object.RowKey) bool {
 func (p *partition) hadLinearWrite() bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	return p.core == nil || p.core.RegisterLost() || p.core.HadLinearWrite()
+	return !p.open.Load() || p.core.RegisterLost() || p.core.HadLinearWrite()
 }

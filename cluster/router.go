@@ -41,11 +41,7 @@ func (r *router) route(from object.NodeID, m wire.Message, at instant) *partitio
 	} else if r.receiveOfNode(from, m) {
 		return nil
 	}
-	if ask, ok := m.(*wire.Ask); ok && number < len(r.partitions) && r.partitions[number].core == nil {
-		r.asks.Receive(from, ask) // it is answered as an unknown question, which counts as permission: this node runs no writes there
-		return nil
-	}
-	if number >= len(r.partitions) || r.partitions[number].core == nil {
+	if number >= len(r.partitions) {
 		return nil // to the peer this node seems silent
 	}
 	if h.Epoch > uint64(r.view.Ring().Epoch()) && r.park(from, m) {

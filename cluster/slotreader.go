@@ -95,7 +95,7 @@ func (r *slotReader) prefetch(s *slotScratch, slots []wire.SlotRead) {
 	}
 	r.prefetcher.rows(&s.upcoming)
 	for i := range slots {
-		if p := r.partitions.of(slots[i].Slot); p.core != nil {
+		if p := r.partitions.of(slots[i].Slot); p.open.Load() {
 			s.reader.Prefetch(p.core)
 		}
 	}
@@ -104,7 +104,7 @@ func (r *slotReader) prefetch(s *slotScratch, slots []wire.SlotRead) {
 // readSlot answers slot i. It also returns its partition's latest batch, without its commit.
 func (r *slotReader) readSlot(s *slotScratch, m *wire.MultiRead, i int, at *instant) (reply wire.SlotReply, last stored) {
 	p, start := r.partitions.of(m.Slots[i].Slot), len(s.states)
-	if p.core == nil {
+	if !p.open.Load() {
 		return reply, last
 	}
 	if waited := p.lock(); waited {

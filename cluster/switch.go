@@ -19,9 +19,6 @@ func (n *Node) SwitchRing(r *ring.Ring) {
 	var batches []stored
 	for i := range n.partitions {
 		p := &n.partitions[i]
-		if p.unreadable != nil {
-			continue
-		}
 		batches = p.switchRing(r, alone, batches[:0])
 		n.commitWaiters.hand(batches)
 	}

@@ -54,13 +54,21 @@ func (t partitionTable) namedBy(m wire.Message) *partition {
 	return &t[min(int(m.Head().Partition), len(t)-1)]
 }
 
-// eachLocked calls fn with every partition that is served, with its mutex held. Partitions whose mutex is taken come last, since one may be in
-// a long step.
+// eachLocked is everyLocked for the open partitions.
 func (t partitionTable) eachLocked(fn func(*partition)) {
+	t.everyLocked(func(p *partition) {
+		if p.open.Load() {
+			fn(p)
+		}
+	})
+}
+
+// everyLocked calls fn with every partition, with its mutex held. Partitions whose mutex is taken come last, since one may be in
+// a long step.
+func (t partitionTable) everyLocked(fn func(*partition)) {
 	var taken []*partition
 	for i := range t {
 		switch p := &t[i]; {
-		case p.unreadable != nil:
 		case p.mu.TryLock():
 			fn(p)
 			p.mu.Unlock()
@@ -79,9 +87,6 @@ func (t partitionTable) eachLocked(fn func(*partition)) {
 func (t partitionTable) active() (active int) {
 	for i := range t {
 		p := &t[i]
-		if p.unreadable != nil {
-			continue
-		}
 		p.mu.Lock()
 		if p.core.Busy() {
 			active++

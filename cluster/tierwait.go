@@ -95,7 +95,7 @@ func (t *tierWait) rehearsal(slotOf func(object.KeyRef) object.Slot) *dynamo.Reh
 
 func (t *tierWait) visit(slot object.Slot, probe, keep dynamo.KeyLoad) error {
 	p := t.node.partitions.of(slot)
-	if p.core == nil {
+	if !p.open.Load() {
 		return p.unreadable
 	}
 	p.mu.Lock()

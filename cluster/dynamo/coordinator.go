@@ -24,6 +24,7 @@ type coordinator struct {
 	ops   operations
 
 	reads     int32 // since the last read that asked all replicas
+	closed    closure
 	claim     *claim
 	hints     *hint.Store
 	forwarder forwarder
@@ -43,6 +44,10 @@ func (co *coordinator) begin(now Time, r *request.Call) {
 	r.NeedMemory()
 	reads := r.Reads()
 	r.EnsureRoute(co.Cluster(), &reads)
+	if co.closed != notClosed {
+		co.beginClosed(now, r)
+		return
+	}
 	// The only replica may still need the permission of a former owner.
 	single := co.Single && (co.Alone || len(co.claim.missing) == 0 || !co.Place.Exclusive(r)) && !co.needsLeader(r)
 	if !single && co.ops.Overloaded() {

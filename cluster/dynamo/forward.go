@@ -355,7 +355,7 @@ func (fw *forwarder) tryNext(now Time, op *inflight.Op) bool {
 	if r.Passes++; r.Passes > 2*len(fw.Place.IDs) {
 		return false
 	}
-	if fw.Place.Leads() && !op.WasAsked(fw.Opts.ID) && !fw.runner.voter.IsLost() {
+	if fw.Place.Leads() && !op.WasAsked(fw.Opts.ID) && !fw.runner.voter.IsLost() && fw.runner.closed == notClosed {
 		fw.ops.Detach(op)
 		fw.runner.runAsOwner(now, r)
 		return true

@@ -44,25 +44,20 @@ type Partition struct {
 // stopped. opts may be shared by partitions and must not change; limits that it leaves open get their defaults. If NextTimer says that a
 // tick is due, the driver steps Tick before any operation.
 func NewPartition(host Host, number ring.Partition, r *ring.Ring, opts *Options) (*Partition, error) {
+	p := NewClosedPartition(host, number, r, opts)
+	if err := p.Open(); err != nil {
+		return nil, err
+	}
+	return p, nil
+}
+
+// NewClosedPartition is like NewPartition, but reads nothing. The driver calls Open before the first step.
+func NewClosedPartition(host Host, number ring.Partition, r *ring.Ring, opts *Options) *Partition {
 	p := new(Partition)
 	en := &p.en
 	en.Init(host, opts, number, r, local.Hooks{Contended: p.coord.ops.All.Spare, LoadRegister: p.voter.Load})
 	p.connect()
-	if opts.Founds && en.Place.Self >= 0 {
-		p.rounds.SetInSync(!en.Alone)
-		p.claim.losePermissions(en.Place.IDs[:en.Place.Self])
-	} else {
-		p.claim.losePermissions(en.Place.IDs)
-	}
-	if err := en.Load(); err != nil {
-		return nil, err
-	}
-	p.transfers.Plan(false)
-	en.Record.Open()
-	if opts.NoHints {
-		return p, nil
-	}
-	return p, p.hints.Load()
+	return p
 }
 
 // connect gives each role its dependencies.

@@ -85,6 +85,10 @@ func (p *Partition) Receive(now Time, from object.NodeID, m wire.Message) {
 		p.en.Out.Reject(from, m, wire.StatusNotReplica)
 		return
 	}
+	if p.coord.closed != notClosed && !ofForwarding(m) {
+		refuseClosed(&p.en, from, m)
+		return
+	}
 	switch m := m.(type) {
 	case *wire.Read:
 		p.replica.receiveRead(from, m)
@@ -247,6 +251,11 @@ func (p *Partition) SwitchRing(now Time, r *ring.Ring) {
 		return
 	}
 	p.en.SetRing(r)
+	if p.coord.closed != notClosed { // the other roles begin with the ring that Open finds
+		p.coord.ops.ForEach(local.Work{Kind: local.WorkSwitch}, nil)
+		p.doWork(now)
+		return
+	}
 	p.rounds.RingChanged(before)
 	p.claim.ringChanged(&old)
 	p.audit.Interrupt()

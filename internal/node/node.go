@@ -308,6 +308,7 @@ func startCluster(cfg conf.Config, n *Node) (*cluster.Node, error) {
 		Bundles:           true,
 		HasRoom:           hasRoomWithin(cfg.MemoryLimit, n.lender),
 		LongRowVersion:    engine.NewLongVersions(n.store).Of,
+		Skim:              engine.NewSkimmer(n.store).Skim,
 		NewTable:          engine.NewIngester(n.store).NewTable,
 		LargeStringBytes:  largeStringBytes(cfg.MemoryLimit),
 		MaxDrift:          cfg.ClockMaxDrift,

@@ -3,6 +3,7 @@ package hint
 import (
 	"bytes"
 	"cmp"
+	"errors"
 	"fmt"
 	"slices"
 
@@ -251,45 +252,60 @@ func mergeEncoded[T encodedRow[T]](a, b T, have, in []byte) ([]byte, error) {
 	return a.AppendRow(nil), nil
 }
 
-// Load fills in for whom hints are kept, after a start.
+// Load fills in for whom hints are kept, after a start. Damaged hints count as kept until the scrub drops them, so they close no partition.
 func (hs *Store) Load() error {
 	hs.targets = hs.targets[:0]
-	lo := []byte{object.SpaceHint}
-	for {
-		var target object.NodeID
-		found := false
-		err := hs.Host.Scan(lo, []byte{object.SpaceHint + 1}, func(key, _ []byte) bool {
-			target, found = object.ParseHintPrefix(key)
-			return false
-		})
+	for from := object.NodeID(0); ; {
+		target, found, err := hs.nextTarget(from)
+		if found && err == nil {
+			err = hs.loadTarget(target)
+		}
 		if err != nil {
 			return fmt.Errorf("read hints: %w", err)
 		}
-		if !found {
+		if from = target + 1; !found || from == 0 {
 			return nil
 		}
-		if err := hs.loadTarget(target); err != nil {
-			return err
-		}
-		if target+1 == 0 {
-			return nil
-		}
-		lo = object.AppendHintPrefix(nil, target+1)
 	}
 }
 
-// loadTarget looks for hints for a node. Since when it takes none is not known any more: the first hint says about when.
+// nextTarget returns the lowest id, from an id on, for which any partition may have hints. Damage may hide the hints for any member.
+func (hs *Store) nextTarget(from object.NodeID) (target object.NodeID, found bool, err error) {
+	err = hs.first(object.AppendHintPrefix(nil, from), []byte{object.SpaceHint + 1}, func(key, _ []byte) {
+		target, found = object.ParseHintPrefix(key)
+	})
+	if !errors.Is(err, object.ErrCorrupt) {
+		return target, found, err
+	}
+	for _, m := range hs.Place.Ring.Members() {
+		if id := object.NodeID(m.ID); id >= from && id != hs.Opts.ID && (!found || id < target) {
+			target, found = id, true
+		}
+	}
+	return target, found, nil
+}
+
+// loadTarget looks for hints for a node. Since when it takes none is not known any more: the first hint says about when, unless it is long.
 func (hs *Store) loadTarget(target object.NodeID) error {
 	lo, hi := hs.Place.HintRange(target)
-	return hs.Host.Scan(lo, hi, func(key, row []byte) bool {
-		since := hintedAt(key, row)
-		if since == 0 {
-			since = hs.Host.Now()
-		}
-		hs.addTarget(target, since)
+	since, found := object.HLC(0), false
+	err := hs.first(lo, hi, func(key, row []byte) { since, found = hintedAt(key, row), true })
+	if errors.Is(err, object.ErrCorrupt) {
+		found, err = true, nil
+	}
+	if found {
+		hs.addTarget(target, cmp.Or(since, hs.Host.Now()))
 		hs.target(target).outage = true
-		return false
-	})
+	}
+	return err
+}
+
+// first calls fn with the first hint in a range, if there is any. The row of a long hint may be nil.
+func (hs *Store) first(lo, hi []byte, fn func(key, row []byte)) error {
+	if skim := hs.Opts.Skim; skim != nil {
+		return skim(lo, hi, func(key, row []byte, _ int) bool { fn(key, row); return false })
+	}
+	return hs.Host.Scan(lo, hi, func(key, row []byte) bool { fn(key, row); return false })
 }
 
 // Refused handles a batch that the store did not take. targets has the node of each hint that the batch was to store.

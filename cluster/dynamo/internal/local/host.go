@@ -61,6 +61,8 @@ type Options struct {
 	// Frequency is object.Input's. Peek is Host.Get for a read that does not count as work of the step. Both may be nil.
 	Frequency func(key object.KeyRef) (counter int, counted bool)
 	Peek      func(dst, key []byte) (row []byte, err error)
+	// Skim is Host.Scan, except that it may pass nil for a long row. Only the opening of a partition calls it. It may be nil.
+	Skim func(lo, hi []byte, fn func(key, row []byte, size int) bool) error
 	// IsCold begins to fetch a row, and reports whether a read would wait for a storage tier; nil: there is no tier. It needs no mutex.
 	IsCold func(key []byte) bool
 	// PackedHead saves the download of expired collections. It may be nil.
