@@ -35,7 +35,7 @@ type replyWriter struct {
 func (w *replyWriter) abort() { w.closing, w.broken = true, true }
 
 // emit encodes a reply into the buffer, and writes the buffer whenever it is long. So the replies of a large batch
-// never pile up: while the client does not read, the write blocks and no further command runs.
+// do not pile up here: the write waits for the client, or the connection queues the bytes within its limits.
 func (w *replyWriter) emit(v *resp.Value) {
 	if len(v.Str) >= directBulk || len(v.Elems) > 0 {
 		if size := executor.ReplySize(v); size >= directBulk {

@@ -176,7 +176,7 @@ func (s *Server) nanos() int64 { return s.conns.Now() }
 func (s *Server) apply(n Settings) {
 	s.live.Store(&n)
 	s.conns.SetLimits(conn.Limits{
-		MaxBulk: n.MaxBulk, QueryBuffer: n.QueryBufferLimit, KeepAlive: n.TCPKeepAlive,
+		MaxBulk: n.MaxBulk, QueryBuffer: n.QueryBufferLimit, OutputBuffer: n.OutputBufferLimit, KeepAlive: n.TCPKeepAlive,
 		IdleTimeout: n.IdleTimeout, CommandTimeout: n.CommandTimeout, WriteTimeout: n.WriteTimeout,
 	})
 	s.executors.Configure(executor.Settings{

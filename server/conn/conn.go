@@ -58,10 +58,10 @@ type Conn struct {
 	unserved, bufRoom atomic.Int64 // length and capacity of buf
 	unsent            atomic.Int64 // bytes of the write under way
 
-	writing       sync.Mutex
-	out           io.Writer  // under writing
-	try           *tryWriter // under writing; nil before the first TryWrite
-	writeDeadline int64      // Group.Now
+	writing   sync.Mutex
+	out       io.Writer // sender, or TLS above it; under writing
+	sender    sender
+	finishing atomic.Bool // the connection only waits until the client has read its backlog
 }
 
 const (
@@ -92,6 +92,7 @@ func (c *Conn) Read(p []byte) (n int, err error) {
 			c.handler.Panicked(cause, debug.Stack())
 			n, err = 0, errPanic
 		}
+		c.finishWrites()
 		c.shut.readEnded.Store(true)
 	}()
 	c.first = p
@@ -379,8 +380,8 @@ func (c *Conn) QueryBuffer() (used, size int64) {
 	return c.unserved.Load(), max(c.bufRoom.Load(), ReadBufferSize)
 }
 
-// Unsent returns the remaining bytes of a long write that is under way.
-func (c *Conn) Unsent() int64 { return c.unsent.Load() }
+// Unsent returns the remaining bytes of a long write that is under way, and of the queued replies.
+func (c *Conn) Unsent() int64 { return c.unsent.Load() + c.sender.backlog.size() }
 
 // RecordClose counts the connection as closed by the server, and keeps the reason for the log. The caller ends the connection.
 func (c *Conn) RecordClose(cause Cause, why string) {

@@ -123,47 +123,60 @@ func (c *Conn) arm() {
 // Wake wakes a waiting read, so that it checks the limits and Group.Stop again. Any goroutine may call it.
 func (c *Conn) Wake() { _ = c.Conn.SetReadDeadline(time.Unix(1, 0)) }
 
-// Write writes all of b. It fails if the client takes no byte for the write timeout. Any goroutine may call it.
-func (c *Conn) Write(b []byte) (int, error) {
+// Write writes all of b, or queues it for a client that is still sending. It fails if the client takes no byte for the write timeout.
+// Any goroutine may call it.
+func (c *Conn) Write(b []byte) (total int, err error) {
 	if len(b) == 0 {
 		return 0, nil // redcon flushes after each batch, although everything is written already
 	}
 	c.writing.Lock()
 	defer c.writing.Unlock()
 	if len(b) >= shownWrite {
-		c.unsent.Store(int64(len(b)))
 		defer c.unsent.Store(0)
 	}
-	timeout := int64(c.group.limits.Load().WriteTimeout)
-	fresh := false // the deadline was set during this call
-	if timeout > 0 && c.readAt.Load()+timeout/2 > c.writeDeadline {
-		c.armWrite(timeout)
-		fresh = true
-	}
-	total := 0
-	for {
-		n, err := c.out.Write(b[:min(len(b), writePiece)])
+	for total < len(b) && err == nil {
+		if rest := len(b) - total; rest >= shownWrite {
+			c.unsent.Store(int64(rest))
+		}
+		var n int
+		n, err = c.out.Write(b[total:min(len(b), total+writePiece)])
 		total += n
-		c.writes.Add(1)
-		c.bytesOut.Store(c.bytesOut.Load() + int64(n))
-		if n == len(b) || err != nil && !errors.Is(err, os.ErrDeadlineExceeded) {
-			return total, err
-		}
-		if n == 0 && fresh {
-			c.RecordClose(Unread, "did not read its replies")
-			return total, errLimit
-		}
-		b = b[n:]
-		if len(b) >= shownWrite {
-			c.unsent.Store(int64(len(b)))
-		}
-		if fresh = err != nil; fresh {
-			c.armWrite(timeout)
-		}
+		c.countWrite(n)
+	}
+	return total, err
+}
+
+// TryWrite writes as much of b as the socket takes at once. With TLS, and on other systems than Linux, that is nothing. Any goroutine may
+// call it.
+func (c *Conn) TryWrite(b []byte) (n int, err error) {
+	if _, sniffs := c.Conn.(*sniffConn); sniffs || !c.writing.TryLock() {
+		return 0, nil
+	}
+	defer c.writing.Unlock()
+	n, err = c.sender.tryWrite(b)
+	if n > 0 {
+		c.countWrite(n)
+	}
+	return n, err
+}
+
+func (c *Conn) countWrite(bytes int) {
+	c.writes.Add(1)
+	c.bytesOut.Store(c.bytesOut.Load() + int64(bytes))
+}
+
+// finishWrites delivers the queued replies of a connection that ends.
+func (c *Conn) finishWrites() {
+	if c.sender.backlog.active() {
+		c.finishing.Store(true)
+		c.sender.finish()
 	}
 }
 
-func (c *Conn) armWrite(timeout int64) {
-	c.writeDeadline = c.group.Now() + timeout
-	_ = c.Conn.SetWriteDeadline(c.group.start.Add(time.Duration(c.writeDeadline)))
+// cut closes the connection at a limit of its output. Any goroutine may call it.
+func (c *Conn) cut(cause Cause, why string) {
+	if !c.shut.started.Load() {
+		c.RecordClose(cause, why)
+	}
+	c.Shutdown()
 }

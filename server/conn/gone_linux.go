@@ -1,6 +1,10 @@
 package conn
 
-import "golang.org/x/sys/unix"
+import (
+	"net"
+
+	"golang.org/x/sys/unix"
+)
 
 // PeerClosed reports whether the client has closed its side of the connection, although more of what it has sent may be unread.
 func (c *Conn) PeerClosed() (gone bool) {
@@ -31,4 +35,15 @@ func (c *Conn) socketState() (s socketState) {
 		}
 	})
 	return s
+}
+
+// unreadInput returns how many received bytes wait in the kernel.
+func unreadInput(c net.Conn) (bytes int, known bool) {
+	if raw := rawSocket(c); raw != nil {
+		_ = raw.Control(func(fd uintptr) { // it fails if the socket is closed already
+			n, err := unix.IoctlGetInt(int(fd), unix.SIOCINQ)
+			bytes, known = n, err == nil
+		})
+	}
+	return bytes, known
 }

@@ -6,8 +6,6 @@ import (
 	"sync"
 	"sync/atomic"
 	"time"
-
-	"github.com/rondokv/rondo/engine/sys"
 )
 
 // Handler serves one connection. Its methods are called on the connection's goroutine.
@@ -39,6 +37,8 @@ const (
 type Limits struct {
 	MaxBulk     int64 // the longest argument, in bytes
 	QueryBuffer int64 // the longest unfinished command, in bytes
+	// OutputBuffer limits the replies that are queued for a client that sends and does not read, in bytes; 0: like QueryBuffer.
+	OutputBuffer int64
 
 	IdleTimeout    time.Duration
 	CommandTimeout time.Duration // how long a command may stay unfinished if it arrives at less than MinRate
@@ -128,10 +128,14 @@ func (g *Group) Stopping() bool { return g.stopping.Load() }
 
 // Wrap returns the Conn of an accepted connection. Serve calls it for the connections of its listener.
 func (g *Group) Wrap(nc net.Conn) *Conn {
+	c := &Conn{Conn: nc, group: g, shut: shutdown{done: make(chan struct{})}}
+	c.sender = sender{socket: nc, group: g, cut: c.cut, done: c.shut.done}
+	c.sender.quick.open(nc)
+	c.out = &c.sender
 	if _, unix := nc.(*net.UnixConn); g.tls != nil && !unix { // as in Redis, a Unix socket has no TLS
-		nc = &sniffConn{Conn: nc, group: g}
+		c.Conn = &sniffConn{Conn: nc, group: g, sender: &c.sender}
+		c.out = c.Conn
 	}
-	c := &Conn{Conn: nc, out: sys.Socket(nc), group: g, shut: shutdown{done: make(chan struct{})}}
 	c.readAt.Store(g.Now())
 	return c
 }

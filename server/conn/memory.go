@@ -10,7 +10,7 @@ import (
 // This file charges a connection's requests to its account, and tells a stalled client from a busy server.
 
 // SetAccount makes the connection count its requests, and stop reading while they do not fit. Call it before Read.
-func (c *Conn) SetAccount(a *quota.Account) { c.account = a }
+func (c *Conn) SetAccount(a *quota.Account) { c.account, c.sender.backlog.account = a, a }
 
 // requestBytes returns the memory of the received commands, without the buffers of fixed size.
 func (c *Conn) requestBytes() int64 {
@@ -40,9 +40,9 @@ func (c *Conn) reserve(size int) error {
 // Progress returns about how many bytes the client has sent and received. awaited reports whether the connection can continue only
 // when the client reads or sends. Any goroutine may call it.
 func (c *Conn) Progress() (bytes int64, awaited bool) {
-	bytes = c.bytesIn.Load() + c.bytesOut.Load()
+	bytes = c.bytesIn.Load() + c.bytesOut.Load() - c.sender.backlog.size()
 	idle, state := !c.serving.Load(), c.socketState()
-	if !c.writing.TryLock() {
+	if c.finishing.Load() || !c.writing.TryLock() {
 		return bytes - state.unsent, !state.writable
 	}
 	c.writing.Unlock()

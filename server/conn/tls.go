@@ -2,10 +2,8 @@ package conn
 
 import (
 	"crypto/tls"
-	"errors"
 	"io"
 	"net"
-	"os"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -33,12 +31,11 @@ const (
 
 // sniffConn is a connection whose first read finds out whether it uses TLS.
 //
-// Two things differ under TLS. After a write has timed out, the connection cannot be used any more; so tlsTransport, below TLS, extends
-// the deadline while the client takes bytes. And a handshake that is interrupted by a deadline is lost; so deadlines that are set
-// during the handshake take effect after it.
+// A handshake that is interrupted by a deadline is lost, so deadlines that are set during the handshake take effect after it.
 type sniffConn struct {
 	net.Conn    // the connection below TLS
 	group       *Group
+	sender      *sender
 	secure      atomic.Pointer[tls.Conn] // set by the first read; nil: no TLS
 	decided     bool                     // the first byte was read; used by the reading goroutine only
 	established bool
@@ -59,7 +56,7 @@ func (d *sniffConn) Read(p []byte) (int, error) {
 		d.decided = true
 		switch {
 		case p[0] == handshakeByte:
-			d.secure.Store(tls.Server(&tlsTransport{Conn: d.Conn, group: d.group, first: true}, d.group.tls.Config))
+			d.secure.Store(tls.Server(&tlsTransport{Conn: d.Conn, sender: d.sender, first: true}, d.group.tls.Config))
 		case d.group.tls.Required:
 			d.refusePlain(p[0])
 			return 0, io.EOF
@@ -134,7 +131,7 @@ func (d *sniffConn) Write(p []byte) (int, error) {
 	if secure := d.secure.Load(); secure != nil {
 		return secure.Write(p)
 	}
-	return d.Conn.Write(p)
+	return d.sender.Write(p)
 }
 
 // Close implements net.Conn.
@@ -152,7 +149,7 @@ func (d *sniffConn) Close() error {
 // tlsTransport is the connection that TLS reads from and writes to.
 type tlsTransport struct {
 	net.Conn
-	group   *Group
+	sender  *sender
 	first   bool // the first byte was read already, and must be read again
 	closing atomic.Bool
 }
@@ -166,25 +163,17 @@ func (c *tlsTransport) Read(p []byte) (int, error) {
 	return c.Conn.Read(p)
 }
 
-// Write writes all of p. It fails if the client takes no byte for the write timeout.
-func (c *tlsTransport) Write(p []byte) (total int, err error) {
-	for {
-		n, err := c.Conn.Write(p[total:])
-		total += n
-		if err == nil || n == 0 || !errors.Is(err, os.ErrDeadlineExceeded) {
-			return total, err
-		}
-		if err := c.Conn.SetWriteDeadline(time.Now().Add(c.group.limits.Load().WriteTimeout)); err != nil {
-			return total, err
-		}
+// Write implements net.Conn. Closing sends a last message, which does not wait for a client that does not read.
+func (c *tlsTransport) Write(p []byte) (int, error) {
+	switch {
+	case !c.closing.Load():
+		return c.sender.Write(p)
+	case c.sender.backlog.active():
+		return 0, net.ErrClosed
 	}
+	_ = c.Conn.SetWriteDeadline(time.Now().Add(closeTimeout)) // if the socket is closed, the write says so
+	return c.Conn.Write(p)
 }
 
-// SetWriteDeadline implements net.Conn. Closing sends a last message to the client. Its deadline is shortened, so that closing
-// does not wait for a client that does not read.
-func (c *tlsTransport) SetWriteDeadline(t time.Time) error {
-	if soon := time.Now().Add(closeTimeout); c.closing.Load() && t.After(soon) {
-		t = soon
-	}
-	return c.Conn.SetWriteDeadline(t)
-}
+// SetWriteDeadline implements net.Conn. It does nothing, because Write has its own deadlines.
+func (*tlsTransport) SetWriteDeadline(time.Time) error { return nil }

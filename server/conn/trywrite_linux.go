@@ -5,13 +5,12 @@ import (
 	"net"
 	"os"
 	"syscall"
-	"time"
 
 	"github.com/rondokv/rondo/engine/sys"
 )
 
-// tryWriter is the state of TryWrite. It is kept, so that a write allocates nothing.
-type tryWriter struct {
+// quickWriter writes without waiting. It keeps the state of a call, so that a write allocates nothing.
+type quickWriter struct {
 	socket syscall.RawConn // nil: the connection has no plain socket
 	b      []byte
 	n      int
@@ -19,48 +18,33 @@ type tryWriter struct {
 	fn     func(fd uintptr) bool
 }
 
-func newTryWriter(c net.Conn) *tryWriter {
-	a := &tryWriter{socket: rawSocket(c)}
-	a.fn = func(fd uintptr) bool {
+func (w *quickWriter) open(c net.Conn) {
+	w.socket = rawSocket(c)
+	w.fn = func(fd uintptr) bool {
 		for {
-			a.n, a.err = sys.Write(fd, a.b)
-			if !errors.Is(a.err, syscall.EINTR) {
+			w.n, w.err = sys.Write(fd, w.b)
+			if w.err == nil || !errors.Is(w.err, syscall.EINTR) {
 				return true // also with EAGAIN: RawConn.Write must not wait
 			}
 		}
 	}
-	return a
 }
 
-// TryWrite writes as much of b as the socket takes at once. A connection with TLS takes nothing this way. Any goroutine may call it.
-func (c *Conn) TryWrite(b []byte) (n int, err error) {
-	if !c.writing.TryLock() {
+// write writes as much of b as the socket takes at once. REQUIRES: the socket has no write deadline.
+func (w *quickWriter) write(b []byte) (int, error) {
+	if w.socket == nil {
 		return 0, nil
 	}
-	defer c.writing.Unlock()
-	if c.try == nil {
-		c.try = newTryWriter(c.Conn)
-	}
-	a := c.try
-	if a.socket == nil {
-		return 0, nil
-	}
-	a.b, a.n, a.err = b, 0, nil
-	err = a.socket.Write(a.fn)
-	if errors.Is(err, os.ErrDeadlineExceeded) { // of an earlier write; nothing was written
-		c.armWrite(max(int64(c.group.limits.Load().WriteTimeout), int64(time.Second)))
-		err = a.socket.Write(a.fn)
-	}
-	a.b = nil
+	w.b = b
+	err := w.socket.Write(w.fn)
+	w.b = nil
 	switch {
 	case err != nil:
 		return 0, err
-	case errors.Is(a.err, syscall.EAGAIN):
+	case w.err == nil:
+		return w.n, nil
+	case errors.Is(w.err, syscall.EAGAIN):
 		return 0, nil
-	case a.err != nil:
-		return 0, os.NewSyscallError("write", a.err)
 	}
-	c.writes.Add(1)
-	c.bytesOut.Store(c.bytesOut.Load() + int64(a.n))
-	return a.n, nil
+	return 0, os.NewSyscallError("write", w.err)
 }

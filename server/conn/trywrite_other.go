@@ -2,7 +2,11 @@
 
 package conn
 
-type tryWriter struct{}
+import "net"
 
-// TryWrite writes as much of b as the socket takes at once. On this system that is nothing, so the caller must use Write.
-func (*Conn) TryWrite([]byte) (int, error) { return 0, nil }
+// quickWriter writes without waiting. On this system it writes nothing.
+type quickWriter struct{}
+
+func (*quickWriter) open(net.Conn) {}
+
+func (*quickWriter) write([]byte) (int, error) { return 0, nil }

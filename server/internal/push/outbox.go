@@ -209,10 +209,14 @@ func (o *Outbox) sentLocked() {
 }
 
 func (o *Outbox) overLimitLocked(l *Limits) bool {
-	if l.Hard > 0 && o.bytes > l.Hard {
+	bytes := o.bytes
+	if backlog := o.account.Held(quota.Backlog); backlog > 0 && o.Subscribed() { // the connection may have queued pushes too
+		bytes += backlog
+	}
+	if l.Hard > 0 && bytes > l.Hard {
 		return true
 	}
-	if l.Soft <= 0 || o.bytes <= l.Soft {
+	if l.Soft <= 0 || bytes <= l.Soft {
 		o.overSoftSince = 0
 		return false
 	}

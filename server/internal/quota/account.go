@@ -15,9 +15,10 @@ const (
 	Replies                 // replies that are expected, or not yet encoded
 	Output                  // the buffer of the write under way
 	Pushes                  // the client's share of its queued messages
-	// Other clients hold the bytes of the remaining parts too. So these parts delay nobody, and count only against a stalled client.
-	SharedPushes
-	Monitor
+	// The remaining parts delay nobody, and count only against a stalled client.
+	SharedPushes // other clients hold these bytes too
+	Monitor      // likewise
+	Backlog      // encoded replies for a client that is still sending; see GrowBacklog
 	parts
 )
 
@@ -47,6 +48,8 @@ type Account struct {
 	closed      bool
 	evicted     bool
 	watch       stallWatch
+	// awaitsBacklog says that the backlog cannot grow until Pool.longBacklog is free.
+	awaitsBacklog bool
 }
 
 // Open prepares a zero account. The end of done ends its waits.

@@ -115,6 +115,9 @@ func (a *Account) stalledBytes() int64 {
 	if !a.watch.stalled() {
 		return 0
 	}
+	if a.awaitsBacklog { // its connection limits that wait
+		return a.weight() - a.Held(Backlog)
+	}
 	return a.weight()
 }
 

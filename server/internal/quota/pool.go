@@ -11,7 +11,7 @@ import (
 type Limits struct {
 	// Total is the memory of all clients from which they wait. 0: there are no limits.
 	Total int64
-	// Ceiling limits what waiting cannot limit: one command, one transaction, and the pushes of all clients together.
+	// Ceiling limits what waiting cannot limit: one command, one transaction, and the pushes or backlogs of all clients together.
 	Ceiling int64
 }
 
@@ -22,8 +22,10 @@ type Pool struct {
 	tight   chan struct{} // wakes Run
 
 	mu           sync.Mutex
-	used, shared int64 // the sums of Account.own and Account.shared
-	pushes       int64 // the part Pushes of used
+	used, shared int64    // the sums of Account.own and Account.shared
+	pushes       int64    // the part Pushes of used
+	backlogs     int64    // the part Backlog of shared
+	longBacklog  *Account // see Account.GrowBacklog; may be nil
 	holders      map[*Account]struct{}
 	waiters      []waiter // ordered by ticket
 	overdraft    *Account // may be nil
@@ -68,7 +70,7 @@ type Usage struct {
 func (p *Pool) Usage() Usage {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	return Usage{Bytes: p.used, Limit: p.limits.Load().Total, Waiting: len(p.waiters)}
+	return Usage{Bytes: p.used + p.backlogs, Limit: p.limits.Load().Total, Waiting: len(p.waiters)}
 }
 
 func (p *Pool) set(a *Account, part Part, bytes int64) {
@@ -92,6 +94,12 @@ func (p *Pool) setLocked(a *Account, part Part, bytes int64) {
 	}
 	if part == Pushes {
 		p.pushes += more
+	}
+	if part == Backlog {
+		p.backlogs += more
+		if bytes == 0 && p.longBacklog == a {
+			p.longBacklog = nil
+		}
 	}
 	if a.own == 0 && p.overdraft == a {
 		p.overdraft = nil

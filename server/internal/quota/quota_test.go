@@ -189,3 +189,18 @@ func TestPushesStayBelowTheCeiling(t *testing.T) {
 		wantEvicted(t, 2*sweepEvery, c, 2)
 	})
 }
+
+func TestLongBacklogsTakeTurns(t *testing.T) {
+	withPool(t, func(t *testing.T, _ *Pool, c []*client) {
+		if !c[0].GrowBacklog(15*mb) || !c[1].GrowBacklog(5*mb) || !c[2].ask(mb) {
+			t.Error("a long backlog delays other clients")
+		}
+		if c[0].GrowBacklog(16*mb) || c[1].GrowBacklog(6*mb) {
+			t.Error("a backlog exceeds its limit")
+		}
+		time.Sleep(2 * stallTime)
+		if !c[0].gone() || c[1].gone() || !c[1].GrowBacklog(15*mb) {
+			t.Error("a stalled client keeps its turn")
+		}
+	})
+}
