@@ -159,7 +159,8 @@ func (b *blocking) wait(waiter *cluster.Waiter, try func(due []int) bool) {
 		if s.srv.conns.Stopping() {
 			s.out.abort()
 		}
-		if s.out.closing || s.dropIfGone() {
+		s.out.checkClient()
+		if s.out.closing || s.out.gone { // even with replies off, a pop would take an element that nobody gets
 			return
 		}
 	}

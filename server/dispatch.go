@@ -192,6 +192,15 @@ func (t *dispatchTable) command(full []byte) *resp.Command {
 	return e.cmd
 }
 
+// preparesConnection reports whether a command changes no data, but may decide how the connection's later commands run.
+func (e *entry) preparesConnection() bool {
+	switch e.cmd.Name {
+	case "auth", "hello", "select", "reset", "quit", "client|reply", "consistency", "multi", "discard", "watch", "unwatch", "script|load":
+		return true
+	}
+	return false
+}
+
 // isTransient reports whether all that a command keeps of its arguments is copied into rows.
 func (e *entry) isTransient() bool {
 	return e.cmd.Docs.Group == "string" ||

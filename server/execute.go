@@ -36,8 +36,15 @@ func (s *session) Serve(cmds [][][]byte, readAt int64) (outcome conn.Outcome) {
 			s.answer()
 			s.refreshLogin()
 		}
+		if silent := s.reply != replyOn; silent != s.exec.Silent {
+			s.answer()
+			s.exec.Silent = silent
+		}
 		// A client that met a standstill may have given up, and repeated its command at another node.
-		if s.srv.node.StoodStill() && s.dropIfGone() {
+		if s.srv.node.StoodStill() {
+			s.out.checkClient()
+		}
+		if s.out.closing {
 			break
 		}
 		if prefetched <= 0 {
@@ -72,13 +79,13 @@ func (s *session) Serve(cmds [][][]byte, readAt int64) (outcome conn.Outcome) {
 	return conn.Recycle
 }
 
-// dropIfGone ends the session if its client has closed the connection while commands waited, and reports whether it has. It is not for every
-// command: as in Redis, a client may send commands and close at once.
-func (s *session) dropIfGone() bool {
-	if !s.conn.Ended() && !s.conn.PeerClosed() {
+// dropIfAbandoned refuses a command whose client has gone without the reply, and reports whether it has. Commands with replies off still
+// run, and so do the commands that prepare the connection for them. REQUIRES: s.out.gone.
+func (s *session) dropIfAbandoned(e *entry, args [][]byte) bool {
+	if s.reply != replyOn || e.preparesConnection() {
 		return false
 	}
-	s.out.abort()
+	s.reject(e, args, executor.ErrClientGone)
 	return true
 }
 
@@ -116,6 +123,9 @@ func (s *session) run(args [][]byte) {
 
 // execute runs a command whose entry was found.
 func (s *session) execute(e *entry, args [][]byte) {
+	if s.out.gone && s.dropIfAbandoned(e, args) {
+		return
+	}
 	if (s.srv.pause.on.Load() || e.throttled(&s.srv.opt)) && !s.heldBack(e, args) {
 		return
 	}

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"os"
+	"runtime"
 	"slices"
 	"strconv"
 	"strings"
@@ -157,4 +158,31 @@ func TestShutdownLeavesStuckCommandsBehind(t *testing.T) {
 	}
 	c.wantEnd()
 	close(node.free)
+}
+
+// A client closes its connection while its commands wait. Only the commands whose replies it has awaited are dropped.
+func TestCommandsWithoutRepliesOutliveTheirClient(t *testing.T) {
+	if runtime.GOOS != "linux" {
+		t.Skip("only Linux shows that a client has closed a connection with unread input")
+	}
+	const commands = "SET a 1\r\nSELECT 1\r\nCLIENT REPLY SKIP\r\nSET b 1\r\nINCR c\r\nINCR c\r\n" +
+		"CLIENT REPLY OFF\r\nMULTI\r\nSET d 1\r\nEXEC\r\nCLIENT REPLY ON\r\nSET e 1\r\n"
+	for name, first := range map[string]string{"a pause": "", "a pause with replies off": "CLIENT REPLY SKIP\r\nDEL x\r\n", "a full socket": "GET big\r\n"} {
+		t.Run(name, func(t *testing.T) {
+			r := newRig(t, narrowPorts)
+			other, c := r.dial(r.forward), r.dial(r.forward)
+			s := r.sessionOf(c)
+			other.want("OK", "SET", "big", strings.Repeat("v", 1<<20))
+			other.want("OK", "CLIENT", "PAUSE", "3600000", "WRITE")
+			c.send([]byte(first + commands))
+			eventually(t, "the client waits", func() bool { return s.blocked.active.Load() || s.conn.Unsent() > 0 })
+			_ = c.conn.Close()
+			eventually(t, "the close has arrived", s.conn.PeerClosed)
+			other.want("OK", "CLIENT", "UNPAUSE")
+			eventually(t, "the session has ended", func() bool { return len(r.srv.sessions.all()) == 1 })
+			other.want("nil", "GET", "a")
+			other.want("OK", "SELECT", "1")
+			other.want(`["1" nil "1" nil]`, "MGET", "b", "c", "d", "e")
+		})
+	}
 }

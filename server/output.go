@@ -24,6 +24,7 @@ type replyWriter struct {
 	proto    int        // 2 or 3
 	closing  bool       // close the connection once the replies so far are written
 	broken   bool       // writing has failed or must stop: nothing more is sent
+	gone     bool       // the client has closed the connection without its replies; see session.dropIfAbandoned
 	own      []byte     // the small buffer, while buf is one from the pool
 	pool     *sync.Pool // of large empty buffers (*[]byte), shared by all sessions
 	memory   *quota.Account
@@ -33,6 +34,17 @@ type replyWriter struct {
 
 // abort ends the connection without sending anything more.
 func (w *replyWriter) abort() { w.closing, w.broken = true, true }
+
+// checkClient stops the replies if the connection was closed during a wait. It is not for every command: as in Redis, a client may send
+// commands and close at once.
+func (w *replyWriter) checkClient() {
+	switch {
+	case w.conn.Ended():
+		w.abort()
+	case w.conn.PeerClosed():
+		w.gone, w.broken = true, true
+	}
+}
 
 // emit encodes a reply into the buffer, and writes the buffer whenever it is long. So the replies of a large batch
 // do not pile up here: the write waits for the client, or the connection queues the bytes within its limits.
@@ -118,7 +130,7 @@ func (w *replyWriter) flush() {
 	}
 }
 
-// write sends bytes to the client. After a failure the session ends and sends nothing more.
+// write sends bytes to the client. After a failure the session sends nothing more.
 func (w *replyWriter) write(b []byte) {
 	if w.broken {
 		return
@@ -131,7 +143,10 @@ func (w *replyWriter) write(b []byte) {
 		defer w.memory.Set(quota.Output, 0)
 	}
 	if _, err := w.conn.Write(b); err != nil {
-		w.abort()
+		w.checkClient()
+		if !w.gone {
+			w.abort()
+		}
 	}
 }
 

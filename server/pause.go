@@ -77,7 +77,7 @@ func (s *session) heldBack(e *entry, args [][]byte) (run bool) {
 		}
 		s.answer()
 		s.out.flush()
-		if !s.block(time.Duration(wait), changed) {
+		if !s.block(time.Duration(wait), changed) || s.out.gone && s.dropIfAbandoned(e, args) {
 			return false
 		}
 		s.exec.Since = s.srv.nanos()
@@ -101,7 +101,7 @@ func mayWrite(e *entry, args [][]byte) bool {
 }
 
 // block waits until the time has passed, changed is closed, or the server stops. Clients see the connection as blocked meanwhile.
-// It returns false if the client was killed or has gone; then none of its commands may run.
+// It returns false if the client was killed; then none of its commands may run.
 func (s *session) block(wait time.Duration, changed <-chan struct{}) bool {
 	s.blocked.active.Store(true)
 	defer s.blocked.active.Store(false)
@@ -113,5 +113,6 @@ func (s *session) block(wait time.Duration, changed <-chan struct{}) bool {
 	case <-s.srv.closed:
 	case <-s.conn.Done():
 	}
-	return !s.dropIfGone()
+	s.out.checkClient()
+	return !s.out.closing
 }

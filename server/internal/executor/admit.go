@@ -37,15 +37,21 @@ type pass struct {
 // WaitsLong implements admission.Owner. A client that has closed its side by now sends and closes on purpose, and its commands must run.
 func (p *pass) WaitsLong() { p.stayed = !p.client.PeerClosed() }
 
-// dropIfGivenUp refuses all further commands if the client has closed its connection during a long wait.
+// dropIfGivenUp refuses all further commands with replies if the client has closed its connection during a long wait.
 func (x *Executor) dropIfGivenUp(waited time.Duration) bool {
 	p := &x.pass
+	if x.Silent {
+		return false
+	}
 	if p.stayed && waited >= staleAfter && p.client.PeerClosed() {
-		p.refusal, p.gaveUp = errClientGone, true
+		p.refusal, p.gaveUp = ErrClientGone, true
 		x.shared.opt.Totals.GivenUp.Add(1)
 	}
 	return p.gaveUp
 }
+
+// persists reports whether a command waits on after admission.MaxWait.
+func (x *Executor) persists() bool { return x.Silent && !x.pass.client.Ended() }
 
 func (p *pass) beginBatch(commands int) {
 	if p.batch = commands; !p.gaveUp {
@@ -65,7 +71,7 @@ func (x *Executor) admit(t *Step, op command.Op) error {
 		return nil
 	case x.InTurn: // other clients yield to a blocked client whose turn it is
 		return nil
-	case p.refusal != nil:
+	case p.refusal != nil && !x.persists():
 		return p.refusal
 	case p.admitted || p.ticket.Held() || len(x.calls) > 0:
 		p.admitted = true
@@ -75,16 +81,21 @@ func (x *Executor) admit(t *Step, op command.Op) error {
 	cost.Places = max(cost.Places, min(p.batch, maxPending))
 	p.stayed = false
 	waited, ok := p.gate.Enter(&p.ticket, cost, p)
+	for !ok && x.persists() {
+		_, ok = p.gate.Enter(&p.ticket, cost, nil)
+	}
 	if waited > 0 {
 		x.presentFor = 0
 	}
+	p.admitted = true
 	switch {
 	case !ok:
 		p.refusal = cluster.ErrOverloaded
 	case x.dropIfGivenUp(waited):
 		p.leave(nil)
+	default:
+		return nil
 	}
-	p.admitted = true
 	return p.refusal
 }
 
@@ -125,7 +136,7 @@ func (x *Executor) awaitQueues() {
 		}
 		time.Sleep(pause)
 		switch waited := time.Duration(o.Now() - began); {
-		case waited >= admission.MaxWait:
+		case waited >= admission.MaxWait && !x.persists():
 			x.pass.refusal = cluster.ErrOverloaded
 			return
 		case waited >= admission.LongWait && !long:
@@ -133,7 +144,7 @@ func (x *Executor) awaitQueues() {
 			x.pass.WaitsLong()
 		case x.dropIfGivenUp(waited):
 			for _, c := range calls {
-				c.Err = errClientGone
+				c.Err = ErrClientGone
 			}
 			return
 		}

@@ -34,6 +34,8 @@ type fakeClient struct{ closes time.Time }
 
 func (c fakeClient) PeerClosed() bool { return !time.Now().Before(c.closes) }
 
+func (fakeClient) Ended() bool { return false }
+
 // A pipeline of two commands waits for a full queue or at the gate. It fails as a whole, and only after a minute or if its client has given up.
 func TestEndOfAWait(t *testing.T) {
 	members := []topology.Member{{Node: 1, Host: "127.0.0.1", Port: 1}, {Node: 2, Host: "127.0.0.1", Port: 2}}
@@ -47,6 +49,7 @@ func TestEndOfAWait(t *testing.T) {
 		name        string
 		queue, gate time.Duration // how long each is full
 		closes      time.Duration // 0: never
+		silent      bool
 		reply       string
 		after       time.Duration
 	}{
@@ -58,6 +61,8 @@ func TestEndOfAWait(t *testing.T) {
 		{name: "send and close at a queue", queue: 5 * time.Second, closes: time.Millisecond, reply: "OK", after: 5 * time.Second},
 		{name: "giving up at the gate", gate: 5 * time.Second, closes: 2 * time.Second, reply: closed, after: 5 * time.Second},
 		{name: "giving up at a queue", queue: 5 * time.Second, closes: 2 * time.Second, reply: closed, after: 2 * time.Second},
+		{name: "replies off at the gate", gate: 90 * time.Second, closes: 2 * time.Second, silent: true, reply: "OK", after: 90 * time.Second},
+		{name: "replies off at a queue", queue: 90 * time.Second, closes: 2 * time.Second, silent: true, reply: "OK", after: 90 * time.Second},
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			began := time.Now()
@@ -65,6 +70,7 @@ func TestEndOfAWait(t *testing.T) {
 			gate := admission.New(admission.Options{Timeout: time.Second, MaxBytes: 2, Now: func() time.Duration { return time.Since(began) }})
 			x := newExecutor(n)
 			x.Topology, x.pass.client, x.pass.gate = pair, fakeClient{began.Add(cmp.Or(c.closes, time.Hour))}, gate
+			x.Silent = c.silent
 			x.shared.opt.Now = func() int64 { return int64(time.Since(began)) }
 			var others [2]admission.Ticket
 			for i := range others {

@@ -93,6 +93,8 @@ func (s *Shared) ReportPanic(cause any, stack []byte) {
 type Client interface {
 	// PeerClosed reports whether the client has gone. The node then stops retrying its operations.
 	PeerClosed() bool
+	// Ended reports whether the server has closed the connection.
+	Ended() bool
 }
 
 // Executor runs the operations of one connection. Only the connection's goroutine may use it.
@@ -104,6 +106,9 @@ type Executor struct {
 	Levels   Levels
 	Order    order.Mode // empty: Settings.Order
 	InTurn   bool       // the client is blocked and looks at its keys, so it yields to no other blocked client
+	// Silent says that the client awaits no replies. It can neither give up nor see a refusal, so its commands wait as long as it takes.
+	// REQUIRES: all steps are settled when it changes.
+	Silent bool
 	// Confirm is cluster.MultiSlot.Confirm. While it is set, Run treats the keys of one slot like those of several. See SurveyLevel.
 	Confirm func() error
 
@@ -247,6 +252,9 @@ func (x *Executor) mustWait(at Location, next *Step) bool {
 // fill sets the fields that every call needs.
 func (x *Executor) fill(t *Step, op command.Op, slot object.Slot, levels consistency.Levels) {
 	t.op, t.events, t.watches, t.client = op, x.shared.opt.Events, &x.shared.watches, x.client
+	if x.Silent {
+		t.client = nil
+	}
 	t.level = counter.LevelIndex(levelOf(levels, t.write))
 	if x.Tracking.NoLoop() {
 		t.noLoop = x.Tracking

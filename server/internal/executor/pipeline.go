@@ -16,8 +16,8 @@ import (
 // ErrAfterTimeout refuses a command that could overtake an earlier write, whose outcome is unknown.
 const ErrAfterTimeout resp.Error = "UNAVAILABLE an earlier write of this pipeline has timed out, so the command was not run"
 
-// errClientGone refuses the queued commands of a client that may have repeated them at another node.
-const errClientGone resp.Error = "UNAVAILABLE the connection is closed, so the command was not run"
+// ErrClientGone refuses the queued commands of a client that may have repeated them at another node.
+const ErrClientGone resp.Error = "UNAVAILABLE the connection is closed, so the command was not run"
 
 // request is a command, or a Group, that is ready to start.
 type request struct {
@@ -209,8 +209,8 @@ func (q sequencer) await(s *order.Step) resp.Error {
 	case !s.Write:
 	case q.timedOut:
 		return ErrAfterTimeout
-	case len(x.pending) == 0 && stoodStill != nil && stoodStill() && x.client.PeerClosed():
-		return errClientGone
+	case len(x.pending) == 0 && stoodStill != nil && stoodStill() && !x.Silent && x.client.PeerClosed():
+		return ErrClientGone
 	}
 	q.running = *s
 	return ""

@@ -29,7 +29,7 @@ type Step struct {
 	watches  *watchTable      // may be nil
 	noLoop   *tracking.Client // gets no invalidations for this step's writes
 	soleKeys [][]byte         // see command.Member.SoleKeys
-	client   Client
+	client   Client           // nil if the step is never abandoned
 	batched  command.MemberState
 	effects  *effects // from the reply of a home, until they are published
 	level    uint8    // counter.LevelIndex
