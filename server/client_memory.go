@@ -120,9 +120,14 @@ func (s *session) awaitReplyMemory(e *entry, args [][]byte) bool {
 	// The replies to other clients may raise the forecast during the wait.
 	for size := s.expectedReply(e, args); size > s.pipe.expected; size = s.expectedReply(e, args) {
 		s.pipe.expected = size
-		if s.out.closing || !s.buffers.Reserve(quota.Replies, size) {
+		corrected, ok := s.reserveForecast(e, args, size)
+		if !ok {
 			s.closeAfterReply()
 			return false
+		}
+		if corrected {
+			s.pipe.expected = s.buffers.Held(quota.Replies)
+			break
 		}
 	}
 	s.exec.Since, s.exec.Topology = s.srv.nanos(), s.srv.topology()
@@ -131,6 +136,24 @@ func (s *session) awaitReplyMemory(e *entry, args [][]byte) bool {
 		return false
 	}
 	return true
+}
+
+// reserveForecast waits for the memory of a reply. The forecast comes from other keys, so a read may correct it by a trial run.
+func (s *session) reserveForecast(e *entry, args [][]byte, size int64) (corrected, ok bool) {
+	switch {
+	case s.out.closing:
+		return false, false
+	case e.run != nil || e.write || e.script: // it must not run twice
+		return false, s.buffers.Reserve(quota.Replies, size)
+	}
+	return s.buffers.ReserveForecast(size, func() int64 {
+		s.exec.Since, s.exec.Topology = s.srv.nanos(), s.srv.topology()
+		bytes, long, known := s.exec.Measure(e.invocation(s.mode, args, s.db))
+		if !known {
+			return size
+		}
+		return int64(bytes) + longBytes(long)
+	})
 }
 
 // settleMemory ends a batch. If a transaction has grown beyond the free memory, its next commands wait in the socket.

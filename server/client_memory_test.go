@@ -173,3 +173,30 @@ func TestReplyForecast(t *testing.T) {
 		t.Errorf("after small replies: %d", f.Load())
 	}
 }
+
+// The stalled readers are exempt from eviction, so the memory stays full.
+func TestSmallReadsPassStalledReaders(t *testing.T) {
+	const size = 1 << 20
+	limit := func(o *Options) { o.Settings.ClientMemory = ClientMemoryLimits{Total: size, Ceiling: 2 * size} }
+	for _, r := range []*rig{newRig(t, limit), newTown(t, 2, 1, limit).servers[0]} {
+		pooled := r.dial(r.forward)
+		pooled.want("OK", "MSET", "big", strings.Repeat("v", size), "a", "1", "b", "2")
+		pooled.do("GET", "big")
+		r.wantNoClientMemory()
+		for i := range 4 {
+			c := r.slowReader()
+			s := r.sessionOf(c)
+			c.send(encode("GET", "big"))
+			r.wantClientMemory("the command has run or waits", func(u quota.Usage) bool {
+				return u.Bytes == int64(min(i+1, 2))*size && u.Waiting == max(i-1, 0)
+			})
+			s.buffers.SetExempt(true)
+		}
+		r.dial(r.forward).want(`"1"`, "GET", "a")
+		r.dial(r.forward).want(`["1" "2"]`, "MGET", "a", "b")
+		pooled.want(`"2"`, "GET", "b")
+		if u := r.srv.clientMemory.Usage(); u.Waiting == 0 {
+			t.Errorf("the small reads have waited for all large reads: %+v", u)
+		}
+	}
+}

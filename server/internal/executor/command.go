@@ -51,6 +51,26 @@ func (x *Executor) Probe(t *Step, op command.Op) {
 	x.start(t, op, x.Locate(op.Reads().Keys))
 }
 
+// Measure runs a read only to learn the size of its reply. long is Step.Long. REQUIRES: Release was called, and the read is no script.
+func (x *Executor) Measure(read Invocation) (bytes int, long *command.Long, known bool) {
+	op, _ := read.Parse()
+	if op == nil {
+		return 0, nil, true
+	}
+	t := &Step{Invocation: read}
+	defer x.Release()
+	defer t.Reset()
+	x.Run(t, op, x.Locate(op.Reads().Keys))
+	x.Settle()
+	switch {
+	case t.Any(func(part *Step) bool { return part.Err() != nil }):
+		return 0, nil, false
+	case t.scatter != nil:
+		t.Reply = x.gather(t.scatter)
+	}
+	return ReplySize(&t.Reply), t.Long(), true
+}
+
 // Splits reports whether an operation on these keys runs slot by slot. It is for callers that make the parts themselves.
 func (x *Executor) Splits(keys []object.KeyRef, write bool, split route.Split) bool {
 	at := x.Locate(keys)

@@ -82,7 +82,7 @@ func (a *Account) Set(part Part, bytes int64) {
 
 // TryReserve is like Reserve, but returns false in place of waiting.
 func (a *Account) TryReserve(part Part, bytes int64) bool {
-	return a == nil || whole(bytes) <= a.Held(part) || a.pool.reserve(a, part, whole(bytes), nil)
+	return a == nil || whole(bytes) <= a.Held(part) || a.pool.reserve(waiter{account: a, part: part, bytes: whole(bytes)})
 }
 
 // Reserve raises a part to at least so many bytes, and waits until they fit. It returns false if the connection ends first. Only the
@@ -92,7 +92,7 @@ func (a *Account) Reserve(part Part, bytes int64) bool {
 		return true
 	}
 	granted := make(chan struct{})
-	if a.pool.reserve(a, part, whole(bytes), granted) {
+	if a.pool.reserve(waiter{account: a, part: part, bytes: whole(bytes), granted: granted}) {
 		return true
 	}
 	select {

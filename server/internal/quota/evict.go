@@ -95,6 +95,7 @@ func (p *Pool) choose() (victims []*Account, tight bool) {
 		}
 		return nil, false
 	}
+	p.offerTurnLocked()
 	l := p.limits.Load()
 	if p.pushes > l.Ceiling {
 		victims = p.largestLocked(victims, l.Ceiling, func(a *Account) int64 { return a.Held(Pushes) })

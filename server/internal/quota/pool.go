@@ -29,6 +29,7 @@ type Pool struct {
 	holders      map[*Account]struct{}
 	waiters      []waiter // ordered by ticket
 	overdraft    *Account // may be nil
+	measurer     measurer
 	tickets      uint64
 	watching     bool // Run is awake
 	stopped      bool // Run has ended, so nobody may wait
@@ -43,6 +44,7 @@ type waiter struct {
 	part    Part
 	bytes   int64
 	granted chan<- struct{}
+	turn    chan<- struct{} // closed when the client may measure its reply; nil if it cannot, or has done so
 }
 
 // NewPool returns a pool without limits.
@@ -116,8 +118,9 @@ func (p *Pool) setLocked(a *Account, part Part, bytes int64) {
 // weight is the most memory that the eviction of a client can free. REQUIRES: Pool.mu is held.
 func (a *Account) weight() int64 { return a.own + a.shared }
 
-// reserve reports whether the bytes are granted at once. If not, and granted is not nil, it is closed when they are.
-func (p *Pool) reserve(a *Account, part Part, bytes int64, granted chan<- struct{}) bool {
+// reserve reports whether the bytes are granted at once. If not, and w.granted is not nil, it is closed when they are.
+func (p *Pool) reserve(w waiter) bool {
+	a, part, bytes := w.account, w.part, w.bytes
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	defer p.settleLocked()
@@ -125,7 +128,6 @@ func (p *Pool) reserve(a *Account, part Part, bytes int64, granted chan<- struct
 		p.tickets++
 		a.ticket, a.active = p.tickets, true
 	}
-	w := waiter{a, part, bytes, granted}
 	place, _ := slices.BinarySearchFunc(p.waiters, a.ticket, func(w waiter, ticket uint64) int { return cmp.Compare(w.account.ticket, ticket) })
 	// A short reply may use the gap that older waiters leave. They cannot starve, because the overdraft goes to the oldest.
 	mayPass := part == Replies && bytes <= p.limits.Load().Total/shortShare || !slices.ContainsFunc(p.waiters[:place], p.canFitLocked)
@@ -133,7 +135,7 @@ func (p *Pool) reserve(a *Account, part Part, bytes int64, granted chan<- struct
 		p.setLocked(a, part, bytes)
 		return true
 	}
-	if granted != nil {
+	if w.granted != nil {
 		p.waiters = slices.Insert(p.waiters, place, w)
 	}
 	return false
