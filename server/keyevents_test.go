@@ -154,3 +154,16 @@ func TestEventsOfARing(t *testing.T) {
 func eventEnd() *pubsub.Message {
 	return &pubsub.Message{Topic: pubsub.Channel, Event: true, Name: []byte("__key_end"), Payload: []byte("x")}
 }
+
+func TestNodeWithoutTheSettingPublishesEvents(t *testing.T) {
+	w := newTown(t, 2, 1)
+	configured, bare := w.servers[0], w.servers[1]
+	configured.srv.events.Configure("El")
+	s, key := configured.dial(configured.forward), w.tagAt(1)
+	s.do("PSUBSCRIBE", "__key*")
+	eventually(t, "the other node has the letters", func() bool { return bare.srv.events.Classes() != 0 })
+	bare.dial(bare.forward).want(":1", "RPUSH", key, "job")
+	s.nextEvents("__keyevent@0__:rpush " + key)
+	configured.srv.events.Configure("")
+	eventually(t, "the events are off again", func() bool { return bare.srv.events.Classes() == 0 })
+}

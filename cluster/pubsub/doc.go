@@ -10,6 +10,7 @@
 //	what       body
 //	1 interest flags u8 | (topic u8 | uvarint clients | uvarint whole | uvarint length | name)*
 //	           flags: 1 this begins the list anew, 2 the list ends here, 4 the sender waits for word that this has arrived
+//	           from feature level 6 on, the name of topic 4 is the sender's notify-keyspace-events
 //	2 again    nothing: the receiver shall send its whole list
 //	3 heard    u64: the latest number that has arrived
 //	4 message  flags u8 | topic u8 | uvarint length | name | [id u64] | payload to the end

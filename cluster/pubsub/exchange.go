@@ -18,7 +18,9 @@ const (
 	Channel Topic = 1
 	Pattern Topic = 2
 	Shard   Topic = 3 // a channel that belongs to a slot
-	topics        = 4
+
+	eventLetters Topic = 4 // see eventSetting
+	topics             = 5
 )
 
 // MaxName is the longest name that a client may subscribe to, in bytes.
@@ -85,11 +87,15 @@ type Exchange struct {
 	user atomic.Pointer[User]
 	lost atomic.Int64
 
+	events eventSetting
+
 	mu      sync.RWMutex
 	own     [topics]map[string]Interest
 	peers   map[object.NodeID]*peer
 	names   [topics]map[string][]listener // by name
 	waiters map[*Told]struct{}
+	// eventWatcher is the argument of WatchEvents; it may be nil.
+	eventWatcher func(letters string)
 }
 
 // User is who publishes and receives messages.

@@ -161,6 +161,7 @@ func (x *Exchange) interestLocked(p *peer, flags byte, list []Interest) bool {
 
 // Tick sends the list again to the nodes that have not confirmed it, and asks for lists that have not come. It should be called about once in RepeatAfter.
 func (x *Exchange) Tick() {
+	x.announceEvents()
 	x.mu.Lock()
 	defer x.mu.Unlock()
 	members := x.o.Members()
@@ -169,6 +170,7 @@ func (x *Exchange) Tick() {
 			x.forgetLocked(p)
 			x.heardLocked(p, math.MaxUint64)
 			delete(x.peers, id)
+			x.showEventsLocked()
 		}
 	}
 	for _, id := range members {
@@ -202,6 +204,7 @@ func (x *Exchange) Down(id object.NodeID) {
 	x.mu.Lock()
 	if p := x.peers[id]; p != nil {
 		x.forgetLocked(p)
+		x.showEventsLocked()
 		x.heardLocked(p, math.MaxUint64)
 	}
 	x.mu.Unlock()

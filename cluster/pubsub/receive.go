@@ -87,6 +87,9 @@ func (x *Exchange) learn(p *peer, m *wire.Notice) bool {
 	for i := range list {
 		x.putLocked(p, &list[i])
 	}
+	if flags&listEnds != 0 {
+		x.showEventsLocked()
+	}
 	if flags&listWaits != 0 && !p.asks {
 		x.send(p, whatHeard, binary.BigEndian.AppendUint64(nil, m.ID), true)
 	}

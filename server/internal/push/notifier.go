@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"sync"
 	"sync/atomic"
 
 	"github.com/rondokv/rondo/cluster/pubsub"
@@ -19,10 +20,16 @@ type Notifier struct {
 	byKey   atomic.Bool   // the letter K
 	byEvent atomic.Bool   // the letter E
 	hub     atomic.Pointer[Hub]
+
+	mu         sync.Mutex // orders the changes of the letters
+	configured bool       // this node has had letters of its own
 }
 
 // Attach sets the hub that delivers the notifications.
-func (n *Notifier) Attach(h *Hub) { n.hub.Store(h) }
+func (n *Notifier) Attach(h *Hub) {
+	n.hub.Store(h)
+	h.exchange.WatchEvents(n.inherit)
+}
 
 // eventLetters has the letter of each command.EventClass, in the order of their bits.
 const eventLetters = "g$lshztxnmed"
@@ -32,6 +39,27 @@ const allEvents = 1<<8 - 1 | uint32(command.EventEvicted|command.EventModule)
 
 // Configure applies a value of notify-keyspace-events. It ignores the letters of events that Rondo does not have.
 func (n *Notifier) Configure(text string) {
+	n.mu.Lock()
+	if n.configured = n.configured || text != ""; n.configured {
+		n.applyLocked(text)
+	}
+	n.mu.Unlock()
+	if h := n.hub.Load(); h != nil {
+		h.exchange.AnnounceEvents(text)
+	}
+}
+
+// inherit applies the letters of the other nodes, if this node was started without any. Otherwise their subscribers would miss the
+// events of this node's keys.
+func (n *Notifier) inherit(letters string) {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	if !n.configured {
+		n.applyLocked(letters)
+	}
+}
+
+func (n *Notifier) applyLocked(text string) {
 	classes := uint32(0)
 	for _, c := range text {
 		if c == 'A' {
