@@ -1,9 +1,12 @@
 package evict
 
 import (
+	"context"
 	"encoding/binary"
+	"time"
 
 	"github.com/rondokv/rondo/engine/object"
+	"github.com/rondokv/rondo/internal/sleep"
 )
 
 // Tracking reports whether the policy needs to know the uses of keys. If not, Used, Changed and Written need not be called.
@@ -108,6 +111,18 @@ func (e *Evictor) fitUses(l *parsedLimit) {
 		e.uses.CompareAndSwap(uses, NewUses(keys, p.Frequent()))
 	case uses.Small(keys):
 		e.uses.CompareAndSwap(uses, uses.Grown(keys))
+	}
+}
+
+// agePause is the time between calls of Uses.Age.
+const agePause = 10 * time.Second
+
+// ageUses ages the table of uses until ctx ends. It runs beside eviction, because writers must not wait for the visit of a large table.
+func (e *Evictor) ageUses(ctx context.Context) {
+	for sleep.For(ctx, agePause) == nil {
+		if uses := e.uses.Load(); uses != nil {
+			uses.Age(ticksOf(e.o.Now()))
+		}
 	}
 }
 

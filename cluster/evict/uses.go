@@ -1,6 +1,7 @@
 package evict
 
 import (
+	"math"
 	"math/bits"
 	"math/rand/v2"
 	"sync/atomic"
@@ -10,14 +11,18 @@ import (
 // 16 entries, and a key that finds no place takes that of the key which was used longest ago. So a use touches one line, and a key may be
 // forgotten, which makes it look as if it had never been used.
 //
-//	entry   tag 10 bits | 22 bits: time of the last use
+//	entry   tag 10 bits | 0, 21 bits: tick of the last use
+//	                    | 1, 21 bits: minute of a last use that is more than a day ago
 //	                    | 8 bits: counter, 1 bit: new, 13 bits: minute of its last change
 //
 // The counter is that of Redis's LFU: it grows by chance, ever more slowly, and falls by one a minute. A replica learns of a new key
 // twice: from its row, and from the command that wrote the row. The bit "new" keeps that command from counting as a second use.
+//
+// All these times wrap, the first after three days. Age rewrites them before they do.
 type Uses struct {
 	frequent bool
 	lines    []line
+	aged     atomic.Int64 // when Age last rewrote the entries
 }
 
 type line [ways]atomic.Uint32
@@ -27,6 +32,10 @@ const (
 	stateBits = 22
 	stateMask = 1<<stateBits - 1
 
+	timeBits = stateBits - 1
+	timeMask = 1<<timeBits - 1
+	oldBit   = 1 << timeBits
+
 	minuteBits   = 13
 	minuteMask   = 1<<minuteBits - 1
 	newBit       = 1 << minuteBits
@@ -34,9 +43,14 @@ const (
 	newCounter   = 5  // of a key that is new, so that it is not the first to go
 	growth       = 10 // the chance to count a use is 1 in growth times what the counter is above newCounter
 
-	// Tick is the unit of time, in ms: recency is told for six days.
+	// Tick is the unit of time, in ms.
 	Tick           = 125
 	ticksPerMinute = 60_000 / Tick
+	ticksPerHour   = 60 * ticksPerMinute
+	ticksPerDay    = 24 * ticksPerHour
+
+	maxIdle     = 3 * 365 * ticksPerDay // idle times stop here, before their minutes wrap
+	unknownIdle = math.MaxInt32
 
 	fill     = 12 // keys a line, of its 16 places
 	maxLines = 1 << 22
@@ -60,6 +74,7 @@ func (u *Uses) Small(keys int64) bool {
 // Grown returns a table for a number of keys with the same content. What is used meanwhile may be forgotten. REQUIRES: Small(keys).
 func (u *Uses) Grown(keys int64) *Uses {
 	g := NewUses(keys, u.frequent)
+	g.aged.Store(u.aged.Load())
 	for i := range g.lines {
 		// An entry does not know to which of the new lines it belongs. In the others it is soon the oldest.
 		for w := range g.lines[i] {
@@ -152,12 +167,12 @@ func (u *Uses) first(now int64) uint32 {
 	if u.frequent {
 		return newCounter<<counterShift | uint32(now/ticksPerMinute)&minuteMask
 	}
-	return uint32(now) & stateMask
+	return uint32(now) & timeMask
 }
 
 func (u *Uses) again(state uint32, now int64) uint32 {
 	if !u.frequent {
-		return uint32(now) & stateMask
+		return uint32(now) & timeMask
 	}
 	counter := u.counter(state, now)
 	if counter < 255 && rand.Uint32N(uint32(max(0, counter-newCounter)*growth+1)) == 0 {
@@ -168,11 +183,12 @@ func (u *Uses) again(state uint32, now int64) uint32 {
 
 // counter returns a key's counter, less what has passed since in minutes.
 func (u *Uses) counter(state uint32, now int64) int {
-	passed := (uint32(now/ticksPerMinute) - state) & minuteMask
-	if passed == minuteMask { // a concurrent use has noted the next minute
-		passed = 0
-	}
-	return max(0, int(state>>counterShift)-int(passed))
+	return decayed(state, u.passed(state, now))
+}
+
+// decayed returns the counter of an entry after some ticks.
+func decayed(state uint32, ticks int64) int {
+	return int(max(0, int64(state>>counterShift)-max(0, ticks)/ticksPerMinute))
 }
 
 // idle orders keys: the greater, the sooner a key may go.
@@ -180,11 +196,61 @@ func (u *Uses) idle(state uint32, now int64) int64 {
 	if u.frequent {
 		return int64(255 - u.counter(state, now))
 	}
-	passed := (uint32(now) - state) & stateMask
-	if passed > stateMask-ticksPerMinute { // a concurrent use has noted a later time
-		return 0
+	return min(max(0, u.passed(state, now)), maxIdle)
+}
+
+// passed returns the ticks since the time of an entry. They are negative if a concurrent use has noted a later time, or the clock was set back.
+func (u *Uses) passed(state uint32, now int64) int64 {
+	switch {
+	case u.frequent:
+		return sinceWrapped(state, minuteMask, ticksPerMinute, now)
+	case state&oldBit != 0:
+		return sinceWrapped(state, timeMask, ticksPerMinute, now)
 	}
-	return int64(passed)
+	return sinceWrapped(state, timeMask, 1, now)
+}
+
+// sinceWrapped returns the ticks since a time that counts in units of some ticks, and has only the bits of mask. That time may be a day ahead.
+func sinceWrapped(then uint32, mask, unit, now int64) int64 {
+	return (((now+ticksPerDay)/unit-int64(then))&mask)*unit - ticksPerDay
+}
+
+// Age keeps the times of the entries from wrapping. One goroutine must call it several times a minute. It visits the whole table once an
+// hour, and after a larger step of the clock.
+func (u *Uses) Age(now int64) {
+	u.aged.CompareAndSwap(0, now)
+	last := u.aged.Load()
+	if max(now-last, last-now) < ticksPerHour {
+		return
+	}
+	for i := range u.lines {
+		for w := range ways {
+			entry := &u.lines[i][w]
+			if e := entry.Load(); e != 0 {
+				entry.CompareAndSwap(e, e&^stateMask|u.rewritten(e&stateMask, last, now)) // a concurrent use wins
+			}
+		}
+	}
+	u.aged.Store(now)
+}
+
+// rewritten returns a state with the same meaning that does not wrap for a day. last is the time of the previous rewrite.
+func (u *Uses) rewritten(state uint32, last, now int64) uint32 {
+	if recent := u.passed(state, now); max(recent, -recent) <= ticksPerMinute {
+		return state // it may be from after a step of the clock
+	}
+	// Counted from last, the result is right however far the clock has stepped.
+	if u.frequent || state&oldBit != 0 {
+		last -= last % ticksPerMinute
+	}
+	idle := min(max(0, u.passed(state, last)+now-last), maxIdle)
+	switch {
+	case u.frequent:
+		return uint32(decayed(state, idle))<<counterShift | state&newBit | uint32(now/ticksPerMinute)&minuteMask
+	case idle > ticksPerDay:
+		return oldBit | uint32((now-idle)/ticksPerMinute)&timeMask
+	}
+	return uint32(now-idle) & timeMask
 }
 
 // Idle returns how little a key is used, for comparison with others only. A key that the table does not know is used less than all others.
@@ -193,7 +259,7 @@ func (u *Uses) Idle(hash uint64, now int64) int64 {
 	if e, state := l.find(tag); e != nil {
 		return u.idle(state, now)
 	}
-	return stateMask + 1
+	return unknownIdle
 }
 
 // Counter returns how often a key is used, from 0 to 255 on a logarithmic scale; 0 for a key that the table does not know. REQUIRES: Frequent.
@@ -201,7 +267,7 @@ func (u *Uses) Counter(hash uint64, now int64) int { return int(max(0, 255-u.Idl
 
 // SinceUse returns the ticks since the last use of a key; false for a key that the table does not know. REQUIRES: not Frequent.
 func (u *Uses) SinceUse(hash uint64, now int64) (int64, bool) {
-	if idle := u.Idle(hash, now); idle <= stateMask {
+	if idle := u.Idle(hash, now); idle != unknownIdle {
 		return idle, true
 	}
 	return 0, false
