@@ -1,8 +1,10 @@
 package object
 
 import (
+	"bytes"
 	"cmp"
 	"encoding/binary"
+	"math"
 	"slices"
 )
 
@@ -106,15 +108,26 @@ func (k *KeyState) OnlyForgotten() bool {
 	return len(k.Row.Summaries) > 0 && (k.Row.Dead != nil || k.Row.Packed != nil)
 }
 
+// longDead and a count of 4 bytes replace the count of 2 bytes where that is too small, as after 99 days of deletions without a purge.
+// No shorter list begins with these bytes: they stand for one sum of no tombstones.
+const longDead = "\x00\x01" + "\xff" + "\xff\xff\xff\xff" + "\x00\x00\x00\x00\x00\x00\x00\x00"
+
 func (d Dead) encodedLen() int {
 	if d == nil {
 		return 0
+	}
+	if len(d) > math.MaxUint16 {
+		return len(longDead) + 4 + deadSumLen*len(d)
 	}
 	return 2 + deadSumLen*len(d)
 }
 
 func (d Dead) append(dst []byte) []byte {
-	dst = binary.BigEndian.AppendUint16(dst, uint16(len(d)))
+	if len(d) > math.MaxUint16 {
+		dst = binary.BigEndian.AppendUint32(append(dst, longDead...), uint32(len(d)))
+	} else {
+		dst = binary.BigEndian.AppendUint16(dst, uint16(len(d)))
+	}
 	for i := range d {
 		dst = binary.BigEndian.AppendUint32(append(dst, d[i].Kind), d[i].Window)
 		dst = binary.BigEndian.AppendUint64(dst, d[i].Digest)
@@ -123,7 +136,14 @@ func (d Dead) append(dst []byte) []byte {
 }
 
 func (d *reader) dead() Dead {
-	n := int(d.uint16())
+	var n int
+	if bytes.HasPrefix(d.b, []byte(longDead)) {
+		d.take(len(longDead))
+		n = int(d.uint32())
+		d.require(n > math.MaxUint16)
+	} else {
+		n = int(d.uint16())
+	}
 	d.require(len(d.b) >= n*deadSumLen)
 	if d.short {
 		return nil
