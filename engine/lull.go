@@ -16,14 +16,14 @@ const (
 // lull notices when a store gets almost no writes. The store then shortens the logs that a start after a crash must read.
 type lull struct {
 	written int64        // at the last tick
-	ticks   atomic.Int32 // sync intervals in a row with few writes
+	ticks   atomic.Int32 // sync intervals in a row with few writes, up to quietTicks
 }
 
 // tick ends a sync interval. written counts since the start, and grows by up to most in an interval of a lull.
 func (l *lull) tick(written, most int64) {
 	if written-l.written > most {
 		l.ticks.Store(0)
-	} else {
+	} else if l.ticks.Load() < quietTicks {
 		l.ticks.Add(1)
 	}
 	l.written = written

@@ -28,7 +28,7 @@ type census struct {
 }
 
 func (s *State) takeCensus() int {
-	s.censuses++
+	s.censuses = max(s.censuses+1, 1) // the number wraps, and a census 0 would take all new objects for counted
 	c := census{meter: &s.Meter, number: s.censuses, shared: make(map[unsafe.Pointer]int)}
 	c.add(s.globals.Value())
 	c.add(s.main.Value())
