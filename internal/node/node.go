@@ -190,7 +190,7 @@ func Start(ctx context.Context, cfg conf.Config, o Options) (_ *Node, err error)
 		n.log.Warn("the remains of a restore were not deleted", "reason", err)
 	}
 	n.serving.Store(n.server)
-	n.probe.start(n.settings, &n.disks)
+	n.probe.start(n.settings, &n.disks, canaryReader(cfg, n))
 	n.server.Start()
 	n.sentinel.start(cfg, ln, n)
 	return n, nil

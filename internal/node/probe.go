@@ -10,7 +10,10 @@ import (
 	"github.com/rondokv/rondo/cluster/member"
 	"github.com/rondokv/rondo/cluster/quorum"
 	"github.com/rondokv/rondo/cluster/ring"
+	"github.com/rondokv/rondo/conf"
+	"github.com/rondokv/rondo/internal/canary"
 	"github.com/rondokv/rondo/internal/reach"
+	"github.com/rondokv/rondo/server"
 )
 
 var (
@@ -24,15 +27,19 @@ type quorumProbe struct {
 	settings atomic.Pointer[settings]      // nil until the node serves
 	layout   atomic.Pointer[member.Layout] // nil: no node can join this node
 	stopping atomic.Bool
-	disks    *disks // set before settings
+	disks    *disks         // set before settings
+	canary   *canary.Canary // set before settings
 }
 
-func (p *quorumProbe) start(s *settings, d *disks) {
-	p.disks = d
+func (p *quorumProbe) start(s *settings, d *disks, r canary.Reader) {
+	p.disks, p.canary = d, canary.New(r.Read)
 	p.settings.Store(s)
 }
 
 func (p *quorumProbe) stop() { p.stopping.Store(true) }
+
+// close ends the test reads. REQUIRES: start was called, and the core is not closed yet.
+func (p *quorumProbe) close() { p.canary.Close() }
 
 // check returns why the node cannot serve reads at its default level, or nil.
 func (p *quorumProbe) check() error {
@@ -53,9 +60,25 @@ func (p *quorumProbe) checkAt(level quorum.Level) error {
 	case p.settings.Load() == nil:
 		return errStarting
 	case l == nil:
-		return nil
+		return p.canary.Check(level)
 	case len(l.Places) > 1 && p.disks.stuck():
 		return errDiskStuck
+	}
+	return cmp.Or(reach.Check(l.View.Ring, ring.NodeID(l.Self), downIn(l), level), p.canary.Check(level))
+}
+
+func canaryReader(cfg conf.Config, n *Node) canary.Reader {
+	id, _, _ := n.store.Identity()
+	return canary.Reader{
+		Node: n.core, Self: ring.NodeID(id), Layout: server.LayoutOf(cfg.OneSlotDatabases()), Timeout: cfg.OperationTimeout,
+		Down: func() func(ring.NodeID) bool { return downIn(n.probe.layout.Load()) },
+	}
+}
+
+// downIn returns a test for the other members that have failed. l may be nil.
+func downIn(l *member.Layout) func(ring.NodeID) bool {
+	if l == nil {
+		return func(ring.NodeID) bool { return false }
 	}
 	down := map[ring.NodeID]bool{}
 	for _, place := range l.Places {
@@ -63,7 +86,7 @@ func (p *quorumProbe) checkAt(level quorum.Level) error {
 			down[ring.NodeID(place.Node)] = true
 		}
 	}
-	return reach.Check(l.View.Ring, ring.NodeID(l.Self), func(id ring.NodeID) bool { return down[id] }, level)
+	return func(id ring.NodeID) bool { return down[id] }
 }
 
 // ServeHTTP implements http.Handler.

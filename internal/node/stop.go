@@ -55,6 +55,7 @@ func (n *Node) release(ctx context.Context) error {
 		n.requests.close()
 	}
 	n.watch.Wait()
+	n.probe.close()
 	n.expiry.close()
 	n.publisher.close()
 	n.meter.Close()
