@@ -344,7 +344,7 @@ func (m *Machine) abort(now Time, base ring.Epoch) {
 // sameChanges reports whether two plans are for the same nodes, without the fields that Propose fills in.
 func sameChanges(a, b []ring.Change) bool {
 	return slices.EqualFunc(a, b, func(x, y ring.Change) bool {
-		return x.Kind == y.Kind && x.ID == y.ID && x.Member.ID == y.Member.ID && x.Replicas == y.Replicas &&
+		return x.Kind == y.Kind && x.ID == y.ID && x.Member.ID == y.Member.ID && x.Weight == y.Weight && x.Replicas == y.Replicas &&
 			maps.Equal(x.PerDC, y.PerDC) && x.Member.DC == y.Member.DC && x.Member.Rack == y.Member.Rack && x.Fallbacks == y.Fallbacks
 	})
 }

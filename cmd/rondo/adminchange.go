@@ -20,6 +20,11 @@ import (
 func (o *adminFlags) change(ctx context.Context, x adminapi.Change) error {
 	x.AcceptLoss = o.loss
 	x.By = whoAmI()
+	source := &ringSource{node: o.client()}
+	if o.watch {
+		// A node without data leaves at once, so learn the other members first. The post reports a node that is down.
+		_, _, _ = source.read(ctx)
+	}
 	reply, body, err := decode[adminapi.ChangeReply](o.client().Post(ctx, "/admin/order", x))
 	if err != nil {
 		return err
@@ -40,7 +45,7 @@ func (o *adminFlags) change(ctx context.Context, x adminapi.Change) error {
 	if err := o.print(body, o.client().Suggest(text)); err != nil || !o.watch {
 		return err
 	}
-	return o.watchRing(ctx, reply.Epoch, reply.Node, x.Action == "leave")
+	return o.watchRing(ctx, source, goalOf(x.Action, reply, source.last))
 }
 
 // shrinkWarning returns shrinkText of the present ring. The change has been made, so a failed query is no error.

@@ -45,7 +45,7 @@ With --check the exit status is 0 for HEALTHY, 1 for DEGRADED, 2 for NO QUORUM,
 and 3 if the node gives no answer.`,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			if o.watch {
-				if err := o.watchRing(cmd.Context(), 0, "", false); err != nil || !check {
+				if err := o.watchRing(cmd.Context(), &ringSource{node: o.client()}, ringGoal{}); err != nil || !check {
 					return err
 				}
 			}

@@ -2,8 +2,8 @@ package main
 
 import (
 	"context"
+	"errors"
 	"fmt"
-	"slices"
 	"strings"
 	"time"
 
@@ -15,25 +15,23 @@ import (
 // need a moment to learn of a node that has just started and waits.
 const quietPolls = 6
 
-// watchRing shows progress until the ring is stable, at epoch from or later, and former owners have cleared their rows. If a node
-// leaves, it shows progress until the node is no member any more; if the queried node is the one that leaves, it may be gone by
-// then, which ends the watch too.
-func (o *adminFlags) watchRing(ctx context.Context, from uint64, node string, leaves bool) error {
+// maxFailedPolls is how many queries in a row may fail before a watch gives up.
+const maxFailedPolls = 3
+
+// watchRing shows progress until a member confirms that the goal is reached.
+func (o *adminFlags) watchRing(ctx context.Context, source *ringSource, goal ringGoal) error {
 	var was movesTotal
 	at := time.Now()
 	failures, quiet := 0, 0
-	heard := from > 0 // an order reached the node
+	heard := goal.from > 0 // an order reached the node
 	for {
-		p, body, err := decode[adminapi.Ring](o.client().Get(ctx, "/admin/ring"))
+		p, body, err := source.read(ctx)
 		switch {
-		case err != nil && leaves:
-			if failures++; failures > 3 {
-				_, err := fmt.Fprintln(o.p.out, "the node has stopped")
-				return err
-			}
+		case err != nil && !heard:
+			return err
 		case err != nil:
-			if failures++; failures > 3 || !heard {
-				return err
+			if failures++; failures > maxFailedPolls {
+				return fmt.Errorf("%w\nno member has confirmed that the change is done. Delete no data until rondo admin ring status at a member shows that", err)
 			}
 		default:
 			failures, heard = 0, true
@@ -42,9 +40,13 @@ func (o *adminFlags) watchRing(ctx context.Context, from uint64, node string, le
 				return err
 			}
 			was, at = now, time.Now()
-			if !watchDone(*p, from, node, leaves) {
+			goal.observe(p)
+			if goal.aborted(p) {
+				return errors.New(o.client().Suggest("the change was aborted before it was done: see rondo admin ring status"))
+			}
+			if !goal.reached(p) {
 				quiet = 0
-			} else if quiet++; from > 0 || quiet >= quietPolls {
+			} else if quiet++; goal.from > 0 || quiet >= quietPolls {
 				return nil
 			}
 		}
@@ -52,19 +54,6 @@ func (o *adminFlags) watchRing(ctx context.Context, from uint64, node string, le
 			return err
 		}
 	}
-}
-
-// watchDone reports whether the watch is over.
-func watchDone(p adminapi.Ring, from uint64, node string, leaves bool) bool {
-	switch {
-	case p.State == adminapi.StateStandalone:
-		return true
-	case p.Stage != ring.Stable.String() || p.Epoch < from:
-		return false
-	case leaves: // it has left only after it had handed over and cleared everything
-		return !slices.ContainsFunc(p.Members, func(m adminapi.Member) bool { return m.ID == node })
-	}
-	return p.Cleared && (from > 0 || !p.Auto || len(p.Waiting) == 0)
 }
 
 // movesTotal is the progress of all nodes together.

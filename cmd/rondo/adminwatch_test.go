@@ -39,6 +39,10 @@ func TestReach(t *testing.T) {
 	}
 }
 
+func watchDone(p adminapi.Ring, from uint64, node string, leaves bool) bool {
+	return (&ringGoal{from: from, node: node, leaves: leaves}).reached(&p)
+}
+
 // asAsked returns a page as rondo admin reads it.
 func asAsked(t *testing.T, p adminapi.Ring) (read adminapi.Ring) {
 	body, err := json.Marshal(p)

@@ -24,7 +24,9 @@ func newRepair(p process) *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "repair", Short: "Compare the replicas now, and bring them in sync", Args: cobra.NoArgs,
 		Long: `Compare the replicas of each key, bring them in sync, and purge deleted and expired
-keys. The nodes also do this automatically once every repair.interval.`,
+keys. The nodes also do this automatically once every repair.interval.
+
+With --watch, the exit status is 1 if a member is down or the repair is incomplete.`,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			if all && len(request.Partitions) > 0 {
 				return errors.New("--all and --partition: give one of them")
@@ -45,12 +47,15 @@ func (o *adminFlags) repair(ctx context.Context, request adminapi.RepairRequest)
 	if err := o.print(body, repairText(*reply)+"\n"); err != nil || !o.watch || reply.Standalone {
 		return err
 	}
-	return o.watchRepair(ctx, reply.Partitions)
+	return o.watchRepair(ctx, request, reply.Partitions)
 }
 
+// repairTries is how often a watch requests the repair. A node that has just started gives up its repairs until it reaches all replicas.
+const repairTries = 3
+
 // watchRepair shows how many repairs have ended, until all have.
-func (o *adminFlags) watchRepair(ctx context.Context, all int) error {
-	for {
+func (o *adminFlags) watchRepair(ctx context.Context, request adminapi.RepairRequest, all int) error {
+	for unconfirmed, tries := 0, 1; ; {
 		p, body, err := decode[adminapi.Ring](o.client().Get(ctx, "/admin/ring"))
 		if err != nil {
 			return err
@@ -62,13 +67,29 @@ func (o *adminFlags) watchRepair(ctx context.Context, all int) error {
 		if err := o.printProgress(body, fmt.Sprintf("%s %d/%d  %s", bar(done, all), done, all, copiesText(p.Copies))); err != nil {
 			return err
 		}
-		if p.Copies.Asked == 0 {
+		switch unconfirmed++; {
+		case p.Copies.Asked > 0:
+			unconfirmed = 0
+		case repaired(p.Copies, len(request.Partitions) == 0):
 			return nil
+		case p.Copies.Silent == 0 && tries < repairTries && unconfirmed >= quietPolls/2:
+			tries, unconfirmed = tries+1, 0
+			if _, err := o.client().Post(ctx, "/admin/repair", request); err != nil {
+				return err
+			}
+		case unconfirmed >= quietPolls: // a busy node may miss a query
+			return fmt.Errorf("the repair is incomplete: %s. Run it again when all members are up", copiesText(p.Copies))
 		}
 		if err := pause(ctx); err != nil {
 			return err
 		}
 	}
+}
+
+// repaired reports whether repairs that have ended were successful. A repair also ends when it is given up, or when its node dies.
+// whole says that all partitions were requested: the counts do not show single partitions.
+func repaired(c *maintain.Copies, whole bool) bool {
+	return c.Silent == 0 && (!whole || c.Apart+c.Damaged+c.Unchecked == 0)
 }
 
 // copiesText says how the copies compare.

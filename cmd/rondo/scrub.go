@@ -2,6 +2,7 @@ package main
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -17,7 +18,9 @@ func newScrub(p process) *cobra.Command {
 		Use: "scrub", Short: "Compare all files with their checksums now, and replace damaged rows", Args: cobra.NoArgs,
 		Long: `Compare the files of all nodes with their checksums. Damaged rows are fetched from
 the other nodes that have copies. The nodes do so by themselves once each
-scrub.interval, and read no faster than scrub.rate.`,
+scrub.interval, and read no faster than scrub.rate.
+
+With --watch, the exit status is 1 if damage remains or some files were not checked.`,
 		RunE: func(cmd *cobra.Command, _ []string) error { return o.scrub(cmd.Context()) },
 	}
 	return o.bind(cmd, false, true)
@@ -25,15 +28,16 @@ scrub.interval, and read no faster than scrub.rate.`,
 
 func (o *adminFlags) scrub(ctx context.Context) error {
 	p, body, err := decode[adminapi.ScrubStatus](o.client().Post(ctx, "/admin/scrub", struct{}{}))
-	for damaged := 0; err == nil; {
+	for faulty := 0; err == nil; {
 		if err := o.printProgress(body, strings.TrimSuffix(scrubTable(p), "\n")); err != nil || !o.watch {
 			return err
 		}
-		if damaged++; !anyDamaged(p) {
-			damaged = 0
+		fault := scrubFault(p)
+		if faulty++; fault == nil {
+			faulty = 0
 		}
-		if scrubDone(p) && (damaged == 0 || damaged >= quietPolls) { // what was just found may be replaced in a moment
-			return nil
+		if scrubDone(p) && (fault == nil || faulty >= quietPolls) { // what was just found may be replaced in a moment
+			return fault
 		}
 		if err := pause(ctx); err != nil {
 			return err
@@ -48,8 +52,15 @@ func scrubDone(p *adminapi.ScrubStatus) bool {
 	return !slices.ContainsFunc(p.Nodes, func(s adminapi.NodeScrub) bool { return s.Running || s.Lost > 0 })
 }
 
-func anyDamaged(p *adminapi.ScrubStatus) bool {
-	return slices.ContainsFunc(p.Nodes, func(s adminapi.NodeScrub) bool { return s.Damaged > 0 })
+// scrubFault returns why a scrub that ends now is no success, or nil.
+func scrubFault(p *adminapi.ScrubStatus) error {
+	switch {
+	case slices.ContainsFunc(p.Nodes, func(s adminapi.NodeScrub) bool { return s.Damaged > 0 }):
+		return errors.New("damaged rows remain: start the members that are down, or restore a backup")
+	case p.Silent > 0 || slices.ContainsFunc(p.Nodes, func(s adminapi.NodeScrub) bool { return s.Failures > 0 }):
+		return errors.New("the scrub is incomplete: a node did not answer, or could not read all its files")
+	}
+	return nil
 }
 
 func scrubTable(p *adminapi.ScrubStatus) string {

@@ -1,0 +1,78 @@
+package main
+
+import (
+	"encoding/json"
+	"net/http"
+	"net/http/httptest"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"testing"
+
+	"github.com/rondokv/rondo/cluster/maintain"
+	"github.com/rondokv/rondo/internal/admin/adminapi"
+)
+
+// scriptedAdmin returns the address of an admin port that gives these answers in turn, and repeats the last. nil is a failure.
+func scriptedAdmin(t *testing.T, answers ...any) string {
+	var asked atomic.Int64
+	s := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+		answer := answers[min(int(asked.Add(1)), len(answers))-1]
+		if answer == nil {
+			w.WriteHeader(http.StatusBadGateway)
+		}
+		_ = json.NewEncoder(w).Encode(answer)
+	}))
+	t.Cleanup(s.Close)
+	return s.Listener.Addr().String()
+}
+
+func TestWatchSucceedsOnlyWhenConfirmed(t *testing.T) {
+	t.Parallel()
+	// page is the answer of the first of the members.
+	page := func(epoch uint64, stage string, members ...string) adminapi.Ring {
+		p := adminapi.Ring{State: adminapi.StateFormed, Self: members[0], Epoch: epoch, Stage: stage, Cleared: stage == "stable", Moves: b2i(stage != "stable")}
+		for _, id := range members {
+			p.Members = append(p.Members, adminapi.Member{ID: id, Alive: true})
+		}
+		return p
+	}
+	// withB is the ring before the change. Its member b gives these answers.
+	withB := func(answers ...any) adminapi.Ring {
+		p := page(1, "stable", "a", "b")
+		p.Members[1].Admin = scriptedAdmin(t, answers...)
+		return p
+	}
+	accepted := func(node string) any { return adminapi.ChangeReply{OK: true, Epoch: 2, Node: node} }
+	repair := func(c maintain.Copies) []any {
+		return []any{adminapi.RepairReply{Partitions: 4}, adminapi.Ring{Copies: &c}}
+	}
+	before, copying, aborted := page(1, "stable", "a", "b"), page(2, "copying", "a", "b", "c"), page(3, "stable", "a", "b")
+	var cases sync.WaitGroup
+	for name, c := range map[string]struct {
+		command string
+		answers []any
+		failure string
+	}{
+		"the node has left":       {"node leave", []any{withB(page(6, "stable", "b")), accepted("a"), nil}, ""},
+		"the node has crashed":    {"node leave", []any{withB(page(2, "copying", "b", "a"), nil), accepted("a"), nil}, "no member has confirmed"},
+		"another cluster answers": {"node leave", []any{withB(nil), accepted("a"), page(9, "stable", "x")}, "no member has confirmed"},
+		"an aborted leave":        {"node leave", []any{before, accepted("a"), aborted}, "aborted"},
+		"an aborted removal":      {"node remove b", []any{before, accepted("b"), aborted}, "aborted"},
+		"an aborted plan":         {"ring commit", []any{before, accepted(""), copying, aborted}, "aborted"},
+		"a finished plan":         {"ring commit", []any{before, accepted(""), copying, page(5, "stable", "a", "b", "c")}, ""},
+		"a finished repair":       {"repair", repair(maintain.Copies{Level: 4}), ""},
+		"a repairing node dies":   {"repair", repair(maintain.Copies{Level: 4, Silent: 1}), "incomplete"},
+		"a repair is given up":    {"repair", repair(maintain.Copies{Level: 3, Unchecked: 1}), "incomplete"},
+		"a scrubbing node dies":   {"scrub", []any{adminapi.ScrubStatus{Silent: 1}}, "incomplete"},
+		"damage remains":          {"scrub", []any{adminapi.ScrubStatus{Nodes: []adminapi.NodeScrub{{Scrub: maintain.Scrub{Damaged: 1}}}}}, "damaged"},
+	} {
+		cases.Go(func() {
+			code, out, errs := command(t, nil, strings.Fields("admin "+c.command+" --watch --addr http://"+scriptedAdmin(t, c.answers...))...)
+			if (code == 0) != (c.failure == "") || !strings.Contains(errs, c.failure) {
+				t.Errorf("%s: status %d: %s%s", name, code, out, errs)
+			}
+		})
+	}
+	cases.Wait()
+}
