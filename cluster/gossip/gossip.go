@@ -54,9 +54,10 @@ type Gossip struct {
 	mine     announcement
 	said     saying
 	latest   View
-	err      error // why failed is closed
-	disputes int   // rivals for this node's own id that were not checked yet
-	gone     bool  // memberlist is shut down, or about to be
+	reached  map[string]string // by seed: the address at which it last answered
+	err      error             // why failed is closed
+	disputes int               // rivals for this node's own id that were not checked yet
+	gone     bool              // memberlist is shut down, or about to be
 }
 
 // maxAsks bounds how many pings of this package are under way.
@@ -88,7 +89,7 @@ func start(o Options, listen listener) (*Gossip, error) {
 		id: o.ID, incarnation: o.Incarnation, onChange: o.OnChange, log: o.Logger, seeds: slices.Clone(o.Seeds), locate: o.Locate,
 		poke: make(chan struct{}, 1), look: make(chan struct{}, 1), tell: make(chan struct{}, 1),
 		rivals: make(chan rival, maxRivals), failed: make(chan struct{}), asks: make(chan struct{}, maxAsks),
-		table: newTable(o.ID, DefaultHoldDown()),
+		table: newTable(o.ID, DefaultHoldDown()), reached: map[string]string{},
 	}
 	g.mine = announcement{Meta: o.Meta, incarnation: o.Incarnation}
 	g.said.last, g.table.lineage = g.mine, o.Meta.Lineage

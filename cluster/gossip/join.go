@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"math/rand/v2"
 	"net"
 	"net/netip"
@@ -152,6 +153,7 @@ func (g *Gossip) try(addr string) error {
 			continue
 		}
 		if g.isUp(s) {
+			g.noteReached(addr, s)
 			return nil
 		}
 		if _, err := g.ml.Join([]string{s}); err != nil {
@@ -162,6 +164,7 @@ func (g *Gossip) try(addr string) error {
 			continue
 		}
 		if g.hasMembers() {
+			g.noteReached(addr, s)
 			return nil
 		}
 	}
@@ -169,6 +172,24 @@ func (g *Gossip) try(addr string) error {
 		return errOnlySelf
 	}
 	return errors.Join(errs...)
+}
+
+// noteReached records where a target has answered, if it is a seed.
+func (g *Gossip) noteReached(target, at string) {
+	g.change(func(time.Time) bool {
+		if !slices.Contains(g.seeds, target) || g.reached[target] == at {
+			return false
+		}
+		g.reached[target], g.table.changed = at, true
+		return true
+	})
+}
+
+// ReachedSeeds returns the gossip addresses at which the seeds last answered. Options.OnChange is called when they change.
+func (g *Gossip) ReachedSeeds() []string {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	return slices.Sorted(maps.Values(g.reached))
 }
 
 // reach returns why no connection to an address is possible.

@@ -46,7 +46,7 @@ func (m *Membership) AddressesOf(d *ring.Member, v gossip.View) Addresses {
 }
 
 // peers returns the nodes to link to: the other members, nodes that wait for admission, and former members that do not know yet
-// that they were removed. A node that itself waits for admission links to members, which may admit it. Nodes that a recovery has
+// that they were removed. A node that itself waits for admission links to the members that may admit it. Nodes that a recovery has
 // left behind are not included.
 func (m *Membership) peers(v gossip.View) []peer.Peer {
 	var peers []peer.Peer
@@ -58,13 +58,14 @@ func (m *Membership) peers(v gossip.View) []peer.Peer {
 			}
 		}
 	}
+	self, _ := v.Get(m.self)
 	for g := range v.All() {
 		// A node that is leaving still answers requests until its link ends.
 		up := g.Up() || g.State == gossip.Left && m.Linked(g.ID)
 		if g.ID == m.self || !up || g.Peer == "" || c.Member(g.ID) != nil {
 			continue
 		}
-		if c.removed(&g) || c != nil && g.Waiting || c == nil && !g.Waiting && g.Epoch > 0 {
+		if c.removed(&g) || c != nil && g.Waiting && !c.foreign(&g) || c == nil && mayAdmit(&g, &self) {
 			peers = append(peers, peer.Peer{ID: g.ID, Addr: g.Peer})
 		}
 	}

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/rondokv/rondo/cluster"
@@ -42,7 +43,7 @@ func (m *Membership) Await(ctx context.Context, c *State, failed <-chan error, t
 			return err
 		} else if err := refuseLiveMember(c.Replace, m.gossip.View(), m.Alive); err != nil {
 			return err
-		} else if text := waitsFor(m.gossip.View(), m.self, m.Alive, c.Replace); text != said {
+		} else if text := m.waitsFor(c.Replace); text != said {
 			tell(text, true)
 			said = text
 		}
@@ -61,8 +62,9 @@ func (m *Membership) Await(ctx context.Context, c *State, failed <-chan error, t
 
 // fitsMembers returns an error if a member is too old for this node, or this node would look for keys in other slots than the members do.
 func (m *Membership) fitsMembers(v gossip.View) error {
+	self, _ := v.Get(m.self)
 	for g := range v.All() {
-		if g.Waiting || g.Epoch == 0 {
+		if !mayAdmit(&g, &self) {
 			continue
 		}
 		if m.links.Load().TooOld(g.ID) {
@@ -76,21 +78,25 @@ func (m *Membership) fitsMembers(v gossip.View) error {
 }
 
 // waitsFor says what a node that is not admitted yet is waiting for.
-func waitsFor(v gossip.View, self object.NodeID, alive func(object.NodeID) bool, replace string) string {
+func (m *Membership) waitsFor(replace string) string {
+	seeds, v := m.gossip.ReachedSeeds(), m.gossip.View()
+	self, _ := v.Get(m.self)
 	heard, linked, dead := 0, 0, ""
 	for g := range v.All() {
-		if g.State == gossip.Dead && !g.Waiting && g.Epoch > 0 {
-			dead = fmt.Sprintf(". To replace a dead node instead: rondo admin node replace %s %s, at a member", HexID(g.ID), HexID(self))
+		if g.State == gossip.Dead && mayAdmit(&g, &self) {
+			dead = fmt.Sprintf(". To replace a dead node instead: rondo admin node replace %s %s, at a member", HexID(g.ID), HexID(m.self))
 		}
-		if g.ID == self || g.Waiting || !g.Up() {
+		if g.Lineage != self.Lineage || g.Waiting || !g.Up() {
 			continue
 		}
 		heard++
-		if alive(g.ID) {
+		if m.Alive(g.ID) {
 			linked++
 		}
 	}
 	switch {
+	case len(destinations(slices.Collect(v.All()), seeds, self.Lineage)) > 1:
+		return "waiting: the addresses in --join lead to several clusters. Start this node again with the advertised address of one member"
 	case heard == 0:
 		return "waiting for a node of the cluster to answer: no address in --join has answered yet"
 	case linked == 0:

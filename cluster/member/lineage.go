@@ -28,11 +28,11 @@ var ErrServes = errors.New("a ring that is restored from a backup cannot run bes
 
 // outlived reports whether g is of the ring that this one was restored from.
 func (m *Membership) outlived(g *gossip.Member) bool {
-	return m.doc != nil && m.doc.Restored && g.Lineage == lineageOf(m.doc.Former) && g.Up()
+	return m.doc != nil && m.doc.Restored && g.Lineage == lineageOf(m.doc.Former) && g.Up() && !g.Waiting
 }
 
 // foreign reports whether a node is of another cluster, or of this one before it was recovered. A node that waits for admission
-// is of none.
+// is of the cluster that it was sent to, or of none until it knows that cluster.
 func (c *RingView) foreign(g *gossip.Member) bool {
 	return g.Lineage != 0 && g.Lineage != c.lineage
 }

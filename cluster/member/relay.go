@@ -13,6 +13,7 @@ func (m *Membership) refresh() {
 	}
 	m.mu.Lock()
 	defer m.mu.Unlock()
+	m.aimLocked()
 	v := m.gossip.View()
 	m.link(v)
 	m.links.Load().SetPeers(m.peers(v))
