@@ -127,7 +127,7 @@ func (e *Evictor) ageUses(ctx context.Context) {
 }
 
 // ticksOf returns a time in the ticks of Uses.
-func ticksOf(t object.HLC) int64 { return t.Millis() / Tick }
+func ticksOf(t object.HLC) int64 { return t.UnixMilli() / Tick }
 
 const (
 	useHashBits = 48
