@@ -68,7 +68,9 @@ func (r *Repository) scan(ctx context.Context, now time.Time) ([]*stored, error)
 	if err := each(ctx, all, func(ctx context.Context, s *stored) error { return r.load(ctx, s, now) }); err != nil {
 		return nil, err
 	}
-	slices.SortFunc(all, func(a, b *stored) int { return cmp.Or(a.Began.Compare(b.Began), cmp.Compare(a.Ref(), b.Ref())) })
+	slices.SortFunc(all, func(a, b *stored) int {
+		return cmp.Or(a.sortTime().Compare(b.sortTime()), a.Began.Compare(b.Began), cmp.Compare(a.Ref(), b.Ref()))
+	})
 	return all, nil
 }
 

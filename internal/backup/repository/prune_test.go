@@ -186,3 +186,22 @@ func TestBackupThatWasTakenForDeadFails(t *testing.T) {
 		wantWhole(t, r, "")
 	})
 }
+
+func TestWrongClocksKeepTheOrderOfBackups(t *testing.T) {
+	const year = 365 * 24 * time.Hour
+	synctest.Test(t, func(t *testing.T) {
+		ctx, r := t.Context(), inMemory()
+		for i, ahead := range []time.Duration{0, -year, year, 0, -year, 0} {
+			time.Sleep(time.Hour)
+			b := record("a", fmt.Sprint(i), 1)
+			b.Began = b.Began.Add(ahead)
+			save(t, r, b)
+			if got := must(r.Find(ctx, Latest)); got.Name != b.Name {
+				t.Errorf("the latest backup is %s, want %s", got.Name, b.Name)
+			}
+		}
+		if kept := names(must(r.Prune(ctx, Policy{Keep: 2})).Kept); kept != "4 5" {
+			t.Errorf("a prune keeps %q", kept)
+		}
+	})
+}

@@ -28,6 +28,9 @@ type Backup struct {
 
 	PublicKeys []string `json:"public_keys,omitempty"` // that encrypt it, sorted; Begin sets them
 
+	// SortsAs replaces Began in the order of the backups, if an earlier backup has a later time. Begin sets it.
+	SortsAs time.Time `json:"sorts_as,omitzero"`
+
 	Finished bool   `json:"-"` // all of Members are in the repository
 	Running  bool   `json:"-"` // it is unfinished, and a member was at work a moment ago
 	Damage   string `json:"-"` // the damage that is known without reading the files; empty: none
@@ -44,6 +47,14 @@ type Member struct {
 
 // Ref returns a name for Find that no other backup has.
 func (b Backup) Ref() string { return b.Name + "@" + b.ID }
+
+// sortTime orders the backups as they were made, even if a clock was wrong.
+func (b Backup) sortTime() time.Time {
+	if b.SortsAs.IsZero() {
+		return b.Began
+	}
+	return b.SortsAs
+}
 
 // Encrypted reports whether the backup can be read only with a private key.
 func (b Backup) Encrypted() bool { return len(b.PublicKeys) > 0 }

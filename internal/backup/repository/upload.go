@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"time"
 
 	"github.com/rondokv/rondo/engine/object"
 	"github.com/rondokv/rondo/internal/backup"
@@ -28,17 +29,36 @@ func (r *Repository) Begin(ctx context.Context, b Backup) (Backup, error) {
 	if err != nil {
 		return b, err
 	}
-	for _, e := range entries {
-		other, ok := parseRef(filepath.Base(filepath.Dir(e.Key)))
-		if !ok || other.Name != b.Name || e.Key != other.key(finishedName) {
-			continue
-		}
-		if other, err := r.readRecord(ctx, other, finishedName); err == nil && other.Ring == b.Ring {
+	for _, other := range r.recentRecords(ctx, entries, b.Name) {
+		if other.Name == b.Name && other.Ring == b.Ring {
 			return b, fmt.Errorf("there is a backup named %s already in %s: prune it, or choose another name", b.Name, r.location)
+		}
+		if other.sortTime().After(b.Began) && !other.sortTime().Before(b.SortsAs) {
+			b.SortsAs = other.sortTime().Add(time.Nanosecond)
 		}
 	}
 	b.ID, b.PublicKeys = newID(), r.keys.public
 	return b, r.writeRecord(ctx, b, begunName)
+}
+
+// recentBackups limits the records that Begin reads for the order of the backups.
+const recentBackups = 64
+
+// recentRecords returns the records of the finished backups that were written last, or that have a name.
+// It skips unreadable records, which must not prevent a new backup.
+func (r *Repository) recentRecords(ctx context.Context, entries []objectstore.Entry, name string) (records []*Backup) {
+	slices.SortFunc(entries, func(a, b objectstore.Entry) int { return b.Modified.Compare(a.Modified) })
+	for _, e := range entries {
+		b, ok := parseRef(filepath.Base(filepath.Dir(e.Key)))
+		if ok && e.Key == b.key(finishedName) && (len(records) < recentBackups || b.Name == name) {
+			records = append(records, &b)
+		}
+	}
+	_ = each(ctx, records, func(ctx context.Context, b *Backup) error {
+		*b, _ = r.readRecord(ctx, *b, finishedName)
+		return nil
+	})
+	return slices.DeleteFunc(records, func(b *Backup) bool { return !b.Finished })
 }
 
 // Abort deletes a backup for which no member has begun to upload, also after ctx has ended. If that fails, the next prune deletes it.
