@@ -44,7 +44,7 @@ func (n *Node) openMaintenance(o *Options) {
 	local := storeAudit{store: n.store, partitions: n.partitions, counts: &n.counts, books: &n.books}
 	maintain.NewAuditor(maintain.AuditOptions{
 		Repairer: n.repairer, Interval: interval, Rate: rate, CheckCounts: local.checkCounts, JournalOutgrown: local.journalOutgrown,
-		TierOutage: o.TierOutage,
+		TierOutage: o.TierOutage, NowMillis: n.NowMillis,
 	})
 	n.scrubber = maintain.NewScrubber(maintain.ScrubOptions{
 		Self: n.id, Node: node, Files: n.store, Asks: n.asks, Logger: n.log,

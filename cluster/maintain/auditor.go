@@ -55,6 +55,8 @@ type AuditOptions struct {
 	JournalOutgrown func(ctx context.Context, partition int) bool
 	// TierOutage is that of cluster.Options. Audits pause during an outage.
 	TierOutage func() error
+	// NowMillis returns the cluster's time in ms since the Unix epoch; nil for the wall clock.
+	NowMillis func() int64
 }
 
 // Auditor schedules the audits of the partitions whose primary this node is. The Repairer does the node's part in each range.
@@ -173,23 +175,32 @@ func (a *Auditor) survey(ctx context.Context, now time.Time) (unaudited int) {
 			unaudited++
 		}
 		a.counts.notePasses(i, s.Passes)
-		if reason := h.due(&s, now, a.o.Interval); reason != 0 && h.task == nil {
+		if reason := h.due(&s, now, a.o.scheduled(&s)); reason != 0 && h.task == nil {
 			a.add(&auditTask{partition: i, reason: reason})
 		}
 	}
 	return unaudited
 }
 
+// scheduled reports whether the interval calls for an audit. A last audit that seems to lie far ahead had a wrong clock, so it does not count.
+func (o *AuditOptions) scheduled(s *dynamo.AuditStatus) bool {
+	now := time.Now()
+	if o.NowMillis != nil {
+		now = time.UnixMilli(o.NowMillis())
+	}
+	return o.Interval > 0 && (s.Interrupted || now.Sub(time.UnixMilli(s.Ended.UnixMilli())).Abs() >= o.Interval)
+}
+
 // due returns why a partition needs a task now; 0 if it needs none.
-func (h *auditHistory) due(s *dynamo.AuditStatus, now time.Time, interval time.Duration) auditReason {
+func (h *auditHistory) due(s *dynamo.AuditStatus, now time.Time, scheduled bool) auditReason {
 	switch {
 	case now.Sub(h.failed) < failedPause:
 	case s.Needed && s.Possible && (s.AllAlive || now.Sub(h.partial) >= partialPause):
 		return auditNeeded
 	case s.Unswept:
 		return auditSweep
-	case !s.Possible || !s.AllAlive || s.Unaudited || interval <= 0:
-	case s.Interrupted || now.Sub(time.UnixMilli(s.Ended.UnixMilli())) >= interval:
+	case !s.Possible || !s.AllAlive || s.Unaudited:
+	case scheduled:
 		return auditScheduled
 	}
 	return 0

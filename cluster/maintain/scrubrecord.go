@@ -59,7 +59,7 @@ func (r scrubRecord) wait(now time.Time, interval time.Duration) time.Duration {
 	if !r.Scrubbed {
 		interval = min(interval, scrubAfter)
 	}
-	return max(soon, time.UnixMilli(r.SinceMs).Add(interval).Sub(now))
+	return max(soon, interval-max(now.Sub(time.UnixMilli(r.SinceMs)), 0))
 }
 
 // scrubRecorder loads and saves a scrubRecord. Its calls must not overlap.
