@@ -88,13 +88,14 @@ func (c *cache) address(b *cacheBuffer, id ObjectID, offset int64) (tag uint64, 
 func (c *cache) find(b *cacheBuffer, tag uint64, set int64) (slot int64, entry []byte, found bool) {
 	n, _ := c.file.ReadAt(b.entries[:], set*ways*entryBytes) // unreadable entries are free
 	clear(b.entries[n:])
+	now := uint32(time.Now().Unix())
 	for i := range int64(ways) {
 		way := (i + int64(tag%ways)) % ways // so that ties do not always evict the newest page
 		e := b.entries[way*entryBytes:][:entryBytes]
 		if binary.BigEndian.Uint64(e) == tag {
 			return set*ways + way, e, true
 		}
-		if entry == nil || lastUse(e) < lastUse(entry) {
+		if entry == nil || now-lastUse(e) > now-lastUse(entry) { // the age of a use in the future wraps, so that page is evicted first
 			slot, entry = set*ways+way, e
 		}
 	}

@@ -70,13 +70,13 @@ func TestFormerMembers(t *testing.T) {
 	dead, leaver := nodes[3], nodes[2]
 	stranger.Stop()
 	dead.Kill()
-	s.age(storeOf(t, dead))
 
 	t.Log("the members delete the objects of a removed node")
 	await(t, "the removal is accepted", func() bool {
 		_, err := nodes[0].Run("admin", "node", "remove", dead.Clients, "--watch")
 		return err == nil
 	})
+	<-time.After(tier.IdleAfter) // the members watch its owner record for so long
 	await(t, "its objects are deleted", func() bool { return !s.hasStore(storeOf(t, dead)) })
 
 	t.Log("without its objects, the removed node still learns of its removal")

@@ -42,6 +42,8 @@ type Eraser struct {
 	cancel  context.CancelFunc
 	running sync.WaitGroup
 
+	renewals renewals // used by run only
+
 	mu   sync.Mutex
 	last *ring.Document
 	news []departure
@@ -51,7 +53,7 @@ type Eraser struct {
 // Start begins to work in the background, until Close.
 func Start(ctx context.Context, o Options) *Eraser {
 	o.Objects = tier.WithTimeouts(o.Objects)
-	e := &Eraser{o: o, wake: make(chan struct{}, 1)}
+	e := &Eraser{o: o, wake: make(chan struct{}, 1), renewals: renewals{}}
 	ctx, e.cancel = context.WithCancel(context.WithoutCancel(ctx))
 	e.running.Go(func() { e.run(ctx) })
 	return e
@@ -139,7 +141,7 @@ func (e *Eraser) erase(ctx context.Context, pending []departure) (left []departu
 		return pending
 	}
 	for _, p := range pending {
-		v, store := p.judge(e.o.Self, owners)
+		v, store := p.judge(e.o.Self, owners, e.renewals)
 		done := v != running
 		switch v {
 		case doubtful:

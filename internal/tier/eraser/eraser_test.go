@@ -18,6 +18,7 @@ type world struct {
 	*testing.T
 	objects *tiertest.Objects
 	state   []byte
+	slow    time.Duration // how far the clocks of the other nodes are behind
 	doc     *ring.Document
 	eraser  *Eraser // nil while node 1 is down
 }
@@ -35,7 +36,7 @@ func (w *world) check(err error) {
 func storeID(n int) string { return fmt.Sprintf("%032x", n) }
 
 func (w *world) renew(store, node int) {
-	record := fmt.Sprintf("%-256s", fmt.Sprintf(`{"node":%d,"renewed":%q}`, node, time.Now().Format(time.RFC3339)))
+	record := fmt.Sprintf("%-256s", fmt.Sprintf(`{"node":%d,"renewed":%q}`, node, time.Now().Add(-w.slow).Format(time.RFC3339)))
 	w.check(w.objects.Put(w.Context(), "owners/"+storeID(store), 256, strings.NewReader(record)))
 }
 
@@ -143,6 +144,7 @@ func TestStories(t *testing.T) {
 			w.renew(9, 9)
 		}},
 		{"runs for a while", 4, func(w *world) { w.change(remove); w.keepRunning(4, 30); w.wantErased(0) }},
+		{"runs with a slow clock", 4, func(w *world) { w.slow = time.Hour; w.change(remove); w.keepRunning(4, 30); w.wantErased(0) }},
 		{"runs for hours", 0, func(w *world) { w.change(remove); w.keepRunning(4, 120) }},
 		{"missed epochs", 0, func(w *world) {
 			e := w.eraser

@@ -29,6 +29,19 @@ func departed(last, next *ring.Document) (nodes []ring.NodeID, moved bool) {
 // longestAfterlife is how long a removed node may take to learn of its removal. A node that runs longer may serve a recovered ring.
 const longestAfterlife = time.Hour
 
+// renewals has the last known renewal of each former member's owner record, by store.
+type renewals map[string]struct{ recorded, noticed time.Time }
+
+// idle reports whether a record has not changed for tier.IdleAfter. Unlike Owner.Idle, it trusts no wall clock.
+func (r renewals) idle(o tier.Owner) bool {
+	last := r[o.Store]
+	if !last.recorded.Equal(o.Renewed) {
+		last.recorded, last.noticed = o.Renewed, time.Now()
+		r[o.Store] = last
+	}
+	return time.Since(last.noticed) >= tier.IdleAfter
+}
+
 type verdict uint8
 
 const (
@@ -41,7 +54,7 @@ const (
 
 // judge decides on the store of a former member. Two restores of one backup can have the same node ids, so an id with two stores is doubtful.
 // A store with an unreadable record may be that second store.
-func (d departure) judge(self ring.NodeID, owners []tier.Owner) (v verdict, store string) {
+func (d departure) judge(self ring.NodeID, owners []tier.Owner, seen renewals) (v verdict, store string) {
 	byNode := map[ring.NodeID][]tier.Owner{}
 	for _, o := range owners {
 		byNode[ring.NodeID(o.Node)] = append(byNode[ring.NodeID(o.Node)], o)
@@ -53,7 +66,7 @@ func (d departure) judge(self ring.NodeID, owners []tier.Owner) (v verdict, stor
 		return absent, ""
 	case len(found) > 1, len(byNode[self]) > 1, found[0].Renewed.Sub(d.Seen) > longestAfterlife:
 		return doubtful, ""
-	case !found[0].Idle():
+	case !seen.idle(found[0]):
 		return running, ""
 	default:
 		return unused, found[0].Store
