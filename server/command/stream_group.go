@@ -83,6 +83,11 @@ func seenEvery(in *object.Input, polled int) int64 {
 	return min(max(least, perStream*int64(polled)), most)
 }
 
+// seenRecently reports whether a consumer's time needs no update. A time from the future needs it too, or the consumer would never look idle.
+func seenRecently(in *object.Input, seen int64, polled int) bool {
+	return max(in.Now()-seen, seen-in.Now()) < seenEvery(in, polled)
+}
+
 // visit notes that a consumer has tried to read or claim, and creates it if it is new. active says that it got entries. Call it after the
 // operation's other changes.
 func (g *group) visit(name []byte, active bool) {
@@ -91,7 +96,7 @@ func (g *group) visit(name []byte, active bool) {
 	value, found := g.get(sub)
 	if !found {
 		g.notify("xgroup-createconsumer")
-	} else if c = g.ConsumerOf(sub, value); len(g.writes) == 0 && now-c.Seen < seenEvery(g.in, g.polled) {
+	} else if c = g.ConsumerOf(sub, value); len(g.writes) == 0 && seenRecently(g.in, c.Seen, g.polled) {
 		return
 	}
 	if c.Seen = now; active {

@@ -72,7 +72,7 @@ func (h *StreamHeads) Look(i int, in *object.Input, v *object.View) (quiet, same
 func (h *StreamHeads) seenLately(g *stream.Group, in *object.Input, k *object.KeyState) bool {
 	sub := g.ConsumerSub(h.read.Consumer)
 	value, found := k.Element(sub)
-	return found && in.Now()-g.ConsumerOf(sub, value).Seen < seenEvery(in, len(h.heads))
+	return found && seenRecently(in, g.ConsumerOf(sub, value).Seen, len(h.heads))
 }
 
 // LastID returns the last id of a stream at the last look; nil if there was no look.
