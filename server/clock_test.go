@@ -1,0 +1,202 @@
+package server
+
+import (
+	"fmt"
+	"strconv"
+	"sync/atomic"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/rondokv/rondo/cluster"
+	"github.com/rondokv/rondo/engine/memstore"
+	"github.com/rondokv/rondo/engine/object"
+)
+
+// machine is what outlasts a node's restart.
+type machine struct {
+	store   *memstore.Locked
+	ceiling atomic.Uint64
+	offset  atomic.Int64 // of its wall clock
+}
+
+// clockCluster is a cluster in virtual time whose wall clocks can be wrong.
+type clockCluster struct {
+	machines []machine
+	now      time.Time // the right time between two runs
+	starts   int
+	expiries map[string]string // by key
+
+	// Of the current run:
+	*town
+	clients []*client
+}
+
+func newClockCluster(nodes int) *clockCluster {
+	c := &clockCluster{machines: make([]machine, nodes), now: time.Date(2030, 1, 1, 0, 0, 0, 0, time.UTC), expiries: map[string]string{}}
+	for i := range c.machines {
+		c.machines[i].store = memstore.WithLock(memstore.New())
+	}
+	return c
+}
+
+// run boots all nodes, calls the steps, and stops the nodes for a minute.
+func (c *clockCluster) run(t *testing.T, steps ...func()) {
+	synctest.Test(t, func(t *testing.T) {
+		time.Sleep(time.Until(c.now))
+		c.starts++
+		shape := townShape{nodes: len(c.machines), replicas: len(c.machines), slots: 1024, node: c.configure}
+		for i := range c.machines {
+			shape.stores = append(shape.stores, c.machines[i].store)
+		}
+		w, dial := startVirtualCluster(t, shape)
+		c.town, c.clients = w, nil
+		for i := range c.machines {
+			c.clients = append(c.clients, dial(i))
+		}
+		for _, step := range steps {
+			step()
+		}
+		c.now = time.Now().Add(time.Minute)
+	})
+}
+
+func (c *clockCluster) configure(o *cluster.Options) {
+	m, booted := &c.machines[o.ID-1], time.Now()
+	o.Inc += object.Incarnation(c.starts << 16)
+	o.Now = func() time.Time { return time.Now().Add(time.Duration(m.offset.Load())) }
+	o.Monotonic = func() time.Duration { return time.Since(booted) }
+	o.Ceiling = object.HLC(m.ceiling.Load())
+	o.RaiseCeiling = func(h object.HLC) error { m.ceiling.Store(uint64(h)); return nil }
+}
+
+// setClocks makes the clocks of the first nodes wrong by an offset.
+func (c *clockCluster) setClocks(nodes int, offset time.Duration) {
+	for i := range nodes {
+		c.machines[i].offset.Store(int64(offset))
+	}
+}
+
+// step is setClocks in a running cluster.
+func (c *clockCluster) step(nodes int, offset time.Duration) {
+	c.setClocks(nodes, offset)
+	time.Sleep(3 * time.Second)
+}
+
+func millisIn(d time.Duration) string { return strconv.FormatInt(time.Now().Add(d).UnixMilli(), 10) }
+
+// addSessions writes keys that expire in half an hour.
+func (c *clockCluster) addSessions() {
+	for i := range 12 {
+		key, at, client := fmt.Sprint("session", i), millisIn(30*time.Minute), c.clients[i%len(c.clients)]
+		client.want("OK", "SET", key, "v")
+		client.want(":1", "PEXPIREAT", key, at)
+		c.expiries[key] = at
+	}
+}
+
+func (c *clockCluster) wantSessions() {
+	for _, client := range c.clients {
+		for key, at := range c.expiries {
+			client.want(":"+at, "AT", "ALL", "PEXPIRETIME", key)
+		}
+	}
+}
+
+// wantService checks that each node overwrites keys on all replicas, and that TTLs run.
+func (c *clockCluster) wantService() {
+	for _, client := range c.clients {
+		for i := range 4 {
+			key, value := fmt.Sprint("k", i), millisIn(0)
+			client.want("OK", "AT", "ALL", "SET", key, value)
+			client.want(strconv.Quote(value), "GET", key)
+		}
+		client.wantPipelined("OK; OK; QUEUED; QUEUED; [OK OK]", "WATCH k0 absent; MULTI; SET k0 a; SET k1 b; EXEC")
+		lock := "lock" + millisIn(0) // an earlier lock can show again when the time goes back
+		client.want("OK", "SET", lock, "v", "NX", "PX", "500")
+		client.want(":1", "EXISTS", lock)
+		time.Sleep(600 * time.Millisecond)
+		client.want(":0", "EXISTS", lock)
+	}
+}
+
+func (c *clockCluster) wantRightTime() {
+	for i, n := range c.nodes {
+		if ahead := time.Until(time.UnixMilli(n.NowMillis())); ahead.Abs() > 300*time.Millisecond {
+			c.t.Errorf("node %d is %v ahead", i, ahead)
+		}
+	}
+	c.wantSessions()
+	c.wantService()
+}
+
+func TestAllClocksStepAndReturn(t *testing.T) {
+	for _, nodes := range []int{1, 3} {
+		c := newClockCluster(nodes)
+		c.run(t, c.addSessions, func() {
+			for _, offset := range []time.Duration{10 * time.Minute, -time.Hour} {
+				c.step(nodes, offset)
+				c.wantService()
+				c.step(nodes, 0)
+				c.wantRightTime()
+			}
+		})
+	}
+}
+
+func TestClocksAreCorrectedDuringRestart(t *testing.T) {
+	for _, nodes := range []int{1, 3} {
+		c := newClockCluster(nodes)
+		c.setClocks(nodes, 8*time.Hour)
+		c.run(t, c.wantService)
+		c.setClocks(nodes, 0)
+		c.run(t, c.addSessions, c.wantRightTime)
+	}
+}
+
+// A node whose clock steps, or that boots with a wrong clock, serves with the majority's time.
+func TestMinorityClockShortensNoTTL(t *testing.T) {
+	for _, offset := range []time.Duration{8 * time.Hour, -time.Minute} {
+		c := newClockCluster(3)
+		c.run(t, c.addSessions, func() { c.setClocks(1, offset) }, c.wantRightTime, c.addSessions, c.wantRightTime)
+		c.run(t, c.wantRightTime)
+		c.setClocks(1, 0)
+		c.run(t, c.wantRightTime)
+	}
+}
+
+// Release 0.5 left the lead of a wrong clock in the store's ceiling.
+func TestStoreThatIsAheadShortensNoTTL(t *testing.T) {
+	c := newClockCluster(3)
+	c.run(t, c.addSessions)
+	c.machines[0].ceiling.Store(uint64(object.HLCOf(c.now.Add(8 * time.Hour).UnixMilli())))
+	c.run(t, c.wantRightTime)
+}
+
+// From era 32 on, the top bit of a reading is set.
+func TestCommandsAcrossEras(t *testing.T) {
+	for _, nodes := range []int{1, 3} {
+		c := newClockCluster(nodes)
+		for i := range nodes {
+			c.machines[i].ceiling.Store(uint64(object.Era(31).At(c.now.UnixMilli())))
+		}
+		c.run(t, c.addSessions, func() {
+			client := c.clients[0]
+			write := func(v string) {
+				client.runAll(fmt.Sprintf("RPUSH l %s; LPUSH l %[1]s; INCR n; HSET h f %[1]s; JSON.SET j $.m%[1]s %[1]s; XADD s * f %[1]s", v))
+				client.want("nilarray", "XREADGROUP", "GROUP", "g", "c", "STREAMS", "empty", ">")
+			}
+			client.runAll("JSON.SET j $ {}; XGROUP CREATE empty g $ MKSTREAM")
+			c.step(nodes, 10*time.Minute)
+			write("2")
+			c.step(nodes, 0)
+			write("1")
+			client.wantPipelined(`["1" "2" "2" "1"]; "2"; "1"; ["m2" "m1"]`, "LRANGE l 0 -1; GET n; HGET h f; JSON.OBJKEYS j")
+			if entries := client.do("XRANGE", "s", "-", "+").Elems; len(entries) != 2 || show(entries[1].Elems[1]) != `["f" "1"]` {
+				c.t.Errorf("the stream has %v", entries)
+			}
+			time.Sleep(time.Second)
+			client.want(`[["name" "c" "pending" :0 "idle" :1000 "inactive" :-1]]`, "XINFO", "CONSUMERS", "empty", "g")
+		}, c.wantRightTime)
+	}
+}
