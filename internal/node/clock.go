@@ -4,5 +4,5 @@ package node
 
 import "time"
 
-// wallClock returns the clock that stamps are made of; nil stands for time.Now.
-func wallClock() func() time.Time { return nil }
+// clocks returns Now and Monotonic of cluster.Options; nil stands for the machine's clocks.
+func clocks() (wall func() time.Time, monotonic func() time.Duration) { return nil, nil }

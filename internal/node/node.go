@@ -326,7 +326,6 @@ func startCluster(cfg conf.Config, n *Node) (*cluster.Node, error) {
 		ScrubRate:         cfg.ScrubRate,
 		ResumableScrub:    engine.ResumableScrub{Store: n.store},
 		Usage:             n.meter.Usage,
-		Now:               wallClock(),
 		Disk:              engine.Warmer{Store: n.store},
 		TierOutage:        tierOutage(n.store),
 		ProbeTier:         tierProbe(n.store),
@@ -335,6 +334,7 @@ func startCluster(cfg conf.Config, n *Node) (*cluster.Node, error) {
 		WriteStall:        engine.WriteStalls{Store: n.store}.Current,
 		Questions:         n.sentinel.prepare(cfg, n),
 	}
+	o.Now, o.Monotonic = clocks()
 	if cfg.TierLocation == "" { // a tier frees the disk by itself
 		o.CacheSpace = engine.NewCacheSpace(n.store)
 	}

@@ -58,7 +58,7 @@ func TestChaos(t *testing.T) {
 	forSizes(t, func(t *testing.T, size, sizes int) {
 		s, names := newScene(t, size), "kill,pause,cut,rolling,slow"
 		if !testing.Short() {
-			names += ",mute,deaf,full,clock,astray"
+			names += ",mute,deaf,full,clock,astray,steps"
 			if size >= 5 {
 				names += ",halves"
 			}

@@ -17,7 +17,6 @@ import (
 	"github.com/rondokv/rondo/internal/admin/adminapi"
 	"github.com/rondokv/rondo/internal/delay"
 	"github.com/rondokv/rondo/internal/test/harness"
-	"github.com/rondokv/rondo/internal/test/load"
 )
 
 // fault happens to a victim, and is over when run returns.
@@ -37,6 +36,7 @@ func faults() []fault {
 		{"rolling", rolling, false},
 		{"clock", shifted, false},
 		{"astray", astray, false},
+		{"steps", stepClocks, false},
 		{"full", fillDisk, false},
 		{"slow", slowLinks, false},
 		{"skew", skew, false},
@@ -165,87 +165,9 @@ func rolling(s *scene, _ *harness.Node) {
 	}
 }
 
-// offsetBinary is the variable that names a rondo with the build tag clockoffset. Its clock is wrong by CLOCK_OFFSET.
-const offsetBinary = "CHAOS_OFFSET_BIN"
-
-// restart stops a node, and launches it with a clock that is off.
-func (s *scene) restart(n *harness.Node, offset time.Duration) {
-	n.Stop()
-	n.Options.Env = s.Options.Env
-	n.SetBinary("")
-	if offset != 0 {
-		n.Options.Env = append(slices.Clone(s.Options.Env), "CLOCK_OFFSET="+offset.String())
-		n.SetBinary(os.Getenv(offsetBinary))
-	}
-	n.Launch()
-}
-
-// correct restarts a node with the right time. A clock continues 2 s below its last reading, so that may take several restarts.
-func (s *scene) correct(n *harness.Node, offset time.Duration) {
-	for more := true; more; more = offset > 0 {
-		s.restart(n, 0)
-		s.awaitWithin(40*time.Second, n, probe) // a clock that was ahead waits for the other clocks
-		offset -= 2 * time.Second
-	}
-}
-
-// doubts returns how many messages of a node the other nodes have refused because of its clock, and how many nodes have done so.
-func (s *scene) doubts(n *harness.Node, id string) (messages float64, nodes int) {
-	for _, other := range s.Except(n) {
-		if refused := metric(other, "rondo_clock_refused_messages_total", id); refused > 0 {
-			messages, nodes = messages+refused, nodes+1
-		}
-	}
-	return messages, nodes
-}
-
 // idOf returns a node's id, as metrics name it.
 func (s *scene) idOf(n *harness.Node) string {
 	return s.AwaitStatus(n, "an id", func(r *adminapi.Ring) bool { return r.Self != "" }).Self
-}
-
-const clockFor = 5 * time.Second
-
-// shifted gives a node a clock that is a little wrong, which no node may mind.
-func shifted(s *scene, n *harness.Node) {
-	id, offset := s.idOf(n), load.Pick[time.Duration](s.rng, 1, -1)*s.between(2*time.Second, 4*time.Second)
-	before, _ := s.doubts(n, id)
-	end := n.Excuse()
-	s.restart(n, offset)
-	s.await(n, probe)
-	end()
-	s.whole()
-	time.Sleep(clockFor)
-	if after, _ := s.doubts(n, id); after != before {
-		s.t.Errorf("%s, whose clock is %v off, had %v messages refused", n, offset, after-before)
-	}
-	defer n.Excuse()()
-	s.correct(n, offset)
-}
-
-// astray gives a node a clock that is ahead by more than clock.max-drift. Most other nodes must refuse its messages. A node whose own
-// clock was ahead before may find nothing wrong.
-func astray(s *scene, n *harness.Node) {
-	id, offset := s.idOf(n), s.between(5500*time.Millisecond, 6500*time.Millisecond)
-	defer n.Excuse()()
-	s.restart(n, offset)
-	time.Sleep(clockFor)
-	var limit time.Duration
-	if s.brief {
-		limit = readyWithin
-	}
-	harness.Eventually(s.t, limit, "the other nodes name "+n.String(), func() error {
-		_, nodes := s.doubts(n, id)
-		return harness.Unless(nodes > (len(s.Nodes)-1)/2, "%d nodes do, although its clock is %v ahead", nodes, offset)
-	})
-	s.correct(n, offset)
-}
-
-// skew gives a node a wrong clock, which it keeps during later faults. No two clocks differ by more than clock.max-drift.
-func skew(s *scene, n *harness.Node) {
-	defer n.Excuse()()
-	s.restart(n, load.Pick[time.Duration](s.rng, 1, -1)*s.between(time.Second, 2200*time.Millisecond))
-	time.Sleep(2 * time.Second)
 }
 
 func join(s *scene, victim *harness.Node) {
