@@ -230,6 +230,21 @@ groups:
       summary: "{{ $labels.job }}: nodes refuse messages, because their clocks differ."
       manual: docs/consistency.md#clocks
 
+  - alert: RondoClockWrong
+    expr: abs(rondo_clock_offset_seconds) > 1
+    for: 5m
+    labels: {severity: warning}
+    annotations:
+      summary: "{{ $labels.instance }}: the clock differs from the cluster's time."
+      manual: docs/consistency.md#clocks
+
+  - alert: RondoClockCorrectionsLow
+    expr: min by (job) (rondo_clock_corrections_left) < 32
+    labels: {severity: warning}
+    annotations:
+      summary: "{{ $labels.job }}: the time can be set back only {{ $value }} more times."
+      manual: docs/consistency.md#clocks
+
   - alert: RondoWritesDiscarded
     expr: sum by (job, keyspace) (increase(rondo_conflict_discarded_writes_total[10m])) > 0
     labels: {severity: warning}
@@ -280,7 +295,7 @@ groups:
 
   # For daily backups. RondoBackupMissing covers the time before the first backup.
   - alert: RondoBackupTooOld
-    expr: time() - max by (job) (rondo_backup_last_success_timestamp_seconds > 0) > 26 * 3600
+    expr: min by (job) (abs(time() - (rondo_backup_last_success_timestamp_seconds > 0))) > 26 * 3600
     for: 15m
     labels: {severity: warning}
     annotations:

@@ -10,9 +10,11 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/prometheus/client_golang/prometheus/collectors"
 
+	"github.com/rondokv/rondo/cluster/hlc"
 	"github.com/rondokv/rondo/cluster/maintain"
 	"github.com/rondokv/rondo/cluster/member"
 	"github.com/rondokv/rondo/engine"
+	"github.com/rondokv/rondo/engine/object"
 	"github.com/rondokv/rondo/internal/admin/adminapi"
 	"github.com/rondokv/rondo/server"
 )
@@ -65,6 +67,7 @@ func (n *Node) collectors(memoryLimit int64) []prometheus.Collector {
 		collector{"rondo_tier_", "", func() []figure { return tierFigures(n.store) }},
 		collector{"rondo_capacity_", "", func() []figure { return adviceFigures(n.api.Advice(context.Background())) }},
 		collector{"rondo_memory_", "", func() []figure { return memoryFigures(n.store.Metrics(), memoryLimit) }},
+		collector{"rondo_clock_", "", func() []figure { return clockFigures(n.core.Times()) }},
 		collector{"rondo_cores_", "", coresFigures},
 		collector{"rondo_certificate_", "", n.expiry.figures},
 		collector{"rondo_audit_", "", func() []figure { return auditFigures(n.core.Repairer().Auditor().Status()) }},
@@ -97,6 +100,13 @@ func (n *Node) ownFigures() []figure {
 		figureOf("backup_last_failed", "1 if a backup has failed since the last successful backup.", b2i(backups.LastFailed)),
 		figureOf("backup_failures_total", "Failed backups that this node has led or taken part in.", backups.Failures),
 		figureOf("backup_configured", "1 if backup.to is set.", b2i(backups.Configured))}
+}
+
+func clockFigures(t hlc.Times) []figure {
+	return []figure{
+		figureOf("offset_seconds", "How far this machine's clock is ahead of the cluster's time; negative if it is behind.", float64(t.Wall-t.Present)/1000),
+		figureOf("corrections_left", "How often the cluster's time can still be set back by more than 5 s.", int(object.LastEra-t.Era)),
+	}
 }
 
 // infoLines returns figures as INFO shows them, with a prefix before each name.

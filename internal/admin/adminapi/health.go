@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/rondokv/rondo/cluster/ring"
 )
@@ -63,6 +64,7 @@ func Judge(p *Ring) Health {
 		j.smallDatacenters()
 	}
 	j.change()
+	j.clocks(p.Members)
 	return j.Health
 }
 
@@ -93,6 +95,9 @@ func (j *judgement) withoutRing() {
 			j.liveMembers([]Member{*j.p.Local})
 		}
 		j.find(Healthy, standaloneText, "")
+		if j.p.Local != nil {
+			j.clocks([]Member{*j.p.Local})
+		}
 	case StateWaiting:
 		j.find(NoQuorum, "This node waits to be admitted to a ring, and serves no keys yet. Ask a member for the health of the ring.",
 			"With rebalance: manual, admit the node at a member. If no member lists it, read its log. Then wait for it: "+runWait)
@@ -134,7 +139,7 @@ func (j *judgement) absence(m *Member) (why, next string) {
 	switch m.Doubt {
 	case "":
 	case DoubtClock:
-		return "its clock is too far ahead", "Correct the clock of %s, then wait for the ring: " + runWait
+		return "its clock is too far ahead", "Correct the clock of %s. If some nodes run release 0.5, upgrade them all. Then wait for the ring: " + runWait
 	case "foreign":
 		return "it was left behind when the ring was recovered", "Stop %s, empty its directory, and start it with --join."
 	case "flapping":
@@ -228,6 +233,20 @@ func (j *judgement) copies() {
 	if c.Apart > 0 {
 		j.find(Degraded, partitionsHave(c.Apart)+" a copy that is behind until the next repair.", "Start the repair: rondo admin repair --watch")
 	}
+}
+
+// clocks names the members whose clocks are wrong. They serve with the cluster's time, so the ring stays healthy.
+func (j *judgement) clocks(members []Member) {
+	some := where(members, func(m *Member) bool { return m.ClockAheadMs != 0 })
+	if len(some) == 0 {
+		return
+	}
+	ahead, direction := time.Duration(some[0].ClockAheadMs)*time.Millisecond, "ahead of"
+	if ahead < 0 {
+		direction = "behind"
+	}
+	one := fmt.Sprintf("has a clock that is %v %s", ahead.Abs().Round(time.Second), direction)
+	j.find(Healthy, j.subject(some, one, "have clocks that differ from")+" the cluster's time.", "Check NTP on "+j.names(some)+".")
 }
 
 func (j *judgement) allWell() {

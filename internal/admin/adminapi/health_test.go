@@ -66,6 +66,7 @@ func TestJudge(t *testing.T) {
 		"many are down":    {ringOf(20, 4, 5, 6, 7, 8, 9), nil, Degraded, false, "Nodes n4, n5, n6, n7 and 2 more are down.", runWait},
 		"a suspect":        {ringOf(5, 4, 5), func(p *Ring) { p.Members[4].Doubt = "unheard" }, Degraded, false, "Node n4 (h:4) is down. Node n5 (h:5) is suspect: most", runWait},
 		"a wrong clock":    {ringOf(3, 2), func(p *Ring) { p.Members[1].Doubt = DoubtClock }, Degraded, false, "its clock", runWait},
+		"a slow clock":     {ringOf(3), func(p *Ring) { p.Members[1].ClockAheadMs = -60_001 }, Healthy, true, "n2 (h:2) has a clock that is 1m0s behind", "NTP on n2."},
 		"a shared name":    {ringOf(3, 3), func(p *Ring) { p.Members[2].Name = "n1" }, Degraded, false, "Node id3 (h:3) is down.", runWait},
 		"a tier is down":   {ringOf(3), func(p *Ring) { p.Members[1].Tier = TierUnreachable }, Degraded, false, "n2 (h:2) cannot reach the storage tier", "rondo admin tier"},
 		"just killed":      {ringOf(3), func(p *Ring) { p.Members[1].Silent, p.Copies.Silent = true, 1 }, Degraded, false, "n2 (h:2) did not answer", runList},

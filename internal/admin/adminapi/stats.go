@@ -14,6 +14,8 @@ type NodeStats struct {
 	Starting      bool    `json:"starting"`
 	TimeMs        int64   `json:"time_ms"`        // the node's clock, in ms since 1970
 	UptimeSeconds float64 `json:"uptime_seconds"` // by a monotonic clock
+	// ClockAheadMs is by how much the node's clock is ahead of the cluster's time. It is negative for a slow clock, and 0 for less than a second.
+	ClockAheadMs int64 `json:"clock_ahead_ms,omitempty"`
 
 	Commands int64   `json:"commands"` // of this node's clients
 	Errors   int64   `json:"errors"`   // error replies

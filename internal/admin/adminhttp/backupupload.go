@@ -74,7 +74,7 @@ func (api *API) leadUpload(name, location string) (p adminapi.BackupStatus, err 
 
 // newRecord returns the record of a backup of the members that have answered a probe.
 func (api *API) newRecord(p *adminapi.BackupStatus) repository.Backup {
-	b := repository.Backup{Name: p.Name, Began: time.Now().UTC(), Cluster: api.node.ClusterName}
+	b := repository.Backup{Name: p.Name, Began: api.Now().UTC(), Cluster: api.node.ClusterName}
 	_, m := api.progress()
 	if m == nil {
 		id, _, _ := api.node.Store.Identity()

@@ -89,6 +89,7 @@ func (r *recorder) close() {
 func (r *recorder) add(p Point) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
+	r.points = slices.DeleteFunc(r.points, func(old Point) bool { return old.TimeMs >= p.TimeMs }) // the clock was set back
 	if len(r.points) == keptPoints {
 		r.points = slices.Delete(r.points, 0, 1)
 	}

@@ -52,3 +52,13 @@ func BenchmarkSample(b *testing.B) {
 		api.sample()
 	}
 }
+
+func TestRecorderDropsPointsFromTheFuture(t *testing.T) {
+	var r recorder
+	for _, ms := range []int64{1, 900, 901, 4} {
+		r.add(Point{TimeMs: ms})
+	}
+	if got := r.all(); len(got) != 2 || got[1].TimeMs != 4 {
+		t.Errorf("%+v", got)
+	}
+}

@@ -71,7 +71,7 @@ func (c *Console) key(r *http.Request) (any, *refusal) {
 	if info.IsError() {
 		return keyReply{Refusal: info.Str}, nil
 	}
-	reply := describeKey(info, time.Now())
+	reply := describeKey(info, c.node.API.Now())
 	reply.Partition = c.node.API.PartitionOf(int(reply.Slot))
 	reply.Length, reply.Preview = previewOf(read, reply.Type, reply.Bytes)
 	return reply, nil

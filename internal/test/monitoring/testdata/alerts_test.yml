@@ -254,6 +254,23 @@ tests:
   - {eval_time: 2m, expr: *firing, exp_samples: [{value: 1, labels: '{alertname="RondoClockAhead", job="a"}'}]}
   - {eval_time: 10m, expr: *firing, exp_samples: []}
 
+- name: one clock is slow for ten minutes, and another is fast for a moment
+  interval: 1m
+  input_series:
+  - {series: 'rondo_clock_offset_seconds{job="a", instance="1"}', values: -60x10 0x5}
+  - {series: 'rondo_clock_offset_seconds{job="a", instance="2"}', values: 0.1x6 600 0x8}
+  promql_expr_test:
+  - {eval_time: 7m, expr: *firing, exp_samples: [{value: 1, labels: '{alertname="RondoClockWrong", job="a", instance="1"}'}]}
+  - {eval_time: 13m, expr: *firing, exp_samples: []}
+
+- name: a time server keeps flapping
+  interval: 1m
+  input_series:
+  - {series: 'rondo_clock_corrections_left{job="a", instance="1"}', values: 63-4x10}
+  promql_expr_test:
+  - {eval_time: 2m, expr: *firing, exp_samples: []}
+  - {eval_time: 10m, expr: *firing, exp_samples: [{value: 1, labels: '{alertname="RondoClockCorrectionsLow", job="a"}'}]}
+
 - name: two replicas count the same conflicts
   interval: 1m
   input_series:
@@ -314,6 +331,7 @@ tests:
   input_series:
   - {series: 'rondo_backup_last_success_timestamp_seconds{job="a", instance="1"}', values: 60x1630}
   - {series: 'rondo_backup_last_success_timestamp_seconds{job="a", instance="2"}', values: 60x1630}
+  - {series: 'rondo_backup_last_success_timestamp_seconds{job="a", instance="fast clock"}', values: 9000000x1630}
   - {series: 'rondo_backup_last_success_timestamp_seconds{job="b", instance="3"}', values: 60x1630}
   - {series: 'rondo_backup_last_success_timestamp_seconds{job="b", instance="4"}', values: 0x1440 86460x189}
   - {series: 'rondo_backup_last_success_timestamp_seconds{job="c", instance="5"}', values: 0x1630}
