@@ -278,7 +278,7 @@ func timeSettings() []Setting {
 			codec: duration("a duration from 1s to 720h, such as 10m", span{lo: time.Second, hi: 30 * 24 * time.Hour}, func(c *Config) *time.Duration { return &c.CacheGrace }),
 		}, {
 			Name: "clock.max-drift", Group: groupTime,
-			Doc:   "How far ahead the clock of another node may be.",
+			Doc:   "How far ahead the time in another node's message may be. A wrong clock needs no higher value.",
 			codec: duration("a duration from 10ms to 1h, such as 5s", span{lo: 10 * time.Millisecond, hi: time.Hour}, func(c *Config) *time.Duration { return &c.ClockMaxDrift }),
 		}, {
 			Name: "shutdown-timeout", Group: groupTime, Redis: "shutdown-timeout", Unit: "seconds",
