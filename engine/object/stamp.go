@@ -64,9 +64,13 @@ func (s Stamp) Tick(n int) Stamp {
 	return s
 }
 
-// String formats s for people: ms.counter@node/incarnation.
+// String formats s for people: ms.counter@node/incarnation. An era above 0 comes first, with a slash.
 func (s Stamp) String() string {
-	return fmt.Sprintf("%d.%d@%016x/%x", s.HLC.Millis(), uint16(s.HLC), uint64(s.Node), uint64(s.Inc))
+	text := fmt.Sprintf("%d.%d@%016x/%x", s.HLC.UnixMilli(), uint16(s.HLC), uint64(s.Node), uint64(s.Inc))
+	if era := s.HLC.Era(); era > 0 {
+		return fmt.Sprintf("%d/%s", era, text)
+	}
+	return text
 }
 
 // MaxOf returns the later of two stamps.
