@@ -27,10 +27,14 @@ const deadSumLen = 1 + 4 + 8
 // WindowEnd returns the last reading of the last window that has ended at now. A window lasts 2^bits ms.
 func WindowEnd(now HLC, bits uint8) HLC { return HLC(now.Millis()>>bits<<bits)<<hlcCounterBits - 1 }
 
-func windowOf(s Stamp, bits uint8) uint32 { return uint32(s.HLC.Millis() >> bits) }
+// windowOf numbers the window of a stamp. The era must fit into the number, so windows below 2^16 ms are counted modulo 2^26 within an era.
+func windowOf(s Stamp, bits uint8) uint32 {
+	inEra := timeBits - max(bits, 16)
+	return uint32(s.HLC.Era())<<inEra | uint32(s.HLC.UnixMilli()>>bits)&(1<<inEra-1)
+}
 
-// windowAfter returns the first window that had not ended at g. Windows shorter than a second are counted modulo 2^32, too.
-func windowAfter(g HLC, bits uint8) uint32 { return uint32((g + 1).Millis() >> bits) }
+// windowAfter returns the first window that had not ended at g.
+func windowAfter(g HLC, bits uint8) uint32 { return windowOf(Stamp{HLC: g + 1}, bits) }
 
 // with returns d with a tombstone added, or taken out if it is there.
 func (d Dead) with(kind byte, window uint32, hash uint64) Dead {

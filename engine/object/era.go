@@ -39,11 +39,31 @@ func (e *Expiry) passedFor(g HLC) bool {
 	return e.Stamp.HLC <= g && expiryPassed(e.At, g) && e.era() <= g.Era()
 }
 
+// expiredAt reports whether the row's expiry has passed at now, or was outlived before the time went back.
+func (r *KeyRow) expiredAt(now HLC) bool {
+	e := &r.Expiry
+	return expiryPassed(e.At, now) || e.At != 0 && e.era() < now.Era() && r.outlivesExpiry()
+}
+
+// outlivesExpiry reports whether the key was written after its expiry had passed. That expiry must never be pending again, because it would
+// then end the new contents.
+func (r *KeyRow) outlivesExpiry() bool {
+	clear := r.Expiry.Clear()
+	after := func(s Stamp) bool { return clear.Before(s) && expiryPassed(r.Expiry.At, s.HLC) }
+	return after(r.Version()) || after(r.LatestElement())
+}
+
 // carryExpiry makes a pending expiry of an earlier era cover a write that is stamped s. The write's own stamp would let the expiry undo a
 // concurrent PERSIST, so the expiry's stamp grows by as little as possible.
 func (k *KeyState) carryExpiry(s Stamp) {
 	e := &k.Row.Expiry
-	if s.HLC.Era() <= e.era() || k.ExpireAt() == 0 {
+	if s.HLC.Era() <= e.era() || !k.passed && k.ExpireAt() == 0 {
+		return
+	}
+	if k.passed { // the write may replace the stamps that outlivesExpiry needs, so the expiry ends here
+		k.keepShadowed()
+		*e, k.dirty = Expiry{Stamp: e.Stamp}, true
+		e.Stamp.Inc += Incarnation(LastEra) + 1 // above every carried form
 		return
 	}
 	eras := s.HLC.Era() - e.era()
@@ -59,11 +79,15 @@ func (s *Summary) countedAhead(now HLC) bool {
 
 // raiseLatest makes Latest cover an element that was counted at now, so that countedAhead is false until the time goes back.
 func (s *Summary) raiseLatest(e *ElementRow, now HLC) {
+	was := s.Latest.HLC
 	s.Latest = MaxOf(s.Latest, e.Stamp)
 	if e.Key != nil && expiryPassed(e.Key.Expiry.At, now) {
 		s.Latest = MaxOf(s.Latest, now.Era().lastStamp(e.Key.Expiry.At))
 	}
 	if s.countedAhead(now) {
 		s.Latest = now.Era().lastStamp(0)
+	}
+	if era := s.Latest.HLC.Era(); era > was.Era() && s.Kind == SubHashField && was.UnixMilli() < now.UnixMilli() {
+		s.Latest = MaxOf(s.Latest, era.lastStamp(was.UnixMilli())) // the count still lacks the fields that had expired by then
 	}
 }

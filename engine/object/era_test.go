@@ -43,6 +43,40 @@ func TestNewEraKeepsWritesAfterAnExpiry(t *testing.T) {
 	}
 }
 
+func TestOutlivedExpiryStaysPassed(t *testing.T) {
+	add, addToField := Change{Add: true, Int: 1}, Change{Sub: Field([]byte("a")), Add: true, Int: 1}
+	expire := Change{SetExpiry: true, ExpireAt: 5000}
+	for name, changes := range map[string][3]Change{
+		"counter": {add, expire, add},
+		"hash":    {setField("a", 0), expire, setField("b", 0)},
+		"field":   {setField("a", 0), setField("a", 5000), addToField},
+	} {
+		k := KeyState{Secret: &Secret{}}
+		applyIn(&k, 0, 1000, changes[0])
+		applyIn(&k, 0, 1001, changes[1])
+		applyIn(&k, 0, 9000, changes[2])
+		applyIn(&k, 1, 2000, changes[2])
+		applyIn(&k, 1, 2001, changes[2])
+		if k.Look(Era(1).At(6000)); !k.Exists() || k.Stale() {
+			t.Errorf("%s: the old expiry has ended the new contents", name)
+		}
+	}
+}
+
+func TestWindowsAscendAcrossEras(t *testing.T) {
+	const now = 1_700_000_000_000
+	for _, bits := range []uint8{4, 15, 17} {
+		for era := range LastEra {
+			if windowOf(stampIn(era, now), bits) >= windowOf(stampIn(era+1, now-1e6), bits) {
+				t.Errorf("windows of %d bits go back after era %d", bits, era)
+			}
+		}
+	}
+	if got := windowOf(stampIn(0, now), 17); got != now>>17 {
+		t.Errorf("the stored number of a window has changed to %d", got)
+	}
+}
+
 func TestCarriedExpiryWinsOnlyOverItself(t *testing.T) {
 	var original KeyState
 	applyIn(&original, 0, 1000, Change{Add: true, Int: 1, SetExpiry: true, ExpireAt: 5000})

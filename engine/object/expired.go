@@ -21,7 +21,7 @@ func (k *KeyState) ElementExpiryPassed(sub []byte) bool {
 // The tombstone has the last stamp of the expiry's millisecond, not the stamp of the operation that writes it. So it covers exactly what the
 // expiry hid: a later write that the operation has not seen survives, and two nodes that both write it write the same row.
 func (e *ElementRow) ExpiryTombstone(clear Stamp, now HLC) (ElementRow, bool) {
-	if e.Key == nil || !expiryPassed(e.Key.Expiry.At, now) || !clear.Before(e.Key.Expiry.Stamp) {
+	if e.Key == nil || !e.Key.expiredAt(now) || !clear.Before(e.Key.Expiry.Stamp) {
 		return ElementRow{}, false
 	}
 	at := e.Key.Expiry.Clear()

@@ -130,7 +130,7 @@ func (e *ElementState) Dirty() bool { return e.dirty }
 func (k *KeyState) Look(now HLC) {
 	k.now = now
 	k.Clear = MaxOf(k.Database, k.Row.Tombstone)
-	k.passed = expiryPassed(k.Row.Expiry.At, now) && k.Database.Before(k.Row.Expiry.Stamp) && !k.IgnoresExpiry
+	k.passed = k.Row.Expiry.At != 0 && k.Row.expiredAt(now) && k.Database.Before(k.Row.Expiry.Stamp) && !k.IgnoresExpiry
 	if k.passed {
 		k.Clear = MaxOf(k.Clear, k.Row.Expiry.Clear())
 	}
