@@ -50,6 +50,7 @@ type Times struct {
 	Present int64 // runs with the monotonic clock
 	Read    int64 // the time of Clock.Read
 	Era     object.Era
+	Shift   int64 // the sum of all corrections of Present
 }
 
 // Times returns the clock's times. Unlike Physical, it never corrects the present.
@@ -57,7 +58,8 @@ func (c *Clock) Times() Times {
 	wall, steady := c.readTime()
 	present := object.HLCOf(steady + c.steering.shift.Load())
 	read := max(c.nearWall(present, wall), c.Latest())
-	return Times{Wall: wall, Present: present.UnixMilli(), Read: read.UnixMilli(), Era: read.Era()}
+	shift := present.UnixMilli() - object.HLCOf(steady).UnixMilli()
+	return Times{Wall: wall, Present: present.UnixMilli(), Read: read.UnixMilli(), Era: read.Era(), Shift: shift}
 }
 
 // nearWall returns the wall clock if it is a little ahead of the present, and otherwise the present.

@@ -26,6 +26,7 @@ type Agreement struct {
 	began time.Duration
 
 	ready, guessed, confirmed bool
+	shift                     int64 // of the clock, when a poll confirmed its present
 
 	open        bool // a poll is needed, even if this node's own times agree
 	next, pause time.Duration
@@ -36,7 +37,7 @@ type Agreement struct {
 // NewAgreement returns the agreement of a node that starts. now reads its monotonic clock. alone says that the node has no peers yet.
 func NewAgreement(clock *hlc.Clock, now func() time.Duration, alone bool) *Agreement {
 	t := clock.Times()
-	return &Agreement{clock: clock, now: now, began: now(), ready: alone || clock.Agree(t.Wall, t.Present), confirmed: alone, open: true}
+	return &Agreement{clock: clock, now: now, began: now(), ready: alone || clock.Agree(t.Wall, t.Present), confirmed: alone, shift: t.Shift, open: true}
 }
 
 // Ready reports whether the node may take clients. It stays true.
@@ -52,7 +53,12 @@ func (a *Agreement) voteAt(t hlc.Times) Vote {
 	if t.Era == object.LastEra {
 		t.Wall = max(t.Wall, t.Present) // the time cannot go back, so a starting member must join it
 	}
-	return Vote{Wall: t.Wall, Present: t.Present, Era: t.Era, Confirmed: a.confirmed}
+	return Vote{Wall: t.Wall, Present: t.Present, Era: t.Era, Confirmed: a.confirmedAt(t)}
+}
+
+// confirmedAt is false again once the clock has taken a step on the word of a single peer, whose clock may be wrong too.
+func (a *Agreement) confirmedAt(t hlc.Times) bool {
+	return a.confirmed && a.clock.Agree(t.Shift, a.shift)
 }
 
 // Hear takes the vote of a member that polls. If that member has another time, this node's time may be the wrong one.
@@ -73,7 +79,7 @@ func (a *Agreement) Due() bool {
 	switch {
 	case a.now() < a.next:
 		return false
-	case !a.open && a.clock.Agree(t.Wall, t.Present) && a.clock.Agree(t.Read, t.Present):
+	case !a.open && a.confirmedAt(t) && a.clock.Agree(t.Wall, t.Present) && a.clock.Agree(t.Read, t.Present):
 		a.pause = 0
 		return false
 	}
@@ -95,7 +101,7 @@ func (a *Agreement) Decide(members int, answers []Answer) {
 	})
 	switch {
 	case settled:
-		a.ready, a.guessed, a.confirmed = true, false, true
+		a.ready, a.guessed, a.confirmed, a.shift = true, false, true, a.clock.Times().Shift
 	case !a.ready && a.now()-a.began >= StartPatience:
 		a.clock.Set(0, func(t hlc.Times) (int64, bool) { return t.Wall, t.Wall > t.Present })
 		a.ready, a.guessed = true, true

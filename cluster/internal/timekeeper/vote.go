@@ -64,12 +64,15 @@ func verdict(votes []Vote, members int) (ms int64, decided bool) {
 	}
 	slices.Sort(walls)
 	slices.Sort(presents)
-	median := presents[(len(presents)-1)/2] // the earlier of two times expires no key early
+	present := presents[(len(presents)-1)/2] // the earlier of two times expires no key early
+	if !confirmed {
+		present = presents[0] // most of those who answer may still be a minority with fast clocks
+	}
 	majority := quorum.Majority(max(members, len(votes)))
 	if len(votes) < majority {
-		return median, confirmed && !votes[0].Confirmed
+		return present, confirmed && !votes[0].Confirmed
 	}
-	return clamp(median, walls[len(walls)-majority], walls[majority-1]), true
+	return clamp(present, walls[len(walls)-majority], walls[majority-1]), true
 }
 
 func clamp(x, least, most int64) int64 { return min(max(x, least), most) }

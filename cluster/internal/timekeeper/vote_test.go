@@ -22,6 +22,7 @@ func TestVerdict(t *testing.T) {
 		"a start beside an older node ahead":     {3, []Vote{starting(right, stopped), decodeVote(nil, ahead<<16)}, right},
 		"a start with a slow clock":              {2, []Vote{starting(behind, stopped), healthy}, right},
 		"a start in a minority":                  {5, []Vote{starting(ahead, stopped), healthy}, right},
+		"a start beside two fast clocks of five": {5, []Vote{starting(right, stopped), starting(ahead, ahead), starting(ahead, ahead)}, right},
 		"a start without peers":                  {3, []Vote{starting(ahead, stopped)}, 0},
 		"all nodes start, and one clock is fast": {2, []Vote{starting(ahead, stopped), starting(right, stopped)}, right},
 	} {
