@@ -186,7 +186,7 @@ func (w *world) checkPrimary(rec *record, c *command, token uint64) {
 // known to be older than that SET.
 func (w *world) mayBeGone(rec *record, i int, strong func(touch) bool) bool {
 	c, b := &rec.commands[i], &rec.before[i]
-	now := rec.results[i].stamp.HLC.Millis()
+	now := rec.results[i].stamp.HLC
 	for _, t := range w.keys[c.key].touched {
 		switch t.command().verb {
 		case verbDel, verbSetEx, verbExpire, verbFlush:
@@ -202,7 +202,7 @@ func (w *world) mayBeGone(rec *record, i int, strong func(touch) bool) bool {
 		if t.rec.outcome != succeeded {
 			return true
 		}
-		if res := &t.rec.results[t.i]; res.applied && res.at < now {
+		if res := &t.rec.results[t.i]; res.applied && w.eras.mayHavePassed(t, res.at, now) {
 			return true
 		}
 	}

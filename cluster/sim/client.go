@@ -64,7 +64,7 @@ func (c *client) next() {
 		n = w.nodes[c.r.IntN(len(w.nodes))]
 	}
 	n = w.serving(n, c.r)
-	if !n.up || len(n.parts) == 0 {
+	if !n.up || len(n.parts) == 0 || !n.poller.takesClients() {
 		w.after(c.think()+10*millisecond, nil, c.next) // connection refused: nothing was sent
 		return
 	}

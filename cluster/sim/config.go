@@ -32,7 +32,7 @@ const (
 func (p Profile) String() string { return [...]string{"drawn", "chaos", "stable", "calm"}[p] }
 
 // Config changes what a seed draws: the zero Config runs the seed as it is. A limit can only lower what was drawn, so that
-// a failure can be made smaller step by step. A flag forces its feature on, and takes no other feature away. Recovery, Power, Disks and Tier
+// a failure can be made smaller step by step. A flag forces its feature on, and takes no other feature away. Recovery, Power, Disks, Tier and Clocks
 // need the profile chaos: they turn it on, unless Profile names another.
 type Config struct {
 	Profile Profile
@@ -56,6 +56,8 @@ type Config struct {
 	Disks bool
 	// Tier makes reads fail for a while, as in an outage of a storage tier.
 	Tier bool
+	// Clocks makes wall clocks wrong by seconds to days, and lets the nodes agree on the time.
+	Clocks bool
 	// Upgrade has no effect.
 	//
 	// Deprecated: every run uses today's protocol.
@@ -88,6 +90,9 @@ func (c Config) String() string {
 	}
 	if c.Tier {
 		text += " -tier"
+	}
+	if c.Clocks {
+		text += " -clocks"
 	}
 	if c.Power {
 		text += " -power"

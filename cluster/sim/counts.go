@@ -38,8 +38,8 @@ func (n *node) checkSummaries(key int) {
 			s = under // what the clear covers may have been removed since
 		}
 		at := n.clock.Read()
-		if s.Expires != 0 && s.Expires < at.Millis() {
-			at = object.HLCOf(s.Expires) // the count is of that time
+		if s.Expires != 0 && s.Expires < at.UnixMilli() {
+			at = at.Era().At(s.Expires) // the count is of that time
 		}
 		walk := object.KeyState{Secret: &n.w.secret}
 		if k.Row.Dead != nil {
@@ -47,18 +47,27 @@ func (n *node) checkSummaries(key int) {
 		}
 		walk.Look(at)
 		walk.Clear = s.Floor
+		covers := true
 		for _, e := range k.Elements {
 			if e.Sub[0] == s.Kind {
+				covers = covers && !object.MaxOf(s.Floor, s.Latest).Before(e.Row.Stamp)
 				walk.Elements = append(walk.Elements, e)
 			}
 		}
 		walk.Recount(func(func([]byte, *object.ElementRow) bool) {})
-		if found := walk.Row.Summaries[0]; found.Count != s.Count || walk.Sum() != n.sumOf(&k, s) || s.Latest.Before(found.Latest) {
+		if found := walk.Row.Summaries[0]; found.Count != s.Count && trusted(s, n.clock.Read()) || walk.Sum() != n.sumOf(&k, s) || !covers {
 			n.w.fail("I23 counts", key, "node %d has a summary of %d elements above %v and holds %d:\n%s", n.index, s.Count, s.Floor, found.Count, n.w.replicas(key))
 		} else if k.Row.Packed == nil && found.Bytes != s.Bytes {
 			n.w.fail("I23 counts", key, "node %d has a summary of %d bytes and holds %d:\n%s", n.index, s.Bytes, found.Bytes, n.w.replicas(key))
 		}
 	}
+}
+
+// trusted reports whether an operation would use a summary's count. After the time has gone back, it may count again.
+func trusted(s object.Summary, now object.HLC) bool {
+	k := object.KeyState{Row: object.KeyRow{Tombstone: s.Floor, HasElements: true, Summaries: []object.Summary{s}}}
+	k.Look(now)
+	return !k.Uncounted()
 }
 
 // checkCounts checks that a step reports every change that its batch makes to the presence and the size of a key, since the node's totals are

@@ -55,7 +55,7 @@
 //	labels     an operator changes racks and datacenters
 //	sick       nodes announce a full disk, a slow disk or a starved processor
 //	streaks    calm sequences of transactions over several slots, which use multi-steps and end in an ambush
-//	duels, lazy, power, disks, tier, recovery   see their sections
+//	duels, lazy, power, disks, tier, clocks, recovery   see their sections
 //	staged     one recipe changes the ring whenever the ring is at rest: laggard, outdate, halfway, shrink, strand or linger
 //	bury, handback, rollback   the recipes of these names
 //	participants   a round purges while members that take no part in it are down, or keep hints
@@ -138,6 +138,14 @@
 // accept only the batches that may use the reserve. Peers learn of that late. Half of the crashes damage the node's registers.
 //
 // With the feature tier, some or all reads of keys and elements fail for a while, on one node or on all.
+//
+// # Wrong clocks
+//
+// With the feature clocks, the nodes steer their clocks and poll each other through package timekeeper. The wall clocks of one node, a minority or
+// all nodes step by seconds to days, in both directions, also during a crash. Some runs begin in a high era. In others, nodes first run ahead
+// with the clock of release 0.5, and are then upgraded. Healing only makes the wall clocks right.
+//
+// Without the feature no clock is ever corrected, so skew lasts, and healing moves all wall clocks on to the fastest node.
 //
 // # Rings that change
 //
@@ -248,6 +256,8 @@
 //	I61 filter      at the end a filter has each acknowledged item that is later than every DEL and expiry, and only added items
 //	I62 overwrite   a SET whose primary had stopped gets no error, whatever others write to its key, if nothing else has failed
 //	I63 detached    a key has a string row exactly if its key row says so, and both have the same value
+//	I70 time        soon after the wall clocks are right, all members have the right time in one era, and take clients
+//	I71 minority    a minority's wrong clocks or stores take no other node further ahead than the accepted drift
 //
 // The reasoning of each check is with its code. Not simulated are new lineages after a majority of voters is lost, FLUSHALL, lost or corrupt
 // disks, restores, operations that are split by slot, the joint operations of a standalone node, and the

@@ -1,6 +1,10 @@
 package sim
 
-import "github.com/rondokv/rondo/engine/object"
+import (
+	"slices"
+
+	"github.com/rondokv/rondo/engine/object"
+)
 
 // checkExpired is I14: what a SETEX or an EXPIRE gave an end does not show after it, unless somebody may have moved the end. The
 // read's own time decides, which is never behind what it saw. And by real time, I4: what one read at QUORUM has shown to be
@@ -12,9 +16,9 @@ func (w *world) checkExpired(rec *record, i int) {
 	}
 	saw := &res.saw
 	if b := &rec.before[i]; b.need >= w.majority(c.key) && w.plan.flush == 0 {
-		if at, ok := w.keys[c.key].passed[saw.expiry]; ok && at < rec.invoked {
+		if at, ok := w.keys[c.key].passed[expiryInEra{saw.expiry, res.stamp.HLC.Era()}]; ok && at < rec.invoked {
 			w.totals.Checks[checkExpiry]++
-			if what := saw.until(object.Stamp{HLC: object.LastOf(saw.expireAt)}); what != "" {
+			if what := saw.until(endOf(saw.expiry, saw.expireAt)); what != "" {
 				w.fail("I4 monotonic", c.key, "%s shows, which had expired at %d ms: %v", what, at/millisecond, rec)
 			}
 		}
@@ -23,7 +27,7 @@ func (w *world) checkExpired(rec *record, i int) {
 	if l := w.lapsed(rec, i); l.by != nil {
 		w.totals.Checks[checkExpiry]++
 		if what := saw.until(l.up); what != "" {
-			w.fail("I14 expiry", c.key, "%s shows at %d, which had ended with %v: %v", what, res.stamp.HLC.Millis(), l.by, rec)
+			w.fail("I14 expiry", c.key, "%s shows at %d, which had ended with %v: %v", what, res.stamp.HLC.UnixMilli(), l.by, rec)
 		}
 	}
 }
@@ -44,9 +48,10 @@ func (s *seen) until(up object.Stamp) string {
 // lapse notes an expiry that an answer at QUORUM has shown to be past.
 func (k *keyHistory) lapse(rec *record, i int) {
 	res := &rec.results[i]
-	if s := &res.saw; s.expireAt != 0 && s.expireAt < res.stamp.HLC.Millis() {
-		if at, ok := k.passed[s.expiry]; !ok || rec.finished < at {
-			k.passed[s.expiry] = rec.finished
+	if s := &res.saw; s.expireAt != 0 && s.expireAt < res.stamp.HLC.UnixMilli() {
+		name := expiryInEra{s.expiry, res.stamp.HLC.Era()}
+		if at, ok := k.passed[name]; !ok || rec.finished < at {
+			k.passed[name] = rec.finished
 		}
 	}
 }
@@ -67,7 +72,7 @@ func (w *world) lapsed(rec *record, i int) (l lapsed) {
 	c, b := &rec.commands[i], &rec.before[i]
 	k := &w.keys[c.key]
 	l = lapsed{key: k, w: w}
-	now := rec.results[i].stamp.HLC.Millis()
+	now := rec.results[i].stamp.HLC.UnixMilli()
 	for j := len(k.ended) - 1; j >= max(0, len(k.ended)-recent); j-- {
 		x := k.ended[j]
 		at := x.rec.results[x.i].at
@@ -75,7 +80,7 @@ func (w *world) lapsed(rec *record, i int) (l lapsed) {
 		if at >= now || x.rec.finished >= rec.invoked || !overlap {
 			continue
 		}
-		up := object.MaxOf(x.rec.at(x.i), object.Stamp{HLC: object.LastOf(at)})
+		up := object.MaxOf(x.rec.at(x.i), endOf(x.rec.at(x.i), at))
 		if l.up.Before(up) && !w.moved(x, at) {
 			l.up, l.by = up, x.rec
 		}
@@ -97,7 +102,7 @@ func (w *world) moved(x touch, at int64) bool {
 			if !mine.Before(s) {
 				continue
 			}
-			early, knew := s.HLC.Millis() <= at, x.rec.finished < y.rec.invoked && y.rec.before[y.i].need >= w.majority(key)
+			early, knew := s.HLC.UnixMilli() <= at, x.rec.finished < y.rec.invoked && y.rec.before[y.i].need >= w.majority(key)
 			if v := y.command().verb; v.clears() && !early {
 				continue
 			} else if !knew || early && (v.clears() || v == verbExpire || v == verbPersist || y.command().endsExpiry() || !y.sawSome()) {
@@ -161,12 +166,5 @@ func (l *lapsed) seen(t touch) bool {
 
 // mayLapse reports whether some expiry may have ended an increment.
 func (w *world) mayLapse(t touch, res *result) bool {
-	for _, x := range w.keys[t.command().key].touched {
-		for _, at := range x.rec.ends[x.i] {
-			if x.rec.outcome != refused && at < res.stamp.HLC.Millis() && t.rec.at(t.i).HLC.Millis() <= at {
-				return true
-			}
-		}
-	}
-	return false
+	return slices.ContainsFunc(w.keys[t.command().key].touched, func(x touch) bool { return w.eras.mayHaveEnded(x, t, res.stamp.HLC) })
 }

@@ -148,6 +148,7 @@ func (w *world) awaitStorm() {
 	sickNodes{w, p.rng("sick nodes")}.schedule()
 	w.disks.start()
 	w.tier.start()
+	w.clocks.start()
 	w.audits.schedule()
 	w.scheduleRevivals()
 	w.scheduleOrders()
@@ -222,7 +223,9 @@ func (w *world) inflict(f fault, a, b *node, mask uint64, lasts Time, r rng) {
 		if w.plan.skew == 2*w.plan.maxDrift {
 			step = 2 * w.plan.maxDrift
 		}
-		a.offset += Time(r.Int64N(int64(2*step))) - step
+		if w.clocks.takeStep() {
+			a.offset += Time(r.Int64N(int64(2*step))) - step
+		}
 	case faultSuspect:
 		if w.plan.handovers {
 			w.hold(b, lasts, r)

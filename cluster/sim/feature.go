@@ -38,6 +38,7 @@ const (
 	featureRollBack
 	featureParticipants
 	featureStreaks
+	featureClocks
 	featureCount
 )
 
@@ -75,6 +76,7 @@ var features = [featureCount]struct {
 	featurePower:  {name: "power", share: 0.07, mildest: ProfileChaos, implies: 1<<featureLazy | 1<<featureSpans},
 	featureDisks:  {name: "disks", share: 0.15, mildest: ProfileChaos, fault: 1 << faultDisks},
 	featureTier:   {name: "tier", share: 0.2, mildest: ProfileChaos, fault: 1 << faultTier},
+	featureClocks: {name: "clocks", share: 0.2, mildest: ProfileChaos, fault: 1 << faultClockStep},
 
 	featureStreaks: {name: "streaks", share: 0.08, mildest: ProfileChaos, fault: 1 << faultDuel, implies: 1 << featureSpans},
 
@@ -113,7 +115,7 @@ func (s featureSet) String() string {
 // forced returns the features that the config turns on.
 func (c Config) forced() featureSet {
 	return featureSet(b2u(c.Spans)<<featureSpans | b2u(c.Mixed)<<featureMixed | b2u(c.Recovery)<<featureRecovery |
-		b2u(c.Power)<<featurePower | b2u(c.Disks)<<featureDisks | b2u(c.Tier)<<featureTier)
+		b2u(c.Power)<<featurePower | b2u(c.Disks)<<featureDisks | b2u(c.Tier)<<featureTier | b2u(c.Clocks)<<featureClocks)
 }
 
 // drawFeatures draws the profile and the features. A feature that the config forces can make the drawn profile harsher.

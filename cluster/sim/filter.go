@@ -89,7 +89,7 @@ func (o *filterOp) eval(of *op, in *object.Input, k *object.KeyState, m *object.
 		w.filter = append(w.filter, filterClear{of.rec, in.Stamp.HLC})
 	default:
 		m.Expire(0, in.Now()+c.n)
-		w.filter = append(w.filter, filterClear{of.rec, object.LastOf(in.Now() + c.n)})
+		w.filter = append(w.filter, filterClear{of.rec, endOf(in.Stamp, in.Now()+c.n).HLC})
 	}
 	if errors.Is(err, bloom.ErrLacking) {
 		access.Extend()
@@ -119,6 +119,9 @@ func (l filterLog) answered(w *world, rec *record) {
 	for _, c := range l {
 		if c.rec.outcome != refused {
 			cleared = max(cleared, c.upTo)
+			if at := c.upTo.UnixMilli(); c.isExpiry() {
+				cleared = max(cleared, w.eras.carried[at].At(at+1)-1)
+			}
 		}
 	}
 	key, members := rec.commands[0].key, rec.results[0].members

@@ -35,14 +35,10 @@ func (w *world) heal() {
 	sickNodes{w: w}.cure()
 	w.trace.line(w.now, -1, onPhase, [3]uint64{uint64(healing), 0, 0}, nil)
 	w.final = &finale{w: w, r: w.plan.rng("finale"), since: w.now}
-	// A clock that was ahead stays so: it must not issue a stamp twice. So the right time catches up with all of them.
-	for _, n := range w.nodes {
-		n.steady()
-		reached := n.ceiling.Millis()
-		if n.up {
-			reached = max(reached, n.clock.Read().Millis())
-		}
-		w.ahead = max(w.ahead, Time(reached-wallStart)*millisecond-w.now)
+	if w.clocks != nil {
+		w.clocks.end()
+	} else {
+		w.catchUp()
 	}
 	for _, n := range w.nodes {
 		clear(n.until)
@@ -64,6 +60,9 @@ func (w *world) heal() {
 
 // quiet returns what is still under way; "" for nothing.
 func (w *world) quiet() string {
+	if !w.clocks.corrected() {
+		return "the time is wrong"
+	}
 	if n := w.flying(); n > 0 {
 		return fmt.Sprintf("%d messages under way", n)
 	}

@@ -80,7 +80,7 @@ const lifeError = 100 * millisecond
 // are killed. A write with an unknown outcome may take effect at any time.
 func (w *world) checkLife(rec *record, i int) {
 	saw := &rec.results[i].saw
-	if w.outage || w.phase != chaos || saw.expireAt == 0 {
+	if w.outage || w.clocks.mayUseWrongTime() || w.phase != chaos || saw.expireAt == 0 {
 		return
 	}
 	x, ok := w.expiryOf(rec, i)
@@ -90,7 +90,7 @@ func (w *world) checkLife(rec *record, i int) {
 	w.totals.Checks[checkLife]++
 	asked := Time(x.command().n) * millisecond
 	off := w.fastest - w.slowest + w.now*Time(w.plan.rate)/1e6
-	passed := saw.expireAt < rec.results[i].stamp.HLC.Millis()
+	passed := saw.expireAt < rec.results[i].stamp.HLC.UnixMilli()
 	if early := x.rec.invoked + asked - rec.finished; passed && early > off+max(lifeError, rec.lead+keptSlack) {
 		w.fail("I22 life", x.command().key, "it had ended %d ms early, by %v, for %v", early/millisecond, x.rec, rec)
 	}

@@ -46,6 +46,7 @@ type node struct {
 	up          bool
 	life        uint32
 	clock       *hlc.Clock
+	poller      *poller
 	receipts    *receipt.Log
 	trail       *trail.Trail
 	lives       map[*node]uint32 // of each peer, as the handshakes of this life have said
@@ -79,6 +80,9 @@ type wallClock struct {
 	rate   Time // parts per million that both are fast
 	origin Time // of the monotonic clock, so that nobody confuses two nodes' deadlines
 	since  Time // when it read origin
+
+	wrongBy  Time // the error that clockFaults adds to offset
+	oldClock bool // the node has the clock of release 0.5
 }
 
 // steady makes the clocks right from now on; the monotonic one goes on from where it is.
@@ -113,7 +117,7 @@ func (n *node) time() Time {
 func (n *node) virtual(t Time) Time { return n.since + (t-n.origin)*1e6/(1e6+n.rate) + 1 }
 
 func (n *node) wall() time.Time {
-	t := n.w.now + n.w.notes(n.w.now*n.rate/1e6+n.offset) + n.w.ahead
+	t := n.w.now + n.w.notes(n.w.now*n.rate/1e6+n.offset) + n.wrongBy + n.w.ahead
 	return time.UnixMilli(wallStart + int64(t/millisecond)).Add(time.Duration(t % millisecond))
 }
 
@@ -127,8 +131,9 @@ func (n *node) start() {
 	n.clock = hlc.New(hlc.Options{
 		Now: n.wall, Monotonic: func() time.Duration { return time.Duration(n.time()) },
 		Ceiling: n.ceiling, Raise: n.raise, MaxDrift: time.Duration(w.plan.maxDrift),
-		Uptime: n.uptime, Moving: n.kept, KeepMoving: n.keepMoving,
+		Uptime: n.uptime, Moving: n.kept, KeepMoving: n.keepMoving, Steering: w.clocks.steering(n),
 	})
+	n.poller = w.clocks.startPoller(n)
 	w.begins(n)
 	n.makeRoom()
 	n.countHints()

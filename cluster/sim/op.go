@@ -175,7 +175,7 @@ func (o *op) runOne(in *object.Input, v *object.View, m *object.Mutation, at, i 
 
 // run is the command's own meaning; i is the place of its key. k is looked at by commands that are not blind only.
 func (o *op) run(i int, c *command, res *result, k *object.KeyState, m *object.Mutation) {
-	now := res.stamp.HLC.Millis()
+	now := res.stamp.HLC.UnixMilli()
 	switch c.verb {
 	case verbSet:
 		m.Set(i, o.value(c), 0)

@@ -84,7 +84,7 @@ func (w *world) brink(r rng) {
 			return
 		}
 		last := k[len(k)-1]
-		left := Time(last.rec.results[last.i].at-fast.clock.Read().Millis()) * millisecond
+		left := Time(last.rec.results[last.i].at-fast.clock.Read().UnixMilli()) * millisecond
 		trip := 2 * (w.plan.netMin + w.plan.netMean)
 		for i := range Time(6) {
 			w.after(max(0, left-trip+i*trip/4), nil, func() { w.call(fast, key, r, both, reread, verbGet) })

@@ -156,6 +156,9 @@ func (w *world) bounce(n *node, keep int) {
 			return
 		}
 		ahead := Time(n.clock.Read().Millis()-n.wall().UnixMilli()) * millisecond
+		if w.clocks != nil {
+			ahead = Time(n.clock.Read().Millis()-n.clock.Physical().Millis()) * millisecond
+		}
 		for _, other := range w.nodes {
 			other.offset += max(0, ahead)
 			if other != n && other.up {

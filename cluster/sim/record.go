@@ -97,7 +97,7 @@ func (r *record) String() string {
 					text += fmt.Sprintf(" list %x took %x", res.list, res.gone)
 				}
 				if res.saw.expireAt != 0 {
-					text += fmt.Sprintf(" at %d", res.stamp.HLC.Millis())
+					text += fmt.Sprintf(" at %d", res.stamp.HLC.UnixMilli())
 				}
 			}
 			if r.results[i].applied {
@@ -140,7 +140,7 @@ type keyHistory struct {
 	replaced  map[uint64]overwritten  // by token: when somebody who had seen it and wrote over it was first acknowledged at QUORUM or above
 	settled   []settled               // writes of the value that were acknowledged at QUORUM or above, in that order
 	ended     []touch                 // SETEX and EXPIRE that were acknowledged so, in that order
-	passed    map[object.Stamp]Time   // by stamp of an expiry: when it was first shown at QUORUM to have passed
+	passed    map[expiryInEra]Time    // when an expiry was first shown at QUORUM to have passed
 	touched   []touch                 // every command on it, in the order of invocation
 	forgotten floor                   // what was removed after deletion rounds
 	removals  map[string]object.Stamp // of it the elements, by their subs
@@ -160,7 +160,7 @@ func (h *history) start(w *world) {
 	h.keys = make([]keyHistory, len(w.plan.keys))
 	for i := range h.keys {
 		n := w.ring.Replicas()
-		h.keys[i] = keyHistory{replicas: n, floors: make([]pair, n+1), replaced: map[uint64]overwritten{}, passed: map[object.Stamp]Time{}}
+		h.keys[i] = keyHistory{replicas: n, floors: make([]pair, n+1), replaced: map[uint64]overwritten{}, passed: map[expiryInEra]Time{}}
 	}
 }
 
@@ -212,6 +212,7 @@ func (h *history) byToken(token uint64) (touch, bool) {
 // evaluated notes an evaluation: where an operation runs, it tells.
 func (w *world) evaluated(o *op, stamp object.Stamp) {
 	rec := o.rec
+	w.eras.evaluated(stamp.HLC)
 	changed := false
 	for i := range o.results {
 		res := &o.results[i]

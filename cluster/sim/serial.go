@@ -14,14 +14,18 @@ import (
 // answered before it began. That holds under every fault, and for reads at QUORUM too. So no transaction of a group shows in part.
 //
 // An operation of unknown outcome may take effect at any later time, as one of its evaluations, or never. An operation judges expiries by
-// its own stamp, and a key that one has seen expire stays expired. The search is that of checkLinear.
+// its own stamp, and a key that one has seen expire stays expired in that era. The search is that of checkLinear.
 //
 // There is one exception, in groups of several slots: see overtaken.
 func (w *world) checkGroupOrder(g *group) {
 	s := serial{plan: w.plan, group: g, tried: map[[2]uint64]bool{}}
 	for _, rec := range w.records {
 		switch {
-		case w.plan.groupOf(rec.commands[0].key) != g || rec.commands[0].verb == verbSweep || rec.outcome == refused:
+		case w.plan.groupOf(rec.commands[0].key) != g || rec.outcome == refused:
+		case rec.commands[0].verb == verbSweep:
+			if w.clocks != nil && len(rec.tries) > 0 { // only a time that goes back shows whether a key was swept
+				s.unknown = append(s.unknown, rec)
+			}
 		case rec.outcome == succeeded:
 			s.known = append(s.known, rec)
 		case len(rec.tries) > 0:
@@ -57,7 +61,9 @@ const maxGroup = 4
 type cell struct {
 	model
 	expireAt int64
-	written  object.Stamp // a write with an earlier stamp cannot come next: replicas would discard it
+	// hiddenBefore is the first era in which no read has found the key expired. If the time goes back before a write, the key shows again.
+	hiddenBefore object.Era
+	written      object.Stamp // a write with an earlier stamp cannot come next: replicas would discard it
 }
 
 type cells [maxGroup]cell
@@ -159,14 +165,26 @@ func (s *serial) try(state cells, rec *record, results []result, first int, set 
 
 // apply runs a command as Redis would. It returns false if the command has seen something else.
 func (k *cell) apply(p *plan, c *command, res *result) bool {
+	if c.verb == verbSweep {
+		expired := k.expireAt != 0 && k.expireAt == res.saw.expireAt && k.expireAt < res.stamp.HLC.UnixMilli()
+		*k = cell{written: k.written}
+		return expired
+	}
 	if res.applied {
 		if !k.written.Before(res.stamp) {
 			return false
 		}
 		k.written = res.stamp
 	}
-	if k.expireAt != 0 && k.expireAt < res.stamp.HLC.Millis() {
+	if now := res.stamp.HLC; k.expireAt != 0 && (k.expireAt < now.UnixMilli() || now.Era() < k.hiddenBefore) {
+		if !res.applied {
+			k.hiddenBefore = max(k.hiddenBefore, now.Era()+1)
+			return new(cell).apply(p, c, res)
+		}
 		k.model, k.expireAt = model{}, 0
+	}
+	if res.applied {
+		k.hiddenBefore = 0
 	}
 	existed := k.exists
 	l := linear{class: p.keys[c.key].class, padded: p.padded}
@@ -187,7 +205,7 @@ func (c *cells) hash() (sum uint64) {
 	for i := range c {
 		k := &c[i]
 		b := binary.BigEndian.AppendUint64(append(make([]byte, 0, 128), k.text[max(0, len(k.text)-64):]...), sum)
-		for _, x := range append(k.fields[:], uint64(k.number), uint64(k.expireAt), uint64(len(k.text)), b2u(k.exists)) {
+		for _, x := range append(k.fields[:], uint64(k.number), uint64(k.expireAt), uint64(k.hiddenBefore), uint64(len(k.text)), b2u(k.exists)) {
 			b = binary.BigEndian.AppendUint64(b, x)
 		}
 		sum = hashOf(b, k.written, 0)

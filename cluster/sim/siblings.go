@@ -2,6 +2,7 @@ package sim
 
 import (
 	"bytes"
+	"slices"
 
 	"github.com/rondokv/rondo/engine/object"
 )
@@ -22,7 +23,7 @@ func (o *op) runSiblings(i int, c *command, res *result, k *object.KeyState, m *
 		}
 	}
 	if c.n != 0 {
-		res.at = res.stamp.HLC.Millis() + c.n
+		res.at = res.stamp.HLC.UnixMilli() + c.n
 	}
 	switch {
 	case c.verb == verbDrop && c.hasContext:
@@ -97,7 +98,7 @@ func (w *world) checkSiblings(rec *record, i int) {
 	}
 	for _, t := range k.touched {
 		if token := t.command().token; t.command().verb.puts() && t.rec != rec && w.mustShow(t, rec, b) && !shows[token] && !superseded[token] &&
-			flushed.Before(t.rec.at(t.i)) && !mayHaveExpired(k, t, rec.results[i].stamp.HLC) {
+			flushed.Before(t.rec.at(t.i)) && !w.eras.mayHaveExpired(k, t, rec.results[i].stamp.HLC) {
 			w.fail("I6 siblings", c.key, "%x does not show, and nobody superseded it: %v", token, rec)
 		}
 	}
@@ -120,7 +121,7 @@ func (w *world) checkSuperseded(rec *record, i int, value touch) {
 }
 
 // mayHaveExpired reports whether the key was given an expiry that covers a value, and that has passed at now or for any command on the key.
-func mayHaveExpired(k *keyHistory, value touch, now object.HLC) bool {
+func (l *eraLog) mayHaveExpired(k *keyHistory, value touch, now object.HLC) bool {
 	for _, t := range k.touched {
 		for _, s := range t.rec.evaluations {
 			now = max(now, s.Tick(len(t.rec.commands)).HLC)
@@ -129,15 +130,7 @@ func mayHaveExpired(k *keyHistory, value touch, now object.HLC) bool {
 			now = max(now, t.rec.results[t.i].stamp.HLC)
 		}
 	}
-	written := value.rec.at(value.i).HLC.Millis()
-	for _, t := range k.touched {
-		for _, at := range t.rec.ends[t.i] {
-			if t.rec.outcome != refused && written <= at && at < now.Millis() {
-				return true
-			}
-		}
-	}
-	return false
+	return slices.ContainsFunc(k.touched, func(x touch) bool { return l.mayHaveEnded(x, value, now) })
 }
 
 // mustShow reports whether what a command wrote must be in what rec sees.

@@ -170,6 +170,7 @@ func (s *spy) lookAtKey(w *world, key int, element byte, k *object.KeyRow) {
 	if !k.Expiry.Stamp.IsZero() {
 		s.is(w, thing{key: key, element: element, field: 'E', stamp: k.Expiry.Stamp}, uint64(k.Expiry.At))
 		s.stamp(w, k.Expiry.Stamp)
+		w.eras.stored(&k.Expiry)
 	}
 	s.stamp(w, k.Tombstone)
 	for _, t := range k.Totals {

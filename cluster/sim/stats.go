@@ -82,6 +82,8 @@ const (
 	relabellings
 	mixedSpans
 	auditsBegun
+	erasEntered
+	leadsChecked
 	effects
 )
 

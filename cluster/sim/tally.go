@@ -105,7 +105,7 @@ func (o *op) runTally(i int, c *command, res *result, k *object.KeyState, m *obj
 		m.AddToElement(i, sub, c.n)
 	case sub[0] == object.SubZSetMember: // which cannot expire
 	case c.verb == verbHExpire && alive:
-		res.until = res.stamp.HLC.Millis() + c.n
+		res.until = res.stamp.HLC.UnixMilli() + c.n
 		m.ExpireElement(i, sub, res.until)
 	case c.verb == verbHPersist && k.ElementExpiry(sub) != 0:
 		m.ExpireElement(i, sub, 0)
@@ -145,7 +145,7 @@ type fieldTally struct {
 func (w *world) tallyOf(rec *record, i int, field byte) (t fieldTally) {
 	key, b := rec.commands[i].key, &rec.before[i]
 	k := &w.keys[key]
-	now := rec.results[i].stamp.HLC.Millis()
+	now := rec.results[i].stamp.HLC
 	var reset, expiry object.Stamp // the greatest that may be
 	for _, x := range k.touched {
 		if c := x.command(); x.rec.outcome == refused || x.rec == rec || c.field != field && c.verb != verbFlush {
@@ -182,8 +182,8 @@ func (w *world) tallyOf(rec *record, i int, field byte) (t fieldTally) {
 			}
 		case verbHExpire:
 			// Who finds a field dead that has an end to come takes that away: this needs a reset.
-			if heard && reset.IsZero() && x.rec.at(x.i) == expiry && x.rec.results[x.i].until < now {
-				t.ended = object.MaxOf(t.ended, object.Stamp{HLC: object.LastOf(x.rec.results[x.i].until)})
+			if heard && reset.IsZero() && x.rec.at(x.i) == expiry && x.rec.results[x.i].until < now.UnixMilli() {
+				t.ended = object.MaxOf(t.ended, endOf(expiry, x.rec.results[x.i].until))
 			}
 		}
 	}
@@ -191,17 +191,7 @@ func (w *world) tallyOf(rec *record, i int, field byte) (t fieldTally) {
 }
 
 // fieldMayLapse reports whether some expiry of its field may have ended an increment by now.
-func (w *world) fieldMayLapse(t touch, now int64) bool {
+func (w *world) fieldMayLapse(t touch, now object.HLC) bool {
 	c := t.command()
-	for _, x := range w.keys[c.key].touched {
-		if x.command().field != c.field || x.rec.outcome == refused {
-			continue
-		}
-		for _, at := range x.rec.ends[x.i] {
-			if at < now && t.rec.at(t.i).HLC.Millis() <= at {
-				return true
-			}
-		}
-	}
-	return false
+	return slices.ContainsFunc(w.keys[c.key].touched, func(x touch) bool { return x.command().field == c.field && w.eras.mayHaveEnded(x, t, now) })
 }

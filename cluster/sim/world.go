@@ -23,8 +23,9 @@ const (
 
 // world is one run.
 type world struct {
-	disks *diskFaults // nil unless the plan has them
-	tier  *tierFaults // likewise
+	disks  *diskFaults  // nil unless the plan has them
+	tier   *tierFaults  // likewise
+	clocks *clockFaults // likewise
 
 	plan   *plan
 	ring   *ring.Ring // of the newest document
@@ -66,6 +67,7 @@ type world struct {
 
 	clockErrors
 	history
+	eras     eraLog
 	burial   burial
 	audits   audits
 	journals journals
@@ -135,6 +137,7 @@ func (w *world) start() {
 	for i := range everybody {
 		w.nodes = append(w.nodes, newNode(w, i, everybody[i]))
 	}
+	w.clocks = newClockFaults(w)
 	for _, n := range w.nodes[:len(p.members)] {
 		n.saved.doc = w.doc
 		n.appear()
