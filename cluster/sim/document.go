@@ -94,28 +94,8 @@ func (o *documentOp) eval(of *op, k *object.KeyState, m *object.Mutation) {
 		w.fail("I60 document", c.key, "%v: %v", err, of.rec)
 	}
 	if len(m.Changes) > 0 {
-		if e.value != nil && to.Layout.Packs() {
-			e.packed = res.stamp
-		}
-		if e.value == nil && !slices.ContainsFunc(m.Changes, writesMember) {
-			e.parents = parentStamps(k, e.path)
-		}
 		w.edits = append(w.edits, e)
 	}
-}
-
-func writesMember(c object.Change) bool { return c.SetElement && len(c.Sub) > 1 }
-
-// parentStamps returns, for the root and each further object above a path, the latest write at or above the object that the view has.
-func parentStamps(k *object.KeyState, path string) (stamps []object.Stamp) {
-	sub, latest := []byte{object.SubJSONMember}, k.Clear
-	for _, name := range []byte(path) {
-		if i, ok := k.FindElement(sub); ok && k.Shows(&k.Elements[i].Row) {
-			latest = object.MaxOf(latest, k.Elements[i].Row.Stamp)
-		}
-		stamps, sub = append(stamps, latest), append(sub, 1, name)
-	}
-	return stamps
 }
 
 // nested returns a number within so many levels of objects.
@@ -162,9 +142,6 @@ type edit struct {
 	at    object.HLC
 	path  string
 	value *jsonvalue.Value // nil for a deletion
-
-	packed  object.Stamp   // of a packed save
-	parents []object.Stamp // of a deletion without a marker: see parentStamps
 }
 
 func (e *edit) applyTo(root *jsonvalue.Value) bool {
@@ -199,7 +176,7 @@ func (l editLog) answered(w *world, rec *record) {
 		}
 		*w.totals.ofCheck(checkDocument)++
 		for _, path := range paths {
-			if older := &l[shown[path]]; strings.HasPrefix(path, e.path) && older.at < e.at && !l.missedBase(older, path) {
+			if older := &l[shown[path]]; strings.HasPrefix(path, e.path) && older.at < e.at {
 				w.fail("I60 document", key, "member %q of #%d has outlived %v", path, older.rec.id, e.rec)
 			}
 		}
@@ -212,21 +189,6 @@ func (l editLog) answered(w *world, rec *record) {
 			}
 		}
 	}
-}
-
-// missedBase is the exception in docs/conflicts.md: a deletion without a marker loses against a packed save that it has not seen. The
-// member then stays, with the edits of the saving side.
-func (l editLog) missedBase(older *edit, path string) bool {
-	for _, e := range l {
-		unseen := func(save edit) bool {
-			above := len(save.path) < len(e.parents) && strings.HasPrefix(e.path, save.path)
-			return above && save.at <= older.at && e.parents[len(save.path)].Before(save.packed)
-		}
-		if e.at > older.at && strings.HasPrefix(path, e.path) && slices.ContainsFunc(l, unseen) {
-			return true
-		}
-	}
-	return false
 }
 
 // mayOverwrite reports whether another edit at or above a path may have come after edit i.

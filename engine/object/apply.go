@@ -14,6 +14,8 @@ func (k *KeyState) Apply(c *Change, s Stamp) {
 	switch {
 	case c.EndExpiry:
 		k.endElementExpiry(c.Sub)
+	case c.retire:
+		k.retireElement(c.Sub)
 	case len(c.Sub) > 0:
 		k.applyElement(c, s)
 	case k.changesSiblings(c):

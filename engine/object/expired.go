@@ -24,8 +24,21 @@ func (e *ElementRow) ExpiryTombstone(clear Stamp, now HLC) (ElementRow, bool) {
 	if e.Key == nil || !e.Key.expiredAt(now) || !clear.Before(e.Key.Expiry.Stamp) {
 		return ElementRow{}, false
 	}
-	at := e.Key.Expiry.Clear()
-	return ElementRow{Stamp: at, Replaced: at.Below(), Tombstone: true}, true
+	return tombstoneAt(e.Key.Expiry.Clear()), true
+}
+
+// tombstoneAt returns a tombstone that is a function of its stamp.
+func tombstoneAt(at Stamp) ElementRow {
+	return ElementRow{Stamp: at, Replaced: at.Below(), Tombstone: true}
+}
+
+// retireElement deletes an element as if it had expired in the millisecond of its write.
+func (k *KeyState) retireElement(sub []byte) {
+	if i, ok := k.FindElement(sub); ok {
+		written := k.Elements[i].Row.Stamp.HLC
+		tombstone := tombstoneAt(written.Era().lastStamp(written.UnixMilli()))
+		_, _ = k.MergeElement(sub, &tombstone) // it cannot fail: see endElementExpiry
+	}
 }
 
 // endElementExpiry replaces the expiry of an element with its tombstone, if it has passed.

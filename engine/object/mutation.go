@@ -24,6 +24,7 @@ type Change struct {
 	DropElement  bool
 	KeepTTL      bool // SetElement: the element's expiry stays
 	EndExpiry    bool // an expiry of the element that has passed becomes a tombstone
+	retire       bool // qualifies DropElement: see Mutation.RetireElement
 	PutSibling   bool
 	DropSiblings bool
 	HasContext   bool // see Context
@@ -175,6 +176,12 @@ func (m *Mutation) ExpireElement(key int, sub []byte, at int64) {
 // EndElementExpiry adds the replacement of a field's expiry that has passed with a tombstone: see ElementRow.ExpiryTombstone.
 func (m *Mutation) EndElementExpiry(key int, sub []byte) {
 	m.Changes = append(m.Changes, Change{Key: key, Sub: sub, EndExpiry: true})
+}
+
+// RetireElement deletes only the version of an element that the view has, so every write that the operation has not seen survives.
+// REQUIRES: the purge watermark has passed that version.
+func (m *Mutation) RetireElement(key int, sub []byte) {
+	m.Changes = append(m.Changes, Change{Key: key, Sub: sub, DropElement: true, retire: true})
 }
 
 // AddToElement adds an increment of one field of a hash.

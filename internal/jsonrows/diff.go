@@ -4,16 +4,20 @@ import (
 	"bytes"
 	"slices"
 
+	"github.com/rondokv/rondo/engine/object"
 	"github.com/rondokv/rondo/internal/jsonvalue"
 )
 
 // diff compares an edited document with its rows.
 type diff struct {
 	doc     *document
+	key     *object.KeyState
+	alone   bool // see Target
 	out     encoder
-	vacated []Row  // to be deleted, unless a new row has the same sub
-	freed   int    // how much of out.size does not enlarge the document
-	text    []byte // a buffer
+	spare   [][]byte // the subs of markers that hide nothing any more
+	vacated []Row    // to be deleted, unless a new row has the same sub
+	freed   int      // how much of out.size does not enlarge the document
+	text    []byte   // a buffer
 }
 
 // update turns a loaded member into v.
@@ -52,6 +56,7 @@ func (d *diff) updateObject(p place, self member, w *want, v *jsonvalue.Value) {
 		return
 	}
 	next, index, unselected := 0, jsonvalue.IndexOf(v), &want{mode: Search}
+	sweeps := false
 	for _, m := range old {
 		switch {
 		case next < len(v.Members) && v.Members[next].Name == string(m.name):
@@ -59,9 +64,13 @@ func (d *diff) updateObject(p place, self member, w *want, v *jsonvalue.Value) {
 			next++
 		case index.Find(string(m.name)) < 0:
 			d.remove(&o, m)
+			sweeps = sweeps || sweepsAfter(d.key, m)
 		default:
 			d.doc.needRowsOf(p.child(m.name), m)
 		}
+	}
+	if sweeps {
+		d.spare = append(d.spare, o.spareMarkers(d.key)...)
 	}
 	for ; next < len(v.Members); next++ {
 		m := member{name: []byte(v.Members[next].Name), position: position{d.out.now, uint64(next)}}
@@ -102,16 +111,14 @@ func (d *diff) updateArray(p place, self member, w *want, v *jsonvalue.Value) {
 	}
 }
 
-// remove deletes a member. A tombstone cannot hide an entry of the base, because it is purged.
+// remove deletes a member. A tombstone cannot hide an entry of a base, because it is purged.
 func (d *diff) remove(parent *storedObject, m member) {
-	e, known := parent.findEntry(m.name)
-	if parent.at.names == 0 && !d.doc.hasRootRow() && d.out.Packs() {
-		known = false // the row may be on its way
-	}
+	lacksRoot := parent.at.names == 0 && !d.doc.hasRootRow() && d.out.Packs() // the row may be on its way
+	needsMarker := !d.alone || lacksRoot || parent.baseMayHave(m.name)
 	p := parent.at.child(m.name)
 	d.doc.needRowsOf(p, m)
 	d.vacate(p)
-	if len(e.text) > 0 || !known {
+	if needsMarker {
 		size := d.out.size
 		d.out.addMember(p, m, []byte{bodyMarker})
 		d.freed += d.out.size - size

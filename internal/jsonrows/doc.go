@@ -9,7 +9,7 @@
 //	value   = added | index | written - added | [length | name] | body
 //	body    = compact JSON
 //	        =                                              an object with an empty base
-//	        = 1                                            a marker: the member of the parent's base is deleted
+//	        = 1                                            a marker: the member is deleted, also from the parent's base
 //	        = 2 | id u64 | entries | buckets | entry ...   the head of an object; it has the entries if it has no buckets
 //	        = 3 | id u64 | items of a chunk | extent       the head of an array
 //	entry   = index | length | name | length | compact JSON

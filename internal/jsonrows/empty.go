@@ -27,7 +27,7 @@ func (s *Selection) StoreOrDelete(m *object.Mutation, to Target, root *jsonvalue
 }
 
 // loadedAllMembers reports whether the root object has no members beside the loaded members, not even hidden or undelivered ones.
-// Then the remaining rows are one marker for each remaining entry of the base, so their number usually gives the answer.
+// Then each remaining entry of the base has a marker, so the number of rows often gives the answer.
 func (s *Selection) loadedAllMembers(k *object.KeyState) bool {
 	o := s.doc.object(rootPlace(), s.doc.root())
 	loaded, rows, entries := map[string]bool{}, k.Count(object.SubJSONMember)-1-o.buckets, o.baseLen()
@@ -40,13 +40,34 @@ func (s *Selection) loadedAllMembers(k *object.KeyState) bool {
 		}
 	}
 	counted := s.doc.hasRootRow() && s.root.mode&whole == 0
-	if !s.reads.needCount() || s.reads.lacking || counted && rows != entries {
+	if !s.reads.needCount() || s.reads.lacking || counted && rows < entries {
 		return false
 	}
-	if !s.onlyMarkers(k, &o, loaded) || !s.reads.needSubtree(o.at.sub) {
+	if s.keepsEntry(&o, loaded) || !s.onlyMarkers(k, &o, loaded) || !s.reads.needSubtree(o.at.sub) {
 		return false
 	}
 	return o.len() == len(loaded) && len(s.doc.rows.subtree(o.at.part(partBase))) == o.buckets
+}
+
+// keepsEntry reports whether one of the first members of a base is known to remain, except the members with some subs. That saves a
+// search through the markers of members that have come and gone.
+func (s *Selection) keepsEntry(o *storedObject, except map[string]bool) bool {
+	if o.buckets > 0 {
+		return false
+	}
+	for e := range o.base {
+		if e.index >= firstPage {
+			break
+		}
+		sub := o.at.child(e.name).sub
+		if except[string(sub)] || !s.reads.needRow(sub) {
+			continue
+		}
+		if _, remains := o.find(e.name); remains {
+			return true
+		}
+	}
+	return false
 }
 
 // onlyMarkers reports whether all members that have rows are deleted, except those with some subs. It looks at the last rows early,

@@ -88,6 +88,7 @@ func FuzzJSONLayouts(f *testing.F) {
 // checkOneReplica runs commands of up to three writes, with any selection that has their paths. Half of the inputs work around maxNames.
 func checkOneReplica(t *testing.T, c choices, sizes []int) {
 	r, base := newReplica(t), slices.Repeat([]string{"a"}, c.below(2)*(maxNames-2))
+	r.alone = slices.Max(sizes) == 0 // then no deletion leaves a marker
 	r.do("$=" + strings.Repeat(`{"a":`, len(base)) + "{}" + strings.Repeat("}", len(base)))
 	twin := r.get(nil, Deep)
 	for len(c) > 0 {

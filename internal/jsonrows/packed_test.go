@@ -7,6 +7,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/rondokv/rondo/engine/object"
 	"github.com/rondokv/rondo/internal/jsonvalue"
 )
 
@@ -131,7 +132,31 @@ func TestDeletionBesideSave(t *testing.T) {
 	b.do("$.saved")
 	b.do("$.added")
 	a.merge(b)
-	a.expect(`{"added":2}`)
+	a.expect(`{}`)
+}
+
+// Members come and go, while the other side of a split adds one of them again.
+func TestSpareMarkersAreSwept(t *testing.T) {
+	a := packed(t, 12, `{"saved":1,"kept":1}`) // with buckets
+	a.do("$.saved")
+	needed := len(Rows(&a.key))
+	comeAndGo := func(from, to int) {
+		for i := from; i < to; i++ {
+			a.do(fmt.Sprintf("$.m%d=1", i))
+			a.do(fmt.Sprintf("$.m%d", i))
+		}
+	}
+	comeAndGo(0, 100)
+	a.key.Forgotten = object.LastOf(a.clock.Millis())
+	*a.clock = a.key.Forgotten
+	b := a.fork()
+	b.do("$.m7=2")
+	comeAndGo(100, 300)
+	if got, want := len(Rows(&a.key)), needed+200; got != want {
+		t.Errorf("%d rows, want %d: the base, the marker of the saved member, and the markers above the watermark", got, want)
+	}
+	a.merge(b)
+	a.expect(`{"kept":1,"m7":2}`)
 }
 
 // A replica lacks one row of a save, and takes edits meanwhile.

@@ -15,6 +15,7 @@ type Target struct {
 	State  *object.KeyState
 	Now    object.HLC // of the command's stamp
 	Layout Layout
+	Alone  bool // as in object.Input
 }
 
 // changeSize is about how much memory the write of a row takes, beside the row.
@@ -30,7 +31,7 @@ func (s *Selection) Store(m *object.Mutation, to Target, root *jsonvalue.Value) 
 		return replaceRoot(m, to, root)
 	}
 	// A copied row can come from a faster clock than its stamp does.
-	d := diff{doc: &s.doc, out: encoder{Layout: to.Layout, now: max(to.Now, s.doc.latest+1)}}
+	d := diff{doc: &s.doc, key: to.State, alone: to.Alone, out: encoder{Layout: to.Layout, now: max(to.Now, s.doc.latest+1)}}
 	d.update(p, old, &s.root, root)
 	rows, err := d.finish()
 	switch err := cmp.Or(s.outcome(to.State, m), err); {
@@ -38,7 +39,7 @@ func (s *Selection) Store(m *object.Mutation, to Target, root *jsonvalue.Value) 
 		return err
 	case d.out.size > d.freed && storedSize(to.State)+d.out.size-d.freed > maxBytes:
 		return ErrSize
-	case !reserve(m, len(rows)+len(d.vacated)):
+	case !reserve(m, len(rows)+len(d.vacated)+len(d.spare)):
 		return ErrIncomplete
 	}
 	for _, row := range rows {
@@ -47,6 +48,11 @@ func (s *Selection) Store(m *object.Mutation, to Target, root *jsonvalue.Value) 
 	for _, row := range d.vacated {
 		if rows.get(row.Sub) == nil {
 			m.DropElement(to.Key, bytes.Clone(row.Sub))
+		}
+	}
+	for _, sub := range d.spare {
+		if rows.get(sub) == nil {
+			m.RetireElement(to.Key, sub)
 		}
 	}
 	return nil

@@ -42,7 +42,7 @@ func (d *jsonDocument) store(in *object.Input, m *object.Mutation, key int, k *o
 		store = d.selection.StoreOrDelete
 	}
 	dropOthers(m, key, k)
-	err := store(m, jsonrows.Target{Key: key, State: k, Now: in.Stamp.HLC, Layout: jsonrows.LayoutOf(in)}, root)
+	err := store(m, jsonrows.Target{Key: key, State: k, Now: in.Stamp.HLC, Layout: jsonrows.LayoutOf(in), Alone: in.Alone}, root)
 	if err != nil {
 		clear(m.Changes)
 		m.Changes = m.Changes[:0]
