@@ -57,6 +57,19 @@ func (r *Reader) ExpectLength(first int, exact bool) {
 	r.count = r.count || exact
 }
 
+// ExpectCount makes replicas agree on all entries.
+func (r *Reader) ExpectCount() { r.count = true }
+
+// MayTrim reports whether the length is good enough for a trim. A coordinator that has missed an XDEL counts too many entries, and would
+// trim too many. So replicas have to agree on all entries until the trims have passed the deleted entries.
+func (r *Reader) MayTrim(s *Stream) bool {
+	if r.count || s.in.Alone || !s.Floor.Before(s.Deleted) {
+		return true
+	}
+	r.count = true
+	return false
+}
+
 // Range returns the entries of a range that are not trimmed.
 func (r *Reader) Range(s *Stream, g Range) ([]Entry, bool) {
 	first, ok := s.Floor.Next()

@@ -14,7 +14,7 @@ import (
 type trim struct {
 	oneKey
 	keep span
-	ends [2]object.ElementRef // what is read at the head and at the tail
+	refs [3]object.ElementRef // what is read: the head, the length, and the tail
 }
 
 func parseTrim(args [][]byte, db uint8) (Op, resp.Value) {
@@ -23,15 +23,13 @@ func parseTrim(args [][]byte, db uint8) (Op, resp.Value) {
 		return nil, resp.ErrNotInteger.Value()
 	}
 	o := &trim{oneKey: onKey(args[1], db), keep: s}
-	for side := range o.ends {
-		o.ends[side] = reach{side: object.Side(side), n: 1}.ref(0)
-	}
+	o.refs = [...]object.ElementRef{reach{side: object.Head, n: 1}.ref(0), {Count: true}, reach{side: object.Tail, n: 1}.ref(0)}
 	return o, resp.Value{}
 }
 
 // Reads implements Op.
 func (o *trim) Reads() object.ReadSet {
-	r := object.ReadSet{Keys: o.keys[:], Elements: o.ends[:]}
+	r := object.ReadSet{Keys: o.keys[:], Elements: o.refs[:]}
 	if o.keep.from == 0 {
 		r.Elements = r.Elements[1:]
 	}
@@ -61,7 +59,7 @@ func (o *trim) Eval(_ *object.Input, v *object.View, m *object.Mutation) resp.Va
 		if some == 0 {
 			continue
 		}
-		found, ok := reach{side: object.Side(side), n: int64(some)}.of(k, &o.ends[side], m)
+		found, ok := reach{side: object.Side(side), n: int64(some)}.of(k, &o.refs[2*side], m)
 		if !ok {
 			return resp.Value{}
 		}

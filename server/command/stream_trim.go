@@ -124,7 +124,7 @@ func (t *trimming) plan(r *stream.Reader, k *object.KeyState, s *stream.Stream, 
 		return p, true
 	}
 	hidden, ok := r.Rank(s, s.Floor)
-	if !ok {
+	if !ok || t.by == trimByLength && !r.MayTrim(s) {
 		return p, false
 	}
 	stored := k.Count(object.SubStreamEntry)
@@ -214,6 +214,6 @@ func parseXTrim(args [][]byte, db uint8) (Op, resp.Value) {
 		return resp.Int(int64(p.entries)), ok
 	})
 	t.expect(&o.reader)
-	o.also = []object.ElementRef{{Count: true}} // the reply depends on the number of entries
+	o.reader.ExpectCount() // the reply depends on the number of entries
 	return o, resp.Value{}
 }

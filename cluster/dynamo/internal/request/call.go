@@ -200,7 +200,7 @@ func (r *Call) Reads() object.ReadSet {
 		reads.Elements = slices.Concat(r.Pages, reads.Elements)
 	}
 	if r.Write && r.Linear() && !reads.Blind {
-		// RPUSH and LTRIM use a count without asking for it. This node's own count may lack the writes of another primary.
+		// RPUSH returns a count without asking for it. This node's own count may lack the writes of another primary.
 		reads.Elements = slices.Grow(slices.Clip(reads.Elements), len(reads.Keys)) // a copy: the elements belong to the operation
 		for key := range reads.Keys {
 			reads.Elements = append(reads.Elements, object.ElementRef{Key: key, Count: true})
