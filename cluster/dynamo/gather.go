@@ -66,15 +66,17 @@ func (co *coordinator) BeginGather(now Time, op *inflight.Op, choice quorum.Choi
 			return err
 		}
 	}
-	if err := co.compareDoubtful(op); err != nil {
-		return err
+	probe := op.Tally
+	ownSuffice := probe.Ack(op.Self) == quorum.Won
+	if !ownSuffice {
+		if err := co.addProofs(op); err != nil {
+			return err
+		}
 	}
 	fixRuns(op, r.Exec.View.Keys)
 	op.Phase = inflight.Gathering
 	op.Gather.Strings = largeStrings(co.Opts, op)
-	// A level that this node's own rows satisfy.
-	probe := op.Tally
-	if probe.Ack(op.Self) == quorum.Won {
+	if ownSuffice {
 		op.Gather.Answered = 1 << op.Self
 		op.Gather.Strings.AddHolder(op.Self)
 		co.gathered(now, op)

@@ -62,7 +62,7 @@ func (rp *replica) receiveRead(from object.NodeID, m *wire.Read) {
 	keys := x.View.Keys
 	var many []int
 	for i := range keys {
-		if m.Compare && rp.digestsAs(&keys[i], m.Keys[i].Digest) {
+		if m.Compare && rp.digestsAs(&keys[i], m.Keys[i].Digest) && !rows.Contradicts(&keys[i], &m.Keys[i]) {
 			local.SetSame(reply, i, len(keys))
 			continue
 		}

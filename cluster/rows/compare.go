@@ -135,6 +135,9 @@ func (key Key) LoadDifference(s *Scratch, ask *wire.KeyRead, onlyFew bool) (few 
 	if onlyFew && key.TooLargeToExchange(ask) {
 		return false, ErrMany
 	}
+	if Contradicts(key.state, ask) {
+		return false, key.loadEvidence()
+	}
 	return false, key.disagree()
 }
 

@@ -12,7 +12,7 @@ import (
 func (key Key) loadElement(s *Scratch, sub []byte) error {
 	k := key.state
 	at, known := k.FindElement(sub)
-	if !k.Row.HasElements || known {
+	if !k.Row.HasElements || known || isAnyElement(sub) {
 		return nil
 	}
 	e, stored, err := key.readElement(s, sub)
@@ -94,9 +94,9 @@ func (key Key) loadLive() error {
 // hasAllRows reports whether a state has every element row that matters, tombstones too.
 func hasAllRows(k *object.KeyState) bool { return k.AllElements && !k.LiveOnly }
 
-// evidence is how many element rows a replica sends of a key when it disagrees about its type, and a living one if there is any. With them
+// Evidence is how many element rows a replica sends of a key when it disagrees about its type, and a living one if there is any. With them
 // the asker sees what lives here, and of a small collection also what is dead.
-const evidence = 128
+const Evidence = 128
 
 // loadEvidence reads the evidence of a key, with its anchors.
 func (key Key) loadEvidence() error {
@@ -122,7 +122,7 @@ func (key Key) loadSome(few bool) error {
 				return true
 			}
 			alive := k.Shows(e)
-			if seen++; seen > evidence && !(lacks && alive) {
+			if seen++; seen > Evidence && !(lacks && alive) {
 				return lacks
 			}
 			lacks = lacks && !alive

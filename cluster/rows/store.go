@@ -93,6 +93,8 @@ type caches struct {
 	recents  []*recent // likewise
 	gaps     []*gaps
 	lastScan *expiryScan
+
+	witnesses map[uint64][]byte // subs by key hash; the element may be gone
 }
 
 // NewStore returns the Store of a partition.

@@ -23,6 +23,10 @@ func (w *world) checkAnswer(rec *record, i int) {
 		w.filter.answered(w, rec)
 		return
 	}
+	if k.class == classRoster {
+		w.checkRoster(rec)
+		return
+	}
 	if k.class == classTally {
 		w.checkFloors(rec, i)
 		w.checkTally(rec, i)

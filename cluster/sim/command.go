@@ -54,7 +54,9 @@ const (
 	verbJSONDel
 	verbBFAdd   // item n
 	verbBFClear // in n ms, or at once
-	verbs       = iota
+	verbEnrol   // element n of the roster
+	verbStrike
+	verbs = iota
 )
 
 func (v verb) String() string {
@@ -62,7 +64,7 @@ func (v verb) String() string {
 		"GET", "HGET", "SET", "SETEX", "SET KEEPTTL", "GETSET", "SETNX", "APPEND", "DEL", "EXPIRE", "PERSIST", "INCR", "HSET",
 		"HSET blind", "HDEL", "PUT", "DROP", "HINCR", "HEXPIRE", "HPERSIST", "HSWEEP", "PUSH", "POP", "SCORE", "BOOST", "LEAVE", "RANK",
 		"PUT blind", "FLUSH", "none", "XADD", "XREADGROUP", "XTRIM", "XDEL", "XLEN", "SWEEP", "JSON.SET", "JSON.DEL",
-		"BF.ADD", "BF clear",
+		"BF.ADD", "BF clear", "ENROL", "STRIKE",
 	}[v]
 }
 

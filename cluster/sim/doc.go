@@ -46,7 +46,7 @@
 //	flush      clients flush the database; the keys of groups, streams, documents, filters and recipes then lie in a second database
 //	scripts    operations name one key and go on to others of its slot, or do not, depending on what they see
 //	tallies    the fields of some hashes count, expire and are deleted
-//	workers, stream, document, filter   see their sections
+//	workers, stream, document, filter, roster   see their sections
 //	backups    backups are taken one after the other
 //	audits     audits begin, and journals are dropped, at any time
 //	nearest    the cluster has eight or more members, and uses the nearest fallbacks
@@ -82,6 +82,10 @@
 //
 // Three clients add and look up the items of a Bloom filter at all levels, also on both sides of a split.
 // Now and then they delete the filter or let it expire, and create it again with other options.
+//
+// # Rosters
+//
+// One client fills and empties a collection at QUORUM, element by element and with changing types. Now and then it cuts off each replica in turn.
 //
 // # The register
 //
@@ -256,6 +260,7 @@
 //	I61 filter      at the end a filter has each acknowledged item that is later than every DEL and expiry, and only added items
 //	I62 overwrite   a SET whose primary had stopped gets no error, whatever others write to its key, if nothing else has failed
 //	I63 detached    a key has a string row exactly if its key row says so, and both have the same value
+//	I64 type        a write at QUORUM finds its key with the existence and the type that the acknowledged writes have left
 //	I70 time        soon after the wall clocks are right, all members have the right time in one era, and take clients
 //	I71 minority    a minority's wrong clocks or stores take no other node further ahead than the accepted drift
 //

@@ -19,6 +19,7 @@ const (
 	featureStream
 	featureDocument
 	featureFilter
+	featureRoster
 	featureBackups
 	featureAudits
 	featureNearest
@@ -62,6 +63,7 @@ var features = [featureCount]struct {
 	featureStream:   {name: "stream", share: 0.17, mildest: ProfileCalm},
 	featureDocument: {name: "document", share: 0.15, mildest: ProfileCalm},
 	featureFilter:   {name: "filter", share: 0.15, mildest: ProfileCalm},
+	featureRoster:   {name: "roster", share: 0.15, mildest: ProfileCalm},
 	featureBackups:  {name: "backups", share: 0.3, mildest: ProfileCalm},
 	featureAudits:   {name: "audits", share: 0.35, mildest: ProfileCalm},
 	featureNearest:  {name: "nearest", share: 0.07, mildest: ProfileCalm},

@@ -43,6 +43,7 @@ type result struct {
 	document *jsonvalue.Value // as it was read
 	edit     int64            // its index in world.edits, if it was applied
 	members  []bool           // by item: whether the filter has it
+	keyType  object.Type      // of the roster
 }
 
 // Reads implements dynamo.Op.
@@ -76,6 +77,8 @@ func (o *op) readsOf(rs *object.ReadSet, at, i int) {
 		rs.Elements = o.stream.reads(at, c)
 	case k.class == classFilter:
 		rs.Elements = o.filter.reads(o, c)
+	case k.class == classRoster:
+		rs.Elements = rosterReads(c)
 	case k.class == classDocument:
 		rs.Elements = o.json.selected(c).Reads(at)
 	case k.class != classHash && k.class != classTally || !c.verb.looksInside() || c.readsText():
@@ -150,6 +153,9 @@ func (o *op) runOne(in *object.Input, v *object.View, m *object.Mutation, at, i 
 	case classFilter:
 		res.looked = true
 		o.filter.eval(o, in, k, m)
+	case classRoster:
+		res.looked = true
+		runRoster(c, res, k, m)
 	case classDocument:
 		res.looked = true
 		o.json.eval(o, k, m)

@@ -24,13 +24,14 @@ const (
 	classStream
 	classDocument
 	classFilter
+	classRoster
 )
 
 // forVisitors reports whether only visitors act on the keys of the class.
 func (c class) forVisitors() bool { return c >= classStream }
 
 func (c class) String() string {
-	return [...]string{"text", "counter", "hash", "siblings", "tally", "queue", "board", "stream", "document", "filter"}[c]
+	return [...]string{"text", "counter", "hash", "siblings", "tally", "queue", "board", "stream", "document", "filter", "roster"}[c]
 }
 
 // fields is how many elements the keys of class hash use.

@@ -19,10 +19,15 @@ func (p *plan) addVisitorKeys() {
 	add(classStream, p.has(featureStream) || p.ordered())
 	add(classDocument, p.has(featureDocument))
 	add(classFilter, p.has(featureFilter))
+	add(classRoster, p.has(featureRoster))
 }
 
-// startVisitors starts three clients for a document or a filter.
+// startVisitors starts three clients for a document or a filter, and one client for a roster.
 func (c class) startVisitors(w *world, key int) {
+	if c == classRoster {
+		(&clerk{visitor: visitor{w: w, key: key}}).start()
+		return
+	}
 	for number := range 3 {
 		switch v := (visitor{w: w, key: key}); c {
 		case classDocument:

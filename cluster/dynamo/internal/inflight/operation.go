@@ -96,6 +96,8 @@ type gather struct {
 
 	Summaries bool // only the summaries of the keys are compared (dynamo/transaction.go)
 
+	Proofs []object.ElementRef // what is compared only to agree on the types of the keys, sorted by key (dynamo/existence.go)
+
 	Takes int // how many elements of a run the operation may remove (dynamo/lagging.go)
 
 	SpeculateAt timing.Time // when to ask the nodes that were not asked; 0: never
@@ -170,6 +172,15 @@ func (f *forward) Awaits(node object.NodeID) bool {
 // Emptied returns a gather without content that keeps the room of the slices.
 func (g *gather) Emptied() gather {
 	return gather{Nodes: g.Nodes[:0], Digests: g.Digests[:0], Final: g.Final[:0]}
+}
+
+// Witness returns the sub of the element in Proofs that stands for a key; nil for none.
+func (g *gather) Witness(key int) []byte {
+	i, found := slices.BinarySearchFunc(g.Proofs, key, func(e object.ElementRef, key int) int { return e.Key - key })
+	if !found {
+		return nil
+	}
+	return g.Proofs[i].Sub
 }
 
 // Deposit is a hint on its way to a fallback.
@@ -334,7 +345,7 @@ func (op *Op) AppendSent(dst []wire.Row, key int, ref object.KeyRef, stored []by
 		stored = k.Row.AppendWithoutString(nil)
 	}
 	if op.SendsChangesOnly(key) {
-		return local.AppendChangedRows(local.AppendKeyRow(dst, ref, k, stored), ref, k, op.Gather.Summaries)
+		return local.AppendChangedRows(local.AppendKeyRow(dst, ref, k, stored), ref, k, op.Gather.Summaries, op.Gather.Witness(key))
 	}
 	return local.AppendKeyRows(dst, ref, k, stored)
 }

@@ -58,10 +58,10 @@ func SentAfterWrite(k *object.KeyState, e *object.ElementState, allCompared bool
 	return e.Dirty() || !compared && !slices.ContainsFunc(k.Runs, func(r object.Run) bool { return r.Holds(e.Sub) })
 }
 
-// AppendChangedRows appends the elements that are SentAfterWrite.
-func AppendChangedRows(dst []wire.Row, ref object.KeyRef, k *object.KeyState, allCompared bool) []wire.Row {
+// AppendChangedRows appends the elements that are SentAfterWrite, except an unchanged witness.
+func AppendChangedRows(dst []wire.Row, ref object.KeyRef, k *object.KeyState, allCompared bool, witness []byte) []wire.Row {
 	for i := range k.Elements {
-		if e := &k.Elements[i]; SentAfterWrite(k, e, allCompared) {
+		if e := &k.Elements[i]; SentAfterWrite(k, e, allCompared) && (e.Dirty() || !bytes.Equal(e.Sub, witness)) {
 			dst = AppendElementRow(dst, ref, e)
 		}
 	}
