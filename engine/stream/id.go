@@ -106,8 +106,9 @@ func mix(x uint64) uint64 {
 const sequences = 1 << 20
 
 // firstSequence returns where the sequences of the operation's node begin in each millisecond.
-func (s *Stream) firstSequence() uint64 {
-	if s.in.Alone || s.in.First {
+// The first nodes of all times share the sequences from 0, so only the clock keeps their ids apart. timeRepeats says that it does not.
+func (s *Stream) firstSequence(timeRepeats bool) uint64 {
+	if s.in.Alone || s.in.First && !timeRepeats {
 		return 0
 	}
 	return max(uint64(s.self)>>33, 1) * sequences
@@ -116,11 +117,12 @@ func (s *Stream) firstSequence() uint64 {
 // NextID returns the id for XADD's "*"; false if the stream has the greatest id.
 func (s *Stream) NextID() (ID, bool) {
 	ms := max(uint64(cmp.Or(s.in.IDTime, s.in.Now())), s.Last.Ms)
-	if id, ok := s.ownID(ms); ok {
+	first := s.firstSequence(s.in.Stamp.HLC.Era() > 0)
+	if id, ok := s.ownID(ms, first); ok {
 		return id, true
 	}
 	if ms < math.MaxUint64 {
-		return s.ownID(ms + 1)
+		return s.ownID(ms+1, first)
 	}
 	return s.Last.Next()
 }
@@ -131,15 +133,14 @@ func (s *Stream) NextIDAt(ms uint64) (ID, bool) {
 	if ms < s.Last.Ms {
 		return ID{}, false
 	}
-	if id, ok := s.ownID(ms); ok {
+	if id, ok := s.ownID(ms, s.firstSequence(false)); ok {
 		return id, true
 	}
 	return ID{ms, s.Last.Seq + 1}, s.Last.Seq < math.MaxUint64
 }
 
 // ownID returns the least id of a millisecond that is above the last id and that no other node generates. REQUIRES: ms >= s.Last.Ms.
-func (s *Stream) ownID(ms uint64) (ID, bool) {
-	first := s.firstSequence()
+func (s *Stream) ownID(ms, first uint64) (ID, bool) {
 	if id := (ID{ms, first}); s.Last.Before(id) {
 		return id, true
 	}

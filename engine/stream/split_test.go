@@ -120,7 +120,7 @@ func wantIDs(t *testing.T, what string, got []ID, want ...ID) {
 
 func TestNextID(t *testing.T) {
 	const top = math.MaxUint64
-	own := newSide(t, 2).open().firstSequence()
+	own := newSide(t, 2).open().firstSequence(false)
 	if own < sequences || own+sequences > 1<<53 {
 		t.Fatalf("the sequences of the second node begin at %d", own)
 	}

@@ -1,0 +1,20 @@
+package stream
+
+import (
+	"testing"
+
+	"github.com/rondokv/rondo/engine/object"
+)
+
+func TestIDsDifferWhenTheTimeRepeats(t *testing.T) {
+	seen := map[ID]bool{}
+	for era := range object.Era(3) {
+		in := &object.Input{First: true, Stamp: object.Stamp{HLC: era.At(1000), Node: 1, Inc: 1 + object.Incarnation(era)}}
+		s := Stream{in: in, self: writerOf(in, &object.KeyState{})} // the node has lost its earlier entries
+		id, ok := s.NextID()
+		if !ok || id.Ms != 1000 || seen[id] {
+			t.Errorf("era %d: id %v after %v", era, id, seen)
+		}
+		seen[id] = true
+	}
+}
