@@ -167,6 +167,10 @@ func (k *KeyState) Recount(stored iter.Seq2[[]byte, *ElementRow]) {
 		all = []Summary{{Kind: SubHashField, Floor: k.Clear}} // none of any type
 	}
 	k.Row.Summaries = all
+	if k.passed && !k.Row.expiredAt(k.now) { // only the old summaries showed a write after the expiry
+		k.Look(k.now)
+		k.Recount(stored)
+	}
 }
 
 // eachElement calls add for the stored elements that the view lacks, and then for the elements of the view.

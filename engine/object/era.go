@@ -50,7 +50,7 @@ func (r *KeyRow) expiredAt(now HLC) bool {
 func (r *KeyRow) outlivesExpiry() bool {
 	clear := r.Expiry.Clear()
 	after := func(s Stamp) bool { return clear.Before(s) && expiryPassed(r.Expiry.At, s.HLC) }
-	return after(r.Version()) || after(r.LatestElement())
+	return after(r.Version()) || after(r.LatestElement()) || after(r.oldestElement()) // raiseLatest can hide the latest stamp
 }
 
 // carryExpiry makes a pending expiry of an earlier era cover a write that is stamped s. The write's own stamp would let the expiry undo a

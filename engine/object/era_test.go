@@ -112,3 +112,15 @@ func TestFieldsAreCountedAgainWhenTheTimeGoesBack(t *testing.T) {
 		}
 	}
 }
+
+func TestRecountKeepsAnOutlivedExpiryPassed(t *testing.T) {
+	k := KeyState{Secret: &Secret{}}
+	applyIn(&k, 0, 1000, setField("old", 0))
+	applyIn(&k, 0, 1001, Change{SetExpiry: true, ExpireAt: 2000})
+	applyIn(&k, 0, 3000, setField("new", 0))
+	k.Look(Era(1).At(1500))
+	k.Recount(func(func([]byte, *ElementRow) bool) {})
+	if k.Look(Era(1).At(1500)); k.Count(SubHashField) != 1 || k.ExpireAt() != 0 || k.Uncounted() {
+		t.Errorf("%d fields until %d, want only the new field, without an expiry", k.Count(SubHashField), k.ExpireAt())
+	}
+}
