@@ -57,13 +57,13 @@ func (n *node) checkSummaries(key int) {
 		walk.Recount(func(func([]byte, *object.ElementRow) bool) {})
 		if found := walk.Row.Summaries[0]; found.Count != s.Count && trusted(s, n.clock.Read()) || walk.Sum() != n.sumOf(&k, s) || !covers {
 			n.w.fail("I23 counts", key, "node %d has a summary of %d elements above %v and holds %d:\n%s", n.index, s.Count, s.Floor, found.Count, n.w.replicas(key))
-		} else if k.Row.Packed == nil && found.Bytes != s.Bytes {
+		} else if k.Row.Packed == nil && found.Bytes != s.Bytes && trusted(s, n.clock.Read()) {
 			n.w.fail("I23 counts", key, "node %d has a summary of %d bytes and holds %d:\n%s", n.index, s.Bytes, found.Bytes, n.w.replicas(key))
 		}
 	}
 }
 
-// trusted reports whether an operation would use a summary's count. After the time has gone back, it may count again.
+// trusted reports whether an operation would use a summary's count and size. After the time has gone back, it may count again.
 func trusted(s object.Summary, now object.HLC) bool {
 	k := object.KeyState{Row: object.KeyRow{Tombstone: s.Floor, HasElements: true, Summaries: []object.Summary{s}}}
 	k.Look(now)
