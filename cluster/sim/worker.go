@@ -275,13 +275,20 @@ func (w *world) checkTurns() {
 	w.totals.Checks[checkTurns]++
 	k := w.replicasOf(key)[0].keyState(key)
 	clear := object.MaxOf(k.Database, k.Row.Tombstone)
+	var pushed object.Stamp
 	for i := range k.Elements {
-		// The follower with the deciding vote answers a pop before the primary stores the removal.
-		token, _ := lastToken(k.Elements[i].Row.Value)
-		popped := func(t touch) bool { return t.rec.popped(t.i) == token }
-		if k.Elements[i].Row.Alive(clear, 0) && !slices.ContainsFunc(w.keys[key].touched, popped) {
-			w.fail("I28 turns", key, "nobody was woken for the element that was pushed at %v, and workers wait", k.Elements[i].Row.Stamp)
+		row := &k.Elements[i].Row
+		if !row.Alive(clear, 0) {
+			continue
+		}
+		// The follower with the deciding vote answers a pop first. The pop ends when the primary stores the removal, which wakes the next waiter.
+		token, _ := lastToken(row.Value)
+		if slices.ContainsFunc(w.keys[key].touched, func(t touch) bool { return t.rec.popped(t.i) == token }) {
 			return
 		}
+		pushed = row.Stamp
+	}
+	if !pushed.IsZero() {
+		w.fail("I28 turns", key, "nobody was woken for the element that was pushed at %v, and workers wait", pushed)
 	}
 }
