@@ -172,7 +172,7 @@ func (c *clockFaults) corrected() bool {
 	w := c.w
 	var eras []object.Era
 	for _, n := range w.nodes {
-		if !n.up || n.stopped || len(n.parts) == 0 || w.doc.Member(ring.NodeID(n.id)) == nil {
+		if !c.serves(n) {
 			continue
 		}
 		t, a := n.clock.Times(), n.poller.agreement
@@ -187,6 +187,24 @@ func (c *clockFaults) corrected() bool {
 		return false
 	}
 	return true
+}
+
+// stampLead returns how far the latest stamp is ahead of the right time. Readings only count on until the time has caught up.
+func (c *clockFaults) stampLead() (lead Time) {
+	if c == nil {
+		return 0
+	}
+	for _, n := range c.w.nodes {
+		if c.serves(n) {
+			lead = max(lead, Time(n.clock.Times().Read-c.w.trueMillis())*millisecond)
+		}
+	}
+	return lead
+}
+
+// serves reports whether a node is a running member.
+func (c *clockFaults) serves(n *node) bool {
+	return n.up && !n.stopped && len(n.parts) > 0 && c.w.doc.Member(ring.NodeID(n.id)) != nil
 }
 
 // catchUp heals the clocks of a run without the feature clocks. They cannot go back, so the right time catches up with all of them.
