@@ -73,6 +73,12 @@ func (c *Clock) nearWall(present object.HLC, wall int64) object.HLC {
 // Agree reports whether two times in ms are close enough to need no correction.
 func (c *Clock) Agree(a, b int64) bool { return max(a-b, b-a) <= c.steering.tolerance }
 
+// AgreeFirmly is Agree with a margin for rounding. Two running clocks are rounded separately, so their difference varies by 1 ms.
+// A present that was left at the tolerance would follow the wall clock for only a part of each millisecond.
+func (c *Clock) AgreeFirmly(a, b int64) bool {
+	return c.Agree(a, b) && max(a-b, b-a) <= max(c.steering.tolerance-1, 1)
+}
+
 // Refusals returns how many readings the clock has refused.
 func (c *Clock) Refusals() uint64 { return c.steering.refusals.Load() }
 
@@ -104,7 +110,7 @@ func (c *Clock) Set(era object.Era, to func(Times) (ms int64, ok bool)) bool {
 		if s.erasBegun++; s.erasBegun > freeEras {
 			s.holdUntil = c.elapsed() + min(firstHold<<min(s.erasBegun-freeEras-1, 20), maxHold)
 		}
-	case era == t.Era && c.Agree(target, t.Present):
+	case era == t.Era && c.AgreeFirmly(target, t.Present):
 		return true
 	}
 	c.moveLocked(t, era, target)

@@ -79,7 +79,7 @@ func (a *Agreement) Due() bool {
 	switch {
 	case a.now() < a.next:
 		return false
-	case !a.open && a.confirmedAt(t) && a.clock.Agree(t.Wall, t.Present) && a.clock.Agree(t.Read, t.Present):
+	case !a.open && a.confirmedAt(t) && a.clock.AgreeFirmly(t.Wall, t.Present) && a.clock.Agree(t.Read, t.Present):
 		a.pause = 0
 		return false
 	}

@@ -26,3 +26,27 @@ func TestOnePeerConfirmsNoStep(t *testing.T) {
 		t.Error("two fast clocks of five have confirmed each other")
 	}
 }
+
+// A difference of 250.5 ms reads as 250 or as 251, depending on when the node looks.
+func TestStepAtTheToleranceIsTaken(t *testing.T) {
+	var elapsed, step time.Duration
+	monotonic := func() time.Duration { return elapsed }
+	clock := hlc.New(hlc.Options{
+		Now:       func() time.Time { return time.UnixMilli(1_700_000_000_000).Add(elapsed + step) },
+		Monotonic: monotonic, Steering: &hlc.Steering{Alone: func() bool { return false }},
+	})
+	a := NewAgreement(clock, monotonic, false)
+	for _, step = range []time.Duration{0, 250500 * time.Microsecond} {
+		if elapsed += maxPause; a.Due() {
+			a.Decide(3, []Answer{{Vote: a.Vote(), Asked: elapsed, Received: elapsed}})
+		}
+	}
+	before := clock.Physical()
+	elapsed += 600 * time.Microsecond
+	if after := clock.Physical(); after < before {
+		t.Errorf("the present went back by %d ms", before.Millis()-after.Millis())
+	}
+	if elapsed += maxPause; a.Due() {
+		t.Error("the node still polls")
+	}
+}
