@@ -250,14 +250,8 @@ func (api *API) postBackup(w http.ResponseWriter, r *http.Request) {
 		http.Error(w, "bad request: "+err.Error(), http.StatusBadRequest)
 		return
 	}
-	state, m := api.progress()
-	switch {
-	case m == nil && state != adminapi.StateStandalone:
-		http.Error(w, noRingText(state), http.StatusConflict)
-		return
-	case m != nil && m.View().Document.Stage != ring.Stable:
-		api.history.failed()
-		http.Error(w, "the ring is being changed, and a backup of it could not be restored: wait until rondo admin ring status --watch returns", http.StatusConflict)
+	refused := api.refuseBackup(w)
+	if refused {
 		return
 	}
 	location := ""
@@ -267,7 +261,11 @@ func (api *API) postBackup(w http.ResponseWriter, r *http.Request) {
 			return
 		}
 	}
-	api.leadCompaction()
+	api.leadCompaction(r.Context())
+	refused = r.Context().Err() != nil || api.refuseBackup(w) // the compaction may have taken minutes
+	if refused {
+		return
+	}
 	api.backups.noteStarter(starterOf(r))
 	lead := api.leadBackup
 	if location != "" {
@@ -279,6 +277,21 @@ func (api *API) postBackup(w http.ResponseWriter, r *http.Request) {
 		api.history.failed()
 	}
 	writeBackup(w, p, err)
+}
+
+// refuseBackup answers with an error if the state of the ring allows no backup, and reports whether it has.
+func (api *API) refuseBackup(w http.ResponseWriter) bool {
+	state, m := api.progress()
+	switch {
+	case m == nil && state != adminapi.StateStandalone:
+		http.Error(w, noRingText(state), http.StatusConflict)
+		return true
+	case m != nil && m.View().Document.Stage != ring.Stable:
+		api.history.failed()
+		http.Error(w, "the ring is being changed, and a backup of it could not be restored: wait until rondo admin ring status --watch returns", http.StatusConflict)
+		return true
+	}
+	return false
 }
 
 func writeBackup(w http.ResponseWriter, p adminapi.BackupStatus, err error) {

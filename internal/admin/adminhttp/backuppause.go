@@ -42,12 +42,13 @@ const (
 
 // leadCompaction waits until the members that are short of disk space have freed their dead rows, which the backup would keep.
 // The requests name no backup, so a member of release 0.5 refuses the unknown step without harm.
-func (api *API) leadCompaction() {
+func (api *API) leadCompaction(ctx context.Context) {
 	if l, _ := api.backups.line(""); l.InProgress() {
 		return
 	}
-	ctx, cancel := context.WithTimeout(api.backups.stop, adminapi.CompactTimeout)
+	ctx, cancel := context.WithTimeout(ctx, adminapi.CompactTimeout)
 	defer cancel()
+	defer context.AfterFunc(api.backups.stop, cancel)()
 	for step := stepCompact; ctx.Err() == nil; step = stepProbe {
 		p, err := api.askBackup(adminapi.BackupRequest{Step: step})
 		if err != nil || !slices.ContainsFunc(p.Nodes, func(l adminapi.NodeBackup) bool { return l.Compacting }) {
