@@ -17,6 +17,7 @@ import (
 	"github.com/rondokv/rondo/cluster/member"
 	"github.com/rondokv/rondo/cluster/wire"
 	"github.com/rondokv/rondo/engine"
+	"github.com/rondokv/rondo/engine/object"
 	"github.com/rondokv/rondo/internal/statefile"
 )
 
@@ -95,7 +96,7 @@ func (t *Taking) Take(ctx context.Context, store *engine.Store, copied func(*fou
 		return nil, err
 	}
 	copied(ring)
-	if m.Version, err = versionOf(store); err != nil {
+	if m.Version, err = versionOf(store, m.Ceiling.Era()); err != nil {
 		return nil, err
 	}
 	known := new(checksums)
@@ -117,9 +118,10 @@ func (t *Taking) Take(ctx context.Context, store *engine.Store, copied func(*fou
 }
 
 // versionOf returns the manifest version of a store's finished copy. Members of release 0.5 must read the backups of an unfinished upgrade.
-func versionOf(store member.Store) (int, error) {
+// A node without peers records no level, but may have begun an era.
+func versionOf(store member.Store, era object.Era) (int, error) {
 	level, err := member.FeatureLevelOf(store)
-	if level < wire.FeatureLevel6 {
+	if level < wire.FeatureLevel6 && era == 0 {
 		return versionOf05, err
 	}
 	return manifestVersion, err
