@@ -22,7 +22,7 @@ func keyInfoCommand(s *session, _ *resp.Command, args [][]byte) resp.Value {
 	for i := range reports {
 		r := &reports[i]
 		if r.Home {
-			homes = append(homes, replicaReply(s.exec.Topology, r, &newest, s.srv.node.NowMillis()))
+			homes = append(homes, replicaReply(s.exec.Topology, r, &newest, readClock(s.srv.node)))
 		}
 		if r.Err != nil {
 			silent = append(silent, resp.BulkString(topology.ClientNodeID(r.Node)))
@@ -40,15 +40,24 @@ func keyInfoCommand(s *session, _ *resp.Command, args [][]byte) resp.Value {
 	)
 }
 
+// readClock returns a node's time, with its era if the node has one.
+func readClock(n Node) object.HLC {
+	var era object.Era
+	if clock, ok := n.(interface{ Latest() object.HLC }); ok {
+		era = clock.Latest().Era()
+	}
+	return era.At(n.NowMillis())
+}
+
 // replicaReply describes one replica.
-func replicaReply(t *topology.Topology, r *cluster.KeyReport, newest *fieldStamps, nowMillis int64) resp.Value {
+func replicaReply(t *topology.Topology, r *cluster.KeyReport, newest *fieldStamps, now object.HLC) resp.Value {
 	var f resp.Fields
 	f.Text("node", topology.ClientNodeID(r.Node))
 	f.Text("address", t.Address(r.Node))
 	switch {
 	case r.Err == nil:
 		f.Text("state", "alive")
-		r.Key.Look(object.LastOf(nowMillis))
+		r.Key.Look(now)
 		addState(&f, r)
 		f.Add("lag", newest.lag(r))
 		addWriters(&f, t, r)
