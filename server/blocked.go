@@ -161,6 +161,7 @@ func (b *blocking) wait(waiter *cluster.Waiter, try func(due []int) bool) {
 		}
 		s.out.checkClient()
 		if s.out.closing || s.out.gone { // even with replies off, a pop would take an element that nobody gets
+			s.out.abort() // the commands behind it must not run without it
 			return
 		}
 	}
