@@ -118,7 +118,7 @@ func NewNode(o Options) (*Node, error) {
 	n.stop = stop
 	n.spans = spanHost{courier: newCourier(ctx, n), view: n.view, partitions: n.partitions, ceiling: n.ceiling, calls: n, running: &n.done, ctx: ctx}
 	n.openQuestions(ctx, &o)
-	n.timekeeper = timekeeper.New(n.view, n.asks, n.log)
+	n.timekeeper = timekeeper.New(n.view, n.asks, o.Ceiling.Era(), n.log)
 	n.removals.timeGuessed = n.timekeeper.Guessed
 	n.sickness.open(&o, n)
 	n.openMaintenance(&o)

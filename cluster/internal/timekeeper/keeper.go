@@ -27,9 +27,9 @@ type Keeper struct {
 	agreement *Agreement
 }
 
-// New returns the keeper of a view's clock, and registers its question.
-func New(v *view.View, asks *ask.Exchange, log *slog.Logger) *Keeper {
-	k := &Keeper{view: v, asks: asks, log: log, ready: make(chan struct{}), era: v.Clock.Latest().Era()}
+// New returns the keeper of a view's clock, and registers its question. stored is the era in which the node stopped.
+func New(v *view.View, asks *ask.Exchange, stored object.Era, log *slog.Logger) *Keeper {
+	k := &Keeper{view: v, asks: asks, log: log, ready: make(chan struct{}), era: stored}
 	k.agreement = NewAgreement(v.Clock, k.now, v.Alone())
 	asks.HandleInline(ask.Clock, k.answer)
 	return k
