@@ -7,6 +7,7 @@ import (
 
 	"github.com/rondokv/rondo/cluster/hlc"
 	"github.com/rondokv/rondo/cluster/internal/view"
+	"github.com/rondokv/rondo/cluster/quorum"
 	"github.com/rondokv/rondo/cluster/wire"
 	"github.com/rondokv/rondo/engine/object"
 )
@@ -65,4 +66,26 @@ func TestDriftsAreLoggedOnce(t *testing.T) {
 	if !d.note(3, time.Second, 5) || !d.note(2, time.Second, 5+sayAgain) {
 		t.Error("not logged for another peer, or not again")
 	}
+}
+
+// The link of a peer whose clock is refused stays up, so nothing else starts the delivery.
+func TestHintsReachAPeerWhoseClockWasRefused(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := newTown(t, 3, 3)
+		n, ahead := c.nodes[0], object.HLCOf(time.Now().Add(time.Hour).UnixMilli())
+		refuse := func() {
+			n.Receive(3, []wire.Message{&wire.Read{Header: wire.Header{Epoch: uint64(n.Ring().Epoch()), HLC: ahead, ID: 1, Asker: 9}}})
+		}
+		refuse()
+		c.must(0, "SET k v", quorum.Quorum, "OK")
+		for range 20 { // the write's own timers end meanwhile
+			time.Sleep(view.AvoidFor / 2)
+			refuse()
+		}
+		kept := n.HintBytes()[3]
+		time.Sleep(5 * view.AvoidFor)
+		if left := n.HintBytes()[3]; kept == 0 || left != 0 {
+			t.Errorf("%d of %d bytes of hints are left", left, kept)
+		}
+	})
 }

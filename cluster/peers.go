@@ -2,6 +2,7 @@ package cluster
 
 import (
 	"errors"
+	"fmt"
 	"time"
 
 	"github.com/rondokv/rondo/cluster/dynamo"
@@ -117,6 +118,11 @@ func (n *Node) PeerDown(id object.NodeID) {
 func (n *Node) PeerUp(id object.NodeID) {
 	n.receipts.trail.PeerUp(id, n.clock.Read())
 	n.pubsub.Up(id)
+	n.resumeDeliveries()
+}
+
+// resumeDeliveries wakes the work that rests while a peer is unreachable.
+func (n *Node) resumeDeliveries() {
 	n.catalog.Wake()
 	n.partitions.eachLocked(func(p *partition) {
 		if len(p.core.Hinted()) > 0 {
@@ -138,7 +144,7 @@ func (n *Node) event(p *partition, e *dynamo.Event) {
 		}
 		n.view.RefuseClock(e.Peer)
 		if n.drifts.note(e.Peer, drift.Ahead, n.Time()) {
-			n.log.Warn("a peer's clock is refused", "peer", e.Peer, "error", e.Err)
+			n.log.Warn("a peer's clock is refused", "peer", fmt.Sprintf("%016x", uint64(e.Peer)), "error", e.Err)
 		}
 	case dynamo.EventCorrupt:
 		n.log.Error("a row cannot be merged or read", "key", string(e.Ref.Name), "db", e.Ref.DB, "peer", e.Peer, "error", e.Err)

@@ -15,6 +15,10 @@ func (n *Node) runTicks(ctx context.Context) {
 	n.ticker.Run(ctx, func(now dynamo.Time) {
 		n.busy.Tick(now)
 		n.inbox.tick(now)
+		returned := n.drifts.takeReturned(now)
+		if returned {
+			n.done.Go(n.resumeDeliveries)
+		}
 		n.ticker.EachDue(now, func(i int) { batches = n.partitions[i].timerDue(now, batches) })
 		n.commitWaiters.hand(batches)
 		clear(batches)
