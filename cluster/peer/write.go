@@ -205,14 +205,6 @@ func (w *writer) append(by *packer, buf []byte, p *piece) []byte {
 	return buf[:start+len(left)]
 }
 
-// write writes whole frames between two calls of writer.put.
-func (h *half) write(frames []byte) error {
-	h.turn <- struct{}{}
-	defer func() { <-h.turn }()
-	_, err := h.conn.Write(frames)
-	return err
-}
-
 // put writes whole frames, in parts if they are long, and records progress. more says that more follows.
 func (w *writer) put(b []byte, more bool) error {
 	w.half.turn <- struct{}{}

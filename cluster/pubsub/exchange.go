@@ -20,7 +20,7 @@ const (
 	Shard   Topic = 3 // a channel that belongs to a slot
 
 	eventLetters Topic = 4 // see eventSetting
-	topics             = 5
+	topics       Topic = 5
 )
 
 // MaxName is the longest name that a client may subscribe to, in bytes.
