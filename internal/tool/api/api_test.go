@@ -106,3 +106,19 @@ func TestCheckComparesWithTheHistory(t *testing.T) {
 		}
 	}
 }
+
+func TestCompareWithAReleaseThatHasAliases(t *testing.T) {
+	load := func(files tree) publicPackages {
+		packages, err := newLoader().load(files.write(t, t.TempDir()))
+		must(t, err)
+		return packages
+	}
+	const whole = "type U struct{ Field int }; func (*U) Method() {}"
+	for text, want := range map[string]string{whole: "", "type U struct{ Field int }": "T).Method: removed"} {
+		current := load(moved(text))
+		compare(load(tree{"a/a.go": releasedSource}), current) // an older release comes first
+		if got := strings.Join(compare(load(moved(whole)), current), "\n"); (got == "") != (want == "") || !strings.HasSuffix(got, want) {
+			t.Errorf("problems %q, want %q", got, want)
+		}
+	}
+}

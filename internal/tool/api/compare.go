@@ -24,11 +24,42 @@ func followAliases(old, now *types.Package) {
 		if !isType || !stillType || was.IsAlias() {
 			continue
 		}
-		moved, isNamed := types.Unalias(alias.Type()).(*types.Named)
-		if isNamed && moved.Obj().Pkg() != nil && strings.Contains(moved.Obj().Pkg().Path()+"/", "/internal/") {
-			*moved.Obj() = *types.NewTypeName(alias.Pos(), now, name, moved)
+		publish(alias)
+	}
+}
+
+// publish gives an internal type the name of its alias. It leaves other types alone.
+func publish(alias *types.TypeName) {
+	moved, isNamed := types.Unalias(alias.Type()).(*types.Named)
+	if isNamed && isInternal(moved.Obj()) {
+		*moved.Obj() = *types.NewTypeName(alias.Pos(), alias.Pkg(), alias.Name(), moved)
+	}
+}
+
+// followReleasedAliases is followAliases for the types that were aliases of internal types in old already. An alias of an alias gives no name.
+func followReleasedAliases(old, now *types.Package) {
+	for _, name := range old.Scope().Names() {
+		was, isType := old.Scope().Lookup(name).(*types.TypeName)
+		is, stillType := now.Scope().Lookup(name).(*types.TypeName)
+		if isType && stillType && was.Exported() && namesInternal(was) {
+			publish(was)
+			publish(is)
 		}
 	}
+}
+
+// namesInternal reports whether an alias is declared with a name of an internal package.
+func namesInternal(name *types.TypeName) bool {
+	alias, isAlias := name.Type().(*types.Alias)
+	if !isAlias {
+		return false
+	}
+	target, named := alias.Rhs().(interface{ Obj() *types.TypeName })
+	return named && isInternal(target.Obj())
+}
+
+func isInternal(name *types.TypeName) bool {
+	return name.Pkg() != nil && strings.Contains(name.Pkg().Path()+"/", "/internal/")
 }
 
 // compare returns the changes that break a program written against released.
@@ -36,6 +67,7 @@ func compare(released, current publicPackages) (problems []string) {
 	for path, old := range released {
 		if now := current[path]; now != nil {
 			followAliases(old, now)
+			followReleasedAliases(old, now)
 		}
 	}
 	for path, old := range released {
