@@ -83,7 +83,6 @@ type half struct {
 	intake
 
 	// Of a connection out:
-	turn   chan struct{} // holds an element during a write
 	pongAt time.Duration // when a pong was queued that is not written yet; 0: there is none
 }
 
@@ -223,7 +222,6 @@ func (k *link) holdOut(h *half, addr string) error {
 		return errStale
 	}
 	stale := k.meetLocked(h.inc)
-	h.turn = make(chan struct{}, 1)
 	k.out = h
 	k.level.Store(uint32(h.level))
 	k.required.Store(uint32(h.required))

@@ -13,7 +13,7 @@ import (
 // write writes queued messages until the connection is lost.
 func (k *link) write(h *half) {
 	k.links.owned.Go(func() { k.readReports(h) })
-	w := writer{link: k, half: h, conn: sys.Socket(h.conn)}
+	w := writer{link: k, conn: sys.Socket(h.conn)}
 	for {
 		k.mu.Lock()
 		for k.out == h && !w.hasWorkLocked() {
@@ -86,7 +86,6 @@ func sum(pieces []piece) (bytes, count int, spare []byte) {
 // writer turns queued messages into write calls.
 type writer struct {
 	link     *link
-	half     *half
 	conn     io.Writer
 	pieces   []piece
 	encoded  chan []byte // capacity 1: the frame of the next long message, empty if its budget is spent; nil: none is being encoded
@@ -207,8 +206,6 @@ func (w *writer) append(by *packer, buf []byte, p *piece) []byte {
 
 // put writes whole frames, in parts if they are long, and records progress. more says that more follows.
 func (w *writer) put(b []byte, more bool) error {
-	w.half.turn <- struct{}{}
-	defer func() { <-w.half.turn }()
 	for len(b) > 0 {
 		n, err := w.conn.Write(b[:min(len(b), 2*pieceBytes)])
 		w.written += uint64(n)
