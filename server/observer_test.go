@@ -88,7 +88,12 @@ func TestWatchingHotKeysAllocatesNothing(t *testing.T) {
 	r := newRig(t)
 	r.srv.hotKeys.Top(r.srv.nanos(), 1)
 	k, e, args := keySampler{&r.srv.hotKeys, 1}, r.srv.table.named["mget"], batchOf("MGET a b c")[0]
-	if n := testing.AllocsPerRun(100, func() { k.command(e, 0, args) }); n != 0 {
+	// The count includes the starting node's goroutines. An allocation of the sampler shows in every try.
+	n := 1.0
+	for try := 0; try < 10 && n != 0; try++ {
+		n = testing.AllocsPerRun(100, func() { k.command(e, 0, args) })
+	}
+	if n != 0 {
 		t.Errorf("%v allocations for a sample", n)
 	}
 }
