@@ -13,7 +13,7 @@ import (
 func TestEntriesTravelWithTheirWriterRow(t *testing.T) {
 	for path, story := range map[string]string{
 		"hints":            "unthrottled a",
-		"read of the type": "b: TTL s ALL",
+		"read of the type": "down c, b: TTL s",
 		"sync by fetches":  "down c, b: HLEN s",
 		"sync by pushes":   "down c, a: HLEN s",
 		"new replica":      "down c, plan copying abc>abd, adopt all",

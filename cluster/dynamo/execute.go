@@ -101,7 +101,7 @@ func (co *coordinator) execute(now Time, op *inflight.Op) {
 			co.Drop(now, op, err)
 			return
 		}
-		if cameLate(op) || lacksProof(op) {
+		if cameLate(op) || co.lacksProof(op) {
 			co.readMore(now, op)
 			return
 		}

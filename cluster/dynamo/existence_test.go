@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"github.com/rondokv/rondo/cluster/quorum"
+	"github.com/rondokv/rondo/cluster/wire"
 	"github.com/rondokv/rondo/engine/object"
 )
 
@@ -18,17 +19,17 @@ func opType(elements ...object.ElementRef) *trialOp {
 	}
 }
 
-// writeSees runs opType as a write at node 1.
-func (g *gap) writeSees(want object.Type, elements ...object.ElementRef) {
+// sees runs opType at node 1.
+func (g *gap) sees(write bool, want object.Type, elements ...object.ElementRef) {
 	g.t.Helper()
-	r := g.begin(g.node(1), opType(elements...), true, strict, strict)
+	r := g.begin(g.node(1), opType(elements...), write, strict, strict)
 	for g.deliver(g.count); !r.Finished; g.deliver(g.count) {
 		g.forward(1)
 	}
 	g.done(r, fmt.Sprint(int(want)))
 }
 
-func TestWriteSeesTheTypeOfAQuorum(t *testing.T) {
+func TestOperationSeesTheTypeOfAQuorum(t *testing.T) {
 	histories := map[string]func(g *gap, all []int) object.Type{
 		"missed creation": func(g *gap, all []int) object.Type {
 			g.change(all, nil, g.fresh)
@@ -53,15 +54,17 @@ func TestWriteSeesTheTypeOfAQuorum(t *testing.T) {
 			return object.TypeHash
 		},
 	}
-	reads := map[string][]object.ElementRef{"push": nil, "add": {{Sub: object.Member([]byte("new"))}}, "pop": {{Run: storyRun()}}}
+	reads := map[string][]object.ElementRef{"key": nil, "element": {{Sub: object.Member([]byte("new"))}}, "run": {{Run: storyRun()}}}
 	for history, play := range histories {
 		for read, elements := range reads {
 			t.Run(history+"/"+read, func(t *testing.T) {
 				for _, kind := range []byte{object.SubSetMember, object.SubZSetMember, object.SubListElement} {
 					for _, stale := range []object.NodeID{1, 3} {
 						for _, size := range []int{2, 300} {
-							g := newGap(t, kind, stale)
-							g.writeSees(play(g, numbers(0, size, 1)), elements...)
+							for _, write := range []bool{false, true} {
+								g := newGap(t, kind, stale)
+								g.sees(write, play(g, numbers(0, size, 1)), elements...)
+							}
 						}
 					}
 				}
@@ -83,10 +86,65 @@ func TestProofOfTheTypeMovesNoRows(t *testing.T) {
 	full, empty := newGap(t, object.SubSetMember, 1), newGap(t, object.SubSetMember, 1)
 	full.fill()
 	full.change(numbers(backlog, backlog, 1), nil, full.fresh)
-	full.writeSees(object.TypeSet, member)
+	full.sees(false, object.TypeSet)
+	full.sees(true, object.TypeSet, member)
 	empty.change(nil, numbers(0, backlog, 1), empty.fresh)
-	empty.writeSees(object.TypeNone, member)
+	empty.sees(false, object.TypeNone, member)
+	empty.sees(true, object.TypeNone, member)
 	if full.rows+empty.rows > 0 {
 		t.Errorf("%d rows have moved for a large set, and %d for an empty set", full.rows, empty.rows)
+	}
+}
+
+// emptiedByHalves returns a set of which each live replica has missed one of the two removals.
+func emptiedByHalves(t *testing.T) *gap {
+	g := newGap(t, object.SubSetMember, 1)
+	g.change([]int{0, 1}, nil, g.stale, g.fresh)
+	g.change(nil, []int{0}, g.stale)
+	g.change(nil, []int{1}, g.fresh)
+	return g
+}
+
+func TestTypeIsProvenWithoutSumsDuringAnUpgrade(t *testing.T) {
+	g := emptiedByHalves(t)
+	for _, n := range g.nodes {
+		n.p.en.Opts.CommonLevel = func() wire.FeatureLevel { return wire.FeatureLevel5 }
+	}
+	g.ask(1, func() *trialOp { return opType() }, quorum.Quorum, int(object.TypeNone), func(d parcel) bool {
+		if m, ok := d.m.(*wire.Read); ok && m.Keys[0].Sum != 0 {
+			t.Error("release 0.5 cannot decode a sum")
+		}
+		return g.count(d)
+	})
+}
+
+func TestMultiReadDisputesAnEmptiedKey(t *testing.T) {
+	g := emptiedByHalves(t)
+	digest := func(p *Partition) uint64 {
+		d, _ := new(SlotReader).describe(&p.en, nil, &wire.SlotRead{Slot: p.en.Place.FirstSlot, Keys: keysOf("k")})
+		return d
+	}
+	if digest(g.stale.p) == digest(g.fresh.p) {
+		t.Error("the replicas agree that the key exists")
+	}
+}
+
+// A proof needs no message of its own, even if a replica is late. Replicas that are in sync search for no witness.
+func TestProofOfTheTypeTakesOneRoundTrip(t *testing.T) {
+	for _, late := range []object.NodeID{0, 1, 3} {
+		g := newGap(t, object.SubSetMember, max(late, 1))
+		g.change(numbers(0, 50, 1), nil, g.stale, g.fresh)
+		if late != 0 {
+			g.change([]int{0, 50}, []int{7}, g.fresh)
+		}
+		g.stale.scanned, g.fresh.scanned = 0, 0
+		messages := 0
+		g.ask(1, func() *trialOp { return opType() }, quorum.Quorum, int(object.TypeSet), func(d parcel) bool {
+			messages++
+			return g.count(d)
+		})
+		if scanned := g.stale.scanned + g.fresh.scanned; messages != 2 || late == 0 && scanned > 0 {
+			t.Errorf("late replica %d: %d messages, %d rows scanned", late, messages, scanned)
+		}
 	}
 }

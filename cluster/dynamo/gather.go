@@ -158,6 +158,7 @@ func (co *coordinator) askReplicas(now Time, op *inflight.Op, own []uint64) {
 	for i := range m.Keys {
 		if !op.Gather.Summaries {
 			co.Store.Key(&op.Req.Exec.View.Keys[i], op.Slot, refs[i]).TellRecent(&m.Keys[i])
+			co.addSum(op, i, &m.Keys[i])
 		}
 	}
 	m.Few = co.wantsFew(m, op.Req.Exec.View.Keys)
@@ -326,6 +327,7 @@ func (co *coordinator) receiveReadReply(now Time, from object.NodeID, m *wire.Re
 		co.repairLate(op, i, states)
 		return
 	}
+	op.Gather.AddDissents(m.Dissents)
 	if !co.looked(now, op, i) && states != nil && op.Gather.Many == 0 {
 		co.askRest(op)
 	}
@@ -423,6 +425,10 @@ func (co *coordinator) gathered(now Time, op *inflight.Op) {
 	straddles := slices.ContainsFunc(r.Exec.View.Keys, func(k object.KeyState) bool { return co.expiredSince(op, &k) })
 	if op.Write || op.Gather.Rows != nil || straddles {
 		co.execute(now, op)
+		return
+	}
+	if op.Gather.Dissents != nil && co.lacksProof(op) {
+		co.readMore(now, op)
 		return
 	}
 	// All are as this node's own rows were.

@@ -91,6 +91,7 @@ func (rp *replica) receiveRead(from object.NodeID, m *wire.Read) {
 		rp.Out.Send(from, reply)
 		return
 	}
+	reply.Dissents = rp.dissents(m)
 	if m.Hints && !holdsSome(&x.View) {
 		reply.Status, reply.Rows, reply.Same = wire.StatusNoHint, nil, nil
 	}

@@ -82,7 +82,7 @@ func (co *coordinator) Spread(now Time, op *inflight.Op, level quorum.Choice, st
 	co.sendRows(now, op, wire.ReasonClient, op.Committed.Entry.Rows, nil)
 }
 
-// A write that searches collections need not tell the replicas which elements it reads. Its keys are locked, so the replicas usually have
+// A write that searches or counts elements need not tell the replicas which elements it reads. Its keys are locked, so the replicas usually have
 // the same elements, and the summaries in the key rows prove that. The write then loads this node's own elements as it runs:
 //
 //	compare the summaries ─┬─ equal at a majority ──> evaluate once, with Input.Load

@@ -8,6 +8,7 @@ import (
 
 	"github.com/rondokv/rondo/cluster/ask"
 	"github.com/rondokv/rondo/cluster/codec"
+	"github.com/rondokv/rondo/cluster/wire"
 	"github.com/rondokv/rondo/engine/object"
 )
 
@@ -80,11 +81,14 @@ func (k *Keyspace) readPage(x extent, g guard) (*page, error) {
 	return p, nil
 }
 
-// versionOf hashes the latest change of a key and its number of elements. Two replicas that have each missed a removal differ in it.
+// versionOf hashes the latest change of a key and its elements. Two replicas that have each missed a removal differ in it.
 func (k *Keyspace) versionOf(state *object.KeyState) uint64 {
 	latest, elements := object.MaxOf(state.Row.Version(), state.Row.LatestElement()), uint64(0)
 	for i := range state.Row.Summaries {
 		elements += state.Row.Summaries[i].Count
+	}
+	if elements > 0 && k.o.CommonLevel.AllHave(wire.FeatureLevel6) { // release 0.5 hashes only their number
+		elements += state.Sum()
 	}
 	b := make([]byte, 0, 32)
 	for _, n := range [...]uint64{uint64(latest.HLC), uint64(latest.Node), uint64(latest.Inc), elements} {

@@ -198,3 +198,24 @@ func BenchmarkAtQuorum(b *testing.B) {
 		})
 	}
 }
+
+// The replicas have the same latest change and one member each, but together they have removed all members.
+func TestVersionsOfAnEmptiedSet(t *testing.T) {
+	keys := newNodes(t, 1)[0]
+	version := func(removed string) uint64 {
+		var m object.Mutation
+		for _, member := range []string{"a", "b", "c"} {
+			m.SetElement(0, object.Member([]byte(member)), nil)
+		}
+		m.DropElement(0, object.Member([]byte(removed)))
+		m.DropElement(0, object.Member([]byte("c")))
+		k := object.KeyState{Secret: new(object.Secret)}
+		for i := range m.Changes {
+			k.Apply(&m.Changes[i], object.Stamp{HLC: object.HLCOf(1), Node: 1, Inc: 1}.Tick(i))
+		}
+		return keys.versionOf(&k)
+	}
+	if version("a") == version("b") {
+		t.Error("the replicas agree, so the set is listed")
+	}
+}

@@ -39,6 +39,32 @@ func Contradicts(k *object.KeyState, ask *wire.KeyRead) bool {
 	return k.ShowsElements() && AsksForAny(ask)
 }
 
+// SumOf returns wire.KeyRead.Sum for a key, which is 0 if no element is alive. It reads no element.
+func SumOf(k *object.KeyState) uint64 {
+	if !k.ShowsElements() {
+		return 0
+	}
+	return max(k.Sum(), 1)
+}
+
+// LikelyWitness returns wire.KeyRead.Witness without reading a row. inView says that an element of the view may be the witness.
+func (key Key) LikelyWitness(inView bool) []byte {
+	k := key.state
+	for i := 0; inView && i < len(k.Elements); i++ {
+		if e := &k.Elements[i]; k.Shows(&e.Row) && len(e.Sub) <= maxWitnessName {
+			return e.Sub
+		}
+	}
+	if key.caches == nil {
+		return nil
+	}
+	sub := key.caches.witnesses[k.KeyHash(&key.opts.Secret, key.ref.Name)]
+	if sub == nil || holdsElement(k.Elements, sub) {
+		return nil
+	}
+	return sub
+}
+
 // LoadWitness adds a live element to the view that the view lacks, and returns its sub; nil if it finds none. REQUIRES: the key is Ready.
 func (key Key) LoadWitness(s *Scratch) (sub []byte, err error) {
 	if key.state.Row.Packed != nil {
@@ -48,10 +74,10 @@ func (key Key) LoadWitness(s *Scratch) (sub []byte, err error) {
 				break
 			}
 		}
-		return key.tryWitness(s, search.best)
+		return key.TryWitness(s, search.best)
 	}
 	c, hash := key.cache(), key.state.KeyHash(&key.opts.Secret, key.ref.Name)
-	sub, err = key.tryWitness(s, c.witnesses[hash])
+	sub, err = key.TryWitness(s, c.witnesses[hash])
 	if sub != nil || err != nil {
 		return sub, err
 	}
@@ -68,11 +94,11 @@ func (key Key) LoadWitness(s *Scratch) (sub []byte, err error) {
 	return sub, err
 }
 
-// tryWitness adds an element to the view if it can be a witness, and then returns sub.
-func (key Key) tryWitness(s *Scratch, sub []byte) ([]byte, error) {
+// TryWitness adds an element to the view if it can be a witness, and then returns sub.
+func (key Key) TryWitness(s *Scratch, sub []byte) ([]byte, error) {
 	k := key.state
 	at, known := k.FindElement(sub)
-	if sub == nil || known {
+	if len(sub) == 0 || known {
 		return nil, nil
 	}
 	e, stored, err := key.readElement(s, sub)
@@ -81,6 +107,12 @@ func (key Key) tryWitness(s *Scratch, sub []byte) ([]byte, error) {
 	}
 	k.InsertElement(at, sub).Row = e
 	return sub, nil
+}
+
+// HasWitness reports whether a stored element can be a witness. It does not change the view.
+func (key Key) HasWitness(s *Scratch, sub []byte) (bool, error) {
+	e, stored, err := key.readElement(s, sub)
+	return stored && canWitness(key.state, sub, &e), err
 }
 
 // canWitness rules out an element with an anchor, because a replica that differs would send it alone.
@@ -95,7 +127,7 @@ func (key Key) recentWitness(s *Scratch) ([]byte, error) {
 		return nil, nil
 	}
 	for _, c := range slices.Backward(r.changes[max(0, len(r.changes)-recentWitnesses):]) {
-		sub, err := key.tryWitness(s, bytes.Clone(c.Sub))
+		sub, err := key.TryWitness(s, bytes.Clone(c.Sub))
 		if sub != nil || err != nil {
 			return sub, err
 		}
@@ -117,7 +149,7 @@ func (key Key) firstWitness(s *Scratch) ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
-	return key.tryWitness(s, search.best)
+	return key.TryWitness(s, search.best)
 }
 
 // witnessSearch finds a small element among the first rows, since every write will read it.

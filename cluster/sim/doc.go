@@ -85,7 +85,7 @@
 //
 // # Rosters
 //
-// One client fills and empties a collection at QUORUM, element by element and with changing types. Now and then it cuts off each replica in turn.
+// One client fills, reads and empties a collection at QUORUM, element by element and with changing types. Now and then it cuts off each replica in turn.
 //
 // # The register
 //
@@ -260,7 +260,7 @@
 //	I61 filter      at the end a filter has each acknowledged item that is later than every DEL and expiry, and only added items
 //	I62 overwrite   a SET whose primary had stopped gets no error, whatever others write to its key, if nothing else has failed
 //	I63 detached    a key has a string row exactly if its key row says so, and both have the same value
-//	I64 type        a write at QUORUM finds its key with the existence and the type that the acknowledged writes have left
+//	I64 type        a command at QUORUM finds its key with the existence, type and length that the acknowledged writes have left
 //	I70 time        soon after the wall clocks are right, all members have the right time in one era, and take clients
 //	I71 minority    a minority's wrong clocks or stores take no other node further ahead than the accepted drift
 //

@@ -44,6 +44,7 @@ type result struct {
 	edit     int64            // its index in world.edits, if it was applied
 	members  []bool           // by item: whether the filter has it
 	keyType  object.Type      // of the roster
+	length   int              // of the roster
 }
 
 // Reads implements dynamo.Op.

@@ -21,7 +21,7 @@ type clerk struct {
 }
 
 func (c *clerk) start() {
-	c.r, c.ops = c.w.plan.rng("clerk"), 80
+	c.r, c.ops = c.w.plan.rng("clerk"), 110
 	c.pause(c.next)
 }
 
@@ -35,7 +35,10 @@ func (c *clerk) next() {
 		c.cutOff(0)
 	}
 	cmd := command{key: c.key, verb: verbEnrol, n: int64(c.ops)}
-	if len(c.added) > 0 && c.r.chance(0.7) {
+	switch {
+	case c.r.chance(0.3):
+		cmd.verb = verbHGet // of an element that is never added
+	case len(c.added) > 0 && c.r.chance(0.7):
 		cmd.verb, cmd.n = verbStrike, c.added[0]
 	}
 	replicas := w.replicasOf(c.key)
@@ -80,20 +83,24 @@ func rosterSub(element int64) []byte {
 	return binary.BigEndian.AppendUint16([]byte{rosterType(element).Kind()}, uint16(element))
 }
 
-// rosterReads returns the elements that a command reads. Some additions name none, like a push.
+// rosterReads returns the elements that a command reads. Some commands name none, like TYPE, or only count them, like a push.
 func rosterReads(c *command) []object.ElementRef {
 	switch {
 	case c.verb == verbGet:
 		return []object.ElementRef{{}}
-	case c.verb == verbEnrol && c.n%3 == 0:
+	case countsRoster(c):
+		return []object.ElementRef{{Count: true}}
+	case c.verb != verbStrike && c.n%3 == 0:
 		return nil
 	}
 	return []object.ElementRef{{Sub: rosterSub(c.n)}}
 }
 
+func countsRoster(c *command) bool { return c.verb == verbEnrol && c.n%5 == 0 }
+
 // runRoster runs the only command of an operation.
 func runRoster(c *command, res *result, k *object.KeyState, m *object.Mutation) {
-	res.keyType = k.Type()
+	res.keyType, res.length = k.Type(), k.Alive()
 	switch {
 	case c.verb == verbStrike:
 		m.DropElement(0, rosterSub(c.n))
@@ -102,11 +109,12 @@ func runRoster(c *command, res *result, k *object.KeyState, m *object.Mutation) 
 	}
 }
 
-// checkRoster is I64. A write sees a type only if an element of that type may be alive, and sees no key only if no element must be alive.
+// checkRoster is I64. A command sees a type only if an element of that type may be alive, and sees no key only if no element must be alive.
+// A count lies between the numbers of these elements.
 func (w *world) checkRoster(rec *record) {
 	key, saw := rec.commands[0].key, rec.results[0].keyType
 	*w.totals.ofCheck(checkType)++
-	explained := saw == object.TypeNone
+	explained, least, most := saw == object.TypeNone, 0, 0
 	for _, t := range w.keys[key].touched {
 		if t.rec == rec || t.command().verb != verbEnrol || t.rec.outcome == refused {
 			continue
@@ -116,6 +124,10 @@ func (w *world) checkRoster(rec *record) {
 			w.fail("I64 type", key, "it finds no key, despite %v: %v", t.rec, rec)
 		}
 		explained = explained || may && rosterType(t.command().n) == saw
+		least, most = least+int(b2u(must)), most+int(b2u(may))
+	}
+	if n := rec.results[0].length; countsRoster(&rec.commands[0]) && (n < least || n > most) {
+		w.fail("I64 type", key, "it counts %d elements, not %d to %d: %v", n, least, most, rec)
 	}
 	if !explained {
 		w.fail("I64 type", key, "it finds a %v, whose elements were all removed: %v", saw, rec)

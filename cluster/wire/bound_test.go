@@ -74,7 +74,7 @@ func TestUnknownValues(t *testing.T) {
 		{"status", frameOf(KindWriteReply, 0, byte(statusEnd), 0, 0), ErrUnknown},
 		{"reason 0", frameOf(KindWrite, 0, append(make([]byte, 31), rows...)...), ErrUnknown},
 		{"reason", frameOf(KindWrite, 0, append([]byte{0, 0, byte(reasonEnd)}, make([]byte, 29)...)...), ErrUnknown},
-		{"read flag", frameOf(KindRead, 0, 0, 0, 32, 0), ErrUnknown},
+		{"read flag", frameOf(KindRead, 0, 0, 0, 64, 0), ErrUnknown},
 		{"row shape", frameOf(KindWriteReply, 0, 0, 0, 1, 4, 0, 0, 0), ErrUnknown},
 		{"sloppy bit", frameOf(KindForward, 0, 0, 0, 0, 0, 0, 4), ErrUnknown},
 		{"slot", frameOf(KindRead, 0, 0x40, 0, 0, 0), ErrMalformed},

@@ -54,8 +54,10 @@ func sliceOf[T any](n int) []T {
 	return make([]T, n)
 }
 
-func (r *reader) status() Status {
-	s := Status(r.Uint8())
+func (r *reader) status() Status { return r.statusOf(r.Uint8()) }
+
+func (r *reader) statusOf(b byte) Status {
+	s := Status(b)
 	if s >= statusEnd {
 		r.Fail(ErrUnknown)
 	}

@@ -72,6 +72,8 @@ func samples() []sample {
 			{Done: true, First: true, Token: 4, Lender: sampleStamp(2), Disowned: 6, Keys: [][]byte{[]byte("lent")}, Digests: []uint64{7}}, {Done: true}, {},
 		}}},
 		{"envelope", NewEnvelope([]Message{&Remind{Header: sampleHead}, &Remind{Header: sampleHead}, &ReadReply{Header: reply, Same: []byte{1}}})},
+		{"read with a sum", &Read{Header: sampleHead, Slot: 5, Keys: []KeyRead{{Ref: object.KeyRef{Name: name}, Sum: 7, Witness: []byte("\x01f")}}}},
+		{"read reply, dissents", &ReadReply{Header: reply, Same: []byte{3}, Dissents: []Dissent{{Witness: []byte("\x01f")}, {Key: 1, Empty: true}}}},
 		{"read reply, same", &ReadReply{Header: reply, Same: []byte{1}}},
 		{"read reply, rows", &ReadReply{Header: reply, Rows: []Row{
 			{Database: true, Ref: object.KeyRef{DB: 2}, Bytes: row}, {Ref: object.KeyRef{DB: 2, Name: name}, Bytes: row}, {Ref: object.KeyRef{DB: 2, Name: name}, Sub: []byte("\x01field"), Bytes: elementOf(sampleStamp(2), []byte("v"))},

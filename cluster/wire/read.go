@@ -53,6 +53,19 @@ type KeyRead struct {
 	Rest uint64
 	// String is the stamp of a large string that the asker has; zero for none. It needs FeatureLevel5. See ReadReply.Same.
 	String object.Stamp
+	// Sum stands for all elements of the asker; 0: they are not compared. A replica with another sum adds a Dissent. It needs FeatureLevel6.
+	Sum uint64
+	// Witness is, with Sum, the sub that a Dissent should name if that element is alive; empty for none.
+	Witness []byte
+}
+
+func (m *Read) hasSums() bool {
+	for i := range m.Keys {
+		if m.Keys[i].Sum != 0 {
+			return true
+		}
+	}
+	return false
 }
 
 // Run is a range of subs: those from From on that are below To.
@@ -74,6 +87,7 @@ const (
 	readFew     = 1 << 2
 	guardShift  = 3
 	readGuard   = 3 << guardShift
+	readSums    = 1 << 5 // each key begins with Sum and Witness
 
 	keyWhole    = 1 << 0
 	keyElements = 1 << 1 // single elements follow
@@ -91,9 +105,12 @@ func (m *Read) bodySize() (s sizer) {
 	if m.Guard == GuardBallot {
 		s.add(ballotLen)
 	}
-	elements := 0
+	elements, sums := 0, m.hasSums()
 	for i := range m.Keys {
 		k := &m.Keys[i]
+		if sums {
+			s.add(8 + bytesLen(k.Witness))
+		}
 		s.add(2 + bytesLen(k.Ref.Name))
 		if k.Digest != 0 {
 			s.add(8)
@@ -130,13 +147,17 @@ func (m *Read) bodySize() (s sizer) {
 
 func (m *Read) appendBody(dst []byte) []byte {
 	dst = binary.BigEndian.AppendUint16(dst, uint16(m.Slot))
-	dst = append(dst, bit(m.Compare, readCompare)|bit(m.Hints, readHints)|bit(m.Few, readFew)|byte(m.Guard)<<guardShift)
+	sums := m.hasSums()
+	dst = append(dst, bit(m.Compare, readCompare)|bit(m.Hints, readHints)|bit(m.Few, readFew)|byte(m.Guard)<<guardShift|bit(sums, readSums))
 	if m.Guard == GuardBallot {
 		dst = appendBallot(dst, m.Ballot)
 	}
 	dst = binary.AppendUvarint(dst, uint64(len(m.Keys)))
 	for i := range m.Keys {
 		k := &m.Keys[i]
+		if sums {
+			dst = appendBytes(binary.BigEndian.AppendUint64(dst, k.Sum), k.Witness)
+		}
 		shape := bit(k.Whole, keyWhole) | bit(len(k.Elements) > 0, keyElements) | bit(k.Digest != 0, keyDigest) | bit(k.Count, keyCount) |
 			bit(len(k.Runs) > 0, keyRuns) | bit(k.Bare(), keyBare) | bit(k.Rest != 0, keyRest) | bit(!k.String.IsZero(), keyString)
 		dst = append(dst, shape, k.Ref.DB)
@@ -179,7 +200,7 @@ func decodeRead(r reader, h Header) (Message, error) {
 	m := &one.Read
 	m.Header = h
 	m.Slot = r.slot()
-	f := r.flags(readCompare | readHints | readFew | readGuard)
+	f := r.flags(readCompare | readHints | readFew | readGuard | readSums)
 	m.Compare, m.Hints, m.Few = f&readCompare != 0, f&readHints != 0, f&readFew != 0
 	if m.Guard = Guard(f & readGuard >> guardShift); m.Guard == GuardBallot {
 		m.Ballot = r.ballot()
@@ -193,8 +214,12 @@ func decodeRead(r reader, h Header) (Message, error) {
 		m.Keys = make([]KeyRead, n)
 	}
 	for i := range m.Keys {
+		if f&readSums != 0 {
+			m.Keys[i].Sum, m.Keys[i].Witness = r.Uint64(), r.Bytes()
+		}
 		r.key(&m.Keys[i])
 	}
+	r.Require(m.hasSums() == (f&readSums != 0))
 	return m, r.End()
 }
 
@@ -253,7 +278,19 @@ type ReadReply struct {
 	// Rows are those of the other keys: the key row, the elements that were asked for and exist, and the database rows
 	// of their databases where there are any.
 	Rows []Row
+	// Dissents are sorted by key.
+	Dissents []Dissent
 }
+
+// Dissent says that a replica's elements of a key do not have KeyRead.Sum.
+type Dissent struct {
+	Key     int    // its index in Read.Keys
+	Empty   bool   // no element is alive
+	Witness []byte // the sub of a live element; empty if the replica has found none
+}
+
+// replyDissents is a flag in the status byte of a ReadReply: Dissents follow the rows.
+const replyDissents = 1 << 7
 
 // Kind returns KindReadReply.
 func (*ReadReply) Kind() Kind { return KindReadReply }
@@ -261,11 +298,26 @@ func (*ReadReply) Kind() Kind { return KindReadReply }
 func (m *ReadReply) bodySize() (s sizer) {
 	s.add(1 + bytesLen(m.Same))
 	s.rows(m.Rows)
+	if len(m.Dissents) > 0 {
+		s.bound(len(m.Dissents), MaxKeys)
+		s.add(uvarintLen(len(m.Dissents)))
+	}
+	for _, d := range m.Dissents {
+		s.add(uvarintLen(d.Key) + 1 + bytesLen(d.Witness))
+	}
 	return s
 }
 
 func (m *ReadReply) appendBody(dst []byte) []byte {
-	return appendRows(appendBytes(append(dst, byte(m.Status)), m.Same), m.Rows)
+	dst = append(dst, byte(m.Status)|bit(len(m.Dissents) > 0, replyDissents))
+	dst = appendRows(appendBytes(dst, m.Same), m.Rows)
+	if len(m.Dissents) > 0 {
+		dst = binary.AppendUvarint(dst, uint64(len(m.Dissents)))
+	}
+	for _, d := range m.Dissents {
+		dst = appendBytes(append(binary.AppendUvarint(dst, uint64(d.Key)), bit(d.Empty, 1)), d.Witness)
+	}
+	return dst
 }
 
 func decodeReadReply(r reader, h Header) (Message, error) {
@@ -275,8 +327,22 @@ func decodeReadReply(r reader, h Header) (Message, error) {
 	}{}
 	m := &one.ReadReply
 	m.Header = h
-	m.Status = r.status()
+	status := r.Uint8()
+	m.Status = r.statusOf(status &^ replyDissents)
 	m.Same = r.Bytes()
 	m.Rows = r.rows(&one.rows)
+	if status&replyDissents != 0 {
+		m.Dissents = r.dissents()
+	}
 	return m, r.End()
+}
+
+func (r *reader) dissents() []Dissent {
+	const minDissent = 3 // key, flags, length of the witness
+	all := make([]Dissent, r.Count(minDissent, MaxKeys))
+	r.Require(len(all) > 0)
+	for i := range all {
+		all[i] = Dissent{Key: int(r.Uvarint(MaxKeys)), Empty: r.flags(1) != 0, Witness: r.Bytes()}
+	}
+	return all
 }

@@ -24,6 +24,9 @@ func pushing(side object.Side, there bool) Parser {
 	}
 }
 
+// Reads implements Op.
+func (o *push) Reads() object.ReadSet { return object.ReadSet{Keys: o.keys[:], Elements: listLength} }
+
 // Eval implements Op.
 func (o *push) Eval(in *object.Input, v *object.View, m *object.Mutation) resp.Value {
 	k := &v.Keys[0]
@@ -74,8 +77,9 @@ func (r reach) run() object.Run {
 }
 
 var (
-	listFrom = []byte{object.SubListElement}
-	listTo   = []byte{object.SubListElement + 1}
+	listFrom   = []byte{object.SubListElement}
+	listTo     = []byte{object.SubListElement + 1}
+	listLength = []object.ElementRef{{Count: true}}
 )
 
 // ref is what to read of a key.

@@ -1,6 +1,7 @@
 package inflight
 
 import (
+	"bytes"
 	"math"
 	"slices"
 
@@ -96,7 +97,8 @@ type gather struct {
 
 	Summaries bool // only the summaries of the keys are compared (dynamo/transaction.go)
 
-	Proofs []object.ElementRef // what is compared only to agree on the types of the keys, sorted by key (dynamo/existence.go)
+	Proofs   []object.ElementRef  // what is compared only to agree on the types of the keys, sorted by key (dynamo/existence.go)
+	Dissents map[int]wire.Dissent // by key: what all replicas with another sum have in common
 
 	Takes int // how many elements of a run the operation may remove (dynamo/lagging.go)
 
@@ -181,6 +183,20 @@ func (g *gather) Witness(key int) []byte {
 		return nil
 	}
 	return g.Proofs[i].Sub
+}
+
+// AddDissents takes over the dissents of one replica. Different witnesses prove nothing, since each replica may have removed the other's.
+func (g *gather) AddDissents(dissents []wire.Dissent) {
+	for _, d := range dissents {
+		if g.Dissents == nil {
+			g.Dissents = make(map[int]wire.Dissent)
+		}
+		if before, known := g.Dissents[d.Key]; known && (before.Empty != d.Empty || !bytes.Equal(before.Witness, d.Witness)) {
+			d = wire.Dissent{Key: d.Key}
+		}
+		d.Witness = bytes.Clone(d.Witness)
+		g.Dissents[d.Key] = d
+	}
 }
 
 // Deposit is a hint on its way to a fallback.

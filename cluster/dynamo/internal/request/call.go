@@ -31,6 +31,7 @@ type Call struct {
 	Syncs        int         // how many syncs it has waited for; a useless sync counts several times
 	Rereads      int         // how often it has begun again after replicas differed
 	ByElements   bool        // it does not gather by summaries
+	ByWitness    bool        // the sum of a key's elements has left its type open
 	Weak         weakWait
 	InEvaluation bool // see Request.Evaluating
 
@@ -200,7 +201,7 @@ func (r *Call) Reads() object.ReadSet {
 		reads.Elements = slices.Concat(r.Pages, reads.Elements)
 	}
 	if r.Write && r.Linear() && !reads.Blind {
-		// RPUSH returns a count without asking for it. This node's own count may lack the writes of another primary.
+		// An operation may use a count without asking for it. This node's own count may lack the writes of another primary.
 		reads.Elements = slices.Grow(slices.Clip(reads.Elements), len(reads.Keys)) // a copy: the elements belong to the operation
 		for key := range reads.Keys {
 			reads.Elements = append(reads.Elements, object.ElementRef{Key: key, Count: true})

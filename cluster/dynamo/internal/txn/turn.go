@@ -265,8 +265,9 @@ const summariesAgainAfter = 1000 * timing.Millisecond
 
 // bySummaries reports whether a transaction that has its turn compares only the summaries of its keys.
 func (tx *Transactions) bySummaries(now timing.Time, op *inflight.Op) bool {
-	searches := op.Reads.Open || slices.ContainsFunc(op.Reads.Elements, func(e object.ElementRef) bool { return e.Run != nil })
-	return searches && op.Write && !op.Req.ByElements && now >= tx.summariesAt && tx.Place.Least() > 1
+	ownCounts := !op.Req.Linear() && op.Req.Pages == nil // Call.Reads has added no count
+	needsAll := op.Reads.Open || slices.ContainsFunc(op.Reads.Elements, func(e object.ElementRef) bool { return e.Run != nil || e.Count && ownCounts })
+	return needsAll && op.Write && !op.Req.ByElements && now >= tx.summariesAt && tx.Place.Least() > 1
 }
 
 // GatherElements begins a transaction again whose summaries are not enough.
