@@ -212,6 +212,7 @@ func (w *world) buryWithLateRemoval(key int, replicas []*node, r rng) {
 		late.holds, w.link(a, c).sheds, a.slowUntil = true, 1, w.now+10*millisecond
 		w.call(a, key, r, [2]quorum.Choice{atOne, atOne}, nil, verbDel)
 		w.after(50*microsecond, a, func() { w.bounce(a, 0) })
+		w.after(heldFor-20*millisecond, nil, func() { w.release(late) }) // from here, because a pause of a can delay the hold
 	})
 	w.after(40*millisecond, nil, func() {
 		late.holds, w.link(a, c).sheds = false, 0
@@ -228,5 +229,4 @@ func (w *world) buryWithLateRemoval(key int, replicas []*node, r rng) {
 			w.call(b, key, r, [2]quorum.Choice{atQuorum, atQuorum}, nil, verbGet)
 		})
 	}
-	w.after(heldFor, nil, func() { w.release(late) })
 }
