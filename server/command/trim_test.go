@@ -7,15 +7,13 @@ import (
 	"github.com/rondokv/rondo/engine/object"
 )
 
-// A primary that has missed removals counts too many elements, and would trim elements that must stay, or return a wrong length.
-func TestWritesCompareTheLength(t *testing.T) {
+// A primary that has missed removals counts too many elements, and would trim elements that must stay.
+func TestTrimsCompareTheLength(t *testing.T) {
 	p := newPartition(t, 1000)
 	for _, line := range []string{"RPUSH list a b", "XADD whole 1 f v", "XADD thinned 1 f v", "XADD thinned 2 f v", "XDEL thinned 2"} {
 		p.do(line)
 	}
 	for line, want := range map[string]bool{
-		"RPUSH list c":                true,
-		"LPUSHX list c":               true,
 		"LTRIM list 0 0":              true,
 		"LTRIM list -1 -1":            true,
 		"XTRIM whole MAXLEN 1":        true,

@@ -282,7 +282,7 @@ func TestReadSets(t *testing.T) {
 		"ZADD z 1 b 2 a 3 b": "0:a 0:b", "ZADD z INCR 1 a": "0:a", "ZINCRBY z 1 a": "0:a", "ZREM z b": "0:b", "ZSCORE z a": "0:a", "ZMSCORE z b a b": "0:a 0:b", "ZCARD z": "0:#",
 		"ZUNIONSTORE to 2 to z": "0:* 1:*",
 		"TYPE k":                "", "EXISTS k m": "", "DEL k": "", "GET no": "", "EXPIRE m 1": "", "PERSIST m": "", "OBJECT REFCOUNT m": "", "SET x 1 NX": "",
-		"RPUSH l a b": "", "LPUSHX l a": "", "LLEN l": "0:#", "LRANGE l 0 -1": "0:*",
+		"RPUSH l a b": "0:#", "LPUSHX l a": "0:#", "LLEN l": "0:#", "LRANGE l 0 -1": "0:*",
 		"RENAME k x": "0:*", "RENAME x x": "", "COPY x k": "0:*", "OBJECT ENCODING x": "0:*", "MEMORY USAGE x": "",
 	} {
 		s.do(words(line)...)
