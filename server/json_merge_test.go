@@ -31,6 +31,31 @@ func TestMergedJSONIsCopiedAsItShows(t *testing.T) {
 	}
 }
 
+// One side of a split writes a document, and the other side then deletes the only member that it knows.
+func TestLastJSONMemberIsDeletedDuringSplit(t *testing.T) {
+	cases := []struct{ key, write, deleted, want string }{
+		{"saved", `$ {"z":2,"a":{"x":2},"b":{"c":2}}`, "$.a", `{"z":2,"b":{"c":2}}`},
+		{"wildcard", `$ {"a":2,"b":2}`, "$.*", `{"b":2}`},
+		{"same", `$ {"a":2}`, "$.a", ""},
+		{"edited", "$.a 2", "$.a", ""},
+		{"added", "$.b 2", "$.a", `{"b":2}`},
+	}
+	w := newPatientTown(t, 2, 2)
+	c := w.servers[0].dialPatient()
+	var sides [2][]string
+	for _, tc := range cases {
+		atAll(c, "JSON.SET "+tc.key+` $ {"a":1}`)
+		sides[0] = append(sides[0], "JSON.SET "+tc.key+" "+tc.write)
+		sides[1] = append(sides[1], "JSON.DEL "+tc.key+" "+tc.deleted)
+	}
+	w.splitAndHeal(2, sides)
+	for _, tc := range cases {
+		if got := atAll(c, "JSON.GET "+tc.key).Str; got != tc.want {
+			t.Errorf("%s is %#q, want %#q", tc.key, got, tc.want)
+		}
+	}
+}
+
 // Each new object makes its command ask for more rows. That must not start the whole operation again each time.
 func TestManyJSONObjectsInOneOperation(t *testing.T) {
 	const objects = 300

@@ -42,6 +42,7 @@ func (co *coordinator) evaluate(r *request.Call, reads *object.ReadSet) (object.
 	}
 	stamp := object.Stamp{HLC: hlc, Node: co.Opts.ID, Inc: co.Opts.Inc}
 	r.Exec.In.Alone, r.Exec.In.First = co.Alone, co.Place.First && !r.Exec.In.Bypass
+	r.Exec.In.MayDiverge = !co.Single && !co.Place.Exclusive(r) && !allAlive(co.Env)
 	changed := r.Exec.Step(r.Op, stamp, co.Host.Random())
 	if err := r.WantsMore(); err != nil {
 		return object.Stamp{}, err
@@ -307,6 +308,16 @@ func raiseForPages(r *request.Call, en *local.Env) (raised bool) {
 		}
 	}
 	return raised
+}
+
+// allAlive reports whether every replica is thought to be reachable.
+func allAlive(en *local.Env) bool {
+	for i, id := range en.Place.IDs {
+		if i != en.Place.Self && !en.Host.Alive(id) {
+			return false
+		}
+	}
+	return true
 }
 
 // majorityAlive reports whether enough replicas are thought to be reachable for a read at QUORUM.

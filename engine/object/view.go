@@ -24,6 +24,8 @@ type Input struct {
 	First bool
 	// Bypass says that the view may lack a transaction of this node. The write must not continue this node's own sequences.
 	Bypass bool
+	// MayDiverge says that the write needs no majority while a replica is unreachable. So later writes may miss it for a long time.
+	MayDiverge bool
 	// LoadsLast says that the evaluation which counts has Load too. So the operation need not read ahead for a later evaluation.
 	LoadsLast bool
 	// IDTime is the time in ms from which XADD makes ids, if that is not Now. It lets a script get the same ids when it runs again.

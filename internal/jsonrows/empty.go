@@ -2,6 +2,7 @@ package jsonrows
 
 import (
 	"bytes"
+	"slices"
 
 	"github.com/rondokv/rondo/engine/object"
 	"github.com/rondokv/rondo/internal/jsonvalue"
@@ -17,13 +18,37 @@ func (s *Selection) StoreOrDelete(m *object.Mutation, to Target, root *jsonvalue
 	if !empty {
 		return s.Store(m, to, root) // it also asks for the rows that were lacking
 	}
-	if !reserve(m, len(s.doc.rows)) {
+	var subs [][]byte
+	if root.Kind == jsonvalue.Object && !to.Alone {
+		subs = s.membersWithoutRows()
+	}
+	if err := s.outcome(to.State, m); err != nil {
+		return err
+	}
+	if !reserve(m, len(subs)+len(s.doc.rows)) {
 		return ErrIncomplete
 	}
 	for _, row := range s.doc.rows {
-		m.DropElement(to.Key, bytes.Clone(row.Sub))
+		subs = append(subs, bytes.Clone(row.Sub))
+	}
+	slices.SortFunc(subs, bytes.Compare) // so that a view can append the tombstones
+	for _, sub := range subs {
+		m.DropElement(to.Key, sub)
 	}
 	return nil
+}
+
+// membersWithoutRows returns the subs of the loaded members that only the root's base has. They need tombstones too, because an older,
+// concurrent write may have given them rows.
+func (s *Selection) membersWithoutRows() (subs [][]byte) {
+	o := s.doc.object(rootPlace(), s.doc.root())
+	for _, m := range o.loaded(&s.root) {
+		if sub := o.at.child(m.name).sub; s.doc.rows.get(sub) == nil {
+			s.reads.needStored(sub)
+			subs = append(subs, bytes.Clone(sub))
+		}
+	}
+	return subs
 }
 
 // loadedAllMembers reports whether the root object has no members beside the loaded members, not even hidden or undelivered ones.

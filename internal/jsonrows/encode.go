@@ -15,18 +15,31 @@ type Layout struct {
 	PartBytes int
 	// ID tells the heads of this write from the heads of other writes.
 	ID uint64
+	// RootRows is how many members of the root get their own rows, whatever their size. These rows outlive a concurrent StoreOrDelete,
+	// which deletes the root's base.
+	RootRows int
 }
 
 // partBytes weighs the rows of a whole document against the bytes that the lookup of one member reads.
 const partBytes = 2 << 10
 
+// divergentRootRows limits how much more a save costs while a replica is unreachable.
+const divergentRootRows = 256
+
 // LayoutOf returns the layout for a command.
 func LayoutOf(in *object.Input) Layout {
-	return Layout{PartBytes: partBytes, ID: in.Rand ^ uint64(in.Stamp.HLC)}
+	l := Layout{PartBytes: partBytes, ID: in.Rand ^ uint64(in.Stamp.HLC)}
+	if in.MayDiverge {
+		l.RootRows = divergentRootRows
+	}
+	return l
 }
 
 // Packs reports whether values are packed.
 func (l Layout) Packs() bool { return l.PartBytes > 0 }
+
+// forcesRow reports whether the member with an index in the object at a place must stay out of the base.
+func (l Layout) forcesRow(p place, index int) bool { return p.names == 0 && index < l.RootRows }
 
 func (l Layout) chunkWidth(x extent) int {
 	return max(1, min(l.PartBytes/max(x.bytes/x.len(), 1), maxChunkItems))
@@ -91,7 +104,7 @@ func (e *encoder) encode(p place, m member, v *jsonvalue.Value) {
 func (e *encoder) encodeText(p place, m member) {
 	switch {
 	case e.err != nil:
-	case p.holdsObject(m.body) && len(m.body) > e.PartBytes:
+	case p.holdsObject(m.body) && (len(m.body) > e.PartBytes || e.forcesRow(p, 0)):
 		e.encodeObject(p, m)
 	case len(m.body) > jsonvalue.MaxBytes:
 		e.err = jsonvalue.ErrSize
@@ -107,7 +120,7 @@ func (e *encoder) encodeObject(p place, m member) {
 	var list []byte
 	index, entries := 0, 0
 	for name, text := range jsonvalue.Children(m.body) {
-		if len(name)+len(text) > e.PartBytes/2 {
+		if len(name)+len(text) > e.PartBytes/2 || e.forcesRow(p, index) {
 			e.encodeText(p.child(name), member{name: name, body: text, position: position{e.now, uint64(index)}})
 		} else {
 			if cap(list)-len(list) < e.PartBytes { // append would copy a long list more often

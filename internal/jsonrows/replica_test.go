@@ -93,7 +93,7 @@ func (r *replica) run(s *Selection, edit func(root *jsonvalue.Value) *jsonvalue.
 			root = edit(root)
 		}
 		if err == nil && root != nil {
-			err = s.Store(&m, Target{State: &view, Now: *r.clock + 1, Layout: Layout{r.partBytes, uint64(*r.clock)}, Alone: r.alone}, root)
+			err = s.Store(&m, Target{State: &view, Now: *r.clock + 1, Layout: Layout{PartBytes: r.partBytes, ID: uint64(*r.clock)}, Alone: r.alone}, root)
 		}
 		for _, c := range m.Changes {
 			r.bytes += len(c.Sub) + len(c.Bytes)
