@@ -77,6 +77,7 @@
 //
 // Three clients set, delete and read the members of a JSON document, at all levels.
 // Now and then they split two replicas, and replace an object on one side while the other side changes its members.
+// Some of these conflicts get an object of their own, so that their result lasts until the final read.
 //
 // # Filters
 //

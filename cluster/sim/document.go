@@ -14,11 +14,20 @@ import (
 // Only editors act on the key of class document. They run package jsonrows, as the commands do. Each member name is one letter, so a path
 // is a string, and the paths above it are its prefixes. Each number in the document is the index of the edit that wrote it.
 
+// editorOps is how many commands an editor draws.
+const editorOps = 40
+
 // editor is a client of the document.
-type editor struct{ visitor }
+type editor struct {
+	visitor
+	rootWeight int    // of commands on the root. I60 judges only the final document, and these commands erase the earlier conflicts.
+	unused     string // members of the root that no other editor names
+}
 
 func (e *editor) start(number int) {
-	e.r, e.ops = e.w.plan.rng("editor", number), 40
+	e.r, e.ops = e.w.plan.rng("editor", number), editorOps
+	e.rootWeight = oneOf(e.w.plan.rng("root edits"), 0, 2)
+	e.unused = [...]string{"fghij", "klmno", "pqrst"}[number]
 	e.pause(e.next)
 }
 
@@ -26,7 +35,15 @@ func (e *editor) next() {
 	if e.w.phase != chaos || e.ops == 0 {
 		return
 	}
+	if e.w.plan.profile == ProfileChaos && !e.w.storm && e.ops <= editorOps/2 { // keeps commands for the time of splits
+		e.w.after(50*millisecond, nil, e.next)
+		return
+	}
 	e.ops--
+	if e.w.maySplit() && e.unused != "" && e.r.chance(0.15) {
+		e.deleteBesideSave(e.unused[:1])
+		e.unused = e.unused[1:]
+	}
 	if e.w.maySplit() && e.r.chance(0.08) {
 		parent := e.drawPath(1)
 		e.split(func(a, b *node) {
@@ -34,7 +51,24 @@ func (e *editor) next() {
 			e.sendAtOne(b, e.drawCommand(parent+e.drawPath(1)))
 		})
 	}
-	e.sendAnywhere(e.drawCommand(e.drawPath(e.r.pick([]int{2, 20, 50, 28}))), func(*record) { e.pause(e.next) })
+	e.sendAnywhere(e.drawCommand(e.drawPath(e.r.pick([]int{e.rootWeight, 20, 50, 28}))), func(*record) { e.pause(e.next) })
+}
+
+// deleteBesideSave splits two replicas. One side saves an object, adds a member to it, and deletes that member. Before the deletion, the
+// other side saves the object with the member.
+func (e *editor) deleteBesideSave(parent string) {
+	step := 0
+	e.split(func(a, b *node) {
+		switch step++; step {
+		case 1:
+			e.sendAtOne(b, command{key: e.key, verb: verbJSONSet, path: parent, n: 1})
+		case 2:
+			e.sendAtOne(b, command{key: e.key, verb: verbJSONSet, path: parent + "c"})
+			e.sendAtOne(a, command{key: e.key, verb: verbJSONSet, path: parent, n: 1, field: 'c'})
+		default:
+			e.sendAtOne(b, command{key: e.key, verb: verbJSONDel, path: parent + "c"})
+		}
+	})
 }
 
 func (e *editor) drawPath(names int) (path string) {
@@ -74,9 +108,13 @@ func (o *documentOp) eval(of *op, k *object.KeyState, m *object.Mutation) {
 	res.edit = int64(len(w.edits))
 	to := jsonrows.Target{State: k, Now: e.at, Layout: jsonrows.Layout{ID: uint64(res.edit)}}
 	to.Layout.PartBytes = [...]int{0, 8, 32, 2048}[of.rec.id%4] // a row for each member, buckets of numbers, buckets of objects, one row
+	to.Layout.RootRows = int(of.rec.id % 3)
 	root, err := o.selected(c).Load(k, m)
 	if c.verb == verbJSONSet {
 		e.value = nested(c.n, res.edit)
+		if c.field != 0 {
+			e.value.Members = append(e.value.Members, jsonvalue.Member{Name: string(c.field), Value: jsonvalue.NewInt(res.edit)})
+		}
 	}
 	switch {
 	case err != nil:

@@ -31,7 +31,7 @@ func (c class) startVisitors(w *world, key int) {
 	for number := range 3 {
 		switch v := (visitor{w: w, key: key}); c {
 		case classDocument:
-			(&editor{v}).start(number)
+			(&editor{visitor: v}).start(number)
 		case classFilter:
 			(&adder{v}).start(number)
 		}
