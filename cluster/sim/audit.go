@@ -102,7 +102,8 @@ func (a *audits) loseRow() {
 	k, replicas := &w.plan.keys[key], w.replicasOf(key)
 	n, primary, p := oneOf(a.r, replicas...), replicas[0], w.partitionOf(k.slot)
 	state := n.keyState(key)
-	if len(replicas) < 2 || !state.Stored() || state.Row.HasElements || state.Row.Expiry.At != 0 || !primary.parts[p].Audit.Status().Possible {
+	hasElementRows := state.Row.HasElements && state.Row.Packed == nil // these rows would outlive their key row: see docs/operations.md#audits
+	if len(replicas) < 2 || !state.Stored() || hasElementRows || state.Row.Expiry.At != 0 || !primary.parts[p].Audit.Status().Possible {
 		w.phase = over
 		return
 	}

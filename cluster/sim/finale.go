@@ -138,7 +138,7 @@ func (f *finale) wait() {
 		w.checkCleared()
 		w.checkGroups()
 		for key := range w.plan.keys {
-			if w.violation == nil && w.plan.profile != ProfileChaos && (w.plan.handovers || !w.keys[key].moved) {
+			if w.violation == nil && w.plan.profile != ProfileChaos {
 				w.checkLinear(key)
 			}
 		}

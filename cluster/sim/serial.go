@@ -223,7 +223,7 @@ type whole struct {
 // later ones. So does every operation at QUORUM that begins after its answer, since the floors of these keys are raised.
 func (w *world) checkTransaction(rec *record, i int) {
 	key, saw := rec.commands[i].key, &rec.results[i].saw
-	if w.alone || w.least < 2 || rec.before[i].need < w.majority(key) || rec.write && w.writeNeed(rec, key) < w.majority(key) {
+	if w.alone || rec.before[i].need < w.majority(key) || rec.write && w.writeNeed(rec, key) < w.majority(key) {
 		return
 	}
 	stamps := []object.Stamp{saw.value, saw.expiry}
