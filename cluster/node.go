@@ -119,7 +119,7 @@ func NewNode(o Options) (*Node, error) {
 	n.spans = spanHost{courier: newCourier(ctx, n), view: n.view, partitions: n.partitions, ceiling: n.ceiling, calls: n, running: &n.done, ctx: ctx}
 	n.openQuestions(ctx, &o)
 	n.timekeeper = timekeeper.New(n.view, n.asks, o.Ceiling.Era(), n.log)
-	n.removals.timeGuessed = n.timekeeper.Guessed
+	n.removals.timeConfirmed = n.timekeeper.Confirmed
 	n.sickness.open(&o, n)
 	n.openMaintenance(&o)
 	n.openInbox(o.Keeper)

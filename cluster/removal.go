@@ -30,8 +30,8 @@ type removalLevels struct {
 	policy     func() evict.Policy
 	writeLevel func(name []byte) Level         // may be nil
 	lifetime   func(name []byte) time.Duration // may be nil
-	// timeGuessed reports whether no peer has confirmed the time by which keys expire.
-	timeGuessed func() bool
+	// timeConfirmed reports whether the peers have confirmed the time by which keys expire.
+	timeConfirmed func() bool
 
 	weakUntil atomic.Int64 // a dynamo.Time
 
@@ -70,7 +70,7 @@ func (l *removalLevels) ofSweep(k object.RowKey) quorum.Level {
 		l.missedSince = now
 	}
 	l.missedAt = now
-	if now-l.missedSince < sweepPatience || !l.mayRemoveAlone(k) || l.timeGuessed() {
+	if now-l.missedSince < sweepPatience || !l.mayRemoveAlone(k) || !l.timeConfirmed() {
 		return quorum.Quorum
 	}
 	return quorum.One
@@ -99,6 +99,8 @@ func (l *removalLevels) mayRemoveAlone(k object.RowKey) bool {
 	weakKey := level.Sloppy || !level.Level.ReadsMajority(replicas, r)
 	weakClients := l.view.Time() < dynamo.Time(l.weakUntil.Load())
 	switch {
+	case l.view.Clock.Lead() > 0: // the tombstone would also delete the writes that other nodes take until its time
+		return false
 	case l.lifetime != nil && l.lifetime(name) != 0: // such a key always expires, and is never written at LINEAR
 		return weakKey || weakClients
 	case policy == evict.None, level.Level == quorum.Linear, l.partitions.of(k.Slot).hadLinearWrite():

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/rondokv/rondo/cluster"
+	"github.com/rondokv/rondo/cluster/quorum"
 	"github.com/rondokv/rondo/engine/memstore"
 	"github.com/rondokv/rondo/engine/object"
 )
@@ -26,6 +27,8 @@ type clockCluster struct {
 	now      time.Time // the right time between two runs
 	starts   int
 	expiries map[string]string // by key
+	// upgradingCache makes all keys a cache that is written at ONE, and begins each run in an upgrade from release 0.5.
+	upgradingCache bool
 
 	// Of the current run:
 	*town
@@ -45,7 +48,7 @@ func (c *clockCluster) run(t *testing.T, steps ...func()) {
 	synctest.Test(t, func(t *testing.T) {
 		time.Sleep(time.Until(c.now))
 		c.starts++
-		shape := townShape{nodes: len(c.machines), replicas: len(c.machines), slots: 1024, node: c.configure}
+		shape := townShape{nodes: len(c.machines), replicas: len(c.machines), slots: 1024, node: c.configure, upgrading: c.upgradingCache}
 		for i := range c.machines {
 			shape.stores = append(shape.stores, c.machines[i].store)
 		}
@@ -68,6 +71,11 @@ func (c *clockCluster) configure(o *cluster.Options) {
 	o.Monotonic = func() time.Duration { return time.Since(booted) }
 	o.Ceiling = object.HLC(m.ceiling.Load())
 	o.RaiseCeiling = func(h object.HLC) error { m.ceiling.Store(uint64(h)); return nil }
+	if c.upgradingCache {
+		o.Lifetime = func([]byte) time.Duration { return time.Hour }
+		o.WriteLevel = func([]byte) cluster.Level { return cluster.Level{Level: quorum.One} }
+		o.RepairInterval = 2 * time.Second
+	}
 }
 
 // setClocks makes the clocks of the first nodes wrong by an offset.
@@ -171,6 +179,44 @@ func TestStoreThatIsAheadShortensNoTTL(t *testing.T) {
 	c.run(t, c.addSessions)
 	c.machines[0].ceiling.Store(uint64(object.HLCOf(c.now.Add(8 * time.Hour).UnixMilli())))
 	c.run(t, c.wantRightTime)
+}
+
+// A store keeps its lead until the upgrade is complete. Meanwhile its node finds all keys expired, and may lose its peers.
+func TestStoreThatStaysAheadSweepsNothing(t *testing.T) {
+	const lead = 8 * time.Hour
+	for name, tc := range map[string]struct{ offset, linked time.Duration }{
+		"a corrected clock":    {0, 8 * time.Second},
+		"a refused clock":      {lead, 8 * time.Second},
+		"an unconfirmed clock": {lead, 0},
+	} {
+		t.Run(name, func(t *testing.T) {
+			c := newClockCluster(3)
+			c.upgradingCache = true
+			c.run(t, c.addSessions, c.wantSessions)
+			c.machines[0].ceiling.Store(uint64(object.HLCOf(c.now.Add(lead).UnixMilli())))
+			c.setClocks(1, tc.offset)
+			losePeers := func(lost bool) {
+				for i := 1; i < len(c.nodes); i++ {
+					c.down[i].Store(lost)
+				}
+				time.Sleep(8 * time.Second)
+			}
+			c.run(t, func() {
+				time.Sleep(tc.linked)
+				times := c.nodes[0].Times()
+				wallAhead := time.Duration(times.WallAhead()) * time.Millisecond
+				if tc.linked > 0 && (times.Lead == 0 || wallAhead.Round(time.Minute) != tc.offset) {
+					c.t.Errorf("the node does not know its lead: %+v", times)
+				}
+				losePeers(true)
+				c.upgrading.Store(false)
+				losePeers(false)
+				if times = c.nodes[0].Times(); times.Lead != 0 {
+					c.t.Errorf("the node has kept its lead: %+v", times)
+				}
+			}, c.wantRightTime)
+		})
+	}
 }
 
 // From era 32 on, the top bit of a reading is set.

@@ -131,6 +131,7 @@ type townShape struct {
 	timeout         time.Duration // of an operation; 0: the default
 	slots           int           // of a partition; 0: 512
 	sick            oneSick
+	upgrading       bool                   // from the start
 	stores          []*memstore.Locked     // of the nodes; nil: new stores
 	node            func(*cluster.Options) // may be nil
 	scriptClock     func() int64           // script.Options.Now
@@ -150,6 +151,7 @@ func startTown(t testing.TB, shape townShape, change ...func(*Options)) *town {
 	network := memnet.New(t, nodes, ring.Options{Replicas: replicas, SlotsPerPartition: cmp.Or(shape.slots, 512)})
 	w := &town{t: t, ring: network.Ring, down: network.Down, mute: make([]atomic.Bool, nodes), full: make([]atomic.Bool, nodes), broken: make([]atomic.Pointer[error], nodes)}
 	w.sick = shape.sick
+	w.upgrading.Store(shape.upgrading)
 	t.Cleanup(func() { // after the servers have stopped
 		if shape.timeout > 0 { // Close waits for the last steps of transactions, which would run into the long timeout without the network
 			ctx, cancel := context.WithTimeout(context.Background(), time.Second)

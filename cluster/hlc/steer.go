@@ -38,6 +38,7 @@ type steering struct {
 	tolerance int64        // ms
 	shift     atomic.Int64 // of the present against Clock.steady, in the unit of HLC.Millis
 	refusals  atomic.Uint64
+	lead      atomic.Int64 // see Clock.Lead
 
 	mu        sync.Mutex // held while shift changes
 	erasBegun int
@@ -51,6 +52,15 @@ type Times struct {
 	Read    int64 // the time of Clock.Read
 	Era     object.Era
 	Shift   int64 // the sum of all corrections of Present
+	Lead    int64 // see Clock.Lead
+}
+
+// WallAhead returns by how many ms the wall clock is ahead of the cluster's time.
+func (t Times) WallAhead() int64 {
+	if t.Lead > 0 {
+		return t.Wall - (t.Read - t.Lead)
+	}
+	return t.Wall - t.Present
 }
 
 // Times returns the clock's times. Unlike Physical, it never corrects the present.
@@ -59,7 +69,7 @@ func (c *Clock) Times() Times {
 	present := object.HLCOf(steady + c.steering.shift.Load())
 	read := max(c.nearWall(present, wall), c.Latest())
 	shift := present.UnixMilli() - object.HLCOf(steady).UnixMilli()
-	return Times{Wall: wall, Present: present.UnixMilli(), Read: read.UnixMilli(), Era: read.Era(), Shift: shift}
+	return Times{Wall: wall, Present: present.UnixMilli(), Read: read.UnixMilli(), Era: read.Era(), Shift: shift, Lead: c.Lead()}
 }
 
 // nearWall returns the wall clock if it is a little ahead of the present, and otherwise the present.
@@ -82,6 +92,9 @@ func (c *Clock) AgreeFirmly(a, b int64) bool {
 // Refusals returns how many readings the clock has refused.
 func (c *Clock) Refusals() uint64 { return c.steering.refusals.Load() }
 
+// Lead returns by how many ms Set must still take the time back, once Steering.MayBeginEra allows that. It is normally 0.
+func (c *Clock) Lead() int64 { return c.steering.lead.Load() }
+
 // Set moves the present to the time that to returns, in at least the given era. to must not block. Set returns false if to does, or if the
 // clock cannot go there now. REQUIRES: Options.Steering.
 func (c *Clock) Set(era object.Era, to func(Times) (ms int64, ok bool)) bool {
@@ -98,12 +111,18 @@ func (c *Clock) Set(era object.Era, to func(Times) (ms int64, ok bool)) bool {
 			return false
 		}
 	}
+	var lead int64
+	defer func() { s.lead.Store(lead) }() // only after the move
 	era = max(era, t.Era)
 	switch {
 	case target > lastSetTime:
 		return false
 	case era == t.Era && t.Read-target > maxLead:
-		if era == object.LastEra || target < firstSetTime || !s.Alone() && !s.MayBeginEra() {
+		if era == object.LastEra || target < firstSetTime {
+			return false
+		}
+		if !s.Alone() && !s.MayBeginEra() {
+			lead = t.Read - target
 			return false
 		}
 		era++

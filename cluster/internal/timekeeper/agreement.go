@@ -57,8 +57,9 @@ func (a *Agreement) voteAt(t hlc.Times) Vote {
 }
 
 // confirmedAt is false again once the clock has taken a step on the word of a single peer, whose clock may be wrong too.
+// It is also false while the clock cannot follow a verdict back.
 func (a *Agreement) confirmedAt(t hlc.Times) bool {
-	return a.confirmed && a.clock.Agree(t.Shift, a.shift)
+	return a.confirmed && t.Lead == 0 && a.clock.Agree(t.Shift, a.shift)
 }
 
 // Hear takes the vote of a member that polls. If that member has another time, this node's time may be the wrong one.

@@ -40,8 +40,8 @@ func (k *Keeper) now() time.Duration { return time.Duration(k.view.Time()) }
 // Ready is closed when Agreement.Ready turns true.
 func (k *Keeper) Ready() <-chan struct{} { return k.ready }
 
-// Guessed is Agreement.Guessed.
-func (k *Keeper) Guessed() bool { return locked(k, (*Agreement).Guessed) }
+// Confirmed reports whether a poll has confirmed the node's present.
+func (k *Keeper) Confirmed() bool { return locked(k, (*Agreement).Vote).Confirmed }
 
 func locked[T any](k *Keeper, method func(*Agreement) T) T {
 	k.mu.Lock()
