@@ -104,7 +104,7 @@ func (n *Node) ownFigures() []figure {
 
 func clockFigures(t hlc.Times) []figure {
 	return []figure{
-		figureOf("offset_seconds", "How far this machine's clock is ahead of the cluster's time; negative if it is behind.", float64(t.Wall-t.Present)/1000),
+		figureOf("offset_seconds", "How far this machine's clock is ahead of the cluster's time; negative if it is behind.", float64(t.WallAhead())/1000),
 		figureOf("corrections_left", "How often the cluster's time can still be set back by more than 5 s.", int(object.LastEra-t.Era)),
 	}
 }

@@ -120,10 +120,10 @@ func (k *Keeper) logChanges() {
 	if t.Era != k.era {
 		k.log.Warn("the time was set back", "corrections_left", int(object.LastEra-t.Era))
 	}
-	wrong := !k.view.Clock.Agree(t.Wall, t.Present)
+	wrong := !k.view.Clock.Agree(t.WallAhead(), 0)
 	switch {
 	case wrong && !k.wrong:
-		k.log.Warn("this machine's clock differs from the cluster's time, and is not used", "ahead_seconds", float64(t.Wall-t.Present)/1000,
+		k.log.Warn("this machine's clock differs from the cluster's time, and is not used", "ahead_seconds", float64(t.WallAhead())/1000,
 			"next", "run NTP on all nodes")
 	case !wrong && k.wrong:
 		k.log.Info("this machine's clock agrees with the cluster's time again")

@@ -51,6 +51,7 @@ func Judge(p *Ring) Health {
 			"If this lasts, stop this node, empty its directory, and start it with --join.")
 		return j.Health
 	}
+	j.ownTime()
 	j.localQuorums()
 	j.quorum()
 	j.writes(p.Members)
@@ -139,7 +140,8 @@ func (j *judgement) absence(m *Member) (why, next string) {
 	switch m.Doubt {
 	case "":
 	case DoubtClock:
-		return "its clock is too far ahead", "Correct the clock of %s. If some nodes run release 0.5, upgrade them all. Then wait for the ring: " + runWait
+		return "its clock is too far ahead",
+			"Correct the clock of %s if it is still wrong. If some nodes run release 0.5, upgrade them all. Then wait for the ring: " + runWait
 	case "foreign":
 		return "it was left behind when the ring was recovered", "Stop %s, empty its directory, and start it with --join."
 	case "flapping":
@@ -232,6 +234,14 @@ func (j *judgement) copies() {
 	}
 	if c.Apart > 0 {
 		j.find(Degraded, partitionsHave(c.Apart)+" a copy that is behind until the next repair.", "Start the repair: rondo admin repair --watch")
+	}
+}
+
+// ownTime finds a time that only the end of the upgrade can correct. It comes first, because the peers then refuse this node and seem faulty.
+func (j *judgement) ownTime() {
+	if ahead := time.Duration(j.p.TimeAheadMs) * time.Millisecond; ahead > 0 {
+		j.find(Degraded, fmt.Sprintf("This node's time is %v ahead, and cannot be set back while a member runs release 0.5.", ahead.Round(time.Second)),
+			"Upgrade all members, and send clients to other nodes meanwhile. Then wait for the ring: "+runWait)
 	}
 }
 

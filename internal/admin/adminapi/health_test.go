@@ -80,6 +80,9 @@ func TestJudge(t *testing.T) {
 		"voters are lost": {ringOf(5, 4, 5), func(p *Ring) { p.Voters = []string{"id1", "id4", "id5"} },
 			Degraded, false, "cannot change", "recover --help. Then wait: " + runWait},
 
+		"a store that is ahead": {ringOf(3, 2, 3), func(p *Ring) { p.TimeAheadMs = 60_001 },
+			NoQuorum, false, "time is 1m0s ahead", "meanwhile. Then wait for the ring: " + runWait},
+
 		"a move":       {ringOf(4), func(p *Ring) { p.Stage, p.Moving, p.Wait = "copying", 1, "waits for id4" }, Healthy, false, "under way: stage copying, 1 partition.", runWatch},
 		"a stuck move": {ringOf(4, 4), func(p *Ring) { p.Stage, p.Wait = "copying", "waits for id4" }, Degraded, false, "stuck: it waits for n4. You can cancel", runWait},
 		"a cleanup":    {ringOf(3), func(p *Ring) { p.Cleared, p.Clearing = false, 1 }, Healthy, false, "is ending", runWatch},

@@ -98,6 +98,8 @@ type Ring struct {
 	NeedsLocalQuorum bool           `json:"needs_local_quorum,omitempty"`              // a default level or a prefix rule is LOCAL_QUORUM or EACH_QUORUM
 
 	LeftBehind bool `json:"left_behind,omitempty"` // other members have recovered the ring without the queried node
+	// TimeAheadMs is by how much the queried node will set its time back when the upgrade from release 0.5 is complete.
+	TimeAheadMs int64 `json:"time_ahead_ms,omitempty"`
 
 	Copies *maintain.Copies `json:"copies,omitempty"` // partitions by how their copies compare
 

@@ -13,7 +13,14 @@ func (api *API) Now() time.Time {
 
 // clockAheadMs returns by how much the wall clock is ahead of the cluster's time; 0 while the node starts, and for less than a second.
 func (api *API) clockAheadMs() int64 {
-	var t hlc.Times
+	if ms := api.times().WallAhead(); max(ms, -ms) >= 1000 {
+		return ms
+	}
+	return 0
+}
+
+// times returns the times of the node's clock, which are zero while the node starts.
+func (api *API) times() (t hlc.Times) {
 	switch _, m := api.progress(); {
 	case api.node.Server() == nil:
 	case m != nil && m.Core() != nil:
@@ -21,8 +28,5 @@ func (api *API) clockAheadMs() int64 {
 	case api.node.State == nil:
 		t = api.node.Core().Times()
 	}
-	if ms := t.Wall - t.Present; max(ms, -ms) >= 1000 {
-		return ms
-	}
-	return 0
+	return t
 }

@@ -167,7 +167,7 @@ func addStats(m *adminapi.Member, stats adminapi.Stats) {
 func (api *API) ringFigures(ctx context.Context) adminapi.Ring {
 	state, m := api.progress()
 	id, _, _ := api.node.Store.Identity()
-	p := adminapi.Ring{State: state, Self: member.HexID(id)}
+	p := adminapi.Ring{State: state, Self: member.HexID(id), TimeAheadMs: api.times().Lead}
 	if api.node.State != nil {
 		p.Name, p.Founders, p.Configured, p.Slots = api.node.State.Charter.Name, api.node.State.Charter.Founders, api.node.State.Charter.Replicas, api.node.State.Charter.Slots
 	}
