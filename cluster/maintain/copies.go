@@ -81,7 +81,10 @@ type Survey struct {
 }
 
 // Survey asks all reachable members now.
-func (r *Repairer) Survey() Survey {
+func (r *Repairer) Survey() Survey { return r.SurveyOf(nil) }
+
+// SurveyOf is like Survey, but counts only the copies of the named partitions, if there are any.
+func (r *Repairer) SurveyOf(partitions []int) Survey {
 	current := r.o.Node.Ring()
 	answers := map[object.NodeID][]byte{}
 	var mu sync.Mutex
@@ -102,11 +105,11 @@ func (r *Repairer) Survey() Survey {
 	if fresh { // else it counts as silent: an old answer could call a cluster healthy
 		answers[r.o.Self] = own
 	}
-	return summarize(answers, current.Partitions(), otherMembers(r.o.Node, r.o.Self)+1)
+	return summarize(answers, current.Partitions(), otherMembers(r.o.Node, r.o.Self)+1, partitions...)
 }
 
 // summarize combines the answers to ask.Copies. A member whose answer is malformed counts as silent.
-func summarize(answers map[object.NodeID][]byte, partitions, members int) Survey {
+func summarize(answers map[object.NodeID][]byte, partitions, members int, only ...int) Survey {
 	s := Survey{Unreachable: map[object.NodeID][]object.NodeID{}}
 	c, all, backlog := &s.Copies, make([]byte, partitions), make([]bool, partitions)
 	for id, said := range answers {
@@ -126,6 +129,9 @@ func summarize(answers map[object.NodeID][]byte, partitions, members int) Survey
 	}
 	c.Silent = max(0, members-len(s.Unreachable))
 	for i, flags := range all {
+		if len(only) > 0 && !slices.Contains(only, i) {
+			continue
+		}
 		if backlog[i] {
 			c.Backlog++
 		}

@@ -22,3 +22,10 @@ func TestSummarize(t *testing.T) {
 		t.Errorf("%+v, want %+v", got, want)
 	}
 }
+
+func TestSummarizeSomePartitions(t *testing.T) {
+	got := summarize(map[object.NodeID][]byte{1: {0, 0, 0, 0, copiesLost, copiesInSync, copiesOutOfSync, 0}}, 4, 1, 1, 2).Copies
+	if want := (Copies{Level: 1, Apart: 1}); got != want {
+		t.Errorf("%+v, want %+v", got, want)
+	}
+}

@@ -99,6 +99,7 @@ func (m *Membership) change(d *ring.Document, core *cluster.Node) error {
 	links := m.links.Load()
 	links.SetCluster(peer.ClusterID(id))
 	before := m.view.Load()
+	c.inheritStages(before)
 	m.view.Store(c) // this decides which nodes are linked; clients are still told the former ring
 	m.link(v)
 	links.SetPeers(m.peers(v))

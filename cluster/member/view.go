@@ -12,6 +12,8 @@ type RingView struct {
 	Ring     *ring.Ring
 	Lists    [][]object.NodeID // by partition: the lists that reads use
 	Short    uint32            // the first bits of the document's hash
+	// Stages has the stages of the latest epochs that this process has adopted. They show whether a plan was finished or aborted.
+	Stages map[ring.Epoch]ring.Stage
 
 	lineage uint64
 }
@@ -22,6 +24,7 @@ func newRingView(d *ring.Document) (*RingView, error) {
 		return nil, err
 	}
 	c := &RingView{Document: d, Ring: r, Short: founding.NewDocument(d).Short, lineage: lineage(d.Cluster)}
+	c.Stages = map[ring.Epoch]ring.Stage{d.Epoch: d.Stage}
 	for p := range r.Partitions() {
 		var list []object.NodeID
 		for _, id := range r.PreferenceList(ring.Partition(p)) {
@@ -30,6 +33,18 @@ func newRingView(d *ring.Document) (*RingView, error) {
 		c.Lists = append(c.Lists, list)
 	}
 	return c, nil
+}
+
+// keptStages limits RingView.Stages. A plan takes up to five epochs.
+const keptStages = 16
+
+// inheritStages completes a new view with the stages of its predecessor.
+func (c *RingView) inheritStages(before *RingView) {
+	for epoch, stage := range before.Stages {
+		if epoch < c.Document.Epoch && epoch+keptStages > c.Document.Epoch {
+			c.Stages[epoch] = stage
+		}
+	}
 }
 
 // Member returns the entry of a member, nil for other nodes.

@@ -4,6 +4,8 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"net/url"
+	"strconv"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -55,8 +57,12 @@ const repairTries = 3
 
 // watchRepair shows how many repairs have ended, until all have.
 func (o *adminFlags) watchRepair(ctx context.Context, request adminapi.RepairRequest, all int) error {
+	query := url.Values{} // a node of release 0.5 ignores it, so all its partitions must be in sync
+	for _, i := range request.Partitions {
+		query.Add("partition", strconv.Itoa(i))
+	}
 	for unconfirmed, tries := 0, 1; ; {
-		p, body, err := decode[adminapi.Ring](o.client().Get(ctx, "/admin/ring"))
+		p, body, err := decode[adminapi.Ring](o.client().Get(ctx, "/admin/ring?"+query.Encode()))
 		if err != nil {
 			return err
 		}
@@ -70,7 +76,7 @@ func (o *adminFlags) watchRepair(ctx context.Context, request adminapi.RepairReq
 		switch unconfirmed++; {
 		case p.Copies.Asked > 0:
 			unconfirmed = 0
-		case repaired(p.Copies, len(request.Partitions) == 0):
+		case repaired(p.Copies):
 			return nil
 		case p.Copies.Silent == 0 && tries < repairTries && unconfirmed >= quietPolls/2:
 			tries, unconfirmed = tries+1, 0
@@ -87,9 +93,8 @@ func (o *adminFlags) watchRepair(ctx context.Context, request adminapi.RepairReq
 }
 
 // repaired reports whether repairs that have ended were successful. A repair also ends when it is given up, or when its node dies.
-// whole says that all partitions were requested: the counts do not show single partitions.
-func repaired(c *maintain.Copies, whole bool) bool {
-	return c.Silent == 0 && (!whole || c.Apart+c.Damaged+c.Unchecked == 0)
+func repaired(c *maintain.Copies) bool {
+	return c.Silent == 0 && c.Apart+c.Damaged+c.Unchecked == 0
 }
 
 // copiesText says how the copies compare.

@@ -2,6 +2,7 @@ package main
 
 import (
 	"fmt"
+	"maps"
 	"slices"
 
 	"github.com/rondokv/rondo/cluster/ring"
@@ -15,6 +16,8 @@ type ringGoal struct {
 	leaves bool   // the watch ends with that member's departure, before the other nodes have cleared their rows
 	before string // the placementOf the ring before a commit; else empty
 	copied bool   // the ring was seen moving data
+
+	stages map[ring.Epoch]ring.Stage // that members have reported
 }
 
 // goalOf returns the goal of an accepted change. before is the ring before the change, or nil.
@@ -26,16 +29,38 @@ func goalOf(action string, reply *adminapi.ChangeReply, before *adminapi.Ring) r
 	return g
 }
 
-func (g *ringGoal) observe(p *adminapi.Ring) { g.copied = g.copied || p.Epoch >= g.from && p.Moves > 0 }
+func (g *ringGoal) observe(p *adminapi.Ring) {
+	g.copied = g.copied || p.Epoch >= g.from && p.Moves > 0
+	if g.stages == nil {
+		g.stages = map[ring.Epoch]ring.Stage{}
+	}
+	maps.Copy(g.stages, p.Stages)
+}
+
+// afterCopying returns the stage that has followed the plan's copying: Reading, or Stable after an abort. It is not known from members
+// that run release 0.5 or have restarted since.
+func (g *ringGoal) afterCopying() (stage ring.Stage, known bool) {
+	first := ring.Epoch(g.from)
+	for epoch := first; ; epoch++ {
+		stage, known = g.stages[epoch]
+		if !known || stage != ring.Copying {
+			return stage, known && epoch > first
+		}
+	}
+}
 
 func (g *ringGoal) planEnded(p *adminapi.Ring) bool {
 	return p.Stage == ring.Stable.String() && p.Epoch >= g.from
 }
 
-// aborted reports whether the plan has ended without its effect.
+// aborted reports whether the plan has ended without its effect. If the stages do not show that, it judges by the placement.
 func (g *ringGoal) aborted(p *adminapi.Ring) bool {
+	stage, known := g.afterCopying()
+	if known && stage == ring.Stable {
+		return true
+	}
 	stays := slices.ContainsFunc(p.Members, func(m adminapi.Member) bool { return m.ID == g.node && !m.Leaving })
-	return g.planEnded(p) && (stays || g.copied && placementOf(p) == g.before)
+	return g.planEnded(p) && (stays || !known && g.copied && placementOf(p) == g.before)
 }
 
 func (g *ringGoal) reached(p *adminapi.Ring) bool {

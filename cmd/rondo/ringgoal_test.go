@@ -10,6 +10,7 @@ import (
 	"testing"
 
 	"github.com/rondokv/rondo/cluster/maintain"
+	"github.com/rondokv/rondo/cluster/ring"
 	"github.com/rondokv/rondo/internal/admin/adminapi"
 )
 
@@ -48,6 +49,15 @@ func TestWatchSucceedsOnlyWhenConfirmed(t *testing.T) {
 		return []any{adminapi.RepairReply{Partitions: 4}, adminapi.Ring{Copies: &c}}
 	}
 	before, copying, aborted := page(1, "stable", "a", "b"), page(2, "copying", "a", "b", "c"), page(3, "stable", "a", "b")
+	// after is a changed ring whose epochs had these stages, from the commit on.
+	after := func(stages ...ring.Stage) []any {
+		p := page(uint64(1+len(stages)), "stable", "a", "b")
+		p.Members[0].DC, p.Stages = "renamed", map[ring.Epoch]ring.Stage{}
+		for i, stage := range stages {
+			p.Stages[ring.Epoch(2+i)] = stage
+		}
+		return []any{before, accepted(""), p}
+	}
 	var cases sync.WaitGroup
 	for name, c := range map[string]struct {
 		command string
@@ -66,6 +76,12 @@ func TestWatchSucceedsOnlyWhenConfirmed(t *testing.T) {
 		"a repair is given up":    {"repair", repair(maintain.Copies{Level: 3, Unchecked: 1}), "incomplete"},
 		"a scrubbing node dies":   {"scrub", []any{adminapi.ScrubStatus{Silent: 1}}, "incomplete"},
 		"damage remains":          {"scrub", []any{adminapi.ScrubStatus{Nodes: []adminapi.NodeScrub{{Scrub: maintain.Scrub{Damaged: 1}}}}}, "damaged"},
+
+		"an aborted renaming":     {"ring commit", after(ring.Copying, ring.Copying, ring.Stable), "aborted"},
+		"a plan after the abort":  {"ring commit", after(ring.Copying, ring.Stable, ring.Copying, ring.Reading, ring.Stable), "aborted"},
+		"a later plan is aborted": {"ring commit", after(ring.Copying, ring.Reading, ring.Stable, ring.Copying, ring.Stable), ""},
+		"a plan without stages":   {"ring commit", after(ring.Stable), ""},
+		"a partition is given up": {"repair --partition 3", repair(maintain.Copies{Unchecked: 1}), "incomplete"},
 	} {
 		cases.Go(func() {
 			code, out, errs := command(t, nil, strings.Fields("admin "+c.command+" --watch --addr http://"+scriptedAdmin(t, c.answers...))...)

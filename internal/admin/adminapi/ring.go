@@ -103,6 +103,8 @@ type Ring struct {
 
 	Copies *maintain.Copies `json:"copies,omitempty"` // partitions by how their copies compare
 
+	Stages map[ring.Epoch]ring.Stage `json:"recent_stages,omitempty"` // as in member.RingView
+
 	Stage     string   `json:"stage"`
 	Conductor string   `json:"conductor,omitempty"`
 	Voters    []string `json:"voters,omitempty"`

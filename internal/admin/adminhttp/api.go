@@ -76,7 +76,7 @@ func (api *API) Close() {
 // Register adds the handlers to mux.
 func (api *API) Register(mux *http.ServeMux) {
 	mux.HandleFunc("GET /admin/nodes", func(w http.ResponseWriter, _ *http.Request) { writeJSON(w, api.nodeList()) })
-	mux.HandleFunc("GET /admin/ring", func(w http.ResponseWriter, r *http.Request) { writeJSON(w, api.ringStatus(r.Context())) })
+	mux.HandleFunc("GET /admin/ring", api.getRing)
 	mux.HandleFunc("POST /admin/order", api.requiring(toOperate, api.postChange))
 	mux.HandleFunc("POST /admin/repair", api.requiring(toOperate, api.postRepair))
 	mux.HandleFunc("POST /admin/audit", api.requiring(toOperate, api.serveAudit))

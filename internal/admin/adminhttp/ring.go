@@ -3,7 +3,9 @@ package adminhttp
 import (
 	"context"
 	"fmt"
+	"net/http"
 	"slices"
+	"strconv"
 	"sync"
 	"time"
 
@@ -126,12 +128,26 @@ func primarySlots(t *topology.Topology, id object.NodeID) (n int) {
 	return n
 }
 
-// ringStatus returns the ring with its verdict.
-func (api *API) ringStatus(ctx context.Context) adminapi.Ring {
+// getRing handles GET /admin/ring. The parameter partition, which may be repeated, limits the counts of copies to these partitions.
+func (api *API) getRing(w http.ResponseWriter, r *http.Request) {
+	var partitions []int
+	for _, text := range r.URL.Query()["partition"] {
+		i, err := strconv.Atoi(text)
+		if err != nil {
+			http.Error(w, fmt.Sprintf("bad request: no partition %.20q", text), http.StatusBadRequest)
+			return
+		}
+		partitions = append(partitions, i)
+	}
+	writeJSON(w, api.ringStatus(r.Context(), partitions...))
+}
+
+// ringStatus returns the ring with its verdict. It counts the copies of all partitions, unless some are named.
+func (api *API) ringStatus(ctx context.Context, partitions ...int) adminapi.Ring {
 	var stats adminapi.Stats
 	var asked sync.WaitGroup
 	asked.Go(func() { stats = api.Stats(ctx) })
-	p := api.ringFigures(ctx)
+	p := api.ringFigures(ctx, partitions)
 	asked.Wait()
 	for i := range p.Members {
 		addStats(&p.Members[i], stats)
@@ -164,7 +180,7 @@ func addStats(m *adminapi.Member, stats adminapi.Stats) {
 	}
 }
 
-func (api *API) ringFigures(ctx context.Context) adminapi.Ring {
+func (api *API) ringFigures(ctx context.Context, partitions []int) adminapi.Ring {
 	state, m := api.progress()
 	id, _, _ := api.node.Store.Identity()
 	p := adminapi.Ring{State: state, Self: member.HexID(id), TimeAheadMs: api.times().Lead}
@@ -181,6 +197,7 @@ func (api *API) ringFigures(ctx context.Context) adminapi.Ring {
 	c, t := m.View(), api.node.Topology()
 	p.Epoch, p.Hash, p.Cluster, p.Configured = uint64(c.Document.Epoch), fmt.Sprintf("%08x", c.Short), c.Document.Cluster, c.Document.Replicas
 	p.Stage, p.Replicas, p.Partitions = c.Document.Stage.String(), c.Ring.Replicas(), c.Ring.Partitions()
+	p.Stages = c.Stages
 	for _, r := range c.Ring.Relaxed() {
 		p.Relaxed = append(p.Relaxed, fmt.Sprint(r))
 	}
@@ -212,7 +229,7 @@ func (api *API) ringFigures(ctx context.Context) adminapi.Ring {
 	}
 	var survey maintain.Survey
 	var asked sync.WaitGroup
-	asked.Go(func() { survey = m.Core().Repairer().Survey() })
+	asked.Go(func() { survey = m.Core().Repairer().SurveyOf(partitions) })
 	addProgress(ctx, m, &p)
 	asked.Wait()
 	p.Copies = &survey.Copies
