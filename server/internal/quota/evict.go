@@ -103,9 +103,12 @@ func (p *Pool) choose() (victims []*Account, tight bool) {
 	if len(p.waiters) > 0 || p.used+p.shared > l.Total {
 		victims = p.largestLocked(victims, l.Total/2, (*Account).stalledBytes)
 	}
-	if a := p.overdraft; a != nil && !a.evicted && a.watch.stalled() { // too small to be evicted
-		p.overdraft = nil
-		p.settleLocked()
+	if a := p.overdraft; a != nil && a.watch.stalled() {
+		p.bypass.stalled(p.tickets)
+		if !a.evicted { // it is too small for that
+			p.overdraft = nil
+			p.settleLocked()
+		}
 	}
 	return victims, true
 }

@@ -30,6 +30,7 @@ type Pool struct {
 	waiters      []waiter // ordered by ticket
 	overdraft    *Account // may be nil
 	measurer     measurer
+	bypass       bypass
 	tickets      uint64
 	watching     bool // Run is awake
 	stopped      bool // Run has ended, so nobody may wait
@@ -171,11 +172,12 @@ func (p *Pool) settleLocked() {
 				i++
 				continue
 			}
-			p.overdraft = w.account
+			heir := i + p.bypass.choose(p.waiters[i:])
+			p.overdraft = p.waiters[heir].account
+			p.grantLocked(heir)
+			continue
 		}
-		p.setLocked(w.account, w.part, w.bytes)
-		close(w.granted)
-		p.removeLocked(i)
+		p.grantLocked(i)
 	}
 	limit := p.limits.Load().Total
 	if overrun := limit > 0 && p.limitedLocked() > 2*limit; overrun != p.overrun.Load() {
@@ -185,6 +187,13 @@ func (p *Pool) settleLocked() {
 		p.watching = true
 		p.tight <- struct{}{} // Run has taken the previous signal before it cleared watching
 	}
+}
+
+func (p *Pool) grantLocked(i int) {
+	w := p.waiters[i]
+	p.setLocked(w.account, w.part, w.bytes)
+	close(w.granted)
+	p.removeLocked(i)
 }
 
 // removeLocked removes a waiter. It moves the older ones, of which there are usually none.

@@ -2,6 +2,7 @@ package quota
 
 import (
 	"slices"
+	"sync"
 	"sync/atomic"
 	"testing"
 	"testing/synctest"
@@ -203,4 +204,32 @@ func TestLongBacklogsTakeTurns(t *testing.T) {
 			t.Error("a stalled client keeps its turn")
 		}
 	})
+}
+
+// Scripts, EXECs and pops cannot measure their replies, so they wait with the forecast of the stalled clients.
+func TestRepliesPassAQueueOfStalledClients(t *testing.T) {
+	for _, arrival := range []time.Duration{0, 3 * time.Second} {
+		withPool(t, func(t *testing.T, p *Pool, healthy []*client) {
+			var served sync.WaitGroup
+			for range 60 {
+				c := &client{done: make(chan struct{})}
+				c.Open(p, c, c.done)
+				defer c.Close()
+				go c.Reserve(Replies, 5*mb)
+				synctest.Wait()
+			}
+			time.Sleep(arrival)
+			for _, c := range healthy {
+				served.Go(func() {
+					c.Reserve(Replies, 5*mb)
+					c.Set(Replies, 0)
+					c.EndBatch()
+				})
+			}
+			served.Wait()
+			if u := p.Usage(); u.Waiting < 45 || u.Bytes > 15*mb {
+				t.Errorf("clients that came after %v were served at %+v", arrival, u)
+			}
+		})
+	}
 }
