@@ -166,7 +166,7 @@ func (n *Node) openParts(o *Options) {
 	n.hints = hintBytes{partitions: n.partitions, store: n.store, skim: o.Skim, bound: o.HintBytes}
 	n.healer = healer{view: v, partitions: n.partitions, store: n.store, log: n.log}
 	n.pubsub = pubsub.New(pubsub.Options{
-		Links: n.links, Header: func() wire.Header { return v.Header(0) }, Members: v.Others, Wait: o.Timeout,
+		Links: n.links, Header: func() wire.Header { return v.Header(0) }, Members: v.Others, Wait: o.Timeout, CommonLevel: v.CommonLevel,
 	})
 
 	writer := backgroundWriter{calls: n}

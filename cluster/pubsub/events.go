@@ -27,7 +27,7 @@ func (x *Exchange) announceEvents() {
 	e := &x.events
 	e.mu.Lock()
 	defer e.mu.Unlock()
-	if links, ok := x.o.Links.(Leveled); e.own == e.announced || !ok || links.CommonLevel() < wire.FeatureLevel6 {
+	if e.own == e.announced || !x.o.AllHave(wire.FeatureLevel6) {
 		return
 	}
 	changes := []Interest{{Topic: eventLetters, Name: e.announced}}

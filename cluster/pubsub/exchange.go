@@ -79,6 +79,8 @@ type Options struct {
 	Members func() []object.NodeID
 	// Wait is how long Told.Wait waits at most; 0: 800 ms.
 	Wait time.Duration
+	// CommonLevel gives the options their method AllHave.
+	wire.CommonLevel
 }
 
 // Exchange is one node's part in carrying messages. Its methods may be called concurrently.
