@@ -74,7 +74,6 @@ func (c *clockCluster) configure(o *cluster.Options) {
 	if c.upgradingCache {
 		o.Lifetime = func([]byte) time.Duration { return time.Hour }
 		o.WriteLevel = func([]byte) cluster.Level { return cluster.Level{Level: quorum.One} }
-		o.RepairInterval = 2 * time.Second
 	}
 }
 
@@ -245,4 +244,16 @@ func TestCommandsAcrossEras(t *testing.T) {
 			client.want(`[["name" "c" "pending" :0 "idle" :1000 "inactive" :-1]]`, "XINFO", "CONSUMERS", "empty", "g")
 		}, c.wantRightTime)
 	}
+}
+
+// KEYINFO needs the era, because an expiry that its key has outlived stays passed when the time goes back.
+func TestKeyInfoReadsThePresentEra(t *testing.T) {
+	c := newClockCluster(1)
+	c.run(t, func() {
+		c.step(1, 10*time.Minute)
+		c.step(1, 0)
+		if got, want := readClock(c.nodes[0]), object.Era(1).At(time.Now().UnixMilli()); got != want {
+			c.t.Errorf("the reading is %v, want %v", got, want)
+		}
+	})
 }

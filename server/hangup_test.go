@@ -186,3 +186,19 @@ func TestCommandsWithoutRepliesOutliveTheirClient(t *testing.T) {
 		})
 	}
 }
+
+func TestCommandsBehindABlockedPopEndWithTheirClient(t *testing.T) {
+	if runtime.GOOS != "linux" {
+		t.Skip("only Linux shows that a client has closed a connection with unread input")
+	}
+	r := newRig(t)
+	other, c := r.dial(r.forward), r.dial(r.forward)
+	s := r.sessionOf(c)
+	c.send([]byte("CLIENT REPLY OFF\r\nBLPOP jobs 0\r\nSET done 1\r\n"))
+	eventually(t, "the client waits", s.blocked.waitsForKey)
+	_ = c.conn.Close()
+	eventually(t, "the close has arrived", func() bool { return s.conn.PeerClosed() || s.conn.Ended() })
+	other.want(":1", "RPUSH", "jobs", "a")
+	eventually(t, "the session has ended", func() bool { return len(r.srv.sessions.all()) == 1 })
+	other.wantPipelined(":1; nil", "LLEN jobs; GET done")
+}
