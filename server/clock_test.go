@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/rondokv/rondo/cluster"
+	"github.com/rondokv/rondo/cluster/hlc"
 	"github.com/rondokv/rondo/cluster/quorum"
 	"github.com/rondokv/rondo/engine/memstore"
 	"github.com/rondokv/rondo/engine/object"
@@ -19,6 +20,7 @@ type machine struct {
 	store   *memstore.Locked
 	ceiling atomic.Uint64
 	offset  atomic.Int64 // of its wall clock
+	deaf    bool         // its node boots without hearing its peers
 }
 
 // clockCluster is a cluster in virtual time whose wall clocks can be wrong.
@@ -71,6 +73,7 @@ func (c *clockCluster) configure(o *cluster.Options) {
 	o.Monotonic = func() time.Duration { return time.Since(booted) }
 	o.Ceiling = object.HLC(m.ceiling.Load())
 	o.RaiseCeiling = func(h object.HLC) error { m.ceiling.Store(uint64(h)); return nil }
+	o.Links.(street).town.mute[o.ID-1].Store(m.deaf)
 	if c.upgradingCache {
 		o.Lifetime = func([]byte) time.Duration { return time.Hour }
 		o.WriteLevel = func([]byte) cluster.Level { return cluster.Level{Level: quorum.One} }
@@ -180,36 +183,43 @@ func TestStoreThatIsAheadShortensNoTTL(t *testing.T) {
 	c.run(t, c.wantRightTime)
 }
 
-// A store keeps its lead until the upgrade is complete. Meanwhile its node finds all keys expired, and may lose its peers.
+// A store keeps its lead until the upgrade is complete. Meanwhile its node finds keys expired early, and may lose its peers.
 func TestStoreThatStaysAheadSweepsNothing(t *testing.T) {
 	const lead = 8 * time.Hour
-	for name, tc := range map[string]struct{ offset, linked time.Duration }{
-		"a corrected clock":    {0, 8 * time.Second},
-		"a refused clock":      {lead, 8 * time.Second},
-		"an unconfirmed clock": {lead, 0},
-	} {
+	for name, tc := range map[string]struct {
+		offset time.Duration
+		deaf   bool
+	}{"a corrected clock": {}, "a refused clock": {offset: lead}, "an unconfirmed clock": {offset: lead, deaf: true}} {
 		t.Run(name, func(t *testing.T) {
 			c := newClockCluster(3)
 			c.upgradingCache = true
-			c.run(t, c.addSessions, c.wantSessions)
-			c.machines[0].ceiling.Store(uint64(object.HLCOf(c.now.Add(lead).UnixMilli())))
+			c.run(t, func() {
+				for i := range 25 { // the sweep gives up on a majority only while keys keep falling due
+					key, at := fmt.Sprint("page", i), millisIn(lead+time.Minute+time.Duration(i)*time.Second)
+					c.clients[0].want("OK", "AT", "ALL", "SET", key, "v", "PXAT", at)
+					c.expiries[key] = at
+				}
+			})
+			// As after a quick restart, the stored time agrees with the fast wall clock.
+			c.machines[0].ceiling.Store(uint64(object.HLCOf(c.now.Add(lead + hlc.Ahead).UnixMilli())))
+			c.machines[0].deaf = tc.deaf
 			c.setClocks(1, tc.offset)
 			losePeers := func(lost bool) {
-				for i := 1; i < len(c.nodes); i++ {
-					c.down[i].Store(lost)
-				}
-				time.Sleep(8 * time.Second)
+				c.mute[0].Store(lost)
+				c.down[1].Store(lost)
+				c.down[2].Store(lost)
 			}
 			c.run(t, func() {
-				time.Sleep(tc.linked)
 				times := c.nodes[0].Times()
 				wallAhead := time.Duration(times.WallAhead()) * time.Millisecond
-				if tc.linked > 0 && (times.Lead == 0 || wallAhead.Round(time.Minute) != tc.offset) {
+				if !tc.deaf && (times.Lead == 0 || wallAhead.Round(time.Minute) != tc.offset) {
 					c.t.Errorf("the node does not know its lead: %+v", times)
 				}
 				losePeers(true)
+				time.Sleep(20 * time.Second)
 				c.upgrading.Store(false)
 				losePeers(false)
+				time.Sleep(9 * time.Second)
 				if times = c.nodes[0].Times(); times.Lead != 0 {
 					c.t.Errorf("the node has kept its lead: %+v", times)
 				}
