@@ -55,6 +55,7 @@ func clientSetInfo(s *session, _ *resp.Command, args [][]byte) resp.Value {
 	}
 	s.attrs.mu.Lock()
 	*field = string(args[3])
+	s.router.SetLibrary(s.attrs.libName)
 	s.attrs.mu.Unlock()
 	return resp.OK()
 }

@@ -83,7 +83,7 @@ func (s *session) expectedReply(e *entry, args [][]byte) int64 {
 	case limit == 0:
 	case (e.script || !e.write) && e.forecast.awaitsFirstReply(s.id):
 		size = limit / untriedShare
-	case e.script && !s.single:
+	case e.script && len(s.batch.cmds) > 1:
 		size = max(size, unknownValue)
 	case e.split == command.SplitArray:
 		size = max(size, int64(len(args)-1)*unknownValue)

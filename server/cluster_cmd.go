@@ -32,7 +32,7 @@ func clusterKeySlot(s *session, _ *resp.Command, args [][]byte) resp.Value {
 // clusterMap is CLUSTER SLOTS, SHARDS and NODES. All show the same map, each in its own form.
 func clusterMap(s *session, c *resp.Command, _ [][]byte) resp.Value {
 	t := s.exec.SlotMap(s.srv.topology())
-	s.nudge.fetched(t.Version, s.exec.Since)
+	s.router.Assume(t.Version)
 	switch c.Name {
 	case "cluster|slots":
 		return t.Replies().Slots[s.out.proto-2]

@@ -50,6 +50,8 @@ func execCommand(s *session, _ *resp.Command, _ [][]byte) resp.Value {
 		if to := s.redirect(slot, false); to != "" {
 			return to.Value()
 		}
+	} else if to := s.redirectSeveral(x.queue...); to != "" {
+		return to.Value()
 	}
 	if failed { // a Redis Cluster checks the slots first
 		return resp.ErrExecAbort.Value()

@@ -22,8 +22,9 @@ func (s *session) Serve(cmds [][][]byte, readAt int64) (outcome conn.Outcome) {
 	s.borrowScratch()
 	s.exec.Since, s.pipe.argsKept = readAt, s.exec.Tracking != nil
 	s.pipe.sampleEvery = s.srv.hotKeys.Every()
-	s.exec.Topology, s.single = s.srv.topology(), len(cmds) == 1
+	s.exec.Topology = s.srv.topology()
 	s.turn()
+	s.beginRouting(cmds)
 	s.exec.BeginPipeline(len(cmds))
 	s.exec.Levels.SetPolicy(s.srv.policy.Load())
 	s.refreshLogin()
@@ -62,6 +63,7 @@ func (s *session) Serve(cmds [][][]byte, readAt int64) (outcome conn.Outcome) {
 	}
 	s.answer()
 	s.out.flush()
+	s.endRouting()
 	s.out.endBatch()
 	s.exec.Trim()
 	s.out.returnBuffer()
@@ -132,6 +134,12 @@ func (s *session) execute(e *entry, args [][]byte) {
 	if s.tx.open && !e.inMulti {
 		s.enqueue(e, args)
 		return
+	}
+	if s.router.HasFences() {
+		if moved := s.redirectSeveral(queued{e: e, args: args}); moved != "" {
+			s.reject(e, args, moved)
+			return
+		}
 	}
 	if s.mayHaveLargeReply(e) && !s.reserveReply(e, args) {
 		return

@@ -47,7 +47,7 @@ func subscribeCommand(s *session, c *resp.Command, args [][]byte) resp.Value {
 		slot := command.Slot(args[1])
 		if slices.ContainsFunc(args[2:], func(name []byte) bool { return command.Slot(name) != slot }) {
 			whole = true // no node need have all these slots, so the subscriptions do not move with them
-		} else if to := s.redirect(slot, false); to != "" {
+		} else if to := s.redirectSubscription(slot); to != "" {
 			return to.Value()
 		}
 	} else {
@@ -110,7 +110,7 @@ func pubsubCommand(s *session, c *resp.Command, args [][]byte) resp.Value {
 func (s *Server) watchSlots() {
 	version := uint64(0)
 	s.every(time.Second, func() {
-		if now := s.topology(); now.Version != version {
+		if now := s.history().Map; now.Version != version {
 			version = now.Version
 			s.hub.DropMoved(now)
 		}

@@ -1,8 +1,13 @@
 package server
 
 import (
+	"slices"
+	"time"
+
 	"github.com/rondokv/rondo/engine/object"
 	"github.com/rondokv/rondo/resp"
+	"github.com/rondokv/rondo/server/command"
+	"github.com/rondokv/rondo/server/internal/redirect"
 )
 
 // turn sets the connection's mode. Connections to the cluster port are in cluster mode, with two exceptions: on a node that is
@@ -14,31 +19,113 @@ func (s *session) turn() {
 	}
 }
 
+// batch is the commands that a session is serving. It implements redirect.Batch.
+type batch struct {
+	cmds  [][][]byte
+	table *dispatchTable
+	mixed bool // OneSlot has found several slots
+}
+
+// OneSlot implements redirect.Batch.
+func (b *batch) OneSlot() bool {
+	var slots []object.Slot
+	for i := 0; i < len(b.cmds) && !b.mixed; i++ {
+		if e := b.table.find(b.cmds[i][0]); e != nil && e.cmd.ArityOK(len(b.cmds[i])) {
+			slots = slices.Compact(appendSlots(slots, e.cmd, b.cmds[i]))
+			b.mixed = len(slots) > 1
+		}
+	}
+	return !b.mixed
+}
+
+// appendSlots appends the slots that a command's keys have in database 0.
+func appendSlots(slots []object.Slot, c *resp.Command, args [][]byte) []object.Slot {
+	refs, _ := c.AppendKeyRefs(nil, args) // none if the arguments are wrong
+	for _, r := range refs {
+		slots = append(slots, command.Slot(args[r.Pos]))
+	}
+	return slots
+}
+
+// history records the present slot map, and returns it with the times of its changes.
+func (s *Server) history() *redirect.History {
+	return s.slotMaps.Observe(s.topology(), time.Duration(s.nanos()))
+}
+
+// history returns the slot map that the session's MOVED follows.
+func (s *session) history() *redirect.History {
+	h := s.srv.slotMaps.Observe(s.exec.Topology, time.Duration(s.exec.Since))
+	if h.Datacenter != nil && s.exec.RedirectMap() != s.exec.Topology {
+		return h.Datacenter
+	}
+	return h
+}
+
+func (s *session) beginRouting(cmds [][][]byte) {
+	s.batch = batch{cmds: cmds, table: s.srv.table}
+	if s.mode == clusterMode {
+		s.router.Begin(s.history(), time.Duration(s.exec.Since), s.conn.Partial())
+	}
+}
+
+func (s *session) endRouting() {
+	s.batch.cmds = nil
+	if s.router.HasFences() {
+		s.router.End(time.Duration(s.srv.nanos()))
+	}
+}
+
 // redirect counts and returns the MOVED for a key of this slot; empty: this node serves it. If mayNudge is set, a client with an old
 // map may get a MOVED although this node could serve the key.
 func (s *session) redirect(slot object.Slot, mayNudge bool) resp.Error {
 	if s.mode != clusterMode {
 		return ""
 	}
-	t := s.exec.RedirectMap()
-	p := t.Place(slot)
-	switch {
-	case !p.Local && p.Primary != t.SelfIndex:
-		s.srv.totals.Moved.Add(1)
-		return t.MovedTo(slot, p.Primary)
-	case !p.Local || !mayNudge || s.readOnly || s.tx.open || len(s.tx.watched) > 0:
+	h, c := s.history(), redirect.Command{Slot: slot, Now: time.Duration(s.exec.Since)}
+	if mayNudge && !s.readOnly && !s.exec.Silent && !s.tx.open && len(s.tx.watched) == 0 {
+		c.Batch = &s.batch
+	}
+	verdict, target := s.router.Route(h, c)
+	if verdict == redirect.Nudge {
+		s.srv.totals.Nudges.Add(1)
+	}
+	return s.moved(h, slot, target)
+}
+
+// redirectSeveral returns the MOVED for commands that run together on several slots; empty: this node serves them.
+func (s *session) redirectSeveral(cmds ...queued) resp.Error {
+	if s.mode != clusterMode || !s.router.HasFences() {
 		return ""
 	}
-	to, primary := p.Primary, p.Primary == t.SelfIndex
-	if primary {
-		to = p.Other
+	var slots []object.Slot
+	for _, q := range cmds {
+		slots = appendSlots(slots, q.e.cmd, q.args)
 	}
-	if to < 0 || !s.nudge.take(t.Version, s.exec.Since, primary, s.single) {
+	slots = slices.Compact(slots)
+	if len(slots) < 2 {
+		return ""
+	}
+	h := s.history()
+	slot, target := s.router.RouteSeveral(h, slots, time.Duration(s.exec.Since))
+	return s.moved(h, slot, target)
+}
+
+// redirectSubscription returns the MOVED for SSUBSCRIBE. A subscription outlives the connection's fences, so it ignores them.
+func (s *session) redirectSubscription(slot object.Slot) resp.Error {
+	h := s.history()
+	if p := h.Map.Place(slot); s.mode == clusterMode && !p.Local && p.Primary != h.Map.SelfIndex {
+		return s.moved(h, slot, p.Primary)
+	}
+	return ""
+}
+
+// moved counts and returns a MOVED to a member; empty for the member -1.
+func (s *session) moved(h *redirect.History, slot object.Slot, member int32) resp.Error {
+	if member < 0 {
 		return ""
 	}
 	s.srv.totals.Moved.Add(1)
-	s.srv.totals.Nudges.Add(1)
-	return t.MovedTo(slot, to)
+	return h.Map.MovedTo(slot, member)
 }
 
 // redirect answers a step with MOVED, so that its command does not run. It does nothing if moved is empty.

@@ -24,6 +24,7 @@ import (
 	"github.com/rondokv/rondo/server/internal/order"
 	"github.com/rondokv/rondo/server/internal/push"
 	"github.com/rondokv/rondo/server/internal/quota"
+	"github.com/rondokv/rondo/server/internal/redirect"
 	"github.com/rondokv/rondo/server/internal/tracking"
 	"github.com/rondokv/rondo/server/script"
 	"github.com/rondokv/rondo/server/stats"
@@ -46,6 +47,7 @@ type Server struct {
 	// observeFrom is the duration in ns from which a command is reported to SLOWLOG or LATENCY; negative: never.
 	observeFrom atomic.Int64
 
+	slotMaps     redirect.Recorder
 	sessions     sessionSet
 	clientMemory *quota.Pool
 	scratch      sync.Pool // of *scratch
@@ -116,6 +118,7 @@ func New(o Options) (*Server, error) {
 	s = &Server{opt: o, node: o.Node, tier: tierOf(o.Node), keys: o.Keys, log: o.Logger, table: table, conns: conn.NewGroup(o.TLS, o.Logger), closed: make(chan struct{}), drained: make(chan struct{})}
 	s.conns.Ports, s.sessions.idBase = o.Ports, randomIDBase()
 	s.clientMemory = quota.NewPool()
+	s.history()
 	s.connectPushes()
 	s.openGate()
 	s.executors = executor.NewShared(executor.Options{

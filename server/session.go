@@ -13,6 +13,7 @@ import (
 	"github.com/rondokv/rondo/server/internal/executor"
 	"github.com/rondokv/rondo/server/internal/monitor"
 	"github.com/rondokv/rondo/server/internal/quota"
+	"github.com/rondokv/rondo/server/internal/redirect"
 	"github.com/rondokv/rondo/server/internal/tracking"
 )
 
@@ -57,19 +58,19 @@ type session struct {
 	port     mode // of the listener
 	db       uint8
 	reply    replyMode
-	single   bool // the batch has only one command
 	readOnly bool // the client has sent READONLY
 	plain    bool // the client has selected another database than 0, which no cluster client does
 	tracked  bool // the listener is Options.Tracked or Options.Replica
 	login    acl.Login
 
+	batch   batch
 	out     replyWriter
 	pipe    pipeline
 	buffers quota.Account
 	lastCmd atomic.Pointer[resp.Command] // other goroutines read it
 	exec    executor.Executor
 	tx      transaction
-	nudge   nudge
+	router  redirect.Router
 	sync    export.Request // of REPLCONF
 
 	id      int64
@@ -95,7 +96,7 @@ func (s *Server) admit(port mode, ln net.Listener, c *conn.Conn) (conn.Handler, 
 		return nil, resp.ErrProtected
 	}
 	client := newSession(s, port, c)
-	client.nudge.opened = s.topology().Version
+	client.router.Assume(s.topology().Version)
 	_, client.tracked = ln.(TrackedListener)
 	if s.opt.Replica != nil {
 		_, client.replica = ln.(ReplicaListener)

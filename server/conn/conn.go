@@ -33,6 +33,7 @@ type Conn struct {
 	frame  resp.Framer
 	lim    resp.Limits
 	authed bool   // the client has authenticated, so higher limits apply
+	filled bool   // the last read has filled its buffer
 	buf    []byte // received bytes that were not served yet; a command begins at buf[0]
 	pooled *[]byte
 	batch  [][][]byte // the commands being served, each a list of arguments
@@ -103,6 +104,9 @@ func (c *Conn) Read(p []byte) (n int, err error) {
 // SetAuthenticated chooses the request limits from the next batch on. Only the connection's goroutine calls it.
 func (c *Conn) SetAuthenticated(yes bool) { c.authed = yes }
 
+// Partial reports whether more input seems to follow the batch being served. Only the connection's goroutine calls it.
+func (c *Conn) Partial() bool { return c.filled || len(c.buf) > 0 }
+
 // begin prepares for the next command.
 func (c *Conn) begin() {
 	c.frame.Reset()
@@ -124,6 +128,7 @@ func (c *Conn) took(n int) error {
 	}
 	c.readAt.Store(c.group.Now())
 	c.reads.Add(1)
+	c.filled = n == len(c.room())
 	c.bytesIn.Store(c.bytesIn.Load() + int64(n))
 	if len(c.buf) > 0 {
 		c.buf = c.buf[:len(c.buf)+n]

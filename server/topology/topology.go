@@ -206,6 +206,9 @@ func (t *Topology) addRun(p int, i int32) {
 // Standalone reports whether this node is the only member.
 func (t *Topology) Standalone() bool { return len(t.Members) == 1 }
 
+// Partitions returns the number of partitions. Each has the same number of consecutive slots.
+func (t *Topology) Partitions() int { return len(t.places) }
+
 // Place returns the placement of a slot's partition.
 func (t *Topology) Place(slot object.Slot) *Placement { return &t.places[slot>>t.shift] }
 

@@ -1,0 +1,123 @@
+package redirect
+
+import (
+	"slices"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/rondokv/rondo/engine/object"
+	"github.com/rondokv/rondo/server/topology"
+)
+
+// change is when this node saw a new slot map. The zero value stands for the time before the first map.
+type change struct {
+	version uint64
+	at      time.Duration
+}
+
+// within reports whether the change is younger than d.
+func (c change) within(d, now time.Duration) bool { return c.version != 0 && now-c.at < d }
+
+// loss is a primary that lost its last slot, because it died, stopped, fell sick or left.
+type loss struct {
+	id string
+	change
+}
+
+// History is a slot map with the times of its changes. It is immutable.
+type History struct {
+	Map *topology.Topology
+	// Datacenter is the history of Map.Datacenter, or nil.
+	Datacenter *History
+
+	promoted []change // by member: when it got its first slot
+	moved    []change // by partition: when it got its primary
+	missing  []loss   // the lost primaries that have not returned, oldest first
+	lastLoss change   // also after that primary has returned
+}
+
+// next returns the history that ends with t. h is nil for the first map.
+func (h *History) next(t *topology.Topology, now time.Duration) *History {
+	if t == nil {
+		return nil
+	}
+	n := &History{Map: t, promoted: make([]change, len(t.Members)), moved: make([]change, t.Partitions())}
+	if h == nil {
+		n.Datacenter = h.next(t.Datacenter(), now)
+		return n
+	}
+	n.Datacenter, n.lastLoss = h.Datacenter.next(t.Datacenter(), now), h.lastLoss
+	present := change{t.Version, now}
+	for i, m := range t.Members {
+		n.promoted[i] = present
+		if h.isPrimary(m.ID) {
+			n.promoted[i] = h.promoted[h.index(m.ID)]
+		}
+	}
+	for p := range n.moved {
+		n.moved[p] = present
+		if slot := object.Slot(p * object.SlotCount / len(n.moved)); h.primaryOf(slot) == n.primaryOf(slot) {
+			n.moved[p] = h.movedAt(slot)
+		}
+	}
+	n.missing = slices.DeleteFunc(slices.Clone(h.missing), func(l loss) bool { return n.isPrimary(l.id) || !l.within(lossWindow, now) })
+	for _, m := range h.Map.Primaries() {
+		if !n.isPrimary(m.ID) {
+			n.missing, n.lastLoss = append(n.missing, loss{m.ID, present}), present
+		}
+	}
+	return n
+}
+
+// index returns the index of a member, or -1.
+func (h *History) index(id string) int32 {
+	return int32(slices.IndexFunc(h.Map.Members, func(m topology.Member) bool { return m.ID == id }))
+}
+
+func (h *History) isPrimary(id string) bool {
+	m := h.Map.Member(id)
+	return m != nil && len(m.Slots) > 0
+}
+
+func (h *History) primaryOf(slot object.Slot) string {
+	return h.Map.Members[h.Map.Place(slot).Primary].ID
+}
+
+func (h *History) movedAt(slot object.Slot) change {
+	return h.moved[int(slot)*len(h.moved)/object.SlotCount]
+}
+
+// latestMissing returns when the map last lost a primary that is still missing.
+func (h *History) latestMissing() change {
+	if len(h.missing) == 0 {
+		return change{}
+	}
+	return h.missing[len(h.missing)-1].change
+}
+
+// expectsNudged reports whether the slot's primary may be sending nudged commands to its replicas.
+func (h *History) expectsNudged(slot object.Slot, now time.Duration) bool {
+	return h.lastLoss.within(lossWindow+lossMargin, now) && h.movedAt(slot).version < h.lastLoss.version
+}
+
+// Recorder keeps the history of a node's slot map. Its zero value is ready, and any goroutine may use it.
+type Recorder struct {
+	mu     sync.Mutex // held while latest is replaced
+	latest atomic.Pointer[History]
+}
+
+// Observe records t unless a later map is known, and returns the latest history.
+func (r *Recorder) Observe(t *topology.Topology, now time.Duration) *History {
+	if h := r.latest.Load(); h != nil && h.Map == t {
+		return h
+	}
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	h := r.latest.Load()
+	if h == nil || h.Map != t && h.Map.Version <= t.Version {
+		h = h.next(t, now)
+		r.latest.Store(h)
+	}
+	return h
+}

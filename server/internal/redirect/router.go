@@ -1,0 +1,168 @@
+package redirect
+
+import (
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/rondokv/rondo/engine/object"
+)
+
+// Verdict says whether a command is redirected, and why.
+type Verdict uint8
+
+// The verdicts. All except Serve are answered with MOVED.
+const (
+	Serve     Verdict = iota
+	NoReplica         // this node does not have the slot
+	Nudge             // the client should reload its map
+	Follow            // an earlier command on the slot was redirected
+)
+
+// Batch is the commands that arrived together. The router calls it only while a nudge is due.
+type Batch interface {
+	// OneSlot reports whether all keys of the batch are in one slot.
+	OneSlot() bool
+}
+
+// Command is a command on one slot.
+type Command struct {
+	Slot object.Slot
+	Now  time.Duration
+	// Batch is nil if the command must not be nudged.
+	Batch Batch
+}
+
+// Router redirects the commands of one connection. Its zero value is ready.
+type Router struct {
+	fences  []*fence
+	began   time.Duration // of the last batch
+	partial bool          // the last batch was only a part of what the client has sent
+	nudger  nudger
+}
+
+// Assume records that the client has this version of the map, because it has just connected or asked for the map.
+func (r *Router) Assume(version uint64) { r.nudger.known, r.nudger.stray = version, change{} }
+
+// SetLibrary records the name from CLIENT SETINFO LIB-NAME.
+func (r *Router) SetLibrary(name string) { r.nudger.tolerant = strings.HasPrefix(name, "go-redis") }
+
+// Begin starts a batch that was read at now. partial says that more input follows it.
+func (r *Router) Begin(h *History, now time.Duration, partial bool) {
+	if !r.partial {
+		if now-r.began > idleAfter {
+			r.nudger.busy.count = 0
+		}
+		r.fences = slices.DeleteFunc(r.fences, func(f *fence) bool { return f.expired(h, now) })
+	}
+	r.began, r.partial = now, partial
+}
+
+// HasFences reports whether any command was redirected recently. If not, End and RouteSeveral can be skipped.
+func (r *Router) HasFences() bool { return len(r.fences) > 0 }
+
+// End records that the replies of the batch were sent.
+func (r *Router) End(now time.Duration) {
+	for _, f := range r.fences {
+		if f.used {
+			f.answered, f.used = now, r.partial
+		}
+	}
+}
+
+// Route returns the verdict on a command, and the index of the member that its MOVED names.
+func (r *Router) Route(h *History, c Command) (Verdict, int32) {
+	defer r.nudger.busy.add(c.Slot)
+	p := h.Map.Place(c.Slot)
+	own := p.Primary == h.Map.SelfIndex
+	if !p.Local && !own {
+		return NoReplica, r.raise(h, c, p.Primary)
+	}
+	if target := r.follow(h, c); target >= 0 {
+		return Follow, target
+	}
+	switch {
+	case c.Batch == nil || !p.Local:
+	case own && r.nudger.asPrimary(h, c, p.Other):
+		return Nudge, r.raise(h, c, p.Other)
+	case !own && r.nudger.asReplica(h, c, p.Primary):
+		return Nudge, r.raise(h, c, p.Primary)
+	}
+	return Serve, -1
+}
+
+// RouteSeveral is Route for a command on several slots, which any node can serve. It returns the slot and the member for a MOVED, or
+// the member -1. The command follows only a MOVED of its own pipeline, because two nodes can have fences for different slots of it.
+func (r *Router) RouteSeveral(h *History, slots []object.Slot, now time.Duration) (object.Slot, int32) {
+	for _, slot := range slots {
+		if f := r.fenceOf(slot); f == nil || !f.used {
+			continue
+		}
+		target := r.follow(h, Command{Slot: slot, Now: now})
+		if target < 0 {
+			continue
+		}
+		for _, other := range slots {
+			if r.fenceOf(other) == nil {
+				r.fence(fenceKey{h.Map.Members[target].ID, h.Map.Version, forPipeline}).add(other, now)
+			}
+		}
+		return slot, target
+	}
+	return 0, -1
+}
+
+// follow returns the member to which an earlier command on the slot was redirected, or -1.
+func (r *Router) follow(h *History, c Command) int32 {
+	f := r.fenceOf(c.Slot)
+	if f == nil {
+		return -1
+	}
+	f.used = true
+	target := h.index(f.target)
+	if target < 0 || h.Map.Members[target].Failed {
+		return elsewhere(h, c.Slot)
+	}
+	if target == h.Map.Place(c.Slot).Primary && !h.expectsNudged(c.Slot, c.Now) {
+		r.raise(h, c, target) // the MOVED is true, so the fence need not weaken
+	}
+	return target
+}
+
+// fenceOf returns the latest fence of a slot, or nil.
+func (r *Router) fenceOf(slot object.Slot) *fence {
+	for _, f := range slices.Backward(r.fences) {
+		if f.has(slot) {
+			return f
+		}
+	}
+	return nil
+}
+
+// raise records that a command is redirected to target, and returns target.
+func (r *Router) raise(h *History, c Command, target int32) int32 {
+	key := fenceKey{h.Map.Members[target].ID, h.Map.Version, toReplica}
+	if target == h.Map.Place(c.Slot).Primary {
+		key.kind = toPrimary
+	}
+	r.fence(key).add(c.Slot, c.Now)
+	return target
+}
+
+// fence returns the fence with a key, and creates it if needed.
+func (r *Router) fence(key fenceKey) *fence {
+	i := slices.IndexFunc(r.fences, func(f *fence) bool { return f.fenceKey == key })
+	if i < 0 {
+		i, r.fences = len(r.fences), append(r.fences, &fence{fenceKey: key})
+	}
+	return r.fences[i]
+}
+
+// elsewhere returns another member that serves a slot, or -1.
+func elsewhere(h *History, slot object.Slot) int32 {
+	p := h.Map.Place(slot)
+	if p.Primary == h.Map.SelfIndex {
+		return p.Other
+	}
+	return p.Primary
+}

@@ -1,0 +1,218 @@
+package redirect
+
+import (
+	"slices"
+	"testing"
+	"time"
+
+	"pgregory.net/rapid"
+
+	"github.com/rondokv/rondo/engine/object"
+	"github.com/rondokv/rondo/server/topology"
+)
+
+const ms = time.Millisecond
+
+// world is four nodes that agree on the map, and a client with one connection to each. Partition p has the replicas p, p+1 and p+2.
+type world struct {
+	t       rapid.TB
+	now     time.Duration
+	version uint64
+	nodes   [4]*History
+	conns   [4]Router
+	dead    []int
+	mixed   bool
+	partial bool
+}
+
+func newWorld(t rapid.TB, library string) *world {
+	w := &world{t: t}
+	w.down()
+	for i := range w.conns {
+		w.conns[i].Assume(w.version)
+		w.conns[i].SetLibrary(library)
+	}
+	return w
+}
+
+// down publishes a map in which only these nodes have failed.
+func (w *world) down(nodes ...int) {
+	w.version++
+	v := topology.View{Version: w.version}
+	for i := range object.NodeID(4) {
+		v.Members = append(v.Members, topology.Member{Node: i, Host: "node", Port: 1, Failed: slices.Contains(nodes, int(i))})
+		v.Lists = append(v.Lists, []object.NodeID{i, (i + 1) % 4, (i + 2) % 4})
+	}
+	for i := range w.nodes {
+		v.Self = object.NodeID(i)
+		t, err := topology.New(v)
+		if err != nil {
+			w.t.Fatal(err)
+		}
+		if slices.Contains(w.dead, i) { // it starts anew
+			w.nodes[i] = nil
+		}
+		w.nodes[i] = w.nodes[i].next(t, w.now)
+	}
+	w.dead = nodes
+}
+
+func (w *world) OneSlot() bool { return !w.mixed }
+
+func slotOf(partition, n int) object.Slot { return object.Slot(partition*object.SlotCount/4 + n) }
+
+// send sends a batch of one command after a pause.
+func (w *world) send(pause time.Duration, node int32, slot object.Slot) (Verdict, int32) {
+	w.now += pause
+	r := &w.conns[node]
+	r.Begin(w.nodes[node], w.now, w.partial)
+	defer r.End(w.now)
+	return r.Route(w.nodes[node], Command{Slot: slot, Now: w.now, Batch: w})
+}
+
+// want sends a command to node 0, and checks its verdict and target.
+func (w *world) want(pause time.Duration, slot object.Slot, verdict Verdict, target int32) {
+	w.t.Helper()
+	got, to := w.send(pause, 0, slot)
+	if got != verdict || to != target {
+		w.t.Fatalf("at %v, slot %d: verdict %d to %d, want %d to %d", w.now, slot, got, to, verdict, target)
+	}
+}
+
+func TestRules(t *testing.T) {
+	own, ownToo, foreign, stray := slotOf(0, 0), slotOf(0, 1), slotOf(1, 0), slotOf(3, 0)
+	for name, story := range map[string]func(*world){
+		"a node without a replica names the primary": func(w *world) { w.want(0, foreign, NoReplica, 1) },
+		"a loss causes one nudge, which later commands follow": func(w *world) {
+			w.down(1)
+			w.want(0, own, Nudge, 2)
+			w.want(0, ownToo, Serve, -1)
+			w.want(fenceQuiet, own, Follow, 2)
+			w.want(fenceQuiet, own, Serve, -1)
+		},
+		"a fence outlasts a slow pipeline": func(w *world) {
+			w.down(1)
+			w.partial = true
+			w.want(0, own, Nudge, 2)
+			w.want(time.Hour, own, Follow, 2)
+		},
+		"a fence keeps its target when the lost node returns": func(w *world) {
+			w.down(1)
+			w.want(0, own, Nudge, 2)
+			w.down()
+			w.want(ms, own, Follow, 2)
+		},
+		"a fence avoids a dead target": func(w *world) {
+			w.down(3)
+			w.want(0, own, Nudge, 1)
+			w.down(1)
+			w.want(ms, own, Follow, 2)
+		},
+		"a return causes no nudge": func(w *world) {
+			w.down(2, 3)
+			w.conns[0].Assume(w.version)
+			w.down(3)
+			w.want(2*discovery, own, Serve, -1)
+		},
+		"a return cancels a nudge": func(w *world) {
+			w.down(3)
+			w.down()
+			w.want(0, own, Serve, -1)
+		},
+		"an old loss causes no nudge": func(w *world) {
+			w.down(3)
+			w.want(lossWindow, own, Serve, -1)
+		},
+		"a slot of the lost node shows a new map": func(w *world) {
+			w.down(3)
+			w.want(0, stray, Serve, -1)
+			w.want(0, own, Serve, -1)
+		},
+		"a nudge waits until its target is known": func(w *world) {
+			w.down(1)
+			w.down(2)
+			w.want(discovery-ms, own, Serve, -1)
+			w.want(ms, ownToo, Nudge, 1)
+		},
+		"a nudge spares a busy slot": func(w *world) {
+			w.want(0, own, Serve, -1)
+			w.down(3)
+			w.want(ms, own, Serve, -1)
+			w.want(2*idleAfter, own, Nudge, 1)
+		},
+		"a nudge spares mixed pipelines at first": func(w *world) {
+			w.down(3)
+			w.mixed = true
+			w.want(mixedDelay, own, Serve, -1)
+			w.want(mixedDelay, own, Nudge, 1)
+		},
+		"go-redis is nudged without a wait": func(w *world) {
+			w.conns[0].SetLibrary("go-redis(,go1.26)")
+			w.want(0, own, Serve, -1)
+			w.down(1)
+			w.down(2)
+			w.mixed = true
+			w.want(0, own, Nudge, 1)
+		},
+		"a replica nudges to a returned node, and keeps its word": func(w *world) {
+			w.down(3)
+			w.down()
+			w.want(0, stray, Serve, -1)
+			w.want(discovery-ms, stray, Serve, -1)
+			w.want(ms, stray, Nudge, 3)
+			w.want(ms, stray+1, Serve, -1)
+			for range 100 {
+				w.want(time.Second, stray, Follow, 3)
+			}
+			w.want(ms, stray+1, Nudge, 3)
+		},
+	} {
+		t.Run(name, func(t *testing.T) { story(newWorld(t, "")) })
+	}
+}
+
+func TestFenceOfHotSlotEndsBetweenPipelines(t *testing.T) {
+	w, hot := newWorld(t, "go-redis"), slotOf(0, 0)
+	w.down(3)
+	for w.now < lossMargin {
+		first, _ := w.send(ms/5, 0, hot)
+		second, _ := w.send(ms/100, 0, hot)
+		if (first == Serve) != (second == Serve) {
+			t.Fatalf("at %v, a pipeline has the verdicts %d and %d", w.now, first, second)
+		}
+	}
+	w.want(0, hot, Serve, -1)
+}
+
+// The client sends each command to any live node that its map could name, or that a MOVED has named.
+func TestOneRedirectionIsEnough(t *testing.T) {
+	rapid.Check(t, func(t *rapid.T) {
+		w := newWorld(t, rapid.SampledFrom([]string{"", "go-redis"}).Draw(t, "library"))
+		for range 5 {
+			w.now += lossWindow + lossMargin
+			before, dead := w.nodes[0].Map, rapid.IntRange(1, 4).Draw(t, "dead node, or 4")
+			w.down(dead)
+			named := make(map[object.Slot]int32)
+			for range 40 {
+				slot := slotOf(rapid.IntRange(0, 3).Draw(t, "partition"), rapid.IntRange(0, 1).Draw(t, "slot"))
+				node, ok := named[slot]
+				if !ok || rapid.Bool().Draw(t, "old map") {
+					node = before.Place(slot).Primary
+				}
+				if int(node) == dead {
+					node = 0
+				}
+				pause := rapid.SampledFrom([]time.Duration{ms, 300 * ms, 3 * time.Second}).Draw(t, "pause")
+				_, target := w.send(pause, node, slot)
+				if target < 0 {
+					continue
+				}
+				named[slot] = target
+				verdict, again := w.send(0, target, slot)
+				if verdict != Serve || int(target) == dead {
+					t.Fatalf("slot %d went from %d to %d, and then to %d", slot, node, target, again)
+				}
+			}
+		}
+	})
+}
