@@ -6,6 +6,17 @@ const (
 	ErrUserName     Error = "ERR Usernames can't contain spaces or null characters"
 	ErrPassBits     Error = "ERR ACL GENPASS argument must be the number of bits for the output password, a positive number up to 4096"
 	ErrTooManyUsers Error = "ERR there are too many users"
+	// ErrDatabaseRules refuses the rules for databases, and the commands of a user who has them, during an upgrade from 0.5.
+	ErrDatabaseRules Error = "ERR users cannot be limited to databases until all members of the cluster are upgraded"
+)
+
+// Errors of the rules for databases, in the words of Valkey 9.1.
+const (
+	ErrNoPermDatabase Error = "NOPERM No permissions to access database"
+	// ErrDatabaseLost is RightsChanged for a database.
+	ErrDatabaseLost Error = rightsChanged
+	// ACLDatabaseRange is why ACL SETUSER refuses a number in db=.
+	ACLDatabaseRange = "The provided database ID is out of range"
 )
 
 // Why ACL SETUSER refuses a modifier.
@@ -51,7 +62,7 @@ func SortDenied(option string) Error {
 }
 
 // RightsChanged is the reply to a queued command that its user may no longer run at EXEC. lost completes "no permission to".
-func RightsChanged(lost string) Error {
-	return Error("NOPERM ACLs rules changed between the moment the transaction was accumulated and the EXEC call. " +
-		"This command is no longer allowed for the following reason: no permission to " + lost)
-}
+func RightsChanged(lost string) Error { return Error(rightsChanged + " to " + lost) }
+
+const rightsChanged = "NOPERM ACLs rules changed between the moment the transaction was accumulated and the EXEC call. " +
+	"This command is no longer allowed for the following reason: no permission"

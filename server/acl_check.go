@@ -27,7 +27,12 @@ func (s *session) refreshLogin() {
 
 // checkRights returns the error of a command that the user may not run or queue, and logs the denial. Empty: the user may.
 func (s *session) checkRights(e *entry, args [][]byte) resp.Error {
-	switch s.judge(s.denialContext(), e.cmd, args) {
+	if bad := s.checkUpgrade(e.cmd); bad != "" {
+		return bad
+	}
+	switch s.judge(s.denialContext(), s.nextDB(), e.cmd, args) {
+	case rights.NoDatabase:
+		return resp.ErrNoPermDatabase
 	case rights.NoCommand:
 		return resp.NoPermCommand(e.cmd.Name)
 	case rights.NoKey:
@@ -38,7 +43,20 @@ func (s *session) checkRights(e *entry, args [][]byte) resp.Error {
 	if s.tx.open {
 		return ""
 	}
-	return s.login.Rights().CheckPatterns(e.cmd, args)
+	return s.login.Rights().In(s.db).CheckPatterns(e.cmd, args)
+}
+
+// checkUpgrade refuses the commands of a user whose rights some members cannot read. The client may still log in as another user.
+func (s *session) checkUpgrade(c *resp.Command) resp.Error {
+	if c.Is(resp.NoAuth) {
+		return ""
+	}
+	return s.srv.users.CheckUsable(s.login.Rights())
+}
+
+// mayRun reports whether the user may run a command outside of MULTI. It logs nothing.
+func (s *session) mayRun(c *resp.Command, args [][]byte) bool {
+	return s.login.Unrestricted() || s.checkUpgrade(c) == "" && s.login.Rights().In(s.db).Check(c, args).Reason == rights.Allowed
 }
 
 // recheckRights is checkRights for a command that has waited.
@@ -50,9 +68,14 @@ func (s *session) recheckRights(e *entry, args [][]byte) resp.Error {
 	return s.checkRights(e, args)
 }
 
-// checkQueued is checkRights at EXEC.
-func (s *session) checkQueued(q queued) resp.Error {
-	switch s.judge("multi", q.e.cmd, q.args) {
+// checkQueued is checkRights at EXEC, for a command that will run in db.
+func (s *session) checkQueued(q queued, db uint8) resp.Error {
+	if bad := s.checkUpgrade(q.e.cmd); bad != "" {
+		return bad
+	}
+	switch s.judge("multi", db, q.e.cmd, q.args) {
+	case rights.NoDatabase:
+		return resp.ErrDatabaseLost
 	case rights.NoCommand:
 		return resp.RightsChanged("execute the command or subcommand")
 	case rights.NoKey:
@@ -60,12 +83,12 @@ func (s *session) checkQueued(q queued) resp.Error {
 	case rights.NoChannel:
 		return resp.RightsChanged("access one of the channels used as arguments")
 	}
-	return s.login.Rights().CheckPatterns(q.e.cmd, q.args)
+	return s.login.Rights().In(db).CheckPatterns(q.e.cmd, q.args)
 }
 
 // judge returns what the user lacks to run a command, and notes a denial.
-func (s *session) judge(context string, c *resp.Command, args [][]byte) rights.Reason {
-	v := s.login.Rights().Check(c, args)
+func (s *session) judge(context string, db uint8, c *resp.Command, args [][]byte) rights.Reason {
+	v := s.login.Rights().In(db).Check(c, args)
 	if v.Reason != rights.Allowed {
 		s.lastCmd.Store(c) // for the client's line in the log
 		s.noteDenial(context, command.DenialCount{Reason: v.Reason, Object: v.Object(c, args), Count: 1})
@@ -81,7 +104,7 @@ func (s *session) denialContext() string {
 }
 
 func reasonName(r rights.Reason) string {
-	return [...]string{rights.NoCommand: "command", rights.NoKey: "key", rights.NoChannel: "channel"}[r]
+	return [...]string{rights.NoCommand: "command", rights.NoKey: "key", rights.NoChannel: "channel", rights.NoDatabase: "database"}[r]
 }
 
 // noteDenial counts and logs denied commands.
@@ -93,6 +116,8 @@ func (s *session) noteDenial(context string, d command.DenialCount) {
 		totals.DeniedKey.Add(d.Count)
 	case rights.NoChannel:
 		totals.DeniedChannel.Add(d.Count)
+	case rights.NoDatabase:
+		totals.DeniedDatabase.Add(d.Count)
 	}
 	s.logDenial(acl.Denial{Reason: reasonName(d.Reason), Context: context, Object: d.Object, User: s.login.Name()}, d.Count)
 }

@@ -40,7 +40,7 @@ func aclGetUser(s *session, _ *resp.Command, args [][]byte) resp.Value {
 	return u.Reply()
 }
 
-// aclDryRun checks a command against the rights of a user. It neither runs the command nor logs a denial.
+// aclDryRun checks a command against the rights of a user, in the caller's database. It neither runs the command nor logs a denial.
 func aclDryRun(s *session, _ *resp.Command, args [][]byte) resp.Value {
 	u := s.srv.users.Get(string(args[2]))
 	if u == nil {
@@ -54,7 +54,9 @@ func aclDryRun(s *session, _ *resp.Command, args [][]byte) resp.Value {
 		case !c.ArityOK(len(args)):
 			return resp.WrongArity(c.Name).Value()
 		}
-		switch v := u.Rights.Check(c, args); {
+		switch v := u.Rights.In(s.db).Check(c, args); {
+		case v.Reason == rights.NoDatabase:
+			return resp.BulkString("User " + u.Name + " has no permissions to access database " + string(args[v.At]))
 		case v.Reason == rights.NoCommand:
 			return resp.BulkString("This user has no permissions to run the '" + c.Name + "' command")
 		case v.Reason != rights.Allowed:

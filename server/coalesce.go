@@ -7,7 +7,6 @@ import (
 	"github.com/rondokv/rondo/resp"
 	"github.com/rondokv/rondo/server/command"
 	"github.com/rondokv/rondo/server/internal/quota"
-	"github.com/rondokv/rondo/server/rights"
 )
 
 // coalesce runs the first commands of a batch as one executor.Group if they write the same key. It returns how many it has taken.
@@ -27,8 +26,7 @@ func (s *session) coalesce(cmds [][][]byte) int {
 		if len(entries) > 0 && e.cmd.Is(resp.DenyOOM) != entries[0].cmd.Is(resp.DenyOOM) && s.srv.opt.AnyDiskFull != nil && s.srv.opt.AnyDiskFull() {
 			break // a group is refused as a whole, and a pop must not fail because of a push
 		}
-		allowed := s.login.Unrestricted() || s.login.Rights().Check(e.cmd, args).Reason == rights.Allowed
-		if !allowed || !g.Add(e.invocation(s.mode, args, s.db)) {
+		if !s.mayRun(e.cmd, args) || !g.Add(e.invocation(s.mode, args, s.db)) {
 			break
 		}
 		entries = append(entries, e)

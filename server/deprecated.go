@@ -59,3 +59,8 @@ func SpannerOf(n *cluster.Node) Spanner {
 		Run:   func(spans []*cluster.Span) { cluster.RunSpans(n, spans) },
 	}
 }
+
+// MayRead is MayReadIn for database 0.
+//
+// Deprecated: Use MayReadIn, since a user may be limited to databases.
+func (l *Login) MayRead(key []byte) bool { return l.MayReadIn(0, key) }

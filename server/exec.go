@@ -85,21 +85,17 @@ func (x *execution) prepare(watched []command.Watched, maySplit bool) resp.Error
 	s, db := x.s, x.s.db
 	x.tx, x.rights = s.exec.NewTransaction(len(x.queue), watched), s.login.Rights()
 	for i, q := range x.queue {
-		if !s.login.Unrestricted() && x.denies(i) {
+		if !s.login.Unrestricted() && x.denies(i, db) {
 			continue
 		}
 		x.tx.Plans[i].DB = db
-		switch {
-		case q.e.onKeys[s.mode].Parse != nil:
+		if q.e.onKeys[s.mode].Parse != nil {
 			bad := x.plan(i)
 			if bad != "" {
 				return bad
 			}
-		case q.e.cmd.Name == "select":
-			if to, bad := parseDB(q.args[1]); bad == "" {
-				db = to
-			}
 		}
+		db = q.dbAfter(db)
 	}
 	x.tx.Route(maySplit)
 	return ""
@@ -118,8 +114,8 @@ func (x *execution) plan(i int) resp.Error {
 }
 
 // denies checks the rights to a queued command again, since they may have changed. If it returns true, the command has its error reply.
-func (x *execution) denies(i int) bool {
-	bad := x.s.checkQueued(x.queue[i])
+func (x *execution) denies(i int, db uint8) bool {
+	bad := x.s.checkQueued(x.queue[i], db)
 	if bad != "" {
 		x.tx.Plans[i].Refuse(bad)
 	}
@@ -133,13 +129,22 @@ func (x *execution) followRights(from int) {
 		return
 	}
 	x.rights = x.s.login.Rights()
+	selected := x.s.db
 	for i := from; i < len(x.queue); i++ {
-		if x.tx.Plans[i].Refused || x.denies(i) || x.tx.Plans[i].Keyless == nil {
+		q, p, db := x.queue[i], &x.tx.Plans[i], selected
+		if q.e.run == nil { // an operation keeps its planned database, even if the SELECT before it is refused now
+			db = p.DB
+		}
+		if p.Refused || x.denies(i, db) {
+			continue
+		}
+		selected = q.dbAfter(selected)
+		if p.Keyless == nil {
 			continue
 		}
 		bad := x.plan(i) // the script has run early, with the former rights
 		if bad != "" {
-			x.tx.Plans[i].Reply = bad.Value()
+			p.Reply = bad.Value()
 		}
 	}
 }

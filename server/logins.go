@@ -85,12 +85,15 @@ func (l *Login) resume(as *acl.Login) bool {
 	return !l.ended.Load()
 }
 
-// May reports whether the user may run a command, as ACL DRYRUN does. It logs nothing.
-func (l *Login) May(words ...string) bool {
+// May is MayIn for database 0, or for a command that uses no database.
+func (l *Login) May(words ...string) bool { return l.MayIn(0, words...) }
+
+// MayIn reports whether the user may run a command in a database, as ACL DRYRUN does. It logs nothing.
+func (l *Login) MayIn(db uint8, words ...string) bool {
 	var as acl.Login
 	args := argsOf(words)
 	e := l.entryOf(args)
-	return e != nil && l.resume(&as) && as.Rights().Check(e.cmd, args).Reason == rights.Allowed
+	return e != nil && l.resume(&as) && as.Rights().In(db).Check(e.cmd, args).Reason == rights.Allowed
 }
 
 // Authorize reports whether the user has the right to a command without keys, named as in an ACL rule: "acl|list". The server need not
@@ -98,16 +101,16 @@ func (l *Login) May(words ...string) bool {
 func (l *Login) Authorize(name string) bool {
 	s, _ := l.srv.localSession(l.remote)
 	c := resp.Lookup(name)
-	return c != nil && l.resume(&s.login) && s.judge(s.denialContext(), c, argsOf(strings.Split(name, "|"))) == rights.Allowed
+	return c != nil && l.resume(&s.login) && s.judge(s.denialContext(), s.db, c, argsOf(strings.Split(name, "|"))) == rights.Allowed
 }
 
-// MayRead reports whether the user may read a key with some command.
-func (l *Login) MayRead(key []byte) bool {
+// MayReadIn reports whether the user may read a key of a database with some command.
+func (l *Login) MayReadIn(db uint8, key []byte) bool {
 	var as acl.Login
-	return l.resume(&as) && as.Rights().MayReadKey(key, l.readers())
+	return l.resume(&as) && as.Rights().In(db).MayReadKey(key, l.readers())
 }
 
-// MayReadAll reports whether the user may read every key with some command.
+// MayReadAll reports whether the user may read every key of every database with some command.
 func (l *Login) MayReadAll() bool {
 	var as acl.Login
 	return l.resume(&as) && as.Rights().MayReadAnyKey(l.readers())

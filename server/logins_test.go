@@ -87,7 +87,7 @@ func TestLoginAnswersQuestionsAboutRights(t *testing.T) {
 	} {
 		c.want("OK", append([]string{"ACL", "SETUSER", "app", "reset", "on", ">secret"}, strings.Fields(x.rules)...)...)
 		l := mustLogIn(t, r, "app", "secret")
-		got := [...]bool{l.May("SLOWLOG", "GET"), l.May("client", "list"), l.MayRead([]byte("app:1")), l.MayReadAll()}
+		got := [...]bool{l.May("SLOWLOG", "GET"), l.May("client", "list"), l.MayReadIn(0, []byte("app:1")), l.MayReadAll()}
 		if want := [...]bool{x.slowlog, x.list, x.key, x.anyKey}; got != want {
 			t.Errorf("%s: got %v, want %v", x.rules, got, want)
 		}

@@ -38,6 +38,16 @@ type queued struct {
 	args [][]byte
 }
 
+// dbAfter returns the selected database after the command has run in db.
+func (q queued) dbAfter(db uint8) uint8 {
+	if q.e.cmd.Name == "select" {
+		if to, bad := parseDB(q.args[1]); bad == "" {
+			return to
+		}
+	}
+	return db
+}
+
 // close removes the queue and the watches.
 func (t *transaction) close() {
 	executor.Unwatch(t.watched)
@@ -89,13 +99,18 @@ func (s *session) enqueue(e *entry, args [][]byte) {
 	t.silent = s.nextSilent()
 }
 
+// nextDB returns the database of the next command. In MULTI, a queued SELECT counts.
+func (s *session) nextDB() uint8 {
+	if s.tx.open {
+		return s.tx.db
+	}
+	return s.db
+}
+
 // argsSlot returns the slot of a command's first key, whether it has a key, and whether all keys are in one slot. It finds the keys
 // by their positions in the protocol's command table, for commands that are not parsed yet or cannot be.
 func (s *session) argsSlot(e *entry, args [][]byte) (slot object.Slot, keyed, one bool) {
-	db := s.db
-	if s.tx.open {
-		db = s.tx.db
-	}
+	db := s.nextDB()
 	refs, _ := e.cmd.AppendKeyRefs(nil, args) // none if the arguments are wrong
 	keys := make([]object.KeyRef, len(refs))
 	for i, r := range refs {

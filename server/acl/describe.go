@@ -50,20 +50,23 @@ func (u *User) Reply() resp.Value {
 	var f resp.Fields
 	f.Add("flags", resp.Set(resp.BulkStrings(u.flags())...))
 	f.Add("passwords", resp.Array(resp.BulkStrings(u.hashes())...))
-	all := u.Rights.Describe()
-	f = append(f, selectorFields(all[0])...)
+	all, limited := u.Rights.Describe(), u.Rights.LimitsDatabases()
+	f = append(f, selectorFields(all[0], limited)...)
 	var selectors []resp.Value
 	for _, d := range all[1:] {
-		selectors = append(selectors, resp.Map(selectorFields(d)...))
+		selectors = append(selectors, resp.Map(selectorFields(d, limited)...))
 	}
 	f.Add("selectors", resp.Array(selectors...))
 	f.Text("level", u.Levels.Words())
 	return resp.Map(f...)
 }
 
-func selectorFields(d rights.Description) (f resp.Fields) {
+func selectorFields(d rights.Description, withDatabases bool) (f resp.Fields) {
 	f.Text("commands", d.Commands)
 	f.Text("keys", d.Keys)
 	f.Text("channels", d.Channels)
+	if withDatabases {
+		f.Text("databases", d.Databases)
+	}
 	return f
 }

@@ -20,7 +20,7 @@ func modified(t *testing.T, name, modifiers string) *User {
 func TestEncodingLosesNothing(t *testing.T) {
 	for _, modifiers := range []string{
 		"", "on nopass ~* &* +@all", "reset >secret >other level=READ ONE WRITE 2/SLOPPY", "skip-sanitize-payload %RW~* ~\xff) & level=LINEAR",
-		"+@read -get +get|\x01 +config|get (%W~a +@all -@admin) () level=WRITE ALL",
+		"+@read -get +get|\x01 +config|get (%W~a +@all -@admin) () level=WRITE ALL", "db=300,1 (resetdbs) (alldbs)",
 	} {
 		u := modified(t, "\xfe\"", modifiers)
 		b := u.Encode()

@@ -11,9 +11,9 @@ import (
 
 // Denial is a refused command or a failed login. Its fields are those of ACL LOG.
 type Denial struct {
-	Reason  string // command, key, channel or auth
+	Reason  string // command, key, channel, database or auth
 	Context string // toplevel, multi or lua
-	Object  string // the name of the command, key or channel
+	Object  string // the name of the command, key, channel or database
 	User    string
 }
 

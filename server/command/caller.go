@@ -21,6 +21,9 @@ const (
 	errNoChannels  resp.Error = "ERR The user executing the script can't publish to the channel mentioned in the command"
 )
 
+// errNoDatabase has the words of Valkey 9.1.
+const errNoDatabase resp.Error = "ERR ACL failure in script: No permissions to access database"
+
 // ScriptOptions are the parameters of NewScript.
 type ScriptOptions struct {
 	Name     string          // see Program.Name
@@ -170,7 +173,7 @@ func (c *Caller) verdict(facts *resp.Command, args [][]byte) rights.Verdict {
 		return rights.Verdict{}
 	}
 	c.checkStopped() // many patterns take far longer than the engine reckons for a command
-	return c.p.options.Rights.Check(facts, args)
+	return c.p.options.Rights.In(c.db).Check(facts, args)
 }
 
 // Call checks and runs one command, and returns its reply. It keeps args. REQUIRES: args is not empty.
@@ -209,7 +212,9 @@ func (c *Caller) check(facts *resp.Command, args [][]byte) resp.Error {
 	}
 	if v := c.verdict(facts, args); v.Reason != rights.Allowed {
 		c.report.deny(v.Reason, v.Object(facts, args))
-		return [...]resp.Error{rights.NoCommand: errNoCommand, rights.NoKey: errNoKeys, rights.NoChannel: errNoChannels}[v.Reason]
+		return [...]resp.Error{
+			rights.NoCommand: errNoCommand, rights.NoKey: errNoKeys, rights.NoChannel: errNoChannels, rights.NoDatabase: errNoDatabase,
+		}[v.Reason]
 	}
 	switch {
 	case facts.Name == "migrate": // a script would hold its locks while it waits for the target
@@ -217,7 +222,7 @@ func (c *Caller) check(facts *resp.Command, args [][]byte) resp.Error {
 	case c.opt.ReadOnly && (facts.Is(resp.Write) || facts.Publishes()):
 		return errReadOnly
 	case c.p.options.Rights != nil:
-		return c.p.options.Rights.CheckPatterns(facts, args)
+		return c.p.options.Rights.In(c.db).CheckPatterns(facts, args)
 	}
 	return ""
 }

@@ -38,7 +38,7 @@ type ErrorCount struct {
 	Count int64
 }
 
-// DenialCount counts the calls that were denied because of one command, key or channel.
+// DenialCount counts the calls that were denied because of one command, key, channel or database.
 type DenialCount struct {
 	Reason rights.Reason
 	Object string
@@ -249,7 +249,7 @@ func (r *Report) take(fields []resp.Value) {
 		if field.Kind == resp.KindBulk {
 			r.uses.list = useList(field.Str)
 		}
-		if d := field.Elems; len(d) == 3 && d[0].Int > int64(rights.Allowed) && d[0].Int <= int64(rights.NoChannel) {
+		if d := field.Elems; len(d) == 3 && d[0].Int > int64(rights.Allowed) && d[0].Int <= int64(rights.NoDatabase) {
 			r.Denied = append(r.Denied, DenialCount{rights.Reason(d[0].Int), d[1].Str, d[2].Int})
 		}
 	}

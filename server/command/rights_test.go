@@ -17,8 +17,9 @@ import (
 // Rights are checked by key specs, and keys are found by parsers. No arguments may lead a parser to a key that the check does not see.
 func TestEveryParsedKeyNeedsARight(t *testing.T) {
 	rnd, table := testseed.Rand(), command.New(command.DefaultLimits())
-	// These commands have keys among their options. The phrases come in any order and number, after the first.
+	// These commands have keys or databases among their options. The phrases come in any order and number, after the first.
 	phrases := map[string][]string{
+		"copy":              {"a b", "DB ?", "REPLACE"},
 		"georadius":         {"a 0 0 1 m", "STORE ?", "STOREDIST ?", "COUNT 1", "ASC"},
 		"georadiusbymember": {"a ? 1 m", "STORE ?", "STOREDIST ?", "COUNT 1", "ASC"},
 		"sort":              {"a", "STORE ?", "BY ?", "GET ?", "LIMIT 0 1", "ALPHA"},
@@ -66,8 +67,13 @@ func checkParsedKeys(t *testing.T, c *command.Command, args [][]byte) {
 				e.Apply(append([]byte("~"), pattern...))
 			}
 		}
-		if r := e.Rights(); r.Check(c.Facts, args).Reason != rights.NoKey {
+		if r := e.Rights(); r.In(0).Check(c.Facts, args).Reason != rights.NoKey {
 			t.Fatalf("%q is allowed without a right to the key %q", args, key.Name)
+		}
+		e = new(rights.All()).Edit(false)
+		e.Apply([]byte([...]string{"db=1,2", "db=0,2", "db=0,1"}[key.DB])) // the arguments name no other databases
+		if r := e.Rights(); r.In(0).Check(c.Facts, args).Reason != rights.NoDatabase {
+			t.Fatalf("%q is allowed without a right to database %d", args, key.DB)
 		}
 	}
 }

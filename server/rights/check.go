@@ -5,11 +5,11 @@ import (
 	"slices"
 	"unsafe"
 
+	"github.com/rondokv/rondo/engine/object"
 	"github.com/rondokv/rondo/resp"
 )
 
-// Reason says what a user lacks. Of the denials of several selectors, the one with the greatest reason is reported. Values are sent to
-// other nodes: append only.
+// Reason says what a user lacks. Values are sent to other nodes: append only.
 type Reason uint8
 
 // The reasons for a denial.
@@ -18,43 +18,61 @@ const (
 	NoCommand
 	NoKey
 	NoChannel
+	NoDatabase
 )
+
+// rank is the place of a reason in the order of a selector's checks. Of several selectors, the one that got furthest gives the denial.
+func (r Reason) rank() int {
+	return [...]int{NoDatabase: 1, NoCommand: 2, NoKey: 3, NoChannel: 4}[r]
+}
 
 // Verdict is the result of a check. The zero value allows the command.
 type Verdict struct {
 	Reason Reason
-	At     int // the index of the denied key or channel among the arguments
+	At     int // the index of the denied key, channel or database among the arguments; 0: the command as a whole
 }
 
-// Object returns the name of the denied command, key or channel.
+// Object returns the name of the denied command, key, channel or database.
 func (v Verdict) Object(c *resp.Command, args [][]byte) string {
-	if v.Reason == NoCommand {
+	if v.At == 0 {
 		return c.Name
 	}
 	return string(args[v.At])
 }
 
+// Scope is the rights of a client that has selected a database.
+type Scope struct {
+	rights *Rights
+	db     uint8
+}
+
+// In returns the rights of a client that has selected a database.
+func (r *Rights) In(db uint8) Scope { return Scope{r, db} }
+
 // Check decides whether the user may run a command. args begin with its name, and may be too few or too many. It allocates only for
 // a command with many keys.
-func (r *Rights) Check(c *resp.Command, args [][]byte) (worst Verdict) {
+func (in Scope) Check(c *resp.Command, args [][]byte) (worst Verdict) {
 	if c.Is(resp.NoAuth) {
 		return Verdict{}
 	}
 	var room [8]resp.KeyRef
 	keys := appendKeys(room[:0], c, args)
-	for s := range r.selectors {
-		v := s.check(c, args, keys)
+	for s := range in.rights.selectors {
+		v := s.check(in.db, c, args, keys)
 		if v.Reason == Allowed {
 			return v
 		}
-		if v.Reason > worst.Reason || v.Reason == worst.Reason && v.At > worst.At {
+		if v.Reason.rank() > worst.Reason.rank() || v.Reason == worst.Reason && v.At > worst.At {
 			worst = v
 		}
 	}
 	return worst
 }
 
-func (s *selector) check(c *resp.Command, args [][]byte, keys []resp.KeyRef) Verdict {
+func (s *selector) check(db uint8, c *resp.Command, args [][]byte, keys []resp.KeyRef) Verdict {
+	if at, ok := s.databases.allow(db, c, args); !ok {
+		return Verdict{NoDatabase, at}
+	}
 	if !s.allowsCommand(c, args) {
 		return Verdict{Reason: NoCommand}
 	}
@@ -133,21 +151,31 @@ func (r *Rights) MayListen(name []byte, isPattern bool) bool {
 
 // CheckPatterns returns the error of a SORT with BY or GET whose user may not read all keys; empty for every other command. Redis reports
 // this error when the command runs, so ACL DRYRUN, ACL LOG and the queueing of MULTI do not see it.
-func (r *Rights) CheckPatterns(c *resp.Command, args [][]byte) resp.Error {
+func (in Scope) CheckPatterns(c *resp.Command, args [][]byte) resp.Error {
 	if c.Name != "sort" && c.Name != "sort_ro" {
 		return ""
 	}
-	if option := sortPatternOption(c, args); option != "" && !r.ReadsAllKeys(c, args) {
+	if option := sortPatternOption(c, args); option != "" && !in.readsAllKeys(c, args) {
 		return resp.SortDenied(option)
 	}
 	return ""
 }
 
-// ReadsAllKeys reports whether one selector both allows a command and has ~* or %R~*. It is for commands that read keys which they do not name.
+// ReadsAllKeys reports whether each database has a selector that both allows a command and has ~* or %R~*. It is for commands that read
+// keys which they do not name.
 func (r *Rights) ReadsAllKeys(c *resp.Command, args [][]byte) bool {
+	for db := range uint8(object.DBCount) {
+		if !r.In(db).readsAllKeys(c, args) {
+			return false
+		}
+	}
+	return true
+}
+
+func (in Scope) readsAllKeys(c *resp.Command, args [][]byte) bool {
 	keys := appendKeys(nil, c, args)
-	for s := range r.selectors {
-		if s.readsAllKeys() && s.check(c, args, keys).Reason == Allowed {
+	for s := range in.rights.selectors {
+		if s.databases.has(in.db) && s.readsAllKeys() && s.check(in.db, c, args, keys).Reason == Allowed {
 			return true
 		}
 	}
@@ -155,19 +183,19 @@ func (r *Rights) ReadsAllKeys(c *resp.Command, args [][]byte) bool {
 }
 
 // MayReadKey reports whether one selector allows both reading a key and one of the commands.
-func (r *Rights) MayReadKey(key []byte, with []*resp.Command) bool {
-	for s := range r.selectors {
-		if s.allowsKey(key, read) && s.allowsOneOf(with) {
+func (in Scope) MayReadKey(key []byte, with []*resp.Command) bool {
+	for s := range in.rights.selectors {
+		if s.databases.has(in.db) && s.allowsKey(key, read) && s.allowsOneOf(with) {
 			return true
 		}
 	}
 	return false
 }
 
-// MayReadAnyKey reports whether one selector both has ~* or %R~* and allows one of the commands.
+// MayReadAnyKey reports whether one selector has all databases, has ~* or %R~*, and allows one of the commands.
 func (r *Rights) MayReadAnyKey(with []*resp.Command) bool {
 	for s := range r.selectors {
-		if s.readsAllKeys() && s.allowsOneOf(with) {
+		if s.databases.hasAll() && s.readsAllKeys() && s.allowsOneOf(with) {
 			return true
 		}
 	}

@@ -8,14 +8,17 @@ import (
 )
 
 // maxSize limits the rights of one user, since they travel with each script that runs on another node. A selector, a rule or a pattern
-// counts as its text plus itemSize. A modifier that exceeds the limit is refused.
+// counts as its text plus itemSize, and a database as itemSize. A modifier that exceeds the limit is refused.
 const (
 	maxSize  = 256 << 10
 	itemSize = 16
 )
 
-// notInPatterns are the bytes that no pattern may contain.
-const notInPatterns = " \t\n\v\f\r\x00"
+const (
+	spaces = " \t\n\v\f\r"
+	// notInPatterns are the bytes that no pattern may contain.
+	notInPatterns = spaces + "\x00"
+)
 
 // Editor applies the modifiers of ACL SETUSER to a copy of some rights.
 type Editor struct {
@@ -79,7 +82,7 @@ func (r *Rights) size() (n int) {
 }
 
 func (s *selector) size() int {
-	n := itemSize * (1 + len(s.rules) + len(s.keys) + len(s.channels))
+	n := itemSize * (1 + len(s.rules) + len(s.keys) + len(s.channels) + len(s.databases.numbers))
 	for i := range s.rules {
 		n += len(s.rules[i].name) + len(s.rules[i].argument)
 	}
@@ -102,7 +105,13 @@ func (s *selector) apply(modifier string) (why string) {
 		s.allCommands, s.rules = true, nil
 	case "nocommands", "-@all":
 		s.allCommands, s.rules = false, nil
+	case "alldbs", "resetdbs":
+		s.databases = databases{limited: lower == "resetdbs"}
 	default:
+		if list, found := strings.CutPrefix(lower, "db="); found {
+			s.databases, why = parseDatabases(list)
+			return why
+		}
 		switch lower[:min(len(lower), 1)] {
 		case "~", "%":
 			return s.addKeys(modifier)

@@ -13,7 +13,7 @@ import (
 func (r *Rights) Append(dst []byte) []byte {
 	dst = appendCount(dst, 1+len(r.others))
 	for s := range r.selectors {
-		dst = append(dst, bit(s.allCommands)|bit(s.allKeys)<<1|bit(s.allChannels)<<2)
+		dst = append(dst, bit(s.allCommands)|bit(s.allKeys)<<1|bit(s.allChannels)<<2|bit(s.databases.limited)<<3)
 		dst = appendCount(dst, len(s.rules))
 		for _, rule := range s.rules {
 			dst = appendText(appendText(append(dst, bit(rule.allows)), rule.name), rule.argument)
@@ -25,6 +25,12 @@ func (r *Rights) Append(dst []byte) []byte {
 		dst = appendCount(dst, len(s.channels))
 		for _, c := range s.channels {
 			dst = appendText(dst, c)
+		}
+		if s.databases.limited {
+			dst = appendCount(dst, len(s.databases.numbers))
+			for _, n := range s.databases.numbers {
+				dst = binary.BigEndian.AppendUint32(dst, n)
+			}
 		}
 	}
 	return dst
@@ -54,7 +60,7 @@ func Read(in *codec.Reader) (r Rights) {
 
 func readSelector(in *codec.Reader) selector {
 	flags := in.Uint8()
-	in.Require(flags < 8)
+	in.Require(flags < 16)
 	s := selector{allCommands: flags&1 != 0, allKeys: flags&2 != 0, allChannels: flags&4 != 0}
 	for range in.Count(3, math.MaxInt) {
 		s.rules = append(s.rules, readRule(in))
@@ -67,7 +73,20 @@ func readSelector(in *codec.Reader) selector {
 	for range in.Count(1, math.MaxInt) {
 		s.channels = append(s.channels, string(in.Bytes()))
 	}
+	if flags&8 != 0 {
+		s.databases = readDatabases(in)
+	}
 	return s
+}
+
+func readDatabases(in *codec.Reader) databases {
+	d := databases{limited: true}
+	for i := range in.Count(4, math.MaxInt) {
+		n := in.Uint32()
+		in.Require(n <= maxDatabaseNumber && (i == 0 || n > d.numbers[i-1]))
+		d.numbers = append(d.numbers, n)
+	}
+	return d
 }
 
 func readRule(in *codec.Reader) rule {

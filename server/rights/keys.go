@@ -6,12 +6,12 @@ import (
 	"github.com/rondokv/rondo/resp"
 )
 
+// namesKeys reports whether a command can have keys of its own. The command within AT is checked by itself.
+func namesKeys(c *resp.Command) bool { return c.HasKeys() && c.Name != "at" }
+
 // appendKeys appends the keys that need a right. These are the keys that Redis checks, and then those that its key specs miss.
 func appendKeys(dst []resp.KeyRef, c *resp.Command, args [][]byte) []resp.KeyRef {
-	switch {
-	case !c.HasKeys(), c.Name == "at": // the command within AT is checked by itself
-		return dst
-	case c.Name == "migrate" && !c.ArityOK(len(args)):
+	if !namesKeys(c) || c.Name == "migrate" && !c.ArityOK(len(args)) {
 		return dst
 	}
 	keys, ok := c.AppendKeyRefs(dst, args)

@@ -1,6 +1,7 @@
 package rights
 
 import (
+	"cmp"
 	"slices"
 	"strings"
 
@@ -20,6 +21,7 @@ type selector struct {
 	rules       []rule
 	keys        []keyPattern // empty with allKeys
 	channels    []string     // empty with allChannels
+	databases   databases
 }
 
 // rule allows or forbids a category, a command with its subcommands, one subcommand, or a command with one first argument.
@@ -61,7 +63,17 @@ func (r *Rights) IsAllButChannels() bool {
 }
 
 func (s *selector) allowsAllButChannels() bool {
-	return s.allCommands && len(s.rules) == 0 && s.allKeys
+	return s.allCommands && len(s.rules) == 0 && s.allKeys && !s.databases.limited
+}
+
+// LimitsDatabases reports whether a selector has the rule db= or resetdbs. Only nodes of feature level 6 can read such rights.
+func (r *Rights) LimitsDatabases() bool {
+	for s := range r.selectors {
+		if s.databases.limited {
+			return true
+		}
+	}
+	return false
 }
 
 // selectors yields the root selector, and then the others.
@@ -72,24 +84,29 @@ func (r *Rights) selectors(yield func(*selector) bool) {
 }
 
 // Description has the parts of a selector as ACL GETUSER shows them.
-type Description struct{ Commands, Keys, Channels string }
+type Description struct{ Commands, Keys, Channels, Databases string }
 
 // Describe returns the descriptions of all selectors, that of the root selector first.
 func (r *Rights) Describe() (all []Description) {
 	for s := range r.selectors {
-		all = append(all, Description{Commands: s.commandWords(), Keys: s.keyWords(), Channels: s.channelWords()})
+		all = append(all, Description{Commands: s.commandWords(), Keys: s.keyWords(), Channels: s.channelWords(), Databases: s.databases.words()})
 	}
 	return all
 }
 
-// String returns the rights as modifiers of ACL SETUSER.
+// String returns the rights as modifiers of ACL SETUSER. It names databases only if they are limited, because Redis knows no such modifiers.
 func (r *Rights) String() string {
 	var words []string
+	limited := r.LimitsDatabases()
 	for i, d := range r.Describe() {
 		if d.Channels != "&*" {
 			d.Channels = strings.TrimSuffix("resetchannels "+d.Channels, " ")
 		}
-		text := strings.TrimPrefix(d.Keys+" "+d.Channels+" "+d.Commands, " ")
+		text := strings.TrimPrefix(d.Keys+" "+d.Channels, " ")
+		if limited {
+			text += " " + cmp.Or(d.Databases, "resetdbs")
+		}
+		text += " " + d.Commands
 		if i > 0 {
 			text = "(" + text + ")"
 		}

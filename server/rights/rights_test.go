@@ -52,8 +52,14 @@ func TestDecisionsThatRedisLacks(t *testing.T) {
 		{"+@all,~k,~c,~streams", "xreadgroup count 1 group streams c streams other >", Verdict{NoKey, 7}},
 		{"+@all,~k", "pfmerge other", Verdict{NoKey, 1}},
 		{"+get|k,~*", "get k\x00other", Verdict{Reason: NoCommand}},
+		{"+@all,~*,db=1", "move k 1", Verdict{Reason: NoDatabase}},
+		{"+@all,~*,db=1", "copy k k db 1", Verdict{Reason: NoDatabase}},
+		{"+@all,~*,db=0", "copy k k replace db 1", Verdict{Reason: NoDatabase}},
+		{"+@all,~*,db=0", "copy k k db 0 db 1", Verdict{Reason: NoDatabase}},
+		{"+@all,~*,db=0", "copy db 1", Verdict{}},
+		{"+@all,~*,db=1", "at one get k", Verdict{}},
 	} {
-		if got := of(t, c.modifiers).Check(split(c.command)); got != c.want {
+		if got := of(t, c.modifiers).In(0).Check(split(c.command)); got != c.want {
 			t.Errorf("%s: %q: got %+v, want %+v", c.modifiers, c.command, got, c.want)
 		}
 	}
@@ -61,19 +67,43 @@ func TestDecisionsThatRedisLacks(t *testing.T) {
 
 // redis.acl_check_cmd passes any arguments.
 func TestTooFewArguments(t *testing.T) {
-	r := of(t, "+@all")
-	for _, name := range []string{"migrate", "zunionstore", "eval", "bitfield", "publish", "xreadgroup", "georadius", "sort"} {
-		if got := r.Check(split(name)); got != (Verdict{}) {
+	r := of(t, "+@all,db=0")
+	for _, name := range []string{"migrate", "zunionstore", "eval", "bitfield", "publish", "xreadgroup", "georadius", "sort", "select", "move", "copy"} {
+		if got := r.In(0).Check(split(name)); got != (Verdict{}) {
 			t.Errorf("%s: %+v", name, got)
 		}
 	}
 }
 
 func TestCheckAllocatesNothing(t *testing.T) {
-	r := of(t, "+@read,-hget,~a*,(+set ~b*)")
+	r := of(t, "+@read,-hget,~a*,(+set ~b* db=0)")
 	c, args := split("set b 1")
-	if n := testing.AllocsPerRun(10, func() { r.Check(c, args) }); n != 0 {
+	if n := testing.AllocsPerRun(10, func() { r.In(0).Check(c, args) }); n != 0 {
 		t.Errorf("%v allocations", n)
+	}
+}
+
+func TestReadingAllKeysFollowsDatabases(t *testing.T) {
+	r := of(t, "+@all,~*,db=1,(+@all ~list db=2)")
+	if own, other := r.In(1).CheckPatterns(split("sort list get *")), r.In(2).CheckPatterns(split("sort list get *")); own != "" || other == "" {
+		t.Errorf("SORT with all keys: %q; with one key: %q", own, other)
+	}
+	if r.ReadsAllKeys(split("sync")) || r.MayReadAnyKey([]*resp.Command{resp.Lookup("get")}) {
+		t.Error("a user of one database may read all keys")
+	}
+}
+
+// Release 0.5 refuses a selector whose flags are 8 or more.
+func TestOnlyLimitedDatabasesChangeTheEncoding(t *testing.T) {
+	for modifiers, want := range map[string]string{
+		"db=1,alldbs": "\x01\x03\x00\x00\x00",
+		"resetdbs":    "\x01\x0b\x00\x00\x00\x00",
+		"db=1":        "\x01\x0b\x00\x00\x00\x01\x00\x00\x00\x01",
+	} {
+		r := of(t, "+@all,~*,"+modifiers)
+		if got := string(r.Append(nil)); got != want || r.IsAllButChannels() == r.LimitsDatabases() {
+			t.Errorf("%s: got %q, want %q; all but channels: %v", modifiers, got, want, r.IsAllButChannels())
+		}
 	}
 }
 
@@ -120,14 +150,14 @@ func TestUnknownNames(t *testing.T) {
 	}{{"+@all,~*,-lpop", Allowed}, {"~*,+@hash", NoCommand}, {"+@all,~*,-@hash", NoCommand}} {
 		stored := strings.NewReplacer("lpop", "lnew", "@hash", "@next").Replace(string(of(t, c.modifiers).Append(nil)))
 		r, err := decode([]byte(stored))
-		if got := r.Check(split("get k")).Reason; err != nil || got != c.want || string(r.Append(nil)) != stored {
+		if got := r.In(0).Check(split("get k")).Reason; err != nil || got != c.want || string(r.Append(nil)) != stored {
 			t.Errorf("%s: %v, %v", &r, got, err)
 		}
 	}
 }
 
 func FuzzRead(f *testing.F) {
-	whole := of(f, "+@all,-@admin,-get,+get|a,%R~\xff,~,&c*,(~* &* +ping)").Append(nil)
+	whole := of(f, "+@all,-@admin,-get,+get|a,%R~\xff,~,&c*,db=3,(~* &* +ping),(resetdbs)").Append(nil)
 	for n := range len(whole) + 1 {
 		f.Add(whole[:n])
 	}
@@ -139,7 +169,7 @@ func FuzzRead(f *testing.F) {
 		if err != nil {
 			return
 		}
-		r.Check(split("get k"))
+		r.In(0).Check(split("get k"))
 		if again, err := decode(r.Append(nil)); err != nil || again.String() != r.String() {
 			t.Errorf("%s became %s: %v", &r, &again, err)
 		}
@@ -153,7 +183,7 @@ func TestSentinelRules(t *testing.T) {
 	if got := r.Describe()[0].Commands; got != "-@all "+strings.Replace(rules, " +sentinel|masters", "", 1)+" +sentinel|masters" {
 		t.Errorf("the rules are %s", got)
 	}
-	if r := of(t, "+sentinel|masters,+sentinel"); r.Describe()[0].Commands != "-@all +sentinel" || r.Check(split("ping")).Reason != NoCommand {
+	if r := of(t, "+sentinel|masters,+sentinel"); r.Describe()[0].Commands != "-@all +sentinel" || r.In(0).Check(split("ping")).Reason != NoCommand {
 		t.Errorf("the rules are %s", r)
 	}
 	for _, rule := range []string{"+sentinel|nosuch", "+sentinel|", "+sentinel|master|x", "+sentinels", "-sentinel", "-sentinel|masters"} {

@@ -64,20 +64,25 @@ func TestActivityOfManyNodesIsMergedAndLimited(t *testing.T) {
 	}
 }
 
-// someRights allows one command, and the keys with a prefix.
+// someRights allows one command, and the keys of database 0 with a prefix.
 type someRights struct{ command, prefix string }
 
 func (r someRights) May(words ...string) bool { return strings.Join(words, " ") == r.command }
-func (r someRights) MayRead(key []byte) bool  { return strings.HasPrefix(string(key), r.prefix) }
-func (r someRights) MayReadAll() bool         { return r.prefix == "" }
+func (r someRights) MayReadIn(db uint8, key []byte) bool {
+	return db == 0 && strings.HasPrefix(string(key), r.prefix)
+}
+func (r someRights) MayReadAll() bool { return r.prefix == "" }
 
 func TestActivityIsFilteredByRights(t *testing.T) {
 	all := adminapi.Activity{
 		Slow: make([]adminapi.SlowCommand, 1), Clients: make([]adminapi.Connection, 1),
-		HotKeys: []adminapi.HotKey{{Key: adminapi.Text("other")}, {Key: adminapi.Text("app:cut"), KeyBytes: 500}, {Key: adminapi.Text("app:1")}},
+		HotKeys: []adminapi.HotKey{
+			{Key: adminapi.Text("other")}, {DB: 1, Key: adminapi.Text("app:2")},
+			{Key: adminapi.Text("app:cut"), KeyBytes: 500}, {Key: adminapi.Text("app:1")},
+		},
 	}
 	for user, want := range map[someRights]string{
-		{"slowlog get", ""}:     "1 0 3 other [clients]",
+		{"slowlog get", ""}:     "1 0 4 other [clients]",
 		{"client list", "app:"}: "0 1 1 app:1 [slow hot_keys]",
 	} {
 		a := ActivityFor(user, all)

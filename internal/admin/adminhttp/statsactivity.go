@@ -158,7 +158,7 @@ func mergeActivity(nodes []nodeActivity, missing []string) adminapi.Activity {
 // Rights is what ActivityFor needs of a *server.Login.
 type Rights interface {
 	May(words ...string) bool
-	MayRead(key []byte) bool
+	MayReadIn(db uint8, key []byte) bool
 	MayReadAll() bool
 }
 
@@ -170,7 +170,9 @@ func ActivityFor(user Rights, a adminapi.Activity) adminapi.Activity {
 		a.Slow, a.Denied = []adminapi.SlowCommand{}, append(a.Denied, adminapi.PartSlow)
 	}
 	if !user.MayReadAll() {
-		a.HotKeys = slices.DeleteFunc(slices.Clone(a.HotKeys), func(k adminapi.HotKey) bool { return k.Cut() || !user.MayRead(k.Key) })
+		a.HotKeys = slices.DeleteFunc(slices.Clone(a.HotKeys), func(k adminapi.HotKey) bool {
+			return k.Cut() || !user.MayReadIn(uint8(k.DB), k.Key)
+		})
 		a.Denied = append(a.Denied, adminapi.PartHotKeys)
 	}
 	if !user.May("client", "list") {

@@ -102,6 +102,21 @@ func TestRights(t *testing.T) {
 	}
 }
 
+func TestRightsToDatabases(t *testing.T) {
+	b := newRig(t, true).local()
+	b.do("SET", "secret", "x")
+	b.do("SELECT", "1")
+	b.do("SET", "cart", "mine")
+	b.do("ACL", "SETUSER", "app", "on", ">pw", "~*", "db=1", "+@all")
+	app := b.as("app", "pw")
+	if own, other := app.find(1, "cart"), app.find(0, "secret"); own.Preview.Text != "mine" || other.Refusal == "" {
+		t.Errorf("in its database: %+v; in another: %+v", own, other)
+	}
+	if _, text := app.ask("activity", nil); !strings.Contains(text, "cart") || strings.Contains(text, "secret") {
+		t.Errorf("app sees %s", text)
+	}
+}
+
 func TestFailedLoginsAreSlowed(t *testing.T) {
 	const freeAttempts = 5
 	b := newRig(t, true).local()

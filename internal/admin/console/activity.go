@@ -45,6 +45,6 @@ func readsAllKeysOf(user *server.Login, s adminapi.SlowCommand) bool {
 	keys, malformed := command.KeyRefs(args)
 	return malformed == "" && len(keys) > 0 && !slices.ContainsFunc(keys, func(k resp.KeyRef) bool {
 		name := args[k.Pos]
-		return strings.HasSuffix(string(name), " more bytes)") || !user.MayRead(name)
+		return strings.HasSuffix(string(name), " more bytes)") || !user.MayReadIn(uint8(s.DB), name)
 	})
 }

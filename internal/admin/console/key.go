@@ -53,9 +53,9 @@ func (c *Console) key(r *http.Request) (any, *refusal) {
 	}
 	key := string(asked.Key)
 	switch {
-	case !v.login.MayRead(asked.Key):
+	case !v.login.MayReadIn(asked.DB, asked.Key):
 		return keyReply{Refusal: "Your user may not read this key."}, nil
-	case !v.login.May("KEYINFO", key):
+	case !v.login.MayIn(asked.DB, "KEYINFO", key):
 		return keyReply{Refusal: "Your user may not run KEYINFO, which finds the replicas of a key."}, nil
 	}
 	select {

@@ -119,7 +119,7 @@ func (tr userTranslator) translate(e *entry, name string, rules []string) *acl.U
 	var dropped, refused []string
 	keep := func(rule string) bool {
 		switch lower := strings.ToLower(rule); {
-		case slices.Contains([]string{"alldbs", "sanitize-payload", "skip-sanitize-payload"}, lower): // they change nothing
+		case slices.Contains([]string{"sanitize-payload", "skip-sanitize-payload"}, lower): // they change nothing
 			return false
 		case strings.IndexAny(rule, "+-") == 0 && !isRule(rule): // Rondo lacks the command, so nobody can run it
 			dropped = append(dropped, rule)
@@ -155,7 +155,7 @@ func (tr userTranslator) translate(e *entry, name string, rules []string) *acl.U
 
 // shownRule hides a rule that may be a password, or a part of one.
 func shownRule(rule string) string {
-	if lower := strings.ToLower(rule); strings.IndexAny(rule, "~%&") == 0 || strings.HasPrefix(lower, "db=") || lower == "resetdbs" {
+	if strings.IndexAny(rule, "~%&") == 0 || strings.HasPrefix(strings.ToLower(rule), "db=") {
 		return rule
 	}
 	if strings.HasPrefix(rule, "(") {

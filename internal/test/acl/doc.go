@@ -7,6 +7,9 @@
 // Every fifth user also runs its commands: plainly, in MULTI, at an EXEC after its rights have changed, and in scripts. Denials and
 // ACL LOG must be equal. All of this is done on a standalone node, and through the forwarding port of a ring of three.
 //
+// The rules for databases are compared with the Valkey 9.1 that VALKEY names: by the stories in testdata, by every command in a forbidden
+// database, and by random users. On a cluster the stories run at each node, so that most keys belong to another node.
+//
 //	ACL_DECISIONS   of ACL DRYRUN, on the node and again on the ring (100000; 3000 with -short)
 //	SEED            other users and commands
 package acl

@@ -22,7 +22,7 @@ type Totals struct {
 	DeniedAuth atomic.Int64 // logins with a wrong user or password
 
 	// Commands that the ACL has denied, by the missing right.
-	DeniedCommand, DeniedKey, DeniedChannel atomic.Int64
+	DeniedCommand, DeniedKey, DeniedChannel, DeniedDatabase atomic.Int64
 
 	ErrorsByCode stats.Errors
 }
@@ -37,7 +37,7 @@ func (t *Totals) CountError(text string) {
 func (t *Totals) Reset() {
 	for _, c := range []*atomic.Int64{
 		&t.Commands, &t.Hits, &t.Misses, &t.Errors, &t.Scattered, &t.SplitMulti, &t.Moved, &t.Nudges, &t.GivenUp,
-		&t.DeniedAuth, &t.DeniedCommand, &t.DeniedKey, &t.DeniedChannel,
+		&t.DeniedAuth, &t.DeniedCommand, &t.DeniedKey, &t.DeniedChannel, &t.DeniedDatabase,
 	} {
 		c.Store(0)
 	}

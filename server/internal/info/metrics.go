@@ -42,7 +42,8 @@ func (r *Reporter) collectTotals(w metricWriter) {
 	w.counter("tls_connections_total", "TLS handshakes of clients that were done.", conns.TLS.Load())
 	w.counter("tls_failures_total", "TLS handshakes of clients that failed.", conns.TLSFailed.Load())
 	w.counter("auth_failures_total", "AUTH and HELLO with a wrong user or password.", t.DeniedAuth.Load())
-	w.counter("access_denied_total", "Commands refused because their user may not run them.", t.DeniedCommand.Load()+t.DeniedKey.Load()+t.DeniedChannel.Load())
+	w.counter("access_denied_total", "Commands refused because their user may not run them.",
+		t.DeniedCommand.Load()+t.DeniedKey.Load()+t.DeniedChannel.Load()+t.DeniedDatabase.Load())
 	w.counter("panics_total", "Commands that panicked.", t.Panics.Load())
 	w.counter("scattered_commands_total", "Commands that ran slot by slot.", t.Scattered.Load())
 	w.counter("split_transactions_total", "MULTI transactions that ran slot by slot.", t.SplitMulti.Load())
@@ -78,6 +79,7 @@ func (r *Reporter) collectTotals(w metricWriter) {
 	}
 	for reason, n := range map[string]int64{
 		"auth": t.DeniedAuth.Load(), "command": t.DeniedCommand.Load(), "key": t.DeniedKey.Load(), "channel": t.DeniedChannel.Load(),
+		"database": t.DeniedDatabase.Load(),
 	} {
 		w.labels = prometheus.Labels{"reason": reason}
 		w.counter("acl_denials_total", "Failed logins and denied commands, by the reason in ACL LOG.", n)

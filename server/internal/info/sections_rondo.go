@@ -61,6 +61,7 @@ func (r *reply) denials() {
 	r.Int("acl_access_denied_cmd", r.src.Totals.DeniedCommand.Load())
 	r.Int("acl_access_denied_key", r.src.Totals.DeniedKey.Load())
 	r.Int("acl_access_denied_channel", r.src.Totals.DeniedChannel.Load())
+	r.Int("acl_access_denied_db", r.src.Totals.DeniedDatabase.Load())
 }
 
 // ring describes the cluster as this node sees it.
