@@ -134,7 +134,7 @@ measure = TAGS= $(system)
 # $(call for,NAME,default) gives the variable NAME a default.
 for     = $1=$(or $($1),$2)
 
-acl:             tools-test                  ; $(call system,acl)
+acl:             tools-test tools-servers    ; $(call system,acl)
 audit:                                       ; $(call system,crash,TestAudit)
 backups:         tools-seaweedfs             ; .ci/gotest -tags blackbox ./internal/backup/repository && $(call system,backups)
 certs:                                       ; $(call system,manual,TestCluster|TestLifeOf)
