@@ -20,6 +20,11 @@ const flushWindow = 64
 // A standalone node does that in one joint operation, so the flush is atomic. A cluster runs one operation for each partition that may have keys,
 // at the given level. LINEAR is QUORUM there, since a flush is no transaction. After an error only some partitions are flushed.
 func (n *Node) Flush(scope keyspace.Scope, db int, level Level) error {
+	return n.FlushFor(keyspace.ClientMap{}, scope, db, level)
+}
+
+// FlushFor is Flush, and also flushes the partitions of the primaries that a client's slot map may lack.
+func (n *Node) FlushFor(m keyspace.ClientMap, scope keyspace.Scope, db int, level Level) error {
 	op := flushOp(allDatabases)
 	if db >= 0 {
 		op = flushOp(object.DBSetOf(uint8(db)))
@@ -43,7 +48,7 @@ func (n *Node) Flush(scope keyspace.Scope, db int, level Level) error {
 		level.Level = LevelQuorum
 	}
 	var calls []*Call
-	covers := n.Keyspace().Covers(scope)
+	covers := n.Keyspace().CoversFor(m, scope)
 	inScope := func(i int) bool { return covers(n.partitions.firstSlot(i)) }
 	for i, dbs := range planFlush(n.surveyor.survey(), object.DBSet(op), n.Ring(), inScope) {
 		if op, slot := flushOp(dbs), n.partitions.firstSlot(i); op != 0 {

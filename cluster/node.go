@@ -65,6 +65,7 @@ type Node struct {
 	// The parts that talk to other nodes:
 	inbox      Inbox
 	asks       *ask.Exchange
+	slotMaps   *ask.Circular
 	pubsub     *pubsub.Exchange
 	catalog    *catalog.Replicator
 	keys       *keyspace.Keyspace

@@ -30,6 +30,7 @@ func (n *Node) openQuestions(ctx context.Context, o *Options) {
 	n.asks.Handle(ask.Reachable, func(from object.NodeID, _ []byte) ([]byte, error) {
 		return []byte{byte(one(n.view.Reachable(from)))}, nil
 	})
+	n.slotMaps = n.asks.Circular(ask.SlotMaps)
 	n.receipts = newReceipts(n.id, n.clock, n.asks, n.timeout)
 	n.asks.HandleInline(ask.Receipt, n.receipts.answer)
 	n.asks.HandleInline(ask.Uses, func(_ object.NodeID, _ wire.Header, body []byte) { n.evictor.ReceiveUses(body) })
@@ -41,6 +42,9 @@ func (n *Node) openQuestions(ctx context.Context, o *Options) {
 		o.Questions(n.asks)
 	}
 }
+
+// SlotMaps returns the question with which servers compare the slot maps that their clients have fetched.
+func (n *Node) SlotMaps() *ask.Circular { return n.slotMaps }
 
 // AskAll asks all other members that are reachable, and returns the answers that come in time.
 func (n *Node) AskAll(q ask.Question, body []byte) [][]byte {

@@ -1,6 +1,7 @@
 package server
 
 import (
+	"github.com/rondokv/rondo/cluster/keyspace"
 	"github.com/rondokv/rondo/engine/object"
 	"github.com/rondokv/rondo/resp"
 	"github.com/rondokv/rondo/server/stats"
@@ -33,6 +34,8 @@ func clusterKeySlot(s *session, _ *resp.Command, args [][]byte) resp.Value {
 func clusterMap(s *session, c *resp.Command, _ [][]byte) resp.Value {
 	t := s.exec.SlotMap(s.srv.topology())
 	s.router.Assume(t.Version)
+	s.fetchedMap = t.Version
+	s.srv.oldMaps.ledger.HandOut(s.mapQuestion(), t, s.srv.node.NowMillis())
 	switch c.Name {
 	case "cluster|slots":
 		return t.Replies().Slots[s.out.proto-2]
@@ -107,7 +110,7 @@ func clusterCountKeys(s *session, _ *resp.Command, args [][]byte) resp.Value {
 	if slot < 0 || slot >= object.SlotCount {
 		return resp.ErrSlotOnly.Value()
 	}
-	n, err := s.keyReader().SlotSize(object.Slot(slot))
+	n, err := s.keyReader(keyspace.ClientMap{}).SlotSize(object.Slot(slot))
 	if err != nil {
 		return s.nodeError(err)
 	}
@@ -129,7 +132,7 @@ func clusterGetKeys(s *session, _ *resp.Command, args [][]byte) resp.Value {
 	if slot < 0 || slot >= object.SlotCount || count < 0 {
 		return resp.ErrSlotOrKeyCount.Value()
 	}
-	names, err := s.keyReader().SlotKeys(object.Slot(slot), int(min(count, maxKeysInSlot)))
+	names, err := s.keyReader(keyspace.ClientMap{}).SlotKeys(object.Slot(slot), int(min(count, maxKeysInSlot)))
 	if err != nil {
 		return s.nodeError(err)
 	}

@@ -69,7 +69,11 @@ func scanCommand(s *session, _ *resp.Command, args [][]byte) resp.Value {
 		return bad.Value()
 	}
 	var names []resp.Value
-	next, err := s.keyReader().Scan(s.mode.scope(&s.exec), s.db, o.cursor, o.count, func(name []byte, t object.Type) {
+	var m keyspace.ClientMap
+	if o.cursor == 0 {
+		m = s.presumedMap()
+	}
+	next, err := s.keyReader(m).Scan(s.mode.scope(&s.exec), s.db, o.cursor, o.count, func(name []byte, t object.Type) {
 		if o.wants(name, t) {
 			names = append(names, resp.Bulk(bytes.Clone(name)))
 		}
@@ -84,7 +88,7 @@ func keysCommand(s *session, _ *resp.Command, args [][]byte) resp.Value {
 	limit := s.srv.live.Load().OutputBufferLimit
 	var names []resp.Value
 	var size int64
-	err := s.keyReader().Keys(s.mode.scope(&s.exec), s.db, func(name []byte) bool {
+	err := s.keyReader(s.agreedMap().ClientMap).Keys(s.mode.scope(&s.exec), s.db, func(name []byte) bool {
 		if matches(args[1], name) {
 			names = append(names, resp.Bulk(bytes.Clone(name)))
 			size += int64(len(name)) + 32
@@ -103,7 +107,7 @@ func keysCommand(s *session, _ *resp.Command, args [][]byte) resp.Value {
 }
 
 func randomKeyCommand(s *session, _ *resp.Command, _ [][]byte) resp.Value {
-	name, ok, err := s.keyReader().RandomKey(s.mode.scope(&s.exec), s.db)
+	name, ok, err := s.keyReader(s.presumedMap()).RandomKey(s.mode.scope(&s.exec), s.db)
 	switch {
 	case err != nil:
 		return s.nodeError(err)
@@ -114,7 +118,7 @@ func randomKeyCommand(s *session, _ *resp.Command, _ [][]byte) resp.Value {
 }
 
 func dbSizeCommand(s *session, _ *resp.Command, _ [][]byte) resp.Value {
-	n, err := s.keyReader().Size(s.mode.scope(&s.exec), s.db)
+	n, err := s.keyReader(s.agreedMap().ClientMap).Size(s.mode.scope(&s.exec), s.db)
 	if err != nil {
 		return s.nodeError(err)
 	}
@@ -134,7 +138,14 @@ func (s *session) flushKeys(db int, args [][]byte) resp.Value {
 	if !flushOptionsOK(args[1:]) {
 		return resp.ErrSyntax.Value()
 	}
-	if err := s.srv.node.Flush(s.mode.scope(&s.exec), db, s.exec.Levels.Current().Write); err != nil {
+	var err error
+	m, scope, level := s.presumedMap(), s.mode.scope(&s.exec), s.exec.Levels.Current().Write
+	if len(m.Missing) > 0 {
+		err = s.srv.oldMaps.node.FlushFor(m, scope, db, level)
+	} else {
+		err = s.srv.node.Flush(scope, db, level)
+	}
+	if err != nil {
 		return s.nodeError(err)
 	}
 	return resp.OK()

@@ -35,7 +35,7 @@ type lister struct {
 }
 
 // keyReader returns the keyspace at the read level of a session. LINEAR reads as QUORUM, because a listing is not one atomic step.
-func (s *session) keyReader() keyReader {
+func (s *session) keyReader(m keyspace.ClientMap) keyReader {
 	keys, ok := s.srv.keys.(leveledKeyspace)
 	if !ok {
 		return s.srv.keys
@@ -44,7 +44,7 @@ func (s *session) keyReader() keyReader {
 	if l.level.Level == cluster.LevelLinear {
 		l.level.Level = cluster.LevelQuorum
 	}
-	return keys.At(l.level, l)
+	return keys.At(l.level, l).For(m)
 }
 
 func (l lister) Slot(key object.KeyRef) object.Slot { return l.s.srv.opt.Layout.Slot(key) }

@@ -50,16 +50,27 @@ func subscribeCommand(s *session, c *resp.Command, args [][]byte) resp.Value {
 		} else if to := s.redirectSubscription(slot); to != "" {
 			return to.Value()
 		}
-	} else {
-		var share *push.Share
-		if !whole && s.exec.StaysLocal() {
-			share, whole = &push.Share{Topology: s.srv.opt.Topology, Layout: s.srv.opt.Layout}, true
-		}
-		s.out.box.SetShare(share)
+	} else if slices.ContainsFunc(args[1:], push.MayMatchEvents) {
+		s.out.box.SetShare(s.eventShare())
+		whole = whole || s.exec.StaysLocal()
 	}
 	s.out.box.Open()
 	s.out.box.Hold()
 	return s.srv.hub.Subscribe(&s.out.box, t, args[1:], whole)
+}
+
+// eventShare returns the client's share of the keyspace events, or nil if it gets all events.
+func (s *session) eventShare() *push.Share {
+	if s.seesWhole() {
+		return nil
+	}
+	local := s.exec.StaysLocal()
+	if old := s.out.box.Share(); old != nil && old.Local == local && s.out.box.Subscribed() {
+		return old // the oldest subscription knows the fewest primaries
+	}
+	return &push.Share{
+		History: s.srv.history, Layout: s.srv.opt.Layout, Local: local, Version: s.exec.Topology.Version, Missing: s.presumedMap().Missing,
+	}
 }
 
 // unsubscribeCommand is UNSUBSCRIBE, PUNSUBSCRIBE and SUNSUBSCRIBE. No message of a channel follows the reply.
@@ -102,8 +113,16 @@ func publishCommand(s *session, c *resp.Command, args [][]byte) resp.Value {
 	return resp.Int(int64(own + others))
 }
 
+// pubsubCommand is PUBSUB. The first stand-in includes the subscribers at the primaries that a cluster client does not ask.
 func pubsubCommand(s *session, c *resp.Command, args [][]byte) resp.Value {
-	return s.srv.hub.Describe(c, args, s.mode == plainMode)
+	reach, m, t := push.Reach{All: s.mode == plainMode}, s.agreedMap(), s.exec.Topology
+	if len(m.Missing) > 0 && m.StandIns[0] == t.Members[t.SelfIndex].Node {
+		reach.Nodes = m.Unseen // a count must not include a node that the client may ask
+		if c.Name == "pubsub|channels" || c.Name == "pubsub|shardchannels" {
+			reach.Nodes = m.Missing
+		}
+	}
+	return s.srv.hub.Describe(c, args, reach)
 }
 
 // watchSlots notifies the hub of moved slots until the server closes.

@@ -11,6 +11,7 @@ import (
 	"github.com/rondokv/rondo/engine/object"
 	"github.com/rondokv/rondo/resp"
 	"github.com/rondokv/rondo/server/command"
+	"github.com/rondokv/rondo/server/internal/push"
 )
 
 // clockSkipper is a Node that can give each script its own TIME, as a *cluster.Node can: see command.Services.
@@ -106,7 +107,7 @@ func (c scriptCall) run() resp.Value {
 	case "wait", "waitaof":
 		return waitInScript(c.cmd, c.args)
 	case "pubsub|channels", "pubsub|shardchannels", "pubsub|numsub", "pubsub|shardnumsub", "pubsub|numpat":
-		return c.srv.hub.Describe(c.cmd, c.args, !c.caller.Options().ClusterMode)
+		return c.srv.hub.Describe(c.cmd, c.args, push.Reach{All: !c.caller.Options().ClusterMode})
 	}
 	return resp.NotSupported(c.cmd.Name, whyNotInScripts).Value()
 }

@@ -48,6 +48,7 @@ type Server struct {
 	observeFrom atomic.Int64
 
 	slotMaps     redirect.Recorder
+	oldMaps      *oldMaps
 	sessions     sessionSet
 	clientMemory *quota.Pool
 	scratch      sync.Pool // of *scratch
@@ -119,6 +120,7 @@ func New(o Options) (*Server, error) {
 	s.conns.Ports, s.sessions.idBase = o.Ports, randomIDBase()
 	s.clientMemory = quota.NewPool()
 	s.history()
+	s.oldMaps = newOldMaps(o.Node, s.history, s.nanos)
 	s.connectPushes()
 	s.openGate()
 	s.executors = executor.NewShared(executor.Options{

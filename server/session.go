@@ -73,6 +73,8 @@ type session struct {
 	router  redirect.Router
 	sync    export.Request // of REPLCONF
 
+	fetchedMap uint64 // the version of the last slot map that this connection has asked for
+
 	id      int64
 	addr    string // of the client's side
 	laddr   string // of the server's side
@@ -104,6 +106,9 @@ func (s *Server) admit(port mode, ln net.Listener, c *conn.Conn) (conn.Handler, 
 	client.shared = client.tracked && !client.replica && s.opt.AskPeers != nil
 	if !s.sessions.add(client, s.live.Load().MaxClients) {
 		return nil, resp.ErrMaxClients
+	}
+	if port == clusterMode {
+		s.oldMaps.ledger.Visit(client.host(), s.topology(), s.node.NowMillis())
 	}
 	return client, ""
 }

@@ -68,6 +68,8 @@ const (
 	Census Question = nested | 17
 	// Scanned: -> layout u64, a hash of the ring under which the node has lately served a cluster client's SCAN; nothing if it has not
 	Scanned Question = nested | 18
+	// SlotMaps: a client -> the slot maps that the node has handed out. Package server/internal/oldmap has the bytes.
+	SlotMaps Question = nested | 19
 	// SyncLog: -> node u64 | uptime in ns u64, once the node has synced its log
 	SyncLog Question = nested | 32
 	// Occupancy: -> epoch u64 | (databases u16)*, for each partition a bit for each database that may have keys

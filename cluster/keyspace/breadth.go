@@ -70,6 +70,11 @@ func (r Reader) scanInTurn(scope Scope, x extent, b breadth, fn func(name []byte
 	if b != allSlots {
 		needed = b.with(v.displaced(usual, scope, k.o.ID))
 	}
+	for _, node := range r.clientMap.Missing {
+		if node != k.o.ID {
+			needed = needed.with(breadthOf(node))
+		}
+	}
 	if needed != allSlots && !k.admits(v, layout, x.cursor == 0) {
 		needed = allSlots
 	}

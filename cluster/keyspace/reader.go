@@ -29,10 +29,21 @@ type Reader struct {
 	keys   *Keyspace
 	level  quorum.Choice
 	client Client // nil only at ONE, where no replicas are compared
+
+	clientMap ClientMap
 }
 
 // At returns the Reader for a client at a level.
-func (k *Keyspace) At(level quorum.Choice, client Client) Reader { return Reader{k, level, client} }
+func (k *Keyspace) At(level quorum.Choice, client Client) Reader {
+	return Reader{keys: k, level: level, client: client}
+}
+
+// For returns the Reader for a client whose slot map may lack primaries. Keys and Size move their slots to the stand-ins.
+// Scan and RandomKey add their slots at every node. Scan needs the map only for the first page.
+func (r Reader) For(m ClientMap) Reader {
+	r.clientMap = m
+	return r
+}
 
 // Scan calls fn for about count living keys from cursor on, and returns the next cursor, 0 at the end. A key that exists from the first Scan to the
 // last is returned at least once. name is valid during fn only.
@@ -46,7 +57,7 @@ func (r Reader) Scan(scope Scope, db uint8, cursor uint64, count int, fn func(na
 	if position < broadCursor && (scope != All || r.keys.standalone()) {
 		return r.scanInTurn(scope, x, b, fn)
 	}
-	return r.scan(r.keys.coverageOf(All), x, fn)
+	return r.scan(r.coverageOf(All), x, fn)
 }
 
 func (r Reader) scan(covers coverage, x extent, fn func(name []byte, t object.Type)) (next uint64, err error) {
@@ -82,7 +93,7 @@ func (r Reader) Keys(scope Scope, db uint8, fn func(name []byte) bool) error {
 // each calls fn with every living key up to the end of an extent, until fn returns false.
 func (r Reader) each(scope Scope, x extent, fn func(name []byte) bool) (err error) {
 	for more := true; ; {
-		x.cursor, err = r.scan(r.keys.coverageOf(scope), x, func(name []byte, _ object.Type) { more = more && fn(name) })
+		x.cursor, err = r.scan(r.coverageOf(scope), x, func(name []byte, _ object.Type) { more = more && fn(name) })
 		if r.client != nil {
 			err = cmp.Or(err, r.client.Stopped())
 		}
@@ -101,10 +112,10 @@ func (r Reader) Size(scope Scope, db uint8) (int64, error) {
 		}
 		return r.keys.o.Counts.Keys(db), nil
 	}
-	v := r.keys.view()
+	v, covers := r.keys.view(), r.coverageOf(scope)
 	var partitions []slotRange
 	for first, size := uint64(0), uint64(v.SlotsPerPartition()); first < object.SlotCount; first += size {
-		if v.covers(scope, r.keys.o.ID, first) {
+		if covers(v, first) {
 			partitions = append(partitions, slotRange{first, first + size})
 		}
 	}
@@ -138,6 +149,9 @@ func (r Reader) RandomKey(scope Scope, db uint8) (name []byte, ok bool, err erro
 		}
 		return false
 	}
+	if len(r.clientMap.Missing) > 0 {
+		scope = All
+	}
 	v := r.keys.view()
 	nodes := r.keys.nodes(v, scope)
 	for _, i := range rand.Perm(len(nodes)) {
@@ -146,7 +160,7 @@ func (r Reader) RandomKey(scope Scope, db uint8) (name []byte, ok bool, err erro
 			slot := nthSlot(slots, rand.Int64N(sum))
 			for _, keyHash := range []uint64{rand.Uint64() & keyHashMask, 0} {
 				x := extent{db: db, cursor: cursorAt(slot) | keyHash, end: slot + 1, count: 1}
-				_, err = r.scan(r.keys.coverageOf(All), x, func(key []byte, _ object.Type) { take(key) })
+				_, err = r.scan(r.coverageOf(All), x, func(key []byte, _ object.Type) { take(key) })
 				if ok {
 					return name, true, nil
 				}

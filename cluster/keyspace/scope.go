@@ -1,47 +1,65 @@
 package keyspace
 
 import (
+	"cmp"
 	"slices"
 
 	"github.com/rondokv/rondo/cluster/ring"
 	"github.com/rondokv/rondo/engine/object"
 )
 
+// ClientMap says which primaries a cluster client will ask. The zero value is for a client that asks all primaries.
+// docs/design/old-maps.md says how each command uses it.
+type ClientMap struct {
+	// Missing are the primaries that the client's slot map may lack.
+	Missing []object.NodeID
+	// StandIns are the other primaries, in ascending order. If every primary may be missing, it has one of them.
+	StandIns []object.NodeID
+}
+
 // Covers returns a function that reports whether a slot is in a scope, by the ring and the reachable nodes of this moment.
-func (k *Keyspace) Covers(scope Scope) func(object.Slot) bool {
+func (k *Keyspace) Covers(scope Scope) func(object.Slot) bool { return k.CoversFor(ClientMap{}, scope) }
+
+// CoversFor is Covers, and adds the slots of all missing primaries.
+func (k *Keyspace) CoversFor(m ClientMap, scope Scope) func(object.Slot) bool {
 	v := k.view()
-	return func(slot object.Slot) bool { return v.covers(scope, k.o.ID, uint64(slot)) }
+	return func(slot object.Slot) bool {
+		node := v.server(scope, k.o.ID, uint64(slot))
+		return node == k.o.ID || slices.Contains(m.Missing, node)
+	}
 }
 
-func (v view) covers(scope Scope, self object.NodeID, slot uint64) bool {
-	return v.server(scope, self, slot) == self
-}
-
-// coverageOf returns the coverage of a scope, which follows the view.
-func (k *Keyspace) coverageOf(scope Scope) coverage {
-	return func(v view, slot uint64) bool { return v.covers(scope, k.o.ID, slot) }
+// coverageOf returns the coverage of a scope, which follows the view. Nodes with the same ClientMap cover each slot once.
+func (r Reader) coverageOf(scope Scope) coverage {
+	self, m := r.keys.o.ID, r.clientMap
+	standsIn := func(id ring.NodeID) bool { return slices.Contains(m.StandIns, object.NodeID(id)) }
+	return func(v view, slot uint64) bool {
+		node := v.server(scope, self, slot)
+		if scope != All && slices.Contains(m.Missing, node) {
+			node = cmp.Or(v.first(slot, standsIn), node)
+		}
+		return node == self
+	}
 }
 
 // server returns the node in whose scope a slot is, for the clients of self.
 func (v view) server(scope Scope, self object.NodeID, slot uint64) object.NodeID {
-	switch scope {
-	case All:
+	if scope == All {
 		return self
-	case OwnInDatacenter:
-		return v.localPrimary(self, slot)
 	}
-	return v.primary(slot)
+	inScope := func(id ring.NodeID) bool { return scope == Own || v.DC(id) == v.DC(ring.NodeID(self)) }
+	return cmp.Or(v.first(slot, inScope), self)
 }
 
-// localPrimary returns the node that serves a slot in the datacenter of self. As in the clients' map, a partition without a reachable
-// replica there goes to the node of the next partition. So the level decides whether it fails, and it is not skipped silently.
-func (v view) localPrimary(self object.NodeID, slot uint64) object.NodeID {
-	dc, first := v.DC(ring.NodeID(self)), int(v.PartitionOf(ring.Slot(slot)))
-	usable := func(id ring.NodeID) bool { return v.DC(id) == dc && slices.Contains(v.alive, object.NodeID(id)) }
+// first returns the preferred replica of a slot among some nodes, or 0. As in the clients' map, a partition without such a reachable
+// replica goes to the node of the next partition. So the level decides whether it fails, and it is not skipped silently.
+func (v view) first(slot uint64, among func(ring.NodeID) bool) object.NodeID {
+	start := int(v.PartitionOf(ring.Slot(slot)))
+	usable := func(id ring.NodeID) bool { return among(id) && slices.Contains(v.alive, object.NodeID(id)) }
 	for i := range v.Partitions() {
-		if id, ok := v.preferred(ring.Partition((first+i)%v.Partitions()), usable); ok {
+		if id, ok := v.preferred(ring.Partition((start+i)%v.Partitions()), usable); ok {
 			return object.NodeID(id)
 		}
 	}
-	return self
+	return 0
 }

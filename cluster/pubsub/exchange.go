@@ -27,12 +27,15 @@ const (
 const MaxName = 64 << 10
 
 // Interest is how many clients of one node have subscribed to a name. Whole counts those among them that see the ring as a single server:
-// only they get the keyspace events of other nodes.
+// they get the keyspace events of all nodes.
 type Interest struct {
 	Topic          Topic
 	Name           string
 	Clients, Whole int
 }
+
+// Partial returns how many clients must subscribe at every node to get all keyspace events.
+func (i Interest) Partial() int { return i.Clients - i.Whole }
 
 // Message is what a client has published, or a keyspace event.
 type Message struct {
@@ -42,6 +45,8 @@ type Message struct {
 	// ID is the same for an original and its copy; 0 if there is no copy.
 	ID   uint64
 	Copy Copy
+	// From is the node that has sent the message; 0 at that node.
+	From object.NodeID
 }
 
 // Copy says why a second node sends a message.
@@ -134,8 +139,8 @@ func (x *Exchange) Attend(u User) { x.user.Store(&u) }
 // Lost returns how many messages were not sent to a node that has subscribers for them.
 func (x *Exchange) Lost() int64 { return x.lost.Load() }
 
-// Publish sends a message to the other nodes that have subscribers for it, and returns how many these are. An event goes only to clients that
-// see the whole ring.
+// Publish sends a message to the other nodes that have subscribers for it, and returns how many these are. An event counts only clients that
+// see the whole ring. It also goes to a node that has more other subscribers than this node, because some of them may not know this node.
 func (x *Exchange) Publish(m *Message) (clients int) {
 	x.mu.RLock()
 	defer x.mu.RUnlock()
@@ -175,12 +180,11 @@ func (x *Exchange) Receivers(m *Message, node object.NodeID) (clients int) {
 func (x *Exchange) eachListenerLocked(m *Message, fn func(p *peer, clients int)) {
 	each := func(ls []listener) {
 		for i := range ls {
-			n := ls[i].Clients
-			if m.Event {
-				n = ls[i].Whole
-			}
-			if n > 0 {
-				fn(ls[i].peer, n)
+			switch l := &ls[i]; {
+			case !m.Event:
+				fn(l.peer, l.Clients)
+			case l.Whole > 0, m.Copy == Original && l.Partial() > x.own[l.Topic][l.Name].Partial():
+				fn(l.peer, l.Whole)
 			}
 		}
 	}
@@ -217,6 +221,29 @@ func (x *Exchange) Each(t Topic, fn func(name string)) {
 	defer x.mu.RUnlock()
 	for name := range x.names[t] {
 		fn(name)
+	}
+}
+
+// InterestAt returns how many clients of one other node have subscribed to a name.
+func (x *Exchange) InterestAt(node object.NodeID, t Topic, name string) Interest {
+	x.mu.RLock()
+	defer x.mu.RUnlock()
+	for _, l := range x.names[t][name] {
+		if l.peer.id == node {
+			return l.Interest
+		}
+	}
+	return Interest{Topic: t, Name: name}
+}
+
+// EachAt is Each for the clients of one other node.
+func (x *Exchange) EachAt(node object.NodeID, t Topic, fn func(name string)) {
+	x.mu.RLock()
+	defer x.mu.RUnlock()
+	if p := x.peers[node]; p != nil {
+		for name := range p.names[t] {
+			fn(name)
+		}
 	}
 }
 

@@ -142,7 +142,11 @@ func TestMessagesGoWhereSomebodyListens(t *testing.T) {
 			t.Errorf("%d clients of an event, want 1", n)
 		}
 		expect(t, b, "x=1 x=2 x=set")
-		expect(t, c, "x=2")
+		expect(t, c, "x=2 x=set") // its client has not subscribed at node 1
+		a.Tell([]Interest{{Topic: Pattern, Name: "x*", Clients: 1}}).Wait()
+		a.Publish(&Message{Topic: Channel, Event: true, Name: []byte("x"), Payload: []byte("del")})
+		expect(t, b, "x=del")
+		expect(t, c, "")
 		b.Tell([]Interest{{Topic: Channel, Name: "x"}}).Wait()
 		synctest.Wait()
 		if n := a.publish("x", "3"); n != 1 {

@@ -46,7 +46,7 @@ func (x *Exchange) Receive(from object.NodeID, m *wire.Notice) bool {
 		x.mu.Unlock()
 		return true
 	case whatMessage:
-		return x.deliver(m.Body)
+		return x.deliver(p, m.Body)
 	case whatPiece:
 		return x.piece(p, m.Body)
 	}
@@ -140,12 +140,13 @@ func (x *Exchange) piece(p *peer, body []byte) bool {
 	}
 	whole := p.partial
 	p.partial = nil
-	return x.deliver(whole)
+	return x.deliver(p, whole)
 }
 
-func (x *Exchange) deliver(body []byte) bool {
+func (x *Exchange) deliver(p *peer, body []byte) bool {
 	m, ok := parseMessage(body)
 	if u := x.user.Load(); ok && u != nil {
+		m.From = p.id
 		u.Deliver(&m)
 	}
 	return ok

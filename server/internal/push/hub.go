@@ -30,8 +30,14 @@ type Hub struct {
 
 // audience holds the subscribers of one channel or pattern.
 type audience struct {
+	topic       pubsub.Topic
+	name        string
 	clients     map[*Outbox]bool // true if the subscription is cluster-wide
 	clusterWide int              // the number of cluster-wide subscriptions
+}
+
+func (a *audience) interest() pubsub.Interest {
+	return pubsub.Interest{Topic: a.topic, Name: a.name, Clients: len(a.clients), Whole: a.clusterWide}
 }
 
 // NewHub returns a hub that reaches the other nodes through exchange, and receives their messages.
@@ -113,8 +119,9 @@ func (h *Hub) deliver(m *pubsub.Message, local bool) (clients int) {
 	defer h.mu.RUnlock()
 	name, payload := resp.Bulk(m.Name), resp.Bulk(m.Payload)
 	send := func(a *audience, p *frame) {
+		all := subscribers{a.interest(), h.exchange}
 		for o, clusterWide := range a.clients {
-			if !m.Event || (local || clusterWide) && o.share.Load().includes(m) {
+			if !m.Event || o.getsEvent(m, local, clusterWide, all) {
 				o.putShared(p.bytes(o.Protocol()), len(a.clients))
 				clients++
 			}
@@ -159,14 +166,14 @@ func (h *Hub) add(o *Outbox, t pubsub.Topic, names [][]byte, clusterWide bool) (
 			o.count[t].Add(1)
 			a := h.names[t][name]
 			if a == nil {
-				a = &audience{clients: make(map[*Outbox]bool)}
+				a = &audience{topic: t, name: name, clients: make(map[*Outbox]bool)}
 				h.names[t][name] = a
 			}
 			a.clients[o] = clusterWide
 			if clusterWide {
 				a.clusterWide++
 			}
-			changes = append(changes, pubsub.Interest{Topic: t, Name: name, Clients: len(a.clients), Whole: a.clusterWide})
+			changes = append(changes, a.interest())
 		}
 		reply = appendConfirmation(reply, o, t, "subscribe", n)
 	}
@@ -208,7 +215,7 @@ func (h *Hub) removeLocked(changes []pubsub.Interest, o *Outbox, t pubsub.Topic,
 	if len(a.clients) == 0 {
 		delete(h.names[t], name)
 	}
-	return append(changes, pubsub.Interest{Topic: t, Name: name, Clients: len(a.clients), Whole: a.clusterWide})
+	return append(changes, a.interest())
 }
 
 func (h *Hub) announceLocked(changes []pubsub.Interest) *pubsub.Told {
@@ -277,16 +284,20 @@ func (h *Hub) Count(t pubsub.Topic) int {
 	return len(h.names[t])
 }
 
-// list returns the sorted channels or patterns that have subscribers on this node, or on any node if clusterWide is set.
-func (h *Hub) list(t pubsub.Topic, clusterWide bool) []string {
+// list returns the sorted channels or patterns that have subscribers within a reach.
+func (h *Hub) list(t pubsub.Topic, r Reach) []string {
 	all := make(map[string]struct{})
 	h.mu.RLock()
 	for name := range h.names[t] {
 		all[name] = struct{}{}
 	}
 	h.mu.RUnlock()
-	if clusterWide {
-		h.exchange.Each(t, func(name string) { all[name] = struct{}{} })
+	add := func(name string) { all[name] = struct{}{} }
+	if r.All {
+		h.exchange.Each(t, add)
+	}
+	for _, node := range r.Nodes {
+		h.exchange.EachAt(node, t, add)
 	}
 	return slices.Sorted(maps.Keys(all))
 }

@@ -2,6 +2,7 @@ package push
 
 import (
 	"github.com/rondokv/rondo/cluster/pubsub"
+	"github.com/rondokv/rondo/engine/object"
 	"github.com/rondokv/rondo/resp"
 )
 
@@ -16,18 +17,27 @@ func TopicOf(c *resp.Command) pubsub.Topic {
 	return pubsub.Channel
 }
 
-// Describe runs a subcommand of PUBSUB other than HELP. With clusterWide it counts the subscribers of other nodes too.
-func (h *Hub) Describe(c *resp.Command, args [][]byte, clusterWide bool) resp.Value {
+// Reach says which other nodes' subscribers PUBSUB includes. At most one field is set.
+type Reach struct {
+	All   bool
+	Nodes []object.NodeID
+}
+
+// Describe runs a subcommand of PUBSUB other than HELP.
+func (h *Hub) Describe(c *resp.Command, args [][]byte, r Reach) resp.Value {
 	t := TopicOf(c)
 	var all []resp.Value
 	switch c.Name {
 	case "pubsub|numpat":
-		return resp.Int(int64(len(h.list(pubsub.Pattern, clusterWide))))
+		return resp.Int(int64(len(h.list(pubsub.Pattern, r))))
 	case "pubsub|numsub", "pubsub|shardnumsub":
 		for _, name := range args[2:] {
 			n := h.Subscribers(t, name)
-			if clusterWide {
+			if r.All {
 				n += h.exchange.Clients(t, string(name))
+			}
+			for _, node := range r.Nodes {
+				n += h.exchange.InterestAt(node, t, string(name)).Clients
 			}
 			all = append(all, resp.Bulk(name), resp.Int(int64(n)))
 		}
@@ -35,7 +45,7 @@ func (h *Hub) Describe(c *resp.Command, args [][]byte, clusterWide bool) resp.Va
 		if len(args) > 3 {
 			return resp.SubcommandSyntax(args[0], args[1]).Value()
 		}
-		for _, name := range h.list(t, clusterWide) {
+		for _, name := range h.list(t, r) {
 			if len(args) < 3 || resp.Match(args[2], []byte(name), false) {
 				all = append(all, resp.BulkString(name))
 			}

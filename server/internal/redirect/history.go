@@ -70,6 +70,24 @@ func (h *History) next(t *topology.Topology, now time.Duration) *History {
 	return n
 }
 
+// For returns the history of the map that a client sees. local says that the client stays in this datacenter.
+func (h *History) For(local bool) *History {
+	if local && h.Datacenter != nil {
+		return h.Datacenter
+	}
+	return h
+}
+
+// PromotedWithin reports whether a primary got its first slot less than d ago.
+func (h *History) PromotedWithin(member int, d, now time.Duration) bool {
+	return h.promoted[member].within(d, now)
+}
+
+// PrimarySince reports whether a member has had slots in all maps from a version on.
+func (h *History) PrimarySince(member int, version uint64) bool {
+	return len(h.Map.Members[member].Slots) > 0 && h.promoted[member].version <= version
+}
+
 // index returns the index of a member, or -1.
 func (h *History) index(id string) int32 {
 	return int32(slices.IndexFunc(h.Map.Members, func(m topology.Member) bool { return m.ID == id }))

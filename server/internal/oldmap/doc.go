@@ -1,0 +1,10 @@
+// Package oldmap finds the primaries that a cluster client's slot map may lack. docs/design/old-maps.md has the rules and their reasons.
+//
+// Each node has a [Ledger] of the maps that it has handed out. For one command, every primary answers a [Question] from its ledger,
+// and [Judge] turns the answers into a [Verdict]. Nodes that have the same answers reach the same verdict.
+//
+//	question  local u8 | the client's IP address as text
+//	answer    visited u64 | fetched u64 | uvarint n | n * node u64 | (node u64 | omitted u64)*
+//
+// Times are ms since the Unix epoch, and 0 means never. The package reads no clock and sends nothing.
+package oldmap

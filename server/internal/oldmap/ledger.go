@@ -1,0 +1,120 @@
+package oldmap
+
+import (
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/rondokv/rondo/engine/object"
+	"github.com/rondokv/rondo/server/internal/redirect"
+	"github.com/rondokv/rondo/server/topology"
+)
+
+const (
+	// grace is how long any client may lack a new primary. go-redis and Redisson reload their maps within a minute, and a
+	// busy client is redirected sooner.
+	grace = 2 * time.Minute
+	// maxHandouts limits the different sets of primaries. At the limit, the set that was handed out longest ago is dropped.
+	maxHandouts = 64
+	// maxHosts limits the addresses of clients. At the limit, a random address is dropped.
+	maxHosts = 1 << 16
+)
+
+// handout is a slot map that a client has fetched.
+type handout struct {
+	primaries []object.NodeID // never changed
+	local     bool            // it is the map of one datacenter
+	at        int64
+}
+
+// host is what the clients at one IP address have done at this node.
+type host struct {
+	visited int64
+	latest  handout
+}
+
+// Ledger records the slot maps that one node has handed out. Its zero value is ready, and any goroutine may use it.
+type Ledger struct {
+	mu       sync.Mutex
+	handouts []handout // the latest for each set of primaries, oldest first
+	hosts    map[string]*host
+}
+
+// HandOut records that a client has fetched a map.
+func (l *Ledger) HandOut(to Question, t *topology.Topology, nowMillis int64) {
+	next := handout{Primaries(t), to.Local, nowMillis}
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	i := slices.IndexFunc(l.handouts, func(h handout) bool { return h.local == next.local && slices.Equal(h.primaries, next.primaries) })
+	if i >= 0 {
+		next.primaries = l.handouts[i].primaries // all hosts share one copy
+		l.handouts = slices.Delete(l.handouts, i, i+1)
+	} else if len(l.handouts) == maxHandouts {
+		l.handouts = slices.Delete(l.handouts, 0, 1)
+	}
+	l.handouts = append(l.handouts, next)
+	l.hostLocked(to.Host).latest = next
+}
+
+// Visit records that a client has come to this node. That shows nothing about its map unless the node is a primary.
+func (l *Ledger) Visit(address string, t *topology.Topology, nowMillis int64) {
+	if t.Standalone() || len(t.Members[t.SelfIndex].Slots) == 0 {
+		return
+	}
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.hostLocked(address).visited = nowMillis
+}
+
+func (l *Ledger) hostLocked(address string) *host {
+	if h := l.hosts[address]; h != nil {
+		return h
+	}
+	if l.hosts == nil {
+		l.hosts = make(map[string]*host)
+	}
+	if len(l.hosts) == maxHosts {
+		for victim := range l.hosts {
+			delete(l.hosts, victim)
+			break
+		}
+	}
+	l.hosts[address] = new(host)
+	return l.hosts[address]
+}
+
+// Answer returns this node's answer to an encoded Question. now is on the clock of h.
+func (l *Ledger) Answer(question []byte, h *redirect.History, now time.Duration) []byte {
+	q := decodeQuestion(question)
+	h = h.For(q.Local)
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	var r report
+	if client := l.hosts[q.Host]; client != nil {
+		r.visited = client.visited
+		if client.latest.local == q.Local {
+			r.fetched, r.primaries = client.latest.at, client.latest.primaries
+		}
+	}
+	for i, m := range h.Map.Members {
+		if len(m.Slots) > 0 && !h.PromotedWithin(i, grace, now) { // a member without slots may be a primary for the asking node already
+			continue
+		}
+		for _, old := range slices.Backward(l.handouts) {
+			if old.local == q.Local && !slices.Contains(old.primaries, m.Node) {
+				r.omissions = append(r.omissions, omission{m.Node, old.at})
+				break
+			}
+		}
+	}
+	return r.encode()
+}
+
+// Primaries returns the nodes that have slots, in ascending order.
+func Primaries(t *topology.Topology) (nodes []object.NodeID) {
+	for _, m := range t.Primaries() {
+		nodes = append(nodes, m.Node)
+	}
+	slices.Sort(nodes)
+	return nodes
+}

@@ -1,0 +1,88 @@
+package server
+
+import (
+	"net"
+	"slices"
+	"time"
+
+	"github.com/rondokv/rondo/cluster"
+	"github.com/rondokv/rondo/cluster/ask"
+	"github.com/rondokv/rondo/cluster/keyspace"
+	peerwire "github.com/rondokv/rondo/cluster/wire"
+	"github.com/rondokv/rondo/engine/object"
+	"github.com/rondokv/rondo/server/internal/oldmap"
+	"github.com/rondokv/rondo/server/internal/redirect"
+)
+
+// ledgerWait is how long a command waits for the ledgers of the other primaries.
+const ledgerWait = time.Second
+
+// standInNode is a Node that can stand in for the primaries that a client's slot map lacks.
+type standInNode interface {
+	AllHave(level peerwire.FeatureLevel) bool
+	SlotMaps() *ask.Circular
+	FlushFor(m keyspace.ClientMap, scope keyspace.Scope, db int, level cluster.Level) error
+}
+
+var _ standInNode = (*cluster.Node)(nil)
+
+// oldMaps connects this node's ledger of slot maps with the ledgers of the other nodes. Any goroutine may use it.
+type oldMaps struct {
+	ledger  oldmap.Ledger
+	node    standInNode // nil: every map counts as current
+	history func() *redirect.History
+	nanos   func() int64
+}
+
+func newOldMaps(node Node, history func() *redirect.History, nanos func() int64) *oldMaps {
+	m := &oldMaps{history: history, nanos: nanos}
+	if n, ok := node.(standInNode); ok {
+		m.node = n
+		n.SlotMaps().Attend(m.answer)
+	}
+	return m
+}
+
+func (m *oldMaps) answer(question []byte) []byte {
+	return m.ledger.Answer(question, m.history(), time.Duration(m.nanos()))
+}
+
+// judge asks all primaries about a client that is at this node.
+func (m *oldMaps) judge(q oldmap.Question, nowMillis int64) oldmap.Verdict {
+	if m.node == nil || !m.node.AllHave(peerwire.FeatureLevel6) { // an older node would neither stand in nor give way
+		return oldmap.Verdict{}
+	}
+	t, question := m.history().For(q.Local).Map, q.Encode()
+	m.ledger.Visit(q.Host, t, nowMillis)
+	self, primaries := t.Members[t.SelfIndex].Node, oldmap.Primaries(t)
+	others := slices.DeleteFunc(slices.Clone(primaries), func(id object.NodeID) bool { return id == self })
+	answers := m.node.SlotMaps().Ask(others, question, ledgerWait)
+	answers[self] = m.answer(question)
+	return oldmap.Judge(primaries, answers)
+}
+
+// host returns the client's IP address.
+func (s *session) host() string {
+	host, _, _ := net.SplitHostPort(s.addr) // empty for a connection without an address
+	return host
+}
+
+func (s *session) mapQuestion() oldmap.Question {
+	return oldmap.Question{Host: s.host(), Local: s.exec.SlotMap(s.exec.Topology) != s.exec.Topology}
+}
+
+// agreedMap returns the verdict on the client's slot map that all nodes reach. It is for results that the client adds up.
+func (s *session) agreedMap() oldmap.Verdict {
+	if s.mode != clusterMode {
+		return oldmap.Verdict{}
+	}
+	return s.srv.oldMaps.judge(s.mapQuestion(), s.srv.node.NowMillis())
+}
+
+// presumedMap is agreedMap, but trusts a connection that has fetched the present map. It is for commands in which nodes may overlap.
+func (s *session) presumedMap() keyspace.ClientMap {
+	if s.fetchedMap == s.exec.Topology.Version {
+		return keyspace.ClientMap{}
+	}
+	return s.agreedMap().ClientMap
+}
