@@ -8,6 +8,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/rondokv/rondo/cluster/pubsub"
 	"github.com/rondokv/rondo/engine/object"
 	"github.com/rondokv/rondo/resp"
 	"github.com/rondokv/rondo/server/conn"
@@ -285,4 +286,29 @@ func TestSubscriptionsAreKnownAtOnce(t *testing.T) {
 		p.want(":1", "PUBLISH", name, "x")
 		c.next(`["message" "` + name + `" "x"]`)
 	}
+}
+
+// Gossip can report a death after the node has returned and sent its subscriptions. No PeerUp follows while the node is held down.
+func TestShardChannelSurvivesLateDeath(t *testing.T) {
+	w := newTown(t, 2, 2)
+	c := w.dialFirst(2)
+	c[1].do("SSUBSCRIBE", "s")
+	w.nodes[0].PubSub().Tick()
+	c[0].do("DBSIZE") // its round trips follow the subscriptions
+	w.nodes[0].PeerDown(2)
+	w.nodes[0].PubSub().Tick()
+	eventually(t, "the subscriber counts again", func() bool { return w.nodes[0].PubSub().Clients(pubsub.Shard, "s") == 1 })
+	c[0].do("SPUBLISH", "s", "1")
+	c[1].next(`["smessage" "s" "1"]`)
+}
+
+// Without a living replica, the map names another node as the primary. That node accepts the subscription, and must keep it.
+func TestShardChannelStaysAtFallback(t *testing.T) {
+	w := newTown(t, 2, 1)
+	homes, other := w.replicasOf("s")
+	w.kill(homes[0], 2)
+	r := w.servers[other]
+	r.dial(r.cluster).want(`["ssubscribe" "s" :1]`, "SSUBSCRIBE", "s")
+	r.srv.hub.DropMoved(w.maps[other].Topology())
+	r.dial(r.cluster).want(":1", "SPUBLISH", "s", "1")
 }

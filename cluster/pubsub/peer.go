@@ -199,11 +199,13 @@ func (x *Exchange) Up(id object.NodeID) {
 	x.send(p, whatAgain, nil, true)
 }
 
-// Down reports that a node cannot be reached. Its clients count no longer.
+// Down reports that a node cannot be reached. Its clients count no longer, until it answers a Tick. The report may be late or
+// wrong, and Up need not follow while the node serves subscribers.
 func (x *Exchange) Down(id object.NodeID) {
 	x.mu.Lock()
 	if p := x.peers[id]; p != nil {
 		x.forgetLocked(p)
+		p.asks = true
 		x.showEventsLocked()
 		x.heardLocked(p, math.MaxUint64)
 	}

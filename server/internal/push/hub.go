@@ -311,7 +311,7 @@ func (h *Hub) DropMoved(t *topology.Topology) {
 	defer h.mu.Unlock()
 	var changes []pubsub.Interest
 	for name, a := range h.names[pubsub.Shard] {
-		if t.Place(command.Slot([]byte(name))).Local {
+		if p := t.Place(command.Slot([]byte(name))); p.Local || p.Primary == t.SelfIndex {
 			continue
 		}
 		for o, clusterWide := range a.clients {
