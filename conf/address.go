@@ -16,7 +16,7 @@ const (
 	AdminOffset   = 12000
 )
 
-type addresses struct{ listen, forward, peer, gossip, admin, sentinel, sentinelData string }
+type addresses struct{ listen, forward, replica, peer, gossip, admin, sentinel, sentinelData string }
 
 // addresses fills in the derived ones and checks that no two are the same.
 func (c Config) addresses() (addresses, error) {
@@ -26,7 +26,7 @@ func (c Config) addresses() (addresses, error) {
 	}
 	var (
 		errs []error
-		a    = addresses{listen: c.Listen, sentinel: c.Sentinel, sentinelData: c.SentinelData}
+		a    = addresses{listen: c.Listen, replica: c.ClusterReplicaListen, sentinel: c.Sentinel, sentinelData: c.SentinelData}
 		seen = map[string]string{a.listen: "listen"}
 	)
 	type derived struct {
@@ -40,6 +40,9 @@ func (c Config) addresses() (addresses, error) {
 		{"peer", c.Peer, PeerOffset, &a.peer},
 		{"gossip", c.Gossip, GossipOffset, &a.gossip},
 		{"admin", c.Admin, AdminOffset, &a.admin},
+	}
+	if c.ClusterListReplicas {
+		ports = append(ports, derived{"cluster.replica-listen", c.ClusterReplicaListen, clusterReplicaOffset, &a.replica})
 	}
 	if c.IsSentinel() {
 		sentinel, data, err := c.sentinelAddresses(host, port)

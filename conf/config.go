@@ -82,6 +82,11 @@ type Config struct {
 	Admin     string // HTTP: metrics and health, or Off
 	Advertise string // host or host:port that clients are told; empty: derived, see AdvertiseAddr
 
+	ClusterCommands         bool   // Listen serves cluster clients
+	ClusterListReplicas     bool   // the cluster replica port is open, and in the slot map
+	ClusterReplicaListen    string // the cluster replica port; derived only with ClusterListReplicas
+	ClusterReplicaAdvertise string // host or host:port; empty: derived
+
 	UnixSocket     string      // path of a socket for clients; empty: none
 	UnixSocketPerm fs.FileMode // 0: the umask decides
 
@@ -233,6 +238,7 @@ func Default() Config {
 	return Config{
 		Dir:                     "./data",
 		Listen:                  "127.0.0.1:6379",
+		ClusterCommands:         true,
 		Sentinel:                Off,
 		Rebalance:               RebalanceAuto,
 		PipelineOrder:           PipelineOrderNormal,
@@ -322,7 +328,7 @@ func (c Config) Validate() error {
 	errs = append(errs, c.checkTLS()...)
 	errs = append(errs, c.backupS3().check()...)
 	errs = append(errs, c.tierS3().check()...)
-	errs = append(errs, c.checkTier())
+	errs = append(errs, c.checkTier(), c.checkListReplicas())
 	if c.Founders != "" || c.Join != "" {
 		if err := c.CheckPeers(); err != nil {
 			errs = append(errs, err)
@@ -342,7 +348,7 @@ func (c Config) Resolve(m Machine) (Config, error) {
 		return Config{}, err
 	}
 	c.Listen, c.Forward, c.Peer, c.Gossip, c.Admin = a.listen, a.forward, a.peer, a.gossip, a.admin
-	c.Sentinel, c.SentinelData = a.sentinel, a.sentinelData
+	c.Sentinel, c.SentinelData, c.ClusterReplicaListen = a.sentinel, a.sentinelData, a.replica
 	if c.MemoryLimit == Auto {
 		c.MemoryLimit = share(m.MemoryBytes/10*8, 64*mb, 64*tb)
 	}

@@ -26,7 +26,7 @@ const (
 // documentation. The slice is the caller's.
 func Settings() []Setting {
 	var all []Setting
-	for _, part := range [][]Setting{placeSettings(), sentinelSettings(), clusterSettings(), peerSettings(), dataSettings(), backupSettings(), tierSettings(), tierS3Settings(), memorySettings(), boundSettings(), clientSettings(), scriptSettings(), encodingSettings(), timeSettings(), observingSettings()} {
+	for _, part := range [][]Setting{placeSettings(), slotMapSettings(), sentinelSettings(), clusterSettings(), peerSettings(), dataSettings(), backupSettings(), tierSettings(), tierS3Settings(), memorySettings(), boundSettings(), clientSettings(), scriptSettings(), encodingSettings(), timeSettings(), observingSettings()} {
 		all = append(all, part...)
 	}
 	return all

@@ -8,7 +8,7 @@ import (
 	"github.com/rondokv/rondo/server/topology"
 )
 
-// onRing wraps a handler, so that it is answered on the cluster port only.
+// onRing wraps a handler, so that it is answered only on the ports for cluster clients.
 func onRing(run handler) handler {
 	return func(s *session, c *resp.Command, args [][]byte) resp.Value {
 		if s.port != clusterMode {
@@ -22,7 +22,20 @@ func clusterInfo(s *session, _ *resp.Command, _ [][]byte) resp.Value {
 	return resp.Verbatim(clusterInfoText(s.exec.SlotMap(s.srv.topology())))
 }
 
+// nodeID returns the id under which the map lists the client's port.
+func (s *session) nodeID() string {
+	if s.role == clusterReplicaRole {
+		return s.srv.self().ReplicaID()
+	}
+	return s.srv.self().ID
+}
+
 func clusterMyID(s *session, _ *resp.Command, _ [][]byte) resp.Value {
+	return resp.BulkString(s.nodeID())
+}
+
+// clusterMyShardID returns the member's id, because each member is a shard of CLUSTER SHARDS.
+func clusterMyShardID(s *session, _ *resp.Command, _ [][]byte) resp.Value {
 	return resp.BulkString(s.srv.topology().Self)
 }
 
@@ -42,12 +55,19 @@ func clusterMap(s *session, c *resp.Command, _ [][]byte) resp.Value {
 	case "cluster|shards":
 		return t.Replies().Shards[s.out.proto-2]
 	}
+	if s.role == clusterReplicaRole {
+		return resp.Verbatim(t.Replies().ReplicaNodes)
+	}
 	return resp.Verbatim(t.Replies().Nodes)
 }
 
-// clusterReplicas is CLUSTER REPLICAS and SLAVES. As clients see it, no member has replicas.
+// clusterReplicas is CLUSTER REPLICAS and SLAVES.
 func clusterReplicas(s *session, _ *resp.Command, args [][]byte) resp.Value {
-	return ofMember(s.srv.topology(), args[2], resp.Array())
+	t := s.srv.topology()
+	if m := t.Member(string(args[2])); m != nil {
+		return t.ReplicasReply(m, s.nodeID())
+	}
+	return ofMember(t, args[2], resp.Errf("ERR The specified node is not a master"))
 }
 
 func clusterFailureReports(s *session, _ *resp.Command, args [][]byte) resp.Value {
@@ -94,9 +114,9 @@ func clusterLinks(s *session, _ *resp.Command, _ [][]byte) resp.Value {
 	return resp.Array(rows...)
 }
 
-// ofMember returns reply if id names a member of the ring, otherwise an error.
+// ofMember returns reply if id names a member or its replica port, otherwise an error.
 func ofMember(t *topology.Topology, id []byte, reply resp.Value) resp.Value {
-	if t.Member(string(id)) == nil {
+	if t.Member(string(id)) == nil && !t.IsReplica(string(id)) {
 		return resp.Errf("ERR Unknown node %s", id)
 	}
 	return reply
@@ -151,7 +171,7 @@ func clusterInfoText(t *topology.Topology) string {
 	w.Int("cluster_slots_ok", int64(t.ServedSlots))
 	w.Int("cluster_slots_pfail", 0)
 	w.Int("cluster_slots_fail", int64(object.SlotCount-t.ServedSlots))
-	w.Int("cluster_known_nodes", int64(len(t.Members)))
+	w.Int("cluster_known_nodes", int64(t.KnownNodes()))
 	w.Int("cluster_size", int64(len(t.Primaries())))
 	w.Uint("cluster_current_epoch", t.Epoch)
 	w.Uint("cluster_my_epoch", t.Epoch)

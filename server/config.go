@@ -2,9 +2,7 @@ package server
 
 import (
 	"errors"
-	"net"
 	"slices"
-	"strconv"
 
 	"github.com/rondokv/rondo/cluster/catalog"
 	"github.com/rondokv/rondo/resp"
@@ -13,7 +11,7 @@ import (
 
 // configGet returns every setting that matches at least one of the patterns.
 func configGet(s *session, _ *resp.Command, args [][]byte) resp.Value {
-	items, patterns := slices.Clone(s.srv.configItems(s.port)), args[2:]
+	items, patterns := slices.Clone(s.configItems()), args[2:]
 	// Monitors record CONFIG GET *, and know only which of Redis's settings to leave out.
 	const secret = "gossip-key"
 	named := slices.ContainsFunc(patterns, func(p []byte) bool { return resp.EqualFold(p, secret) })
@@ -48,9 +46,9 @@ func matchingItems(items []ConfigItem, patterns [][]byte) resp.Value {
 
 // configItems returns the settings of the table, then the settings of Redis that Rondo lacks, with the values that describe
 // Rondo.
-func (s *Server) configItems(f mode) []ConfigItem {
-	items := s.tableItems()
-	for _, it := range s.facts(f) {
+func (s *session) configItems() []ConfigItem {
+	items := s.srv.tableItems()
+	for _, it := range s.facts() {
 		if !slices.ContainsFunc(items, func(known ConfigItem) bool { return known.Name == it.Name }) {
 			items = append(items, it.ConfigItem)
 		}
@@ -66,23 +64,6 @@ func (s *Server) tableItems() []ConfigItem {
 	return slices.Clip(s.opt.Config.Items())
 }
 
-// listenAddr returns the address on which a port listens.
-func (s *Server) listenAddr(f mode) (host string, port int) {
-	ln := s.opt.Cluster
-	if f == plainMode {
-		ln = s.opt.Forward
-	}
-	if ln == nil {
-		return "", 0
-	}
-	host, text, err := net.SplitHostPort(ln.Addr().String())
-	if err != nil {
-		return ln.Addr().String(), 0
-	}
-	port, _ = strconv.Atoi(text) // a bound port is always a number
-	return host, port
-}
-
 // configSet is CONFIG SET. It changes all of the settings or none.
 func configSet(s *session, _ *resp.Command, args [][]byte) resp.Value {
 	args = args[2:]
@@ -90,7 +71,7 @@ func configSet(s *session, _ *resp.Command, args [][]byte) resp.Value {
 		return resp.ErrSyntax.Value()
 	}
 	holds := make(map[string]func(value string) bool) // nil: a setting of the table, which checks the value itself
-	for _, it := range s.srv.facts(s.port) {
+	for _, it := range s.facts() {
 		holds[it.Name] = it.holds
 	}
 	for _, it := range s.srv.tableItems() {

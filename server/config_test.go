@@ -105,7 +105,7 @@ func TestConfig(t *testing.T) {
 func TestConfigSetOfFacts(t *testing.T) {
 	b := newRig(t, func(o *Options) { o.Config, o.Settings.MaxClients = &settingsTable{maxClients: 100}, 100 })
 	c := b.dial(b.forward)
-	_, port := b.srv.listenAddr(plainMode)
+	_, port := listenAddr(b.srv.opt.Forward)
 	for _, tc := range []struct{ name, holds, not string }{
 		{"appendonly", "YES", "no"}, {"save", "", "900 1"}, {"maxmemory", "0mb", "100mb"}, {"maxmemory", "0", "10"}, {"maxmemory-policy", "noeviction", "allkeys-lru"},
 		{"stop-writes-on-bgsave-error", "no", "yes"}, {"min-replicas-to-write", "0", "1"}, {"port", strconv.Itoa(port), "1"},

@@ -20,13 +20,18 @@ func (f fact) holds(value string) bool {
 	return !f.fixed && strings.EqualFold(value, f.Value)
 }
 
-// facts returns the facts for clients of a port.
-func (s *Server) facts(f mode) []fact {
+// facts returns the facts for the client's port.
+func (s *session) facts() []fact {
 	clusterEnabled := "no"
-	if f == clusterMode {
+	if s.port == clusterMode {
 		clusterEnabled = "yes"
 	}
-	host, port := s.listenAddr(f)
+	master := ""
+	if s.role == clusterReplicaRole {
+		r := s.replication()
+		master = r.MasterHost + " " + strconv.Itoa(r.MasterPort)
+	}
+	host, port := listenAddr(s.shown)
 	changeable := func(name, value string) fact { return fact{ConfigItem{name, value}, false} }
 	fixed := func(name, value string) fact { return fact{ConfigItem{name, value}, true} }
 	return []fact{
@@ -41,9 +46,9 @@ func (s *Server) facts(f mode) []fact {
 		changeable("min-replicas-to-write", "0"), // the setting consistency.write takes its place
 		changeable("min-slaves-to-write", "0"),
 		changeable("port", strconv.Itoa(port)),
-		fixed("replicaof", ""), // no node is a master
+		fixed("replicaof", master),
 		changeable("save", ""), // there are no snapshots, so none can fail and stop writes
-		fixed("slaveof", ""),
+		fixed("slaveof", master),
 		changeable("stop-writes-on-bgsave-error", "no"),
 	}
 }

@@ -66,8 +66,7 @@ func (s *session) selected(db uint8) {
 	}
 }
 
-// readOnlyCommand is READONLY and READWRITE. Replicas serve reads without READONLY too. A client that has sent it chose a replica
-// on purpose, so it is not redirected to the primary.
+// readOnlyCommand is READONLY and READWRITE. Only the cluster replica port needs READONLY. See also choseReplica.
 func readOnlyCommand(s *session, c *resp.Command, _ [][]byte) resp.Value {
 	s.readOnly = c.Name == "readonly"
 	return resp.OK()
@@ -167,17 +166,13 @@ func helloCommand(s *session, _ *resp.Command, args [][]byte) resp.Value {
 		s.setProto(proto)
 	}
 	s.exec.Levels.SetOwn(consistency.Levels{})
-	role := "master"
-	if s.replica {
-		role = "replica"
-	}
 	return resp.Map(
 		resp.BulkString("server"), resp.BulkString("redis"),
 		resp.BulkString("version"), resp.BulkString(ReportedVersion()),
 		resp.BulkString("proto"), resp.Int(int64(s.out.proto)),
 		resp.BulkString("id"), resp.Int(s.id),
 		resp.BulkString("mode"), resp.BulkString(s.mode.name()),
-		resp.BulkString("role"), resp.BulkString(role),
+		resp.BulkString("role"), resp.BulkString(s.role.name()),
 		resp.BulkString("modules"), describeModules(),
 	)
 }

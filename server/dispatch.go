@@ -28,6 +28,8 @@ type entry struct {
 	use     command.Use
 	timeout command.Timeout // of a command that waits when there is nothing yet; nil for others
 
+	readOnlyForm *entry // of EVAL, EVALSHA and FCALL; nil for others
+
 	row // for all others, or only a driver; empty for a container without a row of its own
 
 	write     bool // the command changes keys
@@ -105,6 +107,9 @@ func (t *dispatchTable) fill(entries map[string]*entry) error {
 		e.script = e.onKeys[plainMode].Parse != nil && e.cmd.Is(resp.NoScript)
 		e.write = e.cmd.Is(resp.Write) || e.script && !e.cmd.Is(resp.ReadOnly)
 		e.onKeys[plainMode].Write, e.onKeys[clusterMode].Write = e.write, e.write
+		if e.script {
+			e.readOnlyForm = entries[name+"_ro"]
+		}
 		e.bit = 1 << (len(t.all) % 64)
 		e.joins, e.transient = e.mayJoinOthers(), e.isTransient()
 		isSub := strings.Contains(name, "|")

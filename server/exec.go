@@ -104,7 +104,7 @@ func (x *execution) prepare(watched []command.Watched, maySplit bool) resp.Error
 // plan plans a command on keys. REQUIRES: its plan has the database.
 func (x *execution) plan(i int) resp.Error {
 	s, q, p := x.s, x.queue[i], &x.tx.Plans[i]
-	bad := x.tx.Plan(i, q.e.invocation(s.mode, q.args, p.DB), s.scriptOptions())
+	bad := x.tx.Plan(i, s.formOf(q.e).invocation(s.mode, q.args, p.DB), s.scriptOptions())
 	if p.Op == nil && p.Keyless == nil && s.mode == clusterMode { // a Redis Cluster checks the slot before the arguments
 		if slot, keyed, _ := s.argsSlot(q.e, q.args); keyed {
 			x.tx.AddSlot(slot)

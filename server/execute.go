@@ -128,6 +128,13 @@ func (s *session) execute(e *entry, args [][]byte) {
 	if s.out.gone && s.dropIfAbandoned(e, args) {
 		return
 	}
+	if s.atReplica() {
+		refusal := s.refuseAsReplica(e, args)
+		if refusal != "" {
+			s.reject(e, args, refusal)
+			return
+		}
+	}
 	if (s.srv.pause.on.Load() || e.throttled(&s.srv.opt)) && !s.heldBack(e, args) {
 		return
 	}
@@ -282,7 +289,7 @@ func (s *session) runHandler(e *entry, args [][]byte) {
 
 // runOperation parses a command on keys, and hands it to the executor unless the client is redirected.
 func (s *session) runOperation(t *step) {
-	t.Command = &t.e.onKeys[s.mode]
+	t.Command = &s.formOf(t.e).onKeys[s.mode]
 	op, reply := t.Command.Parse(t.Args, t.DB)
 	if op == nil {
 		t.Reply = reply

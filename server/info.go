@@ -8,16 +8,15 @@ import (
 // infoCommand is INFO [section ...].
 func infoCommand(s *session, _ *resp.Command, args [][]byte) resp.Value {
 	req := s.srv.infoRequest(args, s.mode, s.port)
-	if s.replica {
-		req.MasterHost, req.MasterPort = masterOf(s.srv.opt.Replica, s.conn)
-	}
+	_, req.TCPPort = listenAddr(s.shown)
+	req.Replication = s.replication()
 	return s.srv.info.Info(req)
 }
 
 // infoRequest returns the request for an INFO of a connection to port that is in mode m.
 func (s *Server) infoRequest(args [][]byte, m, port mode) info.Request {
 	settings := s.live.Load()
-	_, tcpPort := s.listenAddr(port)
+	_, tcpPort := listenAddr(s.opt.mainListener(port))
 	return info.Request{
 		Sections: args[1:], ClusterMode: m == clusterMode, ClusterPort: port == clusterMode, TCPPort: tcpPort,
 		MaxClients: settings.MaxClients, Memory: settings.Memory, Levels: s.policy.Load().Defaults,

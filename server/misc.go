@@ -111,15 +111,6 @@ func debugCommand(s *session, _ *resp.Command, args [][]byte) resp.Value {
 	return resp.OK()
 }
 
-// roleCommand replies as a master without replicas, since Rondo's nodes have no such roles. Options.Replica is the exception.
-func roleCommand(s *session, _ *resp.Command, _ [][]byte) resp.Value {
-	if s.replica {
-		host, port := masterOf(s.srv.opt.Replica, s.conn)
-		return resp.Array(resp.BulkString("slave"), resp.BulkString(host), resp.Int(int64(port)), resp.BulkString("connected"), resp.Int(0))
-	}
-	return resp.Array(resp.BulkString("master"), resp.Int(0), resp.Array())
-}
-
 // lastsaveCommand returns the time of the start, like a Redis that has never taken a snapshot. Rondo takes none.
 func lastsaveCommand(s *session, _ *resp.Command, _ [][]byte) resp.Value {
 	return resp.Int(s.srv.conns.Started().Unix())

@@ -33,6 +33,10 @@ type Options struct {
 	// Cluster and Forward are the listeners of the two ports, already bound; nil: the port is off. The server closes them.
 	Cluster net.Listener
 	Forward net.Listener
+	// NoClusterCommands serves Cluster like Forward.
+	NoClusterCommands bool
+	// ClusterReplica is served like a replica of Cluster in a Redis Cluster; nil: none. Topology must have it as this node's Replica.
+	ClusterReplica net.Listener
 	// Socket is a Unix socket that is served and closed like Forward, but without TLS; nil: none.
 	Socket net.Listener
 	// Tracked is a further port that is served and closed like Forward; nil: none.

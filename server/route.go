@@ -82,7 +82,7 @@ func (s *session) redirect(slot object.Slot, mayNudge bool) resp.Error {
 		return ""
 	}
 	h, c := s.history(), redirect.Command{Slot: slot, Now: time.Duration(s.exec.Since)}
-	if mayNudge && !s.readOnly && !s.exec.Silent && !s.tx.open && len(s.tx.watched) == 0 {
+	if mayNudge && !s.choseReplica() && !s.exec.Silent && !s.tx.open && len(s.tx.watched) == 0 {
 		c.Batch = &s.batch
 	}
 	verdict, target := s.router.Route(h, c)

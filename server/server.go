@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
-	"net"
 	"net/http"
 	"sync"
 	"sync/atomic"
@@ -234,17 +233,11 @@ func observeFrom(set *Settings) int64 {
 
 // Start accepts connections on all listeners of the options, and returns at once.
 func (s *Server) Start() {
-	for _, f := range []struct {
-		mode mode
-		ln   net.Listener
-	}{{clusterMode, s.opt.Cluster}, {plainMode, s.opt.Forward}, {plainMode, s.opt.Socket}, {plainMode, s.opt.Tracked}, {plainMode, s.opt.Replica}} {
-		if f.ln == nil {
-			continue
-		}
-		admit := s.admitAt(f.mode, f.ln)
+	for _, p := range s.opt.clientPorts() {
+		admit := s.admitAt(p)
 		s.loops.Go(func() {
-			if err := s.conns.Serve(f.ln, admit, s.drained); err != nil {
-				s.log.Error("stopped accepting", "address", f.ln.Addr().String(), "err", err)
+			if err := s.conns.Serve(p.ln, admit, s.drained); err != nil {
+				s.log.Error("stopped accepting", "address", p.ln.Addr().String(), "err", err)
 			}
 		})
 	}
@@ -264,10 +257,8 @@ func (s *Server) Shutdown(ctx context.Context) error {
 	s.stopOnce.Do(func() {
 		s.conns.Stop()
 		close(s.closed)
-		for _, ln := range []net.Listener{s.opt.Cluster, s.opt.Forward, s.opt.Socket, s.opt.Tracked, s.opt.Replica} {
-			if ln != nil {
-				_ = ln.Close() // the accept loop reports errors that matter
-			}
+		for _, p := range s.opt.clientPorts() {
+			_ = p.ln.Close() // the accept loop reports errors that matter
 		}
 		s.wakeReaders()
 	})

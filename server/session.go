@@ -56,6 +56,7 @@ type session struct {
 	feed     *monitor.Feed // of MONITOR
 	mode     mode
 	port     mode // of the listener
+	role     role // of the listener
 	db       uint8
 	reply    replyMode
 	readOnly bool // the client has sent READONLY
@@ -80,7 +81,8 @@ type session struct {
 	laddr   string // of the server's side
 	created int64  // srv.nanos
 	shared  bool   // the listener is Options.Tracked, and there is Options.AskPeers
-	replica bool   // the listener is Options.Replica
+
+	shown net.Listener // as in clientPort
 
 	// The fields below are read by other goroutines, for CLIENT LIST.
 	attrs         clientAttrs
@@ -93,21 +95,22 @@ type session struct {
 }
 
 // admit returns the session of a new connection to a port, or the reason why it is rejected.
-func (s *Server) admit(port mode, ln net.Listener, c *conn.Conn) (conn.Handler, resp.Error) {
+func (s *Server) admit(p clientPort, c *conn.Conn) (conn.Handler, resp.Error) {
 	if s.protects(c.RemoteAddr()) {
 		return nil, resp.ErrProtected
 	}
-	client := newSession(s, port, c)
+	client := newSession(s, p.mode, c)
 	client.router.Assume(s.topology().Version)
-	_, client.tracked = ln.(TrackedListener)
-	if s.opt.Replica != nil {
-		_, client.replica = ln.(ReplicaListener)
+	client.role = p.role
+	if p.shown != nil {
+		client.shown = p.shown
 	}
-	client.shared = client.tracked && !client.replica && s.opt.AskPeers != nil
+	_, client.tracked = p.ln.(TrackedListener)
+	client.shared = client.tracked && p.role == masterRole && s.opt.AskPeers != nil
 	if !s.sessions.add(client, s.live.Load().MaxClients) {
 		return nil, resp.ErrMaxClients
 	}
-	if port == clusterMode {
+	if p.mode == clusterMode {
 		s.oldMaps.ledger.Visit(client.host(), s.topology(), s.node.NowMillis())
 	}
 	return client, ""
@@ -120,7 +123,7 @@ func (s *Server) protects(remote net.Addr) bool {
 
 // newSession makes the session of an accepted connection.
 func newSession(srv *Server, f mode, c *conn.Conn) *session {
-	s := &session{srv: srv, conn: c, mode: f, port: f, created: c.LastRead()}
+	s := &session{srv: srv, conn: c, mode: f, port: f, shown: srv.opt.mainListener(f), created: c.LastRead()}
 	s.addr, s.laddr = c.Addresses()
 	s.out.conn, s.out.pool, s.out.settings = c, &srv.replyBuffers, &srv.live
 	s.out.box.Init(srv.pushes, c, s.kill)

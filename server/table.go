@@ -167,7 +167,7 @@ func containerRows() []row {
 		{name: "cluster|links", run: onRing(clusterLinks)},
 		{name: "cluster|meet", refused: "nodes find each other by gossip; start the new node with 'rondo server --join'"},
 		{name: "cluster|myid", run: onRing(clusterMyID)},
-		{name: "cluster|myshardid", run: onRing(clusterMyID)}, // in CLUSTER SHARDS, each node is a shard
+		{name: "cluster|myshardid", run: onRing(clusterMyShardID)},
 		{name: "cluster|nodes", run: onRing(clusterMap)},
 		{name: "cluster|replicas", run: onRing(clusterReplicas)},
 		{name: "cluster|replicate", refused: whyNoRoles},

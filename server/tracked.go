@@ -34,10 +34,10 @@ func masterOf(ln ReplicaListener, client net.Conn) (host string, port int) {
 }
 
 // admitAt returns the admission of a listener's connections.
-func (s *Server) admitAt(port mode, ln net.Listener) conn.Admit {
-	tracked, _ := ln.(TrackedListener)
+func (s *Server) admitAt(p clientPort) conn.Admit {
+	tracked, _ := p.ln.(TrackedListener)
 	return func(c *conn.Conn) (conn.Handler, resp.Error) {
-		handler, refusal := s.admit(port, ln, c)
+		handler, refusal := s.admit(p, c)
 		if refusal == "" && tracked != nil {
 			tracked.Admitted(c)
 		}

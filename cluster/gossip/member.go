@@ -70,6 +70,7 @@ func (d Doubt) String() string {
 type Meta struct {
 	Client  string // RESP, cluster port
 	Forward string // RESP, forwarding port
+	Replica string // RESP, cluster replica port. Older releases ignore it
 	Peer    string
 
 	Rack, DC string // at most 63 bytes each

@@ -56,7 +56,7 @@ func (a *announcement) appendTo(dst []byte) []byte {
 	return fitted.appendUncut(dst)
 }
 
-// appendUncut appends every field. Only the description of a node that replaces no member ends where the space ends.
+// appendUncut appends every field. Only a description without a tail ends where the space ends.
 func (a *announcement) appendUncut(dst []byte) []byte {
 	limit := len(dst) + metaMax
 	flags := byte(a.Sickness&sickness.MaxState) << sicknessShift
@@ -96,10 +96,26 @@ func (a *announcement) appendUncut(dst []byte) []byte {
 	}
 	dst = binary.BigEndian.AppendUint64(dst, a.Lineage)
 	dst = binary.BigEndian.AppendUint16(dst, uint16(a.OneSlot))
-	if a.Replaces != "" {
-		return appendText(append(dst, slices.Concat(a.valid().fields(before)...)...), a.Replaces)
+	if !a.hasTail() {
+		return a.valid().appendWithin(dst, limit, before)
 	}
-	return a.valid().appendWithin(dst, limit, before)
+	dst = append(dst, slices.Concat(a.valid().fields(before)...)...)
+	if a.Replaces != "" {
+		dst = appendText(dst, a.Replaces)
+	}
+	if a.Replica != "" {
+		dst, _ = appendAddress(dst, a.Replica, a.clientHost())
+	}
+	return dst
+}
+
+// hasTail reports whether any field follows the description.
+func (m Meta) hasTail() bool { return m.Replaces != "" || m.Replica != "" }
+
+// clientHost returns the host of Client; empty if there is none.
+func (m Meta) clientHost() string {
+	host, _, _ := splitAddress(m.Client)
+	return host
 }
 
 // valid returns the description without its invalid fields.
@@ -152,7 +168,7 @@ func appendAddress(dst []byte, addr, before string) ([]byte, string) {
 
 // Check returns an error that names the field which cannot be announced.
 func (m Meta) Check() error {
-	for _, f := range []struct{ name, addr string }{{"client", m.Client}, {"forward", m.Forward}, {"peer", m.Peer}} {
+	for _, f := range []struct{ name, addr string }{{"client", m.Client}, {"forward", m.Forward}, {"replica", m.Replica}, {"peer", m.Peer}} {
 		if f.addr == "" {
 			continue
 		}
@@ -259,6 +275,13 @@ func parseAnnouncement(b []byte) (announcement, error) {
 		a.Replaces = r.text(r.Uint8())
 		if r.Err() != nil || a.Check() != nil {
 			return announcement{}, fmt.Errorf("%w: the member to replace is unreadable", ErrMeta)
+		}
+	}
+	if r.Len() > 0 {
+		r.host = a.clientHost()
+		a.Replica = r.address()
+		if r.Err() != nil || a.Check() != nil {
+			a.Replica = "" // the node must be seen all the same
 		}
 	}
 	return a, nil

@@ -36,7 +36,7 @@ func Refers(replaces, text string) bool {
 // checkSpace returns an error unless the addresses and labels leave some bytes for the lists, and Replaces can be announced.
 func (m Meta) checkSpace(lists int) error {
 	bare := m
-	bare.Replaces = ""
+	bare.Replaces, bare.Description = "", Description{}
 	n := bare.size() + lists
 	if _, ok := m.formWithin(metaMax); !ok {
 		n = max(n, m.size())
@@ -47,9 +47,9 @@ func (m Meta) checkSpace(lists int) error {
 	return nil
 }
 
-// size returns the length of the meta bytes with empty lists. A description counts only if Replaces follows it.
+// size returns the length of the meta bytes with empty lists. A description counts only if a tail follows it.
 func (m Meta) size() int {
-	if m.Replaces == "" {
+	if !m.hasTail() {
 		m.Description = Description{}
 	}
 	a := announcement{Meta: m}
@@ -59,11 +59,13 @@ func (m Meta) size() int {
 // formWithin returns the most complete form of m whose size is within limit. It gives up the description before the text of Replaces,
 // because an operator cannot read a digest.
 func (m Meta) formWithin(limit int) (form Meta, ok bool) {
-	if m.Replaces == "" {
+	if !m.hasTail() {
 		return m, m.size() <= limit
 	}
 	// A node whose Replaces is its own name or address may simply join, so the other nodes must see that name or address.
-	own := func(d Description) bool { return slices.Contains([]string{d.Name, d.Admin}, m.Replaces) }
+	own := func(d Description) bool {
+		return m.Replaces != "" && slices.Contains([]string{d.Name, d.Admin}, m.Replaces)
+	}
 	d, form := m.Description, m
 	for _, form.Replaces = range []string{m.Replaces, digest(m.Replaces)} {
 		for _, form.Description = range []Description{d, {Name: d.Name, Version: d.Version}, {Name: d.Name}, {}} {
@@ -79,6 +81,9 @@ func (m Meta) formWithin(limit int) (form Meta, ok bool) {
 func (a *announcement) fitted() announcement {
 	fitted := *a
 	form, ok := a.formWithin(metaMax - fullListSpace)
+	if !ok && a.Replaces == "" {
+		form, ok = a.formWithin(metaMax - leastListSpace)
+	}
 	if !ok {
 		form, _ = a.formWithin(metaMax - 4*len(a.keys))
 	}

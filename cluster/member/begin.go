@@ -19,6 +19,7 @@ import (
 type Here struct {
 	Clients string       // the cluster port, as clients are told it
 	Forward string       // the forwarding port, as clients are told it; empty: off
+	Replica string       // the cluster replica port, likewise
 	Bound   []string     // the addresses that the ports for clients are bound to
 	Peer    net.Addr     // where links are accepted
 	Local   []netip.Addr // the addresses of this machine
@@ -51,7 +52,7 @@ func (c *State) Begin(ctx context.Context, at Here) error {
 		peerHost = ip.WithZone("").String()
 	}
 	c.meta = gossip.Meta{
-		Client: at.Clients, Forward: at.Forward, Peer: net.JoinHostPort(peerHost, strconv.Itoa(int(bound.Port()))),
+		Client: at.Clients, Forward: at.Forward, Replica: at.Replica, Peer: net.JoinHostPort(peerHost, strconv.Itoa(int(bound.Port()))),
 		Rack: c.Rack, DC: c.DC, Weight: c.Weight, RingHash: uint64(c.Charter.ConfigHash()), Waiting: c.joining, OneSlot: c.OneSlot,
 		Description: at.Description,
 	}

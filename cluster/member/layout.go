@@ -22,6 +22,7 @@ type Layout struct {
 type Place struct {
 	Node         object.NodeID
 	Client, Peer string // host:port
+	Replica      string // host:port of its cluster replica port; empty: none, or not known
 	Failed       bool   // clients are not sent there
 	Sickness     sickness.State
 }
@@ -32,11 +33,13 @@ func (m *Membership) layout(v gossip.View) *Layout {
 	m.doubted = m.refused(l.View)
 	for i := range l.View.Document.Members {
 		a := m.AddressesOf(&l.View.Document.Members[i], v)
-		if g, ok := v.Get(a.ID); ok && g.Up() {
+		g, ok := v.Get(a.ID)
+		if ok && g.Up() {
 			l.Disputed |= g.OneSlot ^ m.meta.OneSlot
 		}
 		l.Places = append(l.Places, Place{
-			Node: a.ID, Client: a.Client, Peer: a.Peer, Failed: !m.Alive(a.ID) || m.doubted[a.ID], Sickness: m.gossip.Sickness(a.ID),
+			Node: a.ID, Client: a.Client, Peer: a.Peer, Replica: g.Replica,
+			Failed: !m.Alive(a.ID) || m.doubted[a.ID], Sickness: m.gossip.Sickness(a.ID),
 		})
 	}
 	return l

@@ -20,6 +20,6 @@ COPY --from=build /out/rondo /usr/bin/rondo
 # The data is one level below the volume, whose root can hold lost+found.
 ENV RONDO_DIR=/var/lib/rondo/data RONDO_LISTEN=0.0.0.0:6379
 USER 10001:10001
-EXPOSE 6379 7379 16379 17379 17379/udp 18379 26379 27379 28379
+EXPOSE 6379 7379 8379 16379 17379 17379/udp 18379 26379 27379 28379
 ENTRYPOINT ["rondo"]
 CMD ["server"]

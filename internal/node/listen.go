@@ -18,6 +18,7 @@ import (
 // listeners are the bound addresses of a node; those that are off are nil.
 type listeners struct {
 	clients, forward, admin net.Listener
+	replica                 net.Listener // the cluster replica port
 	socket                  net.Listener // the Unix socket
 	peer                    net.Listener // bound once it is known that there are others
 	sentinel                net.Listener // see bindSentinel
@@ -25,6 +26,7 @@ type listeners struct {
 	sentinelReplica         *sentinel.ReplicaPort
 	noReplica               error  // why the default replica port is not bound
 	ports                   string // the answer of the client ports to resp.PortsQuestion
+	noClusterCommands       bool   // clients is served like forward
 
 	clientTLS  *conn.TLSOptions                // nil: TLS is off
 	adminGuard func(http.Handler) http.Handler // wraps all pages of the admin port; nil: no guard
@@ -77,6 +79,7 @@ func listen(ctx context.Context, cfg conf.Config) (l listeners, err error) {
 			l = listeners{}
 		}
 	}()
+	l.noClusterCommands = !cfg.ClusterCommands
 	for _, b := range []struct {
 		setting, addr string
 		out           *net.Listener
@@ -89,6 +92,12 @@ func listen(ctx context.Context, cfg conf.Config) (l listeners, err error) {
 			continue
 		}
 		if *b.out, err = bind(ctx, cfg, b.setting, b.addr); err != nil {
+			return l, err
+		}
+	}
+	if cfg.ClusterListReplicas {
+		l.replica, err = bind(ctx, cfg, "cluster.replica-listen", cfg.ClusterReplicaListen)
+		if err != nil {
 			return l, err
 		}
 	}
@@ -116,7 +125,7 @@ func bind(ctx context.Context, cfg conf.Config, setting, addr string) (net.Liste
 
 // Close closes what is open. Closing twice does no harm.
 func (l listeners) Close() {
-	all := []net.Listener{l.clients, l.forward, l.socket, l.admin, l.peer, l.sentinel}
+	all := []net.Listener{l.clients, l.forward, l.replica, l.socket, l.admin, l.peer, l.sentinel}
 	if l.sentinelData != nil {
 		all = append(all, l.sentinelData)
 	}

@@ -101,7 +101,10 @@ func (m *membership) tell(l member.Layout) error {
 			return fmt.Errorf("client address of node %s: %w", member.HexID(p.Node), err)
 		}
 		_, peerPort, _ := splitHostPort(p.Peer) // 0 stands for an unknown port
-		members = append(members, topology.Member{Node: p.Node, DC: l.View.Ring.DC(ring.NodeID(p.Node)), Host: host, Port: port, PeerPort: peerPort, Failed: p.Failed, Sickness: p.Sickness})
+		members = append(members, topology.Member{
+			Node: p.Node, DC: l.View.Ring.DC(ring.NodeID(p.Node)), Host: host, Port: port, PeerPort: peerPort,
+			Replica: replicaAt(p.Replica), Failed: p.Failed, Sickness: p.Sickness,
+		})
 	}
 	t, err := topology.New(topology.View{
 		Version: version, Epoch: uint64(l.View.Document.Epoch), Self: l.Self, Members: members, Lists: l.View.Lists, Disputed: l.Disputed,

@@ -47,6 +47,23 @@ func forwardAdvertise(advertised string, ln net.Listener) string {
 	return net.JoinHostPort(host, port)
 }
 
+// replicaAdvertise returns the cluster replica port as clients are told it; empty if it is off.
+func replicaAdvertise(cfg conf.Config, ln listeners, n *Node) string {
+	if ln.replica == nil {
+		return ""
+	}
+	return announced{bound: n.clients, as: n.advertise}.sibling(addr(ln.replica), cfg.ClusterReplicaAdvertise)
+}
+
+// replicaAt returns the replica port at an announced address; nil if the address is empty.
+func replicaAt(address string) *topology.Replica {
+	host, port, err := splitHostPort(address)
+	if err != nil {
+		return nil
+	}
+	return &topology.Replica{Host: host, Port: port}
+}
+
 func newServer(cfg conf.Config, ln listeners, n *Node) (*server.Server, error) {
 	host, port, err := splitHostPort(n.advertise)
 	if err != nil {
@@ -61,12 +78,13 @@ func newServer(cfg conf.Config, ln listeners, n *Node) (*server.Server, error) {
 	if err != nil {
 		return nil, fmt.Errorf("address of --listen: %w", err)
 	}
-	peer := peerPort(cfg, bound)
+	self := topology.Member{Node: id, Host: host, Port: port, PeerPort: peerPort(cfg, bound), Replica: replicaAt(replicaAdvertise(cfg, ln, n))}
 	o := server.Options{
 		Node: n.core, Keys: n.core.Keyspace(), Logger: n.log,
 		Cluster: ln.clients, Forward: ln.forward, Socket: ln.socket, Ports: ln.ports, Admin: ln.admin, AdminRoutes: n.adminRoutes,
+		ClusterReplica: ln.replica, NoClusterCommands: ln.noClusterCommands,
 		Collectors: n.collectors(cfg.MemoryLimit), NoProfiles: n.embedded,
-		Topology: topology.NewRingOfOne(founding.FirstEpoch, topology.Member{Node: id, Host: host, Port: port, PeerPort: peer}),
+		Topology: topology.NewRingOfOne(founding.FirstEpoch, self),
 		TLS:      ln.clientTLS, AdminGuard: ln.guardWith(n.gate.GuardProfiles),
 		HasRoom:          hasRoomWithin(cfg.MemoryLimit, n.lender),
 		OperationTimeout: cfg.OperationTimeout,

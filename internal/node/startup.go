@@ -62,10 +62,14 @@ const (
 func openStartup(ln listeners, what, plain string, routes func(*http.ServeMux)) *startupResponder {
 	a := &startupResponder{what: what, ports: ln.ports, tls: ln.clientTLS, conns: map[net.Conn]struct{}{}}
 	a.tell("no other node has been heard of yet")
+	clients := codeDown
+	if ln.noClusterCommands {
+		clients = plain
+	}
 	for _, port := range []struct {
 		ln     net.Listener
 		prefix string
-	}{{ln.clients, codeDown + what}, {ln.forward, plain + what}, {ln.socket, plain + what}} {
+	}{{ln.clients, clients + what}, {ln.replica, codeDown + what}, {ln.forward, plain + what}, {ln.socket, plain + what}} {
 		if port.ln != nil {
 			l := a.borrow(port.ln)
 			a.done.Go(func() { a.accept(l, port.prefix) })

@@ -6,7 +6,7 @@
 //
 // # What clients demand
 //
-//   - The map names only primaries, because several clients never revise a node's role.
+//   - Every member is a primary, because several clients never revise a node's role. A [Replica] has a port of its own.
 //   - Jedis refuses a map with holes. So a slot without live replicas belongs to its first live fallback, and counts in cluster_slots_fail.
 //     cluster_state stays ok.
 //   - CLUSTER NODES keeps the exact fields of Redis, because Lettuce drops the whole map for one unreadable line.

@@ -18,13 +18,18 @@ type Replies struct {
 	Shards [2]resp.Value // CLUSTER SHARDS, likewise
 	Nodes  string        // CLUSTER NODES
 
+	ReplicaNodes string // CLUSTER NODES at this node's replica port; empty without that port
+
 	once sync.Once
 }
 
 // Replies returns the encoded replies.
 func (t *Topology) Replies() *Replies {
 	t.replies.once.Do(func() {
-		t.replies.Nodes = t.nodesText()
+		t.replies.Nodes = t.nodesText(t.Self)
+		if self := &t.Members[t.SelfIndex]; self.Replica != nil {
+			t.replies.ReplicaNodes = t.nodesText(self.ReplicaID())
+		}
 		slots, shards := t.slotsReply(), t.shardsReply()
 		for i := range 2 {
 			t.replies.Slots[i] = resp.Encoded(slots.AppendTo(nil, i+2))
@@ -50,9 +55,13 @@ func (t *Topology) Primaries() []*Member {
 func (t *Topology) slotsReply() resp.Value {
 	var rows []resp.Value
 	for _, m := range t.Primaries() {
-		node := resp.Array(resp.BulkString(m.Host), resp.Int(int64(m.Port)), resp.BulkString(m.ID), resp.Map())
+		var nodes []resp.Value
+		for _, e := range m.endpoints() {
+			nodes = append(nodes, resp.Array(resp.BulkString(e.host), resp.Int(int64(e.port)), resp.BulkString(e.id), resp.Map()))
+		}
 		for _, r := range m.Slots {
-			rows = append(rows, resp.Array(resp.Int(int64(r.First)), resp.Int(int64(r.Last)), node))
+			run := []resp.Value{resp.Int(int64(r.First)), resp.Int(int64(r.Last))}
+			rows = append(rows, resp.Array(append(run, nodes...)...))
 		}
 	}
 	slices.SortFunc(rows, func(a, b resp.Value) int { return cmp.Compare(a.Elems[0].Int, b.Elems[0].Int) })
@@ -64,56 +73,82 @@ func (t *Topology) slotsReply() resp.Value {
 func (t *Topology) shardsReply() resp.Value {
 	var shards []resp.Value
 	for _, m := range t.Primaries() {
-		var runs []resp.Value
+		var runs, nodes []resp.Value
 		for _, r := range m.Slots {
 			runs = append(runs, resp.Int(int64(r.First)), resp.Int(int64(r.Last)))
 		}
+		for _, e := range m.endpoints() {
+			nodes = append(nodes, m.shardNode(e))
+		}
 		shards = append(shards, resp.Map(
 			resp.BulkString("slots"), resp.Array(runs...),
-			resp.BulkString("nodes"), resp.Array(m.shardNode()),
+			resp.BulkString("nodes"), resp.Array(nodes...),
 		))
 	}
 	return resp.Array(shards...)
 }
 
-func (m *Member) shardNode() resp.Value {
-	kv := []resp.Value{
-		resp.BulkString("id"), resp.BulkString(m.ID),
-		resp.BulkString("port"), resp.Int(int64(m.Port)),
-		// This may be a host name and no address. An empty value would break clients that read only this field.
-		resp.BulkString("ip"), resp.BulkString(m.Host),
-		resp.BulkString("endpoint"), resp.BulkString(m.Host),
+func (m *Member) shardNode(e endpoint) resp.Value {
+	role := "master"
+	if e.replica {
+		role = "replica"
 	}
-	if _, err := netip.ParseAddr(m.Host); err != nil {
-		kv = append(kv, resp.BulkString("hostname"), resp.BulkString(m.Host))
+	kv := []resp.Value{
+		resp.BulkString("id"), resp.BulkString(e.id),
+		resp.BulkString("port"), resp.Int(int64(e.port)),
+		// This may be a host name and no address. An empty value would break clients that read only this field.
+		resp.BulkString("ip"), resp.BulkString(e.host),
+		resp.BulkString("endpoint"), resp.BulkString(e.host),
+	}
+	if _, err := netip.ParseAddr(e.host); err != nil {
+		kv = append(kv, resp.BulkString("hostname"), resp.BulkString(e.host))
 	}
 	return resp.Map(append(kv,
-		resp.BulkString("role"), resp.BulkString("master"),
-		resp.BulkString("replication-offset"), resp.Int(0),
+		resp.BulkString("role"), resp.BulkString(role),
+		resp.BulkString("replication-offset"), resp.Int(m.ReplicationOffset()),
 		resp.BulkString("health"), resp.BulkString("online"),
 	)...)
 }
 
-// nodesText is CLUSTER NODES: one line for each member, with eight fields and then the slots.
-func (t *Topology) nodesText() string {
+// nodesText is CLUSTER NODES at the port with the id myself.
+func (t *Topology) nodesText(myself string) string {
 	var b strings.Builder
 	for i := range t.Members {
 		m := &t.Members[i]
-		flags, link := "master", "connected"
-		switch {
-		case m.ID == t.Self:
-			flags = "myself,master"
-		case m.Failed:
-			flags, link = "master,fail", "disconnected"
+		for _, e := range m.endpoints() {
+			b.WriteString(t.nodeLine(m, e, myself) + "\n")
 		}
-		b.WriteString(m.ID + " " + m.Host + ":" + strconv.Itoa(m.Port) + "@" + strconv.Itoa(m.PeerPort))
-		b.WriteString(" " + flags + " - 0 0 " + strconv.FormatUint(t.Epoch, 10) + " " + link)
-		for _, r := range m.Slots {
-			b.WriteString(" " + r.String())
-		}
-		b.WriteByte('\n')
 	}
 	return b.String()
+}
+
+// ReplicasReply is CLUSTER REPLICAS for a member, at the port with the id myself.
+func (t *Topology) ReplicasReply(m *Member, myself string) resp.Value {
+	var lines []resp.Value
+	for _, e := range m.endpoints()[1:] {
+		lines = append(lines, resp.BulkString(t.nodeLine(m, e, myself)))
+	}
+	return resp.Array(lines...)
+}
+
+// nodeLine describes a port of a member with eight fields and then the slots.
+func (t *Topology) nodeLine(m *Member, e endpoint, myself string) string {
+	flags, primary, link, slots := "master", "-", "connected", m.Slots
+	if e.replica {
+		flags, primary, slots = "slave", m.ID, nil
+	}
+	switch {
+	case e.id == myself:
+		flags = "myself," + flags
+	case m.Failed:
+		flags, link = flags+",fail", "disconnected"
+	}
+	address := e.host + ":" + strconv.Itoa(e.port) + "@" + strconv.Itoa(m.PeerPort)
+	fields := []string{e.id, address, flags, primary, "0", "0", strconv.FormatUint(t.Epoch, 10), link}
+	for _, r := range slots {
+		fields = append(fields, r.String())
+	}
+	return strings.Join(fields, " ")
 }
 
 // String returns the run as CLUSTER NODES shows it: 5 or 5-10.

@@ -47,7 +47,8 @@ type Member struct {
 	PeerPort int    // the cport in CLUSTER NODES
 	Failed   bool   // not reachable, so it has no slots
 	Slots    []SlotRun
-	DC       string // its datacenter
+	DC       string   // its datacenter
+	Replica  *Replica // nil: it has no replica port
 
 	Sickness sickness.State // a sick member has only the slots that have no healthy replica
 }

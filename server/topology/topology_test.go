@@ -63,7 +63,7 @@ func TestClientNodeID(t *testing.T) {
 }
 
 func TestNodesText(t *testing.T) {
-	lines := strings.Split(strings.TrimSuffix(threeNodes().nodesText(), "\n"), "\n")
+	lines := strings.Split(strings.TrimSuffix(threeNodes().Replies().Nodes, "\n"), "\n")
 	want := []string{
 		ClientNodeID(1) + " 10.0.0.1:7001@17001 master - 0 0 7 connected 0-2047 4096-8191 10240-14335",
 		ClientNodeID(2) + " 10.0.0.2:7002@17002 myself,master - 0 0 7 connected 2048-4095 8192-10239 14336-16383",
@@ -124,14 +124,14 @@ func TestShardsReplyNamesEachPrimaryOnce(t *testing.T) {
 
 func TestShardNodeOfAHostName(t *testing.T) {
 	m := Member{ID: ClientNodeID(1), Host: "a.example", Port: 5}
-	text := string(m.shardNode().AppendTo(nil, 3))
+	text := string(m.shardNode(m.endpoints()[0]).AppendTo(nil, 3))
 	for _, want := range []string{"$2\r\nip\r\n$9\r\na.example", "$8\r\nendpoint\r\n$9\r\na.example", "$8\r\nhostname\r\n$9\r\na.example"} {
 		if !strings.Contains(text, want) {
 			t.Errorf("%q lacks %q", text, want)
 		}
 	}
 	m.Host = "::1"
-	if text := string(m.shardNode().AppendTo(nil, 3)); strings.Contains(text, "hostname") {
+	if text := string(m.shardNode(m.endpoints()[0]).AppendTo(nil, 3)); strings.Contains(text, "hostname") {
 		t.Errorf("an address is no host name: %q", text)
 	}
 }

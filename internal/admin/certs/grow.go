@@ -50,7 +50,7 @@ func grownSettings(old conf.Config, nodes []Node) (first, shared []byte, err err
 		return nil, nil, err
 	}
 	drop := append(obsolete, "dir", "listen", "advertise", "peer-advertise", "sentinel-advertise", "sentinel-data-advertise", "sentinel-replica-advertise",
-		"name", "rack", "accept-data-loss", "recover-access")
+		"cluster.replica-advertise", "name", "rack", "accept-data-loss", "recover-access")
 	for _, s := range conf.Settings() {
 		if host, _, err := net.SplitHostPort(s.Get(old)); err == nil && isPort(s.Name) && (OnOneMachine(nodes) || !existsEverywhere(host)) {
 			drop = append(drop, s.Name)
@@ -65,7 +65,7 @@ func isNodeFile(path string) bool {
 }
 
 func isPort(setting string) bool {
-	return setting == "forward" || setting == "admin" || setting == "sentinel" || setting == "sentinel-data" || setting == "sentinel-replica"
+	return slices.Contains([]string{"forward", "admin", "cluster.replica-listen", "sentinel", "sentinel-data", "sentinel-replica"}, setting)
 }
 
 // existsEverywhere reports whether every machine can bind a host.

@@ -80,7 +80,7 @@ func (m *master) readInfo(ctx context.Context, c *redis.Client) error {
 	for line := range strings.Lines(text) {
 		name, value, _ := strings.Cut(strings.TrimSpace(line), ":")
 		if m.info[name] = value; name == "module" { // one line for each
-			m.modules = append(m.modules, fields(value)["name"])
+			m.modules = append(m.modules, endpoint.Fields(value)["name"])
 		}
 	}
 	return err
@@ -94,22 +94,12 @@ func (m *master) settings() map[string]string {
 	return map[string]string{"maxmemory": m.info["maxmemory"], "maxmemory-policy": m.info["maxmemory_policy"]}
 }
 
-// fields splits a value of INFO such as calls=3,usec=9.
-func fields(value string) endpoint.Info {
-	all := endpoint.Info{}
-	for field := range strings.SplitSeq(value, ",") {
-		name, text, _ := strings.Cut(field, "=")
-		all[name] = text
-	}
-	return all
-}
-
 // calls returns the calls of each command by its name in lower case. A command that has always failed does not work in Redis either.
 func (m *master) calls() map[string]int64 {
 	calls := map[string]int64{}
 	for field, value := range m.info {
 		if name, ok := strings.CutPrefix(field, "cmdstat_"); ok {
-			if f := fields(value); f.Int("calls") > f.Int("failed_calls") {
+			if f := endpoint.Fields(value); f.Int("calls") > f.Int("failed_calls") {
 				calls[strings.ToLower(name)] = f.Int("calls")
 			}
 		}

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"net"
 	"slices"
+	"strconv"
 	"sync"
 	"sync/atomic"
 
@@ -81,28 +82,44 @@ func (s Shard) rondoCounts(ctx context.Context) (map[int]keyCount, error) {
 }
 
 // rondoNodes returns the id of the node at e, and the other nodes of its cluster. It returns nothing if the user may not ask for them.
+// It prefers the slot map to INFO, because only the map keeps a client at a local level in its datacenter.
 func rondoNodes(ctx context.Context, e Endpoint, c *redis.Client, info Info) (self string, others []redis.ClusterNode) {
-	if info["cluster_enabled"] != "1" { // the forwarding port
+	if info["cluster_enabled"] != "1" { // the forwarding port, or a node without cluster.commands
 		_, port, err := net.SplitHostPort(c.ConfigGet(ctx, "listen").Val()["listen"])
 		if err != nil {
-			return "", nil
+			return nodesInInfo(info)
 		}
 		c = e.At(net.JoinHostPort(e.host(), port)).Client(0)
 		defer c.Close()
-		if there, err := ReadInfo(ctx, c.WithTimeout(dialTimeout), "server"); err != nil || there["run_id"] != info["run_id"] {
-			return "", nil
+		there, err := ReadInfo(ctx, c.WithTimeout(dialTimeout))
+		if err != nil || there["run_id"] != info["run_id"] || there["cluster_enabled"] != "1" {
+			return nodesInInfo(info)
 		}
 	}
 	self = c.ClusterMyID(ctx).Val()
 	ranges, _ := clusterSlots(ctx, c)
 	for _, r := range ranges {
-		for _, node := range r.Nodes {
+		for _, node := range r.Nodes[:min(len(r.Nodes), 1)] { // a listed replica is the same node again
 			if node.ID != self && !slices.ContainsFunc(others, func(n redis.ClusterNode) bool { return n.ID == node.ID }) {
 				others = append(others, node)
 			}
 		}
 	}
 	return self, others
+}
+
+// nodesInInfo is like rondoNodes, for a node whose slot map cannot be read.
+func nodesInInfo(info Info) (self string, others []redis.ClusterNode) {
+	self = info["node_id"]
+	for i := 0; ; i++ {
+		line, ok := info["member"+strconv.Itoa(i)]
+		if !ok {
+			return self, others
+		}
+		if m := Fields(line); m["id"] != self && m["state"] == "ok" {
+			others = append(others, redis.ClusterNode{ID: m["id"], Addr: m["address"]})
+		}
+	}
 }
 
 // NodeInfos returns the INFO of each node of a Rondo that answers, and at least one.
@@ -165,8 +182,8 @@ func eachProven(ctx context.Context, e Endpoint, nodes []redis.ClusterNode, visi
 			c := e.atNode(node).Client(0)
 			defer c.Close()
 			quick := c.WithTimeout(dialTimeout)
-			id := quick.ClusterMyID(ctx).Val()
-			if id == node.ID {
+			info, _ := ReadInfo(ctx, quick, "rondo") // empty after an error
+			if info["node_id"] == node.ID {
 				visit(i, quick)
 			}
 		})

@@ -151,6 +151,16 @@ func ReadInfo(ctx context.Context, c *redis.Client, section ...string) (Info, er
 	return info, err
 }
 
+// Fields splits a value of INFO such as calls=3,usec=9.
+func Fields(value string) Info {
+	all := Info{}
+	for field := range strings.SplitSeq(value, ",") {
+		name, text, _ := strings.Cut(field, "=")
+		all[name] = text
+	}
+	return all
+}
+
 // Int returns a field as a number; 0 if it is missing.
 func (i Info) Int(name string) int64 {
 	n, _ := strconv.ParseInt(i[name], 10, 64)

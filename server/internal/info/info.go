@@ -10,6 +10,7 @@ import (
 	"github.com/rondokv/rondo/server/command"
 	"github.com/rondokv/rondo/server/consistency"
 	"github.com/rondokv/rondo/server/stats"
+	"github.com/rondokv/rondo/server/topology"
 )
 
 // Request is one call of INFO.
@@ -20,9 +21,7 @@ type Request struct {
 	ClusterPort bool // the client has connected to the cluster port
 	TCPPort     int
 
-	// MasterHost and MasterPort are set if the client takes the node for a replica of that master.
-	MasterHost string
-	MasterPort int
+	Replication
 
 	// InScript leaves out the section Ring. That section locks partitions, and a script holds such locks already.
 	InScript bool
@@ -34,6 +33,17 @@ type Request struct {
 	Memory      evict.Limit
 	Levels      consistency.Levels
 	Percentiles []float64 // of the section Latencystats
+}
+
+// Replication is the role of the client's port. The zero value is a master without replicas.
+type Replication struct {
+	// MasterHost and MasterPort are set if the client takes the node for a replica of that master.
+	MasterHost string
+	MasterPort int
+	ReadOnly   bool // that replica refuses writes
+
+	Replica *topology.Replica // of a master; nil: none
+	Offset  int64
 }
 
 // Info returns the reply to INFO.

@@ -262,7 +262,7 @@ func (r *reply) latencyStats() {
 	}
 }
 
-// replication describes a master without replicas, since Rondo's nodes have no such roles. Sentinel's replica port is the exception.
+// replication describes the role of the client's port.
 func (r *reply) replication() {
 	const none = "0000000000000000000000000000000000000000"
 	if r.MasterHost == "" {
@@ -270,11 +270,16 @@ func (r *reply) replication() {
 	} else {
 		r.replicaRole()
 	}
-	r.Int("connected_slaves", 0)
+	if r.Replica == nil {
+		r.Int("connected_slaves", 0)
+	} else {
+		r.Int("connected_slaves", 1)
+		r.Text("slave0", fmt.Sprintf("ip=%s,port=%d,state=online,offset=%d,lag=0", r.Replica.Host, r.Replica.Port, r.Offset))
+	}
 	r.Text("master_failover_state", "no-failover")
 	r.Text("master_replid", r.runID())
 	r.Text("master_replid2", none)
-	r.Int("master_repl_offset", 0)
+	r.Int("master_repl_offset", r.Offset)
 	r.Int("second_repl_offset", -1)
 	r.Int("repl_backlog_active", 0)
 	r.Int("repl_backlog_size", 0)
@@ -282,7 +287,7 @@ func (r *reply) replication() {
 	r.Int("repl_backlog_histlen", 0)
 }
 
-// replicaRole describes a replica that is in sync and accepts writes.
+// replicaRole describes a replica that is in sync.
 func (r *reply) replicaRole() {
 	r.Text("role", "slave")
 	r.Text("master_host", r.MasterHost)
@@ -290,10 +295,10 @@ func (r *reply) replicaRole() {
 	r.Text("master_link_status", "up")
 	r.Int("master_last_io_seconds_ago", 0)
 	r.Int("master_sync_in_progress", 0)
-	r.Int("slave_read_repl_offset", 0)
-	r.Int("slave_repl_offset", 0)
+	r.Int("slave_read_repl_offset", r.Offset)
+	r.Int("slave_repl_offset", r.Offset)
 	r.Int("slave_priority", 100)
-	r.Int("slave_read_only", 0)
+	r.Bool("slave_read_only", r.ReadOnly)
 	r.Int("replica_announced", 1)
 }
 

@@ -55,7 +55,7 @@
 {{- end }}
 
 {{- /* The pods' variables would silently win over these settings, or the hooks and probes would miss the node. */}}
-{{- $addresses := "listen|forward|admin|peer|gossip|advertise|peer-advertise|sentinel|sentinel-data" }}
+{{- $addresses := "listen|forward|admin|peer|gossip|advertise|peer-advertise|sentinel|sentinel-data|cluster[.]replica-listen" }}
 {{- $identity := "dir|name|rack|founders|join|replace" }}
 {{- $access := "requirepass|users|gossip-key|peer-tls.*|tls[.-].*|backup[.](to|access-key|secret-key|public-keys|key-file)|tier[.](access-key|secret-key)" }}
 {{- range $setting := $settings }}

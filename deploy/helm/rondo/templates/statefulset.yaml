@@ -103,6 +103,10 @@ spec:
         ports:
         - {name: cluster, containerPort: 6379}
         - {name: forward, containerPort: 7379}
+        {{- $settings := .Values.settings | default dict }}
+        {{- if or (get $settings "cluster.list-replicas") (get ($settings.cluster | default dict) "list-replicas") }}
+        - {name: cluster-read, containerPort: 8379}
+        {{- end }}
         - {name: peer, containerPort: 16379}
         - {name: gossip-tcp, containerPort: 17379}
         - {name: gossip-udp, containerPort: 17379, protocol: UDP}
