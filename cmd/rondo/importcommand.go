@@ -14,6 +14,7 @@ import (
 
 	"github.com/rondokv/rondo/internal/migrate"
 	"github.com/rondokv/rondo/internal/migrate/endpoint"
+	"github.com/rondokv/rondo/internal/migrate/redisconf"
 	"github.com/rondokv/rondo/internal/migrate/replay"
 	"github.com/rondokv/rondo/internal/migrate/selection"
 )
@@ -110,7 +111,15 @@ func (c *importCommand) run(cmd *cobra.Command, source string) error {
 	if live {
 		return c.fromServer(cmd.Context(), source, target)
 	}
+	c.adviseSingle(target)
 	return c.fromFiles(cmd.Context(), source, target)
+}
+
+// adviseSingle prints a note if the target's URL may not suit the applications of a single Redis.
+func (c *importCommand) adviseSingle(target *endpoint.Server) {
+	if target.Info["cluster_enabled"] == "1" {
+		c.progress.say("Do your applications expect a single Redis? " + redisconf.SingleAdvice + " See " + redisconf.SinglePage + ".")
+	}
 }
 
 // defaultStateDir names the directory after the source. On the way back it names the target, since one cluster can fill several servers.
@@ -130,6 +139,9 @@ func (c *importCommand) fromServer(ctx context.Context, url string, target *endp
 	}
 	defer source.Close()
 	c.progress.say(fmt.Sprintf("Source: %s\nTarget: %s", source, target))
+	if !source.Cluster && source.Product != "Rondo" {
+		c.adviseSingle(target)
+	}
 	o := c.live
 	o.NoCompare = o.NoCompare || o.AllowEviction // every evicted key would differ
 	if o.StateDir == "" {

@@ -60,6 +60,7 @@ func judge(masters []*master) Report {
 	r.judgeDifferences(calls, masters)
 	r.judgeCommands(calls)
 	r.judgeSettings(masters)
+	r.judgeClients(masters)
 	for _, m := range masters {
 		where := ""
 		if len(masters) > 1 {
@@ -184,6 +185,17 @@ func (r *Report) judgeSettings(masters []*master) {
 	if slices.Sort(users); len(users) > 0 {
 		add(&r.Settings, Finding{Subject: "Users to carry over", Page: "docs/security.md#users",
 			Text: strings.Join(slices.Compact(users), ", ") + ". rondo import copies no users. Use rondo config import, or ACL SETUSER at any node."})
+	}
+}
+
+// judgeClients advises the settings with which libraries find the kind of server that they know.
+func (r *Report) judgeClients(masters []*master) {
+	switch {
+	case masters[0].info["cluster_enabled"] != "1":
+		add(&r.Settings, Finding{Subject: "Clients of a single Redis", Text: redisconf.SingleAdvice, Page: redisconf.SinglePage})
+	case slices.ContainsFunc(masters, func(m *master) bool { return m.info.Int("connected_slaves") > 0 }):
+		add(&r.Settings, Finding{Subject: "Clients that read from replicas", Page: "docs/clients.md#read-from-replicas",
+			Text: "By default, Rondo's slot map names no replicas. If a client reads only from replicas, set cluster.list-replicas on all nodes."})
 	}
 }
 

@@ -158,3 +158,18 @@ func TestFiguresAreThoseOfTheManual(t *testing.T) {
 		}
 	}
 }
+
+func TestAdviceForClients(t *testing.T) {
+	for info, want := range map[string]string{
+		"cluster_enabled:0 connected_slaves:1": "Clients of a single Redis",
+		"cluster_enabled:1 connected_slaves:1": "Clients that read from replicas",
+		"cluster_enabled:1 connected_slaves:0": "",
+	} {
+		found := slices.DeleteFunc(judge([]*master{facts(strings.Fields(info)...)}).Settings, func(f Finding) bool {
+			return !strings.HasPrefix(f.Page, "docs/clients.md")
+		})
+		if got := subjects(found); got != want {
+			t.Errorf("%s: %q, want %q", info, got, want)
+		}
+	}
+}

@@ -360,3 +360,16 @@ func FuzzTranslationIsAccepted(f *testing.F) {
 		}
 	})
 }
+
+func TestNoClusterCommandsIsOnlySuggested(t *testing.T) {
+	for text, want := range map[string]bool{"port 6380": true, "cluster-enabled yes": false} {
+		tr, err := translateFile(write(t, text, nil))
+		if err != nil {
+			t.Fatal(err)
+		}
+		cfg, yaml := load(t, tr)
+		if !cfg.ClusterCommands || strings.Contains(yaml, "\n# cluster.commands: false\n") != want {
+			t.Errorf("%q becomes:\n%s", text, yaml)
+		}
+	}
+}

@@ -43,6 +43,7 @@ type Translation struct {
 	Users  []User
 	Notes  []Note  // one for each directive, in their order
 	Cache  []Value // suggested in place of maxmemory; nil unless the configuration describes a cache
+	Single bool    // the server is no node of a Redis Cluster
 }
 
 // Count returns how many directives have one of the outcomes.
@@ -87,6 +88,7 @@ func Translate(directives []Directive) (Translation, error) {
 		}
 	}
 	out.Users, out.Cache = t.users, t.cacheSuggestion()
+	out.Single = !t.last["cluster-enabled"].is("yes")
 	return out, nil
 }
 

@@ -10,6 +10,13 @@ import (
 	"unicode/utf8"
 )
 
+// SingleAdvice is for users who come from a single Redis, and SinglePage explains it.
+const (
+	SingleAdvice = "Some libraries take Rondo's default port for a Redis Cluster, and then refuse commands or rename keys. " +
+		"Start Rondo with --cluster.commands=false, or connect the applications to the forwarding port."
+	SinglePage = "docs/clients.md#replace-a-single-redis"
+)
+
 // WriteYAML writes a configuration file of Rondo. Comments at its end account for every directive.
 func (t Translation) WriteYAML(w io.Writer) error {
 	var b strings.Builder
@@ -28,6 +35,9 @@ func (t Translation) WriteYAML(w io.Writer) error {
 	}
 	for _, u := range t.Users {
 		fmt.Fprintf(&b, "  - %s\n", u.yaml())
+	}
+	if t.Single {
+		b.WriteString("\n# Suggested in place of a single Redis\n#\n" + Wrap(SingleAdvice+" See "+SinglePage+".", "# ") + "#\n# cluster.commands: false\n")
 	}
 	t.writeCache(&b)
 	t.writeNotes(&b, "Without a counterpart", Manual, Unknown)
