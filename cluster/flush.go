@@ -47,13 +47,21 @@ func (n *Node) FlushFor(m keyspace.ClientMap, scope keyspace.Scope, db int, leve
 	if level.Level == LevelLinear {
 		level.Level = LevelQuorum
 	}
-	var calls []*Call
 	covers := n.Keyspace().CoversFor(m, scope)
-	inScope := func(i int) bool { return covers(n.partitions.firstSlot(i)) }
-	for i, dbs := range planFlush(n.surveyor.survey(), object.DBSet(op), n.Ring(), inScope) {
+	inScope := make([]byte, len(n.partitions))
+	for i := range inScope {
+		inScope[i] = byte(one(covers(n.partitions.firstSlot(i))))
+	}
+	return n.flushes.do(flushTarget{level: level, partitions: string(inScope)}, object.DBSet(op), n.flushPartitions)
+}
+
+// flushPartitions runs one round of the flushQueue.
+func (n *Node) flushPartitions(t flushTarget, wanted object.DBSet) error {
+	var calls []*Call
+	for i, dbs := range planFlush(n.surveyor.survey(), wanted, n.Ring(), t.covers) {
 		if op, slot := flushOp(dbs), n.partitions.firstSlot(i); op != 0 {
 			c := &Call{Request: dynamo.Request{
-				Op: op, Slot: slot, Write: true, WriteLevel: level, ReadLevel: Level{Level: quorum.Quorum}, Deadline: n.Time() + dynamo.Time(ask.Timeout),
+				Op: op, Slot: slot, Write: true, WriteLevel: t.level, ReadLevel: Level{Level: quorum.Quorum}, Deadline: n.Time() + dynamo.Time(ask.Timeout),
 			}}
 			n.Start(c)
 			calls = append(calls, c)

@@ -70,6 +70,7 @@ type Node struct {
 	catalog    *catalog.Replicator
 	keys       *keyspace.Keyspace
 	surveyor   *surveyor
+	flushes    flushQueue
 	inspector  keyInspector
 	drifts     drifts
 	timekeeper *timekeeper.Keeper

@@ -3,7 +3,6 @@ package cluster
 import (
 	"encoding/binary"
 	"slices"
-	"time"
 
 	"github.com/rondokv/rondo/cluster/ask"
 	"github.com/rondokv/rondo/cluster/keyspace"
@@ -16,9 +15,6 @@ type occupancy []object.DBSet
 
 const allDatabases = object.DBSet(1<<object.DBCount - 1)
 
-// surveyTimeout is how long a flush waits for the occupancy of other members.
-const surveyTimeout = 250 * time.Millisecond
-
 // surveyor finds the occupancy of a whole cluster.
 type surveyor struct {
 	partitions []partition
@@ -28,7 +24,7 @@ type surveyor struct {
 }
 
 // survey returns the occupancy of all members together. If one does not answer, all databases count as occupied: that member may have rows or
-// hints that no other member has.
+// hints that no other member has. A slow member gets the full timeout, since a flush of all partitions would slow it down further.
 //
 // Members answer at different times, so a hint may be delivered after its target has answered and before its keeper does. A second pass finds
 // these rows at the target.
@@ -45,6 +41,9 @@ func (s *surveyor) survey() occupancy {
 
 // pass adds the occupancy of each member to sum. It reports whether all have answered for the same ring.
 func (s *surveyor) pass(r *ring.Ring, sum occupancy) bool {
+	if len(s.asks.Peers()) < len(r.Members())-1 {
+		return false
+	}
 	answers := 0
 	add := func(answer []byte, err error) {
 		if err != nil || len(answer) != 8+2*len(sum) || ring.Epoch(binary.BigEndian.Uint64(answer)) != r.Epoch() {
@@ -56,7 +55,7 @@ func (s *surveyor) pass(r *ring.Ring, sum occupancy) bool {
 		}
 	}
 	add(s.answer(0, nil))
-	s.asks.AskAll(ask.Occupancy, nil, surveyTimeout, add)
+	s.asks.AskAll(ask.Occupancy, nil, ask.Timeout, add)
 	return answers == len(r.Members())
 }
 

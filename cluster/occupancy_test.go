@@ -1,10 +1,16 @@
 package cluster
 
 import (
+	"fmt"
+	"sync"
+	"sync/atomic"
 	"testing"
+	"testing/synctest"
+	"time"
 
 	"github.com/rondokv/rondo/cluster/keyspace"
 	"github.com/rondokv/rondo/cluster/quorum"
+	"github.com/rondokv/rondo/cluster/wire"
 	"github.com/rondokv/rondo/engine/object"
 )
 
@@ -45,4 +51,93 @@ func TestFlushCoversKeysOfOneReplica(t *testing.T) {
 		c.Down[2].Store(false)
 		c.must(0, "GET k", quorum.All, "")
 	}
+}
+
+// slowDown delays the deliveries to a node, and counts the writes among them. It needs the clock of synctest.
+func (c *town) slowDown(node int, delay time.Duration) (writes *atomic.Int64) {
+	writes = new(atomic.Int64)
+	var delayed sync.WaitGroup
+	var receiving sync.Mutex
+	c.t.Cleanup(func() {
+		c.Close()
+		delayed.Wait()
+	})
+	c.Attach(node, func(from object.NodeID, ms []wire.Message) {
+		for _, m := range ms {
+			if _, ok := m.(*wire.Write); ok {
+				writes.Add(1)
+			}
+		}
+		delayed.Go(func() {
+			time.Sleep(delay)
+			receiving.Lock()
+			defer receiving.Unlock()
+			c.nodes[node].Receive(from, ms)
+		})
+	})
+	return writes
+}
+
+func TestFlushWaitsForSlowMember(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := newTown(t, 3, 3)
+		c.must(0, "SET k v", quorum.All, "OK")
+		c.slowDown(2, 300*time.Millisecond)
+		if got, all := flushAll(t, c.nodes[0]), len(c.nodes[0].partitions)*object.DBCount; got > all/2 {
+			t.Errorf("a flush of one key has written %d of %d tombstones", got, all)
+		}
+	})
+}
+
+// The operations of a flush linger for a slow replica. They must not make the next flush visit their partitions.
+func TestFlushOccupiesNoPartition(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := newTown(t, 3, 3)
+		n, lingering := c.nodes[0], 0
+		for i := range 50 {
+			c.must(0, fmt.Sprintf("SET k%d v", i), quorum.All, "OK")
+		}
+		c.slowDown(2, 100*time.Millisecond)
+		if err := n.Flush(keyspace.Own, 0, Level{Level: quorum.Quorum}); err != nil {
+			t.Fatal(err)
+		}
+		synctest.Wait()
+		n.partitions.eachLocked(func(p *partition) { lingering += one(p.core.Busy()) })
+		if lingering == 0 {
+			t.Fatal("no operation lingers")
+		}
+		for i := range n.partitions {
+			if n.surveyor.occupied(n.Ring(), &n.partitions[i]).Has(1) {
+				t.Errorf("an unused database counts as occupied in partition %d", i)
+			}
+		}
+	})
+}
+
+// While a member is down, each round visits all partitions.
+func TestConcurrentFlushesShareRounds(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := newTown(t, 3, 3)
+		c.Down[1].Store(true)
+		n, writes := c.nodes[0], c.slowDown(2, 100*time.Millisecond)
+		var clients sync.WaitGroup
+		for client := range 12 {
+			db, began := uint8(client/2), n.clock.Read()
+			clients.Go(func() {
+				if err := n.Flush(keyspace.All, int(db), Level{Level: quorum.Quorum}); err != nil {
+					t.Error(err)
+				}
+				n.partitions.eachLocked(func(p *partition) {
+					if p.tombstoneLocked(db).HLC < began || !p.tombstoneLocked(6).IsZero() {
+						t.Errorf("client %d finds wrong tombstones in partition %d", client, p.number)
+					}
+				})
+			})
+			time.Sleep(10 * time.Millisecond)
+		}
+		clients.Wait()
+		if most := int64(2 * len(n.partitions)); writes.Load() > most {
+			t.Errorf("%d writes, want at most %d", writes.Load(), most)
+		}
+	})
 }

@@ -29,6 +29,7 @@ func (co *coordinator) runWrite(now Time, r *request.Call, reads *object.ReadSet
 	}
 	op := co.ops.Create(r)
 	op.Reads, op.From, op.Blind, op.Gather.Bypasses = *reads, from, reads.Blind, co.claim.Bypasses()
+	op.Flush = reads.Flush != 0
 	if err := co.beginWrite(now, op); err != nil {
 		co.ops.Recycle(op)
 		co.forwarder.refuseHere(now, r, err)

@@ -110,13 +110,16 @@ func (p *Partition) Stats() Stats {
 
 // Busy reports whether operations, hints being delivered, or questions of a transfer are under way: whether it matters that a
 // node was found dead.
-func (p *Partition) Busy() bool {
-	return p.coord.ops.txns.HoldsKeys() || p.coord.ops.All.Len() > 0 || p.hints.Replaying() || p.transfers.Exchanging() || p.coord.syncs.Running()
+func (p *Partition) Busy() bool { return p.coord.ops.All.Len() > 0 || p.busyBesideOperations() }
+
+func (p *Partition) busyBesideOperations() bool {
+	return p.coord.ops.txns.HoldsKeys() || p.hints.Replaying() || p.transfers.Exchanging() || p.coord.syncs.Running()
 }
 
 // AtRest reports whether the partition's readable data rows are all that this node has of it: there are no operations, unfinished entries, hints or lost rows.
+// Flushes add no keys, and do not count. Otherwise concurrent flushes would keep each other busy in empty partitions.
 func (p *Partition) AtRest() bool {
-	return !p.Busy() && p.OldestEntry() == 0 && p.hints.Empty() && !p.en.Lost.Any() && !p.voter.IsLost()
+	return p.coord.ops.All.OnlyFlushes() && !p.busyBesideOperations() && p.OldestEntry() == 0 && p.hints.Empty() && !p.en.Lost.Any() && !p.voter.IsLost()
 }
 
 // SetDatabaseRow takes over the row of a database that the driver has stored itself.

@@ -26,6 +26,11 @@ type Entry struct {
 // Len returns how many operations there are.
 func (t *List) Len() int { return len(t.Entries) - t.holes }
 
+// OnlyFlushes reports whether there is no operation other than flushes.
+func (t *List) OnlyFlushes() bool {
+	return !slices.ContainsFunc(t.Entries, func(e Entry) bool { return e.Op != nil && !e.Op.Flush })
+}
+
 // Add appends an operation. REQUIRES: its id is above all others.
 func (t *List) Add(op *Op) { t.Entries = append(t.Entries, Entry{op.ID, op}) }
 

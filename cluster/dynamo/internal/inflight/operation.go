@@ -46,6 +46,7 @@ type Op struct {
 	Phase  Phase
 	Listed bool         // it is in Table.All
 	Write  bool         // Request.Write
+	Flush  bool         // it only raises the tombstones of databases
 	Blind  bool         // it writes what it has not read, and may still be stamped again
 	From   local.Source // which rows this node reads and writes: its data, or as a fallback its hints
 	Slot   object.Slot
