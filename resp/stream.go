@@ -1,5 +1,20 @@
 package resp
 
+import "strings"
+
+// withTrimPolicy returns XADD with the options of Redis 8.2, which come before the trim.
+func withTrimPolicy(xadd *Command) *Command {
+	later, docs := *xadd, *xadd.Docs
+	docs.Args = Args(strings.Replace(string(docs.Args), "[trim(", "["+trimPolicy+"] [trim(", 1))
+	later.Docs = &docs
+	return &later
+}
+
+const (
+	refPolicies = "(KEEPREF|DELREF|ACKED)"
+	trimPolicy  = "condition@8.2.0" + refPolicies
+)
+
 // deletesEntries is XDELEX or XACKDEL. args come before the options.
 func deletesEntries(name string, arity int, args Args) Command {
 	return Command{
@@ -8,6 +23,6 @@ func deletesEntries(name string, arity int, args Args) Command {
 		FirstKey: 1, LastKey: 1, Step: 1,
 		Categories: CatWrite | CatStream | CatFast,
 		KeySpecs:   firstKey(KeyRW | KeyUpdate | KeyDelete),
-		Docs:       &Doc{Since: "8.2.0", Group: "stream", Args: args + " [condition(KEEPREF|DELREF|ACKED)] IDS=ids(numids:integer id+)"},
+		Docs:       &Doc{Since: "8.2.0", Group: "stream", Args: args + " [condition" + refPolicies + "] IDS=ids(numids:integer id+)"},
 	}
 }

@@ -37,6 +37,10 @@ func Lookup(name string) *Command {
 		return &set
 	case name == "zrank", name == "zrevrank":
 		return withOption(c, "WITHSCORE@7.2.0")
+	case name == "xadd":
+		return withTrimPolicy(c)
+	case name == "xtrim":
+		return withOption(c, trimPolicy)
 	case name == "hscan":
 		return withOption(c, "NOVALUES@7.4.0")
 	case c.Is(NoScript) && (c.Is(Blocking) || name == "wait"): // since Redis 7.2, a script may call them, and they return at once

@@ -39,11 +39,11 @@ func TestRowsAndDocsEqualRedis(t *testing.T) {
 
 // facts empties the sentences in a reply of COMMAND INFO or COMMAND DOCS. It
 // also removes the arguments and history that SET got in Redis 8.4, Rondo's CTX,
-// and the later options of ZRANK and HSCAN.
+// and the later options of ZRANK, HSCAN, XADD and XTRIM.
 func facts(v Value) Value {
 	v.Elems = slices.DeleteFunc(v.Elems, func(e Value) bool {
 		return slices.ContainsFunc(e.Elems, func(field Value) bool {
-			return slices.Contains([]string{"8.4.0", "CTX", "7.2.0", "7.4.0"}, field.Str)
+			return slices.Contains([]string{"8.4.0", "CTX", "7.2.0", "7.4.0", "8.2.0"}, field.Str)
 		})
 	})
 	for i := range v.Elems {

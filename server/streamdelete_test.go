@@ -56,3 +56,34 @@ func TestEventsOfDeletionsByPolicy(t *testing.T) {
 		s.nextEvents("__keyspace@0__:s " + name)
 	}
 }
+
+// The trims are larger than the number of rows that a plain trim deletes itself.
+func TestTrimManyEntriesByPolicy(t *testing.T) {
+	steps := []struct{ line, want string }{
+		{"XTRIM K ACKED MAXLEN 0", ":1298"},
+		{"XRANGE K - 1300", `[["1100-0" ["f" "v"]] ["1200-0" ["f" "v"]]]`},
+		{"XADD K ACKED MINID 2000 2501 f v", `"2501-0"`},
+		{"XLEN K", ":1203"},
+		{"XTRIM K DELREF MAXLEN 1", ":1202"},
+		{"XPENDING K g - + 1", "[]"},
+		{"XLEN K", ":1"},
+	}
+	for _, nodes := range []int{1, 3} {
+		c := newTown(t, nodes, nodes).servers[0].dialPatient()
+		for i, run := range []way{plainly, inMulti, inScript} {
+			key := fmt.Sprint("{c}", i)
+			line := func(text string) []string { return strings.Fields(strings.ReplaceAll(text, " K", " "+key)) }
+			fillStream(c, key, 2500)
+			plainly(c, line("XGROUP CREATE K g 1400"), line("XGROUP CREATE K h 1300"), line("XCLAIM K g c 0 1100 1200 FORCE"))
+			var lines [][]string
+			for _, step := range steps {
+				lines = append(lines, line(step.line))
+			}
+			for j, got := range run(c, lines...) {
+				if show(got) != steps[j].want {
+					t.Errorf("%d nodes, way %d: %s: %s, want %s", nodes, i, steps[j].line, show(got), steps[j].want)
+				}
+			}
+		}
+	}
+}

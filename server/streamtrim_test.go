@@ -64,7 +64,8 @@ func TestEventsOfEntries(t *testing.T) {
 	s.do("PSUBSCRIBE", "__key*")
 	for _, step := range []struct{ line, events string }{
 		{"XADD s NOMKSTREAM 1 f v", ""}, {"XADD s 1 f v", "xadd"}, {"XADD s MAXLEN 2 2 f v", "xadd"}, {"XADD s MAXLEN 2 3 f v", "xadd xtrim"},
-		{"XTRIM s MINID 2", ""}, {"XTRIM s MINID 3", "xtrim"}, {"XDEL s 2", ""}, {"XDEL s 3", "xdel"}, {"XSETID s 9", "xsetid"}, {"DEL s", "del"},
+		{"XTRIM s MINID 2", ""}, {"XTRIM s MINID 3", "xtrim"}, {"XDEL s 2", ""}, {"XDEL s 3", "xdel"}, {"XSETID s 9", "xsetid"},
+		{"XADD s ACKED MAXLEN 1 10 f v", "xadd"}, {"XADD s DELREF MAXLEN 1 11 f v", "xadd xtrim"}, {"XTRIM s ACKED MAXLEN 0", "xtrim"}, {"DEL s", "del"},
 	} {
 		c.do(strings.Fields(step.line)...)
 		for _, name := range strings.Fields(step.events) {

@@ -81,6 +81,22 @@ func (p *Progress) Awaits(s *Stream, e *Entry) bool {
 	})
 }
 
+// DeliveredThrough returns an id up to which the group awaits no entry of the known writers, not even an entry that has yet to arrive.
+func (p *Progress) DeliveredThrough(s *Stream) ID {
+	through := p.Last
+	for i := range s.writers {
+		if at := p.markOf(s, s.writers[i].id); at.Before(s.writers[i].last) {
+			through = Earlier(through, at)
+		}
+	}
+	for _, g := range p.gaps {
+		if s.Floor.Before(g.until) {
+			through = Earlier(through, g.after)
+		}
+	}
+	return through
+}
+
 // caughtUp reports whether the writer rows alone show that there is nothing to deliver, not even a late entry.
 func (p *Progress) caughtUp(s *Stream) bool {
 	return s.EndsBy(p.Last) && len(p.gaps) == 0 &&

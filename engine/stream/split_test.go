@@ -173,6 +173,9 @@ func TestGroupAwaitsLateEntries(t *testing.T) {
 		p, s := a.progress(), a.open()
 		return slices.DeleteFunc(a.entries(), func(id ID) bool {
 			e, _ := s.Entry(id)
+			if through := p.DeliveredThrough(s); p.Awaits(s, &e) && !through.Before(id) {
+				t.Errorf("the group awaits %v, but has delivered through %v", id, through)
+			}
 			return !p.Awaits(s, &e)
 		})
 	}

@@ -22,6 +22,24 @@ const laterStory = `
 	XREAD COUNT 2 STREAMS entries + -> *1 *2 $7 entries *1 *2 $3 2-0 *2 $1 f $1 w
 	XGROUP CREATE entries g 0
 	XREADGROUP GROUP g c STREAMS entries + -> -ERR The + ID is meaningless in the context of XREADGROUP: you want to read the history of this consumer by specifying a proper ID, or use the > ID to get new messages. The + ID would just return an empty result set.
+	XADD entries KEEPREF 3 f v -> $3 3-0
+	XADD entries ACKED MAXLEN 0 4 f v -> $3 4-0
+	XREADGROUP GROUP g c COUNT 3 STREAMS entries >
+	XACK entries g 2 3 -> :2
+	XTRIM entries MAXLEN 3 ACKED -> :1
+	XRANGE entries 2 2 -> *0
+	XTRIM entries ACKED MINID 9 -> :1
+	XREADGROUP GROUP g c STREAMS entries >
+	XTRIM entries KEEPREF MAXLEN 1 -> :1
+	XTRIM entries DELREF MAXLEN 0 -> :1
+	XACK entries g 4 -> :0
+	XACK entries g 1 -> :1
+	XGROUP SETID entries g 9
+	XADD entries ACKED MAXLEN 0 5 f v -> $3 5-0
+	XLEN entries -> :0
+	XTRIM entries ACKED DELREF MAXLEN 0 -> -ERR syntax error
+	XTRIM numbers ACKED MAXLEN 0 -> -WRONGTYPE Operation against a key holding the wrong kind of value
+	XTRIM no DELREF MAXLEN 0 -> :0
 	ZADD z 1.5 a 2 b
 	ZRANK z b WITHSCORE -> *2 :1 $1 2
 	ZREVRANK z a withscore -> *2 :1 $3 1.5

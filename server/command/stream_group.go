@@ -26,6 +26,13 @@ func (r keyRows) group(name []byte) *group {
 	return &group{keyRows: r, Group: stream.GroupOf(sub, value), stored: value}
 }
 
+func (r keyRows) allGroups() (groups []group) {
+	for _, row := range r.all(stream.Groups()) {
+		groups = append(groups, group{keyRows: r, Group: stream.GroupOf(row.name, row.value), stored: row.value})
+	}
+	return groups
+}
+
 // onGroups returns an operation on a key that is a stream. missing is the reply if there is no key.
 func onGroups(key []byte, db uint8, missing resp.Value, eval func(r keyRows) resp.Value) *seeking {
 	return newSeeking(key, db, func(r keyRows) resp.Value {

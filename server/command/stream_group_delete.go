@@ -129,9 +129,7 @@ type entryDeleter struct {
 func newEntryDeleter(r keyRows, policy refPolicy) *entryDeleter {
 	d := &entryDeleter{rows: r, policy: policy, stream: r.open(), deleted: make(map[stream.ID]bool)}
 	if policy != keepRefs {
-		for _, row := range r.all(stream.Groups()) {
-			d.groups = append(d.groups, group{keyRows: r, Group: stream.GroupOf(row.name, row.value)})
-		}
+		d.groups = r.allGroups()
 	}
 	return d
 }

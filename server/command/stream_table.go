@@ -25,10 +25,15 @@ func (streamType) commands(Limits) []Command {
 // notifyStream is the notifier of a command that may trim. Its own event, if it has one, comes before xtrim.
 func notifyStream(name string) notifier {
 	return func(o *noting, ts []touch) {
+		op, plain := Inner(o.Op).(*onStream)
+		if !plain {
+			notifySought(o, ts)
+			return
+		}
 		if name != "" {
 			o.changed(name, ts)
 		}
-		if Inner(o.Op).(*onStream).trimmed {
+		if op.trimmed {
 			o.add(EventStream, "xtrim", &ts[0])
 		}
 	}

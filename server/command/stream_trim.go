@@ -34,10 +34,19 @@ type trimming struct {
 	limit   int64 // 0: none
 	maxLen  int64
 	minID   stream.ID
+	policy  refPolicy
+	chosen  bool // a policy was given
 }
+
+// readsGroups reports whether the command runs as a groupTrim.
+func (t *trimming) readsGroups() bool { return t.by != trimNothing && t.policy != keepRefs }
 
 // take reads an option from the start of args, and returns how many arguments it has; 0 for any other argument.
 func (t *trimming) take(args [][]byte) (n int, bad resp.Error) {
+	if policy, ok := parseRefPolicy(args[0]); ok && !t.chosen {
+		t.policy, t.chosen = policy, true
+		return 1, ""
+	}
 	if len(args) < 2 {
 		return 0, ""
 	}
@@ -111,11 +120,13 @@ func (t *trimming) expect(r *stream.Reader) {
 
 // trimPlan is what a trim changes.
 type trimPlan struct {
-	entries int         // how many it removes
-	floor   stream.ID   // the last id that it removes
+	entries int         // how many it removes by the floor
+	floor   stream.ID   // the last id of these entries
 	drop    []stream.ID // the rows that go at once, with those of earlier trims
 	// resumes says that earlier trims have left rows. The stream is then written in any case, so that the node resumes their purge.
 	resumes bool
+	// scattered are the entries that ACKED removes above the floor. They count as deleted, because stream.Reader.MayTrim must know of them.
+	scattered []stream.ID
 }
 
 // plan decides what to trim once the entry added is there; zero if the command adds none. It returns false if the reader has lacked something.
@@ -123,19 +134,38 @@ func (t *trimming) plan(r *stream.Reader, k *object.KeyState, s *stream.Stream, 
 	if t.by == trimNothing {
 		return p, true
 	}
-	hidden, ok := r.Rank(s, s.Floor)
+	c, ok := t.count(r, k, s, added)
+	if !ok {
+		return p, false
+	}
+	return c.plan(r, s, added)
+}
+
+// trimCounts are numbers of a stream's entries.
+type trimCounts struct {
+	stored int // all rows
+	hidden int // the rows that are trimmed already
+	excess int // the entries to trim now
+}
+
+// count is the first half of plan.
+func (t *trimming) count(r *stream.Reader, k *object.KeyState, s *stream.Stream, added stream.ID) (c trimCounts, ok bool) {
+	c.stored = k.Count(object.SubStreamEntry)
+	c.hidden, ok = r.Rank(s, s.Floor)
 	if !ok || t.by == trimByLength && !r.MayTrim(s) {
-		return p, false
+		return c, false
 	}
-	stored := k.Count(object.SubStreamEntry)
-	p.resumes = hidden > 0
-	if p.entries, ok = t.excess(r, s, trimCounts{stored: stored, hidden: hidden}, added); !ok {
-		return p, false
-	}
+	c.excess, ok = t.excess(r, s, c, added)
 	if t.limit > 0 {
-		p.entries = int(min(int64(p.entries), t.limit))
+		c.excess = int(min(int64(c.excess), t.limit))
 	}
-	switch rows := min(hidden+p.entries, stored); {
+	return c, ok
+}
+
+// plan finds the ids for a trim of the first c.excess entries.
+func (c trimCounts) plan(r *stream.Reader, s *stream.Stream, added stream.ID) (trimPlan, bool) {
+	p, ok := trimPlan{entries: c.excess, resumes: c.hidden > 0}, true
+	switch rows := min(c.hidden+p.entries, c.stored); {
 	case rows == 0:
 	case rows <= maxDropped:
 		first, loaded := r.Stored(s, stream.Range{To: stream.MaxID(), Most: rows})
@@ -143,19 +173,16 @@ func (t *trimming) plan(r *stream.Reader, k *object.KeyState, s *stream.Stream, 
 			p.drop, p.floor = append(p.drop, first[i].ID), first[i].ID
 		}
 		ok = loaded
-	case p.entries > 0 && rows == stored:
+	case p.entries > 0 && rows == c.stored:
 		p.floor = s.Last
 	case p.entries > 0:
 		p.floor, ok = r.At(s, rows-1)
 	}
-	if hidden+p.entries > stored {
+	if c.hidden+p.entries > c.stored {
 		p.drop, p.floor = append(p.drop, added), added
 	}
 	return p, ok
 }
-
-// trimCounts are the rows of a stream's entries: all that are stored, and those of them that are trimmed already.
-type trimCounts struct{ stored, hidden int }
 
 // excess returns how many entries are beyond MAXLEN or under MINID.
 func (t *trimming) excess(r *stream.Reader, s *stream.Stream, rows trimCounts, added stream.ID) (n int, ok bool) {
@@ -187,6 +214,9 @@ func (p *trimPlan) apply(s *stream.Stream, m *object.Mutation) {
 	for _, id := range p.drop {
 		s.Drop(m, id)
 	}
+	for _, id := range p.scattered {
+		s.Delete(m, id)
+	}
 }
 
 // parseXTrim parses XTRIM: https://redis.io/commands/xtrim
@@ -204,6 +234,9 @@ func parseXTrim(args [][]byte, db uint8) (Op, resp.Value) {
 	}
 	if bad := t.check(true); bad != "" {
 		return nil, bad.Value()
+	}
+	if t.readsGroups() {
+		return newGroupTrim(args[1], db, *t, (*groupTrim).xtrim), resp.Value{}
 	}
 	o := newOnStream(args[1], db, func(o *onStream, k *object.KeyState, s *stream.Stream, m *object.Mutation) (resp.Value, bool) {
 		p, ok := t.plan(&o.reader, k, s, stream.ID{})

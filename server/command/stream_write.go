@@ -42,6 +42,9 @@ func parseXAdd(args [][]byte, db uint8) (Op, resp.Value) {
 	if bad := a.parse(args[2:]); bad != "" {
 		return nil, bad.Value()
 	}
+	if a.trim.readsGroups() {
+		return newGroupTrim(args[1], db, a.trim, func(t *groupTrim) resp.Value { return t.xadd(a) }), resp.Value{}
+	}
 	o := newOnStream(args[1], db, a.eval)
 	a.trim.expect(&o.reader)
 	if a.form == idGiven {
@@ -103,11 +106,7 @@ func (a *addEntry) eval(o *onStream, k *object.KeyState, s *stream.Stream, m *ob
 	if bad != "" {
 		return bad.Value(), true
 	}
-	ok := a.form == idGiven || o.reader.MayAdd(s, id)
-	if s.Added%recheckEvery == 0 && !s.Floor.IsZero() {
-		_, loaded := o.reader.Stored(s, stream.Range{To: s.Floor, Most: 1})
-		ok = ok && loaded
-	}
+	ok := a.ready(&o.reader, s, id)
 	c, planned := a.trim.plan(&o.reader, k, s, id)
 	if !ok || !planned {
 		return resp.Value{}, false
@@ -116,6 +115,16 @@ func (a *addEntry) eval(o *onStream, k *object.KeyState, s *stream.Stream, m *ob
 	c.apply(s, m)
 	o.trimmed = c.entries > 0
 	return idReply(id), true
+}
+
+// ready returns false if the reader lacks something for adding an id.
+func (a *addEntry) ready(r *stream.Reader, s *stream.Stream, id stream.ID) bool {
+	ok := a.form == idGiven || r.MayAdd(s, id)
+	if s.Added%recheckEvery == 0 && !s.Floor.IsZero() {
+		_, loaded := r.Stored(s, stream.Range{To: s.Floor, Most: 1})
+		ok = ok && loaded
+	}
+	return ok
 }
 
 func (a *addEntry) nextID(s *stream.Stream) (id stream.ID, bad resp.Error) {

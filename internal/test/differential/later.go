@@ -23,7 +23,7 @@ func NewLaterEpoch(of Successor, port Port, seed uint64, number int) Epoch {
 	s := newLaterEpoch(port, seed, number)
 	kinds := []func() []string{s.prepare, s.prepare, s.show, s.show, s.compare, s.increment, s.increment, s.fields, s.fields, s.others, s.scores, s.waits}
 	if number%2 == 1 {
-		kinds = []func() []string{s.feed, s.feed, s.feed, s.deleteEntries, s.deleteEntries, s.showEntries, s.lastEntries}
+		kinds = []func() []string{s.feed, s.feed, s.feed, s.deleteEntries, s.deleteEntries, s.trimEntries, s.showEntries, s.lastEntries}
 	}
 	if of == Valkey {
 		kinds = []func() []string{s.prepare, s.show, s.ofValkey, s.ofValkey, s.scores}
@@ -189,6 +189,17 @@ func (s *laterEpoch) deleteEntries() []string {
 	policy := s.of("KEEPREF", "DELREF", "ACKED", "acked")
 	command := pick(s.generator, [][]string{{"XDELEX", key}, {"XACKDEL", key, s.of("g", "h")}})
 	return slices.Concat(command, s.maybe(80, policy), ids, s.maybe(5, policy))
+}
+
+func (s *laterEpoch) trimEntries() []string {
+	key, policy := s.tag+"6", s.of("KEEPREF", "DELREF", "ACKED", "acked")
+	trim := pick(s.generator, [][]string{{"MAXLEN", s.of("0", "1", "3")}, {"MINID", s.entryID()}})
+	options := slices.Concat(s.maybe(80, policy), trim, s.maybe(15, policy))
+	if s.chance(50) {
+		return append([]string{"XTRIM", key}, options...)
+	}
+	s.nowMs++
+	return slices.Concat([]string{"XADD", key}, s.maybe(10, "NOMKSTREAM"), options, []string{strconv.FormatUint(s.nowMs, 10), "f", "v"})
 }
 
 func (s *laterEpoch) showEntries() []string {
