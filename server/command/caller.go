@@ -29,6 +29,7 @@ type ScriptOptions struct {
 	Name     string          // see Program.Name
 	Code     Code            // may be nil
 	Keys     []object.KeyRef // the declared keys
+	Args     int             // the number of other arguments
 	DB       uint8
 	ReadOnly bool
 	Table    Table
@@ -104,6 +105,9 @@ func NewScript(o ScriptOptions, main func(c *Caller) resp.Value) *Program {
 	p := &both.Program
 	p.init(o.Keys, both.caller.run)
 	p.caller, p.layout = &both.caller, o.Layout
+	if o.Args >= maxBatchRows && !o.ReadOnly { // more stamps would keep a shorter script out of batches
+		p.ticks = ticksFor(p.ticks, o.Args)
+	}
 	if o.Services != nil {
 		p.pool = o.Services.Pool
 	}

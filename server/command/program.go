@@ -54,6 +54,8 @@ type more struct{ again bool }
 
 const (
 	firstTicks = 64
+	// ticksGrowth is the factor by which a program raises its supply of stamps.
+	ticksGrowth = 16
 	// ticksOfPart is how many writes a transaction expects of each of its operations. It runs again if they make more.
 	ticksOfPart = 16
 	// maxTicks bounds the writes of a program: each takes a reading of the clock.

@@ -185,3 +185,24 @@ func TestProgramBody(t *testing.T) {
 		t.Error(show(reply))
 	}
 }
+
+// A script that looks up many items and then writes each must not repeat its lookups for each larger supply of stamps.
+func TestLongScriptIsRarelyRepeated(t *testing.T) {
+	const items = 5000
+	for args, want := range map[int]int{items: 1, 0: 2} {
+		s := newStore(t)
+		o := command.ScriptOptions{Keys: []object.KeyRef{{Name: []byte("k")}}, Args: args}
+		script := command.NewScript(o, func(c *command.Caller) (reply resp.Value) {
+			for _, line := range []string{"GET k", "INCR k"} {
+				for range items {
+					op, _ := s.parse(byteArgs(words(line)))
+					reply = c.Steps.Call(op)
+				}
+			}
+			return reply
+		})
+		if reply, times := s.runOpen(script); reply.Int != items || times != want {
+			t.Errorf("%d arguments: %s after %d evaluations, want %d evaluations", args, show(reply), times, want)
+		}
+	}
+}

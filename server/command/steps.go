@@ -129,8 +129,17 @@ func (s *Steps) nextTick() {
 	if *s.ticks >= maxTicks {
 		panic(ErrManyWrites)
 	}
-	if *s.ticks *= 16; s.p != nil {
-		*s.ticks = max(*s.ticks, min(2*s.p.listed, maxTicks/4)) // a script that lists keys tends to write each, and every rerun lists them again
+	if *s.ticks *= ticksGrowth; s.p != nil {
+		*s.ticks = ticksFor(*s.ticks, max(s.p.listed, s.calls))
 	}
 	panic(more{again: true})
+}
+
+// ticksFor raises a supply of stamps for a script that was given, has listed or has looked up so many items. Such a script tends to write
+// each item, and it runs again from the start whenever its stamps run out.
+func ticksFor(ticks, items int) int {
+	for ticks < min(2*items, maxTicks/4) {
+		ticks *= ticksGrowth
+	}
+	return ticks
 }

@@ -200,7 +200,7 @@ func (e *Engine) finish(vm *machine) {
 // program returns the operation that runs a script.
 func (e *Engine) program(s *Script, table command.Table, keys []object.KeyRef, args [][]byte, db uint8, readOnly bool) *command.Program {
 	o := e.scriptOptions(s.Hash, table, keys, db, readOnly || s.mode.readOnly)
-	o.Code = s
+	o.Code, o.Args = s, len(args)
 	return command.NewScript(o, func(c *command.Caller) resp.Value {
 		if bad := e.admit(c, s.mode); bad != "" {
 			return bad.Value()

@@ -59,7 +59,9 @@ func (e *Engine) parsePassedCall(table command.Table) command.Parser {
 // callProgram returns the operation that a call of a function is.
 func (e *Engine) callProgram(lib *Library, f *Function, table command.Table, keys []object.KeyRef, args [][]byte, db uint8, words [][]byte) *command.Program {
 	mode := f.mode()
-	return command.NewScript(e.scriptOptions(f.Name, table, keys, db, mode.readOnly), func(c *command.Caller) resp.Value {
+	o := e.scriptOptions(f.Name, table, keys, db, mode.readOnly)
+	o.Args = len(args)
+	return command.NewScript(o, func(c *command.Caller) resp.Value {
 		if bad := e.admit(c, mode); bad != "" {
 			return bad.Value()
 		}
