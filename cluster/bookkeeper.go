@@ -110,7 +110,8 @@ func (k *bookkeeper) storeLocked(p *partition, c inventory.Change, freeing bool)
 	defer k.release(b)
 	writes := c.Writes
 	if len(b.Writes) > 0 {
-		b.all = append(append(b.all[:0], writes...), b.Writes...)
+		b.all = slices.Grow(b.all[:0], len(writes)+len(b.Writes))
+		b.all = append(append(b.all, writes...), b.Writes...)
 		writes, freeing = b.all, freeing || onlyRemoves(c.Writes)
 	}
 	commit, err := p.applyLocked(writes, freeing)

@@ -84,6 +84,9 @@ func (d *drainer) add(c chain) {
 		var r drainedRow
 		entry, at := c.records.Next()
 		if r.key, r.row, d.err = rowbuffer.ParseEntry(entry); d.err == nil && !c.hides(r.key, at) {
+			if len(d.rows) == cap(d.rows) { // append grows a long slice by only a quarter
+				d.rows = slices.Grow(d.rows, len(d.rows))
+			}
 			d.rows = append(d.rows, r)
 		}
 	}
@@ -118,7 +121,7 @@ type sortedRow struct {
 
 // sort puts the last write of each key into order.
 func (d *drainer) sort() {
-	d.order = d.order[:0]
+	d.order = slices.Grow(d.order[:0], len(d.rows))
 	for i := range d.rows {
 		var b [8]byte
 		if key := d.rows[i].key; object.IsSide(key) {

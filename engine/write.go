@@ -131,7 +131,7 @@ func (s *Store) commitBuffered(ws []object.Write, size int, steps stepFunc) (obj
 func (s *Store) commitWrites(ws []object.Write, size int, steps stepFunc) (object.Commit, error) {
 	b := s.db.NewBatchWithSize(batchSize(size, ws))
 	object.Touch(b.Repr())
-	long := longWrites{steps: steps, now: make(map[string]piecesNumber)}
+	long := longWrites{steps: steps, now: make(map[string]piecesNumber), rows: make([]object.Write, 0, len(ws))}
 	var err error
 	if slices.ContainsFunc(ws, changesRegisters) {
 		err = s.registers.move()

@@ -272,7 +272,9 @@ func (en *Env) MergeKeys(x *request.Execution, slot object.Slot, reads *object.R
 				return nil, err
 			}
 		}
-		k.Elements = elementcache.Grow(k.Elements, max(len(states[i].Elements)-len(k.Elements), 0))
+		if more := len(states[i].Elements) - len(k.Elements); more < timing.LargeRows { // Merge makes its own buffer for many elements
+			k.Elements = elementcache.Grow(k.Elements, max(more, 0))
+		}
 		lost, err := k.Merge(&states[i])
 		if err != nil {
 			return nil, fmt.Errorf("merge key: %w", err)

@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"github.com/rondokv/rondo/cluster/elementcache"
+	"github.com/rondokv/rondo/cluster/rows"
 	"github.com/rondokv/rondo/cluster/wire"
 	"github.com/rondokv/rondo/engine/object"
 )
@@ -48,7 +49,7 @@ func AppendElementRow(dst []wire.Row, ref object.KeyRef, e *object.ElementState)
 	}
 	n := len(e.Sub)
 	both := e.Row.AppendWireRow(append(object.Room(n+e.Row.EncodedLen()), e.Sub...)) // a packed one's sub is in the scratch
-	return append(dst, wire.Row{Ref: ref, Sub: both[:n:n], Bytes: both[n:]})
+	return append(rows.RoomForOne(dst), wire.Row{Ref: ref, Sub: both[:n:n], Bytes: both[n:]})
 }
 
 // SentAfterWrite reports whether an element is sent with a write. Of the runs that were read, or of a whole collection, only the changed elements
@@ -154,11 +155,22 @@ func decodeStates(states []object.KeyState, refs []object.KeyRef, sent []wire.Ro
 		if j < 0 {
 			return fmt.Errorf("%w: a row of a key that was not asked for", object.ErrCorrupt)
 		}
+		if k := &states[j]; len(r.Sub) > 0 && !object.IsPiece(r.Sub) && len(k.Elements) == cap(k.Elements) {
+			k.Elements = elementcache.Grow(k.Elements, rowsOfFirstKey(sent[i:]))
+		}
 		if err := decodeInto(&states[j], r); err != nil {
 			return err
 		}
 	}
 	return nil
+}
+
+// rowsOfFirstKey counts the leading rows that belong to one key.
+func rowsOfFirstKey(sent []wire.Row) (n int) {
+	for n < len(sent) && SameRef(sent[n].Ref, sent[0].Ref) {
+		n++
+	}
+	return n
 }
 
 // decodeInto adds one row on the wire to the state of its key.
@@ -171,7 +183,6 @@ func decodeInto(k *object.KeyState, r *wire.Row) error {
 		if object.IsPiece(r.Sub) {
 			return object.ReceivePiece(k, &e)
 		}
-		k.Elements = elementcache.Grow(k.Elements, 1)
 		_, err := k.MergeElement(r.Sub, &e)
 		return err
 	}
