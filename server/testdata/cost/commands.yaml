@@ -250,6 +250,7 @@
     XINFO GROUPS K => 1 items
     XINFO CONSUMERS K g => [["name" "x" *]
     XINFO STREAM K FULL => ["length" :# *]
+    once XACK K g 1-0 => :1 ; XADD K ACKED MAXLEN ~ 5 LIMIT 1 * f v => "#-*" ; XTRIM K DELREF MAXLEN ~ 5 LIMIT 1 => :1
     once XGROUP DELCONSUMER K g x => all
 
 - name: JSON object
