@@ -140,7 +140,7 @@ backups:         tools-seaweedfs             ; .ci/gotest -tags blackbox ./inter
 certs:                                       ; $(call system,manual,TestCluster|TestLifeOf)
 chaos:           tools-test                  ; $(call system,chaos) -short
 chaos-long:      tools-test                  ; $(call for,CHAOS,30m) $(call system,chaos)
-clients:         tools-clients               ; $(call system,clients)
+clients:         tools-clients               ; $(call system,clients) -skip TestFailover
 console:         tools-clients               ; mkdir -p bin/console && SCREENSHOTS=$(CURDIR)/bin/console $(call system,console)
 crash:                                       ; $(call system,crash)
 datacenters:     tools-test                  ; $(call system,chaos,TestSecondDatacenter)
@@ -176,6 +176,7 @@ churn:                                       ; CHURN_CHART=$(abspath $(CHURN_CHA
 collections:                                 ; $(call measure,collections,TestLongCollections)
 contention:                                  ; $(call measure,scale,TestContention)
 endurance:       tools-workers tools-bullmq  ; $(call for,ENDURANCE,1h) $(call measure,chaos,TestEndurance)
+failover:        tools-php tools-redis-py tools-servers ; $(call measure,clients,TestFailover)
 growth:                                      ; $(call measure,scale,TestGrowth)
 large-nodes:                                 ; $(call measure,scale,TestWorkFollowsChanges|TestLargePartition|TestLoadResumes|TestJoinCost)
 overload:        tools-test                  ; $(call measure,overload)

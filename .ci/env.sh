@@ -15,7 +15,7 @@ export RAPID_SEED=${RAPID_SEED:-1}
 # The tests find the programs that .ci/tools has installed in bin, unless a variable names other programs.
 for pair in REDIS_72=redis72/bin/redis-server REDIS_74=redis74/bin/redis-server REDIS_8=redis8/bin/redis-server \
 	VALKEY=valkey/bin/valkey-server KVROCKS=kvrocks/bin/kvrocks WEED=seaweedfs/bin/weed \
-	HELM=helm/bin/helm KUBE_APISERVER=kubernetes/bin/kube-apiserver DJANGO_PYTHON=django/bin/python; do
+	HELM=helm/bin/helm KUBE_APISERVER=kubernetes/bin/kube-apiserver DJANGO_PYTHON=django/bin/python REDIS_PYTHON=redispy/bin/python; do
 	variable=${pair%=*}
 	if [ -z "${!variable:-}" ]; then
 		program=bin/${pair#*=}

@@ -6,26 +6,27 @@
 // result is a table of client, port and step. A step may fail only as written
 // down in findings.go; README.md has the table of results.
 //
-// Then the same on rings of three and of five nodes: the steps, the tools of
-// Redis, and a steady load of every client at once while a node is killed and
-// comes back. For each client the errors, the longest call and the part of its
-// commands that the returned node runs are printed; the part is counted by the
-// nodes themselves, with MONITOR. What must hold whatever the machine: clients
-// work without the node and after its return, every reply is one that can be,
-// and within 60 s the node gets its part again.
+// The same steps, and the tools of Redis, run on clusters of three and five nodes.
+//
+// TestFailover runs all cluster clients at once through a kill, a return, a clean restart, a join and a leave, on Rondo and on Redis Cluster.
+// TestRingPlainClients runs plain clients through a kill and a return. In both tests, a library only sends each [Pipeline]. The test
+// chooses the keys, measures the pauses, and judges the lists with [Check].
 //
 // Frameworks and cache libraries do on the default port of a node that is alone
 // what applications do with them. Libraries that live on hashes and sets run the
 // test suites of their makers there, and on the forwarding port of a ring. So do
 // leaderboards, and queues have workers do their jobs, all without a script.
 //
-// The cluster clients also live through a join and through the leave of the node that they were given: no call fails while
-// the one joins, and next to none, for a connection that has just ended, while the other leaves.
-//
 // TestDocuments calls the JSON and Bloom methods of go-redis, redis-py and node-redis.
 //
 // Go's clients run in the test itself. Others are scripts in testdata; they
 // print one JSON object a line: {"version": "1.2.3"}, then
-// {"step": "set", "error": ""} for each step, or a Report twice a second under
-// load.
+// {"step": "set", "error": ""} for each step.
+//
+// Variables:
+//
+//	CLIENTS_RATE    the pipelines a second of each client (40; short: 20)
+//	FAILOVER_PHASE  the least time after each event of TestFailover (10s; short: 1s)
+//	REDIS_PYTHON    a Python with a current redis-py; .ci/tools redis-py installs it
+//	REDIS_8         the redis-server of the control, with redis-cli beside it; .ci/tools servers installs it
 package clients

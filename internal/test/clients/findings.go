@@ -27,12 +27,6 @@ func findings() []Finding {
 	}
 }
 
-// hampered says whether a client could not work while a node was down for a reason of its own: redis-py before 4.4 may copy
-// what cannot be copied when it fetches the map from a node to which it lost its connection.
-func hampered(client string, r Report) bool {
-	return client == "redis-py RedisCluster" && strings.Contains(r.ErrorText(), "cannot pickle")
-}
-
 // matches says whether a step failed as the finding says.
 func (f Finding) matches(r Result, step string, err error) bool {
 	return r.Client == f.Client && r.Options == "" && step == f.Step && (r.Nodes > 1 || !f.Ring) && err != nil && strings.Contains(err.Error(), f.Words)

@@ -7,43 +7,34 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"time"
 
 	"github.com/rondokv/rondo/internal/test/harness"
 )
 
-// Load is what one client is asked to do for a while: each worker takes keys of its own in turn, sets the next number and
-// reads it back. Scripts get it as JSON on their standard input and end when that does.
-type Load struct {
-	Name    string   `json:"name"`    // keys begin with it
-	Keys    []string `json:"keys"`    // parts of keys, see EvenKeys
-	Workers int      `json:"workers"` // that wait for their calls at the same time
-	Rate    int      `json:"rate"`    // calls a second of all workers
-	Options string   `json:"options"` // that are set, as the table shows them; empty for defaults
-}
-
-// Report is what one client did in a while. Scripts print one as a line of JSON twice a second.
+// Report is the results of some pipelines.
 type Report struct {
-	Version   string         `json:"version,omitempty"`
-	Calls     int            `json:"calls"`
-	LongestMs float64        `json:"longest"` // of a single call
-	Errors    map[string]int `json:"errors"`  // by text
-	Wrong     []string       `json:"wrong"`   // replies that cannot be
+	Calls     int
+	Pause     time.Duration  // the longest
+	Errors    map[string]int // by text
+	Lost      []string       // describes each acknowledged pipeline that lacks an item
+	Reordered []string       // describes each acknowledged pipeline that ran out of order
+	Repeated  int            // pipelines with a command that ran twice
 }
 
-// Add counts what another report tells.
+// Add adds the results of another report.
 func (r *Report) Add(o Report) {
-	if o.Version != "" {
-		r.Version = o.Version
-	}
 	r.Calls += o.Calls
-	r.LongestMs = max(r.LongestMs, o.LongestMs)
+	r.Pause = max(r.Pause, o.Pause)
 	if r.Errors == nil {
 		r.Errors = map[string]int{}
 	}
 	for text, n := range o.Errors {
 		r.Errors[plainText(text)] += n
 	}
-	r.Wrong = append(r.Wrong, o.Wrong...)
+	r.Lost = append(r.Lost, o.Lost...)
+	r.Reordered = append(r.Reordered, o.Reordered...)
+	r.Repeated += o.Repeated
 }
 
 // Failed is how many calls ended with an error.
@@ -54,10 +45,10 @@ func (r *Report) Failed() (n int) {
 	return n
 }
 
-// Refused is how many calls ended with an error other than TIMEOUT, which is what a node answers when the machine is too slow.
+// Refused is how many calls ended with an error other than a timeout, which a slow machine can cause. GLIDE waits only 250 ms.
 func (r *Report) Refused() (n int) {
 	for text, count := range r.Errors {
-		if !strings.Contains(text, "TIMEOUT unknown") {
+		if !strings.Contains(text, "TIMEOUT unknown") && !strings.Contains(text, "TimeoutError: timed out") {
 			n += count
 		}
 	}
@@ -86,28 +77,20 @@ func plainText(text string) string {
 // Ledger is the reports of one client by phase of a test.
 type Ledger struct {
 	mu     sync.Mutex
-	phase  string
 	phases map[string]*Report
 }
 
-// Enter begins a phase: what is reported from now on belongs to it.
-func (l *Ledger) Enter(phase string) {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	l.phase = phase
-}
-
 // Note books a report.
-func (l *Ledger) Note(r Report) {
+func (l *Ledger) Note(phase string, r Report) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if l.phases == nil {
 		l.phases = map[string]*Report{}
 	}
-	if l.phases[l.phase] == nil {
-		l.phases[l.phase] = &Report{}
+	if l.phases[phase] == nil {
+		l.phases[phase] = &Report{}
 	}
-	l.phases[l.phase].Add(r)
+	l.phases[phase].Add(r)
 }
 
 // Of is the report of some phases together.

@@ -21,15 +21,13 @@ func TestEvenKeys(t *testing.T) {
 
 func TestLedgerKeepsPhasesApart(t *testing.T) {
 	var l Ledger
-	l.Enter("before")
-	l.Note(Report{Version: "1.2", Calls: 5, LongestMs: 3, Errors: map[string]int{"dial 127.0.0.1:80: refused": 1, "dial 127.0.0.1:81: refused": 1}})
-	l.Enter("after")
-	l.Note(Report{Calls: 2, LongestMs: 9, Errors: map[string]int{"gone": 2, "ERR TIMEOUT unknown, acks 1 of 2": 3}})
+	l.Note("before", Report{Calls: 5, Pause: 3, Errors: map[string]int{"dial 127.0.0.1:80: refused": 1, "dial 127.0.0.1:81: refused": 1}})
+	l.Note("after", Report{Calls: 2, Pause: 9, Errors: map[string]int{"gone": 2, "ERR TIMEOUT unknown, acks 1 of 2": 3}})
 	before, all := l.Of("before"), l.Of("before", "after")
-	if before.Calls != 5 || before.LongestMs != 3 || before.ErrorText() != "2 x dial #: refused" {
+	if before.Calls != 5 || before.Pause != 3 || before.ErrorText() != "2 x dial #: refused" {
 		t.Errorf("before: %+v", before)
 	}
-	if all.Calls != 7 || all.LongestMs != 9 || all.Failed() != 7 || all.Version != "1.2" || all.Refused() != 4 || all.ErrorText() != "3 x ERR TIMEOUT unknown, acks # of #; 2 x dial #: refused; 2 x gone" {
+	if all.Calls != 7 || all.Pause != 9 || all.Failed() != 7 || all.Refused() != 4 || all.ErrorText() != "3 x ERR TIMEOUT unknown, acks # of #; 2 x dial #: refused; 2 x gone" {
 		t.Errorf("all: %+v, %s", all, all.ErrorText())
 	}
 	if got := l.Of("before"); !maps.Equal(got.Errors, before.Errors) {

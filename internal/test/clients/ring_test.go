@@ -5,8 +5,7 @@ package clients
 import (
 	"fmt"
 	"testing"
-
-	"github.com/rondokv/rondo/internal/test/harness"
+	"time"
 )
 
 // ringSizes are the rings that are tried: in one of three every node has every key, in one of five it has not.
@@ -17,43 +16,40 @@ func ringSizes() []int {
 	return []int{3, 5}
 }
 
-// TestRingClusterClients kills a node under cluster clients: once the one that they were given, once another.
-func TestRingClusterClients(t *testing.T) {
-	node := newModules(t.TempDir())
-	for _, size := range ringSizes() {
-		t.Run(fmt.Sprintf("%d_nodes", size), func(t *testing.T) {
-			ring := harness.StartRing(t, size, harness.Options{})
-			for i, of := range []string{"of the node", "of another"} {
-				if i > 0 && testing.Short() {
-					break
-				}
-				t.Run(of, func(t *testing.T) {
-					loads := begin(t, ringClients(node, Cluster), " "+of, ring.Nodes[0])
-					killRound(t, ring, loads, i)
-					judge(t, size, loads)
-				})
-				for _, n := range ring.Nodes {
-					ring.AwaitWhole(t, n)
-				}
-			}
-		})
-	}
-}
-
 // TestRingPlainClients kills a node under plain clients of which half are connected to it.
 func TestRingPlainClients(t *testing.T) {
 	node := newModules(t.TempDir())
+	libraries := []library{
+		{name: "go-redis", connect: goRedisDriver},
+		{name: "rueidis", connect: rueidisDriver},
+		{name: "redigo", connect: redigoDriver},
+		{name: "ioredis", connect: nodeDriver(t, node, "ioredis")},
+		{name: "node-redis", connect: nodeDriver(t, node, "redis")},
+		{name: "redis-py", connect: scriptDriver(python(t), "driver.py"), serial: true},
+	}
 	for _, size := range ringSizes() {
 		t.Run(fmt.Sprintf("%d_nodes", size), func(t *testing.T) {
-			ring := harness.StartRing(t, size, harness.Options{})
-			loads := begin(t, ringClients(node, Forward), " of another", ring.Nodes[0])
-			losing := begin(t, ringClients(node, Forward), " of the node", ring.Nodes[1])
-			for _, l := range losing {
-				l.loses = true
+			s := startRondoSystem(t, size)
+			tr := newTraffic(t, s.primaries())
+			for _, n := range s.ring.Nodes[:2] {
+				for _, l := range libraries {
+					l.name += " at " + n.String()
+					tr.add(l, l.connect(t, Forward, []string{n.Forward}), freshKeys)
+				}
 			}
-			loads = append(loads, losing...)
-			killRound(t, ring, loads, 1)
-			judge(t, size, loads)
+			spared := tr.clients[len(libraries):]
+			tr.start()
+			tr.enter(killed)
+			s.kill()
+			lasting(8 * time.Second)
+			tr.requireRecovery(spared)
+			tr.enter(returned)
+			s.revive()
+			tr.requireRecovery(tr.clients)
+			tr.finish(s.primaries())
+			tr.requireIntact()
+			limitErrors(t, tr.clients, 0, steady)
+			limitErrors(t, spared, 1, killed, returned)
 		})
 	}
 }

@@ -14,6 +14,7 @@ type Redis struct {
 	Log  string
 
 	t       testing.TB
+	argv    []string
 	running *proc.Process
 }
 
@@ -66,9 +67,9 @@ func startServer(t testing.TB, program string, argsFor func(port int) []string, 
 	for attempt := 1; ; attempt++ {
 		port := mustPort(t)
 		r.Addr = loopback(port)
-		argv := append([]string{program, "--port", strconv.Itoa(port), "--bind", "127.0.0.1", "--dir", place.dir}, argsFor(port)...)
+		r.argv = append([]string{program, "--port", strconv.Itoa(port), "--bind", "127.0.0.1", "--dir", place.dir}, argsFor(port)...)
 		var err error
-		if r.running, err = startProcess(r.Log, nil, argv...); err != nil {
+		if r.running, err = startProcess(r.Log, nil, r.argv...); err != nil {
 			t.Fatal(err)
 		}
 		if err = await(r.running, "answer to PING", func() bool { return ready(r.Addr) }); err == nil {
@@ -79,6 +80,24 @@ func startServer(t testing.TB, program string, argsFor func(port int) []string, 
 			t.Fatalf("%s: %v\n%s", program, err, logTail(r.Log))
 		}
 	}
+}
+
+// Kill ends the server at once (SIGKILL).
+func (r *Redis) Kill() { r.running.Kill() }
+
+// Stop asks the server to end (SIGTERM), and waits for it.
+func (r *Redis) Stop() {
+	r.t.Helper()
+	Must(r.t, r.running.Stop(stopWithin))
+}
+
+// Start runs the server again after Stop or Kill, with the same directory and port.
+func (r *Redis) Start() {
+	r.t.Helper()
+	p, err := startProcess(r.Log, nil, r.argv...)
+	Must(r.t, err)
+	r.running = p
+	Must(r.t, await(p, "answer to PING", func() bool { return answersPing(r.Addr) }))
 }
 
 // PID is the process id of the server.
