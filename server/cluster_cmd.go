@@ -45,6 +45,7 @@ func clusterKeySlot(s *session, _ *resp.Command, args [][]byte) resp.Value {
 
 // clusterMap is CLUSTER SLOTS, SHARDS and NODES. All show the same map, each in its own form.
 func clusterMap(s *session, c *resp.Command, _ [][]byte) resp.Value {
+	s.srv.mapsSent.Add(1)
 	t := s.exec.SlotMap(s.srv.topology())
 	s.router.Assume(t.Version)
 	s.fetchedMap = t.Version

@@ -1,6 +1,7 @@
 package server
 
 import (
+	"hash/crc32"
 	"slices"
 	"time"
 
@@ -21,10 +22,14 @@ func (s *session) turn() {
 
 // batch is the commands that a session is serving. It implements redirect.Batch.
 type batch struct {
-	cmds  [][][]byte
-	table *dispatchTable
-	mixed bool // OneSlot has found several slots
+	cmds     [][][]byte
+	table    *dispatchTable
+	mapsSent uint64
+	mixed    bool // OneSlot has found several slots
 }
+
+// Len implements redirect.Batch.
+func (b *batch) Len() int { return len(b.cmds) }
 
 // OneSlot implements redirect.Batch.
 func (b *batch) OneSlot() bool {
@@ -36,6 +41,22 @@ func (b *batch) OneSlot() bool {
 		}
 	}
 	return !b.mixed
+}
+
+// Attempt implements redirect.Batch.
+func (b *batch) Attempt(slot object.Slot) redirect.Attempt {
+	a := redirect.Attempt{MapsSent: b.mapsSent}
+	for _, args := range b.cmds {
+		e := b.table.find(args[0])
+		if e == nil || !e.cmd.ArityOK(len(args)) || !slices.Contains(appendSlots(nil, e.cmd, args), slot) {
+			continue
+		}
+		for _, arg := range args {
+			a.Checksum = crc32.Update(a.Checksum, crc32.IEEETable, arg)
+		}
+		break
+	}
+	return a
 }
 
 // appendSlots appends the slots that a command's keys have in database 0.
@@ -62,7 +83,7 @@ func (s *session) history() *redirect.History {
 }
 
 func (s *session) beginRouting(cmds [][][]byte) {
-	s.batch = batch{cmds: cmds, table: s.srv.table}
+	s.batch = batch{cmds: cmds, table: s.srv.table, mapsSent: s.srv.mapsSent.Load()}
 	if s.mode == clusterMode {
 		s.router.Begin(s.history(), time.Duration(s.exec.Since), s.conn.Partial())
 	}

@@ -48,6 +48,20 @@ func TestNudgedConnections(t *testing.T) {
 	}
 }
 
+func TestNudgedCommandIsServedWhenItReturns(t *testing.T) {
+	r, key := newRingRig(t, view(5, 3)), keyOf(0)
+	resender, other := r.dial(r.cluster), r.dial(r.cluster)
+	resender.do("PING")
+	other.do("PING")
+	moved := loseSecondNode(t, r, key)
+
+	resender.want(moved, "DEL", key)
+	other.want(moved, "DEL", key)
+	r.dial(r.cluster).do("CLUSTER", "SLOTS")
+	resender.want("0", "DEL", key)
+	other.want(moved, "RPUSH", key, "a")
+}
+
 func TestNothingOvertakesARedirectedCommand(t *testing.T) {
 	r, key, other := newRingRig(t, view(5, 3)), keyOf(0), keyOf(5)
 	c := r.dial(r.cluster)

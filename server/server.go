@@ -48,6 +48,7 @@ type Server struct {
 
 	slotMaps     redirect.Recorder
 	oldMaps      *oldMaps
+	mapsSent     atomic.Uint64 // replies to CLUSTER SLOTS, SHARDS and NODES
 	sessions     sessionSet
 	clientMemory *quota.Pool
 	scratch      sync.Pool // of *scratch

@@ -23,6 +23,7 @@ type fence struct {
 	raised   time.Duration // when a slot was last added
 	answered time.Duration // when the last MOVED was sent
 	used     bool          // the present pipeline has a MOVED
+	attempt  Attempt       // for toReplica: the nudged command, or the first one after the latest map
 }
 
 // fenceKey is what the slots of one fence have in common.
@@ -46,6 +47,17 @@ func (f *fence) add(slot object.Slot, now time.Duration) {
 }
 
 func (f *fence) has(slot object.Slot) bool { return f.slots[slot/64]&(1<<(slot%64)) != 0 }
+
+// bounced records the first command of a pipeline on a nudged slot, and reports whether it is the redirected command again.
+// node-redis ignores the address in a MOVED. It fetches the map on another connection, and resends the command to the primary.
+func (f *fence) bounced(a Attempt) bool {
+	last := f.attempt
+	if a.MapsSent == last.MapsSent {
+		return false
+	}
+	f.attempt = a
+	return a.Checksum == last.Checksum
+}
 
 // expired reports whether the client has had enough time to resend its redirected commands.
 func (f *fence) expired(h *History, now time.Duration) bool {

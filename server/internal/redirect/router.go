@@ -19,10 +19,20 @@ const (
 	Follow            // an earlier command on the slot was redirected
 )
 
-// Batch is the commands that arrived together. The router calls it only while a nudge is due.
+// Batch is the commands that arrived together. The router calls it only while a MOVED is due.
 type Batch interface {
+	// Len returns the number of commands.
+	Len() int
 	// OneSlot reports whether all keys of the batch are in one slot.
 	OneSlot() bool
+	// Attempt describes the batch's first command on a slot.
+	Attempt(slot object.Slot) Attempt
+}
+
+// Attempt is the evidence by which the router recognizes a resent command.
+type Attempt struct {
+	Checksum uint32 // of the arguments
+	MapsSent uint64 // how many slot maps the node has sent to any client
 }
 
 // Command is a command on one slot.
@@ -39,6 +49,7 @@ type Router struct {
 	began   time.Duration // of the last batch
 	partial bool          // the last batch was only a part of what the client has sent
 	nudger  nudger
+	loops   loopBreaker
 }
 
 // Assume records that the client has this version of the map, because it has just connected or asked for the map.
@@ -72,19 +83,33 @@ func (r *Router) End(now time.Duration) {
 
 // Route returns the verdict on a command, and the index of the member that its MOVED names.
 func (r *Router) Route(h *History, c Command) (Verdict, int32) {
-	defer r.nudger.busy.add(c.Slot)
+	verdict, target := r.decide(h, c)
+	r.nudger.busy.add(c.Slot)
+	redirected := verdict != Serve && r.loops.allows(c, h.Map.Members[target].ID)
+	if !redirected {
+		r.loops.reset()
+		return Serve, -1
+	}
+	return verdict, target
+}
+
+// decide applies the rules for a client that can reach all nodes.
+func (r *Router) decide(h *History, c Command) (Verdict, int32) {
 	p := h.Map.Place(c.Slot)
 	own := p.Primary == h.Map.SelfIndex
 	if !p.Local && !own {
 		return NoReplica, r.raise(h, c, p.Primary)
 	}
+	r.liftIfBounced(c)
 	if target := r.follow(h, c); target >= 0 {
 		return Follow, target
 	}
 	switch {
 	case c.Batch == nil || !p.Local:
 	case own && r.nudger.asPrimary(h, c, p.Other):
-		return Nudge, r.raise(h, c, p.Other)
+		r.raise(h, c, p.Other)
+		r.fenceOf(c.Slot).attempt = c.Batch.Attempt(c.Slot)
+		return Nudge, p.Other
 	case !own && r.nudger.asReplica(h, c, p.Primary):
 		return Nudge, r.raise(h, c, p.Primary)
 	}
@@ -110,6 +135,18 @@ func (r *Router) RouteSeveral(h *History, slots []object.Slot, now time.Duration
 		return slot, target
 	}
 	return 0, -1
+}
+
+// liftIfBounced ends the fence of a primary's nudge when the client brings the nudged command back.
+func (r *Router) liftIfBounced(c Command) {
+	f := r.fenceOf(c.Slot)
+	if f == nil || f.kind != toReplica || f.used || c.Batch == nil {
+		return
+	}
+	bounced := f.bounced(c.Batch.Attempt(c.Slot))
+	if bounced {
+		r.fences = slices.DeleteFunc(r.fences, func(other *fence) bool { return other == f })
+	}
 }
 
 // follow returns the member to which an earlier command on the slot was redirected, or -1.

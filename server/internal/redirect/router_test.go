@@ -23,10 +23,12 @@ type world struct {
 	dead    []int
 	mixed   bool
 	partial bool
+	attempt Attempt
+	length  int // of each batch
 }
 
 func newWorld(t rapid.TB, library string) *world {
-	w := &world{t: t}
+	w := &world{t: t, length: 2}
 	w.down()
 	for i := range w.conns {
 		w.conns[i].Assume(w.version)
@@ -59,6 +61,10 @@ func (w *world) down(nodes ...int) {
 
 func (w *world) OneSlot() bool { return !w.mixed }
 
+func (w *world) Attempt(object.Slot) Attempt { return w.attempt }
+
+func (w *world) Len() int { return w.length }
+
 func slotOf(partition, n int) object.Slot { return object.Slot(partition*object.SlotCount/4 + n) }
 
 // send sends a batch of one command after a pause.
@@ -89,6 +95,35 @@ func TestRules(t *testing.T) {
 			w.want(0, ownToo, Serve, -1)
 			w.want(fenceQuiet, own, Follow, 2)
 			w.want(fenceQuiet, own, Serve, -1)
+		},
+		"a fence ends when the nudged command returns after a map": func(w *world) {
+			w.down(1)
+			w.want(0, own, Nudge, 2)
+			w.want(ms, own, Follow, 2)
+			w.attempt.MapsSent++
+			w.want(ms, own, Serve, -1)
+		},
+		"a map alone ends no fence": func(w *world) {
+			w.down(1)
+			w.want(0, own, Nudge, 2)
+			w.attempt = Attempt{Checksum: 1, MapsSent: 1}
+			w.want(ms, own, Follow, 2)
+		},
+		"a client that cannot reach the target is served": func(w *world) {
+			w.length = 1
+			for range loopTime / ms {
+				w.want(ms, foreign, NoReplica, 1)
+			}
+			w.want(ms, foreign, Serve, -1)
+			w.want(ms, foreign+1, Serve, -1)
+			w.want(avoidFor, foreign, NoReplica, 1)
+		},
+		"different commands are no loop": func(w *world) {
+			w.length = 1
+			for range 2 * loopTime / ms {
+				w.attempt.Checksum++
+				w.want(ms, foreign, NoReplica, 1)
+			}
 		},
 		"a fence outlasts a slow pipeline": func(w *world) {
 			w.down(1)
