@@ -24,8 +24,12 @@ const libraries = {
     const client = port === 'cluster' ? createCluster({ rootNodes }) : createClient(rootNodes[0]);
     client.on('error', ignore);
     await client.connect();
+    // The calls of one tick form a pipeline. But the cluster client takes longer to route a command that may have several keys,
+    // so later calls overtake DEL, on Redis too. An empty trim deletes a list in order.
+    const call = ([name, key, ...args]) => (name === 'DEL' ? deleteList(key) : client[name](key, ...args));
+    const deleteList = async (key) => (await Promise.all([client.LLEN(key), client.LTRIM(key, 1, 0)]))[0];
     return async (commands) => {
-      const calls = commands.map(([name, ...args]) => client[name](...args)); // the calls of one tick form a pipeline
+      const calls = commands.map(call);
       await Promise.allSettled(calls);
       return Promise.all(calls);
     };
