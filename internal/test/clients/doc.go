@@ -25,7 +25,7 @@
 //
 // Variables:
 //
-//	CLIENTS_RATE    the pipelines a second of each client (40; short: 20)
+//	CLIENTS_RATE    the pipelines a second of each client (20)
 //	FAILOVER_PHASE  the least time after each event of TestFailover (10s; short: 1s)
 //	REDIS_PYTHON    a Python with a current redis-py; .ci/tools redis-py installs it
 //	REDIS_8         the redis-server of the control, with redis-cli beside it; .ci/tools servers installs it

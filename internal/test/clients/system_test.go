@@ -3,6 +3,7 @@
 package clients
 
 import (
+	"os"
 	"os/exec"
 	"path/filepath"
 	"slices"
@@ -109,7 +110,13 @@ func (s *redisSystem) leave() {
 }
 
 func (s *redisSystem) startNode() *harness.Redis {
-	n := harness.StartRedisProgram(s.t, s.program, "--cluster-enabled", "yes", "--save", "3600 1 300 100 60 10000") // the default of save
+	// Every primary syncs its nodes.conf for each slot that moves, which takes minutes on a disk.
+	dir, err := os.MkdirTemp("/dev/shm", "redis-cluster")
+	harness.Must(s.t, err)
+	s.t.Cleanup(func() { _ = os.RemoveAll(dir) })
+	const defaultSave = "3600 1 300 100 60 10000"
+	n := harness.StartRedisProgram(s.t, s.program,
+		"--cluster-enabled", "yes", "--cluster-config-file", filepath.Join(dir, "nodes.conf"), "--save", defaultSave)
 	s.nodes = append(s.nodes, n)
 	return n
 }

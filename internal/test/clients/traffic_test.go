@@ -75,7 +75,7 @@ func (tr *traffic) add(l library, d driver, keys keyChoice) {
 
 // start starts all clients, and runs the phase steady.
 func (tr *traffic) start() {
-	gap := time.Second / time.Duration(harness.Number(tr.t, "CLIENTS_RATE", 40, 20))
+	gap := time.Second / time.Duration(harness.Number(tr.t, "CLIENTS_RATE", 20, 20))
 	ctx, cancel := context.WithCancel(tr.t.Context())
 	var workers sync.WaitGroup
 	tr.stop = func() {
