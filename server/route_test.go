@@ -58,7 +58,7 @@ func TestNudgedCommandIsServedWhenItReturns(t *testing.T) {
 	resender.want(moved, "DEL", key)
 	other.want(moved, "DEL", key)
 	r.dial(r.cluster).do("CLUSTER", "SLOTS")
-	resender.want("0", "DEL", key)
+	resender.want(":0", "DEL", key)
 	other.want(moved, "RPUSH", key, "a")
 }
 
