@@ -94,12 +94,14 @@
 // Bodies, where n is a uvarint, "bytes" is n and as many bytes, and ? says that a flag tells whether it is there:
 //
 //	Read        slot u16 | flags u8 | ballot ? | n keys
-//	  flags     1 compare, 2 hints, 4 few, 8 and 16 the guard
+//	  flags     1 compare, 2 hints, 4 few, 8 and 16 the guard, 32 each key begins with sum u64 and witness bytes
 //	  key       shape u8 | db u8 | name bytes | digest u64 ? | rest u64 ? | string stamp ? | n subs, each bytes ? | n ranges ?
 //	  shape     1 whole, 2 subs follow, 4 digest follows, 8 count, 16 ranges follow, 32 they have low and high, 64 rest follows,
 //	            128 string follows
 //	  range     from bytes | to bytes | low bytes ? | high bytes ?
-//	ReadReply   status u8 | same bytes | n rows
+//	ReadReply   status u8 | same bytes | n rows | n dissents ?
+//	  status    plus 128 if dissents follow
+//	  dissent   index of the key n | empty u8 | witness bytes
 //	Write       slot u16 | reason u8 | attempt u8 | flags u8 | last hlc u64 | stamp | for u64 ? | previous hlc u64 ? | receipt ? | commit ? | n rows
 //	  flags     1 tell when shadowed, 2 for follows, 4 the level counts this hint, 8 receipt follows, 16 commit follows, 32 guarded,
 //	            64 it adds no data, 128 previous follows
