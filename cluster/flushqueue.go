@@ -1,10 +1,14 @@
 package cluster
 
 import (
+	"errors"
 	"sync"
 
 	"github.com/rondokv/rondo/engine/object"
 )
+
+// errFlushPanicked is for the other clients of a round. The server survives a panic, so the queue must survive it too.
+var errFlushPanicked = errors.New("cluster: a concurrent flush has panicked")
 
 // flushQueue combines the concurrent flushes of a node's clients. A flush can take an operation in every partition, but one operation
 // flushes any number of databases. The zero value is an empty queue.
@@ -40,8 +44,9 @@ func (q *flushQueue) do(t flushTarget, dbs object.DBSet, run func(flushTarget, o
 		<-previous.done
 	}
 	if own != previous {
+		defer q.end(t, own)
+		own.err = errFlushPanicked
 		own.err = run(t, q.begin(own))
-		q.end(t, own)
 	}
 	return own.err
 }
