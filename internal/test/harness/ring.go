@@ -228,6 +228,9 @@ func (r *Ring) AwaitAll() {
 func (r *Ring) AwaitWhole(t testing.TB, n *Node) {
 	t.Helper()
 	err := await(n.running, "view of the whole ring", func() bool {
+		if strings.Contains(ask(n.Clients, "INFO", "rondo"), "state=fail") { // after a partial map, the node would stand in for its peers
+			return false
+		}
 		nodes := ask(n.Clients, "CLUSTER", "NODES")
 		return strings.Count(nodes, "master") == len(r.Nodes) && !strings.Contains(nodes, "fail")
 	})
