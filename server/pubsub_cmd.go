@@ -47,7 +47,7 @@ func subscribeCommand(s *session, c *resp.Command, args [][]byte) resp.Value {
 		slot := command.Slot(args[1])
 		if slices.ContainsFunc(args[2:], func(name []byte) bool { return command.Slot(name) != slot }) {
 			whole = true // no node need have all these slots, so the subscriptions do not move with them
-		} else if to := s.redirectSubscription(slot); to != "" {
+		} else if to := s.redirectIfNoReplica(slot); to != "" {
 			return to.Value()
 		}
 	} else if slices.ContainsFunc(args[1:], push.MayMatchEvents) {

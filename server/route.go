@@ -102,8 +102,11 @@ func (s *session) redirect(slot object.Slot, mayNudge bool) resp.Error {
 	if s.mode != clusterMode {
 		return ""
 	}
+	if s.exec.Silent {
+		return s.redirectIfNoReplica(slot)
+	}
 	h, c := s.history(), redirect.Command{Slot: slot, Now: time.Duration(s.exec.Since)}
-	if mayNudge && !s.choseReplica() && !s.exec.Silent && !s.tx.open && len(s.tx.watched) == 0 {
+	if mayNudge && !s.choseReplica() && !s.tx.open && len(s.tx.watched) == 0 {
 		c.Batch = &s.batch
 	}
 	verdict, target := s.router.Route(h, c)
@@ -115,7 +118,7 @@ func (s *session) redirect(slot object.Slot, mayNudge bool) resp.Error {
 
 // redirectSeveral returns the MOVED for commands that run together on several slots; empty: this node serves them.
 func (s *session) redirectSeveral(cmds ...queued) resp.Error {
-	if s.mode != clusterMode || !s.router.HasFences() {
+	if s.mode != clusterMode || s.exec.Silent || !s.router.HasFences() {
 		return ""
 	}
 	var slots []object.Slot
@@ -131,8 +134,8 @@ func (s *session) redirectSeveral(cmds ...queued) resp.Error {
 	return s.moved(h, slot, target)
 }
 
-// redirectSubscription returns the MOVED for SSUBSCRIBE. A subscription outlives the connection's fences, so it ignores them.
-func (s *session) redirectSubscription(slot object.Slot) resp.Error {
+// redirectIfNoReplica is redirect without nudges and fences. A subscription outlives a fence, and a command without a reply is never resent.
+func (s *session) redirectIfNoReplica(slot object.Slot) resp.Error {
 	h := s.history()
 	if p := h.Map.Place(slot); s.mode == clusterMode && !p.Local && p.Primary != h.Map.SelfIndex {
 		return s.moved(h, slot, p.Primary)

@@ -40,11 +40,12 @@ func TestNudgedConnections(t *testing.T) {
 		c.next(first)
 		c.next("nil")
 	}
+	silent.want(moved, "GET", key)
 	silent.send(slices.Concat(encode("CLIENT", "REPLY", "SKIP"), encode("SET", key, "v")))
 	silent.want("PONG", "PING")
 	reader.want(":1", "EXISTS", key)
-	if n := r.srv.totals.Nudges.Load(); n != 2 {
-		t.Errorf("%d nudges counted, want 2", n)
+	if n := r.srv.totals.Nudges.Load(); n != 3 {
+		t.Errorf("%d nudges counted, want 3", n)
 	}
 }
 

@@ -11,8 +11,8 @@ const (
 	fenceQuiet = 2 * time.Second
 	// fenceHalfLife halves that time while the client goes on using the slots, because its map may rightly name this node.
 	fenceHalfLife = 500 * time.Millisecond
-	// fenceQuietAfterLoss is for a fence from before a loss. The target may now nudge the same slots back to this node.
-	fenceQuietAfterLoss = 100 * time.Millisecond
+	// fenceAfterLoss is how long a fence outlasts a later loss. The target may now nudge the same slots back to this node.
+	fenceAfterLoss = 100 * time.Millisecond
 )
 
 // fence is a set of slots that a connection was redirected for. Later commands on these slots follow to the same node, because the
@@ -62,8 +62,6 @@ func (f *fence) bounced(a Attempt) bool {
 // expired reports whether the client has had enough time to resend its redirected commands.
 func (f *fence) expired(h *History, now time.Duration) bool {
 	quiet := fenceQuiet >> max((f.answered-f.raised)/fenceHalfLife, 0)
-	if f.version < h.lastLoss.version {
-		quiet = min(quiet, fenceQuietAfterLoss)
-	}
-	return f.kind == forPipeline || now-f.answered > quiet
+	outdated := f.version < h.lastLoss.version && !h.lastLoss.within(fenceAfterLoss, now)
+	return f.kind == forPipeline || outdated || now-f.answered > quiet
 }

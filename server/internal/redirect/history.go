@@ -35,6 +35,8 @@ type History struct {
 	moved    []change // by partition: when it got its primary
 	missing  []loss   // the lost primaries that have not returned, oldest first
 	lastLoss change   // also after that primary has returned
+	started  change   // the first map
+	lacking  bool     // some member has no slots
 }
 
 // next returns the history that ends with t. h is nil for the first map.
@@ -43,12 +45,13 @@ func (h *History) next(t *topology.Topology, now time.Duration) *History {
 		return nil
 	}
 	n := &History{Map: t, promoted: make([]change, len(t.Members)), moved: make([]change, t.Partitions())}
+	n.lacking = len(t.Primaries()) < len(t.Members)
+	present := change{t.Version, now}
 	if h == nil {
-		n.Datacenter = h.next(t.Datacenter(), now)
+		n.Datacenter, n.started = h.next(t.Datacenter(), now), present
 		return n
 	}
-	n.Datacenter, n.lastLoss = h.Datacenter.next(t.Datacenter(), now), h.lastLoss
-	present := change{t.Version, now}
+	n.Datacenter, n.lastLoss, n.started = h.Datacenter.next(t.Datacenter(), now), h.lastLoss, h.started
 	for i, m := range t.Members {
 		n.promoted[i] = present
 		if h.isPrimary(m.ID) {
@@ -116,6 +119,9 @@ func (h *History) latestMissing() change {
 
 // expectsNudged reports whether the slot's primary may be sending nudged commands to its replicas.
 func (h *History) expectsNudged(slot object.Slot, now time.Duration) bool {
+	if h.lastLoss.version == 0 { // a primary may have been lost before this node started
+		return h.lacking && h.started.within(lossWindow+lossMargin, now)
+	}
 	return h.lastLoss.within(lossWindow+lossMargin, now) && h.movedAt(slot).version < h.lastLoss.version
 }
 

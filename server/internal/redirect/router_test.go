@@ -143,6 +143,19 @@ func TestRules(t *testing.T) {
 			w.down(1)
 			w.want(ms, own, Follow, 2)
 		},
+		"a loss ends an older fence, also of a hot slot": func(w *world) {
+			w.want(0, stray, Serve, -1)
+			w.want(strayEvery, stray, Nudge, 3)
+			w.down(1)
+			w.want(fenceAfterLoss-ms, stray, Follow, 3)
+			w.want(ms, stray, Serve, -1)
+		},
+		"a node that starts after a loss does not nudge back": func(w *world) {
+			w.down(0, 1)
+			w.down(1)
+			w.want(0, stray, Serve, -1)
+			w.want(lossWindow, stray, Serve, -1)
+		},
 		"a return causes no nudge": func(w *world) {
 			w.down(2, 3)
 			w.conns[0].Assume(w.version)
