@@ -59,7 +59,7 @@ func argumentAdvice(cmd *cobra.Command, arg string) string {
 	}
 	var switches []string
 	cmd.Flags().Visit(func(f *pflag.Flag) {
-		if f.NoOptDefVal == "yes" && f.Value.String() == "yes" && (arg == "yes" || arg == "no") {
+		if f.NoOptDefVal == "yes" && f.Value.String() == "yes" && slices.Contains([]string{"yes", "no", "true", "false"}, arg) {
 			switches = append(switches, "--"+f.Name+"="+arg)
 		}
 	})
