@@ -25,11 +25,25 @@ func (w *world) scheduleSweeps() {
 		for key := range w.plan.keys {
 			if expires(w.plan.keys[key]) && n.up && n.pausedUntil <= w.now && len(n.parts) > 0 {
 				n.sweep(key, r)
+				if r.chance(0.3) {
+					n.addExpiringField(key, r)
+				}
 			}
 		}
 		w.after(r.around(100*millisecond), nil, next)
 	}
 	w.after(r.around(100*millisecond), nil, next)
+}
+
+// addExpiringField gives the next sweeps a field to remove, because the clients seldom leave one.
+func (n *node) addExpiringField(key int, r rng) {
+	field := fieldName(r.IntN(fields))
+	call := func(v verb, then func()) {
+		n.w.callWith(n, r, [2]quorum.Choice{atQuorum, atQuorum}, then, func(*client) command {
+			return command{verb: v, key: key, field: field, n: 5}
+		})
+	}
+	call(verbHIncr, func() { call(verbHExpire, nil) })
 }
 
 func (n *node) sweep(key int, r rng) {
