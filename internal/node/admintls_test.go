@@ -22,7 +22,7 @@ import (
 func securePorts(t *testing.T, required, mutual bool) (listeners, *tls.Config) {
 	t.Helper()
 	cert, key, pool := testcert.SelfSigned(t)
-	cfg := conf.Config{Listen: "127.0.0.1:0", Forward: conf.Off, Admin: "127.0.0.1:0", TLSCert: cert, TLSKey: key, TLSAdminRequired: required}
+	cfg := conf.Config{ClusterCommands: true, Listen: "127.0.0.1:0", Forward: conf.Off, Admin: "127.0.0.1:0", TLSCert: cert, TLSKey: key, TLSAdminRequired: required}
 	if mutual {
 		cfg.TLSClientCA = cert
 	}
