@@ -70,7 +70,7 @@ func (r Reader) scanInTurn(scope Scope, x extent, b breadth, fn func(name []byte
 	if b != allSlots {
 		needed = b.with(v.displaced(usual, scope, k.o.ID))
 	}
-	for _, node := range r.clientMap.Missing {
+	for _, node := range r.clientMap().Missing {
 		if node != k.o.ID {
 			needed = needed.with(breadthOf(node))
 		}

@@ -30,7 +30,7 @@ type Reader struct {
 	level  quorum.Choice
 	client Client // nil only at ONE, where no replicas are compared
 
-	clientMap ClientMap
+	oldMap *ClientMap // nil unless For was called; the pointer keeps Reader comparable
 }
 
 // At returns the Reader for a client at a level.
@@ -41,8 +41,15 @@ func (k *Keyspace) At(level quorum.Choice, client Client) Reader {
 // For returns the Reader for a client whose slot map may lack primaries. Keys and Size move their slots to the stand-ins.
 // Scan and RandomKey add their slots at every node. Scan needs the map only for the first page.
 func (r Reader) For(m ClientMap) Reader {
-	r.clientMap = m
+	r.oldMap = &m
 	return r
+}
+
+func (r Reader) clientMap() ClientMap {
+	if r.oldMap == nil {
+		return ClientMap{}
+	}
+	return *r.oldMap
 }
 
 // Scan calls fn for about count living keys from cursor on, and returns the next cursor, 0 at the end. A key that exists from the first Scan to the
@@ -149,7 +156,7 @@ func (r Reader) RandomKey(scope Scope, db uint8) (name []byte, ok bool, err erro
 		}
 		return false
 	}
-	if len(r.clientMap.Missing) > 0 {
+	if len(r.clientMap().Missing) > 0 {
 		scope = All
 	}
 	v := r.keys.view()
