@@ -282,4 +282,4 @@ spec:
       accessModes: [ReadWriteOnce]
       resources:
         requests: {storage: 10Gi}
-# Checksum: ca25e235e85917be
+# Checksum: ab21fa9064e7b82f
