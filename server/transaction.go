@@ -84,14 +84,13 @@ func (s *session) enqueue(e *entry, args [][]byte) {
 		s.reject(e, args, resp.ErrOOM)
 		return
 	}
-	if e.cmd.Name == "select" { // the commands behind it are for that database
-		if db, bad := parseDB(args[1]); bad == "" {
-			s.tx.db = db
-			s.selected(db)
-		}
+	q := queued{e, args}
+	if db := q.dbAfter(s.tx.db); db != s.tx.db {
+		s.tx.db = db
+		s.selected(db)
 	}
 	if !s.tx.failed { // a transaction that will fail needs no queue
-		s.tx.queue = append(s.tx.queue, queued{e, args})
+		s.tx.queue = append(s.tx.queue, q)
 		s.holdInTransaction(args)
 	}
 	t := s.pipe.push(nil, args, s.db)

@@ -49,7 +49,7 @@ func (f *fleet) setMembers(ids ...ring.NodeID) {
 func (f *fleet) primaries() (ids []object.NodeID) {
 	v := f.all[0].view()
 	for slot := uint64(0); slot < object.SlotCount; slot = v.partitionEnd(slot) {
-		ids = append(ids, v.primary(slot))
+		ids = append(ids, v.server(Own, f.all[0].o.ID, slot))
 	}
 	slices.Sort(ids)
 	return slices.Compact(ids)

@@ -103,12 +103,6 @@ func (v view) preferred(p ring.Partition, usable func(ring.NodeID) bool) (ring.N
 	return sickness.Prefer(v.PreferenceList(p), usable, func(id ring.NodeID) bool { return slices.Contains(v.sick, id) })
 }
 
-// primary returns the primary of a slot; 0 when no replica is reachable.
-func (v view) primary(slot uint64) object.NodeID {
-	id, _ := v.preferred(v.PartitionOf(ring.Slot(slot)), func(id ring.NodeID) bool { return slices.Contains(v.alive, object.NodeID(id)) })
-	return object.NodeID(id)
-}
-
 func (k *Keyspace) standalone() bool {
 	m := k.o.Ring().Members()
 	return len(m) == 1 && object.NodeID(m[0].ID) == k.o.ID
@@ -168,7 +162,7 @@ func (k *Keyspace) slotSizes(r view, node object.NodeID, db uint8) (sum int64, s
 	slots = func(yield func(uint64, int64) bool) {
 		size := uint64(r.SlotsPerPartition())
 		for first := uint64(0); first < object.SlotCount; first += size {
-			if r.primary(first) != node {
+			if r.server(Own, k.o.ID, first) != node {
 				continue
 			}
 			for slot := first; slot < first+size; slot++ {
