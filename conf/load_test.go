@@ -126,6 +126,9 @@ func TestEverySettingByEveryWay(t *testing.T) {
 		if s.Name == "backup.access-key" || s.Name == "backup.secret-key" {
 			continue // the same: TestBackupKeysGoTogether
 		}
+		if strings.HasPrefix(s.Name, "cluster.replica-") {
+			continue // the same: TestClusterReplicaAddress
+		}
 		if s.Group == groupTier {
 			continue // the same: TestTierSettingsGoTogether
 		}

@@ -16,7 +16,7 @@ func slotMapSettings() []Setting {
 			codec: boolean(func(c *Config) *bool { return &c.ClusterListReplicas }),
 		}, {
 			Name: "cluster.replica-listen", Group: groupPlaces,
-			Doc:   "Address of the cluster replica port. Not set: the host of `listen`, its port + 2000.",
+			Doc:   "Address of the cluster replica port. It needs `cluster.list-replicas`. Not set: the host of `listen`, its port + 2000.",
 			codec: address(true, false, func(c *Config) *string { return &c.ClusterReplicaListen }),
 		}, {
 			Name: "cluster.replica-advertise", Group: groupPlaces,
@@ -26,9 +26,12 @@ func slotMapSettings() []Setting {
 	}
 }
 
-// checkListReplicas refuses to list a replica that clients could not use.
+// checkListReplicas refuses to list a replica that clients could not use, and an address for a port that stays closed.
 func (c Config) checkListReplicas() error {
 	if !c.ClusterListReplicas {
+		if c.ClusterReplicaListen != "" || c.ClusterReplicaAdvertise != "" {
+			return &Error{Setting: "cluster.list-replicas", Value: "no", Expected: "yes, because cluster.replica-listen or cluster.replica-advertise is set"}
+		}
 		return nil
 	}
 	if !c.ClusterCommands {
