@@ -76,6 +76,7 @@ func TestMistakes(t *testing.T) {
 		"status db1:7001":                     "--addr HOST:PORT",
 		"admin node replace db1":              "usage: rondo admin node replace <old> <new>",
 		"server --port 7000":                  "Use --listen",
+		"server --cluster-enabled no":         "--cluster.commands=false",
 		"server --bind=::1":                   "Use --listen",
 		"server --appendonly yes":             "--durability",
 		"server --appendfsync always":         "Use --durability",

@@ -22,7 +22,7 @@ func FlagAdvice(name string) string {
 	case "cluster-announce-ip", "cluster-announce-hostname", "cluster-announce-port", "cluster-announce-tls-port":
 		return "Use --advertise HOST:PORT."
 	case "cluster-enabled":
-		return "For a cluster, use --founders or --join, or try rondo dev."
+		return "For a cluster, use --founders or --join, or try rondo dev. To look like a single Redis, use --cluster.commands=false."
 	case "appendonly", "save":
 		return "Remove it: Rondo stores every write on disk, and --durability says when it syncs."
 	case "databases":
