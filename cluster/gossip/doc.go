@@ -37,10 +37,11 @@
 //	name, version:         each  n u8 | text                          the same; these three fields end where the space ends
 //	admin:                       an address as above
 //	replaces, with the flag 128: length u8 | text
-//	replica, if there is one:    an address as above                  n = 0: the host of client
+//	replica:                     an address as above                  n = 0: the host of client; absent if it is empty and last
+//	options u8                                                        1: no cluster commands; absent if 0
 //	what follows is of a later version, and is skipped
 //
-// With long addresses, a node that replaces a member or has a replica port first leaves fields of the description empty. If that is
+// With long addresses, a node that has any field after admin first leaves fields of the description empty. If that is
 // not enough, the text of replaces is "#" and the first 8 bytes of its SHA-256 in hex. Last of all, the list of unheard nodes is cut.
 //
 // An ack carries version u8 = 1 | incarnation u64, a goodbye version u8 = 1 | kind u8 = 1 | node u64 | incarnation u64.

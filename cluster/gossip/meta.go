@@ -34,6 +34,9 @@ const (
 	// sicknessShift places Meta.Sickness in the flags, where older releases ignore it.
 	sicknessShift = 3
 
+	// optionNoClusterCommands is in the byte of options, because the byte of flags is full.
+	optionNoClusterCommands = 1
+
 	metaHead = 2 + 3*8 + 2*4 // up to and with the weight
 )
 
@@ -103,14 +106,17 @@ func (a *announcement) appendUncut(dst []byte) []byte {
 	if a.Replaces != "" {
 		dst = appendText(dst, a.Replaces)
 	}
-	if a.Replica != "" {
+	if a.Replica != "" || a.NoClusterCommands {
 		dst, _ = appendAddress(dst, a.Replica, a.clientHost())
+	}
+	if a.NoClusterCommands {
+		dst = append(dst, optionNoClusterCommands)
 	}
 	return dst
 }
 
 // hasTail reports whether any field follows the description.
-func (m Meta) hasTail() bool { return m.Replaces != "" || m.Replica != "" }
+func (m Meta) hasTail() bool { return m.Replaces != "" || m.Replica != "" || m.NoClusterCommands }
 
 // clientHost returns the host of Client; empty if there is none.
 func (m Meta) clientHost() string {
@@ -280,8 +286,11 @@ func parseAnnouncement(b []byte) (announcement, error) {
 	if r.Len() > 0 {
 		r.host = a.clientHost()
 		a.Replica = r.address()
+		if r.Len() > 0 {
+			a.NoClusterCommands = r.Uint8()&optionNoClusterCommands != 0
+		}
 		if r.Err() != nil || a.Check() != nil {
-			a.Replica = "" // the node must be seen all the same
+			a.Replica, a.NoClusterCommands = "", false // the node must be seen all the same
 		}
 	}
 	return a, nil

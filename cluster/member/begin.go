@@ -24,6 +24,8 @@ type Here struct {
 	Peer    net.Addr     // where links are accepted
 	Local   []netip.Addr // the addresses of this machine
 
+	NoClusterCommands bool // Clients is served like Forward
+
 	Description gossip.Description
 }
 
@@ -54,7 +56,7 @@ func (c *State) Begin(ctx context.Context, at Here) error {
 	c.meta = gossip.Meta{
 		Client: at.Clients, Forward: at.Forward, Replica: at.Replica, Peer: net.JoinHostPort(peerHost, strconv.Itoa(int(bound.Port()))),
 		Rack: c.Rack, DC: c.DC, Weight: c.Weight, RingHash: uint64(c.Charter.ConfigHash()), Waiting: c.joining, OneSlot: c.OneSlot,
-		Description: at.Description,
+		Description: at.Description, NoClusterCommands: at.NoClusterCommands,
 	}
 	if c.joining {
 		c.meta.Replaces = c.Replace

@@ -25,6 +25,8 @@ type Place struct {
 	Replica      string // host:port of its cluster replica port; empty: none, or not known
 	Failed       bool   // clients are not sent there
 	Sickness     sickness.State
+
+	differs string // a setting of the slot map that has another value than at this node; empty: none
 }
 
 // layout combines the ring with a view of gossip into what clients are told.
@@ -34,15 +36,28 @@ func (m *Membership) layout(v gossip.View) *Layout {
 	for i := range l.View.Document.Members {
 		a := m.AddressesOf(&l.View.Document.Members[i], v)
 		g, ok := v.Get(a.ID)
+		differs := ""
 		if ok && g.Up() {
+			differs = differingSetting(&g.Meta, &m.meta)
 			l.Disputed |= g.OneSlot ^ m.meta.OneSlot
 		}
 		l.Places = append(l.Places, Place{
 			Node: a.ID, Client: a.Client, Peer: a.Peer, Replica: g.Replica,
-			Failed: !m.Alive(a.ID) || m.doubted[a.ID], Sickness: m.gossip.Sickness(a.ID),
+			Failed: !m.Alive(a.ID) || m.doubted[a.ID], Sickness: m.gossip.Sickness(a.ID), differs: differs,
 		})
 	}
 	return l
+}
+
+// differingSetting returns the first setting of the slot map in which two nodes differ, or "".
+func differingSetting(a, b *gossip.Meta) string {
+	switch {
+	case a.NoClusterCommands != b.NoClusterCommands:
+		return "cluster.commands"
+	case (a.Replica == "") != (b.Replica == ""):
+		return "cluster.list-replicas"
+	}
+	return ""
 }
 
 // retell tells clients, if anything has changed for them.
@@ -63,6 +78,13 @@ func (m *Membership) tell(l *Layout) error {
 	old := m.told.Swap(l)
 	if l.Disputed != 0 && (old == nil || old.Disputed != l.Disputed) {
 		m.log.Error("the setting databases.one-slot is not the same at all nodes: databases in which they differ are refused until it is")
+	}
+	for _, p := range l.Places {
+		logged := old != nil && slices.ContainsFunc(old.Places, func(was Place) bool { return was.Node == p.Node && was.differs == p.differs })
+		if p.differs != "" && !logged {
+			m.log.Warn("a member has another value of a setting, so cluster clients can fail or count keys twice: give all nodes the same value",
+				"setting", p.differs, "node", m.o.ClientID(p.Node), "client", p.Client)
+		}
 	}
 	return nil
 }

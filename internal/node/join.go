@@ -47,7 +47,7 @@ func (n *Node) open(ctx context.Context, cfg conf.Config, ln *listeners) error {
 	}
 	if err == nil {
 		here := member.Here{Clients: n.advertise, Forward: forwardAdvertise(n.advertise, ln.forward), Peer: ln.peer.Addr(), Description: n.description}
-		here.Replica = replicaAdvertise(cfg, *ln, n)
+		here.Replica, here.NoClusterCommands = replicaAdvertise(cfg, *ln, n), ln.noClusterCommands
 		here.Bound = slices.DeleteFunc([]string{n.clients, n.forward}, func(addr string) bool { return addr == "" })
 		if here.Local, err = conf.LocalAddrs(); err == nil {
 			err = n.state.Begin(ctx, here)

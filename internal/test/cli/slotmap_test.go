@@ -104,6 +104,20 @@ func TestLibrariesReadFromReplicas(t *testing.T) {
 	awaitReads("after a return")
 	ring.Grow("rondo5")
 	awaitReads("after a join")
+	if n := ring.Nodes[0].Logged("another value of a setting"); n > 0 {
+		t.Errorf("%d warnings although all nodes have the same settings", n)
+	}
+	ring.Nodes[0].Stop()
+	ring.Nodes[0].Options.Flags = slices.Concat(ring.Nodes[0].Options.Flags, []string{"--cluster.list-replicas=false", "--cluster.replica-listen="})
+	ring.Nodes[0].Start()
+	awaitWarning(ring.Nodes, "cluster.list-replicas")
+}
+
+// awaitWarning waits until all nodes have logged that a member has another value of a setting.
+func awaitWarning(nodes []*harness.Node, setting string) {
+	for _, n := range nodes {
+		n.AwaitLog("setting=" + setting)
+	}
 }
 
 func TestToolsWithoutClusterCommands(t *testing.T) {
@@ -124,6 +138,7 @@ func TestToolsWithoutClusterCommands(t *testing.T) {
 	for _, n := range ring.Nodes {
 		n.Stop()
 		n.StartWith("--cluster.commands=false")
+		awaitWarning(ring.Nodes, "cluster.commands")
 	}
 	ring.AwaitStable()
 	wantAdvice(false)
