@@ -49,6 +49,7 @@ func clusterMap(s *session, c *resp.Command, _ [][]byte) resp.Value {
 	t := s.exec.SlotMap(s.srv.topology())
 	s.router.Assume(t.Version)
 	s.fetchedMap = t.Version
+	s.srv.oldMaps.ledger.Track(&s.ledgerEntry, s.host(), t.Version)
 	s.srv.oldMaps.ledger.HandOut(s.mapQuestion(), t, s.srv.node.NowMillis())
 	switch c.Name {
 	case "cluster|slots":

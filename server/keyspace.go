@@ -10,6 +10,7 @@ import (
 	"github.com/rondokv/rondo/engine/object"
 	"github.com/rondokv/rondo/resp"
 	"github.com/rondokv/rondo/server/internal/executor"
+	"github.com/rondokv/rondo/server/internal/oldmap"
 )
 
 const databases = object.DBCount
@@ -71,7 +72,8 @@ func scanCommand(s *session, _ *resp.Command, args [][]byte) resp.Value {
 	var names []resp.Value
 	var m keyspace.ClientMap
 	if o.cursor == 0 {
-		m = s.presumedMap()
+		s.recordListing()
+		m = s.presumedMap(s.scanCaution())
 	}
 	next, err := s.keyReader(m).Scan(s.mode.scope(&s.exec), s.db, o.cursor, o.count, func(name []byte, t object.Type) {
 		if o.wants(name, t) {
@@ -88,7 +90,8 @@ func keysCommand(s *session, _ *resp.Command, args [][]byte) resp.Value {
 	limit := s.srv.live.Load().OutputBufferLimit
 	var names []resp.Value
 	var size int64
-	err := s.keyReader(s.agreedMap().ClientMap).Keys(s.mode.scope(&s.exec), s.db, func(name []byte) bool {
+	s.recordListing()
+	err := s.keyReader(s.agreedMap(oldmap.UntilListed).ClientMap).Keys(s.mode.scope(&s.exec), s.db, func(name []byte) bool {
 		if matches(args[1], name) {
 			names = append(names, resp.Bulk(bytes.Clone(name)))
 			size += int64(len(name)) + 32
@@ -107,7 +110,7 @@ func keysCommand(s *session, _ *resp.Command, args [][]byte) resp.Value {
 }
 
 func randomKeyCommand(s *session, _ *resp.Command, _ [][]byte) resp.Value {
-	name, ok, err := s.keyReader(s.presumedMap()).RandomKey(s.mode.scope(&s.exec), s.db)
+	name, ok, err := s.keyReader(s.presumedMap(oldmap.UntilFound)).RandomKey(s.mode.scope(&s.exec), s.db)
 	switch {
 	case err != nil:
 		return s.nodeError(err)
@@ -118,7 +121,7 @@ func randomKeyCommand(s *session, _ *resp.Command, _ [][]byte) resp.Value {
 }
 
 func dbSizeCommand(s *session, _ *resp.Command, _ [][]byte) resp.Value {
-	n, err := s.keyReader(s.agreedMap().ClientMap).Size(s.mode.scope(&s.exec), s.db)
+	n, err := s.keyReader(s.agreedMap(oldmap.UntilClosed).ClientMap).Size(s.mode.scope(&s.exec), s.db)
 	if err != nil {
 		return s.nodeError(err)
 	}
@@ -139,7 +142,7 @@ func (s *session) flushKeys(db int, args [][]byte) resp.Value {
 		return resp.ErrSyntax.Value()
 	}
 	var err error
-	m, scope, level := s.presumedMap(), s.mode.scope(&s.exec), s.exec.Levels.Current().Write
+	m, scope, level := s.presumedMap(oldmap.Forever), s.mode.scope(&s.exec), s.exec.Levels.Current().Write
 	if len(m.Missing) > 0 {
 		err = s.srv.oldMaps.node.FlushFor(m, scope, db, level)
 	} else {

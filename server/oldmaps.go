@@ -48,7 +48,7 @@ func (m *oldMaps) answer(question []byte) []byte {
 }
 
 // judge asks all primaries about a client that is at this node.
-func (m *oldMaps) judge(q oldmap.Question, nowMillis int64) oldmap.Verdict {
+func (m *oldMaps) judge(q oldmap.Question, c oldmap.Caution, nowMillis int64) oldmap.Verdict {
 	if m.node == nil || !m.node.AllHave(peerwire.FeatureLevel6) { // an older node would neither stand in nor give way
 		return oldmap.Verdict{}
 	}
@@ -58,7 +58,7 @@ func (m *oldMaps) judge(q oldmap.Question, nowMillis int64) oldmap.Verdict {
 	others := slices.DeleteFunc(slices.Clone(primaries), func(id object.NodeID) bool { return id == self })
 	answers := m.node.SlotMaps().Ask(others, question, ledgerWait)
 	answers[self] = m.answer(question)
-	return oldmap.Judge(primaries, answers)
+	return oldmap.Judge(primaries, answers, c)
 }
 
 // host returns the client's IP address.
@@ -72,17 +72,32 @@ func (s *session) mapQuestion() oldmap.Question {
 }
 
 // agreedMap returns the verdict on the client's slot map that all nodes reach. It is for results that the client adds up.
-func (s *session) agreedMap() oldmap.Verdict {
+func (s *session) agreedMap(c oldmap.Caution) oldmap.Verdict {
 	if s.mode != clusterMode {
 		return oldmap.Verdict{}
 	}
-	return s.srv.oldMaps.judge(s.mapQuestion(), s.srv.node.NowMillis())
+	return s.srv.oldMaps.judge(s.mapQuestion(), c, s.srv.node.NowMillis())
 }
 
 // presumedMap is agreedMap, but trusts a connection that has fetched the present map. It is for commands in which nodes may overlap.
-func (s *session) presumedMap() keyspace.ClientMap {
+func (s *session) presumedMap(c oldmap.Caution) keyspace.ClientMap {
 	if s.fetchedMap == s.exec.Topology.Version {
 		return keyspace.ClientMap{}
 	}
-	return s.agreedMap().ClientMap
+	return s.agreedMap(c).ClientMap
+}
+
+// scanCaution spares a connection the duplicates of SCAN if it is newer than all primaries.
+func (s *session) scanCaution() oldmap.Caution {
+	if len(oldmap.PromotedAfter(s.srv.history(), s.ledgerEntry.Version())) == 0 {
+		return oldmap.UntilFound
+	}
+	return oldmap.UntilListed
+}
+
+// recordListing records that the client's map has this node, because the client lists its keys.
+func (s *session) recordListing() {
+	if m := s.srv.oldMaps; s.mode == clusterMode {
+		m.ledger.List(s.host(), m.history(), time.Duration(m.nanos()))
+	}
 }

@@ -3,6 +3,7 @@ package server
 import (
 	"fmt"
 	"testing"
+	"time"
 
 	"github.com/rondokv/rondo/cluster/pubsub"
 	"github.com/rondokv/rondo/engine/object"
@@ -34,6 +35,54 @@ func (w *town) setOldMapKeys(prefix string) {
 	}
 }
 
+// wantAllKeys checks DBSIZE, KEYS and SCAN over the connections of one client. It returns how many keys SCAN has repeated.
+func wantAllKeys(t *testing.T, clients []*client) (repeated int) {
+	t.Helper()
+	size, listed, returned, scanned := int64(0), 0, 0, map[string]bool{}
+	for _, c := range clients {
+		size += c.do("DBSIZE").Int
+		c.do("MULTI")
+		c.do("KEYS", "*")
+		listed += len(c.do("EXEC").Elems[0].Elems)
+		for cursor, first := "0", true; first || cursor != "0"; first = false {
+			page := c.do("SCAN", cursor, "COUNT", "5")
+			cursor = page.Elems[0].Str
+			for _, key := range page.Elems[1].Elems {
+				returned, scanned[key.Str] = returned+1, true
+			}
+		}
+	}
+	if size != oldMapKeys || listed != oldMapKeys || len(scanned) != oldMapKeys {
+		t.Errorf("%d known nodes: DBSIZE %d, KEYS %d, SCAN %d", len(clients), size, listed, len(scanned))
+	}
+	return returned - len(scanned)
+}
+
+func TestOldMapOutlastsNewerMapAtItsAddress(t *testing.T) {
+	w := newTown(t, 3, 3)
+	for _, r := range w.servers {
+		r.srv.oldMaps.nanos = func() int64 { return r.srv.nanos() + int64(time.Hour) } // every promotion is long ago
+	}
+	w.setOldMapKeys("k")
+	w.kill(2, 2)
+	old := w.dialFirst(2)
+	for _, c := range old {
+		c.do("PING")
+	}
+	fetcher := w.dialFirst(1)[0]
+	fetcher.do("CLUSTER", "SLOTS")
+	w.revive(2, 3)
+	fetcher.do("CLUSTER", "SLOTS")
+	if repeated := wantAllKeys(t, w.dialFirst(3)); repeated > 0 {
+		t.Errorf("SCAN repeats %d keys for a new client", repeated)
+	}
+	wantAllKeys(t, old)
+	for _, c := range old {
+		c.want("OK", "FLUSHALL")
+	}
+	w.servers[0].dial(w.servers[0].forward).want(":0", "DBSIZE")
+}
+
 // Both clients have the same address, and use new connections. With one replica, no stand-in has the missing keys.
 func TestOldMapCoversAllKeys(t *testing.T) {
 	for _, replicas := range []int{1, 3} {
@@ -45,23 +94,7 @@ func TestOldMapCoversAllKeys(t *testing.T) {
 		old, current := w.dialFirst(3), w.dialFirst(4)
 		current[0].do("CLUSTER", "SLOTS")
 		for _, clients := range [][]*client{old, current} {
-			size, listed, scanned := int64(0), 0, map[string]bool{}
-			for _, c := range clients {
-				size += c.do("DBSIZE").Int
-				c.do("MULTI")
-				c.do("KEYS", "*")
-				listed += len(c.do("EXEC").Elems[0].Elems)
-				for cursor, first := "0", true; first || cursor != "0"; first = false {
-					page := c.do("SCAN", cursor, "COUNT", "5")
-					cursor = page.Elems[0].Str
-					for _, key := range page.Elems[1].Elems {
-						scanned[key.Str] = true
-					}
-				}
-			}
-			if size != oldMapKeys || listed != oldMapKeys || len(scanned) != oldMapKeys {
-				t.Errorf("%d replicas, %d known nodes: DBSIZE %d, KEYS %d, SCAN %d", replicas, len(clients), size, listed, len(scanned))
-			}
+			wantAllKeys(t, clients)
 		}
 		for _, c := range old {
 			c.want("OK", "FLUSHDB")

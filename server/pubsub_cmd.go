@@ -7,6 +7,7 @@ import (
 	"github.com/rondokv/rondo/cluster/pubsub"
 	"github.com/rondokv/rondo/resp"
 	"github.com/rondokv/rondo/server/command"
+	"github.com/rondokv/rondo/server/internal/oldmap"
 	"github.com/rondokv/rondo/server/internal/push"
 )
 
@@ -69,7 +70,8 @@ func (s *session) eventShare() *push.Share {
 		return old // the oldest subscription knows the fewest primaries
 	}
 	return &push.Share{
-		History: s.srv.history, Layout: s.srv.opt.Layout, Local: local, Version: s.exec.Topology.Version, Missing: s.presumedMap().Missing,
+		History: s.srv.history, Layout: s.srv.opt.Layout, Local: local, Version: s.exec.Topology.Version,
+		Missing: s.presumedMap(oldmap.UntilFound).Missing,
 	}
 }
 
@@ -115,7 +117,7 @@ func publishCommand(s *session, c *resp.Command, args [][]byte) resp.Value {
 
 // pubsubCommand is PUBSUB. The first stand-in includes the subscribers at the primaries that a cluster client does not ask.
 func pubsubCommand(s *session, c *resp.Command, args [][]byte) resp.Value {
-	reach, m, t := push.Reach{All: s.mode == plainMode}, s.agreedMap(), s.exec.Topology
+	reach, m, t := push.Reach{All: s.mode == plainMode}, s.agreedMap(oldmap.UntilFound), s.exec.Topology
 	if len(m.Missing) > 0 && m.StandIns[0] == t.Members[t.SelfIndex].Node {
 		reach.Nodes = m.Unseen // a count must not include a node that the client may ask
 		if c.Name == "pubsub|channels" || c.Name == "pubsub|shardchannels" {

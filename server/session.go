@@ -12,6 +12,7 @@ import (
 	"github.com/rondokv/rondo/server/export"
 	"github.com/rondokv/rondo/server/internal/executor"
 	"github.com/rondokv/rondo/server/internal/monitor"
+	"github.com/rondokv/rondo/server/internal/oldmap"
 	"github.com/rondokv/rondo/server/internal/quota"
 	"github.com/rondokv/rondo/server/internal/redirect"
 	"github.com/rondokv/rondo/server/internal/tracking"
@@ -74,7 +75,8 @@ type session struct {
 	router  redirect.Router
 	sync    export.Request // of REPLCONF
 
-	fetchedMap uint64 // the version of the last slot map that this connection has asked for
+	fetchedMap  uint64 // the version of the last slot map that this connection has asked for
+	ledgerEntry oldmap.Connection
 
 	id      int64
 	addr    string // of the client's side
@@ -111,6 +113,7 @@ func (s *Server) admit(p clientPort, c *conn.Conn) (conn.Handler, resp.Error) {
 		return nil, resp.ErrMaxClients
 	}
 	if p.mode == clusterMode {
+		s.oldMaps.ledger.Track(&client.ledgerEntry, client.host(), s.history().Map.Version)
 		s.oldMaps.ledger.Visit(client.host(), s.topology(), s.node.NowMillis())
 	}
 	return client, ""
@@ -157,6 +160,7 @@ func (s *session) Closed(err error) {
 	s.out.box.Close()
 	s.srv.hub.UnsubscribeAll(&s.out.box)
 	s.buffers.Close()
+	s.srv.oldMaps.ledger.Release(&s.ledgerEntry)
 	s.srv.sessions.remove(s)
 	if why := s.conn.CloseReason(); why != "" {
 		s.srv.log.Warn("connection cut", "client", s.addr, "id", s.id, "reason", why)

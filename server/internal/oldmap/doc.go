@@ -4,7 +4,8 @@
 // and [Judge] turns the answers into a [Verdict]. Nodes that have the same answers reach the same verdict.
 //
 //	question  local u8 | the client's IP address as text
-//	answer    visited u64 | fetched u64 | uvarint n | n * node u64 | (node u64 | omitted u64)*
+//	answer    listed u8 | visited u64 | fetched u64 | primaries list | lacked list | promoted list | (node u64 | omitted u64)*
+//	list      uvarint n | n * node u64
 //
 // Times are ms since the Unix epoch, and 0 means never. The package reads no clock and sends nothing.
 package oldmap

@@ -31,6 +31,38 @@ type handout struct {
 type host struct {
 	visited int64
 	latest  handout
+	// common are the primaries that were in every map, by handout.local. The slices are never changed.
+	common map[bool][]object.NodeID
+	listed listing
+}
+
+// listing is a host's first KEYS or SCAN under one version of the map.
+type listing struct {
+	version uint64
+	at      time.Duration
+}
+
+func (h *host) receive(next handout) {
+	h.latest = next
+	common := next.primaries
+	if before, ok := h.common[next.local]; ok && !slices.Equal(before, common) {
+		common = slices.DeleteFunc(slices.Clone(before), func(id object.NodeID) bool { return !slices.Contains(next.primaries, id) })
+	}
+	if h.common == nil {
+		h.common = make(map[bool][]object.NodeID)
+	}
+	h.common[next.local] = common
+}
+
+// lacked returns the members that some map of the host has lacked.
+func (h *host) lacked(t *topology.Topology, local bool) (nodes []object.NodeID) {
+	common, fetched := h.common[local]
+	for _, m := range t.Members {
+		if fetched && !slices.Contains(common, m.Node) {
+			nodes = append(nodes, m.Node)
+		}
+	}
+	return nodes
 }
 
 // Ledger records the slot maps that one node has handed out. Its zero value is ready, and any goroutine may use it.
@@ -38,6 +70,27 @@ type Ledger struct {
 	mu       sync.Mutex
 	handouts []handout // the latest for each set of primaries, oldest first
 	hosts    map[string]*host
+	open     connections
+}
+
+// Track records that a connection has opened, or has fetched a map, while the node's map has this version.
+func (l *Ledger) Track(c *Connection, address string, version uint64) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if l.open == nil {
+		l.open = make(connections)
+	}
+	l.open.remove(*c)
+	*c = Connection{host: address, version: version, open: true}
+	l.open.add(*c)
+}
+
+// Release records that a connection has closed.
+func (l *Ledger) Release(c *Connection) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.open.remove(*c)
+	*c = Connection{}
 }
 
 // HandOut records that a client has fetched a map.
@@ -53,7 +106,7 @@ func (l *Ledger) HandOut(to Question, t *topology.Topology, nowMillis int64) {
 		l.handouts = slices.Delete(l.handouts, 0, 1)
 	}
 	l.handouts = append(l.handouts, next)
-	l.hostLocked(to.Host).latest = next
+	l.hostLocked(to.Host).receive(next)
 }
 
 // Visit records that a client has come to this node. That shows nothing about its map unless the node is a primary.
@@ -64,6 +117,16 @@ func (l *Ledger) Visit(address string, t *topology.Topology, nowMillis int64) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.hostLocked(address).visited = nowMillis
+}
+
+// List records that a client lists the keys of this node. now is on the clock of h.
+func (l *Ledger) List(address string, h *redirect.History, now time.Duration) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	client := l.hostLocked(address)
+	if client.listed.version != h.Map.Version {
+		client.listed = listing{h.Map.Version, now}
+	}
 }
 
 func (l *Ledger) hostLocked(address string) *host {
@@ -89,9 +152,10 @@ func (l *Ledger) Answer(question []byte, h *redirect.History, now time.Duration)
 	h = h.For(q.Local)
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	var r report
+	r := report{promoted: PromotedAfter(h, l.open.oldest(q.Host, h.Map.Version))}
 	if client := l.hosts[q.Host]; client != nil {
-		r.visited = client.visited
+		r.visited, r.lacked = client.visited, client.lacked(h.Map, q.Local)
+		r.listed = client.listed.version == h.Map.Version && now-client.listed.at >= grace // the verdict must outlast the first listing
 		if client.latest.local == q.Local {
 			r.fetched, r.primaries = client.latest.at, client.latest.primaries
 		}
@@ -108,6 +172,16 @@ func (l *Ledger) Answer(question []byte, h *redirect.History, now time.Duration)
 		}
 	}
 	return r.encode()
+}
+
+// PromotedAfter returns the primaries that got their first slot after a version of the map.
+func PromotedAfter(h *redirect.History, version uint64) (nodes []object.NodeID) {
+	for i, m := range h.Map.Members {
+		if len(m.Slots) > 0 && !h.PrimarySince(i, version) {
+			nodes = append(nodes, m.Node)
+		}
+	}
+	return nodes
 }
 
 // Primaries returns the nodes that have slots, in ascending order.

@@ -15,6 +15,7 @@ import (
 type trio struct {
 	t         *testing.T
 	now       time.Duration
+	caution   Caution
 	ledgers   [4]Ledger
 	recorders [4]redirect.Recorder
 	histories [4]*redirect.History
@@ -49,7 +50,7 @@ func (c *trio) want(host, want string) {
 	for _, id := range nodes {
 		answers[id] = c.ledgers[id].Answer(Question{Host: host}.Encode(), c.histories[id], c.now)
 	}
-	v := Judge(nodes, answers)
+	v := Judge(nodes, answers, c.caution)
 	if got := fmt.Sprint("missing ", v.Missing, " unseen ", v.Unseen, " stand-ins ", v.StandIns); got != want {
 		c.t.Errorf("%s: %s, want %s", host, got, want)
 	}
@@ -78,6 +79,49 @@ func TestVerdictsAfterReturn(t *testing.T) {
 			c.want(host, want)
 		}
 		c.now += grace
+	}
+}
+
+func TestClientsShareAnAddress(t *testing.T) {
+	c := &trio{t: t}
+	wantMissingFrom := func(host string, least Caution) {
+		t.Helper()
+		for c.caution = UntilFound; c.caution <= Forever; c.caution++ {
+			if c.caution < least {
+				c.want(host, "missing [] unseen [] stand-ins [1 2 3]")
+			} else {
+				c.want(host, "missing [3] unseen [] stand-ins [1 2]")
+			}
+		}
+	}
+	var closes, reloads, early Connection
+	track := func(conn *Connection, host string) { c.ledgers[2].Track(conn, host, c.histories[2].Map.Version) }
+	c.down()
+	c.fetch("early", 1)
+	track(&early, "early")
+	track(&closes, "shared")
+	c.down(3)
+	track(&reloads, "shared")
+	c.fetch("shared", 1)
+	c.down()
+	c.fetch("shared", 1)
+	c.now += time.Hour
+	wantMissingFrom("early", Forever+1)
+	for _, least := range []Caution{UntilListed, UntilClosed} {
+		c.ledgers[3].List("shared", c.histories[3], c.now)
+		wantMissingFrom("shared", least)
+		c.now += grace
+	}
+	c.ledgers[2].Release(&closes)
+	wantMissingFrom("shared", UntilClosed)
+	track(&reloads, "shared")
+	wantMissingFrom("shared", Forever)
+
+	for _, conn := range []*Connection{&closes, &reloads, &early} {
+		c.ledgers[2].Release(conn)
+	}
+	if open := c.ledgers[2].open; len(open) > 0 {
+		t.Errorf("closed connections are still counted: %v", open)
 	}
 }
 

@@ -16,13 +16,38 @@ type Verdict struct {
 	Unseen []object.NodeID
 }
 
+// Caution says how long a primary stays missing for an IP address after one of its clients has found that primary. Another client
+// there may still have the old map. A command takes the more caution, the less a wrong guess costs a client with the current map.
+type Caution uint8
+
+// The levels of caution, in ascending order.
+const (
+	UntilFound  Caution = iota // no longer
+	UntilListed                // as UntilClosed, but only until the address has listed the primary's keys
+	UntilClosed                // until the connections that are older than the promotion have closed, or have fetched a map
+	Forever                    // as long as a ledger knows of the old map
+)
+
+// doubts reports whether a primary stays missing.
+func (c Caution) doubts(node object.NodeID, reports map[object.NodeID]report) bool {
+	if c == UntilFound || c == UntilListed && reports[node].listed {
+		return false
+	}
+	var lacked, olderConnection bool
+	for _, r := range reports {
+		lacked = lacked || slices.Contains(r.lacked, node)
+		olderConnection = olderConnection || slices.Contains(r.promoted, node)
+	}
+	return lacked && (olderConnection || c == Forever)
+}
+
 // Judge returns the verdict from the answers of the primaries, which are in ascending order.
-func Judge(primaries []object.NodeID, answers map[object.NodeID][]byte) (v Verdict) {
+func Judge(primaries []object.NodeID, answers map[object.NodeID][]byte, c Caution) (v Verdict) {
 	var newest report
-	visited, omitted := map[object.NodeID]int64{}, map[object.NodeID]int64{}
+	reports, omitted := map[object.NodeID]report{}, map[object.NodeID]int64{}
 	for _, node := range primaries {
 		r := decodeReport(answers[node])
-		visited[node] = r.visited
+		reports[node] = r
 		if r.fetched > newest.fetched {
 			newest = r
 		}
@@ -31,10 +56,10 @@ func Judge(primaries []object.NodeID, answers map[object.NodeID][]byte) (v Verdi
 		}
 	}
 	for _, node := range primaries {
-		if visited[node] < newest.fetched && !slices.Contains(newest.primaries, node) {
+		if reports[node].visited < newest.fetched && !slices.Contains(newest.primaries, node) {
 			v.Unseen, omitted[node] = append(v.Unseen, node), math.MaxInt64
 		}
-		if omitted[node] != 0 {
+		if omitted[node] != 0 || c.doubts(node, reports) {
 			v.Missing = append(v.Missing, node)
 		} else {
 			v.StandIns = append(v.StandIns, node)

@@ -36,6 +36,9 @@ type report struct {
 	visited   int64           // when the host last came to the node
 	fetched   int64           // when the host last fetched a map there
 	primaries []object.NodeID // of that map
+	lacked    []object.NodeID // by any map that the host has fetched there
+	promoted  []object.NodeID // after the version of the host's oldest Connection
+	listed    bool            // the host has listed the node's keys under the present map, at least grace ago
 	omissions []omission
 }
 
@@ -47,9 +50,15 @@ type omission struct {
 
 func (r report) encode() []byte {
 	put := binary.BigEndian.AppendUint64
-	b := binary.AppendUvarint(put(put(nil, uint64(r.visited)), uint64(r.fetched)), uint64(len(r.primaries)))
-	for _, node := range r.primaries {
-		b = put(b, uint64(node))
+	b := put(put([]byte{0}, uint64(r.visited)), uint64(r.fetched))
+	if r.listed {
+		b[0] = 1
+	}
+	for _, nodes := range [][]object.NodeID{r.primaries, r.lacked, r.promoted} {
+		b = binary.AppendUvarint(b, uint64(len(nodes)))
+		for _, node := range nodes {
+			b = put(b, uint64(node))
+		}
 	}
 	for _, o := range r.omissions {
 		b = put(put(b, uint64(o.node)), uint64(o.at))
@@ -60,9 +69,11 @@ func (r report) encode() []byte {
 // decodeReport returns the zero report for a missing or malformed answer.
 func decodeReport(b []byte) report {
 	in := codec.NewReader(b, ask.ErrMalformed)
-	r := report{visited: int64(in.Uint64()), fetched: int64(in.Uint64())}
-	for range in.Count(8, math.MaxUint16) {
-		r.primaries = append(r.primaries, object.NodeID(in.Uint64()))
+	r := report{listed: in.Uint8() == 1, visited: int64(in.Uint64()), fetched: int64(in.Uint64())}
+	for _, nodes := range []*[]object.NodeID{&r.primaries, &r.lacked, &r.promoted} {
+		for range in.Count(8, math.MaxUint16) {
+			*nodes = append(*nodes, object.NodeID(in.Uint64()))
+		}
 	}
 	for in.Err() == nil && in.Len() > 0 {
 		r.omissions = append(r.omissions, omission{object.NodeID(in.Uint64()), int64(in.Uint64())})
