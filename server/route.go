@@ -24,6 +24,7 @@ func (s *session) turn() {
 type batch struct {
 	cmds     [][][]byte
 	table    *dispatchTable
+	slots    keySlots
 	mapsSent uint64
 	mixed    bool // OneSlot has found several slots
 }
@@ -36,7 +37,7 @@ func (b *batch) OneSlot() bool {
 	var slots []object.Slot
 	for i := 0; i < len(b.cmds) && !b.mixed; i++ {
 		if e := b.table.find(b.cmds[i][0]); e != nil && e.cmd.ArityOK(len(b.cmds[i])) {
-			slots = slices.Compact(appendSlots(slots, e.cmd, b.cmds[i]))
+			slots = b.slots.append(slots, e, b.cmds[i])
 			b.mixed = len(slots) > 1
 		}
 	}
@@ -48,7 +49,7 @@ func (b *batch) Attempt(slot object.Slot) redirect.Attempt {
 	a := redirect.Attempt{MapsSent: b.mapsSent}
 	for _, args := range b.cmds {
 		e := b.table.find(args[0])
-		if e == nil || !e.cmd.ArityOK(len(args)) || !slices.Contains(appendSlots(nil, e.cmd, args), slot) {
+		if e == nil || !e.cmd.ArityOK(len(args)) || !slices.Contains(b.slots.append(nil, e, args), slot) {
 			continue
 		}
 		for _, arg := range args {
@@ -59,13 +60,33 @@ func (b *batch) Attempt(slot object.Slot) redirect.Attempt {
 	return a
 }
 
-// appendSlots appends the slots that a command's keys have in database 0.
-func appendSlots(slots []object.Slot, c *resp.Command, args [][]byte) []object.Slot {
-	refs, _ := c.AppendKeyRefs(nil, args) // none if the arguments are wrong
+// keySlots finds the slots of commands that are not parsed yet or cannot be, by the key positions in the protocol's command table.
+type keySlots struct {
+	layout command.Layout
+	db     uint8
+}
+
+func (s *session) keySlots() keySlots { return keySlots{s.srv.opt.Layout, s.nextDB()} }
+
+// append appends the slots of a command's keys, except for a slot that equals the one before it.
+func (k keySlots) append(slots []object.Slot, e *entry, args [][]byte) []object.Slot {
+	refs, _ := e.cmd.AppendKeyRefs(nil, args) // none if the arguments are wrong
 	for _, r := range refs {
-		slots = append(slots, command.Slot(args[r.Pos]))
+		slot := k.layout.Slot(object.KeyRef{DB: k.db, Name: args[r.Pos]})
+		if len(slots) == 0 || slots[len(slots)-1] != slot {
+			slots = append(slots, slot)
+		}
 	}
 	return slots
+}
+
+// argsSlot returns the slot of a command's first key, whether it has a key, and whether all keys are in one slot.
+func (s *session) argsSlot(e *entry, args [][]byte) (slot object.Slot, keyed, one bool) {
+	slots := s.keySlots().append(nil, e, args)
+	if len(slots) == 0 {
+		return 0, false, true
+	}
+	return slots[0], true, len(slots) == 1
 }
 
 // history records the present slot map, and returns it with the times of its changes.
@@ -75,15 +96,11 @@ func (s *Server) history() *redirect.History {
 
 // history returns the slot map that the session's MOVED follows.
 func (s *session) history() *redirect.History {
-	h := s.srv.slotMaps.Observe(s.exec.Topology, time.Duration(s.exec.Since))
-	if h.Datacenter != nil && s.exec.RedirectMap() != s.exec.Topology {
-		return h.Datacenter
-	}
-	return h
+	return s.srv.slotMaps.Observe(s.exec.Topology, time.Duration(s.exec.Since)).For(s.exec.RedirectsLocally())
 }
 
 func (s *session) beginRouting(cmds [][][]byte) {
-	s.batch = batch{cmds: cmds, table: s.srv.table, mapsSent: s.srv.mapsSent.Load()}
+	s.batch = batch{cmds: cmds, table: s.srv.table, slots: s.keySlots(), mapsSent: s.srv.mapsSent.Load()}
 	if s.mode == clusterMode {
 		s.router.Begin(s.history(), time.Duration(s.exec.Since), s.conn.Partial())
 	}
@@ -105,10 +122,8 @@ func (s *session) redirect(slot object.Slot, mayNudge bool) resp.Error {
 	if s.exec.Silent {
 		return s.redirectIfNoReplica(slot)
 	}
-	h, c := s.history(), redirect.Command{Slot: slot, Now: time.Duration(s.exec.Since)}
-	if mayNudge && !s.choseReplica() && !s.tx.open && len(s.tx.watched) == 0 {
-		c.Batch = &s.batch
-	}
+	h, c := s.history(), redirect.Command{Slot: slot, Now: time.Duration(s.exec.Since), Batch: &s.batch}
+	c.MayNudge = mayNudge && !s.choseReplica() && !s.tx.open && len(s.tx.watched) == 0
 	verdict, target := s.router.Route(h, c)
 	if verdict == redirect.Nudge {
 		s.srv.totals.Nudges.Add(1)
@@ -123,9 +138,8 @@ func (s *session) redirectSeveral(cmds ...queued) resp.Error {
 	}
 	var slots []object.Slot
 	for _, q := range cmds {
-		slots = appendSlots(slots, q.e.cmd, q.args)
+		slots = s.keySlots().append(slots, q.e, q.args)
 	}
-	slots = slices.Compact(slots)
 	if len(slots) < 2 {
 		return ""
 	}
@@ -136,11 +150,11 @@ func (s *session) redirectSeveral(cmds ...queued) resp.Error {
 
 // redirectIfNoReplica is redirect without nudges and fences. A subscription outlives a fence, and a command without a reply is never resent.
 func (s *session) redirectIfNoReplica(slot object.Slot) resp.Error {
-	h := s.history()
-	if p := h.Map.Place(slot); s.mode == clusterMode && !p.Local && p.Primary != h.Map.SelfIndex {
-		return s.moved(h, slot, p.Primary)
+	if s.mode != clusterMode {
+		return ""
 	}
-	return ""
+	h := s.history()
+	return s.moved(h, slot, h.PrimaryIfNoReplica(slot))
 }
 
 // moved counts and returns a MOVED to a member; empty for the member -1.

@@ -102,7 +102,7 @@ func (s *Server) admit(p clientPort, c *conn.Conn) (conn.Handler, resp.Error) {
 		return nil, resp.ErrProtected
 	}
 	client := newSession(s, p.mode, c)
-	client.router.Assume(s.topology().Version)
+	client.router.Open(s.history())
 	client.role = p.role
 	if p.shown != nil {
 		client.shown = p.shown

@@ -106,19 +106,6 @@ func (s *session) nextDB() uint8 {
 	return s.db
 }
 
-// argsSlot returns the slot of a command's first key, whether it has a key, and whether all keys are in one slot. It finds the keys
-// by their positions in the protocol's command table, for commands that are not parsed yet or cannot be.
-func (s *session) argsSlot(e *entry, args [][]byte) (slot object.Slot, keyed, one bool) {
-	db := s.nextDB()
-	refs, _ := e.cmd.AppendKeyRefs(nil, args) // none if the arguments are wrong
-	keys := make([]object.KeyRef, len(refs))
-	for i, r := range refs {
-		keys[i] = object.KeyRef{DB: db, Name: args[r.Pos]}
-	}
-	slot, one = s.srv.opt.Layout.SlotOf(keys)
-	return slot, len(keys) > 0, one
-}
-
 func multiCommand(s *session, _ *resp.Command, _ [][]byte) resp.Value {
 	if s.tx.open {
 		return resp.ErrNestedMulti.Value()

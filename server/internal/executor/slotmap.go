@@ -14,13 +14,8 @@ func (x *Executor) SlotMap(t *topology.Topology) *topology.Topology {
 	return t
 }
 
-// RedirectMap returns the topology that MOVED follows. Unlike SlotMap, it also keeps AT with a local level in this datacenter.
-func (x *Executor) RedirectMap() *topology.Topology {
-	if dc := x.Topology.Datacenter(); dc != nil && (x.Levels.local || x.Levels.current.Local()) {
-		return dc
-	}
-	return x.Topology
-}
+// RedirectsLocally reports whether MOVED names only nodes of this datacenter. Unlike in StaysLocal, AT with a local level counts.
+func (x *Executor) RedirectsLocally() bool { return x.Levels.local || x.Levels.current.Local() }
 
 func (l *Levels) anyLocal() bool {
 	for i := range l.policy.Rules {

@@ -37,6 +37,7 @@ type History struct {
 	lastLoss change   // also after that primary has returned
 	started  change   // the first map
 	lacking  bool     // some member has no slots
+	roster   roster   // shared by the connections that open under this map
 }
 
 // next returns the history that ends with t. h is nil for the first map.
@@ -45,7 +46,7 @@ func (h *History) next(t *topology.Topology, now time.Duration) *History {
 		return nil
 	}
 	n := &History{Map: t, promoted: make([]change, len(t.Members)), moved: make([]change, t.Partitions())}
-	n.lacking = len(t.Primaries()) < len(t.Members)
+	n.lacking, n.roster = len(t.Primaries()) < len(t.Members), rosterOf(t)
 	present := change{t.Version, now}
 	if h == nil {
 		n.Datacenter, n.started = h.next(t.Datacenter(), now), present
@@ -79,6 +80,14 @@ func (h *History) For(local bool) *History {
 		return h.Datacenter
 	}
 	return h
+}
+
+// PrimaryIfNoReplica returns the index of a slot's primary if this node does not have the slot, and otherwise -1.
+func (h *History) PrimaryIfNoReplica(slot object.Slot) int32 {
+	if p := h.Map.Place(slot); !p.Local && p.Primary != h.Map.SelfIndex {
+		return p.Primary
+	}
+	return -1
 }
 
 // PromotedWithin reports whether a primary got its first slot less than d ago.

@@ -24,7 +24,7 @@ func (l *loopBreaker) allows(c Command, member string) bool {
 	if c.Now < l.avoided[member] {
 		return false
 	}
-	if c.Batch == nil || c.Batch.Len() > 1 {
+	if c.Batch.Len() != 1 {
 		l.reset()
 		return true
 	}

@@ -26,6 +26,9 @@ const (
 type nudger struct {
 	// tolerant: the library dials any address, resends any part of a pipeline, and has one pipeline at a time on a connection.
 	tolerant bool
+	// scatters: a MOVED in a pipeline corrects only one slot of the library's map. While a slot names an unreachable node, the library
+	// sends each command on it to a random node, which reorders them.
+	scatters bool
 	known    uint64 // the version of the map that the client is assumed to have
 	unaware  change // the first command after the latest loss
 	stray    change // the first command for another primary's slot, or the last nudge of such a command
@@ -33,7 +36,7 @@ type nudger struct {
 }
 
 // asPrimary reports whether to nudge a command on one of this node's own slots to the replica target.
-func (n *nudger) asPrimary(h *History, c Command, target int32) bool {
+func (n *nudger) asPrimary(h *History, c Command, target int32, r roster) bool {
 	lost := h.latestMissing()
 	if lost.version <= n.known || !lost.within(lossWindow, c.Now) {
 		return false
@@ -46,7 +49,7 @@ func (n *nudger) asPrimary(h *History, c Command, target int32) bool {
 	if n.unaware.version != lost.version {
 		n.unaware = change{lost.version, c.Now}
 	}
-	if target < 0 || len(h.Map.Members[target].Slots) == 0 {
+	if target < 0 || len(h.Map.Members[target].Slots) == 0 || !r.allows(h, target) {
 		return false
 	}
 	harmless := n.tolerant || !n.busy.has(c.Slot) && n.knows(moved, c.Now) && n.knows(h.promoted[target], c.Now) && c.suits(n.unaware)
@@ -61,11 +64,17 @@ func (n *nudger) asReplica(h *History, c Command, primary int32) bool {
 	if h.expectsNudged(c.Slot, c.Now) {
 		return false
 	}
+	if lost := h.latestMissing(); n.scatters && lost.version != 0 && h.movedAt(c.Slot).version == lost.version {
+		return true
+	}
 	if n.stray.version != h.Map.Version {
 		n.stray = change{h.Map.Version, c.Now}
 	}
 	if n.stray.within(strayEvery, c.Now) {
 		return false
+	}
+	if n.scatters {
+		return true
 	}
 	harmless := n.tolerant || !h.promoted[primary].within(discovery, c.Now) && c.suits(n.stray)
 	if harmless {

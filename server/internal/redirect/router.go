@@ -19,7 +19,7 @@ const (
 	Follow            // an earlier command on the slot was redirected
 )
 
-// Batch is the commands that arrived together. The router calls it only while a MOVED is due.
+// Batch is the commands that arrived together. The router calls OneSlot and Attempt only while a MOVED is due.
 type Batch interface {
 	// Len returns the number of commands.
 	Len() int
@@ -37,10 +37,10 @@ type Attempt struct {
 
 // Command is a command on one slot.
 type Command struct {
-	Slot object.Slot
-	Now  time.Duration
-	// Batch is nil if the command must not be nudged.
-	Batch Batch
+	Slot     object.Slot
+	Now      time.Duration
+	Batch    Batch
+	MayNudge bool
 }
 
 // Router redirects the commands of one connection. Its zero value is ready.
@@ -50,13 +50,23 @@ type Router struct {
 	partial bool          // the last batch was only a part of what the client has sent
 	nudger  nudger
 	loops   loopBreaker
+	roster  roster
 }
 
-// Assume records that the client has this version of the map, because it has just connected or asked for the map.
-func (r *Router) Assume(version uint64) { r.nudger.known, r.nudger.stray = version, change{} }
+// Open records the map under which the connection was opened.
+func (r *Router) Open(h *History) { r.nudger.known, r.roster = h.Map.Version, h.roster }
+
+// Assume records that the client has asked for the map on this connection, and got this version.
+func (r *Router) Assume(version uint64) {
+	r.nudger.known, r.nudger.stray, r.roster = version, change{}, nil
+}
 
 // SetLibrary records the name from CLIENT SETINFO LIB-NAME.
-func (r *Router) SetLibrary(name string) { r.nudger.tolerant = strings.HasPrefix(name, "go-redis") }
+func (r *Router) SetLibrary(name string) {
+	r.nudger.tolerant = strings.HasPrefix(name, "go-redis")
+	r.nudger.scatters = strings.HasPrefix(name, "Glide")
+	r.roster = nil
+}
 
 // Begin starts a batch that was read at now. partial says that more input follows it.
 func (r *Router) Begin(h *History, now time.Duration, partial bool) {
@@ -83,9 +93,12 @@ func (r *Router) End(now time.Duration) {
 
 // Route returns the verdict on a command, and the index of the member that its MOVED names.
 func (r *Router) Route(h *History, c Command) (Verdict, int32) {
+	if r.roster != nil && c.Batch.Len() > 1 {
+		r.roster = nil
+	}
 	verdict, target := r.decide(h, c)
 	r.nudger.busy.add(c.Slot)
-	redirected := verdict != Serve && r.loops.allows(c, h.Map.Members[target].ID)
+	redirected := verdict != Serve && r.roster.allows(h, target) && r.loops.allows(c, h.Map.Members[target].ID)
 	if !redirected {
 		r.loops.reset()
 		return Serve, -1
@@ -95,18 +108,18 @@ func (r *Router) Route(h *History, c Command) (Verdict, int32) {
 
 // decide applies the rules for a client that can reach all nodes.
 func (r *Router) decide(h *History, c Command) (Verdict, int32) {
-	p := h.Map.Place(c.Slot)
-	own := p.Primary == h.Map.SelfIndex
-	if !p.Local && !own {
-		return NoReplica, r.raise(h, c, p.Primary)
+	if primary := h.PrimaryIfNoReplica(c.Slot); primary >= 0 {
+		return NoReplica, r.raise(h, c, primary)
 	}
 	r.liftIfBounced(c)
 	if target := r.follow(h, c); target >= 0 {
 		return Follow, target
 	}
+	p := h.Map.Place(c.Slot)
+	own := p.Primary == h.Map.SelfIndex
 	switch {
-	case c.Batch == nil || !p.Local:
-	case own && r.nudger.asPrimary(h, c, p.Other):
+	case !c.MayNudge || !p.Local:
+	case own && r.nudger.asPrimary(h, c, p.Other, r.roster):
 		r.raise(h, c, p.Other)
 		r.fenceOf(c.Slot).attempt = c.Batch.Attempt(c.Slot)
 		return Nudge, p.Other
@@ -124,7 +137,7 @@ func (r *Router) RouteSeveral(h *History, slots []object.Slot, now time.Duration
 			continue
 		}
 		target := r.follow(h, Command{Slot: slot, Now: now})
-		if target < 0 {
+		if target < 0 || !r.roster.allows(h, target) {
 			continue
 		}
 		for _, other := range slots {
@@ -140,7 +153,7 @@ func (r *Router) RouteSeveral(h *History, slots []object.Slot, now time.Duration
 // liftIfBounced ends the fence of a primary's nudge when the client brings the nudged command back.
 func (r *Router) liftIfBounced(c Command) {
 	f := r.fenceOf(c.Slot)
-	if f == nil || f.kind != toReplica || f.used || c.Batch == nil {
+	if f == nil || f.kind != toReplica || f.used || !c.MayNudge {
 		return
 	}
 	bounced := f.bounced(c.Batch.Attempt(c.Slot))

@@ -23,6 +23,7 @@ type world struct {
 	dead    []int
 	mixed   bool
 	partial bool
+	watches bool
 	attempt Attempt
 	length  int // of each batch
 }
@@ -73,7 +74,7 @@ func (w *world) send(pause time.Duration, node int32, slot object.Slot) (Verdict
 	r := &w.conns[node]
 	r.Begin(w.nodes[node], w.now, w.partial)
 	defer r.End(w.now)
-	return r.Route(w.nodes[node], Command{Slot: slot, Now: w.now, Batch: w})
+	return r.Route(w.nodes[node], Command{Slot: slot, Now: w.now, Batch: w, MayNudge: !w.watches})
 }
 
 // want sends a command to node 0, and checks its verdict and target.
@@ -110,13 +111,40 @@ func TestRules(t *testing.T) {
 			w.want(ms, own, Follow, 2)
 		},
 		"a client that cannot reach the target is served": func(w *world) {
-			w.length = 1
+			w.length, w.watches = 1, true
 			for range loopTime / ms {
 				w.want(ms, foreign, NoReplica, 1)
 			}
 			w.want(ms, foreign, Serve, -1)
 			w.want(ms, foreign+1, Serve, -1)
 			w.want(avoidFor, foreign, NoReplica, 1)
+		},
+		"GLIDE is nudged at once for each slot of a lost primary": func(w *world) {
+			w.conns[0].SetLibrary("GlideJS")
+			w.down(2)
+			w.want(0, slotOf(2, 0), Nudge, 3)
+			w.want(0, slotOf(2, 1), Nudge, 3)
+			w.want(0, stray, Serve, -1)
+		},
+		"GLIDE is nudged for each slot of a returned primary": func(w *world) {
+			w.conns[0].SetLibrary("GlideJS")
+			w.down(3)
+			w.down()
+			w.want(0, stray, Serve, -1)
+			w.want(strayEvery, stray, Nudge, 3)
+			w.want(0, stray+1, Nudge, 3)
+		},
+		"a client like phpredis is sent to no new primary": func(w *world) {
+			w.length = 1
+			w.down(1)
+			w.conns[0].Open(w.nodes[0])
+			w.want(0, foreign, NoReplica, 2)
+			w.down(3)
+			w.want(discovery, foreign, Serve, -1)
+			w.want(0, own, Serve, -1)
+			w.length = 2
+			w.want(0, foreign, NoReplica, 1)
+			w.want(0, ownToo, Nudge, 1)
 		},
 		"different commands are no loop": func(w *world) {
 			w.length = 1
