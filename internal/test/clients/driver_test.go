@@ -27,6 +27,8 @@ type library struct {
 	serial  bool // it runs one pipeline at a time
 	// keepsAway lists the keys with which the library does not move back to a returned node within a minute.
 	keepsAway []keyChoice
+	// excused lists the phases in which the library may lose and reorder pipelines, because it was just seen to do so on Redis Cluster.
+	excused []string
 }
 
 // connector connects a client, which is closed with the test.

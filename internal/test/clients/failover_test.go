@@ -35,18 +35,7 @@ type system interface {
 // TestFailover runs all cluster clients through a kill, a return, a clean restart, a join and a leave.
 // Redis Cluster is the control, whose results are only printed.
 func TestFailover(t *testing.T) {
-	node := newModules(t.TempDir())
-	libraries := []library{
-		{name: "go-redis", connect: goRedisDriver},
-		{name: "rueidis", connect: rueidisDriver},
-		{name: "ioredis", connect: nodeDriver(t, node, "ioredis")},
-		{name: "node-redis", connect: nodeDriver(t, node, "redis")},
-		{name: "GLIDE", connect: nodeDriver(t, modulesOf("testdata/glide", t.TempDir()), "@valkey/valkey-glide")},
-		// In pipelines, redis-py corrects only the slot of a MOVED.
-		{name: "redis-py", connect: scriptDriver(testenv.Server(t, "REDIS_PYTHON"), "driver.py"), serial: true, keepsAway: []keyChoice{freshKeys}},
-		// phpredis never dials a node again that it has found dead.
-		{name: "phpredis", connect: phpDriver(t), serial: true, keepsAway: []keyChoice{freshKeys, hotKeys}},
-	}
+	libraries := clusterLibraries(t)
 	rondo := map[int]*traffic{}
 	for _, size := range ringSizes() {
 		t.Run(fmt.Sprint("rondo", size), func(t *testing.T) {
@@ -58,8 +47,9 @@ func TestFailover(t *testing.T) {
 				tr.requireRecovery(tr.clients)
 			})
 			tr.requireIntact()
-			limitErrors(t, tr.clients, 0, steady, down, returned, joined)
-			limitErrors(t, tr.clients, 1, restarted, left) // a connection can end under a pipeline
+			limitErrors(t, tr.clients, errorLimit{}, steady, down, returned, joined)
+			// A connection ends under one pipeline, and the next pipeline finds the port closed.
+			limitErrors(t, tr.clients, errorLimit{perWorker: 2}, restarted, left)
 			rondo[size] = tr
 		})
 	}
@@ -67,7 +57,7 @@ func TestFailover(t *testing.T) {
 		return
 	}
 	t.Run("redis", func(t *testing.T) {
-		control := failover(t, startRedisSystem(t), libraries, func(tr *traffic, _ string) {
+		control := failover(t, startRedisSystem(t, 1), libraries, func(tr *traffic, _ string) {
 			if err := awaitRecovery(tr.clients); err != nil {
 				t.Log(err)
 			}
@@ -76,6 +66,32 @@ func TestFailover(t *testing.T) {
 			t.Log("for docs/clients.md:\n" + comparisonTable(libraries, same, control))
 		}
 	})
+}
+
+// clusterLibraries returns the libraries of TestFailover. It allows for a fault of a library only after showing it on Redis Cluster.
+func clusterLibraries(t *testing.T) []library {
+	node, glide := newModules(t.TempDir()), modulesOf("testdata/glide", t.TempDir())
+	nonAtomic := library{name: "non-atomic GLIDE", connect: nodeDriver(t, glide, "@valkey/valkey-glide")}
+	if scattersOnRedis(t, nonAtomic) {
+		nonAtomic.excused = []string{killed, down, returned, restarted, left} // a node is stopped for some of the time
+	}
+	// phpredis never dials a node again that it has found dead.
+	php := library{name: "phpredis", connect: phpDriver(t), serial: true, keepsAway: []keyChoice{freshKeys, hotKeys}}
+	if givesUpOnRedis(t, php) {
+		php.connect = phpDriver(t, "RENEW=1") // a new client when no node is left
+	}
+	return []library{
+		{name: "go-redis", connect: goRedisDriver},
+		{name: "rueidis", connect: rueidisDriver},
+		{name: "ioredis", connect: nodeDriver(t, node, "ioredis")},
+		{name: "node-redis", connect: nodeDriver(t, node, "redis")},
+		// No transaction is nudged, so GLIDE waits for its own check of the map.
+		{name: "atomic GLIDE", connect: nodeDriver(t, glide, "@valkey/valkey-glide", "BATCH=atomic"), keepsAway: []keyChoice{freshKeys, hotKeys}},
+		nonAtomic,
+		// In pipelines, redis-py corrects only the slot of a MOVED.
+		{name: "redis-py", connect: scriptDriver(testenv.Server(t, "REDIS_PYTHON"), "driver.py"), serial: true, keepsAway: []keyChoice{freshKeys}},
+		php,
+	}
 }
 
 // failover runs the events under load, and calls settle at the end of each phase.

@@ -48,8 +48,8 @@ func TestRingPlainClients(t *testing.T) {
 			tr.requireRecovery(tr.clients)
 			tr.finish(s.primaries())
 			tr.requireIntact()
-			limitErrors(t, tr.clients, 0, steady)
-			limitErrors(t, spared, 1, killed, returned)
+			limitErrors(t, tr.clients, errorLimit{}, steady)
+			limitErrors(t, spared, errorLimit{percent: 1}, killed, returned)
 		})
 	}
 }

@@ -35,20 +35,21 @@ type driverAnswer struct {
 	Error   string
 }
 
-// nodeDriver drives the library with this name in npm.
-func nodeDriver(t *testing.T, m modules, name string) connector {
+// nodeDriver drives the library with this name in npm. env has variables for driver.js.
+func nodeDriver(t *testing.T, m modules, name string, env ...string) connector {
 	node := harness.Tool(t, "node")
 	harness.Tool(t, "npm")
 	dir, err := m()
 	harness.Must(t, err)
-	return scriptDriver("env", "NODE_PATH="+filepath.Join(dir, "node_modules"), node, "driver.js", name)
+	return scriptDriver("env", append(env, "NODE_PATH="+filepath.Join(dir, "node_modules"), node, "driver.js", name)...)
 }
 
-func phpDriver(t *testing.T) connector {
+// phpDriver drives phpredis. env has variables for driver.php.
+func phpDriver(t *testing.T, env ...string) connector {
 	if err := exec.Command("php", "--ri", "redis").Run(); err != nil {
 		harness.Missing(t, "phpredis (Debian: php-cli and php-redis)")
 	}
-	return scriptDriver("php", "driver.php")
+	return scriptDriver("env", append(env, "php", "driver.php")...)
 }
 
 func scriptDriver(program string, args ...string) connector {

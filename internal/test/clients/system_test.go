@@ -7,6 +7,7 @@ import (
 	"os/exec"
 	"path/filepath"
 	"slices"
+	"strconv"
 	"strings"
 	"testing"
 	"time"
@@ -45,22 +46,29 @@ const (
 	redisDrain = 3 * time.Second
 )
 
-// redisSystem is a Redis Cluster whose first primaries have one replica each. It implements system.
+// redisSystem is a Redis Cluster. It implements system.
 type redisSystem struct {
-	t       *testing.T
-	program string
-	nodes   []*harness.Redis // the first primaries, their replicas in any order, and the joiner
+	t        *testing.T
+	program  string
+	replicas int              // of each primary
+	nodes    []*harness.Redis // the first primaries, their replicas in any order, and the joiner
 }
 
-func startRedisSystem(t *testing.T) *redisSystem {
-	s := &redisSystem{t: t, program: testenv.Server(t, "REDIS_8")}
+func startRedisSystem(t *testing.T, replicas int) *redisSystem {
+	s := &redisSystem{t: t, program: testenv.Server(t, "REDIS_8"), replicas: replicas}
 	var addrs []string
-	for range 2 * redisPrimaries {
+	for range (1 + s.replicas) * redisPrimaries {
 		addrs = append(addrs, s.startNode().Addr)
 	}
-	s.manage("create", append(addrs, "--cluster-replicas", "1")...)
+	s.manage("create", append(addrs, "--cluster-replicas", strconv.Itoa(s.replicas))...)
 	s.awaitHealth()
 	return s
+}
+
+func (s *redisSystem) stop() {
+	for _, n := range s.nodes {
+		n.Stop()
+	}
 }
 
 func (s *redisSystem) primaries() (addrs []string) {
@@ -100,7 +108,7 @@ func (s *redisSystem) join() {
 
 func (s *redisSystem) leave() {
 	leaver := s.nodes[2]
-	id := strings.Fields(s.ask(leaver, "CLUSTER", "MYID"))[1]
+	id := s.id(leaver)
 	s.awaitHealth()
 	s.manage("rebalance", s.nodes[0].Addr, "--cluster-weight", id+"=0")
 	lasting(redisDrain)
@@ -127,10 +135,14 @@ func (s *redisSystem) awaitHealth() {
 		harness.Until(s.t, harness.Patience, n.Addr+" is healthy", func() bool {
 			nodes := s.ask(n, "CLUSTER", "NODES")
 			return strings.Contains(s.ask(n, "CLUSTER", "INFO"), "cluster_state:ok") && !s.has(n, "master_link_status:down") &&
-				strings.Count(nodes, " connected") == len(s.nodes) && strings.Count(nodes, "slave") == redisPrimaries &&
+				strings.Count(nodes, " connected") == len(s.nodes) && strings.Count(nodes, "slave") == s.replicas*redisPrimaries &&
 				strings.Count(s.ask(n, "CLUSTER", "SHARDS"), "online") == len(s.nodes)
 		})
 	}
+}
+
+func (s *redisSystem) id(n *harness.Redis) string {
+	return strings.Fields(s.ask(n, "CLUSTER", "MYID"))[1]
 }
 
 // has reports whether a node's INFO replication has a line.

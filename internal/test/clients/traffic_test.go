@@ -151,17 +151,21 @@ func (tr *traffic) finish(primaries []string) {
 // requireIntact fails the test if an acknowledged pipeline was lost or reordered.
 func (tr *traffic) requireIntact() {
 	for _, c := range tr.clients {
-		if r := c.ledger.Of(tr.phases...); len(r.Lost)+len(r.Reordered) > 0 {
+		phases := slices.DeleteFunc(slices.Clone(tr.phases), func(p string) bool { return slices.Contains(c.library.excused, p) })
+		if r := c.ledger.Of(phases...); len(r.Lost)+len(r.Reordered) > 0 {
 			tr.t.Errorf("%s: %d pipelines were lost, and %d reordered", c, len(r.Lost), len(r.Reordered))
 		}
 	}
 }
 
-// limitErrors fails the test if more than this percentage of a client's pipelines failed in a phase. Timeouts do not count.
-func limitErrors(t *testing.T, clients []*loadClient, percent int, phases ...string) {
+// errorLimit is how many of a client's pipelines may fail in a phase: a share of them, plus a number for each worker.
+type errorLimit struct{ percent, perWorker int }
+
+// limitErrors fails the test if a client exceeds the limit in one of the phases. Timeouts do not count.
+func limitErrors(t *testing.T, clients []*loadClient, limit errorLimit, phases ...string) {
 	for _, c := range clients {
 		for _, phase := range phases {
-			if r := c.ledger.Of(phase); 100*r.Refused() > percent*r.Calls {
+			if r := c.ledger.Of(phase); r.Refused() > limit.percent*r.Calls/100+limit.perWorker*len(c.workers) {
 				t.Errorf("%s, %s: of %d pipelines, %s", c, phase, r.Calls, r.ErrorText())
 			}
 		}

@@ -39,7 +39,7 @@ const libraries = {
     Logger.init('off'); // it logs to the standard output
     const client = await GlideClusterClient.createClient({ addresses: seeds });
     return (commands) => {
-      const batch = new ClusterBatch(false);
+      const batch = new ClusterBatch(process.env.BATCH === 'atomic');
       for (const command of commands) batch.customCommand(command);
       return client.exec(batch, true);
     };

@@ -8,7 +8,8 @@ function say(array $message): void
 }
 
 ini_set('display_errors', 'stderr');
-$client = new RedisCluster(null, array_slice($argv, 2));
+$connect = fn () => new RedisCluster(null, array_slice($argv, 2));
+$client = $connect();
 say(['version' => phpversion('redis')]);
 while ($line = fgets(STDIN)) {
     $request = json_decode($line);
@@ -21,5 +22,8 @@ while ($line = fgets(STDIN)) {
         say(['id' => $request->id, 'replies' => $replies]);
     } catch (Exception $e) {
         say(['id' => $request->id, 'error' => get_class($e) . ': ' . $e->getMessage()]);
+        if (getenv('RENEW') && str_contains($e->getMessage(), "Can't communicate with any node")) {
+            $client = $connect();
+        }
     }
 }
