@@ -73,8 +73,8 @@ func (n *nudger) asReplica(h *History, c Command, primary int32) bool {
 	if n.stray.within(strayEvery, c.Now) {
 		return false
 	}
-	if n.scatters {
-		return true
+	if n.scatters { // it fails a command whose target it has not reconnected to
+		return !h.promoted[primary].within(discovery, c.Now)
 	}
 	harmless := n.tolerant || !h.promoted[primary].within(discovery, c.Now) && c.suits(n.stray)
 	if harmless {

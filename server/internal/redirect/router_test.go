@@ -131,7 +131,8 @@ func TestRules(t *testing.T) {
 			w.down(3)
 			w.down()
 			w.want(0, stray, Serve, -1)
-			w.want(strayEvery, stray, Nudge, 3)
+			w.want(strayEvery, stray, Serve, -1)
+			w.want(discovery, stray, Nudge, 3)
 			w.want(0, stray+1, Nudge, 3)
 		},
 		"a client like phpredis is sent to no new primary": func(w *world) {
