@@ -6,6 +6,7 @@ import (
 	"math/bits"
 	"slices"
 	"sync"
+	"sync/atomic"
 
 	"github.com/cockroachdb/pebble/v2"
 
@@ -46,6 +47,7 @@ type writeBuffer struct {
 	stall   stall // changed under mu: writes have waited since the last flush
 
 	written slotSet      // under mu: since the last flush for an ingested table
+	fixing  atomic.Int32 // copies of the store whose logs have not been cut yet
 	copying sync.RWMutex // shared by the copies of the store that are under way
 
 	full     chan struct{} // capacity 1: a stripe may have to go into tables

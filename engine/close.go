@@ -40,8 +40,7 @@ func (s *Store) CloseAt(last object.HLC) error {
 	}
 	s.end()
 	s.tiering.interrupt()
-	// Unless Pebble gets all rows, the next start finds them in the log.
-	sorted := s.drainSlowly(0, lastChain, allRows) == nil && s.fs.CanCreate() == nil && s.registers.move() == nil
+	flushed := s.flushAll()
 	err := s.Sync()
 	if !s.closed.CompareAndSwap(false, true) {
 		return ErrClosed
@@ -71,7 +70,7 @@ func (s *Store) CloseAt(last object.HLC) error {
 	}
 	if err == nil {
 		err = s.id.update(func(id *identity) {
-			if sorted {
+			if flushed {
 				id.First = 0
 			}
 			if isEmpty(&s.unsaved) {
@@ -83,4 +82,16 @@ func (s *Store) CloseAt(last object.HLC) error {
 		})
 	}
 	return errors.Join(err, s.tiering.close(), s.id.close(), s.fs.Close(), s.lock.Close())
+}
+
+// flushAll tries once to bring all buffered rows into tables, and reports whether it has. Otherwise the next start finds them in the log.
+func (s *Store) flushAll() bool {
+	select {
+	case <-s.failedJob:
+	default:
+	}
+	if s.refuse() != nil || s.canFlush() != nil || s.registers.move() != nil {
+		return false
+	}
+	return s.buffer.used() == 0 || s.drainSlowly(0, lastChain, allRows) == nil && s.flushMemTable(s.failedJob) == nil
 }

@@ -32,8 +32,12 @@ func (s *Store) CopyNotifying(dir string, fixed func() error) (object.HLC, error
 		return 0, err
 	}
 	s.bundled.unpacking.Lock()
-	letUnpack := sync.OnceFunc(s.bundled.unpacking.Unlock)
-	defer letUnpack()
+	s.buffer.fixing.Add(1)
+	resume := sync.OnceFunc(func() {
+		s.buffer.fixing.Add(-1)
+		s.bundled.unpacking.Unlock()
+	})
+	defer resume()
 	defer s.fs.Kept().Pin()()
 	s.buffer.copying.RLock()
 	defer s.buffer.copying.RUnlock()
@@ -52,7 +56,7 @@ func (s *Store) CopyNotifying(dir string, fixed func() error) (object.HLC, error
 	select {
 	case err = <-done:
 	case <-reached:
-		letUnpack()
+		resume()
 		refusal := fixed()
 		verdict <- refusal
 		err = <-done

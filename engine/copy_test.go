@@ -174,7 +174,7 @@ func TestSlowCopyDoesNotStopWrites(t *testing.T) {
 	buffered := rowKey("a") // in a stripe that the later writes do not fill
 	mustApply(t, s, object.Write{Key: buffered, Row: enginetest.Row("in a log")})
 	for kept := int64(0); kept == 0; kept, _ = s.fs.Kept().Count() { // until Pebble has given that log up
-		if err := s.flushMemTable(); err != nil {
+		if err := s.flushMemTable(nil); err != nil {
 			t.Fatal(err)
 		}
 	}

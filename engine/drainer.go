@@ -10,6 +10,7 @@ import (
 
 	"github.com/cockroachdb/pebble/v2"
 
+	"github.com/rondokv/rondo/engine/internal/logfilter"
 	"github.com/rondokv/rondo/engine/object"
 	"github.com/rondokv/rondo/engine/rowbuffer"
 )
@@ -99,6 +100,7 @@ func (d *drainer) slot() {
 	for _, o := range d.order {
 		if d.b == nil {
 			d.b = d.s.db.NewBatchWithSize(d.size)
+			d.err = errors.Join(d.err, logfilter.Mark(d.b)) // the log has these rows as entries
 		}
 		r := &d.rows[o.row]
 		if r.row == nil {
@@ -177,8 +179,8 @@ func (d *drainer) apply() {
 	if d.err == nil {
 		d.err = d.s.fs.CanCreate() // the batch may need a new log, which Pebble would wait for with all writes locked
 	}
-	if d.err == nil && !b.Empty() {
-		d.err = d.s.applyAfterPending(b)
+	if d.err == nil {
+		d.err = d.s.applyBatch(b)
 	}
 	d.err = errors.Join(d.err, d.s.buffer.recycleBatch(b))
 	if many {

@@ -74,6 +74,7 @@ func (s *Store) Metrics() Metrics {
 	}
 	m.DiskBytes += max(int64(p.WAL.Size)-int64(p.WAL.PhysicalSize), 0) // Pebble counts the open log with the size that it had when it was opened
 	files, bytes := s.fs.Kept().Count()
+	bytes -= min(s.filter.Dropped(), m.WALBytes)
 	m.WALFiles, m.WALBytes, m.DiskBytes = m.WALFiles+files, m.WALBytes+bytes, max(m.DiskBytes+bytes-s.tiering.savedBytes(), 0)
 	total := p.Total()
 	m.Tables, m.TableBytes, m.WriteAmp = total.TablesCount, total.TablesSize, total.WriteAmp()

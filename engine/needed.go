@@ -41,6 +41,9 @@ func neededSidesKey() []byte { return []byte{object.SpaceState, stateSides} }
 // it read more and check less. It is written once a second, not with each flush, since each table with this row adds a sublevel to level 0.
 func (s *Store) saveNeeded(o *pebble.WriteOptions) error {
 	needed := s.buffer.neededLogs(s.fs.CurrentLog)
+	if s.buffer.fixing.Load() > 0 { // a copy could get the note without the tables of the last flush
+		return nil
+	}
 	b := s.db.NewBatch()
 	err := errors.Join(
 		b.Set(neededKey(), encodeLogs(slices.Concat(needed[:dataStripes], s.fs.Kept().Numbers())), nil),

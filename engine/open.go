@@ -13,6 +13,7 @@ import (
 	"github.com/cockroachdb/pebble/v2"
 	"github.com/cockroachdb/pebble/v2/vfs"
 
+	"github.com/rondokv/rondo/engine/internal/logfilter"
 	"github.com/rondokv/rondo/engine/logfs"
 	"github.com/rondokv/rondo/engine/object"
 	"github.com/rondokv/rondo/engine/pace"
@@ -64,6 +65,7 @@ func Open(dir string, o Options) (*Store, error) {
 		stop:       ctx.Done(),
 		cancel:     cancel,
 		emptied:    make(chan struct{}, 1),
+		failedJob:  make(chan struct{}, 1),
 		retired:    make(chan struct{}, 1),
 		points:     pointReads{changed: make(chan struct{}, 1), removed: make(chan struct{}, 1)},
 		markWanted: make(chan struct{}, 1),
@@ -124,6 +126,7 @@ func (s *Store) open() error {
 		Latch: s.latch, DiskFull: s.disk.noRoom, MayCompact: s.disk.admitCompaction, Closing: s.ending, Stopped: s.stop,
 		TableWorker: func(c vfs.DiskWriteCategory) pace.Worker { return s.pacer.Worker(tableWeight(c)) },
 	})
+	s.filter = logfilter.New(s.fs)
 	if err := s.openRows(); err != nil {
 		return err
 	}

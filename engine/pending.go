@@ -79,11 +79,7 @@ func (w *writeBuffer) recycleBatch(b *pebble.Batch) error {
 }
 
 // logPending hands the pending entries to Pebble's log, and does not wait until they are written.
-func (s *Store) logPending() error { return s.applyAfterPending(nil) }
-
-// applyAfterPending gives Pebble a batch of rows from the buffer, nil for none, in one record with the entries that are pending: what was written in
-// one step is in the log as a whole before Pebble has a part of it.
-func (s *Store) applyAfterPending(rows *pebble.Batch) error {
+func (s *Store) logPending() error {
 	if err := s.latch.Err(); err != nil { // Pebble may stand with its locks held
 		return err
 	}
@@ -91,20 +87,10 @@ func (s *Store) applyAfterPending(rows *pebble.Batch) error {
 	w.pending.order.Lock()
 	defer w.pending.order.Unlock()
 	b := w.takePending()
-	switch {
-	case rows == nil && b == nil:
+	if b == nil {
 		return nil
-	case b == nil:
-		return s.db.Apply(rows, pebble.NoSync)
 	}
-	var err error
-	if rows != nil {
-		err = b.Apply(rows, nil)
-	}
-	if err == nil {
-		err = s.db.Apply(b, pebble.NoSync)
-	}
-	if err != nil {
+	if err := s.db.Apply(b, pebble.NoSync); err != nil {
 		return s.latch.Fail("log", err)
 	}
 	return w.recycleBatch(b)

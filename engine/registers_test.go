@@ -66,7 +66,7 @@ func TestRegistersAgainstTwin(t *testing.T) {
 		case 6:
 			noError(t, s.retire(stripeSet(1+r.IntN(2))))
 		case 7:
-			noError(t, s.flushMemTable())
+			noError(t, s.flushMemTable(nil))
 		case 8:
 			noError(t, s.Close())
 			s = mustOpen(t, "/data", small(Options{Durability: No, FS: fs}))
@@ -85,7 +85,7 @@ func TestRegistersKeepTheirLog(t *testing.T) {
 	s := mustOpen(t, "/data", small(Options{FS: vfs.NewMem()}))
 	log := s.fs.CurrentLog()
 	vote(t, s, object.Write{Key: registerKey(0), Row: testRow(20, 1)})
-	noError(t, s.flushMemTable())
+	noError(t, s.flushMemTable(nil))
 	if first := s.firstNeeded(); first != log {
 		t.Errorf("the first needed log is %d, want %d", first, log)
 	}
@@ -125,7 +125,7 @@ func TestCopyHasBufferedRegisters(t *testing.T) {
 	o := small(Options{FS: vfs.NewMem()})
 	s, row := mustOpen(t, "/data", o), testRow(20, 1)
 	vote(t, s, object.Write{Key: registerKey(0), Row: row})
-	noError(t, s.flushMemTable())
+	noError(t, s.flushMemTable(nil))
 	_, err := s.Copy(RowsPath("/copy"))
 	noError(t, err)
 	noError(t, s.Close())

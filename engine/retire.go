@@ -2,6 +2,7 @@ package engine
 
 import (
 	"cmp"
+	"errors"
 	"fmt"
 	"slices"
 	"time"
@@ -68,7 +69,7 @@ func (s *Store) retire(set stripeSet) error {
 	if err := s.registers.drain(); err != nil {
 		return err
 	}
-	if err := s.flushMemTable(); err != nil {
+	if err := s.flushMemTable(nil); err != nil {
 		return err
 	}
 	s.points.Update()
@@ -85,7 +86,10 @@ func (s *Store) retire(set stripeSet) error {
 	return nil
 }
 
-func (s *Store) flushMemTable() error {
+var errFlushAbandoned = errors.New("engine: the flush was abandoned")
+
+// flushMemTable returns when the memtable is in tables. Pebble repeats a failed flush for ever, so the wait also ends when giveUp receives.
+func (s *Store) flushMemTable(giveUp <-chan struct{}) error {
 	if err := s.fs.CanCreate(); err != nil {
 		return err
 	}
@@ -96,6 +100,8 @@ func (s *Store) flushMemTable() error {
 	select {
 	case <-flushed:
 		return nil
+	case <-giveUp:
+		return errFlushAbandoned
 	case <-s.stop:
 		return ErrClosed
 	case <-s.latch.Failed():

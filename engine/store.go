@@ -10,6 +10,7 @@ import (
 
 	"github.com/cockroachdb/pebble/v2"
 
+	"github.com/rondokv/rondo/engine/internal/logfilter"
 	"github.com/rondokv/rondo/engine/logfs"
 	"github.com/rondokv/rondo/engine/lookup"
 	"github.com/rondokv/rondo/engine/object"
@@ -28,6 +29,7 @@ type Store struct {
 	db       *pebble.DB
 	tree     recent.Value[treeMetrics]
 	fs       *logfs.FS
+	filter   *logfilter.FS // between Pebble and fs
 	latch    *logfs.Latch
 	id       *identityFile
 	lock     io.Closer
@@ -78,6 +80,7 @@ type Store struct {
 	syncMu     sync.Mutex  // one mark at a time
 	markWanted chan struct{}
 	retired    chan struct{} // capacity 1: there may be logs to remove
+	failedJob  chan struct{} // capacity 1: a flush or a compaction has failed
 	emptied    chan struct{} // capacity 1: all data rows were dropped
 	damaged    atomic.Int64  // blocks that Pebble found bad
 	unsaved    sync.Map      // names of which the last SaveState failed: what is saved is out of date

@@ -51,7 +51,7 @@ func WriteMemory(memTable int64) int64 {
 func (s *Store) pebbleOptions() *pebble.Options {
 	shape := s.opts.shape()
 	o := &pebble.Options{
-		FS:                          edgeFS{FS: s.fs, edges: &s.edges},
+		FS:                          edgeFS{FS: s.filter, edges: &s.edges},
 		Comparer:                    pebble.DefaultComparer,
 		FormatMajorVersion:          rowsFormat,
 		MemTableSize:                uint64(s.opts.MemTableBytes),
@@ -70,6 +70,7 @@ func (s *Store) pebbleOptions() *pebble.Options {
 		EventListener: &pebble.EventListener{
 			BackgroundError: func(err error) {
 				s.backoff.note(err)
+				poke(s.failedJob)
 				if !errors.Is(err, ErrUnreachable) || !s.tiering.down() { // the tier logs its outage
 					s.complain("pebble: " + err.Error())
 				}

@@ -267,7 +267,7 @@ func (s *Store) refuse() error {
 	return nil
 }
 
-// applyBatch hands Pebble a batch without data rows: visible on return, in the log's queue, not waited for.
+// applyBatch hands Pebble a batch after the pending entries: visible on return, in the log's queue, not waited for.
 func (s *Store) applyBatch(b *pebble.Batch) error {
 	if err := s.logPending(); err != nil {
 		return err

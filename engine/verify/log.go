@@ -5,10 +5,11 @@ import (
 	"encoding/binary"
 	"errors"
 	"fmt"
-	"hash/crc32"
 	"io"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
+
+	"github.com/rondokv/rondo/engine/internal/blocksum"
 )
 
 // End says how the records of a file end.
@@ -153,7 +154,7 @@ func (s *scanner) chunk(rest []byte, whole bool) (n int, end End, done bool) {
 		}
 		return len(rest), EndShort, true
 	}
-	if maskedCRC(rest[6:n]) != binary.LittleEndian.Uint32(rest) {
+	if blocksum.OfChunk(rest[6:n]) != binary.LittleEndian.Uint32(rest) {
 		return n, EndBad, true
 	}
 	pos := (typ-1)%4 + 1
@@ -188,11 +189,6 @@ func allZero(b []byte) bool {
 		}
 	}
 	return true
-}
-
-func maskedCRC(b []byte) uint32 {
-	c := crc32.Checksum(b, crc32.MakeTable(crc32.Castagnoli))
-	return (c>>15 | c<<17) + 0xa282ead8
 }
 
 // ScanLog reads a log (num is its number) or a manifest (num is 0) up to its last whole record.
