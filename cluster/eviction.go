@@ -97,7 +97,7 @@ type evictOp struct {
 	existed, expired bool // when it was evaluated. If neither, only expired fields were left
 }
 
-func (o *evictOp) Reads() object.ReadSet { return object.ReadSet{Keys: o.keys[:]} }
+func (o *evictOp) Reads() object.ReadSet { return object.ReadSet{Keys: o.keys[:], Heads: true} }
 
 func (o *evictOp) Eval(_ *object.Input, v *object.View, m *object.Mutation) {
 	k, victim := &v.Keys[0], o.victim

@@ -18,7 +18,7 @@ func (h *healer) healSide(span object.Span) (done bool, err error) {
 	for space := byte(object.SpaceExpiry); space <= object.SpaceJournal; space++ {
 		failed := h.cutPartitions(space, span)
 		if errors.Is(failed, object.ErrCorrupt) { // the cut would end in other damage, whose cut may in turn end in this damage
-			failed = h.cutPartitions(space, object.SideSpan(space, 0, object.SlotCount+1))
+			failed = h.cutPartitions(space, object.SideSpan(space, 0, endOfHeads))
 		}
 		err = errors.Join(err, failed)
 	}
@@ -45,9 +45,11 @@ func (h *healer) cutPartitions(space byte, span object.Span) error {
 	return h.cutSide(object.SideSpan(space, h.partitions.firstSlot(first), h.partitions.firstSlot(end)), h.partitions[first:end])
 }
 
-// headsSpan is where a store with a tier keeps the heads of expiring keys. Every partition writes there, and none relies on them.
+const endOfHeads = object.SlotCount + 2
+
+// headsSpan is where a store keeps both kinds of heads. Every partition writes there, and none relies on them.
 func headsSpan() object.Span {
-	return object.SideSpan(object.SpaceExpiry, object.SlotCount, object.SlotCount+1)
+	return object.SideSpan(object.SpaceExpiry, object.SlotCount, endOfHeads)
 }
 
 // cutHeads cuts out some heads, and the expiry index of the partitions from first on. That takes one cut, because a block can have both.

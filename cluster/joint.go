@@ -79,8 +79,10 @@ func (j *Joint) prefetch() {
 	}
 	f := &j.node.prefetcher
 	u := f.idleUpcoming()
-	for i, ref := range j.Op.Reads().Keys[:len(j.Slots)] {
-		if u.Add(ref, j.Slots[i]); u.n == UpcomingKeys {
+	reads := j.Op.Reads()
+	for i, ref := range reads.Keys[:len(j.Slots)] {
+		u.AddKeyRow(ref, j.Slots[i], reads.HeadsSuffice())
+		if u.n == UpcomingKeys {
 			f.keys(u)
 		}
 	}

@@ -289,7 +289,7 @@ func (r *slotStepper) prefetchSteps(u *Upcoming, steps []wire.SlotStep) {
 		if step := &steps[i]; len(step.Keys) > 0 {
 			u.Add(step.Keys[0].Ref, step.Slot)
 		} else if step.Kind == wire.SlotApply && step.Entry != nil {
-			u.Add(step.Entry.Keys[0], step.Slot)
+			u.AddKeyRow(step.Entry.Keys[0], step.Slot, true)
 		} else {
 			r.partitions.of(step.Slot).prefetchCore()
 		}
@@ -307,11 +307,7 @@ func (r *slotStepper) warmSteps(m *wire.MultiStep) {
 	for i := range m.Steps {
 		step := &m.Steps[i]
 		if step.Entry != nil && step.Kind != wire.SlotPropose {
-			for _, row := range step.Entry.Rows {
-				if !row.Database {
-					rows.Add(step.Slot, row.Ref, row.Sub)
-				}
-			}
+			rows.AddMerged(step.Slot, step.Entry.Rows)
 		}
 		for _, k := range step.Keys {
 			rows.Add(step.Slot, k.Ref, nil)

@@ -162,6 +162,8 @@ func (n *Node) openParts(o *Options) {
 	if o.TierOutage != nil {
 		n.prefetcher.warmer.UseTier(n.store, func(m wire.Message, op dynamo.Op) { newTierWait(n, nil).rehearseMessage(m, op) })
 		n.prefetcher.warmer.PackedHead = o.PackedHead
+	} else {
+		n.prefetcher.warmer.StringHeads = o.StringHead != nil
 	}
 	n.multiReads = newMultiReads(o, n)
 	n.long = &longReads{take: n.store.SnapshotSlot, secret: n.secret, log: n.log, walks: make(chan struct{}, maxWalks)}
@@ -277,7 +279,7 @@ func (n *Node) openPartitions(o *Options) {
 	if n.Tiered() {
 		opts.IsCold = func(key []byte) bool { return n.prefetcher.warmer.IsCold(key, &n.done) }
 	}
-	opts.PackedHead = n.prefetcher.warmer.PackedHead
+	opts.PackedHead, opts.StringHead = n.prefetcher.warmer.PackedHead, o.StringHead
 	if o.UseHeads != nil {
 		o.UseHeads(func(at int64) bool { return at <= n.NowMillis()+sweepSkew.Milliseconds() })
 	}

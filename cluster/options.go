@@ -116,6 +116,8 @@ type Options struct {
 	ProbeTier func()
 	// UseHeads is engine.Warmer.UseHeads. It may be nil.
 	UseHeads func(passed func(at int64) bool)
+	// StringHead is engine.Warmer.StringHead. It may be nil. If it is set, Disk and Store.Prefetch also get the keys of heads.
+	StringHead func(dst, key []byte) []byte
 	// PackedHead is engine.Warmer.PackedHead. It may be nil, and is used only with a tier.
 	PackedHead func(key []byte) (head object.KeyRow, packBytes int)
 	// ResumableScrub keeps the schedule and the position of scrubs across restarts; nil: a scrub begins within an hour of each start.

@@ -20,13 +20,17 @@ type Upcoming struct {
 	n     int
 	refs  [UpcomingKeys]object.KeyRef
 	slots [UpcomingKeys]object.Slot
+	heads [UpcomingKeys]bool
 	rows  [UpcomingKeys][]byte // their engine keys
 }
 
 // Add adds a key, if there is room.
-func (u *Upcoming) Add(ref object.KeyRef, slot object.Slot) {
+func (u *Upcoming) Add(ref object.KeyRef, slot object.Slot) { u.AddKeyRow(ref, slot, false) }
+
+// AddKeyRow is Add for an operation that may need only the key's head: see object.ReadSet.Heads.
+func (u *Upcoming) AddKeyRow(ref object.KeyRef, slot object.Slot, headSuffices bool) {
 	if u.n < UpcomingKeys && slot < object.SlotCount && len(ref.Name) <= maxUpcomingName {
-		u.refs[u.n], u.slots[u.n] = ref, slot
+		u.refs[u.n], u.slots[u.n], u.heads[u.n] = ref, slot, headSuffices
 		u.n++
 	}
 }
@@ -57,7 +61,7 @@ func (f *prefetcher) rows(u *Upcoming) {
 	if u.n > 0 {
 		for i, slot := range u.slots[:u.n] {
 			prefetch.At(f.partitions.of(slot), 2*prefetch.Line)
-			u.rows[i] = object.AppendRowKey(u.rows[i][:0], f.secret, slot, u.refs[i], nil)
+			u.rows[i] = object.AppendRowKey(append(u.rows[i][:0], f.warmer.Prefix(u.heads[i])...), f.secret, slot, u.refs[i], nil)
 		}
 		f.store.Prefetch(u.rows[:u.n])
 	}
@@ -80,11 +84,11 @@ func (f *prefetcher) messages(ms []wire.Message) {
 		switch m := m.(type) {
 		case *wire.Write:
 			if len(m.Rows) > 0 {
-				u.Add(m.Rows[0].Ref, m.Slot)
+				u.AddKeyRow(m.Rows[0].Ref, m.Slot, true)
 			}
 		case *wire.Read:
 			if len(m.Keys) > 0 {
-				u.Add(m.Keys[0].Ref, m.Slot)
+				u.AddKeyRow(m.Keys[0].Ref, m.Slot, true)
 			}
 		}
 	}

@@ -91,7 +91,7 @@ func (r *slotReader) read(m *wire.MultiRead) (slots []wire.SlotReply, seen []sto
 
 func (r *slotReader) prefetch(s *slotScratch, slots []wire.SlotRead) {
 	for i := range slots {
-		s.upcoming.Add(slots[i].Keys[0], slots[i].Slot)
+		s.upcoming.AddKeyRow(slots[i].Keys[0], slots[i].Slot, !slots[i].States)
 	}
 	r.prefetcher.rows(&s.upcoming)
 	for i := range slots {

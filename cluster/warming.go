@@ -64,7 +64,7 @@ func (r *slotReader) warm(m *wire.MultiRead) {
 	for i := range m.Slots {
 		s := &m.Slots[i]
 		for key, ref := range s.Keys {
-			rows.Add(s.Slot, ref, nil)
+			rows.AddKeyRow(s.Slot, ref, !s.States)
 			if key < len(s.Elements) && w.Tiered() {
 				rows.AddRefs(s.Slot, ref, s.Elements[key])
 			}

@@ -34,6 +34,8 @@ func endTable(first []byte) (_ pebble.SpanPolicy, end []byte, _ error) {
 		end = nextBorder(first)
 	case next < dataStripes:
 		end = object.AppendSlotKey(nil, uint16(next*stripeSlots))
+	case next == headStripe:
+		end = []byte(object.HeadPrefix)
 	default:
 		end = []byte{first[0] + 1}
 	}

@@ -99,6 +99,15 @@ func (w *writeBuffer) get(dst, key []byte) ([]byte, rowbuffer.Found) {
 	return append(dst, row...), found
 }
 
+// has is get without the row.
+func (w *writeBuffer) has(key []byte) rowbuffer.Found {
+	hash := w.hash(key)
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	_, found := w.answerLocked(hash, key)
+	return found
+}
+
 // answerLocked is findLocked with what is known of Pebble's keys.
 func (w *writeBuffer) answerLocked(hash uint64, key []byte) ([]byte, rowbuffer.Found) {
 	row, found := w.findLocked(hash, key)

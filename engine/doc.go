@@ -33,7 +33,7 @@
 //	'm' 03 lo       a lost span of keys (lost.go): hi | crc32c u32
 //	'm' 04          the first log in which rows of elements are entries of the write buffer (replay.go): number u64 | crc32c u32
 //	'm' 05          logs of the write buffer (needed.go): the first of each of 8 stripes, then all that there are, u64 each | crc32c u32
-//	'm' 07          the same for the 3 stripes of side rows: the first log of each, u64 | crc32c u32
+//	'm' 07          the same for the 4 stripes of side rows: the first log of each, u64 | crc32c u32
 //	'm' 08          copies of the database rows, in a store with a tier (databasecopies.go)
 //	'm' 09          the redo records of large batches (bundle.go)
 //
@@ -51,7 +51,7 @@
 //
 // # Buffers
 //
-// A stripe of the write buffer is flushed at the latest when it holds 22 logs, 140 MiB of logs or 128 removed ranges. An idle store keeps
+// A stripe of the write buffer is flushed at the latest when it holds 24 logs, 140 MiB of logs or 128 removed ranges. An idle store keeps
 // at most 7 MiB of logs.
 //
 // Each vote rewrites a register, so registers have their own write buffer of 3.5 MiB. Its rows move to Pebble together with a new random

@@ -24,11 +24,11 @@ func (id identity) format() uint32 { return cmp.Or(id.Deferred, IdentityFormat) 
 // Format is the version of a store's directory.
 type Format struct {
 	id    *identityFile
-	heads *keyHeads // may be nil
+	heads *keyHeads
 }
 
 // NewFormat returns the format of an open store.
-func NewFormat(s *Store) Format { return Format{s.id, s.heads} }
+func NewFormat(s *Store) Format { return Format{s.id, &s.heads} }
 
 // Raise gives the directory IdentityFormat, so that older builds refuse it.
 func (f Format) Raise() error {
@@ -36,7 +36,7 @@ func (f Format) Raise() error {
 		return nil
 	}
 	err := f.id.update(func(id *identity) { id.Deferred = 0 })
-	if err == nil && f.heads != nil {
+	if err == nil {
 		f.heads.allowed.Store(true)
 	}
 	return err

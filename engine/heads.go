@@ -8,6 +8,7 @@ import (
 	"sync/atomic"
 
 	"github.com/rondokv/rondo/engine/object"
+	"github.com/rondokv/rondo/internal/invariants"
 )
 
 const (
@@ -17,17 +18,22 @@ const (
 	headString = 64
 	// packStub is the length of the u16 that replaces a long pack in a head. Every real pack is longer.
 	packStub = 2
+	// tierHeadPrefix lies behind the expiry index of the last slot.
+	tierHeadPrefix = "e\x40\x00"
 )
 
-// keyHeads lets a store with a tier remove expired keys without downloading them. The head of an expiring key is a side row with a copy of the
-// key row, in which the string is detached. Once the key has expired, Get returns the head as the key row, and the stored row as its string row.
-// A head can have the length of its packed elements in their place. Only PackedHead returns such a head.
-// See "Expiry" in docs/design/tier.md. It is nil in a store without a tier.
+// keyHeads keeps heads in step with their key rows. A head is a side row with a copy of a key row, in which the string is detached.
 //
-//	'e' 40 00 row key    the head, behind the expiry index of the last slot
+//	'e' 40 00 row key    with a tier: the head of an expiring key
+//	'e' 40 01 row key    without a tier: the head of a key with a long string (stringhead.go)
+//
+// A store with a tier thus removes expired keys without downloading them. Once a key has expired, Get returns the head as the key row, and
+// the stored row as its string row. A head can have the length of its packed elements in their place. Only PackedHead returns such a head.
+// See "Expiry" in docs/design/tier.md.
 //
 // Invariant: a head matches its key row, because one batch changes both. Any head may be missing.
 type keyHeads struct {
+	tiered  bool
 	allowed atomic.Bool                           // by the format: older releases would not update a head
 	read    func(dst, key []byte) ([]byte, error) // returns a row as it is stored
 	used    atomic.Bool                           // there may have been a head since the start
@@ -38,16 +44,14 @@ type keyHeads struct {
 // UseHeads lets Get return the key row of an expired key with its string detached, which needs no storage tier. passed reports whether an
 // expiry, in ms since the Unix epoch, counts as passed. It must not block.
 func (w Warmer) UseHeads(passed func(at int64) bool) {
-	if h := w.Store.heads; h != nil {
-		h.passed.Store(&passed)
-	}
+	w.Store.heads.passed.Store(&passed)
 }
 
 // PackedHead returns the key row of an expired collection without its packed elements, and their length in bytes. It needs no storage tier.
 // The length is 0 if the key has no such head, or if its row is in memory.
 func (w Warmer) PackedHead(key []byte) (head object.KeyRow, packBytes int) {
 	s := w.Store
-	if !s.heads.inUse() || !w.needsTables(key) {
+	if !s.heads.standIn() || !w.needsTables(key) {
 		return head, 0
 	}
 	row := s.heads.due(nil, key, &head)
@@ -59,40 +63,79 @@ func (w Warmer) PackedHead(key []byte) (head object.KeyRow, packBytes int) {
 	return head, packBytes
 }
 
-func headKey(key []byte) []byte {
-	return append(object.AppendSideKey(make([]byte, 0, object.SideKeyLen+len(key)), object.SpaceExpiry, object.SlotCount), key...)
+func headKey(tiered bool, key []byte) []byte {
+	prefix := object.HeadPrefix
+	if tiered {
+		prefix = tierHeadPrefix
+	}
+	return append(append(make([]byte, 0, len(prefix)+len(key)), prefix...), key...)
 }
 
-// openHeads deletes all heads if the store has no tier, because its writes would outdate them.
+func (h *keyHeads) key(row []byte) []byte { return headKey(h.tiered, row) }
+
+// openHeads deletes the heads from before a tier was added or removed, because writes would outdate them.
 func (s *Store) openHeads() error {
-	lo, hi, some := headKey(nil), headKey([]byte{0xff}), false
-	unreadable := s.Left().Scan(lo, hi, func(_, _ []byte) bool {
-		some = true
-		return false
-	})
-	some = some || unreadable != nil
-	if s.tiering.on() {
-		s.heads = &keyHeads{read: s.stored}
-		s.heads.allowed.Store(s.id.get().format() > formatOf04)
-		s.heads.used.Store(some)
-	} else if some {
-		ws := []object.Write{{Key: lo, End: hi}}
-		_, err := s.commitWrites(ws, writesSize(ws), nil)
-		if err != nil {
-			return fmt.Errorf("engine: delete the heads of expiring keys: %w", err)
-		}
+	h, format := &s.heads, s.id.get().format()
+	h.tiered, h.read = s.tiering.on(), s.stored
+	h.allowed.Store(format > formatOf05 || h.tiered && format > formatOf04)
+	_, some := s.storedHeads(h.tiered)
+	h.used.Store(some)
+	others, some := s.storedHeads(!h.tiered)
+	if !some {
+		return nil
+	}
+	ws := []object.Write{{Key: others.Lo, End: others.Hi}}
+	if _, err := s.commitWrites(ws, writesSize(ws), nil); err != nil {
+		return fmt.Errorf("engine: delete outdated heads: %w", err)
 	}
 	return nil
 }
 
-func (h *keyHeads) inUse() bool { return h != nil && h.used.Load() }
+// storedHeads returns the range of one kind of heads, and whether it may have any.
+func (s *Store) storedHeads(tiered bool) (all object.Span, some bool) {
+	all = object.Span{Lo: headKey(tiered, nil), Hi: headKey(tiered, []byte{0xff})}
+	unreadable := s.Left().Scan(all.Lo, all.Hi, func(_, _ []byte) bool {
+		some = true
+		return false
+	})
+	return all, some || unreadable != nil
+}
+
+func (h *keyHeads) inUse() bool { return h.used.Load() }
+
+// standIn reports whether Get may return heads in place of key rows.
+func (h *keyHeads) standIn() bool { return h.inUse() && h.tiered }
+
+// mayGet is the quick part of derive.
+func (h *keyHeads) mayGet(key, row []byte) bool {
+	if !h.allowed.Load() {
+		return false
+	}
+	suits := len(row) > object.MinHeadString
+	if h.tiered {
+		_, suits = object.PeekExpiry(row)
+	}
+	return suits && isKeyRow(key)
+}
 
 // derive returns the head to store for a row; nil if it gets none.
 func (h *keyHeads) derive(key, row []byte) []byte {
-	if _, expires := object.PeekExpiry(row); h == nil || !expires || !isKeyRow(key) || !h.allowed.Load() {
+	if !h.mayGet(key, row) {
 		return nil
 	}
 	var r object.KeyRow
+	gets := h.tiered && expiringHead(&r, row) || !h.tiered && stringHead(&r, row)
+	if !gets || r.EncodedLen() > maxHead {
+		return nil
+	}
+	if !h.inUse() {
+		h.used.Store(true)
+	}
+	return r.AppendRow(make([]byte, 0, r.EncodedLen()))
+}
+
+// expiringHead is stringHead for a store with a tier.
+func expiringHead(r *object.KeyRow, row []byte) bool {
 	err := r.DecodeRow(row)
 	if len(r.Value.Bytes) > headString && r.Siblings == nil {
 		r.Value.Detach()
@@ -100,11 +143,7 @@ func (h *keyHeads) derive(key, row []byte) []byte {
 	if len(r.Packed) > 0 && r.EncodedLen() > maxHead && r.Value.Unloaded == 0 && !r.Expiry.Clear().Before(r.LatestElement()) {
 		r.Packed = binary.BigEndian.AppendUint16(nil, uint16(len(r.Packed)))
 	}
-	if err != nil || r.EncodedLen() > maxHead {
-		return nil
-	}
-	h.used.Store(true)
-	return r.AppendRow(make([]byte, 0, r.EncodedLen()))
+	return err == nil
 }
 
 // expired appends the head of a key row that has expired. It returns nil if the row itself must be read.
@@ -119,10 +158,10 @@ func (h *keyHeads) expired(dst, key []byte) []byte {
 
 // due appends any head whose expiry has passed, and decodes it into r. It returns nil if there is none.
 func (h *keyHeads) due(dst, key []byte, r *object.KeyRow) []byte {
-	if !h.inUse() || !isKeyRow(key) {
+	if !h.standIn() || !isKeyRow(key) {
 		return nil
 	}
-	row, err := h.read(dst, headKey(key))
+	row, err := h.read(dst, h.key(key))
 	if err != nil || row == nil {
 		return nil
 	}
@@ -131,20 +170,6 @@ func (h *keyHeads) due(dst, key []byte, r *object.KeyRow) []byte {
 		return nil
 	}
 	return row
-}
-
-// unexpired clears the bits in which of the keys whose heads are due.
-func (h *keyHeads) unexpired(keys [][]byte, which uint32) uint32 {
-	if !h.inUse() {
-		return which
-	}
-	var r object.KeyRow
-	for i, key := range keys {
-		if which&(1<<i) != 0 && h.due(nil, key, &r) != nil {
-			which &^= 1 << i
-		}
-	}
-	return which
 }
 
 // stringRow appends a string row. For a string that is detached only from its head, that is the stored key row.
@@ -170,27 +195,30 @@ func (h *keyHeads) undetached(dst, key []byte) ([]byte, error) {
 
 // follow returns a batch together with its changes of heads. It leaves ws as it is.
 func (h *keyHeads) follow(ws []object.Write) ([]object.Write, error) {
-	if h == nil {
-		return ws, nil
-	}
 	kept, err := h.keptStrings(ws)
 	if err != nil {
 		return nil, err
 	}
-	var heads []object.Write
+	heads := make([]object.Write, 0, 1)
 	added := false // the batch may have a key twice
-	for _, w := range ws {
+	for i := range ws {
+		w := &ws[i]
 		head := h.derive(w.Key, w.Row)
 		switch {
 		case head != nil:
-			heads, added = append(heads, object.Write{Key: headKey(w.Key), Row: head}), true
+			heads, added = append(heads, object.Write{Key: h.key(w.Key), Row: head}), true
 		case !h.inUse():
 		case w.End != nil:
 			if _, _, some := keyRowSlots(w.Key, w.End); some {
-				heads = append(heads, object.Write{Key: headKey(w.Key), End: headKey(w.End)})
+				heads = append(heads, object.Write{Key: h.key(w.Key), End: h.key(w.End)})
+			}
+		case w.WasShort && !h.tiered && !added:
+			if invariants.Enabled {
+				head, _ = h.read(nil, h.key(w.Key))
+				invariants.Assert(head == nil, "a key row without a long string has a head")
 			}
 		case isKeyRow(w.Key) && (added || h.mayHave(w.Key)):
-			heads = append(heads, object.Write{Key: headKey(w.Key)})
+			heads = append(heads, object.Write{Key: h.key(w.Key)})
 		}
 	}
 	if len(kept)+len(heads) == 0 {
@@ -200,15 +228,18 @@ func (h *keyHeads) follow(ws []object.Write) ([]object.Write, error) {
 }
 
 func (h *keyHeads) mayHave(key []byte) bool {
-	head, err := h.read(nil, headKey(key))
+	head, err := h.read(nil, h.key(key))
 	return head != nil || err != nil
 }
 
 // keptStrings returns the string rows that a batch takes for stored because its writer has read a head, as a late PERSIST does.
 // They must precede the batch, which may replace them.
 func (h *keyHeads) keptStrings(ws []object.Write) (kept []object.Write, err error) {
+	if !h.standIn() {
+		return nil, nil
+	}
 	for i, w := range ws {
-		if !h.inUse() || object.PeekDetached(w.Row) == 0 || !isKeyRow(w.Key) {
+		if object.PeekDetached(w.Row) == 0 || !isKeyRow(w.Key) {
 			continue
 		}
 		key := object.AppendStringSub(slices.Clip(w.Key))

@@ -101,7 +101,7 @@ func (t *newTable) Add(key, row []byte) (err error) {
 	}
 	t.admitted -= size
 	if head := t.in.store.heads.derive(key, row); head != nil {
-		t.heads = append(t.heads, object.Write{Key: headKey(key), Row: head})
+		t.heads = append(t.heads, object.Write{Key: t.in.store.heads.key(key), Row: head})
 	}
 	if err == nil && len(row) > longRow {
 		row, err = t.storeLong(key, row)
@@ -180,7 +180,7 @@ func (t *newTable) Ingest() error {
 	}
 	const headsAtOnce = 1024
 	for some := range slices.Chunk(t.heads, headsAtOnce) {
-		_, _ = s.Apply(some) // the rows are stored, and a missing head only costs a download
+		_, _ = s.Apply(some) // the rows are stored, and a missing head only costs a read
 	}
 	return nil
 }

@@ -2,7 +2,6 @@ package engine
 
 import (
 	"bytes"
-	"encoding/binary"
 
 	"github.com/rondokv/rondo/engine/object"
 )
@@ -33,25 +32,46 @@ func isKeyRow(key []byte) bool {
 	return len(key) > 0 && key[0] == object.SpaceData && object.KeyRowLen(key) == 0
 }
 
-// bufferSlot returns the chain of a row in the write buffer. It ascends with the key. The chain of a data row is its slot. Each space of side rows
-// has one further stripe, in which neighbouring slots share a chain.
-func bufferSlot(key []byte) (slot int) {
-	if len(key) >= 3 {
-		slot = min(int(binary.BigEndian.Uint16(key[1:])), object.SlotCount-1)
+// bufferSlot returns the chain of a row in the write buffer. It ascends with the key. The chain of a data row is its slot. In the stripes
+// of side rows, neighbouring slots share a chain.
+func bufferSlot(key []byte) int {
+	switch {
+	case !object.IsSide(key):
+		return slotIn(key)
+	case key[0] != object.SpaceExpiry:
+		return (countsStripe+int(key[0]-object.SpaceCounts))*stripeSlots + slotIn(key)/dataStripes
+	case string(key) < object.HeadPrefix:
+		return expiryStripe*stripeSlots + slotIn(key)/dataStripes
 	}
-	if object.IsSide(key) {
-		return object.SlotCount + int(key[0]-object.SpaceExpiry)*stripeSlots + slot/dataStripes
+	switch row, isHead := object.CutHeadKey(key); {
+	case !isHead || len(row) > 0 && row[0] > object.SpaceData: // the end of a range
+		return countsStripe*stripeSlots - 1
+	case len(row) == 0 || row[0] < object.SpaceData: // the start of a range
+		return headStripe * stripeSlots
+	default:
+		return headStripe*stripeSlots + slotIn(row)/dataStripes
 	}
-	return slot
+}
+
+// slotIn returns the slot that follows the first byte of a key.
+func slotIn(key []byte) int {
+	if len(key) < object.SideKeyLen {
+		return 0
+	}
+	return dataSlot(key)
 }
 
 // chainStart returns the least key of a chain's first slot.
 func chainStart(chain int) []byte {
-	side := chain - object.SlotCount
-	if side < 0 {
-		return object.AppendSlotKey(nil, uint16(chain))
+	switch stripe, slot := chain/stripeSlots, object.Slot(chain%stripeSlots*dataStripes); stripe {
+	case expiryStripe:
+		return object.AppendSideKey(nil, object.SpaceExpiry, slot)
+	case headStripe:
+		return object.AppendSlotKey([]byte(object.HeadPrefix), uint16(slot))
+	case countsStripe, journalStripe:
+		return object.AppendSideKey(nil, object.SpaceCounts+byte(stripe-countsStripe), slot)
 	}
-	return object.AppendSideKey(nil, object.SpaceExpiry+byte(side/stripeSlots), object.Slot(side%stripeSlots*dataStripes))
+	return object.AppendSlotKey(nil, uint16(chain))
 }
 
 // coversSlots reports whether all rows of slots first to end, which is excluded, are in [lo, hi).

@@ -37,6 +37,9 @@ func neededKey() []byte { return []byte{object.SpaceState, stateNeeded} }
 // neededSidesKey is the note for the stripes of side rows, for which older builds have no place under neededKey.
 func neededSidesKey() []byte { return []byte{object.SpaceState, stateSides} }
 
+// notedSides returns the order of the stripes in that note. Store format 12 has no stripe of heads.
+func notedSides() []int { return []int{expiryStripe, countsStripe, journalStripe, headStripe} }
+
 // saveNeeded notes which logs the next start has to read for each stripe, and which there are. A note that is lost or out of date only lets
 // it read more and check less. It is written once a second, not with each flush, since each table with this row adds a sublevel to level 0.
 func (s *Store) saveNeeded(o *pebble.WriteOptions) error {
@@ -44,10 +47,14 @@ func (s *Store) saveNeeded(o *pebble.WriteOptions) error {
 	if s.buffer.fixing.Load() > 0 { // a copy could get the note without the tables of the last flush
 		return nil
 	}
+	var sides []uint64
+	for _, n := range notedSides() {
+		sides = append(sides, needed[n])
+	}
 	b := s.db.NewBatch()
 	err := errors.Join(
 		b.Set(neededKey(), encodeLogs(slices.Concat(needed[:dataStripes], s.fs.Kept().Numbers())), nil),
-		b.Set(neededSidesKey(), encodeLogs(needed[dataStripes:]), nil),
+		b.Set(neededSidesKey(), encodeLogs(sides), nil),
 		s.db.Apply(b, o), b.Close())
 	if err != nil {
 		return fmt.Errorf("engine: note which logs are needed: %w", err)
@@ -68,7 +75,11 @@ func readNeeded(db *pebble.DB) (needed neededLogs, logs []uint64, err error) {
 	if err != nil {
 		return needed, nil, err
 	}
-	copy(needed[dataStripes:], sides)
+	for i, n := range notedSides() {
+		if i < len(sides) {
+			needed[n] = sides[i]
+		}
+	}
 	logs, err = readLogs(db, neededKey())
 	n := copy(needed[:dataStripes], logs)
 	return needed, logs[n:], err

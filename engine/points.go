@@ -1,7 +1,6 @@
 package engine
 
 import (
-	"math/bits"
 	"time"
 
 	"github.com/cockroachdb/pebble/v2"
@@ -23,14 +22,17 @@ type pointReads struct {
 // lookupFiles returns how many of the open tables belong to package lookup. The others are Pebble's.
 func lookupFiles(openTables int) int { return openTables / 2 }
 
-// open takes its memory from the block cache, and leaves a quarter of that to scans. It reads no table. New tables of data rows are loaded at once,
+// open takes its memory from the block cache, and leaves a quarter of that to scans. It reads no table. New tables of data rows and heads are loaded at once,
 // while the page cache has them, and all others at their first read.
 func (p *pointReads) open(ts *tableSet, blocks *pebble.Cache, o Options) {
 	p.Tables = lookup.New(lookup.Options{
 		FS: ts.fs, Dir: ts.dir, Reader: ts.readerOptions(), List: ts.levels, Flushes: &p.flushes, SlowReads: ts.tiering.on(),
 		MaxBytes: o.BlockCacheBytes * 3 / 4, MaxFiles: lookupFiles(o.MaxOpenFiles), Reserve: blocks.Reserve,
 		Demand: func() { poke(p.changed) },
-		Eager:  func(first []byte) bool { return len(first) > 0 && first[0] == object.SpaceData },
+		Eager: func(first []byte) bool {
+			_, head := object.CutHeadKey(first)
+			return head || len(first) > 0 && first[0] == object.SpaceData
+		},
 	})
 	p.Refresh()
 }
@@ -69,13 +71,6 @@ func (p *pointReads) find(dst, key []byte) ([]byte, lookup.Answer) {
 		}
 	}
 	return row, answer
-}
-
-// readAhead begins to read the keys that have a bit in which.
-func (p *pointReads) readAhead(keys [][]byte, which uint32) {
-	for left := which; left != 0; left &= left - 1 {
-		p.ReadAhead(keys[bits.TrailingZeros32(left)])
-	}
 }
 
 // load reads the filters and indexes that are wanted. It ends early when stop is closed.

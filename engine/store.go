@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"math/bits"
 	"sync"
 	"sync/atomic"
 
@@ -55,7 +56,7 @@ type Store struct {
 	rest    tombstoneRest
 	gate    *level0Gate     // nil without a tier
 	copies  *databaseCopies // nil without a tier
-	heads   *keyHeads       // nil without a tier
+	heads   keyHeads
 
 	quiet       lull // without any write
 	lull        lull
@@ -110,15 +111,27 @@ func (s *Store) Get(dst, key []byte) ([]byte, error) {
 	return row, err
 }
 
-// Prefetch says that the rows under a few keys will be read soon. It does not wait for the disk.
+// prefetchKeys is how many keys one Prefetch looks at.
+const prefetchKeys = 16
+
+// Prefetch says that the rows under a few keys will be read soon. It does not wait for the disk. The key of a head counts as in Warmer.Fetch.
 func (s *Store) Prefetch(keys [][]byte) {
 	if s.cache == nil {
 		return
 	}
-	if missing := s.cache.Prefetch(keys); missing != 0 {
-		s.buffer.prefetch(keys, missing)
-		if len(keys) > 1 && s.points.Cold() { // a single read has nothing to overlap with
-			s.points.readAhead(keys, s.heads.unexpired(keys, s.buffer.unknown(keys, missing)))
+	rows := make([][]byte, 0, prefetchKeys)
+	for _, key := range keys[:min(len(keys), prefetchKeys)] {
+		row, _ := object.CutHeadKey(key)
+		rows = append(rows, row)
+	}
+	missing := s.cache.Prefetch(rows)
+	if missing == 0 {
+		return
+	}
+	s.buffer.prefetch(rows, missing)
+	if len(keys) > 1 && s.points.Cold() { // a single read has nothing to overlap with
+		for left := s.buffer.unknown(rows, missing); left != 0; left &= left - 1 {
+			Warmer{s}.Fetch(keys[bits.TrailingZeros32(left)])
 		}
 	}
 }
@@ -126,7 +139,7 @@ func (s *Store) Prefetch(keys [][]byte) {
 // get is Get without regard to what is lost.
 func (s *Store) get(dst, key []byte) ([]byte, error) {
 	switch {
-	case !s.heads.inUse():
+	case !s.heads.standIn():
 	case object.IsStringRow(key):
 		return s.heads.stringRow(dst, key)
 	case isKeyRow(key) && (Warmer{s}).needsTables(key):
@@ -201,6 +214,7 @@ func (s *Store) load(dst, key []byte) ([]byte, error) {
 	if s.caches(key) {
 		s.cache.Put(key, v)
 	}
+	s.addMissingHead(key, v)
 	return row, nil
 }
 

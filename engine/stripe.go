@@ -15,9 +15,13 @@ import (
 const (
 	stripeSlots = rowbuffer.Slots
 	dataStripes = object.SlotCount / stripeSlots
-	// Side rows have a stripe for each space. So their scans and removed ranges never bring data rows into tables early.
-	stripes   = dataStripes + 3
-	lastChain = stripes*stripeSlots - 1
+	// Side rows have their own stripes. So their scans and removed ranges never bring data rows into tables early.
+	expiryStripe  = dataStripes
+	headStripe    = dataStripes + 1
+	countsStripe  = dataStripes + 2
+	journalStripe = dataStripes + 3
+	stripes       = dataStripes + 4
+	lastChain     = stripes*stripeSlots - 1
 
 	// mostRemovals bounds how many removals of ranges a read has to look at. At half as many a stripe goes into tables.
 	mostRemovals = 256

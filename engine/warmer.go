@@ -25,8 +25,15 @@ func (w Warmer) waits(read func()) bool {
 func (w Warmer) mayFetchPieces(key []byte) bool { return w.Store.tiering.on() && w.Store.long.may(key) }
 
 // Fetch begins to read a row's block, and does not wait. It reports whether a Get might have to wait.
+// The key of a head (object.HeadPrefix) stands for that head, or for its key row if there is no head.
 func (w Warmer) Fetch(key []byte) (pending bool) {
-	key = w.source(key)
+	row, isHead := object.CutHeadKey(key)
+	if isHead {
+		if missing, settled := w.warmHead(key, false); settled {
+			return missing
+		}
+	}
+	key = w.source(row)
 	if key == nil {
 		return false
 	}
@@ -34,8 +41,21 @@ func (w Warmer) Fetch(key []byte) (pending bool) {
 	return missing || !known || w.mayFetchPieces(key)
 }
 
-// Warm returns when a row's block is in memory. It reports whether it had to wait for the disk.
+// Warm returns when a row's block is in memory. It reports whether it had to wait for the disk. It takes the same keys as Fetch.
 func (w Warmer) Warm(key []byte) (waited bool) {
+	row, isHead := object.CutHeadKey(key)
+	settled := false
+	if isHead {
+		waited, settled = w.warmHead(key, true)
+	}
+	waited = !settled && w.warmRow(row) || waited
+	if waited {
+		w.Store.stats.warmed.Add(1)
+	}
+	return waited
+}
+
+func (w Warmer) warmRow(key []byte) (waited bool) {
 	key = w.source(key)
 	if key == nil {
 		return false
@@ -44,9 +64,6 @@ func (w Warmer) Warm(key []byte) (waited bool) {
 	waited, known := s.points.Warm(key, true)
 	if !known || w.mayFetchPieces(key) {
 		waited = w.waits(func() { _, _ = s.find(nil, key, true) }) || waited // Get will meet an error again
-	}
-	if waited {
-		s.stats.warmed.Add(1)
 	}
 	return waited
 }
@@ -60,8 +77,8 @@ func (w Warmer) WatchScan(scan func()) {
 
 // source returns the key of the data row that Get would read from the tables; nil if it would read none.
 func (w Warmer) source(key []byte) []byte {
-	heads := w.Store.heads
-	if heads.inUse() && object.IsStringRow(key) {
+	heads := &w.Store.heads
+	if heads.standIn() && object.IsStringRow(key) {
 		if owner := key[:object.KeyRowLen(key)]; w.needsTables(owner) && heads.expired(nil, owner) != nil {
 			return owner
 		}

@@ -20,9 +20,10 @@ func (s *session) prefetch(cmds [][][]byte) int {
 		if len(args) < 2 {
 			continue
 		}
-		if at := s.srv.table.find(args[0]).firstKey(args); at > 1 || at == 1 && (i == 0 || !sameKey(cmds[i-1], args)) {
+		e := s.srv.table.find(args[0])
+		if at := e.firstKey(args); at > 1 || at == 1 && (i == 0 || !sameKey(cmds[i-1], args)) {
 			ref := object.KeyRef{DB: s.db, Name: args[at]}
-			u.Add(ref, s.srv.opt.Layout.Slot(ref))
+			u.AddKeyRow(ref, s.srv.opt.Layout.Slot(ref), e.heads)
 		}
 	}
 	s.srv.node.Prefetch(u)

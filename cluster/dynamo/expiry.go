@@ -25,7 +25,7 @@ func (o *ExpiryOp) wholeKey() bool { return len(o.Fields) == 0 }
 
 // Reads implements Op.
 func (o *ExpiryOp) Reads() object.ReadSet {
-	reads := object.ReadSet{Keys: o.Key[:]}
+	reads := object.ReadSet{Keys: o.Key[:], Heads: o.wholeKey()}
 	for _, sub := range o.Fields {
 		reads.Elements = append(reads.Elements, object.ElementRef{Sub: sub})
 	}

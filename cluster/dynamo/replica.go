@@ -104,6 +104,7 @@ func (rp *replica) loadAsked(m *wire.Read, reads *object.ReadSet, src local.Sour
 	if m.Few && !slices.ContainsFunc(m.Keys, ofAllElements) {
 		rp.Bufs.MaxRunRows = rp.Store.ManyRows()
 	}
+	reads.Heads = true
 	rp.Bufs.Clears.HLC = m.HLC // a read stores nothing
 	err := rp.LoadView(&rp.Local, &rp.Bufs, m.Slot, reads, src)
 	rp.Bufs.MaxRunRows, rp.Bufs.Clears.HLC = 0, 0

@@ -65,7 +65,8 @@ func (r *SlotReader) describe(en *local.Env, states []byte, s *wire.SlotRead) (d
 	for i := range x.View.Keys {
 		k := &x.View.Keys[i]
 		// The key row does not describe a detached or paged string, nor whether a hash has outlived its fields. A key of several types is loaded whole.
-		if k.Row.EncodedLen() > maxStateBytes || k.Row.Value.Unloaded != 0 || object.Paged(k) || k.ElementsExpireAt() != 0 || s.Elements != nil && k.Mixed() {
+		unsent := k.Row.EncodedLen() > maxStateBytes || s.States && k.Row.Value.Unloaded != 0
+		if unsent || object.Paged(k) || k.ElementsExpireAt() != 0 || s.Elements != nil && k.Mixed() {
 			return 0, before
 		}
 		const odd = 0x9e3779b97f4a7c15 // equal keys must not cancel each other out
@@ -102,5 +103,5 @@ func (r *SlotReader) load(en *local.Env, s *wire.SlotRead) error {
 		}
 	}
 	r.scratch.ReadOnly = true
-	return en.LoadView(&r.exec, &r.scratch, s.Slot, &object.ReadSet{Keys: s.Keys, Elements: r.refs}, local.FromData)
+	return en.LoadView(&r.exec, &r.scratch, s.Slot, &object.ReadSet{Keys: s.Keys, Elements: r.refs, Heads: !s.States}, local.FromData)
 }

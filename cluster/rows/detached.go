@@ -23,7 +23,11 @@ func (key Key) LoadString(s *Scratch) (err error) {
 func (key Key) readString(s *Scratch, room []byte, first bool) ([]byte, error) {
 	var stored object.KeyRow
 	s.key = object.AppendStringSub(key.appendRowKey(s.key[:0]))
-	room, _, err := key.readRow(&stored, s, room, first)
+	room, exists, err := key.readRow(&stored, s, room, first)
+	if err == nil && !exists { // the key was loaded from its StringHead
+		s.key = key.appendRowKey(s.key[:0])
+		room, _, err = key.readRow(&stored, s, room, first)
+	}
 	if err == nil {
 		err = key.state.Row.Value.Attach(&stored.Value)
 	}

@@ -35,15 +35,22 @@ func (st *Store) Load(keys []object.KeyState, s *Scratch, slot object.Slot, rs *
 func (key Key) LoadRow(s *Scratch, room []byte, first bool) ([]byte, error) {
 	k := key.state
 	s.key = key.appendRowKey(s.key[:0])
-	room, exists, err := key.readRow(&k.Row, s, room, first)
-	if err != nil {
-		return room, fmt.Errorf("read key: %w", err)
+	room, fromHead := key.readStringHead(s, room)
+	exists := true
+	if !fromHead {
+		var err error
+		if room, exists, err = key.readRow(&k.Row, s, room, first); err != nil {
+			return room, fmt.Errorf("read key: %w", err)
+		}
 	}
 	k.Database, k.KeepsSiblings = key.host.Database(key.ref.DB), key.keepsSiblings()
 	k.Forgotten, k.Window = key.host.Purged(key.ref.Name)
 	if !s.ReadOnly {
 		unsound := invariants.Enabled && !lacksPack(&k.Row) && !packIsSound(&k.Row, object.Stamp{})
-		s.loaded = append(s.loaded, loadedRow{PresenceOf(k), stampsOf(&k.Row), k.Row.Expiry.At, exists, k.Row.Value.Unloaded != 0, unsound})
+		s.loaded = append(s.loaded, loadedRow{
+			presence: PresenceOf(k), stamps: stampsOf(&k.Row), expiry: k.Row.Expiry.At, exists: exists, unsound: unsound,
+			detached: k.Row.Value.Unloaded != 0 && !fromHead, short: k.Row.Value.Len() < object.MinHeadString,
+		})
 	}
 	if k.Row.Value.Unloaded != 0 && s.strings {
 		return key.readString(s, room, first)

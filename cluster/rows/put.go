@@ -71,6 +71,10 @@ func (key Key) Put(w Write, buf []byte) []byte {
 	if invariants.Enabled {
 		assertSorted(k)
 	}
+	if err := key.loadKeptString(w); err != nil {
+		key.host.Corrupt(key.ref, err)
+		return buf
+	}
 	if k.Fill != nil {
 		buf, _ = (&Filler{key: key, fill: k.Fill}).Put(w, buf) // only a merge can fail
 		return buf
@@ -112,7 +116,7 @@ func (key Key) putRows(w Write, news News, packed bool, buf []byte) []byte {
 			}
 			buf = key.appendRowKey(buf)
 			at = buf[start:len(buf):len(buf)]
-			key.put(at, nil)
+			key.host.Put(object.Write{Key: at, WasShort: was.short})
 			key.dropString(was)
 		} else {
 			buf, at = key.putKeyRow(was, buf)
@@ -144,7 +148,7 @@ func (key Key) putEncoded(was *loadedRow, buf []byte) (_, at []byte) {
 	if invariants.Enabled {
 		assertKeyRow(k, row, was)
 	}
-	key.put(at, row)
+	key.host.Put(object.Write{Key: at, Row: row, WasShort: was.short})
 	return buf, at
 }
 

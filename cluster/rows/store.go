@@ -54,8 +54,9 @@ type Options struct {
 	Elements *elementcache.Cache
 	// LargeStrings may be nil.
 	LargeStrings LargeStrings
-	// PackedHead may be nil.
+	// PackedHead and StringHead may be nil.
 	PackedHead PackedHead
+	StringHead StringHead
 	// Peek is never called.
 	//
 	// Deprecated: No read of a row counts as a use of its key.
@@ -154,11 +155,12 @@ type Scratch struct {
 	// tombstone to the expiry.
 	Clears object.Stamp
 
-	key     []byte
-	pack    []byte
-	loaded  []loadedRow // by key
-	strings bool        // object.ReadSet.Strings
-	head    bool        // a head may do
+	key         []byte
+	pack        []byte
+	loaded      []loadedRow // by key
+	strings     bool        // object.ReadSet.Strings
+	head        bool        // a PackedHead may do
+	stringHeads bool        // a StringHead may do
 
 	ReadOnly bool // nothing will be stored
 	MayLong  bool // the driver reads the elements of long collections itself: see LongElements
@@ -173,6 +175,7 @@ type loadedRow struct {
 	expiry   int64
 	exists   bool // the store has the row
 	detached bool // the store has a string row too
+	short    bool // see object.Write.WasShort
 	unsound  bool // its pack was wrong on the disk; only assertions find that out
 }
 
@@ -199,6 +202,7 @@ func (s *Scratch) budget() loadBudget {
 // Begin prepares s for the keys of a read set.
 func (s *Scratch) Begin(rs *object.ReadSet) {
 	s.Long, s.loaded, s.runRows, s.strings = false, s.loaded[:0], s.MaxRunRows, rs.Strings
+	s.stringHeads = rs.HeadsSuffice()
 	s.head = s.Clears.HLC != 0 && len(rs.Keys) == 1 && len(rs.Elements) == 0
 }
 

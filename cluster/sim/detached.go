@@ -9,7 +9,7 @@ import (
 
 // I63: after each batch, a key has a string row exactly if its key row says so, and both rows have the same value.
 
-// checkStrings looks at each key that a batch has written to, and remembers its detached string.
+// checkStrings looks at each key that a batch has written to, and remembers its string.
 func (n *node) checkStrings(writes []object.Write) {
 	for i := range writes {
 		rk, err := object.ParseRowKey(writes[i].Key)
@@ -22,6 +22,8 @@ func (n *node) checkStrings(writes []object.Write) {
 			if orphan, _ := n.store.Get(nil, object.AppendStringSub(at)); orphan != nil {
 				n.w.fail("I63 detached", key, "node %d keeps the string row %s", n.index, describeRow(false, orphan))
 			}
+		}
+		if row == nil {
 			continue
 		}
 		var r object.KeyRow

@@ -34,6 +34,17 @@ func (n *node) packedHead(key []byte) (head object.KeyRow, packBytes int) {
 	return head, packBytes
 }
 
+// stringHead implements rows.StringHead. It offers a head for strings of any length.
+func (n *node) stringHead(dst, key []byte) []byte {
+	var head object.KeyRow
+	row, err := n.store.Get(nil, key)
+	if err != nil || row == nil || head.DecodeRow(row) != nil || len(head.Value.Bytes) == 0 || head.Siblings != nil || head.HasElements {
+		return nil
+	}
+	head.Value.Detach()
+	return head.AppendRow(dst)
+}
+
 // Scan walks over rows.
 func (n *node) Scan(lo, hi []byte, fn func(key, row []byte) bool) error {
 	return n.w.tier.scan(n, n.store.Scan, object.Span{Lo: lo, Hi: hi}, fn)

@@ -91,7 +91,7 @@ func (n *node) makeParts(d *ring.Document) {
 	opts.Sickness, opts.HeldDown = n.sickness.of, n.holdsDown
 	n.useRegister(&opts)
 	if w.tier == nil && n.index%2 == 0 { // a head would save a read that may fail
-		opts.PackedHead = n.packedHead
+		opts.PackedHead, opts.StringHead = n.packedHead, n.stringHead
 	}
 	if w.disks != nil {
 		opts.Disks = diskView{n}

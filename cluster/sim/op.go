@@ -55,7 +55,7 @@ func (o *op) Reads() (rs object.ReadSet) {
 	if o.rec.script {
 		return o.reads()
 	}
-	rs.Blind = o.rec.blind()
+	rs.Blind, rs.Heads = o.rec.blind(), o.rec.id%3 != 0 // heads must be right for any command
 	for i := range o.rec.commands {
 		o.readsOf(&rs, i, i)
 	}

@@ -16,6 +16,16 @@ type Row struct {
 	Bytes    []byte // as package object encodes it; empty when there is none
 }
 
+// HasElements reports whether any of the rows belongs to an element.
+func HasElements(rows []Row) bool {
+	for i := range rows {
+		if len(rows[i].Sub) > 0 {
+			return true
+		}
+	}
+	return false
+}
+
 // Flags of a row.
 const (
 	rowDatabase = 1 << 0

@@ -18,35 +18,53 @@ const maxProbes = 16
 // Warm brings the block of a key into the page cache, and reports whether it was missing. Without wait it only begins the read.
 // known is false if a table is not loaded, so that Pebble must be asked. Errors are left for Find to meet.
 func (t *Tables) Warm(key []byte, wait bool) (missing, known bool) {
+	w := warming{tables: t, wait: wait, trustsLast: !t.opts.SlowReads}
+	answer := w.run(key)
+	return w.missing, answer != Unknown
+}
+
+// Probe is Warm, and also returns what Find will answer. Without wait, a missing block counts as Found.
+func (t *Tables) Probe(key []byte, wait bool) (missing bool, _ Answer) {
+	w := warming{tables: t, wait: wait}
+	answer := w.run(key)
+	return w.missing, answer
+}
+
+// warming is one call of Warm or Probe.
+type warming struct {
+	tables     *Tables
+	reader     *blockReader
+	wait       bool
+	trustsLast bool // the block of the oldest file is not searched, since no further block depends on it
+
+	trusts  bool // the present file is that file
+	deleted bool // the newest version of the key is a deletion
+	missing bool
+}
+
+func (w *warming) run(key []byte) Answer {
+	t := w.tables
 	v := t.enter()
 	if v == nil {
-		return false, false
+		return Unknown
 	}
-	r := t.readers.Get().(*blockReader)
-	defer t.readers.Put(r)
+	w.reader = t.readers.Get().(*blockReader)
+	defer t.readers.Put(w.reader)
 	k := newWanted(key)
 	files := t.hold(v, k, make([]*file, 0, usualRuns))
 	defer t.release(v, files)
-	w := warming{tables: t, reader: r, wait: wait}
-	for _, f := range files {
+	for i, f := range files {
 		if f == nil {
 			t.demand(v, k)
-			return w.missing, false
+			return Unknown
 		}
+		w.trusts = w.trustsLast && i == len(files)-1
 		answer := w.file(f, k)
-		if _, deleted := f.deletedAt(key); answer != Absent || deleted {
-			return w.missing, answer != Unknown
+		if _, deleted := f.deletedAt(key); answer != Absent || deleted || w.deleted {
+			return answer
 		}
 	}
-	return w.missing, true
-}
-
-// warming is one call of Warm.
-type warming struct {
-	tables  *Tables
-	reader  *blockReader
-	wait    bool
-	missing bool
+	return Absent
 }
 
 // file warms the block of a key in one file. Absent means that older files may be needed too.
@@ -83,7 +101,7 @@ func (w *warming) file(f *file, k wanted) Answer {
 // rows is the last step of file: it warms the block of rows.
 func (w *warming) rows(f *file, h block.Handle, k wanted) Answer {
 	read := false
-	if h.Length < probedBlock || w.tables.opts.SlowReads {
+	if h.Length < probedBlock || !w.trusts {
 		read = w.tables.readCached(f, w.reader.room(h), h.Offset)
 		if !read && w.tables.falseMatch(w.reader, f, k) {
 			return Absent
@@ -92,15 +110,16 @@ func (w *warming) rows(f *file, h block.Handle, k wanted) Answer {
 	} else if !w.tables.readCached(f, w.reader.room(h)[:1], h.Offset+h.Length/2) {
 		w.fetch(f, h, w.wait)
 	}
-	has := f.filter != nil || f.isRemote()
-	// A filter is seldom wrong, and to find that out the block must be unpacked twice. Only a remote read under a lock costs more.
-	if read && w.tables.opts.SlowReads {
-		_, has = w.reader.search(f, h, k.whole)
-	}
-	if has {
+	if !read || w.trusts {
 		return Found
 	}
-	return Absent
+	// The filters of ten runs are wrong for about every tenth key. Unpacking the block twice costs less than a read under a lock.
+	v, has := w.reader.search(f, h, k.whole)
+	w.deleted = has && v.answer == Absent
+	if !has || w.deleted {
+		return Absent
+	}
+	return Found
 }
 
 // probedBlock is the length from which the middle of a block is in a page that no other block shares. The pages of a block come and go

@@ -22,6 +22,8 @@ type ReadSet struct {
 	// Strings says that the operation reads the bytes of its strings, so detached strings are loaded with their key rows. It only saves a
 	// second evaluation: see LackingPages.
 	Strings bool
+	// Heads says that the operation replaces its strings, or needs none of their bytes. It only saves reads: see HeadsSuffice.
+	Heads bool
 	// Flush are databases that the operation clears, in the partition of its slot. It looks at no keys, but is above whatever
 	// the replicas that its read level asks had seen.
 	Flush DBSet

@@ -30,6 +30,8 @@ type Write struct {
 	Key []byte
 	Row []byte
 	End []byte
+	// WasShort may be set if the former key row is absent, or has no string of MinHeadString bytes. The store then looks for no head.
+	WasShort bool
 }
 
 // Commit is a batch that a store has taken and made visible. Wait returns once it is as durable as the store's policy

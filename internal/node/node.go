@@ -330,6 +330,7 @@ func startCluster(cfg conf.Config, n *Node) (*cluster.Node, error) {
 		TierOutage:        tierOutage(n.store),
 		ProbeTier:         tierProbe(n.store),
 		UseHeads:          engine.Warmer{Store: n.store}.UseHeads,
+		StringHead:        engine.Warmer{Store: n.store}.StringHead,
 		PackedHead:        engine.Warmer{Store: n.store}.PackedHead,
 		WriteStall:        engine.WriteStalls{Store: n.store}.Current,
 		Questions:         n.sentinel.prepare(cfg, n),

@@ -26,6 +26,7 @@ type keyOp struct {
 	oneKey
 	tally
 	shows object.Type // eval is not called for a key of another type; TypeNone for any
+	heads bool        // see object.ReadSet.Heads
 	eval  evalKey
 }
 
@@ -35,7 +36,7 @@ func newKeyOp(t object.Type, name []byte, db uint8, eval evalKey) *keyOp {
 
 // Reads implements Op.
 func (o *keyOp) Reads() object.ReadSet {
-	return object.ReadSet{Keys: o.keys[:], Strings: o.shows == object.TypeString}
+	return object.ReadSet{Keys: o.keys[:], Strings: o.shows == object.TypeString, Heads: o.heads}
 }
 
 // Eval implements Op.
@@ -53,10 +54,12 @@ func (o *keyOp) look(k *object.KeyState) resp.Error {
 	return mismatch(k, o.shows)
 }
 
-// onlyKey parses a command or a subcommand whose only argument is a key.
+// onlyKey parses a command or a subcommand whose only argument is a key. With TypeNone, eval should need no value.
 func onlyKey(t object.Type, eval evalKey) Parser {
 	return func(args [][]byte, db uint8) (Op, resp.Value) {
-		return newKeyOp(t, args[len(args)-1], db, eval), resp.Value{}
+		o := newKeyOp(t, args[len(args)-1], db, eval)
+		o.heads = t == object.TypeNone
+		return o, resp.Value{}
 	}
 }
 
@@ -123,20 +126,28 @@ type keysOp struct {
 	tally
 	eval    evalKeys
 	strings bool // see object.ReadSet.Strings
+	heads   bool // see object.ReadSet.Heads
 }
 
 type evalKeys func(o *keysOp, v *object.View, m *object.Mutation) resp.Value
 
-func onlyKeys(eval evalKeys) Parser {
+func onlyKeys(eval evalKeys) Parser { return parseKeys(eval, false) }
+
+// onlyHeads is onlyKeys for a command that needs no values.
+func onlyHeads(eval evalKeys) Parser { return parseKeys(eval, true) }
+
+func parseKeys(eval evalKeys, heads bool) Parser {
 	return func(args [][]byte, db uint8) (Op, resp.Value) {
-		o := &keysOp{eval: eval}
+		o := &keysOp{eval: eval, heads: heads}
 		o.fill(args[1:], 1, db)
 		return o, resp.Value{}
 	}
 }
 
 // Reads implements Op.
-func (o *keysOp) Reads() object.ReadSet { return object.ReadSet{Keys: o.keys, Strings: o.strings} }
+func (o *keysOp) Reads() object.ReadSet {
+	return object.ReadSet{Keys: o.keys, Strings: o.strings, Heads: o.heads}
+}
 
 // Eval implements Op.
 func (o *keysOp) Eval(_ *object.Input, v *object.View, m *object.Mutation) resp.Value {

@@ -63,7 +63,7 @@ func (o *mSetEx) parseOptions(args [][]byte) (err resp.Error) {
 
 // Reads implements Op.
 func (o *mSetEx) Reads() object.ReadSet {
-	return object.ReadSet{Keys: o.keys, Blind: o.when == always && !o.keepTTL}
+	return object.ReadSet{Keys: o.keys, Blind: o.when == always && !o.keepTTL, Heads: true}
 }
 
 // Eval implements Op.

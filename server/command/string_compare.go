@@ -77,7 +77,7 @@ func evalDigest(_ *object.Input, k *object.KeyState, _ *object.Mutation) resp.Va
 func parseDelEx(args [][]byte, db uint8) (Op, resp.Value) {
 	switch {
 	case len(args) == 2:
-		return onlyKeys(evalDelete)(args, db)
+		return onlyHeads(evalDelete)(args, db)
 	case len(args) != 4:
 		return nil, resp.WrongArity("delex").Value()
 	}

@@ -34,7 +34,7 @@ func onBits(name []byte, db uint8, eval evalRanges) (Op, resp.Value) {
 // Reads implements Op.
 func (o *rangeOp) Reads() object.ReadSet {
 	if o.reads == nil {
-		return object.ReadSet{Keys: o.keys[:], Strings: !o.lengthOnly}
+		return object.ReadSet{Keys: o.keys[:], Strings: !o.lengthOnly, Heads: o.lengthOnly}
 	}
 	return object.ReadSet{Keys: o.keys[:], Elements: o.reads.elements}
 }

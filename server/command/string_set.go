@@ -12,7 +12,9 @@ type plainSet struct {
 }
 
 // Reads implements Op.
-func (o *plainSet) Reads() object.ReadSet { return object.ReadSet{Keys: o.keys[:], Blind: true} }
+func (o *plainSet) Reads() object.ReadSet {
+	return object.ReadSet{Keys: o.keys[:], Blind: true, Heads: true}
+}
 
 // Eval implements Op.
 func (o *plainSet) Eval(_ *object.Input, _ *object.View, m *object.Mutation) resp.Value {
@@ -29,7 +31,9 @@ type expiringSet struct {
 }
 
 // Reads implements Op.
-func (o *expiringSet) Reads() object.ReadSet { return object.ReadSet{Keys: o.keys[:], Blind: true} }
+func (o *expiringSet) Reads() object.ReadSet {
+	return object.ReadSet{Keys: o.keys[:], Blind: true, Heads: true}
+}
 
 // Eval implements Op.
 func (o *expiringSet) Eval(in *object.Input, _ *object.View, m *object.Mutation) resp.Value {
@@ -126,7 +130,7 @@ func (o *set) parseOptions(args [][]byte) (err resp.Error) {
 
 // Reads implements Op.
 func (o *set) Reads() object.ReadSet {
-	return object.ReadSet{Keys: o.keys[:], Strings: o.get || o.when.compares()}
+	return object.ReadSet{Keys: o.keys[:], Strings: o.get || o.when.compares(), Heads: true}
 }
 
 // Eval implements Op.
@@ -191,7 +195,9 @@ func newMSet(args [][]byte, db uint8, command string) (Op, resp.Value) {
 }
 
 // Reads implements Op.
-func (o *mSet) Reads() object.ReadSet { return object.ReadSet{Keys: o.keys, Blind: !o.ifNoKey} }
+func (o *mSet) Reads() object.ReadSet {
+	return object.ReadSet{Keys: o.keys, Blind: !o.ifNoKey, Heads: true}
+}
 
 // Eval implements Op.
 func (o *mSet) Eval(_ *object.Input, v *object.View, m *object.Mutation) resp.Value {

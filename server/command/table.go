@@ -16,6 +16,8 @@ type Command struct {
 	Split Split
 	Hits  Hits
 	Use   Use
+	// Heads says that the usual form has object.ReadSet.Heads. A pipeline reads ahead before its commands are parsed.
+	Heads bool
 	// Timeout is set for a command that waits when there is nothing yet. Parse gives what it does at once, which is all that it does in a
 	// transaction; its reply is then nil, and the server tries again after each write of one of the keys.
 	Timeout Timeout
@@ -45,18 +47,18 @@ func stringCommands(l Limits) []Command {
 		{Name: "getset", Parse: parseGetSet, Hits: HitUnlessNil, notify: notifyAs("set")},
 		{Name: "mget", Parse: parseMGet, Split: SplitArray, Hits: HitEach},
 		{Name: "digest", Parse: onlyKey(object.TypeString, evalDigest), Hits: HitUnlessNil},
-		{Name: "strlen", Parse: parseStrlen, Hits: HitSeen},
+		{Name: "strlen", Parse: parseStrlen, Hits: HitSeen, Heads: true},
 		{Name: "getrange", Parse: parseGetRange, Hits: HitSeen},
 		{Name: "substr", Parse: parseGetRange, Hits: HitSeen},
 
-		{Name: "set", Parse: parseSet, Hits: HitWithGet},
-		{Name: "setnx", Parse: parseMSetNX, notify: notifyAs("set")},
-		{Name: "setex", Parse: setExpiring("setex", afterSeconds), notify: notifyAs("set")},
-		{Name: "psetex", Parse: setExpiring("psetex", afterMillis), notify: notifyAs("set")},
-		{Name: "mset", Parse: parseMSet, Split: SplitPairs, notify: notifyAs("set")},
+		{Name: "set", Parse: parseSet, Hits: HitWithGet, Heads: true},
+		{Name: "setnx", Parse: parseMSetNX, notify: notifyAs("set"), Heads: true},
+		{Name: "setex", Parse: setExpiring("setex", afterSeconds), notify: notifyAs("set"), Heads: true},
+		{Name: "psetex", Parse: setExpiring("psetex", afterMillis), notify: notifyAs("set"), Heads: true},
+		{Name: "mset", Parse: parseMSet, Split: SplitPairs, notify: notifyAs("set"), Heads: true},
 		{Name: "msetex", Parse: parseMSetEx, notify: notifyAs("set")},
 		{Name: "lcs", Parse: l.parseLCS, Hits: HitSeen},
-		{Name: "msetnx", Parse: parseMSetNX, notify: notifyAs("set")},
+		{Name: "msetnx", Parse: parseMSetNX, notify: notifyAs("set"), Heads: true},
 		{Name: "append", Parse: l.parseAppend, notify: notifyString("append")},
 		{Name: "setrange", Parse: l.parseSetRange, notify: notifyString("setrange")},
 
@@ -75,13 +77,13 @@ func stringCommands(l Limits) []Command {
 func keyCommands(l Limits) []Command {
 	const anyType = object.TypeNone
 	return []Command{
-		{Name: "del", Parse: onlyKeys(evalDelete), Split: SplitSum, Use: UseNone},
-		{Name: "unlink", Parse: onlyKeys(evalDelete), Split: SplitSum, Use: UseNone},
+		{Name: "del", Parse: onlyHeads(evalDelete), Split: SplitSum, Use: UseNone, Heads: true},
+		{Name: "unlink", Parse: onlyHeads(evalDelete), Split: SplitSum, Use: UseNone, Heads: true},
 		{Name: "delex", Parse: parseDelEx},
 		{Name: "delifeq", Parse: parseDelIfEq},
-		{Name: "exists", Parse: onlyKeys(evalExists), Split: SplitSum, Hits: HitCount, Use: UseNone},
-		{Name: "touch", Parse: onlyKeys(evalExists), Split: SplitSum, Hits: HitCount, Use: UseAlways},
-		{Name: "type", Parse: onlyKey(anyType, evalType), Hits: HitUnlessNone, Use: UseNone},
+		{Name: "exists", Parse: onlyHeads(evalExists), Split: SplitSum, Hits: HitCount, Use: UseNone, Heads: true},
+		{Name: "touch", Parse: onlyHeads(evalExists), Split: SplitSum, Hits: HitCount, Use: UseAlways, Heads: true},
+		{Name: "type", Parse: onlyKey(anyType, evalType), Hits: HitUnlessNone, Use: UseNone, Heads: true},
 		{Name: "rename", Parse: renaming(true), notify: notifyTransfer("rename")},
 		{Name: "sort", Parse: l.sorting("sort"), Hits: HitSeen, notify: notifyAs("sortstore")},
 		{Name: "sort_ro", Parse: l.sorting("sort_ro"), Hits: HitSeen},
@@ -95,10 +97,10 @@ func keyCommands(l Limits) []Command {
 		{Name: "expireat", Parse: expiring("expireat", atSeconds), notify: notifyExpiry},
 		{Name: "pexpireat", Parse: expiring("pexpireat", atMillis), notify: notifyExpiry},
 		{Name: "persist", Parse: parsePersist, notify: notifyExpiry},
-		{Name: "ttl", Parse: onlyKey(anyType, timeLeft(afterSeconds)), Hits: HitUnlessMinus2, Use: UseNone},
-		{Name: "pttl", Parse: onlyKey(anyType, timeLeft(afterMillis)), Hits: HitUnlessMinus2, Use: UseNone},
-		{Name: "expiretime", Parse: onlyKey(anyType, timeLeft(atSeconds)), Hits: HitUnlessMinus2, Use: UseNone},
-		{Name: "pexpiretime", Parse: onlyKey(anyType, timeLeft(atMillis)), Hits: HitUnlessMinus2, Use: UseNone},
+		{Name: "ttl", Parse: onlyKey(anyType, timeLeft(afterSeconds)), Hits: HitUnlessMinus2, Use: UseNone, Heads: true},
+		{Name: "pttl", Parse: onlyKey(anyType, timeLeft(afterMillis)), Hits: HitUnlessMinus2, Use: UseNone, Heads: true},
+		{Name: "expiretime", Parse: onlyKey(anyType, timeLeft(atSeconds)), Hits: HitUnlessMinus2, Use: UseNone, Heads: true},
+		{Name: "pexpiretime", Parse: onlyKey(anyType, timeLeft(atMillis)), Hits: HitUnlessMinus2, Use: UseNone, Heads: true},
 
 		{Name: "object|encoding", Parse: l.parseEncoding, Hits: HitUnlessNil, Use: UseNone},
 		{Name: "object|refcount", Parse: onlyKey(anyType, ifThere(resp.Int(1))), Hits: HitUnlessNil, Use: UseNone},

@@ -38,7 +38,7 @@ func (r *Rows) addMessage(m wire.Message, to dynamo.Parser) {
 	switch m := m.(type) {
 	case *wire.Read:
 		for i := range m.Keys {
-			r.Add(m.Slot, m.Keys[i].Ref, nil)
+			r.AddKeyRow(m.Slot, m.Keys[i].Ref, true)
 			if !m.Hints && (m.Keys[i].Whole || len(m.Keys[i].Runs) > 0) {
 				r.rehearses = r.tiered && m.Slot < object.SlotCount
 			}
@@ -50,7 +50,7 @@ func (r *Rows) addMessage(m wire.Message, to dynamo.Parser) {
 			r.SkipHead(0, object.Stamp{HLC: m.HLC})
 		}
 	case *wire.Write:
-		r.addRows(m.Slot, m.Rows)
+		r.AddMerged(m.Slot, m.Rows)
 		if m.Commit != nil {
 			r.follow(register)
 		}
@@ -63,7 +63,7 @@ func (r *Rows) addMessage(m wire.Message, to dynamo.Parser) {
 	case *wire.Accept:
 		r.follow(register)
 		for _, e := range m.Entries {
-			r.addRows(e.Slot, e.Rows)
+			r.AddMerged(e.Slot, e.Rows)
 		}
 	case *wire.Forward:
 		r.addForward(m, to)
@@ -117,12 +117,13 @@ func (r *Rows) AddRepaired(keys [][]byte, strings bool) {
 	}
 }
 
-func (r *Rows) addRows(slot object.Slot, rows []wire.Row) {
-	first := len(r.keys)
+// AddMerged adds the stored rows into which some rows are merged.
+func (r *Rows) AddMerged(slot object.Slot, rows []wire.Row) {
+	first, prefix := len(r.keys), r.warmer.Prefix(!wire.HasElements(rows))
 	var last []byte
 	for i := range rows {
 		if !rows[i].Database {
-			r.Add(slot, rows[i].Ref, rows[i].Sub)
+			r.add(prefix, slot, rows[i].Ref, rows[i].Sub)
 			last = rows[i].Bytes
 		}
 	}

@@ -40,6 +40,8 @@ const (
 type Warmer struct {
 	// PackedHead may be set together with UseTier.
 	PackedHead func(key []byte) (head object.KeyRow, packBytes int)
+	// StringHeads may be set before any call, if steps load heads and the Disk takes their keys.
+	StringHeads bool
 
 	disk     Disk
 	secret   object.Secret
@@ -229,13 +231,28 @@ type Rows struct {
 }
 
 // Add adds the row of a key, or with a sub the row of an element.
-func (r *Rows) Add(slot object.Slot, ref object.KeyRef, sub []byte) {
+func (r *Rows) Add(slot object.Slot, ref object.KeyRef, sub []byte) { r.add("", slot, ref, sub) }
+
+// AddKeyRow adds the row of a key, or only its head if that suffices.
+func (r *Rows) AddKeyRow(slot object.Slot, ref object.KeyRef, headSuffices bool) {
+	r.add(r.warmer.Prefix(headSuffices), slot, ref, nil)
+}
+
+// Prefix returns what precedes the engine key of a key row when it is read ahead.
+func (w *Warmer) Prefix(headSuffices bool) string {
+	if headSuffices && w.StringHeads {
+		return object.HeadPrefix
+	}
+	return ""
+}
+
+func (r *Rows) add(prefix string, slot object.Slot, ref object.KeyRef, sub []byte) {
 	if r.ordered {
 		r.follow(keyLane(ref))
 	}
 	start := len(r.bytes)
 	if len(r.keys) < maxRows && start+len(ref.Name)+len(sub) <= maxBytes && slot < object.SlotCount {
-		r.bytes = object.AppendRowKey(r.bytes, r.warmer.secret, slot, ref, sub)
+		r.bytes = object.AppendRowKey(append(r.bytes, prefix...), r.warmer.secret, slot, ref, sub)
 		r.keys = append(r.keys, r.bytes[start:])
 	}
 }
@@ -298,7 +315,7 @@ func (r *Rows) pending() bool { return len(r.keys) > 0 || r.span.Lo != nil || r.
 func (r *Rows) AddOp(op dynamo.Op, slotOf func(object.KeyRef) object.Slot) {
 	reads := op.Reads()
 	for _, ref := range reads.Keys {
-		r.Add(slotOf(ref), ref, nil)
+		r.AddKeyRow(slotOf(ref), ref, reads.HeadsSuffice())
 		if reads.Strings && r.strings {
 			r.Add(slotOf(ref), ref, object.StringOf(0).Sub)
 		}

@@ -67,6 +67,8 @@ type Options struct {
 	IsCold func(key []byte) bool
 	// PackedHead saves the download of expired collections. It may be nil.
 	PackedHead rows.PackedHead
+	// StringHead saves the reads of strings that an operation does not need. It may be nil.
+	StringHead rows.StringHead
 	// HasRoom is object.Budget's; nil: no operation is refused for its memory.
 	HasRoom func(bytes int) bool
 	// Disks is nil if only the store knows when it is full.

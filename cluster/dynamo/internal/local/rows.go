@@ -279,6 +279,7 @@ func (en *Env) MergeKeys(x *request.Execution, slot object.Slot, reads *object.R
 		if err != nil {
 			return nil, fmt.Errorf("merge key: %w", err)
 		}
+		k.Row.Value.TakeBytes(&states[i].Row.Value) // or a new expiry would need the stored string
 		en.Conflict(lost, reads.Keys[i])
 		if merged != nil {
 			merged(reads.Keys[i], k)
@@ -347,6 +348,7 @@ func (en *Env) RowRefs(rows []wire.Row) object.ReadSet {
 	clear(reads.Keys)
 	clear(reads.Elements)
 	reads.Keys, reads.Elements = reads.Keys[:0], reads.Elements[:0]
+	reads.Heads = !wire.HasElements(rows)
 	var index RefIndex
 	for i := range rows {
 		r := &rows[i]
