@@ -186,6 +186,7 @@ func (k *bookkeeper) commitLocked(p *partition, b *inventory.Batch) {
 	if len(b.Updates) > 0 {
 		k.resized(k.counts.Bytes())
 	}
+	k.due.count(p.number, b.Added, b.Deleted)
 	if b.Due != inventory.Never {
 		k.due.lower(p.number, b.Due)
 	}

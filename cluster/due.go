@@ -6,8 +6,10 @@ import (
 	"errors"
 	"slices"
 	"sync/atomic"
+	"time"
 
 	"github.com/rondokv/rondo/cluster/internal/inventory"
+	"github.com/rondokv/rondo/cluster/internal/sweep"
 	"github.com/rondokv/rondo/cluster/internal/warm"
 	"github.com/rondokv/rondo/cluster/rows"
 	"github.com/rondokv/rondo/engine/object"
@@ -35,14 +37,17 @@ type dueFinder struct {
 	isPrimary  func(object.Slot) bool
 	indexes    []dueIndex // by partition
 
-	// Used by find only:
+	// Used by find and measure only:
 	turn   int // the partition that is read next
 	passes int
 	last   int64 // the time of the last pass
+	own    int   // entries that the last pass has read as their primary
+	stale  int   // entries that the last pass has deleted
 }
 
 type dueIndex struct {
-	earliest atomic.Int64 // no entry is earlier, except from retry on
+	earliest       atomic.Int64 // no entry is earlier, except from retry on
+	added, deleted atomic.Int64 // entries, since the last measure
 
 	// Used by find only:
 	resume         inventory.Entry // so that entries which stay do not hide later entries
@@ -78,13 +83,43 @@ func (f *dueFinder) lower(partition int, at int64) {
 	}
 }
 
+// count records entries that have entered and left a partition's index.
+func (f *dueFinder) count(partition int, added, deleted int64) {
+	if added != 0 {
+		f.indexes[partition].added.Add(added)
+	}
+	if deleted != 0 {
+		f.indexes[partition].deleted.Add(deleted)
+	}
+}
+
+// measure returns the finder's part of the result of the last pass.
+func (f *dueFinder) measure() sweep.Pass {
+	pass := sweep.Pass{Due: f.own, Removed: f.stale}
+	for i := range f.indexes {
+		x := &f.indexes[i]
+		added, deleted, earliest := x.added.Load(), x.deleted.Load(), x.earliest.Load()
+		f.count(i, -added, -deleted)
+		late := earliest != 0 && earliest < f.last // 0: the index was never read
+		if added+deleted == 0 && !late || !f.partitions[i].open.Load() || !f.isPrimary(f.partitions.firstSlot(i)) {
+			continue
+		}
+		pass.Added += added
+		pass.Deleted += deleted
+		if late {
+			pass.Lag = max(pass.Lag, time.Duration(f.last-earliest)*time.Millisecond)
+		}
+	}
+	return pass
+}
+
 // find returns the keys of up to limit rows whose entries are due, in ascending order. more says that it has reached the limit. A partition that
 // cannot be read does not stop the others.
 func (f *dueFinder) find(now int64, limit int) (rows [][]byte, more bool, failed error) {
 	if now < f.last {
 		f.rewind()
 	}
-	f.last = now
+	f.last, f.own, f.stale = now, 0, 0
 	f.passes++
 	var entries []dueEntry
 	for left := len(f.indexes); left > 0 && limit > 0; left-- {
@@ -94,12 +129,18 @@ func (f *dueFinder) find(now int64, limit int) (rows [][]byte, more bool, failed
 			f.lower(i, x.retry)
 			x.retryAt = 0
 		}
-		if x.earliest.Load() >= now || !f.partitions[i].open.Load() ||
-			(f.passes+i)%replicaPasses != 0 && !f.isPrimary(f.partitions.firstSlot(i)) {
+		if x.earliest.Load() >= now || !f.partitions[i].open.Load() {
+			continue
+		}
+		primary := f.isPrimary(f.partitions.firstSlot(i))
+		if !primary && (f.passes+i)%replicaPasses != 0 {
 			continue
 		}
 		due, unread := f.read(i, now, limit)
 		limit -= len(due)
+		if primary {
+			f.own += len(due)
+		}
 		for _, e := range due {
 			first := x.latest.Before(e)
 			if first {
@@ -227,6 +268,10 @@ func (f *dueFinder) confirm(p *partition, e inventory.Entry) (bool, error) {
 	stale, err := p.inventory.Stale(e)
 	if stale {
 		_, err = f.store.ApplyFreeing([]object.Write{{Key: e.AppendKey(nil, f.partitions.firstSlot(p.number))}})
+	}
+	if stale && err == nil {
+		f.stale++
+		f.count(p.number, 0, 1)
 	}
 	return !stale && err == nil, err
 }

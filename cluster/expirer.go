@@ -13,16 +13,14 @@ import (
 	"github.com/rondokv/rondo/cluster/dynamo"
 	"github.com/rondokv/rondo/cluster/internal/inventory"
 	"github.com/rondokv/rondo/cluster/internal/leftover"
+	"github.com/rondokv/rondo/cluster/internal/sweep"
 	"github.com/rondokv/rondo/cluster/internal/view"
 	"github.com/rondokv/rondo/engine/object"
 )
 
 const (
-	sweepInterval = 100 * time.Millisecond
-	sweepBackoff  = 10 * time.Second      // after an error
-	sweepHurry    = 10 * time.Millisecond // the shortest pause, while there is more to do
-	sweepBatch    = 2000                  // rows that one pass checks
-	sweepCalls    = 128                   // operations that a pass has under way at once
+	sweepBackoff = 10 * time.Second // after an error
+	sweepBatch   = 2000             // rows that one pass checks
 
 	// sweepSkew is how early a replica expects the removal of a key, because the primary's clock may be ahead.
 	sweepSkew = 250 * time.Millisecond
@@ -37,20 +35,25 @@ type Expirer struct {
 	due        *dueFinder
 	writer     backgroundWriter
 	levels     *removalLevels
+	delays     *expiryDelays
 	log        *slog.Logger
 
 	watch atomic.Pointer[ExpiryWatch]
 	count atomic.Int64
+	lag   atomic.Int64 // a time.Duration
 
 	leftovers leftover.List
 
 	turn chan struct{} // capacity 1: full during a pass. A mutex would not do, because a pass waits for other nodes
 
 	// Used by the current pass only:
+	pace     sweep.Pace
+	lastPass time.Time // when the previous pass ended
 	nextPass time.Time // when the next pass is due
 	calls    []*Call   // started, not finished
+	sizes    []int     // how many rows each of the calls removes
 	batches  []stored  // that have dropped covered expiries, and may not be durable
-	changed  bool      // the current pass has removed something
+	removed  int       // rows of the current pass
 }
 
 // ExpiryWatch is notified of expired keys and fields. Only the key's primary notifies, when it has stored the removal. So each expiry is
@@ -68,12 +71,22 @@ func (e *Expirer) Notify(w ExpiryWatch) { e.watch.Store(&w) }
 // Count returns how many expired keys were removed since the start.
 func (e *Expirer) Count() int64 { return e.count.Load() }
 
+// Lag returns the age of the oldest expiry that the sweep has not reached, among the keys whose primary is this node.
+func (e *Expirer) Lag() time.Duration { return time.Duration(e.lag.Load()) }
+
+// Delay returns how long a client must wait after Node.Finish for each expiry that it has set. It is 0 unless clients set expiries faster than
+// some member removes them.
+func (e *Expirer) Delay() time.Duration { return e.delays.longest() }
+
+// HasLifetime reports whether a key expires even if it is written without an expiry. See Options.Lifetime.
+func (e *Expirer) HasLifetime(name []byte) bool { return e.levels.hasLifetime(name) }
+
 // run sweeps the store until ctx ends.
 func (e *Expirer) run(ctx context.Context) {
 	var searching sync.WaitGroup
 	defer searching.Wait()
 	searching.Go(func() { e.newSearch(&e.leftovers).Run(ctx) })
-	timer := time.NewTimer(sweepInterval)
+	timer := time.NewTimer(sweep.Interval)
 	defer timer.Stop()
 	for {
 		select {
@@ -84,9 +97,10 @@ func (e *Expirer) run(ctx context.Context) {
 		e.turn <- struct{}{}
 		begun := time.Now()
 		pause := e.pass(ctx)
+		pace := e.pace
 		<-e.turn
 		if purging := e.leftovers.Purge(ctx, e.view, e.writer.run); pause == 0 || purging && pause != sweepBackoff {
-			pause = min(max(time.Since(begun), sweepHurry), sweepInterval)
+			pause = pace.Pause(time.Since(begun))
 		}
 		timer.Reset(pause)
 	}
@@ -95,20 +109,27 @@ func (e *Expirer) run(ctx context.Context) {
 // pass removes a batch of expired keys and fields. It returns the time until the next pass; 0 if there is more to do. REQUIRES: the turn.
 func (e *Expirer) pass(ctx context.Context) (pause time.Duration) {
 	if e.view.Clock.Lead() > 0 { // the keys have not expired by the cluster's time
-		return sweepInterval
+		return sweep.Interval
 	}
 	keys, more, err := e.due.find(e.view.Clock.Read().UnixMilli(), sweepBatch)
 	if err != nil {
 		err = fmt.Errorf("find expired rows: %w", err)
 	}
-	switch err = errors.Join(err, e.sweep(ctx, keys)); {
+	err = errors.Join(err, e.sweep(ctx, keys))
+	result := e.due.measure()
+	result.Removed += e.removed
+	result.Elapsed, result.Failed = time.Since(e.lastPass), err != nil
+	e.pace, e.lastPass = e.pace.After(result), time.Now()
+	e.lag.Store(int64(result.Lag))
+	e.delays.announce(e.pace.Delay())
+	switch {
 	case err != nil && ctx.Err() == nil:
 		e.log.Error("expired keys not removed", "error", err)
 		pause = sweepBackoff
-	case !more || !e.changed:
-		pause = sweepInterval
+	case !more || result.Removed == 0 && !e.pace.Behind():
+		pause = sweep.Interval
 	}
-	e.nextPass = time.Now().Add(pause)
+	e.nextPass = e.lastPass.Add(pause)
 	return pause
 }
 
@@ -131,7 +152,7 @@ func (e *Expirer) newSearch(list *leftover.List) *leftover.Search {
 
 // sweep removes candidates, which are engine keys in ascending order. A row that cannot be read does not stop the others.
 func (e *Expirer) sweep(ctx context.Context, candidates [][]byte) (first error) {
-	e.batches, e.changed = nil, false
+	e.batches, e.removed = nil, 0
 	unfetched := len(candidates)
 	for len(candidates) > 0 && ctx.Err() == nil {
 		if e.due.warmer.Tiered() && len(candidates) <= unfetched && e.view.Alone() {
@@ -143,7 +164,7 @@ func (e *Expirer) sweep(ctx context.Context, candidates [][]byte) (first error) 
 		if err := e.remove(some); first == nil && !errors.Is(err, object.ErrUnreachable) {
 			first = err
 		}
-		if candidates = candidates[len(some):]; len(e.calls) == sweepCalls {
+		if candidates = candidates[len(some):]; len(e.calls) == e.pace.Calls() {
 			e.finish()
 		}
 	}
@@ -178,8 +199,11 @@ func (e *Expirer) remove(rows [][]byte) error {
 	if rk.Database || !p.open.Load() {
 		return nil
 	}
+	due := len(rows)
 	rows, batches, err := p.dropCovered(owner, rk.Ref.DB, rows)
-	e.batches, e.changed = append(e.batches, batches...), e.changed || len(batches) > 0
+	if len(batches) > 0 {
+		e.batches, e.removed = append(e.batches, batches...), e.removed+due-len(rows)
+	}
 	if err != nil || len(rows) == 0 || !e.view.IsPrimary(rk.Slot) {
 		return err
 	}
@@ -190,17 +214,20 @@ func (e *Expirer) remove(rows [][]byte) error {
 		}
 	}
 	e.calls = append(e.calls, e.writer.start(rk.Slot, op, e.levels.ofSweep(rk)))
+	e.sizes = append(e.sizes, len(rows))
 	return nil
 }
 
 // finish waits for the operations. The next pass finds again what has failed.
 func (e *Expirer) finish() {
 	e.writer.finish(e.calls)
-	for _, c := range e.calls {
-		e.changed = e.changed || c.Err == nil
+	for i, c := range e.calls {
+		if c.Err == nil {
+			e.removed += e.sizes[i]
+		}
 	}
 	clear(e.calls)
-	e.calls = e.calls[:0]
+	e.calls, e.sizes = e.calls[:0], e.sizes[:0]
 }
 
 // expiryOp is a dynamo.ExpiryOp that notifies the ExpiryWatch.

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/rondokv/rondo/cluster/internal/leftover"
+	"github.com/rondokv/rondo/cluster/internal/sweep"
 	"github.com/rondokv/rondo/engine/object"
 	"github.com/rondokv/rondo/engine/stream"
 )
@@ -58,7 +59,7 @@ func TestPurgeResumesAfterRestart(t *testing.T) {
 func TestPurgeResumesAtNewPrimary(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := newTown(t, 3, 3)
-		time.Sleep(2*leftover.SearchTick + sweepInterval/2)
+		time.Sleep(2*leftover.SearchTick + sweep.Interval/2)
 		first := c.primaryOf("log")
 		first.trimmedLog()
 		for _, n := range c.nodes {

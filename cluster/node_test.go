@@ -12,6 +12,7 @@ import (
 
 	"github.com/rondokv/rondo/cluster/dynamo"
 	"github.com/rondokv/rondo/cluster/evict"
+	"github.com/rondokv/rondo/cluster/internal/sweep"
 	"github.com/rondokv/rondo/cluster/keyspace"
 	"github.com/rondokv/rondo/engine/object"
 )
@@ -259,7 +260,7 @@ func TestExpiredKeysAreSweptAndCounted(t *testing.T) {
 		if info := b.node.Keyspace().Databases()[0]; info != (keyspace.Database{Keys: 10, Expires: 5}) {
 			t.Fatalf("%+v", info)
 		}
-		time.Sleep(5*time.Second + 2*sweepInterval)
+		time.Sleep(5*time.Second + 2*sweep.Interval)
 		synctest.Wait()
 		if info := b.node.Keyspace().Databases()[0]; info != (keyspace.Database{Keys: 5}) || b.store.len() != 5 || b.node.Expirer().Count() != 5 {
 			t.Fatalf("%+v, %d rows, %d expired", info, b.store.len(), b.node.Expirer().Count())

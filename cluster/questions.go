@@ -34,6 +34,7 @@ func (n *Node) openQuestions(ctx context.Context, o *Options) {
 	n.receipts = newReceipts(n.id, n.clock, n.asks, n.timeout)
 	n.asks.HandleInline(ask.Receipt, n.receipts.answer)
 	n.asks.HandleInline(ask.Uses, func(_ object.NodeID, _ wire.Header, body []byte) { n.evictor.ReceiveUses(body) })
+	n.expirer.delays = newExpiryDelays(n.view, n.asks)
 	n.blockedClients = blockedClients{queues: waitlist.New(n.view, n.asks), keySecret: n.secret}
 	for q, handler := range o.Handlers {
 		n.asks.Handle(q, handler)

@@ -101,13 +101,17 @@ func (l *removalLevels) mayRemoveAlone(k object.RowKey) bool {
 	switch {
 	case l.view.Clock.Lead() > 0: // the tombstone would also delete the writes that other nodes take until its time
 		return false
-	case l.lifetime != nil && l.lifetime(name) != 0: // such a key always expires, and is never written at LINEAR
+	case l.hasLifetime(name): // such a key always expires, and is never written at LINEAR
 		return weakKey || weakClients
 	case policy == evict.None, level.Level == quorum.Linear, l.partitions.of(k.Slot).hadLinearWrite():
 		return false
 	}
 	// A volatile policy must spare a key whose expiry a majority has removed. Each of two replicas has seen such a write.
 	return weakKey || weakClients && (!policy.Volatile() || replicas == 2)
+}
+
+func (l *removalLevels) hasLifetime(name []byte) bool {
+	return l.lifetime != nil && l.lifetime(name) != 0
 }
 
 // hadLinearWrite reports whether the partition may hold a lease.

@@ -124,7 +124,7 @@ func New(o Options) (*Server, error) {
 	s.connectPushes()
 	s.openGate()
 	s.executors = executor.NewShared(executor.Options{
-		Node: o.Node, Layout: o.Layout, Hints: o.Scripts.Habits(), Events: s.events, Gate: s.gate,
+		Node: o.Node, Layout: o.Layout, Hints: o.Scripts.Habits(), Events: s.events, Gate: s.gate, Expirer: o.Node.Expirer(),
 		HasRoom: o.HasRoom, StoreError: o.StoreError, Now: s.conns.Now, Totals: &s.totals, Levels: &s.levels, Log: o.Logger,
 		StoodStill: o.Node.StoodStill, Spanner: o.Spanner.forExecutors(),
 	})

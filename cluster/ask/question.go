@@ -94,6 +94,8 @@ const (
 	Behind Question = nested | 81
 	// DelayDeletes: -> nothing. The asking node is using up its disk reserve, so the asked node delays its clients' deletes for a moment.
 	DelayDeletes Question = nested | 82
+	// ExpiryDelay: ns u32, how long clients must wait for each expiry that they set. It gets no answer.
+	ExpiryDelay Question = nested | 83
 	// Clock: the asking node's vote -> the asked node's vote. A vote is wall ms u64 | present ms u64 | era u8 | confirmed u8.
 	Clock Question = nested | 90
 	// Audit: (partition u16)*, the partitions to audit now -> JSON with the node's id and its maintain.Audit

@@ -30,6 +30,8 @@ type Batch struct {
 	Writes  []object.Write // follow those of the Change
 	Updates []Update       // oldest first
 	Due     int64          // the earliest expiry that was added to the index, or Never
+	// Added and Deleted count the expiries that enter and leave the index one by one. An expiry that moves is neither.
+	Added, Deleted int64
 
 	p     *Partition
 	state state

@@ -121,6 +121,12 @@ func (b *Batch) index(w *object.Write, count *rows.Count) {
 		old, _ := o.Host.Get(nil, w.Key)
 		was = ExpiryOf(old)
 	}
+	switch {
+	case was == 0 && now != 0:
+		b.Added++
+	case was != 0 && now == 0:
+		b.Deleted++
+	}
 	if was != 0 && was != now {
 		b.Writes = append(b.Writes, object.Write{Key: b.take(Entry{was, w.Key}.AppendKey(b.buf, o.First))})
 	}
@@ -185,6 +191,7 @@ func (p *Partition) Tidy(b *Batch, some []Entry) (more bool) {
 		}
 		if stale, _ := p.Stale(e); stale { // an unreadable row keeps its entry
 			b.Writes = append(b.Writes, object.Write{Key: e.AppendKey(nil, p.o.First)})
+			b.Deleted++
 		}
 	}
 	p.tidyFrom, more = Entry{}, len(some) > p.o.StepRows

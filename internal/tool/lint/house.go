@@ -13,7 +13,7 @@ func Rondo() Rules {
 			"cluster/codec", "cluster/dynamo/...", "cluster/epoch", "cluster/founding", "cluster/merkle", "cluster/paxos", "cluster/prefix",
 			"cluster/quorum", "cluster/register", "cluster/ring", "cluster/rollback", "cluster/rows/...", "cluster/span", "cluster/turn", "cluster/wire",
 			"cluster/internal/audit", "cluster/internal/batch", "cluster/internal/home", "cluster/internal/inventory",
-			"cluster/internal/journal", "cluster/internal/load", "cluster/internal/multiread", "cluster/internal/recovery",
+			"cluster/internal/journal", "cluster/internal/load", "cluster/internal/multiread", "cluster/internal/recovery", "cluster/internal/sweep",
 			"engine/geo", "engine/hll", "engine/object", "engine/prefetch", "engine/stream",
 			"internal/bloom", "internal/invariants", "internal/jsonpath", "internal/jsonrows", "internal/jsonvalue", "internal/migrate/selection",
 			"internal/migrate/translate", "internal/progress", "internal/reach", "internal/route", "internal/sentinel/choice", "internal/sickness",

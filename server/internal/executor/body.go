@@ -80,6 +80,14 @@ func (b *touchedBody) AppendBody(dst []byte) []byte {
 	return command.AppendTouched(dst, b.program.Reads().Keys, b.inner)
 }
 
+func (b *touchedBody) commands() []command.Invocation {
+	if multi, ok := b.inner.(*multiBody); ok {
+		return multi.commands
+	}
+	shared, _ := b.inner.(pipelineBody)
+	return shared
+}
+
 // optionsBody adds the options of a script or a transaction.
 type optionsBody struct {
 	inner   body

@@ -48,6 +48,8 @@ type Options struct {
 	Events *push.Notifier
 	// Gate admits the steps of a cluster's node.
 	Gate *admission.Gate
+	// Expirer may be nil.
+	Expirer Expirer
 	// HasRoom reports whether there is memory for the replies of a split read; nil: always.
 	HasRoom func(bytes int) bool
 	// StoreError returns the reply to an error of the store, if it knows the error. It may be nil.
@@ -124,6 +126,7 @@ type Executor struct {
 	pending    []*Step         // whose results Settle collects
 	unsplit    []*Step         // see splitReads
 	replyBytes int             // see ReplyBytes
+	expiries   int             // see Throttle
 	pass       pass
 	// present is the wall clock. It is read once for all steps that start while Since is presentFor.
 	present    object.HLC
@@ -310,6 +313,7 @@ func (x *Executor) finish() {
 	x.pass.leave(x.calls)
 	x.presentFor = 0 // the wait may have been long
 	x.logWrites(x.calls)
+	x.countExpiries(x.calls)
 	x.sequencer().finished(x.calls)
 	clear(x.calls)
 	x.calls = x.calls[:0]

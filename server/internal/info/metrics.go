@@ -61,6 +61,10 @@ func (r *Reporter) collectTotals(w metricWriter) {
 	w.counter("admission_dropped_clients_total", "Connections whose waiting commands were dropped, because their client had given up.", t.GivenUp.Load())
 	w.gauge("connected_clients", "Client connections open.", int64(r.src.Clients.Count()))
 
+	expirer := r.src.Node.Expirer()
+	w.value("expiry_lag_seconds", "Age of the oldest expired key or field that this node has not yet tried to remove.", prometheus.GaugeValue, expirer.Lag().Seconds())
+	w.value("expiry_delay_seconds", "How long a connection waits for each TTL that it sets.", prometheus.GaugeValue, expirer.Delay().Seconds())
+
 	memory := r.src.ClientMemory()
 	w.gauge("client_memory_bytes", "Large commands, replies and messages of all clients: the figure that maxmemory-clients limits.", memory.Bytes)
 	w.gauge("client_memory_limit_bytes", "The setting maxmemory-clients; 0 is none.", memory.Limit)

@@ -1,0 +1,85 @@
+package cluster
+
+import (
+	"encoding/binary"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/rondokv/rondo/cluster/ask"
+	"github.com/rondokv/rondo/cluster/internal/view"
+	"github.com/rondokv/rondo/cluster/wire"
+	"github.com/rondokv/rondo/engine/object"
+)
+
+// delayLease is how long a delay lasts unless a pass renews it. So writers do not wait for a node that has died, or whose pass hangs.
+const delayLease = 5 * time.Second
+
+// expiryDelays holds the delays that the sweeps of all members ask of writers. A writer waits at its own node, which need not be the primary.
+type expiryDelays struct {
+	view *view.View
+	asks *ask.Exchange
+
+	announced time.Duration // used by announce only
+	active    atomic.Bool   // byNode is not empty
+
+	mu     sync.Mutex
+	byNode map[object.NodeID]leasedDelay
+}
+
+type leasedDelay struct {
+	delay time.Duration
+	until time.Time
+}
+
+func newExpiryDelays(v *view.View, asks *ask.Exchange) *expiryDelays {
+	d := &expiryDelays{view: v, asks: asks, byNode: make(map[object.NodeID]leasedDelay)}
+	asks.HandleInline(ask.ExpiryDelay, func(from object.NodeID, _ wire.Header, body []byte) {
+		if len(body) >= 4 {
+			d.set(from, time.Duration(binary.BigEndian.Uint32(body)))
+		}
+	})
+	return d
+}
+
+// announce sets this node's delay on all members. REQUIRES: the turn of the sweep.
+func (d *expiryDelays) announce(delay time.Duration) {
+	if delay == 0 && d.announced == 0 {
+		return
+	}
+	if !d.view.Alone() && !d.view.AllHave(wire.FeatureLevel6) {
+		return // the clients of older nodes would not wait, and would starve all other writers
+	}
+	d.announced = delay
+	d.set(d.view.ID, delay)
+	body := binary.BigEndian.AppendUint32(nil, uint32(delay))
+	for _, peer := range d.asks.Peers() {
+		d.asks.Send(peer, 0, ask.ExpiryDelay, body, 0)
+	}
+}
+
+func (d *expiryDelays) set(node object.NodeID, delay time.Duration) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	d.byNode[node] = leasedDelay{delay, time.Now().Add(delayLease)}
+	d.active.Store(true)
+}
+
+// longest returns the longest delay in force.
+func (d *expiryDelays) longest() (delay time.Duration) {
+	if !d.active.Load() {
+		return 0
+	}
+	now := time.Now()
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	for node, l := range d.byNode {
+		if l.delay > 0 && now.Before(l.until) {
+			delay = max(delay, l.delay)
+		} else {
+			delete(d.byNode, node)
+		}
+	}
+	d.active.Store(delay > 0)
+	return delay
+}
