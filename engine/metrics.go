@@ -18,6 +18,7 @@ type Metrics struct {
 
 	Applies, BytesIn int64 // batches and their bytes
 	DiskReads        int64 // Gets that the row cache could not answer
+	KeyReadBytes     int64 // blocks of rows that Gets have read from tables, except through the block cache
 	Warmed           int64 // rows for which a Warmer has waited
 	LockedMisses     int64 // Gets and watched scans that have waited for the disk
 
@@ -61,7 +62,7 @@ func (s *Store) Metrics() Metrics {
 		BlockCacheHits: p.BlockCache.Hits, BlockCacheMisses: p.BlockCache.Misses, BlockCacheBytes: p.BlockCache.Size,
 		Applies: s.stats.applies.Load(), BytesIn: s.stats.bytesIn.Load(), DiskReads: s.stats.diskReads.Load(),
 		Warmed: s.stats.warmed.Load(), LockedMisses: s.points.Misses() + s.stats.scanMisses.Load(),
-		WriteBufferBytes: s.buffer.bytes(), TableIndexBytes: s.points.Bytes(),
+		WriteBufferBytes: s.buffer.bytes(), TableIndexBytes: s.points.Bytes(), KeyReadBytes: s.points.FetchedBytes(),
 		MemTableBytes: int64(p.MemTable.Size), L0Sublevels: int64(p.Levels[0].Sublevels),
 		Compactions: p.Compact.Count, Flushes: p.Flush.Count, CompactionDebtBytes: int64(p.Compact.EstimatedDebt),
 		ReadAmp:  int64(p.ReadAmp()),

@@ -129,8 +129,12 @@ func (t *Tables) newest(r *blockReader, f *file, k wanted) (v version, has bool)
 	if !cached && !t.readUncached(r, f, h) {
 		return version{answer: Unknown}, true
 	}
+	t.fetched.Add(int64(h.Length))
 	return r.search(f, h, k.whole)
 }
+
+// FetchedBytes returns the stored size of all blocks of rows that Find has read, from the page cache or from the disk.
+func (t *Tables) FetchedBytes() int64 { return t.fetched.Load() }
 
 // read reads a block into the room of r, and reports whether it could.
 func (t *Tables) read(r *blockReader, f *file, h block.Handle) bool {

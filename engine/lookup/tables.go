@@ -39,6 +39,7 @@ type Tables struct {
 	view    atomic.Pointer[view] // nil: Find knows nothing
 	cold    atomic.Int32         // see coldReads
 	misses  atomic.Int64
+	fetched atomic.Int64 // see FetchedBytes
 	probes  atomic.Int64 // see maxProbes
 	readers sync.Pool    // of *blockReader
 	bytes   atomic.Int64 // changed under mu

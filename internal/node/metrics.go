@@ -123,6 +123,7 @@ func storeFigures(m engine.Metrics) []figure {
 		figureOf("row_cache_misses_total", "Reads that the row cache could not answer.", m.RowCache.Misses),
 		figureOf("unlocked_disk_reads_total", "Reads that waited for the disk before their partition was locked.", m.Warmed),
 		figureOf("locked_disk_reads_total", "Reads that waited for the disk while their partition was locked.", m.LockedMisses),
+		figureOf("key_read_bytes_total", "Bytes that reads by key fetched from table files, including files in the page cache.", m.KeyReadBytes),
 		figureOf("row_cache_bytes", "Bytes of rows in the row cache.", m.RowCache.Bytes),
 		figureOf("row_cache_entries", "Rows in the row cache.", m.RowCache.Entries),
 		figureOf("block_cache_hits_total", "Blocks found in the block cache.", m.BlockCacheHits),

@@ -7,6 +7,7 @@ import (
 	"flag"
 	"fmt"
 	"io"
+	"math"
 	"math/rand/v2"
 	"net"
 	"os"
@@ -28,8 +29,9 @@ const (
 	budgetFile   = "testdata/budgets.txt"
 	budgetHeader = `# The most that one unit of each workload may cost, on all nodes together. TestBudgets checks these limits.
 # To write them anew, 15% above the present counts: make budgets
+# A dash means that the cost is not counted for the workload.
 #
-# workload   nodes  allocations  store batches  logged bytes
+# workload   nodes  allocations  store batches  logged bytes  table bytes
 `
 	budgetClients = 3  // one for each node of the cluster
 	unitsOfClient = 10 // in one try
@@ -39,19 +41,20 @@ const (
 	rewriteTries, rewriteRank = 7, 2
 )
 
-// cost is what one unit of a workload costs all nodes together.
-type cost [3]float64
+// cost is what one unit of a workload costs all nodes together. A cost that is not counted is NaN.
+type cost [4]float64
 
 const (
 	allocations = iota
 	batches
 	loggedBytes
+	tableBytes
 )
 
 var (
-	costNames = [...]string{allocations: "allocations", batches: "store batches", loggedBytes: "logged bytes"}
+	costNames = [...]string{allocations: "allocations", batches: "store batches", loggedBytes: "logged bytes", tableBytes: "bytes from tables"}
 	// slack gives a count near zero some room for background work.
-	slack = cost{allocations: 0.5, batches: 0.05, loggedBytes: 5}
+	slack = cost{allocations: 0.5, batches: 0.05, loggedBytes: 5, tableBytes: 5}
 )
 
 type budgetKey struct {
@@ -62,22 +65,29 @@ type budgetKey struct {
 // TestBudgets counts the allocations of the whole process, so it must not run in parallel. The race detector would change the counts.
 func TestBudgets(t *testing.T) {
 	budgets, table := readBudgets(t), budgetHeader
+	judge := func(t *testing.T, s subject) {
+		budget, known := budgets[s.budgetKey]
+		switch {
+		case *rewrite:
+			table += fmt.Sprintf("%-12s %5d %s\n", s.workload, s.nodes, s.newBudget(t).columns())
+		case known:
+			s.check(t, budget)
+		default:
+			t.Errorf("%s has no budget in %s: run make budgets", s.workload, budgetFile)
+		}
+	}
 	for _, nodes := range []int{3, 1} {
 		t.Run(fmt.Sprint("nodes=", nodes), func(t *testing.T) {
 			m := newMeter(t, nodes)
 			for _, w := range All() {
 				m.run(w) // the first units create keys and fill caches
-				budget, known := budgets[budgetKey{w.Name, nodes}]
-				switch {
-				case *rewrite:
-					b := m.newBudget(w)
-					table += fmt.Sprintf("%-12s %5d %12.1f %14.2f %13.0f\n", w.Name, nodes, b[allocations], b[batches], b[loggedBytes])
-				case known:
-					m.check(w, budget)
-				default:
-					t.Errorf("%s has no budget in %s: run make budgets", w.Name, budgetFile)
-				}
+				judge(t, subject{budgetKey{w.Name, nodes}, maxTries, func() cost { return m.try(w) }})
 			}
+		})
+		t.Run(fmt.Sprint("cold,nodes=", nodes), func(t *testing.T) {
+			m := newColdMeter(t, nodes)
+			judge(t, subject{budgetKey{"cold-get-8k", nodes}, coldTries, m.tryGets})
+			judge(t, subject{budgetKey{"cold-set-8k", nodes}, coldTries, m.trySets})
 		})
 	}
 	if *rewrite && !t.Failed() {
@@ -85,6 +95,11 @@ func TestBudgets(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
+}
+
+func (c cost) columns() string {
+	text := fmt.Sprintf("%12.1f %14.2f %13.0f %12.0f", c[allocations], c[batches], c[loggedBytes], c[tableBytes])
+	return strings.ReplaceAll(text, "NaN", "  -")
 }
 
 func readBudgets(t *testing.T) map[budgetKey]cost {
@@ -99,7 +114,8 @@ func readBudgets(t *testing.T) map[budgetKey]cost {
 		}
 		var key budgetKey
 		var c cost
-		if _, err := fmt.Sscan(line, &key.workload, &key.nodes, &c[allocations], &c[batches], &c[loggedBytes]); err != nil {
+		numbers := strings.ReplaceAll(line, " -", " NaN")
+		if _, err := fmt.Sscan(numbers, &key.workload, &key.nodes, &c[allocations], &c[batches], &c[loggedBytes], &c[tableBytes]); err != nil {
 			t.Fatalf("%s: line %q: %v", budgetFile, line, err)
 		}
 		budgets[key] = c
@@ -107,57 +123,29 @@ func readBudgets(t *testing.T) map[budgetKey]cost {
 	return budgets
 }
 
-// meter counts the work of a cluster in this process. Its clients take turns, so only one request is under way at a time.
-type meter struct {
-	t       *testing.T
-	clients []*client
-	nodes   []*redis.Client // for INFO
-	tape    *tape
-}
-
-func newMeter(t *testing.T, nodes int) *meter {
-	// With 64 partitions, Prepare runs the first transaction of each.
-	cluster := rondotest.Start(t, nodes, map[string]string{"partition.slots": "256", "operation-timeout": "1m"})
-	m := &meter{t: t, tape: &tape{bytes: make([]byte, 0, 1<<20), sizes: make([]int, 0, 1<<12)}}
-	o := Options{Clients: budgetClients, Keys: 500, ValueSize: 100}
-	for i := range nodes {
-		node := redis.NewClient(&redis.Options{Addr: cluster.Addr(i), ReadTimeout: time.Minute})
-		t.Cleanup(func() { m.must(node.Close()) })
-		o.Addrs, m.nodes = append(o.Addrs, cluster.Addr(i)), append(m.nodes, node)
-	}
-	clients := NewClients(o)
-	for _, c := range clients.all {
-		c.AddHook(m.tape)
-	}
-	t.Cleanup(func() { m.must(clients.Close()) })
-	m.must(clients.Prepare(t.Context()))
-	m.clients = clients.all
-	return m
-}
-
-func (m *meter) must(err error) {
-	m.t.Helper()
-	if err != nil {
-		m.t.Fatal(err)
-	}
+// subject is a workload on a running cluster.
+type subject struct {
+	budgetKey
+	tries int // at most
+	try   func() cost
 }
 
 // check fails the test unless each count is within its budget in some try.
-func (m *meter) check(w Workload, budget cost) {
-	least := m.try(w)
-	for range maxTries - 1 {
+func (s subject) check(t *testing.T, budget cost) {
+	least := s.try()
+	for range s.tries - 1 {
 		if least.within(budget) {
 			break
 		}
-		for i, count := range m.try(w) {
+		for i, count := range s.try() {
 			least[i] = min(least[i], count)
 		}
 	}
-	m.t.Logf("%s: %.2f of %v", w.Name, least, budget)
+	t.Logf("%s: %.2f of %v", s.workload, least, budget)
 	for i, name := range costNames {
 		if least[i] > budget[i] {
-			m.t.Errorf("%s on %d node(s) takes %.2f %s for each unit, and its budget is %v. If that is intended, run make budgets and commit %s",
-				w.Name, len(m.nodes), least[i], name, budget[i], "bench/internal/workload/"+budgetFile)
+			t.Errorf("%s on %d node(s) takes %.2f %s for each unit, and its budget is %v. If that is intended, run make budgets and commit %s",
+				s.workload, s.nodes, least[i], name, budget[i], "bench/internal/workload/"+budgetFile)
 		}
 	}
 }
@@ -171,19 +159,52 @@ func (c cost) within(budget cost) bool {
 	return true
 }
 
-func (m *meter) newBudget(w Workload) (budget cost) {
+func (s subject) newBudget(t *testing.T) (budget cost) {
 	var counts [len(budget)][]float64
 	for range rewriteTries {
-		for i, count := range m.try(w) {
+		for i, count := range s.try() {
 			counts[i] = append(counts[i], count)
 		}
 	}
-	m.t.Logf("%s: %.2f", w.Name, counts)
+	t.Logf("%s: %.2f", s.workload, counts)
 	for i := range counts {
 		slices.Sort(counts[i])
 		budget[i] = 1.15*counts[i][rewriteRank] + slack[i]
 	}
 	return budget
+}
+
+// meter counts the work of a cluster in this process. Its clients take turns, so only one request is under way at a time.
+type meter struct {
+	t       *testing.T
+	clients []*client
+	nodes   []*redis.Client // for INFO
+	tape    *tape
+}
+
+func newMeter(t *testing.T, nodes int) *meter {
+	// With 64 partitions, Prepare runs the first transaction of each.
+	cluster := rondotest.Start(t, nodes, map[string]string{"partition.slots": "256", "operation-timeout": "1m"})
+	m := &meter{t: t, nodes: connect(t, cluster), tape: &tape{bytes: make([]byte, 0, 1<<20), sizes: make([]int, 0, 1<<12)}}
+	o := Options{Clients: budgetClients, Keys: 500, ValueSize: 100}
+	for i := range nodes {
+		o.Addrs = append(o.Addrs, cluster.Addr(i))
+	}
+	clients := NewClients(o)
+	for _, c := range clients.all {
+		c.AddHook(m.tape)
+	}
+	t.Cleanup(func() { must(t, clients.Close()) })
+	must(t, clients.Prepare(t.Context()))
+	m.clients = clients.all
+	return m
+}
+
+func must(t *testing.T, err error) {
+	t.Helper()
+	if err != nil {
+		t.Fatal(err)
+	}
 }
 
 // try returns the cost of a unit. The clients run their units again on the recorded replies, which shows their own share of the allocations.
@@ -219,19 +240,38 @@ func (m *meter) run(w Workload) float64 {
 }
 
 // stored returns the counters of all stores.
-func (m *meter) stored() (c cost) {
-	for _, node := range m.nodes {
-		info := node.InfoMap(m.t.Context(), "rondo")
-		m.must(info.Err())
-		for i, field := range map[int]string{batches: "store_applies_total", loggedBytes: "store_wal_written_bytes_total"} {
+func (m *meter) stored() cost {
+	sums := sumInfo(m.t, m.nodes, "store_applies_total", loggedField)
+	return cost{batches: sums[0], loggedBytes: sums[1], tableBytes: math.NaN()}
+}
+
+const loggedField = "store_wal_written_bytes_total"
+
+// connect returns a client for each node.
+func connect(t *testing.T, cluster *rondotest.Cluster) (nodes []*redis.Client) {
+	for i := range cluster.ClusterAddrs() {
+		node := redis.NewClient(&redis.Options{Addr: cluster.Addr(i), ReadTimeout: time.Minute})
+		t.Cleanup(func() { must(t, node.Close()) })
+		nodes = append(nodes, node)
+	}
+	return nodes
+}
+
+// sumInfo returns the sum over all nodes for each field of INFO.
+func sumInfo(t *testing.T, nodes []*redis.Client, fields ...string) []float64 {
+	sums := make([]float64, len(fields))
+	for _, node := range nodes {
+		info := node.InfoMap(t.Context(), "rondo")
+		must(t, info.Err())
+		for i, field := range fields {
 			count, err := strconv.ParseFloat(info.Item("Rondo", field), 64)
 			if err != nil {
-				m.t.Fatalf("INFO has no number for %s: %v", field, err)
+				t.Fatalf("INFO has no number for %s: %v", field, err)
 			}
-			c[i] += count
+			sums[i] += count
 		}
 	}
-	return c
+	return sums
 }
 
 // tape records what some connections read, and then plays it to them in place of their servers. While it does either, only one goroutine
