@@ -44,6 +44,7 @@ type conn struct {
 	tags   []int64 // of the requests of the pipeline
 	await  int     // replies to come
 	from   time.Time
+	hops   int  // redirections of a routed request
 	watchW bool // epoll watches for room to write
 }
 
@@ -142,7 +143,7 @@ func (c *Client) closedLoop(ctx context.Context) error {
 
 // openLoop sends each pipeline when it is due, or as soon after that as a connection is free.
 func (c *Client) openLoop(ctx context.Context) (err error) {
-	if c.pace, err = newPacer(c.epoll, len(c.conns), c.load.Interval); err != nil {
+	if c.pace, err = newPacer(c.epoll, len(c.conns)/c.groupSize(), c.load.Interval); err != nil {
 		return err
 	}
 	defer func() {
@@ -150,12 +151,15 @@ func (c *Client) openLoop(ctx context.Context) (err error) {
 		c.pace = nil
 	}()
 	for {
+		if !c.deadline.IsZero() && time.Now().After(c.deadline) {
+			c.left = 0
+		}
 		for c.left > 0 {
-			i, due, ok := c.pace.next(time.Now())
+			group, due, ok := c.pace.next(time.Now())
 			if !ok {
 				break
 			}
-			if err := c.fire(i, due); err != nil {
+			if err := c.fire(group*c.groupSize(), due); err != nil {
 				return err
 			}
 		}
@@ -220,9 +224,48 @@ func (c *Client) fire(i int, now time.Time) error {
 		k.out, tag = c.load.Requests[k.target].Append(k.out)
 		k.tags = append(k.tags, tag)
 	}
-	k.sent, k.await, k.from = 0, n, now
+	k.sent, k.await, k.from, k.hops = 0, n, now, 0
 	c.open++
+	if c.load.Router != nil {
+		return c.route(i)
+	}
 	return c.flush(i)
+}
+
+// groupSize is the number of connections that the pacer treats as one. See Load.Router.
+func (c *Client) groupSize() int {
+	if c.load.Router == nil {
+		return 1
+	}
+	return len(c.load.Requests)
+}
+
+// route moves the request of connection i to the right connection of its group, and sends it.
+func (c *Client) route(i int) error {
+	k := &c.conns[i]
+	j := i - k.target + c.load.Router.Target(k.tags[0])
+	to := &c.conns[j]
+	k.out, to.out = to.out, k.out
+	k.tags, to.tags = to.tags, k.tags
+	k.await = 0
+	to.sent, to.await, to.from, to.hops = 0, 1, k.from, k.hops
+	return c.flush(j)
+}
+
+// maxHops limits the redirections of a request. A further MOVED counts as an error.
+const maxHops = 16
+
+// takeMoved consumes the reply that k has read, if it is a MOVED that the router follows.
+func (c *Client) takeMoved(k *conn) bool {
+	reply, whole := bytes.CutSuffix(k.in[:k.have], []byte("\r\n"))
+	if !whole || k.await == 0 || k.hops == maxHops || !bytes.HasPrefix(reply, []byte("-MOVED ")) {
+		return false
+	}
+	known := c.load.Router.Follow(k.tags[0], string(reply[bytes.LastIndexByte(reply, ' ')+1:]))
+	if known {
+		k.have, k.hops = 0, k.hops+1
+	}
+	return known
 }
 
 // flush writes what it can and lets epoll say when it can go on.
@@ -275,6 +318,11 @@ func (c *Client) receive(i int) error {
 		return errors.New("bench: the server closed a connection")
 	}
 	k.have += n
+	if c.load.Router != nil {
+		if moved := c.takeMoved(k); moved {
+			return c.route(i)
+		}
+	}
 	now := time.Now()
 	replies, used, err := c.count(k)
 	if err != nil {
@@ -292,7 +340,7 @@ func (c *Client) receive(i int) error {
 	}
 	c.open--
 	if c.pace != nil {
-		c.pace.release(i)
+		c.pace.release(i / c.groupSize())
 		return nil
 	}
 	return c.fire(i, now)

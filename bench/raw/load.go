@@ -26,8 +26,21 @@ type Load struct {
 	Count    int64
 	Span     time.Duration
 	// Interval, if set, makes an open loop: pipeline n is due n intervals after the start, whatever the replies do. It goes to the
-	// connection that has been free the longest, and its latency counts from the time at which it was due. REQUIRES: Count, and no Span.
+	// connection that has been free the longest, and its latency counts from the time at which it was due. With a Span, the
+	// pipelines that are still unsent at its end are dropped. REQUIRES: Count.
 	Interval time.Duration
+	// Router, if set, chooses the address of each request. The connections then form groups with one connection to each address, and
+	// a group has one request under way, like a thread with a cluster client. So a slow node gets its full share of the requests.
+	// REQUIRES: Interval, a Pipeline of 1, the same Requests for all addresses, and equally many connections to each address.
+	Router Router
+}
+
+// Router is the slot map of a cluster client. Only the goroutine of Run calls it.
+type Router interface {
+	// Target returns the index of the address for the request with that tag.
+	Target(tag int64) int
+	// Follow updates the map after MOVED has sent that request to addr. It returns false for an unknown address.
+	Follow(tag int64, addr string) bool
 }
 
 // Result is what the raw client saw.
@@ -73,6 +86,14 @@ func (r Result) Check() error {
 	case r.Moved > r.Done/movedShare:
 		return fmt.Errorf("%w: %d of %d send the client to another node", ErrReplies, r.Moved, r.Done)
 	}
+	return r.CheckValues()
+}
+
+// Errors returns the number of error replies, and the first such reply that is not MOVED.
+func (r Result) Errors() (count int64, first string) { return r.errors, r.firstText }
+
+// CheckValues is Check for a load that may get error replies.
+func (r Result) CheckValues() error {
 	if r.misses > 0 {
 		return fmt.Errorf("%w: %d of %d are nil: keys are missing, or not new", ErrReplies, r.misses, r.Done)
 	}
