@@ -110,6 +110,7 @@ bench-cache:   build tools-memcached ; $(BENCH) cache $(ARGS)
 bench-cluster: build tools-test      ; $(BENCH) cluster $(ARGS)
 bench-disk:    build tools-kvrocks   ; $(BENCH) disk $(COMMIT) $(ARGS)
 bench-report:  build tools-test      ; $(BENCH) report --out bin/report.md --time $(or $(REPORT),12m) $(COMMIT) $(ARGS)
+bench-steady:  build tools-kvrocks   ; $(BENCH) steady $(COMMIT) $(ARGS)
 
 # Each of these targets rewrites one block of PAGE. Together they take about 20 minutes on two cores.
 

@@ -65,15 +65,6 @@ func startCache(ctx context.Context, o CacheOptions, r CacheResult, dir string) 
 
 func megabytes(bytes int64) string { return strconv.FormatInt(bytes>>20, 10) }
 
-func (c cacheSystem) startAlone(ctx context.Context, server Server, dir string) error {
-	n := c.nodeOf(server, dir)
-	if err := n.start(ctx); err != nil {
-		return err
-	}
-	c.nodes, c.version = []*process{&n}, n.version()
-	return nil
-}
-
 func (c cacheSystem) startMemcached(ctx context.Context, server Server, dir string) error {
 	me, err := user.Current() // memcached refuses to run as root, unless root is named
 	if err != nil {
@@ -116,18 +107,6 @@ func (c cacheSystem) clients(n int) []cacheload.Client {
 		}
 	}
 	return all
-}
-
-// usage sums the memory and the written bytes of all processes.
-func (c cacheSystem) usage() (sum proc.Usage, err error) {
-	for _, n := range c.nodes {
-		u, err := proc.UsageOf(n.PID())
-		if err != nil {
-			return sum, err
-		}
-		sum.RSS, sum.Written = sum.RSS+u.RSS, sum.Written+u.Written
-	}
-	return sum, nil
 }
 
 // statistic returns the number that follows a label in the first node's reply to a command. Each node has all keys.

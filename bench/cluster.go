@@ -111,6 +111,7 @@ type clusterLoad struct {
 	slots  *slotMap  // nil: all keys are at the entry
 	keys   [][]int64 // by the slot map's addresses
 	pool   []byte
+	keyed  bool // the fill shuffles the keys, and each value follows from its key
 	cells  []ClusterCellReport
 
 	seen   bool // a turn has ended
@@ -204,6 +205,10 @@ func (l *clusterLoad) fillNode(ctx context.Context, i int) error {
 		count = int64(len(l.keys[i]))
 	}
 	r.ordered = true
+	if l.keyed {
+		order := load.NewPermutation(count, seed+1) // with seed, the popular keys would be the oldest
+		r.keyed, r.scatter = true, &order
+	}
 	client, err := raw.Dial(l.addrs()[i:i+1], l.o.Clients)
 	if err != nil {
 		return err

@@ -14,6 +14,7 @@
 //   - MeasureYCSB gives several servers the core workloads of YCSB, in turns as Compare does, through go-redis at a constant rate;
 //     then Compare's commands on strings in the same way.
 //   - MeasureCache uses Rondo, Redis and memcached as a cache, and compares their hits and costs.
+//   - MeasureSteady sends GET and SET at fixed rates to servers whose data exceeds their memory, including the page cache.
 //   - MeasureOutage loads a cluster at a constant rate while one of its nodes is killed and comes back.
 //   - Probe puts single loads of Compare on a server that its caller runs.
 //
@@ -32,7 +33,7 @@
 //
 // # What this package is not
 //
-// Except in MeasureCache, it does not check what values hold, only that replies are of the kind that
+// Except in MeasureCache and MeasureSteady, it does not check what values hold, only that replies are of the kind that
 // a cell is named for, and it holds no flags: the command line belongs to its caller.
 // It needs Linux.
 package bench

@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/rondokv/rondo/bench/proc"
+	"github.com/rondokv/rondo/internal/cgroup"
 )
 
 // Server is a server to compare: a program and its arguments, in which {port}
@@ -90,7 +91,9 @@ type process struct {
 	dir           string // of its data
 	workDir       string // empty: that of this program
 	logPath       string
-	core          int // -1: not pinned
+	core          int            // -1: not pinned
+	memory        int64          // limit in bytes, including the page cache; 0: none
+	group         *cgroup.Memory // enforces that limit from launch until stop
 }
 
 func (p *process) addr() string { return hostPort(nodeHost, p.port) }
@@ -133,10 +136,19 @@ func (p *process) launch() error {
 		return err
 	}
 	cmd := exec.Command(path, p.server.args(p.port, p.dir)...)
+	if p.memory > 0 {
+		if err := p.removeGroup(); err != nil {
+			return err
+		}
+		if p.group, err = cgroup.NewMemory(p.memory); err != nil {
+			return err
+		}
+		cmd = p.group.Command(cmd.Args...)
+	}
 	cmd.Dir = p.workDir
 	child, err := proc.StartPinned(cmd, p.core, p.logPath)
 	if err != nil {
-		return fmt.Errorf("start %s: %w", p.server.Path, err)
+		return errors.Join(fmt.Errorf("start %s: %w", p.server.Path, err), p.removeGroup())
 	}
 	p.Process = child
 	return nil
@@ -174,9 +186,18 @@ func (p *process) explain(action string, err error) error {
 // stop stops the server. The exit status is ignored: failure reports a server that ended by itself.
 func (p *process) stop() error {
 	if err := p.Stop(stopGrace); errors.Is(err, proc.ErrKilled) {
-		return fmt.Errorf("stop %s: %w", p.server.Name, err)
+		return errors.Join(fmt.Errorf("stop %s: %w", p.server.Name, err), p.removeGroup())
 	}
-	return nil
+	return p.removeGroup()
+}
+
+func (p *process) removeGroup() error {
+	group := p.group
+	if group == nil {
+		return nil
+	}
+	p.group = nil
+	return group.Remove()
 }
 
 // end stops the server and removes its data. Its log stays, for the caller to keep or remove.

@@ -20,7 +20,8 @@ type system struct {
 	name    string
 	version string
 	nodes   []*process
-	levels  bool // connections take CONSISTENCY, and the load goes by CLUSTER SLOTS
+	levels  bool  // connections take CONSISTENCY, and the load goes by CLUSTER SLOTS
+	memory  int64 // of each node; see process.memory
 }
 
 // entry is the address to ask, and gets all load where there are no slots.
@@ -30,6 +31,16 @@ func (s *system) entry() string { return s.nodes[0].addr() }
 func (s *system) end() (err error) {
 	for _, n := range s.nodes {
 		err = errors.Join(err, n.failure(), n.end())
+	}
+	return err
+}
+
+// kill is end without the wait for an orderly stop.
+func (s *system) kill() (err error) {
+	for _, n := range s.nodes {
+		err = errors.Join(err, n.failure())
+		n.Kill()
+		err = errors.Join(err, n.end())
 	}
 	return err
 }
@@ -70,7 +81,29 @@ func (s *system) calls() (int64, error) {
 // nodeOf returns the next node of a system, which is not started yet.
 func (s *system) nodeOf(server Server, dir string) process {
 	data := filepath.Join(dir, strconv.Itoa(len(s.nodes)+1))
-	return process{server: server, dir: data, logPath: data + ".log", core: -1}
+	return process{server: server, dir: data, logPath: data + ".log", core: -1, memory: s.memory}
+}
+
+// startAlone starts the only node of a system.
+func (s *system) startAlone(ctx context.Context, server Server, dir string) error {
+	n := s.nodeOf(server, dir)
+	if err := n.start(ctx); err != nil {
+		return err
+	}
+	s.nodes, s.version = []*process{&n}, n.version()
+	return nil
+}
+
+// usage sums the memory and the disk traffic of all processes.
+func (s *system) usage() (sum proc.Usage, err error) {
+	for _, n := range s.nodes {
+		u, err := proc.UsageOf(n.PID())
+		if err != nil {
+			return sum, err
+		}
+		sum.RSS, sum.Read, sum.Written = sum.RSS+u.RSS, sum.Read+u.Read, sum.Written+u.Written
+	}
+	return sum, nil
 }
 
 // proxyHost is what nodes behind proxies advertise, since a node can advertise another host but not another port.
@@ -82,6 +115,7 @@ type rondoCluster struct {
 	nodes      int
 	args       []string       // further arguments of every node
 	network    *delay.Network // nil: the nodes reach each other directly
+	memory     int64          // of each node; see process.memory
 }
 
 // startRondo starts a cluster whose nodes together use as much memory as a single node would.
@@ -92,7 +126,7 @@ func startRondo(ctx context.Context, o ClusterOptions, name, path, dir string) (
 
 // start returns the cluster once it takes writes.
 func (c rondoCluster) start(ctx context.Context, dir string) (_ *system, err error) {
-	s := &system{name: c.name, levels: true}
+	s := &system{name: c.name, levels: true, memory: c.memory}
 	defer func() {
 		if err != nil {
 			err = errors.Join(err, s.end())

@@ -16,6 +16,7 @@ type requests struct {
 	commandRow
 	pieces  []piece
 	subset  []int64           // the numbers to choose from; nil = all of the key space
+	chooser load.Chooser      // of keys that are not ordered; nil = uniform
 	ordered bool              // in order instead of uniformly
 	at      int64             // the next ordered one
 	scatter *load.Permutation // where the ordered ones lie; nil = in a row
@@ -138,6 +139,8 @@ func (r *requests) nextKey() int64 {
 		if r.scatter != nil {
 			n = r.scatter.Apply(n)
 		}
+	} else if r.chooser != nil {
+		n = r.chooser.Next()
 	} else {
 		n = r.rng.Int64N(count)
 	}

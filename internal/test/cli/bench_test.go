@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/rondokv/rondo/bench"
+	"github.com/rondokv/rondo/internal/cgroup"
 	"github.com/rondokv/rondo/internal/test/testenv"
 )
 
@@ -204,5 +205,19 @@ func TestBenchCacheCalibratesTheLimit(t *testing.T) {
 	// Without eviction the node would hold over 8,000 keys.
 	if r := reports[0].Results[0]; r.Keys < 4000 || r.Keys > 6500 || r.Hits < 50 || r.Hits > 75 || r.CPU <= 0 || r.RSS == 0 {
 		t.Errorf("%+v", r)
+	}
+}
+
+func TestBenchSteady(t *testing.T) {
+	code, out, errs := command(t, nil, "bench", "steady", "--run", "join", "--scale", "0.001", "--rates", "200", "--duration", "300ms",
+		"--idle-limit", "1ms", "--temp-dir", t.TempDir())
+	if err := cgroup.CheckMemory(); err != nil {
+		if code != 1 || !strings.Contains(errs, "needs Linux, root") {
+			t.Errorf("without cgroups, exit status %d: %s%s", code, out, errs)
+		}
+		return
+	}
+	if code != 0 || !strings.Contains(out, "| join | 200 |") {
+		t.Errorf("exit status %d: %s%s", code, out, errs)
 	}
 }

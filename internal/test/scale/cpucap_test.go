@@ -7,10 +7,10 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
-	"regexp"
 	"strconv"
 	"testing"
 
+	"github.com/rondokv/rondo/internal/cgroup"
 	"github.com/rondokv/rondo/internal/test/harness"
 )
 
@@ -19,7 +19,7 @@ const capPeriodMicros = 20_000
 
 // capCPU limits a process to a share of one core until the test ends. The process gets a control group under the test's own.
 func capCPU(t *testing.T, pid int, share float64) error {
-	parent, unified, err := ownCPUGroup()
+	parent, unified, err := cgroup.Own("cpu")
 	if err != nil {
 		return err
 	}
@@ -42,19 +42,4 @@ func capCPU(t *testing.T, pid int, share float64) error {
 		return err
 	}
 	return set(group, "cgroup.procs", strconv.Itoa(pid))
-}
-
-// ownCPUGroup returns the directory of this process's control group, and whether it has version 2.
-func ownCPUGroup() (dir string, unified bool, err error) {
-	text, err := os.ReadFile("/proc/self/cgroup")
-	if err != nil {
-		return "", false, err
-	}
-	if m := regexp.MustCompile(`(?m)^\d+:cpu(?:,cpuacct)?:(.*)$`).FindSubmatch(text); m != nil {
-		return filepath.Join("/sys/fs/cgroup/cpu", string(m[1])), false, nil
-	}
-	if m := regexp.MustCompile(`(?m)^0::(.*)$`).FindSubmatch(text); m != nil {
-		return filepath.Join("/sys/fs/cgroup", string(m[1])), true, nil
-	}
-	return "", false, errors.New("the process has no control group for CPU time")
 }

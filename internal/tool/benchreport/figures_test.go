@@ -160,6 +160,21 @@ func TestCache(t *testing.T) {
 	expectInBlock(t, b, "Rondo 1 (commit abc), Redis 7.\nSetup: 1024 MB", "| 512 | 80.0, 50.0 | 70.0, 20.0 | 120, 110 | 3.0, 0.0 |", ">512<", rondoAtTop)
 }
 
+func TestSteady(t *testing.T) {
+	step := func(rate int, p99 time.Duration, unsent int64) bench.SteadyResult {
+		return bench.SteadyResult{
+			Step: bench.SteadyUniform, Rate: rate, Unsent: unsent, ReadPerOp: 4000, WrittenPerOp: 2000,
+			Sample: bench.Sample{Operations: 1000, Throughput: 1000, CPUPerOp: 80, Latency: load.Latency{P99: p99}},
+		}
+	}
+	b := SteadyBlock(bench.SteadyReport{Run: bench.SteadyNode, Systems: []bench.SteadySystem{
+		{Name: "Rondo", Version: "1", Results: []bench.SteadyResult{step(1000, time.Millisecond, 0), step(2000, 10*time.Millisecond, 0)}},
+		{Name: "Kvrocks", Version: "2", Results: []bench.SteadyResult{step(1000, time.Millisecond, 0), step(2000, 100*time.Millisecond, 5)}},
+	}}, "abc")
+	expectInBlock(t, b, "Rondo 1 (commit abc), Kvrocks 2.", "| 10.0, over 100 | 80.0, 80.0 | 4.0, 4.0 | 2.0, 2.0 | 0, 0 |",
+		`d="M60.0 140.0L740.0 83.0"`, `d="M60 83.0H740" stroke="#333"`)
+}
+
 func TestRefused(t *testing.T) {
 	dir := t.TempDir()
 	for _, path := range []string{filepath.Join(dir, "page"), dir + ".md/", filepath.Join("/dev/null", "page.md")} {

@@ -14,7 +14,8 @@ type Panel struct {
 	Title  string
 	Unit   string // label of the vertical axis
 	Curves []Curve
-	Log    bool // the axis is logarithmic; what is not above 0 is drawn at its foot
+	Log    bool    // the axis is logarithmic; what is not above 0 is drawn at its foot
+	Target float64 // gets a dashed horizontal line; 0 = none
 }
 
 // Curve is a line through values, with a gap where one is not a number. Those of all curves of a chart lie at the same places of the
@@ -97,6 +98,11 @@ func (p *picture) drawPanel(b *strings.Builder, panel *Panel, y int) {
 		fmt.Fprintf(b, `<path d="M%.1f %dV%.1f" stroke="#999" stroke-dasharray="4 3"/><text x="%.1f" y="%d" fill="#666">%s</text>`+"\n",
 			x, y+top, bottom, x+4, y+top+10, escape(m.text))
 	}
+	if panel.Target > 0 {
+		at := bottom - span*axis.place(panel.Target)
+		fmt.Fprintf(b, `<path d="M%d %.1fH%d" stroke="#333" stroke-dasharray="4 3"/><text x="%d" y="%.1f">target</text>`+"\n",
+			left, at, chartWidth-right, left+8, at+12)
+	}
 	for i, c := range panel.Curves {
 		if c.Name != "" {
 			x := chartWidth - right - legendStep*(len(panel.Curves)-i)
@@ -134,6 +140,9 @@ type axis struct {
 
 func (p *Panel) axis() axis {
 	least, most := math.Inf(1), 0.0
+	if p.Target > 0 {
+		least, most = p.Target, p.Target
+	}
 	for _, c := range p.Curves {
 		for _, v := range c.Values {
 			if v > 0 { // and thus a number

@@ -77,6 +77,15 @@ func TestOverSizes(t *testing.T) {
 	}
 }
 
+func TestTargetExtendsTheAxis(t *testing.T) {
+	got := draw(t, func(w io.Writer) error {
+		return OverTime(w, "", time.Second, []Panel{{Log: true, Target: 100, Curves: curve(1, 10)}})
+	})
+	if want := `d="M60 26.0H740" stroke="#333"`; !strings.Contains(got, want) {
+		t.Errorf("no %s in\n%s", want, got)
+	}
+}
+
 func TestGap(t *testing.T) {
 	got := draw(t, func(w io.Writer) error {
 		return OverTime(w, "", time.Second, []Panel{{Log: true, Curves: curve(1, math.NaN(), 10, 10)}})
