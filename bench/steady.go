@@ -151,7 +151,7 @@ func (t *steadyTurn) send(ctx context.Context, step SteadyResult) error {
 		}
 	}
 	l := raw.Load{
-		Pipeline: 1, Interval: time.Second / time.Duration(step.Rate),
+		Pipeline: 1, Interval: time.Second / time.Duration(step.Rate), Tick: time.Millisecond,
 		Count: max(int64(float64(step.Rate)*t.o.Duration.Seconds()), 1), Span: t.o.Duration + steadyGrace,
 	}
 	addrs := []string{t.system.entry()}

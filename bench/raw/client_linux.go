@@ -143,7 +143,7 @@ func (c *Client) closedLoop(ctx context.Context) error {
 
 // openLoop sends each pipeline when it is due, or as soon after that as a connection is free.
 func (c *Client) openLoop(ctx context.Context) (err error) {
-	if c.pace, err = newPacer(c.epoll, len(c.conns)/c.groupSize(), c.load.Interval); err != nil {
+	if c.pace, err = newPacer(c.epoll, len(c.conns)/c.groupSize(), c.load); err != nil {
 		return err
 	}
 	defer func() {

@@ -29,6 +29,8 @@ type Load struct {
 	// connection that has been free the longest, and its latency counts from the time at which it was due. With a Span, the
 	// pipelines that are still unsent at its end are dropped. REQUIRES: Count.
 	Interval time.Duration
+	// Tick, if longer than Interval, rounds the due times down to its multiples. The client then wakes less often, and uses less CPU.
+	Tick time.Duration
 	// Router, if set, chooses the address of each request. The connections then form groups with one connection to each address, and
 	// a group has one request under way, like a thread with a cluster client. So a slow node gets its full share of the requests.
 	// REQUIRES: Interval, a Pipeline of 1, the same Requests for all addresses, and equally many connections to each address.

@@ -10,27 +10,29 @@ import (
 // timerEvent stands for the timer in an epoll event, where a connection has its index.
 const timerEvent = -1
 
-// pacer is the schedule of an open loop. A timer wakes the epoll at every interval, because the timeout of epoll_wait counts whole
+// pacer is the schedule of an open loop. A timer wakes the epoll at every tick, because the timeout of epoll_wait counts whole
 // milliseconds, which would be reported as the server's latency.
 type pacer struct {
 	timer    int
 	interval time.Duration
-	due      time.Time // of the next pipeline
-	free     chan int  // queue of the connections that await no reply; it has space for all
+	tick     time.Duration // at least interval
+	begin    time.Time
+	taken    int64    // pipelines
+	free     chan int // queue of the connections that await no reply; it has space for all
 }
 
-func newPacer(epoll, conns int, interval time.Duration) (*pacer, error) {
+func newPacer(epoll, conns int, l Load) (*pacer, error) {
 	timer, err := unix.TimerfdCreate(unix.CLOCK_MONOTONIC, unix.TFD_CLOEXEC|unix.TFD_NONBLOCK)
 	if err != nil {
 		return nil, fmt.Errorf("bench: timer: %w", err)
 	}
-	p := &pacer{timer: timer, interval: interval, free: make(chan int, conns)}
+	p := &pacer{timer: timer, interval: l.Interval, tick: max(l.Interval, l.Tick), free: make(chan int, conns)}
 	for i := range conns {
 		p.release(i)
 	}
 	// The schedule starts before the timer, so that a pipeline is due at each tick.
-	p.due = time.Now()
-	every := unix.NsecToTimespec(int64(interval))
+	p.begin = time.Now()
+	every := unix.NsecToTimespec(int64(p.tick))
 	err = unix.TimerfdSettime(timer, 0, &unix.ItimerSpec{Interval: every, Value: every}, nil)
 	if err == nil {
 		err = unix.EpollCtl(epoll, unix.EPOLL_CTL_ADD, timer, &unix.EpollEvent{Events: unix.EPOLLIN, Fd: timerEvent})
@@ -44,10 +46,11 @@ func newPacer(epoll, conns int, interval time.Duration) (*pacer, error) {
 
 // next takes a connection for the next pipeline, if that pipeline is due and a connection is free.
 func (p *pacer) next(now time.Time) (conn int, due time.Time, ok bool) {
-	if len(p.free) == 0 || now.Before(p.due) {
+	due = p.begin.Add((time.Duration(p.taken) * p.interval).Truncate(p.tick))
+	if len(p.free) == 0 || now.Before(due) {
 		return 0, due, false
 	}
-	due, p.due = p.due, p.due.Add(p.interval)
+	p.taken++
 	return <-p.free, due, true
 }
 

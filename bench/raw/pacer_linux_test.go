@@ -12,7 +12,7 @@ import (
 
 func TestPacerKeepsItsScheduleWhileConnectionsAreBusy(t *testing.T) {
 	begin := time.Unix(0, 0)
-	p := &pacer{interval: time.Second, due: begin, free: make(chan int, 1)}
+	p := &pacer{interval: time.Second, tick: time.Second, begin: begin, free: make(chan int, 1)}
 	p.release(7)
 	step := func(now, want time.Duration) {
 		t.Helper()
@@ -28,6 +28,16 @@ func TestPacerKeepsItsScheduleWhileConnectionsAreBusy(t *testing.T) {
 	step(time.Minute, -1) // no connection is free
 	p.release(7)
 	step(time.Minute, 2*time.Second)
+}
+
+func TestPacerRoundsDownToTicks(t *testing.T) {
+	p := &pacer{interval: 4, tick: 10, free: make(chan int, 1)}
+	for n, want := range []time.Duration{0, 0, 0, 10, 10, 20} {
+		p.release(0)
+		if _, due, ok := p.next(p.begin.Add(want)); !ok || due.Sub(p.begin) != want {
+			t.Fatalf("pipeline %d is due at %s, want %s", n, due.Sub(p.begin), want)
+		}
+	}
 }
 
 // numbers are requests that an echo server answers rightly, except for number wrong.

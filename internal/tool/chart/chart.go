@@ -101,7 +101,7 @@ func (p *picture) drawPanel(b *strings.Builder, panel *Panel, y int) {
 	if panel.Target > 0 {
 		at := bottom - span*axis.place(panel.Target)
 		fmt.Fprintf(b, `<path d="M%d %.1fH%d" stroke="#333" stroke-dasharray="4 3"/><text x="%d" y="%.1f">target</text>`+"\n",
-			left, at, chartWidth-right, left+8, at+12)
+			left, at, chartWidth-right, chartWidth/2, at-4)
 	}
 	for i, c := range panel.Curves {
 		if c.Name != "" {
