@@ -14,6 +14,7 @@
 //   - A view is one version of Pebble's tree, and Update adds each later flush once, in order. A view stays readable after a compaction, since its files are held open.
 //   - Find answers as Pebble would from the tables of that version, or it answers Unknown. It reports no errors: the caller then asks
 //     Pebble, which reports damage in one place.
+//   - Find reuses the result of a Warm only in the same view.
 //   - Find never waits for Refresh or Load.
 //
 // The package does not see memtables, writes nothing, and cannot scan.

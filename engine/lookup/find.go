@@ -25,10 +25,16 @@ func (t *Tables) Find(dst, key []byte) (row []byte, answer Answer) {
 	if v == nil {
 		return nil, Unknown
 	}
+	k := newWanted(key)
+	if answer = t.warmed.get(v, k, &dst); answer != Unknown {
+		v.readers.RUnlock()
+		if answer == Absent {
+			return nil, Absent
+		}
+		return dst, Found
+	}
 	r := t.readers.Get().(*blockReader)
 	defer t.readers.Put(r)
-
-	k := newWanted(key)
 	files := t.hold(v, k, make([]*file, 0, usualRuns))
 	defer t.release(v, files)
 	for _, f := range files {

@@ -43,10 +43,12 @@ type Tables struct {
 	probes  atomic.Int64 // see maxProbes
 	readers sync.Pool    // of *blockReader
 	bytes   atomic.Int64 // changed under mu
+	warmed  memo
 
 	mu       sync.Mutex
 	entries  map[uint64]*entry // of the view, by file number
 	releases map[*entry]func() // of the entries that are loaded
+	views    uint64            // how many were published
 	closed   bool
 }
 
@@ -124,6 +126,10 @@ func (t *Tables) tableLocked(entries map[uint64]*entry, number uint64, info *peb
 
 // publishLocked returns when the former view has no readers.
 func (t *Tables) publishLocked(v *view) {
+	if v != nil {
+		t.views++
+		v.number = t.views
+	}
 	if old := t.view.Swap(v); old != nil {
 		old.readers.Lock()
 	}

@@ -13,7 +13,8 @@ import (
 type view struct {
 	// Readers share the lock. Refresh takes it for good when it replaces the view, and may then close the files.
 	readers sync.RWMutex
-	runs    []run // the newest first
+	number  uint64 // from 1 on
+	runs    []run  // the newest first
 
 	level0 []table // the oldest first
 	lower  []run   // the other levels that have tables

@@ -1,6 +1,10 @@
 package lookup
 
-import "github.com/cockroachdb/pebble/v2/sstable/block"
+import (
+	"runtime"
+
+	"github.com/cockroachdb/pebble/v2/sstable/block"
+)
 
 // Misses returns how many blocks Find has waited for. It stays 0 on a file system that cannot say whether a read would wait.
 func (t *Tables) Misses() int64 { return t.misses.Load() }
@@ -18,9 +22,8 @@ const maxProbes = 16
 // Warm brings the block of a key into the page cache, and reports whether it was missing. Without wait it only begins the read.
 // known is false if a table is not loaded, so that Pebble must be asked. Errors are left for Find to meet.
 func (t *Tables) Warm(key []byte, wait bool) (missing, known bool) {
-	w := warming{tables: t, wait: wait, trustsLast: !t.opts.SlowReads}
-	answer := w.run(key)
-	return w.missing, answer != Unknown
+	missing, answer := t.Probe(key, wait)
+	return missing, answer != Unknown
 }
 
 // Probe is Warm, and also returns what Find will answer. Without wait, a missing block counts as Found.
@@ -32,14 +35,11 @@ func (t *Tables) Probe(key []byte, wait bool) (missing bool, _ Answer) {
 
 // warming is one call of Warm or Probe.
 type warming struct {
-	tables     *Tables
-	reader     *blockReader
-	wait       bool
-	trustsLast bool // the block of the oldest file is not searched, since no further block depends on it
-
-	trusts  bool // the present file is that file
-	deleted bool // the newest version of the key is a deletion
+	tables  *Tables
+	reader  *blockReader
+	wait    bool
 	missing bool
+	newest  version // of the key, once a block has shown it
 }
 
 func (w *warming) run(key []byte) Answer {
@@ -48,22 +48,34 @@ func (w *warming) run(key []byte) Answer {
 	if v == nil {
 		return Unknown
 	}
+	k := newWanted(key)
+	if answer := t.warmed.get(v, k, nil); answer != Unknown {
+		v.readers.RUnlock()
+		return answer
+	}
 	w.reader = t.readers.Get().(*blockReader)
 	defer t.readers.Put(w.reader)
-	k := newWanted(key)
 	files := t.hold(v, k, make([]*file, 0, usualRuns))
 	defer t.release(v, files)
-	for i, f := range files {
+	for _, f := range files {
 		if f == nil {
 			t.demand(v, k)
 			return Unknown
 		}
-		w.trusts = w.trustsLast && i == len(files)-1
 		answer := w.file(f, k)
-		if _, deleted := f.deletedAt(key); answer != Absent || deleted || w.deleted {
+		seq, deleted := f.deletedAt(key)
+		if answer != Absent && w.newest.answer == Unknown { // the block was not read
 			return answer
 		}
+		if w.newest.answer == Found && (!deleted || w.newest.seq >= seq) {
+			t.warmed.put(v, k, Found, w.newest.row)
+			return Found
+		}
+		if answer != Absent || deleted {
+			break
+		}
 	}
+	t.warmed.put(v, k, Absent, nil)
 	return Absent
 }
 
@@ -100,31 +112,22 @@ func (w *warming) file(f *file, k wanted) Answer {
 
 // rows is the last step of file: it warms the block of rows.
 func (w *warming) rows(f *file, h block.Handle, k wanted) Answer {
-	read := false
-	if h.Length < probedBlock || !w.trusts {
-		read = w.tables.readCached(f, w.reader.room(h), h.Offset)
-		if !read && w.tables.falseMatch(w.reader, f, k) {
-			return Absent
-		}
-		read = read || w.fetch(f, h, w.wait)
-	} else if !w.tables.readCached(f, w.reader.room(h)[:1], h.Offset+h.Length/2) {
-		w.fetch(f, h, w.wait)
-	}
-	if !read || w.trusts {
-		return Found
-	}
-	// The filters of ten runs are wrong for about every tenth key. Unpacking the block twice costs less than a read under a lock.
-	v, has := w.reader.search(f, h, k.whole)
-	w.deleted = has && v.answer == Absent
-	if !has || w.deleted {
+	read := w.tables.readCached(f, w.reader.room(h), h.Offset)
+	if !read && w.tables.falseMatch(w.reader, f, k) {
 		return Absent
 	}
+	read = read || w.fetch(f, h, w.wait)
+	if !read {
+		return Found
+	}
+	w.tables.fetched.Add(int64(h.Length))
+	newest, has := w.reader.search(f, h, k.whole)
+	if !has {
+		return Absent
+	}
+	w.newest = newest
 	return Found
 }
-
-// probedBlock is the length from which the middle of a block is in a page that no other block shares. The pages of a block come and go
-// together, so a read of that byte tells whether the block is cached, and saves a copy.
-const probedBlock = 8 << 10
 
 // fetch asks for a block that is not cached, and reports whether the reader has the block now.
 func (w *warming) fetch(f *file, h block.Handle, wait bool) (read bool) {
@@ -133,6 +136,7 @@ func (w *warming) fetch(f *file, h block.Handle, wait bool) (read bool) {
 		f.prefetchBlock(h)
 		return false
 	}
+	runtime.Gosched() // the probe has begun the read. On a busy node it ends meanwhile, and no thread has to wait
 	_, err := f.disk.ReadAt(w.reader.room(h), int64(h.Offset))
 	return err == nil
 }

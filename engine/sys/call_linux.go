@@ -19,11 +19,11 @@ func exitsyscall()
 //
 //go:nosplit
 //go:noinline
-func slow(trap, a1, a2, a3, a4 uintptr) syscall.Errno {
+func slow(trap, a1, a2, a3, a4 uintptr) (uintptr, syscall.Errno) {
 	entersyscallblock()
-	_, _, errno := syscall.RawSyscall6(trap, a1, a2, a3, a4, 0, 0)
+	n, _, errno := syscall.RawSyscall6(trap, a1, a2, a3, a4, 0, 0)
 	exitsyscall()
-	return errno
+	return n, errno
 }
 
 // Read is syscall.Read. REQUIRES: fd is non-blocking.

@@ -4,9 +4,9 @@ package sys
 
 import "syscall"
 
-func slow(trap, a1, a2, a3, a4 uintptr) syscall.Errno {
-	_, _, errno := syscall.Syscall6(trap, a1, a2, a3, a4, 0, 0)
-	return errno
+func slow(trap, a1, a2, a3, a4 uintptr) (uintptr, syscall.Errno) {
+	n, _, errno := syscall.Syscall6(trap, a1, a2, a3, a4, 0, 0)
+	return n, errno
 }
 
 // Read is syscall.Read.

@@ -3,6 +3,7 @@
 package sys
 
 import (
+	"runtime"
 	"syscall"
 	"unsafe"
 
@@ -14,5 +15,14 @@ import (
 func ReadCached(fd uintptr, b []byte, offset int64) bool {
 	into := unix.Iovec{Base: unsafe.SliceData(b), Len: uint64(len(b))}
 	n, _, errno := syscall.RawSyscall6(unix.SYS_PREADV2, fd, uintptr(unsafe.Pointer(&into)), 1, uintptr(offset), 0, unix.RWF_NOWAIT)
+	return errno == 0 && int(n) == len(b)
+}
+
+// ReadSlow is one pread that leaves its processor to other goroutines. It reports whether it has filled b.
+func ReadSlow(fd uintptr, b []byte, offset int64) bool {
+	var pin runtime.Pinner
+	pin.Pin(unsafe.SliceData(b))
+	defer pin.Unpin()
+	n, errno := slow(unix.SYS_PREAD64, fd, uintptr(unsafe.Pointer(unsafe.SliceData(b))), uintptr(len(b)), uintptr(offset))
 	return errno == 0 && int(n) == len(b)
 }

@@ -8,7 +8,7 @@ func Slow(trap uintptr, args ...uintptr) error {
 	var a [4]uintptr
 	copy(a[:], args)
 	for {
-		switch errno := slow(trap, a[0], a[1], a[2], a[3]); errno {
+		switch _, errno := slow(trap, a[0], a[1], a[2], a[3]); errno {
 		case 0:
 			return nil
 		case syscall.EINTR:

@@ -5,7 +5,7 @@
 //
 // Invariants:
 //
-//   - No row that is read ahead is used or cached, since a write may come before the lock.
+//   - No row that is read ahead enters the row cache, since a write may come before the lock.
 //   - The messages that name one key leave a Pool in the order in which they came.
 //
 // See docs/design/node.md, "Reads from the disk".
