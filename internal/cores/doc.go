@@ -16,4 +16,5 @@
 //   - A script runs for long: After 1 ms and 16 commands, or about 320,000 instructions.
 //   - A cluster's node runs a large step: At the step's first 4,096 rows or 512 KiB.
 //   - Any other work keeps a goroutine waiting for 25 ms: At the next sample; samples are 20 ms apart.
+//   - Other processes cause such waits again and again: After 500 ms.
 package cores

@@ -9,8 +9,11 @@ const (
 	idleLoad, lightLoad, fullLoad = 0.03, 0.7, 0.85
 	// loadMemory is about how far back the load is averaged.
 	loadMemory = 100 * time.Millisecond
-	// longWait is how long a goroutine may wait for the only core. That catches a thread which gets too little CPU time to reach fullLoad.
+	// longWait is how long a goroutine may wait for the only core.
 	longWait = 25 * time.Millisecond
+	// starvedFor is how long such waits must go on if the process has not used that core. Its thread has then waited for the machine, and
+	// more threads would usually wait longer. But a process that lacks CPU time for good needs them to get its share.
+	starvedFor = 500 * time.Millisecond
 	// patience is how long a need for all cores lasts, and how long the load may pause before the process counts as idle.
 	patience = time.Second
 )
@@ -28,6 +31,7 @@ type policy struct {
 	load float64
 	// For how long the process has not needed all cores, and has had no load.
 	calm, idle time.Duration
+	late       time.Duration // for how long each sample has waited for longWait
 }
 
 func (p *policy) observe(s sample) {
@@ -37,8 +41,13 @@ func (p *policy) observe(s sample) {
 	if p.load >= idleLoad {
 		p.idle = 0
 	}
+	p.late += s.took
+	if s.waited <= longWait {
+		p.late = 0
+	}
+	blocked := p.late > 0 && float64(s.used) > lightLoad*float64(s.took)
 	switch {
-	case s.longWork || s.waited > longWait || p.load > fullLoad:
+	case s.longWork || blocked || p.late >= starvedFor || p.load > fullLoad:
 		p.one, p.calm = false, 0
 	case p.one:
 		p.one = p.idle < patience
