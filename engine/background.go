@@ -11,7 +11,6 @@ import (
 func (s *Store) runSync() {
 	tick := time.NewTicker(s.opts.SyncInterval)
 	defer tick.Stop()
-	s.fs.Prepare()
 	for {
 		select {
 		case <-s.stop:

@@ -271,3 +271,6 @@ func (w *writeBuffer) used() int64 {
 	defer w.mu.Unlock()
 	return int64(w.pool.Used())
 }
+
+// fill returns the share of the buffer that is in use.
+func (w *writeBuffer) fill() float64 { return float64(w.used()) / float64(w.size) }

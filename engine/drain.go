@@ -108,6 +108,9 @@ func (s *Store) ordered(first, last int, look func() error) error {
 // drainSlowly drains a few slots at a time, so that others have their turn.
 func (s *Store) drainSlowly(first, last int, which drained) error {
 	p := s.pacer.Worker(flushWeight)
+	if which == sealedRows { // no reader waits
+		p = s.pacer.Throttled(flushWeight, &s.throttles.flush)
+	}
 	for ; first <= last; first += pacedSlots {
 		s.buffer.moving.Lock()
 		err := s.drain(first, min(last, first+pacedSlots-1), which)

@@ -75,7 +75,7 @@ func Open(dir string, o Options) (*Store, error) {
 	s.buffer.init(int(bufferBytes(o.MemTableBytes)))
 	s.buffer.knownRoom = knownRoom(o.RowCacheBytes + o.BlockCacheBytes)
 	s.elements = newElementRows(s.buffer.hash, o.RowCacheBytes)
-	s.pacer = pace.New(s.backgroundShare)
+	s.pacer, s.throttles = pace.New(s.backgroundShare), s.newThrottles()
 	if err := s.open(); err != nil {
 		return nil, errors.Join(err, s.release())
 	}
@@ -100,6 +100,7 @@ func Open(dir string, o Options) (*Store, error) {
 	s.onPoke(s.points.removed, func() { s.pause(s.points.relist()) })
 	s.wg.Go(s.runDrain)
 	s.wg.Go(s.runSort)
+	s.fs.Prepare()
 	s.wg.Go(s.runSync)
 	if err := (&bundledBatch{store: s}).redo(); err != nil { // it needs the drain
 		return nil, errors.Join(s.latch.Fail("open", err), s.Close())
@@ -124,8 +125,11 @@ func (s *Store) open() error {
 	s.fs = logfs.New(logfs.Options{
 		Base: s.opts.FS, Dir: s.rowsPath(), SyncWrites: s.opts.Durability == Always, LogSize: s.opts.MemTableBytes * 11 / 10,
 		Latch: s.latch, DiskFull: s.disk.noRoom, MayCompact: s.disk.admitCompaction, Closing: s.ending, Stopped: s.stop,
-		TableWorker: func(c vfs.DiskWriteCategory) pace.Worker { return s.pacer.Worker(tableWeight(c)) },
+		TableWorker: s.tableWorker,
 	})
+	if s.opts.RowCacheBytes > 0 {
+		s.cache = rowcache.New(s.opts.RowCacheBytes, object.KeyRowLen)
+	}
 	s.filter = logfilter.New(s.fs)
 	if err := s.openRows(); err != nil {
 		return err
@@ -134,9 +138,6 @@ func (s *Store) open() error {
 		for i := range object.SlotCount {
 			s.buffer.known[i].known, s.elements.slots[i].known = true, true
 		}
-	}
-	if s.opts.RowCacheBytes > 0 {
-		s.cache = rowcache.New(s.opts.RowCacheBytes, object.KeyRowLen)
 	}
 	return s.begin()
 }
@@ -339,8 +340,10 @@ func (s *Store) openPebble(dir string, o *pebble.Options) (db *pebble.DB, err er
 
 // restsFromCompactions reports whether optional compactions wait. They never do on a filling disk, because the reclaimer would wait behind them.
 func (s *Store) restsFromCompactions() bool {
-	return s.rest.lasts() && !s.disk.full.Load() && s.disk.space.now() != tight
+	return s.rest.lasts() && !s.lacksSpace()
 }
+
+func (s *Store) lacksSpace() bool { return s.disk.full.Load() || s.disk.space.now() == tight }
 
 func (s *Store) rowsPath() string { return s.opts.FS.PathJoin(s.dir, rowsDir) }
 
@@ -401,6 +404,9 @@ func (s *Store) release() error {
 	if s.db != nil {
 		s.points.Close()
 		errs = append(errs, s.latch.Guard("close", s.db.Close))
+	}
+	if s.cache != nil {
+		s.cache.Close()
 	}
 	errs = append(errs, s.tiering.close())
 	if s.fs != nil {

@@ -4,6 +4,8 @@ import (
 	"time"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
+
+	"github.com/rondokv/rondo/engine/pace"
 )
 
 // Shares of a busy processor that sorting, flushes and compactions get together, in ratio to the time of requests.
@@ -18,15 +20,76 @@ const (
 	compactionWeight = 1
 )
 
-func tableWeight(c vfs.DiskWriteCategory) int {
-	if c == "pebble-memtable-flush" {
-		return flushWeight
+// The least duties of workers while commands wait. Those of flushes and compactions grow to 1 with their backlogs.
+const (
+	flushDuty      = 0.25
+	compactionDuty = 0.06
+	scanDuty       = 0.25
+)
+
+// throttles slow the store's background work while commands wait.
+type throttles struct{ flush, compaction, scan pace.Throttle }
+
+func (s *Store) newThrottles() throttles {
+	congestion := pace.NewCongestion(s.operations)
+	throttle := func(least func() float64) pace.Throttle {
+		return pace.Throttle{Congestion: congestion, Least: func() float64 {
+			if s.lacksSpace() || s.pebbleStall.age() > 0 || s.buffer.stall.age() > 0 {
+				return 1
+			}
+			return least()
+		}}
 	}
-	return compactionWeight
+	return throttles{
+		flush:      throttle(func() float64 { return flushDutyAt(s.buffer.fill()) }),
+		compaction: throttle(func() float64 { return compactionDutyAt(int(s.sublevels.Load())) }),
+		scan:       throttle(func() float64 { return scanDuty }),
+	}
+}
+
+// operations counts batches and reads by key.
+func (s *Store) operations() int64 {
+	n := s.stats.applies.Load() + s.stats.diskReads.Load()
+	if s.cache != nil {
+		n += s.cache.Metrics().Hits
+	}
+	return n
+}
+
+// ramp rises from 0 at lo to 1 at hi, slowly at first.
+func ramp(x, lo, hi float64) float64 {
+	part := min(max((x-lo)/(hi-lo), 0), 1)
+	return part * part
+}
+
+// A flush begins when the write buffer is filled to flushFill, and writers slow down from brakeFill on.
+const flushFill, brakeFill = 0.75, 0.92
+
+func flushDutyAt(fill float64) float64 {
+	return flushDuty + (1-flushDuty)*ramp(fill, flushFill, brakeFill)
+}
+
+// compactionDutyAt reaches 1 before flushDelay slows any writer.
+func compactionDutyAt(sublevels int) float64 {
+	return compactionDuty + (1-compactionDuty)*ramp(float64(sublevels), l0Compaction, l0Slow)
+}
+
+// commitDelay slows writers as the write buffer fills. It holds no lock, whereas the wait for a full buffer also stops a partition's reads.
+func commitDelay(fill float64) time.Duration {
+	const longest = 8 * time.Millisecond
+	return time.Duration(float64(longest) * ramp(fill, brakeFill, 1)).Truncate(time.Millisecond)
+}
+
+// tableWorker returns the pacing for a table that Pebble begins to write.
+func (s *Store) tableWorker(c vfs.DiskWriteCategory) pace.Worker {
+	if c == "pebble-memtable-flush" {
+		return s.pacer.Throttled(flushWeight, &s.throttles.flush)
+	}
+	return s.pacer.Throttled(compactionWeight, &s.throttles.compaction)
 }
 
 func (s *Store) backgroundShare() float64 {
-	return shareAt(float64(s.buffer.used())/float64(s.buffer.size), int(s.sublevels.Load()))
+	return shareAt(s.buffer.fill(), int(s.sublevels.Load()))
 }
 
 // shareAt lets the share grow as the write buffer or level 0 fills: a little more for each request is better than a stop of all writes.
@@ -39,12 +102,12 @@ func shareAt(buffered float64, sublevels int) float64 {
 
 // flushDelay slows flushes, and so writes, while compactions are far behind. At l0Stop Pebble would stop them for seconds.
 func flushDelay(sublevels int) time.Duration {
-	return time.Duration(max(sublevels-2*l0Compaction, 0)) * 25 * time.Millisecond
+	return time.Duration(max(sublevels-l0Slow, 0)) * 30 * time.Millisecond
 }
 
 // Background returns a function for one goroutine that reads many rows in the background. Called between its steps, with no lock held, it
 // lets requests have their share of the processor.
 func (s *Store) Background() (yield func()) {
-	w := s.pacer.Worker(compactionWeight)
+	w := s.pacer.Throttled(compactionWeight, &s.throttles.scan)
 	return w.Yield
 }

@@ -2,6 +2,7 @@ package engine
 
 import (
 	"sync"
+	"time"
 
 	"github.com/cockroachdb/pebble/v2"
 
@@ -98,6 +99,7 @@ func (s *Store) logPending() error {
 
 // syncPending writes the pending entries to the log with a sync, and makes all before them durable too.
 func (s *Store) syncPending() error {
+	time.Sleep(commitDelay(s.buffer.fill()))
 	w, hard := &s.buffer, s.group.harden.Swap(false)
 	w.pending.order.Lock()
 	b := w.takePending()

@@ -61,6 +61,7 @@ type Store struct {
 	quiet       lull // without any write
 	lull        lull
 	pacer       *pace.Pacer
+	throttles   throttles
 	compression compression
 	sublevels   atomic.Int32 // of level 0, after the last flush of the write buffer, less the extra sublevels of its shape
 

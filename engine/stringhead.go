@@ -69,7 +69,7 @@ func (s *Store) addMissingHead(key, row []byte) {
 	if !s.points.Lacks(at) || s.buffer.has(at) == rowbuffer.Set {
 		return
 	}
-	if s.buffer.used() >= int64(s.buffer.size) || s.disk.full.Load() || s.canFlush() != nil {
+	if s.buffer.fill() >= brakeFill || s.disk.full.Load() || s.canFlush() != nil {
 		return
 	}
 	if head := s.heads.derive(key, row); head != nil {

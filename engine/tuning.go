@@ -27,6 +27,7 @@ const (
 	// with blocks, and C's allocator keeps the memory of blocks that are evicted for a memtable.
 	usualMemTables = 2
 	l0Compaction   = 8 // sublevels
+	l0Slow         = 20
 	l0Stop         = 36
 	levelBase      = 24 // write buffers
 	tableL0        = 4 << 20

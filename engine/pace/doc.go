@@ -10,4 +10,9 @@
 // # Turns
 //
 // A turn lasts 0.4 times as long as the requests took, between 0.5 and 2 ms. The factor grows to 3 as the write buffer or level 0 fills.
+//
+// # Rests
+//
+// While commands wait for a processor, a throttled worker sleeps between its turns. Its duty, the share of the time for which it runs, then
+// falls to the least that its backlog needs.
 package pace

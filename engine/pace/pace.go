@@ -70,20 +70,38 @@ func (p *Pacer) awaitPoll() (waited bool) {
 
 // Worker is the state of one goroutine that works in the background.
 type Worker struct {
-	pacer  *Pacer
-	weight int
-	until  time.Time
+	pacer        *Pacer
+	weight       int
+	throttle     *Throttle // nil: it never rests
+	began, until time.Time // of its turn
 }
 
 // Worker returns a worker whose first turn has begun. Workers divide a turn by their weights.
-func (p *Pacer) Worker(weight int) Worker { return Worker{p, weight, time.Now().Add(shortestTurn)} }
+func (p *Pacer) Worker(weight int) Worker { return p.Throttled(weight, nil) }
+
+// Throttled is Worker for work that no command waits for.
+func (p *Pacer) Throttled(weight int, t *Throttle) Worker {
+	now := time.Now()
+	return Worker{pacer: p, weight: weight, throttle: t, began: now, until: now.Add(shortestTurn)}
+}
 
 // Yield waits for the next turn if this one is over. Call it every 100 microseconds or so, with no lock held that requests need.
 func (w *Worker) Yield() {
-	if time.Until(w.until) < 0 {
-		each := w.pacer.wait(w.weight)
-		w.until = time.Now().Add(each)
+	if time.Until(w.until) >= 0 {
+		return
 	}
+	var rest time.Duration
+	if w.throttle != nil {
+		rest = w.throttle.rest(time.Since(w.began))
+	}
+	turn := shortestTurn
+	if rest >= shortestTurn { // a shorter sleep would last far longer
+		time.Sleep(rest)
+	} else {
+		turn = w.pacer.wait(w.weight)
+	}
+	w.began = time.Now()
+	w.until = w.began.Add(turn)
 }
 
 // wait returns when the next turn begins, with the caller's part of it.

@@ -1,0 +1,44 @@
+package pace
+
+import (
+	"testing"
+	"testing/synctest"
+	"time"
+)
+
+func TestDutyFollowsWaitingCommands(t *testing.T) {
+	var before reading
+	for name, c := range map[string]struct {
+		passed     time.Duration
+		operations int64
+		late       uint64 // of 1,000
+		want       float64
+	}{
+		"commands wait":             {sampleEvery, 1000, 50, 0.25},
+		"a rare wait":               {recovery / 4, 10_000, 1, 0.75},
+		"a long calm":               {time.Minute, 1e6, 0, 1},
+		"only background work runs": {sampleEvery, 3, 500, 1},
+	} {
+		now := reading{at: before.at.Add(c.passed), operations: c.operations, ready: 1000, late: c.late}
+		if got := nextDuty(0.5, before, now); got != c.want {
+			t.Errorf("%s: the duty goes from 0.5 to %v, want %v", name, got, c.want)
+		}
+	}
+}
+
+func TestThrottledWorkerGetsItsLeastDuty(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		const steps, step = 10, time.Millisecond
+		congested := NewCongestion(func() int64 { return 0 })
+		congested.duty = 0
+		w := new(Pacer).Throttled(1, &Throttle{Congestion: congested, Least: func() float64 { return 0.25 }})
+		began := time.Now()
+		for range steps {
+			<-time.After(step)
+			w.Yield()
+		}
+		if took := time.Since(began); took != 4*steps*step {
+			t.Errorf("%v of work took %v at a quarter of the time", steps*step, took)
+		}
+	})
+}
