@@ -42,8 +42,13 @@ type storeAudit struct {
 
 // checkCounts is maintain.AuditOptions.CheckCounts.
 func (a storeAudit) checkCounts(ctx context.Context, partition int, pace func(bytes int)) (wrong int, err error) {
+	yield := a.store.Background()
+	paced := func(bytes int) {
+		yield()
+		pace(bytes)
+	}
 	for i := range object.Slot(a.partitions.slots()) {
-		differs, failed := a.books.check(ctx, a.partitions.firstSlot(partition)+i, pace)
+		differs, failed := a.books.check(ctx, a.partitions.firstSlot(partition)+i, paced)
 		if differs {
 			wrong++
 		}

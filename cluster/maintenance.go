@@ -27,6 +27,7 @@ func (n *Node) openMaintenance(o *Options) {
 	node := maintainedNode{view: n.view, partitions: n.partitions, warmer: n.prefetcher.warmer, log: n.log}
 	mover := maintain.MoverOptions{
 		Self: n.id, Node: node, Bandwidth: n.bandwidth, CatalogSettled: func(e ring.Epoch) bool { return n.catalog.Settled(e) },
+		Background: n.store.Background,
 		Load: &maintain.LoadOptions{
 			Store: n.store, NewTable: o.NewTable, AwaitDurable: node.awaitDurable, Counting: node.counting, Clock: n.clock, Asks: n.asks, Logger: n.log,
 		},
@@ -38,6 +39,7 @@ func (n *Node) openMaintenance(o *Options) {
 	n.repairer = maintain.NewRepairer(maintain.RepairOptions{
 		Self: n.id, Node: node, Asks: n.asks, Clock: n.clock, Logger: n.log, Sync: n.store.Sync, BeforeMove: node.fetchPurged,
 		Interval: o.RepairInterval, Bandwidth: n.bandwidth, Cache: func() bool { return n.spans.opts.HasCache() }, Disks: o.Disks,
+		Background: n.store.Background,
 	})
 	configured, interval := o.ScrubRate, o.ScrubInterval
 	rate := func() int64 { return scrubRate(configured, interval, n.counts.Bytes()) }

@@ -60,6 +60,7 @@ type loadJob struct {
 
 	loader *load.Loader // nil before an attempt
 	slow   int          // how often the time for an answer is doubled
+	yield  func()       // of the present page
 }
 
 // turn lets the job load a page that fits a rate, unless it is still busy.
@@ -78,14 +79,12 @@ func (j *loadJob) healthy() bool { return j != nil && j.failures.Load() < maxDou
 
 func (j *loadJob) run(ctx context.Context, wake func()) {
 	defer j.endAttempt()
-	yield := j.Background()
 	for size := range j.turns {
 		if err := j.page(size); err != nil {
 			j.rest(ctx, err)
 		} else {
 			j.failures.Store(0)
 		}
-		yield()
 		j.busy.Store(false)
 		wake()
 	}
@@ -126,6 +125,7 @@ func (j *loadJob) page(size int) error {
 	answer, err := j.ask(j.loader.Question(size))
 	var fatal error
 	if err == nil {
+		j.yield = j.Background() // a new turn, because the wait for the answer was no work
 		fatal = j.loader.Take(answer)
 	} else {
 		fatal = j.loader.Unanswered()
@@ -168,3 +168,4 @@ func (j *loadJob) NewTable() (object.Table, error) { return j.o.Load.NewTable() 
 func (j *loadJob) Counting() bool                  { return j.o.Load.Counting(j.partition) }
 func (j *loadJob) Alive(id object.NodeID) bool     { return j.o.Node.Reachable(id) }
 func (j *loadJob) Random() uint64                  { return rand.Uint64() }
+func (j *loadJob) Yield()                          { j.yield() }

@@ -41,7 +41,7 @@ func (ls *loadSources) answer(from object.NodeID, body []byte) ([]byte, error) {
 		return nil, ask.ErrOverloaded
 	}
 	defer ls.giveBack(id, source)
-	page, err := source.Answer(origin{ls.o, int(q.Partition)}, &q)
+	page, err := source.Answer(origin{ls.o, int(q.Partition), ls.o.Load.Store.Background()}, &q)
 	if err != nil {
 		return nil, err
 	}
@@ -95,7 +95,10 @@ func (ls *loadSources) prune() {
 type origin struct {
 	o         *MoverOptions
 	partition int
+	yield     func()
 }
+
+func (g origin) Yield() { g.yield() }
 
 func (g origin) Offer(epoch ring.Epoch, rows, bytes int) (offer dynamo.LoadOffer, err error) {
 	err = errNotServed

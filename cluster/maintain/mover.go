@@ -66,6 +66,8 @@ type MoverOptions struct {
 	CatalogSettled func(ring.Epoch) bool
 	// Load may be nil if no ring is ever ring.Ring.Loading.
 	Load *LoadOptions
+	// Background is engine.Store.Background. It may be nil.
+	Background func() (yield func())
 }
 
 // Mover copies and clears the partitions that move: a few at a time, in the order of their numbers, and no faster than its rate.
@@ -80,6 +82,7 @@ type Mover struct {
 	// Used by Run only:
 	work       work
 	startJob   func(*loadJob)
+	yield      func()
 	meter      meter
 	reported   epoch.Progress
 	reportedAt time.Time
@@ -114,7 +117,7 @@ type transfer struct {
 
 // NewMover returns a Mover.
 func NewMover(o MoverOptions) *Mover {
-	m := &Mover{o: o, wake: newSignal(), limit: bandwidthOr(o.Bandwidth, o.Rate)}
+	m := &Mover{o: o, wake: newSignal(), limit: bandwidthOr(o.Bandwidth, o.Rate), yield: yieldOf(o.Background)}
 	m.sources.o, m.sources.held = &m.o, map[loadID]*load.Source{}
 	if o.Load != nil {
 		o.Load.Asks.Handle(ask.Load, m.sources.answer)
@@ -296,6 +299,9 @@ func (m *Mover) step(l *transfer) (s dynamo.TransferStatus, moved bool) {
 			s, moved = p.Core().Transfer(), true
 		}
 	})
+	if moved {
+		m.yield() // the wait for the previous answer counts as work, so the links' readers get a rest too
+	}
 	return s, moved
 }
 

@@ -40,6 +40,14 @@ type Watch struct {
 	Repairing bool
 }
 
+// yieldOf returns the yield function for one goroutine. background may be nil.
+func yieldOf(background func() func()) (yield func()) {
+	if background == nil {
+		return func() {}
+	}
+	return background()
+}
+
 func standalone(n Node) bool { return len(n.Ring().Members()) == 1 }
 
 // otherMembers returns how many members the ring has besides self.

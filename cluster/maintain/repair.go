@@ -49,6 +49,8 @@ type RepairOptions struct {
 	Disks dynamo.Disks
 	// BeforeMove may wait for the rows of a partition's next Move. The partition is not locked. It may be nil.
 	BeforeMove func(partition int)
+	// Background is engine.Store.Background. It may be nil.
+	Background func() (yield func())
 }
 
 // Repairer is the repair scheduler. It begins the rounds of the partitions whose primary this node is, each once an interval, and does
@@ -188,10 +190,10 @@ func (r *Repairer) Run(ctx context.Context) {
 			t.Reset(min(wait, rest))
 			continue
 		}
-		busy, bytes := r.stepActive(ctx)
+		busy, bytes, yielded := r.stepActive(ctx)
 		r.limit.take(time.Now(), forRepairs, bytes)
 		if busy {
-			rest = max(time.Since(began)*repairRest, time.Millisecond)
+			rest = max((time.Since(began)-yielded)*repairRest, time.Millisecond)
 		} else if len(r.running) > 0 || len(r.activePartitions()) > 0 {
 			rest = min(rest, repairPoll)
 		}
@@ -200,12 +202,13 @@ func (r *Repairer) Run(ctx context.Context) {
 }
 
 // stepActive takes each active partition one step further. busy reports whether any had work; bytes is how much was copied.
-func (r *Repairer) stepActive(ctx context.Context) (busy bool, bytes uint64) {
+// yielded is the time that it has left to commands.
+func (r *Repairer) stepActive(ctx context.Context) (busy bool, bytes uint64, yielded time.Duration) {
 	var unsynced []int
-	alone := standalone(r.o.Node)
+	alone, yield := standalone(r.o.Node), yieldOf(r.o.Background)
 	for _, i := range r.activePartitions() {
 		if ctx.Err() != nil {
-			return false, bytes
+			return false, bytes, yielded
 		}
 		if r.o.BeforeMove != nil {
 			r.o.BeforeMove(i)
@@ -226,11 +229,14 @@ func (r *Repairer) stepActive(ctx context.Context) (busy bool, bytes uint64) {
 				busy = true
 			}
 		})
+		stepped := time.Now()
+		yield()
+		yielded += time.Since(stepped)
 	}
 	if len(unsynced) > 0 {
 		r.sync(unsynced)
 	}
-	return busy, bytes
+	return busy, bytes, yielded
 }
 
 // sync makes the rows durable that some partitions have copied.

@@ -44,6 +44,7 @@ func (l *loading) Counting() bool                  { return l.n.stocks[l.part].i
 func (l *loading) Observe(at object.HLC) error     { return l.n.Observe(at) }
 func (l *loading) Alive(id object.NodeID) bool     { return l.n.Alive(id) }
 func (l *loading) Random() uint64                  { return l.r.Uint64() }
+func (*loading) Yield()                            {}
 
 func (l *loading) Offer(epoch ring.Epoch, rows, bytes int) (dynamo.LoadOffer, error) {
 	return l.n.parts[l.part].Load.Offer(epoch, rows, bytes)

@@ -31,6 +31,7 @@ func (c *chunk) beginTable(target Target) (err error) {
 	c.table, err = target.NewTable()
 	for i := 0; i < len(c.rows) && err == nil; i++ {
 		err = c.table.Add(c.rows[i].Key, c.rows[i].Row)
+		target.Yield()
 	}
 	c.rows = nil
 	return err

@@ -26,6 +26,8 @@ type Target interface {
 	Counting() bool
 	Alive(object.NodeID) bool
 	Random() uint64
+	// Yield may sleep while commands wait. Take calls it between rows and between batches.
+	Yield()
 }
 
 // Limits are the sizes in bytes by which a Loader stores rows.
@@ -36,7 +38,7 @@ type Limits struct {
 }
 
 // DefaultLimits returns the limits of a real node.
-func DefaultLimits() Limits { return Limits{MinTable: 4 << 20, MaxTable: 64 << 20, Batch: 256 << 10} }
+func DefaultLimits() Limits { return Limits{MinTable: 4 << 20, MaxTable: 64 << 20, Batch: 64 << 10} }
 
 // WithoutTables returns the limits for a store that cannot ingest tables.
 func (l Limits) WithoutTables() Limits {
@@ -237,6 +239,7 @@ func (l *Loader) addRows(p *page) (rows int, err error) {
 			return 0, err
 		}
 		last = key
+		l.target.Yield()
 	}
 	if c.table == nil && c.bytes >= l.limits.MinTable {
 		err = c.beginTable(l.target)
@@ -272,6 +275,7 @@ func (l *Loader) commit() error {
 			return err
 		}
 		writes = writes[n:]
+		l.target.Yield()
 	}
 }
 

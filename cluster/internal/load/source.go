@@ -18,6 +18,8 @@ type Origin interface {
 	Offer(epoch ring.Epoch, rows, bytes int) (dynamo.LoadOffer, error)
 	// Snapshot returns a snapshot of a slot, between two steps of the partition.
 	Snapshot(object.Slot) object.Snapshot
+	// Yield may sleep while commands wait. It is called between rows.
+	Yield()
 }
 
 // Source answers the questions of one Loader. The zero value is ready. It is not safe for concurrent use.
@@ -48,7 +50,7 @@ func (s *Source) Answer(o Origin, q *Question) ([]byte, error) {
 	if len(q.From) < slotKeyLen || !offer.Span.Has(q.From) {
 		return nil, ErrMalformed
 	}
-	w := pageWriter{b: make([]byte, rowsAt), limit: int(min(q.Limit, MaxPage)), next: q.From}
+	w := pageWriter{b: make([]byte, rowsAt), limit: int(min(q.Limit, MaxPage)), next: q.From, yield: o.Yield}
 	if insideKey(q.From) {
 		err = s.continueKey(&w, q)
 	} else {
@@ -101,6 +103,7 @@ type pageWriter struct {
 	rows  int
 	limit int
 	next  []byte
+	yield func()
 }
 
 func (w *pageWriter) full() bool { return w.rows > 0 && len(w.b) >= w.limit }
@@ -129,6 +132,7 @@ func (w *pageWriter) read(snapshot object.Snapshot, prefix []byte) error {
 		}
 		w.b, last = appendBytes(appendBytes(w.b, key), row), append(last[:0], keyOf(key)...)
 		w.rows++
+		w.yield()
 		return bad == nil
 	})
 	return errors.Join(err, bad)
