@@ -34,6 +34,7 @@ func (s *Store) Scrub(ctx context.Context, rate int64, suspects bool, tell func(
 // run checks the tables that follow the position, or only the suspects among them.
 func (c *tableCheck) run(suspects bool) error {
 	s, ctx := c.s, c.ctx
+	c.yield = s.Background()
 	tables, err := s.tables.list()
 	if err != nil {
 		return err
@@ -76,6 +77,7 @@ type tableCheck struct {
 	options *pebble.Options
 	rate    int64
 	tell    func(done, all int64)
+	yield   func()
 	began   time.Time
 	read    int64 // bytes
 	done    int64 // bytes of the tables as the store counts them
@@ -266,6 +268,7 @@ func (c *tableCheck) spans(f *verify.Table, t table, bad []int) (damaged []objec
 // block checks a block, and waits until the next may be read.
 func (c *tableCheck) block(f *verify.Table, h block.Handle) error {
 	err := f.Check(h)
+	c.yield()
 	n := int64(h.Length)
 	c.read += n
 	c.done += n

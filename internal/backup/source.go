@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"os"
 	"path/filepath"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
@@ -19,14 +18,15 @@ import (
 // Source reads the files of one copy of a store. If the store has a storage tier, the copy has stubs in place of its cold tables.
 // The zero Source reads plain files. It is safe for concurrent use.
 type Source struct {
-	tier    *tier.Tier // may be nil
-	disk    engine.Disk
-	retrier retrier
+	tier       *tier.Tier // may be nil
+	disk       engine.Disk
+	retrier    retrier
+	background background
 }
 
 // NewSource returns the Source for a copy of an open store.
 func NewSource(s *engine.Store) *Source {
-	return &Source{tier: engine.TierOf(s), disk: engine.NewDisk(s)}
+	return &Source{tier: engine.TierOf(s), disk: engine.NewDisk(s), background: s.Background}
 }
 
 // Open returns the whole content of a file.
@@ -36,13 +36,13 @@ func (s *Source) Open(ctx context.Context, name string) (io.ReadCloser, error) {
 		return nil, err
 	}
 	if !remote {
-		return os.Open(name)
+		return s.background.open(name)
 	}
 	f, err := s.tier.FS().Open(name, vfs.SequentialReadsOption)
 	if err != nil {
 		return nil, err
 	}
-	return remoteTable{f, ctx, &s.retrier}, nil
+	return s.background.reader(remoteTable{f, ctx, &s.retrier}), nil
 }
 
 // remoteTable reads a table through short outages of the tier.

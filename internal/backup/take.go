@@ -180,7 +180,7 @@ func (t *Taking) sums(ctx context.Context, source *Source, dir string, known *ch
 	}
 	var versions []string
 	var downloads []File
-	p := pace{ctx: ctx, rate: t.Rate, tell: t.Progress}
+	p := pace{ctx: ctx, rate: t.Rate, tell: t.Progress, background: source.background}
 	for _, e := range entries {
 		info, err := e.Info()
 		if err != nil {
@@ -222,11 +222,12 @@ func (t *Taking) sums(ctx context.Context, source *Source, dir string, known *ch
 
 // pace reads files at a bounded rate.
 type pace struct {
-	ctx       context.Context
-	rate      int64 // bytes a second; 0: no bound
-	limiter   Limiter
-	done, all int64
-	tell      func(done, all int64)
+	ctx        context.Context
+	rate       int64 // bytes a second; 0: no bound
+	limiter    Limiter
+	background background
+	done, all  int64
+	tell       func(done, all int64)
 }
 
 // advance reports progress, and waits as long as the rate requires.
@@ -238,7 +239,7 @@ func (p *pace) advance(bytes int64) error {
 
 // sum returns the checksum of a file, and writes what it reads to w unless that is nil.
 func (p *pace) sum(name string, w io.Writer) (string, error) {
-	f, err := os.Open(name)
+	f, err := p.background.open(name)
 	if err != nil {
 		return "", err
 	}
