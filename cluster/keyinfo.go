@@ -166,11 +166,14 @@ func (r *KeyReport) Siblings() []KeySibling {
 	return all
 }
 
-// elementsOf counts the element rows of a key. Their engine keys begin with that of the key row.
+// elementsOf counts the element rows of a key. The scan begins at the key row, so it needs no lock.
 func (ki *keyInspector) elementsOf(key []byte) (count int, latest object.Stamp, err error) {
 	var bad error
-	lo, hi := object.ElementRange(key)
-	err = rows.Scan(ki.store, lo, hi, func(_, row []byte) bool {
+	_, hi := object.ElementRange(key)
+	err = rows.Scan(ki.store, key, hi, func(at, row []byte) bool {
+		if len(at) == len(key) {
+			return true
+		}
 		var e object.ElementRow
 		if bad = e.DecodeRow(row); bad != nil {
 			return false

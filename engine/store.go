@@ -23,7 +23,7 @@ import (
 )
 
 // Store is an ordered map of rows on Pebble. All methods may be called concurrently, with one exception that callers keep
-// by their own locks: Get, Apply and DropRange of one key never overlap (else the cache could keep a row that is gone).
+// by their own locks: Get, Apply and DropRange of one key never overlap (else the cache or a head could keep a row that is gone).
 type Store struct {
 	opts     Options
 	dir      string

@@ -8,6 +8,7 @@ import (
 
 // Scan is Reader.Scan for rows of keys as other nodes know them: each element has a row of its own, also where the store has packed the
 // elements into the key row, and there is no index by score. A key row comes without its detached string: see AttachString.
+// A scan that begins among the elements of a key calls Get, and so needs the partition's lock.
 func Scan(r Reader, lo, hi []byte, fn func(key, row []byte) bool) error {
 	more, err := restOfPack(r, lo, hi, fn)
 	if !more || err != nil {
