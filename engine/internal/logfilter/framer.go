@@ -31,9 +31,7 @@ type framer struct {
 	complete  int    // bytes of buffer
 	offset    int64  // of buffer in the file
 	continues bool   // the open chunk is not the first of its record
-
-	lastChunk int64 // the offset of the last complete chunk
-	synced    int64
+	synced    int64  // bytes of the file
 }
 
 // begin begins a record.
@@ -80,7 +78,7 @@ func (f *framer) closeChunk(ifFirst, ifLater chunkPart) {
 	if room := f.room(); room < headerLen {
 		f.buffer = append(f.buffer, make([]byte, room)...)
 	}
-	f.lastChunk, f.complete, f.continues = f.offset+int64(f.complete), len(f.buffer), true
+	f.complete, f.continues = len(f.buffer), true
 }
 
 // ready returns the bytes that may be written to the file.
@@ -92,6 +90,5 @@ func (f *framer) written() {
 	f.buffer, f.complete = append(f.buffer[:0], f.buffer[f.complete:]...), 0
 }
 
-// noteSync says that all complete chunks are synced. Later chunks claim one chunk less: Pebble locates a torn header by the chunk
-// before it, and would take that header for damage in the synced part.
-func (f *framer) noteSync() { f.synced = f.lastChunk }
+// noteSync says that all written bytes are synced. Later chunks record that, so that Pebble can tell damage from a torn end.
+func (f *framer) noteSync() { f.synced = f.offset }
