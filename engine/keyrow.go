@@ -55,8 +55,10 @@ func bufferSlot(key []byte) int {
 
 // slotIn returns the slot that follows the first byte of a key.
 func slotIn(key []byte) int {
-	if len(key) < object.SideKeyLen {
-		return 0
+	if len(key) < object.SideKeyLen { // the end of a range
+		var padded [object.SideKeyLen]byte
+		copy(padded[:], key)
+		return dataSlot(padded[:])
 	}
 	return dataSlot(key)
 }
