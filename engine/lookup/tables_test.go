@@ -227,6 +227,10 @@ func TestFindAnswersAsPebble(t *testing.T) {
 				for _, key := range keys {
 					tr.compare(key)
 				}
+				for _, key := range keys[:30] {
+					tr.Warm(key, true)
+					tr.compare(key)
+				}
 			}
 		})
 	}
@@ -364,8 +368,8 @@ func TestFindWhileTablesAreReplaced(t *testing.T) {
 
 func TestReadAheadFollowsTheDisk(t *testing.T) {
 	tr := newTree(t, 1<<30, 1000)
-	tr.fill(coldReads)
-	tr.ReadAhead(numbered(1))
+	tr.fill(coldReads + 1)
+	tr.ReadAhead(numbered(coldReads)) // a second read of this key would need no block
 	if tr.Cold() || tr.fs.prefetches.Load() != 0 {
 		t.Error("a cached block was read ahead")
 	}

@@ -1,25 +1,58 @@
 package lookup
 
 import (
-	"bytes"
 	"math/rand/v2"
 	"testing"
+
+	"github.com/cockroachdb/pebble/v2"
 )
 
-func TestWarmDoesNotCopyALargeBlockThatIsCached(t *testing.T) {
+func TestFindAfterWarmReadsNoBlock(t *testing.T) {
 	tr, key, row := newTree(t, 1<<20, 100), []byte("page"), make([]byte, 10_000)
 	_, _ = rand.NewChaCha8([32]byte{}).Read(row)
-	tr.must(tr.db.Set(key, row, nil))
-	tr.sync()
-	if got, _ := tr.Find(nil, key); !bytes.Equal(got, row) {
-		t.Fatalf("found %d bytes", len(got))
+	for _, cold := range []bool{false, true} {
+		tr.must(tr.db.Set(key, row, nil))
+		tr.sync()
+		tr.fs.cold.Store(cold)
+		tr.fs.bytesRead.Store(0)
+		if missing, known := tr.Warm(key, true); missing != cold || !known {
+			t.Errorf("cold %v: missing %v, known %v", cold, missing, known)
+		}
+		tr.compare(key)
+		if read := int(tr.fs.bytesRead.Load()); read/len(row) != 1 {
+			t.Errorf("cold %v: %d bytes were read for a row of %d", cold, read, len(row))
+		}
 	}
-	tr.fs.bytesRead.Store(0)
-	if missing, known := tr.Warm(key, true); missing || !known || tr.fs.bytesRead.Load() != 1 {
-		t.Errorf("a cached block: missing %v, known %v, %d bytes read", missing, known, tr.fs.bytesRead.Load())
-	}
+}
+
+func TestWarmWithoutWaitOnlyBeginsTheRead(t *testing.T) {
+	tr := newTree(t, 1<<20, 100)
+	tr.fill(1)
 	tr.fs.cold.Store(true)
-	if missing, known := tr.Warm(key, false); !missing || !known || tr.fs.prefetches.Load() != 1 {
+	if missing, known := tr.Warm(numbered(0), false); !missing || !known || tr.fs.prefetches.Load() != 1 {
 		t.Errorf("an uncached block: missing %v, known %v, %d prefetches", missing, known, tr.fs.prefetches.Load())
 	}
+	tr.compare(numbered(0))
+}
+
+func TestFindIgnoresTheWarmOfAnOlderView(t *testing.T) {
+	tr, key, end := newTree(t, 1<<20, 100), []byte("a"), []byte("b")
+	tr.sync()
+	change := func(publish func(), err error) {
+		tr.must(err)
+		tr.must(tr.db.Flush())
+		publish()
+		tr.Load(func() bool { return true })
+		tr.compare(key)
+		tr.Warm(key, true)
+	}
+	for _, publish := range []func(){tr.Update, tr.Refresh} {
+		change(publish, tr.db.Set(key, []byte("1"), nil))
+		change(publish, tr.db.Set(key, []byte("2"), nil))
+		change(publish, tr.db.Delete(key, nil))
+		change(publish, tr.db.Set(key, []byte("3"), nil))
+		change(publish, tr.db.DeleteRange(key, end, nil))
+		change(publish, tr.db.Set(key, []byte("4"), nil))
+	}
+	change(tr.Refresh, tr.db.Excise(t.Context(), pebble.KeyRange{Start: key, End: end}))
 }
