@@ -16,7 +16,7 @@ import (
 
 const (
 	flipTableKeys = 3000 // rest in tables
-	flipLogKeys   = 1500 // rest in the log
+	flipLogKeys   = 1500 // rest in the log of a killed node
 )
 
 // specimen is the directory of a stopped node and what it holds.
@@ -31,7 +31,7 @@ type specimen struct {
 func newSpecimen(t *testing.T, clean bool) *specimen {
 	t.Helper()
 	s := &specimen{seq: make(map[string]uint64)}
-	// Rows of an earlier run go into tables when the log is read again.
+	// A clean stop flushes all rows into tables.
 	node := harness.StartRondo(t, harness.Options{Dir: filepath.Join(t.TempDir(), "data")})
 	s.dir = node.Dir
 	s.fill(t, node, "table", flipTableKeys)
