@@ -96,7 +96,10 @@ func Open(dir string, o Options) (*Store, error) {
 	s.wg.Go(func() { flattener{&s.tables, &s.sublevels, s.canFlush, s.complain}.run(ctx) })
 	s.wg.Go(func() { splitter{&s.tables, s.canFlush, s.complain}.run(ctx) })
 	s.onPoke(s.markWanted, s.moveMark)
-	s.onPoke(s.points.changed, func() { s.points.load(s.Background(), s.stop) })
+	s.onPoke(s.points.changed, func() {
+		w := s.pacer.Worker(compactionWeight) // it never rests, because reads are slow until their table is loaded
+		s.points.load(w.Yield, s.stop)
+	})
 	s.onPoke(s.points.removed, func() { s.pause(s.points.relist()) })
 	s.wg.Go(s.runDrain)
 	s.wg.Go(s.runSort)

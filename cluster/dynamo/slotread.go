@@ -64,7 +64,8 @@ func (r *SlotReader) describe(en *local.Env, states []byte, s *wire.SlotRead) (d
 	}
 	for i := range x.View.Keys {
 		k := &x.View.Keys[i]
-		// The key row does not describe a detached or paged string, nor whether a hash has outlived its fields. A key of several types is loaded whole.
+		// A state lacks a detached string. The key row does not describe a paged string, nor whether a hash has outlived its fields.
+		// A key of several types is loaded whole.
 		unsent := k.Row.EncodedLen() > maxStateBytes || s.States && k.Row.Value.Unloaded != 0
 		if unsent || object.Paged(k) || k.ElementsExpireAt() != 0 || s.Elements != nil && k.Mixed() {
 			return 0, before

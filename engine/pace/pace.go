@@ -79,7 +79,7 @@ type Worker struct {
 // Worker returns a worker whose first turn has begun. Workers divide a turn by their weights.
 func (p *Pacer) Worker(weight int) Worker { return p.Throttled(weight, nil) }
 
-// Throttled is Worker for work that no command waits for.
+// Throttled is Worker for work that may take longer on a busy node.
 func (p *Pacer) Throttled(weight int, t *Throttle) Worker {
 	now := time.Now()
 	return Worker{pacer: p, weight: weight, throttle: t, began: now, until: now.Add(shortestTurn)}
