@@ -16,7 +16,7 @@ func TestBundleKeepsItsWrites(t *testing.T) {
 		}
 		bundle := b.Flush(nil)[0]
 		if got, err := u.Writes(bundle.Row); err != nil || !IsBundle(bundle) || !reflect.DeepEqual(got, want) {
-			t.Fatalf("got %q, %v", got, err)
+			t.Fatalf("got %v, %v", got, err)
 		}
 		for n := range bundle.Row {
 			if _, err := u.Writes(bundle.Row[:n]); !errors.Is(err, ErrCorrupt) {
