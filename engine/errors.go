@@ -116,8 +116,14 @@ func openError(rows string, err error) error {
 	if pebble.IsCorruptionError(err) {
 		return &CorruptError{File: rows, Offset: -1, Err: err}
 	}
-	return fmt.Errorf("engine: open %s: %w", rows, err)
+	return fmt.Errorf("engine: open %s: %w", rows, oneLineError{err})
 }
+
+// oneLineError joins the lines of an error. Pebble explains a damaged OPTIONS file in several lines.
+type oneLineError struct{ err error }
+
+func (e oneLineError) Error() string { return oneLine(e.err) }
+func (e oneLineError) Unwrap() error { return e.err }
 
 func truncatedError(dir string, r *Recovery) error {
 	return fmt.Errorf("%w: %s: the rows end at mark %d, mark %d was on the disk before: writes that were durable are gone; "+
