@@ -3,6 +3,6 @@
 //
 // The short form uses a directory only. make backups also uses SeaweedFS, which the variable WEED or PATH names.
 //
-// RESTORE_KEYS is the number of keys in TestRestoreOntoOtherSizes. RESTORE_OLD names an older binary that makes the backup of
-// TestRestoreOfOldRelease.
+// RESTORE_KEYS is the number of keys in TestRestoreOntoOtherSizes.
+// TestRestoreOfOldRelease builds the last release from the git history, unless UPGRADE_FROM names a binary.
 package backups

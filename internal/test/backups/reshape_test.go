@@ -112,11 +112,10 @@ func TestRestoreKeepsLevelsUsable(t *testing.T) {
 }
 
 func TestRestoreOfOldRelease(t *testing.T) {
-	old := os.Getenv("RESTORE_OLD")
-	if old == "" {
-		t.Skip("SKIPPED: set RESTORE_OLD to the binary of an older release")
+	if testing.Short() {
+		t.Skip("SKIPPED: it builds the last release; run make backups")
 	}
-	b := startBank(t, 3, 2000, old)
+	b := startBank(t, 3, 2000, harness.LastRelease(t))
 	b.backUpUnderTransfers(0)
 	b.restoreOnto(2)
 }

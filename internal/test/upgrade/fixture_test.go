@@ -35,7 +35,7 @@ type release struct {
 func releases() []release {
 	return []release{
 		{1, "933ea77"}, {2, "607398c"}, {3, "c0c2524"}, {4, "cb618e26"}, {5, "a5cd2778"}, {6, "a753ab6c"}, {7, "84e01ebe"},
-		{8, "010f5807"}, {9, "5d5230d2"}, {10, "981b82ce"}, {11, "41b0ddc7"}, {12, lastCommit},
+		{8, "010f5807"}, {9, "5d5230d2"}, {10, "981b82ce"}, {11, "41b0ddc7"}, {12, harness.LastCommit},
 	}
 }
 

@@ -5,8 +5,6 @@ package upgrade
 import (
 	"fmt"
 	"os"
-	"os/exec"
-	"path/filepath"
 	"testing"
 	"time"
 
@@ -16,39 +14,6 @@ import (
 )
 
 func TestMain(m *testing.M) { os.Exit(harness.Main(m)) }
-
-// lastCommit is release 0.5, the oldest release that can share a cluster with this build.
-const lastCommit = "f3f76b0d"
-
-// lastRelease returns the path of the build of lastCommit, which is kept in bin/releases for the next run.
-func lastRelease(t *testing.T) string {
-	t.Helper()
-	const variable = "UPGRADE_FROM"
-	if path := os.Getenv(variable); path != "" {
-		return path
-	}
-	const root = "../../.."
-	kept, err := filepath.Abs(filepath.Join(root, "bin", "releases", "rondo-"+lastCommit))
-	harness.Must(t, err)
-	_, err = os.Stat(kept)
-	if err == nil {
-		return kept
-	}
-	dir := t.TempDir()
-	run := func(in string, argv ...string) {
-		cmd := exec.Command(argv[0], argv[1:]...)
-		cmd.Dir = in
-		if out, err := cmd.CombinedOutput(); err != nil {
-			t.Fatalf("cannot build %s (%s can name a binary): %v: %v\n%s", lastCommit, variable, argv, err, out)
-		}
-	}
-	run(root, "git", "archive", "--output", filepath.Join(dir, "source.tar"), lastCommit)
-	run(dir, "tar", "-xf", "source.tar")
-	partial := fmt.Sprint(kept, ".", os.Getpid())                      // the next run must not find an interrupted build
-	run(dir, "go", "build", "-trimpath", "-o", partial, "./cmd/rondo") // with -trimpath, the build cache ignores the directory
-	harness.Must(t, os.Rename(partial, kept))
-	return kept
-}
 
 func skipIfShort(t *testing.T) {
 	if testing.Short() {
@@ -78,7 +43,7 @@ func patient() []string { return []string{"--operation-timeout", "10s"} }
 
 // startLastRelease starts a cluster of release 0.5 that is ready for a rolling upgrade.
 func startLastRelease(t *testing.T, size int) *harness.Ring {
-	ring := harness.StartRing(t, size, harness.Options{Binary: lastRelease(t), Flags: patient()})
+	ring := harness.StartRing(t, size, harness.Options{Binary: harness.LastRelease(t), Flags: patient()})
 	for _, n := range ring.Nodes {
 		n.AwaitLog(allOnLastRelease)
 	}

@@ -38,7 +38,7 @@ func wantRefusal(t *testing.T, n *harness.Node, binary string, messages ...strin
 // An operator who goes on before 0.5 has met all members is stopped at the first node, and loses nothing by following the message.
 func TestUnfinishedUpgrade(t *testing.T) {
 	skipIfShort(t)
-	c, old := openCluster(t, release04()), lastRelease(t)
+	c, old := openCluster(t, release04()), harness.LastRelease(t)
 	first, second := c.start(0, old), c.start(1, old)
 	c.verifyAndWrite(first)
 	wantRefusal(t, first, "", unfinished, goOn)
@@ -62,7 +62,7 @@ func TestForgottenMember(t *testing.T) {
 	first, second := c.start(0, ""), c.start(1, "")
 	c.verifyAndWrite(first)
 	second.Stop()
-	forgotten := c.start(2, lastRelease(t))
+	forgotten := c.start(2, harness.LastRelease(t))
 	first.AwaitLog(unfinished)
 	second.Start()
 	awaitWhole(t, c.Ring)
@@ -73,7 +73,7 @@ func TestForgottenMember(t *testing.T) {
 // An upgraded cluster stays upgraded, even after a restart with a member down. A node that joins then learns that from the members.
 func TestNoWayBack(t *testing.T) {
 	skipIfShort(t)
-	ring, old := startLastRelease(t, 3), lastRelease(t)
+	ring, old := startLastRelease(t, 3), harness.LastRelease(t)
 	for _, n := range ring.Nodes {
 		n.Stop()
 		n.Upgrade()
@@ -102,7 +102,7 @@ func TestLastReleaseJoinsDuringUpgrade(t *testing.T) {
 		n.Stop()
 		n.Upgrade()
 	}
-	joined := ring.Join(t, "old", harness.Options{Binary: lastRelease(t), Flags: []string{"--replace", last.Clients}})
+	joined := ring.Join(t, "old", harness.Options{Binary: harness.LastRelease(t), Flags: []string{"--replace", last.Clients}})
 	joined.AwaitLog(allOnLastRelease)
 	c := connect(t, joined, 0)
 	harness.Eventually(t, harness.Patience, "a read at the new node", func() error { return c.Get(t.Context(), "key").Err() })
@@ -112,7 +112,7 @@ func TestLastReleaseJoinsDuringUpgrade(t *testing.T) {
 // A standalone node of 0.5 has finished its upgrade by itself, so nodes of this build can join it.
 func TestJoinOfStandaloneNode(t *testing.T) {
 	skipIfShort(t)
-	first := harness.StartRondo(t, harness.Options{Binary: lastRelease(t)})
+	first := harness.StartRondo(t, harness.Options{Binary: harness.LastRelease(t)})
 	harness.Must(t, connect(t, first, 0).Set(t.Context(), "key", "value", 0).Err())
 	second := harness.StartRondo(t, harness.Options{Flags: []string{"--join", first.Clients}})
 	harness.Eventually(t, harness.Patience, "a read at the new node", func() error { return connect(t, second, 0).Get(t.Context(), "key").Err() })
