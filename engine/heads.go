@@ -5,6 +5,7 @@ import (
 	"encoding/binary"
 	"fmt"
 	"slices"
+	"sync"
 	"sync/atomic"
 
 	"github.com/rondokv/rondo/engine/object"
@@ -38,7 +39,8 @@ type keyHeads struct {
 	read    func(dst, key []byte) ([]byte, error) // returns a row as it is stored
 	used    atomic.Bool                           // there may have been a head since the start
 
-	passed atomic.Pointer[func(at int64) bool] // see UseHeads
+	passed    atomic.Pointer[func(at int64) bool] // see UseHeads
+	scratches sync.Pool                           // of *headScratch
 }
 
 // UseHeads lets Get return the key row of an expired key with its string detached, which needs no storage tier. passed reports whether an
@@ -63,13 +65,15 @@ func (w Warmer) PackedHead(key []byte) (head object.KeyRow, packBytes int) {
 	return head, packBytes
 }
 
-func headKey(tiered bool, key []byte) []byte {
+func appendHeadKey(dst []byte, tiered bool, key []byte) []byte {
 	prefix := object.HeadPrefix
 	if tiered {
 		prefix = tierHeadPrefix
 	}
-	return append(append(make([]byte, 0, len(prefix)+len(key)), prefix...), key...)
+	return append(append(slices.Grow(dst, len(prefix)+len(key)), prefix...), key...)
 }
+
+func headKey(tiered bool, key []byte) []byte { return appendHeadKey(nil, tiered, key) }
 
 func (h *keyHeads) key(row []byte) []byte { return headKey(h.tiered, row) }
 
@@ -118,20 +122,25 @@ func (h *keyHeads) mayGet(key, row []byte) bool {
 	return suits && isKeyRow(key)
 }
 
-// derive returns the head to store for a row; nil if it gets none.
-func (h *keyHeads) derive(key, row []byte) []byte {
+// derive returns the write that stores the head of a row, and whether the row gets a head. The write uses spare's capacity if that suffices.
+func (h *keyHeads) derive(spare, key, row []byte) (head object.Write, ok bool) {
 	if !h.mayGet(key, row) {
-		return nil
+		return head, false
 	}
 	var r object.KeyRow
 	gets := h.tiered && expiringHead(&r, row) || !h.tiered && stringHead(&r, row)
-	if !gets || r.EncodedLen() > maxHead {
-		return nil
+	if !gets {
+		return head, false
+	}
+	size := r.EncodedLen()
+	if size > maxHead {
+		return head, false
 	}
 	if !h.inUse() {
 		h.used.Store(true)
 	}
-	return r.AppendRow(make([]byte, 0, r.EncodedLen()))
+	at := appendHeadKey(slices.Grow(spare[:0], len(object.HeadPrefix)+len(key)+size), h.tiered, key)
+	return object.Write{Key: slices.Clip(at), Row: r.AppendRow(at[len(at):])}, true
 }
 
 // expiringHead is stringHead for a store with a tier.
@@ -193,20 +202,38 @@ func (h *keyHeads) undetached(dst, key []byte) ([]byte, error) {
 	return row, nil
 }
 
-// follow returns a batch together with its changes of heads. It leaves ws as it is.
-func (h *keyHeads) follow(ws []object.Write) ([]object.Write, error) {
+// headScratch has space for a small batch with its heads, so that a SET allocates nothing for its head.
+type headScratch struct {
+	writes [4]object.Write
+	bytes  [2 * maxHead]byte
+}
+
+func (h *keyHeads) borrowScratch() *headScratch {
+	if s, ok := h.scratches.Get().(*headScratch); ok {
+		return s
+	}
+	return new(headScratch)
+}
+
+func (h *keyHeads) returnScratch(s *headScratch) {
+	clear(s.writes[:])
+	h.scratches.Put(s)
+}
+
+// follow returns a batch together with its changes of heads. It leaves ws as it is. The result may point into scratch.
+func (h *keyHeads) follow(scratch *headScratch, ws []object.Write) ([]object.Write, error) {
 	kept, err := h.keptStrings(ws)
 	if err != nil {
 		return nil, err
 	}
-	heads := make([]object.Write, 0, 1)
+	heads, spare := make([]object.Write, 0, 1), scratch.bytes[:0]
 	added := false // the batch may have a key twice
 	for i := range ws {
 		w := &ws[i]
-		head := h.derive(w.Key, w.Row)
+		head, ok := h.derive(spare, w.Key, w.Row)
 		switch {
-		case head != nil:
-			heads, added = append(heads, object.Write{Key: h.key(w.Key), Row: head}), true
+		case ok:
+			heads, added, spare = append(heads, head), true, head.Row[len(head.Row):]
 		case !h.inUse():
 		case w.End != nil:
 			if _, _, some := keyRowSlots(w.Key, w.End); some {
@@ -214,8 +241,8 @@ func (h *keyHeads) follow(ws []object.Write) ([]object.Write, error) {
 			}
 		case w.WasShort && !h.tiered && !added:
 			if invariants.Enabled {
-				head, _ = h.read(nil, h.key(w.Key))
-				invariants.Assert(head == nil, "a key row without a long string has a head")
+				old, _ := h.read(nil, h.key(w.Key))
+				invariants.Assert(old == nil, "a key row without a long string has a head")
 			}
 		case isKeyRow(w.Key) && (added || h.mayHave(w.Key)):
 			heads = append(heads, object.Write{Key: h.key(w.Key)})
@@ -224,7 +251,8 @@ func (h *keyHeads) follow(ws []object.Write) ([]object.Write, error) {
 	if len(kept)+len(heads) == 0 {
 		return ws, nil
 	}
-	return slices.Concat(kept, ws, heads), nil
+	all := slices.Grow(scratch.writes[:0], len(kept)+len(ws)+len(heads))
+	return append(append(append(all, kept...), ws...), heads...), nil
 }
 
 func (h *keyHeads) mayHave(key []byte) bool {

@@ -100,8 +100,8 @@ func (t *newTable) Add(key, row []byte) (err error) {
 		err = t.in.store.admit(t.admitted, false)
 	}
 	t.admitted -= size
-	if head := t.in.store.heads.derive(key, row); head != nil {
-		t.heads = append(t.heads, object.Write{Key: t.in.store.heads.key(key), Row: head})
+	if head, ok := t.in.store.heads.derive(nil, key, row); ok {
+		t.heads = append(t.heads, head)
 	}
 	if err == nil && len(row) > longRow {
 		row, err = t.storeLong(key, row)

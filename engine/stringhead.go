@@ -72,8 +72,8 @@ func (s *Store) addMissingHead(key, row []byte) {
 	if s.buffer.fill() >= brakeFill || s.disk.full.Load() || s.canFlush() != nil {
 		return
 	}
-	if head := s.heads.derive(key, row); head != nil {
-		_, _ = s.bufferRows(nil, []object.Write{{Key: at, Row: head}}, true) // the next write meets the error
+	if head, ok := s.heads.derive(nil, key, row); ok {
+		_, _ = s.bufferRows(nil, []object.Write{head}, true) // the next write meets the error
 		s.unmarked.Store(true)
 	}
 }

@@ -57,7 +57,9 @@ func (s *Store) applyLarge(ws []object.Write, size int, freeing bool, steps step
 
 // applyWithHeads stores admitted writes, and the heads of their key rows.
 func (s *Store) applyWithHeads(ws []object.Write, size int, steps stepFunc) (object.Commit, error) {
-	all, err := s.heads.follow(ws)
+	scratch := s.heads.borrowScratch()
+	defer s.heads.returnScratch(scratch)
+	all, err := s.heads.follow(scratch, ws)
 	if err != nil {
 		return nil, err
 	}
@@ -241,7 +243,7 @@ func (s *Store) DropRange(lo, hi []byte, ws []object.Write) (object.Commit, erro
 	if err := s.refuse(); err != nil {
 		return nil, err
 	}
-	ws, err := s.heads.follow(append([]object.Write{{Key: lo, End: hi}}, ws...))
+	ws, err := s.heads.follow(new(headScratch), append([]object.Write{{Key: lo, End: hi}}, ws...))
 	if err != nil {
 		return nil, err
 	}
