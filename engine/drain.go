@@ -109,7 +109,7 @@ func (s *Store) ordered(first, last int, look func() error) error {
 func (s *Store) drainSlowly(first, last int, which drained) error {
 	p := s.pacer.Worker(flushWeight)
 	if which == sealedRows { // no reader waits
-		p = s.pacer.Throttled(flushWeight, &s.throttles.flush)
+		p = s.pacer.flusher()
 	}
 	for ; first <= last; first += pacedSlots {
 		s.buffer.moving.Lock()

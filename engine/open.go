@@ -16,7 +16,6 @@ import (
 	"github.com/rondokv/rondo/engine/internal/logfilter"
 	"github.com/rondokv/rondo/engine/logfs"
 	"github.com/rondokv/rondo/engine/object"
-	"github.com/rondokv/rondo/engine/pace"
 	"github.com/rondokv/rondo/engine/rowcache"
 	"github.com/rondokv/rondo/internal/cores"
 	"github.com/rondokv/rondo/internal/statefile"
@@ -75,7 +74,7 @@ func Open(dir string, o Options) (*Store, error) {
 	s.buffer.init(int(bufferBytes(o.MemTableBytes)))
 	s.buffer.knownRoom = knownRoom(o.RowCacheBytes + o.BlockCacheBytes)
 	s.elements = newElementRows(s.buffer.hash, o.RowCacheBytes)
-	s.pacer, s.throttles = pace.New(s.backgroundShare), s.newThrottles()
+	s.pacer = newPacing(s.backlog(), s.operations)
 	if err := s.open(); err != nil {
 		return nil, errors.Join(err, s.release())
 	}
@@ -128,7 +127,7 @@ func (s *Store) open() error {
 	s.fs = logfs.New(logfs.Options{
 		Base: s.opts.FS, Dir: s.rowsPath(), SyncWrites: s.opts.Durability == Always, LogSize: s.opts.MemTableBytes * 11 / 10,
 		Latch: s.latch, DiskFull: s.disk.noRoom, MayCompact: s.disk.admitCompaction, Closing: s.ending, Stopped: s.stop,
-		TableWorker: s.tableWorker,
+		TableWorker: s.pacer.tableWorker,
 	})
 	if s.opts.RowCacheBytes > 0 {
 		s.cache = rowcache.New(s.opts.RowCacheBytes, object.KeyRowLen)

@@ -1,6 +1,7 @@
 package engine
 
 import (
+	"sync/atomic"
 	"time"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
@@ -27,24 +28,53 @@ const (
 	scanDuty       = 0.25
 )
 
-// throttles slow the store's background work while commands wait.
-type throttles struct{ flush, compaction, scan pace.Throttle }
+// pacing makes the workers of a store's background jobs. They take turns with commands, and rest while commands wait.
+type pacing struct {
+	*pace.Pacer
+	flush, compaction, scan pace.Throttle
+}
 
-func (s *Store) newThrottles() throttles {
-	congestion := pace.NewCongestion(s.operations)
+// storeBacklog is the work that flushes and compactions have not done yet.
+type storeBacklog struct {
+	fill      func() float64 // of the write buffer
+	sublevels *atomic.Int32
+	urgent    func() bool // writers or disk space depend on it now
+}
+
+func newPacing(b storeBacklog, operations func() int64) *pacing {
+	congestion := pace.NewCongestion(operations)
 	throttle := func(least func() float64) pace.Throttle {
 		return pace.Throttle{Congestion: congestion, Least: func() float64 {
-			if s.lacksSpace() || s.pebbleStall.age() > 0 || s.buffer.stall.age() > 0 {
+			if b.urgent() {
 				return 1
 			}
 			return least()
 		}}
 	}
-	return throttles{
-		flush:      throttle(func() float64 { return flushDutyAt(s.buffer.fill()) }),
-		compaction: throttle(func() float64 { return compactionDutyAt(int(s.sublevels.Load())) }),
+	return &pacing{
+		Pacer:      pace.New(func() float64 { return shareAt(b.fill(), int(b.sublevels.Load())) }),
+		flush:      throttle(func() float64 { return flushDutyAt(b.fill()) }),
+		compaction: throttle(func() float64 { return compactionDutyAt(int(b.sublevels.Load())) }),
 		scan:       throttle(func() float64 { return scanDuty }),
 	}
+}
+
+func (p *pacing) flusher() pace.Worker { return p.Throttled(flushWeight, &p.flush) }
+
+func (p *pacing) scanner() pace.Worker { return p.Throttled(compactionWeight, &p.scan) }
+
+// tableWorker returns the worker for a table that Pebble begins to write.
+func (p *pacing) tableWorker(c vfs.DiskWriteCategory) pace.Worker {
+	if c == "pebble-memtable-flush" {
+		return p.flusher()
+	}
+	return p.Throttled(compactionWeight, &p.compaction)
+}
+
+func (s *Store) backlog() storeBacklog {
+	return storeBacklog{fill: s.buffer.fill, sublevels: &s.sublevels, urgent: func() bool {
+		return s.lacksSpace() || s.pebbleStall.age() > 0 || s.buffer.stall.age() > 0
+	}}
 }
 
 // operations counts batches and reads by key.
@@ -80,18 +110,6 @@ func commitDelay(fill float64) time.Duration {
 	return time.Duration(float64(longest) * ramp(fill, brakeFill, 1)).Truncate(time.Millisecond)
 }
 
-// tableWorker returns the pacing for a table that Pebble begins to write.
-func (s *Store) tableWorker(c vfs.DiskWriteCategory) pace.Worker {
-	if c == "pebble-memtable-flush" {
-		return s.pacer.Throttled(flushWeight, &s.throttles.flush)
-	}
-	return s.pacer.Throttled(compactionWeight, &s.throttles.compaction)
-}
-
-func (s *Store) backgroundShare() float64 {
-	return shareAt(s.buffer.fill(), int(s.sublevels.Load()))
-}
-
 // shareAt lets the share grow as the write buffer or level 0 fills: a little more for each request is better than a stop of all writes.
 func shareAt(buffered float64, sublevels int) float64 {
 	const calm = 0.88
@@ -108,6 +126,6 @@ func flushDelay(sublevels int) time.Duration {
 // Background returns a function for one goroutine that reads many rows in the background. Called between its steps, with no lock held, it
 // lets requests have their share of the processor.
 func (s *Store) Background() (yield func()) {
-	w := s.pacer.Throttled(compactionWeight, &s.throttles.scan)
+	w := s.pacer.scanner()
 	return w.Yield
 }

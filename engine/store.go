@@ -15,7 +15,6 @@ import (
 	"github.com/rondokv/rondo/engine/logfs"
 	"github.com/rondokv/rondo/engine/lookup"
 	"github.com/rondokv/rondo/engine/object"
-	"github.com/rondokv/rondo/engine/pace"
 	"github.com/rondokv/rondo/engine/rowbuffer"
 	"github.com/rondokv/rondo/engine/rowcache"
 	"github.com/rondokv/rondo/internal/loglimit"
@@ -60,8 +59,7 @@ type Store struct {
 
 	quiet       lull // without any write
 	lull        lull
-	pacer       *pace.Pacer
-	throttles   throttles
+	pacer       *pacing
 	compression compression
 	sublevels   atomic.Int32 // of level 0, after the last flush of the write buffer, less the extra sublevels of its shape
 
