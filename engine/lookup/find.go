@@ -139,7 +139,7 @@ func (t *Tables) newest(r *blockReader, f *file, k wanted) (v version, has bool)
 	return r.search(f, h, k.whole)
 }
 
-// FetchedBytes returns the stored size of all blocks of rows that Find has read, from the page cache or from the disk.
+// FetchedBytes returns the stored size of all blocks of rows that lookups have read or warmed, from the page cache or from the disk.
 func (t *Tables) FetchedBytes() int64 { return t.fetched.Load() }
 
 // read reads a block into the room of r, and reports whether it could.
