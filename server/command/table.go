@@ -56,7 +56,7 @@ func stringCommands(l Limits) []Command {
 		{Name: "setex", Parse: setExpiring("setex", afterSeconds), notify: notifyAs("set"), Heads: true},
 		{Name: "psetex", Parse: setExpiring("psetex", afterMillis), notify: notifyAs("set"), Heads: true},
 		{Name: "mset", Parse: parseMSet, Split: SplitPairs, notify: notifyAs("set"), Heads: true},
-		{Name: "msetex", Parse: parseMSetEx, notify: notifyAs("set")},
+		{Name: "msetex", Parse: parseMSetEx, notify: notifyAs("set"), Heads: true},
 		{Name: "lcs", Parse: l.parseLCS, Hits: HitSeen},
 		{Name: "msetnx", Parse: parseMSetNX, notify: notifyAs("set"), Heads: true},
 		{Name: "append", Parse: l.parseAppend, notify: notifyString("append")},
