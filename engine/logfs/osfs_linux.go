@@ -5,6 +5,7 @@ package logfs
 import (
 	"os"
 	"runtime"
+	"slices"
 	"sync/atomic"
 	"unsafe"
 
@@ -37,7 +38,11 @@ func (fs osFS) Open(name string, opts ...vfs.OpenOption) (vfs.File, error) {
 		return f, err
 	}
 	_, _ = unix.FcntlInt(f.Fd(), unix.F_SETFL, unix.O_NOATIME) // each read would look at the time of the last one
-	return &osTable{File: f, fd: f.Fd()}, nil
+	table := &osTable{File: f, fd: f.Fd()}
+	if slices.Contains(opts, vfs.SequentialReadsOption) {
+		return &sequentialTable{File: table}, nil
+	}
+	return table, nil
 }
 
 func (fs osFS) OpenDir(name string) (vfs.File, error) { return newOSFile(fs.FS.OpenDir(name)) }
