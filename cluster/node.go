@@ -158,7 +158,7 @@ func (n *Node) openParts(o *Options) {
 	n.busy = busy.New(v, n.ticker, n.links.Send, o.WriteStall)
 	n.ceiling = ceiling.New(v, n.busy, n.log)
 	n.commitWaiters = newCommitWaiters(len(n.partitions))
-	n.prefetcher = prefetcher{partitions: n.partitions, store: n.store, secret: n.secret, warmer: warm.New(o.Disk, n.secret)}
+	n.prefetcher = prefetcher{partitions: n.partitions, store: n.store, counts: &n.counts, secret: n.secret, warmer: warm.New(o.Disk, n.secret)}
 	if o.TierOutage != nil {
 		n.prefetcher.warmer.UseTier(n.store, func(m wire.Message, op dynamo.Op) { newTierWait(n, nil).rehearseMessage(m, op) })
 		n.prefetcher.warmer.PackedHead = o.PackedHead

@@ -4,6 +4,7 @@ import (
 	"sync"
 
 	"github.com/rondokv/rondo/cluster/internal/warm"
+	"github.com/rondokv/rondo/cluster/keyspace"
 	"github.com/rondokv/rondo/cluster/wire"
 	"github.com/rondokv/rondo/engine/object"
 	"github.com/rondokv/rondo/engine/prefetch"
@@ -43,6 +44,7 @@ func (n *Node) Prefetch(u *Upcoming) { n.prefetcher.keys(u) }
 type prefetcher struct {
 	partitions partitionTable
 	store      Store
+	counts     *keyspace.Counts
 	secret     object.Secret
 	warmer     *warm.Warmer
 	upcoming   sync.Pool // of *Upcoming
@@ -61,6 +63,9 @@ func (f *prefetcher) rows(u *Upcoming) {
 	if u.n > 0 {
 		for i, slot := range u.slots[:u.n] {
 			prefetch.At(f.partitions.of(slot), 2*prefetch.Line)
+			if u.heads[i] { // most such operations are writes
+				f.counts.Prefetch(slot, u.refs[i].DB)
+			}
 			u.rows[i] = object.AppendRowKey(append(u.rows[i][:0], f.warmer.Prefix(u.heads[i])...), f.secret, slot, u.refs[i], nil)
 		}
 		f.store.Prefetch(u.rows[:u.n])

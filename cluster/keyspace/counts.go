@@ -6,6 +6,7 @@ import (
 	"sync/atomic"
 
 	"github.com/rondokv/rondo/engine/object"
+	"github.com/rondokv/rondo/engine/prefetch"
 )
 
 // ErrCounting says that the exact number of keys is not known yet after an upgrade, a restore or damage. Its text is the reply to the client,
@@ -49,6 +50,13 @@ func (t Tally) Minus(u Tally) Tally {
 func (c *Counts) In(slot object.Slot, db uint8) Tally {
 	s := &c.slots[db][slot]
 	return Tally{int64(s.keys.Load()), int64(s.expires.Load()), s.bytes.Load()}
+}
+
+// Prefetch says that the counts of a database in a slot may change soon.
+func (c *Counts) Prefetch(slot object.Slot, db uint8) {
+	if int(db) < len(c.slots) {
+		prefetch.Of(&c.slots[db][slot])
+	}
 }
 
 // Add adds to the counts of a database in a slot.
