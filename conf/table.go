@@ -124,7 +124,7 @@ func memorySettings() []Setting {
 			codec: autoSize(64*mb, 64*tb, func(c *Config) *int64 { return &c.MemoryLimit }).orWord(Off, 0, func(c *Config) *int64 { return &c.MemoryLimit }),
 		}, {
 			Name: "cache.rows", Group: groupMemory, Unit: "bytes",
-			Doc:   "Size of the row cache. `auto`: an eighth of the memory, from 64mb to 8gb.",
+			Doc:   "Size of the row cache. `auto`: an eighth of the machine's or container's memory, from 64mb to 8gb.",
 			codec: autoSize(1*mb, 64*tb, func(c *Config) *int64 { return &c.CacheRows }),
 		}, {
 			Name: "cache.blocks", Group: groupMemory, Unit: "bytes",

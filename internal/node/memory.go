@@ -62,8 +62,11 @@ func usable(limit int64) int64 { return limit - limit/16 }
 // leastRuntime returns what the runtime gets in any case. With less it would do nothing but collect garbage.
 func leastRuntime(limit int64) int64 { return max(limit/4, 48<<20) }
 
-// fitCaches shrinks the caches if they and the memtables would exceed their share of memory.limit.
-func fitCaches(cfg conf.Config) (fitted conf.Config, changed bool) {
+// autoCaches says which caches the user has not sized.
+type autoCaches struct{ rows, blocks bool }
+
+// fitCaches shrinks the caches if they and the memtables would exceed their share of memory.limit. A cache that the user has sized shrinks last.
+func fitCaches(cfg conf.Config, auto autoCaches) (fitted conf.Config, changed bool) {
 	room := storeBytes(cfg.MemoryLimit) - engine.WriteMemory(memtableBytes(cfg.MemoryLimit))
 	if cfg.TierLocation != "" { // the runtime gets this memory. Under a small limit, its own share has to hold the rest
 		room -= min(tierBytes, room/2)
@@ -72,10 +75,25 @@ func fitCaches(cfg conf.Config) (fitted conf.Config, changed bool) {
 	if cfg.MemoryLimit <= 0 || want <= room {
 		return cfg, false
 	}
-	part := func(n int64) int64 { return max(int64(float64(n)*float64(room)/float64(want))>>20<<20, smallestCache) }
-	cfg.CacheRows, cfg.CacheBlocks = part(cfg.CacheRows), part(cfg.CacheBlocks)
+	switch {
+	case auto.rows == auto.blocks:
+		part := func(n int64) int64 { return cacheSize(int64(float64(n) * float64(room) / float64(want))) }
+		cfg.CacheRows, cfg.CacheBlocks = part(cfg.CacheRows), part(cfg.CacheBlocks)
+	case auto.rows:
+		cfg.CacheBlocks, cfg.CacheRows = fitSizedCache(cfg.CacheBlocks, room)
+	default:
+		cfg.CacheRows, cfg.CacheBlocks = fitSizedCache(cfg.CacheRows, room)
+	}
 	return cfg, true
 }
+
+// fitSizedCache gives a cache the size that it wants, but leaves an eighth of the room to the other cache.
+func fitSizedCache(want, room int64) (sized, other int64) {
+	sized = min(want, cacheSize(room-room/8))
+	return sized, cacheSize(room - sized)
+}
+
+func cacheSize(bytes int64) int64 { return max(bytes>>20<<20, smallestCache) }
 
 // runtimeLimit keeps the soft limit of the Go runtime at the part of memory.limit that the rest of the process does not use.
 type runtimeLimit struct {
@@ -137,17 +155,18 @@ func LimitMemory(l conf.Loaded, cfg conf.Config, env []string, log *slog.Logger)
 	if cfg.MemoryLimit <= 0 || l.Source("memory.limit") == "default" && hasVariable(env, "GOMEMLIMIT") {
 		return cfg, nil
 	}
-	fitted, changed := fitCaches(cfg)
+	auto := autoCaches{rows: l.CacheRows == conf.Auto, blocks: l.CacheBlocks == conf.Auto}
+	fitted, changed := fitCaches(cfg, auto)
 	if changed {
 		level := slog.LevelWarn
-		if l.CacheRows == conf.Auto && l.CacheBlocks == conf.Auto {
-			level = slog.LevelInfo // the default, which the user did not set
+		if (auto.rows || fitted.CacheRows == cfg.CacheRows) && (auto.blocks || fitted.CacheBlocks == cfg.CacheBlocks) {
+			level = slog.LevelInfo // only defaults have changed
 		}
 		log.Log(context.Background(), level, "the caches are made smaller, to fit memory.limit", "memory.limit", conf.FormatSize(cfg.MemoryLimit),
 			"cache.rows", conf.FormatSize(fitted.CacheRows), "instead_of", conf.FormatSize(cfg.CacheRows),
 			"cache.blocks", conf.FormatSize(fitted.CacheBlocks), "instead_of", conf.FormatSize(cfg.CacheBlocks))
 	}
-	lender := newLender(cfg.MemoryLimit, cfg.CacheRows-fitted.CacheRows, usage.Resident, newRuntimeLimit(fitted).adjust)
+	lender := newLender(cfg.MemoryLimit, max(cfg.CacheRows-fitted.CacheRows, 0), usage.Resident, newRuntimeLimit(fitted).adjust)
 	afterCollections(lender.collected)
 	reserveHeap(cfg.MemoryLimit)
 	if !hasVariable(env, "GOGC") {
@@ -174,7 +193,7 @@ func memoryFigures(m engine.Metrics, limit int64) []figure {
 	return []figure{
 		figureOf("limit_bytes", "The setting memory.limit; 0 is none.", limit),
 		figureOf("resident_bytes", "Memory that the process takes, as the system counts it.", usage.Resident()),
-		figureOf("runtime_bytes", "Of it what the Go runtime holds.", runtimeResident()),
-		figureOf("store_bytes", "Of it what caches and memtables hold outside of the Go runtime.", outsideBytes(m)),
+		figureOf("runtime_bytes", "Memory that the Go runtime holds.", runtimeResident()),
+		figureOf("store_bytes", "Memory that caches and memtables hold outside of the Go runtime.", outsideBytes(m)),
 	}
 }
