@@ -25,7 +25,7 @@ func newAdminRestore(p process) *cobra.Command {
 node. The name "latest" stands for the newest backup.
 
 Each node downloads its part beside its present data. When all nodes are ready, they restart
-on the restored data. Users and ring-wide settings become those of the backup.
+on the restored data. The backup's users and cluster-wide settings apply too.
 If the command fails or is interrupted before that, the cluster is unchanged.`,
 		Args: cobra.MaximumNArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
