@@ -2,6 +2,7 @@ package bench
 
 import (
 	"cmp"
+	"fmt"
 	"io"
 	"slices"
 	"strconv"
@@ -90,14 +91,15 @@ func (o SteadyOptions) Validate() error {
 	err := cmp.Or(
 		load.Expect(o.Run.plan().nodes > 0, "run", o.Run, "node, large or join"),
 		load.Expect(o.Scale >= 0.001 && o.Scale <= 100, "scale", o.Scale, "0.001 to 100"),
-		load.Expect(o.Memory >= 128<<20 && o.Memory <= 32<<30, "memory", o.Memory, "128mb to 32gb"),
+		load.Expect(o.Memory >= 128<<20 && o.Memory <= 32<<30, "memory", megabytes(o.Memory)+"mb", "128mb to 32gb"),
 		load.Expect(o.Rates[0] > 0 && slices.Max(o.Rates) <= 1_000_000, "rates", o.Rates, "1 to 1000000"),
 		load.Expect(o.Duration > 0, "duration", o.Duration, "more than 0"),
 		load.Expect(o.IdleLimit >= 0, "idle-limit", o.IdleLimit, "0 or more"),
 	)
 	for _, s := range o.servers() {
-		_, missing := absolute(s.Path)
-		err = cmp.Or(err, missing)
+		if _, missing := absolute(s.Path); missing != nil {
+			err = cmp.Or(err, fmt.Errorf("%s: %w", s.Name, missing))
+		}
 	}
 	if err != nil {
 		return err

@@ -31,12 +31,13 @@ the latency from each command's scheduled start, and the CPU time and disk bytes
 for each command. --page also draws the p99 against the rate.
 
 Each server's memory limit includes the page cache, as in a container. That
-needs Linux, root and memory cgroups.
+needs Linux, root and memory cgroups. To run without Kvrocks, pass --kvrocks=.
 
 --run selects the servers, the data, and the defaults of --memory and --rates:
-  node   1 node and Kvrocks; 3 GB of 1 KB values; 512mb; 2500,5000,10000
-  large  3 nodes; 1.2 GB of 8 KB values; 320mb; 500,1000,2000; then only SET
-  join   3 nodes; 1 GB of 1 KB values; 320mb; 500,1000,2000; then a node joins
+  RUN    SERVERS          DATA    VALUES  MEMORY  RATES            LAST STEP
+  node   1 node, Kvrocks  3 GB    1 KB    512mb   2500,5000,10000
+  large  3 nodes          1.2 GB  8 KB    320mb   500,1000,2000    only SET
+  join   3 nodes          1 GB    1 KB    320mb   500,1000,2000    a node joins
 
 Error replies are counted. A wrong or missing value ends the run with status 1.`,
 		Args: cobra.NoArgs,
