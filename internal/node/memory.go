@@ -80,17 +80,17 @@ func fitCaches(cfg conf.Config, auto autoCaches) (fitted conf.Config, changed bo
 		part := func(n int64) int64 { return cacheSize(int64(float64(n) * float64(room) / float64(want))) }
 		cfg.CacheRows, cfg.CacheBlocks = part(cfg.CacheRows), part(cfg.CacheBlocks)
 	case auto.rows:
-		cfg.CacheBlocks, cfg.CacheRows = fitSizedCache(cfg.CacheBlocks, room)
+		cfg.CacheBlocks, cfg.CacheRows = fitSizedCache(cfg.CacheBlocks, cfg.CacheRows, room)
 	default:
-		cfg.CacheRows, cfg.CacheBlocks = fitSizedCache(cfg.CacheRows, room)
+		cfg.CacheRows, cfg.CacheBlocks = fitSizedCache(cfg.CacheRows, cfg.CacheBlocks, room)
 	}
 	return cfg, true
 }
 
-// fitSizedCache gives a cache the size that it wants, but leaves an eighth of the room to the other cache.
-func fitSizedCache(want, room int64) (sized, other int64) {
-	sized = min(want, cacheSize(room-room/8))
-	return sized, cacheSize(room - sized)
+// fitSizedCache gives a cache the size that it wants, but leaves up to an eighth of the room to the other cache.
+func fitSizedCache(want, otherWants, room int64) (sized, other int64) {
+	sized = min(want, cacheSize(room-min(room/8, otherWants)))
+	return sized, min(otherWants, cacheSize(room-sized))
 }
 
 func cacheSize(bytes int64) int64 { return max(bytes>>20<<20, smallestCache) }
@@ -166,7 +166,7 @@ func LimitMemory(l conf.Loaded, cfg conf.Config, env []string, log *slog.Logger)
 			"cache.rows", conf.FormatSize(fitted.CacheRows), "instead_of", conf.FormatSize(cfg.CacheRows),
 			"cache.blocks", conf.FormatSize(fitted.CacheBlocks), "instead_of", conf.FormatSize(cfg.CacheBlocks))
 	}
-	lender := newLender(cfg.MemoryLimit, max(cfg.CacheRows-fitted.CacheRows, 0), usage.Resident, newRuntimeLimit(fitted).adjust)
+	lender := newLender(cfg.MemoryLimit, cfg.CacheRows-fitted.CacheRows, usage.Resident, newRuntimeLimit(fitted).adjust)
 	afterCollections(lender.collected)
 	reserveHeap(cfg.MemoryLimit)
 	if !hasVariable(env, "GOGC") {

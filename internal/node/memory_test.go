@@ -42,6 +42,13 @@ func TestSizedCacheShrinksLast(t *testing.T) {
 	}
 }
 
+func TestFittingEnlargesNoCache(t *testing.T) {
+	got, _ := fitCaches(conf.Config{MemoryLimit: 1024 * mib, CacheRows: 3000 * mib, CacheBlocks: 8 * mib}, autoCaches{blocks: true})
+	if got.CacheRows != 496*mib || got.CacheBlocks != 8*mib {
+		t.Errorf("rows get %d MiB and blocks %d, want 496 and 8", got.CacheRows/mib, got.CacheBlocks/mib)
+	}
+}
+
 func TestCachesLeaveMemoryToTheTier(t *testing.T) {
 	for limit, want := range map[int64]int64{4 << 10: 1284, 256: 15} {
 		got, _ := fitCaches(conf.Config{MemoryLimit: limit * mib, CacheRows: 3000 * mib, CacheBlocks: 3000 * mib, TierLocation: "/slow"}, autoCaches{})
