@@ -170,8 +170,10 @@ func (t *Tables) readCached(f *file, p []byte, offset uint64) bool {
 	return true
 }
 
-// Cold reports whether reads have lately had to wait for the disk. Only then is ReadAhead worth its cost.
+// Cold reports whether reads have lately had to wait for the disk. Only then is Warm worth its cost.
 func (t *Tables) Cold() bool { return t.cold.Load() > 0 }
 
 // ReadAhead has the kernel begin to read the block of a key, and does not wait for it. So the reads of several keys overlap.
+//
+// Deprecated: Use Warm.
 func (t *Tables) ReadAhead(key []byte) { t.Warm(key, false) }
