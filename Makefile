@@ -35,13 +35,6 @@ run: build ## start a node on 127.0.0.1:6379 (LISTEN, DATA, ARGS)
 package: ## build .deb, .rpm and .tar.gz into bin/dist (ARCHES, VERSION)
 	@GO="$(GO)" deploy/package/build
 
-# The flags of the checks and a temporary directory keep the paths of the checkout out of the profile.
-pgo: ## record the CPU profile for which packages are optimized
-	TAGS=; $(CHECK) unset GOGC; dir=$$(mktemp -d); trap 'rm -rf "$$dir"' EXIT; \
-	$(GO) build -o "$$dir/rondo" ./cmd/rondo; \
-	"$$dir/rondo" bench cluster --workloads all --redis= --delay 0 --rounds 1 --profile "$$dir" $(ARGS); \
-	$(GO) tool pprof -proto -output deploy/package/cpu.pgo "$$dir"/*.pprof
-
 docs: ## write the tables of docs/configuration.md and docs/costs.md
 	$(GO) run ./cmd/rondo config docs docs/configuration.md
 	$(CHECK) $(GO) test -vet=off ./server -run TestCostPage -rewrite-costs
