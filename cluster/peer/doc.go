@@ -58,7 +58,7 @@
 // A peer found down by silence is dialed anew, since TCP itself would take long to notice the end of a cut. A peer that connects
 // with a newer incarnation counts as having gone down and up, even if no node noticed.
 //
-// At most one ping is under way. The next one goes about DownAfter/4 after the last with traffic, and IdlePing after it without. One watch
+// At most one ping is under way. The next one goes DownAfter/4 after the last with traffic, and IdlePing after it without. One watch
 // serves all links. Reads and writes have no deadlines, since a stuck writer shows in a ping without an answer.
 //
 // Load must not look like a failure, so a late pong is excused in these cases:

@@ -118,17 +118,6 @@ func (k *link) pingLocked(now time.Duration) {
 	k.queue.control(kindPing, beat(k.ping.n))
 }
 
-// pingEarlyLocked adds a ping that is nearly due to the messages that are about to be written. Its pong then leaves with their replies.
-// Otherwise pings would cost a node system calls in proportion to its peers.
-func (k *link) pingEarlyLocked() {
-	if !k.traffic || k.ping.open {
-		return
-	}
-	if now := k.links.now(); now-k.ping.at >= k.links.limits.busyPing()*3/4 {
-		k.pingLocked(now)
-	}
-}
-
 // pinged answers a ping that came in over h. The pong goes out over the connection that this node dialed. So the peer gets it
 // only if each side can hear the other.
 func (k *link) pinged(h *half, n uint64) {

@@ -29,7 +29,6 @@ func (k *link) write(h *half) {
 			return
 		}
 		k.awake, k.writing = true, true
-		k.pingEarlyLocked()
 		pongAt := h.pongAt
 		w.pieces = k.queue.take(w.pieces[:0])
 		if len(w.long.rest) == 0 && w.encoded == nil {

@@ -4,7 +4,6 @@ import (
 	"runtime"
 	"testing"
 	"testing/synctest"
-	"time"
 )
 
 // The first sender of a burst wakes the writer, which must let the other senders go first. Go resumes a goroutine that has yielded at every
@@ -30,24 +29,6 @@ func TestBurstSharesWrites(t *testing.T) {
 		}
 		if writes := from.Stats()[0].Writes - before; to.count() != bursts*senders || writes > bursts*7/4 {
 			t.Errorf("%d of %d messages arrived, in %d writes for %d bursts", to.count(), bursts*senders, writes, bursts)
-		}
-	})
-}
-
-func TestPingsShareTheWritesOfMessages(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		const messages, pause = 200, 19 * time.Millisecond
-		_, nodes := inMemory(t, 2, Limits{IdlePing: time.Hour})
-		from, to := nodes[0].links, nodes[1].links
-		writes, pongs := from.Stats()[0].Writes, to.Stats()[0].Writes
-		for range messages {
-			from.Send(nodes[1].id, request(1, 0, 10))
-			time.Sleep(pause)
-		}
-		synctest.Wait()
-		writes, pongs = from.Stats()[0].Writes-writes, to.Stats()[0].Writes-pongs
-		if writes != messages || pongs < uint64(messages*pause/from.limits.busyPing()) {
-			t.Errorf("%d messages took %d writes, and %d pings were answered", messages, writes, pongs)
 		}
 	})
 }
