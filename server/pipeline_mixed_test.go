@@ -4,11 +4,9 @@ import (
 	"fmt"
 	"strings"
 	"testing"
-
-	"github.com/rondokv/rondo/server/internal/admission"
 )
 
-func TestReadsShareTheTransactionOfALongPipeline(t *testing.T) {
+func TestReadsOfALongPipelineLockNoKeys(t *testing.T) {
 	t.Parallel()
 	w := newPatientTown(t, 3, 3)
 	c := w.servers[0].dialPatient()
@@ -24,20 +22,10 @@ func TestReadsShareTheTransactionOfALongPipeline(t *testing.T) {
 			t.Errorf("reply %d is %s, want %s", i, got, reply)
 		}
 	}
-	if n := w.nodes[0].Stats().Spans; n != 1 {
-		t.Errorf("%d transactions, want 1", n)
+	if n := w.nodes[0].Stats().Spans; n != 0 {
+		t.Errorf("%d transactions, want none", n)
 	}
 	if stats := show(c.do("INFO", "stats")); !strings.Contains(stats, "keyspace_misses:20") {
 		t.Errorf("the misses are not counted: %s", stats)
-	}
-
-	var other admission.Ticket
-	gate := w.servers[0].srv.gate
-	before := w.nodes[0].Stats().Spans
-	gate.Hold(&other, admission.Cost{Places: 1})
-	defer gate.Leave(&other, false)
-	c.pipelined(strings.Join(commands[:8], "; "))
-	if n := w.nodes[0].Stats().Spans - before; n != 0 {
-		t.Errorf("beside another client, the reads have locked their keys in %d transactions", n)
 	}
 }

@@ -229,17 +229,6 @@ func (g *Gate) Stats() Stats {
 	return s
 }
 
-// Alone reports whether no other ticket than t takes a place. t need not be held.
-func (g *Gate) Alone(t *Ticket) bool {
-	g.mu.Lock()
-	defer g.mu.Unlock()
-	own := 0
-	if t.Held() {
-		own = t.cost.Places
-	}
-	return g.runningLocked() <= own
-}
-
 // capped counts at most half of the bytes for one ticket, so that one large command cannot shut out all others.
 func (g *Gate) capped(c Cost) Cost { return Cost{c.Places, min(c.Bytes, g.maxBytes/2)} }
 

@@ -34,7 +34,7 @@ type request struct {
 
 // pipelineState is what an executor remembers to keep the order of its commands.
 type pipelineState struct {
-	// The writes that have not started, the reads among them, and their descriptions. They wait for further writes that could share their transaction.
+	// The writes that have not started, and their descriptions. They wait for further writes that could share their transaction.
 	requests []request
 	steps    []order.Step
 
@@ -70,7 +70,7 @@ func (x *Executor) InDoubt() bool { return x.pipeline.timedOut }
 
 func (q sequencer) mode() order.Mode { return cmp.Or(q.x.Order, q.x.shared.settings.Load().Order) }
 
-// add queues a write, or a read that may share the transaction of queued writes. It starts any other read when the order allows it.
+// add starts a read when the order allows it, and queues a write.
 func (q sequencer) add(r *request) {
 	x := q.x
 	if x.Topology.Standalone() { // its steps take effect when they start
@@ -85,7 +85,7 @@ func (q sequencer) add(r *request) {
 	}
 	r.levels = x.Levels
 	step := q.describe(r)
-	if !step.Write && step.Class == 0 {
+	if !step.Write {
 		q.flush()
 		q.startAlone(r, &step)
 		return
@@ -111,12 +111,10 @@ func (q sequencer) describe(r *request) order.Step {
 	case p != nil && p.Reach() != command.ReachSlot:
 		s.Reach = order.Unknown
 	}
-	if write {
-		s.Overwrite = r.overwrite()
-	} else if !q.followsWrites(levels) || s.Reach != order.OneSlot || !r.isSmallRead() || !q.readsMayLock() {
+	if !write {
 		return s
 	}
-	s.Commands, s.Bytes = max(len(r.t.commands()), 1), r.t.argumentBytes()
+	s.Overwrite, s.Commands, s.Bytes = r.overwrite(), max(len(r.t.commands()), 1), r.t.argumentBytes()
 	if c := (class{levels, r.t.DB}); c != q.class {
 		q.class, q.classes = c, q.classes+1
 	}
@@ -127,17 +125,7 @@ func (q sequencer) describe(r *request) order.Step {
 	return s
 }
 
-// followsWrites reports whether a read at some levels would wait for queued writes, and needs as many replicas as their transaction.
-func (q sequencer) followsWrites(levels consistency.Levels) bool {
-	return len(q.steps) > 0 && q.steps[len(q.steps)-1].MaySpan && levels.Read == cluster.Level{Level: cluster.LevelQuorum} &&
-		q.x.Tracking == nil && q.mode() != order.Off
-}
-
-// readsMayLock reports whether reads are cheaper within a transaction. Beside other clients they are not: separate stages then share their
-// writes of the links and of the log, and popular keys would make the transactions conflict.
-func (q sequencer) readsMayLock() bool { return q.x.pass.gate.Alone(&q.x.pass.ticket) }
-
-// flush starts all queued commands. Those of the last stage may stay pending.
+// flush starts all queued writes. Those of the last stage may stay pending.
 func (q sequencer) flush() {
 	if len(q.requests) == 0 {
 		return

@@ -10,7 +10,7 @@ import (
 	"github.com/rondokv/rondo/server/internal/order"
 )
 
-// sharedTransaction runs consecutive writes of a pipeline, and the reads among them, as one operation.
+// sharedTransaction runs consecutive writes of a pipeline as one operation.
 type sharedTransaction struct {
 	x        *Executor
 	requests []request
@@ -24,7 +24,7 @@ const maxSharedKeys = 32
 // so larger commands run one after the other.
 const maxSharedBytes = 2 << 20
 
-// shareable reports whether a command may share a transaction.
+// shareable reports whether a write may share a transaction.
 func (r *request) shareable(x *Executor, reach order.Reach) bool {
 	reads := r.op.Reads()
 	switch p := r.program; {
@@ -35,13 +35,6 @@ func (r *request) shareable(x *Executor, reach order.Reach) bool {
 	}
 	// Two-phase commit would carry a whole collection to its coordinator.
 	return reach == order.Spanning || !slices.ContainsFunc(reads.Elements, func(e object.ElementRef) bool { return e.Whole() })
-}
-
-// isSmallRead reports whether a read names all its rows. The reply to any other read may be too large to keep for a whole transaction.
-func (r *request) isSmallRead() bool {
-	reads := r.op.Reads()
-	searches := func(e object.ElementRef) bool { return e.Whole() || e.Run != nil || e.Sample != nil }
-	return r.program == nil && !reads.Open && !reads.Frequency && !slices.ContainsFunc(reads.Elements, searches)
 }
 
 // run waits for the transaction, and returns how many of the first requests have their results. The other requests have stored nothing.

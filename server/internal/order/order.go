@@ -79,34 +79,12 @@ const (
 	spanCost = 3
 	// longStage is from how many steps on a stage is cheaper by itself than within a two-phase commit.
 	longStage = 8
-	// mixedCost is spanCost for stages with reads. It is higher, since a read locks its keys only within a transaction.
-	mixedCost = 24
 )
 
-// Next returns the first stage of some steps. REQUIRES: there is at least one step.
+// Next returns the first stage of some writes. REQUIRES: there is at least one step.
 func Next(m Mode, steps []Step) Stage {
-	writes := 0
-	for writes < len(steps) && steps[writes].Write {
-		writes++
-	}
-	if writes == 0 {
-		return Stage{Len: 1}
-	}
-	if writes < len(steps) && len(steps) > mixedCost {
-		if n, cost := withSpan(m, withoutSpan(m, steps), steps); cost > mixedCost {
-			return Stage{Len: n, Shared: true}
-		}
-	}
-	first := withoutSpan(m, steps[:writes])
-	if n, cost := withSpan(m, first, steps[:writes]); cost > spanCost {
-		return Stage{Len: n, Shared: true}
-	}
-	return first
-}
-
-// withSpan returns how many steps could share a two-phase commit, and the cost of their stages without it.
-func withSpan(m Mode, first Stage, steps []Step) (n, cost int) {
-	fit := fitting(steps)
+	first, fit := withoutSpan(m, steps), fitting(steps)
+	n, cost := 0, 0
 	for stage := first; stage.Len < longStage && n+stage.Len <= fit && maySpan(steps[n:n+stage.Len]); {
 		if steps[n].Reach == Spanning {
 			cost += spanCost
@@ -119,7 +97,10 @@ func withSpan(m Mode, first Stage, steps []Step) (n, cost int) {
 		}
 		stage = withoutSpan(m, steps[n:])
 	}
-	return n, cost
+	if cost > spanCost {
+		return Stage{Len: n, Shared: true}
+	}
+	return first
 }
 
 // withoutSpan returns the first stage if no transaction is shared between slots.
