@@ -159,6 +159,8 @@ type (
 	Time = timing.Time
 	// Work is what an operation, a step or a message reads, writes or carries.
 	Work = timing.Work
+	// Delay is the reason for which Request.Postpone moves a deadline.
+	Delay = request.Delay
 )
 
 const (
@@ -166,6 +168,10 @@ const (
 	Millisecond = timing.Millisecond
 	// MaxBusyWait limits how long one operation waits for busy nodes.
 	MaxBusyWait = timing.MaxBusyWait
+	// ForWork is the Delay for large work, whose size is known.
+	ForWork = request.ForWork
+	// ForWaiting is the Delay for a busy node or for locked keys.
+	ForWaiting = request.ForWaiting
 	// NoticeBusy is the wire.Notice that its sender runs a large step.
 	NoticeBusy = local.NoticeBusy
 	// NoticeDelay is the wire.Notice that a reply will be late.

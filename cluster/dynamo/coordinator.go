@@ -370,7 +370,7 @@ func (co *coordinator) expire(now Time, op *inflight.Op) {
 	if op.Req != nil {
 		co.Stats.Timeouts++
 		co.ops.Answer(op.Req, op.TimeoutError(), 0)
-		op.Req, op.Reissue.Waits = nil, false
+		op.DropRequest()
 		op.Reads = object.ReadSet{}
 		co.ops.EndReissue(op)
 	}

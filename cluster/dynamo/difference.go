@@ -122,7 +122,7 @@ func (co *coordinator) settleMany(now Time, op *inflight.Op) {
 	}
 	r := op.Req
 	if r.PatientUntil == 0 {
-		r.PatientUntil = now + (op.Deadline-now)/2
+		r.PatientUntil = now + (op.Deadline()-now)/2
 	}
 	var failed inflight.NodeSet
 	for i := range op.Nodes {

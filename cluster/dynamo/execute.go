@@ -387,7 +387,7 @@ func (co *coordinator) storeView(op *inflight.Op, keys []object.KeyState, send [
 // old. The operation has begun again, or has ended if its deadline has passed.
 func (co *coordinator) gatheredBefore(now Time, op *inflight.Op) bool {
 	switch {
-	case now >= op.Deadline && !co.ops.WaitsForBusy(now, op): // this node stood still
+	case now >= op.Deadline() && !co.ops.WaitsForBusy(now, op): // this node stood still
 		co.expire(now, op)
 	case op.Gather.Bypasses != co.claim.Bypasses() && co.Place.Exclusive(op.Req):
 		co.BeginAgain(now, op)

@@ -139,7 +139,7 @@ func (fw *forwarder) ReceiveForwardReply(now Time, from object.NodeID, m *wire.F
 			err = ErrClockCeiling
 			break
 		}
-		if op.Delayed && now < op.Deadline || fw.ops.WaitsForBusy(now, op) {
+		if op.Delayed && now < op.Deadline() || fw.ops.WaitsForBusy(now, op) {
 			r.Slack = 2 * (now - op.Forward.SentAt)
 			fw.runner.BeginAgain(now, op) // large work has used up its time to start
 			return

@@ -36,7 +36,7 @@ func (co *coordinator) speculate(now Time, op *inflight.Op) {
 		co.despiteMany(now, op)
 		return
 	}
-	last := op.Gather.AskedAt + (op.Deadline-op.Gather.AskedAt)/2
+	last := op.Gather.AskedAt + (op.Deadline()-op.Gather.AskedAt)/2
 	if now < last && !co.Host.Speculate(bits.OnesCount64(uint64(co.unasked(op)))) {
 		if !op.Gather.OverBudget {
 			op.Gather.OverBudget = true
@@ -175,7 +175,7 @@ func wasTold(op *inflight.Op, key int, sub []byte) bool {
 
 // readMore begins an operation again that has to see more.
 func (co *coordinator) readMore(now Time, op *inflight.Op) {
-	if now >= op.Deadline && !co.ops.WaitsForBusy(now, op) {
+	if now >= op.Deadline() && !co.ops.WaitsForBusy(now, op) {
 		co.expire(now, op)
 		return
 	}

@@ -90,7 +90,7 @@ func completeWrite(op *inflight.Op, now Time, en *local.Env, m *wire.Write) {
 	// Only pops and overwrites have receipts. An overwrite has its receipt only at QUORUM, and changes no list. A pop at QUORUM comes here
 	// only without Request.Atomic: from a Go program, or from a node that has just ceased to be standalone.
 	if m.Receipt != nil && (weak || slices.ContainsFunc(m.Rows, isListElement)) {
-		en.Out.WatchRemoval(now, m, op.Deadline-now)
+		en.Out.WatchRemoval(now, m, op.Deadline()-now)
 	}
 }
 

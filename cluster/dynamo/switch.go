@@ -205,6 +205,6 @@ func (co *coordinator) settleLingering(op *inflight.Op) {
 			}
 		}
 	}
-	op.Req, op.Reissue.Waits = nil, false
+	op.DropRequest()
 	co.ops.End(op)
 }

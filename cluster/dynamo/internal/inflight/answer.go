@@ -108,10 +108,7 @@ func (ot *Table) handOver(r *request.Call, batch uint64) {
 	if u := request.Unwalked(r.Err); u != nil {
 		walk.Rows = u.Elements
 	}
-	if t := walk.Time(); t > 0 {
-		r.Deadline += t
-		ot.Out.SendDelay(r.From.Node, &r.From.Header, t)
-	}
+	ot.announceDelay(r, r.Postpone(walk.Time(), request.ForWork))
 	ot.Out.Release(batch, local.Held{Request: r})
 }
 

@@ -4,6 +4,7 @@ import (
 	"encoding/binary"
 
 	"github.com/rondokv/rondo/cluster/dynamo/internal/local"
+	"github.com/rondokv/rondo/cluster/dynamo/internal/request"
 	"github.com/rondokv/rondo/cluster/dynamo/internal/timing"
 	"github.com/rondokv/rondo/cluster/wire"
 )
@@ -24,37 +25,67 @@ func (ot *Table) Resume(op *Op) {
 	}
 }
 
-// Extend moves the deadline of an operation back by t, here and at the node that forwarded it.
+// timeLimit ends an operation for which no client waits.
+type timeLimit struct {
+	at     timing.Time // 0: the operation has only the deadline of its request
+	waited timing.Time // how far at has moved for busy nodes
+}
+
+// Deadline returns when the operation's time is up.
+func (op *Op) Deadline() timing.Time {
+	if op.Req == nil {
+		return op.limit.at
+	}
+	return max(op.Req.Deadline, op.limit.at)
+}
+
+// Adopt lets an operation answer a request that another operation has begun. The operation lasts until least, even if the request is late.
+func (op *Op) Adopt(r *request.Call, least timing.Time) { op.Req, op.limit = r, timeLimit{at: least} }
+
+// DropRequest is for an operation whose request is answered. The operation keeps the time that is left.
+func (op *Op) DropRequest() {
+	if op.Req != nil {
+		op.limit = timeLimit{at: op.Deadline(), waited: op.Req.BusyWait}
+	}
+	op.Req, op.Reissue.Waits = nil, false
+}
+
+// postpone lets the operation last up to t longer, and returns how much longer it lasts.
+func (op *Op) postpone(t timing.Time, why request.Delay) timing.Time {
+	switch {
+	case op.Req != nil:
+		t = op.Req.Postpone(t, why)
+	case why == request.ForWaiting:
+		t = min(t, timing.MaxBusyWait-op.limit.waited)
+		op.limit.waited += t
+	}
+	if op.limit.at != 0 {
+		op.limit.at += t
+	}
+	return t
+}
+
+// Extend gives an operation time for large work, here and at the node that forwarded it.
 func (ot *Table) Extend(op *Op, t timing.Time) {
-	r := op.Req
-	if t == 0 || r != nil && r.FixedDeadline {
-		return
-	}
-	op.Deadline += t
-	if r == nil {
-		return
-	}
-	r.Deadline = op.Deadline
-	if r.From.Node != 0 {
-		ot.Out.SendDelay(r.From.Node, &r.From.Header, t)
+	if t > 0 {
+		ot.announceDelay(op.Req, op.postpone(t, request.ForWork))
 	}
 }
 
-// Postpone is Extend for an operation that waits for other operations. It also moves the deadlines of the members of a batch. All waits of
-// a request together last MaxBusyWait at most.
+// Postpone is Extend for an operation that waits for other operations. The members of a batch get the same time.
 func (ot *Table) Postpone(op *Op, t timing.Time) {
-	r := op.Req
-	if t = min(t, timing.MaxBusyWait-op.BusyWait); t <= 0 || !r.MayWait() {
-		return
+	t = op.postpone(t, request.ForWaiting)
+	ot.announceDelay(op.Req, t)
+	for _, member := range op.Req.Members {
+		ot.announceDelay(member, member.Postpone(t, request.ForWaiting))
 	}
-	op.Deadline, op.BusyWait = op.Deadline+t, op.BusyWait+t
-	for member := range r.Each {
-		member.Deadline, member.BusyWait = member.Deadline+t, member.BusyWait+t
-		if member.From.Node != 0 {
-			ot.Out.SendDelay(member.From.Node, &member.From.Header, t)
-		}
+}
+
+// announceDelay notifies the node that has forwarded a request, if any, that the reply will be late by t.
+func (ot *Table) announceDelay(r *request.Call, t timing.Time) {
+	if t > 0 && r != nil && r.From.Node != 0 {
+		ot.Out.SendDelay(r.From.Node, &r.From.Header, t)
 	}
-	r.Deadline, r.BusyWait = op.Deadline, op.BusyWait
 }
 
 // ReceiveDelay gives an operation the time by which a peer's reply will be late.
@@ -77,17 +108,15 @@ func (ot *Table) WaitsForBusy(now timing.Time, op *Op) bool {
 	for _, id := range op.IDs {
 		until = max(until, ot.BusyUntil(id))
 	}
-	until = min(until, op.Deadline+timing.MaxBusyWait-op.BusyWait)
-	if until <= now+timing.DeadlineGroup { // an operation may end a group early
+	soon := now + timing.DeadlineGroup // an operation may end a group early
+	if until <= soon {
 		return false
 	}
-	more := max(until-op.Deadline, 0)
-	op.Deadline, op.BusyWait = op.Deadline+more, op.BusyWait+more
-	if r := op.Req; r != nil {
-		r.Deadline, r.BusyWait = op.Deadline, op.BusyWait
-		for _, member := range r.Members {
-			member.Deadline = max(member.Deadline, op.Deadline)
+	op.postpone(max(until-op.Deadline(), 0), request.ForWaiting)
+	if op.Req != nil {
+		for _, member := range op.Req.Members {
+			member.Postpone(op.Deadline()-member.Deadline, request.ForWaiting)
 		}
 	}
-	return true
+	return op.Deadline() > soon
 }

@@ -51,9 +51,8 @@ type Op struct {
 	From   local.Source // which rows this node reads and writes: its data, or as a fallback its hints
 	Slot   object.Slot
 
-	Deadline timing.Time
-	BusyWait timing.Time // how far the deadline has moved for busy nodes
-	Delayed  bool        // a peer has announced a late reply
+	limit   timeLimit // see Deadline
+	Delayed bool      // a peer has announced a late reply
 
 	// The nodes that can answer: the replicas in the order of the list, then the fallbacks that stand in for some of them.
 	Nodes    []quorum.Node
@@ -254,7 +253,7 @@ func (op *Op) Last() object.HLC {
 
 // Budget returns how long the operation still has, in ms, at least 1.
 func (op *Op) Budget(now timing.Time) uint32 {
-	return uint32(min(math.MaxUint32, max(1, (op.Deadline-now)/timing.Millisecond)))
+	return uint32(min(math.MaxUint32, max(1, (op.Deadline()-now)/timing.Millisecond)))
 }
 
 // transaction is the state of an operation that runs through the register. It is zero for any other operation.
@@ -278,10 +277,11 @@ type Committed struct {
 
 // Ends returns when the operation's time is up, by groups: early while a client waits, late after.
 func (op *Op) Ends() timing.Time {
-	if op.Req != nil && op.Deadline >= timing.DeadlineGroup {
-		return op.Deadline - op.Deadline%timing.DeadlineGroup
+	at := op.Deadline()
+	if op.Req != nil && at >= timing.DeadlineGroup {
+		return at - at%timing.DeadlineGroup
 	}
-	return op.Deadline + timing.DeadlineGroup - op.Deadline%timing.DeadlineGroup
+	return at + timing.DeadlineGroup - at%timing.DeadlineGroup
 }
 
 // Due returns when the operation has something to do.

@@ -83,8 +83,8 @@ func (ot *Table) EndedUpTo(id uint64) bool {
 
 // Create returns an operation with an id, not yet listed.
 func (ot *Table) Create(r *request.Call) *Op {
-	op := ot.CreateIn(r.Slot, r.Deadline)
-	op.Req, op.Write, op.BusyWait = r, r.Write, r.BusyWait
+	op := ot.CreateIn(r.Slot, 0)
+	op.Req, op.Write = r, r.Write
 	return op
 }
 
@@ -97,7 +97,7 @@ func (ot *Table) CreateIn(slot object.Slot, deadline timing.Time) *Op {
 	} else {
 		op = new(Op)
 	}
-	op.ID, op.Slot, op.Deadline = ot.Out.NextID(), slot, deadline
+	op.ID, op.Slot, op.limit.at = ot.Out.NextID(), slot, deadline
 	op.Replicas, op.Self = len(ot.Place.Replicas), ot.Place.Self
 	op.Nodes = append(op.Nodes[:0], ot.Place.Replicas...)
 	op.IDs = append(op.IDs[:0], ot.Place.IDs...)
@@ -157,7 +157,7 @@ func (ot *Table) EndReissue(op *Op) {
 
 // Linger keeps an answered operation for what comes late, as long as that is of use.
 func (ot *Table) Linger(op *Op) {
-	op.Req, op.Reissue.Waits = nil, false
+	op.DropRequest()
 	op.Reads = object.ReadSet{} // the request's
 	ot.EndReissue(op)
 	if op.Txn.Ticket != nil {

@@ -21,7 +21,7 @@ type Call struct {
 	Pages    []object.ElementRef // what it reads beside the read set of Op
 	Passes   int                 // how often it went to the next owner, because rows were unreadable
 	StandsIn bool                // the primary cannot reach the rows, so the request does not return there when it begins again
-	BusyWait timing.Time         // as in inflight.Op, which is replaced when the request begins again
+	BusyWait timing.Time         // how far the deadline has moved ForWaiting
 
 	Refusers []object.NodeID // the owners whose stores have refused it
 

@@ -39,20 +39,29 @@ func (tx *Transactions) batch(now timing.Time, op *inflight.Op, waiting []*locks
 	// Large work does not move the deadline, since a batch is small. Only a wait does.
 	class := classOf(op.Req, tx.Env)
 	r := request.CallOf(&request.Request{
-		Op: all, Slot: op.Slot, ReadLevel: class.Read, WriteLevel: class.Write, Deadline: op.Deadline, FixedDeadline: true,
+		Op: all, Slot: op.Slot, ReadLevel: class.Read, WriteLevel: class.Write, Deadline: earliestDeadline(joined[:n]), FixedDeadline: true,
 	})
 	r.Taken, r.ReadLocks, r.Age, r.Members = op.Req.Taken, true, op.Req.Age, make([]*request.Call, n)
 	r.Allowance = op.Req.Allowance
 	r.NeedMemory()
 	r.Exec.In.Lifetime = tx.Opts.Lifetime
 	for i, member := range joined[:n] {
-		r.Members[i], r.Deadline, r.Write = member.Req, min(r.Deadline, member.Deadline), r.Write || member.Write
+		r.Members[i], r.Write = member.Req, r.Write || member.Write
+		r.BusyWait = max(r.BusyWait, member.Req.BusyWait) // the batch must not outlast a member
 		if member != op {
 			tx.ops.Detach(member)
 		}
 	}
 	tx.Stats.Batched += uint64(n)
-	op.Req, op.Reads, op.Deadline, op.Write = r, r.Reads(), r.Deadline, r.Write
+	op.Req, op.Reads, op.Write = r, r.Reads(), r.Write
+}
+
+func earliestDeadline(ops []*inflight.Op) timing.Time {
+	at := ops[0].Deadline()
+	for _, op := range ops[1:] {
+		at = min(at, op.Deadline())
+	}
+	return at
 }
 
 // candidate describes a ticket for batch.Select. A transaction can join a batch only if no older transaction needs its keys.
@@ -90,7 +99,7 @@ func batchable(op *inflight.Op) bool {
 
 // hurried reports whether a transaction has so little time left that it would cut the time of other members short.
 func (tx *Transactions) hurried(now timing.Time, op *inflight.Op) bool {
-	return op.Deadline <= now+timing.VoteAgainAfter || tx.nearLimit(op.Req)
+	return op.Deadline() <= now+timing.VoteAgainAfter || tx.nearLimit(op.Req)
 }
 
 // nearLimit reports whether a forwarded write would probably get its stamp after its limit.

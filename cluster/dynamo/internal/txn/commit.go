@@ -86,7 +86,7 @@ func (tx *Transactions) apply(now timing.Time, e *register.Proposal) {
 			tx.ops.Answer(r, nil, 0)
 		} else {
 			_, level = tx.Levels(r)
-			op.Req, op.Deadline = r, max(r.Deadline, now+timing.DeadlineGroup)
+			op.Adopt(r, now+timing.DeadlineGroup)
 		}
 	}
 	tx.offers.attach(op)

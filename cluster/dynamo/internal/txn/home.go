@@ -44,7 +44,7 @@ func (hs *homes) begin(now timing.Time, op *inflight.Op) {
 	}
 	tx.waits.watch(now, op)
 	b := &request.HomeBatch{
-		ID: op.ID, Slot: op.Slot, ReadOnly: r.HomeOp().ReadOnly, ReadLevel: r.ReadLevel, WriteLevel: r.WriteLevel, Until: now + (op.Deadline-now)/2,
+		ID: op.ID, Slot: op.Slot, ReadOnly: r.HomeOp().ReadOnly, ReadLevel: r.ReadLevel, WriteLevel: r.WriteLevel, Until: now + (op.Deadline()-now)/2,
 	}
 	for member := range r.Each {
 		b.Bodies = append(b.Bodies, member.HomeOp().Body)
@@ -73,7 +73,7 @@ func futile(op *inflight.Op) bool {
 }
 
 // declineAt returns when a batch without a decision is declined. That leaves time for the answer.
-func declineAt(op *inflight.Op) timing.Time { return op.Deadline - op.Req.Allowance/2 }
+func declineAt(op *inflight.Op) timing.Time { return op.Deadline() - op.Req.Allowance/2 }
 
 // find returns the operation of a batch if it is in a phase, and else nil.
 func (hs *homes) find(id uint64, in inflight.Phase) *inflight.Op {

@@ -31,7 +31,7 @@ func (tx *Transactions) Enqueue(now timing.Time, r *request.Call, reads *object.
 		return
 	}
 	if r.Age == (object.Stamp{}) {
-		r.Allowance = op.Deadline - now
+		r.Allowance = op.Deadline() - now
 	}
 	s := r.SpanStep()
 	if s != nil {

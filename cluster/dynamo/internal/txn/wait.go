@@ -73,7 +73,7 @@ func (w *waits) check(now timing.Time) {
 
 // renew makes sure that an operation has three quarters of its allowance left.
 func (w *waits) renew(now timing.Time, op *inflight.Op) {
-	if least := op.Req.Allowance * 3 / 4; op.Deadline-now < least {
+	if least := op.Req.Allowance * 3 / 4; op.Deadline()-now < least {
 		w.tx.ops.Postpone(op, least)
 	}
 }
