@@ -34,6 +34,7 @@
 //
 //	part                job
 //	internal/view       the ring in force, the clocks, and which members are reachable. Most other parts read it
+//	internal/operation  decides how long an operation waits, and when it runs again
 //	internal/ticker     runs the partitions' timers, and notices a standstill
 //	internal/busy       knows which nodes run a large step
 //	internal/ceiling    raises the clock's durable ceiling
@@ -55,8 +56,6 @@
 //
 // Goroutines with deadlines hand their batches to commit waiters. A commit waiter takes the batches of all connections, waits once for the
 // disk, and then notifies the cores.
-//
-// The core may still hold a reply when its client gets TIMEOUT. Therefore the core works on a copy of the client's request.
 //
 // Before locking, Start ensures that the clock's ceiling is 100 ms ahead. If the ceiling cannot be raised by the deadline, the operation
 // fails and stores nothing.

@@ -8,6 +8,7 @@ import (
 	"github.com/rondokv/rondo/cluster/dynamo"
 	"github.com/rondokv/rondo/cluster/hlc"
 	"github.com/rondokv/rondo/cluster/internal/inventory"
+	"github.com/rondokv/rondo/cluster/internal/operation"
 	"github.com/rondokv/rondo/cluster/keyspace"
 	"github.com/rondokv/rondo/engine/object"
 )
@@ -51,7 +52,7 @@ func (j *Joint) start(n *Node) {
 		present = n.clock.Physical()
 	}
 	j.prefetch()
-	for range ceilingTries {
+	for range operation.CeilingTries {
 		if j.Err = j.place(); j.Err != nil { // the previous try may have added partitions out of order
 			return
 		}

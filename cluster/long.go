@@ -35,19 +35,6 @@ func (c *Call) request() *dynamo.Request {
 	return &c.Request
 }
 
-// startAfterWalk starts a call again that has failed only because a scan or a random pick needs a walk first.
-func (c *Call) startAfterWalk(n *Node) {
-	r := c.request()
-	again := n.long.walk(r)
-	if c.Err = r.Err; !again {
-		return
-	}
-	if c.ReadsLong, c.Present = false, 0; c.open { // if the names are evicted already, the core walks
-		c.Deadline = 0
-	}
-	n.Start(c)
-}
-
 // Elements are the elements of one type under a key, as they were when a call ran.
 type Elements struct {
 	snapshot object.Snapshot

@@ -70,14 +70,3 @@ func (p *partition) workedLocked(w dynamo.Work) {
 
 // MarkBusy keeps the operations that depend on this node from timing out, for about a second. A script calls it while it runs. It does not wait.
 func (n *Node) MarkBusy() { n.busy.Progress(0) }
-
-// extendWait is called at the deadline of a call that only waits for this node's disk. If the node is busy, a large batch may be ahead
-// of the call's. Then it moves the deadline and returns true.
-func (c *Call) extendWait(n *Node) bool {
-	until := n.busy.Until(n.id)
-	if c.FixedDeadline || until <= max(c.Deadline, n.Time()) || c.storeWait >= dynamo.MaxBusyWait {
-		return false
-	}
-	c.Deadline, c.storeWait = until, c.storeWait+until-c.Deadline
-	return true
-}

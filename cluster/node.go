@@ -16,7 +16,9 @@ import (
 	"github.com/rondokv/rondo/cluster/hlc"
 	"github.com/rondokv/rondo/cluster/internal/busy"
 	"github.com/rondokv/rondo/cluster/internal/ceiling"
+	"github.com/rondokv/rondo/cluster/internal/operation"
 	"github.com/rondokv/rondo/cluster/internal/overload"
+	"github.com/rondokv/rondo/cluster/internal/recovery"
 	"github.com/rondokv/rondo/cluster/internal/ticker"
 	"github.com/rondokv/rondo/cluster/internal/timekeeper"
 	"github.com/rondokv/rondo/cluster/internal/view"
@@ -46,6 +48,7 @@ type Node struct {
 
 	// The parts that run operations:
 	view          *view.View
+	operations    operation.Node
 	partitions    partitionTable
 	ticker        *ticker.Ticker
 	overload      *overload.Guard
@@ -157,6 +160,10 @@ func (n *Node) openParts(o *Options) {
 	n.overload = overload.New(v, n.links)
 	n.busy = busy.New(v, n.ticker, n.links.Send, o.WriteStall)
 	n.ceiling = ceiling.New(v, n.busy, n.log)
+	n.operations = operation.Node{
+		View:      recovery.View{Timeout: n.timeout, Time: v.Time, Clock: v.Clock.Read, Ring: v.Ring, Alive: v.Reachable, Linked: n.links.Linked},
+		BusyUntil: func() dynamo.Time { return n.busy.Until(n.id) },
+	}
 	n.commitWaiters = newCommitWaiters(len(n.partitions))
 	n.prefetcher = prefetcher{partitions: n.partitions, store: n.store, counts: &n.counts, secret: n.secret, warmer: warm.New(o.Disk, n.secret)}
 	if o.TierOutage != nil {

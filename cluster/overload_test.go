@@ -92,8 +92,8 @@ func TestTooLongOperations(t *testing.T) {
 		v.Switch(r)
 		n := &Node{overload: overload.New(v, links)}
 		call := &Call{Request: dynamo.Request{Op: sized{bytes: c.bytes}, Write: c.write}}
-		call.Bytes = dynamo.NeedsOf(call.Op).Bytes
-		call.setDefaults(1, n.timeout)
+		n.operations.Ring = v.Ring
+		call.machine.Init(&call.Request, nil, &n.operations, 1)
 		if got := n.overload.TooLong(&call.Request, 1); got != c.want || (n.Overload().Crowded > 0) != c.want {
 			t.Errorf("%+v: refused %v, counted %d", c, got, n.Overload().Crowded)
 		}

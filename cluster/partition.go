@@ -1,7 +1,6 @@
 package cluster
 
 import (
-	"errors"
 	"fmt"
 	"sync"
 	"sync/atomic"
@@ -9,6 +8,7 @@ import (
 
 	"github.com/rondokv/rondo/cluster/dynamo"
 	"github.com/rondokv/rondo/cluster/internal/inventory"
+	"github.com/rondokv/rondo/cluster/internal/operation"
 	"github.com/rondokv/rondo/cluster/maintain"
 	"github.com/rondokv/rondo/cluster/quorum"
 	"github.com/rondokv/rondo/cluster/ring"
@@ -66,9 +66,8 @@ type stored struct {
 	syncs  bool // it waits for a sync that the batches of other partitions do not wait for
 }
 
-// begin steps the core with a call. On a ring of one the call is Finished then. again reports that nothing was done because the
-// clock's ceiling was too near.
-func (p *partition) begin(c *Call, now dynamo.Time, present object.HLC) (again bool) {
+// begin steps the core with a call. On a ring of one the call is Finished then.
+func (p *partition) begin(c *Call, now dynamo.Time, present object.HLC) {
 	waited := p.lock()
 	defer p.unlock()
 	if c.Earlier != nil && p.node.queues.AnyTurn() && p.yieldLocked(c) {
@@ -77,16 +76,14 @@ func (p *partition) begin(c *Call, now dynamo.Time, present object.HLC) (again b
 	if waited && p.node.busy.Self() { // the wait for a large step does not count
 		at := readClocks(p.node.view)
 		p.node.ticker.Standstill.Check(at.now)
-		if !c.FixedDeadline {
-			c.Deadline += max(at.now-now, 0)
-		}
+		c.Postpone(at.now-now, dynamo.ForWork)
 		now, present = at.now, at.present
 	}
 	c.part, c.several = p, !p.alone
 	r := &c.Request
 	if c.several {
 		p.core.PrefetchFields()
-		r = c.send()
+		r = c.lend()
 	}
 	if c.tier != nil && p.alone {
 		p.tier, c.tier.running = c.tier, r
@@ -102,15 +99,15 @@ func (p *partition) begin(c *Call, now dynamo.Time, present object.HLC) (again b
 	p.core.Begin(now, r)
 	p.aside = p.aside && p.alone // in a cluster the step may go on with other operations
 	c.pending = !r.Finished      // before readyLocked, which can finish it
-	again = r.Err != nil && r.Finished && errors.Is(r.Err, dynamo.ErrClockCeiling)
 	c.stored = p.readyLocked(now, c.stored)
 	if c.pending && r.Finished && len(c.coreRequest.done) == 0 {
 		c.pending = false // the store refused the batch, which ends the call here without waking it
 	}
 	p.aside = false
-	c.Finished, c.Err, c.Seq, c.Deadline = r.Finished, r.Err, r.Seq, r.Deadline
+	if c.several {
+		operation.TakeBack(&c.Request, r)
+	}
 	p.returnLocked(w, r)
-	return again
 }
 
 // borrowLocked lets the core's next steps run in a workspace, until returnLocked.
@@ -135,23 +132,23 @@ func (p *partition) stepLocked(now dynamo.Time, batches []stored, step func(now 
 	return p.readyLocked(now, batches)
 }
 
-// hurry lets the core end operations whose deadline has passed. It reports whether the core request is finished, and returns its deadline,
-// which the core may have moved. If it is neither finished nor moved, the core has its answer and only holds it back until a batch is durable.
-func (p *partition) hurry(e *coreRequest) (finished bool, deadline dynamo.Time) {
+// hurry lets the core end operations whose deadline has passed. It reports whether the core has finished its copy of r, and gives r
+// the time that the core has granted.
+func (p *partition) hurry(r *dynamo.Request, e *coreRequest) (finished bool) {
 	p.mu.Lock()
 	var batches []stored
 	now := p.node.Time()
 	if at, due := p.core.NextTimer(); due && at <= now { // a tick visits all operations, and thousands of callers may come at once
 		batches = p.stepLocked(now, nil, p.core.Tick)
 	}
-	deadline = e.Deadline
+	operation.TakeBack(r, &e.Request)
 	p.mu.Unlock()
 	p.node.commitWaiters.hand(batches)
 	select {
 	case <-e.done:
-		return true, deadline
+		return true
 	default:
-		return false, deadline
+		return false
 	}
 }
 

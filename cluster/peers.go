@@ -7,6 +7,7 @@ import (
 
 	"github.com/rondokv/rondo/cluster/dynamo"
 	"github.com/rondokv/rondo/cluster/hlc"
+	"github.com/rondokv/rondo/cluster/internal/operation"
 	"github.com/rondokv/rondo/cluster/internal/view"
 	"github.com/rondokv/rondo/cluster/wire"
 	"github.com/rondokv/rondo/engine/object"
@@ -59,7 +60,7 @@ func (p *partition) lockWithRoom(m wire.Message, at *instant) error {
 		}
 		*at = readClocks(n.view)
 		n.ticker.Standstill.Check(at.now)
-		if !lacksRoom(n.clock, m, at.present) || try == ceilingTries { // the wait may have used up the room
+		if !lacksRoom(n.clock, m, at.present) || try == operation.CeilingTries { // the wait may have used up the room
 			return nil
 		}
 		p.mu.Unlock()

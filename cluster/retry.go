@@ -101,48 +101,32 @@ func (n *Node) retryCall(c *Call) {
 	if !ok {
 		return
 	}
-	m := recovery.New(
-		recovery.Call{Op: recoveredOp{op}, Slot: c.Slot, Atomic: c.Atomic, Deadline: c.Deadline, Epoch: c.epoch, Err: c.Err},
-		recovery.View{
-			Timeout: n.timeout, Time: n.Time, Clock: n.clock.Read, Ring: n.view.Ring, Alive: n.view.Reachable, Linked: n.links.Linked,
-		},
-	)
-	var latest error // of a step
-	for s := range m.Steps {
-		switch s.Kind {
-		case recovery.Sleep:
-			time.Sleep(time.Duration(s.Duration))
-		case recovery.AdvanceClock:
-			s.Err = n.clock.Observe(s.Clock)
-			if s.Err != nil {
-				n.log.Warn("the clock has not reached the limit of a forwarded write", "error", s.Err)
-			}
-		case recovery.Ask:
-			s.Answer, s.Err = n.receipts.ask(s.Node, s.Question, time.Duration(s.Duration))
-		case recovery.Rerun, recovery.Resend, recovery.Write:
-			try := c.callFor(s)
-			try.Present, try.Deadline = 0, min(s.Until, n.Time()+try.budget(n.timeout)) // Finish recovers no call that has a deadline
-			n.Start(try)
-			n.Finish([]*Call{try})
-			s.Err, latest = try.Err, try.Err
-		}
-	}
-	c.Err = m.Err()
-	if path := m.Path(); c.Err != nil && path[0] != recovery.NotRecoverable {
-		n.log.Debug("the recovery of an operation has failed", "slot", c.Slot, "decisions", path, "error", c.Err, "latest", latest)
+	done := c.machine.Recover(recoveredOp{op}, recoveryPeers{n})
+	if c.Err != nil && done.Path[0] != recovery.NotRecoverable {
+		n.log.Debug("the recovery of an operation has failed", "slot", c.Slot, "decisions", done.Path, "error", c.Err, "latest", done.Latest)
 	}
 }
 
-// callFor returns the call that a step of c's recovery runs.
-func (c *Call) callFor(s *recovery.Step) *Call {
-	switch s.Kind {
-	case recovery.Resend:
-		return &Call{Request: dynamo.Request{
-			Op: c.Op, Slot: c.Slot, Write: true, Atomic: c.Atomic, Bytes: c.Bytes, ReadLevel: c.ReadLevel, WriteLevel: c.WriteLevel, Repeat: &s.Try,
-		}}
-	case recovery.Write:
-		return &Call{Request: dynamo.Request{Op: s.Op, Slot: c.Slot, Write: true, ReadLevel: c.ReadLevel, WriteLevel: c.WriteLevel}}
-	default:
-		return c
+// recoveryPeers implements operation.Peers.
+type recoveryPeers struct{ node *Node }
+
+func (recoveryPeers) Sleep(t dynamo.Time) { time.Sleep(time.Duration(t)) }
+
+func (p recoveryPeers) Observe(clock object.HLC) error {
+	err := p.node.clock.Observe(clock)
+	if err != nil {
+		p.node.log.Warn("the clock has not reached the limit of a forwarded write", "error", err)
 	}
+	return err
+}
+
+func (p recoveryPeers) Ask(node object.NodeID, question []byte, timeout dynamo.Time) ([]byte, error) {
+	return p.node.receipts.ask(node, question, time.Duration(timeout))
+}
+
+func (p recoveryPeers) Run(r dynamo.Request) error {
+	c := &Call{Request: r}
+	p.node.Start(c)
+	p.node.Finish([]*Call{c})
+	return c.Err
 }

@@ -1,0 +1,115 @@
+package cluster
+
+import (
+	"github.com/rondokv/rondo/cluster/dynamo"
+	"github.com/rondokv/rondo/cluster/hlc"
+	"github.com/rondokv/rondo/cluster/internal/operation"
+	"github.com/rondokv/rondo/engine/object"
+)
+
+// callHost is the operation.Host of a call in one slot. It locks, waits and reads the clocks, and decides nothing.
+type callHost Call
+
+// coreRequest is the core's copy of a call in which other nodes may take part. The core may hold an answer back until a batch is
+// durable, however long the disk takes. A call whose deadline has passed returns and leaves its core request behind.
+type coreRequest struct {
+	dynamo.Request
+	done  chan struct{}
+	alarm alarm
+}
+
+// wake tells Finish that the core has finished the call.
+func (e *coreRequest) wake() { e.done <- struct{}{} }
+
+// lend returns the core request of a call that is about to begin.
+func (c *Call) lend() *dynamo.Request {
+	if c.coreRequest == nil {
+		c.coreRequest = &coreRequest{done: make(chan struct{}, 1)}
+		c.coreRequest.Owner = c.coreRequest
+	}
+	operation.Lend(&c.Request, &c.coreRequest.Request)
+	return &c.coreRequest.Request
+}
+
+// Begin implements operation.Partition.
+func (h *callHost) Begin(now dynamo.Time) {
+	h.node.ticker.Standstill.Check(now)
+	h.node.partitions.of(h.Slot).begin((*Call)(h), now, h.wallClock())
+	h.present = 0
+}
+
+// wallClock returns the present time. A try reads it once at most.
+func (h *callHost) wallClock() object.HLC {
+	if h.present == 0 {
+		h.present = h.node.clock.Physical()
+	}
+	return h.present
+}
+
+// Pending implements operation.Partition.
+func (h *callHost) Pending() bool { return h.pending }
+
+// Await implements operation.Partition.
+func (h *callHost) Await() {
+	e := h.coreRequest
+	finished := e.alarm.wait(e.done, h.Deadline, h.node.Time) || h.part.hurry(&h.Request, e)
+	if finished {
+		operation.TakeBack(&h.Request, &e.Request)
+		h.pending, h.Finished = false, true
+	}
+}
+
+// Abandon implements operation.Partition.
+func (h *callHost) Abandon() error {
+	h.coreRequest.CloseSnapshot()
+	h.pending, h.coreRequest = false, nil
+	return h.part.late()
+}
+
+// Commit implements operation.Disk.
+func (h *callHost) Commit() { commitCalls([]*Call{(*Call)(h)}, h.node.commitWaiters) }
+
+// AwaitDurable implements operation.Disk.
+func (h *callHost) AwaitDurable() error {
+	if !h.several {
+		return h.part.await(h.Seq, noDeadline)
+	}
+	return h.part.await(h.Seq, h.Deadline)
+}
+
+// NearCeiling implements operation.Disk. A read of a standalone node takes no stamp.
+func (h *callHost) NearCeiling() bool {
+	return (h.Write || !h.node.view.Alone()) && !h.node.clock.HasRoom(h.wallClock())
+}
+
+// AwaitCeiling implements operation.Disk.
+func (h *callHost) AwaitCeiling() error {
+	if h.node.view.Alone() {
+		return h.node.clock.MakeRoom(hlc.Margin)
+	}
+	return h.node.ceiling.Await(h.Deadline)
+}
+
+// Overloaded implements operation.Obstacles.
+func (h *callHost) Overloaded(now dynamo.Time) bool {
+	guard := h.node.overload
+	return guard.QueuesFull(h.Slot, h.Write, h.ReadLevel, h.WriteLevel) || guard.TooLong(&h.Request, now)
+}
+
+// Walk implements operation.Obstacles.
+func (h *callHost) Walk() error {
+	r := (*Call)(h).request()
+	h.node.long.walk(r)
+	return r.Err
+}
+
+// Fetch implements operation.Obstacles.
+func (h *callHost) Fetch() bool { return h.tier != nil && h.tier.fetch((*Call)(h), h.Err) }
+
+// Prepare implements operation.Obstacles.
+func (h *callHost) Prepare() {
+	h.present = 0
+	if h.node.prefetcher.warmer.Cold() {
+		(*Call)(h).warm(h.node)
+	}
+}

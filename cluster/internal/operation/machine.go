@@ -1,0 +1,194 @@
+package operation
+
+import (
+	"cmp"
+	"errors"
+	"math"
+
+	"github.com/rondokv/rondo/cluster/dynamo"
+	"github.com/rondokv/rondo/cluster/internal/home"
+	"github.com/rondokv/rondo/cluster/quorum"
+	"github.com/rondokv/rondo/cluster/ring"
+)
+
+// CeilingTries is how many tries in a row may fail at once because the clock's ceiling is too near.
+const CeilingTries = 8
+
+// Machine runs one operation at a time. The result is in the request.
+type Machine struct {
+	req  *dynamo.Request
+	host Host
+	node *Node
+
+	// latest limits the deadline of a further try. It is 0 if the caller has set the deadline.
+	latest dynamo.Time
+	epoch  ring.Epoch // of the ring before the first try
+}
+
+// Init takes over a request, and sets the fields that the caller has left empty.
+func (m *Machine) Init(r *dynamo.Request, h Host, n *Node, now dynamo.Time) {
+	*m = Machine{req: r, host: h, node: n}
+	r.Bytes = dynamo.NeedsOf(r.Op).Bytes
+	r.ReadLevel.Level, r.WriteLevel.Level = cmp.Or(r.ReadLevel.Level, quorum.Quorum), cmp.Or(r.WriteLevel.Level, quorum.Quorum)
+	if r.Deadline == 0 {
+		m.latest, m.epoch = math.MaxInt64, n.Ring().Epoch()
+		m.setDeadline(r, now)
+	}
+}
+
+// setDeadline gives a new try the timeout, and the time to carry its bytes to other nodes.
+func (m *Machine) setDeadline(r *dynamo.Request, now dynamo.Time) {
+	budget := m.node.Timeout + dynamo.CarryTime(r.Bytes)
+	if _, ok := r.Op.(*dynamo.HomeOp); ok {
+		budget = home.Timeouts * m.node.Timeout
+	}
+	r.Deadline = min(now+budget, m.latest)
+}
+
+// reason says why an operation needs another try.
+type reason uint8
+
+const (
+	none reason = iota
+	nearCeiling
+	fetched
+	walked
+	recovering
+)
+
+// Start runs the operation until it has ended, or waits for other nodes.
+func (m *Machine) Start(now dynamo.Time) {
+	for ceilings := 0; ; {
+		why := m.try(now)
+		if why == nearCeiling {
+			ceilings++
+		} else {
+			ceilings = 0
+		}
+		if why == none || ceilings == CeilingTries {
+			return
+		}
+		now = m.restart(why)
+	}
+}
+
+// try begins a try, and returns why the operation needs another try at once.
+func (m *Machine) try(now dynamo.Time) reason {
+	r, h := m.req, m.host
+	if h.Overloaded(now) {
+		r.Err = dynamo.ErrOverloaded
+		return none
+	}
+	if h.NearCeiling() {
+		r.Err = m.awaitCeiling()
+		if r.Err != nil {
+			return none
+		}
+		now = m.node.Time()
+	}
+	h.Begin(now)
+	if r.Err != nil && dynamo.Unwalked(r.Err) != nil {
+		r.Err = h.Walk()
+		if r.Err == nil {
+			return walked
+		}
+	}
+	switch missed := h.Fetch(); {
+	case missed:
+		return fetched
+	case r.Err != nil && !h.Pending() && errors.Is(r.Err, dynamo.ErrClockCeiling):
+		return nearCeiling // the caller has slept for long, or a row is stamped ahead of the clock
+	}
+	return none
+}
+
+// restart readies the request for another try, and returns the time. No other function restarts an operation.
+func (m *Machine) restart(why reason) dynamo.Time {
+	r := m.req
+	r.Finished, r.Err = false, nil
+	if why == nearCeiling || why == fetched {
+		return m.node.Time()
+	}
+	if why == walked {
+		r.ReadsLong = false // if the names are evicted already, the core walks
+	}
+	m.host.Prepare()
+	now := m.node.Time()
+	if m.latest != 0 {
+		m.setDeadline(r, now)
+	}
+	return now
+}
+
+// rerun is Start for an operation whose caller has begun to wait.
+func (m *Machine) rerun(why reason) {
+	m.Start(m.restart(why))
+	m.host.Commit()
+}
+
+// Finish waits until the operation may be answered. It reports whether Recover may still change the result.
+// REQUIRES: the host's batches are being committed.
+func (m *Machine) Finish() (recoverable bool) {
+	r, waited := m.req, false
+	for m.host.Pending() {
+		waited = true
+		m.awaitCore()
+		if r.Err == nil {
+			return false // the core has waited for the disk
+		}
+		if errors.Is(r.Err, dynamo.ErrClockCeiling) && m.node.Time() < r.Deadline {
+			m.rerun(nearCeiling) // the ceiling was too near when other nodes had answered
+		}
+	}
+	if r.Err == nil {
+		r.Err = m.awaitDurable()
+	}
+	return r.Err != nil && waited && m.latest != 0
+}
+
+// awaitCore ends a pending try. The core keeps a try beyond its deadline only after its last evaluation, usually for this node's disk.
+func (m *Machine) awaitCore() {
+	for r := m.req; ; {
+		deadline := r.Deadline
+		m.host.Await()
+		if !m.host.Pending() {
+			return
+		}
+		waits := r.Deadline > deadline || m.waitForBusyDisk()
+		if !waits {
+			r.Finished, r.Err = true, m.host.Abandon()
+			return
+		}
+	}
+}
+
+func (m *Machine) awaitDurable() error {
+	for {
+		err := m.host.AwaitDurable()
+		if err == nil {
+			return nil
+		}
+		_, late := errors.AsType[*dynamo.TimeoutError](err)
+		waits := late && m.waitForBusyDisk()
+		if !waits {
+			return err
+		}
+	}
+}
+
+func (m *Machine) awaitCeiling() error {
+	for {
+		err := m.host.AwaitCeiling()
+		waits := errors.Is(err, dynamo.ErrClockCeiling) && m.waitForBusyDisk()
+		if !waits {
+			return err
+		}
+	}
+}
+
+// waitForBusyDisk is called at the deadline. If the node is busy, a large batch may be ahead of the operation's batch. The deadline
+// then moves, and the result is true.
+func (m *Machine) waitForBusyDisk() bool {
+	until := m.node.BusyUntil()
+	return until > m.node.Time() && m.req.Postpone(until-m.req.Deadline, dynamo.ForWaiting) > 0
+}
