@@ -57,6 +57,8 @@ type (
 	SpanStep = request.SpanStep
 	// HomeOp asks the leader of its slot to coordinate a transaction over several slots.
 	HomeOp = request.HomeOp
+	// ExpiryOp replaces the passed expiry of a key, or of some of its fields, with tombstones.
+	ExpiryOp = request.ExpiryOp
 	// Parser reads the operations of clients.
 	Parser = request.Parser
 
@@ -77,6 +79,9 @@ type (
 	// LongOp is the type of Needs.Long.
 	LongOp = request.LongOp
 )
+
+// MaxExpiryFields is how many fields one ExpiryOp should name. It bounds for how long the operation holds its partition.
+const MaxExpiryFields = 128
 
 // NeedsOf returns the needs of any Op.
 func NeedsOf(op Op) Needs { return request.NeedsOf(op) }

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/rondokv/rondo/cluster/dynamo/internal/eval"
 	"github.com/rondokv/rondo/cluster/dynamo/internal/local"
 	"github.com/rondokv/rondo/cluster/dynamo/internal/request"
 	"github.com/rondokv/rondo/cluster/dynamo/internal/txn"
@@ -44,9 +45,9 @@ func (co *coordinator) runAlone(r *request.Call, reads *object.ReadSet) {
 	co.Out.Current.Alone = r
 	stamp, err := co.runHere(r, reads, func() error {
 		if reads.Open {
-			r.Exec.In.Load = co.loader(r)
+			r.Exec.In.Load = eval.Loader(r, co.Env)
 		}
-		return co.loadOrLeave(r, reads, local.FromData)
+		return eval.Load(r, co.Env, reads, local.FromData)
 	})
 	if err != nil {
 		co.ops.Refuse(r, err)
@@ -92,7 +93,7 @@ func (co *coordinator) runHere(r *request.Call, reads *object.ReadSet, load func
 		var stamp object.Stamp
 		err := load()
 		if err == nil {
-			stamp, err = co.evaluate(r, reads)
+			stamp, err = eval.Run(r, co.Env, reads)
 		}
 		r.Steps.ReadOnly, r.InEvaluation, r.Exec.In.Load = false, false, nil
 		again := errors.Is(err, request.ErrReadMore)
@@ -236,9 +237,9 @@ func (j *Joint) grow(more *object.ReadSet) error {
 			return object.ErrElsewhere
 		}
 		j.Reruns--
-		return errLate
+		return eval.ErrLate
 	}
-	return growView(request.CallOf(&j.Request), more, func(key int) (*local.Env, object.Slot) { return &j.Partitions[j.Places[key]].en, j.Slots[key] })
+	return eval.GrowView(request.CallOf(&j.Request), more, func(key int) (*local.Env, object.Slot) { return &j.Partitions[j.Places[key]].en, j.Slots[key] })
 }
 
 // overtaken reports whether the node has issued a stamp after the operation's. A partition that is added now may have a write with that

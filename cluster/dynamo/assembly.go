@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"slices"
 
+	"github.com/rondokv/rondo/cluster/dynamo/internal/eval"
 	"github.com/rondokv/rondo/cluster/dynamo/internal/local"
 	"github.com/rondokv/rondo/cluster/dynamo/internal/request"
 	"github.com/rondokv/rondo/cluster/dynamo/internal/txn"
@@ -49,7 +50,7 @@ func (a *Assembly) Evaluate(in object.Input) (more bool, err error) {
 	r, o := a.r, a.opts
 	in.Lifetime = o.Lifetime
 	r.Exec.In = in
-	applyOptions(r, o)
+	eval.ApplyOptions(r, o)
 	changed := r.Exec.Step(r.Op, in.Stamp, in.Rand)
 	if err := r.Exec.Budget.Err(); err != nil {
 		return false, err
@@ -58,7 +59,7 @@ func (a *Assembly) Evaluate(in object.Input) (more bool, err error) {
 		return true, nil
 	}
 	reads := r.Op.Reads()
-	if err := checkKeyLevels(o, r, &reads, changed); err != nil {
+	if err := eval.CheckKeyLevels(o, r, &reads, changed); err != nil {
 		return false, err
 	}
 	if changed && o.Lifetime != nil {

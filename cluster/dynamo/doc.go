@@ -43,7 +43,7 @@
 //	4.5      the first live node of the preference list coordinates     coordinator.go, forward.go, claim.go
 //	4.5      get: ask R replicas, and merge their versions              gather.go, lagging.go
 //	4.5      wait until large collections are in sync                   difference.go
-//	4.4      put: evaluate, and stamp the new version                   evaluate.go, execute.go, reissue.go
+//	4.4      put: evaluate, and stamp the new version                   execute.go, reissue.go
 //	4.5, 4.6 send it to N replicas or their fallbacks, and await W      replicate.go
 //	4.5      a replica answers, and merges what it is sent              replica.go
 //	5        read repair                                                lagging.go
@@ -58,6 +58,7 @@
 //	repair    rounds and audits (section 4.7)                           transfer, hint
 //	txn       transactions, through the partition's register            inflight, locks, hint
 //	inflight  the operations under way: phases, deadlines, answers      locks
+//	eval      runs an operation on this node's rows
 //	local     the node, the owners, the rows, and a step's effects
 //
 // Package request describes operations, and package timing has Time. aliases.go exports the names that a driver needs.

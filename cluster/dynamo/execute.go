@@ -4,6 +4,7 @@ import (
 	"errors"
 	"slices"
 
+	"github.com/rondokv/rondo/cluster/dynamo/internal/eval"
 	"github.com/rondokv/rondo/cluster/dynamo/internal/inflight"
 	"github.com/rondokv/rondo/cluster/dynamo/internal/local"
 	"github.com/rondokv/rondo/cluster/dynamo/internal/request"
@@ -25,7 +26,7 @@ func (co *coordinator) runWrite(now Time, r *request.Call, reads *object.ReadSet
 		return
 	}
 	if reads.Open && from == local.FromData {
-		co.Explore(r, reads)
+		eval.Explore(r, co.Env, reads)
 	}
 	op := co.ops.Create(r)
 	op.Reads, op.From, op.Blind, op.Gather.Bypasses = *reads, from, reads.Blind, co.claim.Bypasses()
@@ -175,7 +176,7 @@ func (co *coordinator) evaluateGathered(op *inflight.Op) (object.Stamp, error) {
 	if op.Gather.Summaries {
 		return co.evaluateCompared(op)
 	}
-	return co.evaluate(op.Req, &op.Reads)
+	return eval.Run(op.Req, co.Env, &op.Reads)
 }
 
 // answerUnchanged answers an operation that changed nothing and shows only what enough replicas hold.
@@ -262,7 +263,7 @@ func (co *coordinator) showsMore(op *inflight.Op, send []bool) bool {
 // reload reads this node's rows of this instant, in place of those that were compared, and merges what was gathered.
 func (co *coordinator) reload(op *inflight.Op) error {
 	r := op.Req
-	if err := co.loadOrLeave(r, &op.Reads, op.From); err != nil {
+	if err := eval.Load(r, co.Env, &op.Reads, op.From); err != nil {
 		return err
 	}
 	for i := range op.Gather.Rows {

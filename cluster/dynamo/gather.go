@@ -4,6 +4,7 @@ import (
 	"errors"
 	"slices"
 
+	"github.com/rondokv/rondo/cluster/dynamo/internal/eval"
 	"github.com/rondokv/rondo/cluster/dynamo/internal/inflight"
 	"github.com/rondokv/rondo/cluster/dynamo/internal/local"
 	"github.com/rondokv/rondo/cluster/dynamo/internal/request"
@@ -18,7 +19,7 @@ import (
 // runRead coordinates an operation that writes nothing.
 func (co *coordinator) runRead(now Time, r *request.Call, reads *object.ReadSet, from local.Source) {
 	if reads.Open && from == local.FromData {
-		co.Explore(r, reads)
+		eval.Explore(r, co.Env, reads)
 	}
 	op := co.ops.Create(r)
 	op.Reads, op.From = *reads, from
@@ -49,7 +50,7 @@ func (co *coordinator) BeginGather(now Time, op *inflight.Op, choice quorum.Choi
 	if err := co.ops.txns.Unreadable(op); err != nil {
 		return err
 	}
-	if err := co.loadOrLeave(r, &op.Reads, op.From); err != nil {
+	if err := eval.Load(r, co.Env, &op.Reads, op.From); err != nil {
 		return err
 	}
 	if op.Txn.Ticket != nil && co.ops.txns.RacesRenewal(now, op) {
@@ -432,7 +433,7 @@ func (co *coordinator) gathered(now Time, op *inflight.Op) {
 		return
 	}
 	// All are as this node's own rows were.
-	switch _, err := co.evaluate(r, &op.Reads); {
+	switch _, err := eval.Run(r, co.Env, &op.Reads); {
 	case errors.Is(err, request.ErrReadMore):
 		co.readMore(now, op)
 	case err != nil:

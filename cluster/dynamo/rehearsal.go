@@ -5,6 +5,7 @@ import (
 	"errors"
 	"slices"
 
+	"github.com/rondokv/rondo/cluster/dynamo/internal/eval"
 	"github.com/rondokv/rondo/cluster/dynamo/internal/local"
 	"github.com/rondokv/rondo/cluster/dynamo/internal/request"
 	"github.com/rondokv/rondo/cluster/wire"
@@ -45,7 +46,7 @@ type Rehearsal struct {
 	few        bool         // as in wire.Read
 	evaluating bool
 	opts       *Options
-	leaves     bool // see leavesAtColdKey
+	leaves     bool // see eval.LeavesAtColdKey
 }
 
 // keyVersion changes with the elements of a key.
@@ -98,7 +99,7 @@ func (h *Rehearsal) Run() {
 		r.Steps.Begin(&reads)
 		r.Steps.ReadOnly, h.versions, h.evaluating = true, h.versions[:0], false
 		err := h.visitAll(&reads, 0, true)
-		if errors.Is(err, errLate) {
+		if errors.Is(err, eval.ErrLate) {
 			continue
 		}
 		if err != nil || len(reads.Keys) == 0 {
@@ -113,10 +114,10 @@ func (h *Rehearsal) Run() {
 	}
 }
 
-// grow is Input.Load. It stops where coordinator.explorer will stop.
+// grow is Input.Load. It stops where eval.Explore will stop.
 func (h *Rehearsal) grow(more *object.ReadSet) error {
 	r := request.CallOf(&h.Request)
-	if cold := h.leaves && addsColdKey(r, h.opts, more); cold {
+	if cold := h.leaves && eval.AddsColdKey(r, h.opts, more); cold {
 		return progress.ErrColdKey
 	}
 	return h.visitAll(more, len(r.Exec.View.Keys), true)
@@ -174,7 +175,7 @@ func (h *Rehearsal) probe(en *local.Env, slot object.Slot, part object.ReadSet) 
 	return en.LoadView(x, s, slot, &part, local.FromData)
 }
 
-// keep adds the probed rows to the view. It returns errLate if their key has changed since its first visit: elements must not be loaded
+// keep adds the probed rows to the view. It returns eval.ErrLate if their key has changed since its first visit: elements must not be loaded
 // under an outdated key row, because a load fills the partition's caches.
 func (h *Rehearsal) keep(en *local.Env, slot object.Slot, part *object.ReadSet) error {
 	r, k := request.CallOf(&h.Request), &h.probed.Exec.View.Keys[0]
@@ -190,19 +191,19 @@ func (h *Rehearsal) keep(en *local.Env, slot object.Slot, part *object.ReadSet) 
 		h.versions = append(h.versions, now)
 	}
 	if was := &h.versions[len(part.Keys)-1]; was.value != now.value || was.database != now.database || !bytes.Equal(was.row, now.row) {
-		return errLate
+		return eval.ErrLate
 	}
 	if !h.evaluating {
 		h.prepare(en)
 	}
-	return growView(r, part, func(int) (*local.Env, object.Slot) { return en, slot })
+	return eval.GrowView(r, part, func(int) (*local.Env, object.Slot) { return en, slot })
 }
 
 // prepare sets the input of the evaluation. Its stamp is never stored, so it takes no readings from the clock.
 func (h *Rehearsal) prepare(en *local.Env) {
 	r := request.CallOf(&h.Request)
-	applyOptions(r, en.Opts)
-	h.opts, h.leaves = en.Opts, leavesAtColdKey(r, en)
+	eval.ApplyOptions(r, en.Opts)
+	h.opts, h.leaves = en.Opts, eval.LeavesAtColdKey(r, en)
 	in := &r.Exec.In
 	in.Stamp, in.Rand, in.Alone, in.First = object.Stamp{HLC: en.Host.Now() + 1}, en.Host.Random(), en.Alone, en.Place.First
 	if h.Write {

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"slices"
 
+	"github.com/rondokv/rondo/cluster/dynamo/internal/eval"
 	"github.com/rondokv/rondo/cluster/dynamo/internal/inflight"
 	"github.com/rondokv/rondo/cluster/dynamo/internal/local"
 	"github.com/rondokv/rondo/cluster/dynamo/internal/request"
@@ -119,7 +120,7 @@ var errNotCompared = errors.New("dynamo: the key was not compared")
 // transaction has found another key, or if this node's rows have changed since the comparison.
 func (co *coordinator) evaluateCompared(op *inflight.Op) (object.Stamp, error) {
 	r, keys := op.Req, len(op.Reads.Keys)
-	for range exploreTries {
+	for range eval.ExploreTries {
 		reads := r.Reads()
 		if len(reads.Keys) != keys {
 			break
@@ -127,7 +128,7 @@ func (co *coordinator) evaluateCompared(op *inflight.Op) (object.Stamp, error) {
 		reads.Elements, reads.Blind = request.WithCounts(reads.Elements, keys), false
 		op.Reads = reads
 		co.ops.Resume(op)
-		if err := co.loadOrLeave(r, &op.Reads, local.FromData); err != nil {
+		if err := eval.Load(r, co.Env, &op.Reads, local.FromData); err != nil {
 			return object.Stamp{}, err
 		}
 		if changedSinceGather(op, co.Opts.Secret) {
@@ -137,7 +138,7 @@ func (co *coordinator) evaluateCompared(op *inflight.Op) (object.Stamp, error) {
 		if reads.Open {
 			r.Exec.In.Load, r.Exec.In.LoadsLast = co.elementLoader(r), true
 		}
-		stamp, err := co.evaluate(r, &op.Reads)
+		stamp, err := eval.Run(r, co.Env, &op.Reads)
 		r.Exec.In.Load, r.Exec.In.LoadsLast = nil, false
 		co.ops.Extend(op, timing.WorkOfGather(r.Exec.View.Keys, &op.Reads).Time())
 		if o := OutcomeOf(r.Op); !errors.Is(err, request.ErrReadMore) || o.Batch && o.Members == 0 {
@@ -161,7 +162,7 @@ func changedSinceGather(op *inflight.Op, secret object.Secret) bool {
 
 // elementLoader returns an Input.Load that adds elements to the keys of the view, but adds no key.
 func (co *coordinator) elementLoader(r *request.Call) func(*object.ReadSet) error {
-	load, keys := co.loader(r), r.Exec.View.Keys
+	load, keys := eval.Loader(r, co.Env), r.Exec.View.Keys
 	return func(more *object.ReadSet) error {
 		if len(more.Keys) > len(keys) {
 			return errNotCompared

@@ -58,8 +58,6 @@ type Transactions struct {
 
 // Coordinator gathers, evaluates and replicates the rows of a transaction like those of any other operation.
 type Coordinator interface {
-	// Explore runs an open operation on this node's own rows, to learn what it reads.
-	Explore(*request.Call, *object.ReadSet)
 	// BeginGather reads the replicas, and then evaluates the operation. The error says that nothing was stored.
 	BeginGather(timing.Time, *inflight.Op, quorum.Choice) error
 	// KeepGathered stores the rows that an operation has gathered.

@@ -3,6 +3,7 @@ package txn
 import (
 	"slices"
 
+	"github.com/rondokv/rondo/cluster/dynamo/internal/eval"
 	"github.com/rondokv/rondo/cluster/dynamo/internal/inflight"
 	"github.com/rondokv/rondo/cluster/dynamo/internal/local"
 	"github.com/rondokv/rondo/cluster/dynamo/internal/locks"
@@ -166,7 +167,7 @@ func (tx *Transactions) grant(now timing.Time, op *inflight.Op, waiting []*locks
 	summaries := tx.bySummaries(now, op)
 	if op.Reads.Open && (!summaries || !op.Reads.Confined) {
 		r.Exec.In.LoadsLast = summaries
-		tx.co.Explore(r, &op.Reads)
+		eval.Explore(r, tx.Env, &op.Reads)
 		r.Exec.In.LoadsLast = false
 		if tx.Shrink(now, op) || tx.answerIfLeft(op) {
 			return

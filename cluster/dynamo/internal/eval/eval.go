@@ -1,4 +1,4 @@
-package dynamo
+package eval
 
 import (
 	"errors"
@@ -13,71 +13,71 @@ import (
 	"github.com/rondokv/rondo/internal/progress"
 )
 
-// evaluate runs the operation on the view of its request. Of one that writes it returns the stamp, which has a node only if
+// Run runs the operation on the view of its request. Of one that writes it returns the stamp, which has a node only if
 // anything changed.
-func (co *coordinator) evaluate(r *request.Call, reads *object.ReadSet) (object.Stamp, error) {
-	co.prepare(r, reads)
+func Run(r *request.Call, en *local.Env, reads *object.ReadSet) (object.Stamp, error) {
+	prepare(r, en, reads)
 	// The step runs even so, since it learns which pages the operation touches.
-	r.Exec.Void = !co.Single && !reads.Blind && raiseForPages(r, co.Env)
+	r.Exec.Void = !en.Single && !reads.Blind && raiseForPages(r, en)
 	r.Exec.In.Bypass = false
-	if !co.Alone && co.Disowned != 0 && r.Write {
-		co.disown(r)
+	if !en.Alone && en.Disowned != 0 && r.Write {
+		disown(r, en)
 	}
 	if !r.Write {
-		r.Exec.Step(r.Op, object.Stamp{HLC: co.Host.Now()}, co.Host.Random())
+		r.Exec.Step(r.Op, object.Stamp{HLC: en.Host.Now()}, en.Host.Random())
 		if err := r.WantsMore(); err != nil {
 			return object.Stamp{}, err
 		}
-		if err := checkPages(r, co.Env, reads); err != nil {
+		if err := checkPages(r, en, reads); err != nil {
 			return object.Stamp{}, err
 		}
-		if err := checkMissing(r, co.Env); err != nil {
+		if err := checkMissing(r, en); err != nil {
 			return object.Stamp{}, err
 		}
-		return object.Stamp{}, checkKeyLevels(co.Opts, r, reads, false)
+		return object.Stamp{}, CheckKeyLevels(en.Opts, r, reads, false)
 	}
-	hlc, ok := co.Host.Tick(r.Exec.Latest(), max(reads.Ticks, 1))
+	hlc, ok := en.Host.Tick(r.Exec.Latest(), max(reads.Ticks, 1))
 	if !ok {
-		return object.Stamp{}, ErrClockCeiling
+		return object.Stamp{}, request.ErrClockCeiling
 	}
-	stamp := object.Stamp{HLC: hlc, Node: co.Opts.ID, Inc: co.Opts.Inc}
-	r.Exec.In.Alone, r.Exec.In.First = co.Alone, co.Place.First && !r.Exec.In.Bypass
-	r.Exec.In.MayDiverge = !co.Single && !co.Place.Exclusive(r) && !allAlive(co.Env)
-	changed := r.Exec.Step(r.Op, stamp, co.Host.Random())
+	stamp := object.Stamp{HLC: hlc, Node: en.Opts.ID, Inc: en.Opts.Inc}
+	r.Exec.In.Alone, r.Exec.In.First = en.Alone, en.Place.First && !r.Exec.In.Bypass
+	r.Exec.In.MayDiverge = !en.Single && !en.Place.Exclusive(r) && !allAlive(en)
+	changed := r.Exec.Step(r.Op, stamp, en.Host.Random())
 	if err := r.WantsMore(); err != nil {
 		return object.Stamp{}, err
 	}
-	if err := checkKeyLevels(co.Opts, r, reads, changed); err != nil {
+	if err := CheckKeyLevels(en.Opts, r, reads, changed); err != nil {
 		return object.Stamp{}, err
 	}
-	if changed && co.Opts.Lifetime != nil {
+	if changed && en.Opts.Lifetime != nil {
 		keys := reads.Keys
 		if reads.Open {
 			keys = r.Op.Reads().Keys // it has found more
 		}
-		r.Exec.Limit(keys, co.Opts.Lifetime, stamp)
+		r.Exec.Limit(keys, en.Opts.Lifetime, stamp)
 	}
-	if !changed && reads.Flush == 0 && (co.Single && !r.Repeats() || !r.NeedsEntry()) {
+	if !changed && reads.Flush == 0 && (en.Single && !r.Repeats() || !r.NeedsEntry()) {
 		return object.Stamp{}, nil
 	}
-	if err := (local.Reserve{Env: co.Env}).Admit(r, !r.Exec.AddsData()); err != nil {
+	if err := (local.Reserve{Env: en}).Admit(r, !r.Exec.AddsData()); err != nil {
 		return object.Stamp{}, err
 	}
-	return stamp, r.AdmitWrite(reads, !co.Single)
+	return stamp, r.AdmitWrite(reads, !en.Single)
 }
 
-// applyOptions gives the node's options to the next evaluation of a request.
-func applyOptions(r *request.Call, o *Options) {
+// ApplyOptions gives the node's options to the next evaluation of a request.
+func ApplyOptions(r *request.Call, o *local.Options) {
 	x := &r.Exec
 	x.In.Frequency, x.In.Secret = o.Frequency, &o.Secret
 	x.In.MayPage, x.MayFill = o.MayPage, fillAllowed
 	r.LimitMemory(o.HasRoom)
 }
 
-// prepare is applyOptions without the row forms that the request's level rules out.
-func (co *coordinator) prepare(r *request.Call, reads *object.ReadSet) {
-	applyOptions(r, co.Opts)
-	r.Exec.In.MayPage, r.Exec.MayFill = mayPage(r, co.Env), mayFill(r, co.Env, reads)
+// prepare is ApplyOptions without the row forms that the request's level rules out.
+func prepare(r *request.Call, en *local.Env, reads *object.ReadSet) {
+	ApplyOptions(r, en.Opts)
+	r.Exec.In.MayPage, r.Exec.MayFill = mayPage(r, en), mayFill(r, en, reads)
 }
 
 // mayFill returns object.Mutation.MayFill for a write. A fill is never stamped again, and is never kept as hints.
@@ -92,18 +92,18 @@ func fillAllowed() bool { return true }
 
 // disown keeps a write from taking a number that an entry has taken whose rows this node may lack. The write continues no total and no actor
 // from before. A weak write does not gather such rows, so it is a stream's second writer until every replica has them.
-func (co *coordinator) disown(r *request.Call) {
+func disown(r *request.Call, en *local.Env) {
 	for i := range r.Exec.View.Keys {
-		object.Disown(&r.Exec.View.Keys[i], co.Disowned)
+		object.Disown(&r.Exec.View.Keys[i], en.Disowned)
 	}
-	r.Exec.In.Bypass = !co.Place.Exclusive(r) && co.Disowned >= co.Purged()
+	r.Exec.In.Bypass = !en.Place.Exclusive(r) && en.Disowned >= en.Purged()
 }
 
-// checkKeyLevels refuses an evaluated request if one of its keys does not allow its level. Only the evaluation shows which keys a script
+// CheckKeyLevels refuses an evaluated request if one of its keys does not allow its level. Only the evaluation shows which keys a script
 // touches, and which keys an operation changes.
 //
 // A cache's key cannot be linearizable: a replica that was down for long can bring it back after its deletion.
-func checkKeyLevels(o *Options, r *request.Call, reads *object.ReadSet, changed bool) error {
+func CheckKeyLevels(o *local.Options, r *request.Call, reads *object.ReadSet, changed bool) error {
 	linear := r.Linear()
 	if linear && o.Lifetime == nil || !linear && (o.LinearOnly == nil || !changed || r.Aside) {
 		return nil
@@ -114,7 +114,7 @@ func checkKeyLevels(o *Options, r *request.Call, reads *object.ReadSet, changed 
 	}
 	for i, key := range keys {
 		if linear && o.Lifetime(key.Name) != 0 || !linear && o.LinearOnly(key.Name) && r.Exec.Wrote(i) {
-			return &KeyLevelError{Key: string(key.Name), Cache: linear}
+			return &request.KeyLevelError{Key: string(key.Name), Cache: linear}
 		}
 	}
 	return nil
@@ -129,23 +129,23 @@ func checkKeyLevels(o *Options, r *request.Call, reads *object.ReadSet, changed 
 //
 // The driver also does the walk that a scan or a random pick may need first: see rows.Unwalked. It completes a peer's operation too: see LongOp.
 
-// loadOrLeave loads the view of an operation, without the elements of long collections where the driver can read them.
-func (co *coordinator) loadOrLeave(r *request.Call, reads *object.ReadSet, from local.Source) error {
-	r.LimitMemory(co.Opts.HasRoom)
-	r.Steps.MayLong = r.ReadsLong && (!r.Write || co.Single)
+// Load loads the view of an operation, without the elements of long collections where the driver can read them.
+func Load(r *request.Call, en *local.Env, reads *object.ReadSet, from local.Source) error {
+	r.LimitMemory(en.Opts.HasRoom)
+	r.Steps.MayLong = r.ReadsLong && (!r.Write || en.Single)
 	// The driver of a local request can begin it again only while it waits for the first step.
-	r.Steps.MayWalk = r.ReadsLong && (r.From.Node != 0 || co.Out.Current.Req == r)
-	if co.Opts.PackedHead != nil && removesKey(r.Op) {
-		r.Steps.Clears.HLC = co.Host.Now()
+	r.Steps.MayWalk = r.ReadsLong && (r.From.Node != 0 || en.Out.Current.Req == r)
+	if en.Opts.PackedHead != nil && request.RemovesKey(r.Op) {
+		r.Steps.Clears.HLC = en.Host.Now()
 	}
-	err := co.LoadView(&r.Exec, &r.Steps, r.Slot, reads, from)
+	err := en.LoadView(&r.Exec, &r.Steps, r.Slot, reads, from)
 	r.Steps.MayLong, r.Steps.MayWalk, r.Steps.Clears.HLC = false, false, 0
-	if err == nil && r.Steps.Long || Unwalked(err) != nil {
+	if err == nil && r.Steps.Long || request.Unwalked(err) != nil {
 		r.CloseSnapshot()
-		r.Snapshot = co.Opts.Snapshot(r.Request)
+		r.Snapshot = en.Opts.Snapshot(r.Request)
 		for i := range reads.Keys {
 			if k := &r.Exec.View.Keys[i]; k.Long && err == nil {
-				r.Snapshot, err = co.Store.Key(k, r.Slot, reads.Keys[i]).SkipGaps(r.Snapshot)
+				r.Snapshot, err = en.Store.Key(k, r.Slot, reads.Keys[i]).SkipGaps(r.Snapshot)
 			}
 		}
 	}
@@ -157,23 +157,23 @@ func (co *coordinator) loadOrLeave(r *request.Call, reads *object.ReadSet, from 
 // it has touched is gathered as for any other operation, and it runs again. Where that takes it to other keys, both happen once more.
 // A transaction that writes needs less: see transaction.go.
 
-// errLate says that a row was loaded which is stamped above the operation, or has expired since it began. It runs again with a later stamp.
-var errLate = errors.New("dynamo: a loaded row is later than the operation")
+// ErrLate says that a row was loaded which is stamped above the operation, or has expired since it began. It runs again with a later stamp.
+var ErrLate = errors.New("dynamo: a loaded row is later than the operation")
 
-// exploreTries is how often an operation is run to find out what it reads, before it is gathered.
-const exploreTries = 8
+// ExploreTries is how often an operation is run to find out what it reads, before it is gathered.
+const ExploreTries = 8
 
 // Explore runs an open operation on this node's own rows, to learn what it reads.
-func (co *coordinator) Explore(r *request.Call, reads *object.ReadSet) {
+func Explore(r *request.Call, en *local.Env, reads *object.ReadSet) {
 	x := &r.Exec
-	co.prepare(r, reads)
-	for range exploreTries {
+	prepare(r, en, reads)
+	for range ExploreTries {
 		r.Steps.ReadOnly = true
-		err := co.LoadView(x, &r.Steps, r.Slot, reads, local.FromData)
+		err := en.LoadView(x, &r.Steps, r.Slot, reads, local.FromData)
 		if err == nil {
-			if hlc, ok := co.Host.Tick(x.Latest(), max(reads.Ticks, 1)); ok {
-				x.In.Load = co.explorer(r)
-				x.Step(r.Op, object.Stamp{HLC: hlc, Node: co.Opts.ID, Inc: co.Opts.Inc}, co.Host.Random())
+			if hlc, ok := en.Host.Tick(x.Latest(), max(reads.Ticks, 1)); ok {
+				x.In.Load = explorer(r, en)
+				x.Step(r.Op, object.Stamp{HLC: hlc, Node: en.Opts.ID, Inc: en.Opts.Inc}, en.Host.Random())
 				x.In.Load = nil
 			}
 		}
@@ -185,23 +185,23 @@ func (co *coordinator) Explore(r *request.Call, reads *object.ReadSet) {
 	}
 }
 
-// explorer is loader, but stops at a new key in the storage tier if the request may leave for two-phase commit.
-func (co *coordinator) explorer(r *request.Call) func(*object.ReadSet) error {
-	load := co.loader(r)
-	if !leavesAtColdKey(r, co.Env) {
+// explorer is Loader, but stops at a new key in the storage tier if the request may leave for two-phase commit.
+func explorer(r *request.Call, en *local.Env) func(*object.ReadSet) error {
+	load := Loader(r, en)
+	if !LeavesAtColdKey(r, en) {
 		return load
 	}
 	return func(more *object.ReadSet) error {
-		if cold := addsColdKey(r, co.Opts, more); cold {
+		if cold := AddsColdKey(r, en.Opts, more); cold {
 			return progress.ErrColdKey
 		}
 		return load(more)
 	}
 }
 
-// leavesAtColdKey reports whether the node has a tier, and two-phase commit needs no more replicas than a request does. That path fetches
+// LeavesAtColdKey reports whether the node has a tier, and two-phase commit needs no more replicas than a request does. That path fetches
 // keys together and at all replicas at once. After a rehearsal, the other replicas would have to fetch all keys within one deadline.
-func leavesAtColdKey(r *request.Call, en *local.Env) bool {
+func LeavesAtColdKey(r *request.Call, en *local.Env) bool {
 	level := r.ReadLevel
 	if r.Write {
 		level = r.WriteLevel
@@ -209,22 +209,22 @@ func leavesAtColdKey(r *request.Call, en *local.Env) bool {
 	return en.Opts.IsCold != nil && !en.Single && request.IsStrictMajority(level, en.Place.Most())
 }
 
-// addsColdKey reports whether a load would add a key in the storage tier to the view.
-func addsColdKey(r *request.Call, o *Options, more *object.ReadSet) bool {
+// AddsColdKey reports whether a load would add a key in the storage tier to the view.
+func AddsColdKey(r *request.Call, o *local.Options, more *object.ReadSet) bool {
 	return slices.ContainsFunc(more.Keys[len(r.Exec.View.Keys):], func(ref object.KeyRef) bool {
 		return o.IsCold(object.AppendRowKey(nil, o.Secret, r.Slot, ref, nil))
 	})
 }
 
-// loader returns what adds rows of this partition to the view of a request.
-func (co *coordinator) loader(r *request.Call) func(*object.ReadSet) error {
+// Loader returns what adds rows of this partition to the view of a request.
+func Loader(r *request.Call, en *local.Env) func(*object.ReadSet) error {
 	return func(more *object.ReadSet) error {
-		return growView(r, more, func(int) (*local.Env, object.Slot) { return co.Env, r.Slot })
+		return GrowView(r, more, func(int) (*local.Env, object.Slot) { return en, r.Slot })
 	}
 }
 
-// growView adds keys and elements to a view. where says which partition and slot a key is of.
-func growView(r *request.Call, more *object.ReadSet, where func(key int) (*local.Env, object.Slot)) error {
+// GrowView adds keys and elements to a view. where says which partition and slot a key is of.
+func GrowView(r *request.Call, more *object.ReadSet, where func(key int) (*local.Env, object.Slot)) error {
 	x, s := &r.Exec, &r.Steps
 	if len(more.Keys) > cap(x.View.Keys) { // states are large, and append would copy them more often
 		x.View.Keys = slices.Grow(x.View.Keys, len(more.Keys))
@@ -268,7 +268,7 @@ func settleGrown(r *request.Call, key int, more *object.ReadSet, where func(key 
 	fieldsExpired := en.Host.Now().Millis() > now.Millis() && !slices.Equal(counts, k.Row.Summaries) &&
 		slices.ContainsFunc(counts, func(s object.Summary) bool { return s.Expires != 0 })
 	if keyExpired || fieldsExpired || r.Write && k.Latest().HLC >= now {
-		return errLate
+		return ErrLate
 	}
 	return nil
 }

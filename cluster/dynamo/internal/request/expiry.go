@@ -1,4 +1,4 @@
-package dynamo
+package request
 
 import "github.com/rondokv/rondo/engine/object"
 
@@ -12,11 +12,8 @@ type ExpiryOp struct {
 	Expired bool
 }
 
-// MaxExpiryFields is how many fields one ExpiryOp should name. It bounds for how long the operation holds its partition.
-const MaxExpiryFields = 128
-
-// removesKey reports whether an operation is or embeds the ExpiryOp of a whole key.
-func removesKey(op Op) bool {
+// RemovesKey reports whether an operation is or embeds the ExpiryOp of a whole key.
+func RemovesKey(op Op) bool {
 	o, ok := op.(interface{ wholeKey() bool })
 	return ok && o.wholeKey()
 }
