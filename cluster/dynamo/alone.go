@@ -16,58 +16,58 @@ import (
 )
 
 // runAlone runs an operation of a partition that has one replica, this node.
-func (co *coordinator) runAlone(r *request.Call, reads *object.ReadSet) {
-	if co.Votes && co.voter.IsLost() {
-		co.ops.Refuse(r, txn.ErrRegisterLost)
+func (dp *dispatcher) runAlone(r *request.Call, reads *object.ReadSet) {
+	if dp.Votes && dp.voter.IsLost() {
+		dp.ops.Refuse(r, txn.ErrRegisterLost)
 		return
 	}
 	if s := r.SpanStep(); s != nil {
-		co.Out.Current.Alone = r
-		err := co.voter.StepAlone(r, s)
-		co.ops.Answer(r, err, co.Out.Applied)
+		dp.Out.Current.Alone = r
+		err := dp.voter.StepAlone(r, s)
+		dp.ops.Answer(r, err, dp.Out.Applied)
 		return
 	}
-	if err := co.meetsAlone(r); err != nil {
-		co.ops.Refuse(r, err)
+	if err := dp.meetsAlone(r); err != nil {
+		dp.ops.Refuse(r, err)
 		return
 	}
 	if r.From.Register || r.Repeat != nil { // the test only saves time
-		if err := co.Receipts.AdmitAlone(r.Try()); err != nil {
-			co.ops.Refuse(r, err)
+		if err := dp.Receipts.AdmitAlone(r.Try()); err != nil {
+			dp.ops.Refuse(r, err)
 			return
 		}
 	}
-	if co.Votes && co.voter.OwesRows() {
-		co.voter.DoubtAlone()
-		co.ops.Refuse(r, ErrOverloaded)
+	if dp.Votes && dp.voter.OwesRows() {
+		dp.voter.DoubtAlone()
+		dp.ops.Refuse(r, ErrOverloaded)
 		return
 	}
-	co.Out.Current.Alone = r
-	stamp, err := co.runHere(r, reads, func() error {
+	dp.Out.Current.Alone = r
+	stamp, err := dp.runHere(r, reads, func() error {
 		if reads.Open {
-			r.Exec.In.Load = eval.Loader(r, co.Env)
+			r.Exec.In.Load = eval.Loader(r, dp.Env)
 		}
-		return eval.Load(r, co.Env, reads, local.FromData)
+		return eval.Load(r, dp.Env, reads, local.FromData)
 	})
 	if err != nil {
-		co.ops.Refuse(r, err)
+		dp.ops.Refuse(r, err)
 		return
 	}
 	if stamp.Node != 0 {
 		w := rows.Write{Once: true}
-		if co.Alone {
+		if dp.Alone {
 			w.Purge = lastTick(stamp, reads)
 		}
-		putHere(r, co.Env, len(reads.Keys), w, func(i int) rows.Key { return co.Store.Key(&r.Exec.View.Keys[i], r.Slot, reads.Keys[i]) })
+		putHere(r, dp.Env, len(reads.Keys), w, func(i int) rows.Key { return dp.Store.Key(&r.Exec.View.Keys[i], r.Slot, reads.Keys[i]) })
 		for db := range reads.Flush.All() {
-			co.PutDatabase(db, stamp)
+			dp.PutDatabase(db, stamp)
 		}
 	}
-	co.ops.Answer(r, nil, co.Out.Applied)
+	dp.ops.Answer(r, nil, dp.Out.Applied)
 }
 
 // meetsAlone returns the error of an operation whose level asks for more replicas than this node, or for none that there is.
-func (co *coordinator) meetsAlone(r *request.Call) error {
+func (dp *dispatcher) meetsAlone(r *request.Call) error {
 	choice := r.ReadLevel
 	if r.Write {
 		choice = r.WriteLevel
@@ -76,24 +76,24 @@ func (co *coordinator) meetsAlone(r *request.Call) error {
 		return nil // the common ones ask for one replica of one
 	}
 	var t quorum.Tally
-	return t.Start(quorum.Requirement{Choice: choice, Write: r.Write, Local: co.LocalDC(r), Nodes: co.Place.Replicas})
+	return t.Start(quorum.Requirement{Choice: choice, Write: r.Write, Local: dp.LocalDC(r), Nodes: dp.Place.Replicas})
 }
 
 // needsLeader reports whether the only replica of a partition has to lead its register, because of transactions over several slots.
-func (co *coordinator) needsLeader(r *request.Call) bool {
-	return !co.Alone && (r.SpanStep() != nil || r.HomeOp() != nil || co.Votes && (co.voter.Spans() || co.ops.txns.Waiting()))
+func (dp *dispatcher) needsLeader(r *request.Call) bool {
+	return !dp.Alone && (r.SpanStep() != nil || r.HomeOp() != nil || dp.Votes && (dp.voter.Spans() || dp.txns.Waiting()))
 }
 
 // runHere evaluates an operation on this node's own rows, more than once if it has to read more. load reads the rows of
 // reads, from one partition or from the partitions of a Joint.
-func (co *coordinator) runHere(r *request.Call, reads *object.ReadSet, load func() error) (object.Stamp, error) {
+func (dp *dispatcher) runHere(r *request.Call, reads *object.ReadSet, load func() error) (object.Stamp, error) {
 	var tries progress.Guard
 	for {
 		r.Steps.ReadOnly, r.InEvaluation = !r.Write, true
 		var stamp object.Stamp
 		err := load()
 		if err == nil {
-			stamp, err = eval.Run(r, co.Env, reads)
+			stamp, err = eval.Run(r, dp.Env, reads)
 		}
 		r.Steps.ReadOnly, r.InEvaluation, r.Exec.In.Load = false, false, nil
 		again := errors.Is(err, request.ErrReadMore)
@@ -158,8 +158,8 @@ func (j *Joint) Begin() {
 		j.enter(p)
 	}
 	first := j.Partitions[0]
-	first.coord.begun++
-	if r.Err = first.coord.meetsAlone(r); r.Err != nil {
+	first.dispatch.begun++
+	if r.Err = first.dispatch.meetsAlone(r); r.Err != nil {
 		return
 	}
 	if slices.ContainsFunc(j.Partitions, (*Partition).RegisterLost) {
@@ -171,7 +171,7 @@ func (j *Joint) Begin() {
 		return
 	}
 	reads := r.Reads()
-	stamp, err := first.coord.runHere(r, &reads, func() error { return j.load(&reads) })
+	stamp, err := first.dispatch.runHere(r, &reads, func() error { return j.load(&reads) })
 	r.Err, r.Exec.In.Keyspace = err, nil
 	if err != nil || stamp.Node == 0 {
 		return

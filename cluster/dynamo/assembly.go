@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"slices"
 
+	"github.com/rondokv/rondo/cluster/dynamo/internal/coord"
 	"github.com/rondokv/rondo/cluster/dynamo/internal/eval"
 	"github.com/rondokv/rondo/cluster/dynamo/internal/local"
 	"github.com/rondokv/rondo/cluster/dynamo/internal/request"
@@ -113,3 +114,23 @@ func (a *Assembly) Frees() bool { return !a.r.Exec.AddsData() }
 
 // NeedsSync returns wire.Commit.Sync for all entries of the last evaluation.
 func (a *Assembly) NeedsSync() bool { return txn.NeedsSync(a.r, a.opts) }
+
+// omitsString reports whether the entry of a written key can do without its string. The lock has left a lent string on a majority.
+func (a *Assembly) omitsString(r *object.KeyRow) bool {
+	switch a.req.WriteLevel.Level {
+	case quorum.Any, quorum.One, quorum.Quorum, quorum.Linear:
+		return r.Value.Stamp.HLC < a.r.Exec.In.Stamp.HLC && coord.MayOmitString(a.opts, r)
+	}
+	return false
+}
+
+// askForStrings adds the unloaded strings that the entries need to the read set, and reports whether there are any.
+func (a *Assembly) askForStrings() (some bool) {
+	x := &a.r.Exec
+	for i := range x.View.Keys {
+		if r := &x.View.Keys[i].Row; r.Value.Unloaded != 0 && x.Wrote(i) && !a.omitsString(r) {
+			a.r.Pages, some = append(a.r.Pages, object.StringOf(i)), true
+		}
+	}
+	return some
+}

@@ -99,8 +99,8 @@ func bogus(t *testing.T, seed uint64) {
 		}
 	}
 	for _, n := range c.nodes {
-		if n.p.coord.ops.All.Len() > 0 {
-			t.Fatalf("seed %d: node %d keeps %d operations", seed, n.id, n.p.coord.ops.All.Len())
+		if n.p.dispatch.ops.All.Len() > 0 {
+			t.Fatalf("seed %d: node %d keeps %d operations", seed, n.id, n.p.dispatch.ops.All.Len())
 		}
 	}
 }
@@ -181,7 +181,7 @@ func TestTickWorksOnWhatIsDue(t *testing.T) {
 		c.deliver(amid(1, 2))
 		c.mail = nil
 	}
-	if a.p.coord.ops.All.Len() != 1000 {
+	if a.p.dispatch.ops.All.Len() != 1000 {
 		t.Fatal("the schedule does not fit")
 	}
 	c.now += 705 * Millisecond

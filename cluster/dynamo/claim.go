@@ -69,7 +69,8 @@ func ClaimOf(m wire.Message) (ring.Partition, bool) {
 // claim is a node's right to run the writes of a partition.
 type claim struct {
 	*local.Env
-	ops   *operations
+	ops   *inflight.Table
+	txns  *transactions
 	hints *hint.Store
 
 	missing  []missing // permissions; none: this node may run them
@@ -278,8 +279,8 @@ func (c *claim) receive(now Time, from object.NodeID, m *wire.Ask) {
 	default:
 		c.deferred = slices.DeleteFunc(c.deferred, func(d deferred) bool { return d.from == from })
 		c.deferred = append(c.deferred, deferred{from, m.Header})
-		if tx := c.ops.txns; tx.HoldsKeys() {
-			tx.Kick() // see blocksPermission
+		if c.txns.HoldsKeys() {
+			c.txns.Kick() // see blocksPermission
 		}
 	}
 }

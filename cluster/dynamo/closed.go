@@ -50,9 +50,9 @@ func (p *Partition) Open() error {
 	if err == nil && !en.Opts.NoHints {
 		err = p.hints.Load()
 	}
-	p.coord.closed = closureOf(err)
+	p.dispatch.closed = closureOf(err)
 	if err != nil { // no role may act on a part of the state
-		p.voter, en.Votes, p.hints = txn.NewVoter(en, &p.coord.forwarder), false, hint.NewStore(en)
+		p.voter, en.Votes, p.hints = txn.NewVoter(en, &p.dispatch.forwarder), false, hint.NewStore(en)
 		return err
 	}
 	if en.Opts.Founds && en.Place.Self >= 0 {
@@ -67,22 +67,22 @@ func (p *Partition) Open() error {
 }
 
 // beginClosed leaves an operation to the other owners, as if this node's store had refused it.
-func (co *coordinator) beginClosed(now Time, r *request.Call) {
-	self := co.Opts.ID
+func (dp *dispatcher) beginClosed(now Time, r *request.Call) {
+	self := dp.Opts.ID
 	switch {
-	case r.From.Node != 0 || r.StaysHere() || !(local.Reserve{Env: co.Env}).OthersSuffice(r, self):
-		co.ops.Refuse(r, &request.StoreError{Err: co.closed.err()})
-	case co.ops.Overloaded():
-		co.Stats.Overloaded++
-		co.ops.Refuse(r, ErrOverloaded)
+	case r.From.Node != 0 || r.StaysHere() || !(local.Reserve{Env: dp.Env}).OthersSuffice(r, self):
+		dp.ops.Refuse(r, &request.StoreError{Err: dp.closed.err()})
+	case dp.ops.Overloaded():
+		dp.Stats.Overloaded++
+		dp.ops.Refuse(r, ErrOverloaded)
 	default:
 		if !r.RefusedBy(self) {
 			r.Refusers = append(r.Refusers, self)
 		}
-		if first := co.choose(r); first >= 0 {
-			co.forwarder.forward(now, r, co.Place.IDs[first])
+		if first := dp.choose(r); first >= 0 {
+			dp.forwarder.forward(now, r, dp.Place.IDs[first])
 		} else {
-			co.unavailable(r)
+			dp.unavailable(r)
 		}
 	}
 }

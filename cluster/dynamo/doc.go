@@ -37,17 +37,17 @@
 //
 // # The parts
 //
-// This package is the coordinator and the replica of the Dynamo paper (DeCandia et al., SOSP 2007):
+// This package and internal/coord are the coordinator and the replica of the Dynamo paper (DeCandia et al., SOSP 2007):
 //
 //	section  subject                                                    file
-//	4.5      the first live node of the preference list coordinates     coordinator.go, forward.go, claim.go
-//	4.5      get: ask R replicas, and merge their versions              gather.go, lagging.go
-//	4.5      wait until large collections are in sync                   difference.go
-//	4.4      put: evaluate, and stamp the new version                   execute.go, reissue.go
-//	4.5, 4.6 send it to N replicas or their fallbacks, and await W      replicate.go
+//	4.5      the first live node of the preference list coordinates     dispatch.go, forward.go, claim.go
+//	4.5      get: ask R replicas, and merge their versions              coord/gather.go, coord/lagging.go
+//	4.5      wait until large collections are in sync                   coord/difference.go
+//	4.4      put: evaluate, and stamp the new version                   plain.go, coord/execute.go, coord/reissue.go
+//	4.5, 4.6 send it to N replicas or their fallbacks, and await W      coord/replicate.go
 //	4.5      a replica answers, and merges what it is sent              replica.go
-//	5        read repair                                                lagging.go
-//	4.9      operations that are under way when the ring changes        switch.go
+//	5        read repair                                                coord/lagging.go
+//	4.9      operations that are under way when the ring changes        coord/switch.go
 //
 // Partition has the entry points (step.go, upkeep.go), and passes each input to a role. All other roles are packages under internal/.
 // None of them knows Partition, and each asks for what it needs through interfaces that it declares:
@@ -56,10 +56,13 @@
 //	hint      keeps hints and replays them (section 4.6)
 //	transfer  copies, hands over, recovers and purges rows
 //	repair    rounds and audits (section 4.7)                           transfer, hint
-//	txn       transactions, through the partition's register            inflight, locks, hint
-//	inflight  the operations under way: phases, deadlines, answers      locks
+//	txn       transactions, through the partition's register            coord, eval, inflight, locks, hint
+//	coord     gathers and replicates rows, and counts the replies       eval, inflight, hint, transfer
+//	inflight  the operations under way: phases, deadlines, answers
 //	eval      runs an operation on this node's rows
 //	local     the node, the owners, the rows, and a step's effects
+//
+// The dispatcher gives each request to one of two roles: plain.go or package txn. Both use coord, which imports neither.
 //
 // Package request describes operations, and package timing has Time. aliases.go exports the names that a driver needs.
 //
@@ -98,7 +101,7 @@
 //	  - Acks: own rows count once they are durable; a replica's ack is sent once they are durable there. Only replicas
 //	    count, except at ANY and SLOPPY.
 //	  - An answer that shows what not enough replicas are known to hold waits until they do: the blocking write-back.
-//	  - A blind write that a replica finds shadowed by a greater stamp is stamped again above it (reissue.go).
+//	  - A blind write that a replica finds shadowed by a greater stamp is stamped again above it (coord/reissue.go).
 //	  - After the answer the operation lingers: replicas that have not acked by the deadline get a hint. A late reply that
 //	    differs starts a read repair.
 //
@@ -110,22 +113,4 @@
 //
 // What this package is not: it does not place partitions (package ring), count answers (quorum), merge rows (object),
 // encode messages (wire), or find out who is alive.
-//
-// # The sync of a large collection
-//
-// The coordinator syncs one key with one differing replica.
-//
-// All operations that need this key and this replica wait for the same sync.
-//
-//  1. The two replicas exchange the key row and the database row, because a clear may cover most elements.
-//  2. The coordinator hashes up to 512 rows or 256 KiB, as the audit does. If the replica has another hash, they compare 64 leaves.
-//  3. The coordinator fetches and merges the differing leaves. It then sends the rows of these leaves that the replica lacks.
-//
-// So only the rows of differing leaves travel, and an isolated difference costs a leaf of about 8 rows. A sync has about 256 KiB in flight,
-// and a partition runs four syncs at a time. A sync ignores transfer.rate, because clients wait for it. It needs no hints and no journal,
-// and uses only messages that release 0.4 answers.
-//
-// Queues and streams differ at their ends. So a sync walks backwards from the end while the rows differ, and forwards from the beginning at
-// the same time. The waiting operations compare again after pauses that grow from 25 ms to 1 s, and when the sync ends. A sync stops 2 s
-// after the last operation has stopped waiting.
 package dynamo

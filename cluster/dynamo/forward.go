@@ -15,8 +15,9 @@ import (
 // forwarder sends operations to the nodes that are to run them and waits for the replies. It also accepts the operations that peers forward.
 type forwarder struct {
 	*local.Env
-	ops    *operations
-	runner *coordinator // begins the operations that run here after all
+	ops    *inflight.Table
+	txns   *transactions
+	runner *dispatcher // begins the operations that run here after all
 }
 
 // forward hands an operation to the node that is to run it.
@@ -117,7 +118,7 @@ func (fw *forwarder) ReceiveForwardReply(now Time, from object.NodeID, m *wire.F
 	}
 	r := op.Req
 	if leadsNowhere(m.Status) {
-		fw.ops.txns.EndDetour(from)
+		fw.txns.EndDetour(from)
 	}
 	var err error
 	switch m.Status {
@@ -240,7 +241,7 @@ func setLimit(op *inflight.Op, now Time, m *wire.Forward, en *local.Env) {
 
 // relays sends a transaction around a cut link, and reports whether it has dealt with the request. first is the primary in this node's view.
 func (fw *forwarder) relays(now Time, r *request.Call, first int) bool {
-	tx := fw.ops.txns
+	tx := fw.txns
 	switch {
 	case !r.InRegister() || first < 0:
 		return false
@@ -265,7 +266,7 @@ func (fw *forwarder) asksRelay(r *request.Call, to object.NodeID) bool {
 	if at <= 0 || !r.MayRelay() {
 		return false
 	}
-	if fw.ops.txns.DetourVia() == to {
+	if fw.txns.DetourVia() == to {
 		return true
 	}
 	earlier, dead := fw.Place.IDs[:at], func(id object.NodeID) bool { return id != fw.Opts.ID && !fw.Host.Alive(id) }

@@ -4,8 +4,8 @@ import (
 	"fmt"
 	"testing"
 
-	"github.com/rondokv/rondo/cluster/dynamo/internal/inflight"
 	"github.com/rondokv/rondo/cluster/dynamo/internal/request"
+	"github.com/rondokv/rondo/cluster/rows"
 	"github.com/rondokv/rondo/engine/object"
 	"github.com/rondokv/rondo/internal/test/testenv"
 )
@@ -38,7 +38,7 @@ func TestOneOperationOnManyKeysCostsNoMoreThanManySmallOnes(t *testing.T) {
 				for i := range x.View.Keys {
 					x.View.Keys[i].AllElements = true
 				}
-				fixRuns((&inflight.Op{Reads: op.read}), x.View.Keys)
+				rows.FixRuns(new(op.read), x.View.Keys)
 				stamp := object.Stamp{HLC: 1, Node: 1}
 				x.Step(op, stamp, 0)
 				x.Limit(op.read.Keys, func([]byte) int64 { return 1000 }, stamp)

@@ -4,6 +4,7 @@ import (
 	"slices"
 	"unsafe"
 
+	"github.com/rondokv/rondo/cluster/dynamo/internal/coord"
 	"github.com/rondokv/rondo/cluster/dynamo/internal/hint"
 	"github.com/rondokv/rondo/cluster/dynamo/internal/inflight"
 	"github.com/rondokv/rondo/cluster/dynamo/internal/local"
@@ -26,7 +27,10 @@ type Partition struct {
 	// fields before rounds.
 	mem       *memory // the partition's own, or that of a Workspace; nil after Return
 	en        local.Env
-	coord     coordinator
+	dispatch  dispatcher
+	plain     plain
+	coord     coord.Coordinator
+	txns      transactions
 	voter     txn.Voter
 	claim     claim
 	replica   replica
@@ -38,6 +42,21 @@ type Partition struct {
 	Audit  Auditor // compares the stored rows of the owners
 	Load   Loading // stores a partition that arrives as sorted rows
 	own    *memory // for steps outside a Workspace; nil until the first
+}
+
+// transactions has the role that runs transactions. Most partitions never need it, so it is nil until the first use.
+type transactions struct {
+	*txn.Transactions
+	create func() *txn.Transactions
+}
+
+func (t *transactions) exist() bool { return t.Transactions != nil }
+
+func (t *transactions) need() *txn.Transactions {
+	if !t.exist() {
+		t.Transactions = t.create()
+	}
+	return t.Transactions
 }
 
 // NewPartition returns the core of a partition. REQUIRES: the host's rows are those that were durable when the node last
@@ -55,19 +74,22 @@ func NewPartition(host Host, number ring.Partition, r *ring.Ring, opts *Options)
 func NewClosedPartition(host Host, number ring.Partition, r *ring.Ring, opts *Options) *Partition {
 	p := new(Partition)
 	en := &p.en
-	en.Init(host, opts, number, r, local.Hooks{Contended: p.coord.ops.All.Spare, LoadRegister: p.voter.Load})
+	en.Init(host, opts, number, r, local.Hooks{Contended: p.dispatch.ops.All.Spare, LoadRegister: p.voter.Load})
 	p.connect()
 	return p
 }
 
 // connect gives each role its dependencies.
 func (p *Partition) connect() {
-	en, co, ops := &p.en, &p.coord, &p.coord.ops
+	en, dp, ops := &p.en, &p.dispatch, &p.dispatch.ops
 	p.hints = hint.NewStore(en)
-	p.voter = txn.NewVoter(en, &co.forwarder)
-	p.claim = claim{Env: en, ops: ops, hints: &p.hints}
-	*co = coordinator{Env: en, ops: operations{Table: inflight.NewTable(en)}, claim: &p.claim, hints: &p.hints, voter: &p.voter}
-	co.forwarder = forwarder{Env: en, ops: ops, runner: co}
+	p.voter = txn.NewVoter(en, &dp.forwarder)
+	p.claim = claim{Env: en, ops: ops, txns: &p.txns, hints: &p.hints}
+	*dp = dispatcher{Env: en, ops: inflight.NewTable(en), claim: &p.claim, coord: &p.coord, plain: &p.plain, voter: &p.voter, txns: &p.txns}
+	dp.forwarder = forwarder{Env: en, ops: ops, txns: &p.txns, runner: dp}
+	p.coord = coord.New(ops, &p.hints, dp)
+	p.plain = plain{Env: en, co: &p.coord, ops: ops, dispatcher: dp, claim: &p.claim, voter: &p.voter, txns: &p.txns}
+	p.txns.create = func() *txn.Transactions { return txn.New(ops, &p.coord, dp, &p.claim, &p.voter, &p.hints) }
 	p.transfers = transfer.New(en, ops, &p.voter, &p.rounds)
 	p.replica = replica{Env: en, claim: &p.claim, hints: &p.hints, transfers: &p.transfers, voter: &p.voter}
 	p.rounds = repair.NewConductor(en, &p.transfers, repair.Sources{Operations: ops, Hints: &p.hints, Register: &p.voter})
@@ -101,7 +123,7 @@ func (p *Partition) Holds() bool { return p.en.Out.Holds() }
 // Stats returns what the partition has counted.
 func (p *Partition) Stats() Stats {
 	s := p.en.Stats
-	s.Operations = p.coord.begun
+	s.Operations = p.dispatch.begun
 	if len(p.en.OutOfSync.Nodes) > 0 {
 		s.Apart = 1
 	}
@@ -110,35 +132,35 @@ func (p *Partition) Stats() Stats {
 
 // Busy reports whether operations, hints being delivered, or questions of a transfer are under way: whether it matters that a
 // node was found dead.
-func (p *Partition) Busy() bool { return p.coord.ops.All.Len() > 0 || p.busyBesideOperations() }
+func (p *Partition) Busy() bool { return p.dispatch.ops.All.Len() > 0 || p.busyBesideOperations() }
 
 func (p *Partition) busyBesideOperations() bool {
-	return p.coord.ops.txns.HoldsKeys() || p.hints.Replaying() || p.transfers.Exchanging() || p.coord.syncs.Running()
+	return p.txns.HoldsKeys() || p.hints.Replaying() || p.transfers.Exchanging() || p.coord.Syncs.Running()
 }
 
 // AtRest reports whether the partition's readable data rows are all that this node has of it: there are no operations, unfinished entries, hints or lost rows.
 // Flushes add no keys, and do not count. Otherwise concurrent flushes would keep each other busy in empty partitions.
 func (p *Partition) AtRest() bool {
-	return p.coord.ops.All.OnlyFlushes() && !p.busyBesideOperations() && p.OldestEntry() == 0 && p.hints.Empty() && !p.en.Lost.Any() && !p.voter.IsLost()
+	return p.dispatch.ops.All.OnlyFlushes() && !p.busyBesideOperations() && p.OldestEntry() == 0 && p.hints.Empty() && !p.en.Lost.Any() && !p.voter.IsLost()
 }
 
 // SetDatabaseRow takes over the row of a database that the driver has stored itself.
 func (p *Partition) SetDatabaseRow(db uint8, row object.DatabaseRow) { p.en.SetDatabaseRow(db, row) }
 
 // MayRunScript reports whether the next step may evaluate an open operation, which can take seconds. It is no step.
-func (p *Partition) MayRunScript() bool { return p.coord.ops.MayRunScript() }
+func (p *Partition) MayRunScript() bool { return p.dispatch.ops.MayRunScript() }
 
 // PrefetchFields prefetches the fields that reads and writes of clients touch. A thousand partitions take turns, so a step would wait for each
 // of their cache lines in turn. It reads nothing, so it needs no mutex.
 func (p *Partition) PrefetchFields() {
 	prefetch.At(p, int(unsafe.Offsetof(p.en)+unsafe.Offsetof(p.en.Audits)))
-	prefetch.At(&p.coord, int(unsafe.Offsetof(p.rounds)-unsafe.Offsetof(p.coord)))
+	prefetch.At(&p.dispatch, int(unsafe.Offsetof(p.rounds)-unsafe.Offsetof(p.dispatch)))
 }
 
 // OldestEntry returns the stamp of the oldest transaction in the register, except those that only wait to be dropped; 0 if there is none.
 func (p *Partition) OldestEntry() object.HLC {
 	stamps, _ := p.OpenEntries(0)
-	for _, e := range p.coord.ops.txns.Proposals() {
+	for _, e := range p.txns.Proposals() {
 		stamps = append(stamps, e.Stamp)
 	}
 	if len(stamps) == 0 {

@@ -32,10 +32,10 @@ func TestNothingIsLeft(t *testing.T) {
 			}
 			for _, a := range s.nodes {
 				p := a.p
-				if p.coord.ops.All.Len() > 0 || p.en.Out.Held.Len() > 0 || p.hints.Replaying() || len(p.coord.ops.Free) > inflight.MaxFree {
-					t.Errorf("%s is left with %d operations, %d held, replaying: %t, %d free", a.name, p.coord.ops.All.Len(), p.en.Out.Held.Len(), p.hints.Replaying(), len(p.coord.ops.Free))
+				if p.dispatch.ops.All.Len() > 0 || p.en.Out.Held.Len() > 0 || p.hints.Replaying() || len(p.dispatch.ops.Free) > inflight.MaxFree {
+					t.Errorf("%s is left with %d operations, %d held, replaying: %t, %d free", a.name, p.dispatch.ops.All.Len(), p.en.Out.Held.Len(), p.hints.Replaying(), len(p.dispatch.ops.Free))
 				}
-				for _, op := range p.coord.ops.Free {
+				for _, op := range p.dispatch.ops.Free {
 					if op.Req != nil || op.Replicate.Sent != nil || op.Gather.Read != nil || op.Listed || op.Gather.Rows != nil {
 						t.Errorf("%s keeps something alive in an operation that may be used again", a.name)
 					}

@@ -111,7 +111,7 @@ func (p *Partition) beginStep() {
 
 // MayUseReserve reports whether a full disk should accept the step's writes.
 func (p *Partition) MayUseReserve() bool {
-	op := p.coord.ops.Storing
+	op := p.dispatch.ops.Storing
 	return p.en.MayUseReserve(op != nil && op.Replicate.Attempt > 0)
 }
 
@@ -125,7 +125,7 @@ func (p *Partition) Refused(err error) {
 	hints := hint.LostHints(p.en.Out.Ready.Writes)
 	p.en.RollBack()
 	err = &request.StoreError{Err: err}
-	undo, op := &p.en.Out.Undo, p.coord.ops.Storing
+	undo, op := &p.en.Out.Undo, p.dispatch.ops.Storing
 	if undo.Result != nil {
 		undo.Result.Done = false
 	}
@@ -135,9 +135,9 @@ func (p *Partition) Refused(err error) {
 	case undo.Round != 0: // no owner may hold a version that the leader's own acceptor lacks
 		p.en.Out.DropMessages()
 		p.claim.storeRefused(err)
-		p.coord.ops.txns.EndBallot(undo.Round, err)
+		p.txns.EndBallot(undo.Round, err)
 	case undo.Applies != 0:
-		p.coord.ops.txns.EndBallot(undo.Applies, err)
+		p.txns.EndBallot(undo.Applies, err)
 		p.hints.Refused(hints)
 	case undo.Result != nil: // a follower's register is as before
 	case undo.Vote != nil:
@@ -148,33 +148,33 @@ func (p *Partition) Refused(err error) {
 		undo.Reply.Status, undo.Reply.Rows = wire.StatusFull, nil
 		p.en.Out.Send(undo.ReplyTo, undo.Reply)
 	case op != nil && op.Req != nil:
-		p.coord.operationRefused(op, err)
+		p.dispatch.operationRefused(op, err)
 	case p.en.Out.Current.Alone != nil:
-		p.coord.ops.Answer(p.en.Out.Current.Alone, err, 0)
+		p.dispatch.ops.Answer(p.en.Out.Current.Alone, err, 0)
 	case undo.Moves:
 		p.transfers.Refused()
 	case p.en.Out.Ready.Purge:
 		p.transfers.PurgeRefused()
 	default: // hints that this node was to keep, or that were delivered and could go, or the rows of a sync
 		p.hints.Refused(hints)
-		p.coord.syncs.Refused()
+		p.coord.Syncs.Refused()
 	}
 }
 
 // operationRefused is for an operation whose rows the store refused. One that changed nothing goes on: others may hold what it shows.
-func (co *coordinator) operationRefused(op *inflight.Op, err error) {
+func (dp *dispatcher) operationRefused(op *inflight.Op, err error) {
 	if sent := op.Replicate.Sent; sent != nil && sent.Reason == wire.ReasonWriteBack {
-		co.counted(0, op, op.Fail(op.Self))
+		dp.coord.Counted(0, op, op.Fail(op.Self))
 		return
 	}
-	co.Out.DropMessages()
+	dp.Out.DropMessages()
 	if op.Replicate.Attempt > 0 {
-		co.ops.Timeout(op) // it was stored under an earlier stamp
+		dp.ops.Timeout(op) // it was stored under an earlier stamp
 	} else {
-		co.claim.storeRefused(err)
-		co.ops.Answer(op.Req, err, 0)
+		dp.claim.storeRefused(err)
+		dp.ops.Answer(op.Req, err, 0)
 	}
-	co.ops.End(op)
+	dp.ops.End(op)
 }
 
 // Unasked says that a question for permission was not sent, since there is no link to the node: it is bypassed. A driver calls
@@ -186,7 +186,7 @@ func (p *Partition) Unasked(id object.NodeID) {
 
 // Unsent says that a link did not take a forwarded operation. A driver calls it while it carries out Ready.
 func (p *Partition) Unsent(m *wire.Forward) {
-	if op := p.coord.ops.Find(m.ID); op != nil && op.Phase == inflight.Forwarding {
+	if op := p.dispatch.ops.Find(m.ID); op != nil && op.Phase == inflight.Forwarding {
 		op.Forward.Unsent = true
 	}
 }

@@ -71,7 +71,7 @@ func (h *Rehearsal) Load(reads *object.ReadSet) {
 // LoadAsked reads the rows that a peer asks for.
 func (h *Rehearsal) LoadAsked(m *wire.Read) {
 	h.few = m.Few
-	h.Load(new(readSetOf(m)))
+	h.Load(new(local.ReadSetOf(m)))
 }
 
 // RunForwarded is Run for the operation that a peer has forwarded.

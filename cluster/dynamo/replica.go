@@ -4,6 +4,7 @@ import (
 	"errors"
 	"slices"
 
+	"github.com/rondokv/rondo/cluster/dynamo/internal/coord"
 	"github.com/rondokv/rondo/cluster/dynamo/internal/hint"
 	"github.com/rondokv/rondo/cluster/dynamo/internal/local"
 	"github.com/rondokv/rondo/cluster/dynamo/internal/transfer"
@@ -38,7 +39,7 @@ func (rp *replica) receiveRead(from object.NodeID, m *wire.Read) {
 		rp.Out.Reject(from, m, wire.StatusUnable)
 		return
 	}
-	reads := readSetOf(m)
+	reads := local.ReadSetOf(m)
 	refs := reads.Keys
 	if rp.voter.Refuses(from, m, refs) {
 		rp.Out.Reject(from, m, wire.StatusLocked)
@@ -91,17 +92,34 @@ func (rp *replica) receiveRead(from object.NodeID, m *wire.Read) {
 		rp.Out.Send(from, reply)
 		return
 	}
-	reply.Dissents = rp.dissents(m)
-	if m.Hints && !holdsSome(&x.View) {
+	reply.Dissents = coord.Dissents(rp.Env, m)
+	if m.Hints && !local.HoldsSome(&x.View) {
 		reply.Status, reply.Rows, reply.Same = wire.StatusNoHint, nil, nil
 	}
 	x.Release()
 	rp.Out.SendDurable(from, reply)
 }
 
+// appendDiffering adds key i of the view to the reply to a Read. It leaves out a string that the asker has.
+func (rp *replica) appendDiffering(reply *wire.ReadReply, m *wire.Read, i int) error {
+	k, asked := &rp.Local.View.Keys[i], &m.Keys[i]
+	var encoded []byte
+	if !asked.String.IsZero() && asked.String == k.Row.Value.Stamp {
+		rest := k.Row
+		rest.Value = object.Value{}
+		encoded = rest.AppendWireRow(nil)
+		local.SetSameString(reply, i, len(m.Keys))
+	} else if err := rp.Store.Key(k, m.Slot, asked.Ref).LoadString(&rp.Bufs); err != nil {
+		return err
+	}
+	reply.Rows = local.AppendKeyRows(reply.Rows, asked.Ref, k, encoded)
+	reply.Rows = local.AppendDatabaseRow(reply.Rows, asked.Ref.DB, k.Database)
+	return nil
+}
+
 // loadAsked loads the view for a Read. It returns rows.ErrMany if the runs have far more rows here than at the asker.
 func (rp *replica) loadAsked(m *wire.Read, reads *object.ReadSet, src local.Source) error {
-	if m.Few && !slices.ContainsFunc(m.Keys, ofAllElements) {
+	if m.Few && !slices.ContainsFunc(m.Keys, local.OfAllElements) {
 		rp.Bufs.MaxRunRows = rp.Store.ManyRows()
 	}
 	reads.Heads = true
@@ -137,41 +155,6 @@ func (rp *replica) digestsAs(k *object.KeyState, digest uint64) bool {
 	}
 	k.Forgotten = used
 	return same
-}
-
-// readSetOf returns what a Read asks for.
-func readSetOf(m *wire.Read) object.ReadSet {
-	reads := object.ReadSet{Keys: make([]object.KeyRef, len(m.Keys))}
-	for i := range m.Keys {
-		k := &m.Keys[i]
-		reads.Keys[i] = k.Ref
-		if k.Whole {
-			reads.Elements = append(reads.Elements, object.ElementRef{Key: i})
-		}
-		if k.Count {
-			reads.Elements = append(reads.Elements, object.ElementRef{Key: i, Count: true})
-		}
-		// The runs come first, because they usually load the named elements too.
-		reads.Elements = appendRuns(slices.Grow(reads.Elements, len(k.Runs)+len(k.Elements)), k, i)
-		for _, sub := range k.Elements {
-			if k.Rest != 0 {
-				break // they are of use only where the digests differ
-			}
-			reads.Elements = append(reads.Elements, object.ElementRef{Key: i, Sub: sub})
-		}
-	}
-	return reads
-}
-
-// scopeOf returns what the digest of a key of a Read speaks of, as loadElements sets it.
-func scopeOf(k *wire.KeyRead) object.Scope {
-	switch {
-	case k.Count:
-		return object.ScopeCount
-	case k.Whole || len(k.Elements)+len(k.Runs) > 0:
-		return object.ScopeElements
-	}
-	return object.ScopeType
 }
 
 // receiveWrite merges whole rows into this node's own, or keeps them for another.
@@ -248,14 +231,6 @@ func (rp *replica) mergeWrite(from object.NodeID, m *wire.Write, reply *wire.Wri
 		reply.Rows = local.AppendDatabaseRow(reply.Rows, ref.DB, k.Database)
 	}
 	return nil
-}
-
-// appendRuns appends the runs of a key that a Read asks for.
-func appendRuns(refs []object.ElementRef, k *wire.KeyRead, key int) []object.ElementRef {
-	for i := range k.Runs {
-		refs = append(refs, object.ElementRef{Key: key, Run: &object.Run{From: k.Runs[i].From, To: k.Runs[i].To, Low: k.Runs[i].Low, High: k.Runs[i].High, Compared: true}})
-	}
-	return refs
 }
 
 func (rp *replica) receiveRecall(from object.NodeID, m *wire.Recall) {

@@ -19,10 +19,6 @@ import (
 // whether a level is met. Each reply counts once, for its own phase and attempt.
 //
 // A starting node refuses forwarded operations until it can publish their messages and events, so the next replica runs them.
-//
-// A read asks further replicas when a replica differs, fails or is slow. Slow means above the recent 99th percentile, clamped between 1 and
-// 10 ms. Only a tenth of the reads may hedge this way before half their deadline, so a slow network does not double the load. One read in
-// 16 asks all replicas, to find stale rows.
 
 // Begin starts a client's operation, or starts one again that ended with ErrClockCeiling. The core holds on to req until it is
 // Finished.
@@ -37,7 +33,7 @@ func (p *Partition) Begin(now Time, req *Request) {
 	if r.Route.Fits(p.en.Cluster()) {
 		r.Taken = r.Route
 	}
-	p.coord.begin(now, r)
+	p.dispatch.begin(now, r)
 }
 
 // Resume is the step that follows the driver's work on a LongOp. It runs the operation again if the driver has walked for it. Otherwise it sends the reply, or
@@ -50,11 +46,11 @@ func (p *Partition) Resume(now Time, req *Request, again bool) {
 		r.Err, again = request.ErrPastLimit, false
 	}
 	if !again {
-		p.en.Out.LetOut(local.Held{Message: p.coord.ops.ForwardReply(r)})
+		p.en.Out.LetOut(local.Held{Message: p.dispatch.ops.ForwardReply(r)})
 		return
 	}
 	r.Finished, r.ReadsLong = false, false // if the names are evicted already, the core walks
-	p.coord.begin(now, r)
+	p.dispatch.begin(now, r)
 }
 
 // Receive takes a peer's message. The message is this node's for good, but may be shared: it is not changed.
@@ -70,7 +66,7 @@ func (p *Partition) Receive(now Time, from object.NodeID, m wire.Message) {
 		p.en.Out.Reject(from, m, wire.StatusDrift)
 		if !errors.Is(err, ErrClockCeiling) { // its later answers would be refused too
 			p.claim.stopAwaiting(from, m)
-			p.coord.forwarder.stopAwaiting(now, from, m)
+			p.dispatch.forwarder.stopAwaiting(now, from, m)
 			p.doWork(now)
 		}
 		return
@@ -85,7 +81,7 @@ func (p *Partition) Receive(now Time, from object.NodeID, m wire.Message) {
 		p.en.Out.Reject(from, m, wire.StatusNotReplica)
 		return
 	}
-	if p.coord.closed != notClosed && !ofForwarding(m) {
+	if p.dispatch.closed != notClosed && !ofForwarding(m) {
 		refuseClosed(&p.en, from, m)
 		return
 	}
@@ -93,17 +89,17 @@ func (p *Partition) Receive(now Time, from object.NodeID, m wire.Message) {
 	case *wire.Read:
 		p.replica.receiveRead(from, m)
 	case *wire.ReadReply:
-		p.coord.receiveReadReply(now, from, m)
+		p.coord.ReceiveReadReply(now, from, m)
 	case *wire.Write:
 		p.replica.receiveWrite(now, from, m)
 	case *wire.WriteReply:
 		p.receiveWriteReply(now, from, m)
 	case *wire.Forward:
-		p.coord.forwarder.receiveForward(now, from, m)
+		p.dispatch.forwarder.receiveForward(now, from, m)
 	case *wire.ForwardReply:
-		p.coord.forwarder.ReceiveForwardReply(now, from, m)
+		p.dispatch.forwarder.ReceiveForwardReply(now, from, m)
 	case *wire.Notice:
-		p.coord.ops.ReceiveDelay(m)
+		p.dispatch.ops.ReceiveDelay(m)
 	case *wire.Ask:
 		switch {
 		case m.What != AskRound:
@@ -129,14 +125,14 @@ func (p *Partition) Receive(now Time, from object.NodeID, m wire.Message) {
 	case *wire.Compare:
 		transfer.NewSource(&p.en).ReceiveCompare(from, m)
 	case *wire.Compared:
-		taken := p.coord.syncs.Receive(now, from, m)
+		taken := p.coord.Syncs.Receive(now, from, m)
 		if !taken {
 			p.transfers.ReceiveCompared(now, from, m)
 		}
 	case *wire.Fetch:
 		transfer.NewSource(&p.en).ReceiveFetch(from, m)
 	case *wire.Fetched:
-		taken := p.coord.syncs.Receive(now, from, m)
+		taken := p.coord.Syncs.Receive(now, from, m)
 		if !taken {
 			p.transfers.ReceiveFetched(now, from, m)
 		}
@@ -152,7 +148,7 @@ func (p *Partition) receiveOfRegister(now Time, from object.NodeID, m wire.Messa
 		p.voter.ReceiveWhileLost(from, m)
 		return
 	}
-	tx := p.coord.ops.txns
+	tx := p.txns.Transactions
 	switch m := m.(type) {
 	case *wire.Prepare:
 		p.voter.ReceivePrepare(from, m)
@@ -167,7 +163,7 @@ func (p *Partition) receiveOfRegister(now Time, from object.NodeID, m wire.Messa
 			tx.Receive(now, from, m)
 		}
 	case *wire.Remind:
-		p.coord.transactions().ReceiveRemind(from)
+		p.txns.need().ReceiveRemind(from)
 	}
 	if tx != nil {
 		tx.CheckBallot(now)
@@ -180,7 +176,7 @@ func (p *Partition) receiveWriteReply(now Time, from object.NodeID, m *wire.Writ
 		return
 	}
 	p.en.Out.WriteAnswered(m.ID)
-	if !p.hints.Replayed(now, from, m) && !p.transfers.Pushed(now, from, m) && !p.coord.syncs.Receive(now, from, m) {
+	if !p.hints.Replayed(now, from, m) && !p.transfers.Pushed(now, from, m) && !p.coord.Syncs.Receive(now, from, m) {
 		p.coord.ReceiveWriteReply(now, from, m)
 	}
 }
@@ -191,8 +187,8 @@ func (p *Partition) receiveRecalled(now Time, from object.NodeID, m *wire.Recall
 		return
 	}
 	p.transfers.ReceiveReceipts(from, m)
-	if tx := p.coord.ops.txns; tx != nil {
-		tx.Receive(now, from, m)
+	if p.txns.exist() {
+		p.txns.Receive(now, from, m)
 	}
 }
 
@@ -208,16 +204,16 @@ func (p *Partition) Unreachable(now Time, node object.NodeID) {
 	p.beginStep()
 	p.hints.PeerDown(node)
 	p.transfers.PeerDown(now, node)
-	p.coord.syncs.PeerDown(node)
+	p.coord.Syncs.PeerDown(node)
 	p.rounds.PeerDown(node)
 	p.voter.PeerDown(now)
 	if p.claim.asking() {
 		p.claim.askPermissions(now) // there may be a link to the node all the same
 	}
-	if tx := p.coord.ops.txns; tx != nil {
-		tx.PeerDown(now, node)
+	if p.txns.exist() {
+		p.txns.PeerDown(now, node)
 	}
-	p.coord.ops.ForEach(local.Work{Kind: local.WorkDead, Node: node}, nil)
+	p.dispatch.ops.ForEach(local.Work{Kind: local.WorkDead, Node: node}, nil)
 	p.doWork(now)
 }
 
@@ -226,7 +222,7 @@ func (p *Partition) StoodStill() {
 	if p.en.Single {
 		return
 	}
-	if ops := &p.coord.ops; ops.All.Len() > 0 || ops.txns.HoldsKeys() {
+	if p.dispatch.ops.All.Len() > 0 || p.txns.HoldsKeys() {
 		p.claim.contested().timesBypassed++ // what operations have gathered or lent is older than that
 	}
 	p.claim.losePermissions(p.en.Place.IDs)
@@ -251,8 +247,8 @@ func (p *Partition) SwitchRing(now Time, r *ring.Ring) {
 		return
 	}
 	p.en.SetRing(r)
-	if p.coord.closed != notClosed { // the other roles begin with the ring that Open finds
-		p.coord.ops.ForEach(local.Work{Kind: local.WorkSwitch}, nil)
+	if p.dispatch.closed != notClosed { // the other roles begin with the ring that Open finds
+		p.dispatch.ops.ForEach(local.Work{Kind: local.WorkSwitch}, nil)
 		p.doWork(now)
 		return
 	}
@@ -264,21 +260,21 @@ func (p *Partition) SwitchRing(now Time, r *ring.Ring) {
 	// A standalone node has no leader, so its ballot ends even if the lists stay.
 	if p.en.Place.Since <= before && (wasAlone || !p.en.Alone || !p.en.Votes) {
 		// What a peer of a later epoch refused waits for this one, whatever has changed in it.
-		p.coord.ops.ForEach(local.Work{Kind: local.WorkSwitch}, func(op *inflight.Op) bool { return op.Forward.Fenced })
+		p.dispatch.ops.ForEach(local.Work{Kind: local.WorkSwitch}, func(op *inflight.Op) bool { return op.Forward.Fenced })
 		p.doWork(now)
 		return
 	}
 	p.en.OutOfSync.Retain(p.en.Place.Owns)
 	p.hints.RingChanged()
-	if tx := p.coord.ops.txns; tx != nil {
-		tx.EndBallot(now, nil)
+	if p.txns.exist() {
+		p.txns.EndBallot(now, nil)
 	}
 	if p.voter.DoubtAlone(); p.voter.Unsettled() {
 		p.en.Agenda.First(local.Work{Kind: local.WorkSettle})
 	}
 	p.transfers.Plan(true)
-	p.coord.syncs.Cancel()
-	p.coord.ops.ForEach(local.Work{Kind: local.WorkSwitch}, nil)
+	p.coord.Syncs.Cancel()
+	p.dispatch.ops.ForEach(local.Work{Kind: local.WorkSwitch}, nil)
 	if !p.hints.Empty() {
 		p.en.Agenda.Add(local.Work{Kind: local.WorkReplay})
 	}
@@ -300,38 +296,38 @@ func (p *Partition) NextTimer() (Time, bool) {
 // setTimer finds out anew when something is due.
 func (p *Partition) setTimer() {
 	p.en.Agenda.Timer = 0
-	for _, e := range p.coord.ops.All.Entries {
+	for _, e := range p.dispatch.ops.All.Entries {
 		if e.Op != nil {
 			p.en.Agenda.Wake(e.Op.Due())
 		}
 	}
 	p.hints.Wake()
 	p.transfers.Wake()
-	p.coord.syncs.Wake()
+	p.coord.Syncs.Wake()
 	p.rounds.Wake()
 	p.audit.Wake()
 	p.claim.wake()
 	p.voter.Wake()
-	if tx := p.coord.ops.txns; tx != nil {
-		tx.Wake()
+	if p.txns.exist() {
+		p.txns.Wake()
 	}
 }
 
 // Tick does what the time has come for.
 func (p *Partition) Tick(now Time) {
 	p.beginStep()
-	p.coord.ops.ForEach(local.Work{Kind: local.WorkTick}, func(op *inflight.Op) bool { return op.Due() <= now })
+	p.dispatch.ops.ForEach(local.Work{Kind: local.WorkTick}, func(op *inflight.Op) bool { return op.Due() <= now })
 	p.en.Out.TickRemovals(now)
 	p.hints.Tick(now)
 	p.claim.tick(now)
 	if p.voter.Tick(now) {
-		p.coord.transactions().Reminded(p.en.Opts.ID)
+		p.txns.need().Reminded(p.en.Opts.ID)
 	}
-	if tx := p.coord.ops.txns; tx != nil {
-		tx.Tick(now)
+	if p.txns.exist() {
+		p.txns.Tick(now)
 	}
 	p.transfers.Tick(now)
-	p.coord.syncs.Tick(now)
+	p.coord.Syncs.Tick(now)
 	p.rounds.Tick(now)
 	if p.audit.Due(now) {
 		p.en.Agenda.Add(local.Work{Kind: local.WorkAudit})
@@ -356,7 +352,7 @@ func (p *Partition) doWork(now Time) {
 	if p.en.Agenda.Stale && !p.en.Out.Ready.More {
 		p.en.Agenda.Stale = false
 		// An idle partition needs no tick for deadlines that it has met. A timer that is due stays: setTimer knows no request for a tick at once.
-		if p.en.Agenda.Timer > now && p.coord.ops.All.Len() == 0 {
+		if p.en.Agenda.Timer > now && p.dispatch.ops.All.Len() == 0 {
 			p.setTimer()
 		}
 	}
@@ -366,29 +362,29 @@ func (p *Partition) doWork(now Time) {
 func (p *Partition) doWorks(now Time) {
 	for p.en.Agenda.HasNext() && !p.en.Out.Step.Batch {
 		w := p.en.Agenda.Next()
-		p.coord.ops.Storing, p.en.Out.Undo.Vote, p.en.Out.Current.Alone = nil, nil, nil // of what was done before in this step, which made no batch
+		p.dispatch.ops.Storing, p.en.Out.Undo.Vote, p.en.Out.Current.Alone = nil, nil, nil // of what was done before in this step, which made no batch
 		p.en.Out.Undo.Write, p.en.Out.Undo.Frees, p.en.Out.Undo.Grows = nil, false, false
 		p.en.Out.Undo.Round, p.en.Out.Undo.Applies, p.en.Out.Undo.Settles = 0, 0, 0
 		switch w.Kind {
 		case local.WorkOwnRows:
-			p.coord.ownRowsDurable(now, w)
+			p.coord.OwnRowsDurable(now, w)
 		case local.WorkReplay:
 			p.hints.Replay(now)
 		case local.WorkUnasked:
 			p.claim.cannotAsk(w.Node)
 		case local.WorkTransactions:
-			p.coord.ops.txns.Step(now)
+			p.txns.Step(now)
 		case local.WorkDecide:
 			p.voter.Decide(now)
 		case local.WorkAudit:
 			p.audit.Work(now)
 		case local.WorkSyncs:
-			p.coord.syncs.Work(now)
+			p.coord.Syncs.Work(now)
 		case local.WorkSettle:
 			p.voter.Settle(now)
 		default:
-			if op := p.coord.ops.Find(w.Op); op != nil {
-				p.coord.workOn(now, op, w)
+			if op := p.dispatch.ops.Find(w.Op); op != nil {
+				p.dispatch.workOn(now, op, w)
 			}
 		}
 	}
@@ -402,6 +398,6 @@ type HomeBatch request.HomeBatch
 // error. REQUIRES: if the batch was committed, these are the members of its Commit.
 func (b *HomeBatch) End(p *Partition, now Time, replies [][]byte) {
 	p.beginStep()
-	p.coord.transactions().EndHome(now, b.ID, replies)
+	p.txns.need().EndHome(now, b.ID, replies)
 	p.doWork(now)
 }

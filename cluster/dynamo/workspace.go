@@ -26,7 +26,7 @@ func (p *Partition) needMemory() {
 
 // useMemory lets the next steps run in m.
 func (p *Partition) useMemory(m *memory) {
-	p.mem, p.en.Memory, p.en.Out.Memory, p.coord.ops.Memory = m, &m.step, &m.step, &m.ops
+	p.mem, p.en.Memory, p.en.Out.Memory, p.dispatch.ops.Memory = m, &m.step, &m.step, &m.ops
 }
 
 // Workspace is memory for steps, and for a request that is finished within Begin. Hundreds of requests and a thousand partitions take turns,
@@ -49,7 +49,7 @@ func (w *Workspace) UseBuffer(b []byte) { w.memory.Steps.Rows = b }
 // Borrow lets the next steps run in w. r is nil, or the request of the first, a Begin. On a ring of one r runs in w too.
 func (p *Partition) Borrow(w *Workspace, r *Request) {
 	if !p.en.Alone {
-		p.coord.ops.PrefetchLists()
+		p.dispatch.ops.PrefetchLists()
 	}
 	p.Release()
 	if !w.steps.step.Shared {
@@ -66,7 +66,7 @@ func (p *Partition) Borrow(w *Workspace, r *Request) {
 // Return frees w for other partitions. The rows that r has read stay with it until its Reset, since the reply may point into them.
 func (p *Partition) Return(w *Workspace, r *Request) {
 	p.Release()
-	p.mem, p.en.Memory, p.en.Out.Memory, p.coord.ops.Memory = nil, nil, nil, nil
+	p.mem, p.en.Memory, p.en.Out.Memory, p.dispatch.ops.Memory = nil, nil, nil, nil
 	if r == nil {
 		return
 	}

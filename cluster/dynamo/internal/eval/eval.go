@@ -155,7 +155,7 @@ func Load(r *request.Call, en *local.Env, reads *object.ReadSet, from local.Sour
 // A script finds out as it runs which keys and elements it has to see (object.ReadSet.Open). On a node that is alone they are loaded into
 // its view on the way, and it runs once. On a ring of several it first runs on this node's own rows, and nothing of that counts. Then all that
 // it has touched is gathered as for any other operation, and it runs again. Where that takes it to other keys, both happen once more.
-// A transaction that writes needs less: see transaction.go.
+// A transaction that writes needs less: see txn/summaries.go.
 
 // ErrLate says that a row was loaded which is stamped above the operation, or has expired since it began. It runs again with a later stamp.
 var ErrLate = errors.New("dynamo: a loaded row is later than the operation")

@@ -57,7 +57,7 @@ func (ot *Table) Timeout(op *Op) {
 
 // Succeed answers an operation with its reply once batch is durable. A transaction may have to wait for a round first.
 func (ot *Table) Succeed(op *Op, batch uint64) {
-	if op.Txn.Ticket != nil && !ot.Locks.Confirmed(op) {
+	if op.Lock != nil && !op.Lock.Confirmed(op) {
 		op.Phase = Confirming
 		return
 	}

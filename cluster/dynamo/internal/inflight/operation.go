@@ -6,11 +6,9 @@ import (
 	"slices"
 
 	"github.com/rondokv/rondo/cluster/dynamo/internal/local"
-	"github.com/rondokv/rondo/cluster/dynamo/internal/locks"
 	"github.com/rondokv/rondo/cluster/dynamo/internal/request"
 	"github.com/rondokv/rondo/cluster/dynamo/internal/timing"
 	"github.com/rondokv/rondo/cluster/quorum"
-	"github.com/rondokv/rondo/cluster/register"
 	"github.com/rondokv/rondo/cluster/ring"
 	"github.com/rondokv/rondo/cluster/wire"
 	"github.com/rondokv/rondo/engine/object"
@@ -69,8 +67,10 @@ type Op struct {
 	Replicate replicate
 	Reissue   Reissue
 	Forward   forward
-	Txn       transaction
-	Committed Committed
+
+	Role    Role    // nil unless it is evaluated at this node
+	Lock    Lock    // nil unless it has a place in the lock queue
+	Watcher Watcher // nil unless a role waits for its rows to reach a majority
 }
 
 // NodeSet is a set of an operation's nodes: bit i is nodes[i].
@@ -89,18 +89,19 @@ type gather struct {
 	AskedAt    timing.Time
 	Answered   NodeSet // this node, and those that have replied, but for refusals
 	NotCopied  NodeSet // those of them that have not begun to copy the partition
-	Confirming bool    // the nodes in NotCopied were asked once more, and count now (dynamo/lagging.go)
+	Confirming bool    // the nodes in NotCopied were asked once more, and count now (coord/lagging.go)
 
-	Many      NodeSet       // the nodes in Answered that differ in many elements, and were not asked for them (dynamo/difference.go)
+	Many      NodeSet       // the nodes in Answered that differ in many elements, and were not asked for them (coord/difference.go)
 	ManyKeys  []int         // the keys in which they may differ so, except paged strings
 	SyncsWith object.NodeID // the node with which these keys are being brought in sync; 0: the operation waits for no sync
 
-	Summaries bool // only the summaries of the keys are compared (dynamo/transaction.go)
+	Summaries       bool // only the summaries of the keys are compared (txn/summaries.go)
+	SummariesDiffer bool // a replica has other summaries
 
-	Proofs   []object.ElementRef  // what is compared only to agree on the types of the keys, sorted by key (dynamo/existence.go)
+	Proofs   []object.ElementRef  // what is compared only to agree on the types of the keys, sorted by key (coord/existence.go)
 	Dissents map[int]wire.Dissent // by key: what all replicas with another sum have in common
 
-	Takes int // how many elements of a run the operation may remove (dynamo/lagging.go)
+	Takes int // how many elements of a run the operation may remove (coord/lagging.go)
 
 	SpeculateAt timing.Time // when to ask the nodes that were not asked; 0: never
 	OverBudget  bool        // it was time to, and the budget did not allow it
@@ -136,7 +137,7 @@ type replicate struct {
 	Shown       quorum.Tally
 }
 
-// Reissue is what it takes to stamp a blind write again (dynamo/reissue.go). It holds while the client waits.
+// Reissue is what it takes to stamp a blind write again (coord/reissue.go). It holds while the client waits.
 type Reissue struct {
 	First object.Stamp      // of the first attempt
 	Times int               // how often it was stamped again
@@ -256,23 +257,34 @@ func (op *Op) Budget(now timing.Time) uint32 {
 	return uint32(min(math.MaxUint32, max(1, (op.Deadline()-now)/timing.Millisecond)))
 }
 
-// transaction is the state of an operation that runs through the register. It is zero for any other operation.
-type transaction struct {
-	Ticket *locks.Ticket
-	Ballot wire.Ballot        // under which it was begun
-	Round  uint64             // that must be confirmed before the answer; 0: none
-	Rival  wire.Home          // for the reply to a lock
-	Notes  []wire.KeyNote     // by key
-	Awaits *register.Proposal // whose rows a majority must have before the answer; nil: none
+// Role decides how an operation goes on once it has gathered: as a plain operation, or as a transaction. Package coord calls it.
+type Role interface {
+	// Guard returns what the replicas check before their rows count.
+	Guard(*Op) (wire.Guard, wire.Ballot)
+	// Locked handles a replica at which that check has failed. The operation may be past its gather.
+	Locked(timing.Time, *Op)
+	// Execute evaluates an operation that may write, or whose replicas differ. After an error, nothing was stored.
+	Execute(timing.Time, *Op) error
+	// ReadMore ends an operation that has gathered too little, and lets its request gather again.
+	ReadMore(timing.Time, *Op)
 }
 
-// Committed links an operation that sends the rows of an entry to that entry, until a majority has them.
-type Committed struct {
-	Entry  *register.Proposal // nil for any other operation
-	Ballot wire.Ballot
-	Spread bool
-	// The owners that need no Write, since a decisive Accept is on its way to them, or they have stored its rows.
-	Offered, Stored NodeSet
+// Lock is the state of a transaction, which only package txn can see. The Table calls it.
+type Lock interface {
+	// Confirmed reports whether a transaction that has changed nothing may be answered.
+	Confirmed(*Op) bool
+	// Renumber is called when the operation gets another id.
+	Renumber(id uint64)
+	// Release is called when the operation is answered or ends.
+	Release()
+}
+
+// Watcher waits for the rows of an operation to reach a majority, and then removes itself. Until then, acks count even after the answer.
+type Watcher interface {
+	// Counted follows each ack and failure. It reports whether the answer must wait, even if its level is met.
+	Counted(timing.Time, *Op) (waits bool)
+	// Abandon is called when the operation expires or ends.
+	Abandon()
 }
 
 // Ends returns when the operation's time is up, by groups: early while a client waits, late after.
@@ -328,7 +340,7 @@ func (op *Op) TimeoutError() *request.TimeoutError {
 		a := request.Attempt{Node: stamp.Node, Origin: op.Req.Origin, After: stamp.HLC - 1, Limit: op.Last(), Ring: op.Forward.Ring, Repeatable: op.Forward.Repeatable}
 		return &request.TimeoutError{Acks: op.acks(), Progress: request.Proposed, Attempt: a}
 	}
-	if op.Committed.Entry != nil {
+	if sent := op.Replicate.Sent; sent != nil && sent.Commit != nil {
 		return &request.TimeoutError{Acks: op.acks()} // it is committed, but has not met its level
 	}
 	if op.Reissue.Overtaken != nil && op.Reissue.Times > 0 {

@@ -6,7 +6,7 @@ import (
 	"github.com/rondokv/rondo/engine/object"
 )
 
-// Strings are, by key, the large strings that this node had when a gather began (dynamo/largestring.go). It is nil if there were none.
+// Strings are, by key, the large strings that this node had when a gather began (coord/largestring.go). It is nil if there were none.
 type Strings []LargeString
 
 // LargeString is what a gather has learned about one string.

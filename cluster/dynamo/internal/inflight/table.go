@@ -22,12 +22,8 @@ type Table struct {
 	Locks   Locker // nil until the partition has a transaction
 }
 
-// Locker is the role that runs transactions. Their operations hold locks, which it frees.
+// Locker is the role that runs transactions. Its locks and entries can outlive their operations.
 type Locker interface {
-	// Confirmed reports whether a transaction that has changed nothing may be answered.
-	Confirmed(*Op) bool
-	// Ended is called for an operation that ends with a ticket or an entry.
-	Ended(*Op)
 	// Waiting reports whether the lock queue has tickets, and Kick asks for a pass over it.
 	Waiting() bool
 	Kick()
@@ -113,6 +109,18 @@ func (ot *Table) List(op *Op) {
 	}
 }
 
+// Renumber gives a listed operation a new id.
+func (ot *Table) Renumber(op *Op) {
+	ot.All.Remove(op.ID)
+	id := ot.Out.NextID()
+	ot.Out.Held.Rename(op.ID, id) // this node's own rows may still wait for the disk
+	op.ID = id
+	ot.All.Add(op)
+	if op.Lock != nil {
+		op.Lock.Renumber(id)
+	}
+}
+
 // Find returns an operation that is under way, or nil.
 func (ot *Table) Find(id uint64) *Op { return ot.All.find(id) }
 
@@ -124,8 +132,11 @@ func (ot *Table) End(op *Op) {
 		ot.Out.FinishWrite(op.ID, local.EveryNode)
 		ot.EndReissue(op)
 	}
-	if op.Txn.Ticket != nil || op.Committed.Entry != nil && !op.Committed.Spread {
-		ot.Locks.Ended(op)
+	if op.Lock != nil {
+		op.Lock.Release()
+	}
+	if op.Watcher != nil {
+		op.Watcher.Abandon()
 	}
 	ot.Recycle(op)
 }
@@ -160,15 +171,15 @@ func (ot *Table) Linger(op *Op) {
 	op.DropRequest()
 	op.Reads = object.ReadSet{} // the request's
 	ot.EndReissue(op)
-	if op.Txn.Ticket != nil {
-		op.Txn = transaction{}
-		ot.Locks.Kick()
+	if op.Lock != nil {
+		op.Lock.Release()
+		op.Lock = nil
 	}
 	if !op.Listed {
 		ot.Recycle(op)
 		return
 	}
-	if c := &op.Committed; c.Entry != nil && !c.Spread && op.Phase == Awaiting {
+	if op.Watcher != nil && op.Phase == Awaiting {
 		return // acks are still counted
 	}
 	op.Phase = Lingering

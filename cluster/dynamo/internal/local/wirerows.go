@@ -238,3 +238,59 @@ func HasSameString(reply *wire.ReadReply, i, n int) bool { return hasBit(reply, 
 func IsSame(m *wire.ReadReply, key int) bool {
 	return key/8 < len(m.Same) && m.Same[key/8]>>(key%8)&1 != 0
 }
+
+// ReadSetOf returns what a Read asks for.
+func ReadSetOf(m *wire.Read) object.ReadSet {
+	reads := object.ReadSet{Keys: make([]object.KeyRef, len(m.Keys))}
+	for i := range m.Keys {
+		k := &m.Keys[i]
+		reads.Keys[i] = k.Ref
+		if k.Whole {
+			reads.Elements = append(reads.Elements, object.ElementRef{Key: i})
+		}
+		if k.Count {
+			reads.Elements = append(reads.Elements, object.ElementRef{Key: i, Count: true})
+		}
+		// The runs come first, because they usually load the named elements too.
+		reads.Elements = appendRuns(slices.Grow(reads.Elements, len(k.Runs)+len(k.Elements)), k, i)
+		for _, sub := range k.Elements {
+			if k.Rest != 0 {
+				break // they are of use only where the digests differ
+			}
+			reads.Elements = append(reads.Elements, object.ElementRef{Key: i, Sub: sub})
+		}
+	}
+	return reads
+}
+
+// appendRuns appends the runs of a key that a Read asks for.
+func appendRuns(refs []object.ElementRef, k *wire.KeyRead, key int) []object.ElementRef {
+	for i := range k.Runs {
+		refs = append(refs, object.ElementRef{Key: key, Run: &object.Run{From: k.Runs[i].From, To: k.Runs[i].To, Low: k.Runs[i].Low, High: k.Runs[i].High, Compared: true}})
+	}
+	return refs
+}
+
+// ScopeOf returns what the digest of a key of a Read speaks of, as loadElements sets it.
+func ScopeOf(k *wire.KeyRead) object.Scope {
+	switch {
+	case k.Count:
+		return object.ScopeCount
+	case k.Whole || len(k.Elements)+len(k.Runs) > 0:
+		return object.ScopeElements
+	}
+	return object.ScopeType
+}
+
+// OfAllElements reports whether a Read compares all elements of a key.
+func OfAllElements(k wire.KeyRead) bool { return k.Count || k.Whole }
+
+// HoldsSome reports whether there is any row in the view.
+func HoldsSome(v *object.View) bool {
+	for i := range v.Keys {
+		if !v.Keys[i].Row.IsZero() || len(v.Keys[i].Elements) > 0 {
+			return true
+		}
+	}
+	return false
+}

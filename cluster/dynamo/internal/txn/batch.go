@@ -129,14 +129,14 @@ func smallRead(reads *object.ReadSet) bool {
 	return !reads.Open && rows <= maxReadRows
 }
 
-// Shrink lets the members begin again that the last evaluation of a batch has left out. It reports whether that has ended op.
-func (tx *Transactions) Shrink(now timing.Time, op *inflight.Op) (ended bool) {
+// shrink lets the members begin again that the last evaluation of a batch has left out. It reports whether that has ended op.
+func (tx *Transactions) shrink(now timing.Time, op *inflight.Op) (ended bool) {
 	r := op.Req
 	o := request.OutcomeOf(r.Op)
 	switch {
 	case !o.Batch || o.Members == len(r.Members):
 	case o.Members == 0:
-		tx.co.BeginAgain(now, op)
+		tx.dispatcher.BeginAgain(now, op)
 		return true
 	default:
 		tx.ops.Dissolve(r.Members[o.Members:])

@@ -18,14 +18,14 @@ import (
 // crowdedAbove is how many holds or entries make rounds cheaper than carried versions, of which each repeats the other entries.
 const crowdedAbove = 8
 
-// Crowded returns wire.SlotResult.Crowded. REQUIRES: this node has a ballot.
-func (tx *Transactions) Crowded() bool {
+// crowded returns wire.SlotResult.Crowded. REQUIRES: this node has a ballot.
+func (tx *Transactions) crowded() bool {
 	return max(len(tx.lender.all), len(tx.leader.proposer.Proposals())) > crowdedAbove
 }
 
 // intactHold returns the hold of a step, if its keys have been locked without a gap and two votes are a majority. tx may be nil.
 func (tx *Transactions) intactHold(id object.Stamp, s *wire.SlotStep) *hold {
-	if !tx.lends() || !twoDecide(&tx.Place) {
+	if !tx.lends() || !tx.claim.Undisputed() || !twoDecide(&tx.Place) {
 		return nil
 	}
 	if h := tx.lender.current(id, s.Slot); h.intact(s.Token) {
@@ -34,7 +34,7 @@ func (tx *Transactions) intactHold(id object.Stamp, s *wire.SlotStep) *hold {
 	return nil
 }
 
-// CheckCarried is wire.SlotCheck. It returns nil if it declines. tx may be nil. REQUIRES: this node has the permission to write.
+// CheckCarried is wire.SlotCheck. It returns nil if it declines. tx may be nil.
 func (tx *Transactions) CheckCarried(m *wire.MultiStep, s *wire.SlotStep) *wire.Carried {
 	h := tx.intactHold(m.Attempt, s)
 	if h == nil {
@@ -45,11 +45,10 @@ func (tx *Transactions) CheckCarried(m *wire.MultiStep, s *wire.SlotStep) *wire.
 	return &wire.Carried{Version: wire.RegisterVersion{Ballot: tx.lender.ballot}}
 }
 
-// ProposeCarried is wire.SlotPropose. It returns nil if it declines, as it does if the register has more than so many bytes. tx may be nil.
-// REQUIRES: this node has the permission to write.
-func (tx *Transactions) ProposeCarried(now timing.Time, m *wire.MultiStep, s *wire.SlotStep, bytes int) *wire.Carried {
+// ProposeCarried is wire.SlotPropose. It returns nil if it declines, as it does if the register is too large. tx may be nil.
+func (tx *Transactions) ProposeCarried(now timing.Time, m *wire.MultiStep, s *wire.SlotStep) *wire.Carried {
 	h := tx.intactHold(m.Attempt, s)
-	if h == nil || !tx.mayCarry(bytes) || !slices.Contains(tx.Place.IDs, s.Peer) {
+	if h == nil || !tx.mayCarry(maxLentBytes/len(m.Steps)) || !slices.Contains(tx.Place.IDs, s.Peer) {
 		return nil
 	}
 	e, v := tx.leader.carry(now, s.Entry, slices.Index(tx.Place.IDs, s.Peer))

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"slices"
 
+	"github.com/rondokv/rondo/cluster/dynamo/internal/coord"
 	"github.com/rondokv/rondo/cluster/dynamo/internal/inflight"
 	"github.com/rondokv/rondo/cluster/dynamo/internal/local"
 	"github.com/rondokv/rondo/cluster/dynamo/internal/request"
@@ -15,26 +16,26 @@ import (
 	"github.com/rondokv/rondo/engine/object"
 )
 
-// Propose stages the entry of a transaction that has changed rows. Nothing enters the data before the commit.
-func (tx *Transactions) Propose(now timing.Time, op *inflight.Op, send []bool) {
-	r := op.Req
+// propose stages the entry of a transaction that has changed rows. Nothing enters the data before the commit.
+func (tx *Transactions) propose(now timing.Time, op *inflight.Op, send []bool) {
+	r, t := op.Req, stateOf(op)
 	e := &wire.Entry{Stamp: op.Replicate.Stamp, Last: op.Last(), Slot: op.Slot}
 	e.Sync = NeedsSync(r, tx.Opts)
 	for i, ref := range op.Reads.Keys {
 		k := &r.Exec.View.Keys[i]
 		ref.Name = bytes.Clone(ref.Name)
-		e.Keys, op.Txn.Notes = append(e.Keys, ref), append(op.Txn.Notes, wire.KeyNote{Owns: object.Owns(k), Leftovers: rows.NewsOf(k).Leftovers})
+		e.Keys, t.notes = append(e.Keys, ref), append(t.notes, wire.KeyNote{Owns: object.Owns(k), Leftovers: rows.NewsOf(k).Leftovers})
 		if send[i] {
 			e.Rows = op.AppendSent(e.Rows, i, ref, nil)
 			e.Rows = local.AppendDatabaseRow(e.Rows, ref.DB, k.Database)
 		}
 	}
 	if err := addReceipts(r, tx, e); err != nil {
-		tx.co.Drop(now, op, err)
+		tx.dispatcher.Drop(now, op, err)
 		return
 	}
 	if !tx.leader.proposer.Add(e, op.ID, request.MaxSendBytes) {
-		tx.co.Drop(now, op, request.ErrOverloaded)
+		tx.dispatcher.Drop(now, op, request.ErrOverloaded)
 		return
 	}
 	op.Phase, op.Forward.Ring, op.Forward.Repeatable = inflight.Proposing, tx.Place.Ring, tx.Repeatable()
@@ -51,7 +52,7 @@ func (tx *Transactions) answersAtCommit(r *request.Call) bool {
 // commitMeets reports whether every read that must see a transaction asks a majority, and so meets its entry. Otherwise the answer waits
 // until the rows meet the level: with two replicas, a read at ONE sees a write at QUORUM.
 func (tx *Transactions) commitMeets(r *request.Call) bool {
-	_, level := tx.Levels(r)
+	_, level := tx.levels(r)
 	return r.Linear() || level.Level == quorum.Quorum && len(tx.Place.IDs)%2 == 1 && len(tx.Place.IDs) == tx.Place.Least()
 }
 
@@ -65,8 +66,8 @@ func (tx *Transactions) apply(now timing.Time, e *register.Proposal) {
 	var r *request.Call
 	notes := tx.lender.endFor(e)
 	if waiting := tx.ops.Find(e.Op); waiting != nil && waiting.Phase == inflight.Proposing {
-		r, notes = waiting.Req, waiting.Txn.Notes
-		waiting.Txn.Ticket.Served = true
+		r, notes = waiting.Req, stateOf(waiting).notes
+		stateOf(waiting).ticket.Served = true
 		tx.ops.Detach(waiting)
 	}
 	err := tx.mergeEntry(e.Entry, notes)
@@ -77,7 +78,6 @@ func (tx *Transactions) apply(now timing.Time, e *register.Proposal) {
 		tx.voter.Applied(e.Stamp, &e.Commit)
 	}
 	op := tx.spreader(now, e)
-	level := quorum.Choice{Level: quorum.Quorum}
 	if r != nil {
 		for member := range r.Each {
 			tx.Out.Stored(member.Op)
@@ -85,20 +85,38 @@ func (tx *Transactions) apply(now timing.Time, e *register.Proposal) {
 		if tx.answersAtCommit(r) {
 			tx.ops.Answer(r, nil, 0)
 		} else {
-			_, level = tx.Levels(r)
 			op.Adopt(r, now+timing.DeadlineGroup)
 		}
 	}
-	tx.offers.attach(op)
-	tx.co.Spread(now, op, level, err == nil)
+	tx.spread(now, op, e, tx.offers.attach(op, e), err == nil)
 }
 
 // spreader returns the operation that sends the rows of an applied entry.
 func (tx *Transactions) spreader(now timing.Time, e *register.Proposal) *inflight.Op {
 	op := tx.ops.CreateIn(e.Slot, now+timing.SpreadTimeout)
-	op.Write, op.Phase, op.Committed = true, inflight.Awaiting, inflight.Committed{Entry: e, Ballot: tx.leader.proposer.Ballot()}
+	op.Write, op.Phase, op.Watcher = true, inflight.Awaiting, &spreading{tx: tx, entry: e, ballot: tx.leader.proposer.Ballot()}
 	op.Replicate.Stamp, op.Replicate.Ticks = e.Stamp, int(e.Last-e.Stamp.HLC)+1
 	return op
+}
+
+// spread lets a spreader send the rows of its entry. stored says whether this node has stored them.
+func (tx *Transactions) spread(now timing.Time, op *inflight.Op, e *register.Proposal, skip coord.Skip, stored bool) {
+	level := quorum.Choice{Level: quorum.Quorum}
+	if op.Req != nil {
+		_, level = tx.levels(op.Req)
+	}
+	tx.co.JoinFallbacks(op)
+	if err := tx.ops.Require(op, level, true); err != nil {
+		panic("dynamo: a level that was possible under this ballot is not: " + err.Error())
+	}
+	if !stored {
+		op.Fail(op.Self)
+	}
+	tx.ops.List(op)
+	tx.ops.Extend(op, timing.WorkOfRows(e.Rows).Time())
+	m := WriteOf(tx.Out.Header(op.ID, op.Budget(now)), e.Entry)
+	tx.KeepReceipt(m)
+	tx.co.Send(now, op, m, skip)
 }
 
 // mergeEntry merges the rows of an entry into this node's own. notes is by key of the entry, or nil.
@@ -124,31 +142,36 @@ func (tx *Transactions) mergeEntry(e *wire.Entry, notes []wire.KeyNote) error {
 	return nil
 }
 
-// Counted drops an entry once a majority has acknowledged its rows.
-func (tx *Transactions) Counted(now timing.Time, op *inflight.Op) {
-	c := &op.Committed
-	if c.Spread || !local.Majority(op.Nodes, op.Tally.Acked) {
-		return
+// spreading is the inflight.Watcher of a spreader.
+type spreading struct {
+	tx     *Transactions
+	entry  *register.Proposal
+	ballot wire.Ballot
+}
+
+// Counted drops the entry once a majority has acknowledged its rows.
+func (s *spreading) Counted(now timing.Time, op *inflight.Op) (waits bool) {
+	if !local.Majority(op.Nodes, op.Tally.Acked) {
+		return op.Req != nil && op.Req.SpanStep() != nil // LOCAL_QUORUM may be met, but two-phase commit counts on a majority
 	}
-	if c.Spread = true; tx.leader.holds(c.Ballot) {
-		if c.Entry.Spread = true; c.Entry.Done() {
-			tx.leader.drop(now, c.Entry.Stamp)
+	op.Watcher = nil
+	if tx := s.tx; tx.leader.holds(s.ballot) {
+		if s.entry.Spread = true; s.entry.Done() {
+			tx.leader.drop(now, s.entry.Stamp)
 		}
 		if len(tx.queue.Tickets) > 0 {
 			tx.Kick() // a Barrier or a SpanStep may wait
 		}
 	}
+	return false
 }
 
-// Ended is called for an operation that ends or is answered, if it has a ticket or an entry.
-func (tx *Transactions) Ended(op *inflight.Op) {
-	if c := &op.Committed; c.Entry != nil && !c.Spread && tx.leader.holds(c.Ballot) {
-		tx.stuck = c.Ballot
+// Abandon leaves the entry to the next ballot.
+func (s *spreading) Abandon() {
+	if s.tx.leader.holds(s.ballot) {
+		s.tx.stuck = s.ballot
 	}
-	if t := op.Txn.Ticket; t != nil {
-		t.Blocked = false
-	}
-	tx.Kick()
+	s.tx.Kick()
 }
 
 // addReceipts gives an entry the receipts of a request, or of its members. Call it in the step that stages the entry. After an error the
@@ -227,11 +250,8 @@ func (tx *Transactions) notStored(e *register.Proposal, err error) {
 	tx.ops.ForEach(local.Work{Kind: local.WorkSwitch}, func(op *inflight.Op) bool { return op.Phase == inflight.Gathering && u.hasAny(op.Reads.Keys) })
 }
 
-// Unreadable returns why a transaction must not gather its keys yet; nil if it may, and for a plain operation.
-func (tx *Transactions) Unreadable(op *inflight.Op) error {
-	if op.Txn.Ticket == nil || len(tx.unstored) == 0 {
-		return nil
-	}
+// unreadable returns why a transaction must not gather its keys yet; nil if it may.
+func (tx *Transactions) unreadable(op *inflight.Op) error {
 	tx.unstored = slices.DeleteFunc(tx.unstored, func(u unstored) bool { return u.entry.Spread })
 	for _, u := range tx.unstored {
 		if u.hasAny(op.Reads.Keys) {

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"slices"
 
+	"github.com/rondokv/rondo/cluster/dynamo/internal/coord"
 	"github.com/rondokv/rondo/cluster/dynamo/internal/inflight"
 	"github.com/rondokv/rondo/cluster/dynamo/internal/local"
 	"github.com/rondokv/rondo/cluster/dynamo/internal/request"
@@ -107,7 +108,7 @@ type offer struct {
 
 // offers are the decisive rounds whose replies still matter, oldest first. They outlive their ballot.
 type offers struct {
-	co  Coordinator
+	co  *coord.Coordinator
 	ops *inflight.Table
 	all []*offer
 }
@@ -146,7 +147,7 @@ func (tx *Transactions) offer(now timing.Time, h wire.Header) {
 
 // awaitsOnly reports whether the operation is a Prepare or a Check that succeeds with the latest round.
 func awaitsOnly(op *inflight.Op, p *register.Proposer) bool {
-	if op.Phase != inflight.Confirming || op.Txn.Ballot != p.Ballot() || op.Txn.Round != p.Round() || op.Txn.Awaits != nil {
+	if t := stateOf(op); op.Phase != inflight.Confirming || t.ballot != p.Ballot() || t.round != p.Round() || t.awaits != nil {
 		return false
 	}
 	s := op.Req.SpanStep()
@@ -211,11 +212,12 @@ func (os *offers) search(id uint64) (int, bool) {
 }
 
 // attach lets the replies to a round count for the operation that has the rows of one of its entries.
-func (os *offers) attach(op *inflight.Op) {
-	if i, ok := os.search(op.Committed.Entry.Offer); ok {
+func (os *offers) attach(op *inflight.Op, e *register.Proposal) (skip coord.Skip) {
+	if i, ok := os.search(e.Offer); ok {
 		o := os.all[i]
-		op.Committed.Offered, op.Committed.Stored, o.writes = o.waiting, o.stored, append(o.writes, op.ID)
+		skip.Offered, skip.Stored, o.writes = o.waiting, o.stored, append(o.writes, op.ID)
 	}
+	return skip
 }
 
 // receive takes an owner's reply to any round. Its missing replies to earlier rounds are probably lost.

@@ -5,6 +5,7 @@
 //	part     job                                                                  file
 //	queue    gives each transaction its keys, and joins those of a hot key        turn.go, batch.go
 //	waits    moves the deadlines of transactions that wait for their turn         wait.go
+//	role     gathers and evaluates a transaction that has its turn                role.go, summaries.go
 //	leader   takes ballots, sends rounds and counts the votes                     leader.go
 //	commit   stages the changed rows as an entry, and applies a committed entry   commit.go
 //	offers   lets one follower's vote decide, which saves a round trip            decisive.go
@@ -12,7 +13,7 @@
 //	lender   does the steps of two-phase commit for the keys of this partition    lender.go, hold.go, multistep.go, carry.go
 //	homes    batches transactions over several slots that share hot keys          home.go
 //
-// A transaction gathers rows and is evaluated like any other operation, so the package asks a Coordinator for that.
+// Package coord gathers and replicates the rows. Only this package can reach the ticket, ballot and entry of an operation.
 //
 // Invariant: no row of a transaction enters the data before a majority has accepted its entry, and the entry stays in the register until
 // a majority has the rows.

@@ -33,9 +33,9 @@ func batchOfHome(ops []request.Op) (all request.Op, n int) { return ops[0], len(
 // begin hands an operation whose turn has come to the driver. Its deadline moves for as long as the driver works on it. If a slow batch were
 // declined, its members would compete for the hot keys, and so make the next batch slow too.
 func (hs *homes) begin(now timing.Time, op *inflight.Op) {
-	tx, r := hs.tx, op.Req
-	tx.queue.Take(op.Txn.Ticket.Keys)
-	op.Phase, op.Txn.Ticket.Granted, op.Txn.Ballot = inflight.Coordinating, true, tx.leader.proposer.Ballot()
+	tx, r, t := hs.tx, op.Req, stateOf(op)
+	tx.queue.Take(t.ticket.Keys)
+	op.Phase, t.ticket.Granted, t.ballot = inflight.Coordinating, true, tx.leader.proposer.Ballot()
 	for member := range r.Each {
 		member.Batches = min(member.Batches, mostBatches) + 1
 	}
@@ -117,7 +117,7 @@ func (hs *homes) sign(now timing.Time, s *request.SpanStep) bool {
 	}
 	hs.setReplies(op.Req, s.Replies)
 	if err := addReceipts(op.Req, hs.tx, s.Entry); err != nil {
-		hs.tx.co.Drop(now, op, err)
+		hs.tx.dispatcher.Drop(now, op, err)
 		return false
 	}
 	op.Phase, op.Forward.Ring, op.Forward.Repeatable = inflight.Proposing, hs.tx.Place.Ring, hs.tx.Repeatable()
@@ -129,7 +129,7 @@ func (hs *homes) end(now timing.Time, id uint64, replies [][]byte) {
 	ops, undecided, decided := hs.tx.ops, hs.find(id, inflight.Coordinating), hs.find(id, inflight.Proposing)
 	hs.remove(id)
 	if op := cmp.Or(undecided, decided); op != nil {
-		op.Txn.Ticket.Served = replies != nil
+		stateOf(op).ticket.Served = replies != nil
 	}
 	switch {
 	case undecided != nil:
@@ -156,11 +156,11 @@ func (hs *homes) endUnchanged(now timing.Time, op *inflight.Op) {
 	}
 	hlc, ok := tx.Host.Tick(0, 1)
 	if !ok || tx.voter.Paused() {
-		tx.co.Drop(now, op, &request.TimeoutError{Progress: request.NotStarted})
+		tx.dispatcher.Drop(now, op, &request.TimeoutError{Progress: request.NotStarted})
 		return
 	}
 	op.Replicate.Stamp, op.Replicate.Ticks = object.Stamp{HLC: hlc, Node: tx.Opts.ID, Inc: tx.Opts.Inc}, 1
-	tx.Propose(now, op, nil)
+	tx.propose(now, op, nil)
 }
 
 // ballotEnded ends the operations whose decisions the next ballot may commit. The other operations begin again.

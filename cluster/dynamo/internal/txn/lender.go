@@ -45,7 +45,7 @@ func (l *lender) ballotEnded() {
 // run does a step whose keys are free.
 func (l *lender) run(now timing.Time, op *inflight.Op, s *request.SpanStep) {
 	tx := l.tx
-	s.Reply, op.Txn.Ballot = wire.StepReply{Verdict: wire.VerdictDone}, l.ballot
+	s.Reply, stateOf(op).ballot = wire.StepReply{Verdict: wire.VerdictDone}, l.ballot
 	h, e := l.current(s.ID, op.Slot), tx.leader.proposer.FindSpan(s.ID, op.Slot)
 	waits := false
 	switch s.Kind {
@@ -92,13 +92,13 @@ func intact(s *request.SpanStep, h *hold) bool {
 }
 
 // confirm makes the answer wait until a majority has confirmed the ballot. No other leader has committed anything before the step then.
-func (l *lender) confirm(op *inflight.Op) { op.Txn.Round = l.tx.leader.proposer.Confirm() }
+func (l *lender) confirm(op *inflight.Op) { stateOf(op).round = l.tx.leader.proposer.Confirm() }
 
 // lock adds the keys to the hold, and gathers them like a read.
 func (l *lender) lock(now timing.Time, op *inflight.Op, h *hold) (waits bool) {
-	s, t := op.Req.SpanStep(), op.Txn.Ticket
+	s, t := op.Req.SpanStep(), &stateOf(op).ticket
 	if s.Batch != 0 && l.tx.homes.find(s.Batch, inflight.Coordinating) == nil {
-		l.tx.co.Drop(now, op, request.ErrBatchEnded)
+		l.tx.dispatcher.Drop(now, op, request.ErrBatchEnded)
 		return true
 	}
 	if (s.Token != 0 || h != nil && h.entry != nil) && !intact(s, h) {
@@ -111,7 +111,7 @@ func (l *lender) lock(now timing.Time, op *inflight.Op, h *hold) (waits bool) {
 	}
 	issued, ok := l.Host.Tick(0, 1)
 	if !ok {
-		l.tx.co.Drop(now, op, request.ErrClockCeiling)
+		l.tx.dispatcher.Drop(now, op, request.ErrClockCeiling)
 		return true
 	}
 	if h == nil {
@@ -120,13 +120,12 @@ func (l *lender) lock(now timing.Time, op *inflight.Op, h *hold) (waits bool) {
 	l.give(h, t.Keys)
 	t.Keys, t.Granted = nil, true
 	l.renew(now, h, s, issued)
-	s.Reply.Rival = op.Txn.Rival
+	s.Reply.Rival = stateOf(op).rival
 	if len(s.Keys) == 0 {
 		return false
 	}
-	level, _ := l.tx.Levels(op.Req)
-	if err := l.tx.co.BeginGather(now, op, level); err != nil {
-		l.tx.co.Drop(now, op, err)
+	if err := l.tx.gather(now, op); err != nil {
+		l.tx.dispatcher.Drop(now, op, err)
 	}
 	return true
 }
@@ -172,7 +171,7 @@ func (l *lender) stage(now timing.Time, op *inflight.Op, h *hold) bool {
 	}
 	if err != nil {
 		l.end(h)
-		l.tx.co.Drop(now, op, err)
+		l.tx.dispatcher.Drop(now, op, err)
 		return false
 	}
 	l.attach(now, h, p.FindSpan(s.ID, op.Slot), slices.Clone(s.Notes), s.Delay)
@@ -213,7 +212,7 @@ func (l *lender) decide(now timing.Time, op *inflight.Op, h *hold, e *register.P
 	s := op.Req.SpanStep()
 	switch {
 	case e != nil:
-		s.Reply.Verdict, op.Txn.Awaits = wire.VerdictSettled, e
+		s.Reply.Verdict, stateOf(op).awaits = wire.VerdictSettled, e
 		l.tx.leader.proposer.CountCarried()
 		l.sendSoon(now, e)
 	case s.Kind == wire.StepCommit && !l.tx.voter.Paused() && intact(s, h):
@@ -243,7 +242,7 @@ func (l *lender) abort(op *inflight.Op, h *hold) {
 
 // answerOnApply leaves the answer to Transactions.apply.
 func (l *lender) answerOnApply(op *inflight.Op, h *hold) {
-	h.entry.Op, op.Phase, op.Txn.Notes = op.ID, inflight.Proposing, h.notes
+	h.entry.Op, op.Phase, stateOf(op).notes = op.ID, inflight.Proposing, h.notes
 	l.tx.Kick()
 }
 
@@ -257,7 +256,7 @@ func (l *lender) finish(op *inflight.Op, h *hold, e *register.Proposal) (waits b
 		l.answerOnApply(op, h)
 		return true
 	}
-	s.Reply.Verdict, op.Txn.Awaits = wire.VerdictSettled, e
+	s.Reply.Verdict, stateOf(op).awaits = wire.VerdictSettled, e
 	l.confirm(op)
 	return false
 }

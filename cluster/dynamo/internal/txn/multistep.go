@@ -3,13 +3,14 @@ package txn
 import (
 	"slices"
 
+	"github.com/rondokv/rondo/cluster/dynamo/internal/coord"
 	"github.com/rondokv/rondo/cluster/dynamo/internal/inflight"
 	"github.com/rondokv/rondo/cluster/dynamo/internal/local"
 	"github.com/rondokv/rondo/cluster/dynamo/internal/locks"
 	"github.com/rondokv/rondo/cluster/dynamo/internal/request"
 	"github.com/rondokv/rondo/cluster/dynamo/internal/timing"
-	"github.com/rondokv/rondo/cluster/quorum"
 	"github.com/rondokv/rondo/cluster/register"
+	"github.com/rondokv/rondo/cluster/rows"
 	"github.com/rondokv/rondo/cluster/wire"
 	"github.com/rondokv/rondo/engine/object"
 )
@@ -18,6 +19,9 @@ import (
 //
 //	Lend ──> hold ── Prepare, or carry.go ──> entry ── ApplySpan ──> unsent ─┬─ DropStored: it is dropped
 //	                                                                         └─ Finish, or doubtAfter: its rows are sent as usual
+
+// maxLentBytes limits the keys or entries in the reply to a MultiStep. Each step gets an equal share.
+const maxLentBytes = 4 << 20
 
 // unsent is an entry whose rows the leader has stored, but not sent. The coordinator has the other owners store them.
 type unsent struct {
@@ -30,9 +34,9 @@ func (tx *Transactions) lends() bool {
 	return tx != nil && tx.leader.leads() && tx.leader.holds(tx.lender.ballot)
 }
 
-// MayLend reports whether the first lock of a slot would get its keys at once. tx may be nil. REQUIRES: this node has the permission to write.
-func (tx *Transactions) MayLend(id object.Stamp, slot object.Slot, keys []object.KeyRef) bool {
-	if !tx.lends() || tx.voter.Paused() || len(tx.unstored) > 0 || tx.lender.find(id, slot) != nil || tx.Contested(keys) {
+// mayLend reports whether the first lock of a slot would get its keys at once. REQUIRES: lends.
+func (tx *Transactions) mayLend(id object.Stamp, slot object.Slot, keys []object.KeyRef) bool {
+	if tx.voter.Paused() || len(tx.unstored) > 0 || tx.lender.find(id, slot) != nil || tx.Contested(keys) {
 		return false
 	}
 	if tx.Out.Order != nil { // the followers must not apply the entry before a long write of its keys
@@ -43,12 +47,58 @@ func (tx *Transactions) MayLend(id object.Stamp, slot object.Slot, keys []object
 	return !slices.ContainsFunc(tx.ops.Blind, func(op *inflight.Op) bool { return slices.ContainsFunc(op.Reads.Keys, isAsked) })
 }
 
-// Lend gives a lock its hold, and completes its reply. issued is a new reading of the clock. REQUIRES: MayLend.
-func (tx *Transactions) Lend(now timing.Time, s *request.SpanStep, slot object.Slot, issued object.HLC) {
-	l := &tx.lender
-	h := l.begin(s, slot)
-	l.give(h, locks.KeyIDs(tx.Opts.Secret, s.Reads().Keys))
-	l.renew(now, h, s, issued)
+// Lend is wire.SlotLock. The clock's reading in the reply reaches the follower that compares, so a majority knows of a passed expiry.
+// tx may be nil.
+func (tx *Transactions) Lend(now timing.Time, m *wire.MultiStep, step *wire.SlotStep) (declined wire.SlotResult) {
+	s := request.SpanStep{Step: wire.Step{
+		Kind: wire.StepLock, ID: m.Attempt, Age: m.Attempt, Patience: m.Patience, Lasts: m.Lasts, Home: m.Home,
+		Keys: step.Keys, MaxBytes: uint32(maxLentBytes / len(m.Steps)),
+	}}
+	if !tx.lends() || !tx.claim.Undisputed() || s.DecodeReads() != nil {
+		return declined
+	}
+	reads, x := s.Reads(), &tx.Local
+	if !tx.mayLend(s.ID, step.Slot, reads.Keys) {
+		return declined
+	}
+	defer x.Release()
+	if err := tx.LoadView(x, &tx.Bufs, step.Slot, &reads, local.FromData); err != nil || !lendable(x.View.Keys, int(s.MaxBytes)) {
+		return declined // a StepLock reports the error
+	}
+	issued, ok := tx.Host.Tick(0, 1)
+	if !ok {
+		return declined
+	}
+	digests := make([]uint64, len(x.View.Keys))
+	for i := range x.View.Keys {
+		digests[i] = x.View.Keys[i].Digest(tx.Opts.Secret)
+		x.View.Keys[i].Look(issued)
+	}
+	if s.Eval(nil, &x.View, nil); s.Reply.Verdict != wire.VerdictDone {
+		return declined
+	}
+	h := tx.lender.begin(&s, step.Slot)
+	tx.lender.give(h, locks.KeyIDs(tx.Opts.Secret, reads.Keys))
+	tx.lender.renew(now, h, &s, issued)
+	r := &s.Reply
+	return wire.SlotResult{
+		Done: true, Crowded: tx.crowded(), First: r.First, Token: r.Token, Lender: r.Lender, Disowned: r.Disowned, Keys: r.Keys, Digests: digests,
+	}
+}
+
+// lendable reports whether equal summaries at a follower are enough for some keys, and whether their rows have at most so many bytes.
+func lendable(keys []object.KeyState, bytes int) bool {
+	for i := range keys {
+		k := &keys[i]
+		bytes -= k.Row.EncodedLen()
+		for j := range k.Elements {
+			bytes -= k.Elements[j].Row.EncodedLen()
+		}
+		if rows.AfterMissing(k) != 0 {
+			return false
+		}
+	}
+	return bytes >= 0 && !needsElements(keys)
 }
 
 // ApplySpan is the leader's part in wire.SlotApply. It reports whether it has stored the rows. REQUIRES: this node has a ballot.
@@ -144,6 +194,6 @@ func (l *lender) sendsDue(now timing.Time) bool {
 	}
 	e := l.unsent[i].entry
 	l.unsent = slices.Delete(l.unsent, i, i+1)
-	l.tx.co.Spread(now, l.tx.spreader(now, e), quorum.Choice{Level: quorum.Quorum}, true)
+	l.tx.spread(now, l.tx.spreader(now, e), e, coord.Skip{}, true)
 	return true
 }

@@ -3,6 +3,7 @@ package txn
 import (
 	"slices"
 
+	"github.com/rondokv/rondo/cluster/dynamo/internal/coord"
 	"github.com/rondokv/rondo/cluster/dynamo/internal/hint"
 	"github.com/rondokv/rondo/cluster/dynamo/internal/inflight"
 	"github.com/rondokv/rondo/cluster/dynamo/internal/local"
@@ -14,33 +15,24 @@ import (
 	"github.com/rondokv/rondo/cluster/wire"
 	"github.com/rondokv/rondo/engine/object"
 	"github.com/rondokv/rondo/internal/invariants"
-	"github.com/rondokv/rondo/internal/route"
 )
-
-// A transaction is an operation that runs through the partition's register (docs/design/transactions.md). It gathers and is evaluated like
-// any other operation, but its rows are stored only after a majority has accepted them as an entry:
-//
-//	queued ── ballot and keys ──> gathering ─┬─ it writes ──> proposing ── committed ──> answer; the rows are sent as a Write
-//	                                         └─ it does not ──> answer, after a round if the replicas differed (confirming)
-//
-// A read takes no keys. It can show no part of a transaction, and it may come before one that is not committed yet, but see RacesRenewal and
-// mayBeAnswered.
 
 // Transactions runs the transactions of which this node is the coordinator. A partition has none until its first transaction.
 type Transactions struct {
 	*local.Env
-	co     Coordinator
-	ops    *inflight.Table
-	claim  Claim
-	voter  *Voter
-	leader leader
-	queue  locks.Queue
-	waits  waits
-	lender lender
-	homes  homes
-	offers offers
-	tries  tries
-	detour detour
+	co         *coord.Coordinator
+	dispatcher Dispatcher
+	ops        *inflight.Table
+	claim      Claim
+	voter      *Voter
+	leader     leader
+	queue      locks.Queue
+	waits      waits
+	lender     lender
+	homes      homes
+	offers     offers
+	tries      tries
+	detour     detour
 
 	youngest object.HLC // the latest age that was given out
 
@@ -56,19 +48,10 @@ type Transactions struct {
 	recover bool // an owner holds old entries, so a ballot is wanted even without an operation
 }
 
-// Coordinator gathers, evaluates and replicates the rows of a transaction like those of any other operation.
-type Coordinator interface {
-	// BeginGather reads the replicas, and then evaluates the operation. The error says that nothing was stored.
-	BeginGather(timing.Time, *inflight.Op, quorum.Choice) error
-	// KeepGathered stores the rows that an operation has gathered.
-	KeepGathered(*inflight.Op)
-	// Spread sends the rows of a committed entry to the other owners. stored says whether this node has stored them.
-	Spread(now timing.Time, op *inflight.Op, level quorum.Choice, stored bool)
-	// ReceiveWriteReply counts an owner's ack of such rows.
-	ReceiveWriteReply(timing.Time, object.NodeID, *wire.WriteReply)
-	// Drop fails an operation that has stored nothing, and beginAgain starts it once more.
-	Drop(timing.Time, *inflight.Op, error)
+// Dispatcher takes back the operations that have stored nothing: see coord.Dispatcher.
+type Dispatcher interface {
 	BeginAgain(timing.Time, *inflight.Op)
+	Drop(timing.Time, *inflight.Op, error)
 }
 
 // Claim is this node's right to run the writes of the partition.
@@ -78,16 +61,19 @@ type Claim interface {
 	LossCount() uint64
 	// Defers reports whether other owners wait for this node's writes to end.
 	Defers() bool
+	// Undisputed reports whether this node has the permission to write, and no other owner waits for it.
+	Undisputed() bool
 }
 
-// New returns the role without a ballot.
-func New(ops *inflight.Table, co Coordinator, c Claim, v *Voter, hints *hint.Store) *Transactions {
+// New returns the role without a ballot, and makes it the Locker of ops.
+func New(ops *inflight.Table, co *coord.Coordinator, d Dispatcher, c Claim, v *Voter, hints *hint.Store) *Transactions {
 	en := ops.Env
-	tx := &Transactions{Env: en, co: co, ops: ops, claim: c, voter: v, offers: offers{co: co, ops: ops}}
+	tx := &Transactions{Env: en, co: co, dispatcher: d, ops: ops, claim: c, voter: v, offers: offers{co: co, ops: ops}}
 	tx.homes.tx, tx.waits.tx = tx, tx
 	tx.lender = lender{tx: tx, holds: holds{Env: en, queue: &tx.queue}}
 	tx.tries = tries{Env: en, leader: &tx.leader}
 	tx.leader = leader{Env: en, follower: tx, voter: v, hints: hints}
+	ops.Locks = tx
 	return tx
 }
 
@@ -200,8 +186,8 @@ func (tx *Transactions) ballotEnded(p *register.Proposer, err error) {
 		}
 	}
 	for _, t := range tx.queue.Tickets {
-		switch op := ops.Find(t.Op); {
-		case op == nil || op.Req == nil || op.Txn.Ticket != t:
+		switch op := tx.holder(t); {
+		case op == nil:
 		case err != nil:
 			ops.Refuse(op.Req, err)
 			ops.Detach(op)
@@ -319,67 +305,9 @@ func (tx *Transactions) DetourVia() object.NodeID {
 // TakesDetour reports whether there is a detour, and ends a detour that is not needed or not possible any more. tx may be nil.
 func (tx *Transactions) TakesDetour() bool { return tx != nil && tx.detour.inUse(tx.Env) }
 
-// LockedOut handles a replica that has answered a Read with StatusLocked.
-func (tx *Transactions) LockedOut(now timing.Time, op *inflight.Op) {
-	switch {
-	case op.Phase != inflight.Gathering:
-	case op.Txn.Ticket == nil:
-		tx.Divert(now, op, route.Locked)
-	case tx.leader.holds(op.Txn.Ballot):
-		tx.leader.end(now, nil)
-	}
-}
-
-// Evaluated asks for a round if a transaction that has changed nothing needs one. Replicas that had the same rows as this node have confirmed
-// the ballot with their replies. Other rows may be a part of a transaction of a higher ballot, and such a transaction may also have renewed a
-// key that has expired since the replies.
-func (tx *Transactions) Evaluated(op *inflight.Op) {
-	op.Txn.Ticket.Served = true
-	g := &op.Gather
-	if keys := len(g.Final); g.Read != nil && (g.Rows != nil || g.ExpiredSince || !slices.Equal(g.Final, g.Digests[op.Self*keys:][:keys])) {
-		op.Txn.Round = tx.leader.proposer.Confirm()
-		tx.Kick()
-	}
-}
-
-// RacesRenewal reports whether a read without keys could see a key expire that an entry has changed in time. The read cannot come before
-// that entry then, so it has been queued again, for its keys:
-//
-//	99   EXPIRE finds the lease, which ends at 100, and is proposed
-//	101  GET finds that the lease has ended
-//	102  EXPIRE is committed, and the lease is back
-//
-// A read also waits for the keys of a transaction over several slots, which another slot may have committed.
-func (tx *Transactions) RacesRenewal(now timing.Time, op *inflight.Op) bool {
-	r := op.Req
-	if r.LocksKeys() {
-		return false
-	}
-	if tx.lender.haveAny(op.Reads.Keys) {
-		r.ReadLocks = true
-		tx.Again(now, op)
-		return true
-	}
-	for _, e := range tx.leader.proposer.Proposals() {
-		if e.State == register.Applied {
-			continue
-		}
-		latest := object.LastOf(tx.Host.Now().Millis() + int64(op.Budget(now))) // of the evaluation
-		var index local.RefIndex
-		for i, ref := range op.Reads.Keys {
-			if k := &r.Exec.View.Keys[i]; (k.ExpiredBetween(e.Stamp.HLC, latest) || mayShowPart(k, e)) && index.Find(e.Keys, ref) >= 0 {
-				r.ReadLocks = true
-				tx.Again(now, op)
-				return true
-			}
-		}
-	}
-	return false
-}
-
-// Levels returns the levels at which a transaction gathers and stores: its own, but at least QUORUM. Its entry stays until a majority has the rows
+// levels returns the levels at which a transaction gathers and stores: its own, but at least QUORUM. Its entry stays until a majority has the rows
 // in any case.
-func (tx *Transactions) Levels(r *request.Call) (read, write quorum.Choice) {
+func (tx *Transactions) levels(r *request.Call) (read, write quorum.Choice) {
 	atLeastQuorum := func(c quorum.Choice) quorum.Choice {
 		if c.Sloppy || c.Level == quorum.Linear || !c.Level.Majority(tx.Place.Most()) {
 			return quorum.Choice{Level: quorum.Quorum}
@@ -393,17 +321,4 @@ func (tx *Transactions) Levels(r *request.Call) (read, write quorum.Choice) {
 		return atLeastQuorum(r.ReadLevel), r.WriteLevel
 	}
 	return atLeastQuorum(r.ReadLevel), atLeastQuorum(r.WriteLevel)
-}
-
-// Confirmed reports whether a transaction that has changed nothing may be answered. A Barrier also waits until a majority has the rows of
-// all earlier entries.
-func (tx *Transactions) Confirmed(op *inflight.Op) bool {
-	p := tx.leader.proposer
-	if !tx.leader.holds(op.Txn.Ballot) || !p.Confirmed(op.Txn.Round) || op.Txn.Awaits != nil && !op.Txn.Awaits.Spread {
-		return false
-	}
-	barrier := request.NeedsOf(op.Req.Op).Barrier
-	return !barrier || !slices.ContainsFunc(p.Proposals(), func(e *register.Proposal) bool {
-		return e.Stamp.HLC <= op.Replicate.Stamp.HLC && !e.Spread && !e.Undecided()
-	})
 }

@@ -22,13 +22,13 @@ func (tx *Transactions) Enqueue(now timing.Time, r *request.Call, reads *object.
 	tx.detour.via = 0 // the request cannot take it
 	op := tx.ops.Create(r)
 	op.Reads, op.Phase = *reads, inflight.Queued
-	_, level := tx.Levels(r)
+	_, level := tx.levels(r)
 	err := tx.ops.RequireNow(op, level, true)
 	if err == nil && !tx.leader.mayWin() { // LOCAL_QUORUM can be met without a majority, but a ballot cannot
 		err = tx.ops.RequireNow(op, quorum.Choice{Level: quorum.Quorum}, true)
 	}
 	if err != nil {
-		tx.co.Drop(now, op, err)
+		tx.dispatcher.Drop(now, op, err)
 		return
 	}
 	if r.Age == (object.Stamp{}) {
@@ -41,23 +41,24 @@ func (tx *Transactions) Enqueue(now timing.Time, r *request.Call, reads *object.
 		tx.youngest = max(tx.youngest, tx.Host.Now())
 		r.Age = object.Stamp{HLC: tx.youngest, Inc: object.Incarnation(op.ID)}
 	}
-	op.Txn.Ticket = &locks.Ticket{Op: op.ID, Age: r.Age, Weak: r.Weak == request.WaitsFirst}
+	state := &transaction{tx: tx, ticket: locks.Ticket{Op: op.ID, Age: r.Age, Weak: r.Weak == request.WaitsFirst}}
+	op.Role, op.Lock = state, state
+	t := &state.ticket
 	switch {
 	case r.HomeOp() != nil:
-		op.Txn.Ticket.Keys = []locks.KeyID{homeKey(op.Slot)}
+		t.Keys = []locks.KeyID{homeKey(op.Slot)}
 	case s != nil:
-		op.Txn.Ticket.Keys = tx.lender.lacking(tx.lender.find(s.ID, op.Slot), reads.Keys)
-		op.Txn.Rival = tx.lender.rivalOf(s, op.Txn.Ticket.Keys)
+		t.Keys = tx.lender.lacking(tx.lender.find(s.ID, op.Slot), reads.Keys)
+		state.rival = tx.lender.rivalOf(s, t.Keys)
 	case r.LocksKeys() || tx.readJoinsWrites(op):
-		r.ReadLocks, op.Txn.Ticket.Keys = !r.Write, locks.KeyIDs(tx.Opts.Secret, reads.Keys)
-		if tx.queue.Wanted.HasAny(op.Txn.Ticket.Keys) {
+		r.ReadLocks, t.Keys = !r.Write, locks.KeyIDs(tx.Opts.Secret, reads.Keys)
+		if tx.queue.Wanted.HasAny(t.Keys) {
 			tx.Stats.LockWaits++
 		}
 	}
-	tx.queue.Add(op.Txn.Ticket)
+	tx.queue.Add(t)
 	tx.ops.List(op)
 	// A pass follows whenever keys become free. So n writes of a hot key do not take n passes, unless a hold may have to give way.
-	t := op.Txn.Ticket
 	if !tx.leader.leads() || !tx.queue.WaitsLast(t) || tx.lender.mayWound(t) || tx.blocksPermission(t) || !tx.tries.permits(r) {
 		tx.Kick()
 		return
@@ -67,7 +68,7 @@ func (tx *Transactions) Enqueue(now timing.Time, r *request.Call, reads *object.
 
 // block notes that an operation waits only for its keys.
 func (tx *Transactions) block(now timing.Time, op *inflight.Op) {
-	op.Txn.Ticket.Blocked = true
+	stateOf(op).ticket.Blocked = true
 	tx.waits.watch(now, op)
 }
 
@@ -89,10 +90,7 @@ func (tx *Transactions) stays(t *locks.Ticket) bool {
 
 // live reports whether a ticket's transaction is under way. Once its entry is staged, the entry keeps the keys, even after a timeout.
 func (tx *Transactions) live(t *locks.Ticket) bool {
-	if t.Held || t.Blocked {
-		return true
-	}
-	if op := tx.ops.Find(t.Op); op != nil && op.Req != nil && op.Txn.Ticket == t {
+	if t.Held || t.Blocked || tx.holder(t) != nil {
 		return true
 	}
 	p := tx.leader.proposer
@@ -157,7 +155,7 @@ func (tx *Transactions) awaitSearch(now timing.Time, op *inflight.Op) {
 
 // grant begins a transaction whose keys are free, together with the later ones that can join it. Its ticket is the first of waiting.
 func (tx *Transactions) grant(now timing.Time, op *inflight.Op, waiting []*locks.Ticket) {
-	t := op.Txn.Ticket
+	t := &stateOf(op).ticket
 	tx.batch(now, op, waiting)
 	if op.Req.HomeOp() != nil {
 		tx.homes.begin(now, op)
@@ -169,7 +167,7 @@ func (tx *Transactions) grant(now timing.Time, op *inflight.Op, waiting []*locks
 		r.Exec.In.LoadsLast = summaries
 		eval.Explore(r, tx.Env, &op.Reads)
 		r.Exec.In.LoadsLast = false
-		if tx.Shrink(now, op) || tx.answerIfLeft(op) {
+		if tx.shrink(now, op) || tx.answerIfLeft(op) {
 			return
 		}
 	}
@@ -183,27 +181,26 @@ func (tx *Transactions) grant(now timing.Time, op *inflight.Op, waiting []*locks
 		return
 	}
 	t.Granted, op.Reads.Blind = true, false
-	op.Txn.Ballot, op.Gather.Bypasses = tx.leader.proposer.Ballot(), tx.claim.Bypasses()
+	stateOf(op).ballot, op.Gather.Bypasses = tx.leader.proposer.Ballot(), tx.claim.Bypasses()
 	if summaries {
 		op.Gather.Summaries, op.Reads.Elements = true, request.WithCounts(nil, len(op.Reads.Keys))
 	}
 	if request.NeedsOf(r.Op).Barrier {
-		op.Txn.Round, op.Phase = tx.leader.proposer.Confirm(), inflight.Confirming
+		stateOf(op).round, op.Phase = tx.leader.proposer.Confirm(), inflight.Confirming
 		op.Replicate.Stamp.HLC = tx.Host.Now()
 		tx.Kick()
 		return
 	}
-	level, _ := tx.Levels(r)
-	if err := tx.co.BeginGather(now, op, level); err != nil {
-		tx.co.Drop(now, op, err)
+	if err := tx.gather(now, op); err != nil {
+		tx.dispatcher.Drop(now, op, err)
 	}
 }
 
-// Again queues a transaction once more that has to read more. It keeps its age, and so its turn.
+// again queues a transaction once more that has to read more. It keeps its age, and so its turn.
 //
 // It stores the rows that it has gathered. A script finds its keys in this node's own rows, so a primary that is behind would otherwise
 // start from nothing with each try.
-func (tx *Transactions) Again(now timing.Time, op *inflight.Op) {
+func (tx *Transactions) again(now timing.Time, op *inflight.Op) {
 	r := op.Req
 	keys := r.Exec.View.Keys
 	if op.Gather.Rows != nil && !r.Exec.Mutation.Applied && !slices.ContainsFunc(keys, func(k object.KeyState) bool { return object.Paged(&k) }) {
@@ -221,7 +218,7 @@ func (tx *Transactions) answerIfLeft(op *inflight.Op) bool {
 	if !request.OutcomeOf(op.Req.Op).Left || op.Req.NeedsEntry() {
 		return false
 	}
-	op.Txn.Ticket.Served = true
+	stateOf(op).ticket.Served = true
 	tx.ops.Answer(op.Req, nil, 0)
 	tx.ops.Linger(op)
 	return true
@@ -257,33 +254,5 @@ func (tx *Transactions) release(op *inflight.Op) {
 func (tx *Transactions) Divert(now timing.Time, op *inflight.Op, why route.Reason) {
 	tx.Stats.Diverted++
 	op.Req.Reroute(why)
-	tx.co.BeginAgain(now, op)
-}
-
-// summariesAgainAfter is how long a partition gathers elements after summaries have differed. A replica may stay behind until a repair, and
-// each failed comparison costs a round trip.
-const summariesAgainAfter = 1000 * timing.Millisecond
-
-// bySummaries reports whether a transaction that has its turn compares only the summaries of its keys.
-func (tx *Transactions) bySummaries(now timing.Time, op *inflight.Op) bool {
-	ownCounts := !op.Req.Linear() && op.Req.Pages == nil // Call.Reads has added no count
-	needsAll := op.Reads.Open || slices.ContainsFunc(op.Reads.Elements, func(e object.ElementRef) bool { return e.Run != nil || e.Count && ownCounts })
-	return needsAll && op.Write && !op.Req.ByElements && now >= tx.summariesAt && tx.Place.Least() > 1
-}
-
-// GatherElements begins a transaction again whose summaries are not enough.
-func (tx *Transactions) GatherElements(now timing.Time, op *inflight.Op) {
-	op.Req.ByElements = true
-	tx.Again(now, op)
-}
-
-// SummariesDiffer handles the reply of node i that differs.
-func (tx *Transactions) SummariesDiffer(now timing.Time, op *inflight.Op, i int) {
-	op.Gather.Answered |= 1 << i
-	if op.Phase != inflight.Gathering {
-		tx.ops.FinishLingering(op)
-		return
-	}
-	tx.summariesAt = now + summariesAgainAfter
-	tx.GatherElements(now, op)
+	tx.dispatcher.BeginAgain(now, op)
 }

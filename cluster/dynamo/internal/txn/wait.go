@@ -54,8 +54,8 @@ func (w *waits) check(now timing.Time) {
 		}
 	}
 	for _, t := range w.tx.queue.Tickets {
-		op := w.tx.ops.Find(t.Op)
-		if op == nil || op.Req == nil || op.Txn.Ticket != t || len(t.Keys) == 0 || op.Phase != inflight.Queued && op.Phase != inflight.Coordinating {
+		op := w.tx.holder(t)
+		if op == nil || len(t.Keys) == 0 || op.Phase != inflight.Queued && op.Phase != inflight.Coordinating {
 			continue
 		}
 		w.watch(now, op)
@@ -65,7 +65,7 @@ func (w *waits) check(now timing.Time) {
 		w.moving.Add(t.Keys)
 		w.renew(now, op)
 		if w.tx.nearLimit(op.Req) { // it would waste its turn. Its node sends it again, with a later limit
-			w.tx.co.Drop(now, op, request.ErrPastLimit)
+			w.tx.dispatcher.Drop(now, op, request.ErrPastLimit)
 		}
 	}
 	w.moving.Release()

@@ -1,10 +1,11 @@
-package dynamo
+package coord
 
 import (
 	"slices"
 
 	"github.com/rondokv/rondo/cluster/dynamo/internal/inflight"
 	"github.com/rondokv/rondo/cluster/dynamo/internal/local"
+	"github.com/rondokv/rondo/cluster/dynamo/internal/timing"
 	"github.com/rondokv/rondo/cluster/quorum"
 	"github.com/rondokv/rondo/cluster/wire"
 	"github.com/rondokv/rondo/engine/object"
@@ -23,17 +24,17 @@ import (
 // cannot meet, for a shadowed blind write whose primary moves, and for a transaction whose partition shrinks to one replica.
 // rondo_core_lost_total counts operations that ended with an unknown outcome before their deadline.
 
-// switchOperation takes an operation into the ring of now.
-func (co *coordinator) switchOperation(now Time, op *inflight.Op) {
+// Switch takes an operation into the ring of now.
+func (co *Coordinator) Switch(now timing.Time, op *inflight.Op) {
 	switch op.Phase {
 	case inflight.Forwarding:
 		if op.Forward.Fenced {
-			co.BeginAgain(now, op)
+			co.dispatcher.BeginAgain(now, op)
 		}
 	case inflight.Gathering, inflight.Claiming, inflight.Queued, inflight.Confirming:
-		co.BeginAgain(now, op)
+		co.dispatcher.BeginAgain(now, op)
 	case inflight.Awaiting:
-		if op.Req == nil { // the rows of an entry, which the next ballot sends again
+		if op.Req == nil { // only its Watcher waits, and will have the rows sent again
 			co.settleLingering(op)
 			return
 		}
@@ -45,7 +46,7 @@ func (co *coordinator) switchOperation(now Time, op *inflight.Op) {
 
 // carryOver makes an operation whose rows were sent wait for the owners of the new ring. Acks of nodes that are still owners
 // count, unless countsAnew; the other owners are sent the same rows. This node may be no owner any more: then it only counts.
-func (co *coordinator) carryOver(now Time, op *inflight.Op) {
+func (co *Coordinator) carryOver(now timing.Time, op *inflight.Op) {
 	if op.From == local.FromHints {
 		// A fallback coordinates for owners that could not be reached. The new ring may have others.
 		co.ops.Timeout(op)
@@ -102,7 +103,7 @@ func (co *coordinator) carryOver(now Time, op *inflight.Op) {
 		co.ownWhenDurable(now, local.Held{Op: op.ID, Stored: true, Attempt: op.Replicate.Attempt})
 		return
 	}
-	co.counted(now, op, verdict)
+	co.Counted(now, op, verdict)
 }
 
 // outlivesClaim reports whether a former owner's write is still under way when a later plan puts another node on the preference
@@ -125,7 +126,7 @@ func outlivesClaim(op *inflight.Op, pl *local.Placement) bool {
 //	stable     a, d and e hold W, and show V
 //
 // This node's own rows are not looked at again: had they held V, W would have been stamped above it.
-func (co *coordinator) countsAnew(op *inflight.Op) bool {
+func (co *Coordinator) countsAnew(op *inflight.Op) bool {
 	if !op.Reads.Blind {
 		return false // it has seen what was acked before
 	}
@@ -154,7 +155,7 @@ func listed(ids []object.NodeID, nodes []quorum.Node, of quorum.Lists) (list []o
 
 // adoptOwners puts the owners of the new ring in place of the operation's nodes. Fallbacks do not stand in any more: where one
 // does not ack in time, this node keeps the hint.
-func (co *coordinator) adoptOwners(op *inflight.Op) {
+func (co *Coordinator) adoptOwners(op *inflight.Op) {
 	old, covered := op.IDs[:op.Replicas], inflight.NodeSet(0)
 	var deposits []inflight.Deposit
 	for i, id := range co.Place.IDs {
@@ -184,7 +185,7 @@ func (co *coordinator) adoptOwners(op *inflight.Op) {
 
 // restart begins the tallies anew over the operation's new nodes. None counts as failed yet: one that cannot be reached may
 // have acked.
-func (co *coordinator) restart(op, old *inflight.Op) error {
+func (co *Coordinator) restart(op, old *inflight.Op) error {
 	q := quorum.Requirement{Choice: old.Choice, Write: op.Replicate.Stamp.Node != 0, Local: co.LocalDC(op.Req), Nodes: op.Nodes}
 	if err := op.Tally.Start(q); err != nil {
 		return err
@@ -197,7 +198,7 @@ func (co *coordinator) restart(op, old *inflight.Op) error {
 }
 
 // settleLingering ends an operation that was answered: owners that have not acked get their hints here and now.
-func (co *coordinator) settleLingering(op *inflight.Op) {
+func (co *Coordinator) settleLingering(op *inflight.Op) {
 	if op.Replicate.Sent != nil && op.Replicate.Sent.Reason == wire.ReasonClient {
 		for replica, id := range op.IDs[:op.Replicas] {
 			if !op.Replicate.Covered.Has(replica) && id != co.Opts.ID && co.Place.Owns(id) {

@@ -1,4 +1,4 @@
-package dynamo
+package coord
 
 import (
 	"bytes"
@@ -37,7 +37,7 @@ func needsProof(op *inflight.Op, k *object.KeyState) bool {
 	return !removal
 }
 
-// typeIsCompared reports whether the digest of a key covers all that decides its type. For a paged string, see raiseForPages.
+// typeIsCompared reports whether the digest of a key covers all that decides its type. For a paged string, see eval.raiseForPages.
 func typeIsCompared(k *object.KeyState) bool {
 	return k.Scope == object.ScopeCount || k.Type() == object.TypeString && !k.Mixed()
 }
@@ -51,7 +51,9 @@ func hasOwnWitness(op *inflight.Op, k *object.KeyState) bool {
 }
 
 // mayBeCold reports whether reading an element may need a fetch from a storage tier, which the digest of all elements never does.
-func mayBeCold(o *Options, k *object.KeyState) bool { return o.IsCold != nil && k.Row.Packed == nil }
+func mayBeCold(o *local.Options, k *object.KeyState) bool {
+	return o.IsCold != nil && k.Row.Packed == nil
+}
 
 func showsAny(k *object.KeyState) bool {
 	for i := range k.Elements {
@@ -68,45 +70,45 @@ func showsElement(k *object.KeyState, sub []byte) bool {
 }
 
 // provesBySum reports whether the question about a key has the sum of its elements.
-func (co *coordinator) provesBySum(op *inflight.Op, k *object.KeyState) bool {
+func (co *Coordinator) provesBySum(op *inflight.Op, k *object.KeyState) bool {
 	return k.ShowsElements() && !k.Mixed() && needsProof(op, k) && !op.Req.ByWitness && co.Opts.AllHave(wire.FeatureLevel6)
 }
 
 // addSum completes the question about key i.
-func (co *coordinator) addSum(op *inflight.Op, i int, ask *wire.KeyRead) {
+func (co *Coordinator) addSum(op *inflight.Op, i int, ask *wire.KeyRead) {
 	k := &op.Req.Exec.View.Keys[i]
-	if op.From == local.FromData && co.provesBySum(op, k) && !ofAllElements(*ask) {
+	if op.From == local.FromData && co.provesBySum(op, k) && !local.OfAllElements(*ask) {
 		ask.Sum, ask.Witness = rows.SumOf(k), co.Store.Key(k, op.Slot, ask.Ref).LikelyWitness(viewMayWitness(op))
 	}
 }
 
-// dissents compares the sums of a Read with the loaded view, to which it may add witnesses.
-func (rp *replica) dissents(m *wire.Read) (all []wire.Dissent) {
+// Dissents is the replica's side of a proof. It compares the sums of a Read with the loaded view, to which it may add witnesses.
+func Dissents(en *local.Env, m *wire.Read) (all []wire.Dissent) {
 	for i := range m.Keys {
-		k, ask := &rp.Local.View.Keys[i], &m.Keys[i]
+		k, ask := &en.Local.View.Keys[i], &m.Keys[i]
 		if ask.Sum == 0 || m.Hints || ask.Sum == rows.SumOf(k) {
 			continue
 		}
 		empty := !k.ShowsElements() && !k.ExpiryPassed() // the asker may have a PERSIST
-		all = append(all, wire.Dissent{Key: i, Empty: empty, Witness: bytes.Clone(rp.witness(k, m.Slot, ask))})
+		all = append(all, wire.Dissent{Key: i, Empty: empty, Witness: bytes.Clone(witness(en, k, m.Slot, ask))})
 	}
 	return all
 }
 
 // witness returns the sub of a live element; nil if it finds none. It prefers the asker's choice, so that all replicas name the same element.
-func (rp *replica) witness(k *object.KeyState, slot object.Slot, ask *wire.KeyRead) []byte {
+func witness(en *local.Env, k *object.KeyState, slot object.Slot, ask *wire.KeyRead) []byte {
 	switch {
 	case !k.ShowsElements() || k.Mixed():
 		return nil
 	case showsElement(k, ask.Witness):
 		return ask.Witness
-	case mayBeCold(rp.Opts, k):
+	case mayBeCold(en.Opts, k):
 		return nil
 	}
-	key := rp.Store.Key(k, slot, ask.Ref)
-	sub, err := key.TryWitness(&rp.Bufs, ask.Witness)
+	key := en.Store.Key(k, slot, ask.Ref)
+	sub, err := key.TryWitness(&en.Bufs, ask.Witness)
 	if sub == nil && err == nil {
-		sub, err = key.LoadWitness(&rp.Bufs)
+		sub, err = key.LoadWitness(&en.Bufs)
 	}
 	if err != nil {
 		return nil // the next proof reports the error if it needs that row
@@ -115,7 +117,7 @@ func (rp *replica) witness(k *object.KeyState, slot object.Slot, ask *wire.KeyRe
 }
 
 // addProofs adds a proof for each key to the loaded view and the read set, where the replicas need that to agree on its type.
-func (co *coordinator) addProofs(op *inflight.Op) error {
+func (co *Coordinator) addProofs(op *inflight.Op) error {
 	if op.From != local.FromData {
 		return nil
 	}
@@ -140,7 +142,7 @@ func (co *coordinator) addProofs(op *inflight.Op) error {
 }
 
 // loadProof returns the cheapest reference that can settle the type of a key, and loads it.
-func (co *coordinator) loadProof(op *inflight.Op, i int) (object.ElementRef, error) {
+func (co *Coordinator) loadProof(op *inflight.Op, i int) (object.ElementRef, error) {
 	k := &op.Req.Exec.View.Keys[i]
 	if !k.ShowsElements() && k.ExpireAt() == 0 { // an expiry needs the count, which release 0.5 compares too
 		return object.ElementRef{Key: i, Sub: rows.AnyElement()}, nil
@@ -159,7 +161,7 @@ func (co *coordinator) loadProof(op *inflight.Op, i int) (object.ElementRef, err
 
 // lacksProof reports whether an operation has to gather again, because the merged view leaves the type of a key open. The next gather then
 // uses the next proof, even if this node has not stored what it has learned.
-func (co *coordinator) lacksProof(op *inflight.Op) (lacks bool) {
+func (co *Coordinator) lacksProof(op *inflight.Op) (lacks bool) {
 	if op.From != local.FromData {
 		return false
 	}
@@ -177,7 +179,7 @@ func (co *coordinator) lacksProof(op *inflight.Op) (lacks bool) {
 }
 
 // sumProves reports whether all replicas with another sum of key i confirm the type that the merged view shows.
-func (co *coordinator) sumProves(op *inflight.Op, i int) bool {
+func (co *Coordinator) sumProves(op *inflight.Op, i int) bool {
 	k := &op.Req.Exec.View.Keys[i]
 	d, differs := op.Gather.Dissents[i]
 	switch {
@@ -206,11 +208,11 @@ func (co *coordinator) sumProves(op *inflight.Op, i int) bool {
 func rowsProve(op *inflight.Op, i int) bool {
 	k, ask := &op.Req.Exec.View.Keys[i], &op.Gather.Read.Keys[i]
 	switch {
-	case ofAllElements(*ask), typeIsCompared(k):
+	case local.OfAllElements(*ask), typeIsCompared(k):
 		return true
 	case !needsProof(op, k):
 		return true
-	case scopeOf(ask) == object.ScopeType:
+	case local.ScopeOf(ask) == object.ScopeType:
 		if op.Gather.Rows != nil && op.Gather.Rows[i].Scope == object.ScopeType {
 			return evidenceSuffices(op, i)
 		}

@@ -1,66 +1,23 @@
-package dynamo
+package coord
 
 import (
-	"errors"
 	"slices"
 
 	"github.com/rondokv/rondo/cluster/dynamo/internal/eval"
 	"github.com/rondokv/rondo/cluster/dynamo/internal/inflight"
 	"github.com/rondokv/rondo/cluster/dynamo/internal/local"
-	"github.com/rondokv/rondo/cluster/dynamo/internal/request"
 	"github.com/rondokv/rondo/cluster/dynamo/internal/timing"
 	"github.com/rondokv/rondo/cluster/quorum"
 	"github.com/rondokv/rondo/cluster/ring"
 	"github.com/rondokv/rondo/cluster/wire"
 	"github.com/rondokv/rondo/engine/object"
-	"github.com/rondokv/rondo/internal/route"
 )
 
-// runRead coordinates an operation that writes nothing.
-func (co *coordinator) runRead(now Time, r *request.Call, reads *object.ReadSet, from local.Source) {
-	if reads.Open && from == local.FromData {
-		eval.Explore(r, co.Env, reads)
-	}
-	op := co.ops.Create(r)
-	op.Reads, op.From = *reads, from
-	if err := co.BeginGather(now, op, r.ReadLevel); err != nil {
-		co.ops.Recycle(op)
-		co.forwarder.refuseHere(now, r, err)
-	}
-}
-
-// BeginGather reads this node's rows and asks as many others as the level needs. When it needs none the operation goes on
-// at once.
-func (co *coordinator) BeginGather(now Time, op *inflight.Op, choice quorum.Choice) error {
-	if op.From == local.FromHints || choice.Sloppy {
-		co.joinFallbacks(op)
-	}
-	err := co.requireLook(op, choice)
-	if err == nil {
-		err = op.Tally.Check()
-	}
-	if err != nil {
-		return err
-	}
+// Gather asks as many other nodes as the level needs. If it needs none, the operation goes on at once. The error says that nothing was stored.
+// REQUIRES: RequireGather has succeeded, and the view is loaded.
+func (co *Coordinator) Gather(now timing.Time, op *inflight.Op) error {
 	r := op.Req
-	if co.meetsTransaction(op) {
-		co.transactions().Divert(now, op, route.Locked)
-		return nil
-	}
-	if err := co.ops.txns.Unreadable(op); err != nil {
-		return err
-	}
-	if err := eval.Load(r, co.Env, &op.Reads, op.From); err != nil {
-		return err
-	}
-	if op.Txn.Ticket != nil && co.ops.txns.RacesRenewal(now, op) {
-		return nil
-	}
-	if op.Gather.Summaries && needsElements(r.Exec.View.Keys) {
-		co.ops.txns.GatherElements(now, op)
-		return nil
-	}
-	if op.From == local.FromHints && !op.Write && !holdsSome(&r.Exec.View) {
+	if op.From == local.FromHints && !op.Write && !local.HoldsSome(&r.Exec.View) {
 		// A fallback without a hint does not know that there is nothing.
 		op.Tally.Fail(op.Self)
 		if err := op.Tally.Check(); err != nil {
@@ -100,8 +57,11 @@ func (co *coordinator) BeginGather(now Time, op *inflight.Op, choice quorum.Choi
 	return nil
 }
 
-// requireLook is Table.Require for who is to be asked: while a partition moves and reads have left its old owners, not those.
-func (co *coordinator) requireLook(op *inflight.Op, choice quorum.Choice) error {
+// RequireGather is Table.RequireNow for a gather. The old owners of a moving partition do not count once reads have left them.
+func (co *Coordinator) RequireGather(op *inflight.Op, choice quorum.Choice) error {
+	if op.From == local.FromHints || choice.Sloppy {
+		co.JoinFallbacks(op)
+	}
 	nodes := op.Nodes
 	if co.Place.Ring.Stage() == ring.Reading {
 		op.Gather.Nodes = append(op.Gather.Nodes[:0], nodes...)
@@ -110,32 +70,25 @@ func (co *coordinator) requireLook(op *inflight.Op, choice quorum.Choice) error 
 		}
 		nodes = op.Gather.Nodes
 	}
-	return co.ops.RequireOf(op, choice, false, nodes)
-}
-
-// holdsSome reports whether there is any row in the view.
-func holdsSome(v *object.View) bool {
-	for i := range v.Keys {
-		if !v.Keys[i].Row.IsZero() || len(v.Keys[i].Elements) > 0 {
-			return true
-		}
+	if err := co.ops.RequireOf(op, choice, false, nodes); err != nil {
+		return err
 	}
-	return false
+	return op.Tally.Check()
 }
 
 // expiredSince reports whether the expiry of a key, or of a field in the view, has passed since the replicas were asked, at a time that the
 // clock has from their answers, or from the wait for them. Not enough others have heard of that time: what is seen expire now they could show
 // again. Then the answer waits for a write-back, which brings it to them.
-func (co *coordinator) expiredSince(op *inflight.Op, k *object.KeyState) bool {
+func (co *Coordinator) expiredSince(op *inflight.Op, k *object.KeyState) bool {
 	return op.Gather.Read != nil && k.ExpiredBetween(op.Gather.Read.HLC, co.Host.Now())
 }
 
 // askReplicas sends the Read to the nearest replicas that are enough with this node, now and then to all.
-func (co *coordinator) askReplicas(now Time, op *inflight.Op, own []uint64) {
+func (co *Coordinator) askReplicas(now timing.Time, op *inflight.Op, own []uint64) {
 	refs := op.Reads.Keys
 	m := newRead(len(refs))
 	m.Header, m.Slot, m.Compare = co.Out.Header(op.ID, op.Budget(now)), op.Slot, true
-	m.Guard, m.Ballot = guardOf(co.Env, op), op.Txn.Ballot
+	m.Guard, m.Ballot = op.Role.Guard(op)
 	for i := range refs {
 		m.Keys[i] = wire.KeyRead{Ref: refs[i], Digest: own[i]}
 	}
@@ -211,11 +164,11 @@ func newRead(keys int) *wire.Read {
 }
 
 // looksAt reports whether node i is a replica that may be read, whether or not it counts.
-func (co *coordinator) looksAt(op *inflight.Op, i int) bool {
+func (co *Coordinator) looksAt(op *inflight.Op, i int) bool {
 	return i < op.Replicas && co.Place.Looks[i].Of != 0
 }
 
-func (co *coordinator) ask(op *inflight.Op, i int) {
+func (co *Coordinator) ask(op *inflight.Op, i int) {
 	op.Gather.Asked |= 1 << i
 	m := op.Gather.Read
 	if i >= op.Replicas {
@@ -227,7 +180,7 @@ func (co *coordinator) ask(op *inflight.Op, i int) {
 }
 
 // unasked returns the live nodes that were not asked.
-func (co *coordinator) unasked(op *inflight.Op) (nodes inflight.NodeSet) {
+func (co *Coordinator) unasked(op *inflight.Op) (nodes inflight.NodeSet) {
 	for i := range op.Nodes {
 		if i != op.Self && !op.Gather.Asked.Has(i) && !op.Tally.Failed(i) && readable(op, i) {
 			nodes |= 1 << i
@@ -241,7 +194,7 @@ func (co *coordinator) unasked(op *inflight.Op) (nodes inflight.NodeSet) {
 func readable(op *inflight.Op, i int) bool { return op.Tally.Counts(i) }
 
 // askRest asks the replicas that were left out: some were slow, failed, or differ.
-func (co *coordinator) askRest(op *inflight.Op) {
+func (co *Coordinator) askRest(op *inflight.Op) {
 	op.Gather.SpeculateAt = 0
 	rest := co.unasked(op)
 	for i := range op.Nodes {
@@ -252,16 +205,16 @@ func (co *coordinator) askRest(op *inflight.Op) {
 }
 
 // ownWhenDurable counts this node's own rows once all that it has stored is durable.
-func (co *coordinator) ownWhenDurable(now Time, h local.Held) {
+func (co *Coordinator) ownWhenDurable(now timing.Time, h local.Held) {
 	if co.Out.Applied > co.Out.Durable {
 		co.Out.Hold(co.Out.Applied, h)
 		return
 	}
-	co.ownRowsDurable(now, h.Work())
+	co.OwnRowsDurable(now, h.Work())
 }
 
-// ownRowsDurable counts this node's own rows, as read or as stored, toward the level.
-func (co *coordinator) ownRowsDurable(now Time, h local.Work) {
+// OwnRowsDurable counts this node's own rows, as read or as stored, toward the level.
+func (co *Coordinator) OwnRowsDurable(now timing.Time, h local.Work) {
 	op := co.ops.Find(h.Op)
 	if op == nil || op.Replicate.Attempt != h.Attempt {
 		return
@@ -271,11 +224,12 @@ func (co *coordinator) ownRowsDurable(now Time, h local.Work) {
 		op.Gather.Strings.AddHolder(op.Self)
 		co.looked(now, op, op.Self)
 	case op.Phase == inflight.Awaiting && h.Stored:
-		co.counted(now, op, op.Ack(op.Self))
+		co.Counted(now, op, op.Ack(op.Self))
 	}
 }
 
-func (co *coordinator) receiveReadReply(now Time, from object.NodeID, m *wire.ReadReply) {
+// ReceiveReadReply takes a node's reply to a gather.
+func (co *Coordinator) ReceiveReadReply(now timing.Time, from object.NodeID, m *wire.ReadReply) {
 	op := co.ops.Find(m.ID)
 	if op == nil || op.Gather.Read == nil || m.Asker != co.Opts.Inc {
 		return
@@ -285,7 +239,7 @@ func (co *coordinator) receiveReadReply(now Time, from object.NodeID, m *wire.Re
 		return
 	}
 	if op.Gather.Summaries && differs(m, len(op.Gather.Read.Keys)) {
-		co.ops.txns.SummariesDiffer(now, op, i)
+		co.summariesDiffer(now, op, i)
 		return
 	}
 	switch m.Status {
@@ -305,7 +259,7 @@ func (co *coordinator) receiveReadReply(now Time, from object.NodeID, m *wire.Re
 		co.readFailed(now, op, i)
 		return
 	case wire.StatusLocked:
-		co.transactions().LockedOut(now, op)
+		op.Role.Locked(now, op)
 		return
 	default:
 		if !co.Out.Outdated(from, &m.Header, m.Status) {
@@ -315,7 +269,7 @@ func (co *coordinator) receiveReadReply(now Time, from object.NodeID, m *wire.Re
 	}
 	states, err := co.takeRows(op, i, m)
 	if err != nil {
-		co.Out.Event(local.Event{Kind: EventCorrupt, Peer: from, Ref: op.Gather.Read.Keys[0].Ref, Err: err})
+		co.Out.Event(local.Event{Kind: local.EventCorrupt, Peer: from, Ref: op.Gather.Read.Keys[0].Ref, Err: err})
 		co.readFailed(now, op, i)
 		return
 	}
@@ -334,8 +288,29 @@ func (co *coordinator) receiveReadReply(now Time, from object.NodeID, m *wire.Re
 	}
 }
 
+// differs reports whether a replica has compared some keys, and has found a difference.
+func differs(m *wire.ReadReply, keys int) bool {
+	for key := 0; key < keys && m.Status == wire.StatusOK; key++ {
+		if !local.IsSame(m, key) {
+			return true
+		}
+	}
+	return m.Status == wire.StatusMany
+}
+
+// summariesDiffer takes such a reply of node i.
+func (co *Coordinator) summariesDiffer(now timing.Time, op *inflight.Op, i int) {
+	op.Gather.Answered |= 1 << i
+	if op.Phase != inflight.Gathering {
+		co.ops.FinishLingering(op)
+		return
+	}
+	op.Gather.SummariesDiffer = true
+	op.Role.ReadMore(now, op)
+}
+
 // looked counts the rows of node i as seen. It reports whether that was enough and the operation went on.
-func (co *coordinator) looked(now Time, op *inflight.Op, i int) bool {
+func (co *Coordinator) looked(now timing.Time, op *inflight.Op, i int) bool {
 	if op.Tally.Ack(i) == quorum.Won {
 		co.gathered(now, op)
 		return true
@@ -346,7 +321,7 @@ func (co *coordinator) looked(now Time, op *inflight.Op, i int) bool {
 }
 
 // readFailed counts a replica out while rows are being gathered.
-func (co *coordinator) readFailed(now Time, op *inflight.Op, i int) {
+func (co *Coordinator) readFailed(now timing.Time, op *inflight.Op, i int) {
 	if op.Phase != inflight.Gathering {
 		return
 	}
@@ -370,7 +345,7 @@ func gatherError(op *inflight.Op) error {
 
 // takeRows takes over what a replica answered: how its keys digest, and while the rows are wanted what they hold. It returns
 // the rows, nil when they are as this node's own were.
-func (co *coordinator) takeRows(op *inflight.Op, node int, m *wire.ReadReply) ([]object.KeyState, error) {
+func (co *Coordinator) takeRows(op *inflight.Op, node int, m *wire.ReadReply) ([]object.KeyState, error) {
 	k := len(op.Gather.Read.Keys)
 	own, its := op.Gather.Digests[op.Self*k:][:k], op.Gather.Digests[node*k:][:k]
 	all := true
@@ -381,12 +356,12 @@ func (co *coordinator) takeRows(op *inflight.Op, node int, m *wire.ReadReply) ([
 	if all {
 		return nil, nil
 	}
-	states, err := local.KeyStates(nil, readSetOf(op.Gather.Read).Keys, m.Rows)
+	states, err := local.KeyStates(nil, local.ReadSetOf(op.Gather.Read).Keys, m.Rows)
 	if err != nil {
 		return nil, err
 	}
 	for i := range states {
-		states[i].Scope = scopeOf(&op.Gather.Read.Keys[i])
+		states[i].Scope = local.ScopeOf(&op.Gather.Read.Keys[i])
 		switch {
 		case op.Gather.Read.Keys[i].Rest != 0 && local.DiffersInFew(m, i, k):
 			its[i] = ^own[i] // any other
@@ -415,14 +390,10 @@ func (co *coordinator) takeRows(op *inflight.Op, node int, m *wire.ReadReply) ([
 }
 
 // gathered goes on once enough replicas have answered.
-func (co *coordinator) gathered(now Time, op *inflight.Op) {
+func (co *Coordinator) gathered(now timing.Time, op *inflight.Op) {
 	op.Gather.SpeculateAt = 0
 	r := op.Req
 	co.ops.Resume(op)
-	if !op.Write && op.Gather.Rows != nil && len(op.Reads.Keys) > 1 && guardOf(co.Env, op) == wire.GuardEntries {
-		co.transactions().Divert(now, op, route.ReplicasDiffer) // a repair may have brought a replica a part of a transaction
-		return
-	}
 	straddles := slices.ContainsFunc(r.Exec.View.Keys, func(k object.KeyState) bool { return co.expiredSince(op, &k) })
 	if op.Write || op.Gather.Rows != nil || straddles {
 		co.execute(now, op)
@@ -433,14 +404,11 @@ func (co *coordinator) gathered(now Time, op *inflight.Op) {
 		return
 	}
 	// All are as this node's own rows were.
-	switch _, err := eval.Run(r, co.Env, &op.Reads); {
-	case errors.Is(err, request.ErrReadMore):
-		co.readMore(now, op)
-	case err != nil:
-		co.Drop(now, op, err)
-	default:
-		co.answerUnchanged(op)
+	if _, err := eval.Run(r, co.Env, &op.Reads); err != nil {
+		co.fail(now, op, err)
+		return
 	}
+	co.answerUnchanged(op)
 }
 
 // readRank is the order in which a read asks replicas. It turns to the next rank only if its level needs that.
@@ -452,7 +420,7 @@ const (
 	sickReplica
 )
 
-func (co *coordinator) rank(id object.NodeID) readRank {
+func (co *Coordinator) rank(id object.NodeID) readRank {
 	switch {
 	case co.Sick(id):
 		return sickReplica

@@ -1,4 +1,4 @@
-package dynamo
+package coord
 
 import (
 	"slices"
@@ -7,15 +7,16 @@ import (
 	"github.com/rondokv/rondo/cluster/dynamo/internal/local"
 	"github.com/rondokv/rondo/cluster/dynamo/internal/request"
 	"github.com/rondokv/rondo/cluster/dynamo/internal/timing"
-	"github.com/rondokv/rondo/cluster/dynamo/internal/txn"
 	"github.com/rondokv/rondo/cluster/quorum"
 	"github.com/rondokv/rondo/cluster/wire"
 	"github.com/rondokv/rondo/engine/object"
 )
 
-// sendRows sends rows to every replica, or to the fallback that stands in for it, and begins to count the acks. A write-back is
-// not sent to replicas that are known to hold the rows.
-func (co *coordinator) sendRows(now Time, op *inflight.Op, reason wire.Reason, rows []wire.Row, send []bool) {
+// storeAndSend stores the view, and sends its rows. A write-back is not sent to replicas that are known to hold the rows.
+func (co *Coordinator) storeAndSend(now timing.Time, op *inflight.Op, reason wire.Reason, send []bool) {
+	rows := co.storeView(op, op.Req.Exec.View.Keys, send)
+	co.ops.List(op)
+	op.Phase = inflight.Awaiting
 	co.ops.Extend(op, timing.WorkOfRows(rows).Time())
 	m := &wire.Write{
 		Header: co.Out.Header(op.ID, op.Budget(now)), Slot: op.Slot, Reason: reason, Attempt: op.Replicate.Attempt,
@@ -26,19 +27,31 @@ func (co *coordinator) sendRows(now Time, op *inflight.Op, reason wire.Reason, r
 		// Some of the rows are of later operations: they must show as well.
 		m.Stamp = op.Reissue.First
 	}
-	if e := op.Committed.Entry; e != nil {
-		m = txn.WriteOf(m.Header, e.Entry)
-		co.KeepReceipt(m)
-	} else if reason == wire.ReasonClient && op.Req != nil {
+	var skip Skip
+	if reason == wire.ReasonClient {
 		completeWrite(op, now, co.Env, m)
+	} else {
+		skip.Stored = holders(op, send)
 	}
+	co.Send(now, op, m, skip)
+}
+
+// Skip names the replicas that need no Write.
+type Skip struct {
+	Stored  inflight.NodeSet // they have the rows, which counts as an ack
+	Offered inflight.NodeSet // another message brings them the rows
+}
+
+// Send sends a Write to every replica, or to the fallback that stands in for it, and begins to count the acks.
+// REQUIRES: the operation is listed, and its tally is started.
+func (co *Coordinator) Send(now timing.Time, op *inflight.Op, m *wire.Write, skip Skip) {
 	op.Replicate.Sent, op.Reissue.Waits = m, false
 	op.Replicate.Covered = 1 << op.Replica(op.Self)
 	if op.From == local.FromHints {
 		op.Replicate.Covered = 1<<op.Replicas - 1
 	}
 	op.Replicate.Deposits, op.Replicate.Spared = op.Replicate.Deposits[:0], 0
-	client := reason == wire.ReasonClient
+	client := m.Reason == wire.ReasonClient
 	verdict := quorum.Pending
 	for i := range op.Nodes {
 		switch {
@@ -48,14 +61,14 @@ func (co *coordinator) sendRows(now Time, op *inflight.Op, reason wire.Reason, r
 			if client || op.Choice.Sloppy {
 				co.deposit(now, op, op.StandIn[i-op.Replicas], op.IDs[i])
 			}
-		case !client && co.holds(op, i, send), op.Committed.Stored.Has(i):
+		case skip.Stored.Has(i):
 			op.Replicate.Covered |= 1 << i
 			verdict = op.Ack(i)
 		case op.Tally.Failed(i):
 			if client && !op.Replicate.Covered.Has(i) && !slices.Contains(op.StandIn, i) {
 				co.keepHints(op, i)
 			}
-		case op.Committed.Offered.Has(i):
+		case skip.Offered.Has(i):
 		case client && co.hints.Spares(op.IDs[i]) && healthySuffice(op, co.Env) && !co.FreesSpaceOf(op.IDs[i]):
 			co.keepHints(op, i)
 			op.Replicate.Spared, op.Replicate.SparedTo = op.Replicate.Spared|1<<i, now+askSickAfter
@@ -66,15 +79,16 @@ func (co *coordinator) sendRows(now Time, op *inflight.Op, reason wire.Reason, r
 	}
 	co.ops.Extend(op, co.Out.Order.Delay(m))
 	if verdict == quorum.Won {
-		co.counted(now, op, verdict)
+		co.Counted(now, op, verdict)
 		return
 	}
 	co.ownWhenDurable(now, local.Held{Op: op.ID, Stored: true, Attempt: op.Replicate.Attempt})
 }
 
 // completeWrite adds what replicas need to know of a client's plain write.
-func completeWrite(op *inflight.Op, now Time, en *local.Env, m *wire.Write) {
-	m.Receipt, m.Guarded = op.Req.Receipt(), op.Blind && guardOf(en, op) != wire.GuardNone
+func completeWrite(op *inflight.Op, now timing.Time, en *local.Env, m *wire.Write) {
+	guard, _ := op.Role.Guard(op)
+	m.Receipt, m.Guarded = op.Req.Receipt(), op.Blind && guard != wire.GuardNone
 	m.Frees = !op.Req.Exec.AddsData()
 	if en.Opts.LinkWrite != nil {
 		en.Opts.LinkWrite(m)
@@ -96,34 +110,38 @@ func completeWrite(op *inflight.Op, now Time, en *local.Env, m *wire.Write) {
 
 func isListElement(r wire.Row) bool { return len(r.Sub) > 0 && r.Sub[0] == object.SubListElement }
 
-// holds reports whether node i replied with the rows that the answer shows, of all keys that are sent.
-func (co *coordinator) holds(op *inflight.Op, i int, send []bool) bool {
-	if !op.Gather.Answered.Has(i) || op.Gather.NotCopied.Has(i) || op.Gather.ExpiredSince {
-		return false
+// holders returns the nodes that replied with the rows that the answer shows, of all keys that are sent.
+func holders(op *inflight.Op, send []bool) inflight.NodeSet {
+	g := &op.Gather
+	if g.ExpiredSince {
+		return 0
 	}
-	k := len(op.Gather.Final)
-	for j, d := range op.Gather.Final {
-		if send[j] && op.Gather.Digests[i*k+j] != d {
-			return false
+	nodes, k := g.Answered&^g.NotCopied, len(g.Final)
+	for i := range op.Replicas {
+		for j, d := range g.Final {
+			if send[j] && g.Digests[i*k+j] != d {
+				nodes &^= 1 << i
+			}
 		}
 	}
-	return true
+	return nodes
 }
 
-// counted goes on after an ack or a failure of an operation whose rows were sent.
-func (co *coordinator) counted(now Time, op *inflight.Op, verdict quorum.Verdict) {
-	if op.Committed.Entry != nil {
-		if co.ops.txns.Counted(now, op); op.Req == nil {
+// Counted goes on after an ack or a failure of an operation whose rows were sent.
+func (co *Coordinator) Counted(now timing.Time, op *inflight.Op, verdict quorum.Verdict) {
+	if op.Watcher != nil {
+		waits := op.Watcher.Counted(now, op)
+		if op.Req == nil {
 			co.ops.Linger(op)
+			return
+		}
+		if waits && verdict == quorum.Won {
 			return
 		}
 	}
 	if op.Req != nil && op.Phase != inflight.Queued {
 		switch verdict {
 		case quorum.Won:
-			if op.Committed.Entry != nil && !op.Committed.Spread && op.Req.SpanStep() != nil {
-				return // LOCAL_QUORUM is met, but the coordinator counts on a majority
-			}
 			co.ops.Succeed(op, 0)
 			return
 		case quorum.Lost:
@@ -135,7 +153,8 @@ func (co *coordinator) counted(now Time, op *inflight.Op, verdict quorum.Verdict
 	co.ops.FinishLingering(op)
 }
 
-func (co *coordinator) ReceiveWriteReply(now Time, from object.NodeID, m *wire.WriteReply) {
+// ReceiveWriteReply takes a node's reply to the rows of an operation.
+func (co *Coordinator) ReceiveWriteReply(now timing.Time, from object.NodeID, m *wire.WriteReply) {
 	op := co.ops.Find(m.ID)
 	if op == nil || op.Replicate.Sent == nil {
 		return
@@ -152,13 +171,13 @@ func (co *coordinator) ReceiveWriteReply(now Time, from object.NodeID, m *wire.W
 	case wire.StatusOK:
 		op.Replicate.Covered |= 1 << replica
 		op.DropDeposit(replica)
-		co.counted(now, op, op.Ack(i))
+		co.Counted(now, op, op.Ack(i))
 	case wire.StatusShadowed:
 		op.Replicate.Covered |= 1 << replica
 		co.shadowed(now, op, i, m)
 	case wire.StatusLocked:
 		op.Replicate.Covered |= 1 << replica
-		co.counted(now, op, op.Fail(i))
+		co.Counted(now, op, op.Fail(i))
 	case wire.StatusEpoch:
 		// It says nothing of the rows: they are on their way to it again since this node switched, or will be when it does. One
 		// that is behind, and whose driver could not keep them until it is not, gets a hint at the deadline.
@@ -169,7 +188,7 @@ func (co *coordinator) ReceiveWriteReply(now Time, from object.NodeID, m *wire.W
 }
 
 // missed counts a node out that refused the rows or is not reachable any more, and sees to a hint.
-func (co *coordinator) missed(now Time, op *inflight.Op, i int) {
+func (co *Coordinator) missed(now timing.Time, op *inflight.Op, i int) {
 	replica := op.Replica(i)
 	verdict := op.Fail(i)
 	if op.Replicate.Sent.Reason == wire.ReasonClient && !op.Replicate.Covered.Has(replica) {
@@ -181,26 +200,26 @@ func (co *coordinator) missed(now Time, op *inflight.Op, i int) {
 			co.handOff(now, op, replica)
 		}
 	}
-	co.counted(now, op, verdict)
+	co.Counted(now, op, verdict)
 }
 
 // The coordinator's side of hints: a replica that misses a write gets it later from a fallback, or from this node.
 
 // deposit sends the operation's rows to a fallback, which keeps them for a replica.
-func (co *coordinator) deposit(now Time, op *inflight.Op, replica int, node object.NodeID) {
+func (co *Coordinator) deposit(now timing.Time, op *inflight.Op, replica int, node object.NodeID) {
 	m := *op.Replicate.Sent
 	m.For = op.IDs[replica]
 	m.Acks = op.Req != nil && op.Tally.Counts(op.Index(node))
 	co.Out.Send(node, &m)
-	due := now + co.Opts.Limits.HintTimeout + WorkOf(&m).Time()
+	due := now + co.Opts.Limits.HintTimeout + timing.WorkOf(&m).Time()
 	op.Replicate.Deposits = append(op.Replicate.Deposits, inflight.Deposit{Replica: replica, Node: node, Due: due})
 	co.Agenda.Wake(due)
 }
 
 // handOff sees to a hint for a replica that did not take the rows.
-func (co *coordinator) handOff(now Time, op *inflight.Op, replica int) {
+func (co *Coordinator) handOff(now timing.Time, op *inflight.Op, replica int) {
 	it := co.Place.Ring.Fallbacks(co.Place.Number)
-	id, ok := co.nextFallback(&it, op)
+	id, ok := co.NextFallback(&it, op)
 	if !ok {
 		co.keepHints(op, replica)
 		return
@@ -210,7 +229,7 @@ func (co *coordinator) handOff(now Time, op *inflight.Op, replica int) {
 }
 
 // keepHints keeps the rows that an operation sent here for a replica, within the bounds: no ack counts them.
-func (co *coordinator) keepHints(op *inflight.Op, replica int) {
+func (co *Coordinator) keepHints(op *inflight.Op, replica int) {
 	op.Replicate.Covered |= 1 << replica
 	target := op.IDs[replica]
 	if !co.hints.Accepts(target, op.Replicate.Sent) {
@@ -218,35 +237,26 @@ func (co *coordinator) keepHints(op *inflight.Op, replica int) {
 		return
 	}
 	if err := co.hints.Merge(target, op.Replicate.Sent); err != nil {
-		co.Out.Event(local.Event{Kind: EventCorrupt, Peer: target, Err: err})
+		co.Out.Event(local.Event{Kind: local.EventCorrupt, Peer: target, Err: err})
 	}
 }
 
 // keepCounted keeps the rows of an operation that this node coordinates as a fallback for all replicas: its own ack counts
 // them.
-func (co *coordinator) keepCounted(op *inflight.Op, rows []wire.Row) {
+func (co *Coordinator) keepCounted(op *inflight.Op, rows []wire.Row) {
 	m := &wire.Write{Slot: op.Slot, Stamp: op.Replicate.Stamp, Rows: rows}
 	for _, id := range co.Place.IDs {
 		if err := co.hints.Merge(id, m); err != nil {
-			co.Out.Event(local.Event{Kind: EventCorrupt, Peer: id, Err: err})
+			co.Out.Event(local.Event{Kind: local.EventCorrupt, Peer: id, Err: err})
 		}
 	}
-}
-
-// hintsFull is the error of an operation whose hints would be all that there is of it, when no more are taken.
-func (co *coordinator) hintsFull(op *inflight.Op) error {
-	co.Stats.HintsRefused++
-	op.Tally.Fail(op.Self)
-	c := op.Tally.Reachable()
-	c.Have = min(c.Have, c.Need-1)
-	return &quorum.UnavailableError{Count: c}
 }
 
 // A sick owner is alive, and counts toward every level. It is only chosen last, and some messages to it are put off. To the rest of the
 // protocol that is a change of the primary and a slow link, so safety does not depend on any rule here. See docs/design/network.md#sick-nodes.
 
 // askSickAfter is how long an operation waits for the healthy owners before it turns to the sick ones.
-const askSickAfter = 50 * Millisecond
+const askSickAfter = 50 * timing.Millisecond
 
 // healthySuffice reports whether the acks of the healthy replicas would answer the operation.
 func healthySuffice(op *inflight.Op, en *local.Env) bool {

@@ -1,4 +1,4 @@
-package dynamo
+package coord
 
 import (
 	"math/bits"
@@ -6,6 +6,7 @@ import (
 
 	"github.com/rondokv/rondo/cluster/dynamo/internal/inflight"
 	"github.com/rondokv/rondo/cluster/dynamo/internal/local"
+	"github.com/rondokv/rondo/cluster/dynamo/internal/request"
 	"github.com/rondokv/rondo/cluster/dynamo/internal/timing"
 	"github.com/rondokv/rondo/cluster/dynamo/internal/transfer"
 	"github.com/rondokv/rondo/cluster/wire"
@@ -27,20 +28,18 @@ import (
 
 const (
 	// catchUpPause is how long late replicas get before the next comparison.
-	catchUpPause = 25 * Millisecond
+	catchUpPause = 25 * timing.Millisecond
 	// syncsPerReplica limits the syncs that one operation waits for. A sync with one replica can make the key differ from another.
 	syncsPerReplica = 2
 	// maxRereads is how often an operation reads further in a run that differs, before it compares all elements.
 	maxRereads = 4
 )
 
-func ofAllElements(k wire.KeyRead) bool { return k.Count || k.Whole }
-
 // wantsFew returns wire.Read.Few. A replica does not know how many rows the runs have here, so it can refuse only long replies to short runs.
-func (co *coordinator) wantsFew(m *wire.Read, keys []object.KeyState) bool {
+func (co *Coordinator) wantsFew(m *wire.Read, keys []object.KeyState) bool {
 	runs, loaded := false, 0
 	for i := range m.Keys {
-		if ofAllElements(m.Keys[i]) {
+		if local.OfAllElements(m.Keys[i]) {
 			return true
 		}
 		if len(m.Keys[i].Runs) > 0 {
@@ -69,12 +68,12 @@ func compareAllIfBehind(op *inflight.Op) {
 }
 
 // needsSync reports whether this node has too many elements of a key to merge all elements of a replica with them.
-func (co *coordinator) needsSync(k *object.KeyState, slot object.Slot, ask *wire.KeyRead) bool {
+func (co *Coordinator) needsSync(k *object.KeyState, slot object.Slot, ask *wire.KeyRead) bool {
 	return co.Store.Key(k, slot, ask.Ref).TooLargeToExchange(ask) && !object.Paged(k)
 }
 
 // tooLargeHere returns the keys of which a replica has sent all elements, because it has few, while this node has many; nil for none.
-func (co *coordinator) tooLargeHere(op *inflight.Op, m *wire.ReadReply) (keys []int) {
+func (co *Coordinator) tooLargeHere(op *inflight.Op, m *wire.ReadReply) (keys []int) {
 	read := op.Gather.Read
 	if !read.Few || op.Phase != inflight.Gathering {
 		return nil
@@ -93,7 +92,7 @@ func keysToSync(op *inflight.Op, m *wire.ReadReply) (keys []int) {
 		return nil
 	}
 	for i, ask := range op.Gather.Read.Keys {
-		if !local.IsSame(m, i) && (ofAllElements(ask) || len(ask.Runs) > 0) && !object.Paged(&op.Req.Exec.View.Keys[i]) {
+		if !local.IsSame(m, i) && (local.OfAllElements(ask) || len(ask.Runs) > 0) && !object.Paged(&op.Req.Exec.View.Keys[i]) {
 			keys = append(keys, i)
 		}
 	}
@@ -101,7 +100,7 @@ func keysToSync(op *inflight.Op, m *wire.ReadReply) (keys []int) {
 }
 
 // differsInMany takes a reply of node i that cannot be merged, because too many elements of some keys may differ.
-func (co *coordinator) differsInMany(now Time, op *inflight.Op, i int, keys []int) {
+func (co *Coordinator) differsInMany(now timing.Time, op *inflight.Op, i int, keys []int) {
 	g := &op.Gather
 	g.Answered |= 1 << i
 	if op.Phase != inflight.Gathering {
@@ -116,7 +115,7 @@ func (co *coordinator) differsInMany(now Time, op *inflight.Op, i int, keys []in
 }
 
 // settleMany goes on with an operation if too few replicas agree, because some differ in many elements.
-func (co *coordinator) settleMany(now Time, op *inflight.Op) {
+func (co *Coordinator) settleMany(now timing.Time, op *inflight.Op) {
 	if op.Gather.Many == 0 || op.Phase != inflight.Gathering {
 		return
 	}
@@ -145,19 +144,17 @@ func (co *coordinator) settleMany(now Time, op *inflight.Op) {
 // mayPassMany reports whether the first node that differs in many elements may run the operation.
 func mayPassMany(op *inflight.Op, en *local.Env) bool {
 	r := op.Req
-	return NeedsOf(r.Op).Forward != nil && !r.AtPrimary() && r.From.Node == 0 && r.Passes == 0 && firstOfMany(op) < en.Place.Lead
+	return request.NeedsOf(r.Op).Forward != nil && !r.AtPrimary() && r.From.Node == 0 && r.Passes == 0 && firstOfMany(op) < en.Place.Lead
 }
 
 func firstOfMany(op *inflight.Op) int { return bits.TrailingZeros64(uint64(op.Gather.Many)) }
 
 // despiteMany lets a node run the operation that differs in many elements from this one, or waits for a sync with that node, or asks for
 // all elements.
-func (co *coordinator) despiteMany(now Time, op *inflight.Op) {
+func (co *Coordinator) despiteMany(now timing.Time, op *inflight.Op) {
 	if r := op.Req; mayPassMany(op, co.Env) {
 		r.Passes++
-		to := op.IDs[firstOfMany(op)]
-		co.ops.Detach(op)
-		co.forwarder.forward(now, r, to)
+		co.dispatcher.Pass(now, op, op.IDs[firstOfMany(op)])
 		return
 	}
 	if peer := syncPeer(op); peer != 0 {
@@ -186,9 +183,9 @@ func syncPeer(op *inflight.Op) object.NodeID {
 }
 
 // awaitSync lets an operation wait for the syncs of its keys. It compares again before they end, since the rest of a key may not differ.
-func (co *coordinator) awaitSync(now Time, op *inflight.Op, peer object.NodeID) {
-	if co.syncs == nil {
-		co.syncs = transfer.NewSyncs(co.Env, co)
+func (co *Coordinator) awaitSync(now timing.Time, op *inflight.Op, peer object.NodeID) {
+	if co.Syncs == nil {
+		co.Syncs = transfer.NewSyncs(co.Env, co)
 	}
 	g, r := &op.Gather, op.Req
 	if r.SyncsSince == 0 {
@@ -197,13 +194,13 @@ func (co *coordinator) awaitSync(now Time, op *inflight.Op, peer object.NodeID) 
 	pause := timing.RepeatPause(catchUpPause, (now-r.SyncsSince)/2) + timing.WorkOfGather(r.Exec.View.Keys, &op.Reads).Time()
 	g.SyncsWith, g.SpeculateAt = peer, now+pause
 	for _, key := range g.ManyKeys {
-		co.syncs.Want(now, transfer.SyncOf{Peer: peer, Slot: op.Slot, Ref: g.Read.Keys[key].Ref}, g.SpeculateAt)
+		co.Syncs.Want(now, transfer.SyncOf{Peer: peer, Slot: op.Slot, Ref: g.Read.Keys[key].Ref}, g.SpeculateAt)
 	}
 	co.Agenda.Wake(g.SpeculateAt)
 }
 
 // Synced implements transfer.Waiters. The operations that have waited only for this sync compare again.
-func (co *coordinator) Synced(now Time, ended transfer.SyncOf, helped bool) {
+func (co *Coordinator) Synced(now timing.Time, ended transfer.SyncOf, helped bool) {
 	for _, e := range co.ops.All.Entries {
 		op := e.Op
 		if op == nil || op.Phase != inflight.Gathering || op.Gather.SyncsWith != ended.Peer || !co.awaitsOnly(op, ended) {
@@ -220,10 +217,10 @@ func (co *coordinator) Synced(now Time, ended transfer.SyncOf, helped bool) {
 }
 
 // awaitsOnly reports whether an operation has waited for a sync that has ended, and waits for no other sync.
-func (co *coordinator) awaitsOnly(op *inflight.Op, ended transfer.SyncOf) (awaits bool) {
+func (co *Coordinator) awaitsOnly(op *inflight.Op, ended transfer.SyncOf) (awaits bool) {
 	for _, key := range op.Gather.ManyKeys {
 		of := transfer.SyncOf{Peer: ended.Peer, Slot: op.Slot, Ref: op.Gather.Read.Keys[key].Ref}
-		if co.syncs.Has(of) {
+		if co.Syncs.Has(of) {
 			return false
 		}
 		awaits = awaits || of.Equal(ended)

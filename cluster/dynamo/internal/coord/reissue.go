@@ -1,4 +1,4 @@
-package dynamo
+package coord
 
 import (
 	"bytes"
@@ -7,7 +7,7 @@ import (
 
 	"github.com/rondokv/rondo/cluster/dynamo/internal/inflight"
 	"github.com/rondokv/rondo/cluster/dynamo/internal/local"
-	"github.com/rondokv/rondo/cluster/dynamo/internal/request"
+	"github.com/rondokv/rondo/cluster/dynamo/internal/timing"
 	"github.com/rondokv/rondo/cluster/quorum"
 	"github.com/rondokv/rondo/cluster/wire"
 	"github.com/rondokv/rondo/engine/object"
@@ -27,7 +27,7 @@ import (
 //     count.
 
 // againPause is how long an operation waits for a later one to be stamped above what shadows both.
-const againPause = 5 * Millisecond
+const againPause = 5 * timing.Millisecond
 
 // shadowed takes the answer of a replica that has stored the rows, but where a greater stamp of another writer shadows what was
 // written. The rows that shadow it come with the answer, which is no ack.
@@ -38,20 +38,20 @@ const againPause = 5 * Millisecond
 // Two kinds of operation are not stamped again, and the replica counts as failed. One that has gathered has seen all that a
 // quorum had acked, so what shadows it is concurrent. And the writer of what shadows a blind write may have seen that write, if
 // it took this node for dead and ran operations on top of it: a new stamp would take those back.
-func (co *coordinator) shadowed(now Time, op *inflight.Op, i int, m *wire.WriteReply) {
+func (co *Coordinator) shadowed(now timing.Time, op *inflight.Op, i int, m *wire.WriteReply) {
 	again, err := co.mergeShadow(op, m)
 	if err != nil {
-		co.Out.Event(local.Event{Kind: EventCorrupt, Peer: op.IDs[i], Err: err})
+		co.Out.Event(local.Event{Kind: local.EventCorrupt, Peer: op.IDs[i], Err: err})
 	}
 	if !again {
-		co.counted(now, op, op.Fail(i))
+		co.Counted(now, op, op.Fail(i))
 		return
 	}
 	co.reissue(now, op)
 }
 
 // mergeShadow takes over the rows that shadow an operation, and reports whether it may be stamped again above them.
-func (co *coordinator) mergeShadow(op *inflight.Op, m *wire.WriteReply) (again bool, err error) {
+func (co *Coordinator) mergeShadow(op *inflight.Op, m *wire.WriteReply) (again bool, err error) {
 	if op.Req == nil || !op.Blind || op.Phase != inflight.Awaiting || op.Reissue.Times >= co.Opts.Limits.Reissues {
 		return false, co.MergeRows(op.Slot, m.Rows)
 	}
@@ -92,7 +92,7 @@ func unseenBy(op *inflight.Op, above, sent *object.KeyState) bool {
 //
 // A key that a later operation of this primary has written keeps that operation's value: its client may know that it came
 // later. The blind operation then waits for acks of the row as it is.
-func (co *coordinator) reissue(now Time, op *inflight.Op) {
+func (co *Coordinator) reissue(now timing.Time, op *inflight.Op) {
 	r := op.Req
 	if r == nil || op.Phase != inflight.Awaiting {
 		return
@@ -107,7 +107,7 @@ func (co *coordinator) reissue(now Time, op *inflight.Op) {
 		hlc, ok = co.Host.Tick(r.Exec.Latest(), op.Replicate.Ticks)
 	}
 	if !ok || r.PastLimit(object.Stamp{HLC: hlc}) { // the client's node may have repeated the write above its limit
-		co.counted(now, op, quorum.Lost)
+		co.Counted(now, op, quorum.Lost)
 		return
 	}
 	co.Stats.Reissues++
@@ -124,14 +124,13 @@ func (co *coordinator) reissue(now Time, op *inflight.Op) {
 	if err := co.ops.Require(op, op.Choice, true); err != nil {
 		panic("dynamo: a level that could be met cannot be met: " + err.Error())
 	}
-	rows := co.storeView(op, keys, send)
-	co.sendRows(now, op, wire.ReasonClient, rows, send)
+	co.storeAndSend(now, op, wire.ReasonClient, send)
 }
 
 // mergeAbove reads the operation's keys as they are now, and merges what shadows the operation into them. It returns a later
 // operation of this primary that is shadowed too and must be stamped again first, 0 for none. ok is false when the operation
 // must not be stamped again.
-func (co *coordinator) mergeAbove(op *inflight.Op) (later uint64, ok bool) {
+func (co *Coordinator) mergeAbove(op *inflight.Op) (later uint64, ok bool) {
 	r, reads := op.Req, readsAbove(op)
 	r.Steps.Budget = nil // the operation is stored already
 	if err := co.LoadView(&r.Exec, &r.Steps, r.Slot, &reads, op.From); err != nil {
@@ -155,7 +154,7 @@ func (co *coordinator) mergeAbove(op *inflight.Op) (later uint64, ok bool) {
 	for i := range keys {
 		lost, err := keys[i].Merge(&op.Reissue.Above[i])
 		if err != nil {
-			co.Out.Event(local.Event{Kind: EventCorrupt, Ref: op.Reads.Keys[i], Err: err})
+			co.Out.Event(local.Event{Kind: local.EventCorrupt, Ref: op.Reads.Keys[i], Err: err})
 			return 0, false
 		}
 		co.Conflict(lost, op.Reads.Keys[i])
@@ -195,7 +194,7 @@ func overtaker(op *inflight.Op, key int) uint64 {
 const overtakenUnseen = math.MaxUint64
 
 // latestAreOwn returns latestIsOwn by key.
-func (co *coordinator) latestAreOwn(keys []object.KeyState) []bool {
+func (co *Coordinator) latestAreOwn(keys []object.KeyState) []bool {
 	own := make([]bool, len(keys))
 	for i := range keys {
 		own[i] = co.latestIsOwn(&keys[i])
@@ -205,7 +204,7 @@ func (co *coordinator) latestAreOwn(keys []object.KeyState) []bool {
 
 // overtake marks the keys that op has written in the earlier blind operations that may still be stamped again. own is
 // latestAreOwn of the rows that op was evaluated on, nil for a blind one.
-func (co *coordinator) overtake(op *inflight.Op, own []bool) {
+func (co *Coordinator) overtake(op *inflight.Op, own []bool) {
 	for _, before := range co.ops.Blind {
 		if before == op {
 			continue
@@ -247,7 +246,7 @@ func writesKey(op *inflight.Op, slot object.Slot, ref object.KeyRef) (key int, w
 }
 
 // latestIsOwn reports whether the latest value or clear of a key was written by this node.
-func (co *coordinator) latestIsOwn(k *object.KeyState) bool {
+func (co *Coordinator) latestIsOwn(k *object.KeyState) bool {
 	value, clear := k.Row.Value.Stamp, object.MaxOf(k.Database, k.Row.Tombstone)
 	if value.Before(clear) {
 		return clear.Node == co.Opts.ID && (clear.Inc == co.Opts.Inc || clear.Inc == co.Opts.Inc-1) // Stamp.Below lowers Inc
@@ -258,31 +257,14 @@ func (co *coordinator) latestIsOwn(k *object.KeyState) bool {
 // awaitLater makes an operation wait until a later one, which has written the same key and is shadowed as well, was stamped
 // again. Then this one is sent again, with the rows as they are. If the later one will not be stamped again, nothing can be
 // promised.
-func (co *coordinator) awaitLater(now Time, op *inflight.Op, id uint64) {
+func (co *Coordinator) awaitLater(now timing.Time, op *inflight.Op, id uint64) {
 	later := co.ops.Find(id)
 	if later == nil || later.Req == nil || !later.Blind || later.Phase != inflight.Awaiting || later.Reissue.Times >= co.Opts.Limits.Reissues {
-		co.counted(now, op, quorum.Lost)
+		co.Counted(now, op, quorum.Lost)
 		return
 	}
 	op.Reissue.Waits, op.Reissue.At = true, now+againPause
 	co.Agenda.Wake(op.Reissue.At)
-}
-
-// A write of a key that keeps siblings is never stamped again: it would replace values that it has not seen, or leave its own value twice.
-// So it gathers first, even if its command is blind. Only a write that fallbacks may acknowledge stays blind.
-
-// gathersSiblings reports whether a blind operation has to gather because one of its keys keeps siblings.
-func gathersSiblings(en *local.Env, r *request.Call, reads *object.ReadSet) bool {
-	return reads.Blind && !request.TakesFallbacks(r) && slices.ContainsFunc(reads.Keys, en.KeepsSiblings)
-}
-
-// siblingLevel returns the level at which such an operation gathers. It ignores the read level, so that the write needs no more nodes than a
-// blind write.
-func siblingLevel(write quorum.Choice, replicas int) quorum.Choice {
-	if write.Level.Majority(replicas) {
-		return quorum.Choice{Level: quorum.Quorum}
-	}
-	return write
 }
 
 // maxFallbackActors is for how many keys of a partition a fallback remembers its actor.

@@ -1,4 +1,4 @@
-package dynamo
+package coord
 
 import (
 	"github.com/rondokv/rondo/cluster/dynamo/internal/inflight"
@@ -13,16 +13,16 @@ import (
 //
 // See "Detached strings" in docs/design/rows.md.
 
-// mayOmitString reports whether a row has a large string, and no other field that would mislead a replica without that string.
-func mayOmitString(o *Options, r *object.KeyRow) bool {
+// MayOmitString reports whether a row has a large string, and no other field that would mislead a replica without that string.
+func MayOmitString(o *local.Options, r *object.KeyRow) bool {
 	return r.Value.Len() > o.Limits.StringBytes && len(r.Totals)+len(r.Seen) == 0 && r.Siblings == nil
 }
 
 // largeStrings returns the large strings with which a gather begins; nil if there are none.
-func largeStrings(o *Options, op *inflight.Op) (all inflight.Strings) {
+func largeStrings(o *local.Options, op *inflight.Op) (all inflight.Strings) {
 	keys := op.Req.Exec.View.Keys
 	for i := range keys {
-		if op.From != local.FromData || !mayOmitString(o, &keys[i].Row) {
+		if op.From != local.FromData || !MayOmitString(o, &keys[i].Row) {
 			continue
 		}
 		if all == nil {
@@ -45,14 +45,14 @@ func digestOfReply(k *object.KeyState, omitted *object.Value, secret object.Secr
 }
 
 // prepareStrings decides which of the rows to send go without their strings, and loads the strings of the other rows.
-// REQUIRES: requireAcks has started the tallies.
+// REQUIRES: the tallies are started.
 func prepareStrings(op *inflight.Op, en *local.Env, send []bool) error {
 	r, loaded := op.Req, false
 	for i := range send {
 		k := &r.Exec.View.Keys[i]
 		switch s := op.Gather.Strings.Of(i, &k.Row); {
 		case !send[i]:
-		case s != nil && mayOmitString(en.Opts, &k.Row) && holdersSuffice(op, s.Holders):
+		case s != nil && MayOmitString(en.Opts, &k.Row) && holdersSuffice(op, s.Holders):
 			s.Omitted = true
 		case k.Row.Value.Unloaded != 0:
 			if err := en.Store.Key(k, op.Slot, op.Reads.Keys[i]).LoadString(&r.Steps); err != nil {
@@ -83,52 +83,15 @@ func holdersSuffice(op *inflight.Op, holders inflight.NodeSet) bool {
 	return holding.Verdict() == quorum.Won
 }
 
-// appendDiffering adds key i of the view to the reply to a Read. It leaves out a string that the asker has.
-func (rp *replica) appendDiffering(reply *wire.ReadReply, m *wire.Read, i int) error {
-	k, asked := &rp.Local.View.Keys[i], &m.Keys[i]
-	var encoded []byte
-	if !asked.String.IsZero() && asked.String == k.Row.Value.Stamp {
-		rest := k.Row
-		rest.Value = object.Value{}
-		encoded = rest.AppendWireRow(nil)
-		local.SetSameString(reply, i, len(m.Keys))
-	} else if err := rp.Store.Key(k, m.Slot, asked.Ref).LoadString(&rp.Bufs); err != nil {
-		return err
-	}
-	reply.Rows = local.AppendKeyRows(reply.Rows, asked.Ref, k, encoded)
-	reply.Rows = local.AppendDatabaseRow(reply.Rows, asked.Ref.DB, k.Database)
-	return nil
-}
-
 // appendRepair appends the rows that a read repair sends to a node, of a key in the view en.Local.
 func appendRepair(dst []wire.Row, op *inflight.Op, en *local.Env, node, key int) []wire.Row {
 	k, ref := &en.Local.View.Keys[key], op.Gather.Read.Keys[key].Ref
 	var encoded []byte
-	if s := op.Gather.Strings.Of(key, &k.Row); s != nil && s.Holders.Has(node) && mayOmitString(en.Opts, &k.Row) {
+	if s := op.Gather.Strings.Of(key, &k.Row); s != nil && s.Holders.Has(node) && MayOmitString(en.Opts, &k.Row) {
 		encoded = k.Row.AppendWithoutString(nil)
 	} else if err := en.Store.Key(k, op.Slot, ref).LoadString(&en.Bufs); err != nil {
-		en.Out.Event(local.Event{Kind: EventCorrupt, Ref: ref, Err: err})
+		en.Out.Event(local.Event{Kind: local.EventCorrupt, Ref: ref, Err: err})
 		return dst
 	}
 	return local.AppendDatabaseRow(local.AppendKeyRows(dst, ref, k, encoded), ref.DB, k.Database)
-}
-
-// omitsString reports whether the entry of a written key can do without its string. The lock has left a lent string on a majority.
-func (a *Assembly) omitsString(r *object.KeyRow) bool {
-	switch a.req.WriteLevel.Level {
-	case quorum.Any, quorum.One, quorum.Quorum, quorum.Linear:
-		return r.Value.Stamp.HLC < a.r.Exec.In.Stamp.HLC && mayOmitString(a.opts, r)
-	}
-	return false
-}
-
-// askForStrings adds the unloaded strings that the entries need to the read set, and reports whether there are any.
-func (a *Assembly) askForStrings() (some bool) {
-	x := &a.r.Exec
-	for i := range x.View.Keys {
-		if r := &x.View.Keys[i].Row; r.Value.Unloaded != 0 && x.Wrote(i) && !a.omitsString(r) {
-			a.r.Pages, some = append(a.r.Pages, object.StringOf(i)), true
-		}
-	}
-	return some
 }

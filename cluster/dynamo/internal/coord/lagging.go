@@ -1,4 +1,4 @@
-package dynamo
+package coord
 
 import (
 	"math/bits"
@@ -7,17 +7,22 @@ import (
 	"github.com/rondokv/rondo/cluster/dynamo/internal/inflight"
 	"github.com/rondokv/rondo/cluster/dynamo/internal/local"
 	"github.com/rondokv/rondo/cluster/dynamo/internal/request"
+	"github.com/rondokv/rondo/cluster/dynamo/internal/timing"
 	"github.com/rondokv/rondo/cluster/quorum"
 	"github.com/rondokv/rondo/cluster/rows"
 	"github.com/rondokv/rondo/cluster/wire"
 	"github.com/rondokv/rondo/engine/object"
 )
 
+// A read asks further replicas when a replica differs, fails or is slow. Slow means above the recent 99th percentile, clamped between 1 and
+// 10 ms. Only a tenth of the reads may hedge this way before half their deadline, so a slow network does not double the load. One read in
+// 16 asks all replicas, to find stale rows.
+
 // leastPatience keeps reads on fast links from asking others for a hiccup.
-const leastPatience = Millisecond
+const leastPatience = timing.Millisecond
 
 // patience is how long a read waits for the replicas that it asked before it asks others.
-func (co *coordinator) patience(slow Time) Time {
+func (co *Coordinator) patience(slow timing.Time) timing.Time {
 	if slow == 0 {
 		return co.Opts.Limits.Speculate
 	}
@@ -26,7 +31,7 @@ func (co *coordinator) patience(slow Time) Time {
 
 // speculate asks the replicas that were left out because one is late, if the budget allows. If not it tries again, and when half
 // of its time is gone it asks anyway: it would fail for lack of an answer that others can give.
-func (co *coordinator) speculate(now Time, op *inflight.Op) {
+func (co *Coordinator) speculate(now timing.Time, op *inflight.Op) {
 	if op.Gather.Many != 0 && (now < op.Req.PatientUntil || op.Gather.SyncsWith != 0) { // the replicas may have caught up
 		op.Gather.Rows = nil // they were not merged, so a transaction must not store its view
 		co.readMore(now, op)
@@ -63,7 +68,7 @@ func (co *coordinator) speculate(now Time, op *inflight.Op) {
 // So that reply of e counts only if e was asked after all the others had replied: it is asked twice.
 
 // notCopied takes the reply of node i that it has not begun to copy.
-func (co *coordinator) notCopied(now Time, op *inflight.Op, i int) {
+func (co *Coordinator) notCopied(now timing.Time, op *inflight.Op, i int) {
 	op.Gather.Answered |= 1 << i
 	op.Gather.NotCopied |= 1 << i
 	if op.Phase != inflight.Gathering {
@@ -78,7 +83,7 @@ func (co *coordinator) notCopied(now Time, op *inflight.Op, i int) {
 }
 
 // confirm asks the nodes that have not begun to copy once more, as soon as only their replies are missing for the level.
-func (co *coordinator) confirm(now Time, op *inflight.Op) {
+func (co *Coordinator) confirm(now timing.Time, op *inflight.Op) {
 	if op.Gather.NotCopied == 0 || op.Gather.Confirming || op.Phase != inflight.Gathering {
 		return
 	}
@@ -99,15 +104,8 @@ func (co *coordinator) confirm(now Time, op *inflight.Op) {
 }
 
 // askAnew sends some nodes a question in place of the first one: under another id, so that no answer to the first passes for one to the second.
-func (co *coordinator) askAnew(op *inflight.Op, m *wire.Read, again inflight.NodeSet) {
-	co.ops.All.Remove(op.ID)
-	id := co.Out.NextID()
-	co.Out.Held.Rename(op.ID, id) // this node's own rows may still wait for the disk
-	op.ID = id
-	co.ops.All.Add(op)
-	if t := op.Txn.Ticket; t != nil {
-		t.Op = op.ID
-	}
+func (co *Coordinator) askAnew(op *inflight.Op, m *wire.Read, again inflight.NodeSet) {
+	co.ops.Renumber(op)
 	m.ID = op.ID
 	op.Gather.Read = m
 	op.Gather.Asked, op.Gather.AskedFirst = op.Gather.Answered, 0
@@ -174,22 +172,18 @@ func wasTold(op *inflight.Op, key int, sub []byte) bool {
 }
 
 // readMore begins an operation again that has to see more.
-func (co *coordinator) readMore(now Time, op *inflight.Op) {
+func (co *Coordinator) readMore(now timing.Time, op *inflight.Op) {
 	if now >= op.Deadline() && !co.ops.WaitsForBusy(now, op) {
-		co.expire(now, op)
+		co.Expire(now, op)
 		return
 	}
 	compareAllIfBehind(op)
-	if op.Txn.Ticket != nil {
-		co.ops.txns.Again(now, op)
-		return
-	}
-	co.BeginAgain(now, op)
+	op.Role.ReadMore(now, op)
 }
 
 // repairLate compares what a replica replied after the client was answered. If its rows differ from this node's, both take over
 // what they lack. states are the rows in the reply, nil when they are the same as this node's were.
-func (co *coordinator) repairLate(op *inflight.Op, i int, states []object.KeyState) {
+func (co *Coordinator) repairLate(op *inflight.Op, i int, states []object.KeyState) {
 	if op.Phase != inflight.Lingering || op.Replicate.Sent != nil {
 		return // all replicas are being sent the rows
 	}
@@ -215,12 +209,12 @@ func (co *coordinator) repairLate(op *inflight.Op, i int, states []object.KeySta
 
 // mergeLate merges the rows that replica i replied with into this node's, and returns the rows that the replica lacks. its are
 // the digests of the replica's rows.
-func (co *coordinator) mergeLate(op *inflight.Op, i int, its []uint64, states []object.KeyState) (lacks []wire.Row) {
-	reads := readSetOf(op.Gather.Read)
+func (co *Coordinator) mergeLate(op *inflight.Op, i int, its []uint64, states []object.KeyState) (lacks []wire.Row) {
+	reads := local.ReadSetOf(op.Gather.Read)
 	x := &co.Local
 	defer x.Release()
 	if err := co.LoadView(x, &co.Bufs, op.Slot, &reads, local.FromData); err != nil {
-		co.Out.Event(local.Event{Kind: EventCorrupt, Ref: reads.Keys[0], Err: err})
+		co.Out.Event(local.Event{Kind: local.EventCorrupt, Ref: reads.Keys[0], Err: err})
 		return nil
 	}
 	for j, ref := range reads.Keys {
@@ -233,18 +227,18 @@ func (co *coordinator) mergeLate(op *inflight.Op, i int, its []uint64, states []
 				continue // nobody waits, so that is left to hints and repair
 			}
 			if err := co.Store.Key(k, op.Slot, ref).LoadForMerge(&co.Bufs, &op.Gather.Read.Keys[j], &states[j]); err != nil {
-				co.Out.Event(local.Event{Kind: EventCorrupt, Ref: ref, Err: err})
+				co.Out.Event(local.Event{Kind: local.EventCorrupt, Ref: ref, Err: err})
 				continue
 			}
 			lost, err := k.Merge(&states[j])
 			if err != nil {
-				co.Out.Event(local.Event{Kind: EventCorrupt, Peer: op.IDs[i], Ref: ref, Err: err})
+				co.Out.Event(local.Event{Kind: local.EventCorrupt, Peer: op.IDs[i], Ref: ref, Err: err})
 				continue
 			}
 			co.Conflict(lost, ref)
 		}
 		if object.Paged(k) && !op.Gather.Read.Keys[j].Count {
-			continue // some pages must not spread without the others: see raiseForPages
+			continue // some pages must not spread without the others: see eval.raiseForPages
 		}
 		co.PutDatabase(ref.DB, k.Database)
 		co.Store.Key(k, op.Slot, ref).Put(rows.Write{Scratch: &co.Bufs, Index: j}, nil)

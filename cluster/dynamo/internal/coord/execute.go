@@ -1,0 +1,353 @@
+package coord
+
+import (
+	"errors"
+	"slices"
+
+	"github.com/rondokv/rondo/cluster/dynamo/internal/eval"
+	"github.com/rondokv/rondo/cluster/dynamo/internal/inflight"
+	"github.com/rondokv/rondo/cluster/dynamo/internal/local"
+	"github.com/rondokv/rondo/cluster/dynamo/internal/request"
+	"github.com/rondokv/rondo/cluster/dynamo/internal/timing"
+	"github.com/rondokv/rondo/cluster/quorum"
+	"github.com/rondokv/rondo/cluster/rows"
+	"github.com/rondokv/rondo/cluster/wire"
+	"github.com/rondokv/rondo/engine/object"
+)
+
+// WriteBlind runs a write that needs no gather. The error says that nothing was stored. REQUIRES: the tally is started for the write level.
+func (co *Coordinator) WriteBlind(now timing.Time, op *inflight.Op) error {
+	r := op.Req
+	if err := co.LoadView(&r.Exec, &r.Steps, r.Slot, &op.Reads, op.From); err != nil {
+		return err
+	}
+	if op.From == local.FromHints {
+		co.actors.resume(op.Reads.Keys, r.Exec.View.Keys)
+	}
+	co.execute(now, op)
+	return nil
+}
+
+// execute leaves an operation to its role.
+func (co *Coordinator) execute(now timing.Time, op *inflight.Op) {
+	if err := op.Role.Execute(now, op); err != nil {
+		co.fail(now, op, err)
+	}
+}
+
+// fail handles the error of an evaluation that has stored nothing.
+func (co *Coordinator) fail(now timing.Time, op *inflight.Op, err error) {
+	if errors.Is(err, request.ErrReadMore) {
+		co.readMore(now, op)
+		return
+	}
+	co.dispatcher.Drop(now, op, err)
+}
+
+// Apply evaluates the operation on this node's rows as they are now, with the gathered rows merged into them. It stores what
+// changed and sends whole rows to all replicas. All of it is one step: nothing comes in between.
+func (co *Coordinator) Apply(now timing.Time, op *inflight.Op) error {
+	r := op.Req
+	if err := co.Merge(op); err != nil {
+		return err
+	}
+	var own []bool
+	if op.Gather.Read != nil && len(co.ops.Blind) > 0 {
+		own = co.latestAreOwn(r.Exec.View.Keys)
+	}
+	stamp, err := eval.Run(r, co.Env, &op.Reads)
+	if err != nil {
+		return err
+	}
+	send, err := co.Evaluated(op, stamp)
+	if err != nil {
+		return err
+	}
+	if stamp.Node == 0 || !HasRows(op, send) {
+		return co.Show(now, op, send)
+	}
+	if op.Choice != r.WriteLevel && co.showsMore(op, send) {
+		op.Replicate.CountsShown, op.Replicate.ShownChoice = true, op.Choice
+	}
+	if err := co.PrepareWrite(op, r.WriteLevel, send); err != nil {
+		return err
+	}
+	co.Out.Stored(r.Op)
+	co.overtake(op, own)
+	if op.Blind {
+		co.ops.Blind = append(co.ops.Blind, op)
+	}
+	co.storeAndSend(now, op, wire.ReasonClient, send)
+	return nil
+}
+
+// Merge makes the view ready for the evaluation in this step. It returns ErrReadMore if the gathered rows are not enough.
+func (co *Coordinator) Merge(op *inflight.Op) error {
+	co.ops.Storing = op
+	if op.Gather.Rows != nil {
+		co.Stats.Differing++
+	}
+	if op.Gather.Read == nil || op.Gather.Summaries {
+		return nil
+	}
+	err := co.reload(op)
+	if err == nil && (cameLate(op) || co.lacksProof(op)) {
+		return request.ErrReadMore
+	}
+	return err
+}
+
+// Evaluated takes the stamp of an evaluation. It returns, by key, whether the rows must be sent.
+func (co *Coordinator) Evaluated(op *inflight.Op, stamp object.Stamp) (send []bool, err error) {
+	if op.Req.PastLimit(stamp) {
+		return nil, request.ErrPastLimit
+	}
+	op.Replicate.Stamp, op.Reissue.First, op.Replicate.Ticks = stamp, stamp, max(op.Reads.Ticks, 1)
+	return co.unconfirmed(op, op.Req.Exec.View.Keys), nil
+}
+
+// HasRows reports whether an evaluated operation has any row to send.
+func HasRows(op *inflight.Op, send []bool) bool {
+	return slices.Contains(send, true) || op.Reads.Flush != 0
+}
+
+// Show answers an operation that has changed nothing. It first writes back the rows that too few replicas are known to hold.
+func (co *Coordinator) Show(now timing.Time, op *inflight.Op, send []bool) error {
+	if !HasRows(op, send) {
+		if op.Gather.Rows != nil {
+			co.storeView(op, op.Req.Exec.View.Keys, send) // other replicas know more than this node
+		}
+		co.answerUnchanged(op)
+		return nil
+	}
+	if err := sendable(op, send); err != nil {
+		return err
+	}
+	if err := co.Remember(); err != nil {
+		return err
+	}
+	co.Stats.WriteBacks++
+	op.Blind = false
+	if err := co.ops.RequireNow(op, op.Choice, false); err != nil {
+		return err
+	}
+	if err := prepareStrings(op, co.Env, send); err != nil {
+		return err
+	}
+	co.storeAndSend(now, op, wire.ReasonWriteBack, send)
+	return nil
+}
+
+// answerUnchanged answers an operation that changed nothing and shows only what enough replicas hold.
+func (co *Coordinator) answerUnchanged(op *inflight.Op) {
+	batch := co.Out.Applied
+	if op.Gather.Read != nil {
+		batch = 0 // the rows that others replied with are durable there
+	}
+	co.ops.Succeed(op, batch)
+}
+
+// PrepareWrite makes the rows of a write ready to be sent, and starts the tallies of the acks that the answer needs.
+func (co *Coordinator) PrepareWrite(op *inflight.Op, level quorum.Choice, send []bool) error {
+	if err := sendable(op, send); err != nil {
+		return err
+	}
+	if rep := &op.Replicate; rep.CountsShown {
+		if err := rep.Shown.Start(quorum.Requirement{Choice: rep.ShownChoice, Local: co.LocalDC(op.Req), Nodes: op.Nodes}); err != nil {
+			return err
+		}
+	}
+	if !op.Blind { // the tally has counted the gather, and nodes may have died since
+		if err := co.ops.RequireNow(op, level, true); err != nil {
+			return err
+		}
+	}
+	return prepareStrings(op, co.Env, send)
+}
+
+// sendable reports rows that no message can carry: they would be stored here and nowhere else.
+func sendable(op *inflight.Op, send []bool) error {
+	keys := op.Req.Exec.View.Keys
+	size, n := 0, 0
+	for i := range keys {
+		if !send[i] {
+			continue
+		}
+		k := &keys[i]
+		n, size = n+1, size+k.Row.EncodedLen()
+		if k.Fill != nil {
+			n, size = n+len(k.Fill.Bulk), size+k.Fill.Size().Bytes
+		}
+		changesOnly := op.SendsChangesOnly(i)
+		for j := range k.Elements {
+			if e := &k.Elements[j]; !changesOnly || local.SentAfterWrite(k, e, op.Gather.Summaries) {
+				n, size = n+1, size+e.Row.EncodedLen()
+			}
+		}
+	}
+	if size > request.MaxSendBytes || n > wire.MaxRows-object.DBCount {
+		return request.ErrTooLarge
+	}
+	return nil
+}
+
+// showsMore reports whether the answer may show rows that were not written and that are not known to be on as many replicas as
+// they were read from.
+func (co *Coordinator) showsMore(op *inflight.Op, send []bool) bool {
+	if op.Gather.Read == nil {
+		return false
+	}
+	for i := range send {
+		if send[i] && !op.Req.Exec.Wrote(i) {
+			return true
+		}
+	}
+	return false
+}
+
+// reload reads this node's rows of this instant, in place of those that were compared, and merges what was gathered.
+func (co *Coordinator) reload(op *inflight.Op) error {
+	r := op.Req
+	if err := eval.Load(r, co.Env, &op.Reads, op.From); err != nil {
+		return err
+	}
+	for i := range op.Gather.Rows {
+		key := co.Store.Key(&r.Exec.View.Keys[i], r.Slot, op.Reads.Keys[i])
+		if op.From == local.FromData {
+			if err := key.LoadForMerge(&r.Steps, &op.Gather.Read.Keys[i], &op.Gather.Rows[i]); err != nil {
+				return err
+			}
+		}
+		loadedUnder := r.Exec.View.Keys[i].Clear
+		lost, err := r.Exec.View.Keys[i].Merge(&op.Gather.Rows[i])
+		if err != nil {
+			co.Out.Event(local.Event{Kind: local.EventCorrupt, Ref: op.Reads.Keys[i], Err: err})
+			return err
+		}
+		co.Conflict(lost, op.Reads.Keys[i])
+		if op.From == local.FromData {
+			if err := key.MergedFrom(loadedUnder); err != nil {
+				return err
+			}
+			if r.Exec.View.Keys[i].Long {
+				r.Snapshot = key.Overlay(r.Snapshot)
+			}
+		}
+	}
+	return nil
+}
+
+// unconfirmed returns, by key, whether its rows must be sent: the operation changed them, or shows what fewer replicas may hold
+// than its level reads.
+func (co *Coordinator) unconfirmed(op *inflight.Op, keys []object.KeyState) []bool {
+	send := make([]bool, len(keys))
+	if op.Gather.Read == nil {
+		for i := range keys {
+			send[i] = rows.Changed(&keys[i])
+		}
+		return send
+	}
+	g := &op.Gather
+	g.Final = g.Final[:0]
+	for i := range keys {
+		send[i] = op.Req.Exec.Wrote(i) // a push to a list does not change what the digest of its type speaks of
+		if co.expiredSince(op, &keys[i]) {
+			send[i], g.ExpiredSince = true, true
+		}
+		g.Final = append(g.Final, keys[i].Digest(co.Opts.Secret))
+	}
+	own := g.Digests[op.Self*len(keys):][:len(keys)]
+	for i := range keys {
+		asAll := g.Rows == nil && g.Final[i] == own[i] // no reply differed, and the operation changed nothing
+		if !asAll && !send[i] {
+			send[i] = !enoughHold(op, i)
+		}
+	}
+	return send
+}
+
+// enoughHold reports whether the replicas that replied with the rows of a key as the answer shows them meet the level of the
+// gather.
+func enoughHold(op *inflight.Op, key int) bool {
+	g := &op.Gather
+	holding := op.Tally
+	holding.Restart()
+	verdict := quorum.Pending
+	for i := range op.Nodes {
+		if op.Tally.Acked(i) && (g.NotCopied.Has(i) || g.Digests[i*len(g.Final)+key] == g.Final[key]) {
+			verdict = holding.Ack(i)
+		}
+	}
+	return verdict == quorum.Won
+}
+
+// storeView adds to the batch what changed in the view, and returns the rows to send.
+func (co *Coordinator) storeView(op *inflight.Op, keys []object.KeyState, send []bool) []wire.Row {
+	r := op.Req
+	size, n := 0, 0
+	for i := range keys {
+		if send[i] || keys[i].Dirty() {
+			size += object.RowKeyLen(op.Reads.Keys[i]) + keys[i].Row.EncodedLen()
+			if text := len(keys[i].Row.Value.Bytes); text > co.Opts.Limits.StringBytes {
+				size -= text // Put makes room for it, unless it is stored already
+			}
+			n += 1 + len(keys[i].Elements)
+		}
+	}
+	// Both the store and the messages have the rows in buf.
+	buf := object.Room(size)
+	out := make([]wire.Row, 0, n)
+	for i := range keys {
+		k, ref := &keys[i], op.Reads.Keys[i]
+		var stored []byte
+		if op.From == local.FromData {
+			co.PutDatabase(ref.DB, k.Database)
+			at := len(co.Out.Ready.Writes)
+			buf = co.Store.Key(k, op.Slot, ref).Put(rows.Write{Scratch: &r.Steps, Index: i}, buf)
+			if k.Dirty() && k.Row.LocalFree() && object.PeekDetached(co.Out.Ready.Writes[at].Row) == 0 {
+				stored = co.Out.Ready.Writes[at].Row
+			}
+		}
+		if !send[i] {
+			continue
+		}
+		if op.From == local.FromHints {
+			co.actors.note(ref, &k.Row)
+		}
+		out = op.AppendSent(out, i, ref, stored)
+		if op.Gather.Read != nil || op.Reissue.Above != nil {
+			out = local.AppendDatabaseRow(out, ref.DB, k.Database)
+		}
+	}
+	for db := range op.Reads.Flush.All() {
+		co.PutDatabase(db, op.Replicate.Stamp)
+		out = local.AppendDatabaseRow(out, db, op.Replicate.Stamp)
+	}
+	if op.From == local.FromHints {
+		co.keepCounted(op, out)
+	}
+	return out
+}
+
+// KeepGathered stores the gathered rows of an operation that will begin again.
+func (co *Coordinator) KeepGathered(op *inflight.Op) {
+	keys := op.Req.Exec.View.Keys
+	co.storeView(op, keys, make([]bool, len(keys)))
+	co.ops.Storing = nil // if the store refuses them, they are gathered again
+}
+
+// EndIfStale reports whether another owner may have run writes since a write gathered, so that its rows are too old. The write has then
+// begun again, or has ended if its deadline has passed. bypasses is the current value for Op.Gather.Bypasses.
+func (co *Coordinator) EndIfStale(now timing.Time, op *inflight.Op, bypasses uint64) bool {
+	switch {
+	case !op.Write || op.Gather.Read == nil || op.From != local.FromData:
+		return false
+	case now >= op.Deadline() && !co.ops.WaitsForBusy(now, op): // this node stood still
+		co.Expire(now, op)
+	case op.Gather.Bypasses != bypasses && co.Place.Exclusive(op.Req):
+		co.dispatcher.BeginAgain(now, op)
+	default:
+		return false
+	}
+	return true
+}

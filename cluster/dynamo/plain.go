@@ -1,0 +1,197 @@
+package dynamo
+
+import (
+	"slices"
+
+	"github.com/rondokv/rondo/cluster/dynamo/internal/coord"
+	"github.com/rondokv/rondo/cluster/dynamo/internal/eval"
+	"github.com/rondokv/rondo/cluster/dynamo/internal/inflight"
+	"github.com/rondokv/rondo/cluster/dynamo/internal/local"
+	"github.com/rondokv/rondo/cluster/dynamo/internal/request"
+	"github.com/rondokv/rondo/cluster/dynamo/internal/txn"
+	"github.com/rondokv/rondo/cluster/quorum"
+	"github.com/rondokv/rondo/cluster/wire"
+	"github.com/rondokv/rondo/engine/object"
+	"github.com/rondokv/rondo/internal/route"
+)
+
+// plain is the inflight.Role of the operations that need no register: they store their rows at once. An operation that meets a transaction
+// begins again as a transaction.
+type plain struct {
+	*local.Env
+	co         *coord.Coordinator
+	ops        *inflight.Table
+	dispatcher coord.Dispatcher
+	claim      *claim
+	voter      *txn.Voter
+	txns       *transactions
+}
+
+// read runs an operation that writes nothing.
+func (pl *plain) read(now Time, r *request.Call, reads *object.ReadSet, from local.Source) {
+	op := pl.create(r, reads, from)
+	if err := pl.gather(now, op, r.ReadLevel); err != nil {
+		pl.dispatcher.Drop(now, op, err)
+	}
+}
+
+// write runs an operation that may write, at the primary or at a fallback.
+func (pl *plain) write(now Time, r *request.Call, reads *object.ReadSet, from local.Source) {
+	op := pl.create(r, reads, from)
+	op.Blind, op.Flush, op.Gather.Bypasses = reads.Blind, reads.Flush != 0, pl.claim.Bypasses()
+	if err := pl.beginWrite(now, op); err != nil {
+		pl.dispatcher.Drop(now, op, err)
+	}
+}
+
+func (pl *plain) create(r *request.Call, reads *object.ReadSet, from local.Source) *inflight.Op {
+	if reads.Open && from == local.FromData {
+		eval.Explore(r, pl.Env, reads)
+	}
+	op := pl.ops.Create(r)
+	op.Role, op.Reads, op.From = pl, *reads, from
+	return op
+}
+
+// beginWrite makes sure that enough nodes are alive, and gathers what the operation looks at. The error says that nothing was
+// stored and that the operation is not under way.
+func (pl *plain) beginWrite(now Time, op *inflight.Op) error {
+	r := op.Req
+	pl.co.JoinFallbacks(op)
+	if err := pl.ops.RequireNow(op, r.WriteLevel, true); err != nil {
+		return err
+	}
+	if op.From == local.FromHints && !pl.Host.HintRoom() {
+		return pl.hintsFull(op)
+	}
+	if l := r.WriteLevel; pl.Opts.WeakWrite != nil && !r.Aside && (l.Sloppy || !l.Level.ReadsMajority(pl.Place.Least(), pl.Place.Ring)) {
+		pl.Opts.WeakWrite()
+	}
+	if gathersSiblings(pl.Env, r, &op.Reads) {
+		op.Blind, op.Reads.Blind = false, false
+		return pl.gather(now, op, siblingLevel(r.WriteLevel, pl.Place.Least()))
+	}
+	if op.Blind {
+		return pl.co.WriteBlind(now, op)
+	}
+	return pl.gather(now, op, pl.gatherLevel(r))
+}
+
+// hintsFull is the error of an operation whose hints would be all that there is of it, when no more are taken.
+func (pl *plain) hintsFull(op *inflight.Op) error {
+	pl.Stats.HintsRefused++
+	op.Tally.Fail(op.Self)
+	c := op.Tally.Reachable()
+	c.Have = min(c.Have, c.Need-1)
+	return &quorum.UnavailableError{Count: c}
+}
+
+// gatherLevel is at which level an operation looks before it writes: a write that a quorum acks must have seen what one
+// acked before. While the number of replicas changes, ONE may be a majority of the new list and none of the other.
+func (pl *plain) gatherLevel(r *request.Call) quorum.Choice {
+	sloppier := r.ReadLevel.Sloppy && !r.WriteLevel.Sloppy
+	if r.WriteLevel.Level.Majority(pl.Place.Least()) && (sloppier || !r.ReadLevel.Level.Majority(pl.Place.Most())) {
+		return quorum.Choice{Level: quorum.Quorum, Sloppy: r.WriteLevel.Sloppy}
+	}
+	return r.ReadLevel
+}
+
+// gather reads the replicas. The error says that the operation is not under way.
+func (pl *plain) gather(now Time, op *inflight.Op, level quorum.Choice) error {
+	if err := pl.co.RequireGather(op, level); err != nil {
+		return err
+	}
+	if pl.meetsTransaction(op) {
+		pl.txns.need().Divert(now, op, route.Locked)
+		return nil
+	}
+	if err := eval.Load(op.Req, pl.Env, &op.Reads, op.From); err != nil {
+		return err
+	}
+	return pl.co.Gather(now, op)
+}
+
+// Execute implements inflight.Role.
+func (pl *plain) Execute(now Time, op *inflight.Op) error {
+	ended := pl.co.EndIfStale(now, op, pl.claim.Bypasses())
+	switch {
+	case ended:
+	case op.Write && pl.meetsTransaction(op):
+		pl.txns.need().Divert(now, op, route.Locked)
+	case !op.Write && op.Gather.Rows != nil && len(op.Reads.Keys) > 1 && guardOf(pl.Env, op) == wire.GuardEntries:
+		pl.txns.need().Divert(now, op, route.ReplicasDiffer) // a repair may have brought a replica a part of a transaction
+	default:
+		return pl.co.Apply(now, op)
+	}
+	return nil
+}
+
+// ReadMore implements inflight.Role.
+func (pl *plain) ReadMore(now Time, op *inflight.Op) { pl.dispatcher.BeginAgain(now, op) }
+
+// Locked implements inflight.Role.
+func (pl *plain) Locked(now Time, op *inflight.Op) {
+	tx := pl.txns.need()
+	if op.Phase == inflight.Gathering {
+		tx.Divert(now, op, route.Locked)
+	}
+}
+
+// Guard implements inflight.Role.
+func (pl *plain) Guard(op *inflight.Op) (wire.Guard, wire.Ballot) {
+	return guardOf(pl.Env, op), wire.Ballot{}
+}
+
+// guardOf returns what replicas check before their rows count for an operation.
+func guardOf(en *local.Env, op *inflight.Op) wire.Guard {
+	switch {
+	case op.Choice.Sloppy || !meetsMajority(op, &en.Place):
+		return wire.GuardNone
+	case op.Reads.Flush != 0: // it shows no rows, and the clocks of a majority put its stamp above all committed entries
+		return wire.GuardNone
+	case op.Req.Aside:
+		return wire.GuardLeases
+	}
+	return wire.GuardEntries
+}
+
+// meetsMajority reports whether an operation must see every transaction that was acknowledged at QUORUM.
+func meetsMajority(op *inflight.Op, pl *local.Placement) bool {
+	if op.Blind {
+		return op.Choice.Level.Majority(pl.Least())
+	}
+	return op.Choice.Level.ReadsMajority(pl.Least(), pl.Ring)
+}
+
+// meetsTransaction reports whether a plain operation has to run as a transaction, because of what this node knows of its keys.
+//
+// A write below QUORUM waits only for this node's own transactions: see txn/turn.go.
+func (pl *plain) meetsTransaction(op *inflight.Op) bool {
+	if !pl.voter.Exists() && !pl.txns.exist() || op.From == local.FromHints {
+		return false
+	}
+	keys := op.Reads.Keys
+	own := op.Write && (pl.voter.LockedByOwn(keys) || pl.txns.Contested(keys))
+	if own && pl.txns.need().HoldsUp(op) {
+		return true
+	}
+	guard := guardOf(pl.Env, op)
+	return guard != wire.GuardNone && (pl.voter.Locked(keys) || guard == wire.GuardLeases && pl.voter.Linear())
+}
+
+// A write of a key that keeps siblings is never stamped again: it would replace values that it has not seen, or leave its own value twice.
+// So it gathers first, even if its command is blind. Only a write that fallbacks may acknowledge stays blind.
+
+// gathersSiblings reports whether a blind operation has to gather because one of its keys keeps siblings.
+func gathersSiblings(en *local.Env, r *request.Call, reads *object.ReadSet) bool {
+	return reads.Blind && !request.TakesFallbacks(r) && slices.ContainsFunc(reads.Keys, en.KeepsSiblings)
+}
+
+// siblingLevel returns the level at which such an operation gathers. It ignores the read level, so that the write needs no more nodes than a
+// blind write.
+func siblingLevel(write quorum.Choice, replicas int) quorum.Choice {
+	if write.Level.Majority(replicas) {
+		return quorum.Choice{Level: quorum.Quorum}
+	}
+	return write
+}
