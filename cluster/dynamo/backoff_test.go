@@ -12,7 +12,7 @@ func TestUnansweredQuestionsBackOff(t *testing.T) {
 	}{
 		{"prepare", []string{"unasked", "hold prepare", "a: INCR k"}},
 		{"accept", []string{"unasked", "a: INCR k", "hold accept", "a: INCR k"}},
-		{"permission", []string{"crash a", "restart a", "hold claim", "a: SET k 1"}},
+		{"permission", []string{"crash a", "restart a", "hold ask-permission", "a: SET k 1"}},
 		{"receipt", []string{
 			"unasked", "a: INCR k", "hold pass", "c: INCR k", "advance 1s", "drop pass", "unhold", "crash a", "b suspects a", "c suspects a",
 			"hold recall", "resend #2",

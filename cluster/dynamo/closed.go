@@ -57,9 +57,9 @@ func (p *Partition) Open() error {
 	}
 	if en.Opts.Founds && en.Place.Self >= 0 {
 		p.rounds.SetInSync(!en.Alone)
-		p.claim.losePermissions(en.Place.IDs[:en.Place.Self])
+		p.permission.losePermissions(en.Place.IDs[:en.Place.Self])
 	} else {
-		p.claim.losePermissions(en.Place.IDs)
+		p.permission.losePermissions(en.Place.IDs)
 	}
 	p.transfers.Plan(false)
 	en.Record.Open()
@@ -103,6 +103,6 @@ func refuseClosed(en *local.Env, from object.NodeID, m wire.Message) {
 	case *wire.Read, *wire.Write:
 		en.Out.Reject(from, m, wire.StatusUnable)
 	case *wire.Ask:
-		en.Out.Reject(from, m, wire.StatusError) // to a claim that is a permission: this node runs no writes here
+		en.Out.Reject(from, m, wire.StatusError) // that counts as a permission: this node runs no writes here
 	}
 }

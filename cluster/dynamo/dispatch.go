@@ -17,13 +17,13 @@ type dispatcher struct {
 	begun uint64 // Stats.Operations
 	ops   inflight.Table
 
-	closed    closure
-	claim     *claim
-	forwarder forwarder
-	coord     *coord.Coordinator
-	plain     *plain
-	voter     *txn.Voter
-	txns      *transactions
+	closed     closure
+	permission *permission
+	forwarder  forwarder
+	coord      *coord.Coordinator
+	plain      *plain
+	voter      *txn.Voter
+	txns       *transactions
 }
 
 func (dp *dispatcher) begin(now Time, r *request.Call) {
@@ -36,7 +36,7 @@ func (dp *dispatcher) begin(now Time, r *request.Call) {
 		return
 	}
 	// The only replica may still need the permission of a former owner.
-	single := dp.Single && (dp.Alone || len(dp.claim.missing) == 0 || !dp.Place.Exclusive(r)) && !dp.needsLeader(r)
+	single := dp.Single && (dp.Alone || len(dp.permission.missing) == 0 || !dp.Place.Exclusive(r)) && !dp.needsLeader(r)
 	if !single && dp.ops.Overloaded() {
 		dp.Stats.Overloaded++
 		dp.ops.Answer(r, ErrOverloaded, 0)
@@ -97,7 +97,7 @@ func (dp *dispatcher) choose(r *request.Call) int {
 		}
 	}
 	return dp.Preferred(func(i int) bool {
-		return usable(i) && (!r.AtPrimary() || !dp.claim.keepsLead(dp.Place.IDs[i]) || r.RefusedBy(dp.Opts.ID))
+		return usable(i) && (!r.AtPrimary() || !dp.permission.keepsLead(dp.Place.IDs[i]) || r.RefusedBy(dp.Opts.ID))
 	})
 }
 
@@ -108,27 +108,27 @@ func passesRead(en *local.Env, r *request.Call) bool {
 
 // runPrimary runs a write at the node that is the primary in its own view, or in the view of the node that forwarded the write.
 func (dp *dispatcher) runPrimary(now Time, r *request.Call, reads *object.ReadSet) {
-	c := dp.claim
-	if !dp.Place.Exclusive(r) || len(c.missing) == 0 && (!c.Defers() || c.decided) {
+	pm := dp.permission
+	if !dp.Place.Exclusive(r) || len(pm.missing) == 0 && (!pm.Defers() || pm.decided) {
 		dp.runWrite(now, r, reads)
 		return
 	}
-	c.contested()
+	pm.contested()
 	switch {
-	case now < c.primaryUntil && c.primary != r.From.Node && (c.decided || dp.Host.Alive(c.primary)):
-		dp.forwarder.forward(now, r, c.primary)
-	case now < c.primaryUntil && c.primary == r.From.Node && c.decided:
+	case now < pm.primaryUntil && pm.primary != r.From.Node && (pm.decided || dp.Host.Alive(pm.primary)):
+		dp.forwarder.forward(now, r, pm.primary)
+	case now < pm.primaryUntil && pm.primary == r.From.Node && pm.decided:
 		dp.ops.Refuse(r, request.ErrMoved) // the node that forwarded it has become the primary since
-	case c.yields(r):
-		dp.ops.Refuse(r, c.refusal)
+	case pm.yields(r):
+		dp.ops.Refuse(r, pm.refusal)
 	case dp.forwarder.lacksKeys(r, reads):
 		dp.forwarder.refuseHere(now, r, object.ErrUnreachable)
 	default:
 		op := dp.ops.Create(r)
-		op.Phase = inflight.Claiming
+		op.Phase = inflight.AwaitingPermission
 		dp.ops.List(op)
-		if !c.asking() && len(c.missing) > 0 {
-			c.beginAsking(now)
+		if !pm.asking() && len(pm.missing) > 0 {
+			pm.beginAsking(now)
 		}
 	}
 }
@@ -192,7 +192,7 @@ func (dp *dispatcher) unavailable(r *request.Call) {
 	var t quorum.Tally
 	err := t.Start(quorum.Requirement{Choice: choice, Write: r.Write, Local: dp.LocalDC(r), Nodes: nodes})
 	for i := range dp.Place.Replicas {
-		if i != dp.Place.Self && (!dp.Host.Alive(dp.Place.IDs[i]) || dp.claim.silent(dp.Place.IDs[i])) {
+		if i != dp.Place.Self && (!dp.Host.Alive(dp.Place.IDs[i]) || dp.permission.silent(dp.Place.IDs[i])) {
 			t.Fail(i)
 		}
 	}
@@ -204,7 +204,7 @@ func (dp *dispatcher) unavailable(r *request.Call) {
 
 // BeginAgain begins an operation once more of which nothing was stored.
 func (dp *dispatcher) BeginAgain(now Time, op *inflight.Op) {
-	r, waited := op.Req, op.Lock != nil || op.Phase == inflight.Claiming
+	r, waited := op.Req, op.Lock != nil || op.Phase == inflight.AwaitingPermission
 	dp.ops.Resume(op)
 	dp.ops.Detach(op)
 	if r.Members != nil {
@@ -240,17 +240,17 @@ func (dp *dispatcher) workOn(now Time, op *inflight.Op, w local.Work) {
 	switch {
 	case w.Kind == local.WorkSwitch:
 		dp.coord.Switch(now, op)
-	case w.Kind == local.WorkClaim:
-		dp.claim.decided = true
+	case w.Kind == local.WorkPermission:
+		dp.permission.decided = true
 		dp.BeginAgain(now, op)
-		dp.claim.decided = false
+		dp.permission.decided = false
 	case w.Kind == local.WorkDead && op.Phase == inflight.Forwarding:
 		if op.Forward.Awaits(w.Node) {
 			dp.forwarder.forwardLost(now, op)
 		}
 	case w.Kind == local.WorkDead:
 		dp.coord.NodeDied(now, op, w.Node)
-	case op.Phase == inflight.Forwarding || op.Phase == inflight.Claiming:
+	case op.Phase == inflight.Forwarding || op.Phase == inflight.AwaitingPermission:
 		dp.tick(now, op)
 	default:
 		dp.coord.Tick(now, op)
@@ -265,7 +265,7 @@ func (dp *dispatcher) tick(now Time, op *inflight.Op) {
 	for _, id := range op.Forward.Tried {
 		dp.txns.EndDetour(id)
 	}
-	if op.Forward.Fenced || op.Phase == inflight.Claiming {
+	if op.Forward.Fenced || op.Phase == inflight.AwaitingPermission {
 		r := op.Req
 		dp.ops.Detach(op)
 		dp.unavailable(r)

@@ -40,7 +40,7 @@
 // This package and internal/coord are the coordinator and the replica of the Dynamo paper (DeCandia et al., SOSP 2007):
 //
 //	section  subject                                                    file
-//	4.5      the first live node of the preference list coordinates     dispatch.go, forward.go, claim.go
+//	4.5      the first live node of the preference list coordinates     dispatch.go, forward.go, permission.go
 //	4.5      get: ask R replicas, and merge their versions              coord/gather.go, coord/lagging.go
 //	4.5      wait until large collections are in sync                   coord/difference.go
 //	4.4      put: evaluate, and stamp the new version                   plain.go, coord/execute.go, coord/reissue.go
@@ -97,7 +97,7 @@
 //	    differs sends its rows in the same round trip.
 //	  - One step: evaluating, stamping and storing happen together, on this node's own rows of that instant merged with what
 //	    was gathered. So the primary puts all operations on a key into one order. There is one primary at a time as long
-//	    as the owners can reach each other (claim.go).
+//	    as the owners can reach each other (permission.go).
 //	  - Acks: own rows count once they are durable; a replica's ack is sent once they are durable there. Only replicas
 //	    count, except at ANY and SLOPPY.
 //	  - An answer that shows what not enough replicas are known to hold waits until they do: the blocking write-back.

@@ -63,7 +63,7 @@ func (rp *replica) takesSteps(m *wire.MultiStep) bool {
 // hasLent does a SlotCompare. It needs no guard, since Prepare, Check or Commit confirms the primary's ballot. A primary that this node has
 // bypassed must send a Read, to be notified.
 func (rp *replica) hasLent(s *wire.SlotStep) bool {
-	if rp.claim.owesNotice() {
+	if rp.permission.owesNotice() {
 		return false
 	}
 	reads := object.ReadSet{Keys: make([]object.KeyRef, len(s.Keys)), Elements: request.WithCounts(nil, len(s.Keys))}
@@ -82,9 +82,3 @@ func (rp *replica) hasLent(s *wire.SlotStep) bool {
 	}
 	return true
 }
-
-// owesNotice reports whether an owner has yet to learn that this node has bypassed it.
-func (c *claim) owesNotice() bool { return c.contest != nil && len(c.bypassed) > 0 }
-
-// Undisputed reports whether this node has the permission to write, and no other owner waits for it.
-func (c *claim) Undisputed() bool { return len(c.missing) == 0 && !c.Defers() }

@@ -25,17 +25,17 @@ import (
 type Partition struct {
 	// The order matters: there are a thousand partitions, and each is cold when its turn comes. Reads and writes of clients touch the
 	// fields before rounds.
-	mem       *memory // the partition's own, or that of a Workspace; nil after Return
-	en        local.Env
-	dispatch  dispatcher
-	plain     plain
-	coord     coord.Coordinator
-	txns      transactions
-	voter     txn.Voter
-	claim     claim
-	replica   replica
-	hints     hint.Store
-	transfers transfer.Transfers
+	mem        *memory // the partition's own, or that of a Workspace; nil after Return
+	en         local.Env
+	dispatch   dispatcher
+	plain      plain
+	coord      coord.Coordinator
+	txns       transactions
+	voter      txn.Voter
+	permission permission
+	replica    replica
+	hints      hint.Store
+	transfers  transfer.Transfers
 
 	rounds repair.Conductor
 	audit  repair.Auditor
@@ -84,14 +84,14 @@ func (p *Partition) connect() {
 	en, dp, ops := &p.en, &p.dispatch, &p.dispatch.ops
 	p.hints = hint.NewStore(en)
 	p.voter = txn.NewVoter(en, &dp.forwarder)
-	p.claim = claim{Env: en, ops: ops, txns: &p.txns, hints: &p.hints}
-	*dp = dispatcher{Env: en, ops: inflight.NewTable(en), claim: &p.claim, coord: &p.coord, plain: &p.plain, voter: &p.voter, txns: &p.txns}
+	p.permission = permission{Env: en, ops: ops, txns: &p.txns, hints: &p.hints}
+	*dp = dispatcher{Env: en, ops: inflight.NewTable(en), permission: &p.permission, coord: &p.coord, plain: &p.plain, voter: &p.voter, txns: &p.txns}
 	dp.forwarder = forwarder{Env: en, ops: ops, txns: &p.txns, runner: dp}
 	p.coord = coord.New(ops, &p.hints, dp)
-	p.plain = plain{Env: en, co: &p.coord, ops: ops, dispatcher: dp, claim: &p.claim, voter: &p.voter, txns: &p.txns}
-	p.txns.create = func() *txn.Transactions { return txn.New(ops, &p.coord, dp, &p.claim, &p.voter, &p.hints) }
+	p.plain = plain{Env: en, co: &p.coord, ops: ops, dispatcher: dp, permission: &p.permission, voter: &p.voter, txns: &p.txns}
+	p.txns.create = func() *txn.Transactions { return txn.New(ops, &p.coord, dp, &p.permission, &p.voter, &p.hints) }
 	p.transfers = transfer.New(en, ops, &p.voter, &p.rounds)
-	p.replica = replica{Env: en, claim: &p.claim, hints: &p.hints, transfers: &p.transfers, voter: &p.voter}
+	p.replica = replica{Env: en, permission: &p.permission, hints: &p.hints, transfers: &p.transfers, voter: &p.voter}
 	p.rounds = repair.NewConductor(en, &p.transfers, repair.Sources{Operations: ops, Hints: &p.hints, Register: &p.voter})
 	p.audit = repair.NewAuditor(&p.rounds)
 	p.Audit, p.Load = Auditor{p}, Loading{p}

@@ -22,7 +22,7 @@ type plain struct {
 	co         *coord.Coordinator
 	ops        *inflight.Table
 	dispatcher coord.Dispatcher
-	claim      *claim
+	permission *permission
 	voter      *txn.Voter
 	txns       *transactions
 }
@@ -38,7 +38,7 @@ func (pl *plain) read(now Time, r *request.Call, reads *object.ReadSet, from loc
 // write runs an operation that may write, at the primary or at a fallback.
 func (pl *plain) write(now Time, r *request.Call, reads *object.ReadSet, from local.Source) {
 	op := pl.create(r, reads, from)
-	op.Blind, op.Flush, op.Gather.Bypasses = reads.Blind, reads.Flush != 0, pl.claim.Bypasses()
+	op.Blind, op.Flush, op.Gather.Bypasses = reads.Blind, reads.Flush != 0, pl.permission.Bypasses()
 	if err := pl.beginWrite(now, op); err != nil {
 		pl.dispatcher.Drop(now, op, err)
 	}
@@ -113,7 +113,7 @@ func (pl *plain) gather(now Time, op *inflight.Op, level quorum.Choice) error {
 
 // Execute implements inflight.Role.
 func (pl *plain) Execute(now Time, op *inflight.Op) error {
-	ended := pl.co.EndIfStale(now, op, pl.claim.Bypasses())
+	ended := pl.co.EndIfStale(now, op, pl.permission.Bypasses())
 	switch {
 	case ended:
 	case op.Write && pl.meetsTransaction(op):

@@ -134,7 +134,7 @@ func (p *Partition) Refused(err error) {
 		p.en.Audits.Failures++
 	case undo.Round != 0: // no owner may hold a version that the leader's own acceptor lacks
 		p.en.Out.DropMessages()
-		p.claim.storeRefused(err)
+		p.permission.storeRefused(err)
 		p.txns.EndBallot(undo.Round, err)
 	case undo.Applies != 0:
 		p.txns.EndBallot(undo.Applies, err)
@@ -171,7 +171,7 @@ func (dp *dispatcher) operationRefused(op *inflight.Op, err error) {
 	if op.Replicate.Attempt > 0 {
 		dp.ops.Timeout(op) // it was stored under an earlier stamp
 	} else {
-		dp.claim.storeRefused(err)
+		dp.permission.storeRefused(err)
 		dp.ops.Answer(op.Req, err, 0)
 	}
 	dp.ops.End(op)

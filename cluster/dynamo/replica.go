@@ -17,15 +17,15 @@ import (
 // replica answers the reads and writes that coordinators send to this node, as an owner or as a fallback.
 type replica struct {
 	*local.Env
-	claim     *claim
-	hints     *hint.Store
-	transfers *transfer.Transfers
-	voter     *txn.Voter
+	permission *permission
+	hints      *hint.Store
+	transfers  *transfer.Transfers
+	voter      *txn.Voter
 }
 
 // receiveRead answers with what differs from the asker's.
 func (rp *replica) receiveRead(from object.NodeID, m *wire.Read) {
-	rp.claim.notifyBypassed(from)
+	rp.permission.notifyBypassed(from)
 	src := local.FromData
 	if m.Hints {
 		src = local.FromHints
@@ -161,7 +161,7 @@ func (rp *replica) digestsAs(k *object.KeyState, digest uint64) bool {
 func (rp *replica) receiveWrite(now Time, from object.NodeID, m *wire.Write) {
 	reply := &wire.WriteReply{Header: rp.Out.Reply(&m.Header), Attempt: m.Attempt}
 	rp.Out.Undo.Write, rp.Out.Undo.Reply, rp.Out.Undo.ReplyTo = m, reply, from
-	rp.claim.notifyBypassed(from)
+	rp.permission.notifyBypassed(from)
 	var err error
 	switch {
 	case rp.OutdatedRows(m.HLC):

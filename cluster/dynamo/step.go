@@ -65,7 +65,7 @@ func (p *Partition) Receive(now Time, from object.NodeID, m wire.Message) {
 		p.en.Out.Event(local.Event{Kind: EventDrift, Peer: from, Err: err})
 		p.en.Out.Reject(from, m, wire.StatusDrift)
 		if !errors.Is(err, ErrClockCeiling) { // its later answers would be refused too
-			p.claim.stopAwaiting(from, m)
+			p.permission.stopAwaiting(from, m)
 			p.dispatch.forwarder.stopAwaiting(now, from, m)
 			p.doWork(now)
 		}
@@ -103,7 +103,7 @@ func (p *Partition) Receive(now Time, from object.NodeID, m wire.Message) {
 	case *wire.Ask:
 		switch {
 		case m.What != AskRound:
-			p.claim.receive(now, from, m)
+			p.permission.receive(now, from, m)
 		case audit.IsRequest(m.Body):
 			p.audit.Receive(now, from, m)
 		default:
@@ -115,7 +115,7 @@ func (p *Partition) Receive(now Time, from object.NodeID, m wire.Message) {
 			p.audit.ReceiveAnswer(now, from, m)
 			break
 		}
-		p.claim.receiveAnswer(now, from, m)
+		p.permission.receiveAnswer(now, from, m)
 	case *wire.Prepare, *wire.Promise, *wire.Accept, *wire.Accepted, *wire.Remind:
 		p.receiveOfRegister(now, from, m)
 	case *wire.Recall:
@@ -137,7 +137,7 @@ func (p *Partition) Receive(now Time, from object.NodeID, m wire.Message) {
 			p.transfers.ReceiveFetched(now, from, m)
 		}
 	}
-	if p.claim.Defers() || len(p.en.Agenda.Works) > 0 || p.en.Agenda.Stale {
+	if p.permission.Defers() || len(p.en.Agenda.Works) > 0 || p.en.Agenda.Stale {
 		p.doWork(now)
 	}
 }
@@ -207,8 +207,8 @@ func (p *Partition) Unreachable(now Time, node object.NodeID) {
 	p.coord.Syncs.PeerDown(node)
 	p.rounds.PeerDown(node)
 	p.voter.PeerDown(now)
-	if p.claim.asking() {
-		p.claim.askPermissions(now) // there may be a link to the node all the same
+	if p.permission.asking() {
+		p.permission.askPermissions(now) // there may be a link to the node all the same
 	}
 	if p.txns.exist() {
 		p.txns.PeerDown(now, node)
@@ -223,19 +223,19 @@ func (p *Partition) StoodStill() {
 		return
 	}
 	if p.dispatch.ops.All.Len() > 0 || p.txns.HoldsKeys() {
-		p.claim.contested().timesBypassed++ // what operations have gathered or lent is older than that
+		p.permission.contested().timesBypassed++ // what operations have gathered or lent is older than that
 	}
-	p.claim.losePermissions(p.en.Place.IDs)
+	p.permission.losePermissions(p.en.Place.IDs)
 }
 
 // TakeOver lets the primary ask for the permission of a sick owner ahead of the next write, which would have to wait for that owner.
 func (p *Partition) TakeOver(now Time) {
 	p.beginStep()
-	c := &p.claim
-	if c.asking() || !p.en.IsPrimary() || !slices.ContainsFunc(c.missing, func(m missing) bool { return p.en.Sick(m.node) }) {
+	pm := &p.permission
+	if pm.asking() || !p.en.IsPrimary() || !slices.ContainsFunc(pm.missing, func(m missing) bool { return p.en.Sick(m.node) }) {
 		return
 	}
-	c.beginAsking(now)
+	pm.beginAsking(now)
 }
 
 // SwitchRing is the step that takes the partition into a later epoch. Where its lists or stage change, what is under way goes
@@ -253,7 +253,7 @@ func (p *Partition) SwitchRing(now Time, r *ring.Ring) {
 		return
 	}
 	p.rounds.RingChanged(before)
-	p.claim.ringChanged(&old)
+	p.permission.ringChanged(&old)
 	p.audit.Interrupt()
 	p.en.Journal.RingChanged(wasAlone)
 	p.en.Record.RingChanged(old.Self >= 0, wasAlone)
@@ -306,7 +306,7 @@ func (p *Partition) setTimer() {
 	p.coord.Syncs.Wake()
 	p.rounds.Wake()
 	p.audit.Wake()
-	p.claim.wake()
+	p.permission.wake()
 	p.voter.Wake()
 	if p.txns.exist() {
 		p.txns.Wake()
@@ -319,7 +319,7 @@ func (p *Partition) Tick(now Time) {
 	p.dispatch.ops.ForEach(local.Work{Kind: local.WorkTick}, func(op *inflight.Op) bool { return op.Due() <= now })
 	p.en.Out.TickRemovals(now)
 	p.hints.Tick(now)
-	p.claim.tick(now)
+	p.permission.tick(now)
 	if p.voter.Tick(now) {
 		p.txns.need().Reminded(p.en.Opts.ID)
 	}
@@ -345,7 +345,7 @@ func (p *Partition) More(now Time) {
 // doWork does what there is to do until something of it makes a batch.
 func (p *Partition) doWork(now Time) {
 	p.doWorks(now)
-	if p.claim.answerDeferred() {
+	if p.permission.answerDeferred() {
 		p.doWorks(now)
 	}
 	p.en.Out.Ready.More = len(p.en.Agenda.Works) > 0
@@ -371,7 +371,7 @@ func (p *Partition) doWorks(now Time) {
 		case local.WorkReplay:
 			p.hints.Replay(now)
 		case local.WorkUnasked:
-			p.claim.cannotAsk(w.Node)
+			p.permission.cannotAsk(w.Node)
 		case local.WorkTransactions:
 			p.txns.Step(now)
 		case local.WorkDecide:

@@ -85,12 +85,12 @@ func describe(s *stage, m wire.Message) string {
 	case *wire.Fetched:
 		return ifOK("page", m.Status)
 	case *wire.Ask:
-		if m.Body[0]&claimBypassed != 0 {
-			return "claimed"
+		if m.Body[0]&permissionBypassed != 0 {
+			return "bypassed"
 		}
-		return "claim"
+		return "ask-permission"
 	case *wire.Answer:
-		if m.Status == wire.StatusOK && m.Body[0] == claimRefused {
+		if m.Status == wire.StatusOK && m.Body[0] == permissionRefused {
 			return "no:primary"
 		}
 		return ifOK("yours", m.Status)

@@ -31,7 +31,7 @@ func (co *Coordinator) Switch(now timing.Time, op *inflight.Op) {
 		if op.Forward.Fenced {
 			co.dispatcher.BeginAgain(now, op)
 		}
-	case inflight.Gathering, inflight.Claiming, inflight.Queued, inflight.Confirming:
+	case inflight.Gathering, inflight.AwaitingPermission, inflight.Queued, inflight.Confirming:
 		co.dispatcher.BeginAgain(now, op)
 	case inflight.Awaiting:
 		if op.Req == nil { // only its Watcher waits, and will have the rows sent again
@@ -53,7 +53,7 @@ func (co *Coordinator) carryOver(now timing.Time, op *inflight.Op) {
 		co.settleLingering(op)
 		return
 	}
-	if outlivesClaim(op, &co.Place) {
+	if outlivesPermission(op, &co.Place) {
 		co.ops.Timeout(op)
 		co.settleLingering(op)
 		return
@@ -106,9 +106,9 @@ func (co *Coordinator) carryOver(now timing.Time, op *inflight.Op) {
 	co.Counted(now, op, verdict)
 }
 
-// outlivesClaim reports whether a former owner's write is still under way when a later plan puts another node on the preference
+// outlivesPermission reports whether a former owner's write is still under way when a later plan puts another node on the preference
 // list. That node does not know the former owner, and runs writes without its permission: this write must not succeed after them.
-func outlivesClaim(op *inflight.Op, pl *local.Placement) bool {
+func outlivesPermission(op *inflight.Op, pl *local.Placement) bool {
 	if op.Self >= 0 || pl.Self >= 0 || op.Req == nil || !pl.Exclusive(op.Req) {
 		return false
 	}

@@ -19,15 +19,15 @@ type Phase uint8
 
 // The phases, and what an operation waits for in each.
 const (
-	Gathering    Phase = iota + 1 // the rows of other replicas, to be evaluated on
-	Claiming                      // the decision which node runs it (dynamo/claim.go)
-	Awaiting                      // the acks that its level needs
-	Forwarding                    // the reply of the node that it was forwarded to
-	Queued                        // a ballot, and the locks of its keys (txn/transactions.go)
-	Coordinating                  // the driver, which runs it over several slots (txn/home.go)
-	Proposing                     // the commit of its entry
-	Confirming                    // a round of the register
-	Lingering                     // nothing: it was answered. Late replies still show which replicas need a repair or a hint
+	Gathering          Phase = iota + 1 // the rows of other replicas, to be evaluated on
+	AwaitingPermission                  // the decision which node runs it (dynamo/permission.go)
+	Awaiting                            // the acks that its level needs
+	Forwarding                          // the reply of the node that it was forwarded to
+	Queued                              // a ballot, and the locks of its keys (txn/transactions.go)
+	Coordinating                        // the driver, which runs it over several slots (txn/home.go)
+	Proposing                           // the commit of its entry
+	Confirming                          // a round of the register
+	Lingering                           // nothing: it was answered. Late replies still show which replicas need a repair or a hint
 )
 
 // Op is a request under way with other nodes. It outlives the answer, which is given as soon as the level is met:
@@ -108,7 +108,7 @@ type gather struct {
 
 	Rows     []object.KeyState // by key: the rows in the replies, merged; nil while no reply differs from this node's rows
 	Digests  []uint64          // by node, then by key: digests of the rows of the nodes in Answered, but for NotCopied
-	Bypasses uint64            // claim.Bypasses when the operation began: if it has grown, rows may be too old
+	Bypasses uint64            // permission.Bypasses when the operation began: if it has grown, rows may be too old
 
 	Strings Strings
 

@@ -53,14 +53,14 @@ func (ot *Table) Overloaded() bool {
 // maxLingering is how many operations there may be, answered ones among them, for each that may wait.
 const maxLingering = 8
 
-// Drained reports whether this node has no write under way that needs the claim.
+// Drained reports whether this node has no write under way that needs the permission to write.
 func (ot *Table) Drained() bool {
 	if ot.Locks != nil && ot.Locks.Uncounted() {
 		return false
 	}
 	return !slices.ContainsFunc(ot.All.Entries, func(e Entry) bool {
 		op := e.Op
-		return op != nil && op.Req != nil && op.Phase != Claiming && op.Phase != Forwarding && op.Phase != Coordinating && ot.Place.Exclusive(op.Req)
+		return op != nil && op.Req != nil && op.Phase != AwaitingPermission && op.Phase != Forwarding && op.Phase != Coordinating && ot.Place.Exclusive(op.Req)
 	})
 }
 
@@ -73,7 +73,7 @@ func (ot *Table) Detach(op *Op) {
 // EndedUpTo reports whether all operations up to an id have ended. Those that another node runs hold no rows here.
 func (ot *Table) EndedUpTo(id uint64) bool {
 	return (ot.Locks == nil || ot.Locks.HoldsEndedUpTo(id)) && !slices.ContainsFunc(ot.All.Entries, func(e Entry) bool {
-		return e.Op != nil && e.id <= id && e.Op.Phase != Forwarding && e.Op.Phase != Claiming
+		return e.Op != nil && e.id <= id && e.Op.Phase != Forwarding && e.Op.Phase != AwaitingPermission
 	})
 }
 
@@ -207,7 +207,7 @@ func (ot *Table) FinishLingering(op *Op) {
 // BeginLater lets a request begin again in a step of its own.
 func (ot *Table) BeginLater(r *request.Call) {
 	op := ot.Create(r)
-	op.Phase = Claiming
+	op.Phase = AwaitingPermission
 	ot.List(op)
 	ot.Agenda.Add(local.Work{Kind: local.WorkSwitch, Op: op.ID})
 	ot.Out.Ready.More = true
@@ -277,7 +277,7 @@ func (ot *Table) RequireNow(op *Op, choice quorum.Choice, write bool) error {
 // MayRunScript reports whether the next step may evaluate an open operation.
 func (ot *Table) MayRunScript() bool {
 	for _, e := range ot.All.Entries {
-		if op := e.Op; op != nil && op.Req != nil && (op.Reads.Open || op.Phase == Claiming || op.Phase == Forwarding) {
+		if op := e.Op; op != nil && op.Req != nil && (op.Reads.Open || op.Phase == AwaitingPermission || op.Phase == Forwarding) {
 			return true
 		}
 	}

@@ -29,8 +29,8 @@ const (
 	WorkTick                             // the time has come for something
 	WorkReplay                           // hints may be delivered
 	WorkSwitch                           // there is another ring
-	WorkClaim                            // it is known who runs writes
-	WorkUnasked                          // a node could not be asked for the claim
+	WorkPermission                       // it is known who runs writes
+	WorkUnasked                          // a node could not be asked for the permission
 	WorkTransactions                     // transactions may go on
 	WorkAudit                            // the range of an audit may go on
 	WorkSettle                           // the register has no leader any more

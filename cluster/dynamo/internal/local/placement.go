@@ -71,7 +71,7 @@ func (pl *Placement) set(r *ring.Ring, self object.NodeID) {
 	}
 }
 
-// Exclusive reports whether an operation needs the claim. Levels below QUORUM promise nothing that two primaries could break.
+// Exclusive reports whether an operation needs the permission to write. Levels below QUORUM promise nothing that two primaries could break.
 func (pl *Placement) Exclusive(r *request.Call) bool {
 	return r.InRegister() || r.Write && !r.WriteLevel.Sloppy && r.WriteLevel.Level.Majority(pl.Least())
 }
@@ -138,15 +138,15 @@ func (pl *Placement) Loads(id object.NodeID) bool {
 
 // A wire.Answer names neither its partition nor its question, so the ID of an Ask holds both.
 const (
-	ClaimIDs   = 1 << 63 // marks the questions of a partition's core
-	claimShift = 47      // of the partition's number
-	RoundIDs   = 1 << 46 // marks the questions of rounds and audits. The lower bits number the question
+	AskIDs   = 1 << 63 // marks the questions of a partition's core
+	askShift = 47      // of the partition's number
+	RoundIDs = 1 << 46 // marks the questions of rounds and audits. The lower bits number the question
 )
 
 // AskID returns the ID for a question of the partition.
 func (pl *Placement) AskID(question uint64) uint64 {
-	return ClaimIDs | uint64(pl.Number)<<claimShift | question
+	return AskIDs | uint64(pl.Number)<<askShift | question
 }
 
 // AskedPartition returns the partition in an AskID.
-func AskedPartition(id uint64) ring.Partition { return ring.Partition(id &^ ClaimIDs >> claimShift) }
+func AskedPartition(id uint64) ring.Partition { return ring.Partition(id &^ AskIDs >> askShift) }

@@ -374,7 +374,7 @@ func RoundOf(m wire.Message) (ring.Partition, bool) {
 	case *wire.Ask:
 		return ring.Partition(m.Partition), m.What == AskRound
 	case *wire.Answer:
-		return local.AskedPartition(m.ID), m.ID&local.ClaimIDs != 0 && m.ID&local.RoundIDs != 0
+		return local.AskedPartition(m.ID), m.ID&local.AskIDs != 0 && m.ID&local.RoundIDs != 0
 	}
 	return 0, false
 }

@@ -73,7 +73,7 @@ type Transfers struct {
 
 // Operations has the operations that are under way at this node.
 type Operations interface {
-	// Drained reports whether no write is under way that needs the primary's claim.
+	// Drained reports whether no write is under way that needs the permission to write.
 	Drained() bool
 	// EndedUpTo reports whether all operations up to an id have ended.
 	EndedUpTo(id uint64) bool

@@ -22,7 +22,7 @@ type hold struct {
 	slot      object.Slot
 	home      wire.Home        // see wire.Step.Home
 	ticket    *locks.Ticket    // granted. Its op is the hold's token, and names no operation
-	losses    uint64           // claim.LossCount when it began: after a loss another primary may have written the keys
+	losses    uint64           // permission.LossCount when it began: after a loss another primary may have written the keys
 	databases []lockedDatabase // of its keys
 
 	yieldAt, endAt timing.Time

@@ -74,7 +74,7 @@ func (l *lender) run(now timing.Time, op *inflight.Op, s *request.SpanStep) {
 // current returns the hold of a slot, or nil. It ends a hold whose keys may have changed without their locks.
 func (l *lender) current(id object.Stamp, slot object.Slot) *hold {
 	h := l.find(id, slot)
-	if h != nil && h.entry == nil && (h.losses != l.tx.claim.LossCount() || l.flushed(h)) {
+	if h != nil && h.entry == nil && (h.losses != l.tx.permission.LossCount() || l.flushed(h)) {
 		l.end(h)
 		l.tx.Kick()
 		return nil
@@ -133,7 +133,7 @@ func (l *lender) lock(now timing.Time, op *inflight.Op, h *hold) (waits bool) {
 // begin makes the hold of a first lock, without keys.
 func (l *lender) begin(s *request.SpanStep, slot object.Slot) *hold {
 	h := l.add(s.ID, slot, s.Age)
-	h.losses, h.home = l.tx.claim.LossCount(), s.Home
+	h.losses, h.home = l.tx.permission.LossCount(), s.Home
 	return h
 }
 

@@ -54,7 +54,7 @@ func (tx *Transactions) Lend(now timing.Time, m *wire.MultiStep, step *wire.Slot
 		Kind: wire.StepLock, ID: m.Attempt, Age: m.Attempt, Patience: m.Patience, Lasts: m.Lasts, Home: m.Home,
 		Keys: step.Keys, MaxBytes: uint32(maxLentBytes / len(m.Steps)),
 	}}
-	if !tx.lends() || !tx.claim.Undisputed() || s.DecodeReads() != nil {
+	if !tx.lends() || !tx.permission.Undisputed() || s.DecodeReads() != nil {
 		return declined
 	}
 	reads, x := s.Reads(), &tx.Local

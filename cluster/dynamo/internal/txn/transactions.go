@@ -23,7 +23,7 @@ type Transactions struct {
 	co         *coord.Coordinator
 	dispatcher Dispatcher
 	ops        *inflight.Table
-	claim      Claim
+	permission Permission
 	voter      *Voter
 	leader     leader
 	queue      locks.Queue
@@ -54,8 +54,8 @@ type Dispatcher interface {
 	Drop(timing.Time, *inflight.Op, error)
 }
 
-// Claim is this node's right to run the writes of the partition.
-type Claim interface {
+// Permission is this node's right to run the writes of the partition.
+type Permission interface {
 	// Bypasses grows when another owner may have run writes without this node's permission, and lossCount when this node loses a permission.
 	Bypasses() uint64
 	LossCount() uint64
@@ -66,9 +66,9 @@ type Claim interface {
 }
 
 // New returns the role without a ballot, and makes it the Locker of ops.
-func New(ops *inflight.Table, co *coord.Coordinator, d Dispatcher, c Claim, v *Voter, hints *hint.Store) *Transactions {
+func New(ops *inflight.Table, co *coord.Coordinator, d Dispatcher, c Permission, v *Voter, hints *hint.Store) *Transactions {
 	en := ops.Env
-	tx := &Transactions{Env: en, co: co, dispatcher: d, ops: ops, claim: c, voter: v, offers: offers{co: co, ops: ops}}
+	tx := &Transactions{Env: en, co: co, dispatcher: d, ops: ops, permission: c, voter: v, offers: offers{co: co, ops: ops}}
 	tx.homes.tx, tx.waits.tx = tx, tx
 	tx.lender = lender{tx: tx, holds: holds{Env: en, queue: &tx.queue}}
 	tx.tries = tries{Env: en, leader: &tx.leader}
@@ -107,7 +107,7 @@ func (tx *Transactions) Step(now timing.Time) {
 		tx.Kick()
 		return
 	}
-	if tx.claim.Defers() { // the next primary's plain writes must meet the entries
+	if tx.permission.Defers() { // the next primary's plain writes must meet the entries
 		l.proposer.CountCarried()
 	}
 	if l.due() {

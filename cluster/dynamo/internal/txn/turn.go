@@ -72,8 +72,8 @@ func (tx *Transactions) block(now timing.Time, op *inflight.Op) {
 	tx.waits.watch(now, op)
 }
 
-// claimKeys keeps the keys of a waiting ticket from younger tickets, and ends the holds that must give way to it.
-func (tx *Transactions) claimKeys(t *locks.Ticket) {
+// reserveKeys keeps the keys of a waiting ticket from younger tickets, and ends the holds that must give way to it.
+func (tx *Transactions) reserveKeys(t *locks.Ticket) {
 	if tx.queue.Take(t.Keys); tx.lender.wound(t) {
 		tx.Kick()
 	}
@@ -106,14 +106,14 @@ func (tx *Transactions) pass(now timing.Time) {
 	for _, blind := range tx.ops.Blind { // it may still be stamped again, above a transaction that has seen it
 		q.Take(locks.KeyIDs(tx.Opts.Secret, blind.Reads.Keys))
 	}
-	tickets, usual := q.InPass(), !tx.voter.Paused() && !tx.claim.Defers()
+	tickets, usual := q.InPass(), !tx.voter.Paused() && !tx.permission.Defers()
 	for i, t := range tickets {
 		if tx.Out.Step.Batch || !tx.leader.leads() {
 			tx.Kick()
 			return
 		}
 		if t.Blocked = t.Blocked && usual && !q.Free(t.Keys); t.Blocked {
-			tx.claimKeys(t)
+			tx.reserveKeys(t)
 			continue
 		}
 		switch op := tx.ops.Find(t.Op); {
@@ -126,7 +126,7 @@ func (tx *Transactions) pass(now timing.Time) {
 		case tx.blocksPermission(t):
 			tx.Agenda.First(local.Work{Kind: local.WorkSwitch, Op: op.ID})
 		case !q.Free(t.Keys):
-			tx.claimKeys(t)
+			tx.reserveKeys(t)
 			tx.block(now, op)
 		case op.Req.SpanStep() != nil:
 			tx.lender.run(now, op, op.Req.SpanStep())
@@ -141,7 +141,7 @@ func (tx *Transactions) pass(now timing.Time) {
 // blocksPermission reports whether a ticket must leave the queue, because another owner waits for this node's writes to end. The ticket
 // may be waiting for a transaction over several slots, whose next step cannot begin until that owner has the permission.
 func (tx *Transactions) blocksPermission(t *locks.Ticket) bool {
-	return len(tx.lender.all) > 0 && tx.claim.Defers() && !tx.queue.Free(t.Keys)
+	return len(tx.lender.all) > 0 && tx.permission.Defers() && !tx.queue.Free(t.Keys)
 }
 
 // awaitSearch answers a try once the search for its receipt has ended without letting it run.
@@ -181,7 +181,7 @@ func (tx *Transactions) grant(now timing.Time, op *inflight.Op, waiting []*locks
 		return
 	}
 	t.Granted, op.Reads.Blind = true, false
-	stateOf(op).ballot, op.Gather.Bypasses = tx.leader.proposer.Ballot(), tx.claim.Bypasses()
+	stateOf(op).ballot, op.Gather.Bypasses = tx.leader.proposer.Ballot(), tx.permission.Bypasses()
 	if summaries {
 		op.Gather.Summaries, op.Reads.Elements = true, request.WithCounts(nil, len(op.Reads.Keys))
 	}

@@ -38,10 +38,10 @@ import (
 const AskClaim = 6
 
 const (
-	claimBypassed = 1 // flag
+	permissionBypassed = 1 // flag
 
-	claimGiven   = 1 // verdicts
-	claimRefused = 2
+	permissionGiven   = 1 // verdicts
+	permissionRefused = 2
 
 	// deferFor is how long a refused node forwards operations to the primary before it asks again.
 	deferFor = 50 * Millisecond
@@ -60,14 +60,14 @@ func ClaimOf(m wire.Message) (ring.Partition, bool) {
 		return ring.Partition(ask.Partition), ask.What == AskClaim
 	}
 	answer, ok := m.(*wire.Answer)
-	if !ok || answer.ID&local.ClaimIDs == 0 || answer.ID&local.RoundIDs != 0 {
+	if !ok || answer.ID&local.AskIDs == 0 || answer.ID&local.RoundIDs != 0 {
 		return 0, false
 	}
 	return local.AskedPartition(answer.ID), true
 }
 
-// claim is a node's right to run the writes of a partition.
-type claim struct {
+// permission is a node's right to run the writes of a partition. Each other owner has to give it.
+type permission struct {
 	*local.Env
 	ops   *inflight.Table
 	txns  *transactions
@@ -83,7 +83,7 @@ type missing struct {
 	question uint64 // the number of the open question; 0: it was not asked
 }
 
-// contest is the state of a claim that several owners have made.
+// contest is the state of a permission that several owners want.
 type contest struct {
 	questions uint64 // asked so far
 
@@ -113,272 +113,278 @@ type deferred struct {
 }
 
 // contested returns the state of the partition's contest, and makes it when there is none.
-func (c *claim) contested() *contest {
-	if c.contest == nil {
-		c.contest = new(contest)
+func (pm *permission) contested() *contest {
+	if pm.contest == nil {
+		pm.contest = new(contest)
 	}
-	return c.contest
+	return pm.contest
 }
 
 // asking reports whether this node waits for permissions.
-func (c *claim) asking() bool { return c.contest != nil && c.until != 0 }
+func (pm *permission) asking() bool { return pm.contest != nil && pm.until != 0 }
 
 // Defers reports whether other owners wait for this node's permission.
-func (c *claim) Defers() bool { return c.contest != nil && len(c.deferred) > 0 }
+func (pm *permission) Defers() bool { return pm.contest != nil && len(pm.deferred) > 0 }
 
 // silent reports whether an owner has not answered a question yet.
-func (c *claim) silent(id object.NodeID) bool {
-	return c.asking() && slices.ContainsFunc(c.missing, func(m missing) bool { return m.node == id })
+func (pm *permission) silent(id object.NodeID) bool {
+	return pm.asking() && slices.ContainsFunc(pm.missing, func(m missing) bool { return m.node == id })
 }
 
 // Bypasses returns contest.timesBypassed.
-func (c *claim) Bypasses() uint64 {
-	if c.contest == nil {
+func (pm *permission) Bypasses() uint64 {
+	if pm.contest == nil {
 		return 0
 	}
-	return c.timesBypassed
+	return pm.timesBypassed
 }
 
 // LossCount returns contest.losses.
-func (c *claim) LossCount() uint64 {
-	if c.contest == nil {
+func (pm *permission) LossCount() uint64 {
+	if pm.contest == nil {
 		return 0
 	}
-	return c.losses
+	return pm.losses
 }
 
 // storeRefused records that this node's store has refused a client's operation.
-func (c *claim) storeRefused(err error) {
-	if c.Single || c.Opts.Disks != nil && c.Opts.Disks.Full(c.Opts.ID) { // the other nodes hear of a full disk, and of its end
+func (pm *permission) storeRefused(err error) {
+	if pm.Single || pm.Opts.Disks != nil && pm.Opts.Disks.Full(pm.Opts.ID) { // the other nodes hear of a full disk, and of its end
 		return
 	}
-	c.contested()
-	c.refusal, c.refusalUntil = err, object.HLCOf(c.Host.Now().Millis()+int64(yieldFor/Millisecond))
+	pm.contested()
+	pm.refusal, pm.refusalUntil = err, object.HLCOf(pm.Host.Now().Millis()+int64(yieldFor/Millisecond))
 }
 
 // yields reports whether a request gets the store's last refusal without a try. The try would take the permission from another owner, and
 // so end the locks of that owner's transactions over several slots.
-func (c *claim) yields(r *request.Call) bool {
-	return c.Host.Now() < c.refusalUntil && len(c.missing) > 0 && (local.Reserve{Env: c.Env}).OthersSuffice(r, c.Opts.ID)
+func (pm *permission) yields(r *request.Call) bool {
+	return pm.Host.Now() < pm.refusalUntil && len(pm.missing) > 0 && (local.Reserve{Env: pm.Env}).OthersSuffice(r, pm.Opts.ID)
 }
 
 // losePermissions takes the permissions of some nodes from this node.
-func (c *claim) losePermissions(of []object.NodeID) {
+func (pm *permission) losePermissions(of []object.NodeID) {
 	for _, id := range of {
-		c.losePermission(id)
+		pm.losePermission(id)
 	}
 }
 
-func (c *claim) losePermission(of object.NodeID) {
-	if c.contest != nil {
-		c.losses++
+func (pm *permission) losePermission(of object.NodeID) {
+	if pm.contest != nil {
+		pm.losses++
 	}
-	if i := slices.IndexFunc(c.missing, func(m missing) bool { return m.node == of }); i >= 0 {
-		c.missing[i].question = 0
-	} else if of != c.Opts.ID {
-		c.missing = append(c.missing, missing{node: of})
+	if i := slices.IndexFunc(pm.missing, func(m missing) bool { return m.node == of }); i >= 0 {
+		pm.missing[i].question = 0
+	} else if of != pm.Opts.ID {
+		pm.missing = append(pm.missing, missing{node: of})
 	}
 }
 
-// ringChanged takes the claim into a later epoch. before is the placement that the partition had until now.
-func (c *claim) ringChanged(before *local.Placement) {
+// ringChanged takes the permission into a later epoch. before is the placement that the partition had until now.
+func (pm *permission) ringChanged(before *local.Placement) {
 	if before.Self < 0 {
-		c.missing = nil // or it would grow by the owners of every ring
+		pm.missing = nil // or it would grow by the owners of every ring
 	}
-	if before.Self < 0 || c.Place.Ring.Epoch() > before.Ring.Epoch()+1 {
+	if before.Self < 0 || pm.Place.Ring.Epoch() > before.Ring.Epoch()+1 {
 		// Others have agreed without this node.
-		c.losePermissions(c.Place.IDs)
-		c.losePermissions(before.IDs)
+		pm.losePermissions(pm.Place.IDs)
+		pm.losePermissions(before.IDs)
 	}
 	// A node leaves the ring only after its writes have ended: see clearWithNext.
-	c.missing = slices.DeleteFunc(c.missing, func(m missing) bool { return !c.Place.IsMember(m.node) })
-	if c.contest == nil {
+	pm.missing = slices.DeleteFunc(pm.missing, func(m missing) bool { return !pm.Place.IsMember(m.node) })
+	if pm.contest == nil {
 		return
 	}
-	c.primaryUntil = 0 // the primary may not know this ring yet
+	pm.primaryUntil = 0 // the primary may not know this ring yet
 	switch {
-	case c.Place.Since > before.Ring.Epoch():
-		c.until = 0 // the operations that wait for the open questions begin again
-	case c.asking() && len(c.missing) == 0:
-		c.take()
+	case pm.Place.Since > before.Ring.Epoch():
+		pm.until = 0 // the operations that wait for the open questions begin again
+	case pm.asking() && len(pm.missing) == 0:
+		pm.take()
 	}
 }
 
 // beginAsking opens the questions for the missing permissions.
-func (c *claim) beginAsking(now Time) {
-	c.contested().since = now
-	c.until = now + permissionTimeout
-	c.askPermissions(now)
+func (pm *permission) beginAsking(now Time) {
+	pm.contested().since = now
+	pm.until = now + permissionTimeout
+	pm.askPermissions(now)
 }
 
 // askPermissions asks every owner whose permission is missing.
-func (c *claim) askPermissions(now Time) {
-	c.again = now + timing.RepeatPause(askAgainAfter, now-c.since)
-	c.Agenda.Wake(min(c.again, c.until))
-	budget := uint32(max(1, (c.until-now)/Millisecond))
-	for i := range c.missing {
-		m := &c.missing[i]
+func (pm *permission) askPermissions(now Time) {
+	pm.again = now + timing.RepeatPause(askAgainAfter, now-pm.since)
+	pm.Agenda.Wake(min(pm.again, pm.until))
+	budget := uint32(max(1, (pm.until-now)/Millisecond))
+	for i := range pm.missing {
+		m := &pm.missing[i]
 		if m.question == 0 {
-			c.questions++
-			m.question = c.questions
+			pm.questions++
+			m.question = pm.questions
 		}
-		c.send(m.node, m.question, 0, budget)
+		pm.send(m.node, m.question, 0, budget)
 	}
 }
 
 // send sends a question. Number 0 asks nothing: it only brings the flags.
-func (c *claim) send(to object.NodeID, question uint64, flags byte, budget uint32) {
-	id := c.Place.AskID(question & (local.RoundIDs - 1))
-	c.Out.Send(to, &wire.Ask{Header: c.Out.Header(id, budget), What: AskClaim, Body: []byte{flags}})
+func (pm *permission) send(to object.NodeID, question uint64, flags byte, budget uint32) {
+	id := pm.Place.AskID(question & (local.RoundIDs - 1))
+	pm.Out.Send(to, &wire.Ask{Header: pm.Out.Header(id, budget), What: AskClaim, Body: []byte{flags}})
 }
 
 // wake sets the timer for the open questions.
-func (c *claim) wake() {
-	if c.asking() {
-		c.Agenda.Wake(min(c.again, c.until))
+func (pm *permission) wake() {
+	if pm.asking() {
+		pm.Agenda.Wake(min(pm.again, pm.until))
 	}
 }
 
 // tick repeats questions that are not answered, and in the end bypasses the owners that do not answer.
-func (c *claim) tick(now Time) {
+func (pm *permission) tick(now Time) {
 	switch {
-	case !c.asking():
-	case c.until <= now && slices.ContainsFunc(c.missing, func(m missing) bool { return c.BusyUntil(m.node) > now }):
-		c.until = now + askAgainAfter // the question may be waiting behind a large step
-		if c.again <= now {
-			c.askPermissions(now)
+	case !pm.asking():
+	case pm.until <= now && slices.ContainsFunc(pm.missing, func(m missing) bool { return pm.BusyUntil(m.node) > now }):
+		pm.until = now + askAgainAfter // the question may be waiting behind a large step
+		if pm.again <= now {
+			pm.askPermissions(now)
 		}
-		c.wake()
-	case c.until <= now:
-		for _, m := range c.missing {
-			c.bypass(m.node)
+		pm.wake()
+	case pm.until <= now:
+		for _, m := range pm.missing {
+			pm.bypass(m.node)
 		}
-		c.take()
-	case c.again <= now:
-		c.askPermissions(now)
+		pm.take()
+	case pm.again <= now:
+		pm.askPermissions(now)
 	}
 }
 
 // receive answers an owner that asks for permission, or that has bypassed this node.
-func (c *claim) receive(now Time, from object.NodeID, m *wire.Ask) {
-	c.contested()
+func (pm *permission) receive(now Time, from object.NodeID, m *wire.Ask) {
+	pm.contested()
 	// It does not run writes, or it would not ask.
-	c.bypassed = slices.DeleteFunc(c.bypassed, func(id object.NodeID) bool { return id == from })
+	pm.bypassed = slices.DeleteFunc(pm.bypassed, func(id object.NodeID) bool { return id == from })
 	switch {
-	case len(m.Body) > 0 && m.Body[0]&claimBypassed != 0:
-		c.timesBypassed++ // what this node has gathered may be older than what the other has written
-		c.losePermission(from)
-		c.answer(from, &m.Header, claimGiven)
-	case c.IsPrimary() && !c.Host.Alive(from) && c.Place.Precedes(from),
-		m.Epoch == uint64(c.Place.Ring.Epoch()) && c.keepsLead(from):
-		c.answer(from, &m.Header, claimRefused)
-	case c.asking() && c.Place.Precedes(from) && c.ops.Drained():
-		c.answer(from, &m.Header, claimGiven)
-		c.losePermission(from)
-		c.askPermissions(now)
+	case len(m.Body) > 0 && m.Body[0]&permissionBypassed != 0:
+		pm.timesBypassed++ // what this node has gathered may be older than what the other has written
+		pm.losePermission(from)
+		pm.answer(from, &m.Header, permissionGiven)
+	case pm.IsPrimary() && !pm.Host.Alive(from) && pm.Place.Precedes(from),
+		m.Epoch == uint64(pm.Place.Ring.Epoch()) && pm.keepsLead(from):
+		pm.answer(from, &m.Header, permissionRefused)
+	case pm.asking() && pm.Place.Precedes(from) && pm.ops.Drained():
+		pm.answer(from, &m.Header, permissionGiven)
+		pm.losePermission(from)
+		pm.askPermissions(now)
 	default:
-		c.deferred = slices.DeleteFunc(c.deferred, func(d deferred) bool { return d.from == from })
-		c.deferred = append(c.deferred, deferred{from, m.Header})
-		if c.txns.HoldsKeys() {
-			c.txns.Kick() // see blocksPermission
+		pm.deferred = slices.DeleteFunc(pm.deferred, func(d deferred) bool { return d.from == from })
+		pm.deferred = append(pm.deferred, deferred{from, m.Header})
+		if pm.txns.HoldsKeys() {
+			pm.txns.Kick() // see blocksPermission
 		}
 	}
 }
 
 // keepsLead reports whether this node goes on as the primary in place of one that is back, and has yet to get what it has missed: a pop there would
 // begin with elements that are long gone.
-func (c *claim) keepsLead(from object.NodeID) bool {
-	return !c.hints.Empty() && c.Place.Leads() && !c.asking() && len(c.missing) == 0 && c.Place.Precedes(from) && c.hints.KeepsFor(from) &&
-		!c.Sick(c.Opts.ID) && !(local.Reserve{Env: c.Env}).Relieves(c.Opts.ID)
+func (pm *permission) keepsLead(from object.NodeID) bool {
+	return !pm.hints.Empty() && pm.Place.Leads() && !pm.asking() && len(pm.missing) == 0 && pm.Place.Precedes(from) && pm.hints.KeepsFor(from) &&
+		!pm.Sick(pm.Opts.ID) && !(local.Reserve{Env: pm.Env}).Relieves(pm.Opts.ID)
 }
 
 // answerDeferred gives permission to the owners that wait for it, once this node's writes have ended. It reports whether
 // operations that wait here are to begin again.
-func (c *claim) answerDeferred() bool {
-	if !c.Defers() || c.asking() || len(c.Agenda.Works) > 0 || !c.ops.Drained() {
+func (pm *permission) answerDeferred() bool {
+	if !pm.Defers() || pm.asking() || len(pm.Agenda.Works) > 0 || !pm.ops.Drained() {
 		return false
 	}
-	for _, d := range c.deferred {
-		c.answer(d.from, &d.header, claimGiven)
-		c.losePermission(d.from)
+	for _, d := range pm.deferred {
+		pm.answer(d.from, &d.header, permissionGiven)
+		pm.losePermission(d.from)
 	}
-	c.deferred = c.deferred[:0]
-	c.wakeWaiting()
-	return len(c.Agenda.Works) > 0
+	pm.deferred = pm.deferred[:0]
+	pm.wakeWaiting()
+	return len(pm.Agenda.Works) > 0
 }
 
-func (c *claim) answer(to object.NodeID, h *wire.Header, verdict byte) {
-	c.Out.Send(to, &wire.Answer{Header: c.Out.Reply(h), Body: []byte{verdict}})
+func (pm *permission) answer(to object.NodeID, h *wire.Header, verdict byte) {
+	pm.Out.Send(to, &wire.Answer{Header: pm.Out.Reply(h), Body: []byte{verdict}})
 }
 
 // receiveAnswer takes the answer of an owner that was asked, or that was told that it is bypassed.
-func (c *claim) receiveAnswer(now Time, from object.NodeID, m *wire.Answer) {
-	if c.contest == nil || m.Asker != c.Opts.Inc {
+func (pm *permission) receiveAnswer(now Time, from object.NodeID, m *wire.Answer) {
+	if pm.contest == nil || m.Asker != pm.Opts.Inc {
 		return
 	}
 	if m.Status == wire.StatusEpoch {
-		c.Out.Outdated(from, &m.Header, m.Status)
+		pm.Out.Outdated(from, &m.Header, m.Status)
 		return // one of the two is behind, and will not be for long
 	}
 	question := m.ID & (local.RoundIDs - 1)
 	if question == 0 {
-		c.bypassed = slices.DeleteFunc(c.bypassed, func(id object.NodeID) bool { return id == from })
+		pm.bypassed = slices.DeleteFunc(pm.bypassed, func(id object.NodeID) bool { return id == from })
 		return
 	}
-	if !slices.Contains(c.missing, missing{from, question}) {
+	if !slices.Contains(pm.missing, missing{from, question}) {
 		return
 	}
-	if m.Status == wire.StatusOK && len(m.Body) > 0 && m.Body[0] == claimRefused {
-		c.until, c.primary, c.primaryUntil = 0, from, now+deferFor
-		c.wakeWaiting()
+	if m.Status == wire.StatusOK && len(m.Body) > 0 && m.Body[0] == permissionRefused {
+		pm.until, pm.primary, pm.primaryUntil = 0, from, now+deferFor
+		pm.wakeWaiting()
 		return
 	}
-	c.needNoMore(from)
+	pm.needNoMore(from)
 }
 
 // needNoMore is for an owner that has given permission, or is bypassed.
-func (c *claim) needNoMore(from object.NodeID) {
-	c.missing = slices.DeleteFunc(c.missing, func(m missing) bool { return m.node == from })
-	if c.asking() && len(c.missing) == 0 {
-		c.take()
+func (pm *permission) needNoMore(from object.NodeID) {
+	pm.missing = slices.DeleteFunc(pm.missing, func(m missing) bool { return m.node == from })
+	if pm.asking() && len(pm.missing) == 0 {
+		pm.take()
 	}
 }
 
 // take is for when no permission is missing any more, or waited for.
-func (c *claim) take() {
-	c.missing, c.until, c.primaryUntil = c.missing[:0], 0, 0
-	c.wakeWaiting()
+func (pm *permission) take() {
+	pm.missing, pm.until, pm.primaryUntil = pm.missing[:0], 0, 0
+	pm.wakeWaiting()
 }
 
 // wakeWaiting lets the operations begin again that have waited for the decision which node runs them.
-func (c *claim) wakeWaiting() {
-	c.ops.ForEach(local.Work{Kind: local.WorkClaim}, func(op *inflight.Op) bool { return op.Phase == inflight.Claiming })
+func (pm *permission) wakeWaiting() {
+	pm.ops.ForEach(local.Work{Kind: local.WorkPermission}, func(op *inflight.Op) bool { return op.Phase == inflight.AwaitingPermission })
 }
 
 // stopAwaiting bypasses an owner if a message that was refused for its clock is its answer.
-func (c *claim) stopAwaiting(from object.NodeID, m wire.Message) {
-	if _, claims := ClaimOf(m); claims && m.Kind() == wire.KindAnswer {
-		c.cannotAsk(from)
+func (pm *permission) stopAwaiting(from object.NodeID, m wire.Message) {
+	if _, ok := ClaimOf(m); ok && m.Kind() == wire.KindAnswer {
+		pm.cannotAsk(from)
 	}
 }
 
-func (c *claim) cannotAsk(id object.NodeID) {
-	if c.silent(id) {
-		c.bypass(id)
-		c.needNoMore(id)
+func (pm *permission) cannotAsk(id object.NodeID) {
+	if pm.silent(id) {
+		pm.bypass(id)
+		pm.needNoMore(id)
 	}
 }
 
 // bypass takes note that this node runs writes without the permission of an owner, which may run writes as well.
-func (c *claim) bypass(id object.NodeID) {
-	if !slices.Contains(c.bypassed, id) {
-		c.bypassed = append(c.bypassed, id)
+func (pm *permission) bypass(id object.NodeID) {
+	if !slices.Contains(pm.bypassed, id) {
+		pm.bypassed = append(pm.bypassed, id)
 	}
 }
 
 // notifyBypassed tells a node that it was bypassed, if it was. It must know before it gets any answer of this node, to gather anew.
-func (c *claim) notifyBypassed(to object.NodeID) {
-	if c.contest != nil && len(c.bypassed) > 0 && slices.Contains(c.bypassed, to) {
-		c.send(to, 0, claimBypassed, 0)
+func (pm *permission) notifyBypassed(to object.NodeID) {
+	if pm.contest != nil && len(pm.bypassed) > 0 && slices.Contains(pm.bypassed, to) {
+		pm.send(to, 0, permissionBypassed, 0)
 	}
 }
+
+// owesNotice reports whether an owner has yet to learn that this node has bypassed it.
+func (pm *permission) owesNotice() bool { return pm.contest != nil && len(pm.bypassed) > 0 }
+
+// Undisputed reports whether this node has the permission to write, and no other owner waits for it.
+func (pm *permission) Undisputed() bool { return len(pm.missing) == 0 && !pm.Defers() }
