@@ -43,7 +43,7 @@
 //	4.5      the first live node of the preference list coordinates     dispatch.go, forward.go, permission.go
 //	4.5      get: ask R replicas, and merge their versions              coord/gather.go, coord/lagging.go
 //	4.5      wait until large collections are in sync                   coord/difference.go
-//	4.4      put: evaluate, and stamp the new version                   plain.go, coord/execute.go, coord/reissue.go
+//	4.4      put: evaluate, and stamp the new version                   plain.go, coord/execute.go, coord/restamp.go
 //	4.5, 4.6 send it to N replicas or their fallbacks, and await W      coord/replicate.go
 //	4.5      a replica answers, and merges what it is sent              replica.go
 //	5        read repair                                                coord/lagging.go
@@ -101,7 +101,7 @@
 //	  - Acks: own rows count once they are durable; a replica's ack is sent once they are durable there. Only replicas
 //	    count, except at ANY and SLOPPY.
 //	  - An answer that shows what not enough replicas are known to hold waits until they do: the blocking write-back.
-//	  - A blind write that a replica finds shadowed by a greater stamp is stamped again above it (coord/reissue.go).
+//	  - A blind write that a replica finds shadowed by a greater stamp is restamped above it (coord/restamp.go).
 //	  - After the answer the operation lingers: replicas that have not acked by the deadline get a hint. A late reply that
 //	    differs starts a read repair.
 //

@@ -179,7 +179,7 @@ func (pl *plain) meetsTransaction(op *inflight.Op) bool {
 	return guard != wire.GuardNone && (pl.voter.Locked(keys) || guard == wire.GuardLeases && pl.voter.Linear())
 }
 
-// A write of a key that keeps siblings is never stamped again: it would replace values that it has not seen, or leave its own value twice.
+// A write of a key that keeps siblings is never restamped: it would replace values that it has not seen, or leave its own value twice.
 // So it gathers first, even if its command is blind. Only a write that fallbacks may acknowledge stays blind.
 
 // gathersSiblings reports whether a blind operation has to gather because one of its keys keeps siblings.

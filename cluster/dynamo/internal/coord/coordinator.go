@@ -73,12 +73,12 @@ func (co *Coordinator) Tick(now timing.Time, op *inflight.Op) {
 		co.Expire(now, op)
 		return
 	}
-	if op.Gather.SpeculateAt != 0 && op.Gather.SpeculateAt <= now {
-		co.speculate(now, op)
+	if op.Gather.HedgeAt != 0 && op.Gather.HedgeAt <= now {
+		co.hedge(now, op)
 	}
-	if op.Reissue.Waits && op.Reissue.At <= now {
-		op.Reissue.Waits = false
-		co.reissue(now, op)
+	if op.Restamp.Waits && op.Restamp.At <= now {
+		op.Restamp.Waits = false
+		co.restamp(now, op)
 		return
 	}
 	co.ops.FinishLingering(op)
@@ -92,7 +92,7 @@ func (co *Coordinator) Expire(now timing.Time, op *inflight.Op) {
 		co.ops.Answer(op.Req, op.TimeoutError(), 0)
 		op.DropRequest()
 		op.Reads = object.ReadSet{}
-		co.ops.EndReissue(op)
+		co.ops.EndRestamp(op)
 	}
 	if op.Watcher != nil {
 		op.Watcher.Abandon()

@@ -131,14 +131,14 @@ func (co *Coordinator) settleMany(now timing.Time, op *inflight.Op) {
 	}
 	switch {
 	case op.Gather.Asked&^op.Gather.Answered&^failed != 0: // the silent one may be dead
-		op.Gather.SpeculateAt = max(r.PatientUntil, now+co.Opts.Limits.Speculate)
+		op.Gather.HedgeAt = max(r.PatientUntil, now+co.Opts.Limits.Speculate)
 	case failed != 0 || mayPassMany(op, co.Env) || now+catchUpPause >= r.PatientUntil: // the writes of a dead node do not arrive any more
 		co.despiteMany(now, op)
 		return
 	default:
-		op.Gather.SpeculateAt = now + catchUpPause
+		op.Gather.HedgeAt = now + catchUpPause
 	}
-	co.Agenda.Wake(op.Gather.SpeculateAt)
+	co.Agenda.Wake(op.Gather.HedgeAt)
 }
 
 // mayPassMany reports whether the first node that differs in many elements may run the operation.
@@ -163,7 +163,7 @@ func (co *Coordinator) despiteMany(now timing.Time, op *inflight.Op) {
 	}
 	many := op.Gather.Many
 	op.Gather.Answered &^= many
-	op.Gather.Many, op.Gather.SpeculateAt, op.Gather.SyncsWith = 0, 0, 0
+	op.Gather.Many, op.Gather.HedgeAt, op.Gather.SyncsWith = 0, 0, 0
 	m := *op.Gather.Read
 	m.Few = false
 	co.askAnew(op, &m, many)
@@ -192,11 +192,11 @@ func (co *Coordinator) awaitSync(now timing.Time, op *inflight.Op, peer object.N
 		r.SyncsSince = now
 	}
 	pause := timing.RepeatPause(catchUpPause, (now-r.SyncsSince)/2) + timing.WorkOfGather(r.Exec.View.Keys, &op.Reads).Time()
-	g.SyncsWith, g.SpeculateAt = peer, now+pause
+	g.SyncsWith, g.HedgeAt = peer, now+pause
 	for _, key := range g.ManyKeys {
-		co.Syncs.Want(now, transfer.SyncOf{Peer: peer, Slot: op.Slot, Ref: g.Read.Keys[key].Ref}, g.SpeculateAt)
+		co.Syncs.Want(now, transfer.SyncOf{Peer: peer, Slot: op.Slot, Ref: g.Read.Keys[key].Ref}, g.HedgeAt)
 	}
-	co.Agenda.Wake(g.SpeculateAt)
+	co.Agenda.Wake(g.HedgeAt)
 }
 
 // Synced implements transfer.Waiters. The operations that have waited only for this sync compare again.
@@ -211,7 +211,7 @@ func (co *Coordinator) Synced(now timing.Time, ended transfer.SyncOf, helped boo
 		} else {
 			op.Req.Syncs += op.Replicas
 		}
-		op.Gather.SpeculateAt = max(now, 1)
+		op.Gather.HedgeAt = max(now, 1)
 		co.Agenda.Add(local.Work{Kind: local.WorkTick, Op: op.ID})
 	}
 }

@@ -102,7 +102,7 @@ func (co *Coordinator) Evaluated(op *inflight.Op, stamp object.Stamp) (send []bo
 	if op.Req.PastLimit(stamp) {
 		return nil, request.ErrPastLimit
 	}
-	op.Replicate.Stamp, op.Reissue.First, op.Replicate.Ticks = stamp, stamp, max(op.Reads.Ticks, 1)
+	op.Replicate.Stamp, op.Restamp.First, op.Replicate.Ticks = stamp, stamp, max(op.Reads.Ticks, 1)
 	return co.unconfirmed(op, op.Req.Exec.View.Keys), nil
 }
 
@@ -315,7 +315,7 @@ func (co *Coordinator) storeView(op *inflight.Op, keys []object.KeyState, send [
 			co.actors.note(ref, &k.Row)
 		}
 		out = op.AppendSent(out, i, ref, stored)
-		if op.Gather.Read != nil || op.Reissue.Above != nil {
+		if op.Gather.Read != nil || op.Restamp.Above != nil {
 			out = local.AppendDatabaseRow(out, ref.DB, k.Database)
 		}
 	}

@@ -142,11 +142,11 @@ func (co *Coordinator) askReplicas(now timing.Time, op *inflight.Op, own []uint6
 	op.Gather.AskedAt, op.Gather.AskedFirst = now, op.Gather.Asked
 	slow := co.Host.ReadBegins()
 	if rest := co.unasked(op); rest != 0 {
-		op.Gather.SpeculateAt = now + co.patience(slow)
+		op.Gather.HedgeAt = now + co.patience(slow)
 		if onlySick(op, co.Env, rest) {
-			op.Gather.SpeculateAt = now + askSickAfter
+			op.Gather.HedgeAt = now + askSickAfter
 		}
-		co.Agenda.Wake(op.Gather.SpeculateAt)
+		co.Agenda.Wake(op.Gather.HedgeAt)
 	}
 }
 
@@ -195,7 +195,7 @@ func readable(op *inflight.Op, i int) bool { return op.Tally.Counts(i) }
 
 // askRest asks the replicas that were left out: some were slow, failed, or differ.
 func (co *Coordinator) askRest(op *inflight.Op) {
-	op.Gather.SpeculateAt = 0
+	op.Gather.HedgeAt = 0
 	rest := co.unasked(op)
 	for i := range op.Nodes {
 		if rest.Has(i) {
@@ -391,7 +391,7 @@ func (co *Coordinator) takeRows(op *inflight.Op, node int, m *wire.ReadReply) ([
 
 // gathered goes on once enough replicas have answered.
 func (co *Coordinator) gathered(now timing.Time, op *inflight.Op) {
-	op.Gather.SpeculateAt = 0
+	op.Gather.HedgeAt = 0
 	r := op.Req
 	co.ops.Resume(op)
 	straddles := slices.ContainsFunc(r.Exec.View.Keys, func(k object.KeyState) bool { return co.expiredSince(op, &k) })

@@ -29,9 +29,9 @@ func (co *Coordinator) patience(slow timing.Time) timing.Time {
 	return min(max(slow, leastPatience), co.Opts.Limits.Speculate)
 }
 
-// speculate asks the replicas that were left out because one is late, if the budget allows. If not it tries again, and when half
+// hedge asks the replicas that were left out because one is late, if the budget allows. If not it tries again, and when half
 // of its time is gone it asks anyway: it would fail for lack of an answer that others can give.
-func (co *Coordinator) speculate(now timing.Time, op *inflight.Op) {
+func (co *Coordinator) hedge(now timing.Time, op *inflight.Op) {
 	if op.Gather.Many != 0 && (now < op.Req.PatientUntil || op.Gather.SyncsWith != 0) { // the replicas may have caught up
 		op.Gather.Rows = nil // they were not merged, so a transaction must not store its view
 		co.readMore(now, op)
@@ -47,7 +47,7 @@ func (co *Coordinator) speculate(now timing.Time, op *inflight.Op) {
 			op.Gather.OverBudget = true
 			co.Stats.OverBudget++
 		}
-		op.Gather.SpeculateAt = min(last, now+co.Opts.Limits.Speculate)
+		op.Gather.HedgeAt = min(last, now+co.Opts.Limits.Speculate)
 		return
 	}
 	co.Stats.Speculations++

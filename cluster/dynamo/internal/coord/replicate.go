@@ -23,9 +23,9 @@ func (co *Coordinator) storeAndSend(now timing.Time, op *inflight.Op, reason wir
 		Tell:  reason == wire.ReasonClient && op.Choice.Level.Majority(co.Place.Least()),
 		Stamp: op.Replicate.Stamp, Last: op.Last(), Rows: rows,
 	}
-	if op.Reissue.Overtaken != nil {
+	if op.Restamp.Overtaken != nil {
 		// Some of the rows are of later operations: they must show as well.
-		m.Stamp = op.Reissue.First
+		m.Stamp = op.Restamp.First
 	}
 	var skip Skip
 	if reason == wire.ReasonClient {
@@ -45,7 +45,7 @@ type Skip struct {
 // Send sends a Write to every replica, or to the fallback that stands in for it, and begins to count the acks.
 // REQUIRES: the operation is listed, and its tally is started.
 func (co *Coordinator) Send(now timing.Time, op *inflight.Op, m *wire.Write, skip Skip) {
-	op.Replicate.Sent, op.Reissue.Waits = m, false
+	op.Replicate.Sent, op.Restamp.Waits = m, false
 	op.Replicate.Covered = 1 << op.Replica(op.Self)
 	if op.From == local.FromHints {
 		op.Replicate.Covered = 1<<op.Replicas - 1

@@ -67,9 +67,9 @@ func (co *Coordinator) carryOver(now timing.Time, op *inflight.Op) {
 		return
 	}
 	if op.Self < 0 {
-		// An operation that is stamped again must be stored here.
-		op.Blind, op.Reissue.Waits = false, false
-		co.ops.EndReissue(op)
+		// An operation that is restamped must be stored here.
+		op.Blind, op.Restamp.Waits = false, false
+		co.ops.EndRestamp(op)
 	}
 	m := *op.Replicate.Sent
 	m.Header = co.Out.Header(op.ID, op.Budget(now))
@@ -130,16 +130,16 @@ func (co *Coordinator) countsAnew(op *inflight.Op) bool {
 	if !op.Reads.Blind {
 		return false // it has seen what was acked before
 	}
-	if op.Reissue.Owners == nil {
-		op.Reissue.Owners = listed(op.IDs, op.Nodes[:op.Replicas], quorum.Before)
+	if op.Restamp.Owners == nil {
+		op.Restamp.Owners = listed(op.IDs, op.Nodes[:op.Replicas], quorum.Before)
 	}
 	for _, of := range [...]quorum.Lists{quorum.Before, quorum.After} {
 		list := listed(co.Place.IDs, co.Place.Replicas, of)
-		if len(list) == len(op.Reissue.Owners) && !slices.ContainsFunc(list, func(id object.NodeID) bool { return !slices.Contains(op.Reissue.Owners, id) }) {
+		if len(list) == len(op.Restamp.Owners) && !slices.ContainsFunc(list, func(id object.NodeID) bool { return !slices.Contains(op.Restamp.Owners, id) }) {
 			return false
 		}
 	}
-	op.Reissue.Owners = listed(co.Place.IDs, co.Place.Replicas, quorum.Before)
+	op.Restamp.Owners = listed(co.Place.IDs, co.Place.Replicas, quorum.Before)
 	return true
 }
 

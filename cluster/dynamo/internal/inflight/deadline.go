@@ -47,7 +47,7 @@ func (op *Op) DropRequest() {
 	if op.Req != nil {
 		op.limit = timeLimit{at: op.Deadline(), waited: op.Req.BusyWait}
 	}
-	op.Req, op.Reissue.Waits = nil, false
+	op.Req, op.Restamp.Waits = nil, false
 }
 
 // postpone lets the operation last up to t longer, and returns how much longer it lasts.

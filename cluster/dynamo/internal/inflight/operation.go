@@ -36,7 +36,7 @@ const (
 //	             gather? ──> gathering ──Won──┐
 //	Begin ──┤                                 ├─> evaluate, store, send ──> awaiting ──Won──> answer, lingering ──> gone
 //	             blind ───────────────────────┘                               │  ^ └─Lost──> TIMEOUT, lingering
-//	                                                                          └──┘ shadowed: stamped again above what shadows it
+//	                                                                          └──┘ shadowed: restamped above what shadows it
 type Op struct {
 	ID     uint64         // names it in messages
 	Req    *request.Call  // nil once it was answered
@@ -45,7 +45,7 @@ type Op struct {
 	Listed bool         // it is in Table.All
 	Write  bool         // Request.Write
 	Flush  bool         // it only raises the tombstones of databases
-	Blind  bool         // it writes what it has not read, and may still be stamped again
+	Blind  bool         // it writes what it has not read, and may still be restamped
 	From   local.Source // which rows this node reads and writes: its data, or as a fallback its hints
 	Slot   object.Slot
 
@@ -65,7 +65,7 @@ type Op struct {
 
 	Gather    gather
 	Replicate replicate
-	Reissue   Reissue
+	Restamp   Restamp
 	Forward   forward
 
 	Role    Role    // nil unless it is evaluated at this node
@@ -103,8 +103,8 @@ type gather struct {
 
 	Takes int // how many elements of a run the operation may remove (coord/lagging.go)
 
-	SpeculateAt timing.Time // when to ask the nodes that were not asked; 0: never
-	OverBudget  bool        // it was time to, and the budget did not allow it
+	HedgeAt    timing.Time // when to ask the nodes that were not asked; 0: never
+	OverBudget bool        // it was time to, and the budget did not allow it
 
 	Rows     []object.KeyState // by key: the rows in the replies, merged; nil while no reply differs from this node's rows
 	Digests  []uint64          // by node, then by key: digests of the rows of the nodes in Answered, but for NotCopied
@@ -137,15 +137,15 @@ type replicate struct {
 	Shown       quorum.Tally
 }
 
-// Reissue is what it takes to stamp a blind write again (coord/reissue.go). It holds while the client waits.
-type Reissue struct {
+// Restamp is what it takes to restamp a blind write (coord/restamp.go). It holds while the client waits.
+type Restamp struct {
 	First object.Stamp      // of the first attempt
-	Times int               // how often it was stamped again
+	Times int               // how often it was restamped
 	Above []object.KeyState // by key: what shadows it at replicas, merged; nil: nothing does
 	// Overtaken names, by key, the later operation of this primary that wrote the key; 0: none. It is nil while there is none
 	// for any key.
 	Overtaken []uint64
-	Waits     bool            // until a later operation was stamped again
+	Waits     bool            // until a later operation was restamped
 	At        timing.Time     // when to look whether it was
 	Owners    []object.NodeID // the list whose acks say that nothing shadows it; nil: the one that it began with (countsAnew)
 }
@@ -302,14 +302,14 @@ func (op *Op) Due() timing.Time {
 	if op.Replicate.Expired {
 		at = op.Replicate.Deposits[0].Due
 	}
-	if op.Gather.SpeculateAt != 0 {
-		at = min(at, op.Gather.SpeculateAt)
+	if op.Gather.HedgeAt != 0 {
+		at = min(at, op.Gather.HedgeAt)
 	}
 	if op.Replicate.Spared != 0 {
 		at = min(at, op.Replicate.SparedTo)
 	}
-	if op.Reissue.Waits {
-		at = min(at, op.Reissue.At)
+	if op.Restamp.Waits {
+		at = min(at, op.Restamp.At)
 	}
 	for _, d := range op.Replicate.Deposits {
 		at = min(at, d.Due)
@@ -343,7 +343,7 @@ func (op *Op) TimeoutError() *request.TimeoutError {
 	if sent := op.Replicate.Sent; sent != nil && sent.Commit != nil {
 		return &request.TimeoutError{Acks: op.acks()} // it is committed, but has not met its level
 	}
-	if op.Reissue.Overtaken != nil && op.Reissue.Times > 0 {
+	if op.Restamp.Overtaken != nil && op.Restamp.Times > 0 {
 		return &request.TimeoutError{Acks: op.acks()} // its latest stamp may be above a later write, which a repeat would undo
 	}
 	return &request.TimeoutError{Acks: op.acks(), Progress: request.Stored, Attempt: request.Attempt{Node: stamp.Node, After: stamp.HLC - 1, Limit: op.Last()}}

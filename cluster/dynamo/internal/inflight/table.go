@@ -18,7 +18,7 @@ type Table struct {
 	*local.Env
 	*Memory // the partition's own, or that of a Workspace
 	All     List
-	Blind   []*Op  // the blind writes that may still be stamped again
+	Blind   []*Op  // the blind writes that may still be restamped
 	Locks   Locker // nil until the partition has a transaction
 }
 
@@ -130,7 +130,7 @@ func (ot *Table) End(op *Op) {
 		ot.All.Remove(op.ID)
 		ot.Agenda.Stale = true
 		ot.Out.FinishWrite(op.ID, local.EveryNode)
-		ot.EndReissue(op)
+		ot.EndRestamp(op)
 	}
 	if op.Lock != nil {
 		op.Lock.Release()
@@ -156,8 +156,8 @@ func (ot *Table) Recycle(op *Op) {
 	ot.Free = append(ot.Free, op)
 }
 
-// EndReissue is for an operation that will not be stamped again.
-func (ot *Table) EndReissue(op *Op) {
+// EndRestamp is for an operation that will not be restamped.
+func (ot *Table) EndRestamp(op *Op) {
 	if i := slices.Index(ot.Blind, op); i >= 0 {
 		ot.Blind = slices.Delete(ot.Blind, i, i+1)
 		if ot.Locks != nil && ot.Locks.Waiting() {
@@ -170,7 +170,7 @@ func (ot *Table) EndReissue(op *Op) {
 func (ot *Table) Linger(op *Op) {
 	op.DropRequest()
 	op.Reads = object.ReadSet{} // the request's
-	ot.EndReissue(op)
+	ot.EndRestamp(op)
 	if op.Lock != nil {
 		op.Lock.Release()
 		op.Lock = nil

@@ -157,7 +157,7 @@ type HintPacer interface {
 type Limits struct {
 	// InFlight is how many operations may be under way at once (default 4096); more are ErrOverloaded.
 	InFlight int
-	// Speculate is after how long, at the latest, a read asks the replicas that it had not needed (default 10 ms).
+	// Speculate is after how long, at the latest, a read hedges: it asks the replicas that it had not needed (default 10 ms).
 	Speculate timing.Time
 	// RepairOneIn is how many reads go by until one asks all replicas, so that stale ones are found (default 16).
 	RepairOneIn int
@@ -179,7 +179,7 @@ type Limits struct {
 	// AuditRows is how many stored rows one question compares (default 512). AuditBytes is after how many bytes an audit stores its
 	// position (default 16 MiB).
 	AuditRows, AuditBytes int
-	// Reissues is how often an operation is stamped again above what shadows it (default 4).
+	// Reissues is how often an operation is restamped above what shadows it (default 4).
 	Reissues int
 	// TellRecent is from how many elements of a key on replicas that differ send each other recent changes in place of all (default 512).
 	TellRecent int

@@ -111,7 +111,7 @@ func (rs Reserve) neededByReads() bool {
 	return rs.needed() || dc != "" && rs.lacks(quorum.Choice{Level: quorum.LocalQuorum}, dc)
 }
 
-// MayUseReserve reports whether a full disk should accept the step's writes. restamped says that they are those of a write which is stamped again.
+// MayUseReserve reports whether a full disk should accept the step's writes. restamped says that they are those of a write which is restamped.
 func (en *Env) MayUseReserve(restamped bool) bool {
 	rs, u := Reserve{en}, &en.Out.Undo
 	switch {

@@ -10,11 +10,11 @@ type Stats struct {
 	Timeouts      uint64 // operations of unknown outcome
 	Lost          uint64 // of those, the ones that ended before their deadline: too many had failed or refused
 	Overloaded    uint64
-	Reissues      uint64 // stampings above what hid an operation
-	Unclear       uint64 // shadowed by what may have seen the operation: no ack, and not stamped again
+	Reissues      uint64 // restamps of shadowed writes
+	Unclear       uint64 // shadowed by what may have seen the operation: no ack, and not restamped
 	Differing     uint64 // reads and gathers that found replicas apart
 	WriteBacks    uint64 // answers that waited until a quorum held what they show
-	Speculations  uint64 // reads that asked more replicas because one was late
+	Speculations  uint64 // hedged reads: they asked more replicas because one was late
 	OverBudget    uint64 // reads that did not, for the budget was spent
 	Repairs       uint64 // stale replicas that were sent rows without anybody waiting
 	Conflicts     uint64 // concurrent writes that a merge let go of

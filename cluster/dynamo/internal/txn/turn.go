@@ -103,7 +103,7 @@ func (tx *Transactions) pass(now timing.Time) {
 	if len(q.Tickets) == 0 {
 		return
 	}
-	for _, blind := range tx.ops.Blind { // it may still be stamped again, above a transaction that has seen it
+	for _, blind := range tx.ops.Blind { // it may still be restamped, above a transaction that has seen it
 		q.Take(locks.KeyIDs(tx.Opts.Secret, blind.Reads.Keys))
 	}
 	tickets, usual := q.InPass(), !tx.voter.Paused() && !tx.permission.Defers()

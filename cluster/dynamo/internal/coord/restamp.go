@@ -32,10 +32,10 @@ const againPause = 5 * timing.Millisecond
 // shadowed takes the answer of a replica that has stored the rows, but where a greater stamp of another writer shadows what was
 // written. The rows that shadow it come with the answer, which is no ack.
 //
-// A blind write is then stamped again above those rows. The write that shadows it may have been acked before it began, by a
+// A blind write is then restamped above those rows. The write that shadows it may have been acked before it began, by a
 // node whose clock is ahead: without a new stamp the blind write would be acked and never seen.
 //
-// Two kinds of operation are not stamped again, and the replica counts as failed. One that has gathered has seen all that a
+// Two kinds of operation are not restamped, and the replica counts as failed. One that has gathered has seen all that a
 // quorum had acked, so what shadows it is concurrent. And the writer of what shadows a blind write may have seen that write, if
 // it took this node for dead and ran operations on top of it: a new stamp would take those back.
 func (co *Coordinator) shadowed(now timing.Time, op *inflight.Op, i int, m *wire.WriteReply) {
@@ -47,12 +47,12 @@ func (co *Coordinator) shadowed(now timing.Time, op *inflight.Op, i int, m *wire
 		co.Counted(now, op, op.Fail(i))
 		return
 	}
-	co.reissue(now, op)
+	co.restamp(now, op)
 }
 
-// mergeShadow takes over the rows that shadow an operation, and reports whether it may be stamped again above them.
+// mergeShadow takes over the rows that shadow an operation, and reports whether it may be restamped above them.
 func (co *Coordinator) mergeShadow(op *inflight.Op, m *wire.WriteReply) (again bool, err error) {
-	if op.Req == nil || !op.Blind || op.Phase != inflight.Awaiting || op.Reissue.Times >= co.Opts.Limits.Reissues {
+	if op.Req == nil || !op.Blind || op.Phase != inflight.Awaiting || op.Restamp.Times >= co.Opts.Limits.Reissues {
 		return false, co.MergeRows(op.Slot, m.Rows)
 	}
 	above, err := local.KeyStates(nil, op.Reads.Keys, m.Rows)
@@ -69,11 +69,11 @@ func (co *Coordinator) mergeShadow(op *inflight.Op, m *wire.WriteReply) (again b
 			return false, co.MergeRows(op.Slot, m.Rows)
 		}
 	}
-	if op.Reissue.Above == nil {
-		op.Reissue.Above = make([]object.KeyState, len(above))
+	if op.Restamp.Above == nil {
+		op.Restamp.Above = make([]object.KeyState, len(above))
 	}
 	for i := range above {
-		if _, err := op.Reissue.Above[i].Merge(&above[i]); err != nil {
+		if _, err := op.Restamp.Above[i].Merge(&above[i]); err != nil {
 			return false, err
 		}
 	}
@@ -84,15 +84,15 @@ func (co *Coordinator) mergeShadow(op *inflight.Op, m *wire.WriteReply) (again b
 // the key as the operation sent it.
 func unseenBy(op *inflight.Op, above, sent *object.KeyState) bool {
 	m := op.Replicate.Sent
-	return above.Unseen(&sent.Row, sent.Elements, m.Stamp, m.Last, op.Reissue.First)
+	return above.Unseen(&sent.Row, sent.Elements, m.Stamp, m.Last, op.Restamp.First)
 }
 
-// reissue stamps the mutation of a blind operation again, above all that shadows it, and sends the rows again. The operation is
+// restamp stamps the mutation of a blind operation again, above all that shadows it, and sends the rows again. The operation is
 // not evaluated again.
 //
 // A key that a later operation of this primary has written keeps that operation's value: its client may know that it came
 // later. The blind operation then waits for acks of the row as it is.
-func (co *Coordinator) reissue(now timing.Time, op *inflight.Op) {
+func (co *Coordinator) restamp(now timing.Time, op *inflight.Op) {
 	r := op.Req
 	if r == nil || op.Phase != inflight.Awaiting {
 		return
@@ -112,7 +112,7 @@ func (co *Coordinator) reissue(now timing.Time, op *inflight.Op) {
 	}
 	co.Stats.Reissues++
 	op.Replicate.Attempt++
-	op.Reissue.Times++
+	op.Restamp.Times++
 	op.Replicate.Stamp = object.Stamp{HLC: hlc, Node: co.Opts.ID, Inc: co.Opts.Inc}
 	keys := r.Exec.View.Keys
 	r.Exec.Apply(op.Replicate.Stamp, func(key int) bool { return overtaker(op, key) == 0 && !keys[key].KeepsSiblings })
@@ -128,8 +128,8 @@ func (co *Coordinator) reissue(now timing.Time, op *inflight.Op) {
 }
 
 // mergeAbove reads the operation's keys as they are now, and merges what shadows the operation into them. It returns a later
-// operation of this primary that is shadowed too and must be stamped again first, 0 for none. ok is false when the operation
-// must not be stamped again.
+// operation of this primary that is shadowed too and must be restamped first, 0 for none. ok is false when the operation
+// must not be restamped.
 func (co *Coordinator) mergeAbove(op *inflight.Op) (later uint64, ok bool) {
 	r, reads := op.Req, readsAbove(op)
 	r.Steps.Budget = nil // the operation is stored already
@@ -143,7 +143,7 @@ func (co *Coordinator) mergeAbove(op *inflight.Op) (later uint64, ok bool) {
 	keys := r.Exec.View.Keys
 	for i := range keys {
 		if keys[i].KeepsSiblings {
-			continue // it is not stamped again
+			continue // it is not restamped
 		}
 		// Another primary may have run an operation on top of this one, whose rows came here since.
 		if overtaker(op, i) == 0 && !unseenBy(op, &keys[i], &sent[i]) {
@@ -152,7 +152,7 @@ func (co *Coordinator) mergeAbove(op *inflight.Op) (later uint64, ok bool) {
 		}
 	}
 	for i := range keys {
-		lost, err := keys[i].Merge(&op.Reissue.Above[i])
+		lost, err := keys[i].Merge(&op.Restamp.Above[i])
 		if err != nil {
 			co.Out.Event(local.Event{Kind: local.EventCorrupt, Ref: op.Reads.Keys[i], Err: err})
 			return 0, false
@@ -169,8 +169,8 @@ func (co *Coordinator) mergeAbove(op *inflight.Op) (later uint64, ok bool) {
 func readsAbove(op *inflight.Op) object.ReadSet {
 	reads := op.Reads
 	reads.Strings = true // the rows are sent whole
-	for i := range op.Reissue.Above {
-		for _, e := range op.Reissue.Above[i].Elements {
+	for i := range op.Restamp.Above {
+		for _, e := range op.Restamp.Above[i].Elements {
 			if !slices.ContainsFunc(reads.Elements, func(r object.ElementRef) bool {
 				return r.Key == i && (r.Whole() && !r.Long || bytes.Equal(r.Sub, e.Sub))
 			}) {
@@ -183,10 +183,10 @@ func readsAbove(op *inflight.Op) object.ReadSet {
 
 // overtaker returns the later operation of this primary that wrote the operation's key, 0 for none.
 func overtaker(op *inflight.Op, key int) uint64 {
-	if op.Reissue.Overtaken == nil {
+	if op.Restamp.Overtaken == nil {
 		return 0
 	}
-	return op.Reissue.Overtaken[key]
+	return op.Restamp.Overtaken[key]
 }
 
 // overtakenUnseen, in place of an id, is a later operation that was not evaluated on what the earlier one wrote, for what it
@@ -202,7 +202,7 @@ func (co *Coordinator) latestAreOwn(keys []object.KeyState) []bool {
 	return own
 }
 
-// overtake marks the keys that op has written in the earlier blind operations that may still be stamped again. own is
+// overtake marks the keys that op has written in the earlier blind operations that may still be restamped. own is
 // latestAreOwn of the rows that op was evaluated on, nil for a blind one.
 func (co *Coordinator) overtake(op *inflight.Op, own []bool) {
 	for _, before := range co.ops.Blind {
@@ -214,15 +214,15 @@ func (co *Coordinator) overtake(op *inflight.Op, own []bool) {
 			if !writes {
 				continue
 			}
-			if before.Reissue.Overtaken == nil {
-				before.Reissue.Overtaken = make([]uint64, len(before.Reads.Keys))
+			if before.Restamp.Overtaken == nil {
+				before.Restamp.Overtaken = make([]uint64, len(before.Reads.Keys))
 			}
-			if before.Reissue.Overtaken[i] == overtakenUnseen && own != nil {
+			if before.Restamp.Overtaken[i] == overtakenUnseen && own != nil {
 				continue // an operation that gathers sees no more of it than the one before
 			}
-			before.Reissue.Overtaken[i] = op.ID
+			before.Restamp.Overtaken[i] = op.ID
 			if key >= 0 && own != nil && !own[key] {
-				before.Reissue.Overtaken[i] = overtakenUnseen
+				before.Restamp.Overtaken[i] = overtakenUnseen
 			}
 		}
 	}
@@ -255,16 +255,16 @@ func (co *Coordinator) latestIsOwn(k *object.KeyState) bool {
 }
 
 // awaitLater makes an operation wait until a later one, which has written the same key and is shadowed as well, was stamped
-// again. Then this one is sent again, with the rows as they are. If the later one will not be stamped again, nothing can be
+// again. Then this one is sent again, with the rows as they are. If the later one will not be restamped, nothing can be
 // promised.
 func (co *Coordinator) awaitLater(now timing.Time, op *inflight.Op, id uint64) {
 	later := co.ops.Find(id)
-	if later == nil || later.Req == nil || !later.Blind || later.Phase != inflight.Awaiting || later.Reissue.Times >= co.Opts.Limits.Reissues {
+	if later == nil || later.Req == nil || !later.Blind || later.Phase != inflight.Awaiting || later.Restamp.Times >= co.Opts.Limits.Reissues {
 		co.Counted(now, op, quorum.Lost)
 		return
 	}
-	op.Reissue.Waits, op.Reissue.At = true, now+againPause
-	co.Agenda.Wake(op.Reissue.At)
+	op.Restamp.Waits, op.Restamp.At = true, now+againPause
+	co.Agenda.Wake(op.Restamp.At)
 }
 
 // maxFallbackActors is for how many keys of a partition a fallback remembers its actor.

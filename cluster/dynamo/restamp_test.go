@@ -9,7 +9,7 @@ import (
 	"github.com/rondokv/rondo/engine/object"
 )
 
-// An operation that waits to be stamped again is answered meanwhile, and then stamped again without its request.
+// An operation that waits to be restamped is answered meanwhile, and then restamped without its request.
 //
 // N=5. A newer value of b's is at b alone. a runs SET 1 and then SET 2; b answers shadowed to SET 1 first: SET 2 covers it and
 // still waits, so SET 1 waits for it (again). Now c and d ack SET 1: it is answered and lingers, for e has not acked. 5 ms
@@ -37,7 +37,7 @@ func TestStampedAgainAfterTheAnswer(t *testing.T) {
 }
 
 // A value of another coordinator reaches the primary's own row before the answer shadowed does, and is taken for a later
-// one of the primary's own: the operation is not stamped again, yet acked. It is never seen.
+// one of the primary's own: the operation is not restamped, yet acked. It is never seen.
 //
 // b's clock is ahead. b wrote "b", which c acked: a QUORUM. b's message to a is slow. a runs SET "a": b and c answer shadowed.
 // Before those answers b's message arrives at a. Own row: "b". isNewest says no, the row "still shows", so a sends the row
@@ -60,11 +60,11 @@ func TestHiddenByWhatCameMeanwhile(t *testing.T) {
 	}
 }
 
-// A blind SET is stamped again over a later INCR of the same primary: isNewest looks at the value field alone, and an
+// A blind SET is restamped over a later INCR of the same primary: isNewest looks at the value field alone, and an
 // INCR (an EXPIRE, a PERSIST) leaves that as it was.
 //
 // c alone has a newer value of its own. a runs SET 5 (its ack from b is slow) and INCR, which b acks: 6. Then c's shadowed
-// answer to SET 5 comes: SET is stamped again, sees the increment and resets it. The client was told 6 and reads 5.
+// answer to SET 5 comes: SET is restamped, sees the increment and resets it. The client was told 6 and reads 5.
 func TestStampedAgainOverALaterIncrement(t *testing.T) {
 	c := newTrial(t, 3, 3, Limits{})
 	a, b, third := c.node(1), c.node(2), c.node(3)
@@ -93,7 +93,7 @@ func TestStampedAgainOverALaterIncrement(t *testing.T) {
 	}
 }
 
-// Replicas' acks of the row "as it is then" are counted even where that row is shadowed: after a reissue the Write carries the
+// Replicas' acks of the row "as it is then" are counted even where that row is shadowed: after a restamp the Write carries the
 // new stamp, under which nothing was written on keys that a later operation covers, so Shadows never says so.
 //
 // N=5. c's value "c" (stamp far ahead) was acked by c, d, e. b has an older one of its own. a: SET 1, below both; then, once
@@ -147,10 +147,10 @@ func TestHiddenByWhoSawIt(t *testing.T) {
 	}
 }
 
-// A blind write is stamped again over a later FLUSHDB of the same primary: overtake looks at keys only.
+// A blind write is restamped over a later FLUSHDB of the same primary: overtake looks at keys only.
 //
 // a: SET v, slow; b reads v at QUORUM. FLUSHDB at a is acked. Then c's shadowed answer (it has a value of its own) comes: SET v is
-// stamped again, above the flush.
+// restamped, above the flush.
 func TestStampedAgainOverALaterFlush(t *testing.T) {
 	c := newTrial(t, 3, 3, Limits{})
 	a, b, third := c.node(1), c.node(2), c.node(3)
@@ -182,7 +182,7 @@ func TestStampedAgainOverALaterFlush(t *testing.T) {
 }
 
 // What shadows a SET are elements that the SET does not look at. One of them has been written again here by the time that the answer
-// comes: what is stamped again must not put the older one in its place.
+// comes: what is restamped must not put the older one in its place.
 //
 // b holds a field of a fast clock's; a runs SET, blind; b answers shadowed, with the field. Before that is there, a newer write of the
 // same field reaches a, from a clock that is further ahead.
@@ -210,7 +210,7 @@ func TestHidingElementsDoNotGoBack(t *testing.T) {
 		if key[0] == object.SpaceHint || k.DecodeRow(row) != nil {
 			continue
 		}
-		cleared = !k.Tombstone.Before(newer.Stamp) // the SET, stamped again, is above the field: it goes
+		cleared = !k.Tombstone.Before(newer.Stamp) // the SET, restamped, is above the field: it goes
 		for _, e := range k.Packed.All() {
 			fields++
 			if e.Stamp.Before(newer.Stamp) {
@@ -219,13 +219,13 @@ func TestHidingElementsDoNotGoBack(t *testing.T) {
 		}
 	}
 	if a.p.Stats().Reissues != 1 || fields != 1 && !cleared {
-		t.Fatalf("the schedule does not fit: %d re-issues, %d fields, cleared %t", a.p.Stats().Reissues, fields, cleared)
+		t.Fatalf("the schedule does not fit: %d restamps, %d fields, cleared %t", a.p.Stats().Reissues, fields, cleared)
 	}
 }
 
 // A recovery counts on the limit: a write above the limit covers the first run for good.
 func TestNotStampedAgainAboveTheLimit(t *testing.T) {
-	for ahead, reissues := range map[Time]uint64{100 * Millisecond: 1, 500 * Millisecond: 0} {
+	for ahead, restamps := range map[Time]uint64{100 * Millisecond: 1, 500 * Millisecond: 0} {
 		c := newTrial(t, 3, 3, Limits{})
 		a, set := c.node(1), opSet("k", "a")
 		c.operands[set.name] = func() *trialOp { return set }
@@ -234,8 +234,8 @@ func TestNotStampedAgainAboveTheLimit(t *testing.T) {
 		c.node(3).step(func(p *Partition) { p.Begin(c.now, r) })
 		c.deliver(between(3, 1))
 		c.deliver(amid(1, 2))
-		if got := a.p.Stats().Reissues; got != reissues {
-			t.Errorf("below a write that is %d ms ahead: %d re-issues, want %d", ahead/Millisecond, got, reissues)
+		if got := a.p.Stats().Reissues; got != restamps {
+			t.Errorf("below a write that is %d ms ahead: %d restamps, want %d", ahead/Millisecond, got, restamps)
 		}
 	}
 }
@@ -259,7 +259,7 @@ func TestOvertakenWriteIsNotOfferedForARepeat(t *testing.T) {
 	c.forward(700)
 	timeout, ok := errors.AsType[*TimeoutError](one.Err)
 	if !ok || a.p.Stats().Reissues != 1 {
-		t.Fatalf("the schedule does not fit: %v after %d re-issues", one.Err, a.p.Stats().Reissues)
+		t.Fatalf("the schedule does not fit: %v after %d restamps", one.Err, a.p.Stats().Reissues)
 	}
 	if timeout.Progress != Unknown {
 		t.Errorf("the progress is %d", timeout.Progress)
