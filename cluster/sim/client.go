@@ -78,7 +78,7 @@ func (c *client) next() {
 		commands = c.drawCommands()
 	}
 	timeout := w.plan.deadline
-	if c.r.chance(w.plan.hurried) {
+	if c.r.chance(w.plan.hurried) || w.plan.profile == ProfileChaos && n.slowUntil > w.now && c.r.chance(0.3) {
 		timeout = Time(c.r.Int64N(int64(20*millisecond))) + 1
 	}
 	levels, multi := c.drawLevels(), len(commands) > 1 && c.r.chance(0.7)

@@ -14,7 +14,7 @@ type disk struct {
 	syncTimes [2]Time // how long the last two syncs took, or the one under way takes
 	durable   []uint64
 	flushedAt Time // when a lazy disk was last synced
-	waiting   []waiting
+	waiting   []durableWait
 	slowUntil Time
 	fullUntil Time
 	fullShare float64
@@ -33,11 +33,10 @@ type batch struct {
 	tentative []object.Write // rows that the spy has not seen yet
 }
 
-// waiting is an answer that waits for a batch of its partition to be durable.
-type waiting struct {
-	part int
-	seq  uint64
-	call *call
+// durableWait is an answer that waits for some batches.
+type durableWait struct {
+	batches []batch
+	then    func()
 }
 
 func (d *disk) forget() {
@@ -133,10 +132,9 @@ func (n *node) synced() {
 		if latest > 0 {
 			n.durable[p] = latest
 			n.step(p, func(part *dynamo.Partition) { part.Durable(n.time(), latest) })
-			n.answerWaiting(p)
 		}
 	}
-	n.multiReads.synced()
+	n.answerWaiting()
 	n.sync()
 }
 
@@ -150,19 +148,21 @@ func (n *node) flushDisk() {
 	}
 }
 
-func (n *node) answerWaiting(p int) {
-	kept := n.waiting[:0]
-	var out []*call
-	for _, a := range n.waiting {
-		if a.part == p && a.seq <= n.durable[p] {
-			out = append(out, a.call)
-		} else {
-			kept = append(kept, a)
-		}
+// whenDurable calls then as soon as some batches are durable.
+func (d *disk) whenDurable(batches []batch, then func()) {
+	if slices.ContainsFunc(batches, func(b batch) bool { return b.number > d.durable[b.part] }) {
+		d.waiting = append(d.waiting, durableWait{batches, then})
+		return
 	}
-	n.waiting = kept
-	for _, c := range out {
-		c.answered(false)
+	then()
+}
+
+// answerWaiting is called when more batches are durable.
+func (d *disk) answerWaiting() {
+	waiting := d.waiting
+	d.waiting = nil
+	for _, wait := range waiting {
+		d.whenDurable(wait.batches, wait.then)
 	}
 }
 

@@ -2,11 +2,11 @@
 // saw. So it tests cluster/dynamo and cluster/epoch without sockets or disks, and a seed that fails once fails always.
 //
 //	           clients (closed loop, a level for each operation)
-//	              │ Begin                        ▲ Done
+//	              │ operation.Machine            ▲ result
 //	┌─────────────▼──────────────┐   ┌───────────┴────────────────┐
 //	│ node: dynamo.Partition ... │   │ node: dynamo.Partition ... │     the product's own code: cluster/dynamo, ring,
 //	│  epoch.Machine             │   │  epoch.Machine             │     epoch, quorum, span, wire, hlc, engine/object
-//	│  hlc.Clock  memstore.Store │   │  hlc.Clock  memstore.Store │     and route, recovery, home
+//	│  hlc.Clock  memstore.Store │   │  hlc.Clock  memstore.Store │     and route, operation, recovery, home
 //	└──────┬──────────────▲──────┘   └──────▲──────────────┬──────┘
 //	       └── network: delays, loss, cuts, repeats; messages as values or as frames of bytes
 //
@@ -121,8 +121,13 @@
 //
 // # Routing and recovery
 //
-// Package route chooses between quorums, the register and two-phase commit for each operation. Package recovery decides what happens after
-// a timeout. Its steps run in a coroutine, and its questions for receipts take time and may be lost.
+// Package route chooses between quorums, the register and two-phase commit for each operation. Every call in one slot, also a step of
+// two-phase commit, runs through operation.Machine in a coroutine. The machine decides the deadline, the restarts and the recovery. The
+// simulator supplies only its I/O, and questions for receipts take time and may be lost.
+//
+// While a node's disk is slow, some tries meet the clock's ceiling, and more clients have short deadlines. If the disk is late, the client
+// gets TIMEOUT and the core keeps its copy of the request. I12 times the machine and the core
+// separately, so that TIMEOUT cannot hide a core that answers late or never.
 //
 // The feature recovery adds a duel in which a primary crashes, pauses or is cut off during a write, sometimes with a second replica.
 // These runs also recover reads, plain SETs and pops below QUORUM, and send bursts of transactions to their homes. Totals.WriteTo prints how
@@ -266,6 +271,6 @@
 //	I71 minority    a minority's wrong clocks or stores take no other node further ahead than the accepted drift
 //
 // The reasoning of each check is with its code. Not simulated are new lineages after a majority of voters is lost, FLUSHALL, lost or corrupt
-// disks, restores, operations that are split by slot, the joint operations of a standalone node, and the
-// effects of a real kernel on sockets.
+// disks, restores, operations that are split by slot, the joint operations of a standalone node, the machine's waits for busy nodes, its
+// operation.Obstacles, and the effects of a real kernel on sockets.
 package sim

@@ -70,11 +70,11 @@ func (w *world) quiet() string {
 		if n.stopped {
 			continue
 		}
-		if len(n.calls) > 0 {
-			return fmt.Sprintf("node %d has %v under way", n.index, n.calls[0].rec)
+		if len(n.tries) > 0 {
+			return fmt.Sprintf("node %d has %v under way", n.index, n.tries[0].rec)
 		}
-		if len(n.spans.tasks) > 0 {
-			return fmt.Sprintf("node %d coordinates, resolves or recovers %d operations", n.index, len(n.spans.tasks))
+		if len(n.tasks) > 0 {
+			return fmt.Sprintf("node %d runs, resolves or recovers %d operations", n.index, len(n.tasks))
 		}
 		if len(n.batches) > 0 {
 			return fmt.Sprintf("node %d has %d batches to sync", n.index, len(n.batches))

@@ -97,16 +97,13 @@ func (recoveredHomeOp) Repeat(object.HLC, *receipt.Receipt) recovery.Repeat { re
 // sendHome is home.Coordinator.Send.
 func (t *task) sendHome(req *dynamo.Request, _ dynamo.Op) error {
 	o, counts := req.Op.(*dynamo.HomeOp), &t.node.w.totals.homes
-	c := &call{Request: *req, rec: t.stepRecord(t.rec.commands[0].key), node: t.node, stepped: func(error) { t.wake(0) }}
-	c.rec.timeout *= home.Timeouts
-	c.submit()
-	t.wait()
-	err := c.Err
-	if err != nil && c.pending {
-		r := recoverer{task: t, call: c, op: recoveredHomeOp{o}}
-		err = r.drive()
-		counts[homeRecovered] += b2u(err == nil && len(o.Reply) > 0)
+	c := t.newCall(t.stepRecord(t.rec.commands[0].key), *req)
+	recoverable := c.run()
+	if recoverable {
+		c.runRecovery(recoveredHomeOp{o})
 	}
+	err := c.Err
+	counts[homeRecovered] += b2u(recoverable && err == nil && len(o.Reply) > 0)
 	counts[homeAnswered] += b2u(err == nil && len(o.Reply) > 0)
 	counts[homeDeclined] += b2u(err == nil && len(o.Reply) == 0)
 	return err

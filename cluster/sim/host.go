@@ -61,7 +61,7 @@ func (n *node) Now() object.HLC { return n.clock.Read() }
 // Tick issues readings. After a crash the clock may be behind a row's stamp: what it is to be above it observes, so that the
 // ceiling goes there too.
 func (n *node) Tick(above object.HLC, count int) (object.HLC, bool) {
-	if n.clock.Observe(above) != nil {
+	if n.clock.Observe(above) != nil || n.meetsCeiling() {
 		return 0, false
 	}
 	return n.clock.Tick(n.clock.Physical(), count)

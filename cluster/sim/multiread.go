@@ -14,33 +14,26 @@ import (
 
 // multiReads is a node's driver of package multiread.
 type multiReads struct {
-	n       *node
-	reader  dynamo.SlotReader
-	reads   []*multiRead
-	waiting []durableWait
+	n      *node
+	reader dynamo.SlotReader
+	reads  []*multiRead
 }
 
 type multiRead struct {
 	*multiread.Read
-	call *call
+	call   *call
+	agreed bool // the call has its reply
 }
 
-// durableWait is an answer that waits for some batches.
-type durableWait struct {
-	batches []batch
-	then    func()
-}
+func (rs *multiReads) forget() { rs.reads = nil }
 
-func (rs *multiReads) forget() { rs.reads, rs.waiting = nil, nil }
-
-// start starts a client's call, as a multi-read if it can be one.
-func (rs *multiReads) start(c *call) {
+// run runs a client's call as a multi-read, if it can be one. If the result is false, the call must run as a full operation.
+func (rs *multiReads) run(c *call) (agreed bool) {
 	n, w, rec := rs.n, rs.n.w, c.rec
-	if c.stepped != nil || rec.write || rec.script || rec.id%2 == 0 || c.ReadLevel == atLinear || len(n.parts) == 0 || len(c.op.Reads().Elements) > 0 {
-		c.start()
-		return
+	if rec.write || rec.script || rec.id%2 == 0 || c.ReadLevel == atLinear || len(n.parts) == 0 || len(c.Op.Reads().Elements) > 0 {
+		return false
 	}
-	keys := c.op.Reads().Keys
+	keys := c.Op.Reads().Keys
 	for i := range w.plan.keys {
 		if k := &w.plan.keys[i]; k.slot != c.Slot && k.db == keys[0].DB && (i+int(rec.id))%3 == 0 {
 			keys = append(keys, k.ref())
@@ -53,6 +46,8 @@ func (rs *multiReads) start(c *call) {
 	})
 	rs.reads = append(rs.reads, r)
 	rs.tick(uint64(rec.id))
+	c.task.wait()
+	return r.agreed
 }
 
 func (rs *multiReads) tick(number uint64) {
@@ -65,23 +60,20 @@ func (rs *multiReads) tick(number uint64) {
 	})
 }
 
-// step gives an input to a read that is under way. At the read's end, its call is answered or becomes a full operation.
+// step gives an input to a read that is under way. At the read's end, it wakes the call's task.
 func (rs *multiReads) step(number uint64, input func(*multiread.Read)) {
 	i := slices.IndexFunc(rs.reads, func(r *multiRead) bool { return uint64(r.call.rec.id) == number })
 	if i < 0 {
 		return
 	}
-	r, c := rs.reads[i].Read, rs.reads[i].call
-	input(r)
+	r, c := rs.reads[i], rs.reads[i].call
+	input(r.Read)
 	if !r.Done() {
 		return
 	}
 	rs.reads = slices.Delete(rs.reads, i, i+1)
-	if agreed := new(multiread.Evaluator).EvalSlot(r, c.Op, c.Slot); agreed {
-		c.answered(true)
-	} else {
-		c.start()
-	}
+	r.agreed = new(multiread.Evaluator).EvalSlot(r.Read, c.Op, c.Slot)
+	c.task.wake(0)
 }
 
 // receive reports whether a message belongs to a multi-read, and handles it.
@@ -90,7 +82,7 @@ func (rs *multiReads) receive(from *node, m wire.Message) bool {
 	switch m := m.(type) {
 	case *wire.MultiRead:
 		slots, seen := rs.read(m)
-		rs.whenDurable(seen, func() {
+		rs.n.whenDurable(seen, func() {
 			rs.Send(from.id, &wire.MultiReadReply{Header: wire.Header{HLC: n.Now(), ID: m.ID, Asker: m.Asker}, Slots: slots})
 		})
 	case *wire.MultiReadReply:
@@ -118,28 +110,11 @@ func (rs *multiReads) read(m *wire.MultiRead) (slots []wire.SlotReply, seen []ba
 	return slots, seen
 }
 
-func (rs *multiReads) whenDurable(batches []batch, then func()) {
-	if slices.ContainsFunc(batches, func(b batch) bool { return b.number > rs.n.durable[b.part] }) {
-		rs.waiting = append(rs.waiting, durableWait{batches, then})
-		return
-	}
-	then()
-}
-
-// synced is called when more batches are durable.
-func (rs *multiReads) synced() {
-	waiting := rs.waiting
-	rs.waiting = nil
-	for _, wait := range waiting {
-		rs.whenDurable(wait.batches, wait.then)
-	}
-}
-
 // ReadOwn implements multiread.Host.
 func (rs *multiReads) ReadOwn(m *wire.MultiRead) (slots []wire.SlotReply, durable bool) {
 	slots, seen := rs.read(m)
 	if len(seen) > 0 {
-		rs.whenDurable(seen, func() {
+		rs.n.whenDurable(seen, func() {
 			rs.step(multiread.NumberOf(m.ID), func(r *multiread.Read) { r.OwnDurable(rs.n.time(), m.ID) })
 		})
 	}

@@ -66,7 +66,7 @@ func (t *task) Send(call *span.MultiCall) {
 	}
 	results, seen := n.stepSlots(m)
 	call.Results = results
-	n.multiReads.whenDurable(seen, func() { sent.end(results) })
+	n.whenDurable(seen, func() { sent.end(results) })
 }
 
 // phaseOf returns the kind of the Call that a step replaces.
@@ -117,7 +117,7 @@ func (n *node) receiveSteps(from *node, m wire.Message) bool {
 		if len(m.Steps) == 0 {
 			break
 		}
-		n.multiReads.whenDurable(seen, func() {
+		n.whenDurable(seen, func() {
 			n.send(from.id, &wire.MultiStepReply{Header: wire.Header{HLC: n.Now(), ID: m.ID, Asker: m.Asker}, Results: results})
 		})
 	case *wire.MultiStepReply:

@@ -54,7 +54,8 @@ type node struct {
 	stocks      []*stock            // of parts
 	workspaces  []*dynamo.Workspace // idle
 	timers      []Time              // by partition: when Tick is due; 0: not
-	calls       []*call
+	tries       []*coreTry          // that the cores have not finished
+	tasks       []*task
 	pausedUntil Time
 	lastPause   Time // when the last pause ended
 	backlog     []event
@@ -187,6 +188,9 @@ func (n *node) makeRoom() {
 	}
 }
 
+// meetsCeiling draws whether a slow disk has kept the ceiling too low just now. The real ceiling is seldom near, since Observe raises it.
+func (n *node) meetsCeiling() bool { return n.slowUntil > n.w.now && n.w.disk.chance(0.05) }
+
 func (n *node) mustMakeRoom(low time.Duration) {
 	if err := n.clock.MakeRoom(low); err != nil {
 		panic(err)
@@ -209,7 +213,7 @@ func (n *node) crash(r rng, down Time) {
 func (n *node) die(keep int, down Time) {
 	w := n.w
 	w.totals.Crashes++
-	w.crashed = w.crashed || !n.stopped || len(n.calls) > 0 || n.storesAny()
+	w.crashed = w.crashed || !n.stopped || len(n.tries) > 0 || n.storesAny()
 	lost := n.store.Unsynced() - keep
 	w.totals.BatchesLost += uint64(lost)
 	n.outlive(lost)
@@ -224,12 +228,9 @@ func (n *node) die(keep int, down Time) {
 	n.disk.forget()
 	n.multiReads.forget()
 	n.backlog, n.pausedUntil = nil, 0
-	calls := n.calls
-	n.calls = nil
-	for _, c := range calls {
-		c.broken()
-	}
-	for _, t := range n.spans.kill() {
+	n.tries = nil
+	clear(n.spans.sent)
+	for _, t := range n.killTasks() {
 		t.ended(errBroken)
 	}
 	w.after(max(down, millisecond), nil, func() {
@@ -255,6 +256,9 @@ func (n *node) pause(lasts Time) {
 		}
 	})
 }
+
+// pausedSince reports whether the node has stood still at any time from t on.
+func (n *node) pausedSince(t Time) bool { return n.pausedUntil != 0 || n.lastPause >= t }
 
 func (n *node) resume() {
 	n.pausedUntil, n.lastPause = 0, n.w.now
@@ -393,7 +397,11 @@ func (n *node) arm(p int) {
 			return // an earlier one was armed since
 		}
 		n.timers[p] = 0
-		n.w.trace.line(n.w.now, n.index, onTick, [3]uint64{uint64(p), 0, 0}, nil)
-		n.step(p, func(part *dynamo.Partition) { part.Tick(n.time()) })
+		n.tick(p)
 	})
+}
+
+func (n *node) tick(p int) {
+	n.w.trace.line(n.w.now, n.index, onTick, [3]uint64{uint64(p), 0, 0}, nil)
+	n.step(p, func(part *dynamo.Partition) { part.Tick(n.time()) })
 }

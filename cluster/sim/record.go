@@ -9,7 +9,6 @@ import (
 	"github.com/rondokv/rondo/cluster/dynamo"
 	"github.com/rondokv/rondo/cluster/internal/recovery"
 	"github.com/rondokv/rondo/cluster/quorum"
-	"github.com/rondokv/rondo/cluster/ring"
 	"github.com/rondokv/rondo/engine/object"
 )
 
@@ -48,7 +47,6 @@ type record struct {
 	transacts bool                // the setting plain-transactions is off for it
 	covered   bool                // its recovery has made a repeat or a renewal
 	decisions []recovery.Decision // of its recovery
-	epoch     ring.Epoch          // of its node when it began
 	batchKeys []int               // the keys of its latest batch over several slots
 
 	// What the whole world knows of it beside.
@@ -176,7 +174,7 @@ func (h *history) of(key int) (lines []string) {
 func (w *world) invoke(client int, n *node, commands []command, levels [2]quorum.Choice, multi bool, timeout Time) *record {
 	rec := &record{
 		id: uint32(len(w.records)), client: client, node: n.index, commands: commands, multi: multi, levels: levels,
-		invoked: w.now, timeout: timeout, epoch: w.ringOf(n.target).Epoch(),
+		invoked: w.now, timeout: timeout,
 		written: make([]object.Stamp, len(commands)), knew: make([]object.Stamp, len(commands)), texts: make([][]string, len(commands)), ends: make([][]int64, len(commands)), gone: make([][]uint64, len(commands)),
 	}
 	rec.transacts = (rec.id%5 == 0) == w.plan.has(featurePlain)

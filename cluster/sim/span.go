@@ -53,7 +53,6 @@ func (p *plan) spans(commands []command) bool {
 type spanning struct {
 	opts      *dynamo.Options
 	random    rng
-	tasks     []*task
 	directory home.Directory
 	sent      map[uint64]*sentSteps // the multi-steps that have time left, by ID
 	lastID    uint64
@@ -126,7 +125,7 @@ const resolvePause = 50 * millisecond
 
 // resolve handles a dynamo.EventDoubt.
 func (n *node) resolve(e *wire.Entry) {
-	if slices.ContainsFunc(n.spans.tasks, func(t *task) bool { return t.resolves == e.Stamp }) {
+	if slices.ContainsFunc(n.tasks, func(t *task) bool { return t.resolves == e.Stamp }) {
 		return
 	}
 	n.w.totals.Doubts++

@@ -110,7 +110,9 @@ type Totals struct {
 	Crashes  uint64
 	Views    uint64 // changes of mind of failure detectors
 	Drifts   uint64 // messages refused because a clock was too far ahead
-	Ceilings uint64 // operations begun again after the clock's ceiling was in the way
+	Ceilings uint64 // tries that have failed because of the clock's ceiling
+
+	diskTimeouts uint64 // calls that were not durable at their deadline
 
 	Batches, BatchesLost, Refused, HintRows uint64
 
@@ -178,6 +180,7 @@ func (t *Totals) Add(o *Totals) {
 	t.Crashes += o.Crashes
 	t.Drifts += o.Drifts
 	t.Ceilings += o.Ceilings
+	t.diskTimeouts += o.diskTimeouts
 	t.Batches += o.Batches
 	t.BatchesLost += o.BatchesLost
 	t.Refused += o.Refused
@@ -244,7 +247,7 @@ func (t *Totals) WriteTo(out io.Writer) (int64, error) {
 			p.text(" %v %d", fault(f), n)
 		}
 	}
-	p.line("; lost messages %d, changes of view %d, drift refused %d, clock ceiling %d", t.Lost, t.Views, t.Drifts, t.Ceilings)
+	p.line("; lost messages %d, changes of view %d, drift refused %d, clock ceiling %d, late disks %d", t.Lost, t.Views, t.Drifts, t.Ceilings, t.diskTimeouts)
 	p.text("messages     ")
 	for k := wire.KindRead; k <= wire.KindMultiStepReply; k++ {
 		if k == wire.KindAsk || k == wire.KindAnswer || k == wire.KindNotice {

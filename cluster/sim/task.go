@@ -6,16 +6,17 @@ import (
 	"runtime/debug"
 	"slices"
 
+	"github.com/rondokv/rondo/cluster/dynamo"
 	"github.com/rondokv/rondo/cluster/span"
 	"github.com/rondokv/rondo/cluster/wire"
 	"github.com/rondokv/rondo/engine/object"
 )
 
-// task is a goroutine of a real node that runs package span or a recovery. Here it is a coroutine, which only events of its node resume. So it stands still
+// task is a goroutine of a real node that runs package span or operation. Here it is a coroutine, which only events of its node resume. So it stands still
 // while the node is paused, and never runs inside a step of the core.
 type task struct {
 	node     *node
-	rec      *record      // of a coordinator or a recovery
+	rec      *record      // of the client's operation; nil: none
 	resolves object.Stamp // the entry, of a task that resolves one
 	timeout  Time         // of a step
 	ambush   *ambush      // nil: none
@@ -44,7 +45,7 @@ func (t *task) start(run func() error, ended func(error)) {
 		t.yield = yield
 		t.err = run()
 	})
-	t.node.spans.tasks = append(t.node.spans.tasks, t)
+	t.node.tasks = append(t.node.tasks, t)
 	t.wake(0)
 }
 
@@ -52,7 +53,7 @@ func (t *task) wake(in Time) {
 	n := t.node
 	n.w.after(in, n, func() {
 		if _, waits := t.next(); !waits {
-			n.spans.tasks = slices.DeleteFunc(n.spans.tasks, func(o *task) bool { return o == t })
+			n.tasks = slices.DeleteFunc(n.tasks, func(o *task) bool { return o == t })
 			t.ended(t.err)
 		}
 	})
@@ -64,11 +65,23 @@ func (t *task) wait() {
 	}
 }
 
-// kill unwinds all tasks, and returns them.
-func (s *spanning) kill() []*task {
-	tasks := s.tasks
-	s.tasks = nil
-	clear(s.sent)
+// alarm ends the task's next wait at a time of its node's clock. The result ends that wait earlier, and has no effect on later waits.
+func (t *task) alarm(at Time) (wake func()) {
+	n, woken := t.node, false
+	wake = func() {
+		if !woken {
+			woken = true
+			t.wake(0)
+		}
+	}
+	n.w.after(max(n.virtual(at)-n.w.now, microsecond), n, wake)
+	return wake
+}
+
+// killTasks unwinds all tasks, and returns them.
+func (n *node) killTasks() []*task {
+	tasks := n.tasks
+	n.tasks = nil
 	for _, t := range tasks {
 		t.stop()
 	}
@@ -76,56 +89,52 @@ func (s *spanning) kill() []*task {
 }
 
 // Run implements span.Host.
-func (t *task) Run(steps []*span.Call) {
-	left := len(steps)
-	t.send(steps, func() {
-		if left--; left == 0 {
-			t.wake(0)
-		}
-	})
-	if len(steps) > 0 {
-		t.wait()
-	}
-}
+func (t *task) Run(steps []*span.Call) { t.finishSteps(steps, t.startSteps(steps)) }
 
 // Post implements span.Host.
-func (t *task) Post(steps []*span.Call) { t.send(steps, func() {}) }
+func (t *task) Post(steps []*span.Call) { t.detach(steps, func(span.Host) {}) }
 
 // detach is span.Transaction.Detach.
 func (t *task) detach(steps []*span.Call, then func(span.Host)) {
+	calls := t.startSteps(steps)
 	rest := &task{node: t.node, rec: t.rec, timeout: t.timeout, ambush: t.ambush}
 	rest.start(func() error {
-		rest.Run(steps)
+		rest.finishSteps(steps, calls)
 		then(rest)
 		return nil
 	}, func(error) {})
 }
 
-func (t *task) send(steps []*span.Call, ended func()) {
+func (t *task) startSteps(steps []*span.Call) []*call {
 	n, w := t.node, t.node.w
-	var calls []*call
-	w.after(0, n, func() {
-		for _, c := range calls {
-			c.start()
-		}
-	})
-	for _, s := range steps {
+	calls := make([]*call, len(steps))
+	for i, s := range steps {
 		rec := t.stepRecord(w.plan.keyIn(s.Slot))
-		describe := func() string { return fmt.Sprintf("%s of %v", stepNames[s.Step.Kind], s.Step.ID) }
-		w.trace.line(w.now, n.index, onStep, [3]uint64{uint64(rec.id), uint64(s.Slot), uint64(s.Step.Kind)}, describe)
-		c := &call{rec: rec, node: n, stepped: func(err error) {
-			s.Err, rec.err = err, err
-			w.checkCalm(rec)
-			w.trace.line(w.now, n.index, onStepped, [3]uint64{uint64(rec.id), uint64(s.Slot), uint64(s.Step.Reply.Verdict)}, func() string {
-				return fmt.Sprintf("%s: %s %v", describe(), verdictNames[s.Step.Reply.Verdict], err)
-			})
-			ended()
-		}}
-		c.Op, c.Slot, c.ReadLevel, c.WriteLevel = &s.Step, s.Slot, s.Level, s.Level
-		c.register()
-		calls = append(calls, c)
+		w.trace.line(w.now, n.index, onStep, [3]uint64{uint64(rec.id), uint64(s.Slot), uint64(s.Step.Kind)}, func() string { return describeStep(s) })
 		t.watch(s.Step.Kind, s.Slot)
+		calls[i] = t.newCall(rec, dynamo.Request{Op: &s.Step, Slot: s.Slot, ReadLevel: s.Level, WriteLevel: s.Level})
+		calls[i].machine.Start(n.time())
 	}
+	return calls
+}
+
+// finishSteps waits for the calls of some steps. Another task may have started them.
+func (t *task) finishSteps(steps []*span.Call, calls []*call) {
+	n, w := t.node, t.node.w
+	for i, s := range steps {
+		c := calls[i]
+		c.task = t
+		c.machine.Finish()
+		s.Err, c.rec.err = c.Err, c.Err
+		w.checkCalm(c.rec)
+		w.trace.line(w.now, n.index, onStepped, [3]uint64{uint64(c.rec.id), uint64(s.Slot), uint64(s.Step.Reply.Verdict)}, func() string {
+			return fmt.Sprintf("%s: %s %v", describeStep(s), verdictNames[s.Step.Reply.Verdict], s.Err)
+		})
+	}
+}
+
+func describeStep(s *span.Call) string {
+	return fmt.Sprintf("%s of %v", stepNames[s.Step.Kind], s.Step.ID)
 }
 
 // watch shows a step to the task's ambush.

@@ -96,7 +96,7 @@ func Run(seed uint64, c Config) (res Result) {
 			w.violation = &Violation{Invariant: "trace", Detail: err.Error()}
 		}
 		for _, n := range w.nodes {
-			n.spans.kill()
+			n.killTasks()
 		}
 		w.collect()
 		res = Result{Seed: seed, Violation: w.violation, Totals: w.totals, Trace: w.trace.hash, Plan: w.plan.String()}
