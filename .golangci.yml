@@ -34,9 +34,17 @@ linters:
           list-mode: lax
           files:
             - "${base-path}/{conf,resp,engine,cluster}/**"
+            - "!${base-path}/cluster/sim/**"
             - "!$test"
           deny:
             - {pkg: github.com/rondokv/rondo/server, desc: the server is the top layer}
+        simulator:
+          list-mode: lax
+          files:
+            - "${base-path}/cluster/sim/**"
+          allow: [github.com/rondokv/rondo/server/causal, github.com/rondokv/rondo/server/command]
+          deny:
+            - {pkg: github.com/rondokv/rondo/server, desc: the simulator runs only the pure packages of the server}
         below-cluster:
           list-mode: lax
           files:
@@ -49,6 +57,7 @@ linters:
           list-mode: lax
           files:
             - "${base-path}/{engine,cluster}/**"
+            - "!${base-path}/cluster/sim/**"
             - "!$test"
           deny:
             - {pkg: github.com/rondokv/rondo/resp, desc: only the server speaks the Redis protocol}

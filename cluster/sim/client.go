@@ -186,7 +186,6 @@ func (c *client) drawCommand(key int) command {
 	if c.w.plan.blind && k.class != classCounter {
 		// Whoever looks hears of others' clocks first.
 		weights[verbSet] *= 8
-		weights[verbSetKeepTTL] *= 4
 		weights[verbHSetBlind] *= 8
 		weights[verbGet] /= 3
 	}

@@ -14,11 +14,11 @@ import (
 type verb uint8
 
 const (
-	verbGet        verb = iota // everything of the key
-	verbHGet                   // one element
-	verbSet                    // blind
-	verbSetEx                  // blind, with an expiry
-	verbSetKeepTTL             // blind
+	verbGet   verb = iota // everything of the key
+	verbHGet              // one element
+	verbSet               // blind
+	verbSetEx             // blind, with an expiry
+	verbSetKeepTTL
 	verbGetSet
 	verbSetNX
 	verbAppend
@@ -70,7 +70,7 @@ func (v verb) String() string {
 
 // blind reports whether the command writes without reading.
 func (v verb) blind() bool {
-	return v == verbSet || v == verbSetEx || v == verbSetKeepTTL || v == verbHSetBlind || v == verbPutBlind
+	return v == verbSet || v == verbSetEx || v == verbHSetBlind || v == verbPutBlind
 }
 
 // unrepeatable reports whether the command is a write, and no plain overwrite.
@@ -130,10 +130,11 @@ func parts(number int64) (base uint64, sum int64, ok bool) {
 
 func tokenText(token uint64) []byte { return strconv.AppendUint(make([]byte, 0, 8), token, 16) }
 
-// value is what the command writes on a text key or into an element: its token and an end.
+// value is what the command writes on a text key or into an element: its token and an end. APPEND adds no padding, since a
+// long string would be cut into pages.
 func (c *command) value(pad bool) []byte {
 	var b []byte
-	if pad && c.token%3 == 0 {
+	if pad && c.token%3 == 0 && c.verb != verbAppend {
 		b = append(bytes.Repeat([]byte("p"), 6000), '|')
 	}
 	return append(append(b, tokenText(c.token)...), ';')

@@ -37,20 +37,16 @@ func (n *node) checkStrings(writes []object.Write) {
 	}
 }
 
-// needsString reports whether a command reads the bytes of a string. Some GETs stand for commands such as TTL.
+// needsString reports whether a command reads the bytes of a string. Some GETs stand for PTTL.
 func (c *command) needsString() bool {
 	return c.verb == verbAppend || c.verb == verbGetSet || c.verb == verbGet && c.token>>3%3 != 0
 }
 
 // lookAtString is look for a key whose string may be unloaded. The checks know a value by its bytes, so a command that leaves the string
 // unloaded is recorded with the bytes that were stored under the string's stamp.
-func (w *world) lookAtString(k *object.KeyState, c *command, m *object.Mutation) seen {
+func (w *world) lookAtString(k *object.KeyState, c *command) seen {
 	if k.Row.Value.Unloaded == 0 {
 		return look(k, c)
-	}
-	if c.needsString() && k.UnloadedLen() != 0 {
-		k.Text()
-		m.ReadMore()
 	}
 	unloaded := k.Row.Value
 	defer func() { k.Row.Value = unloaded }()

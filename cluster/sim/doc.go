@@ -267,6 +267,7 @@
 //	I62 overwrite   a SET whose primary had stopped gets no error, whatever others write to its key, if nothing else has failed
 //	I63 detached    a key has a string row exactly if its key row says so, and both have the same value
 //	I64 type        a command at QUORUM finds its key with the existence, type and length that the acknowledged writes have left
+//	I65 command     each evaluation of a real command has the reply and the changes that the model expects for the same rows
 //	I70 time        soon after the wall clocks are right, all members have the right time in one era, and take clients
 //	I71 minority    a minority's wrong clocks or stores take no other node further ahead than the accepted drift
 //

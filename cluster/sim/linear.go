@@ -157,10 +157,7 @@ func (l *linear) run(m model, c *command, res *result) (model, bool) {
 			m = model{text: text, exists: true}
 		}
 	case verbAppend:
-		if len(m.text) < 300 {
-			text = m.text + text
-		}
-		m = model{text: text, exists: true}
+		m = model{text: m.text + text, exists: true}
 	case verbDel, verbFlush:
 		m = model{}
 	case verbIncr:

@@ -74,10 +74,13 @@ func (w *world) hideIncrements() {
 }
 
 // forPages returns what a command is on a paged string, whose pages stand in for the fields of a hash. A page is never deleted, and
-// never written blindly.
+// never written blindly or appended to.
 func forPages(c command) command {
-	if c.verb == verbHDel || c.verb == verbHSetBlind {
+	switch c.verb {
+	case verbHDel, verbHSetBlind:
 		c.verb = verbHSet
+	case verbAppend:
+		c.verb = verbGetSet
 	}
 	c.paged = true
 	return c

@@ -4,7 +4,6 @@ import (
 	"encoding/binary"
 	"slices"
 
-	"github.com/rondokv/rondo/cluster/dynamo"
 	"github.com/rondokv/rondo/engine/object"
 	"github.com/rondokv/rondo/engine/stream"
 	"github.com/rondokv/rondo/internal/jsonvalue"
@@ -14,6 +13,7 @@ import (
 type op struct {
 	w       *world
 	rec     *record
+	actions []action // by command: see op.action
 	results []result // of the last evaluation
 	script  scripted
 	stream  streamOp
@@ -55,7 +55,10 @@ func (o *op) Reads() (rs object.ReadSet) {
 	if o.rec.script {
 		return o.reads()
 	}
-	rs.Blind, rs.Heads = o.rec.blind(), o.rec.id%3 != 0 // heads must be right for any command
+	if len(o.rec.commands) == 1 {
+		return o.action(0).Reads()
+	}
+	rs.Blind, rs.Heads = true, true
 	for i := range o.rec.commands {
 		o.readsOf(&rs, i, i)
 	}
@@ -67,29 +70,13 @@ func (o *op) Reads() (rs object.ReadSet) {
 
 // readsOf adds what command i reads. Its key comes at a place of the view.
 func (o *op) readsOf(rs *object.ReadSet, at, i int) {
-	c := &o.rec.commands[i]
-	k := &o.w.plan.keys[c.key]
-	rs.Keys = append(rs.Keys, k.ref())
-	rs.Strings = rs.Strings || c.needsString() && o.rec.id%2 == 0
-	switch {
-	case k.class == classQueue || k.class == classBoard:
-		rs.Elements = append(rs.Elements, o.lineReads(at, c)...)
-	case k.class == classStream:
-		rs.Elements = o.stream.reads(at, c)
-	case k.class == classFilter:
-		rs.Elements = o.filter.reads(o, c)
-	case k.class == classRoster:
-		rs.Elements = rosterReads(c)
-	case k.class == classDocument:
-		rs.Elements = o.json.selected(c).Reads(at)
-	case k.class != classHash && k.class != classTally || !c.verb.looksInside() || c.readsText():
-	case c.field != 0:
-		rs.Elements = append(rs.Elements, object.ElementRef{Key: at, Sub: subOf(c)})
-		if o.rec.id%2 == 0 && !c.verb.blind() {
-			rs.Elements = append(rs.Elements, object.ElementRef{Key: at, Count: true}) // replicas must agree on all
-		}
-	default:
-		rs.Elements = append(rs.Elements, object.ElementRef{Key: at})
+	own := o.action(i).Reads()
+	rs.Keys = append(rs.Keys, own.Keys...)
+	rs.Blind, rs.Heads = rs.Blind && own.Blind, rs.Heads && own.Heads
+	rs.Local, rs.Strings = rs.Local || own.Local, rs.Strings || own.Strings
+	for _, e := range own.Elements {
+		e.Key = at
+		rs.Elements = append(rs.Elements, e)
 	}
 }
 
@@ -136,97 +123,20 @@ func (o *op) Eval(in *object.Input, v *object.View, m *object.Mutation) {
 
 // runOne runs command i, whose key is at a place of the view.
 func (o *op) runOne(in *object.Input, v *object.View, m *object.Mutation, at, i int) {
-	c, res := &o.rec.commands[i], &o.results[i]
-	k := &v.Keys[at]
-	res.stamp = in.Stamp
-	if o.rec.multi && in.Stamp.Node != 0 {
-		res.stamp = in.Stamp.Tick(i)
-		k.Look(res.stamp.HLC)
+	own, tick, from := *in, 0, len(m.Changes)
+	if len(v.Keys) > 1 {
+		v, own.Load = &object.View{Keys: v.Keys[at : at+1]}, nil
 	}
-	from := len(m.Changes)
-	switch o.w.plan.keys[c.key].class {
-	case classQueue, classBoard:
-		res.looked = true
-		o.runLine(at, c, res, k, m)
-	case classStream:
-		res.looked = true
-		o.stream.eval(o, in, v, m)
-	case classFilter:
-		res.looked = true
-		o.filter.eval(o, in, k, m)
-	case classRoster:
-		res.looked = true
-		runRoster(c, res, k, m)
-	case classDocument:
-		res.looked = true
-		o.json.eval(o, k, m)
-	default:
-		if !o.rec.blind() {
-			res.looked, res.saw = true, o.w.lookAtString(k, c, m)
-		}
-		o.run(at, c, res, k, m)
-	}
-	if m.WantsMore() {
-		return
-	}
-	if !o.batched {
-		o.w.counted(c.key, k)
-	}
-	res.applied = len(m.Changes) > from
 	if o.rec.multi {
-		for j := from; j < len(m.Changes); j++ {
-			m.Changes[j].Tick = i
-		}
+		tick = i
 	}
-}
-
-// run is the command's own meaning; i is the place of its key. k is looked at by commands that are not blind only.
-func (o *op) run(i int, c *command, res *result, k *object.KeyState, m *object.Mutation) {
-	now := res.stamp.HLC.UnixMilli()
-	switch c.verb {
-	case verbSet:
-		m.Set(i, o.value(c), 0)
-	case verbSetEx:
-		res.at = now + c.n
-		m.Set(i, o.value(c), res.at)
-	case verbSetKeepTTL:
-		m.SetKeepTTL(i, o.value(c))
-	case verbGetSet:
-		m.Set(i, o.value(c), 0)
-	case verbSetNX:
-		if !k.Exists() {
-			if c.n > 0 {
-				res.at = now + c.n
-			}
-			m.Set(i, o.value(c), res.at)
-		}
-	case verbAppend:
-		value := o.value(c)
-		if len(res.saw.text) < 300 && !res.saw.isNumber {
-			value = append(res.saw.text[:len(res.saw.text):len(res.saw.text)], value...)
-		}
-		m.Write(i, value)
-	case verbDel:
-		if k.Exists() {
-			m.Delete(i)
-		}
-	case verbExpire:
-		if k.Exists() {
-			res.at = now + c.n
-			m.Expire(i, res.at)
-		}
-	case verbPersist:
-		if k.Exists() && k.ExpireAt() != 0 {
-			m.Expire(i, 0)
-		}
-	case verbSweep:
-		new(dynamo.ExpiryOp).Eval(nil, &object.View{Keys: []object.KeyState{*k}}, m)
-	case verbIncr:
-		if !res.saw.present || res.saw.isNumber {
-			m.Add(i, c.n)
-		}
-	default:
-		o.runElements(i, c, res, k, m)
+	if o.rec.multi && in.Stamp.Node != 0 {
+		own.Stamp = in.Stamp.Tick(tick)
+		v.Keys[0].Look(own.Stamp.HLC)
+	}
+	o.action(i).Eval(&own, v, m)
+	for j := from; j < len(m.Changes); j++ {
+		m.Changes[j].Key, m.Changes[j].Tick = at, tick
 	}
 }
 
@@ -251,13 +161,7 @@ func (o *op) runElements(i int, c *command, res *result, k *object.KeyState, m *
 	}
 }
 
-// value is what a command writes; a counter's is a number, so that increments add to it.
-func (o *op) value(c *command) []byte {
-	if o.w.plan.keys[c.key].class == classCounter {
-		return appendInt(c.token * tokenBase)
-	}
-	return c.value(o.w.plan.padded)
-}
+func (o *op) value(c *command) []byte { return c.value(o.w.plan.padded) }
 
 // AppendBody implements dynamo.ForwardedOp: a body is the number of the record.
 func (o *op) AppendBody(dst []byte) []byte { return binary.AppendUvarint(dst, uint64(o.rec.id)) }

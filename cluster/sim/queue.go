@@ -70,10 +70,6 @@ func (o *op) runLine(i int, c *command, res *result, k *object.KeyState, m *obje
 		if _, there := k.Element(member); there {
 			m.DropElement(i, member)
 		}
-	case verbDel:
-		if k.Exists() {
-			m.Delete(i)
-		}
 	case verbRank:
 		o.rank(c, k, m)
 	case verbGet:

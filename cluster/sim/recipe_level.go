@@ -46,7 +46,7 @@ func (w *world) stray(r rng) {
 	})
 	w.after(seen+oneOf(r, 2*millisecond, 20*millisecond, 105*millisecond), n, func() {
 		n.suspect(replica, w.now+away)
-		w.volley(n, key, r, atAny, 10*millisecond, verbSet, verbSetKeepTTL)
+		w.volley(n, key, r, atAny, 10*millisecond, verbSet, verbSet)
 	})
 	w.after(seen+200*millisecond, nil, func() { back.late = 0 })
 }

@@ -224,11 +224,7 @@ func (w *world) evaluated(o *op, stamp object.Stamp) {
 			rec.ends[i] = append(rec.ends[i], at)
 		}
 		if rec.commands[i].verb == verbAppend {
-			text := string(rec.commands[i].value(w.plan.padded))
-			if len(res.saw.text) < 300 && !res.saw.isNumber {
-				text = string(res.saw.text) + text
-			}
-			rec.texts[i] = append(rec.texts[i], text)
+			rec.texts[i] = append(rec.texts[i], string(res.saw.text)+string(rec.commands[i].value(false)))
 		}
 	}
 	if !changed || stamp.Node == 0 {

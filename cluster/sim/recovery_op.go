@@ -56,7 +56,9 @@ const coveredClear = math.MaxUint64
 // register gives the operation a body that names its present state.
 func (o *coverOp) register() {
 	o.body = fmt.Sprint("\x80cover", len(o.w.covers))
-	o.w.covers[o.body] = *o
+	sent := *o
+	sent.actions = nil // each node parses its own
+	o.w.covers[o.body] = sent
 }
 
 // Needs implements dynamo.Operation.

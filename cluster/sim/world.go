@@ -7,6 +7,7 @@ import (
 	"github.com/rondokv/rondo/cluster/ring"
 	"github.com/rondokv/rondo/cluster/wire"
 	"github.com/rondokv/rondo/engine/object"
+	product "github.com/rondokv/rondo/server/command"
 )
 
 // phase is how far a run has come.
@@ -30,6 +31,7 @@ type world struct {
 	plan   *plan
 	ring   *ring.Ring // of the newest document
 	secret object.Secret
+	table  product.Table
 
 	now    Time
 	seq    uint64
@@ -109,6 +111,7 @@ func Run(seed uint64, c Config) (res Result) {
 func newWorld(seed uint64, c Config) *world {
 	p := drawPlanOf(seed, c)
 	w := &world{plan: p, network: p.rng("network"), disk: p.rng("disk"), questions: p.rng("questions"), trace: newTrace(c.Trace), opsLeft: p.ops}
+	w.table = product.New(product.DefaultLimits())
 	w.orders, w.chaser = p.rng("orders"), transactor{w, p.rng("chaser")}
 	if p.has(featureDisks) {
 		w.disks = &diskFaults{w: w, r: p.rng("disks")}

@@ -1,0 +1,105 @@
+package sim
+
+import (
+	"slices"
+
+	"github.com/rondokv/rondo/engine/object"
+	"github.com/rondokv/rondo/resp"
+	product "github.com/rondokv/rondo/server/command"
+)
+
+// action is one command of an operation, ready to run. It wraps the real command, and records its evaluations for the checks.
+type action struct {
+	op      *op
+	index   int     // in the record
+	cmd     command // a copy, because the record's verb changes if a script skips the command
+	speller speller
+	calls   []product.Invocation
+	real    product.Op // nil if there are no calls
+}
+
+// action returns the action of command i. Each node that gets the operation parses its commands once.
+func (o *op) action(i int) *action {
+	if o.actions == nil {
+		o.actions = make([]action, len(o.rec.commands))
+	}
+	a, p := &o.actions[i], o.w.plan
+	if a.op == nil {
+		a.op, a.index, a.cmd = o, i, o.rec.commands[i]
+		a.speller = speller{key: &p.keys[a.cmd.key], padded: p.padded}
+		a.calls = a.speller.spell(&a.cmd)
+		a.real = parse(o.w.table, a.calls)
+	}
+	return a
+}
+
+// Reads implements product.Op.
+func (a *action) Reads() (rs object.ReadSet) {
+	if a.real != nil {
+		rs = a.real.Reads()
+	} else {
+		rs = object.ReadSet{Keys: []object.KeyRef{a.speller.key.ref()}, Elements: a.ownReads(), Blind: a.cmd.verb.blind()}
+	}
+	if a.op.rec.id%7 < 2 { // these two hints only save work, so any command must be right with wrong hints
+		rs.Heads, rs.Strings = true, false
+	}
+	rs.Elements = a.widen(rs.Elements)
+	return rs
+}
+
+// ownReads returns the elements that an action without a real command reads.
+func (a *action) ownReads() []object.ElementRef {
+	o, c := a.op, &a.cmd
+	switch a.speller.key.class {
+	case classQueue, classBoard:
+		return o.lineReads(0, c)
+	case classStream:
+		return o.stream.reads(0, c)
+	case classFilter:
+		return o.filter.reads(o, c)
+	case classDocument:
+		return o.json.selected(c).Reads(0)
+	case classRoster:
+		return rosterReads(c)
+	}
+	if c.field == 0 {
+		return nil
+	}
+	return []object.ElementRef{{Sub: subOf(c)}}
+}
+
+// widen adds the elements that the checks need to the elements that the command reads.
+func (a *action) widen(refs []object.ElementRef) []object.ElementRef {
+	c, rec := &a.cmd, a.op.rec
+	switch class := a.speller.key.class; {
+	case class != classHash && class != classTally || !c.verb.looksInside() || c.readsText():
+	case c.field == 0: // floors need the stamps of deleted fields too
+		return []object.ElementRef{{}}
+	case rec.id%2 == 0 && !c.verb.blind(): // as under WATCH, replicas must agree on all fields
+		return append(slices.Clip(refs), object.ElementRef{Count: true})
+	}
+	return refs
+}
+
+// Eval implements product.Op.
+func (a *action) Eval(in *object.Input, v *object.View, m *object.Mutation) resp.Value {
+	o := a.op
+	e := evaluation{action: a, in: in, view: v, m: m, from: len(m.Changes), res: &o.results[a.index]}
+	*e.res = result{stamp: in.Stamp, looked: !o.rec.blind()}
+	if a.cmd.needsString() && v.Keys[0].UnloadedLen() != 0 { // the checks need the bytes, even if the command does not
+		v.Keys[0].Text()
+		m.ReadMore()
+	} else if a.real != nil {
+		e.reply = a.real.Eval(in, v, m)
+	}
+	if m.WantsMore() {
+		return e.reply
+	}
+	e.key = &v.Keys[0]
+	e.judge()
+	if !o.batched && !m.WantsMore() {
+		o.w.counted(a.cmd.key, e.key)
+	}
+	e.res.applied = len(e.changes()) > 0
+	return e.reply
+}

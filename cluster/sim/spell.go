@@ -1,0 +1,93 @@
+package sim
+
+import (
+	"fmt"
+
+	product "github.com/rondokv/rondo/server/command"
+)
+
+// speller writes the commands on one key as a client would send them.
+type speller struct {
+	key    *keyPlan
+	padded bool // see command.value
+}
+
+// spell returns the real commands that a command stands for. It returns none if the simulator makes the changes itself.
+func (s speller) spell(c *command) []product.Invocation {
+	switch c.verb {
+	case verbGet:
+		return s.get(c)
+	case verbSet:
+		return s.call("set", s.value(c))
+	case verbSetEx:
+		return s.call("set", s.value(c), "px", c.n)
+	case verbSetKeepTTL:
+		return s.call("set", s.value(c), "keepttl")
+	case verbSetNX:
+		if c.n > 0 {
+			return s.call("set", s.value(c), "nx", "px", c.n)
+		}
+		return s.call("set", s.value(c), "nx")
+	case verbGetSet:
+		return s.call("getset", s.value(c))
+	case verbAppend:
+		return s.call("append", s.value(c))
+	case verbIncr:
+		if c.n < 0 {
+			return s.call("decrby", -c.n)
+		}
+		return s.call("incrby", c.n)
+	case verbDel:
+		return s.call("del")
+	case verbExpire:
+		return s.call("pexpire", c.n)
+	case verbPersist:
+		return s.call("persist")
+	}
+	return nil
+}
+
+// get spells the read of a whole key.
+func (s speller) get(c *command) []product.Invocation {
+	switch class := s.key.class; {
+	case class > classCounter:
+		return nil
+	case c.needsString():
+		return s.call("get")
+	}
+	return s.call("pttl")
+}
+
+// call returns one command. The key comes before the other arguments.
+func (s speller) call(name string, more ...any) []product.Invocation {
+	args := append(make([][]byte, 0, 2+len(more)), []byte(name), s.key.name)
+	for _, arg := range more {
+		b, ok := arg.([]byte)
+		if !ok {
+			b = fmt.Append(nil, arg)
+		}
+		args = append(args, b)
+	}
+	return []product.Invocation{{Name: name, DB: s.key.db, Args: args}}
+}
+
+// value is what a command writes. A counter's value is a number, so that increments add to it.
+func (s speller) value(c *command) []byte {
+	if s.key.class == classCounter {
+		return appendInt(c.token * tokenBase)
+	}
+	return c.value(s.padded)
+}
+
+// parse makes the product's operation of the result of spell. It returns nil for no commands.
+func parse(table product.Table, calls []product.Invocation) product.Op {
+	if len(calls) == 0 {
+		return nil
+	}
+	call := calls[0]
+	op, refusal := table[call.Name].Parse(call.Args, call.DB)
+	if op == nil {
+		panic(fmt.Sprintf("sim: %.40q: %s", call.Args, refusal.Str))
+	}
+	return op
+}
