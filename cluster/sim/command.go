@@ -238,12 +238,9 @@ func look(k *object.KeyState, c *command) (s seen) {
 	// What a FLUSH covers may be gone: its clear stands for it.
 	s.value, s.expiry, s.cleared = r.Value.Stamp, object.MaxOf(r.Expiry.Stamp, k.Database), object.MaxOf(r.Tombstone, k.Database)
 	s.clear, s.expireAt, s.counted = k.Clear, r.Expiry.At, k.Scope == object.ScopeCount
-	if object.Paged(k) {
-		if c.readsText() {
-			k.Text()
-		}
-	} else if t, ok := k.Text(); ok {
-		s.present = true
+	if !object.Paged(k) {
+		t, ok := k.Text()
+		s.present = ok
 		if t.IsInt {
 			s.isNumber, s.number = true, t.Int
 		} else {

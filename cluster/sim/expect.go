@@ -23,10 +23,18 @@ func (e *evaluation) expect(want *object.Mutation) resp.Value {
 		return e.expectEdit(want)
 	case verbDel, verbExpire, verbPersist:
 		return e.expectLifetime(want)
+	case verbHGet, verbHSet, verbHDel, verbHIncr:
+		return e.expectField(want)
+	case verbHExpire, verbHPersist:
+		return e.expectFieldExpiry(want)
+	case verbPut, verbPutBlind, verbDrop:
+		e.op.runSiblings(0, c, e.res, e.key, want)
+	case verbHSetBlind:
+		want.SetElement(0, subOf(c), e.speller.value(c))
 	case verbSweep:
 		new(dynamo.ExpiryOp).Eval(nil, &object.View{Keys: []object.KeyState{*e.key}}, want)
-	default:
-		e.op.runElements(0, c, e.res, e.key, want)
+	case verbHSweep:
+		runSweep(c, e.res, e.key, want)
 	}
 	return resp.None()
 }
@@ -38,6 +46,8 @@ func (e *evaluation) expectRead() resp.Value {
 	switch name := e.calls[0].Name; {
 	case name == "get":
 		return e.text()
+	case name == "hgetall":
+		return e.expectFields()
 	case !e.res.saw.present: // the other cases are those of PTTL
 		return resp.Int(-2)
 	case e.key.ExpireAt() == 0:
@@ -119,3 +129,5 @@ func (e *evaluation) expiry() int64 {
 	}
 	return e.in.Now() + e.cmd.n
 }
+
+func oneIf(b bool) resp.Value { return resp.Int(int64(b2u(b))) }

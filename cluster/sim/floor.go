@@ -1,8 +1,6 @@
 package sim
 
-import (
-	"github.com/rondokv/rondo/engine/object"
-)
+import "github.com/rondokv/rondo/engine/object"
 
 // floor is a lower bound of what the rows of a key hold somewhere: the greatest stamp of each field and, for a counter that is
 // only ever added to, its sum.
@@ -113,10 +111,10 @@ func (w *world) learn(rec *record) {
 }
 
 // left is the floor that command i leaves: the fields that it wrote.
-func (r *record) left(i int) floor { return r.commands[i].left(r.at(i), r.results[i].swept) }
+func (r *record) left(i int) floor { return r.commands[i].left(r.at(i), &r.results[i]) }
 
-// left is the floor that the command leaves at a stamp. swept is result.swept.
-func (c *command) left(s, swept object.Stamp) (f floor) {
+// left is the floor that the command leaves at a stamp.
+func (c *command) left(s object.Stamp, res *result) (f floor) {
 	switch c.verb {
 	case verbSet, verbSetEx, verbGetSet, verbSetNX:
 		f.value, f.expiry, f.cleared = s, s, s.Below()
@@ -130,10 +128,16 @@ func (c *command) left(s, swept object.Stamp) (f floor) {
 		f.cleared = s
 	case verbExpire, verbPersist:
 		f.expiry = s
-	case verbHSet, verbHSetBlind, verbHDel, verbHIncr, verbHExpire, verbHPersist:
+	case verbHDel:
+		if res.saw.elements[c.field-'a'].alive {
+			f.elements[c.field-'a'] = s
+		} else { // it has only removed a string that the hash was hiding
+			f.value = s
+		}
+	case verbHSet, verbHSetBlind, verbHIncr, verbHExpire, verbHPersist:
 		f.elements[c.field-'a'] = s
 	case verbHSweep:
-		f.elements[c.field-'a'] = swept
+		f.elements[c.field-'a'] = res.swept
 	}
 	return f
 }

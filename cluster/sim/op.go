@@ -80,20 +80,6 @@ func (o *op) readsOf(rs *object.ReadSet, at, i int) {
 	}
 }
 
-// subOf names an element. Every other key has fields of a hash beside members of a set or of a sorted set, as after a split.
-func subOf(c *command) []byte {
-	if c.paged {
-		return object.Generation{}.Sub(int(c.field - 'a'))
-	}
-	if c.key%2 == 1 && c.field > 'b' {
-		if c.key%4 == 1 {
-			return []byte{object.SubZSetMember, c.field}
-		}
-		return []byte{object.SubSetMember, c.field}
-	}
-	return []byte{object.SubHashField, c.field}
-}
-
 // Eval implements dynamo.Op.
 func (o *op) Eval(in *object.Input, v *object.View, m *object.Mutation) {
 	o.results = make([]result, len(o.rec.commands))
@@ -137,27 +123,6 @@ func (o *op) runOne(in *object.Input, v *object.View, m *object.Mutation, at, i 
 	o.action(i).Eval(&own, v, m)
 	for j := from; j < len(m.Changes); j++ {
 		m.Changes[j].Key, m.Changes[j].Tick = at, tick
-	}
-}
-
-func (o *op) runElements(i int, c *command, res *result, k *object.KeyState, m *object.Mutation) {
-	switch c.verb {
-	case verbHIncr, verbHExpire, verbHPersist:
-		o.runTally(i, c, res, k, m)
-	case verbHSweep:
-		runSweep(c, res, k, m)
-	case verbHSetBlind:
-		m.SetElement(i, subOf(c), o.value(c))
-	case verbHSet:
-		if k.Type() != object.TypeString || object.Paged(k) {
-			m.SetElement(i, subOf(c), o.value(c))
-		}
-	case verbHDel:
-		if _, ok := k.Element(subOf(c)); ok && k.Type() != object.TypeString {
-			m.DropElement(i, subOf(c))
-		}
-	case verbPut, verbPutBlind, verbDrop:
-		o.runSiblings(i, c, res, k, m)
 	}
 }
 

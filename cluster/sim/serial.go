@@ -241,7 +241,7 @@ func (w *world) checkTransaction(rec *record, i int) {
 				continue
 			}
 			w.totals.Checks[checkWhole]++
-			left := t.rec.commands[j].left(t.results[j].stamp, t.results[j].swept)
+			left := t.rec.commands[j].left(t.results[j].stamp, &t.results[j])
 			for n := range w.majority(other) + 1 {
 				w.keys[other].floors[n].shown.raise(&left)
 			}

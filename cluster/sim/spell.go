@@ -43,6 +43,8 @@ func (s speller) spell(c *command) []product.Invocation {
 		return s.call("pexpire", c.n)
 	case verbPersist:
 		return s.call("persist")
+	case verbHGet, verbHSet, verbHDel, verbHIncr, verbHExpire, verbHPersist:
+		return s.onField(c)
 	}
 	return nil
 }
@@ -50,8 +52,12 @@ func (s speller) spell(c *command) []product.Invocation {
 // get spells the read of a whole key.
 func (s speller) get(c *command) []product.Invocation {
 	switch class := s.key.class; {
-	case class > classCounter:
+	case class == classSiblings, class > classTally:
 		return nil
+	case c.paged:
+		return s.call("get")
+	case class == classHash, class == classTally:
+		return s.call("hgetall")
 	case c.needsString():
 		return s.call("get")
 	}

@@ -96,22 +96,6 @@ func (w *world) revive(key int, r rng) {
 	w.after(2*lasts, nil, func() { w.volley(b, key, r, atQuorum, 0, verbGet) })
 }
 
-// runTally is the meaning of the commands that only tallies have.
-func (o *op) runTally(i int, c *command, res *result, k *object.KeyState, m *object.Mutation) {
-	sub := subOf(c)
-	_, alive := k.Element(sub)
-	switch {
-	case c.verb == verbHIncr:
-		m.AddToElement(i, sub, c.n)
-	case sub[0] == object.SubZSetMember: // which cannot expire
-	case c.verb == verbHExpire && alive:
-		res.until = res.stamp.HLC.UnixMilli() + c.n
-		m.ExpireElement(i, sub, res.until)
-	case c.verb == verbHPersist && k.ElementExpiry(sub) != 0:
-		m.ExpireElement(i, sub, 0)
-	}
-}
-
 // checkTally is I24: of each field that an operation saw,
 //
 //   - all acknowledged increments that it must have heard of count, if no reset and no expiry may have ended them, and none counts that
