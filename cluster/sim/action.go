@@ -26,7 +26,7 @@ func (o *op) action(i int) *action {
 	a, p := &o.actions[i], o.w.plan
 	if a.op == nil {
 		a.op, a.index, a.cmd = o, i, o.rec.commands[i]
-		a.speller = speller{key: &p.keys[a.cmd.key], padded: p.padded}
+		a.speller = speller{key: &p.keys[a.cmd.key], padded: p.padded, secret: o.w.secret}
 		a.calls = a.speller.spell(&a.cmd)
 		a.real = parse(o.w.table, a.calls)
 	}
@@ -39,6 +39,9 @@ func (a *action) Reads() (rs object.ReadSet) {
 		rs = a.real.Reads()
 	} else {
 		rs = object.ReadSet{Keys: []object.KeyRef{a.speller.key.ref()}, Elements: a.ownReads(), Blind: a.cmd.verb.blind()}
+	}
+	if a.cmd.hasContext && !a.cmd.verb.blind() { // as in a MULTI that also reads the key
+		rs.Blind = false
 	}
 	if a.op.rec.id%7 < 2 { // these two hints only save work, so any command must be right with wrong hints
 		rs.Heads, rs.Strings = true, false

@@ -28,7 +28,7 @@ func (e *evaluation) expect(want *object.Mutation) resp.Value {
 	case verbHExpire, verbHPersist:
 		return e.expectFieldExpiry(want)
 	case verbPut, verbPutBlind, verbDrop:
-		e.op.runSiblings(0, c, e.res, e.key, want)
+		return e.expectSiblings(want)
 	case verbHSetBlind:
 		want.SetElement(0, subOf(c), e.speller.value(c))
 	case verbSweep:
@@ -40,14 +40,13 @@ func (e *evaluation) expect(want *object.Mutation) resp.Value {
 }
 
 func (e *evaluation) expectRead() resp.Value {
-	if e.real == nil {
-		return resp.None()
-	}
 	switch name := e.calls[0].Name; {
 	case name == "get":
 		return e.text()
 	case name == "hgetall":
 		return e.expectFields()
+	case name == "getctx":
+		return e.expectContext()
 	case !e.res.saw.present: // the other cases are those of PTTL
 		return resp.Int(-2)
 	case e.key.ExpireAt() == 0:

@@ -126,8 +126,6 @@ func (o *op) runOne(in *object.Input, v *object.View, m *object.Mutation, at, i 
 	}
 }
 
-func (o *op) value(c *command) []byte { return c.value(o.w.plan.padded) }
-
 // AppendBody implements dynamo.ForwardedOp: a body is the number of the record.
 func (o *op) AppendBody(dst []byte) []byte { return binary.AppendUvarint(dst, uint64(o.rec.id)) }
 

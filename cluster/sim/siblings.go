@@ -5,39 +5,91 @@ import (
 	"slices"
 
 	"github.com/rondokv/rondo/engine/object"
+	"github.com/rondokv/rondo/resp"
+	"github.com/rondokv/rondo/server/causal"
+	product "github.com/rondokv/rondo/server/command"
 )
 
 // keepsSiblings is dynamo.Options.KeepsSiblings.
 func keepsSiblings(name []byte) bool { return bytes.HasPrefix(name, []byte(classSiblings.String())) }
 
-// runSiblings runs PUT and DROP. Without a context they make the ordinary changes of SET and DEL, which the rule translates.
-func (o *op) runSiblings(i int, c *command, res *result, k *object.KeyState, m *object.Mutation) {
-	if c.verb.puts() && k.TooManySiblings(c.context, c.hasContext) || c.verb == verbDrop && !k.Exists() {
-		return
-	}
-	res.gone = c.covers
-	if set := k.Row.Siblings; set != nil && !c.hasContext {
-		for j := range set.Values {
-			token, _ := lastToken(set.Values[j].Bytes)
-			res.gone = append(res.gone, token)
-		}
-	}
-	if c.n != 0 {
-		res.at = res.stamp.HLC.UnixMilli() + c.n
-	}
+// onSiblings spells PUT and DROP. Without a context they are an ordinary SET and DEL, whose changes the rule translates.
+func (s speller) onSiblings(c *command) []product.Invocation {
+	args := []any{s.value(c)}
 	switch {
 	case c.verb == verbDrop && c.hasContext:
-		m.DropSiblings(i, c.context, true)
+		return s.call("delctx", s.seal(c.context))
 	case c.verb == verbDrop:
-		m.Delete(i)
+		return s.call("del")
 	case c.hasContext:
-		m.PutSibling(i, c.context, true, o.value(c))
-		if res.at != 0 {
-			m.Expire(i, res.at)
-		}
-	default:
-		m.Set(i, o.value(c), res.at)
+		args = append(args, "ctx", s.seal(c.context))
+	case c.verb == verbPut:
+		args = append(args, "get")
 	}
+	if c.n != 0 {
+		args = append(args, "px", c.n)
+	} else if c.hasContext {
+		args = append(args, "keepttl")
+	}
+	return s.call("set", args...)
+}
+
+func (s speller) seal(dots []object.Dot) []byte { return causal.Seal(s.secret, s.key.ref(), dots) }
+
+// expectContext is the model of GETCTX, which returns the newest value first.
+func (e *evaluation) expectContext() resp.Value {
+	live := e.key.LiveSiblings()
+	slices.SortFunc(live, func(a, b object.Sibling) int { return a.Stamp.Compare(b.Stamp) })
+	var values []resp.Value
+	for _, v := range slices.Backward(live) {
+		values = append(values, resp.Bulk(v.Bytes))
+	}
+	return resp.Array(resp.Bulk(e.speller.seal(e.res.saw.context)), resp.Array(values...))
+}
+
+// expectSiblings is the model of PUT and DROP.
+func (e *evaluation) expectSiblings(want *object.Mutation) resp.Value {
+	if e.cmd.hasContext {
+		return e.expectInContext(want)
+	}
+	if set := e.key.Row.Siblings; set != nil {
+		for j := range set.Values {
+			token, _ := lastToken(set.Values[j].Bytes)
+			e.res.gone = append(e.res.gone, token)
+		}
+	}
+	if e.cmd.verb == verbDrop {
+		return e.expectLifetime(want)
+	}
+	reply := e.expectSet(want)
+	if e.cmd.verb == verbPut {
+		return e.text()
+	}
+	return reply
+}
+
+// expectInContext is the model of DELCTX, and of SET with CTX.
+func (e *evaluation) expectInContext(want *object.Mutation) resp.Value {
+	c := &e.cmd
+	e.res.gone = c.covers
+	if c.verb == verbDrop {
+		if len(c.context) > 0 {
+			want.DropSiblings(0, c.context, true)
+		}
+		removed := slices.DeleteFunc(e.key.LiveSiblings(), func(v object.Sibling) bool {
+			return !slices.ContainsFunc(c.context, func(d object.Dot) bool { return d.Actor == v.Dot.Actor && d.Seq >= v.Dot.Seq })
+		})
+		return resp.Int(int64(len(removed)))
+	}
+	if e.key.TooManySiblings(c.context, true) {
+		return resp.Err("TOOMANYSIBLINGS")
+	}
+	want.PutSibling(0, c.context, true, e.speller.value(c))
+	if c.n != 0 {
+		e.res.at = e.expiry()
+		want.Expire(0, e.res.at)
+	}
+	return resp.OK()
 }
 
 // isPlain reports whether the command is a SET or DEL of a key with siblings.

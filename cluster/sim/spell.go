@@ -3,13 +3,15 @@ package sim
 import (
 	"fmt"
 
+	"github.com/rondokv/rondo/engine/object"
 	product "github.com/rondokv/rondo/server/command"
 )
 
 // speller writes the commands on one key as a client would send them.
 type speller struct {
 	key    *keyPlan
-	padded bool // see command.value
+	padded bool          // see command.value
+	secret object.Secret // seals contexts
 }
 
 // spell returns the real commands that a command stands for. It returns none if the simulator makes the changes itself.
@@ -45,6 +47,8 @@ func (s speller) spell(c *command) []product.Invocation {
 		return s.call("persist")
 	case verbHGet, verbHSet, verbHDel, verbHIncr, verbHExpire, verbHPersist:
 		return s.onField(c)
+	case verbPut, verbPutBlind, verbDrop:
+		return s.onSiblings(c)
 	}
 	return nil
 }
@@ -52,12 +56,14 @@ func (s speller) spell(c *command) []product.Invocation {
 // get spells the read of a whole key.
 func (s speller) get(c *command) []product.Invocation {
 	switch class := s.key.class; {
-	case class == classSiblings, class > classTally:
+	case class > classTally:
 		return nil
 	case c.paged:
 		return s.call("get")
 	case class == classHash, class == classTally:
 		return s.call("hgetall")
+	case class == classSiblings && c.token>>3%2 == 1: // the other reads may be multi-reads, which cannot seal a context
+		return s.call("getctx")
 	case c.needsString():
 		return s.call("get")
 	}
