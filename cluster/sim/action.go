@@ -54,8 +54,6 @@ func (a *action) Reads() (rs object.ReadSet) {
 func (a *action) ownReads() []object.ElementRef {
 	o, c := a.op, &a.cmd
 	switch a.speller.key.class {
-	case classQueue, classBoard:
-		return o.lineReads(0, c)
 	case classStream:
 		return o.stream.reads(0, c)
 	case classFilter:
@@ -75,6 +73,8 @@ func (a *action) ownReads() []object.ElementRef {
 func (a *action) widen(refs []object.ElementRef) []object.ElementRef {
 	c, rec := &a.cmd, a.op.rec
 	switch class := a.speller.key.class; {
+	case rec.client < 0 && (class == classQueue || class == classBoard): // the final read must repair the deleted elements too
+		return []object.ElementRef{{}}
 	case class != classHash && class != classTally || !c.verb.looksInside() || c.readsText():
 	case c.field == 0: // floors need the stamps of deleted fields too
 		return []object.ElementRef{{}}

@@ -31,10 +31,10 @@ func (e *evaluation) changes() []object.Change { return e.m.Changes[e.from:] }
 func (e *evaluation) judge() {
 	o, c := e.op, &e.cmd
 	switch e.speller.key.class {
-	case classQueue, classBoard:
-		if e.real == nil {
-			o.runLine(0, c, e.res, e.key, e.m)
-		}
+	case classQueue:
+		e.compare(e.expectQueue)
+	case classBoard:
+		e.judgeBoard()
 	case classStream:
 		o.stream.eval(o, e.in, e.view, e.m)
 	case classFilter:

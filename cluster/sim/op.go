@@ -19,7 +19,6 @@ type op struct {
 	stream  streamOp
 	json    documentOp
 	filter  filterOp
-	more    int  // how much more it reads than it seemed to need
 	batched bool // it is being evaluated on the changes of others, for which counts are not up to date
 
 	viewKeys []int // the keys of the view, while a spanBatch evaluates it
@@ -44,7 +43,7 @@ type result struct {
 	edit     int64            // its index in world.edits, if it was applied
 	members  []bool           // by item: whether the filter has it
 	keyType  object.Type      // of the roster
-	length   int              // of the roster
+	length   int              // of the roster, or of a list after a push
 }
 
 // Reads implements dynamo.Op.

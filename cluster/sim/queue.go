@@ -1,11 +1,13 @@
 package sim
 
 import (
-	"bytes"
 	"encoding/binary"
+	"fmt"
 	"slices"
 
 	"github.com/rondokv/rondo/engine/object"
+	"github.com/rondokv/rondo/resp"
+	product "github.com/rondokv/rondo/server/command"
 )
 
 // The keys of classes queue and board are a list and a sorted set, on which workers act (worker.go) and no others.
@@ -13,102 +15,113 @@ import (
 // boardMembers is how many members a board has at most.
 const boardMembers = 8
 
-// lineReads returns what a command on a queue or a board has to see of its elements.
-func (o *op) lineReads(i int, c *command) []object.ElementRef {
-	switch c.verb {
-	case verbPush, verbDel, verbFlush:
-		return nil
-	case verbPop:
-		run := c.popRun()
-		run.Most += o.more
-		return []object.ElementRef{{Key: i, Run: &run}}
-	case verbScore, verbBoost, verbLeave:
-		return []object.ElementRef{{Key: i, Sub: object.Ranked([]byte{c.field})}}
-	case verbRank:
-		if o.more < 4 {
-			refs := []object.ElementRef{{Key: i, Count: true}}
-			for _, run := range c.rankRuns() {
-				refs = append(refs, object.ElementRef{Key: i, Run: &run})
-			}
-			return refs
-		}
-	}
-	return []object.ElementRef{{Key: i}}
-}
-
 func (c *command) popRun() object.Run {
 	return object.Run{From: []byte{object.SubListElement}, To: []byte{object.SubListElement + 1}, Most: 1, Last: c.n > 0}
 }
 
-// rankRuns are all members, those below a score, and those from there on.
-func (c *command) rankRuns() [3]object.Run {
-	all := object.ByRank()
-	all.Tally = true
-	below, above := all, all
-	below.To = object.ScoreBound(float64(c.n), false)
-	above.From = below.To
-	return [3]object.Run{all, below, above}
+func (s speller) onQueue(c *command) []product.Invocation {
+	end := "l"
+	if c.n > 0 {
+		end = "r"
+	}
+	if c.verb == verbPush {
+		return s.call(end+"push", c.value(false))
+	}
+	return s.call(end + "pop")
 }
 
-// runLine is the meaning of the commands on queues and boards.
-func (o *op) runLine(i int, c *command, res *result, k *object.KeyState, m *object.Mutation) {
-	member := object.Ranked([]byte{c.field})
+func (s speller) onBoard(c *command) []product.Invocation {
+	member := []byte{c.field}
+	switch c.verb {
+	case verbScore:
+		return s.call("zadd", c.n, member)
+	case verbBoost:
+		return s.call("zincrby", c.n, member)
+	case verbLeave:
+		return s.call("zrem", member)
+	}
+	return slices.Concat(s.call("zcard"), s.call("zcount", "-inf", "+inf"), s.call("zcount", "-inf", fmt.Sprint("(", c.n)), s.call("zcount", c.n, "+inf"))
+}
+
+// expectQueue is the model of the commands on a list.
+func (e *evaluation) expectQueue(want *object.Mutation) resp.Value {
+	c, res, k := &e.cmd, e.res, &e.view.Keys[0]
 	switch c.verb {
 	case verbPush:
 		side := object.Head
 		if c.n > 0 {
 			side = object.Tail
 		}
-		m.SetElement(i, object.ListElement(side, res.stamp, 0), c.value(false))
+		want.SetElement(0, object.ListElement(side, res.stamp, 0), c.value(false))
+		res.length = k.Count(object.SubListElement) + 1
+		return resp.Int(int64(res.length))
 	case verbPop:
-		o.pop(i, c, res, k, m)
-	case verbScore:
-		m.SetElement(i, member, object.AppendScore(nil, float64(c.n)))
-	case verbBoost:
-		m.AddToElement(i, member, c.n)
-	case verbLeave:
-		if _, there := k.Element(member); there {
-			m.DropElement(i, member)
-		}
-	case verbRank:
-		o.rank(c, k, m)
-	case verbGet:
-		for _, value := range k.Live(object.SubListElement) {
+		run := c.popRun()
+		for sub, value := range k.InRun(&run) {
 			token, _ := lastToken(value)
-			res.list = append(res.list, token)
+			res.gone = []uint64{token}
+			want.DropElement(0, sub)
+			return resp.Bulk(value)
 		}
+		return resp.Nil()
 	}
+	var values []resp.Value
+	for _, value := range k.Live(object.SubListElement) {
+		values = append(values, resp.Bulk(value))
+	}
+	res.list = listOf(k)
+	return resp.Array(values...)
 }
 
-func (o *op) pop(i int, c *command, res *result, k *object.KeyState, m *object.Mutation) {
-	run := c.popRun()
-	if !k.Reaches(&run) {
-		o.more = 2*o.more + 1
-		m.ReadMore()
-		return
-	}
-	for sub, value := range k.InRun(&run) {
+// listOf returns the tokens of a list's elements, in order.
+func listOf(k *object.KeyState) (tokens []uint64) {
+	for _, value := range k.Live(object.SubListElement) {
 		token, _ := lastToken(value)
-		res.gone = []uint64{token}
-		m.DropElement(i, bytes.Clone(sub))
-		return
+		tokens = append(tokens, token)
 	}
+	return tokens
 }
 
-// rank is I27: the members below a score and those from there on are all members, and as many as the summary says.
-func (o *op) rank(c *command, k *object.KeyState, m *object.Mutation) {
-	var n [3]int
-	for i, run := range c.rankRuns() {
-		var ok bool
-		if n[i], ok = k.Tally(&run); !ok {
-			o.more++
-			m.ReadMore()
-			return
+// expectBoard is the model of the commands on a sorted set.
+func (e *evaluation) expectBoard(want *object.Mutation) resp.Value {
+	c, member := &e.cmd, object.Ranked([]byte{e.cmd.field})
+	score, there := e.key.Element(member)
+	switch c.verb {
+	case verbScore:
+		want.SetElement(0, member, object.AppendScore(nil, float64(c.n)))
+		return oneIf(!there)
+	case verbBoost:
+		sum := float64(c.n)
+		if there {
+			sum += object.Score(score)
 		}
+		if e.in.Alone {
+			want.SetElement(0, member, object.AppendScore(nil, sum))
+		} else {
+			want.AddToElement(0, member, c.n)
+		}
+		return resp.Double(sum)
+	case verbLeave:
+		if there {
+			want.DropElement(0, member)
+		}
+		return oneIf(there)
+	case verbDel:
+		return e.expectLifetime(want)
 	}
-	o.w.totals.Checks[checkRanks]++
-	if all := k.Count(object.SubZSetMember); n[0] != all || n[1]+n[2] != all {
-		o.w.fail("I27 ranks", c.key, "%d members, of which %d are below %d and %d are not; the summary has %d: %v", n[0], n[1], c.n, n[2], all, o.rec)
+	return resp.Int(int64(e.key.Count(object.SubZSetMember)))
+}
+
+// judgeBoard includes I27: the members below a score and those from there on are all members, and as many as the summary says.
+func (e *evaluation) judgeBoard() {
+	if e.cmd.verb != verbRank {
+		e.compare(e.expectBoard)
+		return
+	}
+	w, n := e.op.w, e.reply.Elems
+	w.totals.Checks[checkRanks]++
+	if summary, all, below, above := n[0].Int, n[1].Int, n[2].Int, n[3].Int; all != summary || below+above != summary {
+		w.fail("I27 ranks", e.cmd.key, "%d members, of which %d are below %d and %d are not; the summary has %d: %v", all, below, e.cmd.n, above, summary, e.op.rec)
 	}
 }
 
@@ -192,6 +205,7 @@ func runQueue(m model, c *command, res *result) (model, bool) {
 		} else {
 			m.text = element + m.text
 		}
+		return m, res == nil || res.length == len(m.text)/8
 	case verbPop:
 		first := uint64(0)
 		switch {

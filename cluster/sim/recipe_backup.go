@@ -217,7 +217,7 @@ func (b *backup) asRead(g *group) *record {
 		k.Look(0)
 		res := result{looked: true}
 		if b.w.plan.keys[key].class == classQueue {
-			new(op).runLine(0, &c, &res, k, nil)
+			res.list = listOf(k)
 		} else {
 			res.saw = look(k, &c)
 		}

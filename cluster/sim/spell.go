@@ -4,6 +4,7 @@ import (
 	"fmt"
 
 	"github.com/rondokv/rondo/engine/object"
+	"github.com/rondokv/rondo/resp"
 	product "github.com/rondokv/rondo/server/command"
 )
 
@@ -49,6 +50,10 @@ func (s speller) spell(c *command) []product.Invocation {
 		return s.onField(c)
 	case verbPut, verbPutBlind, verbDrop:
 		return s.onSiblings(c)
+	case verbPush, verbPop:
+		return s.onQueue(c)
+	case verbScore, verbBoost, verbLeave, verbRank:
+		return s.onBoard(c)
 	}
 	return nil
 }
@@ -56,7 +61,7 @@ func (s speller) spell(c *command) []product.Invocation {
 // get spells the read of a whole key.
 func (s speller) get(c *command) []product.Invocation {
 	switch class := s.key.class; {
-	case class > classTally:
+	case class > classBoard:
 		return nil
 	case c.paged:
 		return s.call("get")
@@ -64,6 +69,10 @@ func (s speller) get(c *command) []product.Invocation {
 		return s.call("hgetall")
 	case class == classSiblings && c.token>>3%2 == 1: // the other reads may be multi-reads, which cannot seal a context
 		return s.call("getctx")
+	case class == classQueue:
+		return s.call("lrange", 0, -1)
+	case class == classBoard:
+		return s.call("zcard")
 	case c.needsString():
 		return s.call("get")
 	}
@@ -93,13 +102,40 @@ func (s speller) value(c *command) []byte {
 
 // parse makes the product's operation of the result of spell. It returns nil for no commands.
 func parse(table product.Table, calls []product.Invocation) product.Op {
-	if len(calls) == 0 {
+	var all together
+	for _, call := range calls {
+		op, refusal := table[call.Name].Parse(call.Args, call.DB)
+		if op == nil {
+			panic(fmt.Sprintf("sim: %.40q: %s", call.Args, refusal.Str))
+		}
+		all = append(all, op)
+	}
+	switch len(all) {
+	case 0:
 		return nil
+	case 1:
+		return all[0]
 	}
-	call := calls[0]
-	op, refusal := table[call.Name].Parse(call.Args, call.DB)
-	if op == nil {
-		panic(fmt.Sprintf("sim: %.40q: %s", call.Args, refusal.Str))
+	return all
+}
+
+// together runs several reads of one key on the same view, so that a check can compare their replies.
+type together []product.Op
+
+// Reads implements product.Op.
+func (t together) Reads() (rs object.ReadSet) {
+	for _, op := range t {
+		own := op.Reads()
+		rs.Keys, rs.Elements = own.Keys, append(rs.Elements, own.Elements...)
 	}
-	return op
+	return rs
+}
+
+// Eval implements product.Op.
+func (t together) Eval(in *object.Input, v *object.View, m *object.Mutation) resp.Value {
+	replies := make([]resp.Value, len(t))
+	for i, op := range t {
+		replies[i] = op.Eval(in, v, m)
+	}
+	return resp.Array(replies...)
 }
