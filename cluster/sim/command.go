@@ -8,6 +8,7 @@ import (
 
 	"github.com/rondokv/rondo/engine/object"
 	"github.com/rondokv/rondo/engine/stream"
+	product "github.com/rondokv/rondo/server/command"
 )
 
 // verb is what a command does to its key.
@@ -73,13 +74,15 @@ func (v verb) blind() bool {
 	return v == verbSet || v == verbSetEx || v == verbHSetBlind || v == verbPutBlind
 }
 
-// unrepeatable reports whether the command is a write, and no plain overwrite.
+// unrepeatable reports whether the command is a write, and no plain overwrite. The product decides for the usual form of a real command.
 func (v verb) unrepeatable() bool {
-	switch v {
-	case verbDel, verbExpire, verbPersist, verbHSet, verbHDel, verbScore, verbLeave, verbJSONSet, verbBFClear, verbFlush:
+	if v.reads() {
 		return false
 	}
-	return !v.reads() && !v.blind() && !v.sweeps()
+	if calls := (speller{key: new(keyPlan)}).spell(&command{verb: v, hasContext: v == verbDrop}); calls != nil {
+		return !product.Overwrites(calls...)
+	}
+	return !v.blind() && !v.sweeps() && v != verbJSONSet && v != verbBFClear && v != verbFlush
 }
 
 func (v verb) puts() bool { return v == verbPut || v == verbPutBlind }
