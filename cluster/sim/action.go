@@ -27,6 +27,9 @@ func (o *op) action(i int) *action {
 	if a.op == nil {
 		a.op, a.index, a.cmd = o, i, o.rec.commands[i]
 		a.speller = speller{key: &p.keys[a.cmd.key], padded: p.padded, secret: o.w.secret}
+		if a.cmd.verb == verbXAdd && !p.has(featureMixed) { // only I41 needs long entries
+			a.speller.padded = false
+		}
 		a.calls = a.speller.spell(&a.cmd)
 		a.real = parse(o.w.table, a.calls)
 	}
@@ -55,7 +58,7 @@ func (a *action) ownReads() []object.ElementRef {
 	o, c := a.op, &a.cmd
 	switch a.speller.key.class {
 	case classStream:
-		return o.stream.reads(0, c)
+		return o.stream.reads(c)
 	case classFilter:
 		return o.filter.reads(o, c)
 	case classDocument:

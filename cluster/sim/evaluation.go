@@ -36,7 +36,7 @@ func (e *evaluation) judge() {
 	case classBoard:
 		e.judgeBoard()
 	case classStream:
-		o.stream.eval(o, e.in, e.view, e.m)
+		o.stream.judge(e)
 	case classFilter:
 		o.filter.eval(o, e.in, e.key, e.m)
 	case classDocument:

@@ -135,8 +135,6 @@ func (s *streamer) follow(n *node, from stream.ID) {
 // follows reports whether a command is a follower's read.
 func (c *command) follows() bool { return c.verb == verbXLen && !c.entry.IsZero() }
 
-func (c *command) followed() stream.Range { return stream.Range{From: c.entry, To: stream.MaxID()} }
-
 // checkNoGap is I41: without faults, a read of a stream that shows an entry shows all earlier entries too, unless they were removed.
 // The entry of an XADD that times out may come late, so an entry without an answer is judged when its answer comes.
 func (l *streamLog) checkNoGap(rec *record, shown []stream.ID) {

@@ -54,6 +54,8 @@ func (s speller) spell(c *command) []product.Invocation {
 		return s.onQueue(c)
 	case verbScore, verbBoost, verbLeave, verbRank:
 		return s.onBoard(c)
+	case verbXAdd, verbXDel, verbXTrim, verbXLen:
+		return s.onStream(c)
 	}
 	return nil
 }
@@ -61,7 +63,7 @@ func (s speller) spell(c *command) []product.Invocation {
 // get spells the read of a whole key.
 func (s speller) get(c *command) []product.Invocation {
 	switch class := s.key.class; {
-	case class > classBoard:
+	case class > classStream:
 		return nil
 	case c.paged:
 		return s.call("get")
@@ -73,6 +75,8 @@ func (s speller) get(c *command) []product.Invocation {
 		return s.call("lrange", 0, -1)
 	case class == classBoard:
 		return s.call("zcard")
+	case class == classStream:
+		return s.onStream(c)
 	case c.needsString():
 		return s.call("get")
 	}

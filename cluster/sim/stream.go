@@ -3,12 +3,17 @@ package sim
 import (
 	"bytes"
 	"slices"
+	"strconv"
+	"strings"
 
 	"github.com/rondokv/rondo/engine/object"
 	"github.com/rondokv/rondo/engine/stream"
+	"github.com/rondokv/rondo/resp"
+	product "github.com/rondokv/rondo/server/command"
 )
 
-// The key of class stream has one consumer group. Only streamers act on it, and they run the rules of package stream, as the commands do.
+// The key of class stream has one consumer group. Only streamers act on it. The group's reads and the large trims call package stream
+// directly, and the other commands are real.
 
 // streamLog is what the whole world knows of the stream.
 type streamLog struct {
@@ -78,81 +83,104 @@ func (s *streamer) addOnBothSides(a, b *node) {
 
 func groupSub() []byte { return []byte{object.SubStreamState, stream.SubGroup} }
 
+func (s speller) onStream(c *command) []product.Invocation {
+	switch {
+	case c.verb == verbXAdd:
+		return s.call("xadd", "*", s.value(c), 1)
+	case c.verb == verbXDel:
+		return s.call("xdel", c.entry)
+	case c.verb == verbXTrim && c.n%2 == 0:
+		return nil // see raiseFloor
+	case c.verb == verbXTrim:
+		return s.call("xtrim", "maxlen", c.n)
+	case c.follows():
+		return s.call("xrange", c.entry, "+")
+	}
+	return slices.Concat(s.call("xrange", "-", "+"), s.call("xlen"))
+}
+
 // streamOp is one command on the stream.
 type streamOp struct {
 	reader stream.Reader
 	effect streamEffect
 }
 
-func (o *streamOp) reads(at int, c *command) []object.ElementRef {
-	if c.follows() {
-		var tail stream.Reader
-		tail.Expect(c.followed())
-		return tail.Reads(nil, at)
-	}
-	refs := o.reader.Reads(nil, at)
-	switch c.verb {
-	case verbXRead:
-		return append(refs, object.ElementRef{Key: at, Sub: groupSub()})
-	case verbXDel:
-		return append(refs, object.ElementRef{Key: at, Sub: stream.EntrySub(c.entry)})
-	case verbXLen, verbGet:
-		return append(refs, object.ElementRef{Key: at, Count: true})
+func (o *streamOp) reads(c *command) []object.ElementRef {
+	refs := o.reader.Reads(nil, 0)
+	if c.verb == verbXRead {
+		return append(refs, object.ElementRef{Sub: groupSub()})
 	}
 	return refs
 }
 
-// eval runs the only command of an operation.
-func (o *streamOp) eval(of *op, in *object.Input, v *object.View, m *object.Mutation) {
-	c, res, s := &of.rec.commands[0], &of.results[0], stream.Open(in, v, 0)
-	o.effect = streamEffect{rec: of.rec}
+// judge is evaluation.judge for the stream.
+func (o *streamOp) judge(e *evaluation) {
+	c, s, log := &e.cmd, stream.Open(e.in, e.view, 0), &e.op.w.stream
+	o.effect = streamEffect{rec: e.op.rec}
 	ok := true
-	switch c.verb {
-	case verbXAdd:
-		o.effect.added, _ = s.NextID()
-		s.Add(m, o.effect.added, [][]byte{c.value(of.w.plan.has(featureMixed) && of.w.plan.padded)})
-	case verbXDel:
-		if _, there := s.Entry(c.entry); there {
-			o.effect.deleted = c.entry
-			s.Delete(m, c.entry)
-		}
-	case verbXTrim:
-		ok = o.trim(s, &v.Keys[0], int(c.n), m)
-	case verbXRead:
-		ok = o.readGroup(s, &v.Keys[0], int(c.n), m)
+	switch {
+	case c.verb == verbXAdd:
+		e.compare(func(want *object.Mutation) resp.Value {
+			o.effect.added, _ = s.NextID()
+			s.Add(want, o.effect.added, [][]byte{e.speller.value(c), []byte("1")})
+			return resp.BulkString(o.effect.added.String())
+		})
+	case c.verb == verbXDel:
+		e.compare(func(want *object.Mutation) resp.Value {
+			_, there := s.Entry(c.entry)
+			if there {
+				o.effect.deleted = c.entry
+				s.Delete(want, c.entry)
+			}
+			return oneIf(there)
+		})
+	case c.verb == verbXTrim && e.real != nil:
+		o.judgeTrim(e, s.Floor)
+	case c.verb == verbXTrim:
+		ok = o.raiseFloor(s, e.key, int(c.n), e.m)
+	case c.verb == verbXRead:
+		ok = o.readGroup(s, e.key, int(c.n), e.m)
 	default:
-		res.entries, ok = o.list(of, s)
+		log.judgeRange(e)
 	}
 	if !ok {
-		m.ReadMore()
+		e.m.ReadMore()
 		return
 	}
-	res.added = o.effect.added
-	of.w.stream.effects = append(of.w.stream.effects, o.effect)
+	e.res.added = o.effect.added
+	log.effects = append(log.effects, o.effect)
 }
 
-// trim keeps so many entries. With an even number it leaves the trimmed rows, as a large trim does.
-func (o *streamOp) trim(s *stream.Stream, k *object.KeyState, keep int, m *object.Mutation) bool {
+// judgeTrim checks that XTRIM leaves as many entries as it was asked to, and counts only the rows above the earlier floor.
+func (o *streamOp) judgeTrim(e *evaluation, floor stream.ID) {
+	left, trimmed := int64(e.key.Count(object.SubStreamEntry)), int64(0)
+	for _, c := range e.changes() {
+		if !c.DropElement || c.Sub[0] != object.SubStreamEntry {
+			continue
+		}
+		left--
+		if id := stream.IDOf(c.Sub[1:]); floor.Before(id) {
+			o.effect.floor, trimmed = id, trimmed+1
+		}
+	}
+	e.mustReply(resp.Int(trimmed))
+	if left > e.cmd.n || trimmed > 0 && left < e.cmd.n {
+		e.fail("trims %d entries, and leaves %d", trimmed, left)
+	}
+}
+
+// raiseFloor keeps so many entries, and leaves the trimmed rows. XTRIM does that only in a stream that is too long for a simulation.
+func (o *streamOp) raiseFloor(s *stream.Stream, k *object.KeyState, keep int, m *object.Mutation) bool {
 	stored := k.Count(object.SubStreamEntry)
 	if stored <= keep {
 		return true
 	}
 	through, ok := o.reader.At(s, stored-keep-1)
-	if !ok {
-		return false
+	if ok {
+		s.Trim(m, through)
+		o.effect.floor = through
 	}
-	var rows []stream.Entry
-	if keep%2 == 1 {
-		if rows, ok = o.reader.Stored(s, stream.Range{To: through, Most: 50}); !ok {
-			return false
-		}
-	}
-	s.Trim(m, through)
-	for _, e := range rows {
-		s.Drop(m, e.ID)
-	}
-	o.effect.floor = through
-	return true
+	return ok
 }
 
 func (o *streamOp) readGroup(s *stream.Stream, k *object.KeyState, most int, m *object.Mutation) bool {
@@ -171,29 +199,23 @@ func (o *streamOp) readGroup(s *stream.Stream, k *object.KeyState, most int, m *
 	return ok
 }
 
-// list returns the ids that show, and checks that the length is their number.
-func (o *streamOp) list(of *op, s *stream.Stream) (ids []stream.ID, ok bool) {
-	c := &of.rec.commands[0]
-	if c.follows() {
-		entries, ok := o.reader.Range(s, c.followed())
-		return idsOf(entries), ok
+// judgeRange records the ids in the reply of XRANGE, and checks that XLEN returns their number.
+func (l *streamLog) judgeRange(e *evaluation) {
+	entries := e.reply.Elems
+	if !e.cmd.follows() {
+		entries = e.reply.Elems[0].Elems
+		l.w.totals.Checks[checkCounts]++
+		if n := e.reply.Elems[1].Int; n != int64(len(entries)) {
+			l.w.fail("I23 counts", l.key, "the stream shows %d entries, and its length is %d: %v", len(entries), n, e.op.rec)
+		}
 	}
-	n, counted := o.reader.Length(s)
-	entries, ok := o.reader.Range(s, stream.Range{From: stream.ID{}, To: stream.MaxID()})
-	if !ok || !counted {
-		return nil, false
+	for _, entry := range entries {
+		var id stream.ID
+		ms, seq, _ := strings.Cut(entry.Elems[0].Str, "-")
+		id.Ms, _ = strconv.ParseUint(ms, 10, 64) // I33 would miss an entry with a malformed id
+		id.Seq, _ = strconv.ParseUint(seq, 10, 64)
+		e.res.entries = append(e.res.entries, id)
 	}
-	if of.w.totals.Checks[checkCounts]++; n != len(entries) {
-		of.w.fail("I23 counts", of.w.stream.key, "the stream shows %d entries, and its length is %d: %v", len(entries), n, of.rec)
-	}
-	return idsOf(entries), true
-}
-
-func idsOf(entries []stream.Entry) (ids []stream.ID) {
-	for _, e := range entries {
-		ids = append(ids, e.ID)
-	}
-	return ids
 }
 
 // stored is I32 for an entry's row that a node stores: no id names two entries.
