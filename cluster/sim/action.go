@@ -59,8 +59,6 @@ func (a *action) ownReads() []object.ElementRef {
 	switch a.speller.key.class {
 	case classStream:
 		return o.stream.reads(c)
-	case classFilter:
-		return o.filter.reads(o, c)
 	case classDocument:
 		return o.json.selected(c).Reads(0)
 	case classRoster:
@@ -78,6 +76,8 @@ func (a *action) widen(refs []object.ElementRef) []object.ElementRef {
 	switch class := a.speller.key.class; {
 	case rec.client < 0 && (class == classQueue || class == classBoard): // the final read must repair the deleted elements too
 		return []object.ElementRef{{}}
+	case rec.client < 0 && class == classFilter && slices.ContainsFunc(a.op.w.filter, filterClear.isExpiry):
+		return append(slices.Clip(refs), object.ElementRef{}) // and the blocks of expired layers, which no command reads
 	case class != classHash && class != classTally || !c.verb.looksInside() || c.readsText():
 	case c.field == 0: // floors need the stamps of deleted fields too
 		return []object.ElementRef{{}}

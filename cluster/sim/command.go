@@ -82,7 +82,7 @@ func (v verb) unrepeatable() bool {
 	if calls := (speller{key: new(keyPlan)}).spell(&command{verb: v, hasContext: v == verbDrop}); calls != nil {
 		return !product.Overwrites(calls...)
 	}
-	return !v.blind() && !v.sweeps() && v != verbJSONSet && v != verbBFClear && v != verbFlush
+	return !v.blind() && !v.sweeps() && v != verbJSONSet && v != verbFlush
 }
 
 func (v verb) puts() bool { return v == verbPut || v == verbPutBlind }

@@ -11,8 +11,9 @@ import (
 	"github.com/rondokv/rondo/internal/jsonvalue"
 )
 
-// Only editors act on the key of class document. They run package jsonrows, as the commands do. Each member name is one letter, so a path
-// is a string, and the paths above it are its prefixes. Each number in the document is the index of the edit that wrote it.
+// Only editors act on the key of class document. Their writes call package jsonrows directly, with layouts that the commands use only for
+// large documents. Each member name is one letter, so a path is a string, and the paths above it are its prefixes.
+// Each number in the document is the index of the edit that wrote it.
 
 // editorOps is how many commands an editor draws.
 const editorOps = 40
@@ -101,8 +102,25 @@ func (o *documentOp) selected(c *command) *jsonrows.Selection {
 	return o.selection
 }
 
-// eval runs the only command of an operation. JSON.SET of a missing key sets the root, whatever its path.
-func (o *documentOp) eval(of *op, k *object.KeyState, m *object.Mutation) {
+// judge makes the changes of a write, or records the value in the reply of JSON.GET for I60.
+func (o *documentOp) judge(e *evaluation) {
+	if e.real == nil {
+		o.write(e.op, e.key, e.m)
+		return
+	}
+	if e.reply.IsNil() {
+		return
+	}
+	switch matches, err := jsonvalue.Parse([]byte(e.reply.Str)); {
+	case err != nil || matches.Len() > 1:
+		e.fail("replies %.200q", e.reply.Str)
+	case matches.Len() == 1:
+		e.res.document = matches.Child(0)
+	}
+}
+
+// write runs the only command of an operation. JSON.SET of a missing key sets the root, whatever its path.
+func (o *documentOp) write(of *op, k *object.KeyState, m *object.Mutation) {
 	w, c, res := of.w, &of.rec.commands[0], &of.results[0]
 	e := edit{rec: of.rec, at: res.stamp.HLC, path: c.path}
 	res.edit = int64(len(w.edits))
@@ -121,8 +139,7 @@ func (o *documentOp) eval(of *op, k *object.KeyState, m *object.Mutation) {
 	case c.verb == verbJSONSet && (root == nil || c.path == ""):
 		e.path, e.value = "", nested(2, res.edit)
 		err = o.selection.Store(m, to, e.value)
-	case c.verb == verbGet || root == nil:
-		res.document = root
+	case root == nil:
 	case c.path == "":
 		m.Delete(0)
 	case e.applyTo(root):

@@ -38,9 +38,9 @@ func (e *evaluation) judge() {
 	case classStream:
 		o.stream.judge(e)
 	case classFilter:
-		o.filter.eval(o, e.in, e.key, e.m)
+		e.judgeFilter()
 	case classDocument:
-		o.json.eval(o, e.key, e.m)
+		o.json.judge(e)
 	case classRoster:
 		runRoster(c, e.res, e.key, e.m)
 	default:

@@ -1,14 +1,14 @@
 package sim
 
 import (
-	"errors"
 	"slices"
 
 	"github.com/rondokv/rondo/engine/object"
-	"github.com/rondokv/rondo/internal/bloom"
+	"github.com/rondokv/rondo/resp"
+	product "github.com/rondokv/rondo/server/command"
 )
 
-// Only adders act on the key of class filter. They run package bloom, as the commands do. An item is one byte.
+// Only adders act on the key of class filter. An item is one byte.
 
 // filterItems is so low that some items are added twice.
 const filterItems = 200
@@ -46,57 +46,54 @@ func (a *adder) drawCommand() command {
 	return c
 }
 
-// filterOp is one command on the filter. GET looks up all items.
-type filterOp struct{ access *bloom.Access }
-
-func (o *filterOp) accessOf(c *command) *bloom.Access {
-	if o.access == nil {
-		var items [][]byte
-		for n := range int64(filterItems) {
-			if c.verb == verbGet || n == c.n {
-				items = append(items, []byte{byte(n)})
-			}
-		}
-		o.access = bloom.NewAccess(items)
-	}
-	return o.access
-}
-
-// reads returns the elements that a command reads. No command reads the blocks of an expired layer, so only a round or an audit repairs them.
-// The final read names them too, because the replicas are compared right after it.
-func (o *filterOp) reads(of *op, c *command) []object.ElementRef {
-	named := o.accessOf(c).Reads()
-	if of.rec.client < 0 && slices.ContainsFunc(of.w.filter, filterClear.isExpiry) {
-		return append(slices.Clone(named), object.ElementRef{})
-	}
-	return named
-}
-
-// eval runs the only command of an operation. The options of a new filter depend on the item. False positives are too rare to occur.
-func (o *filterOp) eval(of *op, in *object.Input, k *object.KeyState, m *object.Mutation) {
-	w, c := of.w, &of.rec.commands[0]
-	access := o.accessOf(c)
-	access.Open(k)
-	var err error
+// onFilter spells a command on the filter. GET looks up all items. The options of a new filter depend on the item. False positives are too
+// rare to occur.
+func (s speller) onFilter(c *command) []product.Invocation {
 	switch {
-	case c.verb == verbGet:
-		of.results[0].members, err = access.Contains()
 	case c.verb == verbBFAdd:
-		_, err = access.Add(in, m, bloom.Options{ErrorRate: 1e-12, Capacity: []uint32{2, 9, 200}[c.n%3], Expansion: 2})
-	case !k.Exists():
-	case c.n == 0:
-		m.Delete(0)
-		w.filter = append(w.filter, filterClear{of.rec, in.Stamp.HLC})
-	default:
-		m.Expire(0, in.Now()+c.n)
-		w.filter = append(w.filter, filterClear{of.rec, endOf(in.Stamp, in.Now()+c.n).HLC})
+		return s.call("bf.insert", "error", "1e-12", "capacity", []int{2, 9, 200}[c.n%3], "expansion", 2, "items", []byte{byte(c.n)})
+	case c.verb == verbBFClear && c.n == 0:
+		return s.call("del")
+	case c.verb == verbBFClear:
+		return s.call("pexpire", c.n)
 	}
-	if errors.Is(err, bloom.ErrLacking) {
-		access.Extend()
-		m.ReadMore()
-	} else if err != nil {
-		w.fail("I61 filter", c.key, "%v: %v", err, of.rec)
+	items := make([]any, filterItems)
+	for n := range items {
+		items[n] = []byte{byte(n)}
 	}
+	return s.call("bf.mexists", items...)
+}
+
+// judgeFilter records a command for I61. The model does not know which bits an item sets.
+func (e *evaluation) judgeFilter() {
+	if e.cmd.verb == verbBFClear {
+		e.judgeClear()
+		return
+	}
+	for _, item := range e.reply.Elems {
+		if item.Kind == resp.KindBool {
+			e.res.members = append(e.res.members, item.Int == 1)
+		}
+	}
+	items := filterItems
+	if e.cmd.verb == verbBFAdd {
+		items = 1
+	}
+	if len(e.res.members) != items {
+		e.fail("replies %.200q", e.reply.AppendTo(nil, 3))
+	}
+}
+
+func (e *evaluation) judgeClear() {
+	e.compare(e.expectLifetime)
+	if !e.key.Exists() {
+		return
+	}
+	w, upTo := e.op.w, e.in.Stamp
+	if e.res.at != 0 {
+		upTo = endOf(upTo, e.res.at)
+	}
+	w.filter = append(w.filter, filterClear{e.op.rec, upTo.HLC})
 }
 
 // filterClear is an evaluation that has deleted the filter, or has given it an expiry.

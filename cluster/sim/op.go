@@ -18,7 +18,6 @@ type op struct {
 	script  scripted
 	stream  streamOp
 	json    documentOp
-	filter  filterOp
 	batched bool // it is being evaluated on the changes of others, for which counts are not up to date
 
 	viewKeys []int // the keys of the view, while a spanBatch evaluates it

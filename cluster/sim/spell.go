@@ -2,6 +2,7 @@ package sim
 
 import (
 	"fmt"
+	"strings"
 
 	"github.com/rondokv/rondo/engine/object"
 	"github.com/rondokv/rondo/resp"
@@ -56,6 +57,8 @@ func (s speller) spell(c *command) []product.Invocation {
 		return s.onBoard(c)
 	case verbXAdd, verbXDel, verbXTrim, verbXLen:
 		return s.onStream(c)
+	case verbBFAdd, verbBFClear:
+		return s.onFilter(c)
 	}
 	return nil
 }
@@ -63,7 +66,7 @@ func (s speller) spell(c *command) []product.Invocation {
 // get spells the read of a whole key.
 func (s speller) get(c *command) []product.Invocation {
 	switch class := s.key.class; {
-	case class > classStream:
+	case class == classRoster:
 		return nil
 	case c.paged:
 		return s.call("get")
@@ -77,6 +80,10 @@ func (s speller) get(c *command) []product.Invocation {
 		return s.call("zcard")
 	case class == classStream:
 		return s.onStream(c)
+	case class == classFilter:
+		return s.onFilter(c)
+	case class == classDocument:
+		return s.call("json.get", strings.Join(strings.Split("$"+c.path, ""), "."))
 	case c.needsString():
 		return s.call("get")
 	}
