@@ -101,7 +101,11 @@ func (a *action) Eval(in *object.Input, v *object.View, m *object.Mutation) resp
 	if m.WantsMore() {
 		return e.reply
 	}
-	e.key = &v.Keys[0]
+	if t := o.transaction(); t != nil {
+		e.key, t.replies[a.index] = t.keyAt(a.index, in.Stamp.HLC), e.reply
+	} else {
+		e.key = &v.Keys[0]
+	}
 	e.judge()
 	if !o.batched && !m.WantsMore() {
 		o.w.counted(a.cmd.key, e.key)

@@ -13,8 +13,9 @@ import (
 type op struct {
 	w       *world
 	rec     *record
-	actions []action // by command: see op.action
-	results []result // of the last evaluation
+	actions []action     // by command: see op.action
+	results []result     // of the last evaluation
+	exec    *transaction // see op.transaction
 	script  scripted
 	stream  streamOp
 	json    documentOp
@@ -53,15 +54,15 @@ func (o *op) Reads() (rs object.ReadSet) {
 	if o.rec.script {
 		return o.reads()
 	}
+	if t := o.transaction(); t != nil {
+		return t.multi.Reads()
+	}
 	if len(o.rec.commands) == 1 {
 		return o.action(0).Reads()
 	}
 	rs.Blind, rs.Heads = true, true
 	for i := range o.rec.commands {
 		o.readsOf(&rs, i, i)
-	}
-	if o.rec.multi {
-		rs.Ticks = len(o.rec.commands)
 	}
 	return rs
 }
@@ -90,6 +91,10 @@ func (o *op) Eval(in *object.Input, v *object.View, m *object.Mutation) {
 	}
 	if o.rec.script {
 		o.evalScript(in, v, m)
+		return
+	}
+	if t := o.transaction(); t != nil {
+		t.eval(o, in, v, m)
 		return
 	}
 	for i := range o.rec.commands {
