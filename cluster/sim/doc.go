@@ -63,6 +63,15 @@
 // The recipes of recovery, staged, bury, handback, rollback and participants seldom get to their last step among other faults. So a run with
 // one of them holds all other faults back for its first half. In the second half, the storm, the recipes go on among these faults.
 //
+// # Commands
+//
+// A verb becomes the arguments of a real command, which server/command parses and evaluates. A MULTI, a repeat and a renewal are the real
+// operations too. The simulator's own model says which reply and which changes each evaluation must have: see I65.
+//
+// The simulator itself runs the commands of a script or a batch one after the other. It also has its own versions of these operations: flushes,
+// blind writes of a field, commands on one page or on one element of a key with mixed types, reads for the consumer group, large trims,
+// writes of the document, and all commands on the roster.
+//
 // # Workers
 //
 // The feature workers adds a list and a sorted set on which no client acts but workers: they push and pop at both ends, wait where there is nothing, in
