@@ -29,7 +29,7 @@ func (p *Partition) Begin(now Time, req *Request) {
 	r.Finished, r.Err, r.Seq, r.Passes, r.Pages, r.AfterMissing = false, nil, 0, 0, nil, 0
 	r.Taken, r.ReadLocks, r.Unbatched, r.Age, r.Slack = route.Route{}, false, false, object.Stamp{}, 0
 	r.ByElements, r.Weak, r.StandsIn, r.PatientUntil, r.Refusers = false, request.NotWaited, false, 0, nil
-	r.SyncsSince, r.Syncs, r.Rereads = 0, 0, 0
+	r.SyncsSince, r.Syncs, r.Rereads, r.ByWitness = 0, 0, 0, false
 	if r.Route.Fits(p.en.Cluster()) {
 		r.Taken = r.Route
 	}
