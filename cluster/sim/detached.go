@@ -39,7 +39,7 @@ func (n *node) checkStrings(writes []object.Write) {
 
 // needsString reports whether a command reads the bytes of a string. Some GETs stand for PTTL.
 func (c *command) needsString() bool {
-	return c.verb == verbAppend || c.verb == verbGetSet || c.verb == verbGet && c.token>>3%3 != 0
+	return c.verb == verbAppend || c.verb == verbGetSet || c.verb == verbGet && (c.paged || c.token>>3%3 != 0)
 }
 
 // lookAtString is look for a key whose string may be unloaded. The checks know a value by its bytes, so a command that leaves the string
