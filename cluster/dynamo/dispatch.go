@@ -20,10 +20,9 @@ type dispatcher struct {
 	closed     closure
 	permission *permission
 	forwarder  forwarder
-	coord      *coord.Coordinator
-	plain      *plain
+	coord      coord.Coordinator
 	voter      *txn.Voter
-	txns       *transactions
+	txns       transactions
 }
 
 func (dp *dispatcher) begin(now Time, r *request.Call) {
@@ -52,7 +51,7 @@ func (dp *dispatcher) begin(now Time, r *request.Call) {
 		return
 	}
 	if !r.AtPrimary() && dp.Place.Leads() && (!passesRead(dp.Env, r) || dp.choose(r) == dp.Place.Self) {
-		dp.plain.read(now, r, &reads, local.FromData)
+		plain{dp}.read(now, r, &reads, local.FromData)
 		return
 	}
 	first := dp.choose(r)
@@ -69,7 +68,7 @@ func (dp *dispatcher) begin(now Time, r *request.Call) {
 		dp.ops.Refuse(r, request.ErrMoved) // the ring has changed since it was forwarded
 	case first >= 0 && r.Write && dp.Place.Self < 0 && reads.Blind && request.TakesFallbacks(r) && reads.Flush == 0:
 		// The node that forwarded it reaches no replica, and takes this one for the first fallback.
-		dp.plain.write(now, r, &reads, local.FromHints)
+		plain{dp}.write(now, r, &reads, local.FromHints)
 	case first >= 0:
 		// This node does not coordinate the partition, or does not any more. An operation is forwarded only once: two nodes with
 		// different views could forward it to each other for ever.
@@ -137,7 +136,7 @@ func (dp *dispatcher) runPrimary(now Time, r *request.Call, reads *object.ReadSe
 func (dp *dispatcher) runWrite(now Time, r *request.Call, reads *object.ReadSet) {
 	switch {
 	case !r.InRegister():
-		dp.plain.write(now, r, reads, local.FromData)
+		plain{dp}.write(now, r, reads, local.FromData)
 	case dp.Single && !dp.needsLeader(r):
 		dp.runAlone(r, reads) // it has waited for the permission of a former owner
 	default:
@@ -151,7 +150,7 @@ func (dp *dispatcher) runAsOwner(now Time, r *request.Call) {
 	if r.AtPrimary() {
 		dp.runPrimary(now, r, &reads)
 	} else {
-		dp.plain.read(now, r, &reads, local.FromData)
+		plain{dp}.read(now, r, &reads, local.FromData)
 	}
 }
 
@@ -175,9 +174,9 @@ func (dp *dispatcher) beginWithoutReplicas(now Time, r *request.Call, reads *obj
 	case !ok:
 		dp.unavailable(r)
 	case id == dp.Opts.ID && r.Write:
-		dp.plain.write(now, r, reads, local.FromHints)
+		plain{dp}.write(now, r, reads, local.FromHints)
 	case id == dp.Opts.ID:
-		dp.plain.read(now, r, reads, local.FromHints)
+		plain{dp}.read(now, r, reads, local.FromHints)
 	default:
 		dp.forwarder.forward(now, r, id)
 	}

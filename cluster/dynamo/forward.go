@@ -13,12 +13,7 @@ import (
 )
 
 // forwarder sends operations to the nodes that are to run them and waits for the replies. It also accepts the operations that peers forward.
-type forwarder struct {
-	*local.Env
-	ops    *inflight.Table
-	txns   *transactions
-	runner *dispatcher // begins the operations that run here after all
-}
+type forwarder struct{ *dispatcher }
 
 // forward hands an operation to the node that is to run it.
 func (fw *forwarder) forward(now Time, r *request.Call, to object.NodeID) {
@@ -92,7 +87,7 @@ func (fw *forwarder) receiveForward(now Time, from object.NodeID, m *wire.Forwar
 	r.Deadline = now + Time(m.Budget)*Millisecond
 	r.From = request.ForwardedBy{Node: from, Header: m.Header, Limit: m.Limit, Origin: m.Origin, Try: m.Try, Relay: m.Relay, Register: m.Register}
 	r.Memory = fw.ops.TakeSpare()
-	fw.runner.begin(now, r)
+	fw.dispatcher.begin(now, r)
 }
 
 // describeForwarded sets the operation and the levels of a peer's request.
@@ -142,12 +137,12 @@ func (fw *forwarder) ReceiveForwardReply(now Time, from object.NodeID, m *wire.F
 		}
 		if op.Delayed && now < op.Deadline() || fw.ops.WaitsForBusy(now, op) {
 			r.Slack = 2 * (now - op.Forward.SentAt)
-			fw.runner.BeginAgain(now, op) // large work has used up its time to start
+			fw.dispatcher.BeginAgain(now, op) // large work has used up its time to start
 			return
 		}
 		if now < op.Forward.LimitAt && r.Passes == 0 && (m.HLC > op.Forward.Limit || op.Forward.Repeatable && r.Try().Born == 0) {
 			r.Passes++
-			fw.runner.BeginAgain(now, op) // that node's clock was ahead, and this node's has followed it now
+			fw.dispatcher.BeginAgain(now, op) // that node's clock was ahead, and this node's has followed it now
 			return
 		}
 		err = &TimeoutError{Acks: quorum.Count{Need: 1, Of: len(fw.Place.Replicas)}, Progress: NotStarted}
@@ -163,13 +158,13 @@ func (fw *forwarder) ReceiveForwardReply(now Time, from object.NodeID, m *wire.F
 		return
 	case wire.StatusEpoch, wire.StatusNotReplica, wire.StatusDrift:
 		// It was not run there.
-		if m.Status == wire.StatusEpoch && (op.Forward.Epoch < fw.Place.Ring.Epoch() || r.AtPrimary() && fw.runner.choose(r) == fw.Place.Self && fw.Place.Leads()) {
-			fw.runner.BeginAgain(now, op)
+		if m.Status == wire.StatusEpoch && (op.Forward.Epoch < fw.Place.Ring.Epoch() || r.AtPrimary() && fw.dispatcher.choose(r) == fw.Place.Self && fw.Place.Leads()) {
+			fw.dispatcher.BeginAgain(now, op)
 			return
 		}
 		// To this node the one that should have is as good as unreachable.
 		fw.ops.Detach(op)
-		fw.runner.unavailable(r)
+		fw.dispatcher.unavailable(r)
 		return
 	default:
 		err = &RemoteError{Text: string(m.Body)}
@@ -200,7 +195,7 @@ func (fw *forwarder) forwardLost(now Time, op *inflight.Op) {
 	}
 	if !fw.forwardToNext(now, op) {
 		fw.ops.Detach(op)
-		fw.runner.unavailable(r)
+		fw.dispatcher.unavailable(r)
 	}
 }
 
@@ -241,7 +236,7 @@ func setLimit(op *inflight.Op, now Time, m *wire.Forward, en *local.Env) {
 
 // relays sends a transaction around a cut link, and reports whether it has dealt with the request. first is the primary in this node's view.
 func (fw *forwarder) relays(now Time, r *request.Call, first int) bool {
-	tx := fw.txns
+	tx := &fw.txns
 	switch {
 	case !r.InRegister() || first < 0:
 		return false
@@ -326,7 +321,7 @@ func (fw *forwarder) refusedByStore(op *inflight.Op, owner object.NodeID, err er
 	fw.ops.Detach(op)
 	switch {
 	case r.RefusedBy(owner): // it has not given up the permission to write yet, so the driver tries again later
-		fw.runner.unavailable(r)
+		fw.dispatcher.unavailable(r)
 	case (local.Reserve{Env: fw.Env}).OthersSuffice(r, owner):
 		fw.ops.BeginWithout(r, owner)
 	default:
@@ -346,7 +341,7 @@ func (fw *forwarder) refusedByOwner(now Time, op *inflight.Op, s wire.Status) {
 	if s == wire.StatusUnreachable {
 		fw.ops.Refuse(r, object.ErrUnreachable)
 	} else {
-		fw.runner.unavailable(r)
+		fw.dispatcher.unavailable(r)
 	}
 }
 
@@ -357,9 +352,9 @@ func (fw *forwarder) tryNext(now Time, op *inflight.Op) bool {
 	if r.Passes++; r.Passes > 2*len(fw.Place.IDs) {
 		return false
 	}
-	if fw.Place.Leads() && !op.WasAsked(fw.Opts.ID) && !fw.runner.voter.IsLost() && fw.runner.closed == notClosed {
+	if fw.Place.Leads() && !op.WasAsked(fw.Opts.ID) && !fw.dispatcher.voter.IsLost() && fw.dispatcher.closed == notClosed {
 		fw.ops.Detach(op)
-		fw.runner.runAsOwner(now, r)
+		fw.dispatcher.runAsOwner(now, r)
 		return true
 	}
 	return fw.forwardToNext(now, op)

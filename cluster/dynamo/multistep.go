@@ -12,15 +12,15 @@ import (
 // batches up to Applied are durable.
 func (p *Partition) StepSlot(now Time, m *wire.MultiStep, i int, result *wire.SlotResult) {
 	p.beginStep()
-	en, s, tx := &p.en, &m.Steps[i], &p.txns
-	if en.Host.Observe(m.HLC) != nil || !p.replica.takesSteps(m) {
+	en, s, tx := &p.en, &m.Steps[i], &p.dispatch.txns
+	if en.Host.Observe(m.HLC) != nil || !p.replica().takesSteps(m) {
 		return
 	}
 	switch s.Kind {
 	case wire.SlotLock:
 		*result = tx.Lend(now, m, s)
 	case wire.SlotCompare:
-		result.Done = p.replica.hasLent(s)
+		result.Done = p.replica().hasLent(s)
 	case wire.SlotCheck:
 		result.Carried = tx.CheckCarried(m, s)
 		result.Done = result.Carried != nil
@@ -48,7 +48,7 @@ func (p *Partition) StepSlot(now Time, m *wire.MultiStep, i int, result *wire.Sl
 // DropSlot is a step that does a drop of a MultiStep.
 func (p *Partition) DropSlot(now Time, d wire.SlotDrop) {
 	p.beginStep()
-	p.txns.DropStored(now, d.Attempt, d.Slot)
+	p.dispatch.txns.DropStored(now, d.Attempt, d.Slot)
 	p.doWork(now)
 }
 

@@ -124,7 +124,7 @@ func TestSlotApplyAndDrop(t *testing.T) {
 	s.apply(true, s.b, s.a, s.c)
 	s.do("expect k=1 at a b c")
 	s.drop()
-	if left := s.a.p.txns.Proposals(); len(left) > 0 {
+	if left := s.a.p.dispatch.txns.Proposals(); len(left) > 0 {
 		t.Errorf("the leader keeps %d entries", len(left))
 	}
 	s.do("release", "advance 11s", "expect entries 0 at a b c")

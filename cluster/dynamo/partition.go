@@ -28,12 +28,8 @@ type Partition struct {
 	mem        *memory // the partition's own, or that of a Workspace; nil after Return
 	en         local.Env
 	dispatch   dispatcher
-	plain      plain
-	coord      coord.Coordinator
-	txns       transactions
 	voter      txn.Voter
 	permission permission
-	replica    replica
 	hints      hint.Store
 	transfers  transfer.Transfers
 
@@ -84,17 +80,22 @@ func (p *Partition) connect() {
 	en, dp, ops := &p.en, &p.dispatch, &p.dispatch.ops
 	p.hints = hint.NewStore(en)
 	p.voter = txn.NewVoter(en, &dp.forwarder)
-	p.permission = permission{Env: en, ops: ops, txns: &p.txns, hints: &p.hints}
-	*dp = dispatcher{Env: en, ops: inflight.NewTable(en), permission: &p.permission, coord: &p.coord, plain: &p.plain, voter: &p.voter, txns: &p.txns}
-	dp.forwarder = forwarder{Env: en, ops: ops, txns: &p.txns, runner: dp}
-	p.coord = coord.New(ops, &p.hints, dp)
-	p.plain = plain{Env: en, co: &p.coord, ops: ops, dispatcher: dp, permission: &p.permission, voter: &p.voter, txns: &p.txns}
-	p.txns.create = func() *txn.Transactions { return txn.New(ops, &p.coord, dp, &p.permission, &p.voter, &p.hints) }
+	p.permission = permission{Env: en, ops: ops, txns: &p.dispatch.txns, hints: &p.hints}
+	*dp = dispatcher{Env: en, ops: inflight.NewTable(en), permission: &p.permission, voter: &p.voter}
+	dp.forwarder = forwarder{dp}
+	p.dispatch.coord = coord.New(ops, &p.hints, dp)
+	p.dispatch.txns.create = func() *txn.Transactions {
+		return txn.New(ops, &p.dispatch.coord, dp, &p.permission, &p.voter, &p.hints)
+	}
 	p.transfers = transfer.New(en, ops, &p.voter, &p.rounds)
-	p.replica = replica{Env: en, permission: &p.permission, hints: &p.hints, transfers: &p.transfers, voter: &p.voter}
 	p.rounds = repair.NewConductor(en, &p.transfers, repair.Sources{Operations: ops, Hints: &p.hints, Register: &p.voter})
 	p.audit = repair.NewAuditor(&p.rounds)
 	p.Audit, p.Load = Auditor{p}, Loading{p}
+}
+
+// replica returns the role that answers coordinators. It has no state, so an idle partition does not keep it.
+func (p *Partition) replica() *replica {
+	return &replica{Env: &p.en, permission: &p.permission, hints: &p.hints, transfers: &p.transfers, voter: &p.voter}
 }
 
 // DatabaseTombstone returns the tombstone of a database, as stored.
@@ -135,7 +136,7 @@ func (p *Partition) Stats() Stats {
 func (p *Partition) Busy() bool { return p.dispatch.ops.All.Len() > 0 || p.busyBesideOperations() }
 
 func (p *Partition) busyBesideOperations() bool {
-	return p.txns.HoldsKeys() || p.hints.Replaying() || p.transfers.Exchanging() || p.coord.Syncs.Running()
+	return p.dispatch.txns.HoldsKeys() || p.hints.Replaying() || p.transfers.Exchanging() || p.dispatch.coord.Syncs.Running()
 }
 
 // AtRest reports whether the partition's readable data rows are all that this node has of it: there are no operations, unfinished entries, hints or lost rows.
@@ -160,7 +161,7 @@ func (p *Partition) PrefetchFields() {
 // OldestEntry returns the stamp of the oldest transaction in the register, except those that only wait to be dropped; 0 if there is none.
 func (p *Partition) OldestEntry() object.HLC {
 	stamps, _ := p.OpenEntries(0)
-	for _, e := range p.txns.Proposals() {
+	for _, e := range p.dispatch.txns.Proposals() {
 		stamps = append(stamps, e.Stamp)
 	}
 	if len(stamps) == 0 {

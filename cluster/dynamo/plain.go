@@ -3,12 +3,10 @@ package dynamo
 import (
 	"slices"
 
-	"github.com/rondokv/rondo/cluster/dynamo/internal/coord"
 	"github.com/rondokv/rondo/cluster/dynamo/internal/eval"
 	"github.com/rondokv/rondo/cluster/dynamo/internal/inflight"
 	"github.com/rondokv/rondo/cluster/dynamo/internal/local"
 	"github.com/rondokv/rondo/cluster/dynamo/internal/request"
-	"github.com/rondokv/rondo/cluster/dynamo/internal/txn"
 	"github.com/rondokv/rondo/cluster/quorum"
 	"github.com/rondokv/rondo/cluster/wire"
 	"github.com/rondokv/rondo/engine/object"
@@ -17,18 +15,10 @@ import (
 
 // plain is the inflight.Role of the operations that need no register: they store their rows at once. An operation that meets a transaction
 // begins again as a transaction.
-type plain struct {
-	*local.Env
-	co         *coord.Coordinator
-	ops        *inflight.Table
-	dispatcher coord.Dispatcher
-	permission *permission
-	voter      *txn.Voter
-	txns       *transactions
-}
+type plain struct{ *dispatcher }
 
 // read runs an operation that writes nothing.
-func (pl *plain) read(now Time, r *request.Call, reads *object.ReadSet, from local.Source) {
+func (pl plain) read(now Time, r *request.Call, reads *object.ReadSet, from local.Source) {
 	op := pl.create(r, reads, from)
 	if err := pl.gather(now, op, r.ReadLevel); err != nil {
 		pl.dispatcher.Drop(now, op, err)
@@ -36,7 +26,7 @@ func (pl *plain) read(now Time, r *request.Call, reads *object.ReadSet, from loc
 }
 
 // write runs an operation that may write, at the primary or at a fallback.
-func (pl *plain) write(now Time, r *request.Call, reads *object.ReadSet, from local.Source) {
+func (pl plain) write(now Time, r *request.Call, reads *object.ReadSet, from local.Source) {
 	op := pl.create(r, reads, from)
 	op.Blind, op.Flush, op.Gather.Bypasses = reads.Blind, reads.Flush != 0, pl.permission.Bypasses()
 	if err := pl.beginWrite(now, op); err != nil {
@@ -44,7 +34,7 @@ func (pl *plain) write(now Time, r *request.Call, reads *object.ReadSet, from lo
 	}
 }
 
-func (pl *plain) create(r *request.Call, reads *object.ReadSet, from local.Source) *inflight.Op {
+func (pl plain) create(r *request.Call, reads *object.ReadSet, from local.Source) *inflight.Op {
 	if reads.Open && from == local.FromData {
 		eval.Explore(r, pl.Env, reads)
 	}
@@ -55,9 +45,9 @@ func (pl *plain) create(r *request.Call, reads *object.ReadSet, from local.Sourc
 
 // beginWrite makes sure that enough nodes are alive, and gathers what the operation looks at. The error says that nothing was
 // stored and that the operation is not under way.
-func (pl *plain) beginWrite(now Time, op *inflight.Op) error {
+func (pl plain) beginWrite(now Time, op *inflight.Op) error {
 	r := op.Req
-	pl.co.JoinFallbacks(op)
+	pl.coord.JoinFallbacks(op)
 	if err := pl.ops.RequireNow(op, r.WriteLevel, true); err != nil {
 		return err
 	}
@@ -72,13 +62,13 @@ func (pl *plain) beginWrite(now Time, op *inflight.Op) error {
 		return pl.gather(now, op, siblingLevel(r.WriteLevel, pl.Place.Least()))
 	}
 	if op.Blind {
-		return pl.co.WriteBlind(now, op)
+		return pl.coord.WriteBlind(now, op)
 	}
 	return pl.gather(now, op, pl.gatherLevel(r))
 }
 
 // hintsFull is the error of an operation whose hints would be all that there is of it, when no more are taken.
-func (pl *plain) hintsFull(op *inflight.Op) error {
+func (pl plain) hintsFull(op *inflight.Op) error {
 	pl.Stats.HintsRefused++
 	op.Tally.Fail(op.Self)
 	c := op.Tally.Reachable()
@@ -88,7 +78,7 @@ func (pl *plain) hintsFull(op *inflight.Op) error {
 
 // gatherLevel is at which level an operation looks before it writes: a write that a quorum acks must have seen what one
 // acked before. While the number of replicas changes, ONE may be a majority of the new list and none of the other.
-func (pl *plain) gatherLevel(r *request.Call) quorum.Choice {
+func (pl plain) gatherLevel(r *request.Call) quorum.Choice {
 	sloppier := r.ReadLevel.Sloppy && !r.WriteLevel.Sloppy
 	if r.WriteLevel.Level.Majority(pl.Place.Least()) && (sloppier || !r.ReadLevel.Level.Majority(pl.Place.Most())) {
 		return quorum.Choice{Level: quorum.Quorum, Sloppy: r.WriteLevel.Sloppy}
@@ -97,8 +87,8 @@ func (pl *plain) gatherLevel(r *request.Call) quorum.Choice {
 }
 
 // gather reads the replicas. The error says that the operation is not under way.
-func (pl *plain) gather(now Time, op *inflight.Op, level quorum.Choice) error {
-	if err := pl.co.RequireGather(op, level); err != nil {
+func (pl plain) gather(now Time, op *inflight.Op, level quorum.Choice) error {
+	if err := pl.coord.RequireGather(op, level); err != nil {
 		return err
 	}
 	if pl.meetsTransaction(op) {
@@ -108,12 +98,12 @@ func (pl *plain) gather(now Time, op *inflight.Op, level quorum.Choice) error {
 	if err := eval.Load(op.Req, pl.Env, &op.Reads, op.From); err != nil {
 		return err
 	}
-	return pl.co.Gather(now, op)
+	return pl.coord.Gather(now, op)
 }
 
 // Execute implements inflight.Role.
-func (pl *plain) Execute(now Time, op *inflight.Op) error {
-	ended := pl.co.EndIfStale(now, op, pl.permission.Bypasses())
+func (pl plain) Execute(now Time, op *inflight.Op) error {
+	ended := pl.coord.EndIfStale(now, op, pl.permission.Bypasses())
 	switch {
 	case ended:
 	case op.Write && pl.meetsTransaction(op):
@@ -121,16 +111,16 @@ func (pl *plain) Execute(now Time, op *inflight.Op) error {
 	case !op.Write && op.Gather.Rows != nil && len(op.Reads.Keys) > 1 && guardOf(pl.Env, op) == wire.GuardEntries:
 		pl.txns.need().Divert(now, op, route.ReplicasDiffer) // a repair may have brought a replica a part of a transaction
 	default:
-		return pl.co.Apply(now, op)
+		return pl.coord.Apply(now, op)
 	}
 	return nil
 }
 
 // ReadMore implements inflight.Role.
-func (pl *plain) ReadMore(now Time, op *inflight.Op) { pl.dispatcher.BeginAgain(now, op) }
+func (pl plain) ReadMore(now Time, op *inflight.Op) { pl.dispatcher.BeginAgain(now, op) }
 
 // Locked implements inflight.Role.
-func (pl *plain) Locked(now Time, op *inflight.Op) {
+func (pl plain) Locked(now Time, op *inflight.Op) {
 	tx := pl.txns.need()
 	if op.Phase == inflight.Gathering {
 		tx.Divert(now, op, route.Locked)
@@ -138,7 +128,7 @@ func (pl *plain) Locked(now Time, op *inflight.Op) {
 }
 
 // Guard implements inflight.Role.
-func (pl *plain) Guard(op *inflight.Op) (wire.Guard, wire.Ballot) {
+func (pl plain) Guard(op *inflight.Op) (wire.Guard, wire.Ballot) {
 	return guardOf(pl.Env, op), wire.Ballot{}
 }
 
@@ -166,7 +156,7 @@ func meetsMajority(op *inflight.Op, pl *local.Placement) bool {
 // meetsTransaction reports whether a plain operation has to run as a transaction, because of what this node knows of its keys.
 //
 // A write below QUORUM waits only for this node's own transactions: see txn/turn.go.
-func (pl *plain) meetsTransaction(op *inflight.Op) bool {
+func (pl plain) meetsTransaction(op *inflight.Op) bool {
 	if !pl.voter.Exists() && !pl.txns.exist() || op.From == local.FromHints {
 		return false
 	}

@@ -135,9 +135,9 @@ func (p *Partition) Refused(err error) {
 	case undo.Round != 0: // no owner may hold a version that the leader's own acceptor lacks
 		p.en.Out.DropMessages()
 		p.permission.storeRefused(err)
-		p.txns.EndBallot(undo.Round, err)
+		p.dispatch.txns.EndBallot(undo.Round, err)
 	case undo.Applies != 0:
-		p.txns.EndBallot(undo.Applies, err)
+		p.dispatch.txns.EndBallot(undo.Applies, err)
 		p.hints.Refused(hints)
 	case undo.Result != nil: // a follower's register is as before
 	case undo.Vote != nil:
@@ -157,7 +157,7 @@ func (p *Partition) Refused(err error) {
 		p.transfers.PurgeRefused()
 	default: // hints that this node was to keep, or that were delivered and could go, or the rows of a sync
 		p.hints.Refused(hints)
-		p.coord.Syncs.Refused()
+		p.dispatch.coord.Syncs.Refused()
 	}
 }
 

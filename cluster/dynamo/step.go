@@ -87,11 +87,11 @@ func (p *Partition) Receive(now Time, from object.NodeID, m wire.Message) {
 	}
 	switch m := m.(type) {
 	case *wire.Read:
-		p.replica.receiveRead(from, m)
+		p.replica().receiveRead(from, m)
 	case *wire.ReadReply:
-		p.coord.ReceiveReadReply(now, from, m)
+		p.dispatch.coord.ReceiveReadReply(now, from, m)
 	case *wire.Write:
-		p.replica.receiveWrite(now, from, m)
+		p.replica().receiveWrite(now, from, m)
 	case *wire.WriteReply:
 		p.receiveWriteReply(now, from, m)
 	case *wire.Forward:
@@ -119,20 +119,20 @@ func (p *Partition) Receive(now Time, from object.NodeID, m wire.Message) {
 	case *wire.Prepare, *wire.Promise, *wire.Accept, *wire.Accepted, *wire.Remind:
 		p.receiveOfRegister(now, from, m)
 	case *wire.Recall:
-		p.replica.receiveRecall(from, m)
+		p.replica().receiveRecall(from, m)
 	case *wire.Recalled:
 		p.receiveRecalled(now, from, m)
 	case *wire.Compare:
 		transfer.NewSource(&p.en).ReceiveCompare(from, m)
 	case *wire.Compared:
-		taken := p.coord.Syncs.Receive(now, from, m)
+		taken := p.dispatch.coord.Syncs.Receive(now, from, m)
 		if !taken {
 			p.transfers.ReceiveCompared(now, from, m)
 		}
 	case *wire.Fetch:
 		transfer.NewSource(&p.en).ReceiveFetch(from, m)
 	case *wire.Fetched:
-		taken := p.coord.Syncs.Receive(now, from, m)
+		taken := p.dispatch.coord.Syncs.Receive(now, from, m)
 		if !taken {
 			p.transfers.ReceiveFetched(now, from, m)
 		}
@@ -148,7 +148,7 @@ func (p *Partition) receiveOfRegister(now Time, from object.NodeID, m wire.Messa
 		p.voter.ReceiveWhileLost(from, m)
 		return
 	}
-	tx := p.txns.Transactions
+	tx := p.dispatch.txns.Transactions
 	switch m := m.(type) {
 	case *wire.Prepare:
 		p.voter.ReceivePrepare(from, m)
@@ -163,7 +163,7 @@ func (p *Partition) receiveOfRegister(now Time, from object.NodeID, m wire.Messa
 			tx.Receive(now, from, m)
 		}
 	case *wire.Remind:
-		p.txns.need().ReceiveRemind(from)
+		p.dispatch.txns.need().ReceiveRemind(from)
 	}
 	if tx != nil {
 		tx.CheckBallot(now)
@@ -176,8 +176,8 @@ func (p *Partition) receiveWriteReply(now Time, from object.NodeID, m *wire.Writ
 		return
 	}
 	p.en.Out.WriteAnswered(m.ID)
-	if !p.hints.Replayed(now, from, m) && !p.transfers.Pushed(now, from, m) && !p.coord.Syncs.Receive(now, from, m) {
-		p.coord.ReceiveWriteReply(now, from, m)
+	if !p.hints.Replayed(now, from, m) && !p.transfers.Pushed(now, from, m) && !p.dispatch.coord.Syncs.Receive(now, from, m) {
+		p.dispatch.coord.ReceiveWriteReply(now, from, m)
 	}
 }
 
@@ -187,8 +187,8 @@ func (p *Partition) receiveRecalled(now Time, from object.NodeID, m *wire.Recall
 		return
 	}
 	p.transfers.ReceiveReceipts(from, m)
-	if p.txns.exist() {
-		p.txns.Receive(now, from, m)
+	if p.dispatch.txns.exist() {
+		p.dispatch.txns.Receive(now, from, m)
 	}
 }
 
@@ -204,14 +204,14 @@ func (p *Partition) Unreachable(now Time, node object.NodeID) {
 	p.beginStep()
 	p.hints.PeerDown(node)
 	p.transfers.PeerDown(now, node)
-	p.coord.Syncs.PeerDown(node)
+	p.dispatch.coord.Syncs.PeerDown(node)
 	p.rounds.PeerDown(node)
 	p.voter.PeerDown(now)
 	if p.permission.asking() {
 		p.permission.askPermissions(now) // there may be a link to the node all the same
 	}
-	if p.txns.exist() {
-		p.txns.PeerDown(now, node)
+	if p.dispatch.txns.exist() {
+		p.dispatch.txns.PeerDown(now, node)
 	}
 	p.dispatch.ops.ForEach(local.Work{Kind: local.WorkDead, Node: node}, nil)
 	p.doWork(now)
@@ -222,7 +222,7 @@ func (p *Partition) StoodStill() {
 	if p.en.Single {
 		return
 	}
-	if p.dispatch.ops.All.Len() > 0 || p.txns.HoldsKeys() {
+	if p.dispatch.ops.All.Len() > 0 || p.dispatch.txns.HoldsKeys() {
 		p.permission.contested().timesBypassed++ // what operations have gathered or lent is older than that
 	}
 	p.permission.losePermissions(p.en.Place.IDs)
@@ -266,14 +266,14 @@ func (p *Partition) SwitchRing(now Time, r *ring.Ring) {
 	}
 	p.en.OutOfSync.Retain(p.en.Place.Owns)
 	p.hints.RingChanged()
-	if p.txns.exist() {
-		p.txns.EndBallot(now, nil)
+	if p.dispatch.txns.exist() {
+		p.dispatch.txns.EndBallot(now, nil)
 	}
 	if p.voter.DoubtAlone(); p.voter.Unsettled() {
 		p.en.Agenda.First(local.Work{Kind: local.WorkSettle})
 	}
 	p.transfers.Plan(true)
-	p.coord.Syncs.Cancel()
+	p.dispatch.coord.Syncs.Cancel()
 	p.dispatch.ops.ForEach(local.Work{Kind: local.WorkSwitch}, nil)
 	if !p.hints.Empty() {
 		p.en.Agenda.Add(local.Work{Kind: local.WorkReplay})
@@ -303,13 +303,13 @@ func (p *Partition) setTimer() {
 	}
 	p.hints.Wake()
 	p.transfers.Wake()
-	p.coord.Syncs.Wake()
+	p.dispatch.coord.Syncs.Wake()
 	p.rounds.Wake()
 	p.audit.Wake()
 	p.permission.wake()
 	p.voter.Wake()
-	if p.txns.exist() {
-		p.txns.Wake()
+	if p.dispatch.txns.exist() {
+		p.dispatch.txns.Wake()
 	}
 }
 
@@ -321,13 +321,13 @@ func (p *Partition) Tick(now Time) {
 	p.hints.Tick(now)
 	p.permission.tick(now)
 	if p.voter.Tick(now) {
-		p.txns.need().Reminded(p.en.Opts.ID)
+		p.dispatch.txns.need().Reminded(p.en.Opts.ID)
 	}
-	if p.txns.exist() {
-		p.txns.Tick(now)
+	if p.dispatch.txns.exist() {
+		p.dispatch.txns.Tick(now)
 	}
 	p.transfers.Tick(now)
-	p.coord.Syncs.Tick(now)
+	p.dispatch.coord.Syncs.Tick(now)
 	p.rounds.Tick(now)
 	if p.audit.Due(now) {
 		p.en.Agenda.Add(local.Work{Kind: local.WorkAudit})
@@ -367,19 +367,19 @@ func (p *Partition) doWorks(now Time) {
 		p.en.Out.Undo.Round, p.en.Out.Undo.Applies, p.en.Out.Undo.Settles = 0, 0, 0
 		switch w.Kind {
 		case local.WorkOwnRows:
-			p.coord.OwnRowsDurable(now, w)
+			p.dispatch.coord.OwnRowsDurable(now, w)
 		case local.WorkReplay:
 			p.hints.Replay(now)
 		case local.WorkUnasked:
 			p.permission.cannotAsk(w.Node)
 		case local.WorkTransactions:
-			p.txns.Step(now)
+			p.dispatch.txns.Step(now)
 		case local.WorkDecide:
 			p.voter.Decide(now)
 		case local.WorkAudit:
 			p.audit.Work(now)
 		case local.WorkSyncs:
-			p.coord.Syncs.Work(now)
+			p.dispatch.coord.Syncs.Work(now)
 		case local.WorkSettle:
 			p.voter.Settle(now)
 		default:
@@ -398,6 +398,6 @@ type HomeBatch request.HomeBatch
 // error. REQUIRES: if the batch was committed, these are the members of its Commit.
 func (b *HomeBatch) End(p *Partition, now Time, replies [][]byte) {
 	p.beginStep()
-	p.txns.need().EndHome(now, b.ID, replies)
+	p.dispatch.txns.need().EndHome(now, b.ID, replies)
 	p.doWork(now)
 }

@@ -191,7 +191,7 @@ func (l *Loading) Store(now Time, a *LoadAttempt, b *LoadBatch) error {
 // committed and dropped without delay. Reads, barriers and plain operations go on.
 func (p *Partition) Pause(now, until Time) {
 	p.voter.Pause(now, until)
-	p.txns.DropSoon(now)
+	p.dispatch.txns.DropSoon(now)
 	p.Tick(now)
 }
 
@@ -204,11 +204,11 @@ func (p *Partition) Unpause(now Time) {
 // Quiet reports whether this node has no entry, as an owner or as the leader. If all owners are paused and each is then found quiet, a majority
 // has the rows of every transaction that was committed before the pause.
 func (p *Partition) Quiet() bool {
-	return !p.voter.IsLost() && len(p.voter.Entries()) == 0 && len(p.txns.Proposals()) == 0
+	return !p.voter.IsLost() && len(p.voter.Entries()) == 0 && len(p.dispatch.txns.Proposals()) == 0
 }
 
 // Recovered returns how many entries of earlier ballots this node has committed.
 //
 // Owners are found quiet at different times, so rival leaders can pass an uncommitted entry on behind the checks. A backup has all rows of
 // that entry if its leader commits it before its own copy. So the number must not change between a node's copy and the end of its pause.
-func (p *Partition) Recovered() uint64 { return p.txns.RecoveredEntries() }
+func (p *Partition) Recovered() uint64 { return p.dispatch.txns.RecoveredEntries() }
