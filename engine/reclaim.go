@@ -26,7 +26,10 @@ const (
 	remoteIdle = 24 * time.Hour
 	// usualDeadShare is the share of dead bytes from which a local range is compacted, unless the disk is full.
 	usualDeadShare = 1.0 / 2
-	// remoteDeadShare is that share for a range in the storage tier. A compaction then downloads 1.2 bytes for each byte that it frees.
+	// overallDeadShare is the share of dead bytes in all ranges together above which the deadest ranges are compacted. Evenly spread
+	// overwrites would otherwise fill the first lower level, which can be as large as the data.
+	overallDeadShare = 1.0 / 5
+	// remoteDeadShare replaces usualDeadShare for a range in the storage tier. A compaction then downloads 1.2 bytes for each byte that it frees.
 	remoteDeadShare = 5.0 / 6
 	// busyShare: a store that writes more than this share of its size between two rounds is left to Pebble, which soon rewrites all of it.
 	busyShare = 1.0 / 16
@@ -65,7 +68,7 @@ func (e effort) pause(cost int64, failed bool) time.Duration {
 	return e.interval + time.Duration(cost/e.surveyRate)*time.Second
 }
 
-// reclaimer compacts the ranges of keys that are mostly dead. Pebble compacts when writes fill a level, so deleted rows would keep their disk
+// reclaimer compacts the ranges of keys that have many dead rows. Pebble compacts when writes fill a level, so deleted rows would keep their disk
 // space while little is written.
 type reclaimer struct {
 	db     *pebble.DB
@@ -73,6 +76,7 @@ type reclaimer struct {
 	buffer *writeBuffer
 	disk   *diskGauge
 	least  int64 // see reclaimLeast
+	cache  bool  // the store spends disk space to save writes; see shape
 
 	emptied  <-chan struct{}
 	written  func() int64 // bytes since the start
@@ -98,7 +102,7 @@ func (s *Store) newReclaimer() *reclaimer {
 	return &reclaimer{
 		db: s.db, tables: &s.tables, buffer: &s.buffer, disk: s.disk, least: min(reclaimLeast, s.opts.MemTableBytes),
 		emptied: s.emptied, written: s.stats.bytesIn.Load, flush: s.retire, canWrite: s.canFlush, yield: s.Background(), complain: s.complain,
-		dead: s.stats.dead.total.Load, surveyed: -1, ended: time.Now(),
+		cache: s.opts.CacheBytes > 0, dead: s.stats.dead.total.Load, surveyed: -1, ended: time.Now(),
 	}
 }
 
@@ -183,10 +187,17 @@ func (r *reclaimer) round(ctx context.Context) (cost int64, err error) {
 	if failed == nil && ctx.Err() == nil {
 		r.disk.space.liveBytes.Store(int64(v.liveShare() * float64(size)))
 	}
-	ranges := slices.DeleteFunc(v.deadRanges(e.deadShare), func(d deadRange) bool {
+	ranges := slices.DeleteFunc(v.ranges(), func(d deadRange) bool {
 		return (down || 1-d.liveShare < remoteDeadShare) && r.downloads(d.Span, tables)
 	})
 	slices.SortStableFunc(ranges, func(a, b deadRange) int { return cmp.Compare(a.liveShare, b.liveShare) }) // the first make space for the rest
+	excess := 0
+	if !r.cache && r.disk.space.now() == noPressure {
+		excess = excessRanges(ranges)
+	}
+	if few := slices.IndexFunc(ranges, func(d deadRange) bool { return 1-d.liveShare < e.deadShare }); few >= 0 {
+		ranges = ranges[:max(few, excess)]
+	}
 	var buffered stripeSet
 	for _, dead := range ranges {
 		buffered |= stripesOf(dead.Lo, dead.Hi)
@@ -197,9 +208,9 @@ func (r *reclaimer) round(ctx context.Context) (cost int64, err error) {
 	if err != nil {
 		return v.cost, err
 	}
-	for _, dead := range ranges {
+	for i, dead := range ranges {
 		for _, piece := range splitAtTables(dead.Span, tables, e.piece) {
-			if 1-dead.liveShare < r.effort().deadShare {
+			if i >= excess && 1-dead.liveShare < r.effort().deadShare {
 				return v.cost, failed // the disk has space again
 			}
 			failed = cmp.Or(failed, r.compact(ctx, piece, dead.liveShare))
@@ -212,6 +223,18 @@ func (r *reclaimer) round(ctx context.Context) (cost int64, err error) {
 		r.surveyed, r.share, r.deadThen, r.ended = written, e.deadShare, killed, time.Now()
 	}
 	return v.cost, failed
+}
+
+// excessRanges returns how many of the first ranges must be compacted to reach overallDeadShare. The ranges have about equal sizes.
+func excessRanges(ranges []deadRange) (n int) {
+	var live, dead float64
+	for _, r := range ranges {
+		live, dead = live+r.liveShare, dead+1-r.liveShare
+	}
+	for ; n < len(ranges) && dead > overallDeadShare*(live+dead); n++ {
+		dead -= 1 - ranges[n].liveShare
+	}
+	return n
 }
 
 // compact rewrites a span without its dead rows, if the disk has space for a copy of the live rows.

@@ -78,6 +78,34 @@ func TestReclaimFreesDeadRows(t *testing.T) {
 	}
 }
 
+// No range is half dead, so only the limit for the whole store can free the space.
+func TestReclaimLimitsEvenOverwrites(t *testing.T) {
+	t.Parallel()
+	const rows, rowBytes = 300, 20 << 10
+	for name, c := range map[string]struct{ cacheBytes, least, most int64 }{
+		"store": {0, rows + 10, rows * 13 / 10},
+		"cache": {1 << 30, rows * 3 / 2, rows*3/2 + 10},
+	} {
+		t.Run(name, func(t *testing.T) {
+			s := mustOpen(t, t.TempDir(), Options{MemTableBytes: 2 << 20, DiskReserve: -1, RowCacheBytes: -1, CacheBytes: c.cacheBytes})
+			defer func() { noError(t, s.Close()) }()
+			random, value := rand.NewChaCha8([32]byte{}), make([]byte, rowBytes)
+			for _, step := range []int{1, 2} {
+				for n := 0; n < rows; n += step {
+					_, _ = random.Read(value) // never fails
+					mustApply(t, s, object.Write{Key: dataKey(n*54, n), Row: enginetest.Row(string(value))})
+				}
+				noError(t, s.Flush())
+			}
+			_, err := s.newReclaimer().round(t.Context())
+			noError(t, err)
+			if got := s.db.Metrics().Total().TablesSize / rowBytes; got < c.least || got > c.most {
+				t.Errorf("the tables have the size of %d rows, want %d to %d", got, c.least, c.most)
+			}
+		})
+	}
+}
+
 func TestSplitAtTables(t *testing.T) {
 	var tables []table
 	for _, last := range []byte("gfedcba") {

@@ -42,7 +42,7 @@ type sample struct {
 	dead bool
 }
 
-// deadRange is a range of keys that is worth a compaction.
+// deadRange is a range of keys with the share of its bytes that is not dead.
 type deadRange struct {
 	object.Span
 	liveShare float64
@@ -124,8 +124,8 @@ func (v *survey) liveShare() float64 {
 	return float64(live) / float64(max(1, len(v.samples)))
 }
 
-// deadRanges divides all keys into ranges of rangeSamples samples or more, and returns those with at least a share of dead bytes, in ascending order.
-func (v *survey) deadRanges(share float64) (ranges []deadRange) {
+// ranges divides all keys into ranges of rangeSamples samples or more, in ascending order.
+func (v *survey) ranges() (ranges []deadRange) {
 	slices.SortFunc(v.samples, func(a, b sample) int { return bytes.Compare(a.key, b.key) })
 	lo, all, live := []byte{0}, 0, 0
 	for i, s := range v.samples {
@@ -140,9 +140,7 @@ func (v *survey) deadRanges(share float64) (ranges []deadRange) {
 		if all < rangeSamples || bytes.Equal(hi, s.key) || len(rest) > 0 && len(rest) < rangeSamples {
 			continue
 		}
-		if float64(all-live) >= share*float64(all) {
-			ranges = append(ranges, deadRange{object.Span{Lo: lo, Hi: hi}, float64(live) / float64(all)})
-		}
+		ranges = append(ranges, deadRange{object.Span{Lo: lo, Hi: hi}, float64(live) / float64(all)})
 		lo, all, live = hi, 0, 0
 	}
 	return ranges
