@@ -26,12 +26,16 @@ const (
 	flushDuty      = 0.25
 	compactionDuty = 0.06
 	scanDuty       = 0.25
+	// reclaimDuty replaces compactionDuty while the reclaimer waits. Pebble runs its compaction only when no level has a backlog, and
+	// a duty that follows the backlog never removes all of it.
+	reclaimDuty = 0.5
 )
 
 // pacing makes the workers of a store's background jobs. They take turns with commands, and rest while commands wait.
 type pacing struct {
 	*pace.Pacer
 	flush, compaction, scan pace.Throttle
+	reclaiming              atomic.Bool
 }
 
 // storeBacklog is the work that flushes and compactions have not done yet.
@@ -51,12 +55,19 @@ func newPacing(b storeBacklog, operations func() int64) *pacing {
 			return least()
 		}}
 	}
-	return &pacing{
-		Pacer:      pace.New(func() float64 { return shareAt(b.fill(), int(b.sublevels.Load())) }),
-		flush:      throttle(func() float64 { return flushDutyAt(b.fill()) }),
-		compaction: throttle(func() float64 { return compactionDutyAt(int(b.sublevels.Load())) }),
-		scan:       throttle(func() float64 { return scanDuty }),
+	p := &pacing{
+		Pacer: pace.New(func() float64 { return shareAt(b.fill(), int(b.sublevels.Load())) }),
+		flush: throttle(func() float64 { return flushDutyAt(b.fill()) }),
+		scan:  throttle(func() float64 { return scanDuty }),
 	}
+	p.compaction = throttle(func() float64 {
+		duty := compactionDutyAt(int(b.sublevels.Load()))
+		if p.reclaiming.Load() {
+			return max(duty, reclaimDuty)
+		}
+		return duty
+	})
+	return p
 }
 
 func (p *pacing) flusher() pace.Worker { return p.Throttled(flushWeight, &p.flush) }

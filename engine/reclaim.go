@@ -75,6 +75,7 @@ type reclaimer struct {
 	tables *tableSet
 	buffer *writeBuffer
 	disk   *diskGauge
+	pacer  *pacing
 	least  int64 // see reclaimLeast
 	cache  bool  // the store spends disk space to save writes; see shape
 
@@ -100,7 +101,7 @@ type reclaimer struct {
 
 func (s *Store) newReclaimer() *reclaimer {
 	return &reclaimer{
-		db: s.db, tables: &s.tables, buffer: &s.buffer, disk: s.disk, least: min(reclaimLeast, s.opts.MemTableBytes),
+		db: s.db, tables: &s.tables, buffer: &s.buffer, disk: s.disk, pacer: s.pacer, least: min(reclaimLeast, s.opts.MemTableBytes),
 		emptied: s.emptied, written: s.stats.bytesIn.Load, flush: s.retire, canWrite: s.canFlush, yield: s.Background(), complain: s.complain,
 		cache: s.opts.CacheBytes > 0, dead: s.stats.dead.total.Load, surveyed: -1, ended: time.Now(),
 	}
@@ -250,6 +251,8 @@ func (r *reclaimer) compact(ctx context.Context, span object.Span, liveShare flo
 	if live := int64(liveShare * float64(size)); !r.disk.fits(live) {
 		return fmt.Errorf("%w: a compaction needs %d MiB", ErrDiskFull, live>>20+1)
 	}
+	r.pacer.reclaiming.Store(true)
+	defer r.pacer.reclaiming.Store(false)
 	return r.db.Compact(ctx, span.Lo, span.Hi, false)
 }
 

@@ -5,6 +5,7 @@ import (
 	"math/rand/v2"
 	"reflect"
 	"strings"
+	"sync/atomic"
 	"testing"
 
 	"github.com/rondokv/rondo/engine/enginetest"
@@ -103,6 +104,15 @@ func TestReclaimLimitsEvenOverwrites(t *testing.T) {
 				t.Errorf("the tables have the size of %d rows, want %d to %d", got, c.least, c.most)
 			}
 		})
+	}
+}
+
+func TestReclaimerHurriesCompactions(t *testing.T) {
+	p := newPacing(storeBacklog{sublevels: new(atomic.Int32), urgent: func() bool { return false }}, func() int64 { return 0 })
+	usual := p.compaction.Least()
+	p.reclaiming.Store(true)
+	if hurried := p.compaction.Least(); usual != compactionDuty || hurried != reclaimDuty {
+		t.Errorf("compactions get %v of the time, and %v for the reclaimer", usual, hurried)
 	}
 }
 
