@@ -3,7 +3,6 @@ package wire
 import (
 	"encoding/binary"
 	"fmt"
-	"hash/crc32"
 )
 
 // KindTransport is the first of the kinds that the transport keeps for itself: the handshake and what keeps a connection
@@ -38,15 +37,22 @@ func Control(frame []byte) (Kind, []byte, error) {
 // Spend takes ms off the budget of a frame that AppendFrame made and that was kept for so long before it is sent; false
 // when nothing of the budget is left, so that nobody waits any more. A frame without a budget is not touched.
 func Spend(frame []byte, ms uint32) bool {
-	budget := binary.BigEndian.Uint32(frame[atBudget:])
-	if budget == 0 || ms == 0 {
+	if ms == 0 || binary.BigEndian.Uint32(frame[atHeader+atBudget:]) == 0 {
 		return true
 	}
-	if ms >= budget {
-		return false
+	left := spendBudget(frame[atHeader:], ms)
+	if left {
+		Seal(frame)
 	}
-	binary.BigEndian.PutUint32(frame[atBudget:], budget-ms)
-	end := len(frame) - crcLen
-	binary.BigEndian.PutUint32(frame[end:], crc32.Checksum(frame[:end], castagnoli))
+	return left
+}
+
+// spendBudget is Spend for the bytes of a Header.
+func spendBudget(header []byte, ms uint32) bool {
+	budget := binary.BigEndian.Uint32(header[atBudget:])
+	if budget <= ms {
+		return budget == 0
+	}
+	binary.BigEndian.PutUint32(header[atBudget:], budget-ms)
 	return true
 }

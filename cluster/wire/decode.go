@@ -20,6 +20,11 @@ func Decode(frame []byte) (Message, error) {
 	if err != nil {
 		return nil, err
 	}
+	return decodeUnsealed(frame, flags, body)
+}
+
+// decodeUnsealed decodes a frame whose checksum is verified. The message points into body only.
+func decodeUnsealed(frame []byte, flags byte, body []byte) (_ Message, err error) {
 	kind := Kind(frame[atKind])
 	if !kind.known() {
 		return nil, fmt.Errorf("%w: %s", ErrUnknown, kind)
@@ -29,11 +34,13 @@ func Decode(frame []byte) (Message, error) {
 			return nil, err
 		}
 	}
+	var h Header
+	h.read(frame[atHeader:])
 	r := reader{Reader: codec.NewReader(body, ErrMalformed)}
 	if kind == KindEnvelope {
-		return decodeEnvelope(r, readHead(frame))
+		return decodeEnvelope(r, h)
 	}
-	m, err := kinds[kind].decode(r, readHead(frame))
+	m, err := kinds[kind].decode(r, h)
 	if err != nil {
 		return nil, fmt.Errorf("%w: %s of %d bytes", err, kind, len(frame))
 	}

@@ -171,12 +171,22 @@
 // bytes. A packed body of n bytes may hold 256 KiB + 256 n bytes, and never more than MaxFrame; this is checked before memory is
 // taken for it. What packs even better is sent as it is.
 //
-// Invariant: one message has one unpacked frame. Decode refuses every other: lengths and counts that are not in their shortest
+// Invariant: one message has one unpacked frame of its own. Decode refuses every other: lengths and counts that are not in their shortest
 // form, flags that announce something empty, bytes left over.
 //
 // Invariant: no memory is allocated because of a declared length alone. Every count is checked against the remaining bytes (and
 // MaxRows, MaxKeys or MaxElements), every length of a packed body against the length of its packed bytes. FrameLen returns the
 // declared length of a frame; readers take memory as bytes arrive.
+//
+// # Batches
+//
+// A frame of kind 0x3f is a batch. It has items in place of the header and the body, is never packed, and is at most 8 KiB long:
+//
+//	batch  length u32 | version | 0x3f | 0 | 0 | items | crc32c u32
+//	item   kind u8 | length of the body u16 | header: bytes 8 to 45 of a frame | body
+//
+// An item is a Read, a Write, a Forward or a reply to one of these. A Batcher makes a batch when a second such message of at most 1 KiB follows
+// the first. A batch declares no counts: a Decoder counts the items of each kind, and then allocates their messages together.
 //
 // # What the receiver may trust
 //
@@ -188,7 +198,7 @@
 //
 // ErrVersion, ErrCorrupt and ErrTooLarge mean that the position in the stream is lost: close the connection. ErrUnknown and
 // ErrMalformed mean that the peer does not follow the protocol: close the connection and log why. ErrRow means that a row was
-// damaged before it was sent. The stream is intact, so drop and count the frame; otherwise one bad row would close the link again
+// damaged before it was sent. The stream is intact, so drop and count the message; otherwise one bad row would close the link again
 // and again. The asking node gets no reply.
 //
 // # How the format may change

@@ -97,7 +97,11 @@ func appendOrigin(dst []byte, o Origin) []byte {
 }
 
 func decodeForward(r reader, h Header) (Message, error) {
-	m := &Forward{Header: h, Slot: r.slot()}
+	return r.forward(&Forward{Header: h}), r.End()
+}
+
+func (r *reader) forward(m *Forward) *Forward {
+	m.Slot = r.slot()
 	f := r.flags(forwardWrite | forwardLimit | forwardOrigin | forwardRegister | forwardTry | forwardRelay)
 	m.Write, m.Register, m.Relay = f&forwardWrite != 0, f&forwardRegister != 0, f&forwardRelay != 0
 	m.ReadLevel, m.WriteLevel, m.Sloppy = r.Uint8(), r.Uint8(), r.flags(sloppyBits)
@@ -113,7 +117,7 @@ func decodeForward(r reader, h Header) (Message, error) {
 		r.Require(m.Try.Born != 0 && m.Register && f&forwardOrigin != 0)
 	}
 	m.Body = r.Rest()
-	return m, r.End()
+	return m
 }
 
 func (r *reader) origin() Origin {
@@ -158,12 +162,16 @@ func (m *ForwardReply) appendBody(dst []byte) []byte {
 }
 
 func decodeForwardReply(r reader, h Header) (Message, error) {
-	m := &ForwardReply{Header: h, Status: r.status()}
+	return r.forwardReply(&ForwardReply{Header: h}), r.End()
+}
+
+func (r *reader) forwardReply(m *ForwardReply) *ForwardReply {
+	m.Status = r.status()
 	if r.flags(replyCount) != 0 {
 		m.Count = Count{Have: r.Uint8(), Need: r.Uint8(), Of: r.Uint8()}
 		m.Count.DC = string(r.Take(int(r.Uint8())))
 		r.Require(m.Count != Count{})
 	}
 	m.Body = r.Rest()
-	return m, r.End()
+	return m
 }

@@ -47,19 +47,25 @@ var (
 
 // Places in a frame.
 const (
-	atVersion   = 4
-	atKind      = 5
-	atFlags     = 6
-	atReserved  = 7
-	atEpoch     = 8
-	atHLC       = 16
-	atID        = 24
-	atAsker     = 32
-	atBudget    = 40
-	atPartition = 44
-	headLen     = 46
-	crcLen      = 4
-	minFrame    = headLen + crcLen + 1
+	atVersion  = 4
+	atKind     = 5
+	atFlags    = 6
+	atReserved = 7
+	atHeader   = 8
+	headLen    = atHeader + headerLen
+	crcLen     = 4
+	minFrame   = headLen + crcLen + 1
+)
+
+// Places in the bytes of a Header.
+const (
+	atEpoch     = 0
+	atHLC       = 8
+	atID        = 16
+	atAsker     = 24
+	atBudget    = 32
+	atPartition = 36
+	headerLen   = 38
 )
 
 // flagPacked says that the body is compressed.
@@ -105,24 +111,27 @@ func putHead(f []byte, k Kind, h *Header) {
 	f[atVersion] = Version
 	f[atKind] = byte(k)
 	f[atReserved] = 0
-	binary.BigEndian.PutUint64(f[atEpoch:], h.Epoch)
-	binary.BigEndian.PutUint64(f[atHLC:], uint64(h.HLC))
-	binary.BigEndian.PutUint64(f[atID:], h.ID)
-	binary.BigEndian.PutUint64(f[atAsker:], uint64(h.Asker))
-	binary.BigEndian.PutUint32(f[atBudget:], h.Budget)
-	binary.BigEndian.PutUint16(f[atPartition:], h.Partition)
+	h.put(f[atHeader:])
 }
 
-func readHead(f []byte) Header {
-	_ = f[headLen-1]
-	return Header{
-		Partition: binary.BigEndian.Uint16(f[atPartition:]),
-		Epoch:     binary.BigEndian.Uint64(f[atEpoch:]),
-		HLC:       object.HLC(binary.BigEndian.Uint64(f[atHLC:])),
-		ID:        binary.BigEndian.Uint64(f[atID:]),
-		Asker:     object.Incarnation(binary.BigEndian.Uint64(f[atAsker:])),
-		Budget:    binary.BigEndian.Uint32(f[atBudget:]),
-	}
+func (h *Header) put(b []byte) {
+	b = b[:headerLen:headerLen]
+	binary.BigEndian.PutUint64(b[atEpoch:], h.Epoch)
+	binary.BigEndian.PutUint64(b[atHLC:], uint64(h.HLC))
+	binary.BigEndian.PutUint64(b[atID:], h.ID)
+	binary.BigEndian.PutUint64(b[atAsker:], uint64(h.Asker))
+	binary.BigEndian.PutUint32(b[atBudget:], h.Budget)
+	binary.BigEndian.PutUint16(b[atPartition:], h.Partition)
+}
+
+func (h *Header) read(b []byte) {
+	b = b[:headerLen:headerLen]
+	h.Epoch = binary.BigEndian.Uint64(b[atEpoch:])
+	h.HLC = object.HLC(binary.BigEndian.Uint64(b[atHLC:]))
+	h.ID = binary.BigEndian.Uint64(b[atID:])
+	h.Asker = object.Incarnation(binary.BigEndian.Uint64(b[atAsker:]))
+	h.Budget = binary.BigEndian.Uint32(b[atBudget:])
+	h.Partition = binary.BigEndian.Uint16(b[atPartition:])
 }
 
 // seal ends the frame that begins at start: it fills in flags, length and checksum.

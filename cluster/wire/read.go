@@ -191,14 +191,18 @@ func (m *Read) appendBody(dst []byte) []byte {
 	return dst
 }
 
+// readMemory is a Read and its usual single key in one piece of memory.
+type readMemory struct {
+	Read
+	keys [1]KeyRead
+}
+
 func decodeRead(r reader, h Header) (Message, error) {
-	// The usual Read has one key: message and key are one piece of memory.
-	one := &struct {
-		Read
-		keys [1]KeyRead
-	}{}
+	return r.read(&readMemory{Read: Read{Header: h}}), r.End()
+}
+
+func (r *reader) read(one *readMemory) *Read {
 	m := &one.Read
-	m.Header = h
 	m.Slot = r.slot()
 	f := r.flags(readCompare | readHints | readFew | readGuard | readSums)
 	m.Compare, m.Hints, m.Few = f&readCompare != 0, f&readHints != 0, f&readFew != 0
@@ -220,7 +224,7 @@ func decodeRead(r reader, h Header) (Message, error) {
 		r.key(&m.Keys[i])
 	}
 	r.Require(m.hasSums() == (f&readSums != 0))
-	return m, r.End()
+	return m
 }
 
 func (r *reader) key(k *KeyRead) {
@@ -325,16 +329,19 @@ func decodeReadReply(r reader, h Header) (Message, error) {
 		ReadReply
 		rows [1]Row
 	}{}
-	m := &one.ReadReply
-	m.Header = h
+	one.Header = h
+	return r.readReply(&one.ReadReply, &one.rows), r.End()
+}
+
+func (r *reader) readReply(m *ReadReply, oneRow *[1]Row) *ReadReply {
 	status := r.Uint8()
 	m.Status = r.statusOf(status &^ replyDissents)
 	m.Same = r.Bytes()
-	m.Rows = r.rows(&one.rows)
+	m.Rows = r.rows(oneRow)
 	if status&replyDissents != 0 {
 		m.Dissents = r.dissents()
 	}
-	return m, r.End()
+	return m
 }
 
 func (r *reader) dissents() []Dissent {

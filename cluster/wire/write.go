@@ -108,13 +108,19 @@ func appendStamp(dst []byte, s object.Stamp) []byte {
 	return binary.BigEndian.AppendUint64(dst, uint64(s.Inc))
 }
 
+// writeMemory is a Write, its usual single row and its receipt in one piece of memory.
+type writeMemory struct {
+	Write
+	rows    [1]Row
+	receipt Receipt
+}
+
 func decodeWrite(r reader, h Header) (Message, error) {
-	one := &struct {
-		Write
-		rows [1]Row
-	}{}
+	return r.write(&writeMemory{Write: Write{Header: h}}), r.End()
+}
+
+func (r *reader) write(one *writeMemory) *Write {
 	m := &one.Write
-	m.Header = h
 	m.Slot = r.slot()
 	if m.Reason = Reason(r.Uint8()); m.Reason == 0 || m.Reason >= reasonEnd {
 		r.Fail(ErrUnknown)
@@ -134,13 +140,14 @@ func decodeWrite(r reader, h Header) (Message, error) {
 		r.Require(m.Previous != 0)
 	}
 	if f&writeReceipt != 0 {
-		m.Receipt = &Receipt{Origin: r.origin(), Reply: r.Bytes()}
+		m.Receipt = &one.receipt
+		m.Receipt.Origin, m.Receipt.Reply = r.origin(), r.Bytes()
 	}
 	if f&writeCommit != 0 {
 		m.Commit = new(r.commit())
 	}
 	m.Rows = r.rows(&one.rows)
-	return m, r.End()
+	return m
 }
 
 // WriteReply answers a Write. StatusOK is an ack: the rows, or greater ones, are as durable there as the policy says.
@@ -165,6 +172,10 @@ func (m *WriteReply) appendBody(dst []byte) []byte {
 }
 
 func decodeWriteReply(r reader, h Header) (Message, error) {
-	m := &WriteReply{Header: h, Status: r.status(), Attempt: r.Uint8(), Rows: r.rows(nil)}
-	return m, r.End()
+	return r.writeReply(&WriteReply{Header: h}), r.End()
+}
+
+func (r *reader) writeReply(m *WriteReply) *WriteReply {
+	m.Status, m.Attempt, m.Rows = r.status(), r.Uint8(), r.rows(nil)
+	return m
 }
