@@ -132,3 +132,46 @@ func TestSendAllocatesNothing(t *testing.T) {
 		t.Errorf("%v allocations to send", n)
 	}
 }
+
+// BenchmarkSendAndDecode measures the way of a message from Send to the handler, without the kernel. The messages are those of SETs or
+// GETs on three nodes, and a burst shares one write.
+func BenchmarkSendAndDecode(b *testing.B) {
+	origin, ref := wire.Origin{Node: 1, Inc: 1, ID: 1}, object.KeyRef{Name: benchName}
+	own := wire.Write{Reason: wire.ReasonClient, Previous: 1, Rows: []wire.Row{{Ref: ref, Bytes: benchRow()}}}
+	forwarded, ack := own, new(wire.WriteReply)
+	forwarded.Receipt = &wire.Receipt{Origin: origin, Reply: []byte("+OK")}
+	set := []wire.Message{
+		&wire.Forward{Limit: 1, Origin: origin, Body: make([]byte, 90)}, &own, &forwarded, &forwarded, ack, ack, ack, &wire.ForwardReply{Body: []byte("+OK")},
+	}
+	get := []wire.Message{&wire.Read{Compare: true, Keys: []wire.KeyRead{{Ref: ref, Digest: 1}}}, &wire.ReadReply{Same: []byte{1}}}
+	for _, burst := range []int{1, 8, 64} {
+		b.Run(fmt.Sprintf("set/burst=%d", burst), func(b *testing.B) { benchmarkSendAndDecode(b, set, burst) })
+		b.Run(fmt.Sprintf("get/burst=%d", burst), func(b *testing.B) { benchmarkSendAndDecode(b, get, burst) })
+	}
+}
+
+func benchmarkSendAndDecode(b *testing.B, ms []wire.Message, burst int) {
+	k := newLink(&Links{limits: Limits{}.withDefaults()}, Peer{ID: 2})
+	k.out, k.awake = &half{}, true
+	k.queue.batches = true
+	var conn bytes.Buffer
+	w, r := writer{link: k, conn: &conn}, newReader(k, &half{})
+	r.conn = &conn
+	b.ReportAllocs()
+	for i := 1; b.Loop(); i++ {
+		k.send(ms[i%len(ms)])
+		if i%burst != 0 {
+			continue
+		}
+		w.pieces = k.queue.take(w.pieces[:0])
+		k.queue.done(sum(w.pieces))
+		err := w.write()
+		for err == nil && conn.Len() > 0 {
+			r.next()
+			err = r.bad
+		}
+		if err != nil {
+			b.Fatal(err)
+		}
+	}
+}

@@ -128,7 +128,7 @@ func (k *link) send(m wire.Message) bool {
 		return false
 	default:
 		now := time.Duration(0)
-		if k.writing || size > packAbove {
+		if size > packAbove || k.writing && k.queue.needsTime(m) {
 			now = k.links.now()
 		}
 		k.queue.add(m, size, now)
@@ -222,7 +222,7 @@ func (k *link) holdOut(h *half, addr string) error {
 		return errStale
 	}
 	stale := k.meetLocked(h.inc)
-	k.out = h
+	k.out, k.queue.batches = h, h.level >= wire.FeatureLevel6
 	k.level.Store(uint32(h.level))
 	k.required.Store(uint32(h.required))
 	k.greeted.Store(true)

@@ -305,7 +305,7 @@ func TestSetPeers(t *testing.T) {
 
 func TestQueueKeepsOrder(t *testing.T) {
 	r := rand.New(rand.NewPCG(3, 4))
-	var q queue
+	q := queue{batches: true}
 	var got []uint64
 	next, now := uint64(0), time.Second
 	w := writer{link: &link{links: &Links{start: time.Now()}}}
@@ -319,6 +319,9 @@ func TestQueueKeepsOrder(t *testing.T) {
 			now += time.Duration(r.IntN(10)) * time.Millisecond
 			q.add(m, size, now*time.Duration(r.IntN(2)))
 			next++
+			if r.IntN(10) == 0 {
+				q.control(kindPing, beat(next))
+			}
 		}
 		w.pieces = q.take(w.pieces[:0])
 		if !q.empty() {
@@ -330,17 +333,12 @@ func TestQueueKeepsOrder(t *testing.T) {
 		for i := range w.pieces {
 			buf = w.append(&packer{}, buf, &w.pieces[i])
 		}
-		for len(buf) > 0 {
-			frame, rest, err := wire.Next(buf)
-			if err != nil {
-				t.Fatal(err)
-			}
-			m, err := wire.Decode(frame)
-			if err != nil {
-				t.Fatal(err)
-			}
+		in := reader{link: w.link, buf: buf, have: len(buf)}
+		if err := in.split(); err != nil {
+			t.Fatal(err)
+		}
+		for _, m := range in.messages {
 			got = append(got, m.Head().ID)
-			buf = rest
 		}
 		if q.done(bytes, count, spare); q.bytes != 0 || q.count != 0 {
 			t.Fatalf("%d bytes and %d messages are left on the account", q.bytes, q.count)
@@ -348,5 +346,20 @@ func TestQueueKeepsOrder(t *testing.T) {
 	}
 	if uint64(len(got)) != next || !slices.IsSorted(got) {
 		t.Errorf("%d of %d came, sorted: %t", len(got), next, slices.IsSorted(got))
+	}
+}
+
+func TestBatchesNeedLevel6(t *testing.T) {
+	k := newLink(&Links{limits: Limits{}.withDefaults(), guard: unguarded{}}, Peer{ID: 2})
+	for _, level := range []wire.FeatureLevel{wire.FeatureLevel6, wire.FeatureLevel5} {
+		if err := k.holdOut(&half{levels: levels{level: level}}, ""); err != nil {
+			t.Fatal(err)
+		}
+		k.queue.take(nil) // the first ping
+		k.send(request(1, 0, 1))
+		k.send(request(2, 0, 1))
+		if kind := wire.KindOf(k.queue.open); (kind == wire.KindBatch) != (level == wire.FeatureLevel6) {
+			t.Errorf("a peer of level %d gets %s", level, kind)
+		}
 	}
 }

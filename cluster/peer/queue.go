@@ -25,12 +25,15 @@ const (
 // Invariant: a frame is in the queue or with the writer once, and is never put back.
 type queue struct {
 	closed []piece
-	open   []byte
+	open   []byte        // the writer fills in the checksums
 	opened time.Duration // when the first frame of open came; 0 if the writer was not busy then
 	frames int           // messages in open
 	spare  []byte        // to swap with open
 	bytes  int           // of all frames, including those that the writer has taken
 	count  int           // messages, including those that the writer has taken
+
+	batcher wire.Batcher // of open
+	batches bool         // the peer reads batches
 
 	long      []piece // one message each
 	longBytes int     // of all, including the unwritten part of the one that the writer has taken
@@ -45,23 +48,32 @@ type piece struct {
 	came   time.Duration // when the first frame came; 0: just now
 }
 
-// add appends m, whose frame is size bytes long. now is 0 unless the writer is busy.
+// needsTime reports whether the arrival time of a short message matters: the message has a budget, or begins a buffer.
+func (q *queue) needsTime(m wire.Message) bool { return len(q.open) == 0 || m.Head().Budget != 0 }
+
+// add appends m, whose frame is size bytes long. now is 0 unless the writer is busy and the time matters.
 func (q *queue) add(m wire.Message, size int, now time.Duration) {
-	q.bytes += size
 	q.count++
 	if size > packAbove {
+		q.bytes += size
 		q.close()
 		q.closed = append(q.closed, piece{big: m, size: size, frames: 1, came: now})
 		return
 	}
 	q.room(size, now)
-	q.open = wire.AppendFrame(q.open, m)
+	before := len(q.open)
+	if before == 0 || !q.batches {
+		q.batcher.End()
+	}
+	q.open = q.batcher.Append(q.open, m, size)
+	q.bytes += len(q.open) - before
 	q.frames++
 }
 
 // control appends a ping, a pong or a status. It is not counted.
 func (q *queue) control(k wire.Kind, body []byte) {
 	q.room(0, 0)
+	q.batcher.End()
 	before := len(q.open)
 	q.open = wire.AppendControl(q.open, k, body)
 	q.bytes += len(q.open) - before
@@ -152,8 +164,8 @@ func (q *queue) trim() {
 	}
 }
 
-// spend takes the time that frames have waited off their budgets, and drops frames without budget left, in place. It returns the
-// rest and the number of dropped frames. Frames may have come up to pieceAge later than the first.
+// spend takes the time that frames have waited off their budgets, and drops messages without budget left, in place. It returns the
+// rest and the number of dropped messages. Frames may have come up to pieceAge later than the first.
 func spend(frames []byte, waited time.Duration) ([]byte, int) {
 	ms := uint32(max(0, waited-pieceAge) / time.Millisecond)
 	if ms == 0 {
@@ -165,12 +177,8 @@ func spend(frames []byte, waited time.Duration) ([]byte, int) {
 		if err != nil {
 			break // never happens: this node made these frames
 		}
-		if wire.Spend(frame, ms) {
-			keep = append(keep, frame...)
-		} else {
-			dropped++
-		}
-		rest = after
+		left, expired := wire.SpendEach(frame, ms)
+		keep, dropped, rest = append(keep, left...), dropped+expired, after
 	}
 	return keep, dropped
 }

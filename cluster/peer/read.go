@@ -16,17 +16,13 @@ const (
 	// smallBuffer is the read buffer of an idle connection, bigBuffer that of a busy one; in bytes.
 	smallBuffer = 4 << 10
 	bigBuffer   = 64 << 10
-	// ownAbove is the length from which a frame gets memory of its own; shorter ones share chunks of chunkBytes.
-	ownAbove   = 1 << 10
-	chunkBytes = 8 << 10
 	// calmReads is how many short reads in a row make a busy connection idle again.
 	calmReads = 64
 	// keepMessages bounds the list of messages that a connection keeps between reads.
 	keepMessages = 1024
 )
 
-// reader decodes what the connection in receives. Messages keep the memory that they were decoded from. So frames are copied out
-// of the buffer: short ones into chunks that some tens of them share, so that a message which is kept for long keeps little else.
+// reader decodes what the connection in receives. The decoder copies the messages out of the buffer.
 // A frame longer than the buffer gets a buffer of its own, which grows as bytes arrive, and keeps it.
 type reader struct {
 	link *link
@@ -41,7 +37,7 @@ type reader struct {
 	began  time.Duration // when its first piece came
 	taker  *taker        // nil before the first long message
 
-	chunk    []byte // room for short frames
+	decoder  wire.Decoder
 	messages []wire.Message
 
 	conn  io.Reader
@@ -91,7 +87,7 @@ func (r *reader) next() ([]wire.Message, bool) {
 // split decodes the complete frames of the buffer.
 func (r *reader) split() error {
 	rest := r.buf[:r.have]
-	for {
+	for len(rest) > 0 {
 		frame, after, err := wire.Next(rest)
 		if errors.Is(err, wire.ErrMore) {
 			break
@@ -100,10 +96,13 @@ func (r *reader) split() error {
 			return err
 		}
 		rest = after
-		if wire.KindOf(frame) >= wire.KindTransport {
+		switch {
+		case wire.KindOf(frame) >= wire.KindTransport:
 			err = r.control(frame)
-		} else {
-			err = r.message(r.own(frame))
+		case r.want != 0:
+			err = r.decodeInPlace(frame)
+		default:
+			err = r.decode(frame)
 		}
 		if err != nil {
 			return err
@@ -119,24 +118,18 @@ func (r *reader) split() error {
 	return nil
 }
 
-// own returns the frame in memory that its message may keep.
-func (r *reader) own(frame []byte) []byte {
-	if r.want != 0 {
-		return frame
+// decode decodes a frame that lies in the shared buffer.
+func (r *reader) decode(frame []byte) (err error) {
+	var damaged int
+	r.messages, damaged, err = r.decoder.Append(r.messages, frame)
+	if damaged > 0 {
+		r.link.badRows.Add(uint64(damaged))
 	}
-	n := len(frame)
-	if n > ownAbove {
-		return append(make([]byte, 0, n), frame...)
-	}
-	if n > cap(r.chunk)-len(r.chunk) {
-		r.chunk = make([]byte, 0, chunkBytes)
-	}
-	start := len(r.chunk)
-	r.chunk = append(r.chunk, frame...)
-	return r.chunk[start : start+n : start+n]
+	return err
 }
 
-func (r *reader) message(frame []byte) error {
+// decodeInPlace decodes a frame that has a buffer of its own.
+func (r *reader) decodeInPlace(frame []byte) error {
 	m, err := wire.Decode(frame)
 	if errors.Is(err, wire.ErrRow) {
 		r.link.badRows.Add(1) // only the row is damaged: go on with the next frame
@@ -194,7 +187,7 @@ func (r *reader) fit(n int, full bool) error {
 		r.calm = 0
 	default:
 		if r.calm++; r.calm >= calmReads && r.have == 0 {
-			size, r.calm, r.chunk, r.messages = smallBuffer, 0, nil, slices.Clone(r.messages)
+			size, r.calm, r.decoder, r.messages = smallBuffer, 0, wire.Decoder{}, slices.Clone(r.messages)
 		}
 	}
 	if r.want != 0 {

@@ -27,7 +27,7 @@ type LinkStats struct {
 
 	// Dropped messages, by reason: there was no connection; the queue was full; the frame would be too long; the budget was used
 	// up; the connection broke while they were queued or being written (some of the latter may have arrived). BadRows are
-	// received frames with a damaged row.
+	// received messages with a damaged row.
 	DroppedNoLink, DroppedFull, DroppedLong, Expired, Lost, BadRows uint64
 	// Unheld are received long messages that were dropped because too many waited for the handler.
 	Unheld uint64

@@ -125,8 +125,9 @@ func (w *writer) write() error {
 		return nil
 	}
 	defer clear(w.pieces)
-	if p := &w.pieces[0]; len(w.pieces) == 1 && p.big == nil && p.came == 0 {
-		return w.put(p.bytes, false)
+	if p := &w.pieces[0]; len(w.pieces) == 1 && p.big == nil {
+		wire.Seal(p.bytes)
+		return w.put(w.spend(p.bytes, p.came), false)
 	}
 	by := w.packer()
 	defer w.link.links.packers.Put(by)
@@ -187,20 +188,25 @@ func (w *writer) writeLong() (bytes, count int, err error) {
 
 // append appends the frames of p that still have budget.
 func (w *writer) append(by *packer, buf []byte, p *piece) []byte {
-	var waited time.Duration
-	if p.came != 0 {
-		waited = w.link.links.now() - p.came
-	}
 	start := len(buf)
 	if p.big == nil {
+		wire.Seal(p.bytes)
 		buf = append(buf, p.bytes...)
 	} else {
 		// There is no error: Send has checked the size.
 		buf, _ = by.encoder.AppendFrame(buf, p.big)
 	}
-	left, dropped := spend(buf[start:], waited)
+	return buf[:start+len(w.spend(buf[start:], p.came))]
+}
+
+// spend takes the wait of a piece off the budgets of its frames, in place, and returns the remaining frames.
+func (w *writer) spend(frames []byte, came time.Duration) []byte {
+	if came == 0 {
+		return frames
+	}
+	left, dropped := spend(frames, w.link.links.now()-came)
 	w.expired += uint64(dropped)
-	return buf[:start+len(left)]
+	return left
 }
 
 // put writes whole frames, in parts if they are long, and records progress. more says that more follows.
