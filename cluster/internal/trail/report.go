@@ -21,7 +21,7 @@ type Report struct {
 // Report returns the report on a write that was forwarded when its node's clock read after. last is the last stamp in the write's receipt,
 // or zero. The result is nil if the trail has forgotten that time.
 func (t *Trail) Report(partition uint16, after object.HLC, last object.Stamp) *Report {
-	s := t.lock(partition)
+	s, in := t.lock(partition)
 	defer s.mu.Unlock()
 	t.returns.mu.Lock()
 	defer t.returns.mu.Unlock()
@@ -29,13 +29,13 @@ func (t *Trail) Report(partition uint16, after object.HLC, last object.Stamp) *R
 		return nil
 	}
 	r := new(Report)
-	for _, p := range s.partitionLocked(partition).peers {
+	for p := range in.peers() {
 		r.Acked = r.Acked || p.node == last.Node && p.ackedFrom <= last.HLC && last.HLC <= p.ackedTo
 		if p.unvouched > after {
 			r.Unvouched = append(r.Unvouched, p.node)
 		}
 	}
-	for _, p := range t.returns.partitionLocked(0).peers {
+	for p := range t.returned.peers() {
 		if p.unvouched > after {
 			r.Returned = append(r.Returned, p.node)
 		}

@@ -1,69 +1,50 @@
 package trail
 
 import (
-	"cmp"
+	"math"
 	"slices"
-	"sync"
+	"sync/atomic"
 
 	"github.com/rondokv/rondo/cluster/wire"
 	"github.com/rondokv/rondo/engine/object"
+	"github.com/rondokv/rondo/engine/prefetch"
 )
 
 const (
-	// maxPeers is how many peers a list of a Trail holds. A further peer replaces the peer that has been silent for longest.
-	maxPeers = 16
-	// maxOpen limits a peer's unanswered writes in a partition. A further write replaces the oldest, whose ack is then not noted.
-	maxOpen = 1024
-	// idleOpen is for how many unanswered writes an idle peer keeps its memory.
-	idleOpen = 8
+	// shards is so many that the writes of different partitions rarely share a mutex.
+	shards = 64
+	// pageLen is how many partitions are allocated together. From 32 KiB on, Go aligns an object with the cache lines.
+	pageLen = 256
 )
 
 // Trail is the record of one node. Any goroutine may call its methods.
 type Trail struct {
 	start object.HLC
 
-	shards  [shards]shard // by partition
-	returns shard         // its first partition lists the peers that have come up; unvouched is the clock at that time
+	pages  [math.MaxUint16/pageLen + 1]atomic.Pointer[[pageLen]partition] // nil until a partition of the page is used
+	shards [shards]shard                                                  // by partition
+
+	returns  shard     // guards returned
+	returned partition // the peers that have come up; unvouched is the clock at that time
 }
 
-// shards is so many that the writes of different partitions rarely share a mutex.
-const shards = 64
-
-type shard struct {
-	mu         sync.Mutex
-	partitions []partition
-	forgotten  object.HLC // the latest unvouched stamp of a replaced peer
-}
-
-// lock returns the locked shard of a partition.
-func (t *Trail) lock(partition uint16) *shard {
-	s := &t.shards[partition%shards]
+// lock returns a partition and its locked shard.
+func (t *Trail) lock(number uint16) (*shard, *partition) {
+	page := &t.pages[number/pageLen]
+	if page.Load() == nil {
+		page.CompareAndSwap(nil, new([pageLen]partition))
+	}
+	s := &t.shards[number%shards]
 	s.mu.Lock()
-	return s
+	return s, &page.Load()[number%pageLen]
 }
 
-type partition struct {
-	sent  object.HLC // of this node's latest write with a receipt
-	peers []peer
-}
-
-// peer is what one node has sent in one partition.
-type peer struct {
-	node      object.NodeID
-	receipt   object.HLC // of its latest write with a receipt, as far as its messages say
-	vouched   object.HLC
-	unvouched object.HLC
-	// This node has acknowledged every write with a receipt from ackedFrom to ackedTo.
-	ackedFrom, ackedTo object.HLC
-	open               []openWrite
-}
-
-// openWrite is a write with a receipt that this node has not answered yet.
-type openWrite struct {
-	id             uint64
-	asker          object.Incarnation
-	attempt        uint8
-	previous, last object.HLC
+// Prefetch brings the record of a partition into the processor's caches. It takes no lock.
+func (t *Trail) Prefetch(partition uint16) {
+	if page := t.pages[partition/pageLen].Load(); page != nil {
+		prefetch.Of(&page[partition%pageLen])
+		prefetch.Of(&t.shards[partition%shards].mu)
+	}
 }
 
 // New returns the trail of a node whose clock reads now, which is above all stamps of its earlier lives.
@@ -71,9 +52,8 @@ func New(now object.HLC) *Trail { return &Trail{start: now} }
 
 // Link sets Previous in a plain write that this node has just stamped. REQUIRES: the writes of a partition come in the order of their stamps.
 func (t *Trail) Link(m *wire.Write) {
-	s := t.lock(m.Partition)
+	s, p := t.lock(m.Partition)
 	defer s.mu.Unlock()
-	p := s.partitionLocked(m.Partition)
 	m.Previous = max(p.sent, t.start)
 	if m.Receipt != nil {
 		p.sent = m.Last
@@ -90,9 +70,9 @@ func (t *Trail) Hear(from object.NodeID, m wire.Message) {
 	if stamp == 0 {
 		return
 	}
-	s := t.lock(m.Head().Partition)
+	s, in := t.lock(m.Head().Partition)
 	defer s.mu.Unlock()
-	p := s.peerLocked(m.Head().Partition, from)
+	p := s.peerLocked(in, from)
 	if !exact || stamp > p.vouched {
 		p.unvouched = max(p.unvouched, stamp)
 	}
@@ -104,17 +84,17 @@ func (t *Trail) HearStep(partition uint16, m *wire.MultiStep, i int) {
 	if step.Entry == nil || step.Kind == wire.SlotPropose {
 		return
 	}
-	s := t.lock(partition)
+	s, in := t.lock(partition)
 	defer s.mu.Unlock()
-	p := s.peerLocked(partition, step.Peer)
+	p := s.peerLocked(in, step.Peer)
 	p.unvouched = max(p.unvouched, m.HLC)
 }
 
 // follow notes a linked write. A late or repeated write counts as a gap, which is safe.
 func (t *Trail) follow(from object.NodeID, m *wire.Write) {
-	s := t.lock(m.Partition)
+	s, in := t.lock(m.Partition)
 	defer s.mu.Unlock()
-	p := s.peerLocked(m.Partition, from)
+	p := s.frontLocked(in, from)
 	if m.Previous != p.receipt {
 		p.unvouched = max(p.unvouched, m.Previous)
 	}
@@ -122,10 +102,8 @@ func (t *Trail) follow(from object.NodeID, m *wire.Write) {
 	if m.Receipt == nil {
 		return
 	}
-	if len(p.open) == maxOpen {
-		p.open = slices.Delete(p.open, 0, 1)
-	}
-	p.receipt, p.open = m.Last, append(p.open, openWrite{m.ID, m.Asker, m.Attempt, m.Previous, m.Last})
+	p.receipt = m.Last
+	p.open.add(openWrite{m.ID, m.Asker, m.Attempt, m.Previous, m.Last}, &s.spares)
 }
 
 // Sent notes a message that this node sends. Only its answers to writes matter.
@@ -134,26 +112,25 @@ func (t *Trail) Sent(to object.NodeID, m wire.Message) {
 	if !ok {
 		return
 	}
-	s := t.lock(reply.Partition)
+	s, in := t.lock(reply.Partition)
 	defer s.mu.Unlock()
-	p := s.peerLocked(reply.Partition, to)
-	at := slices.IndexFunc(p.open, func(w openWrite) bool {
+	p := s.peerLocked(in, to)
+	open := p.open.all()
+	at := slices.IndexFunc(open, func(w openWrite) bool {
 		return w.id == reply.ID && w.asker == reply.Asker && w.attempt == reply.Attempt
 	})
 	switch {
 	case at < 0:
 		return
 	case reply.Status != wire.StatusOK:
-		p.open = slices.Delete(p.open, at, at+1)
+		p.open.remove(at, at+1, &s.spares)
 		return
-	case p.open[at].previous != p.ackedTo:
-		p.ackedFrom = p.open[at].last
+	case open[at].previous != p.ackedTo:
+		p.ackedFrom = open[at].last
 	}
-	p.ackedTo = p.open[at].last
+	p.ackedTo = open[at].last
 	// Acks leave in order, so earlier writes will get none.
-	if p.open = slices.Delete(p.open, 0, at+1); len(p.open) == 0 && cap(p.open) > idleOpen {
-		p.open = nil
-	}
+	p.open.remove(0, at+1, &s.spares)
 }
 
 // PeerUp notes that a peer has become reachable, perhaps after a restart. now is this node's clock.
@@ -161,29 +138,5 @@ func (t *Trail) PeerUp(id object.NodeID, now object.HLC) {
 	s := &t.returns
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.peerLocked(0, id).unvouched = now
-}
-
-func (s *shard) partitionLocked(number uint16) *partition {
-	if missing := int(number/shards) + 1 - len(s.partitions); missing > 0 {
-		s.partitions = append(s.partitions, make([]partition, missing)...)
-	}
-	return &s.partitions[number/shards]
-}
-
-// peerLocked returns a node's entry in a partition, and adds the entry if it is missing.
-func (s *shard) peerLocked(partition uint16, id object.NodeID) *peer {
-	list := &s.partitionLocked(partition).peers
-	for i := range *list {
-		if (*list)[i].node == id {
-			return &(*list)[i]
-		}
-	}
-	if len(*list) == maxPeers {
-		oldest := slices.MinFunc(*list, func(a, b peer) int { return cmp.Compare(max(a.vouched, a.unvouched), max(b.vouched, b.unvouched)) })
-		s.forgotten = max(s.forgotten, oldest.unvouched)
-		*list = slices.DeleteFunc(*list, func(p peer) bool { return p.node == oldest.node })
-	}
-	*list = append(*list, peer{node: id})
-	return &(*list)[len(*list)-1]
+	s.peerLocked(&t.returned, id).unvouched = now
 }

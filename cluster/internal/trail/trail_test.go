@@ -7,6 +7,7 @@ import (
 
 	"github.com/rondokv/rondo/cluster/wire"
 	"github.com/rondokv/rondo/engine/object"
+	"github.com/rondokv/rondo/engine/prefetch"
 )
 
 const (
@@ -137,5 +138,53 @@ func TestReportBytes(t *testing.T) {
 				t.Errorf("%d of %d bytes are a report", n, len(b))
 			}
 		}
+	}
+}
+
+func TestPrimariesTakeTurns(t *testing.T) {
+	w, replica := writes(), New(0)
+	for _, m := range w {
+		replica.Hear(primary, m)
+		if m != w[1] {
+			replica.Hear(primary+1, m)
+		}
+	}
+	replica.Sent(primary, &wire.WriteReply{Header: w[1].Header})
+	want := &Report{Acked: true, Unvouched: []object.NodeID{primary + 1}}
+	if got := replica.Report(0, 15, object.Stamp{HLC: 20, Node: primary}); !reflect.DeepEqual(got, want) {
+		t.Errorf("got %+v, want %+v", got, want)
+	}
+	if replica.Report(1, 15, object.Stamp{}).Acked {
+		t.Error("a partition without peers has acknowledged a write")
+	}
+}
+
+func TestMemoryOfAPartition(t *testing.T) {
+	if size := reflect.TypeFor[partition]().Size(); size > 2*prefetch.Line {
+		t.Errorf("a partition has %d bytes", size)
+	}
+	w, replica, ack := writes(), New(0), new(wire.WriteReply)
+	if n := testing.AllocsPerRun(10, func() {
+		for _, m := range w {
+			replica.Hear(primary, m)
+		}
+		for _, m := range w {
+			ack.Header = m.Header
+			replica.Sent(primary, ack)
+		}
+	}); n != 0 {
+		t.Errorf("%v allocations for overlapping writes", n)
+	}
+}
+
+// BenchmarkWriteAndAck visits so many partitions that their records are not in the processor's nearest caches.
+func BenchmarkWriteAndAck(b *testing.B) {
+	m, replica, ack := writes()[0], New(0), new(wire.WriteReply)
+	for b.Loop() {
+		m.Partition = m.Partition*25173 + 13849
+		ack.Header = m.Header
+		replica.Prefetch(m.Partition*25173 + 13849)
+		replica.Hear(primary, m)
+		replica.Sent(primary, ack)
 	}
 }
