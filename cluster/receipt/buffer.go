@@ -4,7 +4,9 @@ import (
 	"encoding/binary"
 	"iter"
 
+	"github.com/rondokv/rondo/cluster/wire"
 	"github.com/rondokv/rondo/engine/object"
+	"github.com/rondokv/rondo/engine/prefetch"
 )
 
 const (
@@ -26,21 +28,45 @@ type buffer struct {
 	used          uint32   // the offset behind the newest record
 	heads         []uint32 // by partition: the offset of the newest record; 0: none
 	first, latest object.HLC
+
+	spare chunks // of a dropped buffer, for reuse
+	read  bool   // a chain was handed out, so the chunks must never be reused
+}
+
+// successor returns an empty buffer that takes over the memory of b, unless a reader may still use that memory.
+func (b *buffer) successor() buffer {
+	if b.read {
+		return buffer{}
+	}
+	return buffer{spare: b.records}
+}
+
+func (b *buffer) newChunk() *[chunkBytes]byte {
+	if len(b.spare) == 0 {
+		return new([chunkBytes]byte)
+	}
+	chunk := b.spare[0]
+	b.spare = b.spare[1:]
+	return chunk
 }
 
 // add appends a record. REQUIRES: the reply has at most largeReply bytes.
-func (b *buffer) add(name Name, r *Receipt) {
-	p := int(name.Partition())
+func (b *buffer) add(partition uint16, o wire.Origin, r *Receipt) {
+	p := int(partition)
 	if p >= len(b.heads) {
 		b.heads = append(b.heads, make([]uint32, p+1-len(b.heads))...)
 	}
 	b.latest = max(b.latest, r.Last)
 	size := uint32(linkLen + nameLen + fixedLen + len(r.Reply))
 	if end := uint32(len(b.records) * chunkBytes); b.used+size > end {
-		b.records, b.used = append(b.records, new([chunkBytes]byte)), end
+		b.records, b.used = append(b.records, b.newChunk()), end
 	}
-	link := binary.BigEndian.AppendUint64(binary.BigEndian.AppendUint32(b.records.from(b.used)[:0], b.heads[p]), uint64(b.latest))
-	r.Append(append(link, name[:]...))
+	link := b.records.from(b.used)
+	prefetch.At(&link[size-1], 3*prefetch.Line) // for the next records
+	binary.BigEndian.PutUint32(link, b.heads[p])
+	binary.BigEndian.PutUint64(link[4:], uint64(b.latest))
+	(*Name)(link[linkLen:]).set(partition, o)
+	r.Append(link[:linkLen+nameLen])
 	b.heads[p], b.used = b.used+linkLen, b.used+size
 }
 
@@ -54,6 +80,7 @@ func (b *buffer) chain(partition uint16) chain {
 	if int(partition) >= len(b.heads) {
 		return chain{}
 	}
+	b.read = true
 	return chain{records: b.records, head: b.heads[partition]}
 }
 

@@ -41,11 +41,21 @@ const (
 
 // NameOf returns the name of a write that was forwarded within a partition.
 func NameOf(partition uint16, o wire.Origin) (name Name) {
-	binary.BigEndian.PutUint16(name[:], partition)
-	binary.BigEndian.PutUint64(name[2:], uint64(o.Node))
-	binary.BigEndian.PutUint64(name[10:], uint64(o.Inc))
-	binary.BigEndian.PutUint64(name[18:], o.ID)
+	name.set(partition, o)
 	return name
+}
+
+func (n *Name) set(partition uint16, o wire.Origin) {
+	binary.BigEndian.PutUint16(n[:], partition)
+	binary.BigEndian.PutUint64(n[2:], uint64(o.Node))
+	binary.BigEndian.PutUint64(n[10:], uint64(o.Inc))
+	binary.BigEndian.PutUint64(n[18:], o.ID)
+}
+
+func (n *Name) origin() wire.Origin {
+	return wire.Origin{
+		Node: object.NodeID(binary.BigEndian.Uint64(n[2:])), Inc: object.Incarnation(binary.BigEndian.Uint64(n[10:])), ID: binary.BigEndian.Uint64(n[18:]),
+	}
 }
 
 // Partition returns the partition of the write.
@@ -117,26 +127,27 @@ func (l *Log) Keep(m *wire.Write) {
 }
 
 func (l *Log) keep(m *wire.Write, of *wire.Receipt, first object.HLC) {
-	l.add(NameOf(m.Partition, of.Origin), &Receipt{Primary: m.Stamp.Node, First: first, Last: m.Last, Reply: of.Reply})
+	l.add(m.Partition, of.Origin, &Receipt{Primary: m.Stamp.Node, First: first, Last: m.Last, Reply: of.Reply})
 }
 
-func (l *Log) add(name Name, r *Receipt) {
+func (l *Log) add(partition uint16, o wire.Origin, r *Receipt) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	b := &l.newer
 	if b.used >= bufferBytes || b.used > 0 && r.Last.Millis()-b.first.Millis() > l.keepMs {
 		l.horizon = max(l.horizon, l.older.latest)
-		l.older, l.newer = l.newer, buffer{}
+		l.older, l.newer = l.newer, l.older.successor()
+		l.older.spare = nil
 		l.large.dropUpTo(l.horizon)
 	}
 	if b.used == 0 {
 		b.first = max(r.Last, l.older.latest) // the receipt of an adopted entry may be old
 	}
 	if len(r.Reply) > largeReply {
-		l.large.add(name, r)
+		l.large.add(NameOf(partition, o), r)
 		r = &Receipt{First: r.First, Last: r.Last}
 	}
-	b.add(name, r)
+	b.add(partition, o, r)
 }
 
 // chains returns the records of a partition, the newer chain first.
@@ -223,7 +234,7 @@ func (l *Log) Import(records []byte) bool {
 		names, receipts, records = append(names, Name(records)), append(receipts, r), rest
 	}
 	for i, name := range slices.Backward(names) {
-		l.add(name, &receipts[i])
+		l.add(name.Partition(), name.origin(), &receipts[i])
 	}
 	return true
 }

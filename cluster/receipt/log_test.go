@@ -151,3 +151,32 @@ func TestImport(t *testing.T) {
 		}
 	}
 }
+
+func TestChunksAreReusedUnlessRead(t *testing.T) {
+	for _, read := range []bool{false, true} {
+		l := NewLog(0, time.Second)
+		keep(l, 1, 1000, []byte("first"))
+		chunk := l.newer.records[0]
+		if read {
+			find(l, 1, 0) // its reply points into the chunk
+		}
+		keep(l, 2, 3000, nil)
+		keep(l, 3, 5000, []byte("third"))
+		if reused := l.newer.records[0] == chunk; reused == read {
+			t.Errorf("read %v, reused %v", read, reused)
+		}
+		if r, v := find(l, 3, 0); v != Found || string(r.Reply) != "third" {
+			t.Errorf("%+v, %d", r, v)
+		}
+	}
+}
+
+func BenchmarkKeep(b *testing.B) {
+	l := NewLog(0, time.Second)
+	m := &wire.Write{Stamp: object.Stamp{Node: 3}, Receipt: &wire.Receipt{Reply: []byte("+OK")}}
+	b.ReportAllocs()
+	for b.Loop() {
+		m.Partition = (m.Partition + 389) % 1024
+		l.Keep(m)
+	}
+}
