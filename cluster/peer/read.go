@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"slices"
 	"time"
 
 	"github.com/rondokv/rondo/cluster/wire"
@@ -16,7 +15,7 @@ const (
 	// smallBuffer is the read buffer of an idle connection, bigBuffer that of a busy one; in bytes.
 	smallBuffer = 4 << 10
 	bigBuffer   = 64 << 10
-	// calmReads is how many short reads in a row make a busy connection idle again.
+	// calmReads is how many short reads in a row make a busy connection idle again. The last read must have no messages, like a ping.
 	calmReads = 64
 	// keepMessages bounds the list of messages that a connection keeps between reads.
 	keepMessages = 1024
@@ -186,8 +185,8 @@ func (r *reader) fit(n int, full bool) error {
 	case n > smallBuffer/4:
 		r.calm = 0
 	default:
-		if r.calm++; r.calm >= calmReads && r.have == 0 {
-			size, r.calm, r.decoder, r.messages = smallBuffer, 0, wire.Decoder{}, slices.Clone(r.messages)
+		if r.calm++; r.calm >= calmReads && r.have == 0 && len(r.messages) == 0 {
+			size, r.calm, r.decoder, r.messages = smallBuffer, 0, wire.Decoder{}, nil
 		}
 	}
 	if r.want != 0 {
