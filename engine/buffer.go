@@ -87,7 +87,7 @@ func (w *writeBuffer) findLocked(hash uint64, key []byte) ([]byte, rowbuffer.Fou
 	return nil, rowbuffer.Unknown
 }
 
-// get appends the last write of a row to dst. A key that Pebble does not have either is Removed.
+// get appends the last write of a row to dst. A key that Pebble does not have either is Removed. It does not find side entries.
 func (w *writeBuffer) get(dst, key []byte) ([]byte, rowbuffer.Found) {
 	hash := w.hash(key)
 	w.mu.Lock()
@@ -197,11 +197,19 @@ func (s *Store) addLocked(w *object.Write) []byte {
 	s.buffer.written.add(w.Key)
 	slot := bufferSlot(w.Key)
 	rows := s.writableLocked(slot / stripeSlots)
-	entry := rows.Add(slot%stripeSlots, upper(s.buffer.hash(w.Key)), w.Key, w.Row)
+	entry := s.buffer.addTo(rows, slot, w.Key, w.Row)
 	if long, ok := rows.Long(); ok {
 		s.buffer.sortSoon(slot - slot%stripeSlots + long)
 	}
 	return entry
+}
+
+// addTo adds a row to a generation of its stripe, and returns its entry.
+func (w *writeBuffer) addTo(rows *rowbuffer.Rows, slot int, key, row []byte) []byte {
+	if isSideEntry(key) {
+		return rows.AddUnindexed(slot%stripeSlots, key, row)
+	}
+	return rows.Add(slot%stripeSlots, upper(w.hash(key)), key, row)
 }
 
 // writableLocked returns the rows that take the writes of a stripe.

@@ -11,6 +11,12 @@ func isBuffered(key []byte) bool {
 	return len(key) > 0 && key[0] >= object.SpaceData && key[0] <= object.SpaceJournal
 }
 
+// isSideEntry reports whether a row is an entry of a journal, of the expiry index or of the counts. A SET writes up to four of them, and
+// scans read them. So the write buffer does not index them. A partition's own side key is no entry, and neither is a head.
+func isSideEntry(key []byte) bool {
+	return len(key) > object.SideKeyLen && object.IsSide(key) && key[1] < object.SlotCount>>8
+}
+
 // isRegister reports whether a row belongs to the register of a partition. Each transaction writes such a row, and only a start reads it. So it
 // goes through the registerBuffer, and is not in the row cache.
 func isRegister(key []byte) bool {

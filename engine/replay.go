@@ -159,7 +159,7 @@ func (p *replayer) add(entry []byte) error {
 	p.buffer.written.add(key) // even if it is skipped: the next start may lack the note of the needed logs
 	slot := bufferSlot(key)
 	if rows := p.rows(slot / stripeSlots); rows != nil {
-		rows.Add(slot%stripeSlots, upper(p.buffer.hash(key)), key, row)
+		p.buffer.addTo(rows, slot, key, row)
 	}
 	return nil
 }

@@ -123,3 +123,13 @@ func (s *Store) scanPresent(open opener, mode scanMode, lo, hi []byte, fn func(k
 	}
 	return damaged
 }
+
+// scanRow appends a row that only a scan can find; nil for none.
+func (s *Store) scanRow(dst, key []byte) (row []byte, err error) {
+	end := append(bytes.Clone(key), 0)
+	err = s.scanPresent(s.iterate, scanMode{}, end[:len(key):len(key)], end, func(_, found []byte) bool {
+		row = append(dst, found...)
+		return false
+	})
+	return row, err
+}

@@ -175,6 +175,9 @@ func (s *Store) load(dst, key []byte) ([]byte, error) {
 	if s.closed.Load() {
 		return nil, ErrClosed
 	}
+	if isSideEntry(key) {
+		return s.scanRow(dst, key)
+	}
 	if isBuffered(key) {
 		if row, found := s.buffer.get(dst, key); found != rowbuffer.Unknown {
 			return s.buffered(dst, key, row)

@@ -77,8 +77,8 @@ func (r *Rows) Reset() {
 // Size returns how many bytes of the pool the records take.
 func (r *Rows) Size() int { return r.size }
 
-// place makes room for a record of n bytes.
-func (r *Rows) place(n int) (b []byte, at uint32) {
+// place makes room for a record of n bytes, which becomes the last record.
+func (r *Rows) place(n int) (b []byte) {
 	if len(r.room) < n {
 		c := r.pool.get(n)
 		r.mem.chunks = append(r.mem.chunks, c)
@@ -90,7 +90,7 @@ func (r *Rows) place(n int) (b []byte, at uint32) {
 	if len(r.room) > writeAhead {
 		prefetch.At(&r.room[0], writeAhead)
 	}
-	return b, r.last
+	return b
 }
 
 // Removals returns how many ranges were removed.
@@ -98,8 +98,15 @@ func (r *Rows) Removals() int { return len(r.gone) }
 
 // Add adds a write, a nil row being a removal, and returns its entry. hash is the key's, slot its chain's.
 func (r *Rows) Add(slot int, hash uint32, key, row []byte) (entry []byte) {
+	entry = r.AddUnindexed(slot, key, row)
+	r.index.set(&r.mem, hash, r.last)
+	return entry
+}
+
+// AddUnindexed is Add for a key that Find is never asked for. Only the slot's chain has the write.
+func (r *Rows) AddUnindexed(slot int, key, row []byte) (entry []byte) {
 	r.link()
-	b, at := r.place(recordSize(key, row))
+	b := r.place(recordSize(key, row))
 	n := entryHead + len(key) + len(row)
 	r.loose = slot + 1
 	prefetch.At(&r.heads[slot], 1)
@@ -112,7 +119,6 @@ func (r *Rows) Add(slot int, hash uint32, key, row []byte) (entry []byte) {
 	binary.LittleEndian.PutUint32(entry[1:], uint32(len(key)))
 	copy(entry[entryHead:], key)
 	copy(entry[entryHead+len(key):], row)
-	r.index.set(&r.mem, hash, at)
 	return entry
 }
 
