@@ -122,6 +122,16 @@ func (h *keyHeads) mayGet(key, row []byte) bool {
 	return suits && isKeyRow(key)
 }
 
+// mayChange is the quick part of follow.
+func (h *keyHeads) mayChange(ws []object.Write) bool {
+	for i := range ws {
+		if h.mayGet(ws[i].Key, ws[i].Row) {
+			return true
+		}
+	}
+	return h.inUse()
+}
+
 // derive returns the write that stores the head of a row, and whether the row gets a head. The write uses spare's capacity if that suffices.
 func (h *keyHeads) derive(spare, key, row []byte) (head object.Write, ok bool) {
 	if !h.mayGet(key, row) {

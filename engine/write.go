@@ -57,6 +57,9 @@ func (s *Store) applyLarge(ws []object.Write, size int, freeing bool, steps step
 
 // applyWithHeads stores admitted writes, and the heads of their key rows.
 func (s *Store) applyWithHeads(ws []object.Write, size int, steps stepFunc) (object.Commit, error) {
+	if !s.heads.mayChange(ws) {
+		return s.applyAdmitted(ws, size, steps)
+	}
 	scratch := s.heads.borrowScratch()
 	defer s.heads.returnScratch(scratch)
 	all, err := s.heads.follow(scratch, ws)
@@ -125,7 +128,9 @@ func (s *Store) commitBuffered(ws []object.Write, size int, steps stepFunc) (obj
 	for i := range ws {
 		s.note(ws[i].Key, ws[i].Row)
 	}
-	s.unmarked.Store(true)
+	if !s.unmarked.Load() { // far cheaper than an atomic store
+		s.unmarked.Store(true)
+	}
 	return s.join(size), nil
 }
 
