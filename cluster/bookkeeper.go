@@ -39,19 +39,22 @@ type booking struct {
 // maxIdleBooking is the most writes for which an idle booking keeps memory.
 const maxIdleBooking = 1024
 
-// inventoryHost is the inventory.Host of a partition.
-type inventoryHost struct {
-	object.Rows
-	p *partition
+// inventoryHost is the inventory.Host of a partition. It is a single pointer, so the interface holds it without a further object.
+type inventoryHost struct{ p *partition }
+
+func (h inventoryHost) Get(dst, key []byte) ([]byte, error) { return h.p.node.left.Get(dst, key) }
+
+func (h inventoryHost) Scan(lo, hi []byte, fn func(key, row []byte) bool) error {
+	return h.p.node.left.Scan(lo, hi, fn)
 }
 
-func (h *inventoryHost) Totals(at inventory.Place) inventory.Totals {
+func (h inventoryHost) Totals(at inventory.Place) inventory.Totals {
 	counts := &h.p.node.counts
 	t := counts.In(at.Slot, at.DB)
 	return inventory.Totals{Keys: t.Keys, Expires: t.Expires, Bytes: t.Bytes, Digest: counts.Digest(at.Slot, at.DB)}
 }
 
-func (h *inventoryHost) Tombstone(db uint8) object.Stamp {
+func (h inventoryHost) Tombstone(db uint8) object.Stamp {
 	if h.p.open.Load() {
 		return h.p.core.DatabaseTombstone(db)
 	}
@@ -74,7 +77,7 @@ func (k *bookkeeper) open(skim skimFunc, saved []byte, latest object.HLC) {
 	options := make([]inventory.Options, len(k.partitions))
 	for i := range k.partitions {
 		p := &k.partitions[i]
-		o.Host, o.First, o.End = &inventoryHost{k.store.Left(), p}, k.partitions.firstSlot(i), k.partitions.firstSlot(i+1)
+		o.Host, o.First, o.End = inventoryHost{p}, k.partitions.firstSlot(i), k.partitions.firstSlot(i+1)
 		options[i] = o
 	}
 	for i, opened := range openInventories(options) {

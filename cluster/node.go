@@ -117,6 +117,9 @@ func NewNode(o Options) (*Node, error) {
 	if n.links == nil {
 		n.links = nobody{}
 	}
+	for i := range n.partitions {
+		n.partitions[i].node, n.partitions[i].number = n, i
+	}
 	n.sickness.timeCeiling(&o)
 	n.openParts(&o)
 	ctx, stop := context.WithCancel(context.Background())
@@ -297,7 +300,7 @@ func (n *Node) openPartitions(o *Options) {
 	}
 	for i := range n.partitions {
 		p := &n.partitions[i]
-		p.node, p.number, p.alone, p.wake = n, i, n.view.Alone(), sync.NewCond(&p.mu)
+		p.alone, p.wake = n.view.Alone(), sync.NewCond(&p.mu)
 		p.present = n.clock.Physical()
 		p.core = dynamo.NewClosedPartition(p, ring.Partition(i), o.Ring, &opts)
 	}

@@ -62,7 +62,7 @@ func (f *prefetcher) keys(u *Upcoming) {
 func (f *prefetcher) rows(u *Upcoming) {
 	if u.n > 0 {
 		for i, slot := range u.slots[:u.n] {
-			prefetch.At(f.partitions.of(slot), 2*prefetch.Line)
+			prefetch.Of(f.partitions.of(slot))
 			if u.heads[i] { // most such operations are writes
 				f.counts.Prefetch(slot, u.refs[i].DB)
 			}
@@ -85,7 +85,7 @@ func (f *prefetcher) idleUpcoming() *Upcoming {
 func (f *prefetcher) messages(ms []wire.Message) {
 	u := f.idleUpcoming()
 	for _, m := range ms {
-		prefetch.At(f.partitions.namedBy(m), 2*prefetch.Line)
+		prefetch.Of(f.partitions.namedBy(m))
 		switch m := m.(type) {
 		case *wire.Write:
 			if len(m.Rows) > 0 {
@@ -100,8 +100,16 @@ func (f *prefetcher) messages(ms []wire.Message) {
 	f.keys(u)
 	f.upcoming.Put(u)
 	for _, m := range ms {
-		f.partitions.namedBy(m).prefetchCore()
+		p := f.partitions.namedBy(m)
+		p.prefetchCore()
+		switch m.(type) {
+		case *wire.Write, *wire.Forward:
+			p.prefetchInventory()
+		}
 	}
 }
 
 func (p *partition) prefetchCore() { p.core.PrefetchFields() }
+
+// prefetchInventory is for a partition that is about to store a batch.
+func (p *partition) prefetchInventory() { prefetch.At(p.inventory, prefetch.Line) }

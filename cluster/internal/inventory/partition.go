@@ -32,10 +32,11 @@ type Options struct {
 
 // Partition is the inventory of one partition. Its calls must not overlap with each other, or with writes to the partition.
 type Partition struct {
-	o       Options
+	// A usual batch reads only the first cache line, which ends with o.Latest.
 	state   state
 	unsaved bool // the store lacks the state and the totals
 	damaged bool // the store may have other totals
+	o       Options
 
 	tidyFrom  Entry
 	tidyAgain bool // fields were removed since the pass began
