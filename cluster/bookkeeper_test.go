@@ -123,6 +123,7 @@ func TestInventoryOfDetachedString(t *testing.T) {
 // Entries that stay, such as those of a key that cannot be written, hide no later entry.
 func TestEveryDueRowIsFound(t *testing.T) {
 	b := start(t, newHeldStore(), nil, 0)
+	b.node.expirer.catchUp() // the finder now expects no entry
 	for i := range 20 {
 		b.set(0, fmt.Sprintf("%05d%c", i, 'a'+i%2*20), "v", time.Duration(1+i)*time.Hour)
 	}

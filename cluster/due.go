@@ -37,6 +37,10 @@ type dueFinder struct {
 	isPrimary  func(object.Slot) bool
 	indexes    []dueIndex // by partition
 
+	// With these two fields, a pass without work looks at no index.
+	earliest atomic.Int64 // no index has an earlier entry or retry
+	counted  atomic.Bool  // an index has counted entries since the last measure
+
 	// Used by find and measure only:
 	turn   int // the partition that is read next
 	passes int
@@ -54,6 +58,15 @@ type dueIndex struct {
 	latest         inventory.Entry // the last entry in the index that was due
 	ahead          int64
 	retry, retryAt int64 // the entries from retry on are read again at retryAt; 0: none
+}
+
+func (x *dueIndex) count(added, deleted int64) {
+	if added != 0 {
+		x.added.Add(added)
+	}
+	if deleted != 0 {
+		x.deleted.Add(deleted)
+	}
 }
 
 // retryLater has the entries from a time on read again.
@@ -75,7 +88,12 @@ func newDueFinder(partitions partitionTable, store Store, warmer *warm.Warmer, i
 
 // lower records an entry of a partition. REQUIRES: the entry is visible already.
 func (f *dueFinder) lower(partition int, at int64) {
-	for bound := &f.indexes[partition].earliest; ; {
+	lowerBound(&f.indexes[partition].earliest, at)
+	lowerBound(&f.earliest, at)
+}
+
+func lowerBound(bound *atomic.Int64, at int64) {
+	for {
 		old := bound.Load()
 		if old <= at || bound.CompareAndSwap(old, at) {
 			return
@@ -85,21 +103,23 @@ func (f *dueFinder) lower(partition int, at int64) {
 
 // count records entries that have entered and left a partition's index.
 func (f *dueFinder) count(partition int, added, deleted int64) {
-	if added != 0 {
-		f.indexes[partition].added.Add(added)
-	}
-	if deleted != 0 {
-		f.indexes[partition].deleted.Add(deleted)
+	f.indexes[partition].count(added, deleted)
+	if added+deleted > 0 && !f.counted.Load() {
+		f.counted.Store(true)
 	}
 }
 
 // measure returns the finder's part of the result of the last pass.
 func (f *dueFinder) measure() sweep.Pass {
 	pass := sweep.Pass{Due: f.own, Removed: f.stale}
+	counted := f.counted.Swap(false)
+	if !counted && f.earliest.Load() >= f.last {
+		return pass
+	}
 	for i := range f.indexes {
 		x := &f.indexes[i]
 		added, deleted, earliest := x.added.Load(), x.deleted.Load(), x.earliest.Load()
-		f.count(i, -added, -deleted)
+		x.count(-added, -deleted)
 		late := earliest != 0 && earliest < f.last // 0: the index was never read
 		if added+deleted == 0 && !late || !f.partitions[i].open.Load() || !f.isPrimary(f.partitions.firstSlot(i)) {
 			continue
@@ -121,6 +141,10 @@ func (f *dueFinder) find(now int64, limit int) (rows [][]byte, more bool, failed
 	}
 	f.last, f.own, f.stale = now, 0, 0
 	f.passes++
+	if f.earliest.Load() > now {
+		return nil, false, nil
+	}
+	defer f.raise()
 	var entries []dueEntry
 	for left := len(f.indexes); left > 0 && limit > 0; left-- {
 		i, x := f.turn, &f.indexes[f.turn]
@@ -153,6 +177,15 @@ func (f *dueFinder) find(now int64, limit int) (rows [][]byte, more bool, failed
 	rows, unread := f.confirmAll(entries)
 	slices.SortFunc(rows, bytes.Compare)
 	return slices.CompactFunc(rows, bytes.Equal), limit == 0, cmp.Or(failed, unread)
+}
+
+// raise computes f.earliest from all indexes.
+func (f *dueFinder) raise() {
+	f.earliest.Store(inventory.Never) // concurrent writes lower it again
+	for i := range f.indexes {
+		x := &f.indexes[i]
+		lowerBound(&f.earliest, min(x.earliest.Load(), cmp.Or(x.retryAt, inventory.Never)))
+	}
 }
 
 // rewind forgets the progress of earlier passes, after the time was set back.
