@@ -2,6 +2,7 @@ package info
 
 import (
 	"bytes"
+	"errors"
 	"strings"
 	"testing"
 
@@ -65,12 +66,29 @@ func TestMeanTTLFollowsSlowly(t *testing.T) {
 	for _, step := range []struct {
 		ttls firstSlotTTLs
 		want int64
-	}{{firstSlotTTLs{100, 300}, 200}, {nil, 200}, {firstSlotTTLs{1000}, 300}} {
-		if err := m.sample(step.ttls); err != nil {
+	}{{firstSlotTTLs{100, 300}, 200}, {firstSlotTTLs{1000}, 300}, {nil, 300}} {
+		if err := m.tick(step.ttls, keyCounts{3: {Expires: 1}}); err != nil {
 			t.Fatal(err)
 		}
-		if got, other := m[3].Load(), m[1].Load(); got != step.want || other != 0 {
+		if got, other := m.of(3), m.of(1); got != step.want || other != 0 {
 			t.Errorf("after %v: %d, want %d; another database has %d", step.ttls, got, step.want, other)
 		}
+	}
+}
+
+func TestUnreadMeanTTLFollowsAsFastWithFewerSamples(t *testing.T) {
+	var read, unread ttlMeans
+	for i := range 1 + ttlRest {
+		ttls, counts := firstSlotTTLs{1000 + 8000*int64(min(i, 1))}, keyCounts{3: {Expires: 1}}
+		read.of(3)
+		if err := errors.Join(read.tick(ttls, counts), unread.tick(ttls, counts)); err != nil {
+			t.Fatal(err)
+		}
+		if got := unread.means[3].Load(); i < ttlRest && got != 1000 {
+			t.Fatalf("tick %d has changed the estimate to %d", i, got)
+		}
+	}
+	if got, want := unread.of(3), read.of(3); got < want || got > want+ttlRest {
+		t.Errorf("%d, want about %d", got, want)
 	}
 }

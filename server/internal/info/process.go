@@ -1,6 +1,7 @@
 package info
 
 import (
+	"cmp"
 	"runtime/metrics"
 	"strconv"
 	"sync/atomic"
@@ -20,6 +21,13 @@ type memoryFigures struct {
 
 // readMemory reads the figures and updates the peak. It takes some microseconds.
 func (r *Reporter) readMemory() memoryFigures {
+	m := r.readAllocated()
+	m.resident = cmp.Or(residentBytes(), m.used)
+	return m
+}
+
+// readAllocated is readMemory without the resident memory, which takes several system calls.
+func (r *Reporter) readAllocated() memoryFigures {
 	samples := []metrics.Sample{
 		{Name: "/memory/classes/total:bytes"},
 		{Name: "/memory/classes/heap/released:bytes"},
@@ -37,10 +45,6 @@ func (r *Reporter) readMemory() memoryFigures {
 	if r.src.Store.OffHeapBytes != nil {
 		n := r.src.Store.OffHeapBytes()
 		m.used, m.heap = m.used+n, m.heap+n
-	}
-	m.resident = residentBytes()
-	if m.resident == 0 {
-		m.resident = m.used
 	}
 	m.peak = raise(&r.peak, m.used)
 	r.startup.CompareAndSwap(0, m.used)

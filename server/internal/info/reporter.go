@@ -42,9 +42,9 @@ func (r *Reporter) RecordStartup() { r.readMemory() }
 func (r *Reporter) Sample() {
 	in, out := r.src.Clients.NetBytes()
 	r.rates.Sample(r.src.Conns.Now(), stats.Totals{Commands: r.src.Totals.Commands.Load(), BytesIn: in, BytesOut: out})
-	r.readMemory()
+	r.readAllocated()
 	raise(&r.dataPeak, r.src.Node.DataBytes())
-	_ = r.ttls.sample(r.src.Node) // the sweeper reports unreadable rows
+	_ = r.ttls.tick(r.src.Node, r.src.Keys.Databases()) // the sweeper reports unreadable rows
 }
 
 // ResetStats runs CONFIG RESETSTAT.

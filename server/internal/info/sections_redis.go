@@ -320,7 +320,7 @@ func (r *reply) keyspace() {
 		}
 		var ttl int64
 		if n.Expires > 0 {
-			ttl = r.ttls[db].Load()
+			ttl = r.ttls.of(db)
 		}
 		r.Text("db"+strconv.Itoa(db), fmt.Sprintf("keys=%d,expires=%d,avg_ttl=%d", n.Keys, n.Expires, ttl))
 	}
