@@ -270,6 +270,7 @@ func (n *Node) openPartitions(o *Options) {
 		Limits: dynamo.Limits{HintWindow: dynamo.Time(o.HintWindow)}, Elements: n.elements,
 		BusyUntil: n.busy.Until, Progress: n.busy.Progress, Working: func(p ring.Partition, w dynamo.Work) { n.partitions[p].workedLocked(w) },
 		KeepReceipt: n.receipts.log.Keep, Receipts: n.receipts.log, Checkpoints: o.Checkpoints, Batch: o.Batch, Errors: o.Errors,
+		AuditChanged: n.repairer.Auditor().Changed,
 	}
 	opts.LinkWrite, opts.WeakWrite = n.receipts.trail.Link, n.removals.weakWrite
 	opts.Snapshot, opts.Sickness, opts.HeldDown = n.long.snapshot, n.view.Sickness, n.view.HeldDown

@@ -5,15 +5,18 @@ import (
 	"log/slog"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/rondokv/rondo/cluster/ask"
 	"github.com/rondokv/rondo/cluster/dynamo"
+	"github.com/rondokv/rondo/cluster/ring"
+	"github.com/rondokv/rondo/engine/object"
 	"github.com/rondokv/rondo/internal/recent"
 )
 
 const (
-	// auditSurvey is how often the Auditor looks at all partitions.
+	// auditSurvey is how often the Auditor looks at the partitions that may have work.
 	auditSurvey = 2 * time.Second
 	// maxAudits limits the partitions that a node audits at once. Small partitions mostly wait for answers.
 	maxAudits = 64
@@ -61,16 +64,18 @@ type AuditOptions struct {
 
 // Auditor schedules the audits of the partitions whose primary this node is. The Repairer does the node's part in each range.
 type Auditor struct {
-	o      AuditOptions
-	node   Node
-	log    *slog.Logger
-	wake   signal
-	counts *countChecker
-	sums   recent.Value[Audit] // of the partitions
+	o       AuditOptions
+	node    Node
+	log     *slog.Logger
+	wake    signal
+	counts  *countChecker
+	sums    recent.Value[Audit] // of the partitions
+	changed []atomic.Bool       // by partition: Changed was called since the last survey
 
 	// Used by run only:
 	tasks []*auditTask
 	seen  []auditHistory // by partition
+	rests []auditRest    // by partition
 	limit bucket
 
 	mu      sync.Mutex
@@ -97,10 +102,17 @@ type auditHistory struct {
 	failed, partial time.Time
 }
 
+// auditRest is the part of a partition's last status that lets a survey skip the partition.
+type auditRest struct {
+	settled, owner bool
+	ended          object.HLC
+}
+
 // NewAuditor returns an Auditor, which answers ask.Audit. It works while the Repairer runs, which must not have begun yet.
 func NewAuditor(o AuditOptions) *Auditor {
 	a := &Auditor{o: o, node: o.Repairer.o.Node, log: o.Repairer.o.Logger, wake: newSignal()}
 	a.counts = &countChecker{o: &a.o, node: a.node, log: a.log, wake: newSignal(), passes: map[int]uint64{}}
+	a.changed = make([]atomic.Bool, a.node.Ring().Partitions())
 	o.Repairer.auditor = a
 	o.Repairer.o.Asks.Handle(ask.Audit, a.answer)
 	return a
@@ -108,6 +120,9 @@ func NewAuditor(o AuditOptions) *Auditor {
 
 // Auditor returns the Auditor that was made for r; nil for none.
 func (r *Repairer) Auditor() *Auditor { return r.auditor }
+
+// Changed is for dynamo.Options.AuditChanged.
+func (a *Auditor) Changed(partition ring.Partition) { a.changed[partition].Store(true) }
 
 // ask asks for the audit of a partition.
 func (a *Auditor) ask(partition int, reason auditReason) {
@@ -124,7 +139,7 @@ func (a *Auditor) run(ctx context.Context) {
 	defer a.sums.Wait()
 	others.Go(func() { a.counts.run(ctx) })
 	others.Go(func() { limitJournals(ctx, &a.o) })
-	a.seen = make([]auditHistory, a.node.Ring().Partitions())
+	a.seen, a.rests = make([]auditHistory, len(a.changed)), make([]auditRest, len(a.changed))
 	var surveyed time.Time
 	var unaudited int
 	t := time.NewTimer(0)
@@ -162,7 +177,13 @@ func (a *Auditor) logUnaudited(before, now int) {
 
 // survey finds the work that is due, and returns how many partitions are unaudited.
 func (a *Auditor) survey(ctx context.Context, now time.Time) (unaudited int) {
-	for i := 0; i < len(a.seen) && ctx.Err() == nil; i++ {
+	millis := a.o.nowMillis()
+	for i, rest := range a.rests {
+		resting := rest.settled && !a.changed[i].Load() && (!rest.owner || !a.o.outdated(rest.ended, millis))
+		if resting || ctx.Err() != nil {
+			continue
+		}
+		a.changed[i].Store(false)
 		var s dynamo.AuditStatus
 		a.node.Lock(i, func(p Partition) {
 			s = p.Core().Audit.Status()
@@ -170,6 +191,7 @@ func (a *Auditor) survey(ctx context.Context, now time.Time) (unaudited int) {
 				p.Step(func(dynamo.Time) { p.Core().Audit.Save() })
 			}
 		})
+		a.rests[i] = auditRest{settled: s.Settled && !s.Interrupted, owner: s.Owner, ended: s.Ended}
 		h := &a.seen[i]
 		if s.Unaudited {
 			unaudited++
@@ -182,13 +204,22 @@ func (a *Auditor) survey(ctx context.Context, now time.Time) (unaudited int) {
 	return unaudited
 }
 
-// scheduled reports whether the interval calls for an audit. A last audit that seems to lie far ahead had a wrong clock, so it does not count.
+// scheduled reports whether the interval calls for an audit.
 func (o *AuditOptions) scheduled(s *dynamo.AuditStatus) bool {
-	now := time.Now()
+	return o.Interval > 0 && s.Interrupted || o.outdated(s.Ended, o.nowMillis())
+}
+
+// outdated reports whether the interval has passed since an audit. An audit that seems to lie far ahead had a wrong clock, so it does not count.
+func (o *AuditOptions) outdated(ended object.HLC, nowMillis int64) bool {
+	age := nowMillis - ended.UnixMilli()
+	return o.Interval > 0 && max(age, -age) >= o.Interval.Milliseconds()
+}
+
+func (o *AuditOptions) nowMillis() int64 {
 	if o.NowMillis != nil {
-		now = time.UnixMilli(o.NowMillis())
+		return o.NowMillis()
 	}
-	return o.Interval > 0 && (s.Interrupted || now.Sub(time.UnixMilli(s.Ended.UnixMilli())).Abs() >= o.Interval)
+	return time.Now().UnixMilli()
 }
 
 // due returns why a partition needs a task now; 0 if it needs none.

@@ -108,6 +108,8 @@ type Options struct {
 	Sickness func(object.NodeID) sickness.State
 	// Working is called within a step, before a large operation that began in an earlier step is loaded and evaluated; it may be nil.
 	Working func(ring.Partition, timing.Work)
+	// AuditChanged is called within a step that may change a settled AuditStatus. It may be nil.
+	AuditChanged func(ring.Partition)
 	// Progress is called again and again while this node coordinates a large transaction over several slots, and keeps the node busy. pause is how
 	// long the coordinator may compute before its next steps. It may be nil.
 	Progress func(pause timing.Time)

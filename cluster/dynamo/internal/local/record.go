@@ -49,6 +49,7 @@ func (r *AuditRecord) Open() {
 // RingChanged updates the record after a switch of the ring.
 func (r *AuditRecord) RingChanged(wasOwner, wasAlone bool) {
 	en := r.en
+	r.Notify()
 	switch {
 	case en.Alone && wasAlone:
 	case en.Alone, r.movesWithLoss(): // a standalone node keeps no journal
@@ -90,6 +91,14 @@ func (r *AuditRecord) Put(record audit.Record) {
 	out := &r.en.Out
 	out.Put(r.Key(), record.Append(nil))
 	r.en.recordBefore, r.Record, r.batch, r.Unsaved = r.Record, record, out.Applied, false
+	r.Notify()
+}
+
+// Notify calls Options.AuditChanged.
+func (r *AuditRecord) Notify() {
+	if changed := r.en.Opts.AuditChanged; changed != nil {
+		changed(r.en.Place.Number)
+	}
 }
 
 // PutAlone is Put for a step that otherwise only deletes rows, so that a full disk accepts the batch.

@@ -47,6 +47,11 @@ type AuditStatus struct {
 	Unswept, Unsaved bool
 	// Moving: the partition's journal is needed for a move, or to replace damaged rows.
 	Moving bool
+	// Owner: this node is an owner in a cluster.
+	Owner bool
+	// Settled: Unaudited, Needed, Unswept and Unsaved are false. Until the next call of Options.AuditChanged they stay false, and Owner,
+	// Interrupted, Ended and Passes do not change. Without that option no status is settled.
+	Settled bool
 	// Ended is when the last pass of all owners ended.
 	Ended object.HLC
 }
@@ -55,9 +60,11 @@ type AuditStatus struct {
 func (a *Auditor) Status() AuditStatus {
 	en, r := a.owner.Env, &a.owner.Record
 	s := AuditStatus{
-		AuditCounts: a.owner.Audits, Unaudited: !r.Audited && en.Place.Self >= 0 && !en.Alone, Needed: a.conductor.needsAudit,
+		AuditCounts: a.owner.Audits, Owner: en.Place.Self >= 0 && !en.Alone, Needed: a.conductor.needsAudit,
 		Comparing: a.comparing(), Interrupted: len(r.Next) > 0, Unsaved: r.Unsaved, Moving: a.owner.transfers.Moving(), Ended: r.Ended,
 	}
+	s.Unaudited = s.Owner && !r.Audited
+	s.Settled = en.Opts.AuditChanged != nil && !s.Unaudited && !s.Needed && !s.Unsaved && (!r.Audited || r.Unswept == 0)
 	s.Unswept = r.MustSweep() && !s.Moving
 	s.Possible = !en.Alone && !s.Moving && en.IsPrimary()
 	s.Passing = a.pass != nil

@@ -229,6 +229,7 @@ func (cd *Conductor) next(now timing.Time) {
 	r := cd.round
 	if r.stage <= stageSpread { // journals do not show all differences of an unaudited owner
 		cd.needsAudit = r.unaudited
+		cd.Record.Notify()
 		r.purges = r.purges && !cd.needsAudit
 	}
 	switch {
