@@ -16,6 +16,7 @@ import (
 	"github.com/rondokv/rondo/cluster/internal/sweep"
 	"github.com/rondokv/rondo/cluster/internal/view"
 	"github.com/rondokv/rondo/engine/object"
+	"github.com/rondokv/rondo/internal/sleep"
 )
 
 const (
@@ -126,6 +127,8 @@ func (e *Expirer) pass(ctx context.Context) (pause time.Duration) {
 	case err != nil && ctx.Err() == nil:
 		e.log.Error("expired keys not removed", "error", err)
 		pause = sweepBackoff
+	case len(keys) == 0 && !more && e.pace == (sweep.Pace{}):
+		pause = sleep.UntilTick(sweep.Interval)
 	case !more || result.Removed == 0 && !e.pace.Behind():
 		pause = sweep.Interval
 	}

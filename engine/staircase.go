@@ -39,7 +39,7 @@ func (f flattener) run(ctx context.Context) {
 		}
 		sublevels := f.sublevels.Load()
 		changed := sublevels != seen
-		seen, wait = sublevels, staircaseTick
+		seen, wait = sublevels, sleep.UntilTick(staircaseTick)
 		if changed && sublevels >= staircaseSteps && cmp.Or(f.tables.usable(), f.canWrite()) == nil {
 			if err := flatten(ctx, f.tables.db); err != nil && ctx.Err() == nil {
 				f.complain("compact level 0: " + oneLine(err))

@@ -91,7 +91,7 @@ func (w *wipeCheck) refusal(report gossip.Missing) error {
 
 // watchMissing reports the members without a link to their addresses, and stops this node if such a report is about its own address.
 func (m *Membership) watchMissing(ctx context.Context) {
-	for sleep.For(ctx, missingEvery) == nil {
+	for sleep.For(ctx, sleep.UntilTick(missingEvery)) == nil {
 		c := m.view.Load()
 		if c == nil {
 			continue

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/rondokv/rondo/internal/cputime"
+	"github.com/rondokv/rondo/internal/sleep"
 )
 
 // scheduler is the state of Go's scheduler as this package has set it.
@@ -45,7 +46,8 @@ func Govern(ctx context.Context) {
 	}
 	defer process.use(false)
 	var p policy
-	timer := time.NewTimer(p.interval())
+	pause := p.interval()
+	timer := time.NewTimer(pause)
 	defer timer.Stop()
 	for began := time.Now(); ; {
 		select {
@@ -56,11 +58,13 @@ func Govern(ctx context.Context) {
 		runtime.Gosched() // the goroutine of a timer runs ahead of the queue that it is to measure
 		took := time.Since(began)
 		total, _ := cputime.Used()
-		p.observe(sample{took: took, used: total - used, waited: took - p.interval(), longWork: process.longWork.Swap(false)})
+		p.observe(sample{took: took, used: total - used, waited: took - pause, longWork: process.longWork.Swap(false)})
 		process.use(p.one)
-		used, _ = cputime.Used() // a change may have taken long
-		began = time.Now()
-		timer.Reset(p.interval())
+		if time.Since(began)-took > time.Millisecond { // the time of a change is no part of the next sample
+			total, _ = cputime.Used()
+		}
+		used, began, pause = total, time.Now(), sleep.UntilTick(p.interval())
+		timer.Reset(pause)
 	}
 }
 

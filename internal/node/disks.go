@@ -12,6 +12,7 @@ import (
 	"github.com/rondokv/rondo/engine"
 	"github.com/rondokv/rondo/engine/object"
 	"github.com/rondokv/rondo/internal/sickness"
+	"github.com/rondokv/rondo/internal/sleep"
 	"github.com/rondokv/rondo/internal/throttle"
 )
 
@@ -58,14 +59,12 @@ func (d *disks) start(cfg conf.Config, n *Node) error {
 }
 
 func (d *disks) repeat(every time.Duration, work func()) {
-	tick := time.NewTicker(every)
-	defer tick.Stop()
 	for {
 		work()
 		select {
 		case <-d.stop:
 			return
-		case <-tick.C:
+		case <-sleep.Tick(every):
 		}
 	}
 }

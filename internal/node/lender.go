@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/rondokv/rondo/engine/rowcache"
+	"github.com/rondokv/rondo/internal/sleep"
 )
 
 // lendEvery is how often the resident memory is checked, beside the check after each garbage collection.
@@ -55,11 +56,11 @@ func (l *Lender) start(to loan) (stop func()) {
 	done := make(chan struct{})
 	var running sync.WaitGroup
 	running.Go(func() {
-		for tick := time.Tick(lendEvery); ; {
+		for {
 			select {
 			case <-done:
 				return
-			case <-tick:
+			case <-sleep.Tick(lendEvery):
 				l.tick()
 			}
 		}

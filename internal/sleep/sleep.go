@@ -14,3 +14,12 @@ func For(ctx context.Context, d time.Duration) error {
 		return nil
 	}
 }
+
+// UntilTick returns the time until the wall clock's next multiple of period. Polls that wait in this way wake the process together, and a
+// wake-up costs far more than most polls. All nodes tick at the same time, so ticks do not suit work that delays requests.
+func UntilTick(period time.Duration) time.Duration {
+	return period - time.Duration(uint64(time.Now().UnixNano())%uint64(period))
+}
+
+// Tick is time.After for UntilTick.
+func Tick(period time.Duration) <-chan time.Time { return time.After(UntilTick(period)) }

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/rondokv/rondo/engine/object"
+	"github.com/rondokv/rondo/internal/sleep"
 	"github.com/rondokv/rondo/server/topology"
 )
 
@@ -24,18 +25,17 @@ func (t *Tracker) Run(done <-chan struct{}) {
 
 // watchNode handles changes of the topology, flushes, expiry and a lowered limit.
 func (t *Tracker) watchNode(done <-chan struct{}) {
-	tick := time.NewTicker(checkInterval)
-	defer tick.Stop()
 	view := t.topology.Topology()
 	checkedStale := time.Now()
-	for {
+	for tick := sleep.Tick(checkInterval); ; {
 		select {
 		case <-done:
 			return
 		case <-t.flushed:
 			t.invalidateAll()
 			continue
-		case <-tick.C:
+		case <-tick:
+			tick = sleep.Tick(checkInterval)
 		}
 		now := t.topology.Topology()
 		changed := now.Version != view.Version
@@ -64,13 +64,11 @@ func (t *Tracker) watchNode(done <-chan struct{}) {
 // watchPeers invalidates all keys while another node does not send its writes here. It has its own goroutine, because it
 // waits for the other nodes.
 func (t *Tracker) watchPeers(done <-chan struct{}) {
-	tick := time.NewTicker(staleInterval)
-	defer tick.Stop()
 	for {
 		select {
 		case <-done:
 			return
-		case <-tick.C:
+		case <-sleep.Tick(staleInterval):
 		}
 		if t.Watches() && !t.node.Heard() {
 			t.invalidateIf(func(object.KeyRef) bool { return true })
