@@ -194,7 +194,7 @@ func (r *Repairer) Run(ctx context.Context) {
 		r.limit.take(time.Now(), forRepairs, bytes)
 		if busy {
 			rest = max((time.Since(began)-yielded)*repairRest, time.Millisecond)
-		} else if len(r.running) > 0 || len(r.activePartitions()) > 0 {
+		} else if len(r.running) > 0 && r.requestsLeft() > 0 || len(r.activePartitions()) > 0 { // nobody waits for the end of a scheduled round
 			rest = min(rest, repairPoll)
 		}
 		t.Reset(rest)
