@@ -224,3 +224,15 @@ func TestEvaluationIsAnnounced(t *testing.T) {
 		t.Errorf("%d rows were announced", rows)
 	}
 }
+
+// Only a few batches may move a deadline. The batches of an earlier try do not count.
+func TestTryForgetsEarlierBatches(t *testing.T) {
+	c := newTrial(t, 3, 3, Limits{})
+	r := c.write(c.node(1), opSet("k", "v"))
+	c.deliver(anything)
+	request.CallOf(r).Batches = 4
+	c.node(1).step(func(p *Partition) { p.Begin(c.now, r) })
+	if n := request.CallOf(r).Batches; n != 0 {
+		t.Errorf("the try begins with %d batches", n)
+	}
+}

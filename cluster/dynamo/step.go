@@ -12,7 +12,6 @@ import (
 	"github.com/rondokv/rondo/cluster/ring"
 	"github.com/rondokv/rondo/cluster/wire"
 	"github.com/rondokv/rondo/engine/object"
-	"github.com/rondokv/rondo/internal/route"
 )
 
 // Two operations never share a step, because a step's rows become readable only after the node has stored them. quorum.Tally alone decides
@@ -26,10 +25,8 @@ func (p *Partition) Begin(now Time, req *Request) {
 	r := request.CallOf(req)
 	p.beginStep()
 	p.en.Out.Current.Req = r
-	r.Finished, r.Err, r.Seq, r.Passes, r.Pages, r.AfterMissing = false, nil, 0, 0, nil, 0
-	r.Taken, r.ReadLocks, r.Unbatched, r.Age, r.Slack = route.Route{}, false, false, object.Stamp{}, 0
-	r.ByElements, r.Weak, r.StandsIn, r.PatientUntil, r.Refusers = false, request.NotWaited, false, 0, nil
-	r.SyncsSince, r.Syncs, r.Rereads, r.ByWitness = 0, 0, 0, false
+	r.Finished, r.Err, r.Seq = false, nil, 0
+	r.TryState = request.TryState{}
 	if r.Route.Fits(p.en.Cluster()) {
 		r.Taken = r.Route
 	}

@@ -14,31 +14,35 @@ import (
 // Call is a Request together with all that the core knows about it. It is apart from the Request, so that no driver can see it.
 type Call struct {
 	*Request
-	*Memory             // its own, or that of a Workspace; nil before Begin
-	Shown   []byte      // the rows that it has read in a Workspace
-	From    ForwardedBy // whom to answer, of an operation that a peer forwarded
+	*Memory              // its own, or that of a Workspace; nil before Begin
+	Shown    []byte      // the rows that it has read in a Workspace
+	BusyWait timing.Time // how far the deadline has moved ForWaiting
+	TryState
+	From ForwardedBy // whom to answer, of an operation that a peer forwarded
+}
+
+// TryState is what the core has learned about a request since Partition.Begin. Each try begins with the zero value.
+type TryState struct {
+	Taken        route.Route // Route, until Reroute changes it
+	InEvaluation bool        // see Request.Evaluating
+	StandsIn     bool        // the primary cannot reach the rows, so the request does not return there when it begins again
+	ByElements   bool        // it does not gather by summaries
+	ByWitness    bool        // the sum of a key's elements has left its type open
+	Weak         weakWait
+	ReadLocks    bool  // it is a read that waits for its keys
+	Unbatched    bool  // it may not join a batch
+	Batches      uint8 // how many batches of a home it has joined, except those that have left it out; see txn.futile
 
 	Pages    []object.ElementRef // what it reads beside the read set of Op
 	Passes   int                 // how often it went to the next owner, because rows were unreadable
-	StandsIn bool                // the primary cannot reach the rows, so the request does not return there when it begins again
-	BusyWait timing.Time         // how far the deadline has moved ForWaiting
-
-	Refusers []object.NodeID // the owners whose stores have refused it
+	Refusers []object.NodeID     // the owners whose stores have refused it
 
 	AfterMissing object.HLC  // up to which stamp checkMissing has made it read again
 	PatientUntil timing.Time // until when it waits for replicas that differ in many elements to catch up
 	SyncsSince   timing.Time // when it first waited for the sync of a key; 0: never
 	Syncs        int         // how many syncs it has waited for; a useless sync counts several times
 	Rereads      int         // how often it has begun again after replicas differed
-	ByElements   bool        // it does not gather by summaries
-	ByWitness    bool        // the sum of a key's elements has left its type open
-	Weak         weakWait
-	InEvaluation bool // see Request.Evaluating
 
-	Taken     route.Route  // Route, until Reroute changes it
-	ReadLocks bool         // it is a read that waits for its keys
-	Unbatched bool         // it may not join a batch
-	Batches   uint8        // how many batches of a home it has joined, except those that have left it out; see txn.futile
 	Age       object.Stamp // its place in the lock queue; zero: it has not been there
 	Origin    wire.Origin  // names the receipt of a transaction that this node's own client waits for
 	Offer     Carrier      // the decisive round that carries its reply; nil: none
