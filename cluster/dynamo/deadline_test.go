@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"github.com/rondokv/rondo/cluster/dynamo/internal/request"
+	"github.com/rondokv/rondo/cluster/quorum"
 	"github.com/rondokv/rondo/cluster/ring"
 	"github.com/rondokv/rondo/cluster/wire"
 	"github.com/rondokv/rondo/engine/object"
@@ -235,4 +236,21 @@ func TestTryForgetsEarlierBatches(t *testing.T) {
 	if n := request.CallOf(r).Batches; n != 0 {
 		t.Errorf("the try begins with %d batches", n)
 	}
+}
+
+// A tick is late, so a transaction commits just before its deadline. A driver abandons a request that the core keeps beyond its deadline.
+func TestLateCommitMovesTheDeadline(t *testing.T) {
+	c := newTrial(t, 3, 3, Limits{})
+	r := &Request{
+		Op: opIncr("k"), Write: true, Atomic: true, ReadLevel: strict, WriteLevel: quorum.Choice{Level: quorum.All}, Deadline: c.now + 803*Millisecond,
+	}
+	c.node(1).step(func(p *Partition) { p.Begin(c.now, r) })
+	c.now = r.Deadline - Millisecond
+	c.deliver(func(parcel) bool { return c.node(1).p.en.Stats.Commits == 0 })
+	c.forward(2)
+	if commits := c.node(1).p.en.Stats.Commits; commits != 1 || r.Finished || r.Deadline <= c.now {
+		t.Fatalf("%d commits, finished: %t, %d ns until the deadline", commits, r.Finished, r.Deadline-c.now)
+	}
+	c.deliver(anything)
+	c.done(r, "1")
 }

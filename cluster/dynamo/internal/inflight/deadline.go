@@ -40,7 +40,13 @@ func (op *Op) Deadline() timing.Time {
 }
 
 // Adopt lets an operation answer a request that another operation has begun. The operation lasts until least, even if the request is late.
-func (op *Op) Adopt(r *request.Call, least timing.Time) { op.Req, op.limit = r, timeLimit{at: least} }
+// The requests get the same time, so that their drivers wait for the answer.
+func (op *Op) Adopt(r *request.Call, least timing.Time) {
+	op.Req, op.limit = r, timeLimit{at: least}
+	for member := range r.Each {
+		member.Postpone(least-member.Deadline, request.ForWork)
+	}
+}
 
 // DropRequest is for an operation whose request is answered. The operation keeps the time that is left.
 func (op *Op) DropRequest() {
