@@ -18,7 +18,7 @@ type Call struct {
 	dynamo.Request
 
 	// Present may be set to a recent result of Node.Present. Calls that start one after the other then share one reading of the
-	// wall clock, which costs a thirtieth of a GET.
+	// wall clock, which costs a thirtieth of a GET. Only the first try uses it.
 	Present object.HLC
 	// Multi is set in place of Slot if the keys are in several slots. A call that is not pending and has changed nothing may be started
 	// again with Multi, and then needs only one Finish. That suits a script which has met a key of another slot.
@@ -33,12 +33,10 @@ type Call struct {
 
 	machine     operation.Machine // runs a call in one slot
 	node        *Node
-	present     object.HLC // of the next try; 0: not read yet
 	part        *partition
 	tier        *tierWait    // nil without a storage tier
 	stored      []stored     // batches of Start that Finish waits for
 	pending     bool         // Start left it unfinished: it waits for other nodes
-	aside       bool         // it expires or evicts. A standalone node runs it on a full disk too
 	several     bool         // begun on a ring of several nodes, where the Deadline is kept
 	coreRequest *coreRequest // for the core of such a ring; nil: the next operation makes it
 }
@@ -87,11 +85,10 @@ func (n *Node) SkipClock(present object.HLC, readings int) object.HLC {
 func (n *Node) Start(c *Call) {
 	c.node = n
 	host := (*callHost)(c)
-	host.Prepare()
+	c.warm(n)
 	now := n.Time()
 	c.machine.Init(&c.Request, host, &n.operations, now)
 	if c.Multi == nil && c.MultiRead == nil {
-		c.present = c.Present
 		c.machine.Start(now)
 		return
 	}
@@ -139,7 +136,7 @@ func (n *Node) Finish(calls []*Call) {
 	if multi != nil {
 		multi.finish(n)
 	}
-	if n.evictor.Behind() && slices.ContainsFunc(calls, func(c *Call) bool { return c.Write && !c.aside }) {
+	if n.evictor.Behind() && slices.ContainsFunc(calls, func(c *Call) bool { return c.Write && !c.Aside }) {
 		n.evictor.Throttle()
 	}
 }

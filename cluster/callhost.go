@@ -35,15 +35,15 @@ func (c *Call) lend() *dynamo.Request {
 func (h *callHost) Begin(now dynamo.Time) {
 	h.node.ticker.Standstill.Check(now)
 	h.node.partitions.of(h.Slot).begin((*Call)(h), now, h.wallClock())
-	h.present = 0
+	h.Present = 0
 }
 
 // wallClock returns the present time. A try reads it once at most.
 func (h *callHost) wallClock() object.HLC {
-	if h.present == 0 {
-		h.present = h.node.clock.Physical()
+	if h.Present == 0 {
+		h.Present = h.node.clock.Physical()
 	}
-	return h.present
+	return h.Present
 }
 
 // Pending implements operation.Partition.
@@ -108,8 +108,6 @@ func (h *callHost) Fetch() bool { return h.tier != nil && h.tier.fetch((*Call)(h
 
 // Prepare implements operation.Obstacles.
 func (h *callHost) Prepare() {
-	h.present = 0
-	if h.node.prefetcher.warmer.Cold() {
-		(*Call)(h).warm(h.node)
-	}
+	h.Present = 0
+	(*Call)(h).warm(h.node)
 }

@@ -88,14 +88,13 @@ func (p *partition) begin(c *Call, now dynamo.Time, present object.HLC) {
 	if c.tier != nil && p.alone {
 		p.tier, c.tier.running = c.tier, r
 	}
-	r.Aside = c.aside
 	w := p.node.workspaces.get()
 	p.core.Borrow(w, r)
 	p.enterLocked()
 	if c.several {
 		p.workedLocked(dynamo.ArgumentWork(r.Bytes))
 	}
-	p.present, p.aside = present, c.aside
+	p.present, p.aside = present, c.Aside
 	p.core.Begin(now, r)
 	p.aside = p.aside && p.alone // in a cluster the step may go on with other operations
 	c.pending = !r.Finished      // before readyLocked, which can finish it

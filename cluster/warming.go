@@ -13,6 +13,9 @@ type Disk = warm.Disk
 // warm waits for the rows that the call will read on this node. A cluster's calls on several slots wait in their parts.
 func (c *Call) warm(n *Node) {
 	w, v := n.prefetcher.warmer, n.view
+	if !w.Cold() {
+		return
+	}
 	c.tier = newTierWait(n, c.Earlier)
 	switch r := v.Ring(); {
 	case c.MultiRead != nil, c.Multi != nil && !v.Alone():

@@ -18,20 +18,22 @@ type Request struct {
 	Route route.Route
 	// Atomic asks that a write at QUORUM or above runs as a transaction: it never shows in part, and its outcome can be found out.
 	Atomic bool
-	// Repeat is set to send a transaction again whose Attempt is Repeatable. An error then says nothing about the earlier tries.
-	Repeat *Try
 	// Aside marks a write that expires or evicts keys. It runs as a transaction in a partition that has had a LINEAR write.
+	// A standalone node runs it on a full disk too.
 	Aside bool
+	// ReadsLong says that the driver can read the elements of a long collection itself. See Snapshot.
+	ReadsLong bool
 	// ReadLevel and WriteLevel are what the operation needs. Of an operation that writes, ReadLevel is for what it
 	// looks at first.
 	ReadLevel, WriteLevel quorum.Choice
-	// Deadline moves back when the operation is large, or waits for a node that is busy with a large one, unless FixedDeadline is set.
-	Deadline      timing.Time
+	// FixedDeadline keeps the Deadline from moving.
 	FixedDeadline bool
+	// Deadline moves back when the operation is large, or waits for a node that is busy with a large one.
+	Deadline timing.Time
 	// Bytes is the size of the arguments; 0 if it is not known.
 	Bytes int
-	// ReadsLong says that the driver can read the elements of a long collection itself. See Snapshot.
-	ReadsLong bool
+	// Repeat is set to send a transaction again whose Attempt is Repeatable. An error then says nothing about the earlier tries.
+	Repeat *Try
 	// Owner is the driver's: how it finds what a Request of Ready.Done belongs to.
 	Owner any
 
