@@ -39,6 +39,7 @@ type Call struct {
 	pending     bool         // Start left it unfinished: it waits for other nodes
 	several     bool         // begun on a ring of several nodes, where the Deadline is kept
 	coreRequest *coreRequest // for the core of such a ring; nil: the next operation makes it
+	latch       *latch       // nil until the call has been the first of a wait
 }
 
 // Pending reports whether a call that was started waits for other nodes. The next operation of the same connection on the
@@ -112,6 +113,11 @@ func (n *Node) Start(c *Call) {
 // Pending calls on several slots run last, in their order.
 func (n *Node) Finish(calls []*Call) {
 	commitCalls(calls, n.commitWaiters)
+	// One wake-up usually serves all calls. A call that has failed early keeps half of its time for another try. A multi-read cannot
+	// wait, because this goroutine drives it.
+	if len(calls) > 1 && !n.view.Alone() && !slices.ContainsFunc(calls, func(c *Call) bool { return c.MultiRead != nil }) {
+		awaitCores(calls, n.timeout/2, n.Time)
+	}
 	var multi multiCalls
 	var failed []*Call
 	for _, c := range calls {

@@ -10,27 +10,6 @@ import (
 // callHost is the operation.Host of a call in one slot. It locks, waits and reads the clocks, and decides nothing.
 type callHost Call
 
-// coreRequest is the core's copy of a call in which other nodes may take part. The core may hold an answer back until a batch is
-// durable, however long the disk takes. A call whose deadline has passed returns and leaves its core request behind.
-type coreRequest struct {
-	dynamo.Request
-	done  chan struct{}
-	alarm alarm
-}
-
-// wake tells Finish that the core has finished the call.
-func (e *coreRequest) wake() { e.done <- struct{}{} }
-
-// lend returns the core request of a call that is about to begin.
-func (c *Call) lend() *dynamo.Request {
-	if c.coreRequest == nil {
-		c.coreRequest = &coreRequest{done: make(chan struct{}, 1)}
-		c.coreRequest.Owner = c.coreRequest
-	}
-	operation.Lend(&c.Request, &c.coreRequest.Request)
-	return &c.coreRequest.Request
-}
-
 // Begin implements operation.Partition.
 func (h *callHost) Begin(now dynamo.Time) {
 	h.node.ticker.Standstill.Check(now)
@@ -52,7 +31,8 @@ func (h *callHost) Pending() bool { return h.pending }
 // Await implements operation.Partition.
 func (h *callHost) Await() {
 	e := h.coreRequest
-	finished := e.alarm.wait(e.done, h.Deadline, h.node.Time) || h.part.hurry(&h.Request, e)
+	awaitCores([]*Call{(*Call)(h)}, 0, h.node.Time)
+	finished := e.woken() || h.part.hurry(&h.Request, e)
 	if finished {
 		operation.TakeBack(&h.Request, &e.Request)
 		h.pending, h.Finished = false, true

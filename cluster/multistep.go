@@ -39,8 +39,7 @@ type sentSteps struct {
 
 	// Of a peer:
 	results []wire.SlotResult // guarded by courier.mu
-	replied chan struct{}
-	alarm   alarm
+	replied *latch            // expects an event while courier.waiting has the steps
 }
 
 const (
@@ -71,13 +70,14 @@ func (c *courier) Send(call *span.MultiCall) {
 	r, m := &c.replica, &call.Message
 	sent, ok := c.idle.Get().(*sentSteps)
 	if !ok {
-		sent = &sentSteps{replied: make(chan struct{}, 1)}
+		sent = &sentSteps{replied: newLatch()}
 	}
 	call.Owner, sent.deadline = sent, r.deadlineOf(m)
 	if call.To == r.view.ID {
 		call.Results, sent.seen = r.step(m, sent.deadline, sent.seen[:0])
 		return
 	}
+	sent.replied.expect()
 	c.mu.Lock()
 	c.last++
 	m.ID, m.Drops, c.waiting[c.last] = c.last, c.drops[call.To], sent
@@ -140,17 +140,17 @@ func (c *courier) Await(call *span.MultiCall) {
 	c.awaitReply(call.To, sent)
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	delete(c.waiting, call.Message.ID)
-	call.Results, sent.results = sent.results, nil // a reply that has waited for this goroutine is not late
-	if len(sent.replied) > 0 {
-		<-sent.replied
+	if c.waiting[call.Message.ID] != nil {
+		delete(c.waiting, call.Message.ID)
+		sent.replied.cancel()
 	}
+	call.Results, sent.results = sent.results, nil // a reply that has waited for this goroutine is not late
 }
 
 func (c *courier) awaitReply(from object.NodeID, sent *sentSteps) {
 	v := c.replica.view
 	for now := v.Time(); now < sent.deadline && v.Reachable(from); now = v.Time() {
-		if replied := sent.alarm.wait(sent.replied, min(sent.deadline, now+lookAgainAfter), v.Time); replied {
+		if replied := sent.replied.wait(min(sent.deadline, now+lookAgainAfter), v.Time); replied {
 			return
 		}
 	}
@@ -170,7 +170,7 @@ func (c *courier) receive(m *wire.MultiStepReply) {
 	if sent := c.waiting[m.ID]; sent != nil {
 		delete(c.waiting, m.ID)
 		sent.results = m.Results
-		poke(sent.replied)
+		sent.replied.arrive()
 	}
 }
 

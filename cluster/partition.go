@@ -99,7 +99,7 @@ func (p *partition) begin(c *Call, now dynamo.Time, present object.HLC) {
 	p.aside = p.aside && p.alone // in a cluster the step may go on with other operations
 	c.pending = !r.Finished      // before readyLocked, which can finish it
 	c.stored = p.readyLocked(now, c.stored)
-	if c.pending && r.Finished && len(c.coreRequest.done) == 0 {
+	if c.pending && r.Finished && !c.coreRequest.woken() {
 		c.pending = false // the store refused the batch, which ends the call here without waking it
 	}
 	p.aside = false
@@ -143,12 +143,7 @@ func (p *partition) hurry(r *dynamo.Request, e *coreRequest) (finished bool) {
 	operation.TakeBack(r, &e.Request)
 	p.mu.Unlock()
 	p.node.commitWaiters.hand(batches)
-	select {
-	case <-e.done:
-		return true
-	default:
-		return false
-	}
+	return e.woken()
 }
 
 // late returns the error of an operation that this node could not make durable by the deadline.

@@ -143,15 +143,17 @@ func TestTicksPassABusyPartition(t *testing.T) {
 	}
 	busy := calls[0].part
 	busy.mu.Lock()
+	const grace = 10_000 * dynamo.Millisecond
+	awaitCores(calls[1:], -grace, n.Time)
 	for _, c := range calls[1:] {
-		select {
-		case <-c.coreRequest.done:
-		case <-time.After(10 * time.Second):
+		if c.inCore() {
 			t.Errorf("partition %d has no tick while %d is busy", c.part.number, busy.number)
 		}
 	}
 	busy.mu.Unlock()
-	<-calls[0].coreRequest.done // the partition gets its tick when the step is over
+	if awaitCores(calls, -grace, n.Time); calls[0].inCore() {
+		t.Error("the busy partition has no tick after its step")
+	}
 }
 
 // TestTicksWaitForNoDisk: hints that a tick stores are not durable while the disk hangs, but the ticks continue.
@@ -168,7 +170,7 @@ func TestTicksWaitForNoDisk(t *testing.T) {
 				n.Start(c)
 				time.Sleep(DefaultTimeout)
 				synctest.Wait()
-				if len(c.coreRequest.done) == 0 {
+				if !c.coreRequest.woken() {
 					t.Fatalf("round %d: slot %d: the deadline has passed, and nobody was told", round, slot)
 				}
 			}
@@ -185,7 +187,7 @@ func TestAnswerHeldBackForTheDisk(t *testing.T) {
 		c, began := townCall("SET", 0, quorum.All), time.Now()
 		n.Start(c)
 		held := c.coreRequest
-		c.coreRequest = &coreRequest{done: make(chan struct{}, 1)} // without the core's wake the call gets no answer
+		c.coreRequest = new(coreRequest) // without the core's wake the call gets no answer
 		n.Finish([]*Call{c})
 		var timeout *TimeoutError
 		if took := time.Since(began); !errors.As(c.Err, &timeout) || took > DefaultTimeout {
@@ -194,7 +196,9 @@ func TestAnswerHeldBackForTheDisk(t *testing.T) {
 		if c.coreRequest != nil {
 			t.Fatal("what the core holds on to would be used again")
 		}
-		<-held.done
+		if synctest.Wait(); !held.woken() {
+			t.Fatal("the core has not finished its copy")
+		}
 		again := townCall("SET", 0, quorum.One)
 		c.Reset()
 		c.Op, c.Slot, c.Write, c.WriteLevel = again.Op, again.Slot, true, again.WriteLevel

@@ -8,20 +8,26 @@ import (
 	"github.com/rondokv/rondo/cluster/dynamo"
 )
 
-// Each wait ends at its own deadline, whatever timer an earlier wait has left.
-func TestAlarm(t *testing.T) {
+// Each wait ends with its last event or at its own deadline, whatever timer an earlier wait has left.
+func TestLatch(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		start := time.Now()
 		now := func() dynamo.Time { return dynamo.Time(time.Since(start)) }
-		var a alarm
+		l := newLatch()
 		for _, c := range []struct{ doneAt, deadline dynamo.Time }{{10, 100}, {900, 200}, {210, 800}, {900, 300}, {310, 400}, {500, 600}, {900, 500}} {
-			done := make(chan struct{})
-			timer := time.AfterFunc(time.Duration(c.doneAt-now()), func() { close(done) })
-			finished := a.wait(done, c.deadline, now)
+			l.expect()
+			l.arrive() // leaves a wake-up that must not end the wait
+			l.expect()
+			l.expect()
+			go l.arrive()
+			timer := time.AfterFunc(time.Duration(c.doneAt-now()), l.arrive)
+			finished := l.wait(c.deadline, now)
 			if finished != (c.doneAt < c.deadline) || now() != min(c.doneAt, c.deadline) {
 				t.Errorf("%+v: the wait returns %t at %d", c, finished, now())
 			}
-			timer.Stop()
+			if stopped := timer.Stop(); stopped {
+				l.cancel()
+			}
 		}
 	})
 }
