@@ -124,7 +124,10 @@ func NewNode(o Options) (*Node, error) {
 	n.openParts(&o)
 	ctx, stop := context.WithCancel(context.Background())
 	n.stop = stop
-	n.spans = spanHost{courier: newCourier(ctx, n), view: n.view, partitions: n.partitions, ceiling: n.ceiling, calls: n, running: &n.done, ctx: ctx}
+	n.spans = spanHost{
+		courier: newCourier(ctx, n), view: n.view, partitions: n.partitions, ceiling: n.ceiling, operations: &n.operations, calls: n,
+		running: &n.done, ctx: ctx,
+	}
 	n.openQuestions(ctx, &o)
 	n.timekeeper = timekeeper.New(n.view, n.asks, o.Ceiling.Era(), n.log)
 	n.removals.timeConfirmed = n.timekeeper.Confirmed
@@ -162,7 +165,7 @@ func (n *Node) openParts(o *Options) {
 	n.ticker = ticker.New(v, len(n.partitions), n.partitions.dueAt)
 	n.overload = overload.New(v, n.links)
 	n.busy = busy.New(v, n.ticker, n.links.Send, o.WriteStall)
-	n.ceiling = ceiling.New(v, n.busy, n.log)
+	n.ceiling = ceiling.New(v, n.log)
 	n.operations = operation.Node{
 		View:      recovery.View{Timeout: n.timeout, Time: v.Time, Clock: v.Clock.Read, Ring: v.Ring, Alive: v.Reachable, Linked: n.links.Linked},
 		BusyUntil: func() dynamo.Time { return n.busy.Until(n.id) },

@@ -12,6 +12,7 @@ import (
 	"github.com/rondokv/rondo/cluster/dynamo"
 	"github.com/rondokv/rondo/cluster/internal/ceiling"
 	"github.com/rondokv/rondo/cluster/internal/home"
+	"github.com/rondokv/rondo/cluster/internal/operation"
 	"github.com/rondokv/rondo/cluster/internal/view"
 	"github.com/rondokv/rondo/cluster/span"
 	"github.com/rondokv/rondo/engine/object"
@@ -24,6 +25,7 @@ type spanHost struct {
 	view       *view.View
 	partitions partitionTable
 	ceiling    *ceiling.Raiser
+	operations *operation.Node
 	calls      runner
 	running    *sync.WaitGroup // counts the goroutines of resolve
 
@@ -127,7 +129,7 @@ func (h *spanHost) Tick(above object.HLC, n int) (object.HLC, bool) {
 		return 0, false
 	}
 	if !clock.HasRoom(clock.Physical()) {
-		if _, err := h.ceiling.AwaitWhileBusy(h.Time()+h.view.Timeout, dynamo.MaxBusyWait); err != nil {
+		if err := h.operations.AwaitCeiling(h.ceiling.Await); err != nil {
 			return 0, false
 		}
 	}

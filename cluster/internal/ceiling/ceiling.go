@@ -2,14 +2,12 @@ package ceiling
 
 import (
 	"context"
-	"errors"
 	"log/slog"
 	"sync/atomic"
 	"time"
 
 	"github.com/rondokv/rondo/cluster/dynamo"
 	"github.com/rondokv/rondo/cluster/hlc"
-	"github.com/rondokv/rondo/cluster/internal/busy"
 	"github.com/rondokv/rondo/cluster/internal/view"
 	"github.com/rondokv/rondo/engine/object"
 )
@@ -17,7 +15,6 @@ import (
 // Raiser keeps the ceiling ahead of the clock.
 type Raiser struct {
 	view *view.View
-	busy *busy.Tracker
 	log  *slog.Logger
 
 	want chan struct{} // an operation waits
@@ -31,8 +28,8 @@ type raise struct {
 }
 
 // New returns the raiser of a view's clock.
-func New(v *view.View, b *busy.Tracker, log *slog.Logger) *Raiser {
-	r := &Raiser{view: v, busy: b, log: log, want: make(chan struct{}, 1)}
+func New(v *view.View, log *slog.Logger) *Raiser {
+	r := &Raiser{view: v, log: log, want: make(chan struct{}, 1)}
 	r.next.Store(&raise{done: make(chan struct{})})
 	return r
 }
@@ -70,19 +67,6 @@ func (r *Raiser) Await(until dynamo.Time) error {
 		case <-timer.C:
 			return dynamo.ErrClockCeiling
 		}
-	}
-}
-
-// AwaitWhileBusy is Await with a deadline that moves while this node is busy, since the sync may wait behind its own work. The deadline
-// moves by maxDelay at most. It returns the last deadline.
-func (r *Raiser) AwaitWhileBusy(until, maxDelay dynamo.Time) (dynamo.Time, error) {
-	for latest := until + maxDelay; ; {
-		err := r.Await(until)
-		later := min(r.busy.Until(r.view.ID), latest)
-		if !errors.Is(err, dynamo.ErrClockCeiling) || later <= max(until, r.view.Time()) {
-			return until, err
-		}
-		until = later
 	}
 }
 

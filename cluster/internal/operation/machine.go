@@ -80,7 +80,7 @@ func (m *Machine) try(now dynamo.Time) reason {
 		return none
 	}
 	if h.NearCeiling() {
-		r.Err = m.awaitCeiling()
+		r.Err = m.awaitCeiling(h.AwaitCeiling)
 		if r.Err != nil {
 			return none
 		}
@@ -176,9 +176,15 @@ func (m *Machine) awaitDurable() error {
 	}
 }
 
-func (m *Machine) awaitCeiling() error {
+// AwaitCeiling waits as long as a new operation would, for work that takes a stamp outside any partition. await is like Disk.AwaitCeiling.
+func (n *Node) AwaitCeiling(await func(deadline dynamo.Time) error) error {
+	m := Machine{req: &dynamo.Request{Deadline: n.Time() + n.Timeout}, node: n}
+	return m.awaitCeiling(func() error { return await(m.req.Deadline) })
+}
+
+func (m *Machine) awaitCeiling(await func() error) error {
 	for {
-		err := m.host.AwaitCeiling()
+		err := await()
 		waits := errors.Is(err, dynamo.ErrClockCeiling) && m.waitForBusyDisk()
 		if !waits {
 			return err

@@ -75,10 +75,14 @@ type patientClient struct{ recovery.Op }
 
 func (patientClient) Abandoned() bool { return false }
 
-func (h *scriptedHost) run(busyUntil dynamo.Time) {
+func (h *scriptedHost) node(busyUntil dynamo.Time) *Node {
 	view := recovery.View{Timeout: timeout, Time: func() dynamo.Time { return h.now }, Ring: func() *ring.Ring { return new(ring.Ring) }}
+	return &Node{View: view, BusyUntil: func() dynamo.Time { return busyUntil }}
+}
+
+func (h *scriptedHost) run(busyUntil dynamo.Time) {
 	var m Machine
-	m.Init(&h.req, h, &Node{View: view, BusyUntil: func() dynamo.Time { return busyUntil }}, 0)
+	m.Init(&h.req, h, h.node(busyUntil), 0)
 	m.Start(0)
 	if recoverable := m.Finish(); recoverable {
 		m.Recover(patientClient{}, h)
@@ -128,6 +132,19 @@ func TestRestarts(t *testing.T) {
 		h.run(0)
 		if !errors.Is(h.req.Err, c.want) || !slices.Equal(h.deadlines, c.deadlines) {
 			t.Errorf("%s: %v after tries until %d, want %v and %d", name, h.req.Err, h.deadlines, c.want, c.deadlines)
+		}
+	}
+}
+
+func TestBusyNodeWaitsLongerForTheCeiling(t *testing.T) {
+	for busyUntil, ends := range map[dynamo.Time]dynamo.Time{0: timeout, 900 * ms: 900 * ms, 2 * dynamo.MaxBusyWait: timeout + dynamo.MaxBusyWait} {
+		h := new(scriptedHost)
+		err := h.node(busyUntil).AwaitCeiling(func(deadline dynamo.Time) error {
+			h.now = deadline
+			return dynamo.ErrClockCeiling
+		})
+		if !errors.Is(err, dynamo.ErrClockCeiling) || h.now != ends {
+			t.Errorf("busy until %d: %v at %d, want %d", busyUntil, err, h.now, ends)
 		}
 	}
 }
