@@ -1,6 +1,8 @@
 package cluster
 
 import (
+	"time"
+
 	"github.com/rondokv/rondo/cluster/dynamo"
 	"github.com/rondokv/rondo/cluster/hlc"
 	"github.com/rondokv/rondo/cluster/internal/operation"
@@ -91,3 +93,6 @@ func (h *callHost) Prepare() {
 	h.Present = 0
 	(*Call)(h).warm(h.node)
 }
+
+// Sleep implements operation.Host.
+func (*callHost) Sleep(t dynamo.Time) { time.Sleep(time.Duration(t)) }

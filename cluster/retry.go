@@ -110,8 +110,6 @@ func (n *Node) retryCall(c *Call) {
 // recoveryPeers implements operation.Peers.
 type recoveryPeers struct{ node *Node }
 
-func (recoveryPeers) Sleep(t dynamo.Time) { time.Sleep(time.Duration(t)) }
-
 func (p recoveryPeers) Observe(clock object.HLC) error {
 	err := p.node.clock.Observe(clock)
 	if err != nil {

@@ -1,8 +1,6 @@
 package sim
 
 import (
-	"errors"
-
 	"github.com/rondokv/rondo/cluster/dynamo"
 	"github.com/rondokv/rondo/cluster/hlc"
 	"github.com/rondokv/rondo/cluster/internal/operation"
@@ -80,8 +78,8 @@ func (c *call) takeBack(try *coreTry) {
 // Pending implements operation.Partition.
 func (c *call) Pending() bool { return c.pending != nil }
 
-// ceilingDelay is how long a task takes to wake after ErrClockCeiling. Without it, the next tries could fail for ever at one instant.
-const ceilingDelay = 5 * millisecond
+// Sleep implements operation.Host.
+func (c *call) Sleep(t Time) { c.task.Sleep(t) }
 
 // Await implements operation.Partition. Like a real node, it gives the core a tick at the deadline only if the core has asked for it.
 func (c *call) Await() {
@@ -94,12 +92,8 @@ func (c *call) Await() {
 		n.tick(c.part)
 	}
 	c.takeBack(try)
-	if !try.ended {
-		return
-	}
-	c.pending = nil
-	if errors.Is(c.Err, dynamo.ErrClockCeiling) {
-		c.task.Sleep(ceilingDelay)
+	if try.ended {
+		c.pending = nil
 	}
 }
 

@@ -17,6 +17,8 @@ type Host interface {
 	Partition
 	Disk
 	Obstacles
+	// Sleep pauses between two tries.
+	Sleep(t dynamo.Time)
 }
 
 // Partition runs the tries of an operation, and leaves their results in its request. If the core can keep a try beyond its deadline, the

@@ -14,6 +14,11 @@ import (
 // CeilingTries is how many tries in a row may fail at once because the clock's ceiling is too near.
 const CeilingTries = 8
 
+// The pause between two refused tries doubles from firstPause to longestPause.
+const firstPause, longestPause = 2 * dynamo.Millisecond, 128 * dynamo.Millisecond
+
+func nextPause(pause dynamo.Time) dynamo.Time { return min(2*pause, longestPause) }
+
 // Machine runs one operation at a time. The result is in the request.
 type Machine struct {
 	req  *dynamo.Request
@@ -130,14 +135,15 @@ func (m *Machine) rerun(why reason) {
 // REQUIRES: the host's batches are being committed.
 func (m *Machine) Finish() (recoverable bool) {
 	r, waited := m.req, false
-	for m.host.Pending() {
+	for pause := firstPause; m.host.Pending(); pause = nextPause(pause) {
 		waited = true
 		m.awaitCore()
 		if r.Err == nil {
 			return false // the core has waited for the disk
 		}
-		if errors.Is(r.Err, dynamo.ErrClockCeiling) && m.node.Time() < r.Deadline {
-			m.rerun(nearCeiling) // the ceiling was too near when other nodes had answered
+		if errors.Is(r.Err, dynamo.ErrClockCeiling) && m.node.Time()+pause < r.Deadline {
+			m.host.Sleep(pause) // the ceiling may be another node's, for which no try can wait
+			m.rerun(nearCeiling)
 		}
 	}
 	if r.Err == nil {

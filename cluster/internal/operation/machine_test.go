@@ -123,6 +123,7 @@ func TestRestarts(t *testing.T) {
 		"a cold row":            {tries: []outcome{{err: errCold}, {}}, deadlines: times{timeout, timeout}},
 		"the ceiling stays":     {tries: []outcome{{err: ceiling}}, deadlines: slices.Repeat(times{timeout}, CeilingTries), want: ceiling},
 		"the ceiling, later":    {tries: []outcome{{takes: ms, err: ceiling}, {takes: ms}}, deadlines: times{timeout, timeout}},
+		"a peer's ceiling":      {tries: []outcome{{takes: ms, err: ceiling}}, deadlines: slices.Repeat(times{timeout}, 12), want: ceiling},
 		"the ceiling, too late": {tries: []outcome{{takes: timeout, err: ceiling}}, deadlines: times{timeout}, want: ceiling},
 		"a failed node":         {tries: []outcome{{takes: 9 * ms, err: errNotStarted}, {}}, deadlines: times{timeout, 810 * ms}},
 		"the recovery's limit":  {tries: []outcome{{takes: timeout, err: errNotStarted}, {}}, deadlines: times{timeout, 2 * timeout}},

@@ -8,7 +8,6 @@ import (
 
 // Peers does the I/O of a recovery.
 type Peers interface {
-	Sleep(t dynamo.Time)
 	// Observe moves the node's hybrid clock up to a reading.
 	Observe(clock object.HLC) error
 	// Ask sends a question to a node, which may be this node, and returns its recovery.Answer.
@@ -30,7 +29,7 @@ func (m *Machine) Recover(op recovery.Op, peers Peers) (done Recovery) {
 	for s := range steps.Steps {
 		switch s.Kind {
 		case recovery.Sleep:
-			peers.Sleep(s.Duration)
+			m.host.Sleep(s.Duration)
 		case recovery.AdvanceClock:
 			s.Err = peers.Observe(s.Clock)
 		case recovery.Ask:
