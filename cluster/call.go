@@ -30,6 +30,9 @@ type Call struct {
 	// Earlier makes Start on a standalone node wait while blocked clients have their turns at the call's keys. It points to the caller's
 	// calls that are started and not finished, which Start commits before it waits.
 	Earlier *[]*Call
+	// Patience makes Finish repeat a call in one slot while full queues refuse it, unless the call has a Deadline of its own. If it is nil,
+	// the call fails with ErrOverloaded at once. The calls of one Finish must not have different values, except nil.
+	Patience Patience
 
 	machine     operation.Machine // runs a call in one slot
 	node        *Node
@@ -65,7 +68,7 @@ func (c *Call) Reset() {
 		c.coreRequest.Reset()
 	}
 	clear(c.stored)
-	c.Multi, c.MultiRead, c.Bundle, c.Earlier, c.tier = nil, nil, nil, nil, nil
+	c.Multi, c.MultiRead, c.Bundle, c.Earlier, c.Patience, c.node, c.tier = nil, nil, nil, nil, nil, nil, nil
 	c.Present, c.part, c.stored, c.pending, c.several = 0, nil, c.stored[:0], false, false
 }
 
@@ -112,13 +115,24 @@ func (n *Node) Start(c *Call) {
 //
 // Pending calls on several slots run last, in their order.
 func (n *Node) Finish(calls []*Call) {
+	multi := n.finishStarted(calls)
+	n.awaitQueues(calls)
+	if multi != nil {
+		multi.finish(n)
+	}
+	if n.evictor.Behind() && slices.ContainsFunc(calls, func(c *Call) bool { return c.Write && !c.Aside }) {
+		n.evictor.Throttle()
+	}
+}
+
+// finishStarted waits for the tries that have begun, and recovers those that fail. It returns the calls that have yet to run.
+func (n *Node) finishStarted(calls []*Call) (multi multiCalls) {
 	commitCalls(calls, n.commitWaiters)
 	// One wake-up usually serves all calls. A call that has failed early keeps half of its time for another try. A multi-read cannot
 	// wait, because this goroutine drives it.
 	if len(calls) > 1 && !n.view.Alone() && !slices.ContainsFunc(calls, func(c *Call) bool { return c.MultiRead != nil }) {
 		awaitCores(calls, n.timeout/2, n.Time)
 	}
-	var multi multiCalls
 	var failed []*Call
 	for _, c := range calls {
 		switch {
@@ -139,12 +153,7 @@ func (n *Node) Finish(calls []*Call) {
 	if failed != nil {
 		n.retryCalls(failed)
 	}
-	if multi != nil {
-		multi.finish(n)
-	}
-	if n.evictor.Behind() && slices.ContainsFunc(calls, func(c *Call) bool { return c.Write && !c.Aside }) {
-		n.evictor.Throttle()
-	}
+	return multi
 }
 
 // commitCalls sees to it that the batches of started calls become durable.

@@ -9,6 +9,9 @@
 //	if recoverable := m.Finish(); recoverable {
 //		m.Recover(op, peers)
 //	}
+//	if m.Refused() {
+//		operation.AwaitQueues(machines, pipeline)
+//	}
 //
 // Invariant: an operation runs again only after a try that has stored nothing.
 //

@@ -59,6 +59,7 @@ const (
 	fetched
 	walked
 	recovering
+	queueFull
 )
 
 // Start runs the operation until it has ended, or waits for other nodes.
@@ -111,11 +112,13 @@ func (m *Machine) try(now dynamo.Time) reason {
 func (m *Machine) restart(why reason) dynamo.Time {
 	r := m.req
 	r.Finished, r.Err = false, nil
-	if why == nearCeiling || why == fetched {
+	switch why {
+	case nearCeiling, fetched:
 		return m.node.Time()
-	}
-	if why == walked {
+	case walked:
 		r.ReadsLong = false // if the names are evicted already, the core walks
+	case queueFull:
+		m.latest, m.epoch = math.MaxInt64, m.node.Ring().Epoch() // an earlier recovery limits no further try
 	}
 	m.host.Prepare()
 	now := m.node.Time()

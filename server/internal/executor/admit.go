@@ -10,12 +10,8 @@ import (
 	"github.com/rondokv/rondo/server/internal/admission"
 )
 
-const (
-	// staleAfter is the wait after which a client may have given up, and repeated its commands at another node.
-	staleAfter = time.Second
-	// The pause before another try of a refused call doubles from firstPause to longestPause.
-	firstPause, longestPause = 2 * time.Millisecond, 128 * time.Millisecond
-)
+// staleAfter is the wait after which a client may have given up, and repeated its commands at another node.
+const staleAfter = time.Second
 
 // pass is an executor's way through the gate of a cluster's node. The steps that are started and not finished are a round, and share one ticket.
 type pass struct {
@@ -31,11 +27,14 @@ type pass struct {
 	gaveUp  bool // the refusal lasts, since more commands of the client may wait in the socket
 
 	client Client
+	long   bool // the present wait has become long
 	stayed bool // the client was still there when the present wait became long
 }
 
+func (p *pass) beginWait() { p.long, p.stayed = false, false }
+
 // WaitsLong implements admission.Owner. A client that has closed its side by now sends and closes on purpose, and its commands must run.
-func (p *pass) WaitsLong() { p.stayed = !p.client.PeerClosed() }
+func (p *pass) WaitsLong() { p.long, p.stayed = true, !p.client.PeerClosed() }
 
 // dropIfGivenUp refuses all further commands with replies if the client has closed its connection during a long wait.
 func (x *Executor) dropIfGivenUp(waited time.Duration) bool {
@@ -79,7 +78,7 @@ func (x *Executor) admit(t *Step, op command.Op) error {
 	}
 	cost := costOf(t, op)
 	cost.Places = max(cost.Places, min(p.batch, maxPending))
-	p.stayed = false
+	p.beginWait()
 	waited, ok := p.gate.Enter(&p.ticket, cost, p)
 	for !ok && x.persists() {
 		_, ok = p.gate.Enter(&p.ticket, cost, nil)
@@ -104,6 +103,7 @@ func (p *pass) nextCommand() { p.admitted = false }
 
 // hold counts the steps of a round, before they are awaited.
 func (p *pass) hold() {
+	p.beginWait()
 	if p.round.Places > 0 {
 		p.gate.Hold(&p.ticket, p.round)
 	}
@@ -122,36 +122,19 @@ func crowdedOut(c *cluster.Call) bool {
 	return c.Err != nil && c.Multi == nil && !c.FixedDeadline && errors.Is(c.Err, cluster.ErrOverloaded)
 }
 
-// awaitQueues runs the finished calls again that have met a full queue, until they pass or admission.MaxWait is over.
-func (x *Executor) awaitQueues() {
-	if !slices.ContainsFunc(x.calls, crowdedOut) {
-		return
+// patience lets the calls of an executor wait for full queues as long as they would wait at the gate.
+type patience struct{ x *Executor }
+
+// KeepWaiting implements cluster.Patience.
+func (w patience) KeepWaiting(waited time.Duration) error {
+	switch x, p := w.x, &w.x.pass; {
+	case waited >= admission.MaxWait && !x.persists():
+		p.refusal = cluster.ErrOverloaded
+		return p.refusal
+	case waited >= admission.LongWait && !p.long:
+		p.WaitsLong()
+	case x.dropIfGivenUp(waited):
+		return ErrClientGone
 	}
-	o, calls := &x.shared.opt, slices.Clone(x.calls)
-	began, long := o.Now(), false
-	x.pass.stayed = false
-	for pause := firstPause; ; pause = min(2*pause, longestPause) {
-		if calls = slices.DeleteFunc(calls, func(c *cluster.Call) bool { return !crowdedOut(c) }); len(calls) == 0 {
-			return
-		}
-		time.Sleep(pause)
-		switch waited := time.Duration(o.Now() - began); {
-		case waited >= admission.MaxWait && !x.persists():
-			x.pass.refusal = cluster.ErrOverloaded
-			return
-		case waited >= admission.LongWait && !long:
-			long = true
-			x.pass.WaitsLong()
-		case x.dropIfGivenUp(waited):
-			for _, c := range calls {
-				c.Err = ErrClientGone
-			}
-			return
-		}
-		for _, c := range calls {
-			c.Err, c.Deadline, c.Present = nil, 0, 0
-			o.Node.Start(c)
-		}
-		o.Node.Finish(calls)
-	}
+	return nil
 }

@@ -29,6 +29,16 @@ func (n *crowdedNode) Start(c *cluster.Call) {
 	n.fakeNode.Start(c)
 }
 
+func (n *crowdedNode) Finish(calls []*cluster.Call) {
+	for c, began := calls[0], time.Now(); c.Err != nil; n.Start(c) {
+		time.Sleep(100 * time.Millisecond)
+		c.Err = c.Patience.KeepWaiting(time.Since(began))
+		if c.Err != nil {
+			return
+		}
+	}
+}
+
 // fakeClient closes its connection at a time.
 type fakeClient struct{ closes time.Time }
 
@@ -71,7 +81,6 @@ func TestEndOfAWait(t *testing.T) {
 			x := newExecutor(n)
 			x.Topology, x.pass.client, x.pass.gate = pair, fakeClient{began.Add(cmp.Or(c.closes, time.Hour))}, gate
 			x.Silent = c.silent
-			x.shared.opt.Now = func() int64 { return int64(time.Since(began)) }
 			var others [2]admission.Ticket
 			for i := range others {
 				gate.Hold(&others[i], admission.CostOf(1, 1))

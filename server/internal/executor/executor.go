@@ -267,7 +267,7 @@ func (x *Executor) fill(t *Step, op command.Op, slot object.Slot, levels consist
 	}
 	c := &t.call
 	c.Op, c.Slot, c.Write, c.Present = t, slot, t.write, x.present
-	c.ReadLevel, c.WriteLevel = levels.Read, levels.Write
+	c.ReadLevel, c.WriteLevel, c.Patience = levels.Read, levels.Write, patience{x}
 	if !x.InTurn {
 		c.Earlier = &x.calls
 	}
@@ -309,7 +309,6 @@ func (x *Executor) Settle() {
 func (x *Executor) finish() {
 	x.pass.hold()
 	x.shared.opt.Node.Finish(x.calls)
-	x.awaitQueues()
 	x.pass.leave(x.calls)
 	x.presentFor = 0 // the wait may have been long
 	x.logWrites(x.calls)
