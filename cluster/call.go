@@ -34,7 +34,7 @@ type Call struct {
 	// the call fails with ErrOverloaded at once. The calls of one Finish must not have different values, except nil.
 	Patience Patience
 
-	machine     operation.Machine // runs a call in one slot
+	machine     operation.Machine // runs the tries
 	node        *Node
 	part        *partition
 	tier        *tierWait    // nil without a storage tier
@@ -88,20 +88,26 @@ func (n *Node) SkipClock(present object.HLC, readings int) object.HLC {
 // writes are visible. Send the reply only after Finish.
 func (n *Node) Start(c *Call) {
 	c.node = n
-	host := (*callHost)(c)
 	c.warm(n)
 	now := n.Time()
-	c.machine.Init(&c.Request, host, &n.operations, now)
+	c.machine.Init(&c.Request, c.host(), &n.operations, now)
 	if c.Multi == nil && c.MultiRead == nil {
 		c.machine.Start(now)
 		return
 	}
 	n.ticker.Standstill.Check(now)
 	if c.Multi != nil {
-		c.startMulti(n, n.view.Alone())
+		c.startMulti(now, n.view.Alone())
 	} else {
 		n.multiReads.start(c, now)
 	}
+}
+
+func (c *Call) host() operation.Host {
+	if c.Multi != nil {
+		return jointHost{(*callHost)(c)}
+	}
+	return (*callHost)(c)
 }
 
 // Finish waits until each of the calls may be answered. Then its own writes, and the writes that it saw, are as durable as the

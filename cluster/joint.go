@@ -6,9 +6,7 @@ import (
 	"slices"
 
 	"github.com/rondokv/rondo/cluster/dynamo"
-	"github.com/rondokv/rondo/cluster/hlc"
 	"github.com/rondokv/rondo/cluster/internal/inventory"
-	"github.com/rondokv/rondo/cluster/internal/operation"
 	"github.com/rondokv/rondo/cluster/keyspace"
 	"github.com/rondokv/rondo/engine/object"
 )
@@ -38,37 +36,22 @@ type Joint struct {
 	yield  turnWait
 	tier   *tierWait // may be nil
 
-	earlier *Joint // the previous run of the same call, which lacked a partition
+	earlier *Joint // the previous try of the same call
 }
 
 // maxAdded limits the partitions that a running operation adds, since they are searched one by one. Beyond it, the operation starts again.
 const maxAdded = 64
 
-// start runs the operation. When it returns, its writes are visible.
-func (j *Joint) start(n *Node) {
+// try runs the operation once. When it returns, its writes are visible.
+func (j *Joint) try(n *Node, present object.HLC) {
 	j.node = n
-	present := j.Present
-	if present == 0 {
-		present = n.clock.Physical()
-	}
 	j.prefetch()
-	for range operation.CeilingTries {
-		if j.Err = j.place(); j.Err != nil { // the previous try may have added partitions out of order
-			return
-		}
-		if j.Write && !n.clock.HasRoom(present) {
-			if j.Err = n.clock.MakeRoom(hlc.Margin); j.Err != nil {
-				return
-			}
-		}
-		for done := j.begin(present); done != nil; done = j.begin(present) {
-			j.yield.await(done, n.commitWaiters)
-			present = n.clock.Physical()
-		}
-		if !errors.Is(j.Err, dynamo.ErrClockCeiling) {
-			return
-		}
-		present = n.clock.Physical()
+	j.Err = j.place()
+	if j.Err != nil {
+		return
+	}
+	for done := j.begin(present); done != nil; done = j.begin(n.clock.Physical()) {
+		j.yield.await(done, n.commitWaiters)
 	}
 }
 

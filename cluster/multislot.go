@@ -39,6 +39,7 @@ type MultiSlot struct {
 
 	path  route.Path // Joint or TwoPhase
 	joint *Joint     // the latest run on a standalone node, until it is finished
+	tries int        // how many of jointTries are left
 }
 
 // Program is an operation that finds keys while it runs, such as a script. Start and Finish call its methods with no mutex held.
@@ -71,9 +72,9 @@ const (
 )
 
 // startMulti is Node.Start for a call on several slots.
-func (c *Call) startMulti(n *Node, alone bool) {
+func (c *Call) startMulti(now Time, alone bool) {
 	m := c.Multi
-	c.Finished, c.Err, c.pending, m.path = false, nil, true, c.Route.Path
+	c.pending, m.path = true, c.Route.Path
 	if m.path != route.Joint && m.path != route.TwoPhase { // a program has left the choice to the node
 		m.path = route.Choose(route.Operation{SeveralSlots: true}, route.Cluster{Standalone: alone && !m.Deferred}).Path
 	}
@@ -81,12 +82,12 @@ func (c *Call) startMulti(n *Node, alone bool) {
 		m.path = m.path.After(route.RingChanged)
 	}
 	if m.path == route.Joint && !m.Deferred {
-		c.startJoint(n)
+		c.startJoint(now)
 	}
 }
 
 // startJoint runs a call on several slots under the locks of their partitions. If the node is in a cluster, the call becomes pending.
-func (c *Call) startJoint(n *Node) {
+func (c *Call) startJoint(now Time) {
 	m := c.Multi
 	if m.Confirm != nil {
 		c.end(ErrUnconfirmed)
@@ -95,29 +96,14 @@ func (c *Call) startJoint(n *Node) {
 	if m.Program != nil {
 		m.Program.Widen(true)
 	}
-	for tries := jointTries; ; tries = m.joint.Reruns {
-		j := c.newJoint()
-		if m.Program != nil {
-			j.SlotOf, j.All, j.Reruns = m.SlotOf, m.Program.NeedsAll() || tries == 0 || len(j.Slots) == 0, max(tries-1, 0)
-		}
-		j.earlier, m.joint = m.joint, j
-		j.start(n)
-		if again := c.tier != nil && c.tier.fetch(c, j.Err); again {
-			j.Reruns = tries
-			continue
-		}
-		if m.Program == nil || j.Err != nil || !m.Program.Elsewhere() {
-			break
-		}
-	}
-	c.pending = errors.Is(m.joint.Err, ErrNotAlone)
-	if !c.pending {
-		c.Finished, c.Err = true, m.joint.Err
-	}
+	m.tries = jointTries
+	c.machine.Start(now)
+	c.pending = !c.Finished && c.Err == nil
+	c.Finished = !c.pending
 }
 
 func (c *Call) newJoint() *Joint {
-	j := &Joint{Present: c.Present, yield: turnWait{earlier: c.Earlier}}
+	j := &Joint{yield: turnWait{earlier: c.Earlier}}
 	j.Op, j.Write, j.ReadLevel, j.WriteLevel = c.Op, c.Write, c.ReadLevel, c.WriteLevel
 	if c.tier != nil {
 		j.tier, c.tier.running = c.tier, &j.Request
@@ -141,7 +127,7 @@ func (c *Call) commitJoint() {
 func (c *Call) finishJoint() {
 	j := c.Multi.joint
 	c.Multi.joint = nil
-	if j != nil && !c.pending {
+	if j != nil && !c.pending && c.Err == nil {
 		j.awaitSeen()
 		c.Err = j.Err
 	}
@@ -223,7 +209,9 @@ func (calls multiCalls) runBy(spanner *Spanner, n *Node) (left multiCalls) {
 func (calls multiCalls) runJoint(n *Node) (left multiCalls) {
 	for i, c := range calls {
 		c.Present = 0 // the call may have waited long
-		c.startJoint(n)
+		now := n.Time()
+		c.machine.Init(&c.Request, c.host(), &n.operations, now)
+		c.startJoint(now)
 		c.commitJoint()
 		c.finishJoint()
 		if c.pending {

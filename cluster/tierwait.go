@@ -62,7 +62,6 @@ func (t *tierWait) fetch(c *Call, err error) (again bool) {
 	}
 	t.runs++
 	t.rehearsalOf(c).Run()
-	c.Present = 0
 	return true
 }
 

@@ -1,4 +1,4 @@
-// Package operation takes an operation in one slot from its first try to its result. It decides how long the operation waits, and when it
+// Package operation takes an operation from its first try to its result. It decides how long the operation waits, and when it
 // runs again. See docs/design/operation.md.
 //
 // The package is pure. A Host does all waiting, so a node and the simulator run the same Machine:

@@ -1,9 +1,15 @@
 package operation
 
 import (
+	"errors"
+
 	"github.com/rondokv/rondo/cluster/dynamo"
 	"github.com/rondokv/rondo/cluster/internal/recovery"
 )
+
+// ErrLacksLock is a host's error for a try on several slots that has stopped, without effect, at a partition which it could not lock.
+// The host locks more partitions for the next try.
+var ErrLacksLock = errors.New("operation: the try lacks the lock of a partition")
 
 // Node is what the machines of one node know about it. Its functions only read, and do not block.
 type Node struct {

@@ -30,9 +30,10 @@ type Machine struct {
 	epoch  ring.Epoch // of the ring before the first try
 }
 
-// Init takes over a request, and sets the fields that the caller has left empty.
+// Init takes over the request of a new operation, and sets the fields that the caller has left empty.
 func (m *Machine) Init(r *dynamo.Request, h Host, n *Node, now dynamo.Time) {
 	*m = Machine{req: r, host: h, node: n}
+	r.Finished, r.Err = false, nil
 	r.Bytes = dynamo.NeedsOf(r.Op).Bytes
 	r.ReadLevel.Level, r.WriteLevel.Level = cmp.Or(r.ReadLevel.Level, quorum.Quorum), cmp.Or(r.WriteLevel.Level, quorum.Quorum)
 	if r.Deadline == 0 {
@@ -57,6 +58,7 @@ const (
 	none reason = iota
 	nearCeiling
 	fetched
+	lackedLock
 	walked
 	recovering
 	queueFull
@@ -102,7 +104,10 @@ func (m *Machine) try(now dynamo.Time) reason {
 	switch missed := h.Fetch(); {
 	case missed:
 		return fetched
-	case r.Err != nil && !h.Pending() && errors.Is(r.Err, dynamo.ErrClockCeiling):
+	case r.Err == nil, h.Pending():
+	case errors.Is(r.Err, ErrLacksLock):
+		return lackedLock
+	case errors.Is(r.Err, dynamo.ErrClockCeiling):
 		return nearCeiling // the caller has slept for long, or a row is stamped ahead of the clock
 	}
 	return none
@@ -113,7 +118,7 @@ func (m *Machine) restart(why reason) dynamo.Time {
 	r := m.req
 	r.Finished, r.Err = false, nil
 	switch why {
-	case nearCeiling, fetched:
+	case nearCeiling, fetched, lackedLock:
 		return m.node.Time()
 	case walked:
 		r.ReadsLong = false // if the names are evicted already, the core walks

@@ -121,6 +121,7 @@ func TestRestarts(t *testing.T) {
 		want      error
 	}{
 		"a cold row":            {tries: []outcome{{err: errCold}, {}}, deadlines: times{timeout, timeout}},
+		"a further partition":   {tries: []outcome{{err: ErrLacksLock}, {}}, deadlines: times{timeout, timeout}},
 		"the ceiling stays":     {tries: []outcome{{err: ceiling}}, deadlines: slices.Repeat(times{timeout}, CeilingTries), want: ceiling},
 		"the ceiling, later":    {tries: []outcome{{takes: ms, err: ceiling}, {takes: ms}}, deadlines: times{timeout, timeout}},
 		"a peer's ceiling":      {tries: []outcome{{takes: ms, err: ceiling}}, deadlines: slices.Repeat(times{timeout}, 12), want: ceiling},
