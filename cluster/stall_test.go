@@ -13,6 +13,7 @@ import (
 	"github.com/rondokv/rondo/cluster/ring"
 	"github.com/rondokv/rondo/cluster/wire"
 	"github.com/rondokv/rondo/engine/object"
+	"github.com/rondokv/rondo/internal/route"
 )
 
 // silent makes a node of a ring of three whose other nodes are alive but never answer.
@@ -91,6 +92,38 @@ func TestDeadlineWhileTheDiskHangs(t *testing.T) {
 			}
 		})
 	}
+}
+
+// clientRead makes a read recoverable.
+type clientRead struct {
+	*townOp
+	writeRecovery
+}
+
+// writeRecovery adds the methods that a read does not need.
+type writeRecovery struct{ ClientOp }
+
+func (clientRead) Abandoned() bool    { return false }
+func (clientRead) WantsReceipt() bool { return false }
+
+// A read has seen a write that does not become durable. Another replica answers it.
+func TestReadLeavesADiskThatHangs(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		store, links := newHeldStore(), new(servingLinks)
+		n, _ := amongSilent(t, store, func(o *Options) { o.Links = links })
+		defer store.Release()
+		links.node, store.held = n, true
+		slot := firstSlotWhere(n, true)
+		write, read, op := townCall("SET", slot, quorum.One), townCall("GET", slot, quorum.One), parseTownOp("GET k")
+		read.Op, read.Route.Path = clientRead{townOp: op}, route.Quorum
+		for _, c := range []*Call{write, read} {
+			n.Start(c)
+			n.Finish([]*Call{c})
+		}
+		if write.Err == nil || Transient(write.Err) || read.Err != nil || op.reply != "1" {
+			t.Errorf("the write has got %v, and the read %q, %v", write.Err, op.reply, read.Err)
+		}
+	})
 }
 
 // TestDeadlineWhileTheCeilingHangs: an operation for which the clock has no room is refused by its deadline, with nothing done.

@@ -30,6 +30,9 @@ func (p *Partition) Begin(now Time, req *Request) {
 	if r.Route.Fits(p.en.Cluster()) {
 		r.Taken = r.Route
 	}
+	if r.AvoidsSelf && (local.Reserve{Env: &p.en}).OthersSuffice(r, p.en.Opts.ID) {
+		r.Refusers = []object.NodeID{p.en.Opts.ID}
+	}
 	p.dispatch.begin(now, r)
 }
 

@@ -66,7 +66,7 @@ type Obstacles interface {
 
 // Lend describes the next try of r in the core's copy of it.
 func Lend(r, core *dynamo.Request) {
-	core.Op, core.Slot, core.Write, core.Bytes, core.ReadsLong = r.Op, r.Slot, r.Write, r.Bytes, r.ReadsLong
+	core.Op, core.Slot, core.Write, core.Bytes, core.ReadsLong, core.AvoidsSelf = r.Op, r.Slot, r.Write, r.Bytes, r.ReadsLong, r.AvoidsSelf
 	core.ReadLevel, core.WriteLevel, core.Route, core.Atomic, core.Aside = r.ReadLevel, r.WriteLevel, r.Route, r.Atomic, r.Aside
 	core.Deadline, core.FixedDeadline, core.Repeat = r.Deadline, r.FixedDeadline, r.Repeat
 }

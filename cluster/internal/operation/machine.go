@@ -157,7 +157,7 @@ func (m *Machine) Finish() (recoverable bool) {
 	if r.Err == nil {
 		r.Err = m.awaitDurable()
 	}
-	return r.Err != nil && waited && m.latest != 0
+	return r.Err != nil && (waited || r.AvoidsSelf) && m.latest != 0
 }
 
 // awaitCore ends a pending try. The core keeps a try beyond its deadline only after its last evaluation, usually for this node's disk.
@@ -170,7 +170,7 @@ func (m *Machine) awaitCore() {
 		}
 		waits := r.Deadline > deadline || m.waitForBusyDisk()
 		if !waits {
-			r.Finished, r.Err = true, m.host.Abandon()
+			r.Finished, r.Err = true, m.afterDiskError(m.host.Abandon())
 			return
 		}
 	}
@@ -185,7 +185,7 @@ func (m *Machine) awaitDurable() error {
 		_, late := errors.AsType[*dynamo.TimeoutError](err)
 		waits := late && m.waitForBusyDisk()
 		if !waits {
-			return err
+			return m.afterDiskError(err)
 		}
 	}
 }

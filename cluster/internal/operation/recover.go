@@ -1,9 +1,13 @@
 package operation
 
 import (
+	"errors"
+
 	"github.com/rondokv/rondo/cluster/dynamo"
 	"github.com/rondokv/rondo/cluster/internal/recovery"
+	"github.com/rondokv/rondo/cluster/ring"
 	"github.com/rondokv/rondo/engine/object"
+	"github.com/rondokv/rondo/internal/route"
 )
 
 // Peers does the I/O of a recovery.
@@ -58,4 +62,25 @@ func (m *Machine) runStep(s *recovery.Step, peers Peers) error {
 	}
 	m.setDeadline(&other, m.node.Time())
 	return peers.Run(other)
+}
+
+// afterDiskError returns the result of a try that has waited for this node's disk in vain. A plain read has changed nothing and needs no
+// primary, so its recovery runs it at another replica.
+func (m *Machine) afterDiskError(err error) error {
+	r := m.req
+	timeout, late := errors.AsType[*dynamo.TimeoutError](err)
+	if !late || r.Write || r.Route.Path != route.Quorum || r.Op.Reads().Frequency || m.liveReplicas() < 2 {
+		return err
+	}
+	r.AvoidsSelf = true
+	return &dynamo.TimeoutError{Acks: timeout.Acks, Progress: dynamo.NotStarted}
+}
+
+func (m *Machine) liveReplicas() (alive int) {
+	for _, id := range m.node.Ring().Lookup(ring.Slot(m.req.Slot)) {
+		if m.node.Alive(object.NodeID(id)) {
+			alive++
+		}
+	}
+	return alive
 }

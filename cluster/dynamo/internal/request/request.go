@@ -21,6 +21,8 @@ type Request struct {
 	// Aside marks a write that expires or evicts keys. It runs as a transaction in a partition that has had a LINEAR write.
 	// A standalone node runs it on a full disk too.
 	Aside bool
+	// AvoidsSelf leaves a read to another replica, if the other replicas can meet its level.
+	AvoidsSelf bool
 	// ReadsLong says that the driver can read the elements of a long collection itself. See Snapshot.
 	ReadsLong bool
 	// ReadLevel and WriteLevel are what the operation needs. Of an operation that writes, ReadLevel is for what it
@@ -55,7 +57,7 @@ func (r *Request) Reset() {
 	}
 	r.CloseSnapshot()
 	// from is set only in those that the core makes for peers, which nobody uses again.
-	r.Op, r.Err, r.Repeat, r.Route, r.Atomic, r.Aside = nil, nil, nil, route.Route{}, false, false
+	r.Op, r.Err, r.Repeat, r.Route, r.Atomic, r.Aside, r.AvoidsSelf = nil, nil, nil, route.Route{}, false, false, false
 	r.Slot, r.Write, r.Deadline, r.ReadLevel, r.WriteLevel = 0, false, 0, quorum.Choice{}, quorum.Choice{}
 	r.Finished, r.Seq, r.ReadsLong, r.FixedDeadline, r.Bytes, r.call.BusyWait = false, 0, false, false, 0, 0
 }
