@@ -266,7 +266,7 @@ func (x *Executor) fill(t *Step, op command.Op, slot object.Slot, levels consist
 		x.present, x.presentFor = x.shared.opt.Node.Present(), x.Since
 	}
 	c := &t.call
-	c.Op, c.Slot, c.Write, c.Present = t, slot, t.write, x.present
+	c.Op, c.Slot, c.Write, c.Bytes, c.Present = t, slot, t.write, t.argumentBytes(), x.present
 	c.ReadLevel, c.WriteLevel, c.Patience = levels.Read, levels.Write, patience{x}
 	if !x.InTurn {
 		c.Earlier = &x.calls

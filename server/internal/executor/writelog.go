@@ -17,14 +17,15 @@ import (
 type loggedWrite struct {
 	keys []object.KeyRef // empty: they were too many or too long to keep
 	name []byte          // memory for the names of the keys
-	slot object.Slot
-	acks int // number of replicas that are known to hold the write
+	acks int             // number of replicas that are known to hold the write
 }
 
 // writeLog holds the last writes of a connection. It is used only in a cluster.
 type writeLog struct {
 	last []loggedWrite // a circular buffer of at most waitWrites
 	next int           // index for the next write once the buffer is full
+	// slots has the slots of last. They lie together, because each write searches them.
+	slots [waitWrites]object.Slot
 	// overflowed: there were more writes since the last WAIT than last can hold. Each of the others is on at least floor
 	// replicas.
 	overflowed bool
@@ -59,6 +60,9 @@ func (x *Executor) logWrites(calls []*cluster.Call) {
 
 // acksAfter returns how many replicas hold a finished write whose level guarantees least of them; stored is false if it wrote nothing.
 func acksAfter(c *cluster.Call, least int) (acks int, stored bool) {
+	if c.Err == nil {
+		return least, true
+	}
 	timeout, timedOut := errors.AsType[*cluster.TimeoutError](c.Err)
 	switch {
 	case c.Linear() && cluster.Transient(c.Err):
@@ -66,7 +70,7 @@ func acksAfter(c *cluster.Call, least int) (acks int, stored bool) {
 	case timedOut && least > 0:
 		return timeout.Acks.Have, true
 	}
-	return least, c.Err == nil || timeout != nil
+	return least, timedOut
 }
 
 // logTwoPhase records a finished call on several slots as one write for each slot that it changed. If no slot is known to have changed, all
@@ -116,7 +120,7 @@ func (w *writeLog) add(slot object.Slot, keys []object.KeyRef, acks int) {
 	if w.waited {
 		w.last, w.next, w.waited = w.last[:0], 0, false
 	}
-	at := slices.IndexFunc(w.last, func(old loggedWrite) bool { return old.slot == slot && old.of(keys) })
+	at := w.index(slot, keys)
 	switch {
 	case at >= 0:
 	case len(w.last) < waitWrites:
@@ -130,15 +134,26 @@ func (w *writeLog) add(slot object.Slot, keys []object.KeyRef, acks int) {
 		}
 		w.overflowed = true
 	}
-	w.last[at].set(slot, keys, acks)
+	w.slots[at] = slot
+	w.last[at].set(keys, acks)
+}
+
+// index returns the place of a write of the same keys; -1 if there is none.
+func (w *writeLog) index(slot object.Slot, keys []object.KeyRef) int {
+	for i, s := range w.slots[:len(w.last)] {
+		if s == slot && w.last[i].of(keys) {
+			return i
+		}
+	}
+	return -1
 }
 
 func (w *loggedWrite) of(keys []object.KeyRef) bool {
 	return len(keys) > 0 && slices.EqualFunc(keys, w.keys, func(a, b object.KeyRef) bool { return a.DB == b.DB && bytes.Equal(a.Name, b.Name) })
 }
 
-func (w *loggedWrite) set(slot object.Slot, keys []object.KeyRef, acks int) {
-	w.slot, w.acks, w.keys, w.name = slot, acks, w.keys[:0], w.name[:0]
+func (w *loggedWrite) set(keys []object.KeyRef, acks int) {
+	w.acks, w.keys, w.name = acks, w.keys[:0], w.name[:0]
 	size := 0
 	for i := range keys {
 		size += len(keys[i].Name)
@@ -189,7 +204,7 @@ func (x *Executor) confirm(want, timeoutMs int64) {
 	var reads [waitWrites]*Step
 	for i := range x.writes.last {
 		w := &x.writes.last[i]
-		replicas := int(x.Topology.Place(w.slot).Replicas)
+		replicas := int(x.Topology.Place(x.writes.slots[i]).Replicas)
 		need := max(int(min(want, int64(replicas))), replicas-w.acks+1)
 		if want <= int64(w.acks) || w.acks >= replicas || need > replicas || len(w.keys) == 0 {
 			continue

@@ -15,8 +15,11 @@ const (
 // Postpone moves the deadline back by up to t, and returns how far it has moved. No other function moves a deadline.
 // A driver must not call it while the core has the request.
 func (r *Request) Postpone(t timing.Time, why Delay) timing.Time {
+	if t <= 0 {
+		return 0
+	}
 	switch c := CallOf(r); {
-	case t <= 0, why == ForWork && r.FixedDeadline, why == ForWaiting && !c.MayWait():
+	case why == ForWork && r.FixedDeadline, why == ForWaiting && !c.MayWait():
 		return 0
 	case why == ForWaiting:
 		t = min(t, timing.MaxBusyWait-c.BusyWait)
