@@ -115,7 +115,7 @@ func (rs *multiReads) finish(c *Call) {
 	e := rs.evaluator()
 	defer rs.evaluators.Put(e)
 	if whole := e.Eval(m.read, c.Op); whole {
-		c.Err = nil
+		c.end(nil)
 	}
 }
 

@@ -22,6 +22,7 @@ func Rondo() Rules {
 			"server/causal", "server/command", "server/internal/order", "server/rights",
 		},
 		Locking: []string{"cluster/elementcache", "cluster/internal/trail", "cluster/receipt"},
+		Owned:   requestFields(),
 		// The texts are written in pieces, so that this file does not contain them.
 		Words: []Word{
 			{Text: "../" + "shared", Why: "names a place outside the repository"},
@@ -35,5 +36,27 @@ func Rondo() Rules {
 			{Text: "registry." + "npmjs", Why: "names a registry"},
 			{Text: "deb." + "debian.org", Why: "names a registry"},
 		},
+	}
+}
+
+// requestFields keeps the promises of docs/design/operation.md: one function moves a deadline, and one restarts an operation.
+func requestFields() []OwnedField {
+	const dir, restarts = "cluster/dynamo/internal/request", "only operation.Machine.restart gives an operation another try"
+	clearers := func(more string) []string {
+		return []string{
+			"operation.Machine.restart",
+			"request.Request.Reset", "operation.Machine.Init", // for a new operation
+			"dynamo.Partition.Begin", more, // in the core's copy
+		}
+	}
+	return []OwnedField{
+		{Dir: dir, Type: "Request", Name: "Deadline", Why: "only Request.Postpone moves a deadline", Owners: []string{
+			"request.Request.Postpone",
+			"operation.Machine.setDeadline", "request.Request.Reset", // for a new try
+			"operation.Lend", "dynamo.forwarder.receiveForward", // in the copies of the core and of a peer
+			"cluster.Node.runBarriers", "executor.Executor.confirm", // the caller's own deadline, before Start
+		}},
+		{Dir: dir, Type: "Request", Name: "Err", Value: "nil", Why: restarts, Owners: clearers("dynamo.Joint.Begin")},
+		{Dir: dir, Type: "Request", Name: "Finished", Value: "false", Why: restarts, Owners: clearers("dynamo.Partition.Resume")},
 	}
 }

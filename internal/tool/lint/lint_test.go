@@ -40,6 +40,10 @@ func TestEveryRuleBites(t *testing.T) {
 		Top:    []string{"go.mod", "core", "edge", "docs", "README.md"},
 		Pure:   []string{"core"},
 		Words:  []Word{{Text: "sesame", Why: "is a secret"}, {Text: "open", Pattern: `^Open \w+`, Why: "is a spell"}, {Text: "heading", Pattern: "^heading", Why: "is fine here"}},
+		Owned: []OwnedField{
+			{Dir: "core", Type: "job", Name: "due", Owners: []string{"core.job.postpone", "core.gone"}, Why: "postpone it"},
+			{Dir: "core", Type: "job", Name: "err", Value: "nil", Why: "keep it"},
+		},
 	}.check(root, files)
 	if err != nil {
 		t.Fatal(err)
@@ -63,7 +67,7 @@ func TestEveryRuleBites(t *testing.T) {
 	if b.String() != string(want) {
 		t.Errorf("found:\n%s\nwant:\n%s\n(go test ./internal/tool/lint -rewrite writes it anew)", b.String(), want)
 	}
-	for _, rule := range []string{"top", "pure", "sorted", "global", "init", "doc", "words", "links", "excuse"} {
+	for _, rule := range []string{"top", "pure", "sorted", "global", "init", "doc", "words", "links", "excuse", "owner"} {
 		if !rules[rule] {
 			t.Errorf("rule %s found nothing in testdata/broken", rule)
 		}

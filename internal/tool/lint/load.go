@@ -17,9 +17,10 @@ import (
 
 // typedPackage is one product package with its types.
 type typedPackage struct {
-	pure  bool
-	files []*ast.File
-	info  *types.Info
+	pure        bool
+	files       []*ast.File
+	info        *types.Info
+	assignments []assignment
 }
 
 // listed is what `go list` says of one package.

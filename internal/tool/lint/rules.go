@@ -30,6 +30,7 @@ type Rules struct {
 	Pure    []string
 	Locking []string // pure packages may import these packages, although they use locks
 	Words   []Word
+	Owned   []OwnedField
 }
 
 // Word is text that must not appear in any file.

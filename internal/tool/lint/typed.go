@@ -29,6 +29,7 @@ func (r Rules) typed(root string, files []source) ([]Finding, error) {
 	for _, p := range loaded {
 		for _, f := range p.files {
 			w.collectWrites(p, f)
+			p.assignments = append(p.assignments, assignmentsIn(f)...)
 		}
 	}
 	for _, p := range loaded {
@@ -38,6 +39,9 @@ func (r Rules) typed(root string, files []source) ([]Finding, error) {
 				w.mapOrder(p, f)
 			}
 		}
+	}
+	for _, field := range r.Owned {
+		w.owners(loaded, r.Module, field)
 	}
 	return w.found, nil
 }
