@@ -52,7 +52,7 @@ func (key Key) LikelyWitness(inView bool) []byte {
 	k := key.state
 	for i := 0; inView && i < len(k.Elements); i++ {
 		if e := &k.Elements[i]; k.Shows(&e.Row) && len(e.Sub) <= maxWitnessName {
-			return e.Sub
+			return bytes.Clone(e.Sub) // the message outlives the view
 		}
 	}
 	if key.caches == nil {
