@@ -92,7 +92,8 @@ func (l *limit) observe(now, delay time.Duration, places int, failed bool) {
 	if l.stuck.places > l.quick.places {
 		seen = &l.stuck
 	}
-	if age := now - l.began; age >= shortestWindow && float64(age) >= min(seen.mean(), float64(l.stuckAfter)) {
+	// A window outlasts the previous delay too. Otherwise one quick read between slow transactions would end it, and undo the base.
+	if age := now - l.began; age >= shortestWindow && float64(age) >= min(max(seen.mean(), l.delay), float64(l.stuckAfter)) {
 		l.adjust(now, seen.mean(), l.quick.sum/float64(age))
 		l.open(now)
 	}
