@@ -29,6 +29,9 @@ type MultiSlot struct {
 	// Confirm is that of span.Transaction. A call that has it is never Portable, and fails with ErrUnconfirmed on a standalone node.
 	// REQUIRES: Confirm or Spanner is nil.
 	Confirm func() error
+	// Validation is that of span.Transaction. A call that has it also fails with span.ErrInvalid on a standalone node, and if it is Portable
+	// and its keys are hot. REQUIRES: Validation or Spanner is nil.
+	Validation *span.Validation
 
 	// Partitions is how many partitions two-phase commit has touched, at least 1. It stays 0 on a standalone node. Written has the slots
 	// that it has changed. If calls shared a transaction, both fields describe the whole transaction.
@@ -91,6 +94,10 @@ func (c *Call) startJoint(now Time) {
 	m := c.Multi
 	if m.Confirm != nil {
 		c.end(ErrUnconfirmed)
+		return
+	}
+	if m.Validation != nil {
+		c.end(span.ErrInvalid)
 		return
 	}
 	if m.Program != nil {
@@ -164,7 +171,7 @@ func (calls multiCalls) runTwoPhase(n *Node) (left multiCalls) {
 		}
 		c.end(errInterrupted) // after a panic, a second Finish must not run the call again
 		t := span.Transaction{Op: c.Op, Write: c.Write, ReadLevel: c.ReadLevel, WriteLevel: c.WriteLevel, SlotOf: m.SlotOf, Limits: m.Limits}
-		t.Confirm = m.Confirm
+		t.Confirm, t.Validation = m.Confirm, m.Validation
 		result, err := n.homes.Run(&t, m.Portable && m.Confirm == nil)
 		if errors.Is(err, ErrAlone) {
 			return calls[i:]

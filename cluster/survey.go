@@ -14,6 +14,8 @@ type Survey struct {
 	// Elements is nil, or has for each key a few small elements to read, as object.AppendRef encodes them: names, or runs that are Compared.
 	Elements [][]byte
 	Level    Level
+	// Nearest asks this node and as few others as possible, in place of the primaries. It suits a caller that is no waiter.
+	Nearest bool
 }
 
 // surveyPatience is how long a survey waits for a primary before other replicas may take its place.
@@ -26,7 +28,10 @@ func (n *Node) Survey(s Survey, see func(key int, in *object.Input, v *object.Vi
 	if !rs.usable() || s.Level.Level == LevelLinear {
 		return
 	}
-	o := multiread.Options{Keys: s.Keys, Elements: s.Elements, Level: s.Level.Level, Primary: n.view.Primary, Patience: surveyPatience}
+	o := multiread.Options{Keys: s.Keys, Elements: s.Elements, Level: s.Level.Level}
+	if !s.Nearest {
+		o.Primary, o.Patience = n.view.Primary, surveyPatience
+	}
 	m := &MultiRead{SlotOf: s.SlotOf}
 	rs.begin(m, n.Time(), o)
 	rs.await(m)

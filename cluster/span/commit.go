@@ -29,6 +29,9 @@ func commit(a *attempt) error {
 		err = c.prepare()
 	}
 	if err == nil {
+		err = c.validate()
+	}
+	if err == nil {
 		err = c.addReplies()
 	}
 	if err != nil {
@@ -142,6 +145,15 @@ func (c *committer) prepare() error {
 		}
 		return c.checkTime()
 	})
+}
+
+// validate runs the Validation, if there is one. REQUIRES: prepare has succeeded.
+func (c *committer) validate() error {
+	valid := c.Validation == nil || c.Validation.Holds()
+	if !valid {
+		return ErrInvalid
+	}
+	return nil
 }
 
 // assertPrepared checks all that a decision relies on.

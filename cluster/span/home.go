@@ -63,6 +63,8 @@ func (c *committer) chooseHome(untouched []*part) []*part {
 	switch local := slices.IndexFunc(c.writers, func(p *part) bool { return p.lender == c.Options.ID }); {
 	case c.Home != nil && len(c.writers) > 0:
 		home = c.bySlot[c.Home.Slot]
+	case c.Validation != nil && len(c.writers) > 0:
+		home = c.bySlot[c.Validation.HomeSlot]
 	case local > 0: // a decision at this node needs no forward
 		home = c.writers[local]
 	default:

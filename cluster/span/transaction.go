@@ -29,6 +29,8 @@ type Transaction struct {
 	// Confirm is called before the commit, while all keys are locked. An error ends the attempt, and nothing was stored. Confirm may be nil,
 	// and must not wait for a lock.
 	Confirm func() error
+	// Validation may be nil. REQUIRES: Validation or Home is nil.
+	Validation *Validation
 
 	// Results of Run:
 	Touched, Written []object.Slot // the slots that the last attempt has read or changed, and those that it has changed
@@ -38,6 +40,16 @@ type Transaction struct {
 	courier  Courier     // nil if the Host is none
 	mostKeys int         // that an attempt has asked for
 	queued   dynamo.Time // how long its locks have waited for their turn, as far as that is known
+}
+
+// Validation makes a commit depend on keys that the transaction has not locked. Unlike Confirm, it runs when plain reads wait for the
+// changed keys. See docs/design/node.md#mixed-stages.
+type Validation struct {
+	// Holds is called between Prepare and Commit. It must not wait for a lock. If it returns false, Run returns ErrInvalid.
+	Holds func() bool
+	// HomeSlot stores the decision, even if it does not change. It has no prepared entry, so plain reads do not wait for its keys.
+	// REQUIRES: the operation declares a key in this slot.
+	HomeSlot object.Slot
 }
 
 // Limits bound a transaction. A zero field has no limit.
@@ -73,6 +85,8 @@ var (
 	ErrAlone = errors.New("span: the node is standalone")
 	// ErrDissolved says that the operation is a batch without members.
 	ErrDissolved = errors.New("span: the batch is dissolved")
+	// ErrInvalid says that the Validation has failed.
+	ErrInvalid = errors.New("span: the validation has failed")
 )
 
 const (

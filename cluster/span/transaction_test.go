@@ -185,6 +185,21 @@ func TestLikelyKeys(t *testing.T) {
 	}
 }
 
+// A validation follows all Prepares. Its slot stores the decision, even if that slot was only read.
+func TestValidation(t *testing.T) {
+	for want, rest := range map[error]string{
+		nil:        "commit 3\n finish 1, finish 2\n post forget 3",
+		ErrInvalid: "post release 3, release 1, release 2",
+	} {
+		h := newScriptedHost(t, "lock 1, lock 2, lock 3\n prepare 1, prepare 2\n"+rest)
+		tx := transactionOf(&testOp{keys: keysOf("w1 w2 r3")})
+		tx.Validation = &Validation{HomeSlot: 3, Holds: func() bool { return want == nil && len(h.stepsOf(wire.StepPrepare)) == 2 }}
+		if got := resultOf(tx.Run(h)); got != resultOf(want) {
+			t.Errorf("the result is %q, want %v", got, want)
+		}
+	}
+}
+
 func TestCallsGoWindowByWindow(t *testing.T) {
 	calls := make([]*Call, 3*window)
 	for i := range calls {

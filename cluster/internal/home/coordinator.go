@@ -63,6 +63,9 @@ func (c *Coordinator) Run(t *span.Transaction, portable bool) (Result, error) {
 		path = path.After(route.HotKeys)
 	}
 	for {
+		if path == route.AtHome && t.Validation != nil { // a home cannot run it, and here it would keep hot keys locked for long
+			return Result{}, span.ErrInvalid
+		}
 		if path == route.AtHome {
 			result, err := c.runAt(ch.home.Slot(), t, ch.keys)
 			if !errors.Is(err, errDeclined) {

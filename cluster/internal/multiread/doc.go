@@ -1,4 +1,4 @@
-// Package multiread reads keys of many slots with one message to each node, for MGET, EXISTS, TOUCH and blocked clients. It is pure.
+// Package multiread reads keys of many slots with one message to each node, for MGET, EXISTS, TOUCH, pipelines and blocked clients. It is pure.
 //
 //	Start ── own rows ── MultiRead to the fewest nodes that meet the level ──> Receive, OwnDurable ── Done ── Eval, EvalSlot or Each
 //	                                   └─ a node is late or down: Tick asks the other replicas
