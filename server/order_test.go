@@ -31,7 +31,12 @@ func (c *client) sendAll(commands string) (n int) {
 // pipelined is sendAll, and returns the replies in the same form.
 func (c *client) pipelined(commands string) string {
 	c.t.Helper()
-	replies := make([]string, c.sendAll(commands))
+	return c.nextReplies(c.sendAll(commands))
+}
+
+func (c *client) nextReplies(n int) string {
+	c.t.Helper()
+	replies := make([]string, n)
 	for i := range replies {
 		v, err := c.read()
 		if err != nil {

@@ -2,30 +2,152 @@ package server
 
 import (
 	"fmt"
+	"math/rand/v2"
+	"slices"
 	"strings"
+	"sync/atomic"
 	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/rondokv/rondo/cluster"
+	"github.com/rondokv/rondo/engine/object"
 )
 
-func TestReadsOfALongPipelineLockNoKeys(t *testing.T) {
-	t.Parallel()
-	w := newPatientTown(t, 3, 3)
-	c := w.servers[0].dialPatient()
-	c.want(":1", "RPUSH", "list", "x")
-	var commands, want []string
-	for i := range 20 {
-		commands = append(commands, fmt.Sprintf("SET k%d v; GET k%d; GET k%d; GET list", i, i+1, max(i-1, 0)))
-		want = append(want, "OK", "nil", `"v"`, "WRONGTYPE")
+// slowSurveyor surveys one key at a time, the last key first. It calls a hook after each key.
+type slowSurveyor struct {
+	*cluster.Node
+	hook *atomic.Pointer[func()]
+}
+
+func (n slowSurveyor) Survey(s cluster.Survey, see func(int, *object.Input, *object.View)) {
+	for i, key := range slices.Backward(s.Keys) {
+		s.Keys = []object.KeyRef{key}
+		n.Node.Survey(s, func(_ int, in *object.Input, v *object.View) { see(i, in, v) })
+		(*n.hook.Load())()
 	}
-	replies := strings.Split(c.pipelined(strings.Join(commands, "; ")), "; ")
-	for i, reply := range want {
-		if got := replies[i]; !strings.Contains(got, reply) {
-			t.Errorf("reply %d is %s, want %s", i, got, reply)
+}
+
+// Another client runs after each key that a mixed stage reads or validates. Both clients must get replies that one order of all commands explains.
+func TestMixedStageLitmus(t *testing.T) {
+	const stage, pauses = "INCR @x; GET #y; INCR #a; GET #z; INCR #b; GET @x; INCR #c", 4
+	for name, l := range map[string]struct{ setup, other, forbidden string }{ // forbidden: y, z, and the replies of other
+		"store buffering":           {"PING", "SET #y 1; GET @x", `nil nil OK; nil`},
+		"store buffering at LINEAR": {"PING", "AT LINEAR SET #y 1; GET @x", `nil nil OK; nil`},
+		"message passing":           {"PING", "SET #z 1; INCR #y", `"1" nil OK; :1`},
+		"expiry":                    {"SET #y 1 PX 5", "GET #y; DEL #d; GET @x", `"1" nil nil; :0; nil`},
+		"two stages":                {"PING", "INCR #y; GET @x; INCR #d; GET #y; INCR #e; GET #y; INCR #f", `nil nil :1; nil; :1; "1"; :1; "1"; :1`},
+	} {
+		if testing.Short() && name != "store buffering" {
+			continue
+		}
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				var hook atomic.Pointer[func()]
+				w, dial := startVirtualCluster(t, townShape{nodes: 3, replicas: 3, slots: 1024}, func(o *Options) {
+					o.Node = slowSurveyor{o.Node.(*cluster.Node), &hook}
+				})
+				c, other := dial(0), dial(1)
+				for pause := range int32(pauses) {
+					// The client's node is the primary of x, so an ordinary transaction would not prepare x.
+					names := strings.NewReplacer("@", fmt.Sprint(w.tagAt(0), pause), "#", fmt.Sprint(pause))
+					var keys, sent atomic.Int32
+					hook.Store(new(func() {
+						if n := keys.Add(1); n == pause+1 {
+							time.Sleep(10 * time.Millisecond) // of virtual time
+							sent.Store(int32(other.sendAll(names.Replace(l.other))))
+							time.Sleep(10 * time.Millisecond)
+						}
+					}))
+					c.pipelined(names.Replace(l.setup))
+					own := strings.Split(c.pipelined(names.Replace(stage)), "; ")
+					got := own[1] + " " + own[3] + " " + other.nextReplies(int(sent.Load()))
+					if sent.Load() == 0 || got == l.forbidden || own[0]+own[2]+own[4]+own[5]+own[6] != `:1:1:1"1":1` {
+						t.Errorf("pause %d: the stage has the replies %v, and the outcome is %s", pause, own, got)
+					}
+				}
+			})
+		})
+	}
+}
+
+func TestWhichPipelinesMix(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		w, dial := startVirtualCluster(t, townShape{nodes: 3, replicas: 3, slots: 1024})
+		for i, c := range []struct {
+			setup string
+			spans uint64
+		}{
+			{"PING", 1},
+			{"CONSISTENCY ORDER strict", 1},
+			{"SET #x v", 1},
+			{"CONSISTENCY ORDER off", 0},
+			{"CONSISTENCY LINEAR", 0},
+			{"CONSISTENCY READ ONE", 0},
+			{"CONSISTENCY WRITE ALL", 0},
+			{"CLIENT TRACKING ON", 0},
+			{"RPUSH #x v", 0},
+			{"SET #x " + strings.Repeat("v", 20<<10), 0},
+		} {
+			client, names := dial(0), strings.NewReplacer("#", fmt.Sprint(i))
+			client.pipelined(names.Replace(c.setup))
+			synctest.Wait()
+			x, before := client.pipelined(names.Replace("GET #x")), w.nodes[0].Stats().Spans
+			client.wantPipelined("OK; nil; OK; "+x+`; OK; "1"; :0`, names.Replace("SET #a 1; GET #w; SET #b 1; GET #x; SET #c 1; GET #a; DEL #d"))
+			if spans := w.nodes[0].Stats().Spans - before; spans != c.spans {
+				t.Errorf("%d transactions after %.30s, want %d", spans, c.setup, c.spans)
+			}
+		}
+	})
+}
+
+// A stage does not wait in line for a hot key, and does not keep other clients waiting for it.
+func TestMixedStagesAvoidHotKeys(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var hook atomic.Pointer[func()]
+		hook.Store(new(func() { time.Sleep(time.Millisecond) })) // of virtual time
+		w, dial := startVirtualCluster(t, townShape{nodes: 3, replicas: 3, slots: 1024}, func(o *Options) {
+			o.Node = slowSurveyor{o.Node.(*cluster.Node), &hook}
+		})
+		clients := make([]*client, 6)
+		for i := range clients {
+			clients[i] = dial(0)
+			clients[i].sendAll(strings.ReplaceAll("INCR hot; GET x; INCR #a; GET y; INCR #b; GET z; INCR #c", "#", fmt.Sprint(i)))
+		}
+		for _, c := range clients {
+			c.nextReplies(7)
+		}
+		if spans := w.nodes[0].Stats().Spans; spans > 2 {
+			t.Errorf("%d transactions have locked the hot key", spans)
+		}
+		clients[0].want(`"6"`, "GET", "hot")
+	})
+}
+
+func TestMixedStagesMatchAStandaloneNode(t *testing.T) {
+	writes := []string{"SET # 1", "SET # 2 NX", "INCR #", "INCR #; INCR #", "DEL #", "APPEND # 0", "HSET h# f 1", "RPUSH l# x"}
+	reads := []string{"GET #", "GET #", "STRLEN #", "EXISTS #", "TYPE #", "TTL #", "PTTL #", "GET h#"}
+	w, alone := newPatientTown(t, 3, 3), newRig(t)
+	c, twin, random := w.servers[0].dialPatient(), alone.dial(alone.forward), rand.New(rand.NewPCG(1, 2))
+	rounds := 20
+	if testing.Short() {
+		rounds = 1
+	}
+	for range rounds {
+		var commands []string
+		for i := range 40 {
+			forms := [][]string{writes, reads}[i%2]
+			commands = append(commands, strings.ReplaceAll(forms[random.IntN(len(forms))], "#", fmt.Sprint(random.IntN(20))))
+		}
+		all := strings.Join(commands, "; ")
+		c.wantPipelined(twin.pipelined(all), all)
+	}
+	for _, counter := range []string{"keyspace_hits", "keyspace_misses"} {
+		if got, want := infoOf(t, c, counter), infoOf(t, twin, counter); got != want {
+			t.Errorf("%s is %s, want %s", counter, got, want)
 		}
 	}
-	if n := w.nodes[0].Stats().Spans; n != 0 {
-		t.Errorf("%d transactions, want none", n)
-	}
-	if stats := show(c.do("INFO", "stats")); !strings.Contains(stats, "keyspace_misses:20") {
-		t.Errorf("the misses are not counted: %s", stats)
+	if w.nodes[0].Stats().Spans == 0 {
+		t.Error("no stage was mixed")
 	}
 }

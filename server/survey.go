@@ -6,21 +6,15 @@ import (
 	"github.com/rondokv/rondo/cluster"
 	"github.com/rondokv/rondo/engine/object"
 	"github.com/rondokv/rondo/server/command"
+	"github.com/rondokv/rondo/server/internal/executor"
 )
 
 // manyKeys is from how many keys on a blocking command finds the keys to run on by a cluster.Survey.
 const manyKeys = 32
 
-// surveyor is a Node that takes surveys. See cluster.Node for the contract.
-type surveyor interface {
-	Survey(s cluster.Survey, see func(key int, in *object.Input, v *object.View))
-}
-
-var _ surveyor = (*cluster.Node)(nil)
-
 // keySieve rules out keys of a blocking command. It serves one try, since levels and the ring can change while the command waits.
 type keySieve struct {
-	node   surveyor
+	node   executor.Surveyor
 	keys   []object.KeyRef
 	slotOf func(object.KeyRef) object.Slot
 	level  cluster.Level
@@ -28,7 +22,7 @@ type keySieve struct {
 
 // newKeySieve returns false if the command must do without surveys.
 func newKeySieve(s *session, keys []object.KeyRef, write bool) (keySieve, bool) {
-	node, ok := s.srv.node.(surveyor)
+	node, ok := s.srv.node.(executor.Surveyor)
 	if !ok || len(keys) < manyKeys {
 		return keySieve{}, false
 	}

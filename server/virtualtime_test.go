@@ -49,12 +49,12 @@ func newVirtualCluster(t *testing.T, nodes, replicas int) (w *town, dial func(no
 	return startVirtualCluster(t, townShape{nodes: nodes, replicas: replicas})
 }
 
-func startVirtualCluster(t *testing.T, shape townShape) (w *town, dial func(node int) *client) {
+func startVirtualCluster(t *testing.T, shape townShape, change ...func(*Options)) (w *town, dial func(node int) *client) {
 	var ports []*pipeListener
-	w = startTown(t, shape, func(o *Options) {
+	w = startTown(t, shape, append(change, func(o *Options) {
 		ports = append(ports, newPipeListener(o.Forward))
 		o.Cluster, o.Forward = newPipeListener(o.Cluster), ports[len(ports)-1]
-	})
+	})...)
 	// Background jobs, such as the purge, set up all partitions a second after the start. Tests must not count that work.
 	<-time.After(5 * time.Second)
 	synctest.Wait()

@@ -11,8 +11,8 @@
 //	Settle       Node.Finish, once for all steps that were started
 //	Complete     turns the result of a step into its reply
 //
-// In a cluster, the sequencer queues consecutive writes until a read arrives or Settle is called. It then starts them in the stages that
-// package order chooses.
+// In a cluster, the sequencer queues writes, and the reads that may share their stage, until another read arrives or Settle is called. It
+// then starts them in the stages that package order chooses.
 //
 // decide finds the levels and calls route.Choose. The route then travels to the node in the call. If the route is BySlot, each part gets
 // a decision of its own.

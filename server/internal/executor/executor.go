@@ -71,6 +71,7 @@ type Shared struct {
 	buffers  sync.Pool      // in which groups are evaluated
 	blocked  blockedClients // opt.Node; nil if it is none
 	watches  watchTable
+	mixer    mixer
 }
 
 // NewShared returns a Shared with zero Settings.
@@ -78,6 +79,7 @@ func NewShared(o Options) *Shared {
 	s := &Shared{opt: o, slotOf: o.Layout.Slot}
 	s.blocked, _ = o.Node.(blockedClients)
 	s.watches.seed = maphash.MakeSeed()
+	s.mixer.init(&o)
 	s.Configure(Settings{})
 	return s
 }
@@ -224,8 +226,8 @@ func (x *Executor) dispatch(t *Step, op command.Op, slot object.Slot, d decision
 	if at.Several {
 		// Two-phase commit waits for Settle, so that the commands of a pipeline can share a transaction.
 		t.call.Multi = x.multiSlot(op, len(x.pending) > 0)
-		if limit := &t.call.Multi.Limits.Bytes; t.shared && (*limit == 0 || *limit > maxSharedBytes) {
-			*limit = maxSharedBytes
+		if t.shared != nil {
+			t.shared.restrict(t.call.Multi)
 		}
 		t.batched = command.MemberState{Spans: true}
 	}

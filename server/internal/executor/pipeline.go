@@ -34,15 +34,16 @@ type request struct {
 
 // pipelineState is what an executor remembers to keep the order of its commands.
 type pipelineState struct {
-	// The writes that have not started, and their descriptions. They wait for further writes that could share their transaction.
+	// The commands that have not started, and their descriptions. They wait for further writes that could share their transaction.
 	requests []request
 	steps    []order.Step
 
-	class   class // of the last write
+	class   class // of the last queued command
 	classes int   // its order.Step.Class
 
 	running  order.Step // describes the pending steps, which all overlap
 	timedOut bool       // see InDoubt
+	admitted bool       // a mixed stage of the running flush has passed the gate
 }
 
 // class is what the writes of a shared transaction have in common.
@@ -70,7 +71,7 @@ func (x *Executor) InDoubt() bool { return x.pipeline.timedOut }
 
 func (q sequencer) mode() order.Mode { return cmp.Or(q.x.Order, q.x.shared.settings.Load().Order) }
 
-// add starts a read when the order allows it, and queues a write.
+// add queues a write, or a read that may share the stage of queued writes. It starts any other read when the order allows it.
 func (q sequencer) add(r *request) {
 	x := q.x
 	if x.Topology.Standalone() { // its steps take effect when they start
@@ -85,7 +86,7 @@ func (q sequencer) add(r *request) {
 	}
 	r.levels = x.Levels
 	step := q.describe(r)
-	if !step.Write {
+	if !step.Write && step.Key == 0 {
 		q.flush()
 		q.startAlone(r, &step)
 		return
@@ -111,10 +112,15 @@ func (q sequencer) describe(r *request) order.Step {
 	case p != nil && p.Reach() != command.ReachSlot:
 		s.Reach = order.Unknown
 	}
-	if !write {
+	if (write || q.takesRead()) && s.Reach == order.OneSlot && q.mode() != order.Off {
+		s.Key = x.shared.mixer.keyOf(x, r)
+	}
+	if write {
+		s.Overwrite = r.overwrite()
+	} else if s.Key == 0 {
 		return s
 	}
-	s.Overwrite, s.Commands, s.Bytes = r.overwrite(), max(len(r.t.commands()), 1), r.t.argumentBytes()
+	s.Commands, s.Bytes = max(len(r.t.commands()), 1), r.t.argumentBytes()
 	if c := (class{levels, r.t.DB}); c != q.class {
 		q.class, q.classes = c, q.classes+1
 	}
@@ -125,7 +131,13 @@ func (q sequencer) describe(r *request) order.Step {
 	return s
 }
 
-// flush starts all queued writes. Those of the last stage may stay pending.
+// takesRead reports whether a read could share a stage with the queued commands. The limit also keeps down the replies that ReplyBytes misses.
+func (q sequencer) takesRead() bool {
+	n := len(q.steps)
+	return n > 0 && n < order.MaxMixedSteps && q.steps[n-1].Key != 0
+}
+
+// flush starts all queued commands. Those of the last stage may stay pending.
 func (q sequencer) flush() {
 	if len(q.requests) == 0 {
 		return
@@ -137,12 +149,16 @@ func (q sequencer) flush() {
 		for i := done; i < len(all); i++ { // after a panic
 			all[i].answer(q.x, ErrInternal.Value())
 		}
-		q.x.Levels = levels
+		q.x.Levels, q.admitted = levels, false
 		clear(all)
 	}()
 	for window := len(all); done < len(all); {
 		stage := order.Next(q.mode(), steps[done:min(done+window, len(all))])
 		end := done + stage.Len
+		if stage.Mixed {
+			done += q.runMixed(all[done:end], steps[done:end])
+			continue
+		}
 		if stage.Shared {
 			ran := q.runShared(all[done:end])
 			if ran > 0 {
@@ -180,6 +196,33 @@ func (q sequencer) runShared(requests []request) int {
 	q.x.Levels = requests[0].levels
 	tx := sharedTransaction{x: q.x, requests: requests}
 	return tx.run()
+}
+
+// runMixed runs a mixed stage, and returns its length. If it returns 0, nothing was stored, and it has changed the steps so that they form
+// other stages.
+func (q sequencer) runMixed(requests []request, steps []order.Step) int {
+	mixer := &q.x.shared.mixer
+	runs := mixer.tries() && q.await(new(transactionStep())) == ""
+	if !runs {
+		order.Separate(steps)
+		return 0
+	}
+	q.x.Levels = requests[0].levels
+	outcome := newMixedStage(q.x, requests, steps).run()
+	mixer.record(outcome)
+	q.admitted = true
+	if outcome != order.Answered {
+		return 0
+	}
+	return len(requests)
+}
+
+// nextCommand makes the next step wait at the gate, unless it was queued with a mixed stage. Each command of a failed stage would otherwise
+// wait behind whole stages of other clients.
+func (q sequencer) nextCommand() {
+	if !q.admitted {
+		q.x.pass.nextCommand()
+	}
 }
 
 // transactionStep describes a transaction, which overlaps with nothing.
@@ -221,7 +264,7 @@ func mayTakeEffect(c *cluster.Call) bool {
 }
 
 func (r *request) start(x *Executor) {
-	x.pass.nextCommand()
+	x.sequencer().nextCommand()
 	if r.program != nil {
 		x.startProgram(r.t, r.program)
 		return

@@ -1,9 +1,12 @@
 package executor
 
 import (
+	"cmp"
+	"errors"
 	"slices"
 
 	"github.com/rondokv/rondo/cluster"
+	"github.com/rondokv/rondo/cluster/span"
 	"github.com/rondokv/rondo/engine/object"
 	"github.com/rondokv/rondo/resp"
 	"github.com/rondokv/rondo/server/command"
@@ -15,6 +18,8 @@ type sharedTransaction struct {
 	x        *Executor
 	requests []request
 	step     Step
+	// validation is set for a mixedStage, whose requests include the reads of written keys.
+	validation *span.Validation
 }
 
 // maxSharedKeys is how many keys a command may have to share a transaction.
@@ -24,7 +29,7 @@ const maxSharedKeys = 32
 // so larger commands run one after the other.
 const maxSharedBytes = 2 << 20
 
-// shareable reports whether a write may share a transaction.
+// shareable reports whether a command may share a transaction.
 func (r *request) shareable(x *Executor, reach order.Reach) bool {
 	reads := r.op.Reads()
 	switch p := r.program; {
@@ -54,7 +59,7 @@ func (tx *sharedTransaction) run() (done int) {
 
 func (tx *sharedTransaction) start() {
 	x, t := tx.x, &tx.step
-	x.pass.nextCommand()
+	x.sequencer().nextCommand()
 	ops, commands := make([]command.Op, 0, len(tx.requests)), make([]command.Invocation, 0, len(tx.requests))
 	var options command.Options
 	for i := range tx.requests {
@@ -78,8 +83,13 @@ func (tx *sharedTransaction) start() {
 		return
 	}
 	// Even plain overwrites need the register here. On the quorum path, a read could repair a later key before an earlier key has a majority.
-	t.body, t.shared = &multiBody{commands: commands}, true
+	t.body, t.shared = &multiBody{commands: commands}, tx
 	x.start(t, op, x.Locate(op.Reads().Keys))
+}
+
+// restrict sets the conditions of the transaction's two-phase commit.
+func (tx *sharedTransaction) restrict(m *cluster.MultiSlot) {
+	m.Limits.Bytes, m.Validation = min(cmp.Or(m.Limits.Bytes, maxSharedBytes), maxSharedBytes), tx.validation
 }
 
 // mayHaveStored reports whether a transaction that has no replies may have taken effect.
@@ -88,7 +98,10 @@ func (tx *sharedTransaction) mayHaveStored() bool {
 	if t.call.Err == nil {
 		return !t.Reply.IsError() || t.Reply.Str == string(ErrBadReply)
 	}
-	return !cluster.Transient(t.call.Err) && tx.x.shared.ResultOf(t.call.Err, false).Outcome == Unknown
+	if cluster.Transient(t.call.Err) || errors.Is(t.call.Err, span.ErrInvalid) {
+		return false
+	}
+	return tx.x.shared.ResultOf(t.call.Err, false).Outcome == Unknown
 }
 
 // distribute gives the first requests their replies, and returns how many have got theirs.

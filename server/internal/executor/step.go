@@ -36,10 +36,10 @@ type Step struct {
 	write    bool
 	// grouped marks the step of a Group.
 	grouped bool
-	// shared marks the step of a sharedTransaction without scripts.
-	shared bool
 	// awaited marks a step of EXEC or WATCH. It needs its whole reply in memory, and publishes only after Node.Finish.
 	awaited bool
+	// shared is set in the step of a sharedTransaction without scripts.
+	shared *sharedTransaction
 }
 
 // evalPanic is a panic during the evaluation of an operation.

@@ -45,6 +45,8 @@ type Step struct {
 	MaySpan bool
 	// Commands and Bytes are the size of the step.
 	Commands, Bytes int
+	// Key is a hash of the step's only key. 0 means that the step joins no mixed stage.
+	Key uint64
 }
 
 // Overlaps reports whether a step may begin while an earlier step on another slot is under way. The relation is transitive.
@@ -66,6 +68,8 @@ func Overlaps(m Mode, earlier, next *Step) bool {
 type Stage struct {
 	Len    int
 	Shared bool
+	// Mixed qualifies Shared: the stage has reads. The slot of its last step must store the decision, and its Unlocked reads must be validated.
+	Mixed bool
 }
 
 // The limits of a shared transaction. Other clients of its keys wait for it.
@@ -81,8 +85,23 @@ const (
 	longStage = 8
 )
 
-// Next returns the first stage of some writes. REQUIRES: there is at least one step.
+// Next returns the first stage of some steps. REQUIRES: there is at least one step.
 func Next(m Mode, steps []Step) Stage {
+	writes := 0
+	for writes < len(steps) && steps[writes].Write {
+		writes++
+	}
+	if writes == 0 {
+		return Stage{Len: 1}
+	}
+	if n := mixedLen(m, steps); n > 0 {
+		return Stage{Len: n, Shared: true, Mixed: true}
+	}
+	return ofWrites(m, steps[:writes])
+}
+
+// ofWrites returns the first stage of some writes.
+func ofWrites(m Mode, steps []Step) Stage {
 	first, fit := withoutSpan(m, steps), fitting(steps)
 	n, cost := 0, 0
 	for stage := first; stage.Len < longStage && n+stage.Len <= fit && maySpan(steps[n:n+stage.Len]); {

@@ -8,7 +8,7 @@ import (
 	"github.com/rondokv/rondo/engine/object"
 )
 
-// parse reads steps such as "set incr/tag/one". Each step has a slot of its own, unless it has the attribute "tag".
+// parse reads steps such as "set incr/tag/one". Each step has a slot of its own, unless it has the attribute "tag". "k" sets its Key.
 func parse(text string) (steps []Step) {
 	for i, word := range strings.Fields(text) {
 		s := Step{Write: true, Slot: object.Slot(i + 1), Class: 1, MaySpan: true, Commands: 1}
@@ -32,6 +32,8 @@ func parse(text string) (steps []Step) {
 				s.MaySpan, s.Class = false, 3
 			case "alone":
 				s.Class = 0
+			case "k":
+				s.Key = uint64(i + 1)
 			case "large":
 				s.Bytes = MaxBytes / 2
 			}
@@ -74,7 +76,7 @@ func TestStages(t *testing.T) {
 	times := strings.Repeat
 	for _, c := range []struct {
 		mode        Mode
-		steps, want string // the lengths of the stages; a shared transaction is in brackets
+		steps, want string // the lengths of the stages; a shared transaction is in brackets, and a mixed stage in angle brackets
 	}{
 		{Normal, "incr", "1"},
 		{Normal, "rename", "1"},
@@ -100,6 +102,18 @@ func TestStages(t *testing.T) {
 		{Normal, times("incr/one ", 4), "1 1 1 1"},
 		{Normal, times("incr/one/tag ", 4), "[4]"},
 		{Normal, "rename/one rename/one incr/one", "[2] 1"},
+		{Normal, times("set/k get/k ", 8), "<15> 1"},
+		{Normal, times("get/k incr/k ", 4), "1 <7>"},
+		{Normal, times("set/k get/k ", 3), "1 1 1 1 1 1"},
+		{Normal, times("set/k get/k ", 32), "<31> 1 <31> 1"},
+		{Normal, "set/k get " + times("set/k get/k ", 4), "1 1 <7> 1"},
+		{Normal, times("set/k get/k ", 4) + "set/k/linear", "<7> 1 1"},
+		{Normal, times("set/k ", 8) + times("get/k set/k ", 4), "8 1 <7>"},
+		{Normal, "set/k/tag " + times("get/k set/k ", 3) + "get/k set/k/tag", "<7> 1 1"},
+		{Normal, times("set/k get/k/tag ", 3) + "set/k/tag incr/k/tag", "<8>"},
+		{Normal, times("set/k/tag get/k ", 4), "1 1 1 1 1 1 1 1"},
+		{Normal, times("incr/k ", 4) + "get/k incr/k", "[4] 1 1"},
+		{Strict, times("set/k get/k get/k ", 4), "<10> 1 1"},
 		{Strict, "set set", "1 1"},
 		{Strict, times("set ", 16), "[16]"},
 		{Off, times("hset lpush incr/linear ", 4), "12"},
@@ -108,7 +122,9 @@ func TestStages(t *testing.T) {
 		var got []string
 		for steps := parse(c.steps); len(steps) > 0; {
 			stage, format := Next(c.mode, steps), "%d"
-			if stage.Shared {
+			if stage.Mixed {
+				format = "<%d>"
+			} else if stage.Shared {
 				format = "[%d]"
 			}
 			got, steps = append(got, fmt.Sprintf(format, stage.Len)), steps[stage.Len:]

@@ -1,0 +1,191 @@
+package executor
+
+import (
+	"hash/maphash"
+	"sync"
+
+	"github.com/rondokv/rondo/cluster"
+	"github.com/rondokv/rondo/cluster/span"
+	"github.com/rondokv/rondo/engine/object"
+	"github.com/rondokv/rondo/resp"
+	"github.com/rondokv/rondo/server/command"
+	"github.com/rondokv/rondo/server/consistency"
+	"github.com/rondokv/rondo/server/internal/order"
+)
+
+// mixedStage runs writes of a pipeline and the reads between them. The writes share a transaction. The reads of other keys lock nothing, and
+// are validated before the commit. See docs/design/node.md#mixed-stages.
+type mixedStage struct {
+	tx       sharedTransaction
+	requests []request
+	steps    []order.Step
+	survey   cluster.Survey
+	reads    []unlockedRead // for each key of the survey
+}
+
+type unlockedRead struct {
+	index   int // in the stage
+	served  bool
+	reply   resp.Value
+	version keyVersion
+}
+
+// keyVersion changes when a key without elements is written, flushed or expires.
+type keyVersion struct {
+	digest uint64
+	clear  object.Stamp
+}
+
+func versionOf(k *object.KeyState) keyVersion { return keyVersion{k.Digest(object.Secret{}), k.Clear} }
+
+func newMixedStage(x *Executor, requests []request, steps []order.Step) *mixedStage {
+	n := len(requests)
+	s := &mixedStage{requests: requests, steps: steps, reads: make([]unlockedRead, 0, n/2)}
+	s.survey = cluster.Survey{Keys: make([]object.KeyRef, 0, n/2), SlotOf: x.shared.slotOf, Level: requests[0].decision.levels.Read, Nearest: true}
+	s.tx.x, s.tx.requests = x, make([]request, 0, n/2+1)
+	s.tx.validation = &span.Validation{Holds: s.unchanged, HomeSlot: steps[n-1].Slot}
+	for i := range requests {
+		if order.Unlocked(steps, i) {
+			s.reads, s.survey.Keys = append(s.reads, unlockedRead{index: i}), append(s.survey.Keys, requests[i].op.Reads().Keys[0])
+		} else {
+			s.tx.requests = append(s.tx.requests, requests[i])
+		}
+	}
+	return s
+}
+
+// run waits for the stage. Unless it is answered, run separates the steps that are at fault. REQUIRES: no step is pending.
+func (s *mixedStage) run() order.Outcome {
+	x := s.tx.x
+	x.sequencer().nextCommand()
+	refusal := x.admit(s.requests[0].t, s.requests[0].op)
+	if refusal != nil {
+		order.Separate(s.steps)
+		return order.Divided
+	}
+	served := s.read()
+	if !served {
+		return order.Divided
+	}
+	done := s.tx.run() // without scripts, that is all requests or none
+	if done == 0 {
+		order.Separate(s.steps)
+		return order.Aborted
+	}
+	// The outcome of the commit may be unknown. The reads are right either way, since they do not depend on the writes.
+	for i := range s.reads {
+		r := &s.requests[s.reads[i].index]
+		r.t.op, r.t.level, r.t.Reply = r.op, s.tx.step.level, s.reads[i].reply
+		x.replyBytes += ReplySize(&r.t.Reply)
+	}
+	return order.Answered
+}
+
+// read evaluates the unlocked reads, and reports whether it has served them all. It separates the reads that need a full operation.
+func (s *mixedStage) read() (served bool) {
+	var m object.Mutation
+	s.look(func(r *unlockedRead, in *object.Input, v *object.View) {
+		m.Reset()
+		reply := s.requests[r.index].op.Eval(in, v, &m)
+		if !m.WantsMore() {
+			r.served, r.reply, r.version = true, reply, versionOf(&v.Keys[0])
+		}
+	})
+	served = true
+	for i := range s.reads {
+		if r := &s.reads[i]; !r.served {
+			order.Separate(s.steps[r.index : r.index+1])
+			served = false
+		}
+	}
+	return served
+}
+
+// unchanged is span.Validation.Holds.
+func (s *mixedStage) unchanged() bool {
+	same := 0
+	s.look(func(r *unlockedRead, _ *object.Input, v *object.View) {
+		if versionOf(&v.Keys[0]) == r.version {
+			same++
+		}
+	})
+	return same == len(s.reads)
+}
+
+// look surveys the keys of the unlocked reads. Besides the keys that a survey skips, it skips collections, which have no keyVersion.
+func (s *mixedStage) look(see func(*unlockedRead, *object.Input, *object.View)) {
+	if len(s.reads) == 0 {
+		return
+	}
+	s.tx.x.shared.mixer.node.Survey(s.survey, func(key int, in *object.Input, v *object.View) {
+		if !v.Keys[0].Row.HasElements {
+			see(&s.reads[key], in, v)
+		}
+	})
+}
+
+// Surveyor is a Node that takes surveys. See cluster.Node for the contract.
+type Surveyor interface {
+	Survey(s cluster.Survey, see func(key int, in *object.Input, v *object.View))
+}
+
+var _ Surveyor = (*cluster.Node)(nil)
+
+// mixer admits commands to the mixed stages of a server. Any goroutine may use it.
+type mixer struct {
+	node Surveyor // nil: the server has no mixed stages
+	seed maphash.Seed
+
+	mu      sync.Mutex
+	backoff order.Backoff
+}
+
+func (m *mixer) init(o *Options) {
+	m.seed = maphash.MakeSeed()
+	if o.Spanner == nil { // a Spanner runs no validation
+		m.node, _ = o.Node.(Surveyor)
+	}
+}
+
+// keyOf returns order.Step.Key for a request in one slot. If two keys have the same hash, a read only takes a needless lock.
+func (m *mixer) keyOf(x *Executor, r *request) uint64 {
+	quorum := cluster.Level{Level: cluster.LevelQuorum}
+	switch {
+	case m.node == nil || r.program != nil || x.Topology.Disputed != 0:
+		return 0
+	case r.decision.levels != consistency.Levels{Read: quorum, Write: quorum} || x.Topology.Place(r.at.Slot).Replicas%2 == 0:
+		return 0 // a minority could be sure to have the acknowledged writes, and its readers wait for no prepared entry
+	case x.Tracking != nil: // it needs to know which node has read each key
+		return 0
+	case x.shared.opt.Events.Classes()&command.EventMiss != 0: // both the transaction and Complete would publish a miss
+		return 0
+	case !r.t.write && !readsKeyRow(r.t.Command.Facts.Name):
+		return 0
+	}
+	keys := r.op.Reads().Keys
+	if len(keys) != 1 {
+		return 0
+	}
+	return max(maphash.Bytes(m.seed, keys[0].Name), 1)
+}
+
+// readsKeyRow reports whether a command needs only its key's row and the time, which is all that a survey gives it.
+func readsKeyRow(name string) bool {
+	switch name {
+	case "get", "strlen", "exists", "type", "ttl", "pttl":
+		return true
+	}
+	return false
+}
+
+func (m *mixer) tries() bool {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	return m.backoff.Try()
+}
+
+func (m *mixer) record(o order.Outcome) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	m.backoff.Record(o)
+}
