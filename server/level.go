@@ -5,10 +5,10 @@ import (
 
 	"github.com/rondokv/rondo/cluster"
 	"github.com/rondokv/rondo/cluster/prefix"
+	"github.com/rondokv/rondo/internal/order"
 	"github.com/rondokv/rondo/resp"
 	"github.com/rondokv/rondo/server/consistency"
 	"github.com/rondokv/rondo/server/internal/executor"
-	"github.com/rondokv/rondo/server/internal/order"
 )
 
 // KeyspaceRule sets the consistency levels of keys that begin with Prefix. It applies if neither the operation nor its connection

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/rondokv/rondo/cluster"
+	"github.com/rondokv/rondo/internal/order"
 	"github.com/rondokv/rondo/server/acl"
 	"github.com/rondokv/rondo/server/command"
 	"github.com/rondokv/rondo/server/conn"
@@ -20,7 +21,6 @@ import (
 	"github.com/rondokv/rondo/server/internal/executor"
 	"github.com/rondokv/rondo/server/internal/info"
 	"github.com/rondokv/rondo/server/internal/monitor"
-	"github.com/rondokv/rondo/server/internal/order"
 	"github.com/rondokv/rondo/server/internal/push"
 	"github.com/rondokv/rondo/server/internal/quota"
 	"github.com/rondokv/rondo/server/internal/redirect"

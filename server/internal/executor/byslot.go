@@ -4,10 +4,10 @@ import (
 	"slices"
 
 	"github.com/rondokv/rondo/cluster"
+	"github.com/rondokv/rondo/internal/order"
 	"github.com/rondokv/rondo/internal/route"
 	"github.com/rondokv/rondo/resp"
 	"github.com/rondokv/rondo/server/command"
-	"github.com/rondokv/rondo/server/internal/order"
 )
 
 // fewSlots is up to how many slots run faster one after the other than in a two-phase commit.

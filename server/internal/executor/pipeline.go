@@ -6,11 +6,11 @@ import (
 	"slices"
 
 	"github.com/rondokv/rondo/cluster"
+	"github.com/rondokv/rondo/internal/order"
 	"github.com/rondokv/rondo/internal/route"
 	"github.com/rondokv/rondo/resp"
 	"github.com/rondokv/rondo/server/command"
 	"github.com/rondokv/rondo/server/consistency"
-	"github.com/rondokv/rondo/server/internal/order"
 )
 
 // ErrAfterTimeout refuses a command that could overtake an earlier write, whose outcome is unknown.

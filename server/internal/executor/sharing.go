@@ -8,9 +8,9 @@ import (
 	"github.com/rondokv/rondo/cluster"
 	"github.com/rondokv/rondo/cluster/span"
 	"github.com/rondokv/rondo/engine/object"
+	"github.com/rondokv/rondo/internal/order"
 	"github.com/rondokv/rondo/resp"
 	"github.com/rondokv/rondo/server/command"
-	"github.com/rondokv/rondo/server/internal/order"
 )
 
 // sharedTransaction runs consecutive writes of a pipeline as one operation.
