@@ -16,6 +16,7 @@ type action struct {
 	speller speller
 	calls   []product.Invocation
 	real    product.Op // nil if there are no calls
+	reply   resp.Value // of the last evaluation
 }
 
 // action returns the action of command i. Each node that gets the operation parses its commands once.
@@ -78,7 +79,13 @@ func (a *action) widen(refs []object.ElementRef) []object.ElementRef {
 		return []object.ElementRef{{}}
 	case rec.client < 0 && class == classFilter && slices.ContainsFunc(a.op.w.filter, filterClear.isExpiry):
 		return append(slices.Clip(refs), object.ElementRef{}) // and the blocks of expired layers, which no command reads
-	case class != classHash && class != classTally || !c.verb.looksInside() || c.readsText():
+	case class != classHash && class != classTally || !c.verb.looksInside():
+	case c.field == 0 && a.op.drafted(): // a draft shows a deleted field only to a command that names it
+		refs = slices.Clip(refs)
+		for f := range fields {
+			refs = append(refs, object.ElementRef{Sub: subOf(&command{key: c.key, paged: c.paged, field: fieldName(f)})})
+		}
+	case c.readsText():
 	case c.field == 0: // floors need the stamps of deleted fields too
 		return []object.ElementRef{{}}
 	case rec.id%2 == 0 && !c.verb.blind(): // as under WATCH, replicas must agree on all fields
@@ -90,6 +97,7 @@ func (a *action) widen(refs []object.ElementRef) []object.ElementRef {
 // Eval implements product.Op.
 func (a *action) Eval(in *object.Input, v *object.View, m *object.Mutation) resp.Value {
 	o := a.op
+	a.reply = resp.OK()
 	e := evaluation{action: a, in: in, view: v, m: m, from: len(m.Changes), res: &o.results[a.index]}
 	*e.res = result{stamp: in.Stamp, looked: !o.rec.blind()}
 	if a.cmd.needsString() && v.Keys[0].UnloadedLen() != 0 { // the checks need the bytes, even if the command does not
@@ -101,15 +109,21 @@ func (a *action) Eval(in *object.Input, v *object.View, m *object.Mutation) resp
 	if m.WantsMore() {
 		return e.reply
 	}
-	if t := o.transaction(); t != nil {
-		e.key, t.replies[a.index] = t.keyAt(a.index, in.Stamp.HLC), e.reply
-	} else {
-		e.key = &v.Keys[0]
-	}
+	e.key = a.modelKey(v, in.Stamp.HLC)
 	e.judge()
-	if !o.batched && !m.WantsMore() {
+	if !o.pass.guessed && !m.WantsMore() {
 		o.w.counted(a.cmd.key, e.key)
 	}
 	e.res.applied = len(e.changes()) > 0
 	return e.reply
+}
+
+// modelKey returns the key on which the model runs. In a MULTI that is the key as the core has loaded it, and not the command's draft.
+func (a *action) modelKey(v *object.View, now object.HLC) *object.KeyState {
+	if a.op.drafted() || !a.op.rec.multi {
+		return &v.Keys[0]
+	}
+	k := a.op.pass.view.Keys[a.index]
+	k.Look(now)
+	return &k
 }

@@ -148,7 +148,7 @@ func (w *world) checkAgain(token uint64) {
 	key := t.command().key
 	o, ok := w.keys[key].replaced[token]
 	at, knew := t.rec.written[t.i], t.rec.knew[t.i]
-	if !ok || !t.command().verb.blind() || len(t.rec.evaluations) == 0 || !t.rec.evaluations[0].Tick(t.i).Before(o.by) ||
+	if !ok || !t.command().verb.blind() || len(t.rec.evaluations) == 0 || !t.rec.stamps[t.i][0].Before(o.by) ||
 		!o.by.Before(at) || at.Node == o.by.Node || knew.Before(o.by) {
 		return
 	}
@@ -161,7 +161,7 @@ func (w *world) checkAgain(token uint64) {
 // primary, an overwritten value may therefore show again.
 func untold(t touch, o overwritten) bool {
 	at := t.rec.written[t.i]
-	return t.command().verb.blind() && len(t.rec.evaluations) > 0 && t.rec.evaluations[0].Tick(t.i).Before(at) && // stamped again
+	return t.command().verb.blind() && len(t.rec.evaluations) > 0 && t.rec.stamps[t.i][0].Before(at) && // stamped again
 		at.Node != o.by.Node && (t.rec.outcome != succeeded || o.finished < t.rec.finished) && t.rec.knew[t.i].Before(o.by)
 }
 
@@ -174,10 +174,7 @@ func (w *world) checkPrimary(rec *record, c *command, token uint64) {
 		return
 	}
 	w.totals.Checks[checkPrimary]++
-	f := t.rec.evaluations[len(t.rec.evaluations)-1]
-	if t.rec.multi {
-		f = f.Tick(t.i)
-	}
+	f := t.lastStamp()
 	for _, s := range w.keys[c.key].settled {
 		if s.at.Node == f.Node && s.at.Inc == f.Inc && f.Before(s.at) && s.finished < rec.invoked {
 			w.fail("I16 primary", c.key, "it shows %v, after which the same node had acknowledged %v: %v", t.rec, s.rec, rec)

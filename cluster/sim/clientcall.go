@@ -32,7 +32,7 @@ func (w *world) begin(n *node, rec *record, cl *client) {
 	}
 	rec.atomic = chosen.Atomic
 	t := &task{node: n, rec: rec, timeout: rec.timeout}
-	c := &clientCall{op: &op{w: w, rec: rec}, client: cl, timesOut: n.time() + rec.timeout}
+	c := &clientCall{op: w.newOp(rec), client: cl, timesOut: n.time() + rec.timeout}
 	c.call = t.newCall(rec, dynamo.Request{
 		Op: c.op, Slot: w.plan.keys[rec.commands[0].key].slot, Write: rec.write, ReadLevel: rec.levels[0], WriteLevel: rec.levels[1],
 		Route: chosen, Atomic: chosen.Atomic, Aside: rec.commands[0].verb.sweeps(),

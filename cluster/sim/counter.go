@@ -42,8 +42,8 @@ func (w *world) checkCounter(rec *record, i int) {
 	for _, t := range k.touched {
 		if t.rec.outcome != refused && t.command().verb.resets() {
 			reset = object.MaxOf(reset, t.rec.written[t.i])
-			for _, s := range t.rec.evaluations {
-				reset = object.MaxOf(reset, s.Tick(t.i))
+			for _, s := range t.rec.stamps[t.i] {
+				reset = object.MaxOf(reset, s)
 			}
 		}
 	}
@@ -119,10 +119,7 @@ func (k *keyHistory) resetOrder() (order []stamped) {
 		if t.rec.outcome == refused || !t.command().verb.resets() {
 			continue
 		}
-		for _, s := range t.rec.evaluations {
-			if t.rec.multi {
-				s = s.Tick(t.i)
-			}
+		for _, s := range t.rec.stamps[t.i] {
 			order = append(order, stamped{s, t})
 		}
 		if s := t.rec.written[t.i]; !s.IsZero() {

@@ -65,12 +65,12 @@
 //
 // # Commands
 //
-// A verb becomes the arguments of a real command, which server/command parses and evaluates. A MULTI, a repeat and a renewal are the real
-// operations too. The simulator's own model says which reply and which changes each evaluation must have: see I65.
+// A verb becomes the arguments of a real command, which server/command parses and evaluates. A MULTI, a batch, a repeat and a renewal are the real
+// operations too. A script is a real Program, with a Go function in place of Lua. Forwarded operations and their replies travel in the real
+// encodings. The simulator's own model says which reply and which changes each evaluation must have: see I65.
 //
-// The simulator itself runs the commands of a script or a batch one after the other. It also has its own versions of these operations: flushes,
-// blind writes of a field, commands on one page or on one element of a key with mixed types, reads for the consumer group, large trims,
-// writes of the document, and all commands on the roster.
+// The simulator has its own versions of these operations: flushes, commands on several keys, blind writes of a field, commands on one page or
+// on one element of a key with mixed types, reads for the consumer group, large trims, writes of the document, and all commands on the roster.
 //
 // # Workers
 //
@@ -277,6 +277,7 @@
 //	I63 detached    a key has a string row exactly if its key row says so, and both have the same value
 //	I64 type        a command at QUORUM finds its key with the existence, type and length that the acknowledged writes have left
 //	I65 command     each evaluation of a real command has the reply and the changes that the model expects for the same rows
+//	I66 forward     each forwarded operation can be parsed, and its reply arrives as it was sent
 //	I70 time        soon after the wall clocks are right, all members have the right time in one era, and take clients
 //	I71 minority    a minority's wrong clocks or stores take no other node further ahead than the accepted drift
 //

@@ -16,13 +16,12 @@ import (
 // The other checks decide whether the command may have seen these rows, and whether its changes last.
 type evaluation struct {
 	*action
-	in    *object.Input
-	view  *object.View     // as the real command has got it
-	key   *object.KeyState // as the core has loaded it
-	m     *object.Mutation
-	from  int        // the command's first change in m
-	reply resp.Value // of the real command
-	res   *result
+	in   *object.Input
+	view *object.View     // as the real command has got it
+	key  *object.KeyState // see action.modelKey
+	m    *object.Mutation
+	from int // the command's first change in m
+	res  *result
 }
 
 func (e *evaluation) changes() []object.Change { return e.m.Changes[e.from:] }
@@ -71,7 +70,11 @@ func (e *evaluation) mustReply(want resp.Value) {
 	}
 }
 
+// fail reports a violation of I65. A guessed key lacks even its rules, and the coordinator discards that evaluation.
 func (e *evaluation) fail(format string, args ...any) {
+	if e.op.pass.guessed {
+		return
+	}
 	e.op.w.fail("I65 command", e.cmd.key, "%.40q %s: %v", e.calls[0].Args, fmt.Sprintf(format, args...), e.op.rec)
 }
 

@@ -114,13 +114,8 @@ func (w *world) moved(x touch, at int64) bool {
 }
 
 // stamps returns every stamp that a command is known to have taken.
-func (t touch) stamps() (all []object.Stamp) {
-	for _, s := range t.rec.evaluations {
-		if t.rec.multi {
-			s = s.Tick(t.i)
-		}
-		all = append(all, s)
-	}
+func (t touch) stamps() []object.Stamp {
+	all := slices.Clip(t.rec.stamps[t.i])
 	if s := t.rec.written[t.i]; !s.IsZero() {
 		all = append(all, s)
 	}

@@ -1,10 +1,6 @@
 package sim
 
 import (
-	"encoding/binary"
-	"fmt"
-
-	"github.com/rondokv/rondo/cluster/dynamo"
 	"github.com/rondokv/rondo/cluster/hlc"
 	"github.com/rondokv/rondo/engine/object"
 )
@@ -88,19 +84,3 @@ func (n *node) HintRoom() bool {
 
 // Random returns 64 bits.
 func (n *node) Random() uint64 { return n.random.Uint64() }
-
-// Parse makes an operation of the body that AppendBody made: the number of its record, and of what the client asked for.
-func (n *node) Parse(slot object.Slot, body []byte) (dynamo.ForwardedOp, error) {
-	if cover, ok := n.w.covers[string(body)]; ok {
-		return &cover, nil
-	}
-	id, size := binary.Uvarint(body)
-	if size != len(body) || id >= uint64(len(n.w.records)) {
-		return nil, fmt.Errorf("sim: a body of %d bytes", len(body))
-	}
-	rec := n.w.records[id]
-	if n.w.plan.keys[rec.commands[0].key].slot != slot {
-		return nil, fmt.Errorf("sim: operation %d came for slot %d", id, slot)
-	}
-	return &op{w: n.w, rec: rec}, nil
-}

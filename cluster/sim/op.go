@@ -1,28 +1,35 @@
 package sim
 
 import (
-	"encoding/binary"
+	"errors"
 	"slices"
 
+	"github.com/rondokv/rondo/cluster/dynamo"
 	"github.com/rondokv/rondo/engine/object"
 	"github.com/rondokv/rondo/engine/stream"
 	"github.com/rondokv/rondo/internal/jsonvalue"
+	"github.com/rondokv/rondo/resp"
+	product "github.com/rondokv/rondo/server/command"
 )
 
 // op is an operation as the core gets it: the one that its client sent, or what a peer made of its body.
 type op struct {
 	w       *world
 	rec     *record
-	actions []action     // by command: see op.action
-	results []result     // of the last evaluation
-	exec    *transaction // see op.transaction
-	script  scripted
+	real    product.Op // runs the actions: see form
+	actions []action   // by command: see op.action
+	member  product.MemberState
 	stream  streamOp
 	json    documentOp
-	batched bool // it is being evaluated on the changes of others, for which counts are not up to date
+	// lacksStamps makes the next evaluation end at once, like that of a script which has used up its stamps.
+	lacksStamps bool
 
-	viewKeys []int // the keys of the view, while a spanBatch evaluates it
+	pass    *pass      // the evaluation under way; nil: none
+	results []result   // of the last evaluation
+	reply   resp.Value // likewise
 }
+
+var _ dynamo.Operation = (*op)(nil)
 
 // result is what one command of an operation came to.
 type result struct {
@@ -46,104 +53,119 @@ type result struct {
 	length   int              // of the roster, or of a list after a push
 }
 
+// newOp returns the operation of a record at its client's node.
+func (w *world) newOp(rec *record) *op {
+	o := w.emptyOp(rec)
+	o.real = o.build()
+	if p := o.program(); p != nil && rec.spans {
+		p.Span(0)
+	}
+	return o
+}
+
+func (w *world) emptyOp(rec *record) *op {
+	return &op{w: w, rec: rec, member: product.MemberState{Spans: rec.spans}, lacksStamps: rec.script && rec.id%3 == 0}
+}
+
+// program returns nil if the operation has no script.
+func (o *op) program() *product.Program {
+	p, _ := o.real.(*product.Program)
+	return p
+}
+
+// Needs implements dynamo.Operation. As on a real node, a sweep cannot be forwarded: a Forward does not carry Request.Aside.
+func (o *op) Needs() dynamo.Needs {
+	needs := dynamo.Needs{Forward: o, Recovery: o, Compound: o}
+	if o.rec.commands[0].verb.sweeps() {
+		needs.Forward = nil
+	}
+	if p := o.program(); p != nil && o.rec.spans {
+		needs.Guess, needs.Discovery = p, p
+	}
+	return needs
+}
+
+// IsCompound implements dynamo.Compounder.
+func (o *op) IsCompound() bool { return product.Compound(o.real) }
+
+// Outcome implements dynamo.Operation.
+func (*op) Outcome() dynamo.Outcome { return dynamo.Outcome{} }
+
+// SlotOf implements home.Op.
+func (*op) SlotOf(ref object.KeyRef) object.Slot { return layout.Slot(ref) }
+
 // Reads implements dynamo.Op.
-func (o *op) Reads() (rs object.ReadSet) {
-	if o.rec.commands[0].verb == verbFlush {
-		return object.ReadSet{Flush: object.DBSetOf(0)}
-	}
-	if o.rec.script {
-		return o.reads()
-	}
-	if t := o.transaction(); t != nil {
-		return t.multi.Reads()
-	}
-	if len(o.rec.commands) == 1 {
-		return o.action(0).Reads()
-	}
-	rs.Blind, rs.Heads = true, true
-	for i := range o.rec.commands {
-		o.readsOf(&rs, i, i)
+func (o *op) Reads() object.ReadSet {
+	rs := o.real.Reads()
+	if o.lacksStamps {
+		rs.Ticks = 1
 	}
 	return rs
 }
 
-// readsOf adds what command i reads. Its key comes at a place of the view.
-func (o *op) readsOf(rs *object.ReadSet, at, i int) {
-	own := o.action(i).Reads()
-	rs.Keys = append(rs.Keys, own.Keys...)
-	rs.Blind, rs.Heads = rs.Blind && own.Blind, rs.Heads && own.Heads
-	rs.Local, rs.Strings = rs.Local || own.Local, rs.Strings || own.Strings
-	for _, e := range own.Elements {
-		e.Key = at
-		rs.Elements = append(rs.Elements, e)
-	}
-}
-
 // Eval implements dynamo.Op.
 func (o *op) Eval(in *object.Input, v *object.View, m *object.Mutation) {
-	o.results = make([]result, len(o.rec.commands))
-	if o.rec.commands[0].verb == verbFlush {
-		for i := range o.results {
-			o.results[i] = result{stamp: in.Stamp, applied: true}
-		}
-		o.w.evaluated(o, in.Stamp)
+	if o.lacksStamps {
+		o.lacksStamps = false
+		m.ReadMore()
 		return
 	}
-	if o.rec.script {
-		o.evalScript(in, v, m)
-		return
-	}
-	if t := o.transaction(); t != nil {
-		t.eval(o, in, v, m)
-		return
-	}
-	for i := range o.rec.commands {
-		at := i
-		if o.viewKeys != nil {
-			at = slices.Index(o.viewKeys, o.rec.commands[i].key)
-		}
-		o.runOne(in, v, m, at, i)
-		if m.WantsMore() {
-			return
-		}
-	}
-	o.w.evaluated(o, in.Stamp)
+	o.beginEval(&pass{view: v})
+	o.pass.run(in, func(in *object.Input) { o.reply = o.real.Eval(in, v, m) })
+	o.endEval(!m.WantsMore())
 }
 
-// runOne runs command i, whose key is at a place of the view.
-func (o *op) runOne(in *object.Input, v *object.View, m *object.Mutation, at, i int) {
-	own, tick, from := *in, 0, len(m.Changes)
-	if len(v.Keys) > 1 {
-		v, own.Load = &object.View{Keys: v.Keys[at : at+1]}, nil
+func (o *op) beginEval(p *pass) { o.pass, o.results = p, make([]result, len(o.rec.commands)) }
+
+// endEval records an evaluation if it is complete. It also checks that each command's reply has reached the operation's reply.
+func (o *op) endEval(complete bool) {
+	if complete {
+		replies := o.reply.Elems
+		if o.rec.form() == formCommand {
+			replies = []resp.Value{o.reply}
+		}
+		same := func(got resp.Value, a action) bool { return sameReply(got, a.reply) }
+		if o.rec.form() != formFlush && !slices.EqualFunc(replies, o.actions, same) {
+			o.w.fail("I65 command", o.rec.commands[0].key, "%.200q is not what its commands have replied: %v", o.reply.AppendTo(nil, 3), o.rec)
+		}
+		o.w.evaluated(o)
 	}
-	if o.rec.multi {
-		tick = i
-	}
-	if o.rec.multi && in.Stamp.Node != 0 {
-		own.Stamp = in.Stamp.Tick(tick)
-		v.Keys[0].Look(own.Stamp.HLC)
-	}
-	o.action(i).Eval(&own, v, m)
-	for j := from; j < len(m.Changes); j++ {
-		m.Changes[j].Key, m.Changes[j].Tick = at, tick
-	}
+	o.pass = nil
 }
 
-// AppendBody implements dynamo.ForwardedOp: a body is the number of the record.
-func (o *op) AppendBody(dst []byte) []byte { return binary.AppendUvarint(dst, uint64(o.rec.id)) }
+// drafted reports whether the core's view may lack the keys of a command, or the earlier writes to them. The checks then record the draft that
+// the product shows to the command, and so they judge the draft too.
+func (o *op) drafted() bool { return o.rec.script || o.pass != nil && o.pass.batched }
 
-// AppendReply implements dynamo.ForwardedOp: a reply is the number of the evaluation.
-func (o *op) AppendReply(dst []byte) []byte {
-	o.w.replies = append(o.w.replies, o.results)
-	return binary.AppendUvarint(dst, uint64(len(o.w.replies)-1))
+// pass is one evaluation of an operation or of a batch.
+type pass struct {
+	view    *object.View // of the core; nil in a batch
+	batched bool
+	guessed bool // a load has returned object.ErrGuessed, so the counts of the view are wrong
 }
 
-// TakeReply implements dynamo.ForwardedOp.
-func (o *op) TakeReply(reply []byte) {
-	i, n := binary.Uvarint(reply)
-	if n != len(reply) || i >= uint64(len(o.w.replies)) {
-		o.w.fail("I12 answers", -1, "a passed operation came back with a reply of %d bytes", len(reply))
+// run calls eval, and watches its loads. A load over several slots waits, and panics if its node crashes meanwhile. Programs and batches
+// recover from panics, so run raises that panic again after them.
+func (p *pass) run(in *object.Input, eval func(*object.Input)) {
+	if in.Load == nil {
+		eval(in)
 		return
 	}
-	o.results = o.w.replies[i]
+	var cause any
+	own := *in
+	own.Load = func(more *object.ReadSet) (err error) {
+		defer func() {
+			cause = recover()
+			if cause != nil {
+				err = errBroken
+			}
+		}()
+		err = in.Load(more)
+		p.guessed = p.guessed || errors.Is(err, object.ErrGuessed)
+		return err
+	}
+	eval(&own)
+	if cause != nil {
+		panic(cause)
+	}
 }

@@ -8,6 +8,7 @@ import (
 	"github.com/rondokv/rondo/cluster/quorum"
 	"github.com/rondokv/rondo/cluster/ring"
 	"github.com/rondokv/rondo/engine/object"
+	product "github.com/rondokv/rondo/server/command"
 )
 
 // class is what a key is used for.
@@ -166,6 +167,22 @@ func (p *plan) addKey(k keyPlan) int {
 	k.db = uint8(b2u(p.has(featureFlush)))
 	p.keys = append(p.keys, k)
 	return len(p.keys) - 1
+}
+
+// layout has no one-slot database.
+const layout product.Layout = 0
+
+// tagKeys gives each key a hash tag that puts it into its drawn slot.
+func (p *plan) tagKeys() {
+	tags := map[object.Slot][]byte{}
+	for i := range p.keys {
+		k := &p.keys[i]
+		tag := tags[k.slot]
+		for n := uint64(0); tag == nil || product.Slot(tag) != k.slot; n++ {
+			tag = strconv.AppendUint(tag[:0], n, 32)
+		}
+		tags[k.slot], k.name = tag, fmt.Appendf(nil, "%s{%s}", k.name, tag)
+	}
 }
 
 // addMembers adds founders until there are so many.

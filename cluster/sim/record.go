@@ -30,7 +30,7 @@ type record struct {
 	client   int // -1: the final reads
 	node     int
 	commands []command
-	multi    bool // as a MULTI: a tick a command
+	multi    bool // as a MULTI, unless it is a script
 	script   bool
 	atomic   bool // dynamo.Request.Atomic
 	spans    bool // its keys lie in several slots
@@ -47,19 +47,20 @@ type record struct {
 	transacts bool                // the setting plain-transactions is off for it
 	covered   bool                // its recovery has made a repeat or a renewal
 	decisions []recovery.Decision // of its recovery
-	batchKeys []int               // the keys of its latest batch over several slots
+	batchKeys []object.KeyRef     // the keys of its latest batch over several slots
 
 	// What the whole world knows of it beside.
-	evaluations []object.Stamp // that changed something
-	runs        []object.Stamp // the evaluations of which a row was stored
-	tries       [][]result     // their results, of an operation on a group
-	written     []object.Stamp // by command: the greatest stamp that a stored row had for its token
-	ends        [][]int64      // by command: expiries that its evaluations wrote
-	texts       [][]string     // by command: strings that its evaluations wrote
-	gone        [][]uint64     // by command: siblings that its evaluations superseded
-	knew        []object.Stamp // by command: what the value with the greatest stamp says that its writer knew of
-	stored      bool           // something of it was in a row
-	before      []before       // by command: what was known of the key when it began
+	evaluations []object.Stamp   // that changed something
+	stamps      [][]object.Stamp // by command: its stamp in each of these evaluations
+	runs        []object.Stamp   // the evaluations of which a row was stored
+	tries       [][]result       // their results, of an operation on a group
+	written     []object.Stamp   // by command: the greatest stamp that a stored row had for its token
+	ends        [][]int64        // by command: expiries that its evaluations wrote
+	texts       [][]string       // by command: strings that its evaluations wrote
+	gone        [][]uint64       // by command: siblings that its evaluations superseded
+	knew        []object.Stamp   // by command: what the value with the greatest stamp says that its writer knew of
+	stored      bool             // something of it was in a row
+	before      []before         // by command: what was known of the key when it began
 }
 
 func (r *record) blind() bool {
@@ -119,12 +120,11 @@ func (r *record) String() string {
 type history struct {
 	records []*record
 	backups []*record // each as a read of one group
-	replies [][]result
+	replies []sentReply
 	keys    []keyHistory
 	owner   map[object.Stamp]uint32 // of every stamp that an evaluation took
 	wholes  map[object.Stamp]whole  // by the stamps of the writes of transactions
 
-	covers   map[string]coverOp    // by body
 	renewals map[object.Stamp]bool // the stamps that renewals took
 }
 
@@ -152,9 +152,12 @@ type touch struct {
 
 func (t touch) command() *command { return &t.rec.commands[t.i] }
 
+// lastStamp returns the command's stamp in the last evaluation that has changed something. REQUIRES: there is one.
+func (t touch) lastStamp() object.Stamp { return t.rec.stamps[t.i][len(t.rec.evaluations)-1] }
+
 func (h *history) start(w *world) {
 	h.owner, h.wholes = map[object.Stamp]uint32{}, map[object.Stamp]whole{}
-	h.covers, h.renewals = map[string]coverOp{}, map[object.Stamp]bool{}
+	h.renewals = map[object.Stamp]bool{}
 	h.keys = make([]keyHistory, len(w.plan.keys))
 	for i := range h.keys {
 		n := w.ring.Replicas()
@@ -174,7 +177,7 @@ func (h *history) of(key int) (lines []string) {
 func (w *world) invoke(client int, n *node, commands []command, levels [2]quorum.Choice, multi bool, timeout Time) *record {
 	rec := &record{
 		id: uint32(len(w.records)), client: client, node: n.index, commands: commands, multi: multi, levels: levels,
-		invoked: w.now, timeout: timeout,
+		invoked: w.now, timeout: timeout, stamps: make([][]object.Stamp, len(commands)),
 		written: make([]object.Stamp, len(commands)), knew: make([]object.Stamp, len(commands)), texts: make([][]string, len(commands)), ends: make([][]int64, len(commands)), gone: make([][]uint64, len(commands)),
 	}
 	rec.transacts = (rec.id%5 == 0) == w.plan.has(featurePlain)
@@ -208,8 +211,8 @@ func (h *history) byToken(token uint64) (touch, bool) {
 }
 
 // evaluated notes an evaluation: where an operation runs, it tells.
-func (w *world) evaluated(o *op, stamp object.Stamp) {
-	rec := o.rec
+func (w *world) evaluated(o *op) {
+	rec, stamp := o.rec, o.results[0].stamp
 	w.eras.evaluated(stamp.HLC)
 	changed := false
 	for i := range o.results {
@@ -241,16 +244,13 @@ func (w *world) evaluated(o *op, stamp object.Stamp) {
 		}
 	}
 	w.checkPlace(rec, stamp)
-	ticks := 1
-	if rec.multi {
-		ticks = len(rec.commands)
-	}
-	if rec.script {
-		ticks = o.script.ticks
-	}
-	for tick := range ticks {
+	for i := range o.results {
+		s := o.results[i].stamp
+		rec.stamps[i] = append(rec.stamps[i], s)
+		if o.drafted() && !o.results[i].applied { // the next command has the same stamp
+			continue
+		}
 		// I7: a stamp is the name of one write. Two evaluations may share one only if they are of the same operation.
-		s := stamp.Tick(tick)
 		w.totals.Checks[checkUnique]++
 		if id, ok := w.owner[s]; ok && id != rec.id {
 			w.fail("I7 unique", rec.commands[0].key, "operations #%d and #%d were both stamped %v", id, rec.id, s)

@@ -1,8 +1,6 @@
 package sim
 
 import (
-	"encoding/binary"
-	"fmt"
 	"slices"
 
 	"github.com/rondokv/rondo/cluster/dynamo"
@@ -36,43 +34,34 @@ func (o *op) Renewal(after object.HLC) dynamo.ForwardedOp { return o.Repeat(afte
 // Repeat implements recovery.Op.
 func (o *op) Repeat(after object.HLC, first *receipt.Receipt) recovery.Repeat {
 	o.rec.covered = true
-	c := &coverOp{op: op{w: o.w, rec: o.rec}, first: product.FirstRun{After: after}}
+	c := &coverOp{op: o.w.newOp(o.rec), first: product.FirstRun{After: after}}
 	if first != nil {
 		c.first = product.FirstRun{After: after, Primary: first.Primary, First: first.First, Last: first.Last, Reply: resp.OK()}
 		c.firstReply = first.Reply
 	}
-	c.register()
+	c.prepare()
 	return c
 }
 
 // coverOp covers a plain write that may be on a dead disk. It is the repeat of a SET, or the renewal of a pop.
 type coverOp struct {
-	op
-	body       string // names it in history.covers
+	*op        // the covered write
 	first      product.FirstRun
 	firstReply []byte     // from the receipt
-	excuse     uint64     // of the latest try: see product.Undecided
-	real       product.Op // see prepared
+	cover      product.Op // the Repeat or the Renewal
+	body       []byte     // of cover
 }
 
-// prepared returns the product's operation for the present state.
-func (o *coverOp) prepared() product.Op {
-	switch a := o.action(0); {
-	case o.real != nil:
-	case o.Pops():
-		o.real = product.NewRenewal(a.real, o.first.After)
-	default:
-		o.real = product.NewRepeat(a.real, o.first)
-		a.real = o.real // a repeat that runs must do what its SET does
+// prepare makes the product's operation and its body from the present state.
+func (o *coverOp) prepare() {
+	calls := o.action(0).calls
+	write := parse(o.w.table, calls)
+	if o.Pops() {
+		renewal := product.NewRenewal(write, o.first.After)
+		o.cover, o.body = renewal, renewal.AppendBody(nil)
+		return
 	}
-	return o.real
-}
-
-// register gives the operation a body that names its present state.
-func (o *coverOp) register() {
-	o.body = fmt.Sprint("\x80cover", len(o.w.covers))
-	o.actions, o.real = nil, nil // each node makes its own, from the new state
-	o.w.covers[o.body] = *o
+	o.cover, o.body = product.NewRepeat(write, o.first), product.AppendRepeatBody(nil, &o.first, &calls[0])
 }
 
 // Needs implements dynamo.Operation.
@@ -84,7 +73,7 @@ func (o *coverOp) WantsReceipt() bool { return !o.Pops() }
 // Cover implements recovery.ContendedRepeat.
 func (o *coverOp) Cover(limit object.HLC) {
 	o.first.Limit = limit
-	o.register()
+	o.prepare()
 }
 
 // Confirm implements recovery.ContendedRepeat.
@@ -92,49 +81,35 @@ func (o *coverOp) Confirm() { o.TakeReply(o.firstReply) }
 
 // Excuse implements recovery.ContendedRepeat.
 func (o *coverOp) Excuse() bool {
-	helps := o.excuse != 0 && o.excuse != o.first.Excuse
-	o.first.Excuse = o.excuse
-	o.register()
+	excuse, _ := product.Undecided(o.reply)
+	helps := excuse != 0 && excuse != o.first.Excuse
+	o.first.Excuse = excuse
+	o.prepare()
 	return helps
 }
 
-// AppendReply implements dynamo.ForwardedOp. An undecided repeat replies with a zero and its excuse.
-func (o *coverOp) AppendReply(dst []byte) []byte {
-	if o.Pops() || o.Decided() {
-		return o.op.AppendReply(dst)
-	}
-	return binary.BigEndian.AppendUint64(append(dst, 0), o.excuse)
-}
-
-// TakeReply implements dynamo.ForwardedOp.
-func (o *coverOp) TakeReply(reply []byte) {
-	if len(reply) > 1 && reply[0] == 0 {
-		o.results, o.excuse = nil, binary.BigEndian.Uint64(reply[1:])
-		return
-	}
-	o.op.TakeReply(reply)
-}
-
 // AppendBody implements dynamo.ForwardedOp.
-func (o *coverOp) AppendBody(dst []byte) []byte { return append(dst, o.body...) }
+func (o *coverOp) AppendBody(dst []byte) []byte {
+	return append(o.rec.appendHeader(dst, o.first.After), o.body...)
+}
 
 // Decided implements recovery.Repeat.
 func (o *coverOp) Decided() bool { return o.results != nil }
 
 // Reads implements dynamo.Op.
-func (o *coverOp) Reads() object.ReadSet { return o.prepared().Reads() }
+func (o *coverOp) Reads() object.ReadSet { return o.cover.Reads() }
 
 // Eval implements dynamo.Op. A repeat is tried first, because only a repeat that runs is an evaluation for the checks.
 func (o *coverOp) Eval(in *object.Input, v *object.View, m *object.Mutation) {
 	if o.Pops() {
 		o.w.renewals[in.Stamp] = true
-		o.prepared().Eval(in, v, m)
+		o.reply = o.cover.Eval(in, v, m)
 		o.checkRenewal(&v.Keys[0], m)
 		return
 	}
-	excuse, undecided := product.Undecided(o.prepared().Eval(in, v, new(object.Mutation)))
-	o.results, o.excuse = nil, excuse
-	if !undecided {
+	o.results, o.reply = nil, o.cover.Eval(in, v, new(object.Mutation))
+	if _, undecided := product.Undecided(o.reply); !undecided {
+		o.action(0).real = o.cover // a repeat that runs must do what its SET does
 		o.op.Eval(in, v, m)
 	}
 }

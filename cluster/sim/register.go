@@ -92,7 +92,7 @@ func (n *node) useRegister(opts *dynamo.Options) {
 	n.spans.directory = home.Directory{}
 	opts.KeepReceipt, opts.Receipts, opts.LinkWrite = n.receipts.Keep, n.receipts, n.trail.Link
 	if n.w.plan.has(featureBatches) {
-		opts.Batch = batchOf
+		opts.Batch = n.batchOf
 	}
 }
 

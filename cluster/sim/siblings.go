@@ -119,7 +119,7 @@ func (w *world) checkSiblings(rec *record, i int) {
 		w.checkSuperseded(rec, i, t)
 		at := t.rec.written[t.i]
 		if at.IsZero() && len(t.rec.evaluations) > 0 { // a later member of its batch sees it, though no row has it
-			at = t.rec.evaluations[len(t.rec.evaluations)-1].Tick(t.i)
+			at = t.lastStamp()
 		}
 		if at.Before(b.floor.acked.cleared) {
 			w.fail("I3 revived", c.key, "%x shows, which was flushed at %v: %v", token, b.floor.acked.cleared, rec)

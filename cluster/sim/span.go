@@ -58,36 +58,6 @@ type spanning struct {
 	lastID    uint64
 }
 
-// guessingOp is a script that declares keys. It may touch other keys, and need not touch these.
-type guessingOp struct {
-	*op
-	likely []object.KeyRef
-}
-
-// Likely implements dynamo.Guesser.
-func (o guessingOp) Likely() []object.KeyRef { return o.likely }
-
-// Programs implements dynamo.Discoverer.
-func (guessingOp) Programs() int { return 1 }
-
-// Forget implements dynamo.Discoverer.
-func (o guessingOp) Forget() { o.script.found = o.script.found[:1] }
-
-// Eval implements dynamo.Op. The script does not notice a guess, so only the coordinator keeps that evaluation from counting.
-func (o guessingOp) Eval(in *object.Input, v *object.View, m *object.Mutation) {
-	own := *in
-	own.Load = func(more *object.ReadSet) error {
-		err := in.Load(more)
-		if errors.Is(err, object.ErrGuessed) {
-			o.batched = true // the counts of the view are wrong
-			return nil
-		}
-		return err
-	}
-	o.op.Eval(&own, v, m)
-	o.batched = false
-}
-
 // drawSpanLimits draws limits, which a few transactions exceed while there are faults.
 func (w *world) drawSpanLimits(r rng) span.Limits {
 	switch {
@@ -97,27 +67,6 @@ func (w *world) drawSpanLimits(r rng) span.Limits {
 		return span.Limits{Keys: oneOf(r, 0, 2), Bytes: oneOf(r, 0, 700), Time: r.log(5*millisecond, second)}
 	}
 	return span.Limits{Time: 6 * second} // so long the keys stay locked after a lost Release
-}
-
-// drawSpanScript draws how a script finds its keys and their elements.
-func drawSpanScript(o *op, r rng) home.Op {
-	commands := o.rec.commands
-	o.script = scripted{found: []int{0}, ticks: oneOf(r, 1, len(commands), len(commands))}
-	for i := range commands {
-		if r.chance(0.3) {
-			o.script.shallow = append(o.script.shallow, i)
-		}
-	}
-	if r.chance(0.5) {
-		return o
-	}
-	g := guessingOp{op: o}
-	for key := range o.w.plan.keys {
-		if o.w.plan.keys[key].group == o.w.plan.keys[commands[0].key].group && r.chance(0.7) {
-			g.likely = append(g.likely, o.w.plan.keys[key].ref())
-		}
-	}
-	return g
 }
 
 // resolvePause is the least time between two tries to resolve an entry.
@@ -189,7 +138,7 @@ func overtaken(p *plan, read *record, all []*record) Time {
 				return false
 			}
 			onlyReads := slices.ContainsFunc(t.commands, func(c command) bool { return !writes(p.keys[c.key].slot) }) ||
-				slices.ContainsFunc(t.batchKeys, func(key int) bool { return !writes(p.keys[key].slot) })
+				slices.ContainsFunc(t.batchKeys, func(key object.KeyRef) bool { return !writes(layout.Slot(key)) })
 			if writes(p.keys[read.commands[0].key].slot) && onlyReads {
 				return t.invoked
 			}

@@ -110,6 +110,7 @@ func Run(seed uint64, c Config) (res Result) {
 
 func newWorld(seed uint64, c Config) *world {
 	p := drawPlanOf(seed, c)
+	p.tagKeys()
 	w := &world{plan: p, network: p.rng("network"), disk: p.rng("disk"), questions: p.rng("questions"), trace: newTrace(c.Trace), opsLeft: p.ops}
 	w.table = product.New(product.DefaultLimits())
 	w.orders, w.chaser = p.rng("orders"), transactor{w, p.rng("chaser")}
