@@ -59,7 +59,7 @@ func (a *action) ownReads() []object.ElementRef {
 	o, c := a.op, &a.cmd
 	switch a.speller.key.class {
 	case classStream:
-		return o.stream.reads(c)
+		return o.stream.reader.Reads(nil, 0)
 	case classDocument:
 		return o.json.selected(c).Reads(0)
 	case classRoster:

@@ -57,7 +57,8 @@ const (
 	verbBFClear // in n ms, or at once
 	verbEnrol   // element n of the roster
 	verbStrike
-	verbs = iota
+	verbXCreate // the group
+	verbs       = iota
 )
 
 func (v verb) String() string {
@@ -65,7 +66,7 @@ func (v verb) String() string {
 		"GET", "HGET", "SET", "SETEX", "SET KEEPTTL", "GETSET", "SETNX", "APPEND", "DEL", "EXPIRE", "PERSIST", "INCR", "HSET",
 		"HSET blind", "HDEL", "PUT", "DROP", "HINCR", "HEXPIRE", "HPERSIST", "HSWEEP", "PUSH", "POP", "SCORE", "BOOST", "LEAVE", "RANK",
 		"PUT blind", "FLUSH", "none", "XADD", "XREADGROUP", "XTRIM", "XDEL", "XLEN", "SWEEP", "JSON.SET", "JSON.DEL",
-		"BF.ADD", "BF clear", "ENROL", "STRIKE",
+		"BF.ADD", "BF clear", "ENROL", "STRIKE", "XGROUP CREATE",
 	}[v]
 }
 

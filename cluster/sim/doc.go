@@ -70,7 +70,7 @@
 // encodings. The simulator's own model says which reply and which changes each evaluation must have: see I65.
 //
 // The simulator has its own versions of these operations: flushes, commands on several keys, blind writes of a field, commands on one page or
-// on one element of a key with mixed types, reads for the consumer group, large trims, writes of the document, and all commands on the roster.
+// on one element of a key with mixed types, large trims, writes of the document, and all commands on the roster.
 //
 // # Workers
 //

@@ -55,7 +55,7 @@ func (s speller) spell(c *command) []product.Invocation {
 		return s.onQueue(c)
 	case verbScore, verbBoost, verbLeave, verbRank:
 		return s.onBoard(c)
-	case verbXAdd, verbXDel, verbXTrim, verbXLen:
+	case verbXAdd, verbXDel, verbXTrim, verbXLen, verbXRead, verbXCreate:
 		return s.onStream(c)
 	case verbBFAdd, verbBFClear:
 		return s.onFilter(c)
@@ -92,7 +92,12 @@ func (s speller) get(c *command) []product.Invocation {
 
 // call returns one command. The key comes before the other arguments.
 func (s speller) call(name string, more ...any) []product.Invocation {
-	args := append(make([][]byte, 0, 2+len(more)), []byte(name), s.key.name)
+	return s.callWith(name, append([]any{s.key.name}, more...)...)
+}
+
+// callWith returns one command with exactly these arguments.
+func (s speller) callWith(name string, more ...any) []product.Invocation {
+	args := append(make([][]byte, 0, 1+len(more)), []byte(name))
 	for _, arg := range more {
 		b, ok := arg.([]byte)
 		if !ok {

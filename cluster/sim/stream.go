@@ -1,7 +1,6 @@
 package sim
 
 import (
-	"bytes"
 	"slices"
 	"strconv"
 	"strings"
@@ -12,8 +11,8 @@ import (
 	product "github.com/rondokv/rondo/server/command"
 )
 
-// The key of class stream has one consumer group. Only streamers act on it. The group's reads and the large trims call package stream
-// directly, and the other commands are real.
+// The key of class stream has one consumer group. Only streamers act on it. The large trims call package stream directly, and the other
+// commands are real.
 
 // streamLog is what the whole world knows of the stream.
 type streamLog struct {
@@ -23,6 +22,8 @@ type streamLog struct {
 	skipped map[stream.ID]*record // entries that a read has missed: see checkNoGap
 	effects []streamEffect        // of every evaluation
 	recent  stream.ID             // the id that a client was given last
+	created bool                  // a client has created the group, or has found it
+	ensured bool                  // so has the finale
 	drained bool                  // the final reads of the group have ended
 }
 
@@ -51,7 +52,12 @@ func (l *streamLog) start(w *world) {
 	l.startFollowers()
 }
 
-func (s *streamer) rest(*record) { s.pause(s.next) }
+func (s *streamer) rest(last *record) {
+	if last != nil && last.outcome == succeeded && last.commands[0].verb == verbXCreate {
+		s.w.stream.created = true
+	}
+	s.pause(s.next)
+}
 
 func (s *streamer) next() {
 	w := s.w
@@ -63,6 +69,9 @@ func (s *streamer) next() {
 	switch cmd.verb {
 	case verbXRead:
 		cmd.n = int64(s.r.IntN(6))
+		if !w.stream.created {
+			cmd.verb = verbXCreate
+		}
 	case verbXTrim:
 		cmd.n = int64(s.r.between(10, 80))
 	case verbXDel:
@@ -81,12 +90,18 @@ func (s *streamer) addOnBothSides(a, b *node) {
 	s.sendAtOne(a, command{verb: verbXRead, key: s.key})
 }
 
-func groupSub() []byte { return []byte{object.SubStreamState, stream.SubGroup} }
+const groupName = "g"
 
 func (s speller) onStream(c *command) []product.Invocation {
 	switch {
 	case c.verb == verbXAdd:
 		return s.call("xadd", "*", s.value(c), 1)
+	case c.verb == verbXCreate:
+		return s.callWith("xgroup|create", "create", s.key.name, groupName, 0, "mkstream")
+	case c.verb == verbXRead && c.token>>3%4 == 0:
+		return s.callWith("xreadgroup", "group", groupName, "a", "count", c.n, "streams", s.key.name, ">")
+	case c.verb == verbXRead: // nobody acknowledges, so most reads leave no pending entries
+		return s.callWith("xreadgroup", "group", groupName, "b", "count", c.n, "noack", "streams", s.key.name, ">")
 	case c.verb == verbXDel:
 		return s.call("xdel", c.entry)
 	case c.verb == verbXTrim && c.n%2 == 0:
@@ -103,14 +118,6 @@ func (s speller) onStream(c *command) []product.Invocation {
 type streamOp struct {
 	reader stream.Reader
 	effect streamEffect
-}
-
-func (o *streamOp) reads(c *command) []object.ElementRef {
-	refs := o.reader.Reads(nil, 0)
-	if c.verb == verbXRead {
-		return append(refs, object.ElementRef{Sub: groupSub()})
-	}
-	return refs
 }
 
 // judge is evaluation.judge for the stream.
@@ -139,7 +146,11 @@ func (o *streamOp) judge(e *evaluation) {
 	case c.verb == verbXTrim:
 		ok = o.raiseFloor(s, e.key, int(c.n), e.m)
 	case c.verb == verbXRead:
-		ok = o.readGroup(s, e.key, int(c.n), e.m)
+		o.judgeDelivery(e, s)
+	case c.verb == verbXCreate && hasGroup(e.key):
+		e.mustReply(resp.Err("BUSYGROUP"))
+	case c.verb == verbXCreate:
+		e.mustReply(resp.OK())
 	default:
 		log.judgeRange(e)
 	}
@@ -183,20 +194,27 @@ func (o *streamOp) raiseFloor(s *stream.Stream, k *object.KeyState, keep int, m 
 	return ok
 }
 
-func (o *streamOp) readGroup(s *stream.Stream, k *object.KeyState, most int, m *object.Mutation) bool {
-	var p stream.Progress
-	if row, ok := k.Element(groupSub()); ok {
-		p, _, _ = stream.DecodeProgress(row)
+func hasGroup(k *object.KeyState) bool {
+	_, found := k.Element(stream.GroupSub([]byte(groupName)))
+	return found
+}
+
+// judgeDelivery records the ids in the reply of XREADGROUP for I34. They must be entries of the stream, and at most as many as were asked for.
+func (o *streamOp) judgeDelivery(e *evaluation, s *stream.Stream) {
+	switch {
+	case !hasGroup(e.key):
+		e.mustReply(resp.Err("NOGROUP"))
+	case len(e.reply.Elems) == 2:
+		o.effect.delivered = entryIDs(e.reply.Elems[1].Elems)
+	default:
+		e.mustReply(resp.NilArray())
 	}
-	was := p.Append(nil)
-	entries, ok := p.Next(&o.reader, s, most)
-	for _, e := range entries {
-		o.effect.delivered = append(o.effect.delivered, e.ID)
+	e.res.entries = o.effect.delivered
+	for i, id := range e.res.entries {
+		if _, there := s.Entry(id); !there || e.cmd.n > 0 && int64(i) >= e.cmd.n {
+			e.fail("delivers %v", e.res.entries)
+		}
 	}
-	if row := p.Append(nil); ok && !bytes.Equal(row, was) {
-		m.SetElement(0, groupSub(), row)
-	}
-	return ok
 }
 
 // judgeRange records the ids in the reply of XRANGE, and checks that XLEN returns their number.
@@ -209,13 +227,18 @@ func (l *streamLog) judgeRange(e *evaluation) {
 			l.w.fail("I23 counts", l.key, "the stream shows %d entries, and its length is %d: %v", len(entries), n, e.op.rec)
 		}
 	}
+	e.res.entries = entryIDs(entries)
+}
+
+func entryIDs(entries []resp.Value) (ids []stream.ID) {
 	for _, entry := range entries {
 		var id stream.ID
 		ms, seq, _ := strings.Cut(entry.Elems[0].Str, "-")
 		id.Ms, _ = strconv.ParseUint(ms, 10, 64) // I33 would miss an entry with a malformed id
 		id.Seq, _ = strconv.ParseUint(seq, 10, 64)
-		e.res.entries = append(e.res.entries, id)
+		ids = append(ids, id)
 	}
+	return ids
 }
 
 // stored is I32 for an entry's row that a node stores: no id names two entries.
@@ -234,10 +257,13 @@ func (l *streamLog) stored(sub []byte, row *object.ElementRow) {
 
 // finalVerb returns what the finale does with the stream. Once replicas have everything, it reads for the group until nothing changes.
 func (l *streamLog) finalVerb(f *finale) verb {
-	if f.key == l.key && !l.drained && !l.w.plan.has(featureLazy) && (f.last.began || len(l.w.doc.Members) == 1) {
+	switch {
+	case f.key != l.key || l.drained || l.w.plan.has(featureLazy) || !f.last.began && len(l.w.doc.Members) > 1:
+		return verbGet
+	case l.ensured:
 		return verbXRead
 	}
-	return verbGet
+	return verbXCreate
 }
 
 // answered checks a command that succeeded.
@@ -247,10 +273,12 @@ func (l *streamLog) answered(rec *record) {
 	case v == verbXAdd:
 		l.recent = res.added
 		l.checkNotSkipped(rec)
+	case v == verbXCreate:
+		l.ensured = l.ensured || rec.client < 0
+	case v == verbXRead:
+		l.drained = rec.client < 0 && !res.applied
 	case rec.client >= 0:
 		l.checkNoGap(rec, res.entries)
-	case v == verbXRead:
-		l.drained = !res.applied
 	default:
 		l.checkEnd(res.entries)
 	}
@@ -276,6 +304,9 @@ func (l *streamLog) checkEnd(shown []stream.ID) {
 	for _, e := range l.effects {
 		if e.rec.outcome == refused {
 			continue
+		}
+		if e.rec.outcome == succeeded && len(e.delivered) > 0 { // its other evaluations have delivered nothing
+			e.delivered = e.rec.results[0].entries
 		}
 		for _, id := range e.delivered {
 			delivered[id] = true
