@@ -1,6 +1,7 @@
 package sim
 
 import (
+	"bytes"
 	"slices"
 
 	"github.com/rondokv/rondo/engine/object"
@@ -120,10 +121,14 @@ func (a *action) Eval(in *object.Input, v *object.View, m *object.Mutation) resp
 
 // modelKey returns the key on which the model runs. In a MULTI that is the key as the core has loaded it, and not the command's draft.
 func (a *action) modelKey(v *object.View, now object.HLC) *object.KeyState {
-	if a.op.drafted() || !a.op.rec.multi {
+	o, at := a.op, a.index
+	switch {
+	case len(v.Keys) == 0: // a Multi of blind writes makes no drafts
+		at = slices.IndexFunc(o.Reads().Keys, func(k object.KeyRef) bool { return bytes.Equal(k.Name, a.speller.key.name) })
+	case o.drafted() || !o.rec.multi:
 		return &v.Keys[0]
 	}
-	k := a.op.pass.view.Keys[a.index]
+	k := o.pass.view.Keys[at]
 	k.Look(now)
 	return &k
 }

@@ -38,6 +38,11 @@ func (o *op) AppendBody(dst []byte) []byte {
 		return dst
 	case formMulti:
 		return execOptions().AppendBody(dst, encoder(func(dst []byte) []byte { return product.AppendMultiBody(dst, o.invocations(), nil) }))
+	case formShared:
+		if o.program() != nil {
+			return product.AppendPipelineBody(dst, o.invocations())
+		}
+		return product.AppendMultiBody(dst, o.invocations(), nil)
 	case formCommand:
 		return o.invocations()[0].AppendBody(dst)
 	}
@@ -108,7 +113,7 @@ func (o *op) table() product.Table {
 		if refusal.IsError() {
 			return nil, refusal
 		}
-		return a, refusal
+		return a.part(), refusal
 	}
 	table := product.Table{ownCommand: {Parse: parse, Facts: o.w.table["get"].Facts}}
 	for i := range o.rec.commands {

@@ -69,7 +69,7 @@ func (c *client) next() {
 		return
 	}
 	w.opsLeft--
-	if c.again == nil && c.groups.next(c, n) {
+	if c.again == nil && (c.sendPipeline(n) || c.groups.next(c, n)) {
 		return
 	}
 	commands := c.again

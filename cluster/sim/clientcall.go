@@ -45,7 +45,7 @@ func (w *world) begin(n *node, rec *record, cl *client) {
 // while it is alone. The keys of a group are like those of a one-slot database, and a flush is one command on one partition.
 func (r *record) route(w *world) route.Route {
 	first := &r.commands[0]
-	compound := len(r.commands) > 1 && first.verb != verbFlush
+	compound := r.script || len(r.commands) > 1 && first.verb != verbFlush
 	op := route.Operation{
 		Write: r.write, Level: r.levels[b2u(r.write)], Compound: compound, SeveralSlots: compound && w.plan.spans(r.commands),
 		OneSlotDB: w.plan.groupOf(first.key) != nil, Unrepeatable: slices.ContainsFunc(r.commands, func(c command) bool { return c.verb.unrepeatable() }),

@@ -102,7 +102,7 @@ func (v verb) clears() bool {
 // resets reports whether the command ends what a counter has added up to.
 func (v verb) resets() bool { return v == verbSet || v == verbGetSet || v == verbDel || v == verbFlush }
 
-// command is one command of an operation. Each works on a key of its own.
+// command is one command of an operation. Each works on a key of its own, except in a pipeline on a group.
 type command struct {
 	verb  verb
 	key   int
@@ -112,6 +112,8 @@ type command struct {
 	n     int64     // INCR: by how much, also less than 0; SETEX, SETNX, EXPIRE, PUT: ms until then
 	entry stream.ID // XDEL; for a follower, the first id that it reads
 	path  string    // in the document
+
+	scripted bool // a pipeline sends it as a script of its own
 
 	context    []object.Dot
 	hasContext bool

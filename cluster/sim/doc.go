@@ -46,7 +46,7 @@
 //	flush      clients flush the database; the keys of groups, streams, documents, filters and recipes then lie in a second database
 //	scripts    operations name one key and go on to others of its slot, or do not, depending on what they see
 //	tallies    the fields of some hashes count, expire and are deleted
-//	workers, stream, document, filter, roster   see their sections
+//	pipelines, workers, stream, document, filter, roster   see their sections
 //	backups    backups are taken one after the other
 //	audits     audits begin, and journals are dropped, at any time
 //	nearest    the cluster has eight or more members, and uses the nearest fallbacks
@@ -71,6 +71,12 @@
 //
 // The simulator has its own versions of these operations: flushes, commands on several keys, blind writes of a field, commands on one page or
 // on one element of a key with mixed types, large trims, writes of the document, and all commands on the roster.
+//
+// # Pipelines
+//
+// With the feature pipelines, clients send up to eight commands together, with any value of pipeline-order. Package order divides them into
+// stages, and command.NewPipeline runs each shared stage. The simulator takes the place of the server's executor: it describes the
+// commands, and waits between the stages and between the commands of one slot.
 //
 // # Workers
 //
@@ -278,6 +284,7 @@
 //	I64 type        a command at QUORUM finds its key with the existence, type and length that the acknowledged writes have left
 //	I65 command     each evaluation of a real command has the reply and the changes that the model expects for the same rows
 //	I66 forward     each forwarded operation can be parsed, and its reply arrives as it was sent
+//	I67 pipeline    the commands of a pipeline keep the order and the levels that docs/pipelines.md promises
 //	I70 time        soon after the wall clocks are right, all members have the right time in one era, and take clients
 //	I71 minority    a minority's wrong clocks or stores take no other node further ahead than the accepted drift
 //

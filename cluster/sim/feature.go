@@ -40,6 +40,7 @@ const (
 	featureParticipants
 	featureStreaks
 	featureClocks
+	featurePipelines
 	featureCount
 )
 
@@ -67,6 +68,8 @@ var features = [featureCount]struct {
 	featureBackups:  {name: "backups", share: 0.3, mildest: ProfileCalm},
 	featureAudits:   {name: "audits", share: 0.35, mildest: ProfileCalm},
 	featureNearest:  {name: "nearest", share: 0.07, mildest: ProfileCalm},
+
+	featurePipelines: {name: "pipelines", share: 0.3, mildest: ProfileCalm},
 
 	featureChanges: {name: "changes", share: 0.25, mildest: ProfileStable, fault: 1 << faultChanges},
 	featureLabels:  {name: "labels", share: 0.08, mildest: ProfileStable, fault: 1 << faultChanges},

@@ -13,6 +13,7 @@ const (
 	formCommand form = iota
 	formKeys         // one command on several keys, such as MSET
 	formMulti
+	formShared // a stage of a pipeline
 	formScript
 	formFlush
 )
@@ -23,6 +24,8 @@ func (r *record) form() form {
 		return formFlush
 	case r.script:
 		return formScript
+	case r.shared:
+		return formShared
 	case r.multi:
 		return formMulti
 	case len(r.commands) > 1:
@@ -42,6 +45,8 @@ func (o *op) build() product.Op {
 		multi := product.NewMulti(o.parts(), nil)
 		execOptions().Apply(multi)
 		return multi
+	case formShared:
+		return product.NewPipeline(o.parts())
 	case formKeys:
 		return severalKeys(o.parts())
 	}
@@ -51,9 +56,17 @@ func (o *op) build() product.Op {
 func (o *op) parts() []product.Op {
 	parts := make([]product.Op, len(o.rec.commands))
 	for i := range parts {
-		parts[i] = o.action(i)
+		parts[i] = o.action(i).part()
 	}
 	return parts
+}
+
+// part returns the action as a part of its operation.
+func (a *action) part() product.Op {
+	if !a.cmd.scripted {
+		return a
+	}
+	return product.NewProgram([]object.KeyRef{a.speller.key.ref()}, func(s *product.Steps) resp.Value { return s.Call(a) })
 }
 
 func execOptions() product.Options { return product.Options{Admission: product.AdmitWhole} }

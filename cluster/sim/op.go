@@ -135,7 +135,7 @@ func (o *op) endEval(complete bool) {
 
 // drafted reports whether the core's view may lack the keys of a command, or the earlier writes to them. The checks then record the draft that
 // the product shows to the command, and so they judge the draft too.
-func (o *op) drafted() bool { return o.rec.script || o.pass != nil && o.pass.batched }
+func (o *op) drafted() bool { return o.rec.script || o.rec.shared || o.pass != nil && o.pass.batched }
 
 // pass is one evaluation of an operation or of a batch.
 type pass struct {

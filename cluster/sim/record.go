@@ -32,6 +32,7 @@ type record struct {
 	commands []command
 	multi    bool // as a MULTI, unless it is a script
 	script   bool
+	shared   bool // its commands are consecutive commands of a pipeline
 	atomic   bool // dynamo.Request.Atomic
 	spans    bool // its keys lie in several slots
 	write    bool

@@ -62,6 +62,7 @@ const (
 	checkType
 	checkCommand
 	checkForward
+	checkPipeline
 	checks = iota
 )
 
@@ -69,7 +70,7 @@ var checkNames = [checks]string{
 	"I1 acked", "I2 equal", "I3 revived", "I4 monotonic", "I5 counter", "I6 siblings", "I7 unique", "I8 refused", "I9 fresh", "I10 linear",
 	"I10 undecided", "I11 weak", "I12 answers", "I12 in time", "I13 frozen", "I14 expiry", "real values", "I15 place", "digests", "I16 primary", "I17 home", "I18 epochs", "I19 stages", "I20 cleared", "I22 life", "I23 counts", "I24 fields", "I25 index", "I26 queue", "I27 ranks", "I28 turns", "I29 forgets", "I30 level", "I31 rollback",
 	"I32 ids", "I33 entries", "I34 group", "I35 serial", "I36 whole", "I37 aborted", "I37 committed", "I38 empty", "I39 totals", "I40 backup",
-	"I60 document", "I61 filter", "I64 type", "I65 command", "I66 forward",
+	"I60 document", "I61 filter", "I64 type", "I65 command", "I66 forward", "I67 pipeline",
 }
 
 // The effects of features that no other total shows.
@@ -87,12 +88,14 @@ const (
 	auditsBegun
 	erasEntered
 	leadsChecked
+	sharedSpans
 	effects
 )
 
 var effectNames = [effects]string{
 	"sick nodes", "registers fetched", "batches in the reserve", "failed reads", "power cuts", "old disks found", "hand-backs",
-	"purges that leave members out", "changes of labels", "mixed transactions", "audits begun",
+	"purges that leave members out", "changes of labels", "mixed transactions", "audits begun", "eras entered", "leads checked",
+	"shared stages over several slots",
 }
 
 type verbTotals = struct {
