@@ -21,17 +21,10 @@ type stock struct {
 	part      int
 	inventory *inventory.Partition
 	totals    map[inventory.Place]inventory.Totals
-	used      [object.SlotCount / 64]uint64 // a bit for each slot that has had totals
 	batches   int
 }
 
-// Totals is called for every slot and database of a partition, and nearly all are empty.
-func (s *stock) Totals(at inventory.Place) inventory.Totals {
-	if s.used[at.Slot/64]>>(at.Slot%64)&1 == 0 {
-		return inventory.Totals{}
-	}
-	return s.totals[at]
-}
+func (s *stock) Totals(at inventory.Place) inventory.Totals { return s.totals[at] }
 
 func (s *stock) Tombstone(db uint8) object.Stamp { return s.n.parts[s.part].DatabaseTombstone(db) }
 
@@ -61,7 +54,6 @@ func loseStock(store *memstore.Store) {
 func (s *stock) publish(updates []inventory.Update) {
 	for _, u := range updates {
 		s.totals[u.Place] = u.Totals
-		s.used[u.Slot/64] |= 1 << (u.Slot % 64)
 	}
 	maps.DeleteFunc(s.totals, func(_ inventory.Place, t inventory.Totals) bool { return t == inventory.Totals{} })
 }

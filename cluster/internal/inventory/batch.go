@@ -102,17 +102,19 @@ func (b *Batch) totals(at Place) Totals {
 }
 
 func (b *Batch) add(at Place, t Totals) {
+	b.p.use(at.Slot)
 	b.Updates = append(b.Updates, Update{at, b.totals(at).plus(t)})
 }
 
 func (b *Batch) set(at Place, t Totals) {
 	if b.totals(at) != t {
+		b.p.use(at.Slot)
 		b.Updates = append(b.Updates, Update{at, t})
 	}
 }
 
 func (b *Batch) zero(r Range) {
-	for at := range r.places {
+	for at := range b.p.usedPlaces(r) {
 		b.set(at, Totals{})
 	}
 }
@@ -200,7 +202,7 @@ func (b *Batch) end() {
 
 func (b *Batch) saveAll() {
 	b.saves = true
-	for at := range b.p.All().places {
+	for at := range b.p.usedPlaces(b.p.All()) {
 		if t := b.p.o.Host.Totals(at); t != (Totals{}) {
 			b.putTotals(Update{at, t})
 		}

@@ -2,6 +2,7 @@ package inventory
 
 import (
 	"errors"
+	"iter"
 
 	"github.com/rondokv/rondo/cluster/rows"
 	"github.com/rondokv/rondo/engine/object"
@@ -38,6 +39,9 @@ type Partition struct {
 	damaged bool // the store may have other totals
 	o       Options
 
+	// used has a bit for each slot that has had totals. In a large partition, several slots share a bit.
+	used [4]uint64
+
 	tidyFrom  Entry
 	tidyAgain bool // fields were removed since the pass began
 }
@@ -67,6 +71,9 @@ func Open(o Options) (p *Partition, totals []Update, err error) {
 	case err != nil:
 		p.state, p.unsaved, p.damaged = state{flags: keysExpire}, true, true
 	case !p.unsaved, o.Empty || !hasRows(o.Host, p.span()):
+		for _, u := range totals {
+			p.use(u.Slot)
+		}
 		return p, totals, nil
 	case o.Counted:
 		all.DBs = 0
@@ -90,6 +97,31 @@ func (p *Partition) span() object.Span {
 
 // All returns the range that rebuilds the whole inventory.
 func (p *Partition) All() Range { return Range{p.o.First, p.o.End, AllDBs, true} }
+
+func (p *Partition) use(slot object.Slot) {
+	word, bit := p.usedBit(slot)
+	*word |= bit
+}
+
+func (p *Partition) usedBit(slot object.Slot) (word *uint64, bit uint64) {
+	return &p.used[int(slot/64)%len(p.used)], 1 << (slot % 64)
+}
+
+// usedPlaces returns the places of a range that may have totals, at the Host or in a Batch.
+func (p *Partition) usedPlaces(r Range) iter.Seq[Place] {
+	return func(yield func(Place) bool) {
+		for slot := r.First; slot < r.End; slot++ {
+			if word, bit := p.usedBit(slot); *word&bit == 0 && !p.o.Counted {
+				continue
+			}
+			for db := range r.DBs.All() {
+				if !yield(Place{slot, db}) {
+					return
+				}
+			}
+		}
+	}
+}
 
 // Counting reports whether the totals lack keys.
 func (p *Partition) Counting() bool { return p.state.dbs != 0 }

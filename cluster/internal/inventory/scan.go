@@ -112,7 +112,7 @@ func (p *Partition) Remaining() float64 {
 // recount replaces the totals of a range: at once if it has few rows, or else by a scan. Stored keys count only in the occupied places.
 func (b *Batch) recount(r Range, writes []object.Write, occupied func(Place) bool) {
 	keys := int64(0)
-	for at := range r.places {
+	for at := range b.p.usedPlaces(r) {
 		keys += b.p.o.Host.Totals(at).Keys
 	}
 	if !r.Index && keys <= int64(stepsAtOnce*b.p.o.StepRows) && b.state.dbs&r.DBs == 0 {
