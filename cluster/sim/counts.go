@@ -131,8 +131,7 @@ type elementDigests struct {
 	kinds           [object.SubBloomBlock + 1]bool
 }
 
-func (n *node) elementDigests(key int) (d elementDigests) {
-	k := n.keyState(key)
+func (n *node) elementDigests(key int, k object.KeyState) (d elementDigests) {
 	k.Secret = &n.w.secret
 	if k.Look(n.clock.Read()); k.Row.HasElements && (k.Uncounted() || k.Stale()) {
 		k.Recount(func(func([]byte, *object.ElementRow) bool) {})

@@ -31,24 +31,19 @@ func (h *events) push(e event) {
 
 func (h *events) pop() event {
 	s := *h
-	top := s[0]
-	last := len(s) - 1
-	s[0] = s[last]
-	s[last] = event{}
-	s = s[:last]
-	*h = s
-	i := 0
-	for {
-		least := i
-		for _, c := range [2]int{2*i + 1, 2*i + 2} {
-			if c < last && s[c].before(&s[least]) {
-				least = c
-			}
+	top, last := s[0], len(s)-1
+	moved, i := s[last], 0
+	for child := 1; child < last; child = 2*i + 1 {
+		if child+1 < last && s[child+1].before(&s[child]) {
+			child++
 		}
-		if least == i {
-			return top
+		if !s[child].before(&moved) {
+			break
 		}
-		s[i], s[least] = s[least], s[i]
-		i = least
+		s[i], i = s[child], child
 	}
+	s[i] = moved
+	s[last] = event{}
+	*h = s[:last]
+	return top
 }

@@ -116,7 +116,7 @@ func (w *world) moved(x touch, at int64) bool {
 // stamps returns every stamp that a command is known to have taken.
 func (t touch) stamps() []object.Stamp {
 	all := slices.Clip(t.rec.stamps[t.i])
-	if s := t.rec.written[t.i]; !s.IsZero() {
+	if s := t.rec.written[t.i]; !s.IsZero() && !slices.Contains(all, s) {
 		all = append(all, s)
 	}
 	return all

@@ -296,8 +296,9 @@ func (w *world) compareDigests(key int) (equal bool) {
 	equal = true
 	for i, n := range w.replicasOf(key) {
 		w.totals.Checks[checkDigest]++
-		rows, digest := n.canonical(key)
-		elements := n.elementDigests(key)
+		state := n.keyState(key)
+		rows, digest := n.canonicalOf(key, state)
+		elements := n.elementDigests(key, state)
 		if i == 0 {
 			first, firstDigest, firstElements = rows, digest, elements
 			continue
@@ -339,9 +340,8 @@ func (n *node) keyState(key int) (k object.KeyState) {
 		}
 		k.Database = d.Tombstone
 	}
-	lo := object.AppendRowKey(nil, n.w.secret, plan.slot, plan.ref(), nil)
-	hi := append(bytes.Clone(lo), 0xff)
-	err := rows.Scan(n.store, lo, hi, func(at, row []byte) bool {
+	span := n.w.keys[key].span
+	err := rows.Scan(n.store, span.Lo, span.Hi, func(at, row []byte) bool {
 		rk, err := object.ParseRowKey(at)
 		switch {
 		case err != nil:
@@ -367,7 +367,11 @@ func (n *node) keyState(key int) (k object.KeyState) {
 
 // canonical returns what replicas must agree on of a key, and the digest by which they compare it themselves.
 func (n *node) canonical(key int) (rows []byte, digest uint64) {
-	k := n.keyState(key)
+	return n.canonicalOf(key, n.keyState(key))
+}
+
+// canonicalOf is canonical for the result of keyState, whose slices it does not change.
+func (n *node) canonicalOf(key int, k object.KeyState) (rows []byte, digest uint64) {
 	k.Forgotten = 0 // each replica has its own
 	digest = k.Digest(n.w.secret)
 	r := &k.Row

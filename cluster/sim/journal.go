@@ -56,22 +56,24 @@ func (r *replicaRows) clear(key string) object.Stamp {
 func (j *journals) read(n *node, p int) *replicaRows {
 	slots := n.w.ring.SlotsPerPartition()
 	r, hasher := &replicaRows{rows: map[string]rowVersion{}, databases: map[uint8]object.Stamp{}}, merkle.NewHasher(merkle.Secret(n.w.secret))
+	var canonical []byte
 	err := rows.Scan(n.store, object.AppendSlotKey(nil, uint16(p*slots)), object.AppendSlotKey(nil, uint16((p+1)*slots)), func(key, row []byte) bool {
 		at, _ := object.ParseRowKey(key)
+		name := string(key)
 		var k object.KeyRow
 		var e object.ElementRow
 		var v rowVersion
-		var canonical []byte
+		canonical = canonical[:0]
 		if len(at.Sub) > 0 && e.DecodeRow(row) == nil {
-			v, canonical = elementVersion(&e, r.clear(string(key))), e.AppendCanonical(nil)
+			v, canonical = elementVersion(&e, r.clear(name)), e.AppendCanonical(canonical)
 		} else if k.DecodeRow(row) == nil {
 			k.StripLocal()
-			v, canonical = rowVersion{k.Version(), k.Tombstone, !k.Stored(r.databases[at.Ref.DB]) || k.Expiry.At != 0}, k.AppendCanonical(nil)
+			v, canonical = rowVersion{k.Version(), k.Tombstone, !k.Stored(r.databases[at.Ref.DB]) || k.Expiry.At != 0}, k.AppendCanonical(canonical)
 		}
 		if at.Database {
 			r.databases[at.Ref.DB], v.dead = k.Tombstone, false
 		}
-		r.keys, r.rows[string(key)] = append(r.keys, string(key)), v
+		r.keys, r.rows[name] = append(r.keys, name), v
 		j.stamps[hasher.RowHash(key, canonical)] = v.latest
 		return true
 	})

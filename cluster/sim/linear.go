@@ -2,9 +2,7 @@ package sim
 
 import (
 	"cmp"
-	"fmt"
 	"slices"
-	"strconv"
 )
 
 // checkLinear is I10. Where every node sees every other all the time, each key has one primary, which runs one operation after
@@ -21,7 +19,7 @@ func (w *world) checkLinear(key int) {
 	if w.plan.groupOf(key) != nil {
 		return
 	}
-	l := linear{class: w.plan.keys[key].class, padded: w.plan.padded, seen: map[string]bool{}}
+	l := linear{class: w.plan.keys[key].class, padded: w.plan.padded, seen: map[searched]bool{}}
 	for _, t := range w.keys[key].touched {
 		if t.rec.outcome == refused || t.rec.outcome != succeeded && (!t.rec.write || len(t.rec.evaluations) == 0) {
 			continue
@@ -69,12 +67,18 @@ type model struct {
 	fields [fields]uint64 // tokens
 }
 
+// searched is a state that the search has reached with a set of operations.
+type searched struct {
+	done  string
+	state model
+}
+
 type linear struct {
 	class   class
 	padded  bool
 	ops     []entry // by beginning
 	done    []byte  // bit by op: in the order already
-	seen    map[string]bool
+	seen    map[searched]bool
 	steps   int
 	deepest int
 }
@@ -87,7 +91,11 @@ func (l *linear) search(m model, placed int) bool {
 	// Whoever has not begun when another has been answered cannot come before it.
 	limit := Time(1 << 62)
 	left := false
-	for i := range l.ops {
+	first := 0
+	for first < len(l.ops) && l.done[first/8] == 0xff {
+		first += 8
+	}
+	for i := first; i < len(l.ops) && l.ops[i].from <= limit; i++ {
 		if !l.isDone(i) && l.ops[i].known {
 			left = true
 			limit = min(limit, l.ops[i].to)
@@ -96,12 +104,12 @@ func (l *linear) search(m model, placed int) bool {
 	if !left {
 		return true // what is unknown need not have happened
 	}
-	mark := string(l.done) + m.String()
+	mark := searched{string(l.done), m}
 	if l.seen[mark] {
 		return false
 	}
 	l.seen[mark] = true
-	for i := range l.ops {
+	for i := first; i < len(l.ops); i++ {
 		e := &l.ops[i]
 		if e.from > limit {
 			break
@@ -123,10 +131,6 @@ func (l *linear) search(m model, placed int) bool {
 		l.done[i/8] &^= 1 << (i % 8)
 	}
 	return false
-}
-
-func (m *model) String() string {
-	return m.text + "\x00" + strconv.FormatBool(m.exists) + strconv.FormatInt(m.number, 10) + fmt.Sprint(m.fields)
 }
 
 // apply runs an operation on m as Redis would; false when it has seen something else.

@@ -67,12 +67,12 @@ func (w *world) send(from *node, e dynamo.Envelope) {
 	w.trace.line(w.now, from.index, onSend, [3]uint64{uint64(kind), id, uint64(to.index)}, func() string { return describe(e.Message, to) })
 	p := parcel{from: from, to: to, message: e.Message, life: from.life, hello: from.guard.statusFor(to)}
 	if w.plan.codec || w.plan.frozen {
-		frame, err := w.encoder.AppendFrame(nil, e.Message)
+		frame, err := w.encoder.AppendFrame(w.frame[:0], e.Message)
 		if err != nil {
 			w.fail("I12 answers", -1, "node %d sends a %v that has no bytes: %v", from.index, kind, err)
 			return
 		}
-		p.frame = frame
+		p.frame, w.frame = bytes.Clone(frame), frame
 	}
 	loss := w.loss()
 	if w.bursts > 0 {
@@ -161,7 +161,7 @@ func (w *world) deliver(p parcel) {
 	}
 	if w.plan.frozen {
 		w.totals.Checks[checkFrozen]++
-		if frame, err := w.encoder.AppendFrame(nil, m); err != nil || !bytes.Equal(frame, p.frame) {
+		if frame, err := w.encoder.AppendFrame(w.frame[:0], m); err != nil || !bytes.Equal(frame, p.frame) {
 			w.fail("I13 frozen", -1, "a %v from node %d to node %d changed after it was sent", m.Kind(), p.from.index, p.to.index)
 			return
 		}

@@ -131,10 +131,11 @@ type history struct {
 
 // keyHistory is what the checks keep of one key.
 type keyHistory struct {
-	replicas  int    // when the run began
-	moved     bool   // its owners have changed since: levels by number promise nothing any more
-	relocated bool   // other nodes are its replicas than were once
-	floors    []pair // by how many replicas are known to hold it
+	span      object.Span // of its rows in a store
+	replicas  int         // when the run began
+	moved     bool        // its owners have changed since: levels by number promise nothing any more
+	relocated bool        // other nodes are its replicas than were once
+	floors    []pair      // by how many replicas are known to hold it
 	edges     edges
 	replaced  map[uint64]overwritten  // by token: when somebody who had seen it and wrote over it was first acknowledged at QUORUM or above
 	settled   []settled               // writes of the value that were acknowledged at QUORUM or above, in that order
@@ -163,6 +164,9 @@ func (h *history) start(w *world) {
 	for i := range h.keys {
 		n := w.ring.Replicas()
 		h.keys[i] = keyHistory{replicas: n, floors: make([]pair, n+1), replaced: map[uint64]overwritten{}, passed: map[expiryInEra]Time{}}
+		k := &w.plan.keys[i]
+		lo := slices.Clip(object.AppendRowKey(nil, w.secret, k.slot, k.ref(), nil))
+		h.keys[i].span = object.Span{Lo: lo, Hi: append(lo, 0xff)}
 	}
 }
 

@@ -51,6 +51,7 @@ type world struct {
 	holdsUntil Time // a node is held down by others, see hold
 	disk       rng
 	encoder    wire.Encoder
+	frame      []byte // a buffer for the encoder
 
 	epochs
 	operator
