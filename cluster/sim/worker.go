@@ -288,7 +288,10 @@ func (w *world) checkTurns() {
 		}
 		pushed = row.Stamp
 	}
-	if !pushed.IsZero() {
+	// That pop may also have taken an element of its own batch, which the primary has never stored.
+	stored := max(k.Latest().HLC, k.Forgotten)
+	unstored := func(t touch) bool { return t.rec.popped(t.i) != 0 && t.rec.at(t.i).HLC > stored }
+	if !pushed.IsZero() && !slices.ContainsFunc(w.keys[key].touched, unstored) {
 		w.fail("I28 turns", key, "nobody was woken for the element that was pushed at %v, and workers wait", pushed)
 	}
 }
