@@ -114,6 +114,7 @@ func NewNode(o Options) (*Node, error) {
 		timeout: dynamo.Time(o.Timeout), parse: o.Parse, usage: o.Usage, conflicts: o.Conflicts,
 		partitions: make(partitionTable, o.Ring.Partitions()),
 	}
+	n.workspaces.copiedBytes = o.CopiedBytes
 	if n.links == nil {
 		n.links = nobody{}
 	}

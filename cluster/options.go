@@ -65,8 +65,10 @@ type Options struct {
 	// with mutexes held. Parse decodes an operation that a peer forwarded.
 	Ring  *ring.Ring
 	Links Links
-	Alive func(object.NodeID) bool
-	Parse func(slot object.Slot, body []byte) (dynamo.ForwardedOp, error)
+	// CopiedBytes is the wire.Size up to which Links.Send keeps no part of a message. The node reuses the memory of such messages.
+	CopiedBytes int
+	Alive       func(object.NodeID) bool
+	Parse       func(slot object.Slot, body []byte) (dynamo.ForwardedOp, error)
 	// DC is the datacenter of this node's clients, for the local levels and the choice of replicas. Empty: the one that Ring has for this
 	// node, which follows a change of the ring.
 	DC string

@@ -81,20 +81,28 @@ func (p *partition) begin(c *Call, now dynamo.Time, present object.HLC) {
 	}
 	c.part, c.several = p, !p.alone
 	r := &c.Request
+	p.present = present
+	p.enterLocked()
 	if c.several {
-		p.core.PrefetchFields()
+		p.core.PrefetchFor(nil)
 		r = c.lend()
+		c.stored, c.pending = p.offerLocked(c.stored, func(f *dynamo.FastPath) bool { return f.Begin(p.core, now, r) })
+		if c.pending {
+			c.stored = p.freeLocked(now, c.stored)
+			p.leaveLocked()
+			return
+		}
+		p.core.PrefetchFields()
 	}
 	if c.tier != nil && p.alone {
 		p.tier, c.tier.running = c.tier, r
 	}
 	w := p.node.workspaces.get()
 	p.core.Borrow(w, r)
-	p.enterLocked()
 	if c.several {
 		p.workedLocked(dynamo.ArgumentWork(r.Bytes))
 	}
-	p.present, p.aside = present, c.Aside
+	p.aside = c.Aside
 	p.core.Begin(now, r)
 	p.aside = p.aside && p.alone // in a cluster the step may go on with other operations
 	c.pending = !r.Finished      // before readyLocked, which can finish it
@@ -167,13 +175,7 @@ func (p *partition) readyLocked(now dynamo.Time, batches []stored) []stored {
 				p.core.Refused(fmt.Errorf("store: %w", err))
 				r = p.core.Ready()
 			} else {
-				b := stored{part: p, commit: commit, batch: r.Batch}
-				batches = append(batches, p.hardenLocked(b, r.Sync))
-				if !r.Purge {
-					p.node.rowWatch.notify(r.Writes, r.Stored)
-				}
-				p.announceLocked(r.Counts, r.Clears)
-				p.node.hints.countLocked(p.number, r.Hints)
+				batches = append(batches, p.storedLocked(r, commit))
 			}
 		}
 		p.tellLocked(r)
@@ -184,9 +186,7 @@ func (p *partition) readyLocked(now dynamo.Time, batches []stored) []stored {
 		}
 		p.core.More(now)
 	}
-	if p.core.Holds() {
-		batches = p.freeLocked(now, batches)
-	}
+	batches = p.freeLocked(now, batches)
 	if !p.alone {
 		p.setTimerLocked()
 		p.regainLocked()
@@ -196,6 +196,17 @@ func (p *partition) readyLocked(now dynamo.Time, batches []stored) []stored {
 		p.node.mover.Wake()
 	}
 	return batches
+}
+
+// storedLocked announces a batch that the store has taken.
+func (p *partition) storedLocked(r *dynamo.Ready, commit object.Commit) stored {
+	b := p.hardenLocked(stored{part: p, commit: commit, batch: r.Batch}, r.Sync)
+	if !r.Purge {
+		p.node.rowWatch.notify(r.Writes, r.Stored)
+	}
+	p.announceLocked(r.Counts, r.Clears)
+	p.node.hints.countLocked(p.number, r.Hints)
+	return b
 }
 
 // scheduleRepairLocked hands the partition to the repair scheduler if its core has rows to copy or to purge.
@@ -228,13 +239,23 @@ func (p *partition) tellLocked(r *dynamo.Ready) {
 
 // freeLocked tells the core which batches are durable, as long as it holds answers back.
 func (p *partition) freeLocked(now dynamo.Time, batches []stored) []stored {
+	if !p.core.Holds() {
+		return batches
+	}
 	p.holds.Store(true) // before durable is read; settled does both in the opposite order
 	if p.told == p.durable.Load() {
 		return batches
 	}
 	p.told = p.durable.Load()
-	p.core.Durable(now, p.told)
-	batches = p.readyLocked(now, batches)
+	batches, taken := p.offerLocked(batches, func(f *dynamo.FastPath) bool { return f.Durable(p.core, p.told) })
+	if !taken {
+		if !p.core.Borrowing() {
+			p.prefetchCore()
+			defer p.returnLocked(p.borrowLocked(), nil)
+		}
+		p.core.Durable(now, p.told)
+		batches = p.readyLocked(now, batches)
+	}
 	p.holds.Store(p.core.Holds())
 	return batches
 }
@@ -270,6 +291,9 @@ func settleAll(batches []stored) error {
 			if batches = batches[:round]; i == round {
 				break
 			}
+		}
+		if ahead := i + 2; ahead < len(batches) && batches[ahead].part.holds.Load() {
+			batches[ahead].part.prefetchAcks()
 		}
 		b := batches[i]
 		if err := b.commit.Wait(); err != nil {
@@ -311,14 +335,12 @@ func (p *partition) settled(at *instant, seq uint64, batches []stored) []stored 
 // settledLocked notifies the core and the waiting reads that batches are durable.
 func (p *partition) settledLocked(at *instant, batches []stored) []stored {
 	if p.holds.Load() {
-		p.prefetchCore()
 		if at.present == 0 {
 			*at = readClocks(p.node.view)
 		}
 		p.present = at.present
-		w := p.borrowLocked()
 		batches = p.freeLocked(at.now, batches)
-		p.returnLocked(w, nil)
+		p.holds.Store(p.core.Holds())
 	}
 	if p.waiting.Load() > 0 {
 		p.wake.Broadcast()

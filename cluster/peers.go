@@ -34,13 +34,20 @@ func (p *partition) receive(from object.NodeID, m wire.Message, at *instant, bat
 	}
 	defer p.mu.Unlock()
 	p.present = at.present
+	n.receipts.trail.Hear(from, m)
+	p.enterLocked()
+	batches, taken := p.offerLocked(batches, func(f *dynamo.FastPath) bool { return f.Receive(p.core, at.now, from, m) })
+	if taken {
+		p.leaveLocked()
+		return p.freeLocked(at.now, batches)
+	}
+	p.prefetchCore()
 	defer p.returnLocked(p.borrowLocked(), nil)
 	if f, ok := m.(*wire.Forward); ok {
 		p.workedLocked(dynamo.ArgumentWork(len(f.Body)))
 	} else {
 		p.workedLocked(dynamo.WorkOf(m))
 	}
-	n.receipts.trail.Hear(from, m)
 	p.core.Receive(at.now, from, m)
 	return p.readyLocked(at.now, batches)
 }

@@ -54,7 +54,7 @@ func (f *prefetcher) keys(u *Upcoming) {
 	slots := u.slots[:u.n]
 	f.rows(u)
 	for _, slot := range slots {
-		f.partitions.of(slot).prefetchCore()
+		f.partitions.of(slot).core.PrefetchFor(nil)
 	}
 }
 
@@ -97,14 +97,15 @@ func (f *prefetcher) messages(ms []wire.Message) {
 			}
 		}
 	}
-	f.keys(u)
+	f.rows(u)
 	f.upcoming.Put(u)
 	for _, m := range ms {
 		p := f.partitions.namedBy(m)
-		p.prefetchCore()
+		p.core.PrefetchFor(m)
 		switch m.(type) {
 		case *wire.Write, *wire.Forward:
 			p.prefetchInventory()
+			p.node.receipts.trail.Prefetch(m.Head().Partition)
 		}
 	}
 }
@@ -113,3 +114,9 @@ func (p *partition) prefetchCore() { p.core.PrefetchFields() }
 
 // prefetchInventory is for a partition that is about to store a batch.
 func (p *partition) prefetchInventory() { prefetch.At(p.inventory, prefetch.Line) }
+
+// prefetchAcks is for a partition whose batch has become durable.
+func (p *partition) prefetchAcks() {
+	p.core.PrefetchFor((*wire.WriteReply)(nil))
+	p.node.receipts.trail.Prefetch(uint16(p.number))
+}

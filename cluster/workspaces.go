@@ -8,8 +8,10 @@ import (
 
 // workspacePool has the memory in which the partitions run their steps.
 type workspacePool struct {
-	idle       sync.Pool // of *dynamo.Workspace
-	rowBuffers sync.Pool // of *[]byte: large buffers that finished calls have returned
+	idle        sync.Pool // of *dynamo.Workspace
+	fast        sync.Pool // of *fastDriver
+	copiedBytes int       // Options.CopiedBytes
+	rowBuffers  sync.Pool // of *[]byte: large buffers that finished calls have returned
 }
 
 // get returns an idle workspace, most likely the one that this processor has used last.

@@ -8,7 +8,8 @@ import (
 
 // prefetch tells the node the keys of the first commands of a batch, and returns how many commands it has looked at.
 func (s *session) prefetch(cmds [][][]byte) int {
-	if !s.login.Authenticated() || s.mode != clusterMode && !s.exec.Topology.Standalone() { // then other nodes may have the keys
+	mayForward := s.mode != clusterMode && !s.exec.Topology.Standalone()
+	if !s.login.Authenticated() || mayForward && len(cmds) == 1 { // a lone command would gain too little
 		return len(cmds)
 	}
 	u, ok := s.srv.upcoming.Get().(*cluster.Upcoming)

@@ -50,7 +50,7 @@ func (p *Partition) Open() error {
 	if err == nil && !en.Opts.NoHints {
 		err = p.hints.Load()
 	}
-	p.dispatch.closed = closureOf(err)
+	p.dispatch.closed, p.fast.state = closureOf(err), unjudged
 	if err != nil { // no role may act on a part of the state
 		p.voter, en.Votes, p.hints = txn.NewVoter(en, &p.dispatch.forwarder), false, hint.NewStore(en)
 		return err

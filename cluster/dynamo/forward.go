@@ -35,18 +35,21 @@ func (fw *forwarder) forward(now Time, r *request.Call, to object.NodeID) {
 
 func (fw *forwarder) forwardTo(now Time, op *inflight.Op, to object.NodeID) {
 	r := op.Req
-	op.Forward.Tried, op.Forward.Epoch = append(op.Forward.Tried, to), fw.Place.Ring.Epoch()
-	op.Forward.Ring = fw.Place.Ring
-	m := &wire.Forward{
-		Header: fw.Out.Header(op.ID, op.Budget(now)), Slot: r.Slot, Write: r.Write,
-		ReadLevel: uint8(r.ReadLevel.Level), WriteLevel: uint8(r.WriteLevel.Level),
-		Sloppy: sloppyBits(r), Register: r.InRegister(), Body: NeedsOf(r.Op).Forward.AppendBody(nil),
-	}
+	op.Forward.NoteNode(to, fw.Place.Ring)
+	m := &wire.Forward{Header: fw.Out.Header(op.ID, op.Budget(now))}
+	describeRequest(m, r)
 	m.Relay = m.Register && fw.asksRelay(r, to)
 	if r.Write {
-		setLimit(op, now, m, fw.Env)
+		limitAt := now + setLimit(r, m, fw.Env)
+		op.Forward.NoteWrite(m, now, limitAt)
 	}
 	fw.Out.Send(to, m)
+}
+
+// describeRequest puts the operation and the levels of a request into a message.
+func describeRequest(m *wire.Forward, r *request.Call) {
+	m.Slot, m.Write, m.ReadLevel, m.WriteLevel = r.Slot, r.Write, uint8(r.ReadLevel.Level), uint8(r.WriteLevel.Level)
+	m.Sloppy, m.Register, m.Body = sloppyBits(r), r.InRegister(), NeedsOf(r.Op).Forward.AppendBody(m.Body)
 }
 
 // ErrStarting is the error of Host.Parse while the node cannot run the operations of clients yet. Another owner then runs the operation.
@@ -82,12 +85,17 @@ func (fw *forwarder) receiveForward(now Time, from object.NodeID, m *wire.Forwar
 		fw.Out.Send(from, &wire.ForwardReply{Header: fw.Out.Reply(&m.Header), Status: wire.StatusError, Body: []byte(err.Error())})
 		return
 	}
+	fw.dispatcher.begin(now, fw.accept(from, m, op, now+Time(m.Budget)*Millisecond))
+}
+
+// accept returns the request for a peer's operation.
+func (fw *forwarder) accept(from object.NodeID, m *wire.Forward, op Op, deadline Time) *request.Call {
 	r := request.CallOf(new(Request))
+	r.Deadline = deadline
 	describeForwarded(r.Request, m, op)
-	r.Deadline = now + Time(m.Budget)*Millisecond
 	r.From = request.ForwardedBy{Node: from, Header: m.Header, Limit: m.Limit, Origin: m.Origin, Try: m.Try, Relay: m.Relay, Register: m.Register}
 	r.Memory = fw.ops.TakeSpare()
-	fw.dispatcher.begin(now, r)
+	return r
 }
 
 // describeForwarded sets the operation and the levels of a peer's request.
@@ -212,8 +220,7 @@ func (fw *forwarder) forwardToNext(now Time, op *inflight.Op) bool {
 
 // setLimit names a write that is being forwarded, and sets its limit. If its node would wait for the limit after a failure, the write has half
 // of its time to get a stamp: storing it and replying take as many messages as forwarding and gathering do.
-func setLimit(op *inflight.Op, now Time, m *wire.Forward, en *local.Env) {
-	r := op.Req
+func setLimit(r *request.Call, m *wire.Forward, en *local.Env) (untilLimit Time) {
 	ms, own := int64(m.Budget), wire.Origin{Node: en.Opts.ID, Inc: m.Asker, ID: m.ID}
 	switch o := NeedsOf(r.Op).Recovery; {
 	case r.From.Node != 0: // this node passes on another node's write
@@ -229,9 +236,7 @@ func setLimit(op *inflight.Op, now Time, m *wire.Forward, en *local.Env) {
 	if r.From.Origin.Node != 0 {
 		m.Limit = min(m.Limit, r.From.Limit)
 	}
-	f := &op.Forward
-	f.Sent, f.Limit, f.LimitAt, f.Origin, f.Unsent = m.HLC, m.Limit, now+Time(ms)*Millisecond, m.Origin, false
-	f.SentAt, f.Repeatable = now, m.Try.Born != 0
+	return Time(ms) * Millisecond
 }
 
 // relays sends a transaction around a cut link, and reports whether it has dealt with the request. first is the primary in this node's view.

@@ -13,6 +13,7 @@ import (
 	"github.com/rondokv/rondo/cluster/dynamo/internal/txn"
 	"github.com/rondokv/rondo/cluster/register"
 	"github.com/rondokv/rondo/cluster/ring"
+	"github.com/rondokv/rondo/cluster/wire"
 	"github.com/rondokv/rondo/engine/object"
 	"github.com/rondokv/rondo/engine/prefetch"
 )
@@ -27,6 +28,7 @@ type Partition struct {
 	// fields before rounds.
 	mem        *memory // the partition's own, or that of a Workspace; nil after Return
 	en         local.Env
+	fast       fastList
 	dispatch   dispatcher
 	voter      txn.Voter
 	permission permission
@@ -119,7 +121,10 @@ func (p *Partition) Applied() uint64 { return p.en.Out.Applied }
 
 // Holds reports whether anything waits for a batch to be durable. While nothing does, a driver need not step Durable; once
 // something does, it steps Durable with what is durable already, too.
-func (p *Partition) Holds() bool { return p.en.Out.Holds() }
+func (p *Partition) Holds() bool {
+	o := &p.en.Out
+	return o.Holds() || o.Applied > o.Durable && p.fast.first != nil
+}
 
 // Stats returns what the partition has counted.
 func (p *Partition) Stats() Stats {
@@ -133,16 +138,16 @@ func (p *Partition) Stats() Stats {
 
 // Busy reports whether operations, hints being delivered, or questions of a transfer are under way: whether it matters that a
 // node was found dead.
-func (p *Partition) Busy() bool { return p.dispatch.ops.All.Len() > 0 || p.busyBesideOperations() }
+func (p *Partition) Busy() bool { return p.dispatch.ops.All.Len() > 0 || p.busyBesideTable() }
 
-func (p *Partition) busyBesideOperations() bool {
-	return p.dispatch.txns.HoldsKeys() || p.hints.Replaying() || p.transfers.Exchanging() || p.dispatch.coord.Syncs.Running()
+func (p *Partition) busyBesideTable() bool {
+	return p.fast.hasOperations() || p.dispatch.txns.HoldsKeys() || p.hints.Replaying() || p.transfers.Exchanging() || p.dispatch.coord.Syncs.Running()
 }
 
 // AtRest reports whether the partition's readable data rows are all that this node has of it: there are no operations, unfinished entries, hints or lost rows.
 // Flushes add no keys, and do not count. Otherwise concurrent flushes would keep each other busy in empty partitions.
 func (p *Partition) AtRest() bool {
-	return p.dispatch.ops.All.OnlyFlushes() && !p.busyBesideOperations() && p.OldestEntry() == 0 && p.hints.Empty() && !p.en.Lost.Any() && !p.voter.IsLost()
+	return p.dispatch.ops.All.OnlyFlushes() && !p.busyBesideTable() && p.OldestEntry() == 0 && p.hints.Empty() && !p.en.Lost.Any() && !p.voter.IsLost()
 }
 
 // SetDatabaseRow takes over the row of a database that the driver has stored itself.
@@ -155,7 +160,22 @@ func (p *Partition) MayRunScript() bool { return p.dispatch.ops.MayRunScript() }
 // of their cache lines in turn. It reads nothing, so it needs no mutex.
 func (p *Partition) PrefetchFields() {
 	prefetch.At(p, int(unsafe.Offsetof(p.en)+unsafe.Offsetof(p.en.Audits)))
-	prefetch.At(&p.dispatch, int(unsafe.Offsetof(p.rounds)-unsafe.Offsetof(p.dispatch)))
+	prefetch.At(&p.fast, int(unsafe.Offsetof(p.rounds)-unsafe.Offsetof(p.fast)))
+}
+
+// PrefetchFor is PrefetchFields for one message, which a FastPath may take. A nil message stands for Begin.
+func (p *Partition) PrefetchFor(m wire.Message) {
+	end := unsafe.Offsetof(p.en.Record)
+	switch m.(type) {
+	case *wire.WriteReply, *wire.ReadReply, *wire.ForwardReply:
+		end = unsafe.Offsetof(p.en.Mark)
+	case nil, *wire.Forward, *wire.Write, *wire.Read:
+	default:
+		p.PrefetchFields()
+		return
+	}
+	prefetch.At(p, int(unsafe.Offsetof(p.en)+end))
+	prefetch.At(&p.fast, 2*prefetch.Line)
 }
 
 // OldestEntry returns the stamp of the oldest transaction in the register, except those that only wait to be dropped; 0 if there is none.

@@ -107,6 +107,9 @@ func (p *Partition) beginStep() {
 	p.Release()
 	p.needMemory()
 	p.en.Out.Step.Open, p.en.Out.Step.Kept = true, true
+	if !p.en.Alone { // the test saves a standalone node a cache line
+		p.fast.promote(p)
+	}
 }
 
 // MayUseReserve reports whether a full disk should accept the step's writes.

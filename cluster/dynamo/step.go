@@ -22,18 +22,23 @@ import (
 // Begin starts a client's operation, or starts one again that ended with ErrClockCeiling. The core holds on to req until it is
 // Finished.
 func (p *Partition) Begin(now Time, req *Request) {
-	r := request.CallOf(req)
 	p.beginStep()
+	r := p.beginTry(req)
 	p.en.Out.Current.Req = r
-	r.Finished, r.Err, r.Seq = false, nil, 0
-	r.TryState = request.TryState{}
-	if r.Route.Fits(p.en.Cluster()) {
-		r.Taken = r.Route
-	}
 	if r.AvoidsSelf && (local.Reserve{Env: &p.en}).OthersSuffice(r, p.en.Opts.ID) {
 		r.Refusers = []object.NodeID{p.en.Opts.ID}
 	}
 	p.dispatch.begin(now, r)
+}
+
+// beginTry clears what an earlier try has left in a request.
+func (p *Partition) beginTry(req *Request) *request.Call {
+	r := request.CallOf(req)
+	r.Finished, r.Err, r.Seq, r.TryState = false, nil, 0, request.TryState{}
+	if r.Route.Fits(p.en.Cluster()) {
+		r.Taken = r.Route
+	}
+	return r
 }
 
 // Resume is the step that follows the driver's work on a LongOp. It runs the operation again if the driver has walked for it. Otherwise it sends the reply, or
@@ -226,6 +231,7 @@ func (p *Partition) StoodStill() {
 		p.permission.contested().timesBypassed++ // what operations have gathered or lent is older than that
 	}
 	p.permission.losePermissions(p.en.Place.IDs)
+	p.fast.state = unjudged
 }
 
 // TakeOver lets the primary ask for the permission of a sick owner ahead of the next write, which would have to wait for that owner.
@@ -247,6 +253,7 @@ func (p *Partition) SwitchRing(now Time, r *ring.Ring) {
 		return
 	}
 	p.en.SetRing(r)
+	p.fast.state = unjudged             // beginStep leaves this out on a standalone node
 	if p.dispatch.closed != notClosed { // the other roles begin with the ring that Open finds
 		p.dispatch.ops.ForEach(local.Work{Kind: local.WorkSwitch}, nil)
 		p.doWork(now)
@@ -284,7 +291,10 @@ func (p *Partition) SwitchRing(now Time, r *ring.Ring) {
 // NextTimer returns when Tick is due, false when nothing waits for the time to pass. A step can change it, and so can a
 // node that comes back: hints wait for it.
 func (p *Partition) NextTimer() (Time, bool) {
-	at := p.en.Agenda.Timer
+	at := p.fast.earliest(p.en.Agenda.Timer)
+	if p.fast.state >= calm { // it has neither hints nor removals
+		return at, at != 0
+	}
 	for _, other := range [...]Time{p.hints.ReplayAt(), p.en.Out.Removals.DueAt()} {
 		if other != 0 && (at == 0 || other < at) {
 			at = other

@@ -30,6 +30,7 @@ var errStoreFull = errors.New("the disk is full")
 type stage struct {
 	unasked bool // see linked
 	plain   bool // the setting plain-transactions
+	fast    *storyFast
 	now     Time
 	nodes   []*actor
 	ring    *ring.Ring
@@ -328,12 +329,7 @@ func (s *stage) drain(v *visit) {
 				panic("writes are left after Refused")
 			}
 		} else {
-			commit, err := a.store.Apply(r.Writes)
-			if err != nil {
-				panic(err)
-			}
-			s.noteWrites(v, r.Writes)
-			a.waiting = append(a.waiting, storedBatch{r.Batch, commit, r.Sync})
+			s.store(v, r)
 		}
 	}
 	for _, e := range r.Events {
@@ -347,6 +343,16 @@ func (s *stage) drain(v *visit) {
 		a.p.More(s.now)
 		s.drain(v)
 	}
+}
+
+func (s *stage) store(v *visit, r *Ready) {
+	a := v.at
+	commit, err := a.store.Apply(r.Writes)
+	if err != nil {
+		panic(err)
+	}
+	s.noteWrites(v, r.Writes)
+	a.waiting = append(a.waiting, storedBatch{r.Batch, commit, r.Sync})
 }
 
 // sync makes all that the node has stored durable.
@@ -364,7 +370,10 @@ func (s *stage) sync(v *visit) {
 		}
 		a.waiting = a.waiting[:0]
 		a.durable = last.number
-		a.p.Durable(s.now, last.number)
+		taken := s.fast.offer(v, func(f *FastPath) bool { return f.Durable(a.p, last.number) })
+		if !taken {
+			a.p.Durable(s.now, last.number)
+		}
 		s.drain(v)
 	}
 	a.waiters = slices.DeleteFunc(a.waiters, func(p *play) bool {
@@ -418,7 +427,14 @@ func (s *stage) deliver(l letter) {
 	if w, ok := m.(*wire.Write); ok {
 		l.to.receipts.Keep(w)
 	}
-	s.step(l.to, fmt.Sprintf("%s from %s", describe(s, l.m), l.from.name), func(p *Partition) { p.Receive(s.now, l.from.id, m) })
+	v := &visit{at: l.to, what: fmt.Sprintf("%s from %s", describe(s, l.m), l.from.name)}
+	s.stepInto(v, func(p *Partition) {
+		taken := s.fast.offer(v, func(f *FastPath) bool { return f.Receive(p, s.now, l.from.id, m) })
+		if !taken {
+			p.Receive(s.now, l.from.id, m)
+		}
+	})
+	s.print(v)
 }
 
 // begin starts an operation at a node.
@@ -462,7 +478,12 @@ func (s *stage) begin(a *actor, text string) (*play, error) {
 func (s *stage) submit(p *play, text string) {
 	a := p.at
 	v := &visit{at: a, what: fmt.Sprintf("#%d %s", p.number, text)}
-	s.stepInto(v, func(core *Partition) { core.Begin(s.now, p.r) })
+	s.stepInto(v, func(core *Partition) {
+		taken := s.fast.offer(v, func(f *FastPath) bool { return f.Begin(core, s.now, p.r) })
+		if !taken {
+			core.Begin(s.now, p.r)
+		}
+	})
 	if p.r.Finished && !p.done {
 		if p.r.Seq > a.durable {
 			a.waiters = append(a.waiters, p)

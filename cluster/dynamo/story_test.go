@@ -64,7 +64,9 @@ func TestStories(t *testing.T) {
 }
 
 // tell plays a story and returns its text with the lines that it prints now.
-func tell(text string) (told string, err error) {
+func tell(text string) (told string, err error) { return tellWith(text, nil) }
+
+func tellWith(text string, fast *storyFast) (told string, err error) {
 	var out strings.Builder
 	var s *stage
 	settle := true
@@ -90,6 +92,7 @@ func tell(text string) (told string, err error) {
 		case s == nil:
 			err = fmt.Errorf("no cluster yet")
 		default:
+			s.fast = fast
 			settle = settle && l != "end drifted"
 			err = s.run(l)
 		}

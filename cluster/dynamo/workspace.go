@@ -80,3 +80,6 @@ func (p *Partition) Return(w *Workspace, r *Request) {
 		c.Shown, w.memory.Steps.Rows = w.memory.Steps.Rows, c.Shown
 	}
 }
+
+// Borrowing reports whether the partition has a Workspace.
+func (p *Partition) Borrowing() bool { return p.mem != nil && p.mem != p.own }

@@ -16,6 +16,9 @@ const (
 	pieceAge = 20 * time.Millisecond
 )
 
+// CopiedBytes is the wire.Size up to which Links.Send keeps no part of a message.
+const CopiedBytes = packAbove
+
 // queue holds the messages to be written to one peer, in order. Usually it is one buffer, which the writer swaps for an empty one
 // as soon as it wakes. While the writer is busy, full and old buffers are closed. So a growing queue copies nothing, and it is
 // known about when each frame came.

@@ -228,3 +228,9 @@ func (a *Acceptor) MissUpTo(sent object.HLC) { a.floor = max(a.floor, sent) }
 //
 // The read's clock has reached c, from there a, and from there b.
 func (a *Acceptor) Missed(sent object.HLC) bool { return sent <= a.floor }
+
+// Floor returns the latest time for which Missed is true.
+func (a *Acceptor) Floor() object.HLC { return a.floor }
+
+// LocksAny reports whether Locks finds an entry for any key.
+func (a *Acceptor) LocksAny() bool { return len(a.open.entries) > 0 }

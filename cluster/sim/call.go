@@ -56,6 +56,11 @@ func (c *call) Begin(now Time) {
 	}
 	operation.Lend(&c.Request, c.core)
 	try := &coreTry{node: n, rec: c.rec, req: c.core, began: n.w.now, deadline: c.Deadline}
+	taken := n.offer(c.part, func(f *dynamo.FastPath, part *dynamo.Partition) bool { return f.Begin(part, now, c.core) })
+	if taken {
+		c.pending, n.tries = try, append(n.tries, try)
+		return
+	}
 	n.step(c.part, func(part *dynamo.Partition) {
 		part.Begin(now, c.core)
 		if !c.core.Finished {

@@ -72,8 +72,8 @@ func trusted(s object.Summary, now object.HLC) bool {
 
 // checkCounts checks that a step reports every change that its batch makes to the presence and the size of a key, since the node's totals are
 // the sum of these reports. The batch is about to be stored. After one that clears a database the node counts anew.
-func (n *node) checkCounts(part *dynamo.Partition, writes []object.Write) {
-	r := part.Ready()
+func (n *node) checkCounts(r *dynamo.Ready) {
+	writes := r.Writes
 	if r.Clears != 0 {
 		return
 	}

@@ -48,8 +48,8 @@ func (n *node) full() bool {
 	return n.fullUntil > n.w.now && n.w.phase == chaos && n.w.disk.chance(n.fullShare)
 }
 
-func (n *node) apply(b batch, writes []object.Write) {
-	w, p, number := n.w, b.part, b.number
+func (n *node) apply(b batch, r *dynamo.Ready) {
+	w, p, number, writes := n.w, b.part, b.number, r.Writes
 	w.totals.Batches++
 	var crcs uint64
 	for i := range writes {
@@ -64,9 +64,9 @@ func (n *node) apply(b batch, writes []object.Write) {
 	wasLoading := loads.unfinished()
 	if !wasLoading {
 		w.delivered(n, loads.singly(writes))
-		n.checkCounts(n.parts[p], writes)
+		n.checkCounts(r)
 	}
-	all := n.stocks[p].take(n.parts[p].Ready().Change())
+	all := n.stocks[p].take(r.Change())
 	apply := func() {
 		var err error
 		if b.commit, err = n.store.Apply(all); err != nil {
@@ -131,7 +131,10 @@ func (n *node) synced() {
 		}
 		if latest > 0 {
 			n.durable[p] = latest
-			n.step(p, func(part *dynamo.Partition) { part.Durable(n.time(), latest) })
+			taken := n.offer(p, func(f *dynamo.FastPath, part *dynamo.Partition) bool { return f.Durable(part, latest) })
+			if !taken {
+				n.step(p, func(part *dynamo.Partition) { part.Durable(n.time(), latest) })
+			}
 		}
 	}
 	n.answerWaiting()

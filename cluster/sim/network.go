@@ -205,7 +205,10 @@ func (n *node) receive(from *node, p int, m wire.Message) {
 	n.trail.Hear(from.id, m)
 	accept, ok := m.(*wire.Accept)
 	n.voting = ok && accept.Decisive
-	n.step(p, func(part *dynamo.Partition) { part.Receive(n.time(), from.id, m) })
+	taken := n.offer(p, func(f *dynamo.FastPath, part *dynamo.Partition) bool { return f.Receive(part, n.time(), from.id, m) })
+	if !taken {
+		n.step(p, func(part *dynamo.Partition) { part.Receive(n.time(), from.id, m) })
+	}
 	n.voting = false
 }
 

@@ -53,8 +53,9 @@ type node struct {
 	parts       []*dynamo.Partition
 	stocks      []*stock            // of parts
 	workspaces  []*dynamo.Workspace // idle
-	timers      []Time              // by partition: when Tick is due; 0: not
-	tries       []*coreTry          // that the cores have not finished
+	fast        fastDriver
+	timers      []Time     // by partition: when Tick is due; 0: not
+	tries       []*coreTry // that the cores have not finished
 	tasks       []*task
 	pausedUntil Time
 	lastPause   Time // when the last pause ended
@@ -318,17 +319,7 @@ func (n *node) ready(p int) (more bool) {
 		}
 	}
 	if len(r.Writes) > 0 {
-		n.apply(batch{part: p, number: r.Batch, sync: r.Sync}, r.Writes)
-		w.journals.stored(n, p, r.Writes)
-		for i := range r.Hints {
-			n.hints += r.Hints[i].Bytes
-		}
-		n.meetDoom()
-		for i := range r.Counts {
-			if r.Counts[i].After.Stored {
-				n.turns.Written(r.Counts[i].Key)
-			}
-		}
+		n.storeBatch(p, r)
 	}
 	for _, e := range r.Messages {
 		if _, claims := dynamo.ClaimOf(e.Message); claims && (w.plan.unasked || !n.linked(w.nodeOf(e.To))) {
@@ -363,6 +354,20 @@ func (n *node) ready(p int) (more bool) {
 		n.done(req)
 	}
 	return more
+}
+
+func (n *node) storeBatch(p int, r *dynamo.Ready) {
+	n.apply(batch{part: p, number: r.Batch, sync: r.Sync}, r)
+	n.w.journals.stored(n, p, r.Writes)
+	for i := range r.Hints {
+		n.hints += r.Hints[i].Bytes
+	}
+	n.meetDoom()
+	for i := range r.Counts {
+		if r.Counts[i].After.Stored {
+			n.turns.Written(r.Counts[i].Key)
+		}
+	}
 }
 
 // meetDoom lets the node crash soon after this step.

@@ -93,10 +93,11 @@ type plan struct {
 	blind      bool    // most writes do not look
 	padded     bool    // some values are large enough to be packed
 
-	codec    bool // messages cross the network as bytes
-	frozen   bool // check that messages stay as they were sent
-	copyRows bool // Host.Get copies
-	release  bool // the partitions of a node take turns in one dynamo.Workspace, and release it after each step
+	codec    bool    // messages cross the network as bytes
+	frozen   bool    // check that messages stay as they were sent
+	copyRows bool    // Host.Get copies
+	release  bool    // the partitions of a node take turns in one dynamo.Workspace, and release it after each step
+	offers   float64 // the share of inputs that are offered to the fast path
 
 	netMin, netMean Time
 	loss, repeat    float64
@@ -337,6 +338,7 @@ func (p *plan) drawEdges(r rng) {
 	p.tail = oneOf(r, 0, 0, 0.01, 0.05)
 	p.tailMean = r.log(20*millisecond, second)
 	p.syncMean = r.log(50*microsecond, 20*millisecond)
+	p.offers = oneOf(r, 0, 0.8, 1, 1)
 }
 
 func (p *plan) drawClocks(r rng) {

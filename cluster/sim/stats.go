@@ -89,6 +89,7 @@ const (
 	erasEntered
 	leadsChecked
 	sharedSpans
+	fastAnswers
 	effects
 )
 
@@ -96,6 +97,7 @@ var effectNames = [effects]string{
 	"sick nodes", "registers fetched", "batches in the reserve", "failed reads", "power cuts", "old disks found", "hand-backs",
 	"purges that leave members out", "changes of labels", "mixed transactions", "audits begun", "eras entered", "leads checked",
 	"shared stages over several slots",
+	"answers of the fast path",
 }
 
 type verbTotals = struct {

@@ -47,6 +47,7 @@ type world struct {
 	network rng
 
 	questions rng // the delays and losses of questions for receipts
+	offers    rng // see node.offer
 
 	holdsUntil Time // a node is held down by others, see hold
 	disk       rng
@@ -113,6 +114,7 @@ func newWorld(seed uint64, c Config) *world {
 	p := drawPlanOf(seed, c)
 	p.tagKeys()
 	w := &world{plan: p, network: p.rng("network"), disk: p.rng("disk"), questions: p.rng("questions"), trace: newTrace(c.Trace), opsLeft: p.ops}
+	w.offers = p.rng("offers")
 	w.table = product.New(product.DefaultLimits())
 	w.orders, w.chaser = p.rng("orders"), transactor{w, p.rng("chaser")}
 	if p.has(featureDisks) {

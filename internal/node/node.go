@@ -19,6 +19,7 @@ import (
 	"github.com/rondokv/rondo/cluster/evict"
 	"github.com/rondokv/rondo/cluster/gossip"
 	"github.com/rondokv/rondo/cluster/member"
+	"github.com/rondokv/rondo/cluster/peer"
 	"github.com/rondokv/rondo/conf"
 	"github.com/rondokv/rondo/engine"
 	"github.com/rondokv/rondo/engine/object"
@@ -345,6 +346,7 @@ func startCluster(cfg conf.Config, n *Node) (*cluster.Node, error) {
 	var core atomic.Pointer[cluster.Node]
 	if n.members != nil {
 		o.Ring, o.Links, o.Alive, o.HeldDown = n.state.Ring(), n.members, n.members.Alive, n.members.HeldDown
+		o.CopiedBytes = peer.CopiedBytes
 		o.Batch, o.Sickness, o.Writable = server.Batch, n.members.Gossip(), n.store.Writable
 		o.SyncTransactions = func() bool { return n.settings.current().SyncTransactions }
 		o.Errors = server.StoreErrors(n.storeError)

@@ -46,14 +46,14 @@ func requestFields() []OwnedField {
 		return []string{
 			"operation.Machine.restart",
 			"request.Request.Reset", "operation.Machine.Init", // for a new operation
-			"dynamo.Partition.Begin", more, // in the core's copy
+			"dynamo.Partition.beginTry", more, // in the core's copy
 		}
 	}
 	return []OwnedField{
 		{Dir: dir, Type: "Request", Name: "Deadline", Why: "only Request.Postpone moves a deadline", Owners: []string{
 			"request.Request.Postpone",
 			"operation.Machine.setDeadline", "request.Request.Reset", // for a new try
-			"operation.Lend", "dynamo.forwarder.receiveForward", // in the copies of the core and of a peer
+			"operation.Lend", "dynamo.forwarder.accept", // in the copies of the core and of a peer
 			"cluster.Node.runBarriers", "executor.Executor.confirm", // the caller's own deadline, before Start
 		}},
 		{Dir: dir, Type: "Request", Name: "Err", Value: "nil", Why: restarts, Owners: clearers("dynamo.Joint.Begin")},

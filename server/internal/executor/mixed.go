@@ -7,10 +7,10 @@ import (
 	"github.com/rondokv/rondo/cluster"
 	"github.com/rondokv/rondo/cluster/span"
 	"github.com/rondokv/rondo/engine/object"
+	"github.com/rondokv/rondo/internal/order"
 	"github.com/rondokv/rondo/resp"
 	"github.com/rondokv/rondo/server/command"
 	"github.com/rondokv/rondo/server/consistency"
-	"github.com/rondokv/rondo/server/internal/order"
 )
 
 // mixedStage runs writes of a pipeline and the reads between them. The writes share a transaction. The reads of other keys lock nothing, and

@@ -117,11 +117,7 @@ func (co *Coordinator) askReplicas(now timing.Time, op *inflight.Op, own []uint6
 	}
 	m.Few = co.wantsFew(m, op.Req.Exec.View.Keys)
 	op.Gather.Read = m
-	co.reads++
-	all := int(co.reads) >= co.Opts.Limits.RepairOneIn
-	if all {
-		co.reads = 0
-	}
+	all := co.NextReadAsksAll()
 	probe := op.Tally
 	probe.Ack(op.Self)
 	for rank := inSync; rank == inSync || rank <= sickReplica && probe.Verdict() != quorum.Won; rank++ {
@@ -140,14 +136,27 @@ func (co *Coordinator) askReplicas(now timing.Time, op *inflight.Op, own []uint6
 		}
 	}
 	op.Gather.AskedAt, op.Gather.AskedFirst = now, op.Gather.Asked
-	slow := co.Host.ReadBegins()
+	patience := co.CountRead()
 	if rest := co.unasked(op); rest != 0 {
-		op.Gather.HedgeAt = now + co.patience(slow)
+		op.Gather.HedgeAt = now + patience
 		if onlySick(op, co.Env, rest) {
 			op.Gather.HedgeAt = now + askSickAfter
 		}
 		co.Agenda.Wake(op.Gather.HedgeAt)
 	}
+}
+
+// NextReadAsksAll reports whether the next read asks all replicas, so that stale rows are found.
+func (co *Coordinator) NextReadAsksAll() bool { return int(co.reads)+1 >= co.Opts.Limits.RepairOneIn }
+
+// CountRead counts a read that asks other nodes, and returns after how long it hedges.
+func (co *Coordinator) CountRead() timing.Time {
+	if co.NextReadAsksAll() {
+		co.reads = 0
+	} else {
+		co.reads++
+	}
+	return co.patience(co.Host.ReadBegins())
 }
 
 // newRead makes a Read of some keys; the usual one key comes in one piece with it.

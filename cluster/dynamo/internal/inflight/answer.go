@@ -123,11 +123,7 @@ func (ot *Table) ForwardReply(r *request.Call) local.Envelope {
 	case err == nil && r.From.Receipt != nil:
 		m.Body = r.From.Receipt.Reply
 	case err == nil:
-		needs := request.NeedsOf(r.Op)
-		if needs.Effects != nil {
-			needs.Effects.Conclude()
-		}
-		m.Body = needs.Forward.AppendReply(nil)
+		m.Body = request.Conclude(r.Op)
 	case refused:
 		m.Status, m.Body = wire.StatusUnable, ot.errorWords(r.Op, err)
 	case errors.Is(err, request.ErrClockCeiling), r.From.Limit != 0 && request.StartsAgain(err):

@@ -2,7 +2,6 @@ package inflight
 
 import (
 	"bytes"
-	"math"
 	"slices"
 
 	"github.com/rondokv/rondo/cluster/dynamo/internal/local"
@@ -167,6 +166,17 @@ type forward struct {
 	Repeatable bool // Attempt.Repeatable
 }
 
+// NoteNode records that the operation is sent to a node.
+func (f *forward) NoteNode(to object.NodeID, r *ring.Ring) {
+	f.Tried, f.Epoch, f.Ring = append(f.Tried, to), r.Epoch(), r
+}
+
+// NoteWrite records what the recovery of a forwarded write needs.
+func (f *forward) NoteWrite(m *wire.Forward, sentAt, limitAt timing.Time) {
+	f.Sent, f.Limit, f.LimitAt, f.Origin, f.Unsent = m.HLC, m.Limit, limitAt, m.Origin, false
+	f.SentAt, f.Repeatable = sentAt, m.Try.Born != 0
+}
+
 // Awaits reports whether the operation waits for a node's reply.
 func (f *forward) Awaits(node object.NodeID) bool {
 	return !f.Fenced && f.Tried[len(f.Tried)-1] == node
@@ -254,7 +264,7 @@ func (op *Op) Last() object.HLC {
 
 // Budget returns how long the operation still has, in ms, at least 1.
 func (op *Op) Budget(now timing.Time) uint32 {
-	return uint32(min(math.MaxUint32, max(1, (op.Deadline()-now)/timing.Millisecond)))
+	return timing.Budget(op.Deadline() - now)
 }
 
 // Role decides how an operation goes on once it has gathered: as a plain operation, or as a transaction. Package coord calls it.
@@ -291,7 +301,7 @@ type Watcher interface {
 func (op *Op) Ends() timing.Time {
 	at := op.Deadline()
 	if op.Req != nil && at >= timing.DeadlineGroup {
-		return at - at%timing.DeadlineGroup
+		return timing.GroupStart(at)
 	}
 	return at + timing.DeadlineGroup - at%timing.DeadlineGroup
 }

@@ -86,6 +86,11 @@ func (ot *Table) Create(r *request.Call) *Op {
 
 // CreateIn is Create for an operation without a request.
 func (ot *Table) CreateIn(slot object.Slot, deadline timing.Time) *Op {
+	return ot.CreateAs(ot.Out.NextID(), slot, deadline)
+}
+
+// CreateAs is CreateIn for an operation that has its id already.
+func (ot *Table) CreateAs(id uint64, slot object.Slot, deadline timing.Time) *Op {
 	var op *Op
 	if n := len(ot.Free); n > 0 {
 		op = ot.Free[n-1]
@@ -93,7 +98,7 @@ func (ot *Table) CreateIn(slot object.Slot, deadline timing.Time) *Op {
 	} else {
 		op = new(Op)
 	}
-	op.ID, op.Slot, op.limit.at = ot.Out.NextID(), slot, deadline
+	op.ID, op.Slot, op.limit.at = id, slot, deadline
 	op.Replicas, op.Self = len(ot.Place.Replicas), ot.Place.Self
 	op.Nodes = append(op.Nodes[:0], ot.Place.Replicas...)
 	op.IDs = append(op.IDs[:0], ot.Place.IDs...)

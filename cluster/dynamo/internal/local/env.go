@@ -30,23 +30,24 @@ type Env struct {
 	Leftover   object.DBSet // DatabaseRow.Leftover of each database
 	Out        Output
 
-	Place     Placement
-	Agenda    Agenda
-	Mark      Mark
-	Record    AuditRecord
-	Journal   Journal
-	Loaded    LoadPosition
-	Receipts  ReceiptGaps
-	Lost      LostRows
-	OutOfSync OutOfSync
-	rowHost   rowHost
+	Place   Placement
+	Agenda  Agenda
+	Mark    Mark
+	Journal Journal
+	Lost    LostRows
+	rowHost rowHost
 
 	Tombstones DatabaseTombstones
 	// Disowned is the time up to which no total or actor is continued. An entry of an ended ballot may have its next number, and may be
 	// committed without this node. Weak writes have object.Input.Bypass until the purge watermark passes this time.
 	Disowned object.HLC
 
-	hooks Hooks
+	// The fast path touches none of the fields below, except for its counts.
+	Record    AuditRecord
+	Loaded    LoadPosition
+	Receipts  ReceiptGaps
+	OutOfSync OutOfSync
+	hooks     Hooks
 
 	Audits AuditCounts
 	Stats  Stats
@@ -71,7 +72,7 @@ func (en *Env) Init(host Host, opts *Options, number ring.Partition, r *ring.Rin
 	}
 	*en = Env{Host: host, Opts: opts, hooks: h, rowHost: rowHost{host, en}}
 	en.Store = rows.NewStore(&en.rowHost, &opts.rows)
-	en.Out = Output{host: host, Opts: opts, stats: &en.Stats, place: &en.Place, LastID: host.Random() >> 1}
+	en.Out = Output{en: en, Opts: opts, LastID: host.Random() >> 1}
 	en.Record.en, en.Place.Number = en, number
 	en.SetRing(r)
 	en.Journal.open(en)

@@ -28,9 +28,7 @@ type Output struct {
 	Durable uint64 // batches up to this number are durable
 	Held    Queue  // what waits for later batches
 	LastID  uint64 // of operations and other requests to peers
-	host    Host   // for the clock in headers
-	place   *Placement
-	stats   *Stats
+	en      *Env
 	Order   *Sequencer // nil unless a long write is under way
 	embargo *embargo   // nil until this node has cast a decisive vote
 
@@ -155,7 +153,7 @@ func (o *Output) Stored(op request.Op) {
 // Outdated reports whether a refusal says that this node is behind: it will be told of the newer ring, and what is under way goes
 // on then.
 func (o *Output) Outdated(from object.NodeID, h *wire.Header, s wire.Status) bool {
-	if s != wire.StatusEpoch || ring.Epoch(h.Epoch) <= o.place.Ring.Epoch() {
+	if s != wire.StatusEpoch || ring.Epoch(h.Epoch) <= o.en.Place.Ring.Epoch() {
 		return false
 	}
 	o.Event(Event{Kind: EventNewer, Peer: from, Epoch: ring.Epoch(h.Epoch)})
@@ -172,7 +170,7 @@ func (o *Output) Reject(from object.NodeID, m wire.Message, s wire.Status) {
 // Header returns the header of a request to a peer. budget is in ms.
 func (o *Output) Header(id uint64, budget uint32) wire.Header {
 	return wire.Header{
-		Partition: uint16(o.place.Number), Epoch: uint64(o.place.Ring.Epoch()), HLC: o.host.Now(), ID: id, Asker: o.Opts.Inc, Budget: budget,
+		Partition: uint16(o.en.Place.Number), Epoch: uint64(o.en.Place.Ring.Epoch()), HLC: o.en.Host.Now(), ID: id, Asker: o.Opts.Inc, Budget: budget,
 	}
 }
 
@@ -229,7 +227,7 @@ func (o *Output) Event(e Event) {
 		return
 	}
 	if e.Kind == EventCorrupt {
-		o.stats.Corrupt++
+		o.en.Stats.Corrupt++
 	}
 	o.Ready.Events = append(o.Ready.Events, e)
 }

@@ -158,7 +158,7 @@ func decodeStates(states []object.KeyState, refs []object.KeyRef, sent []wire.Ro
 		if k := &states[j]; len(r.Sub) > 0 && !object.IsPiece(r.Sub) && len(k.Elements) == cap(k.Elements) {
 			k.Elements = elementcache.Grow(k.Elements, rowsOfFirstKey(sent[i:]))
 		}
-		if err := decodeInto(&states[j], r); err != nil {
+		if err := DecodeInto(&states[j], r); err != nil {
 			return err
 		}
 	}
@@ -173,8 +173,8 @@ func rowsOfFirstKey(sent []wire.Row) (n int) {
 	return n
 }
 
-// decodeInto adds one row on the wire to the state of its key.
-func decodeInto(k *object.KeyState, r *wire.Row) error {
+// DecodeInto adds one row on the wire to the state of its key.
+func DecodeInto(k *object.KeyState, r *wire.Row) error {
 	if len(r.Sub) > 0 {
 		var e object.ElementRow
 		if err := e.DecodeRow(r.Bytes); err != nil {
@@ -186,16 +186,16 @@ func decodeInto(k *object.KeyState, r *wire.Row) error {
 		_, err := k.MergeElement(r.Sub, &e)
 		return err
 	}
-	var in object.KeyState
-	if err := in.Row.DecodeRow(r.Bytes); err != nil {
+	hasElements := k.Row.HasElements // an element row came first
+	k.Row = object.KeyRow{}
+	if err := k.Row.DecodeRow(r.Bytes); err != nil {
 		return err
 	}
-	if in.Row.Value.Unloaded != 0 {
+	if k.Row.Value.Unloaded != 0 {
 		return fmt.Errorf("%w: a row without its detached string", object.ErrCorrupt)
 	}
-	in.Row.StripLocal()
-	in.Row.HasElements = k.Row.HasElements // an element row came first
-	k.Row = in.Row
+	k.Row.StripLocal()
+	k.Row.HasElements = hasElements
 	return nil
 }
 

@@ -64,6 +64,9 @@ func (em *embargo) dropAfter(applied uint64) {
 	em.writes = slices.DeleteFunc(em.writes, func(w embargoed) bool { return w.batch > applied })
 }
 
+// Embargoed reports whether a Write would have to wait.
+func (o *Output) Embargoed() bool { return o.embargo != nil && o.embargo.until > o.Durable }
+
 // EmbargoWrites keeps later Writes at this node until the batch of this step is durable.
 func (o *Output) EmbargoWrites() {
 	if o.embargo == nil {
@@ -246,8 +249,8 @@ func (o *Output) TickRemovals(now timing.Time) {
 		if rs.delays(p.write) { // it has an earlier removal, whose Write goes first
 			continue
 		}
-		for owner, id := range o.place.IDs {
-			if owner != o.place.Self {
+		for owner, id := range o.en.Place.IDs {
+			if owner != o.en.Place.Self {
 				o.emit(Envelope{To: id, Message: p.write})
 			}
 		}

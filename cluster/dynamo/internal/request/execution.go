@@ -130,6 +130,12 @@ func (x *Execution) Apply(stamp object.Stamp, which func(key int) bool) {
 	}
 }
 
+// Restore takes over the changes that a Step of another execution has made to a single key.
+func (x *Execution) Restore(changes []object.Change) {
+	x.Release()
+	x.Mutation.Changes = append(x.Mutation.Changes, changes...)
+}
+
 // Wrote reports whether the last Step changed a key.
 func (x *Execution) Wrote(key int) bool {
 	if x.written != nil {

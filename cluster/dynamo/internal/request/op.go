@@ -100,6 +100,15 @@ func OutcomeOf(op Op) Outcome {
 	return adapter{op}.Outcome()
 }
 
+// Conclude runs the effects of a peer's operation that has succeeded, and returns its reply.
+func Conclude(op Op) []byte {
+	needs := NeedsOf(op)
+	if needs.Effects != nil {
+		needs.Effects.Conclude()
+	}
+	return needs.Forward.AppendReply(nil)
+}
+
 // Storer is the type of Needs.Stored.
 type Storer interface {
 	Op

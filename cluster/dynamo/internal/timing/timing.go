@@ -1,5 +1,7 @@
 package timing
 
+import "math"
+
 // Time is an instant of a monotonic clock, in nanoseconds since an origin of the node's own. Deadlines are kept in it:
 // unlike the hybrid clock it is never pushed ahead by a peer.
 type Time int64
@@ -38,3 +40,9 @@ const SpreadTimeout = 800 * Millisecond
 
 // DeadlineGroup is the length of the periods in which operations end together. Thousands that linger for a silent replica must not take a tick each.
 const DeadlineGroup = 8 * Millisecond
+
+// GroupStart returns the beginning of a deadline's group. It is never 0.
+func GroupStart(deadline Time) Time { return max(deadline-deadline%DeadlineGroup, 1) }
+
+// Budget returns wire.Header.Budget for the time that an operation has left.
+func Budget(left Time) uint32 { return uint32(min(math.MaxUint32, max(1, left/Millisecond))) }

@@ -256,3 +256,8 @@ func (tx *Transactions) Divert(now timing.Time, op *inflight.Op, why route.Reaso
 	op.Req.Reroute(why)
 	tx.dispatcher.BeginAgain(now, op)
 }
+
+// Idle reports whether no transaction has or wants a key. tx may be nil.
+func (tx *Transactions) Idle() bool {
+	return tx == nil || !tx.Waiting() && !tx.HoldsKeys() && tx.queue.Wanted.Len() == 0
+}

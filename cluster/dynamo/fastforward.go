@@ -1,0 +1,61 @@
+package dynamo
+
+import (
+	"github.com/rondokv/rondo/cluster/dynamo/internal/inflight"
+	"github.com/rondokv/rondo/cluster/dynamo/internal/request"
+	"github.com/rondokv/rondo/cluster/dynamo/internal/timing"
+	"github.com/rondokv/rondo/cluster/wire"
+	"github.com/rondokv/rondo/engine/object"
+)
+
+// fastForward is a client's write that waits for the reply of its primary.
+type fastForward struct {
+	fastEntry
+	req             *request.Call
+	sentAt, limitAt Time
+	unsent          bool
+	sent            wire.Forward
+}
+
+func beginForward(f *FastPath, p *Partition, now Time, r *request.Call) bool {
+	en := &p.en
+	if r.StaysHere() || !isFit(en, en.Place.IDs[0]) {
+		return false
+	}
+	fw := f.forwards.take()
+	fw.req, fw.sentAt = r, now
+	fw.fastEntry = fastEntry{op: fw, id: en.Out.NextID(), due: timing.GroupStart(r.Deadline)}
+	fw.sent.Header = en.Out.Header(fw.id, timing.Budget(r.Deadline-now))
+	describeRequest(&fw.sent, r)
+	fw.limitAt = now + setLimit(r, &fw.sent, en)
+	p.dispatch.begun++
+	en.Stats.Passed++
+	p.fast.add(&fw.fastEntry)
+	fw.unsent = !f.Driver.Send(Envelope{To: en.Place.IDs[0], Message: &fw.sent})
+	return true
+}
+
+func (fw *fastForward) receive(f *FastPath, p *Partition, from object.NodeID, m *wire.ForwardReply) bool {
+	if from != p.en.Place.IDs[0] || len(m.Body) > maxFastBytes {
+		return false
+	}
+	p.fast.remove(&fw.fastEntry)
+	NeedsOf(fw.req.Op).Forward.TakeReply(m.Body)
+	f.finish(fw.req, nil)
+	if body := fw.sent.Body; f.copies(len(body)) {
+		*fw = fastForward{}
+		fw.sent.Body = body[:0]
+		f.forwards.keep(fw)
+	}
+	return true
+}
+
+func (fw *fastForward) promote(p *Partition) {
+	op := p.dispatch.ops.CreateAs(fw.id, fw.sent.Slot, 0)
+	op.Phase, op.Req, op.Write, op.Self = inflight.Forwarding, fw.req, true, -1
+	fw.req.NeedMemory()
+	op.Forward.NoteNode(op.IDs[0], p.en.Place.Ring)
+	op.Forward.NoteWrite(&fw.sent, fw.sentAt, fw.limitAt)
+	op.Forward.Unsent = fw.unsent
+	p.dispatch.ops.List(op)
+}
