@@ -16,11 +16,12 @@ import (
 // mixedStage runs writes of a pipeline and the reads between them. The writes share a transaction. The reads of other keys lock nothing, and
 // are validated before the commit. See docs/design/node.md#mixed-stages.
 type mixedStage struct {
-	tx       sharedTransaction
-	requests []request
-	steps    []order.Step
-	survey   cluster.Survey
-	reads    []unlockedRead // for each key of the survey
+	tx        sharedTransaction
+	requests  []request
+	steps     []order.Step
+	survey    cluster.Survey
+	reads     []unlockedRead // for each key of the survey
+	validated bool
 }
 
 type unlockedRead struct {
@@ -72,9 +73,13 @@ func (s *mixedStage) run() order.Outcome {
 		order.Separate(s.steps)
 		return order.Aborted
 	}
-	// The outcome of the commit may be unknown. The reads are right either way, since they do not depend on the writes.
+	// The outcome of the commit may be unknown. Validated reads are right either way, since they do not depend on the writes.
 	for i := range s.reads {
 		r := &s.requests[s.reads[i].index]
+		if !s.validated && s.tx.step.call.Err != nil { // the transaction has failed before its validation
+			s.tx.answer(r, s.tx.step.Reply)
+			continue
+		}
 		r.t.op, r.t.level, r.t.Reply = r.op, s.tx.step.level, s.reads[i].reply
 		x.replyBytes += ReplySize(&r.t.Reply)
 	}
@@ -109,7 +114,8 @@ func (s *mixedStage) unchanged() bool {
 			same++
 		}
 	})
-	return same == len(s.reads)
+	s.validated = same == len(s.reads)
+	return s.validated
 }
 
 // look surveys the keys of the unlocked reads. Besides the keys that a survey skips, it skips collections, which have no keyVersion.
