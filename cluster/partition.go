@@ -47,12 +47,12 @@ type partition struct {
 	standstills uint32    // of the node, that the core knows of
 	tier        *tierWait // of the operation that holds the mutex; nil: its reads wait for the tier
 	meter       stepMeter
-	syncsUpTo   uint64 // the latest batch that needs a sync
-	told        uint64 // the core knows that batches up to this number are durable
-	reads       uint32 // reads that asked other nodes
-	answers     uint32 // answers to them
-	inventory   *inventory.Partition
-	wake        *sync.Cond // on mu: durable has risen, or a commit has failed
+	syncsUpTo   uint64               // the latest batch that needs a sync
+	told        uint64               // the core knows that batches up to this number are durable
+	reads       uint32               // reads that asked other nodes
+	answers     uint32               // answers to them
+	inventory   *inventory.Partition // the pointer is fixed
+	wake        *sync.Cond           // on mu: durable has risen, or a commit has failed
 
 	number     int        // fixed
 	unreadable *openError // why the partition did not open at the start. Set before the node runs, like core

@@ -9,6 +9,7 @@ import (
 	"github.com/rondokv/rondo/cluster/rows"
 	"github.com/rondokv/rondo/cluster/wire"
 	"github.com/rondokv/rondo/engine/object"
+	"github.com/rondokv/rondo/internal/invariants"
 )
 
 // FastPath runs plain reads and overwrites of one small key at QUORUM without steps, while their partition is calm. It sends the same
@@ -69,7 +70,7 @@ func (f *FastPath) Begin(p *Partition, now Time, req *Request) bool {
 		return beginRead(f, p, now, r, &reads)
 	case p.en.Place.Self != 0:
 		return beginForward(f, p, now, r)
-	case !mayOverwrite(p, &reads):
+	case !mayOverwrite(p, &reads), !leadsWrites(p):
 		return false
 	}
 	w := f.writes.take()
@@ -186,6 +187,9 @@ func (f *FastPath) takeBack(p *Partition, former *local.Memory) {
 // store stores the batch, if there is one. After an error, the partition is as before the batch.
 func (f *FastPath) store(p *Partition) error {
 	e, r := &f.step.Ready, &f.ready
+	if invariants.Enabled {
+		invariants.Assert(f.step.Undo.Unread == nil && !e.Sync && len(e.Events) == 0, "dynamo: a batch of the fast path needs a step")
+	}
 	if len(e.Writes) == 0 {
 		return nil
 	}

@@ -1,6 +1,7 @@
 package dynamo
 
 import (
+	"errors"
 	"slices"
 
 	"github.com/rondokv/rondo/cluster/dynamo/internal/eval"
@@ -19,6 +20,7 @@ type fastRead struct {
 	req              *request.Call
 	asked, same      inflight.NodeSet // of the peers
 	askedAt, hedgeAt Time
+	readsMore        bool // its evaluation has asked for more rows
 
 	sent wire.Read
 	key  [1]wire.KeyRead
@@ -88,16 +90,21 @@ func (rd *fastRead) evaluate(en *local.Env) bool {
 	if r.Exec.View.Keys[0].ExpiredBetween(rd.sent.HLC, en.Host.Now()) { // it needs a write-back
 		return false
 	}
-	reads, pages := r.Reads(), r.Pages
+	reads := r.Reads()
 	_, err := eval.Run(r, en, &reads)
-	r.Pages = pages
+	rd.readsMore = errors.Is(err, request.ErrReadMore)
 	return err == nil
 }
 
 func (rd *fastRead) promote(p *Partition) {
 	dp := &p.dispatch
 	op := dp.ops.CreateAs(rd.id, rd.sent.Slot, 0)
-	op.Role, op.Phase, op.Req, op.Reads = plain{dp}, inflight.Gathering, rd.req, rd.req.Reads()
+	op.Req = rd.req
+	if rd.readsMore {
+		dp.ops.ListToBegin(op)
+		return
+	}
+	op.Role, op.Phase, op.Reads = plain{dp}, inflight.Gathering, rd.req.Reads()
 	g := &op.Gather
 	g.Read, g.Asked, g.AskedFirst, g.Answered = &rd.sent, rd.asked, rd.asked, rd.same|1<<op.Self
 	g.AskedAt, g.HedgeAt = rd.askedAt, rd.hedgeAt

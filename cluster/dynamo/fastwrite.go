@@ -41,7 +41,7 @@ type fastWrite struct {
 // serveForward runs a peer's write.
 func serveForward(f *FastPath, p *Partition, now Time, from object.NodeID, m *wire.Forward) bool {
 	plain := m.Write && quorum.Level(m.WriteLevel) == quorum.Quorum && m.Sloppy == 0 && m.Try == wire.Try{}
-	if !plain || len(m.Body) > maxFastBytes || p.en.Host.Now() > m.Limit {
+	if !plain || len(m.Body) > maxFastBytes || p.en.Host.Now() > m.Limit || !leadsWrites(p) {
 		return false
 	}
 	op, err := ParseForwarded(p.en.Host, m)
@@ -67,6 +67,11 @@ func mayOverwrite(p *Partition, reads *object.ReadSet) bool {
 			return false
 		}
 	}
+	return true
+}
+
+// leadsWrites reports whether this node is the undisputed primary, and would send a write to all replicas at once.
+func leadsWrites(p *Partition) bool {
 	return p.en.Place.Self == 0 && p.fast.state == permitted && !p.en.Out.Embargoed() && allFit(&p.en)
 }
 
@@ -94,13 +99,22 @@ func (w *fastWrite) begin(f *FastPath, p *Partition, now Time, reads *object.Rea
 		w.send(f, p, now)
 	case !errors.Is(err, object.ErrMayBeStored):
 		return false
-	case w.req != nil:
-		f.finish(w.req, err)
-	default: // the peer recovers the write, as if this node had died
-		w.answer.Status, w.answer.Count = wire.StatusTimeout, wire.Count{Need: 1, Of: uint8(p.en.Place.Lead)}
-		w.reply(f, p)
+	default:
+		w.fail(f, p, err)
 	}
 	return true
+}
+
+// fail answers a write that a failing store may have taken. No step may run it again.
+func (w *fastWrite) fail(f *FastPath, p *Partition, err error) {
+	p.permission.storeRefused(&request.StoreError{Err: err})
+	if w.req != nil {
+		f.finish(w.req, err)
+		return
+	}
+	// The peer recovers the write, as if this node had died.
+	w.answer.Status, w.answer.Count = wire.StatusTimeout, wire.Count{Need: 1, Of: uint8(p.en.Place.Lead)}
+	w.reply(f, p)
 }
 
 // evaluate puts the new row into the batch and into the message. If it returns false, the batch is empty.

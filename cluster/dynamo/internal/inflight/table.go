@@ -210,8 +210,10 @@ func (ot *Table) FinishLingering(op *Op) {
 }
 
 // BeginLater lets a request begin again in a step of its own.
-func (ot *Table) BeginLater(r *request.Call) {
-	op := ot.Create(r)
+func (ot *Table) BeginLater(r *request.Call) { ot.ListToBegin(ot.Create(r)) }
+
+// ListToBegin is BeginLater for the request of a new operation.
+func (ot *Table) ListToBegin(op *Op) {
 	op.Phase = AwaitingPermission
 	ot.List(op)
 	ot.Agenda.Add(local.Work{Kind: local.WorkSwitch, Op: op.ID})
