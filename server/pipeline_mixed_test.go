@@ -151,3 +151,27 @@ func TestMixedStagesMatchAStandaloneNode(t *testing.T) {
 		t.Error("no stage was mixed")
 	}
 }
+
+// stalledNode lets each transaction over several slots time out before its first step.
+type stalledNode struct{ *cluster.Node }
+
+func (n stalledNode) Finish(calls []*cluster.Call) {
+	for _, c := range calls {
+		if c.Multi != nil {
+			c.Err = &cluster.TimeoutError{}
+			return
+		}
+	}
+	n.Node.Finish(calls)
+}
+
+func TestMixedStageShowsNoUnvalidatedRead(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		_, dial := startVirtualCluster(t, townShape{nodes: 3, replicas: 3, slots: 1024}, func(o *Options) {
+			o.Node = stalledNode{o.Node.(*cluster.Node)}
+		})
+		if got := dial(0).pipelined("SET a 1; GET x; SET b 1; GET y; SET c 1; GET z; SET d 1"); strings.Count(got, "TIMEOUT") != 7 {
+			t.Errorf("the replies are %s", got)
+		}
+	})
+}
