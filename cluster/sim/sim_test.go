@@ -71,6 +71,9 @@ func TestSeeds(t *testing.T) {
 			t.Errorf("no %v succeeded", verb(v))
 		}
 	}
+	if all.effects[fastAnswers] == 0 {
+		t.Error("the fast path has answered no request")
+	}
 	c := &all.Core
 	for name, count := range map[string]uint64{
 		"lost batches": all.BatchesLost, "refused batches": all.Refused, "drifts": all.Drifts, "ceilings": all.Ceilings, "late disks": all.diskTimeouts,
