@@ -51,7 +51,7 @@ func TestStreamEntryThatTheLeaderCannotStore(t *testing.T) {
 	s.outage(1)
 	s.do("release", "expect #2 2", "advance 11s", "expect entries 0 at a")
 	s.outage(0)
-	s.do("a: XADD cold ONE", "a: XADD cold LINEAR", "expect #4 4", "expect #3 2*")
+	s.do("a: XADD cold ONE", "a: XADD cold LINEAR", "expect #4 4", "expect #3 *2")
 	s.do("advance 300s", "round a", "a: XADD cold ONE", "expect #5 5") // the first writer again
 }
 

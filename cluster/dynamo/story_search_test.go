@@ -8,7 +8,7 @@ import (
 )
 
 // addSearch sets the first read set of HBUMP and XADD. HBUMP is an HINCRBY that names its field only when it runs, as a script does.
-// XADD returns how many entries the stream has ever got, and a star if the id has a large sequence. Neither runs in a MULTI.
+// XADD returns how many entries the stream has ever got, after a star if the id has a large sequence. Neither runs in a MULTI.
 func (op *storyOp) addSearch(verb string) {
 	switch verb {
 	case "HBUMP":
@@ -25,7 +25,7 @@ func (op *storyOp) evalSearch(f []string, in *object.Input, k *object.KeyState, 
 		id, _ := s.NextID()
 		s.Add(m, id, [][]byte{{'f'}, {'v'}})
 		if id.Seq >= 1<<20 {
-			return fmt.Sprint(added, "*")
+			return fmt.Sprint("*", added)
 		}
 		return fmt.Sprint(added)
 	}

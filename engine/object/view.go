@@ -22,6 +22,8 @@ type Input struct {
 	Alone bool
 	// First says that this node is the first of the preference list, and that the list is not changing. It is set for writes.
 	First bool
+	// NewFirst says that a former first node may still write with First, or may have writes that this node lacks.
+	NewFirst bool
 	// Bypass says that the view may lack a transaction of this node. The write must not continue this node's own sequences.
 	Bypass bool
 	// MayDiverge says that the write needs no majority while a replica is unreachable. So later writes may miss it for a long time.

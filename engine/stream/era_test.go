@@ -18,3 +18,15 @@ func TestIDsDifferWhenTheTimeRepeats(t *testing.T) {
 		seen[id] = true
 	}
 }
+
+// Programs expect "5-*" to give 5-0, so only "*" changes at a new first node.
+func TestIDsOfANewFirstNode(t *testing.T) {
+	in := &object.Input{First: true, NewFirst: true, Stamp: object.Stamp{HLC: object.HLCOf(1000), Node: 1, Inc: 1}}
+	s := Stream{in: in, self: writerOf(in, &object.KeyState{})}
+	if id, _ := s.NextID(); id.Seq < sequences {
+		t.Errorf("* gives %v, which the former first node can generate too", id)
+	}
+	if id, _ := s.NextIDAt(5); id != (ID{5, 0}) {
+		t.Errorf("5-* gives %v", id)
+	}
+}

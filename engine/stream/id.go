@@ -106,9 +106,10 @@ func mix(x uint64) uint64 {
 const sequences = 1 << 20
 
 // firstSequence returns where the sequences of the operation's node begin in each millisecond.
-// The first nodes of all times share the sequences from 0, so only the clock keeps their ids apart. timeRepeats says that it does not.
-func (s *Stream) firstSequence(timeRepeats bool) uint64 {
-	if s.in.Alone || s.in.First && !timeRepeats {
+// The first nodes of all times share the sequences from 0, so only the clock keeps their ids apart. mayCollide says that it does not:
+// the time was set back, or two nodes may be first at once.
+func (s *Stream) firstSequence(mayCollide bool) uint64 {
+	if s.in.Alone || s.in.First && !mayCollide {
 		return 0
 	}
 	return max(uint64(s.self)>>33, 1) * sequences
@@ -117,7 +118,7 @@ func (s *Stream) firstSequence(timeRepeats bool) uint64 {
 // NextID returns the id for XADD's "*"; false if the stream has the greatest id.
 func (s *Stream) NextID() (ID, bool) {
 	ms := max(uint64(cmp.Or(s.in.IDTime, s.in.Now())), s.Last.Ms)
-	first := s.firstSequence(s.in.Stamp.HLC.Era() > 0)
+	first := s.firstSequence(s.in.Stamp.HLC.Era() > 0 || s.in.NewFirst)
 	if id, ok := s.ownID(ms, first); ok {
 		return id, true
 	}

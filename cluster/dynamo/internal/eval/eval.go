@@ -43,6 +43,7 @@ func Run(r *request.Call, en *local.Env, reads *object.ReadSet) (object.Stamp, e
 	stamp := object.Stamp{HLC: hlc, Node: en.Opts.ID, Inc: en.Opts.Inc}
 	r.Exec.In.Alone, r.Exec.In.First = en.Alone, en.Place.First && !r.Exec.In.Bypass
 	r.Exec.In.MayDiverge = !en.Single && !en.Place.Exclusive(r) && !allAlive(en)
+	r.Exec.In.NewFirst = en.Place.NewFirst()
 	changed := r.Exec.Step(r.Op, stamp, en.Host.Random())
 	if err := r.WantsMore(); err != nil {
 		return object.Stamp{}, err

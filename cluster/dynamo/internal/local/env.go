@@ -81,6 +81,7 @@ func (en *Env) Init(host Host, opts *Options, number ring.Partition, r *ring.Rin
 // SetRing puts the partition into an epoch. r must have as many slots a partition as every ring before.
 func (en *Env) SetRing(r *ring.Ring) {
 	en.Place.set(r, en.Opts.ID)
+	en.Place.confirmFirst(en.Mark.Drained)
 	en.Place.Since = max(en.Place.Since, en.Mark.Epoch)
 	en.Receipts.searched = max(en.Receipts.searched, en.Host.Now()) // by other leaders, or in an earlier life
 	en.Alone = len(r.Members()) == 1

@@ -57,12 +57,14 @@ func (en *Env) loadMark() error {
 		Drained: ring.Epoch(r.Expiry.Stamp.Node),
 	}
 	en.Place.Since = max(en.Place.Since, en.Mark.Epoch)
+	en.Place.confirmFirst(en.Mark.Drained)
 	return nil
 }
 
 // PutMark adds the mark to the batch.
 func (en *Env) PutMark(m Mark) {
 	en.Mark = m
+	en.Place.confirmFirst(m.Drained)
 	en.Out.Put(AppendMarkKey(nil, en.Place.FirstSlot), m.AppendRow(nil))
 }
 

@@ -15,6 +15,7 @@ type Placement struct {
 	Number    ring.Partition
 	FirstSlot object.Slot
 	First     bool  // object.Input.First
+	confirmed bool  // this node heads the list, and no other member can still take itself for the first: see confirmFirst
 	Other     uint8 // how many owners the other list of a move has; without a move, lead
 	Ring      *ring.Ring
 	Since     ring.Epoch      // requests of earlier epochs are refused
@@ -70,6 +71,17 @@ func (pl *Placement) set(r *ring.Ring, self object.NodeID) {
 		pl.Looks = pl.Replicas // fewer lines of the processor's cache
 	}
 }
+
+// confirmFirst is called after a change of the ring or of Mark.Drained. A move does not wait for a node that seems dead, so the former first
+// node may still write in its old epoch. A purging round proves that all members have left that epoch, and brings their rows here.
+// The proof lasts while this node heads the list, because a successor's round needs this node too.
+func (pl *Placement) confirmFirst(drained ring.Epoch) {
+	const founding = 1
+	pl.confirmed = pl.Self == 0 && (pl.confirmed || pl.Ring.Since(pl.Number) <= max(drained, founding) || len(pl.Ring.Members()) == 1)
+}
+
+// NewFirst returns object.Input.NewFirst.
+func (pl *Placement) NewFirst() bool { return pl.First && !pl.confirmed }
 
 // Exclusive reports whether an operation needs the permission to write. Levels below QUORUM promise nothing that two primaries could break.
 func (pl *Placement) Exclusive(r *request.Call) bool {

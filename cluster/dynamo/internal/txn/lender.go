@@ -141,7 +141,7 @@ func (l *lender) begin(s *request.SpanStep, slot object.Slot) *hold {
 func (l *lender) renew(now timing.Time, h *hold, s *request.SpanStep, issued object.HLC) {
 	h.yieldAt, h.endAt, h.yields = now+timing.Time(s.Patience)*timing.Millisecond, now+timing.Time(s.Lasts)*timing.Millisecond, false
 	l.wakeFor(h)
-	s.Reply.Token, s.Reply.First, s.Reply.Disowned = h.ticket.Op, l.Place.First, l.Disowned
+	s.Reply.Token, s.Reply.First, s.Reply.Disowned = h.ticket.Op, l.Place.First && !l.Place.NewFirst(), l.Disowned
 	s.Reply.Lender = object.Stamp{HLC: issued, Node: l.Opts.ID, Inc: l.Opts.Inc}
 }
 
