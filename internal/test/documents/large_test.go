@@ -30,7 +30,7 @@ func TestLargeDocumentInCluster(t *testing.T) {
 	const limit = 400 << 20
 	ring := harness.StartRing(t, 3, harness.Options{Flags: []string{"--memory.limit", fmt.Sprint(limit), "--operation-timeout", "20s"}})
 	for _, n := range ring.Nodes {
-		n.AwaitLog("feature_level=5")
+		n.AwaitLog("all members run this release")
 	}
 	for _, s := range samples() {
 		text := s.document(14 << 20)
