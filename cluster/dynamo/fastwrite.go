@@ -108,13 +108,14 @@ func (w *fastWrite) begin(f *FastPath, p *Partition, now Time, reads *object.Rea
 // fail answers a write that a failing store may have taken. No step may run it again.
 func (w *fastWrite) fail(f *FastPath, p *Partition, err error) {
 	p.permission.storeRefused(&request.StoreError{Err: err})
+	ops := &p.dispatch.ops
 	if w.req != nil {
-		f.finish(w.req, err)
+		f.finish(w.req, ops.StoreFailure(w.req, err))
 		return
 	}
-	// The peer recovers the write, as if this node had died.
-	w.answer.Status, w.answer.Count = wire.StatusTimeout, wire.Count{Need: 1, Of: uint8(p.en.Place.Lead)}
-	w.reply(f, p)
+	r := forwardedCall(w.from, w.forward, w.op)
+	r.Err = ops.StoreFailure(r, err)
+	f.Driver.Send(ops.ForwardReply(r))
 }
 
 // evaluate puts the new row into the batch and into the message. If it returns false, the batch is empty.
@@ -149,10 +150,7 @@ func (w *fastWrite) send(f *FastPath, p *Partition, now Time) {
 		w.receipt = wire.Receipt{Origin: w.forward.Origin, Reply: NeedsOf(w.op).Forward.AppendReply(nil)}
 		m.Receipt = &w.receipt
 	}
-	if en.Opts.LinkWrite != nil {
-		en.Opts.LinkWrite(m)
-	}
-	en.KeepReceipt(m)
+	en.NoteOwnWrite(m)
 	p.dispatch.begun++
 	p.fast.add(&w.fastEntry)
 	for _, id := range en.Place.IDs[1:] {
@@ -182,7 +180,6 @@ func (w *fastWrite) advance(f *FastPath, p *Partition) {
 		if w.req != nil {
 			f.finish(w.req, nil)
 		} else {
-			w.answer.Body = request.Conclude(w.op)
 			w.reply(f, p)
 		}
 		w.op, w.req = nil, nil
@@ -202,6 +199,7 @@ func (w *fastWrite) end(f *FastPath, p *Partition) {
 }
 
 func (w *fastWrite) reply(f *FastPath, p *Partition) {
+	w.answer.Body = request.Conclude(w.op)
 	w.answer.Header = p.en.Out.Reply(&w.forward.Header)
 	f.Driver.Send(Envelope{To: w.from, Message: &w.answer})
 }

@@ -90,11 +90,16 @@ func (fw *forwarder) receiveForward(now Time, from object.NodeID, m *wire.Forwar
 
 // accept returns the request for a peer's operation.
 func (fw *forwarder) accept(from object.NodeID, m *wire.Forward, op Op, deadline Time) *request.Call {
+	r := forwardedCall(from, m, op)
+	r.Deadline, r.Memory = deadline, fw.ops.TakeSpare()
+	return r
+}
+
+// forwardedCall is accept without the deadline and the memory, so it needs no step.
+func forwardedCall(from object.NodeID, m *wire.Forward, op Op) *request.Call {
 	r := request.CallOf(new(Request))
-	r.Deadline = deadline
 	describeForwarded(r.Request, m, op)
 	r.From = request.ForwardedBy{Node: from, Header: m.Header, Limit: m.Limit, Origin: m.Origin, Try: m.Try, Relay: m.Relay, Register: m.Register}
-	r.Memory = fw.ops.TakeSpare()
 	return r
 }
 

@@ -90,10 +90,7 @@ func completeWrite(op *inflight.Op, now timing.Time, en *local.Env, m *wire.Writ
 	guard, _ := op.Role.Guard(op)
 	m.Receipt, m.Guarded = op.Req.Receipt(), op.Blind && guard != wire.GuardNone
 	m.Frees = !op.Req.Exec.AddsData()
-	if en.Opts.LinkWrite != nil {
-		en.Opts.LinkWrite(m)
-	}
-	en.KeepReceipt(m)
+	en.NoteOwnWrite(m)
 	if op.Blind || en.Single {
 		return
 	}

@@ -23,11 +23,11 @@ import (
 
 // ownRefusal decides on a request that this node's store has refused. It returns the error to answer with, or nil if the request begins again.
 func (ot *Table) ownRefusal(r *request.Call, refusal *request.StoreError) error {
-	self, failed := ot.Opts.ID, errors.Is(refusal, object.ErrMayBeStored)
+	self := ot.Opts.ID
 	switch {
-	case failed && r.From.Node != 0: // the peer recovers the operation, as if this node had died
-		return &request.TimeoutError{Acks: quorum.Count{Need: 1, Of: len(ot.Place.IDs)}}
-	case failed, r.RefusedBy(self), !(local.Reserve{Env: ot.Env}).OthersSuffice(r, self):
+	case errors.Is(refusal, object.ErrMayBeStored):
+		return ot.StoreFailure(r, refusal.Err)
+	case r.RefusedBy(self), !(local.Reserve{Env: ot.Env}).OthersSuffice(r, self):
 		return refusal.Err
 	case r.From.Node != 0:
 		return refusal
@@ -36,6 +36,15 @@ func (ot *Table) ownRefusal(r *request.Call, refusal *request.StoreError) error 
 	}
 	ot.BeginWithout(r, self)
 	return nil
+}
+
+// StoreFailure returns the error of a request whose rows this node's failing store may have taken.
+func (ot *Table) StoreFailure(r *request.Call, err error) error {
+	if r.From.Node == 0 {
+		return err
+	}
+	// The peer recovers the operation, as if this node had died.
+	return &request.TimeoutError{Acks: quorum.Count{Need: 1, Of: len(ot.Place.IDs)}}
 }
 
 // BeginWithout begins a request again in a later step, without an owner that has refused it.
