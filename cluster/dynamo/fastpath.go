@@ -196,8 +196,7 @@ func (f *FastPath) store(p *Partition) error {
 	r.Writes, r.Counts, r.Batch, r.Stored = e.Writes, e.Counts, e.Batch, e.Stored
 	err := f.Driver.Store(r)
 	if err != nil {
-		p.en.RollBack()
-		p.fast.state = unjudged
+		p.en.Out.DropBatch() // a key row and its journal entries change no state that Env.RollBack would reload
 	}
 	return err
 }

@@ -167,7 +167,7 @@ func (en *Env) Unable(from object.NodeID, m wire.Message, ref object.KeyRef, err
 
 // RollBack discards the batch of this step, and reloads the state that the batch had changed in memory.
 func (en *Env) RollBack() {
-	if !en.Out.dropBatch() {
+	if !en.Out.DropBatch() {
 		return
 	}
 	en.Record.rolledBack()

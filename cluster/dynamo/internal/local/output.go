@@ -265,8 +265,8 @@ func (o *Output) DropMessages() {
 	o.Ready.Messages = o.Ready.Messages[:o.Step.messages]
 }
 
-// dropBatch discards the batch of this step and all that waits for it. It reports whether there was a batch.
-func (o *Output) dropBatch() bool {
+// DropBatch discards the batch of this step and all that waits for it. It reports whether there was a batch.
+func (o *Output) DropBatch() bool {
 	o.Undo.Unread = nil
 	if !o.Step.Batch {
 		return false
