@@ -59,3 +59,27 @@ func (fw *fastForward) promote(p *Partition) {
 	op.Forward.Unsent = fw.unsent
 	p.dispatch.ops.List(op)
 }
+
+// parsedForward is a peer's operation that the fast path has parsed and declined. The step that follows at once takes it over.
+type parsedForward struct {
+	fastEntry
+	message   *wire.Forward
+	operation ForwardedOp
+}
+
+// keepParsed saves the next step from parsing a message again. REQUIRES: op was not evaluated.
+func keepParsed(p *Partition, m *wire.Forward, op ForwardedOp) {
+	pf := &parsedForward{message: m, operation: op}
+	pf.op = pf
+	p.fast.add(&pf.fastEntry)
+}
+
+func (pf *parsedForward) promote(p *Partition) { p.mem.parsed = pf }
+
+// parse is ParseForwarded. pf may be nil.
+func (pf *parsedForward) parse(host Parser, m *wire.Forward) (ForwardedOp, error) {
+	if pf != nil && pf.message == m {
+		return pf.operation, nil
+	}
+	return ParseForwarded(host, m)
+}

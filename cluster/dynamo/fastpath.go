@@ -47,7 +47,7 @@ type FastDriver interface {
 	Done(*Request)
 }
 
-// maxFastBytes limits the arguments of an operation. A declined operation is parsed again, and large work needs more time.
+// maxFastBytes limits the arguments of an operation. Large work needs more time, which only a step can grant.
 const maxFastBytes = 16 << 10
 
 // Begin offers a client's operation. The request is pending if the result is true.

@@ -50,6 +50,7 @@ func serveForward(f *FastPath, p *Partition, now Time, from object.NodeID, m *wi
 	}
 	reads := op.Reads()
 	if !ofOneKey(&reads) || !mayOverwrite(p, &reads) {
+		keepParsed(p, m, op)
 		return false
 	}
 	w := f.writes.take()

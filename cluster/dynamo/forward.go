@@ -71,12 +71,12 @@ func sloppyBits(r *request.Call) (bits uint8) {
 }
 
 // receiveForward runs an operation for a peer.
-func (fw *forwarder) receiveForward(now Time, from object.NodeID, m *wire.Forward) {
+func (fw *forwarder) receiveForward(now Time, from object.NodeID, m *wire.Forward, parsed *parsedForward) {
 	if m.Limit != 0 && fw.Host.Now() > m.Limit {
 		fw.Out.Reject(from, m, wire.StatusExpired)
 		return
 	}
-	op, err := ParseForwarded(fw.Host, m)
+	op, err := parsed.parse(fw.Host, m)
 	if errors.Is(err, ErrStarting) {
 		fw.Out.Reject(from, m, wire.StatusUnable)
 		return

@@ -94,7 +94,7 @@ func (p *Partition) Release() {
 	}
 	m := p.mem
 	local.Empty(&m.ready.Events)
-	m.ready = Ready{Events: m.ready.Events}
+	m.ready, m.parsed = Ready{Events: m.ready.Events}, nil
 	m.ops.Reset()
 	p.en.Out.Reset()
 }

@@ -100,7 +100,7 @@ func (p *Partition) Receive(now Time, from object.NodeID, m wire.Message) {
 	case *wire.WriteReply:
 		p.receiveWriteReply(now, from, m)
 	case *wire.Forward:
-		p.dispatch.forwarder.receiveForward(now, from, m)
+		p.dispatch.forwarder.receiveForward(now, from, m, p.mem.parsed)
 	case *wire.ForwardReply:
 		p.dispatch.forwarder.ReceiveForwardReply(now, from, m)
 	case *wire.Notice:

@@ -272,6 +272,9 @@ func (a *actor) Parse(_ object.Slot, body []byte) (ForwardedOp, error) {
 	if a.starting {
 		return nil, ErrStarting
 	}
+	if a.s.fast != nil {
+		a.s.fast.parses++
+	}
 	op, err := parseStoryOp(a.s, string(body))
 	if err != nil {
 		return nil, err

@@ -15,6 +15,7 @@ type storyFast struct {
 	skips   func(input int) bool // the input gets a step, which promotes the operations under way
 	inputs  int
 	answers int
+	parses  int
 	refused bool // a stamp was used up, so the story prints other stamps
 }
 
@@ -79,5 +80,14 @@ func TestStoriesOnFastPath(t *testing.T) {
 	}
 	if answers < 100 {
 		t.Errorf("the fast path has answered only %d requests", answers)
+	}
+}
+
+func TestDeclinedForwardIsParsedOnce(t *testing.T) {
+	t.Parallel()
+	fast := &storyFast{skips: func(int) bool { return false }}
+	told, err := tellWith("cluster nodes=3 replicas=3\nb: HSET k f 1\n", fast)
+	if err != nil || fast.parses != 1 {
+		t.Errorf("parsed %d times: %v\n%s", fast.parses, err, told)
 	}
 }

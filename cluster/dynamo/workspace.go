@@ -11,6 +11,8 @@ type memory struct {
 	ready Ready
 	ops   inflight.Memory
 	step  local.Memory
+
+	parsed *parsedForward // nil unless the fast path has parsed the message of this step
 }
 
 // needMemory lets the next step run in the partition's own memory, unless it has borrowed a Workspace.
