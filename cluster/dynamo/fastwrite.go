@@ -36,6 +36,8 @@ type fastWrite struct {
 	change  [1]object.Change
 	answer  wire.ForwardReply
 	bytes   []byte // of the stored row
+
+	receiptRoom, answerRoom [8]byte // the usual reply is OK or a small number
 }
 
 // serveForward runs a peer's write.
@@ -99,6 +101,7 @@ func (w *fastWrite) begin(f *FastPath, p *Partition, now Time, reads *object.Rea
 	case evaluated && err == nil:
 		w.send(f, p, now)
 	case !errors.Is(err, object.ErrMayBeStored):
+		w.recycle(f)
 		return false
 	default:
 		w.fail(f, p, err)
@@ -148,7 +151,7 @@ func (w *fastWrite) send(f *FastPath, p *Partition, now Time) {
 	w.fastEntry = fastEntry{op: w, id: en.Out.NextID(), batch: en.Out.Applied, due: timing.GroupStart(w.deadline)}
 	m.Header = en.Out.Header(w.id, timing.Budget(w.deadline-now))
 	if w.forward != nil && w.forward.Origin.Node != 0 {
-		w.receipt = wire.Receipt{Origin: w.forward.Origin, Reply: NeedsOf(w.op).Forward.AppendReply(nil)}
+		w.receipt = wire.Receipt{Origin: w.forward.Origin, Reply: NeedsOf(w.op).Forward.AppendReply(w.receiptRoom[:0])}
 		m.Receipt = &w.receipt
 	}
 	en.NoteOwnWrite(m)
@@ -186,12 +189,12 @@ func (w *fastWrite) advance(f *FastPath, p *Partition) {
 		w.op, w.req = nil, nil
 	}
 	if w.op == nil && peers == replicas-1 {
-		w.end(f, p)
+		p.fast.remove(&w.fastEntry)
+		w.recycle(f)
 	}
 }
 
-func (w *fastWrite) end(f *FastPath, p *Partition) {
-	p.fast.remove(&w.fastEntry)
+func (w *fastWrite) recycle(f *FastPath) {
 	if bytes := w.bytes; f.copies(len(bytes) + len(w.receipt.Reply) + len(w.answer.Body)) {
 		*w = fastWrite{}
 		w.bytes = bytes[:0]
@@ -200,7 +203,7 @@ func (w *fastWrite) end(f *FastPath, p *Partition) {
 }
 
 func (w *fastWrite) reply(f *FastPath, p *Partition) {
-	w.answer.Body = request.Conclude(w.op)
+	w.answer.Body = request.Conclude(w.answerRoom[:0], w.op)
 	w.answer.Header = p.en.Out.Reply(&w.forward.Header)
 	f.Driver.Send(Envelope{To: w.from, Message: &w.answer})
 }

@@ -123,7 +123,7 @@ func (ot *Table) ForwardReply(r *request.Call) local.Envelope {
 	case err == nil && r.From.Receipt != nil:
 		m.Body = r.From.Receipt.Reply
 	case err == nil:
-		m.Body = request.Conclude(r.Op)
+		m.Body = request.Conclude(nil, r.Op)
 	case refused:
 		m.Status, m.Body = wire.StatusUnable, ot.errorWords(r.Op, err)
 	case errors.Is(err, request.ErrClockCeiling), r.From.Limit != 0 && request.StartsAgain(err):

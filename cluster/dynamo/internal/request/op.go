@@ -100,13 +100,13 @@ func OutcomeOf(op Op) Outcome {
 	return adapter{op}.Outcome()
 }
 
-// Conclude runs the effects of a peer's operation that has succeeded, and returns its reply.
-func Conclude(op Op) []byte {
+// Conclude runs the effects of a peer's operation that has succeeded, and appends its reply to dst.
+func Conclude(dst []byte, op Op) []byte {
 	needs := NeedsOf(op)
 	if needs.Effects != nil {
 		needs.Effects.Conclude()
 	}
-	return needs.Forward.AppendReply(nil)
+	return needs.Forward.AppendReply(dst)
 }
 
 // Storer is the type of Needs.Stored.
