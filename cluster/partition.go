@@ -242,7 +242,7 @@ func (p *partition) freeLocked(now dynamo.Time, batches []stored) []stored {
 	if !p.core.Holds() {
 		return batches
 	}
-	p.holds.Store(true) // before durable is read; settled does both in the opposite order
+	p.setHoldsLocked(true) // before durable is read; settled does both in the opposite order
 	if p.told == p.durable.Load() {
 		return batches
 	}
@@ -256,8 +256,15 @@ func (p *partition) freeLocked(now dynamo.Time, batches []stored) []stored {
 		p.core.Durable(now, p.told)
 		batches = p.readyLocked(now, batches)
 	}
-	p.holds.Store(p.core.Holds())
+	p.setHoldsLocked(p.core.Holds())
 	return batches
+}
+
+// setHoldsLocked avoids a needless atomic store, which waits for all earlier stores to reach the processor's cache.
+func (p *partition) setHoldsLocked(holds bool) {
+	if p.holds.Load() != holds {
+		p.holds.Store(holds)
+	}
 }
 
 // setTimerLocked records when the core needs a tick.
@@ -340,7 +347,7 @@ func (p *partition) settledLocked(at *instant, batches []stored) []stored {
 		}
 		p.present = at.present
 		batches = p.freeLocked(at.now, batches)
-		p.holds.Store(p.core.Holds())
+		p.setHoldsLocked(p.core.Holds())
 	}
 	if p.waiting.Load() > 0 {
 		p.wake.Broadcast()

@@ -165,6 +165,9 @@ func (p *Partition) PrefetchFields() {
 
 // PrefetchFor is PrefetchFields for one message, which a FastPath may take. A nil message stands for Begin.
 func (p *Partition) PrefetchFor(m wire.Message) {
+	if p == nil { // the compiler's own check would read *p, and so wait for the memory
+		return
+	}
 	end := unsafe.Offsetof(p.en.Record)
 	switch m.(type) {
 	case *wire.WriteReply, *wire.ReadReply, *wire.ForwardReply:

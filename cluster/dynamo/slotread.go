@@ -34,6 +34,9 @@ type SlotReader struct {
 
 // Prefetch prefetches the fields of a partition that Read touches. It needs no mutex.
 func (*SlotReader) Prefetch(p *Partition) {
+	if p == nil { // see PrefetchFor
+		return
+	}
 	p.en.PrefetchForLoad()
 	prefetch.Of(&p.voter)
 }

@@ -167,7 +167,10 @@ var _ cluster.Operation = (*Step)(nil)
 
 // Needs implements cluster.Operation.
 func (t *Step) Needs() cluster.Needs {
-	needs := cluster.Needs{Bytes: t.argumentBytes(), Forward: t, Stored: t, Recovery: t, Guess: t, Compound: t}
+	needs := cluster.Needs{Bytes: t.call.Bytes, Forward: t, Stored: t, Recovery: t, Guess: t, Compound: t}
+	if needs.Bytes == 0 { // the call is not filled yet
+		needs.Bytes = t.argumentBytes()
+	}
 	if t.batched.Spans && ProgramOf(t.op) != nil {
 		needs.Discovery = ProgramOf(t.op)
 	}
