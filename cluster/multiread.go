@@ -1,6 +1,7 @@
 package cluster
 
 import (
+	"context"
 	"errors"
 	"sync"
 	"time"
@@ -8,6 +9,7 @@ import (
 	"github.com/rondokv/rondo/cluster/dynamo"
 	"github.com/rondokv/rondo/cluster/internal/multiread"
 	"github.com/rondokv/rondo/cluster/internal/view"
+	"github.com/rondokv/rondo/cluster/internal/worker"
 	"github.com/rondokv/rondo/cluster/wire"
 	"github.com/rondokv/rondo/engine/object"
 )
@@ -64,12 +66,12 @@ type multiReads struct {
 // avoidSlowFor is how long multi-reads avoid a node that other replicas have overtaken.
 const avoidSlowFor = 1000 * dynamo.Millisecond
 
-func newMultiReads(o *Options, n *Node) *multiReads {
+func newMultiReads(ctx context.Context, o *Options, n *Node) *multiReads {
 	return &multiReads{
 		view: n.view, links: n.links, pace: &n.pace, hasRoom: o.HasRoom, sick: n.view.Sick, waiting: make(map[uint64]chan multiReply),
 		replica: slotReader{
 			view: n.view, links: n.links, partitions: n.partitions, prefetcher: &n.prefetcher, commitWaiters: n.commitWaiters, ceiling: n.ceiling,
-			running: &n.done,
+			workers: worker.NewPool(ctx, &n.done),
 		},
 	}
 }
@@ -169,7 +171,7 @@ func (rs *multiReads) receive(from object.NodeID, m *wire.MultiReadReply) {
 func (rs *multiReads) ReadOwn(m *wire.MultiRead) (slots []wire.SlotReply, durable bool) {
 	slots, seen := rs.replica.read(m)
 	if len(seen) > 0 {
-		rs.replica.running.Go(func() {
+		rs.replica.workers.Go(func() {
 			if durable := awaitAll(seen, rs.replica.deadline(m)); durable {
 				rs.receive(rs.view.ID, &wire.MultiReadReply{Header: m.Header})
 			}

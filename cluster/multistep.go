@@ -1,7 +1,6 @@
 package cluster
 
 import (
-	"context"
 	"maps"
 	"slices"
 	"sync"
@@ -10,7 +9,6 @@ import (
 
 	"github.com/rondokv/rondo/cluster/dynamo"
 	"github.com/rondokv/rondo/cluster/internal/ticker"
-	"github.com/rondokv/rondo/cluster/internal/worker"
 	"github.com/rondokv/rondo/cluster/ring"
 	"github.com/rondokv/rondo/cluster/span"
 	"github.com/rondokv/rondo/cluster/wire"
@@ -49,9 +47,9 @@ const (
 	maxDropWait, maxWaitingDrops = 20 * time.Millisecond, 256
 )
 
-func newCourier(ctx context.Context, n *Node) *courier {
+func newCourier(n *Node) *courier {
 	return &courier{
-		replica: slotStepper{slotReader: &n.multiReads.replica, ticker: n.ticker, workers: worker.NewPool(ctx, &n.done)},
+		replica: slotStepper{slotReader: &n.multiReads.replica, ticker: n.ticker},
 		waiting: make(map[uint64]*sentSteps), drops: make(map[object.NodeID][]wire.SlotDrop),
 	}
 }
@@ -99,7 +97,7 @@ func (c *courier) Drop(to object.NodeID, d wire.SlotDrop) {
 	full := len(c.drops[to]) >= maxWaitingDrops
 	if !c.flushes {
 		c.flushes = true
-		c.replica.running.Go(c.flushLater)
+		c.replica.workers.Go(c.flushLater)
 	}
 	c.mu.Unlock()
 	if full {
@@ -178,7 +176,6 @@ func (c *courier) receive(m *wire.MultiStepReply) {
 type slotStepper struct {
 	*slotReader
 	ticker   *ticker.Ticker
-	workers  *worker.Pool
 	stepping atomic.Int32 // the peers' requests under way
 	scratch  sync.Pool    // of *stepScratch
 }

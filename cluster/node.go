@@ -122,11 +122,11 @@ func NewNode(o Options) (*Node, error) {
 		n.partitions[i].node, n.partitions[i].number = n, i
 	}
 	n.sickness.timeCeiling(&o)
-	n.openParts(&o)
 	ctx, stop := context.WithCancel(context.Background())
 	n.stop = stop
+	n.openParts(ctx, &o)
 	n.spans = spanHost{
-		courier: newCourier(ctx, n), view: n.view, partitions: n.partitions, ceiling: n.ceiling, operations: &n.operations, calls: n,
+		courier: newCourier(n), view: n.view, partitions: n.partitions, ceiling: n.ceiling, operations: &n.operations, calls: n,
 		running: &n.done, ctx: ctx,
 	}
 	n.openQuestions(ctx, &o)
@@ -154,7 +154,7 @@ func NewNode(o Options) (*Node, error) {
 }
 
 // openParts makes the parts that ask no questions of other nodes.
-func (n *Node) openParts(o *Options) {
+func (n *Node) openParts(ctx context.Context, o *Options) {
 	v := view.New(view.Options{ID: o.ID, Inc: o.Inc, DC: o.DC, Timeout: n.timeout, Alive: o.Alive, Held: o.HeldDown})
 	if o.Sickness != nil {
 		v.Sickness = o.Sickness.Sickness
@@ -179,7 +179,7 @@ func (n *Node) openParts(o *Options) {
 	} else {
 		n.prefetcher.warmer.StringHeads = o.StringHead != nil
 	}
-	n.multiReads = newMultiReads(o, n)
+	n.multiReads = newMultiReads(ctx, o, n)
 	n.long = &longReads{take: n.store.SnapshotSlot, secret: n.secret, log: n.log, walks: make(chan struct{}, maxWalks)}
 	n.hints = hintBytes{partitions: n.partitions, store: n.store, skim: o.Skim, bound: o.HintBytes}
 	n.healer = healer{view: v, partitions: n.partitions, store: n.store, log: n.log}

@@ -8,6 +8,7 @@ import (
 	"github.com/rondokv/rondo/cluster/dynamo"
 	"github.com/rondokv/rondo/cluster/internal/ceiling"
 	"github.com/rondokv/rondo/cluster/internal/view"
+	"github.com/rondokv/rondo/cluster/internal/worker"
 	"github.com/rondokv/rondo/cluster/wire"
 	"github.com/rondokv/rondo/engine/object"
 )
@@ -20,7 +21,7 @@ type slotReader struct {
 	prefetcher    *prefetcher
 	commitWaiters commitWaiters
 	ceiling       *ceiling.Raiser
-	running       *sync.WaitGroup
+	workers       *worker.Pool
 
 	serving atomic.Int32
 	idle    sync.Pool // of *slotScratch
@@ -35,7 +36,7 @@ type slotScratch struct {
 // maxServing limits the peers' requests under way. Further requests are refused, and their senders read slot by slot.
 const maxServing = 1024
 
-// serve answers a peer on a new goroutine, since the link must not wait for a partition in a long step.
+// serve answers a peer on another goroutine, since the link must not wait for a partition in a long step.
 func (r *slotReader) serve(from object.NodeID, m *wire.MultiRead) {
 	answer := func(status wire.Status, slots []wire.SlotReply) {
 		h := r.view.Header(m.ID)
@@ -47,7 +48,7 @@ func (r *slotReader) serve(from object.NodeID, m *wire.MultiRead) {
 		answer(wire.StatusOverloaded, nil)
 		return
 	}
-	r.running.Go(func() {
+	r.workers.Go(func() {
 		slots, seen := r.read(m)
 		if durable := awaitAll(seen, r.deadline(m)); durable {
 			answer(wire.StatusOK, slots)
