@@ -1,6 +1,7 @@
 package timekeeper
 
 import (
+	"cmp"
 	"time"
 
 	"github.com/rondokv/rondo/cluster/hlc"
@@ -12,7 +13,7 @@ const (
 	Interval = 100 * time.Millisecond
 	// AnswerWithin is how long a poll waits. A later answer says too little about the time.
 	AnswerWithin = time.Second
-	// StartPatience is how long a starting member waits for a verdict before it takes its wall clock.
+	// StartPatience is how long a starting member polls for a verdict before it takes its wall clock.
 	StartPatience = 3 * time.Second
 
 	// The pause between polls doubles up to maxPause while they change nothing.
@@ -23,7 +24,9 @@ const (
 type Agreement struct {
 	clock *hlc.Clock
 	now   func() time.Duration // monotonic
-	began time.Duration
+
+	// guessAt is set by the first poll, because opening a large store can take longer than StartPatience.
+	guessAt time.Duration
 
 	ready, guessed, confirmed bool
 	shift                     int64 // of the clock, when a poll confirmed its present
@@ -37,7 +40,7 @@ type Agreement struct {
 // NewAgreement returns the agreement of a node that starts. now reads its monotonic clock. alone says that the node has no peers yet.
 func NewAgreement(clock *hlc.Clock, now func() time.Duration, alone bool) *Agreement {
 	t := clock.Times()
-	return &Agreement{clock: clock, now: now, began: now(), ready: alone || clock.Agree(t.Wall, t.Present), confirmed: alone, shift: t.Shift, open: true}
+	return &Agreement{clock: clock, now: now, ready: alone || clock.Agree(t.Wall, t.Present), confirmed: alone, shift: t.Shift, open: true}
 }
 
 // Ready reports whether the node may take clients. It stays true.
@@ -84,7 +87,7 @@ func (a *Agreement) Due() bool {
 		a.pause = 0
 		return false
 	}
-	a.open = false
+	a.open, a.guessAt = false, cmp.Or(a.guessAt, a.now()+StartPatience)
 	return true
 }
 
@@ -103,7 +106,7 @@ func (a *Agreement) Decide(members int, answers []Answer) {
 	switch {
 	case settled:
 		a.ready, a.guessed, a.confirmed, a.shift = true, false, true, a.clock.Times().Shift
-	case !a.ready && a.now()-a.began >= StartPatience:
+	case !a.ready && a.now() >= a.guessAt:
 		a.clock.Set(0, func(t hlc.Times) (int64, bool) { return t.Wall, t.Wall > t.Present })
 		a.ready, a.guessed = true, true
 	}

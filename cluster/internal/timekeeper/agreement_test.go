@@ -50,3 +50,21 @@ func TestStepAtTheToleranceIsTaken(t *testing.T) {
 		t.Error("the node still polls")
 	}
 }
+
+func TestSlowStartStillWaitsForPeers(t *testing.T) {
+	var elapsed time.Duration
+	stopped, monotonic := time.UnixMilli(1_700_000_000_000), func() time.Duration { return elapsed }
+	clock := hlc.New(hlc.Options{
+		Now: func() time.Time { return stopped.Add(8*time.Hour + elapsed) }, Ceiling: object.HLCOf(stopped.UnixMilli()),
+		Monotonic: monotonic, Steering: &hlc.Steering{Alone: func() bool { return false }},
+	})
+	a := NewAgreement(clock, monotonic, false)
+	for _, guesses := range []bool{false, true} {
+		if elapsed += StartPatience; a.Due() {
+			a.Decide(3, nil)
+		}
+		if a.Guessed() != guesses {
+			t.Errorf("after %v, the node has taken its wall clock: %t", elapsed, a.Guessed())
+		}
+	}
+}
