@@ -78,6 +78,25 @@ func TestOldCopyGetsNoLink(t *testing.T) {
 	}
 }
 
+// strangerGuard is the Guard of a node whose ring lacks its peer.
+type strangerGuard struct{ Guard }
+
+func (strangerGuard) Status(object.NodeID) rollback.Status { return rollback.Status{} }
+
+// A member that has joined since the copy was made gets no status, and welcomes the old copy. So the old copy itself must hang up.
+func TestOldCopyHangsUpOnANewMember(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		old := guardAt(100, 100)
+		nodes := guardedPair(t, [2]Guard{guardAt(200, 200), strangerGuard{old}})
+		nodes[0].links.SetPeers([]Peer{{ID: 2, Addr: address(3)}}) // nobody listens there, so only the welcome can notify the old copy
+		nodes[1].links.SetPeers([]Peer{{ID: 1, Addr: address(1)}})
+		idle(5 * time.Second)
+		if sent := nodes[1].links.Send(1, request(1, 0, 10)); sent || !old.rolledBack() {
+			t.Errorf("the old copy can send: %t, is found rolled back: %t", sent, old.rolledBack())
+		}
+	})
+}
+
 func TestPingsSpreadTheRequiredCheckpoint(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		a, b := guardAt(300, 100), guardAt(300, 100)

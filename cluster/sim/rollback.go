@@ -124,6 +124,10 @@ func (g *guard) admits(p *parcel) bool {
 		return false
 	}
 	if running && from.guard.oldDisk && g.hasMember(from) {
+		// An old disk has no status for a member that has joined since. The sender then learns its verdict from the welcome, and hangs up.
+		if d := from.guard.detector; d != nil && !from.guard.hasMember(g.n) && d.RolledBack() {
+			return false
+		}
 		w.fail("I31 rollback", -1, "node %d takes a %v from node %d, whose disk is older than a purge", g.n.index, p.message.Kind(), from.index)
 	}
 	g.greeted[from] = p.life
