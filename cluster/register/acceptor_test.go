@@ -82,3 +82,15 @@ func TestBufferKeepsRowsUntilReset(t *testing.T) {
 		t.Error("a later vote has overwritten a row")
 	}
 }
+
+// Under a ballot that is already promised, a vote is synced only if a new entry needs that.
+func TestEntryDecidesWhetherAVoteIsSynced(t *testing.T) {
+	for _, need := range []struct{ linear, sync bool }{{}, {linear: true}, {sync: true}} {
+		a, e := NewAcceptor(16), entryOf(2, "k")
+		a.Accept(accept(1, 1, 0, entryOf(1, "k")))
+		e.Linear, e.Sync = need.linear, need.sync
+		if _, c := a.Accept(accept(1, 2, 0, e)); c.Sync != (need.linear || need.sync) {
+			t.Errorf("an entry with %+v: the vote is synced: %t", need, c.Sync)
+		}
+	}
+}

@@ -138,6 +138,27 @@ func TestEntries(t *testing.T) {
 	}
 }
 
+type compoundOp struct{ *testOp }
+
+func (op compoundOp) Needs() dynamo.Needs  { return dynamo.Needs{Compound: op} }
+func (compoundOp) Outcome() dynamo.Outcome { return dynamo.Outcome{} }
+func (compoundOp) IsCompound() bool        { return true }
+
+// A power cut that takes the decision or a prepared entry would leave a part of the transaction.
+func TestAllEntriesAreSynced(t *testing.T) {
+	for _, want := range []bool{true, false} {
+		h, op := newScriptedHost(t, prepared+finished), &testOp{keys: keysOf("w1 w2")}
+		tx := transactionOf(op)
+		tx.Op, tx.Options.SyncTransactions = compoundOp{op}, func() bool { return want }
+		if err := tx.Run(h); err != nil {
+			t.Fatal(err)
+		}
+		if home, other := h.stepsOf(wire.StepCommit)[0].Entry, h.stepsOf(wire.StepPrepare)[0].Entry; home.Sync != want || other.Sync != want {
+			t.Errorf("synced: the decision %t, the prepared entry %t, want %t", home.Sync, other.Sync, want)
+		}
+	}
+}
+
 func TestEntriesWaitLongerAtAll(t *testing.T) {
 	delayAt := func(level quorum.Level) uint32 {
 		h := newScriptedHost(t, prepared+finished)

@@ -192,6 +192,18 @@ func TestMergeFindsCorruption(t *testing.T) {
 	}
 }
 
+// A counter goes both ways, so only the number of increments shows which version of a total is newer.
+func TestMergeKeepsTheNewerTotal(t *testing.T) {
+	name := Stamp{HLC: 5, Node: 1, Inc: 1}
+	older, newer := Total{Name: name, N: 1, Sum: 7, Stamp: name}, Total{Name: name, N: 2, Sum: 3, Stamp: name.Tick(1)}
+	for _, pair := range [][]Total{{older, newer}, {newer, older}} {
+		row := KeyRow{Totals: pair[:1]}
+		if _, err := row.Merge(&KeyRow{Totals: pair[1:]}); err != nil || len(row.Totals) != 1 || row.Totals[0] != newer {
+			t.Errorf("%+v merge to %+v, %v", pair, row.Totals, err)
+		}
+	}
+}
+
 func TestMergeCountsLostWrites(t *testing.T) {
 	first := Stamp{HLC: 5, Node: 1, Inc: 1}
 	left := KeyRow{Value: Value{Stamp: Stamp{HLC: 6, Node: 1, Inc: 1}, Replaced: first, Kind: ValueBytes}}
