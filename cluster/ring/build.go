@@ -13,12 +13,12 @@ func Build(members []Node, o Options) (*Ring, error) {
 	}
 	t := l.wrap()
 	t.arrange(func(int) bool { return true })
-	return l.ring(1, t.at), nil
+	return t.ring(1), nil
 }
 
-func (l *layout) ring(epoch Epoch, table []uint16) *Ring {
-	r := newRing(epoch, l.slots, l.members, table)
-	r.relaxed = l.relaxed
+func (t *table) ring(epoch Epoch) *Ring {
+	r := newRing(epoch, t.slots, t.members, t.at)
+	r.relaxed, r.circles = t.relaxed, t.circles
 	return r
 }
 
@@ -37,8 +37,16 @@ func newRing(epoch Epoch, slots int, members []Node, table []uint16) *Ring {
 // table is a placement that is being made.
 type table struct {
 	*layout
-	at    []uint16 // n entries a partition: members, or hole
-	count []int    // entries of a member
+	at      []uint16 // n entries a partition: members, or hole
+	count   []int    // entries of a member
+	circles []Circle // none, unless the limit on peers has shaped the table
+}
+
+func (t *table) recount() {
+	clear(t.count)
+	for _, i := range t.at {
+		t.count[i]++
+	}
 }
 
 // fits reports whether node may take entry pos, whichever node has it now.
@@ -60,11 +68,16 @@ func (t *table) fits(pos int, node uint16) bool {
 	return inRack < t.rackLimit && inDC < t.dcLimit
 }
 
-// wrap lays the quotas around the partitions and mixes them.
+// wrap makes a first table. Without a limit on peers, it lays the quotas around the partitions and mixes them.
 func (l *layout) wrap() *table {
 	t := &table{layout: l, at: make([]uint16, l.parts*l.n), count: make([]int, len(l.members))}
 	if len(l.byDC) > 0 {
 		return t.stack()
+	}
+	if l.wantedCircles() > 0 {
+		t.at, t.circles = placeCopysets(l, &Ring{})
+		t.recount()
+		return t
 	}
 	v := 0
 	for _, i := range l.order() {

@@ -100,6 +100,9 @@ func (d *Document) checkLists() error {
 			return bad("partition %d changed in epoch %d", p, since)
 		}
 	}
+	if err := checkCircles(d.Peers, d.Circles, func(id NodeID) bool { m := d.Member(id); return m != nil && !m.Leaving }); err != nil {
+		return err
+	}
 	return d.sameLength(d.Lists)
 }
 
@@ -191,6 +194,9 @@ func (d *Document) checkPlan() error {
 			return bad("target %d", t.ID)
 		}
 		stay[t.ID] = !t.Leaving
+	}
+	if err := checkCircles(p.Peers, p.Circles, func(id NodeID) bool { return stay[id] }); err != nil {
+		return err
 	}
 	for _, list := range d.Pending {
 		for _, i := range list {

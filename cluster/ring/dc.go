@@ -21,7 +21,7 @@ func (l *layout) perDC(o Options, held func(NodeID) int) error {
 			l.relaxed = append(l.relaxed, Relaxation{Reason: FewNodes, DC: dc, Wanted: o.PerDC[dc]})
 			continue
 		}
-		in, err := newLayout(here, Options{Replicas: o.PerDC[dc], SlotsPerPartition: l.slots}, held)
+		in, err := newLayout(here, Options{Replicas: o.PerDC[dc], SlotsPerPartition: l.slots, Peers: o.Peers}, held)
 		if err != nil {
 			return err
 		}
@@ -46,8 +46,9 @@ func (l *layout) perDC(o Options, held func(NodeID) int) error {
 func (t *table) stack() *table {
 	place := 0
 	for _, in := range t.byDC {
-		to := indexesIn(t.members, in.members)
-		for pos, i := range in.wrap().at {
+		to, part := indexesIn(t.members, in.members), in.wrap()
+		t.circles = append(t.circles, part.circles...)
+		for pos, i := range part.at {
 			t.at[pos/in.n*t.n+place+pos%in.n] = to[i]
 			t.count[to[i]]++
 		}
@@ -56,39 +57,15 @@ func (t *table) stack() *table {
 	return t
 }
 
-// gather rebuilds each datacenter by itself and joins the lists. Nodes that stay keep their positions if the list keeps its
-// length.
+// gather rebuilds each datacenter by itself and joins the lists.
 func (m *mover) gather(old *Ring) {
 	lists := make([][]uint16, m.parts)
 	for _, in := range m.byDC {
-		to := indexesIn(m.members, in.members)
-		for pos, i := range move(in, old).at {
+		to, part := indexesIn(m.members, in.members), move(in, old)
+		m.circles = append(m.circles, part.circles...)
+		for pos, i := range part.at {
 			lists[pos/in.n] = append(lists[pos/in.n], to[i])
 		}
 	}
-	for p, list := range lists {
-		was, places := m.replica[p*m.oldN:(p+1)*m.oldN], m.at[p*m.n:(p+1)*m.n]
-		for k := range places {
-			places[k] = hole
-		}
-		at := 0
-		for k, node := range was {
-			if i := slices.Index(list, node); i >= 0 && node != hole {
-				list = slices.Delete(list, i, i+1)
-				if m.n != m.oldN {
-					k = at
-				}
-				places[k] = node
-				at++
-			}
-		}
-		for k := range places {
-			if places[k] == hole {
-				places[k], list = list[0], list[1:]
-			}
-		}
-	}
-	for _, i := range m.at {
-		m.count[i]++
-	}
+	m.adopt(lists)
 }

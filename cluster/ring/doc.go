@@ -14,11 +14,11 @@
 // One entry is a vnode. Invariants of every table made here:
 //
 //   - a node holds exactly its quota of vnodes: its share by weight, rounded by largest remainders, first between datacenters, then
-//     racks, then nodes;
+//     racks, then nodes. Under a limit on peers it holds its share within a tenth;
 //   - the N nodes of a list are distinct;
 //   - a list has as few nodes of one rack as the racks allow, so one while there are N racks; likewise for datacenters. A node
 //     without a rack is a rack of its own;
-//   - a node is primary of q/N partitions, rounded down or up, for its quota q.
+//   - a node is primary of q/N partitions, rounded down or up, if it holds q.
 //
 // Where N is set by datacenter (Options.PerDC), each datacenter places its own N, and each invariant holds within it. Lists name
 // the nodes of all datacenters, and first positions are distributed over all of them by quota.
@@ -46,9 +46,12 @@
 // as one unit is missing (Ford and Fulkerson, 1956). A last bounded search takes back moves along cycles. No table with these
 // quotas moves less than Proposal.Bound; with four racks or more and an uneven loss, no table may reach that bound.
 //
+// If Options.Peers is set and the cluster has at least 2N nodes, package internal/copyset makes the lists instead, for Build
+// and Rebuild. Its circles are a part of the document. Rebuild's paths then only correct a table that is too uneven.
+//
 // First positions are then balanced within the lists, by the same kind of paths. Lists are ordered so that neighbouring partitions
 // have the same primary where that costs nothing: three nodes with N = 3 lead one run of slots each, and the partitions of a dead
-// primary fall on all others evenly. A plan reorders only lists whose nodes change anyway, and the few that balance first
+// primary fall on all its peers. A plan reorders only lists whose nodes change anyway, and the few that balance first
 // positions.
 //
 // # Documents

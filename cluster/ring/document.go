@@ -71,6 +71,9 @@ type PlanNote struct {
 	PerDC      map[string]int `json:"replicas_by_dc,omitempty"`
 	Moves      int            `json:"moves"` // vnodes
 	Bound      int            `json:"bound"` // the least that any plan for this target could move
+
+	Peers   int      `json:"peers,omitempty"` // after the plan
+	Circles []Circle `json:"circles,omitempty"`
 }
 
 // Document is all that the members must agree on in one epoch. It is immutable: later documents share its slices.
@@ -96,6 +99,9 @@ type Document struct {
 	Rules    json.RawMessage `json:"rules,omitempty"` // keyspace rules, which this package does not read
 
 	Nearest bool `json:"nearest_fallbacks,omitempty"` // the FallbackRule is NearestFallbacks
+
+	Peers   int      `json:"peers,omitempty"`   // Options.Peers
+	Circles []Circle `json:"circles,omitempty"` // of Lists
 }
 
 // Founding is what the first document is made from.
@@ -108,4 +114,5 @@ type Founding struct {
 	Slots    int            // per partition; 0: the default
 	Members  []Member       // in any order
 	Rules    json.RawMessage
+	Peers    int // Options.Peers
 }

@@ -113,6 +113,7 @@ func (d *Document) Hash() Hash {
 	if d.Loading {
 		h.text("loading")
 	}
+	h.circles(d.Peers, d.Circles)
 	return sha256.Sum256(h.b)
 }
 
@@ -182,6 +183,7 @@ func (h *hasher) plan(p *PlanNote) {
 		if c.Fallbacks != "" {
 			h.text(string(c.Fallbacks))
 		}
+		h.circles(c.Peers, nil)
 	}
 	h.number(uint64(b2i(p.AcceptLoss)))
 	h.number(uint64(len(p.Target)))
@@ -191,4 +193,18 @@ func (h *hasher) plan(p *PlanNote) {
 	h.replicas(p.Replicas, p.PerDC)
 	h.number(uint64(p.Moves))
 	h.number(uint64(p.Bound))
+	h.circles(p.Peers, p.Circles)
+}
+
+// circles adds nothing without a limit on peers, so older documents keep their hash.
+func (h *hasher) circles(peers int, circles []Circle) {
+	if peers == 0 {
+		return
+	}
+	h.text("peers")
+	h.number(uint64(peers))
+	h.number(uint64(len(circles)))
+	for _, c := range circles {
+		hashAll(h, c)
+	}
 }

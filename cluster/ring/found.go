@@ -11,7 +11,7 @@ func Found(f Founding) (*Document, error) {
 	d := &Document{
 		Version: DocumentVersion, Cluster: f.Cluster, Name: f.Name, Founders: slices.Sorted(slices.Values(f.Founders)), Epoch: 1,
 		Replicas: f.Replicas, PerDC: f.PerDC, Slots: cmp.Or(f.Slots, DefaultSlotsPerPartition),
-		Members: slices.Clone(f.Members), Rules: json.RawMessage(canonical(f.Rules)),
+		Members: slices.Clone(f.Members), Rules: json.RawMessage(canonical(f.Rules)), Peers: f.Peers,
 	}
 	if len(f.PerDC) > 0 {
 		d.Replicas = total(f.PerDC)
@@ -21,7 +21,7 @@ func Found(f Founding) (*Document, error) {
 	if err != nil {
 		return nil, err
 	}
-	d.Lists = r.indexes()
+	d.Lists, d.Circles = r.indexes(), r.circles
 	d.Since = slices.Repeat(Epochs{1}, len(d.Lists))
 	d.Voters = elect(nil, d.Members)
 	if err := d.check(); err != nil {
@@ -41,7 +41,7 @@ func (d *Document) nodes() (ns []Node) {
 }
 
 func (d *Document) options() Options {
-	return Options{Replicas: d.Replicas, PerDC: d.PerDC, SlotsPerPartition: d.Slots}
+	return Options{Replicas: d.Replicas, PerDC: d.PerDC, SlotsPerPartition: d.Slots, Peers: d.Peers}
 }
 
 // indexes returns the ring's lists as a document has them.
@@ -58,9 +58,9 @@ func (d *Document) Ring() (*Ring, error) {
 	if err := d.check(); err != nil {
 		return nil, err
 	}
-	read, other := slices.Clone(d.Lists), d.Pending
+	read, other, circles := slices.Clone(d.Lists), d.Pending, d.Circles
 	if d.Stage == Reading {
-		other = make([][]uint16, len(d.Moving))
+		other, circles = make([][]uint16, len(d.Moving)), d.Plan.Circles
 		for k, p := range d.Moving {
 			read[p], other[k] = d.Pending[k], d.Lists[p]
 		}
@@ -69,7 +69,7 @@ func (d *Document) Ring() (*Ring, error) {
 	if l, err := newLayout(d.nodes(), d.options(), nil); err == nil {
 		r.relaxed = l.relaxed
 	}
-	r.change, r.nearest = d.transition(r, other), d.Nearest
+	r.change, r.nearest, r.circles = d.transition(r, other), d.Nearest, circles
 	return r, nil
 }
 

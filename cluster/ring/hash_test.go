@@ -30,6 +30,8 @@ func TestHash(t *testing.T) {
 		"no plan": func(d *Document) { d.Plan = nil }, "rules": func(d *Document) { d.Rules = []byte(`{"a":2}`) },
 		"loss": func(d *Document) { p := *d.Plan; p.AcceptLoss = true; d.Plan = &p }, "target": func(d *Document) { p := *d.Plan; p.Target = p.Target[:3]; d.Plan = &p },
 		"moves": func(d *Document) { p := *d.Plan; p.Moves++; d.Plan = &p }, "bound": func(d *Document) { p := *d.Plan; p.Bound++; d.Plan = &p },
+		"peers": func(d *Document) { d.Peers = 4 }, "circles": func(d *Document) { d.Peers, d.Circles = 4, []Circle{{1, 2}} },
+		"peers after": func(d *Document) { d.Plan.Peers = 4 }, "circles after": func(d *Document) { d.Plan.Peers, d.Plan.Circles = 4, []Circle{{1, 2}} },
 		"replicas after": func(d *Document) { p := *d.Plan; p.Replicas++; d.Plan = &p }, "changes": func(d *Document) { p := *d.Plan; p.Changes = p.Changes[:1]; d.Plan = &p },
 	} {
 		d := whole()

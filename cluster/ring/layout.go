@@ -67,6 +67,7 @@ type layout struct {
 	slots     int // per partition
 	parts     int
 	n         int // effective N
+	peers     int // Options.Peers
 	racks     []domain
 	dcs       []domain
 	rackOf    []int // of a member
@@ -92,7 +93,7 @@ type domain struct {
 // newLayout checks the arguments and computes limits and quotas. held returns the vnodes that a node has now; it may be nil.
 // Nodes that hold more win ties of rounding, so that a tie moves nothing.
 func newLayout(members []Node, o Options, held func(NodeID) int) (*layout, error) {
-	l := &layout{members: slices.Clone(members), slots: cmp.Or(o.SlotsPerPartition, DefaultSlotsPerPartition)}
+	l := &layout{members: slices.Clone(members), slots: cmp.Or(o.SlotsPerPartition, DefaultSlotsPerPartition), peers: o.Peers}
 	if err := l.check(o); err != nil {
 		return nil, err
 	}
@@ -131,7 +132,7 @@ func (l *layout) check(o Options) error {
 			return fmt.Errorf("%w: node %016x is there twice", ErrMembers, m.ID)
 		}
 	}
-	return nil
+	return checkPeers(o.Peers)
 }
 
 // order returns the members sorted by datacenter, rack and id. Nodes without a rack come last in their datacenter.

@@ -84,7 +84,7 @@ func TestThereIsAlwaysAPath(t *testing.T) {
 			}
 		}
 		m.balance()
-		if err := broken(l.ring(2, m.at), o); err != nil {
+		if err := broken(m.ring(2), o); err != nil {
 			t.Fatalf("seed %d: %v", seed, err)
 		}
 	}

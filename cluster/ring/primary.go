@@ -1,6 +1,6 @@
 package ring
 
-// balance distributes first positions evenly: a node with quota q is first on q/N lists, rounded down or up. That is always
+// balance distributes first positions evenly: a node with q vnodes is first on q/N lists, rounded down or up. That is always
 // possible: give every node 1/N of each of its partitions, which is a fractional flow with these bounds, so an integral one
 // exists. While a node is first on too many lists, a path leads from it, over lists that it is first on, to a node that is first
 // on too few. Each step swaps the first node of one list.
@@ -14,14 +14,14 @@ func (t *table) balance() {
 	for i := range t.members {
 		// A node has too many first positions. It gives them to nodes below their lower bound, then to nodes below their upper
 		// bound.
-		for firsts[i] > ceil(t.quota[i], t.n) && b.give(i, func(j int) bool { return firsts[j] < t.quota[j]/t.n }, false) {
+		for firsts[i] > ceil(t.count[i], t.n) && b.give(i, func(j int) bool { return firsts[j] < t.count[j]/t.n }, false) {
 		}
-		for firsts[i] > ceil(t.quota[i], t.n) && b.give(i, func(j int) bool { return firsts[j] < ceil(t.quota[j], t.n) }, false) {
+		for firsts[i] > ceil(t.count[i], t.n) && b.give(i, func(j int) bool { return firsts[j] < ceil(t.count[j], t.n) }, false) {
 		}
 	}
 	for i := range t.members {
 		// A node has too few first positions. It takes them from nodes above their lower bound.
-		for firsts[i] < t.quota[i]/t.n && b.give(i, func(j int) bool { return firsts[j] > t.quota[j]/t.n }, true) {
+		for firsts[i] < t.count[i]/t.n && b.give(i, func(j int) bool { return firsts[j] > t.count[j]/t.n }, true) {
 		}
 	}
 }
@@ -30,13 +30,13 @@ func (t *table) balance() {
 func (t *table) nudge(firsts []int) {
 	for first := 0; first < len(t.at); first += t.n {
 		a := t.at[first]
-		if firsts[a] <= ceil(t.quota[a], t.n) {
+		if firsts[a] <= ceil(t.count[a], t.n) {
 			continue
 		}
 		best, most := -1, 0
 		for pos := first + 1; pos < first+t.n; pos++ {
 			i := t.at[pos]
-			if lacks := t.quota[i]/t.n - firsts[i]; lacks > most {
+			if lacks := t.count[i]/t.n - firsts[i]; lacks > most {
 				best, most = pos, lacks
 			}
 		}

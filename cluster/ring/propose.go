@@ -76,6 +76,8 @@ type NodeFigure struct {
 	FirstsBefore  int
 	Share         float64 // of all vnodes afterwards
 	Joins, Goes   bool
+	Peers         int // nodes with which it shares partitions afterwards
+	PeersBefore   int
 }
 
 // Propose makes the document that carries out the changes, in their order. The document is not changed.
@@ -136,7 +138,7 @@ func (d *Document) loss(alive func(NodeID) bool) error {
 func (s *staging) document(o PlanOptions) (*Document, error) {
 	d := s.from
 	var target []Node
-	note := &PlanNote{By: o.By, Changes: s.changes, AcceptLoss: o.AcceptLoss, Replicas: s.replicas, PerDC: s.perDC}
+	note := &PlanNote{By: o.By, Changes: s.changes, AcceptLoss: o.AcceptLoss, Replicas: s.replicas, PerDC: s.perDC, Peers: s.peers}
 	for _, m := range s.target {
 		note.Target = append(note.Target, Target{m.Node, m.Leaving})
 		if !m.Leaving {
@@ -146,7 +148,7 @@ func (s *staging) document(o PlanOptions) (*Document, error) {
 	if len(target) == 0 {
 		return nil, ErrLast
 	}
-	opts := Options{Replicas: s.replicas, PerDC: s.perDC, SlotsPerPartition: d.Slots}
+	opts := Options{Replicas: s.replicas, PerDC: s.perDC, SlotsPerPartition: d.Slots, Peers: s.peers}
 	before, err := d.Ring()
 	if err != nil {
 		return nil, err
@@ -156,9 +158,12 @@ func (s *staging) document(o PlanOptions) (*Document, error) {
 		return nil, err
 	}
 	s.before, s.after, s.note = before, after, note
-	note.Moves = countNew(before, after)
+	note.Moves, note.Circles = countNew(before, after), after.circles
 	if note.Bound, err = lowerBound(before, target, opts); err != nil {
 		return nil, err
+	}
+	if len(note.Circles) > 0 { // the bound is for exact quotas
+		note.Bound = min(note.Bound, note.Moves)
 	}
 
 	next := s.parent.follow()
@@ -178,7 +183,8 @@ func (s *staging) document(o PlanOptions) (*Document, error) {
 	}
 	if len(next.Moving) == 0 {
 		done := next.finished()
-		if !touchesAll && done.Replicas == d.Replicas && slices.Equal(done.Members, d.Members) && maps.Equal(done.PerDC, d.PerDC) {
+		sameOptions := done.Replicas == d.Replicas && maps.Equal(done.PerDC, d.PerDC) && done.Peers == d.Peers
+		if !touchesAll && sameOptions && slices.Equal(done.Members, d.Members) {
 			return nil, ErrNothing
 		}
 		return done, nil
@@ -201,6 +207,7 @@ func (d *Document) finished() *Document {
 	next := *d
 	next.Stage, next.Moving, next.Pending, next.Plan = Stable, nil, nil, nil
 	next.Replicas, next.PerDC = d.Plan.Replicas, d.Plan.PerDC
+	next.Peers, next.Circles = d.Plan.Peers, d.Plan.Circles
 	next.Members = make([]Member, len(d.Plan.Target))
 	for i, t := range d.Plan.Target {
 		m := *d.Member(t.ID)

@@ -18,7 +18,7 @@ func Rebuild(old *Ring, members []Node, o Options) (*Ring, error) {
 	}
 	m := move(l, old)
 	m.arrange(m.changed)
-	return l.ring(old.epoch+1, m.at), nil
+	return m.ring(old.epoch + 1), nil
 }
 
 // changed reports whether p's list has new nodes. Only then may its order change too.
@@ -30,16 +30,53 @@ func (m *mover) changed(p int) bool {
 // move fills a table for the layout. Nodes that stay keep their positions; otherwise the order within a list has no meaning.
 func move(l *layout, old *Ring) *mover {
 	m := newMover(l, old)
-	if len(l.byDC) > 0 {
+	switch {
+	case len(l.byDC) > 0:
 		m.gather(old)
-		return m
+	case l.wantedCircles() > 0:
+		at, circles := placeCopysets(l, old)
+		m.circles = circles
+		m.adopt(slices.Collect(slices.Chunk(at, l.n)))
+	default:
+		m.meetQuotas()
 	}
+	return m
+}
+
+// meetQuotas fills the table with as few moves as possible, whatever peers the nodes get.
+func (m *mover) meetQuotas() {
 	m.keep()
 	bound := m.bound()
 	m.direct()
 	m.paths()
 	m.settle(bound)
-	return m
+}
+
+// adopt fills the table from lists, and destroys them. Nodes that stay keep their positions if the list keeps its length.
+func (m *mover) adopt(lists [][]uint16) {
+	for p, list := range lists {
+		was, places := m.replica[p*m.oldN:(p+1)*m.oldN], m.at[p*m.n:(p+1)*m.n]
+		for k := range places {
+			places[k] = hole
+		}
+		at := 0
+		for k, node := range was {
+			if i := slices.Index(list, node); i >= 0 && node != hole {
+				list = slices.Delete(list, i, i+1)
+				if m.n != m.oldN {
+					k = at
+				}
+				places[k] = node
+				at++
+			}
+		}
+		for k := range places {
+			if places[k] == hole {
+				places[k], list = list[0], list[1:]
+			}
+		}
+	}
+	m.recount()
 }
 
 // lowerBound returns the least number of vnodes that any table for these members moves.

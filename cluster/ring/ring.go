@@ -53,6 +53,9 @@ type Options struct {
 	// not name hold nothing. Empty: one N, spread over the datacenters.
 	PerDC             map[string]int
 	SlotsPerPartition int // a power of two, 1..Slots; 0 means the default (Build) or the old ring's (Rebuild)
+	// Peers limits with how many nodes a node shares partitions, MinPeers..MaxPeers; 0 means no limit. It is rounded down to a
+	// multiple of 2(N-1), but not to 0. With PerDC it counts within each datacenter. Racks and weights may need more peers.
+	Peers int
 }
 
 // Ring is the immutable placement of one epoch. Safe for any number of readers.
@@ -65,6 +68,7 @@ type Ring struct {
 	table   []uint16 // n entries a partition: indexes into members
 	lists   []NodeID // the same as ids, to hand out
 	relaxed []Relaxation
+	circles []Circle
 	change  *transition // nil: nothing is known but the lists
 	nearest bool        // see FallbackRule
 }

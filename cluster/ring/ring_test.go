@@ -173,7 +173,7 @@ func load(epoch Epoch, slots int, members []Node, lists [][]NodeID) (*Ring, erro
 			table = append(table, uint16(i))
 		}
 	}
-	return l.ring(epoch, table), nil
+	return newRing(epoch, slots, l.members, table), nil
 }
 
 // rebuilt is the result of Rebuild, with the figures that a plan shows for it.

@@ -1,40 +1,71 @@
 package ring
 
+import "slices"
+
 // arrange orders the lists that are free. First positions: neighbouring partitions get one primary where that costs nothing,
 // since clients are told ranges of slots. Second positions: when a node dies, its partitions, in long runs too, fall on all
-// others evenly. The nodes on a list stay the same. balance may change first positions afterwards.
+// its peers. The nodes on a list stay the same. balance may change first positions afterwards.
 func (t *table) arrange(free func(p int) bool) {
-	left := t.firstPlaces()
-	parts := all(t.parts)
-	for p := range t.parts {
-		if !free(p) {
-			left[t.at[p*t.n]]--
-		}
+	groups := [][]int{all(t.parts)}
+	if len(t.circles) > 0 { // a node that led only one of its copysets would leave all its work to N-1 nodes
+		groups = t.copysets()
 	}
-	t.choose(parts, 0, left, free)
+	for _, parts := range groups {
+		left := t.firstPlaces(parts)
+		for _, p := range parts {
+			if !free(p) {
+				left[t.at[p*t.n]]--
+			}
+		}
+		t.choose(parts, 0, left, free)
+	}
 	t.balance()
 	if t.n < 3 {
 		return
 	}
-	led := make([][]int, len(t.members))
-	for p := range t.parts {
-		led[t.at[p*t.n]] = append(led[t.at[p*t.n]], p)
-	}
-	for first, parts := range led {
-		t.choose(parts, 1, t.heirs(first, parts, free), free)
+	for _, parts := range groups {
+		led := make([][]int, len(t.members))
+		for _, p := range parts {
+			led[t.at[p*t.n]] = append(led[t.at[p*t.n]], p)
+		}
+		for _, own := range slices.DeleteFunc(led, func(own []int) bool { return own == nil }) {
+			t.choose(own, 1, t.heirs(own, free), free)
+		}
 	}
 }
 
-// firstPlaces returns on how many lists each node is to be first: its quota divided by N, rounded so that the sum is right.
-func (t *table) firstPlaces() []int {
+// copysets groups the partitions that have the same nodes.
+func (t *table) copysets() (groups [][]int) {
+	index := map[[MaxReplicas]uint16]int{}
+	for p := range t.parts {
+		var nodes [MaxReplicas]uint16
+		copy(nodes[:], t.at[p*t.n:(p+1)*t.n])
+		slices.Sort(nodes[:t.n])
+		if _, known := index[nodes]; !known {
+			index[nodes], groups = len(groups), append(groups, nil)
+		}
+		groups[index[nodes]] = append(groups[index[nodes]], p)
+	}
+	return groups
+}
+
+// firstPlaces returns on how many of the partitions each node is to be first: its vnodes there divided by N, rounded so that the
+// sum is right.
+func (t *table) firstPlaces(parts []int) []int {
+	vnodes := make([]int, len(t.members))
+	for _, p := range parts {
+		for _, i := range t.at[p*t.n : (p+1)*t.n] {
+			vnodes[i]++
+		}
+	}
 	left, sum := make([]int, len(t.members)), 0
-	for i, q := range t.quota {
+	for i, q := range vnodes {
 		left[i] = q / t.n
 		sum += left[i]
 	}
 	for rest := t.n - 1; rest > 0; rest-- {
-		for i, q := range t.quota {
-			if q%t.n == rest && sum < t.parts {
+		for i, q := range vnodes {
+			if q%t.n == rest && sum < len(parts) {
 				left[i]++
 				sum++
 			}
@@ -43,9 +74,9 @@ func (t *table) firstPlaces() []int {
 	return left
 }
 
-// heirs returns, for the partitions that node first leads, on how many each other node is to be second: in proportion to how
+// heirs returns, for the partitions that one node leads, on how many each other node is to be second: in proportion to how
 // often it is on their lists.
-func (t *table) heirs(first int, parts []int, free func(p int) bool) []int {
+func (t *table) heirs(parts []int, free func(p int) bool) []int {
 	left := make([]int, len(t.members))
 	for _, p := range parts {
 		for _, i := range t.at[p*t.n+1 : (p+1)*t.n] {

@@ -63,9 +63,11 @@ const (
 	SetRack
 	// SetFallbacks applies the rule Fallbacks from the beginning of the plan, even if the plan is aborted.
 	SetFallbacks
+	// SetPeers changes Options.Peers to Peers once the plan is done.
+	SetPeers
 )
 
-var changeNames = [...]string{Join: "join", Leave: "leave", Remove: "remove", Replace: "replace", SetReplicas: "replicas", SetWeight: "weight", SetDC: "dc", SetRack: "rack", SetFallbacks: "fallbacks"}
+var changeNames = [...]string{Join: "join", Leave: "leave", Remove: "remove", Replace: "replace", SetReplicas: "replicas", SetWeight: "weight", SetDC: "dc", SetRack: "rack", SetFallbacks: "fallbacks", SetPeers: "peers"}
 
 // String names the kind as operators write it.
 func (k ChangeKind) String() string {
@@ -99,4 +101,5 @@ type Change struct {
 	PerDC    map[string]int `json:"replicas_by_dc,omitempty"`
 
 	Fallbacks FallbackRule `json:"fallbacks,omitempty"` // SetFallbacks
+	Peers     int          `json:"peers,omitempty"`     // SetPeers
 }

@@ -17,6 +17,7 @@ type staging struct {
 	replicas int
 	perDC    map[string]int
 	nearest  bool
+	peers    int
 
 	before, after *Ring
 	note          *PlanNote
@@ -34,7 +35,7 @@ func (d *Document) staged(changes []Change, o PlanOptions) (*staging, error) {
 	}
 	s := &staging{
 		parent: parent, from: d, changes: slices.Clone(changes), target: slices.Clone(d.Members), heirs: map[NodeID]NodeID{},
-		replicas: d.Replicas, perDC: d.PerDC, nearest: d.Nearest,
+		replicas: d.Replicas, perDC: d.PerDC, nearest: d.Nearest, peers: d.Peers,
 	}
 	for i := range s.changes {
 		if err := s.apply(&s.changes[i], o); err != nil {
@@ -70,6 +71,8 @@ func (s *staging) apply(c *Change, o PlanOptions) error {
 		return s.setReplicas(c)
 	case SetFallbacks:
 		return s.setFallbacks(c.Fallbacks)
+	case SetPeers:
+		return s.setPeers(c.Peers)
 	case SetDC:
 		return nil // see relabel
 	}
@@ -188,6 +191,15 @@ func (r *Ring) rename(heirs map[NodeID]NodeID) *Ring {
 		k, _ := find(out.members, names[i])
 		out.table[at] = uint16(k)
 	}
+	for _, circle := range r.circles {
+		var renamed Circle
+		for _, id := range circle {
+			if i, _ := find(r.members, id); !slices.Contains(renamed, names[i]) {
+				renamed = append(renamed, names[i])
+			}
+		}
+		out.circles = append(out.circles, renamed)
+	}
 	return out
 }
 
@@ -234,6 +246,12 @@ func (s *staging) proposal(next *Document) *Proposal {
 	}
 	for i := range figures {
 		figures[i].Share = float64(figures[i].After) / float64(len(after.table))
+	}
+	for i, peers := range s.before.Peers() {
+		at(s.before.members[i].ID).PeersBefore = peers
+	}
+	for i, peers := range after.Peers() {
+		at(after.members[i].ID).Peers = peers
 	}
 	pr.Nodes = figures
 	return pr

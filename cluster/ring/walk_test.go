@@ -152,6 +152,10 @@ func wellPlaced(d *Document) error {
 	if err != nil {
 		return err
 	}
+	if len(d.Circles) > 0 { // their quotas are not exact: see checkLimited
+		_, wrong := faults(r, d.options())
+		return errors.Join(wrong...)
+	}
 	return broken(r, d.options())
 }
 
@@ -168,7 +172,7 @@ type walk struct {
 	known map[NodeID]Known
 	id    NodeID // the last node that joined
 
-	moves, bound int // sums over all plans
+	moves, bound int // sums over the plans without circles
 }
 
 // step makes one change that is possible now, and returns the next document.
@@ -184,7 +188,9 @@ func (w *walk) step(t *testing.T) (next *Document, what string) {
 			}
 			t.Fatal(err)
 		}
-		w.moves, w.bound = w.moves+p.Moves, w.bound+p.Bound
+		if p.Next.Plan != nil && p.Next.Plan.Circles == nil {
+			w.moves, w.bound = w.moves+p.Moves, w.bound+p.Bound
+		}
 		if p.Moves < p.Bound {
 			t.Fatalf("%d moves, bound %d", p.Moves, p.Bound)
 		}
@@ -227,7 +233,7 @@ func (w *walk) changes() (cs []Change) {
 	for range 1 + w.r.IntN(3) {
 		some := w.d.Members[w.r.IntN(len(w.d.Members))].ID
 		m := Member{Node: Node{ID: w.id + 1, Weight: uint32(w.r.IntN(3)), Rack: []string{"", "a", "b", "c"}[w.r.IntN(4)]}}
-		switch w.r.IntN(9) {
+		switch w.r.IntN(10) {
 		case 0, 1, 2:
 			if len(w.d.Members) < 12 {
 				w.id++
@@ -248,6 +254,8 @@ func (w *walk) changes() (cs []Change) {
 			cs = append(cs, Change{Kind: SetReplicas, Replicas: 1 + w.r.IntN(5)})
 		case 8:
 			cs = append(cs, Change{Kind: SetWeight, ID: some, Weight: 1 + uint32(w.r.IntN(3))})
+		case 9:
+			cs = append(cs, Change{Kind: SetPeers, Peers: 4 * w.r.IntN(2)})
 		}
 	}
 	return cs

@@ -11,7 +11,7 @@ func Rondo() Rules {
 		Pure: []string{
 			"bench/ycsb", "bench/zipf",
 			"cluster/codec", "cluster/dynamo/...", "cluster/epoch", "cluster/founding", "cluster/merkle", "cluster/paxos", "cluster/prefix",
-			"cluster/quorum", "cluster/register", "cluster/ring", "cluster/rollback", "cluster/rows/...", "cluster/span", "cluster/turn", "cluster/wire",
+			"cluster/quorum", "cluster/register", "cluster/ring/...", "cluster/rollback", "cluster/rows/...", "cluster/span", "cluster/turn", "cluster/wire",
 			"cluster/internal/audit", "cluster/internal/batch", "cluster/internal/home", "cluster/internal/inventory",
 			"cluster/internal/journal", "cluster/internal/load", "cluster/internal/multiread", "cluster/internal/operation",
 			"cluster/internal/recovery", "cluster/internal/sweep",

@@ -1,0 +1,93 @@
+package ring
+
+import (
+	"slices"
+
+	"github.com/rondokv/rondo/cluster/ring/internal/copyset"
+)
+
+// Copysets of whole partitions cannot meet every quota. A node may be so many percent above or below its share, before rounding.
+const (
+	aboveSharePercent = 5
+	belowSharePercent = 10
+)
+
+// wantedCircles returns on how many circles the members stand. It returns 0 if even one circle would make all nodes peers.
+func (l *layout) wantedCircles() int {
+	each := copyset.PeersPerCircle(l.n)
+	if l.peers == 0 || each == 0 || len(l.members)-1 <= each {
+		return 0
+	}
+	return max(1, l.peers/each)
+}
+
+// placeCopysets returns the entries of a table in which nodes have few peers, and its circles. old may be the zero Ring.
+func placeCopysets(l *layout, old *Ring) (at []uint16, circles []Circle) {
+	rnd := random(old.epoch)
+	p := &copyset.Problem{
+		Replicas: l.n, Members: l.shares(), Circles: l.wantedCircles(), Random: rnd.below,
+		Levels: []copyset.Level{{Domain: l.rackOf, Limit: l.rackLimit}, {Domain: l.dcOf, Limit: l.dcLimit}},
+	}
+	p.Old, p.Kinds = oldCopysets(l, old)
+	placed := p.Place()
+	for _, order := range placed.Circles {
+		circle := make(Circle, len(order))
+		for k, i := range order {
+			circle[k] = l.members[i].ID
+		}
+		circles = append(circles, circle)
+	}
+	at = slices.Concat(placed.Lists...)
+	if !p.Balanced(placed.Lists) { // weights go before the limit on peers
+		m := newMover(l, newRing(old.epoch, l.slots, l.members, at))
+		m.meetQuotas()
+		at = m.at
+	}
+	return at, circles
+}
+
+// shares returns the quotas as they would be with very many partitions, and how far a table may differ from them.
+func (l *layout) shares() []copyset.Member {
+	fine := &layout{members: l.members, parts: copyset.Whole, n: l.n}
+	fine.domains()
+	fine.limits()
+	fine.quotas(nil)
+	members, size := make([]copyset.Member, len(l.members)), copyset.Whole/l.parts
+	for i, share := range fine.quota {
+		least, most := (share-share/100*belowSharePercent)/size, ceil(share+share/100*aboveSharePercent, size)
+		most = min(most, ceil(share, size)*11/10) // with few partitions, rounding up would add more than a tenth
+		members[i] = copyset.Member{Share: share, Least: min(least, l.quota[i]), Most: max(most, l.quota[i])}
+	}
+	return members
+}
+
+// oldCopysets returns the old ring in the terms of package copyset. It leaves out the circles of other datacenters.
+func oldCopysets(l *layout, old *Ring) (was copyset.Placement, kinds []int) {
+	nodes, became := slices.Clone(l.members), indexesIn(l.members, old.members)
+	for i, m := range old.members {
+		if became[i] == hole {
+			became[i], nodes = uint16(len(nodes)), append(nodes, m)
+		}
+	}
+	for _, a := range nodes {
+		kinds = append(kinds, slices.IndexFunc(nodes, func(b Node) bool { return a.Weight == b.Weight && a.Rack == b.Rack && a.DC == b.DC }))
+	}
+	stays := func(node uint16) bool { return int(node) < len(l.members) }
+	was.Lists = make([][]uint16, l.parts)
+	for pos, i := range old.table {
+		if stays(became[i]) {
+			was.Lists[pos/old.n] = append(was.Lists[pos/old.n], became[i])
+		}
+	}
+	for _, circle := range old.circles {
+		order := make([]uint16, len(circle))
+		for k, id := range circle {
+			i, _ := find(old.members, id)
+			order[k] = became[i]
+		}
+		if slices.ContainsFunc(order, stays) {
+			was.Circles = append(was.Circles, order)
+		}
+	}
+	return was, kinds
+}
