@@ -3,5 +3,5 @@
 // The tests print times and assert only that replies and values are right. They need Linux.
 //
 // The environment sets their size: KEYS, TURN (seconds of each load), KILLS for growth and ROUNDS for contention; NODES, SLOTS (of a
-// partition) and IDLE (seconds) for ring; KEYS and VALUE (bytes) for rates; SHARE (of a core), CLIENTS (of a node) and TURN for scale-out.
+// partition) and IDLE (seconds) for ring; KEYS and VALUE (bytes) for rates; PEERS, CLIENTS (of a node), ROUNDS and TURN for scale-out.
 package scale

@@ -3,9 +3,10 @@
 package scale
 
 import (
+	"cmp"
 	"errors"
-	"fmt"
 	"io"
+	"os"
 	"sync"
 	"testing"
 	"time"
@@ -16,91 +17,99 @@ import (
 )
 
 const (
-	scaleOutKeys = 20_000
-	// scaleOutMargin is how long the load runs before and after the measurement, which must not include the opening of connections.
-	scaleOutMargin = 2 * time.Second
+	scaleOutNodes = 12
+	keysPerNode   = 2000
+	// The load runs before and after a measurement, which must not include the opening and closing of connections.
+	leadIn, leadOut = 2 * time.Second, time.Second / 2
 )
 
-// TestScaleOut runs GET and SET from cluster clients on 3, 6 and 12 nodes. Each node has the same share of a core, and as many clients.
-// Four separate clusters of three nodes show how much 12 nodes can serve on this machine at best.
-// Without a cap, only the CPU time of the busiest node says how much a cluster could serve.
+// TestScaleOut compares the cost of a command on one cluster of 12 nodes with its cost on four clusters of three. Each node has equally
+// many clients and keys. The two sides take turns, and each ratio compares adjacent turns, because the speed of a shared machine drifts.
 func TestScaleOut(t *testing.T) {
 	if testing.Short() {
 		t.Skip("make scale-out runs it")
 	}
-	for _, size := range []struct{ clusters, nodes int }{{1, 3}, {1, 6}, {1, 12}, {4, 3}} {
-		t.Run(fmt.Sprintf("%dx%d", size.clusters, size.nodes), func(t *testing.T) {
-			f := fleet{t: t}
-			for range size.clusters {
-				f.addCluster(size.nodes)
+	rounds, span := harness.Number(t, "ROUNDS", 7, 0), turn(t, 3)
+	sides := [2]*fleet{startFleet(t, 3), startFleet(t, scaleOutNodes)}
+	t.Logf("for each command, medians of %d rounds of %s: four clusters of 3, one cluster of 12, ratio within a round (least-most)", rounds, span)
+	for _, command := range []struct {
+		name      string
+		readRatio float64
+	}{{"GET", 1}, {"SET", 0}} {
+		var micros, calls, messages pairs
+		for round := range rounds {
+			for _, side := range []int{round % 2, 1 - round%2} {
+				used := sides[side].measure(command.readRatio, span)
+				micros[side] = append(micros[side], used.micros/used.commands)
+				calls[side] = append(calls[side], used.calls/used.commands)
+				messages[side] = append(messages[side], used.messages/used.commands)
 			}
-			f.measure("GET", 1)
-			f.measure("SET", 0)
-		})
+		}
+		report := func(figure string, p pairs) {
+			t.Logf("%s %-20s %6.1f %6.1f  %s", command.name, figure, median(p[0]), median(p[1]), p.ratio())
+		}
+		report("CPU us", micros)
+		report("read and write calls", calls)
+		report("messages", messages)
 	}
 }
 
-// fleet is a set of capped clusters, each with its own load.
+// fleet is a set of clusters, each with its own load.
 type fleet struct {
 	t     *testing.T
 	nodes []*harness.Node
 	loads []load.Options
 }
 
-func (f *fleet) addCluster(nodes int) {
-	c := startCluster(f.t, nodes, 100, "--memory.limit", "512mb")
-	c.AwaitStable()
-	o := load.DefaultOptions()
-	o.Addrs, o.Topology, o.Keys = []string{c.Nodes[0].Clients}, load.Cluster, scaleOutKeys
-	_, err := load.Fill(f.t.Context(), o, io.Discard)
-	harness.Must(f.t, err)
-	for _, n := range c.Nodes {
-		if err := capCPU(f.t, n.PID(), harness.Float(f.t, "SHARE", 0.1, 0)); err != nil {
-			f.t.Logf("%s has no cap: %v", n, err)
-		}
+// startFleet starts scaleOutNodes nodes in clusters of a size. Repair is off, because four clusters would repair four times as many partitions.
+func startFleet(t *testing.T, size int) *fleet {
+	f := &fleet{t: t}
+	for range scaleOutNodes / size {
+		c := startCluster(t, size, 100, "--memory.limit", "512mb", "--repair.interval", "off", "--operation-timeout", "10s",
+			"--placement.peers", cmp.Or(os.Getenv("PEERS"), "4"))
+		c.AwaitStable()
+		o := load.DefaultOptions()
+		o.Addrs, o.Topology, o.Keys = []string{c.Nodes[0].Clients}, load.Cluster, int64(size)*keysPerNode
+		_, err := load.Fill(t.Context(), o, io.Discard)
+		harness.Must(t, err)
+		o.Clients = size * harness.Number(t, "CLIENTS", 32, 0)
+		f.nodes, f.loads = append(f.nodes, c.Nodes...), append(f.loads, o)
 	}
-	o.Clients = nodes * harness.Number(f.t, "CLIENTS", 32, 0)
-	f.nodes, f.loads = append(f.nodes, c.Nodes...), append(f.loads, o)
+	return f
 }
 
-// measure prints the throughput of the loads, and the cost of each command.
-func (f *fleet) measure(command string, readRatio float64) {
-	turn := time.Duration(harness.Number(f.t, "TURN", 10, 0)) * time.Second
+// measure runs the loads, and returns the work of all nodes during a span of time.
+func (f *fleet) measure(readRatio float64, span time.Duration) (used counters) {
 	var running sync.WaitGroup
 	defer running.Wait()
 	for _, o := range f.loads {
-		o.ReadRatio, o.Duration = readRatio, turn+2*scaleOutMargin
+		o.ReadRatio, o.Duration = readRatio, leadIn+span+leadOut
 		running.Go(func() {
-			if report, err := load.Run(f.t.Context(), o, io.Discard); err != nil || report.Misses > 0 || report.ErrorCount() > 0 {
-				f.t.Errorf("%s: %d keys were missing; errors: %v, %v", command, report.Misses, report.Errors, err)
+			report, err := load.Run(f.t.Context(), o, io.Discard)
+			if err != nil || report.Misses > 0 || report.ErrorCount() > 0 {
+				f.t.Errorf("%d keys were missing; errors: %v, %v", report.Misses, report.Errors, err)
 			}
 		})
 	}
-	<-time.After(scaleOutMargin)
-	end, before := time.After(turn), f.count()
+	<-time.After(leadIn)
+	end, before := time.After(span), f.count()
 	<-end
-	var rates counters
-	var busiest float64
 	for i, after := range f.count() {
-		seconds := after.at.Sub(before[i].at).Seconds()
-		micros := (after.micros - before[i].micros) / seconds
-		rates.micros, busiest = rates.micros+micros, max(busiest, micros)
-		rates.commands += (after.commands - before[i].commands) / seconds
-		rates.messages += (after.messages - before[i].messages) / seconds
-		rates.calls += (after.calls - before[i].calls) / seconds
+		used.commands += after.commands - before[i].commands
+		used.messages += after.messages - before[i].messages
+		used.calls += after.calls - before[i].calls
+		used.micros += after.micros - before[i].micros
 	}
-	n := rates.commands
-	f.t.Logf("%s: %.0f a second; for each: %.0f us of CPU, %.1f us on the busiest node, %.1f messages, %.1f read and write calls",
-		command, n, rates.micros/n, busiest/n, rates.messages/n, rates.calls/n)
+	if used.commands == 0 {
+		f.t.Fatal("no command ran during the turn: raise TURN")
+	}
+	return used
 }
 
-// counters is the work that a node has done.
-type counters struct {
-	at                                time.Time
-	commands, messages, calls, micros float64
-}
+// counters is the work that nodes have done.
+type counters struct{ commands, messages, calls, micros float64 }
 
-// count asks all nodes at once, because a capped node answers slowly.
+// count asks all nodes at once, because a busy node answers slowly.
 func (f *fleet) count() []counters {
 	all := make([]counters, len(f.nodes))
 	var asking sync.WaitGroup
@@ -112,7 +121,7 @@ func (f *fleet) count() []counters {
 			if err := errors.Join(messagesErr, commandsErr, callsErr); err != nil {
 				f.t.Error(err)
 			}
-			all[i] = counters{time.Now(), commands, messages, float64(calls), float64(n.CPU().Microseconds())}
+			all[i] = counters{commands, messages, float64(calls), float64(n.CPU().Microseconds())}
 		})
 	}
 	asking.Wait()
