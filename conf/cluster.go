@@ -94,6 +94,26 @@ func founders(field func(*Config) *string) codec {
 	})
 }
 
+// The range of placement.peers, as in package ring.
+const minPeers, maxPeers = 4, 64
+
+func peerLimit() codec {
+	field := func(c *Config) *int { return &c.PlacementPeers }
+	number := integer(minPeers, maxPeers, field)
+	return withWord(number, number.Expects+", or all", "all", 0, field)
+}
+
+// ParsePeers reads a value of placement.peers. It returns 0 for "all".
+func ParsePeers(text string) (int, error) {
+	var c Config
+	limit := peerLimit()
+	ok := limit.set(&c, text)
+	if !ok {
+		return 0, fmt.Errorf("%q: expected %s", text, limit.Expects)
+	}
+	return c.PlacementPeers, nil
+}
+
 // CopiesByDC is replicas-by-dc, nil where it is not set.
 func (c Config) CopiesByDC() map[string]int {
 	byDC, _ := ParseCopies(c.ReplicasByDC)
@@ -256,6 +276,10 @@ func clusterSettings() []Setting {
 			Name: "replicas-by-dc", Group: groupCluster,
 			Doc:   "Replicas in each datacenter, in place of `replicas`. Other datacenters hold no data.",
 			codec: copiesByDC(func(c *Config) *string { return &c.ReplicasByDC }),
+		}, {
+			Name: "placement.peers", Group: groupCluster,
+			Doc:   "With how many other nodes a node [shares data](placement.md). `all`: no limit. It is used only when a cluster is founded.",
+			codec: peerLimit(),
 		}, {
 			Name: "consistency.read", Group: groupCluster, Runtime: true, Ring: true,
 			Doc:   "Default consistency level of reads.",

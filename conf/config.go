@@ -122,6 +122,7 @@ type Config struct {
 	Insecure      bool   // nodes may talk off loopback without key and certificate
 
 	PartitionSlots int    // slots in a partition, a power of two
+	PlacementPeers int    // limit on the nodes with which a node shares partitions; 0: none
 	OneSlot        string // databases that keep all keys in one slot each; see OneSlotDatabases
 	Durability     Durability
 	ImportMode     ImportMode
@@ -249,6 +250,7 @@ func Default() Config {
 		WriteLevel:              "QUORUM",
 		Weight:                  1,
 		PartitionSlots:          16,
+		PlacementPeers:          4,
 		Durability:              DurabilityEverySec,
 		ImportMode:              ImportNone,
 		DiskReserve:             Auto,

@@ -56,7 +56,7 @@ func orDash(text string) string {
 func groupNote(group string) string {
 	switch group {
 	case groupCluster:
-		return "Once a node is a member, only `rondo admin ring plan` changes `replicas`, `replicas-by-dc`, `rack`, `dc` and `weight`.\n\n"
+		return "Once a node is a member, only `rondo admin ring plan` changes `replicas`, `replicas-by-dc`, `placement.peers`, `rack`, `dc` and `weight`.\n\n"
 	case groupEncodings:
 		return "These settings affect only `OBJECT ENCODING` and the scans, and not how data is stored.\n\n"
 	}

@@ -117,6 +117,8 @@ func TestSetAndGet(t *testing.T) {
 		{"notify-keyspace-events", "KEA", "AKE", "AKE"}, {"notify-keyspace-events", "Kghmn$", "g$hnKm", "g$hnKm"}, {"notify-keyspace-events", "g$lshzxetdKE", "AKE", "AKE"},
 		{"log.level", "WARN", "warn", "warning"}, {"log.level", "notice", "info", "notice"},
 		{"partition.slots", "1024", "1024", "1024"},
+		{"placement.peers", "8", "8", "8"},
+		{"placement.peers", "ALL", "all", "all"},
 	} {
 		c := Default()
 		s, ok := Lookup(tc.name)
@@ -147,6 +149,7 @@ func TestSetRefuses(t *testing.T) {
 		"durability":                 {"", "sometimes", "everysecond"},
 		"accept-data-loss":           {"", "maybe", "2"},
 		"replicas":                   {"0", "16", "three", "3.0"},
+		"placement.peers":            {"0", "3", "65", "none"},
 		"partition.slots":            {"0", "3", "2048", "-16"},
 		"cache.rows":                 {"0", "1kb", "-1", "1.5gb", "off"},
 		"memory.limit":               {"0", "1mb", "much"},

@@ -22,6 +22,7 @@ type Charter struct {
 	Replicas int
 	ByDC     map[string]int // replicas by datacenter; nil: one number
 	Slots    int            // in a partition
+	Peers    int            // as in ring.Options. It is in no hash, because founders of release 0.5 must get the same hashes
 	Key      []byte         // encrypts gossip; nil: none
 }
 

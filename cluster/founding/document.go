@@ -59,7 +59,8 @@ func Found(c Charter, members []ring.Member) (*Document, error) {
 
 func found(c Charter, id ClusterID, members []ring.Member) (*Document, error) {
 	d, err := ring.Found(ring.Founding{
-		Cluster: hex.EncodeToString(id[:]), Name: c.Name, Founders: c.Founders, Replicas: c.Replicas, PerDC: c.ByDC, Slots: c.Slots, Members: members,
+		Cluster: hex.EncodeToString(id[:]), Name: c.Name, Founders: c.Founders, Replicas: c.Replicas, PerDC: c.ByDC, Slots: c.Slots,
+		Peers: c.Peers, Members: members,
 	})
 	if err != nil {
 		return nil, err

@@ -37,6 +37,8 @@ type Sighting struct {
 	Why   string // why it is not alive
 	Epoch uint64 // 0: it has not voted for a ring
 	Hash  ConfigHash
+
+	Placement Placement
 }
 
 // Verdict is what the driver has to do next.
@@ -57,8 +59,7 @@ func (f *Machine) Look(at []netip.AddrPort, seen []Sighting) Verdict {
 		return f.count(at, seen)
 	}
 	var v Verdict
-	var members []ring.Member
-	mine := f.Charter.ConfigHash()
+	var founders []*Sighting
 	same, settled := 0, "" // founders that fit, including this node; a founder that does not fit and has voted
 	differ := 0
 	for i, name := range f.Charter.Founders {
@@ -67,9 +68,9 @@ func (f *Machine) Look(at []netip.AddrPort, seen []Sighting) Verdict {
 			v.Missing = append(v.Missing, name+" ("+why+")")
 			continue
 		}
-		if s.Hash.Charter() != mine {
+		if difference := f.difference(s); difference != "" {
 			differ++
-			v.Odd = append(v.Odd, name+" has "+mine.Difference(s.Hash))
+			v.Odd = append(v.Odd, name+" has "+difference)
 			if s.Epoch > 0 {
 				settled = v.Odd[len(v.Odd)-1]
 			}
@@ -80,7 +81,7 @@ func (f *Machine) Look(at []netip.AddrPort, seen []Sighting) Verdict {
 			v.Missing = append(v.Missing, name+" ("+s.Why+")")
 			continue
 		}
-		members = append(members, s.Member)
+		founders = append(founders, s)
 	}
 	v.Odd = append(v.Odd, f.strangers(at, seen)...)
 	switch {
@@ -88,9 +89,10 @@ func (f *Machine) Look(at []netip.AddrPort, seen []Sighting) Verdict {
 		v.Refused = errors.New("a cluster that was formed otherwise is there already: founder " + settled + ". To become a member of it, start this node " +
 			"with --join instead of --founders")
 	case differ > same || differ == same && len(v.Missing) == 0:
-		v.Refused = errors.New("the founders do not agree: " + strings.Join(v.Odd, "; ") + ". Start all of them with the same --founders, --replicas and --partition.slots")
+		v.Refused = errors.New("the founders do not agree: " + strings.Join(v.Odd, "; ") +
+			". Start all of them with the same --founders, --replicas, --placement.peers and --partition.slots")
 	case differ == 0 && len(v.Missing) == 0:
-		f.propose(&v, members, seen)
+		v.Agree, v.Refused = f.propose(founders)
 	}
 	return v
 }
@@ -129,27 +131,38 @@ func (f *Machine) strangers(at []netip.AddrPort, seen []Sighting) (odd []string)
 	return odd
 }
 
-// propose makes the ring, unless another founder has voted for a different one.
-func (f *Machine) propose(v *Verdict, members []ring.Member, seen []Sighting) {
-	d, err := Found(f.Charter, members)
-	if err != nil {
-		v.Refused = fmt.Errorf("no ring can be made of the founders: %w", err)
-		return
+// difference names the settings in which another founder differs from this node; empty if there are none.
+func (f *Machine) difference(s *Sighting) string {
+	text, own := f.Charter.ConfigHash().Difference(s.Hash), PlacementOf(f.Charter.Peers)
+	if text == "" && s.Placement != 0 && s.Placement != own {
+		return fmt.Sprintf("--placement.peers %v, here %v", s.Placement, own)
 	}
-	for _, m := range members {
-		for i := range seen {
-			if s := &seen[i]; s.ID == m.ID && s.Epoch > 0 && s.Hash.Ring() != d.Short {
-				v.Refused = errors.New(otherRing(s))
-				return
-			}
+	return text
+}
+
+// propose makes the ring, unless another founder has voted for a different one.
+func (f *Machine) propose(founders []*Sighting) (*Document, error) {
+	members := make([]ring.Member, len(founders))
+	for i, s := range founders {
+		members[i] = s.Member
+	}
+	charter, dissenter := f.Charter, 0
+	for _, charter.Peers = range peerLimits(f.Charter.Peers, founders) {
+		d, err := Found(charter, members)
+		if err != nil {
+			return nil, fmt.Errorf("no ring can be made of the founders: %w", err)
+		}
+		dissenter = slices.IndexFunc(founders, func(s *Sighting) bool { return s.Epoch > 0 && s.Hash.Ring() != d.Short })
+		if dissenter < 0 {
+			return d, nil
 		}
 	}
-	v.Agree = d
+	return nil, errors.New(otherRing(founders[dissenter]))
 }
 
 func otherRing(s *Sighting) string {
 	return fmt.Sprintf("founder %s is in a ring of other members than are there now: a data directory was emptied or replaced, or a weight, "+
-		"rack or dc changed. If that cluster serves, start this node with the data directory it had; if that is lost, with --join %s "+
+		"rack, dc or placement.peers changed. If that cluster serves, start this node with the data directory it had; if that is lost, with --join %s "+
 		"--replace <this node's name>. If that cluster never served, empty the "+
 		"directories of all founders", s.Gossip, cmp.Or(s.Client, s.Gossip))
 }

@@ -21,6 +21,7 @@ type founder struct {
 	stored *Document // survives a crash
 	epoch  uint64
 	said   ConfigHash
+	old    bool // it runs release 0.5
 	formed bool
 	refuse error
 }
@@ -51,11 +52,20 @@ func newFounder(c Charter, number int, id object.NodeID) *founder {
 
 // sees returns the founder as gossip shows it.
 func (f *founder) sees() Sighting {
-	return Sighting{Member: f.member, Alive: true, Up: true, Epoch: f.epoch, Hash: f.said}
+	s := Sighting{Member: f.member, Alive: true, Up: true, Epoch: f.epoch, Hash: f.said}
+	if f.epoch == 0 && !f.old {
+		s.Placement = PlacementOf(f.Charter.Peers)
+	}
+	return s
 }
 
 // step lets a founder look at what gossip shows, and carries out the verdict.
 func (f *founder) step(seen ...Sighting) Verdict {
+	if f.old {
+		for i := range seen {
+			seen[i].Placement = 0
+		}
+	}
 	v := f.Look(addressesOf(f.Charter), seen)
 	if v.Agree != nil {
 		f.stored, f.epoch, f.said = v.Agree, uint64(v.Agree.Epoch), v.Agree.ConfigHash()

@@ -93,9 +93,9 @@ func Restored(d *Document, to Restore) (*Document, map[object.NodeID]object.Node
 		}
 		next.Members[i].ID = ids[i]
 	}
-	next.Voters = make([]ring.NodeID, len(d.Voters))
-	for i, v := range d.Voters {
-		next.Voters[i] = ring.NodeID(became[object.NodeID(v)])
+	next.Voters, next.Circles = renamed(d.Voters, became), nil
+	for _, circle := range d.Circles {
+		next.Circles = append(next.Circles, renamed(circle, became))
 	}
 	cluster := draw(0)
 	next.Cluster, next.Epoch, next.Parent = hex.EncodeToString(cluster[:len(former)]), d.Epoch+1, d.Hash()
@@ -108,4 +108,12 @@ func Restored(d *Document, to Restore) (*Document, map[object.NodeID]object.Node
 	out := NewDocument(&next)
 	out.Phase, out.Former, out.Restored = Formed, former, true
 	return out, became, nil
+}
+
+func renamed(ids []ring.NodeID, became map[object.NodeID]object.NodeID) []ring.NodeID {
+	out := make([]ring.NodeID, len(ids))
+	for i, id := range ids {
+		out[i] = ring.NodeID(became[object.NodeID(id)])
+	}
+	return out
 }

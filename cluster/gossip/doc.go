@@ -38,7 +38,8 @@
 //	admin:                       an address as above
 //	replaces, with the flag 128: length u8 | text
 //	replica:                     an address as above                  n = 0: the host of client; absent if it is empty and last
-//	options u8                                                        1: no cluster commands; absent if 0
+//	options u8                                                        1: no cluster commands; absent if it is 0 and last
+//	placement u8                                                      absent if 0
 //	what follows is of a later version, and is skipped
 //
 // With long addresses, a node that has any field after admin first leaves fields of the description empty. If that is

@@ -73,7 +73,8 @@ type Meta struct {
 	Replica string // RESP, cluster replica port. Older releases ignore it
 	Peer    string
 
-	NoClusterCommands bool // Client is served like Forward. Older releases ignore it
+	NoClusterCommands bool  // Client is served like Forward. Older releases ignore it
+	Placement         uint8 // a founding.Placement, until the founder has voted. Older releases ignore it
 
 	Rack, DC string // at most 63 bytes each
 	Weight   uint32 // 0 is taken as 1

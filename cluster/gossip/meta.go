@@ -106,17 +106,30 @@ func (a *announcement) appendUncut(dst []byte) []byte {
 	if a.Replaces != "" {
 		dst = appendText(dst, a.Replaces)
 	}
-	if a.Replica != "" || a.NoClusterCommands {
+	if a.Replica != "" || a.hasOptions() {
 		dst, _ = appendAddress(dst, a.Replica, a.clientHost())
 	}
-	if a.NoClusterCommands {
-		dst = append(dst, optionNoClusterCommands)
+	if a.hasOptions() {
+		dst = a.appendOptions(dst)
 	}
 	return dst
 }
 
+func (m Meta) hasOptions() bool { return m.NoClusterCommands || m.Placement != 0 }
+
+func (m Meta) appendOptions(dst []byte) []byte {
+	var options byte
+	if m.NoClusterCommands {
+		options |= optionNoClusterCommands
+	}
+	if m.Placement == 0 {
+		return append(dst, options)
+	}
+	return append(dst, options, m.Placement)
+}
+
 // hasTail reports whether any field follows the description.
-func (m Meta) hasTail() bool { return m.Replaces != "" || m.Replica != "" || m.NoClusterCommands }
+func (m Meta) hasTail() bool { return m.Replaces != "" || m.Replica != "" || m.hasOptions() }
 
 // clientHost returns the host of Client; empty if there is none.
 func (m Meta) clientHost() string {
@@ -289,8 +302,11 @@ func parseAnnouncement(b []byte) (announcement, error) {
 		if r.Len() > 0 {
 			a.NoClusterCommands = r.Uint8()&optionNoClusterCommands != 0
 		}
+		if r.Len() > 0 {
+			a.Placement = r.Uint8()
+		}
 		if r.Err() != nil || a.Check() != nil {
-			a.Replica, a.NoClusterCommands = "", false // the node must be seen all the same
+			a.Replica, a.NoClusterCommands, a.Placement = "", false, 0 // the node must be seen all the same
 		}
 	}
 	return a, nil

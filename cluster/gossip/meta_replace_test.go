@@ -95,12 +95,12 @@ func TestReplicaPortIsNeverCut(t *testing.T) {
 	label := strings.Repeat("l", maxPlace)
 	for length := 1; length <= maxHost; length++ {
 		host := strings.Repeat("h", length)
-		for _, m := range []Meta{{Replica: host + ":8379"}, {Replica: "other:1"}, {NoClusterCommands: true}, {Replica: host + ":8379", Replaces: host}} {
+		for _, m := range []Meta{{Replica: host + ":8379"}, {Replica: "other:1"}, {NoClusterCommands: true}, {Placement: 5}, {Replica: host + ":8379", Replaces: host}} {
 			m.Client, m.Peer, m.Rack, m.DC, m.Weight = host+":6379", "10.0.0.4:16379", label, label, 1
 			m.Description = Description{Name: label, Version: "v1", Admin: host + ":18379"}
 			a := hearingNobody(m)
 			got, err := parseAnnouncement(a.appendTo(nil))
-			if err != nil || got.Replica != m.Replica || got.NoClusterCommands != m.NoClusterCommands ||
+			if err != nil || got.Replica != m.Replica || got.NoClusterCommands != m.NoClusterCommands || got.Placement != m.Placement ||
 				!Refers(got.Replaces, m.Replaces) || m.Replaces == "" && len(got.unheard) < 4 {
 				t.Fatalf("%d bytes: %+v, %v", length, got, err)
 			}

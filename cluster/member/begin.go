@@ -61,6 +61,9 @@ func (c *State) Begin(ctx context.Context, at Here) error {
 	if c.joining {
 		c.meta.Replaces = c.Replace
 	}
+	if c.doc == nil && len(c.Charter.Founders) > 0 {
+		c.meta.Placement = uint8(founding.PlacementOf(c.Charter.Peers))
+	}
 	if c.begins {
 		if err := c.beginRing(id, advertise); err != nil {
 			return err

@@ -85,6 +85,11 @@ func (c *State) agree(d *founding.Document) (err error) {
 		return err
 	}
 	c.meta.Epoch, c.meta.RingHash, c.meta.Lineage = uint64(d.Epoch), uint64(d.ConfigHash()), lineage(d.Cluster)
+	c.meta.Placement = 0 // the vote implies it, and long addresses need its space
+	if d.Peers != c.Charter.Peers {
+		c.Logger.Warn("the setting placement.peers is ignored, because a founder runs an older release or has agreed to no limit",
+			"change", "rondo admin ring plan --peers")
+	}
 	return c.gossip.Update(c.meta)
 }
 
@@ -98,7 +103,7 @@ func sightings(v gossip.View) []founding.Sighting {
 		s := founding.Sighting{
 			Member: RingMember(m),
 			Alive:  m.State == gossip.Alive, Up: m.Up(),
-			Why: m.State.String(), Epoch: m.Epoch, Hash: founding.ConfigHash(m.RingHash),
+			Why: m.State.String(), Epoch: m.Epoch, Hash: founding.ConfigHash(m.RingHash), Placement: founding.Placement(m.Placement),
 		}
 		if m.State == gossip.Suspect {
 			s.Why = "heard of, " + m.Doubt.String()

@@ -112,6 +112,9 @@ func (u *upgrade) checkLevel() {
 			lowest = min(lowest, level)
 		}
 	}
+	if view.Document.Peers > 0 { // every member has read this document, and a waiting node of release 0.5 could not
+		lowest = max(lowest, wire.FeatureLevel6)
+	}
 	raised, err := u.raise(lowest, links)
 	if err != nil { // the store reports its own failures, and the next check tries again
 		u.log.Debug("cannot record the end of the upgrade", "error", err)

@@ -30,6 +30,9 @@ func logIgnoredSettings(log *slog.Logger, cfg conf.Config, d *founding.Document)
 	case cfg.ReplicasByDC == "" && cfg.Replicas != unset.Replicas && cfg.Replicas != d.Replicas:
 		tell("replicas", d.Replicas, byPlan)
 	}
+	if cfg.PlacementPeers != unset.PlacementPeers && cfg.PlacementPeers != d.Peers {
+		tell("placement.peers", founding.PlacementOf(d.Peers).String(), "rondo admin ring plan --peers")
+	}
 	if cfg.PartitionSlots != unset.PartitionSlots && cfg.PartitionSlots != d.Slots {
 		tell("partition.slots", d.Slots, "never")
 	}

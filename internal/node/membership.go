@@ -31,7 +31,10 @@ var _ topology.Source = (*membership)(nil)
 
 // newCharter returns the charter in the settings, for founding a ring.
 func newCharter(cfg conf.Config) founding.Charter {
-	c := founding.Charter{Name: cfg.ClusterName, Founders: cfg.FounderList(), Replicas: cfg.Replicas, ByDC: cfg.CopiesByDC(), Slots: cfg.PartitionSlots}
+	c := founding.Charter{
+		Name: cfg.ClusterName, Founders: cfg.FounderList(), Replicas: cfg.Replicas, ByDC: cfg.CopiesByDC(),
+		Slots: cfg.PartitionSlots, Peers: cfg.PlacementPeers,
+	}
 	slices.Sort(c.Founders)
 	if c.ByDC != nil {
 		c.Replicas = 0

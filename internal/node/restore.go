@@ -53,7 +53,8 @@ func (n *Node) newRestorer(cfg conf.Config, storage repository.Options) *restore
 	return restorer.New(restorer.Options{
 		Log: n.log, Self: id, Client: n.advertise, Name: cfg.ClusterName,
 		Standby: backup.Standby{Dir: cfg.Dir, Tier: engine.TierOf(n.store)}, Storage: storage, Restoring: restoring,
-		DiskReserve: cfg.DiskReserve, Replicas: newCharter(cfg).Replicas, PartitionSlots: cfg.PartitionSlots, Weight: uint32(cfg.Weight),
+		DiskReserve: cfg.DiskReserve,
+		Replicas:    newCharter(cfg).Replicas, PartitionSlots: cfg.PartitionSlots, Peers: cfg.PlacementPeers, Weight: uint32(cfg.Weight),
 		Fit: func(s *engine.Store, was, now *ring.Document) ([]string, error) { return fitSettings(s, was, now) },
 		Serving: func() (*cluster.Node, *member.Membership) {
 			if n.serving.Load() == nil {

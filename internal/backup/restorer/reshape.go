@@ -55,9 +55,9 @@ func (s source) fits(nodes int, founders []string) bool {
 
 // newShape returns the ring of the running nodes, with the partitions of the backup. running is nil for a node without a ring.
 func (r *Restorer) newShape(s source, nodes []ring.Member, running *ring.Document) (*ring.Founding, error) {
-	f := &ring.Founding{Name: r.o.Name, Members: nodes, Replicas: r.o.Replicas, Slots: r.o.PartitionSlots}
+	f := &ring.Founding{Name: r.o.Name, Members: nodes, Replicas: r.o.Replicas, Slots: r.o.PartitionSlots, Peers: r.o.Peers}
 	if running != nil {
-		f.Replicas, f.PerDC, f.Slots = running.Replicas, running.PerDC, running.Slots
+		f.Replicas, f.PerDC, f.Slots, f.Peers = running.Replicas, running.PerDC, running.Slots, running.Peers
 	}
 	for i := range nodes {
 		if nodes[i].Leaving {

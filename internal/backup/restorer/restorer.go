@@ -34,8 +34,8 @@ type Options struct {
 	// DiskReserve is the free space that a merge leaves on the disk.
 	DiskReserve int64
 	// These settings count only if the node has no ring.
-	Replicas, PartitionSlots int
-	Weight                   uint32
+	Replicas, PartitionSlots, Peers int
+	Weight                          uint32
 
 	// Serving returns the node's core, and its membership if it has one. The core is nil while the node starts.
 	Serving func() (*cluster.Node, *member.Membership)
