@@ -35,6 +35,7 @@ type Facts struct {
 
 	Slots     int    `json:"slots_per_partition,omitempty"`
 	Fallbacks string `json:"fallbacks,omitempty"` // a ring.FallbackRule
+	Peers     int    `json:"peers,omitempty"`     // as in ring.Options
 }
 
 // Member is the facts about one member.
@@ -416,7 +417,11 @@ func (a *advisor) warnOfSize() {
 			nodes, max(1, 100*2*f.Replicas/nodes), 2*f.Replicas)
 	}
 	if nodes >= manyNodes && f.Slots > fewSlots {
-		a.say("few-partitions", "%d nodes share %d partitions, so few nodes help to rebuild a lost node. Found a cluster of this size with "+
-			"partition.slots %d. An existing cluster cannot change that setting", nodes, ring.Slots/f.Slots, fewSlots)
+		effect := "few nodes help to rebuild a lost node"
+		if f.Peers > 0 {
+			effect = "the nodes fill unevenly"
+		}
+		a.say("few-partitions", "%d nodes share %d partitions, so %s. Found a cluster of this size with "+
+			"partition.slots %d. An existing cluster cannot change that setting", nodes, ring.Slots/f.Slots, effect, fewSlots)
 	}
 }

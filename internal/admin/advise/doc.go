@@ -14,6 +14,8 @@
 //	advise.go   what may be advised, and in which order that is looked for
 //	project.go  what the loss of a node or rack would leave the others with
 //	spread.go   how copies spread over weights and racks; an estimate, not cluster/ring's own placement
+//	peers.go    how a loss falls on few nodes if peers are limited
+//	shortage.go whether the disks have space for a plan
 //	words.go    warnings, and figures as people read them
 //	table.go    the advice and the facts as text
 package advise

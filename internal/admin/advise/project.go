@@ -51,6 +51,7 @@ type group struct {
 	perDC  bool
 	parts  int       // groups that there are
 	copies int       // as asked for
+	peers  int       // as in ring.Options
 	nodes  []*member // members that do not leave, by id
 	now    outcome
 }
@@ -90,7 +91,7 @@ func groupMembers(f *Facts) []*group {
 		}
 	}
 	for _, g := range groups {
-		g.parts = len(groups)
+		g.parts, g.peers = len(groups), f.Peers
 		g.lean()
 		g.assignTierLimits()
 	}
@@ -218,6 +219,12 @@ func (g *group) project(all, left, lost []*member, by demand) (o outcome) {
 		}
 	}
 	work, able := g.work(by), spread(left, copies)
+	for i, share := range g.asNearestPeer(all, lost) {
+		able[i] = max(able[i], share)
+		if again {
+			held[i] = max(held[i], share)
+		}
+	}
 	for i, m := range left {
 		if room := g.roomOf(m); room > 0 && stored > 0 {
 			o.disk = o.disk.or(pressure{true, m.onDisk(data*held[i]*m.skew) / room, m.with(room), lost})
