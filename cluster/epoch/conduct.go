@@ -269,6 +269,11 @@ func (m *Machine) show(c Command) Outcome {
 		Moves: p.Moves, Bound: p.Bound, Partitions: p.Partitions, Reordered: p.Reordered, Nodes: p.Nodes,
 		NothingElse: p.Next.Stage == ring.Stable,
 	}
+	if m.doc.Peers == 0 && !slices.ContainsFunc(c.Changes, func(x ring.Change) bool { return x.Kind == ring.SetPeers }) {
+		for i := range f.Nodes { // the asking node may run release 0.5, which refuses unknown fields
+			f.Nodes[i].PeersBefore, f.Nodes[i].Peers = 0, 0
+		}
+	}
 	for _, w := range p.Warnings {
 		f.Warnings = append(f.Warnings, w.String())
 	}
@@ -345,6 +350,7 @@ func (m *Machine) abort(now Time, base ring.Epoch) {
 func sameChanges(a, b []ring.Change) bool {
 	return slices.EqualFunc(a, b, func(x, y ring.Change) bool {
 		return x.Kind == y.Kind && x.ID == y.ID && x.Member.ID == y.Member.ID && x.Weight == y.Weight && x.Replicas == y.Replicas &&
-			maps.Equal(x.PerDC, y.PerDC) && x.Member.DC == y.Member.DC && x.Member.Rack == y.Member.Rack && x.Fallbacks == y.Fallbacks
+			maps.Equal(x.PerDC, y.PerDC) && x.Member.DC == y.Member.DC && x.Member.Rack == y.Member.Rack && x.Fallbacks == y.Fallbacks &&
+			x.Peers == y.Peers
 	})
 }

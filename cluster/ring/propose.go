@@ -76,8 +76,8 @@ type NodeFigure struct {
 	FirstsBefore  int
 	Share         float64 // of all vnodes afterwards
 	Joins, Goes   bool
-	Peers         int // nodes with which it shares partitions afterwards
-	PeersBefore   int
+	Peers         int `json:",omitempty"` // nodes with which it shares partitions afterwards
+	PeersBefore   int `json:",omitempty"`
 }
 
 // Propose makes the document that carries out the changes, in their order. The document is not changed.

@@ -4,9 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"maps"
 	"os/user"
-	"slices"
 	"strconv"
 	"strings"
 
@@ -69,7 +67,7 @@ func newRingPlan(p process) *cobra.Command {
 	o := &adminFlags{p: p}
 	var x adminapi.Change
 	var replace, weights, dcs, racks []string
-	replicas := ""
+	var replicas, peers string
 	cmd := &cobra.Command{
 		Use: "plan", Short: "Preview changes to the ring, and stage them for commit", Args: cobra.NoArgs,
 		Long: `Show what changes of the ring would move, and stage them at the node that was asked,
@@ -103,6 +101,13 @@ To name a node, give its name, its id or one of its addresses.`,
 					return fmt.Errorf("--replicas %w", err)
 				}
 			}
+			if cmd.Flags().Changed("peers") {
+				limit, err := conf.ParsePeers(peers)
+				if err != nil {
+					return fmt.Errorf("--peers %w", err)
+				}
+				x.Peers = &limit
+			}
 			return o.change(cmd.Context(), x)
 		},
 	}
@@ -115,61 +120,9 @@ To name a node, give its name, its id or one of its addresses.`,
 	f.StringSliceVar(&dcs, "dc", nil, "node=name, or all=name: name or rename the datacenter of members")
 	f.StringSliceVar(&racks, "rack", nil, "node=name: change a member's rack")
 	f.StringVar(&replicas, "replicas", "", "new number of replicas, in total or by datacenter: eu=3,us=3")
+	f.StringVar(&peers, "peers", "", "with how many other nodes a node shares data: a number, or all")
 	f.StringVar(&x.Fallbacks, "fallbacks", "", "which nodes may keep a partition's hints: all, or nearest for large clusters")
 	return o.bind(cmd, true, false)
-}
-
-func planText(x adminapi.Change, r *adminapi.ChangeReply) string {
-	f := r.Figures
-	if f == nil {
-		return ""
-	}
-	table := "NODE\tNAME\tCLIENTS\tVNODES\tAFTER\tTO COPY\tSHARE\t"
-	labelled := slices.ContainsFunc(f.Nodes, func(n adminapi.PlanNode) bool { return n.DC != "" || n.Rack != "" })
-	if labelled {
-		table += "DC\tRACK\t"
-	}
-	table += "\n"
-	for _, n := range f.Nodes {
-		what := ""
-		switch {
-		case n.Joins:
-			what = "joins"
-		case n.Goes:
-			what = "leaves"
-		}
-		if labelled {
-			what = orDash(n.DC) + "\t" + orDash(n.Rack) + "\t" + what
-		}
-		table += fmt.Sprintf("%s\t%s\t%s\t%d\t%d\t%d\t%.1f%%\t%s\n", n.ID, orDash(n.Name), orDash(n.Client), n.Before, n.After, n.In, 100*n.Share, what)
-	}
-	text := aligned(table) + ringSettingsText(x)
-	for _, rule := range f.Warnings {
-		text += placementText(rule)
-	}
-	return text + fmt.Sprintf("%d vnodes move (the minimum is %d), %d partitions get a new replica list, %d of them only a new order\n"+
-		"Nothing has changed yet. On the same node (--addr), rondo admin ring commit applies the plan and rondo admin ring abort discards it\n",
-		f.Moves, f.Bound, f.Partitions, f.Reordered)
-}
-
-// ringSettingsText describes the planned changes that the table of nodes does not show.
-func ringSettingsText(x adminapi.Change) (text string) {
-	switch x.Fallbacks {
-	case "nearest":
-		text += "fallbacks: nearest. Only the nearest fallbacks of a partition will keep its hints\n"
-	case "all":
-		text += "fallbacks: all. Every node will be able to keep the hints of any partition\n"
-	}
-	if x.Replicas > 0 {
-		text += fmt.Sprintf("replicas: %d\n", x.Replicas)
-	}
-	for _, dc := range slices.Sorted(maps.Keys(x.PerDC)) {
-		text += fmt.Sprintf("replicas in datacenter %s: %d\n", dc, x.PerDC[dc])
-	}
-	for _, w := range x.Weights {
-		text += fmt.Sprintf("weight of %s: %d\n", w.Node, w.Weight)
-	}
-	return text
 }
 
 // newChange makes a command that posts one change.

@@ -13,6 +13,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/rondokv/rondo/cluster/ring"
 	"github.com/rondokv/rondo/internal/admin/adminapi"
 )
 
@@ -49,14 +50,14 @@ and 3 if the node gives no answer.`,
 					return err
 				}
 			}
-			ring, body, err := o.ring(cmd.Context())
+			status, body, err := o.ring(cmd.Context())
 			if err != nil {
 				return err
 			}
-			if err := o.print(body, o.healthText(ring.Health)+"\n"+ringText(ring, wide)); err != nil || !check {
+			if err := o.print(body, o.healthText(status.Health)+"\n"+ringText(status, wide)); err != nil || !check {
 				return err
 			}
-			return verdictStatus(ring.Health.Verdict)
+			return verdictStatus(status.Health.Verdict)
 		},
 	}
 	o.bindShow(cmd, &wide)
@@ -147,6 +148,9 @@ func ringText(p *adminapi.Ring, wide bool) string {
 		p.Partitions, p.Slots, p.Whole, p.Quorum-p.Whole, p.Minority, p.Dead)
 	if p.Copies != nil {
 		text += copiesText(p.Copies) + "\n"
+	}
+	if wide || len(p.Members) > ring.MinPeers+1 { // no limit affects a smaller cluster
+		text += peersText(p.Peers)
 	}
 	if p.Fallbacks == "nearest" {
 		text += "only the nearest fallbacks keep hints\n"

@@ -79,7 +79,7 @@ func hasMember(p *adminapi.Ring, id string) bool {
 
 // placementOf returns a text that differs after any finished plan that has moved data.
 func placementOf(p *adminapi.Ring) string {
-	text := fmt.Appendln(nil, p.Configured, p.PerDC)
+	text := fmt.Appendln(nil, p.Configured, p.PerDC, p.Peers)
 	for _, m := range p.Members {
 		if !m.Leaving {
 			text = fmt.Appendln(text, m.ID, m.Weight, m.DC, m.Rack, m.Vnodes, m.Firsts)

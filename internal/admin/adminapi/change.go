@@ -14,6 +14,7 @@ type Change struct {
 	Replicas   int            `json:"replicas,omitempty"`
 	PerDC      map[string]int `json:"replicas_by_dc,omitempty"`
 	Fallbacks  string         `json:"fallbacks,omitempty"` // all or nearest
+	Peers      *int           `json:"peers,omitempty"`     // the new limit; 0: no limit
 	AcceptLoss bool           `json:"accept_data_loss,omitempty"`
 	Survivors  []string       `json:"survivors,omitempty"`
 	Auto       bool           `json:"auto,omitempty"`
@@ -72,4 +73,10 @@ type PlanNode struct {
 	Share  float64 `json:"share"`
 	Joins  bool    `json:"joins,omitempty"`
 	Goes   bool    `json:"goes,omitempty"`
+
+	// The nodes with which it shares partitions. They are counted only if the ring has or gets a limit.
+	PeersBefore int `json:"peers_before,omitempty"`
+	Peers       int `json:"peers,omitempty"`
+	// ShortBytes estimates how much disk space a member lacks for the vnodes that it copies.
+	ShortBytes int64 `json:"short_bytes,omitempty"`
 }

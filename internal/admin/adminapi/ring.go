@@ -89,6 +89,7 @@ type Ring struct {
 	Members    []Member `json:"members"`
 
 	Fallbacks string `json:"fallbacks,omitempty"` // which nodes may keep hints: all or nearest
+	Peers     int    `json:"peers,omitempty"`     // limit on the nodes with which a node shares partitions; 0: none
 
 	// Unwritable counts the partitions with a majority alive, but without a majority that accepts writes.
 	Unwritable int `json:"partitions_unwritable,omitempty"`

@@ -75,7 +75,7 @@ func (api *API) adviceFacts(ctx context.Context) advise.Facts {
 func ringFacts(m *member.Membership, f *advise.Facts) []advise.Member {
 	c, v := m.View(), m.Gossip().View()
 	f.Replicas, f.PerDC, f.Epoch, f.Stage, f.Moving = c.Document.Replicas, c.Document.PerDC, uint64(c.Document.Epoch), c.Document.Stage.String(), len(c.Document.Moving)
-	f.Slots, f.Fallbacks = c.Document.Slots, string(c.Ring.FallbackRule())
+	f.Slots, f.Fallbacks, f.Peers = c.Document.Slots, string(c.Ring.FallbackRule()), c.Document.Peers
 	alive, vnodes, all := map[object.NodeID]bool{}, map[object.NodeID]int{}, 0
 	for i := range c.Document.Members {
 		id := object.NodeID(c.Document.Members[i].ID)
@@ -120,6 +120,26 @@ func planFacts(ctx context.Context, m *member.Membership, f *advise.Facts) {
 		return
 	}
 	f.Epoch, f.Stage, f.Moving, f.Staged = uint64(s.Epoch), s.Stage.String(), s.Moving, len(s.Staged)
+}
+
+// addShortages estimates for each member of a plan how much disk space it lacks.
+func addShortages(ctx context.Context, m *member.Membership, plan *adminapi.Plan) {
+	if plan == nil || plan.Moves == 0 || m.Core() == nil {
+		return
+	}
+	ctx, cancel := context.WithTimeout(ctx, gatherTimeout)
+	defer cancel()
+	var f advise.Facts
+	f.Members = ringFacts(m, &f)
+	askUsage(ctx, m.Core(), f.Members)
+	r, received := m.View().Ring, map[string]float64{}
+	for _, n := range plan.Nodes {
+		received[n.ID] = float64(n.In) / float64(r.Partitions()*r.Replicas())
+	}
+	short := advise.Shortages(f, received)
+	for i := range plan.Nodes {
+		plan.Nodes[i].ShortBytes = short[plan.Nodes[i].ID]
+	}
 }
 
 // errNoTime is why a member was not asked.

@@ -14,6 +14,7 @@ import (
 	"github.com/rondokv/rondo/cluster/gossip"
 	"github.com/rondokv/rondo/cluster/member"
 	"github.com/rondokv/rondo/cluster/ring"
+	"github.com/rondokv/rondo/cluster/wire"
 	"github.com/rondokv/rondo/engine/object"
 	"github.com/rondokv/rondo/internal/admin/adminapi"
 	"github.com/rondokv/rondo/server/topology"
@@ -47,6 +48,7 @@ func (api *API) postChange(w http.ResponseWriter, r *http.Request) {
 	}
 	api.node.Log.Info("order", "action", o.Action, "by", o.By, "outcome", out.Code.String(), "text", out.Text, "epoch", uint64(out.Epoch))
 	reply := adminapi.ChangeReply{OK: out.Code == epoch.CodeOK, Code: out.Code.String(), Text: refusalReason(out), Epoch: uint64(out.Epoch), Figures: planOf(m, out.Figures, c.Changes)}
+	addShortages(ctx, m, reply.Figures)
 	if about != 0 {
 		reply.Node = member.HexID(about)
 	}
@@ -104,6 +106,9 @@ func newClusterID() string {
 	return hex.EncodeToString(id[:])
 }
 
+var errPeersNeedUpgrade = errors.New("--peers needs this release on all nodes: finish the upgrade first. " +
+	"rondo status shows each member's version. Start or remove the members that are down")
+
 // ringChanges returns the changes in a request. A plan that names none admits all waiting nodes.
 func ringChanges(m *member.Membership, o adminapi.Change) (changes []ring.Change, err error) {
 	v := m.Gossip().View()
@@ -112,6 +117,12 @@ func ringChanges(m *member.Membership, o adminapi.Change) (changes []ring.Change
 	}
 	if o.Fallbacks != "" {
 		changes = append(changes, ring.Change{Kind: ring.SetFallbacks, Fallbacks: ring.FallbackRule(o.Fallbacks)})
+	}
+	if o.Peers != nil {
+		if m.CommonLevel() < wire.FeatureLevel6 {
+			return nil, errPeersNeedUpgrade
+		}
+		changes = append(changes, ring.Change{Kind: ring.SetPeers, Peers: *o.Peers})
 	}
 	if o.Action == "plan" && len(changes)+len(o.Join)+len(o.Leave)+len(o.Remove)+len(o.Replace)+len(o.Weights)+len(o.PerDC) == 0 && o.Replicas == 0 {
 		o.Join = []string{"all"}
@@ -303,6 +314,7 @@ func planOf(m *member.Membership, f *epoch.Figures, changes []ring.Change) *admi
 			a := m.AddressesOf(d, v)
 			line.Client, line.Name = a.Client, a.Name
 		}
+		line.PeersBefore, line.Peers = x.PeersBefore, x.Peers
 		line.DC, line.Rack = labelsAfter(m.View().Document.Member(x.ID), x.ID, changes)
 		out.Nodes = append(out.Nodes, line)
 	}

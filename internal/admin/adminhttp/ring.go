@@ -205,7 +205,7 @@ func (api *API) ringFigures(ctx context.Context, partitions []int) adminapi.Ring
 	for i := range t.Members {
 		alive[t.Members[i].Node] = !t.Members[i].Failed
 	}
-	p.Fallbacks = string(c.Ring.FallbackRule())
+	p.Fallbacks, p.Peers = string(c.Ring.FallbackRule()), c.Document.Peers
 	p.PerDC, p.NeedsLocalQuorum = c.Document.PerDC, api.node.NeedsLocalQuorum != nil && api.node.NeedsLocalQuorum()
 	p.CountDatacenters(c.Ring, alive)
 	p.CountPartitions(c.Lists, alive)
