@@ -24,6 +24,7 @@ func (w *world) scheduleOrders() {
 	relabeller{w, w.plan.rng("labels")}.start()
 	if every := w.plan.rings.every; every > 0 {
 		parties{w, w.plan.rng("fallback rule")}.toggle()
+		peerLimiter{w, w.plan.rng("peer limits")}.start()
 		w.repeat(w.orders, every, func() { w.orderOne(w.orders) })
 	}
 }

@@ -149,6 +149,7 @@ func drawPlanOf(seed uint64, c Config) *plan {
 	p.stageFailovers(p.rng("failovers"), c.Without)
 	p.stageRounds(p.rng("round recipes"))
 	p.drawParties(p.rng("parties"))
+	p.drawPeers(p.rng("peers"))
 	p.restrict(c)
 	p.drawHandovers(p.rng("handovers"), c)
 	p.drawSickness(p.rng("sickness"))

@@ -10,6 +10,7 @@ import (
 
 // ringPlan is how a run's ring changes, and how its nodes go about it.
 type ringPlan struct {
+	peers   int // of the first ring; 0: no limit
 	changes bool
 	staged  bool // recipes change the ring, one plan at a time
 	every   Time // between orders of the operator; 0: there are none
@@ -174,11 +175,14 @@ func (p *plan) moves(r rng, often func(f fault, every, lasts Time)) {
 	}
 }
 
-func (g *ringPlan) String() string {
-	if !g.changes {
-		return ""
+func (g *ringPlan) String() (text string) {
+	if g.peers > 0 {
+		text = fmt.Sprintf("; peers %d", g.peers)
 	}
-	return fmt.Sprintf("; ring changes each %d ms, staged %t, auto %t, look %d ms, report %d ms, stable for %d ms, propose %d ms, switch %d us, pace %d us, parks %t %d ms",
+	if !g.changes {
+		return text
+	}
+	return text + fmt.Sprintf("; ring changes each %d ms, staged %t, auto %t, look %d ms, report %d ms, stable for %d ms, propose %d ms, switch %d us, pace %d us, parks %t %d ms",
 		g.every/millisecond, g.staged, g.auto, g.look/millisecond, Time(g.limits.ReportEvery)/millisecond, Time(g.limits.StableFor)/millisecond,
 		Time(g.limits.ProposeTimeout)/millisecond, g.switches/microsecond, g.pace/microsecond, g.parks, g.park/millisecond)
 }
