@@ -5,6 +5,7 @@
 // TestRollingUpgrade replaces the nodes of a cluster of release 0.5 one by one, while clients write, read and run transactions at QUORUM
 // through all nodes. No acknowledged write may be lost.
 // A command may fail only during a restart, and only with a broken connection, TIMEOUT, UNAVAILABLE or LOADING.
+// TestPlacementAfterUpgrade upgrades nine nodes under the same load, and then limits their peers.
 // The other tests run 0.5 too, and check which nodes are refused, and that settings and backups work during the upgrade.
 //
 // With -short, only a short TestRollingUpgrade and the tests of release 0.3's data run.

@@ -39,12 +39,7 @@ func TestRollingUpgrade(t *testing.T) {
 			l := startLoad(t, ring)
 			l.runPhase()
 			for i, n := range ring.Nodes {
-				l.restarts.Add(1)
-				n.Stop()
-				l.awaitSteps(2 * stepsPerWorker)
-				n.Upgrade()
-				l.awaitRecovery(ring)
-				l.restarts.Add(1)
+				l.upgrade(ring, n, 2*stepsPerWorker)
 				checkSwitch(t, ring, i == size-1)
 				l.runPhase()
 				l.checkLinearWorks()
@@ -168,6 +163,16 @@ func causedByRestart(err error) bool {
 	}
 	var broken *net.OpError
 	return errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF) || errors.As(err, &broken) && !broken.Timeout()
+}
+
+// upgrade restarts a node with this build. The node stays down for some steps of each worker.
+func (l *load) upgrade(ring *harness.Ring, n *harness.Node, downSteps int64) {
+	l.restarts.Add(1)
+	n.Stop()
+	l.awaitSteps(downSteps)
+	n.Upgrade()
+	l.awaitRecovery(ring)
+	l.restarts.Add(1)
 }
 
 // runPhase lets the load run on a cluster whose nodes are all up.
