@@ -60,8 +60,9 @@ const (
 	LibrariesPut Question = nested | 5
 	// LibrariesGet: -> all function libraries. Only for nodes that have no catalog.
 	LibrariesGet Question = nested | 6
-	// Page: the body of Scan | epoch u64 | began hlc u64 -> status u8 | next u64 | uvarint dead rows |
-	// (cursor u64 | version u64 | type u8 | uvarint len | name)*. Package keyspace defines the status.
+	// Page: the body of Scan | epoch u64 | began hlc u64 | (first slot u16 | end u16)* -> status u8 | next u64 | uvarint dead rows |
+	// (cursor u64 | version u64 | type u8 | uvarint len | name)*. Package keyspace defines the status. The ranges are
+	// slots to leave out, and need wire.FeatureLevel6.
 	Page Question = nested | 16
 	// Census: db u8 | epoch u64 | began hlc u64 | position u64 | (first slot u16 | end u16)* -> status u8 | position u64 |
 	// (uvarint index of the range | uvarint keys | uvarint digest)*

@@ -86,7 +86,7 @@ func (r Reader) scanInTurn(scope Scope, x extent, b breadth, fn func(name []byte
 		return b == allSlots || node == k.o.ID || b == breadthOf(node)
 	}
 	for start := x.cursor; ; x.cursor = next {
-		next, err = r.scan(covers, x, fn)
+		next, err = r.scan(covers, x, nil, fn)
 		switch {
 		case err != nil:
 			return 0, err

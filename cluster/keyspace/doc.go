@@ -13,6 +13,10 @@
 // the pages differ, or after 50 ms. A key is listed if enough replicas have the same version, and omitted if enough replicas lack it. The
 // node reads each remaining key with TYPE, which also repairs the key.
 //
+// A page covers all partitions for which its node is needed, and the question names the gaps between them. So the number of questions
+// does not depend on the placement. A node of release 0.5 gets no gaps, and its surplus keys are ignored. KEYS keeps one page of each
+// node until it has used all keys of that page.
+//
 // # Counts
 //
 //  1. The client's node asks all replicas for the count and digest of each partition. Usually they agree, and no row is read.

@@ -43,7 +43,7 @@ func (n rowsOf) Scan(lo, hi []byte, fn func(key, row []byte) bool) error {
 	return nil
 }
 
-// nodes are the members of a ring, each of which stores every key.
+// nodes are the members of a ring.
 type nodes []*node
 
 func newNodes(t testing.TB, count int) nodes {
@@ -51,7 +51,7 @@ func newNodes(t testing.TB, count int) nodes {
 	for i := range count {
 		members = append(members, ring.Node{ID: ring.NodeID(i + 1), Weight: 1})
 	}
-	r, err := ring.Build(members, ring.Options{Replicas: count, SlotsPerPartition: 16})
+	r, err := ring.Build(members, ring.Options{Replicas: min(count, 3), SlotsPerPartition: 16})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -86,8 +86,12 @@ func newNodes(t testing.TB, count int) nodes {
 	return all
 }
 
-// store adds keys named prefix and a number. Dead keys have an expiry that has passed.
+// store adds keys named prefix and a number to all nodes. Dead keys have an expiry that has passed.
 func (all nodes) store(prefix string, count int, alive bool, slotOf func(i int) object.Slot) {
+	all.storeWhere(prefix, count, alive, slotOf, func(*node, object.Slot) bool { return true })
+}
+
+func (all nodes) storeWhere(prefix string, count int, alive bool, slotOf func(i int) object.Slot, where func(*node, object.Slot) bool) {
 	stamp := object.Stamp{HLC: object.HLCOf(1), Node: 1, Inc: 1}
 	for i := range count {
 		var k object.KeyState
@@ -101,6 +105,9 @@ func (all nodes) store(prefix string, count int, alive bool, slotOf func(i int) 
 		}
 		key := string(object.AppendRowKey(nil, object.Secret{}, slotOf(i), object.KeyRef{Name: fmt.Append(nil, prefix, i)}, nil))
 		for _, n := range all {
+			if !where(n, slotOf(i)) {
+				continue
+			}
 			n.rows[key] = k.Row.AppendRow(nil)
 			n.counts.Add(slotOf(i), 0, Tally{Keys: 1})
 			n.counts.AddName([]byte(key), true)

@@ -127,12 +127,9 @@ func (l *Listing) pageOf(id ring.NodeID, end uint64) *page {
 	if l.failed[id] != nil || !l.keys.o.Alive(object.NodeID(id)) {
 		return nil
 	}
-	far := end // one question covers all partitions in a row that the node holds
-	for far < object.SlotCount && l.ring.Holds(l.ring.PartitionOf(ring.Slot(far)), id) {
-		far += uint64(l.ring.SlotsPerPartition())
-	}
-	p, err := l.read(id, far)
-	if err != nil && far > end && !unreachable(err) { // the damage may be in a later partition
+	// One question covers all further partitions. Next ignores any keys of partitions that the node does not own.
+	p, err := l.read(id, object.SlotCount)
+	if err != nil && end < object.SlotCount && !unreachable(err) { // the damage may be in a later partition
 		p, err = l.read(id, end)
 	}
 	l.pages[id], l.failed[id] = p, err

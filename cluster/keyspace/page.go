@@ -17,6 +17,13 @@ type extent struct {
 	db          uint8
 	cursor, end uint64
 	count       int
+	gaps        gaps // only ask.Page carries them, behind its guard
+}
+
+// stepEnd returns the end of the step that begins at a slot. A step lies in one partition, and either inside or outside a gap.
+func (x extent) stepEnd(v view, slot uint64) uint64 {
+	_, edge := x.gaps.at(slot)
+	return min(v.partitionEnd(slot), edge, x.end)
 }
 
 func (x extent) append(dst []byte) []byte {
@@ -34,14 +41,17 @@ func readExtent(r *codec.Reader) extent {
 type page struct {
 	keys []Listed
 	last uint64 // the last cursor that it covers
+	gaps gaps   // the slots that it does not cover
 
 	full bool  // it ends before its extent, because the node has done the work of a whole SCAN
 	dead int   // rows that were read besides those of living keys
 	err  error // why the node has no keys to show up to last
 }
 
-// endAt sets the end of the page of an extent, from the cursor that follows it.
-func (p *page) endAt(next uint64, x extent) { p.last, p.full = next-1, next != cursorAt(x.end) }
+// endAt sets the end and the gaps of the page of an extent, from the cursor that follows it.
+func (p *page) endAt(next uint64, x extent) {
+	p.last, p.gaps, p.full = next-1, x.gaps, next != cursorAt(x.end)
+}
 
 // The first byte of an answer to ask.Page and ask.Census.
 const (
@@ -54,15 +64,17 @@ const (
 // readPage reads this node's page. Expired keys are in it as TypeNone, since another replica may know that their expiry was removed.
 func (k *Keyspace) readPage(x extent, g guard) (*page, error) {
 	var partitions []uint64
-	for slot, v := x.cursor>>object.HashBits, (view{Ring: k.o.Ring()}); slot < x.end; slot = v.partitionEnd(slot) {
-		partitions = append(partitions, slot)
+	for slot, v := x.cursor>>object.HashBits, (view{Ring: k.o.Ring()}); slot < x.end; slot = x.stepEnd(v, slot) {
+		if !x.gaps.has(slot) {
+			partitions = append(partitions, slot)
+		}
 	}
 	unsure := g.awaitTransactions(k.o.Registers, partitions)
 	if len(unsure) > 0 {
 		return nil, errNotNow
 	}
 	p, s := new(page), k.newScan(x.db, x.count, nil)
-	s.expired = true
+	s.expired, s.gaps = true, x.gaps
 	s.emit = func(rk object.RowKey, state *object.KeyState, t object.Type) {
 		at := cursorAt(uint64(rk.Slot)) | rk.KeyHash
 		p.keys = append(p.keys, Listed{Name: bytes.Clone(rk.Ref.Name), Type: t, at: at, version: k.versionOf(state)})
@@ -101,6 +113,7 @@ func (k *Keyspace) versionOf(state *object.KeyState) uint64 {
 func (k *Keyspace) answerPage(_ object.NodeID, body []byte) ([]byte, error) {
 	r := codec.NewReader(body, ask.ErrMalformed)
 	x, g := readExtent(&r), readGuard(&r)
+	x.gaps = readGaps(&r)
 	if r.End() != nil {
 		return nil, ask.ErrMalformed
 	}

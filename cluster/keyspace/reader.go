@@ -64,15 +64,18 @@ func (r Reader) Scan(scope Scope, db uint8, cursor uint64, count int, fn func(na
 	if position < broadCursor && (scope != All || r.keys.standalone()) {
 		return r.scanInTurn(scope, x, b, fn)
 	}
-	return r.scan(r.coverageOf(All), x, fn)
+	return r.scan(r.coverageOf(All), x, nil, fn)
 }
 
-func (r Reader) scan(covers coverage, x extent, fn func(name []byte, t object.Type)) (next uint64, err error) {
+// scan lists one page of an extent. ahead may be nil.
+func (r Reader) scan(covers coverage, x extent, ahead *readAhead, fn func(name []byte, t object.Type)) (next uint64, err error) {
 	if r.keys.standalone() {
-		return r.keys.newScan(x.db, x.count, fn).local(x.cursor, x.end)
+		s := r.keys.newScan(x.db, x.count, fn)
+		s.gaps = x.gaps
+		return s.local(x.cursor, x.end)
 	}
 	for began := time.Now(); ; time.Sleep(retryPause) {
-		w := newWalk(r, covers, x)
+		w := newWalk(r, covers, x, ahead)
 		found, err := w.run()
 		if r.keys.o.Ring() != w.electorate.Ring { // a node may have answered for a partition that it has given away
 			err = errors.Join(errNotNow, &quorum.UnavailableError{Count: quorum.Count{Need: 1, Of: w.electorate.Replicas()}})
@@ -86,10 +89,11 @@ func (r Reader) scan(covers coverage, x extent, fn func(name []byte, t object.Ty
 		if !r.retries(err, began) {
 			return 0, err
 		}
+		clear(w.pages) // they may begin after the cursor
 	}
 }
 
-// keysChunk is how many keys Keys reads at a time.
+// keysChunk is how many keys Keys asks of a node at a time.
 const keysChunk = 1000
 
 // Keys calls fn with every living key until fn returns false. name is valid during fn only.
@@ -99,8 +103,9 @@ func (r Reader) Keys(scope Scope, db uint8, fn func(name []byte) bool) error {
 
 // each calls fn with every living key up to the end of an extent, until fn returns false.
 func (r Reader) each(scope Scope, x extent, fn func(name []byte) bool) (err error) {
+	ahead := &readAhead{count: x.count}
 	for more := true; ; {
-		x.cursor, err = r.scan(r.coverageOf(scope), x, func(name []byte, _ object.Type) { more = more && fn(name) })
+		x.cursor, err = r.scan(r.coverageOf(scope), x, ahead, func(name []byte, _ object.Type) { more = more && fn(name) })
 		if r.client != nil {
 			err = cmp.Or(err, r.client.Stopped())
 		}
@@ -132,8 +137,9 @@ func (r Reader) Size(scope Scope, db uint8) (int64, error) {
 // count adds up the counts on which replicas agree, and lists the keys of the other slots.
 func (r Reader) count(v view, db uint8, ranges []slotRange) (int64, error) {
 	size, disputed, err := newCensus(r, v, db).run(ranges)
-	for i := 0; i < len(disputed) && err == nil; i++ {
-		err = r.each(All, extent{db: db, cursor: cursorAt(disputed[i].first), end: disputed[i].end, count: keysChunk}, func([]byte) bool {
+	if n := len(disputed); n > 0 && err == nil {
+		x := extent{db: db, cursor: cursorAt(disputed[0].first), end: disputed[n-1].end, count: keysChunk, gaps: gapsBetween(disputed)}
+		err = r.each(All, x, func([]byte) bool {
 			size++
 			return true
 		})
@@ -167,7 +173,7 @@ func (r Reader) RandomKey(scope Scope, db uint8) (name []byte, ok bool, err erro
 			slot := nthSlot(slots, rand.Int64N(sum))
 			for _, keyHash := range []uint64{rand.Uint64() & keyHashMask, 0} {
 				x := extent{db: db, cursor: cursorAt(slot) | keyHash, end: slot + 1, count: 1}
-				_, err = r.scan(r.coverageOf(All), x, func(key []byte, _ object.Type) { take(key) })
+				_, err = r.scan(r.coverageOf(All), x, nil, func(key []byte, _ object.Type) { take(key) })
 				if ok {
 					return name, true, nil
 				}

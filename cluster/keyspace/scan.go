@@ -29,6 +29,7 @@ type scan struct {
 
 	read    func(slot object.Slot, db uint8, keyHash uint64, visit visitor) error
 	expired bool // emit also gets expired keys that are still counted, as TypeNone
+	gaps    gaps
 }
 
 func (k *Keyspace) newScan(db uint8, count int, fn func(name []byte, t object.Type)) *scan {
@@ -45,6 +46,9 @@ func (s *scan) local(cursor, end uint64) (next uint64, err error) {
 			return cursorAt(slot) | keyHash, nil
 		}
 		if counts := s.o.Counts; counts.Complete() && counts.slots[s.db][slot].keys.Load() == 0 && !s.o.Lost(object.Slot(slot)) {
+			continue
+		}
+		if s.gaps.has(slot) {
 			continue
 		}
 		if next, err = s.slot(slot, keyHash); err != nil || next != 0 {

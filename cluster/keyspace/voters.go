@@ -35,6 +35,11 @@ func (v view) partitionEnd(slot uint64) uint64 {
 	return slot - slot%size + size
 }
 
+// owns reports whether a node is on the preference list of a slot.
+func (v view) owns(node object.NodeID, slot uint64) bool {
+	return slices.Contains(v.Lookup(ring.Slot(slot)), ring.NodeID(node))
+}
+
 // of returns the voters of a slot, or a *quorum.LevelError.
 func (e *electorate) of(slot uint64) (*voters, error) {
 	p := e.PartitionOf(ring.Slot(slot))

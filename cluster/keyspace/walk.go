@@ -1,23 +1,24 @@
 package keyspace
 
 import (
-	"bytes"
-	"cmp"
 	"errors"
+	"maps"
 	"math"
 	"math/bits"
 	"slices"
 	"time"
 
 	"github.com/rondokv/rondo/cluster/ask"
+	"github.com/rondokv/rondo/cluster/ring"
+	"github.com/rondokv/rondo/cluster/wire"
 	"github.com/rondokv/rondo/engine/object"
 )
 
 const (
 	// patience is how long a silent replica is waited for while the level can be met without it.
 	patience = 50 * time.Millisecond
-	// maxSkipped is how many unwanted keys in a row a page may include, to save a question.
-	maxSkipped = 32
+	// maxUnwanted is how many unwanted keys in a row a page may include to save a question, while some nodes cannot skip gaps.
+	maxUnwanted = 256
 	// readsAtOnce is how many disputed keys are read together.
 	readsAtOnce = 64
 )
@@ -30,19 +31,41 @@ type walk struct {
 	rest       extent // its cursor does not wrap around to 0
 	effort     int    // dead rows that may still be read
 
-	poll  *ask.Poll
-	pages map[object.NodeID]*page
+	poll   *ask.Poll
+	pages  map[object.NodeID]*page
+	ahead  *readAhead // nil unless another walk follows
+	copies int        // how many pages the latest comparison had
 
-	wide      bool // all replicas are asked, because some have differed or were slow
-	impatient bool // only the replicas that the level needs are waited for
-	narrow    bool // a page covers one partition, so that an error does not concern other partitions
+	wide      bool            // all replicas are asked, because some have differed or were slow
+	impatient bool            // only the replicas that the level needs are waited for
+	narrow    []object.NodeID // their pages cover one step, so that an error does not concern other partitions
 }
 
-func newWalk(r Reader, covers coverage, x extent) *walk {
-	return &walk{
-		reader: r, electorate: newElectorate(r, r.keys.view()), covers: covers, rest: x, effort: x.count * scanEffort,
-		poll: r.keys.o.Asks.Poll(), pages: map[object.NodeID]*page{},
+// readAhead passes the unused keys of a walk to the next walk of the same command. It holds at most one page of each node.
+type readAhead struct {
+	count int        // of each page
+	ring  *ring.Ring // under which the pages were read
+	pages map[object.NodeID]*page
+}
+
+// resume returns the pages that are valid under a ring. Nodes that have failed are asked again.
+func (a *readAhead) resume(r *ring.Ring) map[object.NodeID]*page {
+	if a.ring != r {
+		a.ring, a.pages = r, map[object.NodeID]*page{}
 	}
+	maps.DeleteFunc(a.pages, func(_ object.NodeID, p *page) bool { return p.err != nil })
+	return a.pages
+}
+
+func newWalk(r Reader, covers coverage, x extent, ahead *readAhead) *walk {
+	w := &walk{
+		reader: r, electorate: newElectorate(r, r.keys.view()), covers: covers, rest: x, effort: x.count * scanEffort,
+		poll: r.keys.o.Asks.Poll(), pages: map[object.NodeID]*page{}, ahead: ahead, copies: 1,
+	}
+	if ahead != nil {
+		w.pages = ahead.resume(w.electorate.Ring)
+	}
+	return w
 }
 
 func (w *walk) slot() uint64 { return w.rest.cursor >> object.HashBits }
@@ -56,8 +79,10 @@ func (w *walk) next() uint64 {
 }
 
 func (w *walk) inScope(slot uint64) bool {
-	return w.covers(w.electorate.view, slot)
+	return !w.rest.gaps.has(slot) && w.covers(w.electorate.view, slot)
 }
+
+func (w *walk) stepEnd(slot uint64) uint64 { return w.rest.stepEnd(w.electorate.view, slot) }
 
 // run returns the living keys from the cursor on, and moves the cursor behind them.
 func (w *walk) run() ([]*Listed, error) {
@@ -65,7 +90,7 @@ func (w *walk) run() ([]*Listed, error) {
 	var found, disputed []*Listed
 	for w.slot() < w.rest.end && w.rest.count > 0 && w.effort >= scanEffort {
 		if !w.inScope(w.slot()) {
-			w.rest.cursor = w.electorate.partitionEnd(w.slot()) << object.HashBits
+			w.moveTo(w.stepEnd(w.slot()) << object.HashBits)
 			continue
 		}
 		c, err := w.gather()
@@ -78,7 +103,8 @@ func (w *walk) run() ([]*Listed, error) {
 			continue
 		}
 		found, disputed = append(found, keys...), append(disputed, open...)
-		w.advance(c, len(keys))
+		w.rest.count, w.copies = w.rest.count-len(keys), bits.OnesCount16(uint16(c.present))
+		w.moveTo(c.last + 1)
 	}
 	for some := range slices.Chunk(disputed, readsAtOnce) {
 		err := w.reader.client.ReadTypes(w.rest.db, some)
@@ -89,23 +115,25 @@ func (w *walk) run() ([]*Listed, error) {
 	return slices.DeleteFunc(found, func(k *Listed) bool { return k.Type == object.TypeNone }), nil
 }
 
-// advance moves the cursor behind a comparison that has found some keys.
-func (w *walk) advance(c *comparison, found int) {
-	w.rest.cursor, w.rest.count = c.last+1, w.rest.count-found
-	for _, p := range c.pages {
-		if p == nil {
+// moveTo moves the cursor, and drops the pages that it has passed. Their dead rows count only now. Otherwise dead rows far ahead would
+// end each SCAN after one partition.
+func (w *walk) moveTo(cursor uint64) {
+	w.rest.cursor = cursor
+	for node, p := range w.pages {
+		if p.last >= cursor {
 			continue
 		}
-		w.effort, p.dead = w.effort-p.dead/bits.OnesCount16(uint16(c.present)), 0
-		if p.full && p.last == c.last {
+		w.effort -= p.dead / w.copies
+		if p.full {
 			w.effort = 0
 		}
+		delete(w.pages, node)
 	}
 }
 
 // pageOf returns a node's page at the cursor; nil if there is none yet.
 func (w *walk) pageOf(node object.NodeID) *page {
-	if p := w.pages[node]; p != nil && p.last >= w.rest.cursor {
+	if p := w.pages[node]; p != nil && p.last >= w.rest.cursor && !p.gaps.has(w.slot()) {
 		return p
 	}
 	return nil
@@ -167,30 +195,72 @@ func (w *walk) answers(v *voters) (present, failed replicaSet, err error) {
 	return present & v.eligible(failed), failed, v.failure(failed, causes)
 }
 
-// extentOf returns the next page to ask of a node. It covers several partitions if they have few keys, going by this node's counts.
+// extentOf returns the next page to ask of a node. It covers all steps that need the node, as far as the command is likely to get.
 func (w *walk) extentOf(node object.NodeID) extent {
-	e, x := w.electorate, w.rest
-	x.end, x.count = e.partitionEnd(w.slot()), min(x.count, w.effort/scanEffort)
-	keys, skipped := int64(0), int64(0)
-	for slot := x.end; !w.narrow && slot < w.rest.end && keys <= int64(x.count) && skipped <= maxSkipped; slot = e.partitionEnd(slot) {
-		v, err := e.of(slot)
-		if err != nil || v.bit(node) == 0 {
-			break
+	e, o := w.electorate, &w.reader.keys.o
+	x := extent{db: w.rest.db, cursor: w.rest.cursor, end: w.stepEnd(w.slot()), count: min(w.rest.count, w.effort/scanEffort)}
+	reach := x.count
+	if w.ahead != nil {
+		x.count, reach = w.ahead.count, w.ahead.count*len(e.Members())
+	}
+	if slices.Contains(w.narrow, node) {
+		return x
+	}
+	skipsGaps := node == e.self || o.CommonLevel.AllHave(wire.FeatureLevel6)
+	var own density
+	var listed, unwanted uint64 // slots in the scope, and slots of the node since x.end
+	for s := (slotRange{end: x.end}); s.end < w.rest.end && own.keysIn(listed) <= int64(reach); {
+		s = slotRange{s.end, w.stepEnd(s.end)}
+		size, inScope := s.end-s.first, w.inScope(s.first)
+		if inScope {
+			listed += size
+			if e.owns(e.self, s.first) {
+				own.keys, own.slots = own.keys+o.Counts.stateOf(x.db, s).keys, own.slots+size
+			}
 		}
-		size := w.reader.keys.o.Counts.stateOf(x.db, slotRange{slot, e.partitionEnd(slot)}).keys
-		keys, skipped = keys+size, skipped+size
-		if w.inScope(slot) && w.wanted(v, 0)&v.bit(node) != 0 {
-			x.end, skipped = e.partitionEnd(slot), 0
+		switch {
+		case !e.owns(node, s.first):
+		case !inScope || !w.needs(node, s.first):
+			unwanted += size
+		case skipsGaps:
+			x.gaps, x.end = x.gaps.with(slotRange{x.end, s.first}), s.end
+		case own.keysIn(unwanted) > maxUnwanted:
+			return x
+		default:
+			x.end, unwanted = s.end, 0
 		}
 	}
-	x.end = min(x.end, w.rest.end)
 	return x
+}
+
+// density is the number of keys in a sample of slots.
+type density struct {
+	keys  int64
+	slots uint64
+}
+
+// keysIn estimates the keys in a number of slots.
+func (d density) keysIn(slots uint64) int64 { return d.keys * int64(slots) / int64(max(1, d.slots)) }
+
+// needs reports whether gather will want a node's page of a later slot, unless more replicas differ or fail.
+func (w *walk) needs(node object.NodeID, slot uint64) bool {
+	v, err := w.electorate.of(slot)
+	if err != nil {
+		return false // gather returns the error at that slot
+	}
+	var failed replicaSet
+	for i, id := range v.ids {
+		if p := w.pages[object.NodeID(id)]; p != nil && p.err != nil && p.last >= cursorAt(slot) {
+			failed |= 1 << i
+		}
+	}
+	return w.wanted(v, failed)&v.bit(node) != 0
 }
 
 // ask asks another node for its page at the cursor.
 func (w *walk) ask(node object.NodeID) {
 	x := w.extentOf(node)
-	w.poll.Ask(node, ask.Page, w.electorate.guard.append(x.append(nil)), func(answer []byte, err error) {
+	w.poll.Ask(node, ask.Page, x.gaps.append(w.electorate.guard.append(x.append(nil))), func(answer []byte, err error) {
 		var p *page
 		if err == nil {
 			p, err = decodePage(answer, x)
@@ -206,15 +276,15 @@ func (w *walk) take(node object.NodeID, x extent, p *page, err error) {
 		w.pages[node] = p
 	case errors.Is(err, ask.ErrNoAnswer), errors.Is(err, ask.ErrOverloaded):
 		w.pages[node] = &page{last: math.MaxUint64, err: err}
-	case x.end > w.electorate.partitionEnd(x.cursor>>object.HashBits):
-		w.narrow = true
+	case x.end > w.stepEnd(x.cursor>>object.HashBits):
+		w.narrow = append(w.narrow, node)
 	default:
 		w.pages[node] = &page{last: cursorAt(x.end) - 1, err: err}
 	}
 }
 
 func (w *walk) compare(v *voters, present replicaSet) *comparison {
-	end := min(w.electorate.partitionEnd(w.slot()), w.rest.end)
+	end := w.stepEnd(w.slot())
 	c := &comparison{voters: v, present: present, pages: make([]*page, len(v.ids)), first: w.rest.cursor, last: end<<object.HashBits - 1}
 	for i, id := range v.ids {
 		if present.has(i) {
@@ -223,69 +293,4 @@ func (w *walk) compare(v *voters, present replicaSet) *comparison {
 		}
 	}
 	return c
-}
-
-// comparison is a range of cursors in one partition, with the pages of enough replicas for the level.
-type comparison struct {
-	voters      *voters
-	present     replicaSet
-	pages       []*page // by position on the preference list; nil unless present
-	first, last uint64
-}
-
-// sighting is a key in the page of one replica.
-type sighting struct {
-	*Listed
-	by replicaSet
-}
-
-func compareKeys(a, b *Listed) int {
-	return cmp.Or(cmp.Compare(a.at, b.at), bytes.Compare(a.Name, b.Name))
-}
-
-// judge returns the keys that may be alive, in the order of their cursors. disputed are those on which too few replicas agree.
-func (c *comparison) judge() (keys, disputed []*Listed) {
-	var all []sighting
-	for i, p := range c.pages {
-		if p == nil {
-			continue
-		}
-		j, _ := slices.BinarySearchFunc(p.keys, c.first, func(k Listed, at uint64) int { return cmp.Compare(k.at, at) })
-		for ; j < len(p.keys) && p.keys[j].at <= c.last; j++ {
-			all = append(all, sighting{&p.keys[j], 1 << i})
-		}
-	}
-	slices.SortFunc(all, func(a, b sighting) int { return compareKeys(a.Listed, b.Listed) })
-	for len(all) > 0 {
-		n := 1
-		for n < len(all) && compareKeys(all[0].Listed, all[n].Listed) == 0 {
-			n++
-		}
-		switch key, agreed := c.verdict(all[:n]); {
-		case !agreed:
-			keys, disputed = append(keys, all[0].Listed), append(disputed, all[0].Listed)
-		case key != nil && key.Type != object.TypeNone:
-			keys = append(keys, key)
-		}
-		all = all[n:]
-	}
-	return keys, disputed
-}
-
-// verdict returns the version of one key on which enough replicas agree; nil if they agree that the key is missing.
-func (c *comparison) verdict(sightings []sighting) (key *Listed, agreed bool) {
-	lacking := c.present
-	for _, s := range sightings {
-		var same replicaSet
-		for _, other := range sightings {
-			if other.Type == s.Type && other.version == s.version {
-				same |= other.by
-			}
-		}
-		if same == c.present || c.voters.enough(same) {
-			return s.Listed, true
-		}
-		lacking &^= s.by
-	}
-	return nil, c.voters.enough(lacking)
 }
