@@ -13,7 +13,7 @@ import (
 
 const fleetKeys = 120
 
-// fleet is four nodes whose ring and health a test changes. At first the ring has the nodes 1 to 3.
+// fleet is some nodes whose ring and health a test changes. At first the ring has the nodes 1 to 3.
 type fleet struct {
 	t          *testing.T
 	all        nodes
@@ -21,8 +21,10 @@ type fleet struct {
 	down, sick []object.NodeID
 }
 
-func newFleet(t *testing.T) *fleet {
-	f := &fleet{t: t, all: newNodes(t, 4)}
+func newFleet(t *testing.T) *fleet { return newFleetOf(t, 4) }
+
+func newFleetOf(t *testing.T, size int) *fleet {
+	f := &fleet{t: t, all: newNodes(t, size)}
 	f.all.store("key", fleetKeys, true, spread)
 	f.setMembers(1, 2, 3)
 	for _, n := range f.all {
@@ -137,6 +139,55 @@ func TestScanInTurnRepeatsFewKeys(t *testing.T) {
 			<-time.After(scanPause / 5)
 		}
 		want("long after a leave", fleetKeys)
+	})
+}
+
+// remove takes the last member out of the ring, and moves as few partitions as possible.
+func (f *fleet) remove() {
+	members := f.ring.Members()
+	var err error
+	f.ring, err = ring.Rebuild(f.ring, members[:len(members)-1], ring.Options{Replicas: 3, SlotsPerPartition: f.ring.SlotsPerPartition()})
+	if err != nil {
+		f.t.Fatal(err)
+	}
+}
+
+func TestScanAfterARemovalRepeatsOnlyMovedKeys(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		f := newFleetOf(t, 8)
+		f.setMembers(1, 2, 3, 4, 5, 6, 7, 8)
+		f.scan(Own, 0, nil)
+		before, moved := f.ring, 0
+		f.remove()
+		for i := range fleetKeys {
+			if slot := ring.Slot(spread(i)); before.Lookup(slot)[0] != f.ring.Lookup(slot)[0] {
+				moved++
+			}
+		}
+		if r := f.scan(Own, 0, nil); r.distinct != fleetKeys || r.returned != fleetKeys+6*moved || moved == fleetKeys {
+			t.Errorf("%+v after %d keys have moved", r, moved)
+		}
+	})
+}
+
+// Another client scans after each change, and so changes the logs of all nodes.
+func TestScanInTurnAcrossTwoChanges(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		f := newFleet(t)
+		change := func(ids ...ring.NodeID) round {
+			f.setMembers(ids...)
+			return f.scan(Own, 0, nil)
+		}
+		for _, last := range [][]ring.NodeID{{1, 2, 3}, {2, 3, 4}} {
+			for after, pages := 1, 1; after <= pages; after++ {
+				<-time.After(scanPause)
+				change(1, 2, 3)
+				pages = change(1, 2, 4).pages
+				if r := f.scan(Own, after, func(*fleet) { change(last...) }); r.distinct != fleetKeys {
+					t.Errorf("after a change to %v behind page %d: %+v", last, after, r)
+				}
+			}
+		}
 	})
 }
 

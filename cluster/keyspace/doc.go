@@ -35,9 +35,10 @@
 //
 // # Scans of cluster clients
 //
-// The cursor keeps its breadth until the node's scan ends: bit 52 is set, and the last 8 bits of the hash name the added node, or all
-// nodes. When a scan must add slots, it starts again from the first slot, which happens at most twice.
+// The cursor keeps its breadth until the node's scan ends: bit 52 is set, and the last 8 bits of the hash name the added node, the moved
+// slots, or all nodes. When a scan must add slots, it starts again from the first slot, which happens at most three times.
 //
-// A node asks the other nodes about their pages only if it has served none itself for five minutes. If a reachable node does not answer
-// within a second, the scan lists all slots. A scan of all slots is complete by itself, so its pages do not prolong the five minutes.
+// A scan begins by asking the other nodes about their pages, unless this node has served a page without moved slots under the same layout
+// in the last five minutes. If a reachable node does not answer within a second, or cannot name the moves, the scan lists all slots.
+// One node's scan of the moved slots or of all slots makes up for the change, so its pages do not prolong the five minutes.
 package keyspace
