@@ -214,9 +214,9 @@ func (w *walk) extentOf(node object.NodeID) extent {
 		size, inScope := s.end-s.first, w.inScope(s.first)
 		if inScope {
 			listed += size
-			if e.owns(e.self, s.first) {
-				own.keys, own.slots = own.keys+o.Counts.stateOf(x.db, s).keys, own.slots+size
-			}
+		}
+		if e.owns(e.self, s.first) {
+			own.keys, own.slots = own.keys+o.Counts.stateOf(x.db, s).keys, own.slots+size
 		}
 		switch {
 		case !e.owns(node, s.first):
