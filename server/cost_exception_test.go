@@ -7,6 +7,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"github.com/rondokv/rondo/internal/test/costtable"
 )
 
 var rewriteCosts = flag.Bool("rewrite-costs", false, "write the table of exceptions into docs/costs.md")
@@ -57,7 +59,7 @@ func (x *costException) title() string {
 	var names []string
 	for _, commands := range x.Commands {
 		for _, command := range commands {
-			names = append(names, "`"+strings.ToUpper(strings.ReplaceAll(commandName(command), "|", " "))+"`")
+			names = append(names, "`"+strings.ToUpper(strings.ReplaceAll(costtable.CommandName(command), "|", " "))+"`")
 		}
 	}
 	slices.Sort(names)
@@ -74,10 +76,10 @@ func TestCostPage(t *testing.T) {
 	keys := readCostKeys(t)
 	want, _, _ := strings.Cut(string(page), header)
 	want += header
-	for _, x := range readCostFile[costException](t, "exceptions.yaml") {
+	for _, x := range costtable.ReadFile[costException](t, "testdata/cost/exceptions.yaml") {
 		want += fmt.Sprintf("| %s | %s | %s |\n", x.title(), x.When, x.Reason)
 		for name := range x.Commands {
-			if !slices.ContainsFunc(keys, func(k *costKey) bool { return k.Name == name }) {
+			if !slices.ContainsFunc(keys, func(k *costtable.Key) bool { return k.Name == name }) {
 				t.Errorf("an exception names the key %q, which is not in testdata/cost/commands.yaml", name)
 			}
 		}

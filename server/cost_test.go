@@ -13,6 +13,7 @@ import (
 	peerwire "github.com/rondokv/rondo/cluster/wire"
 	"github.com/rondokv/rondo/engine/memstore"
 	"github.com/rondokv/rondo/engine/object"
+	"github.com/rondokv/rondo/internal/test/costtable"
 	"github.com/rondokv/rondo/resp"
 )
 
@@ -25,7 +26,7 @@ import (
 // measured after a warm-up of all replicas, and also as the first command after a restart. Keys with deleted elements are measured
 // only warm, because the first reads have to pass these elements.
 func TestCosts(t *testing.T) {
-	exceptions := readCostFile[costException](t, "exceptions.yaml")
+	exceptions := costtable.ReadFile[costException](t, "testdata/cost/exceptions.yaml")
 	for _, key := range readCostKeys(t) {
 		if testing.Short() && key.Short == "" {
 			continue
@@ -72,7 +73,7 @@ const readUnits = 3
 
 // costSample is one run of a command.
 type costSample struct {
-	step *costStep
+	step *costtable.Step
 	tags []string // the history, the cluster and the way
 	cost cost
 }
@@ -87,12 +88,12 @@ type costExcess struct {
 func compareCosts(small, large []costSample, replicas int64) (excesses []costExcess) {
 	for i, s := range small {
 		factor := int64(3)
-		if s.step.whole && slices.Contains(s.tags, grown) {
+		if s.step.Whole && slices.Contains(s.tags, costtable.Grown) {
 			factor *= int64(largeCostSize() / smallCostSize)
 		}
 		for u, unit := range costUnits {
 			if few, many := s.cost[u], large[i].cost[u]; many > factor*max(few, replicas*unit.floor) {
-				excesses = append(excesses, costExcess{s.step.command, append(slices.Clip(s.tags), unit.name), few, many})
+				excesses = append(excesses, costExcess{s.step.Command, append(slices.Clip(s.tags), unit.name), few, many})
 			}
 		}
 	}
@@ -108,11 +109,11 @@ type costCluster struct {
 // costSetup is a key with a history, on a cluster.
 type costSetup struct {
 	costCluster
-	key     *costKey
+	key     *costtable.Key
 	history string
 }
 
-func costSetups(key *costKey) (setups []costSetup) {
+func costSetups(key *costtable.Key) (setups []costSetup) {
 	standalone, three, forwarded := costCluster{"standalone", 1, 1}, costCluster{"cluster", 3, 3}, costCluster{"forwarded", 2, 1}
 	if testing.Short() {
 		return []costSetup{{three, key, key.Short}}
@@ -130,19 +131,19 @@ func (s costSetup) measure(t *testing.T, n int) (samples []costSample) {
 		stores[i] = memstore.WithLock(memstore.New())
 	}
 	s.start(t, stores, n, 0, func(r *costRun) {
-		s.key.fill(r.client, s.history, n)
+		fillCostKey(r.client, s.key, s.history, n)
 		<-time.After(2 * time.Second) // for the background work that the writes have caused
-		for _, line := range s.key.lines {
-			if !line.once && (s.history != grown || !line.steps[0].whole) {
+		for _, line := range s.key.Lines {
+			if !line.Once && (s.history != costtable.Grown || !line.Steps[0].Whole) {
 				samples = append(samples, r.warm(line)...)
 			}
 		}
 	})
-	if s.history != grown || s.replicas < s.nodes || testing.Short() {
+	if s.history != costtable.Grown || s.replicas < s.nodes || testing.Short() {
 		return samples
 	}
-	for _, line := range s.key.lines {
-		if !line.standalone || s.nodes == 1 {
+	for _, line := range s.key.Lines {
+		if !line.Standalone || s.nodes == 1 {
 			s.start(t, reopened(stores), n, time.Hour, func(r *costRun) { samples = append(samples, r.line(line, "restarted", plainly)...) })
 		}
 	}
@@ -228,10 +229,10 @@ func (r *costRun) finish() cost {
 }
 
 // warm runs a line to warm up all replicas, and then measures it in each way.
-func (r *costRun) warm(line costLine) []costSample {
+func (r *costRun) warm(line costtable.Line) []costSample {
 	r.client.want("OK", "CONSISTENCY", "ALL")
 	r.line(line, "warm-up", plainly)
-	if r.setup.history != grown && r.setup.replicas > 1 { // the other replicas look for gaps once the coordinator has found some
+	if r.setup.history != costtable.Grown && r.setup.replicas > 1 { // the other replicas look for gaps once the coordinator has found some
 		r.line(line, "warm-up", plainly)
 	}
 	r.client.want("OK", "CONSISTENCY", "QUORUM")
@@ -240,7 +241,7 @@ func (r *costRun) warm(line costLine) []costSample {
 		return samples
 	}
 	samples = append(samples, r.line(line, "MULTI", inMulti)...)
-	if line.noScript() {
+	if line.NoScript() {
 		return samples
 	}
 	samples = append(samples, r.line(line, "script", inScript)...)
@@ -251,15 +252,15 @@ func (r *costRun) warm(line costLine) []costSample {
 }
 
 // line runs each command of a line as an operation of its own, and checks its reply.
-func (r *costRun) line(line costLine, wayName string, run way) (samples []costSample) {
+func (r *costRun) line(line costtable.Line, wayName string, run way) (samples []costSample) {
 	tags := []string{r.setup.history, r.setup.name, wayName}
 	var reply resp.Value
-	for _, step := range line.steps {
+	for _, step := range line.Steps {
 		r.take()
-		reply = run(r.client, costArguments(step.command, r.size, reply))[0]
+		reply = run(r.client, costtable.Arguments(step.Command, r.size, reply))[0]
 		samples = append(samples, costSample{step, tags, r.finish()})
-		if !step.accepts(reply) {
-			r.t.Errorf("%s (%s, size %d): got %.200s, want %s", step.command, strings.Join(tags, ", "), r.size, show(reply), step.reply)
+		if !isCostReply(step, reply) {
+			r.t.Errorf("%s (%s, size %d): got %.200s, want %s", step.Command, strings.Join(tags, ", "), r.size, show(reply), step.Reply)
 		}
 	}
 	return samples
