@@ -173,6 +173,7 @@ endurance:       tools-workers tools-bullmq  ; $(call for,ENDURANCE,1h) $(call m
 failover:        tools-php tools-redis-py tools-servers ; $(call measure,clients,TestFailover)
 growth:                                      ; $(call measure,scale,TestGrowth)
 large-nodes:                                 ; $(call measure,scale,TestWorkFollowsChanges|TestLargePartition|TestLoadResumes|TestJoinCost)
+messages:                                    ; $(call measure,scale,TestMessages)
 overload:        tools-test                  ; $(call measure,overload)
 rates:                                       ; $(call measure,scale,TestRates)
 redis-benchmark: tools-test                  ; $(call measure,collections,TestDefaultList|TestCPU)

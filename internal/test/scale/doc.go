@@ -4,4 +4,6 @@
 //
 // The environment sets their size: KEYS, TURN (seconds of each load), KILLS for growth and ROUNDS for contention; NODES, SLOTS (of a
 // partition) and IDLE (seconds) for ring; KEYS and VALUE (bytes) for rates; PEERS, CLIENTS (of a node), ROUNDS and TURN for scale-out.
+//
+// TestMessages (make messages) has limits: it fails if a command needlessly takes more messages in a larger cluster.
 package scale
