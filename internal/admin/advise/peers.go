@@ -8,7 +8,7 @@ import "slices"
 // A circle gives a node 2(N-1) peers. The nearest peer is in N-1 of the lost node's N replica sets, and is one of N-1 survivors in each.
 // So it takes an Nth of that circle's work. A removal copies about as much data to one node, before that node deletes any.
 func (g *group) asNearestPeer(all, lost []*member) (shares []float64) {
-	if g.peers == 0 || g.copies < 2 || len(all) <= max(g.peers+1, g.copies) {
+	if g.peers == 0 || g.copies < 2 || len(all) < 2*g.copies {
 		return nil
 	}
 	largest := 0.0
