@@ -3,7 +3,6 @@ package cluster
 import (
 	"context"
 	"errors"
-	"slices"
 	"time"
 
 	"github.com/rondokv/rondo/cluster/ask"
@@ -16,10 +15,8 @@ import (
 func (n *Node) openQuestions(ctx context.Context, o *Options) {
 	n.asks = ask.New(ctx, ask.Options{
 		Send: n.links.Send, Header: func() wire.Header { return n.view.Header(0) },
-		Down: func(id object.NodeID) bool { return !n.links.Linked(id) && !n.view.Reachable(id) },
-		Peers: func() []object.NodeID {
-			return slices.DeleteFunc(n.view.Others(), func(id object.NodeID) bool { return !n.view.Reachable(id) })
-		},
+		Down:  func(id object.NodeID) bool { return !n.links.Linked(id) && !n.view.Reachable(id) },
+		Peers: func() []object.NodeID { return n.view.ReachableOthers(n.view.Others()) },
 	})
 	n.surveyor = &surveyor{partitions: n.partitions, counts: &n.counts, asks: n.asks, ring: n.view.Ring}
 	n.asks.Handle(ask.Occupancy, n.surveyor.answer)
@@ -54,7 +51,12 @@ func (n *Node) AskAll(q ask.Question, body []byte) [][]byte {
 
 // AskAllWithin is Node.AskAll with another timeout.
 func (n *Node) AskAllWithin(q ask.Question, body []byte, timeout time.Duration) (answers [][]byte) {
-	n.asks.AskAll(q, body, timeout, func(answer []byte, err error) {
+	return n.AskEach(n.view.Others(), q, body, timeout)
+}
+
+// AskEach is AskAllWithin for some members. It does not ask this node.
+func (n *Node) AskEach(members []object.NodeID, q ask.Question, body []byte, timeout time.Duration) (answers [][]byte) {
+	n.asks.AskEach(n.view.ReachableOthers(members), q, body, timeout, func(answer []byte, err error) {
 		if err == nil {
 			answers = append(answers, answer)
 		}
@@ -65,11 +67,11 @@ func (n *Node) AskAllWithin(q ask.Question, body []byte, timeout time.Duration) 
 // heardWithin is how long Heard waits for answers.
 const heardWithin = time.Second
 
-// Heard reports whether all reachable members take this node for alive and healthy. If one does not, or does not answer, this node may get writes
-// only later, as hints.
+// Heard reports whether the reachable members that share data with this node take it for alive and healthy. If one does not, or does not
+// answer, this node may get writes only later, as hints.
 func (n *Node) Heard() bool {
 	heard := !n.view.Sick(n.id)
-	n.asks.AskAll(ask.Reachable, nil, heardWithin, func(answer []byte, err error) {
+	n.asks.AskEach(n.view.ReachableOthers(n.view.CoOwners()), ask.Reachable, nil, heardWithin, func(answer []byte, err error) {
 		var remote *RemoteError
 		if errors.As(err, &remote) {
 			return // it does not know the question

@@ -186,9 +186,14 @@ func (e *Exchange) Peers() []object.NodeID { return e.o.Peers() }
 
 // AskAll asks all reachable members at once, and returns when each has answered or timed out. take gets the results one at a time.
 func (e *Exchange) AskAll(q Question, body []byte, timeout time.Duration, take func(answer []byte, err error)) {
+	e.AskEach(e.o.Peers(), q, body, timeout, take)
+}
+
+// AskEach is AskAll for some nodes.
+func (e *Exchange) AskEach(nodes []object.NodeID, q Question, body []byte, timeout time.Duration, take func(answer []byte, err error)) {
 	var mu sync.Mutex
 	var asked sync.WaitGroup
-	for _, id := range e.o.Peers() {
+	for _, id := range nodes {
 		asked.Go(func() {
 			answer, err := e.Ask(id, q, body, timeout)
 			mu.Lock()

@@ -3,6 +3,7 @@ package view
 import (
 	"context"
 	"maps"
+	"slices"
 	"sync/atomic"
 	"time"
 
@@ -111,6 +112,34 @@ func (v *View) Others() []object.NodeID {
 	return ids
 }
 
+// Owners returns the replicas of a slot: the old and the new ones while it moves. The slice is shared.
+func (v *View) Owners(slot object.Slot) []ring.NodeID {
+	r := v.Ring()
+	return r.Owners(r.PartitionOf(ring.Slot(slot)))
+}
+
+// Owns reports whether a node is among the Owners of a slot.
+func (v *View) Owns(id object.NodeID, slot object.Slot) bool {
+	return slices.Contains(v.Owners(slot), ring.NodeID(id))
+}
+
+// CoOwners returns the other members that share a partition with this node.
+func (v *View) CoOwners() (ids []object.NodeID) {
+	r := v.Ring()
+	for p := range r.Partitions() {
+		owners := r.Owners(ring.Partition(p))
+		if !slices.Contains(owners, ring.NodeID(v.ID)) {
+			continue
+		}
+		for _, owner := range owners {
+			if id := object.NodeID(owner); id != v.ID && !slices.Contains(ids, id) {
+				ids = append(ids, id)
+			}
+		}
+	}
+	return ids
+}
+
 // Primary returns the primary of a slot in this node's view; 0 when no replica is alive.
 func (v *View) Primary(slot object.Slot) object.NodeID {
 	id, _ := sickness.Prefer(v.Ring().Lookup(ring.Slot(slot)),
@@ -129,6 +158,11 @@ func (v *View) Header(id uint64) wire.Header {
 // Reachable reports whether a member seems alive, and its clock was not refused within AvoidFor.
 func (v *View) Reachable(id object.NodeID) bool {
 	return id == v.ID || v.Alive(id) && !v.refusedWithin(id, AvoidFor)
+}
+
+// ReachableOthers returns the Reachable nodes of a list, except this node.
+func (v *View) ReachableOthers(ids []object.NodeID) []object.NodeID {
+	return slices.DeleteFunc(slices.Clone(ids), func(id object.NodeID) bool { return id == v.ID || !v.Reachable(id) })
 }
 
 // HeldDown reports whether a member is not Reachable only because of a hold-down.
