@@ -185,6 +185,7 @@ func (n *Node) openParts(ctx context.Context, o *Options) {
 	n.healer = healer{view: v, partitions: n.partitions, store: n.store, log: n.log}
 	n.pubsub = pubsub.New(pubsub.Options{
 		Links: n.links, Header: func() wire.Header { return v.Header(0) }, Members: v.Others, Wait: o.Timeout, CommonLevel: v.CommonLevel,
+		Holds: func(slot object.Slot) bool { return v.Owns(v.ID, slot) }, Epoch: func() uint64 { return uint64(v.Ring().Epoch()) },
 	})
 
 	writer := backgroundWriter{calls: n}

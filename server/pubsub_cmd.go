@@ -107,6 +107,7 @@ func publishCommand(s *session, c *resp.Command, args [][]byte) resp.Value {
 		if to := s.redirect(command.Slot(args[1]), false); to != "" {
 			return to.Value()
 		}
+		s.srv.hub.Follow(c, args, push.Reach{All: s.mode == plainMode}).Wait()
 	}
 	own, others := s.srv.hub.Publish(&m)
 	if s.mode == clusterMode {
@@ -124,6 +125,7 @@ func pubsubCommand(s *session, c *resp.Command, args [][]byte) resp.Value {
 			reach.Nodes = m.Missing
 		}
 	}
+	s.srv.hub.Follow(c, args, reach).Wait()
 	return s.srv.hub.Describe(c, args, reach)
 }
 

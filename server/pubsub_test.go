@@ -312,3 +312,20 @@ func TestShardChannelStaysAtFallback(t *testing.T) {
 	r.srv.hub.DropMoved(w.maps[other].Topology())
 	r.dial(r.cluster).want(":1", "SPUBLISH", "s", "1")
 }
+
+// A node that is no replica fetches the subscribers of the cluster port before it counts them.
+func TestShardSubscribersAreCountedAnywhere(t *testing.T) {
+	for text, want := range map[string]string{"SPUBLISH s 1": ":1", "PUBSUB SHARDNUMSUB s": `["s" :1]`, "PUBSUB SHARDCHANNELS": `["s"]`} {
+		w := newTown(t, 2, 1)
+		homes, other := w.replicasOf("s")
+		home, far := w.servers[homes[0]], w.servers[other]
+		home.dial(home.cluster).do("SSUBSCRIBE", "s")
+		eventually(t, "only the replica knows the subscriber", func() bool {
+			for _, n := range w.nodes {
+				n.PubSub().Tick()
+			}
+			return w.nodes[other].PubSub().Clients(pubsub.Shard, "s") == 0
+		})
+		far.dial(far.forward).want(want, strings.Fields(text)...)
+	}
+}

@@ -107,7 +107,9 @@ func (c scriptCall) run() resp.Value {
 	case "wait", "waitaof":
 		return waitInScript(c.cmd, c.args)
 	case "pubsub|channels", "pubsub|shardchannels", "pubsub|numsub", "pubsub|shardnumsub", "pubsub|numpat":
-		return c.srv.hub.Describe(c.cmd, c.args, push.Reach{All: !c.caller.Options().ClusterMode})
+		reach := push.Reach{All: !c.caller.Options().ClusterMode}
+		c.srv.hub.Follow(c.cmd, c.args, reach) // without a wait: the script may block the link that brings the answer
+		return c.srv.hub.Describe(c.cmd, c.args, reach)
 	}
 	return resp.NotSupported(c.cmd.Name, whyNotInScripts).Value()
 }

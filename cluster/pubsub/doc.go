@@ -10,7 +10,8 @@
 //	what       body
 //	1 interest flags u8 | (topic u8 | uvarint clients | uvarint whole | uvarint length | name)*
 //	           flags: 1 this begins the list anew, 2 the list ends here, 4 the sender waits for word that this has arrived
-//	           from feature level 6 on, the name of topic 4 is the sender's notify-keyspace-events
+//	           from feature level 6 on, the name of topic 4 is the sender's notify-keyspace-events,
+//	           and the name of topic 5 is its scope: 2,048 bytes, in which slot s is bit s%8 of byte s/8
 //	2 again    nothing: the receiver shall send its whole list
 //	3 heard    u64: the latest number that has arrived
 //	4 message  flags u8 | topic u8 | uvarint length | name | [id u64] | payload to the end
@@ -18,12 +19,22 @@
 //	5 piece    flags u8 | the next bytes of a long message
 //	           flags: 1 the message begins, 2 it ends
 //
-// A change of the list is told to every member at once. A gap in the numbers means that notices were lost: the receiver forgets what it knows
+// A change of the list is sent at once. A gap in the numbers means that notices were lost: the receiver forgets what it knows
 // and asks for the whole list. Losses at the end show no gap, so the sender repeats its list until it hears that the list has arrived.
 //
 // # Subscribing
 //
-// A client is told that it has subscribed when all reachable nodes know (Told.Wait). So it gets what is published anywhere after that.
+// A client is told that it has subscribed when all reachable nodes that follow the name know (Told.Wait).
+// So it gets what is published anywhere after that.
+//
+// # Shard channels
+//
+// A node's scope is the set of slots whose shard channels it follows. For other slots it is sent only the subscribers in Interest.Whole.
+// The scope is usually the slots that the node holds. A node that uses any other shard channel follows all slots, until it has used none
+// for five minutes. A list without a scope, as from release 0.5, asks for all slots.
+//
+// Invariant: a publisher leaves a node out only if the slot is in the publisher's scope, and that node has confirmed the scope. So delivery
+// does not depend on the nodes agreeing on the ring, or on which replicas are up.
 //
 // # Losses
 //

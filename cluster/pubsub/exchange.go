@@ -20,7 +20,8 @@ const (
 	Shard   Topic = 3 // a channel that belongs to a slot
 
 	eventLetters Topic = 4 // see eventSetting
-	topics       Topic = 5
+	scopeBits    Topic = 5 // the name is a scope
+	topics       Topic = 6
 )
 
 // MaxName is the longest name that a client may subscribe to, in bytes.
@@ -82,6 +83,10 @@ type Options struct {
 	Header func() wire.Header
 	// Members returns the other members of the ring. It is called with a lock held.
 	Members func() []object.NodeID
+	// Holds reports whether this node is a replica of a slot; nil: of every slot. Its answers change only together with Epoch, which is
+	// never 0. Both are called with a lock held.
+	Holds func(object.Slot) bool
+	Epoch func() uint64
 	// Wait is how long Told.Wait waits at most; 0: 800 ms.
 	Wait time.Duration
 	// CommonLevel gives the options their method AllHave.
@@ -96,11 +101,12 @@ type Exchange struct {
 
 	events eventSetting
 
-	mu      sync.RWMutex
-	own     [topics]map[string]Interest
-	peers   map[object.NodeID]*peer
-	names   [topics]map[string][]listener // by name
-	waiters map[*Told]struct{}
+	mu        sync.RWMutex
+	own       [topics]map[string]Interest
+	peers     map[object.NodeID]*peer
+	names     [topics]map[string][]listener // by name
+	waiters   map[*Told]struct{}
+	following following
 	// eventWatcher is the argument of WatchEvents; it may be nil.
 	eventWatcher func(letters string)
 }
@@ -109,6 +115,8 @@ type Exchange struct {
 type User struct {
 	// Match reports whether a pattern matches a channel.
 	Match func(pattern, name []byte) bool
+	// Slot returns the slot of a shard channel; nil: 0. All nodes must agree on it.
+	Slot func(channel []byte) object.Slot
 	// Deliver takes a message of another node. It must not block, and may keep the message.
 	Deliver func(m *Message)
 	// Down is called when a node has become unreachable. It must not block, and may be nil.
@@ -141,7 +149,11 @@ func (x *Exchange) Lost() int64 { return x.lost.Load() }
 
 // Publish sends a message to the other nodes that have subscribers for it, and returns how many these are. An event counts only clients that
 // see the whole ring. It also goes to a node that has more other subscribers than this node, because some of them may not know this node.
+// The count for a shard channel is complete only after Follow, but all subscribers get the message.
 func (x *Exchange) Publish(m *Message) (clients int) {
+	if m.Topic == Shard {
+		x.Follow(m.Name)
+	}
 	x.mu.RLock()
 	defer x.mu.RUnlock()
 	to := make([]*peer, 0, 8)
@@ -151,7 +163,8 @@ func (x *Exchange) Publish(m *Message) (clients int) {
 			to = append(to, p)
 		}
 	})
-	if len(to) == 0 {
+	unsure := x.unsureLocked(m)
+	if len(to)+len(unsure) == 0 {
 		return 0
 	}
 	body := appendMessage(nil, m)
@@ -159,6 +172,11 @@ func (x *Exchange) Publish(m *Message) (clients int) {
 		sent := !x.o.Links.Crowded(p.id) && x.sendBody(p, body)
 		if !sent && m.Copy != Spare {
 			x.lost.Add(1)
+		}
+	}
+	for _, p := range unsure {
+		if !slices.Contains(to, p) && !x.o.Links.Crowded(p.id) {
+			x.sendBody(p, body)
 		}
 	}
 	return clients
@@ -251,19 +269,43 @@ func (x *Exchange) EachAt(node object.NodeID, t Topic, fn func(name string)) {
 func (x *Exchange) Tell(changes []Interest) *Told {
 	x.mu.Lock()
 	defer x.mu.Unlock()
-	fresh := false
+	return x.changeLocked(changes)
+}
+
+// change is a change of this node's list.
+type change struct {
+	before, after Interest
+	slot          object.Slot
+}
+
+// visibleChanges returns the changes that a node with a scope is sent, and whether Told waits for that node.
+func visibleChanges(changes []change, s scope) (list []Interest, awaited bool) {
 	for _, c := range changes {
-		if c.Clients == 0 {
-			delete(x.own[c.Topic], c.Name)
-			continue
+		before, after := s.visible(c.before, c.slot), s.visible(c.after, c.slot)
+		if before.Clients != after.Clients || before.Whole != after.Whole {
+			list = append(list, after)
+			awaited = awaited || before.Clients == 0 || after.Topic == scopeBits
 		}
-		fresh = fresh || x.own[c.Topic][c.Name].Clients == 0
-		x.own[c.Topic][c.Name] = c
+	}
+	return list, awaited
+}
+
+func (x *Exchange) changeLocked(interests []Interest) *Told {
+	changes := make([]change, len(interests))
+	for n, i := range interests {
+		changes[n] = change{before: x.own[i.Topic][i.Name], after: i, slot: x.slotOf(i.Topic, []byte(i.Name))}
+		if i.Clients == 0 {
+			delete(x.own[i.Topic], i.Name)
+		} else {
+			x.own[i.Topic][i.Name] = i
+		}
 	}
 	t := &Told{x: x, left: make(map[*peer]uint64), done: make(chan struct{})}
 	for _, id := range x.o.Members() {
 		p := x.peerLocked(id)
-		if x.tellLocked(p, changes) && fresh {
+		list, awaited := visibleChanges(changes, p.scope)
+		sent := len(list) > 0 && x.tellLocked(p, list)
+		if sent && awaited {
 			t.left[p] = p.interest
 		}
 	}
@@ -282,8 +324,11 @@ type Told struct {
 	done chan struct{}
 }
 
-// Wait returns when all nodes that can be reached know of the names in the change that are new, or after a time.
+// Wait returns when all nodes that can be reached know of the names in the change that are new, or after a time. t may be nil.
 func (t *Told) Wait() {
+	if t == nil {
+		return
+	}
 	select {
 	case <-t.done:
 		return
@@ -295,8 +340,11 @@ func (t *Told) Wait() {
 	case <-t.done:
 	case <-timer.C:
 		t.x.mu.Lock()
-		delete(t.x.waiters, t)
-		t.x.mu.Unlock()
+		defer t.x.mu.Unlock()
+		if _, waits := t.x.waiters[t]; waits { // later calls must not wait again
+			delete(t.x.waiters, t)
+			close(t.done)
+		}
 	}
 }
 

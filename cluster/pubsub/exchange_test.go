@@ -275,7 +275,7 @@ func TestNodesThatAreLeftOut(t *testing.T) {
 func TestNonsenseIsRefused(t *testing.T) {
 	x := New(Options{Header: func() wire.Header { return wire.Header{} }, Members: func() []object.NodeID { return nil }})
 	for what, bodies := range map[uint8][]string{
-		whatInterest: {"", "\x00\x01", "\x00\x05\x01\x01\x00", "\x00\x01\x01\x01\x05abc", "\x00\x00\x01\x01\x00"},
+		whatInterest: {"", "\x00\x01", "\x00\x06\x01\x01\x00", "\x00\x01\x01\x01\x05abc", "\x00\x00\x01\x01\x00"},
 		whatHeard:    {"", "1234567"}, whatMessage: {"", "\x00\x02\x00", "\x00\x01\x05abc", "\x00\x01\xff"}, 7: {"x"}, 0: {"x"},
 	} {
 		for _, body := range bodies {

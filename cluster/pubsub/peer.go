@@ -21,6 +21,8 @@ type peer struct {
 	// Guarded by the exchange's lock.
 	interest uint64 // the number of the latest notice of interest
 	heard    uint64 // the latest number that the peer has confirmed
+	scoped   uint64 // the peer uses this node's scope once it has confirmed this number
+	scope    scope  // the peer's
 	told     time.Time
 	knows    bool                        // the peer was sent this node's list
 	asks     bool                        // this node needs the peer's list
@@ -58,7 +60,7 @@ const (
 func (x *Exchange) peerLocked(id object.NodeID) *peer {
 	p := x.peers[id]
 	if p == nil {
-		p = &peer{id: id, knows: x.emptyLocked(), asks: true}
+		p = &peer{id: id, knows: x.emptyLocked(), asks: true, scoped: 1}
 		for t := range p.names {
 			p.names[t] = make(map[string]struct{})
 		}
@@ -67,7 +69,7 @@ func (x *Exchange) peerLocked(id object.NodeID) *peer {
 	return p
 }
 
-// emptyLocked reports whether no client of this node has subscribed to anything.
+// emptyLocked reports whether this node's list is empty.
 func (x *Exchange) emptyLocked() bool {
 	for t := range x.own {
 		if len(x.own[t]) > 0 {
@@ -129,7 +131,9 @@ func (x *Exchange) listLocked(p *peer) bool {
 	var all []Interest
 	for t := range x.own {
 		for _, i := range x.own[t] {
-			all = append(all, i)
+			if i = p.scope.visible(i, x.slotOf(i.Topic, []byte(i.Name))); i.Clients > 0 {
+				all = append(all, i)
+			}
 		}
 	}
 	p.knows = x.interestLocked(p, listBegins, all)
@@ -164,6 +168,7 @@ func (x *Exchange) Tick() {
 	x.announceEvents()
 	x.mu.Lock()
 	defer x.mu.Unlock()
+	x.announceScopeLocked()
 	members := x.o.Members()
 	for id, p := range x.peers {
 		if !slices.Contains(members, id) {

@@ -91,6 +91,7 @@ func (x *Exchange) learn(p *peer, m *wire.Notice) bool {
 		x.showEventsLocked()
 	}
 	if flags&listWaits != 0 && !p.asks {
+		x.adoptScopeLocked(p) // before the confirmation, after which the peer relies on its scope
 		x.send(p, whatHeard, binary.BigEndian.AppendUint64(nil, m.ID), true)
 	}
 	return true

@@ -50,6 +50,7 @@ func NewHub(exchange *pubsub.Exchange) *Hub {
 	h.exchange.Attend(pubsub.User{
 		Match:   func(pattern, name []byte) bool { return resp.Match(pattern, name, false) },
 		Deliver: func(m *pubsub.Message) { h.receive(m, false) },
+		Slot:    command.Slot,
 		Down:    h.pairs.flush,
 	})
 	return h

@@ -123,7 +123,7 @@ func (n *Notifier) NewTag(messages []command.Message) Tag {
 		return Tag{}
 	}
 	shardHeard := func(m command.Message) bool {
-		return m.Shard && h.Subscribers(pubsub.Shard, m.Channel)+h.exchange.Clients(pubsub.Shard, string(m.Channel)) > 0
+		return m.Shard && (h.Subscribers(pubsub.Shard, m.Channel) > 0 || h.exchange.ShardWanted(m.Channel))
 	}
 	if !h.anySubscribers() && !slices.ContainsFunc(messages, shardHeard) {
 		return Tag{}

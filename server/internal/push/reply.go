@@ -1,6 +1,8 @@
 package push
 
 import (
+	"cmp"
+
 	"github.com/rondokv/rondo/cluster/pubsub"
 	"github.com/rondokv/rondo/engine/object"
 	"github.com/rondokv/rondo/resp"
@@ -23,7 +25,25 @@ type Reach struct {
 	Nodes []object.NodeID
 }
 
-// Describe runs a subcommand of PUBSUB other than HELP.
+// Follow asks the other nodes for the subscribers that a command counts. Its reply is complete after the result's Wait.
+func (h *Hub) Follow(c *resp.Command, args [][]byte, r Reach) (told *pubsub.Told) {
+	if !r.All && len(r.Nodes) == 0 {
+		return nil
+	}
+	switch c.Name {
+	case "spublish":
+		return h.exchange.Follow(args[1])
+	case "pubsub|shardchannels":
+		return h.exchange.FollowAll()
+	case "pubsub|shardnumsub":
+		for _, name := range args[2:] {
+			told = cmp.Or(h.exchange.Follow(name), told)
+		}
+	}
+	return told
+}
+
+// Describe runs a subcommand of PUBSUB other than HELP. Call Follow first.
 func (h *Hub) Describe(c *resp.Command, args [][]byte, r Reach) resp.Value {
 	t := TopicOf(c)
 	var all []resp.Value
