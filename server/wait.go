@@ -2,14 +2,16 @@ package server
 
 import (
 	"encoding/binary"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
 
+	"github.com/rondokv/rondo/cluster"
 	"github.com/rondokv/rondo/cluster/ask"
+	"github.com/rondokv/rondo/cluster/ring"
 	"github.com/rondokv/rondo/engine/object"
 	"github.com/rondokv/rondo/resp"
-	"github.com/rondokv/rondo/server/topology"
 )
 
 // LogSyncer syncs a node's log for WAITAOF. Calls that wait at the same time share one sync.
@@ -81,28 +83,84 @@ func waitAOFCommand(s *session, _ *resp.Command, args [][]byte) resp.Value {
 		return reply(0, 0)
 	}
 	holders := s.exec.CountReplicas(max(w.replicas, 1), w.ms)
-	copies := max(holders-s.srv.unsynced(s.exec.Topology.Members, since), 0)
+	copies := max(holders-s.srv.unsynced(s.writtenReplicas(), since), 0)
 	return reply(min(copies, 1), copies)
 }
 
-// unsynced makes all members sync their logs, and returns how many may lack a connection's writes on their disks. A member counts if it has
-// not synced, or has restarted since the first of the writes, which a power cut may then have taken.
-func (s *Server) unsynced(members []topology.Member, since int64) int {
-	answers := s.node.AskAll(ask.SyncLog, nil)
-	age := s.nanos() - since
-	synced := map[object.NodeID]bool{s.opt.Log.node: s.opt.Log.sync() == nil}
+// replicaAsker is a Node that can address the replicas of a slot. With any other Node, each member counts as a replica.
+type replicaAsker interface {
+	Ring() *ring.Ring
+	AskEach(members []object.NodeID, q ask.Question, body []byte, timeout time.Duration) [][]byte
+}
+
+var _ replicaAsker = (*cluster.Node)(nil)
+
+// writtenReplicas returns, for each partition that the connection has written, the nodes that may have acknowledged the writes.
+func (s *session) writtenReplicas() [][]ring.NodeID {
+	slots, epoch := s.exec.TakeWritten()
+	if n, ok := s.srv.node.(replicaAsker); ok {
+		return ownersSince(n.Ring(), slots, ring.Epoch(epoch))
+	}
+	var all []ring.NodeID
+	for _, m := range s.exec.Topology.Members {
+		all = append(all, ring.NodeID(m.Node))
+	}
+	return [][]ring.NodeID{all}
+}
+
+// ownersSince returns the owners of each slot. If a slot has moved since an epoch, it returns all members, as its former owners are unknown.
+func ownersSince(r *ring.Ring, slots []object.Slot, epoch ring.Epoch) (sets [][]ring.NodeID) {
+	for _, slot := range slots {
+		p := r.PartitionOf(ring.Slot(slot))
+		if r.Since(p) > epoch {
+			var all []ring.NodeID
+			for _, m := range r.Members() {
+				all = append(all, m.ID)
+			}
+			return [][]ring.NodeID{all}
+		}
+		sets = append(sets, r.Owners(p))
+	}
+	return sets
+}
+
+// unsynced makes sets of replicas sync their logs, and returns how many nodes of the worst set may lack a connection's writes on their disks.
+func (s *Server) unsynced(sets [][]ring.NodeID, since int64) (most int) {
+	var nodes []object.NodeID
+	for _, id := range slices.Concat(sets...) {
+		nodes = append(nodes, object.NodeID(id))
+	}
+	slices.Sort(nodes)
+	synced := s.syncLogs(slices.Compact(nodes), since)
+	for _, set := range sets {
+		n := 0
+		for _, id := range set {
+			if !synced[object.NodeID(id)] {
+				n++
+			}
+		}
+		most = max(most, n)
+	}
+	return most
+}
+
+// syncLogs returns which of some nodes have synced their logs. A node does not count if it has restarted since the first write, which a power
+// cut may then have taken.
+func (s *Server) syncLogs(nodes []object.NodeID, since int64) map[object.NodeID]bool {
+	var answers [][]byte
+	if n, ok := s.node.(replicaAsker); ok {
+		answers = n.AskEach(nodes, ask.SyncLog, nil, ask.Timeout)
+	} else {
+		answers = s.node.AskAll(ask.SyncLog, nil)
+	}
+	age, own := s.nanos()-since, s.opt.Log
+	synced := map[object.NodeID]bool{own.node: slices.Contains(nodes, own.node) && own.sync() == nil}
 	for _, a := range answers {
 		if len(a) == 16 {
 			synced[object.NodeID(binary.BigEndian.Uint64(a))] = int64(binary.BigEndian.Uint64(a[8:])) > age
 		}
 	}
-	n := 0
-	for i := range members {
-		if !synced[members[i].Node] {
-			n++
-		}
-	}
-	return n
+	return synced
 }
 
 // waitCommand is WAIT numreplicas timeout. It returns how many replicas, primaries included, hold what the connection has written

@@ -6,6 +6,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/rondokv/rondo/cluster"
 	"github.com/rondokv/rondo/cluster/ask"
 	"github.com/rondokv/rondo/engine/object"
 )
@@ -67,4 +68,36 @@ func TestWaitAOFOverNodes(t *testing.T) {
 	c.want("OK", "AT", "ALL", "SET", "k", "v")
 	others.Store(&[]*LogSyncer{NewLogSyncer(2, nil), old(9, nil)}) // one has restarted, and one is no member
 	c.want("[:1 :1]", "WAITAOF", "1", "3", "0")
+}
+
+func TestWaitAOFAsksOnlyReplicas(t *testing.T) {
+	var syncs, failing atomic.Int64
+	logOf := func(id object.NodeID) *LogSyncer {
+		return &LogSyncer{node: id, started: time.Now().Add(-time.Hour), flush: func() error {
+			syncs.Add(1)
+			if failing.Load() == int64(id) {
+				return errors.New("the disk fails")
+			}
+			return nil
+		}}
+	}
+	shape := townShape{nodes: 5, replicas: 3, node: func(o *cluster.Options) { o.Handlers[ask.SyncLog] = logOf(o.ID).Answer }}
+	w := startTown(t, shape, func(o *Options) {
+		id, _ := o.Node.Identity()
+		o.Log = logOf(id)
+	})
+	homes, other := w.replicasOf("k")
+	for _, c := range w.dialFirst(5) {
+		for node, want := range map[int]string{other: "[:1 :3]", homes[1]: "[:1 :2]"} {
+			failing.Store(int64(node + 1))
+			c.want("OK", "AT", "ALL", "SET", "k", "v")
+			c.want(want, "WAITAOF", "1", "3", "0")
+			if n := syncs.Swap(0); n != 3 {
+				t.Errorf("%d nodes have synced", n)
+			}
+		}
+	}
+	if sets := ownersSince(w.ring, []object.Slot{0}, w.ring.Epoch()-1); len(sets[0]) != 5 {
+		t.Errorf("after a move, the replicas are %v", sets)
+	}
 }

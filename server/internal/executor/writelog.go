@@ -33,6 +33,8 @@ type writeLog struct {
 	// waited: WAIT has covered all writes in last, so the next write starts a new list.
 	waited bool
 	since  int64 // Options.Now before the first of the writes
+
+	partitions writtenPartitions
 }
 
 // Limits of a writeLog.
@@ -53,6 +55,7 @@ func (x *Executor) logWrites(calls []*cluster.Call) {
 		}
 		if acks, stored := acksAfter(c, leastAcks(x.Topology, c.WriteLevel, c.Slot)); stored {
 			x.writes.begin(x.Since)
+			x.writes.partitions.add(x.Topology, c.Slot)
 			x.writes.add(c.Slot, c.Op.Reads().Keys, acks)
 		}
 	}
@@ -88,14 +91,19 @@ func (x *Executor) logTwoPhase(c *cluster.Call) {
 	if touched == nil {
 		touched = c.Op.Reads().Keys
 	}
+	wrote := false
 	for _, key := range touched {
 		slot := x.shared.slotOf(key)
 		if keys, ok := bySlot[slot]; ok || len(changed) == 0 {
-			bySlot[slot] = append(keys, key)
+			bySlot[slot], wrote = append(keys, key), true
 		}
+	}
+	if !wrote {
+		return
 	}
 	x.writes.begin(x.Since)
 	for slot, keys := range bySlot {
+		x.writes.partitions.add(x.Topology, slot) // any of them may have the commit record
 		if len(keys) == 0 {
 			continue // another client of the same batch has changed the slot
 		}

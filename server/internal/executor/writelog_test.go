@@ -4,7 +4,9 @@ import (
 	"fmt"
 	"testing"
 
+	"github.com/rondokv/rondo/cluster"
 	"github.com/rondokv/rondo/engine/object"
+	"github.com/rondokv/rondo/server/topology"
 )
 
 // Writes that WAIT cannot remember count with the replicas that their level guarantees.
@@ -29,4 +31,35 @@ func TestWaitForgets(t *testing.T) {
 	if kept := w.last[(w.next+waitWrites-1)%waitWrites]; len(kept.keys) > 0 || cap(kept.name) > waitNames {
 		t.Errorf("kept %d keys", len(kept.keys))
 	}
+}
+
+// WAIT does not shorten the list of partitions that WAITAOF syncs.
+func TestWrittenPartitions(t *testing.T) {
+	members := []topology.Member{{Node: 1, Host: "127.0.0.1", Port: 1}, {Node: 2, Host: "127.0.0.1", Port: 2}}
+	pair, err := topology.New(topology.View{Version: 1, Epoch: 7, Self: 1, Members: members, Lists: [][]object.NodeID{{1}, {2}, {1}, {2}}})
+	if err != nil {
+		t.Fatal(err)
+	}
+	x := newExecutor(new(fakeNode))
+	x.Topology = pair
+	write := func(slot object.Slot) {
+		var c cluster.Call
+		c.Op, c.Slot, c.Write = &Step{op: okOp{}}, slot, true
+		x.logWrites([]*cluster.Call{&c})
+	}
+	want := func(text string) {
+		t.Helper()
+		if got := fmt.Sprint(x.TakeWritten()); got != text {
+			t.Errorf("got %s, want %s", got, text)
+		}
+	}
+	write(5)
+	x.CountReplicas(0, 0)
+	write(9000)
+	want("[0 8192] 7")
+	want("[0 8192] 7")
+	write(5000)
+	want("[4096] 7")
+	x.LogFlush()
+	want("[0 4096 8192 12288] 7")
 }
