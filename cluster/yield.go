@@ -11,7 +11,8 @@ import (
 
 // blockedClients is the part of a node that lets blocked clients go before later commands.
 //
-// A standalone node does that by itself, for each Call with Earlier. In a cluster the caller uses Awaited and Yield before a pop.
+// A standalone node does that by itself, for each Call with Earlier. In a cluster the caller uses Awaited, AwaitedUnnamed and Yield
+// before a pop.
 type blockedClients struct {
 	queues    *waitlist.Queues
 	keySecret object.Secret
@@ -24,6 +25,9 @@ func (b *blockedClients) AnyAwaited() bool { return b.queues.AnyAwaited() }
 func (b *blockedClients) Awaited(name []byte) bool {
 	return b.queues.AnyAwaited() && b.queues.Awaited(b.keySecret.KeyHash(name))
 }
+
+// AwaitedUnnamed reports whether a slot may have awaited keys that Awaited does not know. It is false at a replica of the slot.
+func (b *blockedClients) AwaitedUnnamed(slot object.Slot) bool { return b.queues.AwaitedUnnamed(slot) }
 
 // Yield returns when the clients that wait for some keys have taken their elements. It gives up on a slow client after 250 ms.
 // REQUIRES: the caller is not one of these clients, and has finished its calls.

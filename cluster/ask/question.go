@@ -108,6 +108,7 @@ const (
 	// Load: a question of package load -> a page of stored rows
 	Load Question = nested | 112
 	// WaitKey: key hash u64, of a key that a client of the asking node waits for. It gets no answer.
+	// An empty body says that the node announces further keys only to their replicas.
 	WaitKey Question = nested | 120
 	// WaitYield: queue -> nothing, once the queue's waiters have taken their elements
 	WaitYield Question = nested | 121

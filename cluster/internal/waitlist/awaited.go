@@ -3,11 +3,13 @@ package waitlist
 import (
 	"encoding/binary"
 	"maps"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
 
 	"github.com/rondokv/rondo/cluster/ask"
+	"github.com/rondokv/rondo/cluster/ring"
 	"github.com/rondokv/rondo/cluster/wire"
 	"github.com/rondokv/rondo/engine/object"
 )
@@ -18,16 +20,23 @@ const (
 	heardFor      = 5 * time.Second
 	// maxRecent limits a recentKeys. Pops of further keys do not yield.
 	maxRecent = 1 << 17
+	// maxDistant limits a node's announcements within announceEvery to nodes that are no replicas of the key.
+	maxDistant = 256
 )
 
 // awaitedKeys knows by their key hashes which keys have waiters on any node. So a pop of any other key need not ask its primary.
 type awaitedKeys struct {
-	some atomic.Bool // seats or heard has a key
+	some atomic.Bool // seats or heard has a key, or unnamed is set
 
 	mu    sync.Mutex
 	seats map[uint64]int // how many clients of this node wait
 	heard recentKeys     // announced by other nodes
 	told  recentKeys     // announced by this node
+	// unnamed is until when another node may have waiters that it has announced only to the replicas of their keys.
+	unnamed time.Time
+
+	window  time.Time // when distant began at 0
+	distant int       // see maxDistant
 }
 
 // recentKeys is a set of key hashes that expire.
@@ -54,7 +63,7 @@ func (r *recentKeys) add(hash uint64, now time.Time, lasts time.Duration) {
 }
 
 func (a *awaitedKeys) unlock() {
-	a.some.Store(len(a.seats)+len(a.heard.until) > 0)
+	a.some.Store(len(a.seats)+len(a.heard.until) > 0 || !a.unnamed.IsZero())
 	a.mu.Unlock()
 }
 
@@ -83,27 +92,59 @@ func (a *awaitedKeys) tell(hash uint64) bool {
 	return true
 }
 
-// hear handles ask.WaitKey.
-func (a *awaitedKeys) hear(_ object.NodeID, _ wire.Header, body []byte) {
-	if len(body) != 8 {
-		return
-	}
+// spend counts n announcements towards maxDistant, and returns the count before them.
+func (a *awaitedKeys) spend(n int) (before int) {
 	a.mu.Lock()
 	defer a.unlock()
-	a.heard.add(binary.BigEndian.Uint64(body), time.Now(), heardFor)
+	if now := time.Now(); now.Sub(a.window) >= announceEvery {
+		a.window, a.distant = now, 0
+	}
+	a.distant += n
+	return a.distant - n
+}
+
+// hear handles ask.WaitKey.
+func (a *awaitedKeys) hear(_ object.NodeID, _ wire.Header, body []byte) {
+	a.mu.Lock()
+	defer a.unlock()
+	switch len(body) {
+	case 0: // it stands for all keys in the rest of the sender's window
+		a.unnamed = time.Now().Add(announceEvery + heardFor)
+	case 8:
+		a.heard.add(binary.BigEndian.Uint64(body), time.Now(), heardFor)
+	}
 }
 
 // announce notifies the other nodes that a client waits for a key, unless they know.
-func (q *Queues) announce(hash uint64) {
+func (q *Queues) announce(hash uint64, slot object.Slot) {
 	if q.view.Alone() || !q.awaited.tell(hash) {
 		return
 	}
-	for _, id := range q.view.Others() {
-		q.asks.Send(id, 0, ask.WaitKey, binary.BigEndian.AppendUint64(nil, hash), 0)
+	send := func(to []object.NodeID, body []byte) {
+		for _, id := range to {
+			q.asks.Send(id, 0, ask.WaitKey, body, 0)
+		}
+	}
+	all, key := q.view.Others(), binary.BigEndian.AppendUint64(nil, hash)
+	if !q.view.AllHave(wire.FeatureLevel6) {
+		send(all, key)
+		return
+	}
+	replicas := slices.DeleteFunc(slices.Clone(all), func(id object.NodeID) bool { return !q.view.Owns(id, slot) })
+	distant := len(all) - len(replicas)
+	spent := q.awaited.spend(distant)
+	switch {
+	case spent+distant <= maxDistant:
+		send(all, key)
+	case spent <= maxDistant:
+		send(all, nil)
+		send(replicas, key)
+	default:
+		send(replicas, key)
 	}
 }
 
-// AnyAwaited is false if Awaited is false for all keys. It takes no lock.
+// AnyAwaited is false if Awaited and AwaitedUnnamed are always false. It takes no lock.
 func (q *Queues) AnyAwaited() bool { return q.awaited.some.Load() }
 
 // Awaited reports whether a client of any node may be waiting to take from a key.
@@ -111,5 +152,20 @@ func (q *Queues) Awaited(keyHash uint64) bool {
 	a := &q.awaited
 	a.mu.Lock()
 	defer a.unlock()
-	return a.seats[keyHash] > 0 || a.heard.has(keyHash, time.Now())
+	now := time.Now()
+	if now.After(a.unnamed) {
+		a.unnamed = time.Time{}
+	}
+	return a.seats[keyHash] > 0 || a.heard.has(keyHash, now)
+}
+
+// AwaitedUnnamed reports whether a slot may have awaited keys that Awaited does not know.
+func (q *Queues) AwaitedUnnamed(slot object.Slot) bool {
+	if slices.Contains(q.view.Ring().Lookup(ring.Slot(slot)), ring.NodeID(q.view.ID)) {
+		return false
+	}
+	a := &q.awaited
+	a.mu.Lock()
+	defer a.unlock()
+	return time.Now().Before(a.unnamed)
 }

@@ -14,7 +14,8 @@
 // In a cluster, only pops, moves and XREADGROUP yield, also within MULTI:
 //
 //  1. A waiter's node announces the key's hash to all members, at most every 2 s. They remember the hash for 5 s. A pop of any other key
-//     costs nothing extra.
+//     costs nothing extra. A node with too many such keys announces the rest only to their replicas, and notifies all members of that once.
+//     The members then treat every key of which they are no replica as awaited.
 //  2. Before a pop of such a key, the client's node finishes the client's earlier commands, and sends WaitYield to the primary.
 //  3. The primary wakes the first waiter, because a transaction can be acknowledged before the primary has stored its rows.
 //  4. The primary answers when the queue is empty, or when a try that began after the question has found nothing. A remote waiter reports

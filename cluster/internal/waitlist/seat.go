@@ -45,7 +45,7 @@ func (s *Seat) Init(q *Queues, key Key, since object.HLC, woken chan<- struct{})
 	s.due.Store(true)
 	if s.hash, s.takes = hashOf(key.Queue); s.takes {
 		q.awaited.count(s.hash, 1)
-		q.announce(s.hash)
+		q.announce(s.hash, s.slot)
 	}
 }
 
@@ -86,7 +86,7 @@ func (s *Seat) Empty() { s.looking = false }
 // Refresh keeps the seat's place, or makes the seat due if it has lost the place.
 func (s *Seat) Refresh() {
 	if s.takes {
-		s.queues.announce(s.hash)
+		s.queues.announce(s.hash, s.slot)
 	}
 	switch primary := s.queues.view.Primary(s.slot); {
 	case primary == 0, primary != s.primary, s.unplaced.Load():

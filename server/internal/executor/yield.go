@@ -13,10 +13,16 @@ import (
 type blockedClients interface {
 	AnyAwaited() bool
 	Awaited(name []byte) bool
+	AwaitedUnnamed(slot object.Slot) bool
 	Yield(keys []object.KeyRef, what turn.For, slot func(key object.KeyRef) object.Slot)
 }
 
 var _ blockedClients = (*cluster.Node)(nil)
+
+// awaited reports whether a client of any node may be waiting to take from a key.
+func (s *Shared) awaited(key object.KeyRef) bool {
+	return s.blocked.Awaited(key.Name) || s.blocked.AwaitedUnnamed(s.slotOf(key))
+}
 
 // yieldsToWaiters reports whether the executor's pops may have to call yield. A standalone node makes calls wait by itself.
 func (x *Executor) yieldsToWaiters() bool {
@@ -27,7 +33,7 @@ func (x *Executor) yieldsToWaiters() bool {
 // yield lets the blocked clients of a pop's keys go first, after the earlier commands have taken effect. It ignores other commands.
 func (x *Executor) yield(c command.Invocation, op command.Op) {
 	b, taken := x.shared.blocked, command.TakenBy(&c, op)
-	keys := slices.DeleteFunc(slices.Clone(taken.Keys), func(k object.KeyRef) bool { return !b.Awaited(k.Name) })
+	keys := slices.DeleteFunc(slices.Clone(taken.Keys), func(k object.KeyRef) bool { return !x.shared.awaited(k) })
 	if len(keys) > 0 {
 		x.Settle()
 		b.Yield(keys, turn.For{Type: taken.Type, Grouped: !taken.Type.Popped(), Group: taken.Group}, x.shared.slotOf)
@@ -57,11 +63,9 @@ func (g *Group) waitersComeBetween(next *command.Invocation, op command.Op) bool
 	if n == 0 || b == nil || !b.AnyAwaited() {
 		return false
 	}
-	if !g.x.Topology.Standalone() {
-		pops, popped := command.TakenBy(next, op).Keys != nil, command.TakenBy(&g.body.commands[n-1], g.ops[n-1]).Keys != nil
-		if !pops || popped {
-			return false
-		}
+	if g.x.Topology.Standalone() {
+		return b.Awaited(next.Args[1])
 	}
-	return b.Awaited(next.Args[1])
+	popped := command.TakenBy(&g.body.commands[n-1], g.ops[n-1]).Keys != nil
+	return !popped && slices.ContainsFunc(command.TakenBy(next, op).Keys, g.x.shared.awaited)
 }
