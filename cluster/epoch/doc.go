@@ -55,7 +55,8 @@
 // Members report to all voters each second, and at once when they have adopted, copied or cleared. So the next conductor knows
 // within a second what the last one knew. Adopted and Copied never go back. Of Empty and the numbers the newest report counts, by
 // incarnation and a running number. What a node has to copy or clear in an epoch is known from the first report whose
-// Progress.Epoch is that epoch, which may come after the report that it was adopted.
+// Progress.Epoch is that epoch, which may come after the report that it was adopted. Between plans, most voters get only one in ten
+// of the reports that have no news.
 //
 // # Invariants
 //

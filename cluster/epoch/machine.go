@@ -133,6 +133,7 @@ type Machine struct {
 	register *paxos.Register
 	state    []byte // the register's state, as saved; nil: nothing was promised
 	view     View
+	repeated repetition
 	progress Progress
 	known    map[ring.NodeID]*known
 	seq      uint64 // number of the last report

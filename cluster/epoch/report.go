@@ -67,6 +67,38 @@ func (m *Machine) fact(id ring.NodeID) ring.Known {
 // silence is the number of unanswered reports after which members that are no voters are asked too, since all voters may be gone.
 const silence = 3
 
+// fullEvery says which unchanged reports go to all voters: this many at first, and then one in this many.
+const fullEvery = 10
+
+// repetition counts how often a node has reported the same.
+type repetition struct {
+	epoch, adopted ring.Epoch
+	progress       Progress
+	count          int
+}
+
+// reportTo returns the voters that get the next report. Without news, these are the conductor and the voters that share data with this node.
+// Each report causes a ping, so these voters notice a failure sooner.
+func (m *Machine) reportTo() []ring.NodeID {
+	d, r := m.doc, &m.repeated
+	if d.Stage != ring.Stable || r.epoch != d.Epoch || r.adopted != m.adopted || r.progress != m.progress {
+		*r = repetition{epoch: d.Epoch, adopted: m.adopted, progress: m.progress}
+	}
+	r.count++
+	if r.count < fullEvery || r.count%fullEvery == 0 {
+		return d.Voters
+	}
+	needs := map[ring.NodeID]bool{m.Conductor(): true}
+	for _, list := range d.Lists {
+		if slices.ContainsFunc(list, func(i uint16) bool { return d.Members[i].ID == m.self }) {
+			for _, i := range list {
+				needs[d.Members[i].ID] = true
+			}
+		}
+	}
+	return slices.DeleteFunc(slices.Clone(d.Voters), func(v ring.NodeID) bool { return !needs[v] })
+}
+
 // report sends this node's progress to the voters.
 func (m *Machine) report(now Time) {
 	if m.doc == nil || m.removed {
@@ -76,7 +108,7 @@ func (m *Machine) report(now Time) {
 	body := appendReport(nil, report{
 		cluster: m.doc.Cluster, epoch: m.doc.Epoch, hash: m.hash, adopted: m.adopted, inc: m.inc, seq: m.seq, progress: m.progress,
 	})
-	for _, v := range m.doc.Voters {
+	for _, v := range m.reportTo() {
 		m.send(v, body)
 	}
 	if now < m.heardAt+silence*m.limits.ReportEvery {
