@@ -79,6 +79,9 @@ func (e *Expirer) Lag() time.Duration { return time.Duration(e.lag.Load()) }
 // some member removes them.
 func (e *Expirer) Delay() time.Duration { return e.delays.longest() }
 
+// Delays reports whether Delay applies to a slot, because the sweep of one of its replicas is behind.
+func (e *Expirer) Delays(slot object.Slot) bool { return e.delays.cover(slot) }
+
 // HasLifetime reports whether a key expires even if it is written without an expiry. See Options.Lifetime.
 func (e *Expirer) HasLifetime(name []byte) bool { return e.levels.hasLifetime(name) }
 

@@ -83,3 +83,16 @@ func (d *expiryDelays) longest() (delay time.Duration) {
 	d.active.Store(delay > 0)
 	return delay
 }
+
+// cover reports whether a replica of a slot asks for a delay.
+func (d *expiryDelays) cover(slot object.Slot) bool {
+	now := time.Now()
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	for _, id := range d.view.Owners(slot) {
+		if l := d.byNode[object.NodeID(id)]; l.delay > 0 && now.Before(l.until) {
+			return true
+		}
+	}
+	return false
+}

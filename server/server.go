@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/rondokv/rondo/cluster"
+	"github.com/rondokv/rondo/engine/object"
 	"github.com/rondokv/rondo/internal/order"
 	"github.com/rondokv/rondo/server/acl"
 	"github.com/rondokv/rondo/server/command"
@@ -147,7 +148,7 @@ func New(o Options) (*Server, error) {
 }
 
 // stallReporter is a Node that knows the write stalls of all members.
-type stallReporter interface{ AnyWriteStall() bool }
+type stallReporter interface{ WriteStallAt(object.Slot) bool }
 
 var _ stallReporter = (*cluster.Node)(nil)
 
@@ -157,7 +158,7 @@ func (s *Server) openGate() {
 		Now: func() time.Duration { return time.Duration(s.nanos()) }, RoundTrip: s.opt.RoundTrip,
 	}
 	if n, ok := s.node.(stallReporter); ok {
-		o.Stalled = n.AnyWriteStall
+		o.Stalled = n.WriteStallAt
 	}
 	s.gate = admission.New(o)
 }

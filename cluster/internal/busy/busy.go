@@ -9,6 +9,7 @@ import (
 	"github.com/rondokv/rondo/cluster/dynamo"
 	"github.com/rondokv/rondo/cluster/internal/ticker"
 	"github.com/rondokv/rondo/cluster/internal/view"
+	"github.com/rondokv/rondo/cluster/ring"
 	"github.com/rondokv/rondo/cluster/wire"
 	"github.com/rondokv/rondo/engine/object"
 )
@@ -29,6 +30,7 @@ type Tracker struct {
 	mu       sync.Mutex // taken with the mutexes of partitions held
 	steps    []*Step
 	nodes    map[object.NodeID]dynamo.Time // until when operations wait for a node; this node is among them
+	stalls   map[object.NodeID]dynamo.Time // until when a node counts as stalled
 	large    dynamo.Time                   // until when large work, and not only a write stall, makes this node busy
 	working  dynamo.Time                   // until when the latest Progress counts
 	notified dynamo.Time                   // when the other members were last notified
@@ -37,7 +39,7 @@ type Tracker struct {
 // New returns a tracker that notifies the other members with send. stall returns the age of the store's write stall, or 0.
 // If stall is nil, Applies detects the stalls.
 func New(v *view.View, t *ticker.Ticker, send func(object.NodeID, wire.Message) bool, stall func() time.Duration) *Tracker {
-	b := &Tracker{view: v, ticker: t, send: send, stall: stall}
+	b := &Tracker{view: v, ticker: t, send: send, stall: stall, stalls: make(map[object.NodeID]dynamo.Time)}
 	if stall == nil {
 		b.Applies = new(Applies)
 		b.stall = b.Applies.stall
@@ -123,7 +125,7 @@ func (b *Tracker) Tick(now dynamo.Time) {
 	// The other nodes take over the work of a sick node, and must not wait for it.
 	awaited := stall >= busyAfter && stall < longestStall && !b.view.SicknessOf(b.view.ID).Impaired()
 	if awaited {
-		b.stalled.Store(int64(now + stallLasts))
+		b.markStalled(b.view.ID, now)
 	}
 	notify := b.refresh(now, stall, awaited)
 	if !notify {
@@ -175,11 +177,18 @@ func (b *Tracker) Receive(from object.NodeID, m *wire.Notice) {
 	now := b.view.Time()
 	until := now + dynamo.Time(m.Budget)*dynamo.Millisecond
 	if string(m.Body) == stallBody {
-		b.stalled.Store(int64(now + stallLasts))
+		b.markStalled(from, now)
 	}
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	b.markLocked(from, until)
+}
+
+func (b *Tracker) markStalled(id object.NodeID, now dynamo.Time) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	b.stalls[id] = now + stallLasts
+	b.stalled.Store(int64(now + stallLasts))
 }
 
 func (b *Tracker) markLargeLocked(now dynamo.Time) {
@@ -202,6 +211,17 @@ func (b *Tracker) Self() bool { return b.self.Load() }
 
 // AnyStall reports whether a write stall makes any node busy. It takes no lock.
 func (b *Tracker) AnyStall() bool { return b.view.Time() < dynamo.Time(b.stalled.Load()) }
+
+// StallAt reports whether a write stall makes a replica of a slot busy.
+func (b *Tracker) StallAt(slot object.Slot) bool {
+	if !b.AnyStall() {
+		return false
+	}
+	now := b.view.Time()
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	return slices.ContainsFunc(b.view.Owners(slot), func(id ring.NodeID) bool { return now < b.stalls[object.NodeID(id)] })
+}
 
 // Large reports whether large work makes this node busy. Such work explains delays, while a write stall may be the sign of a slow disk.
 func (b *Tracker) Large() bool {

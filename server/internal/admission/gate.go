@@ -1,8 +1,12 @@
 package admission
 
 import (
+	"cmp"
+	"slices"
 	"sync"
 	"time"
+
+	"github.com/rondokv/rondo/engine/object"
 )
 
 // MaxWait is how long a command waits before it is refused.
@@ -22,8 +26,10 @@ const (
 	placeBytes = 16 << 10
 	// manyPlaces divides the lanes few and many.
 	manyPlaces = 16
-	// bulkBytes is the size from which work waits for the write stalls of all members.
+	// bulkBytes is the size from which work waits for the write stalls of its replicas.
 	bulkBytes = 64 << 10
+	// parkFor is how long tickets stay parked at least, so that other work does not pay for checking them.
+	parkFor = 10 * time.Millisecond
 	// generations is in how many steps a ticket ages. A step lasts a quarter of the operation timeout.
 	generations = 3
 )
@@ -37,11 +43,17 @@ type Cost struct {
 // CostOf returns the cost of an operation with so many keys or commands, and so many bytes of arguments.
 func CostOf(parts, bytes int) Cost { return Cost{max(parts, 1) + bytes/placeBytes, int64(bytes)} }
 
+// Bulk reports whether the work waits for write stalls.
+func (c Cost) Bulk() bool { return c.Bytes >= bulkBytes }
+
 // Plus returns the sum of two costs.
 func (c Cost) Plus(o Cost) Cost { return Cost{c.Places + o.Places, c.Bytes + o.Bytes} }
 
 // Ticket is the part of one connection in a Gate. The zero Ticket holds nothing. Only one goroutine may use it at a time.
 type Ticket struct {
+	// Slots must be set to the slots of Bulk work before Enter.
+	Slots []object.Slot
+
 	cost       Cost
 	lane       *lane         // nil: the ticket neither waits nor runs
 	since      time.Duration // when it began to wait, or to run
@@ -62,6 +74,7 @@ const (
 	many           // bulk loads, and commands on many keys
 	bulk           // arguments of bulkBytes or more
 	delayed        // the connections whose last work was stuck
+	parked         // tickets from the front of bulk that have met a write stall. They return there, and never start from here
 	laneCount
 )
 
@@ -69,6 +82,31 @@ const (
 type lane struct {
 	first, last *Ticket
 	taken       [generations]int // by generation
+}
+
+func (l *lane) push(t *Ticket) {
+	if l.first == nil {
+		l.first = t
+	} else {
+		l.last.next = t
+	}
+	l.last = t
+}
+
+func (l *lane) pop() *Ticket {
+	t := l.first
+	l.first, t.next = t.next, nil
+	if l.first == nil {
+		l.last = nil
+	}
+	return t
+}
+
+// prepend moves the tickets of another lane to the front. REQUIRES: it has some.
+func (l *lane) prepend(from *lane) {
+	from.last.next = l.first
+	l.first, l.last = from.first, cmp.Or(l.last, from.last)
+	from.first, from.last = nil, nil
 }
 
 func (l *lane) places() (n int) {
@@ -81,7 +119,7 @@ func (l *lane) places() (n int) {
 // Gate admits the work of one node. Any goroutine may use it.
 type Gate struct {
 	now      func() time.Duration
-	stalled  func() bool
+	stalled  func(object.Slot) bool
 	maxBytes int64
 	step     time.Duration // of a generation
 
@@ -91,7 +129,8 @@ type Gate struct {
 	bytes      int64
 	generation int64
 	lastLeft   time.Duration
-	timer      *time.Timer // runs while tickets wait, because stuck operations do not call Leave
+	unparked   time.Duration // when the parked tickets last returned to their lane
+	timer      *time.Timer   // runs while tickets wait, because stuck operations do not call Leave
 	ticking    bool
 	stats      Stats
 }
@@ -114,9 +153,9 @@ type Options struct {
 	MaxBytes int64         // of the arguments of all running operations
 	// Now reads a monotonic clock.
 	Now func() time.Duration
-	// Stalled reports whether the store of a member takes no writes for a moment; nil: never. The delay does not show that, since a quorum
+	// Stalled reports whether a replica of a slot takes no writes for a moment; nil: never. The delay does not show that, since a quorum
 	// does not wait for the slowest replica.
-	Stalled func() bool
+	Stalled func(object.Slot) bool
 	// RoundTrip returns the round trip to the most distant member, without any load; nil: 0.
 	RoundTrip func() time.Duration
 }
@@ -124,7 +163,7 @@ type Options struct {
 // New returns an idle gate.
 func New(o Options) *Gate {
 	if o.Stalled == nil {
-		o.Stalled = func() bool { return false }
+		o.Stalled = func(object.Slot) bool { return false }
 	}
 	if o.RoundTrip == nil {
 		o.RoundTrip = func() time.Duration { return 0 }
@@ -141,7 +180,7 @@ func (g *Gate) Enter(t *Ticket, c Cost, owner Owner) (waited time.Duration, ok b
 	g.mu.Lock()
 	g.beginLocked(now, t, c)
 	l := t.lane
-	if l.first == nil && g.hasRoomLocked(l) {
+	if l.first == nil && g.hasRoomLocked(l) && !g.meetsStall(t) {
 		g.takeLocked(now, t)
 		g.mu.Unlock()
 		return 0, true
@@ -149,12 +188,7 @@ func (g *Gate) Enter(t *Ticket, c Cost, owner Owner) (waited time.Duration, ok b
 	if t.turn == nil {
 		t.turn = make(chan bool, 1)
 	}
-	if l.first == nil {
-		l.first = t
-	} else {
-		l.last.next = t
-	}
-	l.last = t
+	l.push(t)
 	g.stats.Waiting++
 	g.armLocked()
 	g.mu.Unlock()
@@ -239,7 +273,7 @@ func (g *Gate) beginLocked(now time.Duration, t *Ticket, c Cost) {
 	g.admitLocked(now)
 	t.cost, t.since = g.capped(c), now
 	switch {
-	case c.Bytes >= bulkBytes:
+	case c.Bulk():
 		t.lane = &g.lanes[bulk]
 	case t.wasStuck:
 		t.lane = &g.lanes[delayed]
@@ -261,11 +295,15 @@ func (g *Gate) runningLocked() (n int) {
 
 // hasRoomLocked reports whether a lane may start its next ticket. Each lane can use a quarter of the limit, whatever the other lanes have taken.
 func (g *Gate) hasRoomLocked(l *lane) bool {
-	if l != &g.lanes[single] && g.bytes >= g.maxBytes || l == &g.lanes[bulk] && g.stalled() {
+	if l != &g.lanes[single] && g.bytes >= g.maxBytes || l == &g.lanes[parked] {
 		return false
 	}
 	places := int(g.limit.places)
 	return g.runningLocked() < places || l.places() < places/4
+}
+
+func (g *Gate) meetsStall(t *Ticket) bool {
+	return t.lane == &g.lanes[bulk] && slices.ContainsFunc(t.Slots, g.stalled)
 }
 
 func (g *Gate) takeLocked(now time.Duration, t *Ticket) {
@@ -290,6 +328,10 @@ func (g *Gate) admitLocked(now time.Duration) {
 			g.lanes[i].taken[g.generation%generations] = 0
 		}
 	}
+	if g.lanes[parked].first != nil && now-g.unparked >= parkFor {
+		g.lanes[bulk].prepend(&g.lanes[parked])
+		g.unparked = now
+	}
 	for g.stats.Waiting > 0 {
 		var next *lane
 		for i := range g.lanes {
@@ -300,6 +342,10 @@ func (g *Gate) admitLocked(now time.Duration) {
 		if next == nil {
 			return
 		}
+		if g.meetsStall(next.first) {
+			g.lanes[parked].push(next.pop())
+			continue
+		}
 		t := g.popLocked(now, next)
 		g.takeLocked(now, t)
 		t.turn <- true
@@ -307,11 +353,7 @@ func (g *Gate) admitLocked(now time.Duration) {
 }
 
 func (g *Gate) popLocked(now time.Duration, l *lane) *Ticket {
-	t := l.first
-	l.first, t.next = t.next, nil
-	if l.first == nil {
-		l.last = nil
-	}
+	t := l.pop()
 	g.stats.Waiting--
 	g.stats.Waits++
 	g.stats.Waited += now - t.since

@@ -7,6 +7,8 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"github.com/rondokv/rondo/engine/object"
 )
 
 // All tests run in virtual time.
@@ -172,16 +174,28 @@ func TestLimitEndsWithItsLoad(t *testing.T) {
 	})
 }
 
+// Slot 0 is healthy, slot 1 stalls for three seconds, and slot 2 for ever.
 func TestLargeValuesWaitForAStall(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		g, end := newGate(), time.Now().Add(3*time.Second)
-		g.stalled = func() bool { return time.Now().Before(end) }
+		g.stalled = func(slot object.Slot) bool { return slot == 2 || slot == 1 && time.Now().Before(end) }
 		var wg sync.WaitGroup
-		for _, c := range []Cost{CostOf(1, 1<<20), CostOf(1, 100), CostOf(50, 5000)} {
+		for _, c := range []struct {
+			cost  Cost
+			slots []object.Slot
+			wait  time.Duration
+		}{
+			{CostOf(1, bulkBytes), []object.Slot{2}, MaxWait},
+			{CostOf(1, bulkBytes), []object.Slot{1}, 3 * time.Second},
+			{CostOf(2, bulkBytes), []object.Slot{0, 1}, 3 * time.Second},
+			{CostOf(1, bulkBytes), []object.Slot{0}, 0},
+			{CostOf(1, 100), []object.Slot{1}, 0},
+			{CostOf(50, 5000), []object.Slot{1}, 0},
+		} {
 			wg.Go(func() {
-				var ticket Ticket
-				waited, ok := g.Enter(&ticket, c, nil)
-				if !ok || (waited >= 3*time.Second) != (c.Bytes >= bulkBytes) || waited > 3*time.Second+timeout {
+				ticket := Ticket{Slots: c.slots}
+				waited, ok := g.Enter(&ticket, c.cost, nil)
+				if ok != (c.wait < MaxWait) || waited < c.wait || waited > c.wait+c.wait/10 {
 					t.Errorf("%+v has waited for %v, and was admitted: %v", c, waited, ok)
 				}
 			})

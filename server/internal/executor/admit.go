@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/rondokv/rondo/cluster"
+	"github.com/rondokv/rondo/engine/object"
 	"github.com/rondokv/rondo/server/command"
 	"github.com/rondokv/rondo/server/internal/admission"
 )
@@ -62,8 +63,18 @@ func costOf(t *Step, op command.Op) admission.Cost {
 	return admission.CostOf(max(len(t.commands()), len(op.Reads().Keys)), t.argumentBytes())
 }
 
+// slotsOf returns the distinct slots of an operation. first is the slot by which it is routed, since a script's read set may be empty.
+func (x *Executor) slotsOf(op command.Op, first object.Slot) []object.Slot {
+	slots := []object.Slot{first}
+	for _, key := range op.Reads().Keys {
+		slots = append(slots, x.shared.slotOf(key))
+	}
+	slices.Sort(slots)
+	return slices.Compact(slots)
+}
+
 // admit waits until a step may start. After an error it must not start.
-func (x *Executor) admit(t *Step, op command.Op) error {
+func (x *Executor) admit(t *Step, op command.Op, slot object.Slot) error {
 	p := &x.pass
 	switch {
 	case x.Topology.Standalone(): // its steps take effect when they start, and have no deadline
@@ -78,6 +89,10 @@ func (x *Executor) admit(t *Step, op command.Op) error {
 	}
 	cost := costOf(t, op)
 	cost.Places = max(cost.Places, min(p.batch, maxPending))
+	p.ticket.Slots = nil
+	if cost.Bulk() {
+		p.ticket.Slots = x.slotsOf(op, slot)
+	}
 	p.beginWait()
 	waited, ok := p.gate.Enter(&p.ticket, cost, p)
 	for !ok && x.persists() {

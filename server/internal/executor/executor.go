@@ -207,7 +207,7 @@ func (x *Executor) dispatch(t *Step, op command.Op, slot object.Slot, d decision
 		x.shared.opt.Totals.Scattered.Add(1)
 		if x.readsTogether(t, op) {
 			t.call.MultiRead = &cluster.MultiRead{SlotOf: x.shared.slotOf}
-		} else if refusal := x.admit(t, op); refusal == nil {
+		} else if refusal := x.admit(t, op, slot); refusal == nil {
 			x.scatter(t, nil)
 			return
 		}
@@ -216,7 +216,7 @@ func (x *Executor) dispatch(t *Step, op command.Op, slot object.Slot, d decision
 	if len(x.pending) > 0 && x.mustWait(at, t) {
 		x.Settle()
 	}
-	refusal := x.admit(t, op)
+	refusal := x.admit(t, op, slot)
 	x.fill(t, op, slot, d.levels.For(t.write))
 	if refusal != nil {
 		t.call.Err = refusal

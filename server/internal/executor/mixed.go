@@ -59,7 +59,8 @@ func newMixedStage(x *Executor, requests []request, steps []order.Step) *mixedSt
 func (s *mixedStage) run() order.Outcome {
 	x := s.tx.x
 	x.sequencer().nextCommand()
-	refusal := x.admit(s.requests[0].t, s.requests[0].op)
+	first := &s.requests[0]
+	refusal := x.admit(first.t, first.op, x.Locate(first.op.Reads().Keys).Slot)
 	if refusal != nil {
 		order.Separate(s.steps)
 		return order.Divided

@@ -1,9 +1,11 @@
 package executor
 
 import (
+	"slices"
 	"time"
 
 	"github.com/rondokv/rondo/cluster"
+	"github.com/rondokv/rondo/engine/object"
 	"github.com/rondokv/rondo/server/command"
 	"github.com/rondokv/rondo/server/internal/admission"
 )
@@ -11,6 +13,7 @@ import (
 // Expirer slows down the connections that set expiries. See cluster.Expirer for the contract of each method.
 type Expirer interface {
 	Delay() time.Duration
+	Delays(slot object.Slot) bool
 	HasLifetime(name []byte) bool
 }
 
@@ -37,7 +40,7 @@ func (x *Executor) countExpiries(calls []*cluster.Call) {
 		return
 	}
 	for _, c := range calls {
-		if t, ok := c.Op.(*Step); ok && c.Write && c.Err == nil {
+		if t, ok := c.Op.(*Step); ok && c.Write && c.Err == nil && slices.ContainsFunc(x.slotsOf(t.op, c.Slot), e.Delays) {
 			x.expiries += max(t.expiries(), t.cacheKeys(e))
 		}
 	}

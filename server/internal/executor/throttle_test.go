@@ -22,6 +22,8 @@ func (e lateExpirer) Delay() time.Duration {
 	return 0
 }
 
+func (lateExpirer) Delays(slot object.Slot) bool { return slot != command.Slot([]byte("elsewhere")) }
+
 func (lateExpirer) HasLifetime(name []byte) bool { return string(name) == "cached" }
 
 type keyOp struct {
@@ -39,6 +41,7 @@ func TestOnlyExpiriesAreThrottled(t *testing.T) {
 		"hset k ex 1":                            0,
 		"hsetex k fields 1 a 1":                  0,
 		"getex k persist":                        0,
+		"set elsewhere v px 5":                   0,
 		"set cached v":                           1,
 		"set k v nx PX 5":                        1,
 		"msetex 2 a 1 b 2 ex 5":                  2,
@@ -61,7 +64,7 @@ func TestOnlyExpiriesAreThrottled(t *testing.T) {
 			if len(commands) > 1 {
 				s.body = &multiBody{commands: commands}
 			}
-			x.start(s, keyOp{name: first.Args[1]}, Location{})
+			x.start(s, keyOp{name: first.Args[1]}, Location{Slot: command.Slot(first.Args[1])})
 			x.Settle()
 			x.Throttle()
 			x.Throttle()
