@@ -87,7 +87,8 @@ func TestWaitAOFAsksOnlyReplicas(t *testing.T) {
 		o.Log = logOf(id)
 	})
 	homes, other := w.replicasOf("k")
-	for _, c := range w.dialFirst(5) {
+	for _, r := range w.servers {
+		c := r.dial(r.forward)
 		for node, want := range map[int]string{other: "[:1 :3]", homes[1]: "[:1 :2]"} {
 			failing.Store(int64(node + 1))
 			c.want("OK", "AT", "ALL", "SET", "k", "v")
