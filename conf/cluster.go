@@ -91,7 +91,7 @@ func founders(field func(*Config) *string) codec {
 			list = append(list, part)
 		}
 		return strings.Join(list, ","), len(list) <= maxFounders
-	})
+	}).separatedBy(",")
 }
 
 // The range of placement.peers, as in package ring.
@@ -150,7 +150,7 @@ func copiesByDC(field func(*Config) *string) codec {
 			parts = append(parts, fmt.Sprintf("%s=%d", dc, byDC[dc]))
 		}
 		return strings.Join(parts, ","), true
-	})
+	}).separatedBy(",")
 }
 
 // place reads the name of a rack or a datacenter.
@@ -193,7 +193,7 @@ func keyList(field func(*Config) *string) codec {
 		text = strings.TrimSpace(text)
 		_, ok := gossipKeys(text)
 		return text, ok
-	})
+	}).separatedBy(",")
 }
 
 func gossipKeys(text string) ([][]byte, bool) {

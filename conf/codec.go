@@ -21,6 +21,8 @@ type codec struct {
 	redis func(c *Config) string // nil: as get
 	// mistake completes "expected ..." for a text that set has refused; nil: Expects does.
 	mistake func(text string) string
+	// separator joins the items of a YAML list into the text that set reads. It is empty unless the value is a list of words.
+	separator string
 }
 
 const (
@@ -68,6 +70,12 @@ func permissions(field func(*Config) *fs.FileMode) codec {
 		n, err := strconv.ParseUint(text, 8, 9)
 		return fs.FileMode(n), err == nil
 	})
+}
+
+// separatedBy marks a value as a list of words, which a file may write as a YAML list.
+func (k codec) separatedBy(separator string) codec {
+	k.separator = separator
+	return k
 }
 
 // listWords returns the words of a,b or of a YAML list, without its comments.

@@ -27,7 +27,7 @@ func databaseList(field func(*Config) *string) codec {
 			words[i] = strconv.Itoa(int(db))
 		}
 		return strings.Join(words, ","), true
-	})
+	}).separatedBy(",")
 }
 
 func parseDatabases(text string) (dbs []uint8, ok bool) {

@@ -76,8 +76,8 @@ func (w *walker) entry(name string, value *yaml.Node, source string) {
 		w.errs = append(w.errs, &Error{Setting: name, Source: w.text.source(n.Line - 1), Expected: needQuotes(first)})
 		return
 	}
-	if s.Kind == KindList && value.Kind == yaml.SequenceNode {
-		text, err := onOneLine(value)
+	if (s.Kind == KindList || s.separator != "") && value.Kind == yaml.SequenceNode {
+		text, err := onOneLine(s, value)
 		if err != nil {
 			w.errs = append(w.errs, &Error{Setting: name, Source: source, Expected: s.Expects})
 			return
@@ -113,7 +113,7 @@ func inQuotes(s Setting) string {
 // itemAt returns the position of the first unacceptable item of a list, else that of the list.
 func (w *walker) itemAt(s Setting, list *yaml.Node, source string) string {
 	taken := func(n *yaml.Node) bool {
-		text, err := onOneLine(n)
+		text, err := onOneLine(s, n)
 		scratch := Default()
 		return err == nil && s.Set(&scratch, text) == nil
 	}
@@ -129,9 +129,19 @@ func (w *walker) itemAt(s Setting, list *yaml.Node, source string) string {
 }
 
 // onOneLine returns a list in the form that flags use.
-func onOneLine(n *yaml.Node) (string, error) {
-	b, err := yaml.Marshal(n)
-	return string(b), err
+func onOneLine(s Setting, list *yaml.Node) (string, error) {
+	if s.separator == "" {
+		b, err := yaml.Marshal(list)
+		return string(b), err
+	}
+	var words []string
+	for _, item := range list.Content {
+		if item.Kind != yaml.ScalarNode || item.Value == "" {
+			return "", errItem
+		}
+		words = append(words, item.Value)
+	}
+	return strings.Join(words, s.separator), nil
 }
 
 // byName is Lookup without Redis's names: flags and keys have one name each, unless the setting has an alias.

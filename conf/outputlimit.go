@@ -25,7 +25,7 @@ type PushLimits struct {
 func outputLimit(lo, hi int64, field func(*Config) *OutputLimits) codec {
 	k := size(lo, hi, func(c *Config) *int64 { return &field(c).Replies })
 	plain, bytes := k.set, k.redis
-	k.Kind = KindLimit
+	k.Kind, k.separator = KindLimit, " "
 	k.Expects = fmt.Sprintf("normal <hard limit from %s to %s> 0 0 (instead of a soft limit there is write-timeout), "+
 		"pubsub <hard limit> <soft limit> <seconds>, or both; 0: no limit", FormatSize(lo), FormatSize(hi))
 	k.set = func(c *Config, text string) bool {

@@ -29,5 +29,5 @@ func percentiles(field func(*Config) *Percentiles) codec {
 			words = append(words, strconv.FormatFloat(v, 'f', -1, 64))
 		}
 		return Percentiles(strings.Join(words, " ")), len(words) == len(strings.Fields(text)) && len(words) <= maxPercentiles
-	})
+	}).separatedBy(" ")
 }

@@ -115,3 +115,34 @@ func TestRewriteKeepsCommentsAndLineEnds(t *testing.T) {
 		}
 	}
 }
+
+func TestListsInAFile(t *testing.T) {
+	for name, items := range map[string][]string{
+		"founders":                          {"db1:6379", "10.0.0.2:6379", `"[fd00::3]:6379"`},
+		"join":                              {"db1:6379", "db2:6379"},
+		"gossip-key":                        {strings.Repeat("01", 32), strings.Repeat("ab", 32)},
+		"replicas-by-dc":                    {"eu=3", "us=2"},
+		"databases.one-slot":                {"1", "2"},
+		"local-settings":                    {"maxmemory", "transfer.rate"},
+		"latency-tracking-info-percentiles": {"50", "99.9"},
+	} {
+		s, _ := Lookup(name)
+		want := strings.ReplaceAll(strings.Join(items, ","), `"`, "")
+		for _, list := range []string{" [" + strings.Join(items, ", ") + "]", "\n- " + strings.Join(items, " # a comment\n- ")} {
+			values, err := readFile(fileWith(t, name+":"+list))
+			if err != nil {
+				t.Fatal(err)
+			}
+			c := Default()
+			err = s.Set(&c, values[s.Name].text)
+			if got := strings.ReplaceAll(s.Get(c), " ", ","); err != nil || got != want {
+				t.Errorf("%s:%s gives %q and %v", name, list, got, err)
+			}
+		}
+	}
+	for text, source := range map[string]string{"founders:\n- a:1\n- b": "yaml:3", "founders: [[a:1]]": "yaml:1", "gossip-key:\n-": "yaml:1"} {
+		if _, err := loadConfig(nil, fileWith(t, text), nil); err == nil || !strings.Contains(err.Error(), source) {
+			t.Errorf("%q: got %v, want a mistake at %s", text, err, source)
+		}
+	}
+}
