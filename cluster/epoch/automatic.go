@@ -9,6 +9,9 @@ import (
 	"github.com/rondokv/rondo/cluster/ring"
 )
 
+// byAuto is the operator's name in plans that the conductor makes by itself.
+const byAuto = "auto"
+
 // automatic is what the machine remembers for automatic plans.
 type automatic struct {
 	key     string // names the wanted changes
@@ -30,6 +33,7 @@ func (m *Machine) lookAround(now Time) {
 		}
 		k.dead = dead
 	}
+	m.replacer.look(now, m.planner())
 	key := ""
 	for _, c := range m.wanted(now) {
 		key += fmt.Sprintf("%v %d %d;", c.Kind, c.ID, c.Member.ID)
@@ -103,29 +107,14 @@ func (m *Machine) plan(now Time) {
 			continue
 		}
 		tried = len(changes)
-		p, why := m.tryPlan(changes)
-		if p != nil {
-			m.propose(now, p)
+		d, err := m.planner().plan(Command{Changes: changes, By: byAuto})
+		if err == nil {
+			m.propose(now, d.Next)
 			return
 		}
-		m.event(Event{Kind: EventRefused, Epoch: m.doc.Epoch, Stage: m.doc.Stage, Text: why})
+		m.event(Event{Kind: EventRefused, Epoch: m.doc.Epoch, Stage: m.doc.Stage, Text: err.Error()})
 	}
 	a.refused, a.retry = key, now+refusedFor*m.limits.StableFor
-}
-
-// tryPlan makes the document of a plan, or says why that is not possible. A plan that would have to wait for a copy by a dead
-// node from the beginning is refused, since the partitions would have two lists of owners for as long.
-func (m *Machine) tryPlan(changes []ring.Change) (next *ring.Document, why string) {
-	p, err := m.doc.Propose(changes, m.planOptions(Command{By: "auto"}))
-	if err != nil {
-		return nil, err.Error()
-	}
-	for i := range p.Nodes {
-		if x := &p.Nodes[i]; x.In > 0 && !m.alive(x.ID) {
-			return nil, fmt.Sprintf("node %016x is dead and would have to copy", x.ID)
-		}
-	}
-	return p.Next, ""
 }
 
 // hopeless reports whether a plan waits for a copy by a node that has been dead for too long.

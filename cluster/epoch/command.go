@@ -67,12 +67,14 @@ const (
 	CodeNothing
 	// CodeElsewhere: used between nodes: the asked node is not the conductor. The command is sent again.
 	CodeElsewhere
+	// CodeDead: the plan would wait for a dead node; Text says what to do.
+	CodeDead
 	codeEnd
 )
 
 func (c Code) String() string {
 	names := [codeEnd]string{"ok", "refused", "a plan is under way", "the ring has changed", "another command is under way",
-		"data may be lost", "not decided in time, it may still be", "no conductor answers", "nothing is staged", "no conductor"}
+		"data may be lost", "not decided in time, it may still be", "no conductor answers", "nothing is staged", "no conductor", "a node is down"}
 	if c >= codeEnd {
 		return fmt.Sprintf("code %d", uint8(c))
 	}

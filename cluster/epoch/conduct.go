@@ -1,6 +1,7 @@
 package epoch
 
 import (
+	"cmp"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -16,9 +17,8 @@ type conduct struct {
 	proposing  bool // this node has a proposal under way
 	hash       ring.Hash
 	since      Time
-	pending    *order // the command that is being carried out, one at a time
-	until      Time
-	asked      bool       // the proposal is for that command
+	pending    *task      // one at a time
+	asked      bool       // the proposal is for that task
 	answered   []answered // the last commands, to recognize repeated ones
 	wait       *ring.Wait
 	unfinished Time // since when this node holds an accepted value whose fate it does not know; 0: none
@@ -91,9 +91,14 @@ func (m *Machine) evaluate(now Time) {
 	}
 	next, wait := c.ring.Next(m.doc, m.fact)
 	c.wait = wait
+	if next == nil && m.auto {
+		c.pending = m.replacer.task(now, m.planner(), m.limits, m.event)
+	}
 	switch {
 	case next != nil:
 		m.propose(now, next)
+	case c.pending != nil:
+		m.obey(now)
 	case wait != nil && m.hopeless(now, wait):
 		if next, err := m.doc.Abort(); err == nil {
 			m.event(Event{Kind: EventGaveUp, Epoch: m.doc.Epoch, Stage: m.doc.Stage, Text: wait.String()})
@@ -187,7 +192,7 @@ func (m *Machine) settle(now Time) {
 	mine := c.proposing && c.asked && c.hash == m.hash
 	c.proposing, c.asked, c.unfinished, c.wait = false, false, 0, nil
 	if mine {
-		m.answer(Outcome{Epoch: m.doc.Epoch})
+		m.answer(Outcome{Epoch: m.doc.Epoch, Text: c.pending.notice})
 	}
 	m.lookAround(now)
 }
@@ -195,7 +200,7 @@ func (m *Machine) settle(now Time) {
 // take accepts a command at the node that is to carry it out.
 func (m *Machine) take(now Time, o order) {
 	c := &m.conduct
-	if c.pending != nil && c.pending.same(&o) {
+	if c.pending != nil && c.pending.has(&o) {
 		return
 	}
 	for i := range c.answered {
@@ -215,9 +220,12 @@ func (m *Machine) take(now Time, o order) {
 	case o.cmd.Kind != CommandChange && o.cmd.Kind != CommandAbort:
 		m.tell(o, Outcome{Code: CodeRefused, Text: fmt.Sprintf("unknown command %d", o.cmd.Kind)})
 	case c.pending != nil:
-		m.tell(o, Outcome{Code: CodeBusy})
+		shared := c.pending.share(now, o, m.doc, c.asked)
+		if !shared {
+			m.tell(o, Outcome{Code: CodeBusy})
+		}
 	default:
-		c.pending, c.until = &o, now+m.limits.ProposeTimeout
+		c.pending = &task{cmd: o.cmd, orders: []order{o}, first: now, last: now}
 		m.evaluate(now)
 	}
 }
@@ -240,28 +248,32 @@ func (m *Machine) tell(o order, x Outcome) {
 // answer ends the command that is being carried out.
 func (m *Machine) answer(x Outcome) {
 	c := &m.conduct
-	o := *c.pending
+	orders := c.pending.orders
 	c.pending, c.asked = nil, false
-	m.tell(o, x)
-	o.cmd = Command{}
-	if len(c.answered) == maxAnswered {
-		c.answered = slices.Delete(c.answered, 0, 1)
+	for _, o := range orders {
+		m.tell(o, x)
+		o.cmd = Command{}
+		if len(c.answered) == maxAnswered {
+			c.answered = slices.Delete(c.answered, 0, 1)
+		}
+		c.answered = append(c.answered, answered{o, x})
 	}
-	c.answered = append(c.answered, answered{o, x})
 }
 
-// fail ends the command that is being carried out, if there is one.
+// fail ends the task, if there is one. A failure that no operator waits for is logged.
 func (m *Machine) fail(code Code, text string) {
-	if m.conduct.pending != nil {
-		m.answer(Outcome{Code: code, Text: text, Epoch: m.doc.Epoch})
-		return
+	t := m.conduct.pending
+	if t == nil || len(t.orders) == 0 {
+		m.event(Event{Kind: EventRefused, Epoch: m.doc.Epoch, Stage: m.doc.Stage, Text: cmp.Or(text, code.String())})
 	}
-	m.event(Event{Kind: EventRefused, Epoch: m.doc.Epoch, Stage: m.doc.Stage, Text: text})
+	if t != nil {
+		m.answer(Outcome{Code: code, Text: text, Epoch: m.doc.Epoch})
+	}
 }
 
 // show computes the effects of a plan.
 func (m *Machine) show(c Command) Outcome {
-	p, err := m.doc.Propose(c.Changes, m.planOptions(c))
+	p, err := m.planner().plan(c)
 	if err != nil {
 		return Outcome{Code: codeOf(err), Text: err.Error(), Epoch: m.doc.Epoch}
 	}
@@ -277,15 +289,18 @@ func (m *Machine) show(c Command) Outcome {
 	for _, w := range p.Warnings {
 		f.Warnings = append(f.Warnings, w.String())
 	}
-	return Outcome{Epoch: m.doc.Epoch, Figures: f}
-}
-
-func (m *Machine) planOptions(c Command) ring.PlanOptions {
-	return ring.PlanOptions{AcceptLoss: c.AcceptLoss, By: c.By, Alive: m.alive, Guard: true, Load: true}
+	o := Outcome{Epoch: m.doc.Epoch, Figures: f}
+	if m.doc.Stage == ring.Copying {
+		o.Text = abortNotice
+	}
+	return o
 }
 
 func codeOf(err error) Code {
+	var dead *deadError
 	switch {
+	case errors.As(err, &dead):
+		return CodeDead
 	case errors.Is(err, ring.ErrPlanned):
 		return CodePlanned
 	case errors.Is(err, ring.ErrLoss):
@@ -294,40 +309,61 @@ func codeOf(err error) Code {
 	return CodeRefused
 }
 
-// obey carries out the command as far as possible now.
+// obey carries out the task as far as possible now.
 func (m *Machine) obey(now Time) {
-	c := &m.conduct
-	o := c.pending
+	t, p := m.conduct.pending, m.planner()
+	p.aborted = t.abortedBy(m.doc)
 	switch {
-	case now >= c.until+m.limits.ProposeTimeout:
+	case now >= t.first+2*m.limits.ProposeTimeout:
 		m.fail(CodeUnknown, "") // no client waits for the command any more
-		return
-	case o.cmd.Kind == CommandAbort:
-		m.abort(now, o.cmd.Base)
-		return
-	case m.doc.Plan != nil && sameChanges(m.doc.Plan.Changes, o.cmd.Changes):
-		m.answer(Outcome{Epoch: m.doc.Epoch}) // another conductor has carried it out
-		return
-	case o.cmd.Base != 0 && o.cmd.Base != m.doc.Epoch:
+	case t.cmd.Kind == CommandAbort:
+		m.abort(now, t.cmd.Base)
+	case p.underWay(t.cmd.Changes):
+		m.answer(Outcome{Epoch: m.doc.Epoch})
+	case t.cmd.Base != 0 && t.cmd.Base != m.doc.Epoch && !t.resumesAt(m.doc):
 		m.fail(CodeMoved, "")
-		return
-	case m.doc.Stage != ring.Stable:
+	case m.doc.Stage != ring.Stable && !p.interrupts(t.cmd.Changes):
 		m.fail(CodePlanned, m.doc.Stage.String())
-		return
+	case gathers(t.cmd, m.doc) && now < t.gatheredAt(m.limits):
+		m.tickAt = min(m.tickAt, t.gatheredAt(m.limits))
+	default:
+		m.begin(now, t, p)
 	}
-	if c.wait = ring.Barrier(m.doc, m.fact); c.wait != nil {
-		if now >= c.until {
+}
+
+// begin proposes the plan of a task, or first the end of a stuck plan. A task that is refused leaves the stuck plan as it is.
+func (m *Machine) begin(now Time, t *task, p planner) {
+	c := &m.conduct
+	overdue := now >= t.first+m.limits.ProposeTimeout
+	if m.doc.Stage == ring.Stable {
+		c.wait = ring.Barrier(m.doc, m.fact)
+	}
+	if c.wait != nil {
+		if overdue {
 			m.fail(CodeRefused, c.wait.String())
 		}
 		return
 	}
-	p, err := m.doc.Propose(o.cmd.Changes, m.planOptions(o.cmd))
-	if err != nil {
+	d, err := p.plan(t.cmd)
+	unheard := slices.IndexFunc(t.cmd.Changes, func(x ring.Change) bool { return admits(x) && !m.alive(x.Member.ID) })
+	switch {
+	case err != nil:
 		m.fail(codeOf(err), err.Error())
-		return
+	case unheard >= 0:
+		if x := t.cmd.Changes[unheard].Member; overdue {
+			m.fail(CodeDead, fmt.Sprintf("the new node %s (%016x) cannot be reached. Start it, and try again", x.Client, x.ID))
+		}
+	case d.interim != nil:
+		t.interrupted = m.doc
+		m.event(Event{Kind: EventGaveUp, Epoch: m.doc.Epoch, Stage: m.doc.Stage, Text: "waits for " + p.describe(p.blockers(m.doc))})
+		m.propose(now, d.interim)
+	default:
+		if p.aborted != nil {
+			t.notice = abortNotice
+		}
+		c.asked = true
+		m.propose(now, d.Next)
 	}
-	c.asked = true
-	m.propose(now, p.Next)
 }
 
 // abort gives up the plan that is copying. base is the epoch in which the operator saw that plan, or 0.

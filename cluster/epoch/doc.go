@@ -81,17 +81,29 @@
 // With Auto the conductor makes plans by itself, once the nodes that wait (View.Waiting), that want to leave (View.Leaving) and
 // that were given up have been the same for StableFor.
 //
-//   - No automatic plan needs a copy by a node that is dead when it begins. If no plan is possible for all changes, the removals
-//     are left out, then the leaves, and it is tried again later.
+//   - If no plan is possible for all changes, the removals are left out, then the leaves, and it is tried again later.
+//   - A replacement of a dead member (View.Replacements) begins at once, or after StableFor if it interrupts a plan.
 //   - A plan that waits for a copy by a node that is dead for GiveUp is aborted.
 //   - A member that was leaving and is dead for GiveUp is removed. Other dead members are removed only by a command.
+//
+// # Dead nodes
+//
+// No plan begins that would wait for a dead node. A running plan that waits for one is stuck, and a removal or replacement interrupts it:
+//
+//  1. The conductor computes the end of the stuck plan and the plan after it. If that plan is refused, nothing changes.
+//  2. It aborts the stuck plan. At stage Reading it finishes the plan instead, if the command accepts loss.
+//  3. It proposes the command's changes, together with the joins, removals and replacements of an aborted plan.
+//
+// Only the conductor's memory connects steps 2 and 3. If it dies between them, the result is that of CommandAbort.
 //
 // # Commands
 //
 // Any member takes a command and forwards it to the conductor, again each second, until it is answered or twice ProposeTimeout has
 // passed. The conductor remembers the last commands by name, so a repeated one is carried out once. If the conductor dies, the next
-// one may get the command again: a plan of the same changes that is under way then counts as done. CommandPlan only shows a plan
+// one may get the command again: changes that are under way count as done. CommandPlan only shows a plan
 // and stages it at the node that was asked. CommandCommit there proposes it, if the ring is still of that epoch.
+//
+// Leaves share one plan and one outcome if each arrives within ReportEvery of the last, for up to half of ProposeTimeout.
 //
 // # A new lineage
 //

@@ -21,7 +21,7 @@ const (
 
 // Limits are the timeouts of a machine. Zero fields take the defaults.
 type Limits struct {
-	ReportEvery    Time // time between reports, and between checks of the conductor: 1 s
+	ReportEvery    Time // time between reports, and between checks of the conductor; a leave waits so long for further leaves: 1 s
 	StableFor      Time // the nodes that wait to join or leave must be the same for so long before a plan begins: 10 s
 	FetchTimeout   Time // a node that does not send its document in this time is replaced by another: 2 s
 	ProposeTimeout Time // a proposal that is not decided in this time is withdrawn; after twice this time the outcome of a command is unknown: 10 s
@@ -66,6 +66,10 @@ type View struct {
 	Alive   func(ring.NodeID) bool // nil: all nodes are alive. This node itself always is
 	Waiting []ring.Member          // alive nodes that want to be admitted
 	Leaving []ring.NodeID          // members that want to leave
+	// Replacements has a change of kind ring.Replace for each alive node that waits to replace a member. These nodes are not in Waiting.
+	Replacements []ring.Change
+	// Address returns a member's present client address, for messages. nil: the address in the document is used.
+	Address func(*ring.Member) string
 	// Upgraded is ignored.
 	//
 	// Deprecated: Every member that gets a link can read ring.Document.Loading.
@@ -144,6 +148,7 @@ type Machine struct {
 	catch     catch
 	conduct   conduct
 	automatic automatic
+	replacer  replacer
 	asked     []asked // commands of this node that are not answered
 	commands  uint64
 	staged    staged

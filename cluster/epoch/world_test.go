@@ -50,10 +50,11 @@ type node struct {
 		register []byte
 		inc      uint64
 	}
-	effects []Ready // Readies to be carried out in order
-	busy    bool
-	leaves  bool
-	dead    bool // the driver has stopped, because the node was removed or there was a conflict
+	effects  []Ready // Readies to be carried out in order
+	busy     bool
+	leaves   bool
+	replaces ring.NodeID
+	dead     bool // the driver has stopped, because the node was removed or there was a conflict
 
 	// Facts about the node that survive its crashes.
 	adopted  map[ring.Hash]bool
@@ -201,7 +202,11 @@ func (w *world) gossip() {
 		for _, x := range w.nodes {
 			if x.up && !w.severed(n.id, x.id) && !w.overlooks(n.id, x.id) {
 				alive[x.id] = true
-				if x.m.Document() == nil {
+				switch {
+				case x.m.Document() != nil:
+				case x.replaces != 0:
+					v.Replacements = append(v.Replacements, replace(x.replaces, x.id))
+				default:
 					v.Waiting = append(v.Waiting, member(x.id))
 				}
 				if x.leaves {

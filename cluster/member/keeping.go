@@ -164,6 +164,8 @@ func (m *Membership) event(e epoch.Event) {
 	case epoch.EventConflict:
 		m.log.Error("ring", append(attrs, "event", "conflict")...)
 		m.o.End(&Stop{fmt.Errorf("%w: %s. %s", epoch.ErrConflict, e.Text, afterConflict)})
+	case epoch.EventRefused:
+		m.log.Warn("ring", append(attrs, "event", e.Kind.String())...)
 	default:
 		m.log.Info("ring", append(attrs, "event", fmt.Sprint(e.Kind))...)
 	}

@@ -190,7 +190,6 @@ func (m *Membership) Connect(o peer.Options) error {
 	m.done.Go(func() { m.follow(ctx) })
 	m.done.Go(func() { m.guard.run(ctx) })
 	m.done.Go(func() { m.watchMissing(ctx) })
-	m.done.Go(func() { (&replacer{members: m}).run(ctx) })
 	return nil
 }
 

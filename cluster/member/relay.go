@@ -58,15 +58,21 @@ func (m *Membership) relay(c *RingView, v gossip.View) {
 func (m *Membership) inform(v gossip.View) {
 	c := m.view.Load()
 	alive := map[ring.NodeID]bool{}
-	view := epoch.View{Alive: func(id ring.NodeID) bool { return alive[id] }}
+	view := epoch.View{
+		Alive:   func(id ring.NodeID) bool { return alive[id] },
+		Address: func(x *ring.Member) string { return m.AddressesOf(x, v).Client },
+	}
 	for g := range v.All() {
 		if g.ID == m.self {
 			continue
 		}
 		if m.Alive(g.ID) {
 			alive[ring.NodeID(g.ID)] = true
-			// The keeper must not admit a replacement as a further member.
-			if old, err := m.Predecessor(g); g.Waiting && c.Member(g.ID) == nil && old == 0 && err == nil {
+			switch old, err := m.Predecessor(g); {
+			case !g.Waiting || c.Member(g.ID) != nil || err != nil: // the verdict shows the error
+			case old != 0:
+				view.Replacements = append(view.Replacements, ring.Change{Kind: ring.Replace, ID: ring.NodeID(old), Member: RingMember(g)})
+			default:
 				view.Waiting = append(view.Waiting, RingMember(g))
 			}
 		}

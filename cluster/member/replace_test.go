@@ -19,8 +19,23 @@ func TestPredecessor(t *testing.T) {
 	}{"db3": {old: 3}, "c:1": {old: 3}, HexID(2): {old: 2}, "new": {}, "db": {waits: true}, "typo": {waits: true}} {
 		g := gossip.Member{ID: 9}
 		g.Name, g.Client, g.Replaces = "new", "c:1", name
-		if old, err := predecessor(g, members); old != want.old || (err != nil) != want.waits {
+		if old, err := predecessor(g, members, &RingView{Document: &ring.Document{}}); old != want.old || (err != nil) != want.waits {
 			t.Errorf("%s: got %d and %v, want %+v", name, old, err, want)
+		}
+	}
+}
+
+func TestPredecessorAfterAFailedReplacement(t *testing.T) {
+	members := []Addresses{{ID: 1, Client: "a:1"}, {ID: 2, Client: "a:1"}}
+	failed := ring.Member{Node: ring.Node{ID: 1}, Leaving: true}
+	for name, d := range map[string]*ring.Document{
+		"copying": {Plan: &ring.PlanNote{Changes: []ring.Change{{Kind: ring.Replace, ID: 2, Member: failed}}}},
+		"aborted": {Members: []ring.Member{failed}},
+	} {
+		g := gossip.Member{ID: 9}
+		g.Client, g.Replaces = "a:1", "a:1"
+		if old, err := predecessor(g, members, &RingView{Document: d}); old != 2 || err != nil {
+			t.Errorf("%s: got %d and %v, want the lost member", name, old, err)
 		}
 	}
 }
@@ -35,7 +50,7 @@ func TestPredecessorByDigest(t *testing.T) {
 	}{{self: 2, replaces: 2, old: 2}, {self: 3, replaces: 1, old: 1}, {self: 3, replaces: 3}, {self: 3, replaces: 4, waits: true}} {
 		g, sum := gossip.Member{ID: 9}, sha256.Sum256([]byte(pod(c.replaces)))
 		g.Client, g.Replaces = pod(c.self), fmt.Sprintf("#%x", sum[:8])
-		if old, err := predecessor(g, members); old != c.old || (err != nil) != c.waits {
+		if old, err := predecessor(g, members, &RingView{Document: &ring.Document{}}); old != c.old || (err != nil) != c.waits {
 			t.Errorf("%+v: got %d and %v", c, old, err)
 		}
 	}

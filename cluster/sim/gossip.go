@@ -39,7 +39,11 @@ func (n *node) look() {
 		return x != nil && (x == n || dead>>x.index&1 == 0)
 	}}
 	for _, x := range w.nodes {
-		if x.up && x.present && x.saved.doc == nil && n.alive(x) {
+		switch {
+		case !x.up || !x.present || x.saved.doc != nil || !n.alive(x):
+		case x.replaces != 0 && w.doc.Member(x.replaces) != nil:
+			v.Replacements = append(v.Replacements, ring.Change{Kind: ring.Replace, ID: x.replaces, Member: ring.Member{Node: x.place}})
+		default:
 			v.Waiting = append(v.Waiting, ring.Member{Node: x.place})
 		}
 		if x.departs && !x.stopped {

@@ -36,6 +36,8 @@ type node struct {
 	stopped bool // it is no member any more, and has noticed
 	departs bool // it wants to leave
 
+	replaces ring.NodeID // the member that it asks to replace; 0: none
+
 	membership
 	dynamo.Pace
 	hints       int // bytes of those in the store

@@ -219,36 +219,30 @@ func (w *world) absentee() *node {
 	return nil
 }
 
-// mend removes or replaces a node that is gone.
+// mend removes or replaces a node that is gone. If plans are automatic, the new node asks for the replacement itself.
 func (w *world) mend(r rng, m *node) {
 	if n := w.spare(r, m); n != nil && r.chance(0.5) {
 		n.appear()
+		if w.plan.rings.auto {
+			n.replaces = ring.NodeID(m.id)
+			return
+		}
 		w.command(r, w.anybody(r), ring.Change{Kind: ring.Replace, ID: ring.NodeID(m.id), Member: ring.Member{Node: n.place}})
 		return
 	}
 	w.command(r, w.anybody(r), ring.Change{Kind: ring.Remove, ID: ring.NodeID(m.id)})
 }
 
-// custody is what the operator does once the faults have ended: it removes lost nodes, and aborts a plan that waits for one.
+// custody is what the operator does once the faults have ended: it removes lost nodes. That must also end a plan that waits for one.
 func (w *world) custody() {
-	r := w.orders
-	m := w.absentee()
-	if m == nil || w.asking > 0 {
-		return
-	}
-	left := func(list []ring.NodeID) int {
-		return len(slices.DeleteFunc(slices.Clone(list), func(id ring.NodeID) bool { return id == ring.NodeID(m.id) }))
-	}
-	for _, p := range w.doc.Moving {
-		list := w.ring.Moving(p)
-		awaited := slices.Concat(w.ring.Copiers(p), w.ring.Loaders(p))
-		if w.doc.Stage == ring.Copying && (slices.Contains(awaited, ring.NodeID(m.id)) || !w.doc.Loading && left(list) <= len(list)/2) {
-			w.tell(w.anybody(r), epoch.Command{Kind: epoch.CommandAbort})
-			return
+	var removals []ring.Change
+	for i := range w.doc.Members {
+		if n := w.nodeWith(w.doc.Members[i].ID); n.gone || n.stopped {
+			removals = append(removals, ring.Change{Kind: ring.Remove, ID: ring.NodeID(n.id)})
 		}
 	}
-	if w.doc.Stage == ring.Stable {
-		w.command(r, w.anybody(r), ring.Change{Kind: ring.Remove, ID: ring.NodeID(m.id)})
+	if len(removals) > 0 && w.asking == 0 {
+		w.command(w.orders, w.anybody(w.orders), removals...)
 	}
 }
 

@@ -3,7 +3,7 @@ package sim
 import "github.com/rondokv/rondo/cluster/epoch"
 
 // codes is how many ways there are for a command to end.
-const codes = int(epoch.CodeElsewhere) + 1
+const codes = int(epoch.CodeDead) + 1
 
 // RingTotals are quantities of rings that change.
 type RingTotals struct {
