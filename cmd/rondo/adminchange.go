@@ -40,6 +40,9 @@ func (o *adminFlags) change(ctx context.Context, x adminapi.Change) error {
 	if x.Action == "plan" {
 		text = planText(x, reply)
 	}
+	if reply.Text != "" {
+		text = reply.Text + "\n" + text
+	}
 	if err := o.print(body, o.client().Suggest(text)); err != nil || !o.watch {
 		return err
 	}
@@ -161,7 +164,7 @@ func nodeChanges(p process) []*cobra.Command {
 		newChange(p, "leave [node]", "Hand over a node's data and take the node out of the ring", "Hand over a node's data and take the node out of the ring. The default is the node at --addr. With --watch\n"+
 			"the command returns when the node has left, so it can drain the node in a preStop hook.", cobra.MaximumNArgs(1), true,
 			func(args []string) adminapi.Change { return adminapi.Change{Action: "leave", Leave: args} }),
-		newChange(p, "remove <node>", "Remove a dead node: its data is copied from the remaining replicas", "", cobra.ExactArgs(1), true,
+		newChange(p, "remove <node>...", "Remove dead nodes: their data is copied from the remaining replicas", "", cobra.MinimumNArgs(1), true,
 			func(args []string) adminapi.Change { return adminapi.Change{Action: "remove", Remove: args} }),
 		newChange(p, "replace <old> <new>", "Replace a member with a node that waits to be admitted", "", cobra.ExactArgs(2), true,
 			func(args []string) adminapi.Change {

@@ -224,7 +224,10 @@ func replacedByMember(m *member.Membership, v gossip.View, r adminapi.Replacemen
 		return 0, false
 	}
 	with, err := memberNamed(m, v, r.New, true)
-	switch {
+	d := m.View().Document
+	switch x := d.Member(with); {
+	case x != nil && x.Leaving && d.Plan == nil: // the replacement was aborted, and a repeated request must not shrink the cluster
+		return 0, false
 	case err != nil || with == old || !m.Alive(object.NodeID(with)) && object.NodeID(with) != m.Self():
 		return 0, false
 	case m.Alive(object.NodeID(old)) || object.NodeID(old) == m.Self():
@@ -259,6 +262,8 @@ func memberNamed(m *member.Membership, v gossip.View, name string, alive bool) (
 		return alive != (m.Alive(object.NodeID(id)) || object.NodeID(id) == m.Self())
 	}); len(fit) == 1 && !apart {
 		found = fit
+	} else if !alive && !apart && len(fit) > 1 {
+		found = c.Originals(fit)
 	}
 	switch len(found) {
 	case 0:
