@@ -315,7 +315,14 @@ func TestShardChannelStaysAtFallback(t *testing.T) {
 
 // A node that is no replica fetches the subscribers of the cluster port before it counts them.
 func TestShardSubscribersAreCountedAnywhere(t *testing.T) {
-	for text, want := range map[string]string{"SPUBLISH s 1": ":1", "PUBSUB SHARDNUMSUB s": `["s" :1]`, "PUBSUB SHARDCHANNELS": `["s"]`} {
+	for text, want := range map[string]string{
+		"SPUBLISH s 1":         ":1",
+		"PUBSUB SHARDNUMSUB s": `["s" :1]`,
+		"PUBSUB SHARDCHANNELS": `["s"]`,
+
+		"EVAL return(redis.call('pubsub','shardchannels')) 0":                        `["s"]`,
+		"EVAL return{redis.call('incr',KEYS[1]),redis.call('spublish','s',1)} 1 KEY": "[:1 :1]",
+	} {
 		w := newTown(t, 2, 1)
 		homes, other := w.replicasOf("s")
 		home, far := w.servers[homes[0]], w.servers[other]
@@ -326,6 +333,10 @@ func TestShardSubscribersAreCountedAnywhere(t *testing.T) {
 			}
 			return w.nodes[other].PubSub().Clients(pubsub.Shard, "s") == 0
 		})
-		far.dial(far.forward).want(want, strings.Fields(text)...)
+		key := "k"
+		for at, _ := w.replicasOf(key); at[0] != other; at, _ = w.replicasOf(key) {
+			key += "k"
+		}
+		far.dial(far.forward).want(want, strings.Fields(strings.Replace(text, " KEY", " "+key, 1))...)
 	}
 }

@@ -44,6 +44,7 @@ func (s *Server) scriptServices() command.Services {
 		Pool:       new(sync.Pool),
 		SkipClock:  skipClock,
 		TracksUses: s.node.Evictor().Tracking,
+		Prepare:    s.followForScript,
 		Publish: func(shard bool, channel, payload []byte) {
 			s.hub.Publish(&pubsub.Message{Topic: topic(shard), Name: channel, Payload: payload})
 		},
@@ -59,13 +60,28 @@ func (s *Server) scriptServices() command.Services {
 // receivers counts as publishCommand would for a script's client, which may be connected to another node.
 func (s *Server) receivers(m *pubsub.Message, client command.Options) int {
 	local, remote := s.hub.Receivers(m, client.Node)
-	switch t := s.topology(); {
+	switch {
 	case !client.ClusterMode:
 		return local + remote
-	case client.Node == 0 || client.Node == t.Members[t.SelfIndex].Node:
+	case s.isOwnClient(client):
 		return local
 	}
 	return remote
+}
+
+// isOwnClient reports whether a script's client in cluster mode is connected to this node.
+func (s *Server) isOwnClient(client command.Options) bool {
+	t := s.topology()
+	return client.Node == 0 || client.Node == t.Members[t.SelfIndex].Node
+}
+
+// followForScript is command.Services.Prepare. It fetches the subscribers of other nodes that a command counts.
+func (s *Server) followForScript(cmd *resp.Command, args [][]byte, client command.Options) (wait func()) {
+	told := s.hub.Follow(cmd, args, push.Reach{All: !client.ClusterMode || cmd.Publishes() && !s.isOwnClient(client)})
+	if !told.Pending() {
+		return nil
+	}
+	return told.Wait
 }
 
 // scriptCall is a script's call of a command that is not an operation on keys. It runs with partitions locked, perhaps at another node
@@ -107,9 +123,7 @@ func (c scriptCall) run() resp.Value {
 	case "wait", "waitaof":
 		return waitInScript(c.cmd, c.args)
 	case "pubsub|channels", "pubsub|shardchannels", "pubsub|numsub", "pubsub|shardnumsub", "pubsub|numpat":
-		reach := push.Reach{All: !c.caller.Options().ClusterMode}
-		c.srv.hub.Follow(c.cmd, c.args, reach) // without a wait: the script may block the link that brings the answer
-		return c.srv.hub.Describe(c.cmd, c.args, reach)
+		return c.srv.hub.Describe(c.cmd, c.args, push.Reach{All: !c.caller.Options().ClusterMode})
 	}
 	return resp.NotSupported(c.cmd.Name, whyNotInScripts).Value()
 }

@@ -324,15 +324,23 @@ type Told struct {
 	done chan struct{}
 }
 
-// Wait returns when all nodes that can be reached know of the names in the change that are new, or after a time. t may be nil.
-func (t *Told) Wait() {
+// Pending reports whether Wait would block. t may be nil.
+func (t *Told) Pending() bool {
 	if t == nil {
-		return
+		return false
 	}
 	select {
 	case <-t.done:
-		return
+		return false
 	default:
+		return true
+	}
+}
+
+// Wait returns when all nodes that can be reached know of the names in the change that are new, or after a time. t may be nil.
+func (t *Told) Wait() {
+	if !t.Pending() {
+		return
 	}
 	timer := time.NewTimer(t.x.o.Wait)
 	defer timer.Stop()

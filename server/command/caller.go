@@ -51,6 +51,9 @@ type Services struct {
 	Receivers func(m *Message, client Options) int
 	// Subscribers replaces Receivers if that is nil.
 	Subscribers func(shard bool, channel []byte) int
+	// Prepare asks other nodes for the facts that Receivers or Run needs for a command. It returns a function that waits for the answers, or
+	// nil if the node has the facts. It must not wait itself, and may be nil.
+	Prepare func(cmd *resp.Command, args [][]byte, client Options) (wait func())
 	// Run runs or refuses any other command that is not an operation on keys. It is called with partitions locked, so it must not lock one.
 	Run func(c *Caller, cmd *resp.Command, args [][]byte) resp.Value
 	// SkipClock moves the node's clock on by n readings, which begin at present or later, and returns the first. It must not wait.
@@ -300,14 +303,32 @@ func (c *Caller) other(facts *resp.Command, args [][]byte) resp.Value {
 	case "select":
 		return c.selectDB(args[1])
 	}
-	switch {
-	case c.opt.Services == nil:
+	if c.opt.Services == nil {
 		return resp.NotSupported(facts.Name, "the script runs without a server").Value()
-	case facts.Publishes():
+	}
+	c.prepare(facts, args)
+	if facts.Publishes() {
 		return c.publish(facts.Name == "spublish", args[1], args[2])
 	}
 	c.checkStopped() // these commands take far longer than the engine reckons for one
 	return c.opt.Services.Run(c, facts, args)
+}
+
+// prepare waits for Services.Prepare. An evaluation in one slot locks its partition, and may block the link that brings the answer. So it
+// ends, and the script runs again over all slots.
+func (c *Caller) prepare(facts *resp.Command, args [][]byte) {
+	if c.opt.Services.Prepare == nil {
+		return
+	}
+	wait := c.opt.Services.Prepare(facts, args, c.Options())
+	switch {
+	case wait == nil:
+	case c.remote || len(c.v.Keys) == 0:
+		c.LeaveBatch()
+		c.limiter.Wait(wait)
+	case c.p.reach == ReachTry:
+		panic(more{})
+	}
 }
 
 func (c *Caller) selectDB(arg []byte) resp.Value {

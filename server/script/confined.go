@@ -172,6 +172,8 @@ func (c *confinement) command(args []syntax.Expression) bool {
 	switch cmd.Name {
 	case "select", "move", "copy", "keys", "scan", "dbsize", "randomkey", "flushdb", "flushall":
 		return false
+	case "spublish": // it may have to wait for its count, since a key of a one-slot database is not in its channel's slot
+		return false
 	}
 	if cmd.FirstKey == 0 {
 		return len(cmd.KeySpecs) == 0
