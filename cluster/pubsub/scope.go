@@ -52,6 +52,7 @@ type following struct {
 	until   time.Time   // all slots are followed until then
 
 	announced scope
+	previous  scope // announced before
 	told      *Told // of announced
 }
 
@@ -71,13 +72,17 @@ func (f *following) choose(epoch uint64, holds func(object.Slot) bool, now time.
 
 // Follow makes the other nodes report all their subscribers of a shard channel. This node's counts are complete after the result's Wait.
 func (x *Exchange) Follow(channel []byte) *Told {
+	f, slot := &x.following, x.slotOf(Shard, channel)
 	x.mu.RLock()
-	held := x.following.held.has(x.slotOf(Shard, channel))
+	held, followed, told := f.held.has(slot), f.previous.has(slot), f.told
 	x.mu.RUnlock()
-	if held {
-		return nil
+	switch {
+	case !held:
+		return x.FollowAll()
+	case !followed: // the slot has moved to this node
+		return told
 	}
-	return x.FollowAll()
+	return nil
 }
 
 // FollowAll is Follow for all shard channels.
@@ -120,7 +125,8 @@ func (x *Exchange) announceScopeLocked() {
 	if next != allSlots {
 		changes = append(changes, Interest{Topic: scopeBits, Name: string(next), Clients: 1})
 	}
-	f.announced, f.told = next, x.changeLocked(changes)
+	f.previous, f.announced = f.announced, next
+	f.told = x.changeLocked(changes)
 	for _, p := range x.peers {
 		p.scoped = max(p.scoped, p.interest)
 	}

@@ -132,3 +132,17 @@ func TestScopesLoseNoMessage(t *testing.T) {
 		}
 	})
 }
+
+func TestNewReplicaWaitsForSubscribers(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := newShardedStreet(t, 5, wire.FeatureLevel6)
+		s.lose = func(object.NodeID, *wire.Notice) bool { return true }
+		s.moves++
+		h := s.houses[3]
+		h.Tick()
+		gained, kept := h.Follow([]byte("a")), h.Follow([]byte("b"))
+		if !gained.Pending() || kept.Pending() {
+			t.Errorf("a new slot waits: %v; an old slot waits: %v", gained.Pending(), kept.Pending())
+		}
+	})
+}
