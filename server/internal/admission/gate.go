@@ -303,8 +303,11 @@ func (g *Gate) hasRoomLocked(l *lane) bool {
 }
 
 func (g *Gate) meetsStall(t *Ticket) bool {
-	return t.lane == &g.lanes[bulk] && slices.ContainsFunc(t.Slots, g.stalled)
+	return t.lane == &g.lanes[bulk] && g.Stalled(t.Slots)
 }
+
+// Stalled reports whether Bulk work on some slots has to wait for a write stall.
+func (g *Gate) Stalled(slots []object.Slot) bool { return slices.ContainsFunc(slots, g.stalled) }
 
 func (g *Gate) takeLocked(now time.Duration, t *Ticket) {
 	t.since, t.generation = now, g.generation

@@ -73,6 +73,14 @@ func (x *Executor) slotsOf(op command.Op, first object.Slot) []object.Slot {
 	return slices.Compact(slots)
 }
 
+// bypassesStall reports whether a command would escape the wait for a write stall by joining the running round.
+func (x *Executor) bypassesStall(t *Step, op command.Op, slot object.Slot) bool {
+	if len(x.calls) == 0 || x.pass.admitted || x.Topology.Standalone() {
+		return false
+	}
+	return admission.CostOf(1, t.argumentBytes()).Bulk() && x.pass.gate.Stalled(x.slotsOf(op, slot))
+}
+
 // admit waits until a step may start. After an error it must not start.
 func (x *Executor) admit(t *Step, op command.Op, slot object.Slot) error {
 	p := &x.pass

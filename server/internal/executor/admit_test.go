@@ -46,13 +46,39 @@ func (c fakeClient) PeerClosed() bool { return !time.Now().Before(c.closes) }
 
 func (fakeClient) Ended() bool { return false }
 
-// A pipeline of two commands waits for a full queue or at the gate. It fails as a whole, and only after a minute or if its client has given up.
-func TestEndOfAWait(t *testing.T) {
+// newPair returns the topology of two nodes in epoch 7.
+func newPair(t *testing.T, lists [][]object.NodeID) *topology.Topology {
+	t.Helper()
 	members := []topology.Member{{Node: 1, Host: "127.0.0.1", Port: 1}, {Node: 2, Host: "127.0.0.1", Port: 2}}
-	pair, err := topology.New(topology.View{Version: 1, Epoch: 1, Self: 1, Members: members, Lists: [][]object.NodeID{{1, 2}}})
+	pair, err := topology.New(topology.View{Version: 1, Epoch: 7, Self: 1, Members: members, Lists: lists})
 	if err != nil {
 		t.Fatal(err)
 	}
+	return pair
+}
+
+func TestPipelineWaitsForAStall(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		x, began := newExecutor(new(fakeNode)), time.Now()
+		now := func() time.Duration { return time.Since(began) }
+		x.Topology, x.pass.client = newPair(t, [][]object.NodeID{{1, 2}}), fakeClient{began.Add(time.Hour)}
+		x.pass.gate = admission.New(admission.Options{
+			Timeout: time.Second, MaxBytes: 1 << 30, Now: now, Stalled: func(slot object.Slot) bool { return slot == 2 && now() < time.Second },
+		})
+		for slot := range object.Slot(3) {
+			x.pass.nextCommand()
+			x.start(&Step{write: true, Invocation: Invocation{Args: [][]byte{make([]byte, 64<<10)}}}, okOp{}, Location{Slot: slot})
+			if waited := now() > 0; waited != (slot == 2) {
+				t.Errorf("slot %d has waited: %v", slot, waited)
+			}
+		}
+		x.Settle()
+	})
+}
+
+// A pipeline of two commands waits for a full queue or at the gate. It fails as a whole, and only after a minute or if its client has given up.
+func TestEndOfAWait(t *testing.T) {
+	pair := newPair(t, [][]object.NodeID{{1, 2}})
 	const overloaded = "OVERLOADED the queue of operations is full, nothing was done, try again later"
 	const closed = "UNAVAILABLE the connection is closed"
 	for _, c := range []struct {

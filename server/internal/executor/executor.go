@@ -203,6 +203,9 @@ func (x *Executor) start(t *Step, op command.Op, at Location) {
 
 // dispatch runs an operation on its path as far as possible without waiting. slot is the slot of its first key.
 func (x *Executor) dispatch(t *Step, op command.Op, slot object.Slot, d decision) {
+	if x.bypassesStall(t, op, slot) {
+		x.Settle()
+	}
 	if d.Path == route.BySlot {
 		x.shared.opt.Totals.Scattered.Add(1)
 		if x.readsTogether(t, op) {

@@ -6,7 +6,6 @@ import (
 
 	"github.com/rondokv/rondo/cluster"
 	"github.com/rondokv/rondo/engine/object"
-	"github.com/rondokv/rondo/server/topology"
 )
 
 // Writes that WAIT cannot remember count with the replicas that their level guarantees.
@@ -35,13 +34,8 @@ func TestWaitForgets(t *testing.T) {
 
 // WAIT does not shorten the list of partitions that WAITAOF syncs.
 func TestWrittenPartitions(t *testing.T) {
-	members := []topology.Member{{Node: 1, Host: "127.0.0.1", Port: 1}, {Node: 2, Host: "127.0.0.1", Port: 2}}
-	pair, err := topology.New(topology.View{Version: 1, Epoch: 7, Self: 1, Members: members, Lists: [][]object.NodeID{{1}, {2}, {1}, {2}}})
-	if err != nil {
-		t.Fatal(err)
-	}
 	x := newExecutor(new(fakeNode))
-	x.Topology = pair
+	x.Topology = newPair(t, [][]object.NodeID{{1}, {2}, {1}, {2}})
 	write := func(slot object.Slot) {
 		var c cluster.Call
 		c.Op, c.Slot, c.Write = &Step{op: okOp{}}, slot, true
