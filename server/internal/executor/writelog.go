@@ -56,6 +56,9 @@ func (x *Executor) logWrites(calls []*cluster.Call) {
 		if acks, stored := acksAfter(c, leastAcks(x.Topology, c.WriteLevel, c.Slot)); stored {
 			x.writes.begin(x.Since)
 			x.writes.partitions.add(x.Topology, c.Slot)
+			if acks == 0 { // only fallbacks may have the write
+				x.writes.partitions.epoch = 0
+			}
 			x.writes.add(c.Slot, c.Op.Reads().Keys, acks)
 		}
 	}

@@ -36,8 +36,10 @@ func TestWaitForgets(t *testing.T) {
 func TestWrittenPartitions(t *testing.T) {
 	x := newExecutor(new(fakeNode))
 	x.Topology = newPair(t, [][]object.NodeID{{1}, {2}, {1}, {2}})
+	level := cluster.Level{Level: cluster.LevelQuorum}
 	write := func(slot object.Slot) {
 		var c cluster.Call
+		c.WriteLevel = level
 		c.Op, c.Slot, c.Write = &Step{op: okOp{}}, slot, true
 		x.logWrites([]*cluster.Call{&c})
 	}
@@ -56,4 +58,7 @@ func TestWrittenPartitions(t *testing.T) {
 	want("[4096] 7")
 	x.LogFlush()
 	want("[0 4096 8192 12288] 7")
+	level.Sloppy = true
+	write(5)
+	want("[0] 0")
 }

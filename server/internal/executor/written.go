@@ -9,7 +9,7 @@ import (
 type writtenPartitions struct {
 	bits  []uint64 // by partition
 	width int      // slots of a partition
-	epoch uint64   // before the first of the writes
+	epoch uint64   // before the first of the writes; 0: any member may have them
 	open  bool     // false: the next write starts a new set
 }
 
@@ -34,7 +34,7 @@ func (x *Executor) LogFlush() {
 }
 
 // TakeWritten returns one slot of each partition that the connection has written since the last call, and the epoch before these writes.
-// Without such writes it repeats its last result.
+// The epoch is 0 if a write may rely on a hint. Without such writes it repeats its last result.
 func (x *Executor) TakeWritten() (slots []object.Slot, epoch uint64) {
 	w := &x.writes.partitions
 	for p := range 64 * len(w.bits) {
