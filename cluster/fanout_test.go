@@ -46,7 +46,7 @@ func TestMessagesOfALargeCluster(t *testing.T) {
 		if got := cost(func() { time.Sleep(5 * time.Second) }); got > 5*2*len(c.nodes) { // each compares its catalog once a second
 			t.Errorf("idle nodes have sent %d messages", got)
 		}
-		if got, want := cost(func() { n.Heard() }), 2*len(n.view.CoOwners()); got != want || got > 24 {
+		if got, want := cost(func() { n.Heard() }), 2*len(n.view.Peers()); got != want || got > 24 {
 			t.Errorf("Heard took %d messages, want %d", got, want)
 		}
 

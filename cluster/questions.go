@@ -71,7 +71,7 @@ const heardWithin = time.Second
 // answer, this node may get writes only later, as hints.
 func (n *Node) Heard() bool {
 	heard := !n.view.Sick(n.id)
-	n.asks.AskEach(n.view.ReachableOthers(n.view.CoOwners()), ask.Reachable, nil, heardWithin, func(answer []byte, err error) {
+	n.asks.AskEach(n.view.ReachableOthers(n.view.Peers()), ask.Reachable, nil, heardWithin, func(answer []byte, err error) {
 		var remote *RemoteError
 		if errors.As(err, &remote) {
 			return // it does not know the question

@@ -75,6 +75,7 @@ type repetition struct {
 	epoch, adopted ring.Epoch
 	progress       Progress
 	count          int
+	peers          []ring.NodeID // set once count has reached fullEvery
 }
 
 // reportTo returns the voters that get the next report. Without news, these are the conductor and the voters that share data with this node.
@@ -85,18 +86,18 @@ func (m *Machine) reportTo() []ring.NodeID {
 		*r = repetition{epoch: d.Epoch, adopted: m.adopted, progress: m.progress}
 	}
 	r.count++
+	if r.count == fullEvery {
+		if table, err := d.Ring(); err == nil { // an adopted document has a ring
+			r.peers = table.Peers(m.self)
+		}
+	}
 	if r.count < fullEvery || r.count%fullEvery == 0 {
 		return d.Voters
 	}
-	needs := map[ring.NodeID]bool{m.Conductor(): true}
-	for _, list := range d.Lists {
-		if slices.ContainsFunc(list, func(i uint16) bool { return d.Members[i].ID == m.self }) {
-			for _, i := range list {
-				needs[d.Members[i].ID] = true
-			}
-		}
-	}
-	return slices.DeleteFunc(slices.Clone(d.Voters), func(v ring.NodeID) bool { return !needs[v] })
+	conductor := m.Conductor()
+	return slices.DeleteFunc(slices.Clone(d.Voters), func(v ring.NodeID) bool {
+		return v != conductor && v != m.self && !slices.Contains(r.peers, v)
+	})
 }
 
 // report sends this node's progress to the voters.

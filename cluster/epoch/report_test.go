@@ -8,9 +8,17 @@ import (
 
 // Node 9 shares data with voter 7 only, and voter 1 conducts.
 func TestRepeatedReportsReachFewVoters(t *testing.T) {
-	d := &ring.Document{Epoch: 1, Stage: ring.Stable, Voters: []ring.NodeID{1, 2, 3, 4, 5, 6, 7}, Lists: [][]uint16{{0, 1, 2}, {3, 4, 5}, {6, 7, 8}}}
+	f := ring.Founding{Cluster: oldCluster, Replicas: 3}
 	for id := range ring.NodeID(9) {
-		d.Members = append(d.Members, member(id+1))
+		f.Members = append(f.Members, member(id+1))
+	}
+	d, err := ring.Found(f)
+	if err != nil {
+		t.Fatal(err)
+	}
+	d.Voters = []ring.NodeID{1, 2, 3, 4, 5, 6, 7}
+	for p := range d.Lists {
+		d.Lists[p] = [][]uint16{{0, 1, 2}, {3, 4, 5}, {6, 7, 8}}[p%3]
 	}
 	m := &Machine{self: 9, doc: d, limits: Limits{ReportEvery: Second}}
 	want := func(when string, reports, messages int) {

@@ -15,16 +15,16 @@ const (
 // Circle is the order in which nodes form copysets. It is kept from one ring to the next, so that a change stays local.
 type Circle []NodeID
 
-// Peers returns, for each of Members, with how many nodes it shares a preference list.
-func (r *Ring) Peers() []int {
-	peers, seen := make([]int, len(r.members)), make([]bool, len(r.members)*len(r.members))
-	for list := range slices.Chunk(r.table, r.n) {
-		for _, a := range list {
-			for _, b := range list {
-				if pair := int(a)*len(r.members) + int(b); a != b && !seen[pair] {
-					seen[pair] = true
-					peers[a]++
-				}
+// Peers returns the other Owners of a node's partitions.
+func (r *Ring) Peers(id NodeID) (peers []NodeID) {
+	for p := range r.Partitions() {
+		owners := r.Owners(Partition(p))
+		if !slices.Contains(owners, id) {
+			continue
+		}
+		for _, owner := range owners {
+			if owner != id && !slices.Contains(peers, owner) {
+				peers = append(peers, owner)
 			}
 		}
 	}

@@ -90,12 +90,12 @@ func (j journey) run(t *testing.T, rnd *rand.Rand) string {
 		moved, fill := float64(countMoved(old, r))/share/float64(j.step), fullest(ms, r.held())
 		unlimited := fullest(ms, quotasOf(t, r, o))
 		_, lists := faults(r, o)
-		wrong := len(lists) > 0 || fill > 1.1*unlimited || mean(r.Peers()) > 1.5*float64(j.peers)
-		if wrong || j.mostMoves > 0 && (moved > j.mostMoves || fill > 1.1 || slices.Max(r.Peers()) > j.peers) {
+		wrong := len(lists) > 0 || fill > 1.1*unlimited || mean(peerCounts(r)) > 1.5*float64(j.peers)
+		if wrong || j.mostMoves > 0 && (moved > j.mostMoves || fill > 1.1 || slices.Max(peerCounts(r)) > j.peers) {
 			t.Errorf("%s, %d to %d nodes: %.2f shares move, the fullest node has %.3f (%.3f without a limit), peers %v, lists %v",
-				j.name, len(old.members), len(ms), moved, fill, unlimited, r.Peers(), lists)
+				j.name, len(old.members), len(ms), moved, fill, unlimited, peerCounts(r), lists)
 		}
-		old, peers, moves, fills = r, append(peers, r.Peers()...), append(moves, moved), append(fills, fill/unlimited)
+		old, peers, moves, fills = r, append(peers, peerCounts(r)...), append(moves, moved), append(fills, fill/unlimited)
 	}
 	return fmt.Sprintf("%s\t%.1f\t%d\t%.2f\t%.2f\t%.3f\t", j.name, mean(peers), slices.Max(peers), mean(moves), slices.Max(moves), slices.Max(fills))
 }
@@ -207,7 +207,7 @@ func TestSetPeers(t *testing.T) {
 		t.Errorf("a replacement moves %d vnodes, want %d", p.Moves, want)
 	}
 	p = propose(t, through(t, p.Next), PlanOptions{}, joins(Node{ID: 60})...)
-	if peers := ringOf(t, through(t, p.Next)).Peers(); slices.Max(peers) != 4 || p.Moves > 2*p.Bound {
+	if peers := peerCounts(ringOf(t, through(t, p.Next))); slices.Max(peers) != 4 || p.Moves > 2*p.Bound {
 		t.Errorf("a later join gives the peers %v, and moves %d vnodes instead of %d", peers, p.Moves, p.Bound)
 	}
 }
@@ -246,4 +246,11 @@ func TestAllPeersTakeOver(t *testing.T) {
 			t.Errorf("node %d leaves %d partitions to node %d", pair[0], n, pair[1])
 		}
 	}
+}
+
+func peerCounts(r *Ring) (counts []int) {
+	for _, m := range r.members {
+		counts = append(counts, len(r.Peers(m.ID)))
+	}
+	return counts
 }

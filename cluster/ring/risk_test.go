@@ -40,7 +40,7 @@ func exposureOf(t *testing.T, size, peers int) exposure {
 		}
 	}
 	n := float64(size)
-	return exposure{nodes: n, pairs: mean(r.Peers()) * n / 2, copysets: float64(len(copysets)), rebuild: mean(most) * n / float64(len(r.table))}
+	return exposure{nodes: n, pairs: mean(peerCounts(r)) * n / 2, copysets: float64(len(copysets)), rebuild: mean(most) * n / float64(len(r.table))}
 }
 
 // risk is the result of the model. The rates are events in a year.

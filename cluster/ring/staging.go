@@ -246,12 +246,7 @@ func (s *staging) proposal(next *Document) *Proposal {
 	}
 	for i := range figures {
 		figures[i].Share = float64(figures[i].After) / float64(len(after.table))
-	}
-	for i, peers := range s.before.Peers() {
-		at(s.before.members[i].ID).PeersBefore = peers
-	}
-	for i, peers := range after.Peers() {
-		at(after.members[i].ID).Peers = peers
+		figures[i].PeersBefore, figures[i].Peers = len(s.before.Peers(figures[i].ID)), len(after.Peers(figures[i].ID))
 	}
 	pr.Nodes = figures
 	return pr

@@ -123,19 +123,10 @@ func (v *View) Owns(id object.NodeID, slot object.Slot) bool {
 	return slices.Contains(v.Owners(slot), ring.NodeID(id))
 }
 
-// CoOwners returns the other members that share a partition with this node.
-func (v *View) CoOwners() (ids []object.NodeID) {
-	r := v.Ring()
-	for p := range r.Partitions() {
-		owners := r.Owners(ring.Partition(p))
-		if !slices.Contains(owners, ring.NodeID(v.ID)) {
-			continue
-		}
-		for _, owner := range owners {
-			if id := object.NodeID(owner); id != v.ID && !slices.Contains(ids, id) {
-				ids = append(ids, id)
-			}
-		}
+// Peers returns the other members that share a partition with this node.
+func (v *View) Peers() (ids []object.NodeID) {
+	for _, id := range v.Ring().Peers(ring.NodeID(v.ID)) {
+		ids = append(ids, object.NodeID(id))
 	}
 	return ids
 }
