@@ -57,7 +57,7 @@ func (x *Executor) logWrites(calls []*cluster.Call) {
 			x.writes.begin(x.Since)
 			x.writes.partitions.add(x.Topology, c.Slot)
 			if acks == 0 { // only fallbacks may have the write
-				x.writes.partitions.epoch = 0
+				x.writes.partitions.addAnyMember()
 			}
 			x.writes.add(c.Slot, c.Op.Reads().Keys, acks)
 		}
@@ -106,7 +106,7 @@ func (x *Executor) logTwoPhase(c *cluster.Call) {
 	}
 	x.writes.begin(x.Since)
 	for slot, keys := range bySlot {
-		x.writes.partitions.add(x.Topology, slot) // any of them may have the commit record
+		x.writes.partitions.add(x.Topology, slot) // any of them may store the decision
 		if len(keys) == 0 {
 			continue // another client of the same batch has changed the slot
 		}
@@ -115,6 +115,12 @@ func (x *Executor) logTwoPhase(c *cluster.Call) {
 			least = 0 // the acks of a timeout are those of one partition
 		}
 		x.writes.add(slot, keys, least)
+	}
+	switch m := c.Multi; { // a slot without changes may store the decision
+	case m.Keys != nil: // a home has run the transaction, and its slot is not known here
+		x.writes.partitions.addAnyMember()
+	case m.Validation != nil:
+		x.writes.partitions.add(x.Topology, m.Validation.HomeSlot)
 	}
 }
 

@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"github.com/rondokv/rondo/cluster"
+	"github.com/rondokv/rondo/cluster/span"
 	"github.com/rondokv/rondo/engine/object"
 )
 
@@ -61,4 +62,16 @@ func TestWrittenPartitions(t *testing.T) {
 	level.Sloppy = true
 	write(5)
 	want("[0] 0")
+
+	key := object.KeyRef{Name: []byte("b")} // in the first partition
+	for text, m := range map[string]*cluster.MultiSlot{
+		"[0] 7":      {},
+		"[0] 0":      {Keys: []object.KeyRef{key}},
+		"[0 8192] 7": {Validation: &span.Validation{HomeSlot: 9000}},
+	} {
+		var c cluster.Call
+		c.Op, c.Write, c.Multi = &Step{op: keyOp{name: key.Name}}, true, m
+		x.logTwoPhase(&c)
+		want(text)
+	}
 }

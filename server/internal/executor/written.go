@@ -22,6 +22,9 @@ func (w *writtenPartitions) add(t *topology.Topology, slot object.Slot) {
 	w.bits[p/64] |= 1 << (p % 64)
 }
 
+// addAnyMember records that the last added write may depend on a node that is no replica of its partition.
+func (w *writtenPartitions) addAnyMember() { w.epoch = 0 }
+
 // LogFlush records that the connection may have written every partition.
 func (x *Executor) LogFlush() {
 	if x.Topology.Standalone() {
@@ -34,7 +37,7 @@ func (x *Executor) LogFlush() {
 }
 
 // TakeWritten returns one slot of each partition that the connection has written since the last call, and the epoch before these writes.
-// The epoch is 0 if a write may rely on a hint. Without such writes it repeats its last result.
+// The epoch is 0 if a write may depend on any member. Without such writes it repeats its last result.
 func (x *Executor) TakeWritten() (slots []object.Slot, epoch uint64) {
 	w := &x.writes.partitions
 	for p := range 64 * len(w.bits) {
