@@ -318,7 +318,7 @@ func (m *Machine) obey(now Time) {
 		m.fail(CodeUnknown, "") // no client waits for the command any more
 	case t.cmd.Kind == CommandAbort:
 		m.abort(now, t.cmd.Base)
-	case p.underWay(t.cmd.Changes):
+	case p.underWay(t.cmd.Changes) && !p.interrupts(t.cmd.Changes):
 		m.answer(Outcome{Epoch: m.doc.Epoch})
 	case t.cmd.Base != 0 && t.cmd.Base != m.doc.Epoch && !t.resumesAt(m.doc):
 		m.fail(CodeMoved, "")
@@ -335,6 +335,7 @@ func (m *Machine) obey(now Time) {
 func (m *Machine) begin(now Time, t *task, p planner) {
 	c := &m.conduct
 	overdue := now >= t.first+m.limits.ProposeTimeout
+	c.wait = nil // the end of a stuck plan has no barrier
 	if m.doc.Stage == ring.Stable {
 		c.wait = ring.Barrier(m.doc, m.fact)
 	}
