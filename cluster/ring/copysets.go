@@ -37,13 +37,13 @@ func placeCopysets(l *layout, old *Ring) (at []uint16, circles []Circle) {
 		}
 		circles = append(circles, circle)
 	}
-	at = slices.Concat(placed.Lists...)
 	if !p.Balanced(placed.Lists) { // weights go before the limit on peers
-		m := newMover(l, newRing(old.epoch, l.slots, l.members, at))
+		m := newMover(l, newRing(old.epoch, l.slots, l.members, slices.Concat(placed.Lists...)))
 		m.meetQuotas()
-		at = m.at
+		placed.Lists = slices.Collect(slices.Chunk(m.at, l.n))
 	}
-	return at, circles
+	p.Spare(placed.Lists)
+	return slices.Concat(placed.Lists...), circles
 }
 
 // shares returns the quotas as they would be with very many partitions, and how far a table may differ from them.
@@ -57,6 +57,7 @@ func (l *layout) shares() []copyset.Member {
 		least, most := (share-share/100*belowSharePercent)/size, ceil(share+share/100*aboveSharePercent, size)
 		most = min(most, ceil(share, size)*11/10) // with few partitions, rounding up would add more than a tenth
 		members[i] = copyset.Member{Share: share, Least: min(least, l.quota[i]), Most: max(most, l.quota[i])}
+		members[i].Down = slices.Contains(l.spared, l.members[i].ID)
 	}
 	return members
 }

@@ -21,7 +21,7 @@ func (l *layout) perDC(o Options, held func(NodeID) int) error {
 			l.relaxed = append(l.relaxed, Relaxation{Reason: FewNodes, DC: dc, Wanted: o.PerDC[dc]})
 			continue
 		}
-		in, err := newLayout(here, Options{Replicas: o.PerDC[dc], SlotsPerPartition: l.slots, Peers: o.Peers}, held)
+		in, err := newLayout(here, Options{Replicas: o.PerDC[dc], SlotsPerPartition: l.slots, Peers: o.Peers, spared: o.spared}, held)
 		if err != nil {
 			return err
 		}

@@ -66,8 +66,9 @@ type layout struct {
 	members   []Node
 	slots     int // per partition
 	parts     int
-	n         int // effective N
-	peers     int // Options.Peers
+	n         int      // effective N
+	peers     int      // Options.Peers
+	spared    []NodeID // Options.spared
 	racks     []domain
 	dcs       []domain
 	rackOf    []int // of a member
@@ -93,7 +94,7 @@ type domain struct {
 // newLayout checks the arguments and computes limits and quotas. held returns the vnodes that a node has now; it may be nil.
 // Nodes that hold more win ties of rounding, so that a tie moves nothing.
 func newLayout(members []Node, o Options, held func(NodeID) int) (*layout, error) {
-	l := &layout{members: slices.Clone(members), slots: cmp.Or(o.SlotsPerPartition, DefaultSlotsPerPartition), peers: o.Peers}
+	l := &layout{members: slices.Clone(members), slots: cmp.Or(o.SlotsPerPartition, DefaultSlotsPerPartition), peers: o.Peers, spared: o.spared}
 	if err := l.check(o); err != nil {
 		return nil, err
 	}

@@ -254,3 +254,21 @@ func peerCounts(r *Ring) (counts []int) {
 	}
 	return counts
 }
+
+func TestJoinCopiesNothingToADeadNode(t *testing.T) {
+	for _, c := range []struct{ size, racks, mostPeers int }{{5, 0, 5}, {6, 0, 4}, {12, 0, 4}, {12, 3, 6}} {
+		ms := nodes(1, c.size+1, c.racks)
+		d, err := Found(Founding{Cluster: "01", Replicas: 3, Slots: 64, Members: asMembers(ms[:c.size]), Peers: 4})
+		if err != nil {
+			t.Fatal(err)
+		}
+		for _, dead := range ms[:c.size] {
+			p := propose(t, d, PlanOptions{Alive: func(id NodeID) bool { return id != dead.ID }}, joins(ms[c.size])...)
+			for _, n := range p.Nodes {
+				if n.ID == dead.ID && n.In > 0 || n.Peers > c.mostPeers || n.Share < 0.5/float64(len(ms)) {
+					t.Errorf("%+v, node %d is dead: %+v", c, dead.ID, n)
+				}
+			}
+		}
+	}
+}

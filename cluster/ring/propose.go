@@ -148,7 +148,7 @@ func (s *staging) document(o PlanOptions) (*Document, error) {
 	if len(target) == 0 {
 		return nil, ErrLast
 	}
-	opts := Options{Replicas: s.replicas, PerDC: s.perDC, SlotsPerPartition: d.Slots, Peers: s.peers}
+	opts := Options{Replicas: s.replicas, PerDC: s.perDC, SlotsPerPartition: d.Slots, Peers: s.peers, spared: s.spared(o.Alive)}
 	before, err := d.Ring()
 	if err != nil {
 		return nil, err

@@ -56,6 +56,8 @@ type Options struct {
 	// Peers limits with how many nodes a node shares partitions, MinPeers..MaxPeers; 0 means no limit. It is rounded down to a
 	// multiple of 2(N-1), but not to 0. With PerDC it counts within each datacenter. Racks and weights may need more peers.
 	Peers int
+
+	spared []NodeID // members that need not copy for the sake of Peers
 }
 
 // Ring is the immutable placement of one epoch. Safe for any number of readers.

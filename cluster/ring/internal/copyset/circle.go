@@ -5,7 +5,7 @@ import (
 	"slices"
 )
 
-// The search opens a circle at so many random places, and next to so many former members.
+// The search opens a circle at so many random places, and for so many members that have left or are down.
 const (
 	randomCuts = 8
 	formerCuts = 4
@@ -70,11 +70,11 @@ func (s *search) missing(order []Node) (nodes []Node) {
 	return nodes
 }
 
-// cuts returns the places at which a sweep may begin. Some put a former member at the end, or in the middle.
+// cuts returns the places at which a sweep may begin. Some put a former or down member at the end, or in the middle.
 func (s *search) cuts(order []Node) []int {
 	cuts := []int{0}
 	for i, node := range order {
-		if s.former(node) && len(cuts) < 2*formerCuts {
+		if (s.former(node) || s.down(node)) && len(cuts) < 2*formerCuts {
 			cuts = append(cuts, (i+1)%len(order), (i+len(order)/2)%len(order))
 		}
 	}
@@ -99,11 +99,15 @@ func (s *search) fillGaps(order []Node) []Node {
 }
 
 // cost returns the size of the data that changes its copyset. It adds half an average copyset for each peer above the limit, and
-// for each pair that an earlier circle has too.
+// for each pair that an earlier circle has too. Data counts twice if its new copyset has a node that is down.
 func (s *search) cost(c circle) int64 {
 	moved, flaws := 0, 0
 	for _, set := range c.sets {
-		moved += max(0, set.size-s.held[key(set.nodes)]*s.partitionSize())
+		gain := max(0, set.size-s.held[key(set.nodes)]*s.partitionSize())
+		if slices.ContainsFunc(set.nodes, s.down) {
+			gain *= 2
+		}
+		moved += gain
 	}
 	peers := make([]int, len(s.Members))
 	for _, p := range c.pairs() {

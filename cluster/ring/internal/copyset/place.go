@@ -13,8 +13,9 @@ type Node = uint16
 
 // Member says how much data a node must get.
 type Member struct {
-	Share       int // of Whole
-	Least, Most int // partitions
+	Share       int  // of Whole
+	Least, Most int  // partitions
+	Down        bool // it should get no new partitions
 }
 
 // Level divides the members into failure domains, such as racks.
@@ -76,6 +77,18 @@ func (p *Problem) Balanced(lists [][]Node) bool {
 	}
 	return true
 }
+
+// Spare changes the lists that give a new partition to a node that is down back to their old nodes, where those are still valid.
+func (p *Problem) Spare(lists [][]Node) {
+	for i, old := range p.Old.Lists {
+		burdened := func(node Node) bool { return p.down(node) && !slices.Contains(old, node) }
+		if slices.ContainsFunc(lists[i], burdened) && !p.invalid(old) {
+			lists[i] = old
+		}
+	}
+}
+
+func (p *Problem) down(node Node) bool { return p.Members[node].Down }
 
 // solved reports whether the old placement can stay.
 func (p *Problem) solved() bool {
