@@ -2,8 +2,15 @@ package sim
 
 import "github.com/rondokv/rondo/cluster/epoch"
 
-// codes is how many ways there are for a command to end.
-const codes = int(epoch.CodeDead) + 1
+// codes is how many ways there are for a command to end. Later codes count as refusals, because the public array keeps its length.
+const codes = int(epoch.CodeElsewhere) + 1
+
+func (t *RingTotals) countOutcome(c epoch.Code) {
+	if int(c) >= codes {
+		c = epoch.CodeRefused
+	}
+	t.Outcomes[c]++
+}
 
 // RingTotals are quantities of rings that change.
 type RingTotals struct {
