@@ -213,18 +213,19 @@ func checkPolicy(x *trial) {
 }
 
 // With one sample eviction has no choice, so it also takes the keys that expire last.
+// It must evict far more keys than its pool has candidates from the earlier value.
 func checkSamples(x *trial) {
 	x.configure("maxmemory-policy", "volatile-ttl")
 	x.set("10")
 	x.causes("1", func() bool {
 		x.configure("maxmemory", "0")
-		want(x.T, x.conn, "$-1", "EVAL", "for i = 1000, 1999 do redis.call('setex', i, i * 100, string.rep('v', 1000)) end", "0")
-		x.configure("maxmemory", "600kb")
-		evicted := regexp.MustCompile(`^:[1-6]\d\d\r`)
+		want(x.T, x.conn, "$-1", "EVAL", "for i = 10000, 19999 do redis.call('setex', i, i * 100, string.rep('v', 1000)) end", "0")
+		x.configure("maxmemory", "6000kb")
+		evicted := regexp.MustCompile(`^:[1-6]\d{3}\r`)
 		await(x.T, "keys are evicted", func() bool { return evicted.MatchString(x.do("DBSIZE")) })
-		left := strings.Count(x.do("KEYS 1[89]??"), "$")
-		x.Logf("%d of the last 200 keys are left", left)
-		return left < 180
+		left := strings.Count(x.do("KEYS 1[89]???"), "$")
+		x.Logf("%d of the last 2,000 keys are left", left)
+		return left < 1800
 	})
 }
 
