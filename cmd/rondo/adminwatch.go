@@ -145,7 +145,10 @@ func waitingText(p adminapi.Ring) string {
 		who = append(who, fmt.Sprintf("%s (%s) waits to %s", p.Label(x.ID), x.Client, goal))
 	}
 	next := "admit waiting nodes with rondo admin ring plan and commit"
-	if p.Auto {
+	switch {
+	case p.Minority+p.Dead > 0:
+		next = "some partitions have most of their replicas down, which can block that. Start these replicas, or run rondo admin node replace for advice"
+	case p.Auto:
 		next = "the ring admits waiting nodes of its own datacenters automatically, a few seconds after the last one has started"
 	}
 	return strings.Join(who, ", ") + ": " + next

@@ -107,5 +107,5 @@ func peersText(limit int) string {
 	if limit == 0 {
 		return "peers: all. A node may share data with every other node\n"
 	}
-	return fmt.Sprintf("peers: %d. This limits the nodes with which a node shares data\n", limit)
+	return fmt.Sprintf("peers: %d. A node shares data with at most so many nodes, if racks, weights and replicas allow it\n", limit)
 }

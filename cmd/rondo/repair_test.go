@@ -19,6 +19,10 @@ func TestWatchWaits(t *testing.T) {
 	if line = totalMoves(p).line(p, movesTotal{}, time.Second); !watchDone(p, 0, "", false) || !strings.Contains(line, "rondo admin ring plan") {
 		t.Errorf("it waits for an operator: over %v, %s", watchDone(p, 0, "", false), line)
 	}
+	p.Auto, p.Minority = true, 8
+	if line = waitingText(p); !strings.Contains(line, "most of their replicas down") {
+		t.Errorf("without a majority: %s", line)
+	}
 }
 
 // A standalone node has nothing to repair: the watch ends, and the status reports no outage.
