@@ -80,7 +80,11 @@ func checkReplicas(t *testing.T, ring *harness.Ring, want int) {
 		}
 		info, err := c.Do(ctx, "KEYINFO", key).Slice()
 		harness.Must(t, err)
-		homes := words(info[slices.Index(info, any("home_replicas"))+1])
+		var homes []string
+		for _, home := range info[slices.Index(info, any("home_replicas"))+1].([]any) {
+			fields := words(home) // they also name the writer, which may be a former replica
+			homes = append(homes, fields[slices.Index(fields, "address")+1])
+		}
 		replicas := slices.DeleteFunc(slices.Clone(ring.Nodes), func(n *harness.Node) bool { return !slices.Contains(homes, n.Clients) })
 		for _, a := range replicas {
 			for _, b := range replicas {
