@@ -34,7 +34,8 @@ func (n *node) checkSummaries(key int) {
 	k := n.keyState(key)
 	for _, s := range k.Row.Summaries {
 		n.w.totals.Checks[checkCounts]++
-		if under, ok := s.Under(object.MaxOf(k.Database, k.Row.Tombstone)); ok {
+		clear := object.MaxOf(k.Database, k.Row.Tombstone)
+		if under, ok := s.Under(clear); ok {
 			s = under // what the clear covers may have been removed since
 		}
 		at := n.clock.Read()
@@ -53,6 +54,10 @@ func (n *node) checkSummaries(key int) {
 				covers = covers && !object.MaxOf(s.Floor, s.Latest).Before(e.Row.Stamp)
 				walk.Elements = append(walk.Elements, e)
 			}
+		}
+		// A tombstone among the elements makes every reader count again. So a pack may have dropped elements that the summary still has.
+		if covers && k.Row.Packed != nil && s.Floor.Before(clear) {
+			continue
 		}
 		walk.Recount(func(func([]byte, *object.ElementRow) bool) {})
 		if found := walk.Row.Summaries[0]; found.Count != s.Count && trusted(s, n.clock.Read()) || walk.Sum() != n.sumOf(&k, s) || !covers {
