@@ -70,6 +70,7 @@ func (g growingCommands) of(step *costtable.Step) allowance {
 // compareIdle measures the idle rates, and checks that a node's background work does not grow with the cluster.
 func compareIdle(t *testing.T, small, large *metered) {
 	limit := func() float64 { return 2*small.idle + 2 }
+	<-time.After(15 * time.Second) // a new cluster sends more reports at first
 	for range messageTries {
 		few, many, began := small.sent(small.Nodes), large.sent(large.Nodes), time.Now()
 		<-time.After(5 * time.Second)

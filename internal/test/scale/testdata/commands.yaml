@@ -21,7 +21,7 @@
   add: SET $name $value
   lines: |
     KEYS * ; SCAN 0 ; SCAN 0 COUNT 1000 ; DBSIZE ; RANDOMKEY ; INFO keyspace
-    REPLCONF rdb-only 1 ; SYNC
+    REPLCONF rdb-only 1 ; REPLCONF capa eof ; SYNC
 
 - name: empty database
   lines: |

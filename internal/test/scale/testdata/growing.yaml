@@ -21,6 +21,10 @@
   each: 5
   reason: any node may have publishers
 
+- commands: [pubsub|shardchannels]
+  each: 3
+  reason: the first call in five minutes fetches the shard subscriptions of all nodes
+
 - commands: [script|load, script|flush, script|kill, function|kill]
   each: 3
   reason: any node may have or run a script
