@@ -31,6 +31,36 @@ func TestMergedJSONIsCopiedAsItShows(t *testing.T) {
 	}
 }
 
+// In a document of many rows, a deletion detaches its marker. Every way to read or copy the document must find that marker.
+func TestDetachedJSONMarkerWinsASplit(t *testing.T) {
+	for name, padding := range map[string]string{"packed": "", "rows": strings.Repeat("x", 300)} {
+		t.Run(name, func(t *testing.T) {
+			w := newPatientTown(t, 2, 2)
+			c := w.servers[0].dialPatient()
+			atAll(c, `JSON.SET doc $ {"o":{},"filler":{}}`)
+			for i := range 70 {
+				atAll(c, fmt.Sprintf(`JSON.SET doc $.filler.f%d "%s"`, i, padding))
+			}
+			atAll(c, "JSON.SET doc $.o.m 1")
+			w.splitAndHeal(2, [2][]string{{`JSON.SET doc $.o {"m":2,"z":2}`}, {"JSON.DEL doc $.o.m"}})
+			c.want("OK", "RESTORE", "restored", "0", atAll(c, "DUMP doc").Str)
+			atAll(c, "COPY doc {doc}copied")
+			atAll(c, "COPY doc copied")
+			for _, key := range []string{"doc", "restored", "{doc}copied", "copied"} {
+				whole, member := atAll(c, "JSON.GET "+key).Str, atAll(c, "JSON.GET "+key+" $.o.m").Str
+				if n := atAll(c, "JSON.OBJLEN "+key+" .o").Int; !strings.HasPrefix(whole, `{"o":{"z":2},`) || member != "[]" || n != 1 {
+					t.Errorf("%s begins with %.30s, the member is %s, and the length %d", key, whole, member, n)
+				}
+				atAll(c, "JSON.DEL "+key+" $.filler")
+				atAll(c, "JSON.DEL "+key+" $.o")
+				if atAll(c, "EXISTS "+key).Int != 0 {
+					t.Errorf("a marker keeps %s alive", key)
+				}
+			}
+		})
+	}
+}
+
 // One side of a split writes a document, and the other side then deletes the only member that it knows.
 func TestLastJSONMemberIsDeletedDuringSplit(t *testing.T) {
 	cases := []struct{ key, write, deleted, want string }{

@@ -127,6 +127,7 @@ func (o *documentOp) write(of *op, k *object.KeyState, m *object.Mutation) {
 	to := jsonrows.Target{State: k, Now: e.at, Layout: jsonrows.Layout{ID: uint64(res.edit)}}
 	to.Layout.PartBytes = [...]int{0, 8, 32, 2048}[of.rec.id%4] // a row for each member, buckets of numbers, buckets of objects, one row
 	to.Layout.RootRows = int(of.rec.id % 3)
+	to.Layout.DetachFrom = int(of.rec.id % 5)
 	root, err := o.selected(c).Load(k, m)
 	if c.verb == verbJSONSet {
 		e.value = nested(c.n, res.edit)

@@ -114,15 +114,33 @@ func (d *diff) updateArray(p place, self member, w *want, v *jsonvalue.Value) {
 // remove deletes a member. A tombstone cannot hide an entry of a base, because it is purged.
 func (d *diff) remove(parent *storedObject, m member) {
 	lacksRoot := parent.at.names == 0 && !d.doc.hasRootRow() && d.out.Packs() // the row may be on its way
-	needsMarker := !d.alone || lacksRoot || parent.baseMayHave(m.name)
+	mayDetach := !d.alone && d.out.DetachFrom > 0 && d.key.Count(object.SubJSONMember) >= d.out.DetachFrom
+	if mayDetach { // in one round with the bucket
+		d.doc.reads.needStored(parent.at.part(partNote))
+		d.doc.reads.needStored(parent.note())
+	}
+	unsaved := (d.alone || mayDetach) && !lacksRoot && !parent.baseMayHave(m.name)
 	p := parent.at.child(m.name)
 	d.doc.needRowsOf(p, m)
 	d.vacate(p)
-	if needsMarker {
-		size := d.out.size
+	size := d.out.size
+	switch {
+	case !unsaved:
 		d.out.addMember(p, m, []byte{bodyMarker})
-		d.freed += d.out.size - size
+	case !d.alone: // a concurrent save may have the member
+		d.out.addMember(place{sub: detach(p.sub)}, m, []byte{bodyMarker})
+		d.addNote(parent)
 	}
+	d.freed += d.out.size - size
+}
+
+// addNote writes an object's flag and note even if they exist, so that they survive every clear that the new marker survives.
+func (d *diff) addNote(o *storedObject) {
+	if !o.noted {
+		d.out.add(o.at.part(partNote), []byte{bodyMarker})
+		d.out.add(o.note(), []byte{bodyMarker})
+	}
+	o.noted = true
 }
 
 func (d *diff) overwrite(p place, old member, v *jsonvalue.Value) {
@@ -139,7 +157,11 @@ func (d *diff) write(p place, m member, v *jsonvalue.Value) {
 // vacate deletes a row, and its subtree if that was read. Otherwise the rows under it are hidden, and stay hidden.
 func (d *diff) vacate(p place) {
 	all := d.doc.reads.hasSubtree(p.sub)
-	for _, row := range d.doc.rows.subtree(p.sub) {
+	rows := d.doc.rows.subtree(p.sub)
+	if all && slices.ContainsFunc(rows, func(r Row) bool { return mayBeNote(r.Sub) }) {
+		rows = slices.Concat(rows, d.doc.detachedUnder(p))
+	}
+	for _, row := range rows {
 		if all || len(row.Sub) == len(p.sub) {
 			d.vacated, d.freed = append(d.vacated, row), d.freed+row.size()
 		}

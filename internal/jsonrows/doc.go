@@ -22,9 +22,14 @@
 //	18 | 0 | number u32            id u64 | JSON array     a chunk of an array, as it was saved
 //	18 | 1 | id u64 | number u32   JSON array              a chunk that was edited or appended
 //	18 | 2 | id u64                extent | JSON array     the extent and the tail of an edited array
+//	18 | 3                         1                       a flag: the object has notes
+//	18 | 3 | 0 | fingerprint u64   1                       a note: the object had this base when a marker was detached
+//
+// A detached marker has the value of a marker, and the sub type byte | 19 | segment ... See detached.go.
 //
 // Invariant: a member row is visible if its parent is a visible object, and the row was not written before the parent. Otherwise the
-// parent's base decides. That depends on subs and values alone, so rows can be copied under new stamps.
+// parent's base decides, unless a detached marker is visible by the same rule. That depends on subs and values alone,
+// so rows can be copied under new stamps.
 //
 // A command uses a Selection: Select, then Reads, Load and Store for each evaluation. Split and AppendText convert whole documents.
 // The package is pure, and knows nothing of JSONPath or replies. docs/design/json.md has the reasons for the layout.

@@ -29,7 +29,9 @@ func AppendCopy(dst []byte, rows []Row) ([]byte, error) {
 }
 
 func wholeDocument(rows []Row) *document {
-	return &document{rows: rows, reads: &readSet{have: request{all: true}}}
+	d := &document{reads: &readSet{have: request{all: true}}}
+	d.rows, d.detached = splitDetached(rows)
+	return d
 }
 
 func (d *document) appendRoot(dst []byte) []byte {
@@ -39,11 +41,12 @@ func (d *document) appendRoot(dst []byte) []byte {
 
 // document decodes the rows of one evaluation. It keeps its first error, and later calls return harmless results.
 type document struct {
-	rows    sortedRows
-	reads   *readSet
-	latest  object.HLC // of the decoded rows
-	partial bool       // a bucket or a chunk was missing
-	err     error
+	rows     sortedRows // of the root's subtree
+	detached sortedRows
+	reads    *readSet
+	latest   object.HLC // of the decoded rows
+	partial  bool       // a bucket or a chunk was missing
+	err      error
 }
 
 // member is a value that comes from a row, or from the base of its parent. Its slices point into the rows.

@@ -18,6 +18,10 @@ func (s *Selection) StoreOrDelete(m *object.Mutation, to Target, root *jsonvalue
 	if !empty {
 		return s.Store(m, to, root) // it also asks for the rows that were lacking
 	}
+	if !HasAllRows(to.State) {
+		s.reads.needSubtree(detach(rootSub()))
+	}
+	rows := slices.Concat(s.doc.rows, s.doc.detached)
 	var subs [][]byte
 	if root.Kind == jsonvalue.Object && !to.Alone {
 		subs = s.membersWithoutRows()
@@ -25,10 +29,10 @@ func (s *Selection) StoreOrDelete(m *object.Mutation, to Target, root *jsonvalue
 	if err := s.outcome(to.State, m); err != nil {
 		return err
 	}
-	if !reserve(m, len(subs)+len(s.doc.rows)) {
+	if !reserve(m, len(subs)+len(rows)) {
 		return ErrIncomplete
 	}
-	for _, row := range s.doc.rows {
+	for _, row := range rows {
 		subs = append(subs, bytes.Clone(row.Sub))
 	}
 	slices.SortFunc(subs, bytes.Compare) // so that a view can append the tombstones
@@ -85,7 +89,11 @@ func (s *Selection) keepsEntry(o *storedObject, except map[string]bool) bool {
 			break
 		}
 		sub := o.at.child(e.name).sub
-		if except[string(sub)] || !s.reads.needRow(sub) {
+		if except[string(sub)] {
+			continue
+		}
+		hasMarker := s.reads.needRow(detach(sub))
+		if !s.reads.needRow(sub) || !hasMarker {
 			continue
 		}
 		if _, remains := o.find(e.name); remains {

@@ -18,6 +18,8 @@ type Layout struct {
 	// RootRows is how many members of the root get their own rows, whatever their size. These rows outlive a concurrent StoreOrDelete,
 	// which deletes the root's base.
 	RootRows int
+	// DetachFrom is the number of rows from which a document gets detached markers; 0: never.
+	DetachFrom int
 }
 
 // partBytes weighs the rows of a whole document against the bytes that the lookup of one member reads.
@@ -26,11 +28,17 @@ const partBytes = 2 << 10
 // divergentRootRows limits how much more a save costs while a replica is unreachable.
 const divergentRootRows = 256
 
+// detachFrom keeps the deletions in a small document at one row each.
+const detachFrom = 64
+
 // LayoutOf returns the layout for a command.
 func LayoutOf(in *object.Input) Layout {
 	l := Layout{PartBytes: partBytes, ID: in.Rand ^ uint64(in.Stamp.HLC)}
 	if in.MayDiverge {
 		l.RootRows = divergentRootRows
+	}
+	if in.DetachesMarkers {
+		l.DetachFrom = detachFrom
 	}
 	return l
 }

@@ -93,7 +93,7 @@ func checkOneReplica(t *testing.T, c choices, sizes []int) {
 	twin := r.get(nil, Deep)
 	for len(c) > 0 {
 		var s Selection
-		r.partBytes = sizes[len(c)%len(sizes)]
+		r.partBytes, r.detachFrom = sizes[len(c)%len(sizes)], len(c)%3
 		writes := make([]write, 1+c.below(3))
 		for i := range writes {
 			w := c.write(twin, base)
@@ -138,7 +138,6 @@ func checkOutline(r *replica, names []string, want *jsonvalue.Value) {
 func checkSplit(t *testing.T, c choices, sizes []int) {
 	first := newReplica(t)
 	first.partBytes = slices.Max(sizes)
-	missedBase := map[*replica]bool{}
 	first.do(`$={"a":{"a":{},"b":1},"b":{}}`)
 	replicas, twin := []*replica{first, first.fork(), first.fork()}, first.get(nil, Deep)
 	for len(c) > 0 {
@@ -147,16 +146,7 @@ func checkSplit(t *testing.T, c choices, sizes []int) {
 			r.merge(replicas[c.below(3)].fork())
 		}
 		w := c.write(r.get(nil, Deep), nil)
-		r.partBytes = sizes[len(c)%len(sizes)]
-		for _, other := range replicas {
-			if w.value == nil && missedBase[r] { // TestDeletionBesideSave has this exception
-				r.merge(other.fork())
-			}
-			if other != r && r.partBytes > 0 && w.value != nil && len(w.value.Members) > 0 {
-				missedBase[other] = true
-			}
-		}
-		missedBase[r] = missedBase[r] && w.value != nil
+		r.partBytes, r.detachFrom = sizes[len(c)%len(sizes)], len(c)%3
 		r.must(r.write(selecting(w.names, Replace), w))
 		if r.last.written > 0 {
 			twin, _ = w.applyTo(twin)
@@ -171,6 +161,9 @@ func checkSplit(t *testing.T, c choices, sizes []int) {
 			t.Fatalf("merged %v, want %v", merged, twin)
 		}
 		checkOutline(forward, nil, merged)
+		if got, want := textOf(forward.get(w.names, Deep)), textOf(valueAt(merged, w.names)); got != want {
+			t.Fatalf("%q is %s, want %s", w.names, got, want)
+		}
 		backward.clock = first.clock
 		backward.restamp()
 		backward.expect(merged.String())

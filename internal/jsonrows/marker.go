@@ -28,15 +28,19 @@ func (o *storedObject) spareMarkers(k *object.KeyState) (subs [][]byte) {
 	if !o.doc.reads.needSubtree(o.at.sub) {
 		return nil
 	}
-	for m := range o.overrides {
-		if !m.is(bodyMarker) || o.baseMayHave(m.name) {
-			continue
-		}
-		sub := o.at.child(m.name).sub
+	addIfSpare := func(sub []byte, m member) {
 		i, _ := k.FindElement(sub)
-		if k.Elements[i].Row.Stamp.HLC <= k.Forgotten {
-			subs = append(subs, bytes.Clone(sub))
+		if k.Elements[i].Row.Stamp.HLC <= k.Forgotten && !o.baseMayHave(m.name) {
+			subs = append(subs, sub)
 		}
+	}
+	for m := range o.overrides {
+		if m.is(bodyMarker) {
+			addIfSpare(bytes.Clone(o.at.child(m.name).sub), m)
+		}
+	}
+	for sub, m := range o.detachedMarkers {
+		addIfSpare(bytes.Clone(sub), m)
 	}
 	return subs
 }

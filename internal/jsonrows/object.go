@@ -51,6 +51,7 @@ type storedObject struct {
 	at   place
 	self member
 	objectHead
+	noted bool // the present write has added its note
 }
 
 func (d *document) object(p place, m member) storedObject {
@@ -177,7 +178,7 @@ func (o *storedObject) find(name []byte) (member, bool) {
 		return m, !m.is(bodyMarker)
 	}
 	e, _ := o.findEntry(name)
-	return o.fromEntry(e, m.under), len(e.text) > 0
+	return o.fromEntry(e, m.under), len(e.text) > 0 && !o.detachedMarkerHides(name)
 }
 
 // overrides yields the visible member rows, including markers.
@@ -197,11 +198,12 @@ func compareMembers(a, b member) int {
 	return bytes.Compare(appendSegment(nil, a.name), appendSegment(nil, b.name))
 }
 
-// members yields the members in order. REQUIRES: the member rows were read.
+// members yields the members in order. REQUIRES: the member rows and the notes were read.
 func (o *storedObject) members() iter.Seq[member] {
 	own := slices.DeleteFunc(slices.Collect(o.overrides), func(m member) bool { return m.is(bodyMarker) })
 	slices.SortFunc(own, compareMembers)
 	edits := o.self.under[:len(o.self.under)-len(o.self.under.from(o.at.part(partBase)))]
+	contested := o.contested()
 	return func(yield func(member) bool) {
 		for e := range o.base {
 			m, overridden := o.fromBase(e, edits)
@@ -210,6 +212,7 @@ func (o *storedObject) members() iter.Seq[member] {
 					return
 				}
 			}
+			overridden = overridden || contested && o.detachedMarkerHides(e.name)
 			if !overridden && !yield(m) {
 				return
 			}
@@ -227,10 +230,11 @@ func (o *storedObject) fromBase(e entry, rows sortedRows) (m member, overridden 
 	return o.fromEntry(e, m.under), overridden
 }
 
-// len counts the members. Unless many members have rows, it reads only the buckets of these members. REQUIRES: the member rows were read.
+// len counts the members. Unless many members have rows, it reads only the buckets of these members.
+// REQUIRES: the member rows and the notes were read.
 func (o *storedObject) len() (n int) {
 	own := slices.Collect(o.overrides)
-	if len(own) > o.buckets {
+	if len(own) > o.buckets || o.contested() {
 		for range o.members() {
 			n++
 		}

@@ -40,7 +40,7 @@ func (r *readSet) hasName(sub []byte) bool {
 }
 
 func (r *readSet) hasSubtree(sub []byte) bool {
-	return r.have.all || slices.ContainsFunc(r.have.subtrees, func(s []byte) bool { return bytes.HasPrefix(sub, s) })
+	return r.have.all || slices.ContainsFunc(r.have.subtrees, func(s []byte) bool { return inSubtree(sub, s) })
 }
 
 func (r *readSet) needRow(sub []byte) bool { return r.hasSubtree(sub) || r.needStored(sub) }
@@ -137,7 +137,7 @@ func outermost(subs [][]byte) [][]byte {
 	slices.SortFunc(subs, bytes.Compare)
 	kept := subs[:0]
 	for _, sub := range subs {
-		if len(kept) == 0 || !bytes.HasPrefix(sub, kept[len(kept)-1]) {
+		if len(kept) == 0 || !inSubtree(sub, kept[len(kept)-1]) {
 			kept = append(kept, sub)
 		}
 	}

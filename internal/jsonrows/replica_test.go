@@ -19,8 +19,9 @@ type replica struct {
 	last  cost
 	bytes int // that the last command has read in its last round, and written
 
-	partBytes int
-	alone     bool
+	partBytes  int
+	detachFrom int
+	alone      bool
 }
 
 // cost is the rows that a command has read in its last round, and written.
@@ -33,7 +34,7 @@ func newReplica(t testing.TB) *replica {
 // fork returns another replica with the same rows.
 func (r *replica) fork() *replica {
 	other := newReplica(r.t)
-	other.clock, other.partBytes = r.clock, r.partBytes
+	other.clock, other.partBytes, other.detachFrom = r.clock, r.partBytes, r.detachFrom
 	other.merge(r)
 	return other
 }
@@ -93,7 +94,8 @@ func (r *replica) run(s *Selection, edit func(root *jsonvalue.Value) *jsonvalue.
 			root = edit(root)
 		}
 		if err == nil && root != nil {
-			err = s.Store(&m, Target{State: &view, Now: *r.clock + 1, Layout: Layout{PartBytes: r.partBytes, ID: uint64(*r.clock)}, Alone: r.alone}, root)
+			layout := Layout{PartBytes: r.partBytes, ID: uint64(*r.clock), DetachFrom: r.detachFrom}
+			err = s.Store(&m, Target{State: &view, Now: *r.clock + 1, Layout: layout, Alone: r.alone}, root)
 		}
 		for _, c := range m.Changes {
 			r.bytes += len(c.Sub) + len(c.Bytes)

@@ -19,9 +19,10 @@ const (
 	maxPlainName = 16               // in bytes; also the length of the hash of a longer name
 	hashedName   = maxPlainName + 1 // begins the segment of a longer name
 	partMark     = hashedName + 1   // follows the sub of a head in the subs of its parts
+	detachedMark = partMark + 1     // follows the type byte in the sub of a detached marker
 
-	bodyMarker, bodyObject, bodyArray = 1, 2, 3
-	partBase, partEdited, partTail    = 0, 1, 2
+	bodyMarker, bodyObject, bodyArray        = 1, 2, 3
+	partBase, partEdited, partTail, partNote = 0, 1, 2, 3
 )
 
 // maxBytes limits the stored size of a document: its subs and values, and rowOverhead for each row.
@@ -45,11 +46,22 @@ func (r Row) size() int { return len(r.Sub) + len(r.Value) + rowOverhead }
 // Rows returns the live rows of a document that the view has, in the order of their subs.
 func Rows(k *object.KeyState) []Row {
 	rows := make([]Row, 0, len(k.Elements))
-	for sub, value := range k.InRun(subtree(rootSub())) {
+	for sub, value := range k.InRun(allRows()) {
 		rows = append(rows, Row{sub, value})
 	}
 	return rows
 }
+
+// HasAllRows reports whether a view has every live row of a document, as AppendText requires. REQUIRES: the number of rows was read.
+func HasAllRows(k *object.KeyState) bool {
+	n := 0
+	for range k.InRun(allRows()) {
+		n++
+	}
+	return n == k.Count(object.SubJSONMember)
+}
+
+func allRows() *object.Run { return &object.Run{From: rootSub(), To: []byte{object.SubJSONMember + 1}} }
 
 // sortedRows is rows in the order of their subs. So a member's row is followed by the rows of its descendants, and then by its parts.
 type sortedRows []Row
@@ -146,6 +158,11 @@ func memberSub(parent, sub []byte) []byte {
 func subtree(sub []byte) *object.Run {
 	end := followedBy(sub, partMark+1)
 	return &object.Run{From: slices.Clip(end[:len(sub)]), To: end}
+}
+
+// inSubtree reports whether a sub lies in subtree(top).
+func inSubtree(sub, top []byte) bool {
+	return bytes.HasPrefix(sub, top) && isDetached(sub) == isDetached(top)
 }
 
 // followedBy returns a copy of sub with one more byte.

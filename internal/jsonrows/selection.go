@@ -138,7 +138,9 @@ func (s *Selection) plan() {
 func (s *Selection) planRows(p place, w *want) {
 	s.reads.needStored(p.sub)
 	for _, m := range w.members {
-		s.planRows(p.child(m.name), m)
+		child := p.child(m.name)
+		s.reads.needStored(detach(child.sub))
+		s.planRows(child, m)
 	}
 }
 
@@ -163,7 +165,7 @@ func (s *Selection) Load(k *object.KeyState, m *object.Mutation) (*jsonvalue.Val
 	case s.onlyReplacesRoot():
 		return new(jsonvalue.Value), nil
 	}
-	s.doc.rows = Rows(k)
+	s.doc.rows, s.doc.detached = splitDetached(Rows(k))
 	root := loader{&s.doc, k, m}.value(rootPlace(), s.doc.root(), &s.root)
 	if err := s.outcome(k, m); err != nil {
 		return nil, err

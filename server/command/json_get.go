@@ -130,7 +130,7 @@ func (q *jsonQuery) mode() jsonrows.Mode {
 // answer returns the reply for one key. A legacy path without a match gives an error reply, but does not fail the run.
 func (q *jsonQuery) answer(r *jsonRun, d *jsonDocument, k *object.KeyState) resp.Value {
 	legacy := !slices.ContainsFunc(q.paths, func(p jsonpath.Path) bool { return !p.Legacy })
-	if q.mode() == jsonrows.Text && q.paths[0].IsRoot() && k.Type() == object.TypeJSON {
+	if q.mode() == jsonrows.Text && q.paths[0].IsRoot() && k.Type() == object.TypeJSON && jsonrows.HasAllRows(k) {
 		return wholeJSON(r, k, legacy)
 	}
 	r.load(d, k)

@@ -108,5 +108,5 @@
 
 - commands: {saved JSON object: [JSON.GET, JSON.OBJKEYS, JSON.OBJLEN]}
   only: [thinned]
-  when: On a whole object, after deleting members that were saved with it, or any members in a cluster
-  reason: The command also reads the deleted members until you save the object again. Later deletions also clear away members that were added singly and deleted before the last purge.
+  when: On a whole object, after deleting members that were saved with it
+  reason: The command also reads the deleted members until you save the object again.
