@@ -192,7 +192,7 @@ func (k *KeyState) eachElement(stored iter.Seq2[[]byte, *ElementRow], add func(s
 
 // Count returns how many elements of a kind the key shows.
 func (k *KeyState) Count(kind byte) int {
-	if len(k.Row.Summaries) == 0 || k.AllElements && k.Stale() {
+	if len(k.Row.Summaries) == 0 || k.AllElements && (k.Stale() || k.countedAhead()) {
 		n := 0
 		for i := range k.Elements {
 			if e := &k.Elements[i]; e.Sub[0] == kind && e.Row.Alive(k.Clear, k.now) {

@@ -77,6 +77,16 @@ func (s *Summary) countedAhead(now HLC) bool {
 	return s.Latest.HLC.Era() < now.Era() && s.Kind == SubHashField && s.Latest.HLC.UnixMilli() >= now.UnixMilli()
 }
 
+// countedAhead is true in an evaluation only if the time has gone back since the key was loaded, such as by another node.
+func (k *KeyState) countedAhead() bool {
+	for i := range k.Row.Summaries {
+		if k.Row.Summaries[i].countedAhead(k.now) {
+			return true
+		}
+	}
+	return false
+}
+
 // raiseLatest makes Latest cover an element that was counted at now, so that countedAhead is false until the time goes back.
 func (s *Summary) raiseLatest(e *ElementRow, now HLC) {
 	was := s.Latest.HLC

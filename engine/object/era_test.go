@@ -113,6 +113,18 @@ func TestFieldsAreCountedAgainWhenTheTimeGoesBack(t *testing.T) {
 	}
 }
 
+// A participant of a transaction counts the fields in its era, and the coordinator evaluates in the next.
+func TestCountMatchesTheFieldsOfALaterEra(t *testing.T) {
+	k := KeyState{Secret: &Secret{}, AllElements: true}
+	applyIn(&k, 0, 1000, setField("a", 5000))
+	applyIn(&k, 0, 1001, setField("b", 0))
+	k.Look(Era(0).At(9000))
+	k.Recount(func(func([]byte, *ElementRow) bool) {})
+	if k.Look(Era(1).At(2000)); k.Count(SubHashField) != 2 {
+		t.Errorf("%d fields are counted, but 2 show", k.Count(SubHashField))
+	}
+}
+
 func TestRecountKeepsAnOutlivedExpiryPassed(t *testing.T) {
 	k := KeyState{Secret: &Secret{}}
 	applyIn(&k, 0, 1000, setField("old", 0))
