@@ -28,8 +28,8 @@ type Input struct {
 	Bypass bool
 	// MayDiverge says that the write needs no majority while a replica is unreachable. So later writes may miss it for a long time.
 	MayDiverge bool
-	// DetachesMarkers says that every node can read the detached markers of a JSON document.
-	DetachesMarkers bool
+	// MayDetachMarkers says that every node can read the detached markers of a JSON document.
+	MayDetachMarkers bool
 	// LoadsLast says that the evaluation which counts has Load too. So the operation need not read ahead for a later evaluation.
 	LoadsLast bool
 	// IDTime is the time in ms from which XADD makes ids, if that is not Now. It lets a script get the same ids when it runs again.

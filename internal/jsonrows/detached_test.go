@@ -49,3 +49,25 @@ func TestDetachedMarkersAreSkippedAndRemoved(t *testing.T) {
 		t.Errorf("%d rows are left after a save", stored)
 	}
 }
+
+// After a concurrent save, a sweep keeps the note of the old base only for a marker that hides a member.
+func TestSweepOfAContestedObject(t *testing.T) {
+	for save, contested := range map[string]bool{`$.o={"kept":2}`: false, `$.o={"kept":2,"m":2}`: true} {
+		a := packed(t, partBytes, `{"o":{"kept":1}}`)
+		a.detachFrom = 1
+		a.do("$.o.m=1")
+		b := a.fork()
+		a.do(save)
+		b.do("$.o.m")
+		a.merge(b)
+		a.key.Forgotten = object.LastOf(a.clock.Millis())
+		*a.clock = a.key.Forgotten
+		for i := range 100 {
+			a.do(fmt.Sprintf("$.o.m%d=1", i))
+			a.do(fmt.Sprintf("$.o.m%d", i))
+		}
+		if a.expect(`{"o":{"kept":2}}`); (a.last.read > 100) != contested {
+			t.Errorf("after %s, a scan reads %d rows", save, a.last.read)
+		}
+	}
+}

@@ -119,13 +119,13 @@ func (d *diff) remove(parent *storedObject, m member) {
 		d.doc.reads.needStored(parent.at.part(partNote))
 		d.doc.reads.needStored(parent.note())
 	}
-	unsaved := (d.alone || mayDetach) && !lacksRoot && !parent.baseMayHave(m.name)
+	inPlace := !d.alone && !mayDetach || lacksRoot || parent.baseMayHave(m.name)
 	p := parent.at.child(m.name)
 	d.doc.needRowsOf(p, m)
 	d.vacate(p)
 	size := d.out.size
 	switch {
-	case !unsaved:
+	case inPlace:
 		d.out.addMember(p, m, []byte{bodyMarker})
 	case !d.alone: // a concurrent save may have the member
 		d.out.addMember(place{sub: detach(p.sub)}, m, []byte{bodyMarker})

@@ -92,8 +92,8 @@ func (s *Selection) keepsEntry(o *storedObject, except map[string]bool) bool {
 		if except[string(sub)] {
 			continue
 		}
-		hasMarker := s.reads.needRow(detach(sub))
-		if !s.reads.needRow(sub) || !hasMarker {
+		markerRead := s.reads.needRow(detach(sub))
+		if !s.reads.needRow(sub) || !markerRead {
 			continue
 		}
 		if _, remains := o.find(e.name); remains {

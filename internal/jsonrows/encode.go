@@ -37,7 +37,7 @@ func LayoutOf(in *object.Input) Layout {
 	if in.MayDiverge {
 		l.RootRows = divergentRootRows
 	}
-	if in.DetachesMarkers {
+	if in.MayDetachMarkers {
 		l.DetachFrom = detachFrom
 	}
 	return l

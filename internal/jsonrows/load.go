@@ -64,9 +64,9 @@ func (l loader) items(a *storedArray, w *want) jsonvalue.Value {
 // outline returns an object without the values of its members.
 func (l loader) outline(o *storedObject, w *want) jsonvalue.Value {
 	v := jsonvalue.Value{Kind: jsonvalue.Object}
-	hasNotes := o.needNotes()
+	notesRead := o.needNotes()
 	switch {
-	case !l.reads.needMembers(l.key, o.at.sub) || !hasNotes:
+	case !l.reads.needMembers(l.key, o.at.sub) || !notesRead:
 	case w.mode&Names == 0:
 		v.After = int32(o.len())
 	default:

@@ -23,24 +23,32 @@ func sweepsAfter(k *object.KeyState, m member) bool {
 	return k.Forgotten != 0 && rand.NewPCG(uint64(m.written), m.index).Uint64()%uint64(rows) < sweepRows
 }
 
-// spareMarkers returns the subs of an object's spare markers. It needs the object's subtree.
+// spareMarkers returns the subs of an object's spare markers, and of the notes that no marker needs. It needs the object's subtree.
 func (o *storedObject) spareMarkers(k *object.KeyState) (subs [][]byte) {
-	if !o.doc.reads.needSubtree(o.at.sub) {
+	detachedRead := o.doc.reads.needSubtree(detach(o.at.sub))
+	if !o.doc.reads.needSubtree(o.at.sub) || !detachedRead {
 		return nil
 	}
-	addIfSpare := func(sub []byte, m member) {
-		i, _ := k.FindElement(sub)
-		if k.Elements[i].Row.Stamp.HLC <= k.Forgotten && !o.baseMayHave(m.name) {
-			subs = append(subs, sub)
+	addIfOld := func(sub []byte) {
+		if i, _ := k.FindElement(sub); k.Elements[i].Row.Stamp.HLC <= k.Forgotten {
+			subs = append(subs, bytes.Clone(sub))
 		}
 	}
 	for m := range o.overrides {
-		if m.is(bodyMarker) {
-			addIfSpare(bytes.Clone(o.at.child(m.name).sub), m)
+		if m.is(bodyMarker) && !o.baseMayHave(m.name) {
+			addIfOld(o.at.child(m.name).sub)
 		}
 	}
+	spareNotes := o.otherNotes()
 	for sub, m := range o.detachedMarkers {
-		addIfSpare(bytes.Clone(sub), m)
+		if o.baseMayHave(m.name) {
+			spareNotes = nil
+			continue
+		}
+		addIfOld(sub)
+	}
+	for _, note := range spareNotes {
+		addIfOld(note.Sub)
 	}
 	return subs
 }

@@ -212,7 +212,7 @@ func (o *storedObject) members() iter.Seq[member] {
 					return
 				}
 			}
-			overridden = overridden || contested && o.detachedMarkerHides(e.name)
+			overridden = overridden || contested && o.hasDetachedMarker(e.name)
 			if !overridden && !yield(m) {
 				return
 			}

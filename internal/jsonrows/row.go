@@ -54,6 +54,9 @@ func Rows(k *object.KeyState) []Row {
 
 // HasAllRows reports whether a view has every live row of a document, as AppendText requires. REQUIRES: the number of rows was read.
 func HasAllRows(k *object.KeyState) bool {
+	if len(k.Row.Summaries) == 0 { // Count would count the view
+		return k.SeesAll()
+	}
 	n := 0
 	for range k.InRun(allRows()) {
 		n++

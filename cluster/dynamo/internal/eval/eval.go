@@ -73,7 +73,7 @@ func ApplyOptions(r *request.Call, o *local.Options) {
 	x := &r.Exec
 	x.In.Frequency, x.In.Secret = o.Frequency, &o.Secret
 	x.In.MayPage, x.MayFill = o.MayPage, fillAllowed
-	x.In.DetachesMarkers = o.AllHave(wire.FeatureLevel6)
+	x.In.MayDetachMarkers = o.AllHave(wire.FeatureLevel6)
 	r.LimitMemory(o.HasRoom)
 }
 
