@@ -175,6 +175,13 @@ func (m *Membership) event(e epoch.Event) {
 // decision; without it the others could decide nothing more. It serves no clients meanwhile.
 const GoesOnFor = 3 * time.Second
 
+// Gone reports whether the node has left the ring, or was removed from it.
+func (m *Membership) Gone() bool {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	return !m.gone.IsZero()
+}
+
 // Linger waits until a removed node may stop. Other nodes do not wait.
 func (m *Membership) Linger() {
 	m.mu.Lock()

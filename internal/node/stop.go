@@ -67,6 +67,7 @@ func (n *Node) release(ctx context.Context) error {
 	if err := n.store.Writable(); n.embedded && errors.Is(err, engine.ErrFatal) {
 		return err // Pebble cannot be closed and may still write, so the directory must stay locked
 	}
+	n.noteDeparture()
 	errs := []error{n.store.SaveState(countsState, []byte{0})} // no valid counts, so that an older build counts again
 	errs = append(errs, n.store.CloseAt(n.core.Latest()))
 	n.eraser.EraseOwn(ctx)
@@ -102,6 +103,7 @@ func (n *Node) abortStart(ctx context.Context) error {
 		n.api.Close()
 	}
 	if n.store != nil {
+		n.noteDeparture()
 		errs = append(errs, n.store.Close())
 	}
 	return errors.Join(errs...)
