@@ -7,7 +7,9 @@ RUN go mod download
 COPY . .
 # Without VERSION, the binary reports the number in internal/version.
 ARG VERSION
-RUN deploy/package/compile "$(go env GOARCH)" "$VERSION" /out/rondo && deploy/package/licenses >/out/THIRD-PARTY-LICENSES
+RUN deploy/package/compile "$(go env GOARCH)" "$VERSION" /out/rondo \
+ && CGO_ENABLED=0 go -C deploy/controller build -trimpath -ldflags '-s -w' -o /out/rondo-controller . \
+ && deploy/package/licenses deploy/controller >/out/THIRD-PARTY-LICENSES
 
 FROM alpine:3.22
 # The hooks of the StatefulSet need curl. Backups to S3 need the certificates.
@@ -16,7 +18,7 @@ RUN apk add --no-cache ca-certificates curl \
  && adduser -S -H -u 10001 -G rondo -h /var/lib/rondo rondo \
  && install -d -o rondo -g rondo -m 700 /var/lib/rondo /etc/rondo
 COPY --from=build /src/LICENSE /out/THIRD-PARTY-LICENSES /usr/share/licenses/rondo/
-COPY --from=build /out/rondo /usr/bin/rondo
+COPY --from=build /out/rondo /out/rondo-controller /usr/bin/
 # The data is one level below the volume, whose root can hold lost+found.
 ENV RONDO_DIR=/var/lib/rondo/data RONDO_LISTEN=0.0.0.0:6379
 USER 10001:10001
