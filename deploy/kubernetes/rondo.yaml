@@ -1,5 +1,5 @@
 # A Rondo cluster of three pods, for Kubernetes 1.28 or later. It needs your image, and the Secrets rondo and rondo-tls.
-# docs/containers.md explains how to create them, and how to scale. Generated from deploy/helm/rondo by "make manifest".
+# docs/kubernetes.md explains how to create them, and how to scale. Generated from deploy/helm/rondo by "make manifest".
 ---
 apiVersion: policy/v1
 kind: PodDisruptionBudget
@@ -18,6 +18,12 @@ metadata:
   labels: {app.kubernetes.io/name: rondo}
 ---
 apiVersion: v1
+kind: ServiceAccount
+metadata:
+  name: rondo-controller
+  labels: {app.kubernetes.io/name: rondo}
+---
+apiVersion: v1
 kind: ConfigMap
 metadata:
   name: rondo-hooks
@@ -25,32 +31,39 @@ metadata:
 data:
   admin.yml: |
     # With this empty file as --config, rondo admin takes the node's TLS settings from the pod's variables.
+  # Only pods of release 0.5 read this file. Later pods have their settings in the annotation rondo/settings.
   rondo.yml: |
     {}
   start: |
     # Pods 0 to 2 found the ring. Any other pod joins it, and so does a founder that has lost its volume.
     set -eu
+    # The first process of a container ignores a signal that it does not handle.
+    trap 'exit 0' TERM
+    account=/var/run/secrets/kubernetes.io/serviceaccount
+    api() { curl -fsS -m 10 --retry 2 --cacert $account/ca.crt -H "Authorization: Bearer $(cat $account/token)" "https://kubernetes.default.svc/$1?pretty=false"; }
     ordinal=${POD_NAME##*-} founders='' member=''
+    # Scaling down keeps the volume. A node that is no longer a member has noted that in its directory, and the pod begins again as a new node.
+    if [ -e "$RONDO_DIR/LEFT" ]; then
+      echo "the node on this volume has left the cluster: deleting its directory"
+      mv "$RONDO_DIR" "$RONDO_DIR.left"
+    elif [ -e "$RONDO_DIR/REMOVED" ]; then
+      kept=$RONDO_DIR.removed-$(date +%s)
+      echo "the node on this volume was removed before it had handed over its data. That data stays in $kept until you delete it"
+      mv "$RONDO_DIR" "$kept"
+    fi
+    rm -rf "$RONDO_DIR.left"
+    while [ "$ordinal" -ge 3 ] && [ ! -d "$RONDO_DIR" ] &&
+      api "apis/apps/v1/namespaces/$POD_NAMESPACE/statefulsets/${POD_NAME%-*}" | grep -q "\"rondo/surplus\":\"[^\"]*${POD_NAME}[ \"]"; do
+      echo "the cluster is shrinking, so this pod starts no new node"
+      sleep 3
+    done
     # A member without a quorum passes the first check, and a member with a full disk passes the second.
     serves() { curl -fs -m 2 "http://$1/readyz" || curl -fs -m 2 "http://$1/quorumz"; }
     for i in 0 1 2; do
       host=${POD_NAME%-*}-$i.$POD_DOMAIN
       founders=$founders${founders:+,}$host:17379
-      if [ -z "$member" ] && [ "$i" != "$ordinal" ] && serves "$host:18379" >/dev/null; then
-        member=$host:18379
-      fi
+      if [ "$ordinal" -lt 3 ] && [ -z "$member" ] && [ "$i" != "$ordinal" ] && serves "$host:18379" >/dev/null; then member=yes; fi
     done
-    # Scaling down keeps the volume. If the ring confirms that its node has left, the pod begins again as a new node.
-    if [ -e /var/lib/rondo/leaving ] && [ -n "$member" ] && ring=$(rondo admin ring status --check --json --config /etc/rondo/hooks/admin.yml --addr "$member"); then
-      id=$(rondo admin node id)
-      case $ring in
-      *"$id"*) ;;
-      *)
-        echo "node $id has left the ring: deleting its data directory"
-        rm -rf "${RONDO_DIR:?}" /var/lib/rondo/leaving
-        ;;
-      esac
-    fi
     # USER_0 is a JSON object without a password. The hash of USER_0_PASSWORD completes it, and needs no quoting.
     i=0 users='' user='' password=''
     while eval "user=\${USER_$i:-}" && [ -n "$user" ]; do
@@ -60,9 +73,7 @@ data:
       i=$((i + 1))
     done
     if [ -n "${RACK_LABEL:-}" ]; then
-      account=/var/run/secrets/kubernetes.io/serviceaccount
-      RONDO_RACK=$(curl -fsS -m 10 --retry 2 --cacert $account/ca.crt -H "Authorization: Bearer $(cat $account/token)" \
-        "https://kubernetes.default.svc/api/v1/nodes/$MACHINE" | tr -d ' \n' | sed -n 's|.*"labels":{[^}]*"'"$RACK_LABEL"'":"\([^"]*\)".*|\1|p')
+      RONDO_RACK=$(api "api/v1/nodes/$MACHINE" | sed -n 's|.*"labels":{[^}]*"'"$RACK_LABEL"'":"\([^"]*\)".*|\1|p')
       export RONDO_RACK
       # The ring knows the rack of a member, so a restart does not need the Kubernetes API.
       if [ -z "$RONDO_RACK" ] && [ ! -d "$RONDO_DIR" ]; then
@@ -79,34 +90,37 @@ data:
       exec rondo server --founders "$founders"
     fi
     # An empty node replaces the member that had this pod's address, if there is one.
-    # Pods of release 0.3 run this script during a rollout. They ignore an unknown variable, but refuse an unknown flag.
     export RONDO_REPLACE="$RONDO_ADVERTISE:6379"
     exec rondo server --join "$founders"
   stop: |
-    # Kubernetes runs this hook for every kind of stop. Only the size of the StatefulSet shows whether the pod will come back.
+    # Keeps the node running until the controller releases this pod: after the handover, or when it is this pod's turn to restart.
     set -u
     admin() { rondo admin "$@" --config /etc/rondo/hooks/admin.yml; }
     account=/var/run/secrets/kubernetes.io/serviceaccount
-    url=https://kubernetes.default.svc/apis/apps/v1/namespaces/$POD_NAMESPACE/statefulsets/${POD_NAME%-*}/scale
-    replicas=$(curl -fsS -m 10 --retry 5 --retry-connrefused --cacert $account/ca.crt -H "Authorization: Bearer $(cat $account/token)" "$url" |
-      tr -d ' \n' | sed -n 's/.*"spec":{"replicas":\([0-9]*\).*/\1/p')
-    if [ "${replicas:-0}" -lt 3 ]; then
-      # The whole cluster stops, or the size is unknown. The node stays a member, and keeps its data.
-      exit 0
-    elif [ "${POD_NAME##*-}" -lt "$replicas" ]; then
-      # A restart. The node that was restarted before this node may still be catching up.
-      admin ring wait --healthy --timeout 2m
-    else
-      # Scaling down. The ring refuses the request while it is busy with another change.
-      touch /var/lib/rondo/leaving
-      failures=0
-      until admin node leave --watch; do
-        # Waiting does not help if the hook cannot talk to its own node.
-        if admin node list >/dev/null; then failures=0; else failures=$((failures + 1)); fi
-        [ "$failures" -lt 12 ] || exit 1
-        sleep 5
-      done
-    fi
+    url="https://kubernetes.default.svc/apis/apps/v1/namespaces/$POD_NAMESPACE/statefulsets/${POD_NAME%-*}?pretty=false"
+    has() { printf %s "$statefulset" | grep -Eq "$1"; }
+    runs() { curl -s -m 2 --noproxy '*' -o /dev/null http://127.0.0.1:18379/healthz; [ $? != 7 ]; }
+    statefulset='' heard=$(date +%s)
+    while [ -z "${STANDALONE:-}" ] && runs; do
+      # While Kubernetes does not answer, its last answer stands.
+      answer=$(curl -s -m 5 --cacert $account/ca.crt -H "Authorization: Bearer $(cat $account/token)" "$url")
+      case $answer in
+      *'"kind":"StatefulSet"'*) statefulset=$answer ;;
+      *'"code":401'* | *'"code":404'*) exit 0 ;; # uninstalled
+      esac
+      replicas=$(printf %s "$statefulset" | sed -n 's/.*"spec":{"replicas":\([0-9]*\).*/\1/p')
+      if [ "$replicas" = 0 ] || has "\"rondo/released\":\"[^\"]*${POD_UID:-none}"; then exit 0; fi
+      if has "\"rondo/held\":\"[^\"]*${POD_UID:-none}"; then heard=$(date +%s); fi
+      if [ $(($(date +%s) - heard)) -ge 30 ]; then # no controller runs, or it cannot reach the nodes
+        if [ "${replicas:-0}" -ge 3 ] && [ "${POD_NAME##*-}" -ge "$replicas" ]; then
+          admin node leave
+        else
+          admin ring wait --healthy --timeout 2m
+          exit
+        fi
+      fi
+      sleep 2
+    done
   backup: |
     # The command must follow the backup on one node, so it cannot use the Service.
     set -eu
@@ -120,14 +134,24 @@ data:
     rondo admin backup --addr "$node"
     if [ "$KEEP" -gt 0 ]; then rondo backup prune --keep "$KEEP"; fi
 ---
-# The stop hook reads the size of the StatefulSet.
+# The hooks read the controller's decisions from the StatefulSet. The stop hook of release 0.5 reads its scale.
 apiVersion: rbac.authorization.k8s.io/v1
 kind: Role
 metadata:
   name: rondo
   labels: {app.kubernetes.io/name: rondo}
 rules:
-- {apiGroups: [apps], resources: [statefulsets/scale], resourceNames: [rondo], verbs: [get]}
+- {apiGroups: [apps], resources: [statefulsets, statefulsets/scale], resourceNames: [rondo], verbs: [get]}
+---
+apiVersion: rbac.authorization.k8s.io/v1
+kind: Role
+metadata:
+  name: rondo-controller
+  labels: {app.kubernetes.io/name: rondo}
+rules:
+- {apiGroups: [apps], resources: [statefulsets], resourceNames: [rondo], verbs: [list, watch, patch]}
+- {apiGroups: [""], resources: [pods], verbs: [list, watch]}
+- {apiGroups: [""], resources: [events], verbs: [create]}
 ---
 apiVersion: rbac.authorization.k8s.io/v1
 kind: RoleBinding
@@ -137,6 +161,15 @@ metadata:
 roleRef: {apiGroup: rbac.authorization.k8s.io, kind: Role, name: rondo}
 subjects:
 - {kind: ServiceAccount, name: rondo}
+---
+apiVersion: rbac.authorization.k8s.io/v1
+kind: RoleBinding
+metadata:
+  name: rondo-controller
+  labels: {app.kubernetes.io/name: rondo}
+roleRef: {apiGroup: rbac.authorization.k8s.io, kind: Role, name: rondo-controller}
+subjects:
+- {kind: ServiceAccount, name: rondo-controller}
 ---
 # A DNS name for each pod. The founders find each other by these names before they are ready.
 apiVersion: v1
@@ -165,12 +198,64 @@ spec:
   - {name: sentinel, port: 26379, targetPort: sentinel}
 ---
 apiVersion: apps/v1
+kind: Deployment
+metadata:
+  name: rondo-controller
+  labels: {app.kubernetes.io/name: rondo}
+spec:
+  # The default strategy keeps the old controller while a new image cannot start. Two controllers at once do no harm.
+  replicas: 1
+  selector:
+    matchLabels: {app.kubernetes.io/name: rondo-controller}
+  template:
+    metadata:
+      labels: {app.kubernetes.io/name: rondo-controller}
+    spec:
+      serviceAccountName: rondo-controller
+      # Service links would add variables such as RONDO_PORT, which look like settings.
+      enableServiceLinks: false
+      securityContext:
+        fsGroup: 10001
+        fsGroupChangePolicy: OnRootMismatch
+        runAsGroup: 10001
+        runAsNonRoot: true
+        runAsUser: 10001
+        seccompProfile:
+          type: RuntimeDefault
+      containers:
+      - name: controller
+        image: "registry.example.com/rondo:latest"
+        securityContext:
+          allowPrivilegeEscalation: false
+          readOnlyRootFilesystem: true
+          capabilities: {drop: [ALL]}
+        command: [rondo-controller]
+        args:
+        - --namespace=$(POD_NAMESPACE)
+        - --statefulset=rondo
+        - --password-file=/etc/rondo/secret/password
+        - --dns-cache=30s
+        env:
+        - {name: POD_NAMESPACE, valueFrom: {fieldRef: {fieldPath: metadata.namespace}}}
+        resources:
+          limits:
+            memory: 256Mi
+          requests:
+            cpu: 10m
+            memory: 32Mi
+        volumeMounts:
+        - {name: secret, mountPath: /etc/rondo/secret, readOnly: true}
+      volumes:
+      - {name: secret, secret: {secretName: "rondo", items: [{key: password, path: password}], defaultMode: 0440}}
+---
+apiVersion: apps/v1
 kind: StatefulSet
 metadata:
   name: rondo
   labels: {app.kubernetes.io/name: rondo}
 spec:
   replicas: 3
+  minReadySeconds: 30
   serviceName: rondo-nodes
   # No founder is ready before all founders run, so Kubernetes must start them together. Updates still go one pod at a time.
   podManagementPolicy: Parallel
@@ -180,6 +265,7 @@ spec:
     metadata:
       labels:
         app.kubernetes.io/name: rondo
+      annotations: {"rondo/settings":"{}"}
     spec:
       serviceAccountName: rondo
       # Service links would add variables such as RONDO_PORT, which look like settings.
@@ -192,7 +278,7 @@ spec:
         runAsUser: 10001
         seccompProfile:
           type: RuntimeDefault
-      # The limit for handing over a node's data when scaling down.
+      # After kubectl scale, a surplus pod has this long for its handover. The controller then starts it again.
       terminationGracePeriodSeconds: 7200
       # Two replicas on one machine would fail together.
       affinity:
@@ -219,6 +305,7 @@ spec:
         - {name: POD_NAME, valueFrom: {fieldRef: {fieldPath: metadata.name}}}
         - {name: POD_NAMESPACE, valueFrom: {fieldRef: {fieldPath: metadata.namespace}}}
         - {name: POD_DOMAIN, value: rondo-nodes.$(POD_NAMESPACE).svc}
+        - {name: POD_UID, valueFrom: {fieldRef: {fieldPath: metadata.uid}}}
         - {name: RONDO_NAME, value: $(POD_NAME)}
         # Kubernetes 1.35 and later copy this label from the machine. Without the label, the node has no rack.
         - {name: RONDO_RACK, valueFrom: {fieldRef: {fieldPath: "metadata.labels['topology.kubernetes.io/zone']"}}}
@@ -271,10 +358,17 @@ spec:
             memory: 1Gi
         volumeMounts:
         - {name: data, mountPath: /var/lib/rondo}
-        - {name: hooks, mountPath: /etc/rondo/hooks, readOnly: true}
+        - {name: chart, mountPath: /etc/rondo/hooks, readOnly: true}
         - {name: tls, mountPath: /etc/rondo/tls, readOnly: true}
       volumes:
-      - {name: hooks, configMap: {name: rondo-hooks}}
+      - name: chart
+        projected:
+          sources:
+          - configMap:
+              name: rondo-hooks
+              items: [{key: start, path: start}, {key: stop, path: stop}, {key: backup, path: backup}, {key: admin.yml, path: admin.yml}]
+          - downwardAPI:
+              items: [{path: rondo.yml, fieldRef: {apiVersion: v1, fieldPath: "metadata.annotations['rondo/settings']"}}]
       - {name: tls, secret: {secretName: "rondo-tls", defaultMode: 0440}}
   volumeClaimTemplates:
   - metadata: {name: data}
@@ -282,4 +376,4 @@ spec:
       accessModes: [ReadWriteOnce]
       resources:
         requests: {storage: 10Gi}
-# Checksum: ab21fa9064e7b82f
+# Checksum: 6cf234bcdc0fd820

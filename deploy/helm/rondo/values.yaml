@@ -1,4 +1,4 @@
-# docs/containers.md explains how to create the Secrets, and has an example with all features.
+# docs/kubernetes.md explains how to create the Secrets, and has an example with all features.
 # NAME is the name of the release, with -rondo added unless it contains rondo.
 
 # Replaces NAME. Never change it later: the names of the volumes contain it.
@@ -13,7 +13,16 @@ imagePullSecrets: []
 
 # The number of pods: at least 3, or 0 to stop the cluster.
 replicaCount: 3
-# Makes helm upgrade keep the present number of pods, for autoscalers. It has no effect on helm template.
+# Lets the capacity advice choose the number of pods. Set resources.limits.cpu too. replicaCount then counts only if it is 0.
+autoscaling:
+  enabled: false
+  # With three zones, choose multiples of three.
+  minReplicas: 3
+  maxReplicas: 9
+  # How long the advice must ask for more or fewer nodes without a break.
+  growAfterSeconds: 60
+  shrinkAfterSeconds: 600
+# Makes helm upgrade keep the present number of pods, for an external autoscaler. It has no effect on helm template.
 autoscaled: false
 # Runs one standalone node in place of a cluster, for a trial. Never change it later.
 standalone: false
@@ -42,7 +51,7 @@ secret: ""
 users: []
 
 # Further settings of docs/configuration.md, such as {maxmemory: 8gb, consistency.read: ONE}. Names can be nested. Put unixsocketperm in quotes.
-# They are stored in a ConfigMap, so use extraEnv for secrets.
+# They are stored in an annotation of the pods, so use extraEnv for secrets.
 settings: {}
 
 tls:
@@ -108,14 +117,22 @@ monitoring:
   # The labels by which your Prometheus selects these objects.
   labels: {}
 
-# The limit for handing over a node's data when scaling down. At the default transfer.rate it suffices for about 400 GB.
+# After kubectl scale, a surplus pod has this long for its handover. The controller then starts the pod again, and the handover continues.
 terminationGracePeriodSeconds: 7200
+
+# How long DNS and your clients cache a pod's address. A restart waits until all other pods have been ready for this long.
+dnsCacheSeconds: 30
+
+controller:
+  resources:
+    requests: {cpu: 10m, memory: 32Mi}
+    limits: {memory: 256Mi}
 
 serviceAccountAnnotations: {}
 podAnnotations: {}
 podLabels: {}
 
-# These values apply to the nodes and to the backup job.
+# These values apply to the nodes, the controller and the backup job.
 podSecurityContext:
   runAsNonRoot: true
   runAsUser: 10001
@@ -126,6 +143,8 @@ podSecurityContext:
 nodeSelector: {}
 tolerations: []
 priorityClassName: ""
+
+# These values apply to the nodes and the backup job.
 extraEnv: []
 extraVolumes: []
 extraVolumeMounts: []

@@ -1,7 +1,11 @@
-{{/* The parts that the pods of the nodes and of the backup job have in common. */}}
+{{/* The parts that the pods of the nodes, the controller and the backup job have in common. */}}
+
+{{/* The settings are an annotation of the pod, so each pod keeps the settings of its revision. */}}
+{{- define "rondo.settings" -}}
+{{ dict "rondo/settings" (.Values.settings | default dict | toYaml) | toJson }}
+{{- end }}
 
 {{- define "rondo.pod" -}}
-serviceAccountName: {{ include "rondo.name" . }}
 # Service links would add variables such as RONDO_PORT, which look like settings.
 enableServiceLinks: false
 securityContext: {{- toYaml .Values.podSecurityContext | nindent 2 }}
@@ -51,7 +55,7 @@ securityContext:
 {{- end }}
 
 {{- define "rondo.mounts" -}}
-- {name: hooks, mountPath: /etc/rondo/hooks, readOnly: true}
+- {name: chart, mountPath: /etc/rondo/hooks, readOnly: true}
 {{- if .Values.tls.clients.enabled }}
 - {name: client-tls, mountPath: /etc/rondo/client-tls, readOnly: true}
 {{- end }}
@@ -64,7 +68,14 @@ securityContext:
 {{- end }}
 
 {{- define "rondo.volumes" -}}
-- {name: hooks, configMap: {name: {{ include "rondo.name" . }}-hooks}}
+- name: chart
+  projected:
+    sources:
+    - configMap:
+        name: {{ include "rondo.name" . }}-hooks
+        items: [{key: start, path: start}, {key: stop, path: stop}, {key: backup, path: backup}, {key: admin.yml, path: admin.yml}]
+    - downwardAPI:
+        items: [{path: rondo.yml, fieldRef: {apiVersion: v1, fieldPath: "metadata.annotations['rondo/settings']"}}]
 {{- with .Values.backup.claim }}
 - {name: backup, persistentVolumeClaim: {claimName: {{ quote . }}}}
 {{- end }}

@@ -8,14 +8,14 @@ metadata:
   annotations: {{ toJson . }}
   {{- end }}
 ---
-# The stop hook reads the size of the StatefulSet.
+# The hooks read the controller's decisions from the StatefulSet. The stop hook of release 0.5 reads its scale.
 apiVersion: rbac.authorization.k8s.io/v1
 kind: Role
 metadata:
   name: {{ $name }}
   labels: {{ include "rondo.labels" . }}
 rules:
-- {apiGroups: [apps], resources: [statefulsets/scale], resourceNames: [{{ $name }}], verbs: [get]}
+- {apiGroups: [apps], resources: [statefulsets, statefulsets/scale], resourceNames: [{{ $name }}], verbs: [get]}
 ---
 apiVersion: rbac.authorization.k8s.io/v1
 kind: RoleBinding

@@ -16,7 +16,9 @@ spec:
         metadata:
           # With the nodes' label, this pod would count for their Services and their disruption budget.
           labels: {app.kubernetes.io/name: {{ $name }}-backup}
+          annotations: {{ include "rondo.settings" . }}
         spec:
+          serviceAccountName: {{ $name }}
           {{- include "rondo.pod" . | nindent 10 }}
           restartPolicy: Never
           containers:

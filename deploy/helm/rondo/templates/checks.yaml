@@ -12,6 +12,14 @@
 {{- end }}
 {{- end }}
 
+{{- $auto := include "rondo.autoscaling" . | fromJson }}
+{{- if and $auto.enabled (or .Values.standalone .Values.autoscaled) }}
+{{- fail "autoscaling.enabled works neither with standalone nor with autoscaled, which is for an external autoscaler" }}
+{{- end }}
+{{- if gt (int $auto.minReplicas) (int $auto.maxReplicas) }}
+{{- fail "autoscaling.minReplicas is above autoscaling.maxReplicas" }}
+{{- end }}
+
 {{- if hasKey (.Values.podLabels | default dict) "app.kubernetes.io/name" }}
 {{- fail "the chart manages the label app.kubernetes.io/name. Remove it from podLabels" }}
 {{- end }}

@@ -1,23 +1,20 @@
 {{- $name := include "rondo.name" . -}}
-{{- $replicas := .Values.replicaCount }}
-{{- if .Values.autoscaled }}
-{{- $replicas = lookup "apps/v1" "StatefulSet" .Release.Namespace $name | dig "spec" "replicas" $replicas }}
-{{- end }}
-{{- $annotations := deepCopy (.Values.podAnnotations | default dict) }}
+{{- $size := include "rondo.size" . | fromJson }}
+{{- $annotations := merge (include "rondo.settings" . | fromJson) (.Values.podAnnotations | default dict) }}
 {{- if .Values.standalone }}
-{{- $replicas = min 1 $replicas }}
 {{- $_ := set $annotations "rondo/standalone" "yes" }}
-{{- end }}
-{{- with .Values.settings }}
-{{- $_ := set $annotations "checksum/settings" (toJson . | sha256sum) }}
 {{- end -}}
 apiVersion: apps/v1
 kind: StatefulSet
 metadata:
   name: {{ $name }}
   labels: {{ include "rondo.labels" . }}
+  {{- with $size.annotations }}
+  annotations: {{ toJson . }}
+  {{- end }}
 spec:
-  replicas: {{ int $replicas }}
+  replicas: {{ int $size.replicas }}
+  minReadySeconds: {{ include "rondo.dnsCacheSeconds" . }}
   serviceName: {{ $name }}-nodes
   # No founder is ready before all founders run, so Kubernetes must start them together. Updates still go one pod at a time.
   podManagementPolicy: Parallel
@@ -26,12 +23,11 @@ spec:
   template:
     metadata:
       labels: {{- merge (include "rondo.labels" . | fromYaml) (.Values.podLabels | default dict) | toYaml | nindent 8 }}
-      {{- with $annotations }}
-      annotations: {{ toJson . }}
-      {{- end }}
+      annotations: {{ toJson $annotations }}
     spec:
+      serviceAccountName: {{ $name }}
       {{- include "rondo.pod" . | nindent 6 }}
-      # The limit for handing over a node's data when scaling down.
+      # After kubectl scale, a surplus pod has this long for its handover. The controller then starts it again.
       terminationGracePeriodSeconds: {{ int .Values.terminationGracePeriodSeconds }}
       {{- if .Values.racks.onePodPerMachine }}
       # Two replicas on one machine would fail together.
@@ -54,6 +50,7 @@ spec:
         command: [sh, /etc/rondo/hooks/start]
         env:
         {{- include "rondo.podNames" . | nindent 8 }}
+        - {name: POD_UID, valueFrom: {fieldRef: {fieldPath: metadata.uid}}}
         - {name: RONDO_NAME, value: $(POD_NAME)}
         {{- with .Values.racks.nodeLabel }}
         - {name: RACK_LABEL, value: {{ quote . }}}

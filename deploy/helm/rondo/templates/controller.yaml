@@ -1,0 +1,77 @@
+{{- if not .Values.standalone }}
+{{- $set := include "rondo.name" . }}
+{{- $name := print $set "-controller" }}
+{{- $auto := include "rondo.autoscaling" . | fromJson -}}
+apiVersion: v1
+kind: ServiceAccount
+metadata:
+  name: {{ $name }}
+  labels: {{ include "rondo.labels" . }}
+---
+apiVersion: rbac.authorization.k8s.io/v1
+kind: Role
+metadata:
+  name: {{ $name }}
+  labels: {{ include "rondo.labels" . }}
+rules:
+- {apiGroups: [apps], resources: [statefulsets], resourceNames: [{{ $set }}], verbs: [list, watch, patch]}
+- {apiGroups: [""], resources: [pods], verbs: [list, watch]}
+- {apiGroups: [""], resources: [events], verbs: [create]}
+---
+apiVersion: rbac.authorization.k8s.io/v1
+kind: RoleBinding
+metadata:
+  name: {{ $name }}
+  labels: {{ include "rondo.labels" . }}
+roleRef: {apiGroup: rbac.authorization.k8s.io, kind: Role, name: {{ $name }}}
+subjects:
+- {kind: ServiceAccount, name: {{ $name }}}
+---
+apiVersion: apps/v1
+kind: Deployment
+metadata:
+  name: {{ $name }}
+  labels: {{ include "rondo.labels" . }}
+spec:
+  # The default strategy keeps the old controller while a new image cannot start. Two controllers at once do no harm.
+  replicas: 1
+  selector:
+    matchLabels: {app.kubernetes.io/name: {{ $name }}}
+  template:
+    metadata:
+      labels: {app.kubernetes.io/name: {{ $name }}}
+    spec:
+      serviceAccountName: {{ $name }}
+      {{- include "rondo.pod" . | nindent 6 }}
+      containers:
+      - name: controller
+        {{- include "rondo.container" . | nindent 8 }}
+        command: [rondo-controller]
+        args:
+        - --namespace=$(POD_NAMESPACE)
+        - --statefulset={{ $set }}
+        - --password-file=/etc/rondo/secret/password
+        - --dns-cache={{ include "rondo.dnsCacheSeconds" . }}s
+        {{- if .Values.tls.clients.enabled }}
+        - --cacert=/etc/rondo/client-tls/ca.crt
+        {{- end }}
+        {{- if $auto.enabled }}
+        - --min-replicas={{ int $auto.minReplicas }}
+        - --max-replicas={{ int $auto.maxReplicas }}
+        - --grow-after={{ int $auto.growAfterSeconds }}s
+        - --shrink-after={{ int $auto.shrinkAfterSeconds }}s
+        {{- end }}
+        env:
+        - {name: POD_NAMESPACE, valueFrom: {fieldRef: {fieldPath: metadata.namespace}}}
+        resources: {{- (.Values.controller).resources | default (include "rondo.defaults" . | fromYaml).controller.resources | toYaml | nindent 10 }}
+        volumeMounts:
+        - {name: secret, mountPath: /etc/rondo/secret, readOnly: true}
+        {{- if .Values.tls.clients.enabled }}
+        - {name: client-tls, mountPath: /etc/rondo/client-tls, readOnly: true}
+        {{- end }}
+      volumes:
+      - {name: secret, secret: {secretName: {{ include "rondo.secret" . }}, items: [{key: password, path: password}], defaultMode: 0440}}
+      {{- if .Values.tls.clients.enabled }}
+      - {name: client-tls, secret: {secretName: {{ include "rondo.clientSecret" . }}, items: [{key: ca.crt, path: ca.crt}]}}
+      {{- end }}
+{{- end }}
