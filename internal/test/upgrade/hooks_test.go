@@ -14,11 +14,11 @@ import (
 
 // standIns replace the commands of a pod. The real binary checks the flags and settings of each call, and reaches no node.
 const standIns = `
-curl() { case "$*" in *quorumz*) return 22 ;; *readyz*) [ -n "${READY:-}" ] ;; *) echo "{\"spec\":{\"replicas\":$REPLICAS}}" ;; esac; }
+curl() { case "$*" in *quorumz*) return 22 ;; *readyz*) [ -n "${READY:-}" ] ;; *) echo "{\"kind\":\"StatefulSet\",\"spec\":{\"replicas\":3}}" ;; esac; }
 cat() { :; }
 rm() { :; }
-touch() { :; }
-sleep() { exit 1; }
+date() { echo "${heard:+6}0"; }
+sleep() { exit 0; }
 . "$1"
 `
 
@@ -36,8 +36,8 @@ func TestHooksSuitEveryRelease(t *testing.T) {
 			{"start", "POD_NAME=rondo-0", "server --founders"},
 			{"start", "POD_NAME=rondo-0 READY=yes", "server --join"},
 			{"start", "POD_NAME=rondo-3 READY=yes", "server --join"},
-			{"stop", "POD_NAME=rondo-0 REPLICAS=3", "admin ring wait"},
-			{"stop", "POD_NAME=rondo-3 REPLICAS=3", "admin node leave"},
+			{"stop", "POD_NAME=rondo-0", "admin ring wait"},
+			{"stop", "POD_NAME=rondo-3", "admin node leave"},
 			{"backup", "READY=yes", "admin backup --addr rondo-0."},
 		} {
 			out, calls := runHook(t, binary, c.hook, strings.Fields(c.env))

@@ -15,6 +15,7 @@ func Rondo() Rules {
 			"cluster/internal/audit", "cluster/internal/batch", "cluster/internal/home", "cluster/internal/inventory",
 			"cluster/internal/journal", "cluster/internal/load", "cluster/internal/multiread", "cluster/internal/operation",
 			"cluster/internal/recovery", "cluster/internal/sweep",
+			"deploy/controller/internal/decide",
 			"engine/geo", "engine/hll", "engine/object", "engine/prefetch", "engine/stream",
 			"internal/bloom", "internal/invariants", "internal/jsonpath", "internal/jsonrows", "internal/jsonvalue", "internal/migrate/selection",
 			"internal/migrate/translate", "internal/order", "internal/progress", "internal/reach", "internal/route", "internal/sentinel/choice", "internal/sickness",
