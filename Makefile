@@ -172,6 +172,7 @@ contention:                                  ; $(call measure,scale,TestContenti
 endurance:       tools-workers tools-bullmq  ; $(call for,ENDURANCE,1h) $(call measure,chaos,TestEndurance)
 failover:        tools-php tools-redis-py tools-servers ; $(call measure,clients,TestFailover)
 growth:                                      ; $(call measure,scale,TestGrowth)
+kubernetes:      tools-kubernetes            ; REQUIRE_TOOLS=1 TAGS= .ci/system kubernetes -parallel 4 $(ARGS)
 large-nodes:                                 ; $(call measure,scale,TestWorkFollowsChanges|TestLargePartition|TestLoadResumes|TestJoinCost)
 messages:                                    ; $(call measure,scale,TestMessages)
 overload:        tools-test                  ; $(call measure,overload)
@@ -181,7 +182,7 @@ ring:                                        ; $(call measure,scale,TestRing)
 scale-out:                                   ; $(call measure,scale,TestScaleOut)
 sick:                                        ; $(call measure,sick)
 streams:                                     ; $(call measure,streams)
-test-packages:   tools-test-packages tools-helm tools-seaweedfs tools-prometheus ; $(call measure,packages)
+test-packages:   tools-test-packages tools-helm ; $(call measure,packages)
 
 # Earlier names.
 golangci: lint

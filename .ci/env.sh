@@ -15,7 +15,8 @@ export RAPID_SEED=${RAPID_SEED:-1}
 # The tests find the programs that .ci/tools has installed in bin, unless a variable names other programs.
 for pair in REDIS_72=redis72/bin/redis-server REDIS_74=redis74/bin/redis-server REDIS_8=redis8/bin/redis-server \
 	VALKEY=valkey/bin/valkey-server KVROCKS=kvrocks/bin/kvrocks WEED=seaweedfs/bin/weed \
-	HELM=helm/bin/helm KUBE_APISERVER=kubernetes/bin/kube-apiserver DJANGO_PYTHON=django/bin/python REDIS_PYTHON=redispy/bin/python; do
+	HELM=helm/bin/helm KUBELET=kube/bin/kubelet COMPOSE=compose/bin/docker-compose \
+	DJANGO_PYTHON=django/bin/python REDIS_PYTHON=redispy/bin/python; do
 	variable=${pair%=*}
 	if [ -z "${!variable:-}" ]; then
 		program=bin/${pair#*=}
@@ -26,7 +27,7 @@ for pair in REDIS_72=redis72/bin/redis-server REDIS_74=redis74/bin/redis-server 
 		fi
 	fi
 done
-export PATH=$PATH:/usr/sbin${HELM:+:${HELM%/*}}${KUBE_APISERVER:+:${KUBE_APISERVER%/*}}
+export PATH=$PATH:/usr/sbin${HELM:+:${HELM%/*}}${KUBELET:+:${KUBELET%/*}}${COMPOSE:+:${COMPOSE%/*}}
 
 # rows <file> prints a table without its comments and empty lines.
 rows() { grep -v -e '^#' -e '^$' "$1"; }

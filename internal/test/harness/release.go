@@ -14,29 +14,37 @@ const LastCommit = "f3f76b0d"
 // LastRelease returns the path of the build of LastCommit, which is kept in bin/releases for the next run.
 func LastRelease(t testing.TB) string {
 	t.Helper()
+	path, err := BuildLastRelease(t.TempDir())
+	Must(t, err)
+	return path
+}
+
+// BuildLastRelease is LastRelease for a TestMain. It may unpack the source into dir.
+func BuildLastRelease(dir string) (string, error) {
 	const variable = "UPGRADE_FROM"
 	if path := os.Getenv(variable); path != "" {
-		return path
+		return path, nil
 	}
 	const root = "../../.." // tests run in internal/test/<name>
 	kept, err := filepath.Abs(filepath.Join(root, "bin", "releases", "rondo-"+LastCommit))
-	Must(t, err)
+	if err != nil {
+		return "", err
+	}
 	_, err = os.Stat(kept)
 	if err == nil {
-		return kept
+		return kept, nil
 	}
-	dir := t.TempDir()
-	run := func(in string, argv ...string) {
-		cmd := exec.Command(argv[0], argv[1:]...)
-		cmd.Dir = in
-		if out, err := cmd.CombinedOutput(); err != nil {
-			t.Fatalf("cannot build %s (%s can name a binary): %v: %v\n%s", LastCommit, variable, argv, err, out)
+	source := filepath.Join(dir, "source.tar")
+	partial := fmt.Sprint(kept, ".", os.Getpid()) // the next run must not find an interrupted build
+	for _, argv := range [][]string{
+		{"git", "-C", root, "archive", "--output", source, LastCommit},
+		{"tar", "-C", dir, "-xf", source},
+		{"go", "-C", dir, "build", "-trimpath", "-o", partial, "./cmd/rondo"}, // with -trimpath, the build cache ignores the directory
+	} {
+		out, err := exec.Command(argv[0], argv[1:]...).CombinedOutput()
+		if err != nil {
+			return "", fmt.Errorf("cannot build %s (%s can name a binary): %v: %w\n%s", LastCommit, variable, argv, err, out)
 		}
 	}
-	run(root, "git", "archive", "--output", filepath.Join(dir, "source.tar"), LastCommit)
-	run(dir, "tar", "-xf", "source.tar")
-	partial := fmt.Sprint(kept, ".", os.Getpid())                      // the next run must not find an interrupted build
-	run(dir, "go", "build", "-trimpath", "-o", partial, "./cmd/rondo") // with -trimpath, the build cache ignores the directory
-	Must(t, os.Rename(partial, kept))
-	return kept
+	return kept, os.Rename(partial, kept)
 }

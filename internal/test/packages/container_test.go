@@ -17,7 +17,7 @@ import (
 	"testing"
 )
 
-// engine runs containers on a bridge. It stands in for Docker, and for the kubelet's runtime.
+// engine runs containers on a bridge. It stands in for Docker.
 type engine struct {
 	t       *testing.T
 	image   image
@@ -95,7 +95,6 @@ type container struct {
 	name, ip, user string
 	argv, env      []string
 	mounts         []mount
-	adminFlags     []string
 
 	*daemon
 	unplug func()
@@ -139,7 +138,7 @@ func (c *container) exec(argv ...string) []string {
 
 // admin returns the arguments that run rondo admin in the container.
 func (c *container) admin(args ...string) []string {
-	return c.exec(slices.Concat([]string{"rondo", "admin"}, args, c.adminFlags)...)
+	return c.exec(slices.Concat([]string{"rondo", "admin"}, args)...)
 }
 
 // redis returns the arguments of a client outside the containers that resolves their names.

@@ -5,13 +5,14 @@
 //
 //   - The .deb and the .rpm are installed, run, upgraded and removed in that Debian, which systemd-nspawn boots.
 //   - The binaries of the .tar.gz and of "go install" serve a ring. That of the other architecture runs under qemu-user.
-//   - The compose file and the Helm chart run with their own commands, variables and mounts. Docker Compose, Helm and a Kubernetes API
-//     server read the files, and the test plays the container engine, the kubelet, the controllers and DNS.
+//   - The compose file runs with its own commands, variables and mounts. Docker Compose reads the file, and the test plays the
+//     container engine and DNS.
+//   - Helm renders the chart. Package kubernetes runs it.
 //
 // Variables:
 //
 //	PACKAGES_ROOT    where the clean Debian is kept between runs (bin/debian)
 //	PACKAGES_MIRROR  its source (the mirror in this machine's configuration of apt)
 //	PACKAGES_DIST    where the packages are kept; they are built only if it does not exist (a temporary directory)
-//	PACKAGES_BINARY  a rondo binary for the containers; nothing is built then, so add -run 'Chart|Kubernetes|Compose'
+//	PACKAGES_BINARY  a rondo binary for the containers; nothing is built then, so add -run 'Chart|Compose'
 package packages

@@ -1,4 +1,4 @@
-# The values that the example in docs/containers.md leaves out.
+# The values that the manual's example leaves out.
 imagePullSecrets: [{name: registry}]
 autoscaled: true
 storage: {size: 1Ti, className: fast}
