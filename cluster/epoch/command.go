@@ -28,6 +28,8 @@ const (
 	CommandSetAuto
 	// CommandRecover: begin a new lineage with the Survivors, of the id Cluster.
 	CommandRecover
+	// CommandPreview: show what Changes would do, and stage nothing. The conductor receives it as a CommandPlan.
+	CommandPreview
 )
 
 // Command is a command of an operator. Its kind decides which fields are used.
@@ -141,6 +143,8 @@ func (m *Machine) Command(now Time, c Command) (id uint64) {
 	}
 	switch kind {
 	case CommandPlan, CommandChange, CommandStatus:
+	case CommandPreview:
+		c.Kind = CommandPlan
 	case CommandCommit:
 		if len(m.staged.changes) == 0 {
 			return done(CodeNothing, "")

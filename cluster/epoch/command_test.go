@@ -44,6 +44,18 @@ func TestPlanShowCommit(t *testing.T) {
 	w.run(60*Second, "node 4 is in", w.members(1, 2, 3, 4))
 }
 
+func TestPreviewStagesNothing(t *testing.T) {
+	w := newWorld(t, 9, 3)
+	w.wait(3 * Second)
+	for _, n := range w.nodes {
+		w.command(n, Command{Kind: CommandPlan, Changes: []ring.Change{{Kind: ring.SetWeight, ID: 3, Weight: 2}}})
+		o := w.command(n, Command{Kind: CommandPreview, Changes: []ring.Change{{Kind: ring.SetWeight, ID: 2, Weight: 2}}})
+		if staged := n.m.Status().Staged; o.Err() != nil || o.Figures == nil || len(staged) != 1 || staged[0].ID != 3 {
+			t.Errorf("the outcome is %+v, and %+v is staged", o, staged)
+		}
+	}
+}
+
 func TestCommitAfterTheRingHasChanged(t *testing.T) {
 	w := newWorld(t, 9, 3)
 	w.wait(3 * Second)

@@ -3,7 +3,7 @@ package adminapi
 // Change is a change of the ring, as rondo admin posts it to /admin/order. It names nodes by their name, their id, or
 // one of their addresses.
 type Change struct {
-	Action     string         `json:"action"` // plan, commit, abort, leave, remove, replace, forget, recover, rebalance
+	Action     string         `json:"action"` // plan, preview, commit, abort, leave, remove, replace, forget, recover, rebalance
 	Join       []string       `json:"join,omitempty"`
 	Leave      []string       `json:"leave,omitempty"`
 	Remove     []string       `json:"remove,omitempty"`

@@ -61,6 +61,8 @@ func keeperCommand(m *member.Membership, o adminapi.Change) (c epoch.Command, ab
 	switch o.Action {
 	case "plan":
 		c.Kind = epoch.CommandPlan
+	case "preview":
+		c.Kind, o.Action = epoch.CommandPreview, "plan"
 	case "commit":
 		c.Kind = epoch.CommandCommit
 		return c, 0, nil
