@@ -8,6 +8,8 @@ import (
 	"path/filepath"
 	"strconv"
 	"strings"
+
+	"github.com/rondokv/rondo/internal/cgroup"
 )
 
 // Machine is what "auto" is a share of.
@@ -49,11 +51,7 @@ func memoryBytes(root fs.FS) int64 {
 			total = n
 		}
 	}
-	group, err := fs.ReadFile(root, "proc/self/cgroup")
-	if err != nil {
-		return total
-	}
-	for _, dir := range cgroupPaths(string(group)) {
+	for _, dir := range cgroup.Dirs(root, "memory") {
 		for _, file := range []string{"memory.max", "memory.high", "memory.limit_in_bytes"} {
 			b, err := fs.ReadFile(root, path.Join(dir, file))
 			if err != nil {
@@ -79,34 +77,4 @@ func memTotal(meminfo string) (int64, bool) {
 		}
 	}
 	return 0, false
-}
-
-// cgroupPaths returns the directories whose limits hold for a process with
-// this /proc/self/cgroup, for both versions of control groups.
-func cgroupPaths(procSelfCgroup string) (dirs []string) {
-	lines := bufio.NewScanner(strings.NewReader(procSelfCgroup))
-	for lines.Scan() {
-		parts := strings.SplitN(lines.Text(), ":", 3)
-		if len(parts) != 3 {
-			continue
-		}
-		base := ""
-		switch {
-		case parts[0] == "0" && parts[1] == "":
-			base = "sys/fs/cgroup"
-		case parts[1] == "memory":
-			base = "sys/fs/cgroup/memory"
-		default:
-			continue
-		}
-		// Every ancestor's limit holds as well; inside a container the path may
-		// not exist at all and only the root does.
-		for dir := path.Clean("/" + parts[2]); ; dir = path.Dir(dir) {
-			dirs = append(dirs, path.Join(base, dir))
-			if dir == "/" {
-				break
-			}
-		}
-	}
-	return dirs
 }

@@ -7,33 +7,18 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
-	"slices"
 	"strconv"
-	"strings"
 )
 
 const mount = "/sys/fs/cgroup"
 
 // Own returns the directory of this process's group for a controller, such as "cpu". unified means version 2.
 func Own(controller string) (dir string, unified bool, err error) {
-	text, err := os.ReadFile("/proc/self/cgroup")
-	if err != nil {
-		return "", false, err
-	}
-	for line := range strings.Lines(string(text)) {
-		_, rest, _ := strings.Cut(strings.TrimSpace(line), ":")
-		controllers, path, _ := strings.Cut(rest, ":")
-		if slices.Contains(strings.Split(controllers, ","), controller) {
-			return filepath.Join(mount, controller, path), false, nil
-		}
-		if controllers == "" {
-			dir = filepath.Join(mount, path)
-		}
-	}
-	if dir == "" {
+	base, group := find(os.DirFS("/"), controller)
+	if base == "" {
 		return "", false, fmt.Errorf("the process has no %s cgroup", controller)
 	}
-	return dir, true, nil
+	return filepath.Join(base, group), base == mount, nil
 }
 
 // Memory is a group with a memory limit that includes the page cache. Its processes do not swap.
