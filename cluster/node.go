@@ -98,6 +98,7 @@ type Node struct {
 	opener    opener
 	sickness  sicknessDriver
 	stats     recent.Value[Stats]
+	opCounts  recent.Value[[]uint64]
 
 	stop context.CancelFunc
 	done sync.WaitGroup
@@ -248,6 +249,7 @@ func (n *Node) Close() {
 	n.asks.Wait()
 	n.done.Wait()
 	n.stats.Wait()
+	n.opCounts.Wait()
 	n.long.close()
 }
 

@@ -182,6 +182,20 @@ func (n *Node) Stats() Stats {
 	return s
 }
 
+// PartitionOperations returns for each partition how many operations were begun here and not forwarded. Do not change the result.
+// While a partition stays locked for half a second or more, it returns earlier figures, or nil.
+func (n *Node) PartitionOperations() []uint64 {
+	counts, _ := n.opCounts.Get(func() []uint64 {
+		counts := make([]uint64, len(n.partitions))
+		n.partitions.eachLocked(func(p *partition) {
+			s := p.core.Stats()
+			counts[p.number] = s.Operations - min(s.Operations, s.Passed)
+		})
+		return counts
+	})
+	return counts
+}
+
 func (n *Node) gatherStats() (s Stats) {
 	now := n.NowMillis()
 	s.Spans, s.SpanRetries = n.spans.stats.runs.Load(), n.spans.stats.retries.Load()

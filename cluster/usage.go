@@ -18,7 +18,7 @@ type Usage struct {
 	Keys         uint64 `json:"keys"`          // stored here, of all databases
 	Machine      uint64 `json:"machine"`       // names the machine: equal for all nodes on it
 	MachineCores uint64 `json:"machine_cores"`
-	Cores        uint64 `json:"cores"` // that the node may use
+	Cores        uint64 `json:"cores"` // that the node may use, rounded up
 
 	// The length of the latest window of some minutes, in ms, and what was measured in it.
 	WindowMillis uint64 `json:"window_ms"`
@@ -32,6 +32,23 @@ type Usage struct {
 	BacklogMille uint64 `json:"backlog_permille"`
 
 	Tier TierUsage `json:"tier,omitzero"`
+
+	// Release 0.5 reports none of the following figures.
+	Millicores       uint64 `json:"millicores,omitempty"`     // that the node may use: a CPU limit can be a fraction of Cores
+	CPUGroup         uint64 `json:"cpu_group,omitempty"`      // names the control group with that limit: equal for all nodes in it
+	CPUSet           uint64 `json:"cpu_set,omitempty"`        // names the MachineCores: nodes may be pinned to different cores
+	FullWindowMillis uint64 `json:"full_window_ms,omitempty"` // up to which WindowMillis grows
+	AfterMove        uint64 `json:"after_move,omitempty"`     // 1 if a change of the ring has restarted the window
+	HotPartition     uint64 `json:"hot_partition,omitempty"`  // has the most Operations
+	HotOperations    uint64 `json:"hot_operations,omitempty"` // of HotPartition, at least
+	// StrainMillicores is the CPU use at which the node was Strained, if that was within the last day.
+	StrainMillicores uint64 `json:"strain_millicores,omitempty"`
+}
+
+// Strained reports whether the node could not keep up with its clients, for longer than a burst: commands waited for admission during
+// a quarter of the window, or 1% of the operations met a full queue. A slow link fills its queue without any wait for admission.
+func (u *Usage) Strained() bool {
+	return u.BacklogMille > 250 || u.Overloaded > u.Operations/100
 }
 
 // TierUsage is a node's use of tiered storage. It is zero on a node without a tier. Counts are totals since the node's start.
@@ -52,6 +69,7 @@ func (u *Usage) fields() []*uint64 {
 		&u.WindowMillis, &u.BusyMille, &u.PeakMille, &u.Operations, &u.Overloaded, &u.DiskRefused,
 		&u.Tier.LimitBytes, &u.Tier.LocalBytes, &u.Tier.RemoteBytes, &u.Tier.CacheHits, &u.Tier.CacheMisses, &u.Tier.Requests, &u.Tier.Faulty,
 		&u.BacklogMille,
+		&u.Millicores, &u.CPUGroup, &u.CPUSet, &u.FullWindowMillis, &u.AfterMove, &u.HotPartition, &u.HotOperations, &u.StrainMillicores,
 	}
 }
 

@@ -221,6 +221,7 @@ type Config struct {
 	SlowlogMaxLen           int
 	ACLLogMaxLen            int
 	LatencyMonitorThreshold time.Duration // 0 off
+	AdviseWindow            time.Duration // over which usage is measured for the capacity advice
 	LatencyTracking         bool
 	LatencyPercentiles      Percentiles
 
@@ -298,6 +299,7 @@ func Default() Config {
 		ACLLogMaxLen:            128,
 		ACLPubSubDefault:        ResetChannels,
 		LatencyMonitorThreshold: 0,
+		AdviseWindow:            5 * time.Minute,
 		LatencyTracking:         true,
 		LatencyPercentiles:      "50 99 99.9",
 		ScriptTime:              5 * time.Second,

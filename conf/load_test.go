@@ -73,7 +73,7 @@ func TestPrecedence(t *testing.T) {
 func TestEverySettingByEveryWay(t *testing.T) {
 	texts := map[Kind]string{
 		KindText: "word", KindPath: "/tmp/x", KindAddress: "10.1.2.3:7777", KindSize: "2mb",
-		KindDuration: "3s", KindInteger: "8", KindLimit: "normal 2mb 0 0",
+		KindDuration: "33s", KindInteger: "8", KindLimit: "normal 2mb 0 0",
 	}
 	for _, s := range Settings() {
 		text := texts[s.Kind]

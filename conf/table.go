@@ -327,6 +327,10 @@ func observingSettings() []Setting {
 			Name: "latency-tracking-info-percentiles", Group: groupObserving, Redis: "latency-tracking-info-percentiles", Runtime: true,
 			Doc:   "The percentiles that INFO latencystats shows for each command.",
 			codec: percentiles(func(c *Config) *Percentiles { return &c.LatencyPercentiles }),
+		}, {
+			Name: "advise.window", Group: groupObserving,
+			Doc:   "How long usage must be measured before the [capacity advice](advise.md#the-window) removes a node. Adding a node for load takes two fifths of that time.",
+			codec: duration("a duration from 20s to 1h, such as 5m", span{lo: 20 * time.Second, hi: time.Hour}, func(c *Config) *time.Duration { return &c.AdviseWindow }),
 		},
 	}
 }

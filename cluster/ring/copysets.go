@@ -12,13 +12,18 @@ const (
 	belowSharePercent = 10
 )
 
-// wantedCircles returns on how many circles the members stand. It returns 0 if even one circle would make all nodes peers.
-func (l *layout) wantedCircles() int {
-	each := copyset.PeersPerCircle(l.n)
-	if l.peers == 0 || each == 0 || len(l.members)-1 <= each {
+// CircleCount returns on how many circles so many nodes stand, with the Replicas and Peers of o. It returns 0 without a limit on peers,
+// or if even one circle would make all nodes peers.
+func CircleCount(nodes int, o Options) int {
+	each := copyset.PeersPerCircle(o.Replicas)
+	if o.Peers == 0 || each <= 0 || nodes-1 <= each {
 		return 0
 	}
-	return max(1, l.peers/each)
+	return max(1, o.Peers/each)
+}
+
+func (l *layout) wantedCircles() int {
+	return CircleCount(len(l.members), Options{Replicas: l.n, Peers: l.peers})
 }
 
 // placeCopysets returns the entries of a table in which nodes have few peers, and its circles. old may be the zero Ring.

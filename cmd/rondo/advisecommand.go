@@ -33,7 +33,7 @@ func newAdvise(p process) *cobra.Command {
 output gives the weight, datacenter and rack of new nodes, or the nodes to remove.
 
 The node at --addr collects the disk use, CPU use and operations of all members
-over the last five minutes. It advises adding nodes if there are fewer nodes than
+over their advise.window. It advises adding nodes if there are fewer nodes than
 replicas, or if the loss of one node or rack would take another node above
 --disk-limit or --cpu-limit. It advises removing nodes if the remaining nodes
 would stay below --disk-low and --cpu-low after such a loss. There is no advice

@@ -154,7 +154,7 @@ func Start(ctx context.Context, cfg conf.Config, o Options) (_ *Node, err error)
 	}
 	n.startTier(ctx, storeOptions.Tier)
 	n.scripts = n.newScripts(cfg)
-	n.meter = usage.New(n.store, cfg.Dir)
+	n.meter = usage.New(n.store, cfg.Dir, cfg.AdviseWindow)
 	if n.state, err = openState(cfg, n); err != nil {
 		return nil, err
 	}

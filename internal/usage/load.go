@@ -3,14 +3,13 @@ package usage
 import (
 	"time"
 
-	"github.com/rondokv/rondo/internal/cores"
 	"github.com/rondokv/rondo/internal/cputime"
 )
 
 // loadEvery is over how long the load is averaged.
 const loadEvery = 10 * time.Second
 
-// Load measures which share of the processors this process uses.
+// Load measures which share of its CPU limit this process uses.
 type Load struct {
 	at   time.Time
 	used time.Duration
@@ -30,6 +29,7 @@ func (l *Load) Read(now time.Time) (uint32, bool) {
 	if last.at.IsZero() {
 		return 0, false
 	}
-	share := 1000 * float64(used-last.used) / float64(now.Sub(last.at)) / float64(cores.Limit())
+	limit, _ := cpuLimit()
+	share := 1000 * float64(used-last.used) / float64(now.Sub(last.at)) / limit
 	return uint32(min(max(share, 0), 1000)), true
 }

@@ -31,3 +31,12 @@ func fileSystemID(machine uint64, dir string) uint64 {
 	_, _ = h.Write(binary.BigEndian.AppendUint64(binary.BigEndian.AppendUint64(nil, machine), uint64(st.Dev)))
 	return h.Sum64()
 }
+
+// directoryID names a directory of a machine, wherever a container has mounted it; 0 where that is not known.
+func directoryID(machine uint64, dir string) uint64 {
+	var st unix.Stat_t
+	if err := unix.Stat(dir, &st); err != nil || machine == 0 {
+		return 0
+	}
+	return idOf(machine, st.Dev, st.Ino)
+}

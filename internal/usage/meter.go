@@ -7,44 +7,28 @@ import (
 	"time"
 
 	"github.com/rondokv/rondo/cluster"
+	"github.com/rondokv/rondo/cluster/ring"
 	"github.com/rondokv/rondo/engine"
-	"github.com/rondokv/rondo/internal/cores"
 	"github.com/rondokv/rondo/internal/cputime"
 )
-
-const (
-	sampleEvery = 10 * time.Second
-	samples     = 30
-	// Window is over how long load is told at most.
-	Window = samples * sampleEvery
-	// longWait for admission counts as a backlog. The alert RondoOverloaded has the same limit.
-	longWait = 100 * time.Millisecond
-)
-
-// sample is what a process had used, and done, by some time.
-type sample struct {
-	at               time.Time
-	busy             time.Duration
-	done, overloaded uint64
-	wait             time.Duration // for admission, at that moment
-}
 
 // Meter measures what this node uses, for who asks.
 type Meter struct {
 	store         *engine.Store
 	machine, disk uint64 // which ones, 0 where the system does not tell
 
-	mu   sync.Mutex
-	past []sample // oldest first; at most samples+1
-	keys uint64
+	mu     sync.Mutex
+	core   *cluster.Node // nil before Start
+	window window
+	keys   uint64
 
 	stop chan struct{}
 	done sync.WaitGroup
 }
 
-// New makes a meter of a node with its data in dir.
-func New(store *engine.Store, dir string) *Meter {
-	u := &Meter{store: store, stop: make(chan struct{})}
+// New makes a meter of a node with its data in dir. length is the setting advise.window.
+func New(store *engine.Store, dir string, length time.Duration) *Meter {
+	u := &Meter{store: store, window: window{length: length}, stop: make(chan struct{})}
 	u.machine = machineID()
 	u.disk = fileSystemID(u.machine, dir)
 	return u
@@ -52,8 +36,12 @@ func New(store *engine.Store, dir string) *Meter {
 
 // Start measures until Close. wait returns how long the oldest waiting command has waited for admission.
 func (u *Meter) Start(core *cluster.Node, wait func() time.Duration) {
+	u.mu.Lock()
+	defer u.mu.Unlock()
+	u.core = core
+	interval := u.window.interval()
 	u.done.Go(func() {
-		t := time.NewTicker(sampleEvery)
+		t := time.NewTicker(interval)
 		defer t.Stop()
 		for {
 			u.take(time.Now(), core, wait())
@@ -75,31 +63,32 @@ func (u *Meter) Close() {
 	u.done.Wait()
 }
 
-func (u *Meter) take(now time.Time, core *cluster.Node, wait time.Duration) {
+func (u *Meter) take(at time.Time, core *cluster.Node, wait time.Duration) {
 	busy, _ := cputime.Used() // where the system does not tell, it stays 0
-	s := core.Stats()
+	r, moves := core.Ring(), core.Mover().Status()
+	clearing := moves.Left > 0 && moves.Idle(at) < peakSpan // a wait for a dead node is no load
+	now := reading{
+		at: at, busy: busy, wait: wait, operations: core.PartitionOperations(), overloaded: core.Stats().Overloaded,
+		epoch: r.Epoch(), moving: r.Stage() != ring.Stable || clearing,
+	}
 	var keys int64
 	for _, db := range core.Keyspace().Databases() {
 		keys += db.Keys
 	}
-	u.add(sample{at: now, busy: busy, done: s.Operations - min(s.Operations, s.Passed), overloaded: s.Overloaded, wait: wait}, uint64(max(keys, 0)))
-}
-
-func (u *Meter) add(s sample, keys uint64) {
 	u.mu.Lock()
 	defer u.mu.Unlock()
-	if len(u.past) > samples {
-		u.past = append(u.past[:0], u.past[1:]...)
-	}
-	u.past, u.keys = append(u.past, s), keys
+	u.window.add(now)
+	u.keys = natural(keys)
 }
 
 // Usage is what cluster.Options.Usage wants.
 func (u *Meter) Usage() cluster.Usage {
 	m := u.store.Metrics()
+	limit, group := cpuLimit()
 	out := cluster.Usage{
 		DiskBytes: natural(m.DiskBytes), FileSystem: u.disk,
-		Machine: u.machine, MachineCores: uint64(runtime.NumCPU()), Cores: uint64(cores.Limit()),
+		Machine: u.machine, MachineCores: uint64(runtime.NumCPU()), CPUSet: cpuSetID(),
+		Cores: uint64(math.Ceil(limit)), Millicores: uint64(math.Round(1000 * limit)), CPUGroup: directoryID(u.machine, group),
 		DiskRefused: natural(m.Refused), Tier: tierUsage(u.store),
 	}
 	// A store without a reserve does not ask how much is free; a file system that does not tell has no end.
@@ -109,7 +98,10 @@ func (u *Meter) Usage() cluster.Usage {
 	u.mu.Lock()
 	defer u.mu.Unlock()
 	out.Keys = u.keys
-	window(&out, u.past)
+	if u.core != nil {
+		u.window.enter(u.core.Ring().Epoch())
+	}
+	u.window.report(&out)
 	return out
 }
 
@@ -136,32 +128,3 @@ func tierUsage(store *engine.Store) cluster.TierUsage {
 const unknownFree = 1 << 60
 
 func natural(n int64) uint64 { return uint64(max(n, 0)) }
-
-// window adds what the samples tell. cores must be there.
-func window(out *cluster.Usage, past []sample) {
-	if len(past) < 2 {
-		return
-	}
-	first, last := past[0], past[len(past)-1]
-	out.WindowMillis = natural(last.at.Sub(first.at).Milliseconds())
-	out.Operations, out.Overloaded = last.done-first.done, last.overloaded-first.overloaded
-	out.BusyMille = busyMille(first, last, out.Cores)
-	backlogs := 0
-	for i, s := range past[1:] {
-		out.PeakMille = max(out.PeakMille, busyMille(past[i], s, out.Cores))
-		if s.wait > longWait {
-			backlogs++
-		}
-	}
-	out.BacklogMille = uint64(1000 * backlogs / (len(past) - 1))
-}
-
-// busyMille is which share of the processors was used from one sample to another, in thousandths.
-func busyMille(from, to sample, cores uint64) uint64 {
-	span := to.at.Sub(from.at)
-	if span <= 0 || cores == 0 {
-		return 0
-	}
-	share := 1000 * float64(to.busy-from.busy) / float64(span) / float64(cores)
-	return uint64(math.Round(min(max(share, 0), 1000)))
-}

@@ -25,6 +25,8 @@ const (
 	// factsFor is how long facts are reused. So members are not asked more often, however many requests for advice or metrics
 	// there are.
 	factsFor = 5 * time.Second
+	// goalFor is the age up to which an advice passes its goal on to the next advice.
+	goalFor = 5 * time.Minute
 )
 
 // adviceCache holds the last advice. Its mutex lets one request at a time gather facts.
@@ -41,6 +43,9 @@ func (api *API) Advice(ctx context.Context) adminapi.Advice {
 	defer c.mu.Unlock()
 	if c.at.IsZero() || time.Since(c.at) > factsFor {
 		f, l := api.adviceFacts(ctx), advise.DefaultLimits()
+		if time.Since(c.at) < goalFor {
+			f.Goal = c.last.Advice.Goal(&c.last.Facts)
+		}
 		c.last, c.at = adminapi.Advice{Advice: advise.Give(f, l), Limits: l, Facts: f}, time.Now()
 	}
 	return c.last

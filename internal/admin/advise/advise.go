@@ -36,6 +36,18 @@ type Facts struct {
 	Slots     int    `json:"slots_per_partition,omitempty"`
 	Fallbacks string `json:"fallbacks,omitempty"` // a ring.FallbackRule
 	Peers     int    `json:"peers,omitempty"`     // as in ring.Options
+
+	Goal int `json:"goal,omitempty"` // see Advice.Goal
+}
+
+// staying counts the members that are not leaving.
+func (f *Facts) staying() (n int) {
+	for i := range f.Members {
+		if !f.Members[i].Leaving {
+			n++
+		}
+	}
+	return n
 }
 
 // Member is the facts about one member.
@@ -109,6 +121,18 @@ type Advice struct {
 	CPUHeadroom  *float64 `json:"cpu_headroom,omitempty"`
 }
 
+// Goal returns the size to which the cluster of f was advised to grow, or 0. Put it into the next Facts, so that Wanted does not fall
+// while the new nodes join one by one.
+func (a *Advice) Goal(f *Facts) int {
+	if a.Action == Add {
+		return a.Wanted
+	}
+	if a.Wanted > f.staying() {
+		return f.Goal
+	}
+	return 0
+}
+
 // Addition is nodes of one kind for one place.
 type Addition struct {
 	Nodes  int    `json:"nodes"`
@@ -144,11 +168,7 @@ type advisor struct {
 // Give returns the advice for the ring. It is pure: the same facts give the same advice.
 func Give(f Facts, l Limits) Advice {
 	a := &advisor{f: &f, l: l, out: Advice{Action: Keep, Add: []Addition{}, Remove: []Removal{}, Reasons: []Reason{}}}
-	for i := range f.Members {
-		if !f.Members[i].Leaving {
-			a.out.Wanted++
-		}
-	}
+	a.out.Wanted = f.staying()
 	if f.State != "formed" && f.State != "alone" || len(f.Members) == 0 {
 		a.say("forming", "no advice until the cluster is formed: this node is %s", f.State)
 		return a.out
@@ -157,15 +177,32 @@ func Give(f Facts, l Limits) Advice {
 	a.measure()
 	a.warn()
 	if a.changing() {
-		a.out.Wanted += len(f.Waiting)
+		a.out.Wanted = max(a.out.Wanted+len(f.Waiting), a.goal())
 		return a.out
 	}
 	switch {
 	case a.grow():
+	case slices.ContainsFunc(a.groups, (*group).settling):
+		a.say("stay", "usage is being measured again, because the ring has changed")
+		a.out.Wanted = max(a.out.Wanted, a.goal())
 	case a.shrink():
 	}
 	a.conclude()
 	return a.out
+}
+
+// goal returns the size that a growth under way should reach, or 0.
+func (a *advisor) goal() int {
+	if a.f.staying() < len(a.f.Members) {
+		return 0
+	}
+	goal := a.f.Goal
+	if len(a.f.Waiting) > 0 && a.f.Stage == "stable" && a.f.Moving == 0 { // a node that only waits has changed no measurement
+		trial := advisor{f: a.f, l: a.l, groups: a.groups, out: Advice{Wanted: a.out.Wanted}}
+		trial.grow()
+		goal = max(goal, trial.out.Wanted)
+	}
+	return min(goal, cmp.Or(a.l.MaxNodes, goal))
 }
 
 func (a *advisor) say(code, format string, args ...any) {
@@ -182,12 +219,7 @@ func (a *advisor) first() {
 
 // changing reports whether the ring is changing. Present measurements then say little about the time afterwards.
 func (a *advisor) changing() bool {
-	f, leaving := a.f, 0
-	for i := range f.Members {
-		if f.Members[i].Leaving {
-			leaving++
-		}
-	}
+	f, leaving := a.f, len(a.f.Members)-a.f.staying()
 	switch {
 	case f.Error != "":
 		a.say("unknown", "no advice, because this node cannot tell whether the ring is changing: %s", f.Error)
@@ -236,7 +268,7 @@ func (a *advisor) grow() bool {
 		k, enough := a.size(g)
 		if a.l.MaxNodes > 0 && k > room {
 			a.say("bound", "%s, but --max-nodes is %d", plural(k, "more node is needed", "more nodes are needed"), a.l.MaxNodes)
-			k = max(0, room)
+			k = max(g.roundDown(max(0, room)), min(room, a.missing(g)))
 		}
 		room -= k
 		a.out.Reasons = append(why, a.out.Reasons...)
@@ -262,26 +294,28 @@ func (a *advisor) lacks(g *group) (why []Reason) {
 	} else if n < g.floor(a.l) {
 		say("min-nodes", "%s, but --min-nodes is %d", plural(n, "node is a member", "nodes are members"), a.l.MinNodes)
 	}
-	if p := g.now.disk; p.over(a.l.Disk) {
+	if p := g.now.disk; p.over(a.l.Disk) && !g.settling() {
 		say("disk", "%s, node %s would use %s of its disk capacity (%s). The limit is %s", p.after(), p.node.name(), percent(p.share), bytesText(p.node.room), percent(a.l.Disk))
 	}
-	if p := g.now.cpu; p.over(a.l.CPU) && g.sure(growWindow) {
+	if p := g.worst(g.nodes, divisible).cpu; g.lacksCPU(p, a.l.CPU) {
 		say("cpu", "%s, node %s would use %s of its CPU. The limit is %s", p.after(), p.node.name(), percent(p.share), percent(a.l.CPU))
 	}
-	if text := g.overload(); text != "" && g.sure(growWindow) && g.whole() {
-		say("overload", "%s", text)
+	if g.overloaded() {
+		say("overload", "most nodes cannot keep up: %s", g.strained()[0].strainText())
 	}
 	return why
 }
 
+// missing returns how many nodes a group lacks for its replicas and for --min-nodes.
+func (a *advisor) missing(g *group) int {
+	return max(0, max(g.copies, g.floor(a.l))-len(g.nodes))
+}
+
 // size is how many nodes more a group needs, and whether those are enough.
 func (a *advisor) size(g *group) (k int, enough bool) {
-	least := max(0, g.copies-len(g.nodes), g.floor(a.l)-len(g.nodes))
-	if g.overload() != "" {
-		least = max(1, least)
-	}
-	most := max(least, maxAdd(len(g.nodes)))
-	for k = least; k < most; k += 1 + k/16 { // large rings need not be told to the node
+	least := g.roundUp(max(1, a.missing(g)))
+	most := max(least, g.roundDown(maxAdd(len(g.nodes))))
+	for k = least; k < most; k = g.roundUp(k + 1 + k/16) { // large rings need not be told to the node
 		if a.fits(g, k) {
 			return k, true
 		}
@@ -291,8 +325,8 @@ func (a *advisor) size(g *group) (k int, enough bool) {
 
 // fits says whether a group with k nodes more keeps within the limits.
 func (a *advisor) fits(g *group, k int) bool {
-	w := g.worst(g.with(k), average)
-	return !w.disk.over(a.l.Disk) && !(w.cpu.over(a.l.CPU) && g.sure(growWindow))
+	w := g.worst(g.with(k), divisible)
+	return (!w.disk.over(a.l.Disk) || g.settling()) && !g.lacksCPU(w.cpu, a.l.CPU)
 }
 
 // shrink names nodes that can be spared.
@@ -307,15 +341,16 @@ func (a *advisor) shrink() bool {
 	spare := a.out.Wanted - max(1, a.l.MinNodes)
 	for _, g := range a.groups {
 		left := g.nodes
-		most := min(max(1, len(g.nodes)/4), spare)
-		for range most {
-			i := a.spared(g, left)
-			if i < 0 {
+		fewest := len(g.nodes) - min(max(g.step(), len(g.nodes)/4), spare)
+		for len(left) > fewest {
+			next := a.spared(g, left)
+			if len(next) == 0 || len(left)-len(next) < fewest {
 				break
 			}
-			n := left[i]
-			left = slices.Delete(slices.Clone(left), i, i+1)
-			a.out.Remove = append(a.out.Remove, Removal{ID: n.ID, Client: n.Client, DC: n.DC, Rack: n.Rack})
+			left = without(left, next...)
+			for _, n := range next {
+				a.out.Remove = append(a.out.Remove, Removal{ID: n.ID, Client: n.Client, DC: n.DC, Rack: n.Rack})
+			}
 		}
 		gone := len(g.nodes) - len(left)
 		if gone == 0 {
@@ -344,49 +379,53 @@ func (a *advisor) mustStay() string {
 			return fmt.Sprintf("node %s did not report its usage", m.name())
 		case m.Tier.Faulty != 0:
 			return fmt.Sprintf("the tier of node %s is unreachable or stuck", m.name())
-		case m.WindowMillis < ShrinkWindow:
-			return fmt.Sprintf("node %s has been measured for only %s of the required %s", m.name(), millisText(m.WindowMillis), millisText(ShrinkWindow))
+		case m.Strained():
+			return m.strainText()
+		case m.WindowMillis < m.windowPart(shrinkPercent):
+			return fmt.Sprintf("node %s has been measured for only %s of the required %s", m.name(), millisText(m.WindowMillis), millisText(m.windowPart(shrinkPercent)))
 		}
 	}
 	if a.f.NoQuorum > 0 || a.f.Partial > 0 {
 		return "some replicas are unreachable"
 	}
-	for _, g := range a.groups {
-		if text := g.overload(); text != "" {
-			return text
-		}
-	}
 	return ""
 }
 
-// spared returns which of a group's nodes is the best to go, -1 if none can be spared: the one without which the others are
-// least pressed; of equals who has least to hand over, then the greater id, so that the oldest of equals stays.
-func (a *advisor) spared(g *group, nodes []*member) int {
-	if !g.plenty(a.l, len(nodes)) {
-		return -1
+// spared returns the nodes to remove in the next step, if any can be spared. A single node is the one without which the others are
+// least pressed.
+func (a *advisor) spared(g *group, nodes []*member) (best []*member) {
+	if g.step() > 1 {
+		best = oneOfEachRack(nodes)
+		if a.tightness(g, without(nodes, best...)) >= 1 {
+			return nil
+		}
+		return best
 	}
-	best, least := -1, 0.0
-	racks := countDomains(nodes)
+	least := 1.0
 	tried := map[class]float64{} // the same for all nodes of a class
-	for i, n := range nodes {
+	for _, n := range nodes {
 		score, known := tried[n.class()]
 		if !known {
-			left := slices.Delete(slices.Clone(nodes), i, i+1)
-			w := g.worst(left, peak)
-			score = -1
-			if r := countDomains(left); w.disk.below(a.l.DiskLow) && w.cpu.below(a.l.CPULow) && r >= min(g.copies, racks) {
-				score = max(w.disk.share/a.l.DiskLow, w.cpu.share/a.l.CPULow)
-			}
+			score = a.tightness(g, without(nodes, n))
 			tried[n.class()] = score
 		}
-		if score < 0 {
-			continue
-		}
-		if best < 0 || cmp.Or(cmp.Compare(score, least), cmp.Compare(n.stored(), nodes[best].stored()), cmp.Compare(nodes[best].ID, n.ID)) < 0 {
-			best, least = i, score
+		if score < least || score == least && best != nil && easierToRemove(n, best[0]) < 0 {
+			best, least = []*member{n}, score
 		}
 	}
 	return best
+}
+
+// tightness returns how near the remaining nodes would come to the low limits. From 1 on, these nodes are too few.
+func (a *advisor) tightness(g *group, left []*member) float64 {
+	if !g.plenty(a.l, len(left)+1) || countDomains(left) < min(g.copies, countDomains(g.nodes)) || g.wouldStrain(len(left), a.l.CPU) {
+		return 1
+	}
+	w := g.worst(left, peak)
+	if !w.disk.below(a.l.DiskLow) || !w.cpu.below(a.l.CPULow) {
+		return 1
+	}
+	return max(w.disk.share/a.l.DiskLow, w.cpu.share/a.l.CPULow)
 }
 
 // conclude adds what the figures are, where nothing is to be done.

@@ -14,7 +14,10 @@ import (
 	"github.com/rondokv/rondo/engine/testseed"
 )
 
-const gib = 1 << 30
+const (
+	gib                      = 1 << 30
+	growWindow, shrinkWindow = 120_000, 270_000
+)
 
 // usualMember stores 10 GiB of 100 and keeps a tenth of four cores busy.
 func usualMember(i int) Member {
@@ -22,7 +25,7 @@ func usualMember(i int) Member {
 		ID: fmt.Sprintf("%016x", i+1), Client: fmt.Sprintf("10.0.0.%d:6379", i+1), Weight: 1, Alive: true,
 		Usage: cluster.Usage{
 			DiskBytes: 10 * gib, FreeBytes: 91 * gib, ReserveBytes: 1 * gib, FileSystem: uint64(i + 1), Keys: 1000,
-			Machine: uint64(i + 1), MachineCores: 4, Cores: 4, WindowMillis: ShrinkWindow, BusyMille: 100, PeakMille: 150, Operations: 100_000,
+			Machine: uint64(i + 1), MachineCores: 4, Cores: 4, WindowMillis: shrinkWindow, BusyMille: 100, PeakMille: 150, Operations: 100_000,
 		},
 	}
 }
@@ -67,7 +70,7 @@ func TestAdvise(t *testing.T) {
 		}
 	}
 	backlog := func(mille uint64) func(*Facts) {
-		return func(f *Facts) { f.Members[1].BacklogMille = mille }
+		return func(f *Facts) { each(f, func(_ int, m *Member) { m.BacklogMille = mille }) }
 	}
 	racks := func(names ...string) func(*Facts) {
 		return func(f *Facts) { each(f, func(i int, m *Member) { m.Rack = names[i%len(names)] }) }
@@ -102,7 +105,15 @@ func TestAdvise(t *testing.T) {
 		{name: "commands wait", facts: usualFacts(3, 3, backlog(300)), want: "add 1 of 4", first: "overload"},
 		{name: "commands waited in a burst", facts: usualFacts(3, 3, backlog(200)), want: "keep 0 of 3", first: "fits"},
 		{name: "commands wait, at --max-nodes", facts: usualFacts(4, 3, backlog(300)), limits: func(l *Limits) { l.MaxNodes = 4 }, want: "keep 0 of 4", first: "overload", also: []string{"bound", "stay"}},
-		{name: "refuses work", facts: usualFacts(3, 3, func(f *Facts) { f.Members[0].Overloaded = 9000 }), want: "add 1 of 4", first: "overload"},
+		{name: "commands wait at one node", facts: usualFacts(300, 3, func(f *Facts) { f.Members[0].BacklogMille = 900 }), want: "keep 0 of 300", first: "hot"},
+		{name: "one CPU limit for all", facts: usualFacts(3, 3, func(f *Facts) { each(f, func(_ int, m *Member) { m.Millicores, m.CPUGroup = 2000, 1 }) }), want: "add 1 of 4", first: "cpu"},
+		{name: "pinned to different cores", facts: usualFacts(3, 3, both(busy(200), func(f *Facts) { each(f, func(i int, m *Member) { m.Machine, m.CPUSet = 1, uint64(i) }) })), want: "keep 0 of 3", first: "shared-machine"},
+		{name: "moved data is still on disk", facts: usualFacts(5, 3, both(fill(85), func(f *Facts) { f.Members[0].AfterMove, f.Members[0].WindowMillis = 1, 0 })), want: "keep 0 of 5", first: "stay"},
+		{name: "release 0.5 still counts a move", facts: usualFacts(4, 3, both(busy(900), func(f *Facts) {
+			m := &f.Members[0]
+			m.AfterMove, m.WindowMillis, m.FullWindowMillis = 1, growWindow, fixedWindowMillis
+		})), want: "keep 0 of 4", first: "stay"},
+		{name: "refuses work", facts: usualFacts(3, 3, func(f *Facts) { f.Members[0].Overloaded, f.Members[1].Overloaded = 9000, 9000 }), want: "add 1 of 4", first: "overload"},
 		{name: "no more than asked for", facts: usualFacts(4, 3, fill(90)), limits: func(l *Limits) { l.MaxNodes = 5 }, want: "add 1 of 5", first: "disk", also: []string{"bound"}},
 		{name: "no more at all", facts: usualFacts(4, 3, fill(90)), limits: func(l *Limits) { l.MaxNodes = 4 }, want: "keep 0 of 4", first: "disk", also: []string{"bound"}},
 		{name: "no fewer than asked for", facts: usualFacts(4, 3, nil), limits: func(l *Limits) { l.MinNodes = 6 }, want: "add 2 of 6", first: "min-nodes"},

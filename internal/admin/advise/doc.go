@@ -13,6 +13,8 @@
 //
 //	advise.go   what may be advised, and in which order that is looked for
 //	project.go  what the loss of a node or rack would leave the others with
+//	load.go     which load more nodes would relieve, and when it has been measured for long enough
+//	racks.go    steps of one node in each rack
 //	spread.go   how copies spread over weights and racks; an estimate, not cluster/ring's own placement
 //	peers.go    how a loss falls on few nodes if peers are limited
 //	shortage.go whether the disks have space for a plan

@@ -12,8 +12,9 @@ func TestLossFallsOnPeers(t *testing.T) {
 		growth       float64
 	}{{21, 0, 21.0 / 20}, {21, 4, 4.0 / 3}, {21, 8, 7.0 / 6}, {5, 4, 5.0 / 4}} {
 		a := Give(usualFacts(c.nodes, 3, func(f *Facts) { f.Peers = c.peers }), DefaultLimits())
-		if want := 1 - 0.1*c.growth; math.Abs(*a.CPUHeadroom-want) > 1e-6 || math.Abs(*a.DiskHeadroom-want) > 1e-6 {
-			t.Errorf("%+v: the headroom is %.3f of CPU and %.3f of disk, want %.3f", c, *a.CPUHeadroom, *a.DiskHeadroom, want)
+		cpu := 1 - (idleCores+(0.4-idleCores)*c.growth)/4
+		if want := 1 - 0.1*c.growth; math.Abs(*a.CPUHeadroom-cpu) > 1e-6 || math.Abs(*a.DiskHeadroom-want) > 1e-6 {
+			t.Errorf("%+v: the headroom is %.3f of CPU and %.3f of disk, want %.3f and %.3f", c, *a.CPUHeadroom, *a.DiskHeadroom, cpu, want)
 		}
 	}
 }

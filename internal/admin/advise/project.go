@@ -8,17 +8,6 @@ import (
 	"strconv"
 )
 
-const (
-	growWindow = 2 * 60 * 1000 // milliseconds for which load must have been measured before nodes are asked for because of it
-	// ShrinkWindow is the same before nodes are let go: a little less than what a meter remembers, which is never quite its five
-	// minutes.
-	ShrinkWindow = 9 * 30 * 1000
-	// overloadShare of operations refused is more than a burst leaves behind.
-	overloadShare = 0.01
-	// backlogMille is the same for the share of the time in which commands wait for admission, in thousandths.
-	backlogMille = 250
-)
-
 // member is a member, or one that might join, with what it can hold and do.
 type member struct {
 	*Member
@@ -54,6 +43,7 @@ type group struct {
 	peers  int       // as in ring.Options
 	nodes  []*member // members that do not leave, by id
 	now    outcome
+	heat   heat
 }
 
 // groupMembers makes the groups, and works out what each member has to itself.
@@ -65,13 +55,7 @@ func groupMembers(f *Facts) []*group {
 	for _, dc := range slices.Sorted(maps.Keys(f.PerDC)) {
 		groups = append(groups, &group{dc: dc, perDC: true, copies: f.PerDC[dc]})
 	}
-	onDisk, onMachine := map[uint64]float64{}, map[uint64]float64{}
-	for i := range f.Members {
-		if m := &f.Members[i]; m.known() {
-			onDisk[m.FileSystem]++
-			onMachine[m.Machine] += float64(m.Cores)
-		}
-	}
+	shared := sharingOf(f.Members)
 	for i := range f.Members {
 		m := &member{Member: &f.Members[i], skew: 1}
 		if m.Leaving {
@@ -82,7 +66,7 @@ func groupMembers(f *Facts) []*group {
 			m.domain.node = m.ID
 		}
 		if m.known() {
-			m.own(onDisk[m.FileSystem], onMachine[m.Machine])
+			m.own(shared)
 		}
 		for _, g := range groups {
 			if !g.perDC || g.dc == m.DC {
@@ -93,20 +77,55 @@ func groupMembers(f *Facts) []*group {
 	for _, g := range groups {
 		g.parts, g.peers = len(groups), f.Peers
 		g.lean()
+		g.heat = heatOf(g, f.Slots)
 		g.assignTierLimits()
 	}
 	return groups
 }
 
+// processors are the cores of a machine on which a node may run.
+type processors struct{ machine, set uint64 }
+
+// sharing says how many members use each resource.
+type sharing struct {
+	disks, cpuGroups map[uint64]float64     // members
+	claimed          map[processors]float64 // cores
+}
+
+func sharingOf(members []Member) sharing {
+	s := sharing{map[uint64]float64{}, map[uint64]float64{}, map[processors]float64{}}
+	for i := range members {
+		if m := &members[i]; m.known() {
+			s.disks[m.FileSystem]++
+			s.cpuGroups[m.CPUGroup]++
+		}
+	}
+	for i := range members {
+		if m := &members[i]; m.known() {
+			s.claimed[processors{m.Machine, m.CPUSet}] += s.claim(m)
+		}
+	}
+	return s
+}
+
+// claim returns a member's part of its CPU limit, in cores.
+func (s sharing) claim(m *Member) float64 {
+	if m.CPUGroup == 0 {
+		return m.cpuLimit()
+	}
+	return m.cpuLimit() / s.cpuGroups[m.CPUGroup]
+}
+
 // own works out what of a disk and a machine is this node's.
-func (m *member) own(onDisk, onMachine float64) {
+func (m *member) own(s sharing) {
+	onDisk, onMachine := s.disks[m.FileSystem], s.claimed[processors{m.Machine, m.CPUSet}]
 	if m.FileSystem == 0 {
 		onDisk = 1
 	}
 	if free := float64(m.FreeBytes) - float64(m.ReserveBytes); m.FreeBytes > 0 {
 		m.room = float64(m.DiskBytes) + max(0, free)/onDisk
 	}
-	m.cores = float64(m.Cores)
+	m.cores = s.claim(m.Member)
 	if m.Machine != 0 && m.MachineCores > 0 && onMachine > float64(m.MachineCores) {
 		m.cores *= float64(m.MachineCores) / onMachine
 	}
@@ -159,8 +178,9 @@ type outcome struct{ disk, cpu pressure }
 type demand int
 
 const (
-	average demand = iota // of the last minutes
-	peak                  // their busiest ten seconds
+	average   demand = iota // of the last minutes
+	peak                    // their busiest ten seconds
+	divisible               // the average without hot keys
 )
 
 // worst looks at the loss of each node and each rack. Where a member is dead, that is the loss to be looked at: what stands by for
@@ -229,8 +249,8 @@ func (g *group) project(all, left, lost []*member, by demand) (o outcome) {
 		if room := g.roomOf(m); room > 0 && stored > 0 {
 			o.disk = o.disk.or(pressure{true, m.onDisk(data*held[i]*m.skew) / room, m.with(room), lost})
 		}
-		if m.cores > 0 && work >= 0 {
-			o.cpu = o.cpu.or(pressure{true, work * able[i] / m.cores, m, lost})
+		if m.cores > 0 && work.known {
+			o.cpu = o.cpu.or(pressure{true, work.at(able[i]) / m.cores, m, lost})
 		}
 	}
 	return o
@@ -247,25 +267,6 @@ func (g *group) vnodes() (share float64) {
 		share += m.Share
 	}
 	return share
-}
-
-// work is the processors that all members keep busy, those that did not tell as the others; negative where nobody told.
-func (g *group) work(by demand) float64 {
-	busy, share := 0.0, 0.0
-	for _, m := range g.nodes {
-		if !m.known() || m.WindowMillis == 0 {
-			continue
-		}
-		mille := m.BusyMille
-		if by == peak {
-			mille = m.PeakMille
-		}
-		busy, share = busy+float64(mille)/1000*float64(m.Cores), share+m.Share
-	}
-	if share == 0 {
-		return -1
-	}
-	return busy * g.vnodes() / share
 }
 
 // roomOf is a member's room; for one that did not tell, what the others have for its weight.

@@ -65,7 +65,7 @@ func (f *Facts) Write(w io.Writer) error {
 			_, _ = fmt.Fprint(t, "?\t?\t?\t-\n")
 			continue
 		}
-		_, _ = fmt.Fprintf(t, "%s\t%s\t%.0f\t%s\n", percent(float64(m.BusyMille)/1000), percent(float64(m.PeakMille)/1000),
+		_, _ = fmt.Fprintf(t, "%s\t%s\t%.0f\t%s\n", percent(m.busy(average)/m.cpuLimit()), percent(m.busy(peak)/m.cpuLimit()),
 			float64(m.Operations)/(time.Duration(m.WindowMillis)*time.Millisecond).Seconds(), millisText(m.WindowMillis))
 	}
 	if err := t.Flush(); err != nil {

@@ -107,7 +107,16 @@ func (a *advisor) warnOfWeights(g *group) {
 
 // warnOfHeat warns of a node that does much more than its share. More nodes do not help against a single popular key.
 func (a *advisor) warnOfHeat(g *group) {
-	busy := func(m *member) float64 { return float64(m.BusyMille) / 1000 }
+	if g.heat.share > 0 && (g.now.cpu.over(a.l.CPULow) || len(g.strained()) > 0) {
+		a.say("hot", "%sabout %s of the load is on %s, and more nodes would not divide that load. rondo admin top shows the hot keys",
+			g.in(), percent(g.heat.share), plural(g.heat.partitions, "partition", "partitions"))
+		return
+	}
+	if strained := g.strained(); len(strained) > 0 && !g.mostlyStrained() {
+		a.say("hot", "%s, but most nodes keep up. Look for a hot key, a slow disk, or clients that use only this node", strained[0].strainText())
+		return
+	}
+	busy := func(m *member) float64 { return m.busy(average) / m.cpuLimit() }
 	usual := g.middle(busy)
 	for _, m := range g.nodes {
 		if m.known() && busy(m) > 0.5 && busy(m) > 1.5*usual {
@@ -133,51 +142,9 @@ func (g *group) plenty(l Limits, nodes int) bool {
 	return nodes > max(1, g.copies, g.floor(l))
 }
 
-// sure reports whether all nodes with known usage were measured for at least window ms.
-func (g *group) sure(window uint64) bool {
-	for _, m := range g.nodes {
-		if m.known() && m.WindowMillis < window {
-			return false
-		}
-	}
-	return true
-}
-
 // whole reports whether all nodes of the group are alive.
 func (g *group) whole() bool {
 	return !slices.ContainsFunc(g.nodes, func(m *member) bool { return !m.Alive })
-}
-
-// overload says why the group cannot keep up with its clients. It returns "" if the group keeps up.
-func (g *group) overload() string {
-	var worst *member
-	for _, m := range g.nodes {
-		if m.known() && m.BacklogMille > backlogMille && (worst == nil || m.BacklogMille > worst.BacklogMille) {
-			worst = m
-		}
-	}
-	if worst != nil {
-		return fmt.Sprintf("commands waited for admission at node %s during %s of the last few minutes", worst.name(), percent(float64(worst.BacklogMille)/1000))
-	}
-	// A slow link fills its queue without any wait for admission.
-	if refused, share := g.refused(); share > overloadShare {
-		return fmt.Sprintf("%d operations (%s) met a full queue in the last few minutes", refused, percent(share))
-	}
-	return ""
-}
-
-// refused returns how many operations a full queue has refused, and their share of all.
-func (g *group) refused() (n uint64, share float64) {
-	var all uint64
-	for _, m := range g.nodes {
-		if m.known() {
-			n, all = n+m.Overloaded, all+m.Operations
-		}
-	}
-	if n == 0 {
-		return 0, 0
-	}
-	return n, float64(n) / float64(max(all, n))
 }
 
 func (m *Member) name() string {
