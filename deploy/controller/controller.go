@@ -58,7 +58,7 @@ func (c *controller) reconcile(ctx context.Context) (settled bool, err error) {
 	var s decide.State
 	var member decide.Pod
 	s.Ring, member, s.RingError = c.admin.Ring(ctx, snapshot.Pods)
-	if s.Ring != nil && c.policy.Autoscaling.On() {
+	if s.Ring != nil && snapshot.Set.Autoscaling != nil {
 		if s.Advice, err = c.admin.Advice(ctx, member); err != nil {
 			c.log.Warn("cannot read the capacity advice", "reason", err)
 		}
@@ -79,7 +79,10 @@ func (c *controller) reconcile(ctx context.Context) (settled bool, err error) {
 	if len(d.Leave) > 0 {
 		c.memory.LeaveError = c.admin.Leave(ctx, member, d.Leave)
 	}
-	return d.Set.Settled, nil
+	for _, pod := range d.Delete {
+		err = errors.Join(err, c.api.Delete(ctx, pod))
+	}
+	return d.Set.Settled, err
 }
 
 // report logs and publishes the events that are new.

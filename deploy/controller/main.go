@@ -56,24 +56,18 @@ func run() error {
 }
 
 func parseFlags(args []string) (o options, err error) {
-	f, auto := flag.NewFlagSet("rondo-controller", flag.ExitOnError), &o.policy.Autoscaling
+	f := flag.NewFlagSet("rondo-controller", flag.ExitOnError)
 	f.StringVar(&o.namespace, "namespace", "", "the namespace of the StatefulSet")
 	f.StringVar(&o.admin.Set, "statefulset", "", "the name of the StatefulSet")
 	f.StringVar(&o.admin.PasswordFile, "password-file", "", "the file with the nodes' requirepass")
 	f.StringVar(&o.admin.CAFile, "cacert", "", "the authority of the admin ports' certificate; turns TLS on")
 	f.DurationVar(&o.policy.DNSCache, "dns-cache", 30*time.Second, "how long clients can get a pod's previous address from DNS")
-	f.IntVar(&auto.Min, "min-replicas", decide.MinSize, "the fewest pods under autoscaling")
-	f.IntVar(&auto.Max, "max-replicas", 0, "the most pods under autoscaling; 0 turns autoscaling off")
-	f.DurationVar(&auto.GrowAfter, "grow-after", time.Minute, "how long the advice must ask for more nodes")
-	f.DurationVar(&auto.ShrinkAfter, "shrink-after", 10*time.Minute, "how long the advice must ask for fewer nodes")
 	_ = f.Parse(args) // it exits on an error
 	switch {
 	case f.NArg() > 0:
 		return o, fmt.Errorf("%q is no flag: see --help", f.Arg(0))
 	case o.namespace == "" || o.admin.Set == "" || o.admin.PasswordFile == "":
 		return o, errors.New("--namespace, --statefulset and --password-file are required")
-	case auto.On() && (auto.Min < decide.MinSize || auto.Min > auto.Max):
-		return o, fmt.Errorf("--min-replicas must be at least %d, and at most --max-replicas", decide.MinSize)
 	}
 	o.admin.Domain, o.admin.Port = o.admin.Set+"-nodes."+o.namespace+".svc", admin.Port
 	return o, nil

@@ -43,6 +43,7 @@ data:
     api() { curl -fsS -m 10 --retry 2 --cacert $account/ca.crt -H "Authorization: Bearer $(cat $account/token)" "https://kubernetes.default.svc/$1?pretty=false"; }
     ordinal=${POD_NAME##*-} founders='' member=''
     # Scaling down keeps the volume. A node that is no longer a member has noted that in its directory, and the pod begins again as a new node.
+    if [ -e "$RONDO_DIR/LEFT" ] || [ -e "$RONDO_DIR/REMOVED" ]; then touch "$RONDO_DIR.joins"; fi
     if [ -e "$RONDO_DIR/LEFT" ]; then
       echo "the node on this volume has left the cluster: deleting its directory"
       mv "$RONDO_DIR" "$RONDO_DIR.left"
@@ -57,6 +58,8 @@ data:
       echo "the cluster is shrinking, so this pod starts no new node"
       sleep 3
     done
+    # Founders that have all left must not found an empty cluster behind the same Service.
+    if [ -e "$RONDO_DIR.joins" ]; then member=yes; fi
     # A member without a quorum passes the first check, and a member with a full disk passes the second.
     serves() { curl -fs -m 2 "http://$1/readyz" || curl -fs -m 2 "http://$1/quorumz"; }
     for i in 0 1 2; do
@@ -97,20 +100,26 @@ data:
     set -u
     admin() { rondo admin "$@" --config /etc/rondo/hooks/admin.yml; }
     account=/var/run/secrets/kubernetes.io/serviceaccount
-    url="https://kubernetes.default.svc/apis/apps/v1/namespaces/$POD_NAMESPACE/statefulsets/${POD_NAME%-*}?pretty=false"
-    has() { printf %s "$statefulset" | grep -Eq "$1"; }
+    api() { curl -s -m 5 --cacert $account/ca.crt -H "Authorization: Bearer $(cat $account/token)" "https://kubernetes.default.svc/$1?pretty=false"; }
+    number() { printf %s "$statefulset" | sed -n "s|.*$1\([0-9]*\).*|\1|p"; }
+    listed() { printf %s "$statefulset" | grep -q "\"rondo/$1\":\"[^\"]*${POD_UID:-none}"; }
     runs() { curl -s -m 2 --noproxy '*' -o /dev/null http://127.0.0.1:18379/healthz; [ $? != 7 ]; }
-    statefulset='' heard=$(date +%s)
+    case $(api "api/v1/namespaces/$POD_NAMESPACE/pods/$POD_NAME") in
+    *'"deletionTimestamp"'*) ;;
+    *'"kind":"Pod"'*) exit 0 ;; # the machine shuts down, or a probe has failed
+    esac
+    statefulset='' heartbeat='' heard=$(date +%s)
     while [ -z "${STANDALONE:-}" ] && runs; do
       # While Kubernetes does not answer, its last answer stands.
-      answer=$(curl -s -m 5 --cacert $account/ca.crt -H "Authorization: Bearer $(cat $account/token)" "$url")
+      answer=$(api "apis/apps/v1/namespaces/$POD_NAMESPACE/statefulsets/${POD_NAME%-*}")
       case $answer in
       *'"kind":"StatefulSet"'*) statefulset=$answer ;;
       *'"code":401'* | *'"code":404'*) exit 0 ;; # uninstalled
       esac
-      replicas=$(printf %s "$statefulset" | sed -n 's/.*"spec":{"replicas":\([0-9]*\).*/\1/p')
-      if [ "$replicas" = 0 ] || has "\"rondo/released\":\"[^\"]*${POD_UID:-none}"; then exit 0; fi
-      if has "\"rondo/held\":\"[^\"]*${POD_UID:-none}"; then heard=$(date +%s); fi
+      replicas=$(number '"spec":{"replicas":') previous=$heartbeat
+      heartbeat=$(number '"rondo/heartbeat":"')
+      if [ "$replicas" = 0 ] || listed released; then exit 0; fi
+      if listed held && [ "$heartbeat" != "$previous" ]; then heard=$(date +%s); fi
       if [ $(($(date +%s) - heard)) -ge 30 ]; then # no controller runs, or it cannot reach the nodes
         if [ "${replicas:-0}" -ge 3 ] && [ "${POD_NAME##*-}" -ge "$replicas" ]; then
           admin node leave
@@ -134,7 +143,7 @@ data:
     rondo admin backup --addr "$node"
     if [ "$KEEP" -gt 0 ]; then rondo backup prune --keep "$KEEP"; fi
 ---
-# The hooks read the controller's decisions from the StatefulSet. The stop hook of release 0.5 reads its scale.
+# The hooks read their own pod, and the controller's decisions in the StatefulSet. The stop hook of release 0.5 reads its scale.
 apiVersion: rbac.authorization.k8s.io/v1
 kind: Role
 metadata:
@@ -142,6 +151,7 @@ metadata:
   labels: {app.kubernetes.io/name: rondo}
 rules:
 - {apiGroups: [apps], resources: [statefulsets, statefulsets/scale], resourceNames: [rondo], verbs: [get]}
+- {apiGroups: [""], resources: [pods], verbs: [get]}
 ---
 apiVersion: rbac.authorization.k8s.io/v1
 kind: Role
@@ -150,7 +160,7 @@ metadata:
   labels: {app.kubernetes.io/name: rondo}
 rules:
 - {apiGroups: [apps], resources: [statefulsets], resourceNames: [rondo], verbs: [list, watch, patch]}
-- {apiGroups: [""], resources: [pods], verbs: [list, watch]}
+- {apiGroups: [""], resources: [pods], verbs: [list, watch, delete]}
 - {apiGroups: [""], resources: [events], verbs: [create]}
 ---
 apiVersion: rbac.authorization.k8s.io/v1
@@ -209,7 +219,7 @@ spec:
     matchLabels: {app.kubernetes.io/name: rondo-controller}
   template:
     metadata:
-      labels: {app.kubernetes.io/name: rondo-controller}
+      labels: {"app.kubernetes.io/name":"rondo-controller"}
     spec:
       serviceAccountName: rondo-controller
       # Service links would add variables such as RONDO_PORT, which look like settings.
@@ -376,4 +386,4 @@ spec:
       accessModes: [ReadWriteOnce]
       resources:
         requests: {storage: 10Gi}
-# Checksum: 6cf234bcdc0fd820
+# Checksum: 161f5c0cc9f3d1bf

@@ -127,6 +127,8 @@ controller:
   resources:
     requests: {cpu: 10m, memory: 32Mi}
     limits: {memory: 256Mi}
+  podAnnotations: {}
+  podLabels: {}
 
 serviceAccountAnnotations: {}
 podAnnotations: {}

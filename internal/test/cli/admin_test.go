@@ -5,6 +5,7 @@ package cli
 import (
 	"encoding/json"
 	"fmt"
+	"path/filepath"
 	"slices"
 	"strings"
 	"syscall"
@@ -217,6 +218,10 @@ func (c *managedCluster) comesBack(t *testing.T, i int) {
 	c.start(t, i)
 	if code, log := c.end(t, i); code != 0 || !strings.Contains(log, member.ErrGone.Error()) || time.Since(began) < member.GoesOnFor {
 		t.Errorf("it ended with %d after %v:\n%s", code, time.Since(began), log)
+	}
+	// The Helm chart would delete a directory with the file LEFT.
+	if notes, _ := filepath.Glob(filepath.Join(c.Nodes[i].Dir, "[LR]E*")); len(notes) != 1 || filepath.Base(notes[0]) != "REMOVED" {
+		t.Errorf("a removed node with data has written %v", notes)
 	}
 	began = time.Now()
 	c.start(t, i)

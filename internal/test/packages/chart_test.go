@@ -76,6 +76,19 @@ func TestChartRendersItsValues(t *testing.T) {
 	}
 }
 
+// The templates repeat the new defaults of values.yaml, for --reuse-values from release 0.5.
+func TestChartHasOneSetOfDefaults(t *testing.T) {
+	needFullRun(t, "helm")
+	render := func(values string) string {
+		return run(t, "helm", "template", "rondo", checkout(chart), "--set", "autoscaling.enabled=true"+values)
+	}
+	unset := ",controller=null,dnsCacheSeconds=null,autoscaling.minReplicas=null,autoscaling.maxReplicas=null" +
+		",autoscaling.growAfterSeconds=null,autoscaling.shrinkAfterSeconds=null"
+	if render("") != render(unset) {
+		t.Error("the template rondo.defaults differs from values.yaml")
+	}
+}
+
 // Helm reads its values as YAML 1.1, and writes them again for the node.
 func TestChartKeepsTheMeaningOfSettings(t *testing.T) {
 	needFullRun(t, "helm")

@@ -19,46 +19,47 @@ var errNoPod = errors.New("no pod has started")
 
 // ringPage is GET /admin/ring.
 type ringPage struct {
-	State, Stage string
-	Epoch        uint64
-	LeftBehind   bool `json:"left_behind"`
-	Health       struct {
+	Self, State, Stage string
+	Epoch              uint64
+	LeftBehind         bool `json:"left_behind"`
+	Health             struct {
 		Verdict  string
 		Changing bool
 	}
-	Members []struct {
-		ID, Client, Rack string
-		Alive, Leaving   bool
-	}
+	Members []memberLine
+}
+
+type memberLine struct {
+	ID, Name, Client, DC, Rack string
+	Alive, Leaving             bool
 }
 
 // Ring returns the ring, and the pod whose view it is. A member without a quorum may be behind, so Ring then asks further pods, and takes
 // the newest ring.
-func (c Client) Ring(ctx context.Context, pods []decide.Pod) (*decide.Ring, decide.Pod, error) {
+func (c Client) Ring(ctx context.Context, pods []decide.Pod) (ring *decide.Ring, source decide.Pod, err error) {
 	var newest ringPage
-	var source decide.Pod
 	var failure error
 	for _, pod := range candidates(pods) {
 		var page ringPage
-		err := c.call(ctx, pod, "/admin/ring", nil, &page)
-		if err == nil && (page.State != "formed" || page.LeftBehind || len(page.Members) == 0) {
-			err = errors.New("the node is starting, or is no member")
+		var view *decide.Ring
+		if err = c.call(ctx, pod, "/admin/ring", nil, &page); err == nil {
+			view, err = c.ringOf(page, pod)
 		}
 		if err != nil {
 			failure = cmp.Or(failure, fmt.Errorf("%s: %w", decide.PodName(c.Set, pod.Ordinal), err))
 			continue
 		}
 		if page.Epoch >= newest.Epoch {
-			newest, source = page, pod
+			newest, ring, source = page, view, pod
 		}
 		if newest.Health.Verdict != "NO QUORUM" {
 			break
 		}
 	}
-	if len(newest.Members) == 0 {
+	if ring == nil {
 		return nil, source, cmp.Or(failure, errNoPod)
 	}
-	return c.ringOf(newest), source, nil
+	return ring, source, nil
 }
 
 // candidates returns the pods to ask, the most promising first.
@@ -77,18 +78,38 @@ func candidates(pods []decide.Pod) []decide.Pod {
 	return all[:min(len(all), maxAsked)]
 }
 
-func (c Client) ringOf(page ringPage) *decide.Ring {
+// ringOf fails if it cannot match the members with the pods, because the controller would take a member's pod for surplus.
+func (c Client) ringOf(page ringPage, asked decide.Pod) (*decide.Ring, error) {
+	self := slices.IndexFunc(page.Members, func(m memberLine) bool { return m.ID == page.Self })
+	if page.State != "formed" || page.LeftBehind || self < 0 {
+		return nil, errors.New("the node is starting, or is no member")
+	}
 	r := &decide.Ring{Healthy: page.Health.Verdict == "HEALTHY", Planned: page.Stage != "stable", Changing: page.Health.Changing}
 	for _, m := range page.Members {
-		member := decide.Member{ID: m.ID, Ordinal: decide.None, Rack: m.Rack, Alive: m.Alive, Leaving: m.Leaving}
-		// The ring keeps the address of a dead member, but not its name. A user may have added the cluster's domain to the address.
-		host, _, _ := net.SplitHostPort(m.Client)
-		if pod, _, ours := strings.Cut(host+".", "."+c.Domain+"."); ours {
-			member.Ordinal = decide.Ordinal(c.Set, pod)
+		ordinal := c.ordinalOf(m, page.Members[self].DC)
+		if m.Alive && ordinal != decide.None && slices.ContainsFunc(r.Members, func(o decide.Member) bool { return o.Alive && o.Ordinal == ordinal }) {
+			return nil, fmt.Errorf("two running members have the name %s", decide.PodName(c.Set, ordinal))
 		}
-		r.Members = append(r.Members, member)
+		r.Members = append(r.Members, decide.Member{ID: m.ID, Ordinal: ordinal, Rack: m.Rack, Alive: m.Alive, Leaving: m.Leaving})
 	}
-	return r
+	if r.Members[self].Ordinal != asked.Ordinal {
+		return nil, errors.New("the node has neither the address nor the name of its pod")
+	}
+	return r, nil
+}
+
+// ordinalOf knows a member by its address, which includes the namespace. If the user advertises other addresses, the name must do.
+func (c Client) ordinalOf(m memberLine, datacenter string) int {
+	host, _, _ := net.SplitHostPort(m.Client)
+	pod, domain, _ := strings.Cut(host+".", ".")
+	service, _, _ := strings.Cut(c.Domain, ".")
+	switch {
+	case strings.HasPrefix(domain, c.Domain+"."):
+		return decide.Ordinal(c.Set, pod)
+	case strings.HasPrefix(domain, service+".") && strings.Contains(domain, ".svc."), m.DC != datacenter:
+		return decide.None
+	}
+	return decide.Ordinal(c.Set, m.Name)
 }
 
 // Advice returns a member's capacity advice.

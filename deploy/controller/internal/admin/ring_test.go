@@ -28,14 +28,14 @@ func serve(t *testing.T, node http.HandlerFunc) (Client, decide.Pod) {
 
 func TestRingIsTheNewestView(t *testing.T) {
 	pages := []string{
-		`{"state":"formed","epoch":9,"health":{"verdict":"NO QUORUM"},"members":[{"client":"db-4.db-nodes.shop.svc:6379"},
-			{"client":"db-1.db-nodes.shop.svc.cluster.local:6379"},{"client":"db-2.db-nodes.other.svc:6379"}]}`,
-		`{"state":"removed","epoch":10,"members":[{}]}`,
-		`{"state":"formed","epoch":2,"members":[{}]}`,
+		`{"state":"formed","epoch":9,"health":{"verdict":"NO QUORUM"},"members":[{"client":"db-0.db-nodes.shop.svc:6379"},
+			{"client":"db-1.db-nodes.shop.svc.cluster.local:6379"},{"name":"db-2","client":"10.0.0.2:6379"},{"name":"db-3","dc":"far"}]}`,
+		`{"state":"formed","epoch":10,"members":[{"name":"db-0","client":"db-0.db-nodes.other.svc:6379"}]}`,
+		`{"state":"formed","epoch":2,"members":[{"name":"db-0"}]}`,
 	}
 	c, pod := serve(t, func(w http.ResponseWriter, _ *http.Request) { fmt.Fprint(w, pages[0]); pages = pages[1:] })
 	ring, _, err := c.Ring(t.Context(), []decide.Pod{pod, pod, pod, pod})
-	if err != nil || !slices.Equal(ring.Members, []decide.Member{{Ordinal: 4}, {Ordinal: 1}, {Ordinal: decide.None}}) {
+	if err != nil || !slices.Equal(ring.Members, []decide.Member{{Ordinal: 0}, {Ordinal: 1}, {Ordinal: 2}, {Ordinal: decide.None}}) {
 		t.Fatalf("got %+v, %v", ring, err)
 	}
 }

@@ -13,9 +13,6 @@ type Autoscaling struct {
 	GrowAfter, ShrinkAfter time.Duration // how long the advice must ask for a change without a break
 }
 
-// On reports whether the size follows the advice.
-func (a Autoscaling) On() bool { return a.Max != 0 }
-
 func (a Autoscaling) clamp(size int) int { return min(max(size, a.Min), a.Max) }
 
 // Advice is the cluster's capacity advice.
@@ -45,8 +42,12 @@ func (t trend) extend(next trend) trend {
 
 // autoscale returns the size that follows the advice.
 func (d *step) autoscale(size int) int {
-	auto, last := d.policy.Autoscaling, d.out.Memory.trend
+	auto, last := d.Set.Autoscaling, d.out.Memory.trend
 	d.out.Memory.trend = trend{}
+	if auto.Min < MinSize || auto.Min > auto.Max {
+		d.warn("AutoscalingPaused", "The annotation rondo/autoscaling is invalid. Set it with the chart's values.")
+		return size
+	}
 	if d.Advice == nil && last.to > last.from { // an overloaded cluster does not always answer
 		d.out.Memory.trend = last
 	}
@@ -59,13 +60,11 @@ func (d *step) autoscale(size int) int {
 	}
 	// A leave that has not begun is decided anew each time. So a fault cancels it, and a new installation adopts the size of its volumes.
 	size = auto.clamp(max(size, podsFor(d.Ring.Members)))
-	if d.Advice == nil || d.Advice.Wanted == None || len(d.Ring.Members) != size || !d.podsAtRest() {
-		return size
-	}
-	wanted, delay := auto.clamp(d.Advice.Wanted), auto.GrowAfter
-	if d.Advice.Wanted > size && wanted == size {
+	wanted, reason := d.advisedSize(size)
+	if wanted > auto.Max && size == auto.Max {
 		d.warn("MaximumReached", "The cluster needs more than %d nodes. Raise autoscaling.maxReplicas.", size)
 	}
+	wanted, delay := auto.clamp(wanted), auto.GrowAfter
 	if wanted == size || wanted < size && !d.mayShrink(wanted) {
 		return size
 	}
@@ -79,15 +78,38 @@ func (d *step) autoscale(size int) int {
 		return size
 	}
 	if t.to != d.Set.Size {
-		d.say("Autoscaling", "Changing the size from %d to %d: %s.", size, t.to, d.Advice.Reason)
+		d.say("Autoscaling", "Changing the size from %d to %d: %s.", size, t.to, reason)
 	}
 	return t.to
 }
 
+// advisedSize returns the size that suits the present advice.
+func (d *step) advisedSize(size int) (wanted int, reason string) {
+	members := len(d.Ring.Members)
+	switch missing := d.missing(size); {
+	case d.Advice == nil:
+	case len(missing) > 0:
+		// A pod that cannot start blocks rollouts and evictions. Removing it also removes the members with higher ordinals.
+		first, _ := d.pod(missing[0].Ordinal)
+		if first.Failing && d.Advice.Wanted < members && (first.Ordinal == members || d.Advice.Wanted != None) {
+			return first.Ordinal, "the pods that cannot start are no longer needed"
+		}
+	case d.Advice.Wanted == None || members != size:
+	case !d.podsAtRest():
+		d.say("AutoscalingPaused", "The size does not change while pods restart.")
+	default:
+		return d.Advice.Wanted, d.Advice.Reason
+	}
+	return size, ""
+}
+
 // mayShrink reports whether the last pods can be spared. The advice has judged other candidates, but a StatefulSet cannot choose its pods.
 func (d *step) mayShrink(size int) bool {
-	if !d.Ring.Healthy || slices.ContainsFunc(d.Pods, func(p Pod) bool { return !p.Ready() }) {
+	if !d.Ring.Healthy || slices.ContainsFunc(d.Pods, func(p Pod) bool { return p.Ordinal < size && !p.Ready() }) {
 		return false
+	}
+	if size >= podsFor(d.Ring.Members) {
+		return true
 	}
 	staying := map[string]int{}
 	for _, m := range d.Ring.Members {

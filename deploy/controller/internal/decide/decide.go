@@ -22,18 +22,19 @@ type step struct {
 func Next(p Policy, s State, m Memory) Decision {
 	d := step{State: s, policy: p, out: Decision{Set: s.Set, Memory: m}}
 	set := &d.out.Set
-	set.Surplus, set.Held, set.Released, set.Settled = nil, nil, nil, false
+	set.Surplus, set.Held, set.Released, set.Heartbeat, set.Settled = nil, nil, nil, time.Time{}, false
 	if set.Size = d.requestedSize(); set.Size == 0 {
 		set.Replicas, set.KnownReplicas, set.Settled = 0, 0, len(s.Pods) == 0
 		d.out.Memory = Memory{}
 		d.say("Stopped", "The size is 0. All nodes stay members, and keep their data.")
 		return d.out
 	}
-	if p.Autoscaling.On() {
+	if set.Autoscaling != nil {
 		set.Size = d.autoscale(set.Size)
 	}
 	d.sizePods()
 	d.guardRollout()
+	d.replaceFailedPods()
 	if s.Ring == nil {
 		d.say("WaitingForRing", "No member answers: %v.", s.RingError)
 		return d.out
@@ -134,7 +135,7 @@ func (d *step) leave(members []Member) {
 // podsAtRest reports whether no pod is stopping, and no rollout is going to stop one.
 func (d *step) podsAtRest() bool {
 	return !d.Set.Outdated && d.Set.Halted == "" && !slices.ContainsFunc(d.Pods, func(p Pod) bool {
-		return p.Terminating() || p.Ordinal >= d.Set.Partition && p.Revision != d.Set.Revision
+		return p.Terminating() || d.awaitsUpdate(p)
 	})
 }
 

@@ -100,6 +100,14 @@ func TestNext(t *testing.T) {
 			},
 			"size=5 pods=5 WaitingForMembers",
 		},
+		{"a failed pod is outdated", func(s *State) { s.updatePod(4); s.crash(0) }, "size=5 pods=5 UpdatingPod WaitingForMembers"},
+		{"an old pod fails during a halt", func(s *State) { s.updatePod(4); s.crash(4); s.crash(0) }, "size=5 pods=5 partition=4 RolloutStopped WaitingForMembers"},
+		{
+			"kubectl scale during a halt",
+			func(s *State) { s.updatePod(4); s.crash(4); s.Set.Halted, s.Set.Partition, s.Set.Replicas = "b", 4, 4 },
+			"size=4 pods=4 partition=4 RolloutStopped WaitingForMembers",
+		},
+		{"invalid autoscaling", func(s *State) { s.Set.Autoscaling = new(Autoscaling) }, "size=5 pods=5 AutoscalingPaused Settled"},
 		{"the user's partition", func(s *State) { s.updatePod(4); s.Set.Partition = 4 }, "size=5 pods=5 partition=4 Settled"},
 	} {
 		s := settled(5)
@@ -176,7 +184,8 @@ func TestAutoscaling(t *testing.T) {
 		{"even racks", "abcabc", []int{3, 3, 3, 3}, 3},
 		{"the last pods fill a rack", "aabbcc", []int{3, 3, 3, 3}, 6},
 	} {
-		s := story{State: settled(6), policy: Policy{Autoscaling: Autoscaling{Min: 3, Max: 9, GrowAfter: 2 * time.Minute, ShrinkAfter: 3 * time.Minute}}}
+		s := story{State: settled(6)}
+		s.Set.Autoscaling = &Autoscaling{Min: 3, Max: 9, GrowAfter: 2 * time.Minute, ShrinkAfter: 3 * time.Minute}
 		for i, rack := range c.racks {
 			s.Ring.Members[i].Rack = string(rack)
 		}
@@ -190,6 +199,18 @@ func TestAutoscaling(t *testing.T) {
 		}
 		if s.Set.Size != c.want {
 			t.Errorf("%s: size %d, want %d", c.name, s.Set.Size, c.want)
+		}
+	}
+}
+
+func TestAutoscalerTakesBackPodsWithoutAMachine(t *testing.T) {
+	for _, c := range []struct{ pending, advice, want int }{{4, 5, 5}, {4, None, 4}, {3, None, 5}, {3, 3, 3}} {
+		s := story{State: settled(5)}
+		s.Set.Autoscaling, s.Advice = &Autoscaling{Min: 3, Max: 9, ShrinkAfter: time.Minute}, &Advice{Wanted: c.advice}
+		s.crash(c.pending)
+		s.Ring = &Ring{Healthy: true, Members: slices.Delete(s.Ring.Members, c.pending, c.pending+1)}
+		if early, late := s.after(0).Set.Size, s.after(time.Minute).Set.Size; early != 5 || late != c.want {
+			t.Errorf("%+v: the size is %d, and then %d", c, early, late)
 		}
 	}
 }

@@ -19,8 +19,7 @@ var ErrLogin = errors.New("the node refuses the password in the Secret")
 
 // Policy is the configuration of the controller.
 type Policy struct {
-	DNSCache    time.Duration // how long clients can get a pod's previous address
-	Autoscaling Autoscaling
+	DNSCache time.Duration // how long clients can get a pod's previous address
 }
 
 // State is a cluster at one moment.
@@ -36,19 +35,21 @@ type State struct {
 // Set is the StatefulSet.
 type Set struct {
 	Name      string
-	Revision  string // the revision that a rollout gives to the pods
+	Revision  string // the revision that a rollout gives to the pods; empty if the user deletes the pods by hand
 	Rolling   bool   // a rollout has not reached all pods
 	Outdated  bool   // Revision and Rolling do not reflect the latest change yet
 	Replicas  int
 	Partition int // a rollout skips the pods with lower ordinals
 
 	// The other fields are annotations.
-	Size           int      // the wanted number of nodes, or None
-	KnownReplicas  int      // Replicas, as the controller or the chart has set it, or None
-	Surplus        []string // the names of the pods that must not start a new node
-	Held, Released []string // the UIDs of the terminating pods that must wait, and that may stop
-	Halted         string   // the revision for which the controller has set Partition
-	Settled        bool     // the cluster is healthy, at rest and of the wanted size
+	Size           int          // the wanted number of nodes, or None
+	KnownReplicas  int          // Replicas, as the controller or the chart has set it, or None
+	Surplus        []string     // the names of the pods that must not start a new node
+	Held, Released []string     // the UIDs of the terminating pods that must wait, and that may stop
+	Heartbeat      time.Time    // advances while pods are held, so that their hooks notice a dead controller
+	Autoscaling    *Autoscaling // nil: off
+	Halted         string       // the revision for which the controller has set Partition
+	Settled        bool         // the cluster is healthy, at rest and of the wanted size
 }
 
 // Pod is a pod of the StatefulSet.
@@ -57,7 +58,8 @@ type Pod struct {
 	UID        string
 	IP         string
 	Revision   string
-	Failing    bool      // its container cannot start, or has last exited with an error
+	Failing    bool      // it has no machine, or its container cannot start or keeps exiting
+	OldChart   bool      // the chart of release 0.5 has made it
 	ReadySince time.Time // zero if it is not ready
 	DeletedAt  time.Time // zero if it is not terminating
 }
@@ -98,6 +100,7 @@ type Memory struct {
 type Decision struct {
 	Set    Set
 	Leave  []string // the ids of the members that shall leave, in one plan
+	Delete []Pod
 	Events []Event
 	Memory Memory
 }

@@ -11,6 +11,8 @@ const (
 	patience = 2 * time.Minute
 	// dnsMargin covers the publication of a pod's address, and the pause of a client between two attempts to connect.
 	dnsMargin = 3 * time.Second
+	// heartbeatEvery is a third of the time that a stop hook waits for the controller.
+	heartbeatEvery = 10 * time.Second
 )
 
 // orderStops decides which terminating pods may stop. The stop hook of a pod that is neither held nor released decides by itself.
@@ -35,7 +37,7 @@ func (d *step) orderStops() {
 			d.out.Memory.releasedAt = d.Now
 		case p.Ordinal >= set.Replicas && errors.Is(d.out.Memory.LeaveError, ErrLogin): // the hook needs no password
 		default:
-			set.Held = append(set.Held, p.UID)
+			set.Held, set.Heartbeat = append(set.Held, p.UID), d.Now.Truncate(heartbeatEvery)
 		}
 	}
 }
@@ -79,29 +81,4 @@ func (d *step) obstacle(p Pod) string {
 		return "a healthy cluster"
 	}
 	return ""
-}
-
-// guardRollout keeps a revision that cannot start away from the other pods. Kubernetes pauses such a rollout, but it would give the new
-// revision to any pod that is deleted or evicted.
-func (d *step) guardRollout() {
-	set := &d.out.Set
-	if set.Halted == "" && set.Partition > 0 { // the user controls this rollout
-		return
-	}
-	set.Halted, set.Partition = "", 0
-	updated := slices.DeleteFunc(slices.Clone(d.Pods), func(p Pod) bool { return p.Revision != set.Revision || p.Ordinal >= set.Replicas })
-	if !set.Rolling || slices.ContainsFunc(updated, Pod.Ready) {
-		return
-	}
-	switch failing := slices.IndexFunc(updated, func(p Pod) bool { return p.Failing }); {
-	case d.Set.Halted == set.Revision && d.Set.Partition < set.Replicas:
-		set.Partition = d.Set.Partition
-	case failing >= 0:
-		set.Partition = updated[failing].Ordinal
-	default:
-		return
-	}
-	set.Halted = set.Revision
-	d.warn("RolloutStopped", "%s cannot start after the update, so the older pods keep their image and settings. Read its log, and then correct the values or roll back.",
-		PodName(set.Name, set.Partition))
 }

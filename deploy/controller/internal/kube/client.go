@@ -130,6 +130,12 @@ func (c *Client) patch(ctx context.Context, old *apps.StatefulSet, edit func(*ap
 	return written, err
 }
 
+// Delete deletes a pod, but not its successor.
+func (c *Client) Delete(ctx context.Context, pod decide.Pod) error {
+	return c.core.Delete().Namespace(c.namespace).Resource("pods").Name(decide.PodName(c.name, pod.Ordinal)).
+		Body(meta.NewPreconditionDeleteOptions(pod.UID)).Timeout(requestTimeout).Do(ctx).Error()
+}
+
 // Publish creates an event about the StatefulSet. The recorder of client-go would drop events after a burst, also the latest.
 func (c *Client) Publish(ctx context.Context, about Snapshot, e decide.Event) error {
 	now := meta.Now()

@@ -21,13 +21,15 @@ import (
 
 // The annotations of the StatefulSet; decide.Set explains them. The chart and its hooks use these names too. Spaces separate the items of a list.
 const (
-	sizeKey     = "rondo/size"
-	replicasKey = "rondo/replicas"
-	surplusKey  = "rondo/surplus"
-	heldKey     = "rondo/held"
-	releasedKey = "rondo/released"
-	haltedKey   = "rondo/halted"
-	settledKey  = "rondo/settled" // holds the size, so that a script cannot mistake the state before its change for the result
+	sizeKey        = "rondo/size"
+	replicasKey    = "rondo/replicas"
+	surplusKey     = "rondo/surplus"
+	heldKey        = "rondo/held"
+	releasedKey    = "rondo/released"
+	heartbeatKey   = "rondo/heartbeat"
+	autoscalingKey = "rondo/autoscaling" // no flag, because the previous controller still runs when an upgrade sets the size
+	haltedKey      = "rondo/halted"
+	settledKey     = "rondo/settled" // holds the size, so that a script cannot mistake the state before its change for the result
 )
 
 // Snapshot is the StatefulSet with its pods.
@@ -42,11 +44,13 @@ func snapshotOf(s *apps.StatefulSet, pods []*core.Pod) Snapshot {
 	a := s.Annotations
 	snapshot := Snapshot{object: s, Set: decide.Set{
 		Name: s.Name, Replicas: int(ptr.Deref(s.Spec.Replicas, 1)), Partition: partitionOf(s),
-		Revision: s.Status.UpdateRevision, Outdated: s.Status.ObservedGeneration < s.Generation,
-		Rolling: s.Status.CurrentRevision != s.Status.UpdateRevision && s.Spec.UpdateStrategy.Type == apps.RollingUpdateStatefulSetStrategyType,
-		Size:    number(a[sizeKey]), KnownReplicas: number(a[replicasKey]), Halted: a[haltedKey], Settled: a[settledKey] != "",
+		Outdated: s.Status.ObservedGeneration < s.Generation, Autoscaling: autoscalingOf(a[autoscalingKey]),
+		Size: number(a[sizeKey]), KnownReplicas: number(a[replicasKey]), Halted: a[haltedKey], Settled: a[settledKey] != "",
 		Surplus: strings.Fields(a[surplusKey]), Held: strings.Fields(a[heldKey]), Released: strings.Fields(a[releasedKey]),
 	}}
+	if s.Spec.UpdateStrategy.Type == apps.RollingUpdateStatefulSetStrategyType {
+		snapshot.Set.Revision, snapshot.Set.Rolling = s.Status.UpdateRevision, s.Status.CurrentRevision != s.Status.UpdateRevision
+	}
 	for _, p := range pods {
 		if ordinal := decide.Ordinal(s.Name, p.Name); ordinal != decide.None {
 			snapshot.Pods = append(snapshot.Pods, podOf(p, ordinal))
@@ -54,6 +58,21 @@ func snapshotOf(s *apps.StatefulSet, pods []*core.Pod) Snapshot {
 	}
 	slices.SortFunc(snapshot.Pods, func(a, b decide.Pod) int { return cmp.Compare(a.Ordinal, b.Ordinal) })
 	return snapshot
+}
+
+// autoscalingOf reads the chart's block of values. Malformed JSON gives the zero value, which package decide reports as invalid.
+func autoscalingOf(text string) *decide.Autoscaling {
+	if text == "" {
+		return nil
+	}
+	var v struct{ MinReplicas, MaxReplicas, GrowAfterSeconds, ShrinkAfterSeconds int }
+	if err := json.Unmarshal([]byte(text), &v); err != nil {
+		return new(decide.Autoscaling)
+	}
+	return &decide.Autoscaling{
+		Min: v.MinReplicas, Max: v.MaxReplicas,
+		GrowAfter: time.Duration(v.GrowAfterSeconds) * time.Second, ShrinkAfter: time.Duration(v.ShrinkAfterSeconds) * time.Second,
+	}
 }
 
 func number(text string) int {
@@ -74,12 +93,13 @@ func partitionOf(s *apps.StatefulSet) int {
 func podOf(p *core.Pod, ordinal int) decide.Pod {
 	pod := decide.Pod{
 		Ordinal: ordinal, UID: string(p.UID), IP: p.Status.PodIP, Revision: p.Labels[apps.StatefulSetRevisionLabel],
-		Failing: slices.ContainsFunc(p.Status.ContainerStatuses, fails),
+		Failing: slices.ContainsFunc(p.Status.ContainerStatuses, fails), OldChart: p.Annotations["rondo/settings"] == "",
 	}
 	for _, c := range p.Status.Conditions {
 		if c.Type == core.PodReady && c.Status == core.ConditionTrue {
 			pod.ReadySince = c.LastTransitionTime.Time
 		}
+		pod.Failing = pod.Failing || c.Reason == core.PodReasonUnschedulable
 	}
 	if deadline := p.DeletionTimestamp; deadline != nil {
 		pod.DeletedAt = deadline.Add(-time.Duration(ptr.Deref(p.DeletionGracePeriodSeconds, 0)) * time.Second)
@@ -88,25 +108,28 @@ func podOf(p *core.Pod, ordinal int) decide.Pod {
 }
 
 func fails(c core.ContainerStatus) bool {
-	if exit := cmp.Or(c.State.Terminated, c.LastTerminationState.Terminated); exit != nil {
-		return exit.ExitCode != 0
+	if exit := c.State.Terminated; exit != nil {
+		return exit.ExitCode != 0 && c.RestartCount > 0
 	}
 	return c.State.Waiting != nil && c.State.Waiting.Reason != "ContainerCreating" && c.State.Waiting.Reason != "PodInitializing"
 }
 
-// apply is the inverse of snapshotOf.
+// apply sets the fields that the controller writes.
 func apply(s *apps.StatefulSet, set decide.Set) {
 	s.Spec.Replicas = new(int32(set.Replicas))
 	if strategy := &s.Spec.UpdateStrategy; set.Partition != partitionOf(s) {
 		strategy.RollingUpdate = cmp.Or(strategy.RollingUpdate, new(apps.RollingUpdateStatefulSetStrategy))
 		strategy.RollingUpdate.Partition = new(int32(set.Partition))
 	}
-	settled := ""
+	settled, heartbeat := "", ""
+	if !set.Heartbeat.IsZero() {
+		heartbeat = strconv.FormatInt(set.Heartbeat.Unix(), 10)
+	}
 	if set.Settled {
 		settled = strconv.Itoa(set.Size)
 	}
 	for key, value := range map[string]string{
-		sizeKey: strconv.Itoa(set.Size), replicasKey: strconv.Itoa(set.KnownReplicas), haltedKey: set.Halted, settledKey: settled,
+		sizeKey: strconv.Itoa(set.Size), replicasKey: strconv.Itoa(set.KnownReplicas), haltedKey: set.Halted, settledKey: settled, heartbeatKey: heartbeat,
 		surplusKey: strings.Join(set.Surplus, " "), heldKey: strings.Join(set.Held, " "), releasedKey: strings.Join(set.Released, " "),
 	} {
 		if value == "" {
@@ -118,10 +141,10 @@ func apply(s *apps.StatefulSet, set decide.Set) {
 }
 
 // disown deletes the records of who has changed the size. With such a record, a server-side apply of another size fails, as in helm upgrade
-// and helm rollback.
+// and helm rollback. The record of a HorizontalPodAutoscaler stays, because Argo CD can depend on it.
 func disown(s *apps.StatefulSet) {
 	s.ManagedFields = slices.DeleteFunc(s.ManagedFields, func(e meta.ManagedFieldsEntry) bool {
-		return e.Manager == manager || e.Manager == "kubectl-annotate" || e.Subresource == "scale"
+		return e.Manager == manager || e.Manager == "kubectl-annotate" || e.Subresource == "scale" && e.Manager != "kube-controller-manager"
 	})
 }
 

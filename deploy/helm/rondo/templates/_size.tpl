@@ -38,5 +38,8 @@ size into an annotation, and the controller removes the pods after their nodes h
 {{- end }}
 {{- $annotations = dict "rondo/size" (toString $size) "rondo/replicas" (toString $pods) }}
 {{- end }}
+{{- if $auto.enabled }}
+{{- $_ := set $annotations "rondo/autoscaling" (omit $auto "enabled" | toJson) }}
+{{- end }}
 {{- dict "replicas" $pods "annotations" $annotations | toJson }}
 {{- end }}

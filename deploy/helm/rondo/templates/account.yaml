@@ -8,7 +8,7 @@ metadata:
   annotations: {{ toJson . }}
   {{- end }}
 ---
-# The hooks read the controller's decisions from the StatefulSet. The stop hook of release 0.5 reads its scale.
+# The hooks read their own pod, and the controller's decisions in the StatefulSet. The stop hook of release 0.5 reads its scale.
 apiVersion: rbac.authorization.k8s.io/v1
 kind: Role
 metadata:
@@ -16,6 +16,7 @@ metadata:
   labels: {{ include "rondo.labels" . }}
 rules:
 - {apiGroups: [apps], resources: [statefulsets, statefulsets/scale], resourceNames: [{{ $name }}], verbs: [get]}
+- {apiGroups: [""], resources: [pods], verbs: [get]}
 ---
 apiVersion: rbac.authorization.k8s.io/v1
 kind: RoleBinding

@@ -1,7 +1,6 @@
 {{- if not .Values.standalone }}
 {{- $set := include "rondo.name" . }}
-{{- $name := print $set "-controller" }}
-{{- $auto := include "rondo.autoscaling" . | fromJson -}}
+{{- $name := print $set "-controller" -}}
 apiVersion: v1
 kind: ServiceAccount
 metadata:
@@ -15,7 +14,7 @@ metadata:
   labels: {{ include "rondo.labels" . }}
 rules:
 - {apiGroups: [apps], resources: [statefulsets], resourceNames: [{{ $set }}], verbs: [list, watch, patch]}
-- {apiGroups: [""], resources: [pods], verbs: [list, watch]}
+- {apiGroups: [""], resources: [pods], verbs: [list, watch, delete]}
 - {apiGroups: [""], resources: [events], verbs: [create]}
 ---
 apiVersion: rbac.authorization.k8s.io/v1
@@ -39,7 +38,10 @@ spec:
     matchLabels: {app.kubernetes.io/name: {{ $name }}}
   template:
     metadata:
-      labels: {app.kubernetes.io/name: {{ $name }}}
+      labels: {{ merge (dict "app.kubernetes.io/name" $name) ((.Values.controller).podLabels | default dict) | toJson }}
+      {{- with (.Values.controller).podAnnotations }}
+      annotations: {{ toJson . }}
+      {{- end }}
     spec:
       serviceAccountName: {{ $name }}
       {{- include "rondo.pod" . | nindent 6 }}
@@ -54,12 +56,6 @@ spec:
         - --dns-cache={{ include "rondo.dnsCacheSeconds" . }}s
         {{- if .Values.tls.clients.enabled }}
         - --cacert=/etc/rondo/client-tls/ca.crt
-        {{- end }}
-        {{- if $auto.enabled }}
-        - --min-replicas={{ int $auto.minReplicas }}
-        - --max-replicas={{ int $auto.maxReplicas }}
-        - --grow-after={{ int $auto.growAfterSeconds }}s
-        - --shrink-after={{ int $auto.shrinkAfterSeconds }}s
         {{- end }}
         env:
         - {name: POD_NAMESPACE, valueFrom: {fieldRef: {fieldPath: metadata.namespace}}}
