@@ -16,7 +16,11 @@ import (
 
 func TestMistypedSetting(t *testing.T) {
 	s := newScenario(t, long)
-	members := s.start(3, "")
+	s.install("--set settings.maxclients=many") // no founder can start, so Kubernetes alone would update only one
+	s.awaitPod("rondo-0", "fails", pod.hasFailed)
+	s.upgrade("settings.maxclients=4000")
+	members := s.awaitSize(3)
+	s.load.start()
 	s.upgrade("settings.maxclients=5000")
 	s.awaitMembers(members)
 	s.upgrade("settings.maxclient=5")

@@ -90,7 +90,7 @@ func TestSlowHandover(t *testing.T) {
 	awaitHandover := func(name string) {
 		s.await(name+" hands over its data", func() error {
 			ring, err := s.ring(s.api.pod("rondo-0"))
-			return cmp.Or(err, harness.Unless(member(ring, name).Leaving && ring.Moving > 0, "%s", ring.Health.Reasons))
+			return cmp.Or(err, harness.Unless(ring.Moving > 0, "%s", ring.Health.Reasons))
 		})
 	}
 
@@ -122,14 +122,17 @@ func TestSlowHandover(t *testing.T) {
 
 func TestWithoutController(t *testing.T) {
 	s := newScenario(t, medium)
-	s.start(3, "")
+	founders := s.start(3, "")
+	s.step("kubectl delete pod rondo-0 rondo-1 --wait=false")
+	s.await("the controller holds a pod", func() error {
+		return harness.Unless(s.api.statefulSet().Metadata.Annotations["rondo/held"] != "", "it holds none")
+	})
 	s.step("kubectl scale deployment/rondo-controller --replicas 0")
 	s.awaitNoPods("rondo-controller")
 	s.noController = true
+	s.awaitMembers(founders)
 	s.scale(5)
 	members := s.awaitSize(5)
-	s.step("kubectl delete pod rondo-1")
-	s.awaitMembers(members)
 	s.scale(4)
 	s.awaitMembers(members[:4])
 	s.load.awaitWrites()

@@ -98,7 +98,7 @@ func TestNext(t *testing.T) {
 				s.crash(4)
 				s.Set.Halted, s.Set.Partition, s.Set.Revision = "b", 4, "c"
 			},
-			"size=5 pods=5 WaitingForMembers",
+			"size=5 pods=5 UpdatingPod WaitingForMembers",
 		},
 		{"a failed pod is outdated", func(s *State) { s.updatePod(4); s.crash(0) }, "size=5 pods=5 UpdatingPod WaitingForMembers"},
 		{"an old pod fails during a halt", func(s *State) { s.updatePod(4); s.crash(4); s.crash(0) }, "size=5 pods=5 partition=4 RolloutStopped WaitingForMembers"},
