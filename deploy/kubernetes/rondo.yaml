@@ -386,4 +386,4 @@ spec:
       accessModes: [ReadWriteOnce]
       resources:
         requests: {storage: 10Gi}
-# Checksum: 161f5c0cc9f3d1bf
+# Checksum: 6ed33cfca43537ce

@@ -48,6 +48,9 @@ func (d *step) autoscale(size int) int {
 		d.warn("AutoscalingPaused", "The annotation rondo/autoscaling is invalid. Set it with the chart's values.")
 		return size
 	}
+	if auto.clamp(size) != size {
+		d.say("Autoscaling", "The size %d is outside the limits of %d to %d pods.", size, auto.Min, auto.Max)
+	}
 	if d.Advice == nil && last.to > last.from { // an overloaded cluster does not always answer
 		d.out.Memory.trend = last
 	}

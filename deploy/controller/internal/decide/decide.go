@@ -47,11 +47,14 @@ func Next(p Policy, s State, m Memory) Decision {
 // requestedSize returns the size that the user has asked for last.
 func (d *step) requestedSize() int {
 	size := d.Set.Size
-	if size == None || d.Set.Replicas != d.Set.KnownReplicas { // as after kubectl scale
+	if size == Malformed {
+		d.warn("InvalidSize", "The annotation rondo/size was no number, so the size is now %d, the number of pods. Set it again.", d.Set.Replicas)
+	}
+	if size < 0 || d.Set.Replicas != d.Set.KnownReplicas { // as after kubectl scale
 		size = d.Set.Replicas
 	}
 	if size > 0 && size < MinSize {
-		d.warn("SizeTooSmall", "A cluster cannot have the size %d, so it keeps %d pods. To stop it, scale to 0.", size, MinSize)
+		d.warn("InvalidSize", "A cluster cannot have %d nodes, so the size is now %d. To stop the cluster, scale to 0.", size, MinSize)
 		return MinSize
 	}
 	return size
@@ -92,7 +95,7 @@ func (d *step) sizeRing() {
 	}
 	switch missing := d.missing(size); {
 	case len(down) > 0:
-		d.say("WaitingForMembers", "Members are down or sick: %s. If this lasts, check their pods, and run rondo status.", d.names(down))
+		d.say("WaitingForMembers", "Members do not serve: %s. If this lasts, check their pods, and run rondo status.", d.names(down))
 	case len(missing) > 0:
 		d.say("WaitingForJoins", "Waiting for new nodes to join: %s. If this lasts, check their pods.", d.names(missing))
 	case len(undecided) > 0 && !d.Ring.Planned:

@@ -69,7 +69,8 @@ func TestNext(t *testing.T) {
 		},
 		{"the member has left", func(s *State) { s.Set.Size, s.Ring.Members = 4, s.Ring.Members[:4] }, "size=4 pods=4 surplus=db-4"},
 		{"size 0", func(s *State) { s.Set.Replicas = 0 }, "size=0 pods=0 Stopped"},
-		{"size 1", func(s *State) { *s = settled(3); s.Set.Size = 1 }, "size=3 pods=3 SizeTooSmall Settled"},
+		{"size 1", func(s *State) { *s = settled(3); s.Set.Size = 1 }, "size=3 pods=3 InvalidSize Settled"},
+		{"a mistyped size", func(s *State) { s.Set.Size = Malformed }, "size=5 pods=5 InvalidSize Settled"},
 		{"kubectl scale", func(s *State) { s.Set.Replicas = 4; s.deletePods(4) }, "size=4 pods=4 leave=n4 held=p4 Leaving"},
 		{
 			"a pod ends too early",

@@ -24,7 +24,7 @@ func (d *step) guardRollout() {
 		return
 	}
 	set.Halted = set.Revision
-	d.warn("RolloutStopped", "%s cannot start after the update, so the older pods keep their image and settings. Read its log, and then correct the values or roll back.",
+	d.warn("RolloutStopped", "%s cannot start after the update, so the older pods keep their image and settings. kubectl describe pod or its log shows the cause.",
 		PodName(set.Name, set.Partition))
 }
 

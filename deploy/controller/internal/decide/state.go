@@ -11,8 +11,8 @@ import (
 // MinSize is the smallest size of a running cluster. The first three pods are the founders, through which new pods join.
 const MinSize = 3
 
-// None stands for a number that is missing.
-const None = -1
+// None stands for a number that is missing, and Malformed for a text that is no number.
+const None, Malformed = -1, -2
 
 // ErrLogin means that a node has refused the controller's password.
 var ErrLogin = errors.New("the node refuses the password in the Secret")
@@ -42,7 +42,7 @@ type Set struct {
 	Partition int // a rollout skips the pods with lower ordinals
 
 	// The other fields are annotations.
-	Size           int          // the wanted number of nodes, or None
+	Size           int          // the wanted number of nodes, None or Malformed
 	KnownReplicas  int          // Replicas, as the controller or the chart has set it, or None
 	Surplus        []string     // the names of the pods that must not start a new node
 	Held, Released []string     // the UIDs of the terminating pods that must wait, and that may stop

@@ -76,9 +76,12 @@ func autoscalingOf(text string) *decide.Autoscaling {
 }
 
 func number(text string) int {
+	if text == "" {
+		return decide.None
+	}
 	n, err := strconv.ParseUint(strings.TrimSpace(text), 10, 16)
 	if err != nil {
-		return decide.None
+		return decide.Malformed
 	}
 	return int(n)
 }
