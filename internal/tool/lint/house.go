@@ -19,6 +19,7 @@ func Rondo() Rules {
 			"engine/geo", "engine/hll", "engine/object", "engine/prefetch", "engine/stream",
 			"internal/bloom", "internal/invariants", "internal/jsonpath", "internal/jsonrows", "internal/jsonvalue", "internal/migrate/selection",
 			"internal/migrate/translate", "internal/order", "internal/progress", "internal/reach", "internal/route", "internal/sentinel/choice", "internal/sickness",
+			"internal/sizing",
 			"resp", "resp/aof", "resp/rdb",
 			"server/causal", "server/command", "server/rights",
 		},

@@ -1,0 +1,89 @@
+package sizing
+
+import "cmp"
+
+const (
+	leastMemtable = 4 * mb
+	usualMemtable = 32 * mb
+	// mostMemtable limits the logs that a start reads after a crash. Their rows must fit in memory, also on a smaller machine.
+	mostMemtable = 128 * mb
+
+	memtableOfStore   = 9   // each takes at most this part of the store's memory, and all writes together about half
+	memtableOfDisk    = 100 // the logs and the write buffer need the space of ten
+	memtableOfReserve = 8   // compactions leave this part of the reserve to the next log
+
+	leastStore   = 32 * mb
+	programBytes = 48 * mb // the code, stacks of C, and what its allocator holds
+	walkBytes    = 20 * mb
+
+	// growthShare: nothing grows with the cores beyond this part of the memory, or of the file limit.
+	growthShare = 64
+)
+
+// Memory is the sizes of the buffers and caches, in bytes.
+type Memory struct {
+	MemoryLimit int64 // 0: none
+	// StoreBytes is the part of a MemoryLimit for the recent writes, the tier and the two caches. The caller shrinks the caches to fit.
+	StoreBytes             int64
+	CacheRows, CacheBlocks int64
+	MemtableBytes          int64 // of one memtable. The write buffer and the logs follow it
+
+	// These are parts of the Go runtime's memory:
+	ElementBytes     int64 // the cache of long collections
+	LargeStringBytes int64
+	UsesBytes        int64 // the table of uses at most
+	NameBytes        int64 // the names that eviction samples
+	Walks            int   // how many walks gather the elements of a long collection at once
+}
+
+func memoryOf(m Machine, s Settings) Memory {
+	return Memory{
+		MemoryLimit: s.MemoryLimit, StoreBytes: storeBytes(s.MemoryLimit), CacheRows: s.CacheRows, CacheBlocks: s.CacheBlocks,
+		MemtableBytes: memtableBytes(m, s), LargeStringBytes: largeStringBytes(m, s),
+		ElementBytes: grow(m, s, 32*mb), UsesBytes: grow(m, s, 256*mb), NameBytes: grow(m, s, 12*mb),
+		Walks: int(grow(m, s, 4*walkBytes) / walkBytes),
+	}
+}
+
+// grow scales a size of a small node by the cores, as far as the memory allows.
+func grow(m Machine, s Settings, small int64) int64 {
+	if s.Embedded {
+		return small
+	}
+	return share(cmp.Or(s.MemoryLimit, m.MemoryBytes)/growthShare, small, small*int64(scale(m.Cores)))
+}
+
+func memtableBytes(m Machine, s Settings) int64 {
+	if s.Embedded {
+		return share(s.CacheBlocks/4, leastMemtable, usualMemtable)
+	}
+	bytes := min(grow(m, s, usualMemtable), max(s.DiskReserve/memtableOfReserve, usualMemtable))
+	if s.MemoryLimit > 0 {
+		bytes = min(bytes, storeBytes(s.MemoryLimit)/memtableOfStore)
+	}
+	if m.DiskBytes > 0 {
+		bytes = min(bytes, m.DiskBytes/memtableOfDisk)
+	}
+	return share(bytes, leastMemtable, mostMemtable)
+}
+
+func largeStringBytes(m Machine, s Settings) int64 {
+	switch {
+	case s.Embedded:
+		return min(256*mb, s.CacheRows)
+	case s.MemoryLimit == 0:
+		return grow(m, s, 256*mb)
+	}
+	return min(s.MemoryLimit/16, grow(m, s, gb))
+}
+
+func storeBytes(limit int64) int64 {
+	return max(Usable(limit)-LeastRuntime(limit)-programBytes, leastStore)
+}
+
+// Usable returns a memory limit without its margin. The Go runtime passes its own limit for a moment, and that limit follows the rest of the
+// process with a delay.
+func Usable(limit int64) int64 { return limit - limit/16 }
+
+// LeastRuntime returns the part of a memory limit that the Go runtime always gets. With less it would do nothing but collect garbage.
+func LeastRuntime(limit int64) int64 { return max(limit/4, 48*mb) }
