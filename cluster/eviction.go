@@ -51,15 +51,22 @@ func (e *evictionHost) Delete(keys []object.RowKey) []error {
 	return errs
 }
 
-// Remove implements evict.Remover.
+// Remove implements evict.Remover. The victims are dealt to the workers in turn, so that each worker begins with the best victims.
 func (e *evictionHost) Remove(victims []evict.Victim, bytes int64) {
 	var wanted atomic.Int64
 	wanted.Store(bytes)
-	calls, ops := make([]*Call, 0, len(victims)), make([]evictOp, len(victims))
-	for i := range victims {
+	workers := (len(victims) + evict.WorkerKeys - 1) / evict.WorkerKeys
+	inParallel(workers, func(i int) { e.removeEvery(workers, victims[i:], &wanted) })
+}
+
+// removeEvery removes the victims whose index is a multiple of stride, while bytes are wanted.
+func (e *evictionHost) removeEvery(stride int, victims []evict.Victim, wanted *atomic.Int64) {
+	most := (len(victims) + stride - 1) / stride
+	calls, ops := make([]*Call, 0, most), make([]evictOp, most)
+	for i := 0; i < len(victims); i += stride {
 		v := &victims[i]
 		if v.Spared = wanted.Load() <= 0; !v.Spared {
-			ops[len(calls)] = evictOp{keys: [1]object.KeyRef{v.Key.Ref}, host: e, victim: v, wanted: &wanted}
+			ops[len(calls)] = evictOp{keys: [1]object.KeyRef{v.Key.Ref}, host: e, victim: v, wanted: wanted}
 			calls = append(calls, e.writer.start(v.Key.Slot, &ops[len(calls)], e.levels.ofEviction(v.Key)))
 		}
 	}

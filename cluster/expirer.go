@@ -21,7 +21,8 @@ import (
 
 const (
 	sweepBackoff = 10 * time.Second // after an error
-	sweepBatch   = 2000             // rows that one pass checks
+	sweepBatch   = 2000             // rows that one pass checks for each worker
+	leastSweep   = 128              // rows that are worth another worker
 
 	// sweepSkew is how early a replica expects the removal of a key, because the primary's clock may be ahead.
 	sweepSkew = 250 * time.Millisecond
@@ -38,6 +39,7 @@ type Expirer struct {
 	levels     *removalLevels
 	delays     *expiryDelays
 	log        *slog.Logger
+	workers    int
 
 	watch atomic.Pointer[ExpiryWatch]
 	count atomic.Int64
@@ -51,10 +53,6 @@ type Expirer struct {
 	pace     sweep.Pace
 	lastPass time.Time // when the previous pass ended
 	nextPass time.Time // when the next pass is due
-	calls    []*Call   // started, not finished
-	sizes    []int     // how many rows each of the calls removes
-	batches  []stored  // that have dropped covered expiries, and may not be durable
-	removed  int       // rows of the current pass
 }
 
 // ExpiryWatch is notified of expired keys and fields. Only the key's primary notifies, when it has stored the removal. So each expiry is
@@ -115,13 +113,14 @@ func (e *Expirer) pass(ctx context.Context) (pause time.Duration) {
 	if e.view.Clock.Lead() > 0 { // the keys have not expired by the cluster's time
 		return sweep.Interval
 	}
-	keys, more, err := e.due.find(e.view.Clock.Read().UnixMilli(), sweepBatch)
+	keys, more, err := e.due.find(e.view.Clock.Read().UnixMilli(), sweepBatch*e.workers)
 	if err != nil {
 		err = fmt.Errorf("find expired rows: %w", err)
 	}
-	err = errors.Join(err, e.sweep(ctx, keys))
+	removed, failed := e.sweep(ctx, keys)
+	err = errors.Join(err, failed)
 	result := e.due.measure()
-	result.Removed += e.removed
+	result.Removed += removed
 	result.Elapsed, result.Failed = time.Since(e.lastPass), err != nil
 	e.pace, e.lastPass = e.pace.After(result), time.Now()
 	e.lag.Store(int64(result.Lag))
@@ -156,32 +155,64 @@ func (e *Expirer) newSearch(list *leftover.List) *leftover.Search {
 	})
 }
 
-// sweep removes candidates, which are engine keys in ascending order. A row that cannot be read does not stop the others.
-func (e *Expirer) sweep(ctx context.Context, candidates [][]byte) (first error) {
-	e.batches, e.removed = nil, 0
+// sweep removes candidates, which are engine keys in ascending order. It returns how many rows it has removed.
+func (e *Expirer) sweep(ctx context.Context, candidates [][]byte) (int, error) {
+	parts := splitByKey(candidates, max(len(candidates)/e.workers+1, leastSweep))
+	errs := make([]error, len(parts))
+	var removed atomic.Int64
+	inParallel(len(parts), func(i int) {
+		var r removalRound
+		errs[i] = e.sweepPart(ctx, &r, parts[i])
+		removed.Add(int64(r.removed))
+	})
+	return int(removed.Load()), errors.Join(errs...)
+}
+
+// splitByKey cuts sorted rows into parts of some size. A part grows beyond that size to keep the rows of a key together.
+func splitByKey(rows [][]byte, size int) (parts [][][]byte) {
+	for len(rows) > 0 {
+		n := min(size, len(rows))
+		for n < len(rows) && object.KeyRowLen(rows[n]) > 0 && bytes.HasPrefix(rows[n-1], rows[n][:object.KeyRowLen(rows[n])]) {
+			n++
+		}
+		parts, rows = append(parts, rows[:n]), rows[n:]
+	}
+	return parts
+}
+
+// removalRound is the removals of one worker in one pass.
+type removalRound struct {
+	calls   []*Call  // started, not finished
+	sizes   []int    // how many rows each of the calls removes
+	batches []stored // that have dropped covered expiries, and may not be durable
+	removed int      // rows
+}
+
+// sweepPart removes one worker's candidates. A row that cannot be read does not stop the others.
+func (e *Expirer) sweepPart(ctx context.Context, r *removalRound, candidates [][]byte) (first error) {
 	unfetched := len(candidates)
 	for len(candidates) > 0 && ctx.Err() == nil {
 		if e.due.warmer.Tiered() && len(candidates) <= unfetched && e.view.Alone() {
 			next := candidates[:min(len(candidates), warmAtOnce)]
-			e.fetchElements(next)
+			e.fetchElements(r, next)
 			unfetched = len(candidates) - len(next)
 		}
 		some := nextOfOneKey(candidates)
-		if err := e.remove(some); first == nil && !errors.Is(err, object.ErrUnreachable) {
+		if err := e.remove(r, some); first == nil && !errors.Is(err, object.ErrUnreachable) {
 			first = err
 		}
-		if candidates = candidates[len(some):]; len(e.calls) == e.pace.Calls() {
-			e.finish()
+		if candidates = candidates[len(some):]; len(r.calls) == e.pace.Calls() {
+			r.finish(e.writer)
 		}
 	}
-	e.finish()
-	return errors.Join(first, settleAll(e.batches))
+	r.finish(e.writer)
+	return errors.Join(first, settleAll(r.batches))
 }
 
 // fetchElements downloads the elements that a standalone node removes with their keys, so that no partition is locked meanwhile.
-func (e *Expirer) fetchElements(candidates [][]byte) {
+func (e *Expirer) fetchElements(r *removalRound, candidates [][]byte) {
 	if keys := e.due.drops(candidates, e.view.Clock.Read()); len(keys) > 0 {
-		e.finish() // clients' reads wait until the earlier removals are durable
+		r.finish(e.writer) // clients' reads wait until the earlier removals are durable
 		e.due.warmer.WaitForDrops(keys)
 	}
 }
@@ -196,7 +227,7 @@ func nextOfOneKey(candidates [][]byte) [][]byte {
 }
 
 // remove starts the operation for a key row, or for fields of one key, if this node is the primary.
-func (e *Expirer) remove(rows [][]byte) error {
+func (e *Expirer) remove(r *removalRound, rows [][]byte) error {
 	rk, err := object.ParseRowKey(rows[0])
 	if err != nil {
 		return fmt.Errorf("key of an expired row: %w", err)
@@ -208,7 +239,7 @@ func (e *Expirer) remove(rows [][]byte) error {
 	due := len(rows)
 	rows, batches, err := p.dropCovered(owner, rk.Ref.DB, rows)
 	if len(batches) > 0 {
-		e.batches, e.removed = append(e.batches, batches...), e.removed+due-len(rows)
+		r.batches, r.removed = append(r.batches, batches...), r.removed+due-len(rows)
 	}
 	if err != nil || len(rows) == 0 || !e.view.IsPrimary(rk.Slot) {
 		return err
@@ -219,21 +250,21 @@ func (e *Expirer) remove(rows [][]byte) error {
 			op.Fields = append(op.Fields, row[len(owner):])
 		}
 	}
-	e.calls = append(e.calls, e.writer.start(rk.Slot, op, e.levels.ofSweep(rk)))
-	e.sizes = append(e.sizes, len(rows))
+	r.calls = append(r.calls, e.writer.start(rk.Slot, op, e.levels.ofSweep(rk)))
+	r.sizes = append(r.sizes, len(rows))
 	return nil
 }
 
 // finish waits for the operations. The next pass finds again what has failed.
-func (e *Expirer) finish() {
-	e.writer.finish(e.calls)
-	for i, c := range e.calls {
+func (r *removalRound) finish(w backgroundWriter) {
+	w.finish(r.calls)
+	for i, c := range r.calls {
 		if c.Err == nil {
-			e.removed += e.sizes[i]
+			r.removed += r.sizes[i]
 		}
 	}
-	clear(e.calls)
-	e.calls, e.sizes = e.calls[:0], e.sizes[:0]
+	clear(r.calls)
+	r.calls, r.sizes = r.calls[:0], r.sizes[:0]
 }
 
 // expiryOp is a dynamo.ExpiryOp that notifies the ExpiryWatch.

@@ -96,7 +96,7 @@ func (all *Elements) shows(e *object.ElementRow) bool {
 	return ok
 }
 
-// Each calls fn with all living elements, sorted by name, until it returns false. Only maxWalks calls run at the same time.
+// Each calls fn with all living elements, sorted by name, until it returns false. Only Sizes.Walks calls run at the same time.
 func (all *Elements) Each(fn func(name []byte, e *object.ElementRow) bool) error {
 	all.walks <- struct{}{}
 	defer func() { <-all.walks }()

@@ -62,9 +62,6 @@ func (l *longReads) snapshot(r *dynamo.Request) object.Snapshot {
 	return s
 }
 
-// maxWalks is how many walks that gather elements run at the same time: each takes some 20 MB.
-const maxWalks = 4
-
 // walk does the walk that the error of a request asks for, if any. It reports whether the request can begin again.
 func (l *longReads) walk(r *dynamo.Request) (again bool) {
 	u := dynamo.Unwalked(r.Err)

@@ -71,7 +71,7 @@ func newMultiReads(ctx context.Context, o *Options, n *Node) *multiReads {
 		view: n.view, links: n.links, pace: &n.pace, hasRoom: o.HasRoom, sick: n.view.Sick, waiting: make(map[uint64]chan multiReply),
 		replica: slotReader{
 			view: n.view, links: n.links, partitions: n.partitions, prefetcher: &n.prefetcher, commitWaiters: n.commitWaiters, ceiling: n.ceiling,
-			workers: worker.NewPool(ctx, &n.done),
+			workers: worker.NewPool(ctx, &n.done), maxServing: int32(o.Sizes.PeerRequests),
 		},
 	}
 }

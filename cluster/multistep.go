@@ -194,7 +194,7 @@ func (r *slotStepper) serve(from object.NodeID, m *wire.MultiStep) {
 			r.links.Send(from, &wire.MultiStepReply{Header: h, Status: status, Results: results})
 		}
 	}
-	if stepping := r.stepping.Add(1); stepping > maxServing {
+	if stepping := r.stepping.Add(1); stepping > r.maxServing {
 		r.stepping.Add(-1)
 		answer(wire.StatusOverloaded, nil)
 		return

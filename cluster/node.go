@@ -135,7 +135,7 @@ func NewNode(o Options) (*Node, error) {
 	n.removals.timeConfirmed = n.timekeeper.Confirmed
 	n.sickness.open(&o, n)
 	n.openMaintenance(&o)
-	n.openInbox(o.Keeper)
+	n.openInbox(&o)
 	n.keys = keyspace.New(keyspace.Options{
 		ID: n.id, Secret: n.secret, Rows: n.store, Counts: &n.counts, Now: n.clock.Read, Lost: n.healer.slotLost, Ring: n.Ring, Alive: n.view.Reachable, Asks: n.asks,
 		Partition: func(slot object.Slot) keyspace.Partition { return n.partitions.of(slot) }, Registers: registers(n.partitions.of), Busy: n.busy.AnyWithin,
@@ -150,7 +150,7 @@ func NewNode(o Options) (*Node, error) {
 	})
 	link := &catalogLink{view: n.view, asks: n.asks, settled: n.mover.Wake}
 	n.catalog = link.replicate(o.Catalog)
-	n.startGoroutines(ctx)
+	n.startGoroutines(ctx, o.Sizes)
 	return n, nil
 }
 
@@ -181,7 +181,7 @@ func (n *Node) openParts(ctx context.Context, o *Options) {
 		n.prefetcher.warmer.StringHeads = o.StringHead != nil
 	}
 	n.multiReads = newMultiReads(ctx, o, n)
-	n.long = &longReads{take: n.store.SnapshotSlot, secret: n.secret, log: n.log, walks: make(chan struct{}, maxWalks)}
+	n.long = &longReads{take: n.store.SnapshotSlot, secret: n.secret, log: n.log, walks: make(chan struct{}, o.Sizes.Walks)}
 	n.hints = hintBytes{partitions: n.partitions, store: n.store, skim: o.Skim, bound: o.HintBytes}
 	n.healer = healer{view: v, partitions: n.partitions, store: n.store, log: n.log}
 	n.pubsub = pubsub.New(pubsub.Options{
@@ -193,11 +193,13 @@ func (n *Node) openParts(ctx context.Context, o *Options) {
 	due := newDueFinder(n.partitions, n.store, n.prefetcher.warmer, v.IsPrimary)
 	n.expirer = Expirer{
 		view: v, due: due, partitions: n.partitions, store: n.store, writer: writer, levels: &n.removals, log: n.log, turn: make(chan struct{}, 1),
+		workers: o.Sizes.Expirers,
 	}
 	host := &evictionHost{view: v, partitions: n.partitions, counts: &n.counts, writer: writer, levels: &n.removals, expirer: &n.expirer}
 	n.evictor = evict.New(evict.Options{
 		Node: host, Counts: &n.counts, Rows: n.store, SlotsPerPartition: o.SlotsPerPartition, Now: n.clock.Read, Logger: n.log,
 		Secret: n.secret, Cluster: useCarrier{n}, Disk: o.CacheSpace, MayEvict: n.removals.mayEvict,
+		Workers: o.Sizes.Evictors, UsesBytes: o.Sizes.UsesBytes, NameBytes: o.Sizes.NameBytes,
 	})
 	host.evicted = n.evictor.Evicted
 	n.removals = removalLevels{view: v, partitions: n.partitions, policy: n.evictor.Policy, writeLevel: o.WriteLevel, lifetime: o.Lifetime}
@@ -205,23 +207,23 @@ func (n *Node) openParts(ctx context.Context, o *Options) {
 }
 
 // openInbox connects the inbox to the parts that receive messages.
-func (n *Node) openInbox(keeper Keeper) {
+func (n *Node) openInbox(o *Options) {
 	n.inbox = Inbox{
 		view: n.view, log: n.log, ticker: n.ticker, busy: n.busy, prefetcher: &n.prefetcher, commitWaiters: n.commitWaiters,
-		keepReceipt: n.receipts.log.Keep, running: &n.done, cold: warm.NewPool(n.prefetcher.warmer, &n.done, n.inbox.receiveWarmed),
+		keepReceipt: n.receipts.log.Keep, running: &n.done, cold: warm.NewPool(n.prefetcher.warmer, o.Sizes.ReadAheads, &n.done, n.inbox.receiveWarmed),
 		router: router{
-			view: n.view, overload: n.overload, partitions: n.partitions, asks: n.asks, busy: n.busy, pubsub: n.pubsub, keeper: keeper,
+			view: n.view, overload: n.overload, partitions: n.partitions, asks: n.asks, busy: n.busy, pubsub: n.pubsub, keeper: o.Keeper,
 			multiReads: n.multiReads, courier: n.spans.courier,
 		},
 	}
 }
 
 // startGoroutines starts the goroutines of the parts. They end with ctx.
-func (n *Node) startGoroutines(ctx context.Context) {
+func (n *Node) startGoroutines(ctx context.Context, sizes Sizes) {
 	n.done.Go(func() { n.catalog.Run(ctx) })
 	n.done.Go(func() { n.ceiling.Run(ctx) })
 	n.done.Go(func() { n.timekeeper.Run(ctx) })
-	n.commitWaiters.start(ctx, &n.done, n.log)
+	n.commitWaiters.start(ctx, sizes.CommitWaiters, &n.done, n.log)
 	n.done.Go(func() { n.expirer.run(ctx) })
 	n.done.Go(func() { n.runTicks(ctx) })
 	n.done.Go(func() { n.opener.run(ctx) })
@@ -265,12 +267,9 @@ func (n *Node) Latest() object.HLC { return n.clock.Latest() }
 // Expirer returns the part of the node that removes expired keys and fields.
 func (n *Node) Expirer() *Expirer { return &n.expirer }
 
-// elementBytes bounds what a node keeps in memory of long collections, beside the store's caches.
-const elementBytes = 32 << 20
-
 // openPartitions makes the cores of all partitions, and tries to open them.
 func (n *Node) openPartitions(o *Options) {
-	n.elements = elementcache.New(elementBytes)
+	n.elements = elementcache.New(int(o.Sizes.ElementBytes))
 	hints := untilDamage(o.Skim)
 	opts := dynamo.Options{
 		ID: n.id, Inc: n.view.Inc, Secret: n.secret, DC: o.DC, NoHints: holdsNone(hints, object.SpaceHint),

@@ -54,6 +54,9 @@ type Options struct {
 	Disks          dynamo.Disks
 	AcceptDataLoss bool
 
+	// Sizes fit the node to its machine.
+	Sizes Sizes
+
 	// SlotsPerPartition is a power of two, 1 to 1024.
 	SlotsPerPartition int
 
@@ -179,6 +182,7 @@ type Options struct {
 
 // complete checks the options, and fills in their defaults.
 func (o *Options) complete() (err error) {
+	o.Sizes.complete()
 	if o.Skim == nil {
 		o.Skim = skimByScan(o.Store)
 	}

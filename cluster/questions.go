@@ -14,7 +14,7 @@ import (
 // openQuestions makes the node's ask.Exchange, with the handlers of this package and those of Options.
 func (n *Node) openQuestions(ctx context.Context, o *Options) {
 	n.asks = ask.New(ctx, ask.Options{
-		Send: n.links.Send, Header: func() wire.Header { return n.view.Header(0) },
+		Send: n.links.Send, Header: func() wire.Header { return n.view.Header(0) }, MaxAnswering: o.Sizes.PeerQuestions,
 		Down:  func(id object.NodeID) bool { return !n.links.Linked(id) && !n.view.Reachable(id) },
 		Peers: func() []object.NodeID { return n.view.ReachableOthers(n.view.Others()) },
 	})

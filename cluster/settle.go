@@ -8,7 +8,6 @@ import (
 	"sync/atomic"
 
 	"github.com/rondokv/rondo/engine/object"
-	"github.com/rondokv/rondo/internal/cores"
 )
 
 // commitWaiters wait for the disk in place of goroutines that have deadlines to keep: those of connections, and the ticker. A sync takes far
@@ -19,10 +18,10 @@ func newCommitWaiters(partitions int) commitWaiters {
 	return commitWaiters{newCommitQueue(partitions), newCommitQueue(partitions)}
 }
 
-// start gives the writes one goroutine for each processor, because each durable batch takes a step of its partition's core.
-func (w commitWaiters) start(ctx context.Context, running *sync.WaitGroup, log *slog.Logger) {
+// start gives the writes several goroutines, because each durable batch takes a step of its partition's core.
+func (w commitWaiters) start(ctx context.Context, writers int, running *sync.WaitGroup, log *slog.Logger) {
 	running.Go(func() { w.syncs.run(ctx, log) })
-	for range cores.Limit() {
+	for range writers {
 		running.Go(func() { w.writes.run(ctx, log) })
 	}
 }

@@ -36,7 +36,7 @@ func TestRoundsOfCommitWaiters(t *testing.T) {
 		defer running.Wait()
 		ctx, stop := context.WithCancel(t.Context())
 		defer stop()
-		w.start(ctx, &running, slog.New(slog.DiscardHandler))
+		w.start(ctx, 2, &running, slog.New(slog.DiscardHandler))
 
 		written, synced := make(gatedCommit), make(gatedCommit)
 		w.hand([]stored{{part: &parts[2], commit: synced, batch: 1, syncs: true}, {part: &parts[0], commit: written, batch: 1}})

@@ -22,6 +22,8 @@ type slotReader struct {
 	commitWaiters commitWaiters
 	ceiling       *ceiling.Raiser
 	workers       *worker.Pool
+	// maxServing limits the peers' requests under way. Further requests are refused, and their senders read slot by slot.
+	maxServing int32
 
 	serving atomic.Int32
 	idle    sync.Pool // of *slotScratch
@@ -33,9 +35,6 @@ type slotScratch struct {
 	states   []byte
 }
 
-// maxServing limits the peers' requests under way. Further requests are refused, and their senders read slot by slot.
-const maxServing = 1024
-
 // serve answers a peer on another goroutine, since the link must not wait for a partition in a long step.
 func (r *slotReader) serve(from object.NodeID, m *wire.MultiRead) {
 	answer := func(status wire.Status, slots []wire.SlotReply) {
@@ -44,7 +43,7 @@ func (r *slotReader) serve(from object.NodeID, m *wire.MultiRead) {
 		r.links.Send(from, &wire.MultiReadReply{Header: h, Status: status, Slots: slots})
 		r.serving.Add(-1)
 	}
-	if serving := r.serving.Add(1); serving > maxServing {
+	if serving := r.serving.Add(1); serving > r.maxServing {
 		answer(wire.StatusOverloaded, nil)
 		return
 	}

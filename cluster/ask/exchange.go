@@ -1,6 +1,7 @@
 package ask
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -10,14 +11,11 @@ import (
 	"github.com/rondokv/rondo/cluster/dynamo"
 	"github.com/rondokv/rondo/cluster/wire"
 	"github.com/rondokv/rondo/engine/object"
+	"github.com/rondokv/rondo/internal/sizing"
 )
 
-const (
-	// Timeout is the usual wait for an answer.
-	Timeout = 5 * time.Second
-	// maxAnswering bounds how many handlers run at once. Further questions are refused.
-	maxAnswering = 16
-)
+// Timeout is the usual wait for an answer.
+const Timeout = 5 * time.Second
 
 var (
 	// ErrMalformed reports a question or an answer that cannot be decoded.
@@ -48,6 +46,8 @@ type Options struct {
 	// Down reports whether a node has failed, so that no question is sent to it. It must turn true before PeerDown is called.
 	// nil: only Send refuses questions.
 	Down func(object.NodeID) bool
+	// MaxAnswering is how many handlers run at once. Further questions are refused. 0: 16.
+	MaxAnswering int
 	// Upgraded is never called.
 	//
 	// Deprecated: Every member that gets a link has the protocol of release 0.4.
@@ -80,7 +80,7 @@ const StatusDown = wire.StatusUnable
 // New returns an Exchange without handlers. When ctx ends, Ask returns ErrClosed.
 func New(ctx context.Context, o Options) *Exchange {
 	return &Exchange{
-		o: o, closed: ctx.Done(), slots: make(chan struct{}, maxAnswering),
+		o: o, closed: ctx.Done(), slots: make(chan struct{}, cmp.Or(o.MaxAnswering, sizing.Defaults(1).PeerQuestions)),
 		handlers: map[Question]func(object.NodeID, wire.Header, []byte){}, open: map[uint64]expected{},
 	}
 }

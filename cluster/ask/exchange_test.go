@@ -9,6 +9,7 @@ import (
 	"github.com/rondokv/rondo/cluster/dynamo"
 	"github.com/rondokv/rondo/cluster/wire"
 	"github.com/rondokv/rondo/engine/object"
+	"github.com/rondokv/rondo/internal/sizing"
 )
 
 // loop returns an Exchange that answers its own questions. sent sees each of them.
@@ -69,7 +70,7 @@ func TestSlowHandlers(t *testing.T) {
 		ctx, stop := context.WithCancel(t.Context())
 		e, release := loop(ctx, func(*wire.Ask) {}), make(chan struct{})
 		e.Handle(Scan, func(object.NodeID, []byte) ([]byte, error) { <-release; return nil, nil })
-		for range maxAnswering {
+		for range sizing.Defaults(1).PeerQuestions {
 			if _, err := e.Ask(1, Scan, nil, Timeout); err == nil || errors.Is(err, dynamo.ErrOverloaded) {
 				t.Fatalf("want a timeout, got %v", err)
 			}

@@ -9,12 +9,8 @@ import (
 	"github.com/rondokv/rondo/engine/object"
 )
 
-const (
-	// bookBytes limits the memory of a nameBook. At the limit, a partition that adds a name loses all its names, and is sampled from the store.
-	bookBytes = 12 << 20
-	// usualKeyLen is assumed for the engine keys of a partition whose names are unknown.
-	usualKeyLen = 48
-)
+// usualKeyLen is assumed for the engine keys of a partition whose names are unknown.
+const usualKeyLen = 48
 
 // keyID identifies a key by its slot, its database and its key hash. If two keys share an id, they are sampled from the store.
 type keyID uint64

@@ -7,8 +7,8 @@ import (
 	"slices"
 )
 
-// poolKeys is how many candidates are kept between batches. They bridge draws that meet only hot keys.
-const poolKeys = 4 * maxBatch
+// poolBatches is for how many batches candidates are kept. They bridge draws that meet only hot keys.
+const poolBatches = 4
 
 // candidate is a key that may be evicted.
 type candidate struct {
@@ -23,6 +23,7 @@ type rankFunc func(key []byte, expires int64) int64
 // pool has the best candidates that were sampled under one policy.
 type pool struct {
 	policy Policy
+	keys   int         // how many candidates trim keeps
 	best   []candidate // the best last, after trim
 	has    map[keyID]struct{}
 	floor  int64 // a sample needs a greater rank; set once the pool has overflowed
@@ -32,8 +33,8 @@ type pool struct {
 	evicted     int64 // keys, since the sampler was filled
 }
 
-func newPool(policy Policy) pool {
-	return pool{policy: policy, has: make(map[keyID]struct{})}
+func newPool(policy Policy, maxBatch int) pool {
+	return pool{policy: policy, keys: poolBatches * maxBatch, has: make(map[keyID]struct{})}
 }
 
 // rerank updates all ranks, since clients may have used the candidates.
@@ -55,7 +56,7 @@ func (p *pool) offer(c candidate) {
 	}
 	c.key = bytes.Clone(c.key)
 	p.best, p.has[idOf(c.key)] = append(p.best, c), struct{}{}
-	if len(p.best) >= 2*poolKeys {
+	if len(p.best) >= 2*p.keys {
 		p.trim()
 	}
 }
@@ -63,7 +64,7 @@ func (p *pool) offer(c candidate) {
 // trim sorts the candidates, and drops the worst.
 func (p *pool) trim() {
 	slices.SortFunc(p.best, func(a, b candidate) int { return cmp.Compare(a.rank, b.rank) })
-	if extra := len(p.best) - poolKeys; extra > 0 {
+	if extra := len(p.best) - p.keys; extra > 0 {
 		for _, c := range p.best[:extra] {
 			delete(p.has, idOf(c.key))
 		}

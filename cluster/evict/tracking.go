@@ -108,7 +108,7 @@ func (e *Evictor) fitUses(l *parsedLimit) {
 	case !p.Frequent() && (!p.Recent() || l.Bytes <= 0):
 		e.uses.Store(nil)
 	case uses == nil || uses.Frequent() != p.Frequent():
-		e.uses.CompareAndSwap(uses, NewUses(keys, p.Frequent()))
+		e.uses.CompareAndSwap(uses, newUses(keys, p.Frequent(), e.o.UsesBytes))
 	case uses.Small(keys):
 		e.uses.CompareAndSwap(uses, uses.Grown(keys))
 	}

@@ -1,10 +1,13 @@
 package evict
 
 import (
+	"cmp"
 	"math"
 	"math/bits"
 	"math/rand/v2"
 	"sync/atomic"
+
+	"github.com/rondokv/rondo/internal/sizing"
 )
 
 // Uses remembers the last use of keys, or how often they were used. It is a hash table without keys: a line of the processor's cache holds
@@ -22,6 +25,7 @@ import (
 type Uses struct {
 	frequent bool
 	lines    []line
+	maxLines int          // a power of two
 	aged     atomic.Int64 // when Age last rewrote the entries
 }
 
@@ -52,15 +56,19 @@ const (
 	maxIdle     = 3 * 365 * ticksPerDay // idle times stop here, before their minutes wrap
 	unknownIdle = math.MaxInt32
 
-	fill     = 12 // keys a line, of its 16 places
-	maxLines = 1 << 22
+	fill      = 12 // keys a line, of its 16 places
+	lineBytes = 4 * ways
 )
 
 // NewUses returns a table for a number of keys. frequent: it counts uses; else it keeps their times. It takes about 5 to 10 bytes a key, and
 // 256 MB at most.
-func NewUses(keys int64, frequent bool) *Uses {
+func NewUses(keys int64, frequent bool) *Uses { return newUses(keys, frequent, 0) }
+
+// newUses is NewUses with the limit Options.UsesBytes.
+func newUses(keys int64, frequent bool, maxBytes int64) *Uses {
+	maxLines := 1 << bits.Len64(uint64(cmp.Or(maxBytes, sizing.Defaults(1).UsesBytes)/lineBytes/2))
 	n := 1 << bits.Len64(uint64(max(keys, 1<<14)/fill))
-	return &Uses{frequent: frequent, lines: make([]line, min(n, maxLines))}
+	return &Uses{frequent: frequent, maxLines: maxLines, lines: make([]line, min(n, maxLines))}
 }
 
 // Frequent reports whether the table counts uses.
@@ -68,12 +76,12 @@ func (u *Uses) Frequent() bool { return u.frequent }
 
 // Small reports whether the table is too small for a number of keys.
 func (u *Uses) Small(keys int64) bool {
-	return len(u.lines) < maxLines && keys > int64(len(u.lines))*fill
+	return len(u.lines) < u.maxLines && keys > int64(len(u.lines))*fill
 }
 
 // Grown returns a table for a number of keys with the same content. What is used meanwhile may be forgotten. REQUIRES: Small(keys).
 func (u *Uses) Grown(keys int64) *Uses {
-	g := NewUses(keys, u.frequent)
+	g := newUses(keys, u.frequent, int64(u.maxLines)*lineBytes)
 	g.aged.Store(u.aged.Load())
 	for i := range g.lines {
 		// An entry does not know to which of the new lines it belongs. In the others it is soon the oldest.

@@ -116,3 +116,13 @@ func TestGrownTableKnowsNewKeys(t *testing.T) {
 		}
 	}
 }
+
+func TestUsesGrowUpToTheirLimit(t *testing.T) {
+	u := newUses(0, false, 3<<20).Grown(1 << 30)
+	if bytes := len(u.lines) * lineBytes; bytes != 2<<20 || u.Small(1<<30) {
+		t.Errorf("%d bytes; wants to grow: %v", bytes, u.Small(1<<30))
+	}
+	if !newUses(0, false, 3<<20).Small(1 << 30) {
+		t.Error("a new table does not grow")
+	}
+}

@@ -11,8 +11,6 @@ import (
 )
 
 const (
-	// maxWorkers limits the threads that wait for the disk. The reads of all waiting messages have begun in any case.
-	maxWorkers = 64
 	// maxPoolBytes limits the waiting messages. Each counts as at least minMessageBytes, which limits their number too.
 	maxPoolBytes    = 64 << 20
 	minMessageBytes = 4 << 10
@@ -27,6 +25,8 @@ type Pool struct {
 	warmer  *Warmer
 	running *sync.WaitGroup
 	deliver func(from object.NodeID, m wire.Message)
+	// maxWorkers limits the threads that wait for the disk. The reads of all waiting messages have begun in any case.
+	maxWorkers int
 
 	bytes atomic.Int64 // of all jobs; changed under mu
 
@@ -50,8 +50,8 @@ type job struct {
 }
 
 // NewPool returns a pool whose goroutines are counted in running, and end when it is empty. They call deliver, which may block.
-func NewPool(w *Warmer, running *sync.WaitGroup, deliver func(from object.NodeID, m wire.Message)) *Pool {
-	p := &Pool{warmer: w, running: running, deliver: deliver, last: map[lane]*job{}}
+func NewPool(w *Warmer, maxWorkers int, running *sync.WaitGroup, deliver func(from object.NodeID, m wire.Message)) *Pool {
+	p := &Pool{warmer: w, maxWorkers: maxWorkers, running: running, deliver: deliver, last: map[lane]*job{}}
 	p.progress.L = &p.mu
 	return p
 }
@@ -115,7 +115,7 @@ func (p *Pool) add(from object.NodeID, m wire.Message, r *Rows) bool {
 func (p *Pool) hasSpareWorkers() bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	return p.workers < maxWorkers/2
+	return p.workers < p.maxWorkers/2
 }
 
 func (p *Pool) hungLocked() bool {
@@ -137,7 +137,7 @@ func (p *Pool) followsLocked(r *Rows) bool {
 
 func (p *Pool) queueLocked(j *job) {
 	p.queue = append(p.queue, j)
-	if p.workers < maxWorkers {
+	if p.workers < p.maxWorkers {
 		p.workers++
 		p.running.Go(p.work)
 	}

@@ -44,7 +44,7 @@ func TestMessagesOfAKeyKeepTheirOrder(t *testing.T) {
 		disk := &blockedDisk{open: make(chan struct{})}
 		var running sync.WaitGroup
 		var got []wire.Message
-		p := NewPool(New(disk, object.Secret{}), &running, func(_ object.NodeID, m wire.Message) { got = append(got, m) })
+		p := NewPool(New(disk, object.Secret{}), 64, &running, func(_ object.NodeID, m wire.Message) { got = append(got, m) })
 		commit := write("b")
 		commit.Commit = new(wire.Commit)
 		chain := []wire.Message{write("a", "cold", "a"), write("a", "b"), &wire.ReadReply{Rows: write("b").Rows}, commit, new(wire.Accept)}
@@ -72,7 +72,7 @@ func TestFullPoolOrHungDiskStopsTheReader(t *testing.T) {
 			disk := &blockedDisk{open: make(chan struct{})}
 			var running sync.WaitGroup
 			var taken, delivered atomic.Int64
-			p := NewPool(New(disk, object.Secret{}), &running, func(object.NodeID, wire.Message) { delivered.Add(1) })
+			p := NewPool(New(disk, object.Secret{}), 64, &running, func(object.NodeID, wire.Message) { delivered.Add(1) })
 			running.Go(func() {
 				for i := range int(want) + 10 {
 					p.Take(2, write("cold"+strconv.Itoa(i)), nil, false)
@@ -111,7 +111,7 @@ func TestHangingTierDoesNotStopTheReader(t *testing.T) {
 		w.UseTier(hangingTier{open: disk.open}, nil)
 		var running sync.WaitGroup
 		var delivered atomic.Int64
-		p := NewPool(w, &running, func(object.NodeID, wire.Message) { delivered.Add(1) })
+		p := NewPool(w, 64, &running, func(object.NodeID, wire.Message) { delivered.Add(1) })
 		for _, m := range []wire.Message{&wire.Fetch{From: []byte("a"), To: []byte("b")}, write("cold")} {
 			taken := p.Active() && p.Take(2, m, nil, false)
 			<-time.After(5 * hungAfter)
@@ -185,7 +185,7 @@ func TestRowIsFetchedUnlessItsHeadSuffices(t *testing.T) {
 				w.PackedHead = expiringHead
 				var running sync.WaitGroup
 				var delivered atomic.Bool
-				taken := NewPool(w, &running, func(object.NodeID, wire.Message) { delivered.Store(true) }).Take(2, c.message, nil, busy)
+				taken := NewPool(w, 64, &running, func(object.NodeID, wire.Message) { delivered.Store(true) }).Take(2, c.message, nil, busy)
 				synctest.Wait()
 				if waits := taken && !delivered.Load(); waits != c.waits {
 					t.Errorf("%s, busy store %t: waits is %t", name, busy, waits)
@@ -207,7 +207,7 @@ func TestTakeAsksNoBusyStoreForHeads(t *testing.T) {
 			return expiringHead(key)
 		}
 		var running sync.WaitGroup
-		p := NewPool(w, &running, func(object.NodeID, wire.Message) {})
+		p := NewPool(w, 64, &running, func(object.NodeID, wire.Message) {})
 		p.Take(2, readAt(1001), nil, true)
 		p.Take(2, clearAt(object.Stamp{HLC: 1, Node: 1, Inc: 1}), nil, true)
 		close(disk.open)

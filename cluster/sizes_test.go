@@ -1,0 +1,89 @@
+package cluster
+
+import (
+	"fmt"
+	"sync"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/rondokv/rondo/cluster/evict"
+	"github.com/rondokv/rondo/engine/object"
+)
+
+// overlapRunner counts the goroutines that wait for their calls at once.
+type overlapRunner struct {
+	runner
+	mu        sync.Mutex
+	now, most int
+}
+
+func (r *overlapRunner) add(n int) (most int) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.now += n
+	r.most = max(r.most, r.now)
+	return r.most
+}
+
+func (r *overlapRunner) Finish(calls []*Call) {
+	r.add(1)
+	defer r.add(-1)
+	time.Sleep(time.Millisecond)
+	r.runner.Finish(calls)
+}
+
+const (
+	largeWorkers = 4
+	largeKeys    = 3000
+)
+
+func startLarge(t *testing.T, ttl time.Duration) (*Node, *overlapRunner) {
+	n, err := NewNode(Options{
+		Store: newHeldStore(), ID: 1, Inc: 2, SlotsPerPartition: 16, RaiseCeiling: func(object.HLC) error { return nil },
+		Sizes: Sizes{Expirers: largeWorkers},
+	})
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(n.Close)
+	b := &bench{t: t, node: n}
+	for i := range largeKeys {
+		b.set(0, fmt.Sprint("k", i), "v", ttl)
+	}
+	return n, &overlapRunner{runner: n}
+}
+
+func TestSeveralExpirers(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		n, overlap := startLarge(t, time.Second)
+		n.expirer.turn <- struct{}{}
+		n.expirer.writer.calls = overlap
+		<-n.expirer.turn
+		time.Sleep(5 * time.Second)
+		if most := overlap.add(0); most != largeWorkers || n.expirer.Count() != largeKeys {
+			t.Errorf("%d workers have removed %d keys", most, n.expirer.Count())
+		}
+	})
+}
+
+func TestSeveralEvictors(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		n, overlap := startLarge(t, 0)
+		host := &evictionHost{
+			view: n.view, partitions: n.partitions, counts: &n.counts, writer: backgroundWriter{overlap}, levels: &n.removals, expirer: &n.expirer,
+		}
+		e := evict.New(evict.Options{
+			Node: host, Counts: &n.counts, Rows: n.store, SlotsPerPartition: 16, Now: n.clock.Read, Logger: n.log, Workers: largeWorkers,
+		})
+		host.evicted = e.Evicted
+		limit := n.DataBytes() / 2
+		e.SetLimit(evict.Limit{Bytes: limit, Policy: "allkeys-lru", Samples: 5})
+		go e.Run(t.Context())
+		time.Sleep(5 * time.Second)
+		most, left := overlap.add(0), n.DataBytes()
+		if most != largeWorkers || left > limit || left < limit*99/100 || e.Count()+n.counts.Keys(0) != largeKeys {
+			t.Errorf("%d workers have evicted %d keys, and left %d bytes with a limit of %d", most, e.Count(), left, limit)
+		}
+	})
+}
