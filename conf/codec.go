@@ -184,6 +184,12 @@ func integer(lo, hi int, field func(*Config) *int) codec {
 	})
 }
 
+// autoInteger is a number from 1 to hi, or "auto" for 0.
+func autoInteger(hi int, field func(*Config) *int) codec {
+	k := integer(1, hi, field)
+	return withWord(k, "auto or "+k.Expects, "auto", 0, field)
+}
+
 func powerOfTwo(lo, hi int, field func(*Config) *int) codec {
 	return newCodec(KindInteger, fmt.Sprintf("a power of two from %d to %d", lo, hi), field, strconv.Itoa, func(text string) (int, bool) {
 		n, err := strconv.Atoi(text)

@@ -1,11 +1,14 @@
 package conf
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"io/fs"
 	"log/slog"
 	"time"
+
+	"github.com/rondokv/rondo/internal/sizing"
 )
 
 // ImportMode says how rondo import uses a cluster. The nodes only store it.
@@ -63,7 +66,7 @@ const (
 )
 
 // Auto in a size asks Resolve to choose it from the machine.
-const Auto int64 = -1
+const Auto int64 = sizing.Auto
 
 // Off in an address closes that listener; in memory.limit it sets no limit.
 const Off = "off"
@@ -158,6 +161,7 @@ type Config struct {
 	TierEncryption   string
 	TierKMSKey       string
 
+	Cores       int   // that the sizes assume; 0: those of the machine
 	MemoryLimit int64 // soft limit of the Go runtime; 0 none, Auto before Resolve
 	CacheRows   int64 // row cache; Auto before Resolve
 	CacheBlocks int64 // block cache; Auto before Resolve
@@ -353,25 +357,14 @@ func (c Config) Resolve(m Machine) (Config, error) {
 	}
 	c.Listen, c.Forward, c.Peer, c.Gossip, c.Admin = a.listen, a.forward, a.peer, a.gossip, a.admin
 	c.Sentinel, c.SentinelData, c.ClusterReplicaListen = a.sentinel, a.sentinelData, a.replica
-	if c.MemoryLimit == Auto {
-		c.MemoryLimit = share(m.MemoryBytes/10*8, 64*mb, 64*tb)
-	}
-	if c.CacheRows == Auto {
-		c.CacheRows = share(m.MemoryBytes/8, 64*mb, 8*gb)
-	}
-	if c.CacheBlocks == Auto {
-		c.CacheBlocks = share(m.MemoryBytes/8, 64*mb, 8*gb)
-	}
-	if c.DiskReserve == Auto {
-		c.DiskReserve = share(m.DiskBytes/100, 64*mb, 1*gb)
-	}
+	c.Cores = cmp.Or(c.Cores, m.Cores)
+	s := sizing.For(sizing.Machine{Cores: c.Cores, MemoryBytes: m.MemoryBytes, DiskBytes: m.DiskBytes},
+		sizing.Settings{MemoryLimit: c.MemoryLimit, CacheRows: c.CacheRows, CacheBlocks: c.CacheBlocks, DiskReserve: c.DiskReserve})
+	c.MemoryLimit, c.CacheRows, c.CacheBlocks, c.DiskReserve = s.MemoryLimit, s.CacheRows, s.CacheBlocks, s.DiskReserve
 	if c.HintsMaxBytes == Auto {
-		c.HintsMaxBytes = share(m.DiskBytes/10, 64*mb, 64*tb)
+		c.HintsMaxBytes = s.HintBytes
 	}
 	return c, nil
 }
-
-// share is n in whole megabytes, between lo and hi.
-func share(n, lo, hi int64) int64 { return clamp(n-n%mb, lo, hi) }
 
 func clamp(n, lo, hi int64) int64 { return min(max(n, lo), hi) }

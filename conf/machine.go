@@ -10,21 +10,23 @@ import (
 	"strings"
 
 	"github.com/rondokv/rondo/internal/cgroup"
+	"github.com/rondokv/rondo/internal/cores"
 )
 
 // Machine is what "auto" is a share of.
 type Machine struct {
 	MemoryBytes int64 // the smaller of the machine's memory and the control group's limit
 	DiskBytes   int64 // size of the file system that holds the data directory
+	Cores       int   // that the process may use
 }
 
 // assumedMemory stands in where the system does not tell its memory.
 const assumedMemory = 2 * gb
 
-// Probe asks the system for its memory and for the size of the file system
+// Probe asks the system for its cores, its memory and the size of the file system
 // that holds dir, or the nearest parent of it that exists.
 func Probe(dir string) Machine {
-	m := Machine{MemoryBytes: memoryBytes(os.DirFS("/"))}
+	m := Machine{MemoryBytes: memoryBytes(os.DirFS("/")), Cores: cores.Limit()}
 	abs, err := filepath.Abs(dir)
 	if err != nil {
 		return m

@@ -89,7 +89,7 @@ func TestAutoIsAShare(t *testing.T) {
 	}{
 		{Machine{MemoryBytes: 16 * gb, DiskBytes: 50 * gb}, 13107 * mb, 2 * gb, 512 * mb},
 		{Machine{MemoryBytes: 256 * mb, DiskBytes: 1 * gb}, 204 * mb, 64 * mb, 64 * mb},
-		{Machine{MemoryBytes: 512 * gb, DiskBytes: 8 * tb}, 419430 * mb, 8 * gb, 1 * gb},
+		{Machine{MemoryBytes: 512 * gb, DiskBytes: 8 * tb}, 419430 * mb, 64 * gb, 1 * gb},
 	} {
 		r, err := Default().Resolve(tc.m)
 		if err != nil {

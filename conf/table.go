@@ -124,12 +124,16 @@ func memorySettings() []Setting {
 			codec: autoSize(64*mb, 64*tb, func(c *Config) *int64 { return &c.MemoryLimit }).orWord(Off, 0, func(c *Config) *int64 { return &c.MemoryLimit }),
 		}, {
 			Name: "cache.rows", Group: groupMemory, Unit: "bytes",
-			Doc:   "Size of the row cache. `auto`: an eighth of the machine's or container's memory, from 64mb to 8gb.",
+			Doc:   "Size of the row cache. `auto`: an eighth of the machine's or container's memory, at least 64mb.",
 			codec: autoSize(1*mb, 64*tb, func(c *Config) *int64 { return &c.CacheRows }),
 		}, {
 			Name: "cache.blocks", Group: groupMemory, Unit: "bytes",
 			Doc:   "Memory for the filters and indexes of tables, and for the blocks that scans read. `auto`: as for `cache.rows`.",
 			codec: autoSize(1*mb, 64*tb, func(c *Config) *int64 { return &c.CacheBlocks }),
+		}, {
+			Name: "cores", Group: groupMemory,
+			Doc:   "Number of cores for which the node [sizes its buffers and workers](sizing.md). It does not limit the CPU time. `auto`: the cores that the process may use.",
+			codec: autoInteger(1024, func(c *Config) *int { return &c.Cores }),
 		},
 	}
 }

@@ -79,6 +79,7 @@ type diskGauge struct {
 	reserve atomic.Int64 // negative: no limit
 	// buffered returns how many bytes the write buffer has: they go into the log once more, and into tables.
 	buffered func() int64
+	logBytes int64 // the usual size of a log
 
 	free  atomic.Int64 // as last read
 	spent atomic.Int64 // written since
@@ -94,7 +95,7 @@ type diskGauge struct {
 	space    spaceReport
 }
 
-// logSpace is the most disk space that compactions leave to the logs.
+// logSpace is the most disk space that compactions leave to the logs, unless one log is larger.
 const logSpace = 32 << 20
 
 // floors are the amounts of free space below which each kind of write stops, from the highest to the lowest.
@@ -108,7 +109,7 @@ type floors struct {
 
 func (d *diskGauge) floors() floors {
 	reserve := d.reserve.Load()
-	logs := min(reserve/8, logSpace)
+	logs := min(reserve/8, max(logSpace, d.logBytes))
 	return floors{data: reserve, low: reserve / 4 * 3, deletes: reserve / 4, compactions: logs, state: logs / 2}
 }
 

@@ -124,13 +124,14 @@ func (s *Store) open() error {
 		return err
 	}
 	s.disk = newDiskGauge(s.opts.FS, s.dir, s.opts.DiskReserve, s.buffer.used)
+	s.disk.logBytes = s.opts.MemTableBytes
 	s.fs = logfs.New(logfs.Options{
 		Base: s.opts.FS, Dir: s.rowsPath(), SyncWrites: s.opts.Durability == Always, LogSize: s.opts.MemTableBytes * 11 / 10,
 		Latch: s.latch, DiskFull: s.disk.noRoom, MayCompact: s.disk.admitCompaction, Closing: s.ending, Stopped: s.stop,
 		TableWorker: s.pacer.tableWorker,
 	})
 	if s.opts.RowCacheBytes > 0 {
-		s.cache = rowcache.New(s.opts.RowCacheBytes, object.KeyRowLen)
+		s.cache = rowcache.NewSharded(s.opts.RowCacheBytes, s.opts.RowCacheShards, object.KeyRowLen)
 	}
 	s.filter = logfilter.New(s.fs)
 	if err := s.openRows(); err != nil {

@@ -13,6 +13,8 @@ import (
 	"github.com/rondokv/rondo/engine/logfs"
 	"github.com/rondokv/rondo/engine/object"
 	"github.com/rondokv/rondo/engine/rowcache"
+	"github.com/rondokv/rondo/internal/cores"
+	"github.com/rondokv/rondo/internal/sizing"
 	"github.com/rondokv/rondo/internal/tier"
 )
 
@@ -42,6 +44,8 @@ type Options struct {
 	Durability Durability
 	// RowCacheBytes bounds the row cache; negative turns it off.
 	RowCacheBytes int64
+	// RowCacheShards is into how many parts with their own locks the row cache is split. 0: it follows the cores.
+	RowCacheShards int
 	// Lend may give the row cache a rowcache.Loan. Close calls end, which must take the loan back. It may be nil.
 	Lend func(*rowcache.Cache) (end func())
 	// BlockCacheBytes bounds Pebble's cache of uncompressed blocks, together with the filters and indexes of package lookup.
@@ -51,6 +55,8 @@ type Options struct {
 	// CacheBytes is the size of the data if the store is a cache; 0 if it is none. A cache compacts less often, and so takes more disk
 	// space and scans more slowly.
 	CacheBytes int64
+	// Compactions is how many compactions may run at once when they fall behind. 0: half of the cores, at most 4.
+	Compactions int
 	// MaxOpenFiles bounds the tables that are kept open.
 	MaxOpenFiles int
 	// DiskReserve is the room in bytes below which writes that grow the store are refused; writes that free room may use
@@ -89,6 +95,9 @@ func (o Options) withDefaults() Options {
 	o.DiskReserve = cmp.Or(o.DiskReserve, DefaultDiskReserve)
 	o.SyncInterval = cmp.Or(o.SyncInterval, DefaultSyncInterval)
 	o.MaxOpenFiles = cmp.Or(o.MaxOpenFiles, 1000)
+	sizes := sizing.Defaults(cores.Limit())
+	o.Compactions = cmp.Or(o.Compactions, sizes.Compactions)
+	o.RowCacheShards = cmp.Or(o.RowCacheShards, sizes.RowCacheShards)
 	if o.FS == nil {
 		o.FS = logfs.OS()
 	}

@@ -72,3 +72,24 @@ func TestElementsOfFormat2(t *testing.T) {
 		dir = killed(t, dir)
 	}
 }
+
+func TestReplayOnASmallerMachine(t *testing.T) {
+	dir, o := t.TempDir(), small(Options{Compactions: 16})
+	o.MemTableBytes = 128 << 20
+	s := mustOpen(t, dir, o)
+	defer s.Close()
+	want := map[string]string{}
+	write := func(s *Store, from, to int) {
+		for i := from; i < to; i++ {
+			key, value := rowKey(fmt.Sprint(i)), fmt.Sprintf("%4000d", i)
+			mustApply(t, s, object.Write{Key: key, Row: enginetest.Row(value)})
+			want[string(key)] = value
+		}
+	}
+	write(s, 0, 4000)
+	o.MemTableBytes = 256 << 10 // the buffer holds a 35th of these rows
+	again := mustOpen(t, killed(t, dir), o)
+	defer again.Close()
+	write(again, 4000, 4200)
+	wantRows(t, again, want)
+}

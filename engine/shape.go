@@ -26,7 +26,7 @@ func (o Options) shape() shape {
 	sublevelBytes := buffer * 5 / 4 // see stripe.go
 	sublevels := min(o.CacheBytes/sublevelBytes, mostCacheSublevels)
 	if sublevels <= l0Compaction || o.Tier != nil {
-		return shape{baseBytes: levelBase * buffer, tableBytes: tableL0}
+		return shape{baseBytes: levelBase * buffer, tableBytes: max(o.MemTableBytes/8, tableL0)}
 	}
 	// Each flush of a stripe makes one table, so the deeper level has no more tables than usual.
 	return shape{extraSublevels: int(sublevels) - l0Compaction, baseBytes: cacheBase * sublevels * buffer, tableBytes: max(buffer/2, tableL0)}

@@ -127,7 +127,7 @@ func TestTierBacklog(t *testing.T) {
 		t.Errorf("a write: %v", err)
 	}
 	noError(t, w.SaveState("ring", []byte("state")))
-	if n := w.db.Metrics().Compact.FailedCount; n > int64(mostCompactions())*int64(2+time.Since(began)/compactionPause) {
+	if n := w.db.Metrics().Compact.FailedCount; n > int64(w.opts.Compactions)*int64(2+time.Since(began)/compactionPause) {
 		t.Errorf("%d compactions have failed", n)
 	}
 	w.reopen()

@@ -11,11 +11,7 @@ import (
 
 	"github.com/rondokv/rondo/engine/logfs"
 	"github.com/rondokv/rondo/engine/lookup"
-	"github.com/rondokv/rondo/internal/cores"
 )
-
-// mostCompactions returns how many compactions may run at once when they fall behind.
-func mostCompactions() int { return min(4, max(1, cores.Limit()/2)) }
 
 // Tuning: every figure is argued in docs/design/storage.md.
 const (
@@ -66,7 +62,7 @@ func (s *Store) pebbleOptions() *pebble.Options {
 		FlushSplitBytes:             shape.tableBytes,
 		FlushDelayDeleteRange:       dropDelay,
 		CacheSize:                   s.opts.BlockCacheBytes + usualMemTables*s.opts.MemTableBytes,
-		CompactionConcurrencyRange:  func() (int, int) { return 1, mostCompactions() },
+		CompactionConcurrencyRange:  func() (int, int) { return 1, s.mostCompactions() },
 		Logger:                      pebbleLog{latch: s.latch, log: s.opts.Log},
 		EventListener: &pebble.EventListener{
 			BackgroundError: func(err error) {
@@ -112,6 +108,15 @@ func (s *Store) pebbleOptions() *pebble.Options {
 	o.Levels[0].IndexBlockSize = indexBlockL0
 	s.tiering.tune(o)
 	return o
+}
+
+// mostCompactions returns how many compactions may run at once. A filling disk allows only a few, since each needs space until it ends.
+func (s *Store) mostCompactions() int {
+	const few = 4
+	if s.opts.Compactions > few && s.lacksSpace() {
+		return few
+	}
+	return s.opts.Compactions
 }
 
 // largestCompaction returns the size of 32 tables of the bottom level, or more, in a store of some bytes. It has no steps, which could make a disk full at once.

@@ -91,6 +91,8 @@ type Options struct {
 	RoundTrip func() time.Duration
 	// WaitingBytes limits the bytes of the commands that wait for other nodes. Further commands wait for admission. 0: 256 MB.
 	WaitingBytes int64
+	// Pushers is how many goroutines write messages to clients. 0: it follows the cores.
+	Pushers int
 	// Users are the users besides the default one. They may include the default user, to change it; its password is
 	// RequirePass. RecoverAccess is acl.Options.Recover.
 	Users         []acl.User

@@ -13,7 +13,9 @@ import (
 
 	"github.com/rondokv/rondo/cluster"
 	"github.com/rondokv/rondo/engine/object"
+	"github.com/rondokv/rondo/internal/cores"
 	"github.com/rondokv/rondo/internal/order"
+	"github.com/rondokv/rondo/internal/sizing"
 	"github.com/rondokv/rondo/server/acl"
 	"github.com/rondokv/rondo/server/command"
 	"github.com/rondokv/rondo/server/conn"
@@ -165,7 +167,7 @@ func (s *Server) openGate() {
 
 // connectPushes makes the parts that send pushes, and registers them with the node.
 func (s *Server) connectPushes() {
-	s.pushes = push.NewDispatcher(s.conns.Now)
+	s.pushes = push.NewDispatcher(cmp.Or(s.opt.Pushers, sizing.Defaults(cores.Limit()).Pushers), s.conns.Now)
 	s.hub = push.NewHub(s.node.PubSub())
 	s.events = s.opt.Events.notifier()
 	s.events.Attach(s.hub)

@@ -68,8 +68,8 @@ func serve(ctx context.Context, l conf.Loaded, p process) (err error) {
 
 	cfg, lender := node.LimitMemory(l, cfg, p.env, log.Logger)
 	cfg = node.LimitClients(cfg, log.Logger)
-	defer node.GovernCores(p.env)()
-	o := node.Options{Log: log.Logger, LogLevel: log.level, Out: p.out, Version: version(), Source: l.Source, Lender: lender}
+	defer node.GovernCores(cfg, p.env)()
+	o := node.Options{Log: log.Logger, LogLevel: log.level, Out: p.out, Version: version(), Source: l.Source, Lender: lender, AskedClients: l.MaxClients}
 	return node.Run(ctx, cfg, o, func(n *node.Node) {
 		if cfg.LogFormat == conf.LogText {
 			_, _ = fmt.Fprint(p.out, welcome(n.Info())) // a closed stdout is no reason not to serve

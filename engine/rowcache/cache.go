@@ -6,12 +6,12 @@ import (
 
 	"github.com/rondokv/rondo/engine/offheap"
 	"github.com/rondokv/rondo/internal/cores"
+	"github.com/rondokv/rondo/internal/sizing"
 )
 
 // Sizes.
 const (
-	maxShards     = 64
-	shardsPerProc = 4
+	maxShardBytes = 4 << 30 // a shard numbers its units in 32 bits
 	minShardBytes = 4 << 20
 	indexShare    = 16 // the index takes about one part of so many of the capacity
 )
@@ -28,10 +28,21 @@ type Cache struct {
 
 // New returns a cache that uses about capacity bytes at most. Close gives them back. parent is for DropChildren; nil: no key has one.
 func New(capacity int64, parent ParentLen) *Cache {
+	return NewSharded(capacity, sizing.Defaults(cores.Limit()).RowCacheShards, parent)
+}
+
+// shardsOf returns a power of two near the wanted number, with which a shard is neither too small nor too large.
+func shardsOf(capacity int64, wanted int) int {
 	n := 1
-	for n < min(maxShards, shardsPerProc*cores.Limit()) && capacity/int64(2*n) >= minShardBytes {
+	for n < wanted && capacity/int64(2*n) >= minShardBytes || capacity/int64(n) > maxShardBytes {
 		n *= 2
 	}
+	return n
+}
+
+// NewSharded is New for a cache with about so many shards, each with its own lock.
+func NewSharded(capacity int64, shards int, parent ParentLen) *Cache {
+	n := shardsOf(capacity, shards)
 	c := &Cache{seed: maphash.MakeSeed(), shards: make([]shard, n), shift: uint(64 - bits.TrailingZeros(uint(n)))}
 	each := (capacity - capacity/indexShare) / int64(n) / unit * unit
 	c.mem = offheap.Allocate(int(each) * n)

@@ -293,3 +293,10 @@ func TestUpdateAddsKeysUntilTheCacheIsFull(t *testing.T) {
 		t.Errorf("a cached row is %q after its update", row)
 	}
 }
+
+func TestHugeCacheFitsItsLocations(t *testing.T) {
+	const capacity = 1 << 40
+	if units := capacity / int64(shardsOf(capacity, 4)) / unit; units >= 1<<32 {
+		t.Errorf("a shard has %d units", units)
+	}
+}

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/rondokv/rondo/internal/cputime"
+	"github.com/rondokv/rondo/internal/sizing"
 	"github.com/rondokv/rondo/internal/sleep"
 )
 
@@ -38,7 +39,8 @@ func UseAll() {
 	}
 }
 
-// Govern adapts GOMAXPROCS to the load until ctx ends. REQUIRES: nothing else sets GOMAXPROCS, not even the environment.
+// Govern adapts GOMAXPROCS to the load until ctx ends, or until the process has the cores of a large node. A switch stops all cores, and
+// one core would be too small a part of such a node. REQUIRES: nothing else sets GOMAXPROCS, not even the environment.
 func Govern(ctx context.Context) {
 	used, known := cputime.Used()
 	if !known {
@@ -49,7 +51,7 @@ func Govern(ctx context.Context) {
 	pause := p.interval()
 	timer := time.NewTimer(pause)
 	defer timer.Stop()
-	for began := time.Now(); ; {
+	for began := time.Now(); !sizing.Large(Limit()); {
 		select {
 		case <-ctx.Done():
 			return

@@ -86,7 +86,7 @@ func assign(before conf.Config, changes []assignment) (conf.Config, error) {
 	if err := next.Validate(); err != nil {
 		return next, configError(changes[0].Name, err)
 	}
-	if most := mostClients(next); next.MaxClients > most && next.MaxClients != before.MaxClients {
+	if most := sizesOf(next).MostClients; next.MaxClients > most && next.MaxClients != before.MaxClients {
 		return next, &server.ConfigError{Name: "maxclients",
 			Reason: fmt.Sprintf("the limit on open files is too low for that many clients: raise it (ulimit -n) and restart the node, or try with %d", most)}
 	}

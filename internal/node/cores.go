@@ -5,14 +5,17 @@ import (
 	"runtime"
 	"sync"
 
+	"github.com/rondokv/rondo/conf"
 	"github.com/rondokv/rondo/internal/cores"
+	"github.com/rondokv/rondo/internal/sizing"
 )
 
-// GovernCores lets the process use only as many cores as its load needs, until stop is called. GOMAXPROCS in the environment turns that off.
-func GovernCores(env []string) (stop func()) {
+// GovernCores lets the process use only as many cores as its load needs, until stop is called.
+// It does nothing on a large node, or with GOMAXPROCS in the environment.
+func GovernCores(cfg conf.Config, env []string) (stop func()) {
 	ctx, cancel := context.WithCancel(context.Background())
 	var running sync.WaitGroup
-	if !hasVariable(env, "GOMAXPROCS") {
+	if !hasVariable(env, "GOMAXPROCS") && !sizing.Large(cfg.Cores) {
 		running.Go(func() { cores.Govern(ctx) })
 	}
 	return func() {
@@ -24,6 +27,6 @@ func GovernCores(env []string) (stop func()) {
 func coresFigures() []figure {
 	return []figure{
 		figureOf("limit", "Cores that the process may use.", cores.Limit()),
-		figureOf("in_use", "Cores that the process uses now: one under light load, and otherwise all.", runtime.GOMAXPROCS(0)),
+		figureOf("in_use", "Cores that the process uses now: one on a small node under light load, and otherwise all.", runtime.GOMAXPROCS(0)),
 	}
 }

@@ -8,16 +8,10 @@ import (
 	"sync"
 
 	"github.com/rondokv/rondo/cluster/member"
-	"github.com/rondokv/rondo/conf"
 )
 
 // ErrKilled makes an embedded node stop without notice to its clients and peers. Cancel Run's context with it as the cause.
 var ErrKilled = errors.New("killed")
-
-// embeddedMemtable returns the size of a memtable of an embedded node, which has no memory.limit to divide.
-func embeddedMemtable(cfg conf.Config) int64 {
-	return min(max(cfg.CacheBlocks/4>>20<<20, smallestMemtable), largestMemtable)
-}
 
 // stopEmbedded stops a node whose process goes on. Calls into a failed store may never return, so after a failure it waits only
 // until ctx ends.

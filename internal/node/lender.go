@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/rondokv/rondo/engine/rowcache"
+	"github.com/rondokv/rondo/internal/sizing"
 	"github.com/rondokv/rondo/internal/sleep"
 )
 
@@ -39,7 +40,7 @@ const pauseTicks = int(10 * time.Second / lendEvery)
 // newLender puts the ceiling below the point at which the Go runtime meets its limit. So the cache shrinks before garbage collections become frequent.
 func newLender(limit, most int64, resident func() int64, changed func()) *Lender {
 	step := min(max(limit/limitSteps>>21<<21, 2<<20), 32<<20) // in huge pages
-	return &Lender{most: most, step: step, ceiling: usable(limit) - 2*limit/limitSteps, resident: resident, changed: changed}
+	return &Lender{most: most, step: step, ceiling: sizing.Usable(limit) - 2*limit/limitSteps, resident: resident, changed: changed}
 }
 
 // lend is engine.Options.Lend.

@@ -10,67 +10,19 @@ import (
 
 	"github.com/rondokv/rondo/conf"
 	"github.com/rondokv/rondo/engine"
+	"github.com/rondokv/rondo/internal/sizing"
 	"github.com/rondokv/rondo/internal/usage"
 )
 
-// The Go runtime only knows its own memory. The row cache is mapped, and the block cache and memtables come from C's allocator.
-// So memory.limit is divided before the store is opened, and the runtime gets a limit for the rest.
-const (
-	largestMemtable  = engine.DefaultMemTableBytes
-	smallestMemtable = 4 << 20
-	memtableShare    = 9   // each takes this part of the store's memory, and all writes together about half
-	memtableOfDisk   = 100 // each takes at most this part of the disk. The logs and the write buffer need the space of ten
-	smallestStore    = 32 << 20
-	programBytes     = 48 << 20 // the code, stacks of C, and what its allocator holds
-	smallestCache    = 1 << 20
-	tierBytes        = 48 << 20 // read-ahead, the parts of two uploads, and connections
-)
-
-// memtableBytes returns the size of one memtable under a limit; 0 means no limit.
-func memtableBytes(limit int64) int64 {
-	if limit <= 0 {
-		return largestMemtable
-	}
-	return min(max(storeBytes(limit)/memtableShare>>20<<20, smallestMemtable), largestMemtable)
-}
-
-// memtableOnDisk shrinks a memtable so that its logs fit a small disk; 0 means a disk of unknown size.
-func memtableOnDisk(memtable, disk int64) int64 {
-	if disk <= 0 {
-		return memtable
-	}
-	return min(memtable, max(disk/memtableOfDisk>>20<<20, smallestMemtable))
-}
-
-// largeStringBytes returns the size of the cache of large strings, which is a part of the runtime's memory; a limit of 0 means none.
-func largeStringBytes(limit int64) int {
-	const most = 1 << 30
-	if limit <= 0 {
-		return most / 4
-	}
-	return int(min(limit/16, most))
-}
-
-// storeBytes returns how much of a limit the caches and memtables may take together: what the program and the runtime leave.
-func storeBytes(limit int64) int64 {
-	return max(usable(limit)-leastRuntime(limit)-programBytes, smallestStore)
-}
-
-// usable leaves a margin, since the runtime passes its own limit for a moment, and that limit follows the rest of the process with a delay.
-func usable(limit int64) int64 { return limit - limit/16 }
-
-// leastRuntime returns what the runtime gets in any case. With less it would do nothing but collect garbage.
-func leastRuntime(limit int64) int64 { return max(limit/4, 48<<20) }
+const smallestCache = 1 << 20
 
 // autoCaches says which caches the user has not sized.
 type autoCaches struct{ rows, blocks bool }
 
 // fitCaches shrinks the caches if they and the memtables would exceed their share of memory.limit. A cache that the user has sized shrinks last.
-func fitCaches(cfg conf.Config, auto autoCaches) (fitted conf.Config, changed bool) {
-	room := storeBytes(cfg.MemoryLimit) - engine.WriteMemory(memtableBytes(cfg.MemoryLimit))
-	if cfg.TierLocation != "" { // the runtime gets this memory. Under a small limit, its own share has to hold the rest
-		room -= min(tierBytes, room/2)
-	}
+func fitCaches(cfg conf.Config, sizes sizing.Sizes, auto autoCaches) (fitted conf.Config, changed bool) {
+	room := sizes.StoreBytes - engine.WriteMemory(sizes.MemtableBytes)
+	room -= min(sizes.Tier.MemoryBytes, room/2) // the runtime gets this memory. Under a small limit, its own share has to hold the rest
 	want := cfg.CacheRows + cfg.CacheBlocks
 	if cfg.MemoryLimit <= 0 || want <= room {
 		return cfg, false
@@ -106,7 +58,7 @@ type runtimeLimit struct {
 func newRuntimeLimit(cfg conf.Config) *runtimeLimit {
 	l := &runtimeLimit{whole: cfg.MemoryLimit, reserved: cfg.CacheRows}
 	if blocksOutside {
-		l.reserved += cfg.CacheBlocks + engine.WriteMemory(memtableBytes(cfg.MemoryLimit))
+		l.reserved += cfg.CacheBlocks + engine.WriteMemory(sizesOf(cfg).MemtableBytes)
 	}
 	return l
 }
@@ -117,7 +69,7 @@ const limitSteps = 64
 // left returns the runtime's limit while the rest of the process uses outside bytes.
 func (l *runtimeLimit) left(outside int64) int64 {
 	step := l.whole / limitSteps
-	return max(usable(l.whole)-max(outside, l.reserved), leastRuntime(l.whole)) / step * step
+	return max(sizing.Usable(l.whole)-max(outside, l.reserved), sizing.LeastRuntime(l.whole)) / step * step
 }
 
 // adjust adapts the limit to what the rest of the process uses. Beside the caches that is the program itself, stacks of C, and
@@ -151,12 +103,15 @@ func runtimeResident() int64 {
 // LimitMemory keeps the process within memory.limit: it returns the settings with caches that fit, and limits the Go runtime to
 // the rest. Below that limit garbage is collected less often while the live heap is small. GOMEMLIMIT in the environment applies
 // unless memory.limit was set too. GOGC applies always. The Lender is for Options.
+//
+// The Go runtime only knows its own memory. The row cache is mapped, and the block cache and memtables come from C's allocator.
+// So memory.limit is divided before the store is opened.
 func LimitMemory(l conf.Loaded, cfg conf.Config, env []string, log *slog.Logger) (conf.Config, *Lender) {
 	if cfg.MemoryLimit <= 0 || l.Source("memory.limit") == "default" && hasVariable(env, "GOMEMLIMIT") {
 		return cfg, nil
 	}
 	auto := autoCaches{rows: l.CacheRows == conf.Auto, blocks: l.CacheBlocks == conf.Auto}
-	fitted, changed := fitCaches(cfg, auto)
+	fitted, changed := fitCaches(cfg, sizesOf(cfg), auto)
 	if changed {
 		level := slog.LevelWarn
 		if (auto.rows || fitted.CacheRows == cfg.CacheRows) && (auto.blocks || fitted.CacheBlocks == cfg.CacheBlocks) {

@@ -6,9 +6,14 @@ import (
 	"testing"
 
 	"github.com/rondokv/rondo/conf"
+	"github.com/rondokv/rondo/internal/sizing"
 )
 
 const mib = 1 << 20
+
+func fitOnTwoCores(cfg conf.Config, auto autoCaches) (conf.Config, bool) {
+	return fitCaches(cfg, sizing.For(sizing.Machine{Cores: 2}, sizingSettings(cfg)), auto)
+}
 
 func TestFitCaches(t *testing.T) {
 	for _, c := range []struct{ limit, rows, blocks, fitRows, fitBlocks int64 }{
@@ -22,7 +27,7 @@ func TestFitCaches(t *testing.T) {
 		{64, 1, 4096, 1, 12},
 	} {
 		cfg := conf.Config{MemoryLimit: c.limit * mib, CacheRows: c.rows * mib, CacheBlocks: c.blocks * mib}
-		got, changed := fitCaches(cfg, autoCaches{})
+		got, changed := fitOnTwoCores(cfg, autoCaches{})
 		if got.CacheRows != c.fitRows*mib || got.CacheBlocks != c.fitBlocks*mib || changed != (c.rows != c.fitRows || c.blocks != c.fitBlocks) {
 			t.Errorf("%+v: %d and %d MiB, changed %v", c, got.CacheRows/mib, got.CacheBlocks/mib, changed)
 		}
@@ -31,11 +36,11 @@ func TestFitCaches(t *testing.T) {
 
 func TestSizedCacheShrinksLast(t *testing.T) {
 	for size, want := range map[int64][2]int64{100: {100, 404}, 400: {400, 104}, 4000: {441, 63}} {
-		got, _ := fitCaches(conf.Config{MemoryLimit: 1024 * mib, CacheRows: 3000 * mib, CacheBlocks: size * mib}, autoCaches{rows: true})
+		got, _ := fitOnTwoCores(conf.Config{MemoryLimit: 1024 * mib, CacheRows: 3000 * mib, CacheBlocks: size * mib}, autoCaches{rows: true})
 		if sizes := [2]int64{got.CacheBlocks / mib, got.CacheRows / mib}; sizes != want {
 			t.Errorf("cache.blocks of %d MiB: blocks and rows get %d, want %d", size, sizes, want)
 		}
-		got, _ = fitCaches(conf.Config{MemoryLimit: 1024 * mib, CacheRows: size * mib, CacheBlocks: 3000 * mib}, autoCaches{blocks: true})
+		got, _ = fitOnTwoCores(conf.Config{MemoryLimit: 1024 * mib, CacheRows: size * mib, CacheBlocks: 3000 * mib}, autoCaches{blocks: true})
 		if sizes := [2]int64{got.CacheRows / mib, got.CacheBlocks / mib}; sizes != want {
 			t.Errorf("cache.rows of %d MiB: rows and blocks get %d, want %d", size, sizes, want)
 		}
@@ -43,7 +48,7 @@ func TestSizedCacheShrinksLast(t *testing.T) {
 }
 
 func TestFittingEnlargesNoCache(t *testing.T) {
-	got, _ := fitCaches(conf.Config{MemoryLimit: 1024 * mib, CacheRows: 3000 * mib, CacheBlocks: 8 * mib}, autoCaches{blocks: true})
+	got, _ := fitOnTwoCores(conf.Config{MemoryLimit: 1024 * mib, CacheRows: 3000 * mib, CacheBlocks: 8 * mib}, autoCaches{blocks: true})
 	if got.CacheRows != 496*mib || got.CacheBlocks != 8*mib {
 		t.Errorf("rows get %d MiB and blocks %d, want 496 and 8", got.CacheRows/mib, got.CacheBlocks/mib)
 	}
@@ -51,7 +56,7 @@ func TestFittingEnlargesNoCache(t *testing.T) {
 
 func TestCachesLeaveMemoryToTheTier(t *testing.T) {
 	for limit, want := range map[int64]int64{4 << 10: 1284, 256: 15} {
-		got, _ := fitCaches(conf.Config{MemoryLimit: limit * mib, CacheRows: 3000 * mib, CacheBlocks: 3000 * mib, TierLocation: "/slow"}, autoCaches{})
+		got, _ := fitOnTwoCores(conf.Config{MemoryLimit: limit * mib, CacheRows: 3000 * mib, CacheBlocks: 3000 * mib, TierLocation: "/slow"}, autoCaches{})
 		if got.CacheRows != want*mib {
 			t.Errorf("a limit of %d MiB: %d MiB for rows, want %d", limit, got.CacheRows/mib, want)
 		}

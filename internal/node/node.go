@@ -29,6 +29,7 @@ import (
 	"github.com/rondokv/rondo/internal/backup"
 	"github.com/rondokv/rondo/internal/backup/repository"
 	"github.com/rondokv/rondo/internal/backup/restorer"
+	"github.com/rondokv/rondo/internal/sizing"
 	"github.com/rondokv/rondo/internal/tier/eraser"
 	"github.com/rondokv/rondo/internal/usage"
 	"github.com/rondokv/rondo/server"
@@ -50,6 +51,8 @@ type Options struct {
 	Out      io.Writer      // receives the progress of the start, for a person at a terminal
 	Version  string
 	Lender   *Lender // from LimitMemory; may be nil
+	// AskedClients is maxclients before LimitClients, for the advice on the file limit. It may be 0.
+	AskedClients int
 	// Source says where the value of a setting came from, as conf.Loaded.Source does.
 	Source func(setting string) string
 	// Embedded says that the process belongs to another program, and goes on after the node has stopped.
@@ -64,6 +67,9 @@ type Node struct {
 	replicas, configured    int // effective and configured N
 
 	ended chan error // see Ended
+
+	sizes    sizing.Sizes
+	shortage shortageWatch
 
 	embedded bool
 	requests requestGroup // of an embedded node
@@ -129,20 +135,22 @@ func Start(ctx context.Context, cfg conf.Config, o Options) (_ *Node, err error)
 	if err := switchToRestored(cfg, n.log); err != nil {
 		return nil, err
 	}
-	storeOptions := engineOptions(cfg, n.log, n.ended)
+	n.sizes = chooseSizes(cfg, o)
+	storeOptions := engineOptions(cfg, n.sizes, n.log, n.ended)
 	storeOptions.Lend = n.lender.lend
 	if n.embedded {
-		storeOptions.MemTableBytes = embeddedMemtable(cfg)
 		unguarded := ln
 		ln.adminGuard = unguarded.guardWith(n.requests.guard)
 	}
-	if storeOptions.Tier, err = TierOptions(ctx, cfg, os.Environ(), n.log); err != nil {
+	if storeOptions.Tier, err = tierOptions(ctx, cfg, n.sizes.Tier, os.Environ(), n.log); err != nil {
 		return nil, err
 	}
 	if n.store, err = engine.Open(cfg.Dir, storeOptions); err != nil {
 		return nil, err
 	}
 	logRecovery(n.log, n.store.Recovery())
+	n.shortage = shortageWatch{sizes: n.sizes, log: n.log, metrics: n.store.Metrics}
+	n.shortage.start(ctx)
 	if n.catalog, err = n.openCatalog(); err != nil {
 		return nil, err
 	}
@@ -242,7 +250,7 @@ func (n *Node) adminRoutes(mux *http.ServeMux) {
 	n.console.Register(mux)
 }
 
-func engineOptions(cfg conf.Config, log *slog.Logger, ended chan<- error) engine.Options {
+func engineOptions(cfg conf.Config, sizes sizing.Sizes, log *slog.Logger, ended chan<- error) engine.Options {
 	policy := engine.EverySec
 	switch cfg.Durability {
 	case conf.DurabilityAlways:
@@ -254,10 +262,12 @@ func engineOptions(cfg conf.Config, log *slog.Logger, ended chan<- error) engine
 		Durability:      policy,
 		RowCacheBytes:   cfg.CacheRows,
 		BlockCacheBytes: cfg.CacheBlocks,
-		MemTableBytes:   memtableOnDisk(memtableBytes(cfg.MemoryLimit), conf.Probe(cfg.Dir).DiskBytes),
+		MemTableBytes:   sizes.MemtableBytes,
+		RowCacheShards:  sizes.RowCacheShards,
+		Compactions:     sizes.Compactions,
 		CacheBytes:      cacheBytes(cfg),
 		DiskReserve:     cfg.DiskReserve,
-		MaxOpenFiles:    tableFiles(fileLimit(), mostConnections(cfg)+tierFiles(cfg)),
+		MaxOpenFiles:    sizes.OpenTables,
 		AcceptDataLoss:  cfg.AcceptDataLoss,
 		DeferFormat:     true,
 		Secret:          InitialSecret(cfg),
@@ -311,7 +321,8 @@ func startCluster(cfg conf.Config, n *Node) (*cluster.Node, error) {
 		LongRowVersion:    engine.NewLongVersions(n.store).Of,
 		Skim:              engine.NewSkimmer(n.store).Skim,
 		NewTable:          engine.NewIngester(n.store).NewTable,
-		LargeStringBytes:  largeStringBytes(cfg.MemoryLimit),
+		LargeStringBytes:  int(n.sizes.LargeStringBytes),
+		Sizes:             clusterSizes(n.sizes),
 		MaxDrift:          cfg.ClockMaxDrift,
 		Timeout:           cfg.OperationTimeout,
 		HintWindow:        cfg.HintsWindow,
@@ -339,9 +350,6 @@ func startCluster(cfg conf.Config, n *Node) (*cluster.Node, error) {
 	o.Now, o.Monotonic = clocks()
 	if cfg.TierLocation == "" { // a tier frees the disk by itself
 		o.CacheSpace = engine.NewCacheSpace(n.store)
-	}
-	if n.embedded {
-		o.LargeStringBytes = min(o.LargeStringBytes, int(cfg.CacheRows))
 	}
 	var core atomic.Pointer[cluster.Node]
 	if n.members != nil {

@@ -74,7 +74,7 @@ func (r *sentinelRole) start(cfg conf.Config, ln listeners, n *Node) {
 	if !cfg.IsSentinel() {
 		return
 	}
-	files := connectionFiles(cfg)
+	files := n.sizes.ConnectionFiles
 	r.running = sentinel.Start(sentinel.Options{
 		Name: r.name, Self: r.self, Anonymous: cfg.SentinelAnonymous,
 		Listener: ln.sentinel, Data: ln.sentinelData, Replica: ln.sentinelReplica, TLS: ln.clientTLS,

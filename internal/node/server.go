@@ -89,6 +89,7 @@ func newServer(cfg conf.Config, ln listeners, n *Node) (*server.Server, error) {
 		HasRoom:          hasRoomWithin(cfg.MemoryLimit, n.lender),
 		OperationTimeout: cfg.OperationTimeout,
 		WaitingBytes:     cfg.MemoryLimit / 8, // 0 if there is no limit; then the server's default applies
+		Pushers:          n.sizes.Pushers,
 		Users:            users, RequirePass: cfg.RequirePass, RecoverAccess: cfg.RecoverAccess, Catalog: n.catalog,
 		Version: n.version, ConfigFile: cfg.File, SpoolDir: cfg.Dir,
 		Settings: serverSettings(cfg), Config: n.settings,

@@ -60,6 +60,7 @@ func (n *Node) release(ctx context.Context) error {
 	n.publisher.close()
 	n.meter.Close()
 	n.disks.close()
+	n.shortage.close()
 	n.closeEraser()
 	n.core.Close()
 	n.restorer.Close()
@@ -94,6 +95,7 @@ func (n *Node) abortStart(ctx context.Context) error {
 	n.publisher.close()
 	n.meter.Close()
 	n.disks.close()
+	n.shortage.close()
 	n.eraser.Close()
 	if n.core != nil {
 		n.core.Close()

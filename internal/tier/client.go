@@ -15,8 +15,8 @@ const (
 	slowestRate    = 128 << 10 // bytes a second
 	listTimeout    = 5 * time.Minute
 	putTimeout     = 30 * time.Second
-	// maxCalls limits the goroutines that a hanging mount can block.
-	maxCalls = 512
+	// callsPerRead limits the goroutines that a hanging mount can block.
+	callsPerRead = 2
 )
 
 // client counts the requests to Objects, limits their time, and repeats reads. After a failure, the request may still use its arguments.
@@ -35,7 +35,7 @@ func newClient(o Options) *client {
 	if o.Hedge {
 		hedgeBytes = hedgeMemory
 	}
-	return &client{objects: o.Objects, hedger: newHedger(hedgeBytes), calls: make(chan struct{}, maxCalls), failed: make(chan struct{}, 1)}
+	return &client{objects: o.Objects, hedger: newHedger(hedgeBytes), calls: make(chan struct{}, callsPerRead*o.reads()), failed: make(chan struct{}, 1)}
 }
 
 var errTimeout = fmt.Errorf("%w: no answer in time", ErrUnreachable)

@@ -30,9 +30,8 @@ type Host interface {
 }
 
 const (
-	concurrentTransfers = 2
-	// batchTables is how many tables move before the mover lists the tables again, and deletes objects.
-	batchTables = 16
+	// batchTables is how many tables each transfer moves before the mover lists the tables again, and deletes objects.
+	batchTables = 8
 	idlePause   = 500 * time.Millisecond
 	pauseATable = 200 * time.Microsecond // keeps the listings of a large store cheap
 	slowestMove = 30 * time.Second       // the longest pause after failures
@@ -125,7 +124,7 @@ func (m *mover) evict(ctx context.Context) (moved bool, err error) {
 	var names []string
 	objects := map[string]ObjectID{}
 	for _, table := range m.tables {
-		if excess > 0 && len(names) < batchTables && table.Movable && !m.Remote(table.Name) {
+		if excess > 0 && len(names) < batchTables*m.transfers && table.Movable && !m.Remote(table.Name) {
 			names, objects[table.Name] = append(names, table.Name), m.collector.newObject()
 			excess -= table.Size
 		}
@@ -156,13 +155,13 @@ func (m *mover) recall(ctx context.Context) (moved bool, err error) {
 		return false, fmt.Errorf("the recall needs %s of disk space, but only %s are free: enlarge the disk, or delete keys",
 			humanize.IBytes(uint64(needed)), humanize.IBytes(uint64(free)))
 	}
-	return m.each(ctx, names[:min(len(names), batchTables)], func(name string) error { return m.Fill(ctx, name) })
+	return m.each(ctx, names[:min(len(names), batchTables*m.transfers)], func(name string) error { return m.Fill(ctx, name) })
 }
 
 // each moves tables until a move fails. It is no failure that a compaction has removed a table.
 func (m *mover) each(ctx context.Context, names []string, move func(name string) error) (moved bool, err error) {
 	g, running := errgroup.WithContext(ctx)
-	g.SetLimit(concurrentTransfers)
+	g.SetLimit(m.transfers)
 	done, failed := make([]bool, len(names)), make([]bool, len(names))
 	for i, name := range names {
 		g.Go(func() error {

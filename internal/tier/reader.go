@@ -10,11 +10,8 @@ import (
 	"golang.org/x/sync/semaphore"
 )
 
-const (
-	// maxFetches and fetchMemory limit the remote reads that are under way. Further reads wait, and prefetches are skipped.
-	maxFetches  = 256
-	fetchMemory = 32 << 20
-)
+// fetchBytes is the memory for each of Options.Reads. A larger read counts as several. Further reads wait, and prefetches are skipped.
+const fetchBytes = 128 << 10
 
 // reader reads the rows of objects through the cache.
 type reader struct {
@@ -30,10 +27,10 @@ type reader struct {
 	misses     atomic.Int64
 }
 
-func newReader(c *client, store string, b *breaker, pages *cache) *reader {
+func newReader(c *client, store string, b *breaker, pages *cache, reads int) *reader {
 	return &reader{
 		client: c, store: store, breaker: b, cache: pages, extents: extents{byObject: map[ObjectID][]*extent{}},
-		memory: semaphore.NewWeighted(fetchMemory), prefetches: make(chan struct{}, maxFetches),
+		memory: semaphore.NewWeighted(fetchBytes * int64(reads)), prefetches: make(chan struct{}, reads),
 	}
 }
 
@@ -94,7 +91,7 @@ func (r *reader) fetch(e *extent) {
 }
 
 func (r *reader) download(ctx context.Context, e *extent) ([]byte, error) {
-	weight := min(max(e.size(), fetchMemory/maxFetches), fetchMemory)
+	weight := min(max(e.size(), fetchBytes), fetchBytes*int64(cap(r.prefetches)))
 	err := r.memory.Acquire(ctx, weight)
 	if err != nil {
 		return nil, unreachable(context.Cause(ctx))

@@ -11,6 +11,8 @@ import (
 	"time"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
+
+	"github.com/rondokv/rondo/internal/sizing"
 )
 
 // Options are the settings of a tier.
@@ -19,12 +21,18 @@ type Options struct {
 	Location string // for messages, and to recognise the location of the last run
 	// LocalBytes is the target for tables, stubs and the cache together.
 	LocalBytes int64
+	// Transfers is how many tables move at once, and Reads how many remote reads are under way. 0: as on a small node.
+	Transfers, Reads int
 	// Hedge repeats late reads. That helps where another server may answer, but only adds to the queue of a disk.
 	Hedge bool
 	// TakeOver claims the objects although the directory looks like a copy, or the owner record is gone.
 	TakeOver bool
 	Log      *slog.Logger // may be nil
 }
+
+func (o Options) transfers() int { return cmp.Or(o.Transfers, sizing.Defaults(1).Tier.Transfers) }
+
+func (o Options) reads() int { return cmp.Or(o.Reads, sizing.Defaults(1).Tier.Reads) }
 
 const (
 	cacheShares = 8 // the cache takes one of them
@@ -46,6 +54,8 @@ type Tier struct {
 	fs       *tableFS
 	progress progress
 	holds    holds
+
+	transfers int // at once
 
 	cancel   context.CancelCauseFunc
 	watching sync.WaitGroup
@@ -73,7 +83,7 @@ func open(site Site, o Options) (*Tier, error) {
 	if err != nil {
 		return nil, err
 	}
-	t := &Tier{site: site, location: o.Location, log: cmp.Or(o.Log, slog.New(slog.DiscardHandler)), client: newClient(o)}
+	t := &Tier{site: site, location: o.Location, log: cmp.Or(o.Log, slog.New(slog.DiscardHandler)), client: newClient(o), transfers: o.transfers()}
 	hasStubs := len(stubs) > 0 || site.copiedStub() != ""
 	t.claim, err = openClaim(site, o, t.client, hasStubs)
 	if err != nil {
@@ -98,7 +108,7 @@ func open(site Site, o Options) (*Tier, error) {
 	ctx, cancel := context.WithCancelCause(context.Background())
 	t.cancel, t.breaker = cancel, newBreaker(ctx, t.log)
 	t.breaker.report(outage)
-	t.reader = newReader(t.client, t.store, t.breaker, pages)
+	t.reader = newReader(t.client, t.store, t.breaker, pages, o.reads())
 	t.fs = &tableFS{FS: site.FS, rows: site.Rows, reader: t.reader, stubs: stubs, files: map[string]map[*file]ObjectID{}}
 	t.progress.wake = make(chan struct{}, 1)
 	t.SetLocalBytes(o.LocalBytes)

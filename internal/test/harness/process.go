@@ -20,8 +20,11 @@ const (
 
 // cleanEnvironment is the environment of this process without settings of a
 // node, which would be taken for those of the node under test.
+// RONDO_CORES stays, so that any test can run with the sizes of a large machine.
 func cleanEnvironment() []string {
-	return slices.DeleteFunc(os.Environ(), func(kv string) bool { return strings.HasPrefix(kv, "RONDO_") })
+	return slices.DeleteFunc(os.Environ(), func(kv string) bool {
+		return strings.HasPrefix(kv, "RONDO_") && !strings.HasPrefix(kv, "RONDO_CORES=")
+	})
 }
 
 // startProcess starts a server. It appends the command line and the server's output to the file logPath.

@@ -8,14 +8,15 @@ import (
 	"testing"
 	"time"
 
+	"github.com/rondokv/rondo/internal/sizing"
 	"github.com/rondokv/rondo/internal/test/harness"
 )
 
 func TestCoresFollowTheLoad(t *testing.T) {
-	if runtime.GOMAXPROCS(0) == 1 || os.Getenv("GOMAXPROCS") != "" {
+	if runtime.GOMAXPROCS(0) == 1 || sizing.Large(runtime.GOMAXPROCS(0)) || os.Getenv("GOMAXPROCS") != "" {
 		t.Skip("the number of cores is fixed")
 	}
-	n := harness.StartRondo(t, harness.Options{})
+	n := harness.StartRondo(t, harness.Options{Flags: []string{"--cores", "2"}})
 	c := harness.Dial(t, n.Clients)
 	onOneCore := func() bool {
 		used, err := n.Metric("rondo_cores_in_use", "")
@@ -43,4 +44,21 @@ func TestCoresFollowTheLoad(t *testing.T) {
 		}
 		return !onOneCore()
 	})
+}
+
+func TestLargeNodeKeepsItsCores(t *testing.T) {
+	n := harness.StartRondo(t, harness.Options{Flags: []string{"--cores", "32"}})
+	c := harness.Dial(t, n.Clients)
+	limit, err := n.Metric("rondo_cores_limit", "")
+	harness.Must(t, err)
+	for began := time.Now(); time.Since(began) < 2*time.Second; {
+		for range 500 {
+			c.Do("SET", "k", "v")
+		}
+		used, err := n.Metric("rondo_cores_in_use", "")
+		harness.Must(t, err)
+		if used != limit {
+			t.Fatalf("%v of %v cores are in use", used, limit)
+		}
+	}
 }

@@ -4,8 +4,6 @@ import (
 	"sync"
 	"sync/atomic"
 	"time"
-
-	"github.com/rondokv/rondo/internal/cores"
 )
 
 // Limits restrict the bytes that are queued for one client. The client is disconnected above Hard, or when it stays
@@ -14,8 +12,6 @@ type Limits struct {
 	Hard, Soft int64
 	SoftFor    time.Duration
 }
-
-const maxWorkers = 16
 
 // Dispatcher writes the pushes of all clients on a few goroutines. Its methods may be called concurrently.
 type Dispatcher struct {
@@ -27,8 +23,8 @@ type Dispatcher struct {
 }
 
 // NewDispatcher returns a dispatcher without limits. now returns a positive monotonic time in nanoseconds.
-func NewDispatcher(now func() int64) *Dispatcher {
-	d := &Dispatcher{now: now, workers: make([]worker, min(cores.Limit(), maxWorkers))}
+func NewDispatcher(workers int, now func() int64) *Dispatcher {
+	d := &Dispatcher{now: now, workers: make([]worker, workers)}
 	for i := range d.workers {
 		d.workers[i].wake = make(chan struct{}, 1)
 	}

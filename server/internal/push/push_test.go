@@ -67,7 +67,7 @@ func (c *client) want(t *testing.T, want string) {
 // withDispatcher runs a test beside a dispatcher whose clients all share one worker.
 func withDispatcher(t *testing.T, test func(*testing.T, *Dispatcher)) {
 	synctest.Test(t, func(t *testing.T) {
-		d := NewDispatcher(func() int64 { return 1 })
+		d := NewDispatcher(2, func() int64 { return 1 })
 		d.workers = d.workers[:1]
 		go d.Run(t.Context().Done())
 		test(t, d)
@@ -119,7 +119,7 @@ func TestLimits(t *testing.T) {
 		"below it in between":          {[]int{11, drain, 1, 11, 1}, false},
 	} {
 		var now time.Duration
-		d := NewDispatcher(func() int64 { return int64(now) })
+		d := NewDispatcher(2, func() int64 { return int64(now) })
 		d.SetLimits(Limits{Hard: 100, Soft: 10, SoftFor: 2 * time.Second})
 		c := newClient(d)
 		c.Hold()

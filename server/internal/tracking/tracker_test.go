@@ -13,7 +13,7 @@ import (
 func enable(t *testing.T, tracker *Tracker, options string) *Client {
 	t.Helper()
 	outbox := new(push.Outbox)
-	outbox.Init(push.NewDispatcher(nil), nil, nil)
+	outbox.Init(push.NewDispatcher(2, nil), nil, nil)
 	outbox.SetProtocol(3)
 	var o Options
 	if bad := o.Parse(fields(options), nil); bad != "" {
