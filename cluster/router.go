@@ -33,12 +33,9 @@ type router struct {
 // route returns the partition whose core gets a message. It returns nil if it has handled, parked or dropped the message itself.
 func (r *router) route(from object.NodeID, m wire.Message, at instant) *partition {
 	h := m.Head()
-	number := int(h.Partition)
-	if claimed, ok := dynamo.ClaimOf(m); ok {
-		number = int(claimed)
-	} else if of, ok := dynamo.RoundOf(m); ok {
-		number = int(of)
-	} else if r.receiveOfNode(from, m) {
+	number, ok := PartitionOf(m)
+	if !ok {
+		r.receiveOfNode(from, m)
 		return nil
 	}
 	if number >= len(r.partitions) {
@@ -53,8 +50,25 @@ func (r *router) route(from object.NodeID, m wire.Message, at instant) *partitio
 	return &r.partitions[number]
 }
 
-// receiveOfNode handles messages that concern no partition. It reports whether m is one.
-func (r *router) receiveOfNode(from object.NodeID, m wire.Message) bool {
+// PartitionOf implements peer.Options.PartitionOf. It returns false for a message that concerns the whole node, or several partitions.
+func PartitionOf(m wire.Message) (partition int, ok bool) {
+	switch of := m.(type) {
+	case *wire.Ask, *wire.Answer:
+		p, ok := dynamo.ClaimOf(m)
+		if !ok {
+			p, ok = dynamo.RoundOf(m)
+		}
+		return int(p), ok
+	case *wire.Notice:
+		return int(of.Partition), of.What == dynamo.NoticeDelay
+	case *wire.MultiRead, *wire.MultiReadReply, *wire.MultiStep, *wire.MultiStepReply, *wire.Ring:
+		return 0, false
+	}
+	return int(m.Head().Partition), true
+}
+
+// receiveOfNode handles a message that has no partition.
+func (r *router) receiveOfNode(from object.NodeID, m wire.Message) {
 	switch m := m.(type) {
 	case *wire.Ask:
 		r.asks.Receive(from, m)
@@ -62,8 +76,6 @@ func (r *router) receiveOfNode(from object.NodeID, m wire.Message) bool {
 		r.asks.Answered(m)
 	case *wire.Notice:
 		switch m.What {
-		case dynamo.NoticeDelay:
-			return false
 		case dynamo.NoticeBusy:
 			r.busy.Receive(from, m)
 		default:
@@ -85,10 +97,7 @@ func (r *router) receiveOfNode(from object.NodeID, m wire.Message) bool {
 		if r.keeper != nil {
 			r.keeper.Receive(from, m)
 		}
-	default:
-		return false
 	}
-	return true
 }
 
 // parked holds requests of an epoch that this node has not adopted yet. If the node refused them, the asking node would count it

@@ -41,6 +41,8 @@
 // buffers grow only as bytes arrive, and an idle connection keeps 4 KiB. Long messages are handed over on a goroutine of their own,
 // one at a time for each connection. Those that wait for it are bounded in bytes; more are dropped.
 //
+// On a large node, the connection's goroutine only decodes, and several lanes call the handler: see lane.go.
+//
 // The handler can detach a call that takes long. The connection then continues on a new goroutine.
 //
 // ErrRow costs the message, every other error of wire the connection.

@@ -32,6 +32,9 @@ type Links struct {
 	limits   Limits
 	log      *slog.Logger
 
+	lanes       int
+	partitionOf func(wire.Message) (int, bool)
+
 	start  time.Time
 	ctx    context.Context // done when closing
 	cancel context.CancelFunc
@@ -63,10 +66,13 @@ func New(o Options) (*Links, error) {
 	if o.Self == 0 || o.Listener == nil || o.Handler == nil || o.Guard == nil {
 		return nil, errors.New("peer: Self, Listener, Handler and Guard are required")
 	}
+	if o.Lanes > 1 && o.PartitionOf == nil {
+		return nil, errors.New("peer: Lanes needs PartitionOf")
+	}
 	l := &Links{
 		self: o.Self, inc: o.Incarnation, listener: o.Listener, dialer: o.Dial, handler: o.Handler, guard: o.Guard,
 		progress: o.Progress, limits: o.Limits.withDefaults(), log: o.Logger, start: time.Now(),
-		news: make(chan struct{}, 1), accepted: make(map[net.Conn]struct{}),
+		news: make(chan struct{}, 1), accepted: make(map[net.Conn]struct{}), lanes: o.Lanes, partitionOf: o.PartitionOf,
 	}
 	if l.log == nil {
 		l.log = slog.New(slog.DiscardHandler)

@@ -33,6 +33,7 @@ type Handler interface {
 	// It is called on the connection's goroutine, so nothing more is read from that peer meanwhile. If a call makes no progress for
 	// Limits.DownAfter, the peer takes this node for dead. Messages above 256 KiB come one at a time on another goroutine,
 	// concurrently with the others. While a peer replaces its connection, two calls of each kind may be under way.
+	// With Options.Lanes, each lane makes its own calls, and only a ping or a full lane stops the reading.
 	//
 	// A call that takes long may call detach once, from any goroutine, before it returns. The connection then continues on a new
 	// goroutine, and the slice is no longer valid. The handler must limit the number and the bytes of detached calls.
@@ -68,6 +69,11 @@ type Options struct {
 	// Progress returns a number that changes while the calls of Handler.Receive for a peer advance. It must not block. nil: only the
 	// end of a call is progress.
 	Progress func(from object.NodeID) uint64
+
+	// Lanes is how many goroutines hand the messages of one peer to the Handler. With two or more, PartitionOf must return the partition
+	// of a message, or false if the message has none. A partition's messages may then overtake all messages except those of that partition.
+	Lanes       int
+	PartitionOf func(wire.Message) (partition int, ok bool)
 
 	Handler Handler
 	Guard   Guard

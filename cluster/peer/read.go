@@ -38,6 +38,7 @@ type reader struct {
 
 	decoder  wire.Decoder
 	messages []wire.Message
+	lanes    *lanes // nil: the reader calls the handler itself
 
 	conn  io.Reader
 	ended bool
@@ -52,7 +53,12 @@ func newReader(k *link, h *half) *reader {
 func (r *reader) run() error {
 	defer r.end()
 	r.conn = sys.Socket(r.half.conn)
-	r.link.feed(r)
+	if count := r.link.links.lanes; count > 1 {
+		r.lanes = newLanes(r.link, count)
+		r.lanes.feed(r)
+	} else {
+		r.link.feed(r)
+	}
 	return r.bad
 }
 
@@ -61,10 +67,7 @@ func (r *reader) next() ([]wire.Message, bool) {
 	if r.ended {
 		return nil, false
 	}
-	clear(r.messages)
-	if r.messages = r.messages[:0]; cap(r.messages) > keepMessages {
-		r.messages = nil
-	}
+	r.messages = emptied(r.messages)
 	k := r.link
 	r.half.reading.Store(true)
 	n, err := r.conn.Read(r.buf[r.have:])
@@ -81,6 +84,15 @@ func (r *reader) next() ([]wire.Message, bool) {
 	}
 	r.ended = err != nil || r.bad != nil // err: closed by the peer, replaced, or broken
 	return r.messages, true
+}
+
+// emptied returns a list of messages for reuse.
+func emptied(ms []wire.Message) []wire.Message {
+	if cap(ms) > keepMessages {
+		return nil
+	}
+	clear(ms)
+	return ms[:0]
 }
 
 // split decodes the complete frames of the buffer.
@@ -158,6 +170,9 @@ func (r *reader) control(frame []byte) error {
 	}
 	n := binary.BigEndian.Uint64(body)
 	if kind == kindPing {
+		if r.lanes != nil { // a node whose disk hangs must not answer
+			awaitLanes(r.lanes.all)
+		}
 		r.link.pinged(r.half, n)
 	} else {
 		r.link.ponged(r.half, n)

@@ -29,7 +29,7 @@ func (n *Node) loadPeerTLS(cfg conf.Config) error {
 // peerOptions returns the options for the links of this node.
 func (n *Node) peerOptions(cfg conf.Config, ln net.Listener) (peer.Options, error) {
 	id, inc, _ := n.store.Identity()
-	o := peer.Options{Self: id, Incarnation: inc, Listener: ln, Logger: n.log, AddrOf: n.peerAddr, SharedName: cfg.PeerTLSName}
+	o := peer.Options{Self: id, Incarnation: inc, Listener: ln, Logger: n.log, AddrOf: n.peerAddr, SharedName: cfg.PeerTLSName, Lanes: n.sizes.LinkLanes}
 	if d := n.state.Document(); d != nil {
 		cluster, err := d.ClusterID()
 		if err != nil {
