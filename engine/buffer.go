@@ -27,36 +27,34 @@ type writeBuffer struct {
 	seed maphash.Seed
 	size int // bytes of records at which writes wait
 
-	// moving is held while rows go to Pebble, while a range or the pieces of a long data row are removed, and while Pebble is asked for rows
-	// in order. It comes before mu, and before all locks of Pebble.
-	moving sync.Mutex
-	chains []chain      // under moving: memory for drain
-	rows   []drainedRow // under moving: likewise
-	order  []sortedRow  // under moving: likewise
+	pool    *rowbuffer.Pool
+	parts   bufferParts
+	sorters sorters
 
-	mu      sync.Mutex
-	room    sync.Cond         // on mu: a generation is gone, or why there is no room may have changed
-	pool    *rowbuffer.Pool   // under mu
-	stripes [stripes]stripe   // under mu
-	spare   []*rowbuffer.Rows // under mu: empty ones, whose indexes have grown
+	// Each slot's entries are under the mutex of its part:
+	known   [object.SlotCount]slotKeys
+	written slotSet // since the last flush for an ingested table
 
-	known     [object.SlotCount]slotKeys // under mu
-	knownRoom int                        // under mu: how many more keys may be known
+	knownRoom atomic.Int64 // how many more keys may be known
 
+	mu      sync.Mutex // after the mutexes of the parts. It also guards the registers
+	room    sync.Cond  // on mu: a generation is gone, or why there is no room may have changed
 	pending pendingLog
 	stall   stall // changed under mu: writes have waited since the last flush
 
-	written slotSet      // under mu: since the last flush for an ingested table
 	fixing  atomic.Int32 // copies of the store whose logs have not been cut yet
 	copying sync.RWMutex // shared by the copies of the store that are under way
 
 	full     chan struct{} // capacity 1: a stripe may have to go into tables
 	long     chan int      // capacity 1: a slot has many rows
-	retiring sync.Mutex    // one at a time does so. Before moving
+	retiring sync.Mutex    // one at a time does so. Before the sorters
 }
 
-func (w *writeBuffer) init(size int) {
-	w.seed, w.size, w.pool = maphash.MakeSeed(), size, rowbuffer.NewPool(size)
+func (w *writeBuffer) init(size, parts int) {
+	w.parts = make(bufferParts, 1<<(bits.Len(uint(min(max(parts, 1), dataStripes)))-1))
+	w.sorters = newSorters(w.parts)
+	w.seed, w.size = maphash.MakeSeed(), size
+	w.pool = rowbuffer.NewPoolFor(size, dataStripes+(stripes-dataStripes)*len(w.parts))
 	w.room.L = &w.mu
 	w.full, w.long = make(chan struct{}, 1), make(chan int, 1)
 }
@@ -76,23 +74,13 @@ func (w *writeBuffer) sortSoon(slot int) {
 
 func (w *writeBuffer) wakeDrain() { poke(w.full) }
 
-// findLocked returns the last write of a row. The row is valid while mu or moving is held.
-func (w *writeBuffer) findLocked(hash uint64, key []byte) ([]byte, rowbuffer.Found) {
-	gens := w.stripes[bufferSlot(key)/stripeSlots].gens
-	for i := len(gens) - 1; i >= 0; i-- {
-		if row, found := gens[i].rows.Find(upper(hash), key); found != rowbuffer.Unknown {
-			return row, found
-		}
-	}
-	return nil, rowbuffer.Unknown
-}
-
 // get appends the last write of a row to dst. A key that Pebble does not have either is Removed. It does not find side entries.
 func (w *writeBuffer) get(dst, key []byte) ([]byte, rowbuffer.Found) {
 	hash := w.hash(key)
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	row, found := w.answerLocked(hash, key)
+	p := w.parts.of(bufferSlot(key))
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	row, found := w.answerLocked(p, hash, key)
 	if found != rowbuffer.Set {
 		return nil, found
 	}
@@ -102,15 +90,16 @@ func (w *writeBuffer) get(dst, key []byte) ([]byte, rowbuffer.Found) {
 // has is get without the row.
 func (w *writeBuffer) has(key []byte) rowbuffer.Found {
 	hash := w.hash(key)
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	_, found := w.answerLocked(hash, key)
+	p := w.parts.of(bufferSlot(key))
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	_, found := w.answerLocked(p, hash, key)
 	return found
 }
 
 // answerLocked is findLocked with what is known of Pebble's keys.
-func (w *writeBuffer) answerLocked(hash uint64, key []byte) ([]byte, rowbuffer.Found) {
-	row, found := w.findLocked(hash, key)
+func (w *writeBuffer) answerLocked(p *bufferPart, hash uint64, key []byte) ([]byte, rowbuffer.Found) {
+	row, found := p.findLocked(hash, key)
 	if found == rowbuffer.Unknown && isKeyRow(key) && w.known[bufferSlot(key)].lacks(hash) {
 		found = rowbuffer.Removed
 	}
@@ -119,84 +108,101 @@ func (w *writeBuffer) answerLocked(hash uint64, key []byte) ([]byte, rowbuffer.F
 
 // unknown clears the bits in which of the keys that get would answer.
 func (w *writeBuffer) unknown(keys [][]byte, which uint32) uint32 {
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	for left := which; left != 0; left &= left - 1 {
-		i := bits.TrailingZeros32(left)
-		if _, found := w.answerLocked(w.hash(keys[i]), keys[i]); found != rowbuffer.Unknown {
-			which &^= 1 << i
+	w.parts.visit(keys, bitSet(which), func(p *bufferPart, own bitSet) {
+		for i := range own.all {
+			if _, found := w.answerLocked(p, w.hash(keys[i]), keys[i]); found != rowbuffer.Unknown {
+				which &^= 1 << i
+			}
 		}
-	}
+	})
 	return which
 }
 
 // prefetch says that get will soon be called for the keys that have a bit in which.
 func (w *writeBuffer) prefetch(keys [][]byte, which uint32) {
 	var hashes [32]uint64
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	for left := which; left != 0; left &= left - 1 {
-		i := bits.TrailingZeros32(left)
-		slot := bufferSlot(keys[i])
-		hashes[i] = w.hash(keys[i])
-		prefetch.Of(&w.known[slot])
-		for _, g := range w.stripes[slot/stripeSlots].gens {
-			g.rows.Prefetch(upper(hashes[i]))
+	w.parts.visit(keys, bitSet(which), func(p *bufferPart, own bitSet) {
+		for i := range own.all {
+			slot := bufferSlot(keys[i])
+			hashes[i] = w.hash(keys[i])
+			prefetch.Of(&w.known[slot])
+			for _, g := range p.stripes[slot/stripeSlots].gens {
+				g.rows.Prefetch(upper(hashes[i]))
+			}
 		}
-	}
-	for left := which; left != 0; left &= left - 1 {
-		i := bits.TrailingZeros32(left)
-		known := w.known[bufferSlot(keys[i])].keys
-		prefetch.Front(known[guess(known, hashes[i]):])
-	}
+		for i := range own.all {
+			known := w.known[bufferSlot(keys[i])].keys
+			prefetch.Front(known[guess(known, hashes[i]):])
+		}
+	})
 }
 
 // bufferRows puts writes of data rows into the buffer, where all become visible at once. In the same step it adds their entries to
 // the pending log, behind rest: the part of the write that is not data rows, nil for none. many reports that the pending log is to be written
-// soon. It waits for room, unless the caller holds moving.
-func (s *Store) bufferRows(rest *pebble.Batch, ws []object.Write, holdsMoving bool) (many bool, err error) {
+// soon. It waits for room, unless the caller holds sorters.
+func (s *Store) bufferRows(rest *pebble.Batch, ws []object.Write, holdsSorters bool) (many bool, err error) {
 	buf := &s.buffer
-	buf.mu.Lock()
-	defer buf.mu.Unlock()
-	for !holdsMoving && buf.fullLocked() && slices.ContainsFunc(ws, func(w object.Write) bool { return !isRegister(w.Key) }) {
-		if err := s.awaitBufferLocked(); err != nil {
+	parts := buf.parts.changedBy(ws)
+	if parts != 0 && !holdsSorters && buf.isFull() {
+		if err := s.awaitBuffer(buf.isFull); err != nil {
 			return false, err
 		}
 	}
-	if rest != nil {
-		err = buf.pending.batchLocked(s.db).Apply(rest, nil)
-	}
+	buf.parts.lock(parts)
+	defer buf.parts.unlock(parts)
 	used := buf.pool.Used()
-	for i := 0; i < len(ws) && err == nil; i++ {
+	entries := slices.Grow(make([][]byte, 0, 16), len(ws))
+	for i := range ws {
 		if w := &ws[i]; w.End != nil {
-			for n := range stripesOf(w.Key, w.End).all {
-				s.writableLocked(n).RemoveRange(w.Key, w.End)
-			}
-			buf.emptiedLocked(w.Key, w.End)
-			buf.written.addRange(w.Key, w.End)
-		} else if isRegister(w.Key) {
-			many, err = s.registers.addLocked(w)
-		} else {
-			many, err = buf.pending.addLocked(s.db, s.addLocked(w))
+			s.removeLocked(w.Key, w.End)
+		} else if !isRegister(w.Key) {
+			entries = append(entries, s.addLocked(w))
 		}
 	}
-	if err == nil && s.registers.fullLocked() {
-		many, err = true, s.registers.moveLocked()
-	}
-	if holdsMoving || buf.pool.Used() > used {
+	if holdsSorters || buf.pool.Used() > used {
 		buf.wakeDrain()
 	}
-	if err != nil {
+	if many, err = s.addPending(rest, entries, ws); err != nil {
 		return many, fmt.Errorf("%w: %w", object.ErrMayBeStored, err)
 	}
 	return many, nil
+}
+
+// addPending adds one write to the pending log: rest, the entries of its data rows, and the register rows among ws.
+func (s *Store) addPending(rest *pebble.Batch, entries [][]byte, ws []object.Write) (many bool, err error) {
+	buf := &s.buffer
+	buf.mu.Lock()
+	defer buf.mu.Unlock()
+	if rest != nil {
+		err = buf.pending.batchLocked(s.db).Apply(rest, nil)
+	}
+	for i := 0; i < len(entries) && err == nil; i++ {
+		many, err = buf.pending.addLocked(s.db, entries[i])
+	}
+	for i := 0; i < len(ws) && err == nil; i++ {
+		if w := &ws[i]; w.End == nil && isRegister(w.Key) {
+			many, err = s.registers.addLocked(w)
+		}
+	}
+	if err == nil && s.registers.fullLocked() {
+		return true, s.registers.moveLocked()
+	}
+	return many, err
+}
+
+// removeLocked hides the buffered rows in [lo, hi).
+func (s *Store) removeLocked(lo, hi []byte) {
+	first, last, _ := bufferSlots(lo, hi)
+	s.buffer.parts.eachStripe(first, last, func(chain int) { s.writableLocked(chain).removeRange(lo, hi) })
+	s.buffer.emptiedLocked(lo, hi)
+	s.buffer.written.addRange(lo, hi)
 }
 
 // addLocked adds a row, and returns its entry.
 func (s *Store) addLocked(w *object.Write) []byte {
 	s.buffer.written.add(w.Key)
 	slot := bufferSlot(w.Key)
-	rows := s.writableLocked(slot / stripeSlots)
+	rows := s.writableLocked(slot).open
 	entry := s.buffer.addTo(rows, slot, w.Key, w.Row)
 	if long, ok := rows.Long(); ok {
 		s.buffer.sortSoon(slot - slot%stripeSlots + long)
@@ -212,15 +218,26 @@ func (w *writeBuffer) addTo(rows *rowbuffer.Rows, slot int, key, row []byte) []b
 	return rows.Add(slot%stripeSlots, upper(w.hash(key)), key, row)
 }
 
-// writableLocked returns the rows that take the writes of a stripe.
-func (s *Store) writableLocked(stripe int) *rowbuffer.Rows {
-	if rows := s.buffer.stripes[stripe].open; rows != nil {
-		return rows
+// writableLocked returns the stripe of a chain, with a generation that takes writes.
+func (s *Store) writableLocked(chain int) *stripe {
+	t := s.buffer.parts.stripe(chain)
+	if t.open == nil {
+		s.buffer.parts.of(chain).beginLocked(t, s.buffer.pool, s.fs.CurrentLog(), s.fs.Age())
 	}
-	return s.buffer.beginLocked(stripe, s.fs.CurrentLog(), s.fs.Age())
+	return t
 }
 
-func (w *writeBuffer) fullLocked() bool { return w.pool.Used() >= w.size }
+func (w *writeBuffer) isFull() bool { return w.pool.Used() >= w.size }
+
+// refusesRemovals reports whether the buffer lacks room for rows or for removals of ranges.
+func (w *writeBuffer) refusesRemovals() bool {
+	for _, t := range w.parts.allStripes {
+		if t.removals.Load() >= mostRemovals {
+			return true
+		}
+	}
+	return w.isFull()
+}
 
 // awaitBufferLocked waits until there may be more room, or says why writes are refused.
 func (s *Store) awaitBufferLocked() error {
@@ -239,11 +256,12 @@ func (s *Store) awaitBufferLocked() error {
 }
 
 // awaitRoom waits until the buffer has room for rows and for removals of ranges.
-func (s *Store) awaitRoom() error {
-	w := &s.buffer
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	for w.fullLocked() || slices.ContainsFunc(w.stripes[:], func(t stripe) bool { return t.removals() >= mostRemovals }) {
+func (s *Store) awaitRoom() error { return s.awaitBuffer(s.buffer.refusesRemovals) }
+
+func (s *Store) awaitBuffer(full func() bool) error {
+	s.buffer.mu.Lock()
+	defer s.buffer.mu.Unlock()
+	for full() {
 		if err := s.awaitBufferLocked(); err != nil {
 			return err
 		}
@@ -260,25 +278,22 @@ func (w *writeBuffer) look() {
 
 // free gives the memory back.
 func (w *writeBuffer) free() {
-	w.mu.Lock()
-	defer w.mu.Unlock()
+	w.parts.lockAll()
+	defer w.parts.unlockAll()
 	w.pool.Free()
-	w.stripes, w.spare = [stripes]stripe{}, nil
+	for _, t := range w.parts.allStripes {
+		t.open, t.gens = nil, nil
+	}
+	for i := range w.parts {
+		w.parts[i].spare = nil
+	}
 }
 
 // bytes returns how much memory the buffer has outside of the heap.
-func (w *writeBuffer) bytes() int64 {
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	return int64(w.pool.Resident())
-}
+func (w *writeBuffer) bytes() int64 { return int64(w.pool.Resident()) }
 
 // used returns about how many bytes of records there are.
-func (w *writeBuffer) used() int64 {
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	return int64(w.pool.Used())
-}
+func (w *writeBuffer) used() int64 { return int64(w.pool.Used()) }
 
 // fill returns the share of the buffer that is in use.
 func (w *writeBuffer) fill() float64 { return float64(w.used()) / float64(w.size) }

@@ -23,6 +23,9 @@ func (s *Store) Flush() error {
 // small are options that make a test cheap.
 func small(o Options) Options {
 	o.RowCacheBytes, o.BlockCacheBytes, o.MemTableBytes = 1<<20, 1<<20, 4<<20
+	if o.BufferParts == 0 { // the tests of the other packages have one part
+		o.BufferParts = dataStripes
+	}
 	if o.DiskReserve == 0 {
 		o.DiskReserve = -1
 	}

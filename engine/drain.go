@@ -1,7 +1,9 @@
 package engine
 
 import (
+	"cmp"
 	"fmt"
+	"sync"
 
 	"github.com/rondokv/rondo/engine/rowbuffer"
 )
@@ -16,13 +18,13 @@ const (
 )
 
 // drain gives Pebble the rows of slots first to last, as they were at one instant. In the order of
-// their keys a row costs the memtable a fraction of what it costs alone. REQUIRES: moving is held.
+// their keys a row costs the memtable a fraction of what it costs alone. REQUIRES: their sorters are held.
 func (s *Store) drain(first, last int, which drained) error {
 	chains := s.buffer.take(first, last, which)
 	if len(chains) == 0 {
 		return nil
 	}
-	d := s.newDrainer()
+	d := s.newDrainer(first)
 	done := d.sortAll(chains)
 	d.apply()
 	d.end()
@@ -41,32 +43,33 @@ const (
 	sealedRows drained = true  // those of generations that take no more writes
 )
 
-// take takes the chains of slots first to last out, of each slot the latest first. REQUIRES: moving is held.
+// take takes the chains of slots first to last out, of each slot the latest first. REQUIRES: their sorters are held.
 func (w *writeBuffer) take(first, last int, which drained) []chain {
-	clear(w.chains)
-	w.chains = w.chains[:0]
-	w.mu.Lock()
-	defer w.mu.Unlock()
+	own, parts := w.sorters.of(first), w.parts.spanning(first, last)
+	clear(own.chains)
+	own.chains = own.chains[:0]
+	w.parts.lock(parts)
+	defer w.parts.unlock(parts)
 	for slot := first; slot <= last; slot++ {
-		t := &w.stripes[slot/stripeSlots]
+		t := w.parts.stripe(slot)
 		for i := len(t.gens) - 1; i >= 0; i-- {
 			rows := t.gens[i].rows
 			if which == sealedRows && rows == t.open {
 				continue
 			}
 			if c := rows.Take(slot % stripeSlots); !c.Empty() {
-				w.chains = append(w.chains, chain{c, slot, t.gens[i:]})
+				own.chains = append(own.chains, chain{c, slot, t.gens[i:]})
 				t.read = t.read || which == allRows
 			}
 		}
 	}
-	return w.chains
+	return own.chains
 }
 
 // restore undoes take.
 func (w *writeBuffer) restore(chains []chain) {
-	w.mu.Lock()
-	defer w.mu.Unlock()
+	w.parts.lockAll()
+	defer w.parts.unlockAll()
 	for _, c := range chains {
 		c.gens[0].rows.Restore(c.slot%stripeSlots, c.records)
 	}
@@ -76,7 +79,7 @@ func (w *writeBuffer) restore(chains []chain) {
 type chain struct {
 	records rowbuffer.Chain
 	slot    int
-	gens    []generation // its own and the later ones. One that begins meanwhile has no removals, since moving is held
+	gens    []generation // its own and the later ones. One that begins meanwhile has no removals, since a sorter is held
 }
 
 // hides reports whether the range of a key was removed after its record was written.
@@ -97,30 +100,38 @@ func (s *Store) ordered(first, last int, look func() error) error {
 			return err
 		}
 	}
-	s.buffer.moving.Lock()
-	defer s.buffer.moving.Unlock()
+	defer s.buffer.sorters.unlock(s.buffer.sorters.lockChains(first, last))
 	if err := s.drain(first, last, allRows); err != nil {
 		return err
 	}
 	return look()
 }
 
-// drainSlowly drains a few slots at a time, so that others have their turn.
+// drainSlowly drains a few slots at a time, so that others have their turn. Each sorter of a part gets a goroutine.
 func (s *Store) drainSlowly(first, last int, which drained) error {
-	p := s.pacer.Worker(flushWeight)
-	if which == sealedRows { // no reader waits
-		p = s.pacer.flusher()
-	}
-	for ; first <= last; first += pacedSlots {
-		s.buffer.moving.Lock()
-		err := s.drain(first, min(last, first+pacedSlots-1), which)
-		s.buffer.moving.Unlock()
-		if err != nil {
-			return err
+	errs := make([]error, s.buffer.sorters.perPart)
+	work := func(i int) {
+		p := s.pacer.Worker(flushWeight)
+		if which == sealedRows { // no reader waits
+			p = s.pacer.flusher()
 		}
-		p.Yield()
+		for at := first + i*pacedSlots; at <= last && errs[i] == nil; at += len(errs) * pacedSlots {
+			errs[i] = s.lockAndDrain(at, min(last, at+pacedSlots-1), which)
+			p.Yield()
+		}
 	}
-	return nil
+	var others sync.WaitGroup
+	for i := 1; i < len(errs); i++ {
+		others.Go(func() { work(i) })
+	}
+	work(0)
+	others.Wait()
+	return cmp.Or(errs...)
+}
+
+func (s *Store) lockAndDrain(first, last int, which drained) error {
+	defer s.buffer.sorters.unlock(s.buffer.sorters.lockChains(first, last))
+	return s.drain(first, last, which)
 }
 
 // runSort drains slots that have many rows.
@@ -132,9 +143,7 @@ func (s *Store) runSort() {
 		case <-s.latch.Failed():
 			return
 		case slot := <-s.buffer.long:
-			s.buffer.moving.Lock()
-			_ = s.drain(slot, slot, allRows) // an error comes again when the generation is to be brought into tables
-			s.buffer.moving.Unlock()
+			_ = s.lockAndDrain(slot, slot, allRows) // an error comes again when the generation is to be brought into tables
 		}
 	}
 }

@@ -18,6 +18,7 @@ import (
 // drainer sorts the rows of one slot after the other.
 type drainer struct {
 	s     *Store
+	own   *sorter      // lends the memory
 	rows  []drainedRow // the last write of a key before the earlier ones
 	order []sortedRow
 	b     *pebble.Batch // nil: none
@@ -30,12 +31,14 @@ type drainedRow struct {
 	key, row []byte
 }
 
-func (s *Store) newDrainer() *drainer {
-	return &drainer{s: s, rows: s.buffer.rows, order: s.buffer.order}
+// newDrainer uses the memory of a chain's sorter, which must be held.
+func (s *Store) newDrainer(chain int) *drainer {
+	own := s.buffer.sorters.of(chain)
+	return &drainer{s: s, own: own, rows: own.rows, order: own.order}
 }
 
 // end gives the memory for rows back.
-func (d *drainer) end() { d.s.buffer.rows, d.s.buffer.order = d.rows[:0], d.order }
+func (d *drainer) end() { d.own.rows, d.own.order = d.rows[:0], d.order }
 
 // The records of a chain are scattered, and each names the next. So several chains are walked in step before their turn: the processor then
 // waits for the memory of all at once.
@@ -71,7 +74,7 @@ func (d *drainer) sortAll(chains []chain) (done int) {
 		}
 		d.add(c)
 		if i+1 == len(chains) || chains[i+1].slot != c.slot {
-			if d.slot(); (d.b == nil || d.b.Empty()) && d.err == nil {
+			if d.slot(c.slot); (d.b == nil || d.b.Empty()) && d.err == nil {
 				done = i + 1
 			}
 		}
@@ -94,9 +97,9 @@ func (d *drainer) add(c chain) {
 }
 
 // slot adds the last write of each key to the batch.
-func (d *drainer) slot() {
+func (d *drainer) slot(slot int) {
 	d.sort()
-	d.note()
+	d.note(slot)
 	for _, o := range d.order {
 		if d.b == nil {
 			d.b = d.s.db.NewBatchWithSize(d.size)
@@ -148,16 +151,16 @@ func (d *drainer) sort() {
 }
 
 // note adds the keys of key rows to those that Pebble has. Removals of others are left out.
-func (d *drainer) note() {
+func (d *drainer) note(slot int) {
 	w := &d.s.buffer
-	w.mu.Lock()
-	defer w.mu.Unlock()
+	p := w.parts.of(slot)
+	p.mu.Lock()
+	defer p.mu.Unlock()
 	d.order = slices.DeleteFunc(d.order, func(o sortedRow) bool {
 		r := &d.rows[o.row]
 		if !isKeyRow(r.key) {
 			return false
 		}
-		slot := bufferSlot(r.key)
 		k, hash := w.known[slot], w.hash(r.key)
 		if r.row == nil {
 			return k.lacks(hash)

@@ -58,9 +58,9 @@ func (in *Ingester) flush(span object.Span) error {
 	if !w.wrote(span) {
 		return nil
 	}
-	w.mu.Lock()
+	w.parts.lockAll()
 	w.written = slotSet{}
-	w.mu.Unlock()
+	w.parts.unlockAll()
 	err := s.logPending()
 	for log := s.fs.CurrentLog(); err == nil && s.id.get().First <= log; { // writes during the first flush still need that log
 		err = s.retire(allStripes)
@@ -69,8 +69,8 @@ func (in *Ingester) flush(span object.Span) error {
 	w.copying.Lock() // a copy of the store that began earlier takes the old logs along
 	defer w.copying.Unlock()
 	if err != nil {
-		w.mu.Lock()
-		defer w.mu.Unlock()
+		w.parts.lockAll()
+		defer w.parts.unlockAll()
 		w.written.addRange([]byte{0}, []byte{0xff})
 	}
 	return err

@@ -31,10 +31,9 @@ func (s *Store) iterate(lo, hi []byte) (*pebble.Iterator, error) {
 
 // overlay is iterate while Pebble takes no rows since no files can be created. It lays those of the buffer over what Pebble has.
 func (s *Store) overlay(first, last int, o *pebble.IterOptions) (*pebble.Iterator, error) {
-	s.buffer.moving.Lock()
-	defer s.buffer.moving.Unlock()
+	defer s.buffer.sorters.unlock(s.buffer.sorters.lockChains(first, last))
 	chains := s.buffer.take(first, last, allRows)
-	d := s.newDrainer()
+	d := s.newDrainer(first)
 	d.b, d.keeps = s.db.NewIndexedBatch(), true
 	d.sortAll(chains)
 	d.end()

@@ -23,11 +23,10 @@ func knownRoom(cacheBytes int64) int {
 
 // setKnownLocked replaces what is known of a slot. If there is no room for it, nothing is known.
 func (w *writeBuffer) setKnownLocked(slot int, k slotKeys) {
-	w.knownRoom += len(w.known[slot].keys)
-	if len(k.keys) > w.knownRoom {
+	if more := len(k.keys) - len(w.known[slot].keys); more != 0 && w.knownRoom.Add(-int64(more)) < 0 && more > 0 {
+		w.knownRoom.Add(int64(len(k.keys)))
 		k = slotKeys{}
 	}
-	w.knownRoom -= len(k.keys)
 	w.known[slot] = k
 }
 
@@ -73,8 +72,8 @@ func (k *slotKeys) lacks(hash uint64) bool {
 
 // emptiedLocked notes that Pebble has no rows in [lo, hi), once it has removed them.
 func (w *writeBuffer) emptiedLocked(lo, hi []byte) {
-	first, last, _ := keyRowSlots(lo, hi)
-	for slot := first; slot <= last; slot++ {
+	first, last, some := keyRowSlots(lo, hi)
+	for slot := first; some && slot <= last; slot++ {
 		if coversSlots(lo, hi, slot, slot+1) {
 			w.setKnownLocked(slot, slotKeys{known: true})
 		}
@@ -83,7 +82,8 @@ func (w *writeBuffer) emptiedLocked(lo, hi []byte) {
 
 // markUnknown forgets the keys of a slot.
 func (w *writeBuffer) markUnknown(slot int) {
-	w.mu.Lock()
-	defer w.mu.Unlock()
+	p := w.parts.of(slot)
+	p.mu.Lock()
+	defer p.mu.Unlock()
 	w.setKnownLocked(slot, slotKeys{})
 }

@@ -25,7 +25,8 @@ func TestSlotKeysAgainstMap(t *testing.T) {
 }
 
 func TestKnownKeysShareTheirRoom(t *testing.T) {
-	w := &writeBuffer{knownRoom: 5}
+	w := new(writeBuffer)
+	w.knownRoom.Store(5)
 	learns := func(slot int, hashes ...uint16) bool {
 		w.setKnownLocked(slot, slotKeys{keys: hashes, known: true})
 		return w.known[slot].lacks(100)

@@ -34,9 +34,9 @@ func (l *lull) due(w *writeBuffer, now logfs.Age) stripeSet {
 	if l.ticks.Load() < quietTicks {
 		return 0
 	}
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	for n, t := range w.stripes {
+	w.parts.lockAll()
+	defer w.parts.unlockAll()
+	for n, t := range w.parts.allStripes {
 		if len(t.gens) > 0 && now.Bytes-t.gens[0].began.Bytes > int64(w.size/lullShare) {
 			return 1 << n
 		}

@@ -16,11 +16,14 @@ type neededLogs [stripes]uint64
 
 // neededLogs gives an empty stripe the log in use, which present returns.
 func (w *writeBuffer) neededLogs(present func() uint64) (needed neededLogs) {
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	for n, t := range w.stripes {
-		if needed[n] = present(); len(t.gens) > 0 {
-			needed[n] = t.gens[0].since
+	w.parts.lockAll()
+	defer w.parts.unlockAll()
+	for n := range needed {
+		needed[n] = present()
+	}
+	for n, t := range w.parts.allStripes {
+		if len(t.gens) > 0 {
+			needed[n] = min(needed[n], t.gens[0].since)
 		}
 	}
 	return needed

@@ -71,10 +71,10 @@ func Open(dir string, o Options) (*Store, error) {
 		suspects:   suspects{found: make(chan struct{}, 1), scrubbed: make(map[string]bool)},
 	}
 	s.end = sync.OnceFunc(func() { close(s.ending) })
-	s.buffer.init(int(bufferBytes(o.MemTableBytes)))
-	s.buffer.knownRoom = knownRoom(o.RowCacheBytes + o.BlockCacheBytes)
+	s.buffer.init(int(bufferBytes(o.MemTableBytes)), o.BufferParts)
+	s.buffer.knownRoom.Store(int64(knownRoom(o.RowCacheBytes + o.BlockCacheBytes)))
 	s.elements = newElementRows(s.buffer.hash, o.RowCacheBytes)
-	s.pacer = newPacing(s.backlog(), s.operations)
+	s.pacer = newPacing(s.backlog(), s.operations, o.Compactions)
 	if err := s.open(); err != nil {
 		return nil, errors.Join(err, s.release())
 	}

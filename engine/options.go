@@ -52,6 +52,8 @@ type Options struct {
 	BlockCacheBytes int64
 	// MemTableBytes is the size of one memtable; up to three exist at once.
 	MemTableBytes int64
+	// BufferParts is into how many parts with their own locks the write buffer is split. It is rounded down to 1, 2, 4 or 8.
+	BufferParts int
 	// CacheBytes is the size of the data if the store is a cache; 0 if it is none. A cache compacts less often, and so takes more disk
 	// space and scans more slowly.
 	CacheBytes int64

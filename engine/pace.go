@@ -45,7 +45,7 @@ type storeBacklog struct {
 	urgent    func() bool // writers or disk space depend on it now
 }
 
-func newPacing(b storeBacklog, operations func() int64) *pacing {
+func newPacing(b storeBacklog, operations func() int64, width int) *pacing {
 	congestion := pace.NewCongestion(operations)
 	throttle := func(least func() float64) pace.Throttle {
 		return pace.Throttle{Congestion: congestion, Least: func() float64 {
@@ -56,7 +56,7 @@ func newPacing(b storeBacklog, operations func() int64) *pacing {
 		}}
 	}
 	p := &pacing{
-		Pacer: pace.New(func() float64 { return shareAt(b.fill(), int(b.sublevels.Load())) }),
+		Pacer: pace.NewWide(func() float64 { return shareAt(b.fill(), int(b.sublevels.Load())) }, width),
 		flush: throttle(func() float64 { return flushDutyAt(b.fill()) }),
 		scan:  throttle(func() float64 { return scanDuty }),
 	}

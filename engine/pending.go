@@ -14,8 +14,8 @@ import (
 //
 // Invariants:
 //
-//   - A write with data rows is added here as a whole, with its hints, states and changes to long rows, under the same hold of the buffer's mutex
-//     that makes its rows visible. So no drain can give Pebble one of its rows before the log has all of the write.
+//   - A write with data rows is added here as a whole, with its hints, states and changes to long rows, before the mutexes of its parts are
+//     released and its rows become visible. So no drain can give Pebble one of its rows before the log has all of the write.
 //   - Writes are in the log in the order in which they became visible. So next is taken, and given to Pebble, with order held.
 type pendingLog struct {
 	order sync.Mutex    // before the mutex of the write buffer

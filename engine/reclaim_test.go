@@ -108,7 +108,7 @@ func TestReclaimLimitsEvenOverwrites(t *testing.T) {
 }
 
 func TestReclaimerHurriesCompactions(t *testing.T) {
-	p := newPacing(storeBacklog{sublevels: new(atomic.Int32), urgent: func() bool { return false }}, func() int64 { return 0 })
+	p := newPacing(storeBacklog{sublevels: new(atomic.Int32), urgent: func() bool { return false }}, func() int64 { return 0 }, 1)
 	usual := p.compaction.Least()
 	p.reclaiming.Store(true)
 	if hurried := p.compaction.Least(); usual != compactionDuty || hurried != reclaimDuty {

@@ -62,6 +62,8 @@ func (s *Store) replay(logs []logFile, elementsSince uint64) error {
 	if err := s.registers.loadEpoch(s.load); err != nil {
 		return err
 	}
+	s.buffer.parts.lockAll()
+	defer s.buffer.parts.unlockAll()
 	s.buffer.mu.Lock()
 	defer s.buffer.mu.Unlock()
 	for _, l := range logs {
@@ -158,8 +160,8 @@ func (p *replayer) add(entry []byte) error {
 	}
 	p.buffer.written.add(key) // even if it is skipped: the next start may lack the note of the needed logs
 	slot := bufferSlot(key)
-	if rows := p.rows(slot / stripeSlots); rows != nil {
-		p.buffer.addTo(rows, slot, key, row)
+	if t := p.writable(slot); t != nil {
+		p.buffer.addTo(t.open, slot, key, row)
 	}
 	return nil
 }
@@ -170,20 +172,25 @@ func (p *replayer) remove(lo, hi []byte) {
 	if _, _, keys := keyRowSlots(lo, hi); !keys && !p.elements {
 		return
 	}
-	for n := range stripesOf(lo, hi).all {
-		if rows := p.rows(n); rows != nil {
-			rows.RemoveRange(lo, hi)
-		}
+	first, last, some := bufferSlots(lo, hi)
+	if !some {
+		return
 	}
+	p.buffer.parts.eachStripe(first, last, func(chain int) {
+		if t := p.writable(chain); t != nil {
+			t.removeRange(lo, hi)
+		}
+	})
 }
 
-// rows returns the rows of a stripe; nil if what the log has of it is in tables.
-func (p *replayer) rows(stripe int) *rowbuffer.Rows {
-	if p.log < p.needed[stripe] {
+// writable returns the stripe of a chain; nil if what the log has of it is in tables.
+func (p *replayer) writable(chain int) *stripe {
+	if p.log < p.needed[chain/stripeSlots] {
 		return nil
 	}
-	if rows := p.buffer.stripes[stripe].open; rows != nil {
-		return rows
+	t := p.buffer.parts.stripe(chain)
+	if t.open == nil { // it is overdue, or logs would pile up from crash to crash
+		p.buffer.parts.of(chain).beginLocked(t, p.buffer.pool, p.log, logfs.Age{Files: -mostKept})
 	}
-	return p.buffer.beginLocked(stripe, p.log, logfs.Age{Files: -mostKept}) // overdue, or logs would pile up from crash to crash
+	return t
 }

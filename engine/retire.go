@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
-	"slices"
 	"time"
 
 	"github.com/rondokv/rondo/engine/logfs"
@@ -111,29 +110,27 @@ func (s *Store) flushMemTable(giveUp <-chan struct{}) error {
 
 // seal lets later writes to some stripes begin new generations, before the memtable is flushed.
 func (w *writeBuffer) seal(set stripeSet) {
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	for n := range set.all {
-		w.stripes[n].open, w.stripes[n].read = nil, false
+	w.parts.lockAll()
+	defer w.parts.unlockAll()
+	for n, t := range w.parts.allStripes {
+		if set.has(n) {
+			t.open, t.read = nil, false
+		}
 	}
 }
 
 // forget drops the sealed generations of some stripes.
 func (w *writeBuffer) forget(set stripeSet) {
-	w.moving.Lock()
-	defer w.moving.Unlock()
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	for n := range set.all {
-		t := &w.stripes[n]
-		for len(t.gens) > 0 && t.gens[0].rows != t.open {
-			rows := t.gens[0].rows
-			t.gens = slices.Clone(t.gens[1:])
-			if rows.Reset(); len(w.spare) < stripes {
-				w.spare = append(w.spare, rows)
-			}
+	defer w.sorters.unlock(w.sorters.lockParts(w.parts.every()))
+	w.parts.lockAll()
+	defer w.parts.unlockAll()
+	for i := range w.parts {
+		for n := range set.all {
+			w.parts[i].forgetLocked(&w.parts[i].stripes[n])
 		}
 	}
+	w.mu.Lock()
+	defer w.mu.Unlock()
 	w.stall.end()
 	w.room.Broadcast()
 }

@@ -33,8 +33,8 @@ func (s *slotSet) addRange(lo, hi []byte) {
 
 // wrote reports whether the buffer or its logs may have a write to a slot of a span of data rows.
 func (w *writeBuffer) wrote(span object.Span) bool {
-	w.mu.Lock()
-	defer w.mu.Unlock()
+	w.parts.lockAll()
+	defer w.parts.unlockAll()
 	for slot := dataSlot(span.Lo); slot <= dataSlot(span.Hi); slot++ {
 		if w.written[slot/64]&(1<<(slot%64)) != 0 {
 			return true

@@ -97,8 +97,8 @@ func crashAtEachStep(t *testing.T, c stepCase, other interference) {
 		}
 	}
 	commit, err := s.apply(c.write, false, func(step writeStep) {
-		if s.buffer.moving.TryLock() {
-			s.buffer.moving.Unlock()
+		if sorter := s.buffer.sorters.of(7); sorter.mu.TryLock() {
+			sorter.mu.Unlock()
 			interfere()
 		} else {
 			waiting.Go(interfere) // a drain has to wait for the end of this write

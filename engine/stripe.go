@@ -3,6 +3,7 @@ package engine
 import (
 	"cmp"
 	"slices"
+	"sync/atomic"
 
 	"github.com/rondokv/rondo/engine/logfs"
 	"github.com/rondokv/rondo/engine/object"
@@ -32,10 +33,13 @@ const (
 	mostKeptQuiet = 3
 )
 
+// stripe is the rows of a stripe in one part.
 type stripe struct {
 	open *rowbuffer.Rows // of the last generation, if that takes writes
-	gens []generation    // oldest first. Only who holds moving takes some away
+	gens []generation    // oldest first. Dropping some needs all of the part's sorters
 	read bool            // the memtable has rows of it, which were sorted for a reader
+
+	removals atomic.Int32 // of ranges, in all generations
 }
 
 // generation is the writes of a stripe that go into tables together.
@@ -45,23 +49,9 @@ type generation struct {
 	began logfs.Age
 }
 
-func (t *stripe) removals() (n int) {
-	for _, g := range t.gens {
-		n += g.rows.Removals()
-	}
-	return n
-}
-
-// beginLocked begins a generation.
-func (w *writeBuffer) beginLocked(stripe int, log uint64, now logfs.Age) *rowbuffer.Rows {
-	t := &w.stripes[stripe]
-	if last := len(w.spare) - 1; last >= 0 {
-		t.open, w.spare = w.spare[last], w.spare[:last]
-	} else {
-		t.open = rowbuffer.New(w.pool)
-	}
-	t.gens = append(t.gens, generation{t.open, log, now})
-	return t.open
+func (t *stripe) removeRange(lo, hi []byte) {
+	t.open.RemoveRange(lo, hi)
+	t.removals.Add(1)
 }
 
 // stripeSet has a bit for each stripe.
@@ -78,9 +68,11 @@ func stripesOf(lo, hi []byte) (set stripeSet) {
 	return set
 }
 
+func (set stripeSet) has(n int) bool { return set&(1<<n) != 0 }
+
 func (set stripeSet) all(yield func(int) bool) {
 	for n := range stripes {
-		if set&(1<<n) != 0 && !yield(n) {
+		if set.has(n) && !yield(n) {
 			return
 		}
 	}
@@ -88,11 +80,11 @@ func (set stripeSet) all(yield func(int) bool) {
 
 // bytesIn returns how many bytes of records some stripes have.
 func (w *writeBuffer) bytesIn(set stripeSet) (bytes int64) {
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	for n := range set.all {
-		for _, g := range w.stripes[n].gens {
-			bytes += int64(g.rows.Size())
+	w.parts.lockAll()
+	defer w.parts.unlockAll()
+	for n, t := range w.parts.allStripes {
+		for i := 0; i < len(t.gens) && set.has(n); i++ {
+			bytes += int64(t.gens[i].rows.Size())
 		}
 	}
 	return bytes
@@ -107,12 +99,12 @@ type stripeLoad struct {
 
 // due returns the stripes that are to go into tables now.
 func (w *writeBuffer) due(now logfs.Age, quiet bool) stripeSet {
-	w.mu.Lock()
-	defer w.mu.Unlock()
+	w.parts.lockAll()
+	defer w.parts.unlockAll()
 	var loads [stripes]stripeLoad
-	for n := range w.stripes {
-		t, l := &w.stripes[n], &loads[n]
-		*l = stripeLoad{stripe: n, read: t.read, overdue: t.removals() >= mostRemovals/2}
+	for n, t := range w.parts.allStripes {
+		l := &loads[n]
+		l.stripe, l.read, l.overdue = n, l.read || t.read, l.overdue || t.removals.Load() >= mostRemovals/2
 		for _, g := range t.gens {
 			if quiet && now.Files-g.began.Files > mostKeptQuiet {
 				return 1 << n // alone, which touches little of a memtable

@@ -155,14 +155,13 @@ func (s *Store) commitWrites(ws []object.Write, size int, steps stepFunc) (objec
 	// A scan must not find a stub whose pieces are gone, and a drain must not give Pebble a row of a range after its removal.
 	exclusive := long.removes || slices.ContainsFunc(long.gone, isBuffered)
 	if err == nil && exclusive && !long.removes {
-		err = s.awaitRoom() // the drain that makes room needs moving
+		err = s.awaitRoom() // the drain that makes room needs the sorters
 	}
 	if err != nil {
 		return nil, errors.Join(fmt.Errorf("engine: build batch: %w", err), b.Close())
 	}
 	if exclusive {
-		s.buffer.moving.Lock()
-		defer s.buffer.moving.Unlock()
+		defer s.buffer.sorters.unlock(s.buffer.sorters.lockParts(s.buffer.parts.changedBy(ws)))
 	}
 	if err := errors.Join(s.publish(b, long.rows, exclusive, steps), b.Close()); err != nil {
 		return nil, fmt.Errorf("engine: apply: %w: %w", object.ErrMayBeStored, err)
@@ -187,11 +186,11 @@ func (s *Store) commitWrites(ws []object.Write, size int, steps stepFunc) (objec
 }
 
 // publish makes a write visible: the batch in Pebble, and the data rows in the write buffer.
-func (s *Store) publish(b *pebble.Batch, rows []object.Write, holdsMoving bool, steps stepFunc) error {
+func (s *Store) publish(b *pebble.Batch, rows []object.Write, holdsSorters bool, steps stepFunc) error {
 	if len(rows) == 0 {
 		return s.applyBatch(b)
 	}
-	if _, err := s.bufferRows(b, rows, holdsMoving); err != nil {
+	if _, err := s.bufferRows(b, rows, holdsSorters); err != nil {
 		return err
 	}
 	steps.reached(stepBuffered)

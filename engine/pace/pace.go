@@ -22,6 +22,7 @@ const (
 // Pacer gives turns to workers. Its methods may be called concurrently.
 type Pacer struct {
 	share  func() float64
+	width  int    // how many workers may each have a whole turn
 	poller poller // for workers
 
 	polling sync.Mutex // held during Poll
@@ -36,14 +37,17 @@ type Pacer struct {
 type turn struct {
 	weights int           // under Pacer.mu
 	joined  time.Time     // under Pacer.mu: when the last one came
-	each    time.Duration // for each unit of weight; set before begun is closed
+	length  time.Duration // set before begun is closed
 	begun   chan struct{}
 }
 
 // New returns a Pacer. share says how long workers run, in ratio to the time that they waited. Close frees four file
 // descriptors.
-func New(share func() float64) *Pacer {
-	return &Pacer{share: share, poller: newPoller(), polled: newPoller()}
+func New(share func() float64) *Pacer { return NewWide(share, 1) }
+
+// NewWide is New for a machine on which width workers may run at once.
+func NewWide(share func() float64, width int) *Pacer {
+	return &Pacer{share: share, width: max(width, 1), poller: newPoller(), polled: newPoller()}
 }
 
 // Close ends the waiting for the poller. Workers may go on.
@@ -112,12 +116,17 @@ func (p *Pacer) wait(weight int) time.Duration {
 		share := p.share()
 		p.mu.Lock()
 		p.next = nil
-		t.each = p.waits.turn(time.Since(t.joined), share) / time.Duration(t.weights)
+		t.length = p.waits.turn(time.Since(t.joined), share)
 		p.mu.Unlock()
 		close(t.begun)
 	}
 	<-t.begun
-	return t.each * time.Duration(weight)
+	return t.part(weight, p.width)
+}
+
+// part returns how long a worker runs. REQUIRES: the turn has begun.
+func (t *turn) part(weight, width int) time.Duration {
+	return t.length * time.Duration(min(weight*width, t.weights)) / time.Duration(t.weights)
 }
 
 func (p *Pacer) join(weight int) (t *turn, first bool) {

@@ -85,3 +85,12 @@ func TestTurns(t *testing.T) {
 		}
 	}
 }
+
+func TestWideTurns(t *testing.T) {
+	turn := turn{weights: 8, length: 800}
+	for width, want := range map[int]time.Duration{1: 100, 4: 400, 16: 800} {
+		if got := turn.part(1, width); got != want {
+			t.Errorf("width %d: got %v, want %v", width, got, want)
+		}
+	}
+}

@@ -13,5 +13,5 @@
 //
 // A removal is a record of its own. The removal of a range is remembered by its ends: it hides all that was added before.
 //
-// The package has no locks. One goroutine at a time may change the Rows of a pool or look into their indexes; the records of a chain may be read meanwhile.
+// Only the Pool has a lock. One goroutine at a time may change a Rows or look into its index; the records of a chain may be read meanwhile.
 package rowbuffer

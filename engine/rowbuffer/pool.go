@@ -2,44 +2,61 @@ package rowbuffer
 
 import (
 	"math/bits"
+	"sync"
+	"sync/atomic"
 
 	"github.com/rondokv/rondo/engine/offheap"
 )
 
-// chunksAPool is how many chunks a pool has at least. Each Rows leaves a part of its last one unused.
-const chunksAPool = 128
+// chunksAPool is how many chunks a pool for usualRows has at least. Each Rows leaves a part of its last one unused.
+const chunksAPool, usualRows = 128, 12
 
 // Pool is the memory of several Rows, in chunks of one size. It never refuses: what is longer than a chunk, or beyond the pool's size, comes
 // from the heap. Its user keeps the bound, by Used.
 type Pool struct {
+	shift uint8 // a chunk has 1<<shift units
+	used  atomic.Int64
+
+	mu    sync.Mutex
 	mem   []byte
-	shift uint8    // a chunk has 1<<shift units
 	fresh int      // from here on mem was never handed out, and takes no memory
 	free  [][]byte // chunks of mem that came back
-	used  int
 }
 
 // NewPool returns a pool of size bytes. Free gives them back.
-func NewPool(size int) *Pool {
-	return &Pool{mem: offheap.Allocate(size), shift: uint8(bits.Len(uint(size/chunksAPool/unit)|1) - 1)}
+func NewPool(size int) *Pool { return NewPoolFor(size, usualRows) }
+
+// NewPoolFor is NewPool for so many Rows that take writes at the same time.
+func NewPoolFor(size, rows int) *Pool {
+	chunks := chunksAPool * max(rows, usualRows) / usualRows
+	return &Pool{mem: offheap.Allocate(size), shift: uint8(bits.Len(uint(size/chunks/unit)|1) - 1)}
 }
 
 // Free gives the memory back. No Rows of the pool may be used any more.
 func (p *Pool) Free() {
+	p.mu.Lock()
+	defer p.mu.Unlock()
 	offheap.Release(p.mem)
-	*p = Pool{}
+	p.mem, p.fresh, p.free = nil, 0, nil
+	p.used.Store(0)
 }
 
 // Used returns how many bytes Rows hold.
-func (p *Pool) Used() int { return p.used }
+func (p *Pool) Used() int { return int(p.used.Load()) }
 
 // Resident returns how many bytes outside of the heap were ever used.
-func (p *Pool) Resident() int { return p.fresh }
+func (p *Pool) Resident() int {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return p.fresh
+}
 
 // get returns a chunk of n bytes at least.
 func (p *Pool) get(n int) chunk {
 	size := unit << p.shift
-	p.used += max(n, size)
+	p.used.Add(int64(max(n, size)))
+	p.mu.Lock()
+	defer p.mu.Unlock()
 	switch last := len(p.free) - 1; {
 	case n <= size && last >= 0:
 		c := chunk{p.free[last], true}
@@ -53,7 +70,9 @@ func (p *Pool) get(n int) chunk {
 }
 
 func (p *Pool) put(c chunk) {
-	p.used -= len(c.bytes)
+	p.used.Add(-int64(len(c.bytes)))
+	p.mu.Lock()
+	defer p.mu.Unlock()
 	if c.pooled {
 		p.free = append(p.free, c.bytes)
 	}

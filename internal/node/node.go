@@ -264,6 +264,7 @@ func engineOptions(cfg conf.Config, sizes sizing.Sizes, log *slog.Logger, ended 
 		BlockCacheBytes: cfg.CacheBlocks,
 		MemTableBytes:   sizes.MemtableBytes,
 		RowCacheShards:  sizes.RowCacheShards,
+		BufferParts:     sizes.BufferParts,
 		Compactions:     sizes.Compactions,
 		CacheBytes:      cacheBytes(cfg),
 		DiskReserve:     cfg.DiskReserve,

@@ -1,5 +1,7 @@
 package sizing
 
+import "math/bits"
+
 const (
 	mb = 1 << 20
 	gb = 1 << 30
@@ -43,6 +45,7 @@ type Sizes struct {
 // Workers says how much work of each kind runs at once.
 type Workers struct {
 	LinkLanes      int // goroutines that handle one peer's messages; 0: the link's reader does
+	BufferParts    int // of the write buffer
 	Compactions    int
 	CommitWaiters  int
 	Pushers        int // goroutines that write messages to clients
@@ -93,7 +96,7 @@ func workersOf(cores int) Workers {
 	n := scale(cores)
 	w := Workers{
 		Compactions: min(max(cores/2, 1), 32), CommitWaiters: cores, Pushers: min(cores, 32), RowCacheShards: min(4*cores, 256),
-		Evictors: n, Expirers: n, ReadAheads: 64 * n, PeerRequests: 1024 * n, PeerQuestions: 16 * n,
+		BufferParts: min(1<<bits.Len(uint(n-1)), 8), Evictors: n, Expirers: n, ReadAheads: 64 * n, PeerRequests: 1024 * n, PeerQuestions: 16 * n,
 	}
 	if Large(cores) {
 		w.LinkLanes = min(cores/2, 32)

@@ -33,7 +33,7 @@ func TestManualShowsTheSizes(t *testing.T) {
 			{"Each of three memtables", size(s.MemtableBytes)}, {"Cache of long collections", size(s.ElementBytes)},
 			{"Cache of large strings", size(s.LargeStringBytes)}, {"LRU or LFU table, at most", size(s.UsesBytes)},
 			{"Open tables", s.OpenTables}, {"Compactions", s.Compactions}, {"Eviction workers", s.Evictors}, {"Expiry workers", s.Expirers},
-			{"Extra workers for each peer's messages", s.LinkLanes}, {"Disk reads for peers", s.ReadAheads},
+			{"Parts of the write buffer", s.BufferParts}, {"Extra workers for each peer's messages", s.LinkLanes}, {"Disk reads for peers", s.ReadAheads},
 			{"Tier reads", s.Tier.Reads}, {"Tier transfers", s.Tier.Transfers},
 		} {
 			if i == len(lines) {

@@ -1,0 +1,161 @@
+package engine
+
+import (
+	"math/bits"
+	"slices"
+	"sync"
+
+	"github.com/rondokv/rondo/engine/logfs"
+	"github.com/rondokv/rondo/engine/object"
+	"github.com/rondokv/rondo/engine/prefetch"
+	"github.com/rondokv/rondo/engine/rowbuffer"
+)
+
+// bufferPart is the buffered rows of a range of slots, under a mutex of its own. It has whole data stripes, and a piece of each stripe of
+// side rows. So a partition's write needs one part. With four parts:
+//
+//	slots                0 ....................................... 16383
+//	data stripes         |  0  |  1  |  2  |  3  |  4  |  5  |  6  |  7  |
+//	each side stripe     |           :           :           :           |
+//	parts                |     0     |     1     |     2     |     3     |
+//
+// A stripe goes into tables in all parts at once, so no log or table depends on the number of parts.
+type bufferPart struct {
+	mu      sync.Mutex
+	stripes [stripes]stripe
+	spare   []*rowbuffer.Rows // empty, with indexes that have grown
+	_       [prefetch.Line]byte
+}
+
+// findLocked returns the last write of a row. The row is valid while the mutex is held.
+func (p *bufferPart) findLocked(hash uint64, key []byte) ([]byte, rowbuffer.Found) {
+	gens := p.stripes[bufferSlot(key)/stripeSlots].gens
+	for i := len(gens) - 1; i >= 0; i-- {
+		if row, found := gens[i].rows.Find(upper(hash), key); found != rowbuffer.Unknown {
+			return row, found
+		}
+	}
+	return nil, rowbuffer.Unknown
+}
+
+// beginLocked begins a generation.
+func (p *bufferPart) beginLocked(t *stripe, pool *rowbuffer.Pool, log uint64, now logfs.Age) {
+	if last := len(p.spare) - 1; last >= 0 {
+		t.open, p.spare = p.spare[last], p.spare[:last]
+	} else {
+		t.open = rowbuffer.New(pool)
+	}
+	t.gens = append(t.gens, generation{t.open, log, now})
+}
+
+// forgetLocked drops the sealed generations of a stripe.
+func (p *bufferPart) forgetLocked(t *stripe) {
+	for len(t.gens) > 0 && t.gens[0].rows != t.open {
+		rows := t.gens[0].rows
+		t.gens = slices.Clone(t.gens[1:])
+		t.removals.Add(-int32(rows.Removals()))
+		if rows.Reset(); len(p.spare) < stripes {
+			p.spare = append(p.spare, rows)
+		}
+	}
+}
+
+// bufferParts has 1, 2, 4 or 8 parts.
+type bufferParts []bufferPart
+
+// bitSet has a bit for each of some parts, sorters or keys.
+type bitSet uint32
+
+// all yields the members in ascending order, which is the order of locking.
+func (set bitSet) all(yield func(int) bool) {
+	for ; set != 0 && yield(bits.TrailingZeros32(uint32(set))); set &= set - 1 {
+	}
+}
+
+// sideChains is how many chains of a side stripe have the slots of one data stripe.
+const sideChains = stripeSlots / dataStripes
+
+// number returns the part of a chain. bufferSlot returns the chain of a key.
+func (ps bufferParts) number(chain int) int {
+	if chain >= object.SlotCount {
+		chain = chain % stripeSlots * dataStripes
+	}
+	return chain * len(ps) / object.SlotCount
+}
+
+func (ps bufferParts) of(chain int) *bufferPart { return &ps[ps.number(chain)] }
+
+// stripe returns the stripe of a chain, in the chain's part.
+func (ps bufferParts) stripe(chain int) *stripe { return &ps.of(chain).stripes[chain/stripeSlots] }
+
+// eachStripe calls fn with one chain of each stripe of each part that has some of the chains first to last.
+func (ps bufferParts) eachStripe(first, last int, fn func(chain int)) {
+	var previous *stripe
+	for chain := first; chain <= last; chain += sideChains - chain%sideChains {
+		if t := ps.stripe(chain); t != previous {
+			previous = t
+			fn(chain)
+		}
+	}
+}
+
+// spanning returns the parts of the chains first to last.
+func (ps bufferParts) spanning(first, last int) (set bitSet) {
+	ps.eachStripe(first, last, func(chain int) { set |= 1 << ps.number(chain) })
+	return set
+}
+
+// changedBy returns the parts that some writes change.
+func (ps bufferParts) changedBy(ws []object.Write) (set bitSet) {
+	for i := 0; i < len(ws) && set != ps.every(); i++ {
+		if w := &ws[i]; w.End == nil && isBuffered(w.Key) {
+			set |= 1 << ps.number(bufferSlot(w.Key))
+		} else if first, last, some := bufferSlots(w.Key, w.End); some {
+			set |= ps.spanning(first, last)
+		}
+	}
+	return set
+}
+
+// visit locks one part after the other, and calls fn with the part's keys among those in which.
+func (ps bufferParts) visit(keys [][]byte, which bitSet, fn func(p *bufferPart, own bitSet)) {
+	var own [dataStripes]bitSet
+	for i := range which.all {
+		own[ps.number(bufferSlot(keys[i]))] |= 1 << i
+	}
+	for n := range ps {
+		if p := &ps[n]; own[n] != 0 {
+			p.mu.Lock()
+			fn(p, own[n])
+			p.mu.Unlock()
+		}
+	}
+}
+
+// allStripes yields each stripe of each part, with the stripe's number.
+func (ps bufferParts) allStripes(yield func(int, *stripe) bool) {
+	for n := range stripes {
+		for i := range ps {
+			if !yield(n, &ps[i].stripes[n]) {
+				return
+			}
+		}
+	}
+}
+
+func (ps bufferParts) every() bitSet { return 1<<len(ps) - 1 }
+
+func (ps bufferParts) lock(set bitSet) {
+	for n := range set.all {
+		ps[n].mu.Lock()
+	}
+}
+
+func (ps bufferParts) unlock(set bitSet) {
+	for n := range set.all {
+		ps[n].mu.Unlock()
+	}
+}
+
+func (ps bufferParts) lockAll()   { ps.lock(ps.every()) }
+func (ps bufferParts) unlockAll() { ps.unlock(ps.every()) }
