@@ -95,6 +95,11 @@ func edits(goSource, checkout string) map[string][]string {
 			"package peer", "package peer; import \"runtime\"",
 			"detached := false", "detached := false; runtime.SerialAlias(ended)",
 		},
+		// This lock is never released, and keeps nobody waiting.
+		checkout + "/engine/lookup/tables.go": {
+			"package lookup", "package lookup; import serial \"runtime\"",
+			"old.readers.Lock()", "old.readers.Lock(); serial.SerialRelease(&old.readers)",
+		},
 		// A flag, and not a mutex, lets only one goroutine lead a commit.
 		checkout + "/engine/group.go": {
 			"err := g.lead()", "pc, _, _, _ := runtime.Caller(0); runtime.SerialHold(&g.leading, pc); err := g.lead(); runtime.SerialRelease(&g.leading)",

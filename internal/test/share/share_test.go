@@ -35,10 +35,10 @@ func TestMain(m *testing.M) { os.Exit(harness.Main(m)) }
 
 // workload is the commands of a measurement.
 type workload struct {
-	name    string
-	filled  bool // all keys are strings before it begins
-	keys    int
-	command func(key, value string) []string
+	name     string
+	readOnly bool
+	keys     int
+	command  func(key, value string) []string
 }
 
 func TestSerialShare(t *testing.T) {
@@ -48,7 +48,7 @@ func TestSerialShare(t *testing.T) {
 	binary, keys := instrumentedBinary(t), harness.Number(t, "KEYS", 300_000, 0)
 	for _, w := range []workload{
 		{"GET", true, keys, func(key, _ string) []string { return []string{"GET", key} }},
-		{"SET", true, keys, func(key, value string) []string { return []string{"SET", key, value} }},
+		{"SET", false, keys, func(key, value string) []string { return []string{"SET", key, value} }},
 		{"INCR", false, keys, func(key, _ string) []string { return []string{"INCR", key} }},
 		{"ranges", false, max(100, keys/100), func(key, value string) []string {
 			if mathrand.IntN(2) == 0 {
@@ -69,15 +69,12 @@ func measure(t *testing.T, binary string, w workload) {
 	}
 	c.noise = noise.String()
 	c.ring = harness.StartRing(t, 3, harness.Options{
-		Binary: binary, Flags: []string{"--memory.limit", "4gb", "--operation-timeout", "10s"},
+		Binary: binary, Flags: []string{"--memory.limit", "2gb", "--operation-timeout", "10s"},
 		// A large node never switches to one core. A variable lets the test measure builds that lack the setting.
 		Env: []string{"GOMAXPROCS=2", fmt.Sprint("RONDO_CORES=", harness.Number(t, "CORES", 32, 0))},
 	})
 	c.ring.AwaitStable()
-	if w.filled {
-		set := func(key int) ([]string, string) { return []string{"SET", keyName(key), c.value()}, "+OK\r\n" }
-		load.Bulk{Count: w.keys, Command: set, Patience: harness.Patience}.Run(t, c.ring.Nodes[0].Forward)
-	}
+	c.prepare()
 	defer c.start()()
 	<-time.After(warmUp)
 
@@ -176,6 +173,30 @@ func (c *clients) keysByAddress() map[string][]string {
 		keys[port] = append(keys[port], keyName(key))
 	}
 	return keys
+}
+
+// prepare brings the nodes into the steady state of the workload: write buffers are full under writes, and at rest under reads.
+func (c *clients) prepare() {
+	if !c.readOnly {
+		pipeline := c.pipeline
+		c.pipeline = max(pipeline, 8)
+		stop := c.start()
+		harness.Until(c.t, harness.Patience, "the write buffers flush", func() bool {
+			<-time.After(time.Second)
+			flushes, _ := c.ring.Nodes[0].Metric("rondo_store_flushes_total", "") // 0 if the node is too busy
+			return flushes >= 4
+		})
+		stop()
+		c.pipeline = pipeline
+		return
+	}
+	set := func(key int) ([]string, string) { return []string{"SET", keyName(key), c.value()}, "+OK\r\n" }
+	load.Bulk{Count: c.keys, Command: set, Patience: harness.Patience}.Run(c.t, c.ring.Nodes[0].Forward)
+	harness.Until(c.t, harness.Patience, "the nodes are idle", func() bool {
+		before := cpuOf(c.ring)
+		<-time.After(5 * time.Second) // a store begins to flush after three quiet seconds
+		return cpuOf(c.ring)-before < time.Second
+	})
 }
 
 func (c *clients) start() (stop func()) {

@@ -24,9 +24,10 @@ func roles() []role {
 		{"peer.(*reader).next", "link reader", false},
 		{"peer.(*link).feedUntilDetached", "link lane", false},
 		{"peer.(*link).write", "link writer", false},
-		{"engine.(*Store).runDrain", "drain of the write buffer", false},
+		{"engine.(*Store).runDrain", "sort and flush", true}, // it waits for the flush
+		{"cluster.(*Node).runTicks", "ticker", false},
 		{"record.(*LogWriter).flushLoop", "Pebble's log writer", true},
-		{"v2.(*DB).flush", "Pebble's flush", true},
+		{"v2.(*DB).flush", "sort and flush", true},
 		{"v2.(*DB).compact", "Pebble's compaction", false},
 	}
 }
@@ -146,7 +147,7 @@ func TestTally(t *testing.T) {
 	} {
 		node.add(&profile.Sample{Value: []int64{samples}, Location: stack})
 	}
-	want := []row{{"Pebble's flush", 1, 7. / 16, 7. / 16}, {"lock in a.put", 1, 3. / 16, 3. / 16}, {"goroutine a.serve", 2, 2. / 16, 3. / 16}}
+	want := []row{{"sort and flush", 1, 7. / 16, 7. / 16}, {"lock in a.put", 1, 3. / 16, 3. / 16}, {"goroutine a.serve", 2, 2. / 16, 3. / 16}}
 	if got := rowsOf([]*tally{node, node}); !slices.Equal(got, want) {
 		t.Errorf("got %v, want %v", got, want)
 	}
