@@ -15,7 +15,7 @@ import (
 	"github.com/rondokv/rondo/engine/object"
 )
 
-// Inbox hands the messages of peers to partitions. The link's reader runs each step itself, which costs least. But a step can take
+// Inbox hands the messages of peers to partitions. The link's reader, or one of its lanes, runs each step itself. But a step can take
 // seconds, and the link carries pings and the messages of all other partitions too. So the ticker detaches a step that takes long:
 //
 //	reader   ── step ── step ── long step of partition 7 ──────────────── backlog of partition 7 ── ends

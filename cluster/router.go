@@ -33,7 +33,7 @@ type router struct {
 // route returns the partition whose core gets a message. It returns nil if it has handled, parked or dropped the message itself.
 func (r *router) route(from object.NodeID, m wire.Message, at instant) *partition {
 	h := m.Head()
-	number, ok := PartitionOf(m)
+	number, ok := partitionOf(m)
 	if !ok {
 		r.receiveOfNode(from, m)
 		return nil
@@ -50,8 +50,17 @@ func (r *router) route(from object.NodeID, m wire.Message, at instant) *partitio
 	return &r.partitions[number]
 }
 
-// PartitionOf implements peer.Options.PartitionOf. It returns false for a message that concerns the whole node, or several partitions.
-func PartitionOf(m wire.Message) (partition int, ok bool) {
+// LaneOf implements peer.Options.LaneOf.
+func LaneOf(m wire.Message) (key int, ok bool) {
+	switch m.(type) {
+	case *wire.MultiRead, *wire.MultiReadReply: // they store nothing, and other goroutines handle them in any case
+		return int(uint16(m.Head().ID)), true
+	}
+	return partitionOf(m)
+}
+
+// partitionOf returns false for a message that concerns the whole node, or several partitions.
+func partitionOf(m wire.Message) (partition int, ok bool) {
 	switch of := m.(type) {
 	case *wire.Ask, *wire.Answer:
 		p, ok := dynamo.ClaimOf(m)

@@ -176,7 +176,7 @@ func (m *Membership) link(v gossip.View) {
 
 // Connect starts the links to the other nodes and follows changes.
 func (m *Membership) Connect(o peer.Options) error {
-	o.Handler, o.Guard, o.Progress, o.PartitionOf = m, m.guard, m.progress, cluster.PartitionOf
+	o.Handler, o.Guard, o.Progress, o.LaneOf = m, m.guard, m.progress, cluster.LaneOf
 	links, err := peer.New(o)
 	if err != nil {
 		return err

@@ -19,7 +19,7 @@
 // next one: a forwarded operation must not run twice.
 //
 // Short messages over one connection keep their order, and so do long ones, but short ones overtake long ones. Across connections
-// there is no order.
+// there is no order, and neither is there across the lanes of a large node.
 //
 // # Sending
 //

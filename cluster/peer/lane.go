@@ -1,7 +1,9 @@
 package peer
 
 import (
+	"slices"
 	"sync"
+	"sync/atomic"
 
 	"github.com/rondokv/rondo/cluster/wire"
 )
@@ -11,49 +13,47 @@ const laneBytes = 128 << 10
 
 // lanes spreads the short messages of one connection over several goroutines:
 //
-//	          ┌─> lane 0: partitions 0, n, 2n ... ──────────────> Handler.Receive
-//	reader ───┼─> lane 1: partitions 1, n+1 ... ────────────────> Handler.Receive
-//	          └─> lane n: all other messages ── waits for 0..n-1 ─> Handler.Receive
+//	          ┌─> lane 0: partitions 0, n, 2n ... ────────────────────────────> Handler.Receive
+//	reader ───┼─> lane 1: partitions 1, n+1 ... ──────────────────────────────> Handler.Receive
+//	          └─ a read with a node-wide message waits until the lanes are empty ─> Handler.Receive
 //
-// Invariant: the messages of one partition keep their order, and no other message overtakes any message. So a keyspace event never
-// arrives before its row. Only the reader calls the methods.
+// Invariant: only messages of different lanes change their order. A keyspace event must not overtake its row, and a forwarded BLPOP must not
+// overtake the request for its place in the queue.
 type lanes struct {
 	link    *link
+	reader  source
 	all     []lane
 	running sync.WaitGroup
 }
 
-func newLanes(k *link, count int) *lanes {
-	ls := &lanes{link: k, all: make([]lane, count+1)}
+func newLanes(k *link, reader source, count int) *lanes {
+	ls := &lanes{link: k, reader: reader, all: make([]lane, count)}
 	for i := range ls.all {
 		ls.all[i].changed.L = &ls.all[i].mu
 	}
-	ls.all[count].follows = ls.all[:count]
 	return ls
 }
 
-// feed is link.feed through the lanes. It returns when the handler has had all messages.
-func (ls *lanes) feed(s source) {
-	for ms, ok := s.next(); ok; ms, ok = s.next() {
-		ls.distribute(ms)
+// next implements source. It returns the messages that the reader must hand over itself. They all share one sync, whereas a wait at
+// each node-wide message would cost a sync for each.
+func (ls *lanes) next() ([]wire.Message, bool) {
+	ms, ok := ls.reader.next()
+	if !ok {
+		ls.end()
+		return nil, false
 	}
-	for i := range ls.all {
-		ls.all[i].end()
+	laneOf := ls.link.links.laneOf
+	if slices.ContainsFunc(ms, func(m wire.Message) bool { _, has := laneOf(m); return !has }) {
+		ls.await()
+		return ms, true
 	}
-	ls.running.Wait()
-}
-
-func (ls *lanes) distribute(ms []wire.Message) {
-	last := len(ls.all) - 1
 	for _, m := range ms {
-		l := &ls.all[last]
-		if partition, ok := ls.link.links.partitionOf(m); ok {
-			l = &ls.all[partition%last]
-		}
+		key, _ := laneOf(m)
 		size, _ := wire.Size(m) // it has fitted into a frame
+		l := &ls.all[key%len(ls.all)]
 		l.staged, l.stagedBytes = append(l.staged, m), l.stagedBytes+size
 	}
-	for i := range ls.all { // the last lane must find the earlier messages in the other lanes
+	for i := range ls.all {
 		l := &ls.all[i]
 		if len(l.staged) == 0 {
 			continue
@@ -64,11 +64,34 @@ func (ls *lanes) distribute(ms []wire.Message) {
 		}
 		l.submit()
 	}
+	return nil, true
+}
+
+// await waits until the handler has had all messages that are in the lanes now. Any goroutine may call it. ls may be nil.
+func (ls *lanes) await() {
+	if ls == nil {
+		return
+	}
+	goals := make([]uint64, 0, 32)
+	for i := range ls.all {
+		goals = append(goals, ls.all[i].added.Load())
+	}
+	for i, goal := range goals {
+		ls.all[i].await(goal)
+	}
+}
+
+// end returns when the handler has had all messages.
+func (ls *lanes) end() {
+	for i := range ls.all {
+		ls.all[i].end()
+	}
+	ls.running.Wait()
 }
 
 // lane is a queue between the reader and one goroutine. That goroutine takes all waiting messages at once, so they share a sync.
 type lane struct {
-	follows []lane // their earlier messages come first
+	added atomic.Uint64 // messages
 
 	// Only the reader uses these:
 	staged      []wire.Message
@@ -79,7 +102,7 @@ type lane struct {
 	changed        sync.Cond
 	waiting, taken []wire.Message
 	bytes          int    // of waiting
-	added, handled uint64 // messages
+	handled        uint64 // messages
 	ended          bool
 }
 
@@ -90,7 +113,7 @@ func (l *lane) submit() {
 		l.changed.Wait()
 	}
 	l.waiting, l.bytes = append(l.waiting, l.staged...), l.bytes+l.stagedBytes
-	l.added += uint64(len(l.staged))
+	l.added.Add(uint64(len(l.staged)))
 	l.mu.Unlock()
 	l.changed.Broadcast()
 	l.staged, l.stagedBytes = emptied(l.staged), 0
@@ -106,6 +129,7 @@ func (l *lane) end() {
 // next implements source.
 func (l *lane) next() ([]wire.Message, bool) {
 	l.mu.Lock()
+	defer l.mu.Unlock()
 	l.handled += uint64(len(l.taken))
 	l.taken = emptied(l.taken)
 	for l.changed.Broadcast(); len(l.waiting) == 0 && !l.ended; {
@@ -114,27 +138,14 @@ func (l *lane) next() ([]wire.Message, bool) {
 	if l.bytes >= laneBytes {
 		l.changed.Broadcast()
 	}
-	ms := l.waiting
-	l.taken, l.waiting, l.bytes = ms, l.taken, 0
-	l.mu.Unlock()
-	awaitLanes(l.follows)
-	return ms, len(ms) > 0
+	l.taken, l.waiting, l.bytes = l.waiting, l.taken, 0
+	return l.taken, len(l.taken) > 0
 }
 
-// awaitLanes waits until the handler has had all messages that are in some lanes now.
-func awaitLanes(all []lane) {
-	goals := make([]uint64, 0, 64)
-	for i := range all {
-		all[i].mu.Lock()
-		goals = append(goals, all[i].added)
-		all[i].mu.Unlock()
-	}
-	for i, goal := range goals {
-		l := &all[i]
-		l.mu.Lock()
-		for l.handled < goal {
-			l.changed.Wait()
-		}
-		l.mu.Unlock()
+func (l *lane) await(handled uint64) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	for l.handled < handled {
+		l.changed.Wait()
 	}
 }

@@ -50,7 +50,7 @@ func withLanes(t *testing.T) (*node, *laneHandler) {
 	sender := newNode(t, Options{Self: 1, Listener: net.listen(1), Dial: net.dialer(1)})
 	h.links = start(t, Options{
 		Self: 2, Incarnation: 1, Listener: net.listen(2), Dial: net.dialer(2), Handler: h, Lanes: 4,
-		PartitionOf: func(m wire.Message) (int, bool) { return int(m.Head().Partition), m.Head().Partition != noPartition },
+		LaneOf: func(m wire.Message) (int, bool) { return int(m.Head().Partition), m.Head().Partition != noPartition },
 	})
 	h.openGate = sync.OnceFunc(func() { close(h.gate) })
 	t.Cleanup(h.openGate)
@@ -72,17 +72,29 @@ func sendTo(sender *node, bytes int, partitions ...uint16) {
 }
 
 func TestOnlyOtherPartitionsOvertake(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		sender, h := withLanes(t)
-		sendTo(sender, 10, 0, 1, 0, noPartition, 1, noPartition)
-		if got := h.handled(); !slices.Equal(got, []uint64{2, 5}) {
-			t.Errorf("while partition 0 waits, the handler has had %v", got)
-		}
-		h.openGate()
-		if got := h.handled(); !slices.Equal(got, []uint64{2, 5, 1, 3, 4, 6}) {
-			t.Errorf("the handler has had %v", got)
-		}
-	})
+	for _, c := range []struct {
+		name  string
+		bytes int
+		later []uint16
+		want  []uint64
+	}{
+		{"a node-wide message", 10, []uint16{noPartition, 1}, []uint64{2, 4, 1, 3, 1, 2}},
+		{"a long message", 2 * longAbove, []uint16{1}, []uint64{2, 4, 1, 3, 1}},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			sender, h := withLanes(t)
+			sendTo(sender, 10, 0, 1, 0, 1)
+			synctest.Wait()
+			sendTo(sender, c.bytes, c.later...)
+			if got := h.handled(); !slices.Equal(got, c.want[:2]) {
+				t.Errorf("%s: while partition 0 waits, the handler has had %v", c.name, got)
+			}
+			h.openGate()
+			if got := h.handled(); !slices.Equal(got, c.want) {
+				t.Errorf("%s: the handler has had %v", c.name, got)
+			}
+		})
+	}
 }
 
 func TestFullLaneStopsTheReader(t *testing.T) {

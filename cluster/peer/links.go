@@ -32,8 +32,8 @@ type Links struct {
 	limits   Limits
 	log      *slog.Logger
 
-	lanes       int
-	partitionOf func(wire.Message) (int, bool)
+	lanes  int
+	laneOf func(wire.Message) (int, bool)
 
 	start  time.Time
 	ctx    context.Context // done when closing
@@ -66,13 +66,13 @@ func New(o Options) (*Links, error) {
 	if o.Self == 0 || o.Listener == nil || o.Handler == nil || o.Guard == nil {
 		return nil, errors.New("peer: Self, Listener, Handler and Guard are required")
 	}
-	if o.Lanes > 1 && o.PartitionOf == nil {
-		return nil, errors.New("peer: Lanes needs PartitionOf")
+	if o.Lanes > 1 && o.LaneOf == nil {
+		return nil, errors.New("peer: Lanes needs LaneOf")
 	}
 	l := &Links{
 		self: o.Self, inc: o.Incarnation, listener: o.Listener, dialer: o.Dial, handler: o.Handler, guard: o.Guard,
 		progress: o.Progress, limits: o.Limits.withDefaults(), log: o.Logger, start: time.Now(),
-		news: make(chan struct{}, 1), accepted: make(map[net.Conn]struct{}), lanes: o.Lanes, partitionOf: o.PartitionOf,
+		news: make(chan struct{}, 1), accepted: make(map[net.Conn]struct{}), lanes: o.Lanes, laneOf: o.LaneOf,
 	}
 	if l.log == nil {
 		l.log = slog.New(slog.DiscardHandler)

@@ -33,7 +33,7 @@ type Handler interface {
 	// It is called on the connection's goroutine, so nothing more is read from that peer meanwhile. If a call makes no progress for
 	// Limits.DownAfter, the peer takes this node for dead. Messages above 256 KiB come one at a time on another goroutine,
 	// concurrently with the others. While a peer replaces its connection, two calls of each kind may be under way.
-	// With Options.Lanes, each lane makes its own calls, and only a ping or a full lane stops the reading.
+	// With Options.Lanes, each lane makes its own calls, and the reading goes on meanwhile.
 	//
 	// A call that takes long may call detach once, from any goroutine, before it returns. The connection then continues on a new
 	// goroutine, and the slice is no longer valid. The handler must limit the number and the bytes of detached calls.
@@ -70,10 +70,10 @@ type Options struct {
 	// end of a call is progress.
 	Progress func(from object.NodeID) uint64
 
-	// Lanes is how many goroutines hand the messages of one peer to the Handler. With two or more, PartitionOf must return the partition
-	// of a message, or false if the message has none. A partition's messages may then overtake all messages except those of that partition.
-	Lanes       int
-	PartitionOf func(wire.Message) (partition int, ok bool)
+	// Lanes is how many goroutines hand the messages of one peer to the Handler. With two or more, LaneOf must return a key that is not
+	// negative, such as the message's partition. Only messages with different keys can change their order. A message without a key never does.
+	Lanes  int
+	LaneOf func(wire.Message) (key int, ok bool)
 
 	Handler Handler
 	Guard   Guard

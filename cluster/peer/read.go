@@ -54,8 +54,8 @@ func (r *reader) run() error {
 	defer r.end()
 	r.conn = sys.Socket(r.half.conn)
 	if count := r.link.links.lanes; count > 1 {
-		r.lanes = newLanes(r.link, count)
-		r.lanes.feed(r)
+		r.lanes = newLanes(r.link, r, count)
+		r.link.feed(r.lanes)
 	} else {
 		r.link.feed(r)
 	}
@@ -170,9 +170,7 @@ func (r *reader) control(frame []byte) error {
 	}
 	n := binary.BigEndian.Uint64(body)
 	if kind == kindPing {
-		if r.lanes != nil { // a node whose disk hangs must not answer
-			awaitLanes(r.lanes.all)
-		}
+		r.lanes.await() // a node whose disk hangs must not answer
 		r.link.pinged(r.half, n)
 	} else {
 		r.link.ponged(r.half, n)

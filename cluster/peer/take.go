@@ -12,6 +12,7 @@ import (
 type taker struct {
 	link   *link
 	half   *half
+	lanes  *lanes // may be nil
 	frames chan longFrame
 
 	holds int  // bytes counted for the message that the handler has
@@ -60,7 +61,7 @@ func (r *reader) piece(body []byte) error {
 // hand gives a frame to the taker.
 func (r *reader) hand(f longFrame) {
 	if r.taker == nil {
-		t := &taker{link: r.link, half: r.half, frames: make(chan longFrame, takerFrames)}
+		t := &taker{link: r.link, half: r.half, lanes: r.lanes, frames: make(chan longFrame, takerFrames)}
 		r.taker = t
 		r.link.links.owned.Go(func() { t.link.feed(t) })
 	}
@@ -101,6 +102,7 @@ func (t *taker) next() ([]wire.Message, bool) {
 		k.loseIn(t.half)
 		return nil, true
 	}
+	t.lanes.await() // a long message overtakes no short message
 	now := k.links.now()
 	if h := m.Head(); h.Budget > 0 { // minus the time since its first piece
 		h.Budget = uint32(max(1, int64(h.Budget)-int64((now-f.began)/time.Millisecond)))

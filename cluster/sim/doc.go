@@ -132,7 +132,7 @@
 //
 // In a mixed run, transactions over several slots
 // use the clients' ordinary keys, beside flushes, expiry, paged strings, siblings and writes at all levels. In a calm mixed run the links keep
-// the order of messages as real links do: only short messages overtake long ones.
+// the order of messages as links without lanes do: only short messages overtake long ones.
 //
 // # Routing and recovery
 //

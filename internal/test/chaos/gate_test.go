@@ -18,6 +18,7 @@ import (
 // The test asserts safety, and progress of every worker after each fault. Real times are only printed.
 func TestGate(t *testing.T) {
 	o := light("--keyspaces", cartRules, "--sentinel", "0.0.0.0:26379")
+	o.FlagsOf = func(number int) []string { return []string{"--cores", []string{"2", "32"}[min(number%3, 1)]} } // most nodes are large
 	s := newSceneOf(t, 5, o)
 	s.brief = true
 	s.net.UseOneAddress()
