@@ -142,16 +142,15 @@ func (w *writeBuffer) prefetch(keys [][]byte, which uint32) {
 // soon. It waits for room, unless the caller holds sorters.
 func (s *Store) bufferRows(rest *pebble.Batch, ws []object.Write, holdsSorters bool) (many bool, err error) {
 	buf := &s.buffer
-	parts := buf.parts.changedBy(ws)
-	if parts != 0 && !holdsSorters && buf.isFull() {
+	parts, entries := buf.parts.changedBy(ws), slices.Grow(make([][]byte, 0, 16), len(ws))
+	for buf.parts.lock(parts); parts != 0 && !holdsSorters && buf.isFull(); buf.parts.lock(parts) {
+		buf.parts.unlock(parts)
 		if err := s.awaitBuffer(buf.isFull); err != nil {
 			return false, err
 		}
 	}
-	buf.parts.lock(parts)
 	defer buf.parts.unlock(parts)
 	used := buf.pool.Used()
-	entries := slices.Grow(make([][]byte, 0, 16), len(ws))
 	for i := range ws {
 		if w := &ws[i]; w.End != nil {
 			s.removeLocked(w.Key, w.End)
@@ -222,7 +221,7 @@ func (w *writeBuffer) addTo(rows *rowbuffer.Rows, slot int, key, row []byte) []b
 func (s *Store) writableLocked(chain int) *stripe {
 	t := s.buffer.parts.stripe(chain)
 	if t.open == nil {
-		s.buffer.parts.of(chain).beginLocked(t, s.buffer.pool, s.fs.CurrentLog(), s.fs.Age())
+		s.buffer.parts.of(chain).beginLocked(chain/stripeSlots, s.buffer.pool, s.fs.CurrentLog(), s.fs.Age())
 	}
 	return t
 }
@@ -285,7 +284,7 @@ func (w *writeBuffer) free() {
 		t.open, t.gens = nil, nil
 	}
 	for i := range w.parts {
-		w.parts[i].spare = nil
+		clear(w.parts[i].spare[:])
 	}
 }
 

@@ -23,7 +23,7 @@ import (
 type bufferPart struct {
 	mu      sync.Mutex
 	stripes [stripes]stripe
-	spare   []*rowbuffer.Rows // empty, with indexes that have grown
+	spare   [2][]*rowbuffer.Rows // empty, for data stripes and for side stripes, whose indexes stay smaller
 	_       [prefetch.Line]byte
 }
 
@@ -39,9 +39,10 @@ func (p *bufferPart) findLocked(hash uint64, key []byte) ([]byte, rowbuffer.Foun
 }
 
 // beginLocked begins a generation.
-func (p *bufferPart) beginLocked(t *stripe, pool *rowbuffer.Pool, log uint64, now logfs.Age) {
-	if last := len(p.spare) - 1; last >= 0 {
-		t.open, p.spare = p.spare[last], p.spare[:last]
+func (p *bufferPart) beginLocked(stripe int, pool *rowbuffer.Pool, log uint64, now logfs.Age) {
+	t, spare := &p.stripes[stripe], &p.spare[stripe/dataStripes]
+	if last := len(*spare) - 1; last >= 0 {
+		t.open, *spare = (*spare)[last], (*spare)[:last]
 	} else {
 		t.open = rowbuffer.New(pool)
 	}
@@ -49,13 +50,14 @@ func (p *bufferPart) beginLocked(t *stripe, pool *rowbuffer.Pool, log uint64, no
 }
 
 // forgetLocked drops the sealed generations of a stripe.
-func (p *bufferPart) forgetLocked(t *stripe) {
+func (p *bufferPart) forgetLocked(stripe int) {
+	t, spare := &p.stripes[stripe], &p.spare[stripe/dataStripes]
 	for len(t.gens) > 0 && t.gens[0].rows != t.open {
 		rows := t.gens[0].rows
 		t.gens = slices.Clone(t.gens[1:])
 		t.removals.Add(-int32(rows.Removals()))
-		if rows.Reset(); len(p.spare) < stripes {
-			p.spare = append(p.spare, rows)
+		if rows.Reset(); len(*spare) < dataStripes {
+			*spare = append(*spare, rows)
 		}
 	}
 }

@@ -190,7 +190,7 @@ func (p *replayer) writable(chain int) *stripe {
 	}
 	t := p.buffer.parts.stripe(chain)
 	if t.open == nil { // it is overdue, or logs would pile up from crash to crash
-		p.buffer.parts.of(chain).beginLocked(t, p.buffer.pool, p.log, logfs.Age{Files: -mostKept})
+		p.buffer.parts.of(chain).beginLocked(chain/stripeSlots, p.buffer.pool, p.log, logfs.Age{Files: -mostKept})
 	}
 	return t
 }

@@ -121,13 +121,14 @@ func (w *writeBuffer) seal(set stripeSet) {
 
 // forget drops the sealed generations of some stripes.
 func (w *writeBuffer) forget(set stripeSet) {
-	defer w.sorters.unlock(w.sorters.lockParts(w.parts.every()))
-	w.parts.lockAll()
-	defer w.parts.unlockAll()
 	for i := range w.parts {
+		p, sorters := &w.parts[i], w.sorters.lockParts(1<<i)
+		p.mu.Lock()
 		for n := range set.all {
-			w.parts[i].forgetLocked(&w.parts[i].stripes[n])
+			p.forgetLocked(n)
 		}
+		p.mu.Unlock()
+		w.sorters.unlock(sorters)
 	}
 	w.mu.Lock()
 	defer w.mu.Unlock()

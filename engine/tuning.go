@@ -95,6 +95,9 @@ func (s *Store) pebbleOptions() *pebble.Options {
 	}
 	o.Filters = map[string]pebble.FilterPolicy{lookup.Filter{}.Name(): lookup.Filter{}, olderFilter.Name(): olderFilter}
 	o.Experimental.DisableIngestAsFlushable = func() bool { return true } // a cut that fails must not stop flushes
+	// Pebble adds one compaction for so many sublevels, or so much debt. Its defaults would leave most of a large node's compactions unused.
+	o.Experimental.L0CompactionConcurrency = max(l0Slow/max(s.opts.Compactions, 2), 1)
+	o.Experimental.CompactionDebtConcurrency = 2 << 30 / uint64(max(s.opts.Compactions, 2))
 	o.Experimental.SpanPolicyFunc = endTable
 	// These count from the first level that has tables, so only a large store reaches the large sizes.
 	o.TargetFileSizes = [...]int64{shape.tableBytes, 8 << 20, 16 << 20, 32 << 20, 128 << 20, tableMax, tableMax}
