@@ -108,15 +108,25 @@ func (o *evictOp) Reads() object.ReadSet { return object.ReadSet{Keys: o.keys[:]
 
 func (o *evictOp) Eval(_ *object.Input, v *object.View, m *object.Mutation) {
 	k, victim := &v.Keys[0], o.victim
-	wanted := o.wanted.Add(victim.Freed) // an operation may be evaluated again
-	if victim.Freed, victim.Spared = 0, wanted <= 0; victim.Spared {
+	o.wanted.Add(victim.Freed) // an operation may be evaluated again
+	size := victim.Size(k)
+	if victim.Freed, victim.Spared = 0, !o.claim(size); victim.Spared {
 		return
 	}
-	if victim.Freed = victim.Size(k); victim.Freed > 0 {
-		o.wanted.Add(-victim.Freed)
+	if victim.Freed = size; size > 0 {
 		o.existed, o.expired = k.Exists(), k.HidesExpired()
 		m.Delete(0)
 	}
+}
+
+// claim subtracts a victim's bytes from those that are wanted. It returns false if other workers have freed enough.
+func (o *evictOp) claim(bytes int64) bool {
+	for wanted := o.wanted.Load(); wanted > 0; wanted = o.wanted.Load() {
+		if o.wanted.CompareAndSwap(wanted, wanted-bytes) {
+			return true
+		}
+	}
+	return false
 }
 
 func (o *evictOp) Needs() Needs { return Needs{Stored: o} }

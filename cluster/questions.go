@@ -28,7 +28,7 @@ func (n *Node) openQuestions(ctx context.Context, o *Options) {
 		return []byte{byte(one(n.view.Reachable(from)))}, nil
 	})
 	n.slotMaps = n.asks.Circular(ask.SlotMaps)
-	n.receipts = newReceipts(n.id, n.clock, n.asks, n.timeout)
+	n.receipts = newReceipts(n.id, n.clock, n.asks, n.timeout, o.Sizes)
 	n.asks.HandleInline(ask.Receipt, n.receipts.answer)
 	n.asks.HandleInline(ask.Uses, func(_ object.NodeID, _ wire.Header, body []byte) { n.evictor.ReceiveUses(body) })
 	n.expirer.delays = newExpiryDelays(n.view, n.asks)

@@ -21,10 +21,11 @@ type receipts struct {
 	trail *trail.Trail
 }
 
-func newReceipts(self object.NodeID, clock *hlc.Clock, asks *ask.Exchange, timeout Time) receipts {
+func newReceipts(self object.NodeID, clock *hlc.Clock, asks *ask.Exchange, timeout Time, sizes Sizes) receipts {
 	now := clock.Read()
 	return receipts{
-		self: self, clock: clock, asks: asks, log: receipt.NewLog(now, time.Duration(recovery.ReceiptLife*timeout)), trail: trail.New(now),
+		self: self, clock: clock, asks: asks, trail: trail.New(now),
+		log: receipt.NewSizedLog(now, time.Duration(recovery.ReceiptLife*timeout), int(sizes.ReceiptBytes)),
 	}
 }
 

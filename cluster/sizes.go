@@ -18,6 +18,7 @@ type Sizes struct {
 	PeerQuestions int // ask.Options.MaxAnswering
 
 	ElementBytes int64 // memory for long collections, beside the store's caches
+	ReceiptBytes int64 // memory for the receipts of forwarded writes
 	UsesBytes    int64 // evict.Options.UsesBytes
 	NameBytes    int64 // evict.Options.NameBytes
 }
@@ -31,5 +32,6 @@ func (s *Sizes) complete() {
 	s.ReadAheads = cmp.Or(s.ReadAheads, d.ReadAheads)
 	s.Walks = cmp.Or(s.Walks, d.Walks)
 	s.PeerRequests = cmp.Or(s.PeerRequests, d.PeerRequests)
+	s.ReceiptBytes = cmp.Or(s.ReceiptBytes, d.ReceiptBytes)
 	s.ElementBytes = cmp.Or(s.ElementBytes, d.ElementBytes)
 }

@@ -33,7 +33,7 @@ const (
 	nameLen  = 2 + 3*8
 	fixedLen = 3*8 + 4 // of a receipt, without its reply
 
-	// bufferBytes is the size from which a buffer is full, however recent its receipts are.
+	// bufferBytes is the usual size from which a buffer is full, however recent its receipts are.
 	bufferBytes = 16 << 20
 	// exportBytes limits the receipts that a new owner gets for one partition.
 	exportBytes = 192 << 10
@@ -97,7 +97,8 @@ const (
 
 // Log holds the receipts that a node has seen lately. Any goroutine may call its methods.
 type Log struct {
-	keepMs int64
+	keepMs      int64
+	bufferBytes int
 
 	mu           sync.Mutex
 	older, newer buffer
@@ -106,8 +107,11 @@ type Log struct {
 }
 
 // NewLog returns a log for a node whose clock reads now. It keeps each receipt for at least keep, as far as its size allows.
-func NewLog(now object.HLC, keep time.Duration) *Log {
-	return &Log{keepMs: keep.Milliseconds(), horizon: now}
+func NewLog(now object.HLC, keep time.Duration) *Log { return NewSizedLog(now, keep, 2*bufferBytes) }
+
+// NewSizedLog is NewLog for a log that holds about so many bytes of receipts.
+func NewSizedLog(now object.HLC, keep time.Duration, bytes int) *Log {
+	return &Log{keepMs: keep.Milliseconds(), bufferBytes: bytes / 2, horizon: now}
 }
 
 // Keep copies the receipts of a write into the log.
@@ -134,7 +138,7 @@ func (l *Log) add(partition uint16, o wire.Origin, r *Receipt) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	b := &l.newer
-	if b.used >= bufferBytes || b.used > 0 && r.Last.Millis()-b.first.Millis() > l.keepMs {
+	if int(b.used) >= l.bufferBytes || b.used > 0 && r.Last.Millis()-b.first.Millis() > l.keepMs {
 		l.horizon = max(l.horizon, l.older.latest)
 		l.older, l.newer = l.newer, l.older.successor()
 		l.older.spare = nil

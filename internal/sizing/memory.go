@@ -30,6 +30,7 @@ type Memory struct {
 
 	// These are parts of the Go runtime's memory:
 	ElementBytes     int64 // the cache of long collections
+	ReceiptBytes     int64
 	LargeStringBytes int64
 	UsesBytes        int64 // the table of uses at most
 	NameBytes        int64 // the names that eviction samples
@@ -41,7 +42,7 @@ func memoryOf(m Machine, s Settings) Memory {
 		MemoryLimit: s.MemoryLimit, StoreBytes: storeBytes(s.MemoryLimit), CacheRows: s.CacheRows, CacheBlocks: s.CacheBlocks,
 		MemtableBytes: memtableBytes(m, s), LargeStringBytes: largeStringBytes(m, s),
 		ElementBytes: grow(m, s, 32*mb), UsesBytes: grow(m, s, 256*mb), NameBytes: grow(m, s, 12*mb),
-		Walks: int(grow(m, s, 4*walkBytes) / walkBytes),
+		ReceiptBytes: grow(m, s, 32*mb), Walks: int(grow(m, s, 4*walkBytes) / walkBytes),
 	}
 }
 

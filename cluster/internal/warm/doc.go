@@ -14,7 +14,7 @@
 //
 // Reading ahead begins when a read has waited for the disk, and ends after 256 operations without a wait.
 //
-// Peers' messages wait in a pool of 64 goroutines, in order for each key and register. The link's reader blocks at 64 MB, at 16,384
+// Peers' messages wait in a pool of goroutines, in order for each key and register. The link's reader blocks at 64 MB, at 16,384
 // messages, or after a second without progress.
 //
 // When reads miss the page cache, a pipeline requests the blocks of 16 commands together.

@@ -8,6 +8,7 @@
 // Variables:
 //
 //	CORES      the nodes' setting cores (32)
+//	MEMORY     their memory.limit (2gb). From 8gb on they have the largest write buffers, which need a longer TURN
 //	CLIENTS    connections to each node (256)
 //	PIPELINE   commands that a client sends at once (1)
 //	KEYS       keys of each workload (300000)

@@ -23,7 +23,7 @@ const (
 )
 
 // recorder becomes a file of package runtime. The profiler's signal can interrupt it anywhere, so each change ends with one store.
-// A mutex that another goroutine unlocks would count for too long.
+// A mutex that another goroutine unlocks would count for too long, and a goroutine's seventh mutex does not count.
 const recorder = `package runtime
 
 import "unsafe"

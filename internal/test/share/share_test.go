@@ -3,6 +3,7 @@
 package share
 
 import (
+	"cmp"
 	"context"
 	"crypto/rand"
 	"fmt"
@@ -69,7 +70,7 @@ func measure(t *testing.T, binary string, w workload) {
 	}
 	c.noise = noise.String()
 	c.ring = harness.StartRing(t, 3, harness.Options{
-		Binary: binary, Flags: []string{"--memory.limit", "2gb", "--operation-timeout", "10s"},
+		Binary: binary, Flags: []string{"--memory.limit", cmp.Or(os.Getenv("MEMORY"), "2gb"), "--operation-timeout", "10s"},
 		// A large node never switches to one core. A variable lets the test measure builds that lack the setting.
 		Env: []string{"GOMAXPROCS=2", fmt.Sprint("RONDO_CORES=", harness.Number(t, "CORES", 32, 0))},
 	})
