@@ -54,10 +54,11 @@ const (
 
 // delivery is the messages of one read. It belongs to the goroutine that runs its steps, and passes to the ticker when the ticker clears step.
 type delivery struct {
-	from    object.NodeID
-	rest    []wire.Message // not handled yet
-	batches []stored
-	detach  func()
+	from     object.NodeID
+	rest     []wire.Message // not handled yet
+	batches  []stored
+	detach   func()
+	detached chan struct{} // closed once detach was called. Such a delivery is not used again
 
 	steps    uint64        // grows with each step, also across reads
 	step     atomic.Uint64 // the number of the step under way; 0: none
@@ -66,9 +67,8 @@ type delivery struct {
 	message  wire.Message  // of that step
 
 	// guarded by Inbox.mu:
-	seen     uint64 // step, when the ticker last looked
-	seenAt   dynamo.Time
-	detached chan struct{} // closed once detach was called; nil until a step is detached
+	seen   uint64 // step, when the ticker last looked
+	seenAt dynamo.Time
 }
 
 // Inbox returns the receiver for the node's links.
@@ -83,7 +83,7 @@ func (in *Inbox) Receive(from object.NodeID, ms []wire.Message, detach func()) {
 	in.keepReceipts(ms)
 	d, ok := in.idle.Get().(*delivery)
 	if !ok {
-		d = new(delivery)
+		d = &delivery{detached: make(chan struct{})}
 	}
 	d.from, d.rest, d.detach = from, ms, detach
 	if detach != nil {
@@ -245,9 +245,6 @@ func (in *Inbox) tick(now dynamo.Time) {
 func (in *Inbox) detachLocked(d *delivery, now dynamo.Time) {
 	if d.part != nil {
 		in.openBacklogLocked(d.part, d.message, now)
-	}
-	if d.detached == nil {
-		d.detached = make(chan struct{})
 	}
 	in.running.Go(func() {
 		if in.deliver(d) {
