@@ -157,7 +157,7 @@ func (c *clients) value() string {
 func (c *clients) keysByAddress() map[string][]string {
 	client := redis.NewClient(&redis.Options{Addr: c.ring.Nodes[0].Clients})
 	defer client.Close()
-	ranges, err := client.ClusterSlots(c.t.Context()).Result()
+	ranges, err := client.ClusterSlots(c.t.Context()).Result() //nolint:staticcheck // cluster clients route by this command
 	harness.Must(c.t, err)
 	var ports [harness.Slots]string
 	for _, r := range ranges {

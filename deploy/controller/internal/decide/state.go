@@ -12,7 +12,10 @@ import (
 const MinSize = 3
 
 // None stands for a number that is missing, and Malformed for a text that is no number.
-const None, Malformed = -1, -2
+const (
+	None      = -1
+	Malformed = -2
+)
 
 // ErrLogin means that a node has refused the controller's password.
 var ErrLogin = errors.New("the node refuses the password in the Secret")
