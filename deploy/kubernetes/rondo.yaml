@@ -386,4 +386,4 @@ spec:
       accessModes: [ReadWriteOnce]
       resources:
         requests: {storage: 10Gi}
-# Checksum: 6ed33cfca43537ce
+# Checksum: 1c353757498af58e
