@@ -1,0 +1,52 @@
+# The benchmarks of `make bench NAME=...`. A benchmark's name is its target without "bench-".
+
+# A rewritten page does not make the build dirty.
+COMMIT = --commit "$$(git describe --always $$(git diff --quiet HEAD -- ':!docs' ':!*.md' 2>/dev/null || echo --dirty) 2>/dev/null || true)"
+BENCH  = PATH="$$PATH:$(CURDIR)/bin/kvrocks/bin" $(RONDO) bench
+
+##@ Benchmarks (ARGS goes to rondo bench)
+
+bench-compare: build tools-test ## a node beside Redis; the default
+	$(RONDO) bench compare $(ARGS)
+bench-cache: build tools-memcached ## a node as a cache, beside Redis and Memcached
+	$(BENCH) cache $(ARGS)
+bench-cluster: build tools-test ## a cluster on this machine
+	$(BENCH) cluster $(ARGS)
+bench-disk: build tools-kvrocks ## data larger than memory, beside Kvrocks
+	$(BENCH) disk $(COMMIT) $(ARGS)
+bench-report: build tools-test ## write a report to bin/report.md (REPORT=12m)
+	$(BENCH) report --out bin/report.md --time $(or $(REPORT),12m) $(COMMIT) $(ARGS)
+bench-steady: build tools-kvrocks ## the p99 at fixed rates, with data larger than memory (root)
+	$(BENCH) steady $(COMMIT) $(ARGS)
+
+##@ Benchmarks that are system tests (ARGS goes to go test)
+
+bench-bullmq: tools-clients ## a BullMQ queue with and without a hash tag
+	$(call measure,workers,TestBullMQRate)
+bench-documents: tools-kvrocks ## JSON commands; installs Kvrocks (root)
+	$(call measure,documents,TestCost)
+bench-setbit: ## SETBIT in a large and in a small string
+	$(call measure,collections,TestSetBitByLength)
+
+##@ Benchmarks that rewrite docs/benchmarks.md (PAGE; ARGS goes to rondo bench)
+
+PAGE    ?= docs/benchmarks.md
+TO_PAGE  = --page "$(PAGE)" $(COMMIT) $(ARGS)
+section  = $(BENCH) report --section $1 --time $2 --out "$(PAGE)" $(COMMIT) $(ARGS)
+
+page: page-commands page-cluster page-applications page-clients page-cache page-disk page-node-death ## all blocks (20 minutes on two cores)
+
+page-commands: build tools-test ## the block on single commands
+	$(call section,commands,90s)
+page-cluster: build tools-test ## the block on a cluster at QUORUM
+	$(BENCH) cluster --levels QUORUM --keys 150000 --duration 1s --redis-benchmark= $(TO_PAGE)
+page-applications: build tools-test ## the block on application workloads
+	$(BENCH) cluster --workloads all --rounds 3 --duration 700ms --warm-up 100ms $(TO_PAGE)
+page-clients: build tools-test ## the block on clients
+	$(call section,clients,72s)
+page-cache: build tools-test ## the block on caches
+	$(BENCH) cache --run large --systems redis,rondo --memories 128mb,256mb,512mb,1gb --requests 40000 --duration 8s $(TO_PAGE)
+page-disk: build tools-kvrocks ## the block on data larger than memory
+	$(BENCH) disk --run cold --rounds 1 --memory 192mb --kvrocks-cache 96mb --keys 4000000 --gets 40000 --sets 80000 $(TO_PAGE)
+page-node-death: build ## the block on the death of a node
+	$(call section,node-death,25s)
