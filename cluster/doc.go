@@ -52,21 +52,5 @@
 //
 // This package knows no disk (see Store), no sockets (see Links) and no Redis protocol.
 //
-// # Deadlines
-//
-// Goroutines with deadlines hand their batches to commit waiters. A commit waiter takes the batches of all connections, waits once for the
-// disk, and then notifies the cores.
-//
-// Before locking, Start ensures that the clock's ceiling is 100 ms ahead. If the ceiling cannot be raised by the deadline, the operation
-// fails and stores nothing.
-//
-// A raise of the clock's ceiling counts as a stall after 400 ms, if a flush or a compaction runs during it.
-//
-// After 8 ms of a long step, its link gets a new reader. Readers block if the backlogs reach 256 MiB, or stall for a second while the node
-// is not busy. The primary reports the added time of a large operation to the node that forwarded it.
-//
-// # A new ring
-//
-// The node syncs the new ring, and then switches one partition at a time. Requests of the new epoch wait for up to a second, limited to
-// 4,096 requests and 16 MiB. Four partitions move at a time, in pieces of 256 KiB.
+// docs/design/node.md explains the waits for the disk, and docs/design/operation.md the deadlines.
 package cluster

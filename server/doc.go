@@ -80,24 +80,4 @@
 //
 // A panic ends its connection, never the process. The command gets an error, and the earlier ones of the batch get their replies.
 // Shutdown closes the listeners, lets every connection run and answer the batch that it has read, and then closes it.
-//
-// # Blocking reads of many streams
-//
-// docs/design/streams.md defines surveys, and quiet and active streams.
-//
-//  1. The reader surveys the streams that woke it, or all streams in its first try. If all are quiet, it waits.
-//  2. It runs the command on the slots of the active streams.
-//  3. It surveys the other streams. A transaction that step 2 has seen is committed, so a majority shows its rows or its open entry in each
-//     of its slots.
-//  4. If step 3 finds an active stream, the reader discards the result, and repeats step 2 with that stream too.
-//
-// XREADGROUP cannot undo a delivery, so it always uses two-phase commit, and takes step 3 before the commit, while it holds its locks.
-// XREAD holds no locks in step 3, so a stream could get an entry and be deleted unnoticed. Therefore a stream that has changed since its
-// last survey counts as active. A read that runs slot by slot takes step 3 before step 2.
-//
-// An atomic read takes all streams after two discarded results, or if more than a quarter are active.
-//
-// Below LINEAR, a read of more than 8 streams in several slots joins the queues before its first try, which saves one try. If one slot of
-// an XREADGROUP fails, the command returns the new entries of the other slots. A read of pending entries returns the error, because it can
-// be repeated.
 package server

@@ -31,7 +31,7 @@ func Searches(op Op) bool {
 type KeyLoad func(p *Partition, slot object.Slot) error
 
 // Rehearsal reads the rows of an operation one key at a time, so that the driver can fetch them from a storage tier with no partition locked.
-// It stores nothing, and leaves all errors to the operation. See package warm.
+// It stores nothing, and leaves all errors to the operation. See docs/design/node.md#reads-from-the-tier.
 type Rehearsal struct {
 	Request // only Op, Slot, Write, ReadsLong and the levels are used
 

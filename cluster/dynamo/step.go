@@ -14,10 +14,9 @@ import (
 	"github.com/rondokv/rondo/engine/object"
 )
 
-// Two operations never share a step, because a step's rows become readable only after the node has stored them. quorum.Tally alone decides
-// whether a level is met. Each reply counts once, for its own phase and attempt.
+// This file has the inputs of a Partition. Each call is one step.
 //
-// A starting node refuses forwarded operations until it can publish their messages and events, so the next replica runs them.
+// Invariant: two operations never share a step, because a step's rows become readable only after the node has stored them.
 
 // Begin starts a client's operation, or starts one again that ended with ErrClockCeiling. The core holds on to req until it is
 // Finished.

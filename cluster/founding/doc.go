@@ -15,10 +15,4 @@
 //
 // This package does not gossip, resolve names or store: its driver does (package member). It does not change a ring: package epoch
 // does.
-//
-// # Founders that disagree
-//
-// A founder stops if another founder has voted differently, or if its configuration is outnumbered. In a tie with no founder missing, both
-// sides stop. Gossip is labelled with cluster.name instead of the cluster id, so that mismatched founders can name their difference. The
-// price is that two clusters of one name can see each other in gossip. A foreign node is logged, and gets no other messages.
 package founding

@@ -25,17 +25,7 @@
 // This package has the goroutines, sockets and store. It decides little itself: packages founding, ring and epoch do, and they are
 // pure.
 //
-// # Restarts
-//
-// A node stores the ring and its Paxos register for the next epoch in one synced value. Documents of format version 1 are still read.
-//
-// A restarted node uses its stored ring and the last known addresses. It listens to gossip for up to a second before it makes links, so a
-// copied data directory learns that its id is in use.
-//
-// A first node that began standalone would make a new ring on an empty directory. So members send gossip.Missing to each unlinked member's
-// address four times a second. A node that is the only member of epoch 1 stops permanently if this packet names another id. With a gossip
-// key, a new node waits 750 ms for the packet before it serves. A node without a key, or a node that no member reaches, serves until the
-// packet arrives.
+// docs/design/membership.md#restarts explains how a start detects a copied or emptied directory.
 //
 // # Members of release 0.5
 //

@@ -116,24 +116,4 @@
 //
 // It does not know what messages mean, which nodes should be members, or what to do about a peer that is down. It does not decide
 // alone which nodes are alive: the node combines its reports with gossip.
-//
-// # Busy nodes
-//
-// Retries of a connection back off from 20 ms to a second.
-//
-// Every 87 ms, a node checks whether it is behind on a link. It is behind if unread bytes wait in the socket, or if it is handling messages
-// and has advanced since the last check. A node that is behind sends a progress report, which waits in no queue and begins the peer's 700
-// ms anew. It also sends a report if its pong is still in the queue.
-//
-// A node also measures its lag, which is how long a runnable goroutine waits for its turn. Thousands of clients can raise the lag to
-// seconds.
-//
-// With lag, a ping, a handshake and a new connection may take four times the lag, and the handler counts as advancing for eight times the
-// lag. A peer whose answers were slow in the last 5 seconds may be silent for three times its longest gap, up to 7 seconds.
-//
-// A lag or a gap below 175 ms does not change the 700 ms. With longer delays, a peer that pauses is found down later. A killed peer is
-// always down at once, because its connections break.
-//
-// A report is one byte against the direction of the connection that brought the messages. It bypasses TLS and takes no lock, because the
-// holder of a lock may wait for a processor for seconds. A forged report could only delay a failover.
 package peer

@@ -17,9 +17,4 @@
 //	members      count u16 | (node u64 | required checkpoint | latest checkpoint) ...
 //
 // This package is pure. Its driver stores records, carries statuses and stops the node.
-//
-// # Special cases
-//
-// A new member begins with the epoch in which it starts to serve. A node with a damaged checkpoint adopts the required checkpoint. Only a
-// node's own verdict stops it. A peer may refuse a healthy node once if a round overtakes the handshake.
 package rollback

@@ -9,6 +9,11 @@ import (
 	"github.com/rondokv/rondo/engine/object"
 )
 
+// A run (object.Run) is a range of neighbouring elements, such as the first ten of a list. This file loads runs, and records the range that
+// each load has covered, so that the other replicas can compare the same range. A load skips known tombstones: those beyond the edges,
+// which are the first and last live element (edge.go), and those in gaps (gap.go). A range without known live elements is bare: replicas
+// compare only live elements there. See docs/design/collections.md#deleted-elements.
+
 // usualRun is for how many elements a run makes room at once.
 const usualRun = 4
 

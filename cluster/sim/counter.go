@@ -6,6 +6,10 @@ import (
 	"github.com/rondokv/rondo/engine/object"
 )
 
+// This file checks that a counter neither loses nor repeats an increment (invariant I5 of the package comment). A reset is a write that
+// replaces or deletes the counter. Each SET stores a multiple of tokenBase that names its operation, so parts can split any value into the
+// last SET and the sum added since. A command "looks" if it reads replicas before it writes. docs/design/rows.md#counters has the rules.
+
 // checkCounter is I5. A counter shows base + sum: the base names who reset it last. Of an increment it is known that
 //
 //   - it counts, if it was acknowledged by enough replicas to be seen (at the end: at all), and its stamp is above those of all

@@ -62,25 +62,7 @@
 //
 // Each row has one encoding; every other is refused.
 //
-// # Counters and TTLs of hash fields
-//
-// A clear removes a reset's record by the stamp of the entry's first increment, so the order of arrival does not matter. If a node
-// increments that entry without knowing of the clear, the entry's whole sum counts again.
-//
-// # Siblings beside other values
-//
-// The rule conflict: siblings is not stored in the row. The writing node applies it in KeyState.Apply, and replicas merge in the same way
-// without it.
-//
-// An older plain value shows under the dot (its stamp, 0), which enters no stored context.
-//
-// A string that replaces a collection raises the tombstone only to the latest element, so two concurrent SETs both survive. An expiry, a
-// flush or the deletion of a collection removes all older siblings. A write without the rule removes the row's siblings. The rule forbids
-// increments. Without the rule, an increment takes the newest sibling as its base.
-//
-// A PF command fails with WRONGTYPE unless the newest sibling is a HyperLogLog, and ignores older siblings that are not.
-//
-// If the rule is added after a string was converted to pages, no context covers the paged value, and the next write replaces it.
+// docs/design/rows.md has the rules for merging, and their reasons.
 //
 // # The budget of an operation
 //

@@ -7,9 +7,7 @@
 //
 // The workers together then run for a share of the time that they had to wait. While a processor is idle they hardly wait.
 //
-// # Turns
-//
-// A turn lasts 0.4 times as long as the requests took, between 0.5 and 2 ms. The factor grows to 3 as the write buffer or level 0 fills.
+// The share grows as the write buffer or level 0 fills. See docs/design/storage.md#sharing-a-processor.
 //
 // # Rests
 //

@@ -14,9 +14,5 @@
 //
 // This package does not know which nodes there are, and copies nothing to other machines: package repository does.
 //
-// # Checksums
-//
-// Tables never change, so backups/.checksums caches their checksums by node id, name, size and modification time. A table in the tier has
-// its checksum in its stub, and is read only if the repository lacks it. A local backup gets its name after all stubs are replaced by
-// tables.
+// docs/design/backup.md has the design.
 package backup

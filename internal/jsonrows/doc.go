@@ -33,10 +33,4 @@
 //
 // A command uses a Selection: Select, then Reads, Load and Store for each evaluation. Split and AppendText convert whole documents.
 // The package is pure, and knows nothing of JSONPath or replies. docs/design/json.md has the reasons for the layout.
-//
-// # Reads
-//
-// A lookup by name is cheaper than a scan, so a command scans a subtree only after it has found an object. In a cluster, a bucket, a tail
-// row, chunks and a subtree each take another round of reads. Scans skip tombstones, so a write reads its new rows by name. A command with
-// over 64 subtrees reads the whole document.
 package jsonrows

@@ -16,21 +16,4 @@
 //	<dir>/tier/cache-<n>    cached pages of objects
 //
 // The package does not parse tables, and does not decide which tables are cold: see Host. docs/design/tier.md gives the reasons.
-//
-// # Reads
-//
-// Sequential reads quadruple their size up to 4 MiB. Reads of 256 KiB or more, compactions and scrubs bypass the cache, so they evict no
-// hot blocks. Concurrent reads of a block share one request. A flush never waits for a remote read.
-//
-// The cache is one file with LRU sets of eight pages. Its entries are in the file, so it needs no memory or loading. It is never synced,
-// because a torn page fails its checksum and counts as a miss.
-//
-// # Retries and hedges
-//
-// A failed read is retried at once. A read of S3 is hedged with another request after three times the median time for its size, and after
-// at least 60 ms. The first answer wins. In a directory, a hedge would wait for the same disk. A read has at most three attempts, which
-// share one deadline. Within an attempt, the S3 library tries up to three times to get the reply's headers.
-//
-// Extra attempts must not overload a struggling storage. Ten answered reads earn one extra attempt, and a node saves up to 20. Hedges leave
-// the last 10 to retries, and use at most 8 MiB. After a read has failed for good, no read is repeated until the storage answers again.
 package tier

@@ -47,9 +47,5 @@
 // their read set is Blind and Eval leaves the view alone. All others see every key that they touch. SET with CTX and DELCTX
 // are Blind and Local: they see their key, but need no rows from other replicas.
 //
-// # Partial reads
-//
-// LREM with a count, LINSERT and LPOS read 256 elements, then 8,192, then all, until the result is known. SINTER, SDIFF and their variants
-// read the smallest or first source, and read sources over 8 times as large by name. SPOP and HSCAN read all of up to 512 elements, and
-// otherwise a sample.
+// docs/design/collections.md#what-an-operation-reads says which commands read only a part of a collection.
 package command

@@ -18,25 +18,4 @@
 //	unfinished = count | slot u16 ... | id: hlc u64, node u64, incarnation u64     without the id if the count is 0
 //
 // The package is pure. The driver gives it a span.Host, and a mutex for the Directory. See docs/design/transactions.md#transactions-over-several-slots.
-//
-// # Rules of a home
-//
-// The client's node looks up the declared keys first, and each further key before it locks that key. If a key is hot, the node releases the
-// transaction's locks and sends it to the home, with the keys found so far. Nodes do not remember hot keys by script, because one script
-// may serve many unrelated queues.
-//
-// A receipt proves only the decision. If that does not meet the level, the client's node sends Finish to the slots before it replies.
-//
-// Read-only transactions form batches of their own. A batch is halved if it exceeds 4,096 keys, 8 MiB of rows or 1 MiB of replies.
-//
-// A request to the home has three operation timeouts. While a batch runs, its deadline and those of the requests behind it move. Declining
-// a slow batch would make its members compete for the hot keys, which would slow the next batch too.
-//
-// A request joins a new batch when the ballot of its batch ends. After three such interruptions, its batches move no deadline. So two
-// owners that take the ballot from each other soon decline their batches.
-//
-// The leader declines a batch that fails, and a single transaction above those limits. Each client's node then coordinates its own
-// transaction. The refusal of a repeat is committed with a receipt.
-//
-// A transaction has no shared home at LOCAL_QUORUM, or above 256 keys or 128 KiB of arguments. Neither has a tracking client's script.
 package home

@@ -14,9 +14,4 @@
 //	'e' first 01 row key            the key may have leftover rows
 //
 // The package is pure. Its driver stores each Batch, and then calls Commit. docs/design/storage.md gives the reasons.
-//
-// # Flushes
-//
-// FLUSHDB usually sets the totals to zero. A replica that already has newer writes recounts instead, in the background if that takes over
-// 2,048 rows.
 package inventory

@@ -24,16 +24,4 @@
 //	  |-- Tree: the run, if it differs -->|   32 leaves
 //	  |-- Tree: the leaves that differ -->|   their entries
 //	  |-- Rows: those that it lacks ----->|   the rows as they are now
-//
-// # Bookmarks and late tombstones
-//
-// A row travels with its key row and its database row, because a clear may have replaced the missing tombstone. One step under the
-// partition's lock reads at most 4,096 entries and 64 rows.
-//
-// Both sides keep a bookmark. The receiver remembers how far it has compared, and the source remembers the earliest entry that it has
-// stored since. The next comparison resumes at the earlier position. A restart or a ring change resets both bookmarks.
-//
-// The tombstone of an expired field has the stamp of the expiry, which can be below the watermark. It is sent anyway, and its purge waits
-// for the next round. If the source has purged a row that is still alive on the receiver, the receiver stores a journal entry for it. The
-// row then returns to the primary, which expires it again.
 package journal

@@ -10,14 +10,4 @@
 // to load. A rank is the rank among the stored elements, corrected by the pending writes before it.
 //
 // The package is pure. See docs/design/collections.md.
-//
-// # Loads
-//
-// A draft doubles its range with each load, so 1,000 ZPOPMINs take 10 loads.
-//
-// A draft loads the whole key in three cases:
-//
-//   - A command reads all elements. This load leaves out tombstones, so a later command loads a missing element by name.
-//   - The single loads have cost as much as a scan.
-//   - Concurrent writes have made the compared ranges too short 8 times.
 package draft

@@ -10,9 +10,4 @@
 //   - Only one member is open at a time, and only a few of its tables are on the disk.
 //
 // The package does not choose a ring, and does not read registers.
-//
-// # Disk space
-//
-// One member may hold all data of the cluster, so a node never downloads a member's whole backup at once. It fetches tables into a cache of
-// an eighth of the member's size, at most 1 GB. The cache grows by each table that is needed twice.
 package merge

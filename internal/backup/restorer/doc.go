@@ -10,8 +10,4 @@
 //   - A ring that has keys is replaced only on request.
 //
 // This package does not decide who may restore, and does not restart the node itself.
-//
-// # Consistency levels
-//
-// A replaced level gets a stamp just above the merged catalog's latest stamp, so all nodes store the same records.
 package restorer

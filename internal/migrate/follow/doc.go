@@ -10,13 +10,4 @@
 // Invariant: every key that is not stale has, on the target, the source's value at the offset of the replay.
 //
 // docs/design/backup.md#import gives the reasons for this design.
-//
-// # Stale keys and the saved position
-//
-// A command makes its keys stale if it fails, is unsupported, has a relative TTL, or reads a key that is stale or not imported. So does
-// SORT ... STORE with BY or GET, which reads keys that it does not name.
-//
-// The saved position has the applied offset, the stale keys, and a limit 1 MB further on. The replay never passes the saved limit. After a
-// crash, the commands up to the limit may have run already, so the importer only marks their keys as stale. Flushes and FUNCTION run again.
-// SWAPDB starts a new snapshot.
 package follow

@@ -3,8 +3,4 @@
 // It acts only on a removal that this node has seen in two consecutive ring documents. That a node is absent from the ring
 // proves nothing, because other clusters may share the location. In any doubt the objects stay, for rondo tier erase.
 // docs/design/tier.md has the cases.
-//
-// # Timing
-//
-// Members try once a minute to erase the objects, and the departed node erases them when it stops.
 package eraser

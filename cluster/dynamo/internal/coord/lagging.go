@@ -14,9 +14,8 @@ import (
 	"github.com/rondokv/rondo/engine/object"
 )
 
-// A read asks further replicas when a replica differs, fails or is slow. Slow means above the recent 99th percentile, clamped between 1 and
-// 10 ms. Only a tenth of the reads may hedge this way before half their deadline, so a slow network does not double the load. One read in
-// 16 asks all replicas, to find stale rows.
+// This file handles the replicas that lag during a read. It hedges when a replica takes longer than the recent 99th percentile, and repairs
+// replicas whose late replies differ. See docs/design/replication.md#a-read.
 
 // leastPatience keeps reads on fast links from asking others for a hiccup.
 const leastPatience = timing.Millisecond

@@ -13,18 +13,7 @@ import (
 	"github.com/rondokv/rondo/engine/object"
 )
 
-// A primary restamps a shadowed blind write under these rules:
-//
-//   - Only acks of the newest stamp count.
-//   - A write is restamped at most four times, and never after the reply. A forwarded write with a receipt is never restamped above its
-//     limit.
-//   - A write is restamped only above changes that certainly had not seen it. A new stamp would undo any change that was built on the
-//     write. A value or element names the stamp that it replaced, which shows what its writer saw. Clears and increments name no such
-//     stamp. In case of doubt, the replica does not count. A value that replaced exactly this write is an ack.
-//   - A write is never restamped above a later write of the same primary, whose client may know that it came second. The earlier write
-//     waits for acks of the current row instead. If the later write read the key without seeing it, the result is TIMEOUT.
-//   - A write that has gathered is never restamped, because any shadowing change is concurrent. A replica with such a change does not
-//     count.
+// This file gives a blind write a new stamp when a replica has a newer one. docs/design/replication.md#shadowed-writes has the rules.
 
 // againPause is how long an operation waits for a later one to be stamped above what shadows both.
 const againPause = 5 * timing.Millisecond

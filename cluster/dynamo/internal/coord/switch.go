@@ -11,18 +11,9 @@ import (
 	"github.com/rondokv/rondo/engine/object"
 )
 
-// A partition switches documents in one step under its lock. An operation that has stored nothing begins again. An operation that has
-// stored rows follows three rules:
-//
-//  1. An ack counts under every ring, because it says that rows are durable. A refusal because of the epoch is no failure, and the rows are
-//     sent again.
-//  2. The node that stored the operation finishes it, and counts only current replicas. A former replica never stamps it again.
-//  3. A blind write collects all acks again if its original preference list is no longer in use. A new replica may have acknowledged it
-//     before copying a write that shadows it.
-//
-// So a single plan normally fails no operation. TIMEOUT remains possible for a fallback that coordinates, for a level that the new list
-// cannot meet, for a shadowed blind write whose primary moves, and for a transaction whose partition shrinks to one replica.
-// rondo_core_lost_total counts operations that ended with an unknown outcome before their deadline.
+// The ring can change while an operation waits for replicas, so the nodes that it has asked may no longer be the nodes whose answers count.
+// This file restarts such an operation if it has stored nothing, and otherwise makes it wait for the new replicas.
+// docs/design/membership.md#operations-under-way has the rules.
 
 // Switch takes an operation into the ring of now.
 func (co *Coordinator) Switch(now timing.Time, op *inflight.Op) {

@@ -5,10 +5,4 @@
 //	   └─ past a limit ──> Drop: the owner is out of sync until a repair
 //
 // The coordinator decides which node keeps a hint. docs/design/replication.md has the limits.
-//
-// # Delivery
-//
-// The holder delivers one batch at a time for each partition and target. It deletes an acknowledged hint unless the row has changed
-// meanwhile. Sending a hint twice is harmless, because rows merge. After a late ack, the holder waits twice that round trip, so hints also
-// cross a slow link.
 package hint

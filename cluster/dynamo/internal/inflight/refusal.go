@@ -10,14 +10,6 @@ import (
 	"github.com/rondokv/rondo/engine/object"
 )
 
-//   - Nodes skip a replica that announces a full disk, if the live replicas with disk space are a majority. The rule ignores the level,
-//     because all steps of a transaction must reach the same replica.
-//   - Until that news arrives, the refusing replica answers a forward with StatusUnable and the error's text. The client's node begins the
-//     operation again without that replica.
-//   - The client gets the error if the remaining replicas cannot meet the level, or are no majority for a transaction.
-//   - Gossip has no flag for other refusals. So the refusing replica does not ask for the permission to write for one second. Otherwise
-//     each try would end the locks of the replica that has taken over.
-
 // A request that one owner's store refuses has stored nothing, so the next owner runs it. The client gets the refusal only if the other
 // owners cannot meet its level. See docs/design/replication.md#a-store-that-refuses.
 

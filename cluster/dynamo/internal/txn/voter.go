@@ -14,6 +14,10 @@ import (
 	"github.com/rondokv/rondo/engine/prefetch"
 )
 
+// Each partition has a Paxos register, whose versions hold one entry for each running transaction. Every replica votes on these versions.
+// register.Acceptor has the rules of the votes, and this file connects it to the store and the links. An entry locks its keys until this
+// replica has stored its rows, so a replica reminds the leader of entries that stay too long. See docs/design/transactions.md#a-write.
+
 // Voter is this node's part in the partition's register as an owner: it stores what its acceptor takes, and says which keys are locked.
 type Voter struct {
 	acceptor  *register.Acceptor // nil until the partition has a transaction, as most never do
