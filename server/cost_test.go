@@ -14,6 +14,7 @@ import (
 	"github.com/rondokv/rondo/engine/memstore"
 	"github.com/rondokv/rondo/engine/object"
 	"github.com/rondokv/rondo/internal/test/costtable"
+	"github.com/rondokv/rondo/internal/test/testenv"
 	"github.com/rondokv/rondo/resp"
 )
 
@@ -39,9 +40,9 @@ func TestCosts(t *testing.T) {
 				excesses = append(excesses, compareCosts(small, large, int64(setup.replicas))...)
 			}
 			reportExcesses(t, key.Name, excesses, exceptions)
-			if !testing.Short() {
+			testenv.FullOnly(t, "unused exceptions", func() {
 				reportUnusedExceptions(t, key.Name, excesses, exceptions)
-			}
+			})
 		})
 	}
 }

@@ -100,7 +100,7 @@ func TestFewQuestionsForFewKeys(t *testing.T) {
 func TestFewQuestionsForManyKeys(t *testing.T) {
 	onEachLevel(t, func(t *testing.T, c *sharded, upgraded bool) {
 		if testing.Short() && !upgraded {
-			return
+			t.Skip("runs only without -short")
 		}
 		const keys = 8000
 		c.place("a", keys, true, spread, 0b111)

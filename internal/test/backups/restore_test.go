@@ -14,6 +14,7 @@ import (
 
 	"github.com/rondokv/rondo/internal/admin/adminapi"
 	"github.com/rondokv/rondo/internal/test/harness"
+	"github.com/rondokv/rondo/internal/test/testenv"
 )
 
 // TestRestoreOfRing restores a running ring with one command.
@@ -30,6 +31,7 @@ func TestRestoreOfRing(t *testing.T) {
 		s.servesMonday()
 	})
 	if testing.Short() {
+		testenv.SkipPart(t, "further restores", "runs only without -short")
 		return
 	}
 	s.step("nodes that missed the switch finish it", s.finishOneByOne)

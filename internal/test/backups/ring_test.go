@@ -16,6 +16,7 @@ import (
 	"github.com/rondokv/rondo/conf"
 	"github.com/rondokv/rondo/internal/backup/repository"
 	"github.com/rondokv/rondo/internal/test/harness"
+	"github.com/rondokv/rondo/internal/test/testenv"
 )
 
 func TestDirectory(t *testing.T) {
@@ -138,9 +139,11 @@ func (s *site) backUpUnderLoad() int64 {
 		s.Errorf("%+v", got)
 	}
 	s.noLocalCopies()
-	if _, size := s.largestFile(); !testing.Short() && size <= 8<<20 {
-		s.Errorf("the largest file has %d bytes, so none was uploaded in parts", size)
-	}
+	testenv.FullOnly(s.T, "upload in parts", func() {
+		if _, size := s.largestFile(); size <= 8<<20 {
+			s.Errorf("the largest file has %d bytes, so none was uploaded in parts", size)
+		}
+	})
 	return before
 }
 
@@ -163,10 +166,15 @@ func (s *site) uploadLittle() {
 		}
 	}
 	s.Logf("uploaded %d of %d bytes, and added %d", uploaded, all, added)
-	// Two nodes may upload the same small file. With little data, most bytes are in the log, which every write changes.
-	if uploaded < added || uploaded > added+64<<10 || uploaded >= all || !testing.Short() && uploaded > all/2 {
+	// Two nodes may upload the same small file.
+	if uploaded < added || uploaded > added+64<<10 || uploaded >= all {
 		s.Error("too much or too little was uploaded")
 	}
+	testenv.FullOnly(s.T, "uploaded share", func() { // with little data, most bytes are in the log, which every write changes
+		if uploaded > all/2 {
+			s.Error("more than half of the data was uploaded")
+		}
+	})
 }
 
 func (s *site) open() (*repository.Repository, repository.Backup) {

@@ -12,6 +12,7 @@ import (
 	"github.com/redis/go-redis/v9"
 
 	"github.com/rondokv/rondo/internal/test/harness"
+	"github.com/rondokv/rondo/internal/test/testenv"
 )
 
 // trace is what a client asks for.
@@ -200,9 +201,11 @@ func TestHitRate(t *testing.T) {
 			if size < 0.95 || size > 1.05 {
 				t.Errorf("the data is %.1f %% of the bound", 100*size)
 			}
-			if worst > 1.05 && !testing.Short() { // on a machine that does much else keys may come faster than they go
-				t.Errorf("the data was %.1f %% of the bound", 100*worst)
-			}
+			testenv.FullOnly(t, "peak size", func() { // on a machine that does much else keys may come faster than they go
+				if worst > 1.05 {
+					t.Errorf("the data was %.1f %% of the bound", 100*worst)
+				}
+			})
 		})
 	}
 }

@@ -16,6 +16,7 @@ import (
 	"github.com/redis/rueidis"
 
 	"github.com/rondokv/rondo/internal/test/harness"
+	"github.com/rondokv/rondo/internal/test/testenv"
 )
 
 // replicaReader reads a key with a library.
@@ -98,6 +99,7 @@ func TestLibrariesReadFromReplicas(t *testing.T) {
 	ring.Nodes[3].Kill()
 	awaitReads("after a death")
 	if testing.Short() {
+		testenv.SkipPart(t, "a return and a join", "runs only without -short")
 		return
 	}
 	ring.Revive()

@@ -11,6 +11,7 @@ import (
 	"github.com/redis/go-redis/v9"
 
 	"github.com/rondokv/rondo/internal/test/harness"
+	"github.com/rondokv/rondo/internal/test/testenv"
 )
 
 // TestDocuments calls the JSON and Bloom methods of go-redis, redis-py and node-redis. The short form has go-redis and one node.
@@ -19,6 +20,7 @@ func TestDocuments(t *testing.T) {
 	node := harness.StartRondo(t, harness.Options{})
 	t.Run("node", func(t *testing.T) { documentClients(t, modules, "plain", node.Clients) })
 	if testing.Short() {
+		testenv.SkipPart(t, "other ports and a cluster", "runs only without -short")
 		return
 	}
 	t.Run("node/forwarding port", func(t *testing.T) { documentClients(t, modules, "plain", node.Forward) })
@@ -39,6 +41,7 @@ func documentClients(t *testing.T, modules modules, mode, addr string) {
 		})
 	}
 	if testing.Short() {
+		testenv.SkipPart(t, "other libraries", "runs only without -short")
 		return
 	}
 	t.Run("redis-py", func(t *testing.T) { runSuite(t, python(t), "testdata/documents.py", mode, addr, t.Name()) })

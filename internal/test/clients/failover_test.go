@@ -54,6 +54,7 @@ func TestFailover(t *testing.T) {
 		})
 	}
 	if testing.Short() {
+		testenv.SkipPart(t, "comparison with Redis", "runs only without -short")
 		return
 	}
 	t.Run("redis", func(t *testing.T) {

@@ -17,6 +17,7 @@ import (
 	"github.com/redis/go-redis/v9"
 
 	"github.com/rondokv/rondo/internal/test/harness"
+	"github.com/rondokv/rondo/internal/test/testenv"
 )
 
 const (
@@ -142,7 +143,7 @@ func TestMessages(t *testing.T) {
 	if hasPython() {
 		listeners = append(listeners, pythonListener(t, ring.Nodes[0].Forward))
 	} else {
-		t.Log("SKIPPED: redis-py is not installed")
+		testenv.SkipPart(t, "redis-py", "needs redis-py")
 	}
 	clustered := goListener(t, "go-redis ClusterClient", redis.NewClusterClient(&redis.ClusterOptions{Addrs: []string{ring.Nodes[0].Clients}}))
 

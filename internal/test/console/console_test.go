@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/rondokv/rondo/internal/test/harness"
+	"github.com/rondokv/rondo/internal/test/testenv"
 )
 
 const password = "correct horse"
@@ -18,9 +19,9 @@ func TestConsole(t *testing.T) {
 	b := startBrowser(t)
 	b.run("Ring", testRing)
 	b.run("Standalone", testStandalone)
-	if !testing.Short() {
+	testenv.FullOnly(t, "Waiting", func() {
 		b.run("Waiting", testWaiting)
-	}
+	})
 }
 
 func consoleOf(n *harness.Node) string { return "http://" + n.Admin + "/" }
@@ -81,9 +82,9 @@ func testRing(t *testing.T, b browser) {
 	b.see("#found td", `["kettle","tea"]`)
 	b.want("3", "count", "#ring .pin")
 	b.do("scene", "healthy")
-	if !testing.Short() { // the nodes record two points in a minute
+	testenv.FullOnly(t, "timeline", func() { // the nodes record two points in a minute
 		b.want("3", "evaluate", `import("/console/api.js").then(({ ask }) => ask("timeline")).then((t) => t.nodes.filter((n) => n.points).length)`)
-	}
+	})
 
 	must(t, c, "CONFIG", "SET", "transfer.rate", "64kb")
 	for i := range 200 { // enough data for a move that lasts
@@ -97,11 +98,11 @@ func testRing(t *testing.T, b browser) {
 	b.see("#ring .arrow", "")
 	b.see("#ring [data-kind=moving]", "768")
 	b.do("scene", "joining")
-	if !testing.Short() {
+	testenv.FullOnly(t, "end of the move", func() {
 		must(t, c, "CONFIG", "SET", "transfer.rate", "100mb")
 		b.see("#nodes:not(:has(progress))", "rondo4")
 		b.see("#ring:not(:has(.arrow))", "")
-	}
+	})
 
 	ring.Nodes[2].Kill()
 	b.see("#verdict h1", "DEGRADED")
@@ -179,9 +180,9 @@ func testStandalone(t *testing.T, b browser) {
 		b.see("#nodes tr:has(:text-is('rondo-3')):has-text('480 clients wait') td:nth-child(7)", "2.5 s")
 		b.see("#nodes tr:has(:text-is('rondo-4')) td:nth-child(7)", "–")
 		b.see("#tier tbody tr:first-child:has-text('Unreachable'):has-text('1 TB')", "75%")
-		if !testing.Short() { // a rate needs a second sample
+		testenv.FullOnly(t, "rate of the tier", func() { // a rate needs a second sample
 			b.see("#tier td", "154")
-		}
+		})
 		b.want(fmt.Sprint(size.nodes), "count", "#ring .label")
 		b.do("scene", fmt.Sprint("nodes-", size.nodes))
 		b.do("press", "#nodes button >> nth=3", "Enter")

@@ -13,6 +13,7 @@ import (
 	"github.com/rondokv/rondo/engine/object"
 	"github.com/rondokv/rondo/internal/test/harness"
 	"github.com/rondokv/rondo/internal/test/load"
+	"github.com/rondokv/rondo/internal/test/testenv"
 )
 
 // TestAudit removes a row from the store of one of three nodes, and leaves its journal and its counts as they are. An audit repairs the row
@@ -45,7 +46,7 @@ func TestAudit(t *testing.T) {
 	}
 	awaitMetric(t, node, "rondo_audit_keys_repaired_total", 1)
 	awaitMetric(t, node, "rondo_audit_wrong_counts_total", 1)
-	if !testing.Short() {
+	testenv.FullOnly(t, "lost keys", func() {
 		awaitMetric(t, node, "rondo_audit_keys_lost_total", 1)
 		node.AwaitLog("the audit has restored a key")
 
@@ -55,7 +56,7 @@ func TestAudit(t *testing.T) {
 		if left := metric(t, node, "rondo_audit_partitions_unaudited"); left != 0 {
 			t.Errorf("%v partitions are unaudited after a repair", left)
 		}
-	}
+	})
 	ring.Nodes[0].Kill()
 	ring.Nodes[1].Kill()
 	for _, key := range []string{"row:1", "row:2"} {

@@ -14,6 +14,7 @@ import (
 	"github.com/cockroachdb/pebble/v2/sstable"
 
 	"github.com/rondokv/rondo/internal/test/harness"
+	"github.com/rondokv/rondo/internal/test/testenv"
 )
 
 // counters is how many keys it takes to use most registers.
@@ -35,6 +36,7 @@ func TestDamagedRegisters(t *testing.T) {
 		checkHealed(t, ring, node)
 	})
 	if testing.Short() {
+		testenv.SkipPart(t, "further damage", "runs only without -short")
 		return
 	}
 	t.Run("from memory", func(t *testing.T) {

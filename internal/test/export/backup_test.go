@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/rondokv/rondo/internal/test/harness"
+	"github.com/rondokv/rondo/internal/test/testenv"
 )
 
 // rondo runs a command, and checks its exit status, its output, and that it leaves no temporary file.
@@ -72,8 +73,9 @@ func TestKeysOfLocalBackup(t *testing.T) {
 
 	file := newFile(t)
 	rondo(t, 0, "keys 1, function libraries 1", "export", "--backup", dir, "--db", "2:9", "--prefix", "b:", file)
-	expect(t, kits(t)[0].load(t, file), 9, "old", "GET", "b:lost")
+	expect(t, redis7Kit(t).load(t, file), 9, "old", "GET", "b:lost")
 	if testing.Short() {
+		testenv.SkipPart(t, "further options", "runs only without -short")
 		return
 	}
 	restore(1, "select keys")
@@ -99,7 +101,7 @@ func TestKeysOfClusterBackup(t *testing.T) {
 	public, err := exec.Command(os.Getenv("RONDO_BIN"), "backup", "keygen", keyFile).Output()
 	must(t, err)
 	nodes := harness.StartRing(t, 4, harness.Options{Flags: []string{"--operation-timeout", "10s", "--backup.public-keys", strings.TrimSpace(string(public))}}).Nodes
-	addr, redis7 := nodes[0].Forward, kits(t)[0]
+	addr, redis7 := nodes[0].Forward, redis7Kit(t)
 	fill(t, addr)
 	send(t, connect(t, addr, 0), func(do func(...any)) {
 		for i := range harness.Number(t, "EXTRACT_KEYS", 100_000, 0) {

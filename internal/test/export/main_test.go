@@ -18,6 +18,7 @@ import (
 	"github.com/rondokv/rondo/internal/migrate/compare"
 	"github.com/rondokv/rondo/internal/migrate/endpoint"
 	"github.com/rondokv/rondo/internal/test/harness"
+	"github.com/rondokv/rondo/internal/test/testenv"
 )
 
 func TestMain(m *testing.M) { os.Exit(harness.Main(m)) }
@@ -32,13 +33,19 @@ func must(t *testing.T, err error) {
 // kit is the programs of one kind of server.
 type kit struct{ target, server, cli, check string }
 
+func redis7Kit(t *testing.T) kit {
+	return kit{"redis7", harness.Tool(t, "redis-server"), harness.Tool(t, "redis-cli"), harness.Tool(t, "redis-check-rdb")}
+}
+
 // kits returns Redis 7.0, and the later servers that are installed.
 func kits(t *testing.T) []kit {
-	all := []kit{{"redis7", harness.Tool(t, "redis-server"), harness.Tool(t, "redis-cli"), harness.Tool(t, "redis-check-rdb")}}
+	all := []kit{redis7Kit(t)}
 	for _, later := range [][2]string{{"redis8", "REDIS_8"}, {"valkey9", "VALKEY"}} {
 		if server := os.Getenv(later[1]); server != "" {
 			stem := strings.TrimSuffix(server, "server")
 			all = append(all, kit{later[0], server, stem + "cli", stem + "check-rdb"})
+		} else {
+			testenv.SkipPart(t, later[0], "needs the path of a server in "+later[1])
 		}
 	}
 	return all

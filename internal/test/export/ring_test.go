@@ -16,6 +16,7 @@ import (
 	"github.com/rondokv/rondo/internal/migrate/endpoint"
 	"github.com/rondokv/rondo/internal/migrate/export"
 	"github.com/rondokv/rondo/internal/test/harness"
+	"github.com/rondokv/rondo/internal/test/testenv"
 )
 
 // addBallast adds more bytes than sockets buffer, so that an export waits for a client that does not read.
@@ -70,7 +71,7 @@ func TestStops(t *testing.T) {
 		node.Signal(os.Interrupt)
 		awaitLog(t, node, "stopping")
 	})
-	if err == nil || !strings.Contains(err.Error(), "shutting down") || kits(t)[0].accepts(file) {
+	if err == nil || !strings.Contains(err.Error(), "shutting down") || redis7Kit(t).accepts(file) {
 		t.Errorf("during a shutdown: %v", err)
 	}
 	<-node.Exited()
@@ -91,6 +92,7 @@ func TestRing(t *testing.T) {
 	loaded := redis7.load(t, file)
 	same(t, nodes[0].Forward, loaded)
 	if testing.Short() {
+		testenv.SkipPart(t, "other consistency levels", "runs only without -short")
 		return
 	}
 	notExported(t, "replicas", "--from", nodes[0].Forward, "--level", "ALL")
@@ -129,7 +131,7 @@ func underWrites(t *testing.T, from, writeTo, prefix, stream string, n int) {
 			}
 		}
 	})
-	redis7 := kits(t)[0]
+	redis7 := redis7Kit(t)
 	file := redis7.fetch(t, from, "--rdb")
 	stop()
 	const check = `

@@ -47,7 +47,7 @@ func TestLargeKeys(t *testing.T) {
 			addCollections(do, "large:", n)
 			addStream(do, "stream", n/5)
 		})
-		if loaded := kits(t)[0].load(t, measured(t, nodes, 4*n+n/5)); !t.Failed() {
+		if loaded := redis7Kit(t).load(t, measured(t, nodes, 4*n+n/5)); !t.Failed() {
 			same(t, nodes[0].Forward, loaded)
 		}
 		underWrites(t, nodes[0].Clients, nodes[len(nodes)-1].Forward, "large:", "stream", n)
@@ -62,7 +62,7 @@ func TestManyKeys(t *testing.T) {
 				do("SET", "key:"+strconv.Itoa(i), value)
 			}
 		})
-		if got := connect(t, kits(t)[0].load(t, measured(t, nodes, n)), 0).DBSize(t.Context()).Val(); got != int64(n) {
+		if got := connect(t, redis7Kit(t).load(t, measured(t, nodes, n)), 0).DBSize(t.Context()).Val(); got != int64(n) {
 			t.Errorf("%d keys of %d", got, n)
 		}
 	})

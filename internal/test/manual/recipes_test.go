@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"github.com/rondokv/rondo/internal/test/harness"
+	"github.com/rondokv/rondo/internal/test/testenv"
 )
 
 // recipe returns the commands of a section of docs/operations.md.
@@ -47,7 +48,7 @@ func TestGrowAndReplace(t *testing.T) {
 		lose 10.0.0.3
 	` + replace + "check 10.0.0.4\n"
 	want := "All 3 nodes, 0 changes\nAll 3 nodes, 1 changes\n"
-	if !testing.Short() {
+	testenv.FullOnly(t, "mistaken replacements", func() {
 		script += `
 			lose 10.0.0.1
 			wrong() { exec rondo server --config rondo-cluster/nodes/10.0.0.1/rondo.yml --dir wrong --replace $1 2>&1; }
@@ -58,7 +59,7 @@ func TestGrowAndReplace(t *testing.T) {
 			kill $!; wait $!
 		` + strings.NewReplacer("10.0.0.3", "10.0.0.1", "10.0.0.4", "10.0.0.1").Replace(replace) + "check 10.0.0.1\n"
 		want += "All 3 nodes, 2 changes\n"
-	}
+	})
 	shell(t, script, want)
 }
 

@@ -12,6 +12,7 @@ import (
 	"github.com/rondokv/rondo/internal/migrate/scancopy"
 	"github.com/rondokv/rondo/internal/migrate/selection"
 	"github.com/rondokv/rondo/internal/test/harness"
+	"github.com/rondokv/rondo/internal/test/testenv"
 )
 
 const smallDocument = `{"z":1.0,"a":{"y":[1,"é",null],"b":{}}}`
@@ -60,6 +61,7 @@ func TestModulesBetweenRondoServers(t *testing.T) {
 	expectRun(t, true, "Keys restored: 4", "backup", "restore-keys", backup, "--to", s.target.url(), "--prefix", "doc", "--prefix", "f", "--replace")
 	s.expectModules()
 	if testing.Short() {
+		testenv.SkipPart(t, "a cluster and exports", "runs only without -short")
 		return
 	}
 	cluster := newSite(t, harness.StartRing(t, 4, harness.Options{}).Nodes[0].Forward)

@@ -16,6 +16,7 @@ import (
 	precheck "github.com/rondokv/rondo/internal/migrate/check"
 	"github.com/rondokv/rondo/internal/migrate/redisconf"
 	"github.com/rondokv/rondo/internal/test/harness"
+	"github.com/rondokv/rondo/internal/test/testenv"
 	"github.com/rondokv/rondo/server"
 )
 
@@ -169,6 +170,7 @@ func TestCheckAgreesWithRondo(t *testing.T) {
 		"Encodings":            "SET e 1; APPEND e 1; OBJECT ENCODING e",
 	})
 	if testing.Short() {
+		testenv.SkipPart(t, "a cluster", "runs only without -short")
 		return
 	}
 	ring := harness.StartRing(t, 3, harness.Options{})

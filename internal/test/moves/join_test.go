@@ -12,6 +12,7 @@ import (
 	"github.com/rondokv/rondo/internal/test/clients"
 	"github.com/rondokv/rondo/internal/test/harness"
 	"github.com/rondokv/rondo/internal/test/load"
+	"github.com/rondokv/rondo/internal/test/testenv"
 )
 
 // brokenByLeave is how many connections of a group may break when a node leaves. A client tries a second time before it gives a node up.
@@ -35,8 +36,15 @@ func TestJoinAndLeave(t *testing.T) {
 	rows := c.copied * int(s.data) / len(clients.EvenKeys())
 	t.Logf("%d rows with %.1f MB moved at %.2f MB a second; beyond the load's %.0f%% of a core, that took %v of CPU, or %v a row",
 		rows, bytes/1e6, rate/1e6, 100*busy, cpu.Round(time.Millisecond), cpu/time.Duration(max(rows, 1)))
-	// A short run is over before the reports of a second each give the exact rate.
-	slow := rate < 0.9*float64(s.limit) && !testing.Short() && c.stalled == ""
+	slow := false
+	switch {
+	case testing.Short():
+		testenv.SkipPart(t, "minimum rate", "a short run ends before the reports give the exact rate")
+	case c.stalled != "":
+		testenv.SkipPart(t, "minimum rate", c.stalled)
+	default:
+		slow = rate < 0.9*float64(s.limit)
+	}
 	if slow || rate > 1.1*float64(s.limit) || rate == 0 {
 		t.Errorf("%.0f bytes a second were transferred where transfer.rate is %d", rate, s.limit)
 	}

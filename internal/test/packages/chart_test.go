@@ -10,6 +10,7 @@ import (
 
 	"github.com/rondokv/rondo/conf"
 	"github.com/rondokv/rondo/internal/test/harness"
+	"github.com/rondokv/rondo/internal/test/testenv"
 )
 
 const (
@@ -20,10 +21,10 @@ const (
 func TestChartMadeTheManifest(t *testing.T) {
 	harness.Tool(t, "sha256sum")
 	run(t, checkout("deploy/helm/manifest"), "--check")
-	if !testing.Short() {
+	testenv.FullOnly(t, "comparison with Helm", func() {
 		harness.Tool(t, "helm")
 		run(t, "sh", "-ec", `"$1" | diff "$2" -`, "sh", checkout("deploy/helm/manifest"), checkout(manifest))
-	}
+	})
 }
 
 func TestChartRefusesMistakes(t *testing.T) {

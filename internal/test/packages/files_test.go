@@ -11,6 +11,7 @@ import (
 
 	"github.com/rondokv/rondo/conf"
 	"github.com/rondokv/rondo/internal/test/harness"
+	"github.com/rondokv/rondo/internal/test/testenv"
 	"github.com/rondokv/rondo/internal/version"
 )
 
@@ -101,11 +102,11 @@ mkdir -p "$1/rondo/internal/version" "$1/rondo/deploy/package"; cd "$1/rondo"; c
 			t.Fatalf("after %q the version is %s, want %s", step.script, version, step.want)
 		}
 		run(t, "dpkg", "--compare-versions", previous, "lt", version)
-		if !testing.Short() {
+		testenv.FullOnly(t, "order in rpm", func() {
 			if order := run(t, harness.Tool(t, "rpm"), "--eval", `%{lua: print(rpm.vercmp("`+previous+`", "`+version+`"))}`); order != "-1" {
 				t.Errorf("rpm compares %s with %s as %s", previous, version, order)
 			}
-		}
+		})
 		previous = version
 	}
 }

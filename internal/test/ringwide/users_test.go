@@ -16,6 +16,7 @@ import (
 
 	"github.com/rondokv/rondo/conf"
 	"github.com/rondokv/rondo/internal/test/harness"
+	"github.com/rondokv/rondo/internal/test/testenv"
 )
 
 const (
@@ -99,6 +100,7 @@ func TestUsers(t *testing.T) {
 	want(t, admin, "default", "CONFIG", "SOURCE", "maxclients")
 	checkAccess(t, first)
 	if testing.Short() {
+		testenv.SkipPart(t, "further restarts", "runs only without -short")
 		return
 	}
 

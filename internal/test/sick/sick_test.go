@@ -14,6 +14,7 @@ import (
 
 	"github.com/rondokv/rondo/internal/test/harness"
 	"github.com/rondokv/rondo/internal/test/load"
+	"github.com/rondokv/rondo/internal/test/testenv"
 )
 
 func TestMain(m *testing.M) { os.Exit(harness.Main(m)) }
@@ -47,9 +48,9 @@ func TestOneSickNode(t *testing.T) {
 			tr := start(t, f)
 			sick := tr.whileSick()
 			tr.awaitReturn()
-			if !testing.Short() {
+			testenv.FullOnly(t, "comparison with a dead node", func() {
 				tr.compareWithDead(sick)
-			}
+			})
 		})
 	}
 }

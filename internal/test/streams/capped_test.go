@@ -15,7 +15,8 @@ import (
 // TestCappedStream adds entries to a stream that keeps 1,000 of them, as fast as a standalone node takes them.
 func TestCappedStream(t *testing.T) {
 	node := harness.StartRondo(t, harness.Options{Flags: smallLogs()})
-	addCapped(t, []*harness.Node{node}, time.Nanosecond).judgeDisk(t)
+	run := addCapped(t, []*harness.Node{node}, time.Nanosecond)
+	t.Run("disk", run.judgeDisk)
 }
 
 // TestCappedStreamInCluster does the same on three nodes, where each trimmed entry leaves a tombstone until a repair purges it.
@@ -28,7 +29,7 @@ func TestCappedStreamInCluster(t *testing.T) {
 	if half, end := run[len(run)/2-1], run[len(run)-1]; end.purged < half.added {
 		t.Errorf("a node has purged %d tombstones, but the first half of the run left %d", end.purged, half.added)
 	}
-	run.judgeDisk(t)
+	t.Run("disk", run.judgeDisk)
 }
 
 // smallLogs are flags with which the logs reach their full size early in a run. That size follows from the memory limit.
@@ -96,7 +97,7 @@ func (run *tenths) judgeDisk(t *testing.T) {
 	first, second := run[:len(run)/2], run[len(run)/2:]
 	if logged := first[len(first)-1].logged; logged < filling {
 		if testing.Short() {
-			return // a short run checks only the replies
+			t.Skipf("the first half wrote %d MB of logs, and needs %d MB: runs only without -short", logged, filling)
 		}
 		t.Fatalf("the first half wrote %d MB of logs, and needs %d MB: raise CAPPED_SECONDS", logged, filling)
 	}

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/rondokv/rondo/internal/test/harness"
+	"github.com/rondokv/rondo/internal/test/testenv"
 )
 
 const (
@@ -215,9 +216,11 @@ func TestLongStream(t *testing.T) {
 	dear = append(dear, compare(t, cycle(), a, b)...)
 	b.readMiddle()
 	dear = append(dear, compare(t, []step{{"XRANGE, read before", (*stream).middle}}, a, b)...)
-	if len(dear) > 0 && !testing.Short() { // a short run has too few commands to tell
-		t.Errorf("more than twice the CPU time on the long stream: %q", dear)
-	}
+	testenv.FullOnly(t, "CPU time", func() { // a short run has too few commands to tell
+		if len(dear) > 0 {
+			t.Errorf("more than twice the CPU time on the long stream: %q", dear)
+		}
+	})
 	t.Logf("XTRIM of half the stream: %v of CPU on the short stream, %v on the long stream", a.trimHalf(), b.trimHalf())
 	t.Logf("DEL: %v of CPU", c.do(integer(1), "DEL", long.key))
 }

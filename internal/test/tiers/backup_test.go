@@ -11,6 +11,7 @@ import (
 	"testing"
 
 	"github.com/rondokv/rondo/internal/test/harness"
+	"github.com/rondokv/rondo/internal/test/testenv"
 )
 
 // TestBackups shows that no backup depends on the tier, and that restores use the tier.
@@ -23,12 +24,12 @@ func TestBackups(t *testing.T) {
 		t.Run(name, func(t *testing.T) { story(t, server.another(t)) })
 	}
 	run("a standalone node after the loss of the tier", restoreStandalone)
-	if !testing.Short() {
+	testenv.FullOnly(t, "further restores and faults", func() {
 		run("a cluster after the loss of the tier", restoreCluster)
 		run("a copy beside its original", restoreBesideOriginal)
 		run("a backup larger than the disk", restoreToSmallDisk)
 		run("an outage and damage", backUpThroughFaults)
-	}
+	})
 }
 
 // saved returns a data set of so many MiB.
@@ -84,6 +85,7 @@ func restoreStandalone(t *testing.T, s *storage) {
 	s.wipe()
 	d.check(t, startRestored(t, s.small(), "remote", "--from", repository).Forward)
 	if testing.Short() {
+		testenv.SkipPart(t, "further restores", "runs only without -short")
 		return
 	}
 	d.check(t, startRestored(t, harness.Options{}, "remote", "--from", repository).Forward)
