@@ -142,7 +142,7 @@ func (t *cacheTurn) measure(ctx context.Context) error {
 	r.addFailures(warmUp)
 	r.addFailures(counts)
 	r.Hits, r.CPU, r.RSS = 100*float64(counts.Hits)/float64(counts.Reads), sample.CPUPerOp, after.RSS
-	r.Sets = warmUp.Sets + counts.Sets
+	r.Sets, r.Latency = warmUp.Sets+counts.Sets, counts.Latency
 	if counts.Sets > 0 {
 		r.Written = float64(after.Written-before.Written) / float64(counts.Sets*int64(t.o.ValueSize))
 	}

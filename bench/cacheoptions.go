@@ -7,6 +7,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/rondokv/rondo/bench/internal/budget"
 	"github.com/rondokv/rondo/bench/load"
 )
 
@@ -39,6 +40,7 @@ type CacheOptions struct {
 	Memory int64 // memory.limit of a node; the other servers get limits that lead to about the same resident memory
 	Disk   int64 // maxmemory of a node, and the size of extstore's file
 	Held   int64 // keys that each cache holds in CachePolicies, which ignores Disk
+	Cgroup bool  // Memory is instead the limit of each server's cgroup, which includes the page cache; needs root
 
 	Keys      int64 // size of the working set
 	ValueSize int
@@ -81,7 +83,7 @@ func (o CacheOptions) withDefaults() CacheOptions {
 	return o
 }
 
-// Validate reports the first option that makes no sense, or a program that is missing.
+// Validate reports the first option that makes no sense, a program that is missing, or a cgroup that cannot be created.
 func (o CacheOptions) Validate() error {
 	o = o.withDefaults()
 	const (
@@ -108,7 +110,10 @@ func (o CacheOptions) Validate() error {
 	for _, name := range o.Systems {
 		err = cmp.Or(err, o.checkSystem(name))
 	}
-	return err
+	if err != nil || !o.Cgroup {
+		return err
+	}
+	return budget.Check(o.Memory)
 }
 
 func (o CacheOptions) checkSystem(name string) error {

@@ -8,7 +8,9 @@ import (
 	"strings"
 	"time"
 
+	"github.com/rondokv/rondo/bench/internal/budget"
 	"github.com/rondokv/rondo/bench/internal/cacheload"
+	"github.com/rondokv/rondo/bench/load"
 	"github.com/rondokv/rondo/bench/proc"
 )
 
@@ -18,6 +20,7 @@ type CacheReport struct {
 	Date    string        `json:"date"`
 	Machine string        `json:"machine"`
 	Memory  int64         `json:"memory_limit_bytes"`
+	Cgroup  bool          `json:"cgroup,omitzero"` // see CacheOptions.Cgroup
 	Setup   string        `json:"setup"`
 	Results []CacheResult `json:"results"`
 }
@@ -36,6 +39,8 @@ type CacheResult struct {
 	Sets    int64   `json:"sets"`               // after the fill, including the warm-up
 	FileUse float64 `json:"file_use,omitempty"` // share of extstore's file that is in use at the end
 
+	Latency load.Latency `json:"latency"` // of a GET or MGET, from sending it until its reply
+
 	Failures int64  `json:"failures"`          // requests or batches, including the fill and the warm-up
 	Failure  string `json:"failure,omitempty"` // the error of one failure
 }
@@ -53,19 +58,30 @@ func (r CacheResult) title() string {
 	}[r.System]
 }
 
-func newCacheReport(o CacheOptions) CacheReport {
-	room := fmt.Sprintf("memory.limit %s MB, %s MB on disk", megabytes(o.Memory), megabytes(o.Disk))
-	if o.Run == CachePolicies {
-		room = fmt.Sprintf("limits for %d keys in database %d", o.Held, o.database())
+func (o CacheOptions) describeLimits() string {
+	contained := fmt.Sprintf("memory %s MB, each server in a cgroup whose limit includes the page cache; memory.limit is %d %% of the memory",
+		megabytes(o.Memory), budget.RondoPercent)
+	held := fmt.Sprintf("limits for %d keys in database %d", o.Held, o.database())
+	switch {
+	case o.Run == CachePolicies && o.Cgroup:
+		return contained + "; " + held
+	case o.Run == CachePolicies:
+		return held
+	case o.Cgroup:
+		return fmt.Sprintf("%s, and Redis's maxmemory is %d %%; %s MB on disk", contained, memoryPercent, megabytes(o.Disk))
 	}
+	return fmt.Sprintf("memory.limit %s MB, %s MB on disk", megabytes(o.Memory), megabytes(o.Disk))
+}
+
+func newCacheReport(o CacheOptions) CacheReport {
 	expiry := "no expiry"
 	if o.TTL > 0 {
 		expiry = "a TTL of " + o.TTL.String()
 	}
 	return CacheReport{
-		Run: o.Run, Date: time.Now().Format(time.DateOnly), Machine: proc.Machine(), Memory: o.Memory,
+		Run: o.Run, Date: time.Now().Format(time.DateOnly), Machine: proc.Machine(), Memory: o.Memory, Cgroup: o.Cgroup,
 		Setup: fmt.Sprintf("%s; a working set of %d keys with %d-byte values and %s; %d reads by Zipf %v in at least %s; %d connections, batches of %d",
-			room, o.Keys, o.ValueSize, expiry, o.Requests, cacheload.Exponent, o.Duration, o.Clients, o.Batch),
+			o.describeLimits(), o.Keys, o.ValueSize, expiry, o.Requests, cacheload.Exponent, o.Duration, o.Clients, o.Batch),
 	}
 }
 
@@ -82,12 +98,12 @@ func (r CacheReport) Markdown() string {
 			keys = "unknown"
 			fmt.Fprintf(&notes, "\nextstore used %.0f %% of its file.\n", 100*res.FileUse)
 		}
-		fmt.Fprintf(&rows, "| %s | %s | %.1f %% | %.1f | %d | %.1f | %s | %d |\n",
-			res.title(), res.Policy, res.Hits, res.CPU, res.RSS>>20, res.Written, keys, res.Sets)
+		fmt.Fprintf(&rows, "| %s | %s | %.1f %% | %.1f | %d | %.1f | %s | %d | %s |\n",
+			res.title(), res.Policy, res.Hits, res.CPU, res.RSS>>20, res.Written, keys, res.Sets, load.Millis(res.Latency.P99))
 	}
 	return fmt.Sprintf("Measured on %s: %s; %s.\nSetup: %s.\n\n", r.Date, r.Machine, strings.Join(versions, ", "), r.Setup) +
-		"| System | Policy | Hits | CPU µs a request | Resident MB | Bytes written for each byte set | Keys held | Keys set |\n" +
-		"|---|---|---|---|---|---|---|---|\n" + rows.String() + notes.String()
+		"| System | Policy | Hits | CPU µs a request | Resident MB | Bytes written for each byte set | Keys held | Keys set | Read p99 ms |\n" +
+		"|---|---|---|---|---|---|---|---|---|\n" + rows.String() + notes.String()
 }
 
 // The tolerances of Check.

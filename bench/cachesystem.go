@@ -11,13 +11,14 @@ import (
 
 	"github.com/redis/go-redis/v9"
 
+	"github.com/rondokv/rondo/bench/internal/budget"
 	"github.com/rondokv/rondo/bench/internal/cacheload"
 	"github.com/rondokv/rondo/bench/load"
 	"github.com/rondokv/rondo/bench/proc"
 )
 
-// The limits of Redis and memcached, in percent of Rondo's memory.limit. A busy node stays at about 90% of that limit, and the other
-// servers need some memory beyond theirs.
+// The limits of Redis and memcached, in percent of CacheOptions.Memory. These servers need some memory beyond their limits.
+// Without a cgroup, that matches a busy node, which stays at about 90% of its memory.limit.
 const (
 	memoryPercent   = 85
 	extstorePercent = 75
@@ -37,6 +38,10 @@ type cacheSystem struct {
 // startCache starts one of o.Systems. In CachePolicies it has no limit yet.
 func startCache(ctx context.Context, o CacheOptions, r CacheResult, dir string) (c cacheSystem, err error) {
 	c = cacheSystem{system: &system{name: r.System}, db: o.database(), bytes: o.Memory * memoryPercent / 100}
+	nodeLimit := o.Memory
+	if o.Cgroup {
+		c.memory, nodeLimit = o.Memory, budget.RondoLimit(o.Memory)
+	}
 	limit := func() []string {
 		if o.Run == CachePolicies {
 			return []string{"--maxmemory-policy", r.Policy}
@@ -55,11 +60,11 @@ func startCache(ctx context.Context, o CacheOptions, r CacheResult, dir string) 
 		return c, c.startMemcached(ctx, Server{Name: r.System, Path: o.Memcached, Args: []string{"-m", megabytes(memory), "-o", file}}, dir)
 	}
 	c.bytes = o.Disk
-	args := append(append(limit(), "--memory.limit", strconv.FormatInt(o.Memory, 10)), o.RondoArgs...)
+	args := append(append(limit(), "--memory.limit", strconv.FormatInt(nodeLimit, 10)), o.RondoArgs...)
 	if r.System == rondoName {
 		return c, c.startAlone(ctx, RondoServer(r.System, o.Rondo, append([]string{"--durability", "no"}, args...)...), dir)
 	}
-	c.system, err = rondoCluster{name: r.System, path: o.Rondo, nodes: 3, args: args}.start(ctx, dir)
+	c.system, err = rondoCluster{name: r.System, path: o.Rondo, nodes: 3, args: args, memory: c.memory}.start(ctx, dir)
 	return c, err
 }
 

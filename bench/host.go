@@ -27,6 +27,7 @@ type Host struct {
 	dir     string
 	proc    *process // nil until Launch
 	version string
+	memory  int64 // see process.memory
 }
 
 // NewHost gives server number i of a measurement a directory of its own in work.
@@ -34,9 +35,12 @@ func NewHost(work string, i int, s Server) Host {
 	return Host{server: s, dir: filepath.Join(work, fmt.Sprintf("%d-%s", i, fileName(s.Name)))}
 }
 
+// LimitMemory makes Launch start the server in a memory cgroup, whose limit includes the page cache. That needs Linux and root.
+func (h *Host) LimitMemory(bytes int64) { h.memory = bytes }
+
 // Launch starts the server. Whether it fails or not, the caller calls End.
 func (h *Host) Launch(ctx context.Context, core int) error {
-	p := &process{server: h.server, dir: h.DataDir(), logPath: filepath.Join(h.dir, "server.log"), core: core}
+	p := &process{server: h.server, dir: h.DataDir(), logPath: filepath.Join(h.dir, "server.log"), core: core, memory: h.memory}
 	if err := p.start(ctx); err != nil {
 		return err
 	}

@@ -8,8 +8,8 @@ import (
 	"strconv"
 	"time"
 
+	"github.com/rondokv/rondo/bench/internal/budget"
 	"github.com/rondokv/rondo/bench/load"
-	"github.com/rondokv/rondo/internal/cgroup"
 )
 
 // SteadyRun selects the servers and the data of MeasureSteady.
@@ -104,7 +104,7 @@ func (o SteadyOptions) Validate() error {
 	if err != nil {
 		return err
 	}
-	return cgroup.CheckMemory()
+	return budget.Check(o.Memory)
 }
 
 // data describes the keys and their load.
@@ -113,9 +113,8 @@ func (o SteadyOptions) data() Options {
 	return Options{Keys: int64(float64(p.keys) * o.Scale), ValueSize: p.valueSize, Clients: 16}
 }
 
-// nodeArgs leave a quarter of the memory to the page cache.
 func (o SteadyOptions) nodeArgs() []string {
-	return append([]string{"--memory.limit", strconv.FormatInt(o.Memory*3/4, 10)}, o.RondoArgs...)
+	return append([]string{"--memory.limit", strconv.FormatInt(budget.RondoLimit(o.Memory), 10)}, o.RondoArgs...)
 }
 
 // servers returns Rondo first.
@@ -125,10 +124,7 @@ func (o SteadyOptions) servers() []Server {
 		all = append(all, RondoServer(againstName, o.Against, o.nodeArgs()...))
 	}
 	if o.Kvrocks != "" && o.Run == SteadyNode {
-		// A worker of Kvrocks blocks during a disk read, so it needs more workers than cores.
-		all = append(all, KvrocksServer("Kvrocks", o.Kvrocks, "--workers", "8", "--rocksdb.compression", "snappy",
-			"--rocksdb.block_size", "4096", "--rocksdb.block_cache_size", megabytes(o.Memory/4),
-			"--rocksdb.write_buffer_size", megabytes(o.Memory/8), "--rocksdb.max_write_buffer_number", "3"))
+		all = append(all, KvrocksServer("Kvrocks", o.Kvrocks, budget.ForKvrocks(o.Memory).Args()...))
 	}
 	return all
 }

@@ -9,12 +9,19 @@ import (
 	"os/exec"
 
 	"github.com/rondokv/rondo/bench"
+	"github.com/rondokv/rondo/bench/internal/budget"
 )
 
-// Check returns an error if the run cannot start: an option is wrong, a program is missing, or the disk has too little space.
+// Check returns an error if the run cannot start: an option is wrong, a program is missing, a cgroup cannot be created, or the
+// disk has too little space.
 func (o Options) Check() error {
 	if err := o.Validate(); err != nil {
 		return err
+	}
+	if o.Cgroup {
+		if err := budget.Check(o.Memory); err != nil {
+			return err
+		}
 	}
 	o = o.scaled()
 	servers := o.servers()
@@ -78,6 +85,9 @@ func (r round) run(ctx context.Context, results []Result, servers []Server) (err
 	}()
 	for i, s := range r.o.servers() {
 		hosts[i] = bench.NewHost(r.work, i, s)
+		if r.o.Cgroup {
+			hosts[i].LimitMemory(r.o.Memory)
+		}
 		if err := hosts[i].Launch(ctx, -1); err != nil {
 			return err
 		}

@@ -55,7 +55,7 @@ func (m *cellMeter) takeTurn(ctx context.Context, until int64) (err error) {
 		}
 		return m.finish(ctx)
 	}
-	if m.cell.Cold {
+	if m.cell.Cold && !m.o.Cgroup {
 		warm := work
 		work = func() error { return whileCold(m.host.DataDir(), warm) }
 	}
@@ -69,7 +69,7 @@ func (m *cellMeter) takeTurn(ctx context.Context, until int64) (err error) {
 }
 
 func (m *cellMeter) begin() (err error) {
-	if !m.cell.Cold {
+	if !m.cell.Cold && !m.o.Cgroup { // pages that this process reads would not count against the server's cgroup
 		if err := cacheFiles(m.host.DataDir()); err != nil {
 			return err
 		}

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/rondokv/rondo/bench"
+	"github.com/rondokv/rondo/bench/internal/budget"
 	"github.com/rondokv/rondo/bench/load"
 )
 
@@ -58,6 +59,10 @@ type Options struct {
 	KvrocksCache       int64 // block cache; scaled
 	KvrocksWriteBuffer int64 // one of its write buffers; scaled
 
+	// Cgroup makes Memory the limit of each server's cgroup, which includes the page cache. The kernel alone then decides which pages
+	// are cached, also in the run Cold. It needs root.
+	Cgroup bool
+
 	Rounds  int // of every run except Latency, which has one
 	Clients int
 	Keys    int64    // of Base and Cold; scaled
@@ -95,8 +100,12 @@ func (o Options) scaled() Options {
 	o.Keys = cmp.Or(o.Keys, scale(baseKeys))
 	o.Gets = cmp.Or(o.Gets, scale(baseGets))
 	o.Sets = cmp.Or(o.Sets, scale(baseSets))
-	o.KvrocksCache = cmp.Or(o.KvrocksCache, scale(baseCache))
-	o.KvrocksWriteBuffer = cmp.Or(o.KvrocksWriteBuffer, scale(baseWriteBuffer))
+	sizes := budget.Kvrocks{Cache: scale(baseCache), WriteBuffer: scale(baseWriteBuffer)}
+	if o.Cgroup {
+		sizes = budget.ForKvrocks(o.Memory)
+	}
+	o.KvrocksCache = cmp.Or(o.KvrocksCache, sizes.Cache)
+	o.KvrocksWriteBuffer = cmp.Or(o.KvrocksWriteBuffer, sizes.WriteBuffer)
 	return o
 }
 
@@ -136,18 +145,36 @@ func (o Options) Validate() error {
 // servers returns Rondo before Kvrocks. REQUIRES: o is scaled.
 func (o Options) servers() (all []bench.Server) {
 	if o.Rondo != "" {
-		args := []string{"--memory.limit=" + strconv.FormatInt(o.Memory, 10)}
+		args := []string{"--memory.limit=" + strconv.FormatInt(rondoLimit(o.Memory, o.Cgroup), 10)}
 		for _, setting := range o.Set {
 			args = append(args, "--"+setting)
 		}
 		all = append(all, bench.RondoServer(rondoName, o.Rondo, args...))
 	}
 	if o.Kvrocks != "" {
-		all = append(all, bench.KvrocksServer(kvrocksName, o.Kvrocks, "--workers", "2", "--rocksdb.compression", "snappy",
-			"--rocksdb.block_cache_size", strconv.FormatInt(o.KvrocksCache/mb, 10),
-			"--rocksdb.write_buffer_size", strconv.FormatInt(o.KvrocksWriteBuffer/mb, 10)))
+		args, _ := o.kvrocksSettings()
+		all = append(all, bench.KvrocksServer(kvrocksName, o.Kvrocks, args...))
 	}
 	return all
+}
+
+// rondoLimit returns Rondo's memory.limit.
+func rondoLimit(memory int64, cgroup bool) int64 {
+	if cgroup {
+		return budget.RondoLimit(memory)
+	}
+	return memory
+}
+
+// kvrocksSettings returns the settings as arguments, and as text for the report. REQUIRES: o is scaled.
+func (o Options) kvrocksSettings() (args []string, text string) {
+	if o.Cgroup {
+		k := budget.Kvrocks{Cache: o.KvrocksCache, WriteBuffer: o.KvrocksWriteBuffer}
+		return k.Args(), k.String()
+	}
+	cache, buffer := strconv.FormatInt(o.KvrocksCache/mb, 10), strconv.FormatInt(o.KvrocksWriteBuffer/mb, 10)
+	args = []string{"--workers", "2", "--rocksdb.compression", "snappy", "--rocksdb.block_cache_size", cache, "--rocksdb.write_buffer_size", buffer}
+	return args, fmt.Sprintf("block cache %s MB, write buffers of %s MB, snappy, 2 workers", cache, buffer)
 }
 
 func (o Options) logf(format string, args ...any) {

@@ -16,6 +16,7 @@ type Report struct {
 	Date    string   `json:"date"`
 	Machine string   `json:"machine"`
 	Memory  int64    `json:"memory_limit_bytes"`
+	Cgroup  bool     `json:"cgroup,omitzero"` // see Options.Cgroup
 	Clients int      `json:"clients"`
 	Rounds  int      `json:"rounds"`
 	Servers []Server `json:"servers"` // Rondo before Kvrocks
@@ -61,10 +62,14 @@ func (s Sample) String() string {
 }
 
 func newReport(o Options) Report {
-	r := Report{Run: o.Run, Date: time.Now().Format(time.DateOnly), Machine: proc.Machine(), Memory: o.Memory, Clients: o.Clients, Rounds: o.rounds()}
+	r := Report{
+		Run: o.Run, Date: time.Now().Format(time.DateOnly), Machine: proc.Machine(),
+		Memory: o.Memory, Cgroup: o.Cgroup, Clients: o.Clients, Rounds: o.rounds(),
+	}
+	_, kvrocks := o.kvrocksSettings()
 	settings := map[string]string{
-		rondoName:   strings.Join(append([]string{fmt.Sprintf("memory.limit=%dmb", o.Memory/mb)}, o.Set...), ", "),
-		kvrocksName: fmt.Sprintf("block cache %d MB, write buffers of %d MB, snappy, 2 workers", o.KvrocksCache/mb, o.KvrocksWriteBuffer/mb),
+		rondoName:   strings.Join(append([]string{fmt.Sprintf("memory.limit=%dmb", rondoLimit(o.Memory, o.Cgroup)/mb)}, o.Set...), ", "),
+		kvrocksName: kvrocks,
 	}
 	for _, s := range o.servers() {
 		r.Servers = append(r.Servers, Server{Name: s.Name, Settings: settings[s.Name]})

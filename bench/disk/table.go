@@ -116,6 +116,9 @@ func (r Report) Markdown() string {
 	} else {
 		b.WriteString("one round.\n")
 	}
+	if r.Cgroup {
+		fmt.Fprintf(&b, "Each server has %d MB of memory, including the page cache.\n", r.Memory/mb)
+	}
 	for _, s := range r.Servers {
 		fmt.Fprintf(&b, "%s %s: %s.\n", s.Name, s.Version, s.Settings)
 	}
@@ -186,7 +189,8 @@ func (r Report) notes(b *strings.Builder) {
 			}
 		}
 		if server.Name == rondoName {
-			fmt.Fprintf(b, "\nRondo's highest resident memory was %d MB, which is %.0f %% of `memory.limit`.\n", peak/mb, 100*float64(peak)/float64(r.Memory))
+			fmt.Fprintf(b, "\nRondo's highest resident memory was %d MB, which is %.0f %% of `memory.limit`.\n",
+				peak/mb, 100*float64(peak)/float64(rondoLimit(r.Memory, r.Cgroup)))
 		}
 		if len(busy) > 0 {
 			fmt.Fprintf(b, "\n%s was still busy when the wait after these cells reached its limit, so their CPU time is too low: %s.\n", server.Name, strings.Join(busy, ", "))

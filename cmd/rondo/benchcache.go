@@ -27,8 +27,8 @@ func newBenchCache() *cobra.Command {
 		Use:   "cache",
 		Short: "Measure Rondo as a cache beside Redis and memcached",
 		Long: `Start each system in turn, fill it, and send it the same requests: GET, and SET
-after a miss. Print the hits, the CPU time for a request, the resident memory
-and the bytes written.
+after a miss. Print the hits, the CPU time for a request, the resident memory,
+the bytes written and the p99 of a read.
 
 --run selects the comparisons, and the defaults of most other flags:
   large     equal memory; a working set of 3 GB in values of 10 KB
@@ -54,6 +54,7 @@ The exit status is 1 if a request fails or a comparison is unfair. In the run
 	f.StringVar(&o.Memcached, "memcached", "memcached", "memcached to compare with")
 	f.Var((*sizeFlag)(&o.Memory), "memory", "memory.limit of a node, for which the other servers are sized too")
 	f.StringSliceVar(&b.memories, "memories", nil, "repeat each run with these values of --memory, such as 128mb,1gb")
+	f.BoolVar(&o.Cgroup, "cgroup", false, cgroupUsage)
 	f.Var((*sizeFlag)(&o.Disk), "disk", "large, small: maxmemory of a node, and the size of extstore's file")
 	f.Int64Var(&o.Held, "held", 0, "policies: keys that each cache holds")
 	f.Int64Var(&o.Keys, "keys", 0, "keys of the working set")

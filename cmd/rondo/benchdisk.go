@@ -15,6 +15,8 @@ import (
 	"github.com/rondokv/rondo/conf"
 )
 
+const cgroupUsage = "make --memory a hard limit that includes the page cache; memory.limit is 75% of it; needs root"
+
 // diskBench is the command line of rondo bench disk.
 type diskBench struct {
 	o             disk.Options
@@ -42,7 +44,10 @@ The CPU time includes the flushes and compactions that follow the requests.
   compressible  JSON values of each of --value-sizes, at the first of --multiples
 
 The defaults that are marked "scaled" apply to --memory 400mb. They grow and
-shrink with --memory.`,
+shrink with --memory.
+
+With --cgroup, both servers are sized as in "rondo bench steady". The run "cold"
+then drops no files, because the cgroup limits the page cache.`,
 		Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error { return b.run(cmd) },
 	}
@@ -55,6 +60,7 @@ shrink with --memory.`,
 	f.StringArrayVar(&o.Set, "set", nil, "further setting of Rondo, such as cache.rows=32mb; may be given again")
 	f.StringVar(&o.Kvrocks, "kvrocks", "", "kvrocks to compare with (default $KVROCKS, or kvrocks on PATH)")
 	f.Var((*sizeFlag)(&o.Memory), "memory", "memory.limit of Rondo, for which the caches of Kvrocks are sized too")
+	f.BoolVar(&o.Cgroup, "cgroup", false, cgroupUsage)
 	f.Var((*sizeFlag)(&o.KvrocksCache), "kvrocks-cache", "block cache of Kvrocks (default 240mb, scaled)")
 	f.Var((*sizeFlag)(&o.KvrocksWriteBuffer), "kvrocks-write-buffer", "size of a write buffer of Kvrocks (default 64mb, scaled)")
 	f.IntVar(&o.Rounds, "rounds", o.Rounds, "how often the data is loaded and measured; latency has one round")

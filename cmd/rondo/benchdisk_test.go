@@ -3,14 +3,17 @@ package main
 import (
 	"context"
 	"encoding/json"
+	"fmt"
 	"io"
 	"os"
 	"path/filepath"
+	"regexp"
 	"runtime"
 	"strings"
 	"testing"
 
 	"github.com/rondokv/rondo/bench/disk"
+	"github.com/rondokv/rondo/internal/cgroup"
 )
 
 // diskArgs measure this test binary, which acts as rondo. The test fails if data is left behind.
@@ -67,6 +70,35 @@ func TestBenchDisk(t *testing.T) {
 	}
 	if got, err := os.ReadFile(page); err != nil || string(got) != pageText {
 		t.Errorf("a partial measurement changed the page to %q: %v", got, err)
+	}
+}
+
+func TestBenchInACgroup(t *testing.T) {
+	cache := []string{
+		"bench", "cache", "--run", "small", "--systems", "rondo", "--keys", "100", "--requests", "100", "--duration", "1ms", "--temp-dir", t.TempDir(),
+	}
+	for _, args := range [][]string{cache, diskArgs(t, "--only", "load", "--rounds", "1")} {
+		// The wrapper records the server's cgroups and arguments.
+		wrapper := filepath.Join(t.TempDir(), "rondo")
+		script := fmt.Sprintf("#!/bin/sh\necho $(cat /proc/self/cgroup) \"$@\" >\"$0.seen\"\nexec %q \"$@\"\n", os.Args[0])
+		if err := os.WriteFile(wrapper, []byte(script), 0o755); err != nil {
+			t.Fatal(err)
+		}
+		code, out, errs := command(t, nil, append(args, "--cgroup", "--memory", "1gb", "--rondo", wrapper)...)
+		if err := cgroup.CheckMemory(); err != nil {
+			t.Logf("only the refusal is checked: %v", err)
+			if code != 1 || !strings.Contains(errs, "needs Linux, root") {
+				t.Errorf("%s without cgroups: exit status %d: %s%s", args[1], code, out, errs)
+			}
+			continue
+		}
+		if code != 0 || !strings.Contains(out, "the page cache") {
+			t.Fatalf("%s: exit status %d: %s%s", args[1], code, out, errs)
+		}
+		seen, err := os.ReadFile(wrapper + ".seen")
+		if err != nil || !regexp.MustCompile(`/rondo-\d+ .*--memory.limit.805306368`).Match(seen) {
+			t.Errorf("%s: want a cgroup and a memory.limit of 768mb, got %q, %v", args[1], seen, err)
+		}
 	}
 }
 

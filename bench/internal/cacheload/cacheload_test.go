@@ -61,7 +61,7 @@ func TestShiftExposesACacheThatKeepsItsOldKeys(t *testing.T) {
 		d := drive(&fakeCache{room: room, frozen: frozen})
 		_, fillErr := d.Fill(t.Context(), trace.History(room), 0)
 		c, err := d.Read(t.Context(), trace.Requests(reads), 0)
-		if err := errors.Join(fillErr, err, c.Failure); err != nil || c.Reads != reads || c.Hits+c.Sets != reads {
+		if err := errors.Join(fillErr, err, c.Failure); err != nil || c.Reads != reads || c.Hits+c.Sets != reads || c.Latency.Count != reads {
 			t.Fatalf("%+v, %v", c, err)
 		}
 		return float64(c.Hits) / reads

@@ -39,9 +39,11 @@ type Counts struct {
 	Reads, Hits, Sets int64 // keys; a read that fails is no hit
 	Failures          int64 // batches
 	Failure           error // of one of these batches
+
+	Latency load.Latency // of reading a batch, without the writes after misses; only Read sets it
 }
 
-// Add adds other to c.
+// Add adds other to c, except for Latency.
 func (c *Counts) Add(other Counts) {
 	c.Reads, c.Hits, c.Sets, c.Failures = c.Reads+other.Reads, c.Hits+other.Hits, c.Sets+other.Sets, c.Failures+other.Failures
 	if c.Failure == nil {
@@ -77,7 +79,18 @@ func (d *Driver) Fill(ctx context.Context, keys []int64, span time.Duration) (Co
 
 // Read reads the keys in their order, and stores each key that is missing. It is paced as Fill is.
 func (d *Driver) Read(ctx context.Context, keys []int64, span time.Duration) (Counts, error) {
-	return d.each(ctx, paced{keys, d.o.Batch, span}, d.read)
+	var mu sync.Mutex
+	latencies := load.NewHistogram()
+	record := func(took time.Duration) {
+		mu.Lock()
+		defer mu.Unlock()
+		load.Record(latencies, took, 1)
+	}
+	counts, err := d.each(ctx, paced{keys, d.o.Batch, span}, func(ctx context.Context, c Client, batch []int64) (Counts, error) {
+		return d.read(ctx, c, batch, record)
+	})
+	counts.Latency = load.Summarize(latencies)
+	return counts, err
 }
 
 func name(key int64) string { return string(load.AppendKey(nil, keyPrefix, key)) }
@@ -90,13 +103,15 @@ func (d *Driver) store(ctx context.Context, c Client, keys []int64) (Counts, err
 	return Counts{Sets: int64(len(keys))}, c.Set(ctx, items, d.o.TTL)
 }
 
-func (d *Driver) read(ctx context.Context, c Client, keys []int64) (Counts, error) {
+func (d *Driver) read(ctx context.Context, c Client, keys []int64, record func(time.Duration)) (Counts, error) {
 	names := make([]string, len(keys))
 	for i, key := range keys {
 		names[i] = name(key)
 	}
 	counts := Counts{Reads: int64(len(keys))}
+	begin := time.Now()
 	values, err := c.Get(ctx, names)
+	record(time.Since(begin))
 	if err != nil {
 		return counts, err
 	}

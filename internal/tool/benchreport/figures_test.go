@@ -154,10 +154,14 @@ func TestClients(t *testing.T) {
 
 func TestCache(t *testing.T) {
 	both := []bench.CacheResult{{Version: "7", Hits: 50, CPU: 20, RSS: 110 << 20}, {Version: "1", Hits: 80, CPU: 70, RSS: 120 << 20, Written: 3}}
+	both[redis].Latency.P99, both[rondo].Latency.P99 = time.Millisecond, 9*time.Millisecond
 	b := CacheBlock([]bench.CacheReport{
 		{Memory: 128 << 20, Setup: "memory.limit 128 MB, 1024 MB on disk", Results: both}, {Memory: 512 << 20, Results: both},
 	}, "abc")
-	expectInBlock(t, b, "Rondo 1 (commit abc), Redis 7.\nSetup: 1024 MB", "| 512 | 80.0, 50.0 | 70.0, 20.0 | 120, 110 | 3.0, 0.0 |", ">512<", rondoAtTop)
+	expectInBlock(t, b, "Rondo 1 (commit abc), Redis 7.\nSetup: 1024 MB", "| 512 | 80.0, 50.0 | 9.00, 1.00 | 70.0, 20.0 | 120, 110 | 3.0, 0.0 |", ">512<", rondoAtTop)
+	expectInBlock(t, b, "| Memory without page cache, MB |")
+	b = CacheBlock([]bench.CacheReport{{Memory: 128 << 20, Cgroup: true, Setup: "memory 128 MB, each server", Results: both}}, "abc")
+	expectInBlock(t, b, "Setup: each server", "| Memory including page cache, MB |", ">Memory including page cache, MB")
 }
 
 func TestSteady(t *testing.T) {
