@@ -27,13 +27,18 @@ type sharded struct {
 func onEachLevel(t *testing.T, test func(t *testing.T, c *sharded, upgraded bool)) {
 	for _, level := range []wire.FeatureLevel{wire.FeatureLevel5, wire.FeatureLevel6} {
 		t.Run(fmt.Sprint("level ", level), func(t *testing.T) {
+			var bubble *testing.T
 			synctest.Test(t, func(t *testing.T) {
+				bubble = t
 				c := &sharded{nodes: newNodes(t, shardedNodes), t: t}
 				for _, n := range c.nodes {
 					n.asked, n.o.CommonLevel = func() { c.questions.Add(1) }, func() wire.FeatureLevel { return level }
 				}
 				test(t, c, level == wire.FeatureLevel6)
 			})
+			if bubble.Skipped() { // synctest reports a skip as a pass
+				t.SkipNow()
+			}
 		})
 	}
 }
