@@ -34,7 +34,7 @@ PAGE    ?= docs/benchmarks.md
 TO_PAGE  = --page "$(PAGE)" $(COMMIT) $(ARGS)
 section  = $(BENCH) report --section $1 --time $2 --out "$(PAGE)" $(COMMIT) $(ARGS)
 
-page: page-commands page-cluster page-applications page-clients page-cache page-disk page-node-death page-steady ## all blocks (25 minutes on two cores; needs root)
+page: page-cache page-commands page-cluster page-applications page-clients page-disk page-node-death page-steady ## all blocks (25 minutes on two cores; needs root)
 
 page-commands: build tools-test ## the block on single commands
 	$(call section,commands,90s)
@@ -44,11 +44,11 @@ page-applications: build tools-test ## the block on application workloads
 	$(BENCH) cluster --workloads all --rounds 3 --duration 700ms --warm-up 100ms $(TO_PAGE)
 page-clients: build tools-test ## the block on clients
 	$(call section,clients,72s)
-page-cache: build tools-test ## the block on caches
+page-cache: build tools-test ## the block on caches (root)
 	$(BENCH) cache --cgroup --run large --systems redis,rondo --memories 128mb,256mb,512mb,1gb --requests 40000 --duration 8s $(TO_PAGE)
-page-disk: build tools-kvrocks ## the block on data larger than memory
+page-disk: build tools-kvrocks ## the block on data larger than memory (root)
 	$(BENCH) disk --cgroup --run cold --rounds 1 --memory 256mb --idle-limit 15s --keys 4000000 --gets 40000 --sets 80000 $(TO_PAGE)
 page-node-death: build ## the block on the death of a node
 	$(call section,node-death,25s)
-page-steady: build tools-kvrocks ## the block on latency at a fixed rate
+page-steady: build tools-kvrocks ## the block on latency at a fixed rate (root)
 	$(BENCH) steady --run node --scale 0.5 --memory 320mb --idle-limit 15s --duration 10s $(TO_PAGE)

@@ -7,7 +7,7 @@ import (
 	"github.com/rondokv/rondo/internal/cgroup"
 )
 
-// RondoPercent is Rondo's memory.limit, in percent of the cgroup. The rest is left to the page cache.
+// RondoPercent is Rondo's memory.limit, in percent of the cgroup. The rest is left to the page cache. The help of --cgroup repeats it.
 const RondoPercent = 75
 
 // Check returns an error if the memory is too small for a server, or if this process cannot create a cgroup.

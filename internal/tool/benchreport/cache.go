@@ -16,17 +16,17 @@ func CacheBlock(reports []bench.CacheReport, commit string) Block {
 	if first.Cgroup {
 		memory = "Memory including page cache"
 	}
-	t := table{{memory + ", MB", "Hits %", "GET p99 ms", "CPU us", "Resident MB", "Write amplification"}}
+	t := table{{memory + ", MB", "Hits %", "CPU us", "Resident MB", "Write amplification", "Read p99 ms"}}
 	sizes := chart.Sizes{Unit: memory + ", MB"}
 	hits := chart.Panel{Title: "Hits", Unit: "% of reads", Curves: bothCurves()}
 	cpu := chart.Panel{Title: "CPU time", Unit: "µs a request", Curves: bothCurves()}
 	for _, r := range reports {
 		t.add(fmt.Sprint(r.Memory>>20),
 			pair(func(i int) string { return figure(r.Results[i].Hits) }),
-			pair(func(i int) string { return figure(ms(r.Results[i].Latency.P99)) }),
 			pair(func(i int) string { return figure(r.Results[i].CPU) }),
 			pair(func(i int) string { return fmt.Sprint(r.Results[i].RSS >> 20) }),
-			pair(func(i int) string { return fmt.Sprintf("%.1f", r.Results[i].Written) }))
+			pair(func(i int) string { return fmt.Sprintf("%.1f", r.Results[i].Written) }),
+			pair(func(i int) string { return figure(ms(r.Results[i].Latency.P99)) }))
 		sizes.Values = append(sizes.Values, int(r.Memory>>20))
 		for i, result := range r.Results {
 			hits.Curves[i].Values = append(hits.Curves[i].Values, result.Hits)

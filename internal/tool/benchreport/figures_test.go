@@ -158,7 +158,7 @@ func TestCache(t *testing.T) {
 	b := CacheBlock([]bench.CacheReport{
 		{Memory: 128 << 20, Setup: "memory.limit 128 MB, 1024 MB on disk", Results: both}, {Memory: 512 << 20, Results: both},
 	}, "abc")
-	expectInBlock(t, b, "Rondo 1 (commit abc), Redis 7.\nSetup: 1024 MB", "| 512 | 80.0, 50.0 | 9.00, 1.00 | 70.0, 20.0 | 120, 110 | 3.0, 0.0 |", ">512<", rondoAtTop)
+	expectInBlock(t, b, "Rondo 1 (commit abc), Redis 7.\nSetup: 1024 MB", "| 512 | 80.0, 50.0 | 70.0, 20.0 | 120, 110 | 3.0, 0.0 | 9.00, 1.00 |", ">512<", rondoAtTop)
 	expectInBlock(t, b, "| Memory without page cache, MB |")
 	b = CacheBlock([]bench.CacheReport{{Memory: 128 << 20, Cgroup: true, Setup: "memory 128 MB, each server", Results: both}}, "abc")
 	expectInBlock(t, b, "Setup: each server", "| Memory including page cache, MB |", ">Memory including page cache, MB")
