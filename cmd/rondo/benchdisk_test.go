@@ -14,6 +14,7 @@ import (
 
 	"github.com/rondokv/rondo/bench/disk"
 	"github.com/rondokv/rondo/internal/cgroup"
+	"github.com/rondokv/rondo/internal/test/testenv"
 )
 
 // diskArgs measure this test binary, which acts as rondo. The test fails if data is left behind.
@@ -86,7 +87,7 @@ func TestBenchInACgroup(t *testing.T) {
 		}
 		code, out, errs := command(t, nil, append(args, "--cgroup", "--memory", "1gb", "--rondo", wrapper)...)
 		if err := cgroup.CheckMemory(); err != nil {
-			t.Logf("only the refusal is checked: %v", err)
+			testenv.SkipPart(t, args[1]+" in a cgroup", err.Error())
 			if code != 1 || !strings.Contains(errs, "needs Linux, root") {
 				t.Errorf("%s without cgroups: exit status %d: %s%s", args[1], code, out, errs)
 			}

@@ -14,6 +14,7 @@ import (
 	"github.com/rondokv/rondo/internal/migrate/compare"
 	"github.com/rondokv/rondo/internal/migrate/endpoint"
 	"github.com/rondokv/rondo/internal/test/harness"
+	"github.com/rondokv/rondo/internal/test/testenv"
 )
 
 // expectRun runs the program, which must print a text.
@@ -117,13 +118,13 @@ func TestReplicaWithoutItsMasterIsNoSource(t *testing.T) {
 func TestEvictionFailsTheImport(t *testing.T) {
 	t.Parallel()
 	s := newStory(t, startSource(t))
-	if !testing.Short() {
+	testenv.FullOnly(t, "a cluster", func() {
 		s.target = newSite(t, harness.StartRing(t, 3, harness.Options{}).Nodes[0].Forward)
 		infos, err := open(t, s.target.url()).NodeInfos(t.Context())
 		if err != nil || len(infos) != 3 {
 			t.Fatalf("%d nodes have answered: %v", len(infos), err)
 		}
-	}
+	})
 	var commands []string
 	for i := range 100 {
 		commands = append(commands, fmt.Sprint("SET k", i, " ", strings.Repeat("v", 2000)))
