@@ -71,7 +71,7 @@ type Options struct {
 	Progress func(from object.NodeID) uint64
 
 	// Lanes is how many goroutines hand the messages of one peer to the Handler. With two or more, LaneOf must return a key that is not
-	// negative, such as the message's partition. Only messages with different keys can change their order. A message without a key never does.
+	// negative, such as the message's partition. Two short messages can change their order only if both have keys, and those differ.
 	Lanes  int
 	LaneOf func(wire.Message) (key int, ok bool)
 

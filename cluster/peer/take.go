@@ -102,7 +102,7 @@ func (t *taker) next() ([]wire.Message, bool) {
 		k.loseIn(t.half)
 		return nil, true
 	}
-	t.lanes.await() // a long message overtakes no short message
+	t.lanes.await() // a long message does not overtake the messages in the lanes
 	now := k.links.now()
 	if h := m.Head(); h.Budget > 0 { // minus the time since its first piece
 		h.Budget = uint32(max(1, int64(h.Budget)-int64((now-f.began)/time.Millisecond)))
