@@ -148,6 +148,7 @@ func Start(ctx context.Context, cfg conf.Config, o Options) (_ *Node, err error)
 	if n.store, err = engine.Open(cfg.Dir, storeOptions); err != nil {
 		return nil, err
 	}
+	logSizes(n.log, machineOf(cfg).Cores, n.sizes) // not earlier: a refused directory prints only its error
 	logRecovery(n.log, n.store.Recovery())
 	n.shortage = shortageWatch{sizes: n.sizes, log: n.log, metrics: n.store.Metrics}
 	n.shortage.start(ctx)

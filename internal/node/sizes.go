@@ -25,15 +25,17 @@ func sizingSettings(cfg conf.Config) sizing.Settings {
 	}
 }
 
-// chooseSizes returns the sizes of a starting node, and logs them.
+// chooseSizes returns the sizes of a starting node.
 func chooseSizes(cfg conf.Config, o Options) sizing.Sizes {
 	m, settings := machineOf(cfg), sizingSettings(cfg)
 	settings.Embedded, settings.MaxClients = o.Embedded, max(cfg.MaxClients, o.AskedClients)
-	s := sizing.For(m, settings)
-	o.Log.Info("sizes", "cores", m.Cores, "cache.rows", conf.FormatSize(s.CacheRows), "cache.blocks", conf.FormatSize(s.CacheBlocks),
+	return sizing.For(m, settings)
+}
+
+func logSizes(log *slog.Logger, cores int, s sizing.Sizes) {
+	log.Info("sizes", "cores", cores, "cache.rows", conf.FormatSize(s.CacheRows), "cache.blocks", conf.FormatSize(s.CacheBlocks),
 		"memtable", conf.FormatSize(s.MemtableBytes), "open_tables", s.OpenTables, "compactions", s.Compactions,
 		"evictors", s.Evictors, "expirers", s.Expirers, "link_lanes", s.LinkLanes)
-	return s
 }
 
 func clusterSizes(s sizing.Sizes) cluster.Sizes {
