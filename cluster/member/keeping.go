@@ -133,7 +133,8 @@ func (m *Membership) announceLocked(change func(*gossip.Meta)) {
 }
 
 // ErrGone is the reason to stop a node that is no member of the ring any more.
-var ErrGone = errors.New("this node is no member of the ring any more: it has left, or was removed. Its data directory is not needed")
+var ErrGone = errors.New("this node is no member of the ring any more: it has left, or was removed or replaced. " +
+	"To add it again, start it with an empty --dir and --join")
 
 // afterConflict says what to do after a node has stopped because there are two documents of one epoch.
 const afterConflict = "A node has forgotten what it had stored, such as one whose --dir was put back from a copy, or runs twice. " +

@@ -155,8 +155,12 @@ func ringText(p *adminapi.Ring, wide bool) string {
 	if p.Fallbacks == "nearest" {
 		text += "only the nearest fallbacks keep hints\n"
 	}
-	for _, r := range p.Relaxed {
-		text += placementText(r)
+	if len(p.Members) == 1 {
+		text += "this node is standalone, and holds the only copy of each key\n"
+	} else {
+		for _, r := range p.Relaxed {
+			text += placementText(r)
+		}
 	}
 	return text + plannedText(*p) + membersTable(p.Members, wide)
 }

@@ -2,13 +2,18 @@ package main
 
 import (
 	"fmt"
+	"strings"
 
 	"github.com/rondokv/rondo/cluster/epoch"
+	"github.com/rondokv/rondo/cluster/ring"
 	"github.com/rondokv/rondo/internal/admin/adminapi"
 )
 
 // refusalText says why an order was refused, and what to do next.
 func refusalText(action string, r adminapi.ChangeReply) string {
+	if action == "abort" && strings.HasSuffix(r.Text, ring.Stable.String()) {
+		return "nothing to abort: no plan is running, and no plan is staged at this node"
+	}
 	text := r.Code
 	if r.Text != "" {
 		text += ": " + r.Text
@@ -58,6 +63,8 @@ func afterRefusal(action string) string {
 }
 
 const follow = "\nFollow it with: rondo admin ring status --watch"
+
+const leftText = "The node has left the cluster, and its process exits. Disable its service, and delete its data directory once the file LEFT is there.\n"
 
 // shrinkText warns if fewer nodes remain than each key should have replicas. The ring may not show yet that leaver leaves.
 func shrinkText(p *adminapi.Ring, leaver string) string {

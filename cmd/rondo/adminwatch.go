@@ -76,6 +76,9 @@ func totalMoves(p adminapi.Ring) (t movesTotal) {
 func (t movesTotal) line(p adminapi.Ring, was movesTotal, since time.Duration) string {
 	var b strings.Builder
 	fmt.Fprintf(&b, "epoch %d  %-8s", p.Epoch, p.Stage)
+	if p.Stage == ring.Copying.String() && p.Stages[ring.Epoch(p.Epoch-1)] == ring.Copying {
+		b.WriteString("(second pass: recent writes)")
+	}
 	if p.Stage == ring.Stable.String() {
 		fmt.Fprintf(&b, " %s", clearingText(p))
 		if len(p.Waiting) > 0 {
@@ -116,7 +119,7 @@ func clearingText(p adminapi.Ring) string {
 		case l.Leaving:
 			who = append(who, p.Label(l.ID)+" leaves once it has handed over all its data")
 		case l.MovesEpoch > p.Epoch:
-			who = append(who, fmt.Sprintf("%s is at epoch %d already", p.Label(l.ID), l.MovesEpoch))
+			return fmt.Sprintf("waiting for epoch %d, which %s already has", l.MovesEpoch, p.Label(l.ID))
 		case l.Adopted > 0 && l.Adopted < p.Epoch:
 			who = append(who, fmt.Sprintf("%s is at epoch %d", p.Label(l.ID), l.Adopted))
 		case l.MovesEpoch < p.Epoch:

@@ -73,8 +73,8 @@ func TestConclude(t *testing.T) {
 		"a dead one said little": {func(p *adminapi.Ring) { p.Members[0].Alive, p.Members[0].MovesEpoch = false, 6 }, true, ""},
 		"one leaves":             {func(p *adminapi.Ring) { p.Members[0].Leaving = true }, false, "n1 leaves once"},
 		"a dead one was to":      {func(p *adminapi.Ring) { p.Members[0].Leaving, p.Members[0].Alive = true, false }, true, ""},
-		"one is ahead of asked":  {func(p *adminapi.Ring) { m := &p.Members[0]; m.Adopted, m.MovesEpoch, m.PartitionsLeft = 8, 8, 9 }, false, "not done yet: n1 is at epoch 8 already"},
-		"and has copied nothing": {func(p *adminapi.Ring) { p.Members[0].MovesEpoch = 8 }, false, "n1 is at epoch 8 already"},
+		"one is ahead of asked":  {func(p *adminapi.Ring) { m := &p.Members[0]; m.Adopted, m.MovesEpoch, m.PartitionsLeft = 8, 8, 9 }, false, "waiting for epoch 8, which n1"},
+		"and has copied nothing": {func(p *adminapi.Ring) { p.Members[0].MovesEpoch = 8 }, false, "waiting for epoch 8, which n1"},
 		"what it said is of old": {func(p *adminapi.Ring) { m := &p.Members[0]; m.MovesEpoch, m.PartitionsLeft = 6, 9 }, false, "cleanup report from n1"},
 	} {
 		p := adminapi.Ring{State: "formed", Epoch: 7, Stage: "stable", Members: []adminapi.Member{

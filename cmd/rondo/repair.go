@@ -102,14 +102,16 @@ func copiesText(c *maintain.Copies) string {
 	var parts []string
 	add := func(n int, text string) {
 		if n > 0 {
-			parts = append(parts, fmt.Sprintf("%d %s", n, text))
+			parts = append(parts, adminapi.Count(n, "partition", "partitions")+" "+text)
 		}
 	}
-	add(c.Level, "partitions in sync")
-	add(c.Hinted, "with a copy that is behind: hints are on their way")
-	add(c.Apart, "with a copy that is behind until the next repair")
+	add(c.Level, "in sync")
+	add(c.Hinted, "where a replica has missed writes (hints are on their way)")
+	add(c.Apart, "where a replica has missed writes (the next repair copies them)")
 	add(c.Damaged, "with a copy whose damaged rows are being fetched")
-	add(c.Unchecked, "partitions not compared yet")
-	add(c.Silent, "of the nodes did not answer")
+	add(c.Unchecked, "not compared yet")
+	if c.Silent > 0 {
+		parts = append(parts, fmt.Sprintf("%d of the nodes did not answer", c.Silent))
+	}
 	return strings.Join(parts, ", ")
 }

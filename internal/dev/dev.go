@@ -32,7 +32,8 @@ type Options struct {
 	In       io.Reader // each line restarts the nodes that have ended; may be nil
 	Out, Err io.Writer
 
-	joinable bool // a node with default settings can join
+	temporary bool // Dir is deleted at the end
+	joinable  bool // a node with default settings can join
 }
 
 // formTimeout limits how long the cluster may take to form.
@@ -73,7 +74,7 @@ func Run(ctx context.Context, o Options) (err error) {
 	runtime.LockOSThread() // see proc.Options.OnParentDeath
 	defer runtime.UnlockOSThread()
 	if o.Dir == "" {
-		o.joinable = o.Port != 0
+		o.temporary, o.joinable = true, o.Port != 0
 		if o.Dir, err = os.MkdirTemp("", "rondo-dev-"); err != nil {
 			return err
 		}
@@ -101,7 +102,7 @@ func Run(ctx context.Context, o Options) (err error) {
 	if err := c.formed(ctx, s); err != nil {
 		return errors.Join(err, s.stop())
 	}
-	if err := c.announce(o.Out, o.JSON); err != nil {
+	if err := c.announce(o.Out, o.JSON, o.temporary); err != nil {
 		return errors.Join(err, s.stop())
 	}
 	s.follow(ctx, o.In, o.Err)
@@ -264,7 +265,7 @@ func (c *Cluster) formed(ctx context.Context, s *supervisor) error {
 }
 
 // announce prints where to connect and what to try.
-func (c *Cluster) announce(w io.Writer, asJSON bool) error {
+func (c *Cluster) announce(w io.Writer, asJSON, temporary bool) error {
 	if asJSON {
 		b, err := json.Marshal(c)
 		if err == nil {
@@ -296,7 +297,11 @@ func (c *Cluster) announce(w io.Writer, asJSON bool) error {
 		join += " --cluster.name " + c.Name
 	}
 	fmt.Fprintf(&b, "To add a node, start it with %s\n", join)
-	fmt.Fprintf(&b, "Enter restarts killed nodes, Ctrl-C stops all nodes.\n")
+	data := "keeps their data"
+	if temporary {
+		data = "deletes their data (--dir keeps it)"
+	}
+	fmt.Fprintf(&b, "Enter restarts killed nodes. Ctrl-C stops all nodes and %s.\n", data)
 	_, err := io.WriteString(w, b.String())
 	return err
 }

@@ -117,6 +117,9 @@ const (
 	// Below these sizes a single burst of writes is too much, whatever the average is.
 	leastBacklog = 16 << 20
 	leastBuffer  = 32 << 20
+
+	// advisedBacklog is the size that the import and the manual advise.
+	advisedBacklog = 256 << 20
 )
 
 // judgeBuffers compares the source's buffers for replicas with its traffic. Its input includes reads, so the estimate is high.
@@ -128,7 +131,7 @@ func (m *master) judgeBuffers(note func(subject, format string, args ...any)) {
 	backlog := m.info.Int("repl_backlog_size")
 	if need := max(rate*breakSeconds, leastBacklog); backlog > 0 && backlog < need {
 		note("repl-backlog-size "+conf.FormatSize(backlog), "If more than this is written while the import is interrupted, it must copy everything again. "+
-			"%s Before the import, run: CONFIG SET repl-backlog-size %s", traffic, roomySize(need))
+			"%s Before the import, run: CONFIG SET repl-backlog-size %s", traffic, roomySize(max(need, advisedBacklog)))
 	}
 	limit := replicaLimit(m.config["client-output-buffer-limit"])
 	if need := max(rate*(m.info.Int("used_memory")/snapshotRate+1), leastBuffer); limit > 0 && limit < need {
