@@ -68,9 +68,9 @@ func (o CacheOptions) describeLimits() string {
 	case o.Run == CachePolicies:
 		return held
 	case o.Cgroup:
-		return fmt.Sprintf("%s, and Redis's maxmemory is %d %%; %s MB on disk", contained, memoryPercent, megabytes(o.Disk))
+		return fmt.Sprintf("%s, and Redis's maxmemory is %d %%; up to %s MB of data on disk (Rondo's maxmemory)", contained, memoryPercent, megabytes(o.Disk))
 	}
-	return fmt.Sprintf("memory.limit %s MB, %s MB on disk", megabytes(o.Memory), megabytes(o.Disk))
+	return fmt.Sprintf("memory.limit %s MB, up to %s MB of data on disk (Rondo's maxmemory)", megabytes(o.Memory), megabytes(o.Disk))
 }
 
 func newCacheReport(o CacheOptions) CacheReport {

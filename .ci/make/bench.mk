@@ -42,7 +42,7 @@ page-cluster: build tools-test ## the block on a cluster at QUORUM
 	$(BENCH) cluster --levels QUORUM --keys 150000 --duration 1s --redis-benchmark= $(TO_PAGE)
 page-applications: build tools-test ## the block on application workloads
 	$(BENCH) cluster --workloads all --rounds 3 --duration 700ms --warm-up 100ms $(TO_PAGE)
-page-clients: build tools-test ## the block on clients
+page-clients: build tools-test ## the block on a cluster with more and more connections
 	$(call section,clients,72s)
 page-cache: build tools-test ## the block on caches (root)
 	$(BENCH) cache --cgroup --run large --systems redis,rondo --memories 128mb,256mb,512mb,1gb --requests 40000 --duration 8s $(TO_PAGE)

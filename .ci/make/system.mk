@@ -85,7 +85,7 @@ collections: ## measure commands on a million elements
 	$(call measure,collections,TestLongCollections)
 contention: ## compare a node on one and on two processors
 	$(call measure,scale,TestContention)
-endurance: tools-workers tools-bullmq ## the soak; it needs an idle machine (ENDURANCE=1h)
+endurance: tools-workers tools-bullmq ## a long load that looks for growing memory and disk use; it needs an idle machine (ENDURANCE=1h)
 	$(call for,ENDURANCE,1h) $(call measure,chaos,TestEndurance)
 failover: tools-php tools-redis-py tools-servers ## run cluster clients through failures on Rondo and on Redis Cluster
 	$(call measure,clients,TestFailover)
