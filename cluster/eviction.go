@@ -11,6 +11,7 @@ import (
 	"github.com/rondokv/rondo/cluster/keyspace"
 	"github.com/rondokv/rondo/cluster/rows"
 	"github.com/rondokv/rondo/engine/object"
+	"github.com/rondokv/rondo/internal/parallel"
 )
 
 // Evictor returns the part of the node that keeps its data within maxmemory.
@@ -56,7 +57,7 @@ func (e *evictionHost) Remove(victims []evict.Victim, bytes int64) {
 	var wanted atomic.Int64
 	wanted.Store(bytes)
 	workers := (len(victims) + evict.WorkerKeys - 1) / evict.WorkerKeys
-	inParallel(workers, func(i int) { e.removeEvery(workers, victims[i:], &wanted) })
+	parallel.Run(workers, func(i int) { e.removeEvery(workers, victims[i:], &wanted) })
 }
 
 // removeEvery removes the victims whose index is a multiple of stride, while bytes are wanted.

@@ -16,6 +16,7 @@ import (
 	"github.com/rondokv/rondo/cluster/internal/sweep"
 	"github.com/rondokv/rondo/cluster/internal/view"
 	"github.com/rondokv/rondo/engine/object"
+	"github.com/rondokv/rondo/internal/parallel"
 	"github.com/rondokv/rondo/internal/sleep"
 )
 
@@ -160,7 +161,7 @@ func (e *Expirer) sweep(ctx context.Context, candidates [][]byte) (int, error) {
 	parts := splitByKey(candidates, max(len(candidates)/e.workers+1, leastSweep))
 	errs := make([]error, len(parts))
 	var removed atomic.Int64
-	inParallel(len(parts), func(i int) {
+	parallel.Run(len(parts), func(i int) {
 		var r removalRound
 		errs[i] = e.sweepPart(ctx, &r, parts[i])
 		removed.Add(int64(r.removed))

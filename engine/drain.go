@@ -3,9 +3,9 @@ package engine
 import (
 	"cmp"
 	"fmt"
-	"sync"
 
 	"github.com/rondokv/rondo/engine/rowbuffer"
+	"github.com/rondokv/rondo/internal/parallel"
 )
 
 const (
@@ -110,7 +110,7 @@ func (s *Store) ordered(first, last int, look func() error) error {
 // drainSlowly drains a few slots at a time, so that others have their turn. Each sorter of a part gets a goroutine.
 func (s *Store) drainSlowly(first, last int, which drained) error {
 	errs := make([]error, s.buffer.sorters.perPart)
-	work := func(i int) {
+	parallel.Run(len(errs), func(i int) {
 		p := s.pacer.Worker(flushWeight)
 		if which == sealedRows { // no reader waits
 			p = s.pacer.flusher()
@@ -119,13 +119,7 @@ func (s *Store) drainSlowly(first, last int, which drained) error {
 			errs[i] = s.lockAndDrain(at, min(last, at+pacedSlots-1), which)
 			p.Yield()
 		}
-	}
-	var others sync.WaitGroup
-	for i := 1; i < len(errs); i++ {
-		others.Go(func() { work(i) })
-	}
-	work(0)
-	others.Wait()
+	})
 	return cmp.Or(errs...)
 }
 

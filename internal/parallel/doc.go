@@ -1,0 +1,2 @@
+// Package parallel divides work among a fixed number of goroutines.
+package parallel
