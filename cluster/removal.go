@@ -1,6 +1,7 @@
 package cluster
 
 import (
+	"sync"
 	"sync/atomic"
 	"time"
 
@@ -35,7 +36,7 @@ type removalLevels struct {
 
 	weakUntil atomic.Int64 // a dynamo.Time
 
-	// Used by the sweep only:
+	mu                    sync.Mutex // the workers of the sweep share these times
 	missedSince, missedAt dynamo.Time
 }
 
@@ -62,18 +63,22 @@ func (l *removalLevels) mayEvict(k object.RowKey) bool {
 
 // ofSweep returns the level at which an expired key or field is removed now.
 func (l *removalLevels) ofSweep(k object.RowKey) quorum.Level {
-	if l.hasMajority(k.Slot) {
+	if l.hasMajority(k.Slot) || l.missMajority() < sweepPatience || !l.mayRemoveAlone(k) || !l.timeConfirmed() {
 		return quorum.Quorum
 	}
+	return quorum.One
+}
+
+// missMajority records that the sweep lacks a majority, and returns for how long it has lacked one.
+func (l *removalLevels) missMajority() dynamo.Time {
+	l.mu.Lock()
+	defer l.mu.Unlock()
 	now := l.view.Time()
 	if l.missedAt == 0 || now-l.missedAt > sweepGap {
 		l.missedSince = now
 	}
 	l.missedAt = now
-	if now-l.missedSince < sweepPatience || !l.mayRemoveAlone(k) || !l.timeConfirmed() {
-		return quorum.Quorum
-	}
-	return quorum.One
+	return now - l.missedSince
 }
 
 func (l *removalLevels) hasMajority(slot object.Slot) bool {

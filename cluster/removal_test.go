@@ -10,6 +10,7 @@ import (
 	"github.com/rondokv/rondo/cluster/evict"
 	"github.com/rondokv/rondo/cluster/quorum"
 	"github.com/rondokv/rondo/engine/object"
+	"github.com/rondokv/rondo/internal/parallel"
 )
 
 // expiringSet writes a key that expires after a minute.
@@ -132,4 +133,26 @@ func TestRemovalWithoutMajority(t *testing.T) {
 			})
 		}
 	}
+}
+
+// The release check also runs this test under the race detector.
+func TestWorkersShareTheWaitForAMajority(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := newTown(t, 2, 2, func(o *Options) {
+			o.WriteLevel = func([]byte) Level { return Level{Level: quorum.One} }
+			o.Lifetime = func([]byte) time.Duration { return time.Hour }
+		})
+		time.Sleep(time.Second)
+		c.Down[1].Store(true)
+		parallel.Run(4, func(worker int) {
+			time.Sleep(time.Duration(worker) * time.Second)
+			for second := worker; second < 8; second++ {
+				level := c.nodes[0].removals.ofSweep(object.RowKey{})
+				if alone := level == quorum.One; alone != (second >= 5) {
+					t.Errorf("after %d s, worker %d sweeps at %v", second, worker, level)
+				}
+				time.Sleep(time.Second)
+			}
+		})
+	})
 }
