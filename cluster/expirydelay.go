@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/rondokv/rondo/cluster/ask"
+	"github.com/rondokv/rondo/cluster/internal/sweep"
 	"github.com/rondokv/rondo/cluster/internal/view"
 	"github.com/rondokv/rondo/cluster/wire"
 	"github.com/rondokv/rondo/engine/object"
@@ -21,6 +22,7 @@ type expiryDelays struct {
 	asks *ask.Exchange
 
 	announced time.Duration // used by announce only
+	sentAt    time.Time     // used by announce only
 	active    atomic.Bool   // byNode is not empty
 
 	mu     sync.Mutex
@@ -52,6 +54,10 @@ func (d *expiryDelays) announce(delay time.Duration) {
 	}
 	d.announced = delay
 	d.set(d.view.ID, delay)
+	if delay > 0 && time.Since(d.sentAt) < sweep.Interval {
+		return // a late sweep runs its passes without a pause
+	}
+	d.sentAt = time.Now()
 	body := binary.BigEndian.AppendUint32(nil, uint32(delay))
 	for _, peer := range d.asks.Peers() {
 		d.asks.Send(peer, 0, ask.ExpiryDelay, body, 0)

@@ -5,6 +5,8 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"github.com/rondokv/rondo/cluster/internal/sweep"
 )
 
 // One primary is seconds behind. Writers wait on all nodes, but only if they outrun its sweep, and only until it has caught up.
@@ -68,6 +70,24 @@ func TestDelayOfASilentNodeEnds(t *testing.T) {
 				t.Errorf("the delay is %v, want %v", got, want)
 			}
 			time.Sleep(delayLease / 2)
+		}
+	})
+}
+
+// Peers learn of a new delay once in an interval, and of its end at once.
+func TestDelaysAreSentRarely(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := newTown(t, 2, 2)
+		e := c.nodes[0].Expirer()
+		e.turn <- struct{}{}
+		defer func() { <-e.turn }()
+		for i, step := range []struct{ pause, delay, want time.Duration }{{time.Second, 1, 1}, {0, 2, 1}, {sweep.Interval, 3, 3}, {0, 0, 0}} {
+			time.Sleep(step.pause)
+			e.delays.announce(step.delay)
+			synctest.Wait()
+			if own, peer := e.Delay(), c.nodes[1].Expirer().Delay(); own != step.delay || peer != step.want {
+				t.Errorf("step %d: the delays are %v and %v, want %v and %v", i, own, peer, step.delay, step.want)
+			}
 		}
 	})
 }
