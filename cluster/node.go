@@ -269,7 +269,7 @@ func (n *Node) Expirer() *Expirer { return &n.expirer }
 
 // openPartitions makes the cores of all partitions, and tries to open them.
 func (n *Node) openPartitions(o *Options) {
-	n.elements = elementcache.New(int(o.Sizes.ElementBytes))
+	n.elements = elementcache.NewSized(int(o.Sizes.ElementBytes), int(o.Sizes.WindowBytes))
 	hints := untilDamage(o.Skim)
 	opts := dynamo.Options{
 		ID: n.id, Inc: n.view.Inc, Secret: n.secret, DC: o.DC, NoHints: holdsNone(hints, object.SpaceHint),

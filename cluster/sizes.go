@@ -18,6 +18,7 @@ type Sizes struct {
 	PeerQuestions int // ask.Options.MaxAnswering
 
 	ElementBytes int64 // memory for long collections, beside the store's caches
+	WindowBytes  int64 // memory for the scans and random picks of long collections
 	ReceiptBytes int64 // memory for the receipts of forwarded writes
 	UsesBytes    int64 // evict.Options.UsesBytes
 	NameBytes    int64 // evict.Options.NameBytes
@@ -34,4 +35,5 @@ func (s *Sizes) complete() {
 	s.PeerRequests = cmp.Or(s.PeerRequests, d.PeerRequests)
 	s.ReceiptBytes = cmp.Or(s.ReceiptBytes, d.ReceiptBytes)
 	s.ElementBytes = cmp.Or(s.ElementBytes, d.ElementBytes)
+	s.WindowBytes = cmp.Or(s.WindowBytes, d.WindowBytes)
 }

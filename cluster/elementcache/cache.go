@@ -41,10 +41,13 @@ type shard struct {
 }
 
 // New returns a cache that takes about so many bytes for runs, and as many for windows.
-func New(bytes int) *Cache {
-	c := &Cache{windows: windows{max: bytes, byKey: make(map[string][]*Window)}}
+func New(bytes int) *Cache { return NewSized(bytes, bytes) }
+
+// NewSized returns a cache with separate limits in bytes for runs and for windows.
+func NewSized(forRuns, forWindows int) *Cache {
+	c := &Cache{windows: windows{max: forWindows, byKey: make(map[string][]*Window)}}
 	for i := range c.shards {
-		c.shards[i].max, c.shards[i].runs = bytes/shards, make(map[string]*run)
+		c.shards[i].max, c.shards[i].runs = forRuns/shards, make(map[string]*run)
 	}
 	return c
 }

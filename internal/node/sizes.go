@@ -42,7 +42,7 @@ func clusterSizes(s sizing.Sizes) cluster.Sizes {
 	return cluster.Sizes{
 		CommitWaiters: s.CommitWaiters, Evictors: s.Evictors, Expirers: s.Expirers, ReadAheads: s.ReadAheads, Walks: s.Walks,
 		PeerRequests: s.PeerRequests, PeerQuestions: s.PeerQuestions,
-		ElementBytes: s.ElementBytes, ReceiptBytes: s.ReceiptBytes, UsesBytes: s.UsesBytes, NameBytes: s.NameBytes,
+		ElementBytes: s.ElementBytes, WindowBytes: s.WindowBytes, ReceiptBytes: s.ReceiptBytes, UsesBytes: s.UsesBytes, NameBytes: s.NameBytes,
 	}
 }
 

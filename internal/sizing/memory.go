@@ -30,6 +30,7 @@ type Memory struct {
 
 	// These are parts of the Go runtime's memory:
 	ElementBytes     int64 // the cache of long collections
+	WindowBytes      int64 // for their scans. A low limit does not shrink it, because a scan without a window reads the whole key for each page
 	ReceiptBytes     int64
 	LargeStringBytes int64
 	UsesBytes        int64 // the table of uses at most
@@ -41,7 +42,7 @@ func memoryOf(m Machine, s Settings) Memory {
 	return Memory{
 		MemoryLimit: s.MemoryLimit, StoreBytes: storeBytes(s.MemoryLimit), CacheRows: s.CacheRows, CacheBlocks: s.CacheBlocks,
 		MemtableBytes: memtableBytes(m, s), LargeStringBytes: largeStringBytes(m, s),
-		ElementBytes: grow(m, s, 32*mb), UsesBytes: grow(m, s, 256*mb), NameBytes: grow(m, s, 12*mb),
+		ElementBytes: elementBytes(m, s), WindowBytes: grow(m, s, 32*mb), UsesBytes: grow(m, s, 256*mb), NameBytes: grow(m, s, 12*mb),
 		ReceiptBytes: grow(m, s, 32*mb), Walks: int(grow(m, s, 4*walkBytes) / walkBytes),
 	}
 }
@@ -66,6 +67,14 @@ func memtableBytes(m Machine, s Settings) int64 {
 		bytes = min(bytes, m.DiskBytes/memtableOfDisk)
 	}
 	return share(bytes, leastMemtable, mostMemtable)
+}
+
+func elementBytes(m Machine, s Settings) int64 {
+	bytes := grow(m, s, 32*mb)
+	if s.MemoryLimit > 0 {
+		return min(bytes, s.MemoryLimit/16)
+	}
+	return bytes
 }
 
 func largeStringBytes(m Machine, s Settings) int64 {

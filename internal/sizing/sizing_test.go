@@ -31,6 +31,7 @@ func TestManualShowsTheSizes(t *testing.T) {
 			{"Cores", m.Cores}, {"Memory", size(m.MemoryBytes)}, {"Disk", fmt.Sprint(m.DiskBytes/gb, " GB")}, {"File limit", m.Files},
 			{"`memory.limit`", size(s.MemoryLimit)}, {"`cache.rows`", size(s.CacheRows)}, {"`cache.blocks`", size(s.CacheBlocks)},
 			{"Each of three memtables", size(s.MemtableBytes)}, {"Cache of long collections", size(s.ElementBytes)},
+			{"Cache for scans of long collections", size(s.WindowBytes)},
 			{"Cache of large strings", size(s.LargeStringBytes)}, {"LRU or LFU table, at most", size(s.UsesBytes)},
 			{"Open tables", s.OpenTables}, {"Compactions", s.Compactions}, {"Eviction workers", s.Evictors}, {"Expiry workers", s.Expirers},
 			{"Parts of the write buffer", s.BufferParts}, {"Extra workers for each peer's messages", s.LinkLanes}, {"Disk reads for peers", s.ReadAheads},
@@ -66,6 +67,14 @@ func TestMemtable(t *testing.T) {
 		c.change(&m, &s)
 		if got := For(m, s).MemtableBytes; got != c.wantMB*mb {
 			t.Errorf("%s: %d MB, want %d", name, got/mb, c.wantMB)
+		}
+	}
+}
+
+func TestElementCacheFollowsTheLimit(t *testing.T) {
+	for limit, want := range map[int64]int64{128 * mb: 8 * mb, gb: 32 * mb, 0: 256 * mb} {
+		if got := For(large(), Settings{MemoryLimit: limit}).ElementBytes; got != want {
+			t.Errorf("a limit of %d MB: %d MB, want %d", limit/mb, got/mb, want/mb)
 		}
 	}
 }
