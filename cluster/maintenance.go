@@ -153,10 +153,7 @@ func (l *lockedPartition) Watch() *maintain.Watch  { return &l.p.watch }
 
 func (l *lockedPartition) Step(fn func(now dynamo.Time)) {
 	p := l.p
-	p.present = p.node.clock.Physical()
-	now := p.node.Time()
-	fn(now)
-	l.batches = p.readyLocked(now, l.batches)
+	l.batches = p.stepLocked(p.node.Time(), l.batches, fn)
 	p.scheduleRepairLocked() // readyLocked leaves that out on a standalone node
 }
 
