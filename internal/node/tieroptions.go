@@ -33,6 +33,6 @@ func tierOptions(ctx context.Context, cfg conf.Config, sizes sizing.Tier, env []
 	}
 	return &tier.Options{
 		Objects: objects, Location: cfg.TierLocation, LocalBytes: cfg.TierLocalBytes, Hedge: objects.IsBucket(), TakeOver: cfg.TierTakeOver, Log: log,
-		Transfers: sizes.Transfers, Reads: sizes.Reads,
+		Transfers: sizes.Transfers, Reads: sizes.Reads, ReadAheadBytes: sizes.ReadAheadBytes,
 	}, nil
 }

@@ -63,6 +63,8 @@ type Tier struct {
 	Reads       int   // under way
 	Files       int   // sockets or files
 	MemoryBytes int64 // for read-ahead, the parts of uploads, and connections
+
+	ReadAheadBytes int64 // of all scans
 }
 
 // For returns the sizes of a node. It keeps each setting that is not Auto.
@@ -110,12 +112,19 @@ func tierOf(m Machine, s Settings) Tier {
 		files = 272 // 256 reads, with uploads and deletions beside them
 		// Each call to a hanging mount blocks a thread, and Go ends a process with 10,000 threads.
 		mostScale = 8
+
+		leastAhead, mostAhead = 2 * mb, 20 * mb
+		aheadOfStore          = 12 // read-ahead takes at most this part of the store's memory
 	)
 	if !s.Tier {
 		return Tier{}
 	}
 	n := max(min(int(grow(m, s, bytes)/bytes), m.Files/growthShare/files, mostScale), 1)
-	return Tier{Transfers: 2 * n, Reads: 256 * n, Files: min(m.Files/8, files*n), MemoryBytes: bytes * int64(n)}
+	t := Tier{Transfers: 2 * n, Reads: 256 * n, Files: min(m.Files/8, files*n), MemoryBytes: bytes * int64(n), ReadAheadBytes: mostAhead}
+	if s.MemoryLimit > 0 {
+		t.ReadAheadBytes = share(storeBytes(s.MemoryLimit)/aheadOfStore, leastAhead, mostAhead)
+	}
+	return t
 }
 
 func orAuto(setting, auto int64) int64 {

@@ -79,6 +79,14 @@ func TestElementCacheFollowsTheLimit(t *testing.T) {
 	}
 }
 
+func TestReadAheadFollowsTheLimit(t *testing.T) {
+	for limit, want := range map[int64]int64{128 * mb: 2 * mb, 256 * mb: 10 * mb, 512 * mb: 20 * mb, 0: 20 * mb} {
+		if got := For(large(), Settings{MemoryLimit: limit, Tier: true}).Tier.ReadAheadBytes; got != want {
+			t.Errorf("a limit of %d MB: %d MB, want %d", limit/mb, got/mb, want/mb)
+		}
+	}
+}
+
 func TestLinkLanes(t *testing.T) {
 	for cores, want := range map[int]int{1: 0, 4: 0, 5: 2, 32: 16, 128: 32} {
 		if got := For(Machine{Cores: cores}, automatic()).LinkLanes; got != want {

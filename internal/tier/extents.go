@@ -8,13 +8,13 @@ import (
 )
 
 const (
-	// Each read that continues an extent fetches growth times as much, up to largestExtent. From scanExtent on, it passes the cache.
-	growth        = 4
-	scanExtent    = 256 << 10
-	largestExtent = 4 << 20
+	// Each read that continues an extent fetches growth times as much. From scanExtent on, it passes the cache.
+	growth     = 4
+	scanExtent = 256 << 10
+	// The memory of scans holds about so many of the largest extents, or so many first extents of sequential reads.
+	largestExtents, firstExtents = 5, 80
 	// The extents of point reads and of scans have separate memory, so that many point reads do not end a scan's read-ahead.
 	pointMemory = 2 << 20
-	scanMemory  = 20 << 20
 	extentLife  = 30 * time.Second // without a use
 )
 
@@ -48,6 +48,8 @@ type extent struct {
 // extents lets concurrent reads share a request, and lets consecutive reads fetch ever more. It knows no file handles, so it also serves a scan
 // that opens a new iterator for each batch of rows.
 type extents struct {
+	scanMemory int64
+
 	mu            sync.Mutex
 	byObject      map[ObjectID][]*extent
 	points, scans extentQueue
@@ -83,7 +85,7 @@ func (x *extents) obtain(r request) (e *extent, fresh bool) {
 			neighbour = old
 		}
 	}
-	e = r.plan(neighbour)
+	e = r.plan(neighbour, x.scanMemory)
 	if neighbour != nil && neighbour.scan {
 		x.dropLocked(neighbour)
 	}
@@ -95,20 +97,21 @@ func (x *extents) obtain(r request) (e *extent, fresh bool) {
 }
 
 // plan chooses the bytes to fetch. neighbour is an extent that the request continues, or nil.
-func (r request) plan(neighbour *extent) *extent {
+func (r request) plan(neighbour *extent, scanMemory int64) *extent {
 	s, ahead := r.span, int64(0)
 	if neighbour != nil {
-		ahead = min(growth*neighbour.size(), largestExtent)
+		ahead = min(growth*neighbour.size(), scanMemory/largestExtents)
 	}
 	if r.sequential {
-		ahead = max(ahead, scanExtent)
+		ahead = max(ahead, scanMemory/firstExtents)
 	}
 	if neighbour != nil && r.lo < neighbour.lo {
 		s.lo = max(min(s.lo, s.hi-ahead), 0)
 	} else {
 		s.hi = max(s.hi, s.lo+ahead)
 	}
-	return &extent{span: span{pageStart(s.lo), min(pageEnd(s.hi), r.limit)}, object: r.object, scan: ahead >= scanExtent, done: make(chan struct{})}
+	scan := r.sequential || ahead >= scanExtent
+	return &extent{span: span{pageStart(s.lo), min(pageEnd(s.hi), r.limit)}, object: r.object, scan: scan, done: make(chan struct{})}
 }
 
 func (x *extents) drop(e *extent) {
@@ -148,7 +151,7 @@ func (x *extents) trim() {
 
 func (x *extents) trimLocked() {
 	x.shortenLocked(&x.points, pointMemory)
-	x.shortenLocked(&x.scans, scanMemory)
+	x.shortenLocked(&x.scans, x.scanMemory)
 }
 
 func (x *extents) shortenLocked(q *extentQueue, limit int64) {

@@ -16,7 +16,7 @@ const (
 	extraCost = 10
 	maxDebt   = 20 * extraCost
 	// hedgeMemory limits the buffers of hedges. A read that does not fit is not hedged.
-	hedgeMemory = 2 * largestExtent
+	hedgeMemory = 8 << 20
 
 	// A read is late after lateFactor times the median of its size class. Each class has four times the bytes of the previous class.
 	lateFactor               = 3

@@ -27,9 +27,10 @@ type reader struct {
 	misses     atomic.Int64
 }
 
-func newReader(c *client, store string, b *breaker, pages *cache, reads int) *reader {
+func newReader(c *client, store string, b *breaker, pages *cache, o Options) *reader {
+	reads := o.reads()
 	return &reader{
-		client: c, store: store, breaker: b, cache: pages, extents: extents{byObject: map[ObjectID][]*extent{}},
+		client: c, store: store, breaker: b, cache: pages, extents: extents{scanMemory: o.readAheadBytes(), byObject: map[ObjectID][]*extent{}},
 		memory: semaphore.NewWeighted(fetchBytes * int64(reads)), prefetches: make(chan struct{}, reads),
 	}
 }

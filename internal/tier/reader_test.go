@@ -83,6 +83,24 @@ func TestScansReadAhead(t *testing.T) {
 	})
 }
 
+func TestLittleMemoryShortensTheReadAhead(t *testing.T) {
+	withNode(t, func(t *testing.T, n *node) {
+		n.options.ReadAheadBytes = 2 << 20
+		must(t, n.start())
+		name, content := n.cold(1, 8<<20)
+		f := n.open(name, vfs.SequentialReadsOption)
+		defer f.Close()
+		got := n.requests(func() {
+			_, err := io.Copy(io.Discard, io.NewSectionReader(f, 0, int64(len(content))))
+			must(t, err)
+		})
+		if got < 20 || got > 25 {
+			t.Errorf("the scan took %d requests, want one for each 400 KB", got)
+		}
+		wantContent(t, f, content)
+	})
+}
+
 func TestSequentialReadsSeeTheObjectAsItIs(t *testing.T) {
 	withNode(t, func(t *testing.T, n *node) {
 		name, content := n.cold(1, 100_000)

@@ -23,6 +23,8 @@ type Options struct {
 	LocalBytes int64
 	// Transfers is how many tables move at once, and Reads how many remote reads are under way. 0: as on a small node.
 	Transfers, Reads int
+	// ReadAheadBytes is the memory for the read-ahead of all scans, at least 2 MB. 0: as without a memory limit.
+	ReadAheadBytes int64
 	// Hedge repeats late reads. That helps where another server may answer, but only adds to the queue of a disk.
 	Hedge bool
 	// TakeOver claims the objects although the directory looks like a copy, or the owner record is gone.
@@ -33,6 +35,10 @@ type Options struct {
 func (o Options) transfers() int { return cmp.Or(o.Transfers, sizing.Defaults(1).Tier.Transfers) }
 
 func (o Options) reads() int { return cmp.Or(o.Reads, sizing.Defaults(1).Tier.Reads) }
+
+func (o Options) readAheadBytes() int64 {
+	return cmp.Or(o.ReadAheadBytes, sizing.Defaults(1).Tier.ReadAheadBytes)
+}
 
 const (
 	cacheShares = 8 // the cache takes one of them
@@ -108,7 +114,7 @@ func open(site Site, o Options) (*Tier, error) {
 	ctx, cancel := context.WithCancelCause(context.Background())
 	t.cancel, t.breaker = cancel, newBreaker(ctx, t.log)
 	t.breaker.report(outage)
-	t.reader = newReader(t.client, t.store, t.breaker, pages, o.reads())
+	t.reader = newReader(t.client, t.store, t.breaker, pages, o)
 	t.fs = &tableFS{FS: site.FS, rows: site.Rows, reader: t.reader, stubs: stubs, files: map[string]map[*file]ObjectID{}}
 	t.progress.wake = make(chan struct{}, 1)
 	t.SetLocalBytes(o.LocalBytes)
