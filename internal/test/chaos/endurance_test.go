@@ -17,12 +17,16 @@ import (
 	"github.com/rondokv/rondo/internal/test/load"
 )
 
+// enduranceMemory is the lowest memory.limit that the manual allows under load.
+const enduranceMemory = 128 << 20
+
 func TestEndurance(t *testing.T) {
 	length := longLength(t, "ENDURANCE")
 	harness.Tool(t, "node")
 	e := &endurance{storage: t.TempDir(), rest: length / 180}
 	o := light("--backup.to", e.repository(), "--repair.interval", "1m", "--tier.local-bytes", "1mb",
-		"--maxmemory", "10mb", "--maxmemory-policy", "volatile-lru", "--memory.limit", "128mb", "--cache.rows", "2mb", "--cache.blocks", "2mb")
+		"--maxmemory", "10mb", "--maxmemory-policy", "volatile-lru", "--memory.limit", strconv.Itoa(enduranceMemory),
+		"--cache.rows", "2mb", "--cache.blocks", "2mb")
 	o.FlagsOf = func(number int) []string {
 		harness.Must(t, os.Mkdir(e.tier(number), 0o755))
 		return []string{"--tier.location", e.tier(number)}

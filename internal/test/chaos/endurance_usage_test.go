@@ -15,6 +15,7 @@ import (
 type gauge struct {
 	name      string
 	tolerance float64        // by this factor the median of the last quarter may exceed the median of the third quarter
+	limit     float64        // a soft limit; 0: none
 	read      func() float64 // 0 if the node did not answer
 	samples   []float64
 }
@@ -24,7 +25,7 @@ func gaugesOf(n *harness.Node, tier string) []*gauge {
 		return func() float64 { return metric(n, name, "") / unit }
 	}
 	return []*gauge{
-		{name: "MB resident", tolerance: 1.15, read: scaled("process_resident_memory_bytes", 1e6)},
+		{name: "MB resident", tolerance: 1.15, limit: enduranceMemory / 1e6, read: scaled("process_resident_memory_bytes", 1e6)},
 		{name: "goroutines", tolerance: 1.1, read: scaled("rondo_goroutines", 1)},
 		// Files and disk space rise and fall with compactions.
 		{name: "open files", tolerance: 1.2, read: scaled("process_open_fds", 1)},
@@ -34,7 +35,7 @@ func gaugesOf(n *harness.Node, tier string) []*gauge {
 	}
 }
 
-// watchUsage samples a node until ctx ends, and then checks that no gauge has grown in the second half.
+// watchUsage samples a node until ctx ends, and then checks that no gauge has grown in the second half or exceeded its limit.
 // A run of a few minutes can fail by chance, because its quarters are shorter than a cycle of compactions.
 func (s *scene) watchUsage(ctx context.Context, n *harness.Node, tier string) {
 	const step, loggedEvery = 5 * time.Second, 6
@@ -58,6 +59,23 @@ func (s *scene) watchUsage(ctx context.Context, n *harness.Node, tier string) {
 		if last == 0 || last > third*g.tolerance {
 			s.t.Errorf("FAILED: node %d, %s: want samples that grow by a factor of at most %v", n.Number, g.name, g.tolerance)
 		}
+		if g.limit > 0 {
+			s.checkLimit(n, g)
+		}
+	}
+}
+
+// checkLimit allows one sample in twenty above the limit, by at most the eighth at which a node refuses large commands.
+func (s *scene) checkLimit(n *harness.Node, g *gauge) {
+	above, peak := 0, slices.Max(g.samples)
+	for _, v := range g.samples {
+		if v > g.limit {
+			above++
+		}
+	}
+	s.t.Logf("node %d: at most %.0f %s; %d of %d samples are above the limit of %.0f", n.Number, peak, g.name, above, len(g.samples), g.limit)
+	if above > len(g.samples)/20 || peak > g.limit*9/8 {
+		s.t.Errorf("FAILED: node %d, %s: want samples within the limit", n.Number, g.name)
 	}
 }
 
