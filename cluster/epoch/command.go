@@ -154,7 +154,7 @@ func (m *Machine) Command(now Time, c Command) (id uint64) {
 	case CommandAbort:
 		if m.doc.Stage == ring.Stable && len(m.staged.changes) > 0 {
 			m.staged = staged{}
-			return done(CodeOK, "")
+			return done(CodeOK, "the staged plan is discarded, and no data has moved")
 		}
 		c.Base = 0
 		if m.doc.Stage == ring.Copying {

@@ -2,7 +2,6 @@ package main
 
 import (
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"os/user"
@@ -20,22 +19,18 @@ func (o *adminFlags) change(ctx context.Context, x adminapi.Change) error {
 	x.AcceptLoss = o.loss
 	x.By = whoAmI()
 	source := &ringSource{node: o.client()}
-	if o.watch || x.Action == "abort" {
-		// A node without data leaves at once, so learn the other members first. An abort needs the epoch before it.
-		// The post reports a node that is down.
+	if o.watch {
+		// A node without data leaves at once, so learn the other members first. The post reports a node that is down.
 		_, _, _ = source.read(ctx)
 	}
 	reply, body, err := decode[adminapi.ChangeReply](o.client().Post(ctx, "/admin/order", x))
 	if err != nil {
-		return errors.Join(o.printNoMember(err), err)
+		return err
 	}
 	if !reply.OK {
 		return errors.Join(o.print(body, ""), errors.New(o.client().Suggest(refusalText(x.Action, *reply))))
 	}
 	text := doneText(x, *reply) + "\n"
-	if x.Action == "abort" && source.last != nil && source.last.Epoch == reply.Epoch { // aborting a running plan begins an epoch
-		text = "abort: the staged plan is discarded, and the ring is unchanged\n"
-	}
 	if x.Action == "leave" && !o.asJSON {
 		text += o.shrinkWarning(ctx, reply.Node)
 	}
@@ -55,19 +50,6 @@ func (o *adminFlags) change(ctx context.Context, x adminapi.Change) error {
 		return err
 	}
 	return o.print(nil, leftText)
-}
-
-// printNoMember prints a reply for --json if a change has failed because it names no member.
-func (o *adminFlags) printNoMember(cause error) error {
-	_, rest, found := strings.Cut(cause.Error(), ": "+adminapi.NoMemberText)
-	if !found {
-		return nil
-	}
-	body, err := json.MarshalIndent(adminapi.ChangeReply{Code: adminapi.NoMemberCode, Text: adminapi.NoMemberText + rest}, "", "  ")
-	if err != nil {
-		return err
-	}
-	return o.print(append(body, '\n'), "")
 }
 
 // shrinkWarning returns shrinkText of the present ring. The change has been made, so a failed query is no error.

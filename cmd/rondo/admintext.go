@@ -2,18 +2,13 @@ package main
 
 import (
 	"fmt"
-	"strings"
 
 	"github.com/rondokv/rondo/cluster/epoch"
-	"github.com/rondokv/rondo/cluster/ring"
 	"github.com/rondokv/rondo/internal/admin/adminapi"
 )
 
 // refusalText says why an order was refused, and what to do next.
 func refusalText(action string, r adminapi.ChangeReply) string {
-	if action == "abort" && strings.HasSuffix(r.Text, ring.Stable.String()) {
-		return "nothing to abort: no plan is running, and no plan is staged at this node"
-	}
 	text := r.Code
 	if r.Text != "" {
 		text += ": " + r.Text
@@ -52,7 +47,7 @@ func afterRefusal(action string) string {
 	case "remove", "forget":
 		return "rondo admin ring status shows which nodes are alive. Take a live node out with rondo admin node leave <node>"
 	case "abort":
-		return "No data is being copied. A plan cannot be aborted once reads use the new owners: rondo admin ring status --watch follows it"
+		return "There is nothing to abort, because no data is being copied. A plan cannot be aborted once reads use the new owners: rondo admin ring status --watch follows it"
 	case "recover":
 		return "Use recover only after a majority of the voters is permanently lost. Send it to a survivor (--addr), and list all live nodes in --survivors. " +
 			"While a majority is alive, use rondo admin node replace, or remove"
@@ -62,9 +57,9 @@ func afterRefusal(action string) string {
 	return "rondo admin ring status shows the ring, and rondo admin node list shows the waiting nodes"
 }
 
-const follow = "\nFollow it with: rondo admin ring status --watch"
-
 const leftText = "The node has left the cluster, and its process exits. Disable its service, and delete its data directory once the file LEFT is there.\n"
+
+const follow = "\nFollow it with: rondo admin ring status --watch"
 
 // shrinkText warns if fewer nodes remain than each key should have replicas. The ring may not show yet that leaver leaves.
 func shrinkText(p *adminapi.Ring, leaver string) string {
@@ -91,6 +86,9 @@ func doneText(x adminapi.Change, r adminapi.ChangeReply) string {
 	at := fmt.Sprintf("%s: epoch %d is decided: ", x.Action, r.Epoch)
 	switch x.Action {
 	case "abort":
+		if r.Text != "" {
+			return "abort: " + r.Text
+		}
 		return fmt.Sprintf("abort: canceled; the ring is at epoch %d. Data that was already copied is handed back and deleted", r.Epoch) + follow
 	case "rebalance":
 		if x.Auto {

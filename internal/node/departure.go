@@ -18,7 +18,6 @@ func (n *Node) noteDeparture() {
 	hasRows, err := n.store.HasRows()
 	if hasRows || err != nil {
 		name, text = "REMOVED", "This node was removed from its cluster before it had handed over its data. It cannot return.\n"
-		n.log.Warn("this node was removed from its cluster or replaced, and cannot return with its data: to add it again, start it with an empty --dir and --join")
 	}
 	err = errors.Join(err, statefile.Replace(filepath.Join(n.settings.current().Dir, name), []byte(text)))
 	if err != nil {

@@ -49,12 +49,6 @@ type ChangeReply struct {
 	Figures *Plan  `json:"figures,omitempty"`
 }
 
-// A node answers a change that names an unknown member with an HTTP error, not with a ChangeReply.
-const (
-	NoMemberText = "no member of the ring is named" // begins that error; scripts match it
-	NoMemberCode = "no such member"                 // the code that --json prints for that error
-)
-
 // Plan describes the effects of a staged change.
 type Plan struct {
 	Moves      int        `json:"moves"` // vnodes

@@ -125,16 +125,16 @@ func writeJSON(w http.ResponseWriter, v any) {
 }
 
 // noRingText explains why a node without a ring refuses admin commands, and what to do instead.
-// It must not suggest another --addr: node leave would then take out the node at that address.
 func noRingText(state string) string {
+	const useMember = "send the command to a member (--addr). Do not do that for node leave, which would remove that member: stop this node instead"
 	switch state {
 	case adminapi.StateStandalone:
 		return "this node is standalone and cannot be joined, so there is no ring to change. Start it with gossip and peer addresses that other nodes can reach " +
 			"(off loopback with gossip-key and peer-tls, or --insecure): its log says what is missing"
 	case adminapi.StateRemoved:
-		return "this node is no longer a member of the ring, and stops by itself"
+		return "this node is no longer a member of the ring: " + useMember
 	case adminapi.StateWaiting:
-		return "this node waits to be admitted to the ring, and is not a member yet. Repeat the command after it has joined, or stop the node if it should not join"
+		return "this node waits to be admitted to the ring: " + useMember
 	}
 	return "the ring is not formed yet: /readyz of this node says what it waits for"
 }

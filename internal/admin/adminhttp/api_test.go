@@ -1,11 +1,9 @@
 package adminhttp
 
 import (
-	"strings"
 	"testing"
 
 	"github.com/rondokv/rondo/cluster/epoch"
-	"github.com/rondokv/rondo/internal/admin/adminapi"
 )
 
 // Refusals do not contain names of packages.
@@ -21,13 +19,5 @@ func TestRefusalReason(t *testing.T) {
 	}
 	if got := refusalReason(epoch.Outcome{Code: epoch.CodeLoss, Text: "ring: data may be lost: a majority"}); got != "a majority" {
 		t.Errorf("%q", got)
-	}
-}
-
-func TestNoRingTextSuggestsNoOtherNode(t *testing.T) {
-	for _, state := range []string{adminapi.StateWaiting, adminapi.StateRemoved} {
-		if text := noRingText(state); strings.Contains(text, "--addr") {
-			t.Errorf("%s: %s", state, text)
-		}
 	}
 }

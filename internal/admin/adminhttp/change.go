@@ -243,7 +243,7 @@ func isLiveMember(m *member.Membership, v gossip.View, name string) bool {
 	return err == nil && (m.Alive(object.NodeID(id)) || object.NodeID(id) == m.Self())
 }
 
-var errNoMember = errors.New(adminapi.NoMemberText)
+var errNoMember = errors.New("no member of the ring is named")
 
 // memberNamed finds a member of the ring. If a dead and a live member have the same address, alive says which one to return.
 func memberNamed(m *member.Membership, v gossip.View, name string, alive bool) (ring.NodeID, error) {

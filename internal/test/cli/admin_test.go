@@ -130,7 +130,7 @@ func TestOrders(t *testing.T) {
 	c.refused(t, 0, "was not leaving, and still holds data. If it is dead for good: rondo admin node remove", "node", "forget", at(3))
 	c.refused(t, 0, "nothing to do: no node waits to be admitted", "ring", "plan")
 	c.refused(t, 0, "nothing is staged", "ring", "commit")
-	c.refused(t, 0, "nothing to abort: no plan is running", "ring", "abort")
+	c.refused(t, 0, "only a plan that is copying can be aborted, it is stable", "ring", "abort")
 	c.refused(t, 0, "a part of a transaction, and may have lost LINEAR writes. To go on: --yes", "ring", "recover")
 	c.refused(t, 0, "they can still decide", "ring", "recover", "--yes")
 	c.refused(t, 0, "invalid argument", "ring", "rebalance", "often")
