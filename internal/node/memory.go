@@ -75,22 +75,32 @@ func (l *runtimeLimit) left(outside int64) int64 {
 // adjust adapts the limit to what the rest of the process uses. Beside the caches that is the program itself, stacks of C, and
 // memory that C's allocator holds without using it.
 func (l *runtimeLimit) adjust() {
-	if want := max(l.left(usage.Resident()-runtimeResident()), runtimeFloor()); want != l.set {
+	outside := usage.Resident() - runtimeResident()
+	if want := max(l.left(outside), l.floor(runtimeNeed(), outside)); want != l.set {
 		l.set = want
 		debug.SetMemoryLimit(want)
 	}
 }
 
-// leastGarbage may always accumulate between two collections.
-const leastGarbage = 4 << 20
+// At least usualGarbage may accumulate between two collections, or leastGarbage if only that keeps the process within memory.limit.
+const usualGarbage, leastGarbage = 4 << 20, 2 << 20
 
-// runtimeFloor returns the lowest useful limit. Below it each allocation starts a collection, which frees nothing, even in an idle node.
-func runtimeFloor() int64 {
+// floor returns the lowest useful limit. Without room for garbage each allocation starts a collection, even in an idle node.
+func (l *runtimeLimit) floor(need, outside int64) int64 {
+	usual, room := (need/usualGarbage+2)*usualGarbage, l.whole-outside
+	if need+leastGarbage > room {
+		return usual // more collections would not keep the limit either
+	}
+	return min(usual, max(room-leastGarbage, need+leastGarbage))
+}
+
+// runtimeNeed returns the limit that leaves the Go runtime no room for garbage.
+func runtimeNeed() int64 {
 	at := []metrics.Sample{{Name: "/memory/classes/heap/free:bytes"}, {Name: "/memory/classes/heap/objects:bytes"}, {Name: "/gc/heap/live:bytes"}}
 	metrics.Read(at)
 	overhead := runtimeResident() - int64(at[0].Value.Uint64()+at[1].Value.Uint64())
 	live := int64(at[2].Value.Uint64())
-	return ((overhead+live+live/32)/leastGarbage + 2) * leastGarbage // the runtime stays 3 % below its limit
+	return overhead + live + live/32 // the runtime stays 3 % below its limit
 }
 
 // runtimeResident returns the memory that the Go runtime holds and has not returned to the kernel.
