@@ -367,3 +367,39 @@ func TestSwitchWaitsForNoDisk(t *testing.T) {
 		}
 	})
 }
+
+// scannedStore counts scans.
+type scannedStore struct {
+	*heldStore
+	scans atomic.Int64
+}
+
+func (s *scannedStore) Scan(lo, hi []byte, fn func(key, row []byte) bool) error {
+	s.scans.Add(1)
+	return s.heldStore.Scan(lo, hi, fn)
+}
+
+// With data beyond memory, one scan for each partition would hold up the requests of the new epoch for seconds.
+func TestSwitchScansNoPartitionOfOtherNodes(t *testing.T) {
+	store := &scannedStore{heldStore: newHeldStore()}
+	n := silent(t, store, 1, 0, raised)
+	defer n.Close()
+	first, before := n.Ring(), store.scans.Load()
+	for id := ring.NodeID(4); id <= 5; id++ { // the second ring comes before the handover
+		next, err := ring.Rebuild(n.Ring(), append(n.Ring().Members(), ring.Node{ID: id, Weight: 1}), ring.Options{Replicas: 1})
+		if err != nil {
+			t.Fatal(err)
+		}
+		n.SwitchRing(next)
+	}
+	if scans := store.scans.Load() - before; scans != 0 {
+		t.Errorf("the switches have made %d scans, want none", scans)
+	}
+	for i := range n.partitions {
+		p := ring.Partition(i)
+		want := first.PreferenceList(p)[0] == 1 && n.Ring().PreferenceList(p)[0] != 1
+		if got := n.partitions[i].core.Transfer().Role == dynamo.TransferClear; got != want {
+			t.Errorf("partition %d is to be handed over: %v, want %v", i, got, want)
+		}
+	}
+}

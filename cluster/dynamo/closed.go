@@ -61,7 +61,7 @@ func (p *Partition) Open() error {
 	} else {
 		p.permission.losePermissions(en.Place.IDs)
 	}
-	p.transfers.Plan(false)
+	p.transfers.Plan()
 	en.Record.Open()
 	return nil
 }

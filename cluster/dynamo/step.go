@@ -278,7 +278,7 @@ func (p *Partition) SwitchRing(now Time, r *ring.Ring) {
 	if p.voter.DoubtAlone(); p.voter.Unsettled() {
 		p.en.Agenda.First(local.Work{Kind: local.WorkSettle})
 	}
-	p.transfers.Plan(true)
+	p.transfers.RingChanged(old.Self >= 0)
 	p.dispatch.coord.Syncs.Cancel()
 	p.dispatch.ops.ForEach(local.Work{Kind: local.WorkSwitch}, nil)
 	if !p.hints.Empty() {

@@ -85,7 +85,7 @@ func (p *Partition) Lose(now Time, spans []object.Span) {
 	p.en.Lost.Spans = object.JoinSpans(append(slices.Clone(p.en.Lost.Spans), spans...))
 	p.rounds.SetInSync(false)
 	p.en.Store.Reset()
-	p.transfers.Plan(false)
+	p.transfers.Plan()
 	p.en.Agenda.Wake(now)
 }
 

@@ -153,9 +153,18 @@ type mover interface {
 	took(*Transfers, timing.Time, *transfer, *ask, *wire.Fetched)
 }
 
-// Plan finds out what this node has to do in the ring of now. live says that the node has been running since before
-// it: then it knows that it has not begun to copy.
-func (tr *Transfers) Plan(live bool) {
+// Plan finds out from the store what this node has to do in the present ring.
+func (tr *Transfers) Plan() { tr.plan(false, tr.StoresSome) }
+
+// RingChanged is Plan for a ring that the running node adopts. It leaves the search for rows to hand over to Move, because requests of
+// the new epoch wait until all partitions have switched.
+func (tr *Transfers) RingChanged(wasOwner bool) {
+	mayStore := wasOwner || !tr.Idle()
+	tr.plan(true, func() (bool, error) { return mayStore, nil })
+}
+
+// plan replaces the transfer. live says that the node has been running since before the ring, so it has not begun to copy.
+func (tr *Transfers) plan(live bool, mayStore func() (bool, error)) {
 	tr.active = nil
 	tr.version++
 	switch {
@@ -173,7 +182,7 @@ func (tr *Transfers) Plan(live bool) {
 		tr.active = &transfer{role: Copy, begun: !live, does: copying{}}
 	case tr.Place.Self < 0:
 		// Where that cannot be found out it comes to light as it is done.
-		if some, err := tr.StoresSome(); some || err != nil {
+		if some, err := mayStore(); some || err != nil {
 			tr.active = &transfer{role: Clear, does: &clearing{}}
 		}
 	}
@@ -214,7 +223,7 @@ func (tr *Transfers) Move(now timing.Time) {
 		tr.purgeSome(t)
 	case tr.mergeNext(now, t):
 	case t.deleted:
-		tr.Plan(false)
+		tr.Plan()
 	case t.deletes:
 		tr.deleteAll(now, t)
 	case t.x != nil:
