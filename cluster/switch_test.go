@@ -403,3 +403,56 @@ func TestSwitchScansNoPartitionOfOtherNodes(t *testing.T) {
 		}
 	}
 }
+
+func TestSwitchScansNoPartitionAroundItsLoad(t *testing.T) {
+	check := func(err error) {
+		t.Helper()
+		if err != nil {
+			t.Fatal(err)
+		}
+	}
+	d, err := ring.Found(ring.Founding{Cluster: "aa", Name: "n", Replicas: 1, Slots: 512, Members: []ring.Member{member(1), member(2)}})
+	check(err)
+	first, err := d.Ring()
+	check(err)
+	store := &scannedStore{heldStore: newHeldStore()}
+	n, err := NewNode(Options{
+		Store: store, ID: 1, Inc: 7, SlotsPerPartition: 512, RaiseCeiling: raised,
+		Ring: first, Links: void{}, Alive: func(object.NodeID) bool { return true },
+	})
+	check(err)
+	defer n.Close()
+	adopt := func(next *ring.Document) {
+		r, err := next.Ring()
+		check(err)
+		store.scans.Store(0)
+		n.SwitchRing(r)
+		if scans := store.scans.Load(); scans != 0 {
+			t.Errorf("the switch to epoch %d has made %d scans, want none", next.Epoch, scans)
+		}
+	}
+	plan, err := d.Propose([]ring.Change{{Kind: ring.Leave, ID: 2}}, ring.PlanOptions{Load: true})
+	check(err)
+	adopt(plan.Next)
+	for _, number := range plan.Next.Moving {
+		check(loadNothing(&n.partitions[number]))
+	}
+	copying, _ := ring.Next(plan.Next, func(ring.NodeID) ring.Known {
+		return ring.Known{Alive: true, Adopted: plan.Next.Epoch, Copied: plan.Next.Epoch}
+	})
+	adopt(copying)
+}
+
+// loadNothing completes a partition's load as if its source were empty.
+func loadNothing(p *partition) error {
+	var attempt dynamo.LoadAttempt
+	var begun, ended error
+	now, load := p.node.Time(), &p.core.Load
+	p.mu.Lock()
+	batches := p.stepLocked(now, nil, p.core.Move)
+	batches = p.stepLocked(now, batches, func(dynamo.Time) { attempt, begun = load.Begin(now) })
+	batches = p.stepLocked(now, batches, func(dynamo.Time) { ended = load.Store(now, &attempt, &dynamo.LoadBatch{Position: attempt.Rest.Hi}) })
+	p.mu.Unlock()
+	p.node.commitWaiters.hand(batches)
+	return errors.Join(begun, ended)
+}

@@ -72,6 +72,7 @@ func (s *stage) plan(f []string) error {
 }
 
 func (s *stage) beginLoad(a *actor) (err error) {
+	s.step(a, "looks for its own rows", func(p *Partition) { p.Move(s.now) })
 	s.step(a, "begins to load", func(p *Partition) { _, err = p.Load.Begin(s.now) })
 	return err
 }

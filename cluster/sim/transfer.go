@@ -14,6 +14,7 @@ type transfer struct {
 	syncs  bool
 	audits bool // a step of the auditor is scheduled
 	purges bool // a BeginPurge is scheduled
+	moved  bool // the transfer had moved rows at the previous look
 
 	loading *loading // nil until the node loads or sends the partition
 }
@@ -36,11 +37,12 @@ func (n *node) watchTransfer(p int) {
 			w.beginsToCopy(n, p)
 		case s.Role == dynamo.TransferClear && w.phase == chaos && w.plan.dwellsOnMoves() && w.orders.chance(0.7):
 			w.mumble(n, second) // not all that it hands over arrives
-		case was.role == dynamo.TransferClear && s.Role == dynamo.TransferNone:
+		case was.role == dynamo.TransferClear && s.Role == dynamo.TransferNone && was.moved:
 			w.totals.Clears++
 		}
 		n.noteProgress()
 	}
+	t.moved = s.Rows > 0
 	n.schedulePurge(p)
 	if s.Loads {
 		t.loadingOf(n, p).schedule()

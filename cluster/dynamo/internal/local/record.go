@@ -54,6 +54,7 @@ func (r *AuditRecord) RingChanged(wasOwner, wasAlone bool) {
 	case en.Alone && wasAlone:
 	case en.Alone, r.movesWithLoss(): // a standalone node keeps no journal
 		r.Distrust()
+	case !wasOwner && r.Audited && en.Loaded.Epoch != 0: // the load has set the record, and a scan would hold up the switch
 	case (wasAlone || !wasOwner) && en.Place.Self >= 0 && r.empty():
 		r.Trust()
 	case wasAlone:

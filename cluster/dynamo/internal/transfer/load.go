@@ -68,6 +68,13 @@ func (tr *Transfers) OfferLoad(epoch ring.Epoch, rows, bytes int) (LoadOffer, er
 	return LoadOffer{Head: head, Span: tr.Place.Span(), Version: tr.version}, nil
 }
 
+// decideLoad lets this node load the partition only if it has no rows of it.
+func (tr *Transfers) decideLoad(t *transfer) {
+	some, err := tr.StoresSome()
+	keeps := some || err != nil // a table would replace rows that no other node may have
+	t.mayLoad, t.loads, t.done = false, !keeps, keeps
+}
+
 // BeginLoad begins an attempt, and ends the previous attempt.
 func (tr *Transfers) BeginLoad(now timing.Time) (LoadAttempt, error) {
 	if !tr.Status().Loads {

@@ -128,6 +128,7 @@ type transfer struct {
 	bytes     uint64
 	deletes   bool     // the rows are handed over, or are those of a useless load
 	deleted   bool     // they are gone
+	mayLoad   bool     // TransferCopy in the loading epoch, before decideLoad
 	loads     bool     // TransferCopy in the loading epoch
 	copies    CopyOf   // TransferRepair: which copy it is
 	unsynced  bool     // TransferRepair: see TransferStatus
@@ -153,18 +154,18 @@ type mover interface {
 	took(*Transfers, timing.Time, *transfer, *ask, *wire.Fetched)
 }
 
-// Plan finds out from the store what this node has to do in the present ring.
+// Plan chooses the transfer for the present ring. It may scan the store.
 func (tr *Transfers) Plan() { tr.plan(false, tr.StoresSome) }
 
-// RingChanged is Plan for a ring that the running node adopts. It leaves the search for rows to hand over to Move, because requests of
+// RingChanged is Plan for a ring that the running node adopts. It leaves all scans to Move, because requests of
 // the new epoch wait until all partitions have switched.
 func (tr *Transfers) RingChanged(wasOwner bool) {
-	mayStore := wasOwner || !tr.Idle()
-	tr.plan(true, func() (bool, error) { return mayStore, nil })
+	mayHaveRows := wasOwner || !tr.Idle() // a non-owner without a transfer stores no rows
+	tr.plan(true, func() (bool, error) { return mayHaveRows, nil })
 }
 
 // plan replaces the transfer. live says that the node has been running since before the ring, so it has not begun to copy.
-func (tr *Transfers) plan(live bool, mayStore func() (bool, error)) {
+func (tr *Transfers) plan(live bool, mayHaveRows func() (bool, error)) {
 	tr.active = nil
 	tr.version++
 	switch {
@@ -175,14 +176,13 @@ func (tr *Transfers) plan(live bool, mayStore func() (bool, error)) {
 		}
 		return
 	case tr.Place.Loads(tr.Opts.ID):
-		some, err := tr.StoresSome()
-		keeps := (some || err != nil) && tr.Loaded.Epoch != tr.Place.Ring.Epoch() // a table would replace rows that no other node may have
-		tr.active = &transfer{role: Copy, loads: !keeps, done: keeps}
+		resumes := tr.Loaded.Epoch == tr.Place.Ring.Epoch()
+		tr.active = &transfer{role: Copy, loads: resumes, mayLoad: !resumes}
 	case slices.Contains(tr.Place.Ring.Copiers(tr.Place.Number), ring.NodeID(tr.Opts.ID)):
 		tr.active = &transfer{role: Copy, begun: !live, does: copying{}}
 	case tr.Place.Self < 0:
-		// Where that cannot be found out it comes to light as it is done.
-		if some, err := mayStore(); some || err != nil {
+		// The handover checks again, and reports an error.
+		if some, err := mayHaveRows(); some || err != nil {
 			tr.active = &transfer{role: Clear, does: &clearing{}}
 		}
 	}
@@ -219,6 +219,8 @@ func (tr *Transfers) Move(now timing.Time) {
 		return
 	}
 	switch {
+	case t.mayLoad:
+		tr.decideLoad(t)
 	case t.role == Purge:
 		tr.purgeSome(t)
 	case tr.mergeNext(now, t):
