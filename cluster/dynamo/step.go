@@ -262,7 +262,7 @@ func (p *Partition) SwitchRing(now Time, r *ring.Ring) {
 	p.permission.ringChanged(&old)
 	p.audit.Interrupt()
 	p.en.Journal.RingChanged(wasAlone)
-	p.en.Record.RingChanged(old.Self >= 0, wasAlone)
+	p.en.Record.RingChanged(&old, wasAlone)
 	// A standalone node has no leader, so its ballot ends even if the lists stay.
 	if p.en.Place.Since <= before && (wasAlone || !p.en.Alone || !p.en.Votes) {
 		// What a peer of a later epoch refused waits for this one, whatever has changed in it.

@@ -47,14 +47,14 @@ func (r *AuditRecord) Open() {
 }
 
 // RingChanged updates the record after a switch of the ring.
-func (r *AuditRecord) RingChanged(wasOwner, wasAlone bool) {
-	en := r.en
+func (r *AuditRecord) RingChanged(before *Placement, wasAlone bool) {
+	en, wasOwner := r.en, before.Self >= 0
 	r.Notify()
 	switch {
 	case en.Alone && wasAlone:
 	case en.Alone, r.movesWithLoss(): // a standalone node keeps no journal
 		r.Distrust()
-	case !wasOwner && r.Audited && en.Loaded.Epoch != 0: // the load has set the record, and a scan would hold up the switch
+	case r.Audited && before.Loads(en.Opts.ID): // the record covers the loaded or kept rows, and a scan would hold up the switch
 	case (wasAlone || !wasOwner) && en.Place.Self >= 0 && r.empty():
 		r.Trust()
 	case wasAlone:
