@@ -434,8 +434,8 @@ func TestSwitchScansNoPartitionAroundItsLoad(t *testing.T) {
 	plan, err := d.Propose([]ring.Change{{Kind: ring.Leave, ID: 2}}, ring.PlanOptions{Load: true})
 	check(err)
 	adopt(plan.Next)
-	for _, number := range plan.Next.Moving {
-		check(loadNothing(&n.partitions[number]))
+	for i, number := range plan.Next.Moving[1:] { // the first is not loaded, like a partition with kept rows
+		check(loadNothing(&n.partitions[number], &dynamo.LoadHead{Unaudited: i%2 == 0}))
 	}
 	copying, _ := ring.Next(plan.Next, func(ring.NodeID) ring.Known {
 		return ring.Known{Alive: true, Adopted: plan.Next.Epoch, Copied: plan.Next.Epoch}
@@ -444,14 +444,16 @@ func TestSwitchScansNoPartitionAroundItsLoad(t *testing.T) {
 }
 
 // loadNothing completes a partition's load as if its source were empty.
-func loadNothing(p *partition) error {
+func loadNothing(p *partition, source *dynamo.LoadHead) error {
 	var attempt dynamo.LoadAttempt
 	var begun, ended error
 	now, load := p.node.Time(), &p.core.Load
 	p.mu.Lock()
 	batches := p.stepLocked(now, nil, p.core.Move)
 	batches = p.stepLocked(now, batches, func(dynamo.Time) { attempt, begun = load.Begin(now) })
-	batches = p.stepLocked(now, batches, func(dynamo.Time) { ended = load.Store(now, &attempt, &dynamo.LoadBatch{Position: attempt.Rest.Hi}) })
+	batches = p.stepLocked(now, batches, func(dynamo.Time) {
+		ended = load.Store(now, &attempt, &dynamo.LoadBatch{Head: source, Position: attempt.Rest.Hi})
+	})
 	p.mu.Unlock()
 	p.node.commitWaiters.hand(batches)
 	return errors.Join(begun, ended)

@@ -54,7 +54,7 @@ func (r *AuditRecord) RingChanged(before *Placement, wasAlone bool) {
 	case en.Alone && wasAlone:
 	case en.Alone, r.movesWithLoss(): // a standalone node keeps no journal
 		r.Distrust()
-	case r.Audited && before.Loads(en.Opts.ID): // the record covers the loaded or kept rows, and a scan would hold up the switch
+	case before.Loads(en.Opts.ID): // the record covers the loaded or kept rows, and a scan would hold up the switch
 	case (wasAlone || !wasOwner) && en.Place.Self >= 0 && r.empty():
 		r.Trust()
 	case wasAlone:
