@@ -6,10 +6,13 @@ import (
 	"strconv"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
+	"github.com/rondokv/rondo/cluster/epoch"
 	"github.com/rondokv/rondo/cluster/keyspace"
 	"github.com/rondokv/rondo/cluster/quorum"
+	"github.com/rondokv/rondo/cluster/ring"
 	"github.com/rondokv/rondo/engine/object"
 )
 
@@ -104,4 +107,67 @@ func TestDamagedHintsCloseNoPartition(t *testing.T) {
 		t.Fatalf("only %d partitions are open", openPartitionsOf(n))
 	}
 	c.must(2, "SET k v", quorum.All, "OK")
+}
+
+// closeNextNode keeps the partitions of the next new node closed, until the returned store is back.
+func (v *hamlet) closeNextNode() *coldDatabases {
+	store := &coldDatabases{brittle: newBrittle()}
+	v.tune = func(o *Options) { o.Store, v.tune = store, nil }
+	return store
+}
+
+func TestJoinWaitsForClosedPartitions(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		v := &hamlet{t: t, homes: map[object.NodeID]*cottage{}}
+		defer v.close()
+		d, err := ring.Found(ring.Founding{Cluster: "aa", Name: "n", Replicas: 1, Slots: 1024, Members: []ring.Member{member(1)}})
+		if err != nil {
+			t.Fatal(err)
+		}
+		first := v.settler(1, d)
+		first.writeAll(t, "1")
+		store := v.closeNextNode()
+		second := v.settler(2, nil)
+		defer v.admit(second)()
+		<-time.After(20 * time.Second)
+		if stage := first.node.Ring().Stage(); stage != ring.Copying {
+			t.Errorf("the ring is %v, although the new node has copied nothing", stage)
+		}
+		store.back.Store(true)
+		<-time.After(20 * time.Second)
+		if stage := first.node.Ring().Stage(); stage != ring.Stable {
+			t.Errorf("the ring is %v, although the partitions have opened", stage)
+		}
+		second.readAll(t, "1")
+	})
+}
+
+func TestLeaveWaitsForClosedPartitions(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		v := &hamlet{t: t, homes: map[object.NodeID]*cottage{}}
+		defer v.close()
+		members := []ring.Member{member(1), member(2), member(3), member(4)}
+		d, err := ring.Found(ring.Founding{Cluster: "aa", Name: "n", Replicas: 3, Slots: 1024, Members: members})
+		if err != nil {
+			t.Fatal(err)
+		}
+		store := v.closeNextNode()
+		leaver, first := v.settler(4, d), v.settler(1, d)
+		v.settler(2, d)
+		v.settler(3, d)
+		v.look(nil)
+		out, err := first.keeper.Do(t.Context(), epoch.Command{Kind: epoch.CommandChange, Changes: []ring.Change{{Kind: ring.Leave, ID: 4}}})
+		if err != nil || out.Code != epoch.CodeOK {
+			t.Fatal(err, out.Code, out.Text)
+		}
+		<-time.After(time.Minute)
+		if stage := first.node.Ring().Stage(); stage != ring.Stable || len(leaver.gone) > 0 {
+			t.Errorf("the ring is %v, and the node has left: %v. It must stay in a stable ring for its handover", stage, len(leaver.gone) > 0)
+		}
+		store.back.Store(true)
+		<-time.After(20 * time.Second)
+		if len(leaver.gone) == 0 {
+			t.Error("the node has not left, although its partitions have opened")
+		}
+	})
 }

@@ -104,6 +104,19 @@ type work struct {
 	done           int // partitions
 	bytes, rows    uint64
 	doneBytes      uint64 // of the partitions that are done
+
+	// The work of closed partitions is left until they open, which causes a rescan.
+	closedCopies, closedClears int
+}
+
+// noteClosed counts the work that a closed partition may have.
+func (w *work) noteClosed(r *ring.Ring, p ring.Partition, self ring.NodeID) {
+	switch {
+	case slices.Contains(r.Loaders(p), self), slices.Contains(r.Copiers(p), self):
+		w.closedCopies++
+	case !r.Owns(p, self): // it may have rows or hints
+		w.closedClears++
+	}
 }
 
 // transfer is one partition that is being copied or cleared.
@@ -185,8 +198,11 @@ func (m *Mover) scan() {
 	if m.o.Report == nil {
 		return
 	}
+	self := ring.NodeID(m.o.Self)
 	for i := range r.Partitions() {
+		open := false
 		m.o.Node.Lock(i, func(p Partition) {
+			open = true
 			switch s := p.Core().Transfer(); {
 			case s.Role == dynamo.TransferCopy && !s.Done:
 				w.copies = append(w.copies, i)
@@ -195,8 +211,11 @@ func (m *Mover) scan() {
 			case s.Role == dynamo.TransferClear:
 				w.clears = append(w.clears, i)
 			}
-			w.owner = w.owner || r.Owns(ring.Partition(i), ring.NodeID(m.o.Self))
 		})
+		if !open {
+			w.noteClosed(r, ring.Partition(i), self)
+		}
+		w.owner = w.owner || r.Owns(ring.Partition(i), self)
 	}
 }
 
@@ -322,8 +341,11 @@ func (m *Mover) loadsDurable() bool {
 // report reports progress at intervals, and when all is done. It returns whether another report is due later.
 func (m *Mover) report(now time.Time) (more bool) {
 	w := &m.work
-	left := len(w.copies) + len(w.clears) + len(w.active)
-	copying := len(w.copies) > 0 || slices.ContainsFunc(w.active, func(l *transfer) bool { return l.copy })
+	left := len(w.copies) + len(w.clears) + len(w.active) + w.closedCopies
+	if !w.owner { // an owner stays in the ring, so it can hand over later
+		left += w.closedClears
+	}
+	copying := len(w.copies)+w.closedCopies > 0 || slices.ContainsFunc(w.active, func(l *transfer) bool { return l.copy })
 	s := Moves{Epoch: w.epoch, Copying: copying, Done: w.done, Left: left, BytesDone: w.bytes, Rows: w.rows, ETA: -1}
 	if w.done > 0 {
 		s.BytesLeft = w.doneBytes / uint64(w.done) * uint64(left)
