@@ -27,6 +27,9 @@ type openError struct {
 func (e *openError) Error() string { return fmt.Sprintf("open partition %d: %v", e.partition, e.cause) }
 func (e *openError) Unwrap() error { return e.cause }
 
+// ClosedPartitions returns how many partitions the node does not serve, because it cannot read their state. The number never rises.
+func (n *Node) ClosedPartitions() int { return n.partitions.closed() }
+
 // opener opens the partitions, and retries the partitions whose state cannot be read, as in an outage of the tier.
 type opener struct {
 	healer *healer
@@ -49,7 +52,7 @@ func (o *opener) openAll(all partitionTable) {
 	}
 	if len(o.closed) > 0 {
 		o.log.Error("a partition is not served", "partitions", len(o.closed), "error", o.closed[0].unreadable,
-			"next", "the node keeps trying. If a file is damaged, replace the node")
+			"next", "the node keeps trying. If a file is damaged, stop the node and replace it")
 	}
 }
 

@@ -99,6 +99,24 @@ func TestStandalonePartitionsOpenAfterAnOutage(t *testing.T) {
 	c.must(0, "GET k", quorum.One, "old")
 }
 
+func TestPauseFailsIfAPartitionOpens(t *testing.T) {
+	t.Parallel()
+	c := newTown(t, 3, 3, withTier)
+	store := &coldDatabases{brittle: c.stores[2]}
+	n := c.restartWith(2, store)
+	pause := n.PauseTransactions(time.Hour)
+	defer pause.End()
+	pause.Copying()
+	if err := pause.Kept(); err != nil || n.ClosedPartitions() != len(n.partitions) {
+		t.Errorf("with %d closed partitions: %v", n.ClosedPartitions(), err)
+	}
+	store.back.Store(true)
+	awaitOpen(t, n)
+	if pause.Kept() == nil {
+		t.Error("the pause counts as kept, although the opened partitions are not paused")
+	}
+}
+
 func TestDamagedHintsCloseNoPartition(t *testing.T) {
 	c := newTown(t, 3, 3)
 	store := c.stores[2]

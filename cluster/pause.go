@@ -23,11 +23,13 @@ type Pause struct {
 	lease     time.Duration
 	until     dynamo.Time
 	recovered uint64 // at Copying
+	closed    int    // how many partitions the pause has left out
 }
 
 // PauseTransactions begins a pause. It ends by itself after the lease.
 func (n *Node) PauseTransactions(lease time.Duration) *Pause {
 	ps := &Pause{view: n.view, partitions: &n.partitions, commitWaiters: &n.commitWaiters, lease: lease, until: n.Time() + dynamo.Time(lease)}
+	ps.closed = n.partitions.closed()
 	ps.step(func(core *dynamo.Partition, now dynamo.Time) { core.Pause(now, ps.until) })
 	return ps
 }
@@ -74,6 +76,8 @@ func (ps *Pause) countRecovered() (sum uint64) {
 // Kept returns nil if the pause has held until now. REQUIRES: Copying.
 func (ps *Pause) Kept() error {
 	switch {
+	case ps.partitions.closed() != ps.closed:
+		return errors.New("a partition has opened during the pause: make another backup")
 	case ps.countRecovered() != ps.recovered:
 		return errors.New("a transaction of a former primary was committed during the copy")
 	case ps.view.Time() >= ps.until:

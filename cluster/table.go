@@ -54,6 +54,14 @@ func (t partitionTable) namedBy(m wire.Message) *partition {
 	return &t[min(int(m.Head().Partition), len(t)-1)]
 }
 
+// closed counts the partitions that have not opened yet.
+func (t partitionTable) closed() (count int) {
+	for i := range t {
+		count += one(!t[i].open.Load())
+	}
+	return count
+}
+
 // eachLocked is everyLocked for the open partitions.
 func (t partitionTable) eachLocked(fn func(*partition)) {
 	t.everyLocked(func(p *partition) {

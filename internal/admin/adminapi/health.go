@@ -213,6 +213,7 @@ func (j *judgement) liveMembers(members []Member) {
 		j.find(Degraded, j.subject(some, "has", "have")+" damaged files, whose rows no other node can send now.",
 			"Start all members, or else restore or replace "+j.p.Label(some[0].ID)+". To check the files: rondo admin scrub --watch")
 	}
+	j.closedPartitions(live)
 }
 
 // copies finds replicas that are behind. Partitions that were not compared yet are no fault, and neither are the hints that a slow

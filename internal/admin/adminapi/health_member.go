@@ -62,6 +62,14 @@ func (j *judgement) sickMembers() {
 	}
 }
 
+// closedPartitions names the members that are up, but do not serve all their partitions.
+func (j *judgement) closedPartitions(live []Member) {
+	if some := where(live, func(m *Member) bool { return m.ClosedPartitions > 0 }); len(some) > 0 {
+		j.find(Degraded, j.subject(some, "cannot", "cannot")+" open some partitions.",
+			"Read the log of "+j.p.Label(some[0].ID)+". If a file is damaged, restore or replace the node. After an outage of the tier, wait: "+runWait)
+	}
+}
+
 // stalledSeconds is how long a move may make no progress.
 const stalledSeconds = 60
 

@@ -74,6 +74,7 @@ func TestJudge(t *testing.T) {
 		"a cut link":       {ringOf(3), func(p *Ring) { p.Members[1].Unreachable = []string{"id3"} }, Degraded, false, "n2 (h:2) cannot reach n3.", runList + " --addr h:2"},
 		"a full disk":      {ringOf(3), func(p *Ring) { p.Members[2].Unwritable = "disk full" }, Degraded, false, "n3 (h:3) refuses writes: disk full.", runWait},
 		"damaged files":    {ringOf(3), func(p *Ring) { p.Members[2].Damaged = true }, Degraded, false, "n3 (h:3) has damaged files", "scrub --watch"},
+		"closed replicas":  {ringOf(3), func(p *Ring) { p.Members[2].ClosedPartitions = 1 }, Degraded, false, "n3 (h:3) cannot open some partitions.", runWait},
 		"damaged rows":     {ringOf(3), func(p *Ring) { p.Copies.Damaged = 2 }, Degraded, false, "2 partitions have a copy with damaged rows", "scrub --watch"},
 		"a backlog":        {ringOf(3), func(p *Ring) { p.Copies.Hinted, p.Copies.Backlog = 1, 1 }, Degraded, false, "1 partition has a copy that missed writes", runWait},
 		"dropped hints":    {ringOf(3), func(p *Ring) { p.Copies.Apart = 1 }, Degraded, false, "until the next repair", "repair --watch"},

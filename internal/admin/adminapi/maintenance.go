@@ -84,6 +84,8 @@ type NodeBackup struct {
 	Step   string `json:"step,omitempty"`   // the step of the request, if the node has done it
 	// Reaches is how many members the node reaches, including itself. Only answers to steps have it.
 	Reaches int `json:"reaches,omitempty"`
+	// ClosedPartitions is as in NodeStats. Answers to probes have it.
+	ClosedPartitions int `json:"partitions_closed,omitempty"`
 	// Compacting says that the node frees disk space for a backup. Only answers to steps have it.
 	Compacting bool `json:"compacting,omitempty"`
 

@@ -158,6 +158,7 @@ type Member struct {
 
 	MovesIdleSeconds int64 `json:"moves_idle_seconds,omitempty"` // as in NodeStats
 	ClockAheadMs     int64 `json:"clock_ahead_ms,omitempty"`     // as in NodeStats
+	ClosedPartitions int   `json:"partitions_closed,omitempty"`  // as in NodeStats
 
 	// Replaces is the id of the member that a waiting node is to replace. With ReplaceError it is the text of the node's setting replace.
 	Replaces     string `json:"replaces,omitempty"`

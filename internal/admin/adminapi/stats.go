@@ -34,6 +34,9 @@ type NodeStats struct {
 	Damaged           bool   `json:"damaged"`             // the store has found unreadable data since the start
 	Unrepaired        bool   `json:"unrepaired"`          // some damaged rows are not replaced, and no other node can send them now
 
+	// ClosedPartitions is how many partitions the node does not serve, because it cannot read their state.
+	ClosedPartitions int `json:"partitions_closed,omitempty"`
+
 	// MovesIdleSeconds is the time since the node last copied or cleared anything, or adopted a ring. It is 0 while the node has no part in a change.
 	MovesIdleSeconds int64 `json:"moves_idle_seconds,omitempty"`
 

@@ -185,6 +185,9 @@ func (api *API) ownBackup(req adminapi.BackupRequest) adminapi.NodeBackup {
 		id, _, _ := api.node.Store.Identity()
 		line := adminapi.NodeBackup{Node: member.HexID(id), Client: api.node.Advertise, Name: req.Name, Step: req.Step, ID: req.ID, Reaches: reachedMembers(m)}
 		line.Compacting = engine.NewDisk(api.node.Store).Shrinking()
+		if m != nil && m.Core() != nil {
+			line.ClosedPartitions = m.Core().ClosedPartitions()
+		}
 		if err != nil {
 			line.Stage, line.Error, line.Step = adminapi.BackupFailed, err.Error(), ""
 		}

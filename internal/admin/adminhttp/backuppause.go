@@ -1,7 +1,6 @@
 package adminhttp
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -74,8 +73,11 @@ func (api *API) leadBackup(name string) (adminapi.BackupStatus, error) {
 // take part. Otherwise each member runs barriers.
 func (api *API) leadSteps(req adminapi.BackupRequest, p adminapi.BackupStatus) (_ adminapi.BackupStatus, err error) {
 	name, down := req.Name, p.Missing
-	_, m := api.progress()
-	if why := cmp.Or(stepError(&p, stepProbe, down), majorityError(m, &p)); why != nil || len(p.Nodes) == 1 {
+	why := stepError(&p, stepProbe, down)
+	if _, m := api.progress(); why == nil && len(p.Nodes)+len(down) > 1 {
+		why = majorityError(m.View().Ring, &p)
+	}
+	if why != nil || len(p.Nodes) == 1 {
 		if why != nil {
 			api.node.Log.Warn("the backup does not pause transactions, and may contain a part of one", "reason", why)
 		}
@@ -96,15 +98,12 @@ func (api *API) leadSteps(req adminapi.BackupRequest, p adminapi.BackupStatus) (
 }
 
 // majorityError returns nil if the members that have answered are a majority of each partition. Other registers could never become empty.
-func majorityError(m *member.Membership, p *adminapi.BackupStatus) error {
-	if len(p.Missing) == 0 {
-		return nil
-	}
-	r := m.View().Ring
+// A member with closed partitions does not count, because it cannot see all its registers.
+func majorityError(r *ring.Ring, p *adminapi.BackupStatus) error {
 	for partition := range r.Partitions() {
 		owners, answers := r.PreferenceList(ring.Partition(partition)), 0
 		for _, id := range owners {
-			if _, answered := lineOf(p, member.HexID(object.NodeID(id))); answered {
+			if l, answered := lineOf(p, member.HexID(object.NodeID(id))); answered && l.ClosedPartitions == 0 {
 				answers++
 			}
 		}

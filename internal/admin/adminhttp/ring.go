@@ -172,7 +172,7 @@ func addStats(m *adminapi.Member, stats adminapi.Stats) {
 	default:
 		n := &stats.Nodes[i]
 		// Damage that was repaired is no fault any more.
-		m.Starting, m.Unwritable, m.Damaged = n.Starting, n.Unwritable, n.Unrepaired
+		m.Starting, m.Unwritable, m.Damaged, m.ClosedPartitions = n.Starting, n.Unwritable, n.Unrepaired, n.ClosedPartitions
 		m.MovesIdleSeconds, m.Tier, m.ClockAheadMs = n.MovesIdleSeconds, n.Tier.State, n.ClockAheadMs
 		if !n.Starting {
 			m.Usage = &adminapi.Usage{Keys: n.Keys, Bytes: n.DiskBytes}

@@ -147,9 +147,9 @@ func (api *API) sample() adminapi.NodeStats {
 			n.HintsPendingBytes += bytes
 		}
 		n.MovesIdleSeconds = int64(m.Core().Mover().Status().Idle(time.Now()).Seconds())
-		n.Unrepaired = m.Core().Scrubber().Status().Damaged > 0
+		n.Unrepaired, n.ClosedPartitions = m.Core().Scrubber().Status().Damaged > 0, m.Core().ClosedPartitions()
 	} else if api.node.State == nil && api.node.Server() != nil {
-		n.Unrepaired = api.node.Core().Scrubber().Status().Damaged > 0
+		n.Unrepaired, n.ClosedPartitions = api.node.Core().Scrubber().Status().Damaged > 0, api.node.Core().ClosedPartitions()
 	}
 	if t := engine.TierOf(api.node.Store); t != nil {
 		n.Tier, _ = sampleTier(t.Status())
