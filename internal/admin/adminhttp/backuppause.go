@@ -1,6 +1,7 @@
 package adminhttp
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -73,15 +74,15 @@ func (api *API) leadBackup(name string) (adminapi.BackupStatus, error) {
 // take part. Otherwise each member runs barriers.
 func (api *API) leadSteps(req adminapi.BackupRequest, p adminapi.BackupStatus) (_ adminapi.BackupStatus, err error) {
 	name, down := req.Name, p.Missing
-	why := stepError(&p, stepProbe, down)
-	if _, m := api.progress(); why == nil && len(p.Nodes)+len(down) > 1 {
-		why = majorityError(m.View().Ring, &p)
-	}
-	if why != nil || len(p.Nodes) == 1 {
+	_, m := api.progress()
+	if why := cmp.Or(stepError(&p, stepProbe, down), majorityError(m, &p)); why != nil || len(p.Nodes) == 1 {
 		if why != nil {
 			api.node.Log.Warn("the backup does not pause transactions, and may contain a part of one", "reason", why)
 		}
 		return api.askBackup(adminapi.BackupRequest{Name: name, ID: req.ID, Begin: true})
+	}
+	if majorityError(m, closedAsMissing(&p)) != nil { // the pause still protects the other partitions
+		api.node.Log.Warn("the backup may contain a part of a transaction, because nodes cannot open some partitions", "next", "run rondo status")
 	}
 	finish, began := adminapi.BackupRequest{Name: name, ID: req.ID, Step: stepFinish}, time.Now()
 	for _, step := range []string{stepPause, stepQuiet, stepCopy, stepResume} {
@@ -98,12 +99,15 @@ func (api *API) leadSteps(req adminapi.BackupRequest, p adminapi.BackupStatus) (
 }
 
 // majorityError returns nil if the members that have answered are a majority of each partition. Other registers could never become empty.
-// A member with closed partitions does not count, because it cannot see all its registers.
-func majorityError(r *ring.Ring, p *adminapi.BackupStatus) error {
+func majorityError(m *member.Membership, p *adminapi.BackupStatus) error {
+	if len(p.Missing) == 0 {
+		return nil
+	}
+	r := m.View().Ring
 	for partition := range r.Partitions() {
 		owners, answers := r.PreferenceList(ring.Partition(partition)), 0
 		for _, id := range owners {
-			if l, answered := lineOf(p, member.HexID(object.NodeID(id))); answered && l.ClosedPartitions == 0 {
+			if _, answered := lineOf(p, member.HexID(object.NodeID(id))); answered {
 				answers++
 			}
 		}
@@ -112,6 +116,19 @@ func majorityError(r *ring.Ring, p *adminapi.BackupStatus) error {
 		}
 	}
 	return nil
+}
+
+// closedAsMissing counts the members with closed partitions as missing, because they cannot see all their registers.
+func closedAsMissing(p *adminapi.BackupStatus) *adminapi.BackupStatus {
+	counted := &adminapi.BackupStatus{Missing: slices.Clone(p.Missing)}
+	for _, l := range p.Nodes {
+		if l.ClosedPartitions > 0 {
+			counted.Missing = append(counted.Missing, l)
+		} else {
+			counted.Nodes = append(counted.Nodes, l)
+		}
+	}
+	return counted
 }
 
 // reachedMembers returns adminapi.NodeBackup.Reaches. m may be nil.

@@ -8,9 +8,6 @@ import (
 	"net/http/httptest"
 	"testing"
 
-	"github.com/rondokv/rondo/cluster/member"
-	"github.com/rondokv/rondo/cluster/ring"
-	"github.com/rondokv/rondo/engine/object"
 	"github.com/rondokv/rondo/internal/admin/adminapi"
 )
 
@@ -56,21 +53,11 @@ func TestAbandonedRequestBeginsNoBackup(t *testing.T) {
 	}
 }
 
-func TestPauseNeedsAMajorityWithOpenPartitions(t *testing.T) {
-	r, err := ring.Build([]ring.Node{{ID: 1, Weight: 1}, {ID: 2, Weight: 1}, {ID: 3, Weight: 1}}, ring.Options{Replicas: 3, SlotsPerPartition: 1024})
-	if err != nil {
-		t.Fatal(err)
-	}
-	for _, tc := range []struct {
-		closed []int // on each member that has answered
-		pauses bool
-	}{{[]int{0, 0, 5}, true}, {[]int{0, 0}, true}, {[]int{0, 5, 5}, false}, {[]int{0, 5}, false}} {
-		var p adminapi.BackupStatus
-		for i, closed := range tc.closed {
-			p.Nodes = append(p.Nodes, adminapi.NodeBackup{Node: member.HexID(object.NodeID(i + 1)), ClosedPartitions: closed})
-		}
-		if err := majorityError(r, &p); (err == nil) != tc.pauses {
-			t.Errorf("closed partitions %v: %v", tc.closed, err)
-		}
+func TestClosedPartitionsCountAsMissing(t *testing.T) {
+	p := closedAsMissing(&adminapi.BackupStatus{
+		Nodes: []adminapi.NodeBackup{{Node: "a", ClosedPartitions: 5}, {Node: "b"}}, Missing: []adminapi.NodeBackup{{Node: "c"}},
+	})
+	if len(p.Nodes) != 1 || p.Nodes[0].Node != "b" || len(p.Missing) != 2 {
+		t.Errorf("got %+v, want only b to count", p)
 	}
 }
