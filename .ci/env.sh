@@ -3,12 +3,10 @@
 set -euo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")/.."
 
-# Tests check the product's invariants. With TAGS= they test the build that is shipped, as a measurement must.
-export TAGS=${TAGS-assertions}
-# All checks use the same flags, so each package is compiled once. Stack traces and profiles need no debug information.
-export GOFLAGS="${GOFLAGS:-} -buildvcs=false -gcflags=all=-dwarf=false -ldflags=-w -trimpath -tags=$TAGS"
-# A lazier garbage collector saves the compiler and the simulator a third of their time.
-export GOGC=${GOGC:-400}
+source .ci/flags.sh
+# Tests check the product's invariants. With ASSERTIONS=off they test the program that is shipped, as a measurement must.
+export ASSERTIONS=${ASSERTIONS:-on}
+GOFLAGS+=" -buildvcs=false '-ldflags=-w -X=github.com/rondokv/rondo/internal/invariants.mode=$ASSERTIONS'"
 # Every run tests the same cases, unless make search chooses other seeds.
 export RAPID_SEED=${RAPID_SEED:-1}
 

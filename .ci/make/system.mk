@@ -2,7 +2,7 @@
 # ARGS goes to go test. `go doc ./internal/test/<package>` lists the variables of a package.
 
 system  = .ci/system $1 $(if $2,-run '$2') $(ARGS)
-measure = TAGS= $(system)
+measure = ASSERTIONS=off $(system)
 # $(call for,NAME,default) gives the variable NAME a default.
 for     = $1=$(or $($1),$2)
 
@@ -92,7 +92,7 @@ failover: tools-php tools-redis-py tools-servers ## run cluster clients through 
 growth: ## measure a node while its number of keys grows
 	$(call measure,scale,TestGrowth)
 kubernetes: tools-kubernetes ## scale, restart and upgrade under load on a real Kubernetes (root, cgroup v1)
-	REQUIRE_TOOLS=1 TAGS= .ci/system kubernetes -parallel 4 $(ARGS)
+	REQUIRE_TOOLS=1 ASSERTIONS=off .ci/system kubernetes -parallel 4 $(ARGS)
 large-nodes: ## measure background work and joins on large nodes
 	$(call measure,scale,TestWorkFollowsChanges|TestLargePartition|TestLoadResumes|TestJoinCost)
 messages: ## compare each command's messages on 3 and on 24 nodes

@@ -9,12 +9,12 @@ import (
 	"github.com/rondokv/rondo/internal/invariants"
 )
 
-// Breaks runs a subtest in which f must fail the assertion whose message contains a text. It is skipped in a build without assertions.
+// Breaks runs a subtest in which f must fail the assertion whose message contains a text. It is skipped if the assertions are off.
 func Breaks(t *testing.T, text string, f func(*testing.T)) {
 	t.Helper()
 	t.Run(text, func(t *testing.T) {
 		if !invariants.Enabled {
-			t.Skip("it needs the build tag assertions")
+			t.Skip("it needs the assertions, which .ci/gotest turns on")
 		}
 		defer func() {
 			if got := fmt.Sprint(recover()); !strings.HasPrefix(got, "broken invariant: ") || !strings.Contains(got, text) {
