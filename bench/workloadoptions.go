@@ -27,6 +27,9 @@ func DefaultWorkloadOptions() WorkloadOptions {
 }
 
 // Workloads returns the names of the application workloads.
+// If it were inlined, the compiler would compile the client of go-redis again for each caller.
+//
+//go:noinline
 func Workloads() (names []string) {
 	for _, w := range workload.All() {
 		names = append(names, w.Name)
@@ -34,7 +37,7 @@ func Workloads() (names []string) {
 	return names
 }
 
-func (o WorkloadOptions) workloads() []workload.Workload {
+func chosenWorkloads(o WorkloadOptions) []workload.Workload {
 	return slices.DeleteFunc(workload.All(), func(w workload.Workload) bool { return len(o.Only) > 0 && !slices.Contains(o.Only, w.Name) })
 }
 

@@ -55,7 +55,7 @@ func newWorkloadReport(o WorkloadOptions) WorkloadReport {
 			continue
 		}
 		s := WorkloadSystem{Name: server.Name}
-		for _, w := range o.workloads() {
+		for _, w := range chosenWorkloads(o) {
 			s.Results = append(s.Results, WorkloadResult{Workload: w.Name})
 		}
 		r.Systems = append(r.Systems, s)

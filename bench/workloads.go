@@ -114,7 +114,7 @@ func (p *workloadPart) start(ctx context.Context, name string) (s *system, addrs
 
 // round gives each system a turn with each workload, in the opposite order every other round.
 func (p *workloadPart) round(ctx context.Context, round int, turn func(context.Context, *workloadSide, workload.Workload) error) error {
-	all := p.o.workloads()
+	all := chosenWorkloads(p.o)
 	for _, j := range Turns(len(all), round) {
 		for _, i := range Turns(len(p.sides), round) {
 			if err := turn(ctx, p.sides[i], all[j]); err != nil {

@@ -58,7 +58,7 @@ func measureYCSB(ctx context.Context, o YCSBOptions, work string) (r YCSBReport,
 	for _, w := range ycsb.Workloads() {
 		for _, c := range w.Choices() {
 			cell := YCSBCell{Workload: w.Name, Does: w.Does, Choice: c, Rate: o.rate(w)}
-			cell, err := o.cell(ctx, sides, cell, func(s *ycsbSide) openTurn { return s.workloadTurn(w, c) })
+			cell, err := measureYCSBCell(ctx, o, sides, cell, func(s *ycsbSide) openTurn { return s.workloadTurn(w, c) })
 			if err != nil {
 				return r, err
 			}
@@ -66,7 +66,7 @@ func measureYCSB(ctx context.Context, o YCSBOptions, work string) (r YCSBReport,
 		}
 	}
 	if o.StringDuration > 0 {
-		r.Strings, err = o.measureStrings(ctx, sides)
+		r.Strings, err = measureStrings(ctx, o, sides)
 	}
 	return r, err
 }
@@ -78,8 +78,8 @@ type openTurn struct {
 	newDoer func(worker int, rng *rand.Rand) load.Doer
 }
 
-// cell measures one workload with one choice of records at all servers.
-func (o YCSBOptions) cell(ctx context.Context, sides []*ycsbSide, cell YCSBCell, turnOf func(*ycsbSide) openTurn) (YCSBCell, error) {
+// measureYCSBCell measures one workload with one choice of records at all servers.
+func measureYCSBCell(ctx context.Context, o YCSBOptions, sides []*ycsbSide, cell YCSBCell, turnOf func(*ycsbSide) openTurn) (YCSBCell, error) {
 	cell.Results = make([]YCSBResult, len(sides))
 	loads := make([]openTurn, len(sides))
 	hists := make([]*hdrhistogram.Histogram, len(sides))

@@ -43,7 +43,7 @@ func (o YCSBOptions) deletes() int64 {
 
 // measureStrings gives new servers the commands on strings. All cells share them: at a fixed rate a cell leaves little behind,
 // and the same at each server. No cell after DEL uses the keys that it takes.
-func (o YCSBOptions) measureStrings(ctx context.Context, sides []*ycsbSide) (cells []YCSBCell, err error) {
+func measureStrings(ctx context.Context, o YCSBOptions, sides []*ycsbSide) (cells []YCSBCell, err error) {
 	for _, s := range sides {
 		if err := s.startStrings(ctx); err != nil {
 			return nil, fmt.Errorf("%s: %w", s.server.Name, err)
@@ -52,7 +52,7 @@ func (o YCSBOptions) measureStrings(ctx context.Context, sides []*ycsbSide) (cel
 	for _, c := range stringCommands() {
 		for _, choice := range c.choices() {
 			cell := YCSBCell{Workload: strings.ToUpper(string(c)), Choice: choice, Rate: o.Rate}
-			cell, err := o.cell(ctx, sides, cell, func(s *ycsbSide) openTurn { return s.stringTurn(c, choice) })
+			cell, err := measureYCSBCell(ctx, o, sides, cell, func(s *ycsbSide) openTurn { return s.stringTurn(c, choice) })
 			if err != nil {
 				return nil, err
 			}

@@ -9,8 +9,6 @@ import (
 	"strings"
 
 	"github.com/dustin/go-humanize"
-	"github.com/redis/go-redis/v9"
-
 	"github.com/rondokv/rondo/conf"
 	"github.com/rondokv/rondo/internal/migrate/endpoint"
 )
@@ -22,7 +20,7 @@ type access struct {
 }
 
 // readAccess finds out whether the import may run its commands. It does not try PSYNC, which would make the source fork.
-func (m *master) readAccess(ctx context.Context, c *redis.Client, user string) (err error) {
+func (m *master) readAccess(ctx context.Context, c *endpoint.Client, user string) (err error) {
 	user = cmp.Or(user, "default")
 	if m.follow, err = m.mayRun(ctx, c, user, []any{"PSYNC", "?", "-1"}, []any{"REPLCONF"}); err != nil {
 		return err
@@ -41,7 +39,7 @@ func (m *master) readAccess(ctx context.Context, c *redis.Client, user string) (
 	return err
 }
 
-func (m *master) mayRun(ctx context.Context, c *redis.Client, user string, commands ...[]any) (access, error) {
+func (m *master) mayRun(ctx context.Context, c *endpoint.Client, user string, commands ...[]any) (access, error) {
 	verdict, grants := access{granted: true}, ""
 	for _, command := range commands {
 		grants += strings.ToLower(fmt.Sprint(" +", command[0]))

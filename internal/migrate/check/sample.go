@@ -64,7 +64,7 @@ func (m *master) readSample(ctx context.Context, shard endpoint.Shard, size int)
 	return nil
 }
 
-func (m *master) sampleDatabase(ctx context.Context, c *redis.Client, db, wanted int) error {
+func (m *master) sampleDatabase(ctx context.Context, c *endpoint.Client, db, wanted int) error {
 	var cursor uint64
 	for pages := wanted/10 + 100; wanted > 0 && pages > 0; pages-- { // the pages of a sparse table can be empty
 		names, next, err := c.Scan(ctx, cursor, "", pageKeys).Result()
@@ -82,7 +82,7 @@ func (m *master) sampleDatabase(ctx context.Context, c *redis.Client, db, wanted
 }
 
 // describe adds keys to the sample. It leaves out a key that has gone, or that the user may not read.
-func (m *master) describe(ctx context.Context, c *redis.Client, db int, names []string) error {
+func (m *master) describe(ctx context.Context, c *endpoint.Client, db int, names []string) error {
 	pipe := c.Pipeline()
 	kinds, sizes := make([]*redis.StatusCmd, len(names)), make([]*redis.IntCmd, len(names))
 	for i, name := range names {

@@ -7,8 +7,6 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/redis/go-redis/v9"
-
 	"github.com/rondokv/rondo/internal/migrate/endpoint"
 )
 
@@ -71,7 +69,7 @@ func (m *master) before(major int) bool {
 	return err == nil && n < major
 }
 
-func (m *master) readInfo(ctx context.Context, c *redis.Client) error {
+func (m *master) readInfo(ctx context.Context, c *endpoint.Client) error {
 	text, err := c.Info(ctx, "all").Result()
 	if endpoint.Code(err) != "" { // some services allow only the default sections
 		text, err = c.Info(ctx).Result()
@@ -109,14 +107,14 @@ func (m *master) calls() map[string]int64 {
 	return calls
 }
 
-func (m *master) readUsers(ctx context.Context, c *redis.Client) (err error) {
+func (m *master) readUsers(ctx context.Context, c *endpoint.Client) (err error) {
 	if !m.before(6) {
 		m.users, err = c.Do(ctx, "ACL", "LIST").StringSlice()
 	}
 	return err
 }
 
-func (m *master) readLibraries(ctx context.Context, c *redis.Client) error {
+func (m *master) readLibraries(ctx context.Context, c *endpoint.Client) error {
 	if m.before(7) {
 		return nil
 	}

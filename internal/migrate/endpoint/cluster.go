@@ -32,7 +32,7 @@ func (r SlotRanges) String() string {
 }
 
 // findMasters makes a shard of each master of a Redis Cluster.
-func (s *Server) findMasters(ctx context.Context, c *redis.Client) error {
+func (s *Server) findMasters(ctx context.Context, c *Client) error {
 	ranges, err := clusterSlots(ctx, c)
 	if err != nil {
 		return err
@@ -45,7 +45,7 @@ func (s *Server) findMasters(ctx context.Context, c *redis.Client) error {
 		master := s.Endpoint.atNode(r.Nodes[0])
 		i := slices.IndexFunc(s.shards, func(shard Shard) bool { return shard.Endpoint.Addr == master.Addr })
 		if i < 0 {
-			i, s.shards = len(s.shards), append(s.shards, newShard(master, nil, master.options))
+			i, s.shards = len(s.shards), append(s.shards, newShard(master, nil, master.Client))
 		}
 		s.shards[i].Slots = append(s.shards[i].Slots, [2]int{r.Start, r.End})
 		for len(s.owners) <= min(r.End, object.SlotCount-1) {
@@ -59,7 +59,7 @@ func (s *Server) findMasters(ctx context.Context, c *redis.Client) error {
 }
 
 // clusterSlots runs CLUSTER SLOTS. Its successor, CLUSTER SHARDS, needs Redis 7.0.
-func clusterSlots(ctx context.Context, c *redis.Client) ([]redis.ClusterSlot, error) {
+func clusterSlots(ctx context.Context, c *Client) ([]redis.ClusterSlot, error) {
 	slots := redis.NewClusterSlotsCmd(ctx, "CLUSTER", "SLOTS")
 	err := c.Process(ctx, slots)
 	return slots.Val(), err

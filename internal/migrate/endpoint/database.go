@@ -23,7 +23,7 @@ func (s Shard) Databases(ctx context.Context) (map[int]int64, error) {
 	for db, c := range counts {
 		keys[db] = c.keys
 	}
-	err = s.eachDatabase(ctx, func(db int, conn *redis.Conn) error {
+	err = s.eachDatabase(ctx, func(db int, conn Conn) error {
 		if keys[db] > 0 {
 			return nil
 		}
@@ -43,7 +43,7 @@ func (s Shard) RandomKeys(ctx context.Context, most int) (map[int][]string, erro
 		return nil, err
 	}
 	keys := map[int][]string{}
-	err = s.eachDatabase(ctx, func(db int, conn *redis.Conn) error {
+	err = s.eachDatabase(ctx, func(db int, conn Conn) error {
 		// RANDOMKEY draws until it finds a key that has not expired. That can block a Redis whose writes are paused.
 		if c := counts[db]; c.expiring > c.keys*9/10 {
 			return nil
@@ -79,7 +79,7 @@ func (s Shard) ignoresSelect(ctx context.Context) (bool, error) {
 	if s.rondo {
 		return false, nil
 	}
-	c := redis.NewClient(s.options(0))
+	c := s.connect(0)
 	defer c.Close()
 	return accepted(c.Do(ctx, "SELECT", math.MaxInt32).Err())
 }
@@ -93,14 +93,14 @@ func accepted(err error) (bool, error) {
 }
 
 // eachDatabase selects each database in turn, on one connection, since hosted services allow few. It ignores a refusal that visit returns.
-func (s Shard) eachDatabase(ctx context.Context, visit func(db int, conn *redis.Conn) error) error {
+func (s Shard) eachDatabase(ctx context.Context, visit func(db int, conn Conn) error) error {
 	single, err := s.ignoresSelect(ctx)
 	if err != nil {
 		return err
 	}
-	c := redis.NewClient(s.options(0))
+	c := s.connect(0)
 	defer c.Close()
-	conn := c.Conn()
+	conn := unwrap(c).Conn()
 	defer conn.Close()
 	for db := range maxProbed {
 		_, err := accepted(visit(db, conn))

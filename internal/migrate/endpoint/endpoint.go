@@ -130,12 +130,14 @@ func (e Endpoint) Dial(ctx context.Context) (net.Conn, error) {
 }
 
 // Client returns a new client for one database. The caller closes it.
-func (e Endpoint) Client(db int) *redis.Client { return redis.NewClient(e.options(db)) }
+//
+//go:noinline
+func (e Endpoint) Client(db int) *Client { return newClient(options(e, db)) }
 
 // silenceLibrary stops go-redis from logging errors that it also returns.
 var silenceLibrary = sync.OnceFunc(logging.Disable)
 
-func (e Endpoint) options(db int) *redis.Options {
+func options(e Endpoint, db int) *redis.Options {
 	silenceLibrary()
 	return &redis.Options{
 		Addr: e.Addr, Username: e.User, Password: e.Password, DB: db,

@@ -33,8 +33,8 @@ func rondoShard(ctx context.Context, e Endpoint, others []redis.ClusterNode) Sha
 		}
 		return conn, err
 	}
-	s := newShard(e, nil, func(db int) *redis.Options {
-		o := e.options(db)
+	s := newShard(e, nil, func(db int) *Client {
+		o := options(e, db)
 		o.Dialer = dial
 		o.OnConnect = func(ctx context.Context, conn *redis.Conn) error {
 			err := prepareRondo(ctx, conn, db)
@@ -43,7 +43,7 @@ func rondoShard(ctx context.Context, e Endpoint, others []redis.ClusterNode) Sha
 			}
 			return conn.Do(ctx, "CONSISTENCY", e.Level).Err()
 		}
-		return o
+		return newClient(o)
 	})
 	s.rondo = true
 	return s
@@ -83,7 +83,7 @@ func (s Shard) rondoCounts(ctx context.Context) (map[int]keyCount, error) {
 
 // rondoNodes returns the id of the node at e, and the other nodes of its cluster. It returns nothing if the user may not ask for them.
 // It prefers the slot map to INFO, because only the map keeps a client at a local level in its datacenter.
-func rondoNodes(ctx context.Context, e Endpoint, c *redis.Client, info Info) (self string, others []redis.ClusterNode) {
+func rondoNodes(ctx context.Context, e Endpoint, c *Client, info Info) (self string, others []redis.ClusterNode) {
 	if info["cluster_enabled"] != "1" { // the forwarding port, or a node without cluster.commands
 		_, port, err := net.SplitHostPort(c.ConfigGet(ctx, "listen").Val()["listen"])
 		if err != nil {
@@ -132,7 +132,7 @@ func (s *Server) NodeInfos(ctx context.Context) ([]Info, error) {
 			defer c.Close()
 			infos[0], err = ReadInfo(ctx, c.WithTimeout(dialTimeout))
 		})
-		eachProven(ctx, s.Endpoint, s.others, func(i int, c *redis.Client) {
+		eachProven(ctx, s.Endpoint, s.others, func(i int, c *Client) {
 			infos[1+i], _ = ReadInfo(ctx, c) // empty after an error
 		})
 		asking.Wait()
@@ -169,13 +169,13 @@ func (s *Server) Matches(earlier Identity) bool {
 func spareNodes(ctx context.Context, e Endpoint, others []redis.ClusterNode) []Endpoint {
 	others = others[:min(len(others), maxSpareNodes)]
 	proven := make([]Endpoint, len(others))
-	eachProven(ctx, e, others, func(i int, _ *redis.Client) { proven[i] = e.atNode(others[i]) })
+	eachProven(ctx, e, others, func(i int, _ *Client) { proven[i] = e.atNode(others[i]) })
 	return slices.DeleteFunc(proven, func(e Endpoint) bool { return e.Addr == "" })
 }
 
 // eachProven visits the nodes concurrently. Behind a NAT, the address that a node reports can belong to another server. So each node has to
 // prove its id.
-func eachProven(ctx context.Context, e Endpoint, nodes []redis.ClusterNode, visit func(i int, c *redis.Client)) {
+func eachProven(ctx context.Context, e Endpoint, nodes []redis.ClusterNode, visit func(i int, c *Client)) {
 	var asking sync.WaitGroup
 	for i, node := range nodes {
 		asking.Go(func() {

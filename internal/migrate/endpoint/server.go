@@ -55,7 +55,7 @@ func Open(ctx context.Context, e Endpoint) (*Server, error) {
 		return nil, fmt.Errorf("%s is a Sentinel: give the address of the master, which SENTINEL GET-MASTER-ADDR-BY-NAME returns", e)
 	}
 	if s.Cluster = info["cluster_enabled"] == "1"; !s.Cluster {
-		s.Identity, s.shards = identity(e, info["run_id"], nil), []Shard{newShard(e, nil, e.options)}
+		s.Identity, s.shards = identity(e, info["run_id"], nil), []Shard{newShard(e, nil, e.Client)}
 		return s, nil
 	}
 	if err := s.findMasters(ctx, c); err != nil {
@@ -112,26 +112,26 @@ type Shard struct{ *shard }
 type shard struct {
 	Endpoint Endpoint
 	Slots    SlotRanges // nil: all keys
-	options  func(db int) *redis.Options
+	connect  func(db int) *Client
 	rondo    bool
 
 	mu      sync.Mutex
-	clients map[int]*redis.Client
+	clients map[int]*Client
 }
 
-func newShard(e Endpoint, slots SlotRanges, options func(db int) *redis.Options) Shard {
-	return Shard{&shard{Endpoint: e, Slots: slots, options: options, clients: map[int]*redis.Client{}}}
+func newShard(e Endpoint, slots SlotRanges, connect func(db int) *Client) Shard {
+	return Shard{&shard{Endpoint: e, Slots: slots, connect: connect, clients: map[int]*Client{}}}
 }
 
 // IsRondo reports whether the shard is a Rondo.
 func (s Shard) IsRondo() bool { return s.rondo }
 
 // Client returns the shared client of a database. Server.Close closes it.
-func (s Shard) Client(db int) *redis.Client {
+func (s Shard) Client(db int) *Client {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.clients[db] == nil {
-		s.clients[db] = redis.NewClient(s.options(db))
+		s.clients[db] = s.connect(db)
 	}
 	return s.clients[db]
 }
@@ -140,7 +140,7 @@ func (s Shard) Client(db int) *redis.Client {
 type Info map[string]string
 
 // ReadInfo runs INFO.
-func ReadInfo(ctx context.Context, c *redis.Client, section ...string) (Info, error) {
+func ReadInfo(ctx context.Context, c *Client, section ...string) (Info, error) {
 	text, err := c.Info(ctx, section...).Result()
 	info := Info{}
 	for line := range strings.Lines(text) {

@@ -5,8 +5,6 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/redis/go-redis/v9"
-
 	"github.com/rondokv/rondo/internal/migrate/endpoint"
 )
 
@@ -39,7 +37,7 @@ func clearOnce(ctx context.Context, target endpoint.Shard, slots endpoint.SlotRa
 	return err
 }
 
-func clearSlots(ctx context.Context, client *redis.Client, slots endpoint.SlotRanges) error {
+func clearSlots(ctx context.Context, client *endpoint.Client, slots endpoint.SlotRanges) error {
 	for cursor := uint64(0); ; {
 		keys, next, err := client.Scan(ctx, cursor, "", 1000).Result()
 		if err != nil {

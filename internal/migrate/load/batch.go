@@ -59,7 +59,7 @@ type batch struct {
 	size   int // bytes of keys and values
 }
 
-func (b *batch) send(ctx context.Context, c *redis.Client) error {
+func (b *batch) send(ctx context.Context, c *endpoint.Client) error {
 	commands := make([]command, len(b.writes))
 	for i := range b.writes {
 		commands[i] = b.writes[i].command()
@@ -75,13 +75,13 @@ func (b *batch) send(ctx context.Context, c *redis.Client) error {
 }
 
 // send runs idempotent commands as one pipeline. After a transient error it sends the failed command and all later ones again.
-func send(ctx context.Context, c *redis.Client, commands []command) error {
+func send(ctx context.Context, c *endpoint.Client, commands []command) error {
 	_, err := sendCounted(ctx, c, commands)
 	return err
 }
 
 // sendCounted is send, and also returns how many commands came before the one that failed.
-func sendCounted(ctx context.Context, c *redis.Client, commands []command) (done int, err error) {
+func sendCounted(ctx context.Context, c *endpoint.Client, commands []command) (done int, err error) {
 	err = endpoint.Retry(ctx, func() error {
 		p := c.Pipeline()
 		for _, args := range commands[done:] {

@@ -20,7 +20,7 @@ var errChanged = errors.New("the key changed on the target while its parts were 
 type largeKey struct {
 	name
 	ctx       context.Context
-	client    *redis.Client
+	client    *endpoint.Client
 	expiresAt int64
 	tempDir   string
 
@@ -167,7 +167,7 @@ func (k *largeKey) wrongLength(got, want int64) error {
 func (k *largeKey) append(n int, commands ...command) error {
 	const mostConflicts = 20
 	want := k.length + int64(n)
-	try := func(tx *redis.Tx) error {
+	try := func(tx endpoint.Conn) error {
 		length := redis.NewIntCmd(k.ctx, k.measure, k.key)
 		switch err := tx.Process(k.ctx, length); {
 		case err != nil || length.Val() == want:
@@ -188,7 +188,7 @@ func (k *largeKey) append(n int, commands ...command) error {
 }
 
 // transact runs commands in a MULTI. If the target has refused one, it returns that reason rather than EXECABORT.
-func (k *largeKey) transact(tx *redis.Tx, commands []command) error {
+func (k *largeKey) transact(tx endpoint.Conn, commands []command) error {
 	p := tx.TxPipeline()
 	for _, args := range commands {
 		p.Do(k.ctx, args...)

@@ -42,7 +42,7 @@ func (e *expirer) all(ctx context.Context) error {
 	return err
 }
 
-func (e *expirer) database(ctx context.Context, c *redis.Client) error {
+func (e *expirer) database(ctx context.Context, c *endpoint.Client) error {
 	for cursor := uint64(0); ; {
 		e.report()
 		err := endpoint.Retry(ctx, func() error {
@@ -61,7 +61,7 @@ func (e *expirer) database(ctx context.Context, c *redis.Client) error {
 	}
 }
 
-func (e *expirer) keys(ctx context.Context, c *redis.Client, keys []string) error {
+func (e *expirer) keys(ctx context.Context, c *endpoint.Client, keys []string) error {
 	pipe := c.Pipeline()
 	times, types := make([]*redis.Cmd, len(keys)), make([]*redis.StatusCmd, len(keys))
 	for i, key := range keys {
