@@ -27,6 +27,9 @@ for pair in REDIS_72=redis72/bin/redis-server REDIS_74=redis74/bin/redis-server 
 done
 export PATH=$PATH:/usr/sbin${HELM:+:${HELM%/*}}${KUBELET:+:${KUBELET%/*}}${COMPOSE:+:${COMPOSE%/*}}
 
+# tested_binary [<tag>] prints the path of the build that the system tests run.
+tested_binary() { echo "$PWD/bin/tested/assertions-$ASSERTIONS${1:+-$1}${RACE:+-race}/rondo"; }
+
 # rows <file> prints a table without its comments and empty lines.
 rows() { grep -v -e '^#' -e '^$' "$1"; }
 
