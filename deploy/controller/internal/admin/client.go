@@ -21,12 +21,7 @@ import (
 // Port is the admin port of the chart's pods.
 const Port = "18379"
 
-const (
-	// A stop hook gives the controller 30 seconds to answer, so no request may take long. A leave that has timed out is safe to repeat.
-	dialTimeout    = time.Second
-	requestTimeout = 6 * time.Second
-	maxReplyBytes  = 16 << 20
-)
+const maxReplyBytes = 16 << 20
 
 // errBadRequest is a node's answer to an action or a member that it does not know.
 var errBadRequest = errors.New("bad request")
@@ -38,11 +33,14 @@ type Client struct {
 	Port         string
 	PasswordFile string
 	CAFile       string // empty: no TLS
+
+	DialTimeout    time.Duration
+	RequestTimeout time.Duration // includes the dial
 }
 
 // call posts request, or gets the path if request is nil. It connects to the pod's IP address, because DNS can be stale.
 func (c Client) call(ctx context.Context, pod decide.Pod, path string, request, reply any) error {
-	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
+	ctx, cancel := context.WithTimeout(ctx, c.RequestTimeout)
 	defer cancel()
 	target := url.URL{Scheme: "http", Host: net.JoinHostPort(pod.IP, c.Port), Path: path}
 	config, err := c.tlsConfig(pod)
@@ -57,7 +55,7 @@ func (c Client) call(ctx context.Context, pod decide.Pod, path string, request, 
 		return err
 	}
 	// A transport follows no redirect, so the password reaches only this pod.
-	transport := &http.Transport{DialContext: (&net.Dialer{Timeout: dialTimeout}).DialContext, TLSClientConfig: config, DisableKeepAlives: true}
+	transport := &http.Transport{DialContext: (&net.Dialer{Timeout: c.DialTimeout}).DialContext, TLSClientConfig: config, DisableKeepAlives: true}
 	response, err := transport.RoundTrip(r)
 	if err != nil {
 		return err

@@ -11,6 +11,7 @@ import (
 	"path/filepath"
 	"slices"
 	"testing"
+	"time"
 
 	"github.com/rondokv/rondo/deploy/controller/internal/decide"
 )
@@ -20,6 +21,7 @@ func serve(t *testing.T, node http.HandlerFunc) (Client, decide.Pod) {
 	t.Cleanup(server.Close)
 	ip, port, _ := net.SplitHostPort(server.Listener.Addr().String())
 	c := Client{Set: "db", Domain: "db-nodes.shop.svc", Port: port, PasswordFile: filepath.Join(t.TempDir(), "password")}
+	c.DialTimeout, c.RequestTimeout = time.Minute, time.Minute
 	if err := os.WriteFile(c.PasswordFile, []byte("secret\n"), 0o600); err != nil {
 		t.Fatal(err)
 	}
