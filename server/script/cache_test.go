@@ -18,10 +18,10 @@ func mustCache(t *testing.T, e *Engine, source string, from origin) *Script {
 
 // Two clients compile one script at once: it counts once.
 func TestSameScriptAtOnce(t *testing.T) {
-	e := NewEngine(Options{})
+	e := newTestEngine(Options{})
 	first := mustCache(t, e, "return 1", sent)
 	_, before := e.Cached()
-	second, _ := NewEngine(Options{}).compile("return 1")
+	second, _ := newTestEngine(Options{}).compile("return 1")
 	if e.scripts.add(second, sent) != first {
 		t.Error("the second script replaced the first")
 	}
@@ -32,7 +32,7 @@ func TestSameScriptAtOnce(t *testing.T) {
 
 func TestEviction(t *testing.T) {
 	const limit = 20_000
-	e := NewEngine(Options{})
+	e := newTestEngine(Options{})
 	e.scripts = newCache(limit, limit)
 	idle, busy := mustCache(t, e, "return 'idle'", sent), mustCache(t, e, "return 'busy'", sent)
 	pinned, promoted := mustCache(t, e, "return 'loaded'", loaded), mustCache(t, e, "return 'both'", sent)
@@ -83,7 +83,7 @@ func TestCachedSizeIsReal(t *testing.T) {
 		"calls":     {100, strings.Repeat("redis.call('set', KEYS[1], ARGV[1] + 1) ", 200)},
 		"functions": {100, strings.Repeat("t = function() end ", 200)},
 	} {
-		e, before := NewEngine(Options{}), liveHeap()
+		e, before := newTestEngine(Options{}), liveHeap()
 		for i := range c.scripts {
 			mustCache(t, e, fmt.Sprint(c.code, "return ", i), sent)
 		}

@@ -39,7 +39,7 @@ func wantError(t *testing.T, err error, want string) {
 }
 
 func TestRestore(t *testing.T) {
-	from, l := NewEngine(Options{}).Libraries(), NewEngine(Options{}).Libraries()
+	from, l := newTestEngine(Options{}).Libraries(), newTestEngine(Options{}).Libraries()
 	mustLoad(t, from, library("a", ""))
 	mustLoad(t, from, library("b", ""))
 	mustLoad(t, l, library("b", ""))
@@ -55,7 +55,7 @@ func TestRestore(t *testing.T) {
 }
 
 func TestEndlessLibraryReplacesNothing(t *testing.T) {
-	e := NewEngine(Options{})
+	e := newTestEngine(Options{})
 	mustLoad(t, e.Libraries(), library("a", ""))
 	e.SetLimits(Limits{Time: time.Nanosecond, Memory: 1 << 20})
 	_, err := e.Libraries().Load(library("a", "while true do end"), true)
@@ -68,10 +68,10 @@ func TestEndlessLibraryReplacesNothing(t *testing.T) {
 // Only FUNCTION LOAD has the short limit: a slow library that is stored or restored keeps working.
 func TestLoadTimeout(t *testing.T) {
 	source := library("a", "for i = 1, 4 do redis.log(0, 'the clock is read here') end")
-	from := NewEngine(Options{}).Libraries()
+	from := newTestEngine(Options{}).Libraries()
 	mustLoad(t, from, source)
 	now := int64(0)
-	e := NewEngine(Options{Now: func() int64 { now += int64(loadTimeout / 3); return now }})
+	e := newTestEngine(Options{Now: func() int64 { now += int64(loadTimeout / 3); return now }})
 	_, err := e.Libraries().Load(source, false)
 	wantError(t, err, string(errLoadTimeout))
 	if err := e.Libraries().Restore(from.Dump(), RestoreAppend); err != nil {
@@ -85,7 +85,7 @@ func TestLoadTimeout(t *testing.T) {
 }
 
 func TestRegisteredFunctionsCountAsMemory(t *testing.T) {
-	e := NewEngine(Options{})
+	e := newTestEngine(Options{})
 	e.SetLimits(Limits{Time: time.Minute, Memory: 1 << 20})
 	_, err := e.Libraries().Load(library("a", "for i = 1, 20 do redis.register_function(('f'):rep(1e5)..i, function() end) end"), false)
 	wantError(t, err, "ERR the script took more")
@@ -94,9 +94,9 @@ func TestRegisteredFunctionsCountAsMemory(t *testing.T) {
 // A stored library that hits the time limit on a busy node is not lost there.
 func TestFailedLibraryIsLoadedAgain(t *testing.T) {
 	records := catalog.New(catalog.Options{})
-	mustLoad(t, NewEngine(Options{Catalog: records}).Libraries(), library("a", "for i = 1, 200000 do end"))
+	mustLoad(t, newTestEngine(Options{Catalog: records}).Libraries(), library("a", "for i = 1, 200000 do end"))
 	now, step := int64(0), int64(time.Hour)
-	l := NewEngine(Options{Catalog: records, Now: func() int64 { now += step; return now }}).Libraries()
+	l := newTestEngine(Options{Catalog: records, Now: func() int64 { now += step; return now }}).Libraries()
 	if _, f := l.find("a"); f != nil {
 		t.Fatal("the time limit did not apply")
 	}
@@ -116,7 +116,7 @@ func TestSetOfPreviousVersion(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	l := NewEngine(Options{}).Libraries()
+	l := newTestEngine(Options{}).Libraries()
 	wantError(t, l.ImportSet(set[:len(set)-1]), "read a set")
 	if err := l.ImportSet(set); err != nil {
 		t.Fatal(err)

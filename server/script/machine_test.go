@@ -3,6 +3,7 @@ package script
 import (
 	"runtime"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -10,6 +11,15 @@ import (
 	"github.com/rondokv/rondo/resp"
 	"github.com/rondokv/rondo/server/command"
 )
+
+// newTestEngine returns an engine whose default clock advances by a microsecond at each reading, so a slow machine ends no script.
+func newTestEngine(o Options) *Engine {
+	if o.Now == nil {
+		var now atomic.Int64
+		o.Now = func() int64 { return now.Add(int64(time.Microsecond)) }
+	}
+	return NewEngine(o)
+}
 
 // runner returns a function that runs a script command which touches no keys.
 func runner(e *Engine) func(words ...string) resp.Value {
@@ -36,7 +46,7 @@ func oneMachine(e *Engine) *Engine {
 }
 
 func TestMachineKeepsNoState(t *testing.T) {
-	e := oneMachine(NewEngine(Options{}))
+	e := oneMachine(newTestEngine(Options{}))
 	e.SetLimits(Limits{Time: time.Minute, Memory: 1 << 20})
 	mustLoad(t, e.Libraries(), library("f", "local n = 0 redis.register_function('count', function() n = n + 1 return n end)"))
 	do := runner(e)
@@ -59,7 +69,7 @@ func TestMachineKeepsNoState(t *testing.T) {
 }
 
 func TestMachineKeepsNoMemory(t *testing.T) {
-	e := oneMachine(NewEngine(Options{}))
+	e := oneMachine(newTestEngine(Options{}))
 	mustLoad(t, e.Libraries(), library("f", "local s = ('x'):rep(4e6) redis.register_function('big', function() return #s end)"))
 	do, big := runner(e), strings.Repeat("x", 4<<20)
 	before := liveHeap()
@@ -81,7 +91,7 @@ func TestMachineKeepsNoMemory(t *testing.T) {
 // The clock advances only when it is read, so a script ends only if the function in its loop reads it.
 func TestSlowFunctionsReadTheClock(t *testing.T) {
 	now := int64(0)
-	e := NewEngine(Options{Now: func() int64 { now += int64(time.Second); return now }})
+	e := newTestEngine(Options{Now: func() int64 { now += int64(time.Second); return now }})
 	do := runner(e)
 	for _, call := range []string{"redis.call('ping')", "redis.pcall('ping')", "redis.log(0, 'x')", "redis.sha1hex(s)"} {
 		reply := do("eval", "local s = ('x'):rep(50000) for i = 1, 10 do pcall(function() "+call+" end) end", "0")
@@ -94,7 +104,7 @@ func TestSlowFunctionsReadTheClock(t *testing.T) {
 func TestKillEndsAScriptAtItsNextCommand(t *testing.T) {
 	var e *Engine
 	logged := 0
-	e = NewEngine(Options{Log: func(int, string) { logged++ }})
+	e = newTestEngine(Options{Log: func(int, string) { logged++ }})
 	e.SetServices(command.Services{Subscribers: func(bool, []byte) int {
 		e.Kill()
 		return 0
