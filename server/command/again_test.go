@@ -124,7 +124,7 @@ func TestEveryCommandEvaluatedAgain(t *testing.T) {
 		}, large},
 	}
 	tested := map[string]bool{}
-	for _, line := range strings.FieldsFunc(everyCommand, func(c rune) bool { return c == '\n' || c == ';' }) {
+	for number, line := range strings.FieldsFunc(everyCommand, func(c rune) bool { return c == '\n' || c == ';' }) {
 		args := words(line)
 		if i := slices.Index(args, "PAYLOAD"); i >= 0 {
 			args[i] = large.do("dump few").Str
@@ -139,6 +139,9 @@ func TestEveryCommandEvaluatedAgain(t *testing.T) {
 		}
 		random := args[0] == "spop" || strings.Contains(args[0], "rand") || args[1] == "create" // a group draws its generation
 		for way, parse := range waysToRun(s, args) {
+			if testing.Short() && way != "alone" && number%8 != 0 {
+				continue
+			}
 			want := map[*partition]effect{}
 			for _, p := range []*partition{large, other, empty} {
 				want[p] = effectOf(p, parse(), random)

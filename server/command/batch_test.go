@@ -143,12 +143,13 @@ func outcome(m command.Member) string {
 
 // The dumb twin runs the same operations one by one.
 func TestBatchIsItsMembers(t *testing.T) {
-	full, batched := false, 0
+	full, batched, seeds := false, 0, 0
 	limits := command.DefaultLimits()
 	// A blind write that runs alone cannot know that its key is new.
 	limits.Events, limits.Full = func() command.EventClass { return ^command.EventNew }, func() bool { return full }
 	table := command.New(limits)
-	for seed := testseed.First(); seed < testseed.First()+100; seed++ {
+	for seed := range testseed.Sample(100) {
+		seeds++
 		play := func(together bool) (log []string) {
 			s, rnd := newStore(t), rand.New(rand.NewPCG(seed, 3))
 			s.table = table
@@ -181,7 +182,7 @@ func TestBatchIsItsMembers(t *testing.T) {
 			}
 		}
 	}
-	if batched < 1200 {
+	if batched < 12*seeds {
 		t.Errorf("only %d operations have joined another", batched)
 	}
 }

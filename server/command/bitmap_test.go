@@ -82,7 +82,7 @@ func TestBitmapsAgainstRedis(t *testing.T) {
 	r, s := startRedis(t), newStore(t)
 	seed := testseed.First()
 	g := bitLines{rand.New(rand.NewPCG(seed, 2)), 20}
-	for i := range 10_000 {
+	for i := range testseed.Sample(10_000) {
 		args := g.line()
 		if want, got := r.do(args...), s.do(args...); show(want) != show(got) {
 			t.Fatalf("seed %d, round %d: %q\nredis %q\nrondo %q", seed, i, args, show(want), show(got))

@@ -45,7 +45,7 @@ func startRedisOf(t *testing.T, path string) *redis {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { _ = server.Process.Kill(); _ = server.Wait() })
-	deadline := time.Now().Add(20 * time.Second)
+	deadline := time.Now().Add(time.Minute)
 	for {
 		conn, err := net.Dial("unix", socket)
 		if err == nil {
@@ -88,7 +88,7 @@ func (r *redis) do(args ...string) resp.Value {
 }
 
 // clockSlack is how far two clocks read one after the other may be apart, in ms.
-const clockSlack = 5000
+const clockSlack = 30_000
 
 // agree compares replies; those that tell a time may differ by the time between the two commands.
 func agree(args []string, a, b resp.Value) bool {

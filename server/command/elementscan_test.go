@@ -49,8 +49,12 @@ func TestSmallCollectionIsScannedAtOnce(t *testing.T) {
 
 // A scan takes few calls also of a large collection: each call reads all of it.
 func TestScanOfLargeCollection(t *testing.T) {
+	size := 6400
+	if testing.Short() {
+		size = 1280
+	}
 	s := newStore(t)
-	s.fill("m", 6400)
+	s.fill("m", size)
 	seen, calls := map[string]bool{}, 0
 	for cursor, done := "0", false; !done; done = cursor == "0" {
 		var names []string
@@ -60,7 +64,7 @@ func TestScanOfLargeCollection(t *testing.T) {
 		}
 		calls++
 	}
-	if len(seen) != 6400 || calls > 70 {
+	if len(seen) != size || calls > 70 {
 		t.Errorf("%d elements in %d calls", len(seen), calls)
 	}
 }

@@ -111,7 +111,11 @@ func TestGeoOptions(t *testing.T) {
 func TestGeoRandomPoints(t *testing.T) {
 	r := rand.New(rand.NewPCG(testseed.First(), 2))
 	w, found, missed := newTwins(t), 0, 0
-	for round := range 40 {
+	rounds := 40
+	if testing.Short() {
+		rounds = 10
+	}
+	for round := range rounds {
 		spread, key := math.Pow(10, 2-6*r.Float64()), fmt.Sprint("g", round)
 		longitude, latitude := []float64{180, 360 * r.Float64()}[r.IntN(2)], []float64{85, -85, 0, 160*r.Float64() - 80}[r.IntN(4)]
 		point := func() string {
@@ -155,7 +159,7 @@ func TestGeoRandomPoints(t *testing.T) {
 			}
 		}
 	}
-	if t.Logf("Redis has missed members in %d searches", missed); found < 1000 || missed > 20 {
+	if t.Logf("Redis has missed members in %d searches", missed); found < 25*rounds || missed > rounds/2 {
 		t.Errorf("the searches have found %d members, and %d searches more than in Redis", found, missed)
 	}
 }

@@ -133,8 +133,12 @@ func TestDifferentialFields(t *testing.T) {
 	t.Logf("seed %d", seed)
 	g := &generator{Rand: rand.New(rand.NewPCG(seed, 2)), now: func() int64 { return time.Now().UnixMilli() }}
 	good := 0
+	rounds := 30_000
+	if testing.Short() {
+		rounds = 3000
+	}
 	var before []string
-	for i := range 30_000 {
+	for i := range rounds {
 		if i%100 == 0 {
 			r.do("FLUSHALL")
 			s.rows, before = map[string][]byte{}, nil
@@ -150,7 +154,7 @@ func TestDifferentialFields(t *testing.T) {
 			good++
 		}
 	}
-	if good < 15_000 {
+	if good < rounds/2 {
 		t.Errorf("only %d commands were no errors", good)
 	}
 }

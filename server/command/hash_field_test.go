@@ -122,7 +122,7 @@ func TestFields(t *testing.T) {
 	r := startRedisOf(t, path)
 	for name, story := range fieldStories {
 		r.do("FLUSHALL")
-		t.Run("redis "+name, func(t *testing.T) { compare(t, story, r.do) })
+		t.Run("redis "+name, func(t *testing.T) { r.compare(t, story) })
 	}
 }
 

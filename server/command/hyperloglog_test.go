@@ -76,7 +76,11 @@ func TestHyperLogLogReplies(t *testing.T) {
 // Counts and bytes are Redis's while a value grows from sparse to dense, and each server continues the other's value.
 func TestHyperLogLogGrowsAsInRedis(t *testing.T) {
 	w, r := newTwins(t), rand.New(rand.NewPCG(testseed.First(), 1))
-	for batch := 1; batch < 40_000; batch += 1 + batch/8 {
+	largest := 40_000
+	if testing.Short() {
+		largest = 4000
+	}
+	for batch := 1; batch < largest; batch += 1 + batch/8 {
 		add := []string{"PFADD", "h"}
 		for range batch {
 			add = append(add, fmt.Sprintf("%0*x", r.IntN(26), r.Uint64()>>r.IntN(56)))

@@ -103,7 +103,7 @@ const laterStory = `
 func TestLaterCommands(t *testing.T) {
 	compare(t, laterStory, newStore(t).do)
 	if path := os.Getenv("REDIS_8"); path != "" {
-		t.Run("redis", func(t *testing.T) { compare(t, laterStory, startRedisOf(t, path).do) })
+		t.Run("redis", func(t *testing.T) { startRedisOf(t, path).compare(t, laterStory) })
 	}
 }
 
@@ -125,7 +125,7 @@ const valkeyStory = `
 func TestCommandsOfValkey(t *testing.T) {
 	tell(t, valkeyStory)
 	if path := os.Getenv("VALKEY"); path != "" {
-		t.Run("valkey", func(t *testing.T) { compare(t, valkeyStory, startRedisOf(t, path).do) })
+		t.Run("valkey", func(t *testing.T) { startRedisOf(t, path).compare(t, valkeyStory) })
 	}
 }
 

@@ -146,7 +146,7 @@ const listStory = `
 
 func TestLists(t *testing.T) { compare(t, listStory, newStore(t).do) }
 
-func TestListsInRedis(t *testing.T) { compare(t, listStory, startRedis(t).do) }
+func TestListsInRedis(t *testing.T) { startRedis(t).compare(t, listStory) }
 
 func listReply(all []string) string {
 	elems := make([]resp.Value, len(all))
@@ -199,7 +199,11 @@ func TestInsertsBetweenTheLatest(t *testing.T) {
 
 // Random commands on one list, against a slice.
 func TestListsAgainstATwin(t *testing.T) {
-	for seed := range testseed.Sample(50) {
+	seeds := 50
+	if testing.Short() {
+		seeds = 3
+	}
+	for seed := range testseed.Range(seeds) {
 		rnd := rand.New(rand.NewPCG(seed, 5))
 		s := newStore(t)
 		var twin []string

@@ -138,7 +138,11 @@ func TestWatch(t *testing.T) {
 
 // A transaction leaves the same bytes and replies as its commands one after the other.
 func TestMultiIsItsCommandsInOrder(t *testing.T) {
-	for seed := range testseed.Sample(3000) {
+	seeds := 3000
+	if testing.Short() {
+		seeds = 200
+	}
+	for seed := range testseed.Range(seeds) {
 		one, all := newStore(t), newStore(t)
 		one.reuseStamps, all.reuseStamps = true, true
 		g := &generator{Rand: rand.New(rand.NewPCG(seed, 0)), now: func() int64 { return one.now.Millis() }}

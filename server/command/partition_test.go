@@ -16,7 +16,7 @@ type partition struct {
 	t      *testing.T
 	parser *store
 	store  rows.Store
-	rows   []object.Write // sorted
+	rows   []*object.Write // sorted; pointers make an insertion cheap
 	batch  []object.Write
 	clock  object.HLC
 	cost   int // scans, and rows read
@@ -30,10 +30,10 @@ func newPartition(t *testing.T, ms int64) *partition {
 }
 
 func (p *partition) find(key []byte) (int, bool) {
-	return slices.BinarySearchFunc(p.rows, key, func(w object.Write, key []byte) int { return bytes.Compare(w.Key, key) })
+	return slices.BinarySearchFunc(p.rows, key, func(w *object.Write, key []byte) int { return bytes.Compare(w.Key, key) })
 }
 
-func (p *partition) between(lo, hi []byte) []object.Write {
+func (p *partition) between(lo, hi []byte) []*object.Write {
 	i, _ := p.find(lo)
 	j, _ := p.find(hi)
 	p.cost++
@@ -58,8 +58,8 @@ func (p *partition) ScanBack(lo, hi []byte, fn func(key, row []byte) bool) error
 	return nil
 }
 
-func (p *partition) visitor(fn func(key, row []byte) bool) func(int, object.Write) bool {
-	return func(_ int, w object.Write) bool {
+func (p *partition) visitor(fn func(key, row []byte) bool) func(int, *object.Write) bool {
+	return func(_ int, w *object.Write) bool {
 		p.cost++
 		return w.Row == nil || fn(w.Key, w.Row)
 	}
@@ -137,9 +137,9 @@ func (p *partition) do(line string) resp.Value {
 		case w.End != nil:
 			p.rows = slices.Delete(p.rows, i, i+len(p.between(w.Key, w.End)))
 		case ok:
-			p.rows[i] = w
+			p.rows[i] = &w
 		default:
-			p.rows = slices.Insert(p.rows, i, w)
+			p.rows = slices.Insert(p.rows, i, &w)
 		}
 	}
 	p.batch, p.clock = nil, p.clock+1

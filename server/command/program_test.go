@@ -53,7 +53,7 @@ func TestProgramIsItsCommands(t *testing.T) {
 		"SET k v", "INCR k", "APPEND k x", "GET k", "DEL k", "EXPIRE k 100", "TTL k", "TYPE k", "EXISTS k", "HSET k f v", "HSET k g v", "HGET k f", "HDEL k f", "HLEN k",
 		"HGETALL k", "SADD k m", "SCARD k", "SREM k m", "SMEMBERS k", "RENAME k l", "COPY k l", "PERSIST k", "HINCRBY k n 2", "SMOVE k l m", "MGET k l",
 	}
-	for round := range 400 {
+	for round := range testseed.Sample(400) {
 		one, all := newStore(t), newStore(t)
 		for range 3 {
 			var lines [][]string

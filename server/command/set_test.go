@@ -194,7 +194,10 @@ func TestAddOutlivesAnEarlierRemovalElsewhere(t *testing.T) {
 
 // Many names of one large set among many keys must not cost their product, which would take minutes.
 func TestAlgebraOfManyKeys(t *testing.T) {
-	const size = 20_000
+	size := 20_000
+	if testing.Short() {
+		size = 500
+	}
 	s := newStore(t)
 	large := []string{"SADD", "large"}
 	for i := range size {
@@ -216,8 +219,10 @@ func TestAlgebraOfManyKeys(t *testing.T) {
 		if members != want {
 			t.Errorf("%s gives %d members, want %d", name, members, want)
 		}
-		if cpu > 20*time.Second {
-			t.Errorf("%s uses %v of CPU time", name, cpu)
-		}
+		testenv.FullOnly(t, "CPU time of "+name, func() {
+			if cpu > 20*time.Second {
+				t.Errorf("%s uses %v of CPU time", name, cpu)
+			}
+		})
 	}
 }

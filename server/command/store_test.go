@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"fmt"
 	"slices"
+	"strconv"
 	"strings"
 	"testing"
 
@@ -74,7 +75,7 @@ func (s *store) load(reads *object.ReadSet, i int, now object.HLC) object.KeySta
 }
 
 func elementKey(k object.KeyRef, sub []byte) string {
-	return fmt.Sprintf("element %d %q %s", k.DB, k.Name, sub)
+	return "element " + strconv.Itoa(int(k.DB)) + " " + strconv.Quote(string(k.Name)) + " " + string(sub)
 }
 
 // state gives the state of a key as of now, without elements.
@@ -84,8 +85,9 @@ func (s *store) state(k object.KeyRef, now object.HLC) object.KeyState {
 
 // subs returns the subs of all element rows of a key, sorted.
 func (s *store) subs(k object.KeyRef) (subs [][]byte) {
+	prefix := elementKey(k, nil)
 	for key := range s.rows {
-		if sub, ok := strings.CutPrefix(key, elementKey(k, nil)); ok {
+		if sub, ok := strings.CutPrefix(key, prefix); ok {
 			subs = append(subs, []byte(sub))
 		}
 	}
@@ -174,12 +176,15 @@ func (s *store) runOnce(op command.Op) resp.Value {
 
 // pushed reports whether no key has an element of a list of that position: a push makes new ones.
 func (s *store) pushed(sub []byte) bool {
+	if sub[0] != object.SubListElement {
+		return false
+	}
 	for key := range s.rows {
 		if strings.HasSuffix(key, string(sub)) {
 			return false
 		}
 	}
-	return sub[0] == object.SubListElement
+	return true
 }
 
 // poison is the row that a blind operation is shown: one that looks must get it wrong.

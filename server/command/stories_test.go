@@ -19,13 +19,24 @@ func tellStories(t *testing.T, stories map[string]string) {
 		r := startRedis(t)
 		for name, story := range stories {
 			r.do("FLUSHALL")
-			t.Run(name, func(t *testing.T) { compare(t, story, r.do) })
+			t.Run(name, func(t *testing.T) { r.compare(t, story) })
 		}
 	})
 }
 
 // compare is tell without time and databases, for any server. The order of elements does not count.
 func compare(t *testing.T, story string, do func(args ...string) resp.Value) {
+	t.Helper()
+	compareBy(t, story, do, func(args []string, a, b resp.Value) bool { return show(unordered(args, a)) == show(unordered(args, b)) })
+}
+
+// compare checks a story on a real server. Its clock runs on, so its TTLs need not be exact.
+func (r *redis) compare(t *testing.T, story string) {
+	t.Helper()
+	compareBy(t, story, r.do, agreeOnFields)
+}
+
+func compareBy(t *testing.T, story string, do func(args ...string) resp.Value, same func(args []string, a, b resp.Value) bool) {
 	t.Helper()
 	for line := range strings.Lines(strings.TrimSpace(story)) {
 		line, want, compare := strings.Cut(strings.TrimSpace(line), " -> ")
@@ -41,7 +52,7 @@ func compare(t *testing.T, story string, do func(args ...string) resp.Value) {
 		if err != nil || n != len(wireOf(want)) {
 			t.Fatalf("%s: %q is no reply: %v", line, want, err)
 		}
-		if show(unordered(args, got)) != show(unordered(args, wanted)) {
+		if !same(args, got, wanted) {
 			t.Errorf("%s -> %s, want %s", line, show(got), want)
 		}
 	}

@@ -17,8 +17,8 @@ func TestLagIsWhatIsLeft(t *testing.T) {
 		later = startRedisOf(t, path)
 	}
 	rnd := testseed.Rand()
-	for round := range 100 {
-		p, added, deletes := newPartition(t, 1000), 0, round%2
+	for round := range testseed.Sample(100) {
+		p, added, deletes := newPartition(t, 1000), 0, int(round%2)
 		var story []string
 		do := func(line string) {
 			story = append(story, line)

@@ -154,7 +154,7 @@ func TestWholeKeysOfEachTypeInRedis(t *testing.T) {
 			return // Redis 7 lacks the type
 		}
 		r.do("FLUSHALL")
-		compare(t, text, r.do)
+		r.compare(t, text)
 	})
 }
 
