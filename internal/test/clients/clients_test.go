@@ -22,6 +22,7 @@ type client struct {
 	run func(t *testing.T, p *probe) string
 	// options, when not empty, is what run sets beside the address.
 	options string
+	npm     bool // run installs the client with npm
 }
 
 func goClient(run func(*probe) string) func(*testing.T, *probe) string {
@@ -42,10 +43,10 @@ func allClients(node modules) []client {
 		{name: "rueidis", ports: both, run: goClient(rueidisProbe(false, rueidisWithoutCache)), options: "DisableCache"},
 		{name: "rueidis single", ports: cluster, run: goClient(rueidisProbe(true, nil)), options: "ForceSingleClient"},
 		{name: "redigo", ports: both, run: goClient(redigoProbe)},
-		{name: "ioredis", ports: both, run: node.script("ioredis.js", "plain")},
-		{name: "ioredis Cluster", ports: cluster, run: node.script("ioredis.js", "cluster")},
-		{name: "node-redis", ports: both, run: node.script("noderedis.js", "plain")},
-		{name: "node-redis cluster", ports: cluster, run: node.script("noderedis.js", "cluster")},
+		{name: "ioredis", ports: both, run: node.script("ioredis.js", "plain"), npm: true},
+		{name: "ioredis Cluster", ports: cluster, run: node.script("ioredis.js", "cluster"), npm: true},
+		{name: "node-redis", ports: both, run: node.script("noderedis.js", "plain"), npm: true},
+		{name: "node-redis cluster", ports: cluster, run: node.script("noderedis.js", "cluster"), npm: true},
 		{name: "redis-py Redis", ports: both, run: pythonScript("plain")},
 		{name: "redis-py RedisCluster", ports: cluster, run: pythonScript("cluster")},
 	}

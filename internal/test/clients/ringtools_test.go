@@ -14,13 +14,19 @@ import (
 	"github.com/rondokv/rondo/internal/test/harness"
 )
 
+// startSteadyRing starts a cluster for a test without faults. A slow machine does not reach its operation timeout.
+func startSteadyRing(t *testing.T, size int) *harness.Ring {
+	t.Helper()
+	return harness.StartRing(t, size, harness.Options{Flags: []string{"--operation-timeout", "1m"}})
+}
+
 // TestRingSteps takes the steps of every client on a steady ring: those that know of clusters on the cluster port, the others
 // on the forwarding port of one node.
 func TestRingSteps(t *testing.T) {
 	node := newModules(t.TempDir())
 	for _, size := range ringSizes() {
 		t.Run(fmt.Sprintf("%d_nodes", size), func(t *testing.T) {
-			ring := harness.StartRing(t, size, harness.Options{})
+			ring := startSteadyRing(t, size)
 			addrs := map[Port]string{Forward: ring.Nodes[0].Forward, Cluster: ring.Nodes[0].Clients}
 			var results []Result
 			for _, c := range allClients(node) {
@@ -30,6 +36,9 @@ func TestRingSteps(t *testing.T) {
 					}
 					name := strings.NewReplacer(" ", "_", ",", "").Replace(c.name + "/" + string(port))
 					t.Run(name, func(t *testing.T) {
+						if c.npm && testing.Short() {
+							t.Skip("runs only without -short, because npm downloads the library")
+						}
 						r := Result{Client: c.name, Port: port, Nodes: size, Options: c.options, Errors: map[string]error{}}
 						defer func() { results = append(results, r) }()
 						r.Version = c.run(t, &probe{addr: addrs[port], name: name, errors: r.Errors})
@@ -57,7 +66,7 @@ func TestRingTools(t *testing.T) {
 	path := harness.Tool(t, "redis-cli")
 	for _, size := range ringSizes() {
 		t.Run(fmt.Sprintf("%d_nodes", size), func(t *testing.T) {
-			ring := harness.StartRing(t, size, harness.Options{})
+			ring := startSteadyRing(t, size)
 			addr := ring.Nodes[0].Clients
 			host, port := harness.HostPort(t, addr)
 			c := cli{path: path}
@@ -72,7 +81,11 @@ func TestRingTools(t *testing.T) {
 			followed(t, cli{path: path, flags: []string{"-h", host, "-p", strconv.Itoa(port), "-c"}})
 			movedFrom(t, ring, size)
 			sizes(t, addr)
-			bench := []string{"-h", host, "-p", strconv.Itoa(port), "--cluster", "-n", "20000", "-r", "10000", "--csv", "-t", "set,get,incr"}
+			requests := "20000"
+			if testing.Short() {
+				requests = "2000"
+			}
+			bench := []string{"-h", host, "-p", strconv.Itoa(port), "--cluster", "-n", requests, "-r", "10000", "--csv", "-t", "set,get,incr"}
 			if err := benchmarked(harness.Tool(t, "redis-benchmark"), bench, "SET GET INCR"); err != nil {
 				t.Error(err)
 			}

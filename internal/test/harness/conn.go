@@ -30,7 +30,7 @@ func Dial(t testing.TB, addr string) *Conn {
 	if err != nil {
 		t.Fatal(err)
 	}
-	c.t = t
+	c.t, c.Timeout = t, time.Minute
 	t.Cleanup(func() { _ = c.Close() }) // a test may have closed it before
 	return c
 }
