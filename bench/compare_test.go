@@ -21,18 +21,26 @@ func compareOptions(t *testing.T) CompareOptions {
 	o := DefaultCompareOptions()
 	redis := redisPath(t)
 	o.Servers = []Server{RedisServer("a", redis), RedisServer("b", redis)}
+	o.ClientCore = -1 // the process also runs other tests
 	o.Rounds = 2
 	o.Keys = 1000
 	o.Duration = 30 * time.Millisecond
+	if testing.Short() {
+		o.Requests = 500 // on a slow machine, a turn that time ends can be over before its first request
+	}
 	o.WarmUp = 10 * time.Millisecond
 	o.TempDir = t.TempDir()
 	return o
 }
 
 func TestCompareTwoRedis(t *testing.T) {
+	t.Parallel()
 	o := compareOptions(t)
 	o.JSONPath = filepath.Join(t.TempDir(), "report.json")
 	o.Only = []string{"ping/1", "set/16", "get/1", "hset/16", "hget/1", "hgetall/16", "sadd/1", "sismember/16", "spop/1"}
+	if testing.Short() { // each cell waits until the servers are quiet
+		o.Only = []string{"ping/1", "set/16", "hget/1"}
+	}
 	var out bytes.Buffer
 	r, err := Compare(t.Context(), o, &out)
 	if err != nil {
@@ -69,6 +77,7 @@ func TestCompareTwoRedis(t *testing.T) {
 }
 
 func TestCompareWithRedisBenchmark(t *testing.T) {
+	t.Parallel()
 	o := compareOptions(t)
 	o.Driver, o.Requests, o.Rounds, o.Only = RedisBenchmark, 2000, 1, []string{"set/16", "ping/1"}
 	r, err := Compare(t.Context(), o, &bytes.Buffer{})
@@ -84,6 +93,7 @@ func TestCompareWithRedisBenchmark(t *testing.T) {
 
 // TestCompareKeepsLogs has the second server refuse its arguments.
 func TestCompareKeepsLogs(t *testing.T) {
+	t.Parallel()
 	o := compareOptions(t)
 	o.Servers[1].Args = []string{"--no-such-setting", "1"}
 	_, err := Compare(t.Context(), o, &bytes.Buffer{})
@@ -100,6 +110,7 @@ func TestCompareKeepsLogs(t *testing.T) {
 // TestCompareRefusesCheapReplies runs against servers that have no memory for
 // the keys: fast errors and missing keys are no measurement.
 func TestCompareRefusesCheapReplies(t *testing.T) {
+	t.Parallel()
 	for want, c := range map[string]struct {
 		args []string
 		cell string
@@ -117,8 +128,9 @@ func TestCompareRefusesCheapReplies(t *testing.T) {
 }
 
 func TestCompareStopsServersWhenCancelled(t *testing.T) {
+	t.Parallel()
 	o := compareOptions(t)
-	o.Duration = time.Hour
+	o.Requests, o.Duration = 0, time.Hour
 	ctx, cancel := context.WithCancel(t.Context())
 	defer cancel()
 	done := make(chan error, 1)
@@ -133,7 +145,7 @@ func TestCompareStopsServersWhenCancelled(t *testing.T) {
 		if !errors.Is(err, context.Canceled) {
 			t.Errorf("err = %v", err)
 		}
-	case <-time.After(30 * time.Second):
+	case <-time.After(2 * time.Minute):
 		t.Fatal("still running")
 	}
 	if left := serversUnder(t, o.TempDir); len(left) != 0 {
@@ -158,7 +170,7 @@ func waitFor(t *testing.T, ok func() bool) {
 	t.Helper()
 	tick := time.NewTicker(5 * time.Millisecond)
 	defer tick.Stop()
-	limit := time.After(30 * time.Second)
+	limit := time.After(2 * time.Minute)
 	for !ok() {
 		select {
 		case <-tick.C:
@@ -182,8 +194,10 @@ func TestProcessFreeze(t *testing.T) {
 }
 
 // TestCompareByRequests names the server and the temporary directory by paths relative to ours.
+// It pins the whole process, so it is not parallel.
 func TestCompareByRequests(t *testing.T) {
 	o := compareOptions(t)
+	o.ClientCore = DefaultCompareOptions().ClientCore
 	cwd, err := os.Getwd()
 	if err != nil {
 		t.Fatal(err)

@@ -13,6 +13,7 @@ import (
 
 // TestPopsFindFullKeys looks that each key has as many elements when a turn begins.
 func TestPopsFindFullKeys(t *testing.T) {
+	t.Parallel()
 	o := compareOptions(t)
 	o.Requests = 10 * o.Keys // so that the keys end a turn
 	p := startRedis(t)
@@ -20,12 +21,16 @@ func TestPopsFindFullKeys(t *testing.T) {
 	t.Cleanup(s.leave)
 	c := redis.NewClient(&redis.Options{Addr: p.addr()})
 	t.Cleanup(func() { _ = c.Close() })
+	rounds := 3
+	if testing.Short() {
+		rounds = 2
+	}
 	for command, count := range map[Command]string{SPop: "SCARD", RPop: "LLEN", ZPopMin: "ZCARD"} {
 		cell, keys := Cell{command, 16}, o.row(command).space.keys
 		if err := s.enter(t.Context(), cell); err != nil {
 			t.Fatal(err)
 		}
-		for round := range 3 {
+		for round := range rounds {
 			sample, err := s.measure(t.Context(), cell)
 			if err != nil {
 				t.Fatal(err)
@@ -49,6 +54,7 @@ func TestPopsFindFullKeys(t *testing.T) {
 
 // TestCompareWithOlderServer has a server that lacks a command sit out its cell.
 func TestCompareWithOlderServer(t *testing.T) {
+	t.Parallel()
 	o := compareOptions(t)
 	o.Servers[0].Args = append(o.Servers[0].Args, "--rename-command", "HSET", "")
 	o.Only, o.Rounds, o.Duration = []string{"hget/16", "get/1"}, 1, 10*time.Millisecond

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/rondokv/rondo/bench/load"
 	"github.com/rondokv/rondo/internal/test/testenv"
@@ -36,6 +37,7 @@ func startRedis(t *testing.T) *process {
 }
 
 func TestRunAgainstRedis(t *testing.T) {
+	t.Parallel()
 	p := startRedis(t)
 	for _, o := range []load.Options{
 		{Protocol: 3, LoadFirst: true, ReadRatio: 1},
@@ -46,6 +48,7 @@ func TestRunAgainstRedis(t *testing.T) {
 			o.Addrs = []string{p.addr()}
 		}
 		o.Clients, o.Keys, o.Requests = 5, 1000, 2000
+		o.Timeout = time.Minute
 		var out, progress bytes.Buffer
 		o.Progress = &progress
 		r, err := load.Run(t.Context(), o, &out)

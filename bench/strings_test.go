@@ -14,6 +14,7 @@ import (
 
 // TestStringCells runs commands at both depths and counts what the server holds then: what each did, and nothing of the one before.
 func TestStringCells(t *testing.T) {
+	t.Parallel()
 	o := compareOptions(t)
 	o.Keys, o.Requests, o.WarmUp = 20, 500, 0 // 2500 requests of each command reach every key
 	s := &side{Host: NewHost(o.TempDir, 0, o.Servers[0]), o: &o, pool: load.NewPool(load.Options{ValueMax: largeSize}), loaded: map[string]bool{}}

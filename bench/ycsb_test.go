@@ -24,6 +24,7 @@ func TestRecordsAreAskedForInOrder(t *testing.T) {
 
 // TestYCSB runs all workloads against two servers that know what is asked of them.
 func TestYCSB(t *testing.T) {
+	t.Parallel()
 	if runtime.GOOS != "linux" {
 		t.Skip("comparing needs Linux")
 	}
@@ -31,6 +32,10 @@ func TestYCSB(t *testing.T) {
 	o := DefaultYCSBOptions()
 	o.Servers = []Server{RedisServer("a", redis), RedisServer("b", redis)}
 	o.Records, o.Rate, o.ScanRate, o.Clients, o.Rounds, o.Duration, o.TempDir = 1000, 2000, 100, 4, 2, 50*time.Millisecond, t.TempDir()
+	o.ClientCore = -1 // the process also runs other tests
+	if testing.Short() {
+		o.Duration = 10 * time.Millisecond
+	}
 	o.Keys, o.StringDuration = 300, o.Duration
 	r, err := MeasureYCSB(t.Context(), o)
 	if err != nil {
@@ -42,7 +47,7 @@ func TestYCSB(t *testing.T) {
 	for _, c := range slices.Concat(r.Cells, r.Strings) {
 		for i, res := range c.Results {
 			// Whatever was due is answered, however long it takes.
-			if want := int64(c.Rate / 10); res.Count != want || res.Unsent+res.Misses != 0 || len(res.Errors) != 0 {
+			if want := 2 * int64(c.Rate*o.Duration.Seconds()); res.Count != want || res.Unsent+res.Misses != 0 || len(res.Errors) != 0 {
 				t.Errorf("%s %s, server %d: %d operations, want %d; %d unsent, %d misses, errors %v", c.Workload, c.Choice, i, res.Count, want, res.Unsent, res.Misses, res.Errors)
 			}
 			if len(res.Samples) != 2 || res.Median.CPUPerOp <= 0 || res.CPURatio.Median <= 0 || len(res.Curve) != len(Percentiles()) || res.Curve[0] <= 0 {

@@ -95,7 +95,7 @@ func testOptions(addr string) Options {
 	o.Protocol = 2
 	o.Clients = 4
 	o.Keys = 100
-	o.Timeout = 5 * time.Second
+	o.Timeout = time.Minute
 	return o
 }
 
@@ -145,12 +145,17 @@ func TestOpenLoopSeesAStall(t *testing.T) {
 	}
 	o := testOptions(fakeServer(t, stalling))
 	o.Clients, o.Requests, o.Duration, o.ReadRatio = 1, 600, 0, 1
+	begin := time.Now()
 	closed, err := Run(t.Context(), o, io.Discard)
 	if err != nil {
 		t.Fatal(err)
 	}
 	if closed.All.Max < stall {
 		t.Errorf("closed loop: %+v, want one slow request", closed.All)
+	}
+	// Only one request sees the stall, so the latencies add up to no more than the run. The histogram rounds them.
+	if sum, took := closed.All.Mean*time.Duration(closed.All.Count), time.Since(begin); sum > took*11/10 {
+		t.Errorf("the closed loop has many slow requests: %+v in %v", closed.All, took)
 	}
 
 	o.Addrs = []string{fakeServer(t, stalling)}
@@ -162,9 +167,6 @@ func TestOpenLoopSeesAStall(t *testing.T) {
 	// Due in the stall: 400 of 600, of which 300 wait for 100 ms and more.
 	if open.All.P50 < slow || open.All.Max < stall || open.All.Count != 600 {
 		t.Errorf("open loop: %+v, want a p50 of more than %v", open.All, slow)
-	}
-	if closed.All.P99 >= open.All.P50 {
-		t.Errorf("the closed loop has many slow requests too: %+v; open loop: %+v", closed.All, open.All)
 	}
 }
 

@@ -26,18 +26,23 @@ func weight(from, to int64, s float64) float64 {
 // grow by a fifth, so that they split the blocks. Bins that expect fewer than 10 draws are joined.
 func checkDraws(t *testing.T, z *Ranks, n int64, s float64) {
 	t.Helper()
-	const draws = 100_000
-	scale := draws / weight(0, n, s)
+	draws := 100_000
+	if testing.Short() {
+		draws = 10_000
+	}
+	scale := float64(draws) / weight(0, n, s)
 	var ends []int64 // the last rank of each bin
 	var want []float64
+	left := float64(draws) // expected behind the last bin
 	for from, to := int64(0), int64(0); to < n; {
 		step := int64(1)
 		if to >= 80 {
 			step = to / 5
 		}
 		to += min(step, n-to)
-		if w := scale * weight(from, to, s); to == n || w >= 10 && scale*weight(to, n, s) >= 10 {
+		if w := scale * weight(from, to, s); to == n || w >= 10 && left-w >= 10 {
 			ends, want, from = append(ends, to-1), append(want, w), to
+			left -= w
 		}
 	}
 	got := make([]float64, len(want))

@@ -64,6 +64,9 @@ type budgetKey struct {
 
 // TestBudgets counts the allocations of the whole process, so it must not run in parallel. The race detector would change the counts.
 func TestBudgets(t *testing.T) {
+	if testing.Short() {
+		t.Skip("background work adds to the counts on a slow machine")
+	}
 	budgets, table := readBudgets(t), budgetHeader
 	judge := func(t *testing.T, s subject) {
 		budget, known := budgets[s.budgetKey]
@@ -93,6 +96,20 @@ func TestBudgets(t *testing.T) {
 	if *rewrite && !t.Failed() {
 		if err := os.WriteFile(budgetFile, []byte(table), 0o644); err != nil {
 			t.Fatal(err)
+		}
+	}
+}
+
+func TestWorkloadsRun(t *testing.T) {
+	cluster := rondotest.Start(t, 3, map[string]string{"operation-timeout": "1m", "busy-reply-threshold": "1m"})
+	clients := NewClients(Options{Addrs: []string{cluster.Addr(0), cluster.Addr(1), cluster.Addr(2)}, Clients: 3, Keys: 50, ValueSize: 100})
+	t.Cleanup(func() { must(t, clients.Close()) })
+	must(t, clients.Prepare(t.Context()))
+	for _, w := range All() {
+		for _, c := range clients.all {
+			if err := w.unit(t.Context(), c); err != nil {
+				t.Fatalf("%s: %v", w.Name, err)
+			}
 		}
 	}
 }
