@@ -12,15 +12,23 @@ import (
 
 const repositoryRoot = "../../.."
 
-var repositoryFiles = sync.OnceValues(func() ([]source, error) { return readTree(repositoryRoot) })
+var readRepository = sync.OnceValues(func() ([]source, error) { return readTree(repositoryRoot) })
 
-// TestRepository keeps the rules of this repository.
-func TestRepository(t *testing.T) {
-	files, err := repositoryFiles()
+func repositoryFiles(t *testing.T) []source {
+	t.Helper()
+	if testing.Short() {
+		t.Skip("parses the whole repository; make lint runs this test")
+	}
+	files, err := readRepository()
 	if err != nil {
 		t.Fatal(err)
 	}
-	found, err := Rondo().check(repositoryRoot, files)
+	return files
+}
+
+// TestRepository keeps the rules of this repository.
+func TestRepository(t *testing.T) {
+	found, err := Rondo().check(repositoryRoot, repositoryFiles(t))
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -84,10 +84,7 @@ func canSay(texts []string, message string) bool {
 // productTexts returns the string literals of the product, and its concatenations with % in place of each variable.
 func productTexts(t *testing.T) (texts []string) {
 	t.Helper()
-	files, err := repositoryFiles()
-	if err != nil {
-		t.Fatal(err)
-	}
+	files := repositoryFiles(t)
 	tools := []string{"bench/...", "cluster/sim/...", "internal/test/...", "internal/tool/lint/..."}
 	for _, f := range files {
 		if !f.isGo() || f.isTest() || matchAny(tools, f.dir()) {

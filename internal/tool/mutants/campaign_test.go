@@ -89,6 +89,14 @@ func house(t *testing.T, mutations map[string][3]string) options {
 	return o
 }
 
+// skipIfShort skips a test that links programs of its own. TestSimulatorVerdicts and TestStoryVerdicts suffice for the short form.
+func skipIfShort(t *testing.T) {
+	t.Helper()
+	if testing.Short() {
+		t.Skip("builds programs")
+	}
+}
+
 // The ends of a run, as expect sees them.
 const (
 	green = "error: <nil>"
@@ -170,6 +178,7 @@ func TestStoryVerdicts(t *testing.T) {
 }
 
 func TestPanicOfASeedIsNoCatch(t *testing.T) {
+	skipIfShort(t)
 	expect(t, house(t, map[string][3]string{"crash": {"2 * a", "-a"}}), red, "crash: SURVIVED")
 }
 
@@ -178,18 +187,21 @@ func TestBuildErrorNamesThePatch(t *testing.T) {
 }
 
 func TestSearchBeginsAtTheFirstSeed(t *testing.T) {
+	skipIfShort(t)
 	o := house(t, map[string][3]string{"add": {"a + b", "a - b"}})
 	o.first, o.separate = 8, true
 	expect(t, o, green, "ran [8 9 9]", "building cmd/sim (add.patch)")
 }
 
 func TestSkippedSeedsDoNotCount(t *testing.T) {
+	skipIfShort(t)
 	o := house(t, map[string][3]string{"add": {"a + b", "a - b", "Flags: -plan 3"}, "never": {"a + b", "a - b", "Flags: -plan 999"}})
 	o.seeds = 3
 	expect(t, o, red, "ran [3 6 9 9]", "add: caught", "never: SURVIVED 0 seeds")
 }
 
 func TestOnlyAFullSearchFails(t *testing.T) {
+	skipIfShort(t)
 	o := house(t, map[string][3]string{"commas": {"a + b", "b + a"}})
 	o.total, o.seeds = 100*time.Millisecond, 1e9
 	expect(t, o, green, "1 unfinished")
@@ -198,12 +210,14 @@ func TestOnlyAFullSearchFails(t *testing.T) {
 }
 
 func TestCatchNeedsCleanCode(t *testing.T) {
+	skipIfShort(t)
 	o := house(t, map[string][3]string{"twice": {"2 * a", "3 * a"}})
 	write(t, filepath.Join(o.root, "core", "core.go"), strings.Replace(coreSource, "a + b", "a - b", 1))
 	expect(t, o, red, "fails at seed 7 (I9 fresh) without the patch")
 }
 
 func TestChoose(t *testing.T) {
+	skipIfShort(t)
 	o := house(t, map[string][3]string{"add": {"a + b", "a - b"}, "commas": {"a + b", "b + a"}})
 	o.only = []string{"add"}
 	expect(t, o, green)
@@ -222,6 +236,7 @@ func TestApplyWritesTheMutant(t *testing.T) {
 }
 
 func TestTrialHasALimit(t *testing.T) {
+	skipIfShort(t)
 	o := house(t, map[string][3]string{"add": {"return a + b", "for {}"}})
 	o.first, o.limit = 7, 100*time.Millisecond
 	expect(t, o, red, "not finished within -limit", "1 could not be tried")
