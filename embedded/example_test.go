@@ -20,8 +20,9 @@ func Example() {
 	}
 	defer os.RemoveAll(dir)
 
+	settings := map[string]string{"requirepass": "secret", "operation-timeout": "1m"}
 	for range 2 {
-		node, err := embedded.Start(ctx, embedded.Config{Dir: dir, Settings: map[string]string{"requirepass": "secret"}})
+		node, err := embedded.Start(ctx, embedded.Config{Dir: dir, Settings: settings})
 		if err != nil {
 			log.Fatal(err)
 		}

@@ -3,6 +3,7 @@ package embedded_test
 import (
 	"bytes"
 	"log/slog"
+	"maps"
 	"strings"
 	"testing"
 
@@ -11,6 +12,13 @@ import (
 )
 
 type settings = map[string]string
+
+// patient adds time limits that a slow machine does not reach.
+func patient(s settings) settings {
+	all := settings{"operation-timeout": "1m", "busy-reply-threshold": "1m"}
+	maps.Copy(all, s)
+	return all
+}
 
 func must[T any](value T, err error) T {
 	if err != nil {

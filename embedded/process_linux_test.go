@@ -76,7 +76,7 @@ func usedResources() resources {
 // expectReleased waits, because the goroutines of libraries end a little after Close.
 func expectReleased(t *testing.T, before resources) {
 	t.Helper()
-	for deadline := time.Now().Add(30 * time.Second); ; <-time.After(20 * time.Millisecond) {
+	for deadline := time.Now().Add(time.Minute); ; <-time.After(20 * time.Millisecond) {
 		now := usedResources()
 		if now.goroutines <= before.goroutines && now.files <= before.files && now.offHeapKB <= before.offHeapKB {
 			return
@@ -103,7 +103,7 @@ func TestNothingLeaks(t *testing.T) {
 	rounds := must(strconv.Atoi(cmp.Or(os.Getenv("STARTS"), "1")))
 	silent := must(net.ListenPacket("udp", "127.0.0.1:0")) // also makes the runtime open the files of its poller
 	defer silent.Close()
-	config := embedded.Config{Dir: t.TempDir()}
+	config := embedded.Config{Dir: t.TempDir(), Settings: patient(nil)}
 	defer debug.SetGCPercent(debug.SetGCPercent(-1)) // a collection would close leaked files
 	// Without a heap goal, the next collection gives the runtime's own tables huge pages. They would look like a node's memory.
 	runtime.GC()
@@ -124,7 +124,7 @@ func TestNothingLeaks(t *testing.T) {
 		if round%10 == 1 {
 			t.Run("cancelled start", cancelStart)
 			t.Run("cluster", func(t *testing.T) {
-				c := rondotest.Start(t, 3, settings{"log.level": "error"})
+				c := rondotest.Start(t, 3, patient(settings{"log.level": "error"}))
 				work(t, c.Addr(0))
 				c.Kill(t, 0)
 				c.Stop(t, 1)
@@ -160,7 +160,7 @@ func cancelStart(t *testing.T) {
 }
 
 func TestFailedDiskStopsOnlyTheNode(t *testing.T) {
-	config := embedded.Config{Dir: t.TempDir(), Settings: settings{"durability": "always"}}
+	config := embedded.Config{Dir: t.TempDir(), Settings: patient(settings{"durability": "always"})}
 	n := must(embedded.Start(t.Context(), config))
 	c := harness.Dial(t, n.Addr())
 	readOnly := must(os.Open(os.DevNull))

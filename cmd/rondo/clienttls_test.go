@@ -9,6 +9,7 @@ import (
 
 // A client port that takes only TLS still names the admin port.
 func TestClientAddressWithTLSRequired(t *testing.T) {
+	t.Parallel()
 	cert, key, _ := testcert.SelfSigned(t)
 	c := startChild(t, t.TempDir(), "--tls.cert", cert, "--tls.key", key, "--tls.required", "--tls.admin-required")
 	if !strings.Contains(c.welcome, "redis-cli --tls") {

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"maps"
 	"testing"
 
 	"github.com/rondokv/rondo/embedded"
@@ -10,7 +11,9 @@ import (
 // startEmbedded starts a standalone node for a test that needs no process.
 func startEmbedded(t *testing.T, settings map[string]string) *embedded.Node {
 	t.Helper()
-	n, err := embedded.Start(t.Context(), embedded.Config{Dir: t.TempDir(), Settings: settings})
+	all := map[string]string{"operation-timeout": patience.String()}
+	maps.Copy(all, settings)
+	n, err := embedded.Start(t.Context(), embedded.Config{Dir: t.TempDir(), Settings: all})
 	if err != nil {
 		t.Fatal(err)
 	}

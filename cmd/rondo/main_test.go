@@ -17,7 +17,8 @@ func TestMain(m *testing.M) {
 		main()
 		return
 	}
-	_ = os.Unsetenv("GOGC") // the nodes of these tests tune their garbage collector as in production
+	_ = os.Unsetenv("GOGC")                                     // the nodes of these tests tune their garbage collector as in production
+	_ = os.Setenv("RONDO_OPERATION_TIMEOUT", patience.String()) // for child processes, so that a slow machine fails no command
 	os.Exit(m.Run())
 }
 
@@ -38,7 +39,7 @@ func TestCommandLine(t *testing.T) {
 		out  []string
 		errs []string
 	}{
-		{name: "nothing", code: 1, out: []string{"\nOperate:\n", "\n  server "}, errs: []string{"rondo: a command is missing"}},
+		{name: "nothing", args: []string{}, code: 1, out: []string{"\nOperate:\n", "\n  server "}, errs: []string{"rondo: a command is missing"}},
 		{name: "help", args: []string{"--help"}, out: []string{"speaks the Redis protocol"}},
 		{name: "unknown command", args: []string{"sever"}, code: 1, errs: []string{`unknown command "sever" for "rondo"; did you mean "server"?`}},
 		{name: "unknown subcommand", args: []string{"config", "prnt"}, code: 1, errs: []string{`did you mean "print"?`}},

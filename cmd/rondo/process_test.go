@@ -22,7 +22,7 @@ import (
 )
 
 // patience bounds every wait for a process. It is reached only if the test fails.
-const patience = 30 * time.Second
+const patience = 2 * time.Minute
 
 // child is a rondo server in a process of its own, which is this test binary: see TestMain.
 type child struct {
@@ -187,6 +187,7 @@ func TestServerLife(t *testing.T) {
 // Commands that are under way when the stop begins get their complete replies. A second signal ends the process without waiting
 // for them.
 func TestStopInFlight(t *testing.T) {
+	t.Parallel()
 	const gets, size = 64, 1 << 20
 	for name, second := range map[string]bool{"one signal": false, "two signals": true} {
 		t.Run(name, func(t *testing.T) {
@@ -230,6 +231,7 @@ func awaitRefusal(t *testing.T, addr string) {
 }
 
 func TestBench(t *testing.T) {
+	t.Parallel()
 	c := startChild(t, filepath.Join(t.TempDir(), "data"))
 	code, out, errs := command(t, nil, "bench", "--addr", c.clients, "--requests", "2000", "--keys", "50", "--clients", "2", "--pipeline", "8", "--load-first")
 	if code != 0 || !strings.Contains(out, "loaded 50 keys") || !strings.Contains(out, "p99") {

@@ -27,6 +27,7 @@ func TestWatchWaits(t *testing.T) {
 
 // A standalone node has nothing to repair: the watch ends, and the status reports no outage.
 func TestRepairOfStandaloneNode(t *testing.T) {
+	t.Parallel()
 	admin := startEmbedded(t, nil).AdminAddr()
 	code, out, errs := command(t, nil, "admin", "repair", "--watch", "--addr", admin)
 	if code != 0 || !strings.Contains(out, "nothing to repair") {

@@ -11,6 +11,7 @@ import (
 
 // TestScrubAlone: a node that is alone scrubs its files when it is asked to, and says how it went.
 func TestScrubAlone(t *testing.T) {
+	t.Parallel()
 	admin := startEmbedded(t, map[string]string{"scrub.interval": "off"}).AdminAddr()
 	code, out, errs := command(t, nil, "admin", "scrub", "--watch", "--addr", admin)
 	if code != 0 || !strings.HasSuffix(out, "nothing is damaged\n") {

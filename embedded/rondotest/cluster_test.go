@@ -10,7 +10,7 @@ import (
 
 func TestKilledNodeIsGoneAndReturnsWithItsData(t *testing.T) {
 	t.Parallel()
-	c := Start(t, 1, map[string]string{"loglevel": "error"}) // overrides a default under its other name
+	c := Start(t, 1, map[string]string{"loglevel": "error", "operation-timeout": "1m"}) // loglevel overrides a default under its other name
 	harness.Dial(t, c.Addr(0)).Do("SET", "k", "kept")
 	c.Kill(t, 0)
 	for _, addr := range []string{c.Addr(0), c.ClusterAddrs()[0], c.AdminAddr(0)} {

@@ -13,7 +13,7 @@ import (
 // make embedding also runs this file in a module of its own, so it uses only public packages.
 func TestFailover(t *testing.T) {
 	t.Parallel()
-	cluster := rondotest.Start(t, 3, nil)
+	cluster := rondotest.Start(t, 3, map[string]string{"operation-timeout": "1m"})
 	count := func(node int, want int64) {
 		t.Helper()
 		client := redis.NewClient(&redis.Options{Addr: cluster.Addr(node), MaxRetries: -1, ReadTimeout: time.Minute})

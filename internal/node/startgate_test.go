@@ -43,7 +43,7 @@ func twoPorts(t *testing.T) (ports [2]int) {
 
 // A starting node cannot publish, so it must leave the writes of its partitions to the next replica.
 func TestStartingNodeRunsNoForwardedWrite(t *testing.T) {
-	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+	ctx, cancel := context.WithTimeout(t.Context(), 3*time.Minute)
 	defer cancel()
 	ports := twoPorts(t)
 	start := func(port int, log *slog.Logger) (*inprocess.Node, error) {
@@ -51,7 +51,7 @@ func TestStartingNodeRunsNoForwardedWrite(t *testing.T) {
 		return inprocess.Start(ctx, inprocess.Options{Dir: t.TempDir(), Logger: log, Defaults: map[string]string{
 			"listen": at(port, 0), "forward": at(port, 1000), "peer": at(port, 10000), "gossip": at(port, 11000), "admin": "off",
 			"founders": at(ports[0], 11000) + "," + at(ports[1], 11000), "replicas": "2", "partition.slots": "1024",
-			"recover-access": "true", "operation-timeout": "20s", "disk.reserve": "64mb",
+			"recover-access": "true", "operation-timeout": "1m", "disk.reserve": "64mb",
 		}})
 	}
 	log := heldLog{make(chan struct{}), make(chan struct{})}

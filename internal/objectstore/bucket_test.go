@@ -54,7 +54,7 @@ func TestOpenRetriesAndLearnsTheRegion(t *testing.T) {
 		return 0, ""
 	})
 	o.Region = ""
-	must(open(t.Context(), "s3://bucket", o))
+	must(openWithin(t.Context(), Patience, "s3://bucket", o))
 }
 
 func TestFileIsSentAgainOnlyIfItsUploadIsLost(t *testing.T) {

@@ -30,11 +30,16 @@ func wantError(t *testing.T, err error, text string) {
 
 // open connects to a bucket, and reads an object.
 func open(ctx context.Context, location string, o Options) (*Bucket, error) {
+	return openWithin(ctx, 0, location, o)
+}
+
+// openWithin is like open, but retries transient failures.
+func openWithin(ctx context.Context, patience time.Duration, location string, o Options) (*Bucket, error) {
 	b, err := Connect(ctx, location, o)
 	if err != nil {
 		return nil, err
 	}
-	return b, RetryFor(ctx, time.Second, func() error {
+	return b, RetryFor(ctx, patience, func() error {
 		body, err := b.Get(ctx, "file")
 		if err != nil {
 			return err

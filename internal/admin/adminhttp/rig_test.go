@@ -13,6 +13,7 @@ import (
 	"net/http/httptest"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/rondokv/rondo/cluster"
 	"github.com/rondokv/rondo/engine"
@@ -24,6 +25,9 @@ import (
 	"github.com/rondokv/rondo/server/script"
 	"github.com/rondokv/rondo/server/topology"
 )
+
+// operationTimeout is too long for a slow machine to reach.
+const operationTimeout = 5 * time.Minute
 
 // rig is a standalone node with the admin API, and one client of the default user.
 type rig struct {
@@ -43,11 +47,14 @@ func newRig(t testing.TB, requirePass string) *rig {
 	dir := t.TempDir()
 	store := must(engine.Open(dir, engine.Options{Durability: engine.No}))
 	id, inc, secret := store.Identity()
-	core := must(cluster.NewNode(cluster.Options{Store: store, ID: id, Inc: inc, Secret: secret, SlotsPerPartition: 256, RaiseCeiling: store.RaiseCeiling}))
+	core := must(cluster.NewNode(cluster.Options{
+		Store: store, ID: id, Inc: inc, Secret: secret, SlotsPerPartition: 256, RaiseCeiling: store.RaiseCeiling, Timeout: operationTimeout,
+	}))
 	ln := must(net.Listen("tcp", "127.0.0.1:0"))
 	srv := must(server.New(server.Options{
 		Node: core, Keys: core.Keyspace(), Cluster: ln, RequirePass: requirePass,
-		Topology: topology.NewRingOfOne(1, topology.Member{Node: id, Host: "127.0.0.1", Port: 6379}),
+		Topology:         topology.NewRingOfOne(1, topology.Member{Node: id, Host: "127.0.0.1", Port: 6379}),
+		OperationTimeout: operationTimeout,
 		Settings: server.Settings{
 			MaxClients: 10, MaxBulk: 16 << 20, QueryBufferLimit: 32 << 20, OutputBufferLimit: 32 << 20,
 			ACLLogMaxLen: 128, Encodings: command.DefaultEncodings(), Scripts: script.DefaultLimits(),

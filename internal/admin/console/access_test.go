@@ -124,13 +124,13 @@ func TestFailedLoginsAreSlowed(t *testing.T) {
 	for range 2 * freeAttempts {
 		b.as("default", "root")
 	}
-	failed := 0
+	failed, status := 0, 0
 	for ; failed < 100; failed++ {
-		if status, _ := b.ask("login", credentials("default", "wrong")); status != 401 {
+		if status, _ = b.ask("login", credentials("default", "wrong")); status != 401 {
 			break
 		}
 	}
-	if status, _ := b.ask("login", credentials("default", "wrong")); failed < freeAttempts || status != 429 {
+	if failed < freeAttempts || status != 429 {
 		t.Errorf("after %d failures: %d", failed, status)
 	}
 	browser{b.rig, elsewhere, b.host, b.token}.as("default", "root")

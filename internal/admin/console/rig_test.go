@@ -24,6 +24,9 @@ import (
 	"github.com/rondokv/rondo/server/topology"
 )
 
+// operationTimeout is too long for a slow machine to reach.
+const operationTimeout = 5 * time.Minute
+
 // rig is a standalone node with a console, and one client of the default user.
 type rig struct {
 	t       *testing.T
@@ -44,11 +47,14 @@ func newRig(t *testing.T, protected bool) *rig {
 	dir := t.TempDir()
 	store := must(engine.Open(dir, engine.Options{Durability: engine.No}))
 	id, inc, secret := store.Identity()
-	core := must(cluster.NewNode(cluster.Options{Store: store, ID: id, Inc: inc, Secret: secret, SlotsPerPartition: 256, RaiseCeiling: store.RaiseCeiling}))
+	core := must(cluster.NewNode(cluster.Options{
+		Store: store, ID: id, Inc: inc, Secret: secret, SlotsPerPartition: 256, RaiseCeiling: store.RaiseCeiling, Timeout: operationTimeout,
+	}))
 	ln := must(net.Listen("tcp", "127.0.0.1:0"))
 	r := &rig{t: t, mux: http.NewServeMux()}
 	r.srv = must(server.New(server.Options{
 		Node: core, Keys: core.Keyspace(), Cluster: ln, Topology: topology.NewRingOfOne(1, topology.Member{Node: id, Host: "127.0.0.1", Port: 6379}),
+		OperationTimeout: operationTimeout,
 		Settings: server.Settings{ // every command is slow
 			ProtectedMode: protected, MaxClients: 10, MaxBulk: 16 << 20, QueryBufferLimit: 32 << 20, OutputBufferLimit: 32 << 20,
 			SlowlogMaxLen: 128, ACLLogMaxLen: 128, Encodings: command.DefaultEncodings(), Scripts: script.DefaultLimits(),

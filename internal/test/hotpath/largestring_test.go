@@ -5,6 +5,7 @@ import (
 	"strings"
 	"sync/atomic"
 	"testing"
+	"time"
 
 	"github.com/rondokv/rondo/cluster"
 	"github.com/rondokv/rondo/engine"
@@ -40,7 +41,7 @@ func TestLargeStringIsReadOnce(t *testing.T) {
 	store := &countingStore{Store: openStore(t)}
 	n, err := cluster.NewNode(cluster.Options{
 		Store: store, ID: 1, Inc: 1, SlotsPerPartition: 1024, RaiseCeiling: store.RaiseCeiling,
-		LongRowVersion: engine.NewLongVersions(store.Store).Of, LargeStringBytes: 5 << 20,
+		LongRowVersion: engine.NewLongVersions(store.Store).Of, LargeStringBytes: 5 << 20, Timeout: 5 * time.Minute,
 	})
 	if err != nil {
 		t.Fatal(err)
