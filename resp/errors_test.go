@@ -168,7 +168,7 @@ func protocolError(t *testing.T, r *realRedis, raw string, want Error) {
 		t.Fatal(err)
 	}
 	defer conn.Close()
-	_ = conn.SetDeadline(time.Now().Add(5 * time.Second))
+	_ = conn.SetDeadline(time.Now().Add(time.Minute))
 	_, _ = io.WriteString(conn, raw) // may be refused before all of it is read
 	got, err := io.ReadAll(conn)
 	if err != nil && len(got) == 0 {

@@ -177,7 +177,11 @@ func drawBytes(rng *rand.Rand, from string, n int) []byte {
 func TestMatchAgainstTwin(t *testing.T) {
 	rng := rand.New(rand.NewPCG(testseed.First()+5, 6))
 	matched := 0
-	for range 60000 {
+	rounds := 60000
+	if testing.Short() {
+		rounds = 6000
+	}
+	for range rounds {
 		p := drawBytes(rng, globBytes, rng.IntN(9))
 		s := drawBytes(rng, "aabbcABz[]^-\\*\x80\xff", rng.IntN(7))
 		nocase := rng.IntN(2) == 0
@@ -189,7 +193,7 @@ func TestMatchAgainstTwin(t *testing.T) {
 			matched++
 		}
 	}
-	if matched < 2000 {
+	if matched < rounds/30 {
 		t.Errorf("only %d matches", matched)
 	}
 }
@@ -210,7 +214,7 @@ func TestMatchEqualsRedis(t *testing.T) {
 		load = append(load, []string{"SET", k, ""})
 	}
 	r.pipe(load)
-	for range 4000 {
+	for range testseed.Sample(4000) {
 		p := string(drawBytes(rng, globBytes, rng.IntN(8)))
 		if p != "*" { // not a question of matching there
 			ask = append(ask, []string{"KEYS", p})
@@ -241,7 +245,7 @@ func matchConfigNames(t *testing.T, r *realRedis, rng *rand.Rand) {
 			names = append(names, e.Str)
 		}
 	}
-	for range 1500 {
+	for range testseed.Sample(1500) {
 		p := []byte("*" + string(drawBytes(rng, "aeRT-[]^\\*?", 1+rng.IntN(4))) + "*")
 		var got, want []string
 		for i, e := range r.do("CONFIG", "GET", string(p)).Elems {

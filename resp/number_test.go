@@ -154,7 +154,7 @@ func TestIncrByFloatEqualsRedis(t *testing.T) {
 			pairs = append(pairs, [2]string{a, b})
 		}
 	}
-	for range 8000 {
+	for range testseed.Sample(8000) {
 		pairs = append(pairs, [2]string{drawFloat(rng), drawFloat(rng)})
 	}
 	for _, digits := range []int{5118, 5119, 5120, 5121} {

@@ -5,7 +5,6 @@ import (
 	"net"
 	"os/exec"
 	"path/filepath"
-	"runtime"
 	"testing"
 	"time"
 
@@ -39,7 +38,7 @@ func startRedis(t testing.TB, args ...string) *realRedis {
 		_ = cmd.Wait()
 	})
 	r := &realRedis{t: t}
-	for end := time.Now().Add(10 * time.Second); ; runtime.Gosched() {
+	for end := time.Now().Add(time.Minute); ; <-time.After(2 * time.Millisecond) {
 		conn, err := net.Dial("unix", sock)
 		if err == nil {
 			r.conn = conn

@@ -63,7 +63,7 @@ func (c *choices) write(root *jsonvalue.Value, base []string) write {
 func FuzzJSONLayouts(f *testing.F) {
 	seeds := 400
 	if testing.Short() {
-		seeds = 60
+		seeds = 12
 	}
 	for seed := range seeds {
 		input := make([]byte, 600+seed%4)

@@ -78,6 +78,9 @@ func TestCostIsFlat(t *testing.T) {
 		return packed(t, partBytes, `{"o":{`+list(n, `"m%d":{"x":1}`)+`},"a":[`+list(n, `"item %06d"`)+`]}`)
 	}
 	sizes, item := [2]int{1000, 100_000}, jsonvalue.NewString("new item")
+	if testing.Short() {
+		sizes[1] = 20_000
+	}
 	saved := [2]*replica{save(sizes[0]), save(sizes[1])}
 	for name, command := range map[string]func(r *replica, n int){
 		"get member":    func(r *replica, _ int) { r.get([]string{"o", "m7"}, Deep) },
@@ -96,7 +99,7 @@ func TestCostIsFlat(t *testing.T) {
 		command(small, sizes[0])
 		command(large, sizes[1])
 		if large.last.read > 2*small.last.read || large.last.written > small.last.written || large.bytes > 2*small.bytes {
-			t.Errorf("%s costs %+v and %d bytes, but %+v and %d bytes at 100 times the size", name, small.last, small.bytes, large.last, large.bytes)
+			t.Errorf("%s costs %+v and %d bytes, but %+v and %d bytes at %d times the size", name, small.last, small.bytes, large.last, large.bytes, sizes[1]/sizes[0])
 		}
 	}
 }

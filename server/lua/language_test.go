@@ -98,7 +98,11 @@ func logicalExpression(random *rand.Rand, depth int) expression {
 func TestGeneratedLogic(t *testing.T) {
 	const prefix = `local x, no, none, t = 5, false, nil, {a = 9} local function id(v) return v end `
 	s, random := languageState(), testseed.Rand()
-	for i := 0; i < 1000 && !t.Failed(); i++ {
+	rounds := 1000
+	if testing.Short() {
+		rounds = 200
+	}
+	for i := 0; i < rounds && !t.Failed(); i++ {
 		e := logicalExpression(random, 1+random.IntN(4))
 		var cases []luatest.Case
 		for _, use := range []string{
@@ -154,7 +158,11 @@ func TestGeneratedAssignments(t *testing.T) {
 	const suffix = ` f() return show(a), show(b), show(c), show(g), show(up), show(t), show(t0[1]), show(t0[2]), show(t0.x)`
 	s, random := languageState(), testseed.Rand()
 	s.Globals().SetReadOnly(false)
-	for i := 0; i < 1000 && !t.Failed(); i++ {
+	rounds := 1000
+	if testing.Short() {
+		rounds = 200
+	}
+	for i := 0; i < rounds && !t.Failed(); i++ {
 		multiple, single := assignment(random)
 		for _, use := range []string{`local function f() up = up end %s`, `local function f() %s end`} {
 			want := luatest.Run(s, luatest.Limits{}, prefix+fmt.Sprintf(use, single)+suffix)
@@ -172,7 +180,7 @@ func TestTableAgainstMap(t *testing.T) {
 	for i := range 40 {
 		keys = append(keys, lua.Literal(fmt.Sprint("k", i)), lua.Number(float64(i)/2), lua.Int(i+1))
 	}
-	for round := range 300 {
+	for round := range testseed.Sample(300) {
 		table, twin := s.NewTable(random.IntN(5), random.IntN(5)), map[string]lua.Value{}
 		for i := range random.IntN(400) {
 			key, v := keys[random.IntN(len(keys))], lua.Int(i)

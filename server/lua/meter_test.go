@@ -71,7 +71,10 @@ func TestStepsCountTheLengthOfStrings(t *testing.T) {
 }
 
 func TestMemoryLimitHoldsOnTheGoHeap(t *testing.T) {
-	const limit = 2 << 20
+	limit := 2 << 20
+	if testing.Short() {
+		limit = 512 << 10
+	}
 	for _, source := range []string{
 		"while true do s = s .. s end",
 		"local t = {} while true do t[#t + 1] = 1 end",

@@ -6,6 +6,8 @@ import (
 	"math/rand/v2"
 	"slices"
 	"testing"
+
+	"github.com/rondokv/rondo/engine/testseed"
 )
 
 // tableModel is the dumb twin of a Table.
@@ -46,7 +48,7 @@ func (m tableModel) check(t *testing.T, s *State, table *Table) {
 func TestTableAgainstMap(t *testing.T) {
 	r := rand.New(rand.NewPCG(1, 1))
 	s := NewState()
-	for range 500 {
+	for range testseed.Sample(500) {
 		table, model, spread := s.NewTable(r.IntN(5), r.IntN(5)), tableModel{}, 1+r.IntN(60)
 		write := func(key Value, n int) Value {
 			if r.IntN(3) == 0 {

@@ -235,7 +235,11 @@ func placesText(a Advice) string {
 // the exception: where racks or weights are uneven.
 func TestAdviceFollowed(t *testing.T) {
 	counts := map[string]int{}
-	for seed := range testseed.Range(3000) {
+	cases := 3000
+	if testing.Short() {
+		cases = 500
+	}
+	for seed := range testseed.Range(cases) {
 		r := rand.New(rand.NewPCG(seed, 5))
 		f := randomFacts(r)
 		a := Give(f, DefaultLimits())
@@ -253,12 +257,12 @@ func TestAdviceFollowed(t *testing.T) {
 			a = next
 		}
 	}
-	if counts["swap"] > 90 {
-		t.Errorf("in %d cases of 3000 one advice contradicts the next", counts["swap"])
+	if counts["swap"] > cases*3/100 {
+		t.Errorf("in %d cases of %d one advice contradicts the next", counts["swap"], cases)
 	}
 	t.Log(counts)
 	for _, action := range []string{Keep, Add, Remove} {
-		if counts[action] < 100 {
+		if counts[action] < cases/30 {
 			t.Errorf("%s was advised %d times: the facts are too much alike", action, counts[action])
 		}
 	}
@@ -353,7 +357,7 @@ func TestSpreadGivesAllOut(t *testing.T) {
 }
 
 func TestAdviceIsTheSameForTheSameFacts(t *testing.T) {
-	for seed := range testseed.Range(200) {
+	for seed := range testseed.Sample(200) {
 		f := randomFacts(rand.New(rand.NewPCG(seed, 7)))
 		b, err := json.Marshal(f)
 		if err != nil {

@@ -98,9 +98,13 @@ func TestAutoscaling(t *testing.T) {
 }
 
 func TestAutoscalingNeverTurnsBack(t *testing.T) {
+	step := 1.25
+	if testing.Short() {
+		step = 2.5
+	}
 	for _, p := range []pods{{}, {racks: 3}, {dead: 1}, {dead: 1, racks: 3}, {dead: 2}, {hot: 0.2}, {hot: 4}} {
 		for _, limit := range []float64{0.15, 0.25, 1} {
-			for load := 0.1; load < 8; load *= 1.25 {
+			for load := 0.1; load < 8; load *= step {
 				for _, n := range []int{3, 4, 5, 6, 9, 15} {
 					p.limit, p.idle, p.even, p.strain = limit, 0.025, load*limit, 0
 					p.follow(t, n)

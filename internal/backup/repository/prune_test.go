@@ -61,7 +61,11 @@ func TestPrunesBesideBackups(t *testing.T) {
 	for i := range members {
 		members[i] = [2]checkpoint{newCheckpoint(t, 1, fmt.Sprint("one", i)), newCheckpoint(t, 2, fmt.Sprint("two", i), "always")}
 	}
-	for seed := range uint64(40) {
+	seeds := uint64(40)
+	if testing.Short() {
+		seeds = 6
+	}
+	for seed := range seeds {
 		synctest.Test(t, func(t *testing.T) {
 			ctx, truth := t.Context(), inMemory()
 			var mu sync.Mutex

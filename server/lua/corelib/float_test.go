@@ -46,7 +46,7 @@ func TestFmodIsExact(t *testing.T) {
 		}
 		return math.Float64frombits(random.Uint64())
 	}
-	for range 20_000 {
+	for range testseed.Sample(20_000) {
 		x, y := operand(), operand()
 		if got, want := fmod(x, y), math.Mod(x, y); got != want && (!math.IsNaN(got) || !math.IsNaN(want)) {
 			t.Fatalf("fmod(%v, %v) = %v, want %v", x, y, got, want)
