@@ -42,5 +42,13 @@ func Sample(n int) iter.Seq[uint64] {
 	return Range(n)
 }
 
+// Size returns a number of seeds, rounds or rows: full, or short with -short.
+func Size(full, short int) int {
+	if testing.Short() {
+		return short
+	}
+	return full
+}
+
 // Rand returns a generator for a test that needs only one seed.
 func Rand() *rand.Rand { return rand.New(rand.NewPCG(First(), 0)) }
