@@ -132,7 +132,7 @@ func TestBufferAgainstMap(t *testing.T) {
 	t.Parallel()
 	seeds := uint64(60)
 	if testing.Short() {
-		seeds = 15
+		seeds = 3
 	}
 	for seed := range testseed.Range(seeds) {
 		w := &twin{t: t, fs: vfs.NewCrashableMem(), dir: "/d", r: rand.New(rand.NewPCG(seed, 5)), want: map[int]string{}}
@@ -176,6 +176,7 @@ func TestBufferAgainstMap(t *testing.T) {
 
 // TestBufferKeepsFewLogs: one key row that rests in the buffer does not keep the logs of all that is written beside it.
 func TestBufferKeepsFewLogs(t *testing.T) {
+	t.Parallel()
 	s := mustOpen(t, t.TempDir(), small(Options{SyncInterval: time.Hour}))
 	defer func() { _ = s.Close() }()
 	put(t, s, 1, "rests")
@@ -201,6 +202,7 @@ func TestBufferKeepsFewLogs(t *testing.T) {
 
 // TestAbsentKeysReadNoTable: a key that does not exist is found out in memory, also after a start, once the slots were looked through.
 func TestAbsentKeysReadNoTable(t *testing.T) {
+	t.Parallel()
 	dir := t.TempDir()
 	const keys = 300
 	reads := func(s *Store, from int) (n int64) {

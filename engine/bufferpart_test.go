@@ -12,6 +12,7 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 
 	"github.com/rondokv/rondo/engine/object"
+	"github.com/rondokv/rondo/engine/testseed"
 )
 
 func TestRowsOfASlotShareAPart(t *testing.T) {
@@ -79,7 +80,7 @@ func (w *borderWriter) check(s *Store) (err error) {
 func TestPartsUnderConcurrentWrites(t *testing.T) {
 	t.Parallel()
 	fs := vfs.NewCrashableMem()
-	s := mustOpen(t, "/d", small(Options{FS: fs, Durability: Always}))
+	s := mustOpen(t, "/d", small(Options{FS: fs, Durability: Always, SyncInterval: DefaultSyncInterval}))
 	defer func() { _ = s.Close() }()
 	var writers []*borderWriter
 	var running sync.WaitGroup
@@ -88,7 +89,7 @@ func TestPartsUnderConcurrentWrites(t *testing.T) {
 		writers = append(writers, w)
 		running.Go(func() {
 			var err error
-			for i := 0; i < 100 && err == nil; i++ {
+			for i := 0; i < testseed.Size(100, 40) && err == nil; i++ {
 				if err = w.write(); err == nil && i%7 == 0 {
 					err = w.check(s)
 				}

@@ -1,8 +1,10 @@
 package engine
 
 import (
+	"cmp"
 	"math/rand/v2"
 	"testing"
+	"time"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 
@@ -20,8 +22,12 @@ func (s *Store) Flush() error {
 	return s.retire(allStripes)
 }
 
+// noTicks is the sync interval of a test that asks for no other. A tick writes to the log and may flush, so its moment would change results.
+const noTicks = time.Hour
+
 // small are options that make a test cheap.
 func small(o Options) Options {
+	o.SyncInterval = cmp.Or(o.SyncInterval, noTicks)
 	o.RowCacheBytes, o.BlockCacheBytes, o.MemTableBytes = 1<<20, 1<<20, 4<<20
 	if o.BufferParts == 0 { // the tests of the other packages have one part
 		o.BufferParts = dataStripes
@@ -34,6 +40,7 @@ func small(o Options) Options {
 
 func mustOpen(t testing.TB, dir string, o Options) *Store {
 	t.Helper()
+	o.SyncInterval = cmp.Or(o.SyncInterval, noTicks)
 	s, err := Open(dir, o)
 	if err != nil {
 		t.Fatalf("open: %v", err)
@@ -52,7 +59,9 @@ func TestConformanceOnDisk(t *testing.T) {
 			enginetest.Run(t, func(t *testing.T) *enginetest.Harness {
 				dir := t.TempDir()
 				return &enginetest.Harness{
-					Open: func() enginetest.Store { return mustOpen(t, dir, small(Options{Durability: d})) },
+					Open: func() enginetest.Store {
+						return mustOpen(t, dir, small(Options{Durability: d, SyncInterval: DefaultSyncInterval}))
+					},
 				}
 			})
 		})
@@ -76,7 +85,7 @@ func crashHarness(t *testing.T, d Durability) *enginetest.Harness {
 	var open *Store
 	return &enginetest.Harness{
 		Open: func() enginetest.Store {
-			open = mustOpen(t, "/data", small(Options{Durability: d, FS: fs, BootID: func() string { return boot }}))
+			open = mustOpen(t, "/data", small(Options{Durability: d, SyncInterval: DefaultSyncInterval, FS: fs, BootID: func() string { return boot }}))
 			return open
 		},
 		Crash: func(seed uint64) {

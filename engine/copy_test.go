@@ -32,8 +32,9 @@ func adopt(t *testing.T, dir string, a Adoption, o Options) *Store {
 
 // A copy that is made while writes go on has all that was applied before it, and nothing that is applied after it returned.
 func TestCopyUnderWrites(t *testing.T) {
+	t.Parallel()
 	dir := t.TempDir()
-	s := mustOpen(t, dir, small(Options{MemTableBytes: 1 << 20}))
+	s := mustOpen(t, dir, small(Options{MemTableBytes: 1 << 20, SyncInterval: DefaultSyncInterval}))
 	if err := s.RaiseCeiling(object.HLCOf(5000)); err != nil {
 		t.Fatal(err)
 	}
@@ -66,6 +67,7 @@ func TestCopyUnderWrites(t *testing.T) {
 		if err := s.latch.Err(); err != nil {
 			t.Fatal(err)
 		}
+		<-time.After(time.Millisecond)
 	}
 	before := int(applied.Load())
 	to := t.TempDir()

@@ -14,6 +14,7 @@ import (
 )
 
 func TestTablesEndWithTheirStripe(t *testing.T) {
+	t.Parallel()
 	s := mustOpen(t, t.TempDir(), Options{DiskReserve: -1})
 	defer func() { noError(t, s.Close()) }()
 	for n := range dataStripes {
@@ -28,6 +29,7 @@ func TestTablesEndWithTheirStripe(t *testing.T) {
 }
 
 func TestCompactionLeavesSpaceForLogs(t *testing.T) {
+	t.Parallel()
 	s := mustOpen(t, t.TempDir(), Options{DiskReserve: 8 << 20, SyncInterval: time.Hour})
 	defer func() { noError(t, s.Close()) }()
 	for _, value := range []string{"old", "new"} {

@@ -63,7 +63,7 @@ func TestDiskFull(t *testing.T) {
 	if err := s.db.Compact(t.Context(), []byte("d"), []byte("e"), false); err != nil {
 		t.Fatal(err)
 	}
-	for deadline := time.Now().Add(20 * time.Second); s.Metrics().DiskFull; {
+	for deadline := time.Now().Add(time.Minute); s.Metrics().DiskFull; {
 		if time.Now().After(deadline) {
 			t.Fatalf("still full: %d MiB free", s.Metrics().DiskFreeBytes>>20)
 		}

@@ -100,7 +100,7 @@ func TestElementRows(t *testing.T) {
 	if !m.known() {
 		t.Error("nothing is known of a store that was made just now")
 	}
-	for range 150 {
+	for range testseed.Size(150, 30) {
 		some()
 	}
 	for round := range 3 {

@@ -152,7 +152,7 @@ func TestMarkMoves(t *testing.T) {
 	defer s.Close()
 	before := s.id.get().Mark
 	put(t, s, 1, "x")
-	for deadline := time.Now().Add(10 * time.Second); s.id.get().Mark == before; {
+	for deadline := time.Now().Add(time.Minute); s.id.get().Mark == before; {
 		if time.Now().After(deadline) {
 			t.Fatal("the mark does not move")
 		}

@@ -15,6 +15,7 @@ import (
 
 	"github.com/rondokv/rondo/engine/enginetest"
 	"github.com/rondokv/rondo/engine/object"
+	"github.com/rondokv/rondo/engine/testseed"
 )
 
 func put(t testing.TB, s *Store, n int, payload string) {
@@ -109,6 +110,9 @@ func TestFlippedLog(t *testing.T) {
 	for _, d := range []Durability{EverySec, Always} {
 		for _, fresh := range []bool{true, false} {
 			t.Run(fmt.Sprintf("%v/fresh=%v", d, fresh), func(t *testing.T) {
+				if testing.Short() && fresh != (d == EverySec) {
+					t.Skip("runs only without -short")
+				}
 				dir := t.TempDir()
 				o := small(Options{Durability: d})
 				if !fresh {
@@ -122,7 +126,7 @@ func TestFlippedLog(t *testing.T) {
 					put(t, s, i, strings.Repeat("x", 300))
 				}
 				log := size(t, theFile(t, dir, "*.log"))
-				for _, at := range []int64{0, 3, 5, 8, log / 7, log / 2, log - 5000, log - 400, log - 10} {
+				for _, at := range []int64{0, log / 2, log - 10, 3, 5, 8, log / 7, log - 5000, log - 400}[:testseed.Size(9, 3)] {
 					found := killed(t, dir)
 					flip(t, theFile(t, found, "*.log"), at)
 					s, err := Open(found, o)
@@ -148,6 +152,7 @@ func TestFlippedLog(t *testing.T) {
 
 // TestShortLog cuts the log of a killed process: before the high-water mark that is a loss, behind it a write cut off.
 func TestShortLog(t *testing.T) {
+	t.Parallel()
 	dir := t.TempDir()
 	o := small(Options{})
 	s := mustOpen(t, dir, o)
@@ -209,6 +214,7 @@ func TestShortLog(t *testing.T) {
 
 // TestTornTail: after a loss of power under EverySec, damage behind the mark is the end of the log, before it is damage.
 func TestTornTail(t *testing.T) {
+	t.Parallel()
 	dir := t.TempDir()
 	o := small(Options{BootID: func() string { return "one" }})
 	s := mustOpen(t, dir, o)
@@ -253,10 +259,11 @@ func TestTornTail(t *testing.T) {
 }
 
 func TestFlippedManifest(t *testing.T) {
+	t.Parallel()
 	dir := t.TempDir()
 	o := small(Options{})
 	s := mustOpen(t, dir, o)
-	for i := range 20 { // each flush is an edit
+	for i := range testseed.Size(20, 6) { // each flush is an edit
 		put(t, s, i, "x")
 		if err := s.Flush(); err != nil {
 			t.Fatal(err)
@@ -279,10 +286,12 @@ func TestFlippedManifest(t *testing.T) {
 
 func TestFlippedTable(t *testing.T) {
 	t.Parallel()
+	const rows = 2000
+	step := testseed.Size(1, 10) // Pebble takes long over a row that it cannot read
 	dir := t.TempDir()
 	o := small(Options{})
 	s := mustOpen(t, dir, o)
-	for i := range 2000 {
+	for i := range rows {
 		put(t, s, i, fmt.Sprintf("%d %d %d", i, i*i*7919, i*31337))
 	}
 	if err := s.Flush(); err != nil {
@@ -295,7 +304,7 @@ func TestFlippedTable(t *testing.T) {
 	s = mustOpen(t, dir, o)
 	defer s.Close()
 	bad := 0
-	for i := range 2000 {
+	for i := 0; i < rows; i += step {
 		row, err := s.Get(nil, enginetest.Key(i))
 		var q *QuarantinedError
 		switch {
@@ -305,7 +314,7 @@ func TestFlippedTable(t *testing.T) {
 			t.Fatalf("row %d: %q, %v", i, row, err)
 		}
 	}
-	if bad == 0 || bad == 2000 || s.Metrics().QuarantinedRows != int64(bad) {
+	if bad == 0 || bad == rows/step || s.Metrics().QuarantinedRows != int64(bad) {
 		t.Fatalf("%d rows quarantined, metrics say %d", bad, s.Metrics().QuarantinedRows)
 	}
 	if err := s.Scan(enginetest.Key(0), enginetest.Key(3000), func(_, _ []byte) bool { return true }); !errors.Is(err, ErrQuarantined) {
@@ -360,6 +369,7 @@ func TestFirstLogFormat(t *testing.T) {
 
 // TestMissingLog: a log that is gone is noticed though Pebble does not need it, because rows of the write buffer were only there.
 func TestMissingLog(t *testing.T) {
+	t.Parallel()
 	dir := t.TempDir()
 	o := small(Options{})
 	s := mustOpen(t, dir, o)

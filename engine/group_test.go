@@ -11,6 +11,7 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 
 	"github.com/rondokv/rondo/engine/logfs"
+	"github.com/rondokv/rondo/engine/testseed"
 )
 
 // slowSyncFS takes its time for each sync, so that batches are applied while one is under way.
@@ -36,9 +37,11 @@ func (fs slowSyncFS) Create(name string, c vfs.DiskWriteCategory) (vfs.File, err
 // TestGroupCoversWhatItSynced: writers wait for their commits all the time while the power fails again and again; what was
 // acknowledged before is there after.
 func TestGroupCoversWhatItSynced(t *testing.T) {
+	t.Parallel()
 	fs := vfs.NewCrashableMem()
-	s := mustOpen(t, "data", small(Options{FS: slowSyncFS{fs}, Durability: Always}))
-	const writers, rounds = 8, 25
+	s := mustOpen(t, "data", small(Options{FS: slowSyncFS{fs}, Durability: Always, SyncInterval: DefaultSyncInterval}))
+	const writers = 8
+	rounds := testseed.Size(25, 5)
 	var mu sync.Mutex
 	acked := map[int]int{} // writer -> writes acknowledged
 	stop := make(chan struct{})

@@ -62,6 +62,7 @@ func TestNewerFormat(t *testing.T) {
 }
 
 func TestIdentity(t *testing.T) {
+	t.Parallel()
 	dir := t.TempDir()
 	o := small(Options{})
 	s := mustOpen(t, dir, o)
@@ -169,6 +170,7 @@ func TestIdentitySurvivesPowerLoss(t *testing.T) {
 
 // A secret that is given is for a directory that is made: one that is there keeps its own.
 func TestSecretOfANewDirectory(t *testing.T) {
+	t.Parallel()
 	given := object.Secret{K0: 7, K1: 9}
 	for name, tc := range map[string]struct{ first, then, want object.Secret }{
 		"given":           {given, given, given},
@@ -207,6 +209,7 @@ func TestInterruptedFirstStart(t *testing.T) {
 }
 
 func TestDeferredFormat(t *testing.T) {
+	t.Parallel()
 	dir := t.TempDir()
 	lower := func(format uint32) func(*Store) error {
 		return func(s *Store) error { return s.id.update(func(id *identity) { id.Deferred = format }) }

@@ -9,6 +9,7 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 
 	"github.com/rondokv/rondo/engine/object"
+	"github.com/rondokv/rondo/engine/testseed"
 )
 
 // stuckFS does not remove logs until it may.
@@ -31,9 +32,10 @@ func (f *stuckFS) Remove(name string) error {
 
 // TestSlowRemovalOfLogs: writes go on while the disk takes its time to remove an old log.
 func TestSlowRemovalOfLogs(t *testing.T) {
+	t.Parallel()
 	fs := &stuckFS{FS: vfs.Default, tried: make(chan string, 1), may: make(chan struct{})}
 	dir := t.TempDir()
-	s := mustOpen(t, dir, small(Options{FS: fs}))
+	s := mustOpen(t, dir, small(Options{FS: fs, SyncInterval: 20 * time.Millisecond})) // a tick begins the removal
 	write := func() { mustApply(t, s, object.Write{Key: []byte("x"), Row: make([]byte, 500<<10)}) }
 	written := make(chan struct{})
 	go func() {
@@ -46,7 +48,7 @@ func TestSlowRemovalOfLogs(t *testing.T) {
 			default:
 			}
 		}
-		for range 40 { // several logs more
+		for range testseed.Size(40, 20) { // several logs more
 			write()
 		}
 	}()

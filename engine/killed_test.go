@@ -11,6 +11,7 @@ import (
 
 	"github.com/rondokv/rondo/engine/enginetest"
 	"github.com/rondokv/rondo/engine/object"
+	"github.com/rondokv/rondo/engine/testseed"
 )
 
 const childVar = "ENGINE_TEST_CHILD"
@@ -32,7 +33,7 @@ func writeUntilKilled(arg string) {
 	if _, err := fmt.Sscan(arg, &d, &base, &dir); err != nil {
 		panic(err)
 	}
-	s, err := Open(dir, small(Options{Durability: d}))
+	s, err := Open(dir, small(Options{Durability: d, SyncInterval: DefaultSyncInterval}))
 	if err != nil {
 		panic(err)
 	}
@@ -68,7 +69,7 @@ func TestKilled(t *testing.T) {
 			dir := t.TempDir()
 			var acked []int
 			for round := range rounds {
-				acked = append(acked, killAfter(t, d, round*1_000_000, 2000+round*3000, dir)...)
+				acked = append(acked, killAfter(t, d, round*1_000_000, (2+round*3)*testseed.Size(1000, 100), dir)...)
 				s := mustOpen(t, dir, small(Options{Durability: d}))
 				for _, n := range acked {
 					if !has(t, s, n) {

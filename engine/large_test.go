@@ -36,7 +36,7 @@ func BenchmarkDataSet(b *testing.B) {
 	defer debug.SetMemoryLimit(-1)
 	const rows = 4 << 20
 	dir := b.TempDir()
-	s := mustOpen(b, dir, Options{})
+	s := mustOpen(b, dir, Options{SyncInterval: DefaultSyncInterval})
 	key := func(i int) []byte {
 		h := uint64(i) * 0x9e3779b97f4a7c15
 		return fmt.Appendf(object.AppendSlotKey(nil, uint16(h>>50)), "\x00%x:key:%d", uint32(h), i)
@@ -109,7 +109,7 @@ func reopenAndDrop(b *testing.B, s *Store, dir string) {
 	}
 	b.ReportMetric(time.Since(start).Seconds(), "close-s")
 	start = time.Now()
-	s = mustOpen(b, dir, Options{})
+	s = mustOpen(b, dir, Options{SyncInterval: DefaultSyncInterval})
 	b.ReportMetric(time.Since(start).Seconds(), "open-s")
 	start = time.Now()
 	c, err := s.DropRange([]byte{object.SpaceData}, []byte{object.SpaceData + 1}, nil)

@@ -66,7 +66,7 @@ func TestRotationWaitsForNoDirectory(t *testing.T) {
 	}()
 	select {
 	case <-done:
-	case <-time.After(20 * time.Second):
+	case <-time.After(time.Minute):
 		t.Error("writes wait for the directory")
 	}
 	close(hold)

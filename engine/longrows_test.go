@@ -70,6 +70,7 @@ func holds(t *testing.T, s *Store, want map[string][]byte) {
 
 // TestLongRows: a row in pieces is one row to whoever uses the store, and leaves no piece behind, whatever takes its place.
 func TestLongRows(t *testing.T) {
+	t.Parallel()
 	dir := t.TempDir()
 	s := mustOpen(t, dir, Options{DiskReserve: -1})
 	defer func() { _ = s.Close() }()

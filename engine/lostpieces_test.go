@@ -22,6 +22,9 @@ func TestDamageAtTheEdgesOfLongRowsHeals(t *testing.T) {
 		"a chain of rows":       {longRow + 100, []piece{{1, 0}, {1, 2}, {2, 0}}},
 	} {
 		t.Run(name, func(t *testing.T) {
+			if testing.Short() && len(c.damaged) == 1 {
+				t.Skip("runs only without -short")
+			}
 			dir := t.TempDir()
 			s := mustOpen(t, dir, Options{DiskReserve: -1})
 			var rows []object.Write

@@ -36,6 +36,7 @@ func failCreate(t *testing.T, part string) (fs vfs.FS, cause *atomic.Pointer[err
 
 // TestNoFiles: while no file can be made writes are refused, reads go on, and nothing that was acknowledged is lost. It passes.
 func TestNoFiles(t *testing.T) {
+	t.Parallel()
 	for _, want := range []error{syscall.EMFILE, syscall.ENOSPC, syscall.EDQUOT} {
 		t.Run(want.Error(), func(t *testing.T) {
 			fs, cause := failCreate(t, "")

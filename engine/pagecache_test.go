@@ -44,7 +44,7 @@ func (fs hintedFS) Evict(name string, _ int64) {
 func TestLogsAreWrittenBackAndEvicted(t *testing.T) {
 	t.Parallel()
 	fs := hintedFS{vfs.NewMem(), t, make(chan int64, 1), make(chan string, 1)}
-	o := small(Options{FS: fs})
+	o := small(Options{FS: fs, SyncInterval: 100 * time.Millisecond}) // a tick begins the eviction
 	o.MemTableBytes = 8 * logfs.EvictBytes
 	s := mustOpen(t, "data", o)
 	row := enginetest.Row(string(make([]byte, 32<<10)))

@@ -41,11 +41,12 @@ func cutPower(t *testing.T, s *Store, fs *vfs.MemFS) (*Store, *vfs.MemFS) {
 }
 
 func TestRegistersAgainstTwin(t *testing.T) {
+	t.Parallel()
 	r := rand.New(rand.NewPCG(testseed.First()+1, 2))
 	fs := vfs.NewCrashableMem()
 	s := mustOpen(t, "/data", small(Options{Durability: No, FS: fs}))
 	want := make([][]byte, 6)
-	for step := range 600 {
+	for step := range testseed.Size(600, 120) {
 		n, row := r.IntN(len(want)), testRow(20+r.IntN(3000), byte(step))
 		write := func(row []byte, more ...object.Write) {
 			want[n] = row

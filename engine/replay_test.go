@@ -74,6 +74,7 @@ func TestElementsOfFormat2(t *testing.T) {
 }
 
 func TestReplayOnASmallerMachine(t *testing.T) {
+	t.Parallel()
 	dir, o := t.TempDir(), small(Options{Compactions: 16})
 	o.MemTableBytes = 128 << 20
 	s := mustOpen(t, dir, o)

@@ -15,6 +15,7 @@ import (
 
 	"github.com/rondokv/rondo/engine/enginetest"
 	"github.com/rondokv/rondo/engine/object"
+	"github.com/rondokv/rondo/engine/testseed"
 )
 
 // dataKey returns the engine key of a key row in a slot.
@@ -85,7 +86,7 @@ func unreadable(t *testing.T, s *Store, spans []object.Span) (n int) {
 // TestScrubFindsDamage: the span of a flipped byte has all rows that cannot be read, and few others.
 func TestScrubFindsDamage(t *testing.T) {
 	t.Parallel()
-	for _, where := range []int64{0, 10, 50, 80} {
+	for _, where := range []int64{0, 50, 10, 80}[:testseed.Size(4, 2)] {
 		t.Run(fmt.Sprint(where), func(t *testing.T) {
 			s := scrubbed(t, t.TempDir(), where)
 			defer s.Close()

@@ -26,7 +26,7 @@ func listRows(t *testing.T, from object.Rows, lo, hi []byte) (all []string) {
 
 func TestSideRowsAgainstMemstore(t *testing.T) {
 	t.Parallel()
-	for seed := range testseed.Range(3) {
+	for seed := range testseed.Sample(3) {
 		w, want := &twin{t: t, fs: vfs.NewCrashableMem(), dir: "/d", r: rand.New(rand.NewPCG(seed, 6))}, memstore.New()
 		w.open()
 		draw := func() []byte {

@@ -87,6 +87,7 @@ func TestPebbleAndTheGateReportTheirStalls(t *testing.T) {
 }
 
 func TestSlowRaiseIsAStallOnlyBesideAFlush(t *testing.T) {
+	t.Parallel()
 	s := mustOpen(t, t.TempDir(), small(Options{}))
 	defer s.Close()
 	stalls := WriteStalls{Store: s}

@@ -74,8 +74,11 @@ func interferences() []interference {
 // write is there completely or not at all, every acknowledged row is readable, and no piece of a long row has leaked.
 func TestCrashAtEachStep(t *testing.T) {
 	t.Parallel()
-	for _, c := range stepCases() {
-		for _, other := range interferences() {
+	for i, c := range stepCases() {
+		for j, other := range interferences() {
+			if testing.Short() && i%2 != j {
+				continue // each write meets one of the two interferences
+			}
 			t.Run(c.name+"/"+other.name, func(t *testing.T) { crashAtEachStep(t, c, other) })
 		}
 	}

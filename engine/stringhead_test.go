@@ -147,7 +147,7 @@ func TestStringHeadsMatchTheirRows(t *testing.T) {
 	t.Parallel()
 	seeds := uint64(30)
 	if testing.Short() {
-		seeds = 3
+		seeds = 1
 	}
 	for seed := range testseed.Range(seeds) {
 		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) {

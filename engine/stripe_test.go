@@ -138,12 +138,12 @@ func TestPowerLossWhileStripesGo(t *testing.T) {
 	fs, want := vfs.NewCrashableMem(), map[string]string{}
 	rounds := 12
 	if testing.Short() {
-		rounds = 4
+		rounds = 2
 	}
 	for round := range rounds {
 		s := mustOpen(t, "/d", Options{
 			FS: fs, Durability: Always, RowCacheBytes: -1, BlockCacheBytes: 8 << 20, MemTableBytes: 256 << 10, DiskReserve: -1,
-			BootID: func() string { return fmt.Sprint(round) },
+			SyncInterval: DefaultSyncInterval, BootID: func() string { return fmt.Sprint(round) },
 		})
 		wantRows(t, s, want)
 		for i := range 500 + r.IntN(2000) {

@@ -67,7 +67,7 @@ func TestNewRowsNeedNoTier(t *testing.T) {
 		"Warm of an absent key": func(n int) { Warmer{w.Store}.Warm(dataKey(5, 3*old+n)) },
 	} {
 		var cost int64
-		for n := range 1000 {
+		for n := range testseed.Size(1000, 100) {
 			cost += w.cost(func() { read(n) })
 		}
 		if cost > 0 {
@@ -134,7 +134,7 @@ func TestSkippedBlocksChangeNoRead(t *testing.T) {
 	s.write() // a table without the property, like the tables of older releases
 	s.skips.options.Tier = settings
 	s.skips.reopen()
-	for round := range 8 {
+	for round := range testseed.Size(8, 4) {
 		skipsEarlier, plainEarlier := s.skips.SnapshotSlot(5), s.plain.SnapshotSlot(5)
 		s.write()
 		s.skips.evict()
@@ -144,7 +144,7 @@ func TestSkippedBlocksChangeNoRead(t *testing.T) {
 		} else {
 			close(compacted)
 		}
-		for range 150 {
+		for range testseed.Size(150, 50) {
 			s.compare(t, skipsEarlier, plainEarlier)
 		}
 		noError(t, <-compacted)

@@ -106,7 +106,7 @@ func BenchmarkWriteAmplification(b *testing.B) {
 	const scale, rowBytes = 16, 1 << 10
 	for name, slots := range map[string]int{"partition": 16, "all": object.SlotCount} {
 		b.Run(name, func(b *testing.B) {
-			o := small(Options{})
+			o := small(Options{SyncInterval: DefaultSyncInterval})
 			o.MemTableBytes = DefaultMemTableBytes / scale
 			s, r := mustOpen(b, b.TempDir(), o), rand.NewChaCha8([32]byte{})
 			defer func() { _ = s.Close() }()

@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"github.com/rondokv/rondo/engine/object"
+	"github.com/rondokv/rondo/engine/testseed"
 )
 
 func testGetApply(t *testing.T, h *Harness) {
@@ -152,7 +153,8 @@ func testDropRange(t *testing.T, h *Harness) {
 func testAtomic(t *testing.T, h *Harness) {
 	s := h.Open()
 	defer closeStore(t, s)
-	const rounds, rows = 200, 8
+	const rows = 8
+	rounds := testseed.Size(200, 40)
 	wait(t, apply(t, s, batchOf(rows, 0)...))
 	stop := make(chan struct{})
 	var wg sync.WaitGroup
@@ -222,7 +224,7 @@ func testReopen(t *testing.T, h *Harness) {
 
 func testLargeRows(t *testing.T, h *Harness) {
 	s := h.Open()
-	big := strings.Repeat("0123456789abcdef", 10<<20/16)
+	big := strings.Repeat("0123456789abcdef", testseed.Size(10<<20, 3<<19)/16)
 	for i := range 4 {
 		wait(t, apply(t, s, set(i, big[i:])))
 	}
@@ -239,7 +241,8 @@ func testLargeRows(t *testing.T, h *Harness) {
 
 func testConcurrent(t *testing.T, h *Harness) {
 	s := h.Open()
-	const writers, each = 8, 200
+	const writers = 8
+	each := testseed.Size(200, 40)
 	var wg sync.WaitGroup
 	for w := range writers {
 		wg.Go(func() {

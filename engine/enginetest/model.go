@@ -109,7 +109,7 @@ func compare(rt *rapid.T, s Store, model map[int]string) {
 	}
 }
 
-const crashSeeds = 60
+func crashSeeds() int { return testseed.Size(60, 6) }
 
 // testCrashKeepsSynced: what a sync covered is there after a crash, over many crashes in a row.
 func testCrashKeepsSynced(t *testing.T, h *Harness) {
@@ -117,7 +117,7 @@ func testCrashKeepsSynced(t *testing.T, h *Harness) {
 		t.Skip("this harness cannot crash")
 	}
 	s := h.Open()
-	for seed := range testseed.Range(crashSeeds) {
+	for seed := range testseed.Range(crashSeeds()) {
 		r := rand.New(rand.NewPCG(seed, 1))
 		synced := map[int]string{}
 		maybe := map[int][]string{}
@@ -160,7 +160,7 @@ func testCrashKeepsPrefix(t *testing.T, h *Harness) {
 		t.Skip("this harness cannot crash")
 	}
 	s := h.Open()
-	for seed := range testseed.Range(crashSeeds) {
+	for seed := range testseed.Range(crashSeeds()) {
 		const batches = 40
 		base := int(seed) * 1000
 		for i := range batches {

@@ -212,7 +212,7 @@ func (tr *tree) ingest(r *rand.Rand, keys [][]byte, span pebble.KeyRange) {
 }
 
 func TestFindAnswersAsPebble(t *testing.T) {
-	for seed := range testseed.Range(8) {
+	for seed := range testseed.Sample(8) {
 		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) {
 			r := rand.New(rand.NewPCG(seed, 1))
 			tr, keys := newTree(t, 1<<30, 1<<20), oddKeys(r, 600)

@@ -15,7 +15,7 @@ func key(i int) []byte { return fmt.Appendf(nil, "key%06d", i) }
 // TestModel runs random calls on the cache and on a map: what the cache answers is what the map holds, and it may only
 // answer less. After a Delete it says that there is no row.
 func TestModel(t *testing.T) {
-	for seed := range testseed.Range(20) {
+	for seed := range testseed.Sample(20) {
 		r := rand.New(rand.NewPCG(seed, 1))
 		c := New(64<<10, nil)
 		loan := newTestLoan(t, c, 16<<10)

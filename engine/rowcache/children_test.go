@@ -26,7 +26,7 @@ func parentLen(key []byte) int {
 
 // TestDropChildrenModel runs random calls on the cache and on a map: no row of before a removal comes back, however it left.
 func TestDropChildrenModel(t *testing.T) {
-	for seed := range testseed.Range(20) {
+	for seed := range testseed.Sample(20) {
 		r := rand.New(rand.NewPCG(seed, 2))
 		c := New(64<<10, parentLen)
 		defer c.Close()
