@@ -13,6 +13,7 @@ import (
 	"github.com/rondokv/rondo/cluster/keyspace"
 	"github.com/rondokv/rondo/cluster/rows"
 	"github.com/rondokv/rondo/engine/object"
+	"github.com/rondokv/rondo/engine/testseed"
 )
 
 // wantExactIndex checks that the expiry index has one entry for each expiring row, and no other.
@@ -39,7 +40,7 @@ func TestIndexDoesNotGrow(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		b, r := start(t, newHeldStore(), nil, 0), rand.New(rand.NewPCG(3, 4))
 		defer b.node.Close()
-		for i := range 400 {
+		for i := range testseed.Size(400, 100) {
 			b.writeAtRandom(r)
 			b.set(0, "sliding", "v", time.Duration(1+r.IntN(9))*time.Hour)
 			b.setField("fields", "sliding", "v", time.Duration(r.IntN(9))*time.Hour)
@@ -121,7 +122,9 @@ func TestInventoryOfDetachedString(t *testing.T) {
 }
 
 // Entries that stay, such as those of a key that cannot be written, hide no later entry.
-func TestEveryDueRowIsFound(t *testing.T) {
+func TestEveryDueRowIsFound(t *testing.T) { synctest.Test(t, testEveryDueRowIsFound) }
+
+func testEveryDueRowIsFound(t *testing.T) {
 	b := start(t, newHeldStore(), nil, 0)
 	b.node.expirer.catchUp() // the finder now expects no entry
 	for i := range 20 {

@@ -284,7 +284,9 @@ func TestBusyPeer(t *testing.T) {
 }
 
 // A step counts the rows that it reads, whichever way it reads them.
-func TestReadingMakesAStepLarge(t *testing.T) {
+func TestReadingMakesAStepLarge(t *testing.T) { synctest.Test(t, testReadingMakesAStepLarge) }
+
+func testReadingMakesAStepLarge(t *testing.T) {
 	store := newHeldStore()
 	n, _ := amongSilent(t, store)
 	n.Receive(2, []wire.Message{largeWrite(n)})

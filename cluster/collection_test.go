@@ -41,7 +41,9 @@ func (b *bench) hashes(ttl time.Duration) (names []string) {
 	return names
 }
 
-func TestKeysWithElementsAreOneKey(t *testing.T) {
+func TestKeysWithElementsAreOneKey(t *testing.T) { synctest.Test(t, testKeysWithElementsAreOneKey) }
+
+func testKeysWithElementsAreOneKey(t *testing.T) {
 	store := newHeldStore()
 	b := start(t, store, nil, 0)
 	names := b.hashes(0)
@@ -167,7 +169,9 @@ func TestReadElementsGoWithTheirKey(t *testing.T) {
 }
 
 // A collection that takes the place of another leaves nothing of it on the disk.
-func TestReplacedElementsGo(t *testing.T) {
+func TestReplacedElementsGo(t *testing.T) { synctest.Test(t, testReplacedElementsGo) }
+
+func testReplacedElementsGo(t *testing.T) {
 	b := start(t, newHeldStore(), nil, 0)
 	defer b.node.Close()
 	for _, n := range hashSizes {

@@ -20,7 +20,9 @@ import (
 
 func setX(m *object.Mutation, _ *object.Input) { m.Set(0, []byte("x"), 0) }
 
-func TestLevels(t *testing.T) {
+func TestLevels(t *testing.T) { synctest.Test(t, testLevels) }
+
+func testLevels(t *testing.T) {
 	b := start(t, newHeldStore(), nil, 0)
 	defer b.node.Close()
 	for _, c := range []struct {
@@ -55,7 +57,9 @@ func TestLevels(t *testing.T) {
 }
 
 // If the store refuses a batch, nothing has happened, and later operations work as if the operation had never been tried.
-func TestRefusedByTheStore(t *testing.T) {
+func TestRefusedByTheStore(t *testing.T) { synctest.Test(t, testRefusedByTheStore) }
+
+func testRefusedByTheStore(t *testing.T) {
 	store := newHeldStore()
 	b := start(t, store, nil, 0)
 	defer b.node.Close()
@@ -182,7 +186,9 @@ func TestStepsFollowTheClock(t *testing.T) {
 
 // A row with a stamp ahead of the clock moves the clock, as a peer's reading would, or the key cannot be written. Neither case
 // loops.
-func TestRowAheadOfTheClock(t *testing.T) {
+func TestRowAheadOfTheClock(t *testing.T) { synctest.Test(t, testRowAheadOfTheClock) }
+
+func testRowAheadOfTheClock(t *testing.T) {
 	for _, ahead := range []time.Duration{3 * time.Second, time.Hour} {
 		store := newHeldStore()
 		b := start(t, store, nil, 0)
@@ -204,7 +210,9 @@ func TestRowAheadOfTheClock(t *testing.T) {
 }
 
 // A flush of one database drops the whole data space only if it knows that the other databases are empty.
-func TestFlushKeepsWhatItCannotRead(t *testing.T) {
+func TestFlushKeepsWhatItCannotRead(t *testing.T) { synctest.Test(t, testFlushKeepsWhatItCannotRead) }
+
+func testFlushKeepsWhatItCannotRead(t *testing.T) {
 	store := newHeldStore()
 	key := object.AppendDatabaseKey(nil, 0, 5)
 	if _, err := store.Apply([]object.Write{{Key: key, Row: []byte("garbage")}}); err != nil {
@@ -224,7 +232,9 @@ func TestFlushKeepsWhatItCannotRead(t *testing.T) {
 }
 
 // Most of a thousand partitions are idle. So a partition must be small, and must not keep the last operation in memory.
-func TestIdlePartitionsHoldLittle(t *testing.T) {
+func TestIdlePartitionsHoldLittle(t *testing.T) { synctest.Test(t, testIdlePartitionsHoldLittle) }
+
+func testIdlePartitionsHoldLittle(t *testing.T) {
 	core, whole := unsafe.Sizeof(dynamo.Partition{}), unsafe.Sizeof(partition{})
 	t.Logf("a partition: %d bytes of core, %d around it", core, whole)
 	if core+whole > 2<<10 {

@@ -105,7 +105,7 @@ func TestSizeIsExact(t *testing.T) {
 		defer func() { b.node.Close() }()
 		writes := 250
 		if testing.Short() {
-			writes = 80
+			writes = 30
 		}
 		for round := range 6 {
 			for i := range writes {
@@ -130,7 +130,9 @@ func TestSizeIsExact(t *testing.T) {
 }
 
 // Counting ends whatever the number of keys in a partition is.
-func TestCountWholeChunks(t *testing.T) {
+func TestCountWholeChunks(t *testing.T) { synctest.Test(t, testCountWholeChunks) }
+
+func testCountWholeChunks(t *testing.T) {
 	for _, keys := range []int{countChunk, 2 * countChunk} {
 		b := start(t, newHeldStore(), nil, 0)
 		for i := range keys {

@@ -3,6 +3,7 @@ package cluster
 import (
 	"fmt"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/rondokv/rondo/cluster/keyspace"
@@ -31,7 +32,9 @@ func (b *blind) Lose(span object.Span, keep []object.Write) error {
 
 // TestUnreadableDatabase starts a node again that cannot read what was cleared of a database in a partition: it shows nothing of the partition until it has
 // fetched all of it.
-func TestUnreadableDatabase(t *testing.T) {
+func TestUnreadableDatabase(t *testing.T) { synctest.Test(t, testUnreadableDatabase) }
+
+func testUnreadableDatabase(t *testing.T) {
 	c := newTown(t, 3, 3)
 	c.must(0, "SET key10 flushed", quorum.All, "OK")
 	if err := c.nodes[0].Flush(keyspace.All, 0, Level{Level: quorum.All}); err != nil {

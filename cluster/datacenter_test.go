@@ -3,13 +3,16 @@ package cluster
 import (
 	"errors"
 	"testing"
+	"testing/synctest"
 
 	"github.com/rondokv/rondo/cluster/quorum"
 	"github.com/rondokv/rondo/cluster/ring"
 )
 
 // Options.DC wins over the ring. Node 1 is the only replica in the east, and reaches no other node.
-func TestLocalLevelsFollowTheOption(t *testing.T) {
+func TestLocalLevelsFollowTheOption(t *testing.T) { synctest.Test(t, testLocalLevelsFollowTheOption) }
+
+func testLocalLevelsFollowTheOption(t *testing.T) {
 	members := []ring.Node{{ID: 1, Weight: 1, DC: "east"}, {ID: 2, Weight: 1, DC: "west"}, {ID: 3, Weight: 1, DC: "west"}}
 	r, err := ring.Build(members, ring.Options{PerDC: map[string]int{"east": 1, "west": 2}, SlotsPerPartition: 512})
 	if err != nil {

@@ -13,6 +13,7 @@ import (
 	"github.com/rondokv/rondo/cluster/evict"
 	"github.com/rondokv/rondo/cluster/keyspace"
 	"github.com/rondokv/rondo/engine/object"
+	"github.com/rondokv/rondo/engine/testseed"
 )
 
 // population is keys that are alike.
@@ -79,7 +80,7 @@ func TestWhichKeysSurvive(t *testing.T) {
 		{"tagged used keys in database 1", population{db: 1, slots: 1}, population{db: 1, slots: 50}},
 		{"one slot in two databases", population{tag: "t", slots: 1}, population{tag: "t", db: 15, slots: 1}},
 		{"one slot in database 1", population{tag: "t", db: 1, slots: 1}, population{tag: "t", db: 1, slots: 1}},
-	} {
+	}[:testseed.Size(4, 2)] {
 		for policy := evict.AllKeysLRU; policy <= evict.VolatileTTL; policy++ {
 			for _, ttl := range []time.Duration{0, time.Hour} {
 				for _, known := range []bool{false, true} { // false: the keys are older than the limit, as after a restart

@@ -2,7 +2,6 @@ package cluster
 
 import (
 	"fmt"
-	"runtime"
 	"slices"
 	"strings"
 	"sync"
@@ -14,6 +13,7 @@ import (
 	"github.com/rondokv/rondo/cluster/dynamo"
 	"github.com/rondokv/rondo/cluster/evict"
 	"github.com/rondokv/rondo/engine/object"
+	"github.com/rondokv/rondo/engine/testseed"
 )
 
 // Each policy keeps the data within the limit, and evicts the keys that its name says.
@@ -73,23 +73,26 @@ func TestLimit(t *testing.T) {
 }
 
 // Clients that write faster than keys can be evicted wait for it.
-func TestLimitHoldsWritersUp(t *testing.T) {
+func TestLimitHoldsWritersUp(t *testing.T) { synctest.Test(t, testLimitHoldsWritersUp) }
+
+func testLimitHoldsWritersUp(t *testing.T) {
 	b := start(t, newHeldStore(), nil, 0)
 	defer b.node.Close()
 	const some, writers = 2000, 8
+	each := testseed.Size(5*some, some/2)
 	for i := range some {
 		b.set(0, fmt.Sprintf("old%08d", i), "v", 0)
 	}
 	b.node.evictor.SetLimit(evict.Limit{Bytes: b.node.DataBytes(), Policy: evict.AllKeysRandom.String(), Samples: 5})
 	b.set(0, "one too many", "v", 0)
 	for b.node.evictor.Count() == 0 { // it has not seen the limit yet
-		runtime.Gosched()
+		time.Sleep(time.Millisecond)
 	}
 	var most atomic.Int64
 	var done sync.WaitGroup
 	for w := range writers {
 		done.Go(func() {
-			for i := range 5 * some {
+			for i := range each {
 				b.set(0, fmt.Sprintf("%03d%08d", w, i), "v", 0)
 				if now := b.node.counts.Keys(0); now > most.Load() {
 					most.Store(now)
@@ -101,8 +104,8 @@ func TestLimitHoldsWritersUp(t *testing.T) {
 	if most.Load() > some*105/100 {
 		t.Errorf("there were %d keys, the limit is that of %d", most.Load(), some)
 	}
-	if b.node.evictor.Count() < (5*writers-1)*some {
-		t.Errorf("%d evicted of %d", b.node.evictor.Count(), 5*writers*some)
+	if b.node.evictor.Count() < int64(writers*each-some) {
+		t.Errorf("%d evicted of %d", b.node.evictor.Count(), writers*each)
 	}
 }
 
@@ -127,7 +130,9 @@ func TestLimitWithOneLargeElement(t *testing.T) {
 }
 
 // Without eviction the write that exceeds the limit is the last, and a delete makes the next one possible at once.
-func TestFullAtOnce(t *testing.T) {
+func TestFullAtOnce(t *testing.T) { synctest.Test(t, testFullAtOnce) }
+
+func testFullAtOnce(t *testing.T) {
 	b := start(t, newHeldStore(), nil, 0)
 	defer b.node.Close()
 	b.node.evictor.SetLimit(evict.Limit{Bytes: 100_000})

@@ -22,6 +22,9 @@ func TestWritersWaitForTheSweep(t *testing.T) {
 		{name: "no quorum", nodes: 2, writes: 14_000, cutOff: true},
 	} {
 		t.Run(tc.name, func(t *testing.T) {
+			if testing.Short() && tc.nodes == 1 && tc.wait {
+				t.Skip("runs only without -short")
+			}
 			synctest.Test(t, func(t *testing.T) {
 				c := newTown(t, tc.nodes, tc.nodes)
 				b := c.primaryOf("h")

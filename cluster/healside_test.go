@@ -2,6 +2,7 @@ package cluster
 
 import (
 	"testing"
+	"testing/synctest"
 
 	"github.com/rondokv/rondo/engine/object"
 )
@@ -19,6 +20,10 @@ func (b edgeChecked) Lose(span object.Span, keep []object.Write) error {
 }
 
 func TestSideDamageAtBothEdgesOfAPartitionHeals(t *testing.T) {
+	synctest.Test(t, testSideDamageAtBothEdgesOfAPartitionHeals)
+}
+
+func testSideDamageAtBothEdgesOfAPartitionHeals(t *testing.T) {
 	c := newTown(t, 3, 3)
 	n, b := c.nodes[0], c.stores[0]
 	h := healer{view: n.healer.view, partitions: n.partitions, store: edgeChecked{b}, log: n.log}

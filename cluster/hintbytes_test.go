@@ -5,6 +5,7 @@ import (
 	"maps"
 	"strings"
 	"testing"
+	"testing/synctest"
 
 	"github.com/rondokv/rondo/cluster/quorum"
 	"github.com/rondokv/rondo/engine/object"
@@ -30,7 +31,9 @@ func storedHints(t *testing.T, s Store) map[object.NodeID]int64 {
 
 // TestHintBytes: the count of hints agrees with the store, also after hints were overwritten, and after they were counted again
 // while others were being stored.
-func TestHintBytes(t *testing.T) {
+func TestHintBytes(t *testing.T) { synctest.Test(t, testHintBytes) }
+
+func testHintBytes(t *testing.T) {
 	c := newTown(t, 3, 3)
 	c.Down[2].Store(true)
 	set := func(key, value string) { c.must(0, "SET "+key+" "+value, quorum.Quorum, "OK") }
@@ -63,7 +66,9 @@ func TestHintBytes(t *testing.T) {
 }
 
 // TestHintBound: beyond the bound a node keeps no more hints, and reports it.
-func TestHintBound(t *testing.T) {
+func TestHintBound(t *testing.T) { synctest.Test(t, testHintBound) }
+
+func testHintBound(t *testing.T) {
 	c := newTown(t, 3, 3)
 	for _, n := range c.nodes {
 		n.hints.bound = 500

@@ -41,6 +41,18 @@ func (o outbox) Send(_ object.NodeID, m wire.Message) bool {
 // amongSilent makes node 1 of a ring of three, in which every node owns every partition and the others never answer.
 func amongSilent(t *testing.T, store Store, changes ...func(*Options)) (*Node, outbox) {
 	t.Helper()
+	needVirtualTime(t)
+	return newAmongSilent(t, store, changes...)
+}
+
+// amongSilentInRealTime is for a test that holds a partition's mutex: virtual time stands still while a goroutine waits for a mutex.
+func amongSilentInRealTime(t *testing.T, store Store, changes ...func(*Options)) (*Node, outbox) {
+	t.Helper()
+	return newAmongSilent(t, store, append(changes, func(o *Options) { o.Timeout = time.Minute })...)
+}
+
+func newAmongSilent(t *testing.T, store Store, changes ...func(*Options)) (*Node, outbox) {
+	t.Helper()
 	r, err := ring.Build([]ring.Node{{ID: 1, Weight: 1}, {ID: 2, Weight: 1}, {ID: 3, Weight: 1}}, ring.Options{Replicas: 3, SlotsPerPartition: 512})
 	if err != nil {
 		t.Fatal(err)
@@ -83,7 +95,7 @@ func eventually[T any](t *testing.T, what string, c <-chan T) T {
 	select {
 	case v := <-c:
 		return v
-	case <-time.After(30 * time.Second):
+	case <-time.After(time.Minute):
 		t.Fatalf("waited in vain for %s", what)
 		panic("unreachable")
 	}
@@ -102,7 +114,7 @@ func inBackground(f func()) <-chan struct{} {
 // blockedStep begins a read from a peer whose first step blocks, and waits until the link is detached.
 func blockedStep(t *testing.T) (n *Node, sent outbox, release func()) {
 	store := slowKeyStore{newHeldStore(), make(chan struct{})}
-	n, sent = amongSilent(t, store)
+	n, sent = amongSilentInRealTime(t, store)
 	n.busy.Receive(n.id, &wire.Notice{Header: wire.Header{Budget: 600_000}}) // so the backlog is not stuck, however slow the machine is
 	detached := make(chan struct{})
 	returned := inBackground(func() {

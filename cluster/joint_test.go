@@ -167,6 +167,10 @@ func (b *bench) runFinding(o *findingOp) {
 }
 
 func TestProgramLocksPartitionsAsItFindsThem(t *testing.T) {
+	synctest.Test(t, testProgramLocksPartitionsAsItFindsThem)
+}
+
+func testProgramLocksPartitionsAsItFindsThem(t *testing.T) {
 	b := start(t, newHeldStore(), nil, 0)
 	defer b.node.Close()
 	b.set(0, "b", "5", 0)
@@ -185,6 +189,10 @@ func TestProgramLocksPartitionsAsItFindsThem(t *testing.T) {
 
 // Another client writes to the further partition between the program's stamp and its lock. The write leaves no row that could show that.
 func TestOvertakenProgramTakesALaterStamp(t *testing.T) {
+	synctest.Test(t, testOvertakenProgramTakesALaterStamp)
+}
+
+func testOvertakenProgramTakesALaterStamp(t *testing.T) {
 	b := start(t, newHeldStore(), nil, 0)
 	defer b.node.Close()
 	var other object.Stamp
@@ -200,6 +208,10 @@ func TestOvertakenProgramTakesALaterStamp(t *testing.T) {
 }
 
 func TestProgramThatIsAlwaysOvertakenGetsAllLocks(t *testing.T) {
+	synctest.Test(t, testProgramThatIsAlwaysOvertakenGetsAllLocks)
+}
+
+func testProgramThatIsAlwaysOvertakenGetsAllLocks(t *testing.T) {
 	b := start(t, newHeldStore(), nil, 0)
 	defer b.node.Close()
 	o := newFindingOp("a", "bb", "ccc", "dddd", "eeeee", "ffffff")
@@ -212,6 +224,10 @@ func TestProgramThatIsAlwaysOvertakenGetsAllLocks(t *testing.T) {
 
 // Each program holds the partition that the other program finds. Neither may wait for it.
 func TestProgramsThatFindEachOthersPartitions(t *testing.T) {
+	synctest.Test(t, testProgramsThatFindEachOthersPartitions)
+}
+
+func testProgramsThatFindEachOthersPartitions(t *testing.T) {
 	b := start(t, newHeldStore(), nil, 0)
 	defer b.node.Close()
 	var began, ended sync.WaitGroup
@@ -229,7 +245,9 @@ func TestProgramsThatFindEachOthersPartitions(t *testing.T) {
 	}
 }
 
-func TestJointRefused(t *testing.T) {
+func TestJointRefused(t *testing.T) { synctest.Test(t, testJointRefused) }
+
+func testJointRefused(t *testing.T) {
 	store := newHeldStore()
 	b := start(t, store, nil, 0)
 	defer b.node.Close()
@@ -267,6 +285,10 @@ func TestJointRefused(t *testing.T) {
 
 // The caller expects a cluster, but the other nodes have left. Its calls run once each, and in order.
 func TestDeferredCallsOfAStandaloneNode(t *testing.T) {
+	synctest.Test(t, testDeferredCallsOfAStandaloneNode)
+}
+
+func testDeferredCallsOfAStandaloneNode(t *testing.T) {
 	b := start(t, newHeldStore(), nil, 0)
 	defer b.node.Close()
 	var calls [3]*Call
@@ -303,6 +325,10 @@ func (flappingProgram) Elsewhere() bool { return false }
 func (flappingProgram) NeedsAll() bool  { return false }
 
 func TestCallGivesUpWhileNodesJoinAndLeave(t *testing.T) {
+	synctest.Test(t, testCallGivesUpWhileNodesJoinAndLeave)
+}
+
+func testCallGivesUpWhileNodesJoinAndLeave(t *testing.T) {
 	b := start(t, newHeldStore(), nil, 0)
 	defer b.node.Close()
 	c, _ := joint(true, "a", "bb")
@@ -315,7 +341,9 @@ func TestCallGivesUpWhileNodesJoinAndLeave(t *testing.T) {
 	}
 }
 
-func TestDeprecatedEntryPoints(t *testing.T) {
+func TestDeprecatedEntryPoints(t *testing.T) { synctest.Test(t, testDeprecatedEntryPoints) }
+
+func testDeprecatedEntryPoints(t *testing.T) {
 	b := start(t, newHeldStore(), nil, 0)
 	defer b.node.Close()
 	c, _ := joint(true, "a", "bb")

@@ -14,7 +14,9 @@ import (
 )
 
 // A partition whose database row cannot be read is not served; the others are.
-func TestUnreadableDatabaseRow(t *testing.T) {
+func TestUnreadableDatabaseRow(t *testing.T) { synctest.Test(t, testUnreadableDatabaseRow) }
+
+func testUnreadableDatabaseRow(t *testing.T) {
 	store := newHeldStore()
 	if _, err := store.Apply([]object.Write{{Key: object.AppendDatabaseKey(nil, 0, 0), Row: []byte("garbage")}}); err != nil {
 		t.Fatal(err)
@@ -52,7 +54,9 @@ func (b *bench) scanAll(db uint8, count int) []string {
 	}
 }
 
-func TestScanSeesEveryKeyOnce(t *testing.T) {
+func TestScanSeesEveryKeyOnce(t *testing.T) { synctest.Test(t, testScanSeesEveryKeyOnce) }
+
+func testScanSeesEveryKeyOnce(t *testing.T) {
 	b := start(t, newHeldStore(), nil, 0)
 	defer b.node.Close()
 	var want []string

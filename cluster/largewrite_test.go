@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"runtime"
 	"testing"
+	"testing/synctest"
 
 	"github.com/rondokv/rondo/cluster/dynamo"
 	"github.com/rondokv/rondo/cluster/quorum"
@@ -25,7 +26,9 @@ func (o setFieldsOp) Eval(_ *object.Input, _ *object.View, m *object.Mutation) {
 }
 
 // A large write fills the heap, so each copy of its rows causes garbage collections.
-func TestGarbageOfLargeTransaction(t *testing.T) {
+func TestGarbageOfLargeTransaction(t *testing.T) { synctest.Test(t, testGarbageOfLargeTransaction) }
+
+func testGarbageOfLargeTransaction(t *testing.T) {
 	const fields, mostBytesPerField = 20_000, 8500
 	c, op := newTown(t, 3, 3), make(setFieldsOp, fields)
 	for i := range op {

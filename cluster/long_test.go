@@ -3,6 +3,7 @@ package cluster
 import (
 	"fmt"
 	"testing"
+	"testing/synctest"
 
 	"github.com/rondokv/rondo/cluster/dynamo"
 	"github.com/rondokv/rondo/cluster/rows"
@@ -32,7 +33,9 @@ func (o *wholeOp) Eval(_ *object.Input, v *object.View, _ *object.Mutation) {
 }
 
 // Elements that an operation leaves out are read as they were when it ran, piece by piece, while others write.
-func TestElementsOfALongHash(t *testing.T) {
+func TestElementsOfALongHash(t *testing.T) { synctest.Test(t, testElementsOfALongHash) }
+
+func testElementsOfALongHash(t *testing.T) {
 	n, err := NewNode(Options{
 		Store: memstore.WithLock(memstore.New()), ID: 1, Inc: 2, SlotsPerPartition: 16, RaiseCeiling: func(object.HLC) error { return nil },
 	})

@@ -3,7 +3,6 @@ package cluster
 import (
 	"errors"
 	"fmt"
-	"runtime"
 	"sync"
 	"sync/atomic"
 	"testing"
@@ -57,7 +56,17 @@ type bench struct {
 	raise atomic.Int64
 }
 
+// needVirtualTime fails a test that runs outside synctest.Test. A node has timers that no option turns off, such as those for questions,
+// speculative reads and standstills. In real time a slow moment of the machine would fire them.
+func needVirtualTime(t testing.TB) {
+	t.Helper()
+	if time.Now().Year() > 2020 { // virtual time begins in 2000
+		t.Fatal("this test must run in synctest.Test")
+	}
+}
+
 func start(t testing.TB, store *heldStore, counts []byte, ceiling object.HLC) *bench {
+	needVirtualTime(t)
 	b := &bench{t: t, store: store}
 	n, err := NewNode(Options{
 		Store: store, ID: 1, Inc: 2, Secret: object.Secret{K0: 1, K1: 2}, SlotsPerPartition: 16, Counts: counts, Ceiling: ceiling,
@@ -115,7 +124,9 @@ func (b *bench) get(db uint8, name string) (string, bool) {
 	return o.saw, o.had
 }
 
-func TestStepsSeeEachOther(t *testing.T) {
+func TestStepsSeeEachOther(t *testing.T) { synctest.Test(t, testStepsSeeEachOther) }
+
+func testStepsSeeEachOther(t *testing.T) {
 	b := start(t, newHeldStore(), nil, 0)
 	defer b.node.Close()
 	b.set(0, "a", "1", 0)
@@ -136,6 +147,10 @@ func TestStepsSeeEachOther(t *testing.T) {
 }
 
 func TestStampsRiseAndStayBelowTheCeiling(t *testing.T) {
+	synctest.Test(t, testStampsRiseAndStayBelowTheCeiling)
+}
+
+func testStampsRiseAndStayBelowTheCeiling(t *testing.T) {
 	b := start(t, newHeldStore(), nil, object.HLCOf(time.Now().Add(time.Hour).UnixMilli()))
 	defer b.node.Close()
 	var last object.Stamp
@@ -151,7 +166,9 @@ func TestStampsRiseAndStayBelowTheCeiling(t *testing.T) {
 	}
 }
 
-func TestTicksAreReserved(t *testing.T) {
+func TestTicksAreReserved(t *testing.T) { synctest.Test(t, testTicksAreReserved) }
+
+func testTicksAreReserved(t *testing.T) {
 	b := start(t, newHeldStore(), nil, 0)
 	defer b.node.Close()
 	var mu sync.Mutex
@@ -234,7 +251,9 @@ func TestCrossedPipelinesFinish(t *testing.T) {
 	})
 }
 
-func TestFailedCommitFailsItsReaders(t *testing.T) {
+func TestFailedCommitFailsItsReaders(t *testing.T) { synctest.Test(t, testFailedCommitFailsItsReaders) }
+
+func testFailedCommitFailsItsReaders(t *testing.T) {
 	store := newHeldStore()
 	b := start(t, store, nil, 0)
 	defer b.node.Close()
@@ -268,7 +287,9 @@ func TestExpiredKeysAreSweptAndCounted(t *testing.T) {
 	})
 }
 
-func TestCountsSurviveAnUpgrade(t *testing.T) {
+func TestCountsSurviveAnUpgrade(t *testing.T) { synctest.Test(t, testCountsSurviveAnUpgrade) }
+
+func testCountsSurviveAnUpgrade(t *testing.T) {
 	store := newHeldStore()
 	b := start(t, store, nil, 0)
 	if n, err := b.node.Keyspace().Size(keyspace.All, 0); n != 0 || err != nil {
@@ -317,6 +338,6 @@ func (b *bench) counted() {
 		if _, err := b.node.Keyspace().Size(keyspace.All, 0); !errors.Is(err, keyspace.ErrCounting) {
 			return
 		}
-		runtime.Gosched()
+		time.Sleep(time.Millisecond)
 	}
 }

@@ -27,7 +27,9 @@ func flushAll(t *testing.T, n *Node) (tombstones int) {
 	return tombstones
 }
 
-func TestFlushSkipsEmptyPartitions(t *testing.T) {
+func TestFlushSkipsEmptyPartitions(t *testing.T) { synctest.Test(t, testFlushSkipsEmptyPartitions) }
+
+func testFlushSkipsEmptyPartitions(t *testing.T) {
 	c := newTown(t, 3, 3)
 	c.must(0, "SET k v", quorum.All, "OK")
 	// Background work may keep a few more partitions busy.
@@ -38,7 +40,9 @@ func TestFlushSkipsEmptyPartitions(t *testing.T) {
 }
 
 // A key that only one node has is flushed too, whether that node answers the survey or not.
-func TestFlushCoversKeysOfOneReplica(t *testing.T) {
+func TestFlushCoversKeysOfOneReplica(t *testing.T) { synctest.Test(t, testFlushCoversKeysOfOneReplica) }
+
+func testFlushCoversKeysOfOneReplica(t *testing.T) {
 	for _, down := range []bool{false, true} {
 		c := newTown(t, 3, 3)
 		c.Down[2].Store(true)

@@ -54,6 +54,10 @@ func awaitOpen(t *testing.T, n *Node) {
 
 func TestClosedPartitionsAreLeftToOtherReplicas(t *testing.T) {
 	t.Parallel()
+	synctest.Test(t, testClosedPartitionsAreLeftToOtherReplicas)
+}
+
+func testClosedPartitionsAreLeftToOtherReplicas(t *testing.T) {
 	c := newTown(t, 3, 3, withTier)
 	count := 0
 	useAllNodes := func(level quorum.Level) {
@@ -87,6 +91,10 @@ func TestClosedPartitionsAreLeftToOtherReplicas(t *testing.T) {
 
 func TestStandalonePartitionsOpenAfterAnOutage(t *testing.T) {
 	t.Parallel()
+	synctest.Test(t, testStandalonePartitionsOpenAfterAnOutage)
+}
+
+func testStandalonePartitionsOpenAfterAnOutage(t *testing.T) {
 	c := newTown(t, 1, 1, withTier)
 	c.must(0, "SET k old", quorum.One, "OK")
 	store := &coldDatabases{brittle: c.stores[0]}
@@ -101,6 +109,10 @@ func TestStandalonePartitionsOpenAfterAnOutage(t *testing.T) {
 
 func TestPauseFailsIfAPartitionOpens(t *testing.T) {
 	t.Parallel()
+	synctest.Test(t, testPauseFailsIfAPartitionOpens)
+}
+
+func testPauseFailsIfAPartitionOpens(t *testing.T) {
 	c := newTown(t, 3, 3, withTier)
 	store := &coldDatabases{brittle: c.stores[2]}
 	n := c.restartWith(2, store)
@@ -118,6 +130,10 @@ func TestPauseFailsIfAPartitionOpens(t *testing.T) {
 }
 
 func TestDamagedHintsCloseNoPartition(t *testing.T) {
+	synctest.Test(t, testDamagedHintsCloseNoPartition)
+}
+
+func testDamagedHintsCloseNoPartition(t *testing.T) {
 	c := newTown(t, 3, 3)
 	store := c.stores[2]
 	store.set(&store.damaged, object.Span{Lo: []byte{object.SpaceHint}, Hi: []byte{object.SpaceHint + 1}})

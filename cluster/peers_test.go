@@ -7,6 +7,7 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/rondokv/rondo/cluster/dynamo"
@@ -26,6 +27,7 @@ type town struct {
 }
 
 func newTown(t *testing.T, nodes, replicas int, changes ...func(*Options)) *town {
+	needVirtualTime(t)
 	c := &town{Network: memnet.New(t, nodes, ring.Options{Replicas: replicas, SlotsPerPartition: 512}), t: t}
 	t.Cleanup(func() {
 		c.Close()
@@ -111,7 +113,9 @@ func (c *town) must(node int, text string, level quorum.Level, want string) {
 	}
 }
 
-func TestRingOfSeveral(t *testing.T) {
+func TestRingOfSeveral(t *testing.T) { synctest.Test(t, testRingOfSeveral) }
+
+func testRingOfSeveral(t *testing.T) {
 	c := newTown(t, 5, 3)
 	for i := range c.nodes {
 		for k := range 20 {
@@ -162,7 +166,9 @@ func TestRingOfSeveral(t *testing.T) {
 	}
 }
 
-func TestIncrementsFromEverywhere(t *testing.T) {
+func TestIncrementsFromEverywhere(t *testing.T) { synctest.Test(t, testIncrementsFromEverywhere) }
+
+func testIncrementsFromEverywhere(t *testing.T) {
 	c := newTown(t, 5, 3)
 	const each = 100
 	var wg sync.WaitGroup
@@ -187,7 +193,9 @@ func TestIncrementsFromEverywhere(t *testing.T) {
 	c.must(2, "GET n", quorum.Quorum, fmt.Sprint(5*each))
 }
 
-func TestNodeDiesAndReturns(t *testing.T) {
+func TestNodeDiesAndReturns(t *testing.T) { synctest.Test(t, testNodeDiesAndReturns) }
+
+func testNodeDiesAndReturns(t *testing.T) {
 	c := newTown(t, 3, 3)
 	c.must(0, "SET k 1", quorum.All, "OK")
 	c.Down[2].Store(true)
@@ -214,6 +222,8 @@ func TestNodeDiesAndReturns(t *testing.T) {
 			k++
 		} else if time.Now().After(deadline) {
 			t.Fatalf("key%d did not come home: %q %v", k, got, err)
+		} else {
+			time.Sleep(time.Millisecond)
 		}
 	}
 	c.must(2, "GET k", quorum.Quorum, "1")

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"sync"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/rondokv/rondo/cluster/keyspace"
@@ -138,7 +139,9 @@ func (l leftRows) Get(dst, key []byte) ([]byte, error) {
 }
 
 // TestDamageIsReplaced damages the rows of some partitions of one node: all are served meanwhile, counted and listed, and in the end they are there again.
-func TestDamageIsReplaced(t *testing.T) {
+func TestDamageIsReplaced(t *testing.T) { synctest.Test(t, testDamageIsReplaced) }
+
+func testDamageIsReplaced(t *testing.T) {
 	const keys = 200 // key1 to key199, and new
 	c := newTown(t, 3, 3)
 	c.must(0, "SET key0 flushed", quorum.All, "OK")
@@ -208,7 +211,9 @@ func TestDamageIsReplaced(t *testing.T) {
 }
 
 // TestDamageStays: where another owner is away damaged rows are left as they are.
-func TestDamageStays(t *testing.T) {
+func TestDamageStays(t *testing.T) { synctest.Test(t, testDamageStays) }
+
+func testDamageStays(t *testing.T) {
 	c := newTown(t, 3, 3)
 	c.must(0, "SET k v", quorum.All, "OK")
 	c.Down[2].Store(true)
@@ -225,7 +230,9 @@ func TestDamageStays(t *testing.T) {
 	}
 }
 
-func TestDamagedHeadsAreCutOut(t *testing.T) {
+func TestDamagedHeadsAreCutOut(t *testing.T) { synctest.Test(t, testDamagedHeadsAreCutOut) }
+
+func testDamagedHeadsAreCutOut(t *testing.T) {
 	c := newTown(t, 3, 3)
 	n, b := c.nodes[0], c.stores[0]
 	for _, from := range []object.Slot{object.SlotCount, object.SlotCount - 1} { // without and with a part of the expiry index

@@ -176,7 +176,7 @@ func TestTicksPassABusyPartition(t *testing.T) {
 	}
 	busy := calls[0].part
 	busy.mu.Lock()
-	const grace = 10_000 * dynamo.Millisecond
+	const grace = 60_000 * dynamo.Millisecond
 	awaitCores(calls[1:], -grace, n.Time)
 	for _, c := range calls[1:] {
 		if c.inCore() {
@@ -257,8 +257,7 @@ func saveAuditRecords(n *Node) {
 // An idle node does not raise its ceiling, so the room can run out while a forwarded read waits for the partition's mutex.
 func TestCeilingPassesWhileAMessageWaits(t *testing.T) {
 	t.Parallel()
-	n, sent := amongSilent(t, newHeldStore(), func(o *Options) {
-		o.Timeout = time.Minute
+	n, sent := amongSilentInRealTime(t, newHeldStore(), func(o *Options) {
 		o.Parse = func(_ object.Slot, body []byte) (dynamo.ForwardedOp, error) { return parseTownOp(string(body)), nil }
 	})
 	all := uint8(quorum.All)

@@ -8,7 +8,7 @@ import (
 // INFO and the admin port show these figures.
 func TestFiguresDoNotWaitForAPartition(t *testing.T) {
 	t.Parallel()
-	n := start(t, newHeldStore(), nil, 0).node
+	n, _ := amongSilentInRealTime(t, newHeldStore())
 	n.partitions[0].mu.Lock()
 	defer n.partitions[0].mu.Unlock()
 	answered := make(chan string, 3)
@@ -25,7 +25,7 @@ func TestFiguresDoNotWaitForAPartition(t *testing.T) {
 		select {
 		case name := <-answered:
 			got = append(got, name)
-		case <-time.After(20 * time.Second):
+		case <-time.After(time.Minute):
 			t.Fatalf("only these figures have come: %v", got)
 		}
 	}

@@ -283,7 +283,9 @@ func TestAloneAndNotAlone(t *testing.T) {
 
 // Requests of a later epoch than the node's wait until the node has adopted it, within bounds, and no longer than their sender
 // waits.
-func TestParked(t *testing.T) {
+func TestParked(t *testing.T) { synctest.Test(t, testParked) }
+
+func testParked(t *testing.T) {
 	v := &hamlet{t: t, homes: map[object.NodeID]*cottage{}}
 	d, err := ring.Found(ring.Founding{Cluster: "aa", Name: "n", Replicas: 2, Slots: 1024, Members: []ring.Member{member(1), member(2)}})
 	if err != nil {
@@ -381,9 +383,14 @@ func (s *scannedStore) Scan(lo, hi []byte, fn func(key, row []byte) bool) error 
 
 // With data beyond memory, one scan for each partition would hold up the requests of the new epoch for seconds.
 func TestSwitchScansNoPartitionOfOtherNodes(t *testing.T) {
+	synctest.Test(t, testSwitchScansNoPartitionOfOtherNodes)
+}
+
+func testSwitchScansNoPartitionOfOtherNodes(t *testing.T) {
 	store := &scannedStore{heldStore: newHeldStore()}
 	n := silent(t, store, 1, 0, raised)
 	defer n.Close()
+	synctest.Wait() // for the scans of the start
 	first, before := n.Ring(), store.scans.Load()
 	for id := ring.NodeID(4); id <= 5; id++ { // the second ring comes before the handover
 		next, err := ring.Rebuild(n.Ring(), append(n.Ring().Members(), ring.Node{ID: id, Weight: 1}), ring.Options{Replicas: 1})
@@ -405,6 +412,10 @@ func TestSwitchScansNoPartitionOfOtherNodes(t *testing.T) {
 }
 
 func TestSwitchScansNoPartitionAroundItsLoad(t *testing.T) {
+	synctest.Test(t, testSwitchScansNoPartitionAroundItsLoad)
+}
+
+func testSwitchScansNoPartitionAroundItsLoad(t *testing.T) {
 	check := func(err error) {
 		t.Helper()
 		if err != nil {
@@ -425,6 +436,7 @@ func TestSwitchScansNoPartitionAroundItsLoad(t *testing.T) {
 	adopt := func(next *ring.Document) {
 		r, err := next.Ring()
 		check(err)
+		synctest.Wait() // for the scans of earlier background work
 		store.scans.Store(0)
 		n.SwitchRing(r)
 		if scans := store.scans.Load(); scans != 0 {

@@ -3,6 +3,7 @@ package cluster
 import (
 	"sync"
 	"testing"
+	"testing/synctest"
 
 	"github.com/rondokv/rondo/cluster/wire"
 	"github.com/rondokv/rondo/engine/object"
@@ -28,7 +29,9 @@ func (s slowSyncStore) Apply(ws []object.Write) (object.Commit, error) {
 
 func (s slowSyncStore) ApplyFreeing(ws []object.Write) (object.Commit, error) { return s.Apply(ws) }
 
-func TestSyncDelaysOnlyItsPartition(t *testing.T) {
+func TestSyncDelaysOnlyItsPartition(t *testing.T) { synctest.Test(t, testSyncDelaysOnlyItsPartition) }
+
+func testSyncDelaysOnlyItsPartition(t *testing.T) {
 	store := slowSyncStore{newHeldStore(), &heldCommit{done: make(chan struct{})}}
 	n, sent := amongSilent(t, store)
 	release := sync.OnceFunc(func() { close(store.synced.done) })
