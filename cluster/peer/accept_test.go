@@ -82,7 +82,7 @@ func write(t testing.TB, conn net.Conn, b []byte) {
 // closed waits until the other side has closed the connection.
 func closed(t testing.TB, conn net.Conn) {
 	t.Helper()
-	if err := conn.SetReadDeadline(time.Now().Add(20 * time.Second)); err != nil {
+	if err := conn.SetReadDeadline(time.Now().Add(hangLimit)); err != nil {
 		t.Fatal(err)
 	}
 	if _, err := io.Copy(io.Discard, conn); errors.Is(err, os.ErrDeadlineExceeded) {
@@ -179,7 +179,7 @@ func TestGarbageAfterHello(t *testing.T) {
 	future[4] = 9
 	for name, b := range map[string][]byte{
 		"corrupt": bad, "of another version": future, "cut off": good[:40], "noise": bytes.Repeat([]byte{0x17}, 100_000),
-		"hello again": appendHello(nil, &sampleHello), "status unasked": wire.AppendControl(nil, kindStatus, rollback.Status{}.Append(nil)),
+		"hello again": appendHello(nil, &sampleHello), "short status": wire.AppendControl(nil, kindStatus, []byte("x")),
 		"long ping": wire.AppendControl(nil, kindPing, make([]byte, 9)), "unknown kind": wire.AppendControl(nil, 0x7f, []byte("x")),
 	} {
 		n, dial := victim(t, Limits{})
@@ -195,6 +195,26 @@ func TestGarbageAfterHello(t *testing.T) {
 		closed(t, conn)
 		n.await(t, name, func() bool { return n.count() == 1 }) // the complete frames were delivered
 	}
+}
+
+func TestSilenceAfterHello(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		network := newNetwork()
+		n := newNode(t, Options{Self: 1, Listener: network.listen(1), Dial: network.dialer(1), Cluster: ours})
+		n.links.SetPeers([]Peer{{ID: 2, Addr: address(2)}})
+		conn, err := network.dialer(2)(t.Context(), address(1))
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer func() { _ = conn.Close() }()
+		if _, err := greet(t, conn, nil); err != nil {
+			t.Fatal(err)
+		}
+		write(t, conn, wire.AppendFrame(nil, request(1, 0, 100)))
+		write(t, conn, wire.AppendControl(nil, kindStatus, rollback.Status{}.Append(nil)))
+		closed(t, conn)
+		n.await(t, "the complete frame", func() bool { return n.count() == 1 })
+	})
 }
 
 // TestBadRow: a row that is damaged at the sender does not end the connection.
@@ -283,7 +303,7 @@ func TestAnnouncedLengthTakesNoMemory(t *testing.T) {
 
 // TestCrowd: the number of connections that send no hello is bounded.
 func TestCrowd(t *testing.T) {
-	n, dial := victim(t, Limits{Handshakes: 3, Handshake: time.Minute})
+	n, dial := victim(t, Limits{Handshakes: 3})
 	var conns []net.Conn
 	for range 10 {
 		conns = append(conns, dial())

@@ -121,7 +121,7 @@ func TestGreetingsOfEarlierReleases(t *testing.T) {
 				if _, known := n.links.FeatureLevel(2); known || !strings.Contains(line, c.want.Error()) {
 					t.Errorf("the peer has a link: %t; the log has %s", known, line)
 				}
-			case <-time.After(20 * time.Second):
+			case <-time.After(hangLimit):
 				t.Fatal("no refusal was logged")
 			}
 		}

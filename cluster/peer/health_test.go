@@ -183,7 +183,9 @@ func TestPeerThatHangsUp(t *testing.T) {
 	})
 }
 
-func TestOnlyTheRightPongCounts(t *testing.T) {
+func TestOnlyTheRightPongCounts(t *testing.T) { synctest.Test(t, testOnlyTheRightPongCounts) }
+
+func testOnlyTheRightPongCounts(t *testing.T) {
 	k := newLink(&Links{guard: guardAt(100, 100), limits: Limits{}.withDefaults(), news: make(chan struct{}, 1), start: time.Now()}, Peer{ID: 2})
 	in, before := &half{}, &half{}
 	k.out, k.in = &half{}, in

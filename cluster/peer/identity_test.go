@@ -170,7 +170,7 @@ func TestImpostors(t *testing.T) {
 
 // impostor returns Links that claim to be node 2 with a certificate that New would refuse.
 func impostor(c *tls.Config) *Links {
-	l := &Links{guard: unguarded{}, self: 2, inc: 1, limits: Limits{}.withDefaults(), start: time.Now(), ctx: context.Background()}
+	l := &Links{guard: unguarded{}, self: 2, inc: 1, limits: patient(Limits{}).withDefaults(), start: time.Now(), ctx: context.Background()}
 	l.dialer = dialTCP
 	if c != nil {
 		base := c.Clone()

@@ -88,7 +88,7 @@ func (l lines) logger() *slog.Logger { return slog.New(slog.NewTextHandler(l, ni
 // await waits until all texts were logged.
 func (l lines) await(t *testing.T, texts ...string) {
 	t.Helper()
-	limit := time.NewTimer(20 * time.Second)
+	limit := time.NewTimer(hangLimit)
 	defer limit.Stop()
 	for len(texts) > 0 {
 		select {

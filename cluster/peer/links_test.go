@@ -11,6 +11,7 @@ import (
 
 	"github.com/rondokv/rondo/cluster/wire"
 	"github.com/rondokv/rondo/engine/object"
+	"github.com/rondokv/rondo/internal/test/testenv"
 )
 
 // pair starts nodes 1 and 2 over loopback, and waits until they are up.
@@ -89,19 +90,33 @@ func TestDelivers(t *testing.T) {
 
 // TestKillAndReturn: a node ends, and returns with another incarnation on the same port.
 func TestKillAndReturn(t *testing.T) {
-	a, b := pair(t, nil)
-	addr := b.links.listener.Addr().String()
+	synctest.Test(t, func(t *testing.T) {
+		network, nodes := inMemory(t, 2, Limits{})
+		killAndReturn(t, nodes[0], nodes[1], func() Options { return Options{Listener: network.listen(2), Dial: network.dialer(2)} })
+	})
+	testenv.FullOnly(t, "over sockets, with real timeouts", func() {
+		a, b := pair(t, func(o *Options) { o.Limits = Limits{}.withDefaults() })
+		killAndReturn(t, a, b, func() Options {
+			l, err := net.Listen("tcp", b.links.listener.Addr().String())
+			if err != nil {
+				t.Fatal(err)
+			}
+			return Options{Listener: l, Limits: Limits{}.withDefaults()}
+		})
+	})
+}
+
+// killAndReturn restarts node b several times. listenAgain returns the options for b's address.
+func killAndReturn(t *testing.T, a, b *node, listenAgain func() Options) {
 	back := a.links.listener.Addr().String()
 	for inc := object.Incarnation(2); inc < 5; inc++ {
 		if err := b.links.Close(); err != nil {
 			t.Fatal(err)
 		}
 		a.await(t, "down", a.has("down 2"))
-		l, err := net.Listen("tcp", addr)
-		if err != nil {
-			t.Fatal(err)
-		}
-		b = newNode(t, Options{Self: 2, Incarnation: inc, Listener: l})
+		o := listenAgain()
+		o.Self, o.Incarnation = 2, inc
+		b = newNode(t, o)
 		b.links.SetPeers([]Peer{{ID: 1, Addr: back}})
 		a.await(t, "up", a.has("up 2"))
 		b.await(t, "up", b.has("up 1"))
@@ -303,7 +318,9 @@ func TestSetPeers(t *testing.T) {
 	})
 }
 
-func TestQueueKeepsOrder(t *testing.T) {
+func TestQueueKeepsOrder(t *testing.T) { synctest.Test(t, testQueueKeepsOrder) }
+
+func testQueueKeepsOrder(t *testing.T) {
 	r := rand.New(rand.NewPCG(3, 4))
 	q := queue{batches: true}
 	var got []uint64

@@ -219,7 +219,7 @@ func (n *node) count() int {
 // await waits until holds returns true. It checks again after each call of the Handler.
 func (n *node) await(t testing.TB, what string, holds func() bool) {
 	t.Helper()
-	limit := time.NewTimer(20 * time.Second)
+	limit := time.NewTimer(hangLimit)
 	defer limit.Stop()
 	for !holds() {
 		select {

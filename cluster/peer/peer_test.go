@@ -1,8 +1,10 @@
 package peer
 
 import (
+	"cmp"
 	"net"
 	"testing"
+	"time"
 
 	"github.com/rondokv/rondo/cluster/rollback"
 	"github.com/rondokv/rondo/cluster/wire"
@@ -20,8 +22,22 @@ func listen(t testing.TB) net.Listener {
 	return l
 }
 
+// hangLimit is how long a test waits for an event that must come.
+const hangLimit = time.Minute
+
+// patient fills in timeouts that outlast hangLimit. Links over sockets run in real time, where a slow moment would fire the default timeouts.
+func patient(l Limits) Limits {
+	const long = 10 * hangLimit
+	l.DownAfter, l.IdlePing, l.Handshake = cmp.Or(l.DownAfter, long), cmp.Or(l.IdlePing, long), cmp.Or(l.Handshake, long)
+	return l
+}
+
 func start(t testing.TB, o Options) *Links {
 	t.Helper()
+	_, isBenchmark := t.(*testing.B) // it measures the pings too
+	if _, realTime := o.Listener.(*net.TCPListener); realTime && !isBenchmark {
+		o.Limits = patient(o.Limits)
+	}
 	if o.Guard == nil {
 		o.Guard = unguarded{}
 	}
