@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/rondokv/rondo/engine/object"
+	"github.com/rondokv/rondo/engine/testseed"
 )
 
 // A deaf node hears nothing, but the others hear it. In memberlist alone each of its updates makes it alive again, since an alive
@@ -93,7 +94,7 @@ func TestHeardByOneIsUnheard(t *testing.T) {
 					t.Logf("node %v: after %v", y.ID(), y.await("5 in doubt", is(5, Suspect)))
 				}
 				t.Logf("node %v: after %v", a.ID(), a.await("5 unheard", doubted(5, Unheard)))
-				time.Sleep(5 * time.Minute)
+				time.Sleep(time.Duration(testseed.Size(5, 1)) * time.Minute)
 				for _, y := range nodes[:4] {
 					if y.Alive(5) {
 						t.Errorf("node %v\n%s", y.ID(), y.picture())
@@ -307,7 +308,7 @@ func detect(t *testing.T, n int) (first, last time.Duration) {
 
 // The cost of gossip while nothing happens. With reports of links only memberlist's own probes remain.
 func TestIdleTraffic(t *testing.T) {
-	for _, size := range []int{3, 9, 30} {
+	for _, size := range []int{3, 9, 30}[:testseed.Size(3, 2)] {
 		inBubble(t, func(t *testing.T, n *network) {
 			cluster(t, n, size)
 			time.Sleep(30 * time.Second)

@@ -7,6 +7,8 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"github.com/rondokv/rondo/engine/testseed"
 )
 
 // inBubble runs a story in virtual time. Nodes are closed before the bubble ends, and the bubble ends only after all its
@@ -133,7 +135,7 @@ func TestIslandsMeet(t *testing.T) {
 
 // A partition heals even if it lasts longer than memberlist remembers dead members.
 func TestPartitionHeals(t *testing.T) {
-	for name, span := range map[string]time.Duration{"short": 20 * time.Second, "long": 30 * time.Minute} {
+	for name, span := range map[string]time.Duration{"short": 20 * time.Second, "long": time.Duration(testseed.Size(30, 3)) * time.Minute} {
 		t.Run(name, func(t *testing.T) {
 			inBubble(t, func(t *testing.T, n *network) {
 				// All nodes joined by a seed that is gone, so they can only try the members that they knew.

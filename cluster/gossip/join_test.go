@@ -1,6 +1,7 @@
 package gossip
 
 import (
+	"errors"
 	"slices"
 	"testing"
 	"time"
@@ -14,6 +15,20 @@ func TestCallersAreNoReachedSeeds(t *testing.T) {
 		time.Sleep(time.Second)
 		if got := joiner.ReachedSeeds(); !slices.Equal(got, []string{seed.Address()}) {
 			t.Errorf("reached %v, want %s", got, seed.Address())
+		}
+	})
+}
+
+// A seed that is this node under another address counts as no other node.
+func TestSeedIsTheNodeItself(t *testing.T) {
+	inBubble(t, func(t *testing.T, net *network) {
+		const alias = "127.0.0.2:1"
+		x := run(t, net, options(1))
+		net.mu.Lock()
+		net.hosts[alias] = net.hosts[x.Address()]
+		net.mu.Unlock()
+		if err := x.try(alias); !errors.Is(err, errOnlySelf) {
+			t.Errorf("joined itself: %v", err)
 		}
 	})
 }

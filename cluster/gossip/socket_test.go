@@ -16,6 +16,8 @@ import (
 	"time"
 
 	"github.com/hashicorp/memberlist"
+
+	"github.com/rondokv/rondo/internal/test/testenv"
 )
 
 // These tests use real sockets and check what the network in memory cannot show. They run in parallel, since memberlist uses real
@@ -58,9 +60,12 @@ func TestSockets(t *testing.T) {
 	back.Bind, back.Incarnation = c.Address(), back.Incarnation+1000
 	run(t, nil, back)
 	t.Logf("restarted: known after %v", a.await("3 back", is(3, Alive)))
-	if got := kinds(a.history(3)); !slices.Equal(got, []ChangeKind{Up, Down, Up}) {
-		t.Errorf("told %v", got)
-	}
+	// A slow moment of the machine misses a probe, and so adds a failure. The short form checks this history in virtual time.
+	testenv.FullOnly(t, "no false failure", func() {
+		if got := kinds(a.history(3)); !slices.Equal(got, []ChangeKind{Up, Down, Up}) {
+			t.Errorf("told %v", got)
+		}
+	})
 	if d.View().Len() != 1 || e.View().Len() != 1 || a.View().Len() != 3 {
 		t.Errorf("clusters mixed\n%s\n%s\n%s", a.picture(), d.picture(), e.picture())
 	}
@@ -217,7 +222,7 @@ func TestCloseLeavesNoGoroutine(t *testing.T) {
 	if left := slices.DeleteFunc(goroutines("cluster/gossip."), ofMemberlist); len(left) > 0 {
 		t.Errorf("Close left %d of ours:\n%s", len(left), strings.Join(left, "\n\n"))
 	}
-	deadline := time.Now().Add(awarenessMax * probeInterval)
+	deadline := time.Now().Add(patience) // inBubble checks how long they may take
 	for left := goroutines("memberlist"); len(left) > 0; left = goroutines("memberlist") {
 		if time.Now().After(deadline) {
 			t.Fatalf("%d of memberlist's are left:\n%s", len(left), strings.Join(left, "\n\n"))
@@ -283,11 +288,6 @@ func TestStartRefuses(t *testing.T) {
 	}
 	if m, _ := g.View().Get(1); !strings.HasPrefix(g.Address(), "127.0.0.1:") || strings.HasSuffix(g.Address(), ":0") || m.Weight != 1 || m.State != Alive {
 		t.Errorf("%+v at %s", m, g.Address())
-	}
-	// A seed that is this node under another address counts as no other node.
-	_, port, _ := net.SplitHostPort(g.Address())
-	if err := g.try("127.0.0.2:" + port); !errors.Is(err, errOnlySelf) {
-		t.Errorf("joined itself: %v", err)
 	}
 	_ = g.Close()
 }
