@@ -10,6 +10,9 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
+
+	"github.com/rondokv/rondo/engine/testseed"
+	"github.com/rondokv/rondo/internal/test/testenv"
 )
 
 func mustHold(t *testing.T, seed uint64, c Config) Result {
@@ -24,8 +27,9 @@ func mustHold(t *testing.T, seed uint64, c Config) Result {
 }
 
 // TestSeeds runs the first 100 seeds, and makes sure that they leave out nothing that the simulator can do.
+// The short form runs the first 20 seeds, which lack some rare faults.
 func TestSeeds(t *testing.T) {
-	results := make([]Result, 100)
+	results := make([]Result, testseed.Size(100, 20))
 	var next atomic.Int64
 	var workers sync.WaitGroup
 	for range runtime.GOMAXPROCS(0) {
@@ -36,9 +40,12 @@ func TestSeeds(t *testing.T) {
 		})
 	}
 	workers.Wait()
-	if t.Failed() {
-		return
+	if !t.Failed() {
+		testenv.FullOnly(t, "everything has an effect", func() { wantAllEffects(t, results) })
 	}
+}
+
+func wantAllEffects(t *testing.T, results []Result) {
 	var all Totals
 	var worked featureSet
 	for i := range results {
@@ -100,7 +107,7 @@ func TestTraceIsTheSame(t *testing.T) {
 	if os.Getenv("SIM_TRACE") != "" {
 		t.Skip("the other process")
 	}
-	for _, seed := range []uint64{1, 6, 11} {
+	for _, seed := range []uint64{1, 6, 11}[:testseed.Size(3, 1)] {
 		here := traceOf(t, seed)
 		there := childTrace(t, seed)
 		if len(here) < 10_000 || !bytes.Equal(here, there) {
