@@ -32,7 +32,9 @@ func loop(ctx context.Context, sent func(*wire.Ask)) *Exchange {
 }
 
 // Nodes of earlier releases know the questions by these bytes.
-func TestQuestionsOnTheWire(t *testing.T) {
+func TestQuestionsOnTheWire(t *testing.T) { synctest.Test(t, testQuestionsOnTheWire) }
+
+func testQuestionsOnTheWire(t *testing.T) {
 	type encoded struct {
 		what uint8
 		body string
@@ -52,7 +54,9 @@ func TestQuestionsOnTheWire(t *testing.T) {
 	}
 }
 
-func TestUnknownQuestions(t *testing.T) {
+func TestUnknownQuestions(t *testing.T) { synctest.Test(t, testUnknownQuestions) }
+
+func testUnknownQuestions(t *testing.T) {
 	e := loop(t.Context(), func(*wire.Ask) {})
 	var remote *dynamo.RemoteError
 	if _, err := e.Ask(1, Scrub, nil, Timeout); !errors.As(err, &remote) {

@@ -15,6 +15,7 @@ import (
 
 	"github.com/rondokv/rondo/cluster/ring"
 	"github.com/rondokv/rondo/engine/testseed"
+	"github.com/rondokv/rondo/internal/test/testenv"
 )
 
 func wantShort(t *testing.T, err error, want QuorumError) {
@@ -24,7 +25,9 @@ func wantShort(t *testing.T, err error, want QuorumError) {
 	}
 }
 
-func TestChangeNeedsMajority(t *testing.T) {
+func TestChangeNeedsMajority(t *testing.T) { synctest.Test(t, testChangeNeedsMajority) }
+
+func testChangeNeedsMajority(t *testing.T) {
 	n := newNetwork(t, 3)
 	n.split(1)
 	wantShort(t, n.nodes[1].edit(put("a", "refused")), QuorumError{Have: 1, Need: 2, Of: 3})
@@ -52,38 +55,50 @@ func TestOldCopyBringsNothingBack(t *testing.T) {
 		"restore": {Edit{Clear: true, Put: map[string]string{"c": "new"}}, "c:new"},
 	} {
 		t.Run(name, func(t *testing.T) {
-			n := newNetwork(t, 3)
-			returning := n.nodes[3]
-			returning.clock = int64(time.Hour) // the later change comes from a slower clock
-			returning.mustEdit(Edit{Put: map[string]string{"a": "old", "b": "old"}})
-			copied := returning.disk
-			n.nodes[1].mustEdit(c.edit)
-			returning.disk = copied
-			returning.restart()
-			returning.Refresh()
-			for _, m := range n.nodes {
-				m.restart()
-				m.want(c.want)
-			}
+			synctest.Test(t, func(t *testing.T) {
+				n := newNetwork(t, 3)
+				returning := n.nodes[3]
+				returning.clock = int64(time.Hour) // the later change comes from a slower clock
+				returning.mustEdit(Edit{Put: map[string]string{"a": "old", "b": "old"}})
+				copied := returning.disk
+				n.nodes[1].mustEdit(c.edit)
+				returning.disk = copied
+				returning.restart()
+				returning.Refresh()
+				for _, m := range n.nodes {
+					m.restart()
+					m.want(c.want)
+				}
+			})
 		})
 	}
 }
 
 func TestConcurrentChangesOfDifferentNamesAllStay(t *testing.T) {
+	// Nodes wait for their turns with deadlines. The writers of one node wait for a mutex, which would stop virtual time.
+	synctest.Test(t, func(t *testing.T) { changeAtOnce(t, 5, 1, 20) })
+	changeAtOnce(t, 1, 20, 1)
+	testenv.FullOnly(t, "many writers at each node", func() { changeAtOnce(t, 5, 20, 1) })
+}
+
+// changeAtOnce runs writers at the first nodes of five. Each writer adds so many records.
+func changeAtOnce(t *testing.T, nodes ring.NodeID, writersPerNode, records int) {
 	n := newNetwork(t, 5)
 	var writers sync.WaitGroup
-	for _, m := range n.nodes {
-		for i := range 20 {
+	for id := range nodes {
+		for w := range writersPerNode {
 			writers.Go(func() {
-				if err := m.edit(put(fmt.Sprint(m.id, "-", i), "v")); err != nil {
-					t.Error(err)
+				for i := range records {
+					if err := n.nodes[id+1].edit(put(fmt.Sprint(id, "-", w, "-", i), "v")); err != nil {
+						t.Error(err)
+					}
 				}
 			})
 		}
 	}
 	writers.Wait()
 	for _, m := range n.nodes {
-		if got := len(m.Snapshot().records); got != 100 {
+		if got := len(m.Snapshot().records); got != int(nodes)*writersPerNode*records {
 			t.Errorf("node %d has %d records", m.id, got)
 		}
 	}
@@ -162,6 +177,10 @@ func (m *member) wantSettled(want bool) {
 }
 
 func TestJoinWaitsForMajorityOfOldOwners(t *testing.T) {
+	synctest.Test(t, testJoinWaitsForMajorityOfOldOwners)
+}
+
+func testJoinWaitsForMajorityOfOldOwners(t *testing.T) {
 	n := newNetwork(t, 3)
 	n.split(3)
 	n.nodes[1].mustEdit(put("a", "1"))
@@ -176,6 +195,10 @@ func TestJoinWaitsForMajorityOfOldOwners(t *testing.T) {
 }
 
 func TestAcceptedLossWaitsForNoMajority(t *testing.T) {
+	synctest.Test(t, testAcceptedLossWaitsForNoMajority)
+}
+
+func testAcceptedLossWaitsForNoMajority(t *testing.T) {
 	n := newNetwork(t, 2)
 	n.nodes[1].mustEdit(put("a", "1"))
 	n.propose(ring.PlanOptions{AcceptLoss: true, Alive: func(id ring.NodeID) bool { return id != 2 }},
@@ -185,7 +208,9 @@ func TestAcceptedLossWaitsForNoMajority(t *testing.T) {
 	n.nodes[3].want("a:1")
 }
 
-func TestLeaverHandsOver(t *testing.T) {
+func TestLeaverHandsOver(t *testing.T) { synctest.Test(t, testLeaverHandsOver) }
+
+func testLeaverHandsOver(t *testing.T) {
 	n := newNetwork(t, 3)
 	n.split(3)
 	n.nodes[1].mustEdit(put("a", "1"))
@@ -200,7 +225,9 @@ func TestLeaverHandsOver(t *testing.T) {
 	n.nodes[3].want("a:1")
 }
 
-func TestOnlyChangedValuesAreSent(t *testing.T) {
+func TestOnlyChangedValuesAreSent(t *testing.T) { synctest.Test(t, testOnlyChangedValuesAreSent) }
+
+func testOnlyChangedValuesAreSent(t *testing.T) {
 	n := newNetwork(t, 2)
 	many := Edit{Put: map[string]string{}}
 	for i := range 1000 {
@@ -222,7 +249,9 @@ func TestFull(t *testing.T) {
 	m.want("")
 }
 
-func TestKindsAreSeparate(t *testing.T) {
+func TestKindsAreSeparate(t *testing.T) { synctest.Test(t, testKindsAreSeparate) }
+
+func testKindsAreSeparate(t *testing.T) {
 	n := newNetwork(t, 2)
 	const future = Libraries + 1
 	if err := n.nodes[1].Import(future, 1, map[string]string{"a": "1"}); err != nil {
@@ -237,7 +266,9 @@ func TestKindsAreSeparate(t *testing.T) {
 }
 
 // Nodes may have had different sets before the upgrade: the latest set wins as a whole, as it did then.
-func TestImport(t *testing.T) {
+func TestImport(t *testing.T) { synctest.Test(t, testImport) }
+
+func testImport(t *testing.T) {
 	n := newNetwork(t, 2)
 	err := errors.Join(
 		n.nodes[1].Import(Libraries, 10, map[string]string{"a": "old", "deleted": "old"}),

@@ -7,6 +7,7 @@ import (
 	"strings"
 	"sync"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/rondokv/rondo/cluster/ring"
@@ -173,7 +174,9 @@ func putEverywhere(m *member, value string) error {
 	})
 }
 
-func TestChangeEverywhere(t *testing.T) {
+func TestChangeEverywhere(t *testing.T) { synctest.Test(t, testChangeEverywhere) }
+
+func testChangeEverywhere(t *testing.T) {
 	n := newNetwork(t, 3)
 	var applied []string
 	n.nodes[3].Watch(func(s *Snapshot) {
@@ -199,7 +202,9 @@ func TestChangeEverywhere(t *testing.T) {
 	}
 }
 
-func TestInformedNeedsAMajority(t *testing.T) {
+func TestInformedNeedsAMajority(t *testing.T) { synctest.Test(t, testInformedNeedsAMajority) }
+
+func testInformedNeedsAMajority(t *testing.T) {
 	n := newNetwork(t, 5)
 	n.split(1, 2)
 	if n.nodes[1].Refresh(); n.nodes[1].Informed() {

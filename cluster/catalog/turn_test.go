@@ -89,6 +89,10 @@ func (m *member) strand(text string) {
 }
 
 func TestTimedOutChangeOfFastClockReplacesNoLaterChange(t *testing.T) {
+	synctest.Test(t, testTimedOutChangeOfFastClockReplacesNoLaterChange)
+}
+
+func testTimedOutChangeOfFastClockReplacesNoLaterChange(t *testing.T) {
 	n := newNetwork(t, 3)
 	n.nodes[1].clock = int64(time.Hour)
 	n.nodes[1].strand("stale")
@@ -100,7 +104,9 @@ func TestTimedOutChangeOfFastClockReplacesNoLaterChange(t *testing.T) {
 	n.nodes[1].want("a:acknowledged")
 }
 
-func TestConfirmedRecordStays(t *testing.T) {
+func TestConfirmedRecordStays(t *testing.T) { synctest.Test(t, testConfirmedRecordStays) }
+
+func testConfirmedRecordStays(t *testing.T) {
 	n := newNetwork(t, 3)
 	n.nodes[1].strand("repeated")
 	n.nodes[2].strand("stale")
@@ -123,7 +129,9 @@ func TestWriterThatHangsLosesItsTurn(t *testing.T) {
 	})
 }
 
-func TestRevokeWithoutMajority(t *testing.T) {
+func TestRevokeWithoutMajority(t *testing.T) { synctest.Test(t, testRevokeWithoutMajority) }
+
+func testRevokeWithoutMajority(t *testing.T) {
 	n := newNetwork(t, 5)
 	n.nodes[1].mustEdit(put("a", "1"))
 	n.split(1, 2)
@@ -135,7 +143,9 @@ func TestRevokeWithoutMajority(t *testing.T) {
 	n.nodes[3].want("")
 }
 
-func TestPurge(t *testing.T) {
+func TestPurge(t *testing.T) { synctest.Test(t, testPurge) }
+
+func testPurge(t *testing.T) {
 	n := newNetwork(t, 3)
 	writer, other := n.nodes[1], n.nodes[3]
 	writer.MarkDeleted(Libraries, "gone", nil)

@@ -7,6 +7,7 @@ import (
 	"github.com/rondokv/rondo/cluster/quorum"
 	"github.com/rondokv/rondo/cluster/wire"
 	"github.com/rondokv/rondo/engine/object"
+	"github.com/rondokv/rondo/engine/testseed"
 )
 
 // opType answers with the number of the key's type.
@@ -58,7 +59,7 @@ func TestOperationSeesTheTypeOfAQuorum(t *testing.T) {
 	for history, play := range histories {
 		for read, elements := range reads {
 			t.Run(history+"/"+read, func(t *testing.T) {
-				for _, kind := range []byte{object.SubSetMember, object.SubZSetMember, object.SubListElement} {
+				for _, kind := range []byte{object.SubSetMember, object.SubZSetMember, object.SubListElement}[:testseed.Size(3, 1)] {
 					for _, stale := range []object.NodeID{1, 3} {
 						for _, size := range []int{2, 300} {
 							for _, write := range []bool{false, true} {

@@ -128,7 +128,7 @@ func TestFirstRunOverALongGap(t *testing.T) {
 
 // Quorum reads over gaps show every acknowledged write, though each write misses one replica.
 func TestGapsOfReplicasAgainstATwin(t *testing.T) {
-	for seed := range testseed.Range(30) {
+	for seed := range testseed.Sample(30) {
 		rnd := rand.New(rand.NewPCG(seed, 33))
 		c := newTrial(t, 3, 3, Limits{PackBytes: 1, MinGap: 1 + int(seed%2)})
 		var twin []string

@@ -28,6 +28,9 @@ func opSweep(keys int) *trialOp {
 
 // A search of all elements or changes for each key reads no row and allocates nothing. It shows only in the processor's time.
 func TestOneOperationOnManyKeysCostsNoMoreThanManySmallOnes(t *testing.T) {
+	if testing.Short() {
+		t.Skip("measures CPU time")
+	}
 	const keys = 50_000
 	cost := func(each int) float64 {
 		op := opSweep(each)

@@ -14,7 +14,7 @@ import (
 
 // No message about a move may end the process: answers to nothing, of others, with rows of other ranges, cut short or made up.
 func TestBogusMoves(t *testing.T) {
-	for seed := range testseed.Range(100) {
+	for seed := range testseed.Sample(100) {
 		r := rand.New(rand.NewPCG(seed, 5))
 		s, err := newStageOf("cluster nodes=6 replicas=3")
 		if err != nil {

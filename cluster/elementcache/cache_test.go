@@ -93,7 +93,7 @@ func read(t *testing.T, c *Cache, f *fake, in Range, most int) (got []string) {
 
 // Whatever is written and read, a scan shows what the store has.
 func TestCacheIsAsTheStore(t *testing.T) {
-	for seed := range testseed.Range(300) {
+	for seed := range testseed.Sample(300) {
 		r := rand.New(rand.NewPCG(seed, 1))
 		f, c := &fake{rows: map[string]string{}}, New(4<<10)
 		sub := func() []byte { return fmt.Appendf(nil, "\x05%02d", r.IntN(90)) }

@@ -7,6 +7,7 @@ import (
 
 	"github.com/rondokv/rondo/cluster/ring"
 	"github.com/rondokv/rondo/engine/testseed"
+	"github.com/rondokv/rondo/internal/test/testenv"
 )
 
 var schedules = flag.Int("schedules", 60, "how many random schedules are played")
@@ -15,7 +16,7 @@ var schedules = flag.Int("schedules", 60, "how many random schedules are played"
 // faults have ended, all wanted changes are carried out.
 func TestSchedules(t *testing.T) {
 	total := map[string]int{}
-	for seed := range testseed.Range(*schedules) {
+	for seed := range testseed.Range(testseed.Size(*schedules, 9)) {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			w := chaos(t, seed)
 			for k, n := range w.counts {
@@ -30,6 +31,10 @@ func TestSchedules(t *testing.T) {
 	if *schedules < 60 {
 		return
 	}
+	testenv.FullOnly(t, "the schedules are hard enough", func() { wantAllEvents(t, total) })
+}
+
+func wantAllEvents(t *testing.T, total map[string]int) {
 	for _, k := range []string{"epochs", "crashes", "aborted", "removed", "withdrawn", "plan refused"} {
 		if total[k] < *schedules/30 {
 			t.Errorf("%d times %q: the schedules are too easy", total[k], k)
@@ -135,7 +140,7 @@ func (w *world) quiet() bool {
 // Every node takes itself for the conductor, proposes something else, and often dies right after a save. All promises and
 // acceptances must hold.
 func TestDuels(t *testing.T) {
-	for seed := range testseed.Sample(150) {
+	for seed := range testseed.Range(testseed.Size(150, 10)) {
 		w := newWorld(t, seed, 3)
 		w.auto, w.blind, w.loss, w.dies = false, 1, 0.25, 0.25
 		w.slowest, w.sync = 400*Millisecond, 100*Millisecond

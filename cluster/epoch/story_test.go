@@ -145,7 +145,7 @@ func TestTheConductorDiesInEachStage(t *testing.T) {
 		}
 	}
 	// The conductor also dies right after it has proposed.
-	for k := range 40 {
+	for k := 0; k < 40; k += testseed.Size(1, 4) {
 		w := newWorld(t, 100+uint64(k), 5)
 		w.join(6)
 		w.run(30*Second, "a proposal", func() bool { return w.counts["proposed"] > 0 })
@@ -178,7 +178,7 @@ func TestANodeSleepsThroughManyEpochs(t *testing.T) {
 
 // Each half of the nodes takes the other half for dead, but messages arrive.
 func TestTwoConductors(t *testing.T) {
-	for seed := range testseed.Range(20) {
+	for seed := range testseed.Sample(20) {
 		w := newWorld(t, 20+seed, 5)
 		w.blind = 0.5
 		w.join(6, 7)

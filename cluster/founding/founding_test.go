@@ -199,7 +199,7 @@ func TestFounderWithAnEmptiedDirectory(t *testing.T) {
 // Whatever each founder sees and when, and whichever of them crash or are replaced, no two founders form different rings.
 func TestFoundingNeverForks(t *testing.T) {
 	formed := 0
-	for seed := range testseed.Range(3000) {
+	for seed := range testseed.Sample(3000) {
 		r := rand.New(rand.NewPCG(seed, 1))
 		c := charterOf(func(c *Charter) { c.Slots = 1024 })
 		all := []*founder{newFounder(c, 1, 1), newFounder(c, 2, 2), newFounder(c, 3, 3)}
@@ -241,7 +241,7 @@ func TestFoundingNeverForks(t *testing.T) {
 			hash = f.stored.Short
 		}
 	}
-	if formed < 1000 {
+	if formed < testseed.Size(1000, 200) {
 		t.Errorf("only %d founders formed a ring: the test tests little", formed)
 	}
 }

@@ -369,8 +369,9 @@ func TestPhysicalFollowsTheWallClock(t *testing.T) {
 		}
 		last = got
 	}
-	ahead := New(Options{Raise: func(object.HLC) error { return nil }, Ceiling: object.HLCOf(time.Now().UnixMilli() + 60000)})
-	if got := ahead.Physical().Millis() - time.Now().UnixMilli(); got < 50000 {
+	now := time.Now().UnixMilli()
+	ahead := New(Options{Raise: func(object.HLC) error { return nil }, Ceiling: object.HLCOf(now + 60000)})
+	if got := ahead.Physical().Millis() - now; got < 50000 {
 		t.Errorf("%d ms ahead of the wall clock, want about what the ceiling asks for", got)
 	}
 }

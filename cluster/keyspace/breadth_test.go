@@ -192,7 +192,9 @@ func TestScanInTurnAcrossTwoChanges(t *testing.T) {
 }
 
 // Keys whose hashes differ only in the bits that a broader cursor drops must not stop the scan.
-func TestBroadScanPassesCloseKeys(t *testing.T) {
+func TestBroadScanPassesCloseKeys(t *testing.T) { synctest.Test(t, testBroadScanPassesCloseKeys) }
+
+func testBroadScanPassesCloseKeys(t *testing.T) {
 	f, byPosition := newFleet(t), map[uint64]string{}
 	for i := 0; ; i++ {
 		name := fmt.Sprint("close", i, "-")

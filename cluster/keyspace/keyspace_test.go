@@ -7,6 +7,7 @@ import (
 	"slices"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 
 	"github.com/rondokv/rondo/cluster/ask"
 	"github.com/rondokv/rondo/cluster/quorum"
@@ -122,7 +123,9 @@ func spread(i int) object.Slot { return object.Slot(i * 131 % object.SlotCount) 
 
 func onEachRing(t *testing.T, test func(t *testing.T, all nodes)) {
 	for _, count := range []int{1, 3} {
-		t.Run(fmt.Sprint(count, " nodes"), func(t *testing.T) { test(t, newNodes(t, count)) })
+		t.Run(fmt.Sprint(count, " nodes"), func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) { test(t, newNodes(t, count)) })
+		})
 	}
 }
 
@@ -201,7 +204,9 @@ func BenchmarkSize(b *testing.B) {
 }
 
 // The server reports an error of an unknown type as a failed store, so a node that does not answer must give an UnavailableError.
-func TestSizeWithoutAnAnswer(t *testing.T) {
+func TestSizeWithoutAnAnswer(t *testing.T) { synctest.Test(t, testSizeWithoutAnAnswer) }
+
+func testSizeWithoutAnAnswer(t *testing.T) {
 	all := newNodes(t, 3)
 	all[1].unreachable = true
 	var unavailable *quorum.UnavailableError
@@ -211,7 +216,9 @@ func TestSizeWithoutAnAnswer(t *testing.T) {
 }
 
 // Every slot is counted at exactly one node, whenever another node comes back during the count.
-func TestSizeWhileANodeComesBack(t *testing.T) {
+func TestSizeWhileANodeComesBack(t *testing.T) { synctest.Test(t, testSizeWhileANodeComesBack) }
+
+func testSizeWhileANodeComesBack(t *testing.T) {
 	all := newNodes(t, 3)
 	all.store("key", 1000, true, spread)
 	for _, downFor := range []int{1, 10, 500} {

@@ -3,6 +3,7 @@ package keyspace
 import (
 	"strconv"
 	"testing"
+	"testing/synctest"
 
 	"github.com/rondokv/rondo/cluster/quorum"
 	"github.com/rondokv/rondo/engine/object"
@@ -17,7 +18,9 @@ func slotOfName(k object.KeyRef) object.Slot {
 	return spread(i)
 }
 
-func TestListingJoinsTheReplicas(t *testing.T) {
+func TestListingJoinsTheReplicas(t *testing.T) { synctest.Test(t, testListingJoinsTheReplicas) }
+
+func testListingJoinsTheReplicas(t *testing.T) {
 	all := newNodes(t, 3)
 	all.store("a", 1500, true, spread)
 	all.store("d", 100, false, spread)

@@ -126,7 +126,9 @@ func TestSizeUnderWritesReadsNoRows(t *testing.T) {
 	})
 }
 
-func TestSizeWhileNodesCount(t *testing.T) {
+func TestSizeWhileNodesCount(t *testing.T) { synctest.Test(t, testSizeWhileNodesCount) }
+
+func testSizeWhileNodesCount(t *testing.T) {
 	all := newNodes(t, 3)
 	all.store("a", 50, true, spread)
 	all[0].counts.BeginRecount()

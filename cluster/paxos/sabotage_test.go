@@ -24,6 +24,9 @@ func TestSabotage(t *testing.T) {
 		{"voters from the new epoch", sabotage{ownNewVoters: true}, "two bodies", 3000},
 	} {
 		t.Run(c.name, func(t *testing.T) {
+			if testing.Short() && c.most > 3000 {
+				t.Skip("needs many schedules")
+			}
 			for seed := uint64(1); seed <= c.most; seed++ {
 				w := play(seed, c.sabotage)
 				if w.fault != "" && strings.Contains(w.fault, c.fault) {

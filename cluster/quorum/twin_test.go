@@ -105,7 +105,7 @@ func TestTallyAgainstTwin(t *testing.T) {
 	seed := testseed.First() + 1
 	rng := rand.New(rand.NewPCG(seed, 0))
 	started, verdicts := 0, map[Verdict]int{}
-	for round := range 4000 {
+	for round := range testseed.Size(4000, 400) {
 		r := randomRequirement(rng)
 		var start Tally
 		if err := start.Start(r); (err != nil) != impossible(r) {
@@ -128,7 +128,7 @@ func TestTallyAgainstTwin(t *testing.T) {
 			verdicts[tally.Verdict()]++
 		}
 	}
-	if started < 1000 || verdicts[Pending] == 0 || verdicts[Won] == 0 || verdicts[Lost] == 0 {
+	if started < testseed.Size(1000, 100) || verdicts[Pending] == 0 || verdicts[Won] == 0 || verdicts[Lost] == 0 {
 		t.Errorf("too little was tried: %d requirements, %v", started, verdicts)
 	}
 }

@@ -31,6 +31,9 @@ func TestDocumentFigures(t *testing.T) {
 		{300, 1, "30 leave", leaves(271, 30)},
 		{300, 1, "1 replaced", []Change{{Kind: Replace, ID: 7, Member: Member{Node: Node{ID: 999, Rack: "B"}}}}},
 	} {
+		if testing.Short() && c.slots < 16 {
+			continue // these rings have 4,096 partitions or more
+		}
 		d := founded(t, racks(c.nodes), 3, c.slots)
 		begin := time.Now()
 		p := propose(t, d, PlanOptions{By: "auto"}, c.changes...)

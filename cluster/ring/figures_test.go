@@ -57,6 +57,9 @@ func TestFigures(t *testing.T) {
 	w := tabwriter.NewWriter(&b, 0, 0, 2, ' ', tabwriter.AlignRight)
 	fmt.Fprintln(w, "change, N = 3\tvnodes\tmoved\tbound\toff quota\tracks broken\tbuild ms\trebuild ms\t")
 	for _, f := range figures() {
+		if testing.Short() && f.slots < 16 {
+			continue // these rings have 4,096 partitions or more
+		}
 		o := Options{Replicas: 3, SlotsPerPartition: f.slots}
 		begin := time.Now()
 		old := build(t, f.old, o)

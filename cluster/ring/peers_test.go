@@ -115,7 +115,7 @@ func TestGrowAndShrink(t *testing.T) {
 		{name: "no racks, 8 peers", peers: 8, step: 1, anyLeaves: true, mostMoves: 1.8},
 	}
 	if testing.Short() {
-		journeys = journeys[:2]
+		journeys = journeys[1:2]
 	}
 	var b strings.Builder
 	w := tabwriter.NewWriter(&b, 0, 0, 2, ' ', tabwriter.AlignRight)

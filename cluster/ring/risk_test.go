@@ -61,6 +61,9 @@ func (e exposure) risk(terabytes float64) risk {
 
 // TestRisk prints the table of docs/placement.md, and checks that no other limit is safer than the default.
 func TestRisk(t *testing.T) {
+	if testing.Short() {
+		t.Skip("computes the risks of up to 100 nodes")
+	}
 	var table strings.Builder
 	for _, size := range []int{12, 30, 100} {
 		usual := exposureOf(t, size, DefaultPeers)

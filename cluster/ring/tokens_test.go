@@ -90,6 +90,9 @@ func tokenMoved(ts []token, last, n int) (moved float64) {
 // TestAgainstRandomTokens compares a table and random tokens when a node joins: how much moves, and how full the fullest and the
 // emptiest node are afterwards. The seeds are fixed, so the figures are the same everywhere.
 func TestAgainstRandomTokens(t *testing.T) {
+	if testing.Short() {
+		t.Skip("compares with a model of random tokens on up to 301 nodes")
+	}
 	const n, seeds = 3, 20
 	var b strings.Builder
 	w := tabwriter.NewWriter(&b, 0, 0, 2, ' ', tabwriter.AlignRight)

@@ -289,7 +289,7 @@ func (w *walk) learn() {
 func TestAnyWalk(t *testing.T) {
 	seen := map[string]int{}
 	epochs, most, moves, bound := 0, 0, 0, 0
-	for seed := range testseed.Range(400) {
+	for seed := range testseed.Range(testseed.Size(400, 80)) {
 		r := rand.New(rand.NewPCG(seed, 11))
 		first := nodes(1, 1+r.IntN(5), r.IntN(4))
 		w := &walk{r: r, d: founded(t, first, 1+r.IntN(4), 1024<<r.IntN(5)), known: map[NodeID]Known{}, id: NodeID(len(first))}
@@ -313,7 +313,7 @@ func TestAnyWalk(t *testing.T) {
 		"planned", "aborted", "recovered", "next", WaitAdopt.String(), WaitOld.String(), WaitNew.String(), WaitCopy.String(), WaitEmpty.String(),
 		ErrPlanned.Error(), ErrChange.Error(), ErrLast.Error(), ErrLoss.Error(), ErrNothing.Error(),
 	} {
-		if seen[what] < 5 {
+		if seen[what] < testseed.Size(5, 1) {
 			t.Errorf("%q came about %d times: the test asks too little", what, seen[what])
 		}
 	}

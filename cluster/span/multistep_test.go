@@ -9,6 +9,7 @@ import (
 	"github.com/rondokv/rondo/cluster/ring"
 	"github.com/rondokv/rondo/cluster/wire"
 	"github.com/rondokv/rondo/engine/object"
+	"github.com/rondokv/rondo/engine/testseed"
 )
 
 // scriptedCourier is a scriptedHost on node 1 that carries multi-steps. It names a step by its kind, its slot and the role of its node, as
@@ -72,9 +73,12 @@ func (c *scriptedCourier) Await(call *MultiCall) {
 	}
 }
 
+// slotsPerPartition is larger in the short form, because a ring of 16,384 partitions takes seconds to build. The slots 1 to 3 keep their replicas.
+func slotsPerPartition() int { return testseed.Size(1, 16) }
+
 func TestMultiSteps(t *testing.T) {
 	const commits = "prepare 2 = enough, prepare 3 = enough\n commit 1\n"
-	three, err := ring.Build([]ring.Node{{ID: 1, Weight: 1}, {ID: 2, Weight: 1}, {ID: 3, Weight: 1}}, ring.Options{Replicas: 3, SlotsPerPartition: 1})
+	three, err := ring.Build([]ring.Node{{ID: 1, Weight: 1}, {ID: 2, Weight: 1}, {ID: 3, Weight: 1}}, ring.Options{Replicas: 3, SlotsPerPartition: slotsPerPartition()})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -108,7 +112,7 @@ func TestMultiSteps(t *testing.T) {
 }
 
 func TestCarriedVotes(t *testing.T) {
-	others, err := ring.Build([]ring.Node{{ID: 2, Weight: 1}, {ID: 3, Weight: 1}, {ID: 4, Weight: 1}}, ring.Options{Replicas: 3, SlotsPerPartition: 1})
+	others, err := ring.Build([]ring.Node{{ID: 2, Weight: 1}, {ID: 3, Weight: 1}, {ID: 4, Weight: 1}}, ring.Options{Replicas: 3, SlotsPerPartition: slotsPerPartition()})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -124,7 +124,9 @@ func TestHangingTierDoesNotStopTheReader(t *testing.T) {
 	})
 }
 
-func TestWarmingEndsWithoutMisses(t *testing.T) {
+func TestWarmingEndsWithoutMisses(t *testing.T) { synctest.Test(t, testWarmingEndsWithoutMisses) }
+
+func testWarmingEndsWithoutMisses(t *testing.T) {
 	disk := &blockedDisk{open: make(chan struct{})}
 	close(disk.open)
 	w := New(disk, object.Secret{})
