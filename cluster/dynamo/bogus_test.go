@@ -19,7 +19,7 @@ import (
 // No message of a peer may end the process: replies of others, of other attempts, twice, cut short, with rows of other keys
 // or of none, in every state of an operation.
 func TestBogusReplies(t *testing.T) {
-	for seed := range testseed.Sample(300) {
+	for seed := range testseed.Range(testseed.Size(300, 30)) {
 		bogus(t, seed)
 	}
 }

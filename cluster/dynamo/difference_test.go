@@ -178,6 +178,9 @@ func TestOnlyTheDifferenceTravels(t *testing.T) {
 			for _, level := range []quorum.Level{quorum.Quorum, quorum.Linear} {
 				kind := kinds[n%len(kinds)]
 				n++
+				if testing.Short() && (stale == 1) != (level == quorum.Quorum) {
+					continue
+				}
 				t.Run(fmt.Sprintf("%s, kind %d, node %d is stale, %v", m.name, kind, stale, level), func(t *testing.T) {
 					g := newGap(t, kind, stale)
 					m.miss(g)

@@ -16,7 +16,7 @@ import (
 func TestLossLosesNothing(t *testing.T) {
 	seeds := 300
 	if testing.Short() {
-		seeds = 20
+		seeds = 8
 	}
 	losses, regained := 0, 0
 	for seed := range testseed.Range(seeds) {

@@ -39,7 +39,7 @@ func TestSwitchesEndNothing(t *testing.T) {
 	}
 	seeds := 150
 	if testing.Short() {
-		seeds = 5
+		seeds = 3
 	}
 	for _, m := range moves {
 		t.Run(m.name, func(t *testing.T) {

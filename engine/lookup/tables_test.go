@@ -216,7 +216,7 @@ func TestFindAnswersAsPebble(t *testing.T) {
 		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) {
 			r := rand.New(rand.NewPCG(seed, 1))
 			tr, keys := newTree(t, 1<<30, 1<<20), oddKeys(r, 600)
-			for range 30 {
+			for range testseed.Size(30, 15) {
 				for range r.IntN(1 << r.IntN(10)) {
 					tr.change(r, keys)
 				}
