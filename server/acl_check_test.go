@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"testing/synctest"
 
 	"github.com/rondokv/rondo/resp"
 )
@@ -82,23 +83,25 @@ func TestTransactionChangesItsOwnRights(t *testing.T) {
 }
 
 func TestRightsAfterAWait(t *testing.T) {
-	r := newRig(t)
-	admin, c := r.dial(r.forward), r.dial(r.forward)
-	for _, x := range []struct{ before, waits, wakes string }{
-		{"PING", "BLPOP k 0", "RPUSH k a"},
-		{"PING", "XREAD BLOCK 0 STREAMS k $", "XADD k * f v"},
-		{"CLIENT PAUSE 100000 WRITE", "SET k v", "CLIENT UNPAUSE"},
-	} {
-		admin.do("DEL", "k")
-		admin.do(strings.Fields(x.before)...)
-		c.become("+@all ~k")
-		c.pipeline(x.waits, "TYPE k")
-		eventually(t, x.waits+" waits", r.sessionOfUser("app").blocked.active.Load)
-		admin.want("OK", "ACL", "SETUSER", "app", "resetkeys")
-		admin.do(strings.Fields(x.wakes)...)
-		c.next(noKey)
-		c.next(noKey)
-	}
+	synctest.Test(t, func(t *testing.T) {
+		r := newRig(t)
+		admin, c := r.dial(r.forward), r.dial(r.forward)
+		for _, x := range []struct{ before, waits, wakes string }{
+			{"PING", "BLPOP k 0", "RPUSH k a"},
+			{"PING", "XREAD BLOCK 0 STREAMS k $", "XADD k * f v"},
+			{"CLIENT PAUSE 100000 WRITE", "SET k v", "CLIENT UNPAUSE"},
+		} {
+			admin.do("DEL", "k")
+			admin.do(strings.Fields(x.before)...)
+			c.become("+@all ~k")
+			c.pipeline(x.waits, "TYPE k")
+			eventually(t, x.waits+" waits", r.sessionOfUser("app").blocked.active.Load)
+			admin.want("OK", "ACL", "SETUSER", "app", "resetkeys")
+			admin.do(strings.Fields(x.wakes)...)
+			c.next(noKey)
+			c.next(noKey)
+		}
+	})
 }
 
 func (r *rig) sessionOfUser(name string) *session {
@@ -147,8 +150,7 @@ func TestFunctionsHaveTheRightsOfTheirCaller(t *testing.T) {
 func TestRightsOutliveThePrimary(t *testing.T) {
 	t.Parallel()
 	for _, d := range deaths {
-		t.Run(d.name, func(t *testing.T) {
-			t.Parallel()
+		runVirtual(t, d.name, func(t *testing.T) {
 			f := newFailover(t, 2)
 			f.c.become("+@all ~k")
 			f.dies(d, nil, "EVAL redis.call('set','k','v')return(redis.pcall('set','{k}other','v')) 1 k")

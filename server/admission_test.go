@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"strings"
 	"testing"
+	"testing/synctest"
 
 	"github.com/rondokv/rondo/cluster/evict"
 	"github.com/rondokv/rondo/cluster/ring"
@@ -35,11 +36,11 @@ func (w *town) tagAt(i int) string {
 // hereAndElsewhere runs a test with a client of a standalone node, and with a client whose keys another node of a ring is the primary of.
 // primary is the node that runs operations on keys with the tag.
 func hereAndElsewhere(t *testing.T, test func(c *client, primary *rig, tag string)) {
-	t.Run("standalone", func(t *testing.T) {
+	runVirtual(t, "standalone", func(t *testing.T) {
 		r := newRig(t)
 		test(r.dial(r.forward), r, "{t}")
 	})
-	t.Run("forwarded", func(t *testing.T) {
+	runVirtual(t, "forwarded", func(t *testing.T) {
 		w := newTown(t, 2, 1)
 		test(w.servers[0].dial(w.servers[0].forward), w.servers[1], w.tagAt(1))
 	})
@@ -142,33 +143,37 @@ func TestPipelineOverMaxmemory(t *testing.T) {
 
 // The client's node decides for a spanning transaction.
 func TestSpanOverMaxmemory(t *testing.T) {
-	w := newTown(t, 2, 1)
-	c := w.servers[0].dial(w.servers[0].forward)
-	here, there := w.tagAt(0), w.tagAt(1)
-	c.want("OK", "MSET", here, "old", there, "old")
-	c.queue([]string{"DEL", here}, []string{"SET", there, "new"})
-	w.servers[0].exceedLimit()
-	c.want(oomExecReply, "EXEC")
-	c.want(oomReply, "COPY", here, there, "REPLACE")
-	c.want(`["old" "old"]`, "MGET", here, there)
-	c.want("OK", "RENAME", here, there) // it needs no memory
+	synctest.Test(t, func(t *testing.T) {
+		w := newTown(t, 2, 1)
+		c := w.servers[0].dial(w.servers[0].forward)
+		here, there := w.tagAt(0), w.tagAt(1)
+		c.want("OK", "MSET", here, "old", there, "old")
+		c.queue([]string{"DEL", here}, []string{"SET", there, "new"})
+		w.servers[0].exceedLimit()
+		c.want(oomExecReply, "EXEC")
+		c.want(oomReply, "COPY", here, there, "REPLACE")
+		c.want(`["old" "old"]`, "MGET", here, there)
+		c.want("OK", "RENAME", here, there) // it needs no memory
+	})
 }
 
 // If a transaction runs slot by slot, the node of its first write decides for all.
 func TestSlotsOverMaxmemory(t *testing.T) {
-	w := newTown(t, 2, 1, multiBySlot)
-	c := w.servers[0].dial(w.servers[0].forward)
-	free, full := w.tagAt(0), w.tagAt(1)
-	c.want("OK", "MSET", free, "old", full, "old")
-	w.servers[1].exceedLimit()
+	synctest.Test(t, func(t *testing.T) {
+		w := newTown(t, 2, 1, multiBySlot)
+		c := w.servers[0].dial(w.servers[0].forward)
+		free, full := w.tagAt(0), w.tagAt(1)
+		c.want("OK", "MSET", free, "old", full, "old")
+		w.servers[1].exceedLimit()
 
-	c.queue([]string{"GET", free}, []string{"SET", full, "new"})
-	c.want(oomExecReply, "EXEC")
-	c.queue([]string{"SET", full, "new"}, []string{"DEL", free})
-	c.want(oomExecReply, "EXEC")
-	c.want(`["old" "old"]`, "MGET", free, full)
+		c.queue([]string{"GET", free}, []string{"SET", full, "new"})
+		c.want(oomExecReply, "EXEC")
+		c.queue([]string{"SET", full, "new"}, []string{"DEL", free})
+		c.want(oomExecReply, "EXEC")
+		c.want(`["old" "old"]`, "MGET", free, full)
 
-	c.queue([]string{"DEL", free}, []string{"SET", full, "new"})
-	c.want("[:1 OK]", "EXEC")
-	c.want(`[nil "new"]`, "MGET", free, full)
+		c.queue([]string{"DEL", free}, []string{"SET", full, "new"})
+		c.want("[:1 OK]", "EXEC")
+		c.want(`[nil "new"]`, "MGET", free, full)
+	})
 }

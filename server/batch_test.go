@@ -8,6 +8,7 @@ import (
 	"strings"
 	"sync"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/rondokv/rondo/engine/testseed"
@@ -50,55 +51,57 @@ func (c *client) exec(lines ...string) resp.Value {
 
 // Increments by every kind of operation, of which some fail as a whole, each get a number of their own.
 func TestBatchedIncrements(t *testing.T) {
-	const each = 40
-	w := newTown(t, 3, 3)
-	var mu sync.Mutex
-	var got []int64
-	w.crowd(func(i int, c *client) {
-		for round := range each {
-			var v resp.Value
-			switch (i + round) % 8 {
-			case 0:
-				v = c.do("INCR", "n")
-			case 1:
-				c.do("WATCH", "n")
-				before, _ := strconv.ParseInt(c.do("GET", "n").Str, 10, 64)
-				if v = c.exec("INCR n"); !v.IsNil() && v.Elems[0].Int != before+1 {
-					t.Errorf("EXEC returns %s, though it has watched %d", show(v), before)
+	synctest.Test(t, func(t *testing.T) {
+		const each = 40
+		w := newBusyTown(t, 3, 3)
+		var mu sync.Mutex
+		var got []int64
+		w.crowd(func(i int, c *client) {
+			for round := range each {
+				var v resp.Value
+				switch (i + round) % 8 {
+				case 0:
+					v = c.do("INCR", "n")
+				case 1:
+					c.do("WATCH", "n")
+					before, _ := strconv.ParseInt(c.do("GET", "n").Str, 10, 64)
+					if v = c.exec("INCR n"); !v.IsNil() && v.Elems[0].Int != before+1 {
+						t.Errorf("EXEC returns %s, though it has watched %d", show(v), before)
+					}
+				case 2:
+					if v := c.do("EVAL", "redis.call('INCR', KEYS[1]) return #string.rep('x', 1e9)", "1", "n"); !v.IsError() {
+						t.Errorf("a script over its limit returns %s", show(v))
+					}
+					continue
+				case 3, 4:
+					v = c.exec("INCR n")
+				default:
+					v = c.do("EVAL", "return redis.call('INCR', KEYS[1])", "1", "n")
 				}
-			case 2:
-				if v := c.do("EVAL", "redis.call('INCR', KEYS[1]) return #string.rep('x', 1e9)", "1", "n"); !v.IsError() {
-					t.Errorf("a script over its limit returns %s", show(v))
+				if len(v.Elems) > 0 {
+					v = v.Elems[0]
 				}
-				continue
-			case 3, 4:
-				v = c.exec("INCR n")
-			default:
-				v = c.do("EVAL", "return redis.call('INCR', KEYS[1])", "1", "n")
+				if v.IsError() {
+					t.Errorf("client %d: %s", i, show(v))
+				} else if !v.IsNil() {
+					mu.Lock()
+					got = append(got, v.Int)
+					mu.Unlock()
+				}
 			}
-			if len(v.Elems) > 0 {
-				v = v.Elems[0]
+		})
+		slices.Sort(got)
+		for i, n := range got {
+			if n != int64(i+1) {
+				t.Fatalf("reply %d of %d is %d", i+1, len(got), n)
 			}
-			if v.IsError() {
-				t.Errorf("client %d: %s", i, show(v))
-			} else if !v.IsNil() {
-				mu.Lock()
-				got = append(got, v.Int)
-				mu.Unlock()
-			}
+		}
+		c := w.servers[0].dial(w.servers[0].forward)
+		c.want(strconv.Quote(strconv.Itoa(len(got))), "GET", "n")
+		if _, batched := w.transactions(); batched == 0 {
+			t.Error("nothing was batched")
 		}
 	})
-	slices.Sort(got)
-	for i, n := range got {
-		if n != int64(i+1) {
-			t.Fatalf("reply %d of %d is %d", i+1, len(got), n)
-		}
-	}
-	c := w.servers[0].dial(w.servers[0].forward)
-	c.want(strconv.Quote(strconv.Itoa(len(got))), "GET", "n")
-	if _, batched := w.transactions(); batched == 0 {
-		t.Error("nothing was batched")
-	}
 }
 
 // hotLine returns a command on the keys of a job queue. Its reply depends only on the commands before it.
@@ -128,64 +131,68 @@ return all`
 
 // Each operation begins with an INCR, which shows its place in the order. A standalone node then runs them in that order.
 func TestBatchesAreSerial(t *testing.T) {
-	const each, keys = 40, "{q}n {q}l {q}m {q}z {q}h {q}s {q}x {q}v"
-	type done struct {
-		run   func(c *client) resp.Value
-		reply string
-	}
-	w, alone := newTown(t, 3, 3), newRig(t)
-	var mu sync.Mutex
-	history := map[int64]done{}
-	w.crowd(func(i int, c *client) {
-		rnd := rand.New(rand.NewPCG(testseed.First(), uint64(i)))
-		for range each {
-			lines := []string{hotLine(rnd), hotLine(rnd), hotLine(rnd), hotLine(rnd)}
-			run := func(c *client) resp.Value {
-				return c.exec(append([]string{"INCR {q}n", "EXISTS " + keys}, lines...)...)
-			}
-			if rnd.IntN(2) == 0 {
-				run = func(c *client) resp.Value {
-					return c.do(slices.Concat([]string{"EVAL", hotScript, "8"}, strings.Fields(keys), lines)...)
+	synctest.Test(t, func(t *testing.T) {
+		each, keys := sized(15, 40), "{q}n {q}l {q}m {q}z {q}h {q}s {q}x {q}v"
+		type done struct {
+			run   func(c *client) resp.Value
+			reply string
+		}
+		w, alone := newBusyTown(t, 3, 3), newRig(t)
+		var mu sync.Mutex
+		history := map[int64]done{}
+		w.crowd(func(i int, c *client) {
+			rnd := rand.New(rand.NewPCG(testseed.First(), uint64(i)))
+			for range each {
+				lines := []string{hotLine(rnd), hotLine(rnd), hotLine(rnd), hotLine(rnd)}
+				run := func(c *client) resp.Value {
+					return c.exec(append([]string{"INCR {q}n", "EXISTS " + keys}, lines...)...)
 				}
+				if rnd.IntN(2) == 0 {
+					run = func(c *client) resp.Value {
+						return c.do(slices.Concat([]string{"EVAL", hotScript, "8"}, strings.Fields(keys), lines)...)
+					}
+				}
+				v := run(c)
+				if len(v.Elems) == 0 {
+					t.Errorf("%q: %s", lines, show(v))
+					return
+				}
+				mu.Lock()
+				history[v.Elems[0].Int] = done{run, show(v)}
+				mu.Unlock()
 			}
-			v := run(c)
-			if len(v.Elems) == 0 {
-				t.Errorf("%q: %s", lines, show(v))
-				return
+		})
+		twin := alone.dial(alone.forward)
+		for n := int64(1); n <= int64(12*each); n++ {
+			d, ok := history[n]
+			if !ok {
+				t.Fatalf("no operation has got the number %d", n)
 			}
-			mu.Lock()
-			history[v.Elems[0].Int] = done{run, show(v)}
-			mu.Unlock()
+			if want := show(d.run(twin)); d.reply != want {
+				t.Fatalf("operation %d:\ngot  %s\nwant %s", n, d.reply, want)
+			}
+		}
+		if _, batched := w.transactions(); batched == 0 {
+			t.Error("nothing was batched")
 		}
 	})
-	twin := alone.dial(alone.forward)
-	for n := int64(1); n <= 12*each; n++ {
-		d, ok := history[n]
-		if !ok {
-			t.Fatalf("no operation has got the number %d", n)
-		}
-		if want := show(d.run(twin)); d.reply != want {
-			t.Fatalf("operation %d:\ngot  %s\nwant %s", n, d.reply, want)
-		}
-	}
-	if _, batched := w.transactions(); batched == 0 {
-		t.Error("nothing was batched")
-	}
 }
 
 func TestPlainTransactions(t *testing.T) {
-	w := newTown(t, 3, 3)
-	r := w.servers[0]
-	c := r.dial(r.forward)
-	for i, plain := range []bool{true, false} {
-		settings := r.srv.Settings()
-		settings.PlainTransactions = plain
-		r.srv.apply(settings)
-		c.exec("INCR {k}a", "INCR {k}b")
-		c.want("OK", "MSET", "{k}a", "1", "{k}b", "2")
-		c.want(":2", "EVAL", "return redis.call('INCR', KEYS[1])", "1", "{k}a")
-		if commits, _ := w.transactions(); commits != uint64(3*i) {
-			t.Errorf("plain %v: %d commits through the register", plain, commits)
+	synctest.Test(t, func(t *testing.T) {
+		w := newTown(t, 3, 3)
+		r := w.servers[0]
+		c := r.dial(r.forward)
+		for i, plain := range []bool{true, false} {
+			settings := r.srv.Settings()
+			settings.PlainTransactions = plain
+			r.srv.apply(settings)
+			c.exec("INCR {k}a", "INCR {k}b")
+			c.want("OK", "MSET", "{k}a", "1", "{k}b", "2")
+			c.want(":2", "EVAL", "return redis.call('INCR', KEYS[1])", "1", "{k}a")
+			if commits, _ := w.transactions(); commits != uint64(3*i) {
+				t.Errorf("plain %v: %d commits through the register", plain, commits)
+			}
 		}
-	}
+	})
 }

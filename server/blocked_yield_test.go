@@ -86,10 +86,10 @@ func TestPopsYieldToEachWaiter(t *testing.T) {
 // A waiter whose node has stopped answering delays pops only once.
 func TestSilentWaiterBlocksNobody(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		w, dial := newVirtualCluster(t, 4, 3)
+		w := newSettledTown(t, 4, 3)
 		homes, other := w.replicasOf("l")
-		c := dial(homes[0])
-		dial(other).sendAll("BLPOP l 0")
+		c := w.dial(homes[0])
+		w.dial(other).sendAll("BLPOP l 0")
 		synctest.Wait()
 		w.mute[other].Store(true)
 		began := time.Now()

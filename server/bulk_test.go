@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"strings"
 	"testing"
+	"testing/synctest"
 
 	"github.com/rondokv/rondo/engine/object"
 )
@@ -76,12 +77,12 @@ func TestFillBehavesLikeItsSource(t *testing.T) {
 			nodes int
 			to    string
 		}{{3, "{s}to"}, {3, "elsewhere"}, {1, "elsewhere"}} {
-			if testing.Short() && (place.nodes > 1 || i >= 4) {
+			if testing.Short() && (place.nodes > 1 || i != 1) {
 				continue
 			}
-			t.Run(fmt.Sprint(b.add, place), func(t *testing.T) {
+			runVirtual(t, fmt.Sprint(b.add, place), func(t *testing.T) {
 				const from = "{s}from"
-				c := newPatientTown(t, place.nodes, place.nodes).servers[0].dialPatient()
+				c := newTown(t, place.nodes, place.nodes).servers[0].dialForward()
 				b.load(c, from)
 				c.want(":2", "ZADD", place.to, "1", "old", "2", "m15000")
 				copies := append(linesOn(from, b.before), "COPY {s}from {s}between", "RENAME {s}between "+place.to)
@@ -99,15 +100,17 @@ func TestFillBehavesLikeItsSource(t *testing.T) {
 
 // Held as single elements, each of these writes would take more than a node without free memory allows.
 func TestBulkWritesNeedLittleMemory(t *testing.T) {
-	w := newPatientTown(t, 3, 2)
-	c := w.servers[0].dialPatient()
-	bulkCases()[0].load(c, "a")
-	count, members, payload := show(c.do("SCARD", "a")), show(c.do("SMEMBERS", "a")), c.do("DUMP", "a").Str
-	w.short.Store(true)
-	c.want("OK", "RESTORE", "b", "0", payload)
-	c.want(count, "SUNIONSTORE", "{b}c", "b")
-	c.want("OK", "EVAL", "return redis.call('RENAME', KEYS[1], 'a')", "1", "{b}c")
-	if got := show(c.do("SMEMBERS", "a")); got != members {
-		t.Errorf("the members have changed: %.200s", got)
-	}
+	synctest.Test(t, func(t *testing.T) {
+		w := newTown(t, sized(2, 3), sized(1, 2))
+		c := w.servers[0].dialForward()
+		bulkCases()[0].load(c, "a")
+		count, members, payload := show(c.do("SCARD", "a")), show(c.do("SMEMBERS", "a")), c.do("DUMP", "a").Str
+		w.short.Store(true)
+		c.want("OK", "RESTORE", "b", "0", payload)
+		c.want(count, "SUNIONSTORE", "{b}c", "b")
+		c.want("OK", "EVAL", "return redis.call('RENAME', KEYS[1], 'a')", "1", "{b}c")
+		if got := show(c.do("SMEMBERS", "a")); got != members {
+			t.Errorf("the members have changed: %.200s", got)
+		}
+	})
 }

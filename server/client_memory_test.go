@@ -2,9 +2,9 @@ package server
 
 import (
 	"bytes"
-	"net"
 	"strings"
 	"testing"
+	"testing/synctest"
 
 	"github.com/rondokv/rondo/server/conn"
 	"github.com/rondokv/rondo/server/internal/quota"
@@ -28,61 +28,65 @@ func (r *rig) wantNoClientMemory() {
 func (r *rig) slowReader() *client {
 	c := r.dial(r.forward)
 	c.want("PONG", "PING")
-	_ = c.conn.(*net.TCPConn).SetReadBuffer(64 << 10)
+	_ = c.conn.(bufferedConn).SetReadBuffer(64 << 10)
 	for _, s := range r.srv.sessions.all() {
-		_ = s.conn.Conn.(*net.TCPConn).SetWriteBuffer(64 << 10)
+		_ = s.conn.Conn.(bufferedConn).SetWriteBuffer(64 << 10)
 	}
 	return c
 }
 
 // Each command is larger than the limit, and all are under way at once.
 func TestLargeRequestsWaitInTheirSockets(t *testing.T) {
-	r := memoryRig(t, 128<<10, 1<<20)
-	request := encode("SET", "k", strings.Repeat("v", 200<<10))
-	var clients []*client
-	for range 12 {
-		c := r.dial(r.forward)
-		c.send(request[:40<<10])
-		clients = append(clients, c)
-	}
-	r.wantClientMemory("clients wait", func(u quota.Usage) bool { return u.Waiting >= 8 })
-	r.dial(r.forward).want("OK", "SET", "small", "v")
-	for _, c := range clients {
-		go func() { _, _ = c.conn.Write(request[40<<10:]) }() // a failure shows in the reply
-	}
-	for _, c := range clients {
-		c.next("OK")
-	}
-	r.wantNoClientMemory()
+	synctest.Test(t, func(t *testing.T) {
+		r := memoryRig(t, 128<<10, 1<<20)
+		request := encode("SET", "k", strings.Repeat("v", 200<<10))
+		var clients []*client
+		for range 12 {
+			c := r.dial(r.forward)
+			c.send(request[:40<<10])
+			clients = append(clients, c)
+		}
+		r.wantClientMemory("clients wait", func(u quota.Usage) bool { return u.Waiting >= 8 })
+		r.dial(r.forward).want("OK", "SET", "small", "v")
+		for _, c := range clients {
+			go func() { _, _ = c.conn.Write(request[40<<10:]) }() // a failure shows in the reply
+		}
+		for _, c := range clients {
+			c.next("OK")
+		}
+		r.wantNoClientMemory()
+	})
 }
 
 func TestLargeRepliesWaitForSlowReaders(t *testing.T) {
-	const size = 1 << 20
-	r := memoryRig(t, size, size*2)
-	other := r.dial(r.forward)
-	other.want("OK", "SET", "big", strings.Repeat("v", size))
-	other.want("nil", "GET", "small")
-	var readers []*client
-	for i := range 5 {
-		readers = append(readers, r.slowReader())
-		readers[i].send(encode("GET", "big"))
-		r.wantClientMemory("the command has run or waits", func(u quota.Usage) bool {
-			return u.Bytes == int64(min(i+1, 2))*size && u.Waiting == max(i-1, 0)
-		})
-	}
-	other.want("nil", "GET", "small")
-	if list := other.do("CLIENT", "LIST").Str; strings.Count(list, " omem=1048576 ") != 2 {
-		t.Errorf("two clients have unread replies:\n%s", list)
-	}
-	exempt := r.dial(r.forward)
-	exempt.want("OK", "CLIENT", "NO-EVICT", "ON")
-	exempt.send(encode("GET", "big"))
-	for i, c := range append([]*client{exempt}, readers...) {
-		if v, err := c.read(); len(v.Str) != size {
-			t.Fatalf("client %d got %d bytes: %v", i, len(v.Str), err)
+	synctest.Test(t, func(t *testing.T) {
+		const size = 1 << 20
+		r := memoryRig(t, size, size*2)
+		other := r.dial(r.forward)
+		other.want("OK", "SET", "big", strings.Repeat("v", size))
+		other.want("nil", "GET", "small")
+		var readers []*client
+		for i := range 5 {
+			readers = append(readers, r.slowReader())
+			readers[i].send(encode("GET", "big"))
+			r.wantClientMemory("the command has run or waits", func(u quota.Usage) bool {
+				return u.Bytes == int64(min(i+1, 2))*size && u.Waiting == max(i-1, 0)
+			})
 		}
-	}
-	r.wantNoClientMemory()
+		other.want("nil", "GET", "small")
+		if list := other.do("CLIENT", "LIST").Str; strings.Count(list, " omem=1048576 ") != 2 {
+			t.Errorf("two clients have unread replies:\n%s", list)
+		}
+		exempt := r.dial(r.forward)
+		exempt.want("OK", "CLIENT", "NO-EVICT", "ON")
+		exempt.send(encode("GET", "big"))
+		for i, c := range append([]*client{exempt}, readers...) {
+			if v, err := c.read(); len(v.Str) != size {
+				t.Fatalf("client %d got %d bytes: %v", i, len(v.Str), err)
+			}
+		}
+		r.wantNoClientMemory()
+	})
 }
 
 func TestClientsAboveTheCeilingAreEvicted(t *testing.T) {
@@ -91,7 +95,7 @@ func TestClientsAboveTheCeilingAreEvicted(t *testing.T) {
 		"command":     encode("ECHO", strings.Repeat(value, 4)),
 		"transaction": bytes.Join([][]byte{encode("MULTI"), bytes.Repeat(encode("ECHO", value), 4), encode("EXEC")}, nil),
 	} {
-		t.Run(name, func(t *testing.T) {
+		runVirtual(t, name, func(t *testing.T) {
 			r := memoryRig(t, 256<<10, 256<<10)
 			exempt := r.dial(r.forward)
 			exempt.want("OK", "CLIENT", "NO-EVICT", "ON")
@@ -113,50 +117,54 @@ func TestClientsAboveTheCeilingAreEvicted(t *testing.T) {
 }
 
 func TestQueuedCommandsAndMessagesAreCounted(t *testing.T) {
-	r := memoryRig(t, 2<<20, 2<<20)
-	c, value := r.dial(r.forward), strings.Repeat("v", 512<<10)
-	c.want("OK", "MULTI")
-	c.want("QUEUED", "ECHO", value)
-	r.wantClientMemory("the queue is counted", func(u quota.Usage) bool { return u.Bytes == 512<<10 })
-	c.want("OK", "DISCARD")
-	r.wantNoClientMemory()
+	synctest.Test(t, func(t *testing.T) {
+		r := memoryRig(t, 2<<20, 2<<20)
+		c, value := r.dial(r.forward), strings.Repeat("v", 512<<10)
+		c.want("OK", "MULTI")
+		c.want("QUEUED", "ECHO", value)
+		r.wantClientMemory("the queue is counted", func(u quota.Usage) bool { return u.Bytes == 512<<10 })
+		c.want("OK", "DISCARD")
+		r.wantNoClientMemory()
 
-	for range 8 {
-		r.slowReader().want(`["subscribe" "all" :1]`, "SUBSCRIBE", "all")
-	}
-	c.do("PUBLISH", "all", value)
-	r.wantClientMemory("a message counts once", func(u quota.Usage) bool { return u.Bytes == 512<<10 })
+		for range 8 {
+			r.slowReader().want(`["subscribe" "all" :1]`, "SUBSCRIBE", "all")
+		}
+		c.do("PUBLISH", "all", value)
+		r.wantClientMemory("a message counts once", func(u quota.Usage) bool { return u.Bytes == 512<<10 })
 
-	r.slowReader().want(`["subscribe" "one" :1]`, "SUBSCRIBE", "one")
-	for range 4 {
-		c.do("PUBLISH", "one", value)
-	}
-	eventually(t, "the largest subscriber is evicted", func() bool { return r.srv.conns.Counters.ClosedBy(conn.Evicted).Load() == 1 })
-	c.want(":8", "PUBLISH", "all", "x")
+		r.slowReader().want(`["subscribe" "one" :1]`, "SUBSCRIBE", "one")
+		for range 4 {
+			c.do("PUBLISH", "one", value)
+		}
+		eventually(t, "the largest subscriber is evicted", func() bool { return r.srv.conns.Counters.ClosedBy(conn.Evicted).Load() == 1 })
+		c.want(":8", "PUBLISH", "all", "x")
+	})
 }
 
 func TestBurstOfUnknownRepliesReservesMemory(t *testing.T) {
-	r := memoryRig(t, 8<<20, 8<<20)
-	var clients int64
-	expected := func(words ...string) int64 {
-		args := argsOf(words)
-		s := r.session(plainMode)
-		clients++
-		s.id = clients
-		return s.expectedReply(r.srv.table.find(args[0]), args)
-	}
-	if first := expected("GET", "a"); first != 0 {
-		t.Errorf("the first read reserves %d bytes", first)
-	}
-	if read, write := expected("GET", "a"), expected("INCR", "a"); read != 1<<20 || write != 0 {
-		t.Errorf("the second read reserves %d bytes, and a write %d", read, write)
-	}
-	c := r.dial(r.forward)
-	c.do("GET", "a")
-	c.do("MGET", "a", "b")
-	if get, mget := expected("GET", "a"), expected("MGET", "a", "b"); get != 0 || mget != 2*unknownValue {
-		t.Errorf("on a new connection, GET reserves %d bytes, and MGET %d", get, mget)
-	}
+	synctest.Test(t, func(t *testing.T) {
+		r := memoryRig(t, 8<<20, 8<<20)
+		var clients int64
+		expected := func(words ...string) int64 {
+			args := argsOf(words)
+			s := r.session(plainMode)
+			clients++
+			s.id = clients
+			return s.expectedReply(r.srv.table.find(args[0]), args)
+		}
+		if first := expected("GET", "a"); first != 0 {
+			t.Errorf("the first read reserves %d bytes", first)
+		}
+		if read, write := expected("GET", "a"), expected("INCR", "a"); read != 1<<20 || write != 0 {
+			t.Errorf("the second read reserves %d bytes, and a write %d", read, write)
+		}
+		c := r.dial(r.forward)
+		c.do("GET", "a")
+		c.do("MGET", "a", "b")
+		if get, mget := expected("GET", "a"), expected("MGET", "a", "b"); get != 0 || mget != 2*unknownValue {
+			t.Errorf("on a new connection, GET reserves %d bytes, and MGET %d", get, mget)
+		}
+	})
 }
 
 func TestReplyForecast(t *testing.T) {
@@ -176,27 +184,31 @@ func TestReplyForecast(t *testing.T) {
 
 // The stalled readers are exempt from eviction, so the memory stays full.
 func TestSmallReadsPassStalledReaders(t *testing.T) {
-	const size = 1 << 20
-	limit := func(o *Options) { o.Settings.ClientMemory = ClientMemoryLimits{Total: size, Ceiling: 2 * size} }
-	for _, r := range []*rig{newRig(t, limit), newTown(t, 2, 1, limit).servers[0]} {
-		pooled := r.dial(r.forward)
-		pooled.want("OK", "MSET", "big", strings.Repeat("v", size), "a", "1", "b", "2")
-		pooled.do("GET", "big")
-		r.wantNoClientMemory()
-		for i := range 4 {
-			c := r.slowReader()
-			s := r.sessionOf(c)
-			c.send(encode("GET", "big"))
-			r.wantClientMemory("the command has run or waits", func(u quota.Usage) bool {
-				return u.Bytes == int64(min(i+1, 2))*size && u.Waiting == max(i-1, 0)
-			})
-			s.buffers.SetExempt(true)
+	synctest.Test(t, func(t *testing.T) {
+		const size = 1 << 20
+		limit := func(o *Options) { o.Settings.ClientMemory = ClientMemoryLimits{Total: size, Ceiling: 2 * size} }
+		for _, r := range []*rig{newRig(t, limit), newTown(t, 2, 1, limit).servers[0]} {
+			pooled := r.dial(r.forward)
+			pooled.want("OK", "MSET", "big", strings.Repeat("v", size), "a", "1", "b", "2")
+			pooled.do("GET", "big")
+			r.wantNoClientMemory()
+			// The server cannot see that a connection in memory has no further commands, and would move its reply to a backlog.
+			r.srv.conns.SetLimits(conn.Limits{MaxBulk: size, QueryBuffer: size, OutputBuffer: 1})
+			for i := range 4 {
+				c := r.slowReader()
+				s := r.sessionOf(c)
+				c.send(encode("GET", "big"))
+				r.wantClientMemory("the command has run or waits", func(u quota.Usage) bool {
+					return u.Bytes == int64(min(i+1, 2))*size && u.Waiting == max(i-1, 0)
+				})
+				s.buffers.SetExempt(true)
+			}
+			r.dial(r.forward).want(`"1"`, "GET", "a")
+			r.dial(r.forward).want(`["1" "2"]`, "MGET", "a", "b")
+			pooled.want(`"2"`, "GET", "b")
+			if u := r.srv.clientMemory.Usage(); u.Waiting == 0 {
+				t.Errorf("the small reads have waited for all large reads: %+v", u)
+			}
 		}
-		r.dial(r.forward).want(`"1"`, "GET", "a")
-		r.dial(r.forward).want(`["1" "2"]`, "MGET", "a", "b")
-		pooled.want(`"2"`, "GET", "b")
-		if u := r.srv.clientMemory.Usage(); u.Waiting == 0 {
-			t.Errorf("the small reads have waited for all large reads: %+v", u)
-		}
-	}
+	})
 }

@@ -54,10 +54,10 @@ func (c *clockCluster) run(t *testing.T, steps ...func()) {
 		for i := range c.machines {
 			shape.stores = append(shape.stores, c.machines[i].store)
 		}
-		w, dial := startVirtualCluster(t, shape)
+		w := startTown(t, shape).settled()
 		c.town, c.clients = w, nil
 		for i := range c.machines {
-			c.clients = append(c.clients, dial(i))
+			c.clients = append(c.clients, w.dial(i))
 		}
 		for _, step := range steps {
 			step()

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"testing/synctest"
 
 	"github.com/rondokv/rondo/engine/testseed"
 )
@@ -38,7 +39,7 @@ func writesOf(rnd *rand.Rand, tag string, n int) [][]string {
 
 // TestCoalescing: commands that come together have the replies and the effect of the same commands one by one.
 func TestCoalescing(t *testing.T) {
-	t.Run("alone", func(t *testing.T) {
+	runVirtual(t, "alone", func(t *testing.T) {
 		one, many := newRig(t), newRig(t)
 		for seed := range testseed.Sample(40) {
 			playCoalesced(t, one, many, seed, 400)
@@ -48,7 +49,7 @@ func TestCoalescing(t *testing.T) {
 			t.Errorf("commands are counted as %s together, as %s alone", calls(many, names...), calls(one, names...))
 		}
 	})
-	t.Run("ring", func(t *testing.T) {
+	runVirtual(t, "ring", func(t *testing.T) {
 		one, ring := newRig(t), newTown(t, 3, 3)
 		for seed := range testseed.Sample(20) {
 			playCoalesced(t, one, ring.servers[seed%3], seed, 300)
@@ -118,27 +119,29 @@ func TestCoalescingFails(t *testing.T) {
 
 // TestCoalescingKeepsReplies: a reply is not overwritten by what later commands of its pipeline read.
 func TestCoalescingKeepsReplies(t *testing.T) {
-	w := newTown(t, 3, 3)
-	c := w.servers[0].dial(w.servers[0].forward)
-	first, second := strings.Repeat("first", 20), strings.Repeat("other", 20)
-	for i := range 20 { // of some of these keys it is the primary
-		a, b := fmt.Sprintf("{%d}a", i), fmt.Sprintf("{%d}b", i)
-		c.want("OK", "SET", a, first)
-		c.want("OK", "SET", b, second)
-		var batch []byte
-		for _, words := range [][]string{
-			{"GETEX", a, "PERSIST"}, {"EXPIRE", a, "100"}, // together
-			{"GET", a}, // waits for them
-			{"GETEX", b, "PERSIST"}, {"EXPIRE", b, "100"},
-		} {
-			batch = append(batch, encode(words...)...)
-		}
-		c.send(batch)
-		for _, want := range []string{first, "1", first, second, "1"} {
-			v, err := c.read()
-			if got := strings.Trim(show(v), `":`); err != nil || got != want {
-				t.Fatalf("key %s: %.120s, %v, want %.20s", a, got, err, want)
+	synctest.Test(t, func(t *testing.T) {
+		w := newTown(t, 3, 3)
+		c := w.servers[0].dial(w.servers[0].forward)
+		first, second := strings.Repeat("first", 20), strings.Repeat("other", 20)
+		for i := range 20 { // of some of these keys it is the primary
+			a, b := fmt.Sprintf("{%d}a", i), fmt.Sprintf("{%d}b", i)
+			c.want("OK", "SET", a, first)
+			c.want("OK", "SET", b, second)
+			var batch []byte
+			for _, words := range [][]string{
+				{"GETEX", a, "PERSIST"}, {"EXPIRE", a, "100"}, // together
+				{"GET", a}, // waits for them
+				{"GETEX", b, "PERSIST"}, {"EXPIRE", b, "100"},
+			} {
+				batch = append(batch, encode(words...)...)
+			}
+			c.send(batch)
+			for _, want := range []string{first, "1", first, second, "1"} {
+				v, err := c.read()
+				if got := strings.Trim(show(v), `":`); err != nil || got != want {
+					t.Fatalf("key %s: %.120s, %v, want %.20s", a, got, err, want)
+				}
 			}
 		}
-	}
+	})
 }

@@ -8,6 +8,7 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/rondokv/rondo/cluster"
@@ -20,7 +21,7 @@ type fakeTier struct {
 	waits, waiting atomic.Int64
 	unnoticed      atomic.Bool // no read is refused
 	begun, cached  sync.Map
-	turn           sync.Mutex // of waits
+	turn           chan struct{} // of waits. A mutex would stop the virtual clock
 }
 
 func (*fakeTier) Misses() int64         { return 0 }
@@ -41,8 +42,8 @@ func (f *fakeTier) Warm(key []byte) bool {
 	}
 	f.waiting.Add(1)
 	defer f.waiting.Add(-1)
-	f.turn.Lock()
-	defer f.turn.Unlock()
+	f.turn <- struct{}{}
+	defer func() { <-f.turn }()
 	if f.Fetch(key) {
 		f.waits.Add(1)
 		(*f.onWait.Load())()
@@ -73,10 +74,13 @@ type tieredTown struct {
 	tiers []fakeTier
 }
 
+// newTieredTown also works outside synctest.Test. A test in which a read is refused has to run there: the read waits for a timer while it
+// holds the mutex of its partition.
 func newTieredTown(t *testing.T, nodes int, change ...func(*townShape)) tieredTown {
 	tiers := make([]fakeTier, nodes)
-	shape := townShape{nodes: nodes, replicas: nodes, timeout: 30 * time.Second, node: func(o *cluster.Options) {
+	shape := townShape{nodes: nodes, replicas: nodes, realTime: !inVirtualTime(), node: func(o *cluster.Options) {
 		f := &tiers[o.ID-1]
+		f.turn = make(chan struct{}, 1)
 		f.Store, o.Store, o.Disk, o.TierOutage = o.Store, f, f, func() error { return nil }
 	}}
 	shape.scriptClock = func() int64 { return 0 }
@@ -89,15 +93,13 @@ func newTieredTown(t *testing.T, nodes int, change ...func(*townShape)) tieredTo
 	return tieredTown{tiers: tiers, town: startTown(t, shape)}
 }
 
-func (w tieredTown) client(node int) *client { return w.servers[node].dial(w.servers[node].forward) }
-
 // chill makes the keys cold. A wait then ends only when its node has answered a command.
 func (w tieredTown) chill(command string) {
 	for i := range w.tiers {
-		c := w.client(i)
+		c := w.dial(i)
 		w.t.Cleanup(func() { // a replica may still be fetching
-			w.tiers[i].turn.Lock()
-			defer w.tiers[i].turn.Unlock()
+			w.tiers[i].turn <- struct{}{}
+			defer func() { <-w.tiers[i].turn }()
 			w.tiers[i].onWait.Store(nil)
 		})
 		w.tiers[i].onWait.Store(new(func() {
@@ -111,7 +113,7 @@ func (w tieredTown) chill(command string) {
 
 // index writes 40 keys with the value 1, and a set of their names.
 func (w tieredTown) index(prefix string) {
-	c := w.client(0)
+	c := w.dial(0)
 	for i := range 40 {
 		c.want("OK", "AT", "ALL", "SET", prefix+strconv.Itoa(i), "1")
 		c.want(":1", "AT", "ALL", "SADD", "{t}index", prefix+strconv.Itoa(i))
@@ -125,7 +127,7 @@ func TestScriptWaitsForTheTierWithoutLocks(t *testing.T) {
 		w := newTieredTown(t, 1)
 		w.index(prefix)
 		w.chill("INCR {t}hot")
-		c := w.client(0)
+		c := w.dial(0)
 		c.want("OK", "WATCH", "{t}absent")
 		c.want("OK", "MULTI")
 		c.want("QUEUED", "INCR", "{t}absent")
@@ -140,7 +142,7 @@ func TestScriptWaitsForTheTierWithoutLocks(t *testing.T) {
 
 func TestScriptSeesWritesDuringItsWait(t *testing.T) {
 	w := newTieredTown(t, 1)
-	c := w.client(0)
+	c := w.dial(0)
 	c.want("OK", "SET", "{t}cold", strings.Repeat("x", 20000))
 	w.chill("INCR {t}hot")
 	c.want(`["2" :20000]`, "EVAL", "return {redis.call('get', KEYS[1]), #redis.call('get', KEYS[2])}", "2", "{t}hot", "{t}cold")
@@ -152,7 +154,7 @@ func TestClusterScriptFetchesItsKeysTogether(t *testing.T) {
 	for i := range w.tiers {
 		w.tiers[i].onWait.Store(new(func() { <-time.After(50 * time.Millisecond) }))
 	}
-	w.client(0).want(":80", "EVAL", incrIndexed, "1", "{t}index")
+	w.dial(0).want(":80", "EVAL", incrIndexed, "1", "{t}index")
 	for i := range w.tiers {
 		if waits := w.tiers[i].waits.Load(); waits > 20 {
 			t.Errorf("node %d has waited %d times for 40 keys", i, waits)
@@ -167,7 +169,7 @@ func TestRangeWaitsForTheTierWithoutLocks(t *testing.T) {
 		for i := range 2000 {
 			push = append(push, strconv.Itoa(i))
 		}
-		c := w.client(0)
+		c := w.dial(0)
 		c.want(":2000", push...)
 		w.chill("AT ONE GET {t}hot")
 		c.want(`["1000" "1001"]`, "AT", "ALL", "LRANGE", "{t}cold", "1000", "1001")
@@ -178,39 +180,43 @@ func TestRangeWaitsForTheTierWithoutLocks(t *testing.T) {
 }
 
 func TestPipelineFetchesItsKeysTogether(t *testing.T) {
-	for _, nodes := range []int{1, 3} {
-		w := newTieredTown(t, nodes)
-		w.chill("AT ONE GET hot") // it needs the pipeline's SET to be durable
-		in := encode("SET", "hot", "1")
-		for i := range 100 {
-			in = append(in, encode("GET", fmt.Sprint("cold", i))...)
+	synctest.Test(t, func(t *testing.T) {
+		for _, nodes := range []int{1, 3} {
+			w := newTieredTown(t, nodes)
+			w.chill("AT ONE GET hot") // it needs the pipeline's SET to be durable
+			in := encode("SET", "hot", "1")
+			for i := range 100 {
+				in = append(in, encode("GET", fmt.Sprint("cold", i))...)
+			}
+			c := w.dial(0)
+			c.send(in)
+			c.next("OK")
+			for range 100 {
+				c.next("nil")
+			}
+			if waits := w.tiers[0].waits.Load(); waits < 1 || waits > 3 {
+				t.Errorf("%d nodes: %d waits for 100 keys", nodes, waits)
+			}
 		}
-		c := w.client(0)
-		c.send(in)
-		c.next("OK")
-		for range 100 {
-			c.next("nil")
-		}
-		if waits := w.tiers[0].waits.Load(); waits < 1 || waits > 3 {
-			t.Errorf("%d nodes: %d waits for 100 keys", nodes, waits)
-		}
-	}
+	})
 }
 
 func TestWaitUnderTheLockIsNoRunningTime(t *testing.T) {
-	w := newTieredTown(t, 1)
-	w.index("{t}cold")
-	w.tiers[0].unnoticed.Store(true)
-	w.chill("PING")
-	var busy atomic.Bool
-	s := w.servers[0].srv
-	services := s.scriptServices()
-	services.Busy = func() { busy.Store(true) }
-	s.opt.Scripts.SetServices(services)
-	w.client(0).want(":80", "EVAL", incrIndexed, "1", "{t}index")
-	if !busy.Load() {
-		t.Error("the waits have not kept the node busy")
-	}
+	synctest.Test(t, func(t *testing.T) {
+		w := newTieredTown(t, 1)
+		w.index("{t}cold")
+		w.tiers[0].unnoticed.Store(true)
+		w.chill("PING")
+		var busy atomic.Bool
+		s := w.servers[0].srv
+		services := s.scriptServices()
+		services.Busy = func() { busy.Store(true) }
+		s.opt.Scripts.SetServices(services)
+		w.dial(0).want(":80", "EVAL", incrIndexed, "1", "{t}index")
+		if !busy.Load() {
+			t.Error("the waits have not kept the node busy")
+		}
+	})
 }
 
 func TestClusterFindsRowsWithoutLocks(t *testing.T) {
@@ -236,9 +242,9 @@ func TestClusterFindsRowsWithoutLocks(t *testing.T) {
 				t.Parallel()
 				w := newTieredTown(t, 3)
 				replicas, _ := w.replicasOf("{t}")
-				w.client(0).runAll("CONSISTENCY ALL;" + c.setup)
+				w.dial(0).runAll("CONSISTENCY ALL;" + c.setup)
 				w.chill("AT ONE GET {t}hot")
-				if got := w.client(replicas[place]).runAll(c.commands); got != c.reply {
+				if got := w.dial(replicas[place]).runAll(c.commands); got != c.reply {
 					t.Errorf("got %s, want %s", got, c.reply)
 				}
 			})
@@ -258,36 +264,42 @@ func (c *client) runAll(commands string) (last string) {
 }
 
 func TestRehearsedCopyIsNotKilled(t *testing.T) {
-	w := newTieredTown(t, 3)
-	replicas, _ := w.replicasOf("{t}")
-	c, killer := w.client(replicas[0]), w.client(replicas[0])
-	var reply atomic.Value
-	w.tiers[replicas[0]].onWait.Store(new(func() { reply.Store(show(killer.do("SCRIPT", "KILL"))) }))
-	c.want(":1", "AT", "ONE", "EVAL", "return redis.call('incr', KEYS[1] .. 'cold')", "1", "{t}")
-	if got := fmt.Sprint(reply.Load()); !strings.HasPrefix(got, "-NOTBUSY") {
-		t.Errorf("SCRIPT KILL replied %s, although the script has written", got)
-	}
+	synctest.Test(t, func(t *testing.T) {
+		w := newTieredTown(t, 3)
+		replicas, _ := w.replicasOf("{t}")
+		c, killer := w.dial(replicas[0]), w.dial(replicas[0])
+		var reply atomic.Value
+		w.tiers[replicas[0]].onWait.Store(new(func() { reply.Store(show(killer.do("SCRIPT", "KILL"))) }))
+		c.want(":1", "AT", "ONE", "EVAL", "return redis.call('incr', KEYS[1] .. 'cold')", "1", "{t}")
+		if got := fmt.Sprint(reply.Load()); !strings.HasPrefix(got, "-NOTBUSY") {
+			t.Errorf("SCRIPT KILL replied %s, although the script has written", got)
+		}
+	})
 }
 
 func TestEndlessScriptTakesItsTimeOnce(t *testing.T) {
-	var now atomic.Int64
-	w := newTieredTown(t, 3, func(s *townShape) { s.scriptClock = func() int64 { return now.Add(int64(10 * time.Millisecond)) } })
-	reply := show(w.client(0).do("EVAL", "while true do redis.call('get', KEYS[1]) end", "1", "k"))
-	if took := time.Duration(now.Load()); !strings.Contains(reply, "longer than 5s") || took > 6*time.Second {
-		t.Errorf("after %s on the script's clock: %s", took, reply)
-	}
+	synctest.Test(t, func(t *testing.T) {
+		var now atomic.Int64
+		w := newTieredTown(t, 3, func(s *townShape) { s.scriptClock = func() int64 { return now.Add(int64(10 * time.Millisecond)) } })
+		reply := show(w.dial(0).do("EVAL", "while true do redis.call('get', KEYS[1]) end", "1", "k"))
+		if took := time.Duration(now.Load()); !strings.Contains(reply, "longer than 5s") || took > 6*time.Second {
+			t.Errorf("after %s on the script's clock: %s", took, reply)
+		}
+	})
 }
 
 func TestRehearsedCopyDoesNotLog(t *testing.T) {
-	logged := func(change ...func(*townShape)) int64 {
-		var lines atomic.Int64
-		w := newTieredTown(t, 3, append(change, func(s *townShape) { s.scriptLog = func(int, string) { lines.Add(1) } })...)
-		replicas, _ := w.replicasOf("{t}")
-		w.client(replicas[0]).want(":1", "AT", "ONE", "EVAL", "redis.log(redis.LOG_WARNING, 'x') return redis.call('incr', KEYS[1] .. 'n')", "1", "{t}")
-		return lines.Load()
-	}
-	withoutTier := func(s *townShape) { s.node = func(*cluster.Options) {} }
-	if got, want := logged(), logged(withoutTier); got != want || got == 0 {
-		t.Errorf("the script logs %d lines with a tier, and %d without", got, want)
-	}
+	synctest.Test(t, func(t *testing.T) {
+		logged := func(change ...func(*townShape)) int64 {
+			var lines atomic.Int64
+			w := newTieredTown(t, 3, append(change, func(s *townShape) { s.scriptLog = func(int, string) { lines.Add(1) } })...)
+			replicas, _ := w.replicasOf("{t}")
+			w.dial(replicas[0]).want(":1", "AT", "ONE", "EVAL", "redis.log(redis.LOG_WARNING, 'x') return redis.call('incr', KEYS[1] .. 'n')", "1", "{t}")
+			return lines.Load()
+		}
+		withoutTier := func(s *townShape) { s.node = func(*cluster.Options) {} }
+		if got, want := logged(), logged(withoutTier); got != want || got == 0 {
+			t.Errorf("the script logs %d lines with a tier, and %d without", got, want)
+		}
+	})
 }

@@ -4,6 +4,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"testing/synctest"
 )
 
 // Words of the stories below: each % is replaced by a prefix, for keys of its own.
@@ -72,9 +73,10 @@ func TestCollectionsAlone(t *testing.T) {
 
 // On a ring of several nodes the commands on one slot run wherever the client asks, and those over several slots are refused.
 func TestCollectionsOverNodes(t *testing.T) {
-	w := newTown(t, 5, 3)
-	for i, r := range w.servers {
-		tellLines(t, r.dial(r.forward), string(rune('a'+i)), `
+	synctest.Test(t, func(t *testing.T) {
+		w := newTown(t, 5, 3)
+		for i, r := range w.servers {
+			tellLines(t, r.dial(r.forward), string(rune('a'+i)), `
 			HSET %h f 1 g 2 -> :2
 			HGET %h f -> "1"
 			HMGET %h g no f -> ["2" nil "1"]
@@ -123,10 +125,11 @@ func TestCollectionsOverNodes(t *testing.T) {
 			HSET %h f 3 -> QUEUED
 			EXEC -> [:0]
 			HGET %h f -> "3"`)
-		if info := show(r.dial(r.forward).do("KEYINFO", string(rune('a'+i))+"h")); strings.Count(info, `"type" "hash"`) != 3 {
-			t.Errorf("KEYINFO does not show a hash on 3 replicas: %s", info)
+			if info := show(r.dial(r.forward).do("KEYINFO", string(rune('a'+i))+"h")); strings.Count(info, `"type" "hash"`) != 3 {
+				t.Errorf("KEYINFO does not show a hash on 3 replicas: %s", info)
+			}
 		}
-	}
+	})
 }
 
 // SCAN TYPE knows the type of a collection without its elements.

@@ -82,8 +82,10 @@ func TestEffectsOutliveThePrimary(t *testing.T) {
 		},
 	} {
 		for j, d := range transactionDeaths {
-			t.Run(fmt.Sprintf("%.4s, %s", c.write.words, d.name), func(t *testing.T) {
-				t.Parallel()
+			if testing.Short() && (i+j)%2 == 1 {
+				continue
+			}
+			runVirtual(t, fmt.Sprintf("%.4s, %s", c.write.words, d.name), func(t *testing.T) {
 				f := newFailover(t, (i+j)%3)
 				subscribers := f.listenAtSurvivors()
 				d.setLevel(f.c)
@@ -112,9 +114,9 @@ func TestEventOfARepeatedOverwrite(t *testing.T) {
 // The reply has left the primary, and its messages to the subscribers' nodes have not.
 func TestEffectsOutliveThePrimaryAfterItsReply(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		w, dial := newVirtualCluster(t, 3, 3)
+		w := newSettledTown(t, 3, 3)
 		w.notifyOf("EA")
-		c, key, subscribers := dial(0), w.tagAt(2), []*client{dial(0).subscribeToAll(), dial(1).subscribeToAll()}
+		c, key, subscribers := w.dial(0), w.tagAt(2), []*client{w.dial(0).subscribeToAll(), w.dial(1).subscribeToAll()}
 		c.want("OK", "SELECT", "1")
 		w.lose.Store(new(func(from, _ object.NodeID, m peerwire.Message) bool {
 			return from == 3 && isMessage[*peerwire.Notice](m)
@@ -133,10 +135,10 @@ func TestEffectsOutliveThePrimaryAfterItsReply(t *testing.T) {
 // Each node delivers one of an original and its copy.
 func TestCopiesAreNotDelivered(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		w, dial := newVirtualCluster(t, 3, 3)
+		w := newSettledTown(t, 3, 3)
 		w.notifyOf("EA")
-		c, eval := dial(0), "EVAL "+publishingScript+" 1 "+w.tagAt(2)
-		subscribers := []*client{dial(0).subscribeToAll(), dial(1).subscribeToAll(), dial(2).subscribeToAll()}
+		c, eval := w.dial(0), "EVAL "+publishingScript+" 1 "+w.tagAt(2)
+		subscribers := []*client{w.dial(0).subscribeToAll(), w.dial(1).subscribeToAll(), w.dial(2).subscribeToAll()}
 		c.wantPipelined("OK; :1; :1; OK", "SELECT 1; "+eval+"; "+eval+"; SET "+w.tagAt(1)+" v")
 		<-time.After(5 * time.Second)
 		wantHeard(c, subscribers, "incrby news shard incrby news shard set")
@@ -146,11 +148,11 @@ func TestCopiesAreNotDelivered(t *testing.T) {
 // The client's node is the primary, and does not learn that its write is committed.
 func TestEventOutlivesTheBallot(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		w, dial := newVirtualCluster(t, 3, 3)
-		c, key := dial(0), w.tagAt(0)
+		w := newSettledTown(t, 3, 3)
+		c, key := w.dial(0), w.tagAt(0)
 		c.wantPipelined("OK; :1", "SELECT 1; INCR "+key)
 		w.notifyOf("EA")
-		subscribers := []*client{dial(0).subscribeToAll(), dial(1).subscribeToAll()}
+		subscribers := []*client{w.dial(0).subscribeToAll(), w.dial(1).subscribeToAll()}
 		until := time.Now().Add(cluster.DefaultTimeout * 3 / 2)
 		w.lose.Store(new(func(_, to object.NodeID, m peerwire.Message) bool {
 			return to == 1 && isMessage[*peerwire.Accepted](m) && time.Now().Before(until)

@@ -165,7 +165,7 @@ func (s costSetup) start(t *testing.T, stores []*memstore.Locked, n int, delay t
 	r := &costRun{t: t, setup: s, size: n}
 	synctest.Test(t, func(t *testing.T) {
 		<-time.After(delay)
-		w, dial := startVirtualCluster(t, townShape{nodes: s.nodes, replicas: s.replicas, slots: 1024, stores: stores})
+		w := startTown(t, townShape{nodes: s.nodes, replicas: s.replicas, slots: 1024, stores: stores}).settled()
 		for _, server := range w.servers {
 			if s.key.Policy != "" {
 				server.bind(evict.Limit{Bytes: 1 << 30, Policy: s.key.Policy})
@@ -175,7 +175,7 @@ func (s costSetup) start(t *testing.T, stores []*memstore.Locked, n int, delay t
 		if s.replicas < s.nodes {
 			_, node = w.replicasOf("{c}")
 		}
-		r.client, r.stores = dial(node), &w.meter
+		r.client, r.stores = w.dial(node), &w.meter
 		_ = r.client.conn.SetDeadline(time.Now().Add(time.Hour)) // it fails only on a closed pipe
 		w.lose.Store(new(r.countMessage))
 		fn(r)

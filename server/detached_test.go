@@ -29,10 +29,10 @@ type stringTown struct {
 func onStringTown(t *testing.T, nodes int, test func(*testing.T, *stringTown)) {
 	t.Run(fmt.Sprint(nodes, " nodes"), func(t *testing.T) {
 		synctest.Test(t, func(t *testing.T) {
-			w, dial := newVirtualCluster(t, nodes, nodes)
+			w := newSettledTown(t, nodes, nodes)
 			s := &stringTown{town: w}
 			for node := range nodes {
-				s.clients = append(s.clients, dial(node))
+				s.clients = append(s.clients, w.dial(node))
 			}
 			w.lose.Store(new(func(_, to object.NodeID, m peerwire.Message) bool {
 				if m.Kind() != peerwire.KindForwardReply {

@@ -7,6 +7,7 @@ import (
 	"strings"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 
 	peerwire "github.com/rondokv/rondo/cluster/wire"
 	"github.com/rondokv/rondo/engine/object"
@@ -52,40 +53,42 @@ func randomLine(rnd *rand.Rand, size int) string {
 // Commands on large collections answer in a transaction or a script as they do one by one. On a ring they also do so at a replica that has
 // missed the latest writes.
 func TestDraftsAnswerAsPlainCommands(t *testing.T) {
-	const size = 3000
-	rounds := 40
-	if testing.Short() {
-		rounds = 10
-	}
-	for _, nodes := range []int{1, 3} {
-		rnd := rand.New(rand.NewPCG(testseed.First(), uint64(nodes)))
-		w, twin := newTown(t, nodes, nodes), newRig(t)
-		primary, _ := w.dialFor("{c}")
-		last := w.replicas("{c}")[nodes-1]
-		behind, plain := w.servers[last-1].dialPatient(), twin.dialPatient()
-		loseWrites := func(_, to object.NodeID, m peerwire.Message) bool {
-			return rowsIn(m) > 0 && to == object.NodeID(last)
+	synctest.Test(t, func(t *testing.T) {
+		const size = 3000
+		rounds := 40
+		if testing.Short() {
+			rounds = 10
 		}
-		for round := range rounds {
-			name := strconv.Itoa(round / 20)
-			if w.lose.Store(nil); round%20 == 0 {
-				fillCollections(primary, name, size)
-				fillCollections(plain, name, size)
+		for _, nodes := range []int{1, 3} {
+			rnd := rand.New(rand.NewPCG(testseed.First(), uint64(nodes)))
+			w, twin := newTown(t, nodes, nodes), newRig(t)
+			primary, _ := w.dialFor("{c}")
+			last := w.replicas("{c}")[nodes-1]
+			behind, plain := w.servers[last-1].dialForward(), twin.dialForward()
+			loseWrites := func(_, to object.NodeID, m peerwire.Message) bool {
+				return rowsIn(m) > 0 && to == object.NodeID(last)
 			}
-			var commands, reads [][]string
-			for range 1 + rnd.IntN(1<<rnd.IntN(8)) {
-				args := keyed(randomLine(rnd, size), name)
-				if commands = append(commands, args); resp.Lookup(strings.ToLower(args[0])).Is(resp.ReadOnly) {
-					reads = append(reads, args)
+			for round := range rounds {
+				name := strconv.Itoa(round / 20)
+				if w.lose.Store(nil); round%20 == 0 {
+					fillCollections(primary, name, size)
+					fillCollections(plain, name, size)
 				}
+				var commands, reads [][]string
+				for range 1 + rnd.IntN(1<<rnd.IntN(8)) {
+					args := keyed(randomLine(rnd, size), name)
+					if commands = append(commands, args); resp.Lookup(strings.ToLower(args[0])).Is(resp.ReadOnly) {
+						reads = append(reads, args)
+					}
+				}
+				if round%2 == 1 {
+					w.lose.Store(&loseWrites)
+				}
+				wantAsPlain(primary, []way{inMulti, inScript}[rnd.IntN(2)], plain, commands)
+				wantAsPlain(behind, inMulti, plain, reads)
 			}
-			if round%2 == 1 {
-				w.lose.Store(&loseWrites)
-			}
-			wantAsPlain(primary, []way{inMulti, inScript}[rnd.IntN(2)], plain, commands)
-			wantAsPlain(behind, inMulti, plain, reads)
 		}
-	}
+	})
 }
 
 func wantAsPlain(c *client, run way, plain *client, commands [][]string) {
@@ -102,40 +105,42 @@ func wantAsPlain(c *client, run way, plain *client, commands [][]string) {
 // A read of a whole key leaves out its tombstones. A later command of the transaction needs the tombstone of the element that it writes,
 // or its node stores a wrong digest.
 func TestDeletedCounterAfterWholeRead(t *testing.T) {
-	w := newPatientTown(t, 3, 3)
-	c, _ := w.dialFor("{c}")
-	fillCollections(c, "", 100)
-	withoutPaxos := func(c *client, commands ...[]string) []resp.Value {
-		c.want("OK", "CONSISTENCY", "ONE")
-		defer c.want("OK", "CONSISTENCY", "QUORUM")
-		return inScript(c, commands...)
-	}
-	var differ atomic.Bool
-	w.lose.Store(new(func(_, _ object.NodeID, m peerwire.Message) bool {
-		if reply, ok := m.(*peerwire.ReadReply); ok && (len(reply.Rows) > 0 || reply.Status == peerwire.StatusMany) {
-			differ.Store(true)
+	synctest.Test(t, func(t *testing.T) {
+		w := newTown(t, 3, 3)
+		c, _ := w.dialFor("{c}")
+		fillCollections(c, "", 100)
+		withoutPaxos := func(c *client, commands ...[]string) []resp.Value {
+			c.want("OK", "CONSISTENCY", "ONE")
+			defer c.want("OK", "CONSISTENCY", "QUORUM")
+			return inScript(c, commands...)
 		}
-		return false
-	}))
-	for _, run := range []way{inMulti, inScript, inTwoSlots, withoutPaxos} {
-		for _, read := range []string{"HGETALL H", "HRANDFIELD H", "HSCAN H 0"} {
-			for _, lookups := range []int{0, 300} { // so many names make a script load all tombstones
-				plainly(c, keyed("HINCRBY H n 5", ""), keyed("HDEL H n", ""))
-				commands := [][]string{keyed("HGET H e000001", ""), keyed(read, "")}
-				for i := range lookups {
-					commands = append(commands, keyed("HGET H "+strconv.Itoa(i), ""))
+		var differ atomic.Bool
+		w.lose.Store(new(func(_, _ object.NodeID, m peerwire.Message) bool {
+			if reply, ok := m.(*peerwire.ReadReply); ok && (len(reply.Rows) > 0 || reply.Status == peerwire.StatusMany) {
+				differ.Store(true)
+			}
+			return false
+		}))
+		for _, run := range []way{inMulti, inScript, inTwoSlots, withoutPaxos} {
+			for _, read := range []string{"HGETALL H", "HRANDFIELD H", "HSCAN H 0"} {
+				for _, lookups := range []int{0, 300} { // so many names make a script load all tombstones
+					plainly(c, keyed("HINCRBY H n 5", ""), keyed("HDEL H n", ""))
+					commands := [][]string{keyed("HGET H e000001", ""), keyed(read, "")}
+					for i := range lookups {
+						commands = append(commands, keyed("HGET H "+strconv.Itoa(i), ""))
+					}
+					replies := run(c, append(commands, keyed("HINCRBY H n 1", ""), keyed("HKEYS H", ""))...)
+					if n := len(replies[len(replies)-1].Elems); n != 101 {
+						t.Errorf("after %s, the transaction sees %d fields", read, n)
+					}
+					c.want(`"1"`, keyed("AT ALL HGET H n", "")...)
+					eventually(t, "equal digests", func() bool {
+						differ.Store(false)
+						c.want(":101", keyed("AT ALL HLEN H", "")...)
+						return !differ.Load()
+					})
 				}
-				replies := run(c, append(commands, keyed("HINCRBY H n 1", ""), keyed("HKEYS H", ""))...)
-				if n := len(replies[len(replies)-1].Elems); n != 101 {
-					t.Errorf("after %s, the transaction sees %d fields", read, n)
-				}
-				c.want(`"1"`, keyed("AT ALL HGET H n", "")...)
-				eventually(t, "equal digests", func() bool {
-					differ.Store(false)
-					c.want(":101", keyed("AT ALL HLEN H", "")...)
-					return !differ.Load()
-				})
 			}
 		}
-	}
+	})
 }

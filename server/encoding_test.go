@@ -4,6 +4,7 @@ import (
 	"strconv"
 	"strings"
 	"testing"
+	"testing/synctest"
 
 	"github.com/rondokv/rondo/cluster/evict"
 	"github.com/rondokv/rondo/server/command"
@@ -49,30 +50,32 @@ func TestEncodingLimits(t *testing.T) {
 }
 
 func TestObjectIdleTime(t *testing.T) {
-	for _, nodes := range []int{1, 4} {
-		w := newTown(t, nodes, min(nodes, 3))
-		c := w.servers[0].dial(w.servers[0].forward)
-		refused := func(why string, args ...string) {
-			t.Helper()
-			if got := show(c.do(args...)); !strings.Contains(got, why) {
-				t.Errorf("%v: %s", args, got)
+	synctest.Test(t, func(t *testing.T) {
+		for _, nodes := range []int{1, 4} {
+			w := newTown(t, nodes, min(nodes, 3))
+			c := w.servers[0].dial(w.servers[0].forward)
+			refused := func(why string, args ...string) {
+				t.Helper()
+				if got := show(c.do(args...)); !strings.Contains(got, why) {
+					t.Errorf("%v: %s", args, got)
+				}
 			}
-		}
-		c.want("OK", "AT", "ALL", "SET", "before", "v")
-		refused("not tracked", "OBJECT", "IDLETIME", "before")
-		for _, s := range w.servers {
-			s.bind(evict.Limit{Policy: "allkeys-lru", Bytes: 1 << 30})
-		}
-		c.want("OK", "SET", "k", "v")
-		for _, s := range w.servers {
-			c = s.dial(s.forward)
-			c.want("nil", "OBJECT", "IDLETIME", "none")
-			refused("not tracked", "OBJECT", "IDLETIME", "before") // asking is no use
-			if got := c.do("OBJECT", "IDLETIME", "k"); got.IsError() || got.Int > 3600 {
-				t.Errorf("%d nodes: %s", nodes, show(got))
+			c.want("OK", "AT", "ALL", "SET", "before", "v")
+			refused("not tracked", "OBJECT", "IDLETIME", "before")
+			for _, s := range w.servers {
+				s.bind(evict.Limit{Policy: "allkeys-lru", Bytes: 1 << 30})
 			}
+			c.want("OK", "SET", "k", "v")
+			for _, s := range w.servers {
+				c = s.dial(s.forward)
+				c.want("nil", "OBJECT", "IDLETIME", "none")
+				refused("not tracked", "OBJECT", "IDLETIME", "before") // asking is no use
+				if got := c.do("OBJECT", "IDLETIME", "k"); got.IsError() || got.Int > 3600 {
+					t.Errorf("%d nodes: %s", nodes, show(got))
+				}
+			}
+			c.want(":1", "EVAL", "return redis.call('object', 'idletime', KEYS[1]) < 3600", "1", "k")
+			refused("not tracked", "EVAL", "return redis.call('object', 'idletime', KEYS[1])", "1", "before")
 		}
-		c.want(":1", "EVAL", "return redis.call('object', 'idletime', KEYS[1]) < 3600", "1", "k")
-		refused("not tracked", "EVAL", "return redis.call('object', 'idletime', KEYS[1])", "1", "before")
-	}
+	})
 }

@@ -13,9 +13,9 @@ import (
 // A follower knows of a commit before the primary, which sends the event. The client's next write must not overtake that event.
 func TestEventsKeepTheOrderOfAClientsWrites(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		w, dial := newVirtualCluster(t, 3, 3)
+		w := newSettledTown(t, 3, 3)
 		w.notifyOf("E$")
-		c, listener, first, second := dial(0), dial(0), w.tagAt(1), w.tagAt(0)
+		c, listener, first, second := w.dial(0), w.dial(0), w.tagAt(1), w.tagAt(0)
 		c.wantPipelined(":1; :1", "INCR "+first+"; INCR "+second) // their primaries take the lead
 		listener.do("SUBSCRIBE", "__keyevent@0__:incrby")
 		until := time.Now().Add(time.Millisecond)

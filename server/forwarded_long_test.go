@@ -47,14 +47,14 @@ func TestSmallCommandsThroughAnyNode(t *testing.T) {
 }
 
 func smallCommandsThroughAnyNode(t *testing.T) {
-	for _, replicas := range []int{1, 3} {
-		w, dial := newVirtualCluster(t, replicas+1, replicas)
-		fill := dial(0)
+	for _, replicas := range []int{3, 1}[:sized(1, 2)] {
+		w := newSettledTown(t, replicas+1, replicas)
+		fill := w.dial(0)
 		fill.do("CONSISTENCY", "WRITE", "ALL")
 		fillLong(fill, longSize)
 		popped := map[string]bool{}
 		for i := range w.servers {
-			c, cursor := dial(i), "0"
+			c, cursor := w.dial(i), "0"
 			for _, command := range []string{"SPOP {l}s", "SRANDMEMBER {l}s", "HRANDFIELD {l}h 2", "ZRANDMEMBER {l}z", "OBJECT ENCODING {l}h", "HSCAN {l}h"} {
 				run := func() {
 					args := strings.Fields(command)
@@ -84,21 +84,23 @@ func smallCommandsThroughAnyNode(t *testing.T) {
 
 // A node that is no replica gives the same whole replies as a replica.
 func TestWholeRepliesThroughAnyNode(t *testing.T) {
-	w := newTown(t, 4, 3)
-	fillLong(w.servers[0].dial(w.servers[0].forward), 1000)
-	for _, proto := range []string{"2", "3"} {
-		for _, command := range []string{"HGETALL {l}h", "HVALS {l}h", "SMEMBERS {l}s", "ZRANGE {l}z 0 -1 REV WITHSCORES", "LRANGE {l}l 0 -1", "SPOP {l}h"} {
-			var replies []string
-			for _, r := range w.servers {
-				c := r.dial(r.forward)
-				c.do("HELLO", proto)
-				replies = append(replies, show(c.do(strings.Fields(command)...)))
-			}
-			if len(slices.Compact(replies)) != 1 {
-				t.Errorf("RESP%s, %s: the nodes reply %.80q", proto, command, replies)
+	synctest.Test(t, func(t *testing.T) {
+		w := newTown(t, 4, 3)
+		fillLong(w.servers[0].dial(w.servers[0].forward), 1000)
+		for _, proto := range []string{"2", "3"} {
+			for _, command := range []string{"HGETALL {l}h", "HVALS {l}h", "SMEMBERS {l}s", "ZRANGE {l}z 0 -1 REV WITHSCORES", "LRANGE {l}l 0 -1", "SPOP {l}h"} {
+				var replies []string
+				for _, r := range w.servers {
+					c := r.dial(r.forward)
+					c.do("HELLO", proto)
+					replies = append(replies, show(c.do(strings.Fields(command)...)))
+				}
+				if len(slices.Compact(replies)) != 1 {
+					t.Errorf("RESP%s, %s: the nodes reply %.80q", proto, command, replies)
+				}
 			}
 		}
-	}
+	})
 }
 
 // Nor does it load all elements because a replica lacks a write, be that the coordinator or the replica that it asks.
@@ -107,11 +109,11 @@ func TestSmallCommandsWhileReplicasDiffer(t *testing.T) {
 }
 
 func smallCommandsWhileReplicasDiffer(t *testing.T) {
-	w, dial := newVirtualCluster(t, 3, 3)
+	w := newSettledTown(t, 3, 3)
 	var clients []*client // the primary first
 	list := w.replicas("{l}s")
 	for _, id := range list {
-		c := dial(int(id) - 1)
+		c := w.dial(int(id) - 1)
 		c.do("CONSISTENCY", "READ", "QUORUM")
 		clients = append(clients, c)
 	}
@@ -160,17 +162,19 @@ func smallCommandsWhileReplicasDiffer(t *testing.T) {
 
 // A coordinator that lacks a few changes of a long collection shows them all the same.
 func TestLongReplyWithMissedChanges(t *testing.T) {
-	w := newTown(t, 3, 3)
-	list := w.replicas("{l}s")
-	primary, stale := w.servers[list[0]-1].dial(w.servers[list[0]-1].forward), w.servers[list[1]-1].dial(w.servers[list[1]-1].forward)
-	primary.do("CONSISTENCY", "WRITE", "ALL")
-	fillLong(primary, 1000)
-	primary.do("CONSISTENCY", "WRITE", "QUORUM")
-	w.mute[list[1]-1].Store(true)
-	primary.do("HSET", "{l}h", "!first", "v", "5", "other", "last", "v")
-	primary.do("HDEL", "{l}h", "0", "500", "999")
-	w.mute[list[1]-1].Store(false)
-	if got, want := show(stale.do("HGETALL", "{l}h")), show(primary.do("HGETALL", "{l}h")); got != want {
-		t.Errorf("got %.200s, want %.200s", got, want)
-	}
+	synctest.Test(t, func(t *testing.T) {
+		w := newTown(t, 3, 3)
+		list := w.replicas("{l}s")
+		primary, stale := w.servers[list[0]-1].dial(w.servers[list[0]-1].forward), w.servers[list[1]-1].dial(w.servers[list[1]-1].forward)
+		primary.do("CONSISTENCY", "WRITE", "ALL")
+		fillLong(primary, 1000)
+		primary.do("CONSISTENCY", "WRITE", "QUORUM")
+		w.mute[list[1]-1].Store(true)
+		primary.do("HSET", "{l}h", "!first", "v", "5", "other", "last", "v")
+		primary.do("HDEL", "{l}h", "0", "500", "999")
+		w.mute[list[1]-1].Store(false)
+		if got, want := show(stale.do("HGETALL", "{l}h")), show(primary.do("HGETALL", "{l}h")); got != want {
+			t.Errorf("got %.200s, want %.200s", got, want)
+		}
+	})
 }

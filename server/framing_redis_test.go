@@ -7,6 +7,7 @@ import (
 	"os"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/rondokv/rondo/engine/testseed"
@@ -17,7 +18,7 @@ import (
 // the same replies, and both must close the connection or both keep it.
 func TestStreamsAsRedisTakesThem(t *testing.T) {
 	redis := realRedis(t, false).conn.RemoteAddr().String()
-	r := newRig(t, func(o *Options) { o.Settings.MaxBulk = 512 << 20 })
+
 	rng := rand.New(rand.NewPCG(testseed.First()+7, 7))
 	streams := []string{
 		"*-2147483649\r\n", "*2147483648\r\n", "$5\r\nhellx\r\n", "*1\r\n$536870913\r\n", "*3\r\n:1\r\n", "*1\r\n\r\n",
@@ -35,26 +36,39 @@ func TestStreamsAsRedisTakesThem(t *testing.T) {
 		}
 		streams = append(streams, b.String())
 	}
+	var theirs []string
 	for _, in := range streams {
-		theirs, ours := answers(t, redis, in), answers(t, r.forward, in)
-		if theirs != ours {
-			t.Errorf("%.300q\nredis: %.300s\nrondo: %.300s", in, theirs, ours)
+		c := sendStream(t, redis, in)
+		// A timeout cannot tell a server that waits from a slow server. So Redis gets the end of the stream, and closes in any case.
+		_ = c.conn.(*net.TCPConn).CloseWrite() // it fails if Redis has closed first
+		got := answers(c)
+		if !strings.Contains(got, "-ERR Protocol error") { // only then would Redis have closed by itself
+			got = strings.Replace(got, "closed", "waits", 1)
 		}
+		theirs = append(theirs, got)
 	}
+	synctest.Test(t, func(t *testing.T) {
+		r := newRig(t, func(o *Options) { o.Settings.MaxBulk = 512 << 20 })
+		for i, in := range streams {
+			c := sendStream(t, r.forward, in)
+			_ = c.conn.SetReadDeadline(time.Now().Add(150 * time.Millisecond))
+			if ours := answers(c); theirs[i] != ours {
+				t.Errorf("%.300q\nredis: %.300s\nrondo: %.300s", in, theirs[i], ours)
+			}
+		}
+	})
 }
 
-// answers sends a stream and then an ECHO. It returns the replies up to that of the ECHO, or how the connection ended.
-func answers(t *testing.T, addr, in string) string {
-	t.Helper()
-	conn, err := net.Dial("tcp", addr)
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer func() { _ = conn.Close() }()
-	c := &client{t: t, conn: conn}
-	_, _ = conn.Write(append([]byte(in), encode("ECHO", "the end")...))
-	// Both servers reply at once or not at all. A stream that ends inside a command gets no further reply.
-	_ = conn.SetReadDeadline(time.Now().Add(150 * time.Millisecond))
+// sendStream sends a stream and then an ECHO, on a new connection.
+func sendStream(t *testing.T, addr, in string) *client {
+	c := (&rig{t: t}).dial(addr)
+	_, _ = c.conn.Write(append([]byte(in), encode("ECHO", "the end")...))
+	return c
+}
+
+// answers returns the replies up to that of the ECHO, or how the connection ended. A stream that ends inside a command gets no further reply.
+func answers(c *client) string {
+	defer func() { _ = c.conn.Close() }()
 	var got []string
 	for {
 		v, err := c.read()

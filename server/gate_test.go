@@ -6,6 +6,7 @@ import (
 	"sync/atomic"
 	"syscall"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/rondokv/rondo/resp"
@@ -29,17 +30,19 @@ func (l *starvedListener) SetDeadline(time.Time) error { return nil }
 
 // TestClientWithoutDescriptor: a client for which no file descriptor is left is told so, and the next one is served.
 func TestClientWithoutDescriptor(t *testing.T) {
-	r := newRig(t, func(o *Options) { o.Cluster = &starvedListener{Listener: o.Cluster} })
-	got, err := io.ReadAll(r.dial(r.cluster).conn)
-	if want := "-" + string(resp.ErrMaxClients) + "\r\n"; string(got) != want || err != nil {
-		t.Errorf("%q, %v, want %q", got, err, want)
-	}
-	next := r.dial(r.cluster).conn
-	if _, err := next.Write(encode("PING")); err != nil {
-		t.Fatal(err)
-	}
-	pong := make([]byte, 7)
-	if _, err := io.ReadFull(next, pong); err != nil || string(pong) != "+PONG\r\n" {
-		t.Errorf("the next client reads %q, %v", pong, err)
-	}
+	synctest.Test(t, func(t *testing.T) {
+		r := newRig(t, func(o *Options) { o.Cluster = &starvedListener{Listener: o.Cluster} })
+		got, err := io.ReadAll(r.dial(r.cluster).conn)
+		if want := "-" + string(resp.ErrMaxClients) + "\r\n"; string(got) != want || err != nil {
+			t.Errorf("%q, %v, want %q", got, err, want)
+		}
+		next := r.dial(r.cluster).conn
+		if _, err := next.Write(encode("PING")); err != nil {
+			t.Fatal(err)
+		}
+		pong := make([]byte, 7)
+		if _, err := io.ReadFull(next, pong); err != nil || string(pong) != "+PONG\r\n" {
+			t.Errorf("the next client reads %q, %v", pong, err)
+		}
+	})
 }

@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"testing/synctest"
 
 	peerwire "github.com/rondokv/rondo/cluster/wire"
 	"github.com/rondokv/rondo/engine/geo"
@@ -32,48 +33,50 @@ func fillMap(c *client, key string, n int) []geo.Point {
 
 // A search finds every member of its area, and reads only rows near it. With RONDO_COST_FULL=1 two replicas get 100,000 members too.
 func TestGeoSearchReadsItsArea(t *testing.T) {
-	const key = "{c}map"
-	single, replicated := costSizes()
-	for _, setup := range []struct{ replicas, members int }{{1, single}, {2, replicated}} {
-		w := newTown(t, setup.replicas+1, setup.replicas)
-		primary, other := w.dialFor(key)
-		points := fillMap(primary, key, setup.members)
-		size := 150e3 * math.Sqrt(1e5/float64(setup.members)) // in meters; some 10 members at the equator
-		searches := []geo.Area{
-			{Center: geo.Point{}, Radius: size}, {Center: points[7], Radius: size},
-			{Center: geo.Point{Longitude: 180, Latitude: 40}, Radius: size},
-			{Center: geo.Point{Longitude: -179.9, Latitude: -85}, Radius: size / 3},
-			{Center: geo.Point{Longitude: 179.9, Latitude: 84.9}, Box: true, Width: size / 2, Height: size},
-			{Center: geo.Point{Longitude: 13, Latitude: 52}, Box: true, Width: 2 * size, Height: size},
+	synctest.Test(t, func(t *testing.T) {
+		const key = "{c}map"
+		single, replicated := costSizes()
+		for _, setup := range []struct{ replicas, members int }{{1, single}, {2, replicated}} {
+			w := newTown(t, setup.replicas+1, setup.replicas)
+			primary, other := w.dialFor(key)
+			points := fillMap(primary, key, setup.members)
+			size := 150e3 * math.Sqrt(1e5/float64(setup.members)) // in meters; some 10 members at the equator
+			searches := []geo.Area{
+				{Center: geo.Point{}, Radius: size}, {Center: points[7], Radius: size},
+				{Center: geo.Point{Longitude: 180, Latitude: 40}, Radius: size},
+				{Center: geo.Point{Longitude: -179.9, Latitude: -85}, Radius: size / 3},
+				{Center: geo.Point{Longitude: 179.9, Latitude: 84.9}, Box: true, Width: size / 2, Height: size},
+				{Center: geo.Point{Longitude: 13, Latitude: 52}, Box: true, Width: 2 * size, Height: size},
+			}
+			for _, place := range []struct {
+				name string
+				c    *client
+				run  way
+			}{{"plain", primary, plainly}, {"MULTI", primary, inMulti}, {"script", primary, inScript}, {"no replica", other, plainly}, {"script, no replica", other, inScript}} {
+				search := func(options string) (names []string) {
+					before := w.rowsRead.Load()
+					reply := place.run(place.c, strings.Fields("GEOSEARCH "+key+" "+options))[0]
+					rows := w.rowsRead.Load() - before
+					if reply.IsError() || rows > 1500*int64(setup.replicas) {
+						t.Errorf("%d replicas, %s: %s reads %d rows: %.100s", setup.replicas, place.name, options, rows, show(reply))
+					}
+					for _, e := range reply.Elems {
+						names = append(names, e.Str)
+					}
+					slices.Sort(names)
+					return names
+				}
+				for _, area := range searches {
+					if got, want := search(optionsOf(area, points[7])), namesIn(area, points); !slices.Equal(got, want) {
+						t.Errorf("%d replicas, %s: %+v has %q, want %q", setup.replicas, place.name, area, got, want)
+					}
+				}
+				if got := search("FROMLONLAT 0 0 BYRADIUS 19000 km COUNT 3 ANY"); len(got) != 3 {
+					t.Errorf("%d replicas, %s: ANY finds %q", setup.replicas, place.name, got)
+				}
+			}
 		}
-		for _, place := range []struct {
-			name string
-			c    *client
-			run  way
-		}{{"plain", primary, plainly}, {"MULTI", primary, inMulti}, {"script", primary, inScript}, {"no replica", other, plainly}, {"script, no replica", other, inScript}} {
-			search := func(options string) (names []string) {
-				before := w.rowsRead.Load()
-				reply := place.run(place.c, strings.Fields("GEOSEARCH "+key+" "+options))[0]
-				rows := w.rowsRead.Load() - before
-				if reply.IsError() || rows > 1500*int64(setup.replicas) {
-					t.Errorf("%d replicas, %s: %s reads %d rows: %.100s", setup.replicas, place.name, options, rows, show(reply))
-				}
-				for _, e := range reply.Elems {
-					names = append(names, e.Str)
-				}
-				slices.Sort(names)
-				return names
-			}
-			for _, area := range searches {
-				if got, want := search(optionsOf(area, points[7])), namesIn(area, points); !slices.Equal(got, want) {
-					t.Errorf("%d replicas, %s: %+v has %q, want %q", setup.replicas, place.name, area, got, want)
-				}
-			}
-			if got := search("FROMLONLAT 0 0 BYRADIUS 19000 km COUNT 3 ANY"); len(got) != 3 {
-				t.Errorf("%d replicas, %s: ANY finds %q", setup.replicas, place.name, got)
-			}
-		}
-	}
+	})
 }
 
 func optionsOf(a geo.Area, seventh geo.Point) string {
@@ -104,48 +107,52 @@ func namesIn(a geo.Area, points []geo.Point) (names []string) {
 // A search sees the writes before it in its transaction or script, and its coordinates keep their digits between nodes.
 func TestGeoSearchAfterWrites(t *testing.T) {
 	t.Parallel()
-	primary, other := newTown(t, 3, 2).dialFor("{c}")
-	fillMap(primary, "{c}map", 1000)
-	for _, run := range []way{plainly, inMulti, inScript} {
-		var commands [][]string
-		for line := range strings.Lines(`GEOADD {c}map 13.361389 38.115556 m1 13.3614 38.1156 m2 13.3614 38.1157 new
+	synctest.Test(t, func(t *testing.T) {
+		primary, other := newTown(t, 3, 2).dialFor("{c}")
+		fillMap(primary, "{c}map", 1000)
+		for _, run := range []way{plainly, inMulti, inScript} {
+			var commands [][]string
+			for line := range strings.Lines(`GEOADD {c}map 13.361389 38.115556 m1 13.3614 38.1156 m2 13.3614 38.1157 new
 			ZREM {c}map m2
 			GEOSEARCHSTORE {c}near {c}map FROMMEMBER new BYRADIUS 100 m
 			GEORADIUSBYMEMBER {c}near new 1 km DESC COUNT 1 WITHCOORD`) {
-			commands = append(commands, strings.Fields(line))
+				commands = append(commands, strings.Fields(line))
+			}
+			replies := run(other, commands...)
+			if got := show(replies[2]) + show(replies[3]); got != `:2[["m1" ["13.36138933897018433" "38.11555639549629859"]]]` {
+				t.Error(got)
+			}
+			other.do("GEOADD", "{c}map", "0", "0", "m1", "0", "0", "m2", "0", "0", "new")
 		}
-		replies := run(other, commands...)
-		if got := show(replies[2]) + show(replies[3]); got != `:2[["m1" ["13.36138933897018433" "38.11555639549629859"]]]` {
-			t.Error(got)
-		}
-		other.do("GEOADD", "{c}map", "0", "0", "m1", "0", "0", "m2", "0", "0", "new")
-	}
-	other.want(":3", "GEORADIUS", "{c}map", "0", "0", "1", "km", "STORE", "{c}near", "STORE", "elsewhere")
-	other.want(":3", "ZCARD", "elsewhere")
+		other.want(":3", "GEORADIUS", "{c}map", "0", "0", "1", "km", "STORE", "{c}near", "STORE", "elsewhere")
+		other.want(":3", "ZCARD", "elsewhere")
+	})
 }
 
 // A search at QUORUM finds a member that its own node has missed, also in a set that is small enough to be one row.
 func TestGeoSearchAsksReplicas(t *testing.T) {
 	t.Parallel()
-	w := newTown(t, 2, 2)
-	homes, _ := w.replicasOf("{c}")
-	stale, fresh := w.servers[homes[0]].dialPatient(), w.servers[homes[1]].dialPatient()
-	fillMap(stale, "{c}large", 1000)
-	keys := []string{"{c}small", "{c}large"}
-	for _, key := range keys {
-		stale.want(":1", "GEOADD", key, "179.9999", "10", "center")
-	}
-	cut := func(_, _ object.NodeID, _ peerwire.Message) bool { return true }
-	w.lose.Store(&cut)
-	w.held.Store(uint64(homes[0] + 1))
-	for _, key := range keys {
-		fresh.want(":1", "AT", "ONE", "GEOADD", key, "-179.9999", "10", "missed")
-	}
-	w.held.Store(0)
-	w.lose.Store(nil)
-	for _, key := range keys {
-		stale.want(`["center" "missed"]`, "GEORADIUSBYMEMBER", key, "center", "100", "m", "ASC")
-	}
+	synctest.Test(t, func(t *testing.T) {
+		w := newTown(t, 2, 2)
+		homes, _ := w.replicasOf("{c}")
+		stale, fresh := w.servers[homes[0]].dialForward(), w.servers[homes[1]].dialForward()
+		fillMap(stale, "{c}large", 1000)
+		keys := []string{"{c}small", "{c}large"}
+		for _, key := range keys {
+			stale.want(":1", "GEOADD", key, "179.9999", "10", "center")
+		}
+		cut := func(_, _ object.NodeID, _ peerwire.Message) bool { return true }
+		w.lose.Store(&cut)
+		w.held.Store(uint64(homes[0] + 1))
+		for _, key := range keys {
+			fresh.want(":1", "AT", "ONE", "GEOADD", key, "-179.9999", "10", "missed")
+		}
+		w.held.Store(0)
+		w.lose.Store(nil)
+		for _, key := range keys {
+			stale.want(`["center" "missed"]`, "GEORADIUSBYMEMBER", key, "center", "100", "m", "ASC")
+		}
+	})
 }
 
 // costSizes returns the elements of a large collection with one replica, and with two replicas, which take much longer to fill.

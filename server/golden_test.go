@@ -105,6 +105,7 @@ func blankProse(v resp.Value) {
 
 // The replies of both servers are compared as bytes. For lines after ~ the order does not matter.
 func TestRepliesAreThoseOfRedis(t *testing.T) {
+	t.Parallel()                                                           // Redis takes two seconds to become a cluster
 	b := newRig(t, func(o *Options) { o.Settings.SlowlogSlowerThan = -1 }) // or the slow log would depend on the machine
 	for mode, file := range map[string]string{"forward": forwardScript, "cluster": clusterScript} {
 		t.Run(mode, func(t *testing.T) {
@@ -359,6 +360,7 @@ var digits = regexp.MustCompile(`[0-9a-f]{40}|[0-9]+`)
 
 // Ids, addresses and counters differ, but the form of the replies is the same.
 func TestClusterMapsHaveTheShapeOfRedis(t *testing.T) {
+	t.Parallel() // Redis takes two seconds to become a cluster
 	b := newRig(t)
 	theirs, ours := realRedis(t, true), b.dial(b.cluster)
 	theirs.do("CONFIG", "SET", "cluster-announce-ip", "127.0.0.1")

@@ -11,6 +11,7 @@ import (
 	"strings"
 	"sync"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/rondokv/rondo/engine/object"
@@ -86,7 +87,7 @@ func timeless(v resp.Value, without ...string) string {
 			i++
 		case e.Kind == resp.KindInt && i == len(v.Elems)-2 && v.Elems[i+1].Kind == resp.KindInt:
 			if e.Int > 1000*longIdle { // a time of delivery
-				e.Int = time.Now().UnixMilli() + 1000 - e.Int
+				e.Int = time.Now().UnixMilli() + longIdle/2 - e.Int
 			}
 			parts = append(parts, fmt.Sprint("idle ", e.Int/longIdle))
 		default:
@@ -98,121 +99,131 @@ func timeless(v resp.Value, without ...string) string {
 
 // Random commands on groups get the replies that Redis gives, wherever they run.
 func TestGroupsAsInRedis(t *testing.T) {
-	rounds := 200
+	rounds := sized(75, 200)
 	if os.Getenv("RONDO_GROUPS_FULL") != "" {
 		rounds = 3000
 	}
-	redis, lone := realRedis(t, false), newRig(t)
-	_, forwarding := newTown(t, 3, 2).dialFor("{c}")
-	g := &groupLines{Rand: rand.New(rand.NewPCG(testseed.First(), 35))}
-	servers := []*client{lone.dialPatient(), forwarding}
-	skips := regexp.MustCompile("XDEL|XTRIM|ENTRIESREAD|LASTID")
-	_ = redis.conn.SetDeadline(time.Now().Add(5 * time.Minute))
-	for round := range rounds {
-		var commands [][]string
-		if round%50 == 0 {
-			commands = append(commands, []string{"DEL", "{c}a", "{c}b"})
-		}
-		// Redis 7.0 miscounts once a group has skipped entries. TestLagIsWhatIsLeft in package command checks the counts of such groups.
-		var miscounted []string
-		if round%200 >= 50 {
-			miscounted = []string{"entries-read", "lag"}
-		}
-		for n := len(commands) + 1 + g.IntN(15); len(commands) < n; {
-			for _, line := range g.next() {
-				if miscounted != nil || !skips.MatchString(line) {
-					commands = append(commands, strings.Fields(line))
+	redis, now := realRedis(t, false), time.Now()
+	synctest.Test(t, func(t *testing.T) {
+		time.Sleep(time.Until(now)) // timeless compares the times of Redis with the present
+		redis.t = t
+		lone := newRig(t)
+		_, forwarding := newTown(t, 3, 2).dialFor("{c}")
+		g := &groupLines{Rand: rand.New(rand.NewPCG(testseed.First(), 35))}
+		servers := []*client{lone.dialForward(), forwarding}
+		skips := regexp.MustCompile("XDEL|XTRIM|ENTRIESREAD|LASTID")
+		for round := range rounds {
+			var commands [][]string
+			if round%50 == 0 {
+				commands = append(commands, []string{"DEL", "{c}a", "{c}b"})
+			}
+			// Redis 7.0 miscounts once a group has skipped entries. TestLagIsWhatIsLeft in package command checks the counts of such groups.
+			var miscounted []string
+			if round%200 >= 50 {
+				miscounted = []string{"entries-read", "lag"}
+			}
+			for n := len(commands) + 1 + g.IntN(15); len(commands) < n; {
+				for _, line := range g.next() {
+					if miscounted != nil || !skips.MatchString(line) {
+						commands = append(commands, strings.Fields(line))
+					}
+				}
+			}
+			run := []way{plainly, inMulti, inScript}[round%3]
+			want := run(redis, commands...)
+			for server, c := range servers {
+				for i, got := range run(c, commands...) {
+					if timeless(got, miscounted...) != timeless(want[i], miscounted...) {
+						t.Fatalf("round %d, server %d, command %d of %q\nredis %s\nrondo %s", round, server, i, commands, show(want[i]), show(got))
+					}
 				}
 			}
 		}
-		run := []way{plainly, inMulti, inScript}[round%3]
-		want := run(redis, commands...)
-		for server, c := range servers {
-			for i, got := range run(c, commands...) {
-				if timeless(got, miscounted...) != timeless(want[i], miscounted...) {
-					t.Fatalf("round %d, server %d, command %d of %q\nredis %s\nrondo %s", round, server, i, commands, show(want[i]), show(got))
-				}
-			}
-		}
-	}
+	})
 }
 
 // In a cluster a script runs several times, and each run may generate other ids. The names of pending rows depend on them.
 func TestGroupsOverGeneratedIDs(t *testing.T) {
-	const script = `local id = redis.call('XADD', KEYS[1], '*', 'f', 'v')
-		for i = 1, 1000000 do end -- the next run has another time
+	synctest.Test(t, func(t *testing.T) {
+		const script = `local id = redis.call('XADD', KEYS[1], '*', 'f', 'v')
+		redis.call('INFO', '') -- the next run has another time
 		redis.call('XREADGROUP', 'GROUP', 'g', 'x', 'STREAMS', KEYS[1], '>')
 		return redis.call('XACK', KEYS[1], ARGV[1], id)`
-	w := newPatientTown(t, 2, 2)
-	c, _ := w.dialFor("{c}")
-	const n = 3000
-	fillGroup(c, n)
-	key := keyed("S", strconv.Itoa(n))[0]
-	c.do("XGROUP", "SETID", key, "g", "$")
-	before := w.rowsRead.Load()
-	c.want(":1", "EVAL", script, "1", key, "g")
-	if rows := w.rowsRead.Load() - before; rows > n {
-		t.Errorf("the script has read %d rows", rows)
-	}
-	c.want(":0", "EVAL", script, "1", key, "idle") // no range has the pending row of that group
+		w, _ := newHastyTown(t, 2)
+		c, _ := w.dialFor("{c}")
+		const n = 3000
+		fillGroup(c, n)
+		key := keyed("S", strconv.Itoa(n))[0]
+		c.do("XGROUP", "SETID", key, "g", "$")
+		before := w.rowsRead.Load()
+		c.want(":1", "EVAL", script, "1", key, "g")
+		if rows := w.rowsRead.Load() - before; rows > n {
+			t.Errorf("the script has read %d rows", rows)
+		}
+		c.want(":0", "EVAL", script, "1", key, "idle") // no range has the pending row of that group
+	})
 }
 
 // Consumers that read at the same time share the entries: none is delivered twice, and none is left.
 func TestConsumersShareEntries(t *testing.T) {
-	const entries, consumers = 300, 12
-	w := newTown(t, 3, 3)
-	c := w.servers[0].dialPatient()
-	c.want("OK", "XGROUP", "CREATE", "{c}s", "g", "0", "MKSTREAM")
-	for i := range entries {
-		c.do("XADD", "{c}s", strconv.Itoa(i+1), "f", "v")
-	}
-	var readers sync.WaitGroup
-	got := make([][]string, consumers)
-	for i := range consumers {
-		reader := w.servers[i%3].dialPatient()
-		readers.Go(func() {
-			for {
-				v := reader.do("XREADGROUP", "GROUP", "g", strconv.Itoa(i), "COUNT", "2", "STREAMS", "{c}s", ">")
-				if v.IsError() {
-					t.Error(v.Str)
+	synctest.Test(t, func(t *testing.T) {
+		const entries, consumers = 300, 12
+		w := newBusyTown(t, 3, 3)
+		c := w.servers[0].dialForward()
+		c.want("OK", "XGROUP", "CREATE", "{c}s", "g", "0", "MKSTREAM")
+		for i := range entries {
+			c.do("XADD", "{c}s", strconv.Itoa(i+1), "f", "v")
+		}
+		var readers sync.WaitGroup
+		got := make([][]string, consumers)
+		for i := range consumers {
+			reader := w.servers[i%3].dialForward()
+			readers.Go(func() {
+				for {
+					v := reader.do("XREADGROUP", "GROUP", "g", strconv.Itoa(i), "COUNT", "2", "STREAMS", "{c}s", ">")
+					if v.IsError() {
+						t.Error(v.Str)
+					}
+					if len(v.Elems) == 0 {
+						return
+					}
+					got[i] = append(got[i], deliveredIDs(v)...)
 				}
-				if len(v.Elems) == 0 {
-					return
-				}
-				got[i] = append(got[i], deliveredIDs(v)...)
-			}
-		})
-	}
-	readers.Wait()
-	all := slices.Sorted(slices.Values(slices.Concat(got...)))
-	if n := len(all); n != entries || len(slices.Compact(all)) != entries {
-		t.Errorf("%d deliveries of %d entries", n, entries)
-	}
-	if pending := c.do("XPENDING", "{c}s", "g").Elems[0].Int; pending != entries {
-		t.Errorf("%d entries are pending, want %d", pending, entries)
-	}
+			})
+		}
+		readers.Wait()
+		all := slices.Sorted(slices.Values(slices.Concat(got...)))
+		if n := len(all); n != entries || len(slices.Compact(all)) != entries {
+			t.Errorf("%d deliveries of %d entries", n, entries)
+		}
+		if pending := c.do("XPENDING", "{c}s", "g").Elems[0].Int; pending != entries {
+			t.Errorf("%d entries are pending, want %d", pending, entries)
+		}
+	})
 }
 
 // Waiting consumers take turns, and each group gets every entry. A destroyed group ends the wait.
 func TestConsumersWait(t *testing.T) {
-	w := newTown(t, 3, 2)
-	r := w.servers[0]
-	c := r.dial(r.forward)
-	for _, name := range []string{"g", "h"} {
-		c.want("OK", "XGROUP", "CREATE", "s", name, "$", "MKSTREAM")
-		c.want("OK", "XGROUP", "CREATE", "other", name, "$", "MKSTREAM")
-	}
-	var readers []*client
-	for i, name := range []string{"g", "g", "h", "g"} {
-		readers = append(readers, r.waits(c, strconv.Itoa(i+1), "XREADGROUP", "GROUP", name, strconv.Itoa(i), "BLOCK", "0", "STREAMS", "other", "s", ">", ">"))
-	}
-	c.do("XADD", "s", "1", "f", "v")
-	readers[0].next("[" + oneEntry("s", "1-0") + "]")
-	readers[2].next("[" + oneEntry("s", "1-0") + "]")
-	c.do("XADD", "other", "2", "f", "v")
-	readers[1].next("[" + oneEntry("other", "2-0") + "]")
-	c.want(":1", "XGROUP", "DESTROY", "s", "g")
-	readers[3].next("-NOGROUP No such key 's' or consumer group 'g' in XREADGROUP with GROUP option")
+	synctest.Test(t, func(t *testing.T) {
+		w := newTown(t, 3, 2)
+		r := w.servers[0]
+		c := r.dial(r.forward)
+		for _, name := range []string{"g", "h"} {
+			c.want("OK", "XGROUP", "CREATE", "s", name, "$", "MKSTREAM")
+			c.want("OK", "XGROUP", "CREATE", "other", name, "$", "MKSTREAM")
+		}
+		var readers []*client
+		for i, name := range []string{"g", "g", "h", "g"} {
+			readers = append(readers, r.waits(c, strconv.Itoa(i+1), "XREADGROUP", "GROUP", name, strconv.Itoa(i), "BLOCK", "0", "STREAMS", "other", "s", ">", ">"))
+		}
+		c.do("XADD", "s", "1", "f", "v")
+		readers[0].next("[" + oneEntry("s", "1-0") + "]")
+		readers[2].next("[" + oneEntry("s", "1-0") + "]")
+		c.do("XADD", "other", "2", "f", "v")
+		readers[1].next("[" + oneEntry("other", "2-0") + "]")
+		c.want(":1", "XGROUP", "DESTROY", "s", "g")
+		readers[3].next("-NOGROUP No such key 's' or consumer group 'g' in XREADGROUP with GROUP option")
+	})
 }
 
 // deliveredIDs returns the ids in a reply of XREADGROUP on one stream.
@@ -226,12 +237,13 @@ func deliveredIDs(v resp.Value) (ids []string) {
 }
 
 // splitAndHeal runs the commands of each side on one of two nodes while the other is down. A side's writes are later than those of the side before.
+// A read of a group may then be repeated until the hints have arrived. That takes a timer, so the town needs a latency.
 func (w *town) splitAndHeal(version uint64, sides [2][]string) {
 	w.t.Helper()
 	for i, lines := range sides {
 		w.down[i].Store(false)
 		w.kill(1-i, version+uint64(i))
-		c := w.servers[i].dialPatient()
+		c := w.servers[i].dialForward()
 		for _, line := range lines {
 			if v := c.do(strings.Fields("AT ONE " + line)...); v.IsError() && !strings.Contains(v.Str, "GROUP") {
 				w.t.Fatalf("side %d: %s: %s", i, line, v.Str)
@@ -292,9 +304,9 @@ func TestGroupsAfterSplit(t *testing.T) {
 			},
 		},
 	} {
-		t.Run(name, func(t *testing.T) {
-			w := newTown(t, 2, 2)
-			c := w.servers[0].dialPatient()
+		runVirtual(t, name, func(t *testing.T) {
+			w := newBusyTown(t, 2, 2) // see splitAndHeal
+			c := w.servers[0].dialForward()
 			for _, line := range []string{"XADD s 1 f v", "XADD s 2 f v", "XADD s 3 f v", "XADD s 4 f v", "XGROUP CREATE s g 0", read + "x COUNT 2 STREAMS s >"} {
 				atAll(c, line)
 			}
@@ -310,53 +322,57 @@ func TestGroupsAfterSplit(t *testing.T) {
 
 // Whatever two sides have done, all views of the pending entries agree afterwards, and the group can be drained.
 func TestGroupsAgreeAfterAnySplit(t *testing.T) {
-	w := newTown(t, 2, 2)
-	c := w.servers[0].dialPatient()
-	g := &groupLines{Rand: rand.New(rand.NewPCG(testseed.First(), 36))}
-	for round := range uint64(10) {
-		atAll(c, "XGROUP CREATE {c}a "+fmt.Sprint(round)+" 0 MKSTREAM")
-		var sides [2][]string
-		for i := range 200 {
-			sides[i%2] = append(sides[i%2], g.next()...)
+	synctest.Test(t, func(t *testing.T) {
+		w := newBusyTown(t, 2, 2) // see splitAndHeal
+		c := w.servers[0].dialForward()
+		g := &groupLines{Rand: rand.New(rand.NewPCG(testseed.First(), 36))}
+		for round := range uint64(sized(3, 10)) {
+			atAll(c, "XGROUP CREATE {c}a "+fmt.Sprint(round)+" 0 MKSTREAM")
+			var sides [2][]string
+			for i := range 200 {
+				sides[i%2] = append(sides[i%2], g.next()...)
+			}
+			for i := range sides {
+				sides[i] = slices.DeleteFunc(sides[i], func(line string) bool { return strings.HasPrefix(line, "XINFO") })
+			}
+			w.splitAndHeal(2+3*round, sides)
+			c.do("AT", "ALL", "XGROUP", "CREATE", "{c}a", "g", "0")
+			checkPendingViews(t, c, "{c}a", "g")
 		}
-		for i := range sides {
-			sides[i] = slices.DeleteFunc(sides[i], func(line string) bool { return strings.HasPrefix(line, "XINFO") })
+		atAll(c, "XGROUP SETID {c}a g 0")
+		atAll(c, "XREADGROUP GROUP g x STREAMS {c}a >")
+		for _, p := range atAll(c, "XPENDING {c}a g - + 9999").Elems {
+			atAll(c, "XACK {c}a g "+p.Elems[0].Str)
 		}
-		w.splitAndHeal(2+3*round, sides)
-		c.do("AT", "ALL", "XGROUP", "CREATE", "{c}a", "g", "0")
-		checkPendingViews(t, c, "{c}a", "g")
-	}
-	atAll(c, "XGROUP SETID {c}a g 0")
-	atAll(c, "XREADGROUP GROUP g x STREAMS {c}a >")
-	for _, p := range atAll(c, "XPENDING {c}a g - + 9999").Elems {
-		atAll(c, "XACK {c}a g "+p.Elems[0].Str)
-	}
-	if checkPendingViews(t, c, "{c}a", "g") != 0 {
-		t.Error("entries are still pending")
-	}
+		if checkPendingViews(t, c, "{c}a", "g") != 0 {
+			t.Error("entries are still pending")
+		}
+	})
 }
 
 // Many pending entries are counted by the store. The counts follow acknowledgements and claims, and a split does not make them wrong.
 func TestManyPendingAreCounted(t *testing.T) {
-	w := newTown(t, 2, 2)
-	c := w.servers[0].dialPatient()
-	fillGroup(c, 600)
-	const key = "{c}S600"
-	check := func(want int) {
-		t.Helper()
-		if got := checkPendingViews(t, c, key, "g"); got != want {
-			t.Errorf("%d entries are pending, want %d", got, want)
+	synctest.Test(t, func(t *testing.T) {
+		w := newBusyTown(t, 2, 2) // see splitAndHeal
+		c := w.servers[0].dialForward()
+		fillGroup(c, 600)
+		const key = "{c}S600"
+		check := func(want int) {
+			t.Helper()
+			if got := checkPendingViews(t, c, key, "g"); got != want {
+				t.Errorf("%d entries are pending, want %d", got, want)
+			}
 		}
-	}
-	check(600)
-	atAll(c, "XACK "+key+" g 1 300 600")
-	atAll(c, "XAUTOCLAIM "+key+" g y 0 100 COUNT 280")
-	check(597)
-	w.splitAndHeal(2, [2][]string{{"XCLAIM " + key + " g y 0 2 3", "XACK " + key + " g 4"}, {"XCLAIM " + key + " g z 0 2", "XACK " + key + " g 3 5"}})
-	check(594) // with stale owned rows, which the reads of history remove
-	check(594)
-	w.splitAndHeal(5, [2][]string{{"XCLAIM " + key + " g gone 0 7"}, {"XGROUP CREATECONSUMER " + key + " g gone", "XGROUP DELCONSUMER " + key + " g gone"}})
-	check(594)
+		check(600)
+		atAll(c, "XACK "+key+" g 1 300 600")
+		atAll(c, "XAUTOCLAIM "+key+" g y 0 100 COUNT 280")
+		check(597)
+		w.splitAndHeal(2, [2][]string{{"XCLAIM " + key + " g y 0 2 3", "XACK " + key + " g 4"}, {"XCLAIM " + key + " g z 0 2", "XACK " + key + " g 3 5"}})
+		check(594) // with stale owned rows, which the reads of history remove
+		check(594)
+		w.splitAndHeal(5, [2][]string{{"XCLAIM " + key + " g gone 0 7"}, {"XGROUP CREATECONSUMER " + key + " g gone", "XGROUP DELCONSUMER " + key + " g gone"}})
+		check(594)
+	})
 }
 
 // checkPendingViews compares the counts, the list of the group and the lists of its consumers. It returns the number of pending entries.
@@ -397,41 +413,43 @@ var groupCounts = []string{"XPENDING S g", "XINFO CONSUMERS S g", "XINFO GROUPS 
 
 // The commands on a group read as many rows with many pending entries as with few. With RONDO_COST_FULL=1 a million are pending.
 func TestRowsReadOfGroups(t *testing.T) {
-	small, large := 600, 10_000
-	if os.Getenv("RONDO_COST_FULL") != "" {
-		large = 1_000_000
-	}
-	for replicas := 1; replicas <= 2; replicas++ {
-		w := newTown(t, 2, replicas)
-		c, _ := w.dialFor("{c}")
-		fillGroup(c, small)
-		fillGroup(c, large)
-		id := 100
-		rows := func(run way, line string, n int) int64 {
-			least := int64(math.MaxInt64)
-			for range 2 {
-				id++
-				args := keyed(strings.ReplaceAll(line+" ", " ID ", fmt.Sprintf(" %d ", id)), strconv.Itoa(n))
-				before := w.rowsRead.Load()
-				if v := run(c, args)[0]; v.IsError() {
-					t.Errorf("%s: %s", line, v.Str)
-				}
-				least = min(least, w.rowsRead.Load()-before)
-			}
-			return least
+	synctest.Test(t, func(t *testing.T) {
+		small, large := 600, sized(3000, 10_000)
+		if os.Getenv("RONDO_COST_FULL") != "" {
+			large = 1_000_000
 		}
-		for place, run := range []way{plainly, inMulti, inScript} {
-			for _, line := range slices.Concat(groupCommands, groupCounts) {
-				slack := int64(100)
-				if slices.Contains(groupCounts, line) {
-					slack = int64(large / 2)
+		for replicas := 1; replicas <= 2; replicas++ {
+			w := newTown(t, 2, replicas)
+			c, _ := w.dialFor("{c}")
+			fillGroup(c, small)
+			fillGroup(c, large)
+			id := 100
+			rows := func(run way, line string, n int) int64 {
+				least := int64(math.MaxInt64)
+				for range 2 {
+					id++
+					args := keyed(strings.ReplaceAll(line+" ", " ID ", fmt.Sprintf(" %d ", id)), strconv.Itoa(n))
+					before := w.rowsRead.Load()
+					if v := run(c, args)[0]; v.IsError() {
+						t.Errorf("%s: %s", line, v.Str)
+					}
+					least = min(least, w.rowsRead.Load()-before)
 				}
-				if few, many := rows(run, line, small), rows(run, line, large); many > few+slack {
-					t.Errorf("%d replicas, way %d: %s reads %d rows with %d pending and %d with %d", replicas, place, line, few, small, many, large)
+				return least
+			}
+			for place, run := range []way{plainly, inMulti, inScript} {
+				for _, line := range slices.Concat(groupCommands, groupCounts) {
+					slack := int64(100)
+					if slices.Contains(groupCounts, line) {
+						slack = int64(large / 2)
+					}
+					if few, many := rows(run, line, small), rows(run, line, large); many > few+slack {
+						t.Errorf("%d replicas, way %d: %s reads %d rows with %d pending and %d with %d", replicas, place, line, few, small, many, large)
+					}
 				}
 			}
 		}
-	}
+	})
 }
 
 // fillGroup makes the stream of groupCommands, with n pending entries and 600 new ones.

@@ -37,10 +37,13 @@ func TestKillWaitsForNobody(t *testing.T) {
 		{"held back with more behind", [][]string{{"SET", "k", "late"}, {"SET", "k", "later"}}, func(s *session) bool { return s.blocked.active.Load() }},
 		{"in DEBUG SLEEP", [][]string{{"DEBUG", "SLEEP", "1000"}, {"SET", "k", "late"}},
 			func(s *session) bool { c := s.lastCmd.Load(); return c != nil && c.Name == "debug" }},
-		{"not reading its replies", slicesOf(60, "ECHO", long), func(s *session) bool { return s.conn.Unsent() > 0 && s.conn.BytesOut() > 1<<20 }},
+		{"not reading its replies", slicesOf(sized(16, 60), "ECHO", long), func(s *session) bool { return s.conn.Unsent() > 0 && s.conn.BytesOut() > 1<<20 }},
 		{"a monitor", [][]string{{"MONITOR"}}, func(s *session) bool { return s.srv.monitors.Has(s.id) }},
 	} {
 		for _, filter := range [][]string{{"ID", ""}, {"ADDR", ""}, {"TYPE", "normal"}, {"USER", "default"}} {
+			if testing.Short() && len(busy.send) > 3 && filter[0] != "ID" { // it sends many megabytes
+				continue
+			}
 			t.Run(busy.what+" by "+filter[0], func(t *testing.T) {
 				r := newRig(t)
 				killer, victim := r.dial(r.cluster), r.dial(r.forward)
@@ -153,7 +156,7 @@ func TestShutdownLeavesStuckCommandsBehind(t *testing.T) {
 		if !errors.Is(err, context.Canceled) {
 			t.Errorf("Shutdown: %v", err)
 		}
-	case <-time.After(20 * time.Second):
+	case <-time.After(hangLimit):
 		t.Error("Shutdown waits for a command that is stuck")
 	}
 	c.wantEnd()

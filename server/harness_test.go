@@ -3,24 +3,38 @@ package server
 import (
 	"context"
 	"errors"
+	"flag"
 	"fmt"
 	"io"
 	"net"
+	"runtime/debug"
+	"slices"
 	"strconv"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/rondokv/rondo/cluster"
 	"github.com/rondokv/rondo/engine/memstore"
 	"github.com/rondokv/rondo/engine/object"
-	"github.com/rondokv/rondo/internal/test/testenv"
 	"github.com/rondokv/rondo/resp"
 	"github.com/rondokv/rondo/server/command"
 	"github.com/rondokv/rondo/server/script"
 	"github.com/rondokv/rondo/server/topology"
 )
+
+// TestMain limits the heap. A node takes megabytes, and its pools keep it alive for two collections after its test. With a high GOGC,
+// the heap would grow with each collection, to many gigabytes.
+func TestMain(m *testing.M) {
+	flag.Parse()
+	if flag.Lookup("test.bench").Value.String() == "" {
+		debug.SetMemoryLimit(int64(sized(640, 2048)) << 20)
+	}
+	m.Run()
+}
 
 // failingStore is the store in memory, but its reads fail on demand.
 type failingStore struct {
@@ -45,14 +59,60 @@ func (f *failingStore) Get(dst, key []byte) ([]byte, error) {
 	return f.Locked.Get(dst, key)
 }
 
-// rig is a server on loopback, with a node over a mapStore.
+// rig is a server with a node over a store in memory.
+//
+// Inside synctest.Test its ports are in memory, and it has the product's timeouts. Outside, it has sockets on loopback, and no timeout that
+// a slow machine could reach. So a test needs synctest.Test if it uses a short TTL, counts work, or meets any other timer.
 type rig struct {
 	t     testing.TB
 	srv   *Server
-	store *failingStore
+	store *failingStore // nil in a town
 	// The addresses of the two ports.
 	cluster, forward string
 	node             *cluster.Node
+}
+
+// hangLimit ends a wait that only a fault makes so long.
+const hangLimit = 5 * time.Minute
+
+// inVirtualTime reports whether the caller runs inside synctest.Test, whose times have no monotonic reading.
+func inVirtualTime() bool { return !strings.Contains(time.Now().String(), " m=") }
+
+// runVirtual runs a subtest inside synctest.Test, which allows no further subtests.
+func runVirtual(t *testing.T, name string, test func(t *testing.T)) {
+	t.Helper()
+	t.Run(name, func(t *testing.T) { synctest.Test(t, test) })
+}
+
+// sized returns the size of the short form or of the full form.
+func sized(short, full int) int {
+	if testing.Short() {
+		return short
+	}
+	return full
+}
+
+// narrowSlots returns the slots of a partition, for nodes with many partitions. The short form has fewer, since each takes time to start.
+func narrowSlots() int { return sized(256, 16) }
+
+func operationTimeout() time.Duration {
+	if inVirtualTime() {
+		return cluster.DefaultTimeout
+	}
+	return hangLimit
+}
+
+// newScriptClock returns a script.Options.Now that counts work and virtual time, and never the machine's time. Each reading takes a microsecond.
+func newScriptClock() func() int64 {
+	var readings atomic.Int64
+	began, virtual := time.Now(), inVirtualTime()
+	return func() int64 {
+		now := time.Duration(readings.Add(1)) * time.Microsecond
+		if virtual {
+			now += time.Since(began)
+		}
+		return int64(now)
+	}
 }
 
 func newRig(t testing.TB, change ...func(*Options)) *rig {
@@ -63,55 +123,72 @@ func newRig(t testing.TB, change ...func(*Options)) *rig {
 // newRigOver is newRig with something between the node and the store.
 func newRigOver(t testing.TB, over func(*failingStore) cluster.Store, change ...func(*Options)) *rig {
 	t.Helper()
-	return startRig(t, 16, over, change...)
-}
-
-// newRigFor starts a server whose options name another node. The rig's own node stays unused, and starts much faster with few partitions.
-func newRigFor(t testing.TB, change ...func(*Options)) *rig {
-	t.Helper()
-	return startRig(t, 1024, func(s *failingStore) cluster.Store { return s }, change...)
-}
-
-func startRig(t testing.TB, slotsPerPartition int, over func(*failingStore) cluster.Store, change ...func(*Options)) *rig {
-	t.Helper()
-	r := &rig{t: t, store: &failingStore{Locked: memstore.WithLock(memstore.New())}}
+	store := &failingStore{Locked: memstore.WithLock(memstore.New())}
 	node, err := cluster.NewNode(cluster.Options{
-		Store: over(r.store), ID: 1, Inc: 2, Secret: object.Secret{K0: 1, K1: 2}, SlotsPerPartition: slotsPerPartition,
+		Store: over(store), ID: 1, Inc: 2, Secret: object.Secret{K0: 1, K1: 2}, SlotsPerPartition: narrowSlots(), Timeout: operationTimeout(),
 		RaiseCeiling: func(object.HLC) error { return nil }, KeepsSiblings: isCart, LinearOnly: isLinearOnly, Lifetime: lifetimeOfCached,
 	})
 	if err != nil {
 		t.Fatal(err)
 	}
-	r.node = node
-	o := Options{Node: node, Keys: node.Keyspace(), Settings: DefaultSettings(), Version: "test"}
+	t.Cleanup(node.Close)
+	r := serve(t, node, script.NewEngine(script.Options{Now: newScriptClock()}), change...)
+	r.store = store
+	return r
+}
+
+// serve starts a server for a node. The caller closes the node.
+func serve(t testing.TB, node *cluster.Node, scripts *script.Engine, change ...func(*Options)) *rig {
+	t.Helper()
+	o := Options{Node: node, Keys: node.Keyspace(), Scripts: scripts, Settings: DefaultSettings(), OperationTimeout: operationTimeout(), Version: "test"}
 	o.Cluster, o.Forward = listen(t), listen(t)
-	r.cluster, r.forward = o.Cluster.Addr().String(), o.Forward.Addr().String()
 	o.Topology = topology.NewRingOfOne(1, topology.Member{Node: 1, Host: "127.0.0.1", Port: o.Cluster.Addr().(*net.TCPAddr).Port, PeerPort: 16379})
+	r := &rig{t: t, node: node, cluster: o.Cluster.Addr().String(), forward: o.Forward.Addr().String()}
 	for _, f := range change {
 		f(&o)
 	}
+	var err error
 	if r.srv, err = New(o); err != nil {
 		t.Fatal(err)
 	}
 	r.srv.Start()
+	if inVirtualTime() {
+		time.Sleep(time.Microsecond) // nodes and servers count their time from their start, and take 0 for no time
+	}
 	t.Cleanup(func() {
-		ctx, cancel := context.WithTimeout(context.Background(), 10*time.Second)
+		ctx, cancel := context.WithTimeout(context.Background(), hangLimit)
 		defer cancel()
 		if err := r.srv.Shutdown(ctx); err != nil {
 			t.Errorf("shutdown: %v", err)
 		}
-		node.Close()
 	})
 	return r
 }
 
 func listen(t testing.TB) net.Listener {
 	t.Helper()
+	if inVirtualTime() {
+		return listenMemory()
+	}
 	ln, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
 		t.Fatal(err)
 	}
 	return ln
+}
+
+// connect connects to a listener of listen.
+func connect(addr string) (net.Conn, error) {
+	if inVirtualTime() {
+		return dialMemory(addr)
+	}
+	return net.Dial("tcp", addr)
+}
+
+// bufferedConn is a TCP connection, or a connection in memory.
+type bufferedConn interface {
+	SetReadBuffer(bytes int) error
+	SetWriteBuffer(bytes int) error
 }
 
 // client is a raw client: it sends bytes and reads replies.
@@ -123,15 +200,17 @@ type client struct {
 
 func (r *rig) dial(addr string) *client {
 	r.t.Helper()
-	conn, err := net.Dial("tcp", addr)
+	conn, err := connect(addr)
 	if err != nil {
 		r.t.Fatal(err)
 	}
 	c := &client{t: r.t, conn: conn}
 	r.t.Cleanup(func() { _ = conn.Close() })
-	_ = conn.SetDeadline(time.Now().Add(testenv.Slowdown * 30 * time.Second))
+	_ = conn.SetDeadline(time.Now().Add(hangLimit))
 	return c
 }
+
+func (r *rig) dialForward() *client { return r.dial(r.forward) }
 
 // encode returns a command as a RESP array.
 func encode(words ...string) []byte {
@@ -162,9 +241,11 @@ func (c *client) read() (resp.Value, error) {
 				return v, err
 			}
 		}
-		chunk := make([]byte, 64<<10)
-		n, err := c.conn.Read(chunk)
-		c.buf = append(c.buf, chunk[:n]...)
+		if cap(c.buf)-len(c.buf) < 1<<10 {
+			c.buf = slices.Grow(c.buf, max(len(c.buf), 4<<10))
+		}
+		n, err := c.conn.Read(c.buf[len(c.buf):cap(c.buf)])
+		c.buf = c.buf[:len(c.buf)+n]
 		if n == 0 && err != nil {
 			return resp.Value{}, err
 		}
@@ -249,12 +330,12 @@ func show(v resp.Value) string {
 // eventually waits for a condition that another goroutine makes true.
 func eventually(t testing.TB, what string, ok func() bool) {
 	t.Helper()
-	deadline := time.Now().Add(10 * time.Second)
-	for !ok() {
+	deadline := time.Now().Add(hangLimit)
+	for pause := 10 * time.Microsecond; !ok(); pause = min(2*pause, 10*time.Millisecond) {
 		if time.Now().After(deadline) {
 			t.Fatalf("not in time: %s", what)
 		}
-		time.Sleep(time.Millisecond) // polls; it orders nothing
+		time.Sleep(pause) // polls; it orders nothing
 	}
 }
 
@@ -279,8 +360,8 @@ func DefaultSettings() Settings {
 		QueryBufferLimit:  1 << 30,
 		OutputBufferLimit: 256 << 20,
 		PubSubLimits:      PushLimits{Hard: 32 << 20, Soft: 8 << 20, SoftFor: 60 * time.Second},
-		WriteTimeout:      60 * time.Second,
-		CommandTimeout:    60 * time.Second,
+		WriteTimeout:      time.Hour,
+		CommandTimeout:    time.Hour,
 		SlowlogSlowerThan: 10 * time.Millisecond,
 		SlowlogMaxLen:     128,
 		ACLLogMaxLen:      128,

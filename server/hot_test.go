@@ -1,12 +1,11 @@
 package server
 
 import (
-	"runtime"
 	"slices"
 	"strings"
 	"sync/atomic"
 	"testing"
-	"time"
+	"testing/synctest"
 
 	peerwire "github.com/rondokv/rondo/cluster/wire"
 	"github.com/rondokv/rondo/engine/object"
@@ -20,7 +19,7 @@ type hotKey struct {
 }
 
 func newHotKey(t *testing.T, replicas int) *hotKey {
-	h := &hotKey{town: newPatientTown(t, 3, replicas)}
+	h := &hotKey{town: newTown(t, 3, replicas)}
 	h.client().want(":1", "INCR", "{q}warm")
 	for i, n := range h.nodes {
 		if n.Stats().Ballots > 0 {
@@ -32,15 +31,6 @@ func newHotKey(t *testing.T, replicas int) *hotKey {
 
 func (h *hotKey) client() *client { return h.servers[h.primary].dial(h.servers[h.primary].forward) }
 
-func (h *hotKey) until(what string, done func() bool) {
-	h.t.Helper()
-	for end := time.Now().Add(20 * time.Second); !done(); runtime.Gosched() {
-		if time.Now().After(end) {
-			h.t.Fatalf("%s has not happened", what)
-		}
-	}
-}
-
 // stall begins the write that locks {q}a. Its Accepts are lost until resume.
 func (h *hotKey) stall() {
 	h.lose.Store(new(func(_, _ object.NodeID, m peerwire.Message) bool {
@@ -51,7 +41,7 @@ func (h *hotKey) stall() {
 		return ok
 	}))
 	h.client().send(encode("INCR", "{q}a"))
-	h.until("the first Accept", h.stalled.Load)
+	eventually(h.t, "the first Accept", h.stalled.Load)
 }
 
 func (h *hotKey) resume() { h.lose.Store(nil) }
@@ -60,7 +50,7 @@ func (h *hotKey) resume() { h.lose.Store(nil) }
 func (h *hotKey) queue(c *client, line string) {
 	before := h.nodes[h.primary].Stats().LockWaits
 	c.send(encode(strings.Fields(line)...))
-	h.until("the wait of "+line, func() bool { return h.nodes[h.primary].Stats().LockWaits > before })
+	eventually(h.t, "the wait of "+line, func() bool { return h.nodes[h.primary].Stats().LockWaits > before })
 }
 
 func TestWaitingOperationsShareABatch(t *testing.T) {
@@ -75,7 +65,7 @@ func TestWaitingOperationsShareABatch(t *testing.T) {
 		{"ALL", 3, "AT ALL INCR {q}a|AT ALL INCR {q}a", ":2|:3"},
 		{"two replicas", 2, "INCR {q}a|INCR {q}a", ":2|:3"},
 	} {
-		t.Run(c.name, func(t *testing.T) {
+		runVirtual(t, c.name, func(t *testing.T) {
 			h := newHotKey(t, c.replicas)
 			h.stall()
 			var clients []*client
@@ -96,56 +86,60 @@ func TestWaitingOperationsShareABatch(t *testing.T) {
 
 // A client with NOLOOP gets an invalidation only for the key that another member of its batch has changed too.
 func TestNoLoopInABatch(t *testing.T) {
-	h := newHotKey(t, 3)
-	c, other := h.client(), h.client()
-	c.do("HELLO", "3")
-	c.want("OK", "CLIENT", "TRACKING", "ON", "NOLOOP")
-	c.do("MGET", "{q}own", "{q}shared")
-	h.stall()
-	h.queue(c, "MSET {q}a 5 {q}own 1 {q}shared 1")
-	h.queue(other, "INCR {q}shared")
-	h.resume()
-	other.next(":2")
-	if _, batched := h.transactions(); batched != 2 {
-		t.Errorf("%d operations were batched, want 2", batched)
-	}
-	c.send(encode("PING"))
-	var got []string
-	for !slices.Contains(got, "PONG") {
-		v, err := c.read()
-		if err != nil {
-			t.Fatal(err)
+	synctest.Test(t, func(t *testing.T) {
+		h := newHotKey(t, 3)
+		c, other := h.client(), h.client()
+		c.do("HELLO", "3")
+		c.want("OK", "CLIENT", "TRACKING", "ON", "NOLOOP")
+		c.do("MGET", "{q}own", "{q}shared")
+		h.stall()
+		h.queue(c, "MSET {q}a 5 {q}own 1 {q}shared 1")
+		h.queue(other, "INCR {q}shared")
+		h.resume()
+		other.next(":2")
+		if _, batched := h.transactions(); batched != 2 {
+			t.Errorf("%d operations were batched, want 2", batched)
 		}
-		got = append(got, show(v))
-	}
-	if all := strings.Join(got, " "); !strings.Contains(all, "{q}shared") || strings.Contains(all, "{q}own") {
-		t.Errorf("the client has got %s, want an invalidation of only {q}shared", all)
-	}
+		c.send(encode("PING"))
+		var got []string
+		for !slices.Contains(got, "PONG") {
+			v, err := c.read()
+			if err != nil {
+				t.Fatal(err)
+			}
+			got = append(got, show(v))
+		}
+		if all := strings.Join(got, " "); !strings.Contains(all, "{q}shared") || strings.Contains(all, "{q}own") {
+			t.Errorf("the client has got %s, want an invalidation of only {q}shared", all)
+		}
+	})
 }
 
 // The commands of a pipeline share their commits, and the replicas compare no elements for them.
 func TestStreamPipelineGathersOnce(t *testing.T) {
-	const entries = 300
-	h := newHotKey(t, 3)
-	c := h.client()
-	c.want("OK", "XGROUP", "CREATE", "{q}s", "g", "$", "MKSTREAM")
-	var parts atomic.Int64
-	h.lose.Store(new(func(_, _ object.NodeID, m peerwire.Message) bool {
-		if read, ok := m.(*peerwire.Read); ok {
-			parts.Add(int64(len(read.Keys[0].Runs) + len(read.Keys[0].Elements)))
+	synctest.Test(t, func(t *testing.T) {
+		const entries = 300
+		h := newHotKey(t, 3)
+		c := h.client()
+		c.want("OK", "XGROUP", "CREATE", "{q}s", "g", "$", "MKSTREAM")
+		var parts atomic.Int64
+		h.lose.Store(new(func(_, _ object.NodeID, m peerwire.Message) bool {
+			if read, ok := m.(*peerwire.Read); ok {
+				parts.Add(int64(len(read.Keys[0].Runs) + len(read.Keys[0].Elements)))
+			}
+			return false
+		}))
+		c.send(slices.Repeat(encode("XADD", "{q}s", "MAXLEN", "200", "*", "f", "v"), entries))
+		for range entries {
+			if v, err := c.read(); err != nil || v.IsError() {
+				t.Fatal(show(v), err)
+			}
 		}
-		return false
-	}))
-	c.send(slices.Repeat(encode("XADD", "{q}s", "MAXLEN", "200", "*", "f", "v"), entries))
-	for range entries {
-		if v, err := c.read(); err != nil || v.IsError() {
-			t.Fatal(show(v), err)
+		if v := c.do("XREADGROUP", "GROUP", "g", "c", "STREAMS", "{q}s", ">"); len(v.Elems[0].Elems[1].Elems) != 200 {
+			t.Errorf("the group gets %d entries, want 200", len(v.Elems[0].Elems[1].Elems))
 		}
-	}
-	if v := c.do("XREADGROUP", "GROUP", "g", "c", "STREAMS", "{q}s", ">"); len(v.Elems[0].Elems[1].Elems) != 200 {
-		t.Errorf("the group gets %d entries, want 200", len(v.Elems[0].Elems[1].Elems))
-	}
-	if commits, _ := h.transactions(); commits > entries/10 || parts.Load() > 0 {
-		t.Errorf("%d commits, and %d ranges or elements compared; want at most %d, and none", commits, parts.Load(), entries/10)
-	}
+		if commits, _ := h.transactions(); commits > entries/10 || parts.Load() > 0 {
+			t.Errorf("%d commits, and %d ranges or elements compared; want at most %d, and none", commits, parts.Load(), entries/10)
+		}
+	})
 }

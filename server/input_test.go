@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"strings"
 	"testing"
+	"testing/synctest"
 
 	"github.com/rondokv/rondo/server/conn"
 )
@@ -64,11 +65,13 @@ func TestInputIsReusedOnlyIfNothingKeepsIt(t *testing.T) {
 
 // A write is answered before the last replica has it, and may become a hint later.
 func TestInputIsNotReusedOnARing(t *testing.T) {
-	for i, r := range newTown(t, 3, 3).servers {
-		if serveAndOverwrite(scriptedSession(r), "SET k v") {
-			t.Errorf("node %d reuses the input", i)
+	synctest.Test(t, func(t *testing.T) {
+		for i, r := range newTown(t, 3, 3).servers {
+			if serveAndOverwrite(scriptedSession(r), "SET k v") {
+				t.Errorf("node %d reuses the input", i)
+			}
 		}
-	}
+	})
 }
 
 func TestQueuedCommandKeepsItsBorrowedInput(t *testing.T) {

@@ -5,6 +5,7 @@ import (
 	"strings"
 	"sync"
 	"testing"
+	"testing/synctest"
 
 	"github.com/rondokv/rondo/cluster"
 	"github.com/rondokv/rondo/cluster/keyspace"
@@ -70,7 +71,7 @@ func TestJoinDuringTransaction(t *testing.T) {
 			{name: "noticed at the node", queued: "SET a 1|SET b 1", reply: refused, late: true},
 			{name: "noticed half way", queued: "SET {b}x 1|DBSIZE|SET a 1|SET b 1", reply: "[OK :1 " + refused + " " + refused + "]", late: true},
 		} {
-			t.Run(port.name()+"/"+c.name, func(t *testing.T) {
+			runVirtual(t, port.name()+"/"+c.name, func(t *testing.T) {
 				r := newRingRig(t, view(1, 1), multiBySlot)
 				client := r.dial([]string{r.cluster, r.forward}[port])
 				if c.before != "" {
@@ -99,55 +100,57 @@ func TestJoinDuringTransaction(t *testing.T) {
 // The cluster port of a ring of several nodes redirects cluster clients to the owners of their keys. A client that has selected
 // another database is no cluster client.
 func TestPlainClientOfRing(t *testing.T) {
-	r := newRingRig(t, view(5, 3), multiBySlot)
-	mine, theirs := keyOf(0), keyOf(1)
-	c := r.dial(r.cluster)
-	moved := func(c *client) {
-		t.Helper()
-		if got := show(c.do("GET", theirs)); !strings.HasPrefix(got, "-MOVED ") {
-			t.Errorf("GET of another node's key: %s", got)
+	synctest.Test(t, func(t *testing.T) {
+		r := newRingRig(t, view(5, 3), multiBySlot)
+		mine, theirs := keyOf(0), keyOf(1)
+		c := r.dial(r.cluster)
+		moved := func(c *client) {
+			t.Helper()
+			if got := show(c.do("GET", theirs)); !strings.HasPrefix(got, "-MOVED ") {
+				t.Errorf("GET of another node's key: %s", got)
+			}
 		}
-	}
-	moved(c)
-	c.want("OK", "SELECT", "0")
-	moved(c)
-	// A Redis Cluster refuses these commands, but they can run slot by slot.
-	c.want("OK", "MSET", mine, "1", theirs, "2")
-	c.want(`["1" "2"]`, "MGET", mine, theirs)
-	c.want(":2", "EXISTS", mine, theirs)
-	r.node.failMulti(cluster.ErrNoSpans) // shows that the next commands are not split
-	const crossSlot = "-CROSSSLOT Keys in request don't hash to the same slot"
-	for _, words := range []string{"RENAME", "MSETNX", "COPY", "WATCH"} {
-		args := []string{words, mine, theirs}
-		if words == "MSETNX" {
-			args = []string{words, mine, "1", theirs, "2"}
+		moved(c)
+		c.want("OK", "SELECT", "0")
+		moved(c)
+		// A Redis Cluster refuses these commands, but they can run slot by slot.
+		c.want("OK", "MSET", mine, "1", theirs, "2")
+		c.want(`["1" "2"]`, "MGET", mine, theirs)
+		c.want(":2", "EXISTS", mine, theirs)
+		r.node.failMulti(cluster.ErrNoSpans) // shows that the next commands are not split
+		const crossSlot = "-CROSSSLOT Keys in request don't hash to the same slot"
+		for _, words := range []string{"RENAME", "MSETNX", "COPY", "WATCH"} {
+			args := []string{words, mine, theirs}
+			if words == "MSETNX" {
+				args = []string{words, mine, "1", theirs, "2"}
+			}
+			c.want(crossSlot, args...)
 		}
-		c.want(crossSlot, args...)
-	}
-	c.want("OK", "MULTI")
-	c.want("QUEUED", "MGET", mine, theirs)
-	c.want(crossSlot, "EXEC")
-	if got := show(c.do("HELLO")); !strings.Contains(got, `"mode" "cluster"`) {
-		t.Errorf("HELLO: %s", got)
-	}
+		c.want("OK", "MULTI")
+		c.want("QUEUED", "MGET", mine, theirs)
+		c.want(crossSlot, "EXEC")
+		if got := show(c.do("HELLO")); !strings.Contains(got, `"mode" "cluster"`) {
+			t.Errorf("HELLO: %s", got)
+		}
 
-	c.want("OK", "SELECT", "1")
-	c.want("OK", "SET", theirs, "one")
-	c.want("OK", "SELECT", "0")
-	c.want(`"2"`, "GET", theirs)
-	c.want("OK", "MULTI")
-	c.want("QUEUED", "SET", theirs, "3")
-	c.want("QUEUED", "MGET", mine, theirs)
-	c.want(`[OK ["1" "3"]]`, "EXEC")
-	c.want(":2", "DBSIZE")
-	if got := r.node.scopes; len(got) != 1 || got[0] != keyspace.All {
-		t.Errorf("DBSIZE asked for %v", got)
-	}
-	c.want("RESET", "RESET")
-	moved(c)
-	// Within a transaction SELECT applies to the commands behind it.
-	c.want("OK", "MULTI")
-	c.want("QUEUED", "SELECT", "1")
-	c.want("QUEUED", "GET", theirs)
-	c.want(`[OK "one"]`, "EXEC")
+		c.want("OK", "SELECT", "1")
+		c.want("OK", "SET", theirs, "one")
+		c.want("OK", "SELECT", "0")
+		c.want(`"2"`, "GET", theirs)
+		c.want("OK", "MULTI")
+		c.want("QUEUED", "SET", theirs, "3")
+		c.want("QUEUED", "MGET", mine, theirs)
+		c.want(`[OK ["1" "3"]]`, "EXEC")
+		c.want(":2", "DBSIZE")
+		if got := r.node.scopes; len(got) != 1 || got[0] != keyspace.All {
+			t.Errorf("DBSIZE asked for %v", got)
+		}
+		c.want("RESET", "RESET")
+		moved(c)
+		// Within a transaction SELECT applies to the commands behind it.
+		c.want("OK", "MULTI")
+		c.want("QUEUED", "SELECT", "1")
+		c.want("QUEUED", "GET", theirs)
+		c.want(`[OK "one"]`, "EXEC")
+	})
 }

@@ -4,14 +4,15 @@ import (
 	"fmt"
 	"strings"
 	"testing"
+	"testing/synctest"
 )
 
 // A merged document has hidden rows. Commands that write its rows again must neither show them nor change the order of members.
 func TestMergedJSONIsCopiedAsItShows(t *testing.T) {
 	for name, padding := range map[string]string{"packed": "", "rows": strings.Repeat("x", 3000)} {
-		t.Run(name, func(t *testing.T) {
-			w := newPatientTown(t, 2, 2)
-			c := w.servers[0].dialPatient()
+		runVirtual(t, name, func(t *testing.T) {
+			w := newTown(t, 2, 2)
+			c := w.servers[0].dialForward()
 			atAll(c, `JSON.SET doc $ {"pad":"`+padding+`","replaced":{},"deleted":{}}`)
 			w.splitAndHeal(2, [2][]string{
 				{"JSON.SET doc $.z 1", "JSON.SET doc $.replaced.hidden 1", "JSON.DEL doc $.deleted"},
@@ -34,9 +35,9 @@ func TestMergedJSONIsCopiedAsItShows(t *testing.T) {
 // In a document of many rows, a deletion detaches its marker. Every way to read or copy the document must find that marker.
 func TestDetachedJSONMarkerWinsASplit(t *testing.T) {
 	for name, padding := range map[string]string{"packed": "", "rows": strings.Repeat("x", 300)} {
-		t.Run(name, func(t *testing.T) {
-			w := newPatientTown(t, 2, 2)
-			c := w.servers[0].dialPatient()
+		runVirtual(t, name, func(t *testing.T) {
+			w := newTown(t, 2, 2)
+			c := w.servers[0].dialForward()
 			atAll(c, `JSON.SET doc $ {"o":{},"filler":{}}`)
 			for i := range 70 {
 				atAll(c, fmt.Sprintf(`JSON.SET doc $.filler.f%d "%s"`, i, padding))
@@ -63,49 +64,53 @@ func TestDetachedJSONMarkerWinsASplit(t *testing.T) {
 
 // One side of a split writes a document, and the other side then deletes the only member that it knows.
 func TestLastJSONMemberIsDeletedDuringSplit(t *testing.T) {
-	cases := []struct{ key, write, deleted, want string }{
-		{"saved", `$ {"z":2,"a":{"x":2},"b":{"c":2}}`, "$.a", `{"z":2,"b":{"c":2}}`},
-		{"wildcard", `$ {"a":2,"b":2}`, "$.*", `{"b":2}`},
-		{"same", `$ {"a":2}`, "$.a", ""},
-		{"edited", "$.a 2", "$.a", ""},
-		{"added", "$.b 2", "$.a", `{"b":2}`},
-	}
-	w := newPatientTown(t, 2, 2)
-	c := w.servers[0].dialPatient()
-	var sides [2][]string
-	for _, tc := range cases {
-		atAll(c, "JSON.SET "+tc.key+` $ {"a":1}`)
-		sides[0] = append(sides[0], "JSON.SET "+tc.key+" "+tc.write)
-		sides[1] = append(sides[1], "JSON.DEL "+tc.key+" "+tc.deleted)
-	}
-	w.splitAndHeal(2, sides)
-	for _, tc := range cases {
-		if got := atAll(c, "JSON.GET "+tc.key).Str; got != tc.want {
-			t.Errorf("%s is %#q, want %#q", tc.key, got, tc.want)
+	synctest.Test(t, func(t *testing.T) {
+		cases := []struct{ key, write, deleted, want string }{
+			{"saved", `$ {"z":2,"a":{"x":2},"b":{"c":2}}`, "$.a", `{"z":2,"b":{"c":2}}`},
+			{"wildcard", `$ {"a":2,"b":2}`, "$.*", `{"b":2}`},
+			{"same", `$ {"a":2}`, "$.a", ""},
+			{"edited", "$.a 2", "$.a", ""},
+			{"added", "$.b 2", "$.a", `{"b":2}`},
 		}
-	}
+		w := newTown(t, 2, 2)
+		c := w.servers[0].dialForward()
+		var sides [2][]string
+		for _, tc := range cases {
+			atAll(c, "JSON.SET "+tc.key+` $ {"a":1}`)
+			sides[0] = append(sides[0], "JSON.SET "+tc.key+" "+tc.write)
+			sides[1] = append(sides[1], "JSON.DEL "+tc.key+" "+tc.deleted)
+		}
+		w.splitAndHeal(2, sides)
+		for _, tc := range cases {
+			if got := atAll(c, "JSON.GET "+tc.key).Str; got != tc.want {
+				t.Errorf("%s is %#q, want %#q", tc.key, got, tc.want)
+			}
+		}
+	})
 }
 
 // Each new object makes its command ask for more rows. That must not start the whole operation again each time.
 func TestManyJSONObjectsInOneOperation(t *testing.T) {
-	const objects = 300
-	w := newPatientTown(t, 3, 3)
-	c, _ := w.dialFor("{c}")
-	for name, run := range map[string]way{"MULTI": inMulti, "script": inScript, "pipeline": inOnePipeline} {
-		key, want := "{c}"+name, `{"pad":"`+strings.Repeat("x", 3000)+`"`
-		atAll(c, "JSON.SET "+key+" $ "+want+"}")
-		var commands [][]string
-		for i := objects; i > 0; i-- {
-			commands = append(commands, []string{"JSON.SET", key, fmt.Sprint("$.m", i), `{"b":1,"a":2}`})
-			want += fmt.Sprintf(`,"m%d":{"b":1,"a":2}`, i)
+	synctest.Test(t, func(t *testing.T) {
+		const objects = 300
+		w := newTown(t, 3, 3)
+		c, _ := w.dialFor("{c}")
+		for name, run := range map[string]way{"MULTI": inMulti, "script": inScript, "pipeline": inOnePipeline} {
+			key, want := "{c}"+name, `{"pad":"`+strings.Repeat("x", 3000)+`"`
+			atAll(c, "JSON.SET "+key+" $ "+want+"}")
+			var commands [][]string
+			for i := objects; i > 0; i-- {
+				commands = append(commands, []string{"JSON.SET", key, fmt.Sprint("$.m", i), `{"b":1,"a":2}`})
+				want += fmt.Sprintf(`,"m%d":{"b":1,"a":2}`, i)
+			}
+			before := w.rowsRead.Load()
+			run(c, commands...)
+			if rows := w.rowsRead.Load() - before; rows > 50*objects {
+				t.Errorf("%s reads %d rows", name, rows)
+			}
+			if got := atAll(c, "JSON.GET "+key).Str; got != want+"}" {
+				t.Errorf("%s leaves %s", name, got)
+			}
 		}
-		before := w.rowsRead.Load()
-		run(c, commands...)
-		if rows := w.rowsRead.Load() - before; rows > 50*objects {
-			t.Errorf("%s reads %d rows", name, rows)
-		}
-		if got := atAll(c, "JSON.GET "+key).Str; got != want+"}" {
-			t.Errorf("%s leaves %s", name, got)
-		}
-	}
+	})
 }

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"strings"
 	"testing"
+	"testing/synctest"
 
 	"github.com/rondokv/rondo/cluster/pubsub"
 )
@@ -19,68 +20,69 @@ func (c *client) nextEvents(events ...string) {
 
 // The names and their order are those of redis-server 7.0.15.
 func TestEventsOfKeys(t *testing.T) {
-	r := newRig(t, func(o *Options) { o.Settings.KeyEvents = "KA" })
-	c, s := r.dial(r.cluster), r.dial(r.cluster)
-	s.do("PSUBSCRIBE", "__key*")
-	for _, step := range []struct{ words, events string }{
-		{"SET a 1", "a set"}, {"SET a 1 EX 100", "a set, a expire"}, {"SETEX a 100 1", "a set, a expire"}, {"SET a 2 XX KEEPTTL", "a set"},
-		{"SET a 1 NX", ""}, {"MSET a 1 b 2", "a set, b set"}, {"MSETNX a 1 c 2", ""},
-		{"INCR a", "a incrby"}, {"DECRBY a 2", "a incrby"}, {"INCRBYFLOAT a 1.5", "a incrbyfloat"}, {"APPEND a x", "a append"}, {"SETRANGE a 1 x", "a setrange"},
-		{"EXPIRE a 100", "a expire"}, {"PERSIST a", "a persist"}, {"PERSIST a", ""}, {"GETEX a EX 100", "a expire"}, {"GETEX a PERSIST", "a persist"}, {"EXPIRE a -1", "a del"},
-		{"RENAME b a", "b rename_from, a rename_to"}, {"COPY a b", "b copy_to"}, {"GETDEL b", "b del"}, {"DEL a b", "a del"},
-		{"HSET h f 1 g 2", "h hset"}, {"HINCRBY h f 1", "h hincrby"}, {"HDEL h f", "h hdel"}, {"HDEL h f", ""}, {"HDEL h g", "h hdel, h del"},
-		{"SADD s x y", "s sadd"}, {"SADD s x", ""}, {"SMOVE s u x", "s srem, u sadd"}, {"SMOVE s u y", "s srem, s del, u sadd"},
-		{"SINTERSTORE d u u", "d sinterstore"}, {"SINTERSTORE d u s", "d del"}, {"SPOP u 9", "u spop, u del"}, {"FLUSHALL", ""},
-		{"RPUSH l a b c d e f g h", "l rpush"}, {"LPUSH l x", "l lpush"}, {"LPUSHX l y", "l lpush"}, {"LPOP l", "l lpop"},
-		{"RPOP l 2", "l rpop"}, {"LSET l 0 q", "l lset"}, {"LINSERT l BEFORE b z", "l linsert"}, {"LREM l 1 z", "l lrem"},
-		{"LTRIM l 0 3", "l ltrim"}, {"LMOVE l m LEFT RIGHT", "m rpush, l lpop"}, {"LMOVE l l LEFT RIGHT", "l rpush, l lpop"},
-		{"RPOPLPUSH l m", "m lpush, l rpop"}, {"LMPOP 1 l LEFT", "l lpop"}, {"BLPOP m 1", "m lpop"}, {"BRPOP m 1", "m rpop, m del"},
-		{"BLMPOP 1 1 l LEFT COUNT 5", "l lpop, l del"}, {"RPUSH n a", "n rpush"}, {"LMOVE n n LEFT LEFT", "n lpush, n lpop"},
-		{"LMOVE n o LEFT LEFT", "o lpush, n lpop, n del"}, {"ZADD z 1 a 2 b 3 c 4 d 5 e 6 f", "z zadd"}, {"ZADD z 1 a", ""},
-		{"ZADD z INCR 1 a", "z zincr"}, {"ZINCRBY z 0 a", ""}, {"ZINCRBY z 2 a", "z zincr"}, {"ZREM z a", "z zrem"},
-		{"ZPOPMIN z", "z zpopmin"}, {"ZMPOP 1 z MAX", "z zpopmax"}, {"ZREMRANGEBYSCORE z 0 3", "z zremrangebyscore"},
-		{"ZREMRANGEBYRANK z 0 0", "z zremrangebyrank"}, {"ZRANGESTORE y z 0 -1", "y zrangestore"},
-		{"ZUNIONSTORE u 1 z", "u zunionstore"}, {"ZINTERSTORE u 2 z nothere", "u del"}, {"ZPOPMAX z 9", "z zpopmax, z del"},
-		{"HSET h a 1", "h hset"}, {"HINCRBYFLOAT h a 1", "h hincrbyfloat"}, {"ZADD z 1 a 2 b 3 c", "z zadd"},
-		{"ZPOPMIN z 9", "z zpopmin, z del"}, {"ZADD z 1 a 2 b 3 c", "z zadd"}, {"ZREMRANGEBYRANK z 0 -1", "z zremrangebyrank, z del"},
-		{"ZADD z 1 a 2 b 3 c 4 d", "z zadd"}, {"BZPOPMIN z 1", "z zpopmin"}, {"BZPOPMAX z 1", "z zpopmax"}, {"BZMPOP 1 1 z MAX", "z zpopmax"},
-		{"BZMPOP 1 1 z MIN", "z zpopmin, z del"},
-		{"PFADD pf a", "pf pfadd"}, {"PFADD pf a", ""}, {"PFCOUNT pf", ""}, {"PFMERGE pf2 pf", "pf2 pfadd"},
-		{"GEOADD geo 1 1 a", "geo zadd"}, {"GEOADD geo 1 1 a", ""}, {"GEORADIUS geo 1 1 1 km", ""}, {"GEORADIUS geo 1 1 1 km STORE near", "near georadiusstore"},
-		{"GEOSEARCHSTORE near geo FROMMEMBER a BYRADIUS 1 km", "near geosearchstore"}, {"GEORADIUS geo 9 9 1 km STOREDIST near", "near del"},
-	} {
-		if got := c.do(strings.Fields(step.words)...); got.IsError() {
-			t.Errorf("%s: %s", step.words, show(got))
+	synctest.Test(t, func(t *testing.T) {
+		r := newRig(t, func(o *Options) { o.Settings.KeyEvents = "KA" })
+		c, s := r.dial(r.cluster), r.dial(r.cluster)
+		s.do("PSUBSCRIBE", "__key*")
+		for _, step := range []struct{ words, events string }{
+			{"SET a 1", "a set"}, {"SET a 1 EX 100", "a set, a expire"}, {"SETEX a 100 1", "a set, a expire"}, {"SET a 2 XX KEEPTTL", "a set"},
+			{"SET a 1 NX", ""}, {"MSET a 1 b 2", "a set, b set"}, {"MSETNX a 1 c 2", ""},
+			{"INCR a", "a incrby"}, {"DECRBY a 2", "a incrby"}, {"INCRBYFLOAT a 1.5", "a incrbyfloat"}, {"APPEND a x", "a append"}, {"SETRANGE a 1 x", "a setrange"},
+			{"EXPIRE a 100", "a expire"}, {"PERSIST a", "a persist"}, {"PERSIST a", ""}, {"GETEX a EX 100", "a expire"}, {"GETEX a PERSIST", "a persist"}, {"EXPIRE a -1", "a del"},
+			{"RENAME b a", "b rename_from, a rename_to"}, {"COPY a b", "b copy_to"}, {"GETDEL b", "b del"}, {"DEL a b", "a del"},
+			{"HSET h f 1 g 2", "h hset"}, {"HINCRBY h f 1", "h hincrby"}, {"HDEL h f", "h hdel"}, {"HDEL h f", ""}, {"HDEL h g", "h hdel, h del"},
+			{"SADD s x y", "s sadd"}, {"SADD s x", ""}, {"SMOVE s u x", "s srem, u sadd"}, {"SMOVE s u y", "s srem, s del, u sadd"},
+			{"SINTERSTORE d u u", "d sinterstore"}, {"SINTERSTORE d u s", "d del"}, {"SPOP u 9", "u spop, u del"}, {"FLUSHALL", ""},
+			{"RPUSH l a b c d e f g h", "l rpush"}, {"LPUSH l x", "l lpush"}, {"LPUSHX l y", "l lpush"}, {"LPOP l", "l lpop"},
+			{"RPOP l 2", "l rpop"}, {"LSET l 0 q", "l lset"}, {"LINSERT l BEFORE b z", "l linsert"}, {"LREM l 1 z", "l lrem"},
+			{"LTRIM l 0 3", "l ltrim"}, {"LMOVE l m LEFT RIGHT", "m rpush, l lpop"}, {"LMOVE l l LEFT RIGHT", "l rpush, l lpop"},
+			{"RPOPLPUSH l m", "m lpush, l rpop"}, {"LMPOP 1 l LEFT", "l lpop"}, {"BLPOP m 1", "m lpop"}, {"BRPOP m 1", "m rpop, m del"},
+			{"BLMPOP 1 1 l LEFT COUNT 5", "l lpop, l del"}, {"RPUSH n a", "n rpush"}, {"LMOVE n n LEFT LEFT", "n lpush, n lpop"},
+			{"LMOVE n o LEFT LEFT", "o lpush, n lpop, n del"}, {"ZADD z 1 a 2 b 3 c 4 d 5 e 6 f", "z zadd"}, {"ZADD z 1 a", ""},
+			{"ZADD z INCR 1 a", "z zincr"}, {"ZINCRBY z 0 a", ""}, {"ZINCRBY z 2 a", "z zincr"}, {"ZREM z a", "z zrem"},
+			{"ZPOPMIN z", "z zpopmin"}, {"ZMPOP 1 z MAX", "z zpopmax"}, {"ZREMRANGEBYSCORE z 0 3", "z zremrangebyscore"},
+			{"ZREMRANGEBYRANK z 0 0", "z zremrangebyrank"}, {"ZRANGESTORE y z 0 -1", "y zrangestore"},
+			{"ZUNIONSTORE u 1 z", "u zunionstore"}, {"ZINTERSTORE u 2 z nothere", "u del"}, {"ZPOPMAX z 9", "z zpopmax, z del"},
+			{"HSET h a 1", "h hset"}, {"HINCRBYFLOAT h a 1", "h hincrbyfloat"}, {"ZADD z 1 a 2 b 3 c", "z zadd"},
+			{"ZPOPMIN z 9", "z zpopmin, z del"}, {"ZADD z 1 a 2 b 3 c", "z zadd"}, {"ZREMRANGEBYRANK z 0 -1", "z zremrangebyrank, z del"},
+			{"ZADD z 1 a 2 b 3 c 4 d", "z zadd"}, {"BZPOPMIN z 1", "z zpopmin"}, {"BZPOPMAX z 1", "z zpopmax"}, {"BZMPOP 1 1 z MAX", "z zpopmax"},
+			{"BZMPOP 1 1 z MIN", "z zpopmin, z del"},
+			{"PFADD pf a", "pf pfadd"}, {"PFADD pf a", ""}, {"PFCOUNT pf", ""}, {"PFMERGE pf2 pf", "pf2 pfadd"},
+			{"GEOADD geo 1 1 a", "geo zadd"}, {"GEOADD geo 1 1 a", ""}, {"GEORADIUS geo 1 1 1 km", ""}, {"GEORADIUS geo 1 1 1 km STORE near", "near georadiusstore"},
+			{"GEOSEARCHSTORE near geo FROMMEMBER a BYRADIUS 1 km", "near geosearchstore"}, {"GEORADIUS geo 9 9 1 km STOREDIST near", "near del"},
+		} {
+			if got := c.do(strings.Fields(step.words)...); got.IsError() {
+				t.Errorf("%s: %s", step.words, show(got))
+			}
+			if step.events == "" {
+				continue
+			}
+			for _, e := range strings.Split(step.events, ", ") {
+				s.nextEvents("__keyspace@0__:" + e)
+			}
 		}
-		if step.events == "" {
-			continue
-		}
-		for _, e := range strings.Split(step.events, ", ") {
-			s.nextEvents("__keyspace@0__:" + e)
-		}
-	}
 
-	// Both kinds of channels, with the database; chosen classes only; transactions.
-	r.srv.events.Configure("KEg$nm")
-	c.want("OK", "SELECT", "3")
-	c.want("nil", "GET", "k")
-	c.want("OK", "MULTI")
-	for _, words := range []string{"SET k 1", "SADD s 1", "DEL k"} {
-		c.want("QUEUED", strings.Fields(words)...)
-	}
-	c.want("[OK :1 :1]", "EXEC")
-	for _, e := range []string{"k keymiss", "k new", "k set", "s new", "k del"} {
-		key, name, _ := strings.Cut(e, " ")
-		s.nextEvents("__keyspace@3__:"+key+" "+name, "__keyevent@3__:"+name+" "+key)
-	}
+		// Both kinds of channels, with the database; chosen classes only; transactions.
+		r.srv.events.Configure("KEg$nm")
+		c.want("OK", "SELECT", "3")
+		c.want("nil", "GET", "k")
+		c.want("OK", "MULTI")
+		for _, words := range []string{"SET k 1", "SADD s 1", "DEL k"} {
+			c.want("QUEUED", strings.Fields(words)...)
+		}
+		c.want("[OK :1 :1]", "EXEC")
+		for _, e := range []string{"k keymiss", "k new", "k set", "s new", "k del"} {
+			key, name, _ := strings.Cut(e, " ")
+			s.nextEvents("__keyspace@3__:"+key+" "+name, "__keyevent@3__:"+name+" "+key)
+		}
+	})
 }
 
 // A key's expiry is told once, whether a write or nobody comes before the sweeper.
 func TestExpiredIsToldOnce(t *testing.T) {
-	one := newRig(t, func(o *Options) { o.Settings.KeyEvents = "EAn" })
-	ring := newTown(t, 3, 3, func(o *Options) { o.Settings.KeyEvents = "EAn" })
-	for name, rigs := range map[string][]*rig{"alone": {one}, "ring": ring.servers} {
-		t.Run(name, func(t *testing.T) {
+	for name, nodes := range map[string]int{"alone": 1, "ring": 3} {
+		runVirtual(t, name, func(t *testing.T) {
+			rigs := newTown(t, nodes, nodes, func(o *Options) { o.Settings.KeyEvents = "EAn" }).servers
 			c, s := rigs[0].dial(rigs[0].forward), rigs[len(rigs)-1].dial(rigs[len(rigs)-1].forward)
 			s.do("PSUBSCRIBE", "__key*")
 			for _, words := range []string{"SET k v PX 1", "SADD s 1", "PEXPIRE s 1", "SADD end 1"} {
@@ -98,9 +100,7 @@ func TestExpiredIsToldOnce(t *testing.T) {
 			for range 50 {
 				c.do("SADD", "s", "1")
 				c.do("PEXPIRE", "s", "1")
-				for c.do("EXISTS", "s").Int == 1 {
-					continue
-				}
+				eventually(t, "the key has expired", func() bool { return c.do("EXISTS", "s").Int == 0 })
 			}
 			c.do("DEL", "end")
 			for seen["del end"] == 0 || seen["expired s"] < 51 {
@@ -120,34 +120,36 @@ func TestExpiredIsToldOnce(t *testing.T) {
 
 // Every event reaches clients of the forwarding port, wherever the write ran, and those of the cluster port only at the node where it ran.
 func TestEventsOfARing(t *testing.T) {
-	w := newTown(t, 3, 3, func(o *Options) { o.Settings.KeyEvents = "KA" })
-	whole := w.servers[0].dial(w.servers[0].forward)
-	whole.do("PSUBSCRIBE", "__key*")
-	var own []*client
-	for _, r := range w.servers {
-		c := r.dial(r.cluster)
-		c.do("PSUBSCRIBE", "__key*")
-		own = append(own, c)
-	}
-	c := w.servers[1].dial(w.servers[1].forward)
-	primaries := make([]int, len(w.servers))
-	for i := range 30 {
-		key := fmt.Sprintf("k%d", i)
-		c.want("OK", "SET", key, "v")
-		whole.nextEvents("__keyspace@0__:" + key + " set")
-		homes, _ := w.replicasOf(key)
-		own[homes[0]].nextEvents("__keyspace@0__:" + key + " set")
-		primaries[homes[0]]++
-	}
-	for i, n := range primaries {
-		if n == 0 {
-			t.Errorf("node %d is the primary of no key", i+1)
+	synctest.Test(t, func(t *testing.T) {
+		w := newTown(t, 3, 3, func(o *Options) { o.Settings.KeyEvents = "KA" })
+		whole := w.servers[0].dial(w.servers[0].forward)
+		whole.do("PSUBSCRIBE", "__key*")
+		var own []*client
+		for _, r := range w.servers {
+			c := r.dial(r.cluster)
+			c.do("PSUBSCRIBE", "__key*")
+			own = append(own, c)
 		}
-		w.servers[i].srv.hub.Publish(eventEnd())
-	}
-	for _, c := range own { // nothing came in between
-		c.nextEvents("__key_end x")
-	}
+		c := w.servers[1].dial(w.servers[1].forward)
+		primaries := make([]int, len(w.servers))
+		for i := range 30 {
+			key := fmt.Sprintf("k%d", i)
+			c.want("OK", "SET", key, "v")
+			whole.nextEvents("__keyspace@0__:" + key + " set")
+			homes, _ := w.replicasOf(key)
+			own[homes[0]].nextEvents("__keyspace@0__:" + key + " set")
+			primaries[homes[0]]++
+		}
+		for i, n := range primaries {
+			if n == 0 {
+				t.Errorf("node %d is the primary of no key", i+1)
+			}
+			w.servers[i].srv.hub.Publish(eventEnd())
+		}
+		for _, c := range own { // nothing came in between
+			c.nextEvents("__key_end x")
+		}
+	})
 }
 
 // eventEnd is a message that tells where the events end.
@@ -156,14 +158,16 @@ func eventEnd() *pubsub.Message {
 }
 
 func TestNodeWithoutTheSettingPublishesEvents(t *testing.T) {
-	w := newTown(t, 2, 1)
-	configured, bare := w.servers[0], w.servers[1]
-	configured.srv.events.Configure("El")
-	s, key := configured.dial(configured.forward), w.tagAt(1)
-	s.do("PSUBSCRIBE", "__key*")
-	eventually(t, "the other node has the letters", func() bool { return bare.srv.events.Classes() != 0 })
-	bare.dial(bare.forward).want(":1", "RPUSH", key, "job")
-	s.nextEvents("__keyevent@0__:rpush " + key)
-	configured.srv.events.Configure("")
-	eventually(t, "the events are off again", func() bool { return bare.srv.events.Classes() == 0 })
+	synctest.Test(t, func(t *testing.T) {
+		w := newTown(t, 2, 1)
+		configured, bare := w.servers[0], w.servers[1]
+		configured.srv.events.Configure("El")
+		s, key := configured.dial(configured.forward), w.tagAt(1)
+		s.do("PSUBSCRIBE", "__key*")
+		eventually(t, "the other node has the letters", func() bool { return bare.srv.events.Classes() != 0 })
+		bare.dial(bare.forward).want(":1", "RPUSH", key, "job")
+		s.nextEvents("__keyevent@0__:rpush " + key)
+		configured.srv.events.Configure("")
+		eventually(t, "the events are off again", func() bool { return bare.srv.events.Classes() == 0 })
+	})
 }

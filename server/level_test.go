@@ -1,10 +1,13 @@
 package server
 
 import (
+	"context"
 	"io"
+	"net"
 	"net/http"
 	"strings"
 	"testing"
+	"testing/synctest"
 
 	"github.com/rondokv/rondo/cluster"
 	"github.com/rondokv/rondo/server/consistency"
@@ -12,40 +15,42 @@ import (
 )
 
 func TestLevelsReachTheNode(t *testing.T) {
-	r := newRingRig(t, view(3, 3), func(o *Options) { o.Levels.Read = cluster.Level{Level: 1} })
-	c := r.dial(r.forward)
-	steps := []struct{ reply, saw, words string }{
-		{"nil", "read ONE QUORUM", "GET k"},
-		{"OK", "", "CONSISTENCY WRITE all"},
-		{"OK", "write ONE ALL", "SET k v"},
-		{"OK", "", "CONSISTENCY 2/SLOPPY"},
-		{`["read" "TWO/SLOPPY" "write" "TWO/SLOPPY" "read_from" "connection" "write_from" "connection" "user" "default" "keyspaces" []]`, "", "CONSISTENCY"},
-		{"OK", "write ANY ANY", "AT any SET k v"},
-		{`"v"`, "read TWO/SLOPPY TWO/SLOPPY", "GET k"},
-		{"OK", "", "CONSISTENCY READ ONE WRITE LOCAL_QUORUM"},
-		{"OK", "", "MULTI"},
-		{"QUEUED", "", "SET k w"},
-		{"[OK]", "write ONE LOCAL_QUORUM", "EXEC"},
-		{"[" + `"w"` + " nil]", "read ONE ONE", "MGET k nosuch"}, // the parts of a split read have only a read level
-		{"RESET", "", "RESET"},
-		{`"w"`, "read ONE QUORUM", "GET k"},
-		{"OK", "", "CONSISTENCY ALL"},
-	}
-	for _, s := range steps {
-		c.want(s.reply, strings.Fields(s.words)...)
-		if s.saw != "" && r.node.last() != s.saw {
-			t.Errorf("%s: the node saw %q, want %q", s.words, r.node.last(), s.saw)
+	synctest.Test(t, func(t *testing.T) {
+		r := newRingRig(t, view(3, 3), func(o *Options) { o.Levels.Read = cluster.Level{Level: 1} })
+		c := r.dial(r.forward)
+		steps := []struct{ reply, saw, words string }{
+			{"nil", "read ONE QUORUM", "GET k"},
+			{"OK", "", "CONSISTENCY WRITE all"},
+			{"OK", "write ONE ALL", "SET k v"},
+			{"OK", "", "CONSISTENCY 2/SLOPPY"},
+			{`["read" "TWO/SLOPPY" "write" "TWO/SLOPPY" "read_from" "connection" "write_from" "connection" "user" "default" "keyspaces" []]`, "", "CONSISTENCY"},
+			{"OK", "write ANY ANY", "AT any SET k v"},
+			{`"v"`, "read TWO/SLOPPY TWO/SLOPPY", "GET k"},
+			{"OK", "", "CONSISTENCY READ ONE WRITE LOCAL_QUORUM"},
+			{"OK", "", "MULTI"},
+			{"QUEUED", "", "SET k w"},
+			{"[OK]", "write ONE LOCAL_QUORUM", "EXEC"},
+			{"[" + `"w"` + " nil]", "read ONE ONE", "MGET k nosuch"}, // the parts of a split read have only a read level
+			{"RESET", "", "RESET"},
+			{`"w"`, "read ONE QUORUM", "GET k"},
+			{"OK", "", "CONSISTENCY ALL"},
 		}
-	}
-	c.do("HELLO", "2")
-	c.want(`"w"`, "GET", "k")
-	if got := r.node.last(); got != "read ONE QUORUM" {
-		t.Errorf("after HELLO: %s", got)
-	}
-	c.want("OK", "AT", "EACH_QUORUM", "FLUSHALL")
-	if got := r.node.flush.String(); got != "EACH_QUORUM" {
-		t.Errorf("FLUSHALL at %s", got)
-	}
+		for _, s := range steps {
+			c.want(s.reply, strings.Fields(s.words)...)
+			if s.saw != "" && r.node.last() != s.saw {
+				t.Errorf("%s: the node saw %q, want %q", s.words, r.node.last(), s.saw)
+			}
+		}
+		c.do("HELLO", "2")
+		c.want(`"w"`, "GET", "k")
+		if got := r.node.last(); got != "read ONE QUORUM" {
+			t.Errorf("after HELLO: %s", got)
+		}
+		c.want("OK", "AT", "EACH_QUORUM", "FLUSHALL")
+		if got := r.node.flush.String(); got != "EACH_QUORUM" {
+			t.Errorf("FLUSHALL at %s", got)
+		}
+	})
 }
 
 func TestLevelMisuse(t *testing.T) {
@@ -109,41 +114,44 @@ func TestInnerCommandIsSeen(t *testing.T) {
 }
 
 func TestLevelFigures(t *testing.T) {
-	ln := listen(t)
-	r := newRingRig(t, view(3, 3, 2), func(o *Options) {
-		o.Admin = ln
-		o.ReplicationInfo = func() []Figure { return []Figure{{"hints_stored", "7"}} }
+	synctest.Test(t, func(t *testing.T) {
+		ln := listen(t)
+		r := newRingRig(t, view(3, 3, 2), func(o *Options) {
+			o.Admin = ln
+			o.ReplicationInfo = func() []Figure { return []Figure{{"hints_stored", "7"}} }
+		})
+		c := r.dial(r.forward)
+		c.want("OK", "SET", "k", "v")
+		c.want(`"v"`, "AT", "ALL", "GET", "k")
+		r.node.fail("k", timedOut(1, 2))
+		c.do("SET", "k", "v")
+		info := c.do("INFO").Str
+		for _, want := range []string{
+			"level_default:read=QUORUM,write=QUORUM\r\n", "level_read_ALL:operations=1,unavailable=0,timeouts=0,", "level_write_QUORUM:operations=2,unavailable=0,timeouts=1,",
+			"ring_nodes_alive:2\r\n", "ring_slots_without_home:0\r\n", "replicas_effective:3\r\n", "hints_stored:7\r\n",
+			"member1:id=" + topology.ClientNodeID(2) + ",address=10.0.0.2:7002,state=fail,primary_of_slots=0\r\n",
+		} {
+			if !strings.Contains(info, want) {
+				t.Errorf("INFO has no %q", want)
+			}
+		}
+		page := fetch(t, "http://"+ln.Addr().String()+"/metrics")
+		for _, want := range []string{
+			`rondo_operations_timeout_total{kind="write",level="QUORUM"} 1`, `rondo_operation_latency_seconds_count{kind="read",level="ALL"} 1`,
+			"rondo_ring_members 3", "rondo_ring_members_alive 2", "rondo_ring_epoch 1", "rondo_ring_slots_without_quorum 0",
+		} {
+			if !strings.Contains(page, want+"\n") {
+				t.Errorf("/metrics has no %q", want)
+			}
+		}
 	})
-	c := r.dial(r.forward)
-	c.want("OK", "SET", "k", "v")
-	c.want(`"v"`, "AT", "ALL", "GET", "k")
-	r.node.fail("k", timedOut(1, 2))
-	c.do("SET", "k", "v")
-	info := c.do("INFO").Str
-	for _, want := range []string{
-		"level_default:read=QUORUM,write=QUORUM\r\n", "level_read_ALL:operations=1,unavailable=0,timeouts=0,", "level_write_QUORUM:operations=2,unavailable=0,timeouts=1,",
-		"ring_nodes_alive:2\r\n", "ring_slots_without_home:0\r\n", "replicas_effective:3\r\n", "hints_stored:7\r\n",
-		"member1:id=" + topology.ClientNodeID(2) + ",address=10.0.0.2:7002,state=fail,primary_of_slots=0\r\n",
-	} {
-		if !strings.Contains(info, want) {
-			t.Errorf("INFO has no %q", want)
-		}
-	}
-	page := fetch(t, "http://"+ln.Addr().String()+"/metrics")
-	for _, want := range []string{
-		`rondo_operations_timeout_total{kind="write",level="QUORUM"} 1`, `rondo_operation_latency_seconds_count{kind="read",level="ALL"} 1`,
-		"rondo_ring_members 3", "rondo_ring_members_alive 2", "rondo_ring_epoch 1", "rondo_ring_slots_without_quorum 0",
-	} {
-		if !strings.Contains(page, want+"\n") {
-			t.Errorf("/metrics has no %q", want)
-		}
-	}
 }
 
 // fetch returns the body of a page.
 func fetch(t testing.TB, url string) string {
 	t.Helper()
-	res, err := http.Get(url)
+	dial := func(_ context.Context, _, addr string) (net.Conn, error) { return connect(addr) }
+	res, err := (&http.Client{Transport: &http.Transport{DialContext: dial, DisableKeepAlives: true}}).Get(url)
 	if err != nil {
 		t.Fatal(err)
 	}

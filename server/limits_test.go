@@ -3,12 +3,12 @@ package server
 import (
 	"bytes"
 	"context"
-	"io"
 	"net"
-	"net/http"
 	"strconv"
 	"strings"
+	"sync"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/rondokv/rondo/cluster/keyspace"
@@ -22,18 +22,24 @@ func cutRig(t *testing.T) *rig {
 	return newRig(t, func(o *Options) {
 		o.Settings.MaxBulk = 1 << 20
 		o.Settings.QueryBufferLimit = 2 << 20
-		o.Settings.WriteTimeout = 300 * time.Millisecond
-		o.Settings.CommandTimeout = 300 * time.Millisecond
 	})
+}
+
+// shortenTimeouts gives clients little time to read a reply and to send a command.
+func (r *rig) shortenTimeouts() {
+	set := r.srv.Settings()
+	set.WriteTimeout, set.CommandTimeout = 300*time.Millisecond, 300*time.Millisecond
+	r.srv.apply(set)
 }
 
 func TestClientThatNeverReads(t *testing.T) {
 	r := cutRig(t)
 	other := r.dial(r.cluster)
 	other.want("OK", "SET", "big", strings.Repeat("x", 1<<20))
+	r.shortenTimeouts()
 	c := r.dial(r.cluster)
 	_ = c.conn.(*net.TCPConn).SetReadBuffer(4096)
-	b := bytes.Repeat(encode("GET", "big"), 500)
+	b := bytes.Repeat(encode("GET", "big"), sized(40, 500))
 	go func() { _, _ = c.conn.Write(b) }()
 	eventually(t, "the client that never reads is cut", func() bool { return r.srv.conns.Counters.Closed[conn.Unread].Load() == 1 })
 	eventually(t, "its connection is gone", func() bool { return r.srv.sessions.Count() == 1 })
@@ -42,21 +48,25 @@ func TestClientThatNeverReads(t *testing.T) {
 
 // A client that reads slowly, but reads, is not disconnected.
 func TestClientThatReadsSlowly(t *testing.T) {
-	r := cutRig(t)
-	c := r.dial(r.cluster)
-	c.want("OK", "SET", "big", strings.Repeat("x", 1<<20))
-	c.send(bytes.Repeat(encode("GET", "big"), 8))
-	total, buf := 0, make([]byte, 32<<10)
-	want := 8 * (len("$1048576\r\n\r\n") + 1<<20)
-	for total < want {
-		n, err := c.conn.Read(buf)
-		if err != nil {
-			t.Fatalf("cut after %d of %d bytes: %v", total, want, err)
+	synctest.Test(t, func(t *testing.T) {
+		r := cutRig(t)
+		r.shortenTimeouts()
+		c := r.dial(r.cluster)
+		narrow(c.conn)
+		c.want("OK", "SET", "big", strings.Repeat("x", 1<<20))
+		c.send(bytes.Repeat(encode("GET", "big"), 8))
+		total, buf := 0, make([]byte, 32<<10)
+		want := 8 * (len("$1048576\r\n\r\n") + 1<<20)
+		for total < want {
+			n, err := c.conn.Read(buf)
+			if err != nil {
+				t.Fatalf("cut after %d of %d bytes: %v", total, want, err)
+			}
+			if total += n; total%(1<<20) < n {
+				time.Sleep(100 * time.Millisecond) // simulates a slow client; it orders nothing
+			}
 		}
-		if total += n; total%(1<<20) < n {
-			time.Sleep(100 * time.Millisecond) // simulates a slow client; it orders nothing
-		}
-	}
+	})
 }
 
 func TestUnfinishedCommandTooLong(t *testing.T) {
@@ -76,26 +86,31 @@ func TestUnfinishedCommandTooLong(t *testing.T) {
 }
 
 func TestByteASecond(t *testing.T) {
-	r := cutRig(t)
-	stuck, slow, idle := r.dial(r.cluster), r.dial(r.cluster), r.dial(r.cluster)
-	stuck.send([]byte("*2\r\n$3\r\nGE"))
-	go func() {
-		for _, b := range encode("GET", strings.Repeat("k", 200)) {
-			if _, err := slow.conn.Write([]byte{b}); err != nil {
-				return
+	synctest.Test(t, func(t *testing.T) {
+		r := cutRig(t)
+		r.shortenTimeouts()
+		stuck, slow, idle := r.dial(r.cluster), r.dial(r.cluster), r.dial(r.cluster)
+		stuck.send([]byte("*2\r\n$3\r\nGE"))
+		var sending sync.WaitGroup
+		defer sending.Wait()
+		sending.Go(func() {
+			for _, b := range encode("GET", strings.Repeat("k", 200)) {
+				if _, err := slow.conn.Write([]byte{b}); err != nil {
+					return
+				}
+				time.Sleep(20 * time.Millisecond) // simulates a slow client; it orders nothing
 			}
-			time.Sleep(20 * time.Millisecond) // simulates a slow client; it orders nothing
+		})
+		stuck.wantEnd()
+		slow.wantEnd()
+		if n := r.srv.conns.Counters.Closed[conn.SlowCommand].Load(); n != 2 {
+			t.Errorf("%d connections cut as slow, want 2", n)
 		}
-	}()
-	stuck.wantEnd()
-	slow.wantEnd()
-	if n := r.srv.conns.Counters.Closed[conn.SlowCommand].Load(); n != 2 {
-		t.Errorf("%d connections cut as slow, want 2", n)
-	}
-	// A connection may stay idle for ever between commands, also after an empty line.
-	idle.send([]byte("\r\n*0\r\n"))
-	time.Sleep(400 * time.Millisecond) // longer than the command timeout
-	idle.want("PONG", "PING")
+		// A connection may stay idle for ever between commands, also after an empty line.
+		idle.send([]byte("\r\n*0\r\n"))
+		time.Sleep(400 * time.Millisecond) // longer than the command timeout
+		idle.want("PONG", "PING")
+	})
 }
 
 func TestIdleTimeout(t *testing.T) {
@@ -112,16 +127,18 @@ func TestIdleTimeout(t *testing.T) {
 }
 
 func TestMaxClients(t *testing.T) {
-	r := newRig(t, func(o *Options) { o.Settings.MaxClients = 2 })
-	a, b := r.dial(r.cluster), r.dial(r.forward)
-	a.want("PONG", "PING")
-	b.want("PONG", "PING")
-	c := r.dial(r.cluster)
-	c.next("-ERR max number of clients reached")
-	c.wantEnd()
-	_ = a.conn.Close()
-	eventually(t, "the closed connection makes room", func() bool { return r.srv.sessions.Count() == 1 })
-	r.dial(r.cluster).want("PONG", "PING")
+	synctest.Test(t, func(t *testing.T) {
+		r := newRig(t, func(o *Options) { o.Settings.MaxClients = 2 })
+		a, b := r.dial(r.cluster), r.dial(r.forward)
+		a.want("PONG", "PING")
+		b.want("PONG", "PING")
+		c := r.dial(r.cluster)
+		c.next("-ERR max number of clients reached")
+		c.wantEnd()
+		_ = a.conn.Close()
+		eventually(t, "the closed connection makes room", func() bool { return r.srv.sessions.Count() == 1 })
+		r.dial(r.cluster).want("PONG", "PING")
+	})
 }
 
 // strangerListener accepts connections that seem to come from another machine.
@@ -142,18 +159,20 @@ func (l strangerListener) Accept() (net.Conn, error) {
 }
 
 func TestProtectedMode(t *testing.T) {
-	r := newRig(t, func(o *Options) { o.Cluster = strangerListener{o.Cluster} })
-	c := r.dial(r.cluster)
-	c.next("-" + string(resp.ErrProtected))
-	c.wantEnd()
-	r.dial(r.forward).want("OK", "ACL", "SETUSER", "default", ">x")
-	c = r.dial(r.cluster)
-	c.want("OK", "AUTH", "x")
-	c.want("OK", "ACL", "SETUSER", "default", "nopass")
-	set := r.srv.Settings()
-	set.ProtectedMode = false
-	r.srv.apply(set)
-	r.dial(r.cluster).want("PONG", "PING")
+	synctest.Test(t, func(t *testing.T) {
+		r := newRig(t, func(o *Options) { o.Cluster = strangerListener{o.Cluster} })
+		c := r.dial(r.cluster)
+		c.next("-" + string(resp.ErrProtected))
+		c.wantEnd()
+		r.dial(r.forward).want("OK", "ACL", "SETUSER", "default", ">x")
+		c = r.dial(r.cluster)
+		c.want("OK", "AUTH", "x")
+		c.want("OK", "ACL", "SETUSER", "default", "nopass")
+		set := r.srv.Settings()
+		set.ProtectedMode = false
+		r.srv.apply(set)
+		r.dial(r.cluster).want("PONG", "PING")
+	})
 }
 
 func TestHTTPOnClientPort(t *testing.T) {
@@ -213,7 +232,7 @@ func TestShutdownAnswersWhatWasRead(t *testing.T) {
 		in, _ := r.srv.sessions.NetBytes()
 		return in >= before+int64(len(held))
 	})
-	ctx, cancel := context.WithTimeout(context.Background(), 5*time.Second)
+	ctx, cancel := context.WithTimeout(context.Background(), hangLimit)
 	defer cancel()
 	if err := r.srv.Shutdown(ctx); err != nil {
 		t.Fatal(err)
@@ -274,37 +293,31 @@ func TestPanicCostsOneConnection(t *testing.T) {
 }
 
 func TestAdminPages(t *testing.T) {
-	ln := listen(t)
-	r := newRig(t, func(o *Options) { o.Admin = ln })
-	c := r.dialAny()
-	for i := range 20 {
-		c.want("OK", "SET", "k"+strconv.Itoa(i), "v")
-	}
-	c.want(`"v"`, "GET", "k1")
-	c.want("nil", "GET", "none")
-	for path, want := range map[string][]string{
-		"/healthz": {"ok"},
-		"/readyz":  {"ready"},
-		"/metrics": {`rondo_commands_total{command="set"} 20`, `rondo_command_latency_seconds_count{family="string"} 22`,
-			"rondo_connected_clients 1", "rondo_keyspace_hits_total 1", "rondo_keyspace_misses_total 1",
-			`rondo_connections_cut_total{limit="idle"} 0`},
-		"/debug/pprof/cmdline": {"server.test"},
-	} {
-		res, err := http.Get("http://" + ln.Addr().String() + path)
-		if err != nil {
-			t.Fatal(err)
+	synctest.Test(t, func(t *testing.T) {
+		ln := listen(t)
+		r := newRig(t, func(o *Options) { o.Admin = ln })
+		c := r.dialAny()
+		for i := range 20 {
+			c.want("OK", "SET", "k"+strconv.Itoa(i), "v")
 		}
-		body, err := io.ReadAll(res.Body)
-		_ = res.Body.Close()
-		if err != nil || res.StatusCode != http.StatusOK {
-			t.Errorf("%s: %d %v", path, res.StatusCode, err)
-		}
-		for _, w := range want {
-			if !strings.Contains(string(body), w) {
-				t.Errorf("%s lacks %q:\n%s", path, w, body)
+		c.want(`"v"`, "GET", "k1")
+		c.want("nil", "GET", "none")
+		for path, want := range map[string][]string{
+			"/healthz": {"ok"},
+			"/readyz":  {"ready"},
+			"/metrics": {`rondo_commands_total{command="set"} 20`, `rondo_command_latency_seconds_count{family="string"} 22`,
+				"rondo_connected_clients 1", "rondo_keyspace_hits_total 1", "rondo_keyspace_misses_total 1",
+				`rondo_connections_cut_total{limit="idle"} 0`},
+			"/debug/pprof/cmdline": {"server.test"},
+		} {
+			body := fetch(t, "http://"+ln.Addr().String()+path)
+			for _, w := range want {
+				if !strings.Contains(body, w) {
+					t.Errorf("%s lacks %q:\n%s", path, w, body)
+				}
 			}
 		}
-	}
+	})
 }
 
 func TestReplyOverOutputLimit(t *testing.T) {

@@ -10,6 +10,7 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/rondokv/rondo/cluster"
@@ -39,9 +40,9 @@ func linearRules(o *Options) {
 // onEachShape runs a test on a standalone node, and in a cluster at the primary of the slot of k, at another replica and at a node without it.
 func onEachShape(t *testing.T, test func(t *testing.T, c *client)) {
 	t.Parallel()
-	t.Run("standalone", func(t *testing.T) { test(t, newRig(t, linearRules).dialAny()) })
+	runVirtual(t, "standalone", func(t *testing.T) { test(t, newRig(t, linearRules).dialAny()) })
 	for at, name := range []string{"primary", "replica", "no replica"} {
-		t.Run(name, func(t *testing.T) {
+		runVirtual(t, name, func(t *testing.T) {
 			w := newTown(t, 4, 3, linearRules)
 			homes, other := w.replicasOf("k")
 			r := w.servers[[]int{homes[0], homes[1], other}[at]]
@@ -69,57 +70,61 @@ func (n belowLinear) Finish(calls []*cluster.Call) {
 
 func TestPathsThatRunAtLinear(t *testing.T) {
 	t.Parallel()
-	const refused = "-" + string(errAtLinear)
-	w := newTown(t, 3, 3, linearRules, func(o *Options) { o.Node = belowLinear{o.Node} })
-	homes, _ := w.replicasOf("k")
-	r := w.servers[homes[1]]
-	r.dial(r.forward).want("OK", "ACL", "SETUSER", "careful", "on", ">secret", "+@all", "~*", "level=LINEAR")
-	multi := func(commands ...string) (all []exchange) {
-		for _, words := range commands {
-			all = append(all, exchange{words, "QUEUED"})
+	synctest.Test(t, func(t *testing.T) {
+		const refused = "-" + string(errAtLinear)
+		w := newTown(t, 3, 3, linearRules, func(o *Options) { o.Node = belowLinear{o.Node} })
+		homes, _ := w.replicasOf("k")
+		r := w.servers[homes[1]]
+		r.dial(r.forward).want("OK", "ACL", "SETUSER", "careful", "on", ">secret", "+@all", "~*", "level=LINEAR")
+		multi := func(commands ...string) (all []exchange) {
+			for _, words := range commands {
+				all = append(all, exchange{words, "QUEUED"})
+			}
+			return append(append([]exchange{{"MULTI", "OK"}}, all...), exchange{"EXEC", refused})
 		}
-		return append(append([]exchange{{"MULTI", "OK"}}, all...), exchange{"EXEC", refused})
-	}
-	level := func(words string, then ...exchange) []exchange {
-		return append([]exchange{{"CONSISTENCY " + words, "OK"}}, then...)
-	}
-	for _, story := range [][]exchange{
-		{{"AT LINEAR GET k", refused}, {"AT LINEAR SET k v", refused}, {"GET k", "nil"}},
-		{{"AUTH careful secret", "OK"}, {"GET k", refused}, {"AT QUORUM GET k", "nil"}},
-		{{"GET linear:{k}", refused}, {"SET linear:{k} v", refused}, {"AT ONE GET linear:{k}", "nil"}},
-		{{"MGET all:{k} linear:{k}", refused}, {"MGET linear:{k} all:{k}", refused}, {"MSET all:{k} 1 linear:{k} 2", refused}},
-		level("LINEAR", exchange{"WATCH k", refused}, exchange{"MGET a b", refused}, exchange{"DEL a b", refused}, exchange{"DUMP k", refused}),
-		level("LINEAR", exchange{"BLPOP k 0", refused}, exchange{"XREAD BLOCK 0 STREAMS k $", refused}, exchange{"XREAD BLOCK 0 STREAMS k 0", refused}),
-		level("LINEAR", exchange{"EVAL return(redis.call('get','k')) 0", refused}, exchange{"FLUSHALL", "OK"}, exchange{"DBSIZE", ":0"}),
-		level("READ LINEAR", multi("GET k")...),
-		level("READ LINEAR", exchange{"EVAL_RO return(1) 1 k", refused}, exchange{"GETDEL k", "nil"}, exchange{"EVAL return(1) 1 k", ":1"}),
-		level("READ ONE WRITE LINEAR", multi("GET k", "SET k v")...),
-		level("READ ONE WRITE LINEAR", exchange{"GET k", "nil"}, exchange{"GETDEL k", refused}, exchange{"BLPOP a b 0", refused}),
-		level("LINEAR", multi("PING", "SET k v", "PUBLISH news k")...),
-	} {
-		r.dial(r.forward).wantEach(story)
-	}
-	c := r.dial(r.forward)
-	c.want("OK", "CONSISTENCY", "LINEAR")
-	c.send(append(encode("INCR", "k"), encode("INCR", "k")...)) // coalesced
-	c.next(refused)
-	c.next(refused)
-	r.dial(r.cluster).wantEach([]exchange{{"READONLY", "OK"}, {"AT LINEAR GET k", refused}})
+		level := func(words string, then ...exchange) []exchange {
+			return append([]exchange{{"CONSISTENCY " + words, "OK"}}, then...)
+		}
+		for _, story := range [][]exchange{
+			{{"AT LINEAR GET k", refused}, {"AT LINEAR SET k v", refused}, {"GET k", "nil"}},
+			{{"AUTH careful secret", "OK"}, {"GET k", refused}, {"AT QUORUM GET k", "nil"}},
+			{{"GET linear:{k}", refused}, {"SET linear:{k} v", refused}, {"AT ONE GET linear:{k}", "nil"}},
+			{{"MGET all:{k} linear:{k}", refused}, {"MGET linear:{k} all:{k}", refused}, {"MSET all:{k} 1 linear:{k} 2", refused}},
+			level("LINEAR", exchange{"WATCH k", refused}, exchange{"MGET a b", refused}, exchange{"DEL a b", refused}, exchange{"DUMP k", refused}),
+			level("LINEAR", exchange{"BLPOP k 0", refused}, exchange{"XREAD BLOCK 0 STREAMS k $", refused}, exchange{"XREAD BLOCK 0 STREAMS k 0", refused}),
+			level("LINEAR", exchange{"EVAL return(redis.call('get','k')) 0", refused}, exchange{"FLUSHALL", "OK"}, exchange{"DBSIZE", ":0"}),
+			level("READ LINEAR", multi("GET k")...),
+			level("READ LINEAR", exchange{"EVAL_RO return(1) 1 k", refused}, exchange{"GETDEL k", "nil"}, exchange{"EVAL return(1) 1 k", ":1"}),
+			level("READ ONE WRITE LINEAR", multi("GET k", "SET k v")...),
+			level("READ ONE WRITE LINEAR", exchange{"GET k", "nil"}, exchange{"GETDEL k", refused}, exchange{"BLPOP a b 0", refused}),
+			level("LINEAR", multi("PING", "SET k v", "PUBLISH news k")...),
+		} {
+			r.dial(r.forward).wantEach(story)
+		}
+		c := r.dial(r.forward)
+		c.want("OK", "CONSISTENCY", "LINEAR")
+		c.send(append(encode("INCR", "k"), encode("INCR", "k")...)) // coalesced
+		c.next(refused)
+		c.next(refused)
+		r.dial(r.cluster).wantEach([]exchange{{"READONLY", "OK"}, {"AT LINEAR GET k", refused}})
+	})
 }
 
 // An older node could not read the other half of the pair.
 func TestOperationsBelowLinearDoNotNameIt(t *testing.T) {
-	r := newRingRig(t, view(3, 3))
-	c := r.dial(r.forward)
-	for _, s := range []struct{ levels, words, saw string }{
-		{"READ LINEAR WRITE ONE", "INCR k", "write QUORUM ONE"},
-		{"READ ONE WRITE LINEAR", "GET k", "read ONE QUORUM"},
-	} {
-		c.want("OK", strings.Fields("CONSISTENCY "+s.levels)...)
-		if c.do(strings.Fields(s.words)...); r.node.last() != s.saw {
-			t.Errorf("%s at %s: the node saw %q, want %q", s.words, s.levels, r.node.last(), s.saw)
+	synctest.Test(t, func(t *testing.T) {
+		r := newRingRig(t, view(3, 3))
+		c := r.dial(r.forward)
+		for _, s := range []struct{ levels, words, saw string }{
+			{"READ LINEAR WRITE ONE", "INCR k", "write QUORUM ONE"},
+			{"READ ONE WRITE LINEAR", "GET k", "read ONE QUORUM"},
+		} {
+			c.want("OK", strings.Fields("CONSISTENCY "+s.levels)...)
+			if c.do(strings.Fields(s.words)...); r.node.last() != s.saw {
+				t.Errorf("%s at %s: the node saw %q, want %q", s.words, s.levels, r.node.last(), s.saw)
+			}
 		}
-	}
+	})
 }
 
 func TestEveryTypeAtLinear(t *testing.T) {
@@ -179,24 +184,26 @@ func TestPrefixRefusesLowerWrites(t *testing.T) {
 // Scripts that wait for one key run as a batch. Only the script that breaks the rule may fail.
 func TestRefusedScriptLeavesItsBatch(t *testing.T) {
 	t.Parallel()
-	w := newTown(t, 3, 3)
-	homes, _ := w.replicasOf("k")
-	r := w.servers[homes[0]]
-	const script, rounds = "redis.call('incr', KEYS[1]) redis.call('set', ARGV[1], 1) return 1", 30
-	var clients sync.WaitGroup
-	for i := range 6 {
-		c, key, reply := r.dial(r.forward), "{k}other", ":1"
-		if i == 0 {
-			key, reply = "linear:{k}", errLinearOnly
-		}
-		clients.Go(func() {
-			for range rounds {
-				c.want(reply, "EVAL", script, "1", "k", key)
+	synctest.Test(t, func(t *testing.T) {
+		w := newBusyTown(t, 3, 3)
+		homes, _ := w.replicasOf("k")
+		r := w.servers[homes[0]]
+		const script, rounds = "redis.call('incr', KEYS[1]) redis.call('set', ARGV[1], 1) return 1", 30
+		var clients sync.WaitGroup
+		for i := range 6 {
+			c, key, reply := r.dial(r.forward), "{k}other", ":1"
+			if i == 0 {
+				key, reply = "linear:{k}", errLinearOnly
 			}
-		})
-	}
-	clients.Wait()
-	r.dial(r.forward).want(fmt.Sprintf(`["%d" nil]`, 5*rounds), "MGET", "k", "linear:{k}")
+			clients.Go(func() {
+				for range rounds {
+					c.want(reply, "EVAL", script, "1", "k", key)
+				}
+			})
+		}
+		clients.Wait()
+		r.dial(r.forward).want(fmt.Sprintf(`["%d" nil]`, 5*rounds), "MGET", "k", "linear:{k}")
+	})
 }
 
 func TestCacheRefusesLinear(t *testing.T) {
@@ -229,14 +236,16 @@ func TestPublishDoesNotDivideALinearTransaction(t *testing.T) {
 }
 
 func TestPublishDoesNotDivideATransactionAtQuorum(t *testing.T) {
-	w := newTown(t, 3, 3)
-	homes, _ := w.replicasOf("{k}a")
-	w.servers[homes[0]].dialPatient().wantEach([]exchange{
-		{"MULTI", "OK"}, {"INCR {k}a", "QUEUED"}, {"PUBLISH news a", "QUEUED"}, {"INCR {k}b", "QUEUED"}, {"EXEC", "[:1 :0 :1]"},
+	synctest.Test(t, func(t *testing.T) {
+		w := newTown(t, 3, 3)
+		homes, _ := w.replicasOf("{k}a")
+		w.servers[homes[0]].dialForward().wantEach([]exchange{
+			{"MULTI", "OK"}, {"INCR {k}a", "QUEUED"}, {"PUBLISH news a", "QUEUED"}, {"INCR {k}b", "QUEUED"}, {"EXEC", "[:1 :0 :1]"},
+		})
+		if got := w.nodes[homes[0]].Stats().Commits; got != 1 {
+			t.Errorf("%d commits", got)
+		}
 	})
-	if got := w.nodes[homes[0]].Stats().Commits; got != 1 {
-		t.Errorf("%d commits", got)
-	}
 }
 
 const errNoMajority = "UNAVAILABLE a majority of the replicas did not answer in time; nothing was stored"
@@ -244,32 +253,33 @@ const errNoMajority = "UNAVAILABLE a majority of the replicas did not answer in 
 // The other replicas are silent, but count as alive.
 func TestLinearWithoutAMajority(t *testing.T) {
 	t.Parallel()
-	w := newTown(t, 3, 3)
-	homes, _ := w.replicasOf("k")
-	r := w.servers[homes[0]]
-	c := r.dial(r.forward)
-	c.wantEach([]exchange{{"CONSISTENCY LINEAR", "OK"}, {"RPUSH k a", ":1"}, {"WAIT 2 0", ":2"}, {"WAIT 3 5000", ":3"}})
-	w.mute[homes[1]].Store(true)
-	w.mute[homes[2]].Store(true)
-	var clients sync.WaitGroup
-	for _, words := range []string{"LLEN k", "RPUSH k b", "BLPOP k 0.01", "XREAD BLOCK 1 STREAMS {k}x 0"} {
-		c, redirected := r.dial(r.forward), r.dial(r.cluster)
-		clients.Go(func() { c.wantEach([]exchange{{"AT LINEAR " + words, "-" + errNoMajority}, {"WAIT 0 1", ":0"}}) })
-		clients.Go(func() { redirected.wantEach([]exchange{{"AT LINEAR " + words, "-CLUSTERDOWN " + errNoMajority}}) })
-	}
-	clients.Wait()
-	w.kill(homes[1], 2)
-	w.kill(homes[2], 3)
-	w.mute[homes[1]].Store(false)
-	w.mute[homes[2]].Store(false)
-	c.wantEach([]exchange{{"RPUSH k b", "-UNAVAILABLE need 2 of 3 replicas, 1 reachable"}, {"AT ONE LRANGE k 0 -1", `["a"]`}})
+	synctest.Test(t, func(t *testing.T) {
+		w := newTown(t, 3, 3)
+		homes, _ := w.replicasOf("k")
+		r := w.servers[homes[0]]
+		c := r.dial(r.forward)
+		c.wantEach([]exchange{{"CONSISTENCY LINEAR", "OK"}, {"RPUSH k a", ":1"}, {"WAIT 2 0", ":2"}, {"WAIT 3 5000", ":3"}})
+		w.mute[homes[1]].Store(true)
+		w.mute[homes[2]].Store(true)
+		var clients sync.WaitGroup
+		for _, words := range []string{"LLEN k", "RPUSH k b", "BLPOP k 0.01", "XREAD BLOCK 1 STREAMS {k}x 0"} {
+			c, redirected := r.dial(r.forward), r.dial(r.cluster)
+			clients.Go(func() { c.wantEach([]exchange{{"AT LINEAR " + words, "-" + errNoMajority}, {"WAIT 0 1", ":0"}}) })
+			clients.Go(func() { redirected.wantEach([]exchange{{"AT LINEAR " + words, "-CLUSTERDOWN " + errNoMajority}}) })
+		}
+		clients.Wait()
+		w.kill(homes[1], 2)
+		w.kill(homes[2], 3)
+		w.mute[homes[1]].Store(false)
+		w.mute[homes[2]].Store(false)
+		c.wantEach([]exchange{{"RPUSH k b", "-UNAVAILABLE need 2 of 3 replicas, 1 reachable"}, {"AT ONE LRANGE k 0 -1", `["a"]`}})
+	})
 }
 
 func TestLinearWritesOutliveThePrimary(t *testing.T) {
 	t.Parallel()
 	for i, d := range transactionDeaths {
-		t.Run(d.name, func(t *testing.T) {
-			t.Parallel()
+		runVirtual(t, d.name, func(t *testing.T) {
 			once{nil, exchange{"AT LINEAR INCR k", ":1"}, []exchange{{"GET k", `"1"`}}}.run(newFailover(t, i%3), d)
 		})
 	}
@@ -277,66 +287,72 @@ func TestLinearWritesOutliveThePrimary(t *testing.T) {
 
 // The pop is woken for its second key only, since another client is ahead of it at the first key. The first key has an element for both.
 func TestLinearPopKeepsTheOrderOfItsKeys(t *testing.T) {
-	r := newRig(t)
-	ahead, c, other := r.dialAny(), r.dialAny(), r.dialAny()
-	blocked := func(n string) func() bool {
-		return func() bool { return strings.Contains(other.do("INFO", "clients").Str, "blocked_clients:"+n) }
-	}
-	for range 20 { // the other client may pass its turn on before the pop looks
-		ahead.send(encode("BLPOP", "{k}a", "0"))
-		eventually(t, "the other client waits", blocked("1"))
-		c.send(encode("AT", "LINEAR", "BLPOP", "{k}a", "{k}b", "0"))
-		eventually(t, "the pop waits", blocked("2"))
-		other.wantEach([]exchange{{"MULTI", "OK"}, {"RPUSH {k}a 1 1", "QUEUED"}, {"RPUSH {k}b 2", "QUEUED"}, {"EXEC", "[:2 :1]"}})
-		ahead.next(`["{k}a" "1"]`)
-		c.next(`["{k}a" "1"]`)
-		other.want(":1", "DEL", "{k}a", "{k}b")
-	}
+	synctest.Test(t, func(t *testing.T) {
+		r := newRig(t)
+		ahead, c, other := r.dialAny(), r.dialAny(), r.dialAny()
+		blocked := func(n string) func() bool {
+			return func() bool { return strings.Contains(other.do("INFO", "clients").Str, "blocked_clients:"+n) }
+		}
+		for range 20 { // the other client may pass its turn on before the pop looks
+			ahead.send(encode("BLPOP", "{k}a", "0"))
+			eventually(t, "the other client waits", blocked("1"))
+			c.send(encode("AT", "LINEAR", "BLPOP", "{k}a", "{k}b", "0"))
+			eventually(t, "the pop waits", blocked("2"))
+			other.wantEach([]exchange{{"MULTI", "OK"}, {"RPUSH {k}a 1 1", "QUEUED"}, {"RPUSH {k}b 2", "QUEUED"}, {"EXEC", "[:2 :1]"}})
+			ahead.next(`["{k}a" "1"]`)
+			c.next(`["{k}a" "1"]`)
+			other.want(":1", "DEL", "{k}a", "{k}b")
+		}
+	})
 }
 
 // The only replica runs the write without a register, and its reply is lost.
 func TestLinearWriteOfOneReplicaRunsOnce(t *testing.T) {
 	t.Parallel()
-	w := newTown(t, 2, 1)
-	_, other := w.replicasOf("k")
-	var replies atomic.Int32
-	lose := func(_, _ object.NodeID, m peerwire.Message) bool {
-		return isMessage[*peerwire.ForwardReply](m) && replies.Add(1) == 1
-	}
-	w.lose.Store(&lose)
-	c := w.servers[other].dial(w.servers[other].forward)
-	if got := show(c.do("AT", "LINEAR", "INCR", "k")); got != ":1" && !strings.HasPrefix(got, "-TIMEOUT") {
-		t.Errorf("INCR: %s", got)
-	}
-	c.want(`"1"`, "AT", "LINEAR", "GET", "k")
+	synctest.Test(t, func(t *testing.T) {
+		w := newTown(t, 2, 1)
+		_, other := w.replicasOf("k")
+		var replies atomic.Int32
+		lose := func(_, _ object.NodeID, m peerwire.Message) bool {
+			return isMessage[*peerwire.ForwardReply](m) && replies.Add(1) == 1
+		}
+		w.lose.Store(&lose)
+		c := w.servers[other].dial(w.servers[other].forward)
+		if got := show(c.do("AT", "LINEAR", "INCR", "k")); got != ":1" && !strings.HasPrefix(got, "-TIMEOUT") {
+			t.Errorf("INCR: %s", got)
+		}
+		c.want(`"1"`, "AT", "LINEAR", "GET", "k")
+	})
 }
 
 // The first read is held up until its node tries again. The second read must not start before that.
 func TestPipelinedLinearReadsKeepTheirOrder(t *testing.T) {
 	t.Parallel()
-	f := newFailover(t, 2)
-	f.c.want("OK", "CONSISTENCY", "LINEAR")
-	var mu sync.Mutex
-	var order []bool // of the forwarded reads: is it the second?
-	refuse := func(_ object.NodeID, m peerwire.Message) bool {
-		forward, ok := m.(*peerwire.Forward)
-		if !ok {
-			return false
+	synctest.Test(t, func(t *testing.T) {
+		f := newFailover(t, 2)
+		f.c.want("OK", "CONSISTENCY", "LINEAR")
+		var mu sync.Mutex
+		var order []bool // of the forwarded reads: is it the second?
+		refuse := func(_ object.NodeID, m peerwire.Message) bool {
+			forward, ok := m.(*peerwire.Forward)
+			if !ok {
+				return false
+			}
+			mu.Lock()
+			defer mu.Unlock()
+			order = append(order, bytes.Contains(forward.Body, []byte("second")))
+			return len(order) == 1
 		}
+		f.refuse.Store(&refuse)
+		f.c.send(append(encode("GET", "{k}first"), encode("GET", "{k}second")...))
+		f.c.next("nil")
+		f.c.next("nil")
 		mu.Lock()
 		defer mu.Unlock()
-		order = append(order, bytes.Contains(forward.Body, []byte("second")))
-		return len(order) == 1
-	}
-	f.refuse.Store(&refuse)
-	f.c.send(append(encode("GET", "{k}first"), encode("GET", "{k}second")...))
-	f.c.next("nil")
-	f.c.next("nil")
-	mu.Lock()
-	defer mu.Unlock()
-	if len(order) < 3 || order[1] {
-		t.Errorf("the second read has overtaken the first: %v", order)
-	}
+		if len(order) < 3 || order[1] {
+			t.Errorf("the second read has overtaken the first: %v", order)
+		}
+	})
 }
 
 // hardenedStore counts the commits that are synced whatever the durability policy says.
@@ -392,21 +408,23 @@ func TestStandaloneSyncsLinearWrites(t *testing.T) {
 // The write is acknowledged, but its primary dies before any other node has its rows.
 func TestSettleTurnsEntriesIntoRows(t *testing.T) {
 	t.Parallel()
-	w := newTown(t, 3, 3)
-	homes, _ := w.replicasOf("k")
-	primary, survivor := w.servers[homes[0]], w.servers[homes[2]]
-	lose := func(from, _ object.NodeID, m peerwire.Message) bool {
-		return from == object.NodeID(homes[0]+1) && isMessage[*peerwire.Write](m)
-	}
-	w.lose.Store(&lose)
-	primary.dial(primary.forward).want("OK", "AT", "LINEAR", "SET", "k", "v")
-	w.kill(homes[0], 2)
-	if unreachable, err := w.nodes[homes[2]].SettleTransactions(t.Context()); unreachable != 0 || err != nil {
-		t.Fatalf("%d partitions without a majority, %v", unreachable, err)
-	}
-	w.kill(homes[1], 3)
-	survivor.dial(survivor.forward).want(`"v"`, "AT", "ONE", "GET", "k")
-	if unreachable, err := w.nodes[homes[2]].SettleTransactions(t.Context()); unreachable != w.ring.Partitions() || err != nil {
-		t.Errorf("alone: %d partitions without a majority, %v", unreachable, err)
-	}
+	synctest.Test(t, func(t *testing.T) {
+		w := newTown(t, 3, 3)
+		homes, _ := w.replicasOf("k")
+		primary, survivor := w.servers[homes[0]], w.servers[homes[2]]
+		lose := func(from, _ object.NodeID, m peerwire.Message) bool {
+			return from == object.NodeID(homes[0]+1) && isMessage[*peerwire.Write](m)
+		}
+		w.lose.Store(&lose)
+		primary.dial(primary.forward).want("OK", "AT", "LINEAR", "SET", "k", "v")
+		w.kill(homes[0], 2)
+		if unreachable, err := w.nodes[homes[2]].SettleTransactions(t.Context()); unreachable != 0 || err != nil {
+			t.Fatalf("%d partitions without a majority, %v", unreachable, err)
+		}
+		w.kill(homes[1], 3)
+		survivor.dial(survivor.forward).want(`"v"`, "AT", "ONE", "GET", "k")
+		if unreachable, err := w.nodes[homes[2]].SettleTransactions(t.Context()); unreachable != w.ring.Partitions() || err != nil {
+			t.Errorf("alone: %d partitions without a majority, %v", unreachable, err)
+		}
+	})
 }

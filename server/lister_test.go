@@ -7,6 +7,7 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 
 	"github.com/rondokv/rondo/cluster/ring"
 	peerwire "github.com/rondokv/rondo/cluster/wire"
@@ -33,7 +34,7 @@ func TestListingsAfterAnOutage(t *testing.T) {
 		{"CLUSTER COUNTKEYSINSLOT slot", ":1"},
 		{"CLUSTER GETKEYSINSLOT slot 9", `["{t}new"]`},
 	} {
-		t.Run(c.command, func(t *testing.T) {
+		runVirtual(t, c.command, func(t *testing.T) {
 			w := newTown(t, 4, 3)
 			slot, at := replicasOfTag(w)
 			primary, outside := w.servers[at[0]], w.servers[6-at[0]-at[1]-at[2]]
@@ -72,8 +73,7 @@ func TestListingsAfterAnOutage(t *testing.T) {
 // A transaction is acknowledged when a majority has its entry, and only the primary has its rows.
 func TestListingsAwaitCommittedTransactions(t *testing.T) {
 	for _, c := range []struct{ command, reply string }{{"KEYS *", `["{t}a"]`}, {"DBSIZE", ":1"}} {
-		t.Run(c.command, func(t *testing.T) {
-			t.Parallel()
+		runVirtual(t, c.command, func(t *testing.T) {
 			w := newTown(t, 3, 3)
 			_, at := replicasOfTag(w)
 			var answered atomic.Bool
@@ -95,36 +95,38 @@ func TestListingsAwaitCommittedTransactions(t *testing.T) {
 // A cluster client whose map lacks a node finds that node's keys, although the node returns after the first page.
 func TestScanWhileANodeReturns(t *testing.T) {
 	t.Parallel()
-	const keys = 90
-	w := newTown(t, 3, 3)
-	writer := w.servers[0].dial(w.servers[0].forward)
-	for i := range keys {
-		writer.want("OK", "AT", "ALL", "SET", strconv.Itoa(i), "v")
-	}
-	scan := func(nodes int, afterPage func()) (names []string) {
-		for _, r := range w.servers[:nodes] {
-			c := r.dial(r.cluster)
-			for cursor, first := "0", true; first || cursor != "0"; first = false {
-				page := c.do("SCAN", cursor, "COUNT", "5")
-				if page.IsError() {
-					t.Fatal(page.Str)
-				}
-				cursor = page.Elems[0].Str
-				for _, name := range page.Elems[1].Elems {
-					names = append(names, name.Str)
-				}
-				afterPage()
-			}
+	synctest.Test(t, func(t *testing.T) {
+		const keys = 90
+		w := newTown(t, 3, 3)
+		writer := w.servers[0].dial(w.servers[0].forward)
+		for i := range keys {
+			writer.want("OK", "AT", "ALL", "SET", strconv.Itoa(i), "v")
 		}
-		slices.Sort(names)
-		return names
-	}
-	w.kill(2, 2)
-	found := slices.Compact(scan(2, sync.OnceFunc(func() {
-		w.down[2].Store(false)
-		w.redraw(3)
-	})))
-	if again := scan(3, func() {}); len(found) != keys || !slices.Equal(found, again) {
-		t.Errorf("found %d keys of %d, and %d in the healthy cluster", len(found), keys, len(again))
-	}
+		scan := func(nodes int, afterPage func()) (names []string) {
+			for _, r := range w.servers[:nodes] {
+				c := r.dial(r.cluster)
+				for cursor, first := "0", true; first || cursor != "0"; first = false {
+					page := c.do("SCAN", cursor, "COUNT", "5")
+					if page.IsError() {
+						t.Fatal(page.Str)
+					}
+					cursor = page.Elems[0].Str
+					for _, name := range page.Elems[1].Elems {
+						names = append(names, name.Str)
+					}
+					afterPage()
+				}
+			}
+			slices.Sort(names)
+			return names
+		}
+		w.kill(2, 2)
+		found := slices.Compact(scan(2, sync.OnceFunc(func() {
+			w.down[2].Store(false)
+			w.redraw(3)
+		})))
+		if again := scan(3, func() {}); len(found) != keys || !slices.Equal(found, again) {
+			t.Errorf("found %d keys of %d, and %d in the healthy cluster", len(found), keys, len(again))
+		}
+	})
 }

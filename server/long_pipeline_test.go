@@ -3,6 +3,7 @@ package server
 import (
 	"bytes"
 	"crypto/tls"
+	"fmt"
 	"io"
 	"net"
 	"os"
@@ -30,7 +31,7 @@ func narrow(c net.Conn) {
 	switch c := c.(type) {
 	case *tls.Conn:
 		narrow(c.NetConn())
-	case *net.TCPConn:
+	case bufferedConn:
 		_, _ = c.SetReadBuffer(64<<10), c.SetWriteBuffer(64<<10)
 	}
 }
@@ -81,10 +82,13 @@ func TestLongPipelineIsAnswered(t *testing.T) {
 		t.Fatal(err)
 	}
 
+	encrypted, optional := secure.dialTLS(t, secure.forward, a), secure.dial(secure.cluster)
+	encrypted.want("PONG", "PING") // the server waits only some seconds for the first bytes
+	optional.want("PONG", "PING")
 	pipeline, replies := echoes(1500)
 	for name, c := range map[string]*client{
 		"cluster port": r.dial(r.cluster), "forwarding port": r.dial(r.forward), "Unix socket": {t: t, conn: local},
-		"TLS": secure.dialTLS(t, secure.forward, a), "optional TLS": secure.dial(secure.cluster),
+		"TLS": encrypted, "optional TLS": optional,
 		"behind a streamed reply": streamed, "behind a message": subscriber,
 	} {
 		narrow(c.conn)
@@ -109,8 +113,7 @@ func TestLongPipelineIsClosedAtALimit(t *testing.T) {
 		conn.OutputLimit: func(o *Options) { o.Settings.OutputBufferLimit = 1 << 20 },
 		conn.Evicted:     func(o *Options) { o.Settings.ClientMemory = ClientMemoryLimits{Total: 256 << 10, Ceiling: 1 << 20} },
 	} {
-		t.Run(strconv.Itoa(int(cause)), func(t *testing.T) {
-			t.Parallel()
+		test := func(t *testing.T) {
 			r := newRig(t, narrowPorts, limit)
 			c := r.dial(r.forward)
 			narrow(c.conn)
@@ -119,6 +122,14 @@ func TestLongPipelineIsClosedAtALimit(t *testing.T) {
 				t.Errorf("%d connections were closed at the limit: %v", closed, err)
 			}
 			r.wantNoClientMemory()
+		}
+		runVirtual(t, fmt.Sprint(int(cause), " in memory"), test)
+		t.Run(fmt.Sprint(int(cause), " on sockets"), func(t *testing.T) {
+			if testing.Short() {
+				t.Skip("waits for up to 15 seconds")
+			}
+			t.Parallel()
+			test(t)
 		})
 	}
 }

@@ -8,6 +8,7 @@ import (
 	"strings"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/rondokv/rondo/cluster"
@@ -177,18 +178,20 @@ func TestLongReplyOfOneInstant(t *testing.T) {
 
 // A client that takes a long reply too slowly does not keep the snapshot for ever.
 func TestLongReplyTooSlow(t *testing.T) {
-	r := newRig(t, func(o *Options) { o.Settings.WriteTimeout = time.Minute })
-	for _, c := range []struct {
-		ago  time.Duration
-		sent int64
-		cut  bool
-	}{{59 * time.Second, 0, false}, {2 * time.Minute, 120*conn.MinRate - 1, true}, {2 * time.Minute, 121 * conn.MinRate, false}} {
-		s := r.session(clusterMode)
-		w := longWriter{out: &s.out, clock: r.srv.conns}
-		if w.dropIfSlow(r.srv.nanos()-int64(c.ago), s.conn.BytesOut()-c.sent) != c.cut || s.out.closing != c.cut {
-			t.Errorf("%d bytes in %v: cut %v", c.sent, c.ago, s.out.closing)
+	synctest.Test(t, func(t *testing.T) {
+		r := newRig(t, func(o *Options) { o.Settings.WriteTimeout = time.Minute })
+		for _, c := range []struct {
+			ago  time.Duration
+			sent int64
+			cut  bool
+		}{{59 * time.Second, 0, false}, {2 * time.Minute, 120*conn.MinRate - 1, true}, {2 * time.Minute, 121 * conn.MinRate, false}} {
+			s := r.session(clusterMode)
+			w := longWriter{out: &s.out, clock: r.srv.conns}
+			if w.dropIfSlow(r.srv.nanos()-int64(c.ago), s.conn.BytesOut()-c.sent) != c.cut || s.out.closing != c.cut {
+				t.Errorf("%d bytes in %v: cut %v", c.sent, c.ago, s.out.closing)
+			}
 		}
-	}
+	})
 }
 
 // Where the rest of a reply cannot be read, the client must not take what follows for it.
@@ -213,37 +216,41 @@ func (w *town) replicas(key string) []ring.NodeID {
 // On a ring the replicas that hold a long collection send it as they read it, and so past the limit. A node without a copy gets the whole
 // reply from one of them.
 func TestLongRepliesOnARing(t *testing.T) {
-	w := newTown(t, 4, 3, func(o *Options) { o.Settings.OutputBufferLimit = 20 << 10 })
-	names := longHash(w.servers[0].dial(w.servers[0].forward), 2000, 0, "value")
-	list := w.replicas("{l}h")
-	for i, r := range w.servers {
-		for _, level := range []string{"QUORUM", "ALL"} {
-			c := r.dial(r.forward)
-			c.do("CONSISTENCY", "READ", level)
-			if slices.Contains(list, ring.NodeID(i+1)) {
-				wantWhole(c, 2, names, "value")
-				continue
+	synctest.Test(t, func(t *testing.T) {
+		w := newTown(t, 4, 3, func(o *Options) { o.Settings.OutputBufferLimit = 20 << 10 })
+		names := longHash(w.servers[0].dial(w.servers[0].forward), 2000, 0, "value")
+		list := w.replicas("{l}h")
+		for i, r := range w.servers {
+			for _, level := range []string{"QUORUM", "ALL"} {
+				c := r.dial(r.forward)
+				c.do("CONSISTENCY", "READ", level)
+				if slices.Contains(list, ring.NodeID(i+1)) {
+					wantWhole(c, 2, names, "value")
+					continue
+				}
+				c.send(encode("HGETALL", "{l}h"))
+				c.wantEnd()
 			}
-			c.send(encode("HGETALL", "{l}h"))
-			c.wantEnd()
 		}
-	}
+	})
 }
 
 // Where replicas differ the coordinator reads all elements and merges them.
 func TestLongRepliesOfReplicasThatDiffer(t *testing.T) {
-	w := newTown(t, 3, 3)
-	list := w.replicas("{l}h")
-	c := w.servers[list[0]-1].dial(w.servers[list[0]-1].forward)
-	for _, id := range list[1:] {
-		i := int(id) - 1
-		longHash(c, 1500, 0, "old")
-		w.mute[i].Store(true)
-		value := fmt.Sprint("new", i)
-		names := longHash(c, 2000, 0, value)
-		w.mute[i].Store(false)
-		wantWhole(w.servers[i].dial(w.servers[i].forward), 2, names, value)
-	}
+	synctest.Test(t, func(t *testing.T) {
+		w := newTown(t, 3, 3)
+		list := w.replicas("{l}h")
+		c := w.servers[list[0]-1].dial(w.servers[list[0]-1].forward)
+		for _, id := range list[1:] {
+			i := int(id) - 1
+			longHash(c, sized(600, 1500), 0, "old")
+			w.mute[i].Store(true)
+			value := fmt.Sprint("new", i)
+			names := longHash(c, sized(1000, 2000), 0, value)
+			w.mute[i].Store(false)
+			wantWhole(w.servers[i].dial(w.servers[i].forward), 2, names, value)
+		}
+	})
 }
 
 // scanAll goes through a collection with HSCAN or SSCAN, each call on the next of the connections, and returns the sorted names.
@@ -265,33 +272,35 @@ func scanAll(t *testing.T, clients []*client, command, key string, step int) (na
 }
 
 func TestLongScans(t *testing.T) {
-	store := new(countedStore)
-	r := newRigOver(t, func(s *failingStore) cluster.Store { store.failingStore = s; return store })
-	clients := []*client{r.dial(r.cluster), r.dial(r.forward)}
-	names := longHash(clients[0], 5000, 0, "v")
-	w := newTown(t, 4, 3)
-	var town []*client
-	for _, r := range w.servers {
-		town = append(town, r.dial(r.forward))
-	}
-	longHash(town[0], 5000, 0, "v")
-	for command, step := range map[string]int{"HSCAN {l}h": 2, "SSCAN {l}s": 1} {
-		command, key, _ := strings.Cut(command, " ")
-		if got, calls := scanAll(t, clients, command, key, step); !slices.Equal(got, names) || calls < 45 || calls > 55 {
-			t.Errorf("%s: %d of %d elements in %d calls", command, len(got), len(names), calls)
+	synctest.Test(t, func(t *testing.T) {
+		store, size := new(countedStore), sized(2000, 5000)
+		r := newRigOver(t, func(s *failingStore) cluster.Store { store.failingStore = s; return store })
+		clients := []*client{r.dial(r.cluster), r.dial(r.forward)}
+		names := longHash(clients[0], size, 0, "v")
+		w := newTown(t, 4, 3)
+		var town []*client
+		for _, r := range w.servers {
+			town = append(town, r.dial(r.forward))
 		}
-		if got, calls := scanAll(t, town, command, key, step); !slices.Equal(got, names) || calls > 70 {
-			t.Errorf("%s on a ring: %d of %d elements in %d calls", command, len(got), len(names), calls)
+		longHash(town[0], size, 0, "v")
+		for command, step := range map[string]int{"HSCAN {l}h": 2, "SSCAN {l}s": 1} {
+			command, key, _ := strings.Cut(command, " ")
+			if got, calls := scanAll(t, clients, command, key, step); !slices.Equal(got, names) || calls < size*9/1000 || calls > size*11/1000 {
+				t.Errorf("%s: %d of %d elements in %d calls", command, len(got), len(names), calls)
+			}
+			if got, calls := scanAll(t, town, command, key, step); !slices.Equal(got, names) || calls > size*14/1000 {
+				t.Errorf("%s on a ring: %d of %d elements in %d calls", command, len(got), len(names), calls)
+			}
 		}
-	}
-	if store.open.Load() != 0 {
-		t.Errorf("%d snapshots are open", store.open.Load())
-	}
-	longHash(clients[0], 5000, 0, "v") // so that the node has to walk again
-	store.bad.Store(true)
-	if v := clients[0].do("HSCAN", "{l}h", "0"); !v.IsError() {
-		t.Errorf("HSCAN of a disk that fails: %.100s", show(v))
-	}
+		if store.open.Load() != 0 {
+			t.Errorf("%d snapshots are open", store.open.Load())
+		}
+		longHash(clients[0], size, 0, "v") // so that the node has to walk again
+		store.bad.Store(true)
+		if v := clients[0].do("HSCAN", "{l}h", "0"); !v.IsError() {
+			t.Errorf("HSCAN of a disk that fails: %.100s", show(v))
+		}
+	})
 }
 
 // What Redis does differently up to 512 elements is the same where these are no longer loaded.

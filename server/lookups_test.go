@@ -4,6 +4,7 @@ import (
 	"strconv"
 	"strings"
 	"testing"
+	"testing/synctest"
 )
 
 // infoOf returns one field of INFO.
@@ -16,52 +17,54 @@ func infoOf(t *testing.T, c *client, name string) string {
 // The hits and misses are those of redis-server 7.0.15 for the same command, alone and in MULTI. The key k holds v, e is empty, h is a
 // hash with the field a, s is a set with two members, and no does not exist.
 func TestKeyspaceHits(t *testing.T) {
-	r := newRig(t)
-	c := r.dial(r.forward)
-	for _, x := range []struct {
-		command      string
-		hits, misses int64
-	}{
-		{"GET k", 1, 0}, {"GET no", 0, 1}, {"MGET k no k", 2, 1}, {"GETDEL k", 1, 0}, {"GETEX no", 0, 1}, {"GETSET no v", 0, 1},
-		{"SET k v", 0, 0}, {"SET k v GET", 1, 0}, {"SET no v EX 9 GET", 0, 1}, {"SETNX k v", 0, 0}, {"APPEND k v", 0, 0}, {"INCR no", 0, 0},
-		{"EXISTS k no k", 2, 1}, {"TOUCH k no", 1, 1}, {"DEL k no", 0, 0}, {"TTL k", 1, 0}, {"PEXPIRETIME no", 0, 1}, {"EXPIRE k 9", 0, 0},
-		{"TYPE k", 1, 0}, {"TYPE no", 0, 1}, {"STRLEN k", 1, 0}, {"STRLEN e", 1, 0}, {"STRLEN no", 0, 1},
-		{"GETRANGE k 5 9", 1, 0}, {"GETRANGE no 0 1", 0, 1}, {"COPY {k}no {k}2", 0, 1}, {"COPY k {k}3", 1, 0},
-		{"OBJECT ENCODING k", 1, 0}, {"OBJECT REFCOUNT no", 0, 1}, {"MEMORY USAGE k", 0, 0}, {"PING", 0, 0},
+	synctest.Test(t, func(t *testing.T) {
+		r := newRig(t)
+		c := r.dial(r.forward)
+		for _, x := range []struct {
+			command      string
+			hits, misses int64
+		}{
+			{"GET k", 1, 0}, {"GET no", 0, 1}, {"MGET k no k", 2, 1}, {"GETDEL k", 1, 0}, {"GETEX no", 0, 1}, {"GETSET no v", 0, 1},
+			{"SET k v", 0, 0}, {"SET k v GET", 1, 0}, {"SET no v EX 9 GET", 0, 1}, {"SETNX k v", 0, 0}, {"APPEND k v", 0, 0}, {"INCR no", 0, 0},
+			{"EXISTS k no k", 2, 1}, {"TOUCH k no", 1, 1}, {"DEL k no", 0, 0}, {"TTL k", 1, 0}, {"PEXPIRETIME no", 0, 1}, {"EXPIRE k 9", 0, 0},
+			{"TYPE k", 1, 0}, {"TYPE no", 0, 1}, {"STRLEN k", 1, 0}, {"STRLEN e", 1, 0}, {"STRLEN no", 0, 1},
+			{"GETRANGE k 5 9", 1, 0}, {"GETRANGE no 0 1", 0, 1}, {"COPY {k}no {k}2", 0, 1}, {"COPY k {k}3", 1, 0},
+			{"OBJECT ENCODING k", 1, 0}, {"OBJECT REFCOUNT no", 0, 1}, {"MEMORY USAGE k", 0, 0}, {"PING", 0, 0},
 
-		{"HGET h a", 1, 0}, {"HGET h z", 1, 0}, {"HGET no a", 0, 1}, {"HMGET h z a", 1, 0}, {"HMGET no z a", 0, 1}, {"HEXISTS h z", 1, 0},
-		{"HSTRLEN h z", 1, 0}, {"HLEN h", 1, 0}, {"HLEN no", 0, 1}, {"HGETALL no", 0, 1}, {"HVALS h", 1, 0}, {"HRANDFIELD h", 1, 0},
-		{"HSCAN h 0", 1, 0}, {"HSCAN h 0 FOO", 1, 0}, {"HSET h a 1", 0, 0}, {"HDEL h z", 0, 0}, {"HINCRBY h a 1", 0, 0},
-		{"SISMEMBER s z", 1, 0}, {"SMISMEMBER no z", 0, 1}, {"SCARD s", 1, 0}, {"SMEMBERS s", 1, 0}, {"SRANDMEMBER no 2", 0, 1}, {"SSCAN s 0", 1, 0},
-		{"SADD s a", 0, 0}, {"SREM s a", 0, 0}, {"SPOP s", 0, 0}, {"SPOP no", 0, 0}, {"SMOVE s t m", 0, 0},
-		{"SINTER s no s", 2, 1}, {"SUNION s no s", 2, 1}, {"SINTERCARD 2 s no", 1, 1}, {"SDIFFSTORE s s no", 1, 1}, {"SINTER s no k s", 2, 1},
+			{"HGET h a", 1, 0}, {"HGET h z", 1, 0}, {"HGET no a", 0, 1}, {"HMGET h z a", 1, 0}, {"HMGET no z a", 0, 1}, {"HEXISTS h z", 1, 0},
+			{"HSTRLEN h z", 1, 0}, {"HLEN h", 1, 0}, {"HLEN no", 0, 1}, {"HGETALL no", 0, 1}, {"HVALS h", 1, 0}, {"HRANDFIELD h", 1, 0},
+			{"HSCAN h 0", 1, 0}, {"HSCAN h 0 FOO", 1, 0}, {"HSET h a 1", 0, 0}, {"HDEL h z", 0, 0}, {"HINCRBY h a 1", 0, 0},
+			{"SISMEMBER s z", 1, 0}, {"SMISMEMBER no z", 0, 1}, {"SCARD s", 1, 0}, {"SMEMBERS s", 1, 0}, {"SRANDMEMBER no 2", 0, 1}, {"SSCAN s 0", 1, 0},
+			{"SADD s a", 0, 0}, {"SREM s a", 0, 0}, {"SPOP s", 0, 0}, {"SPOP no", 0, 0}, {"SMOVE s t m", 0, 0},
+			{"SINTER s no s", 2, 1}, {"SUNION s no s", 2, 1}, {"SINTERCARD 2 s no", 1, 1}, {"SDIFFSTORE s s no", 1, 1}, {"SINTER s no k s", 2, 1},
 
-		{"PFADD no a", 0, 0}, {"PFCOUNT no t no", 0, 3}, {"PFMERGE t no", 0, 2}, {"PFCOUNT k", 1, 0},
-		{"GEOADD no 1 1 a", 0, 0}, {"GEOPOS no a", 0, 1}, {"GEODIST k a b", 1, 0}, {"GEORADIUS no 1 1 1 km STORE k", 0, 1},
+			{"PFADD no a", 0, 0}, {"PFCOUNT no t no", 0, 3}, {"PFMERGE t no", 0, 2}, {"PFCOUNT k", 1, 0},
+			{"GEOADD no 1 1 a", 0, 0}, {"GEOPOS no a", 0, 1}, {"GEODIST k a b", 1, 0}, {"GEORADIUS no 1 1 1 km STORE k", 0, 1},
 
-		{"GET h", 1, 0}, {"MGET h k no", 2, 1}, {"STRLEN h", 1, 0}, {"SET h v GET", 1, 0}, {"GETDEL h", 1, 0}, {"HGET k a", 1, 0}, {"SMEMBERS k", 1, 0},
-		{"HSET k a 1", 0, 0}, {"INCR h", 0, 0}, {"OBJECT ENCODING h", 1, 0},
-	} {
-		for _, multi := range []bool{false, true} {
-			c.do("DEL", "k", "no", "{k}2", "h", "s", "t")
-			c.do("MSET", "k", "v", "e", "")
-			c.do("SET", "{k}3", "there")
-			c.do("HSET", "h", "a", "1")
-			c.do("SADD", "s", "m", "n")
-			c.want("OK", "CONFIG", "RESETSTAT")
-			if multi {
-				c.want("OK", "MULTI")
-			}
-			c.do(strings.Fields(x.command)...)
-			if multi {
-				c.do("EXEC")
-			}
-			got := infoOf(t, c, "keyspace_hits") + " " + infoOf(t, c, "keyspace_misses")
-			if want := strconv.FormatInt(x.hits, 10) + " " + strconv.FormatInt(x.misses, 10); got != want {
-				t.Errorf("%s, in MULTI %v: hits and misses %s, want %s", x.command, multi, got, want)
+			{"GET h", 1, 0}, {"MGET h k no", 2, 1}, {"STRLEN h", 1, 0}, {"SET h v GET", 1, 0}, {"GETDEL h", 1, 0}, {"HGET k a", 1, 0}, {"SMEMBERS k", 1, 0},
+			{"HSET k a 1", 0, 0}, {"INCR h", 0, 0}, {"OBJECT ENCODING h", 1, 0},
+		} {
+			for _, multi := range []bool{false, true} {
+				c.do("DEL", "k", "no", "{k}2", "h", "s", "t")
+				c.do("MSET", "k", "v", "e", "")
+				c.do("SET", "{k}3", "there")
+				c.do("HSET", "h", "a", "1")
+				c.do("SADD", "s", "m", "n")
+				c.want("OK", "CONFIG", "RESETSTAT")
+				if multi {
+					c.want("OK", "MULTI")
+				}
+				c.do(strings.Fields(x.command)...)
+				if multi {
+					c.do("EXEC")
+				}
+				got := infoOf(t, c, "keyspace_hits") + " " + infoOf(t, c, "keyspace_misses")
+				if want := strconv.FormatInt(x.hits, 10) + " " + strconv.FormatInt(x.misses, 10); got != want {
+					t.Errorf("%s, in MULTI %v: hits and misses %s, want %s", x.command, multi, got, want)
+				}
 			}
 		}
-	}
+	})
 }
 
 // SLOWLOG has the commands that EXEC ran, but not EXEC. MONITOR has both, each once, and no commands of a transaction that did
@@ -103,21 +106,23 @@ func TestWhatIsSeenOfExec(t *testing.T) {
 
 // CONFIG RESETSTAT resets the same counts as in Redis.
 func TestResetStatBeginsAnew(t *testing.T) {
-	r := newRig(t)
-	c := r.dial(r.forward)
-	c.want("OK", "SET", "k", strings.Repeat("v", 5000), "PX", "1")
-	eventually(t, "the key has expired", func() bool { return infoOf(t, c, "expired_keys") == "1" })
-	c.do("NOSUCH")
-	c.want("OK", "CONFIG", "RESETSTAT")
-	_, got := infoFields(t, c.do("INFO", "stats").Str)
-	for _, name := range []string{"expired_keys", "total_error_replies", "keyspace_hits", "total_connections_received"} {
-		if got[name] != "0" {
-			t.Errorf("%s is %s", name, got[name])
+	synctest.Test(t, func(t *testing.T) {
+		r := newRig(t)
+		c := r.dial(r.forward)
+		c.want("OK", "SET", "k", strings.Repeat("v", 5000), "PX", "1")
+		eventually(t, "the key has expired", func() bool { return infoOf(t, c, "expired_keys") == "1" })
+		c.do("NOSUCH")
+		c.want("OK", "CONFIG", "RESETSTAT")
+		_, got := infoFields(t, c.do("INFO", "stats").Str)
+		for _, name := range []string{"expired_keys", "total_error_replies", "keyspace_hits", "total_connections_received"} {
+			if got[name] != "0" {
+				t.Errorf("%s is %s", name, got[name])
+			}
 		}
-	}
-	for _, name := range []string{"total_net_input_bytes", "total_net_output_bytes"} {
-		if n, err := strconv.Atoi(got[name]); err != nil || n > 100 {
-			t.Errorf("%s is %s", name, got[name])
+		for _, name := range []string{"total_net_input_bytes", "total_net_output_bytes"} {
+			if n, err := strconv.Atoi(got[name]); err != nil || n > 100 {
+				t.Errorf("%s is %s", name, got[name])
+			}
 		}
-	}
+	})
 }

@@ -18,8 +18,13 @@ func migrateTo(addr, key string, options ...string) []string {
 	return append([]string{"MIGRATE", host, port, key, "0", "60000"}, options...)
 }
 
+// newTownOnSockets starts a town outside synctest.Test, because MIGRATE connects by TCP.
+func newTownOnSockets(t *testing.T, nodes, replicas int) *town {
+	return startTown(t, townShape{nodes: nodes, replicas: replicas, realTime: true})
+}
+
 func TestMigrateSlotsAtTheClusterPort(t *testing.T) {
-	from, to := newTown(t, 5, 2).servers[0], newRig(t)
+	from, to := newTownOnSockets(t, 5, 2).servers[0], newRig(t)
 	source := from.dial(from.cluster)
 	source.want("OK", "MSET", "a", "1", "b", "2", "c", "3", "d", "4")
 	source.want("OK", migrateTo(to.forward, "", "KEYS", "a", "b", "c", "d")...)
@@ -28,7 +33,7 @@ func TestMigrateSlotsAtTheClusterPort(t *testing.T) {
 }
 
 func TestMigrate(t *testing.T) {
-	for name, from := range map[string]*rig{"standalone": newRig(t), "ring": newTown(t, 4, 2).servers[0]} {
+	for name, from := range map[string]*rig{"standalone": newRig(t), "ring": newTownOnSockets(t, 4, 2).servers[0]} {
 		t.Run(name, func(t *testing.T) {
 			to := newRig(t)
 			source, target := from.dial(from.forward), to.dial(to.forward)

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"strings"
 	"testing"
+	"testing/synctest"
 
 	"github.com/rondokv/rondo/cluster/evict"
 	"github.com/rondokv/rondo/resp/rdb"
@@ -44,33 +45,35 @@ func TestModulesAreListed(t *testing.T) {
 }
 
 func TestModuleKeysAreDumpedScannedExpiredAndEvicted(t *testing.T) {
-	for _, nodes := range []int{1, 3} {
-		w := newPatientTown(t, nodes, nodes)
-		c := w.servers[0].dial(w.servers[0].forward)
-		for _, k := range append(moduleKeys(2), moduleKeys(1200)...) {
-			absent := show(c.do(k.read...))
-			c.do(k.create...)
-			c.want(k.typeName, "TYPE", "k")
-			c.want(`["0" ["k"]]`, "SCAN", "0", "COUNT", "100000", "TYPE", k.typeName)
-			value, payload := show(c.do(k.read...)), c.do("DUMP", "k").Str
-			c.want(":1", "PEXPIRE", "k", "1")
-			eventually(t, "the key has expired", func() bool { return c.do("EXISTS", "k").Int == 0 })
-			c.want(absent, k.read...)
-			c.want("OK", "RESTORE", "k", "0", payload)
-			c.want(value, k.read...)
-			c.want(":1", "EVAL", "redis.call('RESTORE', 'k', 0, ARGV[1], 'REPLACE') return redis.call('DUMP', 'k') == ARGV[1]", "1", "k", payload)
-			c.want(value, k.read...)
-			c.want(":1", "DEL", "k")
+	synctest.Test(t, func(t *testing.T) {
+		for _, nodes := range []int{1, 3} {
+			w := newTown(t, nodes, nodes)
+			c := w.servers[0].dial(w.servers[0].forward)
+			for _, k := range append(moduleKeys(2), moduleKeys(1200)...) {
+				absent := show(c.do(k.read...))
+				c.do(k.create...)
+				c.want(k.typeName, "TYPE", "k")
+				c.want(`["0" ["k"]]`, "SCAN", "0", "COUNT", "100000", "TYPE", k.typeName)
+				value, payload := show(c.do(k.read...)), c.do("DUMP", "k").Str
+				c.want(":1", "PEXPIRE", "k", "1")
+				eventually(t, "the key has expired", func() bool { return c.do("EXISTS", "k").Int == 0 })
+				c.want(absent, k.read...)
+				c.want("OK", "RESTORE", "k", "0", payload)
+				c.want(value, k.read...)
+				c.want(":1", "EVAL", "redis.call('RESTORE', 'k', 0, ARGV[1], 'REPLACE') return redis.call('DUMP', 'k') == ARGV[1]", "1", "k", payload)
+				c.want(value, k.read...)
+				c.want(":1", "DEL", "k")
+			}
+			for _, k := range moduleKeys(1200) {
+				c.do(k.create...)
+				c.want("OK", "RENAME", "k", "{k}"+k.category)
+			}
+			for _, s := range w.servers {
+				s.bind(evict.Limit{Bytes: 1000, Policy: "allkeys-lru", Samples: 5})
+			}
+			eventually(t, "both keys are evicted", func() bool { return show(c.do("EXISTS", "{k}json", "{k}bloom")) == ":0" })
 		}
-		for _, k := range moduleKeys(1200) {
-			c.do(k.create...)
-			c.want("OK", "RENAME", "k", "{k}"+k.category)
-		}
-		for _, s := range w.servers {
-			s.bind(evict.Limit{Bytes: 1000, Policy: "allkeys-lru", Samples: 5})
-		}
-		eventually(t, "both keys are evicted", func() bool { return show(c.do("EXISTS", "{k}json", "{k}bloom")) == ":0" })
-	}
+	})
 }
 
 func TestBadModulePayloadChangesNothing(t *testing.T) {

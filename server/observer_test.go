@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 )
 
@@ -34,68 +35,70 @@ func batchOf(lines string) (cmds [][][]byte) {
 }
 
 func TestHotKeysCountEveryCommandOnce(t *testing.T) {
-	for _, port := range []mode{clusterMode, plainMode} {
-		r := newRig(t)
-		s := r.session(port)
-		s.Serve(batchOf("GET unwatched;GET unwatched"), r.srv.nanos())
-		r.srv.hotKeys.Top(r.srv.nanos(), 1)
-		const lines = "GET unit;SET plain v;GET plain;AT ONE GET plain;SADD joined a;SADD joined b;SADD joined c;MGET m1 m2 m1;SUNIONSTORE dst joined;" +
-			"EVAL return 1 declared argument;RPUSH list a;BLPOP list 1;GET refused extra;SPUBLISH channel m;OBJECT ENCODING plain;" +
-			"MULTI;INCR queued;SELECT 2;GET queued;EXEC;GET plain;SELECT 0;MULTI;GET discarded;DISCARD"
-		for range 3 {
-			s.Serve(batchOf(lines), r.srv.nanos())
+	synctest.Test(t, func(t *testing.T) {
+		for _, port := range []mode{clusterMode, plainMode} {
+			r := newRig(t)
+			s := r.session(port)
+			s.Serve(batchOf("GET unwatched;GET unwatched"), r.srv.nanos())
+			r.srv.hotKeys.Top(r.srv.nanos(), 1)
+			const lines = "GET unit;SET plain v;GET plain;AT ONE GET plain;SADD joined a;SADD joined b;SADD joined c;MGET m1 m2 m1;SUNIONSTORE dst joined;" +
+				"EVAL return 1 declared argument;RPUSH list a;BLPOP list 1;GET refused extra;SPUBLISH channel m;OBJECT ENCODING plain;" +
+				"MULTI;INCR queued;SELECT 2;GET queued;EXEC;GET plain;SELECT 0;MULTI;GET discarded;DISCARD"
+			for range 3 {
+				s.Serve(batchOf(lines), r.srv.nanos())
+			}
+			want := map[string]string{
+				"0 unit": "1/0", "0 plain": "4/1", "0 joined": "4/3", "0 m1": "1/0", "0 m2": "1/0", "0 dst": "1/1", "0 declared": "1/1", "0 list": "2/2",
+				"0 queued": "1/1", "2 queued": "1/0", "2 plain": "1/0",
+			}
+			if got := hotCounts(r, "unit"); !maps.Equal(got, want) {
+				t.Errorf("port %d:\n got %v\nwant %v", port, got, want)
+			}
 		}
-		want := map[string]string{
-			"0 unit": "1/0", "0 plain": "4/1", "0 joined": "4/3", "0 m1": "1/0", "0 m2": "1/0", "0 dst": "1/1", "0 declared": "1/1", "0 list": "2/2",
-			"0 queued": "1/1", "2 queued": "1/0", "2 plain": "1/0",
-		}
-		if got := hotCounts(r, "unit"); !maps.Equal(got, want) {
-			t.Errorf("port %d:\n got %v\nwant %v", port, got, want)
-		}
-	}
+	})
 }
 
 // Each key has one replica, so two of the nodes redirect or forward.
 func TestHotKeysCountAtTheClientsNode(t *testing.T) {
-	w := newTown(t, 3, 1)
-	for _, r := range w.servers {
-		r.srv.hotKeys.Top(r.srv.nanos(), 1)
-	}
-	served := 0
-	for i, r := range w.servers {
-		lines := "GET unit;GET unit;GET unit;INCR forwarded;INCR forwarded;INCR forwarded"
-		r.session(plainMode).Serve(batchOf(lines), r.srv.nanos())
-		r.session(clusterMode).Serve(batchOf("GET direct;GET direct;GET direct"), r.srv.nanos())
-		if got, want := show(mustLogIn(t, r, "", "").Do(t.Context(), 0, "GET", "forwarded")), fmt.Sprint(3*i+3); !strings.Contains(got, want) {
-			t.Errorf("a login at node %d reads %s, want %s", i, got, want)
+	synctest.Test(t, func(t *testing.T) {
+		w := newTown(t, 3, 1)
+		for _, r := range w.servers {
+			r.srv.hotKeys.Top(r.srv.nanos(), 1)
 		}
-	}
-	for i, r := range w.servers {
-		counts := hotCounts(r, "unit")
-		if _, has := counts["0 direct"]; has {
-			served++
+		served := 0
+		for i, r := range w.servers {
+			lines := "GET unit;GET unit;GET unit;INCR forwarded;INCR forwarded;INCR forwarded"
+			r.session(plainMode).Serve(batchOf(lines), r.srv.nanos())
+			r.session(clusterMode).Serve(batchOf("GET direct;GET direct;GET direct"), r.srv.nanos())
+			if got, want := show(mustLogIn(t, r, "", "").Do(t.Context(), 0, "GET", "forwarded")), fmt.Sprint(3*i+3); !strings.Contains(got, want) {
+				t.Errorf("a login at node %d reads %s, want %s", i, got, want)
+			}
 		}
-		if counts["0 forwarded"] != "1/1" {
-			t.Errorf("node %d: %v", i, counts)
+		for i, r := range w.servers {
+			counts := hotCounts(r, "unit")
+			if _, has := counts["0 direct"]; has {
+				served++
+			}
+			if counts["0 forwarded"] != "1/1" {
+				t.Errorf("node %d: %v", i, counts)
+			}
 		}
-	}
-	if served != 1 {
-		t.Errorf("a key of the cluster port is counted at %d nodes, want 1", served)
-	}
+		if served != 1 {
+			t.Errorf("a key of the cluster port is counted at %d nodes, want 1", served)
+		}
+	})
 }
 
 func TestWatchingHotKeysAllocatesNothing(t *testing.T) {
-	r := newRig(t)
-	r.srv.hotKeys.Top(r.srv.nanos(), 1)
-	k, e, args := keySampler{&r.srv.hotKeys, 1}, r.srv.table.named["mget"], batchOf("MGET a b c")[0]
-	// The count includes the starting node's goroutines. An allocation of the sampler shows in every try.
-	n := 1.0
-	for try := 0; try < 10 && n != 0; try++ {
-		n = testing.AllocsPerRun(100, func() { k.command(e, 0, args) })
-	}
-	if n != 0 {
-		t.Errorf("%v allocations for a sample", n)
-	}
+	synctest.Test(t, func(t *testing.T) {
+		r := newRig(t)
+		r.srv.hotKeys.Top(r.srv.nanos(), 1)
+		k, e, args := keySampler{&r.srv.hotKeys, 1}, r.srv.table.named["mget"], batchOf("MGET a b c")[0]
+		synctest.Wait() // the count includes the goroutines of a starting node
+		if n := testing.AllocsPerRun(100, func() { k.command(e, 0, args) }); n != 0 {
+			t.Errorf("%v allocations for a sample", n)
+		}
+	})
 }
 
 func BenchmarkHotKeys(b *testing.B) {

@@ -3,6 +3,7 @@ package server
 import (
 	"fmt"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/rondokv/rondo/cluster/pubsub"
@@ -59,132 +60,142 @@ func wantAllKeys(t *testing.T, clients []*client) (repeated int) {
 }
 
 func TestOldMapOutlastsNewerMapAtItsAddress(t *testing.T) {
-	w := newTown(t, 3, 3)
-	for _, r := range w.servers {
-		r.srv.oldMaps.nanos = func() int64 { return r.srv.nanos() + int64(time.Hour) } // every promotion is long ago
-	}
-	w.setOldMapKeys("k")
-	w.kill(2, 2)
-	old := w.dialFirst(2)
-	for _, c := range old {
-		c.do("PING")
-	}
-	fetcher := w.dialFirst(1)[0]
-	fetcher.do("CLUSTER", "SLOTS")
-	w.revive(2, 3)
-	fetcher.do("CLUSTER", "SLOTS")
-	if repeated := wantAllKeys(t, w.dialFirst(3)); repeated > 0 {
-		t.Errorf("SCAN repeats %d keys for a new client", repeated)
-	}
-	wantAllKeys(t, old)
-	for _, c := range old {
-		c.want("OK", "FLUSHALL")
-	}
-	w.servers[0].dial(w.servers[0].forward).want(":0", "DBSIZE")
+	synctest.Test(t, func(t *testing.T) {
+		w := newTown(t, 3, 3)
+		for _, r := range w.servers {
+			r.srv.oldMaps.nanos = func() int64 { return r.srv.nanos() + int64(time.Hour) } // every promotion is long ago
+		}
+		w.setOldMapKeys("k")
+		w.kill(2, 2)
+		old := w.dialFirst(2)
+		for _, c := range old {
+			c.do("PING")
+		}
+		fetcher := w.dialFirst(1)[0]
+		fetcher.do("CLUSTER", "SLOTS")
+		w.revive(2, 3)
+		fetcher.do("CLUSTER", "SLOTS")
+		if repeated := wantAllKeys(t, w.dialFirst(3)); repeated > 0 {
+			t.Errorf("SCAN repeats %d keys for a new client", repeated)
+		}
+		wantAllKeys(t, old)
+		for _, c := range old {
+			c.want("OK", "FLUSHALL")
+		}
+		w.servers[0].dial(w.servers[0].forward).want(":0", "DBSIZE")
+	})
 }
 
 // Both clients have the same address, and use new connections. With one replica, no stand-in has the missing keys.
 func TestOldMapCoversAllKeys(t *testing.T) {
-	for _, replicas := range []int{1, 3} {
-		w := newTown(t, 4, replicas)
-		w.setOldMapKeys("k")
-		w.kill(3, 2)
-		w.dialFirst(2)[1].do("CLUSTER", "SLOTS")
-		w.revive(3, 3)
-		old, current := w.dialFirst(3), w.dialFirst(4)
-		current[0].do("CLUSTER", "SLOTS")
-		for _, clients := range [][]*client{old, current} {
-			wantAllKeys(t, clients)
+	synctest.Test(t, func(t *testing.T) {
+		for _, replicas := range []int{1, 3} {
+			w := newTown(t, 4, replicas)
+			w.setOldMapKeys("k")
+			w.kill(3, 2)
+			w.dialFirst(2)[1].do("CLUSTER", "SLOTS")
+			w.revive(3, 3)
+			old, current := w.dialFirst(3), w.dialFirst(4)
+			current[0].do("CLUSTER", "SLOTS")
+			for _, clients := range [][]*client{old, current} {
+				wantAllKeys(t, clients)
+			}
+			for _, c := range old {
+				c.want("OK", "FLUSHDB")
+			}
+			w.servers[0].dial(w.servers[0].forward).want(":0", "DBSIZE")
+			for i := 0; show(current[3].do("SET", fmt.Sprint("last", i), "v")) != "OK"; {
+				i++
+			}
+			if got := show(old[0].do("RANDOMKEY")); got == "nil" {
+				t.Errorf("%d replicas: RANDOMKEY finds no key", replicas)
+			}
 		}
-		for _, c := range old {
-			c.want("OK", "FLUSHDB")
-		}
-		w.servers[0].dial(w.servers[0].forward).want(":0", "DBSIZE")
-		for i := 0; show(current[3].do("SET", fmt.Sprint("last", i), "v")) != "OK"; {
-			i++
-		}
-		if got := show(old[0].do("RANDOMKEY")); got == "nil" {
-			t.Errorf("%d replicas: RANDOMKEY finds no key", replicas)
-		}
-	}
+	})
 }
 
 func TestSlotsWithoutReplicaAreNotSkipped(t *testing.T) {
-	w := newTown(t, 2, 1)
-	w.setOldMapKeys("k")
-	w.kill(1, 2)
-	for _, words := range [][]string{{"DBSIZE"}, {"KEYS", "*"}, {"FLUSHDB"}} {
-		if got := w.dialFirst(1)[0].do(words...); !got.IsError() {
-			t.Errorf("%s: %s, want an error", words[0], show(got))
+	synctest.Test(t, func(t *testing.T) {
+		w := newTown(t, 2, 1)
+		w.setOldMapKeys("k")
+		w.kill(1, 2)
+		for _, words := range [][]string{{"DBSIZE"}, {"KEYS", "*"}, {"FLUSHDB"}} {
+			if got := w.dialFirst(1)[0].do(words...); !got.IsError() {
+				t.Errorf("%s: %s, want an error", words[0], show(got))
+			}
 		}
-	}
+	})
 }
 
 func TestOldMapHearsAllEvents(t *testing.T) {
-	const channel = "__keyevent@0__:set"
-	for _, when := range []string{"before the death", "before the return", "after the return"} {
-		w := newTown(t, 3, 3, func(o *Options) { o.Settings.KeyEvents = "E$" })
-		var listeners []*client
-		listen := func(clients ...*client) {
-			for _, c := range clients {
-				c.do("SUBSCRIBE", channel)
+	synctest.Test(t, func(t *testing.T) {
+		const channel = "__keyevent@0__:set"
+		for _, when := range []string{"before the death", "before the return", "after the return"} {
+			w := newTown(t, 3, 3, func(o *Options) { o.Settings.KeyEvents = "E$" })
+			var listeners []*client
+			listen := func(clients ...*client) {
+				for _, c := range clients {
+					c.do("SUBSCRIBE", channel)
+				}
+				listeners = append(listeners, clients...)
 			}
-			listeners = append(listeners, clients...)
-		}
-		at := func(now string) {
-			for _, r := range w.servers {
-				r.srv.history()
-			}
-			if now == when {
-				listen(w.dialFirst(2)...)
-			}
-		}
-		wantEachOnce := func(prefix string) {
-			w.setOldMapKeys(prefix)
-			for _, c := range w.dialFirst(3) {
-				c.do("PUBLISH", channel, "end") // it follows the node's events
-			}
-			heard, distinct := 0, map[string]bool{}
-			for _, c := range listeners {
-				for ends := 0; ends < 3; {
-					m, err := c.read()
-					switch {
-					case err != nil:
-						t.Fatal(err)
-					case m.Elems[2].Str == "end":
-						ends++
-					default:
-						heard, distinct[m.Elems[2].Str] = heard+1, true
-					}
+			at := func(now string) {
+				for _, r := range w.servers {
+					r.srv.history()
+				}
+				if now == when {
+					listen(w.dialFirst(2)...)
 				}
 			}
-			if heard != oldMapKeys || len(distinct) != oldMapKeys {
-				t.Errorf("subscribed %s at %d nodes: %d events of %d keys", when, len(listeners), heard, len(distinct))
+			wantEachOnce := func(prefix string) {
+				w.setOldMapKeys(prefix)
+				for _, c := range w.dialFirst(3) {
+					c.do("PUBLISH", channel, "end") // it follows the node's events
+				}
+				heard, distinct := 0, map[string]bool{}
+				for _, c := range listeners {
+					for ends := 0; ends < 3; {
+						m, err := c.read()
+						switch {
+						case err != nil:
+							t.Fatal(err)
+						case m.Elems[2].Str == "end":
+							ends++
+						default:
+							heard, distinct[m.Elems[2].Str] = heard+1, true
+						}
+					}
+				}
+				if heard != oldMapKeys || len(distinct) != oldMapKeys {
+					t.Errorf("subscribed %s at %d nodes: %d events of %d keys", when, len(listeners), heard, len(distinct))
+				}
 			}
+			at("before the death")
+			w.kill(2, 2)
+			w.dialFirst(1)[0].do("CLUSTER", "NODES")
+			at("before the return")
+			w.revive(2, 3)
+			at("after the return")
+			eventually(t, "the returned node knows the subscribers", func() bool { return w.nodes[2].PubSub().Clients(pubsub.Channel, channel) == 2 })
+			wantEachOnce("a")
+			listen(w.dialFirst(3)[2])
+			wantEachOnce("b")
 		}
-		at("before the death")
-		w.kill(2, 2)
-		w.dialFirst(1)[0].do("CLUSTER", "NODES")
-		at("before the return")
-		w.revive(2, 3)
-		at("after the return")
-		eventually(t, "the returned node knows the subscribers", func() bool { return w.nodes[2].PubSub().Clients(pubsub.Channel, channel) == 2 })
-		wantEachOnce("a")
-		listen(w.dialFirst(3)[2])
-		wantEachOnce("b")
-	}
+	})
 }
 
 func TestOldMapSeesAllSubscribers(t *testing.T) {
-	w := newTown(t, 3, 3)
-	w.kill(2, 2)
-	old := w.dialFirst(2)
-	old[1].do("CLUSTER", "SHARDS")
-	w.revive(2, 3)
-	w.servers[2].dial(w.servers[2].forward).do("SUBSCRIBE", "x")
-	old[0].want(`["x" :1]`, "PUBSUB", "NUMSUB", "x")
-	old[1].want(`["x" :0]`, "PUBSUB", "NUMSUB", "x")
-	w.dialFirst(3)[2].want(`["x" :1]`, "PUBSUB", "NUMSUB", "x")
-	old[0].want(`["x" :0]`, "PUBSUB", "NUMSUB", "x")
-	old[0].want(`["x"]`, "PUBSUB", "CHANNELS")
+	synctest.Test(t, func(t *testing.T) {
+		w := newTown(t, 3, 3)
+		w.kill(2, 2)
+		old := w.dialFirst(2)
+		old[1].do("CLUSTER", "SHARDS")
+		w.revive(2, 3)
+		w.servers[2].dial(w.servers[2].forward).do("SUBSCRIBE", "x")
+		old[0].want(`["x" :1]`, "PUBSUB", "NUMSUB", "x")
+		old[1].want(`["x" :0]`, "PUBSUB", "NUMSUB", "x")
+		w.dialFirst(3)[2].want(`["x" :1]`, "PUBSUB", "NUMSUB", "x")
+		old[0].want(`["x" :0]`, "PUBSUB", "NUMSUB", "x")
+		old[0].want(`["x"]`, "PUBSUB", "CHANNELS")
+	})
 }

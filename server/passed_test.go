@@ -4,6 +4,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"testing/synctest"
 
 	"github.com/rondokv/rondo/cluster"
 	"github.com/rondokv/rondo/engine/object"
@@ -49,19 +50,21 @@ func newPassingRig(t testing.TB) *rig {
 
 // A session must work the same when all its operations are forwarded.
 func TestOperationsPass(t *testing.T) {
-	r := newPassingRig(t)
-	c := r.dial(r.forward)
-	for _, s := range []struct{ reply, words string }{
-		{"OK", "SET k v EX 100"}, {`"v"`, "GET k"}, {":100", "TTL k"}, {"nil", "GET nosuch"}, {"OK", "MSET a 1 b 2 c 3"},
-		{`["1" "2" nil "3"]`, "MGET a b nosuch c"}, {":3", "DEL a b c"}, {`"embstr"`, "OBJECT ENCODING k"}, {":1", "INCR n"},
-		{"-ERR value is not an integer or out of range", "INCR k"}, {"OK", "SELECT 3"}, {"nil", "GET k"}, {"OK", "SELECT 0"},
-		{"OK", "WATCH k"}, {"OK", "MULTI"}, {"QUEUED", "SET k w"}, {"QUEUED", "OBJECT ENCODING k"}, {`[OK "embstr"]`, "EXEC"},
-		{"OK", "WATCH k"}, {"OK", "SET k x"}, {"OK", "MULTI"}, {"QUEUED", "SET k y"}, {"nilarray", "EXEC"}, {`"x"`, "GET k"},
-		{"OK", "MULTI"}, {"QUEUED", "MSET a 1 b 2"}, {"QUEUED", "SELECT 2"}, {"QUEUED", "GET a"}, {"QUEUED", "SELECT 0"}, {"QUEUED", "MGET a b"},
-		{`[OK OK nil OK ["1" "2"]]`, "EXEC"}, {`"1"`, "AT ONE GETDEL a"},
-	} {
-		c.want(s.reply, strings.Fields(s.words)...)
-	}
+	synctest.Test(t, func(t *testing.T) {
+		r := newPassingRig(t)
+		c := r.dial(r.forward)
+		for _, s := range []struct{ reply, words string }{
+			{"OK", "SET k v EX 100"}, {`"v"`, "GET k"}, {":100", "TTL k"}, {"nil", "GET nosuch"}, {"OK", "MSET a 1 b 2 c 3"},
+			{`["1" "2" nil "3"]`, "MGET a b nosuch c"}, {":3", "DEL a b c"}, {`"embstr"`, "OBJECT ENCODING k"}, {":1", "INCR n"},
+			{"-ERR value is not an integer or out of range", "INCR k"}, {"OK", "SELECT 3"}, {"nil", "GET k"}, {"OK", "SELECT 0"},
+			{"OK", "WATCH k"}, {"OK", "MULTI"}, {"QUEUED", "SET k w"}, {"QUEUED", "OBJECT ENCODING k"}, {`[OK "embstr"]`, "EXEC"},
+			{"OK", "WATCH k"}, {"OK", "SET k x"}, {"OK", "MULTI"}, {"QUEUED", "SET k y"}, {"nilarray", "EXEC"}, {`"x"`, "GET k"},
+			{"OK", "MULTI"}, {"QUEUED", "MSET a 1 b 2"}, {"QUEUED", "SELECT 2"}, {"QUEUED", "GET a"}, {"QUEUED", "SELECT 0"}, {"QUEUED", "MGET a b"},
+			{`[OK OK nil OK ["1" "2"]]`, "EXEC"}, {`"1"`, "AT ONE GETDEL a"},
+		} {
+			c.want(s.reply, strings.Fields(s.words)...)
+		}
+	})
 }
 
 func TestParsePassed(t *testing.T) {

@@ -44,10 +44,10 @@ func TestMixedStageLitmus(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				var hook atomic.Pointer[func()]
-				w, dial := startVirtualCluster(t, townShape{nodes: 3, replicas: 3, slots: 1024}, func(o *Options) {
+				w := startTown(t, townShape{nodes: 3, replicas: 3, slots: 1024}, func(o *Options) {
 					o.Node = slowSurveyor{o.Node.(*cluster.Node), &hook}
-				})
-				c, other := dial(0), dial(1)
+				}).settled()
+				c, other := w.dial(0), w.dial(1)
 				for pause := range int32(pauses) {
 					// The client's node is the primary of x, so an ordinary transaction would not prepare x.
 					names := strings.NewReplacer("@", fmt.Sprint(w.tagAt(0), pause), "#", fmt.Sprint(pause))
@@ -73,7 +73,7 @@ func TestMixedStageLitmus(t *testing.T) {
 
 func TestWhichPipelinesMix(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		w, dial := startVirtualCluster(t, townShape{nodes: 3, replicas: 3, slots: 1024})
+		w := startTown(t, townShape{nodes: 3, replicas: 3, slots: 1024}).settled()
 		for i, c := range []struct {
 			setup string
 			spans uint64
@@ -89,7 +89,7 @@ func TestWhichPipelinesMix(t *testing.T) {
 			{"RPUSH #x v", 0},
 			{"SET #x " + strings.Repeat("v", 20<<10), 0},
 		} {
-			client, names := dial(0), strings.NewReplacer("#", fmt.Sprint(i))
+			client, names := w.dial(0), strings.NewReplacer("#", fmt.Sprint(i))
 			client.pipelined(names.Replace(c.setup))
 			synctest.Wait()
 			x, before := client.pipelined(names.Replace("GET #x")), w.nodes[0].Stats().Spans
@@ -106,12 +106,12 @@ func TestMixedStagesAvoidHotKeys(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var hook atomic.Pointer[func()]
 		hook.Store(new(func() { time.Sleep(time.Millisecond) })) // of virtual time
-		w, dial := startVirtualCluster(t, townShape{nodes: 3, replicas: 3, slots: 1024}, func(o *Options) {
+		w := startTown(t, townShape{nodes: 3, replicas: 3, slots: 1024}, func(o *Options) {
 			o.Node = slowSurveyor{o.Node.(*cluster.Node), &hook}
-		})
+		}).settled()
 		clients := make([]*client, 6)
 		for i := range clients {
-			clients[i] = dial(0)
+			clients[i] = w.dial(0)
 			clients[i].sendAll(strings.ReplaceAll("INCR hot; GET x; INCR #a; GET y; INCR #b; GET z; INCR #c", "#", fmt.Sprint(i)))
 		}
 		for _, c := range clients {
@@ -125,31 +125,33 @@ func TestMixedStagesAvoidHotKeys(t *testing.T) {
 }
 
 func TestMixedStagesMatchAStandaloneNode(t *testing.T) {
-	writes := []string{"SET # 1", "SET # 2 NX", "INCR #", "INCR #; INCR #", "DEL #", "APPEND # 0", "HSET h# f 1", "RPUSH l# x"}
-	reads := []string{"GET #", "GET #", "STRLEN #", "EXISTS #", "TYPE #", "TTL #", "PTTL #", "GET h#"}
-	w, alone := newPatientTown(t, 3, 3), newRig(t)
-	c, twin, random := w.servers[0].dialPatient(), alone.dial(alone.forward), rand.New(rand.NewPCG(1, 2))
-	rounds := 20
-	if testing.Short() {
-		rounds = 1
-	}
-	for range rounds {
-		var commands []string
-		for i := range 40 {
-			forms := [][]string{writes, reads}[i%2]
-			commands = append(commands, strings.ReplaceAll(forms[random.IntN(len(forms))], "#", fmt.Sprint(random.IntN(20))))
+	synctest.Test(t, func(t *testing.T) {
+		writes := []string{"SET # 1", "SET # 2 NX", "INCR #", "INCR #; INCR #", "DEL #", "APPEND # 0", "HSET h# f 1", "RPUSH l# x"}
+		reads := []string{"GET #", "GET #", "STRLEN #", "EXISTS #", "TYPE #", "TTL #", "PTTL #", "GET h#"}
+		w, alone := newTown(t, 3, 3), newRig(t)
+		c, twin, random := w.servers[0].dialForward(), alone.dial(alone.forward), rand.New(rand.NewPCG(1, 2))
+		rounds := 20
+		if testing.Short() {
+			rounds = 1
 		}
-		all := strings.Join(commands, "; ")
-		c.wantPipelined(twin.pipelined(all), all)
-	}
-	for _, counter := range []string{"keyspace_hits", "keyspace_misses"} {
-		if got, want := infoOf(t, c, counter), infoOf(t, twin, counter); got != want {
-			t.Errorf("%s is %s, want %s", counter, got, want)
+		for range rounds {
+			var commands []string
+			for i := range 40 {
+				forms := [][]string{writes, reads}[i%2]
+				commands = append(commands, strings.ReplaceAll(forms[random.IntN(len(forms))], "#", fmt.Sprint(random.IntN(20))))
+			}
+			all := strings.Join(commands, "; ")
+			c.wantPipelined(twin.pipelined(all), all)
 		}
-	}
-	if w.nodes[0].Stats().Spans == 0 {
-		t.Error("no stage was mixed")
-	}
+		for _, counter := range []string{"keyspace_hits", "keyspace_misses"} {
+			if got, want := infoOf(t, c, counter), infoOf(t, twin, counter); got != want {
+				t.Errorf("%s is %s, want %s", counter, got, want)
+			}
+		}
+		if w.nodes[0].Stats().Spans == 0 {
+			t.Error("no stage was mixed")
+		}
+	})
 }
 
 // stalledNode lets each transaction over several slots time out before its first step.
@@ -167,10 +169,10 @@ func (n stalledNode) Finish(calls []*cluster.Call) {
 
 func TestMixedStageShowsNoUnvalidatedRead(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		_, dial := startVirtualCluster(t, townShape{nodes: 3, replicas: 3, slots: 1024}, func(o *Options) {
+		w := startTown(t, townShape{nodes: 3, replicas: 3, slots: 1024}, func(o *Options) {
 			o.Node = stalledNode{o.Node.(*cluster.Node)}
-		})
-		if got := dial(0).pipelined("SET a 1; GET x; SET b 1; GET y; SET c 1; GET z; SET d 1"); strings.Count(got, "TIMEOUT") != 7 {
+		}).settled()
+		if got := w.dial(0).pipelined("SET a 1; GET x; SET b 1; GET y; SET c 1; GET z; SET d 1"); strings.Count(got, "TIMEOUT") != 7 {
 			t.Errorf("the replies are %s", got)
 		}
 	})

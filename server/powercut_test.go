@@ -5,6 +5,7 @@ import (
 	"strings"
 	"sync"
 	"testing"
+	"testing/synctest"
 
 	peerwire "github.com/rondokv/rondo/cluster/wire"
 	"github.com/rondokv/rondo/engine/object"
@@ -54,38 +55,40 @@ func (w *entryWatch) take() (synced []bool) {
 // Each pipeline runs at every node, so it is evaluated both with and without a forward.
 func TestOnlyDivisibleTransactionsAreSynced(t *testing.T) {
 	t.Parallel()
-	w, watch := newPatientTown(t, 3, 3), entryWatch{seen: map[object.Stamp]bool{}}
-	w.lose.Store(new(watch.lose))
-	run := func(pipeline string, want bool) {
-		t.Helper()
-		for node, s := range w.servers {
-			c, commands := s.dialAny(), strings.Split(pipeline, " | ")
-			var request []byte
-			for _, words := range commands {
-				request = append(request, encode(strings.Fields(words)...)...)
-			}
-			c.send(request)
-			for range commands {
-				if reply, err := c.read(); err != nil || reply.Kind == resp.KindError {
-					t.Fatalf("%s: %s, %v", pipeline, reply.Str, err)
+	synctest.Test(t, func(t *testing.T) {
+		w, watch := newTown(t, 3, 3), entryWatch{seen: map[object.Stamp]bool{}}
+		w.lose.Store(new(watch.lose))
+		run := func(pipeline string, want bool) {
+			t.Helper()
+			for node, s := range w.servers {
+				c, commands := s.dialAny(), strings.Split(pipeline, " | ")
+				var request []byte
+				for _, words := range commands {
+					request = append(request, encode(strings.Fields(words)...)...)
+				}
+				c.send(request)
+				for range commands {
+					if reply, err := c.read(); err != nil || reply.Kind == resp.KindError {
+						t.Fatalf("%s: %s, %v", pipeline, reply.Str, err)
+					}
+				}
+				if got := watch.take(); len(got) == 0 || slices.Contains(got, !want) {
+					t.Errorf("%s at node %d: the entries are synced %v, want %t", pipeline, node, got, want)
 				}
 			}
-			if got := watch.take(); len(got) == 0 || slices.Contains(got, !want) {
-				t.Errorf("%s at node %d: the entries are synced %v, want %t", pipeline, node, got, want)
-			}
 		}
-	}
-	run("MULTI | DECR a | INCR b | EXEC", true)
-	run("MULTI | DECR {a}1 | INCR {a}2 | EXEC", true)
-	run("MULTI | HINCRBY h x -1 | HINCRBY h y 1 | EXEC", true)
-	run("MULTI | HINCRBY h x 1 | EXPIRE h 1000 | EXEC", true)
-	run("EVAL redis.call('decr','a');redis.call('incr','b') 0", true)
-	run("MSET {a}1 1 {a}2 2", true)
-	run("RPUSH list 1 2 3 4 5 6", false)
-	run("RPOPLPUSH list other", true)
-	run("RPOPLPUSH list {list}2", true)
-	run("INCR a | INCR b | INCR {a}1", false)
-	run("RPUSH list 1 | RPUSH list 2 | RPUSH list 3", false)
-	run("MULTI | GET b | INCR a | EXEC", false)
-	run("EVAL redis.call('incr','a');redis.call('expire','a',1000) 1 a", false)
+		run("MULTI | DECR a | INCR b | EXEC", true)
+		run("MULTI | DECR {a}1 | INCR {a}2 | EXEC", true)
+		run("MULTI | HINCRBY h x -1 | HINCRBY h y 1 | EXEC", true)
+		run("MULTI | HINCRBY h x 1 | EXPIRE h 1000 | EXEC", true)
+		run("EVAL redis.call('decr','a');redis.call('incr','b') 0", true)
+		run("MSET {a}1 1 {a}2 2", true)
+		run("RPUSH list 1 2 3 4 5 6", false)
+		run("RPOPLPUSH list other", true)
+		run("RPOPLPUSH list {list}2", true)
+		run("INCR a | INCR b | INCR {a}1", false)
+		run("RPUSH list 1 | RPUSH list 2 | RPUSH list 3", false)
+		run("MULTI | GET b | INCR a | EXEC", false)
+		run("EVAL redis.call('incr','a');redis.call('expire','a',1000) 1 a", false)
+	})
 }

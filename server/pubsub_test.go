@@ -6,6 +6,7 @@ import (
 	"strings"
 	"sync"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/rondokv/rondo/cluster/pubsub"
@@ -188,155 +189,168 @@ func TestSlowSubscriber(t *testing.T) {
 }
 
 func TestMessagesOverNodes(t *testing.T) {
-	w := newTown(t, 3, 2)
-	a, b, c := w.servers[0], w.servers[1], w.servers[2]
-	own, whole, third := a.dial(a.cluster), b.dial(b.forward), c.dial(c.forward)
-	own.want(`["subscribe" "x" :1]`, "SUBSCRIBE", "x")
-	whole.want(`["subscribe" "x" :1]`, "SUBSCRIBE", "x")
-	whole.want(`["psubscribe" "x*" :2]`, "PSUBSCRIBE", "x*")
+	synctest.Test(t, func(t *testing.T) {
+		w := newTown(t, 3, 2)
+		a, b, c := w.servers[0], w.servers[1], w.servers[2]
+		own, whole, third := a.dial(a.cluster), b.dial(b.forward), c.dial(c.forward)
+		own.want(`["subscribe" "x" :1]`, "SUBSCRIBE", "x")
+		whole.want(`["subscribe" "x" :1]`, "SUBSCRIBE", "x")
+		whole.want(`["psubscribe" "x*" :2]`, "PSUBSCRIBE", "x*")
 
-	// The cluster port counts the subscribers of its node, the forwarding port those of the ring.
-	third.want(":3", "PUBLISH", "x", "1")
-	c.dial(c.cluster).want(":0", "PUBLISH", "x", "2")
-	a.dial(a.cluster).want(":1", "PUBLISH", "x", "3")
-	third.want(`["x" :2]`, "PUBSUB", "NUMSUB", "x")
-	third.want(`["x"]`, "PUBSUB", "CHANNELS")
-	third.want(":1", "PUBSUB", "NUMPAT")
-	c.dial(c.cluster).want(`["x" :0]`, "PUBSUB", "NUMSUB", "x")
-	seen := map[string]int{}
-	for range 3 {
-		v, err := own.read()
-		if err != nil {
-			t.Fatal(err)
+		// The cluster port counts the subscribers of its node, the forwarding port those of the ring.
+		third.want(":3", "PUBLISH", "x", "1")
+		c.dial(c.cluster).want(":0", "PUBLISH", "x", "2")
+		a.dial(a.cluster).want(":1", "PUBLISH", "x", "3")
+		third.want(`["x" :2]`, "PUBSUB", "NUMSUB", "x")
+		third.want(`["x"]`, "PUBSUB", "CHANNELS")
+		third.want(":1", "PUBSUB", "NUMPAT")
+		c.dial(c.cluster).want(`["x" :0]`, "PUBSUB", "NUMSUB", "x")
+		seen := map[string]int{}
+		for range 3 {
+			v, err := own.read()
+			if err != nil {
+				t.Fatal(err)
+			}
+			seen[show(v)]++
 		}
-		seen[show(v)]++
-	}
-	for n := 1; n <= 3; n++ {
-		if seen[fmt.Sprintf(`["message" "x" "%d"]`, n)] != 1 {
-			t.Errorf("got %v, want each message once", seen)
+		for n := 1; n <= 3; n++ {
+			if seen[fmt.Sprintf(`["message" "x" "%d"]`, n)] != 1 {
+				t.Errorf("got %v, want each message once", seen)
+			}
 		}
-	}
 
-	// Shard channels are served by the replicas of their slot.
-	homes, other := w.replicasOf("s")
-	moved := w.servers[other].dial(w.servers[other].cluster)
-	if got := show(moved.do("SSUBSCRIBE", "s")); !strings.HasPrefix(got, "-MOVED ") {
-		t.Errorf("SSUBSCRIBE at a node that is no replica: %s", got)
-	}
-	if got := show(moved.do("SPUBLISH", "s", "1")); !strings.HasPrefix(got, "-MOVED ") {
-		t.Errorf("SPUBLISH at a node that is no replica: %s", got)
-	}
-	moved.want(`["ssubscribe" "s" :1]`, "SSUBSCRIBE", "s", "t") // channels of several slots are served anywhere, and stay
-	moved.next(`["ssubscribe" "t" :2]`)
-	w.servers[other].srv.hub.DropMoved(w.maps[other].Topology())
-	home := w.servers[homes[0]].dial(w.servers[homes[0]].cluster)
-	home.want(`["ssubscribe" "s" :1]`, "SSUBSCRIBE", "s")
-	w.servers[homes[1]].dial(w.servers[homes[1]].cluster).want(":0", "SPUBLISH", "s", "1")
-	home.next(`["smessage" "s" "1"]`)
-	moved.next(`["smessage" "s" "1"]`)
+		// Shard channels are served by the replicas of their slot.
+		homes, other := w.replicasOf("s")
+		moved := w.servers[other].dial(w.servers[other].cluster)
+		if got := show(moved.do("SSUBSCRIBE", "s")); !strings.HasPrefix(got, "-MOVED ") {
+			t.Errorf("SSUBSCRIBE at a node that is no replica: %s", got)
+		}
+		if got := show(moved.do("SPUBLISH", "s", "1")); !strings.HasPrefix(got, "-MOVED ") {
+			t.Errorf("SPUBLISH at a node that is no replica: %s", got)
+		}
+		moved.want(`["ssubscribe" "s" :1]`, "SSUBSCRIBE", "s", "t") // channels of several slots are served anywhere, and stay
+		moved.next(`["ssubscribe" "t" :2]`)
+		w.servers[other].srv.hub.DropMoved(w.maps[other].Topology())
+		home := w.servers[homes[0]].dial(w.servers[homes[0]].cluster)
+		home.want(`["ssubscribe" "s" :1]`, "SSUBSCRIBE", "s")
+		w.servers[homes[1]].dial(w.servers[homes[1]].cluster).want(":0", "SPUBLISH", "s", "1")
+		home.next(`["smessage" "s" "1"]`)
+		moved.next(`["smessage" "s" "1"]`)
 
-	w.kill(0, 2)
-	third.want(":2", "PUBLISH", "x", "4")
+		w.kill(0, 2)
+		third.want(":2", "PUBLISH", "x", "4")
+	})
 }
 
 // A message that follows a write in a pipeline comes after it.
 func TestWriteBeforeMessage(t *testing.T) {
-	w := newTown(t, 3, 3)
-	c, p := w.servers[0].dial(w.servers[0].forward), w.servers[1].dial(w.servers[1].forward)
-	c.do("HELLO", "3")
-	c.do("SUBSCRIBE", "done")
-	for i := range 100 {
-		key := "k" + strconv.Itoa(i)
-		p.send(append(encode("SET", key, "v"), encode("PUBLISH", "done", key)...))
-		c.next(`["message" "done" "` + key + `"]`)
-		c.want(`"v"`, "GET", key)
-		p.next("OK")
-		p.next(":1")
-	}
+	synctest.Test(t, func(t *testing.T) {
+		w := newTown(t, 3, 3)
+		c, p := w.servers[0].dial(w.servers[0].forward), w.servers[1].dial(w.servers[1].forward)
+		c.do("HELLO", "3")
+		c.do("SUBSCRIBE", "done")
+		for i := range 100 {
+			key := "k" + strconv.Itoa(i)
+			p.send(append(encode("SET", key, "v"), encode("PUBLISH", "done", key)...))
+			c.next(`["message" "done" "` + key + `"]`)
+			c.want(`"v"`, "GET", key)
+			p.next("OK")
+			p.next(":1")
+		}
+	})
 }
 
 // When the slot of a shard channel moves to other nodes, its subscribers on the cluster port are told to go there.
 func TestShardChannelMoves(t *testing.T) {
-	w := newTown(t, 3, 2)
-	homes, other := w.replicasOf("s")
-	home := w.servers[homes[0]]
-	c, whole := home.dial(home.cluster), home.dial(home.forward)
-	c.want(`["ssubscribe" "s" :1]`, "SSUBSCRIBE", "s")
-	whole.want(`["ssubscribe" "s" :1]`, "SSUBSCRIBE", "s")
-	v := topology.View{Version: 2, Epoch: 2, Self: object.NodeID(homes[0] + 1), Members: home.srv.topology().Members}
-	for range w.ring.Partitions() {
-		v.Lists = append(v.Lists, []object.NodeID{object.NodeID(other + 1)})
-	}
-	w.maps[homes[0]].now.Store(mustTopology(t, v))
-	c.next(`["sunsubscribe" "s" :0]`)
-	p := w.servers[other].dial(w.servers[other].forward)
-	for tries := 0; show(p.do("PUBSUB", "SHARDNUMSUB", "s")) != `["s" :1]` && tries < 10000; tries++ { // until it has heard who has gone
-	}
-	p.want(":1", "SPUBLISH", "s", "1")
-	whole.next(`["smessage" "s" "1"]`)
+	synctest.Test(t, func(t *testing.T) {
+		w := newTown(t, 3, 2)
+		homes, other := w.replicasOf("s")
+		home := w.servers[homes[0]]
+		c, whole := home.dial(home.cluster), home.dial(home.forward)
+		c.want(`["ssubscribe" "s" :1]`, "SSUBSCRIBE", "s")
+		whole.want(`["ssubscribe" "s" :1]`, "SSUBSCRIBE", "s")
+		v := topology.View{Version: 2, Epoch: 2, Self: object.NodeID(homes[0] + 1), Members: home.srv.topology().Members}
+		for range w.ring.Partitions() {
+			v.Lists = append(v.Lists, []object.NodeID{object.NodeID(other + 1)})
+		}
+		w.maps[homes[0]].now.Store(mustTopology(t, v))
+		c.next(`["sunsubscribe" "s" :0]`)
+		p := w.servers[other].dial(w.servers[other].forward)
+		eventually(t, "the other node has heard who has gone", func() bool { return show(p.do("PUBSUB", "SHARDNUMSUB", "s")) == `["s" :1]` })
+		p.want(":1", "SPUBLISH", "s", "1")
+		whole.next(`["smessage" "s" "1"]`)
+	})
 }
 
 // What is published at another node right after the reply to SUBSCRIBE arrives.
 func TestSubscriptionsAreKnownAtOnce(t *testing.T) {
-	w := newTown(t, 5, 3)
-	c, p := w.servers[0].dial(w.servers[0].forward), w.servers[4].dial(w.servers[4].forward)
-	for i := range 500 {
-		name := strconv.Itoa(i)
-		c.do("SUBSCRIBE", name)
-		p.want(":1", "PUBLISH", name, "x")
-		c.next(`["message" "` + name + `" "x"]`)
-	}
+	synctest.Test(t, func(t *testing.T) {
+		w := newTown(t, 5, 3)
+		c, p := w.servers[0].dial(w.servers[0].forward), w.servers[4].dial(w.servers[4].forward)
+		for i := range 500 {
+			name := strconv.Itoa(i)
+			c.do("SUBSCRIBE", name)
+			p.want(":1", "PUBLISH", name, "x")
+			c.next(`["message" "` + name + `" "x"]`)
+		}
+	})
 }
 
 // Gossip can report a death after the node has returned and sent its subscriptions. No PeerUp follows while the node is held down.
 func TestShardChannelSurvivesLateDeath(t *testing.T) {
-	w := newTown(t, 2, 2)
-	c := w.dialFirst(2)
-	c[1].do("SSUBSCRIBE", "s")
-	w.nodes[0].PubSub().Tick()
-	c[0].do("DBSIZE") // its round trips follow the subscriptions
-	w.nodes[0].PeerDown(2)
-	w.nodes[0].PubSub().Tick()
-	eventually(t, "the subscriber counts again", func() bool { return w.nodes[0].PubSub().Clients(pubsub.Shard, "s") == 1 })
-	c[0].do("SPUBLISH", "s", "1")
-	c[1].next(`["smessage" "s" "1"]`)
+	synctest.Test(t, func(t *testing.T) {
+		w := newTown(t, 2, 2)
+		c := w.dialFirst(2)
+		c[1].do("SSUBSCRIBE", "s")
+		w.nodes[0].PubSub().Tick()
+		c[0].do("DBSIZE") // its round trips follow the subscriptions
+		w.nodes[0].PeerDown(2)
+		w.nodes[0].PubSub().Tick()
+		eventually(t, "the subscriber counts again", func() bool { return w.nodes[0].PubSub().Clients(pubsub.Shard, "s") == 1 })
+		c[0].do("SPUBLISH", "s", "1")
+		c[1].next(`["smessage" "s" "1"]`)
+	})
 }
 
 // Without a living replica, the map names another node as the primary. That node accepts the subscription, and must keep it.
 func TestShardChannelStaysAtFallback(t *testing.T) {
-	w := newTown(t, 2, 1)
-	homes, other := w.replicasOf("s")
-	w.kill(homes[0], 2)
-	r := w.servers[other]
-	r.dial(r.cluster).want(`["ssubscribe" "s" :1]`, "SSUBSCRIBE", "s")
-	r.srv.hub.DropMoved(w.maps[other].Topology())
-	r.dial(r.cluster).want(":1", "SPUBLISH", "s", "1")
+	synctest.Test(t, func(t *testing.T) {
+		w := newTown(t, 2, 1)
+		homes, other := w.replicasOf("s")
+		w.kill(homes[0], 2)
+		r := w.servers[other]
+		r.dial(r.cluster).want(`["ssubscribe" "s" :1]`, "SSUBSCRIBE", "s")
+		r.srv.hub.DropMoved(w.maps[other].Topology())
+		r.dial(r.cluster).want(":1", "SPUBLISH", "s", "1")
+	})
 }
 
 // A node that is no replica fetches the subscribers of the cluster port before it counts them.
 func TestShardSubscribersAreCountedAnywhere(t *testing.T) {
-	for text, want := range map[string]string{
-		"SPUBLISH s 1":         ":1",
-		"PUBSUB SHARDNUMSUB s": `["s" :1]`,
-		"PUBSUB SHARDCHANNELS": `["s"]`,
+	synctest.Test(t, func(t *testing.T) {
+		for text, want := range map[string]string{
+			"SPUBLISH s 1":         ":1",
+			"PUBSUB SHARDNUMSUB s": `["s" :1]`,
+			"PUBSUB SHARDCHANNELS": `["s"]`,
 
-		"EVAL return(redis.call('pubsub','shardchannels')) 0":                        `["s"]`,
-		"EVAL return{redis.call('incr',KEYS[1]),redis.call('spublish','s',1)} 1 KEY": "[:1 :1]",
-	} {
-		w := newTown(t, 2, 1)
-		homes, other := w.replicasOf("s")
-		home, far := w.servers[homes[0]], w.servers[other]
-		home.dial(home.cluster).do("SSUBSCRIBE", "s")
-		eventually(t, "only the replica knows the subscriber", func() bool {
-			for _, n := range w.nodes {
-				n.PubSub().Tick()
+			"EVAL return(redis.call('pubsub','shardchannels')) 0":                        `["s"]`,
+			"EVAL return{redis.call('incr',KEYS[1]),redis.call('spublish','s',1)} 1 KEY": "[:1 :1]",
+		} {
+			w := newTown(t, 2, 1)
+			homes, other := w.replicasOf("s")
+			home, far := w.servers[homes[0]], w.servers[other]
+			home.dial(home.cluster).do("SSUBSCRIBE", "s")
+			eventually(t, "only the replica knows the subscriber", func() bool {
+				for _, n := range w.nodes {
+					n.PubSub().Tick()
+				}
+				return w.nodes[other].PubSub().Clients(pubsub.Shard, "s") == 0
+			})
+			key := "k"
+			for at, _ := w.replicasOf(key); at[0] != other; at, _ = w.replicasOf(key) {
+				key += "k"
 			}
-			return w.nodes[other].PubSub().Clients(pubsub.Shard, "s") == 0
-		})
-		key := "k"
-		for at, _ := w.replicasOf(key); at[0] != other; at, _ = w.replicasOf(key) {
-			key += "k"
+			far.dial(far.forward).want(want, strings.Fields(strings.Replace(text, " KEY", " "+key, 1))...)
 		}
-		far.dial(far.forward).want(want, strings.Fields(strings.Replace(text, " KEY", " "+key, 1))...)
-	}
+	})
 }

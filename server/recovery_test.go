@@ -6,12 +6,11 @@ import (
 	"strings"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
-	"github.com/rondokv/rondo/cluster"
 	peerwire "github.com/rondokv/rondo/cluster/wire"
 	"github.com/rondokv/rondo/engine/object"
-	"github.com/rondokv/rondo/internal/test/testenv"
 )
 
 // death is how far the primary of the key k gets with a forwarded write before it dies.
@@ -42,8 +41,7 @@ func eachDeath(t *testing.T, test func(t *testing.T, f *failover, d death)) {
 	t.Parallel()
 	for i, d := range deaths {
 		for at := i % 2; at < 3; at += 2 - i%2 {
-			t.Run(fmt.Sprint(d.name, ", client at ", at), func(t *testing.T) {
-				t.Parallel()
+			runVirtual(t, fmt.Sprint(d.name, ", client at ", at), func(t *testing.T) {
 				test(t, newFailover(t, at), d)
 			})
 		}
@@ -51,7 +49,7 @@ func eachDeath(t *testing.T, test func(t *testing.T, f *failover, d death)) {
 }
 
 func newFailover(t *testing.T, at int) *failover {
-	return failoverOf(startTown(t, townShape{nodes: 4, replicas: 3, timeout: testenv.Slowdown * cluster.DefaultTimeout}), "k", at)
+	return failoverOf(newTown(t, 4, 3), "k", at)
 }
 
 // failoverOf is newFailover for the slot of any key name.
@@ -135,23 +133,25 @@ func TestPopOutlivesThePrimaryWithPlainTransactions(t *testing.T) {
 
 func TestPlainTransactionsLeavePopsInTheRegister(t *testing.T) {
 	t.Parallel()
-	w := newPatientTown(t, 3, 3)
-	w.withoutRegister()
-	c, tag := w.servers[0].dialPatient(), w.tagAt(0)
-	for commands, want := range map[string]bool{
-		"RPUSH @l a; INCR @n":                     false,
-		"RPOPLPUSH @l @m":                         true,
-		"INCR @n; LPOP @l":                        true,
-		"MULTI; LPOP @l; EXEC":                    true,
-		"EVAL " + incrDeclared + " 1 @n; LPOP @l": true,
-	} {
-		c.do("RPUSH", tag+"l", "a")
-		before, _ := w.transactions()
-		c.pipelined(strings.ReplaceAll(commands, "@", tag))
-		if after, _ := w.transactions(); after > before != want {
-			t.Errorf("%s: %d commits", commands, after-before)
+	synctest.Test(t, func(t *testing.T) {
+		w := newTown(t, 3, 3)
+		w.withoutRegister()
+		c, tag := w.servers[0].dialForward(), w.tagAt(0)
+		for commands, want := range map[string]bool{
+			"RPUSH @l a; INCR @n":                     false,
+			"RPOPLPUSH @l @m":                         true,
+			"INCR @n; LPOP @l":                        true,
+			"MULTI; LPOP @l; EXEC":                    true,
+			"EVAL " + incrDeclared + " 1 @n; LPOP @l": true,
+		} {
+			c.do("RPUSH", tag+"l", "a")
+			before, _ := w.transactions()
+			c.pipelined(strings.ReplaceAll(commands, "@", tag))
+			if after, _ := w.transactions(); after > before != want {
+				t.Errorf("%s: %d commits", commands, after-before)
+			}
 		}
-	}
+	})
 }
 
 func TestWeakPopOutlivesThePrimary(t *testing.T) {
@@ -182,8 +182,7 @@ func TestPopOnADeadDiskTakesNothing(t *testing.T) {
 		{"ZADD k 1 a 2 b", "ZADD k 3 x", "BZPOPMAX k 0", `["k" "x" "3"]`, "ZRANGE k 0 -1 WITHSCORES", `["a" "1" "b" "2"]`},
 		{"ZADD k 1 a 2 b", "ZADD k " + strings.Join(scored, " "), "ZPOPMIN k", `["n699" "-700"]`, "ZRANGE k -2 -1", `["a" "b"]`},
 	} {
-		t.Run(c.pop, func(t *testing.T) {
-			t.Parallel()
+		runVirtual(t, c.pop, func(t *testing.T) {
 			f := newFailover(t, 1)
 			f.c.want("OK", "CONSISTENCY", "QUORUM/SLOPPY")
 			f.c.do(strings.Fields("AT ALL " + c.fill)...)
@@ -231,8 +230,7 @@ func TestExpiriesOutliveThePrimary(t *testing.T) {
 func TestWritesThatKeepTheirTimeout(t *testing.T) {
 	t.Parallel()
 	for _, write := range []string{"INCR k", "SET k 1 NX", "RPUSH k a"} {
-		t.Run(write, func(t *testing.T) {
-			t.Parallel()
+		runVirtual(t, write, func(t *testing.T) {
 			f := newFailover(t, 1)
 			f.withoutRegister()
 			f.dies(deaths[0], nil, write)
@@ -259,8 +257,7 @@ func TestSharedOverwritesOutliveThePrimary(t *testing.T) {
 			if testing.Short() && j != i%3 {
 				continue
 			}
-			t.Run(c.write+" "+d.name, func(t *testing.T) {
-				t.Parallel()
+			runVirtual(t, c.write+" "+d.name, func(t *testing.T) {
 				f, want := newFailover(t, (i+j)%3), c.first
 				if d.replicas == 0 {
 					want = c.second
@@ -278,106 +275,115 @@ func TestSharedOverwritesOutliveThePrimary(t *testing.T) {
 // The receipt is lost, but a client of the primary sees the value and deletes it. A repeat would bring the value back.
 func TestSeenOverwriteIsNotRepeated(t *testing.T) {
 	t.Parallel()
-	f, reached := newFailover(t, 1), make(chan struct{}, 16)
-	lose := func(_, _ object.NodeID, m peerwire.Message) bool {
-		w, ok := m.(*peerwire.Write)
-		if ok = ok && w.Receipt != nil; ok {
-			reached <- struct{}{}
+	synctest.Test(t, func(t *testing.T) {
+		f, reached := newFailover(t, 1), make(chan struct{}, 16)
+		lose := func(_, _ object.NodeID, m peerwire.Message) bool {
+			w, ok := m.(*peerwire.Write)
+			if ok = ok && w.Receipt != nil; ok {
+				reached <- struct{}{}
+			}
+			return ok
 		}
-		return ok
-	}
-	f.lose.Store(&lose)
-	f.c.send(encode("SET", "k", "v"))
-	<-reached
-	r := f.servers[f.primary]
-	r.dial(r.forward).want(":1", "DEL", "k")
-	f.kill(f.primary, 2)
-	f.c.next("-TIMEOUT unknown, acks 0 of 1")
-	f.c.want("nil", "GET", "k")
+		f.lose.Store(&lose)
+		f.c.send(encode("SET", "k", "v"))
+		<-reached
+		r := f.servers[f.primary]
+		r.dial(r.forward).want(":1", "DEL", "k")
+		f.kill(f.primary, 2)
+		f.c.next("-TIMEOUT unknown, acks 0 of 1")
+		f.c.want("nil", "GET", "k")
+	})
 }
 
 // The primary loses the replies to a write and to its repeat, and is never found dead.
 func TestLostRepeatIsRecovered(t *testing.T) {
-	if testing.Short() {
-		t.Skip("waits for two timeouts")
-	}
 	t.Parallel()
-	f := newFailover(t, 1)
-	var replies atomic.Int32
-	lose := func(_, _ object.NodeID, m peerwire.Message) bool {
-		_, reply := m.(*peerwire.ForwardReply)
-		return reply && replies.Add(1) <= 2
-	}
-	f.lose.Store(&lose)
-	f.c.want(":1", "SADD", "k", "a")
+	synctest.Test(t, func(t *testing.T) {
+		f := newFailover(t, 1)
+		var replies atomic.Int32
+		lose := func(_, _ object.NodeID, m peerwire.Message) bool {
+			_, reply := m.(*peerwire.ForwardReply)
+			return reply && replies.Add(1) <= 2
+		}
+		f.lose.Store(&lose)
+		f.c.want(":1", "SADD", "k", "a")
+	})
 }
 
 // A write that no link has taken has not started, whatever the command.
 func TestUnsentWriteRunsAtTheNextPrimary(t *testing.T) {
 	t.Parallel()
-	f := newFailover(t, 1)
-	refused := make(chan struct{}, 16)
-	refuse := func(to object.NodeID, m peerwire.Message) bool {
-		_, forward := m.(*peerwire.Forward)
-		if forward = forward && to == object.NodeID(f.primary+1); forward {
-			refused <- struct{}{}
+	synctest.Test(t, func(t *testing.T) {
+		f := newFailover(t, 1)
+		refused := make(chan struct{}, 16)
+		refuse := func(to object.NodeID, m peerwire.Message) bool {
+			_, forward := m.(*peerwire.Forward)
+			if forward = forward && to == object.NodeID(f.primary+1); forward {
+				refused <- struct{}{}
+			}
+			return forward
 		}
-		return forward
-	}
-	f.refuse.Store(&refuse)
-	f.c.send(encode("INCR", "k"))
-	<-refused
-	f.kill(f.primary, 2)
-	f.c.next(":1")
+		f.refuse.Store(&refuse)
+		f.c.send(encode("INCR", "k"))
+		<-refused
+		f.kill(f.primary, 2)
+		f.c.next(":1")
+	})
 }
 
 func TestCloseOnTimeout(t *testing.T) {
 	t.Parallel()
-	f := newFailover(t, 1)
-	for _, r := range f.servers {
-		settings := *r.srv.live.Load()
-		settings.CloseOnTimeout = true
-		r.srv.apply(settings)
-	}
-	f.dies(deaths[0], nil, "ECHO before", "AT ONE INCR k", "ECHO after")
-	f.c.next(`"before"`)
-	f.c.wantEnd()
+	synctest.Test(t, func(t *testing.T) {
+		f := newFailover(t, 1)
+		for _, r := range f.servers {
+			settings := *r.srv.live.Load()
+			settings.CloseOnTimeout = true
+			r.srv.apply(settings)
+		}
+		f.dies(deaths[0], nil, "ECHO before", "AT ONE INCR k", "ECHO after")
+		f.c.next(`"before"`)
+		f.c.wantEnd()
+	})
 }
 
 // A node that is no replica forwards reads too. The first replica is silent, and is found dead only after the read has timed out.
 func TestReadOutlivesASilentReplica(t *testing.T) {
 	t.Parallel()
-	f := newFailover(t, 2)
-	f.c.want("OK", "AT", "ALL", "SET", "k", "v")
-	var forwards atomic.Int32
-	lose := func(_, _ object.NodeID, m peerwire.Message) bool {
-		_, forward := m.(*peerwire.Forward)
-		return forward && forwards.Add(1) == 1
-	}
-	f.lose.Store(&lose)
-	f.c.want(`"v"`, "GET", "k")
+	synctest.Test(t, func(t *testing.T) {
+		f := newFailover(t, 2)
+		f.c.want("OK", "AT", "ALL", "SET", "k", "v")
+		var forwards atomic.Int32
+		lose := func(_, _ object.NodeID, m peerwire.Message) bool {
+			_, forward := m.(*peerwire.Forward)
+			return forward && forwards.Add(1) == 1
+		}
+		f.lose.Store(&lose)
+		f.c.want(`"v"`, "GET", "k")
+	})
 }
 
 // One replica is held down when a write begins. The other dies while the write reads, which ends the hold-down.
 func TestWriteUsesAReplicaThatWasHeldDown(t *testing.T) {
 	t.Parallel()
-	w := newTown(t, 3, 3)
-	homes, _ := w.replicasOf("k")
-	w.held.Store(uint64(homes[1] + 1))
-	asked := make(chan struct{}, 16)
-	lose := func(_, to object.NodeID, m peerwire.Message) bool {
-		_, read := m.(*peerwire.Read)
-		if read = read && to == object.NodeID(homes[2]+1) && w.held.Load() != 0; read {
-			asked <- struct{}{}
+	synctest.Test(t, func(t *testing.T) {
+		w := newTown(t, 3, 3)
+		homes, _ := w.replicasOf("k")
+		w.held.Store(uint64(homes[1] + 1))
+		asked := make(chan struct{}, 16)
+		lose := func(_, to object.NodeID, m peerwire.Message) bool {
+			_, read := m.(*peerwire.Read)
+			if read = read && to == object.NodeID(homes[2]+1) && w.held.Load() != 0; read {
+				asked <- struct{}{}
+			}
+			return read
 		}
-		return read
-	}
-	w.lose.Store(&lose)
-	r := w.servers[homes[0]]
-	c := r.dial(r.forward)
-	c.send(encode("INCR", "k"))
-	<-asked
-	w.held.Store(0)
-	w.kill(homes[2], 2)
-	c.next(":1")
+		w.lose.Store(&lose)
+		r := w.servers[homes[0]]
+		c := r.dial(r.forward)
+		c.send(encode("INCR", "k"))
+		<-asked
+		w.held.Store(0)
+		w.kill(homes[2], 2)
+		c.next(":1")
+	})
 }

@@ -5,6 +5,7 @@ import (
 	"strings"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 
 	peerwire "github.com/rondokv/rondo/cluster/wire"
 	"github.com/rondokv/rondo/engine/object"
@@ -103,7 +104,7 @@ func (o once) run(f *failover, d lastWords) {
 	f.c.wantEach(o.after)
 }
 
-// Each case meets each death. The place of the client changes from one death to the next.
+// Each case meets each death, or every other death in the short form. The place of the client changes from one death to the next.
 func TestTransactionsOutliveThePrimary(t *testing.T) {
 	t.Parallel()
 	counted := []exchange{{"GET k", `"1"`}, {"LRANGE {k}l 0 -1", `["a"]`}}
@@ -121,8 +122,10 @@ func TestTransactionsOutliveThePrimary(t *testing.T) {
 		}},
 	} {
 		for j, d := range transactionDeaths {
-			t.Run(fmt.Sprint(c.name, ", ", d.name), func(t *testing.T) {
-				t.Parallel()
+			if testing.Short() && (i+j)%2 == 1 {
+				continue
+			}
+			runVirtual(t, fmt.Sprint(c.name, ", ", d.name), func(t *testing.T) {
 				c.run(newFailover(t, (i+j)%3), d)
 			})
 		}
@@ -132,13 +135,15 @@ func TestTransactionsOutliveThePrimary(t *testing.T) {
 // Each of the first two tries uses up a whole timeout without starting. Any other write would give up then.
 func TestUnstartedTransactionGetsMoreTries(t *testing.T) {
 	t.Parallel()
-	f := newFailover(t, 1)
-	var forwards atomic.Int32
-	refuse := func(_ object.NodeID, m peerwire.Message) bool {
-		return isMessage[*peerwire.Forward](m) && forwards.Add(1) <= 2
-	}
-	f.refuse.Store(&refuse)
-	f.c.want(":1", "MSETNX", "k", "1", "{k}2", "2")
+	synctest.Test(t, func(t *testing.T) {
+		f := newFailover(t, 1)
+		var forwards atomic.Int32
+		refuse := func(_ object.NodeID, m peerwire.Message) bool {
+			return isMessage[*peerwire.Forward](m) && forwards.Add(1) <= 2
+		}
+		f.refuse.Store(&refuse)
+		f.c.want(":1", "MSETNX", "k", "1", "{k}2", "2")
+	})
 }
 
 // listen subscribes to the channel "news" at the next primary. The function that it returns counts the messages so far.
@@ -162,8 +167,7 @@ func TestScriptsOutliveThePrimary(t *testing.T) {
 	t.Parallel()
 	const script = "redis.call('publish','news','x')return{redis.call('incr',KEYS[1]),redis.call('rpush','{k}l','a')}"
 	for i, d := range transactionDeaths {
-		t.Run(d.name, func(t *testing.T) {
-			t.Parallel()
+		runVirtual(t, d.name, func(t *testing.T) {
 			f := newFailover(t, i%3)
 			heard := f.listen()
 			once{nil, exchange{"EVAL " + script + " 1 k", "[:1 :1]"}, []exchange{{"GET k", `"1"`}, {"LLEN {k}l", ":1"}}}.run(f, d)
@@ -177,13 +181,15 @@ func TestScriptsOutliveThePrimary(t *testing.T) {
 // The script changes no row, but a second run would show.
 func TestScriptThatOnlyPublishesRunsOnce(t *testing.T) {
 	t.Parallel()
-	f := newFailover(t, 1)
-	heard := f.listen()
-	f.diesWith(lastWords{is: isMessage[*peerwire.ForwardReply]}, nil, "EVAL redis.call('publish','news','x')return(redis.call('exists',KEYS[1])) 1 k")
-	f.c.next(":0")
-	if n := heard(); n != 1 {
-		t.Errorf("the message was published %d times", n)
-	}
+	synctest.Test(t, func(t *testing.T) {
+		f := newFailover(t, 1)
+		heard := f.listen()
+		f.diesWith(lastWords{is: isMessage[*peerwire.ForwardReply]}, nil, "EVAL redis.call('publish','news','x')return(redis.call('exists',KEYS[1])) 1 k")
+		f.c.next(":0")
+		if n := heard(); n != 1 {
+			t.Errorf("the message was published %d times", n)
+		}
+	})
 }
 
 // Another client writes the watched key just after the primary's death. That aborts the transaction, unless it is committed.
@@ -197,8 +203,7 @@ func TestWatchOutlivesThePrimary(t *testing.T) {
 		{entryUnsent, ":10", "nilarray", `"10"`},
 		{rowsUnsent, ":11", "[:1]", `"11"`},
 	} {
-		t.Run(c.death.name, func(t *testing.T) {
-			t.Parallel()
+		runVirtual(t, c.death.name, func(t *testing.T) {
 			f := newFailover(t, 1)
 			c.death.setLevel(f.c)
 			f.c.wantEach([]exchange{{"WATCH k", "OK"}, {"MULTI", "OK"}, {"INCR k", "QUEUED"}})
@@ -213,12 +218,14 @@ func TestWatchOutlivesThePrimary(t *testing.T) {
 // In an ordinary database the SET would get TIMEOUT, because another write comes in between.
 func TestOverwriteOfOneSlotOutlivesThePrimary(t *testing.T) {
 	t.Parallel()
-	f := failoverOf(newTownBy(t, LayoutOf([]uint8{1}), 4, 3), "1", 1) // a database has the slot of its number
-	f.c.want("OK", "SELECT", "1")
-	f.other.want("OK", "SELECT", "1")
-	f.diesWith(beforeArrival, func() { f.other.want("OK", "SET", "k", "2") }, "SET k 1")
-	f.c.next("OK")
-	f.c.want(`"1"`, "GET", "k")
+	synctest.Test(t, func(t *testing.T) {
+		f := failoverOf(newTownBy(t, LayoutOf([]uint8{1}), 4, 3), "1", 1) // a database has the slot of its number
+		f.c.want("OK", "SELECT", "1")
+		f.other.want("OK", "SELECT", "1")
+		f.diesWith(beforeArrival, func() { f.other.want("OK", "SET", "k", "2") }, "SET k 1")
+		f.c.next("OK")
+		f.c.want(`"1"`, "GET", "k")
+	})
 }
 
 func TestUnrepeatableWritesOutliveThePrimary(t *testing.T) {
@@ -235,8 +242,10 @@ func TestUnrepeatableWritesOutliveThePrimary(t *testing.T) {
 		{nil, exchange{"XADD k 1-1 f v", `"1-1"`}, []exchange{{"XLEN k", ":1"}}},
 	} {
 		for j, d := range []lastWords{entryUnsent, rowsUnsent} {
-			t.Run(fmt.Sprint(c.write.words, ", ", d.name), func(t *testing.T) {
-				t.Parallel()
+			if testing.Short() && (i+j)%2 == 1 {
+				continue
+			}
+			runVirtual(t, fmt.Sprint(c.write.words, ", ", d.name), func(t *testing.T) {
 				c.run(newFailover(t, (i+j)%3), d)
 			})
 		}

@@ -6,6 +6,7 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 
 	"github.com/rondokv/rondo/cluster"
 	"github.com/rondokv/rondo/cluster/keyspace"
@@ -146,101 +147,109 @@ func timedOut(have, need int) error {
 }
 
 func TestFailureReplies(t *testing.T) {
-	r := newRingRig(t, view(3, 3))
-	for _, c := range []struct {
-		err              error
-		cluster, forward string
-	}{
-		{unavailable(1, 2, 3), "-CLUSTERDOWN UNAVAILABLE need 2 of 3 replicas, 1 reachable", "-UNAVAILABLE need 2 of 3 replicas, 1 reachable"},
-		{timedOut(1, 2), "-TIMEOUT unknown, acks 1 of 2", ""},
-		{&cluster.LevelError{Level: 3, Need: 3, Have: 1}, "-ERR THREE needs 3 replicas, the ring has 1", ""},
-		{&cluster.RemoteError{Text: "MISCONF no room"}, "-MISCONF no room", ""},
-		{&cluster.RemoteError{Text: "store: no room"}, "-ERR the node that ran the operation refused it: store: no room", ""},
-		{cluster.ErrTooLarge, "-ERR the rows are too large to be sent to the other replicas; nothing was stored", ""},
-	} {
-		if c.forward == "" {
-			c.forward = c.cluster
+	synctest.Test(t, func(t *testing.T) {
+		r := newRingRig(t, view(3, 3))
+		for _, c := range []struct {
+			err              error
+			cluster, forward string
+		}{
+			{unavailable(1, 2, 3), "-CLUSTERDOWN UNAVAILABLE need 2 of 3 replicas, 1 reachable", "-UNAVAILABLE need 2 of 3 replicas, 1 reachable"},
+			{timedOut(1, 2), "-TIMEOUT unknown, acks 1 of 2", ""},
+			{&cluster.LevelError{Level: 3, Need: 3, Have: 1}, "-ERR THREE needs 3 replicas, the ring has 1", ""},
+			{&cluster.RemoteError{Text: "MISCONF no room"}, "-MISCONF no room", ""},
+			{&cluster.RemoteError{Text: "store: no room"}, "-ERR the node that ran the operation refused it: store: no room", ""},
+			{cluster.ErrTooLarge, "-ERR the rows are too large to be sent to the other replicas; nothing was stored", ""},
+		} {
+			if c.forward == "" {
+				c.forward = c.cluster
+			}
+			key := keyOf(0)
+			r.node.fail(key, c.err)
+			client := r.dial(r.cluster)
+			client.want(c.cluster, "SET", key, "v")
+			forward := r.dial(r.forward)
+			forward.want(c.forward, "SET", key, "v")
+			forward.want("OK", "MULTI")
+			forward.want("QUEUED", "SET", key, "v")
+			forward.want(c.forward, "EXEC")
 		}
-		key := keyOf(0)
-		r.node.fail(key, c.err)
-		client := r.dial(r.cluster)
-		client.want(c.cluster, "SET", key, "v")
-		forward := r.dial(r.forward)
-		forward.want(c.forward, "SET", key, "v")
-		forward.want("OK", "MULTI")
-		forward.want("QUEUED", "SET", key, "v")
-		forward.want(c.forward, "EXEC")
-	}
-	if n := r.srv.levels[counter.Write][counter.LevelIndex(defaultLevels().Write)].Unavailable.Load(); n != 3 {
-		t.Errorf("%d counted as unavailable, want 3", n)
-	}
+		if n := r.srv.levels[counter.Write][counter.LevelIndex(defaultLevels().Write)].Unavailable.Load(); n != 3 {
+			t.Errorf("%d counted as unavailable, want 3", n)
+		}
+	})
 }
 
 // The reply to a split command must be true for all its parts.
 func TestScatteredFailures(t *testing.T) {
-	r := newRingRig(t, view(3, 3), multiBySlot)
-	a, b, c := keyOf(0), keyOf(1), keyOf(2)
-	client := r.dial(r.forward)
-	mset := []string{"MSET", a, "1", b, "2", c, "3"}
-	client.want("OK", mset...)
-	r.node.fail(b, unavailable(1, 2, 3))
-	client.want("-PARTIAL done in 2 of 3 slots; UNAVAILABLE need 2 of 3 replicas, 1 reachable", mset...)
-	client.want("-UNAVAILABLE need 2 of 3 replicas, 1 reachable", "MGET", a, b, c)
-	client.want("-UNAVAILABLE need 2 of 3 replicas, 1 reachable", "EXISTS", a, b, c)
-	r.node.fail(c, timedOut(1, 2))
-	client.want("-TIMEOUT unknown, acks 1 of 2, done in 1 of 3 slots", mset...)
-	client.want("-TIMEOUT unknown, acks 1 of 2, done in 0 of 2 slots", "DEL", b, c)
-	for _, key := range []string{a, b, c} {
-		r.node.fail(key, unavailable(0, 2, 3))
-	}
-	client.want("-UNAVAILABLE need 2 of 3 replicas, 0 reachable", mset...)
-	client.want("OK", "MULTI")
-	client.want("QUEUED", "SET", a, "1")
-	client.want("QUEUED", "PING")
-	client.want("QUEUED", "GET", b)
-	client.want("[-UNAVAILABLE need 2 of 3 replicas, 0 reachable PONG -UNAVAILABLE need 2 of 3 replicas, 0 reachable]", "EXEC")
+	synctest.Test(t, func(t *testing.T) {
+		r := newRingRig(t, view(3, 3), multiBySlot)
+		a, b, c := keyOf(0), keyOf(1), keyOf(2)
+		client := r.dial(r.forward)
+		mset := []string{"MSET", a, "1", b, "2", c, "3"}
+		client.want("OK", mset...)
+		r.node.fail(b, unavailable(1, 2, 3))
+		client.want("-PARTIAL done in 2 of 3 slots; UNAVAILABLE need 2 of 3 replicas, 1 reachable", mset...)
+		client.want("-UNAVAILABLE need 2 of 3 replicas, 1 reachable", "MGET", a, b, c)
+		client.want("-UNAVAILABLE need 2 of 3 replicas, 1 reachable", "EXISTS", a, b, c)
+		r.node.fail(c, timedOut(1, 2))
+		client.want("-TIMEOUT unknown, acks 1 of 2, done in 1 of 3 slots", mset...)
+		client.want("-TIMEOUT unknown, acks 1 of 2, done in 0 of 2 slots", "DEL", b, c)
+		for _, key := range []string{a, b, c} {
+			r.node.fail(key, unavailable(0, 2, 3))
+		}
+		client.want("-UNAVAILABLE need 2 of 3 replicas, 0 reachable", mset...)
+		client.want("OK", "MULTI")
+		client.want("QUEUED", "SET", a, "1")
+		client.want("QUEUED", "PING")
+		client.want("QUEUED", "GET", b)
+		client.want("[-UNAVAILABLE need 2 of 3 replicas, 0 reachable PONG -UNAVAILABLE need 2 of 3 replicas, 0 reachable]", "EXEC")
+	})
 }
 
 func TestMoved(t *testing.T) {
-	r := newRingRig(t, view(5, 3))
-	c := r.dial(r.cluster)
-	mine, theirs := keyOf(0), keyOf(1) // on nodes 1 2 3 and on nodes 2 3 4
-	slot := func(key string) string { return resp.Moved(uint16(command.Slot([]byte(key))), "").Error() }
-	moved := "-" + slot(theirs) + "10.0.0.2:7002"
-	c.want("OK", "SET", mine, "v")
-	c.want(moved, "SET", theirs, "v")
-	c.want(moved, "AT", "ONE", "GET", theirs)
-	c.want(moved, "SET", theirs, "v", "bad syntax")
-	c.want(moved, "WATCH", theirs)
-	c.want("OK", "MULTI")
-	c.want("QUEUED", "SET", theirs, "v")
-	c.want(moved, "EXEC")
-	f := r.dial(r.forward)
-	f.want("OK", "SET", theirs, "v")
-	f.want(`"v"`, "GET", theirs)
-	if n := r.srv.totals.Moved.Load(); n != 5 {
-		t.Errorf("%d counted as moved, want 5", n)
-	}
-	// No replica of partition 1 is alive. Clients are sent to its first living fallback; this node serves the partition once it
-	// is that fallback.
-	v := view(5, 3, 2, 3, 4)
-	v.Version = 2
-	r.ring.now.Store(mustTopology(t, v))
-	c.want("-"+slot(theirs)+"10.0.0.5:7005", "SET", theirs, "v")
-	v = view(5, 3, 2, 3, 4, 5)
-	v.Version = 3
-	r.ring.now.Store(mustTopology(t, v))
-	r.node.fail(theirs, unavailable(0, 2, 3))
-	c.want("-CLUSTERDOWN UNAVAILABLE need 2 of 3 replicas, 0 reachable", "SET", theirs, "v")
+	synctest.Test(t, func(t *testing.T) {
+		r := newRingRig(t, view(5, 3))
+		c := r.dial(r.cluster)
+		mine, theirs := keyOf(0), keyOf(1) // on nodes 1 2 3 and on nodes 2 3 4
+		slot := func(key string) string { return resp.Moved(uint16(command.Slot([]byte(key))), "").Error() }
+		moved := "-" + slot(theirs) + "10.0.0.2:7002"
+		c.want("OK", "SET", mine, "v")
+		c.want(moved, "SET", theirs, "v")
+		c.want(moved, "AT", "ONE", "GET", theirs)
+		c.want(moved, "SET", theirs, "v", "bad syntax")
+		c.want(moved, "WATCH", theirs)
+		c.want("OK", "MULTI")
+		c.want("QUEUED", "SET", theirs, "v")
+		c.want(moved, "EXEC")
+		f := r.dial(r.forward)
+		f.want("OK", "SET", theirs, "v")
+		f.want(`"v"`, "GET", theirs)
+		if n := r.srv.totals.Moved.Load(); n != 5 {
+			t.Errorf("%d counted as moved, want 5", n)
+		}
+		// No replica of partition 1 is alive. Clients are sent to its first living fallback; this node serves the partition once it
+		// is that fallback.
+		v := view(5, 3, 2, 3, 4)
+		v.Version = 2
+		r.ring.now.Store(mustTopology(t, v))
+		c.want("-"+slot(theirs)+"10.0.0.5:7005", "SET", theirs, "v")
+		v = view(5, 3, 2, 3, 4, 5)
+		v.Version = 3
+		r.ring.now.Store(mustTopology(t, v))
+		r.node.fail(theirs, unavailable(0, 2, 3))
+		c.want("-CLUSTERDOWN UNAVAILABLE need 2 of 3 replicas, 0 reachable", "SET", theirs, "v")
+	})
 }
 
 func TestScopes(t *testing.T) {
-	r := newRingRig(t, view(3, 3))
-	r.dial(r.cluster).want(":0", "DBSIZE")
-	r.dial(r.forward).want(":0", "DBSIZE")
-	if got := r.node.scopes; len(got) != 2 || got[0] != keyspace.Own || got[1] != keyspace.All {
-		t.Errorf("scopes %v", got)
-	}
+	synctest.Test(t, func(t *testing.T) {
+		r := newRingRig(t, view(3, 3))
+		r.dial(r.cluster).want(":0", "DBSIZE")
+		r.dial(r.forward).want(":0", "DBSIZE")
+		if got := r.node.scopes; len(got) != 2 || got[0] != keyspace.Own || got[1] != keyspace.All {
+			t.Errorf("scopes %v", got)
+		}
+	})
 }
 
 func TestWaitAlone(t *testing.T) {
@@ -254,35 +263,37 @@ func TestWaitAlone(t *testing.T) {
 }
 
 func TestWait(t *testing.T) {
-	r := newRingRig(t, view(3, 3))
-	c := r.dial(r.forward)
-	key := keyOf(0)
-	c.want(":0", "WAIT", "1", "100")
-	c.want("OK", "SET", key, "v")
-	c.want(":2", "WAIT", "2", "100")
-	if got := r.node.last(); got != "write QUORUM QUORUM" {
-		t.Errorf("what is known was asked for: %s", got)
-	}
-	// To confirm the third replica, WAIT reads from all three, and one is down.
-	r.node.fail(key, unavailable(2, 3, 3))
-	c.want(":2", "WAIT", "3", "100")
-	if got := r.node.last(); got != "read THREE THREE" {
-		t.Errorf("a third was looked for with %s", got)
-	}
-	r.node.fail(key, nil)
-	c.want(":3", "WAIT", "9", "100")
-	c.want("OK", "AT", "ONE", "SET", key, "v")
-	c.want(":1", "WAIT", "1", "100")
-	// A read of two replicas might miss the one that holds the write, so WAIT reads from three.
-	c.want(":3", "WAIT", "2", "100")
-	if got := r.node.last(); got != "read THREE THREE" {
-		t.Errorf("a second was looked for with %s", got)
-	}
-	c.want("OK", "AT", "ANY", "SET", key, "v")
-	c.want(":0", "WAIT", "1", "100")
-	r.node.fail(key, timedOut(1, 2))
-	c.do("SET", key, "v")
-	c.want(":1", "WAIT", "3", "100")
+	synctest.Test(t, func(t *testing.T) {
+		r := newRingRig(t, view(3, 3))
+		c := r.dial(r.forward)
+		key := keyOf(0)
+		c.want(":0", "WAIT", "1", "100")
+		c.want("OK", "SET", key, "v")
+		c.want(":2", "WAIT", "2", "100")
+		if got := r.node.last(); got != "write QUORUM QUORUM" {
+			t.Errorf("what is known was asked for: %s", got)
+		}
+		// To confirm the third replica, WAIT reads from all three, and one is down.
+		r.node.fail(key, unavailable(2, 3, 3))
+		c.want(":2", "WAIT", "3", "100")
+		if got := r.node.last(); got != "read THREE THREE" {
+			t.Errorf("a third was looked for with %s", got)
+		}
+		r.node.fail(key, nil)
+		c.want(":3", "WAIT", "9", "100")
+		c.want("OK", "AT", "ONE", "SET", key, "v")
+		c.want(":1", "WAIT", "1", "100")
+		// A read of two replicas might miss the one that holds the write, so WAIT reads from three.
+		c.want(":3", "WAIT", "2", "100")
+		if got := r.node.last(); got != "read THREE THREE" {
+			t.Errorf("a second was looked for with %s", got)
+		}
+		c.want("OK", "AT", "ANY", "SET", key, "v")
+		c.want(":0", "WAIT", "1", "100")
+		r.node.fail(key, timedOut(1, 2))
+		c.do("SET", key, "v")
+		c.want(":1", "WAIT", "3", "100")
+	})
 }
 
 func TestClusterLinks(t *testing.T) {

@@ -3,6 +3,7 @@ package server
 import (
 	"slices"
 	"testing"
+	"testing/synctest"
 
 	"github.com/rondokv/rondo/resp"
 	"github.com/rondokv/rondo/server/command"
@@ -17,76 +18,82 @@ func loseSecondNode(t *testing.T, r *ringRig, key string) string {
 }
 
 func TestNudgedConnections(t *testing.T) {
-	r, key := newRingRig(t, view(5, 3)), keyOf(0)
-	dial := func(args ...string) *client {
-		c := r.dial(r.cluster)
-		c.do(args...)
-		return c
-	}
-	plain, asked, silent, mixed := dial("PING"), dial("PING"), dial("PING"), dial("PING")
-	reader, inMulti, watcher := dial("READONLY"), dial("MULTI"), dial("WATCH", keyOf(5))
-	goRedis := dial("CLIENT", "SETINFO", "LIB-NAME", "go-redis(,go1.26)")
-	moved := loseSecondNode(t, r, key)
+	synctest.Test(t, func(t *testing.T) {
+		r, key := newRingRig(t, view(5, 3)), keyOf(0)
+		dial := func(args ...string) *client {
+			c := r.dial(r.cluster)
+			c.do(args...)
+			return c
+		}
+		plain, asked, silent, mixed := dial("PING"), dial("PING"), dial("PING"), dial("PING")
+		reader, inMulti, watcher := dial("READONLY"), dial("MULTI"), dial("WATCH", keyOf(5))
+		goRedis := dial("CLIENT", "SETINFO", "LIB-NAME", "go-redis(,go1.26)")
+		moved := loseSecondNode(t, r, key)
 
-	plain.want(moved, "GET", key)
-	asked.do("CLUSTER", "SLOTS")
-	for _, c := range []*client{asked, reader, watcher, dial("PING")} {
-		c.want("nil", "GET", key)
-	}
-	inMulti.want("QUEUED", "GET", key)
-	inMulti.want("[nil]", "EXEC")
-	for c, first := range map[*client]string{mixed: "nil", goRedis: moved} {
-		c.send(slices.Concat(encode("GET", key), encode("GET", keyOf(5))))
-		c.next(first)
-		c.next("nil")
-	}
-	silent.want(moved, "GET", key)
-	silent.send(slices.Concat(encode("CLIENT", "REPLY", "SKIP"), encode("SET", key, "v")))
-	silent.want("PONG", "PING")
-	reader.want(":1", "EXISTS", key)
-	if n := r.srv.totals.Nudges.Load(); n != 3 {
-		t.Errorf("%d nudges counted, want 3", n)
-	}
+		plain.want(moved, "GET", key)
+		asked.do("CLUSTER", "SLOTS")
+		for _, c := range []*client{asked, reader, watcher, dial("PING")} {
+			c.want("nil", "GET", key)
+		}
+		inMulti.want("QUEUED", "GET", key)
+		inMulti.want("[nil]", "EXEC")
+		for c, first := range map[*client]string{mixed: "nil", goRedis: moved} {
+			c.send(slices.Concat(encode("GET", key), encode("GET", keyOf(5))))
+			c.next(first)
+			c.next("nil")
+		}
+		silent.want(moved, "GET", key)
+		silent.send(slices.Concat(encode("CLIENT", "REPLY", "SKIP"), encode("SET", key, "v")))
+		silent.want("PONG", "PING")
+		reader.want(":1", "EXISTS", key)
+		if n := r.srv.totals.Nudges.Load(); n != 3 {
+			t.Errorf("%d nudges counted, want 3", n)
+		}
+	})
 }
 
 func TestNudgedCommandIsServedWhenItReturns(t *testing.T) {
-	r, key := newRingRig(t, view(5, 3)), keyOf(0)
-	resender, other := r.dial(r.cluster), r.dial(r.cluster)
-	resender.do("PING")
-	other.do("PING")
-	moved := loseSecondNode(t, r, key)
+	synctest.Test(t, func(t *testing.T) {
+		r, key := newRingRig(t, view(5, 3)), keyOf(0)
+		resender, other := r.dial(r.cluster), r.dial(r.cluster)
+		resender.do("PING")
+		other.do("PING")
+		moved := loseSecondNode(t, r, key)
 
-	resender.want(moved, "DEL", key)
-	other.want(moved, "DEL", key)
-	r.dial(r.cluster).do("CLUSTER", "SLOTS")
-	resender.want(":0", "DEL", key)
-	other.want(moved, "RPUSH", key, "a")
+		resender.want(moved, "DEL", key)
+		other.want(moved, "DEL", key)
+		r.dial(r.cluster).do("CLUSTER", "SLOTS")
+		resender.want(":0", "DEL", key)
+		other.want(moved, "RPUSH", key, "a")
+	})
 }
 
 func TestNothingOvertakesARedirectedCommand(t *testing.T) {
-	r, key, other := newRingRig(t, view(5, 3)), keyOf(0), keyOf(5)
-	c := r.dial(r.cluster)
-	c.want("OK", "CLIENT", "SETINFO", "LIB-NAME", "go-redis")
-	moved := loseSecondNode(t, r, key)
+	synctest.Test(t, func(t *testing.T) {
+		r, key, other := newRingRig(t, view(5, 3)), keyOf(0), keyOf(5)
+		c := r.dial(r.cluster)
+		c.want("OK", "CLIENT", "SETINFO", "LIB-NAME", "go-redis")
+		moved := loseSecondNode(t, r, key)
 
-	commands := [][]string{
-		{"DEL", key}, {"RPUSH", key, "a"}, {"RPUSH", key, "b"}, {"BLPOP", key, "0"}, {"EVAL", "return 1", "1", key},
-		{"WATCH", key}, {"SPUBLISH", key, "m"}, {"MSET", key, "v", other, "v"},
-	}
-	var pipeline []byte
-	for _, args := range commands {
-		pipeline = append(pipeline, encode(args...)...)
-	}
-	last := encode("EXEC")
-	c.send(slices.Concat(pipeline, encode("DEL", other), encode("MULTI"), encode("DEL", key, other), last[:3]))
-	for range commands {
+		commands := [][]string{
+			{"DEL", key}, {"RPUSH", key, "a"}, {"RPUSH", key, "b"}, {"BLPOP", key, "0"}, {"EVAL", "return 1", "1", key},
+			{"WATCH", key}, {"SPUBLISH", key, "m"}, {"MSET", key, "v", other, "v"},
+		}
+		var pipeline []byte
+		for _, args := range commands {
+			pipeline = append(pipeline, encode(args...)...)
+		}
+		last := encode("EXEC")
+		c.send(slices.Concat(pipeline, encode("DEL", other), encode("MULTI"), encode("DEL", key, other), last[:3]))
+		for range commands {
+			c.next(moved)
+		}
+		c.next("-" + string(resp.Moved(uint16(command.Slot([]byte(other))), "10.0.0.3:7003")))
+		c.next("OK")
+		c.next("QUEUED")
+		c.send(last[3:])
 		c.next(moved)
-	}
-	c.next("-" + string(resp.Moved(uint16(command.Slot([]byte(other))), "10.0.0.3:7003")))
-	c.next("OK")
-	c.next("QUEUED")
-	c.send(last[3:])
-	c.next(moved)
-	c.want(":0", "EXISTS", key, other)
-	c.want(":0", "EXISTS", other)
+		c.want(":0", "EXISTS", key, other)
+		c.want(":0", "EXISTS", other)
+	})
 }

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"testing/synctest"
 
 	"github.com/rondokv/rondo/resp"
 )
@@ -13,11 +14,10 @@ import (
 // eachWay runs a test in each way of running commands, on a standalone node and in a cluster. s is the name of a new set, whose members are
 // m0 to m<size-1>.
 func eachWay(t *testing.T, size int, test func(t *testing.T, c *client, run way, s string)) {
-	for place, r := range map[string]*rig{"standalone": newRig(t), "cluster": newTown(t, 3, 3).servers[0]} {
+	for place, nodes := range map[string]int{"standalone": 1, "cluster": 3} {
 		for name, run := range map[string]way{"plain": plainly, "MULTI": inMulti, "script": inScript} {
-			t.Run(place+" "+name, func(t *testing.T) {
-				c := r.dialPatient()
-				c.t = t
+			runVirtual(t, place+" "+name, func(t *testing.T) {
+				c := newTown(t, nodes, nodes).dial(0)
 				c.do(onMembers("SADD", "{c}"+name, "m", 0, size)...)
 				test(t, c, run, "{c}"+name)
 			})
@@ -44,12 +44,13 @@ func namesOf(v resp.Value) (names []string) {
 // Each living member is picked as often as any other: stored ones, and ones that the same transaction has added. A negative count repeats
 // members as often as independent picks do.
 func TestPicksAreFair(t *testing.T) {
-	const size, changed, rounds, count = 5000, 80, 50, 100
+	const size, changed, count = 5000, 80, 100
+	rounds := float64(sized(10, 50))
 	eachWay(t, size, func(t *testing.T, c *client, run way, s string) {
 		c.do("SRANDMEMBER", s) // the node gathers the names before the changes
 		var classes [11]float64
 		repeats := 0.0
-		for round := range rounds {
+		for round := range int(rounds) {
 			added := fmt.Sprint("new", round, "-")
 			picks := namesOf(run(c, onMembers("SREM", s, "m", 0, changed), onMembers("SADD", s, added, 0, changed),
 				[]string{"SRANDMEMBER", s, fmt.Sprint(-count)}, onMembers("SREM", s, added, 0, changed), onMembers("SADD", s, "m", 0, changed))[2])
@@ -81,11 +82,12 @@ func TestPicksAreFair(t *testing.T) {
 
 // Picks live and differ, also if most members have been removed since the node gathered their names.
 func TestPicksOfAShrunkenSet(t *testing.T) {
-	eachWay(t, 6000, func(t *testing.T, c *client, run way, s string) {
+	kept := sized(700, 2000)
+	eachWay(t, 3*kept, func(t *testing.T, c *client, run way, s string) {
 		c.do("SRANDMEMBER", s)
-		c.do(onMembers("SREM", s, "m", 2000, 6000)...)
-		left := onMembers("", "", "m", 0, 2000)[2:]
-		for _, count := range []int{1, 3, 40, 300, 1000, 1000} {
+		c.do(onMembers("SREM", s, "m", kept, 3*kept)...)
+		left := onMembers("", "", "m", 0, kept)[2:]
+		for _, count := range []int{1, 3, 40, 3 * kept / 20, kept / 2, kept / 2} {
 			n := fmt.Sprint(count)
 			replies := run(c, []string{"SPOP", s, n}, []string{"SRANDMEMBER", s, n}, []string{"SPOP", s, "1"})
 			for i, want := range []int{count, count, 1} {
@@ -105,7 +107,7 @@ func TestPicksOfAShrunkenSet(t *testing.T) {
 
 // A scan returns each lasting member once and no dead member, while others come and go in the same transaction as its calls.
 func TestScanUnderPendingWrites(t *testing.T) {
-	const size = 3000
+	size := sized(1000, 3000)
 	eachWay(t, size, func(t *testing.T, c *client, run way, s string) {
 		c.do("SSCAN", s, "0") // an earlier scan, which does not know what comes next
 		c.do("SADD", s, "late")
@@ -136,34 +138,36 @@ func TestScanUnderPendingWrites(t *testing.T) {
 
 // A coordinator that has missed writes scans the members that were added, and picks none that were removed.
 func TestSamplesOfAStaleReplica(t *testing.T) {
-	w := newTown(t, 3, 3)
-	list := w.replicas("{c}")
-	primary, stale := w.servers[list[0]-1].dialPatient(), w.servers[list[1]-1].dialPatient()
-	for name, run := range map[string]way{"plain": plainly, "MULTI": inMulti, "script": inScript} {
-		s := "{c}" + name
-		primary.do("CONSISTENCY", "WRITE", "ALL")
-		primary.do(onMembers("SADD", s, "m", 0, 1000)...)
-		stale.do("SSCAN", s, "0")
-		primary.do("CONSISTENCY", "WRITE", "QUORUM")
-		w.mute[list[1]-1].Store(true)
-		primary.do(onMembers("SREM", s, "m", 0, 100)...)
-		primary.do(onMembers("SADD", s, "m", 1000, 1050)...)
-		w.mute[list[1]-1].Store(false)
-		want, got := onMembers("", "", "m", 100, 1050)[2:], []string(nil)
-		for _, pick := range namesOf(run(stale, []string{"SRANDMEMBER", s, "100"})[0]) {
-			if !slices.Contains(want, pick) {
-				t.Errorf("%s: %s is dead", name, pick)
+	synctest.Test(t, func(t *testing.T) {
+		w := newTown(t, 3, 3)
+		list := w.replicas("{c}")
+		primary, stale := w.servers[list[0]-1].dialForward(), w.servers[list[1]-1].dialForward()
+		for name, run := range map[string]way{"plain": plainly, "MULTI": inMulti, "script": inScript} {
+			s := "{c}" + name
+			primary.do("CONSISTENCY", "WRITE", "ALL")
+			primary.do(onMembers("SADD", s, "m", 0, 1000)...)
+			stale.do("SSCAN", s, "0")
+			primary.do("CONSISTENCY", "WRITE", "QUORUM")
+			w.mute[list[1]-1].Store(true)
+			primary.do(onMembers("SREM", s, "m", 0, 100)...)
+			primary.do(onMembers("SADD", s, "m", 1000, 1050)...)
+			w.mute[list[1]-1].Store(false)
+			want, got := onMembers("", "", "m", 100, 1050)[2:], []string(nil)
+			for _, pick := range namesOf(run(stale, []string{"SRANDMEMBER", s, "100"})[0]) {
+				if !slices.Contains(want, pick) {
+					t.Errorf("%s: %s is dead", name, pick)
+				}
+			}
+			for cursor, done := "0", false; !done; done = cursor == "0" {
+				v := run(stale, []string{"SSCAN", s, cursor, "COUNT", "200"})[0]
+				cursor, got = v.Elems[0].Str, append(got, namesOf(v.Elems[1])...)
+			}
+			slices.Sort(want)
+			if slices.Sort(got); !slices.Equal(got, want) {
+				t.Errorf("%s: a scan returns %d members, want %d", name, len(got), len(want))
 			}
 		}
-		for cursor, done := "0", false; !done; done = cursor == "0" {
-			v := run(stale, []string{"SSCAN", s, cursor, "COUNT", "200"})[0]
-			cursor, got = v.Elems[0].Str, append(got, namesOf(v.Elems[1])...)
-		}
-		slices.Sort(want)
-		if slices.Sort(got); !slices.Equal(got, want) {
-			t.Errorf("%s: a scan returns %d members, want %d", name, len(got), len(want))
-		}
-	}
+	})
 }
 
 func TestLongScanOptions(t *testing.T) {

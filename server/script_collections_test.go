@@ -6,6 +6,7 @@ import (
 	"strconv"
 	"strings"
 	"testing"
+	"testing/synctest"
 
 	"github.com/rondokv/rondo/cluster"
 	"github.com/rondokv/rondo/engine/object"
@@ -44,11 +45,11 @@ func onKey(key, line string) []string { return slices.Insert(strings.Fields(line
 
 // standaloneAndRing runs a test with a client of a standalone node, and with one of a ring of three.
 func standaloneAndRing(t *testing.T, test func(t *testing.T, c *client)) {
-	t.Run("standalone", func(t *testing.T) {
+	runVirtual(t, "standalone", func(t *testing.T) {
 		r := newRig(t)
 		test(t, r.dial(r.forward))
 	})
-	t.Run("ring", func(t *testing.T) {
+	runVirtual(t, "ring", func(t *testing.T) {
 		r := newTown(t, 3, 3).servers[0]
 		test(t, r.dial(r.forward))
 	})
@@ -102,6 +103,9 @@ func TestLargeCollectionsInScripts(t *testing.T) {
 
 // LTRIM removes more elements than an operation asks for as a run.
 func TestTrimOfVeryMany(t *testing.T) {
+	if testing.Short() {
+		t.Skip("needs a list of 100,000 elements")
+	}
 	r := newRig(t)
 	c := r.dial(r.forward)
 	c.want(":100020", onKey("l", adding("RPUSH", 0, 100_020))...)
@@ -148,27 +152,29 @@ func TestExpiryDuringScript(t *testing.T) {
 
 // A replica that has missed writes answers far ranks with what the other replicas know, in a script too.
 func TestFarRanksAtStaleReplica(t *testing.T) {
-	w := newTown(t, 3, 3)
-	for i, tc := range []struct{ missed, read, want string }{
-		{"ZADD 5000 top", "ZRANGE 1099 1200", `["e1099" "top"]`},
-		{"ZADD -5 bottom", "ZREVRANGE 1099 1200", `["e0" "bottom"]`},
-		{"ZADD -5 bottom 5000 top", "ZRANGE 1101 1200", `["top"]`},
-		{"DEL", "ZCOUNT 0 100", ":0"},
-	} {
-		for _, scripted := range []bool{false, true} {
-			key := fmt.Sprint(scripted, i)
-			replicas := w.replicas(key)
-			primary, stale := w.servers[replicas[0]-1], w.servers[replicas[1]-1]
-			c := primary.dial(primary.forward)
-			c.do(append([]string{"AT", "ALL"}, onKey(key, adding("ZADD", 0, 1100))...)...)
-			w.mute[replicas[1]-1].Store(true)
-			c.do(onKey(key, tc.missed)...)
-			w.mute[replicas[1]-1].Store(false)
-			if c = stale.dial(stale.forward); scripted {
-				c.want("["+tc.want+"]", "EVAL_RO", callEach, "1", key, tc.read)
-			} else {
-				c.want(tc.want, onKey(key, tc.read)...)
+	synctest.Test(t, func(t *testing.T) {
+		w := newTown(t, 3, 3)
+		for i, tc := range []struct{ missed, read, want string }{
+			{"ZADD 5000 top", "ZRANGE 1099 1200", `["e1099" "top"]`},
+			{"ZADD -5 bottom", "ZREVRANGE 1099 1200", `["e0" "bottom"]`},
+			{"ZADD -5 bottom 5000 top", "ZRANGE 1101 1200", `["top"]`},
+			{"DEL", "ZCOUNT 0 100", ":0"},
+		} {
+			for _, scripted := range []bool{false, true} {
+				key := fmt.Sprint(scripted, i)
+				replicas := w.replicas(key)
+				primary, stale := w.servers[replicas[0]-1], w.servers[replicas[1]-1]
+				c := primary.dial(primary.forward)
+				c.do(append([]string{"AT", "ALL"}, onKey(key, adding("ZADD", 0, 1100))...)...)
+				w.mute[replicas[1]-1].Store(true)
+				c.do(onKey(key, tc.missed)...)
+				w.mute[replicas[1]-1].Store(false)
+				if c = stale.dial(stale.forward); scripted {
+					c.want("["+tc.want+"]", "EVAL_RO", callEach, "1", key, tc.read)
+				} else {
+					c.want(tc.want, onKey(key, tc.read)...)
+				}
 			}
 		}
-	}
+	})
 }

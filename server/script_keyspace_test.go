@@ -8,7 +8,7 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
-	"time"
+	"testing/synctest"
 
 	peerwire "github.com/rondokv/rondo/cluster/wire"
 	"github.com/rondokv/rondo/engine/object"
@@ -30,9 +30,9 @@ end
 `
 
 func standaloneAndInCluster(t *testing.T, test func(*testing.T, *rig)) {
-	t.Run("standalone", func(t *testing.T) { test(t, newRig(t)) })
-	t.Run("cluster", func(t *testing.T) {
-		test(t, startTown(t, townShape{nodes: 3, replicas: 3, timeout: 30 * time.Second, slots: 16}).servers[0])
+	runVirtual(t, "standalone", func(t *testing.T) { test(t, newRig(t)) })
+	runVirtual(t, "cluster", func(t *testing.T) {
+		test(t, startTown(t, townShape{nodes: 3, replicas: 3, slots: narrowSlots()}).servers[0])
 	})
 }
 
@@ -72,7 +72,7 @@ func TestScriptKeyspaceAgainstAModel(t *testing.T) {
 func testScriptKeyspaceAgainstAModel(t *testing.T, r *rig) {
 	c := r.dial(r.forward)
 	random := rand.New(rand.NewPCG(1, 2))
-	for round := range 20 {
+	for round := range sized(3, 20) {
 		args := []string{"EVAL", listKeys + `
 			local model = {}
 			for _, k in ipairs(keys()) do model[k] = true end
@@ -119,9 +119,10 @@ func testScriptsDeleteByPattern(_ *testing.T, r *rig) {
 		until cursor == '0'
 		return n`,
 	} {
-		c.do("EVAL", "for i = 1, 3000 do redis.call('mset', 'a:{'..i%100 ..'}'..i, i, 'b:{'..i%150 ..'}'..i, i) end", "0")
-		c.want(":3000", "EVAL", source, "0")
-		c.want(":3000", "DBSIZE")
+		keys := strconv.Itoa(sized(550, 3000))
+		c.do("EVAL", "for i = 1, "+keys+" do redis.call('mset', 'a:{'..i%100 ..'}'..i, i, 'b:{'..i%150 ..'}'..i, i) end", "0")
+		c.want(":"+keys, "EVAL", source, "0")
+		c.want(":"+keys, "DBSIZE")
 		c.want("[]", "KEYS", "a:*")
 	}
 }
@@ -174,63 +175,71 @@ func TestListingKeysCountsAgainstScriptMemory(t *testing.T) {
 }
 
 func TestScriptsListKeysAtEveryNodeAndPort(t *testing.T) {
-	for _, r := range newTown(t, 3, 2).servers {
-		c := r.dial(r.forward)
-		c.send(append(encode("MSET", "a", "1", "b", "1"), encode("EVAL", "redis.call('set', KEYS[1], 1) return #redis.call('keys', '*')", "1", "c")...))
-		c.next("OK")
-		c.next(":3")
-		r.dial(r.cluster).want(`["a" "b" "c"]`, "EVAL_RO", listKeys+"return scan(1)", "0")
-		c.want(`["0" []]`, "EVAL", "redis.call('get', 'a') return redis.call('scan', '18446744073709551615')", "0")
-		c.want("OK", "EVAL", "return redis.call('flushall')", "0")
-	}
+	synctest.Test(t, func(t *testing.T) {
+		for _, r := range newTown(t, 3, 2).servers {
+			c := r.dial(r.forward)
+			c.send(append(encode("MSET", "a", "1", "b", "1"), encode("EVAL", "redis.call('set', KEYS[1], 1) return #redis.call('keys', '*')", "1", "c")...))
+			c.next("OK")
+			c.next(":3")
+			r.dial(r.cluster).want(`["a" "b" "c"]`, "EVAL_RO", listKeys+"return scan(1)", "0")
+			c.want(`["0" []]`, "EVAL", "redis.call('get', 'a') return redis.call('scan', '18446744073709551615')", "0")
+			c.want("OK", "EVAL", "return redis.call('flushall')", "0")
+		}
+	})
 }
 
 // Each of the two live replicas must be believed only where it is newer.
 func TestScriptsListKeysOnWhichReplicasDisagree(t *testing.T) {
-	w := newTown(t, 3, 3)
-	c := w.servers[0].dial(w.servers[0].forward)
-	c.want("OK", "AT", "ALL", "MSET", "kept", "1", "deleted", "1")
-	w.kill(1, 2)
-	c.want(":1", "DEL", "deleted")
-	c.want("OK", "SET", "new", "1")
-	w.lose.Store(new(func(_, _ object.NodeID, m peerwire.Message) bool {
-		write, ok := m.(*peerwire.Write)
-		return ok && write.Reason != peerwire.ReasonWriteBack // no hint arrives
-	}))
-	w.down[1].Store(false)
-	w.kill(2, 3)
-	w.servers[1].dial(w.servers[1].forward).want(`["kept" "new"]`, "EVAL", listKeys+"return keys()", "0")
+	synctest.Test(t, func(t *testing.T) {
+		w := newTown(t, 3, 3)
+		c := w.servers[0].dial(w.servers[0].forward)
+		c.want("OK", "AT", "ALL", "MSET", "kept", "1", "deleted", "1")
+		w.kill(1, 2)
+		c.want(":1", "DEL", "deleted")
+		c.want("OK", "SET", "new", "1")
+		w.lose.Store(new(func(_, _ object.NodeID, m peerwire.Message) bool {
+			write, ok := m.(*peerwire.Write)
+			return ok && write.Reason != peerwire.ReasonWriteBack // no hint arrives
+		}))
+		w.down[1].Store(false)
+		w.kill(2, 3)
+		w.servers[1].dial(w.servers[1].forward).want(`["kept" "new"]`, "EVAL", listKeys+"return keys()", "0")
 
-	w.kill(1, 4)
-	c.wantPrefix("-UNAVAILABLE", "EVAL", "pcall(redis.call, 'keys', '*') return 1", "0")
+		w.kill(1, 4)
+		c.wantPrefix("-UNAVAILABLE", "EVAL", "pcall(redis.call, 'keys', '*') return 1", "0")
+	})
 }
 
 // The script ends although other clients keep making keys, and each listed key that it reads exists.
 func TestScriptsListKeysThatChange(t *testing.T) {
-	w := newPatientTown(t, 3, 3)
-	c, mover := w.servers[0].dial(w.servers[0].forward), w.servers[1].dial(w.servers[1].forward)
-	c.want("OK", "SET", "lasting", "v")
-	var moving sync.WaitGroup
-	var done atomic.Bool
-	defer moving.Wait()
-	defer done.Store(true)
-	moving.Go(func() {
-		for i := 0; !done.Load(); i++ {
-			mover.do("SET", strconv.Itoa(i+3), "v")
-			mover.do("DEL", strconv.Itoa(i))
+	synctest.Test(t, func(t *testing.T) {
+		w := newBusyTown(t, 3, 3)
+		c, mover := w.servers[0].dial(w.servers[0].forward), w.servers[1].dial(w.servers[1].forward)
+		c.want("OK", "SET", "lasting", "v")
+		var moving sync.WaitGroup
+		var done atomic.Bool
+		defer moving.Wait()
+		defer done.Store(true)
+		moving.Go(func() {
+			for i := 0; !done.Load(); i++ {
+				mover.do("SET", strconv.Itoa(i+3), "v")
+				mover.do("DEL", strconv.Itoa(i))
+			}
+		})
+		for range sized(10, 50) {
+			c.want(`"lasting"`, "EVAL", listKeys+"local all = keys() for _, k in ipairs(all) do assert(redis.call('get', k), k) end return all[#all]", "0")
 		}
 	})
-	for range 50 {
-		c.want(`"lasting"`, "EVAL", listKeys+"local all = keys() for _, k in ipairs(all) do assert(redis.call('get', k), k) end return all[#all]", "0")
-	}
 }
 
 func TestListingKeysCountsAgainstTransactionTime(t *testing.T) {
-	r := newTown(t, 3, 3, func(o *Options) { o.Settings.Transactions.Time = 20e6 }).servers[0]
-	reply := r.dial(r.forward).do("EVAL", "for i = 1, 1e9 do redis.call('keys', i) end", "0")
-	if !strings.Contains(reply.Str, "transaction-max-time") {
-		t.Error(show(reply))
-	}
+	synctest.Test(t, func(t *testing.T) {
+		r := newBusyTown(t, 3, 3, func(o *Options) { o.Settings.Transactions.Time = 20e6 }).servers[0]
+		reply := r.dial(r.forward).do("EVAL", "for i = 1, 1e9 do redis.call('keys', i) end", "0")
+		if !strings.Contains(reply.Str, "transaction-max-time") {
+			t.Error(show(reply))
+		}
+	})
 }
 
 func TestScriptsCallInfoAndPubSub(t *testing.T) {

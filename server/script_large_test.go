@@ -11,7 +11,6 @@ import (
 
 	peerwire "github.com/rondokv/rondo/cluster/wire"
 	"github.com/rondokv/rondo/engine/object"
-	"github.com/rondokv/rondo/internal/test/testenv"
 	"github.com/rondokv/rondo/server/script"
 )
 
@@ -67,13 +66,10 @@ func (u *untimedMessages) add(to object.NodeID, m peerwire.Message) {
 }
 
 func TestScriptsCostIsLinearInTheirKeys(t *testing.T) {
-	few, factor := 100, 40/testenv.Slowdown // timers read rows too, and must not outweigh a slowed script
-	if testing.Short() {
-		factor = 10
-	}
+	few, factor := sized(20, 100), sized(10, 40)
 	for _, s := range backlogScripts {
 		for name, prefix := range map[string]string{"one slot": "{q}:", "many slots": "q:"} {
-			t.Run(s.name+"/"+name, func(t *testing.T) {
+			runVirtual(t, s.name+"/"+name, func(t *testing.T) {
 				small, large := costOfBacklog(t, s.add, s.clean, prefix, few), costOfBacklog(t, s.add, s.clean, prefix, few*factor)
 				t.Logf("%d jobs: %+v; %d jobs: %+v", few, small, few*factor, large)
 				if most := int64(2 * factor); large.rows > most*small.rows || large.messages > most*small.messages {
@@ -88,11 +84,10 @@ func TestScriptsCostIsLinearInTheirKeys(t *testing.T) {
 }
 
 func costOfBacklog(t *testing.T, add, clean, prefix string, jobs int) scriptCost {
-	w := startTown(t, townShape{nodes: 3, replicas: 3, timeout: time.Minute, slots: 16},
+	w := startTown(t, townShape{nodes: 3, replicas: 3, slots: narrowSlots()},
 		func(o *Options) { o.Settings.Scripts = script.Limits{Time: time.Hour, Memory: 64 << 20} })
 	c := w.servers[0].dial(w.servers[0].forward)
-	_ = c.conn.SetDeadline(time.Now().Add(10 * time.Minute)) // it fails only on a closed connection
-	c.want("OK", "CONSISTENCY", "ALL")                       // no replica has work left after a reply
+	c.want("OK", "CONSISTENCY", "ALL") // no replica has work left after a reply
 	c.want("nil", "EVAL", fmt.Sprintf("for i = 1, %d do %s end", jobs, add), "1", prefix)
 	var messages untimedMessages
 	w.lose.Store(new(func(_, to object.NodeID, m peerwire.Message) bool {

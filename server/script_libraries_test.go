@@ -3,6 +3,7 @@ package server
 import (
 	"fmt"
 	"testing"
+	"testing/synctest"
 
 	"github.com/rondokv/rondo/cluster/ask"
 	"github.com/rondokv/rondo/server/script"
@@ -13,28 +14,30 @@ func constantLibrary(name string, result int) string {
 }
 
 func TestLibrariesOnRing(t *testing.T) {
-	w := newTown(t, 5, 3)
-	var clients []*client
-	for _, r := range w.servers {
-		clients = append(clients, r.dial(r.forward))
-	}
-	for i, c := range clients {
-		c.want(`"f"`, "FUNCTION", "LOAD", "REPLACE", constantLibrary("f", i))
-		for _, other := range clients {
-			other.want(fmt.Sprint(":", i), "FCALL", "f", "0")
+	synctest.Test(t, func(t *testing.T) {
+		w := newTown(t, 5, 3)
+		var clients []*client
+		for _, r := range w.servers {
+			clients = append(clients, r.dial(r.forward))
 		}
-	}
-	clients[1].want("-ERR Library 'f' already exists", "FUNCTION", "LOAD", constantLibrary("f", 9))
-	clients[1].want("OK", "MULTI")
-	clients[1].want("QUEUED", "FUNCTION", "LOAD", constantLibrary("g", 1))
-	clients[1].want(`["g"]`, "EXEC")
-	w.kill(4, 2)
-	w.kill(3, 3)
-	clients[0].want("OK", "FUNCTION", "DELETE", "g")
-	clients[2].want("-ERR Function not found", "FCALL", "g", "0")
-	w.kill(2, 4)
-	clients[0].want("-UNAVAILABLE need 3 of 5 replicas, 2 reachable", "FUNCTION", "FLUSH")
-	clients[0].want(":4", "FCALL", "f", "0")
+		for i, c := range clients {
+			c.want(`"f"`, "FUNCTION", "LOAD", "REPLACE", constantLibrary("f", i))
+			for _, other := range clients {
+				other.want(fmt.Sprint(":", i), "FCALL", "f", "0")
+			}
+		}
+		clients[1].want("-ERR Library 'f' already exists", "FUNCTION", "LOAD", constantLibrary("f", 9))
+		clients[1].want("OK", "MULTI")
+		clients[1].want("QUEUED", "FUNCTION", "LOAD", constantLibrary("g", 1))
+		clients[1].want(`["g"]`, "EXEC")
+		w.kill(4, 2)
+		w.kill(3, 3)
+		clients[0].want("OK", "FUNCTION", "DELETE", "g")
+		clients[2].want("-ERR Function not found", "FCALL", "g", "0")
+		w.kill(2, 4)
+		clients[0].want("-UNAVAILABLE need 3 of 5 replicas, 2 reachable", "FUNCTION", "FLUSH")
+		clients[0].want(":4", "FCALL", "f", "0")
+	})
 }
 
 // The other node gets only the messages that a version without a catalog knows.

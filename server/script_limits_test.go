@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/rondokv/rondo/server/script"
@@ -65,12 +66,12 @@ func TestEndlessScriptsAreEnded(t *testing.T) {
 		c := r.dial(r.forward)
 		for _, loop := range []string{"redis.pcall('exists', KEYS[1])", "local v = t[s]"} {
 			source := "redis.call('set', KEYS[1], 1) local s, t = ('x'):rep(1e6), {a = 1} while true do " + loop + " end"
-			c.wantPrefix("-ERR the script ran longer than 20ms", "EVAL", source, "1", "k")
+			c.wantPrefix("-ERR the script ran longer than 200µs", "EVAL", source, "1", "k")
 		}
 		c.want(":0", "EXISTS", "k")
 		c.want("-ERR Error registering functions: ERR FUNCTION LOAD timeout", "FUNCTION", "LOAD", "#!lua name=endless\nwhile true do end")
 		c.want("[]", "FUNCTION", "LIST")
-	}, func(o *Options) { o.Settings.Scripts = script.Limits{Time: 20 * time.Millisecond, Memory: 8 << 20} })
+	}, func(o *Options) { o.Settings.Scripts = script.Limits{Time: 200 * time.Microsecond, Memory: 8 << 20} })
 }
 
 func TestDeepValuesDoNotEndTheNode(t *testing.T) {
@@ -90,19 +91,21 @@ func TestDeepValuesDoNotEndTheNode(t *testing.T) {
 }
 
 func TestGeneratedScriptsEvictNoLoadedScript(t *testing.T) {
-	w := newTown(t, 3, 2)
-	c := w.servers[0].dial(w.servers[0].forward)
-	hash := c.do("SCRIPT", "LOAD", "return 'loaded'").Str
-	c.want(`"sent"`, "EVAL", "return 'sent'", "1", "k")
-	comment := " --" + strings.Repeat("x", 1<<20)
-	for i := range 40 {
-		c.want(fmt.Sprint(":", i), "EVAL", fmt.Sprint("return ", i, comment), "1", "k")
-		c.want(`"sent"`, "EVALSHA", script.HashOf("return 'sent'"), "1", "k")
-	}
-	for _, r := range w.servers {
-		if _, bytes := r.srv.opt.Scripts.Cached(); bytes > 33<<20 {
-			t.Errorf("the scripts take %d bytes", bytes)
+	synctest.Test(t, func(t *testing.T) {
+		w := newTown(t, 3, 2)
+		c := w.servers[0].dial(w.servers[0].forward)
+		hash := c.do("SCRIPT", "LOAD", "return 'loaded'").Str
+		c.want(`"sent"`, "EVAL", "return 'sent'", "1", "k")
+		comment := " --" + strings.Repeat("x", 1<<20)
+		for i := range 40 {
+			c.want(fmt.Sprint(":", i), "EVAL", fmt.Sprint("return ", i, comment), "1", "k")
+			c.want(`"sent"`, "EVALSHA", script.HashOf("return 'sent'"), "1", "k")
 		}
-		r.dial(r.forward).want("[:1 :0]", "SCRIPT", "EXISTS", hash, script.HashOf("return 0"+comment))
-	}
+		for _, r := range w.servers {
+			if _, bytes := r.srv.opt.Scripts.Cached(); bytes > 33<<20 {
+				t.Errorf("the scripts take %d bytes", bytes)
+			}
+			r.dial(r.forward).want("[:1 :0]", "SCRIPT", "EXISTS", hash, script.HashOf("return 0"+comment))
+		}
+	})
 }

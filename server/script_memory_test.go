@@ -11,9 +11,9 @@ import (
 
 // atEveryNode calls test with a standalone node, and with each node of a ring on which most scripts are forwarded.
 func atEveryNode(t *testing.T, test func(t *testing.T, r *rig), change ...func(*Options)) {
-	t.Run("standalone", func(t *testing.T) { test(t, newRig(t, change...)) })
-	t.Run("ring", func(t *testing.T) {
-		for _, r := range newPatientTown(t, 3, 2, change...).servers {
+	runVirtual(t, "standalone", func(t *testing.T) { test(t, newRig(t, change...)) })
+	runVirtual(t, "ring", func(t *testing.T) {
+		for _, r := range newTown(t, 3, 2, change...).servers {
 			test(t, r)
 		}
 	})

@@ -5,6 +5,7 @@ import (
 	"strings"
 	"sync"
 	"testing"
+	"testing/synctest"
 
 	"github.com/rondokv/rondo/server/command"
 	"github.com/rondokv/rondo/server/script"
@@ -12,64 +13,66 @@ import (
 
 // Each message of a script is sent once, by whichever node ran it, and none of a script that was ended.
 func TestScriptsPublish(t *testing.T) {
-	var mu sync.Mutex
-	sent := make(map[string]int)
-	listen := func(s *Server) { // in place of the server's own way
-		s.opt.Scripts.SetServices(command.Services{
-			Publish: func(shard bool, channel, payload []byte) {
-				mu.Lock()
-				defer mu.Unlock()
-				sent[fmt.Sprintf("%s %s %v", channel, payload, shard)]++
-			},
-			Subscribers: func(_ bool, channel []byte) int { return len(channel) },
-		})
-	}
-	once := func(message string) {
-		t.Helper()
-		mu.Lock()
-		defer mu.Unlock()
-		if len(sent) != 1 || sent[message] != 1 {
-			t.Errorf("sent %v, want %s once", sent, message)
+	synctest.Test(t, func(t *testing.T) {
+		var mu sync.Mutex
+		sent := make(map[string]int)
+		listen := func(s *Server) { // in place of the server's own way
+			s.opt.Scripts.SetServices(command.Services{
+				Publish: func(shard bool, channel, payload []byte) {
+					mu.Lock()
+					defer mu.Unlock()
+					sent[fmt.Sprintf("%s %s %v", channel, payload, shard)]++
+				},
+				Subscribers: func(_ bool, channel []byte) int { return len(channel) },
+			})
 		}
-		clear(sent)
-	}
-	const publish = "redis.call('incr', 'n') return redis.call('publish', 'news', ARGV[1])"
-	try := func(where string, r *rig) {
-		c := r.dial(r.forward)
-		for _, key := range []string{"n", "-"} { // a key may be named or not
-			args := []string{"EVAL", publish, "1", "n", where + key}
-			if key == "-" {
-				args = []string{"EVAL", publish, "0", where + key}
+		once := func(message string) {
+			t.Helper()
+			mu.Lock()
+			defer mu.Unlock()
+			if len(sent) != 1 || sent[message] != 1 {
+				t.Errorf("sent %v, want %s once", sent, message)
 			}
-			c.want(":4", args...)
-			once("news " + where + key + " false")
-			c.do("MULTI")
-			c.do(args...)
-			c.do("SET", "n", "1")
-			c.want("[:4 OK]", "EXEC")
-			once("news " + where + key + " false")
+			clear(sent)
 		}
-		c.want(":1", "EVAL", "return redis.call('publish', 'a', 'no key')", "0")
-		once("a no key false")
-		c.do("EVAL", "redis.call('publish', 'a', 'then fails') error('x')", "0") // as writes before an error, it stays
-		once("a then fails false")
-		c.do("EVAL", "for i = 1, 1e6 do redis.call('publish', 'a', ARGV[1]) end", "0", strings.Repeat("x", 1<<20))
-		mu.Lock()
-		if len(sent) > 0 {
-			t.Errorf("a script that was ended sent %d messages", len(sent))
+		const publish = "redis.call('incr', 'n') return redis.call('publish', 'news', ARGV[1])"
+		try := func(where string, r *rig) {
+			c := r.dial(r.forward)
+			for _, key := range []string{"n", "-"} { // a key may be named or not
+				args := []string{"EVAL", publish, "1", "n", where + key}
+				if key == "-" {
+					args = []string{"EVAL", publish, "0", where + key}
+				}
+				c.want(":4", args...)
+				once("news " + where + key + " false")
+				c.do("MULTI")
+				c.do(args...)
+				c.do("SET", "n", "1")
+				c.want("[:4 OK]", "EXEC")
+				once("news " + where + key + " false")
+			}
+			c.want(":1", "EVAL", "return redis.call('publish', 'a', 'no key')", "0")
+			once("a no key false")
+			c.do("EVAL", "redis.call('publish', 'a', 'then fails') error('x')", "0") // as writes before an error, it stays
+			once("a then fails false")
+			c.do("EVAL", "for i = 1, 1e6 do redis.call('publish', 'a', ARGV[1]) end", "0", strings.Repeat("x", 1<<20))
+			mu.Lock()
+			if len(sent) > 0 {
+				t.Errorf("a script that was ended sent %d messages", len(sent))
+			}
+			mu.Unlock()
 		}
-		mu.Unlock()
-	}
-	alone := newRig(t, func(o *Options) { o.Scripts = script.NewEngine(script.Options{}) })
-	listen(alone.srv)
-	try("alone", alone)
-	town := newTown(t, 5, 3)
-	for _, r := range town.servers {
-		listen(r.srv)
-	}
-	for i, r := range town.servers {
-		try(fmt.Sprint("node", i+1), r)
-	}
+		alone := newRig(t, func(o *Options) { o.Scripts = script.NewEngine(script.Options{}) })
+		listen(alone.srv)
+		try("alone", alone)
+		town := newTown(t, 5, 3)
+		for _, r := range town.servers {
+			listen(r.srv)
+		}
+		for i, r := range town.servers {
+			try(fmt.Sprint("node", i+1), r)
+		}
+	})
 }
 
 // PUBLISH counts the same subscribers inside a script or a MULTI as outside, wherever the script runs.
@@ -100,8 +103,8 @@ func TestScriptsCountReceivers(t *testing.T) {
 			}
 		}
 	}
-	t.Run("standalone", func(t *testing.T) { try(t, []*rig{newRig(t)}, []string{"k"}) })
-	t.Run("cluster", func(t *testing.T) {
+	runVirtual(t, "standalone", func(t *testing.T) { try(t, []*rig{newRig(t)}, []string{"k"}) })
+	runVirtual(t, "cluster", func(t *testing.T) {
 		w := newTown(t, 3, 3)
 		try(t, w.servers, []string{w.tagAt(0), w.tagAt(1), w.tagAt(2)})
 	})

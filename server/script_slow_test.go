@@ -6,8 +6,10 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
+	"github.com/rondokv/rondo/cluster"
 	"github.com/rondokv/rondo/resp"
 	"github.com/rondokv/rondo/server/command"
 	"github.com/rondokv/rondo/server/script"
@@ -25,6 +27,20 @@ func onScriptInfo(w *town, fn func(argument string)) {
 	}
 }
 
+// newHastyTown starts a town with a function that moves the clocks of all nodes by some milliseconds. Scripts call it as INFO.
+// Work takes no virtual time, and a script that sleeps may hold a mutex.
+func newHastyTown(t *testing.T, nodes int, change ...func(*Options)) (w *town, moveClocks func()) {
+	var lead atomic.Int64
+	began := time.Now()
+	w = startTown(t, townShape{nodes: nodes, replicas: nodes, node: func(o *cluster.Options) {
+		o.Now = func() time.Time { return time.Now().Add(time.Duration(lead.Load())) }
+		o.Monotonic = func() time.Duration { return time.Since(began) + time.Duration(lead.Load()) }
+	}}, change...)
+	moveClocks = func() { lead.Add(int64(3 * time.Millisecond)) }
+	onScriptInfo(w, func(string) { moveClocks() })
+	return w, moveClocks
+}
+
 // Each evaluation of the script takes twice as long as operation-timeout. The script succeeds, and so do the commands that wait for its keys.
 func TestSlowScriptRunsInCluster(t *testing.T) {
 	// The test of the second key skips the work while that key is only guessed.
@@ -35,11 +51,11 @@ func TestSlowScriptRunsInCluster(t *testing.T) {
 		end
 		return n`
 	for name, second := range map[string]string{"one slot": "{k}2", "two slots": "other"} {
-		t.Run(name, func(t *testing.T) {
-			t.Parallel()
+		test := func(t *testing.T) {
 			var evaluations atomic.Int64
 			begun := make(chan struct{})
-			w := newTown(t, 5, 3, func(o *Options) { o.Settings.Scripts = script.Limits{Time: time.Minute, Memory: 1 << 20} })
+			shape := townShape{nodes: 5, replicas: 3, timeout: cluster.DefaultTimeout, realTime: !inVirtualTime()}
+			w := startTown(t, shape, func(o *Options) { o.Settings.Scripts = script.Limits{Time: time.Minute, Memory: 1 << 20} })
 			onScriptInfo(w, func(text string) {
 				if text == "begins" && evaluations.Add(1) == 1 {
 					close(begun)
@@ -65,20 +81,32 @@ func TestSlowScriptRunsInCluster(t *testing.T) {
 			if n := evaluations.Load(); n > 2 {
 				t.Errorf("the script was evaluated %d times", n)
 			}
+		}
+		if name == "two slots" {
+			runVirtual(t, name, test)
+			continue
+		}
+		t.Run(name, func(t *testing.T) {
+			if testing.Short() {
+				t.Skip("needs real time, because the script sleeps under the mutex of its partition")
+			}
+			t.Parallel()
+			test(t)
 		})
 	}
 }
 
 // The script makes a key's name from the id of a new entry, and takes so long that each evaluation has another millisecond.
 func TestScriptNamesKeyByStreamID(t *testing.T) {
-	w := newTown(t, 3, 3)
-	onScriptInfo(w, func(string) { <-time.After(3 * time.Millisecond) })
-	c := w.servers[0].dial(w.servers[0].forward)
-	for _, stream := range []string{"{s}", "s"} {
-		id := c.do("EVAL", "redis.call('info', '') local id = redis.call('xadd', KEYS[1], '*', 'f', 'v') redis.call('set', KEYS[1] .. id, 1) return id", "1", stream)
-		if id.IsError() || !strings.Contains(show(c.do("XRANGE", stream, "-", "+")), id.Str) {
-			t.Fatalf("%s: %s", stream, show(id))
+	synctest.Test(t, func(t *testing.T) {
+		w, _ := newHastyTown(t, 3)
+		c := w.servers[0].dial(w.servers[0].forward)
+		for _, stream := range []string{"{s}", "s"} {
+			id := c.do("EVAL", "redis.call('info', '') local id = redis.call('xadd', KEYS[1], '*', 'f', 'v') redis.call('set', KEYS[1] .. id, 1) return id", "1", stream)
+			if id.IsError() || !strings.Contains(show(c.do("XRANGE", stream, "-", "+")), id.Str) {
+				t.Fatalf("%s: %s", stream, show(id))
+			}
+			c.want(fmt.Sprintf("[%q]", stream+id.Str), "KEYS", stream+"?*")
 		}
-		c.want(fmt.Sprintf("[%q]", stream+id.Str), "KEYS", stream+"?*")
-	}
+	})
 }

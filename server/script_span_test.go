@@ -3,11 +3,13 @@ package server
 import (
 	"fmt"
 	"math/rand/v2"
+	"runtime"
 	"strconv"
 	"strings"
 	"sync"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 
 	"github.com/rondokv/rondo/cluster"
 	peerwire "github.com/rondokv/rondo/cluster/wire"
@@ -21,159 +23,170 @@ func countSpans(n *atomic.Int64) func(*Options) {
 }
 
 func TestScriptsOverSlots(t *testing.T) {
-	w := newTown(t, 5, 3)
-	first := w.servers[0].dial(w.servers[0].forward)
-	first.want(`"lib"`, "FUNCTION", "LOAD", "#!lua name=lib\n"+
-		"redis.register_function('both', function(k) redis.call('incr', k[1]) return redis.call('incr', k[1] .. 'f') end)\n"+
-		"redis.register_function{function_name='look', flags={'no-writes'}, callback=function(k) return redis.call('mget', k[1], k[1] .. 'f') end}")
-	listener := w.servers[1].dial(w.servers[1].forward)
-	listener.want(`["subscribe" "news" :1]`, "SUBSCRIBE", "news")
-	for i, r := range w.servers {
-		for j, addr := range []string{r.forward, r.cluster} {
-			c, a, b := r.dial(addr), fmt.Sprint("a", i, j), fmt.Sprint("b", i, j)
-			run := func(reply, source string) {
-				t.Helper()
-				c.want(reply, "EVAL", "local a, b = unpack(ARGV) "+source, "0", a, b)
-			}
-			run("[:1 :1]", "return {redis.call('incr', a), redis.call('incr', b)}")
-			c.want("[:2 :2]", "EVAL", "return {redis.call('incr', KEYS[1]), redis.call('incr', KEYS[2])}", "2", a, b)
-			run(":3", "redis.call('incr', a) local ok, n = pcall(redis.call, 'incr', b) return n")
-			run(":4", "redis.call('incr', a) return coroutine.wrap(function() return redis.pcall('incr', b) end)()")
-			c.wantPrefix("-WRONGTYPE", "EVAL", "redis.call('incr', ARGV[1]) redis.call('incr', ARGV[2]) redis.call('lpop', ARGV[2])", "0", a, b)
-			c.want(`["5" "5"]`, "EVAL_RO", "return redis.call('mget', unpack(ARGV))", "0", a, b)
-			c.wantPrefix("-ERR Write commands are not allowed", "EVAL_RO", "redis.call('mget', unpack(ARGV)) redis.call('del', ARGV[1])", "0", a, b)
-			run(`["5" nil "x"]`, "local v = redis.call('get', a) redis.call('select', 3) redis.call('set', b, 'x') return {v, redis.call('get', a), redis.call('get', b)}")
-			run(":1", "redis.call('select', 3) return redis.call('del', a, b)")
-			run("nil", "redis.call('get', a) redis.call('publish', 'news', a) redis.call('get', b)")
-			listener.next(`["message" "news" "` + a + `"]`)
-			run("nil", "redis.call('publish', 'news', b) redis.call('incr', a) redis.call('incr', b)")
-			listener.next(`["message" "news" "` + b + `"]`)
+	synctest.Test(t, func(t *testing.T) {
+		w := newTown(t, 5, 3)
+		first := w.servers[0].dial(w.servers[0].forward)
+		first.want(`"lib"`, "FUNCTION", "LOAD", "#!lua name=lib\n"+
+			"redis.register_function('both', function(k) redis.call('incr', k[1]) return redis.call('incr', k[1] .. 'f') end)\n"+
+			"redis.register_function{function_name='look', flags={'no-writes'}, callback=function(k) return redis.call('mget', k[1], k[1] .. 'f') end}")
+		listener := w.servers[1].dial(w.servers[1].forward)
+		listener.want(`["subscribe" "news" :1]`, "SUBSCRIBE", "news")
+		for i, r := range w.servers {
+			for j, addr := range []string{r.forward, r.cluster} {
+				c, a, b := r.dial(addr), fmt.Sprint("a", i, j), fmt.Sprint("b", i, j)
+				run := func(reply, source string) {
+					t.Helper()
+					c.want(reply, "EVAL", "local a, b = unpack(ARGV) "+source, "0", a, b)
+				}
+				run("[:1 :1]", "return {redis.call('incr', a), redis.call('incr', b)}")
+				c.want("[:2 :2]", "EVAL", "return {redis.call('incr', KEYS[1]), redis.call('incr', KEYS[2])}", "2", a, b)
+				run(":3", "redis.call('incr', a) local ok, n = pcall(redis.call, 'incr', b) return n")
+				run(":4", "redis.call('incr', a) return coroutine.wrap(function() return redis.pcall('incr', b) end)()")
+				c.wantPrefix("-WRONGTYPE", "EVAL", "redis.call('incr', ARGV[1]) redis.call('incr', ARGV[2]) redis.call('lpop', ARGV[2])", "0", a, b)
+				c.want(`["5" "5"]`, "EVAL_RO", "return redis.call('mget', unpack(ARGV))", "0", a, b)
+				c.wantPrefix("-ERR Write commands are not allowed", "EVAL_RO", "redis.call('mget', unpack(ARGV)) redis.call('del', ARGV[1])", "0", a, b)
+				run(`["5" nil "x"]`, "local v = redis.call('get', a) redis.call('select', 3) redis.call('set', b, 'x') return {v, redis.call('get', a), redis.call('get', b)}")
+				run(":1", "redis.call('select', 3) return redis.call('del', a, b)")
+				run("nil", "redis.call('get', a) redis.call('publish', 'news', a) redis.call('get', b)")
+				listener.next(`["message" "news" "` + a + `"]`)
+				run("nil", "redis.call('publish', 'news', b) redis.call('incr', a) redis.call('incr', b)")
+				listener.next(`["message" "news" "` + b + `"]`)
 
-			c.queue([]string{"EVAL", "return redis.call('incr', ARGV[1]) + redis.call('incr', ARGV[2])", "0", a, b}, []string{"EVAL", "return 7", "2", a, b})
-			if reply := c.do("EXEC"); j == 0 || !strings.HasPrefix(reply.Str, "MOVED") {
-				if show(reply) != "[:14 :7]" {
-					t.Errorf("node %d: EXEC: %s", i+1, show(reply))
+				c.queue([]string{"EVAL", "return redis.call('incr', ARGV[1]) + redis.call('incr', ARGV[2])", "0", a, b}, []string{"EVAL", "return 7", "2", a, b})
+				if reply := c.do("EXEC"); j == 0 || !strings.HasPrefix(reply.Str, "MOVED") {
+					if show(reply) != "[:14 :7]" {
+						t.Errorf("node %d: EXEC: %s", i+1, show(reply))
+					}
 				}
 			}
+			c, key := r.dial(r.forward), fmt.Sprint("key", i)
+			c.want(":1", "FCALL", "both", "1", key)
+			c.want(`["1" "1"]`, "FCALL_RO", "look", "1", key)
+			c.want("OK", "WATCH", key)
+			c.queue([]string{"INCR", key}, []string{"FCALL", "both", "1", key}, []string{"GET", key})
+			c.want(`[:2 :2 "3"]`, "EXEC")
+			c.want("OK", "WATCH", key+"f")
+			first.want(":3", "INCR", key+"f")
+			c.queue([]string{"FCALL", "both", "1", key})
+			c.want("nilarray", "EXEC")
 		}
-		c, key := r.dial(r.forward), fmt.Sprint("key", i)
-		c.want(":1", "FCALL", "both", "1", key)
-		c.want(`["1" "1"]`, "FCALL_RO", "look", "1", key)
-		c.want("OK", "WATCH", key)
-		c.queue([]string{"INCR", key}, []string{"FCALL", "both", "1", key}, []string{"GET", key})
-		c.want(`[:2 :2 "3"]`, "EXEC")
-		c.want("OK", "WATCH", key+"f")
-		first.want(":3", "INCR", key+"f")
-		c.queue([]string{"FCALL", "both", "1", key})
-		c.want("nilarray", "EXEC")
-	}
-	listener.want(`["pong" ""]`, "PING")
+		listener.want(`["pong" ""]`, "PING")
+	})
 }
 
 // Only the keys that a script touches decide whether it spans slots.
 func TestScriptsSpanOnlyIfNeeded(t *testing.T) {
-	var spans atomic.Int64
-	w := newTown(t, 3, 1, countSpans(&spans))
-	c, here, there := w.servers[0].dial(w.servers[0].forward), w.tagAt(0), w.tagAt(1)
-	const incr = "local n for _, key in ipairs(ARGV) do n = redis.call('incr', key) end return n"
-	count := 0
-	for _, step := range []struct {
-		declared, touched []string
-		spans             int64
-	}{
-		{nil, []string{there}, 0},
-		{[]string{"no key", here, there}, []string{there}, 0},
-		{[]string{there}, []string{here, there}, 1},
-		{[]string{there}, []string{there}, 0},
-		{[]string{here, there}, []string{there}, 1}, // it spanned the last time
-		{[]string{here, there}, []string{there}, 0},
-		{[]string{"no key"}, []string{there}, 1},
-		{[]string{"no key"}, []string{there}, 0}, // it strayed the last time
-		{[]string{there}, []string{there}, 0},
-		{[]string{here}, []string{there}, 1},
-	} {
-		count++
-		c.want(":"+strconv.Itoa(count), append(append([]string{"EVAL", incr, strconv.Itoa(len(step.declared))}, step.declared...), step.touched...)...)
-		if n := spans.Swap(0); n != step.spans {
-			t.Errorf("step %d has taken %d spanning transactions", count, n)
+	synctest.Test(t, func(t *testing.T) {
+		var spans atomic.Int64
+		w := newTown(t, 3, 1, countSpans(&spans))
+		c, here, there := w.servers[0].dial(w.servers[0].forward), w.tagAt(0), w.tagAt(1)
+		const incr = "local n for _, key in ipairs(ARGV) do n = redis.call('incr', key) end return n"
+		count := 0
+		for _, step := range []struct {
+			declared, touched []string
+			spans             int64
+		}{
+			{nil, []string{there}, 0},
+			{[]string{"no key", here, there}, []string{there}, 0},
+			{[]string{there}, []string{here, there}, 1},
+			{[]string{there}, []string{there}, 0},
+			{[]string{here, there}, []string{there}, 1}, // it spanned the last time
+			{[]string{here, there}, []string{there}, 0},
+			{[]string{"no key"}, []string{there}, 1},
+			{[]string{"no key"}, []string{there}, 0}, // it strayed the last time
+			{[]string{there}, []string{there}, 0},
+			{[]string{here}, []string{there}, 1},
+		} {
+			count++
+			c.want(":"+strconv.Itoa(count), append(append([]string{"EVAL", incr, strconv.Itoa(len(step.declared))}, step.declared...), step.touched...)...)
+			if n := spans.Swap(0); n != step.spans {
+				t.Errorf("step %d has taken %d spanning transactions", count, n)
+			}
 		}
-	}
-	direct := w.servers[0].dial(w.servers[0].cluster)
-	direct.wantPrefix("-MOVED", "EVAL", incr, "1", there, there)
-	direct.queue([]string{"EVAL", incr, "1", here, there})
-	direct.want("[:11]", "EXEC")
-	direct.want(":12", "EVAL", incr, "2", there, here, there)
+		direct := w.servers[0].dial(w.servers[0].cluster)
+		direct.wantPrefix("-MOVED", "EVAL", incr, "1", there, there)
+		direct.queue([]string{"EVAL", incr, "1", here, there})
+		direct.want("[:11]", "EXEC")
+		direct.want(":12", "EVAL", incr, "2", there, here, there)
 
-	w.kill(2, 2)
-	c.want(":13", "EVAL", incr, "3", w.tagAt(2), here, there, here, there)
-	c.want(":14", "EVAL", incr, "3", w.tagAt(2), here, there, here, there)
+		w.kill(2, 2)
+		c.want(":13", "EVAL", incr, "3", w.tagAt(2), here, there, here, there)
+		c.want(":14", "EVAL", incr, "3", w.tagAt(2), here, there, here, there)
+	})
 }
 
 // The commands of a pipeline keep their order around a script whose slots are not known in advance.
 func TestPipelineWaitsForScripts(t *testing.T) {
-	w := newTown(t, 3, 3)
-	c := w.servers[0].dial(w.servers[0].forward)
-	var in []byte
-	for i := range 20 {
-		key := strconv.Itoa(i)
-		in = append(in, encode("SET", "b"+key, "1")...)
-		in = append(in, encode("EVAL", "redis.call('incr', KEYS[1]) return redis.call('incr', ARGV[1])", "1", "a"+key, "b"+key)...)
-		in = append(in, encode("INCR", "b"+key)...)
-	}
-	c.send(in)
-	for range 20 {
-		c.next("OK")
-		c.next(":2")
-		c.next(":3")
-	}
+	synctest.Test(t, func(t *testing.T) {
+		w := newTown(t, 3, 3)
+		c := w.servers[0].dial(w.servers[0].forward)
+		var in []byte
+		for i := range 20 {
+			key := strconv.Itoa(i)
+			in = append(in, encode("SET", "b"+key, "1")...)
+			in = append(in, encode("EVAL", "redis.call('incr', KEYS[1]) return redis.call('incr', ARGV[1])", "1", "a"+key, "b"+key)...)
+			in = append(in, encode("INCR", "b"+key)...)
+		}
+		c.send(in)
+		for range 20 {
+			c.next("OK")
+			c.next(":2")
+			c.next(":3")
+		}
 
-	listener := w.servers[0].dial(w.servers[0].forward)
-	listener.want(`["subscribe" "news" :1]`, "SUBSCRIBE", "news")
-	c.send(append(encode("EVAL", "redis.call('del', 'a', 'b') redis.call('publish', 'news', 1)", "0"), encode("EVAL", "redis.call('publish', 'news', 2)", "0")...))
-	listener.next(`["message" "news" "1"]`)
-	listener.next(`["message" "news" "2"]`)
+		listener := w.servers[0].dial(w.servers[0].forward)
+		listener.want(`["subscribe" "news" :1]`, "SUBSCRIBE", "news")
+		c.send(append(encode("EVAL", "redis.call('del', 'a', 'b') redis.call('publish', 'news', 1)", "0"), encode("EVAL", "redis.call('publish', 'news', 2)", "0")...))
+		listener.next(`["message" "news" "1"]`)
+		listener.next(`["message" "news" "2"]`)
+	})
 }
 
 // Scripts on the same keys run in batches. Some of them stay in one slot, and the others leave it.
 func TestScriptsMoveMoney(t *testing.T) {
-	w := newTown(t, 3, 3)
-	const move = "redis.call('decr', KEYS[1]) redis.call('hincrby', ARGV[1], 'in', 1) return redis.call('zincrby', ARGV[1] .. 'z', 1, 'in')"
-	const sum = "local all = 0 for _, to in ipairs(ARGV) do all = all + (redis.call('hget', to, 'in') or 0) + (redis.call('zscore', to .. 'z', 'in') or 0) end " +
-		"return all + 2 * (redis.call('get', '{bank}') or 0)"
-	accounts := []string{"{bank}own", "left", "right"}
-	var clients sync.WaitGroup
-	for i := range 12 {
-		r := w.servers[i/4]
-		c, to := r.dial(r.forward), accounts[i%3]
-		clients.Go(func() {
-			for round := range 15 {
-				words := []string{"EVAL", move, "1", "{bank}", to}
-				if round%2 == 0 {
-					words = []string{"EVAL", move, "2", "{bank}", to, to}
+	synctest.Test(t, func(t *testing.T) {
+		w := newBusyTown(t, 3, 3)
+		const move = "redis.call('decr', KEYS[1]) redis.call('hincrby', ARGV[1], 'in', 1) return redis.call('zincrby', ARGV[1] .. 'z', 1, 'in')"
+		const sum = "local all = 0 for _, to in ipairs(ARGV) do all = all + (redis.call('hget', to, 'in') or 0) + (redis.call('zscore', to .. 'z', 'in') or 0) end " +
+			"return all + 2 * (redis.call('get', '{bank}') or 0)"
+		accounts := []string{"{bank}own", "left", "right"}
+		var clients sync.WaitGroup
+		for i := range 12 {
+			r := w.servers[i/4]
+			c, to := r.dial(r.forward), accounts[i%3]
+			clients.Go(func() {
+				for round := range 15 {
+					words := []string{"EVAL", move, "1", "{bank}", to}
+					if round%2 == 0 {
+						words = []string{"EVAL", move, "2", "{bank}", to, to}
+					}
+					if reply := c.do(words...); reply.IsError() {
+						t.Error(reply.Str)
+					}
+					if round%5 == 0 {
+						c.want(":0", append([]string{"EVAL_RO", sum, "0"}, accounts...)...)
+					}
 				}
-				if reply := c.do(words...); reply.IsError() {
-					t.Error(reply.Str)
-				}
-				if round%5 == 0 {
-					c.want(":0", append([]string{"EVAL_RO", sum, "0"}, accounts...)...)
-				}
-			}
-		})
-	}
-	clients.Wait()
-	c := w.servers[0].dial(w.servers[0].forward)
-	c.want(`"-180"`, "GET", "{bank}")
-	for _, to := range accounts {
-		c.want(`"60"`, "HGET", to, "in")
-		c.want(`"60"`, "ZSCORE", to+"z", "in")
-	}
+			})
+		}
+		clients.Wait()
+		c := w.servers[0].dial(w.servers[0].forward)
+		c.want(`"-180"`, "GET", "{bank}")
+		for _, to := range accounts {
+			c.want(`"60"`, "HGET", to, "in")
+			c.want(`"60"`, "ZSCORE", to+"z", "in")
+		}
+	})
 }
 
 func TestScriptWithManyUndeclaredKeys(t *testing.T) {
-	w := newPatientTown(t, 3, 3)
-	c := w.servers[0].dialPatient()
-	c.want(":2000", "EVAL", "local n = 0 for i = 1, 2000 do n = n + redis.call('incr', 'k' .. i) end return n", "0")
-	c.want(`["1" "1" nil]`, "MGET", "k1", "k2000", "k2001")
+	synctest.Test(t, func(t *testing.T) {
+		w := newTown(t, 3, 3)
+		c := w.servers[0].dialForward()
+		keys := sized(400, 2000)
+		c.want(fmt.Sprint(":", keys), "EVAL", fmt.Sprintf("local n = 0 for i = 1, %d do n = n + redis.call('incr', 'k' .. i) end return n", keys), "0")
+		c.want(`["1" "1" nil]`, "MGET", "k1", fmt.Sprint("k", keys), fmt.Sprint("k", keys+1))
+	})
 }
 
 // spanLines are commands on large collections. K and L stand for keys, # for a number below 600, and % for one below 10.
@@ -242,114 +255,128 @@ func spanLine(rnd *rand.Rand, kind string) string {
 
 // Scripts on large collections of several slots get the replies that a standalone node gives, and leave the same data for plain commands.
 func TestSpanningScriptsAreStandaloneScripts(t *testing.T) {
-	w, alone := newTown(t, 4, 3), newRig(t)
-	twin := alone.dial(alone.forward)
-	const behind = 4 // this node misses some writes, and is a primary again afterwards
-	lose := func(_, to object.NodeID, m peerwire.Message) bool {
-		return rowsIn(m) > 0 && to == behind && w.held.Load() == behind
-	}
-	w.lose.Store(&lose)
-	var clients []*client
-	for _, r := range w.servers[:behind-1] {
-		clients = append(clients, r.dial(r.forward))
-	}
-	for _, kind := range []string{"list", "zset", "hash", "set", "stream", "string"} {
-		rnd := rand.New(rand.NewPCG(testseed.First(), 5))
-		both := func(words ...string) bool {
-			got, want := show(clients[rnd.IntN(len(clients))].do(words...)), show(twin.do(words...))
-			if got != want {
-				t.Errorf("%s: %q\ngot  %.2000s\nwant %.2000s", kind, words[3:], got, want)
-			}
-			return got == want
+	synctest.Test(t, func(t *testing.T) {
+		w, alone := newTown(t, 4, 3), newRig(t)
+		twin := alone.dial(alone.forward)
+		const behind = 4 // this node misses some writes, and is a primary again afterwards
+		lose := func(_, to object.NodeID, m peerwire.Message) bool {
+			return rowsIn(m) > 0 && to == behind && w.held.Load() == behind
 		}
-		for _, key := range []string{"A", "B", "C"} {
-			both("EVAL", fillSpan, "1", kind+key, kind)
+		w.lose.Store(&lose)
+		var clients []*client
+		for _, r := range w.servers[:behind-1] {
+			clients = append(clients, r.dial(r.forward))
 		}
-		for round := range 30 {
-			w.held.Store(uint64(round / 5 % 2 * behind))
-			words := []string{"EVAL", runLines, "0"}
-			if round%2 == 0 {
-				words = []string{"EVAL", runLines, "2", kind + "A", kind + "B"}
+		for _, kind := range []string{"list", "zset", "hash", "set", "stream", "string"} {
+			rnd := rand.New(rand.NewPCG(testseed.First(), 5))
+			both := func(words ...string) bool {
+				got, want := show(clients[rnd.IntN(len(clients))].do(words...)), show(twin.do(words...))
+				if got != want {
+					t.Errorf("%s: %q\ngot  %.2000s\nwant %.2000s", kind, words[3:], got, want)
+				}
+				return got == want
 			}
-			for range 1 + rnd.IntN(8) {
-				words = append(words, spanLine(rnd, kind))
+			for _, key := range []string{"A", "B", "C"} {
+				both("EVAL", fillSpan, "1", kind+key, kind)
 			}
-			if !both(words...) || !both("EVAL", runLines+" ", "0", spanLine(rnd, kind)) {
-				break
+			for round := range sized(8, 30) {
+				w.held.Store(uint64(round / 5 % 2 * behind))
+				words := []string{"EVAL", runLines, "0"}
+				if round%2 == 0 {
+					words = []string{"EVAL", runLines, "2", kind + "A", kind + "B"}
+				}
+				for range 1 + rnd.IntN(8) {
+					words = append(words, spanLine(rnd, kind))
+				}
+				if !both(words...) || !both("EVAL", runLines+" ", "0", spanLine(rnd, kind)) {
+					break
+				}
 			}
+			w.held.Store(0)
 		}
-		w.held.Store(0)
-	}
+	})
 }
 
 // Each member that a script pops at random is moved exactly once.
 func TestSpanningScriptPicksAtRandom(t *testing.T) {
-	w := newTown(t, 4, 3)
-	c := w.servers[0].dial(w.servers[0].forward)
-	c.do("EVAL", fillSpan, "1", "from", "set")
-	const move = "for i = 1, 5 do redis.call('sadd', KEYS[2], unpack(redis.call('spop', KEYS[1], 12))) end " +
-		"return redis.call('sismember', KEYS[1], redis.call('srandmember', KEYS[2]))"
-	for range 10 {
-		c.want(":0", "EVAL", move, "2", "from", "to")
-	}
-	c.want(":0", "EXISTS", "from")
-	c.want(":600", "SCARD", "to")
+	synctest.Test(t, func(t *testing.T) {
+		w := newTown(t, 4, 3)
+		c := w.servers[0].dial(w.servers[0].forward)
+		c.do("EVAL", fillSpan, "1", "from", "set")
+		const move = "for i = 1, 5 do redis.call('sadd', KEYS[2], unpack(redis.call('spop', KEYS[1], 12))) end " +
+			"return redis.call('sismember', KEYS[1], redis.call('srandmember', KEYS[2]))"
+		for range 10 {
+			c.want(":0", "EVAL", move, "2", "from", "to")
+		}
+		c.want(":0", "EXISTS", "from")
+		c.want(":600", "SCARD", "to")
+	})
 }
 
 // A script comes to its end although each evaluation could name other keys.
 func TestSpanningScriptNamesKeysByChance(t *testing.T) {
-	w := newTown(t, 3, 3, func(o *Options) { o.Settings.Transactions.Keys = 40 })
-	c := w.servers[0].dial(w.servers[0].forward)
-	c.do("EVAL", fillSpan, "1", "from", "set")
-	for _, name := range []string{
-		"redis.call('spop', KEYS[1])", "redis.call('srandmember', KEYS[1])", "math.random(1e9)", "table.concat(redis.call('time'))", "redis.call('xadd', KEYS[2], '*', 'f', 'v')",
-	} {
-		const slow = " for i = 1, 200000 do end " // the clock moves between two evaluations
-		key := c.do("EVAL", "redis.call('exists', KEYS[1], KEYS[2]) local key = 'job:' .. "+name+slow+"redis.call('set', key, 1) return key", "2", "from", "log")
-		if key.IsError() {
-			t.Errorf("%s: %s", name, key.Str)
-			continue
+	synctest.Test(t, func(t *testing.T) {
+		w, _ := newHastyTown(t, 3, func(o *Options) { o.Settings.Transactions.Keys = 40 })
+		c := w.servers[0].dial(w.servers[0].forward)
+		c.do("EVAL", fillSpan, "1", "from", "set")
+		for _, name := range []string{
+			"redis.call('spop', KEYS[1])", "redis.call('srandmember', KEYS[1])", "math.random(1e9)", "table.concat(redis.call('time'))", "redis.call('xadd', KEYS[2], '*', 'f', 'v')",
+		} {
+			const slow = " redis.call('info', '') " // the clock moves between two evaluations
+			key := c.do("EVAL", "redis.call('exists', KEYS[1], KEYS[2]) local key = 'job:' .. "+name+slow+"redis.call('set', key, 1) return key", "2", "from", "log")
+			if key.IsError() {
+				t.Errorf("%s: %s", name, key.Str)
+				continue
+			}
+			c.want(":1", "DEL", key.Str)
 		}
-		c.want(":1", "DEL", key.Str)
-	}
+	})
 }
 
 // The client's node does not hear of all changes of the keys that a spanning script has read, so the client must keep no copies.
 func TestSpanningScriptIsTracked(t *testing.T) {
-	w := newTown(t, 3, 1)
-	c := w.servers[0].resp3(w.servers[0].forward)
-	c.want("OK", "CLIENT", "TRACKING", "ON")
-	c.do("MULTI")
-	c.do("EVAL", "return #redis.call('mget', unpack(ARGV))", "0", w.tagAt(1), w.tagAt(2))
-	c.want("[:2]", "EXEC")
-	for _, key := range []string{w.tagAt(1), w.tagAt(2)} {
-		c.next(`["invalidate" ["` + key + `"]]`)
-	}
+	synctest.Test(t, func(t *testing.T) {
+		w := newTown(t, 3, 1)
+		c := w.servers[0].resp3(w.servers[0].forward)
+		c.want("OK", "CLIENT", "TRACKING", "ON")
+		c.do("MULTI")
+		c.do("EVAL", "return #redis.call('mget', unpack(ARGV))", "0", w.tagAt(1), w.tagAt(2))
+		c.want("[:2]", "EXEC")
+		for _, key := range []string{w.tagAt(1), w.tagAt(2)} {
+			c.next(`["invalidate" ["` + key + `"]]`)
+		}
+	})
 }
 
 func TestKillSpanningScript(t *testing.T) {
-	var spans atomic.Int64
-	w := newTown(t, 3, 3, countSpans(&spans))
-	c, other := w.servers[0].dial(w.servers[0].forward), w.servers[1].dial(w.servers[1].forward)
-	c.send(encode("EVAL", "for i = 1, 1e9 do redis.call('set', 'k' .. i % 50, 1) for j = 1, 1e5 do end end", "0"))
-	eventually(t, "the script is killed", func() bool { return spans.Load() > 0 && !other.do("SCRIPT", "KILL").IsError() })
-	c.next("-ERR Error running script: Script killed by user with SCRIPT KILL. Nothing was written")
-	other.want(":0", "EVAL", "return redis.call('del', 'k1', 'k2')", "0")
+	synctest.Test(t, func(t *testing.T) {
+		var spans atomic.Int64
+		w := newTown(t, 3, 3, countSpans(&spans))
+		c, other := w.servers[0].dial(w.servers[0].forward), w.servers[1].dial(w.servers[1].forward)
+		c.send(encode("EVAL", "for i = 1, 1e9 do redis.call('set', 'k' .. i % 50, 1) for j = 1, 1e5 do end end", "0"))
+		for spans.Load() == 0 || other.do("SCRIPT", "KILL").IsError() { // no sleep would end while the script runs
+			runtime.Gosched()
+		}
+		c.next("-ERR Error running script: Script killed by user with SCRIPT KILL. Nothing was written")
+		other.want(":0", "EVAL", "return redis.call('del', 'k1', 'k2')", "0")
+	})
 }
 
 // A primary that finds a key of another slot does not ask its replicas first.
 func TestScriptLeavesWithoutGathering(t *testing.T) {
-	var reads, before atomic.Int64
-	w := newTown(t, 3, 3, onMultiSlot(func(*cluster.Call) { before.Store(reads.Load()) }))
-	count := func(_, _ object.NodeID, m peerwire.Message) bool {
-		if _, ok := m.(*peerwire.Read); ok {
-			reads.Add(1)
+	synctest.Test(t, func(t *testing.T) {
+		var reads, before atomic.Int64
+		w := newTown(t, 3, 3, onMultiSlot(func(*cluster.Call) { before.Store(reads.Load()) }))
+		count := func(_, _ object.NodeID, m peerwire.Message) bool {
+			if _, ok := m.(*peerwire.Read); ok {
+				reads.Add(1)
+			}
+			return false
 		}
-		return false
-	}
-	w.lose.Store(&count)
-	w.servers[0].dial(w.servers[0].forward).want(":1", "EVAL", "redis.call('incr', KEYS[1]) return redis.call('incr', 'b')", "1", w.tagAt(1))
-	if before.Load() > 0 || reads.Load() == 0 {
-		t.Errorf("%d of %d reads came before the spanning transaction", before.Load(), reads.Load())
-	}
+		w.lose.Store(&count)
+		w.servers[0].dial(w.servers[0].forward).want(":1", "EVAL", "redis.call('incr', KEYS[1]) return redis.call('incr', 'b')", "1", w.tagAt(1))
+		if before.Load() > 0 || reads.Load() == 0 {
+			t.Errorf("%d of %d reads came before the spanning transaction", before.Load(), reads.Load())
+		}
+	})
 }

@@ -9,6 +9,7 @@ import (
 	"strings"
 	"sync"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/rondokv/rondo/cluster"
@@ -22,32 +23,34 @@ import (
 // TestScriptGolden compares scripts with the replies that redis-server 7.0.15 gave to them. Where Rondo follows Redis 7.4, as in
 // doubles and blocking pops, the replies are those of 7.4.7.
 func TestScriptGolden(t *testing.T) {
-	r := newRig(t)
-	c := r.dial(r.forward)
-	file, err := os.Open("script/testdata/golden.jsonl")
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer func() { _ = file.Close() }()
-	lines, compared := bufio.NewScanner(file), 0
-	lines.Buffer(nil, 1<<20)
-	for lines.Scan() {
-		var g struct{ Script, Reply string }
-		if err := json.Unmarshal(lines.Bytes(), &g); err != nil {
+	synctest.Test(t, func(t *testing.T) {
+		r := newRig(t)
+		c := r.dial(r.forward)
+		file, err := os.Open("script/testdata/golden.jsonl")
+		if err != nil {
 			t.Fatal(err)
 		}
-		for _, words := range [][]string{{"DEL", "a", "h", "k1", "nx", "s", "st"}, {"SET", "s", "v"}, {"HSET", "h", "a", "1"}, {"SADD", "st", "x"}} {
-			c.do(words...)
+		defer func() { _ = file.Close() }()
+		lines, compared := bufio.NewScanner(file), 0
+		lines.Buffer(nil, 1<<20)
+		for lines.Scan() {
+			var g struct{ Script, Reply string }
+			if err := json.Unmarshal(lines.Bytes(), &g); err != nil {
+				t.Fatal(err)
+			}
+			for _, words := range [][]string{{"DEL", "a", "h", "k1", "nx", "s", "st"}, {"SET", "s", "v"}, {"HSET", "h", "a", "1"}, {"SADD", "st", "x"}} {
+				c.do(words...)
+			}
+			reply := c.do("EVAL", latin1(g.Script), "0")
+			if got := string(reply.AppendTo(nil, 2)); got != latin1(g.Reply) {
+				t.Errorf("%s\ngot  %q\nwant %q", g.Script, got, latin1(g.Reply))
+			}
+			compared++
 		}
-		reply := c.do("EVAL", latin1(g.Script), "0")
-		if got := string(reply.AppendTo(nil, 2)); got != latin1(g.Reply) {
-			t.Errorf("%s\ngot  %q\nwant %q", g.Script, got, latin1(g.Reply))
+		if err := lines.Err(); err != nil || compared < 300 {
+			t.Fatalf("%d scripts compared, %v", compared, err)
 		}
-		compared++
-	}
-	if err := lines.Err(); err != nil || compared < 300 {
-		t.Fatalf("%d scripts compared, %v", compared, err)
-	}
+	})
 }
 
 // latin1 makes a byte of each character.
@@ -60,7 +63,7 @@ func latin1(s string) string {
 }
 
 func TestScriptLimits(t *testing.T) {
-	r := newRig(t, func(o *Options) { o.Settings.Scripts = script.Limits{Time: 200 * time.Millisecond, Memory: 8 << 20} })
+	r := newRig(t, func(o *Options) { o.Settings.Scripts = script.Limits{Time: 500 * time.Microsecond, Memory: 8 << 20} })
 	c := r.dial(r.forward)
 	for name, source := range map[string]string{
 		"ran longer":   "redis.call('set', KEYS[1], 'x') while true do pcall(function() while true do end end) end",
@@ -143,73 +146,78 @@ func TestScriptsInTransactions(t *testing.T) {
 
 // Scripts and functions on a ring: atomic on the primary, known to all nodes, also while one is away.
 func TestScriptsOnRing(t *testing.T) {
-	w := newTown(t, 5, 3)
-	hash := w.servers[0].dial(w.servers[0].forward).do("SCRIPT", "LOAD", "redis.call('hincrby', KEYS[1], ARGV[1], 1) return redis.call('incr', '{'..KEYS[1]..'}n')").Str
-	first := w.servers[0].dial(w.servers[0].forward)
-	first.want(`"lib"`, "FUNCTION", "LOAD", "#!lua name=lib\nredis.register_function('add', function(k, a) return redis.call('incrby', k[1], a[1]) end)")
-	var clients sync.WaitGroup
-	for i, r := range w.servers {
-		c := r.dial(r.forward)
-		c.want("[:1 :0]", "SCRIPT", "EXISTS", hash, strings.Repeat("a", 40))
-		clients.Go(func() {
-			for range 50 {
-				if v := c.do("EVALSHA", hash, "1", "h", strconv.Itoa(i)); v.Kind != resp.KindInt {
-					t.Errorf("node %d: %s", i+1, show(v))
+	synctest.Test(t, func(t *testing.T) {
+		w := newTown(t, 5, 3)
+		hash := w.servers[0].dial(w.servers[0].forward).do("SCRIPT", "LOAD", "redis.call('hincrby', KEYS[1], ARGV[1], 1) return redis.call('incr', '{'..KEYS[1]..'}n')").Str
+		first := w.servers[0].dial(w.servers[0].forward)
+		first.want(`"lib"`, "FUNCTION", "LOAD", "#!lua name=lib\nredis.register_function('add', function(k, a) return redis.call('incrby', k[1], a[1]) end)")
+		var clients sync.WaitGroup
+		for i, r := range w.servers {
+			c := r.dial(r.forward)
+			c.want("[:1 :0]", "SCRIPT", "EXISTS", hash, strings.Repeat("a", 40))
+			clients.Go(func() {
+				for range 50 {
+					if v := c.do("EVALSHA", hash, "1", "h", strconv.Itoa(i)); v.Kind != resp.KindInt {
+						t.Errorf("node %d: %s", i+1, show(v))
+					}
+					c.do("FCALL", "add", "1", "sum", "2")
 				}
-				c.do("FCALL", "add", "1", "sum", "2")
-			}
-		})
-	}
-	clients.Wait()
-	first.want(`"250"`, "GET", "{h}n")
-	first.want(`["50" "50" "50" "50" "50"]`, "HMGET", "h", "0", "1", "2", "3", "4")
-	first.want(`"500"`, "GET", "sum")
-	first.want("nil", "EVAL", "return redis.call('get', 'a') or redis.call('get', 'b')", "0")
-	w.kill(4, 2)
-	for _, r := range w.servers[:4] {
-		c := r.dial(r.forward)
-		if v := c.do("EVAL", "return redis.call('incr', KEYS[1])", "1", "after"); v.Kind != resp.KindInt {
-			t.Errorf("with a node away: %s", show(v))
+			})
 		}
-	}
-	first.want(`"4"`, "GET", "after")
-	first.want("OK", "SCRIPT", "FLUSH")
-	second := w.servers[1].dial(w.servers[1].forward)
-	second.want("[:0]", "SCRIPT", "EXISTS", hash)
-	second.want("-NOSCRIPT No matching script. Please use EVAL.", "EVALSHA", hash, "0")
+		clients.Wait()
+		first.want(`"250"`, "GET", "{h}n")
+		first.want(`["50" "50" "50" "50" "50"]`, "HMGET", "h", "0", "1", "2", "3", "4")
+		first.want(`"500"`, "GET", "sum")
+		first.want("nil", "EVAL", "return redis.call('get', 'a') or redis.call('get', 'b')", "0")
+		w.kill(4, 2)
+		for _, r := range w.servers[:4] {
+			c := r.dial(r.forward)
+			if v := c.do("EVAL", "return redis.call('incr', KEYS[1])", "1", "after"); v.Kind != resp.KindInt {
+				t.Errorf("with a node away: %s", show(v))
+			}
+		}
+		first.want(`"4"`, "GET", "after")
+		first.want("OK", "SCRIPT", "FLUSH")
+		second := w.servers[1].dial(w.servers[1].forward)
+		second.want("[:0]", "SCRIPT", "EXISTS", hash)
+		second.want("-NOSCRIPT No matching script. Please use EVAL.", "EVALSHA", hash, "0")
+	})
 }
 
 // On a ring keys may be named by the script alone, in a transaction too.
 func TestUndeclaredKeysOnRing(t *testing.T) {
-	w := newTown(t, 5, 3)
-	for i, r := range w.servers {
-		c := r.dial(r.forward)
-		c.want(":"+strconv.Itoa(i+1), "EVAL", "return redis.call('incr', 'undeclared')", "0")
-		c.do("MULTI")
-		c.do("EVAL", "return redis.call('incr', 'queued')", "0")
-		c.do("EVAL", "return 'no key'", "0")
-		c.want("[:"+strconv.Itoa(i+1)+` "no key"]`, "EXEC")
-	}
+	synctest.Test(t, func(t *testing.T) {
+		w := newTown(t, 5, 3)
+		for i, r := range w.servers {
+			c := r.dial(r.forward)
+			c.want(":"+strconv.Itoa(i+1), "EVAL", "return redis.call('incr', 'undeclared')", "0")
+			c.do("MULTI")
+			c.do("EVAL", "return redis.call('incr', 'queued')", "0")
+			c.do("EVAL", "return 'no key'", "0")
+			c.want("[:"+strconv.Itoa(i+1)+` "no key"]`, "EXEC")
+		}
+	})
 }
 
 // The scripts of redis-py's Lock, and a token bucket.
 func TestKnownScripts(t *testing.T) {
-	r := newRig(t)
-	c := r.dial(r.forward)
-	release := "local token = redis.call('get', KEYS[1])\nif not token or token ~= ARGV[1] then\n    return 0\nend\nredis.call('del', KEYS[1])\nreturn 1"
-	extend := "local token = redis.call('get', KEYS[1])\nif not token or token ~= ARGV[1] then\n    return 0\nend\nlocal expiration = redis.call('pttl', KEYS[1])\n" +
-		"if not expiration then\n    expiration = 0\nend\nif expiration < 0 then\n    return 0\nend\nlocal newttl = ARGV[2]\nif ARGV[3] == \"0\" then\n    newttl = ARGV[2] + expiration\nend\n" +
-		"redis.call('pexpire', KEYS[1], newttl)\nreturn 1"
-	c.want("OK", "SET", "lock", "me", "NX", "PX", "10000")
-	c.want(":0", "EVAL", release, "1", "lock", "you")
-	c.want(":1", "EVAL", extend, "1", "lock", "me", "10000", "0")
-	if left := c.do("PTTL", "lock").Int; left < 15000 || left > 20000 {
-		t.Errorf("the lock lasts %d ms more", left)
-	}
-	c.want(":1", "EVAL", release, "1", "lock", "me")
-	c.want(":0", "EXISTS", "lock")
+	synctest.Test(t, func(t *testing.T) {
+		r := newRig(t)
+		c := r.dial(r.forward)
+		release := "local token = redis.call('get', KEYS[1])\nif not token or token ~= ARGV[1] then\n    return 0\nend\nredis.call('del', KEYS[1])\nreturn 1"
+		extend := "local token = redis.call('get', KEYS[1])\nif not token or token ~= ARGV[1] then\n    return 0\nend\nlocal expiration = redis.call('pttl', KEYS[1])\n" +
+			"if not expiration then\n    expiration = 0\nend\nif expiration < 0 then\n    return 0\nend\nlocal newttl = ARGV[2]\nif ARGV[3] == \"0\" then\n    newttl = ARGV[2] + expiration\nend\n" +
+			"redis.call('pexpire', KEYS[1], newttl)\nreturn 1"
+		c.want("OK", "SET", "lock", "me", "NX", "PX", "10000")
+		c.want(":0", "EVAL", release, "1", "lock", "you")
+		c.want(":1", "EVAL", extend, "1", "lock", "me", "10000", "0")
+		if left := c.do("PTTL", "lock").Int; left < 15000 || left > 20000 {
+			t.Errorf("the lock lasts %d ms more", left)
+		}
+		c.want(":1", "EVAL", release, "1", "lock", "me")
+		c.want(":0", "EXISTS", "lock")
 
-	bucket := `local now = redis.call('TIME') now = now[1] + now[2] / 1000000
+		bucket := `local now = redis.call('TIME') now = now[1] + now[2] / 1000000
 local b = redis.call('HMGET', KEYS[1], 'tokens', 'at')
 local tokens = math.min(tonumber(ARGV[1]), (tonumber(b[1]) or tonumber(ARGV[1])) + math.max(0, now - (tonumber(b[2]) or now)) * ARGV[2])
 local ok = tokens >= 1
@@ -217,41 +225,44 @@ if ok then tokens = tokens - 1 end
 redis.call('HSET', KEYS[1], 'tokens', tokens, 'at', now)
 redis.call('EXPIRE', KEYS[1], 100)
 return ok`
-	passed := 0
-	for range 20 {
-		if c.do("EVAL", bucket, "1", "bucket", "5", "0.001").Kind == resp.KindInt {
-			passed++
+		passed := 0
+		for range 20 {
+			if c.do("EVAL", bucket, "1", "bucket", "5", "0.001").Kind == resp.KindInt {
+				passed++
+			}
 		}
-	}
-	if passed != 5 {
-		t.Errorf("%d of 20 passed a bucket of 5", passed)
-	}
+		if passed != 5 {
+			t.Errorf("%d of 20 passed a bucket of 5", passed)
+		}
+	})
 }
 
 // A script on a ring is not run anew for each key that it did not name.
 func TestScriptsExplore(t *testing.T) {
-	w := newTown(t, 3, 3)
-	key := object.KeyRef{Name: []byte("{t}")}
-	node := w.servers[w.ring.Lookup(ring.Slot(command.Slot(key.Name)))[0]-1].srv.node
-	table, times := command.New(command.DefaultLimits()), 0
-	p := command.NewProgram([]object.KeyRef{key}, func(s *command.Steps) resp.Value {
-		times++
-		sum := int64(0)
-		for i := range 100 {
-			op, _ := table["incr"].Parse([][]byte{nil, fmt.Append(nil, "{t}", i)}, 0)
-			sum += s.Call(op).Int
-			op, _ = table["hset"].Parse([][]byte{nil, []byte("{t}h"), fmt.Append(nil, i), []byte("v")}, 0)
-			sum += s.Call(op).Int
+	synctest.Test(t, func(t *testing.T) {
+		w := newTown(t, 3, 3)
+		key := object.KeyRef{Name: []byte("{t}")}
+		node := w.servers[w.ring.Lookup(ring.Slot(command.Slot(key.Name)))[0]-1].srv.node
+		table, times := command.New(command.DefaultLimits()), 0
+		p := command.NewProgram([]object.KeyRef{key}, func(s *command.Steps) resp.Value {
+			times++
+			sum := int64(0)
+			for i := range 100 {
+				op, _ := table["incr"].Parse([][]byte{nil, fmt.Append(nil, "{t}", i)}, 0)
+				sum += s.Call(op).Int
+				op, _ = table["hset"].Parse([][]byte{nil, []byte("{t}h"), fmt.Append(nil, i), []byte("v")}, 0)
+				sum += s.Call(op).Int
+			}
+			return resp.Int(sum)
+		})
+		var call cluster.Call
+		call.Op, call.Slot, call.Write = &bareOp{op: p}, command.Slot(key.Name), true
+		node.Start(&call)
+		node.Finish([]*cluster.Call{&call})
+		if got := call.Op.(*bareOp).reply.Int; call.Err != nil || got != 200 || times > 4 {
+			t.Errorf("%d after %d runs, %v", got, times, call.Err)
 		}
-		return resp.Int(sum)
 	})
-	var call cluster.Call
-	call.Op, call.Slot, call.Write = &bareOp{op: p}, command.Slot(key.Name), true
-	node.Start(&call)
-	node.Finish([]*cluster.Call{&call})
-	if got := call.Op.(*bareOp).reply.Int; call.Err != nil || got != 200 || times > 4 {
-		t.Errorf("%d after %d runs, %v", got, times, call.Err)
-	}
 }
 
 // takeFirst removes the first fields of a hash, as a pop does. It asks for as many as it needs, and for more if it does not see enough.
@@ -289,45 +300,47 @@ func (o *takeFirst) Eval(_ *object.Input, v *object.View, m *object.Mutation) re
 
 // Operations that read runs of elements see in a program what those before them left.
 func TestRunsInProgram(t *testing.T) {
-	for _, nodes := range []int{1, 3} {
-		r := newRig(t)
-		node := Node(r.node)
-		if nodes > 1 {
-			w := newTown(t, nodes, nodes)
-			primary := w.ring.Lookup(ring.Slot(command.Slot([]byte("h"))))[0]
-			r = w.servers[primary-1]
-			node = r.srv.node
-		}
-		c := r.dial(r.forward)
-		words := []string{"HSET", "h"}
-		for i := range 300 {
-			words = append(words, fmt.Sprintf("f%03d", i), strings.Repeat("v", 20))
-		}
-		c.do(words...)
-		key := object.KeyRef{Name: []byte("h")}
-		p := command.NewProgram([]object.KeyRef{key}, func(s *command.Steps) resp.Value {
-			var all []resp.Value
-			for i := range 40 {
-				all = append(all, s.Call(&takeFirst{key: key, n: 1 + i%3}).Elems...)
+	synctest.Test(t, func(t *testing.T) {
+		for _, nodes := range []int{1, 3} {
+			r := newRig(t)
+			node := Node(r.node)
+			if nodes > 1 {
+				w := newTown(t, nodes, nodes)
+				primary := w.ring.Lookup(ring.Slot(command.Slot([]byte("h"))))[0]
+				r = w.servers[primary-1]
+				node = r.srv.node
 			}
-			return resp.Array(all...)
-		})
-		var call cluster.Call
-		call.Op, call.Slot, call.Write = &bareOp{op: p}, command.Slot(key.Name), true
-		node.Start(&call)
-		node.Finish([]*cluster.Call{&call})
-		if call.Err != nil {
-			t.Fatal(call.Err)
-		}
-		taken := call.Op.(*bareOp).reply.Elems
-		for i, v := range taken {
-			if v.Str != fmt.Sprintf("f%03d", i) {
-				t.Fatalf("%d nodes: field %d taken is %s", nodes, i, v.Str)
+			c := r.dial(r.forward)
+			words := []string{"HSET", "h"}
+			for i := range 300 {
+				words = append(words, fmt.Sprintf("f%03d", i), strings.Repeat("v", 20))
+			}
+			c.do(words...)
+			key := object.KeyRef{Name: []byte("h")}
+			p := command.NewProgram([]object.KeyRef{key}, func(s *command.Steps) resp.Value {
+				var all []resp.Value
+				for i := range 40 {
+					all = append(all, s.Call(&takeFirst{key: key, n: 1 + i%3}).Elems...)
+				}
+				return resp.Array(all...)
+			})
+			var call cluster.Call
+			call.Op, call.Slot, call.Write = &bareOp{op: p}, command.Slot(key.Name), true
+			node.Start(&call)
+			node.Finish([]*cluster.Call{&call})
+			if call.Err != nil {
+				t.Fatal(call.Err)
+			}
+			taken := call.Op.(*bareOp).reply.Elems
+			for i, v := range taken {
+				if v.Str != fmt.Sprintf("f%03d", i) {
+					t.Fatalf("%d nodes: field %d taken is %s", nodes, i, v.Str)
+				}
+			}
+			c.want(":"+strconv.Itoa(300-len(taken)), "HLEN", "h")
+			if len(taken) != 79 {
+				t.Errorf("%d fields taken", len(taken))
 			}
 		}
-		c.want(":"+strconv.Itoa(300-len(taken)), "HLEN", "h")
-		if len(taken) != 79 {
-			t.Errorf("%d fields taken", len(taken))
-		}
-	}
+	})
 }

@@ -2,10 +2,10 @@ package server
 
 import (
 	"bytes"
-	"fmt"
 	"strconv"
 	"strings"
 	"testing"
+	"testing/synctest"
 
 	"github.com/rondokv/rondo/cluster"
 	"github.com/rondokv/rondo/engine/object"
@@ -47,30 +47,30 @@ func (c *client) wantError(begins string, words ...string) {
 
 func TestSiblingsOnEachPort(t *testing.T) {
 	t.Parallel()
-	r, w := newRig(t), newTown(t, 4, 3)
-	homes, other := w.replicasOf(cart)
-	primary, stranger := w.servers[homes[0]], w.servers[other]
-	for _, at := range []struct {
-		name string
-		rig  *rig
-		addr string
-	}{
-		{"standalone, cluster port", r, r.cluster}, {"standalone, plain port", r, r.forward},
-		{"primary, cluster port", primary, primary.cluster}, {"no replica, plain port", stranger, stranger.forward},
-	} {
-		for i, test := range []func(*client){mergeSiblings, expireSiblings, refuseContexts, siblingsInTransactions, moveSiblings, joinSiblings} {
-			t.Run(fmt.Sprint(at.name, " ", i), func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		r, w := newRig(t), newTown(t, 4, 3)
+		homes, other := w.replicasOf(cart)
+		primary, stranger := w.servers[homes[0]], w.servers[other]
+		for _, at := range []struct {
+			name string
+			rig  *rig
+			addr string
+		}{
+			{"standalone, cluster port", r, r.cluster}, {"standalone, plain port", r, r.forward},
+			{"primary, cluster port", primary, primary.cluster}, {"no replica, plain port", stranger, stranger.forward},
+		} {
+			for i, test := range []func(*client){mergeSiblings, expireSiblings, refuseContexts, siblingsInTransactions, moveSiblings, joinSiblings} {
+				t.Log(at.name, i)
 				c := at.rig.dial(at.addr)
-				c.t = t
 				c.do("DEL", cart, otherCart, noCart)
 				test(c)
-			})
+			}
 		}
-	}
-	c := stranger.dial(stranger.cluster)
-	c.wantError("MOVED ", "GETCTX", cart)
-	c.wantError("MOVED ", "SET", cart, "v", "CTX", "")
-	c.wantError("MOVED ", "DELCTX", cart, "")
+		c := stranger.dial(stranger.cluster)
+		c.wantError("MOVED ", "GETCTX", cart)
+		c.wantError("MOVED ", "SET", cart, "v", "CTX", "")
+		c.wantError("MOVED ", "DELCTX", cart, "")
+	})
 }
 
 func mergeSiblings(c *client) {
@@ -229,56 +229,60 @@ func TestSiblingsMoveToAnotherDatabase(t *testing.T) {
 // A node that reaches no replica keeps the writes as hints.
 func TestSiblingsOnAFallbackNode(t *testing.T) {
 	t.Parallel()
-	w := newTown(t, 3, 1)
-	homes, other := w.replicasOf(cart)
-	c := w.servers[other].dial(w.servers[other].forward)
-	c.addSiblings(cart, "a")
-	seen := c.siblings(cart, `["a"]`)
-	w.kill(homes[0], 2)
-	c.do("CONSISTENCY", "QUORUM/SLOPPY")
-	c.want(":0", "DELCTX", cart, seen)
-	c.want("OK", "MULTI")
-	c.want("QUEUED", "SET", cart, "b", "CTX", "")
-	c.want("QUEUED", "DELCTX", cart, seen)
-	c.want("QUEUED", "SET", noCart, "v")
-	c.want("[OK :0 OK]", "EXEC")
-	c.wantError("BADCTX ", "DELCTX", cart, seen[1:])
-	c.wantError("ERR this key does not keep siblings", "DELCTX", noCart, "")
-	c.siblings(cart, `["b"]`)
-	w.down[homes[0]].Store(false)
-	for i, n := range w.nodes {
-		if i != homes[0] {
-			n.PeerUp(object.NodeID(homes[0] + 1))
+	synctest.Test(t, func(t *testing.T) {
+		w := newTown(t, 3, 1)
+		homes, other := w.replicasOf(cart)
+		c := w.servers[other].dial(w.servers[other].forward)
+		c.addSiblings(cart, "a")
+		seen := c.siblings(cart, `["a"]`)
+		w.kill(homes[0], 2)
+		c.do("CONSISTENCY", "QUORUM/SLOPPY")
+		c.want(":0", "DELCTX", cart, seen)
+		c.want("OK", "MULTI")
+		c.want("QUEUED", "SET", cart, "b", "CTX", "")
+		c.want("QUEUED", "DELCTX", cart, seen)
+		c.want("QUEUED", "SET", noCart, "v")
+		c.want("[OK :0 OK]", "EXEC")
+		c.wantError("BADCTX ", "DELCTX", cart, seen[1:])
+		c.wantError("ERR this key does not keep siblings", "DELCTX", noCart, "")
+		c.siblings(cart, `["b"]`)
+		w.down[homes[0]].Store(false)
+		for i, n := range w.nodes {
+			if i != homes[0] {
+				n.PeerUp(object.NodeID(homes[0] + 1))
+			}
 		}
-	}
-	w.redraw(3)
-	eventually(t, "the hints have replaced the value", func() bool { return strings.HasSuffix(show(c.do("AT", "ALL", "GETCTX", cart)), ` ["b"]]`) })
+		w.redraw(3)
+		eventually(t, "the hints have replaced the value", func() bool { return strings.HasSuffix(show(c.do("AT", "ALL", "GETCTX", cart)), ` ["b"]]`) })
+	})
 }
 
 func TestSiblingEventsAndTracking(t *testing.T) {
-	r := newRig(t, func(o *Options) { o.Settings.KeyEvents = "KA" })
-	c, s, tracker := r.dial(r.cluster), r.dial(r.cluster), r.resp3(r.cluster)
-	s.do("PSUBSCRIBE", "__key*")
-	tracker.want("OK", "CLIENT", "TRACKING", "ON")
-	const forget = `["invalidate" ["` + cart + `"]]`
-	tracker.siblings(cart, "[]")
-	c.addSiblings(cart, "a")
-	tracker.next(forget)
-	first := c.siblings(cart, `["a"]`)
-	c.want("OK", "SET", cart, "b", "CTX", "", "EX", "100")
-	both := tracker.siblings(cart, `["b" "a"]`)
-	c.want(":1", "DELCTX", cart, first)
-	tracker.next(forget)
-	c.want(":0", "DELCTX", cart, first)
-	c.want(":1", "DELCTX", cart, both)
-	c.want(":0", "DELCTX", cart, both)
-	c.want("OK", "SET", cart, "c")
-	for _, event := range strings.Fields("set set expire delctx delctx del set") {
-		s.nextEvents("__keyspace@0__:" + cart + " " + event)
-	}
-	if stats := c.do("INFO", "stats").Str; !strings.Contains(stats, "keyspace_hits:2\r") || !strings.Contains(stats, "keyspace_misses:1\r") {
-		t.Errorf("GETCTX found the key twice, and missed it once:\n%s", stats)
-	}
+	synctest.Test(t, func(t *testing.T) {
+		r := newRig(t, func(o *Options) { o.Settings.KeyEvents = "KA" })
+		c, s, tracker := r.dial(r.cluster), r.dial(r.cluster), r.resp3(r.cluster)
+		s.do("PSUBSCRIBE", "__key*")
+		tracker.want("OK", "CLIENT", "TRACKING", "ON")
+		const forget = `["invalidate" ["` + cart + `"]]`
+		tracker.siblings(cart, "[]")
+		c.addSiblings(cart, "a")
+		tracker.next(forget)
+		first := c.siblings(cart, `["a"]`)
+		c.want("OK", "SET", cart, "b", "CTX", "", "EX", "100")
+		both := tracker.siblings(cart, `["b" "a"]`)
+		c.want(":1", "DELCTX", cart, first)
+		tracker.next(forget)
+		c.want(":0", "DELCTX", cart, first)
+		c.want(":1", "DELCTX", cart, both)
+		c.want(":0", "DELCTX", cart, both)
+		c.want("OK", "SET", cart, "c")
+		for _, event := range strings.Fields("set set expire delctx delctx del set") {
+			s.nextEvents("__keyspace@0__:" + cart + " " + event)
+		}
+		if stats := c.do("INFO", "stats").Str; !strings.Contains(stats, "keyspace_hits:2\r") || !strings.Contains(stats, "keyspace_misses:1\r") {
+			t.Errorf("GETCTX found the key twice, and missed it once:\n%s", stats)
+		}
+	})
 }
 
 func TestSiblingCommandsAreListed(t *testing.T) {
@@ -312,8 +316,7 @@ func TestSiblingsOverMaxmemory(t *testing.T) {
 func TestSiblingWritesAreNotRepeated(t *testing.T) {
 	t.Parallel()
 	for _, write := range []string{"SET " + cart + " v", "SETEX " + cart + " 100 v"} {
-		t.Run(write, func(t *testing.T) {
-			t.Parallel()
+		runVirtual(t, write, func(t *testing.T) {
 			f := newFailover(t, 1)
 			f.dies(deaths[1], nil, write)
 			f.c.next("-TIMEOUT unknown, acks 0 of 1")
@@ -322,8 +325,7 @@ func TestSiblingWritesAreNotRepeated(t *testing.T) {
 			f.c.siblings(cart, `["v"]`)
 		})
 	}
-	t.Run("MSET is a transaction, and runs exactly once", func(t *testing.T) {
-		t.Parallel()
+	runVirtual(t, "MSET is a transaction, and runs exactly once", func(t *testing.T) {
 		f := newFailover(t, 1)
 		f.dies(deaths[1], nil, "MSET k 1 "+cart+" v")
 		f.c.next("OK")
@@ -331,8 +333,7 @@ func TestSiblingWritesAreNotRepeated(t *testing.T) {
 		f.c.do("CONSISTENCY", "ALL")
 		f.c.siblings(cart, `["v"]`)
 	})
-	t.Run("DEL", func(t *testing.T) {
-		t.Parallel()
+	runVirtual(t, "DEL", func(t *testing.T) {
 		f := newFailover(t, 1)
 		f.c.want("OK", "AT", "ALL", "SET", cart, "v")
 		f.dies(deaths[2], nil, "DEL "+cart)
@@ -356,10 +357,12 @@ func TestRepeatedDeleteKeepsASibling(t *testing.T) {
 
 // The texts are those of a node from before these commands.
 func TestSiblingCommandsAtAnOlderPrimary(t *testing.T) {
-	r := newRingRig(t, view(3, 3))
-	c := r.dial(r.forward)
-	for words, why := range map[string]string{"GETCTX k": `no command "getctx" on keys`, "SET k v CTX c": `"ERR syntax error"`} {
-		r.node.fail("k", &cluster.RemoteError{Text: "command: a passed operation cannot be read: " + why})
-		c.wantError("ERR the node that serves this key does not know the command", strings.Fields(words)...)
-	}
+	synctest.Test(t, func(t *testing.T) {
+		r := newRingRig(t, view(3, 3))
+		c := r.dial(r.forward)
+		for words, why := range map[string]string{"GETCTX k": `no command "getctx" on keys`, "SET k v CTX c": `"ERR syntax error"`} {
+			r.node.fail("k", &cluster.RemoteError{Text: "command: a passed operation cannot be read: " + why})
+			c.wantError("ERR the node that serves this key does not know the command", strings.Fields(words)...)
+		}
+	})
 }

@@ -4,7 +4,7 @@ import (
 	"strconv"
 	"sync/atomic"
 	"testing"
-	"time"
+	"testing/synctest"
 
 	"github.com/rondokv/rondo/cluster"
 	peerwire "github.com/rondokv/rondo/cluster/wire"
@@ -33,42 +33,42 @@ func (s oneSick) gossip() cluster.SicknessGossip {
 }
 
 func TestReadsAvoidASickNode(t *testing.T) {
-	const sick = 3
-	w := startTown(t, townShape{nodes: 3, replicas: 3, timeout: 30 * time.Second, sick: sick})
-	c := w.servers[0].dialPatient()
-	keys, values := storeKeys(c, 40)
-	var asked atomic.Int64
-	count := func(_, to object.NodeID, m peerwire.Message) bool {
-		if to == sick && peerwire.IsRequest(m) {
-			asked.Add(1)
+	synctest.Test(t, func(t *testing.T) {
+		const sick = 3
+		w := startTown(t, townShape{nodes: 3, replicas: 3, sick: sick})
+		c := w.servers[0].dialForward()
+		keys, values := storeKeys(c, 40)
+		var asked atomic.Int64
+		count := func(_, to object.NodeID, m peerwire.Message) bool {
+			if to == sick && peerwire.IsRequest(m) {
+				asked.Add(1)
+			}
+			return false
 		}
-		return false
-	}
-	w.lose.Store(&count)
-	read := func() {
-		for _, key := range keys[:10] {
-			c.want(":1", "EXISTS", key)
-			c.want(values, withKeys("MGET", keys)...)
-		}
-		c.want(":40", "DBSIZE")
-		c.want(`["k7"]`, "KEYS", "k7")
-	}
-	for tries := 0; tries == 0 || asked.Swap(0) > 0; tries++ { // the sick node is rightly asked when this machine stalls
-		if tries == 200 {
-			t.Fatal("reads ask the sick node")
+		w.lose.Store(&count)
+		read := func() {
+			for _, key := range keys[:10] {
+				c.want(":1", "EXISTS", key)
+				c.want(values, withKeys("MGET", keys)...)
+			}
+			c.want(":40", "DBSIZE")
+			c.want(`["k7"]`, "KEYS", "k7")
 		}
 		read()
-	}
-	var own [3]int // cluster clients add up the keys of the nodes in their map
-	for _, key := range keys {
-		own[w.maps[0].Topology().Place(command.Layout(0).Slot(object.KeyRef{Name: []byte(key)})).Primary]++
-	}
-	for i, r := range w.servers {
-		r.dial(r.cluster).want(":"+strconv.Itoa(own[i]), "DBSIZE")
-	}
-	if own[sick-1] != 0 {
-		t.Errorf("the slot map gives the sick node %d keys", own[sick-1])
-	}
-	w.kill(1, 2)
-	read()
+		if asked.Load() > 0 {
+			t.Fatal("reads ask the sick node")
+		}
+		var own [3]int // cluster clients add up the keys of the nodes in their map
+		for _, key := range keys {
+			own[w.maps[0].Topology().Place(command.Layout(0).Slot(object.KeyRef{Name: []byte(key)})).Primary]++
+		}
+		for i, r := range w.servers {
+			r.dial(r.cluster).want(":"+strconv.Itoa(own[i]), "DBSIZE")
+		}
+		if own[sick-1] != 0 {
+			t.Errorf("the slot map gives the sick node %d keys", own[sick-1])
+		}
+		w.kill(1, 2)
+		read()
+	})
 }

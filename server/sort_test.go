@@ -4,6 +4,7 @@ import (
 	"strconv"
 	"strings"
 	"testing"
+	"testing/synctest"
 
 	"github.com/rondokv/rondo/cluster/evict"
 	"github.com/rondokv/rondo/resp"
@@ -28,48 +29,52 @@ func fillForSort(c *client, tag string) {
 }
 
 func TestSortPatternsAlone(t *testing.T) {
-	r := newRig(t)
-	c := r.dial(r.cluster)
-	fillForSort(c, "")
-	wantEveryWay(c, `[nil "C" "A"]`, "SORT_RO l BY w:* GET h:*->f")
-	wantEveryWay(c, ":2", "SORT l BY w:* DESC LIMIT 0 2 GET w:* STORE to")
-	c.want(`["3" "2"]`, "LRANGE", "to", "0", "-1")
+	synctest.Test(t, func(t *testing.T) {
+		r := newRig(t)
+		c := r.dial(r.cluster)
+		fillForSort(c, "")
+		wantEveryWay(c, `[nil "C" "A"]`, "SORT_RO l BY w:* GET h:*->f")
+		wantEveryWay(c, ":2", "SORT l BY w:* DESC LIMIT 0 2 GET w:* STORE to")
+		c.want(`["3" "2"]`, "LRANGE", "to", "0", "-1")
 
-	many := []string{"SORT", "l"}
-	for range 35_000 {
-		many = append(many, "GET", "w:*")
-	}
-	c.want("-ERR SORT would look up more than 100000 values for BY and GET", append(many, "ALPHA")...)
+		many := []string{"SORT", "l"}
+		for range 35_000 {
+			many = append(many, "GET", "w:*")
+		}
+		c.want("-ERR SORT would look up more than 100000 values for BY and GET", append(many, "ALPHA")...)
 
-	r.bind(evict.Limit{Bytes: 1})
-	eventually(t, "the node is full", r.srv.node.Evictor().Full)
-	c.want("-"+string(resp.ErrOOM), "SORT", "l", "BY", "w:*", "STORE", "to")
-	c.want("-"+string(resp.ErrOOM), "EVAL", "return redis.pcall('sort', 'l', 'by', 'w:*', 'store', 'to')", "0")
+		r.bind(evict.Limit{Bytes: 1})
+		eventually(t, "the node is full", r.srv.node.Evictor().Full)
+		c.want("-"+string(resp.ErrOOM), "SORT", "l", "BY", "w:*", "STORE", "to")
+		c.want("-"+string(resp.ErrOOM), "EVAL", "return redis.pcall('sort', 'l', 'by', 'w:*', 'store', 'to')", "0")
+	})
 }
 
 func TestSortPatternsOverNodes(t *testing.T) {
-	w := newTownBy(t, LayoutOf([]uint8{1}), 4, 3)
-	for i, s := range w.servers {
-		c, tag := s.dial(s.forward), "{t}"+strconv.Itoa(i)
-		fillForSort(c, tag)
-		wantEveryWay(c, `[nil "C" "A"]`, strings.ReplaceAll("SORT_RO @l BY @w:* GET @h:*->f", "@", tag))
-		wantEveryWay(c, ":3", strings.ReplaceAll("SORT @l BY @w:* STORE @to", "@", tag))
-		c.want(`["b" "c" "a"]`, "LRANGE", tag+"to", "0", "-1")
+	synctest.Test(t, func(t *testing.T) {
+		w := newTownBy(t, LayoutOf([]uint8{1}), 4, 3)
+		for i, s := range w.servers {
+			c, tag := s.dial(s.forward), "{t}"+strconv.Itoa(i)
+			fillForSort(c, tag)
+			wantEveryWay(c, `[nil "C" "A"]`, strings.ReplaceAll("SORT_RO @l BY @w:* GET @h:*->f", "@", tag))
+			wantEveryWay(c, ":3", strings.ReplaceAll("SORT @l BY @w:* STORE @to", "@", tag))
+			c.want(`["b" "c" "a"]`, "LRANGE", tag+"to", "0", "-1")
 
-		tag = "untagged" + strconv.Itoa(i)
-		fillForSort(c, tag)
-		wantEveryWay(c, `[nil "C" "A"]`, strings.ReplaceAll("SORT_RO @l BY @w:* GET @h:*->f", "@", tag))
-		wantEveryWay(c, ":3", strings.ReplaceAll("SORT @l BY @w:* STORE @to", "@", tag))
-		c.want(`["b" "c" "a"]`, "LRANGE", tag+"to", "0", "-1")
+			tag = "untagged" + strconv.Itoa(i)
+			fillForSort(c, tag)
+			wantEveryWay(c, `[nil "C" "A"]`, strings.ReplaceAll("SORT_RO @l BY @w:* GET @h:*->f", "@", tag))
+			wantEveryWay(c, ":3", strings.ReplaceAll("SORT @l BY @w:* STORE @to", "@", tag))
+			c.want(`["b" "c" "a"]`, "LRANGE", tag+"to", "0", "-1")
 
-		c.want("OK", "SELECT", "1")
-		tag = strconv.Itoa(i)
-		fillForSort(c, tag)
-		wantEveryWay(c, `["b" "c" "a"]`, "SORT "+tag+"l BY "+tag+"w:*")
-		if got := show(c.do("SWAPDB", "0", "1")); !strings.HasPrefix(got, "-ERR SWAPDB is not supported by Rondo: ") {
-			t.Errorf("SWAPDB: %s", got)
+			c.want("OK", "SELECT", "1")
+			tag = strconv.Itoa(i)
+			fillForSort(c, tag)
+			wantEveryWay(c, `["b" "c" "a"]`, "SORT "+tag+"l BY "+tag+"w:*")
+			if got := show(c.do("SWAPDB", "0", "1")); !strings.HasPrefix(got, "-ERR SWAPDB is not supported by Rondo: ") {
+				t.Errorf("SWAPDB: %s", got)
+			}
 		}
-	}
+	})
 }
 
 func TestSwapDB(t *testing.T) {

@@ -7,6 +7,7 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 
 	peerwire "github.com/rondokv/rondo/cluster/wire"
 	"github.com/rondokv/rondo/engine/object"
@@ -27,7 +28,7 @@ func addHotJobs(t *testing.T, nodes []*rig, level string, after func(c *client, 
 	seen := make([]atomic.Bool, jobs+1)
 	var clients sync.WaitGroup
 	for i := range len(nodes) * hotClients {
-		c := nodes[i%len(nodes)].dialPatient()
+		c := nodes[i%len(nodes)].dialForward()
 		clients.Go(func() {
 			for range hotRounds {
 				id := c.do("AT", level, "EVAL", addHotJob, "2", "a", "b")
@@ -40,7 +41,7 @@ func addHotJobs(t *testing.T, nodes []*rig, level string, after func(c *client, 
 		})
 	}
 	clients.Wait()
-	nodes[0].dialPatient().want(fmt.Sprintf(`["%d" :%d]`, jobs, jobs), "EVAL", "return {redis.call('get', 'a'), redis.call('llen', 'b')}", "0")
+	nodes[0].dialForward().want(fmt.Sprintf(`["%d" :%d]`, jobs, jobs), "EVAL", "return {redis.call('get', 'a'), redis.call('llen', 'b')}", "0")
 	return jobs
 }
 
@@ -70,9 +71,9 @@ func TestHotQueueRunsInBatches(t *testing.T) {
 		level    string
 		replicas int
 	}{{"QUORUM", 3}, {"ALL", 3}, {"QUORUM", 2}, {"ONE", 1}} {
-		t.Run(fmt.Sprintf("%+v", test), func(t *testing.T) {
-			w := newPatientTown(t, 3, test.replicas)
-			listener := w.servers[1].dialPatient()
+		runVirtual(t, fmt.Sprintf("%+v", test), func(t *testing.T) {
+			w := newBusyTown(t, 3, test.replicas)
+			listener := w.servers[1].dialForward()
 			listener.do("SUBSCRIBE", "added")
 			read := "ONE"
 			if test.level == "QUORUM" && test.replicas == 3 {
@@ -102,12 +103,12 @@ func TestContendersShareTransactions(t *testing.T) {
 		"a key that is read": {"EVAL", "redis.call('get', 'a') return redis.call('incr', KEYS[1])", ""},
 		"read-only scripts":  {"EVAL_RO", "redis.call('get', KEYS[1]) redis.call('get', 'a') redis.call('get', 'b') return ARGV[1] + 0", ""},
 	} {
-		t.Run(name, func(t *testing.T) {
-			w := newPatientTown(t, 3, 3)
+		runVirtual(t, name, func(t *testing.T) {
+			w := newBusyTown(t, 3, 3)
 			const all = 3 * hotClients * hotRounds
 			var clients sync.WaitGroup
 			for i := range 3 * hotClients {
-				client := w.servers[i%3].dialPatient()
+				client := w.servers[i%3].dialForward()
 				clients.Go(func() {
 					for round := 1; round <= hotRounds; round++ {
 						client.want(fmt.Sprint(":", round), c.command, c.script, "1", fmt.Sprint("own:", i), fmt.Sprint(round))
@@ -123,7 +124,7 @@ func TestContendersShareTransactions(t *testing.T) {
 				t.Errorf("%d scripts have taken %d transactions", all, runs)
 			}
 			if c.check != "" {
-				w.servers[0].dialPatient().want(fmt.Sprint(":", all), "EVAL", c.check, "0")
+				w.servers[0].dialForward().want(fmt.Sprint(":", all), "EVAL", c.check, "0")
 			}
 		})
 	}
@@ -132,25 +133,27 @@ func TestContendersShareTransactions(t *testing.T) {
 // Other transactions on the keys of a hot queue keep their own replies and errors.
 func TestHotQueueBesideOtherTransactions(t *testing.T) {
 	t.Parallel()
-	w := newPatientTown(t, 3, 3, func(o *Options) { o.Settings.Transactions = TransactionLimits{Keys: 40} })
-	var turn atomic.Int64
-	addHotJobs(t, w.servers[:2], "QUORUM", func(c *client, id string) {
-		switch turn.Add(1) % 16 {
-		case 0:
-			c.wantPrefix("-ERR the transaction touches more than 40", "EVAL", "for i = 1, 50 do redis.call('get', ARGV[1] .. i) end", "2", "a", "b", id+":")
-		case 1, 2:
-			c.want(":0", "EVAL_RO", "return redis.call('get', KEYS[1]) - redis.call('llen', KEYS[2])", "2", "a", "b")
-		case 3:
-			c.wantPrefix("-WRONGTYPE", "RPOPLPUSH", "b", "a")
-		case 4:
-			c.want(":3", "WAIT", "3", "0")
-		case 5:
-			c.want("OK", "WATCH", "job:"+id)
-			c.want(":1", "DEL", "job:"+id)
-			if got := show(c.exec("DEL a", "DEL b")); got != "nilarray" {
-				t.Errorf("after a change of a watched key: %s", got)
+	synctest.Test(t, func(t *testing.T) {
+		w := newBusyTown(t, 3, 3, func(o *Options) { o.Settings.Transactions = TransactionLimits{Keys: 40} })
+		var turn atomic.Int64
+		addHotJobs(t, w.servers[:2], "QUORUM", func(c *client, id string) {
+			switch turn.Add(1) % 16 {
+			case 0:
+				c.wantPrefix("-ERR the transaction touches more than 40", "EVAL", "for i = 1, 50 do redis.call('get', ARGV[1] .. i) end", "2", "a", "b", id+":")
+			case 1, 2:
+				c.want(":0", "EVAL_RO", "return redis.call('get', KEYS[1]) - redis.call('llen', KEYS[2])", "2", "a", "b")
+			case 3:
+				c.wantPrefix("-WRONGTYPE", "RPOPLPUSH", "b", "a")
+			case 4:
+				c.want(":3", "WAIT", "3", "0")
+			case 5:
+				c.want("OK", "WATCH", "job:"+id)
+				c.want(":1", "DEL", "job:"+id)
+				if got := show(c.exec("DEL a", "DEL b")); got != "nilarray" {
+					t.Errorf("after a change of a watched key: %s", got)
+				}
 			}
-		}
+		})
 	})
 }
 
@@ -158,9 +161,8 @@ func TestHotQueueBesideOtherTransactions(t *testing.T) {
 func TestHotQueueOutlivesItsHome(t *testing.T) {
 	t.Parallel()
 	for _, arrives := range []bool{false, true} {
-		t.Run(fmt.Sprint("the decision arrives: ", arrives), func(t *testing.T) {
-			t.Parallel() // the nodes close only when the steps for the dead node have timed out
-			w := newPatientTown(t, 3, 3)
+		runVirtual(t, fmt.Sprint("the decision arrives: ", arrives), func(t *testing.T) {
+			w := newBusyTown(t, 3, 3)
 			owners, _ := w.replicasOf("b")
 			leader := object.NodeID(owners[0] + 1)
 			var dead atomic.Bool

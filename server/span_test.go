@@ -7,6 +7,7 @@ import (
 	"strings"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 
 	"github.com/rondokv/rondo/cluster"
 	"github.com/rondokv/rondo/resp"
@@ -121,12 +122,12 @@ func TestSlotsDoNotShow(t *testing.T) {
 		level string
 		nodes int
 	}{{plainMode, "QUORUM", 5}, {clusterMode, "QUORUM", 3}, {plainMode, "LINEAR", 5}, {plainMode, "ALL", 3}} {
-		t.Run(c.port.name()+"/"+c.level, func(t *testing.T) {
+		runVirtual(t, c.port.name()+"/"+c.level, func(t *testing.T) {
 			r := newTownBy(t, LayoutOf([]uint8{1}), c.nodes, 3).servers[0]
 			twin, client := newRig(t).dialAny(), r.dial([]string{r.cluster, r.forward}[c.port])
 			client.want("OK", "CONSISTENCY", c.level)
 			if c.port == clusterMode {
-				client.want("OK", "READONLY") // or a slow run gets a nudge
+				client.want("OK", "READONLY") // or the client gets a nudge
 			}
 			for line := range strings.Lines(strings.TrimSpace(overSlots)) {
 				words := strings.Fields(line)
@@ -139,241 +140,259 @@ func TestSlotsDoNotShow(t *testing.T) {
 // Each reader of all accounts sees the same total, while clients of all nodes move money between random slots.
 func TestTransfersOverSlots(t *testing.T) {
 	t.Parallel()
-	w := newTown(t, 4, 3)
-	accounts := strings.Fields("a b c d e f")
-	var moved atomic.Int64
-	w.crowd(func(i int, c *client) {
-		rnd := rand.New(rand.NewPCG(uint64(i), 0))
-		for range 8 {
-			at := rnd.Perm(len(accounts))
-			if reply := c.exec("DECR "+accounts[at[0]], "INCR "+accounts[at[1]], "INCR moved"); reply.Kind != resp.KindArray {
-				t.Errorf("a transfer: %s", show(reply))
-				return
+	synctest.Test(t, func(t *testing.T) {
+		w := newBusyTown(t, 4, 3)
+		accounts := strings.Fields("a b c d e f")
+		var moved atomic.Int64
+		w.crowd(func(i int, c *client) {
+			rnd := rand.New(rand.NewPCG(uint64(i), 0))
+			for range 8 {
+				at := rnd.Perm(len(accounts))
+				if reply := c.exec("DECR "+accounts[at[0]], "INCR "+accounts[at[1]], "INCR moved"); reply.Kind != resp.KindArray {
+					t.Errorf("a transfer: %s", show(reply))
+					return
+				}
+				moved.Add(1)
+				reply := c.exec("MGET " + strings.Join(accounts, " "))
+				if reply.Kind != resp.KindArray {
+					t.Errorf("a read: %s", show(reply))
+					return
+				}
+				total := 0
+				for _, balance := range reply.Elems[0].Elems {
+					n, _ := strconv.Atoi(balance.Str)
+					total += n
+				}
+				if total != 0 {
+					t.Errorf("a part of a transfer shows: %s", show(reply))
+				}
 			}
-			moved.Add(1)
-			reply := c.exec("MGET " + strings.Join(accounts, " "))
-			if reply.Kind != resp.KindArray {
-				t.Errorf("a read: %s", show(reply))
-				return
-			}
-			total := 0
-			for _, balance := range reply.Elems[0].Elems {
-				n, _ := strconv.Atoi(balance.Str)
-				total += n
-			}
-			if total != 0 {
-				t.Errorf("a part of a transfer shows: %s", show(reply))
-			}
-		}
+		})
+		w.servers[0].dialAny().want(fmt.Sprintf(`"%d"`, moved.Load()), "GET", "moved")
 	})
-	w.servers[0].dialAny().want(fmt.Sprintf(`"%d"`, moved.Load()), "GET", "moved")
 }
 
 // The level, the settings, the port and the commands decide whether an operation runs slot by slot.
 func TestWhatRunsBySlot(t *testing.T) {
 	t.Parallel()
-	const multi, read = "MULTI|SET a 1|SET b 1|EXEC", "XREAD STREAMS x y 0 0"
-	r := newTown(t, 3, 3, linearRules).servers[0]
-	for _, c := range []struct {
-		level, lines             string
-		bySetting, plain, atPort bool
-		spans                    int
-	}{
-		{level: "QUORUM", lines: multi, spans: 1},
-		{level: "TWO", lines: multi, spans: 1},
-		{level: "ONE", lines: multi},
-		{level: "QUORUM/SLOPPY", lines: multi},
-		{level: "READ ONE", lines: multi, spans: 1},
-		{level: "READ ONE", lines: "MULTI|GET a|GET b|EXEC"},
-		{level: "QUORUM", lines: multi, bySetting: true},
-		{level: "QUORUM", lines: multi, plain: true},
-		{level: "LINEAR", lines: multi, bySetting: true, plain: true, spans: 1},
-		{level: "ONE", lines: multi, bySetting: true, atPort: true, spans: 1},
-		{level: "ONE", lines: "WATCH a|" + multi, bySetting: true, spans: 1},
-		{level: "ONE", lines: "MULTI|SET a 1|RENAME a b|EXEC", bySetting: true, spans: 1},
-		{level: "ONE", lines: "MULTI|SET a 1|EVAL return(redis.call('get',KEYS[1])) 1 b|EXEC", bySetting: true, spans: 1},
-		{level: "ONE", lines: "MSETNX a 1 b 1", spans: 1},
-		{level: "QUORUM", lines: "MULTI|SET a 1|INCR a|EXEC"},
-		{level: "QUORUM", lines: read, spans: 1},
-		{level: "QUORUM", lines: read, bySetting: true},
-		{level: "ALL", lines: "MSET a 1 b 1|MGET a b|EXISTS a b|TOUCH a b|DEL a b|UNLINK a b"},
-		{level: "LINEAR", lines: "MSET a 1 b 1|MGET a b|EXISTS a b|TOUCH a b|DEL a b|UNLINK a b", spans: 6},
-		{lines: "MSET a 1 linear:b 1", spans: 1},
-		{level: "QUORUM", lines: "RPUSH l 1|BLPOP none l 0"},
-		{level: "LINEAR", lines: "RPUSH l 1|BLPOP none l 0", spans: 1},
-		{level: "QUORUM", lines: "BLMOVE none l LEFT LEFT 0.01"},
-	} {
-		set := r.srv.Settings()
-		set.MultiBySlot, set.PlainTransactions = c.bySetting, c.plain
-		r.srv.apply(set)
-		client := r.dial(r.forward)
-		if c.atPort {
-			client = r.dial(r.cluster)
-		}
-		client.want("OK", "CONFIG", "RESETSTAT")
-		client.do(strings.Fields("CONSISTENCY " + c.level)...)
-		for line := range strings.SplitSeq(c.lines, "|") {
-			if reply := client.do(strings.Fields(line)...); reply.IsError() {
-				t.Errorf("%+v: %s: %s", c, line, show(reply))
+	synctest.Test(t, func(t *testing.T) {
+		const multi, read = "MULTI|SET a 1|SET b 1|EXEC", "XREAD STREAMS x y 0 0"
+		r := newTown(t, 3, 3, linearRules).servers[0]
+		for _, c := range []struct {
+			level, lines             string
+			bySetting, plain, atPort bool
+			spans                    int
+		}{
+			{level: "QUORUM", lines: multi, spans: 1},
+			{level: "TWO", lines: multi, spans: 1},
+			{level: "ONE", lines: multi},
+			{level: "QUORUM/SLOPPY", lines: multi},
+			{level: "READ ONE", lines: multi, spans: 1},
+			{level: "READ ONE", lines: "MULTI|GET a|GET b|EXEC"},
+			{level: "QUORUM", lines: multi, bySetting: true},
+			{level: "QUORUM", lines: multi, plain: true},
+			{level: "LINEAR", lines: multi, bySetting: true, plain: true, spans: 1},
+			{level: "ONE", lines: multi, bySetting: true, atPort: true, spans: 1},
+			{level: "ONE", lines: "WATCH a|" + multi, bySetting: true, spans: 1},
+			{level: "ONE", lines: "MULTI|SET a 1|RENAME a b|EXEC", bySetting: true, spans: 1},
+			{level: "ONE", lines: "MULTI|SET a 1|EVAL return(redis.call('get',KEYS[1])) 1 b|EXEC", bySetting: true, spans: 1},
+			{level: "ONE", lines: "MSETNX a 1 b 1", spans: 1},
+			{level: "QUORUM", lines: "MULTI|SET a 1|INCR a|EXEC"},
+			{level: "QUORUM", lines: read, spans: 1},
+			{level: "QUORUM", lines: read, bySetting: true},
+			{level: "ALL", lines: "MSET a 1 b 1|MGET a b|EXISTS a b|TOUCH a b|DEL a b|UNLINK a b"},
+			{level: "LINEAR", lines: "MSET a 1 b 1|MGET a b|EXISTS a b|TOUCH a b|DEL a b|UNLINK a b", spans: 6},
+			{lines: "MSET a 1 linear:b 1", spans: 1},
+			{level: "QUORUM", lines: "RPUSH l 1|BLPOP none l 0"},
+			{level: "LINEAR", lines: "RPUSH l 1|BLPOP none l 0", spans: 1},
+			{level: "QUORUM", lines: "BLMOVE none l LEFT LEFT 0.01"},
+		} {
+			set := r.srv.Settings()
+			set.MultiBySlot, set.PlainTransactions = c.bySetting, c.plain
+			r.srv.apply(set)
+			client := r.dial(r.forward)
+			if c.atPort {
+				client = r.dial(r.cluster)
+			}
+			client.want("OK", "CONFIG", "RESETSTAT")
+			client.do(strings.Fields("CONSISTENCY " + c.level)...)
+			for line := range strings.SplitSeq(c.lines, "|") {
+				if reply := client.do(strings.Fields(line)...); reply.IsError() {
+					t.Errorf("%+v: %s: %s", c, line, show(reply))
+				}
+			}
+			if got := infoOf(t, client, "spanning_transactions"); got != strconv.Itoa(c.spans) {
+				t.Errorf("%+v: %s spanning transactions", c, got)
 			}
 		}
-		if got := infoOf(t, client, "spanning_transactions"); got != strconv.Itoa(c.spans) {
-			t.Errorf("%+v: %s spanning transactions", c, got)
-		}
-	}
+	})
 }
 
 func TestMultiAtTheClusterPort(t *testing.T) {
-	w := newTown(t, 5, 3)
-	_, other := w.replicasOf("a")
-	c := w.servers[other].dial(w.servers[other].cluster)
-	c.wantError("MOVED", "WATCH", "a")
-	if got := show(c.exec("SET a 1", "INCR a")); !strings.HasPrefix(got, "-MOVED ") {
-		t.Errorf("a transaction in one slot of other nodes: %s", got)
-	}
-	if got := show(c.exec("INCR a", "INCR b")); got != "[:1 :1]" {
-		t.Errorf("a transaction over several slots: %s", got)
-	}
-	c.want("OK", "WATCH", "a", "b")
-	w.servers[0].dial(w.servers[0].forward).want(":2", "INCR", "b")
-	if got := show(c.exec("INCR a")); got != "nilarray" {
-		t.Errorf("after a change of a watched key: %s", got)
-	}
-	c.want("OK", "RENAME", "a", "b")
+	synctest.Test(t, func(t *testing.T) {
+		w := newTown(t, 5, 3)
+		_, other := w.replicasOf("a")
+		c := w.servers[other].dial(w.servers[other].cluster)
+		c.wantError("MOVED", "WATCH", "a")
+		if got := show(c.exec("SET a 1", "INCR a")); !strings.HasPrefix(got, "-MOVED ") {
+			t.Errorf("a transaction in one slot of other nodes: %s", got)
+		}
+		if got := show(c.exec("INCR a", "INCR b")); got != "[:1 :1]" {
+			t.Errorf("a transaction over several slots: %s", got)
+		}
+		c.want("OK", "WATCH", "a", "b")
+		w.servers[0].dial(w.servers[0].forward).want(":2", "INCR", "b")
+		if got := show(c.exec("INCR a")); got != "nilarray" {
+			t.Errorf("after a change of a watched key: %s", got)
+		}
+		c.want("OK", "RENAME", "a", "b")
+	})
 }
 
 // A move between two slots waits for its source, at any level.
 func TestMoveWaitsOverSlots(t *testing.T) {
-	w := newTown(t, 5, 3)
-	r := w.servers[0]
-	c := r.dial(r.forward)
-	for i, at := range []string{"QUORUM", "LINEAR"} {
-		waiter := r.waits(c, "1", "AT", at, "BRPOPLPUSH", "a", "b", "0")
-		c.want(":1", "AT", at, "RPUSH", "a", "job")
-		waiter.next(`"job"`)
-		c.want(":0", "LLEN", "a")
-		c.want(fmt.Sprint(":", i+1), "LLEN", "b")
-	}
+	synctest.Test(t, func(t *testing.T) {
+		w := newTown(t, 5, 3)
+		r := w.servers[0]
+		c := r.dial(r.forward)
+		for i, at := range []string{"QUORUM", "LINEAR"} {
+			waiter := r.waits(c, "1", "AT", at, "BRPOPLPUSH", "a", "b", "0")
+			c.want(":1", "AT", at, "RPUSH", "a", "job")
+			waiter.next(`"job"`)
+			c.want(":0", "LLEN", "a")
+			c.want(fmt.Sprint(":", i+1), "LLEN", "b")
+		}
+	})
 }
 
 func TestLimitsOfTransactions(t *testing.T) {
-	r := newTown(t, 3, 3, func(o *Options) { o.Settings.Transactions = TransactionLimits{Keys: 2, Bytes: 4096} }).servers[0]
-	c, listener := r.dial(r.forward), r.dial(r.forward)
-	const tooMany = "-ERR the transaction touches more than 2 keys, the limit of transaction-max-keys; nothing was written"
-	c.want(tooMany, "MSETNX", "a", "1", "b", "2", "c", "3")
-	c.want("-ERR the transaction reads and writes more than 4096 bytes, the limit of transaction-max-bytes; nothing was written",
-		"MSETNX", "a", strings.Repeat("x", 5000), "b", "2")
-	listener.do("SUBSCRIBE", "news")
-	if got := show(c.exec("SET a 1", "SET b 1", "SET c 1", "PUBLISH news early")); got != tooMany {
-		t.Errorf("EXEC: %s", got)
-	}
-	c.want(":0", "EXISTS", "a", "b", "c")
-	c.want(":1", "MSETNX", "a", "1", "b", "2")
-	c.do("PUBLISH", "news", "late")
-	listener.next(`["message" "news" "late"]`)
+	synctest.Test(t, func(t *testing.T) {
+		r := newTown(t, 3, 3, func(o *Options) { o.Settings.Transactions = TransactionLimits{Keys: 2, Bytes: 4096} }).servers[0]
+		c, listener := r.dial(r.forward), r.dial(r.forward)
+		const tooMany = "-ERR the transaction touches more than 2 keys, the limit of transaction-max-keys; nothing was written"
+		c.want(tooMany, "MSETNX", "a", "1", "b", "2", "c", "3")
+		c.want("-ERR the transaction reads and writes more than 4096 bytes, the limit of transaction-max-bytes; nothing was written",
+			"MSETNX", "a", strings.Repeat("x", 5000), "b", "2")
+		listener.do("SUBSCRIBE", "news")
+		if got := show(c.exec("SET a 1", "SET b 1", "SET c 1", "PUBLISH news early")); got != tooMany {
+			t.Errorf("EXEC: %s", got)
+		}
+		c.want(":0", "EXISTS", "a", "b", "c")
+		c.want(":1", "MSETNX", "a", "1", "b", "2")
+		c.do("PUBLISH", "news", "late")
+		listener.next(`["message" "news" "late"]`)
+	})
 }
 
 func TestCostOfTransactionsShows(t *testing.T) {
-	ln := listen(t)
-	admin := ln
-	r := newTown(t, 3, 3, func(o *Options) { o.Settings.SlowlogSlowerThan, o.Admin, admin = 0, admin, nil }).servers[0]
-	c := r.dial(r.forward)
-	logged := func(want string) {
-		t.Helper()
-		if entry := c.do("SLOWLOG", "GET", "1").Elems[0]; len(entry.Elems) != 6 || show(entry.Elems[3]) != want {
-			t.Errorf("the slow log has %s, want %s", show(entry), want)
+	synctest.Test(t, func(t *testing.T) {
+		ln := listen(t)
+		admin := ln
+		r := newTown(t, 3, 3, func(o *Options) { o.Settings.SlowlogSlowerThan, o.Admin, admin = 0, admin, nil }).servers[0]
+		c := r.dial(r.forward)
+		logged := func(want string) {
+			t.Helper()
+			if entry := c.do("SLOWLOG", "GET", "1").Elems[0]; len(entry.Elems) != 6 || show(entry.Elems[3]) != want {
+				t.Errorf("the slow log has %s, want %s", show(entry), want)
+			}
 		}
-	}
-	c.want(":1", "MSETNX", "a", "1", "b", "2", "{b}2", "3")
-	logged(`["MSETNX" "a" "1" "b" "2" "{b}2" "3" "... (partitions: 2)"]`)
-	c.exec("GET a", "GET b", "GET c")
-	logged(`["GET" "c" "... (partitions: 3)"]`)
-	c.do("GET", "a")
-	logged(`["GET" "a"]`)
-	page := fetch(t, "http://"+ln.Addr().String()+"/metrics")
-	for _, want := range []string{`_bucket{le="1"} 0`, `_bucket{le="2"} 1`, `_bucket{le="4"} 2`, "_sum 5", "_count 2"} {
-		if !strings.Contains(page, "rondo_transaction_partitions"+want+"\n") {
-			t.Errorf("/metrics has no rondo_transaction_partitions%s", want)
+		c.want(":1", "MSETNX", "a", "1", "b", "2", "{b}2", "3")
+		logged(`["MSETNX" "a" "1" "b" "2" "{b}2" "3" "... (partitions: 2)"]`)
+		c.exec("GET a", "GET b", "GET c")
+		logged(`["GET" "c" "... (partitions: 3)"]`)
+		c.do("GET", "a")
+		logged(`["GET" "a"]`)
+		page := fetch(t, "http://"+ln.Addr().String()+"/metrics")
+		for _, want := range []string{`_bucket{le="1"} 0`, `_bucket{le="2"} 1`, `_bucket{le="4"} 2`, "_sum 5", "_count 2"} {
+			if !strings.Contains(page, "rondo_transaction_partitions"+want+"\n") {
+				t.Errorf("/metrics has no rondo_transaction_partitions%s", want)
+			}
 		}
-	}
+	})
 }
 
 // WAIT, keyspace events and client-side caches take part in a transaction over several slots.
 func TestEffectsOfTransactions(t *testing.T) {
-	w := newTown(t, 5, 3, func(o *Options) { o.Settings.KeyEvents = "KA" })
-	_, other := w.replicasOf("a")
-	r, far := w.servers[other], w.servers[(other+1)%5]
-	c, listener := r.resp3(r.forward), far.dial(far.forward)
-	listener.do("PSUBSCRIBE", "__key*")
-	c.want(":1", "AT", "ONE", "MSETNX", "a", "1", "b", "2")
-	c.want(":2", "WAIT", "0", "0") // the level was raised
-	c.want(":3", "WAIT", "3", "0")
-	c.exec("RENAME a c", "DEL b")
-	listener.nextEvents("__keyspace@0__:a set", "__keyspace@0__:b set", "__keyspace@0__:a rename_from", "__keyspace@0__:c rename_to", "__keyspace@0__:b del")
+	synctest.Test(t, func(t *testing.T) {
+		w := newTown(t, 5, 3, func(o *Options) { o.Settings.KeyEvents = "KA" })
+		_, other := w.replicasOf("a")
+		r, far := w.servers[other], w.servers[(other+1)%5]
+		c, listener := r.resp3(r.forward), far.dial(far.forward)
+		listener.do("PSUBSCRIBE", "__key*")
+		c.want(":1", "AT", "ONE", "MSETNX", "a", "1", "b", "2")
+		c.want(":2", "WAIT", "0", "0") // the level was raised
+		c.want(":3", "WAIT", "3", "0")
+		c.exec("RENAME a c", "DEL b")
+		listener.nextEvents("__keyspace@0__:a set", "__keyspace@0__:b set", "__keyspace@0__:a rename_from", "__keyspace@0__:c rename_to", "__keyspace@0__:b del")
 
-	// This node would not hear of a change of a.
-	c.want("OK", "CLIENT", "TRACKING", "ON")
-	c.want(`""`, "LCS", "a", "z")
-	c.next(`["invalidate" ["a"]]`)
-	c.next(`["invalidate" ["z"]]`)
+		// This node would not hear of a change of a.
+		c.want("OK", "CLIENT", "TRACKING", "ON")
+		c.want(`""`, "LCS", "a", "z")
+		c.next(`["invalidate" ["a"]]`)
+		c.next(`["invalidate" ["z"]]`)
+	})
 }
 
 func TestFailuresOfTransactions(t *testing.T) {
-	w := newTown(t, 3, 3)
-	r := w.servers[0]
-	c := r.dial(r.forward)
-	for i := range w.broken {
-		w.broken[i].Store(&errTownFull)
-	}
-	for _, r := range w.servers {
-		r.dial(r.forward).want("-"+string(resp.ErrDiskFull), "MSETNX", "a", "1", "b", "2")
-	}
-	for i := range w.broken {
-		w.broken[i].Store(nil)
-	}
-	for _, r := range w.servers {
-		r.dial(r.forward).wantError(`ERR the key "linear:b" has a prefix rule`, "MSETNX", "a", "1", "linear:b", "2")
-	}
-	w.kill(2, 2)
-	c.want(":1", "MSETNX", "a", "1", "b", "2")
-	w.kill(1, 3)
-	const why = "UNAVAILABLE need 2 of 3 replicas, 1 reachable"
-	c.want("-"+why, "AT", "ONE", "RENAME", "a", "b")
-	r.dial(r.cluster).want("-CLUSTERDOWN "+why, "RENAME", "a", "b")
-	if got := show(c.exec("INCR a", "PING", "INCR b")); got != "-"+why {
-		t.Errorf("EXEC: %s", got)
-	}
-	if got := r.srv.levels[counter.Write][counter.LevelIndex(defaultLevels().Write)].Unavailable.Load(); got != 2 {
-		t.Errorf("%d writes at QUORUM count as unavailable", got)
-	}
-	c.want(`["1" "2"]`, "AT", "ONE", "MGET", "a", "b")
+	synctest.Test(t, func(t *testing.T) {
+		w := newTown(t, 3, 3)
+		r := w.servers[0]
+		c := r.dial(r.forward)
+		for i := range w.broken {
+			w.broken[i].Store(&errTownFull)
+		}
+		for _, r := range w.servers {
+			r.dial(r.forward).want("-"+string(resp.ErrDiskFull), "MSETNX", "a", "1", "b", "2")
+		}
+		for i := range w.broken {
+			w.broken[i].Store(nil)
+		}
+		for _, r := range w.servers {
+			r.dial(r.forward).wantError(`ERR the key "linear:b" has a prefix rule`, "MSETNX", "a", "1", "linear:b", "2")
+		}
+		w.kill(2, 2)
+		c.want(":1", "MSETNX", "a", "1", "b", "2")
+		w.kill(1, 3)
+		const why = "UNAVAILABLE need 2 of 3 replicas, 1 reachable"
+		c.want("-"+why, "AT", "ONE", "RENAME", "a", "b")
+		r.dial(r.cluster).want("-CLUSTERDOWN "+why, "RENAME", "a", "b")
+		if got := show(c.exec("INCR a", "PING", "INCR b")); got != "-"+why {
+			t.Errorf("EXEC: %s", got)
+		}
+		if got := r.srv.levels[counter.Write][counter.LevelIndex(defaultLevels().Write)].Unavailable.Load(); got != 2 {
+			t.Errorf("%d writes at QUORUM count as unavailable", got)
+		}
+		c.want(`["1" "2"]`, "AT", "ONE", "MGET", "a", "b")
+	})
 }
 
 // A transaction whose write is refused publishes nothing, wherever the message stands and however the transaction is divided.
 func TestRefusedTransactionPublishesNothing(t *testing.T) {
-	w := newTown(t, 3, 3)
-	r := w.servers[0]
-	c, listener := r.dial(r.forward), r.dial(r.forward)
-	listener.do("SUBSCRIBE", "done")
-	w.kill(2, 2)
-	w.kill(1, 3)
-	for _, queue := range [][]string{
-		{"SET a 1", "PUBLISH done early"},
-		{"PUBLISH done early", "SET a 1"},
-		{"EVAL redis.call('publish','done','early') 0", "SET a 1"},
-		{"PUBLISH done early", "CLIENT ID", "SET a 1"},
-		{"CLIENT ID", "SET a 1", "SET b 1", "PUBLISH done early"},
-		{"SET a 1", "CLIENT SETNAME early", "PUBLISH done early"},
-	} {
-		if got := show(c.exec(queue...)); !strings.Contains(got, "UNAVAILABLE") || !strings.Contains(got, string(errSkipped)) {
-			t.Errorf("%q: %s", queue, got)
+	synctest.Test(t, func(t *testing.T) {
+		w := newTown(t, 3, 3)
+		r := w.servers[0]
+		c, listener := r.dial(r.forward), r.dial(r.forward)
+		listener.do("SUBSCRIBE", "done")
+		w.kill(2, 2)
+		w.kill(1, 3)
+		for _, queue := range [][]string{
+			{"SET a 1", "PUBLISH done early"},
+			{"PUBLISH done early", "SET a 1"},
+			{"EVAL redis.call('publish','done','early') 0", "SET a 1"},
+			{"PUBLISH done early", "CLIENT ID", "SET a 1"},
+			{"CLIENT ID", "SET a 1", "SET b 1", "PUBLISH done early"},
+			{"SET a 1", "CLIENT SETNAME early", "PUBLISH done early"},
+		} {
+			if got := show(c.exec(queue...)); !strings.Contains(got, "UNAVAILABLE") || !strings.Contains(got, string(errSkipped)) {
+				t.Errorf("%q: %s", queue, got)
+			}
 		}
-	}
-	if name := show(c.do("CLIENT", "GETNAME")); strings.Contains(name, "early") {
-		t.Errorf("a command after the refused write has set the name %s", name)
-	}
-	c.exec("PUBLISH done late")
-	listener.next(`["message" "done" "late"]`)
+		if name := show(c.do("CLIENT", "GETNAME")); strings.Contains(name, "early") {
+			t.Errorf("a command after the refused write has set the name %s", name)
+		}
+		c.exec("PUBLISH done late")
+		listener.next(`["message" "done" "late"]`)
+	})
 }
 
 // A server can be wrong about whether its node is standalone. The operation runs once all the same.
@@ -385,12 +404,12 @@ func TestSpansWhileNodesJoinAndLeave(t *testing.T) {
 		INCR a -> QUEUED
 		INCR b -> QUEUED
 		EXEC -> [:2 :3]`
-	t.Run("a node has joined", func(t *testing.T) {
+	runVirtual(t, "a node has joined", func(t *testing.T) {
 		w := newTown(t, 3, 3)
 		w.maps[0].now.Store(mustTopology(t, view(1, 1)))
 		tellLines(t, w.servers[0].dialAny(), "", story)
 	})
-	t.Run("the others have left", func(t *testing.T) {
+	runVirtual(t, "the others have left", func(t *testing.T) {
 		r := newRingRig(t, view(3, 3))
 		c := r.dial(r.forward)
 		tellLines(t, c, "", story)

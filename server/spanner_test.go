@@ -3,19 +3,21 @@ package server
 import (
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 
 	"github.com/rondokv/rondo/cluster"
 )
 
 // A program can turn transactions over several slots off. Operations are then split or refused.
 func TestSpannerThatIsNotReady(t *testing.T) {
-	w := newTown(t, 3, 3, func(o *Options) {
-		o.Spanner = SpannerOf(o.Node.(*cluster.Node))
-		o.Spanner.Ready = func() bool { return false }
-	})
-	r := w.servers[0]
-	c := r.dial(r.forward)
-	tellLines(t, c, "", `
+	synctest.Test(t, func(t *testing.T) {
+		w := newTown(t, 3, 3, func(o *Options) {
+			o.Spanner = SpannerOf(o.Node.(*cluster.Node))
+			o.Spanner.Ready = func() bool { return false }
+		})
+		r := w.servers[0]
+		c := r.dial(r.forward)
+		tellLines(t, c, "", `
 		SELECT 3 -> OK
 		RENAME a b -> `+crossSlotReply+`
 		AT LINEAR RENAME a b -> `+crossSlotReply+`
@@ -34,43 +36,46 @@ func TestSpannerThatIsNotReady(t *testing.T) {
 		SET b 3 -> QUEUED
 		EXEC -> `+crossSlotReply+`
 		MGET a b -> ["1" "2"]`)
-	c.want(crossSlotReply, "EVAL", "redis.call('incr', KEYS[1]) return redis.call('incr', KEYS[2])", "2", "a", "b")
-	c.want(crossSlotReply, "EVAL", "redis.call('incr', ARGV[1]) return redis.call('incr', ARGV[2])", "0", "a", "b")
-	if got := show(r.dial(r.cluster).exec("INCR a", "INCR b")); got != crossSlotReply {
-		t.Errorf("EXEC on the cluster port: %s", got)
-	}
+		c.want(crossSlotReply, "EVAL", "redis.call('incr', KEYS[1]) return redis.call('incr', KEYS[2])", "2", "a", "b")
+		c.want(crossSlotReply, "EVAL", "redis.call('incr', ARGV[1]) return redis.call('incr', ARGV[2])", "0", "a", "b")
+		if got := show(r.dial(r.cluster).exec("INCR a", "INCR b")); got != crossSlotReply {
+			t.Errorf("EXEC on the cluster port: %s", got)
+		}
+	})
 }
 
 func TestSpannerRunsEveryTransaction(t *testing.T) {
-	var runs atomic.Int64
-	var refuse atomic.Bool
-	w := newTown(t, 3, 3, func(o *Options) {
-		o.Spanner = SpannerOf(o.Node.(*cluster.Node))
-		run := o.Spanner.Run
-		o.Spanner.Run = func(spans []*cluster.Span) {
-			runs.Add(int64(len(spans)))
-			if refuse.Load() {
-				spans[0].Err = cluster.ErrRingChanging
-				return
+	synctest.Test(t, func(t *testing.T) {
+		var runs atomic.Int64
+		var refuse atomic.Bool
+		w := newTown(t, 3, 3, func(o *Options) {
+			o.Spanner = SpannerOf(o.Node.(*cluster.Node))
+			run := o.Spanner.Run
+			o.Spanner.Run = func(spans []*cluster.Span) {
+				runs.Add(int64(len(spans)))
+				if refuse.Load() {
+					spans[0].Err = cluster.ErrRingChanging
+					return
+				}
+				run(spans)
 			}
-			run(spans)
-		}
-	})
-	c := w.servers[0].dial(w.servers[0].forward)
-	tellLines(t, c, "", `
+		})
+		c := w.servers[0].dial(w.servers[0].forward)
+		tellLines(t, c, "", `
 		SET a 1 -> OK
 		RENAME a b -> OK
 		MULTI -> OK
 		INCR a -> QUEUED
 		INCR b -> QUEUED
 		EXEC -> [:1 :2]`)
-	c.want(":3", "EVAL", "redis.call('incr', KEYS[1]) return redis.call('incr', KEYS[2])", "2", "a", "b")
-	if runs.Load() != 3 {
-		t.Errorf("the Spanner has run %d transactions, want 3", runs.Load())
-	}
-	refuse.Store(true)
-	if got := c.do("RENAME", "a", "b"); !got.IsError() {
-		t.Errorf("the Spanner's error became %s", show(got))
-	}
-	c.want(`["2" "3"]`, "MGET", "a", "b")
+		c.want(":3", "EVAL", "redis.call('incr', KEYS[1]) return redis.call('incr', KEYS[2])", "2", "a", "b")
+		if runs.Load() != 3 {
+			t.Errorf("the Spanner has run %d transactions, want 3", runs.Load())
+		}
+		refuse.Store(true)
+		if got := c.do("RENAME", "a", "b"); !got.IsError() {
+			t.Errorf("the Spanner's error became %s", show(got))
+		}
+		c.want(`["2" "3"]`, "MGET", "a", "b")
+	})
 }

@@ -3,9 +3,9 @@ package server
 import (
 	"bytes"
 	"fmt"
-	"runtime"
 	"strings"
 	"testing"
+	"testing/synctest"
 
 	"github.com/rondokv/rondo/cluster"
 	"github.com/rondokv/rondo/cluster/ring"
@@ -24,123 +24,135 @@ func streamTowns(t *testing.T) []*town {
 
 // An entry reaches every reader, on every node, and $ stays the id that it was when the reader began.
 func TestEveryReaderGetsAnEntry(t *testing.T) {
-	for _, w := range streamTowns(t) {
-		nodes := len(w.servers)
-		c := w.servers[0].dial(w.servers[0].forward)
-		c.want(`"1-0"`, "XADD", "s", "1", "f", "v")
-		var all []*client
-		for i := range 10 {
-			r := w.servers[i%nodes]
-			all = append(all, r.waits(r.dial(r.forward), fmt.Sprint(1+i/nodes), "XREAD", "BLOCK", "0", "STREAMS", "other", "s", "$", "$"))
+	synctest.Test(t, func(t *testing.T) {
+		for _, w := range streamTowns(t) {
+			nodes := len(w.servers)
+			c := w.servers[0].dial(w.servers[0].forward)
+			c.want(`"1-0"`, "XADD", "s", "1", "f", "v")
+			var all []*client
+			for i := range 10 {
+				r := w.servers[i%nodes]
+				all = append(all, r.waits(r.dial(r.forward), fmt.Sprint(1+i/nodes), "XREAD", "BLOCK", "0", "STREAMS", "other", "s", "$", "$"))
+			}
+			c.want(`"2-0"`, "XADD", "s", "2", "f", "v")
+			for _, reader := range all {
+				reader.next("[" + oneEntry("s", "2-0") + "]")
+			}
 		}
-		c.want(`"2-0"`, "XADD", "s", "2", "f", "v")
-		for _, reader := range all {
-			reader.next("[" + oneEntry("s", "2-0") + "]")
-		}
-	}
+	})
 }
 
 func TestReadsOfSeveralSlots(t *testing.T) {
-	for _, w := range streamTowns(t) {
-		r := w.servers[0]
-		c := r.dial(r.forward)
-		for _, key := range []string{"{a}1", "b", "{a}2"} {
-			c.want(`"1-0"`, "XADD", key, "1", "f", "v")
-		}
-		c.want("OK", "SET", "text", "v")
-		all := "[" + oneEntry("{a}1", "1-0") + " " + oneEntry("b", "1-0") + " " + oneEntry("{a}2", "1-0") + "]"
-		for _, port := range []string{r.forward, r.cluster} {
-			reader := r.dial(port)
-			for _, head := range []string{"XREAD", "XREAD BLOCK 1"} {
-				reader.want(all, strings.Fields(head+" STREAMS {a}1 none b {a}2 0 0 0 0")...)
-				reader.want("nilarray", strings.Fields(head+" STREAMS {a}1 b 1 $")...)
-				reader.want("-"+string(resp.ErrWrongType), strings.Fields(head+" STREAMS b text 0 $")...)
+	synctest.Test(t, func(t *testing.T) {
+		for _, w := range streamTowns(t) {
+			r := w.servers[0]
+			c := r.dial(r.forward)
+			for _, key := range []string{"{a}1", "b", "{a}2"} {
+				c.want(`"1-0"`, "XADD", key, "1", "f", "v")
 			}
-		}
-		for _, run := range []way{inMulti, inScript} {
-			c.want(":0", "DEL", "{c}")
-			if got := run(c, strings.Fields("XREAD BLOCK 0 STREAMS {c} $"))[0]; !got.IsNil() {
-				t.Errorf("a read that must not wait: %s", show(got))
+			c.want("OK", "SET", "text", "v")
+			all := "[" + oneEntry("{a}1", "1-0") + " " + oneEntry("b", "1-0") + " " + oneEntry("{a}2", "1-0") + "]"
+			for _, port := range []string{r.forward, r.cluster} {
+				reader := r.dial(port)
+				for _, head := range []string{"XREAD", "XREAD BLOCK 1"} {
+					reader.want(all, strings.Fields(head+" STREAMS {a}1 none b {a}2 0 0 0 0")...)
+					reader.want("nilarray", strings.Fields(head+" STREAMS {a}1 b 1 $")...)
+					reader.want("-"+string(resp.ErrWrongType), strings.Fields(head+" STREAMS b text 0 $")...)
+				}
 			}
+			for _, run := range []way{inMulti, inScript} {
+				c.want(":0", "DEL", "{c}")
+				if got := run(c, strings.Fields("XREAD BLOCK 0 STREAMS {c} $"))[0]; !got.IsNil() {
+					t.Errorf("a read that must not wait: %s", show(got))
+				}
+			}
+			if got := show(inMulti(c, strings.Fields("XREAD STREAMS {a}1 b {a}2 0 0 0"))[0]); got != all {
+				t.Errorf("in a transaction: %s", got)
+			}
+			c.want("["+oneEntry("b", "1-0")+"]", "EVAL", "return redis.call('XREAD', 'STREAMS', KEYS[1], 0)", "1", "b")
+			c.do("HELLO", "3")
+			c.want(`{"b" [["1-0" ["f" "v"]]]}`, "XREAD", "STREAMS", "b", "none", "0", "0")
 		}
-		if got := show(inMulti(c, strings.Fields("XREAD STREAMS {a}1 b {a}2 0 0 0"))[0]); got != all {
-			t.Errorf("in a transaction: %s", got)
-		}
-		c.want("["+oneEntry("b", "1-0")+"]", "EVAL", "return redis.call('XREAD', 'STREAMS', KEYS[1], 0)", "1", "b")
-		c.do("HELLO", "3")
-		c.want(`{"b" [["1-0" ["f" "v"]]]}`, "XREAD", "STREAMS", "b", "none", "0", "0")
-	}
+	})
 }
 
 // Slot by slot, the error of one slot gives way only to new entries of another, since the group would not deliver them again.
 func TestGroupReadWithAFailingSlot(t *testing.T) {
-	r := newTown(t, 3, 3, multiBySlot).servers[0]
-	c := r.dial(r.forward)
-	c.want(`"1-0"`, "XADD", "a", "1", "f", "v")
-	c.want("OK", "XGROUP", "CREATE", "a", "g", "0")
-	noGroup := "-" + string(resp.NoGroupToRead([]byte("b"), []byte("g")))
-	c.want("["+oneEntry("a", "1-0")+"]", strings.Fields("XREADGROUP GROUP g x STREAMS a b > >")...)
-	c.want(noGroup, strings.Fields("XREADGROUP GROUP g x STREAMS a b > >")...)
-	c.want(noGroup, strings.Fields("XREADGROUP GROUP g x STREAMS a b 0 0")...)
+	synctest.Test(t, func(t *testing.T) {
+		r := newTown(t, 3, 3, multiBySlot).servers[0]
+		c := r.dial(r.forward)
+		c.want(`"1-0"`, "XADD", "a", "1", "f", "v")
+		c.want("OK", "XGROUP", "CREATE", "a", "g", "0")
+		noGroup := "-" + string(resp.NoGroupToRead([]byte("b"), []byte("g")))
+		c.want("["+oneEntry("a", "1-0")+"]", strings.Fields("XREADGROUP GROUP g x STREAMS a b > >")...)
+		c.want(noGroup, strings.Fields("XREADGROUP GROUP g x STREAMS a b > >")...)
+		c.want(noGroup, strings.Fields("XREADGROUP GROUP g x STREAMS a b 0 0")...)
+	})
 }
 
 // A generated id differs in each run of a script, so the script cannot wait for replicas to be asked about that entry.
 func TestScriptDeletesItsOwnEntry(t *testing.T) {
-	w := newTown(t, 3, 3)
-	key := object.KeyRef{Name: []byte("s")}
-	r := w.servers[w.ring.Lookup(ring.Slot(command.Slot(key.Name)))[0]-1]
-	r.dial(r.forward).want(`"1-0"`, "XADD", "s", "1", "f", "v")
-	table, runs := command.New(command.DefaultLimits()), 0
-	p := command.NewProgram([]object.KeyRef{key}, func(s *command.Steps) resp.Value {
-		runs++
-		for began := r.srv.node.NowMillis(); r.srv.node.NowMillis() == began; {
-			runtime.Gosched() // the next run is in another millisecond
+	synctest.Test(t, func(t *testing.T) {
+		w, moveClocks := newHastyTown(t, 3)
+		key := object.KeyRef{Name: []byte("s")}
+		r := w.servers[w.ring.Lookup(ring.Slot(command.Slot(key.Name)))[0]-1]
+		r.dial(r.forward).want(`"1-0"`, "XADD", "s", "1", "f", "v")
+		table, runs := command.New(command.DefaultLimits()), 0
+		p := command.NewProgram([]object.KeyRef{key}, func(s *command.Steps) resp.Value {
+			runs++
+			moveClocks() // the next run is in another millisecond
+			add, _ := table["xadd"].Parse(bytes.Fields([]byte("xadd s * f v")), 0)
+			del, _ := table["xdel"].Parse(bytes.Fields([]byte("xdel s "+s.Call(add).Str)), 0)
+			return s.Call(del)
+		})
+		var call cluster.Call
+		call.Op, call.Slot, call.Write = &bareOp{op: p}, command.Slot(key.Name), true
+		r.srv.node.Start(&call)
+		r.srv.node.Finish([]*cluster.Call{&call})
+		if got := call.Op.(*bareOp).reply.Int; call.Err != nil || got != 1 || runs > 4 {
+			t.Errorf("%d after %d runs, %v", got, runs, call.Err)
 		}
-		add, _ := table["xadd"].Parse(bytes.Fields([]byte("xadd s * f v")), 0)
-		del, _ := table["xdel"].Parse(bytes.Fields([]byte("xdel s "+s.Call(add).Str)), 0)
-		return s.Call(del)
+		r.dial(r.forward).want(":1", "XLEN", "s")
 	})
-	var call cluster.Call
-	call.Op, call.Slot, call.Write = &bareOp{op: p}, command.Slot(key.Name), true
-	r.srv.node.Start(&call)
-	r.srv.node.Finish([]*cluster.Call{&call})
-	if got := call.Op.(*bareOp).reply.Int; call.Err != nil || got != 1 || runs > 4 {
-		t.Errorf("%d after %d runs, %v", got, runs, call.Err)
-	}
-	r.dial(r.forward).want(":1", "XLEN", "s")
 }
 
 // A reader waits on while its key is deleted or has another type.
 func TestReaderOutlastsItsKey(t *testing.T) {
-	r := newRig(t)
-	c := r.dial(r.forward)
-	c.want(`"1-0"`, "XADD", "s", "1", "f", "v")
-	reader := r.waits(c, "1", "XREAD", "BLOCK", "0", "STREAMS", "s", "other", "$", "$")
-	c.want(":1", "DEL", "s")
-	c.want("OK", "SET", "s", "text")
-	c.want(`"1-0"`, "XADD", "other", "1", "f", "v")
-	reader.next("[" + oneEntry("other", "1-0") + "]")
+	synctest.Test(t, func(t *testing.T) {
+		r := newRig(t)
+		c := r.dial(r.forward)
+		c.want(`"1-0"`, "XADD", "s", "1", "f", "v")
+		reader := r.waits(c, "1", "XREAD", "BLOCK", "0", "STREAMS", "s", "other", "$", "$")
+		c.want(":1", "DEL", "s")
+		c.want("OK", "SET", "s", "text")
+		c.want(`"1-0"`, "XADD", "other", "1", "f", "v")
+		reader.next("[" + oneEntry("other", "1-0") + "]")
+	})
 }
 
 func TestUnblockAReader(t *testing.T) {
-	r := newRig(t)
-	c, reader := r.dial(r.forward), r.dial(r.forward)
-	id := fmt.Sprint(reader.do("CLIENT", "ID").Int)
-	reader.send(encode("XREAD", "BLOCK", "0", "STREAMS", "s", "$"))
-	eventually(t, "the reader is unblocked", func() bool { return c.do("CLIENT", "UNBLOCK", id, "ERROR").Int == 1 })
-	reader.next("-" + string(errUnblocked))
+	synctest.Test(t, func(t *testing.T) {
+		r := newRig(t)
+		c, reader := r.dial(r.forward), r.dial(r.forward)
+		id := fmt.Sprint(reader.do("CLIENT", "ID").Int)
+		reader.send(encode("XREAD", "BLOCK", "0", "STREAMS", "s", "$"))
+		eventually(t, "the reader is unblocked", func() bool { return c.do("CLIENT", "UNBLOCK", id, "ERROR").Int == 1 })
+		reader.next("-" + string(errUnblocked))
+	})
 }
 
 func TestReadersOutliveThePrimary(t *testing.T) {
-	w := newTown(t, 5, 3)
-	homes, other := w.replicasOf("s")
-	r := w.servers[other]
-	c := r.dial(r.forward)
-	c.want(`"1-0"`, "XADD", "s", "1", "f", "v")
-	readers := []*client{r.waits(c, "1", "XREAD", "BLOCK", "0", "STREAMS", "s", "$"), r.waits(c, "2", "XREAD", "BLOCK", "0", "STREAMS", "s", "$")}
-	w.kill(homes[0], 2)
-	c.want(`"2-0"`, "XADD", "s", "2", "f", "v")
-	for _, reader := range readers {
-		reader.next("[" + oneEntry("s", "2-0") + "]")
-	}
+	synctest.Test(t, func(t *testing.T) {
+		w := newTown(t, 5, 3)
+		homes, other := w.replicasOf("s")
+		r := w.servers[other]
+		c := r.dial(r.forward)
+		c.want(`"1-0"`, "XADD", "s", "1", "f", "v")
+		readers := []*client{r.waits(c, "1", "XREAD", "BLOCK", "0", "STREAMS", "s", "$"), r.waits(c, "2", "XREAD", "BLOCK", "0", "STREAMS", "s", "$")}
+		w.kill(homes[0], 2)
+		c.want(`"2-0"`, "XADD", "s", "2", "f", "v")
+		for _, reader := range readers {
+			reader.next("[" + oneEntry("s", "2-0") + "]")
+		}
+	})
 }

@@ -10,13 +10,13 @@ import (
 func TestBlockedReadOfManyStreamsShowsAWholeTransaction(t *testing.T) {
 	for read, id := range map[string]string{"XREAD": " $", "XREAD COUNT 1": " $", "XREADGROUP GROUP g c": " >"} {
 		synctest.Test(t, func(t *testing.T) {
-			w, dial := newVirtualCluster(t, 3, 3)
-			reader, writer := dial(0), dial(0)
+			w := newSettledTown(t, 3, 3)
+			reader, writer := w.dial(0), w.dial(0)
 			streams := append(strings.Fields("a b c d e f g h"), w.tagAt(0), w.tagAt(1))
 			for _, name := range streams {
 				writer.want("OK", "XGROUP", "CREATE", name, "g", "$", "MKSTREAM")
 			}
-			for range 20 {
+			for range sized(6, 20) {
 				reader.sendAll(read + " BLOCK 0 STREAMS " + strings.Join(streams, " ") + strings.Repeat(id, len(streams)))
 				synctest.Wait()
 				writer.pipelined("MULTI; XADD " + w.tagAt(0) + " * f v; XADD " + w.tagAt(1) + " * f v; EXEC")

@@ -5,6 +5,7 @@ import (
 	"strconv"
 	"strings"
 	"testing"
+	"testing/synctest"
 
 	"github.com/rondokv/rondo/resp"
 )
@@ -20,41 +21,43 @@ func fillStream(c *client, key string, n int) {
 
 // A large trim shows at once, wherever it runs, and its rows are purged without a further command.
 func TestLargeTrims(t *testing.T) {
-	const n = 2600
-	for _, nodes := range []int{1, 3} {
-		w := newTown(t, nodes, nodes)
-		c := w.servers[0].dialPatient()
-		fillStream(c, "{c}all", n)
-		for i, x := range []struct {
-			run   way
-			trim  string
-			reply string
-			first int // the first id that is left
-		}{
-			{plainly, "XTRIM K MAXLEN 100", ":2500", 2501},
-			{inMulti, "XTRIM K MINID 2501", ":2500", 2501},
-			{inScript, "XTRIM K MAXLEN ~ 0 LIMIT 2400", ":2400", 2401},
-		} {
-			key := fmt.Sprint("{c}", i)
-			line := func(text string) []string { return strings.Fields(strings.ReplaceAll(text, " K", " "+key)) }
-			c.want(":1", "COPY", "{c}all", key)
-			full := c.do("MEMORY", "USAGE", key).Int
-			got := x.run(c, line(x.trim), line("XLEN K"), line("XRANGE K - + COUNT 1"), line("XDEL K 7"), line("XTRIM K MINID 50"),
-				line("XADD K MAXLEN 90 9000 f v"), line("XLEN K"), line("XREAD COUNT 1 STREAMS K 0"), line("XREVRANGE K 2511 -"))
-			want := fmt.Sprintf(`[%s :%d [["%d-0" ["f" "v"]]] :0 :0 "9000-0" :90 [%s] []]`, x.reply, n+1-x.first, x.first, oneEntry(key, "2512-0"))
-			if shown := show(resp.Array(got...)); shown != want {
-				t.Errorf("%d nodes, %s:\n got %s\nwant %s", nodes, x.trim, shown, want)
+	synctest.Test(t, func(t *testing.T) {
+		const n = 2600
+		for _, nodes := range []int{1, 3} {
+			w := newTown(t, nodes, nodes)
+			c := w.servers[0].dialForward()
+			fillStream(c, "{c}all", n)
+			for i, x := range []struct {
+				run   way
+				trim  string
+				reply string
+				first int // the first id that is left
+			}{
+				{plainly, "XTRIM K MAXLEN 100", ":2500", 2501},
+				{inMulti, "XTRIM K MINID 2501", ":2500", 2501},
+				{inScript, "XTRIM K MAXLEN ~ 0 LIMIT 2400", ":2400", 2401},
+			} {
+				key := fmt.Sprint("{c}", i)
+				line := func(text string) []string { return strings.Fields(strings.ReplaceAll(text, " K", " "+key)) }
+				c.want(":1", "COPY", "{c}all", key)
+				full := c.do("MEMORY", "USAGE", key).Int
+				got := x.run(c, line(x.trim), line("XLEN K"), line("XRANGE K - + COUNT 1"), line("XDEL K 7"), line("XTRIM K MINID 50"),
+					line("XADD K MAXLEN 90 9000 f v"), line("XLEN K"), line("XREAD COUNT 1 STREAMS K 0"), line("XREVRANGE K 2511 -"))
+				want := fmt.Sprintf(`[%s :%d [["%d-0" ["f" "v"]]] :0 :0 "9000-0" :90 [%s] []]`, x.reply, n+1-x.first, x.first, oneEntry(key, "2512-0"))
+				if shown := show(resp.Array(got...)); shown != want {
+					t.Errorf("%d nodes, %s:\n got %s\nwant %s", nodes, x.trim, shown, want)
+				}
+				eventually(t, x.trim+" is purged", func() bool { return c.do("MEMORY", "USAGE", key).Int < full/20 })
+				c.want(":90", "XLEN", key)
 			}
-			eventually(t, x.trim+" is purged", func() bool { return c.do("MEMORY", "USAGE", key).Int < full/20 })
-			c.want(":90", "XLEN", key)
+			// Trimmed rows do not return when XSETID lowers the last id under them.
+			got := inMulti(c, strings.Fields("XTRIM {c}all MAXLEN 0"), strings.Fields("XSETID {c}all 2000"), strings.Fields("XADD {c}all 2001 g v"),
+				strings.Fields("XRANGE {c}all - +"), strings.Fields("XLEN {c}all"))
+			if shown, want := show(resp.Array(got...)), `[:2600 OK "2001-0" [["2001-0" ["g" "v"]]] :1]`; shown != want {
+				t.Errorf("%d nodes: %s, want %s", nodes, shown, want)
+			}
 		}
-		// Trimmed rows do not return when XSETID lowers the last id under them.
-		got := inMulti(c, strings.Fields("XTRIM {c}all MAXLEN 0"), strings.Fields("XSETID {c}all 2000"), strings.Fields("XADD {c}all 2001 g v"),
-			strings.Fields("XRANGE {c}all - +"), strings.Fields("XLEN {c}all"))
-		if shown, want := show(resp.Array(got...)), `[:2600 OK "2001-0" [["2001-0" ["g" "v"]]] :1]`; shown != want {
-			t.Errorf("%d nodes: %s, want %s", nodes, shown, want)
-		}
-	}
+	})
 }
 
 // The events and their order are those of redis-server 7.0.15. A stream without entries is not deleted.

@@ -38,8 +38,8 @@ func readRooms(id string) string {
 func inRooms(t *testing.T, name string, nodes int, test func(t *testing.T, w *town, reader, writer *client)) {
 	t.Run(name, func(t *testing.T) {
 		synctest.Test(t, func(t *testing.T) {
-			w, dial := newVirtualCluster(t, nodes, 3)
-			reader, writer := dial(0), dial(1)
+			w := newSettledTown(t, nodes, 3)
+			reader, writer := w.dial(0), w.dial(1)
 			reader.want("OK", "SELECT", "3")
 			writer.want("OK", "SELECT", "3")
 			for i := range roomCount {
@@ -186,8 +186,8 @@ func TestInfoOfManyGroupsCostsItsReply(t *testing.T) {
 	const groups, entries = 150, 4000
 	for _, nodes := range []int{1, 3} {
 		synctest.Test(t, func(t *testing.T) {
-			w, dial := newVirtualCluster(t, nodes, nodes)
-			c := dial(0)
+			w := newSettledTown(t, nodes, nodes)
+			c := w.dial(0)
 			c.do("EVAL", fmt.Sprintf(`for i = 1, %d do redis.call('XADD', KEYS[1], i, 'f', 'v') end for i = 1, %d do
 				redis.call('XGROUP', 'CREATE', KEYS[1], i, 0) redis.call('XREADGROUP', 'GROUP', i, 'c', 'COUNT', 1 + i %% 3, 'STREAMS', KEYS[1], '>') end`,
 				entries, groups), "1", "s")

@@ -12,6 +12,7 @@ import (
 	"strings"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/rondokv/rondo/server/conn"
@@ -73,13 +74,13 @@ func newTLSRig(t testing.TB, a *authority, change ...func(*conn.TLSOptions)) *ri
 // dialTLS connects. The handshake happens with the first command.
 func (r *rig) dialTLS(t testing.TB, addr string, a *authority, certs ...tls.Certificate) *client {
 	t.Helper()
-	raw, err := net.Dial("tcp", addr)
+	raw, err := connect(addr)
 	if err != nil {
 		t.Fatal(err)
 	}
 	conn := tls.Client(raw, &tls.Config{RootCAs: a.pool, ServerName: "127.0.0.1", Certificates: certs})
 	t.Cleanup(func() { _ = raw.Close() })
-	if err := conn.SetDeadline(time.Now().Add(20 * time.Second)); err != nil {
+	if err := conn.SetDeadline(time.Now().Add(hangLimit)); err != nil {
 		t.Fatal(err)
 	}
 	return &client{t: t, conn: conn}
@@ -87,95 +88,103 @@ func (r *rig) dialTLS(t testing.TB, addr string, a *authority, certs ...tls.Cert
 
 // Each of the two ports accepts connections with and without TLS.
 func TestTLS(t *testing.T) {
-	a := newAuthority(t)
-	r := newTLSRig(t, a)
-	for _, addr := range []string{r.cluster, r.forward} {
-		c := r.dialTLS(t, addr, a)
-		c.want("OK", "SET", "k", "v")
-		big := strings.Repeat("0123456789", 200_000)
-		c.want("OK", "SET", "big", big)
-		if got := c.do("GET", "big").Str; got != big {
-			t.Errorf("%d bytes came back", len(got))
+	synctest.Test(t, func(t *testing.T) {
+		a := newAuthority(t)
+		r := newTLSRig(t, a)
+		for _, addr := range []string{r.cluster, r.forward} {
+			c := r.dialTLS(t, addr, a)
+			c.want("OK", "SET", "k", "v")
+			big := strings.Repeat("0123456789", 200_000)
+			c.want("OK", "SET", "big", big)
+			if got := c.do("GET", "big").Str; got != big {
+				t.Errorf("%d bytes came back", len(got))
+			}
+			c.send(append(append(encode("PING"), encode("GET", "k")...), encode("PING", "x")...))
+			for _, want := range []string{"PONG", `"v"`, `"x"`} {
+				c.next(want)
+			}
+			plain := r.dial(addr)
+			plain.want(`"v"`, "GET", "k")
+			c.want("OK", "QUIT")
+			c.wantEnd()
 		}
-		c.send(append(append(encode("PING"), encode("GET", "k")...), encode("PING", "x")...))
-		for _, want := range []string{"PONG", `"v"`, `"x"`} {
-			c.next(want)
+		if n, failed := r.srv.conns.Counters.TLS.Load(), r.srv.conns.Counters.TLSFailed.Load(); n != 2 || failed != 0 {
+			t.Errorf("%d handshakes counted, %d failures", n, failed)
 		}
-		plain := r.dial(addr)
-		plain.want(`"v"`, "GET", "k")
-		c.want("OK", "QUIT")
-		c.wantEnd()
-	}
-	if n, failed := r.srv.conns.Counters.TLS.Load(), r.srv.conns.Counters.TLSFailed.Load(); n != 2 || failed != 0 {
-		t.Errorf("%d handshakes counted, %d failures", n, failed)
-	}
-	raw, err := net.Dial("tcp", r.forward)
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer func() { _ = raw.Close() }()
-	if _, err := raw.Write([]byte("\x16\x03\x01\x00\x05hello, this is no handshake")); err != nil {
-		t.Fatal(err)
-	}
-	eventually(t, "the failure is counted", func() bool { return r.srv.conns.Counters.TLSFailed.Load() == 1 })
+		raw, err := connect(r.forward)
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer func() { _ = raw.Close() }()
+		if _, err := raw.Write([]byte("\x16\x03\x01\x00\x05hello, this is no handshake")); err != nil {
+			t.Fatal(err)
+		}
+		eventually(t, "the failure is counted", func() bool { return r.srv.conns.Counters.TLSFailed.Load() == 1 })
+	})
 }
 
 func TestTLSRequired(t *testing.T) {
-	a := newAuthority(t)
-	r := newTLSRig(t, a, func(o *conn.TLSOptions) { o.Required = true })
-	c := r.dial(r.forward)
-	c.send(encode("PING"))
-	c.next("-DENIED this port takes TLS connections only")
-	c.wantEnd()
-	r.dialTLS(t, r.forward, a).want("PONG", "PING")
+	synctest.Test(t, func(t *testing.T) {
+		a := newAuthority(t)
+		r := newTLSRig(t, a, func(o *conn.TLSOptions) { o.Required = true })
+		c := r.dial(r.forward)
+		c.send(encode("PING"))
+		c.next("-DENIED this port takes TLS connections only")
+		c.wantEnd()
+		r.dialTLS(t, r.forward, a).want("PONG", "PING")
+	})
 }
 
 func TestClientCertificates(t *testing.T) {
-	a, others := newAuthority(t), newAuthority(t)
-	r := newTLSRig(t, a, func(o *conn.TLSOptions) {
-		o.Config.ClientCAs, o.Config.ClientAuth = a.pool, tls.RequireAndVerifyClientCert
-	})
-	good, _ := a.sign("client", false)
-	r.dialTLS(t, r.forward, a, good).want("PONG", "PING")
-	bad, _ := others.sign("client", false)
-	for _, certs := range [][]tls.Certificate{nil, {bad}} {
-		c := r.dialTLS(t, r.forward, a, certs...)
-		_, _ = c.conn.Write(encode("PING")) // the server may have refused already
-		if v, err := c.read(); err == nil {
-			t.Errorf("a stranger is told %s", show(v))
+	synctest.Test(t, func(t *testing.T) {
+		a, others := newAuthority(t), newAuthority(t)
+		r := newTLSRig(t, a, func(o *conn.TLSOptions) {
+			o.Config.ClientCAs, o.Config.ClientAuth = a.pool, tls.RequireAndVerifyClientCert
+		})
+		good, _ := a.sign("client", false)
+		r.dialTLS(t, r.forward, a, good).want("PONG", "PING")
+		bad, _ := others.sign("client", false)
+		for _, certs := range [][]tls.Certificate{nil, {bad}} {
+			c := r.dialTLS(t, r.forward, a, certs...)
+			_, _ = c.conn.Write(encode("PING")) // the server may have refused already
+			if v, err := c.read(); err == nil {
+				t.Errorf("a stranger is told %s", show(v))
+			}
 		}
-	}
+	})
 }
 
 // Changes of settings, a kill and the end of the server poke the connections. With TLS this must have the same effect as without.
 func TestTLSIsPoked(t *testing.T) {
-	a := newAuthority(t)
-	r := newTLSRig(t, a)
-	c, killed := r.dialTLS(t, r.forward, a), r.dialTLS(t, r.forward, a)
-	raw, err := net.Dial("tcp", r.forward)
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer func() { _ = raw.Close() }()
-	shaking := tls.Client(&halting{Conn: raw, halt: make(chan struct{})}, &tls.Config{RootCAs: a.pool, ServerName: "127.0.0.1"})
-	halt := shaking.NetConn().(*halting)
-	done := make(chan error, 1)
-	go func() { done <- shaking.Handshake() }()
-	<-halt.halt
-	id := show(killed.do("CLIENT", "ID"))[1:]
-	for range 5 {
-		r.srv.apply(r.srv.Settings())
+	synctest.Test(t, func(t *testing.T) {
+		a := newAuthority(t)
+		r := newTLSRig(t, a)
+		c, killed := r.dialTLS(t, r.forward, a), r.dialTLS(t, r.forward, a)
+		raw, err := connect(r.forward)
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer func() { _ = raw.Close() }()
+		shaking := tls.Client(&halting{Conn: raw, halt: make(chan struct{})}, &tls.Config{RootCAs: a.pool, ServerName: "127.0.0.1"})
+		halt := shaking.NetConn().(*halting)
+		done := make(chan error, 1)
+		go func() { done <- shaking.Handshake() }()
+		<-halt.halt
+		id := show(killed.do("CLIENT", "ID"))[1:]
+		for range 5 {
+			r.srv.apply(r.srv.Settings())
+			c.want("PONG", "PING")
+		}
+		halt.halt <- struct{}{}
+		if err := <-done; err != nil {
+			t.Errorf("a handshake that was poked: %v", err)
+		}
+		halt.through.Store(true)
+		(&client{t: t, conn: shaking}).want("PONG", "PING")
+		c.want(":1", "CLIENT", "KILL", "ID", id)
+		killed.wantEnd()
 		c.want("PONG", "PING")
-	}
-	halt.halt <- struct{}{}
-	if err := <-done; err != nil {
-		t.Errorf("a handshake that was poked: %v", err)
-	}
-	halt.through.Store(true)
-	(&client{t: t, conn: shaking}).want("PONG", "PING")
-	c.want(":1", "CLIENT", "KILL", "ID", id)
-	killed.wantEnd()
-	c.want("PONG", "PING")
+	})
 }
 
 // halting stops after its first write, the client's hello, until it is released.

@@ -12,6 +12,7 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/rondokv/rondo/cluster"
@@ -28,7 +29,11 @@ import (
 	"github.com/rondokv/rondo/server/topology"
 )
 
-// town is a ring of servers in one process: real nodes over stores in memory.
+// town is a ring of servers in one process: real nodes over stores in memory. It runs inside synctest.Test, because nodes have many
+// timers, which would change replies and counts whenever the machine stalls.
+//
+// The virtual clock advances only while all goroutines wait for channels or timers. A loop that polls must sleep, and a goroutine must not
+// sleep while another waits for its mutex.
 type town struct {
 	t       testing.TB
 	ring    *ring.Ring
@@ -120,21 +125,18 @@ func newTownBy(t testing.TB, layout command.Layout, nodes, replicas int, change 
 	return startTown(t, townShape{layout: layout, nodes: nodes, replicas: replicas}, change...)
 }
 
-// newPatientTown is newTown for large operations, which must not time out on a slow machine or under the race detector.
-func newPatientTown(t testing.TB, nodes, replicas int, change ...func(*Options)) *town {
-	return startTown(t, townShape{nodes: nodes, replicas: replicas, timeout: 30 * time.Second}, change...)
-}
-
 type townShape struct {
 	layout          command.Layout
 	nodes, replicas int
-	timeout         time.Duration // of an operation; 0: the default
+	timeout         time.Duration // of an operation; 0: operationTimeout
+	realTime        bool          // the town runs outside synctest.Test, so its test must hold whenever a timer fires
+	latency         time.Duration // of each delivery, so that the operations of several clients overlap
 	slots           int           // of a partition; 0: 512
 	sick            oneSick
 	upgrading       bool                   // from the start
 	stores          []*memstore.Locked     // of the nodes; nil: new stores
 	node            func(*cluster.Options) // may be nil
-	scriptClock     func() int64           // script.Options.Now
+	scriptClock     func() int64           // script.Options.Now; nil: newScriptClock
 	scriptLog       func(int, string)      // script.Options.Log
 }
 
@@ -147,14 +149,17 @@ func (s townShape) store(i int, m *meter) cluster.Store {
 }
 
 func startTown(t testing.TB, shape townShape, change ...func(*Options)) *town {
+	if !shape.realTime && !inVirtualTime() {
+		t.Fatal("a town needs synctest.Test, or townShape.realTime")
+	}
 	layout, nodes, replicas := shape.layout, shape.nodes, shape.replicas
 	network := memnet.New(t, nodes, ring.Options{Replicas: replicas, SlotsPerPartition: cmp.Or(shape.slots, 512)})
 	w := &town{t: t, ring: network.Ring, down: network.Down, mute: make([]atomic.Bool, nodes), full: make([]atomic.Bool, nodes), broken: make([]atomic.Pointer[error], nodes)}
 	w.sick = shape.sick
 	w.upgrading.Store(shape.upgrading)
 	t.Cleanup(func() { // after the servers have stopped
-		if shape.timeout > 0 { // Close waits for the last steps of transactions, which would run into the long timeout without the network
-			ctx, cancel := context.WithTimeout(context.Background(), time.Second)
+		if shape.timeout > 0 || shape.realTime { // Close waits for the last steps of transactions, which would run into the long timeout without the network
+			ctx, cancel := context.WithTimeout(context.Background(), operationTimeout())
 			defer cancel()
 			for _, n := range w.nodes {
 				_ = n.Drain(ctx) // a test may have lost messages on purpose
@@ -169,7 +174,11 @@ func startTown(t testing.TB, shape townShape, change ...func(*Options)) *town {
 	events := make([]KeyEvents, nodes)
 	for i := range nodes {
 		records := catalog.New(catalog.Options{})
-		engines[i] = script.NewEngine(script.Options{Layout: layout, Catalog: records, Now: shape.scriptClock, Log: shape.scriptLog})
+		clock := shape.scriptClock
+		if clock == nil {
+			clock = newScriptClock()
+		}
+		engines[i] = script.NewEngine(script.Options{Layout: layout, Catalog: records, Now: clock, Log: shape.scriptLog})
 		w.conflicts = append(w.conflicts, conflict.NewMonitor([]string{"cart:"}, slog.New(slog.DiscardHandler)))
 		o := cluster.Options{
 			Store: brokenStore{shape.store(i, &w.meter), &w.broken[i]}, ID: object.NodeID(i + 1), Inc: object.Incarnation(100 + i), Secret: object.Secret{K0: 1, K1: 2},
@@ -183,7 +192,7 @@ func startTown(t testing.TB, shape townShape, change ...func(*Options)) *town {
 			Handlers: ScriptHandlers(engines[i]), Catalog: records, KeepsSiblings: isCart, LinearOnly: isLinearOnly, Conflicts: w.conflicts[i],
 			Batch: Batch, SyncTransactions: func() bool { return true },
 
-			Errors: StoreErrors(townStoreError), HasRoom: w.hasRoom, Timeout: shape.timeout,
+			Errors: StoreErrors(townStoreError), HasRoom: w.hasRoom, Timeout: cmp.Or(shape.timeout, operationTimeout()),
 			Sickness: shape.sick.gossip(), Writable: func() error { return nil },
 		}
 		if shape.node != nil {
@@ -196,17 +205,42 @@ func startTown(t testing.TB, shape townShape, change ...func(*Options)) *town {
 		w.nodes = append(w.nodes, n)
 	}
 	for i, n := range w.nodes {
-		network.Attach(i, n.Receive)
+		network.Attach(i, func(from object.NodeID, ms []peerwire.Message) {
+			time.Sleep(shape.latency)
+			n.Receive(from, ms)
+		})
 		w.maps = append(w.maps, new(changing))
 		w.maps[i].now.Store(topology.NewRingOfOne(1, topology.Member{Node: object.NodeID(i + 1), Host: "127.0.0.1", Port: 1}).Topology()) // until all nodes exist
-		w.servers = append(w.servers, newRigFor(t, append([]func(*Options){func(o *Options) {
-			o.Keys, o.HasRoom = n.Keyspace(), w.hasRoom
-			o.Node, o.Topology, o.StoreError, o.Scripts, o.Events, o.Layout = n, w.maps[i], townStoreError, engines[i], &events[i], layout
+		w.servers = append(w.servers, serve(t, n, engines[i], append([]func(*Options){func(o *Options) {
+			o.HasRoom, o.Topology, o.StoreError, o.Events, o.Layout = w.hasRoom, w.maps[i], townStoreError, &events[i], layout
 		}}, change...)...))
 	}
 	w.redraw(1)
+	if !shape.realTime {
+		synctest.Wait()
+	}
 	return w
 }
+
+// newSettledTown is newTown for a test that lets time pass while it counts work.
+func newSettledTown(t testing.TB, nodes, replicas int) *town {
+	return newTown(t, nodes, replicas).settled()
+}
+
+// settled waits for the background jobs, such as the purge, which set up all partitions a second after the start.
+func (w *town) settled() *town {
+	<-time.After(5 * time.Second)
+	synctest.Wait()
+	return w
+}
+
+// newBusyTown is newTown with a latency. So clients meet on the same keys, and time passes while the nodes work.
+func newBusyTown(t testing.TB, nodes, replicas int, change ...func(*Options)) *town {
+	return startTown(t, townShape{nodes: nodes, replicas: replicas, latency: 100 * time.Microsecond}, change...)
+}
+
+// dial connects to the forwarding port of a node.
+func (w *town) dial(node int) *client { return w.servers[node].dialForward() }
 
 // redraw gives every server the current map.
 func (w *town) redraw(version uint64) {
@@ -244,112 +278,118 @@ func (w *town) kill(i int, version uint64) {
 
 // A pipeline on the forwarding port takes effect in order, whichever nodes its keys are on and whichever node runs them.
 func TestPipelinesOverNodes(t *testing.T) {
-	w := newTown(t, 5, 3)
-	var clients sync.WaitGroup
-	for i, r := range w.servers {
-		c := r.dial(r.forward)
-		clients.Go(func() {
-			for round := range 4 {
-				var in []byte
-				var want []string
-				add := func(reply string, words ...string) {
-					in, want = append(in, encode(words...)...), append(want, reply)
+	synctest.Test(t, func(t *testing.T) {
+		w := newTown(t, 5, 3)
+		var clients sync.WaitGroup
+		for i, r := range w.servers {
+			c := r.dial(r.forward)
+			clients.Go(func() {
+				for round := range sized(1, 4) {
+					var in []byte
+					var want []string
+					add := func(reply string, words ...string) {
+						in, want = append(in, encode(words...)...), append(want, reply)
+					}
+					for j := range 30 {
+						k, n := fmt.Sprintf("k%d-%d-%d", i, round, j%7), strconv.Itoa(j)
+						add("OK", "SET", k, n)
+						add(strconv.Quote(n), "GET", k)
+						add(":"+strconv.Itoa(j+1), "INCR", k)
+						add("OK", "MSET", k, "a", k+"x", "b")
+						add(`["a" "b" nil]`, "MGET", k, k+"x", k+"y")
+						add(":2", "EXISTS", k, k+"x", k+"y")
+					}
+					add("OK", "WATCH", "w"+strconv.Itoa(i))
+					add("OK", "MULTI")
+					add("QUEUED", "SET", "w"+strconv.Itoa(i), "1")
+					add("QUEUED", "OBJECT", "ENCODING", "w"+strconv.Itoa(i))
+					add(`[OK "int"]`, "EXEC")
+					add("OK", "MULTI")
+					for j := range 5 {
+						add("QUEUED", "SET", fmt.Sprintf("m%d-%d", i, j), "1")
+					}
+					add("[OK OK OK OK OK]", "EXEC")
+					c.send(in)
+					for _, reply := range want {
+						c.next(reply)
+					}
 				}
-				for j := range 30 {
-					k, n := fmt.Sprintf("k%d-%d-%d", i, round, j%7), strconv.Itoa(j)
-					add("OK", "SET", k, n)
-					add(strconv.Quote(n), "GET", k)
-					add(":"+strconv.Itoa(j+1), "INCR", k)
-					add("OK", "MSET", k, "a", k+"x", "b")
-					add(`["a" "b" nil]`, "MGET", k, k+"x", k+"y")
-					add(":2", "EXISTS", k, k+"x", k+"y")
-				}
-				add("OK", "WATCH", "w"+strconv.Itoa(i))
-				add("OK", "MULTI")
-				add("QUEUED", "SET", "w"+strconv.Itoa(i), "1")
-				add("QUEUED", "OBJECT", "ENCODING", "w"+strconv.Itoa(i))
-				add(`[OK "int"]`, "EXEC")
-				add("OK", "MULTI")
-				for j := range 5 {
-					add("QUEUED", "SET", fmt.Sprintf("m%d-%d", i, j), "1")
-				}
-				add("[OK OK OK OK OK]", "EXEC")
-				c.send(in)
-				for _, reply := range want {
-					c.next(reply)
-				}
-			}
-		})
-	}
-	clients.Wait()
-	var own int64
-	for _, r := range w.servers {
-		own += r.dial(r.cluster).do("DBSIZE").Int
-	}
-	if all := w.servers[0].dial(w.servers[0].forward).do("DBSIZE").Int; all != own || all < 100 {
-		t.Errorf("DBSIZE of all %d, of the nodes' own together %d", all, own)
-	}
+			})
+		}
+		clients.Wait()
+		var own int64
+		for _, r := range w.servers {
+			own += r.dial(r.cluster).do("DBSIZE").Int
+		}
+		if all := w.servers[0].dial(w.servers[0].forward).do("DBSIZE").Int; all != own || all < 100 {
+			t.Errorf("DBSIZE of all %d, of the nodes' own together %d", all, own)
+		}
+	})
 }
 
 func TestOneOfThreeIsDead(t *testing.T) {
-	w := newTown(t, 3, 3)
-	c := w.servers[0].dial(w.servers[0].forward)
-	c.want("OK", "SET", "k", "v")
-	c.want(":2", "WAIT", "2", "0")
-	c.want(":3", "WAIT", "3", "1000")
-	w.kill(2, 2)
-	c.want("OK", "SET", "k", "w")
-	c.want(":2", "WAIT", "3", "100")
-	c.want("-UNAVAILABLE need 3 of 3 replicas, 2 reachable", "AT", "ALL", "SET", "k", "x")
-	c.want("OK", "AT", "ONE", "SET", "k", "x")
-	c.want("OK", "MSET", "a", "1", "b", "2", "c", "3")
-	w.kill(1, 3)
-	c.want("-UNAVAILABLE need 2 of 3 replicas, 1 reachable", "SET", "k", "y")
-	c.want("-UNAVAILABLE need 2 of 3 replicas, 1 reachable", "MSET", "a", "1", "b", "2", "c", "3")
-	c.want("OK", "MULTI")
-	c.want("QUEUED", "SET", "k", "y")
-	c.want("-UNAVAILABLE need 2 of 3 replicas, 1 reachable", "EXEC")
-	c.want("OK", "CONSISTENCY", "ANY")
-	c.want("OK", "SET", "k", "z")
-	c.want(`"z"`, "GET", "k")
-	mode := w.servers[0].dial(w.servers[0].cluster)
-	mode.want("-CLUSTERDOWN UNAVAILABLE need 2 of 3 replicas, 1 reachable", "GET", "k")
+	synctest.Test(t, func(t *testing.T) {
+		w := newTown(t, 3, 3)
+		c := w.servers[0].dial(w.servers[0].forward)
+		c.want("OK", "SET", "k", "v")
+		c.want(":2", "WAIT", "2", "0")
+		c.want(":3", "WAIT", "3", "1000")
+		w.kill(2, 2)
+		c.want("OK", "SET", "k", "w")
+		c.want(":2", "WAIT", "3", "100")
+		c.want("-UNAVAILABLE need 3 of 3 replicas, 2 reachable", "AT", "ALL", "SET", "k", "x")
+		c.want("OK", "AT", "ONE", "SET", "k", "x")
+		c.want("OK", "MSET", "a", "1", "b", "2", "c", "3")
+		w.kill(1, 3)
+		c.want("-UNAVAILABLE need 2 of 3 replicas, 1 reachable", "SET", "k", "y")
+		c.want("-UNAVAILABLE need 2 of 3 replicas, 1 reachable", "MSET", "a", "1", "b", "2", "c", "3")
+		c.want("OK", "MULTI")
+		c.want("QUEUED", "SET", "k", "y")
+		c.want("-UNAVAILABLE need 2 of 3 replicas, 1 reachable", "EXEC")
+		c.want("OK", "CONSISTENCY", "ANY")
+		c.want("OK", "SET", "k", "z")
+		c.want(`"z"`, "GET", "k")
+		mode := w.servers[0].dial(w.servers[0].cluster)
+		mode.want("-CLUSTERDOWN UNAVAILABLE need 2 of 3 replicas, 1 reachable", "GET", "k")
+	})
 }
 
 // A client that follows MOVED reaches a node that serves it, within the few redirections that clients make.
 func TestFollowMoved(t *testing.T) {
-	w := newTown(t, 5, 3)
-	follow := func(addr string, words ...string) (reply resp.Value, hops int) {
-		conns := map[string]*client{}
-		for ; hops < 10; hops++ {
-			if conns[addr] == nil {
-				conns[addr] = w.servers[0].dial(addr)
+	synctest.Test(t, func(t *testing.T) {
+		w := newTown(t, 5, 3)
+		follow := func(addr string, words ...string) (reply resp.Value, hops int) {
+			conns := map[string]*client{}
+			for ; hops < 10; hops++ {
+				if conns[addr] == nil {
+					conns[addr] = w.servers[0].dial(addr)
+				}
+				reply = conns[addr].do(words...)
+				if !reply.IsError() || !strings.HasPrefix(reply.Str, "MOVED ") {
+					return reply, hops
+				}
+				addr = strings.Fields(reply.Str)[2]
 			}
-			reply = conns[addr].do(words...)
-			if !reply.IsError() || !strings.HasPrefix(reply.Str, "MOVED ") {
-				return reply, hops
-			}
-			addr = strings.Fields(reply.Str)[2]
+			return reply, hops
 		}
-		return reply, hops
-	}
-	for version := range uint64(3) {
-		for i := range 60 {
-			key := "k" + strconv.Itoa(i)
-			start := w.servers[i%2] // nodes 1 and 2 stay alive
-			reply, hops := follow(start.cluster, "AT", "ONE", "SET", key, "v")
-			if show(reply) != "OK" || hops > 2 {
-				t.Errorf("version %d: SET %s: %s after %d redirections", version, key, show(reply), hops)
+		for version := range uint64(3) {
+			for i := range 60 {
+				key := "k" + strconv.Itoa(i)
+				start := w.servers[i%2] // nodes 1 and 2 stay alive
+				reply, hops := follow(start.cluster, "AT", "ONE", "SET", key, "v")
+				if show(reply) != "OK" || hops > 2 {
+					t.Errorf("version %d: SET %s: %s after %d redirections", version, key, show(reply), hops)
+				}
+				list := w.ring.Lookup(ring.Slot(command.Slot([]byte(key))))
+				if id := ring.NodeID(i%2 + 1); hops == 0 && !slices.Contains(list, id) {
+					t.Errorf("node %d took a key of %v", id, list)
+				}
 			}
-			list := w.ring.Lookup(ring.Slot(command.Slot([]byte(key))))
-			if id := ring.NodeID(i%2 + 1); hops == 0 && !slices.Contains(list, id) {
-				t.Errorf("node %d took a key of %v", id, list)
+			if version < 2 {
+				w.kill(4-int(version), version+2)
 			}
 		}
-		if version < 2 {
-			w.kill(4-int(version), version+2)
-		}
-	}
+	})
 }
 
 var errTownFull = errors.New("no room in town")
@@ -360,32 +400,34 @@ func townStoreError(err error) (resp.Error, bool) {
 
 // When the store of the node that runs an operation fails, the client gets the same error text whichever node it asked.
 func TestStoreErrorsOfOtherNodes(t *testing.T) {
-	w := newTown(t, 5, 3)
-	for i := range w.broken {
-		w.broken[i].Store(&errTownFull)
-	}
-	for _, r := range w.servers {
-		c := r.dial(r.forward)
-		c.want("-"+string(resp.ErrDiskFull), "SET", "k", "v")
-		c.want("-"+string(resp.ErrDiskFull), "INCR", "k")
-		c.want("-ERR 5 needs 5 replicas, the ring has 3", "AT", "5", "SET", "k", "v")
-		c.want("-ERR 5 needs 5 replicas, the ring has 3", "AT", "5", "GET", "k")
-		c.want("-"+string(resp.ErrDiskFull), "MSET", "a", "1", "b", "2", "c", "3")
-		c.want("OK", "MULTI")
-		c.want("QUEUED", "SET", "k", "v")
-		c.want("-"+string(resp.ErrDiskFull), "EXEC")
-	}
-	for i := range w.broken {
-		w.broken[i].Store(nil)
-	}
-	c := w.servers[0].dial(w.servers[0].forward)
-	c.want("OK", "SET", "k", "v")
-	strange := errors.New("strange")
-	w = newTown(t, 5, 3) // a replica repeats its last refusal for a second
-	homes, other := w.replicasOf("k")
-	w.servers[other].dial(w.servers[other].forward).want("OK", "SET", "k", "v")
-	for _, i := range homes {
-		w.broken[i].Store(&strange)
-	}
-	w.servers[other].dial(w.servers[other].forward).want("-ERR the node that ran the operation refused it: store: strange", "SET", "k", "v")
+	synctest.Test(t, func(t *testing.T) {
+		w := newTown(t, 5, 3)
+		for i := range w.broken {
+			w.broken[i].Store(&errTownFull)
+		}
+		for _, r := range w.servers {
+			c := r.dial(r.forward)
+			c.want("-"+string(resp.ErrDiskFull), "SET", "k", "v")
+			c.want("-"+string(resp.ErrDiskFull), "INCR", "k")
+			c.want("-ERR 5 needs 5 replicas, the ring has 3", "AT", "5", "SET", "k", "v")
+			c.want("-ERR 5 needs 5 replicas, the ring has 3", "AT", "5", "GET", "k")
+			c.want("-"+string(resp.ErrDiskFull), "MSET", "a", "1", "b", "2", "c", "3")
+			c.want("OK", "MULTI")
+			c.want("QUEUED", "SET", "k", "v")
+			c.want("-"+string(resp.ErrDiskFull), "EXEC")
+		}
+		for i := range w.broken {
+			w.broken[i].Store(nil)
+		}
+		c := w.servers[0].dial(w.servers[0].forward)
+		c.want("OK", "SET", "k", "v")
+		strange := errors.New("strange")
+		w = newTown(t, 5, 3) // a replica repeats its last refusal for a second
+		homes, other := w.replicasOf("k")
+		w.servers[other].dial(w.servers[other].forward).want("OK", "SET", "k", "v")
+		for _, i := range homes {
+			w.broken[i].Store(&strange)
+		}
+		w.servers[other].dial(w.servers[other].forward).want("-ERR the node that ran the operation refused it: store: strange", "SET", "k", "v")
+	})
 }

@@ -6,6 +6,7 @@ import (
 	"strconv"
 	"strings"
 	"testing"
+	"testing/synctest"
 
 	"github.com/rondokv/rondo/resp"
 )
@@ -75,85 +76,93 @@ func TestEveryReadIsTracked(t *testing.T) {
 		"ON OPTOUT|MULTI|GET k|CLIENT CACHING NO|EXEC",
 	}
 	for nodes, replicas := range map[int]int{1: 1, 5: 3} {
-		w := newTown(t, nodes, replicas)
-		first := w.servers[0]
-		first.dial(first.forward).want(`"lib"`, "FUNCTION", "LOAD",
-			"#!lua name=lib\nredis.register_function{function_name='get', flags={'no-writes'}, callback=function() return redis.call('get', 'k') end}")
-		for i, r := range w.servers {
-			for _, commands := range cases {
-				t.Run(fmt.Sprintf("node %d of %d/%s", i+1, nodes, commands), func(t *testing.T) {
-					c, writer := r.resp3(r.forward), first.dial(first.forward)
-					c.t, writer.t = t, t
+		runVirtual(t, fmt.Sprint(nodes, " nodes"), func(t *testing.T) {
+			w := newTown(t, nodes, replicas)
+			w.dial(0).want(`"lib"`, "FUNCTION", "LOAD",
+				"#!lua name=lib\nredis.register_function{function_name='get', flags={'no-writes'}, callback=function() return redis.call('get', 'k') end}")
+			for i, r := range w.servers {
+				for _, commands := range cases {
+					c, writer := r.resp3(r.forward), w.dial(0)
 					early := c.invalidations("CLIENT TRACKING " + commands)
 					writer.want("OK", "AT", "ALL", "SET", "k", "2")
 					if !slices.Contains(early, "k") {
-						c.next(forgetK)
+						if got, err := c.read(); err != nil || show(got) != forgetK {
+							t.Fatalf("node %d, %s: got %s, %v; want %s", i+1, commands, show(got), err, forgetK)
+						}
 					}
 					c.invalidations("CLIENT TRACKING OFF")
-				})
+				}
 			}
-		}
+		})
 	}
 }
 
 func TestScriptsTrackOnlyTheirReads(t *testing.T) {
-	r := newRig(t)
-	c, w := r.resp3(r.cluster), r.dial(r.cluster)
-	got := c.invalidations("CLIENT TRACKING ON|EVAL $incr 1 k|CLIENT TRACKING ON OPTIN|EVAL $get 1 k")
-	w.want("OK", "SET", "k", "1")
-	if got = append(got, c.invalidations("PING")...); len(got) > 0 {
-		t.Errorf("invalidated %v", got)
-	}
+	synctest.Test(t, func(t *testing.T) {
+		r := newRig(t)
+		c, w := r.resp3(r.cluster), r.dial(r.cluster)
+		got := c.invalidations("CLIENT TRACKING ON|EVAL $incr 1 k|CLIENT TRACKING ON OPTIN|EVAL $get 1 k")
+		w.want("OK", "SET", "k", "1")
+		if got = append(got, c.invalidations("PING")...); len(got) > 0 {
+			t.Errorf("invalidated %v", got)
+		}
+	})
 }
 
 func TestBroadcastKeepsItsPrefixes(t *testing.T) {
-	r := newRig(t)
-	c, w := r.resp3(r.cluster), r.dial(r.cluster)
-	c.want("OK", "CLIENT", "TRACKING", "ON", "BCAST", "PREFIX", "a")
-	c.want("OK", "CLIENT", "TRACKING", "ON", "BCAST")
-	c.want("OK", "CLIENT", "TRACKING", "ON", "BCAST")
-	c.want(`{"flags" <"on" "bcast"> "redirect" :0 "prefixes" ["" "a"]}`, "CLIENT", "TRACKINGINFO")
-	c.want("-ERR Prefix 'b' overlaps with an existing prefix ''. Prefixes for a single client must not overlap.", "CLIENT", "TRACKING", "ON", "BCAST", "PREFIX", "b")
-	w.want("OK", "SET", "k", "1")
-	c.next(forgetK)
+	synctest.Test(t, func(t *testing.T) {
+		r := newRig(t)
+		c, w := r.resp3(r.cluster), r.dial(r.cluster)
+		c.want("OK", "CLIENT", "TRACKING", "ON", "BCAST", "PREFIX", "a")
+		c.want("OK", "CLIENT", "TRACKING", "ON", "BCAST")
+		c.want("OK", "CLIENT", "TRACKING", "ON", "BCAST")
+		c.want(`{"flags" <"on" "bcast"> "redirect" :0 "prefixes" ["" "a"]}`, "CLIENT", "TRACKINGINFO")
+		c.want("-ERR Prefix 'b' overlaps with an existing prefix ''. Prefixes for a single client must not overlap.", "CLIENT", "TRACKING", "ON", "BCAST", "PREFIX", "b")
+		w.want("OK", "SET", "k", "1")
+		c.next(forgetK)
+	})
 }
 
 func TestTrackingTableHasALimit(t *testing.T) {
-	r := newRig(t, func(o *Options) { o.Settings.TrackingMaxKeys = 100 })
-	c := r.resp3(r.forward)
-	commands := "CLIENT TRACKING ON"
-	for i := range 1000 {
-		commands += "|GET " + strconv.Itoa(i)
-	}
-	forgotten := len(c.invalidations(commands))
-	if keys := r.srv.tracker.Stats().Keys; keys != 100 || forgotten != 900 {
-		t.Errorf("%d keys are tracked, %d were invalidated", keys, forgotten)
-	}
-	lower := r.srv.Settings()
-	lower.TrackingMaxKeys = 10
-	r.srv.apply(lower)
-	eventually(t, "the lower limit", func() bool { return r.srv.tracker.Stats().Keys == 10 })
+	synctest.Test(t, func(t *testing.T) {
+		r := newRig(t, func(o *Options) { o.Settings.TrackingMaxKeys = 100 })
+		c := r.resp3(r.forward)
+		commands := "CLIENT TRACKING ON"
+		for i := range 1000 {
+			commands += "|GET " + strconv.Itoa(i)
+		}
+		forgotten := len(c.invalidations(commands))
+		if keys := r.srv.tracker.Stats().Keys; keys != 100 || forgotten != 900 {
+			t.Errorf("%d keys are tracked, %d were invalidated", keys, forgotten)
+		}
+		lower := r.srv.Settings()
+		lower.TrackingMaxKeys = 10
+		r.srv.apply(lower)
+		eventually(t, "the lower limit", func() bool { return r.srv.tracker.Stats().Keys == 10 })
+	})
 }
 
 func TestTrackerKeepsNothingOfThePast(t *testing.T) {
-	r := newRig(t)
-	stays, goes, w := r.resp3(r.forward), r.resp3(r.forward), r.dial(r.forward)
-	stays.want("OK", "CLIENT", "TRACKING", "ON")
-	for range 20 {
-		w.want("OK", "SET", "k", "1", "EX", "1000")
-		stays.invalidations("GET k")
-	}
-	goes.want("OK", "CLIENT", "TRACKING", "ON")
-	keys := []string{"EXISTS", "k"}
-	for i := range 3 * 1024 { // more keys than the tracker removes at a time
-		keys = append(keys, strconv.Itoa(i))
-	}
-	goes.want(":1", keys...)
-	_ = goes.conn.Close()
-	tr := r.srv.tracker
-	eventually(t, "the end of the connection", func() bool { return tr.Clients() == 1 })
-	left := tr.Stats()
-	if left.Keys != 1 || left.Copies != 1 || left.Expiring != 1 {
-		t.Errorf("%d keys, %d copies, %d expiries", left.Keys, left.Copies, left.Expiring)
-	}
+	synctest.Test(t, func(t *testing.T) {
+		r := newRig(t)
+		stays, goes, w := r.resp3(r.forward), r.resp3(r.forward), r.dial(r.forward)
+		stays.want("OK", "CLIENT", "TRACKING", "ON")
+		for range 20 {
+			w.want("OK", "SET", "k", "1", "EX", "1000")
+			stays.invalidations("GET k")
+		}
+		goes.want("OK", "CLIENT", "TRACKING", "ON")
+		keys := []string{"EXISTS", "k"}
+		for i := range 3 * 1024 { // more keys than the tracker removes at a time
+			keys = append(keys, strconv.Itoa(i))
+		}
+		goes.want(":1", keys...)
+		_ = goes.conn.Close()
+		tr := r.srv.tracker
+		eventually(t, "the end of the connection", func() bool { return tr.Clients() == 1 })
+		left := tr.Stats()
+		if left.Keys != 1 || left.Copies != 1 || left.Expiring != 1 {
+			t.Errorf("%d keys, %d copies, %d expiries", left.Keys, left.Copies, left.Expiring)
+		}
+	})
 }

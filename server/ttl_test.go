@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"strings"
 	"testing"
+	"testing/synctest"
 
 	"github.com/rondokv/rondo/engine/object"
 	"github.com/rondokv/rondo/server/internal/info"
@@ -11,32 +12,34 @@ import (
 
 // avg_ttl follows the mean of the keys that expire, separately for each database.
 func TestTTLMeans(t *testing.T) {
-	r := newRig(t)
-	c := r.dial(r.forward)
-	c.want("OK", "SET", "forever", "v")
-	c.want("OK", "SET", "a", "v", "EX", "1000")
-	c.want("OK", "SET", "b", "v", "EX", "3000")
-	c.want("OK", "SELECT", "3")
-	c.want("OK", "SET", "a", "v", "EX", "50")
-	src := r.srv.infoSources()
-	src.Node = fromFirst{src.Node}
-	reporter := info.New(src)
-	reporter.Sample()
-	text := reporter.Info(info.Request{Sections: words("keyspace")}).Str
-	m := map[int]int64{}
-	for _, line := range strings.Fields(strings.TrimPrefix(text, "# Keyspace")) {
-		var db, count int
-		var ttl int64
-		if _, err := fmt.Sscanf(line, "db%d:keys=%d,expires=%d,avg_ttl=%d", &db, &count, &count, &ttl); err != nil {
-			t.Fatalf("%q: %v", line, err)
+	synctest.Test(t, func(t *testing.T) {
+		r := newRig(t)
+		c := r.dial(r.forward)
+		c.want("OK", "SET", "forever", "v")
+		c.want("OK", "SET", "a", "v", "EX", "1000")
+		c.want("OK", "SET", "b", "v", "EX", "3000")
+		c.want("OK", "SELECT", "3")
+		c.want("OK", "SET", "a", "v", "EX", "50")
+		src := r.srv.infoSources()
+		src.Node = fromFirst{src.Node}
+		reporter := info.New(src)
+		reporter.Sample()
+		text := reporter.Info(info.Request{Sections: words("keyspace")}).Str
+		m := map[int]int64{}
+		for _, line := range strings.Fields(strings.TrimPrefix(text, "# Keyspace")) {
+			var db, count int
+			var ttl int64
+			if _, err := fmt.Sscanf(line, "db%d:keys=%d,expires=%d,avg_ttl=%d", &db, &count, &count, &ttl); err != nil {
+				t.Fatalf("%q: %v", line, err)
+			}
+			m[db] = ttl
 		}
-		m[db] = ttl
-	}
-	for db, want := range map[int]int64{0: 2_000_000, 1: 0, 3: 50_000} {
-		if got := m[db]; got > want || got < want-40_000 && want > 0 {
-			t.Errorf("database %d: %d ms, want about %d", db, got, want)
+		for db, want := range map[int]int64{0: 2_000_000, 1: 0, 3: 50_000} {
+			if got := m[db]; got > want || got < want-40_000 && want > 0 {
+				t.Errorf("database %d: %d ms, want about %d", db, got, want)
+			}
 		}
-	}
+	})
 }
 
 // fromFirst always samples from the first slot on.

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/rondokv/rondo/cluster/ask"
@@ -35,31 +36,28 @@ var useCases = []struct {
 // A command counts once at each replica of its key, whichever node serves it. The first use of a key always raises its counter from 5 to 6.
 func TestWhatCountsAsAUse(t *testing.T) {
 	t.Parallel()
-	var wrong []string
-	defer func() { t.Log(strings.Join(wrong, "\n")) }()
-	for _, nodes := range []int{1, 4} {
-		w := newPatientTown(t, nodes, min(nodes, 3))
-		for _, s := range w.servers {
-			s.bind(evict.Limit{Policy: "allkeys-lfu"})
+	synctest.Test(t, func(t *testing.T) {
+		for _, nodes := range []int{1, 4} {
+			w := newTown(t, nodes, min(nodes, 3))
+			for _, s := range w.servers {
+				s.bind(evict.Limit{Policy: "allkeys-lfu"})
+			}
+			keys := runUseCases(w)
+			time.Sleep(time.Second) // of virtual time, in which the uses reach all replicas
+			if wrong := wrongCounters(w, keys); wrong != nil {
+				t.Error(strings.Join(wrong, "\n"))
+			}
 		}
-		for round := 0; round == 0 || wrong != nil; round++ { // again if a new minute has lowered the counters
-			minute := time.Now().Unix() / 60
-			keys := runUseCases(w, round)
-			eventually(t, "the counters are right", func() bool {
-				wrong = wrongCounters(w, keys)
-				return wrong == nil || time.Now().Unix()/60 != minute
-			})
-		}
-	}
+	})
 }
 
 // runUseCases runs each case through each node, on a new key. It returns the keys by case.
-func runUseCases(w *town, round int) [][]string {
+func runUseCases(w *town) [][]string {
 	keys := make([][]string, len(useCases))
 	for n, s := range w.servers {
 		c := s.dial(s.forward)
 		for i, tc := range useCases {
-			key, commands := fmt.Sprint("key", round, "-", n, "-", i), strings.Split(tc.commands, "; ")
+			key, commands := fmt.Sprint("key", n, "-", i), strings.Split(tc.commands, "; ")
 			keys[i] = append(keys[i], key)
 			if strings.Contains(tc.commands+" ", " S ") || strings.Contains(tc.commands, " S;") {
 				c.want(":1", "AT", "ALL", "SADD", key, "m")
@@ -105,28 +103,30 @@ func wrongCounters(w *town, keys [][]string) (wrong []string) {
 // Uses travel only if the policy tracks them.
 func TestUsesAreSentOnlyWhenNeeded(t *testing.T) {
 	t.Parallel()
-	w := newPatientTown(t, 3, 3)
-	sent := make(chan struct{}, 100)
-	w.refuse.Store(new(func(_ object.NodeID, m peerwire.Message) bool {
-		if q, ok := m.(*peerwire.Ask); ok && ask.Question(q.What) == ask.Uses>>8 && q.Body[0] == byte(ask.Uses&0xff) {
-			sent <- struct{}{}
+	synctest.Test(t, func(t *testing.T) {
+		w := newTown(t, 3, 3)
+		sent := make(chan struct{}, 100)
+		w.refuse.Store(new(func(_ object.NodeID, m peerwire.Message) bool {
+			if q, ok := m.(*peerwire.Ask); ok && ask.Question(q.What) == ask.Uses>>8 && q.Body[0] == byte(ask.Uses&0xff) {
+				sent <- struct{}{}
+			}
+			return false
+		}))
+		s := w.servers[0]
+		c := s.dial(s.forward)
+		c.want("OK", "SET", "k", "v")
+		for _, tc := range []struct {
+			policy   string
+			messages int
+		}{{"allkeys-random", 0}, {"allkeys-lru", 2}} {
+			s.bind(evict.Limit{Policy: tc.policy, Bytes: 1 << 30})
+			c.want(`"v"`, "GET", "k")
+			s.srv.node.Evictor().FlushUses()
+			if len(sent) != tc.messages {
+				t.Errorf("%+v: %d messages", tc, len(sent))
+			}
 		}
-		return false
-	}))
-	s := w.servers[0]
-	c := s.dial(s.forward)
-	c.want("OK", "SET", "k", "v")
-	for _, tc := range []struct {
-		policy   string
-		messages int
-	}{{"allkeys-random", 0}, {"allkeys-lru", 2}} {
-		s.bind(evict.Limit{Policy: tc.policy, Bytes: 1 << 30})
-		c.want(`"v"`, "GET", "k")
-		s.srv.node.Evictor().FlushUses()
-		if len(sent) != tc.messages {
-			t.Errorf("%+v: %d messages", tc, len(sent))
-		}
-	}
+	})
 }
 
 // Keys that are older than the table of uses become known by a read or a write.
@@ -148,14 +148,16 @@ func TestUsesOfUnknownKeys(t *testing.T) {
 }
 
 func TestCountingUsesAllocatesNothing(t *testing.T) {
-	for _, nodes := range []int{1, 3} {
-		s := newTown(t, nodes, nodes).servers[0]
-		s.bind(evict.Limit{Policy: "allkeys-lfu"})
-		c := useCounter{evictor: s.srv.node.Evictor()}
-		steps := []*step{{e: s.srv.table.named["set"]}}
-		steps[0].Args = batchOf("SET k v")[0]
-		if n := testing.AllocsPerRun(1000, func() { c.chunk(steps) }); n != 0 {
-			t.Errorf("%d nodes: %v allocations for a use", nodes, n)
+	synctest.Test(t, func(t *testing.T) {
+		for _, nodes := range []int{1, 3} {
+			s := newTown(t, nodes, nodes).servers[0]
+			s.bind(evict.Limit{Policy: "allkeys-lfu"})
+			c := useCounter{evictor: s.srv.node.Evictor()}
+			steps := []*step{{e: s.srv.table.named["set"]}}
+			steps[0].Args = batchOf("SET k v")[0]
+			if n := testing.AllocsPerRun(1000, func() { c.chunk(steps) }); n != 0 {
+				t.Errorf("%d nodes: %v allocations for a use", nodes, n)
+			}
 		}
-	}
+	})
 }

@@ -29,11 +29,10 @@ func TestCommandsAtTheLeaderAwaitAnsweredEntries(t *testing.T) {
 		{"LLEN k", ":1"}, {"AT LINEAR LLEN k", ":1"}, {"EXISTS k other", ":1"}, {"DBSIZE", ":1"}, {"KEYS *", `["k"]`}, {"DEL k", ":1"},
 		{"BLPOP k 0", `["k" "a"]`}, {"AT ONE RPUSH k b", ":2"}, {"AT LINEAR EVAL_RO return(redis.call('llen','k')) 1 {k}2", ":1"},
 	} {
-		t.Run(c.words, func(t *testing.T) {
-			t.Parallel()
-			w := newPatientTown(t, 3, 3)
+		runVirtual(t, c.words, func(t *testing.T) {
+			w := newTown(t, 3, 3)
 			homes, _ := w.replicasOf("k")
-			leader, follower := w.servers[homes[0]].dialPatient(), w.servers[homes[2]].dialPatient()
+			leader, follower := w.servers[homes[0]].dialForward(), w.servers[homes[2]].dialForward()
 			var repeats atomic.Int32 // of the Accept, to the second replica
 			w.lose.Store(new(func(_, to object.NodeID, m peerwire.Message) bool {
 				if isEntry(m) && to == object.NodeID(homes[1]+1) {

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/rondokv/rondo/cluster"
@@ -51,54 +52,58 @@ func (n syncingNode) AskAll(q ask.Question, _ []byte) (answers [][]byte) {
 }
 
 func TestWaitAOFOverNodes(t *testing.T) {
-	var others atomic.Pointer[[]*LogSyncer]
-	w := newTown(t, 3, 3, func(o *Options) { o.Node, o.Log = syncingNode{o.Node, &others}, NewLogSyncer(1, nil) })
-	old := func(id object.NodeID, err error) *LogSyncer {
-		return &LogSyncer{node: id, started: time.Now().Add(-time.Hour), flush: func() error { return err }}
-	}
-	c := w.servers[0].dial(w.servers[0].forward)
-	for want, third := range map[string]func() *LogSyncer{
-		"[:1 :3]": func() *LogSyncer { return old(3, nil) },
-		"[:1 :2]": func() *LogSyncer { return old(3, errors.New("the disk fails")) },
-	} {
+	synctest.Test(t, func(t *testing.T) {
+		var others atomic.Pointer[[]*LogSyncer]
+		w := newTown(t, 3, 3, func(o *Options) { o.Node, o.Log = syncingNode{o.Node, &others}, NewLogSyncer(1, nil) })
+		old := func(id object.NodeID, err error) *LogSyncer {
+			return &LogSyncer{node: id, started: time.Now().Add(-time.Hour), flush: func() error { return err }}
+		}
+		c := w.servers[0].dial(w.servers[0].forward)
+		for want, third := range map[string]func() *LogSyncer{
+			"[:1 :3]": func() *LogSyncer { return old(3, nil) },
+			"[:1 :2]": func() *LogSyncer { return old(3, errors.New("the disk fails")) },
+		} {
+			c.want("OK", "AT", "ALL", "SET", "k", "v")
+			others.Store(&[]*LogSyncer{old(2, nil), third()})
+			c.want(want, "WAITAOF", "1", "3", "0")
+		}
 		c.want("OK", "AT", "ALL", "SET", "k", "v")
-		others.Store(&[]*LogSyncer{old(2, nil), third()})
-		c.want(want, "WAITAOF", "1", "3", "0")
-	}
-	c.want("OK", "AT", "ALL", "SET", "k", "v")
-	others.Store(&[]*LogSyncer{NewLogSyncer(2, nil), old(9, nil)}) // one has restarted, and one is no member
-	c.want("[:1 :1]", "WAITAOF", "1", "3", "0")
+		others.Store(&[]*LogSyncer{NewLogSyncer(2, nil), old(9, nil)}) // one has restarted, and one is no member
+		c.want("[:1 :1]", "WAITAOF", "1", "3", "0")
+	})
 }
 
 func TestWaitAOFAsksOnlyReplicas(t *testing.T) {
-	var syncs, failing atomic.Int64
-	logOf := func(id object.NodeID) *LogSyncer {
-		return &LogSyncer{node: id, started: time.Now().Add(-time.Hour), flush: func() error {
-			syncs.Add(1)
-			if failing.Load() == int64(id) {
-				return errors.New("the disk fails")
-			}
-			return nil
-		}}
-	}
-	shape := townShape{nodes: 5, replicas: 3, node: func(o *cluster.Options) { o.Handlers[ask.SyncLog] = logOf(o.ID).Answer }}
-	w := startTown(t, shape, func(o *Options) {
-		id, _ := o.Node.Identity()
-		o.Log = logOf(id)
-	})
-	homes, other := w.replicasOf("k")
-	for _, r := range w.servers {
-		c := r.dial(r.forward)
-		for node, want := range map[int]string{other: "[:1 :3]", homes[1]: "[:1 :2]"} {
-			failing.Store(int64(node + 1))
-			c.want("OK", "AT", "ALL", "SET", "k", "v")
-			c.want(want, "WAITAOF", "1", "3", "0")
-			if n := syncs.Swap(0); n != 3 {
-				t.Errorf("%d nodes have synced", n)
+	synctest.Test(t, func(t *testing.T) {
+		var syncs, failing atomic.Int64
+		logOf := func(id object.NodeID) *LogSyncer {
+			return &LogSyncer{node: id, started: time.Now().Add(-time.Hour), flush: func() error {
+				syncs.Add(1)
+				if failing.Load() == int64(id) {
+					return errors.New("the disk fails")
+				}
+				return nil
+			}}
+		}
+		shape := townShape{nodes: 5, replicas: 3, node: func(o *cluster.Options) { o.Handlers[ask.SyncLog] = logOf(o.ID).Answer }}
+		w := startTown(t, shape, func(o *Options) {
+			id, _ := o.Node.Identity()
+			o.Log = logOf(id)
+		})
+		homes, other := w.replicasOf("k")
+		for _, r := range w.servers {
+			c := r.dial(r.forward)
+			for node, want := range map[int]string{other: "[:1 :3]", homes[1]: "[:1 :2]"} {
+				failing.Store(int64(node + 1))
+				c.want("OK", "AT", "ALL", "SET", "k", "v")
+				c.want(want, "WAITAOF", "1", "3", "0")
+				if n := syncs.Swap(0); n != 3 {
+					t.Errorf("%d nodes have synced", n)
+				}
 			}
 		}
-	}
-	if sets := ownersSince(w.ring, []object.Slot{0}, w.ring.Epoch()-1); len(sets[0]) != 5 {
-		t.Errorf("after a move, the replicas are %v", sets)
-	}
+		if sets := ownersSince(w.ring, []object.Slot{0}, w.ring.Epoch()-1); len(sets[0]) != 5 {
+			t.Errorf("after a move, the replicas are %v", sets)
+		}
+	})
 }

@@ -18,9 +18,9 @@ func onEachLayout(t *testing.T, test func(t *testing.T, standalone bool, dial fu
 			t.Parallel()
 			for _, sides := range layout.sides {
 				synctest.Test(t, func(t *testing.T) {
-					_, dial := newVirtualCluster(t, layout.nodes, min(layout.nodes, 3))
+					w := newSettledTown(t, layout.nodes, min(layout.nodes, 3))
 					test(t, layout.nodes == 1, func(side int) *client {
-						c := dial(sides[side])
+						c := w.dial(sides[side])
 						c.want("OK", "SELECT", "3")
 						return c
 					})

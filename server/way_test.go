@@ -5,8 +5,6 @@ import (
 	"slices"
 	"strconv"
 	"strings"
-	"sync"
-	"time"
 
 	"github.com/rondokv/rondo/cluster/ring"
 	"github.com/rondokv/rondo/resp"
@@ -55,9 +53,7 @@ func inMulti(c *client, commands ...[]string) []resp.Value {
 	for _, args := range commands {
 		all = append(all, encode(args...)...)
 	}
-	var sending sync.WaitGroup // a pipe has no buffer for the replies
-	defer sending.Wait()
-	sending.Go(func() { _, _ = c.conn.Write(all) }) // after an error, the replies are missing
+	c.send(all)
 	c.next("OK")
 	for range commands {
 		c.next("QUEUED")
@@ -96,22 +92,15 @@ func repliesOf(c *client, v resp.Value, n int) []resp.Value {
 	return v.Elems
 }
 
-// dialPatient returns a client for a test that may take minutes on a busy machine.
-func (r *rig) dialPatient() *client {
-	c := r.dial(r.forward)
-	_ = c.conn.SetDeadline(time.Now().Add(5 * time.Minute))
-	return c
-}
-
 // dialFor returns clients of the primary of the collections, and of a node that is no replica; nil if all nodes are replicas.
 func (w *town) dialFor(key string) (primary, other *client) {
 	list := w.replicas(key)
 	for i, r := range w.servers {
 		switch slices.Index(list, ring.NodeID(i+1)) {
 		case 0:
-			primary = r.dialPatient()
+			primary = r.dialForward()
 		case -1:
-			other = r.dialPatient()
+			other = r.dialForward()
 		}
 	}
 	return primary, other
