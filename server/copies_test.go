@@ -82,7 +82,7 @@ func TestEffectsOutliveThePrimary(t *testing.T) {
 		},
 	} {
 		for j, d := range transactionDeaths {
-			if testing.Short() && (i+j)%2 == 1 {
+			if thinnedOut(i, j) {
 				continue
 			}
 			runVirtual(t, fmt.Sprintf("%.4s, %s", c.write.words, d.name), func(t *testing.T) {

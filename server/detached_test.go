@@ -2,6 +2,8 @@ package server
 
 import (
 	"fmt"
+	"maps"
+	"slices"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -109,8 +111,12 @@ func TestCommandsLeaveLargeStringsAlone(t *testing.T) {
 	}
 	for _, nodes := range []int{1, 3} {
 		onStringTown(t, nodes, func(t *testing.T, s *stringTown) {
-			for way, run := range stringWays() {
+			for j, way := range slices.Sorted(maps.Keys(stringWays())) {
+				run := stringWays()[way]
 				for i, tc := range commands {
+					if thinnedOut(i, j) {
+						continue
+					}
 					c, reply := s.clients[i%nodes], ""
 					c.want("OK", "SET", "k", value, "EX", "1000")
 					got := s.copies(func() { reply = show(run(c, strings.Fields(tc.line))) })

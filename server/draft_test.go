@@ -59,7 +59,7 @@ func TestDraftsAnswerAsPlainCommands(t *testing.T) {
 		if testing.Short() {
 			rounds = 10
 		}
-		for _, nodes := range []int{1, 3} {
+		for _, nodes := range []int{3, 1}[:sized(1, 2)] {
 			rnd := rand.New(rand.NewPCG(testseed.First(), uint64(nodes)))
 			w, twin := newTown(t, nodes, nodes), newRig(t)
 			primary, _ := w.dialFor("{c}")

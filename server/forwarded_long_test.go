@@ -133,6 +133,9 @@ func smallCommandsWhileReplicasDiffer(t *testing.T) {
 	} {
 		read := strings.Fields(test.read)
 		for reader, c := range clients[:2] {
+			if thinnedOut(n, reader) {
+				continue
+			}
 			c.do(read...)
 			var costs []uint64
 			for i := range 3 {

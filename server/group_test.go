@@ -237,7 +237,6 @@ func deliveredIDs(v resp.Value) (ids []string) {
 }
 
 // splitAndHeal runs the commands of each side on one of two nodes while the other is down. A side's writes are later than those of the side before.
-// A read of a group may then be repeated until the hints have arrived. That takes a timer, so the town needs a latency.
 func (w *town) splitAndHeal(version uint64, sides [2][]string) {
 	w.t.Helper()
 	for i, lines := range sides {
@@ -266,6 +265,11 @@ func atAll(c *client, line string) resp.Value {
 		c.t.Fatalf("%s: %s", line, v.Str)
 	}
 	return v
+}
+
+// newGroupTown returns two replicas whose messages take time. After a split, a read of a group may be repeated until a timer has fired.
+func newGroupTown(t *testing.T) *town {
+	return startTown(t, townShape{nodes: 2, replicas: 2, latency: time.Millisecond})
 }
 
 func TestGroupsAfterSplit(t *testing.T) {
@@ -305,7 +309,7 @@ func TestGroupsAfterSplit(t *testing.T) {
 		},
 	} {
 		runVirtual(t, name, func(t *testing.T) {
-			w := newBusyTown(t, 2, 2) // see splitAndHeal
+			w := newGroupTown(t)
 			c := w.servers[0].dialForward()
 			for _, line := range []string{"XADD s 1 f v", "XADD s 2 f v", "XADD s 3 f v", "XADD s 4 f v", "XGROUP CREATE s g 0", read + "x COUNT 2 STREAMS s >"} {
 				atAll(c, line)
@@ -323,7 +327,7 @@ func TestGroupsAfterSplit(t *testing.T) {
 // Whatever two sides have done, all views of the pending entries agree afterwards, and the group can be drained.
 func TestGroupsAgreeAfterAnySplit(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		w := newBusyTown(t, 2, 2) // see splitAndHeal
+		w := newGroupTown(t)
 		c := w.servers[0].dialForward()
 		g := &groupLines{Rand: rand.New(rand.NewPCG(testseed.First(), 36))}
 		for round := range uint64(sized(3, 10)) {
@@ -353,7 +357,7 @@ func TestGroupsAgreeAfterAnySplit(t *testing.T) {
 // Many pending entries are counted by the store. The counts follow acknowledgements and claims, and a split does not make them wrong.
 func TestManyPendingAreCounted(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		w := newBusyTown(t, 2, 2) // see splitAndHeal
+		w := newGroupTown(t)
 		c := w.servers[0].dialForward()
 		fillGroup(c, 600)
 		const key = "{c}S600"

@@ -84,7 +84,7 @@ func slicesOf(n int, words ...string) [][]string {
 // Two clients that kill each other: one may be faster, but neither waits for the other.
 func TestClientsKillEachOther(t *testing.T) {
 	r := newRig(t)
-	const pairs = 200
+	pairs := sized(50, 200)
 	all := make([]*client, 0, 2*pairs)
 	kills := make([][]byte, 0, 2*pairs)
 	for i := range pairs {

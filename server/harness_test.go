@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"io"
 	"net"
+	"runtime"
 	"runtime/debug"
 	"slices"
 	"strconv"
@@ -26,12 +27,14 @@ import (
 	"github.com/rondokv/rondo/server/topology"
 )
 
-// TestMain limits the heap. A node takes megabytes, and its pools keep it alive for two collections after its test. With a high GOGC,
-// the heap would grow with each collection, to many gigabytes.
+// TestMain makes the collector run after about every 250 MB. A node takes megabytes, and its pools keep it alive for two collections after
+// its test. With a high GOGC, the heap would grow with each collection, to many gigabytes.
 func TestMain(m *testing.M) {
 	flag.Parse()
 	if flag.Lookup("test.bench").Value.String() == "" {
-		debug.SetMemoryLimit(int64(sized(640, 2048)) << 20)
+		ballast := make([]byte, 1<<30) // it is never touched, so it takes no memory. A memory limit would cost many page faults
+		defer runtime.KeepAlive(ballast)
+		debug.SetGCPercent(20)
 	}
 	m.Run()
 }
@@ -91,6 +94,9 @@ func sized(short, full int) int {
 	}
 	return full
 }
+
+// thinnedOut reports whether the short form leaves out a case of a table. It keeps every other row, and other rows in the next column.
+func thinnedOut(row, column int) bool { return testing.Short() && (row+column)%2 == 1 }
 
 // narrowSlots returns the slots of a partition, for nodes with many partitions. The short form has fewer, since each takes time to start.
 func narrowSlots() int { return sized(256, 16) }

@@ -56,7 +56,7 @@ func TestJSONRowsActAsOneValue(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		rounds, rnd := 100, testseed.Rand()
 		if testing.Short() {
-			rounds = 16
+			rounds = 8
 		}
 		alone := newRig(t)
 		twin := alone.dialForward()

@@ -157,7 +157,7 @@ func TestPipelinesMatchAStandaloneNode(t *testing.T) {
 		keys := []string{"a", "a1", "b", "c", "{t}", "{t}1", "{t}2", "{t}3"}
 		w, alone := newTown(t, 5, 3), newRig(t)
 		twin, random := alone.dial(alone.forward), rand.New(rand.NewPCG(1, 2))
-		for round := range 30 {
+		for round := range sized(12, 30) {
 			commands := []string{"CONSISTENCY ORDER " + []string{"normal", "strict", "off"}[round%3]}
 			some := keys[round%2*4:]
 			for range 60 {

@@ -37,10 +37,14 @@ type failover struct {
 }
 
 // eachDeath runs a test for each death, with a client at the next primary, at the last replica, and at a node that is no replica.
+// The short form has one of these places for each death.
 func eachDeath(t *testing.T, test func(t *testing.T, f *failover, d death)) {
 	t.Parallel()
 	for i, d := range deaths {
 		for at := i % 2; at < 3; at += 2 - i%2 {
+			if testing.Short() && at != []int{0, 1, 2, 2}[i] {
+				continue
+			}
 			runVirtual(t, fmt.Sprint(d.name, ", client at ", at), func(t *testing.T) {
 				test(t, newFailover(t, at), d)
 			})

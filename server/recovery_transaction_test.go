@@ -122,7 +122,7 @@ func TestTransactionsOutliveThePrimary(t *testing.T) {
 		}},
 	} {
 		for j, d := range transactionDeaths {
-			if testing.Short() && (i+j)%2 == 1 {
+			if thinnedOut(i, j) {
 				continue
 			}
 			runVirtual(t, fmt.Sprint(c.name, ", ", d.name), func(t *testing.T) {
@@ -242,7 +242,7 @@ func TestUnrepeatableWritesOutliveThePrimary(t *testing.T) {
 		{nil, exchange{"XADD k 1-1 f v", `"1-1"`}, []exchange{{"XLEN k", ":1"}}},
 	} {
 		for j, d := range []lastWords{entryUnsent, rowsUnsent} {
-			if testing.Short() && (i+j)%2 == 1 {
+			if thinnedOut(i, j) {
 				continue
 			}
 			runVirtual(t, fmt.Sprint(c.write.words, ", ", d.name), func(t *testing.T) {

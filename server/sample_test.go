@@ -16,6 +16,9 @@ import (
 func eachWay(t *testing.T, size int, test func(t *testing.T, c *client, run way, s string)) {
 	for place, nodes := range map[string]int{"standalone": 1, "cluster": 3} {
 		for name, run := range map[string]way{"plain": plainly, "MULTI": inMulti, "script": inScript} {
+			if testing.Short() && nodes == 1 && name == "MULTI" {
+				continue
+			}
 			runVirtual(t, place+" "+name, func(t *testing.T) {
 				c := newTown(t, nodes, nodes).dial(0)
 				c.do(onMembers("SADD", "{c}"+name, "m", 0, size)...)
@@ -45,7 +48,7 @@ func namesOf(v resp.Value) (names []string) {
 // members as often as independent picks do.
 func TestPicksAreFair(t *testing.T) {
 	const size, changed, count = 5000, 80, 100
-	rounds := float64(sized(10, 50))
+	rounds := float64(sized(6, 50))
 	eachWay(t, size, func(t *testing.T, c *client, run way, s string) {
 		c.do("SRANDMEMBER", s) // the node gathers the names before the changes
 		var classes [11]float64

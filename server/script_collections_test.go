@@ -75,8 +75,13 @@ func TestLargeCollectionsInScripts(t *testing.T) {
 		{"ranks after an expiry", adding("ZADD", 0, 600), []string{"PEXPIRE 0", "ZCOUNT 0 100", "ZADD 50 e7", "ZRANK e7"}},
 		{"places after DEL", adding("RPUSH", 0, 1100), []string{"LINDEX 1050", "DEL", "LINDEX 1050", adding("LPUSH", 0, 1100), "LINDEX 1050"}},
 	}
+	column := 0
 	standaloneAndRing(t, func(t *testing.T, c *client) {
+		column++
 		for i, tc := range cases {
+			if thinnedOut(i, column) {
+				continue
+			}
 			key := func(way string) string {
 				c.do(onKey(way+strconv.Itoa(i), tc.stored)...)
 				return way + strconv.Itoa(i)
@@ -160,7 +165,10 @@ func TestFarRanksAtStaleReplica(t *testing.T) {
 			{"ZADD -5 bottom 5000 top", "ZRANGE 1101 1200", `["top"]`},
 			{"DEL", "ZCOUNT 0 100", ":0"},
 		} {
-			for _, scripted := range []bool{false, true} {
+			for j, scripted := range []bool{false, true} {
+				if thinnedOut(i, j) {
+					continue
+				}
 				key := fmt.Sprint(scripted, i)
 				replicas := w.replicas(key)
 				primary, stale := w.servers[replicas[0]-1], w.servers[replicas[1]-1]

@@ -67,8 +67,12 @@ func (u *untimedMessages) add(to object.NodeID, m peerwire.Message) {
 
 func TestScriptsCostIsLinearInTheirKeys(t *testing.T) {
 	few, factor := sized(20, 100), sized(10, 40)
-	for _, s := range backlogScripts {
-		for name, prefix := range map[string]string{"one slot": "{q}:", "many slots": "q:"} {
+	for i, s := range backlogScripts {
+		for j, name := range []string{"many slots", "one slot"} {
+			if thinnedOut(i, j) {
+				continue
+			}
+			prefix := []string{"q:", "{q}:"}[j]
 			runVirtual(t, s.name+"/"+name, func(t *testing.T) {
 				small, large := costOfBacklog(t, s.add, s.clean, prefix, few), costOfBacklog(t, s.add, s.clean, prefix, few*factor)
 				t.Logf("%d jobs: %+v; %d jobs: %+v", few, small, few*factor, large)

@@ -92,7 +92,7 @@ func TestDeepValuesDoNotEndTheNode(t *testing.T) {
 
 func TestGeneratedScriptsEvictNoLoadedScript(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		w := newTown(t, 3, 2)
+		w := newTown(t, sized(1, 3), sized(1, 2))
 		c := w.servers[0].dial(w.servers[0].forward)
 		hash := c.do("SCRIPT", "LOAD", "return 'loaded'").Str
 		c.want(`"sent"`, "EVAL", "return 'sent'", "1", "k")

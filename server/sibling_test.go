@@ -60,7 +60,7 @@ func TestSiblingsOnEachPort(t *testing.T) {
 			{"primary, cluster port", primary, primary.cluster}, {"no replica, plain port", stranger, stranger.forward},
 		} {
 			for i, test := range []func(*client){mergeSiblings, expireSiblings, refuseContexts, siblingsInTransactions, moveSiblings, joinSiblings} {
-				t.Log(at.name, i)
+				t.Log(at.name, i) // names the case of a failure
 				c := at.rig.dial(at.addr)
 				c.do("DEL", cart, otherCart, noCart)
 				test(c)

@@ -72,7 +72,7 @@ func TestTrimManyEntriesByPolicy(t *testing.T) {
 			{"XPENDING K g - + 1", "[]"},
 			{"XLEN K", ":1"},
 		}
-		for _, nodes := range []int{1, 3} {
+		for _, nodes := range []int{1, sized(2, 3)} {
 			c := newTown(t, nodes, nodes).servers[0].dialForward()
 			for i, run := range []way{plainly, inMulti, inScript} {
 				key := fmt.Sprint("{c}", i)

@@ -23,7 +23,7 @@ func fillStream(c *client, key string, n int) {
 func TestLargeTrims(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		const n = 2600
-		for _, nodes := range []int{1, 3} {
+		for _, nodes := range []int{1, sized(2, 3)} {
 			w := newTown(t, nodes, nodes)
 			c := w.servers[0].dialForward()
 			fillStream(c, "{c}all", n)
