@@ -26,6 +26,9 @@ func (r *rig) wantNoClientMemory() {
 
 // slowReader returns a client whose socket takes little.
 func (r *rig) slowReader() *client {
+	// The server cannot see that a connection in memory has no further commands, and would move its replies to a backlog.
+	set := r.srv.Settings()
+	r.srv.conns.SetLimits(conn.Limits{MaxBulk: set.MaxBulk, QueryBuffer: set.QueryBufferLimit, OutputBuffer: 1})
 	c := r.dial(r.forward)
 	c.want("PONG", "PING")
 	_ = c.conn.(bufferedConn).SetReadBuffer(64 << 10)
@@ -192,8 +195,6 @@ func TestSmallReadsPassStalledReaders(t *testing.T) {
 			pooled.want("OK", "MSET", "big", strings.Repeat("v", size), "a", "1", "b", "2")
 			pooled.do("GET", "big")
 			r.wantNoClientMemory()
-			// The server cannot see that a connection in memory has no further commands, and would move its reply to a backlog.
-			r.srv.conns.SetLimits(conn.Limits{MaxBulk: size, QueryBuffer: size, OutputBuffer: 1})
 			for i := range 4 {
 				c := r.slowReader()
 				s := r.sessionOf(c)

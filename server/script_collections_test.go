@@ -131,7 +131,7 @@ func TestExpiryDuringScript(t *testing.T) {
 		c := r.dial(r.forward)
 		c.do(onKey("k", tc.stored)...)
 		c.do(onKey("k", tc.expire)...)
-		c.do("SET", "clock", "1", "PX", expiresIn)
+		expiry := r.node.NowMillis() + 150 // expiresIn
 		call := func(s *command.Steps, line string) resp.Value {
 			var args [][]byte
 			for _, word := range onKey("k", strings.ToLower(line)) {
@@ -142,7 +142,8 @@ func TestExpiryDuringScript(t *testing.T) {
 		}
 		script := &bareOp{op: command.NewProgram([]object.KeyRef{{Name: []byte("k")}}, func(s *command.Steps) resp.Value {
 			before := call(s, tc.before)
-			eventually(t, "the expiry has passed", func() bool { return c.do("EXISTS", "clock").Int == 0 })
+			// A key that expires could not show the time: its sweep would wait for this script's partition.
+			eventually(t, "the expiry has passed", func() bool { return r.node.NowMillis() > expiry })
 			c.do("SET", "{clock}moves", "1")
 			return resp.Array(before, call(s, tc.after))
 		})}
