@@ -55,6 +55,8 @@ func TestSlowScriptRunsInCluster(t *testing.T) {
 			var evaluations atomic.Int64
 			begun := make(chan struct{})
 			shape := townShape{nodes: 5, replicas: 3, timeout: cluster.DefaultTimeout, realTime: !inVirtualTime()}
+			began := time.Now()
+			shape.scriptClock = func() int64 { return int64(time.Since(began)) }
 			w := startTown(t, shape, func(o *Options) { o.Settings.Scripts = script.Limits{Time: time.Minute, Memory: 1 << 20} })
 			onScriptInfo(w, func(text string) {
 				if text == "begins" && evaluations.Add(1) == 1 {

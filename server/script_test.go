@@ -75,7 +75,8 @@ func TestScriptLimits(t *testing.T) {
 		"a comparison": "redis.call('set', KEYS[1], 'x') local t = {} for i = 1, 100 do t[i] = i end table.sort(t, function() while true do end end)",
 	} {
 		reply := c.do("EVAL", source, "1", "k")
-		if !strings.Contains(reply.Str, "and was ended, nothing was written") {
+		byMemory := name == "took more" || name == "one string" || name == "a reply"
+		if !strings.Contains(reply.Str, "and was ended, nothing was written") || strings.HasPrefix(reply.Str, tookMore) != byMemory {
 			t.Errorf("%s: %s", name, show(reply))
 		}
 	}
