@@ -50,7 +50,7 @@ func TestBadURLIsRefusedWithoutItsPassword(t *testing.T) {
 }
 
 func TestCommandsOfARefusedConnectionHaveAnError(t *testing.T) {
-	o := Endpoint{}.options(3)
+	o := options(Endpoint{}, 3)
 	o.Dialer = func(context.Context, string, string) (net.Conn, error) {
 		client, server := net.Pipe()
 		go func() { // ends when the client closes the connection

@@ -77,7 +77,7 @@ func loaderStream(n int, exists func(int) bool) *rdb.Value {
 }
 
 // checkLoaded compares a key with a value, except for the times of consumers.
-func checkLoaded(t *testing.T, c *redis.Client, key string, want *rdb.Value, expiresAt int64) {
+func checkLoaded(t *testing.T, c endpoint.Conn, key string, want *rdb.Value, expiresAt int64) {
 	t.Helper()
 	payload, err := c.Dump(t.Context(), key).Bytes()
 	must(t, err)
@@ -97,7 +97,9 @@ func checkLoaded(t *testing.T, c *redis.Client, key string, want *rdb.Value, exp
 		}
 		t.Errorf("%s differs from byte %d on: %.40q of %d bytes, want %.40q of %d", key, same, a[same:], len(a), b[same:], len(b))
 	}
-	if at := c.Do(t.Context(), "PEXPIRETIME", key).Val(); at != cmp.Or(expiresAt, -1) {
+	expiry := redis.NewCmd(t.Context(), "PEXPIRETIME", key)
+	must(t, c.Process(t.Context(), expiry))
+	if at := expiry.Val(); at != cmp.Or(expiresAt, -1) {
 		t.Errorf("%s expires at %v, want %d", key, at, expiresAt)
 	}
 }
