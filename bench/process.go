@@ -66,8 +66,8 @@ const (
 	startTimeout = time.Minute
 	// stopGrace is how long a server may take to end after SIGTERM.
 	stopGrace = 20 * time.Second
-	// thawLimit is how long a server may take to answer after a pause: Redis stands still while its log waits for the disk.
-	thawLimit = 30 * time.Second
+	// replyLimit is how long a server may take to answer. After a pause, Redis stands still while its log waits for the disk.
+	replyLimit = 30 * time.Second
 	// startTries bounds new ports after a server that ended at once: another
 	// process may have taken one of its ports in between.
 	startTries = 3
@@ -215,12 +215,12 @@ func (p *process) await(ctx context.Context, addr, command string, wanted func(r
 
 // ask sends one inline command and returns the first kilobytes of its reply.
 func ask(addr, command string) (string, error) {
-	conn, err := net.DialTimeout("tcp", addr, time.Second)
+	conn, err := net.DialTimeout("tcp", addr, replyLimit)
 	if err != nil {
 		return "", err
 	}
 	defer func() { _ = conn.Close() }()
-	if err := conn.SetDeadline(time.Now().Add(2 * time.Second)); err != nil {
+	if err := conn.SetDeadline(time.Now().Add(replyLimit)); err != nil {
 		return "", err
 	}
 	if _, err := conn.Write([]byte(command + "\r\n")); err != nil {
@@ -263,9 +263,6 @@ func (p *process) thaw() error {
 		return err
 	}
 	_, err := ask(p.addr(), "PING")
-	for begin := time.Now(); errors.Is(err, os.ErrDeadlineExceeded) && time.Since(begin) < thawLimit; {
-		_, err = ask(p.addr(), "PING")
-	}
 	if err != nil {
 		return errors.Join(fmt.Errorf("no answer to PING after a pause: %w", err), p.failure())
 	}
