@@ -88,7 +88,7 @@ func (r *redis) do(args ...string) resp.Value {
 }
 
 // clockSlack is how far two clocks read one after the other may be apart, in ms.
-const clockSlack = 30_000
+const clockSlack = 5000
 
 // agree compares replies; those that tell a time may differ by the time between the two commands.
 func agree(args []string, a, b resp.Value) bool {
