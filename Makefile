@@ -66,7 +66,7 @@ search: ## fresh seeds, fuzzing, mutants, long runs (TIME=30m, root)
 
 ##@ Single checks and benchmarks
 
-lint: ## gofmt, go vet and golangci-lint
+lint: ## gofmt, go vet, golangci-lint and the house rules
 	@.ci/lint
 
 # The check is a module of its own, so ./... does not include its tests. It needs the git history.
