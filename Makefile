@@ -38,7 +38,7 @@ more:
 
 build: ## build bin/rondo
 	@echo "Building $(RONDO). The first build takes a few minutes, and later builds take seconds."
-	@GO="$(GO)" .ci/build $(RONDO)
+	@GO="$(GO)" ASSERTIONS=off .ci/build $(RONDO)
 
 run: build ## start a node on 127.0.0.1:6379 (LISTEN, DATA, ARGS)
 	@echo "Starting a node at $(LISTEN) (another address: make run LISTEN=host:port); Ctrl-C stops it. When it is ready it says what to try"

@@ -3,10 +3,10 @@
 set -euo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")/.."
 
-source .ci/flags.sh
 # Tests check the product's invariants. With ASSERTIONS=off they test the program that is shipped, as a measurement must.
 export ASSERTIONS=${ASSERTIONS:-on}
-GOFLAGS+=" -buildvcs=false '-ldflags=-w -X=github.com/rondokv/rondo/internal/invariants.mode=$ASSERTIONS'"
+source .ci/flags.sh
+GOFLAGS+=" -buildvcs=false"
 # Every run tests the same cases, unless make search chooses other seeds.
 export RAPID_SEED=${RAPID_SEED:-1}
 

@@ -36,7 +36,7 @@ func (b *builder) build(ctx context.Context, pkg string, verb ...string) (string
 		return "", fmt.Errorf("write overlay: %w", err)
 	}
 	path := filepath.Join(b.dir, fmt.Sprint("program", len(b.built)))
-	flags := []string{"-buildvcs=false", "-ldflags=-s -w", "-overlay", manifest, "-o", path, "./" + pkg}
+	flags := []string{"-buildvcs=false", "-overlay", manifest, "-o", path, "./" + pkg}
 	if _, err := goCommand(ctx, b.root, slices.Concat(verb, flags)...); err != nil {
 		return "", err
 	}
