@@ -9,6 +9,7 @@ import (
 	"github.com/redis/go-redis/v9"
 
 	"github.com/rondokv/rondo/bench/load"
+	"github.com/rondokv/rondo/engine/testseed"
 )
 
 // TestPopsFindFullKeys looks that each key has as many elements when a turn begins.
@@ -21,10 +22,7 @@ func TestPopsFindFullKeys(t *testing.T) {
 	t.Cleanup(s.leave)
 	c := redis.NewClient(&redis.Options{Addr: p.addr()})
 	t.Cleanup(func() { _ = c.Close() })
-	rounds := 3
-	if testing.Short() {
-		rounds = 2
-	}
+	rounds := testseed.Size(3, 2)
 	for command, count := range map[Command]string{SPop: "SCARD", RPop: "LLEN", ZPopMin: "ZCARD"} {
 		cell, keys := Cell{command, 16}, o.row(command).space.keys
 		if err := s.enter(t.Context(), cell); err != nil {

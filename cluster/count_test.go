@@ -13,6 +13,7 @@ import (
 
 	"github.com/rondokv/rondo/cluster/keyspace"
 	"github.com/rondokv/rondo/engine/object"
+	"github.com/rondokv/rondo/engine/testseed"
 )
 
 // setField writes one field of a hash; a ttl of 0 is none.
@@ -103,10 +104,7 @@ func TestSizeIsExact(t *testing.T) {
 		r := rand.New(rand.NewPCG(1, 2))
 		b := start(t, newHeldStore(), nil, 0)
 		defer func() { b.node.Close() }()
-		writes := 250
-		if testing.Short() {
-			writes = 30
-		}
+		writes := testseed.Size(250, 30)
 		for round := range 6 {
 			for i := range writes {
 				b.writeAtRandom(r)

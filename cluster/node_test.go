@@ -14,6 +14,7 @@ import (
 	"github.com/rondokv/rondo/cluster/internal/sweep"
 	"github.com/rondokv/rondo/cluster/keyspace"
 	"github.com/rondokv/rondo/engine/object"
+	"github.com/rondokv/rondo/internal/test/testenv"
 )
 
 // op does one thing to one key, and remembers what it read.
@@ -60,7 +61,7 @@ type bench struct {
 // speculative reads and standstills. In real time a slow moment of the machine would fire them.
 func needVirtualTime(t testing.TB) {
 	t.Helper()
-	if time.Now().Year() > 2020 { // virtual time begins in 2000
+	if !testenv.InVirtualTime() {
 		t.Fatal("this test must run in synctest.Test")
 	}
 }

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"os"
 	"os/exec"
+	"runtime/debug"
 	"strings"
 	"sync"
 	"testing"
@@ -22,6 +23,7 @@ func TestMain(m *testing.M) {
 		writeUntilKilled(v)
 		return
 	}
+	debug.SetGCPercent(100) // the crash tests hold many copies of a disk, so a higher GOGC would take gigabytes
 	os.Exit(m.Run())
 }
 

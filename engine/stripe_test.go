@@ -136,10 +136,7 @@ func TestPowerLossWhileStripesGo(t *testing.T) {
 	t.Parallel()
 	r := rand.New(rand.NewPCG(testseed.First()+1, 2))
 	fs, want := vfs.NewCrashableMem(), map[string]string{}
-	rounds := 12
-	if testing.Short() {
-		rounds = 2
-	}
+	rounds := testseed.Size(12, 2)
 	for round := range rounds {
 		s := mustOpen(t, "/d", Options{
 			FS: fs, Durability: Always, RowCacheBytes: -1, BlockCacheBytes: 8 << 20, MemTableBytes: 256 << 10, DiskReserve: -1,

@@ -177,10 +177,7 @@ func drawBytes(rng *rand.Rand, from string, n int) []byte {
 func TestMatchAgainstTwin(t *testing.T) {
 	rng := rand.New(rand.NewPCG(testseed.First()+5, 6))
 	matched := 0
-	rounds := 60000
-	if testing.Short() {
-		rounds = 6000
-	}
+	rounds := testseed.Size(60000, 6000)
 	for range rounds {
 		p := drawBytes(rng, globBytes, rng.IntN(9))
 		s := drawBytes(rng, "aabbcABz[]^-\\*\x80\xff", rng.IntN(7))

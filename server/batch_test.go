@@ -132,7 +132,7 @@ return all`
 // Each operation begins with an INCR, which shows its place in the order. A standalone node then runs them in that order.
 func TestBatchesAreSerial(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		each, keys := sized(15, 40), "{q}n {q}l {q}m {q}z {q}h {q}s {q}x {q}v"
+		each, keys := testseed.Size(40, 15), "{q}n {q}l {q}m {q}z {q}h {q}s {q}x {q}v"
 		type done struct {
 			run   func(c *client) resp.Value
 			reply string

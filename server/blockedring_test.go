@@ -7,6 +7,7 @@ import (
 	"testing/synctest"
 
 	"github.com/rondokv/rondo/cluster/ring"
+	"github.com/rondokv/rondo/engine/testseed"
 	"github.com/rondokv/rondo/resp"
 	"github.com/rondokv/rondo/server/command"
 )
@@ -98,7 +99,7 @@ func TestWaitersOverSeveralSlots(t *testing.T) {
 // A burst of elements goes to the waiters in order, on a standalone node and in a cluster.
 func TestWaitersTakeTurns(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		for _, nodes := range []int{1, sized(4, 5)} {
+		for _, nodes := range []int{1, testseed.Size(5, 4)} {
 			w := newTown(t, nodes, min(nodes, 3))
 			homes, other := w.replicasOf("l")
 			for _, r := range []*rig{w.servers[homes[0]], w.servers[other]} {

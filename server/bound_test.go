@@ -8,6 +8,7 @@ import (
 
 	"github.com/rondokv/rondo/cluster"
 	"github.com/rondokv/rondo/cluster/evict"
+	"github.com/rondokv/rondo/engine/testseed"
 	"github.com/rondokv/rondo/resp"
 )
 
@@ -95,7 +96,7 @@ func TestOutOfRoomElsewhere(t *testing.T) {
 // Each replica has too much, and no more goes than must: all lose the same keys.
 func TestBoundOnARing(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		keys := sized(800, 2000)
+		keys := testseed.Size(2000, 800)
 		w := newTown(t, 3, 3)
 		c := w.servers[0].dial(w.servers[0].forward)
 		for i := range keys {

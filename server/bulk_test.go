@@ -7,6 +7,7 @@ import (
 	"testing/synctest"
 
 	"github.com/rondokv/rondo/engine/object"
+	"github.com/rondokv/rondo/engine/testseed"
 )
 
 // bulkCase is a large collection. K stands for its key.
@@ -101,7 +102,7 @@ func TestFillBehavesLikeItsSource(t *testing.T) {
 // Held as single elements, each of these writes would take more than a node without free memory allows.
 func TestBulkWritesNeedLittleMemory(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		w := newTown(t, sized(2, 3), sized(1, 2))
+		w := newTown(t, testseed.Size(3, 2), testseed.Size(2, 1))
 		c := w.servers[0].dialForward()
 		bulkCases()[0].load(c, "a")
 		count, members, payload := show(c.do("SCARD", "a")), show(c.do("SMEMBERS", "a")), c.do("DUMP", "a").Str

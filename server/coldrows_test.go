@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/rondokv/rondo/cluster"
+	"github.com/rondokv/rondo/internal/test/testenv"
 )
 
 // fakeTier has the rows of all keys with "cold" in their names, once onWait is set. A wait ends all fetches that have begun.
@@ -78,7 +79,7 @@ type tieredTown struct {
 // holds the mutex of its partition.
 func newTieredTown(t *testing.T, nodes int, change ...func(*townShape)) tieredTown {
 	tiers := make([]fakeTier, nodes)
-	shape := townShape{nodes: nodes, replicas: nodes, realTime: !inVirtualTime(), node: func(o *cluster.Options) {
+	shape := townShape{nodes: nodes, replicas: nodes, realTime: !testenv.InVirtualTime(), node: func(o *cluster.Options) {
 		f := &tiers[o.ID-1]
 		f.turn = make(chan struct{}, 1)
 		f.Store, o.Store, o.Disk, o.TierOutage = o.Store, f, f, func() error { return nil }

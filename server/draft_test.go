@@ -55,11 +55,8 @@ func randomLine(rnd *rand.Rand, size int) string {
 func TestDraftsAnswerAsPlainCommands(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		const size = 3000
-		rounds := 40
-		if testing.Short() {
-			rounds = 10
-		}
-		for _, nodes := range []int{3, 1}[:sized(1, 2)] {
+		rounds := testseed.Size(40, 10)
+		for _, nodes := range []int{3, 1}[:testseed.Size(2, 1)] {
 			rnd := rand.New(rand.NewPCG(testseed.First(), uint64(nodes)))
 			w, twin := newTown(t, nodes, nodes), newRig(t)
 			primary, _ := w.dialFor("{c}")

@@ -7,6 +7,8 @@ import (
 	"strings"
 	"testing"
 	"testing/synctest"
+
+	"github.com/rondokv/rondo/engine/testseed"
 )
 
 // Ten times as many commands in one operation allocate about ten times as much. Copying or sorting the key for each command would show as a
@@ -28,7 +30,7 @@ func TestLongOperationsAllocateLinearly(t *testing.T) {
 			runtime.ReadMemStats(&after)
 			return after.TotalAlloc - before.TotalAlloc
 		}
-		n := sized(50, 150)
+		n := testseed.Size(150, 50)
 		for _, line := range []string{"ZPOPMIN Z", "ZRANK Z @", "ZRANGEBYSCORE Z # #", "LPOP L", "SPOP S", "HRANDFIELD H 3", "HSET H n# 1", "APPEND T " + strings.Repeat("x", 500)} {
 			for name, run := range map[string]way{"MULTI": inMulti, "script": inScript} {
 				if few, many := allocated(run, line, n), allocated(run, line, 10*n); many > 30*few {

@@ -7,6 +7,8 @@ import (
 	"strings"
 	"testing"
 	"testing/synctest"
+
+	"github.com/rondokv/rondo/engine/testseed"
 )
 
 // allocated returns how many bytes the process allocates for fn. It runs inside synctest.Test, where earlier work has ended first, and
@@ -47,7 +49,7 @@ func TestSmallCommandsThroughAnyNode(t *testing.T) {
 }
 
 func smallCommandsThroughAnyNode(t *testing.T) {
-	for _, replicas := range []int{3, 1}[:sized(1, 2)] {
+	for _, replicas := range []int{3, 1}[:testseed.Size(2, 1)] {
 		w := newSettledTown(t, replicas+1, replicas)
 		fill := w.dial(0)
 		fill.do("CONSISTENCY", "WRITE", "ALL")

@@ -99,7 +99,7 @@ func timeless(v resp.Value, without ...string) string {
 
 // Random commands on groups get the replies that Redis gives, wherever they run.
 func TestGroupsAsInRedis(t *testing.T) {
-	rounds := sized(75, 200)
+	rounds := testseed.Size(200, 75)
 	if os.Getenv("RONDO_GROUPS_FULL") != "" {
 		rounds = 3000
 	}
@@ -330,7 +330,7 @@ func TestGroupsAgreeAfterAnySplit(t *testing.T) {
 		w := newGroupTown(t)
 		c := w.servers[0].dialForward()
 		g := &groupLines{Rand: rand.New(rand.NewPCG(testseed.First(), 36))}
-		for round := range uint64(sized(3, 10)) {
+		for round := range uint64(testseed.Size(10, 3)) {
 			atAll(c, "XGROUP CREATE {c}a "+fmt.Sprint(round)+" 0 MKSTREAM")
 			var sides [2][]string
 			for i := range 200 {
@@ -418,7 +418,7 @@ var groupCounts = []string{"XPENDING S g", "XINFO CONSUMERS S g", "XINFO GROUPS 
 // The commands on a group read as many rows with many pending entries as with few. With RONDO_COST_FULL=1 a million are pending.
 func TestRowsReadOfGroups(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		small, large := 600, sized(3000, 10_000)
+		small, large := 600, testseed.Size(10_000, 3000)
 		if os.Getenv("RONDO_COST_FULL") != "" {
 			large = 1_000_000
 		}

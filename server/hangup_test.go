@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/rondokv/rondo/cluster"
+	"github.com/rondokv/rondo/engine/testseed"
 )
 
 // sessionOf returns the server's session of a client.
@@ -37,7 +38,7 @@ func TestKillWaitsForNobody(t *testing.T) {
 		{"held back with more behind", [][]string{{"SET", "k", "late"}, {"SET", "k", "later"}}, func(s *session) bool { return s.blocked.active.Load() }},
 		{"in DEBUG SLEEP", [][]string{{"DEBUG", "SLEEP", "1000"}, {"SET", "k", "late"}},
 			func(s *session) bool { c := s.lastCmd.Load(); return c != nil && c.Name == "debug" }},
-		{"not reading its replies", slicesOf(sized(16, 60), "ECHO", long), func(s *session) bool { return s.conn.Unsent() > 0 && s.conn.BytesOut() > 1<<20 }},
+		{"not reading its replies", slicesOf(testseed.Size(60, 16), "ECHO", long), func(s *session) bool { return s.conn.Unsent() > 0 && s.conn.BytesOut() > 1<<20 }},
 		{"a monitor", [][]string{{"MONITOR"}}, func(s *session) bool { return s.srv.monitors.Has(s.id) }},
 	} {
 		for _, filter := range [][]string{{"ID", ""}, {"ADDR", ""}, {"TYPE", "normal"}, {"USER", "default"}} {
@@ -84,7 +85,7 @@ func slicesOf(n int, words ...string) [][]string {
 // Two clients that kill each other: one may be faster, but neither waits for the other.
 func TestClientsKillEachOther(t *testing.T) {
 	r := newRig(t)
-	pairs := sized(50, 200)
+	pairs := testseed.Size(200, 50)
 	all := make([]*client, 0, 2*pairs)
 	kills := make([][]byte, 0, 2*pairs)
 	for i := range pairs {

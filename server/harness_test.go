@@ -21,6 +21,8 @@ import (
 	"github.com/rondokv/rondo/cluster"
 	"github.com/rondokv/rondo/engine/memstore"
 	"github.com/rondokv/rondo/engine/object"
+	"github.com/rondokv/rondo/engine/testseed"
+	"github.com/rondokv/rondo/internal/test/testenv"
 	"github.com/rondokv/rondo/resp"
 	"github.com/rondokv/rondo/server/command"
 	"github.com/rondokv/rondo/server/script"
@@ -64,7 +66,7 @@ func (f *failingStore) Get(dst, key []byte) ([]byte, error) {
 
 // rig is a server with a node over a store in memory.
 //
-// Inside synctest.Test its ports are in memory, and it has the product's timeouts. Outside, it has sockets on loopback, and no timeout that
+// Inside synctest.Test its ports are in memory, and it has the product's operation timeout. Outside, it has sockets on loopback, and no timeout that
 // a slow machine could reach. So a test needs synctest.Test if it uses a short TTL, counts work, or meets any other timer.
 type rig struct {
 	t     testing.TB
@@ -78,40 +80,33 @@ type rig struct {
 // hangLimit ends a wait that only a fault makes so long.
 const hangLimit = 5 * time.Minute
 
-// inVirtualTime reports whether the caller runs inside synctest.Test, whose times have no monotonic reading.
-func inVirtualTime() bool { return !strings.Contains(time.Now().String(), " m=") }
-
 // runVirtual runs a subtest inside synctest.Test, which allows no further subtests.
 func runVirtual(t *testing.T, name string, test func(t *testing.T)) {
 	t.Helper()
 	t.Run(name, func(t *testing.T) { synctest.Test(t, test) })
 }
 
-// sized returns the size of the short form or of the full form.
-func sized(short, full int) int {
-	if testing.Short() {
-		return short
-	}
-	return full
-}
-
 // thinnedOut reports whether the short form leaves out a case of a table. It keeps every other row, and other rows in the next column.
 func thinnedOut(row, column int) bool { return testing.Short() && (row+column)%2 == 1 }
 
 // narrowSlots returns the slots of a partition, for nodes with many partitions. The short form has fewer, since each takes time to start.
-func narrowSlots() int { return sized(256, 16) }
+func narrowSlots() int { return testseed.Size(16, 256) }
 
 func operationTimeout() time.Duration {
-	if inVirtualTime() {
+	if testenv.InVirtualTime() {
 		return cluster.DefaultTimeout
 	}
 	return hangLimit
 }
 
 // newScriptClock returns a script.Options.Now that counts work and virtual time, and never the machine's time. Each reading takes a microsecond.
-func newScriptClock() func() int64 {
+// A benchmark gets nil, which is the product's clock.
+func newScriptClock(t testing.TB) func() int64 {
+	if _, measures := t.(*testing.B); measures {
+		return nil
+	}
 	var readings atomic.Int64
-	began, virtual := time.Now(), inVirtualTime()
+	began, virtual := time.Now(), testenv.InVirtualTime()
 	return func() int64 {
 		now := time.Duration(readings.Add(1)) * time.Microsecond
 		if virtual {
@@ -138,7 +133,7 @@ func newRigOver(t testing.TB, over func(*failingStore) cluster.Store, change ...
 		t.Fatal(err)
 	}
 	t.Cleanup(node.Close)
-	r := serve(t, node, script.NewEngine(script.Options{Now: newScriptClock()}), change...)
+	r := serve(t, node, script.NewEngine(script.Options{Now: newScriptClock(t)}), change...)
 	r.store = store
 	return r
 }
@@ -158,7 +153,7 @@ func serve(t testing.TB, node *cluster.Node, scripts *script.Engine, change ...f
 		t.Fatal(err)
 	}
 	r.srv.Start()
-	if inVirtualTime() {
+	if testenv.InVirtualTime() {
 		time.Sleep(time.Microsecond) // nodes and servers count their time from their start, and take 0 for no time
 	}
 	t.Cleanup(func() {
@@ -173,7 +168,7 @@ func serve(t testing.TB, node *cluster.Node, scripts *script.Engine, change ...f
 
 func listen(t testing.TB) net.Listener {
 	t.Helper()
-	if inVirtualTime() {
+	if testenv.InVirtualTime() {
 		return listenMemory()
 	}
 	ln, err := net.Listen("tcp", "127.0.0.1:0")
@@ -185,7 +180,7 @@ func listen(t testing.TB) net.Listener {
 
 // connect connects to a listener of listen.
 func connect(addr string) (net.Conn, error) {
-	if inVirtualTime() {
+	if testenv.InVirtualTime() {
 		return dialMemory(addr)
 	}
 	return net.Dial("tcp", addr)

@@ -114,7 +114,7 @@ func TestJSONArgumentIsLongerThanARow(t *testing.T) {
 		part := `"` + strings.Repeat("x", jsonvalue.MaxBytes/2) + `"`
 		document := `{"a":` + part + `,"b":` + part + `}`
 		_, other := newTown(t, 4, 3).dialFor("j")
-		for _, c := range []*client{newRig(t).dialForward(), other}[:sized(1, 2)] {
+		for _, c := range []*client{newRig(t).dialForward(), other}[:testseed.Size(2, 1)] {
 			c.want("OK", "JSON.SET", "j", "$", document)
 			c.want("-ERR "+jsonvalue.ErrSize.Error(), "JSON.SET", "j", "$", "["+document+"]")
 			if got := c.do("JSON.GET", "j").Str; got != document {

@@ -13,6 +13,7 @@ import (
 
 	"github.com/rondokv/rondo/cluster/keyspace"
 	"github.com/rondokv/rondo/engine/object"
+	"github.com/rondokv/rondo/engine/testseed"
 	"github.com/rondokv/rondo/resp"
 	"github.com/rondokv/rondo/server/conn"
 )
@@ -39,7 +40,7 @@ func TestClientThatNeverReads(t *testing.T) {
 	r.shortenTimeouts()
 	c := r.dial(r.cluster)
 	_ = c.conn.(*net.TCPConn).SetReadBuffer(4096)
-	b := bytes.Repeat(encode("GET", "big"), sized(40, 500))
+	b := bytes.Repeat(encode("GET", "big"), testseed.Size(500, 40))
 	go func() { _, _ = c.conn.Write(b) }()
 	eventually(t, "the client that never reads is cut", func() bool { return r.srv.conns.Counters.Closed[conn.Unread].Load() == 1 })
 	eventually(t, "its connection is gone", func() bool { return r.srv.sessions.Count() == 1 })

@@ -14,6 +14,7 @@ import (
 	"github.com/rondokv/rondo/cluster"
 	"github.com/rondokv/rondo/cluster/ring"
 	"github.com/rondokv/rondo/engine/object"
+	"github.com/rondokv/rondo/engine/testseed"
 	"github.com/rondokv/rondo/resp"
 	"github.com/rondokv/rondo/server/command"
 	"github.com/rondokv/rondo/server/conn"
@@ -243,10 +244,10 @@ func TestLongRepliesOfReplicasThatDiffer(t *testing.T) {
 		c := w.servers[list[0]-1].dial(w.servers[list[0]-1].forward)
 		for _, id := range list[1:] {
 			i := int(id) - 1
-			longHash(c, sized(600, 1500), 0, "old")
+			longHash(c, testseed.Size(1500, 600), 0, "old")
 			w.mute[i].Store(true)
 			value := fmt.Sprint("new", i)
-			names := longHash(c, sized(1000, 2000), 0, value)
+			names := longHash(c, testseed.Size(2000, 1000), 0, value)
 			w.mute[i].Store(false)
 			wantWhole(w.servers[i].dial(w.servers[i].forward), 2, names, value)
 		}
@@ -273,7 +274,7 @@ func scanAll(t *testing.T, clients []*client, command, key string, step int) (na
 
 func TestLongScans(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		store, size := new(countedStore), sized(2000, 5000)
+		store, size := new(countedStore), testseed.Size(5000, 2000)
 		r := newRigOver(t, func(s *failingStore) cluster.Store { store.failingStore = s; return store })
 		clients := []*client{r.dial(r.cluster), r.dial(r.forward)}
 		names := longHash(clients[0], size, 0, "v")

@@ -5,6 +5,8 @@ import (
 	"strings"
 	"testing"
 	"testing/synctest"
+
+	"github.com/rondokv/rondo/engine/testseed"
 )
 
 func (w *town) hasRoom(int) bool { return !w.short.Load() }
@@ -13,7 +15,7 @@ func (w *town) hasRoom(int) bool { return !w.short.Load() }
 func TestLargeCommandsAreRefusedWithoutMemory(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		value := strings.Repeat("v", 1<<20)
-		for _, size := range []struct{ nodes, replicas int }{{1, 1}, {3, 2}}[:sized(1, 2)] {
+		for _, size := range []struct{ nodes, replicas int }{{1, 1}, {3, 2}}[:testseed.Size(2, 1)] {
 			w := newTown(t, size.nodes, size.replicas)
 			c := w.servers[0].dialForward()
 			for i := range 17 {

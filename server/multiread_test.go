@@ -9,6 +9,7 @@ import (
 
 	peerwire "github.com/rondokv/rondo/cluster/wire"
 	"github.com/rondokv/rondo/engine/object"
+	"github.com/rondokv/rondo/engine/testseed"
 )
 
 // storeKeys sets keys to their own names on all replicas. It returns the names, and how show writes their values.
@@ -54,7 +55,7 @@ func TestMGetAsksEachNodeOnce(t *testing.T) {
 		for nodes, messages := range map[int]int{3: 2, 5: 6} {
 			w := newTown(t, nodes, 3)
 			c := w.servers[0].dialForward()
-			all, values := storeKeys(c, sized(600, 5000))
+			all, values := storeKeys(c, testseed.Size(5000, 600))
 			mget := func() { c.want(fmt.Sprintf("%q", all[:50]), withKeys("MGET", all[:50])...) }
 			kinds := []peerwire.Kind{peerwire.KindMultiRead, peerwire.KindMultiReadReply}
 			w.wantCost(t, 0, messages, mget, kinds...)

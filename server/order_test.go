@@ -15,6 +15,7 @@ import (
 	"github.com/rondokv/rondo/cluster/dynamo"
 	peerwire "github.com/rondokv/rondo/cluster/wire"
 	"github.com/rondokv/rondo/engine/object"
+	"github.com/rondokv/rondo/engine/testseed"
 	"github.com/rondokv/rondo/server/internal/executor"
 )
 
@@ -157,7 +158,7 @@ func TestPipelinesMatchAStandaloneNode(t *testing.T) {
 		keys := []string{"a", "a1", "b", "c", "{t}", "{t}1", "{t}2", "{t}3"}
 		w, alone := newTown(t, 5, 3), newRig(t)
 		twin, random := alone.dial(alone.forward), rand.New(rand.NewPCG(1, 2))
-		for round := range sized(12, 30) {
+		for round := range testseed.Size(30, 12) {
 			commands := []string{"CONSISTENCY ORDER " + []string{"normal", "strict", "off"}[round%3]}
 			some := keys[round%2*4:]
 			for range 60 {

@@ -193,7 +193,7 @@ func largeStringCommand(r *rand.Rand) []string {
 func TestLargeStringsAgainstRedis(t *testing.T) {
 	rounds, err := strconv.Atoi(os.Getenv("RONDO_PAGES_ROUNDS"))
 	if err != nil {
-		rounds = sized(40, 120)
+		rounds = testseed.Size(120, 40)
 	}
 	redis, seed := dialNewRedis(t), testseed.First()
 	synctest.Test(t, func(t *testing.T) {

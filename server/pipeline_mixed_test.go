@@ -12,6 +12,7 @@ import (
 
 	"github.com/rondokv/rondo/cluster"
 	"github.com/rondokv/rondo/engine/object"
+	"github.com/rondokv/rondo/engine/testseed"
 )
 
 // slowSurveyor surveys one key at a time, the last key first. It calls a hook after each key.
@@ -130,10 +131,7 @@ func TestMixedStagesMatchAStandaloneNode(t *testing.T) {
 		reads := []string{"GET #", "GET #", "STRLEN #", "EXISTS #", "TYPE #", "TTL #", "PTTL #", "GET h#"}
 		w, alone := newTown(t, 3, 3), newRig(t)
 		c, twin, random := w.servers[0].dialForward(), alone.dial(alone.forward), rand.New(rand.NewPCG(1, 2))
-		rounds := 20
-		if testing.Short() {
-			rounds = 1
-		}
+		rounds := testseed.Size(20, 1)
 		for range rounds {
 			var commands []string
 			for i := range 40 {

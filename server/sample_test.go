@@ -8,6 +8,7 @@ import (
 	"testing"
 	"testing/synctest"
 
+	"github.com/rondokv/rondo/engine/testseed"
 	"github.com/rondokv/rondo/resp"
 )
 
@@ -48,7 +49,7 @@ func namesOf(v resp.Value) (names []string) {
 // members as often as independent picks do.
 func TestPicksAreFair(t *testing.T) {
 	const size, changed, count = 5000, 80, 100
-	rounds := float64(sized(6, 50))
+	rounds := float64(testseed.Size(50, 6))
 	eachWay(t, size, func(t *testing.T, c *client, run way, s string) {
 		c.do("SRANDMEMBER", s) // the node gathers the names before the changes
 		var classes [11]float64
@@ -85,7 +86,7 @@ func TestPicksAreFair(t *testing.T) {
 
 // Picks live and differ, also if most members have been removed since the node gathered their names.
 func TestPicksOfAShrunkenSet(t *testing.T) {
-	kept := sized(700, 2000)
+	kept := testseed.Size(2000, 700)
 	eachWay(t, 3*kept, func(t *testing.T, c *client, run way, s string) {
 		c.do("SRANDMEMBER", s)
 		c.do(onMembers("SREM", s, "m", kept, 3*kept)...)
@@ -110,7 +111,7 @@ func TestPicksOfAShrunkenSet(t *testing.T) {
 
 // A scan returns each lasting member once and no dead member, while others come and go in the same transaction as its calls.
 func TestScanUnderPendingWrites(t *testing.T) {
-	size := sized(1000, 3000)
+	size := testseed.Size(3000, 1000)
 	eachWay(t, size, func(t *testing.T, c *client, run way, s string) {
 		c.do("SSCAN", s, "0") // an earlier scan, which does not know what comes next
 		c.do("SADD", s, "late")

@@ -109,7 +109,7 @@ func TestLargeCollectionsInScripts(t *testing.T) {
 // LTRIM removes more elements than an operation asks for as a run.
 func TestTrimOfVeryMany(t *testing.T) {
 	if testing.Short() {
-		t.Skip("needs a list of 100,000 elements")
+		t.Skip("builds a list of 100,000 elements")
 	}
 	r := newRig(t)
 	c := r.dial(r.forward)
@@ -127,32 +127,35 @@ func TestExpiryDuringScript(t *testing.T) {
 	}
 	table := command.New(command.DefaultLimits())
 	for _, tc := range cases {
-		r := newRig(t)
-		c := r.dial(r.forward)
-		c.do(onKey("k", tc.stored)...)
-		c.do(onKey("k", tc.expire)...)
-		expiry := r.node.NowMillis() + 150 // expiresIn
-		call := func(s *command.Steps, line string) resp.Value {
-			var args [][]byte
-			for _, word := range onKey("k", strings.ToLower(line)) {
-				args = append(args, []byte(word))
+		synctest.Test(t, func(t *testing.T) {
+			w, moveClocks := newHastyTown(t, 1)
+			r, c := w.servers[0], w.dial(0)
+			c.do(onKey("k", tc.stored)...)
+			c.do(onKey("k", tc.expire)...)
+			expiry := r.node.NowMillis() + 150 // expiresIn
+			call := func(s *command.Steps, line string) resp.Value {
+				var args [][]byte
+				for _, word := range onKey("k", strings.ToLower(line)) {
+					args = append(args, []byte(word))
+				}
+				op, _ := table[string(args[0])].Parse(args, 0)
+				return s.Call(op)
 			}
-			op, _ := table[string(args[0])].Parse(args, 0)
-			return s.Call(op)
-		}
-		script := &bareOp{op: command.NewProgram([]object.KeyRef{{Name: []byte("k")}}, func(s *command.Steps) resp.Value {
-			before := call(s, tc.before)
-			// A key that expires could not show the time: its sweep would wait for this script's partition.
-			eventually(t, "the expiry has passed", func() bool { return r.node.NowMillis() > expiry })
-			c.do("SET", "{clock}moves", "1")
-			return resp.Array(before, call(s, tc.after))
-		})}
-		script.call.Op, script.call.Slot, script.call.Write = script, command.Slot([]byte("k")), true
-		r.node.Start(&script.call)
-		r.node.Finish([]*cluster.Call{&script.call})
-		if got := script.reply.Elems; script.call.Err != nil || len(got) != 2 || got[0].Int != got[1].Int {
-			t.Errorf("%s and %s: %s, %v", tc.before, tc.after, show(script.reply), script.call.Err)
-		}
+			script := &bareOp{op: command.NewProgram([]object.KeyRef{{Name: []byte("k")}}, func(s *command.Steps) resp.Value {
+				before := call(s, tc.before)
+				for r.node.NowMillis() <= expiry {
+					moveClocks()
+				}
+				c.do("SET", "{clock}moves", "1")
+				return resp.Array(before, call(s, tc.after))
+			})}
+			script.call.Op, script.call.Slot, script.call.Write = script, command.Slot([]byte("k")), true
+			r.node.Start(&script.call)
+			r.node.Finish([]*cluster.Call{&script.call})
+			if got := script.reply.Elems; script.call.Err != nil || len(got) != 2 || got[0].Int == 0 || got[0].Int != got[1].Int {
+				t.Errorf("%s and %s: %s, %v", tc.before, tc.after, show(script.reply), script.call.Err)
+			}
+		})
 	}
 }
 

@@ -12,6 +12,7 @@ import (
 
 	peerwire "github.com/rondokv/rondo/cluster/wire"
 	"github.com/rondokv/rondo/engine/object"
+	"github.com/rondokv/rondo/engine/testseed"
 )
 
 // listKeys defines Lua functions that return all keys, sorted: keys() by KEYS, scan(count) by a loop of SCAN.
@@ -72,7 +73,7 @@ func TestScriptKeyspaceAgainstAModel(t *testing.T) {
 func testScriptKeyspaceAgainstAModel(t *testing.T, r *rig) {
 	c := r.dial(r.forward)
 	random := rand.New(rand.NewPCG(1, 2))
-	for round := range sized(3, 20) {
+	for round := range testseed.Size(20, 3) {
 		args := []string{"EVAL", listKeys + `
 			local model = {}
 			for _, k in ipairs(keys()) do model[k] = true end
@@ -119,7 +120,7 @@ func testScriptsDeleteByPattern(_ *testing.T, r *rig) {
 		until cursor == '0'
 		return n`,
 	} {
-		keys := strconv.Itoa(sized(550, 3000))
+		keys := strconv.Itoa(testseed.Size(3000, 550))
 		c.do("EVAL", "for i = 1, "+keys+" do redis.call('mset', 'a:{'..i%100 ..'}'..i, i, 'b:{'..i%150 ..'}'..i, i) end", "0")
 		c.want(":"+keys, "EVAL", source, "0")
 		c.want(":"+keys, "DBSIZE")
@@ -226,7 +227,7 @@ func TestScriptsListKeysThatChange(t *testing.T) {
 				mover.do("DEL", strconv.Itoa(i))
 			}
 		})
-		for range sized(10, 50) {
+		for range testseed.Size(50, 10) {
 			c.want(`"lasting"`, "EVAL", listKeys+"local all = keys() for _, k in ipairs(all) do assert(redis.call('get', k), k) end return all[#all]", "0")
 		}
 	})

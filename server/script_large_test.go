@@ -11,6 +11,7 @@ import (
 
 	peerwire "github.com/rondokv/rondo/cluster/wire"
 	"github.com/rondokv/rondo/engine/object"
+	"github.com/rondokv/rondo/engine/testseed"
 	"github.com/rondokv/rondo/server/script"
 )
 
@@ -66,7 +67,7 @@ func (u *untimedMessages) add(to object.NodeID, m peerwire.Message) {
 }
 
 func TestScriptsCostIsLinearInTheirKeys(t *testing.T) {
-	few, factor := sized(20, 100), sized(10, 40)
+	few, factor := testseed.Size(100, 20), testseed.Size(40, 10)
 	for i, s := range backlogScripts {
 		for j, name := range []string{"many slots", "one slot"} {
 			if thinnedOut(i, j) {

@@ -7,6 +7,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/rondokv/rondo/engine/testseed"
 	"github.com/rondokv/rondo/server/script"
 )
 
@@ -92,7 +93,7 @@ func TestDeepValuesDoNotEndTheNode(t *testing.T) {
 
 func TestGeneratedScriptsEvictNoLoadedScript(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		w := newTown(t, sized(1, 3), sized(1, 2))
+		w := newTown(t, testseed.Size(3, 1), testseed.Size(2, 1))
 		c := w.servers[0].dial(w.servers[0].forward)
 		hash := c.do("SCRIPT", "LOAD", "return 'loaded'").Str
 		c.want(`"sent"`, "EVAL", "return 'sent'", "1", "k")

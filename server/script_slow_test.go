@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/rondokv/rondo/cluster"
+	"github.com/rondokv/rondo/internal/test/testenv"
 	"github.com/rondokv/rondo/resp"
 	"github.com/rondokv/rondo/server/command"
 	"github.com/rondokv/rondo/server/script"
@@ -54,7 +55,7 @@ func TestSlowScriptRunsInCluster(t *testing.T) {
 		test := func(t *testing.T) {
 			var evaluations atomic.Int64
 			begun := make(chan struct{})
-			shape := townShape{nodes: 5, replicas: 3, timeout: cluster.DefaultTimeout, realTime: !inVirtualTime()}
+			shape := townShape{nodes: 5, replicas: 3, timeout: cluster.DefaultTimeout, realTime: !testenv.InVirtualTime()}
 			began := time.Now()
 			shape.scriptClock = func() int64 { return int64(time.Since(began)) }
 			w := startTown(t, shape, func(o *Options) { o.Settings.Scripts = script.Limits{Time: time.Minute, Memory: 1 << 20} })
@@ -90,7 +91,7 @@ func TestSlowScriptRunsInCluster(t *testing.T) {
 		}
 		t.Run(name, func(t *testing.T) {
 			if testing.Short() {
-				t.Skip("needs real time, because the script sleeps under the mutex of its partition")
+				t.Skip("runs in real time, because the script sleeps under the mutex of its partition")
 			}
 			t.Parallel()
 			test(t)

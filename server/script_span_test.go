@@ -15,6 +15,7 @@ import (
 	peerwire "github.com/rondokv/rondo/cluster/wire"
 	"github.com/rondokv/rondo/engine/object"
 	"github.com/rondokv/rondo/engine/testseed"
+	"github.com/rondokv/rondo/resp"
 )
 
 // countSpans counts the spanning transactions of a town.
@@ -183,7 +184,7 @@ func TestScriptWithManyUndeclaredKeys(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newTown(t, 3, 3)
 		c := w.servers[0].dialForward()
-		keys := sized(400, 2000)
+		keys := testseed.Size(2000, 400)
 		c.want(fmt.Sprint(":", keys), "EVAL", fmt.Sprintf("local n = 0 for i = 1, %d do n = n + redis.call('incr', 'k' .. i) end return n", keys), "0")
 		c.want(`["1" "1" nil]`, "MGET", "k1", fmt.Sprint("k", keys), fmt.Sprint("k", keys+1))
 	})
@@ -279,7 +280,7 @@ func TestSpanningScriptsAreStandaloneScripts(t *testing.T) {
 			for _, key := range []string{"A", "B", "C"} {
 				both("EVAL", fillSpan, "1", kind+key, kind)
 			}
-			for round := range sized(8, 30) {
+			for round := range testseed.Size(30, 8) {
 				w.held.Store(uint64(round / 5 % 2 * behind))
 				words := []string{"EVAL", runLines, "0"}
 				if round%2 == 0 {
@@ -354,10 +355,17 @@ func TestKillSpanningScript(t *testing.T) {
 		w := newTown(t, 3, 3, countSpans(&spans))
 		c, other := w.servers[0].dial(w.servers[0].forward), w.servers[1].dial(w.servers[1].forward)
 		c.send(encode("EVAL", "for i = 1, 1e9 do redis.call('set', 'k' .. i % 50, 1) for j = 1, 1e5 do end end", "0"))
-		for spans.Load() == 0 || other.do("SCRIPT", "KILL").IsError() { // no sleep would end while the script runs
+		ended := make(chan resp.Value, 1)
+		go func() {
+			reply, _ := c.read() // an error leaves the reply empty
+			ended <- reply
+		}()
+		for len(ended) == 0 && (spans.Load() == 0 || other.do("SCRIPT", "KILL").IsError()) { // no sleep would end while the script runs
 			runtime.Gosched()
 		}
-		c.next("-ERR Error running script: Script killed by user with SCRIPT KILL. Nothing was written")
+		if got := show(<-ended); got != "-ERR Error running script: Script killed by user with SCRIPT KILL. Nothing was written" {
+			t.Errorf("the script returns %s", got)
+		}
 		other.want(":0", "EVAL", "return redis.call('del', 'k1', 'k2')", "0")
 	})
 }

@@ -7,6 +7,7 @@ import (
 	"testing"
 	"testing/synctest"
 
+	"github.com/rondokv/rondo/engine/testseed"
 	"github.com/rondokv/rondo/resp"
 )
 
@@ -72,7 +73,7 @@ func TestTrimManyEntriesByPolicy(t *testing.T) {
 			{"XPENDING K g - + 1", "[]"},
 			{"XLEN K", ":1"},
 		}
-		for _, nodes := range []int{1, sized(2, 3)} {
+		for _, nodes := range []int{1, testseed.Size(3, 2)} {
 			c := newTown(t, nodes, nodes).servers[0].dialForward()
 			for i, run := range []way{plainly, inMulti, inScript} {
 				key := fmt.Sprint("{c}", i)

@@ -4,6 +4,8 @@ import (
 	"strings"
 	"testing"
 	"testing/synctest"
+
+	"github.com/rondokv/rondo/engine/testseed"
 )
 
 // A blocked read of many streams shows a whole transaction, although its streams wake the reader one by one.
@@ -16,7 +18,7 @@ func TestBlockedReadOfManyStreamsShowsAWholeTransaction(t *testing.T) {
 			for _, name := range streams {
 				writer.want("OK", "XGROUP", "CREATE", name, "g", "$", "MKSTREAM")
 			}
-			for range sized(6, 20) {
+			for range testseed.Size(20, 6) {
 				reader.sendAll(read + " BLOCK 0 STREAMS " + strings.Join(streams, " ") + strings.Repeat(id, len(streams)))
 				synctest.Wait()
 				writer.pipelined("MULTI; XADD " + w.tagAt(0) + " * f v; XADD " + w.tagAt(1) + " * f v; EXEC")

@@ -7,6 +7,7 @@ import (
 	"testing"
 	"testing/synctest"
 
+	"github.com/rondokv/rondo/engine/testseed"
 	"github.com/rondokv/rondo/resp"
 )
 
@@ -23,7 +24,7 @@ func fillStream(c *client, key string, n int) {
 func TestLargeTrims(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		const n = 2600
-		for _, nodes := range []int{1, sized(2, 3)} {
+		for _, nodes := range []int{1, testseed.Size(3, 2)} {
 			w := newTown(t, nodes, nodes)
 			c := w.servers[0].dialForward()
 			fillStream(c, "{c}all", n)

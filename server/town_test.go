@@ -22,7 +22,9 @@ import (
 	peerwire "github.com/rondokv/rondo/cluster/wire"
 	"github.com/rondokv/rondo/engine/memstore"
 	"github.com/rondokv/rondo/engine/object"
+	"github.com/rondokv/rondo/engine/testseed"
 	"github.com/rondokv/rondo/internal/test/memnet"
+	"github.com/rondokv/rondo/internal/test/testenv"
 	"github.com/rondokv/rondo/resp"
 	"github.com/rondokv/rondo/server/command"
 	"github.com/rondokv/rondo/server/script"
@@ -149,7 +151,7 @@ func (s townShape) store(i int, m *meter) cluster.Store {
 }
 
 func startTown(t testing.TB, shape townShape, change ...func(*Options)) *town {
-	if !shape.realTime && !inVirtualTime() {
+	if !shape.realTime && !testenv.InVirtualTime() {
 		t.Fatal("a town needs synctest.Test, or townShape.realTime")
 	}
 	layout, nodes, replicas := shape.layout, shape.nodes, shape.replicas
@@ -176,7 +178,7 @@ func startTown(t testing.TB, shape townShape, change ...func(*Options)) *town {
 		records := catalog.New(catalog.Options{})
 		clock := shape.scriptClock
 		if clock == nil {
-			clock = newScriptClock()
+			clock = newScriptClock(t)
 		}
 		engines[i] = script.NewEngine(script.Options{Layout: layout, Catalog: records, Now: clock, Log: shape.scriptLog})
 		w.conflicts = append(w.conflicts, conflict.NewMonitor([]string{"cart:"}, slog.New(slog.DiscardHandler)))
@@ -284,7 +286,7 @@ func TestPipelinesOverNodes(t *testing.T) {
 		for i, r := range w.servers {
 			c := r.dial(r.forward)
 			clients.Go(func() {
-				for round := range sized(1, 4) {
+				for round := range testseed.Size(4, 1) {
 					var in []byte
 					var want []string
 					add := func(reply string, words ...string) {

@@ -11,6 +11,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/rondokv/rondo/engine/testseed"
 	"github.com/rondokv/rondo/resp"
 )
 
@@ -182,7 +183,7 @@ func (c *cache) get(key string) int {
 // No copy stays out of date: not beside concurrent writes, on any port, with lost messages, a dead node, nor where another node ran the read.
 func TestCopiesAreNotStale(t *testing.T) {
 	const keys = 8
-	each := sized(80, 150)
+	each := testseed.Size(150, 80)
 	const pause = 200 * time.Microsecond // a reader that never sleeps would stop the virtual clock
 	for nodes, replicas := range map[int]int{1: 1, 3: 3, 5: 3} {
 		runVirtual(t, fmt.Sprintf("%d nodes", nodes), func(t *testing.T) {

@@ -5,6 +5,8 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"github.com/rondokv/rondo/engine/testseed"
 )
 
 // onEachLayout runs a test in virtual time: on a standalone node, and in a cluster with two clients at the same node or at different nodes.
@@ -16,7 +18,7 @@ func onEachLayout(t *testing.T, test func(t *testing.T, standalone bool, dial fu
 	}{"standalone": {1, [][2]int{{0, 0}}}, "cluster": {4, [][2]int{{0, 0}, {1, 2}, {3, 1}}}} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			for _, sides := range layout.sides[:min(sized(2, 3), len(layout.sides))] {
+			for _, sides := range layout.sides[:min(testseed.Size(3, 2), len(layout.sides))] {
 				synctest.Test(t, func(t *testing.T) {
 					w := newSettledTown(t, layout.nodes, min(layout.nodes, 3))
 					test(t, layout.nodes == 1, func(side int) *client {

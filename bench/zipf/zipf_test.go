@@ -5,6 +5,8 @@ import (
 	"math/rand/v2"
 	"slices"
 	"testing"
+
+	"github.com/rondokv/rondo/engine/testseed"
 )
 
 func testRNG() *rand.Rand { return rand.New(rand.NewPCG(7, 11)) }
@@ -26,10 +28,7 @@ func weight(from, to int64, s float64) float64 {
 // grow by a fifth, so that they split the blocks. Bins that expect fewer than 10 draws are joined.
 func checkDraws(t *testing.T, z *Ranks, n int64, s float64) {
 	t.Helper()
-	draws := 100_000
-	if testing.Short() {
-		draws = 10_000
-	}
+	draws := testseed.Size(100_000, 10_000)
 	scale := float64(draws) / weight(0, n, s)
 	var ends []int64 // the last rank of each bin
 	var want []float64

@@ -14,10 +14,7 @@ import (
 // TestLossLosesNothing is TestMovesLoseNothing with owners that lose rows, one at a time: what a majority had acked is still there, and no read goes
 // back.
 func TestLossLosesNothing(t *testing.T) {
-	seeds := 300
-	if testing.Short() {
-		seeds = 8
-	}
+	seeds := testseed.Size(300, 8)
 	losses, regained := 0, 0
 	for seed := range testseed.Range(seeds) {
 		t.Run(fmt.Sprintf("seed %d", seed), func(t *testing.T) {

@@ -37,10 +37,7 @@ func TestSwitchesEndNothing(t *testing.T) {
 		{"grow to five", "abc", "abcde"},
 		{"two of three", "abc", "cde"},
 	}
-	seeds := 150
-	if testing.Short() {
-		seeds = 3
-	}
+	seeds := testseed.Size(150, 3)
 	for _, m := range moves {
 		t.Run(m.name, func(t *testing.T) {
 			ended, unclear := 0, 0

@@ -25,7 +25,7 @@ func TestSabotage(t *testing.T) {
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			if testing.Short() && c.most > 3000 {
-				t.Skip("needs many schedules")
+				t.Skip("runs many schedules")
 			}
 			for seed := uint64(1); seed <= c.most; seed++ {
 				w := play(seed, c.sabotage)

@@ -6,6 +6,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/rondokv/rondo/engine/testseed"
 	"github.com/rondokv/rondo/internal/jsonvalue"
 )
 
@@ -61,10 +62,7 @@ func (c *choices) write(root *jsonvalue.Value, base []string) write {
 
 // FuzzJSONLayouts compares rows with a plain value in memory.
 func FuzzJSONLayouts(f *testing.F) {
-	seeds := 400
-	if testing.Short() {
-		seeds = 12
-	}
+	seeds := testseed.Size(400, 12)
 	for seed := range seeds {
 		input := make([]byte, 600+seed%4)
 		_, _ = rand.NewChaCha8([32]byte{byte(seed), byte(seed >> 8)}).Read(input) // it never fails

@@ -5,6 +5,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/rondokv/rondo/engine/testseed"
 	"github.com/rondokv/rondo/resp"
 )
 
@@ -75,10 +76,7 @@ func TestDrawIsFair(t *testing.T) {
 		"SRANDMEMBER s": 1, "SRANDMEMBER s 3": 3, "SRANDMEMBER s -3": 3, "HRANDFIELD h": 1, "HRANDFIELD h 3": 3, "HRANDFIELD h 4 WITHVALUES": 4,
 	} {
 		times := map[string]int{}
-		rounds := 5000
-		if testing.Short() {
-			rounds = 1500
-		}
+		rounds := testseed.Size(5000, 1500)
 		for range rounds {
 			v := s.do(words(line)...)
 			switch v.Kind {

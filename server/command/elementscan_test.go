@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"slices"
 	"testing"
+
+	"github.com/rondokv/rondo/engine/testseed"
 )
 
 // fill adds n elements with names of that prefix to a hash h and a set s.
@@ -49,10 +51,7 @@ func TestSmallCollectionIsScannedAtOnce(t *testing.T) {
 
 // A scan takes few calls also of a large collection: each call reads all of it.
 func TestScanOfLargeCollection(t *testing.T) {
-	size := 6400
-	if testing.Short() {
-		size = 1280
-	}
+	size := testseed.Size(6400, 1280)
 	s := newStore(t)
 	s.fill("m", size)
 	seen, calls := map[string]bool{}, 0

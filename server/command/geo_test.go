@@ -111,10 +111,7 @@ func TestGeoOptions(t *testing.T) {
 func TestGeoRandomPoints(t *testing.T) {
 	r := rand.New(rand.NewPCG(testseed.First(), 2))
 	w, found, missed := newTwins(t), 0, 0
-	rounds := 40
-	if testing.Short() {
-		rounds = 10
-	}
+	rounds := testseed.Size(40, 10)
 	for round := range rounds {
 		spread, key := math.Pow(10, 2-6*r.Float64()), fmt.Sprint("g", round)
 		longitude, latitude := []float64{180, 360 * r.Float64()}[r.IntN(2)], []float64{85, -85, 0, 160*r.Float64() - 80}[r.IntN(4)]

@@ -133,10 +133,7 @@ func TestDifferentialFields(t *testing.T) {
 	t.Logf("seed %d", seed)
 	g := &generator{Rand: rand.New(rand.NewPCG(seed, 2)), now: func() int64 { return time.Now().UnixMilli() }}
 	good := 0
-	rounds := 30_000
-	if testing.Short() {
-		rounds = 3000
-	}
+	rounds := testseed.Size(30_000, 3000)
 	var before []string
 	for i := range rounds {
 		if i%100 == 0 {

@@ -76,10 +76,7 @@ func TestHyperLogLogReplies(t *testing.T) {
 // Counts and bytes are Redis's while a value grows from sparse to dense, and each server continues the other's value.
 func TestHyperLogLogGrowsAsInRedis(t *testing.T) {
 	w, r := newTwins(t), rand.New(rand.NewPCG(testseed.First(), 1))
-	largest := 40_000
-	if testing.Short() {
-		largest = 4000
-	}
+	largest := testseed.Size(40_000, 4000)
 	for batch := 1; batch < largest; batch += 1 + batch/8 {
 		add := []string{"PFADD", "h"}
 		for range batch {

@@ -199,10 +199,7 @@ func TestInsertsBetweenTheLatest(t *testing.T) {
 
 // Random commands on one list, against a slice.
 func TestListsAgainstATwin(t *testing.T) {
-	seeds := 50
-	if testing.Short() {
-		seeds = 3
-	}
+	seeds := testseed.Size(50, 3)
 	for seed := range testseed.Range(seeds) {
 		rnd := rand.New(rand.NewPCG(seed, 5))
 		s := newStore(t)

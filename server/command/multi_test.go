@@ -138,10 +138,7 @@ func TestWatch(t *testing.T) {
 
 // A transaction leaves the same bytes and replies as its commands one after the other.
 func TestMultiIsItsCommandsInOrder(t *testing.T) {
-	seeds := 3000
-	if testing.Short() {
-		seeds = 200
-	}
+	seeds := testseed.Size(3000, 200)
 	for seed := range testseed.Range(seeds) {
 		one, all := newStore(t), newStore(t)
 		one.reuseStamps, all.reuseStamps = true, true

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/rondokv/rondo/engine/object"
+	"github.com/rondokv/rondo/engine/testseed"
 	"github.com/rondokv/rondo/internal/test/testenv"
 )
 
@@ -194,10 +195,7 @@ func TestAddOutlivesAnEarlierRemovalElsewhere(t *testing.T) {
 
 // Many names of one large set among many keys must not cost their product, which would take minutes.
 func TestAlgebraOfManyKeys(t *testing.T) {
-	size := 20_000
-	if testing.Short() {
-		size = 500
-	}
+	size := testseed.Size(20_000, 500)
 	s := newStore(t)
 	large := []string{"SADD", "large"}
 	for i := range size {

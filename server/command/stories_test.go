@@ -4,6 +4,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/rondokv/rondo/resp"
 )
@@ -27,13 +28,32 @@ func tellStories(t *testing.T, stories map[string]string) {
 // compare is tell without time and databases, for any server. The order of elements does not count.
 func compare(t *testing.T, story string, do func(args ...string) resp.Value) {
 	t.Helper()
-	compareBy(t, story, do, func(args []string, a, b resp.Value) bool { return show(unordered(args, a)) == show(unordered(args, b)) })
+	compareBy(t, story, do, equal)
 }
 
-// compare checks a story on a real server. Its clock runs on, so its TTLs need not be exact.
+// compare checks a story on a real server. Its clock runs on, so a TTL may have fallen by the time since the story began.
 func (r *redis) compare(t *testing.T, story string) {
 	t.Helper()
-	compareBy(t, story, r.do, agreeOnFields)
+	began := time.Now()
+	compareBy(t, story, r.do, func(args []string, got, want resp.Value) bool {
+		unit, isTTL := map[string]time.Duration{"TTL": time.Second, "PTTL": time.Millisecond}[strings.TrimPrefix(strings.ToUpper(args[0]), "H")]
+		if !isTTL {
+			return equal(args, want, got)
+		}
+		return hasFallen(want, got, int64((time.Since(began)+time.Millisecond).Round(unit)/unit)) // Redis counts whole milliseconds
+	})
+}
+
+// hasFallen reports whether each positive number of want is at most so much lower in got, and everything else is equal.
+func hasFallen(want, got resp.Value, most int64) bool {
+	if len(want.Elems) > 0 {
+		return slices.EqualFunc(want.Elems, got.Elems, func(a, b resp.Value) bool { return hasFallen(a, b, most) })
+	}
+	return show(want) == show(got) || got.Int > 0 && got.Int < want.Int && want.Int-got.Int <= most
+}
+
+func equal(args []string, a, b resp.Value) bool {
+	return show(unordered(args, a)) == show(unordered(args, b))
 }
 
 func compareBy(t *testing.T, story string, do func(args ...string) resp.Value, same func(args []string, a, b resp.Value) bool) {

@@ -78,10 +78,7 @@ func entryLine(r *rand.Rand, now int) []string {
 func TestEntriesEqualRedis(t *testing.T) {
 	redis, s := startRedis(t), newStore(t)
 	r := rand.New(rand.NewPCG(testseed.First(), 6))
-	rounds := 1500
-	if testing.Short() {
-		rounds = 300
-	}
+	rounds := testseed.Size(1500, 300)
 	for round := range rounds {
 		if round%100 == 0 {
 			redis.do("FLUSHALL")

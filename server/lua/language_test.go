@@ -98,10 +98,7 @@ func logicalExpression(random *rand.Rand, depth int) expression {
 func TestGeneratedLogic(t *testing.T) {
 	const prefix = `local x, no, none, t = 5, false, nil, {a = 9} local function id(v) return v end `
 	s, random := languageState(), testseed.Rand()
-	rounds := 1000
-	if testing.Short() {
-		rounds = 200
-	}
+	rounds := testseed.Size(1000, 200)
 	for i := 0; i < rounds && !t.Failed(); i++ {
 		e := logicalExpression(random, 1+random.IntN(4))
 		var cases []luatest.Case
@@ -158,10 +155,7 @@ func TestGeneratedAssignments(t *testing.T) {
 	const suffix = ` f() return show(a), show(b), show(c), show(g), show(up), show(t), show(t0[1]), show(t0[2]), show(t0.x)`
 	s, random := languageState(), testseed.Rand()
 	s.Globals().SetReadOnly(false)
-	rounds := 1000
-	if testing.Short() {
-		rounds = 200
-	}
+	rounds := testseed.Size(1000, 200)
 	for i := 0; i < rounds && !t.Failed(); i++ {
 		multiple, single := assignment(random)
 		for _, use := range []string{`local function f() up = up end %s`, `local function f() %s end`} {

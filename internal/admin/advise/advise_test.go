@@ -235,10 +235,7 @@ func placesText(a Advice) string {
 // the exception: where racks or weights are uneven.
 func TestAdviceFollowed(t *testing.T) {
 	counts := map[string]int{}
-	cases := 3000
-	if testing.Short() {
-		cases = 500
-	}
+	cases := testseed.Size(3000, 500)
 	for seed := range testseed.Range(cases) {
 		r := rand.New(rand.NewPCG(seed, 5))
 		f := randomFacts(r)

@@ -37,6 +37,12 @@ func Missing(t testing.TB, requirement string) {
 	t.Skipf("needs %s", requirement)
 }
 
+// InVirtualTime reports whether the caller runs inside synctest.Test, whose times have no monotonic reading.
+func InVirtualTime() bool {
+	now := time.Now()
+	return now == now.Round(0) //nolint:staticcheck // unlike Equal, == also compares the monotonic reading, which Round removes
+}
+
 // CPUTime returns the processor time that the process uses while fn runs. Unlike wall time, it excludes the wait for a processor.
 // The test must not be parallel.
 func CPUTime(t testing.TB, fn func()) time.Duration {
