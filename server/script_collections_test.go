@@ -141,8 +141,10 @@ func TestExpiryDuringScript(t *testing.T) {
 				op, _ := table[string(args[0])].Parse(args, 0)
 				return s.Call(op)
 			}
+			sawElements := false // the script may run again, at a later instant
 			script := &bareOp{op: command.NewProgram([]object.KeyRef{{Name: []byte("k")}}, func(s *command.Steps) resp.Value {
 				before := call(s, tc.before)
+				sawElements = sawElements || before.Int > 0
 				for r.node.NowMillis() <= expiry {
 					moveClocks()
 				}
@@ -152,7 +154,7 @@ func TestExpiryDuringScript(t *testing.T) {
 			script.call.Op, script.call.Slot, script.call.Write = script, command.Slot([]byte("k")), true
 			r.node.Start(&script.call)
 			r.node.Finish([]*cluster.Call{&script.call})
-			if got := script.reply.Elems; script.call.Err != nil || len(got) != 2 || got[0].Int == 0 || got[0].Int != got[1].Int {
+			if got := script.reply.Elems; script.call.Err != nil || !sawElements || len(got) != 2 || got[0].Int != got[1].Int {
 				t.Errorf("%s and %s: %s, %v", tc.before, tc.after, show(script.reply), script.call.Err)
 			}
 		})
