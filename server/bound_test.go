@@ -51,7 +51,7 @@ func TestOutOfRoom(t *testing.T) {
 		c.want(oom, "SET", "a", "c")
 		c.want(oom, "GET", "a")
 		c.want("-EXECABORT Transaction discarded because of previous errors.", "EXEC")
-		if got := c.do("EVAL", "return redis.call('set', KEYS[1], 1)", "1", "a"); !strings.HasPrefix(string(got.Str), oom[1:]) {
+		if got := c.do("EVAL", "return redis.call('set', KEYS[1], 1)", "1", "a"); !strings.HasPrefix(got.Str, oom[1:]) {
 			t.Errorf("a script: %v", got)
 		}
 		c.want(":1", "EVAL", "return redis.call('exists', KEYS[1])", "1", "a")
@@ -76,7 +76,7 @@ func TestOutOfRoomElsewhere(t *testing.T) {
 		c := w.servers[0].dial(w.servers[0].forward)
 		refused := func() (n int) {
 			for i := range 40 {
-				if got := c.do("SET", fmt.Sprint("k", i), "v"); strings.HasPrefix(string(got.Str), "OOM command") {
+				if got := c.do("SET", fmt.Sprint("k", i), "v"); strings.HasPrefix(got.Str, "OOM command") {
 					n++
 				}
 			}
@@ -125,7 +125,7 @@ func TestBoundOnARing(t *testing.T) {
 		all("the data is within the bound", func(n *cluster.Node) bool { return n.DataBytes() <= bound.Bytes && n.Evictor().Count() > 0 })
 		left := 0
 		for i := range keys {
-			if got := c.do("AT", "ALL", "GET", fmt.Sprint("k", i)); string(got.Str) == "value" {
+			if got := c.do("AT", "ALL", "GET", fmt.Sprint("k", i)); got.Str == "value" {
 				left++
 			}
 		}

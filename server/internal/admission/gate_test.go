@@ -230,6 +230,7 @@ func TestBytesOrderAndRefusal(t *testing.T) {
 			go enter(i)
 			time.Sleep(MaxWait / 3)
 		}
+		synctest.Wait() // the second command is refused at this instant
 		if s := g.Stats(); s.Waiting+int(refused.Load()) != 4 || s.Wait < MaxWait*2/3 || s.Running != 0 || s.Bytes != 1<<20 {
 			t.Errorf("while the bytes are taken: %+v", s)
 		}
