@@ -196,10 +196,12 @@ func (os *offers) add(now timing.Time, id uint64) *offer {
 	return o
 }
 
-// prune forgets the oldest rounds. An owner that has not replied by then gets hints from the operations.
+// prune forgets the oldest rounds, but none whose acks an operation still counts. An owner that has not replied by then gets hints from
+// the operations.
 func (os *offers) prune(now timing.Time) {
+	running := func(id uint64) bool { return os.ops.Find(id) != nil }
 	n := slices.IndexFunc(os.all, func(o *offer) bool {
-		return o.waiting != 0 && now < o.sentAt+2*timing.SpreadTimeout || len(o.replies) > 0
+		return o.waiting != 0 && (now < o.sentAt+2*timing.SpreadTimeout || slices.ContainsFunc(o.writes, running)) || len(o.replies) > 0
 	})
 	if n < 0 {
 		n = len(os.all)
