@@ -280,7 +280,7 @@ func (panicKeyspace) Keys(keyspace.Scope, uint8, func([]byte) bool) error   { pa
 func (panicKeyspace) SlotKeys(object.Slot, int) (names [][]byte, err error) { panic("slot") }
 
 func TestPanicCostsOneConnection(t *testing.T) {
-	r := newRig(t, func(o *Options) { o.Keys = panicKeyspace{} })
+	r := newRig(t, func(o *Options) { o.Keys = panicKeyspace{o.Keys} })
 	c, d := r.dial(r.cluster), r.dial(r.cluster)
 	d.want("PONG", "PING")
 	c.send(append(append(encode("SET", "k", "v"), encode("KEYS", "*")...), encode("GET", "k")...))
