@@ -39,9 +39,10 @@ more:
 build: ## build bin/rondo
 	@echo "Building $(RONDO). The first build takes a few minutes, and later builds take seconds."
 	@GO="$(GO)" ASSERTIONS=off .ci/build $(RONDO)
+	@echo "Built $(RONDO)."
 
 run: build ## start a node on 127.0.0.1:6379 (LISTEN, DATA, ARGS)
-	@echo "Starting a node at $(LISTEN) (another address: make run LISTEN=host:port); Ctrl-C stops it. When it is ready it says what to try"
+	@echo "Starting a node at $(LISTEN). Ctrl-C stops it. For another address or directory, use make run LISTEN=host:port DATA=dir"
 	@exec $(RONDO) server --listen $(LISTEN) --dir $(DATA) $(ARGS)
 
 package: ## build .deb, .rpm and .tar.gz into bin/dist (ARCHES, VERSION)
@@ -52,7 +53,7 @@ clean: ## remove bin, except the log of make search
 
 ##@ Checks
 
-test: ## the quick suite; it needs only Go (5 minutes)
+test: ## the quick suite; it needs only Go (3 minutes)
 	@.ci/test
 
 ci: ## test, linters and some system tests (12 minutes, root)

@@ -3,6 +3,7 @@
 
 scratch=$(mktemp -d)
 trap 'rm -rf "$scratch"' EXIT
+trap 'exit 130' INT # otherwise Ctrl-C would only fail the current step
 # Each step appends lines "<passed> <failed> <skipped> <name>". make test inherits the file from .ci/run.
 export TEST_COUNTS=${TEST_COUNTS:-$scratch/counts}
 touch "$TEST_COUNTS"
