@@ -6,6 +6,7 @@ import (
 	"strings"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 
 	"github.com/rondokv/rondo/server/conn"
 )
@@ -55,51 +56,53 @@ func (r *sharingRig) named(addr, name string) *client {
 func idOf(c *client) string { return strconv.FormatInt(c.do("CLIENT", "ID").Int, 10) }
 
 func TestClientCommandsReachTheTrackedPortsOfPeers(t *testing.T) {
-	far := newSharingRig(t, nil)
-	near := newSharingRig(t, far)
-	admin, local, remote := near.dial(near.data), near.named(near.data, "worker"), far.named(far.data, "worker")
-	others := []*client{far.named(far.forward, "worker"), far.named(far.replica, "worker")}
-	remote.do("SELECT", "3")
-	id := idOf(remote)
+	synctest.Test(t, func(t *testing.T) {
+		far := newSharingRig(t, nil)
+		near := newSharingRig(t, far)
+		admin, local, remote := near.dial(near.data), near.named(near.data, "worker"), far.named(far.data, "worker")
+		others := []*client{far.named(far.forward, "worker"), far.named(far.replica, "worker")}
+		remote.do("SELECT", "3")
+		id := idOf(remote)
 
-	for _, c := range []struct {
-		port, filter string
-		want         int
-	}{
-		{near.data, "", 2}, {near.data, "DB 3", 1}, {near.data, "ID " + id, 1}, {near.data, "TYPE pubsub", 0},
-		{near.forward, "", 1}, {near.replica, "", 1},
-	} {
-		list := show(near.dial(c.port).do(strings.Fields("CLIENT LIST " + c.filter)...))
-		if got := strings.Count(list, " name=worker "); got != c.want {
-			t.Errorf("CLIENT LIST %s at %s shows %d workers, want %d: %s", c.filter, c.port, got, c.want, list)
+		for _, c := range []struct {
+			port, filter string
+			want         int
+		}{
+			{near.data, "", 2}, {near.data, "DB 3", 1}, {near.data, "ID " + id, 1}, {near.data, "TYPE pubsub", 0},
+			{near.forward, "", 1}, {near.replica, "", 1},
+		} {
+			list := show(near.dial(c.port).do(strings.Fields("CLIENT LIST " + c.filter)...))
+			if got := strings.Count(list, " name=worker "); got != c.want {
+				t.Errorf("CLIENT LIST %s at %s shows %d workers, want %d: %s", c.filter, c.port, got, c.want, list)
+			}
 		}
-	}
-	admin.do("MULTI")
-	admin.do("CLIENT", "LIST")
-	if got := show(admin.do("EXEC")); !strings.Contains(got, "id="+id+" ") {
-		t.Errorf("EXEC does not show the client %s: %s", id, got)
-	}
+		admin.do("MULTI")
+		admin.do("CLIENT", "LIST")
+		if got := show(admin.do("EXEC")); !strings.Contains(got, "id="+id+" ") {
+			t.Errorf("EXEC does not show the client %s: %s", id, got)
+		}
 
-	remote.send(encode("BLPOP", "q", "0"))
-	eventually(t, "an unblocked client", func() bool { return admin.do("CLIENT", "UNBLOCK", id, "ERROR").Int == 1 })
-	if reply, err := remote.read(); err != nil || !strings.HasPrefix(reply.Str, "UNBLOCKED") {
-		t.Errorf("BLPOP: %v, %v", reply, err)
-	}
+		remote.send(encode("BLPOP", "q", "0"))
+		eventually(t, "an unblocked client", func() bool { return admin.do("CLIENT", "UNBLOCK", id, "ERROR").Int == 1 })
+		if reply, err := remote.read(); err != nil || !strings.HasPrefix(reply.Str, "UNBLOCKED") {
+			t.Errorf("BLPOP: %v, %v", reply, err)
+		}
 
-	second := far.dial(far.data)
-	second.do("PING")
-	if got := admin.do("CLIENT", "KILL", second.conn.LocalAddr().String()); got.IsError() {
-		t.Errorf("the old form of CLIENT KILL: %s", got.Str)
-	}
-	second.wantEnd()
-	if got := admin.do("CLIENT", "KILL", "NAME", "worker").Int; got != 2 {
-		t.Errorf("%d workers were killed, want 2", got)
-	}
-	local.wantEnd()
-	remote.wantEnd()
-	for _, c := range others {
-		c.do("PING") // clients of a peer's other ports stay connected
-	}
+		second := far.dial(far.data)
+		second.do("PING")
+		if got := admin.do("CLIENT", "KILL", second.conn.LocalAddr().String()); got.IsError() {
+			t.Errorf("the old form of CLIENT KILL: %s", got.Str)
+		}
+		second.wantEnd()
+		if got := admin.do("CLIENT", "KILL", "NAME", "worker").Int; got != 2 {
+			t.Errorf("%d workers were killed, want 2", got)
+		}
+		local.wantEnd()
+		remote.wantEnd()
+		for _, c := range others {
+			c.do("PING") // clients of a peer's other ports stay connected
+		}
+	})
 }
 
 func TestLongClientListOfAPeerHasPages(t *testing.T) {

@@ -68,6 +68,7 @@ func (f *failingStore) Get(dst, key []byte) ([]byte, error) {
 //
 // Inside synctest.Test its ports are in memory, and it has the product's operation timeout. Outside, it has sockets on loopback, and no timeout that
 // a slow machine could reach. So a test needs synctest.Test if it uses a short TTL, counts work, or meets any other timer.
+// So does a test that names a client by its address: sockets to two different ports can have the same local address.
 type rig struct {
 	t     testing.TB
 	srv   *Server
