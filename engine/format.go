@@ -2,8 +2,8 @@ package engine
 
 import "cmp"
 
-// The formats of releases 0.3, 0.4 and 0.5.
-const formatOf03, formatOf04, formatOf05 = 8, 11, 12
+// The formats of releases 0.3 to 0.6.
+const formatOf03, formatOf04, formatOf05, formatOf06 = 8, 11, 12, 13
 
 // deferredFormat returns the format that a store with Options.DeferFormat keeps until its Format is raised: that of the oldest of these
 // releases that can open it. It returns 0 if none can.
@@ -15,6 +15,8 @@ func deferredFormat(found uint32) uint32 {
 		return formatOf04
 	case found <= formatOf05:
 		return formatOf05
+	case found <= formatOf06:
+		return formatOf06
 	}
 	return 0
 }

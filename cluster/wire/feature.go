@@ -17,12 +17,15 @@ const (
 	// FeatureLevel4 has the data types that Redis keeps in modules. It is the level of release 0.4.
 	FeatureLevel4 FeatureLevel = 4
 	// FeatureLevel5 sends a copy of a forwarded write's messages and keyspace events through its client's node. It needs all members.
-	// It is the level of release 0.5, and the lowest that gets a link.
+	// It is the level of release 0.5.
 	FeatureLevel5 FeatureLevel = 5
-	// FeatureLevel6 has the additions after release 0.5. A node of this level speaks at least level 5 from its start.
+	// FeatureLevel6 has batch frames, sums of elements, detached JSON markers and rules for databases. It is the level of release 0.6,
+	// and the lowest that gets a link.
 	FeatureLevel6 FeatureLevel = 6
+	// FeatureLevel7 has the additions after release 0.6. A node of this level uses the forms of level 6 from its start.
+	FeatureLevel7 FeatureLevel = 7
 	// OwnFeatureLevel is the level of this build.
-	OwnFeatureLevel = FeatureLevel6
+	OwnFeatureLevel = FeatureLevel7
 )
 
 // CommonLevel returns a level that every member of a cluster has. It never falls, and must not block. nil stands for OwnFeatureLevel.
