@@ -27,15 +27,15 @@
 //
 // docs/design/membership.md#restarts explains how a start detects a copied or emptied directory.
 //
-// # Members of release 0.5
+// # Members of release 0.6
 //
-// A node announces only the level that it has recorded, although it never speaks a lower level than 5. Otherwise a 0.5 node would adopt
-// level 5, and would cut its links to running 0.4 members.
+// A node announces only the level that it has recorded, although it never speaks a lower level than 6. Otherwise a 0.6 node would adopt
+// level 6, and would cut its links to running 0.5 members.
 //
-// The refusal cannot keep a 0.5 member from finishing. That member takes the level from this node's hello, before this node reads the
-// welcome and hangs up. When it has seen all members, it records level 5, and the next attempt succeeds.
-// Founders of both releases link in this way, and so do restored members. A standalone 0.5 node records its level when it starts.
+// The refusal cannot keep a 0.6 member from finishing. That member takes the level from this node's hello, before this node reads the
+// welcome and hangs up. When it has seen all members, it records level 6, and the next attempt succeeds.
+// Founders of both releases link in this way, and so do restored members. A standalone 0.6 node records its level when it starts.
 //
-// A 0.5 node that waits for admission records no level. It links to the members that have recorded level 5, and adopts that level when
+// A 0.6 node that waits for admission records no level. It links to the members that have recorded level 6, and adopts that level when
 // it is admitted.
 package member

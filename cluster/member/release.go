@@ -9,7 +9,7 @@ import (
 	"github.com/rondokv/rondo/engine/object"
 )
 
-// finishFor limits how long a starting node waits for members of release 0.5 to finish their upgrade. They may only have lacked its hello.
+// finishFor limits how long a starting node waits for members of release 0.6 to finish their upgrade. They may only have lacked its hello.
 const finishFor = 10 * time.Second
 
 // releases is what the handshakes have shown about the other members that are running.
@@ -58,6 +58,6 @@ func (r releases) check() error {
 	if len(refused) == 0 {
 		refused, reason = r.unfinished, peer.ErrUnfinished
 	}
-	return fmt.Errorf("this node cannot be upgraded yet, and its data is intact. Stop no further node: start release 0.5 on this node now. "+
+	return fmt.Errorf("this node cannot be upgraded yet, and its data is intact. Stop no further node: start release 0.6 on this node now. "+
 		"Or stop all nodes, and then start this release on every node. It cannot work with node %s: %w", HexID(refused[0]), reason)
 }

@@ -51,7 +51,7 @@ func (u *upgrade) loadLevel(store Store, log *slog.Logger) error {
 
 // FeatureLevelOf returns the level that a node's store records for its cluster. It may be called while the node serves.
 //
-// A restore changes the node's id, so level 6 does not pass to a cluster that may run release 0.5.
+// A restore changes the node's id, so level 7 does not pass to a cluster that may run release 0.6.
 func FeatureLevelOf(store Store) (wire.FeatureLevel, error) {
 	b, err := store.LoadState(levelState)
 	if err != nil && !errors.Is(err, object.ErrCorrupt) {
@@ -66,7 +66,7 @@ func FeatureLevelOf(store Store) (wire.FeatureLevel, error) {
 	case level < wire.FeatureLevel4:
 		return 0, nil
 	case id != self:
-		return min(level, wire.FeatureLevel5), nil
+		return min(level, wire.FeatureLevel6), nil
 	}
 	return min(level, wire.OwnFeatureLevel), nil
 }
@@ -111,9 +111,6 @@ func (u *upgrade) checkLevel() {
 		if level, known := links.FeatureLevel(p.ID); known {
 			lowest = min(lowest, level)
 		}
-	}
-	if view.Document.Peers > 0 { // every member has read this document, and a waiting node of release 0.5 could not
-		lowest = max(lowest, wire.FeatureLevel6)
 	}
 	raised, err := u.raise(lowest, links)
 	if err != nil { // the store reports its own failures, and the next check tries again

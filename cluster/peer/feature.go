@@ -40,11 +40,11 @@ func (l *Links) Unfinished(id object.NodeID) bool {
 
 // The reasons for refusing a peer because of its release. docs/design/network.md#older-releases has the rules.
 var (
-	// ErrTooOld refuses a peer of a release before 0.5.
+	// ErrTooOld refuses a peer of a release before 0.6.
 	ErrTooOld = errors.New("it runs a release that is too old for this one: upgrade that node. " +
-		"A running cluster must finish its upgrade to 0.5 first")
-	// ErrUnfinished refuses a peer of release 0.5 that may pass rows on to members of 0.4: neither side has recorded level 5.
-	ErrUnfinished = errors.New("it has not finished its upgrade to 0.5: start, upgrade or remove each member that is down or older than 0.5. " +
+		"A running cluster must finish its upgrade to 0.6 first")
+	// ErrUnfinished refuses a peer of release 0.6 that may pass rows on to members of 0.5: neither side has recorded level 6.
+	ErrUnfinished = errors.New("it has not finished its upgrade to 0.6: start, upgrade or remove each member that is down or older than 0.6. " +
 		"If that node is joining, start it with this release")
 	// errOutdated refuses a peer after RequireLevel.
 	errOutdated = errors.New("it runs an older release, and all members of this cluster are upgraded: upgrade that node too")
@@ -53,11 +53,11 @@ var (
 // checkRelease returns why a peer with this greeting gets no link; nil if it gets one.
 func (l *Links) checkRelease(able abilities, peer levels) error {
 	switch {
-	case able != ableAll || peer.level < wire.FeatureLevel5:
+	case able != ableAll || peer.level < wire.FeatureLevel6:
 		return ErrTooOld
 	case l.outdated(peer.level):
 		return errOutdated
-	case peer.level == wire.FeatureLevel5 && max(peer.required, l.required()) < wire.FeatureLevel5:
+	case peer.level == wire.FeatureLevel6 && max(peer.required, l.required()) < wire.FeatureLevel6:
 		return ErrUnfinished
 	}
 	return nil

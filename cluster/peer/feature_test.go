@@ -95,14 +95,16 @@ func TestGreetingsOfEarlierReleases(t *testing.T) {
 		{"0.3", 0, ErrTooOld},
 		{"0.4-finished", 0, ErrTooOld},
 		{"0.4-finished", wire.FeatureLevel4, ErrTooOld},
-		{"0.5-without-record", 0, ErrUnfinished},
-		{"0.5-with-level-4", wire.FeatureLevel4, ErrUnfinished},
-		{"0.5-without-record", wire.FeatureLevel5, nil},
-		{"0.5-with-level-4", wire.FeatureLevel5, nil},
-		{"0.5-finished", 0, nil},
-		{"0.5-finished", wire.FeatureLevel5, nil},
-		{"0.5-finished", wire.FeatureLevel6, errOutdated},
-		{"0.5-without-record", wire.FeatureLevel6, errOutdated},
+		{"0.5-finished", 0, ErrTooOld},
+		{"0.5-finished", wire.FeatureLevel5, ErrTooOld},
+		{"0.6-without-record", 0, ErrUnfinished},
+		{"0.6-with-level-5", wire.FeatureLevel5, ErrUnfinished},
+		{"0.6-without-record", wire.FeatureLevel6, nil},
+		{"0.6-with-level-5", wire.FeatureLevel6, nil},
+		{"0.6-finished", 0, nil},
+		{"0.6-finished", wire.FeatureLevel6, nil},
+		{"0.6-finished", wire.FeatureLevel7, errOutdated},
+		{"0.6-without-record", wire.FeatureLevel7, errOutdated},
 	} {
 		start := func(t *testing.T, own net.Listener, peer string) (*node, logLines) {
 			lines := make(logLines, 100)
@@ -113,7 +115,7 @@ func TestGreetingsOfEarlierReleases(t *testing.T) {
 		}
 		check := func(t *testing.T, n *node, lines logLines) {
 			if c.want == nil {
-				wantLevel(t, n, wire.FeatureLevel5)
+				wantLevel(t, n, wire.FeatureLevel6)
 				return
 			}
 			select {

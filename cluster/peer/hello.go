@@ -31,7 +31,7 @@ const lowestVersion = 1
 type abilities uint16
 
 const (
-	// ableAll is required of every peer. It is still announced, since release 0.5 requires it too.
+	// ableAll is required of every peer. It is still announced, since release 0.6 requires it too.
 	ableAll abilities = 0xffff
 	// ableStatus says that a rollback.Status follows. A greeting without it is parsed too, so that its refusal can name the reason.
 	ableStatus abilities = 0x8000

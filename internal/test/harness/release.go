@@ -8,8 +8,8 @@ import (
 	"testing"
 )
 
-// LastCommit is release 0.5, the oldest release that can share a cluster with this build.
-const LastCommit = "f3f76b0d"
+// LastCommit is release 0.6, the oldest release that can share a cluster with this build.
+const LastCommit = "8cd55516"
 
 // LastRelease returns the path of the build of LastCommit, which is kept in bin/releases for the next run.
 func LastRelease(t testing.TB) string {

@@ -98,6 +98,7 @@ func gatherPrograms(state string) error {
 	const script = `new=$1/images/latest
 install -D "$2" "$1/images/released/rondo"
 git archive "$3" deploy | tar -x -C "$1/released"
+CGO_ENABLED=0 go -C "$1/released/deploy/controller" build -o "$1/images/released/rondo-controller" .
 mkdir "$new"
 if [ -n "$RONDO_BIN" ]; then cp "$RONDO_BIN" "$new/rondo"; else go build -o "$new/rondo" ./cmd/rondo; fi
 if [ -n "$CONTROLLER_BIN" ]; then cp "$CONTROLLER_BIN" "$new/rondo-controller"

@@ -93,7 +93,6 @@ func TestLostVolume(t *testing.T) {
 
 func TestUpgrade(t *testing.T) {
 	s := newScenario(t, long)
-	s.noController = true
 	released := filepath.Join(os.Getenv(stateVariable), "released", chartPath)
 	s.step(`helm install rondo %q --values "$SMALL" --set image.tag=released,replicaCount=4,settings.maxclients=5000`, released)
 	founders := s.awaitSize(4)[:3]
@@ -101,7 +100,6 @@ func TestUpgrade(t *testing.T) {
 	s.step("helm upgrade rondo %q --reuse-values --set replicaCount=3", released) // keeps the volume of rondo-3
 	s.awaitMembers(founders)
 
-	s.noController = false
 	s.upgrade("image.tag=latest")
 	s.awaitMembers(founders)
 	s.expect(s.dialer.forwardPort(), "CONFIG GET maxclients", "5000")

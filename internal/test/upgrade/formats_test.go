@@ -9,6 +9,7 @@ import (
 	"path/filepath"
 	"slices"
 	"testing"
+	"time"
 
 	"github.com/redis/go-redis/v9"
 
@@ -124,7 +125,7 @@ func (c *oldCluster) verifyOwnRows(n *harness.Node) error {
 
 // A cluster that is stopped as a whole can skip releases. It finishes its open transactions, and brings a stale replica in sync.
 func TestStoppedCluster(t *testing.T) {
-	for _, r := range []release{release02(), release03()} {
+	for _, r := range []release{release02(), release03(), release04(), release05()} {
 		if testing.Short() && r != release03() {
 			continue
 		}
@@ -154,8 +155,12 @@ func TestStoppedCluster(t *testing.T) {
 			checkSwitch(t, c.Ring, true)
 			awaitHints(t, first)
 			awaitHints(t, second)
-			for _, n := range c.Nodes {
-				n.AwaitLog("all partitions of this node are audited")
+			if r.format < release04().format {
+				for _, n := range c.Nodes {
+					n.AwaitLog("all partitions of this node are audited")
+				}
+			} else {
+				awaitInSync(t, first)
 			}
 			first.Stop()
 			second.Stop()
@@ -169,4 +174,17 @@ func TestStoppedCluster(t *testing.T) {
 			}
 		})
 	}
+}
+
+// awaitInSync waits until the repairs have found the replicas of all partitions equal.
+func awaitInSync(t *testing.T, n *harness.Node) {
+	t.Helper()
+	harness.Eventually(t, harness.Patience, "all replicas are in sync", func() error {
+		s, err := n.Status()
+		if err == nil && (s.Copies == nil || s.Copies.Level < s.Partitions) {
+			<-time.After(500 * time.Millisecond) // each status takes CPU time from the repairs
+			return fmt.Errorf("the copies are %+v", s.Copies)
+		}
+		return err
+	})
 }

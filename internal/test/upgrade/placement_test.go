@@ -16,18 +16,14 @@ import (
 // Nine nodes keep their ring through an upgrade, and then change to four peers. No command may fail during that change.
 func TestPlacementAfterUpgrade(t *testing.T) {
 	skipIfShort(t)
-	ring := startLastRelease(t, 9)
+	ring := startLastRelease(t, 9, "--placement.peers", "all")
 	first, last := ring.Nodes[0], ring.Nodes[8]
 	founded := statusOf(t, first)
 	l := startLoad(t, ring)
 	for _, n := range ring.Except(last) {
 		l.upgrade(ring, n, 1)
 	}
-	out, err := first.Run("admin", "ring", "plan", "--peers", "4")
-	if err == nil || !strings.Contains(err.Error(), "finish the upgrade first") {
-		t.Fatalf("--peers beside a member of 0.5: %v\n%s", err, out)
-	}
-	ring.AdminAt(last, "ring", "plan", "--replicas", "2") // 0.5 can read the preview of an upgraded conductor
+	ring.AdminAt(last, "ring", "plan", "--replicas", "2") // 0.6 can read the preview of an upgraded conductor
 	l.upgrade(ring, last, 1)
 	checkSwitch(t, ring, true)
 	ring.AwaitStable()
@@ -99,20 +95,19 @@ func checkReplicas(t *testing.T, ring *harness.Ring, want int) {
 	}
 }
 
-// Founders limit their peers, unless one of them runs 0.5.
+// Founders of 0.6 and of this build agree on a ring that limits their peers.
 func TestFoundersOfTwoReleases(t *testing.T) {
 	skipIfShort(t)
 	ring := harness.StartRing(t, 3, harness.Options{Flags: patient()})
-	if s := statusOf(t, ring.Nodes[0]); s.Peers != 4 {
-		t.Errorf("founders of this release have %d peers", s.Peers)
-	}
 	for _, n := range ring.Nodes {
 		n.Stop()
 		harness.Must(t, os.RemoveAll(n.Dir))
 	}
 	ring.Nodes[2].SetBinary(harness.LastRelease(t))
 	ring.Revive()
-	ring.Nodes[0].AwaitLog("placement.peers is ignored")
+	if s := statusOf(t, ring.Nodes[0]); s.Peers != 4 {
+		t.Errorf("the founders have %d peers", s.Peers)
+	}
 	harness.Must(t, connect(t, ring.Nodes[2], 0).Do(t.Context(), "AT", "ALL", "SET", "key", "value").Err())
 }
 
