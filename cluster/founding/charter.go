@@ -22,7 +22,7 @@ type Charter struct {
 	Replicas int
 	ByDC     map[string]int // replicas by datacenter; nil: one number
 	Slots    int            // in a partition
-	Peers    int            // as in ring.Options. It is in no hash, because founders of release 0.5 must get the same hashes
+	Peers    int            // as in ring.Options. It is in no hash, because the hashes must stay those of earlier releases
 	Key      []byte         // encrypts gossip; nil: none
 }
 

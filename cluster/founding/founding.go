@@ -146,25 +146,23 @@ func (f *Machine) propose(founders []*Sighting) (*Document, error) {
 	for i, s := range founders {
 		members[i] = s.Member
 	}
-	charter, dissenter := f.Charter, 0
-	for _, charter.Peers = range peerLimits(f.Charter.Peers, founders) {
-		d, err := Found(charter, members)
-		if err != nil {
-			return nil, fmt.Errorf("no ring can be made of the founders: %w", err)
-		}
-		dissenter = slices.IndexFunc(founders, func(s *Sighting) bool { return s.Epoch > 0 && s.Hash.Ring() != d.Short })
-		if dissenter < 0 {
-			return d, nil
+	d, err := Found(f.Charter, members)
+	if err != nil {
+		return nil, fmt.Errorf("no ring can be made of the founders: %w", err)
+	}
+	for _, s := range founders {
+		if s.Epoch > 0 && s.Hash.Ring() != d.Short {
+			return nil, errors.New(otherRing(s))
 		}
 	}
-	return nil, errors.New(otherRing(founders[dissenter]))
+	return d, nil
 }
 
 func otherRing(s *Sighting) string {
 	return fmt.Sprintf("founder %s is in a ring of other members than are there now: a data directory was emptied or replaced, or a weight, "+
 		"rack, dc or placement.peers changed. If that cluster serves, start this node with the data directory it had; if that is lost, with --join %s "+
 		"--replace <this node's name>. If that cluster never served, empty the "+
-		"directories of all founders", s.Gossip, cmp.Or(s.Client, s.Gossip))
+		"directories of all founders, and start them all with this release", s.Gossip, cmp.Or(s.Client, s.Gossip))
 }
 
 // Vote must be called once the document of Verdict.Agree is stored, and at a start with a stored document.

@@ -21,7 +21,6 @@ type founder struct {
 	stored *Document // survives a crash
 	epoch  uint64
 	said   ConfigHash
-	old    bool // it runs release 0.5
 	formed bool
 	refuse error
 }
@@ -53,7 +52,7 @@ func newFounder(c Charter, number int, id object.NodeID) *founder {
 // sees returns the founder as gossip shows it.
 func (f *founder) sees() Sighting {
 	s := Sighting{Member: f.member, Alive: true, Up: true, Epoch: f.epoch, Hash: f.said}
-	if f.epoch == 0 && !f.old {
+	if f.epoch == 0 {
 		s.Placement = PlacementOf(f.Charter.Peers)
 	}
 	return s
@@ -61,11 +60,6 @@ func (f *founder) sees() Sighting {
 
 // step lets a founder look at what gossip shows, and carries out the verdict.
 func (f *founder) step(seen ...Sighting) Verdict {
-	if f.old {
-		for i := range seen {
-			seen[i].Placement = 0
-		}
-	}
 	v := f.Look(addressesOf(f.Charter), seen)
 	if v.Agree != nil {
 		f.stored, f.epoch, f.said = v.Agree, uint64(v.Agree.Epoch), v.Agree.ConfigHash()

@@ -17,28 +17,13 @@ func foundersWith(peers [3]int) (all [3]*founder, seen func() []Sighting) {
 }
 
 func TestFoundersAgreeOnPeers(t *testing.T) {
-	for name, c := range map[string]struct {
-		oldSteps int // for so many steps, one founder runs release 0.5
-		want     int
-	}{
-		"one release":                     {0, 4},
-		"an upgrade after the first vote": {1, 0},
-		"two releases":                    {6, 0},
-	} {
-		for old := range 3 {
-			all, seen := foundersWith([3]int{4, 4, 4})
-			for step := range 6 {
-				all[old].old, all[old].Charter.Peers = false, 4
-				if step < c.oldSteps {
-					all[old].old, all[old].Charter.Peers = true, 0
-				}
-				all[step%3].step(seen()...)
-			}
-			for _, f := range all {
-				if !f.formed || f.stored.Peers != c.want {
-					t.Errorf("%s, old founder %d: founder %d has no ring with %d peers: %v", name, old+1, f.Self, c.want, f.refuse)
-				}
-			}
+	all, seen := foundersWith([3]int{4, 4, 4})
+	for step := range 6 {
+		all[step%3].step(seen()...)
+	}
+	for _, f := range all {
+		if !f.formed || f.stored.Peers != 4 {
+			t.Errorf("founder %d has no ring with 4 peers: %v", f.Self, f.refuse)
 		}
 	}
 }

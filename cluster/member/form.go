@@ -86,10 +86,6 @@ func (c *State) agree(d *founding.Document) (err error) {
 	}
 	c.meta.Epoch, c.meta.RingHash, c.meta.Lineage = uint64(d.Epoch), uint64(d.ConfigHash()), lineage(d.Cluster)
 	c.meta.Placement = 0 // the vote implies it, and long addresses need its space
-	if d.Peers != c.Charter.Peers {
-		c.Logger.Warn("the setting placement.peers is ignored, because a founder runs an older release or has agreed to no limit",
-			"change", "rondo admin ring plan --peers")
-	}
 	return c.gossip.Update(c.meta)
 }
 
