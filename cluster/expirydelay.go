@@ -49,9 +49,6 @@ func (d *expiryDelays) announce(delay time.Duration) {
 	if delay == 0 && d.announced == 0 {
 		return
 	}
-	if !d.view.Alone() && !d.view.AllHave(wire.FeatureLevel6) {
-		return // the clients of older nodes would not wait, and would starve all other writers
-	}
 	d.announced = delay
 	d.set(d.view.ID, delay)
 	if delay > 0 && time.Since(d.sentAt) < sweep.Interval {

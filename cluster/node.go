@@ -139,7 +139,7 @@ func NewNode(o Options) (*Node, error) {
 	n.keys = keyspace.New(keyspace.Options{
 		ID: n.id, Secret: n.secret, Rows: n.store, Counts: &n.counts, Now: n.clock.Read, Lost: n.healer.slotLost, Ring: n.Ring, Alive: n.view.Reachable, Asks: n.asks,
 		Partition: func(slot object.Slot) keyspace.Partition { return n.partitions.of(slot) }, Registers: registers(n.partitions.of), Busy: n.busy.AnyWithin,
-		Sick: n.view.Sick, CommonLevel: n.view.CommonLevel,
+		Sick: n.view.Sick,
 	})
 	n.books.open(o.Skim, o.Counts, max(o.Ceiling, n.clock.Read()))
 	n.openPartitions(&o)
@@ -185,7 +185,7 @@ func (n *Node) openParts(ctx context.Context, o *Options) {
 	n.hints = hintBytes{partitions: n.partitions, store: n.store, skim: o.Skim, bound: o.HintBytes}
 	n.healer = healer{view: v, partitions: n.partitions, store: n.store, log: n.log}
 	n.pubsub = pubsub.New(pubsub.Options{
-		Links: n.links, Header: func() wire.Header { return v.Header(0) }, Members: v.Others, Wait: o.Timeout, CommonLevel: v.CommonLevel,
+		Links: n.links, Header: func() wire.Header { return v.Header(0) }, Members: v.Others, Wait: o.Timeout,
 		Holds: func(slot object.Slot) bool { return v.Owns(v.ID, slot) }, Epoch: func() uint64 { return uint64(v.Ring().Epoch()) },
 	})
 

@@ -33,7 +33,6 @@ type Usage struct {
 
 	Tier TierUsage `json:"tier,omitzero"`
 
-	// Release 0.5 reports none of the following figures.
 	Millicores       uint64 `json:"millicores,omitempty"`     // that the node may use: a CPU limit can be a fraction of Cores
 	CPUGroup         uint64 `json:"cpu_group,omitempty"`      // names the control group with that limit: equal for all nodes in it
 	CPUSet           uint64 `json:"cpu_set,omitempty"`        // names the MachineCores: nodes may be pinned to different cores

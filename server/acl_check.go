@@ -27,9 +27,6 @@ func (s *session) refreshLogin() {
 
 // checkRights returns the error of a command that the user may not run or queue, and logs the denial. Empty: the user may.
 func (s *session) checkRights(e *entry, args [][]byte) resp.Error {
-	if bad := s.checkUpgrade(e.cmd); bad != "" {
-		return bad
-	}
 	switch s.judge(s.denialContext(), s.nextDB(), e.cmd, args) {
 	case rights.NoDatabase:
 		return resp.ErrNoPermDatabase
@@ -46,17 +43,9 @@ func (s *session) checkRights(e *entry, args [][]byte) resp.Error {
 	return s.login.Rights().In(s.db).CheckPatterns(e.cmd, args)
 }
 
-// checkUpgrade refuses the commands of a user whose rights some members cannot read. The client may still log in as another user.
-func (s *session) checkUpgrade(c *resp.Command) resp.Error {
-	if c.Is(resp.NoAuth) {
-		return ""
-	}
-	return s.srv.users.CheckUsable(s.login.Rights())
-}
-
 // mayRun reports whether the user may run a command outside of MULTI. It logs nothing.
 func (s *session) mayRun(c *resp.Command, args [][]byte) bool {
-	return s.login.Unrestricted() || s.checkUpgrade(c) == "" && s.login.Rights().In(s.db).Check(c, args).Reason == rights.Allowed
+	return s.login.Unrestricted() || s.login.Rights().In(s.db).Check(c, args).Reason == rights.Allowed
 }
 
 // recheckRights is checkRights for a command that has waited.
@@ -70,9 +59,6 @@ func (s *session) recheckRights(e *entry, args [][]byte) resp.Error {
 
 // checkQueued is checkRights at EXEC, for a command that will run in db.
 func (s *session) checkQueued(q queued, db uint8) resp.Error {
-	if bad := s.checkUpgrade(q.e.cmd); bad != "" {
-		return bad
-	}
 	switch s.judge("multi", db, q.e.cmd, q.args) {
 	case rights.NoDatabase:
 		return resp.ErrDatabaseLost

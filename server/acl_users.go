@@ -11,10 +11,8 @@ import (
 // openUsers gives a server its users. The connections of a user end when a command at any node removes it.
 func (s *Server) openUsers() {
 	id, _ := s.node.Identity()
-	members, _ := s.node.(acl.Members)
 	s.users = acl.NewUsers(acl.Options{
 		Own: s.opt.Users, RequirePass: s.opt.RequirePass, Recover: s.opt.RecoverAccess, Catalog: s.opt.Catalog, Node: uint64(id), Logger: s.log,
-		Members: members,
 	})
 	s.users.OnChange(func(removed, altered []string) {
 		for _, o := range s.sessions.all() {

@@ -8,7 +8,6 @@ import (
 	"github.com/rondokv/rondo/cluster"
 	"github.com/rondokv/rondo/cluster/ask"
 	"github.com/rondokv/rondo/cluster/keyspace"
-	peerwire "github.com/rondokv/rondo/cluster/wire"
 	"github.com/rondokv/rondo/engine/object"
 	"github.com/rondokv/rondo/server/internal/oldmap"
 	"github.com/rondokv/rondo/server/internal/redirect"
@@ -19,7 +18,6 @@ const ledgerWait = time.Second
 
 // standInNode is a Node that can stand in for the primaries that a client's slot map lacks.
 type standInNode interface {
-	AllHave(level peerwire.FeatureLevel) bool
 	SlotMaps() *ask.Circular
 	FlushFor(m keyspace.ClientMap, scope keyspace.Scope, db int, level cluster.Level) error
 }
@@ -49,7 +47,7 @@ func (m *oldMaps) answer(question []byte) []byte {
 
 // judge asks all primaries about a client that is at this node.
 func (m *oldMaps) judge(q oldmap.Question, c oldmap.Caution, nowMillis int64) oldmap.Verdict {
-	if m.node == nil || !m.node.AllHave(peerwire.FeatureLevel6) { // an older node would neither stand in nor give way
+	if m.node == nil {
 		return oldmap.Verdict{}
 	}
 	t, question := m.history().For(q.Local).Map, q.Encode()

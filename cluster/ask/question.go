@@ -62,14 +62,14 @@ const (
 	LibrariesGet Question = nested | 6
 	// Page: the body of Scan | epoch u64 | began hlc u64 | (first slot u16 | end u16)* -> status u8 | next u64 | uvarint dead rows |
 	// (cursor u64 | version u64 | type u8 | uvarint len | name)*. Package keyspace defines the status. The ranges are
-	// slots to leave out, and need wire.FeatureLevel6.
+	// slots to leave out.
 	Page Question = nested | 16
 	// Census: db u8 | epoch u64 | began hlc u64 | position u64 | (first slot u16 | end u16)* -> status u8 | position u64 |
 	// (uvarint index of the range | uvarint keys | uvarint digest)*
 	Census Question = nested | 17
 	// Scanned: layout u64 -> layout u64 | (moved u8)*. A layout is a hash of a ring. The answer has the layout under which the node has lately
 	// served a cluster client's SCAN: 0 for several, and nothing for none. It may add for each partition whether the primary differs in the
-	// layout of the question. Release 0.5 neither sends nor reads the body of the question.
+	// layout of the question.
 	Scanned Question = nested | 18
 	// SlotMaps: a client -> the slot maps that the node has handed out. Package server/internal/oldmap has the bytes.
 	SlotMaps Question = nested | 19

@@ -106,19 +106,6 @@ func emptiedByHalves(t *testing.T) *gap {
 	return g
 }
 
-func TestTypeIsProvenWithoutSumsDuringAnUpgrade(t *testing.T) {
-	g := emptiedByHalves(t)
-	for _, n := range g.nodes {
-		n.p.en.Opts.CommonLevel = func() wire.FeatureLevel { return wire.FeatureLevel5 }
-	}
-	g.ask(1, func() *trialOp { return opType() }, quorum.Quorum, int(object.TypeNone), func(d parcel) bool {
-		if m, ok := d.m.(*wire.Read); ok && m.Keys[0].Sum != 0 {
-			t.Error("release 0.5 cannot decode a sum")
-		}
-		return g.count(d)
-	})
-}
-
 func TestMultiReadDisputesAnEmptiedKey(t *testing.T) {
 	g := emptiedByHalves(t)
 	digest := func(p *Partition) uint64 {

@@ -77,7 +77,7 @@ func (r *SlotReader) describe(en *local.Env, states []byte, s *wire.SlotRead) (d
 		digest = bits.RotateLeft64(digest*odd, 31) + k.Digest(en.Opts.Secret)
 		if s.Elements != nil {
 			k.Row.Packed, k.Runs = nil, k.Runs[:0] // only the elements that were compared are sent
-		} else if k.Row.HasElements && en.Opts.AllHave(wire.FeatureLevel6) {
+		} else if k.Row.HasElements {
 			digest += rows.SumOf(k) // each replica may have removed the elements that the other still has
 		}
 		if s.States {

@@ -282,7 +282,7 @@ func (m *Machine) show(c Command) Outcome {
 		NothingElse: p.Next.Stage == ring.Stable,
 	}
 	if m.doc.Peers == 0 && !slices.ContainsFunc(c.Changes, func(x ring.Change) bool { return x.Kind == ring.SetPeers }) {
-		for i := range f.Nodes { // the asking node may run release 0.5, which refuses unknown fields
+		for i := range f.Nodes { // without a limit, the preview has no columns for peers
 			f.Nodes[i].PeersBefore, f.Nodes[i].Peers = 0, 0
 		}
 	}

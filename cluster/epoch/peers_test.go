@@ -16,7 +16,6 @@ func TestPlansWithOtherPeersDiffer(t *testing.T) {
 	}
 }
 
-// Release 0.5 drops an answer with an unknown field, so its previews would time out during an upgrade.
 func TestPreviewCountsPeersOnlyWithALimit(t *testing.T) {
 	members := []ring.Member{{Node: ring.Node{ID: 1, Weight: 1}}, {Node: ring.Node{ID: 2, Weight: 1}}}
 	d, err := ring.Found(ring.Founding{Cluster: "01", Name: "test", Replicas: 2, Slots: 1024, Members: members})

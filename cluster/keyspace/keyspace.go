@@ -56,7 +56,9 @@ type Options struct {
 	Registers Registers
 	// Busy reports whether any member has worked on a large operation within a time. It may be nil.
 	Busy func(within time.Duration) bool
-	// CommonLevel is the feature level of the cluster.
+	// CommonLevel is ignored.
+	//
+	// Deprecated: Every member that gets a link has wire.FeatureLevel6.
 	CommonLevel wire.CommonLevel
 }
 

@@ -8,7 +8,6 @@ import (
 
 	"github.com/rondokv/rondo/cluster/ask"
 	"github.com/rondokv/rondo/cluster/codec"
-	"github.com/rondokv/rondo/cluster/wire"
 	"github.com/rondokv/rondo/engine/object"
 )
 
@@ -99,7 +98,7 @@ func (k *Keyspace) versionOf(state *object.KeyState) uint64 {
 	for i := range state.Row.Summaries {
 		elements += state.Row.Summaries[i].Count
 	}
-	if elements > 0 && k.o.CommonLevel.AllHave(wire.FeatureLevel6) { // release 0.5 hashes only their number
+	if elements > 0 {
 		elements += state.Sum()
 	}
 	b := make([]byte, 0, 32)

@@ -10,15 +10,12 @@ import (
 
 	"github.com/rondokv/rondo/cluster/ask"
 	"github.com/rondokv/rondo/cluster/ring"
-	"github.com/rondokv/rondo/cluster/wire"
 	"github.com/rondokv/rondo/engine/object"
 )
 
 const (
 	// patience is how long a silent replica is waited for while the level can be met without it.
 	patience = 50 * time.Millisecond
-	// maxUnwanted is how many unwanted keys in a row a page may include to save a question, while some nodes cannot skip gaps.
-	maxUnwanted = 256
 	// readsAtOnce is how many disputed keys are read together.
 	readsAtOnce = 64
 )
@@ -206,9 +203,8 @@ func (w *walk) extentOf(node object.NodeID) extent {
 	if slices.Contains(w.narrow, node) {
 		return x
 	}
-	skipsGaps := node == e.self || o.CommonLevel.AllHave(wire.FeatureLevel6)
 	var own density
-	var listed, unwanted uint64 // slots in the scope, and slots of the node since x.end
+	var listed uint64 // slots in the scope
 	for s := (slotRange{end: x.end}); s.end < w.rest.end && own.keysIn(listed) <= int64(reach); {
 		s = slotRange{s.end, w.stepEnd(s.end)}
 		size, inScope := s.end-s.first, w.inScope(s.first)
@@ -218,16 +214,8 @@ func (w *walk) extentOf(node object.NodeID) extent {
 		if e.owns(e.self, s.first) {
 			own.keys, own.slots = own.keys+o.Counts.stateOf(x.db, s).keys, own.slots+size
 		}
-		switch {
-		case !e.owns(node, s.first):
-		case !inScope || !w.needs(node, s.first):
-			unwanted += size
-		case skipsGaps:
+		if inScope && e.owns(node, s.first) && w.needs(node, s.first) {
 			x.gaps, x.end = x.gaps.with(slotRange{x.end, s.first}), s.end
-		case own.keysIn(unwanted) > maxUnwanted:
-			return x
-		default:
-			x.end, unwanted = s.end, 0
 		}
 	}
 	return x

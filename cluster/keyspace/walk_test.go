@@ -1,7 +1,6 @@
 package keyspace
 
 import (
-	"fmt"
 	"sync/atomic"
 	"testing"
 	"testing/synctest"
@@ -10,7 +9,6 @@ import (
 	"github.com/rondokv/rondo/cluster/codec"
 	"github.com/rondokv/rondo/cluster/quorum"
 	"github.com/rondokv/rondo/cluster/ring"
-	"github.com/rondokv/rondo/cluster/wire"
 	"github.com/rondokv/rondo/engine/object"
 )
 
@@ -23,24 +21,15 @@ type sharded struct {
 	questions atomic.Int64
 }
 
-// onEachLevel runs a test on an upgraded cluster, and on a cluster that still has nodes of release 0.5.
-func onEachLevel(t *testing.T, test func(t *testing.T, c *sharded, upgraded bool)) {
-	for _, level := range []wire.FeatureLevel{wire.FeatureLevel5, wire.FeatureLevel6} {
-		t.Run(fmt.Sprint("level ", level), func(t *testing.T) {
-			var bubble *testing.T
-			synctest.Test(t, func(t *testing.T) {
-				bubble = t
-				c := &sharded{nodes: newNodes(t, shardedNodes), t: t}
-				for _, n := range c.nodes {
-					n.asked, n.o.CommonLevel = func() { c.questions.Add(1) }, func() wire.FeatureLevel { return level }
-				}
-				test(t, c, level == wire.FeatureLevel6)
-			})
-			if bubble.Skipped() { // synctest reports a skip as a pass
-				t.SkipNow()
-			}
-		})
-	}
+// onSharded runs a test on a new cluster, on a virtual clock.
+func onSharded(t *testing.T, test func(t *testing.T, c *sharded)) {
+	synctest.Test(t, func(t *testing.T) {
+		c := &sharded{nodes: newNodes(t, shardedNodes), t: t}
+		for _, n := range c.nodes {
+			n.asked = func() { c.questions.Add(1) }
+		}
+		test(t, c)
+	})
 }
 
 // place stores keys at some positions of their preference lists.
@@ -72,7 +61,7 @@ func (c *sharded) wantListed(want int) {
 }
 
 func TestFewQuestionsForFewKeys(t *testing.T) {
-	onEachLevel(t, func(t *testing.T, c *sharded, _ bool) {
+	onSharded(t, func(t *testing.T, c *sharded) {
 		r := c.nodes[0].atQuorum(new(client))
 		if _, found, err := r.RandomKey(All, 0); found || err != nil {
 			t.Error(found, err)
@@ -103,18 +92,11 @@ func TestFewQuestionsForFewKeys(t *testing.T) {
 }
 
 func TestFewQuestionsForManyKeys(t *testing.T) {
-	onEachLevel(t, func(t *testing.T, c *sharded, upgraded bool) {
-		if testing.Short() && !upgraded {
-			t.Skip("runs only without -short")
-		}
-		const keys = 8000
+	onSharded(t, func(t *testing.T, c *sharded) {
+		const keys, copies = 8000, 2
 		c.place("a", keys, true, spread, 0b111)
 		c.wantListed(keys)
 		c.wantQuestions("KEYS", 3)
-		copies := int64(3)
-		if upgraded {
-			copies = 2
-		}
 		if rows := c.rowsRead(); rows > copies*keys+100 {
 			t.Errorf("KEYS read %d rows", rows)
 		}
@@ -127,7 +109,7 @@ func TestFewQuestionsForManyKeys(t *testing.T) {
 }
 
 func TestFewQuestionsIfReplicasDiffer(t *testing.T) {
-	onEachLevel(t, func(t *testing.T, c *sharded, _ bool) {
+	onSharded(t, func(t *testing.T, c *sharded) {
 		c.place("a", 500, true, spread, 0b111)
 		c.place("b", 100, true, spread, 0b011)
 		c.place("c", 100, true, spread, 0b110)

@@ -153,7 +153,6 @@ func BenchmarkSendAndDecode(b *testing.B) {
 func benchmarkSendAndDecode(b *testing.B, ms []wire.Message, burst int) {
 	k := newLink(&Links{limits: Limits{}.withDefaults()}, Peer{ID: 2})
 	k.out, k.awake = &half{}, true
-	k.queue.batches = true
 	var conn bytes.Buffer
 	w, r := writer{link: k, conn: &conn}, newReader(k, &half{})
 	r.conn = &conn

@@ -29,7 +29,7 @@
 // writer encodes and packs frames above 4 KiB itself, since senders may hold a lock. Frames above 256 KiB have a queue of their own
 // and are sent in pieces, a few after each write of other messages.
 //
-// For a peer with wire.FeatureLevel6, a short message may join the buffer's last frame: see wire.Batcher. The writer computes the checksums.
+// A short message may join the buffer's last frame: see wire.Batcher. The writer computes the checksums.
 //
 // The buffer is bounded in bytes; beyond the bound Send drops the message and says so. It is bounded in time too: the time that a
 // request waits is taken off its budget, and a request without budget left is dropped.

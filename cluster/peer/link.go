@@ -222,7 +222,7 @@ func (k *link) holdOut(h *half, addr string) error {
 		return errStale
 	}
 	stale := k.meetLocked(h.inc)
-	k.out, k.queue.batches = h, h.level >= wire.FeatureLevel6
+	k.out = h
 	k.level.Store(uint32(h.level))
 	k.required.Store(uint32(h.required))
 	k.greeted.Store(true)

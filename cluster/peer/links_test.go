@@ -322,7 +322,7 @@ func TestQueueKeepsOrder(t *testing.T) { synctest.Test(t, testQueueKeepsOrder) }
 
 func testQueueKeepsOrder(t *testing.T) {
 	r := rand.New(rand.NewPCG(3, 4))
-	q := queue{batches: true}
+	var q queue
 	var got []uint64
 	next, now := uint64(0), time.Second
 	w := writer{link: &link{links: &Links{start: time.Now()}}}
@@ -366,17 +366,15 @@ func testQueueKeepsOrder(t *testing.T) {
 	}
 }
 
-func TestBatchesNeedLevel6(t *testing.T) {
+func TestShortMessagesShareAFrame(t *testing.T) {
 	k := newLink(&Links{limits: Limits{}.withDefaults(), guard: unguarded{}}, Peer{ID: 2})
-	for _, level := range []wire.FeatureLevel{wire.FeatureLevel6, wire.FeatureLevel5} {
-		if err := k.holdOut(&half{levels: levels{level: level}}, ""); err != nil {
-			t.Fatal(err)
-		}
-		k.queue.take(nil) // the first ping
-		k.send(request(1, 0, 1))
-		k.send(request(2, 0, 1))
-		if kind := wire.KindOf(k.queue.open); (kind == wire.KindBatch) != (level == wire.FeatureLevel6) {
-			t.Errorf("a peer of level %d gets %s", level, kind)
-		}
+	if err := k.holdOut(&half{levels: ownLevels}, ""); err != nil {
+		t.Fatal(err)
+	}
+	k.queue.take(nil) // the first ping
+	k.send(request(1, 0, 1))
+	k.send(request(2, 0, 1))
+	if kind := wire.KindOf(k.queue.open); kind != wire.KindBatch {
+		t.Errorf("the peer gets %s", kind)
 	}
 }

@@ -36,7 +36,6 @@ type queue struct {
 	count  int           // messages, including those that the writer has taken
 
 	batcher wire.Batcher // of open
-	batches bool         // the peer reads batches
 
 	long      []piece // one message each
 	longBytes int     // of all, including the unwritten part of the one that the writer has taken
@@ -65,7 +64,7 @@ func (q *queue) add(m wire.Message, size int, now time.Duration) {
 	}
 	q.room(size, now)
 	before := len(q.open)
-	if before == 0 || !q.batches {
+	if before == 0 {
 		q.batcher.End()
 	}
 	q.open = q.batcher.Append(q.open, m, size)

@@ -10,7 +10,7 @@
 //	what       body
 //	1 interest flags u8 | (topic u8 | uvarint clients | uvarint whole | uvarint length | name)*
 //	           flags: 1 this begins the list anew, 2 the list ends here, 4 the sender waits for word that this has arrived
-//	           from feature level 6 on, the name of topic 4 is the sender's notify-keyspace-events,
+//	           the name of topic 4 is the sender's notify-keyspace-events,
 //	           and the name of topic 5 is its scope: 2,048 bytes, in which slot s is bit s%8 of byte s/8
 //	2 again    nothing: the receiver shall send its whole list
 //	3 heard    u64: the latest number that has arrived
@@ -31,7 +31,7 @@
 //
 // A node's scope is the set of slots whose shard channels it follows. For other slots it is sent only the subscribers in Interest.Whole.
 // The scope is usually the slots that the node holds. A node that uses any other shard channel follows all slots, until it has used none
-// for five minutes. A list without a scope, as from release 0.5, asks for all slots.
+// for five minutes. A list without a scope asks for all slots.
 //
 // Invariant: a publisher leaves a node out only if the slot is in the publisher's scope, and that node has confirmed the scope. So delivery
 // does not depend on the nodes agreeing on the ring, or on which replicas are up.

@@ -5,36 +5,27 @@ import (
 	"slices"
 	"strings"
 	"sync"
-
-	"github.com/rondokv/rondo/cluster/wire"
 )
 
 // eventSetting is this node's value of notify-keyspace-events. It travels in the list of interests, as a name of the topic eventLetters.
 type eventSetting struct {
-	mu             sync.Mutex // taken before the exchange's lock
-	own, announced string
+	mu        sync.Mutex // taken before the exchange's lock
+	announced string
 }
 
-// AnnounceEvents sends this node's value of notify-keyspace-events to the other nodes, as soon as all have wire.FeatureLevel6.
+// AnnounceEvents sends this node's value of notify-keyspace-events to the other nodes.
 func (x *Exchange) AnnounceEvents(letters string) {
-	x.events.mu.Lock()
-	x.events.own = letters
-	x.events.mu.Unlock()
-	x.announceEvents()
-}
-
-func (x *Exchange) announceEvents() {
 	e := &x.events
 	e.mu.Lock()
 	defer e.mu.Unlock()
-	if e.own == e.announced || !x.o.AllHave(wire.FeatureLevel6) {
+	if letters == e.announced {
 		return
 	}
 	changes := []Interest{{Topic: eventLetters, Name: e.announced}}
-	if e.own != "" {
-		changes = append(changes, Interest{Topic: eventLetters, Name: e.own, Clients: 1})
+	if letters != "" {
+		changes = append(changes, Interest{Topic: eventLetters, Name: letters, Clients: 1})
 	}
-	e.announced = e.own
+	e.announced = letters
 	x.Tell(changes)
 }
 

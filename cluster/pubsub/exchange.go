@@ -89,7 +89,9 @@ type Options struct {
 	Epoch func() uint64
 	// Wait is how long Told.Wait waits at most; 0: 800 ms.
 	Wait time.Duration
-	// CommonLevel gives the options their method AllHave.
+	// CommonLevel is ignored.
+	//
+	// Deprecated: Every member that gets a link has wire.FeatureLevel6.
 	wire.CommonLevel
 }
 

@@ -165,7 +165,6 @@ func (x *Exchange) interestLocked(p *peer, flags byte, list []Interest) bool {
 
 // Tick sends the list again to the nodes that have not confirmed it, and asks for lists that have not come. It should be called about once in RepeatAfter.
 func (x *Exchange) Tick() {
-	x.announceEvents()
 	x.mu.Lock()
 	defer x.mu.Unlock()
 	x.announceScopeLocked()

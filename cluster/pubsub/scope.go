@@ -4,7 +4,6 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/rondokv/rondo/cluster/wire"
 	"github.com/rondokv/rondo/engine/object"
 )
 
@@ -109,11 +108,9 @@ func (x *Exchange) slotOf(t Topic, name []byte) object.Slot {
 	return 0
 }
 
-func (x *Exchange) usesScopes() bool { return x.o.Holds != nil && x.o.AllHave(wire.FeatureLevel6) }
-
 // announceScopeLocked sends this node's scope to all members if it has changed.
 func (x *Exchange) announceScopeLocked() {
-	if !x.usesScopes() {
+	if x.o.Holds == nil {
 		return
 	}
 	f := &x.following
@@ -158,7 +155,7 @@ func (x *Exchange) adoptScopeLocked(p *peer) {
 
 // unsureLocked returns the nodes that may have unreported subscribers for a message.
 func (x *Exchange) unsureLocked(m *Message) (peers []*peer) {
-	if m.Topic != Shard || !x.usesScopes() {
+	if m.Topic != Shard || x.o.Holds == nil {
 		return nil
 	}
 	followed := x.following.announced.has(x.slotOf(Shard, m.Name))

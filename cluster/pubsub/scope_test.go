@@ -18,7 +18,7 @@ type shardedStreet struct {
 	moves, sent int
 }
 
-func newShardedStreet(t *testing.T, size int, level wire.FeatureLevel) *shardedStreet {
+func newShardedStreet(t *testing.T, size int) *shardedStreet {
 	s := new(shardedStreet)
 	s.lose = func(object.NodeID, *wire.Notice) bool { s.sent++; return false }
 	var ids []object.NodeID
@@ -27,7 +27,6 @@ func newShardedStreet(t *testing.T, size int, level wire.FeatureLevel) *shardedS
 	}
 	for i, id := range ids {
 		h := s.open(t, id, 1, slices.Concat(ids[:i], ids[i+1:])...)
-		h.o.CommonLevel = func() wire.FeatureLevel { return level }
 		h.o.Epoch = func() uint64 { return uint64(1 + s.moves) }
 		h.o.Holds = func(slot object.Slot) bool { return (i+size-(int(slot)+s.moves)%size)%size < 3 }
 		h.Attend(User{Deliver: h.deliver, Slot: func(name []byte) object.Slot { return object.Slot(name[0] - 'a') }})
@@ -66,7 +65,7 @@ func (h *house) spublish(name string) int {
 func TestShardChannelsCostTheSameInAnyCluster(t *testing.T) {
 	for _, size := range []int{3, 24} {
 		synctest.Test(t, func(t *testing.T) {
-			s := newShardedStreet(t, size, wire.FeatureLevel6)
+			s := newShardedStreet(t, size)
 			s.wantCost(t, "SSUBSCRIBE", 4, func() { s.houses[0].ssubscribe("a", 1, 0) })
 			s.wantCost(t, "SPUBLISH", 1, func() { s.houses[1].spublish("a") })
 			s.wantCost(t, "an idle second", 0, s.tick)
@@ -89,21 +88,19 @@ func TestShardChannelsCostTheSameInAnyCluster(t *testing.T) {
 }
 
 func TestSomeShardSubscribersAreKnownEverywhere(t *testing.T) {
-	for level, want := range map[wire.FeatureLevel]int{wire.FeatureLevel5: 3, wire.FeatureLevel6: 1} {
-		synctest.Test(t, func(t *testing.T) {
-			s := newShardedStreet(t, 5, level)
-			s.houses[0].ssubscribe("a", 3, 1)
-			if n := s.houses[4].Clients(Shard, "a"); n != want {
-				t.Errorf("level %d: a node without a replica counts %d subscribers, want %d", level, n, want)
-			}
-		})
-	}
+	synctest.Test(t, func(t *testing.T) {
+		s := newShardedStreet(t, 5)
+		s.houses[0].ssubscribe("a", 3, 1)
+		if n := s.houses[4].Clients(Shard, "a"); n != 1 {
+			t.Errorf("a node without a replica counts %d subscribers, want 1", n)
+		}
+	})
 }
 
 // Any node publishes right after any other has subscribed, while slots move, scopes change and notices are lost.
 func TestScopesLoseNoMessage(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		s, r := newShardedStreet(t, 6, wire.FeatureLevel6), rand.New(rand.NewPCG(1, 2))
+		s, r := newShardedStreet(t, 6), rand.New(rand.NewPCG(1, 2))
 		for range 500 {
 			order, name := r.Perm(6), string(rune('a'+r.IntN(6)))
 			from, to := s.houses[order[0]], s.houses[order[1]]
@@ -135,7 +132,7 @@ func TestScopesLoseNoMessage(t *testing.T) {
 
 func TestNewReplicaWaitsForSubscribers(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		s := newShardedStreet(t, 5, wire.FeatureLevel6)
+		s := newShardedStreet(t, 5)
 		s.lose = func(object.NodeID, *wire.Notice) bool { return true }
 		s.moves++
 		h := s.houses[3]

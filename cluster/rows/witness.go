@@ -21,7 +21,7 @@ const (
 )
 
 // anyElement is a sub that no element has, because a position in a list is never empty. A question that names it says that the asker has no
-// live element. A replica that has live elements then sends its Evidence. Release 0.5 takes it for a missing element.
+// live element. A replica that has live elements then sends its Evidence.
 const anyElement = string(rune(object.SubListElement))
 
 // AnyElement returns the sub with which an asker that has no witness asks for the witnesses of a replica.

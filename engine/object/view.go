@@ -28,7 +28,9 @@ type Input struct {
 	Bypass bool
 	// MayDiverge says that the write needs no majority while a replica is unreachable. So later writes may miss it for a long time.
 	MayDiverge bool
-	// MayDetachMarkers says that every node can read the detached markers of a JSON document.
+	// MayDetachMarkers is ignored.
+	//
+	// Deprecated: Every member can read the detached markers of a JSON document.
 	MayDetachMarkers bool
 	// LoadsLast says that the evaluation which counts has Load too. So the operation need not read ahead for a later evaluation.
 	LoadsLast bool

@@ -6,7 +6,6 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
-	"strconv"
 	"testing"
 
 	"github.com/rondokv/rondo/cluster/founding"
@@ -173,27 +172,6 @@ func TestTakeIsGivenUp(t *testing.T) {
 		t.Error("a backup was replaced")
 	}
 	if err := s.Close(); err != nil {
-		t.Error(err)
-	}
-}
-
-// A standalone node records no feature level, so only its era shows that release 0.5 would expire all its keys.
-func TestVersionOfALaterEra(t *testing.T) {
-	dir := t.TempDir()
-	s := open(t, dir)
-	for era, want := range []int{versionOf05, manifestVersion} {
-		err := s.RaiseCeiling(object.Era(era).At(9000))
-		if err != nil {
-			t.Fatal(err)
-		}
-		take := Taking{Name: strconv.Itoa(era), Dir: dir, Progress: none}
-		m, err := take.Take(t.Context(), s, func(*founding.Document) {})
-		if err != nil || m.Version != want {
-			t.Errorf("era %d: %+v, %v; want version %d", era, m, err, want)
-		}
-	}
-	err := s.Close()
-	if err != nil {
 		t.Error(err)
 	}
 }

@@ -21,7 +21,6 @@ import (
 const (
 	manifestName    = "BACKUP.json"
 	manifestVersion = 6 // 2: the rows are of store format 4. 3: of store format 8. From 4 on: they may have the forms of that feature level
-	versionOf05     = 5 // the latest that release 0.5 reads
 	rowsName        = "rows"
 )
 

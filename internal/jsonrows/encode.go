@@ -33,12 +33,9 @@ const detachFrom = 64
 
 // LayoutOf returns the layout for a command.
 func LayoutOf(in *object.Input) Layout {
-	l := Layout{PartBytes: partBytes, ID: in.Rand ^ uint64(in.Stamp.HLC)}
+	l := Layout{PartBytes: partBytes, ID: in.Rand ^ uint64(in.Stamp.HLC), DetachFrom: detachFrom}
 	if in.MayDiverge {
 		l.RootRows = divergentRootRows
-	}
-	if in.MayDetachMarkers {
-		l.DetachFrom = detachFrom
 	}
 	return l
 }

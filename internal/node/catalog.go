@@ -10,7 +10,6 @@ import (
 
 	"github.com/rondokv/rondo/cluster/catalog"
 	"github.com/rondokv/rondo/cluster/ring"
-	"github.com/rondokv/rondo/cluster/wire"
 	"github.com/rondokv/rondo/conf"
 	"github.com/rondokv/rondo/engine/object"
 	"github.com/rondokv/rondo/internal/backup"
@@ -128,9 +127,6 @@ func (n *Node) awaitInformed(ctx context.Context, cfg conf.Config, ln listeners)
 	}
 	return errors.Join(err, responder.close())
 }
-
-// AllHave implements ringView.
-func (n *Node) AllHave(level wire.FeatureLevel) bool { return n.core.AllHave(level) }
 
 // reachesAll implements ringView.
 func (n *Node) reachesAll() bool {

@@ -9,7 +9,6 @@ import (
 
 	"github.com/rondokv/rondo/cluster/catalog"
 	"github.com/rondokv/rondo/internal/sleep"
-	"github.com/rondokv/rondo/server/acl"
 )
 
 // publishRetry is the pause between attempts to apply an edited configuration.
@@ -39,13 +38,11 @@ func (s *settings) publishEdits() error {
 		edits := catalog.Edits{}
 		done, refused = nil, nil
 		for record, values := range s.edits.unpublished() {
-			v := values[0]
-			if err := s.checkEdit(v); err != nil {
+			if v := values[0]; v.user != nil {
+				putUserParts(edits, seen, values)
+			} else if err := s.checkRingValue(v.row, v.text); err != nil {
 				refused = errors.Join(refused, fmt.Errorf("%s: %w", record, err))
 				continue
-			}
-			if v.user != nil {
-				putUserParts(edits, seen, values)
 			} else {
 				edits.Put(seen, catalog.Settings, record, v.text)
 			}
@@ -61,20 +58,6 @@ func (s *settings) publishEdits() error {
 		s.log.Info("a changed value of the configuration replaces the value of a command on all nodes", "name", record)
 	}
 	return refused
-}
-
-// checkEdit returns why an edited value cannot be applied on all nodes now.
-func (s *settings) checkEdit(v configValue) error {
-	switch {
-	case v.user == nil:
-		return s.checkRingValue(v.row, v.text)
-	case v.record == acl.PasswordRecord: // it has no rights
-		return nil
-	}
-	if bad := acl.CheckMembers(s.ring, &v.user.Rights); bad != "" {
-		return bad
-	}
-	return nil
 }
 
 // editPublisher repeats settings.publishEdits until it succeeds. The zero value is ready.

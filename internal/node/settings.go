@@ -49,7 +49,6 @@ type settingsOptions struct {
 type ringView interface {
 	// reachesAll reports whether all members are reachable.
 	reachesAll() bool
-	acl.Members
 }
 
 func newSettings(cfg conf.Config, o settingsOptions) *settings {

@@ -12,7 +12,6 @@ import (
 	"time"
 
 	"github.com/rondokv/rondo/cluster/catalog"
-	"github.com/rondokv/rondo/cluster/wire"
 	"github.com/rondokv/rondo/conf"
 	"github.com/rondokv/rondo/server"
 )
@@ -21,8 +20,6 @@ import (
 type members struct{ down bool }
 
 func (m *members) reachesAll() bool { return !m.down }
-
-func (*members) AllHave(wire.FeatureLevel) bool { return true }
 
 func withCatalog(cfg conf.Config, records *catalog.Catalog) *settings {
 	return newSettings(cfg, settingsOptions{

@@ -30,7 +30,9 @@ type Options struct {
 	Catalog *catalog.Catalog // holds what commands have changed; nil: a catalog in memory
 	Node    uint64           // the id of this node
 	Logger  *slog.Logger     // nil: nothing is logged
-	// Members is asked before a user gets rules that older nodes cannot read; nil: all members run this build.
+	// Members is ignored.
+	//
+	// Deprecated: Every member can enforce all rights.
 	Members Members
 }
 
@@ -191,9 +193,6 @@ func (t *Users) Count() int {
 	return len(t.byName)
 }
 
-// CheckUsable is CheckMembers for the members of this set. Only a user of the configuration can fail it for long.
-func (t *Users) CheckUsable(r *rights.Rights) resp.Error { return CheckMembers(t.opt.Members, r) }
-
 // Open reports whether clients may work as the default user without AUTH.
 func (t *Users) Open() bool { return t.Get(DefaultUser).open() }
 
@@ -217,9 +216,6 @@ func (t *Users) Set(name string, modifiers [][]byte, d Defaults) error {
 				part = (&User{Name: DefaultUser}).withPasswordsOf(next)
 			} else if name == DefaultUser {
 				part = next.withPasswordsOf(nil)
-			}
-			if bad := t.CheckUsable(&part.Rights); bad != "" {
-				return nil, bad
 			}
 			old, _ := recordIn(seen, key)
 			same = same && old.holds(part)

@@ -2,14 +2,11 @@ package acl
 
 import (
 	"bytes"
-	"errors"
 	"slices"
 	"strconv"
 	"testing"
 
 	"github.com/rondokv/rondo/cluster/catalog"
-	"github.com/rondokv/rondo/cluster/wire"
-	"github.com/rondokv/rondo/resp"
 )
 
 // In these tests, several sets on one catalog stand for the nodes of a ring.
@@ -130,18 +127,4 @@ func TestUnreadableRecordLetsNobodyIn(t *testing.T) {
 			t.Errorf("%s logs in although %s cannot be read", name, key)
 		}
 	}
-}
-
-func TestDatabaseRulesNeedAllMembers(t *testing.T) {
-	level := wire.FeatureLevel5
-	users := NewUsers(Options{Members: wire.CommonLevel(func() wire.FeatureLevel { return level })})
-	for _, rule := range []string{"db=1", "resetdbs", "(db=1)"} {
-		err := users.Set("app", [][]byte{[]byte(rule)}, Defaults{})
-		if !errors.Is(err, resp.ErrDatabaseRules) || users.Get("app") != nil {
-			t.Errorf("%s during an upgrade: %v", rule, err)
-		}
-	}
-	set(t, users, "app", "alldbs")
-	level = wire.FeatureLevel6
-	set(t, users, "app", "db=1")
 }

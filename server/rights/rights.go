@@ -66,7 +66,7 @@ func (s *selector) allowsAllButChannels() bool {
 	return s.allCommands && len(s.rules) == 0 && s.allKeys && !s.databases.limited
 }
 
-// LimitsDatabases reports whether a selector has the rule db= or resetdbs. Only nodes of feature level 6 can read such rights.
+// LimitsDatabases reports whether a selector has the rule db= or resetdbs.
 func (r *Rights) LimitsDatabases() bool {
 	for s := range r.selectors {
 		if s.databases.limited {

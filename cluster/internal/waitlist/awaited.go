@@ -126,10 +126,6 @@ func (q *Queues) announce(hash uint64, slot object.Slot) {
 		}
 	}
 	all, key := q.view.Others(), binary.BigEndian.AppendUint64(nil, hash)
-	if !q.view.AllHave(wire.FeatureLevel6) {
-		send(all, key)
-		return
-	}
 	replicas := slices.DeleteFunc(slices.Clone(all), func(id object.NodeID) bool { return !q.view.Owns(id, slot) })
 	distant := len(all) - len(replicas)
 	spent := q.awaited.spend(distant)

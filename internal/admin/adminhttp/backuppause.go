@@ -41,7 +41,6 @@ const (
 )
 
 // leadCompaction waits until the members that are short of disk space have freed their dead rows, which the backup would keep.
-// The requests name no backup, so a member of release 0.5 refuses the unknown step without harm.
 func (api *API) leadCompaction(ctx context.Context) {
 	if l, _ := api.backups.line(""); l.InProgress() {
 		return

@@ -14,7 +14,6 @@ import (
 	"github.com/rondokv/rondo/cluster/gossip"
 	"github.com/rondokv/rondo/cluster/member"
 	"github.com/rondokv/rondo/cluster/ring"
-	"github.com/rondokv/rondo/cluster/wire"
 	"github.com/rondokv/rondo/engine/object"
 	"github.com/rondokv/rondo/internal/admin/adminapi"
 	"github.com/rondokv/rondo/server/topology"
@@ -108,9 +107,6 @@ func newClusterID() string {
 	return hex.EncodeToString(id[:])
 }
 
-var errPeersNeedUpgrade = errors.New("--peers needs this release on all nodes: finish the upgrade first. " +
-	"rondo status shows each member's version. Start or remove the members that are down")
-
 // ringChanges returns the changes in a request. A plan that names none admits all waiting nodes.
 func ringChanges(m *member.Membership, o adminapi.Change) (changes []ring.Change, err error) {
 	v := m.Gossip().View()
@@ -121,9 +117,6 @@ func ringChanges(m *member.Membership, o adminapi.Change) (changes []ring.Change
 		changes = append(changes, ring.Change{Kind: ring.SetFallbacks, Fallbacks: ring.FallbackRule(o.Fallbacks)})
 	}
 	if o.Peers != nil {
-		if m.CommonLevel() < wire.FeatureLevel6 {
-			return nil, errPeersNeedUpgrade
-		}
 		changes = append(changes, ring.Change{Kind: ring.SetPeers, Peers: *o.Peers})
 	}
 	if o.Action == "plan" && len(changes)+len(o.Join)+len(o.Leave)+len(o.Remove)+len(o.Replace)+len(o.Weights)+len(o.PerDC) == 0 && o.Replicas == 0 {

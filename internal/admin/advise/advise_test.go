@@ -109,10 +109,6 @@ func TestAdvise(t *testing.T) {
 		{name: "one CPU limit for all", facts: usualFacts(3, 3, func(f *Facts) { each(f, func(_ int, m *Member) { m.Millicores, m.CPUGroup = 2000, 1 }) }), want: "add 1 of 4", first: "cpu"},
 		{name: "pinned to different cores", facts: usualFacts(3, 3, both(busy(200), func(f *Facts) { each(f, func(i int, m *Member) { m.Machine, m.CPUSet = 1, uint64(i) }) })), want: "keep 0 of 3", first: "shared-machine"},
 		{name: "moved data is still on disk", facts: usualFacts(5, 3, both(fill(85), func(f *Facts) { f.Members[0].AfterMove, f.Members[0].WindowMillis = 1, 0 })), want: "keep 0 of 5", first: "stay"},
-		{name: "release 0.5 still counts a move", facts: usualFacts(4, 3, both(busy(900), func(f *Facts) {
-			m := &f.Members[0]
-			m.AfterMove, m.WindowMillis, m.FullWindowMillis = 1, growWindow, fixedWindowMillis
-		})), want: "keep 0 of 4", first: "stay"},
 		{name: "refuses work", facts: usualFacts(3, 3, func(f *Facts) { f.Members[0].Overloaded, f.Members[1].Overloaded = 9000, 9000 }), want: "add 1 of 4", first: "overload"},
 		{name: "no more than asked for", facts: usualFacts(4, 3, fill(90)), limits: func(l *Limits) { l.MaxNodes = 5 }, want: "add 1 of 5", first: "disk", also: []string{"bound"}},
 		{name: "no more at all", facts: usualFacts(4, 3, fill(90)), limits: func(l *Limits) { l.MaxNodes = 4 }, want: "keep 0 of 4", first: "disk", also: []string{"bound"}},

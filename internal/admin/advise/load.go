@@ -12,7 +12,7 @@ const (
 	// A node must have measured so many percent of its window before load adds a node, and before a node is removed.
 	// Whole samples may never quite fill a window.
 	growPercent, shrinkPercent = 40, 90
-	// fixedWindowMillis is the window of release 0.5.
+	// fixedWindowMillis is the window in the facts of release 0.5, which name none.
 	fixedWindowMillis = 5 * 60 * 1000
 	// idleCores is about what a node uses without clients: for gossip, timers, probes and metrics.
 	idleCores = 0.04
@@ -43,14 +43,7 @@ func (m *Member) windowPart(percent uint64) uint64 {
 
 // measured reports whether load was measured for long enough to add nodes.
 func (g *group) measured() bool {
-	// Release 0.5 does not restart its window, so the last move must have passed out of that window.
-	mixed := slices.ContainsFunc(g.nodes, func(m *member) bool { return m.known() && m.FullWindowMillis == 0 })
-	return !slices.ContainsFunc(g.nodes, func(m *member) bool {
-		if mixed && m.AfterMove != 0 {
-			return m.WindowMillis < m.windowPart(shrinkPercent)
-		}
-		return m.known() && m.WindowMillis < m.windowPart(growPercent)
-	})
+	return !slices.ContainsFunc(g.nodes, func(m *member) bool { return m.known() && m.WindowMillis < m.windowPart(growPercent) })
 }
 
 // settling reports whether the ring has changed so recently that disks may still hold data that has moved.

@@ -109,4 +109,4 @@
 - commands: {saved JSON object: [JSON.GET, JSON.OBJKEYS, JSON.OBJLEN]}
   only: [thinned]
   when: On a whole object, after deleting members that were saved with it
-  reason: The command also reads the deleted members until you save the object again. After a concurrent save, or beside nodes of 0.5, it reads other deleted members too.
+  reason: The command also reads the deleted members until you save the object again. After a concurrent save, it reads other deleted members too.

@@ -24,7 +24,7 @@ import (
 //
 //  1. The sum of all elements, which is in the key row. A replica with another sum names a witness, which is any live element, and this
 //     node looks that element up. So a write that is on its way costs no round trip.
-//  2. A witness of this node, which the replicas compare and repair like a named element. With release 0.5 this is the first proof.
+//  2. A witness of this node, which the replicas compare and repair like a named element.
 //  3. The digest of all elements.
 //
 // A node without live elements asks for those of the replicas, in place of the first two proofs.
@@ -70,14 +70,14 @@ func showsElement(k *object.KeyState, sub []byte) bool {
 }
 
 // provesBySum reports whether the question about a key has the sum of its elements.
-func (co *Coordinator) provesBySum(op *inflight.Op, k *object.KeyState) bool {
-	return k.ShowsElements() && !k.Mixed() && needsProof(op, k) && !op.Req.ByWitness && co.Opts.AllHave(wire.FeatureLevel6)
+func provesBySum(op *inflight.Op, k *object.KeyState) bool {
+	return k.ShowsElements() && !k.Mixed() && needsProof(op, k) && !op.Req.ByWitness
 }
 
 // addSum completes the question about key i.
 func (co *Coordinator) addSum(op *inflight.Op, i int, ask *wire.KeyRead) {
 	k := &op.Req.Exec.View.Keys[i]
-	if op.From == local.FromData && co.provesBySum(op, k) && !local.OfAllElements(*ask) {
+	if op.From == local.FromData && provesBySum(op, k) && !local.OfAllElements(*ask) {
 		ask.Sum, ask.Witness = rows.SumOf(k), co.Store.Key(k, op.Slot, ask.Ref).LikelyWitness(viewMayWitness(op))
 	}
 }
@@ -128,7 +128,7 @@ func (co *Coordinator) addProofs(op *inflight.Op) error {
 		if !needsProof(op, k) || k.Scope == object.ScopeType && !k.ShowsElements() || typeIsCompared(k) {
 			continue
 		}
-		if co.provesBySum(op, k) || !op.Req.ByWitness && !k.Mixed() && (k.AllElements || hasOwnWitness(op, k)) {
+		if provesBySum(op, k) || !op.Req.ByWitness && !k.Mixed() && (k.AllElements || hasOwnWitness(op, k)) {
 			continue
 		}
 		proof, err := co.loadProof(op, i)
@@ -144,7 +144,7 @@ func (co *Coordinator) addProofs(op *inflight.Op) error {
 // loadProof returns the cheapest reference that can settle the type of a key, and loads it.
 func (co *Coordinator) loadProof(op *inflight.Op, i int) (object.ElementRef, error) {
 	k := &op.Req.Exec.View.Keys[i]
-	if !k.ShowsElements() && k.ExpireAt() == 0 { // an expiry needs the count, which release 0.5 compares too
+	if !k.ShowsElements() && k.ExpireAt() == 0 { // an expiry needs the count
 		return object.ElementRef{Key: i, Sub: rows.AnyElement()}, nil
 	}
 	key := co.Store.Key(k, op.Slot, op.Reads.Keys[i])

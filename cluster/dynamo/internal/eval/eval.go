@@ -9,7 +9,6 @@ import (
 	"github.com/rondokv/rondo/cluster/dynamo/internal/request"
 	"github.com/rondokv/rondo/cluster/quorum"
 	"github.com/rondokv/rondo/cluster/rows"
-	"github.com/rondokv/rondo/cluster/wire"
 	"github.com/rondokv/rondo/engine/object"
 	"github.com/rondokv/rondo/internal/progress"
 )
@@ -73,7 +72,6 @@ func ApplyOptions(r *request.Call, o *local.Options) {
 	x := &r.Exec
 	x.In.Frequency, x.In.Secret = o.Frequency, &o.Secret
 	x.In.MayPage, x.MayFill = o.MayPage, fillAllowed
-	x.In.MayDetachMarkers = o.AllHave(wire.FeatureLevel6)
 	r.LimitMemory(o.HasRoom)
 }
 
