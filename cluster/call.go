@@ -88,9 +88,14 @@ func (n *Node) SkipClock(present object.HLC, readings int) object.HLC {
 // writes are visible. Send the reply only after Finish.
 func (n *Node) Start(c *Call) {
 	c.node = n
+	refused := n.lacksTime(c)
 	c.warm(n)
 	now := n.Time()
 	c.machine.Init(&c.Request, c.host(), &n.operations, now)
+	if refused {
+		c.end(ErrTimeUnconfirmed)
+		return
+	}
 	if c.Multi == nil && c.MultiRead == nil {
 		c.machine.Start(now)
 		return

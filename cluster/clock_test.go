@@ -11,6 +11,13 @@ import (
 	"github.com/rondokv/rondo/engine/object"
 )
 
+// confirmTime stands for a member's first poll, so that a test needs no peers that answer it.
+func confirmTime(n *Node) {
+	n.clock.Steer(func(t hlc.Times) (hlc.Target, bool) {
+		return hlc.Target{Time: max(t.Wall, t.Present), Confirmed: true}, true
+	})
+}
+
 // crashed is what a killed node leaves behind: its rows, and what it has stored of its clock.
 type crashed struct {
 	store   *heldStore

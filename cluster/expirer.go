@@ -111,7 +111,7 @@ func (e *Expirer) run(ctx context.Context) {
 
 // pass removes a batch of expired keys and fields. It returns the time until the next pass; 0 if there is more to do. REQUIRES: the turn.
 func (e *Expirer) pass(ctx context.Context) (pause time.Duration) {
-	if e.view.Clock.Lead() > 0 { // the keys have not expired by the cluster's time
+	if !e.view.Clock.Confirmed() { // a guess deletes nothing
 		return sweep.Interval
 	}
 	keys, more, err := e.due.find(e.view.Clock.Read().UnixMilli(), sweepBatch*e.workers)

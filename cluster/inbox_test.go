@@ -66,6 +66,7 @@ func newAmongSilent(t *testing.T, store Store, changes ...func(*Options)) (*Node
 	if err != nil {
 		t.Fatal(err)
 	}
+	confirmTime(n)
 	saveAuditRecords(n)
 	t.Cleanup(n.Close)
 	return n, sent

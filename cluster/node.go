@@ -131,8 +131,7 @@ func NewNode(o Options) (*Node, error) {
 		running: &n.done, ctx: ctx,
 	}
 	n.openQuestions(ctx, &o)
-	n.timekeeper = timekeeper.New(n.view, n.asks, o.Ceiling.Era(), n.log)
-	n.removals.timeConfirmed = n.timekeeper.Confirmed
+	n.timekeeper = timekeeper.New(n.view, n.asks, o.Ceiling.EraID(), n.log)
 	n.sickness.open(&o, n)
 	n.openMaintenance(&o)
 	n.openInbox(&o)
@@ -281,6 +280,7 @@ func (n *Node) openPartitions(o *Options) {
 	opts.LinkWrite, opts.WeakWrite = n.receipts.trail.Link, n.removals.weakWrite
 	opts.Snapshot, opts.Sickness, opts.HeldDown = n.long.snapshot, n.view.Sickness, n.view.HeldDown
 	opts.Bundles, opts.CommonLevel = o.Bundles, n.view.CommonLevel
+	opts.TimeConfirmed, opts.WallMillis = n.clock.Confirmed, func() int64 { return n.clock.Times().Wall }
 	opts.Skim = hints
 	opts.Peek, opts.SyncTransactions = n.store.Get, o.SyncTransactions
 	opts.HasRoom, opts.LargeStrings = o.HasRoom, newStringCache(o.LongRowVersion, o.LargeStringBytes, n.partitions.of)

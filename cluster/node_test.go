@@ -152,7 +152,8 @@ func TestStampsRiseAndStayBelowTheCeiling(t *testing.T) {
 }
 
 func testStampsRiseAndStayBelowTheCeiling(t *testing.T) {
-	b := start(t, newHeldStore(), nil, object.HLCOf(time.Now().Add(time.Hour).UnixMilli()))
+	ceiling := object.HLCOf(time.Now().Add(time.Hour).UnixMilli())
+	b := start(t, newHeldStore(), nil, ceiling)
 	defer b.node.Close()
 	var last object.Stamp
 	for i := range 200 {
@@ -162,7 +163,7 @@ func testStampsRiseAndStayBelowTheCeiling(t *testing.T) {
 		}
 		last = s
 	}
-	if last.HLC.Millis() < time.Now().Add(time.Hour).UnixMilli()-1000 {
+	if last.HLC < ceiling {
 		t.Fatal("the clock fell behind its ceiling")
 	}
 }

@@ -57,7 +57,7 @@ func (o *opener) openAll(all partitionTable) {
 }
 
 func (o *opener) openLocked(p *partition) error {
-	p.present = p.node.clock.Physical() // a partition that begins empty counts as audited at this time
+	p.present = p.node.clock.Physical()
 	err := p.core.Open()
 	if err != nil && !p.dark && p.darken(err) {
 		err = p.core.Open()

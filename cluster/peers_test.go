@@ -58,6 +58,7 @@ func (c *town) newNode(i int, changes ...func(*Options)) *Node {
 	if err != nil {
 		c.t.Fatal(err)
 	}
+	confirmTime(n)
 	return n
 }
 

@@ -31,8 +31,6 @@ type removalLevels struct {
 	policy     func() evict.Policy
 	writeLevel func(name []byte) Level         // may be nil
 	lifetime   func(name []byte) time.Duration // may be nil
-	// timeConfirmed reports whether the peers have confirmed the time by which keys expire.
-	timeConfirmed func() bool
 
 	weakUntil atomic.Int64 // a dynamo.Time
 
@@ -63,7 +61,7 @@ func (l *removalLevels) mayEvict(k object.RowKey) bool {
 
 // ofSweep returns the level at which an expired key or field is removed now.
 func (l *removalLevels) ofSweep(k object.RowKey) quorum.Level {
-	if l.hasMajority(k.Slot) || l.missMajority() < sweepPatience || !l.mayRemoveAlone(k) || !l.timeConfirmed() {
+	if l.hasMajority(k.Slot) || l.missMajority() < sweepPatience || !l.mayRemoveAlone(k) {
 		return quorum.Quorum
 	}
 	return quorum.One
@@ -85,6 +83,9 @@ func (l *removalLevels) hasMajority(slot object.Slot) bool {
 	if l.view.Alone() {
 		return true
 	}
+	if !l.view.Clock.Confirmed() { // the node refuses QUORUM
+		return false
+	}
 	replicas, up := l.view.Ring().Lookup(ring.Slot(slot)), 0
 	for _, id := range replicas {
 		up += one(l.view.Reachable(object.NodeID(id)) || l.view.HeldDown(object.NodeID(id)))
@@ -104,8 +105,6 @@ func (l *removalLevels) mayRemoveAlone(k object.RowKey) bool {
 	weakKey := level.Sloppy || !level.Level.ReadsMajority(replicas, r)
 	weakClients := l.view.Time() < dynamo.Time(l.weakUntil.Load())
 	switch {
-	case l.view.Clock.Lead() > 0: // the tombstone would also delete the writes that other nodes take until its time
-		return false
 	case l.hasLifetime(name): // such a key always expires, and is never written at LINEAR
 		return weakKey || weakClients
 	case policy == evict.None, level.Level == quorum.Linear, l.partitions.of(k.Slot).hadLinearWrite():

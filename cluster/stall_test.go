@@ -30,6 +30,7 @@ func silent(t *testing.T, store Store, replicas int, timeout time.Duration, rais
 	if err != nil {
 		t.Fatal(err)
 	}
+	confirmTime(n)
 	saveAuditRecords(n)
 	return n
 }

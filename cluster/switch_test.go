@@ -141,6 +141,7 @@ func (h *cottage) serve(d *ring.Document) {
 	if err != nil {
 		v.t.Fatal(err)
 	}
+	confirmTime(n)
 	v.mu.Lock()
 	h.node = n
 	v.mu.Unlock()

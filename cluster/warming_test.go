@@ -63,6 +63,7 @@ func coldNode(t *testing.T, members int) (*Node, *coldStore, outbox) {
 	if err != nil {
 		t.Fatal(err)
 	}
+	confirmTime(n)
 	saveAuditRecords(n)
 	t.Cleanup(func() {
 		n.Close()

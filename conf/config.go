@@ -288,7 +288,7 @@ func Default() Config {
 		TransactionBytes:        256 * mb,
 		TransactionTime:         30 * time.Second,
 		OperationTimeout:        800 * time.Millisecond,
-		ClockMaxDrift:           5 * time.Second,
+		ClockMaxDrift:           time.Second,
 		HintsMaxBytes:           Auto,
 		HintsWindow:             3 * time.Hour,
 		RepairInterval:          10 * time.Minute,

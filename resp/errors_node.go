@@ -82,6 +82,15 @@ func NoMajority(clusterPort bool) Error {
 	return text
 }
 
+// TimeUnconfirmed refuses an operation on a node that has had to guess the time. Its prefix is that of Unavailable.
+func TimeUnconfirmed(clusterPort bool) Error {
+	const text = "UNAVAILABLE no majority of the members has confirmed the time since this node started. Start more members, or correct their clocks"
+	if clusterPort {
+		return "CLUSTERDOWN " + text
+	}
+	return text
+}
+
 // Timeout answers an operation whose outcome is not known. The prefix is one
 // that no client retries by itself.
 func Timeout(a Acks) Error {

@@ -1,16 +1,16 @@
 package server
 
 import (
+	"cmp"
 	"fmt"
 	"strconv"
+	"strings"
 	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
 
 	"github.com/rondokv/rondo/cluster"
-	"github.com/rondokv/rondo/cluster/hlc"
-	"github.com/rondokv/rondo/cluster/quorum"
 	"github.com/rondokv/rondo/engine/memstore"
 	"github.com/rondokv/rondo/engine/object"
 )
@@ -20,7 +20,7 @@ type machine struct {
 	store   *memstore.Locked
 	ceiling atomic.Uint64
 	offset  atomic.Int64 // of its wall clock
-	deaf    bool         // its node boots without hearing its peers
+	late    bool         // its node is cut off at the start
 }
 
 // clockCluster is a cluster in virtual time whose wall clocks can be wrong.
@@ -29,8 +29,7 @@ type clockCluster struct {
 	now      time.Time // the right time between two runs
 	starts   int
 	expiries map[string]string // by key
-	// upgradingCache makes all keys a cache that is written at ONE, and begins each run in an upgrade from release 0.5.
-	upgradingCache bool
+	replicas int               // 0: all nodes
 
 	// Of the current run:
 	*town
@@ -50,7 +49,7 @@ func (c *clockCluster) run(t *testing.T, steps ...func()) {
 	synctest.Test(t, func(t *testing.T) {
 		time.Sleep(time.Until(c.now))
 		c.starts++
-		shape := townShape{nodes: len(c.machines), replicas: len(c.machines), slots: 1024, node: c.configure, upgrading: c.upgradingCache}
+		shape := townShape{nodes: len(c.machines), replicas: cmp.Or(c.replicas, len(c.machines)), slots: 1024, node: c.configure}
 		for i := range c.machines {
 			shape.stores = append(shape.stores, c.machines[i].store)
 		}
@@ -73,11 +72,19 @@ func (c *clockCluster) configure(o *cluster.Options) {
 	o.Monotonic = func() time.Duration { return time.Since(booted) }
 	o.Ceiling = object.HLC(m.ceiling.Load())
 	o.RaiseCeiling = func(h object.HLC) error { m.ceiling.Store(uint64(h)); return nil }
-	o.Links.(street).town.mute[o.ID-1].Store(m.deaf)
-	if c.upgradingCache {
-		o.Lifetime = func([]byte) time.Duration { return time.Hour }
-		o.WriteLevel = func([]byte) cluster.Level { return cluster.Level{Level: quorum.One} }
+	w := o.Links.(street).town
+	w.down[o.ID-1].Store(m.late)
+	w.mute[o.ID-1].Store(m.late)
+}
+
+// arrive connects the late nodes.
+func (c *clockCluster) arrive() {
+	for i := range c.machines {
+		c.machines[i].late = false
+		c.down[i].Store(false)
+		c.mute[i].Store(false)
 	}
+	time.Sleep(3 * time.Second)
 }
 
 // setClocks makes the clocks of the first nodes wrong by an offset.
@@ -183,52 +190,78 @@ func TestStoreThatIsAheadShortensNoTTL(t *testing.T) {
 	c.run(t, c.wantRightTime)
 }
 
-// A store keeps its lead until the upgrade is complete. Meanwhile its node finds keys expired early, and may lose its peers.
-func TestStoreThatStaysAheadSweepsNothing(t *testing.T) {
-	const lead = 8 * time.Hour
-	for name, tc := range map[string]struct {
-		offset time.Duration
-		deaf   bool
-	}{"a corrected clock": {}, "a refused clock": {offset: lead}, "an unconfirmed clock": {offset: lead, deaf: true}} {
-		t.Run(name, func(t *testing.T) {
-			c := newClockCluster(3)
-			c.upgradingCache = true
-			c.run(t, func() {
-				for i := range 25 { // the sweep gives up on a majority only while keys keep falling due
-					key, at := fmt.Sprint("page", i), millisIn(lead+time.Minute+time.Duration(i)*time.Second)
-					c.clients[0].want("OK", "AT", "ALL", "SET", key, "v", "PXAT", at)
-					c.expiries[key] = at
-				}
-			})
-			// As after a quick restart, the stored time agrees with the fast wall clock.
-			c.machines[0].ceiling.Store(uint64(object.HLCOf(c.now.Add(lead + hlc.Ahead).UnixMilli())))
-			c.machines[0].deaf = tc.deaf
-			c.setClocks(1, tc.offset)
-			losePeers := func(lost bool) {
-				c.mute[0].Store(lost)
-				c.down[1].Store(lost)
-				c.down[2].Store(lost)
+// Two of five nodes are a majority of the replicas of some keys.
+func TestFastMinorityThatStartsFirstDeletesNothing(t *testing.T) {
+	c := newClockCluster(5)
+	c.replicas = 3
+	c.run(t, c.addSessions)
+	c.setClocks(2, 2*time.Hour)
+	for i := 2; i < 5; i++ {
+		c.machines[i].late = true
+	}
+	c.run(t, func() {
+		served := 0
+		for key := range c.expiries {
+			if reply := show(c.clients[0].do("SET", key, "other", "NX")); !strings.Contains(reply, "has confirmed the time") {
+				c.t.Errorf("a write at QUORUM gets %s", reply)
 			}
-			c.run(t, func() {
-				times := c.nodes[0].Times()
-				wallAhead := time.Duration(times.WallAhead()) * time.Millisecond
-				if !tc.deaf && (times.Lead == 0 || wallAhead.Round(time.Minute) != tc.offset) {
-					c.t.Errorf("the node does not know its lead: %+v", times)
-				}
-				losePeers(true)
-				time.Sleep(20 * time.Second)
-				c.upgrading.Store(false)
-				losePeers(false)
-				time.Sleep(9 * time.Second)
-				if times = c.nodes[0].Times(); times.Lead != 0 {
-					c.t.Errorf("the node has kept its lead: %+v", times)
-				}
-			}, c.wantRightTime)
+			if show(c.clients[0].do("AT", "ONE", "SET", "weak:"+key, "v")) == "OK" {
+				served++
+			}
+		}
+		if served == 0 {
+			c.t.Error("no write at ONE is served")
+		}
+		time.Sleep(20 * time.Second)
+	}, c.arrive, c.wantRightTime)
+}
+
+// No clock shows the time at which the nodes stopped, so no TTL may count from it.
+func TestSlowClockConfirmsNoTime(t *testing.T) {
+	for _, offset := range []time.Duration{-29 * 365 * 24 * time.Hour, -3 * time.Hour} {
+		for _, nodes := range []int{2, 3} {
+			c := newClockCluster(nodes)
+			c.run(t, c.wantService)
+			c.now = c.now.Add(2 * time.Hour)
+			c.setClocks(1, offset)
+			c.machines[nodes-1].late = nodes == 3
+			c.run(t, func() { c.clients[1].want("OK", "AT", "ONE", "SET", "session", "v", "EX", "3600") }, c.arrive,
+				func() { c.clients[0].want(":3597", "AT", "ALL", "TTL", "session") }, c.wantRightTime)
+		}
+	}
+}
+
+func TestSmallStepBackStopsNoTTL(t *testing.T) {
+	for _, nodes := range []int{1, 3} {
+		c := newClockCluster(nodes)
+		c.run(t, func() {
+			for _, offset := range []time.Duration{-400 * time.Millisecond, -4 * time.Second, -8 * time.Second} {
+				c.setClocks(nodes, offset)
+				time.Sleep(200 * time.Millisecond)
+				c.wantService()
+			}
 		})
 	}
 }
 
-// From era 32 on, the top bit of a reading is set.
+func TestEachCorrectionTakesOneEra(t *testing.T) {
+	const corrections = 70
+	for _, nodes := range []int{1, 3} {
+		c := newClockCluster(nodes)
+		c.run(t, c.addSessions, func() {
+			for range corrections {
+				c.step(nodes, 10*time.Minute)
+				c.step(nodes, 0)
+			}
+			if used := object.EraID(0).Left() - c.nodes[0].Times().EraID.Left(); used != corrections {
+				c.t.Errorf("%d nodes have used %d eras", nodes, used)
+			}
+		})
+		c.run(t, c.wantRightTime)
+	}
+}
+
+// The correction begins a narrow era, in which the top bit of a reading is set.
 func TestCommandsAcrossEras(t *testing.T) {
 	for _, nodes := range []int{1, 3} {
 		c := newClockCluster(nodes)

@@ -42,9 +42,9 @@ func keyInfoCommand(s *session, _ *resp.Command, args [][]byte) resp.Value {
 
 // readClock returns a node's time, with its era if the node has one.
 func readClock(n Node) object.HLC {
-	var era object.Era
+	var era object.EraID
 	if clock, ok := n.(interface{ Latest() object.HLC }); ok {
-		era = clock.Latest().Era()
+		era = clock.Latest().EraID()
 	}
 	return era.At(n.NowMillis())
 }

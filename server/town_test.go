@@ -50,8 +50,8 @@ type town struct {
 	held    atomic.Uint64           // id of a node that the others do not use, though all hear all; 0: none
 	// conflicts are the monitors of the nodes, with the keyspace "cart:".
 	conflicts []*conflict.Monitor
-	// upgrading says that some node may run release 0.5, and unrecorded that the nodes have recorded no feature level.
-	upgrading, unrecorded atomic.Bool
+	// unrecorded says that the nodes have recorded no feature level.
+	unrecorded atomic.Bool
 	// short says that no node has memory for a large operation.
 	short atomic.Bool
 	// meter counts the work of all stores.
@@ -107,11 +107,8 @@ func (s street) Linked(to object.NodeID) bool {
 }
 
 func (s street) CommonLevel() peerwire.FeatureLevel {
-	switch {
-	case s.town.unrecorded.Load():
+	if s.town.unrecorded.Load() {
 		return peerwire.FeatureLevel0
-	case s.town.upgrading.Load():
-		return peerwire.FeatureLevel5
 	}
 	return peerwire.OwnFeatureLevel
 }
@@ -135,7 +132,6 @@ type townShape struct {
 	latency         time.Duration // of each delivery, so that the operations of several clients overlap
 	slots           int           // of a partition; 0: 512
 	sick            oneSick
-	upgrading       bool                   // from the start
 	stores          []*memstore.Locked     // of the nodes; nil: new stores
 	node            func(*cluster.Options) // may be nil
 	scriptClock     func() int64           // script.Options.Now; nil: newScriptClock
@@ -158,7 +154,6 @@ func startTown(t testing.TB, shape townShape, change ...func(*Options)) *town {
 	network := memnet.New(t, nodes, ring.Options{Replicas: replicas, SlotsPerPartition: cmp.Or(shape.slots, 512)})
 	w := &town{t: t, ring: network.Ring, down: network.Down, mute: make([]atomic.Bool, nodes), full: make([]atomic.Bool, nodes), broken: make([]atomic.Pointer[error], nodes)}
 	w.sick = shape.sick
-	w.upgrading.Store(shape.upgrading)
 	t.Cleanup(func() { // after the servers have stopped
 		if shape.timeout > 0 || shape.realTime { // Close waits for the last steps of transactions, which would run into the long timeout without the network
 			ctx, cancel := context.WithTimeout(context.Background(), operationTimeout())
@@ -218,6 +213,11 @@ func startTown(t testing.TB, shape townShape, change ...func(*Options)) *town {
 		}}, change...)...))
 	}
 	w.redraw(1)
+	for _, n := range w.nodes {
+		if err := n.AwaitTime(context.Background()); err != nil {
+			t.Fatal(err)
+		}
+	}
 	if !shape.realTime {
 		synctest.Wait()
 	}

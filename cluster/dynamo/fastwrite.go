@@ -43,7 +43,7 @@ type fastWrite struct {
 // serveForward runs a peer's write.
 func serveForward(f *FastPath, p *Partition, now Time, from object.NodeID, m *wire.Forward) bool {
 	plain := m.Write && quorum.Level(m.WriteLevel) == quorum.Quorum && m.Sloppy == 0 && m.Try == wire.Try{}
-	if !plain || len(m.Body) > maxFastBytes || p.en.Host.Now() > m.Limit || !leadsWrites(p) {
+	if !plain || len(m.Body) > maxFastBytes || p.en.Host.Now() > m.Limit || !leadsWrites(p) || p.en.Opts.GuessesTime() {
 		return false
 	}
 	op, err := ParseForwarded(p.en.Host, m)

@@ -85,6 +85,10 @@ func (fw *forwarder) receiveForward(now Time, from object.NodeID, m *wire.Forwar
 		fw.Out.Send(from, &wire.ForwardReply{Header: fw.Out.Reply(&m.Header), Status: wire.StatusError, Body: []byte(err.Error())})
 		return
 	}
+	if fw.Opts.GuessesTime() && forwardedCall(from, m, op).NeedsConfirmedTime(fw.Place.Ring) {
+		fw.Out.Reject(from, m, wire.StatusUnable)
+		return
+	}
 	fw.dispatcher.begin(now, fw.accept(from, m, op, now+Time(m.Budget)*Millisecond))
 }
 
@@ -237,7 +241,7 @@ func setLimit(r *request.Call, m *wire.Forward, en *local.Env) (untilLimit Time)
 	case r.InRegister() || o != nil && o.WantsReceipt():
 		m.Origin, ms = own, ms/2+int64(r.Slack/Millisecond)
 	}
-	m.Limit = object.LastOf(m.HLC.Millis() + ms)
+	m.Limit = m.HLC.Add(ms).EndOfMilli()
 	if r.From.Origin.Node != 0 {
 		m.Limit = min(m.Limit, r.From.Limit)
 	}

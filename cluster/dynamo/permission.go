@@ -153,7 +153,7 @@ func (pm *permission) storeRefused(err error) {
 		return
 	}
 	pm.contested()
-	pm.refusal, pm.refusalUntil = err, object.HLCOf(pm.Host.Now().Millis()+int64(yieldFor/Millisecond))
+	pm.refusal, pm.refusalUntil = err, pm.Host.Now().Add(int64(yieldFor/Millisecond))
 }
 
 // yields reports whether a request gets the store's last refusal without a try. The try would take the permission from another owner, and

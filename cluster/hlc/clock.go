@@ -18,12 +18,15 @@ const (
 	Low = 1200 * time.Millisecond
 	// Margin is the room that HasRoom asks for, which an operation needs before it takes a mutex.
 	Margin = 100 * time.Millisecond
-	// DefaultMaxDrift is the drift that is accepted unless Options say otherwise.
+	// DefaultMaxDrift is the drift that is accepted unless Options say otherwise. A server's setting has a shorter default.
 	DefaultMaxDrift = 5 * time.Second
 
 	// step is the room above Latest when that is ahead of the present. A crash costs as much once more, so it is less than
 	// the time in which a node can crash and start again.
 	step = 3 * Margin
+
+	// firstMemberTime is where a new member starts, in ms since 1970, so that its wall clock cannot move its peers. The reading 0 means none.
+	firstMemberTime = 1
 )
 
 // Options are what a clock is made of. Raise must be set.
@@ -63,7 +66,7 @@ type Clock struct {
 
 	start          time.Time
 	startMonotonic time.Duration
-	startMillis    int64 // the present at the start
+	startPosition  int64 // of the present at the start
 	steering       steering
 
 	last    atomic.Uint64 // the latest reading issued or observed
@@ -93,7 +96,15 @@ func New(o Options) *Clock {
 	if o.Monotonic != nil {
 		c.startMonotonic = o.Monotonic()
 	}
-	last, present := o.Ceiling, o.Ceiling.Millis()-Ahead.Milliseconds()
+	c.steering.Steering, c.steering.tolerance = o.Steering, min(maxTolerance, c.maxDrift/2)
+	first := course{confirmed: o.Steering == nil || o.Steering.Alone()}
+	last, present := o.Ceiling, positionOf(o.Ceiling.Add(-Ahead.Milliseconds()))
+	if o.Ceiling == 0 {
+		present = firstMemberTime
+		if first.confirmed {
+			present = min(c.start.UnixMilli(), object.LastEraTime)
+		}
+	}
 	c.reach.Store(unbounded)
 	if o.Uptime != nil {
 		c.uptime, c.keep = o.Uptime, o.KeepMoving
@@ -101,24 +112,27 @@ func New(o Options) *Clock {
 		if then, reached, ok := o.Moving.at(o.Uptime(), o.Ceiling); ok {
 			last, present = min(last, reached), min(present, then)
 			if o.Steering != nil {
-				present = max(then, last.Millis()-Ahead.Milliseconds())
+				present = max(then, positionOf(last.Add(-Ahead.Milliseconds())))
+				first.confirmed = first.confirmed || o.Moving.Confirmed && c.Agree(timeAt(then), c.start.UnixMilli())
 			}
 		}
 	}
-	c.steering.Steering, c.steering.tolerance = o.Steering, min(maxTolerance, c.maxDrift/2)
-	c.startMillis = c.firstPresent(object.HLCOf(present), o.Ceiling).Millis()
-	c.least = last.Millis() + counted
+	c.steering.course.Store(&first)
+	c.startPosition = positionOf(c.physical(&first, c.start.UnixMilli(), present))
+	c.least = positionOf(last) + counted
 	c.durable, c.kept = o.Ceiling, o.Moving.Ceiling
 	c.last.Store(uint64(last))
 	return c
 }
 
-// firstPresent returns the present at the start, given the present that the ceilings show.
-func (c *Clock) firstPresent(stored, ceiling object.HLC) object.HLC {
-	if ceiling == 0 {
-		return object.HLCOf(min(c.start.UnixMilli(), lastSetTime))
+// StartDelay returns how long a node should wait after New. A crash can leave the readings up to Ahead in the future, and their time
+// stands still until then.
+func (c *Clock) StartDelay() time.Duration {
+	t := c.Times()
+	if now := max(t.Present, t.Wall); !c.Agree(t.Read, now) {
+		return min(durationOf(max(t.Read-now, 0)), Ahead)
 	}
-	return c.nearWall(max(stored, ceiling.Era().At(0)), c.start.UnixMilli())
+	return 0
 }
 
 // elapsed is the time since the start, which no step of the wall clock changes.
@@ -136,7 +150,7 @@ func (c *Clock) readTime() (wall, steady int64) {
 	if c.monotonic != nil {
 		elapsed = c.monotonic() - c.startMonotonic
 	}
-	return t.UnixMilli(), c.startMillis + elapsed.Milliseconds()
+	return t.UnixMilli(), c.startPosition + elapsed.Milliseconds()
 }
 
 // Physical returns the present as the first reading of its millisecond. The present runs with the monotonic clock, and Options.Steering
@@ -144,13 +158,13 @@ func (c *Clock) readTime() (wall, steady int64) {
 func (c *Clock) Physical() object.HLC {
 	s := &c.steering
 	wall, steady := c.readTime()
-	present := object.HLCOf(steady + s.shift.Load())
-	if !c.Agree(wall, present.UnixMilli()) && s.Steering != nil && s.Alone() {
-		c.Set(0, func(t Times) (int64, bool) { return t.Wall, true })
-		present = object.HLCOf(steady + s.shift.Load())
+	k := s.course.Load()
+	if !c.Agree(wall, timeAt(steady+k.shift)) && s.Steering != nil && s.Alone() {
+		c.Steer(func(t Times) (Target, bool) { return Target{Time: t.Wall, Confirmed: true}, true })
+		k = s.course.Load()
 	}
-	present = c.nearWall(present, wall)
-	if c.above(present.Millis(), steady) {
+	present := c.physical(k, wall, steady)
+	if c.above(positionOf(present), steady) {
 		c.ceiling.Store(0)
 	}
 	return present
@@ -181,6 +195,14 @@ func (c *Clock) Tick(present object.HLC, n int) (object.HLC, bool) {
 			return 0, false // as after the start, or when a peer's reading went beyond the ceiling
 		}
 		first := max(uint64(present), last+1)
+		if h := object.HLC(first); h.EraID().Narrow() {
+			if h+object.HLC(n-1) > h.EndOfMilli() { // the commands of a transaction should all see one time
+				h = (h - 1).Add(1)
+			}
+			if first = uint64(h); !c.fitsNarrow(present, h, n) {
+				return 0, false
+			}
+		}
 		if first >= ceiling || ceiling-first <= uint64(n) {
 			return 0, false
 		}
@@ -210,7 +232,7 @@ func (c *Clock) HasRoom(present object.HLC) bool {
 // room reports whether the ceiling is more than need above from.
 func (c *Clock) room(from object.HLC, need time.Duration) bool {
 	ceiling := object.HLC(c.ceiling.Load())
-	return ceiling > from && ceiling-from > object.HLCOf(need.Milliseconds())
+	return ceiling > from && ceiling-from > from.PerMilli()*object.HLC(need.Milliseconds())
 }
 
 // MakeRoom raises the ceilings unless the fixed one is more than low above the present and more than Margin above Latest already, and
@@ -226,8 +248,8 @@ func (c *Clock) MakeRoom(low time.Duration) error {
 		}
 		// Latest ahead of the present (after a crash, or because of a peer) moves with what is issued, not with the time, so it
 		// needs little room; and has little, for it is how much further ahead the next crash can take the clock.
-		ceiling := max(object.HLCOf(present.Millis()+Ahead.Milliseconds()), object.HLCOf(last.Millis()+step.Milliseconds()), c.durable)
-		if ceiling <= last || ceiling-last <= object.HLCOf(Margin.Milliseconds()) {
+		ceiling := max(present.Add(Ahead.Milliseconds()), last.Add(step.Milliseconds()), c.durable)
+		if ceiling.Sub(last) <= Margin.Milliseconds() {
 			return errEnd
 		}
 		reach, err := c.keepMoving(max(present, last), ceiling) // first: below a fixed one that it does not know it is void

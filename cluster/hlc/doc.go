@@ -11,7 +11,7 @@
 //	Tick      the later of the present and Latest + 1
 //	Read      the later of the present and Latest; issues nothing
 //	Observe   Latest becomes what a peer has read, unless that is too far ahead of the present
-//	Set       corrects the present; going back by more than a few seconds begins a new era (docs/design/clock.md)
+//	Steer     corrects the present; going back by more than half a second begins a new era (docs/design/clock.md)
 //	MakeRoom  the ceilings go up: waits for the disk
 //
 // Invariant: every reading issued is above every reading issued or observed before.
@@ -32,7 +32,7 @@
 //
 // After a power failure the present is taken as Ahead before the fixed ceiling, where it was when the ceiling was set. Until the
 // wall clock has caught up, for Ahead at most, readings go on from the ceiling by their counters. So a node that crashes repeatedly
-// does not get further ahead each time, and its peers do not refuse it.
+// does not get further ahead each time, and a node waits for that time before it starts (StartDelay).
 //
 // The clock has no goroutine and no disk. Its node, or the simulator, calls MakeRoom in time (see HasRoom), and time comes in as
 // functions. MachineUptime is the one for Linux.

@@ -42,7 +42,7 @@ func (c *Clock) ObserveAt(remote, present object.HLC) error {
 	if err := c.drift(remote, present); err != nil && !c.follows(remote, true) {
 		return err
 	}
-	beyond := remote.Millis() > present.Millis() && c.beyond(remote)
+	beyond := remote > present.EndOfMilli() && c.beyond(remote)
 	if beyond {
 		c.ceiling.Store(0)
 	}
@@ -65,7 +65,7 @@ func (c *Clock) Check(remote object.HLC) error {
 }
 
 func (c *Clock) drift(remote, present object.HLC) error {
-	ahead := remote.Millis() - present.Millis()
+	ahead := positionOf(remote) - positionOf(present)
 	if ahead <= c.maxDrift {
 		return nil
 	}

@@ -3,7 +3,6 @@ package hlc
 import (
 	"sync"
 	"sync/atomic"
-	"time"
 
 	"github.com/rondokv/rondo/engine/object"
 )
@@ -11,38 +10,48 @@ import (
 const (
 	// maxTolerance is by how many ms two clocks may differ and still agree.
 	maxTolerance = 250
-	// maxLead is by how many ms the present may go back within an era. The readings then count on until the time has caught up.
-	maxLead = 5000
-
-	// A wall clock before firstSetTime (2020) was never set. After lastSetTime (2100) it is too near the end of an era.
-	firstSetTime = 1_577_836_800_000
-	lastSetTime  = 4_102_444_800_000
-
-	// After freeEras, each era that a process begins doubles the time for which it holds back steps forward.
-	freeEras  = 3
-	firstHold = time.Second
-	maxHold   = 24 * time.Hour
+	// maxLead is by how many ms the present may go back within an era. The readings then lose 1 ms of that lead in every slewRate ms.
+	maxLead  = 2 * maxTolerance
+	slewRate = 20
+	// narrowLead is by how many ms the counter of a narrow era may carry the readings ahead. By default no peer takes them further.
+	narrowLead = 1000
 )
 
 // Steering lets a clock's time be corrected. The functions must not block or use the clock. See docs/design/clock.md.
 type Steering struct {
-	// Alone reports whether the node has no peers. The clock then follows its wall clock by itself, and otherwise waits for Set.
+	// Alone reports whether the node has no peers. The clock then follows its wall clock by itself, and otherwise waits for Steer.
 	Alone func() bool
-	// MayBeginEra reports whether all peers know eras.
+	// MayNarrow reports whether all peers know narrow eras; nil: they do not.
+	MayNarrow func() bool
+
+	// Deprecated: MayBeginEra has no effect, because every peer knows wide eras.
 	MayBeginEra func() bool
 }
 
 // steering is the state of a clock's corrections.
 type steering struct {
-	*Steering              // nil: there are none
-	tolerance int64        // ms
-	shift     atomic.Int64 // of the present against Clock.steady, in the unit of HLC.Millis
+	*Steering       // nil: there are none
+	tolerance int64 // ms
+	course    atomic.Pointer[course]
 	refusals  atomic.Uint64
-	lead      atomic.Int64 // see Clock.Lead
 
-	mu        sync.Mutex // held while shift changes
-	erasBegun int
-	holdUntil time.Duration // by Clock.elapsed
+	mu sync.Mutex // held while course is replaced
+}
+
+// course is the result of the latest correction. It is never changed in place.
+type course struct {
+	shift     int64 // of the present's position against Clock.steady
+	lead      int64 // of the readings against the present, in ms
+	since     int64 // Clock.steady when they had that lead
+	confirmed bool
+}
+
+// leadAt returns what is left of the lead.
+func (k *course) leadAt(steady int64) int64 {
+	if k.lead == 0 {
+		return 0
+	}
+	return max(k.lead-(steady-k.since)/slewRate, 0)
 }
 
 // Times are a clock's times at one instant, in ms since the Unix epoch.
@@ -50,35 +59,42 @@ type Times struct {
 	Wall    int64
 	Present int64 // runs with the monotonic clock
 	Read    int64 // the time of Clock.Read
-	Era     object.Era
+	Lead    int64 // by how many ms Clock.Physical is still ahead of Present after a small step back
 	Shift   int64 // the sum of all corrections of Present
-	Lead    int64 // see Clock.Lead
+	EraID   object.EraID
+	// Confirmed says that Present is the time of a majority of the members.
+	Confirmed bool
+
+	// Deprecated: Use EraID.
+	Era object.Era
 }
 
 // WallAhead returns by how many ms the wall clock is ahead of the cluster's time.
-func (t Times) WallAhead() int64 {
-	if t.Lead > 0 {
-		return t.Wall - (t.Read - t.Lead)
-	}
-	return t.Wall - t.Present
-}
+func (t Times) WallAhead() int64 { return t.Wall - t.Present }
 
 // Times returns the clock's times. Unlike Physical, it never corrects the present.
 func (c *Clock) Times() Times {
 	wall, steady := c.readTime()
-	present := object.HLCOf(steady + c.steering.shift.Load())
-	read := max(c.nearWall(present, wall), c.Latest())
-	shift := present.UnixMilli() - object.HLCOf(steady).UnixMilli()
-	return Times{Wall: wall, Present: present.UnixMilli(), Read: read.UnixMilli(), Era: read.Era(), Shift: shift, Lead: c.Lead()}
+	k := c.steering.course.Load()
+	present := readingAt(steady + k.shift)
+	read := max(c.physical(k, wall, steady), c.Latest())
+	return Times{
+		Wall: wall, Present: present.UnixMilli(), Read: read.UnixMilli(), Lead: k.leadAt(steady), EraID: read.EraID(), Confirmed: k.confirmed,
+		Era: read.Era(), Shift: present.UnixMilli() - timeAt(steady),
+	}
 }
 
-// nearWall returns the wall clock if it is a little ahead of the present, and otherwise the present.
-func (c *Clock) nearWall(present object.HLC, wall int64) object.HLC {
-	if lead := wall - present.UnixMilli(); lead > 0 && (lead <= c.steering.tolerance || c.steering.Steering == nil) {
-		return object.HLCOf(present.Millis() + lead)
+// physical is Physical on a course. It takes the wall clock if that is a little ahead.
+func (c *Clock) physical(k *course, wall, steady int64) object.HLC {
+	present, lead := steady+k.shift, k.leadAt(steady)
+	if ahead := wall - timeAt(present); ahead <= c.steering.tolerance || c.steering.Steering == nil {
+		lead = max(lead, ahead)
 	}
-	return present
+	return readingAt(present + lead)
 }
+
+// Confirmed is Times().Confirmed.
+func (c *Clock) Confirmed() bool { return c.steering.course.Load().confirmed }
 
 // Agree reports whether two times in ms are close enough to need no correction.
 func (c *Clock) Agree(a, b int64) bool { return max(a-b, b-a) <= c.steering.tolerance }
@@ -92,12 +108,16 @@ func (c *Clock) AgreeFirmly(a, b int64) bool {
 // Refusals returns how many readings the clock has refused.
 func (c *Clock) Refusals() uint64 { return c.steering.refusals.Load() }
 
-// Lead returns by how many ms Set must still take the time back, once Steering.MayBeginEra allows that. It is normally 0.
-func (c *Clock) Lead() int64 { return c.steering.lead.Load() }
+// Target is where Steer takes the present.
+type Target struct {
+	Time      int64        // in ms since the Unix epoch
+	Era       object.EraID // the least era
+	Confirmed bool         // a majority of the members has that time
+}
 
-// Set moves the present to the time that to returns, in at least the given era. to must not block. Set returns false if to does, or if the
-// clock cannot go there now. REQUIRES: Options.Steering.
-func (c *Clock) Set(era object.Era, to func(Times) (ms int64, ok bool)) bool {
+// Steer moves the present to the target that to returns. to must not block. Steer returns false if to does, or if no era can hold the
+// target. REQUIRES: Options.Steering.
+func (c *Clock) Steer(to func(Times) (Target, bool)) bool {
 	s := &c.steering
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -106,44 +126,51 @@ func (c *Clock) Set(era object.Era, to func(Times) (ms int64, ok bool)) bool {
 	if !ok {
 		return false
 	}
-	if c.Agree(target, t.Wall) {
-		if target = t.Wall; target-t.Present > maxLead && c.elapsed() < s.holdUntil {
+	if c.Agree(target.Time, t.Wall) {
+		target.Time = t.Wall
+	}
+	target.Era = max(target.Era, t.EraID)
+	if target.Era == t.EraID && t.Present+t.Lead-target.Time > maxLead {
+		if target.Era, ok = t.EraID.Next(s.MayNarrow != nil && s.MayNarrow()); !ok {
 			return false
 		}
 	}
-	var lead int64
-	defer func() { s.lead.Store(lead) }() // only after the move
-	era = max(era, t.Era)
 	switch {
-	case target > lastSetTime:
+	case target.Time > object.LastEraTime, target.Era > 0 && target.Time < object.FirstEraTime:
 		return false
-	case era == t.Era && t.Read-target > maxLead:
-		if era == object.LastEra || target < firstSetTime {
-			return false
-		}
-		if !s.Alone() && !s.MayBeginEra() {
-			lead = t.Read - target
-			return false
-		}
-		era++
-		if s.erasBegun++; s.erasBegun > freeEras {
-			s.holdUntil = c.elapsed() + min(firstHold<<min(s.erasBegun-freeEras-1, 20), maxHold)
-		}
-	case era == t.Era && c.AgreeFirmly(target, t.Present):
-		return true
+	case target.Era > t.EraID, target.Confirmed != t.Confirmed, !c.AgreeFirmly(target.Time, t.Present):
+		c.moveLocked(t, target)
 	}
-	c.moveLocked(t, era, target)
+	return true
+}
+
+// fitsNarrow reports whether a narrow era has room for n readings from first on. If not, MakeRoom is needed.
+// A clock that needs more than narrowLead goes on in the wide era above.
+func (c *Clock) fitsNarrow(present, first object.HLC, n int) bool {
+	end := first + object.HLC(n)
+	if end.Sub(present) > narrowLead && end.Sub(c.Physical()) > narrowLead && positionOf(end) > c.least && c.steering.Steering != nil {
+		c.Steer(func(t Times) (Target, bool) {
+			return Target{Time: t.Present, Era: first.EraID().Wide(), Confirmed: t.Confirmed}, true
+		})
+		return false
+	}
+	if uint64(end) >= c.ceiling.Load() {
+		c.ceiling.Store(0) // so many readings may need more than Margin
+		return false
+	}
 	return true
 }
 
 // moveLocked moves the present from the times t to a target.
-func (c *Clock) moveLocked(t Times, era object.Era, target int64) {
-	c.raiseLatest(t.Era.At(t.Read)) // Read must not go back
-	c.steering.shift.Add(era.At(target).Millis() - t.Era.At(t.Present).Millis())
-	c.ceiling.Store(0) // the moving ceiling must follow
-	if era > t.Era {
-		c.raiseLatest(era.At(target)) // callers may hold a present of the old era
+func (c *Clock) moveLocked(t Times, to Target) {
+	k := &course{shift: c.steering.course.Load().shift + position(to.Era, to.Time) - position(t.EraID, t.Present), confirmed: to.Confirmed}
+	if to.Era == t.EraID {
+		k.lead, k.since = max(t.Present+t.Lead-to.Time, 0), c.steady()
 	}
+	c.raiseLatest(t.EraID.At(t.Read)) // Read must not go back
+	c.steering.course.Store(k)
+	c.ceiling.Store(0)                // the moving ceiling must follow
+	c.raiseLatest(to.Era.At(to.Time)) // callers may hold a present from before
 }
 
 // follows reports whether the clock may follow a peer's reading that is far above its present. With move, it then moves its present.
@@ -154,19 +181,23 @@ func (c *Clock) follows(remote object.HLC, move bool) bool {
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	t, at := c.Times(), remote.UnixMilli()
-	target := t.Present
+	t, era := c.Times(), remote.EraID()
+	near := func(ms int64) bool {
+		return remote.UnixMilli()-ms <= c.maxDrift && ms-remote.UnixMilli() <= s.tolerance
+	}
+	target := Target{Time: t.Present, Era: era, Confirmed: t.Confirmed}
 	switch {
-	case remote.Era() < t.Era, remote.Era() == t.Era && at-t.Present <= c.maxDrift:
+	case era < t.EraID, era == t.EraID && remote.UnixMilli()-t.Present <= c.maxDrift:
 		return true // the present has moved since the caller read it
-	case at-t.Wall <= c.maxDrift && t.Wall-at <= s.tolerance:
-		target = t.Wall // the peer confirms this node's wall clock
-	case at-t.Present > c.maxDrift || t.Present-at > maxLead:
+	case near(t.Present):
+	case near(t.Wall) && !t.Confirmed:
+		target.Time = t.Wall // a starting node need not refuse its peers until its first poll
+	default:
 		s.refusals.Add(1)
 		return false
 	}
 	if move {
-		c.moveLocked(t, remote.Era(), target)
+		c.moveLocked(t, target)
 	}
 	return true
 }

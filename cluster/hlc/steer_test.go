@@ -8,11 +8,20 @@ import (
 	"github.com/rondokv/rondo/engine/object"
 )
 
-func newSteered(alone, upgraded bool) *machine {
+func newSteered(alone bool) *machine {
 	m := newMachine()
-	m.boots, m.steering = 1, &Steering{Alone: func() bool { return alone }, MayBeginEra: func() bool { return upgraded }}
+	m.boots, m.steering = 1, &Steering{Alone: func() bool { return alone }, MayNarrow: func() bool { return true }}
 	return m
 }
+
+// bootConfirmed starts a member whose wall clock a poll has confirmed.
+func (m *machine) bootConfirmed() *Clock {
+	c := m.boot(0)
+	c.Steer(toWall)
+	return c
+}
+
+func toWall(t Times) (Target, bool) { return Target{Time: t.Wall, Confirmed: true}, true }
 
 func nextReading(t *testing.T, c *Clock) object.HLC {
 	t.Helper()
@@ -28,12 +37,12 @@ func nextReading(t *testing.T, c *Clock) object.HLC {
 
 func TestStandaloneClockFollowsStepsAcrossRestarts(t *testing.T) {
 	for seed := range uint64(200) {
-		r, m := rand.New(rand.NewPCG(seed, 0)), newSteered(true, false)
+		r, m := rand.New(rand.NewPCG(seed, 0)), newSteered(true)
 		c, last := m.boot(0), object.HLC(0)
 		for step := range 60 {
 			m.pass(3 * time.Second)
 			m.wall += time.Duration(r.IntN(5)-2) * time.Hour
-			if step%freeEras == 0 {
+			if step%3 == 0 {
 				m.boots += r.Uint64N(2)
 				c = m.boot(0)
 			}
@@ -46,32 +55,153 @@ func TestStandaloneClockFollowsStepsAcrossRestarts(t *testing.T) {
 	}
 }
 
-func TestFlappingClockLeavesEras(t *testing.T) {
-	m := newSteered(true, false)
-	c := m.boot(0)
-	for range 7 * 24 * 30 { // a week
-		for _, step := range []time.Duration{time.Hour, -time.Hour} {
-			m.pass(time.Minute)
-			m.wall += step
-			nextReading(t, c)
+// A machine that shares its hardware clock with another system boots two hours ahead, and NTP corrects it.
+func TestDailyCorrectionsForTenYears(t *testing.T) {
+	m, last := newSteered(true), object.HLC(0)
+	for day := range 3653 {
+		m.pass(24 * time.Hour)
+		m.boots++
+		m.wall += 2 * time.Hour
+		c := m.boot(0)
+		ahead := nextReading(t, c)
+		m.wall -= 2 * time.Hour
+		right := nextReading(t, c)
+		if ahead <= last || right <= ahead || right.UnixMilli() != m.at(0).Millis() {
+			t.Fatalf("day %d: %v, %v and %v at %d", day, object.Stamp{HLC: last}, object.Stamp{HLC: ahead}, object.Stamp{HLC: right}, m.at(0).Millis())
 		}
+		last = right
 	}
-	if now := c.Read(); now.Era() > object.LastEra/2 || now.UnixMilli() != m.at(0).Millis() {
-		t.Errorf("era %d, %d ms ahead", now.Era(), now.UnixMilli()-m.at(0).Millis())
+}
+
+func TestTimeRunsAfterEveryStepBack(t *testing.T) {
+	for _, step := range []time.Duration{300 * time.Millisecond, 500 * time.Millisecond, 501 * time.Millisecond, 4 * time.Second, time.Hour} {
+		m := newSteered(true)
+		c := m.boot(0)
+		nextReading(t, c)
+		m.wall -= step
+		before := nextReading(t, c)
+		m.pass(200 * time.Millisecond)
+		if passed := nextReading(t, c).Sub(before); passed < 190 || passed > 200 {
+			t.Errorf("%v back: %d of 200 ms have passed", step, passed)
+		}
+		m.pass(10 * time.Second)
+		if now := c.Read(); now.UnixMilli() != m.at(0).Millis() || (now.Era() > 0) != (step > maxLead*time.Millisecond) {
+			t.Errorf("%v back: era %d, %d ms ahead", step, now.Era(), now.UnixMilli()-m.at(0).Millis())
+		}
 	}
 }
 
 func TestTimeRunsOnWhereItCannotGoBack(t *testing.T) {
-	last, unset := newSteered(true, true), newSteered(true, true)
+	last, unset := newSteered(true), newSteered(true)
 	last.ceiling = object.LastEra.At(last.at(0).Millis())
-	for m, step := range map[*machine]time.Duration{last: time.Hour, newSteered(false, false): time.Hour, unset: 50 * 365 * 24 * time.Hour} {
+	for m, step := range map[*machine]time.Duration{last: time.Hour, unset: 50 * 365 * 24 * time.Hour} {
 		c := m.boot(0)
 		before := nextReading(t, c)
 		m.wall -= step
-		set := c.Set(0, func(now Times) (int64, bool) { return now.Wall, true })
+		steered := c.Steer(toWall)
 		m.pass(time.Second)
-		if passed := nextReading(t, c).Millis() - before.Millis(); set || passed != 1000 {
-			t.Errorf("era %d, %v back: set = %v, and %d ms have passed", before.Era(), step, set, passed)
+		if passed := nextReading(t, c).Sub(before); steered || passed != 1000 {
+			t.Errorf("era %d, %v back: steered = %v, and %d ms have passed", before.Era(), step, steered, passed)
+		}
+	}
+}
+
+func TestOlderPeersKeepErasWide(t *testing.T) {
+	m := newSteered(false)
+	m.steering.MayNarrow, m.ceiling = func() bool { return false }, object.Era(20).At(m.at(time.Hour).Millis())
+	if got := m.bootConfirmed().Read().EraID(); got != object.Era(21).ID() {
+		t.Errorf("era %#x", got)
+	}
+}
+
+func TestHeavyLoadLeavesANarrowEra(t *testing.T) {
+	for _, tc := range []struct {
+		readings int
+		every    time.Duration
+		stays    bool
+	}{{500, time.Millisecond, true}, {400_000, 950 * time.Millisecond, true}, {5000, time.Millisecond, false}, {1 << 20, time.Minute, false}} {
+		m := newSteered(true)
+		narrow, _ := object.Era(20).ID().Next(true)
+		m.ceiling = narrow.At(m.at(0).Millis())
+		c := m.boot(0)
+		for range 3000 {
+			m.pass(tc.every)
+			last := issue(t, c, tc.readings) + object.HLC(tc.readings-1)
+			if ahead := last.UnixMilli() - m.at(0).Millis(); ahead > narrowLead || m.boot(0).Latest() < last {
+				t.Fatalf("%+v: %d ms ahead, or above the ceiling", tc, ahead)
+			}
+		}
+		if now := c.Read(); (now.EraID() == narrow) != tc.stays {
+			t.Errorf("%+v: %v", tc, object.Stamp{HLC: now})
+		}
+	}
+}
+
+func TestTransactionSeesOneTimeInANarrowEra(t *testing.T) {
+	m := newSteered(false)
+	narrow, _ := object.Era(20).ID().Next(true)
+	m.ceiling = narrow.At(m.at(0).Millis())
+	c := m.bootConfirmed()
+	if err := c.Observe(narrow.At(m.at(900 * time.Millisecond).Millis())); err != nil { // a peer's lead is no reason to leave the era
+		t.Fatal(err)
+	}
+	for range 100 {
+		if first := issue(t, c, 100); first.EndOfMilli() < first+99 || first.EraID() != narrow {
+			t.Fatalf("100 readings from %v on", object.Stamp{HLC: first})
+		}
+	}
+}
+
+func TestStandaloneNodeTakesNoConfirmationIntoACluster(t *testing.T) {
+	m := newSteered(true)
+	nextReading(t, m.boot(0))
+	m.steering = newSteered(false).steering
+	if m.boot(0).Confirmed() {
+		t.Error("its own clock counts as a majority")
+	}
+}
+
+func TestNewMemberShowsNoPeerItsClock(t *testing.T) {
+	if now := newSteered(false).boot(0).Times(); now.Read != firstMemberTime || now.Confirmed {
+		t.Errorf("it starts with %+v", now)
+	}
+}
+
+func TestConfirmationOutlivesTheProcessButNotTheMachine(t *testing.T) {
+	for _, confirmed := range []bool{false, true} {
+		m := newSteered(false)
+		c := m.boot(0)
+		c.Steer(func(t Times) (Target, bool) { return Target{Time: t.Wall, Confirmed: confirmed}, true })
+		nextReading(t, c)
+		restarted := m.boot(0).Confirmed()
+		m.wall += time.Hour // as when a virtual machine has stood still
+		stepped := m.boot(0).Confirmed()
+		m.wall -= time.Hour
+		m.boots++
+		if rebooted := m.boot(0).Confirmed(); restarted != confirmed || stepped || rebooted {
+			t.Errorf("confirmed: %t at first, %t after a restart, %t after a step, %t after a reboot", confirmed, restarted, stepped, rebooted)
+		}
+	}
+}
+
+func TestMovingCeilingOfFormat13(t *testing.T) {
+	m := newSteered(false)
+	now := object.Era(3).At(m.at(0).Millis())
+	stored := MovingCeiling{Boot: 1, Present: now.Millis(), Reach: slack, Least: now.Millis(), Ceiling: now.Add(Ahead.Milliseconds())}
+	m.moving, m.ceiling = ParseMovingCeiling(stored.Append(nil)[:movingLen]), stored.Ceiling
+	if lead := m.boot(0).Read().Sub(now); lead < slack || lead > 2*slack {
+		t.Errorf("the clock goes on %d ms ahead", lead)
+	}
+}
+
+func TestStartWaitsForTheCeiling(t *testing.T) {
+	for down, want := range map[time.Duration]time.Duration{500 * time.Millisecond: 1500 * time.Millisecond, time.Minute: 0} {
+		m := newSteered(true)
+		nextReading(t, m.boot(0))
+		m.boots++
+		m.pass(down)
+		if got := m.boot(0).StartDelay(); got != want {
+			t.Errorf("after a power failure of %v: %v", down, got)
 		}
 	}
 }
@@ -80,25 +210,30 @@ func TestMemberFollowsOnlyReadingsThatItCanCheck(t *testing.T) {
 	for name, tc := range map[string]struct {
 		wall, peer time.Duration
 		era        object.Era
+		starting   bool
 		accepted   bool
 	}{
-		"only this clock steps":     {time.Hour, 0, 0, true},
-		"only the peer is ahead":    {0, time.Hour, 0, false},
-		"both step forward":         {time.Hour, time.Hour, 0, true},
-		"the peer has recovered":    {time.Hour, 0, 3, true},
-		"both step back":            {-time.Hour, -time.Hour, 1, true},
-		"only the peer steps back":  {0, -time.Hour, 1, false},
-		"a later era that is ahead": {0, time.Hour, 1, false},
+		"only this clock steps":       {wall: time.Hour, accepted: true},
+		"only the peer is ahead":      {peer: time.Hour},
+		"two clocks are ahead":        {wall: time.Hour, peer: time.Hour},
+		"the peer has recovered":      {wall: time.Hour, era: 3, accepted: true},
+		"the peer steps back":         {peer: -time.Second, era: 1},
+		"a later era that is ahead":   {peer: time.Hour, era: 1},
+		"a start with the same clock": {starting: true, accepted: true},
+		"a start with a slow clock":   {starting: true, wall: -time.Hour},
 	} {
-		m := newSteered(false, true)
-		c, want := m.boot(0), m.at(0)
-		reading := tc.era.At(m.at(tc.peer).Millis())
+		m := newSteered(false)
+		c := m.boot(0)
+		if !tc.starting {
+			c.Steer(toWall)
+		}
+		want, reading := c.Physical(), tc.era.At(m.at(tc.peer).Millis())
 		if m.wall += tc.wall; tc.accepted {
 			want = reading
 		}
 		checked, observed := c.Check(reading), c.Observe(reading)
-		if (checked == nil) != tc.accepted || (observed == nil) != tc.accepted || c.Physical() != want {
-			t.Errorf("%s: %v, %v; the present is off by %d ms", name, checked, observed, c.Physical().Millis()-want.Millis())
+		if (checked == nil) != tc.accepted || (observed == nil) != tc.accepted || c.Physical() != want || c.Confirmed() == tc.starting {
+			t.Errorf("%s: %v, %v; the present is off by %d ms", name, checked, observed, c.Physical().Sub(want))
 		}
 	}
 }

@@ -138,7 +138,7 @@ func (l *Log) add(partition uint16, o wire.Origin, r *Receipt) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	b := &l.newer
-	if int(b.used) >= l.bufferBytes || b.used > 0 && r.Last.Millis()-b.first.Millis() > l.keepMs {
+	if int(b.used) >= l.bufferBytes || b.used > 0 && r.Last.Sub(b.first) > l.keepMs {
 		l.horizon = max(l.horizon, l.older.latest)
 		l.older, l.newer = l.newer, l.older.successor()
 		l.older.spare = nil

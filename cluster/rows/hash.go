@@ -17,7 +17,7 @@ const walkAlong = 1 << 10
 // expiryScan is what walks over the fields of one stale key have found, so that a run of operations on the key does not repeat them.
 type expiryScan struct {
 	key      []byte           // of the key row
-	era      object.Era       // of the walks; in a later era, fields may show again
+	era      object.EraID     // of the walks; in a later era, fields may show again
 	was, now []object.Summary // what the key row said, and what the next write is to store; nil if the fields were not counted
 	dead     object.Dead
 	survivor []byte // the sub of a field that was alive; nil for none
@@ -26,7 +26,7 @@ type expiryScan struct {
 
 // expiryScan returns what is remembered of a key, which may be nothing. It takes the place of any other key.
 func (key Key) expiryScan() *expiryScan {
-	row, era := key.rowKey(nil), key.host.Now().Era()
+	row, era := key.rowKey(nil), key.host.Now().EraID()
 	if last := key.cache().lastScan; last == nil || last.era != era || !bytes.Equal(last.key, row) {
 		key.cache().lastScan = &expiryScan{key: row, era: era}
 	}
@@ -37,7 +37,7 @@ func (key Key) expiryScan() *expiryScan {
 func (key Key) recall() bool {
 	k := key.state
 	last := key.cache().lastScan
-	if last == nil || last.era != key.host.Now().Era() || !slices.Equal(last.was, k.Row.Summaries) || !bytes.Equal(last.key, key.rowKey(nil)) {
+	if last == nil || last.era != key.host.Now().EraID() || !slices.Equal(last.was, k.Row.Summaries) || !bytes.Equal(last.key, key.rowKey(nil)) {
 		return false
 	}
 	k.Row.Summaries, k.Row.Dead = last.now, last.dead

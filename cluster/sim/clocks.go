@@ -2,9 +2,7 @@ package sim
 
 import (
 	"fmt"
-	"slices"
 
-	"github.com/rondokv/rondo/cluster/hlc"
 	"github.com/rondokv/rondo/cluster/ring"
 	"github.com/rondokv/rondo/engine/object"
 )
@@ -14,18 +12,18 @@ type clockFaults struct {
 	w *world
 	r rng
 
-	victims []*node // only their clocks go wrong
-	left    int     // steps; a run must not use up the eras
-
-	outvoted bool // the victims were at least half of some ring
-	misled   bool // a victim has had to take its wrong clock, because no peer told it the time
+	victims  []*node // only their clocks go wrong
+	left     int     // steps
 	healed   Time
+	guessing bool // nodes take clients while their time is a guess
+
+	promises clockPromises
 }
 
 const (
 	maxClockError = 2 * 24 * 3600 * second
-	// maxCorrection is how long the nodes may take to find the right time. They may hold a step back after many eras.
-	maxCorrection = 30 * second
+	// unsetClock is the error of a clock that has lost its battery.
+	unsetClock = -20 * 365 * 24 * 3600 * second
 )
 
 // newClockFaults prepares nodes that have not started yet.
@@ -34,44 +32,48 @@ func newClockFaults(w *world) *clockFaults {
 		return nil
 	}
 	r, founders := w.plan.rng("wrong clocks"), len(w.plan.members)
-	c := &clockFaults{w: w, r: r, victims: w.nodes, left: 10}
-	if r.chance(0.5) {
+	c := &clockFaults{w: w, r: r, victims: w.nodes, left: 10, guessing: r.chance(0.5), promises: clockPromises{w: w, peaks: make([]Time, len(w.nodes))}}
+	if r.chance(0.6) {
 		c.victims = nil
-		for _, i := range r.Perm(founders)[:oneOf(r, 1, max(1, (founders-1)/2))] {
+		for _, i := range r.Perm(oneOf(r, founders, len(w.nodes)))[:oneOf(r, 1, max(1, (founders-1)/2))] {
 			c.victims = append(c.victims, w.nodes[i])
 		}
 	}
-	switch r.IntN(4) {
-	case 0:
-		era := object.Era(r.between(31, 36))
+	c.promises.victims = c.victims
+	era := oneOf(r, 0, 0, object.Era(r.between(12, 15)).ID(), object.Era(r.between(30, 40)).ID())
+	if r.chance(0.5) && era != 0 {
+		era, _ = era.Next(true)
+	}
+	if era != 0 {
 		for _, n := range w.nodes[:founders] {
 			n.ceiling = era.At(wallStart)
 		}
-	case 1:
-		c.beginAhead(oneOf(r, c.victims[:1], c.victims))
+	}
+	switch by := c.drawError(); r.IntN(5) {
+	case 0, 1:
+		for _, n := range c.victims {
+			c.setWrong(n, by)
+		}
+	case 2: // as release 0.5 left a store after a fast clock
+		c.victims[0].ceiling, c.promises.misled = era.At(wallStart+int64(max(by, 0)/millisecond)), true
 	}
 	return c
 }
 
-// beginAhead runs nodes with the clock of release 0.5 and a fast wall clock, which leaves their ceilings and rows ahead.
-func (c *clockFaults) beginAhead(nodes []*node) {
-	by := c.r.log(6*second, maxClockError)
-	c.misled = true
-	for _, n := range nodes {
-		n.oldClock, n.wrongBy = true, by
-		c.w.after(c.r.log(100*millisecond, 3*second), nil, func() { c.upgrade(n) })
+// drawError returns by how much clocks go wrong.
+func (c *clockFaults) drawError() Time {
+	r, least := c.r, 2*second
+	if len(c.victims) == len(c.w.nodes) {
+		least = 300 * millisecond
+	} else if r.chance(0.1) {
+		return unsetClock
 	}
+	return oneOf[Time](r, 1, 1, -1) * r.log(least, oneOf(r, 5*second, 20*second, maxClockError))
 }
 
-func (c *clockFaults) upgrade(n *node) {
-	if !n.oldClock {
-		return
-	}
-	if n.up {
-		n.outages += b2u(c.r.chance(0.5))
-		n.die(n.store.Unsynced(), c.r.around(20*millisecond))
-	}
-	n.oldClock, n.wrongBy = false, 0
+func (c *clockFaults) setWrong(n *node, by Time) {
+	n.wrongBy = by
+	c.promises.noteError(n)
 }
 
 // start begins the steps.
@@ -88,6 +90,31 @@ func (c *clockFaults) start() {
 		}
 	}
 	c.w.after(c.r.around(every), nil, next)
+	if c.r.chance(0.3) {
+		c.w.after(c.r.around(2*every), nil, c.blackout)
+	}
+}
+
+// blackout reboots all machines. They return in any order, and often the wrong clocks come first.
+func (c *clockFaults) blackout() {
+	w, r := c.w, c.r
+	if w.phase != chaos {
+		return
+	}
+	by, victimsFirst := c.drawError(), r.chance(0.6)
+	for _, n := range c.victims {
+		c.setWrong(n, by)
+	}
+	for _, n := range w.nodes {
+		down := r.log(50*millisecond, 6*second)
+		if victimsFirst && n.wrongBy == 0 {
+			down += 4 * second
+		}
+		if n.up {
+			n.outages, w.outage = n.outages+1, true
+			n.die(n.store.Unsynced(), down)
+		}
+	}
 }
 
 // takeStep reports whether a wall clock may take one more step.
@@ -105,7 +132,7 @@ func (c *clockFaults) step() {
 	if r.chance(0.2) {
 		nodes = []*node{oneOf(r, nodes...)}
 	}
-	by := oneOf[Time](r, 1, 1, -1) * r.log(2*second, oneOf(r, 20*second, maxClockError))
+	by := c.drawError()
 	if nodes[0].wrongBy != 0 && r.chance(0.6) {
 		by = 0
 	}
@@ -115,7 +142,7 @@ func (c *clockFaults) step() {
 			if w.phase != chaos {
 				return
 			}
-			n.wrongBy = by
+			c.setWrong(n, by)
 			w.trace.line(w.now, n.index, onFault, [3]uint64{uint64(faultClockStep), uint64(by), 0}, func() string {
 				return fmt.Sprintf("the wall clock is wrong by %d ms", by/millisecond)
 			})
@@ -130,77 +157,44 @@ func (c *clockFaults) step() {
 func (c *clockFaults) end() {
 	c.healed = c.w.now
 	for _, n := range c.w.nodes {
-		c.upgrade(n)
 		n.steady()
 		n.wrongBy = 0
 	}
 }
 
-// noteRing records whether the victims are a minority of a node's ring.
-func (c *clockFaults) noteRing(d *ring.Document) {
-	wrong := 0
-	for _, n := range c.victims {
-		wrong += int(b2u(d.Member(ring.NodeID(n.id)) != nil))
-	}
-	c.outvoted = c.outvoted || 2*wrong >= len(d.Members)
-}
-
 // mayUseWrongTime reports whether docs/consistency.md allows some node to have followed a wrong clock.
-func (c *clockFaults) mayUseWrongTime() bool { return c != nil && (c.outvoted || c.misled) }
-
-func (w *world) trueMillis() int64 { return wallStart + int64(w.now/millisecond) }
-
-// checkLead is I71: wrong clocks and stores of a minority take no other node further ahead than the accepted drift. A victim is protected
-// too, unless a victim was misled. Until then, I22 also checks each TTL exactly.
-func (c *clockFaults) checkLead(n *node) {
-	w := c.w
-	if c.outvoted || c.misled && slices.Contains(c.victims, n) {
-		return
-	}
-	w.totals.effects[leadsChecked]++
-	lead := Time(n.clock.Times().Read-w.trueMillis()) * millisecond
-	if lead > w.fastest+w.now*Time(w.plan.rate)/1e6+w.plan.maxDrift+2*Time(hlc.Ahead) {
-		w.fail("I71 minority", -1, "node %d is %d ms ahead, though most clocks are right", n.index, lead/millisecond)
-	}
+func (c *clockFaults) mayUseWrongTime() bool {
+	return c != nil && (c.promises.outvoted || c.promises.misled)
 }
 
-// corrected is I70: soon after the wall clocks are right, all members have the right time in one era, and take clients.
+// corrected reports whether all members have the right time again.
 func (c *clockFaults) corrected() bool {
 	if c == nil {
 		return true
 	}
-	w := c.w
-	var eras []object.Era
-	for _, n := range w.nodes {
-		if !c.serves(n) {
-			continue
-		}
-		t, a := n.clock.Times(), n.poller.agreement
-		eras = append(eras, t.Era)
-		if n.clock.Agree(t.Present, w.trueMillis()) && n.clock.Agree(t.Read, w.trueMillis()) && t.Era == eras[0] && a.Ready() {
-			w.totals.effects[erasEntered] += b2u(t.Era > 0)
-			continue
-		}
-		if w.now-max(c.healed, n.poller.began) > maxCorrection {
-			w.fail("I70 time", -1, "the wall clocks are right, and node %d has %+v; eras %v, ready %t", n.index, t, eras, a.Ready())
-		}
-		return false
-	}
-	return true
-}
-
-// stampLead returns how far the latest stamp is ahead of the right time. Readings only count on until the time has caught up.
-func (c *clockFaults) stampLead() (lead Time) {
-	if c == nil {
-		return 0
-	}
+	var serving []*node
 	for _, n := range c.w.nodes {
 		if c.serves(n) {
-			lead = max(lead, Time(n.clock.Times().Read-c.w.trueMillis())*millisecond)
+			serving = append(serving, n)
 		}
 	}
-	return lead
+	return c.promises.corrected(serving, c.healed)
 }
+
+// windowLeft returns after how long every stamp so far is in a window that has ended. Readings that are ahead only count on meanwhile.
+func (w *world) windowLeft() (left Time) {
+	window := millisecond << w.plan.limits.DeadWindow
+	for _, n := range w.nodes {
+		if w.clocks != nil && w.clocks.serves(n) {
+			now := n.clock.Read()
+			unit := Time(object.HLCOf(1) / now.PerMilli())
+			left = max(left, Time(now.UnixMilli()-w.trueMillis())*millisecond+unit*window)
+		}
+	}
+	return max(left, window)
+}
+
+func (w *world) trueMillis() int64 { return wallStart + int64(w.now/millisecond) }
 
 // serves reports whether a node is a running member.
 func (c *clockFaults) serves(n *node) bool {

@@ -40,7 +40,7 @@ func (n *node) checkSummaries(key int) {
 		}
 		at := n.clock.Read()
 		if s.Expires != 0 && s.Expires < at.UnixMilli() {
-			at = at.Era().At(s.Expires) // the count is of that time
+			at = at.EraID().At(s.Expires) // the count is of that time
 		}
 		walk := object.KeyState{Secret: &n.w.secret}
 		if k.Row.Dead != nil {

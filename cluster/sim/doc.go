@@ -167,8 +167,8 @@
 // # Wrong clocks
 //
 // With the feature clocks, the nodes steer their clocks and poll each other through package timekeeper. The wall clocks of one node, a minority or
-// all nodes step by seconds to days, in both directions, also during a crash. Some runs begin in a high era. In others, nodes first run ahead
-// with the clock of release 0.5, and are then upgraded. Healing only makes the wall clocks right.
+// all nodes step by a fraction of a second to days, in both directions, also during a crash. A minority may lose its clocks. Nodes found, join and
+// reboot with wrong clocks, in any order. Some runs begin in a high era, or with a store that is ahead. Healing only makes the wall clocks right.
 //
 // Without the feature no clock is ever corrected, so skew lasts, and healing moves all wall clocks on to the fastest node.
 //
@@ -286,7 +286,9 @@
 //	I66 forward     each forwarded operation can be parsed, and its reply arrives as it was sent
 //	I67 pipeline    the commands of a pipeline keep the order and the levels that docs/pipelines.md promises
 //	I70 time        soon after the wall clocks are right, all members have the right time in one era, and take clients
-//	I71 minority    a minority's wrong clocks or stores take no other node further ahead than the accepted drift
+//	I71 minority    a minority's wrong clocks do not move the time of a confirmed node, and its guesses move it by the accepted drift at most
+//	I72 confirmed   a node's time counts as confirmed, and so may delete data, only after half of the clocks have reached it
+//	I73 speed       a confirmed time does not stand still
 //
 // The reasoning of each check is with its code. Not simulated are new lineages after a majority of voters is lost, FLUSHALL, lost or corrupt
 // disks, restores, operations that are split by slot, the joint operations of a standalone node, the machine's waits for busy nodes, its

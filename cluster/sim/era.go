@@ -4,29 +4,32 @@ import "github.com/rondokv/rondo/engine/object"
 
 // eraLog is what the checks of expiries must know about times that were set back.
 type eraLog struct {
-	reached [object.LastEra + 1]int64 // the latest time of an evaluation in each era
-	carried map[int64]object.Era      // by the time of an expiry: the latest era in which a row has had it
+	reached map[object.EraID]int64 // the latest time of an evaluation in each era
+	carried map[int64]object.EraID // by the time of an expiry: the latest era in which a row has had it
 }
 
 func (l *eraLog) evaluated(at object.HLC) {
-	l.reached[at.Era()] = max(l.reached[at.Era()], at.UnixMilli())
+	if l.reached == nil {
+		l.reached = map[object.EraID]int64{}
+	}
+	l.reached[at.EraID()] = max(l.reached[at.EraID()], at.UnixMilli())
 }
 
 func (l *eraLog) stored(e *object.Expiry) {
 	if l.carried == nil {
-		l.carried = map[int64]object.Era{}
+		l.carried = map[int64]object.EraID{}
 	}
-	l.carried[e.At] = max(l.carried[e.At], e.Clear().HLC.Era())
+	l.carried[e.At] = max(l.carried[e.At], e.Clear().HLC.EraID())
 }
 
 // mayHavePassed reports whether an expiry that x wrote has passed at now, or in another era since x.
 func (l *eraLog) mayHavePassed(x touch, at int64, now object.HLC) bool {
-	first := now.Era()
+	first := now.EraID()
 	for _, s := range x.rec.evaluations {
-		first = min(first, s.HLC.Era())
+		first = min(first, s.HLC.EraID())
 	}
-	for era := first; era <= object.LastEra; era++ {
-		if era != now.Era() && at < l.reached[era] {
+	for era, reached := range l.reached {
+		if era >= first && era != now.EraID() && at < reached {
 			return true
 		}
 	}
@@ -37,7 +40,7 @@ func (l *eraLog) mayHavePassed(x touch, at int64, now object.HLC) bool {
 func (l *eraLog) mayHaveEnded(x, write touch, now object.HLC) bool {
 	written := write.rec.at(write.i).HLC
 	for _, at := range x.rec.ends[x.i] {
-		covers := written.UnixMilli() <= at || written.Era() < l.carried[at]
+		covers := written.UnixMilli() <= at || written.EraID() < l.carried[at]
 		if x.rec.outcome != refused && covers && l.mayHavePassed(x, at, now) {
 			return true
 		}
@@ -47,11 +50,11 @@ func (l *eraLog) mayHaveEnded(x, write touch, now object.HLC) bool {
 
 // endOf returns the stamp up to which an expiry clears at least, given the stamp that wrote it.
 func endOf(written object.Stamp, at int64) object.Stamp {
-	return object.Stamp{HLC: object.LastOf(written.HLC.Era().At(at).Millis())}
+	return object.Stamp{HLC: written.HLC.EraID().At(at).EndOfMilli()}
 }
 
 // expiryInEra names an expiry as the readers of one era see it. In a later era it may be pending again.
 type expiryInEra struct {
 	stamp object.Stamp
-	era   object.Era
+	era   object.EraID
 }

@@ -16,7 +16,7 @@ func (w *world) checkExpired(rec *record, i int) {
 	}
 	saw := &res.saw
 	if b := &rec.before[i]; b.need >= w.majority(c.key) && w.plan.flush == 0 {
-		if at, ok := w.keys[c.key].passed[expiryInEra{saw.expiry, res.stamp.HLC.Era()}]; ok && at < rec.invoked {
+		if at, ok := w.keys[c.key].passed[expiryInEra{saw.expiry, res.stamp.HLC.EraID()}]; ok && at < rec.invoked {
 			w.totals.Checks[checkExpiry]++
 			if what := saw.until(endOf(saw.expiry, saw.expireAt)); what != "" {
 				w.fail("I4 monotonic", c.key, "%s shows, which had expired at %d ms: %v", what, at/millisecond, rec)
@@ -49,7 +49,7 @@ func (s *seen) until(up object.Stamp) string {
 func (k *keyHistory) lapse(rec *record, i int) {
 	res := &rec.results[i]
 	if s := &res.saw; s.expireAt != 0 && s.expireAt < res.stamp.HLC.UnixMilli() {
-		name := expiryInEra{s.expiry, res.stamp.HLC.Era()}
+		name := expiryInEra{s.expiry, res.stamp.HLC.EraID()}
 		if at, ok := k.passed[name]; !ok || rec.finished < at {
 			k.passed[name] = rec.finished
 		}

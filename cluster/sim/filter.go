@@ -117,7 +117,7 @@ func (l filterLog) answered(w *world, rec *record) {
 		if c.rec.outcome != refused {
 			cleared = max(cleared, c.upTo)
 			if at := c.upTo.UnixMilli(); c.isExpiry() {
-				cleared = max(cleared, w.eras.carried[at].At(at+1)-1)
+				cleared = max(cleared, w.eras.carried[at].At(at).EndOfMilli())
 			}
 		}
 	}

@@ -129,7 +129,7 @@ func (j *journals) watermark(w *world, p int, key []byte) object.HLC {
 	if !isCacheRow(key) {
 		return j.purged[p]
 	}
-	return max(j.purged[p], object.HLCOf(j.latest.Millis()-int64(w.plan.limits.CacheGrace/millisecond)))
+	return max(j.purged[p], j.latest.Add(-int64(w.plan.limits.CacheGrace/millisecond)))
 }
 
 // trustsJournal reports whether a node is an audited owner in the latest ring.

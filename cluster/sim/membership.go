@@ -89,6 +89,7 @@ func (n *node) makeParts(d *ring.Document) {
 	opts := dynamo.Options{ID: n.id, Inc: n.inc, Secret: w.secret, Limits: w.plan.limits, Founds: n.life == 1 && d.Epoch == 1, Elements: elementcache.New(elementBytes)}
 	opts.Checkpoints, opts.KeepsSiblings = &n.guard, keepsSiblings
 	opts.Sickness, opts.HeldDown = n.sickness.of, n.holdsDown
+	opts.TimeConfirmed = n.clock.Confirmed
 	n.useRegister(&opts)
 	if w.tier == nil && n.index%2 == 0 { // a head would save a read that may fail
 		opts.PackedHead, opts.StringHead = n.packedHead, n.stringHead

@@ -85,8 +85,7 @@ type wallClock struct {
 	origin Time // of the monotonic clock, so that nobody confuses two nodes' deadlines
 	since  Time // when it read origin
 
-	wrongBy  Time // the error that clockFaults adds to offset
-	oldClock bool // the node has the clock of release 0.5
+	wrongBy Time // the error that clockFaults adds to offset
 }
 
 // steady makes the clocks right from now on; the monotonic one goes on from where it is.

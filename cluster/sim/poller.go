@@ -16,22 +16,24 @@ type poller struct {
 	agreement *timekeeper.Agreement
 	began     Time
 	r         rng
+
+	speed      timeSpeed
+	beganAhead bool // its store was ahead at the start
 }
 
 // steering returns the hlc.Steering of a node that starts.
 func (c *clockFaults) steering(n *node) *hlc.Steering {
-	if c == nil || n.oldClock {
+	if c == nil {
 		return nil
 	}
-	c.misled = c.misled || n.ceiling == 0 && n.wrongBy != 0
 	return &hlc.Steering{
-		Alone:       func() bool { return n.saved.doc != nil && len(c.peersOf(n)) == 0 },
-		MayBeginEra: func() bool { return !slices.ContainsFunc(c.w.nodes, func(n *node) bool { return n.oldClock }) },
+		Alone:     func() bool { return n.saved.doc != nil && len(c.peersOf(n)) == 0 },
+		MayNarrow: func() bool { return true },
 	}
 }
 
 func (c *clockFaults) peersOf(n *node) (peers []*node) {
-	c.noteRing(n.saved.doc)
+	c.promises.noteRing(n.saved.doc)
 	for _, m := range n.saved.doc.Members {
 		if id := object.NodeID(m.ID); id != n.id {
 			peers = append(peers, c.w.nodeOf(id))
@@ -42,25 +44,31 @@ func (c *clockFaults) peersOf(n *node) (peers []*node) {
 
 // startPoller returns nil for a node whose clock has no steering.
 func (c *clockFaults) startPoller(n *node) *poller {
-	if c == nil || n.oldClock {
+	if c == nil {
 		return nil
 	}
 	p := &poller{n: n, began: c.w.now, r: c.w.plan.rng("polls", n.index, int(n.life))}
-	p.agreement = timekeeper.NewAgreement(n.clock, p.now, n.saved.doc != nil && len(c.peersOf(n)) == 0)
+	p.beganAhead = c.promises.misled && c.promises.errorOf(n.clock.Times().Read) > 0
+	c.w.outage = c.w.outage || n.clock.StartDelay() > 0 // a simulated node does not wait for its ceiling
+	p.agreement = timekeeper.NewAgreement(n.clock, p.now)
+	p.agreement.Need()
 	p.sleep()
 	return p
 }
 
 func (p *poller) now() time.Duration { return time.Duration(p.n.time()) }
 
-func (p *poller) takesClients() bool { return p == nil || p.agreement.Ready() }
+// takesClients reports whether the node runs operations. In some runs it does so by a guessed time, as a real node does below QUORUM.
+func (p *poller) takesClients() bool {
+	return p == nil || p.n.clock.Confirmed() || p.agreement.Ready() && p.n.w.clocks.guessing
+}
 
 func (p *poller) sleep() { p.n.w.after(Time(timekeeper.Interval), p.n, p.tick) }
 
 func (p *poller) tick() {
 	if n := p.n; n.saved.doc != nil {
 		peers := n.w.clocks.peersOf(n)
-		n.w.clocks.checkLead(n)
+		n.w.clocks.promises.check(n)
 		if p.agreement.Due() {
 			p.poll(peers)
 			return
@@ -82,7 +90,8 @@ func (p *poller) poll(peers []*node) {
 	linked := slices.DeleteFunc(slices.Clone(peers), func(peer *node) bool { return !n.linked(peer) })
 	for _, peer := range linked {
 		p.carry(n, peer, func() {
-			vote := answerPoll(peer, question)
+			peer.poller.agreement.Hear(question)
+			vote := peer.poller.agreement.Vote()
 			p.carry(peer, n, func() {
 				answers = append(answers, timekeeper.Answer{Vote: vote, Asked: asked, Received: p.now()})
 				if len(answers) == len(linked) {
@@ -94,21 +103,15 @@ func (p *poller) poll(peers []*node) {
 	n.w.after(Time(timekeeper.AnswerWithin)*Time(min(len(linked), 1)), n, decide)
 }
 
-func answerPoll(n *node, question timekeeper.Vote) timekeeper.Vote {
-	if n.oldClock {
-		ms := n.clock.Read().Millis()
-		return timekeeper.Vote{Wall: ms, Present: ms}
-	}
-	n.poller.agreement.Hear(question)
-	return n.poller.agreement.Vote()
-}
-
 func (p *poller) decide(members int, answers []timekeeper.Answer) {
 	n, w := p.n, p.n.w
+	confirmed := n.clock.Confirmed()
 	p.agreement.Decide(members, answers)
-	w.clocks.misled = w.clocks.misled || p.agreement.Guessed() && n.wrongBy != 0
+	if !confirmed {
+		w.clocks.promises.notePoll(n)
+	}
 	t := n.clock.Times()
-	w.trace.line(w.now, n.index, onTick, [3]uint64{uint64(t.Era), uint64(t.Present), uint64(len(answers))}, func() string {
+	w.trace.line(w.now, n.index, onTick, [3]uint64{uint64(t.EraID), uint64(t.Present), uint64(len(answers))}, func() string {
 		return fmt.Sprintf("poll: %+v after %+v", t, answers)
 	})
 	p.sleep()

@@ -29,7 +29,7 @@ func (w *world) call(n *node, key int, r rng, levels [2]quorum.Choice, then func
 
 // callWith is call for a command that draw makes.
 func (w *world) callWith(n *node, r rng, levels [2]quorum.Choice, then func(), draw func(guest *client) command, more ...command) {
-	if w.phase != chaos || w.opsLeft == 0 || !n.up || len(n.parts) == 0 {
+	if w.phase != chaos || w.opsLeft == 0 || !n.up || len(n.parts) == 0 || !n.poller.takesClients() {
 		return
 	}
 	w.opsLeft--

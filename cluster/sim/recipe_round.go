@@ -157,7 +157,7 @@ func (w *world) bounce(n *node, keep int) {
 		}
 		ahead := Time(n.clock.Read().Millis()-n.wall().UnixMilli()) * millisecond
 		if w.clocks != nil {
-			ahead = Time(n.clock.Read().Millis()-n.clock.Physical().Millis()) * millisecond
+			ahead = Time(n.clock.Read().Sub(n.clock.Physical())) * millisecond
 		}
 		for _, other := range w.nodes {
 			other.offset += max(0, ahead)

@@ -87,7 +87,7 @@ func (f *finale) rounds() {
 	if !l.began {
 		l.began, l.since = true, w.now
 		w.audits.beforeLastRounds()
-		w.after(w.clocks.stampLead()+millisecond<<w.plan.limits.DeadWindow, nil, f.rounds) // until what was written last is in a window that has ended
+		w.after(w.windowLeft(), nil, f.rounds)
 		for key := range w.plan.keys {
 			if p := w.partitionOf(w.plan.keys[key].slot); !slices.Contains(l.due, p) {
 				l.due = append(l.due, p)

@@ -62,7 +62,7 @@ type cell struct {
 	model
 	expireAt int64
 	// hiddenBefore is the first era in which no read has found the key expired. If the time goes back before a write, the key shows again.
-	hiddenBefore object.Era
+	hiddenBefore object.EraID
 	written      object.Stamp // a write with an earlier stamp cannot come next: replicas would discard it
 }
 
@@ -176,9 +176,9 @@ func (k *cell) apply(p *plan, c *command, res *result) bool {
 		}
 		k.written = res.stamp
 	}
-	if now := res.stamp.HLC; k.expireAt != 0 && (k.expireAt < now.UnixMilli() || now.Era() < k.hiddenBefore) {
+	if now := res.stamp.HLC; k.expireAt != 0 && (k.expireAt < now.UnixMilli() || now.EraID() < k.hiddenBefore) {
 		if !res.applied {
-			k.hiddenBefore = max(k.hiddenBefore, now.Era()+1)
+			k.hiddenBefore = max(k.hiddenBefore, now.EraID()+1)
 			return new(cell).apply(p, c, res)
 		}
 		k.model, k.expireAt = model{}, 0

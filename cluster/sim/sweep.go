@@ -23,7 +23,7 @@ func (w *world) scheduleSweeps() {
 		}
 		n := w.nodes[r.IntN(len(w.nodes))]
 		for key := range w.plan.keys {
-			if expires(w.plan.keys[key]) && n.up && n.pausedUntil <= w.now && len(n.parts) > 0 {
+			if expires(w.plan.keys[key]) && n.up && n.pausedUntil <= w.now && len(n.parts) > 0 && n.clock.Confirmed() {
 				n.sweep(key, r)
 				if r.chance(0.3) {
 					n.addExpiringField(key, r)

@@ -172,7 +172,7 @@ func (c *committer) decide() (committed, met bool, err error) {
 	}
 	call := c.steps[0]
 	wait := patience*c.Timeout + 2*dynamo.CarryTime(call.Step.Bytes())
-	end, until := c.host.Time()+wait, object.LastOf(c.host.Now().Millis()+int64((wait+c.Timeout)/dynamo.Millisecond))
+	end, until := c.host.Time()+wait, c.host.Now().Add(int64((wait+c.Timeout)/dynamo.Millisecond)).EndOfMilli()
 	call.Step.Entry.Span.Until = until
 	var failures pauses
 	for cause := errLost; ; {

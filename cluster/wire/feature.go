@@ -22,7 +22,7 @@ const (
 	// FeatureLevel6 has batch frames, sums of elements, detached JSON markers and rules for databases. It is the level of release 0.6,
 	// and the lowest that gets a link.
 	FeatureLevel6 FeatureLevel = 6
-	// FeatureLevel7 has the additions after release 0.6. A node of this level uses the forms of level 6 from its start.
+	// FeatureLevel7 has the additions after release 0.6, such as narrow eras. A node of this level uses the forms of level 6 from its start.
 	FeatureLevel7 FeatureLevel = 7
 	// OwnFeatureLevel is the level of this build.
 	OwnFeatureLevel = FeatureLevel7

@@ -47,7 +47,8 @@ const (
 	flagsKnown = 1<<iota - 1
 )
 
-// flagsCarried together say that Expiry.Carried follows the expiry's stamp. No single flag is free.
+// flagsCarried together say that a byte with Expiry.Carried follows the expiry's stamp. No single flag is free.
+// If that byte is 0, two bytes with Expiry.CarriedTo follow it.
 const flagsCarried = flagExpiryStamp | flagExpiryWithValue
 
 // replacedShift turns an element's two flags for Replaced into flagReplaced and flagReplacedSameWriter.
@@ -98,7 +99,7 @@ func (r *KeyRow) flags() uint16 {
 	hasValue := !v.Stamp.IsZero()
 	switch {
 	case r.Expiry.Stamp.IsZero():
-	case r.Expiry.Carried != 0:
+	case r.Expiry.raise() != 0:
 		f |= flagsCarried
 	case hasValue && r.Expiry.Stamp == v.Stamp:
 		f |= flagExpiryWithValue
@@ -166,6 +167,9 @@ func (r *KeyRow) EncodedLen() int {
 	add(flagExpiryStamp, stampLen)
 	if f&flagsCarried == flagsCarried {
 		n++
+		if r.Expiry.Carried == 0 {
+			n += 2
+		}
 	}
 	add(flagTombstone, stampLen)
 	add(flagTotals, 4+totalLen*len(r.Totals))
@@ -222,7 +226,9 @@ func (r *KeyRow) appendFields(dst []byte, f uint16) []byte {
 		dst = appendStamp(dst, r.Expiry.Stamp)
 	}
 	if f&flagsCarried == flagsCarried {
-		dst = append(dst, byte(r.Expiry.Carried))
+		if dst = append(dst, byte(r.Expiry.Carried)); r.Expiry.Carried == 0 {
+			dst = binary.BigEndian.AppendUint16(dst, uint16(r.Expiry.CarriedTo))
+		}
 	}
 	if f&flagTombstone != 0 {
 		dst = appendStamp(dst, r.Tombstone)
@@ -338,7 +344,10 @@ func (r *KeyRow) decodeStamps(d *reader, f uint16) {
 	r.Value.Replaced = d.replaced(r.Value.Stamp, f>>replacedShift)
 	switch {
 	case f&flagsCarried == flagsCarried:
-		r.Expiry.Stamp, r.Expiry.Carried = d.stamp(), Era(d.byte())
+		if r.Expiry.Stamp, r.Expiry.Carried = d.stamp(), Era(d.byte()); r.Expiry.Carried == 0 {
+			r.Expiry.CarriedTo = EraID(d.uint16())
+			d.require(r.Expiry.CarriedTo != 0)
+		}
 	case f&flagExpiryStamp != 0:
 		r.Expiry.Stamp = d.stamp()
 	case f&flagExpiryWithValue != 0:

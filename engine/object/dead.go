@@ -24,13 +24,16 @@ type DeadSum struct {
 
 const deadSumLen = 1 + 4 + 8
 
-// WindowEnd returns the last reading of the last window that has ended at now. A window lasts 2^bits ms.
-func WindowEnd(now HLC, bits uint8) HLC { return HLC(now.Millis()>>bits<<bits)<<hlcCounterBits - 1 }
+// WindowEnd returns the last reading of the last window that has ended at now; 0 if none has. A window lasts 2^bits units of HLC.Millis.
+func WindowEnd(now HLC, bits uint8) HLC { return max(HLCOf(now.Millis()>>bits<<bits), 1) - 1 }
 
-// windowOf numbers the window of a stamp. The era must fit into the number, so windows below 2^16 ms are counted modulo 2^26 within an era.
+// windowOf numbers the window of a stamp. The era must fit into the number, so the numbers of short windows wrap around within an era.
 func windowOf(s Stamp, bits uint8) uint32 {
-	inEra := timeBits - max(bits, 16)
-	return uint32(s.HLC.Era())<<inEra | uint32(s.HLC.UnixMilli()>>bits)&(1<<inEra-1)
+	era, inEra := uint32(s.HLC.Era()), timeBits-max(bits, 16)
+	if s.HLC.narrow() {
+		era, inEra = uint32(s.HLC.EraID()), inEra-numberBits
+	}
+	return era<<inEra | uint32(s.HLC.Millis()>>bits)&(1<<inEra-1)
 }
 
 // windowAfter returns the first window that had not ended at g.

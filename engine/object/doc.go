@@ -41,7 +41,8 @@
 // Flags say which fields are there, and which stamps can be derived from the value's: a plain SET writes its expiry at the value's
 // stamp and its tombstone just below, so neither takes room. A stamp is hlc u64, node u64, incarnation u64. Totals and seen are a
 // u32 count and their entries sorted by name, stamps last. The value is a base as int64, the string's bytes, or the length
-// of a detached string as u64. A carried expiry has the number of eras as u8 behind its stamp. Siblings are
+// of a detached string as u64. A carried expiry has the number of wide eras as u8 behind its stamp, or else a zero byte and an EraID as u16.
+// Siblings are
 //
 //	+---------+-----------+-------------------------+-----------+-----------------------------------------------+
 //	| updated | count u32 | actor stamp, seq u64 .. | count u32 | actor stamp, seq u64, stamp, length u32, bytes |

@@ -2,102 +2,132 @@ package object
 
 import "math"
 
-// Era counts how often the time of a cluster was set back. It is the most significant part of an HLC, so stamps still ascend.
-// See docs/design/clock.md.
+// Era is the six most significant bits of an HLC. They name a wide era, or the narrow eras just below it. Most code needs EraID.
 type Era uint8
 
-// timeBits is how many bits of HLC.Millis hold the time. They last until 2109.
-const timeBits = 42
+// EraID names an era. Each time that a cluster's time is set back, a later era begins, so stamps still ascend.
+// Later eras have greater ids, and the first has the id 0. See "Eras" in docs/design/clock.md.
+//
+//	reading of a wide era     | Era: 6 bits | ms since 1970: 42 bits                    | counter: 16 bits |
+//	reading of a narrow era   | Era: 6 bits | number: 8 bits | ms since 2020: 41 bits   | counter: 9 bits  |
+//
+// A narrow era takes readings that its wide era has for times before 2020. No wide era but the first has ever issued them.
+// An id is the first 14 bits of the era's readings; a wide era's is that of its first reading.
+type EraID uint16
 
 const (
-	// LastEra has no successor.
+	// FirstEraTime and LastEraTime limit the times that every era can hold, in ms since the Unix epoch. They are in 2020 and 2089.
+	FirstEraTime = 1_577_836_800_000
+	LastEraTime  = FirstEraTime + 1<<narrowTimeBits - 1
+
+	// FirstNarrowEra is the least Era that has narrow eras.
+	FirstNarrowEra = 16
+	// LastEra is the greatest Era.
 	LastEra Era = MaxMillis >> timeBits
 
+	// timeBits is how many bits of HLC.Millis hold the time of a wide era. They last until 2109.
+	timeBits = 42
 	lastTime = 1<<timeBits - 1
+
+	narrowEras        = 91 // of each Era
+	narrowTimeBits    = 41
+	narrowCounterBits = 9
+	narrowBits        = narrowTimeBits + narrowCounterBits
+	numberBits        = 8
+	maxEraID          = 1<<(64-narrowBits) - 1
 )
 
-// At returns the era's first reading of a time in ms since the Unix epoch.
+// At returns the wide era's first reading of a time in ms since the Unix epoch.
 func (e Era) At(ms int64) HLC { return HLCOf(int64(e)<<timeBits | min(max(ms, 0), lastTime)) }
 
-func (e Era) lastStamp(ms int64) Stamp {
-	return Stamp{HLC: LastOf(e.At(ms).Millis()), Node: math.MaxUint64, Inc: math.MaxUint64}
+// ID returns the id of the wide era.
+func (e Era) ID() EraID {
+	if e < FirstNarrowEra {
+		return EraID(e) << numberBits
+	}
+	return EraID(e)<<numberBits | narrowEras
 }
 
-// Era returns the reading's era.
+// Era returns the reading's first six bits. It is 0 until the time has been set back.
 func (h HLC) Era() Era { return Era(h.Millis() >> timeBits) }
 
+// EraID returns the reading's era.
+func (h HLC) EraID() EraID {
+	if h.narrow() {
+		return EraID(h >> narrowBits)
+	}
+	return h.Era().ID()
+}
+
+func (h HLC) narrow() bool { return EraID(h >> narrowBits).Narrow() }
+
 // UnixMilli returns the reading's time in ms since the Unix epoch. A reading of a later era may have an earlier time.
-func (h HLC) UnixMilli() int64 { return h.Millis() & lastTime }
-
-// Clear returns the stamp up to which the expiry clears its key once it has passed: the last stamp of its millisecond.
-func (e *Expiry) Clear() Stamp { return e.era().lastStamp(e.At) }
-
-func (e *Expiry) era() Era { return e.Stamp.HLC.Era() + e.Carried }
-
-// passedFor reports whether the expiry was written and has passed by the watermark g.
-func (e *Expiry) passedFor(g HLC) bool {
-	return e.Stamp.HLC <= g && expiryPassed(e.At, g) && e.era() <= g.Era()
+func (h HLC) UnixMilli() int64 {
+	if h.narrow() {
+		return FirstEraTime + int64(h&(1<<narrowBits-1)>>narrowCounterBits)
+	}
+	return h.Millis() & lastTime
 }
 
-// expiredAt reports whether the row's expiry has passed at now, or was outlived before the time went back.
-func (r *KeyRow) expiredAt(now HLC) bool {
-	e := &r.Expiry
-	return expiryPassed(e.At, now) || e.At != 0 && e.era() < now.Era() && r.outlivesExpiry()
+// PerMilli returns how many readings each millisecond of the reading's era has.
+func (h HLC) PerMilli() HLC {
+	if h.narrow() {
+		return 1 << narrowCounterBits
+	}
+	return 1 << hlcCounterBits
 }
 
-// outlivesExpiry reports whether the key was written after its expiry had passed. That expiry must never be pending again, because it would
-// then end the new contents.
-func (r *KeyRow) outlivesExpiry() bool {
-	clear := r.Expiry.Clear()
-	after := func(s Stamp) bool { return clear.Before(s) && expiryPassed(r.Expiry.At, s.HLC) }
-	return after(r.Version()) || after(r.LatestElement()) || after(r.oldestElement()) // raiseLatest can hide the latest stamp
+// Add returns the first reading of the millisecond that is ms after the reading's, in the same era.
+func (h HLC) Add(ms int64) HLC { return h.EraID().At(h.UnixMilli() + ms) }
+
+// EndOfMilli returns the last reading of the reading's millisecond.
+func (h HLC) EndOfMilli() HLC { return h | (h.PerMilli() - 1) }
+
+// Sub returns by how many ms the reading is after another. A later era counts as decades later.
+func (h HLC) Sub(earlier HLC) int64 {
+	return int64(min(max(int(h.EraID())-int(earlier.EraID()), -1), 1))<<timeBits + h.UnixMilli() - earlier.UnixMilli()
 }
 
-// carryExpiry makes a pending expiry of an earlier era cover a write that is stamped s. The write's own stamp would let the expiry undo a
-// concurrent PERSIST, so the expiry's stamp grows by as little as possible.
-func (k *KeyState) carryExpiry(s Stamp) {
-	e := &k.Row.Expiry
-	if s.HLC.Era() <= e.era() || !k.passed && k.ExpireAt() == 0 {
-		return
+// Narrow reports whether the era's readings have the short counter.
+func (e EraID) Narrow() bool { return e >= FirstNarrowEra<<numberBits && uint8(e) < narrowEras }
+
+// Wide returns the wide era above a narrow era, and otherwise e.
+func (e EraID) Wide() EraID { return e.era().ID() }
+
+func (e EraID) era() Era { return Era(e >> numberBits) }
+
+// At returns the era's first reading of a time in ms since the Unix epoch, or of the nearest time that the era can hold.
+func (e EraID) At(ms int64) HLC {
+	first := HLC(e) << narrowBits
+	if e.Narrow() {
+		return first | HLC(min(max(ms, FirstEraTime), LastEraTime)-FirstEraTime)<<narrowCounterBits
 	}
-	if k.passed { // the write may replace the stamps that outlivesExpiry needs, so the expiry ends here
-		k.keepShadowed()
-		*e, k.dirty = Expiry{Stamp: e.Stamp}, true
-		e.Stamp.Inc += Incarnation(LastEra) + 1 // above every carried form
-		return
-	}
-	eras := s.HLC.Era() - e.era()
-	e.Carried += eras
-	e.Stamp.Inc += Incarnation(eras)
-	k.dirty = true
+	return max(first, e.era().At(ms))
 }
 
-// countedAhead reports whether the time has gone back behind the summary. Its count may then lack fields that had expired.
-func (s *Summary) countedAhead(now HLC) bool {
-	return s.Latest.HLC.Era() < now.Era() && s.Kind == SubHashField && s.Latest.HLC.UnixMilli() >= now.UnixMilli()
+func (e EraID) lastStamp(ms int64) Stamp {
+	return Stamp{HLC: e.At(ms).EndOfMilli(), Node: math.MaxUint64, Inc: math.MaxUint64}
 }
 
-// countedAhead is true in an evaluation only if the time has gone back since the key was loaded, such as by another node.
-func (k *KeyState) countedAhead() bool {
-	for i := range k.Row.Summaries {
-		if k.Row.Summaries[i].countedAhead(k.now) {
-			return true
-		}
+// Next returns the era that follows e; false if none is left. Without mayNarrow, a wide era is followed by a wide era.
+func (e EraID) Next(mayNarrow bool) (EraID, bool) {
+	switch {
+	case e.Narrow() && (e + 1).Narrow():
+		return e + 1, true
+	case e.era() == LastEra:
+		return e, false
+	case e.Narrow() || mayNarrow:
+		return EraID(e.era()+1) << numberBits, true // wide below FirstNarrowEra
 	}
-	return false
+	return (e.era() + 1).ID(), true
 }
 
-// raiseLatest makes Latest cover an element that was counted at now, so that countedAhead is false until the time goes back.
-func (s *Summary) raiseLatest(e *ElementRow, now HLC) {
-	was := s.Latest.HLC
-	s.Latest = MaxOf(s.Latest, e.Stamp)
-	if e.Key != nil && expiryPassed(e.Key.Expiry.At, now) {
-		s.Latest = MaxOf(s.Latest, now.Era().lastStamp(e.Key.Expiry.At))
+// Left returns how many eras can follow e.
+func (e EraID) Left() int {
+	wide := max(FirstNarrowEra-1-int(e.era()), 0)
+	left := wide + (int(LastEra-e.era())-wide)*narrowEras
+	if e.Narrow() {
+		left += narrowEras - 1 - int(uint8(e))
 	}
-	if s.countedAhead(now) {
-		s.Latest = now.Era().lastStamp(0)
-	}
-	if era := s.Latest.HLC.Era(); era > was.Era() && s.Kind == SubHashField && was.UnixMilli() < now.UnixMilli() {
-		s.Latest = MaxOf(s.Latest, era.lastStamp(was.UnixMilli())) // the count still lacks the fields that had expired by then
-	}
+	return left
 }

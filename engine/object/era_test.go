@@ -24,9 +24,9 @@ func TestExpiryCoversLaterEras(t *testing.T) {
 		applyIn(&k, 0, 4000, changes[0])
 		applyIn(&k, 0, 4001, changes[1])
 		applyIn(&k, 1, 1000, changes[2])
-		applyIn(&k, LastEra, 500, changes[2])
+		applyIn(&k, FirstNarrowEra-1, 500, changes[2])
 		for ms, want := range map[int64]bool{5000: true, 5001: false} {
-			if k.Look(LastEra.At(ms)); k.Exists() != want {
+			if k.Look(Era(FirstNarrowEra - 1).At(ms)); k.Exists() != want {
 				t.Errorf("%s at %d: exists = %v", name, ms, !want)
 			}
 		}
@@ -63,17 +63,105 @@ func TestOutlivedExpiryStaysPassed(t *testing.T) {
 	}
 }
 
+// allEras returns the eras of a cluster that always takes the next one.
+func allEras() (eras []EraID) {
+	for era, ok := EraID(0), true; ok; era, ok = era.Next(true) {
+		eras = append(eras, era)
+	}
+	return eras
+}
+
+func TestEveryEraHoldsEveryTime(t *testing.T) {
+	eras, last := allEras(), HLC(0)
+	for i, era := range eras {
+		if era.Left() != len(eras)-1-i {
+			t.Fatalf("era %#x has %d successors, not %d", era, len(eras)-1-i, era.Left())
+		}
+		for _, ms := range []int64{FirstEraTime, 1_800_000_000_001, LastEraTime} {
+			h := era.At(ms)
+			end := h.EndOfMilli()
+			if h <= last || end.EraID() != era || end.UnixMilli() != ms || end-h != h.PerMilli()-1 || ms < LastEraTime && h.Add(1) != end+1 {
+				t.Fatalf("era %#x at %d: %v to %v, after %v", era, ms, Stamp{HLC: h}, Stamp{HLC: end}, Stamp{HLC: last})
+			}
+			last = end
+		}
+		if wide := era.Wide().At(FirstEraTime); era.Narrow() && (wide <= last || wide.Sub(last) <= 0 || wide.EraID() != era.Wide()) {
+			t.Fatalf("era %#x is not below its wide era", era)
+		}
+	}
+	if len(eras) <= 3653 {
+		t.Errorf("%d eras do not last for ten years of daily corrections", len(eras))
+	}
+}
+
+func TestReadingsOfFormat13KeepTheirMeaning(t *testing.T) {
+	for era := range LastEra + 1 {
+		stored := HLC(era)<<58 | FirstEraTime<<16 | 7
+		if stored.EraID() != era.ID() || stored.UnixMilli() != FirstEraTime || era.At(FirstEraTime)+7 != stored {
+			t.Errorf("era %d reads as %v", era, Stamp{HLC: stored})
+		}
+	}
+}
+
 func TestWindowsAscendAcrossEras(t *testing.T) {
 	const now = 1_700_000_000_000
 	for _, bits := range []uint8{4, 15, 17} {
-		for era := range LastEra {
-			if windowOf(stampIn(era, now), bits) >= windowOf(stampIn(era+1, now-1e6), bits) {
-				t.Errorf("windows of %d bits go back after era %d", bits, era)
+		for _, era := range allEras() {
+			later := []EraID{era.Wide()}
+			if next, ok := era.Next(true); ok {
+				later = append(later, next)
+			}
+			for _, next := range later {
+				if next > era && (bits > 16 || next.Narrow()) && windowOf(Stamp{HLC: era.At(now)}, bits) >= windowOf(Stamp{HLC: next.At(now - 1e6)}, bits) {
+					t.Fatalf("windows of %d bits go back from era %#x to %#x", bits, era, next)
+				}
 			}
 		}
 	}
-	if got := windowOf(stampIn(0, now), 17); got != now>>17 {
-		t.Errorf("the stored number of a window has changed to %d", got)
+	for _, era := range []Era{0, 40} {
+		if got := windowOf(stampIn(era, now), 17); got != uint32(era)<<25|now>>17 {
+			t.Errorf("the stored number of a window of era %d has changed to %d", era, got)
+		}
+	}
+}
+
+// A new member's time is 1970 until its first poll.
+func TestNoWindowHasEndedAtFirst(t *testing.T) {
+	if got := WindowEnd(HLCOf(1000), 17); got != 0 {
+		t.Errorf("a window has ended at %v", Stamp{HLC: got})
+	}
+}
+
+// Replicas may carry an expiry through different eras. The copy that covers the latest era must win.
+func TestExpiryIsCarriedThroughNarrowEras(t *testing.T) {
+	const now = 1_700_000_000_000
+	add := func(k *KeyState, era EraID) {
+		k.Look(era.At(now))
+		k.Apply(&Change{Add: true, Int: 1}, Stamp{HLC: era.At(now), Node: 1, Inc: 1})
+	}
+	var stepwise KeyState
+	applyIn(&stepwise, FirstNarrowEra-3, now, Change{Add: true, Int: 1, SetExpiry: true, ExpireAt: now + 5000})
+	original := stepwise.Row.AppendRow(nil)
+	for _, era := range allEras()[FirstNarrowEra-2:] {
+		before := stepwise.Row.Expiry
+		var direct, sent KeyState
+		if err := direct.Row.DecodeRow(original); err != nil {
+			t.Fatal(err)
+		}
+		add(&direct, era)
+		add(&stepwise, era)
+		row := stepwise.Row.AppendRow(nil)
+		if err := sent.Row.DecodeRow(row); err != nil || len(row) != stepwise.Row.EncodedLen() {
+			t.Fatalf("%d bytes, want %d: %v", len(row), stepwise.Row.EncodedLen(), err)
+		}
+		if got := sent.Row.Expiry; got != direct.Row.Expiry || !before.Stamp.Before(got.Stamp) {
+			t.Fatalf("era %#x: %+v after %+v, and %+v in one step", era, got, before, direct.Row.Expiry)
+		}
+		for ms, want := range map[int64]bool{now + 5000: true, now + 5001: false} {
+			if sent.Look(era.At(ms)); sent.Exists() != want {
+				t.Fatalf("era %#x at %d: exists = %v", era, ms, !want)
+			}
+		}
 	}
 }
 

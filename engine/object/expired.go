@@ -36,7 +36,7 @@ func tombstoneAt(at Stamp) ElementRow {
 func (k *KeyState) retireElement(sub []byte) {
 	if i, ok := k.FindElement(sub); ok {
 		written := k.Elements[i].Row.Stamp.HLC
-		tombstone := tombstoneAt(written.Era().lastStamp(written.UnixMilli()))
+		tombstone := tombstoneAt(written.EraID().lastStamp(written.UnixMilli()))
 		_, _ = k.MergeElement(sub, &tombstone) // it cannot fail: see endElementExpiry
 	}
 }

@@ -29,8 +29,10 @@ type Value struct {
 type Expiry struct {
 	Stamp Stamp
 	At    int64
-	// Carried is by how many eras later writes have carried the expiry beyond the era of its stamp. It was added to Stamp.Inc too.
+	// Carried is by how many wide eras later writes have carried the expiry beyond the era of its stamp. It was added to Stamp.Inc too.
 	Carried Era
+	// CarriedTo takes the place of Carried once the expiry has met a narrow era. It is the era of the latest write that carried it.
+	CarriedTo EraID
 }
 
 // Total is what one counter entry of one node has added up to. Its name is the stamp of its first increment (its birth),

@@ -5,8 +5,8 @@ import (
 	"fmt"
 )
 
-// HLC is a hybrid logical clock reading (Kulkarni et al., "Logical Physical Clocks", 2014): an Era of 6 bits, 42 bits of
-// milliseconds since the Unix epoch, and a 16-bit counter.
+// HLC is a hybrid logical clock reading (Kulkarni et al., "Logical Physical Clocks", 2014): an era, a time in
+// milliseconds and a counter. EraID draws the bits.
 type HLC uint64
 
 const hlcCounterBits = 16
@@ -14,13 +14,14 @@ const hlcCounterBits = 16
 // MaxMillis is the greatest result of HLC.Millis. As ms since the Unix epoch, it is in the year 10889.
 const MaxMillis = 1<<48 - 1
 
-// HLCOf returns the first reading of millisecond ms.
+// HLCOf returns the first reading whose Millis is ms. In the first era, that is a time since the Unix epoch.
 func HLCOf(ms int64) HLC { return HLC(clampMillis(ms)) << hlcCounterBits }
 
-// LastOf returns the last reading of millisecond ms.
+// LastOf returns the last reading whose Millis is ms.
 func LastOf(ms int64) HLC { return HLC(clampMillis(ms))<<hlcCounterBits | (1<<hlcCounterBits - 1) }
 
-// Millis returns the reading without its counter, for arithmetic with HLCOf. It includes the era: UnixMilli returns the time.
+// Millis returns the reading's first 48 bits, which include its era. Their unit is 1 ms in a wide era and 128 ms in a narrow era.
+// So use UnixMilli for the time, and Add and Sub for durations.
 func (h HLC) Millis() int64 { return int64(h >> hlcCounterBits) }
 
 func clampMillis(ms int64) uint64 { return uint64(min(max(ms, 0), MaxMillis)) }
@@ -66,7 +67,10 @@ func (s Stamp) Tick(n int) Stamp {
 
 // String formats s for people: ms.counter@node/incarnation. An era above 0 comes first, with a slash.
 func (s Stamp) String() string {
-	text := fmt.Sprintf("%d.%d@%016x/%x", s.HLC.UnixMilli(), uint16(s.HLC), uint64(s.Node), uint64(s.Inc))
+	text := fmt.Sprintf("%d.%d@%016x/%x", s.HLC.UnixMilli(), s.HLC%s.HLC.PerMilli(), uint64(s.Node), uint64(s.Inc))
+	if s.HLC.narrow() {
+		return fmt.Sprintf("%d.%d/%s", s.HLC.Era(), uint8(s.HLC.EraID()), text)
+	}
 	if era := s.HLC.Era(); era > 0 {
 		return fmt.Sprintf("%d/%s", era, text)
 	}

@@ -31,7 +31,7 @@ type Summary struct {
 // at returns the time that Count is of.
 func (s *Summary) at(now HLC) HLC {
 	if expiryPassed(s.Expires, now) {
-		return now.Era().At(s.Expires)
+		return now.EraID().At(s.Expires)
 	}
 	return now
 }

@@ -58,7 +58,7 @@ func TestSummaryIsAWalk(t *testing.T) {
 			case 0: // a DEL, perhaps one that comes late
 				durable = MaxOf(durable, stamp())
 			case 1:
-				expiry = Era(0).lastStamp(stamp().HLC.Millis())
+				expiry = EraID(0).lastStamp(stamp().HLC.Millis())
 			case 2: // a PERSIST that comes late
 				expiry = Stamp{}
 			}
@@ -113,10 +113,10 @@ func TestSummaryKnowsTheCommonCases(t *testing.T) {
 	want("two elements", Stamp{}, 2)
 	want("an old DEL that comes late", at(5), 2)
 	want("deleted", at(12), 0)
-	want("expired", Era(0).lastStamp(11), 0)
-	s, _ = s.Under(Era(0).lastStamp(11))
+	want("expired", EraID(0).lastStamp(11), 0)
+	s, _ = s.Under(EraID(0).lastStamp(11))
 	put(20)
-	want("filled again after it expired", Era(0).lastStamp(11), 1)
+	want("filled again after it expired", EraID(0).lastStamp(11), 1)
 	if _, ok := s.Under(Stamp{}); ok {
 		t.Error("a lifted expiry brings elements back, and the summary does not notice")
 	}

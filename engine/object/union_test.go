@@ -86,7 +86,7 @@ func TestAnOlderUnionVersionChangesEveryHash(t *testing.T) {
 	if !e.Dirty() || digest == k.Digest(*k.Secret) || sum == k.Sum() || bytes.Equal(canonical, e.Row.AppendCanonical(nil)) {
 		t.Error("the new bits went unnoticed")
 	}
-	if got, _ := e.Row.Shown(sub[0], Era(0).lastStamp(2), HLCOf(4)); !bytes.Equal(got, []byte{1}) {
+	if got, _ := e.Row.Shown(sub[0], EraID(0).lastStamp(2), HLCOf(4)); !bytes.Equal(got, []byte{1}) {
 		t.Errorf("an expiry between the versions leaves %x", got)
 	}
 	k.Apply(&Change{SetElement: true, Sub: sub, Bytes: []byte{7}}, unionStamp(4))

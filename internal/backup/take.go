@@ -15,7 +15,9 @@ import (
 
 	"github.com/rondokv/rondo/cluster/founding"
 	"github.com/rondokv/rondo/cluster/member"
+	"github.com/rondokv/rondo/cluster/wire"
 	"github.com/rondokv/rondo/engine"
+	"github.com/rondokv/rondo/engine/object"
 	"github.com/rondokv/rondo/internal/statefile"
 )
 
@@ -73,7 +75,7 @@ func (t *Taking) Take(ctx context.Context, store *engine.Store, copied func(*fou
 			return nil, err
 		}
 	}
-	m = &Manifest{Version: manifestVersion, Name: t.Name, Program: t.Program, Began: time.Now().UTC()}
+	m = &Manifest{Name: t.Name, Program: t.Program, Began: time.Now().UTC()}
 	m.Node, _, m.Secret = store.Identity()
 	ring, err := member.RingOf(store)
 	if err != nil {
@@ -94,6 +96,9 @@ func (t *Taking) Take(ctx context.Context, store *engine.Store, copied func(*fou
 		return nil, err
 	}
 	copied(ring)
+	if m.Version, err = versionOf(store, m.Ceiling.Era()); err != nil {
+		return nil, err
+	}
 	known := new(checksums)
 	if t.Staged {
 		known = readChecksums(t.Dir, m.Node)
@@ -110,6 +115,16 @@ func (t *Taking) Take(ctx context.Context, store *engine.Store, copied func(*fou
 		return nil, err
 	}
 	return m, m.Write(dir)
+}
+
+// versionOf returns the manifest version of a store's finished copy. Members of release 0.6 must read the backups of an unfinished upgrade.
+// A node without peers records no level, but may have begun a narrow era.
+func versionOf(store member.Store, era object.Era) (int, error) {
+	level, err := member.FeatureLevelOf(store)
+	if level == wire.FeatureLevel6 || era < object.FirstNarrowEra {
+		return versionOf06, err
+	}
+	return manifestVersion, err
 }
 
 // makeDir returns the new, empty directory of the backup.

@@ -14,7 +14,6 @@ import (
 	"github.com/rondokv/rondo/cluster/maintain"
 	"github.com/rondokv/rondo/cluster/member"
 	"github.com/rondokv/rondo/engine"
-	"github.com/rondokv/rondo/engine/object"
 	"github.com/rondokv/rondo/internal/admin/adminapi"
 	"github.com/rondokv/rondo/server"
 )
@@ -105,7 +104,8 @@ func (n *Node) ownFigures() []figure {
 func clockFigures(t hlc.Times) []figure {
 	return []figure{
 		figureOf("offset_seconds", "How far this machine's clock is ahead of the cluster's time; negative if it is behind.", float64(t.WallAhead())/1000),
-		figureOf("corrections_left", "How often the cluster's time can still be set back by more than 5 s.", int(object.LastEra-t.Era)),
+		figureOf("corrections_left", "How often the cluster's time can still be set back by more than 0.5 s.", t.EraID.Left()),
+		figureOf("confirmed", "1 if a majority of the members has confirmed this node's time.", b2i(t.Confirmed)),
 	}
 }
 

@@ -5,14 +5,12 @@ import "github.com/rondokv/rondo/engine/object"
 // Scripts name things by the microseconds of TIME, so each script takes its own reading of the hybrid clock. That clock has milliseconds and
 // a counter, and the counter stands for the microseconds. Every message carries the clock, so the readings also ascend from node to node.
 
-const (
-	ticksPerMilli = 1 << 16
-	// ticksPerMicro is how far two readings must be apart to show different microseconds.
-	ticksPerMicro = ticksPerMilli/1000 + 1
-	// maxOvertakes is how often a script takes a new time because another write came first. A new time can give new names to elements,
-	// which the replicas must be asked for. Without a limit, a script on a busy key might never end. At the limit its time is still unique.
-	maxOvertakes = 4
-)
+// maxOvertakes is how often a script takes a new time because another write came first. A new time can give new names to elements,
+// which the replicas must be asked for. Without a limit, a script on a busy key might never end. At the limit its time is still unique.
+const maxOvertakes = 4
+
+// ticksPerMicro returns how far two readings must be apart to show different microseconds.
+func ticksPerMicro(near object.HLC) int { return int(near.PerMilli()/1000) + 1 }
 
 // scriptTime is the TIME of one script. Later evaluations keep it for as long as it is in order.
 type scriptTime struct {
@@ -29,7 +27,8 @@ func (t *scriptTime) micros(s *Steps, services *Services) int64 {
 		t.choose(s, services)
 		t.shown, s.latest = true, max(s.latest, t.reading)
 	}
-	return t.reading.UnixMilli()*1000 + int64(t.reading%ticksPerMilli)*1000/ticksPerMilli
+	perMilli := t.reading.PerMilli()
+	return t.reading.UnixMilli()*1000 + int64(t.reading%perMilli*1000/perMilli)
 }
 
 // choose takes a new reading, unless that of an earlier evaluation still serves.
@@ -49,6 +48,6 @@ func (t *scriptTime) choose(s *Steps, services *Services) {
 	}
 	t.reading, t.under, t.ordered = s.in.Stamp.HLC, s.Now(), ordered
 	if services != nil && services.SkipClock != nil {
-		t.reading = services.SkipClock(t.reading, ticksPerMicro)
+		t.reading = services.SkipClock(t.reading, ticksPerMicro(t.reading))
 	}
 }

@@ -37,7 +37,7 @@ func (w *Watched) changed(k *object.KeyState) bool {
 		return began != beganAlone // the node has left a cluster, and has dropped its tombstones
 	}
 	// A flush or a purge may have removed the traces of a write.
-	return lastTrace(k) > seen || k.Database.HLC > seen || k.Forgotten > max(seen, object.HLCOf(max(began.Millis()-maxSkewMillis, 0)))
+	return lastTrace(k) > seen || k.Database.HLC > seen || k.Forgotten > max(seen, began.Add(-maxSkewMillis))
 }
 
 const (

@@ -188,7 +188,7 @@ func (m *Machine) passLimit(a dynamo.Attempt) bool {
 
 // untilPast returns how long the rows of a forwarded write may still take to reach a replica.
 func (m *Machine) untilPast(a dynamo.Attempt) dynamo.Time {
-	return max(dynamo.Time(a.Limit.Millis()-m.view.Clock().Millis())+receiptDelay/dynamo.Millisecond, 0) * dynamo.Millisecond
+	return max(dynamo.Time(a.Limit.Sub(m.view.Clock()))+receiptDelay/dynamo.Millisecond, 0) * dynamo.Millisecond
 }
 
 // replicas returns how many replicas of the call's slot seem to be alive, and how many there are.

@@ -8,25 +8,6 @@ import (
 	"github.com/rondokv/rondo/engine/object"
 )
 
-func TestOnePeerConfirmsNoStep(t *testing.T) {
-	wall, monotonic := time.UnixMilli(1_700_000_000_000), func() time.Duration { return 0 }
-	clock := hlc.New(hlc.Options{
-		Now: func() time.Time { return wall }, Monotonic: monotonic, Steering: &hlc.Steering{Alone: func() bool { return false }},
-	})
-	a := NewAgreement(clock, monotonic, false)
-	a.Decide(5, []Answer{{Vote: a.Vote()}, {Vote: a.Vote()}})
-	if !a.Vote().Confirmed {
-		t.Fatal("a majority has not confirmed the time")
-	}
-	wall = wall.Add(time.Hour)
-	if err := clock.Observe(object.HLCOf(wall.UnixMilli())); err != nil {
-		t.Fatal(err)
-	}
-	if a.Vote().Confirmed {
-		t.Error("two fast clocks of five have confirmed each other")
-	}
-}
-
 // A difference of 250.5 ms reads as 250 or as 251, depending on when the node looks.
 func TestStepAtTheToleranceIsTaken(t *testing.T) {
 	var elapsed, step time.Duration
@@ -35,9 +16,9 @@ func TestStepAtTheToleranceIsTaken(t *testing.T) {
 		Now:       func() time.Time { return time.UnixMilli(1_700_000_000_000).Add(elapsed + step) },
 		Monotonic: monotonic, Steering: &hlc.Steering{Alone: func() bool { return false }},
 	})
-	a := NewAgreement(clock, monotonic, false)
+	a := NewAgreement(clock, monotonic)
 	for _, step = range []time.Duration{0, 250500 * time.Microsecond} {
-		if elapsed += maxPause; a.Due() {
+		if elapsed += pause; a.Due() {
 			a.Decide(3, []Answer{{Vote: a.Vote(), Asked: elapsed, Received: elapsed}})
 		}
 	}
@@ -46,7 +27,7 @@ func TestStepAtTheToleranceIsTaken(t *testing.T) {
 	if after := clock.Physical(); after < before {
 		t.Errorf("the present went back by %d ms", before.Millis()-after.Millis())
 	}
-	if elapsed += maxPause; a.Due() {
+	if elapsed += pause; a.Due() {
 		t.Error("the node still polls")
 	}
 }
@@ -58,13 +39,48 @@ func TestSlowStartStillWaitsForPeers(t *testing.T) {
 		Now: func() time.Time { return stopped.Add(8*time.Hour + elapsed) }, Ceiling: object.HLCOf(stopped.UnixMilli()),
 		Monotonic: monotonic, Steering: &hlc.Steering{Alone: func() bool { return false }},
 	})
-	a := NewAgreement(clock, monotonic, false)
+	a := NewAgreement(clock, monotonic)
+	a.Need()
 	for _, guesses := range []bool{false, true} {
 		if elapsed += StartPatience; a.Due() {
 			a.Decide(3, nil)
 		}
-		if a.Guessed() != guesses {
-			t.Errorf("after %v, the node has taken its wall clock: %t", elapsed, a.Guessed())
+		if now := clock.Times(); a.Ready() != guesses || (now.Present == now.Wall) != guesses || now.Confirmed {
+			t.Errorf("after %v, the node has %+v; ready: %t", elapsed, now, a.Ready())
 		}
+	}
+}
+
+// A node with a fast clock has guessed its peer's time. A lost answer must not take it back to its own clock, and use an era afterwards.
+func TestLostAnswerChangesNoGuess(t *testing.T) {
+	const right = 1_700_000_000_000
+	var elapsed time.Duration
+	ahead, monotonic := time.Hour, func() time.Duration { return elapsed }
+	clock := hlc.New(hlc.Options{
+		Now:       func() time.Time { return time.UnixMilli(right).Add(elapsed + ahead) },
+		Monotonic: monotonic, Steering: &hlc.Steering{Alone: func() bool { return false }},
+	})
+	a := NewAgreement(clock, monotonic)
+	a.Need()
+	poll := func(answered bool) time.Duration {
+		elapsed += StartPatience
+		var answers []Answer
+		if answered {
+			answers = append(answers, Answer{Vote: Vote{Wall: right + elapsed.Milliseconds()}, Asked: elapsed, Received: elapsed})
+		}
+		if a.Due() {
+			a.Decide(3, answers)
+		}
+		return time.Duration(clock.Times().Present-right)*time.Millisecond - elapsed
+	}
+	poll(true)
+	for _, answered := range []bool{true, false, true} {
+		if lead := poll(answered); lead != 0 {
+			t.Fatalf("answered: %t; the node is %v ahead", answered, lead)
+		}
+	}
+	ahead = time.Minute
+	if lead := poll(false); lead != ahead {
+		t.Errorf("after a step of its own clock, the node is %v ahead", lead)
 	}
 }

@@ -20,28 +20,30 @@ type Keeper struct {
 	ready chan struct{}
 
 	// What was last logged; used by Run only:
-	era   object.Era
-	wrong bool
+	era            object.EraID
+	wrong, guessed bool
 
 	mu        sync.Mutex
 	agreement *Agreement
 }
 
 // New returns the keeper of a view's clock, and registers its question. stored is the era in which the node stopped.
-func New(v *view.View, asks *ask.Exchange, stored object.Era, log *slog.Logger) *Keeper {
+func New(v *view.View, asks *ask.Exchange, stored object.EraID, log *slog.Logger) *Keeper {
 	k := &Keeper{view: v, asks: asks, log: log, ready: make(chan struct{}), era: stored}
-	k.agreement = NewAgreement(v.Clock, k.now, v.Alone())
+	k.agreement = NewAgreement(v.Clock, k.now)
 	asks.HandleInline(ask.Clock, k.answer)
 	return k
 }
 
 func (k *Keeper) now() time.Duration { return time.Duration(k.view.Time()) }
 
-// Ready is closed when Agreement.Ready turns true.
-func (k *Keeper) Ready() <-chan struct{} { return k.ready }
-
-// Confirmed reports whether a poll has confirmed the node's present.
-func (k *Keeper) Confirmed() bool { return locked(k, (*Agreement).Vote).Confirmed }
+// Need is Agreement.Need. Its result is closed when Agreement.Ready turns true, or Run has ended.
+func (k *Keeper) Need() <-chan struct{} {
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	k.agreement.Need()
+	return k.ready
+}
 
 func locked[T any](k *Keeper, method func(*Agreement) T) T {
 	k.mu.Lock()
@@ -51,7 +53,9 @@ func locked[T any](k *Keeper, method func(*Agreement) T) T {
 
 func (k *Keeper) answer(from object.NodeID, h wire.Header, body []byte) {
 	k.mu.Lock()
-	k.agreement.Hear(decodeVote(body, h.HLC))
+	if v, ok := decodeVote(body); ok {
+		k.agreement.Hear(v)
+	}
 	vote := k.agreement.Vote()
 	k.mu.Unlock()
 	k.asks.Reply(from, h, wire.StatusOK, vote.encode())
@@ -60,6 +64,7 @@ func (k *Keeper) answer(from object.NodeID, h wire.Header, body []byte) {
 // Run polls whenever that is due, until ctx ends.
 func (k *Keeper) Run(ctx context.Context) {
 	setReady := sync.OnceFunc(func() { close(k.ready) })
+	defer setReady()
 	tick := time.NewTicker(Interval)
 	defer tick.Stop()
 	for {
@@ -73,12 +78,18 @@ func (k *Keeper) Run(ctx context.Context) {
 		case <-tick.C:
 		}
 		if locked(k, (*Agreement).Due) {
-			others := k.view.Others()
-			answers := k.poll(ctx, others)
-			k.mu.Lock()
-			k.agreement.Decide(len(others)+1, answers)
-			k.mu.Unlock()
+			k.decide(ctx)
 		}
+	}
+}
+
+func (k *Keeper) decide(ctx context.Context) {
+	others := k.view.Others()
+	answers := k.poll(ctx, others)
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	if moved := k.agreement.Decide(len(others)+1, answers); moved {
+		k.view.ForgetRefusals() // they were judged by a wrong time
 	}
 }
 
@@ -90,11 +101,12 @@ func (k *Keeper) poll(ctx context.Context, others []object.NodeID) (answers []An
 	question, asked := locked(k, (*Agreement).Vote).encode(), k.now()
 	for _, to := range others {
 		id := k.asks.Expect(0, func(m *wire.Answer) {
-			if m.Status != wire.StatusOK || m.Asker != k.view.Inc {
+			vote, ok := decodeVote(m.Body)
+			if !ok || m.Status != wire.StatusOK || m.Asker != k.view.Inc {
 				arrived <- nil
 				return
 			}
-			arrived <- &Answer{Vote: decodeVote(m.Body, m.HLC), Asked: asked, Received: k.now()}
+			arrived <- &Answer{Vote: vote, Asked: asked, Received: k.now()}
 		})
 		defer k.asks.Forget(id)
 		sent := k.asks.Send(to, id, ask.Clock, question, AnswerWithin)
@@ -117,8 +129,15 @@ func (k *Keeper) poll(ctx context.Context, others []object.NodeID) (answers []An
 
 func (k *Keeper) logChanges() {
 	t := k.view.Clock.Times()
-	if t.Era != k.era {
-		k.log.Warn("the time was set back", "corrections_left", int(object.LastEra-t.Era))
+	if t.EraID != k.era {
+		k.log.Warn("the time was set back", "corrections_left", t.EraID.Left())
+	}
+	switch {
+	case !t.Confirmed && !k.guessed:
+		k.log.Warn("no majority of the members has confirmed the time, so this node serves only the levels below QUORUM",
+			"next", "start more members, and run NTP on all nodes")
+	case t.Confirmed && k.guessed:
+		k.log.Info("a majority of the members has confirmed the time")
 	}
 	wrong := !k.view.Clock.Agree(t.WallAhead(), 0)
 	switch {
@@ -128,5 +147,5 @@ func (k *Keeper) logChanges() {
 	case !wrong && k.wrong:
 		k.log.Info("this machine's clock agrees with the cluster's time again")
 	}
-	k.era, k.wrong = t.Era, wrong
+	k.era, k.wrong, k.guessed = t.EraID, wrong, !t.Confirmed
 }

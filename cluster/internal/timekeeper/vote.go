@@ -1,10 +1,12 @@
 package timekeeper
 
 import (
+	"cmp"
 	"encoding/binary"
 	"slices"
 	"time"
 
+	"github.com/rondokv/rondo/cluster/hlc"
 	"github.com/rondokv/rondo/cluster/quorum"
 	"github.com/rondokv/rondo/engine/object"
 )
@@ -12,30 +14,38 @@ import (
 // Vote is a member's opinion of the time, in ms since the Unix epoch.
 type Vote struct {
 	Wall, Present int64
-	Era           object.Era
-	Confirmed     bool // a poll has confirmed Present
+	Era           object.EraID
+	Confirmed     bool // a majority has confirmed Present
 }
 
-const voteLen = 8 + 8 + 1 + 1
+func voteAt(t hlc.Times) Vote {
+	return Vote{Wall: t.Wall, Present: t.Present, Era: t.EraID, Confirmed: t.Confirmed}
+}
+
+// A vote is Wall, Present, the object.Era, Confirmed and the EraID. Release 0.6 neither sends nor reads the EraID.
+const voteLenOf06, voteLen = 8 + 8 + 1 + 1, voteLenOf06 + 2
 
 func (v Vote) encode() []byte {
 	b := binary.BigEndian.AppendUint64(make([]byte, 0, voteLen), uint64(v.Wall))
-	b = append(binary.BigEndian.AppendUint64(b, uint64(v.Present)), byte(v.Era), 0)
+	b = append(binary.BigEndian.AppendUint64(b, uint64(v.Present)), byte(v.Era.At(0).Era()), 0)
 	if v.Confirmed {
-		b[voteLen-1] = 1
+		b[voteLenOf06-1] = 1
 	}
-	return b
+	return binary.BigEndian.AppendUint16(b, uint16(v.Era))
 }
 
-// decodeVote returns the vote in the body of a message. A member of release 0.5 sends no vote, so the message's reading stands for it.
-func decodeVote(body []byte, reading object.HLC) Vote {
-	if len(body) < voteLen {
-		return Vote{Wall: reading.Millis(), Present: reading.Millis()}
+func decodeVote(body []byte) (v Vote, ok bool) {
+	if len(body) < voteLenOf06 {
+		return v, false
 	}
-	return Vote{
+	v = Vote{
 		Wall: int64(binary.BigEndian.Uint64(body)), Present: int64(binary.BigEndian.Uint64(body[8:])),
-		Era: min(object.Era(body[16]), object.LastEra), Confirmed: body[17] != 0,
+		Era: min(object.Era(body[16]), object.LastEra).ID(), Confirmed: body[17] != 0,
 	}
+	if len(body) >= voteLen {
+		v.Era = object.EraID(binary.BigEndian.Uint16(body[voteLenOf06:])).At(0).EraID()
+	}
+	return v, true
 }
 
 // Answer is a vote that was cast between two readings of the asking node's monotonic clock.
@@ -44,35 +54,91 @@ type Answer struct {
 	Asked, Received time.Duration
 }
 
-// at advances the vote to now. Its exact age is unknown, so it takes the age that agrees best with the own vote.
+// at advances the vote to now. Its exact age is unknown, so it takes the age that moves the own present least. Only a wall clock that
+// cannot be at that present may be at the own wall clock.
 func (a Answer) at(now time.Duration, own Vote) Vote {
 	youngest, oldest := (now - a.Received).Milliseconds(), (now - a.Asked).Milliseconds()
-	a.Wall = clamp(own.Wall, a.Wall+youngest, a.Wall+oldest)
-	a.Present = clamp(own.Present, a.Present+youngest, a.Present+oldest)
+	nearest := func(to, cast int64) int64 { return clamp(to, cast+youngest, cast+oldest) }
+	wall := nearest(own.Present, a.Wall)
+	if wall != own.Present && nearest(own.Wall, a.Wall) == own.Wall {
+		wall = own.Wall
+	}
+	a.Wall, a.Present = wall, nearest(own.Present, a.Present)
 	return a.Vote
 }
 
-// verdict returns the time of a cluster; false if the votes do not decide it. The first vote is the own vote.
-func verdict(votes []Vote, members int) (ms int64, decided bool) {
-	confirmed := slices.ContainsFunc(votes, func(v Vote) bool { return v.Confirmed })
-	var walls, presents []int64
+// verdict returns the time that the votes show in a cluster of so many members. Unless it is Confirmed, it is a guess.
+// Wall clocks that differ by at most near ms confirm each other.
+func verdict(votes []Vote, members int, near int64) (t hlc.Target) {
+	earliest, latest := slices.MinFunc(votes, byPresent).Present, slices.MaxFunc(votes, byPresent).Present
 	for _, v := range votes {
-		walls = append(walls, v.Wall)
-		if v.Confirmed == confirmed {
-			presents = append(presents, v.Present)
+		t.Era = max(t.Era, v.Era)
+	}
+	if t.Time, t.Confirmed = confirmedPresent(votes); t.Confirmed {
+		latest = t.Time
+	}
+	walls := wallsOf(votes, t.Era, latest)
+	voters := max(members, len(votes)) - (len(votes) - len(walls))
+	majority := quorum.Majority(voters)
+	hasMajority := len(walls) >= majority
+	if !hasMajority {
+		majority = quorum.Majority(len(walls))
+	}
+	middle := walls[len(walls)-majority : majority] // a majority has reached the first, and a majority has not passed the last
+	first, last := middle[0], middle[len(middle)-1]
+
+	if t.Confirmed {
+		if hasMajority {
+			t.Time = clamp(t.Time, first, last)
+		}
+		return t
+	}
+	i, _ := slices.BinarySearch(middle, earliest-near) // a clock that is behind the time at which the nodes stopped is probably wrong
+	t.Time = middle[min(i, len(middle)-1)]
+	t.Confirmed = hasMajority && (last-first <= near && slices.ContainsFunc(votes, Vote.isSet) || len(walls) == voters)
+	return t
+}
+
+// confirmedPresent returns the median of the confirmed presents that have seen the latest correction; false if there is none.
+func confirmedPresent(votes []Vote) (int64, bool) {
+	var confirmed []Vote
+	var era object.EraID
+	for _, v := range votes {
+		if v.Confirmed && v.Era > era {
+			confirmed, era = nil, v.Era
+		}
+		if v.Confirmed && v.Era == era {
+			confirmed = append(confirmed, v)
+		}
+	}
+	if confirmed == nil {
+		return 0, false
+	}
+	slices.SortFunc(confirmed, byPresent)
+	earlier, later := confirmed[(len(confirmed)-1)/2], confirmed[len(confirmed)/2]
+	// The earlier of two times expires no key early. But a present stands still while its machine sleeps, which its wall clock shows.
+	return clamp(earlier.Wall, earlier.Present, later.Present), true
+}
+
+func byPresent(a, b Vote) int { return cmp.Compare(a.Present, b.Present) }
+
+func (v Vote) isSet() bool { return object.FirstEraTime <= v.Wall && v.Wall <= object.LastEraTime }
+
+// wallsOf returns the sorted wall clocks that vote. A clock that was never set abstains. Where the time cannot go back, because no clock is
+// set or no era is left, a clock counts at least as the present.
+func wallsOf(votes []Vote, era object.EraID, present int64) (walls []int64) {
+	someSet := slices.ContainsFunc(votes, Vote.isSet)
+	for _, v := range votes {
+		switch {
+		case someSet && !v.isSet():
+		case someSet && era.Left() > 0:
+			walls = append(walls, v.Wall)
+		default:
+			walls = append(walls, max(v.Wall, present))
 		}
 	}
 	slices.Sort(walls)
-	slices.Sort(presents)
-	present := presents[(len(presents)-1)/2] // the earlier of two times expires no key early
-	if !confirmed {
-		present = presents[0] // most of those who answer may still be a minority with fast clocks
-	}
-	majority := quorum.Majority(max(members, len(votes)))
-	if len(votes) < majority {
-		return present, confirmed && !votes[0].Confirmed
-	}
-	return clamp(present, walls[len(walls)-majority], walls[majority-1]), true
+	return walls
 }
 
 func clamp(x, least, most int64) int64 { return min(max(x, least), most) }

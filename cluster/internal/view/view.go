@@ -190,6 +190,9 @@ func (v *View) RefuseClock(id object.NodeID) {
 	}
 }
 
+// ForgetRefusals makes the members reachable whose clocks were refused.
+func (v *View) ForgetRefusals() { v.refused.Store(nil) }
+
 // refusedWithin reports whether a node's clock was refused within the last span. It reads the time only if that clock was ever refused.
 func (v *View) refusedWithin(id object.NodeID, span time.Duration) bool {
 	nodes := v.refused.Load()

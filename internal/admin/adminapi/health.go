@@ -51,13 +51,13 @@ func Judge(p *Ring) Health {
 			"If this lasts, stop this node, empty its directory, and start it with --join.")
 		return j.Health
 	}
-	j.ownTime()
 	j.localQuorums()
 	j.quorum()
 	j.writes(p.Members)
 	j.replacements()
 	j.sickMembers()
 	j.absentMembers()
+	j.guessedTimes()
 	j.liveMembers(p.Members)
 	j.copies()
 	if j.Verdict == Healthy {
@@ -141,7 +141,7 @@ func (j *judgement) absence(m *Member) (why, next string) {
 	case "":
 	case DoubtClock:
 		return "its clock is too far ahead",
-			"Correct the clock of %s if it is still wrong. If some nodes run release 0.5, upgrade them all. Then wait for the ring: " + runWait
+			"Correct the clock of %s if it is still wrong. Then wait for the ring: " + runWait
 	case "foreign":
 		return "it was left behind when the ring was recovered", "Stop %s, empty its directory, and start it with --join."
 	case "flapping":
@@ -238,18 +238,42 @@ func (j *judgement) copies() {
 	}
 }
 
-// ownTime finds a time that only the end of the upgrade can correct. It comes first, because the peers then refuse this node and seem faulty.
-func (j *judgement) ownTime() {
-	if ahead := time.Duration(j.p.TimeAheadMs) * time.Millisecond; ahead > 0 {
-		j.find(Degraded, fmt.Sprintf("This node's time is %v ahead, and cannot be set back while a member runs release 0.5.", ahead.Round(time.Second)),
-			"Upgrade all members, and send clients to other nodes meanwhile. Then wait for the ring: "+runWait)
+// fewCorrections is from how few corrections on the status warns.
+const fewCorrections = 32
+
+// corrections reports that the time cannot be set back much more often, and whether it is ahead for that reason.
+func (j *judgement) corrections(members []Member) (stuck bool) {
+	const lift = "Take a backup, and load it into a new cluster: rondo backup restore-keys"
+	left := j.p.CorrectionsLeft
+	slow := where(members, func(m *Member) bool { return m.ClockAheadMs < 0 })
+	switch {
+	case left == nil || *left >= fewCorrections:
+	case *left == 0 && 2*len(slow) > len(members):
+		ahead := (time.Duration(-slow[0].ClockAheadMs) * time.Millisecond).Round(time.Second)
+		j.find(Degraded, fmt.Sprintf("The time is %v ahead of the clocks, so keys expire early. It was set back so often that no correction is left.", ahead), lift)
+		return true
+	default:
+		j.find(Healthy, fmt.Sprintf("The time can be set back only %d more times.", *left), lift)
+	}
+	return false
+}
+
+// guessedTimes names the members that refuse QUORUM because their time is unconfirmed.
+func (j *judgement) guessedTimes() {
+	if some := where(j.p.Members, func(m *Member) bool { return m.TimeUnconfirmed }); len(some) > 0 {
+		verdict := Degraded
+		if len(some) == len(where(j.p.Members, func(m *Member) bool { return m.Alive })) {
+			verdict = NoQuorum
+		}
+		j.find(verdict, j.subject(some, "refuses", "refuse")+" QUORUM until a majority of the members has confirmed the time.",
+			"Start the members that are down, and run NTP on all nodes. Then wait for the ring: "+runWait)
 	}
 }
 
 // clocks names the members whose clocks are wrong. They serve with the cluster's time, so the ring stays healthy.
 func (j *judgement) clocks(members []Member) {
 	some := where(members, func(m *Member) bool { return m.ClockAheadMs != 0 })
-	if len(some) == 0 {
+	if stuck := j.corrections(members); stuck || len(some) == 0 {
 		return
 	}
 	ahead, direction := time.Duration(some[0].ClockAheadMs)*time.Millisecond, "ahead of"

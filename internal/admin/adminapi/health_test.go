@@ -81,8 +81,17 @@ func TestJudge(t *testing.T) {
 		"voters are lost": {ringOf(5, 4, 5), func(p *Ring) { p.Voters = []string{"id1", "id4", "id5"} },
 			Degraded, false, "cannot change", "recover --help. Then wait: " + runWait},
 
-		"a store that is ahead": {ringOf(3, 2, 3), func(p *Ring) { p.TimeAheadMs = 60_001 },
-			NoQuorum, false, "time is 1m0s ahead", "meanwhile. Then wait for the ring: " + runWait},
+		"a guessed time": {ringOf(3), func(p *Ring) { p.Members[1].TimeUnconfirmed = true }, Degraded, false, "n2 (h:2) refuses QUORUM", "NTP on all nodes. Then wait for the ring: " + runWait},
+		"only guesses": {ringOf(5, 4, 5), func(p *Ring) {
+			for i := range 3 {
+				p.Members[i].TimeUnconfirmed = true
+			}
+		}, NoQuorum, false, "refuse QUORUM", runWait},
+		"few corrections": {ringOf(3), func(p *Ring) { p.CorrectionsLeft = new(3) }, Healthy, true, "only 3 more times", "restore-keys"},
+		"no correction": {ringOf(3), func(p *Ring) {
+			p.CorrectionsLeft, p.Members[0].ClockAheadMs, p.Members[1].ClockAheadMs = new(0), -60_001, -60_001
+		},
+			Degraded, false, "time is 1m0s ahead of the clocks", "restore-keys"},
 
 		"a move":       {ringOf(4), func(p *Ring) { p.Stage, p.Moving, p.Wait = "copying", 1, "waits for id4" }, Healthy, false, "under way: stage copying, 1 partition.", runWatch},
 		"a stuck move": {ringOf(4, 4), func(p *Ring) { p.Stage, p.Wait = "copying", "waits for id4" }, Degraded, false, "stuck: it waits for n4. You can cancel", runWait},

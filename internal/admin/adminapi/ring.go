@@ -99,8 +99,8 @@ type Ring struct {
 	NeedsLocalQuorum bool           `json:"needs_local_quorum,omitempty"`              // a default level or a prefix rule is LOCAL_QUORUM or EACH_QUORUM
 
 	LeftBehind bool `json:"left_behind,omitempty"` // other members have recovered the ring without the queried node
-	// TimeAheadMs is by how much the queried node will set its time back when the upgrade from release 0.5 is complete.
-	TimeAheadMs int64 `json:"time_ahead_ms,omitempty"`
+	// CorrectionsLeft is how often the time can still be set back; nil while the node starts.
+	CorrectionsLeft *int `json:"clock_corrections_left,omitempty"`
 
 	Copies *maintain.Copies `json:"copies,omitempty"` // partitions by how their copies compare
 
@@ -158,6 +158,7 @@ type Member struct {
 
 	MovesIdleSeconds int64 `json:"moves_idle_seconds,omitempty"` // as in NodeStats
 	ClockAheadMs     int64 `json:"clock_ahead_ms,omitempty"`     // as in NodeStats
+	TimeUnconfirmed  bool  `json:"time_unconfirmed,omitempty"`   // as in NodeStats
 	ClosedPartitions int   `json:"partitions_closed,omitempty"`  // as in NodeStats
 
 	// Replaces is the id of the member that a waiting node is to replace. With ReplaceError it is the text of the node's setting replace.

@@ -16,6 +16,8 @@ type NodeStats struct {
 	UptimeSeconds float64 `json:"uptime_seconds"` // by a monotonic clock
 	// ClockAheadMs is by how much the node's clock is ahead of the cluster's time. It is negative for a slow clock, and 0 for less than a second.
 	ClockAheadMs int64 `json:"clock_ahead_ms,omitempty"`
+	// TimeUnconfirmed says that the node has had to guess the time, and refuses QUORUM and above.
+	TimeUnconfirmed bool `json:"time_unconfirmed,omitempty"`
 
 	Commands int64   `json:"commands"` // of this node's clients
 	Errors   int64   `json:"errors"`   // error replies

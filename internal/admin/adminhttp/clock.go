@@ -13,20 +13,26 @@ func (api *API) Now() time.Time {
 
 // clockAheadMs returns by how much the wall clock is ahead of the cluster's time; 0 while the node starts, and for less than a second.
 func (api *API) clockAheadMs() int64 {
-	if ms := api.times().WallAhead(); max(ms, -ms) >= 1000 {
+	t, _ := api.times()
+	if ms := t.WallAhead(); max(ms, -ms) >= 1000 {
 		return ms
 	}
 	return 0
 }
 
-// times returns the times of the node's clock, which are zero while the node starts.
-func (api *API) times() (t hlc.Times) {
+func (api *API) guessesTime() bool {
+	t, ok := api.times()
+	return ok && !t.Confirmed
+}
+
+// times returns the times of the node's clock; false while the node starts.
+func (api *API) times() (hlc.Times, bool) {
 	switch _, m := api.progress(); {
 	case api.node.Server() == nil:
 	case m != nil && m.Core() != nil:
-		t = m.Core().Times()
+		return m.Core().Times(), true
 	case api.node.State == nil:
-		t = api.node.Core().Times()
+		return api.node.Core().Times(), true
 	}
-	return t
+	return hlc.Times{}, false
 }

@@ -173,7 +173,7 @@ func addStats(m *adminapi.Member, stats adminapi.Stats) {
 		n := &stats.Nodes[i]
 		// Damage that was repaired is no fault any more.
 		m.Starting, m.Unwritable, m.Damaged, m.ClosedPartitions = n.Starting, n.Unwritable, n.Unrepaired, n.ClosedPartitions
-		m.MovesIdleSeconds, m.Tier, m.ClockAheadMs = n.MovesIdleSeconds, n.Tier.State, n.ClockAheadMs
+		m.MovesIdleSeconds, m.Tier, m.ClockAheadMs, m.TimeUnconfirmed = n.MovesIdleSeconds, n.Tier.State, n.ClockAheadMs, n.TimeUnconfirmed
 		if !n.Starting {
 			m.Usage = &adminapi.Usage{Keys: n.Keys, Bytes: n.DiskBytes}
 		}
@@ -183,7 +183,10 @@ func addStats(m *adminapi.Member, stats adminapi.Stats) {
 func (api *API) ringFigures(ctx context.Context, partitions []int) adminapi.Ring {
 	state, m := api.progress()
 	id, _, _ := api.node.Store.Identity()
-	p := adminapi.Ring{State: state, Self: member.HexID(id), TimeAheadMs: api.times().Lead}
+	p := adminapi.Ring{State: state, Self: member.HexID(id)}
+	if t, ok := api.times(); ok {
+		p.CorrectionsLeft = new(t.EraID.Left())
+	}
 	if api.node.State != nil {
 		p.Name, p.Founders, p.Configured, p.Slots = api.node.State.Charter.Name, api.node.State.Charter.Founders, api.node.State.Charter.Replicas, api.node.State.Charter.Slots
 	}

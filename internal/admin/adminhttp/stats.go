@@ -164,7 +164,7 @@ func (api *API) sample() adminapi.NodeStats {
 		n.Admission = &adminapi.Admission{WaitMs: 1000 * wait.Seconds(), WaitingClients: clients}
 	}
 	n.TimeMs, n.UptimeSeconds = time.Now().UnixMilli(), time.Since(api.watched.started).Seconds()
-	n.ClockAheadMs = api.clockAheadMs()
+	n.ClockAheadMs, n.TimeUnconfirmed = api.clockAheadMs(), api.guessesTime()
 	n.Commands, n.Errors, n.Latency = load.Commands, load.Errors, latencyOf(&load.Latency)
 	n.MemoryBytes, n.CPUSeconds, n.Keys, n.Clients = load.MemoryBytes, load.CPUSeconds, load.Keys, load.Clients
 	return n

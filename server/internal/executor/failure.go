@@ -81,6 +81,8 @@ func (s *Shared) ResultOf(err error, clusterPort bool) Result {
 	var timeout *cluster.TimeoutError
 	var remote *cluster.RemoteError
 	switch {
+	case errors.Is(err, cluster.ErrTimeUnconfirmed):
+		return failure(resp.TimeUnconfirmed(clusterPort), NotStored)
 	case errors.As(err, &unavailable):
 		return failure(resp.Unavailable(acksOf(&unavailable.Count), clusterPort), NotStored)
 	case errors.As(err, &timeout):

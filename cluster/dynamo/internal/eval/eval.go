@@ -266,7 +266,7 @@ func settleGrown(r *request.Call, key int, more *object.ReadSet, where func(key 
 	// Elements are loaded and counted as of the node's clock, which goes on while a script runs. A key or a field that has expired since the
 	// operation's stamp was taken for dead, though the operation sees it alive.
 	keyExpired := k.Row.HasElements && k.Clear.Before(loadedUnder)
-	fieldsExpired := en.Host.Now().Millis() > now.Millis() && !slices.Equal(counts, k.Row.Summaries) &&
+	fieldsExpired := en.Host.Now() > now.EndOfMilli() && !slices.Equal(counts, k.Row.Summaries) &&
 		slices.ContainsFunc(counts, func(s object.Summary) bool { return s.Expires != 0 })
 	if keyExpired || fieldsExpired || r.Write && k.Latest().HLC >= now {
 		return ErrLate

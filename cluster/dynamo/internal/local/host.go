@@ -128,6 +128,10 @@ type Options struct {
 	KeepReceipt func(*wire.Write)
 	// LinkWrite may set Previous in each plain write that this node has stamped, before it is sent; nil: no write has Previous.
 	LinkWrite func(*wire.Write)
+	// TimeConfirmed reports whether a majority of the members has confirmed the time of Host.Now; nil: it always has.
+	TimeConfirmed func() bool
+	// WallMillis returns the machine's clock, which dates the empty partitions of a node that does not know the time yet. It may be nil.
+	WallMillis func() int64
 	// CommonLevel gives the options their method AllHave.
 	wire.CommonLevel
 	// Receipts has the receipts that were kept; nil: no transaction is repeated.
@@ -146,6 +150,9 @@ type Options struct {
 // mayDetach is rows.Options.MayDetach. A node may rewrite key rows before it finds 0.4 members and exits. Release 0.4 must still
 // read that store.
 func (o *Options) mayDetach() bool { return o.AllHave(wire.FeatureLevel5) }
+
+// GuessesTime reports whether the time of Host.Now is unconfirmed.
+func (o *Options) GuessesTime() bool { return o.TimeConfirmed != nil && !o.TimeConfirmed() }
 
 // HintPacer limits the rate at which all partitions of a node deliver hints. Its methods are called within a step, and must not block.
 type HintPacer interface {

@@ -108,12 +108,20 @@ func (en *Env) purgedCache() object.HLC {
 	if en.Place.Self < 0 || en.Alone {
 		return f
 	}
-	return max(f, en.WindowAt(en.Host.Now().Millis()-int64(en.Opts.Limits.CacheGrace/timing.Millisecond)))
+	return max(f, en.WindowBefore(en.Opts.Limits.CacheGrace))
 }
 
-// WindowAt returns the end of the last window that had ended at a time in ms.
-func (en *Env) WindowAt(ms int64) object.HLC {
-	return object.WindowEnd(object.HLCOf(ms), en.Opts.Limits.DeadWindow)
+// WindowBefore returns the end of the last window that had ended some time ago. It is 0 while the node's time is a guess.
+func (en *Env) WindowBefore(ago timing.Time) object.HLC {
+	if en.Opts.GuessesTime() {
+		return 0
+	}
+	return en.windowAt(en.Host.Now().Add(-int64(ago / timing.Millisecond)).Millis())
+}
+
+// windowAt returns the end of the last window that had ended at a value of HLC.Millis.
+func (en *Env) windowAt(millis int64) object.HLC {
+	return object.WindowEnd(object.HLCOf(millis), en.Opts.Limits.DeadWindow)
 }
 
 // Around returns up to where other replicas may have purged a key that is purged here up to used: further, and less far.
@@ -122,5 +130,5 @@ func (en *Env) Around(used object.HLC) (more, less object.HLC) {
 		return en.Mark.Agreed, en.Mark.Before
 	}
 	window := int64(1) << en.Opts.Limits.DeadWindow
-	return en.WindowAt(used.Millis() + 1 + window), en.WindowAt(used.Millis() + 1 - window)
+	return en.windowAt(used.Millis() + 1 + window), en.windowAt(used.Millis() + 1 - window)
 }

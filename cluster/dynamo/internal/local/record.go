@@ -79,6 +79,9 @@ func (r *AuditRecord) Unaudited() audit.Record { return audit.Record{Unswept: r.
 // Trust makes the partition audited. Auditor.Save stores that later.
 func (r *AuditRecord) Trust() {
 	r.Record, r.Unsaved = audit.Record{Audited: true, Ended: r.en.Host.Now()}, true
+	if o := r.en.Opts; o.GuessesTime() && o.WallMillis != nil {
+		r.Ended = object.HLCOf(o.WallMillis())
+	}
 }
 
 // Distrust makes the partition unaudited, with this step's batch.

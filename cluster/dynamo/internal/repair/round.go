@@ -163,7 +163,7 @@ func (cd *Conductor) Begin(now timing.Time) {
 	if cd.Alone || cd.round != nil || !cd.IsPrimary() || cd.transfers.Moving() || cd.Remember() != nil {
 		return
 	}
-	r := &round{id: cd.Out.NextID(), stage: stageSettle, purges: true, mark: object.WindowEnd(cd.Host.Now(), cd.Opts.Limits.DeadWindow), until: now + cd.Opts.Limits.RoundTimeout}
+	r := &round{id: cd.Out.NextID(), stage: stageSettle, purges: !cd.Opts.GuessesTime(), mark: object.WindowEnd(cd.Host.Now(), cd.Opts.Limits.DeadWindow), until: now + cd.Opts.Limits.RoundTimeout}
 	r.roundParty = cd.nextParty()
 	for _, id := range r.members {
 		switch {

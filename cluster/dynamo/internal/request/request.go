@@ -1,8 +1,11 @@
 package request
 
 import (
+	"cmp"
+
 	"github.com/rondokv/rondo/cluster/dynamo/internal/timing"
 	"github.com/rondokv/rondo/cluster/quorum"
+	"github.com/rondokv/rondo/cluster/ring"
 	"github.com/rondokv/rondo/cluster/wire"
 	"github.com/rondokv/rondo/engine/object"
 	"github.com/rondokv/rondo/internal/route"
@@ -60,6 +63,15 @@ func (r *Request) Reset() {
 	r.Op, r.Err, r.Repeat, r.Route, r.Atomic, r.Aside, r.AvoidsSelf = nil, nil, nil, route.Route{}, false, false, false
 	r.Slot, r.Write, r.Deadline, r.ReadLevel, r.WriteLevel = 0, false, 0, quorum.Choice{}, quorum.Choice{}
 	r.Finished, r.Seq, r.ReadsLong, r.FixedDeadline, r.Bytes, r.call.BusyWait = false, 0, false, false, 0, 0
+}
+
+// NeedsConfirmedTime reports whether the request's level is QUORUM or above, so that a node must not run it by a guessed time.
+func (r *Request) NeedsConfirmedTime(on *ring.Ring) bool {
+	at := r.ReadLevel
+	if r.Write {
+		at = r.WriteLevel
+	}
+	return !at.Sloppy && cmp.Or(at.Level, quorum.Quorum).ReadsMajority(max(on.Replicas(), 2), on) // ONE stays weak with one replica
 }
 
 // Evaluating reports whether the only replica is loading or evaluating the request. A failed read then discards no batch.

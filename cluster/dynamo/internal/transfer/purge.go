@@ -7,7 +7,6 @@ import (
 	"slices"
 
 	"github.com/rondokv/rondo/cluster/dynamo/internal/local"
-	"github.com/rondokv/rondo/cluster/dynamo/internal/timing"
 	"github.com/rondokv/rondo/cluster/internal/journal"
 	"github.com/rondokv/rondo/cluster/rows"
 	"github.com/rondokv/rondo/engine/object"
@@ -21,7 +20,7 @@ func (tr *Transfers) PurgeIfDue() {
 	if tr.active != nil || tr.Place.Self < 0 {
 		return
 	}
-	late := tr.WindowAt(tr.Host.Now().Millis() - 2*int64(tr.Opts.Limits.CacheGrace/timing.Millisecond))
+	late := tr.WindowBefore(2 * tr.Opts.Limits.CacheGrace)
 	switch {
 	case tr.Alone && tr.Leftover != 0:
 		tr.beginPurge(&flushes{tr.Leftover, tr.Tombstones.All()})

@@ -104,7 +104,7 @@ func (tx *Transactions) hurried(now timing.Time, op *inflight.Op) bool {
 
 // nearLimit reports whether a forwarded write would probably get its stamp after its limit.
 func (tx *Transactions) nearLimit(r *request.Call) bool {
-	return r.From.Limit != 0 && r.PastLimit(object.Stamp{HLC: object.LastOf(tx.Host.Now().Millis() + int64(timing.VoteAgainAfter/timing.Millisecond))})
+	return r.From.Limit != 0 && r.PastLimit(object.Stamp{HLC: tx.Host.Now().Add(int64(timing.VoteAgainAfter / timing.Millisecond)).EndOfMilli()})
 }
 
 // readJoinsWrites reports whether a read is to wait for its keys, since it can then run in their next batch without any message.

@@ -12,7 +12,6 @@ import (
 	"github.com/rondokv/rondo/cluster/dynamo/internal/timing"
 	"github.com/rondokv/rondo/cluster/register"
 	"github.com/rondokv/rondo/cluster/wire"
-	"github.com/rondokv/rondo/engine/object"
 )
 
 // A transaction is an operation that runs through the partition's register (docs/design/transactions.md). It gathers and is evaluated like
@@ -191,7 +190,7 @@ func (tx *Transactions) racesRenewal(now timing.Time, op *inflight.Op) bool {
 		if e.State == register.Applied {
 			continue
 		}
-		latest := object.LastOf(tx.Host.Now().Millis() + int64(op.Budget(now))) // of the evaluation
+		latest := tx.Host.Now().Add(int64(op.Budget(now))).EndOfMilli() // of the evaluation
 		var index local.RefIndex
 		for i, ref := range op.Reads.Keys {
 			if k := &r.Exec.View.Keys[i]; (k.ExpiredBetween(e.Stamp.HLC, latest) || mayShowPart(k, e)) && index.Find(e.Keys, ref) >= 0 {

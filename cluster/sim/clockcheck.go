@@ -1,0 +1,125 @@
+package sim
+
+import (
+	"slices"
+
+	"github.com/rondokv/rondo/cluster/hlc"
+	"github.com/rondokv/rondo/cluster/internal/timekeeper"
+	"github.com/rondokv/rondo/cluster/ring"
+	"github.com/rondokv/rondo/engine/object"
+)
+
+// clockPromises checks the three promises of docs/design/clock.md.
+type clockPromises struct {
+	w       *world
+	victims []*node
+
+	peaks   []Time // by node: the most that its wall clock has been ahead
+	reached Time   // the most that half of the clocks of some ring have been ahead
+
+	outvoted bool // the victims were at least half of some ring
+	misled   bool // a node has had to use a wrong clock, because too few peers told it the time
+}
+
+const (
+	// agreement is how far a confirmed present may be from the majority's clocks. It follows its own clock within the tolerance, twice
+	// over, and it does not know the age of an answer.
+	agreement = 500*millisecond + Time(timekeeper.AnswerWithin)
+	// maxCorrection is how long the nodes may take to find the right time, and to lose the lead of a small step.
+	maxCorrection = 12 * second
+)
+
+// noteError records that a node's wall clock has changed.
+func (p *clockPromises) noteError(n *node) {
+	p.peaks[n.index] = max(p.peaks[n.index], n.wrongBy)
+	if n.wrongBy == unsetClock {
+		p.peaks[n.index] = maxClockError // it abstains, and so leaves the decision to fewer clocks
+	}
+}
+
+// noteRing records what the wrong clocks can do in a node's ring.
+func (p *clockPromises) noteRing(d *ring.Document) {
+	var peaks []Time
+	wrong := 0
+	for _, m := range d.Members {
+		n := p.w.nodeOf(object.NodeID(m.ID))
+		peaks, wrong = append(peaks, p.peaks[n.index]), wrong+int(b2u(slices.Contains(p.victims, n)))
+	}
+	slices.Sort(peaks)
+	p.reached = max(p.reached, peaks[len(peaks)/2])
+	p.outvoted = p.outvoted || 2*wrong >= len(d.Members)
+}
+
+// errorOf returns how far a time is ahead of the right time, beyond the ordinary errors of all clocks. It is negative for a slow time.
+func (p *clockPromises) errorOf(ms int64) Time {
+	w := p.w
+	ahead, drift := Time(ms-w.trueMillis())*millisecond, w.now*Time(w.plan.rate)/1e6
+	return ahead - min(max(ahead, w.slowest-drift), w.fastest+drift)
+}
+
+// notePoll records the result of a poll that a node began without a confirmed time. A slow clock that is near enough may confirm it.
+func (p *clockPromises) notePoll(n *node) {
+	t := n.clock.Times()
+	wrong := p.errorOf(t.Present)
+	p.misled = p.misled || n.poller.agreement.Ready() && wrong != 0 && (!t.Confirmed || wrong < 0 && -wrong <= p.w.plan.maxDrift+agreement)
+}
+
+// check checks the first two promises at a running node.
+func (p *clockPromises) check(n *node) {
+	w, t := p.w, n.clock.Times()
+	w.totals.effects[leadsChecked]++
+	present, read := p.errorOf(t.Present), p.errorOf(t.Read)
+	pulled := Time(0) // how far other nodes may take the readings ahead
+	if w.outage {
+		pulled += 2 * Time(hlc.Ahead)
+	}
+	if p.misled || p.outvoted {
+		pulled += w.plan.maxDrift
+	}
+	switch {
+	case !t.Confirmed:
+	case present > p.reached+agreement:
+		w.fail("I72 confirmed", -1, "node %d may delete by a time that is %d ms ahead, which most clocks have not shown", n.index, present/millisecond)
+	case p.outvoted:
+	case present < -agreement-w.plan.maxDrift, read > agreement+pulled && !n.poller.beganAhead:
+		w.fail("I71 minority", -1, "node %d has %+v at %d, though most clocks are right", n.index, t, w.trueMillis())
+	}
+	if still := n.poller.speed.note(n.time(), t); still > agreement+pulled && t.Confirmed {
+		w.fail("I73 speed", -1, "the time of node %d has stood still for %d ms: %+v", n.index, still/millisecond, t)
+	}
+}
+
+// timeSpeed measures by how much a node's time has fallen behind real time in one stretch.
+type timeSpeed struct {
+	at    Time
+	last  hlc.Times
+	still Time
+}
+
+// note takes a reading. It allows the time to run a tenth slower than real time, and to go back with a new era.
+func (s *timeSpeed) note(now Time, t hlc.Times) Time {
+	s.still = max(s.still+(now-s.at)*9/10-Time(t.Read-s.last.Read)*millisecond, 0)
+	if t.EraID != s.last.EraID || !s.last.Confirmed {
+		s.still = 0
+	}
+	s.at, s.last = now, t
+	return s.still
+}
+
+// corrected is I70: soon after the wall clocks are right, all members have confirmed the right time in one era, and take clients.
+func (p *clockPromises) corrected(members []*node, healed Time) bool {
+	w := p.w
+	for _, n := range members {
+		t, first := n.clock.Times(), members[0].clock.Times()
+		right := n.clock.Agree(t.Present, w.trueMillis()) && n.clock.Agree(t.Read, w.trueMillis())
+		if right && t.EraID == first.EraID && t.Confirmed && n.poller.agreement.Ready() {
+			w.totals.effects[erasEntered] += b2u(t.EraID > 0)
+			continue
+		}
+		if w.now-max(healed, n.poller.began) > maxCorrection {
+			w.fail("I70 time", -1, "the wall clocks are right, and node %d has %+v; the first member has %+v", n.index, t, first)
+		}
+		return false
+	}
+	return true
+}
