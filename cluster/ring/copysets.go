@@ -62,7 +62,7 @@ func (l *layout) shares() []copyset.Member {
 		least, most := (share-share/100*belowSharePercent)/size, ceil(share+share/100*aboveSharePercent, size)
 		most = min(most, ceil(share, size)*11/10) // with few partitions, rounding up would add more than a tenth
 		members[i] = copyset.Member{Share: share, Least: min(least, l.quota[i]), Most: max(most, l.quota[i])}
-		members[i].Down = slices.Contains(l.spared, l.members[i].ID)
+		members[i].Down = slices.Contains(l.spared.dead, l.members[i].ID)
 	}
 	return members
 }

@@ -14,7 +14,8 @@
 // One entry is a vnode. Invariants of every table made here:
 //
 //   - a node holds exactly its quota of vnodes: its share by weight, rounded by largest remainders, first between datacenters, then
-//     racks, then nodes. Under a limit on peers it holds its share within a tenth;
+//     racks, then nodes. Under a limit on peers it holds its share within a tenth. A plan that spares a dead or full member
+//     keeps neither bound;
 //   - the N nodes of a list are distinct;
 //   - a list has as few nodes of one rack as the racks allow, so one while there are N racks; likewise for datacenters. A node
 //     without a rack is a rack of its own;

@@ -66,9 +66,9 @@ type layout struct {
 	members   []Node
 	slots     int // per partition
 	parts     int
-	n         int      // effective N
-	peers     int      // Options.Peers
-	spared    []NodeID // Options.spared
+	n         int // effective N
+	peers     int // Options.Peers
+	spared    spared
 	racks     []domain
 	dcs       []domain
 	rackOf    []int // of a member

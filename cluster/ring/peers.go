@@ -64,16 +64,3 @@ func (s *staging) setPeers(peers int) error {
 	s.peers = peers
 	return nil
 }
-
-// spared returns the dead members if the plan only adds nodes. Without a limit on peers, such a plan would not wait for them either.
-func (s *staging) spared(alive func(NodeID) bool) (dead []NodeID) {
-	if slices.ContainsFunc(s.changes, func(c Change) bool { return c.Kind != Join }) {
-		return nil
-	}
-	for _, m := range s.from.nodes() {
-		if !alive(m.ID) {
-			dead = append(dead, m.ID)
-		}
-	}
-	return dead
-}

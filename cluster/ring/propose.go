@@ -47,6 +47,9 @@ type PlanOptions struct {
 	AcceptLoss bool              // continue from the owners that are left, even if a majority is dead
 	Alive      func(NodeID) bool // nil: all nodes are alive
 	By         string            // name of the operator, for people
+	// Full lists the nodes that lack the disk space for more partitions. Other nodes take those partitions, even above their share and
+	// the limit on peers. A full node is still among the Document.Receivers if it joins, or if a list cannot do without it.
+	Full []NodeID
 	// Guard refuses likely mistakes: a new datacenter without a SetReplicas, and a SetReplicas that names a datacenter without nodes
 	// or empties members that stay.
 	Guard bool
@@ -148,7 +151,7 @@ func (s *staging) document(o PlanOptions) (*Document, error) {
 	if len(target) == 0 {
 		return nil, ErrLast
 	}
-	opts := Options{Replicas: s.replicas, PerDC: s.perDC, SlotsPerPartition: d.Slots, Peers: s.peers, spared: s.spared(o.Alive)}
+	opts := Options{Replicas: s.replicas, PerDC: s.perDC, SlotsPerPartition: d.Slots, Peers: s.peers, spared: s.spared(o)}
 	before, err := d.Ring()
 	if err != nil {
 		return nil, err
@@ -162,9 +165,7 @@ func (s *staging) document(o PlanOptions) (*Document, error) {
 	if note.Bound, err = lowerBound(before, target, opts); err != nil {
 		return nil, err
 	}
-	if len(note.Circles) > 0 { // the bound is for exact quotas
-		note.Bound = min(note.Bound, note.Moves)
-	}
+	note.Bound = min(note.Bound, note.Moves) // the bound is for exact quotas
 
 	next := s.parent.follow()
 	next.PerDC, next.Nearest = d.PerDC, s.nearest

@@ -33,14 +33,28 @@ func move(l *layout, old *Ring) *mover {
 	switch {
 	case len(l.byDC) > 0:
 		m.gather(old)
+		return m
 	case l.wantedCircles() > 0:
-		at, circles := placeCopysets(l, old)
-		m.circles = circles
-		m.adopt(slices.Collect(slices.Chunk(at, l.n)))
+		m.meetCircles(old)
 	default:
 		m.meetQuotas()
 	}
+	m.spare()
 	return m
+}
+
+// meetCircles fills the table with copysets. Disk space goes before the limit on peers: if the copysets need a copy to a full member,
+// the table only meets the quotas. A join then takes an equal part from all members, and copies almost nothing between them.
+func (m *mover) meetCircles(old *Ring) {
+	at, circles := placeCopysets(m.layout, old)
+	m.circles = circles
+	for pos, node := range at {
+		if slices.Contains(m.spared.full, m.members[node].ID) && !m.wasOwner(pos, node) {
+			m.meetQuotas()
+			return
+		}
+	}
+	m.adopt(slices.Collect(slices.Chunk(at, m.n)))
 }
 
 // meetQuotas fills the table with as few moves as possible, whatever peers the nodes get.

@@ -57,7 +57,7 @@ type Options struct {
 	// multiple of 2(N-1), but not to 0. With PerDC it counts within each datacenter. Racks and weights may need more peers.
 	Peers int
 
-	spared []NodeID // members that need not copy for the sake of Peers
+	spared spared
 }
 
 // Ring is the immutable placement of one epoch. Safe for any number of readers.
