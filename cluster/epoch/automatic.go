@@ -18,6 +18,7 @@ type automatic struct {
 	since   Time   // since when the key has been the same
 	refused string // key and epoch of changes for which no plan was possible
 	retry   Time   // when these are tried again, since other nodes may be alive by then
+	flowed  Time   // when no plan was last seen waiting for a full node
 }
 
 // lookAround records since when members are dead, and since when the same nodes wait or leave.
@@ -33,7 +34,14 @@ func (m *Machine) lookAround(now Time) {
 		}
 		k.dead = dead
 	}
-	m.replacer.look(now, m.planner())
+	if m.doc.Stage != ring.Copying && m.conduct.pending == nil {
+		m.conduct.filled = nil
+	}
+	p := m.planner()
+	m.replacer.look(now, p)
+	if len(p.fullReceivers(m.doc)) == 0 {
+		m.automatic.flowed = now
+	}
 	key := ""
 	for _, c := range m.wanted(now) {
 		key += fmt.Sprintf("%v %d %d;", c.Kind, c.ID, c.Member.ID)
@@ -88,33 +96,64 @@ func presentable(x *ring.Member) bool {
 	return ok
 }
 
-// plan proposes an automatic plan once the wanted changes have been the same for long enough. If no plan is possible, it leaves
-// out removals first, then leaves.
-func (m *Machine) plan(now Time) {
+// due reports whether the wanted changes have been the same for long enough, and were not refused lately.
+func (m *Machine) due(now Time) bool {
 	a := &m.automatic
+	return now >= a.since+m.limits.StableFor && (a.refused != m.attempt() || now >= a.retry)
+}
+
+// attempt names the wanted changes together with the ring.
+func (m *Machine) attempt() string { return fmt.Sprintf("%d %s", m.doc.Epoch, m.automatic.key) }
+
+// possible returns the plan for as many of the changes as it can include, and these changes. If there is no plan, it postpones the next try.
+func (m *Machine) possible(now Time, changes []ring.Change) (draft, Command, bool) {
+	p, c := m.planner(), Command{Kind: CommandChange, Changes: changes, By: byAuto}
+	d, err := p.plan(c)
+	if err == nil {
+		return d, c, true
+	}
+	m.event(Event{Kind: EventRefused, Epoch: m.doc.Epoch, Stage: m.doc.Stage, Text: err.Error()})
+	if len(changes) > 1 {
+		if c.Changes, _ = p.sift(c, slices.Collect(slices.Chunk(changes, 1))); len(c.Changes) > 0 {
+			d, err = p.plan(c)
+		}
+	}
+	if err != nil {
+		m.automatic.refused, m.automatic.retry = m.attempt(), now+refusedFor*m.limits.StableFor
+	}
+	return d, c, err == nil
+}
+
+// detour returns the task that takes the place of a plan which has waited for a full node for StableFor, or nil. The task admits the
+// waiting nodes. Without such a node, it never cancels an operator's leave or setting.
+func (m *Machine) detour(now Time) *task {
+	if now < m.automatic.flowed+m.limits.StableFor || len(m.planner().fullReceivers(m.doc)) == 0 || !m.due(now) {
+		return nil
+	}
+	joins := slices.DeleteFunc(m.wanted(now), func(c ring.Change) bool { return c.Kind != ring.Join })
+	if len(joins) == 0 && slices.ContainsFunc(m.doc.Plan.Changes, func(c ring.Change) bool { return !inheritable(c) }) {
+		return nil
+	}
+	_, c, ok := m.possible(now, joins)
+	if !ok {
+		return nil
+	}
+	c.Base = m.doc.Epoch
+	return &task{cmd: c, first: now}
+}
+
+// plan proposes an automatic plan when it is due.
+func (m *Machine) plan(now Time) {
 	changes := m.wanted(now)
-	key := fmt.Sprintf("%d %s", m.doc.Epoch, a.key)
-	if len(changes) == 0 || now < a.since+m.limits.StableFor || a.refused == key && now < a.retry {
+	if len(changes) == 0 || !m.due(now) {
 		return
 	}
 	if m.conduct.wait = ring.Barrier(m.doc, m.fact); m.conduct.wait != nil {
 		return
 	}
-	tried := 0
-	for _, last := range []ring.ChangeKind{ring.Remove, ring.Leave, ring.Join} {
-		changes = slices.DeleteFunc(changes, func(c ring.Change) bool { return c.Kind > last })
-		if len(changes) == 0 || len(changes) == tried {
-			continue
-		}
-		tried = len(changes)
-		d, err := m.planner().plan(Command{Changes: changes, By: byAuto})
-		if err == nil {
-			m.propose(now, d.Next)
-			return
-		}
-		m.event(Event{Kind: EventRefused, Epoch: m.doc.Epoch, Stage: m.doc.Stage, Text: err.Error()})
+	if d, _, ok := m.possible(now, changes); ok {
+		m.propose(now, d.Next)
 	}
-	a.refused, a.retry = key, now+refusedFor*m.limits.StableFor
 }
 
 // hopeless reports whether a plan waits for a copy by a node that has been dead for too long.

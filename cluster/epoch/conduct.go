@@ -23,6 +23,10 @@ type conduct struct {
 	wait       *ring.Wait
 	unfinished Time // since when this node holds an accepted value whose fate it does not know; 0: none
 
+	// filled are the receivers that were full when their plan was aborted. The abort frees their space, but the plans that take its place
+	// must not fill them again.
+	filled []ring.NodeID
+
 	// The conductor evaluates after each report and each change in gossip, so it keeps the ring of the document.
 	ring   *ring.Ring
 	ringOf *ring.Document
@@ -93,6 +97,9 @@ func (m *Machine) evaluate(now Time) {
 	c.wait = wait
 	if next == nil && m.auto {
 		c.pending = m.replacer.task(now, m.planner(), m.limits, m.event)
+		if c.pending == nil {
+			c.pending = m.detour(now)
+		}
 	}
 	switch {
 	case next != nil:
@@ -251,12 +258,39 @@ func (m *Machine) answer(x Outcome) {
 	orders := c.pending.orders
 	c.pending, c.asked = nil, false
 	for _, o := range orders {
-		m.tell(o, x)
-		o.cmd = Command{}
-		if len(c.answered) == maxAnswered {
-			c.answered = slices.Delete(c.answered, 0, 1)
+		m.conclude(o, x)
+	}
+}
+
+// conclude answers an order, and remembers the answer for a repetition.
+func (m *Machine) conclude(o order, x Outcome) {
+	c := &m.conduct
+	m.tell(o, x)
+	o.cmd = Command{}
+	if len(c.answered) == maxAnswered {
+		c.answered = slices.Delete(c.answered, 0, 1)
+	}
+	c.answered = append(c.answered, answered{o, x})
+}
+
+// sift refuses those orders of a shared task that make its plan impossible. The other orders begin at the next tick.
+func (m *Machine) sift(t *task, p planner) {
+	var groups [][]ring.Change
+	for _, o := range t.orders {
+		groups = append(groups, o.cmd.Changes)
+	}
+	possible, errs := p.sift(t.cmd, groups)
+	orders := t.orders
+	t.cmd.Changes, t.orders = possible, nil
+	for i, o := range orders {
+		if err := errs[i]; err != nil {
+			m.conclude(o, Outcome{Code: codeOf(err), Text: err.Error(), Epoch: m.doc.Epoch})
+		} else {
+			t.orders = append(t.orders, o)
 		}
-		c.answered = append(c.answered, answered{o, x})
+	}
+	if len(t.orders) == 0 {
+		m.conduct.pending = nil
 	}
 }
 
@@ -348,6 +382,8 @@ func (m *Machine) begin(now Time, t *task, p planner) {
 	d, err := p.plan(t.cmd)
 	unheard := slices.IndexFunc(t.cmd.Changes, func(x ring.Change) bool { return admits(x) && !m.alive(x.Member.ID) })
 	switch {
+	case err != nil && len(t.orders) > 1 && gathers(t.cmd, m.doc):
+		m.sift(t, p)
 	case err != nil:
 		m.fail(codeOf(err), err.Error())
 	case unheard >= 0:
@@ -355,8 +391,9 @@ func (m *Machine) begin(now Time, t *task, p planner) {
 			m.fail(CodeDead, fmt.Sprintf("the new node %s (%016x) cannot be reached. Start it, and try again", x.Client, x.ID))
 		}
 	case d.interim != nil:
-		t.interrupted = m.doc
-		m.event(Event{Kind: EventGaveUp, Epoch: m.doc.Epoch, Stage: m.doc.Stage, Text: "waits for " + p.describe(p.blockers(m.doc))})
+		full := p.fullReceivers(m.doc)
+		t.interrupted, c.filled = m.doc, append(c.filled, full...)
+		m.event(Event{Kind: EventGaveUp, Epoch: m.doc.Epoch, Stage: m.doc.Stage, Text: "waits for " + describe(m.doc, m.view, append(p.blockers(m.doc), full...))})
 		m.propose(now, d.interim)
 	default:
 		if p.aborted != nil {

@@ -81,14 +81,16 @@
 // With Auto the conductor makes plans by itself, once the nodes that wait (View.Waiting), that want to leave (View.Leaving) and
 // that were given up have been the same for StableFor.
 //
-//   - If no plan is possible for all changes, the removals are left out, then the leaves, and it is tried again later.
+//   - If no plan is possible for all changes, the changes that make it impossible are left out, and tried again later.
 //   - A replacement of a dead member (View.Replacements) begins at once, or after StableFor if it interrupts a plan.
 //   - A plan that waits for a copy by a node that is dead for GiveUp is aborted.
+//   - A plan that waits for a full node for StableFor is interrupted, if a node waits or the plan has only changes that continue.
 //   - A member that was leaving and is dead for GiveUp is removed. Other dead members are removed only by a command.
 //
-// # Dead nodes
+// # Dead and full nodes
 //
-// No plan begins that would wait for a dead node. A running plan that waits for one is stuck, and a removal or replacement interrupts it:
+// No plan begins that would wait for a dead node, or give a partition to a full node. A running plan that waits for such a node is stuck.
+// A removal or replacement interrupts the wait for a dead node, and the admission of a further node interrupts the wait for a full node:
 //
 //  1. The conductor computes the end of the stuck plan and the plan after it. If that plan is refused, nothing changes.
 //  2. It aborts the stuck plan. At stage Reading it finishes the plan instead, if the command accepts loss.
@@ -103,7 +105,8 @@
 // one may get the command again: changes that are under way count as done. CommandPlan only shows a plan
 // and stages it at the node that was asked. CommandCommit there proposes it, if the ring is still of that epoch.
 //
-// Leaves share one plan and one outcome if each arrives within ReportEvery of the last, for up to half of ProposeTimeout.
+// Leaves share one plan if each arrives within ReportEvery of the last, for up to half of ProposeTimeout. If that plan is impossible, only
+// the leaves that cannot join the earlier leaves are refused.
 //
 // # A new lineage
 //

@@ -1,6 +1,7 @@
 package epoch
 
 import (
+	"slices"
 	"strings"
 
 	"github.com/rondokv/rondo/cluster/ring"
@@ -170,9 +171,15 @@ func (n *node) works(d *ring.Document) {
 		}
 	}
 	switch {
+	case (n.full || n.tight) && n.receives(d):
 	case d.Stage == ring.Copying:
 		n.later(n.w.up(n.w.copyFor), say(Progress{Copied: d.Epoch}))
 	case d.Stage == ring.Stable && x.Leaving:
 		n.later(n.w.up(n.w.copyFor), say(Progress{Empty: d.Epoch}))
 	}
+}
+
+// receives reports whether the node must copy new partitions in d, which may be nil.
+func (n *node) receives(d *ring.Document) bool {
+	return d != nil && d.Stage == ring.Copying && slices.Contains(d.Receivers(), n.id)
 }

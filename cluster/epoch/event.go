@@ -26,7 +26,7 @@ const (
 	EventConflict
 	// EventRecovered: a new lineage began here or was taken over from Node.
 	EventRecovered
-	// EventGaveUp: a plan will be ended, because it waits for the dead nodes that Text names.
+	// EventGaveUp: a plan will be ended, because it waits for the dead or full nodes that Text names.
 	EventGaveUp
 )
 

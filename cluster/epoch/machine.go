@@ -61,13 +61,17 @@ var (
 	ErrRefused = errors.New("epoch: refused")
 )
 
-// View is what gossip shows at one instant. Its func and slices must not change their content.
+// View is what gossip shows at one instant. Its funcs, slices and map must not change their content.
 type View struct {
 	Alive   func(ring.NodeID) bool // nil: all nodes are alive. This node itself always is
 	Waiting []ring.Member          // alive nodes that want to be admitted
 	Leaving []ring.NodeID          // members that want to leave
 	// Replacements has a change of kind ring.Replace for each alive node that waits to replace a member. These nodes are not in Waiting.
 	Replacements []ring.Change
+	// Full lists the nodes whose disks are full, members or not. No plan gives them a partition.
+	Full []ring.NodeID
+	// Growth estimates by which factor of its present data a member can grow until its disk is full. It may lack any member.
+	Growth map[ring.NodeID]float64
 	// Address returns a member's present client address, for messages. nil: the address in the document is used.
 	Address func(*ring.Member) string
 	// Upgraded is ignored.

@@ -71,21 +71,21 @@ func (p planner) refusal(c Command, dead []ring.NodeID) *deadError {
 			d, err = p.draft(remedy)
 		}
 		if err != nil {
-			return &deadError{nodes: p.describe(all)}
+			return &deadError{nodes: describe(p.doc, p.view, all)}
 		}
 		dead = p.blockers(d.Next)
 	}
-	return &deadError{nodes: p.describe(all), remedy: remedy, partial: partial}
+	return &deadError{nodes: describe(p.doc, p.view, all), remedy: remedy, partial: partial}
 }
 
 // describe lists members by address and id.
-func (p planner) describe(ids []ring.NodeID) string {
+func describe(d *ring.Document, v View, ids []ring.NodeID) string {
 	var names []string
 	for _, id := range ids {
-		x := p.doc.Member(id)
+		x := d.Member(id)
 		address := x.Client
-		if p.view.Address != nil {
-			address = p.view.Address(x)
+		if v.Address != nil {
+			address = v.Address(x)
 		}
 		names = append(names, fmt.Sprintf("%s (%016x)", address, id))
 	}

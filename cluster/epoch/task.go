@@ -66,5 +66,5 @@ func (t *task) abortedBy(d *ring.Document) *ring.PlanNote {
 }
 
 // abortNotice accompanies a plan that takes the place of a stuck plan.
-const abortNotice = "This change aborts a plan that waits for a dead node. That plan's other joins, removals and replacements continue. " +
+const abortNotice = "This change aborts a plan that waits for a dead or full node. That plan's other joins, removals and replacements continue. " +
 	"Its leaves and other changes are canceled."

@@ -44,6 +44,8 @@ type node struct {
 	life  int // 0: never started
 	up    bool
 	stuck bool // never finishes copying
+	full  bool // its disk is full
+	tight bool // its disk is full while a plan gives it partitions
 
 	disk struct {
 		document []byte
@@ -90,11 +92,15 @@ func (e *events) Pop() any {
 const oldCluster = "00112233445566778899aabbccddeeff"
 
 func newWorld(t testing.TB, seed uint64, founders int) *world {
+	return worldOf(t, seed, ring.Founding{Slots: 2048}, founders)
+}
+
+func worldOf(t testing.TB, seed uint64, f ring.Founding, founders int) *world {
 	w := &world{
 		t: t, rng: rand.New(rand.NewPCG(seed, 1)), slowest: 20 * Millisecond, sync: 10 * Millisecond, copyFor: 2 * Second,
 		auto: true, documents: map[string]map[ring.Epoch]*ring.Document{}, counts: map[string]int{},
 	}
-	f := ring.Founding{Cluster: oldCluster, Name: "t", Replicas: 3, Slots: 2048}
+	f.Cluster, f.Name, f.Replicas = oldCluster, "t", 3
 	for i := range founders {
 		f.Members = append(f.Members, member(ring.NodeID(i+1)))
 	}
@@ -208,6 +214,9 @@ func (w *world) gossip() {
 					v.Replacements = append(v.Replacements, replace(x.replaces, x.id))
 				default:
 					v.Waiting = append(v.Waiting, member(x.id))
+				}
+				if x.full || x.tight && x.receives(x.m.Document()) {
+					v.Full = append(v.Full, x.id)
 				}
 				if x.leaves {
 					v.Leaving = append(v.Leaving, x.id)

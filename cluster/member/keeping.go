@@ -156,11 +156,7 @@ func (m *Membership) event(e epoch.Event) {
 		m.o.End(&Stop{errors.New(e.Text)})
 	case epoch.EventRemoved:
 		m.log.Info("ring", append(attrs, "event", "removed")...)
-		m.mu.Lock()
-		if m.gone.IsZero() {
-			m.gone = time.Now()
-		}
-		m.mu.Unlock()
+		m.gone.CompareAndSwap(nil, new(time.Now()))
 		m.o.End(&Stop{ErrGone})
 	case epoch.EventConflict:
 		m.log.Error("ring", append(attrs, "event", "conflict")...)
@@ -177,18 +173,11 @@ func (m *Membership) event(e epoch.Event) {
 const GoesOnFor = 3 * time.Second
 
 // Gone reports whether the node has left the ring, or was removed from it.
-func (m *Membership) Gone() bool {
-	m.mu.Lock()
-	defer m.mu.Unlock()
-	return !m.gone.IsZero()
-}
+func (m *Membership) Gone() bool { return m.gone.Load() != nil }
 
 // Linger waits until a removed node may stop. Other nodes do not wait.
 func (m *Membership) Linger() {
-	m.mu.Lock()
-	gone := m.gone
-	m.mu.Unlock()
-	if !gone.IsZero() {
+	if gone := m.gone.Load(); gone != nil {
 		<-time.After(time.Until(gone.Add(GoesOnFor)))
 	}
 }

@@ -69,16 +69,17 @@ type Membership struct {
 	told   atomic.Pointer[Layout]                         // what clients are told
 	linked atomic.Pointer[map[object.NodeID]*atomic.Bool] // whether the link to a node is up. The map is replaced, never changed
 	met    atomic.Pointer[map[object.NodeID]Addresses]    // last known addresses, as stored
+	gone   atomic.Pointer[time.Time]                      // when this node heard that it was removed; nil: it was not
 
 	mu      sync.Mutex // one change at a time
 	last    gossip.View
-	meta    gossip.Meta            // what this node announces
-	doc     *founding.Document     // as stored
-	pending *ring.Document         // to adopt once there is a core
-	doubted map[object.NodeID]bool // shown to clients as failed, because of their clocks
-	gone    time.Time              // when this node heard that it was removed
-	news    chan struct{}          // wakes Await: there is a document
-	poke    chan struct{}          // wakes follow: something has changed
+	meta    gossip.Meta             // what this node announces
+	doc     *founding.Document      // as stored
+	pending *ring.Document          // to adopt once there is a core
+	doubted map[object.NodeID]bool  // shown to clients as failed, because of their clocks
+	growth  map[ring.NodeID]float64 // see epoch.View. The map is replaced, never changed
+	news    chan struct{}           // wakes Await: there is a document
+	poke    chan struct{}           // wakes follow: something has changed
 
 	cancel context.CancelFunc
 	done   sync.WaitGroup
@@ -190,6 +191,7 @@ func (m *Membership) Connect(o peer.Options) error {
 	m.done.Go(func() { m.follow(ctx) })
 	m.done.Go(func() { m.guard.run(ctx) })
 	m.done.Go(func() { m.watchMissing(ctx) })
+	m.done.Go(func() { m.watchSpace(ctx) })
 	return nil
 }
 

@@ -61,8 +61,12 @@ func (m *Membership) inform(v gossip.View) {
 	view := epoch.View{
 		Alive:   func(id ring.NodeID) bool { return alive[id] },
 		Address: func(x *ring.Member) string { return m.AddressesOf(x, v).Client },
+		Growth:  m.growth,
 	}
 	for g := range v.All() {
+		if g.Up() && g.DiskFull {
+			view.Full = append(view.Full, ring.NodeID(g.ID))
+		}
 		if g.ID == m.self {
 			continue
 		}

@@ -34,8 +34,11 @@ type disks struct {
 	running sync.WaitGroup
 }
 
-// start makes the store follow disk.reserve, and announces a full disk until close.
+// start makes the store follow disk.reserve, and announces a full disk until close. A second call does nothing.
 func (d *disks) start(cfg conf.Config, n *Node) error {
+	if d.stop != nil {
+		return nil
+	}
 	auto, err := conf.Default().Resolve(conf.Probe(cfg.Dir))
 	if err != nil {
 		return fmt.Errorf("compute disk.reserve: %w", err)

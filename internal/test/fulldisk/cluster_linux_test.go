@@ -19,6 +19,7 @@ const patience = 2 * time.Minute
 type cluster struct {
 	*testing.T
 	nodes  []*harness.Node
+	ring   *harness.Ring // nil for a standalone node
 	client *harness.Conn // of the first node
 }
 
@@ -36,7 +37,8 @@ func start(t *testing.T, size, diskMB int) *cluster {
 	if size == 1 {
 		c.nodes = append(c.nodes, harness.StartRondo(t, o))
 	} else {
-		c.nodes = harness.StartRing(t, size, o).Nodes
+		c.ring = harness.StartRing(t, size, o)
+		c.nodes = c.ring.Nodes
 	}
 	t.Cleanup(func() {
 		for _, n := range c.nodes {
