@@ -37,7 +37,7 @@ type Moves struct {
 	BytesDone uint64
 	BytesLeft uint64 // estimated from the partitions that are done
 	Rows      uint64
-	Rate      float64 // bytes a second, recently
+	Rate      float64 // bytes a second, recently; 0 during a stall
 	// ETA is how long the rest takes at that rate; negative: not known.
 	ETA time.Duration
 
@@ -354,6 +354,8 @@ func (m *Mover) report(now time.Time) (more bool) {
 	switch {
 	case left == 0: // this is the last report, so it must not leave a rate behind
 		s.ETA, s.Rate = 0, 0
+	case len(w.copies)+len(w.clears)+len(w.active) == 0: // no report follows until a closed partition opens
+		s.Rate = 0
 	case s.Rate > 0 && s.BytesLeft > 0:
 		s.ETA = time.Duration(float64(s.BytesLeft) / s.Rate * float64(time.Second))
 	}

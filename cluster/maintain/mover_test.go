@@ -52,6 +52,30 @@ func TestIdleTime(t *testing.T) {
 	}
 }
 
+// 10 MB are left, and move at 1 MB a second. The time to go is right or unknown, also during and after a stall.
+func TestTimeToGo(t *testing.T) {
+	m := NewMover(MoverOptions{})
+	w, now := &m.work, time.Unix(1, 0)
+	*w = work{epoch: 3, stage: ring.Copying, copies: make([]int, 10), done: 1, doneBytes: 1e6}
+	run := func(d time.Duration, rate uint64) time.Duration {
+		for range d / moveRest {
+			now, w.bytes = now.Add(moveRest), w.bytes+rate/uint64(time.Second/moveRest)
+			m.report(now)
+			if eta := m.Status().ETA; eta >= 0 && (eta < 9*time.Second || eta > 15*time.Second) {
+				t.Fatalf("%v to go", eta)
+			}
+		}
+		return m.Status().ETA
+	}
+	if run(5*time.Second, 1e6) < 0 || run(time.Minute, 0) >= 0 || run(5*time.Second, 1e6) < 0 {
+		t.Error("the time to go is not known exactly while data moves")
+	}
+	w.copies, w.closedCopies = nil, 10
+	if run(moveRest, 0) >= 0 {
+		t.Error("closed partitions have a time to go")
+	}
+}
+
 // unserved is a node that serves none of its partitions.
 type unserved struct {
 	Node

@@ -42,26 +42,29 @@ func (b *bucket) wait(now time.Time) time.Duration {
 	return b.limiter.ReserveN(now, 0).DelayFrom(now)
 }
 
-// meter measures a rate over about two seconds.
+// A meter averages over about meterSpan. A transfer without a byte for stallAfter has no rate.
+const (
+	meterSpan  = 2 * time.Second
+	stallAfter = 5 * time.Second
+)
+
+// meter measures a rate. It takes a sample only when bytes have moved. A rate that sank toward 0 in a stall would predict any time to go.
 type meter struct {
-	at    time.Time
+	at    time.Time // of the last sample
 	bytes uint64
 	rate  float64
 }
 
 func (m *meter) read(now time.Time, bytes uint64) float64 {
-	if bytes < m.bytes { // another ring
-		m.bytes = bytes
-	}
 	switch since := now.Sub(m.at); {
-	case m.at.IsZero():
-		m.at, m.bytes = now, bytes
-	case since >= moveReport:
-		rate := float64(bytes-m.bytes) / since.Seconds()
+	case bytes < m.bytes, bytes == m.bytes && m.rate == 0, since >= stallAfter: // another ring, no transfer, or a stall
+		*m = meter{at: now, bytes: bytes}
+	case bytes > m.bytes && since >= moveReport:
+		weight := min(1, since.Seconds()/meterSpan.Seconds())
 		if m.rate == 0 {
-			m.rate = rate
+			weight = 1
 		}
-		m.rate = (3*m.rate + rate) / 4
+		m.rate += weight * (float64(bytes-m.bytes)/since.Seconds() - m.rate)
 		m.at, m.bytes = now, bytes
 	}
 	return m.rate
