@@ -258,6 +258,16 @@ func (s *Server) Start() {
 // Shutdown stops accepting, lets every connection answer the commands that it has read, and closes it. If ctx ends first, the
 // remaining connections are cut off, and Shutdown returns ctx's error. It may be called more than once.
 func (s *Server) Shutdown(ctx context.Context) error {
+	err := s.StopClients(ctx)
+	if s.http != nil {
+		_ = s.http.Close() // it can only fail to close the listener
+	}
+	s.loops.Wait()
+	return err
+}
+
+// StopClients is the first part of Shutdown, which must follow. The admin port still answers after it.
+func (s *Server) StopClients(ctx context.Context) error {
 	s.stopOnce.Do(func() {
 		s.conns.Stop()
 		close(s.closed)
@@ -274,9 +284,5 @@ func (s *Server) Shutdown(ctx context.Context) error {
 		err = fmt.Errorf("server: connections were cut off: %w", err)
 	}
 	s.drainOnce.Do(func() { close(s.drained) })
-	if s.http != nil {
-		_ = s.http.Close() // it can only fail to close the listener
-	}
-	s.loops.Wait()
 	return err
 }

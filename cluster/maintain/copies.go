@@ -17,6 +17,7 @@ const (
 	copiesInSync                // it has compared all copies, and all owners have been there since
 	copiesLost                  // its own copy has damaged rows, which it fetches from the others
 	copiesSlow                  // its hints are only for owners that were up
+	copiesClosed                // it cannot open the partition. Release 0.6 neither sets nor reads this flag
 )
 
 // Copies says how many partitions have copies that are behind, as all nodes that can be reached know it together.
@@ -39,8 +40,9 @@ func (r *Repairer) localCopies() []byte {
 	out := binary.BigEndian.AppendUint32(nil, uint32(r.requestsLeft()))
 	alone := standalone(r.o.Node)
 	for i := range r.o.Node.Ring().Partitions() {
-		flags := byte(0)
+		flags := byte(copiesClosed)
 		r.o.Node.Lock(i, func(p Partition) {
+			flags = 0
 			if len(p.Core().Hinted()) > 0 {
 				flags |= copiesHinted
 				if !p.Core().HasBacklog() {
@@ -78,6 +80,8 @@ type Survey struct {
 	Copies Copies
 	// Unreachable has an entry for each member that has answered: the members that it cannot reach.
 	Unreachable map[object.NodeID][]object.NodeID
+	// Closed lists the partitions that each member cannot open, in ascending order. It is nil if all partitions are open.
+	Closed map[object.NodeID][]int
 }
 
 // Survey asks all reachable members now.
@@ -120,6 +124,12 @@ func summarize(answers map[object.NodeID][]byte, partitions, members int, only .
 		c.Asked += int(binary.BigEndian.Uint32(said))
 		for i, flags := range said[4:end] {
 			all[i] |= flags
+			if flags&copiesClosed != 0 {
+				if s.Closed == nil {
+					s.Closed = map[object.NodeID][]int{}
+				}
+				s.Closed[id] = append(s.Closed[id], i)
+			}
 			backlog[i] = backlog[i] || flags&(copiesHinted|copiesSlow) == copiesHinted
 		}
 		s.Unreachable[id] = nil

@@ -29,3 +29,10 @@ func TestSummarizeSomePartitions(t *testing.T) {
 		t.Errorf("%+v, want %+v", got, want)
 	}
 }
+
+func TestSummarizeClosedPartitions(t *testing.T) {
+	got := summarize(map[object.NodeID][]byte{1: {0, 0, 0, 0, copiesClosed, 0, copiesClosed}, 2: {0, 0, 0, 0, 0, 0, 0}}, 3, 2).Closed
+	if want := (map[object.NodeID][]int{1: {0, 2}}); !reflect.DeepEqual(got, want) {
+		t.Errorf("%v, want %v", got, want)
+	}
+}

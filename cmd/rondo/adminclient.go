@@ -26,8 +26,11 @@ type adminFlags struct {
 	watch    bool
 	p        process
 	lastLine string // see printProgress
+	printed  bool   // print has written something
 }
 
+// bind adds the flags of a command that changes something. With --json, such a command prints JSON also when it fails.
+// REQUIRES: cmd.RunE is set.
 func (o *adminFlags) bind(cmd *cobra.Command, loss, watch bool) *cobra.Command {
 	o.bindNode(cmd)
 	cmd.Flags().BoolVar(&o.asJSON, "json", false, "print the node's JSON reply")
@@ -37,6 +40,15 @@ func (o *adminFlags) bind(cmd *cobra.Command, loss, watch bool) *cobra.Command {
 	}
 	if watch {
 		cmd.Flags().BoolVar(&o.watch, "watch", false, "show progress until the work is done")
+	}
+	run := cmd.RunE
+	cmd.RunE = func(cmd *cobra.Command, args []string) error {
+		err := run(cmd, args)
+		if err != nil && o.asJSON && !o.printed {
+			body, _ := json.MarshalIndent(adminapi.Failure{Code: adminapi.CodeOf(err), Text: err.Error()}, "", "  ") // strings always have a JSON form
+			_ = o.print(append(body, '\n'), "")                                                                      // the command's own error matters more
+		}
+		return err
 	}
 	return cmd
 }
@@ -68,6 +80,7 @@ func (o *adminFlags) print(body []byte, text string) error {
 	if o.asJSON {
 		text = string(body)
 	}
+	o.printed = o.printed || text != ""
 	_, err := io.WriteString(o.p.out, text)
 	return err
 }

@@ -18,30 +18,34 @@ const quietPolls = 6
 // maxFailedPolls is how many queries in a row may fail before a watch gives up.
 const maxFailedPolls = 3
 
-// watchRing shows progress until a member confirms that the goal is reached.
+// watchRing shows progress until a member confirms that the goal is reached. A node that has left confirms its own departure, because the
+// admin ports of the other members may be unreachable.
 func (o *adminFlags) watchRing(ctx context.Context, source *ringSource, goal ringGoal) error {
-	var was movesTotal
-	at := time.Now()
-	failures, quiet := 0, 0
+	var pace movesPace
+	failures, quiet, aborted := 0, 0, 0
 	heard := goal.from > 0 // an order reached the node
 	for {
 		p, body, err := source.read(ctx)
 		switch {
+		case goal.leaves && goal.node != "" && source.left == goal.node:
+			return nil
 		case err != nil && !heard:
 			return err
+		case err != nil && failures < maxFailedPolls:
+			failures++
+		case err != nil && source.left != "" && (goal.node == "" || goal.node == source.left):
+			return o.print(nil, endedUnseenText)
 		case err != nil:
-			if failures++; failures > maxFailedPolls {
-				return fmt.Errorf("%w\nno member has confirmed that the change is done. Delete no data until rondo admin ring status at a member shows that", err)
-			}
+			return fmt.Errorf("%w\nno member has confirmed that the change is done. Delete no data until rondo admin ring status at a member shows that", err)
 		default:
 			failures, heard = 0, true
-			now := totalMoves(*p)
-			if err := o.printProgress(body, now.line(*p, was, time.Since(at))); err != nil {
+			if err := o.printProgress(body, pace.line(*p, time.Now())); err != nil {
 				return err
 			}
-			was, at = now, time.Now()
 			goal.observe(p)
-			if goal.aborted(p) {
+			if !goal.aborted(p) {
+				aborted = 0
+			} else if aborted++; !goal.survivesAbort() || aborted >= quietPolls {
 				return errors.New(o.client().Suggest("the change was aborted before it was done: see rondo admin ring status"))
 			}
 			if !goal.reached(p) {
@@ -56,6 +60,33 @@ func (o *adminFlags) watchRing(ctx context.Context, source *ringSource, goal rin
 	}
 }
 
+const endedUnseenText = "The node has left the cluster, so the plan has ended. No other member answers; some members may still be deleting moved data.\n"
+
+// paceStall is how long a watch shows a rate without seeing progress. The members report once a second.
+const paceStall = 5 * time.Second
+
+// movesPace averages the rate of a move since the watch has seen it begin or resume.
+type movesPace struct {
+	epoch           uint64
+	first, last     movesTotal
+	began, advanced time.Time
+}
+
+// line takes a sample, and formats the progress.
+func (m *movesPace) line(p adminapi.Ring, now time.Time) string {
+	t := totalMoves(p)
+	if t.bytesDone != m.last.bytesDone {
+		if now.Sub(m.advanced) >= paceStall || t.bytesDone < m.last.bytesDone || p.Epoch != m.epoch {
+			m.first, m.began = t, now
+		}
+		m.epoch, m.last, m.advanced = p.Epoch, t, now
+	}
+	if now.Sub(m.advanced) >= paceStall {
+		return t.line(p, movesTotal{}, 0)
+	}
+	return t.line(p, m.first, m.advanced.Sub(m.began))
+}
+
 // movesTotal is the progress of all nodes together.
 type movesTotal struct {
 	done, left           uint64 // partitions
@@ -64,6 +95,9 @@ type movesTotal struct {
 
 func totalMoves(p adminapi.Ring) (t movesTotal) {
 	for _, m := range p.Members {
+		if m.MovesEpoch != 0 && m.MovesEpoch != p.Epoch { // the figures are of other work
+			continue
+		}
 		t.done += uint64(m.PartitionsDone)
 		t.left += uint64(m.PartitionsLeft)
 		t.bytesDone += m.BytesDone
@@ -72,7 +106,7 @@ func totalMoves(p adminapi.Ring) (t movesTotal) {
 	return t
 }
 
-// line formats the progress with a bar.
+// line formats the progress with a bar. It shows the rate since the earlier sample was, if there is one.
 func (t movesTotal) line(p adminapi.Ring, was movesTotal, since time.Duration) string {
 	var b strings.Builder
 	fmt.Fprintf(&b, "epoch %d  %-8s", p.Epoch, p.Stage)
@@ -89,7 +123,7 @@ func (t movesTotal) line(p adminapi.Ring, was movesTotal, since time.Duration) s
 		if t.bytesLeft > 0 {
 			fmt.Fprintf(&b, ", about %s left", megabytes(t.bytesLeft))
 		}
-		if rate := float64(t.bytesDone-min(was.bytesDone, t.bytesDone)) / since.Seconds(); t.left > 0 && was.bytesDone > 0 && rate > 0 {
+		if rate := float64(t.bytesDone-min(was.bytesDone, t.bytesDone)) / since.Seconds(); t.left > 0 && was.bytesDone > 0 && since > 0 && rate > 0 {
 			fmt.Fprintf(&b, ", %s/s", megabytes(uint64(rate)))
 			if t.bytesLeft > 0 {
 				fmt.Fprintf(&b, ", %s to go", time.Duration(float64(t.bytesLeft)/rate*float64(time.Second)).Round(time.Second))

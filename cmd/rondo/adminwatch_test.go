@@ -32,7 +32,7 @@ func TestReach(t *testing.T) {
 			alive[id] = i < tc.alive
 		}
 		p := adminapi.Ring{Partitions: 4, Slots: 4096, Stage: "stable", Members: []adminapi.Member{{ID: "1"}}}
-		p.CountPartitions([][]object.NodeID{list, list, list, list}, alive)
+		p.CountPartitions(adminapi.Replicas{Lists: [][]object.NodeID{list, list, list, list}}, alive)
 		if out := ringText(&p, false); !strings.Contains(out, "4 partitions of 4096 slots: "+tc.want+"\n") {
 			t.Errorf("%s:\n%s", name, out)
 		}
@@ -100,5 +100,29 @@ func TestConclude(t *testing.T) {
 	}
 	if p = (adminapi.Ring{State: adminapi.StateStandalone}); !watchDone(p, 0, "", false) {
 		t.Error("there is nothing to watch at a node that is alone")
+	}
+}
+
+// The members report 1 MiB once a second, and 10 MiB are left. A watch asks twice a second.
+func TestWatchShowsTheTimeToGo(t *testing.T) {
+	p := adminapi.Ring{Epoch: 7, Stage: "copying", Members: []adminapi.Member{
+		{MovesEpoch: 7, PartitionsLeft: 1, BytesLeft: 10 << 20}, {MovesEpoch: 6, PartitionsLeft: 1, BytesLeft: 1 << 40},
+	}}
+	var pace movesPace
+	now := time.Unix(1, 0)
+	run := func(seconds int, bytes uint64) (line string) {
+		for i := range 2 * seconds {
+			p.Members[0].BytesDone += bytes * uint64(i%2)
+			now = now.Add(watchEvery)
+			if line = pace.line(p, now); strings.Contains(line, "to go") && !strings.Contains(line, "1.0 MiB/s, 10s to go") {
+				t.Fatal(line)
+			}
+		}
+		return line
+	}
+	for i, step := range []uint64{1 << 20, 0, 1 << 20} {
+		if line := run(20, step); strings.Contains(line, "to go") != (step > 0) {
+			t.Errorf("step %d: %s", i, line)
+		}
 	}
 }

@@ -53,10 +53,13 @@ func (g *ringGoal) planEnded(p *adminapi.Ring) bool {
 	return p.Stage == ring.Stable.String() && p.Epoch >= g.from
 }
 
+// survivesAbort reports whether the change is a removal or replacement, which continues in the plan that takes the place of a stuck plan.
+func (g *ringGoal) survivesAbort() bool { return g.node != "" && !g.leaves }
+
 // aborted reports whether the plan has ended without its effect. If the stages do not show that, it judges by the placement.
 func (g *ringGoal) aborted(p *adminapi.Ring) bool {
 	stage, known := g.afterCopying()
-	if known && stage == ring.Stable {
+	if known && stage == ring.Stable && !g.survivesAbort() {
 		return true
 	}
 	stays := slices.ContainsFunc(p.Members, func(m adminapi.Member) bool { return m.ID == g.node && !m.Leaving })

@@ -49,6 +49,8 @@ func TestWatchSucceedsOnlyWhenConfirmed(t *testing.T) {
 		return []any{adminapi.RepairReply{Partitions: 4}, adminapi.Ring{Copies: &c}}
 	}
 	before, copying, aborted := page(1, "stable", "a", "b"), page(2, "copying", "a", "b", "c"), page(3, "stable", "a", "b")
+	removed, interim := adminapi.Ring{State: adminapi.StateRemoved, Self: "a"}, aborted
+	interim.Stages = map[ring.Epoch]ring.Stage{2: ring.Copying, 3: ring.Stable}
 	// after is a changed ring whose epochs had these stages, from the commit on.
 	after := func(stages ...ring.Stage) []any {
 		p := page(uint64(1+len(stages)), "stable", "a", "b")
@@ -76,6 +78,11 @@ func TestWatchSucceedsOnlyWhenConfirmed(t *testing.T) {
 		"a repair is given up":    {"repair", repair(maintain.Copies{Level: 3, Unchecked: 1}), "incomplete"},
 		"a scrubbing node dies":   {"scrub", []any{adminapi.ScrubStatus{Silent: 1}}, "incomplete"},
 		"damage remains":          {"scrub", []any{adminapi.ScrubStatus{Nodes: []adminapi.NodeScrub{{Scrub: maintain.Scrub{Damaged: 1}}}}}, "damaged"},
+
+		"the node confirms its leave": {"node leave", []any{withB(nil), accepted("a"), copying, removed, nil}, ""},
+		"another node has left":       {"node leave b", []any{withB(nil), accepted("b"), copying, removed, nil}, "no member has confirmed"},
+		"the node leaves by a plan":   {"ring commit", []any{withB(nil), accepted(""), copying, removed, nil}, ""},
+		"a removal is planned again":  {"node remove b", []any{before, accepted("b"), interim, page(7, "stable", "a")}, ""},
 
 		"an aborted renaming":     {"ring commit", after(ring.Copying, ring.Copying, ring.Stable), "aborted"},
 		"a plan after the abort":  {"ring commit", after(ring.Copying, ring.Stable, ring.Copying, ring.Reading, ring.Stable), "aborted"},
@@ -118,6 +125,35 @@ func TestChangeSaysWhatHappened(t *testing.T) {
 		status, out, errs := command(t, nil, strings.Fields("admin "+c.command+" --addr http://"+scriptedAdmin(t, c.answers...))...)
 		if status != c.status || !strings.Contains(out+errs, c.want) {
 			t.Errorf("%s: status %d, want %d and %q: %s%s", c.command, status, c.status, c.want, out, errs)
+		}
+	}
+}
+
+func TestFailuresPrintJSON(t *testing.T) {
+	t.Parallel()
+	for _, c := range []struct {
+		command      string
+		status       int
+		header, want string
+	}{
+		{"node leave x", http.StatusBadRequest, adminapi.CodeNoMember, adminapi.CodeNoMember},
+		{"node remove x y", http.StatusBadRequest, "", adminapi.CodeRefused},
+		{"node replace x y --watch", http.StatusServiceUnavailable, "", adminapi.CodeFailed},
+		{"ring plan", http.StatusBadRequest, "", adminapi.CodeRefused},
+		{"repair", http.StatusConflict, "", adminapi.CodeRefused},
+		{"scrub", http.StatusConflict, "", adminapi.CodeRefused},
+		{"backup monday", http.StatusConflict, "", adminapi.CodeRefused},
+	} {
+		s := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+			w.Header().Set(adminapi.CodeHeader, c.header)
+			http.Error(w, "the reason", c.status)
+		}))
+		status, out, errs := command(t, nil, strings.Fields("admin "+c.command+" --json --addr "+s.URL)...)
+		s.Close()
+		var got adminapi.Failure
+		err := json.Unmarshal([]byte(out), &got)
+		if err != nil || status != 1 || got.Code != c.want || !strings.Contains(got.Text, "the reason") || !strings.Contains(errs, "the reason") {
+			t.Errorf("%s: status %d, %v: %s%s", c.command, status, err, out, errs)
 		}
 	}
 }

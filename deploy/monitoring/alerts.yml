@@ -23,12 +23,22 @@ groups:
 
   # min: a node that is cut off sees no quorum, although the other nodes have one.
   - alert: RondoNoQuorum
-    expr: min by (job) (rondo_ring_slots_without_quorum) > 0
+    expr: >-
+      min by (job) (rondo_ring_slots_without_quorum) > 0
+      or max by (job) (rondo_partitions_closed_without_quorum) > 0
     for: 1m
     labels: {severity: critical}
     annotations:
-      summary: "{{ $labels.job }}: {{ $value }} of 16384 slots lack a majority of their replicas, so commands at QUORUM fail."
+      summary: "{{ $labels.job }}: some keys lack a majority of their replicas, so commands at QUORUM fail."
       manual: docs/operations.md#check-the-cluster
+
+  - alert: RondoPartitionsClosed
+    expr: rondo_partitions_closed > 0
+    for: 2m
+    labels: {severity: warning}
+    annotations:
+      summary: "{{ $labels.instance }} cannot open {{ $value }} partitions."
+      manual: docs/failures.md#damaged-files
 
   # "for" is longer than the range, so that a single burst of errors does not fire.
   - alert: RondoKeysUnavailable

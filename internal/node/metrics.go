@@ -94,6 +94,8 @@ func (n *Node) ownFigures() []figure {
 	}
 	backups := n.api.BackupFigures()
 	return []figure{build, figureOf("keys", "Keys of which this node stores a replica, in all databases.", keys),
+		figureOf("partitions_closed", "Partitions that this node cannot open.", n.core.ClosedPartitions()),
+		figureOf("partitions_closed_without_quorum", "Partitions that this node cannot open, and that other nodes cannot serve at QUORUM.", n.api.ClosedWithoutQuorum(n.core)),
 		figureOf("goroutines", "Goroutines of the process.", runtime.NumGoroutine()),
 		figureOf("backup_last_success_timestamp_seconds", "When the last backup finished, in Unix time; 0 before the first backup.", backups.LastSuccess),
 		figureOf("backup_last_failed", "1 if a backup has failed since the last successful backup.", b2i(backups.LastFailed)),

@@ -34,11 +34,14 @@ func (n *Node) Stop(ctx context.Context) error {
 			n.log.Warn("the other nodes were not notified of the shutdown", "reason", err)
 		}
 	}
-	if err := n.server.Shutdown(ctx); err != nil {
+	if err := n.server.StopClients(ctx); err != nil {
 		n.log.Warn("connections were cut off", "reason", err)
 	}
 	if n.members != nil {
-		n.members.Linger()
+		n.members.Linger() // the admin port confirms a departure meanwhile
+	}
+	_ = n.server.Shutdown(ctx) // it can only repeat the error of StopClients
+	if n.members != nil {
 		if err := n.drain(ctx); err != nil {
 			n.log.Warn("some requests of other nodes were not answered", "reason", err)
 		}

@@ -49,6 +49,23 @@ type ChangeReply struct {
 	Figures *Plan  `json:"figures,omitempty"`
 }
 
+// Failure is the JSON of an admin command that fails without a JSON reply of the node. Its fields are also those of ChangeReply.
+type Failure struct {
+	OK   bool   `json:"ok"` // always false
+	Code string `json:"code"`
+	Text string `json:"text"`
+}
+
+// The codes of a Failure.
+const (
+	CodeNoMember = "no such member" // no node that the command takes out is a member
+	CodeRefused  = "refused"        // nothing was changed
+	CodeFailed   = "failed"         // the result may be unknown
+)
+
+// CodeHeader has the code of a Failure in a reply whose body is plain text. Without it, the HTTP status decides the code.
+const CodeHeader = "Rondo-Code"
+
 // Plan describes the effects of a staged change.
 type Plan struct {
 	Moves      int        `json:"moves"` // vnodes

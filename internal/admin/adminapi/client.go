@@ -78,7 +78,7 @@ func (c Client) Post(ctx context.Context, path string, request any) ([]byte, err
 		return nil, noRouteError{fmt.Errorf("--addr %s: %s", c.Addr, strings.TrimSpace(string(r.body)))}
 	}
 	if err == nil && r.code != http.StatusOK {
-		return nil, fmt.Errorf("--addr %s: %s", c.Addr, c.Suggest(strings.TrimSpace(string(r.body))))
+		return nil, &replyError{fmt.Errorf("--addr %s: %s", c.Addr, c.Suggest(strings.TrimSpace(string(r.body)))), r.failureCode()}
 	}
 	return r.body, err
 }
@@ -101,6 +101,32 @@ type reply struct {
 	code   int
 	status string
 	body   []byte
+	cause  string // the value of CodeHeader
+}
+
+func (r reply) failureCode() string {
+	switch {
+	case r.cause != "":
+		return r.cause
+	case r.code < http.StatusInternalServerError:
+		return CodeRefused
+	}
+	return CodeFailed
+}
+
+// replyError is a node's refusal of a POST, or its report of a failure.
+type replyError struct {
+	error
+	code string
+}
+
+// CodeOf returns the code of Failure for an error of a Client, or for any other error.
+func CodeOf(err error) string {
+	var answered *replyError
+	if errors.As(err, &answered) {
+		return answered.code
+	}
+	return CodeFailed
 }
 
 // send makes one request. A request with a body carries the password.
@@ -151,7 +177,7 @@ func (c Client) sendTo(ctx context.Context, u url.URL, method, path string, body
 	if res.StatusCode == http.StatusUpgradeRequired {
 		return reply{}, &SetupError{fmt.Errorf("--addr %s: this admin port requires TLS. Give the cluster's ca.crt with --cacert, or a node's configuration file with --config", c.Addr)}
 	}
-	return reply{res.StatusCode, res.Status, text}, nil
+	return reply{res.StatusCode, res.Status, text, res.Header.Get(CodeHeader)}, nil
 }
 
 // URL returns the scheme of the admin port, and the host:port that Addr names. Locate returns the admin port itself.

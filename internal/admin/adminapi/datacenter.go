@@ -11,7 +11,7 @@ import (
 )
 
 // CountDatacenters fills in NoLocalQuorum. It stays empty for a ring with one datacenter, where LOCAL_QUORUM is QUORUM.
-func (p *Ring) CountDatacenters(r *ring.Ring, alive map[object.NodeID]bool) {
+func (p *Ring) CountDatacenters(r *ring.Ring, alive map[object.NodeID]bool, closed map[object.NodeID][]int) {
 	members := r.Members()
 	if !slices.ContainsFunc(members, func(m ring.Node) bool { return m.DC != members[0].DC }) {
 		return
@@ -21,7 +21,7 @@ func (p *Ring) CountDatacenters(r *ring.Ring, alive map[object.NodeID]bool) {
 	for partition := range r.Partitions() {
 		clear(lead)
 		for _, id := range r.PreferenceList(ring.Partition(partition)) {
-			if alive[object.NodeID(id)] {
+			if _, shut := slices.BinarySearch(closed[object.NodeID(id)], partition); alive[object.NodeID(id)] && !shut {
 				lead[r.DC(id)]++
 			} else {
 				lead[r.DC(id)]--

@@ -42,7 +42,7 @@ func TestVerdictOnDatacenters(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		p.CountDatacenters(r, alive)
+		p.CountDatacenters(r, alive, nil)
 		h := Judge(&p)
 		if h.Verdict != c.verdict || !strings.Contains(strings.Join(h.Reasons, " "), c.reason) || !strings.Contains(h.Next, c.next) || h.Changing != (c.waiting == "us") {
 			t.Errorf("%+v: got %+v", c, h)

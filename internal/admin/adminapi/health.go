@@ -54,6 +54,7 @@ func Judge(p *Ring) Health {
 	j.localQuorums()
 	j.quorum()
 	j.writes(p.Members)
+	j.fullApplicants()
 	j.replacements()
 	j.sickMembers()
 	j.absentMembers()
@@ -92,6 +93,9 @@ func (j *judgement) withoutRing() {
 	switch j.p.State {
 	case StateStandalone:
 		if j.p.Local != nil {
+			if n := j.p.Local.ClosedPartitions; n > 0 {
+				j.find(NoQuorum, partitionsHave(n)+" no open copy, so commands fail for their keys.", "")
+			}
 			j.writes([]Member{*j.p.Local})
 			j.liveMembers([]Member{*j.p.Local})
 		}
@@ -308,13 +312,16 @@ func (j *judgement) change() {
 		j.find(Degraded, "The ring cannot change, because no majority of the voters is reachable.", "")
 	}
 	stuck := where(p.Members, func(m *Member) bool { return (!m.Alive || m.Unwritable != "") && strings.Contains(p.Wait, m.ID) })
-	stalled, joining := j.stalledMembers(), where(p.Waiting, func(m *Member) bool { return m.Replaces == "" })
+	stalled, joining := j.stalledMembers(), where(p.Waiting, func(m *Member) bool { return m.Replaces == "" && m.Unwritable == "" })
 	follow := "Follow the change: " + runWatch
 	switch stable := p.Stage == ring.Stable.String(); {
 	case !stable && len(stuck) > 0:
 		text := "A change of the ring is stuck: it waits for " + j.names(stuck) + "."
 		if p.Stage == ring.Copying.String() {
 			text += " You can cancel it with rondo admin ring abort."
+			if stuck[0].Unwritable == DiskIsFull {
+				text += " A further node that joins also ends the wait."
+			}
 		}
 		j.find(Degraded, text, "")
 	case len(stalled) > 0:

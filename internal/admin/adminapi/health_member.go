@@ -85,6 +85,14 @@ func (j *judgement) stalledMembers() []Member {
 	})
 }
 
+// fullApplicants names the waiting nodes that no plan admits, because they have no disk space.
+func (j *judgement) fullApplicants() {
+	if some := where(j.p.Waiting, func(m *Member) bool { return m.Unwritable != "" }); len(some) > 0 {
+		j.find(Degraded, j.subject(some, "cannot", "cannot")+" join: "+DiskIsFull+".",
+			"Free disk space on "+j.names(some)+", or lower disk.reserve there. Then wait for the ring: "+runWait)
+	}
+}
+
 // replacements describes the waiting nodes that have the setting replace.
 func (j *judgement) replacements() {
 	for _, m := range where(j.p.Waiting, func(m *Member) bool { return m.Replaces != "" }) {

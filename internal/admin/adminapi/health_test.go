@@ -20,7 +20,7 @@ func ringOf(n int, down ...int) *Ring {
 	for _, i := range down {
 		alive[object.NodeID(i)], p.Members[i-1].Alive = false, false
 	}
-	p.CountPartitions([][]object.NodeID{[]object.NodeID{1, 2, 3}[:p.Replicas]}, alive)
+	p.CountPartitions(Replicas{Lists: [][]object.NodeID{[]object.NodeID{1, 2, 3}[:p.Replicas]}}, alive)
 	return p
 }
 
@@ -33,7 +33,7 @@ func fill(nodes ...int) func(*Ring) {
 		for _, i := range nodes {
 			p.Members[i-1].Unwritable = DiskIsFull
 		}
-		p.CountUnwritable([][]object.NodeID{{1, 2, 3}})
+		p.CountUnwritable(Replicas{Lists: [][]object.NodeID{{1, 2, 3}}})
 	}
 }
 
@@ -57,6 +57,8 @@ func TestJudge(t *testing.T) {
 	}{
 		"a new ring":       {ringOf(3), nil, Healthy, true, "All 3 nodes are up.", ""},
 		"a slow replica":   {ringOf(3), func(p *Ring) { p.Copies.Hinted = 1 }, Healthy, true, "All 3", ""},
+		"closed and alone": {&Ring{State: StateStandalone, Local: &Member{Alive: true, ClosedPartitions: 2}}, nil, NoQuorum, false, "2 partitions have no open copy", runWait},
+		"a full applicant": {ringOf(3), func(p *Ring) { p.Auto, p.Waiting = true, []Member{{ID: "id4", Unwritable: DiskIsFull}} }, Degraded, false, "cannot join: the disk is full", runWait},
 		"a ring of one":    {ringOf(1), nil, Healthy, true, "standalone", ""},
 		"a ring of two":    {ringOf(2), nil, Healthy, true, "only 2 copies, so QUORUM fails while a node is down", ""},
 		"one of two":       {ringOf(2, 2), nil, NoQuorum, false, "Node n2 (h:2) is down.", runWait},
@@ -135,6 +137,29 @@ func TestJudge(t *testing.T) {
 		if h.Verdict != c.verdict || h.Settled() != c.settled || !strings.Contains(strings.Join(h.Reasons, " "), c.reason) ||
 			!strings.HasSuffix(h.Next, c.next) || c.next == "" && h.Next != "" {
 			t.Errorf("%s: %+v", name, h)
+		}
+	}
+}
+
+// Node 3 is down, so each further fault costs a partition its quorum.
+func TestOnlyServingReplicasCount(t *testing.T) {
+	type ids = []object.NodeID
+	alive := map[object.NodeID]bool{1: true, 2: true}
+	for name, c := range map[string]struct {
+		replicas               Replicas
+		quorum, minority, dead int
+	}{
+		"no further fault":       {Replicas{}, 2, 0, 0},
+		"a closed copy":          {Replicas{Closed: map[object.NodeID][]int{2: {1}}}, 1, 1, 0},
+		"two closed copies":      {Replicas{Closed: map[object.NodeID][]int{1: {1}, 2: {0, 1}}}, 0, 1, 1},
+		"closed on no replica":   {Replicas{Closed: map[object.NodeID][]int{4: {0, 1}}}, 2, 0, 0},
+		"a new replica has died": {Replicas{Moving: map[int]ids{0: {1, 3, 4}, 1: {1, 2, 4}}}, 1, 1, 0},
+	} {
+		var p Ring
+		c.replicas.Lists = []ids{{1, 2, 3}, {1, 2, 3}}
+		p.CountPartitions(c.replicas, alive)
+		if p.Quorum != c.quorum || p.Minority != c.minority || p.Dead != c.dead {
+			t.Errorf("%s: %d with a quorum, %d with a minority, %d dead", name, p.Quorum, p.Minority, p.Dead)
 		}
 	}
 }

@@ -81,7 +81,7 @@ type Ring struct {
 	Replicas   int      `json:"replicas"`
 	Partitions int      `json:"partitions"`
 	Slots      int      `json:"slots_per_partition"`
-	Whole      int      `json:"partitions_whole"`    // with all replicas alive
+	Whole      int      `json:"partitions_whole"`    // with all replicas alive. A replica that cannot open the partition counts as down
 	Quorum     int      `json:"partitions_quorum"`   // with a majority alive, or all
 	Minority   int      `json:"partitions_minority"` // with some alive, but no majority: QUORUM is refused
 	Dead       int      `json:"partitions_dead"`     // with none alive
@@ -161,6 +161,8 @@ type Member struct {
 	TimeUnconfirmed  bool  `json:"time_unconfirmed,omitempty"`   // as in NodeStats
 	ClosedPartitions int   `json:"partitions_closed,omitempty"`  // as in NodeStats
 
+	Closed []int `json:"closed,omitempty"` // the numbers of these partitions; unknown for a node of release 0.6
+
 	// Replaces is the id of the member that a waiting node is to replace. With ReplaceError it is the text of the node's setting replace.
 	Replaces     string `json:"replaces,omitempty"`
 	ReplaceError string `json:"replace_error,omitempty"`
@@ -196,21 +198,57 @@ func ETASeconds(m maintain.Moves) float64 {
 	return m.ETA.Seconds()
 }
 
-// CountPartitions counts the partitions by how many of their replicas are alive.
-func (p *Ring) CountPartitions(lists [][]object.NodeID, alive map[object.NodeID]bool) {
-	for _, list := range lists {
-		up := 0
-		for _, id := range list {
-			if alive[id] {
-				up++
-			}
+// Replicas says where the copies of each partition are.
+type Replicas struct {
+	Lists  [][]object.NodeID       // by partition: the lists that reads use
+	Moving map[int][]object.NodeID // the second list of each partition that moves. QUORUM needs a majority of both lists
+	Closed map[object.NodeID][]int // as in maintain.Survey
+}
+
+// ReplicasOf returns the replicas of a ring.
+func ReplicasOf(r *ring.Ring, closed map[object.NodeID][]int) Replicas {
+	convert := func(ids []ring.NodeID) (list []object.NodeID) {
+		for _, id := range ids {
+			list = append(list, object.NodeID(id))
 		}
-		if up == len(list) {
-			p.Whole++
+		return list
+	}
+	x := Replicas{Moving: map[int][]object.NodeID{}, Closed: closed}
+	for i := range r.Partitions() {
+		x.Lists = append(x.Lists, convert(r.PreferenceList(ring.Partition(i))))
+		if other := r.Moving(ring.Partition(i)); other != nil {
+			x.Moving[i] = convert(other)
 		}
-		switch {
-		case up > len(list)/2:
+	}
+	return x
+}
+
+// serving counts the nodes of a list that are alive and have opened a partition.
+func (r Replicas) serving(partition int, list []object.NodeID, alive map[object.NodeID]bool) (count int) {
+	for _, id := range list {
+		if _, closed := slices.BinarySearch(r.Closed[id], partition); alive[id] && !closed {
+			count++
+		}
+	}
+	return count
+}
+
+// HasQuorum reports whether a majority of each of a partition's lists is alive and has opened it.
+func (r Replicas) HasQuorum(partition int, alive map[object.NodeID]bool) bool {
+	majority := func(list []object.NodeID) bool { return r.serving(partition, list, alive) > len(list)/2 }
+	other, moves := r.Moving[partition]
+	return majority(r.Lists[partition]) && (!moves || majority(other))
+}
+
+// CountPartitions counts the partitions by how many of their replicas serve them.
+func (p *Ring) CountPartitions(r Replicas, alive map[object.NodeID]bool) {
+	for i, list := range r.Lists {
+		switch up := r.serving(i, list, alive); {
+		case r.HasQuorum(i, alive):
 			p.Quorum++
+			if up == len(list) {
+				p.Whole++
+			}
 		case up > 0:
 			p.Minority++
 		default:
@@ -220,15 +258,15 @@ func (p *Ring) CountPartitions(lists [][]object.NodeID, alive map[object.NodeID]
 }
 
 // CountUnwritable sets Unwritable from the state of the members.
-func (p *Ring) CountUnwritable(lists [][]object.NodeID) {
+func (p *Ring) CountUnwritable(r Replicas) {
 	alive, writable := map[object.NodeID]bool{}, map[object.NodeID]bool{}
 	for _, m := range p.Members {
 		id, _ := strconv.ParseUint(m.ID, 16, 64) // no list has the id 0
 		alive[object.NodeID(id)], writable[object.NodeID(id)] = m.Alive, m.Alive && m.Unwritable == ""
 	}
 	var reads, writes Ring
-	reads.CountPartitions(lists, alive)
-	writes.CountPartitions(lists, writable)
+	reads.CountPartitions(r, alive)
+	writes.CountPartitions(r, writable)
 	p.Unwritable = reads.Quorum - writes.Quorum
 }
 

@@ -101,6 +101,9 @@ func (api *API) progress() (state string, m *member.Membership) {
 		return adminapi.StateStandalone, nil
 	}
 	if m := api.node.Membership(); m != nil && m.View() != nil {
+		if m.Gone() { // it answers for some seconds more
+			return adminapi.StateRemoved, m
+		}
 		return adminapi.StateFormed, m
 	}
 	if api.node.State.Gone() {
@@ -151,7 +154,7 @@ func decodeRequest(r *http.Request, x any) error {
 // ringMember returns the node's membership. If the node has no ring, it replies with an error and returns nil.
 func (api *API) ringMember(w http.ResponseWriter) *member.Membership {
 	state, m := api.progress()
-	if m == nil || m.Keeper() == nil {
+	if state != adminapi.StateFormed || m.Keeper() == nil {
 		http.Error(w, noRingText(state), http.StatusConflict)
 		return nil
 	}

@@ -21,17 +21,23 @@ import (
 
 // postChange handles POST /admin/order.
 func (api *API) postChange(w http.ResponseWriter, r *http.Request) {
-	m := api.ringMember(w)
-	if m == nil {
-		return
-	}
 	var o adminapi.Change
 	if err := decodeRequest(r, &o); err != nil {
 		http.Error(w, "bad request: "+err.Error(), http.StatusBadRequest)
 		return
 	}
+	if state, _ := api.progress(); state == adminapi.StateRemoved && o.Action == "leave" && api.namesOnlySelf(o.Leave) {
+		w.Header().Set(adminapi.CodeHeader, adminapi.CodeNoMember)
+	}
+	m := api.ringMember(w)
+	if m == nil {
+		return
+	}
 	c, about, err := keeperCommand(m, o)
 	if err != nil {
+		if errors.Is(err, errNoMember) && allGone(m, o) {
+			w.Header().Set(adminapi.CodeHeader, adminapi.CodeNoMember)
+		}
 		http.Error(w, err.Error(), http.StatusBadRequest)
 		return
 	}
@@ -52,6 +58,24 @@ func (api *API) postChange(w http.ResponseWriter, r *http.Request) {
 		reply.Node = member.HexID(about)
 	}
 	writeJSON(w, reply)
+}
+
+// namesOnlySelf reports whether the nodes of a leave are this node, which is also the default.
+func (api *API) namesOnlySelf(names []string) bool {
+	id, _, _ := api.node.Store.Identity()
+	return !slices.ContainsFunc(names, func(name string) bool { return !isNamed(name, id, api.node.Description.Name, api.node.Advertise) })
+}
+
+// allGone reports whether a request takes nodes out, and none of them is a member. If some are members, a script must not take its work for done.
+func allGone(m *member.Membership, o adminapi.Change) bool {
+	names := slices.Concat(o.Leave, o.Remove)
+	for _, r := range o.Replace {
+		names = append(names, r.Old)
+	}
+	return len(names) > 0 && !slices.ContainsFunc(names, func(name string) bool {
+		_, err := memberNamed(m, m.Gossip().View(), name, true)
+		return !errors.Is(err, errNoMember)
+	})
 }
 
 // keeperCommand converts a request into a command for the keeper. about is the node that the request names, if any.

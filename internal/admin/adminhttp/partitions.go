@@ -18,9 +18,10 @@ type Overview struct {
 
 // Placement says which nodes own each partition. It is empty while the node has no ring.
 type Placement struct {
-	Members []string                    `json:"members"`         // ids
-	Owners  [][]uint16                  `json:"owners"`          // by partition: indexes into Members. The old owners, until a move is over
-	Moves   map[ring.Partition][]uint16 `json:"moves,omitempty"` // the new owners of the partitions that move
+	Members []string                    `json:"members"`           // ids
+	Owners  [][]uint16                  `json:"owners"`            // by partition: indexes into Members. The old owners, until a move is over
+	Moves   map[ring.Partition][]uint16 `json:"moves,omitempty"`   // the new owners of the partitions that move
+	Loading bool                        `json:"loading,omitempty"` // no operation needs the new owners yet
 }
 
 // Overview returns the ring as this node sees it.
@@ -51,7 +52,7 @@ func (api *API) placement() (p Placement, epoch ring.Epoch) {
 	for i := range d.Members {
 		p.Members = append(p.Members, member.HexID(object.NodeID(d.Members[i].ID)))
 	}
-	p.Owners, p.Moves = d.Lists, map[ring.Partition][]uint16{}
+	p.Owners, p.Moves, p.Loading = d.Lists, map[ring.Partition][]uint16{}, d.Loading
 	for i, partition := range d.Moving {
 		p.Moves[partition] = d.Pending[i]
 	}

@@ -9,6 +9,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/rondokv/rondo/cluster"
 	"github.com/rondokv/rondo/cluster/epoch"
 	"github.com/rondokv/rondo/cluster/founding"
 	"github.com/rondokv/rondo/cluster/gossip"
@@ -147,7 +148,7 @@ func (api *API) ringStatus(ctx context.Context, partitions ...int) adminapi.Ring
 	var stats adminapi.Stats
 	var asked sync.WaitGroup
 	asked.Go(func() { stats = api.Stats(ctx) })
-	p := api.ringFigures(ctx, partitions)
+	p, replicas := api.ringFigures(ctx, partitions)
 	asked.Wait()
 	for i := range p.Members {
 		addStats(&p.Members[i], stats)
@@ -155,9 +156,7 @@ func (api *API) ringStatus(ctx context.Context, partitions ...int) adminapi.Ring
 	if p.Local != nil {
 		addStats(p.Local, stats)
 	}
-	if _, m := api.progress(); m != nil && len(p.Members) > 0 {
-		p.CountUnwritable(m.View().Lists)
-	}
+	p.CountUnwritable(replicas)
 	p.Health = adminapi.Judge(&p)
 	return p
 }
@@ -180,7 +179,7 @@ func addStats(m *adminapi.Member, stats adminapi.Stats) {
 	}
 }
 
-func (api *API) ringFigures(ctx context.Context, partitions []int) adminapi.Ring {
+func (api *API) ringFigures(ctx context.Context, partitions []int) (adminapi.Ring, adminapi.Replicas) {
 	state, m := api.progress()
 	id, _, _ := api.node.Store.Identity()
 	p := adminapi.Ring{State: state, Self: member.HexID(id)}
@@ -190,12 +189,12 @@ func (api *API) ringFigures(ctx context.Context, partitions []int) adminapi.Ring
 	if api.node.State != nil {
 		p.Name, p.Founders, p.Configured, p.Slots = api.node.State.Charter.Name, api.node.State.Charter.Founders, api.node.State.Charter.Replicas, api.node.State.Charter.Slots
 	}
-	if m == nil || m.Core() == nil {
+	if state != adminapi.StateFormed || m.Core() == nil {
 		p.Local = &adminapi.Member{ID: p.Self, Description: adminapi.Description(api.node.Description), Client: api.node.Advertise, Alive: true}
 		if state == adminapi.StateStandalone {
 			p.Local.Share = 1
 		}
-		return p
+		return p, adminapi.Replicas{}
 	}
 	c, t := m.View(), api.node.Topology()
 	p.Epoch, p.Hash, p.Cluster, p.Configured = uint64(c.Document.Epoch), fmt.Sprintf("%08x", c.Short), c.Document.Cluster, c.Document.Replicas
@@ -204,14 +203,9 @@ func (api *API) ringFigures(ctx context.Context, partitions []int) adminapi.Ring
 	for _, r := range c.Ring.Relaxed() {
 		p.Relaxed = append(p.Relaxed, fmt.Sprint(r))
 	}
-	alive := map[object.NodeID]bool{}
-	for i := range t.Members {
-		alive[t.Members[i].Node] = !t.Members[i].Failed
-	}
+	alive := liveIn(t)
 	p.Fallbacks, p.Peers = string(c.Ring.FallbackRule()), c.Document.Peers
 	p.PerDC, p.NeedsLocalQuorum = c.Document.PerDC, api.node.NeedsLocalQuorum != nil && api.node.NeedsLocalQuorum()
-	p.CountDatacenters(c.Ring, alive)
-	p.CountPartitions(c.Lists, alive)
 	v := m.Gossip().View()
 	for i := range c.Document.Members {
 		d := &c.Document.Members[i]
@@ -236,15 +230,42 @@ func (api *API) ringFigures(ctx context.Context, partitions []int) adminapi.Ring
 	addProgress(ctx, m, &p)
 	asked.Wait()
 	p.Copies = &survey.Copies
+	replicas := adminapi.ReplicasOf(c.Ring, survey.Closed)
+	p.CountDatacenters(c.Ring, alive, survey.Closed)
+	p.CountPartitions(replicas, alive)
 	for i := range p.Members {
 		l := &p.Members[i]
-		unreachable, answered := survey.Unreachable[object.NodeID(c.Document.Members[i].ID)]
-		l.Silent = l.Alive && !answered
+		id := object.NodeID(c.Document.Members[i].ID)
+		unreachable, answered := survey.Unreachable[id]
+		l.Silent, l.Closed = l.Alive && !answered, survey.Closed[id]
 		for _, other := range unreachable {
 			l.Unreachable = append(l.Unreachable, member.HexID(other))
 		}
 	}
-	return p
+	return p, replicas
+}
+
+// liveIn returns the members that clients are sent to.
+func liveIn(t *topology.Topology) map[object.NodeID]bool {
+	alive := map[object.NodeID]bool{}
+	for i := range t.Members {
+		alive[t.Members[i].Node] = !t.Members[i].Failed
+	}
+	return alive
+}
+
+// ClosedWithoutQuorum counts the partitions that this node cannot open, and that have no quorum on other nodes. It asks the members only
+// if some partition is closed.
+func (api *API) ClosedWithoutQuorum(core *cluster.Node) (count int) {
+	_, m := api.progress()
+	if closed := core.ClosedPartitions(); closed == 0 || m == nil {
+		return closed
+	}
+	replicas, alive := adminapi.ReplicasOf(m.View().Ring, core.Repairer().Survey().Closed), liveIn(api.node.Topology())
+	for _, i := range replicas.Closed[m.Self()] {
+		count += b2i(m.View().Ring.Owns(ring.Partition(i), ring.NodeID(m.Self())) && !replicas.HasQuorum(i, alive))
+	}
+	return count
 }
 
 // standing returns a member's state, and why it is suspect. alive says whether clients are sent to it.
@@ -267,6 +288,9 @@ func standing(m *member.Membership, v gossip.View, id object.NodeID, alive bool)
 func applicants(m *member.Membership, joining []ring.NodeID) (all []adminapi.Member) {
 	for g := range m.Gossip().View().All() {
 		a := adminapi.Member{ID: member.HexID(g.ID), Description: adminapi.Description(g.Description), Client: g.Client, Alive: true, Weight: g.Weight, Rack: g.Rack, DC: g.DC}
+		if g.DiskFull {
+			a.Unwritable = adminapi.DiskIsFull
+		}
 		switch old, err := m.Predecessor(g); {
 		case !g.Waiting || !m.Alive(g.ID) || m.View().Member(g.ID) != nil:
 		case err != nil:

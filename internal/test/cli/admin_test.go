@@ -177,7 +177,37 @@ func TestOrders(t *testing.T) {
 			t.Fatalf("key %d: %s", k, got)
 		}
 	}
+	c.wantCode(t, adminapi.CodeNoMember, "node", "remove", at(3))
+	c.wantCode(t, adminapi.CodeNoMember, "node", "leave", at(4))
+	c.wantCode(t, adminapi.CodeNoMember, "node", "replace", at(3), at(2))
+	c.wantCode(t, adminapi.CodeRefused, "node", "remove", at(3), at(2))
 	c.comesBack(t, 3)
+}
+
+// A stop script drains its node behind a firewall, and is run again.
+func TestLeaveNeedsOneAdminPort(t *testing.T) {
+	t.Parallel()
+	c := startManaged(t, 4, 4)
+	id := c.status(t, 3).Self
+	for i := range 3 {
+		c.kill(t, 3, i)
+		c.Nodes[i].Command = append(withoutFlag(c.Nodes[i].Command, "--admin"), "--admin", "off")
+		c.start(t, i)
+	}
+	c.await(t, 3, "healthy", func(p *adminapi.Ring) bool { return p.Health.Settled() })
+	if out := c.mustAdmin(t, 3, "node", "leave", id, "--watch"); !strings.Contains(out, "has left the cluster") {
+		t.Error(out)
+	}
+}
+
+// wantCode runs an admin command with --json that must fail, and checks its code.
+func (c *managedCluster) wantCode(t *testing.T, want string, args ...string) {
+	t.Helper()
+	var got adminapi.Failure
+	status, out, errs := c.admin(t, 0, append(args, "--json")...)
+	if err := json.Unmarshal([]byte(out), &got); err != nil || status != 1 || got.Code != want {
+		t.Errorf("%v: %d, %q %q; want the code %q", args, status, out, errs, want)
+	}
 }
 
 // showsProgress checks what node i shows in the middle of a join.

@@ -20,7 +20,7 @@ export function modelOf({ ring, nodes: list, placement }) {
 
   const byId = new Map(members.map((n) => [n.id, n]));
   const resolve = (indexes) => indexes.map((i) => byId.get(placement.members[i])).filter(Boolean);
-  const partitions = (placement.owners ?? []).map((owners, id) => partitionOf(id, resolve(owners), placement.moves?.[id] && resolve(placement.moves[id]), ring.stage));
+  const partitions = (placement.owners ?? []).map((owners, id) => partitionOf(id, resolve(owners), placement.moves?.[id] && resolve(placement.moves[id]), ring.stage, placement.loading));
   for (const p of partitions) {
     for (const n of p.owners) n.owns = (n.owns ?? 0) + 1;
     for (const n of p.gainers) n.gains = (n.gains ?? 0) + 1;
@@ -30,12 +30,13 @@ export function modelOf({ ring, nodes: list, placement }) {
   return { ring, members, waiting, byId, partitions, self: [...members, ...waiting].find((n) => n.id === list.self) };
 }
 
-function partitionOf(id, owners, next, stage) {
+function partitionOf(id, owners, next, stage, loading) {
   const serving = stage === "reading" && next ? next : owners;
-  const up = serving.filter((n) => n.alive).length;
+  const up = (list) => list.filter((n) => n.alive && !n.closed?.includes(id)).length;
+  const quorum = [owners, (!loading && next) || owners].every((list) => up(list) > list.length / 2);
   return {
     id, owners, next,
-    health: up === serving.length ? "whole" : up > serving.length / 2 ? "short" : "lost",
+    health: !quorum ? "lost" : up(serving) === serving.length ? "whole" : "short",
     gainers: next?.filter((n) => !owners.includes(n)) ?? [],
     losers: next ? owners.filter((n) => !next.includes(n)) : [],
   };
@@ -56,6 +57,7 @@ export function conditionOf(node) {
   if (node.unwritable) return ["warn", "Refuses writes"];
   if (node.silent) return ["warn", "No answer"];
   if (node.damaged) return ["warn", "Damaged files"];
+  if (node.partitions_closed) return ["warn", "Closed partitions"];
   if (node.starting) return ["busy", "Starting"];
   if (node.leaving) return ["busy", "Leaving"];
   if (node.gains && !node.owns) return ["busy", "Joining"];

@@ -68,6 +68,23 @@ tests:
     - {value: 1, labels: '{alertname="RondoNoQuorum", job="a"}'}
     - {value: 1, labels: '{alertname="RondoKeysUnavailable", job="a"}'}
 
+- name: closed partitions have no quorum in cluster a, and still have one in cluster b
+  interval: 1m
+  input_series:
+  - {series: 'rondo_ring_slots_without_quorum{job="a", instance="1"}', values: 0x5}
+  - {series: 'rondo_partitions_closed{job="a", instance="1"}', values: 3x5}
+  - {series: 'rondo_partitions_closed_without_quorum{job="a", instance="1"}', values: 3x5}
+  - {series: 'rondo_partitions_closed_without_quorum{job="a", instance="2"}', values: 0x5}
+  - {series: 'rondo_partitions_closed{job="b", instance="3"}', values: 3x5}
+  - {series: 'rondo_partitions_closed_without_quorum{job="b", instance="3"}', values: 0x5}
+  promql_expr_test:
+  - eval_time: 5m
+    expr: *firing
+    exp_samples:
+    - {value: 1, labels: '{alertname="RondoNoQuorum", job="a"}'}
+    - {value: 1, labels: '{alertname="RondoPartitionsClosed", job="a", instance="1"}'}
+    - {value: 1, labels: '{alertname="RondoPartitionsClosed", job="b", instance="3"}'}
+
 - name: errors keep coming in cluster a, and come once in cluster b
   interval: 1m
   input_series:
