@@ -51,7 +51,6 @@ func TestNoPlanCopiesToAFullNode(t *testing.T) {
 	w.run(Minute, "the new node has taken over", w.members(1, 2, 3, 12))
 }
 
-// Each abort frees the space of the receiver, which must not get the same data again.
 func TestReceiversFillDuringAJoin(t *testing.T) {
 	w := limitedWorld(t)
 	for _, n := range w.nodes {
@@ -62,6 +61,22 @@ func TestReceiversFillDuringAJoin(t *testing.T) {
 	if w.counts["aborted"] == 0 {
 		t.Error("no receiver has filled")
 	}
+}
+
+// Each abort frees the space of the receivers, which must not get the same data again.
+func TestPlansDoNotFillNodesInTurn(t *testing.T) {
+	w := worldOf(t, 1, ring.Founding{Slots: ring.Slots}, 6) // the only partition is on the nodes 1 to 3
+	for _, n := range w.nodes {
+		n.tight = true
+	}
+	w.kill(3)
+	w.expect(CodeOK, change(remove(3)))
+	w.wait(5 * Minute)
+	if n := w.counts["aborted"]; n != 2 {
+		t.Fatalf("%d plans were aborted, want a plan for each of three receivers", n)
+	}
+	w.join(13)
+	w.run(5*Minute, "the new node has taken the data", w.members(1, 2, 4, 5, 6, 13))
 }
 
 func TestAFurtherNodeEndsTheWaitForAFullNode(t *testing.T) {

@@ -23,7 +23,8 @@ func TestJoinRelievesFullNodes(t *testing.T) {
 			d := foundedWithPeers(t, ms[:size], peers)
 			fulls := [][]NodeID{nil}
 			for _, m := range ms[:size] {
-				fulls[0], fulls = append(fulls[0], m.ID), append(fulls, []NodeID{m.ID})
+				fulls[0] = append(fulls[0], m.ID)
+				fulls = append(fulls, []NodeID{m.ID})
 			}
 			for _, full := range fulls {
 				for _, n := range propose(t, d, PlanOptions{Full: full}, joins(ms[size])...).Nodes {
