@@ -104,8 +104,10 @@ func (g *Gossip) conflictLoop() {
 // another address. The other nodes will soon find it dead and accept the new address.
 func (g *Gossip) settle(r rival) bool {
 	lives := false
+	g.twin.Store(false)
 	for range rivalPings {
-		if _, err := g.ping(r.id, r.addr); err == nil {
+		g.sendEcho(r.id, r.addr)
+		if _, err := g.ping(r.id, r.addr); err == nil || g.twin.Load() {
 			lives = true
 			break
 		}

@@ -33,10 +33,13 @@ func (d *delegate) NodeMeta(int) []byte {
 	return d.g.mine.appendTo(nil)
 }
 
-// NotifyMsg receives a goodbye or a Missing. It keeps no reference to b.
+// NotifyMsg receives a goodbye, a Missing or an echo. It keeps no reference to b.
 func (d *delegate) NotifyMsg(b []byte) {
 	if m, ok := parseMissing(b); ok && m.Member != d.g.id {
 		d.g.missed.Store(&m)
+	}
+	if m, ok := parseEcho(b); ok {
+		d.g.receiveEcho(m)
 	}
 	if m, ok := parseGoodbye(b); ok {
 		d.g.change(func(time.Time) bool { return d.g.table.parting(m.id, m.incarnation) })

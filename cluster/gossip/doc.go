@@ -16,7 +16,9 @@
 //	Left     it said goodbye
 //
 // Alive(id) is State == Alive. memberlist's own suspicion changes no state until it ends in death, because memberlist does not
-// report it. memberlist's verdict of death is put off while the member's link is up and busy: see SpareBusy.
+// report it. memberlist's verdict of death is put off while the member's link is up: for 10 seconds, and then while the link is busy.
+//
+// Invariant: the votes of other datacenters take no member of this datacenter out of Alive. See Member.CutOff.
 //
 // Invariant: a source can only take a member out of Alive. A member is alive when memberlist has it up AND it has answered this
 // node since it came up AND its link is not down AND no majority of the others fails to hear it AND it is not held down. So packets
@@ -45,7 +47,8 @@
 // With long addresses, a node that has any field after admin first leaves fields of the description empty. If that is
 // not enough, the text of replaces is "#" and the first 8 bytes of its SHA-256 in hex. Last of all, the list of unheard nodes is cut.
 //
-// An ack carries version u8 = 1 | incarnation u64, a goodbye version u8 = 1 | kind u8 = 1 | node u64 | incarnation u64.
+// An ack carries version u8 = 1 | incarnation u64, a goodbye version u8 = 1 | kind u8 = 1 | node u64 | incarnation u64. missing.go and
+// echo.go have the other packets.
 //
 // Settings, what they cost and how long detection takes are argued in docs/design/network.md#gossip.
 //

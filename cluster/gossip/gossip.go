@@ -33,8 +33,10 @@ type Gossip struct {
 	alive  atomic.Pointer[map[object.NodeID]struct{}]
 	sick   atomic.Pointer[map[object.NodeID]sickness.State] // nil while no member is sick
 	full   atomic.Pointer[map[object.NodeID]bool]           // nil while no member has a full disk
-	held   atomic.Uint64                                    // the member that is held down; 0: none
+	cutOff atomic.Pointer[map[object.NodeID]bool]
+	held   atomic.Uint64 // the member that is held down; 0: none
 	missed atomic.Pointer[Missing]
+	twin   atomic.Bool // another node with this node's id has answered an echo
 
 	ctx    context.Context
 	cancel context.CancelFunc
@@ -45,6 +47,7 @@ type Gossip struct {
 	look   chan struct{} // to join: a target may be due
 	tell   chan struct{} // to notify: there is a new view
 	rivals chan rival
+	echoes chan echo // to run: answers to send. Further questions are dropped
 	failed chan struct{}
 	asks   chan struct{} // holds one item for each ping under way
 	depart sync.Mutex    // orders Leave and Close; held while memberlist says goodbye, for at most leaveWait
@@ -89,10 +92,10 @@ func start(o Options, listen listener) (*Gossip, error) {
 		id: o.ID, incarnation: o.Incarnation, onChange: o.OnChange, log: o.Logger, seeds: slices.Clone(o.Seeds), locate: o.Locate,
 		poke: make(chan struct{}, 1), look: make(chan struct{}, 1), tell: make(chan struct{}, 1),
 		rivals: make(chan rival, maxRivals), failed: make(chan struct{}), asks: make(chan struct{}, maxAsks),
-		table: newTable(o.ID, DefaultHoldDown()), reached: map[string]string{},
+		echoes: make(chan echo, maxEchoes), table: newTable(o.ID, DefaultHoldDown()), reached: map[string]string{},
 	}
 	g.mine = announcement{Meta: o.Meta, incarnation: o.Incarnation}
-	g.said.last, g.table.lineage = g.mine, o.Meta.Lineage
+	g.said.last, g.table.lineage, g.table.dc = g.mine, o.Meta.Lineage, o.Meta.DC
 	g.ctx, g.cancel = context.WithCancel(context.Background())
 	g.logs = newLogBridge(o.Logger)
 	if err := g.open(&o, listen); err != nil {
@@ -157,6 +160,9 @@ func (g *Gossip) Alive(id object.NodeID) bool {
 // HeldDown reports whether a hold-down is the only reason why a member is not alive. It never blocks.
 func (g *Gossip) HeldDown(id object.NodeID) bool { return g.held.Load() == uint64(id) }
 
+// CutOff returns Member.CutOff. It never blocks.
+func (g *Gossip) CutOff(id object.NodeID) bool { return (*g.cutOff.Load())[id] }
+
 // View returns all that is known. It is built for each call, so it is not for the data path.
 func (g *Gossip) View() View {
 	g.mu.Lock()
@@ -177,7 +183,7 @@ func (g *Gossip) me(now time.Time) Member {
 	if g.mine.leaving {
 		state = Left
 	}
-	return Member{ID: g.id, Incarnation: g.incarnation, State: state, Meta: g.mine.Meta, Gossip: g.addr, LastHeard: now, Ups: 1}
+	return Member{ID: g.id, Incarnation: g.incarnation, State: state, Meta: g.mine.Meta, Gossip: g.addr, LastHeard: now, Ups: 1, CutOff: g.table.cutOff[g.id]}
 }
 
 // Update changes what this node announces. New epochs and addresses go out at once, a new load later. An error names the field
@@ -192,7 +198,7 @@ func (g *Gossip) Update(m Meta) error {
 	g.change(func(time.Time) bool {
 		old := g.mine
 		m.Sickness, m.DiskFull = old.Sickness, old.DiskFull
-		g.mine.Meta, g.table.lineage = m, m.Lineage
+		g.mine.Meta, g.table.lineage, g.table.dc = m, m.Lineage, m.DC
 		g.table.changed = g.table.changed || !old.sameButLoad(&g.mine)
 		return true
 	})
@@ -263,6 +269,7 @@ func (g *Gossip) publish(now time.Time) {
 	}
 	g.sick.Store(g.latest.sickMembers())
 	g.full.Store(g.latest.fullMembers())
+	g.cutOff.Store(new(g.table.cutOff))
 	g.alive.Store(&alive)
 	g.held.Store(uint64(held))
 	signal(g.tell)

@@ -13,7 +13,7 @@ import (
 )
 
 const (
-	maxTries      = 4 // under way at once
+	maxTries      = 4 // under way at once for dead neighbours, and as many for other targets, which may all be behind a cut link
 	maxPerName    = 8 // addresses of one DNS name, chosen at random
 	lookupTimeout = 2 * time.Second
 
@@ -27,6 +27,7 @@ const (
 type target struct {
 	addr   string
 	seed   bool
+	near   bool // a dead member of this datacenter
 	next   time.Time
 	pause  time.Duration
 	misses int
@@ -39,8 +40,8 @@ func (g *Gossip) joinLoop() {
 	for _, s := range g.seeds {
 		targets[s] = &target{addr: s, seed: true, pause: tryFirst}
 	}
-	results := make(chan result, maxTries)
-	running := 0
+	results := make(chan result, 2*maxTries)
+	running := map[bool]int{} // by target.near
 	timer := time.NewTimer(0)
 	defer timer.Stop()
 	for {
@@ -48,7 +49,7 @@ func (g *Gossip) joinLoop() {
 		case <-g.look:
 		case <-timer.C:
 		case r := <-results:
-			running--
+			running[r.t.near]--
 			g.tried(r)
 		case <-g.failed:
 			return
@@ -63,9 +64,9 @@ func (g *Gossip) joinLoop() {
 			case t.busy:
 			case t.next.After(now):
 				wake = sooner(wake, t.next)
-			case running < maxTries:
+			case running[t.near] < maxTries:
 				t.busy = true
-				running++
+				running[t.near]++
 				g.wg.Go(func() { results <- result{t, g.try(t.addr)} })
 			}
 		}
@@ -90,7 +91,7 @@ func (g *Gossip) collectDead(now time.Time, targets map[string]*target) {
 		name := nodeName(e.id) // never that of a seed, which has a port
 		dead[name] = true
 		if targets[name] == nil {
-			targets[name] = &target{addr: e.addr, next: now.Add(jitter(tryDeadFirst)), pause: tryDeadFirst}
+			targets[name] = &target{addr: e.addr, near: g.table.near(e.id), next: now.Add(jitter(tryDeadFirst)), pause: tryDeadFirst}
 		}
 	}
 	for name, t := range targets {
@@ -112,7 +113,11 @@ func (g *Gossip) tried(r result) {
 		if t.misses > 0 || t.pause == tryFirst {
 			g.log.Info("gossip: joined", "address", t.addr)
 		}
-		t.misses, t.pause, t.next = 0, tryDeadFirst, time.Now().Add(jitter(tryJoined))
+		again := tryJoined
+		if !t.seed {
+			again = tryDeadFirst // the member has only now heard of its death, and the packets with its objection may miss this node
+		}
+		t.misses, t.pause, t.next = 0, tryDeadFirst, time.Now().Add(jitter(again))
 		return
 	}
 	t.misses++

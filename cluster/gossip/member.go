@@ -44,7 +44,7 @@ const (
 	LinkDown       // this node's link to it is reported down
 	Unproven       // it has not answered this node since it came up
 	Silent         // it answered once, but does not now; other nodes may still hear it
-	Unheard        // a majority of the others cannot talk to it
+	Unheard        // a majority of the others cannot talk to it. Only this datacenter votes on its own members
 	Flapping       // it failed too often recently: see HoldDown
 )
 
@@ -111,6 +111,8 @@ type Member struct {
 	Doubt       Doubt
 	Meta
 	Gossip string // ip:port
+	// CutOff says that most of the cluster cannot talk to a member of this datacenter, although the datacenter can. It may be this node.
+	CutOff bool
 
 	LastHeard time.Time     // the last answer to a packet of ours, or report that the link is up; zero: never
 	RTT       time.Duration // of the last answer

@@ -14,12 +14,15 @@ import (
 // idle is the longest that run sleeps.
 const idle = time.Second
 
-// run does what is due: it ends hold-downs, pings members, and announces news of this node.
+// run does what is due: it ends hold-downs, pings members, answers echoes, and announces news of this node.
 func (g *Gossip) run() {
 	timer := time.NewTimer(idle)
 	defer timer.Stop()
 	for {
 		select {
+		case m := <-g.echoes:
+			g.post(m.asker, m)
+			continue
 		case <-g.poke:
 		case <-timer.C:
 		case <-g.ctx.Done():
@@ -90,6 +93,9 @@ func (g *Gossip) ask(q question) {
 		}
 		return g.table.answered(now, q.id, q.incarnation, rtt)
 	})
+	if err != nil {
+		g.sendEcho(q.id, q.addr)
+	}
 	signal(g.poke)
 }
 

@@ -2,6 +2,7 @@ package gossip
 
 import (
 	"cmp"
+	"maps"
 	"slices"
 	"time"
 
@@ -20,6 +21,8 @@ const (
 	burst = 10 * time.Second
 	// stale is how long after a member's return the lists of other nodes may still name it: they travel once a second.
 	stale = 3 * time.Second
+	// objectFor is how long a member with a working link has to object to memberlist's verdict of death. joinLoop asks it several times meanwhile.
+	objectFor = 10 * time.Second
 )
 
 type linkState uint8
@@ -37,7 +40,8 @@ type entry struct {
 	addr string // of its gossip, ip:port
 
 	swim    bool      // memberlist has it up
-	spared  bool      // memberlist has found it dead, but swim stays set while its link is busy
+	spared  bool      // memberlist has found it dead, but swim stays set: see table.spares
+	accused time.Time // when spared was set
 	since   time.Time // of swim's last change
 	proven  bool      // it has answered since it came up
 	misses  int       // packets in a row that it did not answer
@@ -62,12 +66,14 @@ type entry struct {
 type table struct {
 	self     object.NodeID
 	lineage  uint64 // this node's
+	dc       string // likewise
 	hold     HoldDown
 	busy     func(object.NodeID) bool // see Gossip.SpareBusy; may be nil
 	entries  map[object.NodeID]*entry
-	owners   []object.NodeID // see Gossip.SetOwners
-	needsAll bool            // a majority needs every replica of a partition, so no member is held down
-	changed  bool            // since the last judge, in more than load and times
+	cutOff   map[object.NodeID]bool // see Member.CutOff. The map is replaced, never changed
+	owners   []object.NodeID        // see Gossip.SetOwners
+	needsAll bool                   // a majority needs every replica of a partition, so no member is held down
+	changed  bool                   // since the last judge, in more than load and times
 }
 
 func newTable(self object.NodeID, hold HoldDown) *table {
@@ -136,19 +142,20 @@ func (t *table) sank(now time.Time, id object.NodeID) bool {
 	return true
 }
 
-// unanswered records that memberlist has found a member dead, or heard it leave. Its probes have fixed timeouts, which a busy node misses
-// as the prober or as the probed node. So a member is spared while its link is up and busy.
+// unanswered records that memberlist has found a member dead, or heard it leave.
 func (t *table) unanswered(now time.Time, id object.NodeID) bool {
 	e := t.entries[id]
-	if e == nil || !t.spares(e) {
-		return t.sank(now, id)
+	if e == nil || !e.swim {
+		return false
 	}
-	e.spared, t.changed = true, true // the change wakes joinLoop
+	e.spared, e.accused, t.changed = true, now, true // the change wakes joinLoop
 	return true
 }
 
-func (t *table) spares(e *entry) bool {
-	return e.swim && e.link == linkUp && !e.told.leaving && t.busy != nil && t.busy(e.id)
+// spares reports whether the verdict of death is put off, because the member's link works. memberlist takes that verdict from any node, and
+// a node behind a bad link has not heard the member object. Its probes also have fixed timeouts, which a busy node misses.
+func (t *table) spares(now time.Time, e *entry) bool {
+	return e.link == linkUp && !e.told.leaving && (now.Sub(e.accused) < objectFor || t.busy != nil && t.busy(e.id))
 }
 
 // answered records that this life of a member answered a packet of this node.
@@ -199,11 +206,12 @@ func (t *table) linkMet(id object.NodeID, inc object.Incarnation) {
 // REQUIRES: a call after every other method that changes the table.
 func (t *table) judge(now time.Time) bool {
 	for id, e := range t.entries {
-		if e.spared && !t.spares(e) {
+		if e.spared && !t.spares(now, e) {
 			t.sank(now, id)
 		}
 	}
-	unheard := t.unheard()
+	unheard, cutOff := t.count()
+	t.cutOff, t.changed = cutOff, t.changed || !maps.Equal(cutOff, t.cutOff)
 	for id, e := range t.entries {
 		state, doubt := e.verdict(t.foreign(e), unheard[id])
 		switch {
@@ -216,7 +224,8 @@ func (t *table) judge(now time.Time) bool {
 		}
 		e.up = state == Alive
 	}
-	t.blameSelf(now)
+	t.blameSelf(now, func(object.NodeID) bool { return true })
+	t.blameSelf(now, t.near)
 	t.holdDown()
 	for id, e := range t.entries {
 		state, doubt := e.verdict(t.foreign(e), unheard[id])
@@ -299,14 +308,14 @@ func (t *table) fell(now time.Time, e *entry) {
 	e.falls = append(slices.Clip(e.falls), now)
 }
 
-// blameSelf removes the failures of a moment in which more than half of the others failed: this node was paused or cut off, and
+// blameSelf removes the failures of a moment in which more than half of a group of the others failed: this node was paused or cut off, and
 // holding the others down would make it worse.
-func (t *table) blameSelf(now time.Time) {
+func (t *table) blameSelf(now time.Time, in func(object.NodeID) bool) {
 	recent := func(at time.Time) bool { return now.Sub(at) < burst }
 	up, fell := 0, 0
 	for _, e := range t.entries {
 		switch {
-		case !t.owns(e):
+		case !t.owns(e), !in(e.id):
 		case !e.up && len(e.falls) > 0 && recent(e.falls[len(e.falls)-1]):
 			fell++
 		case e.up:
@@ -317,7 +326,9 @@ func (t *table) blameSelf(now time.Time) {
 		return
 	}
 	for _, e := range t.entries {
-		e.falls = slices.DeleteFunc(slices.Clone(e.falls), recent)
+		if in(e.id) {
+			e.falls = slices.DeleteFunc(slices.Clone(e.falls), recent)
+		}
 	}
 }
 
@@ -328,7 +339,7 @@ func (t *table) view(now time.Time, me Member) View {
 	for _, e := range t.entries {
 		m := Member{
 			ID: e.id, Incarnation: e.told.incarnation, State: e.state, Doubt: e.doubt, Meta: e.told.Meta, Gossip: e.addr,
-			LastHeard: e.heard, RTT: e.rtt, Ups: e.ups,
+			LastHeard: e.heard, RTT: e.rtt, Ups: e.ups, CutOff: t.cutOff[e.id],
 		}
 		if n := len(e.falls); n > 0 && now.Sub(e.falls[n-1]) < t.hold.Window {
 			m.Flaps = t.hold.Count(e.falls)

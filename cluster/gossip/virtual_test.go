@@ -25,7 +25,8 @@ type network struct {
 	hosts map[string]*host
 	port  uint16
 	cuts  map[[2]string]bool
-	drop  func() bool // nil: nothing is lost
+	drop  func() bool   // nil: nothing is lost
+	delay time.Duration // of each packet, beyond its millisecond
 
 	packets, bytes int
 }
@@ -86,7 +87,7 @@ func (h *host) WriteToAddress(b []byte, a memberlist.Address) (time.Time, error)
 	lost := to == nil || h.net.hosts[h.at.String()] != h || h.net.blockedLocked(h.at.String(), a.Addr) || h.net.drop != nil && h.net.drop()
 	if !lost {
 		p := &memberlist.Packet{Buf: append([]byte(nil), b...), From: net.UDPAddrFromAddrPort(h.at)}
-		time.AfterFunc(time.Millisecond, func() {
+		time.AfterFunc(time.Millisecond+h.net.delay, func() {
 			p.Timestamp = time.Now()
 			select {
 			case to.packets <- p:

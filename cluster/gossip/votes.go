@@ -42,25 +42,57 @@ func unheardBy(votes []vote) map[object.NodeID]bool {
 	return found
 }
 
-// complaints is this node's own vote. It is bounded: if there are more members, those with the lowest ids.
+// complaints is this node's own vote. It is bounded: if there are more members, its neighbours and then the lowest ids.
 func (t *table) complaints() []object.NodeID {
-	var ids []object.NodeID
+	var near, far []object.NodeID
 	for id, e := range t.entries {
-		if e.swim && !e.told.leaving && !t.foreign(e) && (e.link == linkDown || e.misses >= maxMisses && e.link != linkUp) {
-			ids = append(ids, id)
+		switch {
+		case !t.votes(e), e.link != linkDown && (e.misses < maxMisses || e.link == linkUp):
+		case t.near(id):
+			near = append(near, id)
+		default:
+			far = append(far, id)
 		}
 	}
-	slices.Sort(ids)
-	return ids[:min(len(ids), maxUnheard)]
+	slices.Sort(near)
+	slices.Sort(far)
+	ids := slices.Concat(near, far)
+	ids = ids[:min(len(ids), maxUnheard)]
+	slices.Sort(ids) // as the meta bytes require
+	return ids
 }
 
-func (t *table) unheard() map[object.NodeID]bool {
-	votes := make([]vote, 0, len(t.entries)+1)
-	votes = append(votes, vote{t.self, t.complaints()})
+// votes reports whether a member takes part in votes. Foreign nodes have no vote here.
+func (t *table) votes(e *entry) bool { return e.swim && !e.told.leaving && !t.foreign(e) }
+
+// near reports whether a node is this node or a neighbour: a member of the same datacenter.
+func (t *table) near(id object.NodeID) bool {
+	e := t.entries[id]
+	return id == t.self || e != nil && e.told.DC == t.dc
+}
+
+// count returns the results of the votes. Only the votes of this datacenter can make a neighbour unheard. A neighbour that loses the vote
+// of the whole cluster is only cut off, since the local levels can still use it.
+func (t *table) count() (unheard, cutOff map[object.NodeID]bool) {
+	all := append(make([]vote, 0, len(t.entries)+1), vote{t.self, t.complaints()})
 	for id, e := range t.entries {
-		if e.swim && !e.told.leaving && !t.foreign(e) { // foreign nodes have no vote here
-			votes = append(votes, vote{id, e.told.unheard})
+		if t.votes(e) {
+			all = append(all, vote{id, e.told.unheard})
 		}
 	}
-	return unheardBy(votes)
+	far := func(id object.NodeID) bool { return !t.near(id) }
+	local := make([]vote, 0, len(all))
+	for _, v := range all {
+		if t.near(v.by) {
+			local = append(local, vote{v.by, slices.DeleteFunc(slices.Clone(v.unheard), far)})
+		}
+	}
+	unheard, cutOff = unheardBy(local), unheardBy(all)
+	for id := range cutOff {
+		if unheard[id] || far(id) {
+			unheard[id] = true
+			delete(cutOff, id)
+		}
+	}
+	return unheard, cutOff
 }
