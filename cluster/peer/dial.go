@@ -66,8 +66,7 @@ func (k *link) connect() (*half, error) {
 	k.mu.Lock()
 	addr := k.addr
 	k.mu.Unlock()
-	until := l.handshakeEnd()
-	ctx, cancel := context.WithDeadline(l.ctx, until)
+	ctx, cancel := context.WithDeadline(l.ctx, l.handshakeEnd())
 	defer cancel()
 	raw, err := l.dialer(ctx, addr)
 	if err != nil {
@@ -75,7 +74,7 @@ func (k *link) connect() (*half, error) {
 	}
 	stop := context.AfterFunc(l.ctx, func() { _ = raw.Close() })
 	defer stop()
-	h, err := k.greet(raw, addr, until)
+	h, err := k.greet(raw, addr, l.handshakeEnd())
 	if err == nil {
 		err = k.holdOut(h, addr)
 	}

@@ -39,7 +39,7 @@ func (k *link) check(now, late, lag time.Duration) (report func()) {
 			in = k.in
 		}
 	}
-	if k.up && k.broken != 0 && now-max(k.broken, late) > max(limits.remake(), k.links.ownDelay(now)) {
+	if k.up && k.broken != 0 && now-max(k.broken, late) > max(limits.remake()+tripsToRemake*k.leastLatency, k.links.ownDelay(now)) {
 		k.fallLocked("connection broken")
 	}
 	since := now - k.ping.at
@@ -77,13 +77,20 @@ func (k *link) silentLocked(now, late time.Duration) bool {
 	return now-moved >= max(k.patienceLocked(moved), own) || now-asked >= max(k.links.limits.most(), own)
 }
 
+// tripsToRemake is how many round trips it takes until both connections are replaced: the news of the break, TCP, TLS, the hello and a ping.
+const tripsToRemake = 5
+
 // gapsOfPatience is how many of its recent gaps a peer may be silent for.
 const gapsOfPatience = 3
 
-// patienceLocked returns how long a silence that began at a time may last. A peer whose answers have lately been slow has longer.
+// patienceLocked returns how long a silence that began at a time may last. A distant peer has longer, and so has a peer whose answers
+// have lately been slow. The distance is unknown before the first pong.
 func (k *link) patienceLocked(began time.Duration) time.Duration {
 	limits := &k.links.limits
-	return min(max(limits.DownAfter, gapsOfPatience*k.gaps.read(began)), limits.most())
+	if !k.up {
+		return max(limits.DownAfter, limits.Handshake)
+	}
+	return min(max(limits.DownAfter+k.leastLatency, gapsOfPatience*k.gaps.read(began)), limits.most())
 }
 
 // signLocked records a sign that the peer works, and how long this node has waited for it.

@@ -288,3 +288,33 @@ func TestBackoff(t *testing.T) {
 		t.Error("a connection that worked is not made anew at once")
 	}
 }
+
+// A distant link comes up, and outlasts a short stall and the loss of its connections.
+func TestDistantPeer(t *testing.T) {
+	for _, roundTrip := range []time.Duration{400 * time.Millisecond, 1200 * time.Millisecond} {
+		synctest.Test(t, func(t *testing.T) {
+			net := newNetwork()
+			net.oneWay = roundTrip / 2
+			t.Cleanup(func() { time.Sleep(time.Minute) }) // the relays end after the nodes
+			var nodes []*node
+			for id := object.NodeID(1); id <= 2; id++ {
+				nodes = append(nodes, newNode(t, Options{Self: id, Listener: net.listen(id), Dial: net.dialer(id)}))
+			}
+			for _, n := range nodes {
+				n.links.SetPeers([]Peer{{ID: 1, Addr: address(1)}, {ID: 2, Addr: address(2)}})
+			}
+			time.Sleep(time.Minute)
+			for range 50 {
+				net.set(net.stuck, 1, 2, true)
+				time.Sleep(500 * time.Millisecond)
+				net.set(net.stuck, 1, 2, false)
+				time.Sleep(7100 * time.Millisecond)
+			}
+			net.sever()
+			time.Sleep(time.Minute)
+			if a, b := nodes[0].take(), nodes[1].take(); a != "[up 2]" || b != "[up 1]" {
+				t.Errorf("round trip %v: events %s and %s", roundTrip, a, b)
+			}
+		})
+	}
+}

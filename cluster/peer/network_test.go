@@ -26,6 +26,7 @@ type network struct {
 	stuck     map[path]bool // bytes are delayed
 	hang      map[path]bool // connecting hangs
 	dials     map[path]int
+	oneWay    time.Duration         // how long bytes travel. Set it before the first connection
 	conns     map[net.Conn]struct{} // the relays' ends of the connections
 }
 
@@ -82,6 +83,7 @@ func (n *network) dialer(from object.NodeID) func(context.Context, string) (net.
 			<-ctx.Done()
 			return nil, ctx.Err()
 		}
+		time.Sleep(2 * n.oneWay)
 		near, nearRelay := net.Pipe()
 		farRelay, far := net.Pipe()
 		select {
@@ -102,6 +104,9 @@ func (n *network) dialer(from object.NodeID) func(context.Context, string) (net.
 
 func (n *network) relay(p path, from, to net.Conn) {
 	buf := make([]byte, 32<<10)
+	if n.oneWay > 0 {
+		from = delayed(from, n.oneWay)
+	}
 	for {
 		size, err := from.Read(buf)
 		n.mu.Lock()
@@ -124,6 +129,36 @@ func (n *network) relay(p path, from, to net.Conn) {
 			return
 		}
 	}
+}
+
+// lateConn is a connection whose bytes can be read only some time after they were written.
+type lateConn struct {
+	net.Conn
+	parts chan latePart
+}
+
+type latePart struct {
+	bytes []byte
+	err   error
+	due   time.Time
+}
+
+func delayed(c net.Conn, by time.Duration) net.Conn {
+	parts := make(chan latePart, 1024)
+	go func() {
+		for err := error(nil); err == nil; {
+			buf, size := make([]byte, 4<<10), 0
+			size, err = c.Read(buf)
+			parts <- latePart{buf[:size], err, time.Now().Add(by)}
+		}
+	}()
+	return lateConn{c, parts}
+}
+
+func (c lateConn) Read(p []byte) (int, error) {
+	part := <-c.parts
+	time.Sleep(time.Until(part.due))
+	return copy(p, part.bytes), part.err
 }
 
 type listener struct {

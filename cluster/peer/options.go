@@ -91,12 +91,13 @@ type Limits struct {
 	LongBytes int
 	// DownAfter is how long a ping may stay unanswered until the peer is down (default 700 ms, a little less than an operation
 	// may take, so that the next operations go to other nodes). A link with traffic is pinged every quarter of it. A broken
-	// connection may take as long to be replaced before the peer is down. Both times grow under load: see the package comment.
+	// connection may take as long to be replaced before the peer is down. Both times grow with the distance, and under load: see
+	// the package comment.
 	DownAfter time.Duration
 	// IdlePing is how often a link without traffic is pinged (default 2 s). A connection that receives nothing for five times as
 	// long is closed.
 	IdlePing time.Duration
-	// Handshake is how long connecting may take, on both sides (default 2 s).
+	// Handshake is how long each step of connecting may take: TCP, the handshake on both sides, and the first ping (default 2 s).
 	Handshake time.Duration
 	// BackoffMin and BackoffMax bound the pause between two attempts to connect (default 20 ms and 1 s), which doubles.
 	BackoffMin, BackoffMax time.Duration

@@ -79,7 +79,7 @@ func TestPatienceFollowsDelays(t *testing.T) {
 		"this node lags":  {lag: peak{time.Second, began + time.Hour}, want: 4 * time.Second},
 		"its probe waits": {probe: began, want: time.Minute},
 	} {
-		k := &link{links: &Links{limits: Limits{}.withDefaults(), lag: lagMeter{peak: c.lag, began: c.probe}}, gaps: c.gap, ping: ping{at: began, open: true}}
+		k := &link{links: &Links{limits: Limits{}.withDefaults(), lag: lagMeter{peak: c.lag, began: c.probe}}, up: true, gaps: c.gap, ping: ping{at: began, open: true}}
 		var waited time.Duration
 		for waited < time.Minute && !k.silentLocked(began+waited, 0) {
 			waited += 100 * time.Millisecond
