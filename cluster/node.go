@@ -138,7 +138,7 @@ func NewNode(o Options) (*Node, error) {
 	n.keys = keyspace.New(keyspace.Options{
 		ID: n.id, Secret: n.secret, Rows: n.store, Counts: &n.counts, Now: n.clock.Read, Lost: n.healer.slotLost, Ring: n.Ring, Alive: n.view.Reachable, Asks: n.asks,
 		Partition: func(slot object.Slot) keyspace.Partition { return n.partitions.of(slot) }, Registers: registers(n.partitions.of), Busy: n.busy.AnyWithin,
-		Sick: n.view.Sick,
+		Sick: n.view.Sick, CutOff: o.CutOff,
 	})
 	n.books.open(o.Skim, o.Counts, max(o.Ceiling, n.clock.Read()))
 	n.openPartitions(&o)
@@ -155,7 +155,7 @@ func NewNode(o Options) (*Node, error) {
 
 // openParts makes the parts that ask no questions of other nodes.
 func (n *Node) openParts(ctx context.Context, o *Options) {
-	v := view.New(view.Options{ID: o.ID, Inc: o.Inc, DC: o.DC, Timeout: n.timeout, Alive: o.Alive, Held: o.HeldDown})
+	v := view.New(view.Options{ID: o.ID, Inc: o.Inc, DC: o.DC, Timeout: n.timeout, Alive: o.Alive, Held: o.HeldDown, CutOff: o.CutOff})
 	if o.Sickness != nil {
 		v.Sickness = o.Sickness.Sickness
 	}
@@ -279,7 +279,7 @@ func (n *Node) openPartitions(o *Options) {
 	}
 	opts.LinkWrite, opts.WeakWrite = n.receipts.trail.Link, n.removals.weakWrite
 	opts.Snapshot, opts.Sickness, opts.HeldDown = n.long.snapshot, n.view.Sickness, n.view.HeldDown
-	opts.Bundles, opts.CommonLevel = o.Bundles, n.view.CommonLevel
+	opts.Bundles, opts.CommonLevel, opts.CutOff = o.Bundles, n.view.CommonLevel, o.CutOff
 	opts.TimeConfirmed, opts.WallMillis = n.clock.Confirmed, func() int64 { return n.clock.Times().Wall }
 	opts.Skim = hints
 	opts.Peek, opts.SyncTransactions = n.store.Get, o.SyncTransactions

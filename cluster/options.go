@@ -91,6 +91,9 @@ type Options struct {
 	// HeldDown reports whether a node is up although Alive is false. Operations use such a node if their level cannot be met without it.
 	// It is called with mutexes held. nil: no node is held down.
 	HeldDown func(object.NodeID) bool
+	// CutOff reports whether most of the cluster cannot reach a live node of this datacenter, which may be this node. Only the local levels
+	// prefer such a node. It is called with mutexes held. nil: no node is cut off.
+	CutOff func(object.NodeID) bool
 	// Sickness lets the cluster avoid sick nodes; nil: no node is ever sick. Writable returns why Store refuses writes, and must not
 	// wait; nil: it never refuses.
 	Sickness SicknessGossip

@@ -31,6 +31,9 @@ func (n *Node) Survey(s Survey, see func(key int, in *object.Input, v *object.Vi
 	o := multiread.Options{Keys: s.Keys, Elements: s.Elements, Level: s.Level.Level}
 	if !s.Nearest {
 		o.Primary, o.Patience = n.view.Primary, surveyPatience
+		if s.Level.Level.Local() {
+			o.Primary = n.view.LocalPrimary
+		}
 	}
 	m := &MultiRead{SlotOf: s.SlotOf}
 	rs.begin(m, n.Time(), o)

@@ -40,7 +40,7 @@ func (b *blockedClients) Yield(keys []object.KeyRef, what turn.For, slot func(ke
 }
 
 func (b *blockedClients) queueOf(key object.KeyRef, what turn.For, slot object.Slot) waitlist.Key {
-	return waitlist.Key{Slot: slot, Queue: what.Queue(object.AppendRowKey(nil, b.keySecret, slot, key, nil))}
+	return waitlist.Key{Slot: slot, Queue: what.Queue(object.AppendRowKey(nil, b.keySecret, slot, key, nil)), Local: what.Local}
 }
 
 // turnBefore returns a channel that is closed when a blocked client has had its turn at a key of an operation; nil if no client has one.

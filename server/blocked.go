@@ -70,7 +70,8 @@ func (s *session) runWaiting(e *entry, args [][]byte) {
 // servePop gives the step of a pop its reply.
 func servePop(b blocking) {
 	if pop := (blockingPop{blocking: b}); !pop.first() {
-		waiter := b.s.srv.node.Wait(pop.awaited.Keys, turn.For{Type: pop.awaited.Type}, b.s.srv.opt.Layout.Slot)
+		what := turn.For{Type: pop.awaited.Type, Local: b.s.exec.Local(pop.awaited.Keys, true)}
+		waiter := b.s.srv.node.Wait(pop.awaited.Keys, what, b.s.srv.opt.Layout.Slot)
 		defer waiter.End()
 		pop.wait(waiter, pop.retry)
 	}

@@ -61,7 +61,8 @@ func (b *blockingRead) serve() {
 	if !b.wide && (!b.resolveLast() || b.try(b.all)) {
 		return
 	}
-	waiter := s.srv.node.Wait(keys, turn.For{Type: object.TypeStream, Grouped: b.read.Grouped, Group: string(b.read.Group)}, s.srv.opt.Layout.Slot)
+	what := turn.For{Type: object.TypeStream, Grouped: b.read.Grouped, Group: string(b.read.Group), Local: s.exec.Local(keys, b.e.write)}
+	waiter := s.srv.node.Wait(keys, what, s.srv.opt.Layout.Slot)
 	defer waiter.End()
 	if !b.wide || !b.firstWide(waiter) {
 		b.wait(waiter, b.retry)

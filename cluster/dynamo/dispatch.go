@@ -81,17 +81,17 @@ func (dp *dispatcher) begin(now Time, r *request.Call) {
 // choose returns which replica is to run an operation, -1 when none is alive: of a write the primary, but at the local
 // levels the first in the client's datacenter, so that nobody waits for another one; of a read the first in this node's.
 func (dp *dispatcher) choose(r *request.Call) int {
-	dc := dp.OwnDC()
+	dc, level := dp.OwnDC(), r.ReadLevel.Level
 	usable := func(i int) bool { return !(local.Reserve{Env: dp.Env}).Avoids(r, dp.Place.IDs[i]) }
 	if r.AtPrimary() {
-		if l := r.WriteLevel.Level; l != quorum.LocalOne && l != quorum.LocalQuorum || r.InRegister() {
+		if level = r.WriteLevel.Level; !level.Local() || r.InRegister() {
 			dc = ""
 		} else {
 			dc = dp.LocalDC(r)
 		}
 	}
 	if dc != "" {
-		if i := dp.Preferred(func(i int) bool { return dp.Place.Replicas[i].DC == dc && usable(i) }); i >= 0 {
+		if i := dp.PreferredAt(level, func(i int) bool { return dp.Place.Replicas[i].DC == dc && usable(i) }); i >= 0 {
 			return i
 		}
 	}
@@ -100,9 +100,9 @@ func (dp *dispatcher) choose(r *request.Call) int {
 	})
 }
 
-// passesRead reports whether this node is sick or has refused a read, and can leave its client's read to another replica.
+// passesRead reports whether this node is avoided or has refused a read, and can leave its client's read to another replica.
 func passesRead(en *local.Env, r *request.Call) bool {
-	return (en.Sick(en.Opts.ID) || r.RefusedBy(en.Opts.ID)) && r.From.Node == 0 && !r.StaysHere()
+	return (en.Avoided(r.ReadLevel.Level, en.Opts.ID) || r.RefusedBy(en.Opts.ID)) && r.From.Node == 0 && !r.StaysHere()
 }
 
 // runPrimary runs a write at the node that is the primary in its own view, or in the view of the node that forwarded the write.

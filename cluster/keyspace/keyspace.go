@@ -52,6 +52,8 @@ type Options struct {
 
 	// Sick reports whether a node is asked only if the level needs it. It may be nil.
 	Sick func(object.NodeID) bool
+	// CutOff is cluster.Options.CutOff, and may be nil.
+	CutOff func(object.NodeID) bool
 	// Registers is nil on a node without transactions.
 	Registers Registers
 	// Busy reports whether any member has worked on a large operation within a time. It may be nil.
@@ -82,8 +84,9 @@ func New(o Options) *Keyspace {
 // view is the ring and its reachable nodes at one moment. Within a view each slot has one primary, so a sum over primaries counts it once.
 type view struct {
 	*ring.Ring
-	alive []object.NodeID
-	sick  []ring.NodeID
+	alive  []object.NodeID
+	sick   []ring.NodeID
+	cutOff []ring.NodeID // they count as sick, except in the slot map of a datacenter
 }
 
 func (k *Keyspace) view() view {
@@ -95,6 +98,9 @@ func (k *Keyspace) view() view {
 		if k.sick(m.ID) {
 			v.sick = append(v.sick, m.ID)
 		}
+		if k.o.CutOff != nil && k.o.CutOff(object.NodeID(m.ID)) {
+			v.cutOff = append(v.cutOff, m.ID)
+		}
 	}
 	return v
 }
@@ -102,7 +108,7 @@ func (k *Keyspace) view() view {
 func (k *Keyspace) sick(id ring.NodeID) bool { return k.o.Sick != nil && k.o.Sick(object.NodeID(id)) }
 
 func (v view) preferred(p ring.Partition, usable func(ring.NodeID) bool) (ring.NodeID, bool) {
-	return sickness.Prefer(v.PreferenceList(p), usable, func(id ring.NodeID) bool { return slices.Contains(v.sick, id) })
+	return sickness.Prefer(v.PreferenceList(p), usable, func(id ring.NodeID) bool { return slices.Contains(v.sick, id) || slices.Contains(v.cutOff, id) })
 }
 
 func (k *Keyspace) standalone() bool {

@@ -47,6 +47,9 @@ func (v view) server(scope Scope, self object.NodeID, slot uint64) object.NodeID
 	if scope == All {
 		return self
 	}
+	if scope == OwnInDatacenter {
+		v.cutOff = nil
+	}
 	inScope := func(id ring.NodeID) bool { return scope == Own || v.DC(id) == v.DC(ring.NodeID(self)) }
 	return cmp.Or(v.first(slot, inScope), self)
 }

@@ -25,6 +25,7 @@ type Place struct {
 	Replica      string // host:port of its cluster replica port; empty: none, or not known
 	Failed       bool   // clients are not sent there
 	Sickness     sickness.State
+	CutOff       bool // see gossip.Member
 
 	differs string // a setting of the slot map that has another value than at this node; empty: none
 }
@@ -43,7 +44,7 @@ func (m *Membership) layout(v gossip.View) *Layout {
 		}
 		l.Places = append(l.Places, Place{
 			Node: a.ID, Client: a.Client, Peer: a.Peer, Replica: g.Replica,
-			Failed: !m.Alive(a.ID) || m.doubted[a.ID], Sickness: m.gossip.Sickness(a.ID), differs: differs,
+			Failed: !m.Alive(a.ID) || m.doubted[a.ID], Sickness: m.gossip.Sickness(a.ID), CutOff: g.CutOff, differs: differs,
 		})
 	}
 	return l

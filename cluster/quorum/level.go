@@ -59,6 +59,9 @@ func (l Level) Majority(n int) bool {
 	return l.isNumber() && int(l) >= Majority(n)
 }
 
+// Local says whether l counts only the replicas in the client's datacenter.
+func (l Level) Local() bool { return l == LocalOne || l == LocalQuorum }
+
 // Layout says where the nodes of a cluster are.
 type Layout interface {
 	// OneDatacenter reports whether all nodes are in the same datacenter.

@@ -14,6 +14,8 @@ type For struct {
 	// Grouped says that a reader shares the new elements with the others in Group.
 	Grouped bool
 	Group   string
+	// Local says that the waiter runs at LOCAL_ONE or LOCAL_QUORUM. That decides which node has its queue, and is no part of the queue's name.
+	Local bool
 }
 
 // The name of a queue of readers begins with a byte that begins no row key:

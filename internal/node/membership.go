@@ -106,7 +106,7 @@ func (m *membership) tell(l member.Layout) error {
 		_, peerPort, _ := splitHostPort(p.Peer) // 0 stands for an unknown port
 		members = append(members, topology.Member{
 			Node: p.Node, DC: l.View.Ring.DC(ring.NodeID(p.Node)), Host: host, Port: port, PeerPort: peerPort,
-			Replica: replicaAt(p.Replica), Failed: p.Failed, Sickness: p.Sickness,
+			Replica: replicaAt(p.Replica), Failed: p.Failed, Sickness: p.Sickness, CutOff: p.CutOff,
 		})
 	}
 	t, err := topology.New(topology.View{

@@ -21,8 +21,8 @@ func (v View) within(dc string) (View, bool) {
 		return v, false
 	}
 	here := make(map[object.NodeID]bool, len(v.Members))
-	for _, m := range v.Members {
-		here[m.Node] = true
+	for i, m := range v.Members {
+		here[m.Node], v.Members[i].CutOff = true, false
 	}
 	v.Lists = slices.Clone(v.Lists)
 	for p, list := range v.Lists {

@@ -42,3 +42,17 @@ func TestLocalRedirectsEnd(t *testing.T) {
 		}
 	}
 }
+
+func TestCutOffMemberKeepsItsLocalSlots(t *testing.T) {
+	whole, err := New(View{Version: 1, Self: 2, Lists: [][]object.NodeID{{1, 2, 3}}, Members: []Member{
+		{Node: 1, Host: "h", Port: 1, DC: "eu", CutOff: true}, {Node: 2, Host: "h", Port: 2, DC: "eu"}, {Node: 3, Host: "h", Port: 3, DC: "us"},
+	}})
+	if err != nil {
+		t.Fatal(err)
+	}
+	for want, in := range map[object.NodeID]*Topology{2: whole, 1: whole.Datacenter()} {
+		if got := in.Members[in.Place(0).Primary].Node; got != want {
+			t.Errorf("the primary among %d members is %d, want %d", len(in.Members), got, want)
+		}
+	}
+}

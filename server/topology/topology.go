@@ -51,7 +51,10 @@ type Member struct {
 	Replica  *Replica // nil: it has no replica port
 
 	Sickness sickness.State // a sick member has only the slots that have no healthy replica
+	CutOff   bool           // most of the cluster cannot reach it. It counts as sick, except in the topology of its datacenter
 }
+
+func (m *Member) avoided() bool { return m.Sickness.Sick() || m.CutOff }
 
 // SlotRun is the slots from First to Last, both included.
 type SlotRun struct{ First, Last object.Slot }
@@ -189,7 +192,7 @@ func (t *Topology) placementOf(lists [][]int32, p int) Placement {
 
 // displaces reports whether a living member is chosen in place of an earlier member of the list, which is -1 if there is none.
 func (t *Topology) displaces(i, earlier int32) bool {
-	return earlier < 0 || t.Members[earlier].Sickness.Sick() && !t.Members[i].Sickness.Sick()
+	return earlier < 0 || t.Members[earlier].avoided() && !t.Members[i].avoided()
 }
 
 // addRun gives partition p to member i. REQUIRES: partitions come in ascending order.

@@ -62,11 +62,18 @@ func (g *Guard) blocked(slot object.Slot, write bool, read, writeLevel quorum.Ch
 	if write {
 		level = writeLevel.Level
 	}
-	open, full := 0, 0
+	counted, open, full := 0, 0, 0
 	primary := g.view.Primary(slot)
+	if level.Local() {
+		primary = g.view.LocalPrimary(slot)
+	}
 	for _, m := range list {
 		id := object.NodeID(m)
 		own = own || id == g.view.ID
+		if level.Local() && !g.view.Near(id) {
+			continue
+		}
+		counted++
 		if !g.view.Reachable(id) {
 			continue
 		}
@@ -77,7 +84,7 @@ func (g *Guard) blocked(slot object.Slot, write bool, read, writeLevel quorum.Ch
 		}
 	}
 	forwards := primary != 0 && primary != g.view.ID && (write || !own)
-	if full > 0 && (forwards && cannot(primary) || !forwards && open < needed(level, len(list))) {
+	if full > 0 && (forwards && cannot(primary) || !forwards && open < needed(level, counted)) {
 		g.queueFull.Add(1)
 		return true
 	}

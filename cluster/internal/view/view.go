@@ -1,6 +1,7 @@
 package view
 
 import (
+	"cmp"
 	"context"
 	"maps"
 	"slices"
@@ -26,6 +27,8 @@ type Options struct {
 	Alive func(object.NodeID) bool
 	// Held is cluster.Options.HeldDown. Most callers want View.HeldDown.
 	Held func(object.NodeID) bool
+	// CutOff is cluster.Options.CutOff, and may be nil.
+	CutOff func(object.NodeID) bool
 	// Sickness is dynamo.Options.Sickness.
 	Sickness func(object.NodeID) sickness.State
 	// CommonLevel gives the view its method AllHave.
@@ -134,8 +137,28 @@ func (v *View) Peers() (ids []object.NodeID) {
 // Primary returns the primary of a slot in this node's view; 0 when no replica is alive.
 func (v *View) Primary(slot object.Slot) object.NodeID {
 	id, _ := sickness.Prefer(v.Ring().Lookup(ring.Slot(slot)),
-		func(id ring.NodeID) bool { return v.Reachable(object.NodeID(id)) }, func(id ring.NodeID) bool { return v.Sick(object.NodeID(id)) })
+		func(id ring.NodeID) bool { return v.Reachable(object.NodeID(id)) },
+		func(id ring.NodeID) bool {
+			return v.Sick(object.NodeID(id)) || v.CutOff != nil && v.CutOff(object.NodeID(id))
+		})
 	return object.NodeID(id)
+}
+
+// LocalPrimary returns the replica that runs a slot's writes at the local levels. It is Primary if no replica in this datacenter is alive.
+func (v *View) LocalPrimary(slot object.Slot) object.NodeID {
+	id, found := sickness.Prefer(v.Ring().Lookup(ring.Slot(slot)),
+		func(id ring.NodeID) bool { return v.Near(object.NodeID(id)) && v.Reachable(object.NodeID(id)) },
+		func(id ring.NodeID) bool { return v.Sick(object.NodeID(id)) })
+	if !found {
+		return v.Primary(slot)
+	}
+	return object.NodeID(id)
+}
+
+// Near reports whether a member is in the datacenter of this node's clients.
+func (v *View) Near(id object.NodeID) bool {
+	r := v.Ring()
+	return r.DC(ring.NodeID(id)) == cmp.Or(v.DC, r.DC(ring.NodeID(v.ID)))
 }
 
 // IsPrimary reports whether this node is the primary of a slot.

@@ -64,15 +64,22 @@ func (s *survey) vitals(probeTier bool) (peers []sickness.Vitals) {
 
 // behind returns sickness.Sample.Behind.
 func (s *survey) behind() bool {
-	behind := len(s.reachable()) == 0
-	s.asks.AskAll(ask.Behind, nil, sickness.Interval, func(body []byte, err error) {
+	ids := s.reachable()
+	behind := len(ids) == 0
+	s.asks.AskEach(ids, ask.Behind, nil, sickness.Interval, func(body []byte, err error) {
 		behind = behind || err != nil || parseFlag(body)
 	})
 	return behind
 }
 
+// reachable returns the peers to ask. They are in this datacenter if it has other members, so that a node's health depends neither on
+// the machines of another datacenter nor on the link to them.
 func (s *survey) reachable() []object.NodeID {
-	return slices.DeleteFunc(s.view.Others(), func(id object.NodeID) bool { return !s.view.Reachable(id) })
+	ids := s.view.Others()
+	if slices.ContainsFunc(ids, s.view.Near) {
+		ids = slices.DeleteFunc(ids, func(id object.NodeID) bool { return !s.view.Near(id) })
+	}
+	return s.view.ReachableOthers(ids)
 }
 
 func appendFlag(dst []byte, set bool) []byte {

@@ -1,8 +1,12 @@
 package vitals
 
 import (
+	"slices"
 	"testing"
 
+	"github.com/rondokv/rondo/cluster/internal/view"
+	"github.com/rondokv/rondo/cluster/ring"
+	"github.com/rondokv/rondo/engine/object"
 	"github.com/rondokv/rondo/internal/sickness"
 )
 
@@ -16,5 +20,20 @@ func TestVitalsWithAndWithoutTheTier(t *testing.T) {
 	want.Tier = sickness.TierUnknown
 	if got, ok := parseVitals(body[:oldBytes]); !ok || got != want {
 		t.Errorf("from release 0.4: got %+v, %v", got, ok)
+	}
+}
+
+func TestNodeComparesItselfWithItsDatacenter(t *testing.T) {
+	members := []ring.Node{{ID: 1, Weight: 1, DC: "east"}, {ID: 2, Weight: 1, DC: "west"}, {ID: 3, Weight: 1, DC: "west"}}
+	r, err := ring.Build(members, ring.Options{Replicas: 3, SlotsPerPartition: 512})
+	if err != nil {
+		t.Fatal(err)
+	}
+	for self, want := range map[object.NodeID][]object.NodeID{1: {2, 3}, 2: {3}} {
+		s := survey{view: view.New(view.Options{ID: self, Alive: func(object.NodeID) bool { return true }})}
+		s.view.Switch(r)
+		if got := s.reachable(); !slices.Equal(got, want) {
+			t.Errorf("node %d asks %v, want %v", self, got, want)
+		}
 	}
 }

@@ -31,6 +31,7 @@ type awaitedKeys struct {
 	mu    sync.Mutex
 	seats map[uint64]int // how many clients of this node wait
 	heard recentKeys     // announced by other nodes
+	far   recentKeys     // announced by nodes of other datacenters
 	told  recentKeys     // announced by this node
 	// unnamed is until when another node may have waiters that it has announced only to the replicas of their keys.
 	unnamed time.Time
@@ -104,15 +105,26 @@ func (a *awaitedKeys) spend(n int) (before int) {
 }
 
 // hear handles ask.WaitKey.
-func (a *awaitedKeys) hear(_ object.NodeID, _ wire.Header, body []byte) {
+func (a *awaitedKeys) hear(body []byte, near bool) {
 	a.mu.Lock()
 	defer a.unlock()
 	switch len(body) {
 	case 0: // it stands for all keys in the rest of the sender's window
 		a.unnamed = time.Now().Add(announceEvery + heardFor)
 	case 8:
-		a.heard.add(binary.BigEndian.Uint64(body), time.Now(), heardFor)
+		hash, now := binary.BigEndian.Uint64(body), time.Now()
+		a.heard.add(hash, now, heardFor)
+		if !near {
+			a.far.add(hash, now, heardFor)
+		}
 	}
+}
+
+// elsewhere reports whether a client of another datacenter may be waiting to take from a key.
+func (a *awaitedKeys) elsewhere(hash uint64) bool {
+	a.mu.Lock()
+	defer a.unlock()
+	return a.far.has(hash, time.Now())
 }
 
 // announce notifies the other nodes that a client waits for a key, unless they know.

@@ -95,7 +95,7 @@ func New(v *view.View, asks *ask.Exchange) *Queues {
 		q.takeWait(from, h, body, func(s wire.Status) bool { return asks.Reply(from, h, s, nil) })
 	})
 	asks.HandleInline(ask.WaitEnd, q.endWait)
-	asks.HandleInline(ask.WaitKey, q.awaited.hear)
+	asks.HandleInline(ask.WaitKey, func(from object.NodeID, _ wire.Header, body []byte) { q.awaited.hear(body, v.Near(from)) })
 	asks.HandleInline(ask.WaitYield, q.takeYield)
 	asks.HandleInline(ask.WaitRest, q.takeRest)
 	return q

@@ -14,12 +14,25 @@ import (
 type Key struct {
 	Slot  object.Slot
 	Queue string // see turn.For.Queue
+	Local bool   // see turn.For.Local
+}
+
+// keeper returns the node that has a key's queue. At the local levels that is a node of this datacenter, unless clients of another datacenter
+// take from the key too. Two queues would wake two clients for one element, and both could get it.
+func (q *Queues) keeper(k Key) object.NodeID {
+	if !k.Local {
+		return q.view.Primary(k.Slot)
+	}
+	if hash, takes := hashOf(k.Queue); takes && q.awaited.elsewhere(hash) {
+		return q.view.Primary(k.Slot)
+	}
+	return q.view.LocalPrimary(k.Slot)
 }
 
 // Seat is a waiter's place in the queue of one key. Its exported methods are for one goroutine.
 type Seat struct {
 	queues *Queues
-	slot   object.Slot
+	key    Key
 	queue  []string // one name
 	hash   uint64   // the key hash, if takes is set
 	takes  bool     // the waiter is no plain reader
@@ -41,11 +54,11 @@ const waitBudget = 10 * time.Second
 
 // Init prepares a seat in a queue of a slot's primary. The seat is due at first. since is when the client began to wait.
 func (s *Seat) Init(q *Queues, key Key, since object.HLC, woken chan<- struct{}) {
-	s.queues, s.slot, s.queue, s.since, s.woken = q, key.Slot, []string{key.Queue}, since, woken
+	s.queues, s.key, s.queue, s.since, s.woken = q, key, []string{key.Queue}, since, woken
 	s.due.Store(true)
 	if s.hash, s.takes = hashOf(key.Queue); s.takes {
 		q.awaited.count(s.hash, 1)
-		q.announce(s.hash, s.slot)
+		q.announce(s.hash, key.Slot)
 	}
 }
 
@@ -86,9 +99,9 @@ func (s *Seat) Empty() { s.looking = false }
 // Refresh keeps the seat's place, or makes the seat due if it has lost the place.
 func (s *Seat) Refresh() {
 	if s.takes {
-		s.queues.announce(s.hash, s.slot)
+		s.queues.announce(s.hash, s.key.Slot)
 	}
-	switch primary := s.queues.view.Primary(s.slot); {
+	switch primary := s.queues.keeper(s.key); {
 	case primary == 0, primary != s.primary, s.unplaced.Load():
 		s.wake()
 	case s.here != nil:
@@ -119,7 +132,7 @@ func (s *Seat) wake() bool {
 // join makes sure that the seat is in the queue of the node that is the primary now. It reports whether the seat has just joined a queue of
 // this node behind another waiter. That waiter looks first, and wakes the next waiter when it leaves.
 func (s *Seat) join() (behind bool) {
-	if primary := s.queues.view.Primary(s.slot); primary != s.primary {
+	if primary := s.queues.keeper(s.key); primary != s.primary {
 		s.leave(true)
 		s.primary = primary
 	}

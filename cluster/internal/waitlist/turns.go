@@ -157,7 +157,7 @@ func (q *Queues) Yield(keys []Key) {
 	done := make(chan struct{}, len(keys))
 	release := func() { done <- struct{}{} }
 	for _, k := range keys {
-		switch primary := q.view.Primary(k.Slot); primary {
+		switch primary := q.keeper(k); primary {
 		case 0:
 			release()
 		case q.view.ID:

@@ -83,6 +83,15 @@ func (x *Executor) Linear(keys []object.KeyRef, write bool) bool {
 	return x.Levels.forKeys(x.Topology, keys, 0).Linear(write)
 }
 
+// Local reports whether a read or a write of some keys would run at LOCAL_ONE or LOCAL_QUORUM.
+func (x *Executor) Local(keys []object.KeyRef, write bool) bool {
+	levels := x.Levels.forKeys(x.Topology, keys, 0)
+	if write {
+		return levels.Write.Level.Local()
+	}
+	return levels.Read.Level.Local()
+}
+
 // Disputed returns an error if the members disagree about the layout of a key's database.
 func (x *Executor) Disputed(keys []object.KeyRef) resp.Error {
 	if x.Topology.Disputed == 0 {

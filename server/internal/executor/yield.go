@@ -36,7 +36,7 @@ func (x *Executor) yield(c command.Invocation, op command.Op) {
 	keys := slices.DeleteFunc(slices.Clone(taken.Keys), func(k object.KeyRef) bool { return !x.shared.awaited(k) })
 	if len(keys) > 0 {
 		x.Settle()
-		b.Yield(keys, turn.For{Type: taken.Type, Grouped: !taken.Type.Popped(), Group: taken.Group}, x.shared.slotOf)
+		b.Yield(keys, turn.For{Type: taken.Type, Grouped: !taken.Type.Popped(), Group: taken.Group, Local: x.Local(keys, true)}, x.shared.slotOf)
 	}
 }
 

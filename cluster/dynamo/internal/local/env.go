@@ -240,18 +240,30 @@ func (en *Env) HeldDown(id object.NodeID) bool {
 // Sick reports whether a node is to be chosen last.
 func (en *Env) Sick(id object.NodeID) bool { return en.Sickness(id).Sick() }
 
+// Avoided reports whether a node is the last choice to run an operation at a level.
+func (en *Env) Avoided(level quorum.Level, id object.NodeID) bool {
+	return en.Sick(id) || !level.Local() && en.CutOff(id)
+}
+
 // Healthy reports whether a node is alive and not sick.
 func (en *Env) Healthy(id object.NodeID) bool {
 	return (id == en.Opts.ID || en.Host.Alive(id)) && !en.Sick(id)
 }
 
+// CutOff is Options.CutOff, or false without that option.
+func (en *Env) CutOff(id object.NodeID) bool { return en.Opts.CutOff != nil && en.Opts.CutOff(id) }
+
 // Preferred returns the index of the first healthy node of the list that fits, or else of the first live node that fits; -1 if there is none.
-func (en *Env) Preferred(fits func(i int) bool) int {
+// A node that is cut off counts as sick.
+func (en *Env) Preferred(fits func(i int) bool) int { return en.PreferredAt(quorum.Quorum, fits) }
+
+// PreferredAt is Preferred for an operation at a level. A node that is cut off still suits the local levels.
+func (en *Env) PreferredAt(level quorum.Level, fits func(i int) bool) int {
 	sick := -1
 	for i, id := range en.Place.IDs[:en.Place.Lead] {
 		switch {
 		case i != en.Place.Self && !en.Host.Alive(id) || !fits(i):
-		case !en.Sick(id):
+		case !en.Avoided(level, id):
 			return i
 		case sick < 0:
 			sick = i

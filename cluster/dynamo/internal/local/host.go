@@ -104,6 +104,8 @@ type Options struct {
 	BusyUntil func(object.NodeID) timing.Time
 	// HeldDown reports whether a node is up although Host.Alive is false; nil: none is. See Env.HeldDown.
 	HeldDown func(object.NodeID) bool
+	// CutOff reports whether most of the cluster cannot reach a live node of this datacenter, which may be this node; nil: none is cut off.
+	CutOff func(object.NodeID) bool
 	// Sickness returns the state that a node has announced; nil: all are healthy.
 	Sickness func(object.NodeID) sickness.State
 	// Working is called within a step, before a large operation that began in an earlier step is loaded and evaluated; it may be nil.
