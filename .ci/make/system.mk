@@ -26,8 +26,8 @@ console: tools-clients ## use the web console in Chromium; screenshots go to bin
 	mkdir -p bin/console && SCREENSHOTS=$(CURDIR)/bin/console $(call system,console)
 crash: ## kill a node under load, and damage its files
 	$(call system,crash)
-datacenters: tools-test ## add a datacenter under load, then lose the first datacenter
-	$(call system,chaos,TestSecondDatacenter)
+datacenters: tools-test ## damage the link between two continents; add a datacenter under load, then lose the first datacenter
+	$(call system,chaos,TestFarLink|TestSecondDatacenter)
 differential: tools-test tools-servers tools-redis72 tools-redis74 ## compare replies with Redis 7.0, 7.2, 7.4 and 8, and with Valkey
 	$(call system,differential)
 django: tools-clients tools-django ## run Django's cache while nodes are killed

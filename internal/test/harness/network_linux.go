@@ -80,6 +80,12 @@ type Network struct {
 // StartRingApart is like StartRing, but gives each node a host and a disk of 512 MiB. Without namespaces it calls Missing.
 func StartRingApart(t testing.TB, size int, o Options) (*Ring, *Network) {
 	t.Helper()
+	return startRingApart(t, size, o, func(*Network, *Node) {})
+}
+
+// startRingApart calls placed for each node that has got its host, before any node runs.
+func startRingApart(t testing.TB, size int, o Options, placed func(*Network, *Node)) (*Ring, *Network) {
+	t.Helper()
 	if !Apart() {
 		Missing(t, "network namespaces (root, ip, nsenter)")
 	}
@@ -91,6 +97,7 @@ func StartRingApart(t testing.TB, size int, o Options) (*Ring, *Network) {
 		Must(t, os.Mkdir(n.Dir, 0o755))
 		Must(t, syscall.Mount("none", n.Dir, "tmpfs", 0, "size=512m"))
 		t.Cleanup(func() { _ = syscall.Unmount(n.Dir, syscall.MNT_DETACH) }) // it is gone with the test anyway
+		placed(w, n)
 	}), w
 }
 
