@@ -6,6 +6,8 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"slices"
+	"time"
 
 	"github.com/cockroachdb/pebble/v2"
 	"github.com/cockroachdb/pebble/v2/batchrepr"
@@ -40,13 +42,18 @@ func (s *Store) elementsSince() (log uint64, err error) {
 	return binary.BigEndian.Uint64(v), nil
 }
 
-// replayer reads one log into the write buffer.
+// replayer reads the logs into the write buffer. Nothing else uses the buffer yet, so it takes no locks.
 type replayer struct {
-	buffer    *writeBuffer
-	registers *registerBuffer
-	needed    neededLogs
-	log       uint64
-	elements  bool // rows of elements are entries in this log
+	store         *Store
+	needed        neededLogs
+	elementsSince uint64
+	logs          []logFile // all that are replayed
+	log           uint64    // the log that is being read
+
+	removals []loggedRemoval // of all logs. They are read when the buffer is full for the first time
+	replayed int             // how many removals were replayed
+	spilled  bool
+	stuck    bool // no tables can be written, so the buffer grows beyond its size
 }
 
 // replay fills the write buffer from the logs from the identity's First on. For a stripe it may begin too early: a row that is in a table by
@@ -62,16 +69,12 @@ func (s *Store) replay(logs []logFile, elementsSince uint64) error {
 	if err := s.registers.loadEpoch(s.load); err != nil {
 		return err
 	}
-	s.buffer.parts.lockAll()
-	defer s.buffer.parts.unlockAll()
-	s.buffer.mu.Lock()
-	defer s.buffer.mu.Unlock()
+	logs = slices.DeleteFunc(logs, func(l logFile) bool { return l.num < s.start.First })
+	p := &replayer{store: s, needed: needed, elementsSince: elementsSince, logs: logs}
 	for _, l := range logs {
-		if l.num < s.start.First {
-			continue
-		}
 		s.fs.Kept().Add(l.num)
-		err := replayLog(s.opts.FS, l, &replayer{&s.buffer, &s.registers.rows, needed, l.num, l.num >= elementsSince})
+		p.log = l.num
+		err := replayLog(s.opts.FS, l, p)
 		if errors.Is(err, verify.ErrUnreadable) {
 			return fmt.Errorf("engine: %s: %w", l.name, err)
 		}
@@ -152,33 +155,45 @@ func replayBatch(repr []byte, p logTarget) error {
 
 func (p *replayer) add(entry []byte) error {
 	if isRegisterEntry(entry) {
-		return p.registers.replay(entry)
+		return p.store.registers.rows.replay(entry)
 	}
 	key, row, err := rowbuffer.ParseEntry(entry)
 	if err != nil {
 		return err
 	}
-	p.buffer.written.add(key) // even if it is skipped: the next start may lack the note of the needed logs
+	buffer := &p.store.buffer
+	if buffer.isFull() && !p.stuck {
+		if err := p.spill(); err != nil {
+			p.stuck = true
+			p.store.opts.Log("the rest of the log is read into memory, which may exceed the memory limit: " + oneLine(err))
+		}
+	}
+	buffer.written.add(key) // even if it is skipped: the next start may lack the note of the needed logs
 	slot := bufferSlot(key)
 	if t := p.writable(slot); t != nil {
-		p.buffer.addTo(t.open, slot, key, row)
+		buffer.addTo(t.open, slot, key, row)
 	}
 	return nil
 }
 
-// remove removes a range. In a log without elements their ranges do not matter: later writes may be in Pebble only.
 func (p *replayer) remove(lo, hi []byte) {
-	p.buffer.written.addRange(lo, hi)
-	if _, _, keys := keyRowSlots(lo, hi); !keys && !p.elements {
+	p.replayed++
+	p.store.buffer.written.addRange(lo, hi)
+	p.hide(loggedRemoval{p.log, lo, hi})
+}
+
+// hide hides the buffered rows of a range. In a log without elements their ranges do not matter: later writes may be in Pebble only.
+func (p *replayer) hide(r loggedRemoval) {
+	if _, _, keys := keyRowSlots(r.lo, r.hi); !keys && r.log < p.elementsSince {
 		return
 	}
-	first, last, some := bufferSlots(lo, hi)
+	first, last, some := bufferSlots(r.lo, r.hi)
 	if !some {
 		return
 	}
-	p.buffer.parts.eachStripe(first, last, func(chain int) {
+	p.store.buffer.parts.eachStripe(first, last, func(chain int) {
 		if t := p.writable(chain); t != nil {
-			t.removeRange(lo, hi)
+			t.removeRange(r.lo, r.hi)
 		}
 	})
 }
@@ -188,9 +203,93 @@ func (p *replayer) writable(chain int) *stripe {
 	if p.log < p.needed[chain/stripeSlots] {
 		return nil
 	}
-	t := p.buffer.parts.stripe(chain)
+	buffer := &p.store.buffer
+	t := buffer.parts.stripe(chain)
 	if t.open == nil { // it is overdue, or logs would pile up from crash to crash
-		p.buffer.parts.of(chain).beginLocked(chain/stripeSlots, p.buffer.pool, p.log, logfs.Age{Files: -mostKept})
+		buffer.parts.of(chain).beginLocked(chain/stripeSlots, buffer.pool, p.log, logfs.Age{Files: -mostKept})
 	}
 	return t
+}
+
+// spill brings the full buffer into tables. The logs may come from a larger buffer.
+//
+// It releases no log, so the start after another crash repeats the whole replay. Pebble has applied all removals of ranges already, and would
+// take a spilled row for a later write. So the removals that are still to be replayed hide their rows first.
+func (p *replayer) spill() error {
+	s := p.store
+	if !p.spilled {
+		var err error
+		if p.removals, err = readRemovals(s.opts.FS, p.logs); err != nil {
+			return err
+		}
+		p.spilled = true
+	}
+	s.disk.check()
+	if err := s.canFlush(); err != nil {
+		return err
+	}
+	if err := s.awaitLevel0(); err != nil {
+		return err
+	}
+	for _, r := range p.removals[p.replayed:] {
+		p.hide(r)
+	}
+	s.buffer.seal(allStripes)
+	if err := s.drainSlowly(0, lastChain, sealedRows); err != nil {
+		return err
+	}
+	if err := s.flushMemTable(s.failedJob); err != nil {
+		return err
+	}
+	s.points.Update()
+	poke(s.points.changed)
+	s.buffer.forget(allStripes)
+	return nil
+}
+
+var errNoCompactions = errors.New("engine: level 0 is full, and compactions do not run")
+
+// awaitLevel0 waits until level 0 has space for the whole write buffer. Pebble would wait too, but for ever if compactions fail.
+func (s *Store) awaitLevel0() error {
+	const tick, patience = 50 * time.Millisecond, 100 // ticks without a compaction
+	for idle := 0; idle < patience && len(s.failedJob) == 0 && s.latch.Err() == nil; idle++ {
+		m := s.db.Metrics()
+		if s.countSublevels(m); s.sublevels.Load() < l0Stop-memTables {
+			return nil
+		}
+		if m.Compact.NumInProgress > 0 {
+			idle = 0
+		}
+		s.pause(tick)
+	}
+	return errNoCompactions
+}
+
+// loggedRemoval is the removal of [lo, hi).
+type loggedRemoval struct {
+	log    uint64
+	lo, hi []byte
+}
+
+// removalReader is a logTarget that keeps only the removals. They are few: see mostRemovals.
+type removalReader struct {
+	log   uint64
+	found []loggedRemoval
+}
+
+func (*removalReader) add([]byte) error { return nil }
+
+func (r *removalReader) remove(lo, hi []byte) {
+	r.found = append(r.found, loggedRemoval{r.log, bytes.Clone(lo), bytes.Clone(hi)})
+}
+
+func readRemovals(fs vfs.FS, logs []logFile) ([]loggedRemoval, error) {
+	var r removalReader
+	for _, l := range logs {
+		r.log = l.num
+		if err := replayLog(fs, l, &r); err != nil {
+			return nil, fmt.Errorf("engine: %s: %w", l.name, err)
+		}
+	}
+	return r.found, nil
 }

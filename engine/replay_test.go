@@ -3,9 +3,12 @@ package engine
 import (
 	"errors"
 	"fmt"
+	"math/rand/v2"
+	"sync/atomic"
 	"testing"
 
 	"github.com/cockroachdb/pebble/v2"
+	"github.com/cockroachdb/pebble/v2/vfs"
 
 	"github.com/rondokv/rondo/engine/enginetest"
 	"github.com/rondokv/rondo/engine/object"
@@ -73,24 +76,98 @@ func TestElementsOfFormat2(t *testing.T) {
 	}
 }
 
-func TestReplayOnASmallerMachine(t *testing.T) {
-	t.Parallel()
-	dir, o := t.TempDir(), small(Options{Compactions: 16})
+// largeCrash returns the directory of a killed store with a large buffer, and its rows. The logs have 30 small buffers of overwrites, deletions and
+// removals of ranges. The first of these writes are in tables too.
+func largeCrash(t *testing.T) (dir string, want map[string]string) {
+	dir, want = t.TempDir(), map[string]string{}
+	o := small(Options{Compactions: 16})
 	o.MemTableBytes = 128 << 20
 	s := mustOpen(t, dir, o)
 	defer s.Close()
-	want := map[string]string{}
-	write := func(s *Store, from, to int) {
-		for i := from; i < to; i++ {
-			key, value := rowKey(fmt.Sprint(i)), fmt.Sprintf("%4000d", i)
-			mustApply(t, s, object.Write{Key: key, Row: enginetest.Row(value)})
-			want[string(key)] = value
+	random := rand.New(rand.NewPCG(1, 2))
+	for i := range 4000 {
+		slot, ref := object.Slot(random.IntN(32)*512), object.KeyRef{Name: []byte("hash")}
+		key := object.AppendRowKey(nil, object.Secret{}, slot, ref, object.Field(fmt.Append(nil, random.IntN(100))))
+		switch n := random.IntN(200); {
+		case n == 0:
+			lo, hi := object.ElementRange(object.AppendRowKey(nil, object.Secret{}, slot, ref, nil))
+			mustApply(t, s, object.Write{Key: lo, End: hi})
+			for key := range want {
+				if string(lo) <= key && key < string(hi) {
+					want[key] = ""
+				}
+			}
+		case n < 20:
+			mustApply(t, s, object.Write{Key: key})
+			want[string(key)] = ""
+		default:
+			want[string(key)] = fmt.Sprintf("%4000d", i)
+			mustApply(t, s, object.Write{Key: key, Row: enginetest.Row(want[string(key)])})
+		}
+		if i == 1000 {
+			if err := s.retire(allStripes &^ 1); err != nil {
+				t.Fatal(err)
+			}
 		}
 	}
-	write(s, 0, 4000)
-	o.MemTableBytes = 256 << 10 // the buffer holds a 35th of these rows
-	again := mustOpen(t, killed(t, dir), o)
-	defer again.Close()
-	write(again, 4000, 4200)
-	wantRows(t, again, want)
+	return killed(t, dir), want
+}
+
+func smallBuffer(fs vfs.FS) Options {
+	o := small(Options{FS: fs})
+	o.MemTableBytes = 256 << 10
+	return o
+}
+
+// tableHookFS calls a function before each table of a flush.
+type tableHookFS struct {
+	vfs.FS
+	flushes func()
+}
+
+func (fs tableHookFS) Create(name string, c vfs.DiskWriteCategory) (vfs.File, error) {
+	if c == "pebble-memtable-flush" {
+		fs.flushes()
+	}
+	return fs.FS.Create(name, c)
+}
+
+func TestReplayOnASmallerMachine(t *testing.T) {
+	t.Parallel()
+	dir, want := largeCrash(t)
+	var tables atomic.Int32
+	again := make(chan string, 1)
+	s := mustOpen(t, dir, smallBuffer(tableHookFS{vfs.Default, func() {
+		if tables.Add(1) == 20 {
+			again <- killed(t, dir)
+		}
+	}}))
+	defer s.Close()
+	if used, size := s.buffer.used(), int64(s.buffer.size); used > size*11/10 || len(again) == 0 {
+		t.Fatalf("%d bytes in a buffer of %d, after %d tables", used, size, tables.Load())
+	}
+	wantRows(t, s, want)
+
+	for name, dir := range map[string]string{"during the replay": <-again, "after the replay": killed(t, dir)} {
+		t.Run("a second crash "+name, func(t *testing.T) {
+			s := mustOpen(t, dir, smallBuffer(vfs.Default))
+			defer s.Close()
+			wantRows(t, s, want)
+			if err := s.retire(allStripes); err != nil {
+				t.Fatal(err)
+			}
+			wantRows(t, s, want)
+		})
+	}
+}
+
+// Without disk space for tables, a store still starts, and serves reads.
+func TestLargeReplayOnAFullDisk(t *testing.T) {
+	t.Parallel()
+	dir, want := largeCrash(t)
+	o := smallBuffer(&gaugedFS{FS: vfs.Default})
+	o.DiskReserve = 64 << 20
+	s := mustOpen(t, dir, o)
+	defer s.Close()
+	wantRows(t, s, want)
 }
