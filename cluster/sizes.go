@@ -13,7 +13,7 @@ type Sizes struct {
 	Evictors      int // goroutines that delete evicted keys
 	Expirers      int // goroutines that remove expired keys
 	ReadAheads    int // goroutines that wait for the disk on behalf of peers
-	Walks         int // walks that gather the elements of a long collection at once. Each takes some 20 MB
+	Walks         int // walks that gather the elements of a long collection at once. Each takes up to 20 MB, and less with a small WindowBytes
 	PeerRequests  int // requests of peers over several slots that are under way, for reads and for writes each
 	PeerQuestions int // ask.Options.MaxAnswering
 

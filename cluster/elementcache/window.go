@@ -50,8 +50,19 @@ func (n name) size() int { return 24 + len(n.sub) }
 const (
 	// windowBytes limits what a walk keeps: some 110,000 names of 13 bytes.
 	windowBytes = 4 << 20
-	bucketNames = 256
+	// A small cache has smaller windows, and not fewer, because a scan without a window reads the whole key for each page.
+	windowOfCache    = 8
+	leastWindowBytes = 256 << 10
+	bucketNames      = 256
 )
+
+// bytesEach returns how many bytes of names a walk keeps.
+func (all *windows) bytesEach() int {
+	if all == nil {
+		return windowBytes
+	}
+	return min(max(all.max/windowOfCache, leastWindowBytes), windowBytes)
+}
 
 // windows are all windows of a node.
 type windows struct {
@@ -78,7 +89,7 @@ func (c *Cache) Open(owner []byte, clear object.Stamp, s *object.Sample) *Window
 		w.from = rand.Uint64N(object.HashEnd)
 	}
 	if c != nil {
-		w.of = &c.windows
+		w.of, w.room = &c.windows, c.windows.bytesEach()
 		w.of.add(w)
 	}
 	return w
@@ -113,7 +124,7 @@ func (w *Window) Fill(walk func(add func(sub []byte)) error) error {
 	if w.Filled() {
 		return nil
 	}
-	found := gathering{span: object.HashEnd}
+	found := gathering{span: object.HashEnd, most: w.of.bytesEach()}
 	err := walk(func(sub []byte) {
 		if at := w.offset(object.NameHash(sub[1:])); at < found.span {
 			found.add(name{at, string(sub)})
@@ -148,12 +159,13 @@ func (w *Window) take(found *gathering) {
 type gathering struct {
 	names []name
 	bytes int
+	most  int    // bytes of a window
 	span  uint64 // names from this offset on are left out
 }
 
 func (g *gathering) add(n name) {
 	g.names = append(g.names, n)
-	if g.bytes += n.size(); g.bytes >= 2*windowBytes {
+	if g.bytes += n.size(); g.bytes >= 2*g.most {
 		g.cut()
 	}
 }
@@ -163,7 +175,7 @@ func (g *gathering) cut() {
 	slices.SortFunc(g.names, byOffset)
 	g.bytes = 0
 	for i, n := range g.names {
-		if i > 0 && g.bytes+n.size() > windowBytes && n.offset != g.names[i-1].offset {
+		if i > 0 && g.bytes+n.size() > g.most && n.offset != g.names[i-1].offset {
 			g.names, g.span = slices.Delete(g.names, i, len(g.names)), n.offset
 			return
 		}

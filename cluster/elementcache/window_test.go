@@ -72,11 +72,27 @@ func TestPicksLeaveTheirWindow(t *testing.T) {
 	}
 }
 
+// A small cache serves as many scans as a large cache, and stays within its size.
+func TestWindowsFollowTheCache(t *testing.T) {
+	for _, size := range []int{4 << 20, 8 << 20, 32 << 20} {
+		c, keys, bytes := New(size), []*wideKey(nil), 0
+		for i := range 5 {
+			keys = append(keys, newWideKey(c, fmt.Sprint(i)))
+			bytes += keys[i].open(t, object.Sample{}).bytes
+		}
+		for _, k := range keys {
+			if k.open(t, object.Sample{}); k.walks != 1 || bytes > size {
+				t.Errorf("a cache of %d bytes: %d walks, and windows of %d bytes", size, k.walks, bytes)
+			}
+		}
+	}
+}
+
 func TestWindowsAreLimited(t *testing.T) {
 	c := New(4 * windowBytes)
 	hot, cold := newWideKey(c, "hot"), newWideKey(c, "cold")
 	cold.open(t, object.Sample{})
-	for i := range 3 {
+	for i := range 4 {
 		hot.open(t, object.Sample{})
 		newWideKey(c, fmt.Sprint(i)).open(t, object.Sample{})
 	}

@@ -16,6 +16,9 @@ const (
 	programBytes = 48 * mb // the code, stacks of C, and what its allocator holds
 	walkBytes    = 20 * mb
 
+	walkOfLimit = 128 * mb // of a memory limit for each walk
+	leastWalks  = 2        // so that the walk over one huge key does not stop all other walks
+
 	// growthShare: nothing grows with the cores beyond this part of the memory, or of the file limit.
 	growthShare = 64
 )
@@ -30,7 +33,7 @@ type Memory struct {
 
 	// These are parts of the Go runtime's memory:
 	ElementBytes     int64 // the cache of long collections
-	WindowBytes      int64 // for their scans. A low limit does not shrink it, because a scan without a window reads the whole key for each page
+	WindowBytes      int64 // for their scans. Less memory makes each window smaller, and each walk too
 	ReceiptBytes     int64
 	LargeStringBytes int64
 	UsesBytes        int64 // the table of uses at most
@@ -42,8 +45,8 @@ func memoryOf(m Machine, s Settings) Memory {
 	return Memory{
 		MemoryLimit: s.MemoryLimit, StoreBytes: storeBytes(s.MemoryLimit), CacheRows: s.CacheRows, CacheBlocks: s.CacheBlocks,
 		MemtableBytes: memtableBytes(m, s), LargeStringBytes: largeStringBytes(m, s),
-		ElementBytes: elementBytes(m, s), WindowBytes: grow(m, s, 32*mb), UsesBytes: grow(m, s, 256*mb), NameBytes: grow(m, s, 12*mb),
-		ReceiptBytes: grow(m, s, 32*mb), Walks: int(grow(m, s, 4*walkBytes) / walkBytes),
+		ElementBytes: elementBytes(m, s), WindowBytes: elementBytes(m, s), UsesBytes: grow(m, s, 256*mb), NameBytes: grow(m, s, 12*mb),
+		ReceiptBytes: grow(m, s, 32*mb), Walks: walks(m, s),
 	}
 }
 
@@ -75,6 +78,14 @@ func elementBytes(m Machine, s Settings) int64 {
 		return min(bytes, s.MemoryLimit/16)
 	}
 	return bytes
+}
+
+func walks(m Machine, s Settings) int {
+	n := grow(m, s, 4*walkBytes) / walkBytes
+	if s.MemoryLimit > 0 {
+		n = min(n, max(s.MemoryLimit/walkOfLimit, leastWalks))
+	}
+	return int(n)
 }
 
 func largeStringBytes(m Machine, s Settings) int64 {

@@ -79,6 +79,16 @@ func TestElementCacheFollowsTheLimit(t *testing.T) {
 	}
 }
 
+func TestScansFollowTheLimit(t *testing.T) {
+	for _, limit := range []int64{128 * mb, 256 * mb, 512 * mb, gb, 16 * gb} {
+		s := For(large(), Settings{MemoryLimit: limit})
+		walk := min(walkBytes, walkBytes*s.WindowBytes/(32*mb))
+		if all := s.WindowBytes + int64(s.Walks)*walk; all > limit/4 || s.Walks < 2 {
+			t.Errorf("a limit of %d MB: the windows and %d walks take %d MB", limit/mb, s.Walks, all/mb)
+		}
+	}
+}
+
 func TestReadAheadFollowsTheLimit(t *testing.T) {
 	for limit, want := range map[int64]int64{128 * mb: 2 * mb, 256 * mb: 10 * mb, 512 * mb: 20 * mb, 0: 20 * mb} {
 		if got := For(large(), Settings{MemoryLimit: limit, Tier: true}).Tier.ReadAheadBytes; got != want {
