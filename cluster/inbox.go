@@ -222,8 +222,11 @@ func (in *Inbox) unwatch(d *delivery) {
 	in.watched = slices.Delete(in.watched, i, i+1)
 }
 
-// tick detaches the steps that have taken too long. Only the ticker calls it.
+// tick ends the wait of parked requests, and detaches the steps that have taken too long. Only the ticker calls it.
 func (in *Inbox) tick(now dynamo.Time) {
+	if expired := in.router.parked.take(now, 0); len(expired) > 0 {
+		in.running.Go(func() { in.commitWaiters.hand(in.router.unpark(expired)) }) // the ticker must not wait for a partition
+	}
 	in.mu.Lock()
 	defer in.mu.Unlock()
 	if len(in.watched) > 0 {

@@ -1,6 +1,7 @@
 package cluster
 
 import (
+	"slices"
 	"sync"
 
 	"github.com/rondokv/rondo/cluster/ask"
@@ -111,17 +112,20 @@ func (r *router) receiveOfNode(from object.NodeID, m wire.Message) {
 
 // parked holds requests of an epoch that this node has not adopted yet. If the node refused them, the asking node would count it
 // as failed, although it will adopt the epoch in a moment.
+//
+// Each request goes on to its partition: when the epoch is adopted, when its time is up, or at once if there is no space. The partition
+// refuses an epoch that it does not have, so the asking node need not wait for its timeout.
 type parked struct {
 	mu      sync.Mutex
 	waiting []parkedMessage
 	bytes   int
-	dropped uint64
 }
 
 type parkedMessage struct {
 	from    object.NodeID
 	message wire.Message
 	until   dynamo.Time
+	bytes   int
 }
 
 const (
@@ -158,50 +162,36 @@ func (r *router) park(from object.NodeID, m wire.Message) bool {
 		return false // it was adopted meanwhile, and unpark may have run already
 	}
 	if len(q.waiting) == maxParked || q.bytes+size > maxParkedBytes {
-		q.purge(now)
-	}
-	if len(q.waiting) == maxParked || q.bytes+size > maxParkedBytes {
-		q.dropped++
 		return false
 	}
-	q.waiting = append(q.waiting, parkedMessage{from, m, now + keep})
+	q.waiting = append(q.waiting, parkedMessage{from, m, now + keep, size})
 	q.bytes += size
 	return true
 }
 
-// purge drops requests that have timed out.
-func (q *parked) purge(now dynamo.Time) {
-	kept := q.waiting[:0]
-	q.bytes = 0
-	for _, p := range q.waiting {
-		if p.until <= now {
-			q.dropped++
-			continue
+// take removes the requests whose wait is over, and returns them in the order of their arrival.
+func (q *parked) take(now dynamo.Time, adopted ring.Epoch) (due []parkedMessage) {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	q.waiting = slices.DeleteFunc(q.waiting, func(p parkedMessage) bool {
+		if p.until > now && ring.Epoch(p.message.Head().Epoch) > adopted {
+			return false
 		}
-		size, _ := wire.Size(p.message) // it was computed before, without error
-		q.bytes += size
-		kept = append(kept, p)
-	}
-	clear(q.waiting[len(kept):])
-	q.waiting = kept
+		due, q.bytes = append(due, p), q.bytes-p.bytes
+		return true
+	})
+	return due
 }
 
-// unpark handles the parked requests once their epoch is adopted. Those of a still later epoch are parked again.
-// It returns the batches that the requests have stored.
-func (r *router) unpark() (batches []stored) {
-	q := &r.parked
-	q.mu.Lock()
-	q.purge(r.view.Time())
-	waiting := q.waiting
-	q.waiting, q.bytes = nil, 0
-	q.mu.Unlock()
+// unpark gives requests to their partitions, and returns the batches that they have stored.
+func (r *router) unpark(due []parkedMessage) (batches []stored) {
 	var at instant
-	for i, m := range waiting {
+	for i, m := range due {
 		if i%receiveAtOnce == 0 {
 			at = readClocks(r.view)
 		}
-		if p := r.route(m.from, m.message, at); p != nil {
-			batches = p.receive(m.from, m.message, &at, batches)
+		if number, _ := partitionOf(m.message); !r.overload.Refuses(m.from, m.message, at.present) {
+			batches = r.partitions[number].receive(m.from, m.message, &at, batches)
 		}
 	}
 	return batches

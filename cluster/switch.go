@@ -23,7 +23,7 @@ func (n *Node) SwitchRing(r *ring.Ring) {
 		n.commitWaiters.hand(batches)
 	}
 	n.view.Switch(r)
-	n.commitWaiters.hand(n.inbox.router.unpark())
+	n.commitWaiters.hand(n.inbox.router.unpark(n.inbox.router.parked.take(n.Time(), r.Epoch())))
 	n.mover.Rescan()
 	n.catalog.Wake()
 }

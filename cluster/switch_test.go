@@ -305,20 +305,52 @@ func testParked(t *testing.T) {
 		t.Error("what is of the present epoch is parked")
 	}
 	q := &h.node.inbox.router.parked
-	q.purge(h.node.Time() + 600*dynamo.Millisecond)
-	if len(q.waiting) != 1 || q.dropped != 1 {
-		t.Errorf("after 600 ms %d wait, %d dropped", len(q.waiting), q.dropped)
+	if due := q.take(h.node.Time()+600*dynamo.Millisecond, 1); len(q.waiting) != 1 || len(due) != 1 {
+		t.Errorf("after 600 ms %d wait, and %d are due", len(q.waiting), len(due))
 	}
 	for range maxParked + 10 {
 		h.node.inbox.router.park(2, read(900))
 	}
-	if len(q.waiting) != maxParked || q.dropped < 10 {
-		t.Errorf("%d wait, %d dropped", len(q.waiting), q.dropped)
+	if len(q.waiting) != maxParked {
+		t.Errorf("%d wait", len(q.waiting))
 	}
-	h.node.inbox.router.unpark()
-	if len(q.waiting) > maxParked || q.bytes > maxParkedBytes {
-		t.Errorf("%d wait, %d bytes", len(q.waiting), q.bytes)
+	if due := q.take(h.node.Time(), 2); len(due) != maxParked || q.bytes != 0 {
+		t.Errorf("after the adoption %d are due, and %d bytes wait", len(due), q.bytes)
 	}
+}
+
+// refusalLinks counts the reads that are refused for their epoch.
+type refusalLinks struct {
+	Links
+	refused atomic.Int32
+}
+
+func (l *refusalLinks) Send(to object.NodeID, m wire.Message) bool {
+	if r, ok := m.(*wire.ReadReply); ok && to == 2 && r.ID == 77 && r.Status == wire.StatusEpoch {
+		l.refused.Add(1)
+	}
+	return true
+}
+
+// If the node does not get the epoch in time, the sender learns that, and can ask another replica.
+func TestExpiredParkedRequestIsRefused(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		links := new(refusalLinks)
+		v := &hamlet{t: t, homes: map[object.NodeID]*cottage{}, tune: func(o *Options) { links.Links, o.Links = o.Links, links }}
+		d, err := ring.Found(ring.Founding{Cluster: "aa", Name: "n", Replicas: 2, Slots: 1024, Members: []ring.Member{member(1), member(2)}})
+		if err != nil {
+			t.Fatal(err)
+		}
+		n := v.settler(1, d).node
+		defer v.close()
+		n.Receive(2, []wire.Message{&wire.Read{Header: wire.Header{Epoch: 2, HLC: n.Present(), ID: 77, Asker: 1, Budget: 5000}}})
+		for _, want := range []int32{0, 1, 1} {
+			time.Sleep(time.Duration(parkFor) * 2 / 3)
+			if got := links.refused.Load(); got != want {
+				t.Fatalf("%d refusals, want %d", got, want)
+			}
+		}
+	})
 }
 
 // A switch stores hints for owners that have not acked, and handles the parked requests. Neither may wait for the disk, since
