@@ -18,16 +18,12 @@ type scheduler struct {
 
 	mu    sync.Mutex   // held during a change, which waits for the end of a garbage collection
 	limit atomic.Int32 // GOMAXPROCS before it was set to 1; 0: the process has all cores
+
+	quota atomic.Pointer[quota] // the latest reading
 }
 
 //lint:global a process has one scheduler
 var process scheduler
-
-// Limit returns how many cores the process may use. Ask it in place of runtime.GOMAXPROCS, which follows the load.
-func Limit() int {
-	before := process.limit.Load() // a change may come between the readings
-	return max(int(before), runtime.GOMAXPROCS(0), int(process.limit.Load()))
-}
 
 // UseAll gives the process all its cores for at least a second. Call it before or during work that would keep other clients waiting.
 func UseAll() {

@@ -3,6 +3,7 @@ package usage
 import (
 	"time"
 
+	"github.com/rondokv/rondo/internal/cores"
 	"github.com/rondokv/rondo/internal/cputime"
 )
 
@@ -29,7 +30,7 @@ func (l *Load) Read(now time.Time) (uint32, bool) {
 	if last.at.IsZero() {
 		return 0, false
 	}
-	limit, _ := cpuLimit()
+	limit, _ := cores.Share()
 	share := 1000 * float64(used-last.used) / float64(now.Sub(last.at)) / limit
 	return uint32(min(max(share, 0), 1000)), true
 }

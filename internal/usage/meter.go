@@ -9,6 +9,7 @@ import (
 	"github.com/rondokv/rondo/cluster"
 	"github.com/rondokv/rondo/cluster/ring"
 	"github.com/rondokv/rondo/engine"
+	"github.com/rondokv/rondo/internal/cores"
 	"github.com/rondokv/rondo/internal/cputime"
 )
 
@@ -84,7 +85,7 @@ func (u *Meter) take(at time.Time, core *cluster.Node, wait time.Duration) {
 // Usage is what cluster.Options.Usage wants.
 func (u *Meter) Usage() cluster.Usage {
 	m := u.store.Metrics()
-	limit, group := cpuLimit()
+	limit, group := cores.Share()
 	out := cluster.Usage{
 		DiskBytes: natural(m.DiskBytes), FileSystem: u.disk,
 		Machine: u.machine, MachineCores: uint64(runtime.NumCPU()), CPUSet: cpuSetID(),
