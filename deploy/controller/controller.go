@@ -16,6 +16,8 @@ const (
 	busyInterval    = 2 * time.Second
 	settledInterval = 10 * time.Second
 	leastInterval   = 500 * time.Millisecond
+	// holdInterval is far below the 30 seconds after which a stop hook decides by itself.
+	holdInterval = 2 * time.Second
 	// repeatAfter keeps a lasting wait visible, because Kubernetes deletes events after an hour.
 	repeatAfter = 20 * time.Minute
 )
@@ -57,12 +59,14 @@ func (c *controller) reconcile(ctx context.Context) (settled bool, err error) {
 	}
 	var s decide.State
 	var member decide.Pod
-	s.Ring, member, s.RingError = c.admin.Ring(ctx, snapshot.Pods)
-	if s.Ring != nil && snapshot.Set.Autoscaling != nil {
-		if s.Advice, err = c.admin.Advice(ctx, member); err != nil {
-			c.log.Warn("cannot read the capacity advice", "reason", err)
+	c.holdDuring(ctx, func() {
+		s.Ring, member, s.RingError = c.admin.Ring(ctx, snapshot.Pods)
+		if s.Ring != nil && snapshot.Set.Autoscaling != nil {
+			if s.Advice, err = c.admin.Advice(ctx, member); err != nil {
+				c.log.Warn("cannot read the capacity advice", "reason", err)
+			}
 		}
-	}
+	})
 	// The nodes can take seconds to answer, and the size may have changed meanwhile.
 	if snapshot, err = c.api.Read(ctx); err != nil {
 		return false, err
@@ -71,18 +75,43 @@ func (c *controller) reconcile(ctx context.Context) (settled bool, err error) {
 
 	d := decide.Next(c.policy, s, c.memory)
 	// The size must be stored before nodes leave, or their pods would join again.
-	if err = c.api.Write(ctx, snapshot, d.Set); err != nil {
+	if err = c.api.Write(ctx, snapshot, d); err != nil {
 		return false, err
 	}
 	c.memory = d.Memory
-	c.report(ctx, snapshot, d.Events)
-	if len(d.Leave) > 0 {
-		c.memory.LeaveError = c.admin.Leave(ctx, member, d.Leave)
-	}
-	for _, pod := range d.Delete {
-		err = errors.Join(err, c.api.Delete(ctx, pod))
-	}
+	c.holdDuring(ctx, func() {
+		c.report(ctx, snapshot, d.Events)
+		if len(d.Leave) > 0 {
+			c.memory.LeaveError = c.admin.Leave(ctx, member, d.Leave)
+		}
+		for _, pod := range d.Delete {
+			err = errors.Join(err, c.api.Delete(ctx, pod))
+		}
+	})
 	return d.Set.Settled, err
+}
+
+// holdDuring keeps the terminating pods waiting until calls returns. The calls to hung nodes can together take longer than a stop hook waits.
+func (c *controller) holdDuring(ctx context.Context, calls func()) {
+	memory, done := c.memory, make(chan struct{})
+	go func() {
+		defer close(done)
+		calls()
+	}()
+	for {
+		select {
+		case <-done:
+			return
+		case <-time.After(holdInterval):
+		}
+		snapshot, err := c.api.Read(ctx)
+		if err == nil {
+			err = c.api.Hold(ctx, snapshot, decide.Hold(decide.State{Now: time.Now(), Set: snapshot.Set, Pods: snapshot.Pods}, memory))
+		}
+		if err != nil && !errors.Is(err, kube.ErrStale) && ctx.Err() == nil {
+			c.log.Warn("cannot hold the terminating pods", "reason", err)
+		}
+	}
 }
 
 // report logs and publishes the events that are new.

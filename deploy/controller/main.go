@@ -70,7 +70,7 @@ func parseFlags(args []string) (o options, err error) {
 		return o, errors.New("--namespace, --statefulset and --password-file are required")
 	}
 	o.admin.Domain, o.admin.Port = o.admin.Set+"-nodes."+o.namespace+".svc", admin.Port
-	// A stop hook gives the controller 30 seconds to answer, so no request may take long. A leave that has timed out is safe to repeat.
+	// A leave that has timed out is safe to repeat.
 	o.admin.DialTimeout, o.admin.RequestTimeout = time.Second, 6*time.Second
 	return o, nil
 }

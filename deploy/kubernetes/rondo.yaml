@@ -113,15 +113,15 @@ data:
       # While Kubernetes does not answer, its last answer stands.
       answer=$(api "apis/apps/v1/namespaces/$POD_NAMESPACE/statefulsets/${POD_NAME%-*}")
       case $answer in
+      *'"code":401'* | *'"code":404'* | *'"deletionTimestamp":"'*) exit 0 ;; # uninstalled
       *'"kind":"StatefulSet"'*) statefulset=$answer ;;
-      *'"code":401'* | *'"code":404'*) exit 0 ;; # uninstalled
       esac
-      replicas=$(number '"spec":{"replicas":') previous=$heartbeat
+      replicas=$(number '"spec":{"replicas":') first=$(number '"ordinals":{"start":') previous=$heartbeat
       heartbeat=$(number '"rondo/heartbeat":"')
       if [ "$replicas" = 0 ] || listed released; then exit 0; fi
       if listed held && [ "$heartbeat" != "$previous" ]; then heard=$(date +%s); fi
       if [ $(($(date +%s) - heard)) -ge 30 ]; then # no controller runs, or it cannot reach the nodes
-        if [ "${replicas:-0}" -ge 3 ] && [ "${POD_NAME##*-}" -ge "$replicas" ]; then
+        if [ "${replicas:-0}" -ge 3 ] && [ "${POD_NAME##*-}" -ge $((${first:-0} + replicas)) ]; then
           admin node leave
         else
           admin ring wait --healthy --timeout 2m

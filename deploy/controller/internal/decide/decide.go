@@ -23,25 +23,45 @@ func Next(p Policy, s State, m Memory) Decision {
 	d := step{State: s, policy: p, out: Decision{Set: s.Set, Memory: m}}
 	set := &d.out.Set
 	set.Surplus, set.Held, set.Released, set.Heartbeat, set.Settled = nil, nil, nil, time.Time{}, false
-	if set.Size = d.requestedSize(); set.Size == 0 {
+	d.out.Memory.lostRing = s.Ring == nil
+	set.Size = d.requestedSize()
+	switch {
+	case set.Deleted:
+		d.releaseAll()
+	case set.Size == 0:
 		set.Replicas, set.KnownReplicas, set.Settled = 0, 0, len(s.Pods) == 0
 		d.out.Memory = Memory{}
 		d.say("Stopped", "The size is 0. All nodes stay members, and keep their data.")
-		return d.out
+	case set.FirstOrdinal != 0:
+		d.pause()
+	default:
+		d.converge()
 	}
-	if set.Autoscaling != nil {
+	return d.out
+}
+
+func (d *step) converge() {
+	if set := &d.out.Set; set.Autoscaling != nil {
 		set.Size = d.autoscale(set.Size)
 	}
 	d.sizePods()
 	d.guardRollout()
 	d.replaceFailedPods()
-	if s.Ring == nil {
-		d.say("WaitingForRing", "No member answers: %v.", s.RingError)
-		return d.out
+	if d.Ring == nil {
+		d.say("WaitingForRing", "No member answers: %v.", d.RingError)
+		return
 	}
 	d.orderStops()
 	d.sizeRing()
-	return d.out
+}
+
+// pause only orders the stops. The scripts of the pods need the founders 0 to 2, so no size is right for shifted ordinals.
+func (d *step) pause() {
+	d.out.Set.KnownReplicas = d.Set.Replicas
+	d.warn("InvalidOrdinals", "spec.ordinals.start is %d, so the controller adds and removes no nodes. Set it to 0.", d.Set.FirstOrdinal)
+	if d.Ring != nil {
+		d.orderStops()
+	}
 }
 
 // requestedSize returns the size that the user has asked for last.

@@ -108,6 +108,20 @@ func TestNext(t *testing.T) {
 			func(s *State) { s.updatePod(4); s.crash(4); s.Set.Halted, s.Set.Partition, s.Set.Replicas = "b", 4, 4 },
 			"size=4 pods=4 partition=4 RolloutStopped WaitingForMembers",
 		},
+		{
+			"shifted ordinals",
+			func(s *State) {
+				*s = settled(7)
+				s.Set.Size, s.Set.Replicas, s.Set.KnownReplicas, s.Set.FirstOrdinal = 5, 5, 5, 2
+				s.deletePods(6, 5)
+			},
+			"size=5 pods=5 held=p5 released=p6 InvalidOrdinals WaitingToRestart",
+		},
+		{
+			"a foreground deletion",
+			func(s *State) { s.Set.Deleted, s.Set.Size = true, 4; s.deletePods(0, 1, 2, 3, 4) },
+			"size=4 pods=5 released=p0,p1,p2,p3,p4",
+		},
 		{"invalid autoscaling", func(s *State) { s.Set.Autoscaling = new(Autoscaling) }, "size=5 pods=5 AutoscalingPaused Settled"},
 		{"the user's partition", func(s *State) { s.updatePod(4); s.Set.Partition = 4 }, "size=5 pods=5 partition=4 Settled"},
 	} {
@@ -116,6 +130,21 @@ func TestNext(t *testing.T) {
 		if got := summary(Next(Policy{DNSCache: 30 * time.Second}, s, Memory{})); got != c.want {
 			t.Errorf("%s:\n got %s\nwant %s", c.name, got, c.want)
 		}
+	}
+}
+
+func TestHold(t *testing.T) {
+	s := settled(5)
+	s.deletePods(3, 1, 2)
+	d := Next(Policy{}, s, Memory{})
+	s.Set, s.Now = d.Set, s.Now.Add(heartbeatEvery)
+	s.Pods[0].DeletedAt = s.Now
+	if set := Hold(s, d.Memory); !slices.Equal(set.Held, []string{"p1", "p2", "p0"}) || !set.Heartbeat.After(d.Set.Heartbeat) {
+		t.Errorf("between two decisions: %+v", set)
+	}
+	s.Ring = nil
+	if set := Hold(s, Next(Policy{}, s, d.Memory).Memory); len(set.Held) > 0 {
+		t.Errorf("without a ring, the hooks must decide: %+v", set)
 	}
 }
 

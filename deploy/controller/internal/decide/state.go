@@ -44,6 +44,9 @@ type Set struct {
 	Replicas  int
 	Partition int // a rollout skips the pods with lower ordinals
 
+	FirstOrdinal int  // spec.ordinals.start. The chart supports only 0
+	Deleted      bool // it waits for the end of its pods
+
 	// The other fields are annotations.
 	Size           int          // the wanted number of nodes, None or Malformed
 	KnownReplicas  int          // Replicas, as the controller or the chart has set it, or None
@@ -94,6 +97,7 @@ type Member struct {
 type Memory struct {
 	LeaveError error // the result of the last Decision.Leave, which the caller sets
 
+	lostRing   bool // no member has answered for the last decision
 	leftAt     time.Time
 	releasedAt time.Time
 	trend      trend

@@ -16,7 +16,7 @@ const (
 )
 
 // orderStops decides which terminating pods may stop. The stop hook of a pod that is neither held nor released decides by itself.
-// REQUIRES: the ring is known, and sizePods has run.
+// REQUIRES: the ring is known, and the number of pods is decided.
 func (d *step) orderStops() {
 	set := &d.out.Set
 	var waiting []Pod
@@ -29,16 +29,45 @@ func (d *step) orderStops() {
 			waiting = append(waiting, p)
 		}
 	}
-	slices.SortStableFunc(waiting, func(a, b Pod) int { return a.DeletedAt.Compare(b.DeletedAt) })
+	slices.SortStableFunc(waiting, byDeletion)
 	for _, p := range waiting {
-		switch {
-		case d.mayStop(p):
+		if d.mayStop(p) {
 			set.Released = append(set.Released, p.UID)
 			d.out.Memory.releasedAt = d.Now
-		case p.Ordinal >= set.Replicas && errors.Is(d.out.Memory.LeaveError, ErrLogin): // the hook needs no password
-		default:
-			set.Held, set.Heartbeat = append(set.Held, p.UID), d.Now.Truncate(heartbeatEvery)
+		} else {
+			set.hold(p, d.Now, d.out.Memory)
 		}
+	}
+}
+
+// Hold returns the StatefulSet with all terminating pods held, except the released pods. It bridges the wait for the next decision, and needs no ring.
+func Hold(s State, m Memory) Set {
+	set := s.Set
+	set.Held, set.Heartbeat = nil, time.Time{}
+	for _, p := range slices.SortedStableFunc(slices.Values(s.Pods), byDeletion) {
+		if p.Terminating() && !m.lostRing && !slices.Contains(set.Released, p.UID) {
+			set.hold(p, s.Now, m)
+		}
+	}
+	return set
+}
+
+func byDeletion(a, b Pod) int { return a.DeletedAt.Compare(b.DeletedAt) }
+
+func (set *Set) hold(p Pod, now time.Time, m Memory) {
+	if set.drops(p) && errors.Is(m.LeaveError, ErrLogin) {
+		return // its hook can make the node leave without a password
+	}
+	set.Held, set.Heartbeat = append(set.Held, p.UID), now.Truncate(heartbeatEvery)
+}
+
+// drops reports whether a pod is beyond the size of the StatefulSet.
+func (set *Set) drops(p Pod) bool { return p.Ordinal >= set.FirstOrdinal+set.Replicas }
+
+// releaseAll lets all pods stop at once. All nodes stay members.
+func (d *step) releaseAll() {
+	for _, p := range d.Pods {
+		d.out.Set.Released = append(d.out.Set.Released, p.UID)
 	}
 }
 
@@ -46,7 +75,7 @@ func (d *step) orderStops() {
 func (d *step) mayStop(p Pod) bool {
 	memory, name := &d.out.Memory, PodName(d.Set.Name, p.Ordinal)
 	serves := p.Ready() || d.Ring.has(func(m Member) bool { return m.Ordinal == p.Ordinal && m.Alive })
-	if p.Ordinal >= d.out.Set.Replicas {
+	if d.out.Set.drops(p) {
 		// A node that hangs cannot hand over its data. Its pod must end, so that sizePods can start it again.
 		return !serves && d.Now.Sub(p.DeletedAt) >= patience
 	}

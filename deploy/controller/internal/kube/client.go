@@ -103,9 +103,13 @@ func (c *Client) Read(ctx context.Context) (Snapshot, error) {
 	return snapshotOf(sets[0].(*apps.StatefulSet), pods), nil
 }
 
-// Write changes the StatefulSet of a snapshot. It sends no request if nothing changes.
-func (c *Client) Write(ctx context.Context, from Snapshot, to decide.Set) error {
-	written, err := c.patch(ctx, from.object, func(s *apps.StatefulSet) { apply(s, to) })
+// Write stores a decision in the StatefulSet of its snapshot. The cache can be arbitrarily old. So if the decision changes anything, also
+// by a leave or a deletion, Write succeeds only if the snapshot has the latest version of the StatefulSet.
+func (c *Client) Write(ctx context.Context, from Snapshot, d decide.Decision) error {
+	written, err := c.patch(ctx, from.object, func(s *apps.StatefulSet) { apply(s, d.Set) })
+	if written == from.object && err == nil && len(d.Leave)+len(d.Delete) > 0 {
+		err = c.requireLatest(ctx, written)
+	}
 	if err != nil {
 		return err
 	}
@@ -116,6 +120,24 @@ func (c *Client) Write(ctx context.Context, from Snapshot, to decide.Set) error 
 	return err
 }
 
+// Hold stores only the held pods and the heartbeat.
+func (c *Client) Hold(ctx context.Context, from Snapshot, to decide.Set) error {
+	_, err := c.patch(ctx, from.object, func(s *apps.StatefulSet) { applyHeld(s, to) })
+	return err
+}
+
+// requireLatest returns ErrStale if the API server has another version. It lists, because the controller has no right to get.
+func (c *Client) requireLatest(ctx context.Context, s *apps.StatefulSet) error {
+	var latest apps.StatefulSetList
+	err := c.apps.Get().Namespace(c.namespace).Resource("statefulsets").
+		Param("fieldSelector", fields.OneTermEqualSelector("metadata.name", c.name).String()).Timeout(requestTimeout).Do(ctx).Into(&latest)
+	if err == nil && (len(latest.Items) != 1 || latest.Items[0].ResourceVersion != s.ResourceVersion) {
+		return ErrStale
+	}
+	return err
+}
+
+// patch returns old if the edit changes nothing, and then sends no request.
 func (c *Client) patch(ctx context.Context, old *apps.StatefulSet, edit func(*apps.StatefulSet)) (*apps.StatefulSet, error) {
 	body, err := patchOf(old, edit)
 	if body == nil {

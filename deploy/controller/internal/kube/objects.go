@@ -44,6 +44,7 @@ func snapshotOf(s *apps.StatefulSet, pods []*core.Pod) Snapshot {
 	a := s.Annotations
 	snapshot := Snapshot{object: s, Set: decide.Set{
 		Name: s.Name, Replicas: int(ptr.Deref(s.Spec.Replicas, 1)), Partition: partitionOf(s),
+		Deleted: s.DeletionTimestamp != nil, FirstOrdinal: int(ptr.Deref(s.Spec.Ordinals, apps.StatefulSetOrdinals{}).Start),
 		Outdated: s.Status.ObservedGeneration < s.Generation, Autoscaling: autoscalingOf(a[autoscalingKey]),
 		Size: number(a[sizeKey]), KnownReplicas: number(a[replicasKey]), Halted: a[haltedKey], Settled: a[settledKey] != "",
 		Surplus: strings.Fields(a[surplusKey]), Held: strings.Fields(a[heldKey]), Released: strings.Fields(a[releasedKey]),
@@ -124,17 +125,28 @@ func apply(s *apps.StatefulSet, set decide.Set) {
 		strategy.RollingUpdate = cmp.Or(strategy.RollingUpdate, new(apps.RollingUpdateStatefulSetStrategy))
 		strategy.RollingUpdate.Partition = new(int32(set.Partition))
 	}
-	settled, heartbeat := "", ""
-	if !set.Heartbeat.IsZero() {
-		heartbeat = strconv.FormatInt(set.Heartbeat.Unix(), 10)
-	}
+	settled := ""
 	if set.Settled {
 		settled = strconv.Itoa(set.Size)
 	}
-	for key, value := range map[string]string{
-		sizeKey: strconv.Itoa(set.Size), replicasKey: strconv.Itoa(set.KnownReplicas), haltedKey: set.Halted, settledKey: settled, heartbeatKey: heartbeat,
-		surplusKey: strings.Join(set.Surplus, " "), heldKey: strings.Join(set.Held, " "), releasedKey: strings.Join(set.Released, " "),
-	} {
+	annotate(s, map[string]string{
+		sizeKey: strconv.Itoa(set.Size), replicasKey: strconv.Itoa(set.KnownReplicas), haltedKey: set.Halted, settledKey: settled,
+		surplusKey: strings.Join(set.Surplus, " "), releasedKey: strings.Join(set.Released, " "),
+	})
+	applyHeld(s, set)
+}
+
+func applyHeld(s *apps.StatefulSet, set decide.Set) {
+	heartbeat := ""
+	if !set.Heartbeat.IsZero() {
+		heartbeat = strconv.FormatInt(set.Heartbeat.Unix(), 10)
+	}
+	annotate(s, map[string]string{heldKey: strings.Join(set.Held, " "), heartbeatKey: heartbeat})
+}
+
+// annotate deletes an annotation whose value is empty.
+func annotate(s *apps.StatefulSet, values map[string]string) {
+	for key, value := range values {
 		if value == "" {
 			delete(s.Annotations, key)
 		} else {
