@@ -60,6 +60,7 @@ func newPacing(b storeBacklog, operations func() int64, width int) *pacing {
 		flush: throttle(func() float64 { return flushDutyAt(b.fill()) }),
 		scan:  throttle(func() float64 { return scanDuty }),
 	}
+	p.scan.Team = pace.NewTeam(width) // a move alone has up to 13 workers on a node
 	p.compaction = throttle(func() float64 {
 		duty := compactionDutyAt(int(b.sublevels.Load()))
 		if p.reclaiming.Load() {

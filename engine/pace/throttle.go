@@ -82,10 +82,39 @@ type Throttle struct {
 	Congestion *Congestion
 	// Least returns the duty that the workers need in order to keep up, above 0 and up to 1.
 	Least func() float64
+	// Team makes the duty a limit for all workers together. With nil, each worker has the whole duty.
+	Team *Team
 }
 
 // rest returns the pause after a turn.
 func (t *Throttle) rest(worked time.Duration) time.Duration {
-	duty := max(t.Congestion.Duty(), t.Least())
-	return time.Duration(float64(min(worked, longestStep)) * (1 - duty) / duty)
+	duty, worked := max(t.Congestion.Duty(), t.Least()), min(worked, longestStep)
+	rest := time.Duration(float64(worked) * (1 - duty) / duty)
+	if t.Team != nil && duty < 1 {
+		return max(rest, t.Team.charge(worked, duty))
+	}
+	return rest
+}
+
+// Team is workers that share some processors. Its methods may be called concurrently.
+type Team struct {
+	processors float64
+
+	mu   sync.Mutex
+	paid time.Time // when the rests for all turns so far are over
+}
+
+// NewTeam returns a Team whose duty is a share of so many processors.
+func NewTeam(processors int) *Team { return &Team{processors: float64(max(processors, 1))} }
+
+// charge counts a turn that has just ended, and returns the pause after it.
+func (t *Team) charge(worked time.Duration, duty float64) time.Duration {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	now := time.Now()
+	if began := now.Add(-worked); t.paid.Before(began) {
+		t.paid = began
+	}
+	t.paid = t.paid.Add(time.Duration(float64(worked) / duty / t.processors))
+	return t.paid.Sub(now)
 }

@@ -1,6 +1,8 @@
 package pace
 
 import (
+	"sync"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -41,4 +43,32 @@ func TestThrottledWorkerGetsItsLeastDuty(t *testing.T) {
 			t.Errorf("%v of work took %v at a quarter of the time", steps*step, took)
 		}
 	})
+}
+
+// However many workers a team has, together they keep their duty while commands wait.
+func TestTeamSharesItsDuty(t *testing.T) {
+	for _, c := range []struct {
+		workers, processors int
+		duty, want          float64 // want is in processors
+	}{{1, 1, 0.25, 0.25}, {12, 1, 0.25, 0.25}, {12, 4, 0.25, 1}, {2, 16, 0.25, 0.5}, {12, 1, 1, 12}} {
+		synctest.Test(t, func(t *testing.T) {
+			const period, turn = 10 * time.Second, time.Millisecond
+			congested := &Congestion{last: reading{at: time.Now().Add(time.Hour)}}
+			throttle := Throttle{Congestion: congested, Least: func() float64 { return c.duty }, Team: NewTeam(c.processors)}
+			var turns atomic.Int64
+			var workers sync.WaitGroup
+			for range c.workers {
+				workers.Go(func() {
+					for began := time.Now(); time.Since(began) < period; turns.Add(1) {
+						time.Sleep(turn)
+						time.Sleep(throttle.rest(turn))
+					}
+				})
+			}
+			workers.Wait()
+			if got := float64(turns.Load()) * turn.Seconds() / period.Seconds(); got < c.want*0.98 || got > c.want*1.02 {
+				t.Errorf("%+v: the workers took %.2f processors", c, got)
+			}
+		})
+	}
 }
