@@ -204,6 +204,9 @@ func (s *Store) writePieces(key, row []byte, steps stepFunc) (*stub, error) {
 			index++
 		}
 		if err == nil {
+			err = s.limitUnbuffered(b.Len())
+		}
+		if err == nil {
 			err = s.db.Apply(b, pebble.NoSync)
 		}
 		if err = errors.Join(err, b.Close()); err != nil {

@@ -85,6 +85,22 @@ func (s *Store) replay(logs []logFile, elementsSince uint64) error {
 	return nil
 }
 
+// limitUnbuffered precedes a batch that bypasses the write buffer, as hints and the pieces of long rows do. Pebble replays such batches itself,
+// and keeps them all in memory until it has opened. So a large memtable takes no more of them than a usual memtable.
+func (s *Store) limitUnbuffered(bytes int) error {
+	if s.opts.MemTableBytes <= DefaultMemTableBytes {
+		return nil
+	}
+	n := s.unbuffered.Add(int64(bytes))
+	if n <= DefaultMemTableBytes || s.canFlush() != nil || !s.unbuffered.CompareAndSwap(n, int64(bytes)) {
+		return nil
+	}
+	if _, err := s.db.AsyncFlush(); err != nil {
+		return fmt.Errorf("flush: %w", err)
+	}
+	return nil
+}
+
 // syncLogs syncs the logs of a process that was killed. They stay the only copy of the buffered rows, and no later sync covers them.
 func syncLogs(fs vfs.FS, logs []logFile) error {
 	for _, l := range logs {

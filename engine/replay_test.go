@@ -161,6 +161,32 @@ func TestReplayOnASmallerMachine(t *testing.T) {
 	}
 }
 
+// A start keeps the rows of Pebble's own logs in memory, so a large memtable must not collect them.
+func TestLargeMemtableFlushesUnbufferedRows(t *testing.T) {
+	t.Parallel()
+	for name, write := range map[string]func(i int) object.Write{
+		"long rows":  func(i int) object.Write { return object.Write{Key: rowKey(fmt.Sprint(i)), Row: testRow(2<<20, 1)} },
+		"other rows": func(i int) object.Write { return object.Write{Key: fmt.Appendf(nil, "x%d", i), Row: testRow(1<<20, 1)} },
+	} {
+		o := small(Options{FS: vfs.NewMem()})
+		o.MemTableBytes = 128 << 20
+		s := mustOpen(t, "/data", o)
+		log, inLog := s.fs.CurrentLog(), 0
+		for i, all := 0, 0; all < 112<<20; i++ { // Pebble's first memtables are smaller
+			w := write(i)
+			mustApply(t, s, w)
+			if now := s.fs.CurrentLog(); now != log {
+				log, inLog = now, 0
+			}
+			if all, inLog = all+len(w.Row), inLog+len(w.Row); inLog > DefaultMemTableBytes+4<<20 {
+				t.Errorf("%s: %d MB in one log", name, inLog>>20)
+				break
+			}
+		}
+		noError(t, s.Close())
+	}
+}
+
 // Without disk space for tables, a store still starts, and serves reads.
 func TestLargeReplayOnAFullDisk(t *testing.T) {
 	t.Parallel()

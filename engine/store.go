@@ -46,6 +46,8 @@ type Store struct {
 	refusal  refusal
 	long     longRows
 
+	unbuffered atomic.Int64 // bytes that have bypassed the write buffer since limitUnbuffered last began a flush
+
 	registers registerStore
 	snapshots snapshots
 	bundled   bundledBatches

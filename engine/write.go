@@ -151,6 +151,9 @@ func (s *Store) commitWrites(ws []object.Write, size int, steps stepFunc) (objec
 	for i := 0; i < len(ws) && err == nil; i++ {
 		err = long.set(s, b, ws[i])
 	}
+	if err == nil {
+		err = s.limitUnbuffered(b.Len())
+	}
 	steps.reached(stepBuilt)
 	// A scan must not find a stub whose pieces are gone, and a drain must not give Pebble a row of a range after its removal.
 	exclusive := long.removes || slices.ContainsFunc(long.gone, isBuffered)
