@@ -12,7 +12,7 @@ import (
 
 const (
 	// Ahead is how far above the present the ceiling is set: after a crash the clock's readings begin that far ahead of the
-	// others', which must be well below the drift that they accept.
+	// others', so a node first waits for StartDelay.
 	Ahead = 2 * time.Second
 	// Low is how much room is left when the ceiling should be raised in the background, before anyone has to wait.
 	Low = 1200 * time.Millisecond

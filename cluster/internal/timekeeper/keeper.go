@@ -134,7 +134,7 @@ func (k *Keeper) logChanges() {
 	}
 	switch {
 	case !t.Confirmed && !k.guessed:
-		k.log.Warn("no majority of the members has confirmed the time, so this node serves only the levels below QUORUM",
+		k.log.Warn("no majority of the members has confirmed the time, so this node refuses the levels that need a majority",
 			"next", "start more members, and run NTP on all nodes")
 	case t.Confirmed && k.guessed:
 		k.log.Info("a majority of the members has confirmed the time")

@@ -74,7 +74,7 @@ func verdict(votes []Vote, members int, near int64) (t hlc.Target) {
 	for _, v := range votes {
 		t.Era = max(t.Era, v.Era)
 	}
-	if t.Time, t.Confirmed = confirmedPresent(votes); t.Confirmed {
+	if t.Time, t.Confirmed = confirmedPresent(votes, near); t.Confirmed {
 		latest = t.Time
 	}
 	walls := wallsOf(votes, t.Era, latest)
@@ -100,7 +100,7 @@ func verdict(votes []Vote, members int, near int64) (t hlc.Target) {
 }
 
 // confirmedPresent returns the median of the confirmed presents that have seen the latest correction; false if there is none.
-func confirmedPresent(votes []Vote) (int64, bool) {
+func confirmedPresent(votes []Vote, near int64) (int64, bool) {
 	var confirmed []Vote
 	var era object.EraID
 	for _, v := range votes {
@@ -115,9 +115,11 @@ func confirmedPresent(votes []Vote) (int64, bool) {
 		return 0, false
 	}
 	slices.SortFunc(confirmed, byPresent)
-	earlier, later := confirmed[(len(confirmed)-1)/2], confirmed[len(confirmed)/2]
-	// The earlier of two times expires no key early. But a present stands still while its machine sleeps, which its wall clock shows.
-	return clamp(earlier.Wall, earlier.Present, later.Present), true
+	earlier, later := confirmed[(len(confirmed)-1)/2].Present, confirmed[len(confirmed)/2].Present
+	if later-earlier > near { // a present stands still while its machine sleeps
+		return later, true
+	}
+	return earlier, true // so no node follows a clock that runs fast
 }
 
 func byPresent(a, b Vote) int { return cmp.Compare(a.Present, b.Present) }

@@ -28,7 +28,8 @@ func TestVerdict(t *testing.T) {
 		"a majority steps":                     {3, []Vote{healthy, running(ahead, right), running(ahead, right)}, ahead, confirmed},
 		"a majority is corrected":              {3, []Vote{running(ahead, ahead), running(right, ahead), running(right, ahead)}, right, confirmed},
 		"a machine of a minority has slept":    {5, []Vote{running(right, behind), healthy}, right, confirmed},
-		"one of two clocks runs fast":          {2, []Vote{running(ahead, ahead), healthy}, right, confirmed},
+		"one of two clocks runs fast":          {2, []Vote{running(right+near, right+near), healthy}, right, confirmed},
+		"one of two machines has stood still":  {3, []Vote{healthy, running(behind, behind)}, right, confirmed},
 		"a minority has missed a correction":   {5, []Vote{running(right, ahead), in(1, healthy)}, right, confirmed},
 
 		"a store is ahead":          {3, []Vote{starting(right, ahead), healthy}, right, confirmed},
