@@ -130,7 +130,7 @@ func (m *Machine) detour(now Time) *task {
 	if now < m.automatic.flowed+m.limits.StableFor || len(m.planner().fullReceivers(m.doc)) == 0 || !m.due(now) {
 		return nil
 	}
-	joins := slices.DeleteFunc(m.wanted(now), func(c ring.Change) bool { return c.Kind != ring.Join })
+	joins := slices.DeleteFunc(m.wanted(now), func(c ring.Change) bool { return c.Kind != ring.Join || slices.Contains(m.view.Full, c.Member.ID) })
 	if len(joins) == 0 && slices.ContainsFunc(m.doc.Plan.Changes, func(c ring.Change) bool { return !inheritable(c) }) {
 		return nil
 	}

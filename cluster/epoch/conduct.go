@@ -345,8 +345,13 @@ func codeOf(err error) Code {
 
 // obey carries out the task as far as possible now.
 func (m *Machine) obey(now Time) {
-	t, p := m.conduct.pending, m.planner()
-	p.aborted = t.abortedBy(m.doc)
+	t := m.conduct.pending
+	aborted := t.abortedBy(m.doc)
+	if aborted != nil {
+		m.conduct.filled, t.filled = append(m.conduct.filled, t.filled...), nil
+	}
+	p := m.planner()
+	p.aborted = aborted
 	switch {
 	case now >= t.first+2*m.limits.ProposeTimeout:
 		m.fail(CodeUnknown, "") // no client waits for the command any more
@@ -392,7 +397,7 @@ func (m *Machine) begin(now Time, t *task, p planner) {
 		}
 	case d.interim != nil:
 		full := p.fullReceivers(m.doc)
-		t.interrupted, c.filled = m.doc, append(c.filled, full...)
+		t.interrupted, t.filled = m.doc, full
 		m.event(Event{Kind: EventGaveUp, Epoch: m.doc.Epoch, Stage: m.doc.Stage, Text: "waits for " + describe(m.doc, m.view, append(p.blockers(m.doc), full...))})
 		m.propose(now, d.interim)
 	default:

@@ -56,7 +56,8 @@ func TestReceiversFillDuringAJoin(t *testing.T) {
 	for _, n := range w.nodes {
 		n.tight = true
 	}
-	w.join(11)
+	w.join(11, 12)
+	w.fill(12) // it keeps waiting, and must not keep the stuck plan from being replaced
 	w.run(5*Minute, "the node has joined", w.members(1, 2, 3, 4, 5, 6, 11))
 	if w.counts["aborted"] == 0 {
 		t.Error("no receiver has filled")

@@ -14,6 +14,7 @@ type task struct {
 	last   Time    // when it last got a further leave
 
 	interrupted *ring.Document // has the stuck plan whose end the task has proposed
+	filled      []ring.NodeID  // the full receivers of that plan
 	notice      string         // for the operator, if the proposed plan is decided
 }
 
