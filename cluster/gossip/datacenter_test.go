@@ -105,6 +105,27 @@ func TestLosingAllNeighboursHoldsNobodyDown(t *testing.T) {
 	})
 }
 
+func TestOnlyNeighbourThatFlapsIsHeldDown(t *testing.T) {
+	inBubble(t, func(t *testing.T, n *network) {
+		eu, _ := twoDatacenters(t, n)
+		moved := options(3).Meta
+		moved.DC = "us"
+		if err := eu[2].Update(moved); err != nil {
+			t.Fatal(err)
+		}
+		time.Sleep(time.Minute)
+		for range 5 {
+			for _, up := range []bool{false, true} {
+				eu[0].ReportLink(2, up)
+				time.Sleep(time.Second)
+			}
+		}
+		if eu[0].Alive(2) {
+			t.Errorf("\n%s", eu[0].picture())
+		}
+	})
+}
+
 func TestFullListNamesNeighbours(t *testing.T) {
 	const last = 2 * maxUnheard
 	now, tab := time.Unix(1000, 0), newTable(1, DefaultHoldDown())

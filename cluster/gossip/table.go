@@ -224,8 +224,8 @@ func (t *table) judge(now time.Time) bool {
 		}
 		e.up = state == Alive
 	}
-	t.blameSelf(now, func(object.NodeID) bool { return true })
-	t.blameSelf(now, t.near)
+	t.blameSelf(now, 1, func(object.NodeID) bool { return true })
+	t.blameSelf(now, 2, t.near) // an only neighbour may well be at fault itself
 	t.holdDown()
 	for id, e := range t.entries {
 		state, doubt := e.verdict(t.foreign(e), unheard[id])
@@ -309,8 +309,8 @@ func (t *table) fell(now time.Time, e *entry) {
 }
 
 // blameSelf removes the failures of a moment in which more than half of a group of the others failed: this node was paused or cut off, and
-// holding the others down would make it worse.
-func (t *table) blameSelf(now time.Time, in func(object.NodeID) bool) {
+// holding the others down would make it worse. It needs at least so many failures.
+func (t *table) blameSelf(now time.Time, least int, in func(object.NodeID) bool) {
 	recent := func(at time.Time) bool { return now.Sub(at) < burst }
 	up, fell := 0, 0
 	for _, e := range t.entries {
@@ -322,7 +322,7 @@ func (t *table) blameSelf(now time.Time, in func(object.NodeID) bool) {
 			up++
 		}
 	}
-	if fell <= up {
+	if fell <= up || fell < least {
 		return
 	}
 	for _, e := range t.entries {
