@@ -84,12 +84,17 @@ func (s *Store) CloseAt(last object.HLC) error {
 	return errors.Join(err, s.tiering.close(), s.id.close(), s.fs.Close(), s.lock.Close())
 }
 
-// flushAll tries once to bring all buffered rows into tables, and reports whether it has. Otherwise the next start finds them in the log.
-func (s *Store) flushAll() bool {
+// forgetFailedJob makes the next wait for a flush or a compaction ignore the failures so far.
+func (s *Store) forgetFailedJob() {
 	select {
 	case <-s.failedJob:
 	default:
 	}
+}
+
+// flushAll tries once to bring all buffered rows into tables, and reports whether it has. Otherwise the next start finds them in the log.
+func (s *Store) flushAll() bool {
+	s.forgetFailedJob()
 	if s.refuse() != nil || s.canFlush() != nil || s.registers.move() != nil {
 		return false
 	}

@@ -240,6 +240,7 @@ func (p *replayer) spill() error {
 		}
 		p.spilled = true
 	}
+	s.forgetFailedJob()
 	s.disk.check()
 	if err := s.canFlush(); err != nil {
 		return err
@@ -287,7 +288,7 @@ type loggedRemoval struct {
 	lo, hi []byte
 }
 
-// removalReader is a logTarget that keeps only the removals. They are few: see mostRemovals.
+// removalReader is a logTarget that keeps only the removals.
 type removalReader struct {
 	log   uint64
 	found []loggedRemoval
