@@ -18,9 +18,9 @@ import (
 // keyRestore holds the flags of rondo backup restore-keys.
 type keyRestore struct {
 	backupReader
-	to                     string
-	login                  endpointFlags
-	replace, allowEviction bool
+	to                          string
+	login                       endpointFlags
+	all, replace, allowEviction bool
 }
 
 func newRestoreKeys(p process) *cobra.Command {
@@ -39,8 +39,10 @@ BACKUP is a name in a repository, such as latest. For a local backup, give the p
 			switch {
 			case len(args) == 0:
 				return errors.New("name a backup, such as latest")
-			case r.options.Keys.All():
-				return errors.New("select keys with --prefix or --db. To restore a whole cluster, use rondo admin restore")
+			case r.all && !r.options.Keys.All():
+				return errors.New("give either --all or a selection of keys")
+			case !r.all && r.options.Keys.All():
+				return errors.New("select keys with --prefix, --db or --all. To restore a whole cluster, use rondo admin restore")
 			case r.to == "":
 				return errors.New("name a node of the cluster with --to, such as redis://127.0.0.1:6379")
 			}
@@ -51,6 +53,7 @@ BACKUP is a name in a repository, such as latest. For a local backup, give the p
 	flags := cmd.Flags()
 	flags.StringVar(&r.location, "from", "", "the repository: a directory, or s3://bucket/prefix (default: backup.to)")
 	flags.StringVar(&r.to, "to", "", "URL of any node of the cluster")
+	flags.BoolVar(&r.all, "all", false, "select all keys of all databases")
 	flags.BoolVar(&r.replace, "replace", false, "overwrite the keys that exist with their values in the backup")
 	flags.BoolVar(&r.allowEviction, "allow-eviction", false, "succeed although the cluster evicts keys because of maxmemory")
 	r.bind(cmd)
