@@ -15,8 +15,8 @@ type Era uint8
 // An id is the first 14 bits of the era's readings; a wide era's is that of its first reading.
 type EraID uint16
 
+// The limits of eras. Every era can hold the times from FirstEraTime in 2020 to LastEraTime in 2089, in ms since the Unix epoch.
 const (
-	// FirstEraTime and LastEraTime limit the times that every era can hold, in ms since the Unix epoch. They are in 2020 and 2089.
 	FirstEraTime = 1_577_836_800_000
 	LastEraTime  = FirstEraTime + 1<<narrowTimeBits - 1
 

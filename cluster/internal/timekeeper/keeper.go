@@ -141,6 +141,9 @@ func (k *Keeper) logChanges() {
 	}
 	wrong := !k.view.Clock.Agree(t.WallAhead(), 0)
 	switch {
+	case wrong && !k.wrong && t.WallAhead() < 0 && t.EraID.Left() == 0:
+		k.log.Warn("the time is ahead of this machine's clock, and no correction is left", "ahead_seconds", float64(-t.WallAhead())/1000,
+			"next", "run rondo status")
 	case wrong && !k.wrong:
 		k.log.Warn("this machine's clock differs from the cluster's time, and is not used", "ahead_seconds", float64(t.WallAhead())/1000,
 			"next", "run NTP on all nodes")

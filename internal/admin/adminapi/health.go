@@ -57,8 +57,8 @@ func Judge(p *Ring) Health {
 	j.fullApplicants()
 	j.replacements()
 	j.sickMembers()
-	j.absentMembers()
 	j.guessedTimes()
+	j.absentMembers()
 	j.liveMembers(p.Members)
 	j.copies()
 	if j.Verdict == Healthy {
@@ -247,17 +247,18 @@ const fewCorrections = 32
 
 // corrections reports that the time cannot be set back much more often, and whether it is ahead for that reason.
 func (j *judgement) corrections(members []Member) (stuck bool) {
-	const lift = "Take a backup, and load it into a new cluster: rondo backup restore-keys"
+	const lift = "take a backup, and load it into a new cluster: rondo backup restore-keys --all"
 	left := j.p.CorrectionsLeft
 	slow := where(members, func(m *Member) bool { return m.ClockAheadMs < 0 })
 	switch {
 	case left == nil || *left >= fewCorrections:
 	case *left == 0 && 2*len(slow) > len(members):
 		ahead := (time.Duration(-slow[0].ClockAheadMs) * time.Millisecond).Round(time.Second)
-		j.find(Degraded, fmt.Sprintf("The time is %v ahead of the clocks, so keys expire early. It was set back so often that no correction is left.", ahead), lift)
+		j.find(Degraded, fmt.Sprintf("The time is %v ahead of the clocks, so keys expire early. It was set back so often that no correction is left.", ahead),
+			"To lift the limit, "+lift)
 		return true
 	default:
-		j.find(Healthy, fmt.Sprintf("The time can be set back only %d more times.", *left), lift)
+		j.find(Healthy, fmt.Sprintf("The time can be set back only %d more times.", *left), "Repair the time server. To lift the limit, "+lift)
 	}
 	return false
 }

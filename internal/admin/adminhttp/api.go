@@ -135,7 +135,7 @@ func noRingText(state string) string {
 		return "this node is standalone and cannot be joined, so there is no ring to change. Start it with gossip and peer addresses that other nodes can reach " +
 			"(off loopback with gossip-key and peer-tls, or --insecure): its log says what is missing"
 	case adminapi.StateRemoved:
-		return "this node is no longer a member of the ring: " + useMember
+		return "this node is no longer a member of the ring, and is about to stop. For another command than node leave, name a member with --addr"
 	case adminapi.StateWaiting:
 		return "this node waits to be admitted to the ring: " + useMember
 	}
