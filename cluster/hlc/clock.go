@@ -113,7 +113,7 @@ func New(o Options) *Clock {
 			last, present = min(last, reached), min(present, then)
 			if o.Steering != nil {
 				present = max(then, positionOf(last.Add(-Ahead.Milliseconds())))
-				first.confirmed = first.confirmed || o.Moving.Confirmed && c.Agree(timeAt(then), c.start.UnixMilli())
+				first.confirmed = first.confirmed || o.Moving.Confirmed && c.Agree(timeAt(present), c.start.UnixMilli())
 			}
 		}
 	}

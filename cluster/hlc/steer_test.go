@@ -184,6 +184,19 @@ func TestConfirmationOutlivesTheProcessButNotTheMachine(t *testing.T) {
 	}
 }
 
+// The start takes the present from the ceiling, which a peer's reading has raised.
+func TestLeadOfAPeerIsNotConfirmedByARestart(t *testing.T) {
+	m := newSteered(false)
+	c := m.bootConfirmed()
+	if err := c.Observe(m.at(4 * time.Second)); err != nil {
+		t.Fatal(err)
+	}
+	nextReading(t, c)
+	if now := m.boot(0).Times(); now.Confirmed {
+		t.Errorf("it goes on with %+v", now)
+	}
+}
+
 func TestMovingCeilingOfFormat13(t *testing.T) {
 	m := newSteered(false)
 	now := object.Era(3).At(m.at(0).Millis())
