@@ -61,7 +61,7 @@ func (n *node) checkSummaries(key int) {
 		}
 		walk.Recount(func(func([]byte, *object.ElementRow) bool) {})
 		if found := walk.Row.Summaries[0]; found.Count != s.Count && trusted(s, n.clock.Read()) || walk.Sum() != n.sumOf(&k, s) || !covers {
-			n.w.fail("I23 counts", key, "node %d has a summary of %d elements above %v and holds %d:\n%s", n.index, s.Count, s.Floor, found.Count, n.w.replicas(key))
+			n.w.fail("I23 counts", key, "node %d has the summary %+v and holds %d elements:\n%s", n.index, s, found.Count, n.w.replicas(key))
 		} else if k.Row.Packed == nil && found.Bytes != s.Bytes && trusted(s, n.clock.Read()) {
 			n.w.fail("I23 counts", key, "node %d has a summary of %d bytes and holds %d:\n%s", n.index, s.Bytes, found.Bytes, n.w.replicas(key))
 		}

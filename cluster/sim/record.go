@@ -193,6 +193,9 @@ func (w *world) invoke(client int, n *node, commands []command, levels [2]quorum
 		} else if k.paged {
 			*c = forPages(*c)
 		}
+		if w.clocks != nil && c.verb == verbHExpire && subOf(c)[0] != object.SubHashField {
+			c.field = fieldName(0) // the product lets only hash fields expire, so it counts no other elements again when the time goes back
+		}
 		c.token = uint64(rec.id+1)<<3 | uint64(i)
 		rec.write = rec.write || !c.verb.reads()
 	}
