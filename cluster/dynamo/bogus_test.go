@@ -202,3 +202,19 @@ func TestSlotOfAnotherPartition(t *testing.T) {
 		t.Fatal("rows of another partition's slot were stored")
 	}
 }
+
+// A flush asks the replicas only for their clocks, so its Read names no key.
+func TestReadWithoutKeysIsRefusedWhileRowsAreHalfLoaded(t *testing.T) {
+	c := newTrial(t, 3, 3, Limits{})
+	b := c.node(2)
+	m := c.plant(c.node(3), 1, 0, opSet("k", "v"))
+	b.p.en.HalfLoaded, c.mail = true, nil
+	b.step(func(p *Partition) { p.Receive(c.now, 1, &wire.Read{Header: m.Header, Slot: m.Slot}) })
+	refuses := func(d parcel) bool {
+		reply, ok := d.m.(*wire.ReadReply)
+		return ok && reply.Status == wire.StatusUnable
+	}
+	if !slices.ContainsFunc(c.mail, refuses) {
+		t.Errorf("the replica sends %v", c.mail)
+	}
+}

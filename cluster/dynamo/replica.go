@@ -57,7 +57,7 @@ func (rp *replica) receiveRead(from object.NodeID, m *wire.Read) {
 		rp.Out.Reject(from, m, wire.StatusMany)
 		return
 	case err != nil:
-		rp.Unable(from, m, refs[0], err)
+		rp.Unable(from, m, local.FirstKey(m), err)
 		return
 	}
 	keys := x.View.Keys

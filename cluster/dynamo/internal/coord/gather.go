@@ -278,7 +278,7 @@ func (co *Coordinator) ReceiveReadReply(now timing.Time, from object.NodeID, m *
 	}
 	states, err := co.takeRows(op, i, m)
 	if err != nil {
-		co.Out.Event(local.Event{Kind: local.EventCorrupt, Peer: from, Ref: op.Gather.Read.Keys[0].Ref, Err: err})
+		co.Out.Event(local.Event{Kind: local.EventCorrupt, Peer: from, Ref: local.FirstKey(op.Gather.Read), Err: err})
 		co.readFailed(now, op, i)
 		return
 	}

@@ -213,7 +213,7 @@ func (co *Coordinator) mergeLate(op *inflight.Op, i int, its []uint64, states []
 	x := &co.Local
 	defer x.Release()
 	if err := co.LoadView(x, &co.Bufs, op.Slot, &reads, local.FromData); err != nil {
-		co.Out.Event(local.Event{Kind: local.EventCorrupt, Ref: reads.Keys[0], Err: err})
+		co.Out.Event(local.Event{Kind: local.EventCorrupt, Ref: local.FirstKey(op.Gather.Read), Err: err})
 		return nil
 	}
 	for j, ref := range reads.Keys {

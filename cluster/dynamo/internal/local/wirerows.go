@@ -239,6 +239,14 @@ func IsSame(m *wire.ReadReply, key int) bool {
 	return key/8 < len(m.Same) && m.Same[key/8]>>(key%8)&1 != 0
 }
 
+// FirstKey returns the key by which an event names a Read. The Read of a flush has none.
+func FirstKey(m *wire.Read) (ref object.KeyRef) {
+	if len(m.Keys) > 0 {
+		ref = m.Keys[0].Ref
+	}
+	return ref
+}
+
 // ReadSetOf returns what a Read asks for.
 func ReadSetOf(m *wire.Read) object.ReadSet {
 	reads := object.ReadSet{Keys: make([]object.KeyRef, len(m.Keys))}
