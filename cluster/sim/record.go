@@ -143,6 +143,8 @@ type keyHistory struct {
 	passed    map[expiryInEra]Time    // when an expiry was first shown at QUORUM to have passed
 	touched   []touch                 // every command on it, in the order of invocation
 	forgotten floor                   // what was removed after deletion rounds
+
+	forgottenContext object.Stamp // the latest update of a set of siblings that was removed likewise
 	removals  map[string]object.Stamp // of it the elements, by their subs
 }
 

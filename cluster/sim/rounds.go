@@ -109,7 +109,7 @@ func (f *finale) rounds() {
 	switch part := n.parts[p]; {
 	case part.Round():
 	case l.asked && part.Stats().RoundsForgot > l.base && !l.audited:
-		l.asked = false
+		l.asked, l.since = false, w.now // the audit of one partition can take minutes
 		if l.due = l.due[1:]; len(l.due) == 0 {
 			w.after(50*millisecond, nil, f.wait)
 			return
@@ -217,6 +217,7 @@ func (k *keyHistory) forget(was, is *object.KeyState) string {
 				return "a sibling"
 			}
 		}
+		k.forgottenContext = object.MaxOf(k.forgottenContext, set.Updated)
 	}
 	for i := range was.Elements {
 		e := &was.Elements[i]
@@ -248,6 +249,9 @@ func (k *keyHistory) without(r *object.KeyRow) {
 	}
 	if r.Value.Kind == object.ValueNone && !f.value.Before(r.Value.Stamp) {
 		r.Value = object.Value{}
+	}
+	if s := r.Siblings; s != nil && len(s.Values) == 0 && !k.forgottenContext.Before(s.Updated) {
+		r.Siblings = nil
 	}
 }
 
