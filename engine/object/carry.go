@@ -35,6 +35,13 @@ func (r *KeyRow) outlivesExpiry() bool {
 	return after(r.Version()) || after(r.LatestElement()) || after(r.oldestElement()) // raiseLatest can hide the latest stamp
 }
 
+// outlivedBy reports whether an element shows that the key's expiry had passed before the time went back, although Look has not found that.
+// A write of the expiry's era can arrive after the correction.
+func (k *KeyState) outlivedBy(el *ElementRow) bool {
+	e := &k.Row.Expiry
+	return e.At != 0 && !k.passed && el != nil && e.era() < k.now.EraID() && el.Stamp.HLC.EraID() == e.era() && e.Clear().Before(el.Stamp)
+}
+
 // carryExpiry makes a pending expiry of an earlier era cover a write that is stamped s. The write's own stamp would let the expiry undo a
 // concurrent PERSIST, so the expiry's stamp grows by as little as possible.
 func (k *KeyState) carryExpiry(s Stamp) {

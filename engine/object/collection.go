@@ -65,7 +65,7 @@ func (k *KeyState) summarizeInPlace(sub []byte, was, now *ElementRow) {
 		if s.Floor != k.Clear {
 			*s, ok = s.Under(k.Clear)
 		}
-		if !ok || s.countedAhead(k.now) {
+		if !ok || s.countedAhead(k.now) || k.outlivedBy(now) {
 			k.Row.Summaries = nil
 			return
 		}
@@ -153,6 +153,19 @@ func (k *KeyState) Stale() bool {
 // Recount makes the summaries anew. stored yields the element rows of the key as they are stored; those in the view count in their
 // place. REQUIRES: Secret is set.
 func (k *KeyState) Recount(stored iter.Seq2[[]byte, *ElementRow]) {
+	if outliving := k.count(stored); !outliving.IsZero() { // the new summaries may hide that stamp
+		k.Row.Summaries = []Summary{{Kind: SubHashField, Floor: k.Clear, Oldest: outliving, Latest: outliving}}
+		k.Look(k.now)
+		k.count(stored)
+	}
+	if k.passed && !k.Row.expiredAt(k.now) { // only the old summaries showed a write after the expiry
+		k.Look(k.now)
+		k.count(stored)
+	}
+}
+
+// count makes the summaries for the key's clear. It returns the stamp of an element that has outlived the key's expiry unnoticed, or zero.
+func (k *KeyState) count(stored iter.Seq2[[]byte, *ElementRow]) (outliving Stamp) {
 	k.Track, k.changes = false, nil // it changes none
 	if k.Row.Dead = nil; k.Window != 0 && k.Row.Packed == nil {
 		k.Row.Dead = Dead{}
@@ -160,6 +173,9 @@ func (k *KeyState) Recount(stored iter.Seq2[[]byte, *ElementRow]) {
 	k.reindex = k.reindex || k.Clear.Before(k.rankedFloor())
 	var all []Summary
 	k.eachElement(stored, func(sub []byte, e *ElementRow) {
+		if k.outlivedBy(e) {
+			outliving = e.Stamp
+		}
 		k.reindex = k.reindex || sub[0] == SubZSetMember && e.Key != nil
 		all = k.putInto(all, sub, nil, e)
 	})
@@ -167,10 +183,7 @@ func (k *KeyState) Recount(stored iter.Seq2[[]byte, *ElementRow]) {
 		all = []Summary{{Kind: SubHashField, Floor: k.Clear}} // none of any type
 	}
 	k.Row.Summaries = all
-	if k.passed && !k.Row.expiredAt(k.now) { // only the old summaries showed a write after the expiry
-		k.Look(k.now)
-		k.Recount(stored)
-	}
+	return outliving
 }
 
 // eachElement calls add for the stored elements that the view lacks, and then for the elements of the view.

@@ -224,3 +224,22 @@ func TestRecountKeepsAnOutlivedExpiryPassed(t *testing.T) {
 		t.Errorf("%d fields until %d, want only the new field, without an expiry", k.Count(SubHashField), k.ExpireAt())
 	}
 }
+
+func TestLateWriteOutlivesAnExpiry(t *testing.T) {
+	none := func(func([]byte, *ElementRow) bool) {}
+	k := KeyState{Secret: &Secret{}}
+	applyIn(&k, 0, 1000, setField("a", 0))
+	applyIn(&k, 0, 1001, Change{SetExpiry: true, ExpireAt: 5000})
+	k.Look(Era(1).At(2000))
+	if _, err := k.MergeElement(Field([]byte("b")), &ElementRow{Stamp: stampIn(0, 9000), Value: []byte("1")}); err != nil {
+		t.Fatal(err)
+	}
+	for _, ms := range []int64{2000, 6000} {
+		if k.Look(Era(1).At(ms)); k.Uncounted() {
+			k.Recount(none)
+		}
+		if k.Count(SubHashField) != 1 || k.ExpireAt() != 0 {
+			t.Errorf("at %d: %d fields until %d, want only the later field", ms, k.Count(SubHashField), k.ExpireAt())
+		}
+	}
+}
