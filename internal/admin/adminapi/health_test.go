@@ -89,11 +89,11 @@ func TestJudge(t *testing.T) {
 				p.Members[i].TimeUnconfirmed = true
 			}
 		}, NoQuorum, false, "refuse QUORUM", runWait},
-		"few corrections": {ringOf(3), func(p *Ring) { p.CorrectionsLeft = new(3) }, Healthy, true, "only 3 more times", "restore-keys"},
+		"few corrections": {ringOf(3), func(p *Ring) { p.CorrectionsLeft = new(3) }, Healthy, true, "only 3 more times", "restore-keys --all"},
 		"no correction": {ringOf(3), func(p *Ring) {
 			p.CorrectionsLeft, p.Members[0].ClockAheadMs, p.Members[1].ClockAheadMs = new(0), -60_001, -60_001
 		},
-			Degraded, false, "time is 1m0s ahead of the clocks", "restore-keys"},
+			Degraded, false, "time is 1m0s ahead of the clocks", "restore-keys --all"},
 
 		"a move":       {ringOf(4), func(p *Ring) { p.Stage, p.Moving, p.Wait = "copying", 1, "waits for id4" }, Healthy, false, "under way: stage copying, 1 partition.", runWatch},
 		"a stuck move": {ringOf(4, 4), func(p *Ring) { p.Stage, p.Wait = "copying", "waits for id4" }, Degraded, false, "stuck: it waits for n4. You can cancel", runWait},
