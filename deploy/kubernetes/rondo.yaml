@@ -386,4 +386,4 @@ spec:
       accessModes: [ReadWriteOnce]
       resources:
         requests: {storage: 10Gi}
-# Checksum: 1c353757498af58e
+# Checksum: 679f250631aedaa8
