@@ -4,6 +4,7 @@ import (
 	"github.com/rondokv/rondo/cluster/keyspace"
 	"github.com/rondokv/rondo/engine/object"
 	"github.com/rondokv/rondo/resp"
+	"github.com/rondokv/rondo/server/internal/oldmap"
 	"github.com/rondokv/rondo/server/stats"
 	"github.com/rondokv/rondo/server/topology"
 )
@@ -43,10 +44,18 @@ func clusterKeySlot(s *session, _ *resp.Command, args [][]byte) resp.Value {
 	return resp.Int(int64(s.srv.opt.Layout.Slot(object.KeyRef{DB: s.db, Name: args[2]})))
 }
 
+// lettuceRefresh names the connections on which Lettuce reloads its map. Lettuce holds the commands for a dead node until that node is
+// gone from the map.
+const lettuceRefresh = "lettuce#ClusterTopologyRefresh"
+
 // clusterMap is CLUSTER SLOTS, SHARDS and NODES. All show the same map, each in its own form.
 func clusterMap(s *session, c *resp.Command, _ [][]byte) resp.Value {
-	s.srv.mapsSent.Add(1)
 	t := s.exec.SlotMap(s.srv.topology())
+	// Spring sends KEYS to each primary in CLUSTER NODES, and throws at one that is not in Jedis's map.
+	if c.Name == "cluster|nodes" && s.router.AskedForNodes() {
+		return resp.Verbatim(t.NodesWithout(s.agreedMap(oldmap.UntilFound).Unseen, s.nodeID()))
+	}
+	s.srv.mapsSent.Add(1)
 	s.router.Assume(t.Version)
 	s.fetchedMap = t.Version
 	s.srv.oldMaps.ledger.Track(&s.ledgerEntry, s.host(), t.Version)
@@ -57,10 +66,11 @@ func clusterMap(s *session, c *resp.Command, _ [][]byte) resp.Value {
 	case "cluster|shards":
 		return t.Replies().Shards[s.out.proto-2]
 	}
-	if s.role == clusterReplicaRole {
-		return resp.Verbatim(t.Replies().ReplicaNodes)
+	var omitted []object.NodeID
+	if s.attrs.clientName() == lettuceRefresh {
+		omitted = t.Failed()
 	}
-	return resp.Verbatim(t.Replies().Nodes)
+	return resp.Verbatim(t.NodesWithout(omitted, s.nodeID()))
 }
 
 // clusterReplicas is CLUSTER REPLICAS and SLAVES.

@@ -2,6 +2,8 @@ package server
 
 import (
 	"fmt"
+	"slices"
+	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -110,6 +112,47 @@ func TestOldMapCoversAllKeys(t *testing.T) {
 			if got := show(old[0].do("RANDOMKEY")); got == "nil" {
 				t.Errorf("%d replicas: RANDOMKEY finds no key", replicas)
 			}
+		}
+	})
+}
+
+// nodeLines returns CLUSTER NODES, line by line.
+func (c *client) nodeLines() []string {
+	return strings.Split(strings.TrimSpace(c.do("CLUSTER", "NODES").Str), "\n")
+}
+
+func TestSpringIsShownOnlyThePrimariesThatJedisKnows(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		w := newTown(t, 3, 3)
+		w.setOldMapKeys("k")
+		w.kill(2, 2)
+		pool := []*client{w.servers[0].dialAs("jedis"), w.servers[1].dialAs("jedis")}
+		pool[1].do("CLUSTER", "SLOTS")
+		before := pool[0].nodeLines()
+		w.revive(2, 3)
+		for range 2 { // CLUSTER NODES itself teaches Jedis nothing
+			if got := pool[0].nodeLines(); len(before) != 3 || !slices.Equal(got, before[:2]) {
+				t.Errorf("with the old map: %q, want the live nodes of %q", got, before)
+			}
+		}
+		wantAllKeys(t, pool)
+		time.Sleep(time.Second)
+		pool[1].do("CLUSTER", "SLOTS")
+		if got := pool[0].nodeLines(); len(got) != 3 {
+			t.Errorf("with the new map: %q", got)
+		}
+	})
+}
+
+func TestLettuceReloadsAMapWithoutDeadNodes(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		w := newTown(t, 3, 3)
+		w.kill(2, 2)
+		c := w.servers[0].dialAs("Lettuce")
+		all := c.nodeLines()
+		c.want("OK", "CLIENT", "SETNAME", lettuceRefresh)
+		if got := c.nodeLines(); len(all) != 3 || !slices.Equal(got, all[:2]) {
+			t.Errorf("got %q, want the live nodes of %q", got, all)
 		}
 	})
 }

@@ -102,6 +102,7 @@ func TestReplicaPortOfAStandaloneNode(t *testing.T) {
 func TestReplicaPortNudgesAfterALoss(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		r, c := newReplicaRig(t, view(5, 3))
+		c.want("OK", "CLIENT", "SETINFO", "LIB-NAME", "go-redis")
 		c.want("OK", "READONLY")
 		c.want(loseSecondNode(t, r, keyOf(0)), "GET", keyOf(0))
 	})

@@ -26,7 +26,7 @@ type batch struct {
 	table    *dispatchTable
 	slots    keySlots
 	mapsSent uint64
-	mixed    bool // OneSlot has found several slots
+	mixed    bool // OneSlot has found several slots, or cannot see the whole batch
 }
 
 // Len implements redirect.Batch.
@@ -102,6 +102,7 @@ func (s *session) history() *redirect.History {
 func (s *session) beginRouting(cmds [][][]byte) {
 	s.batch = batch{cmds: cmds, table: s.srv.table, slots: s.keySlots(), mapsSent: s.srv.mapsSent.Load()}
 	if s.mode == clusterMode {
+		s.batch.mixed = s.conn.Partial()
 		s.router.Begin(s.history(), time.Duration(s.exec.Since), s.conn.Partial())
 	}
 }

@@ -17,22 +17,30 @@ func loseSecondNode(t *testing.T, r *ringRig, key string) string {
 	return "-" + string(resp.Moved(uint16(command.Slot([]byte(key))), "10.0.0.3:7003"))
 }
 
+// dialAs connects a library to the cluster port.
+func (r *rig) dialAs(library string) *client {
+	c := r.dial(r.cluster)
+	c.want("OK", "CLIENT", "SETINFO", "LIB-NAME", library)
+	return c
+}
+
 func TestNudgedConnections(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		r, key := newRingRig(t, view(5, 3)), keyOf(0)
 		dial := func(args ...string) *client {
-			c := r.dial(r.cluster)
+			c := r.dialAs("ioredis")
 			c.do(args...)
 			return c
 		}
 		plain, asked, silent, mixed := dial("PING"), dial("PING"), dial("PING"), dial("PING")
 		reader, inMulti, watcher := dial("READONLY"), dial("MULTI"), dial("WATCH", keyOf(5))
-		goRedis := dial("CLIENT", "SETINFO", "LIB-NAME", "go-redis(,go1.26)")
+		goRedis, jedis, nameless := r.dialAs("go-redis(,go1.26)"), r.dialAs("jedis"), r.dial(r.cluster)
+		nameless.do("PING")
 		moved := loseSecondNode(t, r, key)
 
 		plain.want(moved, "GET", key)
 		asked.do("CLUSTER", "SLOTS")
-		for _, c := range []*client{asked, reader, watcher, dial("PING")} {
+		for _, c := range []*client{asked, reader, watcher, jedis, nameless, dial("PING")} {
 			c.want("nil", "GET", key)
 		}
 		inMulti.want("QUEUED", "GET", key)
@@ -55,9 +63,7 @@ func TestNudgedConnections(t *testing.T) {
 func TestNudgedCommandIsServedWhenItReturns(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		r, key := newRingRig(t, view(5, 3)), keyOf(0)
-		resender, other := r.dial(r.cluster), r.dial(r.cluster)
-		resender.do("PING")
-		other.do("PING")
+		resender, other := r.dialAs("node-redis"), r.dialAs("node-redis")
 		moved := loseSecondNode(t, r, key)
 
 		resender.want(moved, "DEL", key)
@@ -71,8 +77,7 @@ func TestNudgedCommandIsServedWhenItReturns(t *testing.T) {
 func TestNothingOvertakesARedirectedCommand(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		r, key, other := newRingRig(t, view(5, 3)), keyOf(0), keyOf(5)
-		c := r.dial(r.cluster)
-		c.want("OK", "CLIENT", "SETINFO", "LIB-NAME", "go-redis")
+		c := r.dialAs("go-redis")
 		moved := loseSecondNode(t, r, key)
 
 		commands := [][]string{

@@ -126,9 +126,6 @@ func TestSlotsDoNotShow(t *testing.T) {
 			r := newTownBy(t, LayoutOf([]uint8{1}), c.nodes, 3).servers[0]
 			twin, client := newRig(t).dialAny(), r.dial([]string{r.cluster, r.forward}[c.port])
 			client.want("OK", "CONSISTENCY", c.level)
-			if c.port == clusterMode {
-				client.want("OK", "READONLY") // or the client gets a nudge
-			}
 			for line := range strings.Lines(strings.TrimSpace(overSlots)) {
 				words := strings.Fields(line)
 				client.want(show(twin.do(words...)), words...)

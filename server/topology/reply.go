@@ -8,6 +8,7 @@ import (
 	"strings"
 	"sync"
 
+	"github.com/rondokv/rondo/engine/object"
 	"github.com/rondokv/rondo/resp"
 )
 
@@ -26,9 +27,9 @@ type Replies struct {
 // Replies returns the encoded replies.
 func (t *Topology) Replies() *Replies {
 	t.replies.once.Do(func() {
-		t.replies.Nodes = t.nodesText(t.Self)
+		t.replies.Nodes = t.nodesText(t.Self, nil)
 		if self := &t.Members[t.SelfIndex]; self.Replica != nil {
-			t.replies.ReplicaNodes = t.nodesText(self.ReplicaID())
+			t.replies.ReplicaNodes = t.nodesText(self.ReplicaID(), nil)
 		}
 		slots, shards := t.slotsReply(), t.shardsReply()
 		for i := range 2 {
@@ -110,11 +111,32 @@ func (m *Member) shardNode(e endpoint) resp.Value {
 	)...)
 }
 
-// nodesText is CLUSTER NODES at the port with the id myself.
-func (t *Topology) nodesText(myself string) string {
+// NodesWithout is CLUSTER NODES at the port with the id myself, without some other members. Their slots are where they would be if these
+// members had failed.
+func (t *Topology) NodesWithout(omitted []object.NodeID, myself string) string {
+	if len(omitted) > 0 {
+		v := View{Version: t.Version, Epoch: t.Epoch, Self: t.Members[t.SelfIndex].Node, Members: slices.Clone(t.Members), Lists: t.lists}
+		for i, m := range v.Members {
+			v.Members[i].Failed = m.Failed || slices.Contains(omitted, m.Node)
+		}
+		if rest, err := New(v); err == nil { // the view is as valid as that of t
+			return rest.nodesText(myself, omitted)
+		}
+	}
+	if myself == t.Self {
+		return t.Replies().Nodes
+	}
+	return t.Replies().ReplicaNodes
+}
+
+// nodesText is CLUSTER NODES at the port with the id myself, without the lines of some failed members.
+func (t *Topology) nodesText(myself string, omitted []object.NodeID) string {
 	var b strings.Builder
 	for i := range t.Members {
 		m := &t.Members[i]
+		if m.Failed && slices.Contains(omitted, m.Node) {
+			continue
+		}
 		for _, e := range m.endpoints() {
 			b.WriteString(t.nodeLine(m, e, myself) + "\n")
 		}

@@ -33,6 +33,7 @@ type Topology struct {
 	ServedSlots int   // number of slots with a living replica
 
 	shift      uint // slot>>shift is the partition
+	lists      [][]object.NodeID
 	places     []Placement
 	replies    Replies
 	datacenter *Topology
@@ -80,7 +81,7 @@ type View struct {
 	Epoch   uint64
 	Self    object.NodeID
 	Members []Member // Slots is ignored
-	// Lists are the preference lists by partition. Their number is a power of two.
+	// Lists are the preference lists by partition. Their number is a power of two. The topology keeps them.
 	Lists    [][]object.NodeID
 	Disputed object.DBSet
 	// Owns reports whether this node holds a partition without being on its list, as while the partition moves. Such a node
@@ -91,7 +92,7 @@ type View struct {
 
 // New returns the topology of a view. It is a pure function.
 func New(v View) (*Topology, error) {
-	t := &Topology{Version: v.Version, Epoch: v.Epoch, Disputed: v.Disputed, Members: slices.Clone(v.Members), SelfIndex: -1}
+	t := &Topology{Version: v.Version, Epoch: v.Epoch, Disputed: v.Disputed, Members: slices.Clone(v.Members), SelfIndex: -1, lists: v.Lists}
 	index := make(map[object.NodeID]int32, len(v.Members))
 	for i := range t.Members {
 		m := &t.Members[i]
@@ -234,6 +235,16 @@ func (t *Topology) Alive() (n int) {
 		}
 	}
 	return n
+}
+
+// Failed returns the unreachable members.
+func (t *Topology) Failed() (nodes []object.NodeID) {
+	for i := range t.Members {
+		if t.Members[i].Failed {
+			nodes = append(nodes, t.Members[i].Node)
+		}
+	}
+	return nodes
 }
 
 // RingOfOne is the topology of a node that is alone, and so has all slots.

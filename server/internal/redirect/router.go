@@ -2,7 +2,6 @@ package redirect
 
 import (
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/rondokv/rondo/engine/object"
@@ -62,11 +61,18 @@ func (r *Router) Assume(version uint64) {
 }
 
 // SetLibrary records the name from CLIENT SETINFO LIB-NAME.
-func (r *Router) SetLibrary(name string) {
-	r.nudger.tolerant = strings.HasPrefix(name, "go-redis")
-	r.nudger.scatters = strings.HasPrefix(name, "Glide")
-	r.roster = nil
+func (r *Router) SetLibrary(name string) { r.nudger.library, r.roster = libraryNamed(name), nil }
+
+// AskedForNodes records CLUSTER NODES, and reports whether the client routes its commands by another map, which may be older.
+func (r *Router) AskedForNodes() bool {
+	if r.nudger.library.jedis {
+		r.nudger.library = springOnJedis
+	}
+	return r.nudger.library.jedis
 }
+
+// nudgeable reports whether the library is known to follow a MOVED.
+func (r *Router) nudgeable() bool { return r.nudger.library.resends != noBatch }
 
 // Begin starts a batch that was read at now. partial says that more input follows it.
 func (r *Router) Begin(h *History, now time.Duration, partial bool) {
@@ -118,8 +124,8 @@ func (r *Router) decide(h *History, c Command) (Verdict, int32) {
 	p := h.Map.Place(c.Slot)
 	own := p.Primary == h.Map.SelfIndex
 	switch {
-	case !c.MayNudge || !p.Local:
-	case own && r.nudger.asPrimary(h, c, p.Other, r.roster):
+	case !c.MayNudge || !p.Local || !r.nudgeable():
+	case own && r.nudger.asPrimary(h, c, p.Other):
 		r.raise(h, c, p.Other)
 		r.fenceOf(c.Slot).attempt = c.Batch.Attempt(c.Slot)
 		return Nudge, p.Other
@@ -173,7 +179,7 @@ func (r *Router) follow(h *History, c Command) int32 {
 	if target < 0 || h.Map.Members[target].Failed {
 		return elsewhere(h, c.Slot)
 	}
-	if target == h.Map.Place(c.Slot).Primary && !h.expectsNudged(c.Slot, c.Now) {
+	if r.nudgeable() && target == h.Map.Place(c.Slot).Primary && !h.expectsNudged(c.Slot, c.Now) {
 		r.raise(h, c, target) // the MOVED is true, so the fence need not weaken
 	}
 	return target

@@ -11,7 +11,10 @@ import (
 	"github.com/rondokv/rondo/server/topology"
 )
 
-const ms = time.Millisecond
+const (
+	ms          = time.Millisecond
+	glideRedial = 6 * time.Second
+)
 
 // world is four nodes that agree on the map, and a client with one connection to each. Partition p has the replicas p, p+1 and p+2.
 type world struct {
@@ -132,20 +135,20 @@ func TestRules(t *testing.T) {
 			w.down()
 			w.want(0, stray, Serve, -1)
 			w.want(strayEvery, stray, Serve, -1)
-			w.want(discovery, stray, Nudge, 3)
+			w.want(glideRedial, stray, Nudge, 3)
 			w.want(0, stray+1, Nudge, 3)
 		},
 		"a client like phpredis is sent to no new primary": func(w *world) {
 			w.length = 1
 			w.down(1)
+			w.conns[0] = Router{}
 			w.conns[0].Open(w.nodes[0])
 			w.want(0, foreign, NoReplica, 2)
 			w.down(3)
-			w.want(discovery, foreign, Serve, -1)
+			w.want(0, foreign, Serve, -1)
 			w.want(0, own, Serve, -1)
 			w.length = 2
 			w.want(0, foreign, NoReplica, 1)
-			w.want(0, ownToo, Nudge, 1)
 		},
 		"different commands are no loop": func(w *world) {
 			w.length = 1
@@ -189,7 +192,7 @@ func TestRules(t *testing.T) {
 			w.down(2, 3)
 			w.conns[0].Assume(w.version)
 			w.down(3)
-			w.want(2*discovery, own, Serve, -1)
+			w.want(strayEvery, own, Serve, -1)
 		},
 		"a return cancels a nudge": func(w *world) {
 			w.down(3)
@@ -205,10 +208,11 @@ func TestRules(t *testing.T) {
 			w.want(0, stray, Serve, -1)
 			w.want(0, own, Serve, -1)
 		},
-		"a nudge waits until its target is known": func(w *world) {
+		"GLIDE is sent only to a node that it has dialled again": func(w *world) {
+			w.conns[0].SetLibrary("GlidePy")
 			w.down(1)
 			w.down(2)
-			w.want(discovery-ms, own, Serve, -1)
+			w.want(glideRedial-ms, own, Serve, -1)
 			w.want(ms, ownToo, Nudge, 1)
 		},
 		"a nudge spares a busy slot": func(w *world) {
@@ -217,11 +221,29 @@ func TestRules(t *testing.T) {
 			w.want(ms, own, Serve, -1)
 			w.want(2*idleAfter, own, Nudge, 1)
 		},
-		"a nudge spares mixed pipelines at first": func(w *world) {
+		"ioredis is never nudged in a pipeline with several slots": func(w *world) {
+			w.conns[0].SetLibrary("ioredis(bullmq)")
 			w.down(3)
 			w.mixed = true
-			w.want(mixedDelay, own, Serve, -1)
-			w.want(mixedDelay, own, Nudge, 1)
+			w.want(0, own, Serve, -1)
+			w.want(lossWindow/2, own, Serve, -1)
+			w.mixed = false
+			w.want(time.Second, own, Nudge, 1)
+		},
+		"Spring on Jedis is nudged only in a single command": func(w *world) {
+			w.conns[0].SetLibrary("jedis(spring-data-redis_v4)")
+			w.conns[0].AskedForNodes()
+			w.want(0, stray, Serve, -1)
+			w.want(strayEvery, stray, Serve, -1)
+			w.length = 1
+			w.want(0, stray, Nudge, 3)
+		},
+		"an unknown library is served soon after the node has got the slot": func(w *world) {
+			w.conns[0].SetLibrary("jedis")
+			w.want(0, foreign, NoReplica, 1)
+			w.nodes[0].Map.Place(foreign).Local = true
+			w.want(time.Second, foreign, Follow, 1)
+			w.want(time.Second, foreign, Serve, -1)
 		},
 		"go-redis is nudged without a wait": func(w *world) {
 			w.conns[0].SetLibrary("go-redis(,go1.26)")
@@ -235,7 +257,7 @@ func TestRules(t *testing.T) {
 			w.down(3)
 			w.down()
 			w.want(0, stray, Serve, -1)
-			w.want(discovery-ms, stray, Serve, -1)
+			w.want(strayEvery-ms, stray, Serve, -1)
 			w.want(ms, stray, Nudge, 3)
 			w.want(ms, stray+1, Serve, -1)
 			for range 100 {
@@ -244,8 +266,26 @@ func TestRules(t *testing.T) {
 			w.want(ms, stray+1, Nudge, 3)
 		},
 	} {
-		t.Run(name, func(t *testing.T) { story(newWorld(t, "")) })
+		t.Run(name, func(t *testing.T) { story(newWorld(t, "node-redis")) })
 	}
+}
+
+func TestAReplicaServesUnknownLibraries(t *testing.T) {
+	rapid.Check(t, func(t *rapid.T) {
+		name := rapid.SampledFrom([]string{"", "jedis", "Lettuce(spring-data-redis_v4)", "go-redis-fork", "new"}).Draw(t, "library")
+		w := newWorld(t, name)
+		if name != "jedis" {
+			w.conns[0].AskedForNodes()
+		}
+		for range 100 {
+			if rapid.IntRange(0, 9).Draw(t, "event") == 0 {
+				w.down(rapid.IntRange(1, 4).Draw(t, "dead node, or 4"))
+			}
+			w.length = rapid.IntRange(1, 2).Draw(t, "batch")
+			pause := rapid.SampledFrom([]time.Duration{ms, 3 * time.Second, time.Minute}).Draw(t, "pause")
+			w.want(pause, slotOf(rapid.SampledFrom([]int{0, 2, 3}).Draw(t, "partition"), 0), Serve, -1)
+		}
+	})
 }
 
 func TestFenceOfHotSlotEndsBetweenPipelines(t *testing.T) {
@@ -264,7 +304,7 @@ func TestFenceOfHotSlotEndsBetweenPipelines(t *testing.T) {
 // The client sends each command to any live node that its map could name, or that a MOVED has named.
 func TestOneRedirectionIsEnough(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
-		w := newWorld(t, rapid.SampledFrom([]string{"", "go-redis"}).Draw(t, "library"))
+		w := newWorld(t, rapid.SampledFrom([]string{"", "go-redis", "node-redis", "ioredis"}).Draw(t, "library"))
 		for range 5 {
 			w.now += lossWindow + lossMargin
 			before, dead := w.nodes[0].Map, rapid.IntRange(1, 4).Draw(t, "dead node, or 4")

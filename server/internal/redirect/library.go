@@ -1,0 +1,65 @@
+package redirect
+
+import (
+	"strings"
+	"time"
+)
+
+// library says which nudges are harmless for a client library. The zero value is for an unknown library, which gets none.
+type library struct {
+	// resends is the kind of batch in which the library sends a command again after a MOVED.
+	resends batchKind
+	// shares: all callers use one connection. When its map changes, the library can reorder the commands on a busy slot.
+	shares bool
+	// redial is how long a node must have been a primary before the library can be sent there.
+	redial time.Duration
+	// scatters: a MOVED in a pipeline corrects only one slot of the library's map. While a slot names an unreachable node, the library
+	// sends each command on it to a random node, which reorders them.
+	scatters bool
+	// jedis: see springOnJedis.
+	jedis bool
+}
+
+type batchKind uint8
+
+const (
+	noBatch batchKind = iota
+	oneCommand
+	oneSlot
+	anyBatch
+)
+
+// springOnJedis is a connection of Jedis that has sent CLUSTER NODES. Jedis itself never does, and is never nudged: a pipeline fails at a
+// MOVED, and a pipeline of one command looks like a single command. Spring Data Redis has no cluster pipelines on Jedis.
+var springOnJedis = library{resends: oneCommand, jedis: true}
+
+// libraryNamed returns the library with a name from CLIENT SETINFO LIB-NAME. Add only libraries that the suite "failover" runs.
+func libraryNamed(name string) library {
+	name, _, _ = strings.Cut(name, "(") // a framework's name may follow
+	switch {
+	case name == "go-redis", name == "redis-py":
+		return library{resends: anyBatch}
+	case name == "rueidis", name == "node-redis":
+		return library{resends: anyBatch, shares: true}
+	case name == "ioredis": // it resends only whole pipelines
+		return library{resends: oneSlot, shares: true}
+	case strings.HasPrefix(name, "Glide"):
+		return library{resends: anyBatch, shares: true, redial: 6 * time.Second, scatters: true}
+	}
+	return library{jedis: name == "jedis"}
+}
+
+// follows reports whether the library would resend a command after a MOVED to a member.
+func (l library) follows(h *History, c Command, member int32) bool {
+	if h.promoted[member].within(l.redial, c.Now) {
+		return false
+	}
+	switch l.resends {
+	case oneCommand:
+		return c.Batch.Len() == 1
+	case oneSlot:
+		return c.Batch.OneSlot()
+	default:
+		return l.resends == anyBatch
+	}
+}
