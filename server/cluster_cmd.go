@@ -53,7 +53,8 @@ func clusterMap(s *session, c *resp.Command, _ [][]byte) resp.Value {
 	t := s.exec.SlotMap(s.srv.topology())
 	// Spring sends KEYS to each primary in CLUSTER NODES, and throws at one that is not in Jedis's map.
 	if c.Name == "cluster|nodes" && s.router.AskedForNodes() {
-		return resp.Verbatim(t.NodesWithout(s.agreedMap(oldmap.UntilFound).Unseen, s.nodeID()))
+		unknown := t.Nodes(func(m *topology.Member) bool { return len(m.Slots) == 0 })
+		return resp.Verbatim(t.NodesWithout(append(unknown, s.agreedMap(oldmap.UntilFound).Unseen...), s.nodeID()))
 	}
 	s.srv.mapsSent.Add(1)
 	s.router.Assume(t.Version)
@@ -68,7 +69,7 @@ func clusterMap(s *session, c *resp.Command, _ [][]byte) resp.Value {
 	}
 	var omitted []object.NodeID
 	if s.attrs.clientName() == lettuceRefresh {
-		omitted = t.Failed()
+		omitted = t.Nodes(func(m *topology.Member) bool { return m.Failed })
 	}
 	return resp.Verbatim(t.NodesWithout(omitted, s.nodeID()))
 }

@@ -93,6 +93,14 @@ func (s *session) scanCaution() oldmap.Caution {
 	return oldmap.UntilListed
 }
 
+// recordVisit records that the client has found this node, because it sends a command on keys. A health check shows nothing.
+func (s *session) recordVisit() {
+	if !s.visited {
+		s.visited = true
+		s.srv.oldMaps.ledger.Visit(s.host(), s.exec.Topology, s.srv.node.NowMillis())
+	}
+}
+
 // recordListing records that the client's map has this node, because the client lists its keys.
 func (s *session) recordListing() {
 	if m := s.srv.oldMaps; s.mode == clusterMode {

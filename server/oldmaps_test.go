@@ -130,13 +130,14 @@ func TestSpringIsShownOnlyThePrimariesThatJedisKnows(t *testing.T) {
 		pool[1].do("CLUSTER", "SLOTS")
 		before := pool[0].nodeLines()
 		w.revive(2, 3)
+		time.Sleep(time.Second)
+		w.dialFirst(3)[2].want("PONG", "PING") // a health check
 		for range 2 { // CLUSTER NODES itself teaches Jedis nothing
-			if got := pool[0].nodeLines(); len(before) != 3 || !slices.Equal(got, before[:2]) {
-				t.Errorf("with the old map: %q, want the live nodes of %q", got, before)
+			if got := pool[0].nodeLines(); len(before) != 2 || !slices.Equal(got, before) {
+				t.Errorf("with the old map: %q, want two nodes as in %q", got, before)
 			}
 		}
 		wantAllKeys(t, pool)
-		time.Sleep(time.Second)
 		pool[1].do("CLUSTER", "SLOTS")
 		if got := pool[0].nodeLines(); len(got) != 3 {
 			t.Errorf("with the new map: %q", got)

@@ -120,6 +120,7 @@ func (s *session) redirect(slot object.Slot, mayNudge bool) resp.Error {
 	if s.mode != clusterMode {
 		return ""
 	}
+	s.recordVisit()
 	if s.exec.Silent {
 		return s.redirectIfNoReplica(slot)
 	}

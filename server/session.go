@@ -77,6 +77,7 @@ type session struct {
 
 	fetchedMap  uint64 // the version of the last slot map that this connection has asked for
 	ledgerEntry oldmap.Connection
+	visited     bool // the ledger has recorded the first command on keys
 
 	id      int64
 	addr    string // of the client's side
@@ -114,7 +115,6 @@ func (s *Server) admit(p clientPort, c *conn.Conn) (conn.Handler, resp.Error) {
 	}
 	if p.mode == clusterMode {
 		s.oldMaps.ledger.Track(&client.ledgerEntry, client.host(), s.history().Map.Version)
-		s.oldMaps.ledger.Visit(client.host(), s.topology(), s.node.NowMillis())
 	}
 	return client, ""
 }

@@ -237,10 +237,10 @@ func (t *Topology) Alive() (n int) {
 	return n
 }
 
-// Failed returns the unreachable members.
-func (t *Topology) Failed() (nodes []object.NodeID) {
+// Nodes returns the members for which a condition holds.
+func (t *Topology) Nodes(holds func(*Member) bool) (nodes []object.NodeID) {
 	for i := range t.Members {
-		if t.Members[i].Failed {
+		if holds(&t.Members[i]) {
 			nodes = append(nodes, t.Members[i].Node)
 		}
 	}
