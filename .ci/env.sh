@@ -14,7 +14,7 @@ export RAPID_SEED=${RAPID_SEED:-1}
 for pair in REDIS_72=redis72/bin/redis-server REDIS_74=redis74/bin/redis-server REDIS_8=redis8/bin/redis-server \
 	VALKEY=valkey/bin/valkey-server KVROCKS=kvrocks/bin/kvrocks WEED=seaweedfs/bin/weed \
 	HELM=helm/bin/helm KUBELET=kube/bin/kubelet COMPOSE=compose/bin/docker-compose \
-	DJANGO_PYTHON=django/bin/python REDIS_PYTHON=redispy/bin/python; do
+	REDIS_PYTHON=redispy/bin/python; do
 	variable=${pair%=*}
 	if [ -z "${!variable:-}" ]; then
 		program=bin/${pair#*=}

@@ -30,7 +30,7 @@ datacenters: tools-test ## damage the link between two continents; add a datacen
 	$(call system,chaos,TestFarLink|TestSecondDatacenter)
 differential: tools-test tools-servers tools-redis72 tools-redis74 ## compare replies with Redis 7.0, 7.2, 7.4 and 8, and with Valkey
 	$(call system,differential)
-django: tools-clients tools-django ## run Django's cache while nodes are killed
+django: tools-redis-py ## run Django's cache while nodes are killed
 	$(call system,django)
 documents: tools-clients tools-kvrocks ## JSON and Bloom filters; installs Kvrocks (root)
 	.ci/system documents,clients,chaos -run 'TestAgreesWithKvrocks|TestDocuments' $(ARGS)

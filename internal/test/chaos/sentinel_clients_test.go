@@ -16,6 +16,7 @@ import (
 	"github.com/redis/go-redis/v9"
 
 	"github.com/rondokv/rondo/bench/proc"
+	"github.com/rondokv/rondo/internal/test/testenv"
 )
 
 // sentinelClient is an application that finds its server through Sentinels. It records the pauses between its finished jobs.
@@ -59,7 +60,7 @@ func (c *sentinelClient) takePause() time.Duration {
 
 // startSentinelClients starts all applications. hosts have Sentinels, and dir gets the logs.
 func startSentinelClients(t *testing.T, dir string, hosts []string) (all []*sentinelClient) {
-	const python = "/usr/bin/python3 -B " // Debian's packages are for this one
+	python := testenv.Python(t) + " -B "
 	for _, app := range [][]string{
 		{"Sidekiq", "sidekiq -c 2 -r ./sidekiq_app.rb"},
 		{"Celery", python + "-m celery --quiet -A celery_app worker -c 1", python + "celery_app.py"},

@@ -15,7 +15,7 @@
 // Frameworks and cache libraries do on the default port of a node that is alone
 // what applications do with them. Libraries that live on hashes and sets run the
 // test suites of their makers there, and on the forwarding port of a ring. So do
-// leaderboards, and queues have workers do their jobs, all without a script.
+// leaderboards, and queues have workers do their jobs.
 //
 // TestDocuments calls the JSON and Bloom methods of go-redis, redis-py and node-redis.
 //
@@ -27,6 +27,6 @@
 //
 //	CLIENTS_RATE    the pipelines a second of each client (20)
 //	FAILOVER_PHASE  the least time after each event of TestFailover (10s; short: 1s)
-//	REDIS_PYTHON    a Python with a current redis-py; .ci/tools redis-py installs it
+//	REDIS_PYTHON    a Python with the libraries of .ci/requirements.txt; .ci/tools redis-py installs it
 //	REDIS_8         the redis-server of the control, with redis-cli beside it; .ci/tools servers installs it
 package clients

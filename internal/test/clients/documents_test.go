@@ -44,7 +44,7 @@ func documentClients(t *testing.T, modules modules, mode, addr string) {
 		testenv.SkipPart(t, "other libraries", "runs only without -short")
 		return
 	}
-	t.Run("redis-py", func(t *testing.T) { runSuite(t, python(t), "testdata/documents.py", mode, addr, t.Name()) })
+	t.Run("redis-py", func(t *testing.T) { runSuite(t, testenv.Python(t), "testdata/documents.py", mode, addr, t.Name()) })
 	for _, protocol := range []string{"2", "3"} {
 		t.Run("node-redis RESP"+protocol, func(t *testing.T) {
 			node := harness.Tool(t, "node")

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/rondokv/rondo/internal/test/harness"
+	"github.com/rondokv/rondo/internal/test/testenv"
 )
 
 // TestFrameworks has caches, session stores and settings do what applications do with them, on the default port of a node that is alone.
@@ -21,10 +22,10 @@ func TestFrameworks(t *testing.T) {
 		name string
 		argv func(*testing.T) []string
 	}{
-		{"django", pythonFramework("django-redis", "django_redis")},
-		{"cachelib", pythonFramework("cachelib", "cachelib")},
-		{"dogpile", pythonFramework("dogpile.cache", "dogpile.cache")},
-		{"dynaconf", pythonFramework("dynaconf", "dynaconf")},
+		{"django", pythonFramework},
+		{"cachelib", pythonFramework},
+		{"dogpile", pythonFramework},
+		{"dynaconf", pythonFramework},
 		{"cache-manager", nodeFramework(node)},
 		{"connect-redis", nodeFramework(node)},
 	} {
@@ -41,21 +42,8 @@ func TestFrameworks(t *testing.T) {
 	}
 }
 
-// pythonFramework is how testdata/framework.py is run with a module of a Debian package.
-func pythonFramework(pkg, module string) func(*testing.T) []string {
-	return func(t *testing.T) []string {
-		return []string{debianPython(t, pkg, module), "testdata/framework.py"}
-	}
-}
-
-// debianPython is the Python that has a module of a Debian package.
-func debianPython(t *testing.T, pkg, module string) string {
-	t.Helper()
-	const python = "/usr/bin/python3"
-	if exec.Command(python, "-c", "import redis, "+module).Run() != nil {
-		harness.Missing(t, module+" for Python (Debian: python3-"+pkg+")")
-	}
-	return python
+func pythonFramework(t *testing.T) []string {
+	return []string{testenv.Python(t), "testdata/framework.py"}
 }
 
 func nodeFramework(m modules) func(*testing.T) []string {

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/rondokv/rondo/internal/test/harness"
+	"github.com/rondokv/rondo/internal/test/testenv"
 )
 
 // TestLocks runs locks and a limiter whose scripts use keys without hash tags: on a standalone node, on a default ring,
@@ -34,7 +35,7 @@ func TestLocks(t *testing.T) {
 		name string
 		argv []string
 	}{
-		{"redis-py Lock", []string{python(t), lock, "HOST", "PORT", "1"}},
+		{"redis-py Lock", []string{testenv.Python(t), lock, "HOST", "PORT", "1"}},
 		{"rate-limiter-flexible", []string{node, "run.js", "limiter", "HOST", "PORT", "2"}},
 		// The suite of its makers. What else is in it uses database 0.
 		{"redlock", []string{node, "--require", "./port.js", "node_modules/.bin/_mocha", "--exit", "-R", "dot", "-g", "multi-server", "node_modules/redlock/test.js"}},

@@ -7,6 +7,7 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
+	"os"
 	"os/exec"
 	"strconv"
 	"strings"
@@ -100,7 +101,7 @@ func pythonListener(t *testing.T, addr string) *listener {
 	t.Helper()
 	l := newListener("redis-py")
 	host, port := harness.HostPort(t, addr)
-	cmd := exec.Command(findPython(), "testdata/messages.py", host, strconv.Itoa(port), channel)
+	cmd := exec.Command(testenv.Python(t), "testdata/messages.py", host, strconv.Itoa(port), channel)
 	out, err := cmd.StdoutPipe()
 	if err != nil {
 		t.Fatal(err)
@@ -140,7 +141,7 @@ func TestMessages(t *testing.T) {
 		t.Cleanup(func() { _ = p.Close() }) // nothing is under way
 		publishers = append(publishers, p)
 	}
-	if hasPython() {
+	if os.Getenv("REDIS_PYTHON") != "" {
 		listeners = append(listeners, pythonListener(t, ring.Nodes[0].Forward))
 	} else {
 		testenv.SkipPart(t, "redis-py", "needs redis-py")

@@ -11,16 +11,18 @@ import (
 	"testing"
 
 	"github.com/rondokv/rondo/internal/test/harness"
+	"github.com/rondokv/rondo/internal/test/testenv"
 )
 
-// TestQueueLibraries runs two queues and two leaderboards that live on lists and sorted sets and need no script, on the servers of TestSuites.
+// TestQueueLibraries runs two queues and two leaderboards that live on lists and sorted sets, on the servers of TestSuites.
+// Only RQ needs a script.
 func TestQueueLibraries(t *testing.T) {
 	if testing.Short() {
 		t.Skip("make clients runs it")
 	}
 	node := harness.Tool(t, "node")
 	harness.Tool(t, "npm")
-	python := debianPython(t, "rq", "rq")
+	python := testenv.Python(t)
 	// npm takes as long as the rest, so it runs while the servers start and RQ works.
 	dir := t.TempDir()
 	install := modulesOf("testdata/suites", dir)
@@ -32,7 +34,7 @@ func TestQueueLibraries(t *testing.T) {
 		argv     []string
 		commands []string // some of those that it lives on
 	}{
-		{"rq", []string{python, "-B", "testdata/jobs.py"}, []string{"rpush", "blpop", "watch", "zrangebyscore", "xadd", "xrevrange"}},
+		{"rq", []string{python, "-B", "testdata/jobs.py"}, []string{"rpush", "blpop", "watch", "zrangebyscore", "xadd", "xrevrange", "evalsha"}},
 		{"leaderboard", []string{node, dir + "/suite.js", "leaderboard"}, []string{"zadd", "zincrby", "zrevrank"}},
 		{"agoragames-leaderboard", []string{node, dir + "/suite.js", "agoragames-leaderboard"}, []string{"exec", "zunionstore", "zinterstore"}},
 		{"coffee-resque", []string{node, dir + "/resque.js"}, []string{"rpush", "lpop"}},
@@ -56,7 +58,7 @@ func TestQueueLibraries(t *testing.T) {
 					}
 					runSuite(t, append(slices.Clone(l.argv), host, strconv.Itoa(port))...)
 					stats := conn.Do("INFO", "commandstats")
-					if ran := script.FindAllString(stats, -1); ran != nil {
+					if ran := script.FindAllString(stats, -1); ran != nil && !slices.Contains(l.commands, "evalsha") {
 						t.Errorf("scripts were used: %v", ran)
 					}
 					// Counters that missed the library would show no script either.

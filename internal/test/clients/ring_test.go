@@ -6,6 +6,8 @@ import (
 	"fmt"
 	"testing"
 	"time"
+
+	"github.com/rondokv/rondo/internal/test/testenv"
 )
 
 // ringSizes are the rings that are tried: in one of three every node has every key, in one of five it has not.
@@ -25,7 +27,7 @@ func TestRingPlainClients(t *testing.T) {
 		{name: "redigo", connect: redigoDriver},
 		{name: "ioredis", connect: nodeDriver(t, node, "ioredis")},
 		{name: "node-redis", connect: nodeDriver(t, node, "redis")},
-		{name: "redis-py", connect: scriptDriver(python(t), "driver.py"), serial: true},
+		{name: "redis-py", connect: scriptDriver(testenv.Python(t), "driver.py"), serial: true},
 	}
 	for _, size := range ringSizes() {
 		t.Run(fmt.Sprintf("%d_nodes", size), func(t *testing.T) {

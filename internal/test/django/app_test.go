@@ -14,29 +14,18 @@ import (
 	"time"
 
 	"github.com/rondokv/rondo/internal/test/harness"
-	"github.com/rondokv/rondo/internal/test/testenv"
 )
 
 // backend is a cache backend of Django for Redis.
 type backend struct {
 	name, class string
-	python      func(*testing.T) string
 }
 
 func backends() []backend {
 	return []backend{
-		{"builtin", "django.core.cache.backends.redis.RedisCache", func(t *testing.T) string { return testenv.Server(t, "DJANGO_PYTHON") }},
-		{"django-redis", "django_redis.cache.RedisCache", debianPython},
+		{"builtin", "django.core.cache.backends.redis.RedisCache"},
+		{"django-redis", "django_redis.cache.RedisCache"},
 	}
-}
-
-func debianPython(t *testing.T) string {
-	const python = "/usr/bin/python3"
-	err := exec.Command(python, "-c", "import django_redis").Run()
-	if err != nil {
-		harness.Missing(t, "django_redis for Python (Debian: python3-django-redis)")
-	}
-	return python
 }
 
 // report is what the application has seen since its last report.

@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"github.com/rondokv/rondo/internal/test/harness"
+	"github.com/rondokv/rondo/internal/test/testenv"
 )
 
 // Limits on a node's data, as shares of maxmemory.
@@ -32,7 +33,7 @@ type scene struct {
 func TestCacheThroughKills(t *testing.T) {
 	for _, b := range backends() {
 		t.Run(b.name, func(t *testing.T) {
-			python, size := b.python(t), harness.Number(t, "DJANGO_MB", 16, 4)<<20
+			python, size := testenv.Python(t), harness.Number(t, "DJANGO_MB", 16, 4)<<20
 			ring := harness.StartRing(t, 3, harness.Options{Flags: []string{"--as-cache", strconv.Itoa(size)}})
 			s := &scene{t: t, ring: ring, size: size, app: startApp(t, python, b.class, size, ring.Nodes)}
 			s.phase("all nodes are up", func() {
@@ -140,7 +141,7 @@ func (s *scene) finish() {
 func TestApplicationNoticesFaults(t *testing.T) {
 	const size = 1 << 20
 	b := backends()[0]
-	python := b.python(t)
+	python := testenv.Python(t)
 	nodes := []*harness.Node{harness.StartRondo(t, harness.Options{}), harness.StartRondo(t, harness.Options{})}
 	a := startApp(t, python, b.class, size, nodes)
 	expect := func(kind string, command ...any) {

@@ -5,6 +5,6 @@
 // They leave a node before it is killed, because a plain client of a dead server always gets an error. They use the node again as soon as
 // it answers PING.
 //
-//	DJANGO_PYTHON   a Python with Django 4 or later and redis-py; .ci/tools django installs it
+//	REDIS_PYTHON    a Python with Django and django-redis; .ci/tools redis-py installs it
 //	DJANGO_MB       the size of the cache in megabytes (16; 4 with -short)
 package django

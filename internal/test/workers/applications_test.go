@@ -3,6 +3,7 @@
 package workers
 
 import (
+	"cmp"
 	"os"
 	"os/exec"
 	"strings"
@@ -24,9 +25,8 @@ type application struct {
 	reconnects bool
 }
 
-const python = "/usr/bin/python3 -B " // Debian's packages are for this one
-
 func applications() []application {
+	python := cmp.Or(os.Getenv("REDIS_PYTHON"), "python3") + " "
 	return []application{{
 		name:     "Sidekiq",
 		probe:    "sidekiq --version",

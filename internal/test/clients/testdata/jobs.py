@@ -1,4 +1,4 @@
-"""Has two workers of RQ do jobs in database 2: jobs.py host port. Debian ships RQ without its tests."""
+"""Has two workers of RQ do jobs in database 2: jobs.py host port."""
 import logging
 import multiprocessing
 import sys
@@ -12,12 +12,12 @@ from rq.scheduler import RQScheduler
 
 
 def square(n):
-    rq.get_current_connection().rpush("done", n)
+    rq.get_current_job().connection.rpush("done", n)
     return n * n
 
 
 def third_time_lucky():
-    attempt = rq.get_current_connection().incr("attempts")
+    attempt = rq.get_current_job().connection.incr("attempts")
     if attempt < 3:
         raise RuntimeError("not yet")
     return attempt
@@ -25,6 +25,8 @@ def third_time_lucky():
 
 def work(name, burst=False):
     worker = rq.Worker([high, low], name=name, connection=client)
+    # With redis-py 8, a worker that ends can wait a minute for its subscriber thread, also on Redis.
+    worker.unsubscribe = lambda: None
     # Some jobs fail on purpose. What ends a worker is still shown.
     logging.getLogger("rq.worker").addFilter(lambda record: "exception raised while executing" not in record.getMessage())
     worker.work(burst=burst, logging_level="ERROR")
@@ -88,10 +90,10 @@ def main():
         ended(worker)
 
     equal(sorted(done()), list(range(30)))
-    equal({n: job.result for n, job in jobs.items()}, {n: n * n for n in range(30)})
-    equal(retried.result, 3)
-    failed.refresh()
-    assert "ZeroDivisionError" in failed.exc_info, failed.exc_info
+    equal({n: job.return_value() for n, job in jobs.items()}, {n: n * n for n in range(30)})
+    equal(retried.return_value(), 3)
+    trace = failed.latest_result().exc_string
+    assert "ZeroDivisionError" in trace, trace
     equal(low.failed_job_registry.get_job_ids(), [failed.id])
     equal(low.scheduled_job_registry.get_job_ids(), [later.id])
     equal(high.finished_job_registry.count + low.finished_job_registry.count, 31)

@@ -58,8 +58,7 @@ def expire():
 
 
 def pipeline():
-    # The default of redis-py is a transaction: MULTI and EXEC around the
-    # commands. Its cluster client has none. Each must work, and a plain one.
+    # By default, the plain client wraps a pipeline in MULTI and EXEC, and the cluster client does not.
     if mode != "cluster":
         with c.pipeline() as pipe:
             for k in many:
@@ -82,7 +81,7 @@ def multi():
 
 def watch():
     for disturbed in (True, False):
-        with c.pipeline() as pipe:
+        with c.pipeline(transaction=True) as pipe:
             pipe.watch(tagged("w"))
             if disturbed:
                 c.set(tagged("w"), "other")
@@ -117,9 +116,8 @@ step("set", lambda: want("SET", c.set(key("k"), "v"), True))
 step("get", get)
 step("expire", expire)
 step("pipeline", pipeline)
-if mode != "cluster":  # redis-py 4.3 has no transactions on a cluster
-    step("multi", multi)
-    step("watch", watch)
+step("multi", multi)
+step("watch", watch)
 step("scan", scan)
 step("mget", mget)
 step("mget slots", lambda: want("MGET", c.mget(many[:3]) if mode != "cluster" else c.mget_nonatomic(many[:3]), [b"v"] * 3))
