@@ -96,6 +96,15 @@ func scriptKill(s *session, _ *resp.Command, _ [][]byte) resp.Value {
 	return errNotBusy.Value()
 }
 
+// libraries returns the libraries that the client changes.
+func (s *session) libraries() *script.Libraries {
+	libraries := s.srv.opt.Scripts.Libraries()
+	if s.mode == clusterMode {
+		return libraries.Repeatable()
+	}
+	return libraries
+}
+
 func functionLoad(s *session, _ *resp.Command, args [][]byte) resp.Value {
 	replace := false
 	for _, option := range args[2 : len(args)-1] {
@@ -104,7 +113,7 @@ func functionLoad(s *session, _ *resp.Command, args [][]byte) resp.Value {
 		}
 		replace = true
 	}
-	name, err := s.srv.opt.Scripts.Libraries().Load(string(args[len(args)-1]), replace)
+	name, err := s.libraries().Load(string(args[len(args)-1]), replace)
 	return s.catalogReply(resp.BulkString(name), err)
 }
 
@@ -129,7 +138,7 @@ func (s *session) catalogReply(done resp.Value, err error) resp.Value {
 }
 
 func functionDelete(s *session, _ *resp.Command, args [][]byte) resp.Value {
-	return s.catalogReply(resp.OK(), s.srv.opt.Scripts.Libraries().Delete(string(args[2])))
+	return s.catalogReply(resp.OK(), s.libraries().Delete(string(args[2])))
 }
 
 func functionFlush(s *session, _ *resp.Command, args [][]byte) resp.Value {
@@ -139,7 +148,7 @@ func functionFlush(s *session, _ *resp.Command, args [][]byte) resp.Value {
 	case !flushOptionsOK(args[2:]):
 		return resp.Errf("ERR FUNCTION FLUSH only supports SYNC|ASYNC option")
 	}
-	return s.catalogReply(resp.OK(), s.srv.opt.Scripts.Libraries().Flush())
+	return s.catalogReply(resp.OK(), s.libraries().Flush())
 }
 
 // freshLibraries returns the libraries with the changes of all reachable nodes.
@@ -169,7 +178,7 @@ func functionRestore(s *session, _ *resp.Command, args [][]byte) resp.Value {
 			return resp.Errf("ERR Wrong restore policy given, value should be either FLUSH, APPEND or REPLACE.")
 		}
 	}
-	return s.catalogReply(resp.OK(), s.srv.opt.Scripts.Libraries().Restore(args[2], policy))
+	return s.catalogReply(resp.OK(), s.libraries().Restore(args[2], policy))
 }
 
 func countFunctions(libraries []*script.Library) (n int64) {

@@ -2,6 +2,7 @@ package server
 
 import (
 	"fmt"
+	"strings"
 	"testing"
 	"testing/synctest"
 
@@ -37,6 +38,61 @@ func TestLibrariesOnRing(t *testing.T) {
 		w.kill(2, 4)
 		clients[0].want("-UNAVAILABLE need 3 of 5 replicas, 2 reachable", "FUNCTION", "FLUSH")
 		clients[0].want(":4", "FCALL", "f", "0")
+	})
+}
+
+// A cluster client sends each change to every primary, one after the other or all at once.
+func TestLibrariesAreChangedAtEveryPrimary(t *testing.T) {
+	for _, atOnce := range []bool{false, true} {
+		runVirtual(t, fmt.Sprint("at once ", atOnce), func(t *testing.T) {
+			w := newTown(t, 5, 3)
+			var clients []*client
+			for _, r := range w.servers {
+				clients = append(clients, r.dial(r.cluster))
+			}
+			everywhere := func(reply string, words ...string) {
+				t.Helper()
+				for _, c := range clients {
+					if c.send(encode(words...)); !atOnce {
+						c.next(reply)
+					}
+				}
+				for i := 0; atOnce && i < len(clients); i++ {
+					clients[i].next(reply)
+				}
+			}
+			f := constantLibrary("f", 1)
+			everywhere(`"f"`, "FUNCTION", "LOAD", f)
+			everywhere("-ERR Library 'f' already exists", "FUNCTION", "LOAD", constantLibrary("f", 2))
+			everywhere("-ERR Function f already exists", "FUNCTION", "LOAD", strings.Replace(f, "name=f", "name=g", 1))
+			payload := clients[0].do("FUNCTION", "DUMP").Str
+			everywhere(`"f"`, "FUNCTION", "LOAD", "REPLACE", constantLibrary("f", 2))
+			everywhere("-ERR Library f already exists", "FUNCTION", "RESTORE", payload)
+			everywhere("OK", "FUNCTION", "DELETE", "f")
+			everywhere("-ERR Function not found", "FCALL", "f", "0")
+			for _, policy := range []string{"APPEND", "REPLACE", "FLUSH"} {
+				everywhere("OK", "FUNCTION", "RESTORE", payload, policy)
+				everywhere(":1", "FCALL", "f", "0")
+				everywhere("OK", "FUNCTION", "FLUSH")
+			}
+			everywhere("-ERR Library not found", "FUNCTION", "DELETE", "g")
+			everywhere("-ERR Library not found", "FUNCTION", "DELETE", "")
+		})
+	}
+}
+
+func TestRepeatedChangeOfLibrariesFailsAsOnOneRedis(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		standalone, member := newTown(t, 1, 1).servers[0], newTown(t, 3, 3).servers[0]
+		selected := member.dial(member.cluster)
+		selected.want("OK", "SELECT", "1")
+		for _, c := range []*client{standalone.dial(standalone.cluster), member.dialForward(), selected} {
+			c.want(`"f"`, "FUNCTION", "LOAD", constantLibrary("f", 1))
+			c.want("-ERR Library 'f' already exists", "FUNCTION", "LOAD", constantLibrary("f", 1))
+			c.want("-ERR Library f already exists", "FUNCTION", "RESTORE", c.do("FUNCTION", "DUMP").Str)
+			c.want("OK", "FUNCTION", "DELETE", "f")
+			c.want("-ERR Library not found", "FUNCTION", "DELETE", "f")
+		}
 	})
 }
 

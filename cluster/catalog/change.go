@@ -118,6 +118,8 @@ func (c *Catalog) write(plan func(*Snapshot) (Edits, error), at Stamp, listedByA
 		c.deletions.list(kind, listed)
 		if purge, due := c.deletions.purge(next, kind); due && complete {
 			records = slices.DeleteFunc(records, func(r record) bool { return r.kind == kind })
+			// The change's own tombstones stay, for Snapshot.Deleted.
+			purge.Delete = slices.DeleteFunc(slices.Clone(edits[kind].Delete), func(name string) bool { return !next.Deleted(kind, name) })
 			records = append(records, purge.records(kind, at)...)
 			next = seen.merge(records)
 		}

@@ -204,6 +204,12 @@ func (s *Snapshot) Get(kind Kind, name string) (value string, found bool) {
 	return s.records[i].value, true
 }
 
+// Deleted reports whether a name has a tombstone. A Clear or a purge in a later change drops the tombstone.
+func (s *Snapshot) Deleted(kind Kind, name string) bool {
+	i, found := slices.BinarySearchFunc(s.records, record{header: header{kind: kind, name: name}}, compareNames)
+	return found && name != "" && s.records[i].sum == 0
+}
+
 // Latest returns the stamp of the latest change of a kind; 0 if there was none.
 func (s *Snapshot) Latest(kind Kind) (latest Stamp) {
 	for _, r := range s.records {

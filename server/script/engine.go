@@ -72,7 +72,7 @@ func NewEngine(o Options) *Engine {
 		o.Catalog = catalog.New(catalog.Options{})
 	}
 	e := &Engine{opt: o, scripts: newCache(maxSentBytes, maxLoadedBytes)}
-	e.libraries = &Libraries{engine: e, catalog: o.Catalog}
+	e.libraries = &Libraries{engine: e, catalog: o.Catalog, compilation: new(compilation)}
 	e.SetLimits(DefaultLimits())
 	e.SetRing(Ring{Script: func(string) (string, bool) { return "", false }})
 	return e

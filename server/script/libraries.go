@@ -17,7 +17,12 @@ import (
 type Libraries struct {
 	engine  *Engine
 	catalog *catalog.Catalog
+	*compilation
+	repeatable bool // see Repeatable
+}
 
+// compilation is shared by all Libraries of an engine.
+type compilation struct {
 	compiling sync.Mutex // held while compiled is replaced
 	compiled  atomic.Pointer[compiled]
 }
@@ -45,6 +50,23 @@ func (l *Libraries) All() []*Library { return l.current().libraries }
 // Refresh fetches the changes that this node has missed from the other nodes.
 func (l *Libraries) Refresh() { l.catalog.Refresh() }
 
+// Repeatable returns the same libraries for a cluster client, which sends each change to every primary. The first primary makes the change
+// for the whole cluster. So Load and Restore accept a library that exists with the same source, and Delete accepts a deleted library.
+func (l *Libraries) Repeatable() *Libraries {
+	repeatable := *l
+	repeatable.repeatable = true
+	return &repeatable
+}
+
+// rivals returns the libraries with which the added libraries must not conflict.
+func (l *Libraries) rivals(now, added libraries) libraries {
+	if !l.repeatable {
+		return now
+	}
+	sources := added.sources()
+	return slices.DeleteFunc(slices.Clone(now), func(lib *Library) bool { return sources[lib.Name] == lib.Source })
+}
+
 // Load adds a library and returns its name. With replace it may take the place of a library of that name.
 func (l *Libraries) Load(source string, replace bool) (string, error) {
 	name, _, bad := libraryHeader(source)
@@ -52,6 +74,7 @@ func (l *Libraries) Load(source string, replace bool) (string, error) {
 		return "", bad
 	}
 	return name, l.change(func(now libraries) (catalog.Edit, resp.Error) {
+		now = l.rivals(now, libraries{{Name: name, Source: source}})
 		if !replace && now.named(name) != nil {
 			return catalog.Edit{}, resp.Error("ERR Library '" + name + "' already exists")
 		}
@@ -66,7 +89,8 @@ func (l *Libraries) Load(source string, replace bool) (string, error) {
 // Delete removes a library.
 func (l *Libraries) Delete(name string) error {
 	return l.change(func(now libraries) (catalog.Edit, resp.Error) {
-		if now.named(name) == nil {
+		repeated := l.repeatable && l.catalog.Snapshot().Deleted(catalog.Libraries, name)
+		if now.named(name) == nil && !repeated {
 			return catalog.Edit{}, "ERR Library not found"
 		}
 		return catalog.Edit{Delete: []string{name}}, ""
@@ -104,7 +128,7 @@ func (l *Libraries) Restore(payload []byte, policy RestorePolicy) error {
 		if policy == RestoreFlush {
 			now = nil
 		}
-		return catalog.Edit{Clear: policy == RestoreFlush, Put: added.sources()}, now.admit(added, policy == RestoreReplace)
+		return catalog.Edit{Clear: policy == RestoreFlush, Put: added.sources()}, l.rivals(now, added).admit(added, policy == RestoreReplace)
 	})
 }
 

@@ -2,6 +2,8 @@ package script
 
 import (
 	"encoding/hex"
+	"errors"
+	"fmt"
 	"strings"
 	"testing"
 	"time"
@@ -35,6 +37,18 @@ func wantError(t *testing.T, err error, want string) {
 	t.Helper()
 	if err == nil || !strings.HasPrefix(err.Error(), want) {
 		t.Errorf("got %v, want %s", err, want)
+	}
+}
+
+// One of these deletions makes the catalog purge its tombstones.
+func TestEveryDeletionCanBeRepeated(t *testing.T) {
+	l := newTestEngine(Options{}).Libraries().Repeatable()
+	for i := range 300 {
+		name := fmt.Sprint("f", i)
+		mustLoad(t, l, library(name, ""))
+		if err := errors.Join(l.Delete(name), l.Delete(name)); err != nil {
+			t.Fatalf("%s: %v", name, err)
+		}
 	}
 }
 
