@@ -106,6 +106,27 @@ func TestInfoFieldsParse(t *testing.T) {
 	}
 }
 
+// Libraries change to their cluster client if they read that clustering is on, and that client has only database 0.
+func TestConnectionWithAnotherDatabaseSeesNoCluster(t *testing.T) {
+	for _, nodes := range []int{1, 3} {
+		runVirtual(t, fmt.Sprint(nodes, " nodes"), func(t *testing.T) {
+			r := newTown(t, nodes, nodes).servers[0]
+			c := r.dial(r.cluster)
+			sees := func(enabled, setting string) {
+				t.Helper()
+				c.wantParts("INFO cluster", "cluster_enabled:"+enabled)
+				c.want(show(c.do("INFO", "cluster")), "EVAL", "return redis.call('INFO', 'cluster')", "0")
+				c.wantParts("CONFIG GET cluster-enabled", setting)
+			}
+			sees("1", "yes")
+			c.want("OK", "SELECT", "1")
+			sees("0", "no")
+			c.want("RESET", "RESET")
+			sees("1", "yes")
+		})
+	}
+}
+
 // The rows of all served commands can be decoded and have ten elements. COUNT and LIST agree with them.
 func TestCommandRows(t *testing.T) {
 	b := newRig(t)

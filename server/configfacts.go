@@ -23,7 +23,7 @@ func (f fact) holds(value string) bool {
 // facts returns the facts for the client's port.
 func (s *session) facts() []fact {
 	clusterEnabled := "no"
-	if s.port == clusterMode {
+	if !s.seesWhole() {
 		clusterEnabled = "yes"
 	}
 	master := ""

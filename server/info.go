@@ -9,7 +9,7 @@ import (
 func infoCommand(s *session, _ *resp.Command, args [][]byte) resp.Value {
 	req := s.srv.infoRequest(args, s.mode, s.port)
 	_, req.TCPPort = listenAddr(s.shown)
-	req.Replication = s.replication()
+	req.ClusterPort, req.Replication = !s.seesWhole(), s.replication()
 	return s.srv.info.Info(req)
 }
 
@@ -18,7 +18,7 @@ func (s *Server) infoRequest(args [][]byte, m, port mode) info.Request {
 	settings := s.live.Load()
 	_, tcpPort := listenAddr(s.opt.mainListener(port))
 	return info.Request{
-		Sections: args[1:], ClusterMode: m == clusterMode, ClusterPort: port == clusterMode, TCPPort: tcpPort,
+		Sections: args[1:], ClusterMode: m == clusterMode, TCPPort: tcpPort,
 		MaxClients: settings.MaxClients, Memory: settings.Memory, Levels: s.policy.Load().Defaults,
 		Percentiles: settings.LatencyTracking.shown(),
 	}

@@ -201,6 +201,7 @@ func (c scriptCall) info() resp.Value {
 	}
 	o := c.caller.Options()
 	req := c.srv.infoRequest(c.args, modeOf(o.ClusterMode), modeOf(o.ClusterPort))
+	req.ClusterPort = o.ClusterPort && c.caller.DB() == 0
 	req.InScript, req.Pending = true, *c.caller.Pending()
 	return c.srv.info.Info(req)
 }

@@ -18,7 +18,7 @@ type Request struct {
 	Sections [][]byte // the arguments
 
 	ClusterMode bool // the connection is served as by a node of a Redis Cluster
-	ClusterPort bool // the client has connected to the cluster port
+	ClusterPort bool // the client has connected to the cluster port, and has selected no other database than 0
 	TCPPort     int
 
 	Replication
