@@ -229,7 +229,7 @@ func (s *session) notFound(args [][]byte) resp.Error {
 			return resp.NotSupported(e.name, e.refused)
 		}
 	}
-	return resp.UnknownCommand(args)
+	return command.ExplainUnknown(resp.UnknownCommand(args), args[0])
 }
 
 // reject answers a command that does not run. Within MULTI this makes EXEC fail.

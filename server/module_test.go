@@ -44,6 +44,18 @@ func TestModulesAreListed(t *testing.T) {
 	}
 }
 
+func TestCommandOfMissingModuleSaysSo(t *testing.T) {
+	c := newRig(t).dialForward()
+	for name, reason := range map[string]string{
+		"FT.SEARCH": "(Rondo does not support search or indexes)", "ft._list": "(Rondo does not support search or indexes)",
+		"TS.ADD": "(Rondo does not support time series)", "VADD": "(Rondo does not support vector sets)",
+		"FT": "", "VADD.X": "", "JSON.NOTHING": "", "": "",
+	} {
+		c.want("-ERR unknown command '"+name+"', with args beginning with: 'k' "+reason, name, "k")
+	}
+	c.want("-ERR Unknown Redis command called from script (Rondo does not support cuckoo filters)", "EVAL", "return redis.pcall('CF.ADD', 'k', 1)", "0")
+}
+
 func TestModuleKeysAreDumpedScannedExpiredAndEvicted(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		for _, nodes := range []int{1, 3} {

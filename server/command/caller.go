@@ -211,7 +211,7 @@ func (c *Caller) Call(args [][]byte) resp.Value {
 func (c *Caller) check(facts *resp.Command, args [][]byte) resp.Error {
 	switch {
 	case facts == nil:
-		return errUnknownCall
+		return ExplainUnknown(errUnknownCall, args[0])
 	case !facts.ArityOK(len(args)):
 		return errCallArity
 	case facts.Is(resp.NoScript):
