@@ -49,6 +49,23 @@ func TestChangeOfPagedStringSendsLittle(t *testing.T) {
 	})
 }
 
+// A Bloom filter in a bitmap sets bits at any offset that Redis takes, and often in a script.
+func TestBitmapIsLongerThanAnArgument(t *testing.T) {
+	for _, nodes := range []int{1, 3} {
+		runVirtual(t, strconv.Itoa(nodes), func(t *testing.T) {
+			r := newTown(t, nodes, nodes, func(o *Options) { o.Settings.MaxBulk = 64 << 20 }).servers[0]
+			c := r.dialForward()
+			const last = "4294967295"
+			c.want("OK", "SELECT", "1")
+			c.want(":0", "EVAL", "return redis.call('SETBIT', KEYS[1], ARGV[1], 1)", "1", "k", last)
+			c.want("[:0]", "BITFIELD", "k", "SET", "u1", "3000000000", "1")
+			c.want(":1", "GETBIT", "k", last)
+			c.want(":536870912", "STRLEN", "k")
+			c.want("-ERR bit offset is not an integer or out of range", "SETBIT", "k", "4294967296", "1")
+		})
+	}
+}
+
 // A replica that has only the last of two appends must neither show zeros for the first, nor store them.
 func TestPagedStringOnAStaleReplica(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {

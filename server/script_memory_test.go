@@ -74,7 +74,7 @@ func TestOneCommandOfAScriptStaysNearTheLimit(t *testing.T) {
 	r := newRig(t, scriptMemory(1<<20))
 	c := r.dial(r.forward)
 	c.want(":1", "SADD", "one", "a")
-	for _, source := range []string{"redis.call('setrange', 'to', 6e7, 'x')", "redis.call('srandmember', 'one', -1e6)"} {
+	for _, source := range []string{"redis.call('setrange', 'to', 6e7, 'x') redis.call('get', 'to')", "redis.call('srandmember', 'one', -1e6)"} {
 		var before, after runtime.MemStats
 		runtime.ReadMemStats(&before)
 		reply := c.do("EVAL", source, "0")

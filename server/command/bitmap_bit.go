@@ -19,7 +19,18 @@ const (
 func (l Limits) parseBitOffset(arg []byte, unit int) (int, bool) {
 	n, ok := resp.ParseInt(arg)
 	n *= int64(unit)
-	return int(n), ok && n >= 0 && n/8 < l.maxString()
+	return int(n), ok && n >= 0 && n/8 < l.maxBitmap()
+}
+
+// maxBitmap returns the greatest length of a bitmap in bytes. Rondo's default of proto-max-bulk-len is below Redis's, because an argument
+// is held in memory. A bitmap is stored as pages, so it gets Redis's limit unless the operator has lowered the setting.
+func (l Limits) maxBitmap() int64 {
+	const defaultMaxString = 64 << 20
+	limit := l.maxString()
+	if limit < defaultMaxString {
+		return limit
+	}
+	return max(limit, DefaultLimits().MaxString)
 }
 
 // parseGetBit parses GETBIT: https://redis.io/commands/getbit

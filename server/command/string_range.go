@@ -183,10 +183,13 @@ func (s *editor) extend(tail []byte) {
 func (s *editor) prepare(n int) bool {
 	switch {
 	case s.paged, s.changed && n == len(s.bytes):
+	case s.cuts(n):
+		if !s.m.Fits(len(s.bytes)) { // the new zeros take no pages
+			return false
+		}
+		s.paged, s.pages = true, pages{k: s.k, generation: object.GenerationOf(s.in.Stamp), plain: s.bytes}
 	case !s.m.Fits(n):
 		return false
-	case s.cuts(n):
-		s.paged, s.pages = true, pages{k: s.k, generation: object.GenerationOf(s.in.Stamp), plain: s.bytes}
 	default:
 		b := make([]byte, n)
 		copy(b, s.bytes)

@@ -42,8 +42,6 @@ var everywhere = []difference{
 		text: "In a cluster, a pushed element is visible for a moment before the waiting client pops it, so a script or a concurrent pop may take it."},
 	{subject: "WATCH", commands: "watch", page: replyPage,
 		text: "EXEC fails if SADD or ZADD has added an existing member. In a cluster, a flush or a purge can fail it for a missing key."},
-	{subject: "Bit offsets", commands: "setbit bitfield", page: "docs/limits.md#values-and-commands",
-		text: "The highest offset is 2^29 - 1, unless you set proto-max-bulk-len to 512mb."},
 	{subject: "LCS", commands: "lcs", page: "docs/limits.md#values-and-commands",
 		text: "By default it accepts two strings of 4 KB, where Redis accepts 11 KB."},
 	{subject: "SORT", commands: "sort sort_ro", page: "docs/commands.md#sort", text: "One command looks up at most 100,000 values for BY and GET."},

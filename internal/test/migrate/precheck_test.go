@@ -163,7 +163,6 @@ func TestCheckAgreesWithRondo(t *testing.T) {
 		"Order of hash fields": "HSET h z 1 a 2; HKEYS h",
 		"Trimming of streams":  "XADD x 1 f v; XADD x 2 f v; XTRIM x MAXLEN ~ 1",
 		"WATCH":                "SADD s a; WATCH s; SADD s a; MULTI; EXEC",
-		"Bit offsets":          "SETBIT bits 536870912 0",
 		"LCS":                  "SETRANGE l 5000 x; LCS l l LEN",
 		"Geo searches":         "GEOADD g 1 1 a -1 -1 b 1 -1 c -1 1 d; GEORADIUS g 0.5 0.5 500 km",
 		"OBJECT IDLETIME":      "SET i v; OBJECT IDLETIME i",

@@ -37,7 +37,7 @@ func standaloneChecks() checks {
 		"acl-pubsub-default":        replies("allchannels", "ACL SETUSER u reset; ACL GETUSER u", "&*"),
 		"acllog-max-len":            replies("1", "ACL LOG RESET; AUTH a x; AUTH b x; ACL LOG", "*1\r\n"),
 		"latency-monitor-threshold": replies("1", "EVAL "+slowScript+" 0; LATENCY LATEST", "command"),
-		"proto-max-bulk-len":        replies("512mb", "GETBIT k 1000000000", ":0"),
+		"proto-max-bulk-len":        replies("1mb", "GETBIT k 1000000000", "-ERR"),
 		"tracking-table-max-keys":   checkTrackedKeys,
 		"latency-tracking":          replies("no", "CONFIG RESETSTAT; PING; LATENCY HISTOGRAM ping", "*0\r\n"),
 
