@@ -7,6 +7,7 @@ import (
 	"crypto/tls"
 	"crypto/x509"
 	"crypto/x509/pkix"
+	"log/slog"
 	"math/big"
 	"net"
 	"strings"
@@ -69,6 +70,37 @@ func newTLSRig(t testing.TB, a *authority, change ...func(*conn.TLSOptions)) *ri
 		f(o)
 	}
 	return newRig(t, func(options *Options) { options.TLS = o })
+}
+
+// logLines passes each line of a log to a test.
+type logLines chan string
+
+func (l logLines) Write(line []byte) (int, error) {
+	l <- string(line)
+	return len(line), nil
+}
+
+func TestFailedHandshakeIsLogged(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		lines := make(logLines, 100)
+		cert, _ := newAuthority(t).sign("node", false)
+		r := newRig(t, func(o *Options) {
+			o.TLS = &conn.TLSOptions{Config: &tls.Config{Certificates: []tls.Certificate{cert}}}
+			o.Logger = slog.New(slog.NewTextHandler(lines, &slog.HandlerOptions{Level: slog.LevelWarn}))
+		})
+		for _, sent := range []string{"", "\x16\x03"} { // health checks
+			c := r.dialForward()
+			_, _ = c.conn.Write([]byte(sent))
+			_ = c.conn.Close()
+		}
+		for range 3 {
+			_, _ = r.dialTLS(t, r.forward, newAuthority(t)).conn.Write(encode("PING")) // the client distrusts the node
+		}
+		synctest.Wait()
+		if len(lines) != 1 || !strings.Contains(<-lines, "bad certificate") {
+			t.Errorf("want one line about the certificate; %d lines are left", len(lines))
+		}
+	})
 }
 
 // dialTLS connects. The handshake happens with the first command.

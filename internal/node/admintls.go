@@ -6,12 +6,15 @@ import (
 	"crypto/tls"
 	"errors"
 	"io"
+	"log/slog"
 	"net"
 	"net/http"
 	"os"
 	"strings"
 	"sync"
 	"time"
+
+	"github.com/rondokv/rondo/internal/tlslog"
 )
 
 const (
@@ -88,13 +91,16 @@ type dualListener struct {
 	cancel context.CancelFunc
 	done   sync.WaitGroup
 
+	log        *slog.Logger
+	handshakes tlslog.Failures
+
 	mu       sync.Mutex
 	sniffing list.List     // of context.CancelFunc, oldest first
 	paused   chan struct{} // closed while Accept must fail; see SetDeadline
 }
 
-func newDualListener(ln net.Listener, config *tls.Config) *dualListener {
-	l := &dualListener{Listener: ln, config: config, ready: make(chan net.Conn), paused: make(chan struct{})}
+func newDualListener(ln net.Listener, config *tls.Config, log *slog.Logger) *dualListener {
+	l := &dualListener{Listener: ln, config: config, log: log, ready: make(chan net.Conn), paused: make(chan struct{})}
 	l.ctx, l.cancel = context.WithCancel(context.Background())
 	l.done.Go(l.run)
 	return l
@@ -133,6 +139,9 @@ func (l *dualListener) run() {
 func (l *dualListener) offer(ctx context.Context, raw net.Conn) bool {
 	keep := context.AfterFunc(ctx, func() { _ = raw.Close() })
 	c, err := sniff(raw, l.config)
+	if err != nil {
+		l.handshakes.Log(l.log, raw.RemoteAddr(), err)
+	}
 	if !keep() || err != nil {
 		return false
 	}

@@ -6,6 +6,8 @@ import (
 	"sync"
 	"sync/atomic"
 	"time"
+
+	"github.com/rondokv/rondo/internal/tlslog"
 )
 
 // Handler serves one connection. Its methods are called on the connection's goroutine.
@@ -97,6 +99,8 @@ type Group struct {
 	stopping atomic.Bool
 	tls      *TLSOptions
 	log      *slog.Logger
+
+	handshakes tlslog.Failures
 
 	readBuffers sync.Pool // of *[]byte with readRoom bytes
 	inputs      sync.Pool // of *input

@@ -105,7 +105,7 @@ func (d *sniffConn) handshake(secure *tls.Conn) error {
 	d.inHandshake = false
 	if err != nil {
 		d.group.Counters.TLSFailed.Add(1)
-		d.group.log.Debug("TLS handshake failed", "client", d.RemoteAddr().String(), "err", err)
+		d.group.handshakes.Log(d.group.log, d.RemoteAddr(), err)
 		return io.EOF // not the error itself, since a deadline error would only make the reader try again
 	}
 	d.group.Counters.TLS.Add(1)
