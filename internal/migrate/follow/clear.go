@@ -20,12 +20,13 @@ func Clear(ctx context.Context, target endpoint.Shard, slots endpoint.SlotRanges
 }
 
 func clearOnce(ctx context.Context, target endpoint.Shard, slots endpoint.SlotRanges, db int) error {
-	switch {
-	case slots == nil && db == AllDatabases:
-		return target.Client(0).FlushAll(ctx).Err()
-	case slots == nil:
-		return target.Client(db).FlushDB(ctx).Err()
-	case db != AllDatabases:
+	if slots == nil {
+		// A hardened server denies the flush commands, so its keys are deleted one by one.
+		if err := flushTarget(ctx, target, db); !endpoint.Refused(err) {
+			return err
+		}
+	}
+	if db != AllDatabases {
 		return clearSlots(ctx, target.Client(db), slots)
 	}
 	databases, err := target.Databases(ctx)
@@ -35,6 +36,13 @@ func clearOnce(ctx context.Context, target endpoint.Shard, slots endpoint.SlotRa
 		}
 	}
 	return err
+}
+
+func flushTarget(ctx context.Context, target endpoint.Shard, db int) error {
+	if db == AllDatabases {
+		return target.Client(0).FlushAll(ctx).Err()
+	}
+	return target.Client(db).FlushDB(ctx).Err()
 }
 
 func clearSlots(ctx context.Context, client *endpoint.Client, slots endpoint.SlotRanges) error {

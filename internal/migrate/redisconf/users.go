@@ -63,9 +63,30 @@ func (t *translator) renames() (denials []string, err error) {
 		default:
 			e.note(Manual, "Rondo cannot rename commands, so every user has the rule %s. Give +%s to a user for administrators, who must use the usual name.", rule, rule[1:])
 		}
+		if advice := toolAdvice(rule[1:]); advice != "" {
+			e.note(Manual, "%s %s", e.text, advice)
+		}
 		denials = append(denials, rule)
 	}
 	return denials, nil
+}
+
+// toolAdvice says what to do if one of Rondo's tools needs a command that all users are denied; empty if no tool needs the command.
+func toolAdvice(command string) string {
+	const (
+		// The import sends these commands even if no client of the source does.
+		ofImport = "dbsize del dump eval exec exists function info multi persist pexpire pexpireat renamenx restore scan select set srem type unlink"
+		addUser  = " Add a user with the rules ~* &* +@all for "
+	)
+	switch {
+	case slices.Contains(strings.Fields(ofImport), command):
+		return "rondo import can need this command." + addUser + "the import, and delete that user afterwards."
+	case command == "sync":
+		return "rondo export and backups to a chosen repository need this right." + addUser + "them."
+	case slices.Contains([]string{"bgsave", "acl", "cluster"}, command):
+		return "Backups or other commands of rondo admin need this right: see docs/security.md#log-in-to-the-admin-port." + addUser + "them."
+	}
+	return ""
 }
 
 // defaultUser translates the user default, whose line e may be absent. In Redis that line wins over requirepass.

@@ -164,6 +164,22 @@ func TestChangesOfDatabasesAndFunctionsAreFollowed(t *testing.T) {
 	s.expect(0, "FCALL old 0", "<nil>")
 }
 
+// A translated redis.conf denies the commands of its rename-command lines.
+func TestImportIntoAHardenedTarget(t *testing.T) {
+	t.Parallel()
+	s := newStory(t, startSource(t))
+	s.source.do(0, "a", "SET K 1")
+	s.source.do(2, "b", "SET K 1")
+	s.target.do(3, "old", "SET K 1")
+	s.target.do(0, "", "ACL SETUSER default -flushall -flushdb -keys -config -debug -shutdown -save -bgsave -rename")
+	s.follow("--flush")
+	s.source.do(2, "c", "FLUSHDB; SET K 2")
+	s.finish()
+	s.expect(0, "GET a", "1")
+	s.expect(2, "MGET b c", "[<nil> 2]")
+	s.expect(3, "DBSIZE", "0")
+}
+
 func TestTargetIsEmptiedOnlyWhenThatIsSafe(t *testing.T) {
 	t.Parallel()
 	s := newStory(t, startSource(t, "--repl-backlog-size", "16kb", "--enable-debug-command", "yes"))
