@@ -175,7 +175,8 @@ type Config struct {
 
 	ACLPubSubDefault ChannelDefault
 
-	TLSAdminRequired bool // the admin port answers only probes without TLS
+	TLSIntermediates string // PEM file; empty: TLSClientCA completes the chain of TLSCert
+	TLSAdminRequired bool   // the admin port answers only probes without TLS
 
 	TLSCert       string // PEM file; empty: no TLS for clients
 	TLSKey        string

@@ -199,6 +199,10 @@ func clientSettings() []Setting {
 			Doc:   "Private key of `tls.cert`, in PEM.",
 			codec: filePath("the path of a file", true, func(c *Config) *string { return &c.TLSKey }),
 		}, {
+			Name: "tls.intermediates", Group: groupClients,
+			Doc:   "Authorities that complete the chain if `tls.cert` has only one certificate, in PEM. Without this setting, `tls.client-ca` completes the chain.",
+			codec: filePath("the path of a file", true, func(c *Config) *string { return &c.TLSIntermediates }),
+		}, {
 			Name: "tls.client-ca", Group: groupClients, Redis: "tls-ca-cert-file", Runtime: true,
 			Doc:   "Authorities that sign the certificates of clients, in PEM. TLS clients must then present a certificate.",
 			codec: filePath("the path of a file", true, func(c *Config) *string { return &c.TLSClientCA }),

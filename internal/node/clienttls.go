@@ -1,6 +1,7 @@
 package node
 
 import (
+	"cmp"
 	"crypto/tls"
 	"crypto/x509"
 	"log/slog"
@@ -16,7 +17,7 @@ func clientTLS(cfg conf.Config, log *slog.Logger) (*conn.TLSOptions, *credential
 		return nil, nil, nil
 	}
 	pair := "settings tls.cert and tls.key"
-	c := &credentials{log: log, names: pemFiles{pair, pair, "setting tls.client-ca"}, make: clientConfig}
+	c := &credentials{log: log, names: pemFiles{pair, pair, "setting tls.client-ca", "setting tls.intermediates"}, make: clientConfig}
 	if err := c.use(clientFiles(cfg)); err != nil {
 		return nil, nil, err
 	}
@@ -24,7 +25,9 @@ func clientTLS(cfg conf.Config, log *slog.Logger) (*conn.TLSOptions, *credential
 	return &conn.TLSOptions{Config: &tls.Config{GetConfigForClient: now, MinVersion: tls.VersionTLS12}, Required: cfg.TLSRequired}, c, nil
 }
 
-func clientFiles(cfg conf.Config) pemFiles { return pemFiles{cfg.TLSCert, cfg.TLSKey, cfg.TLSClientCA} }
+func clientFiles(cfg conf.Config) pemFiles {
+	return pemFiles{cfg.TLSCert, cfg.TLSKey, cfg.TLSClientCA, cmp.Or(cfg.TLSIntermediates, cfg.TLSClientCA)}
+}
 
 // clientConfig makes the TLS configuration for client connections. With a pool, clients must show a certificate.
 func clientConfig(cert tls.Certificate, pool *x509.CertPool) (*tls.Config, error) {

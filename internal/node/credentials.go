@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"crypto/tls"
 	"crypto/x509"
+	"encoding/pem"
 	"errors"
 	"fmt"
 	"log/slog"
@@ -14,8 +15,8 @@ import (
 	"time"
 )
 
-// pemFiles are the files of one side of TLS.
-type pemFiles struct{ cert, key, ca string }
+// pemFiles are the files of one side of TLS. The certificates in issuers complete the chain of cert.
+type pemFiles struct{ cert, key, ca, issuers string }
 
 // credentials are certificates from files. They are read again when a handshake needs them, so that a renewal needs no restart.
 //
@@ -31,7 +32,7 @@ type credentials struct {
 
 	mu      sync.Mutex // held while files are read
 	files   pemFiles
-	content [3][]byte // of the files that current was made of: certificate, key, ca
+	content [4][]byte // of the files that current was made of: certificate, key, ca, issuers
 	looked  time.Time
 	told    string // the last failure that was logged
 }
@@ -71,8 +72,10 @@ func (c *credentials) use(files pemFiles) error {
 }
 
 func (c *credentials) useLocked(files pemFiles) error {
-	var content [3][]byte
-	for i, file := range []struct{ path, setting string }{{files.cert, c.names.cert}, {files.key, c.names.key}, {files.ca, c.names.ca}} {
+	var content [4][]byte
+	for i, file := range []struct{ path, setting string }{
+		{files.cert, c.names.cert}, {files.key, c.names.key}, {files.ca, c.names.ca}, {files.issuers, c.names.issuers},
+	} {
 		if file.path == "" {
 			continue
 		}
@@ -95,6 +98,13 @@ func (c *credentials) useLocked(files pemFiles) error {
 			return fmt.Errorf("%s: %w", c.names.ca, errNoCertificate)
 		}
 	}
+	if files.issuers != "" {
+		issuers := parseCertificates(content[3])
+		if len(issuers) == 0 {
+			return fmt.Errorf("%s: %w", c.names.issuers, errNoCertificate)
+		}
+		completeChain(&cert, issuers)
+	}
 	next, err := c.make(cert, pool)
 	if err != nil {
 		return err
@@ -116,3 +126,32 @@ func (c *credentials) useLocked(files pemFiles) error {
 }
 
 var errNoCertificate = errors.New("the file holds no certificate")
+
+// completeChain adds the intermediate authorities to a certificate that has no chain, as Redis does. Clients have the root already.
+func completeChain(cert *tls.Certificate, issuers []*x509.Certificate) {
+	if len(cert.Certificate) > 1 {
+		return
+	}
+	// A file can have an authority's expired certificate beside the renewed certificate.
+	slices.SortStableFunc(issuers, func(a, b *x509.Certificate) int { return b.NotAfter.Compare(a.NotAfter) })
+	for last := cert.Leaf; ; {
+		i := slices.IndexFunc(issuers, func(issuer *x509.Certificate) bool {
+			return bytes.Equal(last.RawIssuer, issuer.RawSubject) && last.CheckSignatureFrom(issuer) == nil
+		})
+		if i < 0 || bytes.Equal(issuers[i].RawIssuer, issuers[i].RawSubject) {
+			return
+		}
+		last = issuers[i]
+		cert.Certificate, issuers = append(cert.Certificate, last.Raw), slices.Delete(issuers, i, i+1)
+	}
+}
+
+// parseCertificates skips the blocks of a PEM file that are no certificates.
+func parseCertificates(content []byte) (all []*x509.Certificate) {
+	for block, rest := pem.Decode(content); block != nil; block, rest = pem.Decode(rest) {
+		if cert, err := x509.ParseCertificate(block.Bytes); err == nil {
+			all = append(all, cert)
+		}
+	}
+	return all
+}

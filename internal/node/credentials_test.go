@@ -2,11 +2,18 @@ package node
 
 import (
 	"bytes"
+	"cmp"
+	"crypto/ed25519"
+	"crypto/rand"
 	"crypto/tls"
+	"crypto/x509"
+	"crypto/x509/pkix"
 	"encoding/pem"
 	"errors"
 	"log/slog"
 	"os"
+	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -29,6 +36,7 @@ func TestClientTLSOfTheSettings(t *testing.T) {
 		{conf.Config{TLSCert: cert, TLSKey: key + "x"}, "settings tls.cert and tls.key: "},
 		{conf.Config{TLSCert: cert, TLSKey: key, TLSClientCA: key}, "setting tls.client-ca: the file holds no certificate"},
 		{conf.Config{TLSCert: cert, TLSKey: key, TLSClientCA: key + "x"}, "setting tls.client-ca: "},
+		{conf.Config{TLSCert: cert, TLSKey: key, TLSIntermediates: key}, "setting tls.intermediates: the file holds no certificate"},
 	} {
 		o, clientCerts, err := clientTLS(c.cfg, slog.New(slog.DiscardHandler))
 		switch {
@@ -40,6 +48,60 @@ func TestClientTLSOfTheSettings(t *testing.T) {
 			t.Errorf("%v: %+v", err, o)
 		case o != nil && (o.Required != c.cfg.TLSRequired || (clientCerts.config(time.Now()).ClientAuth == tls.RequireAndVerifyClientCert) != (c.cfg.TLSClientCA != "")):
 			t.Errorf("%+v", o)
+		}
+	}
+}
+
+// issue returns a certificate, which signs itself if it has no issuer.
+func issue(t *testing.T, name string, issuer *tls.Certificate) *tls.Certificate {
+	t.Helper()
+	public, private, _ := ed25519.GenerateKey(nil) // it cannot fail
+	c := &x509.Certificate{Subject: pkix.Name{CommonName: name}, NotAfter: time.Now().Add(time.Hour), IsCA: true, BasicConstraintsValid: true}
+	issuer = cmp.Or(issuer, &tls.Certificate{Leaf: c, PrivateKey: private})
+	der, err := x509.CreateCertificate(rand.Reader, c, issuer.Leaf, public, issuer.PrivateKey)
+	if err == nil {
+		c, err = x509.ParseCertificate(der)
+	}
+	if err != nil {
+		t.Fatal(err)
+	}
+	return &tls.Certificate{Leaf: c, PrivateKey: private}
+}
+
+func TestChainIsCompleted(t *testing.T) {
+	root := issue(t, "root", nil)
+	upper := issue(t, "upper", root)
+	lower, namesake := issue(t, "lower", upper), issue(t, "lower", root)
+	leaf := issue(t, "leaf", lower)
+	write := func(content []byte, certs ...*tls.Certificate) string {
+		for _, c := range certs {
+			content = append(content, pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: c.Leaf.Raw})...)
+		}
+		file := filepath.Join(t.TempDir(), "file.pem")
+		if err := os.WriteFile(file, content, 0o600); err != nil {
+			t.Fatal(err)
+		}
+		return file
+	}
+	private, _ := x509.MarshalPKCS8PrivateKey(leaf.PrivateKey) // it supports Ed25519
+	key, all := write(pem.EncodeToMemory(&pem.Block{Type: "PRIVATE KEY", Bytes: private})), write(nil, root, namesake, upper, lower)
+	for name, c := range map[string]struct {
+		cfg  conf.Config
+		want []*tls.Certificate
+	}{
+		"from tls.intermediates": {conf.Config{TLSCert: write(nil, leaf), TLSIntermediates: all, TLSClientCA: write(nil, root)}, []*tls.Certificate{leaf, lower, upper}},
+		"from tls.client-ca":     {conf.Config{TLSCert: write(nil, leaf), TLSClientCA: all}, []*tls.Certificate{leaf, lower, upper}},
+		"another authority":      {conf.Config{TLSCert: write(nil, leaf), TLSClientCA: write(nil, namesake)}, []*tls.Certificate{leaf}},
+		"a given chain stays":    {conf.Config{TLSCert: write(nil, leaf, lower), TLSClientCA: all}, []*tls.Certificate{leaf, lower}},
+	} {
+		c.cfg.TLSKey = key
+		_, certs, err := clientTLS(c.cfg, slog.New(slog.DiscardHandler))
+		if err != nil {
+			t.Fatal(err)
+		}
+		sent := certs.config(time.Now()).Certificates[0].Certificate
+		if !slices.EqualFunc(sent, c.want, func(der []byte, c *tls.Certificate) bool { return bytes.Equal(der, c.Leaf.Raw) }) {
+			t.Errorf("%s: a wrong chain of %d certificates", name, len(sent))
 		}
 	}
 }

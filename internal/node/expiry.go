@@ -2,8 +2,6 @@ package node
 
 import (
 	"context"
-	"crypto/x509"
-	"encoding/pem"
 	"log/slog"
 	"sync"
 	"time"
@@ -23,9 +21,8 @@ type expiring struct {
 
 // firstToExpire returns the earliest expiry in the content of a PEM file; false if it has no certificate.
 func firstToExpire(file string, content []byte) (first expiring, found bool) {
-	for block, rest := pem.Decode(content); block != nil; block, rest = pem.Decode(rest) {
-		cert, err := x509.ParseCertificate(block.Bytes)
-		if err == nil && (!found || cert.NotAfter.Before(first.until)) {
+	for _, cert := range parseCertificates(content) {
+		if !found || cert.NotAfter.Before(first.until) {
 			first, found = expiring{file: file, from: cert.NotBefore, until: cert.NotAfter}, true
 		}
 	}

@@ -23,7 +23,7 @@ func peerTLS(cfg conf.Config, self peer.Peer, log *slog.Logger) (*credentials, e
 	}
 	const name = "setting peer-tls"
 	files := peerFiles(cfg.PeerTLS)
-	c := &credentials{log: log, names: pemFiles{name, name, name}}
+	c := &credentials{log: log, names: pemFiles{cert: name, key: name, ca: name}}
 	now := func(*tls.ClientHelloInfo) (*tls.Config, error) { return c.config(time.Now()), nil }
 	c.make = func(cert tls.Certificate, pool *x509.CertPool) (*tls.Config, error) {
 		chain, err := parseChain(cert.Certificate)
@@ -52,7 +52,7 @@ func peerTLS(cfg conf.Config, self peer.Peer, log *slog.Logger) (*credentials, e
 // peerFiles returns the files in the directory of peer-tls: with Rondo's names, or else with those of a Kubernetes secret.
 func peerFiles(dir string) pemFiles {
 	named := func(base string) pemFiles {
-		return pemFiles{filepath.Join(dir, base+".crt"), filepath.Join(dir, base+".key"), filepath.Join(dir, "ca.crt")}
+		return pemFiles{cert: filepath.Join(dir, base+".crt"), key: filepath.Join(dir, base+".key"), ca: filepath.Join(dir, "ca.crt")}
 	}
 	own, secret := named("node"), named("tls")
 	if _, err := os.Stat(own.cert); errors.Is(err, fs.ErrNotExist) {

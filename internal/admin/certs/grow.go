@@ -82,7 +82,7 @@ func firstAddresses(old conf.Config, n Node) (map[string]string, error) {
 		return nil, err
 	case old.Founders != "" || old.Join != "" || old.PeerTLS != "":
 		return nil, errors.New("the file has founders, join or peer-tls, so other nodes can join this node already. Add them with rondo cert add")
-	case slices.ContainsFunc([]string{old.TLSCert, old.TLSKey, old.TLSClientCA}, isNodeFile):
+	case slices.ContainsFunc([]string{old.TLSCert, old.TLSKey, old.TLSClientCA, old.TLSIntermediates}, isNodeFile):
 		return nil, errors.New("the new files ca.crt, node.crt and node.key could overwrite a file of the tls settings. Rename that file first")
 	case Node{Host: host}.isLoopback() && !n.isLoopback():
 		return nil, fmt.Errorf("other machines cannot reach listen: %s. In the file, set requirepass and listen: 0.0.0.0:%s", old.Listen, port)

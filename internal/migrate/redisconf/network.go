@@ -167,7 +167,10 @@ func (t *translator) tls(on bool) error {
 	switch {
 	case auth.is("no", "optional"):
 		auth.note(Translated, "Clients need no certificate, because tls.client-ca is not set.")
-		ca.note(NotNeeded, "Clients need no certificate. With tls.client-ca, Rondo would require one.")
+		if ca.value() != "" {
+			t.set(ca, "tls.intermediates", t.path(ca))
+			ca.remark(Translated, "It only completes the server's chain, because clients need no certificate.")
+		}
 	case ca.value() == "":
 		cmp.Or(auth, t.last["tls-port"]).note(Manual, "Redis requires certificates from clients. Rondo does so only after you set tls.client-ca.")
 	default:

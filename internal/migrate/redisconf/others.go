@@ -27,7 +27,7 @@ var others = []other{
 	{names: "rdma-port", harmless: []string{"0"}, manual: "Rondo has no RDMA. Connect these clients over TCP."},
 	{names: "gopher-enabled", harmless: []string{"no"}, manual: "Rondo does not serve Gopher. Connect these clients with the Redis protocol."},
 	{names: "tls-key-file-pass", harmless: []string{""}, manual: "Rondo cannot read an encrypted key. Decrypt it with openssl pkey, and set tls.key to the new file."},
-	{names: "tls-ca-cert-dir", harmless: []string{""}, manual: "Rondo reads authorities from one file. Concatenate the certificates, and set tls.client-ca to that file."},
+	{names: "tls-ca-cert-dir", harmless: []string{""}, manual: "Rondo reads authorities from one file. Concatenate the certificates, and set tls.client-ca to that file. If clients need no certificate, set tls.intermediates instead."},
 	{names: "tls-auth-clients-user", harmless: []string{"off"}, manual: "A certificate does not log a client in. Give these users passwords."},
 	{names: "tls-protocols tls-ciphers tls-ciphersuites", harmless: []string{""}, manual: "Rondo accepts TLS 1.2 and later, with Go's default ciphers. For another choice, put a proxy in front."},
 	{names: "tls-cluster tls-replication", harmless: []string{"no"}, manual: "For TLS between nodes, set peer-tls: see docs/security.md#between-nodes."},

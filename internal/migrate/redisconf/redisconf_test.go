@@ -100,7 +100,7 @@ func TestDirectives(t *testing.T) {
 		{"port 0\nbind *", "listen=", "mt", "always listens on TCP"},
 		{"port 60000", "listen=0.0.0.0:60000;forward=0.0.0.0:59000;admin=0.0.0.0:56000", "t", ""},
 		{"port 0\ntls-port 6380\ntls-ca-cert-file ca.pem\ndir /d\n" + certificates, "listen=0.0.0.0:6380;tls.required=yes;tls.cert=/c.pem;tls.client-ca=/d/ca.pem", "tttttt", ""},
-		{"tls-port 6380\ntls-auth-clients optional\ntls-ca-cert-file /a\n" + certificates, "listen=0.0.0.0:6379;tls.required=;tls.key=/k.pem;tls.client-ca=", "mtntt", ""},
+		{"tls-port 6380\ntls-auth-clients optional\ntls-ca-cert-file /a\n" + certificates, "listen=0.0.0.0:6379;tls.required=;tls.key=/k.pem;tls.client-ca=;tls.intermediates=/a", "mtttt", ""},
 		{"tls-port 6380\nport 0\n" + certificates, "tls.client-ca=", "m", "requires certificates"},
 		{certificates, "tls.cert=", "nn", ""},
 		{"cluster-enabled yes\ncluster-announce-ip 10.0.0.9\ncluster-announce-port 7", "advertise=10.0.0.9:7", "mtt", ""},
