@@ -76,7 +76,8 @@ def multi():
     with c.pipeline(transaction=True) as pipe:
         pipe.set(tagged("m"), 41)
         pipe.incr(tagged("m"))
-        want("EXEC", pipe.execute(), [True, 42])
+        # The cluster client does not convert the replies of a transaction.
+        want("EXEC", pipe.execute(), [b"OK" if mode == "cluster" else True, 42])
 
 
 def watch():
