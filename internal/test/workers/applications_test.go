@@ -40,7 +40,7 @@ func applications() []application {
 		producer: python + "celery_jobs.py",
 		worker:   python + "-m celery --quiet -A celery_jobs worker -Q q0,q1,q2 -c 2",
 		keys:     []string{"q0", "unacked", "q1", "unacked_index", "q2"},
-		routine:  `superuser|absolutely not recommended|--uid option|^User information|SecurityWarning`,
+		routine:  `superuser|absolutely not recommended|--uid option|^User information|SecurityWarning|_warn_or_raise_security_error`,
 	}, {
 		name:     "RQ",
 		probe:    python + "-m rq.cli --version",

@@ -1,13 +1,12 @@
 """Calls the JSON and Bloom methods of redis-py: documents.py plain|cluster host:port prefix.
 
-It keeps to the methods and the protocol (RESP2) of version 4.3, which Debian 12 has. A call without a path sends a legacy path.
+It uses RESP2, and then the library's default, RESP3. A call without a path sends a legacy path.
 """
 import sys
 
 import redis
 
 mode, address, prefix = sys.argv[1:]
-c = (redis.RedisCluster if mode == "cluster" else redis.Redis).from_url("redis://" + address)
 
 
 def same(got, want):
@@ -53,22 +52,25 @@ def documents(j, k):
     same(p.execute(), [True, [2]])
 
 
-def filters(bf, k):
+def filters(bf, k, no, yes):
     same(bf.create(k, 0.0001, 100, expansion=4), True)
-    same(bf.add(k, "a"), 1)
-    same(bf.madd(k, "a", "b"), [0, 1])
-    same(bf.exists(k, "b"), 1)
-    same(bf.mexists(k, "a", "z"), [1, 0])
+    same(bf.add(k, "a"), yes)
+    same(bf.madd(k, "a", "b"), [no, yes])
+    same(bf.exists(k, "b"), yes)
+    same(bf.mexists(k, "a", "z"), [yes, no])
     info = bf.info(k)
     same([info.capacity, info.filterNum, info.insertedNum, info.expansionRate, info.size > 0], [100, 1, 2, 4, True])
-    same(bf.insert(k + "2", ["a", "a"], capacity=10, error=0.001, noScale=True), [1, 0])
+    same(bf.insert(k + "2", ["a", "a"], capacity=10, error=0.001, noScale=True), [yes, no])
     cursor, chunk = bf.scandump(k, 0)
     while cursor:
         bf.loadchunk(k + "copy", cursor, chunk)
         cursor, chunk = bf.scandump(k, cursor)
-    same(bf.mexists(k + "copy", "a", "b", "z"), [1, 1, 0])
+    same(bf.mexists(k + "copy", "a", "b", "z"), [yes, yes, no])
 
 
-documents(c.json(), "{%s}doc" % prefix)
-filters(c.bf(), prefix + "filter")
+for options, answers in ({"protocol": 2}, (0, 1)), ({}, (False, True)):
+    c = (redis.RedisCluster if mode == "cluster" else redis.Redis).from_url("redis://" + address, **options)
+    name = f"{prefix}{options.get('protocol', 3)}"
+    documents(c.json(), "{%s}doc" % name)
+    filters(c.bf(), name + "filter", *answers)
 print("redis-py", redis.__version__)
