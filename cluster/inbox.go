@@ -38,6 +38,8 @@ type Inbox struct {
 	router router
 	idle   sync.Pool // of *delivery
 
+	hearing hearing
+
 	mu      sync.Mutex
 	watched []*delivery
 	bytes   int // of all backlogs
@@ -80,6 +82,7 @@ func (n *Node) Inbox() *Inbox { return &n.inbox }
 //
 // detach is that of peer.Handler. If it is nil, no step is detached.
 func (in *Inbox) Receive(from object.NodeID, ms []wire.Message, detach func()) {
+	in.hearing.note(from)
 	in.keepReceipts(ms)
 	d, ok := in.idle.Get().(*delivery)
 	if !ok {

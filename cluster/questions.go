@@ -34,7 +34,11 @@ func (n *Node) openQuestions(ctx context.Context, o *Options) {
 	n.expirer.delays = newExpiryDelays(n.view, n.asks)
 	n.blockedClients = blockedClients{queues: waitlist.New(n.view, n.asks), keySecret: n.secret}
 	for q, handler := range o.Handlers {
-		n.asks.Handle(q, handler)
+		if q == ask.SyncLog {
+			n.asks.HandleTogether(q, handler, n.appendSilences)
+		} else {
+			n.asks.Handle(q, handler)
+		}
 	}
 	if o.Questions != nil {
 		o.Questions(n.asks)

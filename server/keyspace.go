@@ -141,7 +141,6 @@ func (s *session) flushKeys(db int, args [][]byte) resp.Value {
 	if !flushOptionsOK(args[1:]) {
 		return resp.ErrSyntax.Value()
 	}
-	s.exec.LogFlush()
 	var err error
 	m, scope, level := s.presumedMap(oldmap.Forever), s.mode.scope(&s.exec), s.exec.Levels.Current().Write
 	if len(m.Missing) > 0 {
@@ -149,6 +148,7 @@ func (s *session) flushKeys(db int, args [][]byte) resp.Value {
 	} else {
 		err = s.srv.node.Flush(scope, db, level)
 	}
+	s.exec.LogFlush(err == nil)
 	if err != nil {
 		return s.nodeError(err)
 	}

@@ -2,6 +2,7 @@ package server
 
 import (
 	"encoding/binary"
+	"iter"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -9,9 +10,12 @@ import (
 
 	"github.com/rondokv/rondo/cluster"
 	"github.com/rondokv/rondo/cluster/ask"
+	"github.com/rondokv/rondo/cluster/codec"
 	"github.com/rondokv/rondo/cluster/ring"
 	"github.com/rondokv/rondo/engine/object"
 	"github.com/rondokv/rondo/resp"
+	"github.com/rondokv/rondo/server/internal/executor"
+	"github.com/rondokv/rondo/server/topology"
 )
 
 // LogSyncer syncs a node's log for WAITAOF. Calls that wait at the same time share one sync.
@@ -68,13 +72,13 @@ func waitAOFCommand(s *session, _ *resp.Command, args [][]byte) resp.Value {
 	reply := func(local, replicas int) resp.Value {
 		return resp.Array(resp.Int(int64(local)), resp.Int(int64(replicas)))
 	}
-	since, wrote := s.exec.FirstWrite()
-	log, alone := s.srv.opt.Log, s.exec.Topology.Standalone()
+	_, wrote := s.exec.FirstWrite()
+	log, alone, listed := s.srv.opt.Log, s.exec.Topology.Standalone(), s.listedReplicas()
 	switch {
 	case log == nil:
 		return resp.NotSupported("waitaof", "this node has no log").Value()
-	case alone && (log.flush == nil || w.local == 1 && log.sync() == nil):
-		return reply(1, 0)
+	case alone && (log.flush == nil || (w.local == 1 || w.replicas > 0 && listed > 0) && log.sync() == nil):
+		return reply(1, listed)
 	case alone:
 		return reply(0, 0)
 	case !wrote:
@@ -82,15 +86,54 @@ func waitAOFCommand(s *session, _ *resp.Command, args [][]byte) resp.Value {
 	case w.local == 0 && w.replicas == 0:
 		return reply(0, 0)
 	}
-	holders := s.exec.CountReplicas(max(w.replicas, 1), w.ms)
-	copies := max(holders-s.srv.unsynced(s.writtenReplicas(), since), 0)
+	copies := s.syncWrites(max(w.replicas, 1), w.ms)
 	return reply(min(copies, 1), copies)
+}
+
+// listedReplicas returns how many replicas a standalone node lists in its slot map. A listed replica is the node itself, so it has every write.
+func (s *session) listedReplicas() int {
+	if t := s.exec.Topology; t.Members[t.SelfIndex].Replica != nil {
+		return 1
+	}
+	return 0
+}
+
+// syncWrites makes the replicas of the connection's writes sync their logs, and returns how many have these writes on disk. It returns as soon
+// as want replicas do.
+func (s *session) syncWrites(want, timeoutMs int64) int {
+	timeout := ask.Timeout
+	if timeoutMs > 0 && timeoutMs < timeout.Milliseconds() {
+		timeout = time.Duration(timeoutMs) * time.Millisecond
+	}
+	deadline := time.Now().Add(timeout)
+	halfOfRest := func() int64 { // for finding the holders, which then need about as long to sync
+		if timeoutMs == 0 {
+			return 0
+		}
+		return max(time.Until(deadline).Milliseconds()/2, 1)
+	}
+	first, _ := s.exec.FirstWrite()
+	r := syncRound{srv: s.srv, topology: s.exec.Topology, want: want, deadline: deadline, firstWrite: first, countedSince: first}
+	r.held = s.exec.UnsyncedHolders(want, halfOfRest())
+	r.sets, r.acknowledged = s.writtenReplicas(), s.exec.Acknowledged()
+	copies, synced := r.run()
+	if int64(copies) >= want || copies >= min(synced, r.held.Count()) || time.Now().After(deadline) {
+		return copies
+	}
+	// A node that has failed since the writes may be one of their holders. The other replicas may have the writes too, or get them now.
+	r.countedSince, s.exec.Topology = s.srv.nanos(), s.srv.topology()
+	if r.held = s.exec.Recount(want, halfOfRest()); r.held.Count() > copies {
+		more, _ := r.run()
+		copies = max(copies, more)
+	}
+	return copies
 }
 
 // replicaAsker is a Node that can address the replicas of a slot. With any other Node, each member counts as a replica.
 type replicaAsker interface {
 	Ring() *ring.Ring
-	AskEach(members []object.NodeID, q ask.Question, body []byte, timeout time.Duration) [][]byte
+	SyncLogs(nodes []object.NodeID, timeout time.Duration) (next func() ([]byte, bool), stop func())
+	Silence(of object.NodeID) time.Duration
 }
 
 var _ replicaAsker = (*cluster.Node)(nil)
@@ -124,55 +167,124 @@ func ownersSince(r *ring.Ring, slots []object.Slot, epoch ring.Epoch) (sets [][]
 	return sets
 }
 
-// unsynced makes sets of replicas sync their logs, and returns how many nodes of the worst set may lack a connection's writes on their disks.
-func (s *Server) unsynced(sets [][]ring.NodeID, since int64) (most int) {
+// syncRound syncs the logs of the nodes that may hold some writes, and counts the copies on disk.
+//
+// A write's level proves how many replicas have it, but not which. So each node that has not synced lowers the count, because it may be one of
+// them. The exception: if no synced node has had a message from any unsynced node since the writes, no acknowledgement came from those nodes.
+type syncRound struct {
+	srv      *Server
+	topology *topology.Topology
+	sets     [][]ring.NodeID // see writtenReplicas
+	held     executor.Holders
+	// acknowledged is how many of the holders the levels have proved. Reads have found the others.
+	acknowledged int
+	want         int64
+	deadline     time.Time
+	// firstWrite is Server.nanos before the writes. A node that has restarted since then may have lost them to a power cut.
+	firstWrite int64
+	// countedSince is Server.nanos before the holders have acknowledged.
+	countedSince int64
+
+	synced, heard, restarted map[object.NodeID]bool
+}
+
+// run returns the result of count, once the copies are as many as wanted or can grow no more.
+func (r *syncRound) run() (copies, synced int) {
 	var nodes []object.NodeID
-	for _, id := range slices.Concat(sets...) {
+	for _, id := range slices.Concat(r.sets...) {
 		nodes = append(nodes, object.NodeID(id))
 	}
 	slices.Sort(nodes)
-	synced := s.syncLogs(slices.Compact(nodes), since)
-	for _, set := range sets {
-		n := 0
-		for _, id := range set {
-			if !synced[object.NodeID(id)] {
-				n++
-			}
-		}
-		most = max(most, n)
+	nodes = slices.Compact(nodes)
+	next, stop := r.ask(nodes)
+	defer stop()
+	own := r.srv.opt.Log
+	r.synced = map[object.NodeID]bool{own.node: slices.Contains(nodes, own.node) && own.sync() == nil}
+	r.heard, r.restarted = map[object.NodeID]bool{own.node: true}, map[object.NodeID]bool{}
+	asker, knows := r.srv.node.(replicaAsker)
+	for _, id := range nodes {
+		r.heard[id] = r.heard[id] || !knows || r.recent(asker.Silence(id))
 	}
-	return most
+	for {
+		copies, synced = r.count(nodes)
+		if int64(copies) >= min(r.want, int64(r.held.Count())) {
+			return copies, synced
+		}
+		answer, ok := next()
+		if !ok {
+			return copies, synced
+		}
+		r.take(answer, nodes)
+	}
 }
 
-// syncLogs returns which of some nodes have synced their logs. A node does not count if it has restarted since the first write, which a power
-// cut may then have taken.
-func (s *Server) syncLogs(nodes []object.NodeID, since int64) map[object.NodeID]bool {
-	var answers [][]byte
-	if n, ok := s.node.(replicaAsker); ok {
-		answers = n.AskEach(nodes, ask.SyncLog, nil, ask.Timeout)
-	} else {
-		answers = s.node.AskAll(ask.SyncLog, nil)
+// ask is cluster.Node.SyncLogs for any Node.
+func (r *syncRound) ask(nodes []object.NodeID) (next func() ([]byte, bool), stop func()) {
+	if n, ok := r.srv.node.(replicaAsker); ok {
+		return n.SyncLogs(nodes, time.Until(r.deadline))
 	}
-	age, own := s.nanos()-since, s.opt.Log
-	synced := map[object.NodeID]bool{own.node: slices.Contains(nodes, own.node) && own.sync() == nil}
-	for _, a := range answers {
-		if len(a) == 16 {
-			synced[object.NodeID(binary.BigEndian.Uint64(a))] = int64(binary.BigEndian.Uint64(a[8:])) > age
+	return iter.Pull(slices.Values(r.srv.node.AskAll(ask.SyncLog, nil)))
+}
+
+// recent reports whether a message that came so long ago may have been an acknowledgement.
+func (r *syncRound) recent(silence time.Duration) bool {
+	return int64(silence) <= r.srv.nanos()-r.countedSince
+}
+
+// take counts an answer to ask.SyncLog.
+func (r *syncRound) take(answer []byte, nodes []object.NodeID) {
+	in := codec.NewReader(answer, ask.ErrMalformed)
+	from, uptime := object.NodeID(in.Uint64()), int64(in.Uint64())
+	r.restarted[from] = in.Err() != nil || uptime <= r.srv.nanos()-r.firstWrite
+	r.synced[from] = !r.restarted[from]
+	for _, id := range nodes {
+		silence := time.Duration(in.Uint64())
+		r.heard[id] = r.heard[id] || id == from || in.Err() != nil || r.recent(silence)
+	}
+}
+
+// count returns how many nodes of each set are certain to have the writes on disk, and how many have synced.
+func (r *syncRound) count(nodes []object.NodeID) (copies, fewestSynced int) {
+	suspects := slices.ContainsFunc(nodes, func(id object.NodeID) bool { return r.heard[id] && !r.synced[id] })
+	copies, fewestSynced = r.held.Count(), len(nodes)
+	for _, set := range r.sets {
+		left, synced, kept := r.held, 0, r.acknowledged
+		for _, id := range set {
+			if r.restarted[object.NodeID(id)] { // it may have lost the writes, so a read may have missed them
+				kept--
+				copies = min(copies, kept)
+			}
+			switch {
+			case r.synced[object.NodeID(id)]:
+				synced++
+			case !suspects:
+			case r.far(object.NodeID(id)):
+				left.All--
+			default:
+				left.All, left.Near = left.All-1, left.Near-1
+			}
 		}
+		copies, fewestSynced = min(copies, left.Count(), synced), min(fewestSynced, synced)
 	}
-	return synced
+	return max(copies, 0), fewestSynced
+}
+
+// far reports whether a node is a member of another datacenter.
+func (r *syncRound) far(id object.NodeID) bool {
+	t := r.topology
+	return slices.ContainsFunc(t.Members, func(m topology.Member) bool { return m.Node == id && m.DC != t.Members[t.SelfIndex].DC })
 }
 
 // waitCommand is WAIT numreplicas timeout. It returns how many replicas, primaries included, hold what the connection has written
-// since its last WAIT; if it has written nothing since then, the writes before count. The number is never too high. On a node
-// that is alone it is 0.
+// since its last WAIT; if it has written nothing since then, the writes before count. The number is never too high. A standalone
+// node counts only the replica that it lists.
 func waitCommand(s *session, _ *resp.Command, args [][]byte) resp.Value {
 	w, bad := parseWait(args)
 	if bad != "" {
 		return bad.Value()
 	}
 	if s.exec.Topology.Standalone() {
-		return resp.Int(0)
+		return resp.Int(int64(s.listedReplicas()))
 	}
 	return resp.Int(int64(s.exec.CountReplicas(w.replicas, w.ms)))
 }

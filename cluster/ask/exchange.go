@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"sync"
 	"time"
 
@@ -105,6 +106,53 @@ func (e *Exchange) Handle(q Question, fn Handler) {
 				e.Reply(from, h, wire.StatusOK, answer)
 			}
 		})
+	})
+}
+
+// maxTogether is how many questions wait for one call of a handler of HandleTogether. Further questions are refused.
+const maxTogether = 1 << 16
+
+// HandleTogether is Handle for a question whose handler needs neither the asking node nor the body. The questions that arrive during a call
+// of fn share the next call, so MaxAnswering does not limit them. extend appends to fn's answer what depends on one question's body.
+func (e *Exchange) HandleTogether(q Question, fn Handler, extend func(answer, body []byte) []byte) {
+	type question struct {
+		from   object.NodeID
+		header wire.Header
+		body   []byte
+	}
+	var mu sync.Mutex
+	var waiting []question
+	var running bool
+	take := func() (all []question) {
+		mu.Lock()
+		defer mu.Unlock()
+		all, waiting, running = waiting, nil, len(waiting) > 0
+		return all
+	}
+	run := func() {
+		for all := take(); len(all) > 0; all = take() {
+			answer, err := fn(0, nil)
+			for _, a := range all {
+				if err != nil {
+					e.Reply(a.from, a.header, statusOf(err), []byte(err.Error()))
+				} else {
+					e.Reply(a.from, a.header, wire.StatusOK, extend(slices.Clip(answer), a.body))
+				}
+			}
+		}
+	}
+	e.HandleInline(q, func(from object.NodeID, h wire.Header, body []byte) {
+		mu.Lock()
+		defer mu.Unlock()
+		if len(waiting) == maxTogether {
+			e.Reply(from, h, wire.StatusOverloaded, nil)
+			return
+		}
+		waiting = append(waiting, question{from, h, slices.Clone(body)})
+		if !running {
+			running = true
+			e.running.Go(run)
+		}
 	})
 }
 

@@ -8,16 +8,51 @@ import (
 	"time"
 
 	"github.com/rondokv/rondo/cluster"
+	"github.com/rondokv/rondo/cluster/quorum"
 	"github.com/rondokv/rondo/engine/object"
 	"github.com/rondokv/rondo/server/command"
 	"github.com/rondokv/rondo/server/consistency"
+	"github.com/rondokv/rondo/server/topology"
 )
+
+// Holders says how many replicas have a write at least.
+//
+// A write at a local level is on Near replicas of this datacenter. But the node may have raised its level to QUORUM, and then it is on All
+// replicas of any datacenter instead. So only the lower of the two counts is certain. For any other level Near is math.MaxInt.
+type Holders struct{ All, Near int }
+
+func anywhere(n int) Holders { return Holders{All: n, Near: math.MaxInt} }
+
+// Count returns the number that is certain.
+func (h Holders) Count() int { return min(h.All, h.Near) }
+
+// and returns what holds for each of two writes.
+func (h Holders) and(other Holders) Holders {
+	return Holders{All: min(h.All, other.All), Near: min(h.Near, other.Near)}
+}
+
+// holdersAt returns the holders of a write that was acknowledged at a level.
+func holdersAt(t *topology.Topology, l cluster.Level, slot object.Slot) Holders {
+	if l.Sloppy || !l.Level.Local() {
+		return anywhere(leastAcks(t, l, slot))
+	}
+	h := Holders{All: quorum.Majority(int(t.Place(slot).Replicas)), Near: 1}
+	far := func(m topology.Member) bool { return m.DC != t.Members[t.SelfIndex].DC }
+	switch near := t.Datacenter(); {
+	case l.Level == cluster.LevelLocalOne:
+	case near != nil:
+		h.Near = quorum.Majority(int(near.Place(slot).Replicas))
+	case !slices.ContainsFunc(t.Members, far):
+		h.Near = h.All
+	}
+	return h
+}
 
 // loggedWrite is one write of a connection, for WAIT.
 type loggedWrite struct {
 	keys []object.KeyRef // empty: they were too many or too long to keep
 	name []byte          // memory for the names of the keys
-	acks int             // number of replicas that are known to hold the write
+	held Holders
 }
 
 // writeLog holds the last writes of a connection. It is used only in a cluster.
@@ -26,15 +61,17 @@ type writeLog struct {
 	next int           // index for the next write once the buffer is full
 	// slots has the slots of last. They lie together, because each write searches them.
 	slots [waitWrites]object.Slot
-	// overflowed: there were more writes since the last WAIT than last can hold. Each of the others is on at least floor
-	// replicas.
+	// overflowed: there were more writes since the last WAIT than last can hold. floor holds for the others.
 	overflowed bool
-	floor      int
+	floor      Holders
 	// waited: WAIT has covered all writes in last, so the next write starts a new list.
 	waited bool
-	since  int64 // Options.Now before the first of the writes
 
+	// The following fields cover the writes since the last WAITAOF.
 	partitions writtenPartitions
+	since      int64   // Options.Now before the first of these writes
+	acked      int     // the fewest replicas that have acknowledged one of them
+	earlier    Holders // of the writes that a WAIT has removed from last
 }
 
 // Limits of a writeLog.
@@ -53,28 +90,29 @@ func (x *Executor) logWrites(calls []*cluster.Call) {
 		if !c.Write || c.Multi != nil {
 			continue
 		}
-		if acks, stored := acksAfter(c, leastAcks(x.Topology, c.WriteLevel, c.Slot)); stored {
+		if held, stored := holdersAfter(c, holdersAt(x.Topology, c.WriteLevel, c.Slot)); stored {
 			x.writes.begin(x.Since)
 			x.writes.partitions.add(x.Topology, c.Slot)
-			if acks == 0 { // only fallbacks may have the write
+			if held.Count() == 0 { // only fallbacks may have the write
 				x.writes.partitions.addAnyMember()
 			}
-			x.writes.add(c.Slot, c.Op.Reads().Keys, acks)
+			reads := c.Op.Reads()
+			x.writes.add(c.Slot, reads.Keys, held, c.Err == nil && reads.Blind && !reads.Local && len(reads.Elements) == 0)
 		}
 	}
 }
 
-// acksAfter returns how many replicas hold a finished write whose level guarantees least of them; stored is false if it wrote nothing.
-func acksAfter(c *cluster.Call, least int) (acks int, stored bool) {
+// holdersAfter returns the holders of a finished write whose level guarantees least; stored is false if it wrote nothing.
+func holdersAfter(c *cluster.Call, least Holders) (held Holders, stored bool) {
 	if c.Err == nil {
 		return least, true
 	}
 	timeout, timedOut := errors.AsType[*cluster.TimeoutError](c.Err)
 	switch {
 	case c.Linear() && cluster.Transient(c.Err):
-		return 0, false // its client has got UNAVAILABLE
-	case timedOut && least > 0:
-		return timeout.Acks.Have, true
+		return Holders{}, false // its client has got UNAVAILABLE
+	case timedOut && least.Count() > 0:
+		return anywhere(timeout.Acks.Have), true
 	}
 	return least, timedOut
 }
@@ -83,7 +121,7 @@ func acksAfter(c *cluster.Call, least int) (acks int, stored bool) {
 // its slots count.
 func (x *Executor) logTwoPhase(c *cluster.Call) {
 	changed := c.Multi.Written
-	if _, stored := acksAfter(c, 0); !c.Write || !stored {
+	if _, stored := holdersAfter(c, Holders{}); !c.Write || !stored {
 		return
 	}
 	bySlot := make(map[object.Slot][]object.KeyRef, len(changed))
@@ -114,7 +152,7 @@ func (x *Executor) logTwoPhase(c *cluster.Call) {
 		if c.Err != nil {
 			least = 0 // the acks of a timeout are those of one partition
 		}
-		x.writes.add(slot, keys, least)
+		x.writes.add(slot, keys, anywhere(least), false)
 	}
 	switch m := c.Multi; { // a slot without changes may store the decision
 	case m.Keys != nil: // a home has run the transaction, and its slot is not known here
@@ -124,35 +162,52 @@ func (x *Executor) logTwoPhase(c *cluster.Call) {
 	}
 }
 
-// begin is called before add, with Options.Now before the write.
+// begin is called before a write is added to the list and to the partitions, with Options.Now before the write.
 func (w *writeLog) begin(now int64) {
-	if len(w.last) == 0 || w.waited {
-		w.since = now
+	switch {
+	case !w.partitions.open:
+		w.since, w.acked, w.earlier = now, math.MaxInt, anywhere(math.MaxInt)
+	case w.waited:
+		w.earlier = w.earlier.and(w.holders())
+	}
+	if w.waited {
+		w.last, w.next, w.overflowed, w.waited = w.last[:0], 0, false, false
 	}
 }
 
-// add records a write. It replaces an earlier write of the same keys, since replicas that hold the later write also hold the
-// earlier one.
-func (w *writeLog) add(slot object.Slot, keys []object.KeyRef, acks int) {
-	if w.waited {
-		w.last, w.next, w.waited = w.last[:0], 0, false
-	}
+// add records a write, together with an earlier write of the same keys. replaces says that the earlier write is no longer needed.
+func (w *writeLog) add(slot object.Slot, keys []object.KeyRef, held Holders, replaces bool) {
+	w.acked = min(w.acked, held.Count())
 	at := w.index(slot, keys)
 	switch {
+	case at >= 0 && replaces:
 	case at >= 0:
+		held = held.and(w.last[at].held)
 	case len(w.last) < waitWrites:
 		at = len(w.last)
 		w.last = append(w.last, loggedWrite{})
 	default:
 		at = w.next
 		w.next = (w.next + 1) % waitWrites
-		if old := &w.last[at]; !w.overflowed || old.acks < w.floor {
-			w.floor = old.acks
+		if !w.overflowed {
+			w.floor, w.overflowed = anywhere(math.MaxInt), true
 		}
-		w.overflowed = true
+		w.floor = w.floor.and(w.last[at].held)
 	}
 	w.slots[at] = slot
-	w.last[at].set(keys, acks)
+	w.last[at].set(keys, held)
+}
+
+// holders returns what holds for each write of the list.
+func (w *writeLog) holders() Holders {
+	h := anywhere(math.MaxInt)
+	if w.overflowed {
+		h = w.floor
+	}
+	for i := range w.last {
+		h = h.and(w.last[i].held)
+	}
+	return h
 }
 
 // index returns the place of a write of the same keys; -1 if there is none.
@@ -169,8 +224,8 @@ func (w *loggedWrite) of(keys []object.KeyRef) bool {
 	return len(keys) > 0 && slices.EqualFunc(keys, w.keys, func(a, b object.KeyRef) bool { return a.DB == b.DB && bytes.Equal(a.Name, b.Name) })
 }
 
-func (w *loggedWrite) set(keys []object.KeyRef, acks int) {
-	w.acks, w.keys, w.name = acks, w.keys[:0], w.name[:0]
+func (w *loggedWrite) set(keys []object.KeyRef, held Holders) {
+	w.held, w.keys, w.name = held, w.keys[:0], w.name[:0]
 	size := 0
 	for i := range keys {
 		size += len(keys[i].Name)
@@ -186,8 +241,11 @@ func (w *loggedWrite) set(keys []object.KeyRef, acks int) {
 	}
 }
 
-// FirstWrite returns Options.Now before the first write that CountReplicas covers. ok is false if the connection has not written in a cluster.
+// FirstWrite returns Options.Now before the first write that UnsyncedHolders covers. ok is false if the connection has not written in a cluster.
 func (x *Executor) FirstWrite() (at int64, ok bool) { return x.writes.since, len(x.writes.last) > 0 }
+
+// Acknowledged returns the fewest replicas that have acknowledged one of the writes since FirstWrite.
+func (x *Executor) Acknowledged() int { return x.writes.acked }
 
 // ForgetWrites empties the log of writes, for RESET.
 func (x *Executor) ForgetWrites() { x.writes = writeLog{} }
@@ -199,31 +257,38 @@ func (x *Executor) CountReplicas(want, timeoutMs int64) int {
 	if len(w.last) == 0 {
 		return 0
 	}
-	x.confirm(want, timeoutMs)
-	acks := math.MaxInt
-	for i := range w.last {
-		acks = min(acks, w.last[i].acks)
-	}
-	if w.overflowed {
-		acks = min(acks, w.floor)
-	}
-	w.overflowed, w.waited = false, true
-	return acks
+	x.confirm(want, timeoutMs, false)
+	w.waited = true
+	return w.holders().Count()
 }
 
-// confirm reads the keys of each write that has too few acks, at a level that must include a replica with the write. Such a read succeeds
-// only once that many replicas have the value that it returns.
-func (x *Executor) confirm(want, timeoutMs int64) {
+// UnsyncedHolders is CountReplicas for the writes since the last TakeWritten. Each of the holders has sent a message since FirstWrite.
+func (x *Executor) UnsyncedHolders(want, timeoutMs int64) Holders {
+	x.CountReplicas(want, timeoutMs)
+	return x.writes.holders().and(x.writes.earlier)
+}
+
+// Recount is UnsyncedHolders for holders that send a message during the call, and so are still up. It is zero if they cannot be found out.
+func (x *Executor) Recount(want, timeoutMs int64) Holders {
+	if w := &x.writes; w.overflowed || w.earlier.Count() != math.MaxInt {
+		return Holders{}
+	}
+	return anywhere(x.confirm(want, timeoutMs, true))
+}
+
+// confirm reads the keys of each write that has too few holders, or of all writes, at a level that must include a replica with the write.
+// Such a read succeeds only once that many replicas have the value that it returns. confirm returns the fewest replicas of any write's read.
+func (x *Executor) confirm(want, timeoutMs int64, all bool) (fewest int) {
 	var deadline cluster.Time
 	if timeoutMs > 0 {
 		deadline = x.shared.opt.Node.Time() + cluster.Time(min(timeoutMs, math.MaxInt32))*cluster.Time(time.Millisecond)
 	}
 	var reads [waitWrites]*Step
 	for i := range x.writes.last {
-		w := &x.writes.last[i]
-		replicas := int(x.Topology.Place(x.writes.slots[i]).Replicas)
-		need := max(int(min(want, int64(replicas))), replicas-w.acks+1)
-		if want <= int64(w.acks) || w.acks >= replicas || need > replicas || len(w.keys) == 0 {
+		w, place := &x.writes.last[i], x.Topology.Place(x.writes.slots[i])
+		have, goal := w.held.Count(), int(min(want, int64(place.Alive)))
+		need := max(goal, int(place.Replicas)-have+1)
+		if goal <= have && !all || need > int(place.Alive) || len(w.keys) == 0 {
 			continue
 		}
 		reads[i] = new(Step)
@@ -232,9 +297,16 @@ func (x *Executor) confirm(want, timeoutMs int64) {
 		x.StartRead(reads[i], command.NewWatch(w.keys), consistency.Levels{Read: level, Write: level})
 	}
 	x.Settle()
-	for i, t := range reads {
+	fewest = math.MaxInt
+	for i, t := range reads[:len(x.writes.last)] {
+		n := 0
 		if t != nil && t.call.Err == nil && !t.Reply.IsError() {
-			x.writes.last[i].acks = int(t.call.ReadLevel.Level)
+			n = int(t.call.ReadLevel.Level)
 		}
+		if w := &x.writes.last[i]; n > w.held.Count() {
+			w.held = anywhere(n)
+		}
+		fewest = min(fewest, n)
 	}
+	return fewest
 }

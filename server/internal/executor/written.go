@@ -1,6 +1,8 @@
 package executor
 
 import (
+	"math"
+
 	"github.com/rondokv/rondo/engine/object"
 	"github.com/rondokv/rondo/server/topology"
 )
@@ -25,15 +27,21 @@ func (w *writtenPartitions) add(t *topology.Topology, slot object.Slot) {
 // addAnyMember records that the last added write may depend on a node that is no replica of its partition.
 func (w *writtenPartitions) addAnyMember() { w.epoch = 0 }
 
-// LogFlush records that the connection may have written every partition.
-func (x *Executor) LogFlush() {
+// LogFlush records a flush at the connection's level, which may have written every partition.
+func (x *Executor) LogFlush(succeeded bool) {
 	if x.Topology.Standalone() {
 		return
 	}
-	w := &x.writes.partitions
+	x.writes.begin(x.Since)
+	w, held := &x.writes.partitions, anywhere(0)
+	if succeeded {
+		held.All = math.MaxInt
+	}
 	for slot := 0; slot < object.SlotCount; slot += w.width {
 		w.add(x.Topology, object.Slot(slot))
+		held = held.and(holdersAt(x.Topology, x.Levels.Current().Write, object.Slot(slot)))
 	}
+	x.writes.add(0, nil, held, false)
 }
 
 // TakeWritten returns one slot of each partition that the connection has written since the last call, and the epoch before these writes.
