@@ -7,7 +7,7 @@ import (
 )
 
 // Waiter is a client of this node that waits until one of some keys has an element for it. The keys may be in any slots. Its methods are for one
-// goroutine.
+// goroutine at a time.
 //
 // For each key it has a seat in the queue of that key's primary, which wakes the longest waiter when the key is written. That is only a hint: the
 // waiter runs its pop again, and wakes the next waiter when it leaves. No element is ever handed to a waiter, whose client may be gone.
@@ -21,7 +21,8 @@ import (
 //	   |<---------------- Answer wait --|   its turn
 //	   | Ask wait --------------------->|
 //	   | Forward BLPOP ---------------->|
-//	   | Ask end ---------------------->|   out of the queue; the next waiter is woken
+//	   | the reply to the client        |
+//	   | Ask end ---------------------->|   out of the queue; the next waiter is woken, or the RPUSH is confirmed
 type Waiter struct {
 	seats []waitlist.Seat
 	woken chan struct{} // holds one wake

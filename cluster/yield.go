@@ -12,7 +12,7 @@ import (
 // blockedClients is the part of a node that lets blocked clients go before later commands.
 //
 // A standalone node does that by itself, for each Call with Earlier. In a cluster the caller uses Awaited, AwaitedUnnamed and Yield
-// before a pop.
+// before a pop. On any node the caller uses AwaitServed before it confirms a push.
 type blockedClients struct {
 	queues    *waitlist.Queues
 	keySecret object.Secret
@@ -37,6 +37,28 @@ func (b *blockedClients) Yield(keys []object.KeyRef, what turn.For, slot func(ke
 		queues[i] = b.queueOf(k, what, slot(k))
 	}
 	b.queues.Yield(queues)
+}
+
+// AnyTurn reports whether a waiter for any key of this node was woken, and has not finished its try. It takes no lock.
+func (b *blockedClients) AnyTurn() bool { return b.queues.AnyTurn() }
+
+// Push is a finished write that may have added elements to a key.
+type Push struct {
+	Key      object.KeyRef
+	Slot     object.Slot
+	Local    bool // it ran at LOCAL_ONE or LOCAL_QUORUM
+	TwoPhase bool // it ran as a transaction over several slots
+}
+
+// AwaitServed returns when the clients that some pushes have woken have their replies. It gives up on a slow client after 250 ms.
+// REQUIRES: the caller is not one of these clients.
+func (b *blockedClients) AwaitServed(pushes []Push) {
+	keys := make([]waitlist.Pushed, len(pushes))
+	for i, p := range pushes {
+		row := object.AppendRowKey(nil, b.keySecret, p.Slot, p.Key, nil)
+		keys[i] = waitlist.Pushed{Key: waitlist.Key{Slot: p.Slot, Queue: string(row), Local: p.Local}, Wake: p.TwoPhase}
+	}
+	b.queues.AwaitServed(keys)
 }
 
 func (b *blockedClients) queueOf(key object.KeyRef, what turn.For, slot object.Slot) waitlist.Key {

@@ -24,7 +24,7 @@ type blocking struct {
 }
 
 // blockingPop is BLPOP or one of its variants. It runs as an ordinary pop. If that finds nothing it waits for its turn at one of the keys,
-// and pops from that key, until its time is up. Nothing else is kept anywhere, so a client that goes takes nothing with it.
+// and pops from that key, until its time is up. If its client goes during that pop, the element is given back.
 //
 // In a cluster and below LINEAR, keys of several slots are popped one at a time from the start, in the order of the arguments. A move between two
 // slots is a spanning transaction, which begins only if the source exists.
@@ -38,6 +38,8 @@ type blockingPop struct {
 const (
 	// refreshEvery is how often a waiting command refreshes its places, and so how soon it notices that its client has gone.
 	refreshEvery = time.Second
+	// slowReply is how long a client that does not read its reply keeps its turn.
+	slowReply = 100 * time.Millisecond
 	// maxWait is from where on a timeout is none.
 	maxWait = 100 * 365 * 24 * time.Hour
 )
@@ -56,15 +58,21 @@ func (s *session) runWaiting(e *entry, args [][]byte) {
 		}
 	}
 	s.answer()
+	s.lastCmd.Store(e.cmd)
 	b := blocking{s: s, t: s.pipe.push(e, args, s.db), e: e, args: args}
 	b.t.silent = s.nextSilent()
 	serve(b)
-	if b.t.e != nil { // else it was redirected
-		b.t.e, b.t.Args = e, args
-	}
-	s.turn()
-	s.answer()
+	b.answer()
 	s.refreshLogin()
+}
+
+// answer encodes the step's reply, unless that is done already.
+func (b *blocking) answer() {
+	if b.t.e != nil { // else it was redirected or answered
+		b.t.e, b.t.Args = b.e, b.args
+	}
+	b.s.turn()
+	b.s.answer()
 }
 
 // servePop gives the step of a pop its reply.
@@ -73,7 +81,9 @@ func servePop(b blocking) {
 		what := turn.For{Type: pop.awaited.Type, Local: b.s.exec.Local(pop.awaited.Keys, true)}
 		waiter := b.s.srv.node.Wait(pop.awaited.Keys, what, b.s.srv.opt.Layout.Slot)
 		defer waiter.End()
-		pop.wait(waiter, pop.retry)
+		if tried := pop.wait(waiter, pop.retry); tried {
+			pop.deliver(pop.undoPop)
+		}
 	}
 }
 
@@ -110,7 +120,8 @@ func indexes(n int) []int {
 }
 
 // wait calls try with the indexes of the keys at which it is the command's turn, until try reports that the step has its reply, or the time is up.
-func (b *blocking) wait(waiter *cluster.Waiter, try func(due []int) bool) {
+// It reports whether the reply is that of a try.
+func (b *blocking) wait(waiter *cluster.Waiter, try func(due []int) bool) (tried bool) {
 	s := b.s
 	s.out.flush()
 	var expired <-chan time.Time                                             // never
@@ -133,10 +144,10 @@ func (b *blocking) wait(waiter *cluster.Waiter, try func(due []int) bool) {
 		s.exec.Topology = s.srv.topology()
 		if bad := s.recheckRights(b.e, b.args); bad != "" {
 			b.t.Override(bad.Value())
-			return
+			return false
 		}
 		if paused, _ := s.srv.pause.state(s.srv.nanos(), b.e.write); paused <= 0 && try(due) {
-			return
+			return true
 		}
 		b.t.Override(resp.NilArray())
 		b.waiter.Rest()
@@ -148,12 +159,12 @@ func (b *blocking) wait(waiter *cluster.Waiter, try func(due []int) bool) {
 		case <-refresh.C:
 			b.waiter.Refresh()
 		case <-expired:
-			return
+			return false
 		case fail := <-unblock:
 			if fail {
 				b.t.Override(errUnblocked.Value())
 			}
-			return
+			return false
 		case <-s.srv.closed:
 		case <-s.conn.Done():
 		}
@@ -163,9 +174,27 @@ func (b *blocking) wait(waiter *cluster.Waiter, try func(due []int) bool) {
 		s.out.checkClient()
 		if s.out.closing || s.out.gone { // even with replies off, a pop would take an element that nobody gets
 			s.out.abort() // the commands behind it must not run without it
-			return
+			return false
 		}
 	}
+}
+
+// deliver writes the reply of a command that has waited, or gives back what it has taken if the client has gone meanwhile. The turn ends only
+// then. So the push is confirmed after the reply, and the next waiter finds an element that was given back in its old place.
+func (b *blocking) deliver(undos func(reply resp.Value) []undo) {
+	s := b.s
+	s.exec.InTurn = true
+	defer func() { s.exec.InTurn = false }()
+	if s.out.checkClient(); s.out.broken {
+		s.out.abort()
+		b.giveBack(undos)
+		return
+	}
+	end := sync.OnceFunc(b.waiter.End)
+	defer end()
+	defer time.AfterFunc(slowReply, end).Stop()
+	b.answer()
+	s.out.flush()
 }
 
 // retry is a try of a pop that waits. At LINEAR it runs the whole command, since an earlier key than the due one may have an element by now.

@@ -77,6 +77,7 @@ func (s *session) heldBack(e *entry, args [][]byte) (run bool) {
 		}
 		s.answer()
 		s.out.flush()
+		s.lastCmd.Store(e.cmd)
 		if !s.block(time.Duration(wait), changed) || s.out.gone && s.dropIfAbandoned(e, args) {
 			return false
 		}

@@ -69,6 +69,7 @@ func (s *session) answer() {
 	}
 	steps := p.steps[:p.used]
 	s.exec.Settle()
+	s.exec.ServeWaiters()
 	s.exec.Throttle()
 	now := s.srv.nanos()
 	size := int64(p.held + s.exec.ReplyBytes())

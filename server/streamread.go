@@ -64,8 +64,11 @@ func (b *blockingRead) serve() {
 	what := turn.For{Type: object.TypeStream, Grouped: b.read.Grouped, Group: string(b.read.Group), Local: s.exec.Local(keys, b.e.write)}
 	waiter := s.srv.node.Wait(keys, what, s.srv.opt.Layout.Slot)
 	defer waiter.End()
-	if !b.wide || !b.firstWide(waiter) {
-		b.wait(waiter, b.retry)
+	if b.wide && b.firstWide(waiter) {
+		return
+	}
+	if tried := b.wait(waiter, b.retry); tried {
+		b.deliver(b.undoRead)
 	}
 }
 

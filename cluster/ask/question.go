@@ -115,6 +115,8 @@ const (
 	WaitYield Question = nested | 121
 	// WaitRest: the ID u64 of a Wait whose waiter was woken and has found nothing. It gets no answer.
 	WaitRest Question = nested | 122
+	// WaitServed: wake u8 | row key -> nothing, once the woken waiters of the key have their replies. An older node answers at once.
+	WaitServed Question = nested | 123
 	// Uses: u64*, the uses of keys that package evict defines. It gets no answer.
 	Uses Question = nested | 124
 	// Catalog: a message of package catalog -> its answer, which is never empty

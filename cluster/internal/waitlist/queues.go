@@ -97,6 +97,7 @@ func New(v *view.View, asks *ask.Exchange) *Queues {
 	asks.HandleInline(ask.WaitEnd, q.endWait)
 	asks.HandleInline(ask.WaitKey, func(from object.NodeID, _ wire.Header, body []byte) { q.awaited.hear(body, v.Near(from)) })
 	asks.HandleInline(ask.WaitYield, q.takeYield)
+	asks.HandleInline(ask.WaitServed, q.takeServed)
 	asks.HandleInline(ask.WaitRest, q.takeRest)
 	return q
 }

@@ -154,18 +154,59 @@ func (q *Queues) TurnAt(keyHash uint64) <-chan struct{} {
 
 // Yield returns when the waiters of some queues have taken the elements that are there for them, or after Patience.
 func (q *Queues) Yield(keys []Key) {
-	done := make(chan struct{}, len(keys))
-	release := func() { done <- struct{}{} }
+	requests := make([]request, len(keys))
+	for i, k := range keys {
+		requests[i] = request{q.keeper(k), k.Queue}
+	}
+	q.await(ask.WaitYield, requests, q.serve)
+}
+
+// Pushed is a key that may have got elements. Its Queue is the row key, and stands for all queues of the key.
+type Pushed struct {
+	Key
+	// Wake says that the primary may not have stored the rows yet, so that no waiter was woken.
+	Wake bool
+}
+
+// AwaitServed returns when the woken waiters of some keys have ended their turns, or after Patience. A push at a local level waits for no other
+// datacenter.
+func (q *Queues) AwaitServed(keys []Pushed) {
+	var requests []request
 	for _, k := range keys {
-		switch primary := q.keeper(k); primary {
+		if hash, _ := hashOf(k.Queue); k.Local && q.awaited.elsewhere(hash) {
+			continue
+		}
+		r := request{q.keeper(k.Key), "\x00" + k.Queue}
+		if k.Wake {
+			r.body = "\x01" + k.Queue
+		}
+		if !slices.Contains(requests, r) {
+			requests = append(requests, r)
+		}
+	}
+	q.await(ask.WaitServed, requests, q.served)
+}
+
+// request is the body of a question to the node that has a key's queues.
+type request struct {
+	to   object.NodeID // 0: there is none
+	body string
+}
+
+// await returns when all requests are answered, or after Patience. here handles those for this node.
+func (q *Queues) await(question ask.Question, requests []request, here func(body string, release func())) {
+	done := make(chan struct{}, len(requests))
+	release := func() { done <- struct{}{} }
+	for _, r := range requests {
+		switch r.to {
 		case 0:
 			release()
 		case q.view.ID:
-			q.serve(k.Queue, release)
+			here(r.body, release)
 		default:
 			id := q.asks.Expect(0, func(*wire.Answer) { release() })
 			defer q.asks.Forget(id)
-			sent := q.asks.Send(primary, id, ask.WaitYield, []byte(k.Queue), Patience)
+			sent := q.asks.Send(r.to, id, question, []byte(r.body), Patience)
 			if !sent {
 				release()
 			}
@@ -173,13 +214,46 @@ func (q *Queues) Yield(keys []Key) {
 	}
 	timer := time.NewTimer(Patience)
 	defer timer.Stop()
-	for range keys {
+	for range requests {
 		select {
 		case <-done:
 		case <-timer.C:
 			return
 		}
 	}
+}
+
+// served calls release, which must not block, when the open turns of a key have ended. body is that of ask.WaitServed.
+func (q *Queues) served(body string, release func()) {
+	wake, rowKey := body[0] == 1, body[1:]
+	hash, _ := hashOf(rowKey)
+	q.change(func(all *turn.Queues) {
+		if wake {
+			all.Written([]byte(rowKey))
+		}
+		left := 1
+		ended := func() { // always with the mutex held
+			if left--; left == 0 {
+				release()
+			}
+		}
+		for _, t := range q.open.byHash[hash] {
+			if !t.stalled() {
+				left++
+				t.hold(ended)
+			}
+		}
+		ended()
+	})
+}
+
+// takeServed handles ask.WaitServed.
+func (q *Queues) takeServed(from object.NodeID, h wire.Header, body []byte) {
+	if len(body) == 0 {
+		q.asks.Reply(from, h, wire.StatusError, nil)
+		return
+	}
+	q.served(string(body), func() { q.asks.Reply(from, h, wire.StatusOK, nil) })
 }
 
 // serve gives the waiters of a queue a turn, and then calls release, which must not block. It wakes the first waiter even without a write,

@@ -9,6 +9,7 @@
 //	Watch        WATCH ────────────────┘          StartRead: SCAN, SYNC, WAIT ────┘
 //
 //	Settle       Node.Finish, once for all steps that were started
+//	ServeWaiters waits until the blocked clients that the steps have woken have their replies
 //	Complete     turns the result of a step into its reply
 //
 // In a cluster, the sequencer queues writes, and the reads that may share their stage, until another read arrives or Settle is called. It

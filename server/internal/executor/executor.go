@@ -137,6 +137,7 @@ type Executor struct {
 	pipeline pipelineState
 	groups   groupList
 	writes   writeLog
+	pushes   []cluster.Push // see ServeWaiters
 }
 
 const (
@@ -260,7 +261,7 @@ func (x *Executor) mustWait(at Location, next *Step) bool {
 // fill sets the fields that every call needs.
 func (x *Executor) fill(t *Step, op command.Op, slot object.Slot, levels consistency.Levels) {
 	t.op, t.events, t.watches, t.client = op, x.shared.opt.Events, &x.shared.watches, x.client
-	if x.Silent {
+	if x.Silent || x.InTurn { // only a pop whose outcome is known can be given back
 		t.client = nil
 	}
 	t.level = counter.LevelIndex(levelOf(levels, t.write))
@@ -317,6 +318,7 @@ func (x *Executor) finish() {
 	x.pass.leave(x.calls)
 	x.presentFor = 0 // the wait may have been long
 	x.logWrites(x.calls)
+	x.notePushes(x.calls)
 	x.countExpiries(x.calls)
 	x.sequencer().finished(x.calls)
 	clear(x.calls)

@@ -134,3 +134,16 @@ func BenchmarkStep(b *testing.B) {
 		s.Reset()
 	}
 }
+
+// The node finds out the outcome of a blocked client's pop even if the client has gone, so that the element can be given back.
+func TestPopInTurnIsNotAbandoned(t *testing.T) {
+	for _, inTurn := range []bool{false, true} {
+		x, step := newExecutor(new(fakeNode)), new(Step)
+		x.client, x.InTurn = fakeClient{}, inTurn
+		x.start(step, okOp{}, Location{})
+		x.Settle()
+		if step.Abandoned() == inTurn {
+			t.Errorf("in turn: %v, abandoned: %v", inTurn, step.Abandoned())
+		}
+	}
+}

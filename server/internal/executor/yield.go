@@ -1,6 +1,7 @@
 package executor
 
 import (
+	"bytes"
 	"slices"
 
 	"github.com/rondokv/rondo/cluster"
@@ -12,6 +13,8 @@ import (
 // blockedClients is a Node that knows which keys clients wait for. See cluster.Node for the contract of each method.
 type blockedClients interface {
 	AnyAwaited() bool
+	AnyTurn() bool
+	AwaitServed(pushes []cluster.Push)
 	Awaited(name []byte) bool
 	AwaitedUnnamed(slot object.Slot) bool
 	Yield(keys []object.KeyRef, what turn.For, slot func(key object.KeyRef) object.Slot)
@@ -68,4 +71,69 @@ func (g *Group) waitersComeBetween(next *command.Invocation, op command.Op) bool
 	}
 	popped := command.TakenBy(&g.body.commands[n-1], g.ops[n-1]).Keys != nil
 	return !popped && slices.ContainsFunc(command.TakenBy(next, op).Keys, g.x.shared.awaited)
+}
+
+// ServeWaiters returns when the blocked clients that the settled steps have woken have their replies. Call it before the steps are answered.
+func (x *Executor) ServeWaiters() {
+	if x.pushes == nil {
+		return
+	}
+	if !x.InTurn { // two blocked moves could wait for each other
+		x.shared.blocked.AwaitServed(x.pushes)
+	}
+	x.pushes = nil
+}
+
+// notePushes records the awaited keys to which finished calls may have added elements.
+func (x *Executor) notePushes(calls []*cluster.Call) {
+	b := x.shared.blocked
+	if b == nil || x.InTurn || !b.AnyAwaited() || x.Topology.Standalone() && !b.AnyTurn() {
+		return
+	}
+	for _, c := range calls {
+		t, ok := c.Op.(*Step)
+		if !ok || !c.Write || c.Err != nil {
+			continue
+		}
+		for _, key := range t.pushedKeys() {
+			if !b.Awaited(key.Name) {
+				continue
+			}
+			p := cluster.Push{Key: key, Slot: x.shared.slotOf(key), Local: c.WriteLevel.Level.Local(), TwoPhase: t.Partitions() > 0}
+			if !p.TwoPhase || slices.Contains(c.Multi.Written, p.Slot) {
+				p.Key.Name = bytes.Clone(key.Name) // the step may be used again before ServeWaiters
+				x.pushes = append(x.pushes, p)
+			}
+		}
+	}
+}
+
+// pushedKeys returns the keys to which a finished write may have added elements.
+func (t *Step) pushedKeys() []object.KeyRef {
+	keys := t.op.Reads().Keys
+	if m := t.call.Multi; m != nil && m.Keys != nil {
+		keys = m.Keys
+	}
+	switch {
+	case ProgramOf(t.op) != nil:
+	case t.body != nil:
+		if !slices.ContainsFunc(t.commands(), func(c command.Invocation) bool { return pushes(c.Name) }) {
+			return nil
+		}
+	case t.Command == nil || !pushes(t.Command.Facts.Name):
+		return nil
+	case command.TakenBy(new(t.forwarded()), t.op).Moves:
+		return t.op.Reads().Keys[1:]
+	}
+	return keys
+}
+
+// pushes reports whether a command can give a key an element that a client waits for.
+func pushes(name string) bool {
+	switch name {
+	case "lpush", "rpush", "lmove", "rpoplpush", "blmove", "brpoplpush", "xadd", "sort", "rename", "renamenx", "move", "copy", "restore",
+		"zadd", "zincrby", "zunionstore", "zinterstore", "zdiffstore", "zrangestore", "geoadd", "geosearchstore":
+		return true
+	}
+	return false
 }

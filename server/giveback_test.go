@@ -1,0 +1,228 @@
+package server
+
+import (
+	"crypto/tls"
+	"runtime"
+	"strings"
+	"sync/atomic"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/rondokv/rondo/cluster"
+	"github.com/rondokv/rondo/cluster/evict"
+	"github.com/rondokv/rondo/resp"
+	"github.com/rondokv/rondo/server/conn"
+	"github.com/rondokv/rondo/server/internal/executor"
+)
+
+// takeHook holds a function that runs once, when the next blocking command has taken something and has not replied yet.
+type takeHook struct{ atomic.Pointer[func()] }
+
+func (h *takeHook) set(fn func())      { h.Store(&fn) }
+func (h *takeHook) install(o *Options) { o.Node = takingNode{o.Node.(*cluster.Node), h} }
+
+type takingNode struct {
+	*cluster.Node
+	hook *takeHook
+}
+
+func (n takingNode) Finish(calls []*cluster.Call) {
+	n.Node.Finish(calls)
+	for _, c := range calls {
+		t, ok := c.Op.(*executor.Step)
+		if ok && t.Command != nil && t.Command.Facts.Is(resp.Blocking) && c.Err == nil && !t.Reply.IsNil() {
+			if fn := n.hook.Swap(nil); fn != nil {
+				(*fn)()
+			}
+		}
+	}
+}
+
+// onEachSide runs a test with a worker and a producer, on a standalone node and at different nodes of a cluster.
+func onEachSide(t *testing.T, test func(t *testing.T, h *takeHook, worker, producer func() *client)) {
+	for name, nodes := range map[string][3]int{"standalone": {1, 0, 0}, "one node": {4, 0, 0}, "two nodes": {4, 1, 2}, "other two": {4, 3, 1}} {
+		runVirtual(t, name, func(t *testing.T) {
+			h := new(takeHook)
+			w := newTown(t, nodes[0], min(nodes[0], 3), h.install).settled()
+			dial := func(node int) func() *client {
+				return func() *client {
+					c := w.dial(node)
+					c.want("OK", "SELECT", "3")
+					return c
+				}
+			}
+			test(t, h, dial(nodes[1]), dial(nodes[2]))
+		})
+	}
+}
+
+func TestPushIsConfirmedAfterTheWaitersReply(t *testing.T) {
+	onEachSide(t, func(t *testing.T, h *takeHook, worker, producer func() *client) {
+		w, p := worker(), producer()
+		p.want("OK", "XGROUP", "CREATE", "s", "g", "$", "MKSTREAM")
+		for _, x := range []struct{ wait, push string }{
+			{"BLPOP l 0", "RPUSH l a"},
+			{"BRPOP none l 0", "SET k v; LPUSH l a; LPUSH other a; GET k"},
+			{"BLMPOP 0 1 l LEFT COUNT 5", "RPUSH l a; RPUSH l b"},
+			{"BLMOVE l m LEFT LEFT 0", "MULTI; RPUSH l a; SET k v; EXEC"},
+			{"BLPOP l 0", "MULTI; RPUSH l a; EXPIRE l 100; EXEC"},
+			{"BRPOPLPUSH l m 0", "EVAL redis.call('rpush',KEYS[1],'a') 1 l"},
+			{"BLPOP l 0", "RPUSH n a; LMOVE n l LEFT LEFT"},
+			{"BLPOP l 0", "RPUSH n a; RENAME n l"},
+			{"BZPOPMIN z 0", "ZADD z 1 a"},
+			{"XREADGROUP GROUP g c BLOCK 0 STREAMS s >", "XADD s * f a"},
+		} {
+			p.pipelined("DEL l")
+			w.sendAll(x.wait)
+			synctest.Wait()
+			h.set(func() { time.Sleep(20 * time.Millisecond) })
+			began := time.Now()
+			p.pipelined(x.push)
+			confirmed := time.Now()
+			got, err := w.read()
+			if late := time.Since(confirmed); late > 0 || err != nil || !strings.Contains(show(got), `"a"`) {
+				t.Errorf("%s | %s: the worker got %s, %v, %v after the producer", x.wait, x.push, show(got), err, late)
+			}
+			if took := confirmed.Sub(began); took > 100*time.Millisecond { // in virtual time
+				t.Errorf("%s | %s: a timer has ended the wait, after %v", x.wait, x.push, took)
+			}
+		}
+	})
+}
+
+// The worker's connection ends after its command has taken something, and before the reply.
+func TestGiveBack(t *testing.T) {
+	const (
+		fill    = "RPUSH l a b c"
+		scores  = "ZADD z -inf a 0.1 b 3 c"
+		entries = "XGROUP CREATE s g 0 MKSTREAM; XADD s 1-1 f v; XREADGROUP GROUP g old STREAMS s >"
+		add     = "MULTI; XADD s 2-1 f v; XADD s 3-1 f v; EXEC"
+		pending = "XPENDING s g; XREADGROUP GROUP g next STREAMS s >"
+		abc     = `["a" "b" "c"]`
+		unread  = `[:1 "1-1" "1-1" [["old" "1"]]]; [["s" [["2-1" ["f" "v"]] ["3-1" ["f" "v"]]]]]`
+		group   = "XREADGROUP GROUP g c BLOCK 0 "
+	)
+	onEachSide(t, func(t *testing.T, h *takeHook, worker, producer func() *client) {
+		p, killer := producer(), worker()
+		for _, x := range []struct{ before, wait, push, meanwhile, look, want string }{
+			{wait: "BLPOP l 0", push: fill, look: "LRANGE l 0 -1", want: abc},
+			{wait: "BRPOP none l 0", push: fill, look: "LRANGE l 0 -1", want: abc},
+			{wait: "BLMPOP 0 2 none l LEFT COUNT 2", push: fill, look: "LRANGE l 0 -1", want: abc},
+			{wait: "BLMPOP 0 1 l RIGHT COUNT 9", push: fill, look: "LRANGE l 0 -1", want: abc},
+			{wait: "BLMOVE l l LEFT RIGHT 0", push: fill, look: "LRANGE l 0 -1", want: abc},
+			{before: "RPUSH m a x", wait: "BLMOVE l m LEFT RIGHT 0", push: fill, look: "LRANGE l 0 -1; LRANGE m 0 -1", want: abc + `; ["a" "x"]`},
+			{before: "RPUSH m x c", wait: "BRPOPLPUSH l m 0", push: fill, look: "LRANGE l 0 -1; LRANGE m 0 -1", want: abc + `; ["x" "c"]`},
+			{wait: "BLMOVE l m LEFT LEFT 0", push: fill, meanwhile: "LPOP m", look: "LRANGE l 0 -1", want: `["b" "c"]`},
+			{wait: "BZPOPMIN z 0", push: scores, look: "ZRANGE z 0 -1 WITHSCORES", want: `["a" "-inf" "b" "0.1" "c" "3"]`},
+			{wait: "BZMPOP 0 1 z MAX COUNT 2", push: scores, look: "ZRANGE z 0 -1 WITHSCORES", want: `["a" "-inf" "b" "0.1" "c" "3"]`},
+			{wait: "BZPOPMAX z 0", push: scores, meanwhile: "ZADD z 7 c", look: "ZSCORE z c", want: `"7"`},
+			{before: entries, wait: group + "STREAMS s >", push: add, look: pending, want: unread},
+			{before: entries, wait: group + "NOACK STREAMS s >", push: add, look: pending, want: unread},
+			{before: entries + "; XGROUP CREATE t g 0 MKSTREAM", wait: group + "STREAMS t s > >", push: add, look: pending, want: unread},
+			{before: "XGROUP CREATE s g 0 MKSTREAM", wait: group + "STREAMS s >", push: add, look: "XINFO GROUPS s", want: `"pending" :0 "last-delivered-id" "0-0" "entries-read" :0 "lag" :2]]`},
+			{before: entries, wait: group + "STREAMS s >", push: add, meanwhile: "XREADGROUP GROUP g c COUNT 1 STREAMS s 0", look: pending, want: `["c" "2"] ["old" "1"]]]; nilarray`},
+			{before: entries, wait: group + "STREAMS s >", push: add, meanwhile: "XCLAIM s g other 0 2-1 JUSTID", look: pending, want: `["other" "1"]]]; nilarray`},
+			{before: entries, wait: group + "COUNT 1 STREAMS s >", push: add, meanwhile: "XREADGROUP GROUP g old STREAMS s >", look: pending, want: `["c" "1"] ["old" "2"]]]; nilarray`},
+			{before: entries, wait: "XREAD BLOCK 0 STREAMS s $", push: add, look: pending, want: unread},
+		} {
+			p.pipelined("DEL l m z s t")
+			if x.before != "" {
+				p.pipelined(x.before)
+			}
+			w := worker()
+			id := show(w.do("CLIENT", "ID"))[1:]
+			w.sendAll(x.wait)
+			synctest.Wait()
+			h.set(func() {
+				killer.pipelined("CLIENT KILL ID " + id)
+				if x.meanwhile != "" {
+					killer.pipelined(x.meanwhile)
+				}
+			})
+			p.pipelined(x.push)
+			w.wantEnd()
+			if x.meanwhile != "" { // that command has waited for the worker's turn, and so has outlasted the producer's patience
+				<-time.After(time.Second)
+			}
+			if got := p.pipelined(x.look); !strings.HasSuffix(got, x.want) {
+				t.Errorf("%s | %s | %s: %s, want %s", x.wait, x.push, x.meanwhile, got, x.want)
+			}
+		}
+	})
+}
+
+// The next worker gets the job, also on a full node and from a user who may only pop.
+func TestJobOfAClosedConnectionGoesToTheNextWorker(t *testing.T) {
+	if runtime.GOOS != "linux" {
+		t.Skip("only Linux shows a close before the reply is written")
+	}
+	a, h := newAuthority(t), new(takeHook)
+	plain := newRig(t, h.install)
+	cert, _ := a.sign("node", false)
+	secure := newRig(t, h.install, func(o *Options) { o.TLS = &conn.TLSOptions{Config: &tls.Config{Certificates: []tls.Certificate{cert}}} })
+	for _, x := range []struct {
+		r    *rig
+		dial func() *client
+	}{
+		{plain, plain.dialForward},
+		{plain, func() *client { return plain.dial(plain.cluster) }},
+		{secure, func() *client { return secure.dialTLS(t, secure.forward, a) }},
+	} {
+		p, first, second := x.dial(), x.dial(), x.dial()
+		p.want("OK", "ACL", "SETUSER", "popper", "on", ">secret", "~*", "+blpop")
+		closed := x.r.sessionOf(first)
+		first.want("OK", "AUTH", "popper", "secret")
+		for i, w := range []*client{first, second} {
+			w.sendAll("BLPOP l 0")
+			eventually(t, "the worker waits", func() bool { return infoOf(t, p, "blocked_clients") == "12"[i:i+1] })
+		}
+		h.set(func() {
+			x.r.node.Evictor().SetLimit(evict.Limit{Policy: "noeviction", Bytes: 1})
+			eventually(t, "the node is full", x.r.node.Evictor().Full)
+			_ = first.conn.Close()
+			eventually(t, "the close arrives", closed.conn.PeerClosed)
+		})
+		p.want(":2", "RPUSH", "l", "a", "b")
+		second.next(`["l" "a"]`)
+		p.want(`"b"`, "LPOP", "l")
+		x.r.node.Evictor().SetLimit(evict.Limit{Policy: "noeviction"})
+		eventually(t, "the node has space", func() bool { return !x.r.node.Evictor().Full() })
+	}
+}
+
+func TestWorkerThatDoesNotReadHoldsUpNobody(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		r := newRig(t)
+		p := r.dialForward()
+		r.srv.conns.SetLimits(conn.Limits{MaxBulk: 1 << 30, QueryBuffer: 1 << 30, OutputBuffer: 1}) // so that a write waits for its client
+		deaf := r.waits(p, "1", "BLPOP", "l", "0")
+		if err := deaf.conn.(bufferedConn).SetReadBuffer(16); err != nil {
+			t.Fatal(err)
+		}
+		next := r.waits(p, "2", "BLPOP", "l", "0")
+		began := time.Now()
+		p.want(":2", "RPUSH", "l", strings.Repeat("x", 1<<20), "b")
+		next.next(`["l" "b"]`)
+		if took := time.Since(began); took > time.Second { // in virtual time
+			t.Errorf("the next worker has waited for %v", took)
+		}
+		_ = deaf.conn.Close()
+	})
+}
+
+func TestBlockedClientShowsItsCommand(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		r := newRig(t)
+		c := r.dialForward()
+		c.want("OK", "CLIENT", "PAUSE", "60000", "WRITE")
+		r.dialForward().sendAll("GET k; XREAD BLOCK 0 STREAMS s $")
+		r.dialForward().sendAll("GET k; INCR n")
+		synctest.Wait()
+		for _, want := range []string{"cmd=xread ", "cmd=incr "} {
+			if list := c.do("CLIENT", "LIST").Str; !strings.Contains(list, want) {
+				t.Errorf("no %s in %s", want, list)
+			}
+		}
+	})
+}
