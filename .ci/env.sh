@@ -25,6 +25,7 @@ for pair in REDIS_72=redis72/bin/redis-server REDIS_74=redis74/bin/redis-server 
 		fi
 	fi
 done
+if [ -e bin/java/pom.xml ]; then export JAVA_LIBRARIES=${JAVA_LIBRARIES:-$PWD/bin/java}; fi
 export PATH=$PATH:/usr/sbin${HELM:+:${HELM%/*}}${KUBELET:+:${KUBELET%/*}}${COMPOSE:+:${COMPOSE%/*}}
 
 # tested_binary [<tag>] prints the path of the build that the system tests run.
