@@ -20,7 +20,7 @@ chaos: tools-test ## faults of machines and networks, in their short forms
 	$(call system,chaos) -short
 chaos-long: tools-test ## faults of machines and networks (CHAOS=30m)
 	$(call for,CHAOS,30m) $(call system,chaos)
-clients: tools-clients ## run client libraries against both ports
+clients: tools-clients tools-java ## run client libraries against both ports
 	$(call system,clients) -skip TestFailover
 console: tools-clients ## use the web console in Chromium; screenshots go to bin/console
 	mkdir -p bin/console && SCREENSHOTS=$(CURDIR)/bin/console $(call system,console)
@@ -72,7 +72,7 @@ transactions: tools-test ## check transactions under faults (TRANSACTIONS=15m)
 	$(call for,TRANSACTIONS,15m) $(call system,chaos,TestTransactions|TestMultiBySlotIsNotAtomic|TestLockedAfterKill)
 upgrade: ## run with the data and the nodes of earlier releases
 	$(call system,upgrade)
-workers: tools-workers ## kill the primaries of busy job queues
+workers: tools-workers tools-java ## kill the primaries of busy job queues
 	$(call system,workers,TestApplications|TestBullMQBacklog)
 
 ##@ Suites that measure or deploy the shipped build
@@ -87,7 +87,7 @@ contention: ## compare a node on one and on two processors
 	$(call measure,scale,TestContention)
 endurance: tools-workers tools-bullmq ## a long load that looks for growing memory and disk use; it needs an idle machine (ENDURANCE=1h)
 	$(call for,ENDURANCE,1h) $(call measure,chaos,TestEndurance)
-failover: tools-php tools-redis-py tools-servers ## run cluster clients through failures on Rondo and on Redis Cluster
+failover: tools-java tools-php tools-redis-py tools-servers ## run cluster clients through failures on Rondo and on Redis Cluster
 	$(call measure,clients,TestFailover)
 growth: ## measure a node while its number of keys grows
 	$(call measure,scale,TestGrowth)

@@ -25,8 +25,11 @@
 //
 // Variables:
 //
-//	CLIENTS_RATE    the pipelines a second of each client (20)
-//	FAILOVER_PHASE  the least time after each event of TestFailover (10s; short: 1s)
-//	REDIS_PYTHON    a Python with the libraries of .ci/requirements.txt; .ci/tools redis-py installs it
-//	REDIS_8         the redis-server of the control, with redis-cli beside it; .ci/tools servers installs it
+//	CLIENTS_RATE        the pipelines a second of each client (20)
+//	FAILOVER_LIBRARIES  a regular expression for the names of the libraries that TestFailover runs (all)
+//	FAILOVER_PHASE      the least time after each event of TestFailover (10s; short: 1s)
+//	FAILOVER_RETURN     the same for the phase "return" alone; FAILOVER_DOWN and so on for the other phases
+//	JAVA_LIBRARIES      the directory with the Java libraries; .ci/tools java installs them
+//	REDIS_PYTHON        a Python with the libraries of .ci/requirements.txt; .ci/tools redis-py installs it
+//	REDIS_8             the redis-server of the control, with redis-cli beside it; .ci/tools servers installs it
 package clients

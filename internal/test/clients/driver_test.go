@@ -29,6 +29,8 @@ type library struct {
 	keepsAway []keyChoice
 	// excused lists the phases in which the library may lose and reorder pipelines, because it was just seen to do so on Redis Cluster.
 	excused []string
+	// ignoresMoved says that MOVED fails a pipeline of the library, as was just seen on Redis Cluster.
+	ignoresMoved bool
 }
 
 // connector connects a client, which is closed with the test.

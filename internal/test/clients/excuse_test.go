@@ -20,21 +20,8 @@ func scattersOnRedis(t *testing.T, l library) bool {
 	s := startRedisSystem(t, 0)
 	defer s.stop()
 	d := l.connect(t, Cluster, s.primaries())
-	leaver, heir := s.nodes[0], s.nodes[redisPrimaries-1] // the last node has the highest epoch, so its claims win
-	var pipelines []Pipeline
-	for _, key := range EvenKeys() {
-		if len(pipelines) == triedSlots {
-			break
-		}
-		if strings.HasPrefix(s.ask(leaver, "LLEN", key), "-MOVED") {
-			continue
-		}
-		for _, n := range slices.Backward(s.nodes) {
-			s.ask(n, "CLUSTER", "SETSLOT", strconv.Itoa(harness.SlotOf(strings.Trim(key, "{}"))), "NODE", s.id(heir))
-		}
-		pipelines = append(pipelines, Pipeline{Key: key, Fresh: true})
-	}
-	leaver.Stop()
+	pipelines, heir := s.moveEmptySlots(triedSlots)
+	s.nodes[0].Stop()
 	s.nodes = s.nodes[1:]
 	lost := 0
 	for _, p := range pipelines {
@@ -46,6 +33,38 @@ func scattersOnRedis(t *testing.T, l library) bool {
 	}
 	t.Logf("%s lost %d of %d pipelines on Redis Cluster", l.name, lost, len(pipelines))
 	return lost > 0
+}
+
+// ignoresMovedOnRedis reports whether a library's pipelines on Redis Cluster keep failing with MOVED after their slot has moved.
+func ignoresMovedOnRedis(t *testing.T, l library) bool {
+	s := startRedisSystem(t, 0)
+	defer s.stop()
+	d := l.connect(t, Cluster, s.primaries())
+	pipelines, _ := s.moveEmptySlots(1)
+	var err error
+	for range 10 {
+		_, err = d.run(t.Context(), pipelines[0].Commands())
+	}
+	t.Logf("%s after a slot of Redis Cluster has moved: %v", l.name, err)
+	return err != nil && strings.Contains(err.Error(), "MOVED")
+}
+
+// moveEmptySlots moves slots of the first node to the heir, and returns a pipeline for each slot.
+func (s *redisSystem) moveEmptySlots(count int) (pipelines []Pipeline, heir *harness.Redis) {
+	heir = s.nodes[redisPrimaries-1] // the last node has the highest epoch, so its claims win
+	for _, key := range EvenKeys() {
+		if len(pipelines) == count {
+			break
+		}
+		if strings.HasPrefix(s.ask(s.nodes[0], "LLEN", key), "-MOVED") {
+			continue
+		}
+		for _, n := range slices.Backward(s.nodes) {
+			s.ask(n, "CLUSTER", "SETSLOT", strconv.Itoa(harness.SlotOf(strings.Trim(key, "{}"))), "NODE", s.id(heir))
+		}
+		pipelines = append(pipelines, Pipeline{Key: key, Fresh: true})
+	}
+	return pipelines, heir
 }
 
 // givesUpOnRedis reports whether a client of Redis Cluster stays broken after it has found each node dead once.

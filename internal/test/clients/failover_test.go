@@ -4,6 +4,7 @@ package clients
 
 import (
 	"fmt"
+	"strings"
 	"testing"
 	"time"
 
@@ -21,6 +22,9 @@ const (
 	joined    = "join"
 	left      = "leave"
 )
+
+// returnPause is the longest pause that the return of a node may cause.
+const returnPause = 2 * time.Second
 
 // system is a cluster that goes through the events of TestFailover, in this order. Each event returns when the servers have done their part.
 type system interface {
@@ -42,12 +46,21 @@ func TestFailover(t *testing.T) {
 			s := startRondoSystem(t, size)
 			tr := failover(t, s, libraries, func(tr *traffic, phase string) {
 				if phase == returned {
-					requireEvenShares(t, s.ring, s.ring.Nodes[0], tr.clients)
+					tr.requireEvenShares(s.ring, s.ring.Nodes[0])
 				}
 				tr.requireRecovery(tr.clients)
 			})
 			tr.requireIntact()
-			limitErrors(t, tr.clients, errorLimit{}, steady, down, returned, joined)
+			limitErrors(t, tr.clients, errorLimit{}, steady, down, returned)
+			limitPauses(t, tr.clients, returnPause, returned)
+			for _, c := range tr.clients {
+				// After a join, a node answers MOVED for the slots of which it has no replica any more.
+				var limit errorLimit
+				if c.library.ignoresMoved {
+					limit.perWorker = 2
+				}
+				limitErrors(t, []*loadClient{c}, limit, joined)
+			}
 			// A connection ends under one pipeline, and the next pipeline finds the port closed.
 			limitErrors(t, tr.clients, errorLimit{perWorker: 2}, restarted, left)
 			rondo[size] = tr
@@ -69,32 +82,6 @@ func TestFailover(t *testing.T) {
 	})
 }
 
-// clusterLibraries returns the libraries of TestFailover. It allows for a fault of a library only after showing it on Redis Cluster.
-func clusterLibraries(t *testing.T) []library {
-	node, glide := newModules(t.TempDir()), modulesOf("testdata/glide", t.TempDir())
-	nonAtomic := library{name: "non-atomic GLIDE", connect: nodeDriver(t, glide, "@valkey/valkey-glide")}
-	if scattersOnRedis(t, nonAtomic) {
-		nonAtomic.excused = []string{killed, down, returned, restarted, left} // a node is stopped for some of the time
-	}
-	// phpredis never dials a node again that it has found dead.
-	php := library{name: "phpredis", connect: phpDriver(t), serial: true, keepsAway: []keyChoice{freshKeys, hotKeys}}
-	if givesUpOnRedis(t, php) {
-		php.connect = phpDriver(t, "RENEW=1") // a new client when no node is left
-	}
-	return []library{
-		{name: "go-redis", connect: goRedisDriver},
-		{name: "rueidis", connect: rueidisDriver},
-		{name: "ioredis", connect: nodeDriver(t, node, "ioredis")},
-		{name: "node-redis", connect: nodeDriver(t, node, "redis")},
-		// No transaction is nudged, so GLIDE waits for its own check of the map.
-		{name: "atomic GLIDE", connect: nodeDriver(t, glide, "@valkey/valkey-glide", "BATCH=atomic"), keepsAway: []keyChoice{freshKeys, hotKeys}},
-		nonAtomic,
-		// In pipelines, redis-py corrects only the slot of a MOVED.
-		{name: "redis-py", connect: scriptDriver(testenv.Server(t, "REDIS_PYTHON"), "driver.py"), serial: true, keepsAway: []keyChoice{freshKeys}},
-		php,
-	}
-}
-
 // failover runs the events under load, and calls settle at the end of each phase.
 func failover(t *testing.T, s system, libraries []library, settle func(tr *traffic, phase string)) *traffic {
 	seeds := s.primaries()
@@ -112,7 +99,8 @@ func failover(t *testing.T, s system, libraries []library, settle func(tr *traff
 	}{{killed, s.kill}, {down, func() {}}, {returned, s.revive}, {restarted, s.restart}, {joined, s.join}, {left, s.leave}} {
 		tr.enter(e.phase)
 		e.event()
-		lasting(harness.Duration(t, "FAILOVER_PHASE", 10*time.Second, time.Second))
+		least := harness.Duration(t, "FAILOVER_PHASE", 10*time.Second, time.Second)
+		lasting(harness.Duration(t, "FAILOVER_"+strings.ToUpper(e.phase), least, least))
 		settle(tr, e.phase)
 	}
 	tr.finish(s.primaries())

@@ -16,9 +16,10 @@ import (
 	"testing"
 
 	"github.com/rondokv/rondo/internal/test/harness"
+	"github.com/rondokv/rondo/internal/test/java"
 )
 
-// driverProcess is a running script of testdata/driver. It prints {"version": "1.2.3"} when it has connected.
+// driverProcess is a running script of testdata/driver, or a driver of testdata/java. It prints {"version": "1.2.3"} when it has connected.
 // Then it answers each line {"id": 7, "commands": [["LLEN", "k"]]} with {"id": 7, "replies": [0]} or {"id": 7, "error": "text"}.
 type driverProcess struct {
 	input   io.Writer
@@ -52,18 +53,27 @@ func phpDriver(t *testing.T, env ...string) connector {
 	return scriptDriver("env", append(env, "php", "driver.php")...)
 }
 
+// javaDriver drives a library with a class of testdata/java. args come before the port and the seeds.
+func javaDriver(t *testing.T, l java.Library, class string, args ...string) connector {
+	argv := compileJava(t, l, class, "Driver", "Output").Command("clients."+class, args...)
+	return scriptDriver(argv[0], argv[1:]...)
+}
+
+// compileJava compiles classes of testdata/java.
+func compileJava(t *testing.T, l java.Library, classes ...string) java.Program {
+	t.Helper()
+	var sources []string
+	for _, class := range classes {
+		sources = append(sources, filepath.Join("testdata/java", class+".java"))
+	}
+	return java.Compile(t, l, sources...)
+}
+
 func scriptDriver(program string, args ...string) connector {
 	return func(t *testing.T, port Port, seeds []string) driver {
 		cmd := exec.CommandContext(t.Context(), program, slices.Concat(args, []string{string(port)}, seeds)...)
-		cmd.Dir, cmd.Stderr = "testdata/driver", t.Output()
-		input, err := cmd.StdinPipe()
-		harness.Must(t, err)
-		output, err := cmd.StdoutPipe()
-		harness.Must(t, err)
-		harness.Must(t, cmd.Start())
-		t.Cleanup(func() { _ = cmd.Wait() }) // the test's context kills it
-
-		answers := json.NewDecoder(output)
+		cmd.Dir = "testdata/driver"
+		input, answers := startProgram(t, cmd)
 		var hello driverAnswer
 		if err := answers.Decode(&hello); err != nil {
 			t.Fatalf("%v: %v", cmd, err)
@@ -73,6 +83,18 @@ func scriptDriver(program string, args ...string) connector {
 		t.Cleanup(func() { <-p.ended })
 		return driver{hello.Version, p.run}
 	}
+}
+
+// startProgram starts a program that prints JSON. The command must have the test's context, which kills it.
+func startProgram(t *testing.T, cmd *exec.Cmd) (io.Writer, *json.Decoder) {
+	cmd.Stderr = t.Output()
+	input, err := cmd.StdinPipe()
+	harness.Must(t, err)
+	output, err := cmd.StdoutPipe()
+	harness.Must(t, err)
+	harness.Must(t, cmd.Start())
+	t.Cleanup(func() { _ = cmd.Wait() })
+	return input, json.NewDecoder(output)
 }
 
 func (p *driverProcess) deliver(answers *json.Decoder) {

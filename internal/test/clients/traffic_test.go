@@ -30,6 +30,7 @@ type traffic struct {
 	clients []*loadClient
 	phases  []string
 	phase   atomic.Pointer[string]
+	entered time.Time // the present phase
 	stop    func()
 }
 
@@ -103,6 +104,7 @@ func (tr *traffic) enter(phase string) {
 	tr.t.Logf("%s %s", time.Now().Format(time.TimeOnly), phase)
 	tr.phases = append(tr.phases, phase)
 	tr.phase.Store(&phase)
+	tr.entered = time.Now()
 }
 
 // awaitRecovery waits until the clients work, or names those that do not.
@@ -168,6 +170,15 @@ func limitErrors(t *testing.T, clients []*loadClient, limit errorLimit, phases .
 			if r := c.ledger.Of(phase); r.Refused() > limit.percent*r.Calls/100+limit.perWorker*len(c.workers) {
 				t.Errorf("%s, %s: of %d pipelines, %s", c, phase, r.Calls, r.ErrorText())
 			}
+		}
+	}
+}
+
+// limitPauses fails the test if a client has a longer pause in a phase. No pause is older than its phase, because all clients recover in each phase.
+func limitPauses(t *testing.T, clients []*loadClient, limit time.Duration, phase string) {
+	for _, c := range clients {
+		if pause := c.ledger.Of(phase).Pause; pause > limit {
+			t.Errorf("%s, %s: a pause of %v is above %v", c, phase, pause, limit)
 		}
 	}
 }

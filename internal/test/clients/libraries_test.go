@@ -1,0 +1,72 @@
+//go:build blackbox
+
+package clients
+
+import (
+	"os"
+	"regexp"
+	"testing"
+
+	"github.com/rondokv/rondo/internal/test/harness"
+	"github.com/rondokv/rondo/internal/test/java"
+	"github.com/rondokv/rondo/internal/test/testenv"
+)
+
+// clusterLibraries returns the libraries of TestFailover. It allows for a fault of a library only after showing it on Redis Cluster.
+func clusterLibraries(t *testing.T) (libraries []library) {
+	chosen, err := regexp.Compile(os.Getenv("FAILOVER_LIBRARIES"))
+	harness.Must(t, err)
+	node, glide := newModules(t.TempDir()), modulesOf("testdata/glide", t.TempDir())
+	allKeys := []keyChoice{freshKeys, hotKeys}
+	for _, row := range []struct {
+		library
+		install func(l *library) // sets connect, and the allowances
+	}{
+		{library{name: "go-redis"}, func(l *library) { l.connect = goRedisDriver }},
+		{library{name: "rueidis"}, func(l *library) { l.connect = rueidisDriver }},
+		{library{name: "ioredis"}, func(l *library) { l.connect = nodeDriver(t, node, "ioredis") }},
+		{library{name: "node-redis"}, func(l *library) { l.connect = nodeDriver(t, node, "redis") }},
+		// No transaction is nudged, so GLIDE waits for its own check of the map.
+		{library{name: "atomic GLIDE", keepsAway: allKeys}, func(l *library) { l.connect = nodeDriver(t, glide, "@valkey/valkey-glide", "BATCH=atomic") }},
+		{library{name: "non-atomic GLIDE"}, func(l *library) {
+			l.connect = nodeDriver(t, glide, "@valkey/valkey-glide")
+			if scattersOnRedis(t, *l) {
+				l.excused = []string{killed, down, returned, restarted, left} // a node is stopped for some of the time
+			}
+		}},
+		// In pipelines, redis-py corrects only the slot of a MOVED.
+		{library{name: "redis-py", serial: true, keepsAway: []keyChoice{freshKeys}}, func(l *library) {
+			l.connect = scriptDriver(testenv.Server(t, "REDIS_PYTHON"), "driver.py")
+		}},
+		// phpredis never dials a node again that it has found dead.
+		{library{name: "phpredis", serial: true, keepsAway: allKeys}, func(l *library) {
+			l.connect = phpDriver(t)
+			if givesUpOnRedis(t, *l) {
+				l.connect = phpDriver(t, "RENEW=1") // a new client when no node is left
+			}
+		}},
+		{library{name: "Jedis", keepsAway: allKeys}, func(l *library) { l.connect = javaDriver(t, java.Jedis, "JedisDriver", "commands") }},
+		{library{name: "pipelined Jedis", keepsAway: allKeys}, func(l *library) {
+			l.connect = javaDriver(t, java.Jedis, "JedisDriver", "pipelines")
+			l.ignoresMoved = ignoresMovedOnRedis(t, *l)
+			if l.ignoresMoved {
+				l.connect = javaDriver(t, java.Jedis, "JedisDriver", "refreshing-pipelines")
+			}
+		}},
+		{library{name: "Lettuce", keepsAway: allKeys}, func(l *library) { l.connect = javaDriver(t, java.Lettuce, "LettuceDriver") }},
+		{library{name: "Redisson"}, func(l *library) { l.connect = javaDriver(t, java.Redisson, "RedissonDriver") }},
+		{library{name: "Spring Boot", keepsAway: allKeys}, func(l *library) { l.connect = javaDriver(t, java.Spring, "SpringDriver", "default") }},
+		{library{name: "Jedis in Spring Boot", keepsAway: allKeys}, func(l *library) {
+			l.connect = javaDriver(t, java.Spring, "SpringDriver", "jedis-with-keys")
+		}},
+	} {
+		if chosen.MatchString(row.name) {
+			row.install(&row.library)
+			libraries = append(libraries, row.library)
+		}
+	}
+	if libraries == nil {
+		t.Fatalf("FAILOVER_LIBRARIES=%s matches no library", chosen)
+	}
+	return libraries
+}
