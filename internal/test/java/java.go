@@ -47,7 +47,12 @@ func Compile(t testing.TB, library Library, sources ...string) Program {
 
 // Command returns the command line that runs the main method of a class.
 func (p Program) Command(class string, args ...string) []string {
-	return slices.Concat([]string{p.java}, cheapFlags(), []string{"-cp", p.classPath, class}, args)
+	quiet := []string{
+		"-Dorg.slf4j.simpleLogger.defaultLogLevel=warn",
+		"-Djava.util.logging.config.file=" + os.DevNull, // Lettuce logs each attempt to reconnect
+		"-Dio.netty.machineId=02:00:00:00:00:01",        // Netty warns on a machine that has only loopback
+	}
+	return slices.Concat([]string{p.java}, cheapFlags(), quiet, []string{"-cp", p.classPath, class}, args)
 }
 
 // cheapFlags keep a JVM's compiler and garbage collector from taking the processors that the nodes need.

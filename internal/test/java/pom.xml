@@ -50,9 +50,10 @@
     <profile>
       <id>redisson</id>
       <dependencies>
+        <!-- Redisson's workers report their errors only in the log. -->
         <dependency>
           <groupId>org.slf4j</groupId>
-          <artifactId>slf4j-nop</artifactId>
+          <artifactId>slf4j-simple</artifactId>
           <version>2.0.17</version>
         </dependency>
         <dependency>

@@ -10,6 +10,7 @@ import (
 	"testing"
 
 	"github.com/rondokv/rondo/internal/test/harness"
+	"github.com/rondokv/rondo/internal/test/java"
 )
 
 // application describes a job queue. Its commands are words with blanks between, and run in a copy of testdata.
@@ -17,12 +18,14 @@ type application struct {
 	name             string
 	probe            string // a command that fails unless the library is installed; "" for a library of package.json
 	producer, worker string
-	// keys hold the jobs that wait or run, the busiest first. Their primaries are killed, and none of the keys exists once all jobs are done.
+	// keys hold the jobs that wait or run, the busiest first. Their primaries are killed, and all keys are empty once all jobs are done.
 	keys []string
 	// routine is a pattern for the lines of the logs that are no errors; "" if every line is an error.
 	routine string
 	// reconnects says that the library survives the death of its own node, and recovers the jobs whose replies were lost.
 	reconnects bool
+	// java is the library of an application in testdata/java, whose commands begin with the name of its class.
+	java java.Library
 }
 
 func applications() []application {
@@ -71,7 +74,36 @@ func applications() []application {
 		worker:   "php laravel_jobs.php queue:work",
 		keys:     []string{"queues:default", "queues:default:reserved", "queues:default:delayed"},
 		routine:  `\] Process(ing|ed): `,
+	}, {
+		name:     "Redisson",
+		java:     java.Redisson,
+		producer: "RedissonJobs producer",
+		worker:   "RedissonJobs worker",
+		keys:     []string{redissonQueue, redissonQueue + ":tasks"},
+	}, {
+		name:     "Spring-Lettuce",
+		java:     java.Spring,
+		producer: "SpringJobs producer lettuce",
+		worker:   "SpringJobs worker lettuce",
+		keys:     []string{"notes"},
+	}, {
+		name:     "Spring-Jedis",
+		java:     java.Spring,
+		producer: "SpringJobs producer jedis",
+		worker:   "SpringJobs worker jedis",
+		keys:     []string{"notes"},
 	}}
+}
+
+const redissonQueue = "{notes:org.redisson.executor.RemoteExecutorService}"
+
+// compiled returns a Java application with commands that run its class.
+func compiled(t *testing.T, a application) application {
+	class, _, _ := strings.Cut(a.worker, " ")
+	program := java.Compile(t, a.java, "testdata/java/Jobs.java", "testdata/java/"+class+".java")
+	a.producer = strings.Join(program.Command("workers."+a.producer), " ")
+	a.worker = strings.Join(program.Command("workers."+a.worker), " ")
+	return a
 }
 
 // install returns a copy of testdata in which the application can run. A probe must succeed there, and a library of package.json is installed there.

@@ -1,4 +1,5 @@
-// Package workers runs unmodified job queues with their default settings: Sidekiq, Celery, RQ, BullMQ, Bull, bee-queue and Laravel's queue.
+// Package workers runs unmodified job queues with their default settings: Sidekiq, Celery, RQ, BullMQ, Bull, bee-queue, Laravel's queue,
+// Redisson's executor service, and Spring's stream listeners on Lettuce and on Jedis.
 //
 // Each application is a row of a table, with a producer and the library's real worker in testdata. The producer reads job numbers, and prints each number
 // once its job is accepted. Each job appends its number to a file. Both programs find the server in REDIS_URL, and the file in DONE_FILE.

@@ -188,6 +188,9 @@ func (s *system) awaitEmpty() {
 	for _, key := range s.keys {
 		harness.Eventually(s.t, stalled, "empty queues", func() error {
 			n, err := client.Exists(s.t.Context(), key).Result()
+			if client.Type(s.t.Context(), key).Val() == "stream" { // it outlives its entries
+				n, err = client.XLen(s.t.Context(), key).Result()
+			}
 			if err == nil && n > 0 {
 				err = fmt.Errorf("all jobs are done, but %s is not empty", key)
 			}

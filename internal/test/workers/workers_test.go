@@ -30,7 +30,12 @@ func TestApplications(t *testing.T) {
 			continue
 		}
 		t.Run(a.name, func(t *testing.T) {
-			dir := install(t, a.probe)
+			var dir string
+			if a.java != "" {
+				a = compiled(t, a)
+			} else {
+				dir = install(t, a.probe)
+			}
 			for _, server := range servers {
 				if !testing.Short() || server.name == shortServer {
 					t.Run(server.name, func(t *testing.T) { server.test(t, a, dir) })
