@@ -1,10 +1,6 @@
 package server
 
-import (
-	"math/rand/v2"
-
-	"github.com/rondokv/rondo/resp"
-)
+import "github.com/rondokv/rondo/resp"
 
 // clientPageBytes ends a page of another node's CLIENT LIST, so that a long list does not hold up the link to that node.
 const clientPageBytes = 256 << 10
@@ -22,10 +18,6 @@ type ClientAnswer struct {
 	Count int64  `json:"count,omitempty"` // connections that were closed or unblocked
 	Next  int64  `json:"next,omitempty"`  // 0: this is the last page
 }
-
-// randomIDBase returns the number that is added to the ids of a node's shared clients. Nodes need no agreement on it: two nodes with
-// 10,000 clients each have a common id with a probability of about 2 in 10^8. The ids stay below 2^53, which JavaScript holds exactly.
-func randomIDBase() int64 { return 1<<40 + rand.Int64N(1<<52) }
 
 // Clients runs CLIENT commands for other nodes, and for ports that another package serves. Any goroutine may use it.
 type Clients struct{ srv *Server }

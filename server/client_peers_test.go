@@ -9,6 +9,7 @@ import (
 	"testing/synctest"
 
 	"github.com/rondokv/rondo/server/conn"
+	"github.com/rondokv/rondo/server/topology"
 )
 
 type trackedPort struct{ net.Listener }
@@ -32,6 +33,9 @@ func newSharingRig(t *testing.T, peer *sharingRig) *sharingRig {
 	r := &sharingRig{data: data.Addr().String(), replica: replica.Addr().String()}
 	r.rig = newRig(t, func(o *Options) {
 		o.Tracked, o.Replica = trackedPort{data}, replicaPort{trackedPort{replica}}
+		if peer != nil { // the ids of two nodes differ by their tags
+			o.Topology = topology.NewRingOfOne(1, topology.Member{Node: 2, Host: "127.0.0.1", Port: 1})
+		}
 		o.AskPeers = func(q ClientQuery) (sum ClientAnswer) {
 			for more := peer != nil; more; more = q.After != 0 {
 				a, err := ClientsOf(peer.srv).Answer(q)

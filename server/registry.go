@@ -6,26 +6,46 @@ import (
 	"slices"
 	"sync"
 	"sync/atomic"
+	"time"
 
+	"github.com/rondokv/rondo/cluster/ring"
 	"github.com/rondokv/rondo/server/internal/info"
 	"github.com/rondokv/rondo/server/internal/push"
+	"github.com/rondokv/rondo/server/topology"
 )
 
 // sessionSet holds the open connections.
 type sessionSet struct {
 	mu       sync.Mutex
 	byID     map[int64]*session
-	hidden   int // number of sessions in byID that were killed but have not ended yet
-	reserved int // connections of ClientSlots
-	lastID   int64
-	idBase   int64         // of shared sessions
+	hidden   int           // number of sessions in byID that were killed but have not ended yet
+	reserved int           // connections of ClientSlots
+	serial   int64         // of the latest id
 	idle     chan struct{} // closed when the set becomes empty; nil: nobody waits for that
 
 	closedIn, closedOut       atomic.Int64 // the traffic of removed connections, in bytes
 	closedReads, closedWrites atomic.Int64
 }
 
-// add gives the session its id and adds it, unless there are limit sessions already.
+// A client id is a serial number and the tag of its node. A client may send an id to another node than the one that issued it, so the
+// members' tags differ. The serial number is at least the time in ms, so ids also differ from those before a restart, and from those of
+// a former owner of the tag. Ids stay below 2^53, which JavaScript holds exactly, until the year 2109.
+const nodeTags = 2 * ring.MaxNodes
+
+// leastClientID returns the id of a client that connects now, unless an earlier client has that serial number.
+func leastClientID(now time.Time, t *topology.Topology) int64 {
+	var taken [nodeTags]bool
+	var tag uint64
+	for i := range t.Members[:t.SelfIndex+1] { // all nodes list the members in the same order
+		for tag = uint64(t.Members[i].Node) % nodeTags; taken[tag]; {
+			tag = (tag + 1) % nodeTags
+		}
+		taken[tag] = true
+	}
+	return now.UnixMilli()*nodeTags + int64(tag)
+}
+
+// add raises the session's id above all earlier ids, and adds the session, unless there are limit sessions already.
 func (t *sessionSet) add(s *session, limit int) bool {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -35,11 +55,8 @@ func (t *sessionSet) add(s *session, limit int) bool {
 	if t.byID == nil {
 		t.byID = make(map[int64]*session)
 	}
-	t.lastID++
-	s.id = t.lastID
-	if s.shared {
-		s.id += t.idBase
-	}
+	t.serial = max(t.serial+1, s.id/nodeTags)
+	s.id = t.serial*nodeTags + s.id%nodeTags
 	t.byID[s.id] = s
 	return true
 }

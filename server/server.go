@@ -120,7 +120,7 @@ func New(o Options) (*Server, error) {
 		return nil, err
 	}
 	s = &Server{opt: o, node: o.Node, tier: tierOf(o.Node), keys: o.Keys, log: o.Logger, table: table, conns: conn.NewGroup(o.TLS, o.Logger), closed: make(chan struct{}), drained: make(chan struct{})}
-	s.conns.Ports, s.sessions.idBase = o.Ports, randomIDBase()
+	s.conns.Ports = o.Ports
 	s.clientMemory = quota.NewPool()
 	s.history()
 	s.oldMaps = newOldMaps(o.Node, s.history, s.nanos)

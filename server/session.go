@@ -5,6 +5,7 @@ import (
 	"net/netip"
 	"sync"
 	"sync/atomic"
+	"time"
 
 	"github.com/rondokv/rondo/resp"
 	"github.com/rondokv/rondo/server/acl"
@@ -127,6 +128,7 @@ func (s *Server) protects(remote net.Addr) bool {
 // newSession makes the session of an accepted connection.
 func newSession(srv *Server, f mode, c *conn.Conn) *session {
 	s := &session{srv: srv, conn: c, mode: f, port: f, shown: srv.opt.mainListener(f), created: c.LastRead()}
+	s.id = leastClientID(time.Now(), srv.topology())
 	s.addr, s.laddr = c.Addresses()
 	s.out.conn, s.out.pool, s.out.settings = c, &srv.replyBuffers, &srv.live
 	s.out.box.Init(srv.pushes, c, s.kill)

@@ -131,7 +131,7 @@ func TestHello(t *testing.T) {
 	c.want("-ERR Protocol version is not an integer or out of range", "HELLO", "x")
 	c.want("-ERR Syntax error in HELLO option 'FOO'", "HELLO", "3", "FOO")
 	got := show(c.do("HELLO", "3", "SETNAME", "me"))
-	want := `{"server" "redis" "version" "7.4.7" "proto" :3 "id" :1 "mode" "standalone" "role" "master" "modules" ` + listedModules + "}"
+	want := `{"server" "redis" "version" "7.4.7" "proto" :3 "id" :` + idOf(c) + ` "mode" "standalone" "role" "master" "modules" ` + listedModules + "}"
 	if got != want {
 		t.Errorf("HELLO: %s, want %s", got, want)
 	}
