@@ -4,7 +4,10 @@ import (
 	"slices"
 	"sync/atomic"
 
+	"github.com/rondokv/rondo/cluster/ask"
 	"github.com/rondokv/rondo/cluster/dynamo"
+	"github.com/rondokv/rondo/cluster/keyspace"
+	"github.com/rondokv/rondo/cluster/wire"
 	"github.com/rondokv/rondo/engine/object"
 )
 
@@ -28,8 +31,53 @@ type SoleWriter interface {
 // WatchRows sets who hears of rows that change.
 func (n *Node) WatchRows(w RowWatch) { n.rowWatch.current.Store(&w) }
 
+// peerWatch is a RowWatch that exchanges messages with the watches of other nodes.
+type peerWatch interface {
+	// Receive takes a body that Node.SendToWatch has sent. It runs on the link's goroutine, and must not wait.
+	Receive(from object.NodeID, body []byte)
+}
+
+// SendToWatch passes a body to the method Receive of another node's RowWatch. It never waits, and returns false if it has not sent the
+// body. A short body keeps its place among all messages to that node, but may be lost.
+func (n *Node) SendToWatch(to object.NodeID, body []byte) bool {
+	return n.AllHave(wire.FeatureLevel7) && n.asks.Send(to, 0, ask.Tracking, body, ask.Timeout)
+}
+
+// FirstExpiry returns when a key or one of its elements expires first in this node's replica, in ms since the Unix epoch; 0: never.
+// The time may have passed. FirstExpiry may read the disk, but holds no lock meanwhile.
+func (n *Node) FirstExpiry(key object.KeyRef, slot object.Slot) (at int64, err error) {
+	p := n.partitions.of(slot)
+	if !p.open.Load() {
+		return 0, p.unreadable
+	}
+	p.mu.Lock()
+	k := object.KeyState{Database: p.tombstoneLocked(key.DB), IgnoresExpiry: true, Scope: object.ScopeCount}
+	p.mu.Unlock()
+	lo := object.AppendRowKey(nil, n.secret, slot, key, nil)
+	err = keyspace.ScanKeyRows(n.store, lo, append(slices.Clip(lo), 0), func(_ object.RowKey, _, row []byte) (bool, error) {
+		if err := k.Row.DecodeRow(row); err != nil {
+			return false, err
+		}
+		k.Look(n.clock.Read())
+		if at = k.ExpireAt(); k.ElementsExpireAt() != 0 && (at == 0 || k.ElementsExpireAt() < at) {
+			at = k.ElementsExpireAt()
+		}
+		return false, nil
+	})
+	return at, err
+}
+
 // rowNotifier passes the keys of stored rows to a RowWatch.
 type rowNotifier struct{ current atomic.Pointer[RowWatch] }
+
+// receive handles ask.Tracking.
+func (r *rowNotifier) receive(from object.NodeID, _ wire.Header, body []byte) {
+	if w := r.current.Load(); w != nil {
+		if watch, ok := (*w).(peerWatch); ok {
+			watch.Receive(from, body)
+		}
+	}
+}
 
 // notify reports rows that were stored in one batch, because of these operations.
 func (r *rowNotifier) notify(writes []object.Write, ops []dynamo.Storer) {

@@ -154,6 +154,7 @@ func (b *blocking) wait(waiter *cluster.Waiter, try func(due []int) bool) (tried
 		if unblock == nil { // the look after joining the queues may be out of turn, so the client counts as blocked only from here on
 			unblock = s.blocked.begin()
 		}
+		s.sendAll()
 		select {
 		case <-b.waiter.Woken():
 		case <-refresh.C:

@@ -115,7 +115,7 @@ func (s *session) reserveReply(e *entry, args [][]byte) bool {
 
 func (s *session) awaitReplyMemory(e *entry, args [][]byte) bool {
 	s.answer()
-	s.out.flush()
+	s.sendAll()
 	s.pipe.expected = 0
 	// The replies to other clients may raise the forecast during the wait.
 	for size := s.expectedReply(e, args); size > s.pipe.expected; size = s.expectedReply(e, args) {

@@ -29,9 +29,6 @@ func (s *session) Serve(cmds [][][]byte, readAt int64) (outcome conn.Outcome) {
 	s.exec.Levels.SetPolicy(s.srv.policy.Load())
 	s.refreshLogin()
 	s.out.box.OpenIfRequested()
-	if s.exec.Tracking != nil {
-		s.out.box.Hold() // the batch must be answered before its keys are invalidated
-	}
 	for prefetched, fetched := 0, 0; len(cmds) > 0 && !s.out.closing && !s.exec.Panicked; {
 		if s.pipe.used >= chunkSteps || s.pipe.held+s.exec.ReplyBytes() >= chunkBytes {
 			s.answer()
@@ -274,6 +271,7 @@ func (s *session) runHandler(e *entry, args [][]byte) {
 	}
 	t := s.pipe.push(e, args, s.db)
 	s.lastCmd.Store(e.cmd)
+	s.exec.Tracking.Begin(s.pipe.used)
 	t.Reply = e.run(s, e.cmd, args)
 	s.pipe.held += executor.ReplySize(&t.Reply)
 	t.silent = s.nextSilent() && !e.pushes
@@ -301,7 +299,8 @@ func (s *session) runOperation(t *step) {
 		return
 	}
 	if s.exec.Tracking != nil {
-		op = s.exec.Tracking.Track(t.e.cmd, op)
+		s.exec.Tracking.Begin(s.pipe.used)
+		op = s.exec.Track(t.Command, op)
 	}
 	keys := op.Reads().Keys
 	if bad := s.exec.Disputed(keys); bad != "" {

@@ -141,6 +141,7 @@ func (s *session) flushKeys(db int, args [][]byte) resp.Value {
 	if !flushOptionsOK(args[1:]) {
 		return resp.ErrSyntax.Value()
 	}
+	s.exec.Tracking.Flushes()
 	var err error
 	m, scope, level := s.presumedMap(oldmap.Forever), s.mode.scope(&s.exec), s.exec.Levels.Current().Write
 	if len(m.Missing) > 0 {
@@ -149,6 +150,9 @@ func (s *session) flushKeys(db int, args [][]byte) resp.Value {
 		err = s.srv.node.Flush(scope, db, level)
 	}
 	s.exec.LogFlush(err == nil)
+	if s.srv.tracker.Clients() > 0 && !s.exec.Topology.Standalone() {
+		s.srv.tracker.Flushed() // this node's replicas may be the last to flush
+	}
 	if err != nil {
 		return s.nodeError(err)
 	}

@@ -9,6 +9,7 @@ import (
 	"github.com/rondokv/rondo/cluster/turn"
 	"github.com/rondokv/rondo/engine/object"
 	"github.com/rondokv/rondo/server/internal/executor"
+	"github.com/rondokv/rondo/server/internal/tracking"
 )
 
 // Node is what the server needs of a cluster's node. Its methods may be called concurrently.
@@ -57,6 +58,8 @@ type Node interface {
 	// Flush removes all keys of db, or of all databases if db is -1. It is a write at the given level.
 	Flush(scope keyspace.Scope, db int, level cluster.Level) error
 }
+
+var _ tracking.Cluster = (*cluster.Node)(nil)
 
 // ttlSampler reports the TTLs of a few keys, starting at a slot.
 type ttlSampler interface {

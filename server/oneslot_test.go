@@ -6,6 +6,7 @@ import (
 	"strings"
 	"testing"
 	"testing/synctest"
+	"time"
 
 	"github.com/rondokv/rondo/engine/object"
 	"github.com/rondokv/rondo/resp"
@@ -129,6 +130,9 @@ func TestOneSlotIsTracked(t *testing.T) {
 		w.kill(2, 2)
 		c.next(`["invalidate" nil]`)
 		c.want(`"2"`, "GET", "k")
-		c.next(forgetK) // once a second while a replica is away
+		time.Sleep(3 * time.Second)
+		c.want("PONG", "PING") // the copy stays while a replica is down
+		writer.want("OK", "SET", "k", "3")
+		c.next(forgetK)
 	})
 }

@@ -158,6 +158,21 @@ func (w *replyWriter) overrun() {
 	w.abort()
 }
 
+// emitPushes moves the queued pushes into the buffer, so they leave in one write with the replies around them. REQUIRES: w.box.Held.
+func (w *replyWriter) emitPushes() {
+	if w.box.QueuedBytes() == 0 {
+		return
+	}
+	w.box.Drain(func(b []byte) {
+		if len(w.buf)+len(b) < writeAt {
+			w.buf = append(w.buf, b...)
+		} else {
+			w.flush()
+			w.write(b)
+		}
+	})
+}
+
 // writePushes writes the buffered replies and then the queued pushes, if there are any. REQUIRES: w.box.Held.
 func (w *replyWriter) writePushes() {
 	if w.box.QueuedBytes() > 0 {

@@ -76,7 +76,7 @@ func (s *session) heldBack(e *entry, args [][]byte) (run bool) {
 			return true
 		}
 		s.answer()
-		s.out.flush()
+		s.sendAll()
 		s.lastCmd.Store(e.cmd)
 		if !s.block(time.Duration(wait), changed) || s.out.gone && s.dropIfAbandoned(e, args) {
 			return false

@@ -106,7 +106,14 @@ func (s *session) answer() {
 // chunk change the forecasts of their commands.
 func (s *session) writeReplies(steps []*step, large bool) (walked int64) {
 	check := s.tracked // whether the node is cut off: once is enough for steps that ran together
+	if s.srv.tracker.Clients() > 0 {
+		s.beginInvalidations(steps)
+	}
+	tracking := s.exec.Tracking
 	for i, t := range steps {
+		if tracking != nil {
+			s.beforeReply(i + 1)
+		}
 		if i+2 < len(steps) {
 			prefetch.Of(steps[i+2]) // other connections have run meanwhile
 		}
@@ -135,6 +142,7 @@ func (s *session) writeReplies(steps []*step, large bool) (walked int64) {
 		}
 		if long != nil {
 			s.buffers.Set(quota.Replies, int64(s.pipe.held+s.exec.ReplyBytes())+longBytes(long))
+			s.out.box.Hold() // no push may come between the pieces
 			w := longWriter{out: &s.out, clock: s.srv.conns, log: s.srv.log}
 			err := w.send(t.Elements(long), long)
 			walked += w.walked
@@ -144,6 +152,10 @@ func (s *session) writeReplies(steps []*step, large bool) (walked int64) {
 			t.Reply = s.exec.Fail(&t.Step, err).Reply
 		}
 		s.out.emit(&t.Reply)
+	}
+	if tracking != nil {
+		tracking.EndChunk()
+		s.out.emitPushes()
 	}
 	return walked
 }

@@ -322,10 +322,13 @@ func TestEffectsOfTransactions(t *testing.T) {
 		c.exec("RENAME a c", "DEL b")
 		listener.nextEvents("__keyspace@0__:a set", "__keyspace@0__:b set", "__keyspace@0__:a rename_from", "__keyspace@0__:c rename_to", "__keyspace@0__:b del")
 
-		// This node would not hear of a change of a.
+		// This node has no replica of a.
 		c.want("OK", "CLIENT", "TRACKING", "ON")
 		c.want(`""`, "LCS", "a", "z")
+		c.want("PONG", "PING")
+		far.dialForward().want("OK", "SET", "a", "1")
 		c.next(`["invalidate" ["a"]]`)
+		far.dialForward().want("OK", "SET", "z", "1")
 		c.next(`["invalidate" ["z"]]`)
 	})
 }

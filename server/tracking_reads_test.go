@@ -14,8 +14,11 @@ import (
 // trackedScripts replaces the names of scripts in a test's commands with their sources.
 func trackedScripts() *strings.Replacer {
 	return strings.NewReplacer("$get", "return redis.call('get', 'k')", "$incr", "return redis.call('incr', 'k')",
-		"$both", "redis.call('incr', 'k') return redis.call('get', 'k')")
+		"$set", "return redis.call('set', KEYS[1], redis.call('get', KEYS[2]) or 1)", "$both", "redis.call('incr', 'k') return redis.call('get', 'k')")
 }
+
+// allKeys stands for an invalidation of all keys.
+const allKeys = "*"
 
 // invalidations sends commands, which are separated by '|', in one batch. It returns the keys of the invalidations that come before the
 // reply to a later PING.
@@ -38,6 +41,8 @@ func (c *client) invalidations(commands string) (keys []string) {
 				c.t.Fatal(err)
 			case v.Kind != resp.KindPush:
 				left--
+			case v.Elems[1].Kind != resp.KindArray:
+				keys = append(keys, allKeys)
 			default:
 				for _, key := range v.Elems[1].Elems {
 					keys = append(keys, key.Str)

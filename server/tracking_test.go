@@ -243,7 +243,7 @@ func TestCopiesAreNotStale(t *testing.T) {
 	}
 }
 
-// When a node is lost, changes may have been missed. While a replica is away a copy is kept for a second at most.
+// When a node is lost, changes may have been missed. Without a majority of the replicas, a copy is kept for a second at most.
 func TestCopiesOfAnUnsureRing(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newTown(t, 3, 3)
@@ -252,7 +252,9 @@ func TestCopiesOfAnUnsureRing(t *testing.T) {
 		c.want("nil", "GET", "k")
 		w.kill(2, 2)
 		c.next(`["invalidate" nil]`)
-		c.want("nil", "GET", "k")
+		w.kill(1, 3)
+		c.next(`["invalidate" nil]`)
+		c.want("nil", "AT", "ONE", "GET", "k")
 		c.next(forgetK)
 	})
 }

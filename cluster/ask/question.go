@@ -119,6 +119,9 @@ const (
 	WaitServed Question = nested | 123
 	// Uses: u64*, the uses of keys that package evict defines. It gets no answer.
 	Uses Question = nested | 124
+	// Tracking: keys that the asking node's clients cache, or changes of such keys. It gets no answer, and needs feature level 7.
+	// Package server/internal/tracking has the bytes.
+	Tracking Question = nested | 125
 	// Catalog: a message of package catalog -> its answer, which is never empty
 	Catalog Question = nested | 128
 )

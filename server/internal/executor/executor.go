@@ -46,6 +46,8 @@ type Options struct {
 	// Hints remember in which slots each script has run.
 	Hints  *script.Habits
 	Events *push.Notifier
+	// Tracker may be nil.
+	Tracker *tracking.Tracker
 	// Gate admits the steps of a cluster's node.
 	Gate *admission.Gate
 	// Expirer may be nil.

@@ -5,7 +5,6 @@ import (
 	"github.com/rondokv/rondo/engine/object"
 	"github.com/rondokv/rondo/resp"
 	"github.com/rondokv/rondo/server/command"
-	"github.com/rondokv/rondo/server/internal/tracking"
 )
 
 // Scatter is a command that is split into one part for each slot. Each part is atomic, but the whole command is not.
@@ -86,13 +85,6 @@ func eachOp(op command.Op, s *Scatter, fn func(command.Op)) {
 	}
 }
 
-// track registers the keys of all parts for CLIENT TRACKING.
-func (s *Scatter) track(client *tracking.Client) {
-	for i := range s.Parts {
-		s.Parts[i].op = client.Track(s.command.Facts, s.Parts[i].op)
-	}
-}
-
 // scatter splits the command of a step, and starts the parts that read has not answered. read may be nil.
 func (x *Executor) scatter(t *Step, read *cluster.MultiRead) {
 	s, reply := t.split(x.shared.opt.Layout)
@@ -100,7 +92,9 @@ func (x *Executor) scatter(t *Step, read *cluster.MultiRead) {
 		t.Reply = reply
 		return
 	}
-	s.track(x.Tracking)
+	for i := 0; x.Tracking != nil && i < len(s.Parts); i++ {
+		s.Parts[i].op = x.Track(s.command, s.Parts[i].op)
+	}
 	budget, counted := object.Budget{HasRoom: x.shared.opt.HasRoom}, 0
 	for i := range s.Parts {
 		// The replies of a read stay in memory until its last part is done.

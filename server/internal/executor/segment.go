@@ -36,6 +36,7 @@ func (tx *Transaction) Run(from, to int, options command.Options) (abort resp.Va
 		return abort, false
 	}
 	tx.begun = true
+	tx.invalidateWrites(plans)
 	for i := range plans {
 		p := &plans[i]
 		if p.scatter != nil {
@@ -44,16 +45,6 @@ func (tx *Transaction) Run(from, to int, options command.Options) (abort resp.Va
 		eachOp(p.Op, p.scatter, func(op command.Op) { tx.x.Tracking.Done(op, p.Partitions > 0) })
 	}
 	return abort, true
-}
-
-func (tx *Transaction) track(plans []Plan) {
-	for i := range plans {
-		if p := &plans[i]; p.scatter != nil {
-			p.scatter.track(tx.x.Tracking)
-		} else if p.Op != nil {
-			p.Op = tx.x.Tracking.Track(p.Command.Facts, p.Op)
-		}
-	}
 }
 
 // units returns the units of a segment. There are several only with BySlot, in the order in which their slots first appear.

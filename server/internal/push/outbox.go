@@ -39,7 +39,8 @@ type Outbox struct {
 	account    *quota.Account // may be nil
 	worker     *worker        // set by Open
 
-	writing sync.Mutex // the write lock
+	writing    sync.Mutex // the write lock
+	delivering sync.Mutex // held during deliver, which never waits for the socket
 
 	names [topics]map[string]struct{} // the client's subscriptions; guarded by Hub.mu
 	count [topics]atomic.Int32        // the sizes of names, for readers without that lock
@@ -270,9 +271,15 @@ func (o *Outbox) next(scratch []byte) []byte {
 	return b
 }
 
+// Deliver writes the queued pushes before it returns, as far as the socket takes them at once. It leaves them queued while the owner has
+// the write lock.
+func (o *Outbox) Deliver() { o.deliver(make([]byte, 0, 1+min(writeBytes, o.QueuedBytes()))) }
+
 // deliver writes the queue without waiting. If the socket is full, a new goroutine writes the rest. If the write lock is
 // taken, deliver does nothing, because unlock schedules the outbox again.
 func (o *Outbox) deliver(scratch []byte) {
+	o.delivering.Lock()
+	defer o.delivering.Unlock()
 	for o.writing.TryLock() {
 		for b := o.next(scratch); b != nil; b = o.next(scratch) {
 			n, err := o.conn.TryWrite(b)

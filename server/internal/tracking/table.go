@@ -2,7 +2,8 @@ package tracking
 
 import (
 	"container/heap"
-	"hash/maphash"
+	"runtime"
+	"sync"
 
 	"github.com/rondokv/rondo/engine/object"
 )
@@ -24,9 +25,10 @@ type trackedKey struct {
 	dueIndex int          // in table.due, if expireAt is set
 }
 
-// clientCache is the cache of one client, from CLIENT TRACKING ON until OFF.
+// clientCache is the cache of one client, from CLIENT TRACKING ON until OFF, or the caches of all clients of another node.
 type clientCache struct {
-	client *Client             // the client's present options; nil after OFF
+	client *Client             // the client's present options; nil after OFF, and for another node
+	node   *subscriber         // nil for a client
 	keys   map[*trackedKey]int // with the index of this cache in trackedKey.caches
 }
 
@@ -67,6 +69,22 @@ func (t *table) remove(c *clientCache, k *trackedKey) {
 	delete(t.keys, k.name)
 	if k.expireAt != 0 {
 		heap.Remove(&t.due, k.dueIndex)
+	}
+}
+
+// keysPerLock is how many keys are removed at a time. Writes wait for the table's mutex meanwhile.
+const keysPerLock = 1024
+
+// removeAll deletes all copies of a cache. It releases the table's mutex now and then.
+func (t *table) removeAll(c *clientCache, mu *sync.Mutex) {
+	removed := 0
+	for k := range c.keys {
+		t.remove(c, k)
+		if removed++; removed%keysPerLock == 0 {
+			mu.Unlock()
+			runtime.Gosched()
+			mu.Lock()
+		}
 	}
 }
 
@@ -127,18 +145,15 @@ func (h *dueHeap) Pop() any {
 // changeLog reports whether a key may have changed since some moment, in constant space. Keys share its entries, so it may report a change
 // of another key. It never misses one. It is not safe for concurrent use.
 type changeLog struct {
-	seed  maphash.Seed
 	count uint64          // of all changes: the present moment
 	last  [1 << 14]uint64 // count at the last change, by the hash of the key
 }
 
-func (l *changeLog) entry(key []byte) *uint64 {
-	return &l.last[maphash.Bytes(l.seed, key)%uint64(len(l.last))]
-}
-
-func (l *changeLog) add(key []byte) {
+func (l *changeLog) add(hash uint64) {
 	l.count++
-	*l.entry(key) = l.count
+	l.last[hash%uint64(len(l.last))] = l.count
 }
 
-func (l *changeLog) changedSince(key []byte, moment uint64) bool { return *l.entry(key) > moment }
+func (l *changeLog) changedSince(hash, moment uint64) bool {
+	return l.last[hash%uint64(len(l.last))] > moment
+}

@@ -2,13 +2,15 @@ package tracking
 
 import (
 	"hash/maphash"
-	"runtime"
+	"maps"
 	"slices"
 	"sync"
 	"sync/atomic"
 
+	"github.com/rondokv/rondo/cluster/ring"
 	"github.com/rondokv/rondo/engine/object"
 	"github.com/rondokv/rondo/server/command"
+	"github.com/rondokv/rondo/server/internal/push"
 	"github.com/rondokv/rondo/server/topology"
 )
 
@@ -17,16 +19,24 @@ type Tracker struct {
 	node     Node
 	topology topology.Source
 	layout   command.Layout
+	seed     maphash.Seed
 
 	maxKeys atomic.Int64
 	clients atomic.Int32
-	flushed chan struct{} // signalled when a database was flushed
+	due     atomic.Bool   // Deliver has work
+	wake    chan struct{} // signalled when a database was flushed
+
+	subscribers subscribers
 
 	mu         sync.Mutex
 	caches     map[*clientCache]struct{}
 	broadcasts map[*clientCache]struct{} // the caches with BCAST
 	table      table
 	changes    changeLog
+	replicas   replicas
+	flushed    bool                    // a database was flushed, and the clients are not notified yet
+	puts       uint64                  // counts the queued invalidations
+	unsent     map[*push.Outbox]uint64 // outboxes that may have an invalidation, with puts at the latest
 }
 
 // Node is the part of a cluster's node that a Tracker polls.
@@ -35,6 +45,14 @@ type Node interface {
 	NowMillis() int64
 	// Heard reports whether the other nodes still send their writes to this node. It may wait for them.
 	Heard() bool
+}
+
+// Cluster is the part of a cluster's node with which the trackers of several nodes work together. See cluster.Node for the contracts.
+// If a Node is no Cluster, its clients keep only copies of its own replicas.
+type Cluster interface {
+	Ring() *ring.Ring
+	SendToWatch(to object.NodeID, body []byte) bool
+	FirstExpiry(key object.KeyRef, slot object.Slot) (int64, error)
 }
 
 // Writer is an operation that knows its client. Changed looks for it in its argument by.
@@ -46,12 +64,17 @@ type Writer interface {
 // New returns a tracker without a limit. The caller registers it as the node's cluster.RowWatch, and calls Run.
 func New(node Node, source topology.Source, layout command.Layout) *Tracker {
 	t := &Tracker{
-		node: node, topology: source, layout: layout, flushed: make(chan struct{}, 1),
+		node: node, topology: source, layout: layout, seed: maphash.MakeSeed(), wake: make(chan struct{}, 1),
 		caches: make(map[*clientCache]struct{}), broadcasts: make(map[*clientCache]struct{}),
+		unsent: make(map[*push.Outbox]uint64),
 	}
-	t.changes.seed = maphash.MakeSeed()
+	cluster, _ := node.(Cluster)
+	t.replicas.cluster = cluster
+	t.subscribers.cluster, t.subscribers.maxKeys = cluster, &t.maxKeys
 	return t
 }
+
+func (t *Tracker) hash(key []byte) uint64 { return maphash.Bytes(t.seed, key) }
 
 // SetMaxKeys limits the number of tracked keys. Above the limit, random keys are invalidated. 0 turns the limit off.
 func (t *Tracker) SetMaxKeys(n int) { t.maxKeys.Store(int64(n)) }
@@ -60,35 +83,106 @@ func (t *Tracker) SetMaxKeys(n int) { t.maxKeys.Store(int64(n)) }
 func (t *Tracker) Clients() int { return int(t.clients.Load()) }
 
 // Watches implements cluster.RowWatch.
-func (t *Tracker) Watches() bool { return t.clients.Load() > 0 }
+func (t *Tracker) Watches() bool { return t.clients.Load() > 0 || t.subscribers.count.Load() > 0 }
 
 // Changed implements cluster.RowWatch.
 func (t *Tracker) Changed(keys [][]byte, by any) {
-	var writer *clientCache
-	if w, ok := by.(Writer); ok && w.NoLoopClient() != nil {
-		writer = w.NoLoopClient().cache
+	t.subscribers.changed(keys)
+	var writer *Client
+	if w, ok := by.(Writer); ok {
+		writer = w.NoLoopClient()
+	}
+	t.Invalidate(keys, writer)
+}
+
+// Invalidate invalidates the copies of keys at this node's clients. writer is the client that has changed them, or nil.
+func (t *Tracker) Invalidate(keys [][]byte, writer *Client) {
+	if t.clients.Load() == 0 {
+		return
+	}
+	var spared *clientCache
+	if writer.NoLoop() {
+		spared = writer.cache
 	}
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	for _, key := range keys {
-		t.changes.add(key)
-		if k := t.table.keys[string(key)]; k != nil {
-			t.invalidateLocked(k, writer)
-		}
-	}
+	t.changedLocked(keys, spared)
 	for c := range t.broadcasts {
-		if c != writer {
-			c.client.broadcast(keys)
+		if c != spared {
+			c.client.broadcastLocked(keys)
 		}
 	}
 }
 
-// Flushed implements cluster.RowWatch. Each partition reports a flush, so Run joins the reports into few invalidations.
+func (t *Tracker) changedLocked(keys [][]byte, spared *clientCache) {
+	for _, key := range keys {
+		t.changes.add(t.hash(key))
+		if k := t.table.keys[string(key)]; k != nil {
+			t.invalidateLocked(k, spared)
+		}
+	}
+}
+
+// Flushed implements cluster.RowWatch. Each partition reports a flush, so Deliver joins the reports into few invalidations.
 func (t *Tracker) Flushed() {
+	t.subscribers.flushed()
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	t.flushed = true
+	t.due.Store(true)
 	select {
-	case t.flushed <- struct{}{}:
+	case t.wake <- struct{}{}:
 	default:
 	}
+}
+
+// Receive takes a message of another node's tracker. It never waits.
+func (t *Tracker) Receive(from object.NodeID, body []byte) {
+	m, ok := parseMessage(body)
+	switch {
+	case !ok || t.replicas.cluster == nil: // the sender notices the gap or the silence
+	case m.kind == kindTrack || m.kind == kindPing:
+		t.subscribers.receive(from, m)
+	default:
+		t.mu.Lock()
+		defer t.mu.Unlock()
+		for _, key := range m.keys {
+			t.changedLocked([][]byte{key.Name}, nil)
+		}
+		if intact := t.replicas.receive(from, m); !intact {
+			t.invalidateAllLocked()
+		}
+	}
+}
+
+// Deliver writes the invalidations of all changes so far to their connections. Call it before a reply that may follow such a change:
+// the connections of a pool share one cache. Deliver does not wait for a full socket, or for a connection that holds its outbox.
+func (t *Tracker) Deliver() {
+	if !t.due.Load() {
+		return
+	}
+	t.mu.Lock()
+	if t.flushed {
+		t.flushed = false
+		t.invalidateAllLocked()
+	}
+	outboxes, puts := slices.AppendSeq(make([]*push.Outbox, 0, 8), maps.Keys(t.unsent)), t.puts
+	t.mu.Unlock()
+	for _, o := range outboxes {
+		o.Deliver()
+	}
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	maps.DeleteFunc(t.unsent, func(_ *push.Outbox, put uint64) bool { return put <= puts })
+	t.due.Store(t.flushed || len(t.unsent) > 0)
+}
+
+// putLocked queues an invalidation.
+func (t *Tracker) putLocked(to *push.Outbox, b []byte) {
+	t.puts++
+	t.unsent[to] = t.puts
+	t.due.Store(true)
+	to.Put(b)
 }
 
 // add adds a client, or gives it other options. The keys that it has read stay tracked.
@@ -103,59 +197,80 @@ func (t *Tracker) add(c *Client) {
 	t.clients.Store(int32(len(t.caches)))
 }
 
-// keysPerLock is how many keys are removed at a time. Writes wait for the tracker's mutex meanwhile.
-const keysPerLock = 1024
-
 // remove removes a client and its copies.
 func (t *Tracker) remove(c *clientCache) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	c.client = nil
 	delete(t.broadcasts, c)
-	removed := 0
-	for k := range c.keys {
-		t.table.remove(c, k)
-		if removed++; removed%keysPerLock == 0 {
-			t.mu.Unlock()
-			runtime.Gosched()
-			t.mu.Lock()
-		}
-	}
+	t.table.removeAll(c, &t.mu)
 	delete(t.caches, c)
 	t.clients.Store(int32(len(t.caches)))
 	if len(t.caches) == 0 {
 		t.table = table{} // a map keeps its memory
+		t.replicas.forget()
 	}
 }
 
-// record records that a client gets a copy of a key.
-func (t *Tracker) record(c *clientCache, key object.KeyRef) {
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	t.recordLocked(c, key)
-}
-
-func (t *Tracker) recordLocked(c *clientCache, key object.KeyRef) {
-	if c.client != nil {
-		t.table.add(c, key)
+// recordLocked records that the client's present command reads keys. It announces a key to the key's other replicas if this node may miss a
+// change, or if the read may run elsewhere.
+func (t *Tracker) recordLocked(c *Client, keys []object.KeyRef, elsewhere bool) {
+	view, command := t.topology.Topology(), c.open.current // under the mutex, so that the invalidation for a later topology comes later
+	var announced []object.KeyRef
+	for _, key := range keys {
+		hash := t.hash(key.Name)
+		switch n := c.open.names[hash]; {
+		case n.announcedBy == command:
+		case !view.Standalone() && (elsewhere || !t.hearsOf(key, view)):
+			announced = append(announced, key)
+		default:
+			n.unannounced = true
+			c.open.names[hash] = n
+		}
+		t.table.add(c.cache, key)
 		t.evictLocked(1)
 	}
+	if len(announced) == 0 {
+		return
+	}
+	sent := t.replicas.announce(announced, view, t.layout)
+	for _, key := range announced {
+		hash := t.hash(key.Name)
+		n := c.open.names[hash]
+		n.announcedBy, n.unannounced = command, n.unannounced || !sent
+		c.open.names[hash] = n
+		if !sent && !t.hearsOf(key, view) {
+			c.invalidateLocked(key.Name)
+		}
+	}
 }
 
-// lateRecorder returns a function that records keys after they were loaded. If a key has changed since lateRecorder was
-// called, the client may get the old value, so the function invalidates the key instead.
-func (t *Tracker) lateRecorder(c *clientCache) func(object.KeyRef) {
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	began := t.changes.count
+// hearsOf reports whether all writes of a key reach this node's own replica.
+func (t *Tracker) hearsOf(key object.KeyRef, view *topology.Topology) bool {
+	p := view.Place(t.layout.Slot(key))
+	return p.Local && p.Alive == p.Replicas
+}
+
+// lateRecorderLocked returns a function that records keys of the client's present command after they were loaded. If a key has changed
+// meanwhile, the client may get the old value, so the function invalidates the key instead. It is too late to announce a key, too.
+func (t *Tracker) lateRecorderLocked(c *Client) func(object.KeyRef) {
+	began, command := t.changes.count, c.open.current
 	return func(key object.KeyRef) {
 		t.mu.Lock()
 		defer t.mu.Unlock()
-		if !t.changes.changedSince(key.Name, began) {
-			t.recordLocked(c, key)
-		} else if c.client != nil {
-			c.client.invalidate(key.Name)
+		if c.cache.client == nil {
+			return
 		}
+		hash := t.hash(key.Name)
+		n := c.open.name(hash, command)
+		n.unannounced = n.unannounced || n.announcedBy < command
+		c.open.names[hash] = n
+		if t.changes.changedSince(hash, began) || !n.announced() && !t.hearsOf(key, t.topology.Topology()) {
+			c.invalidateLocked(key.Name)
+			return
+		}
+		t.table.add(c.cache, key)
+		t.evictLocked(1)
 	}
 }
 
@@ -200,23 +315,22 @@ func (t *Tracker) invalidateLocked(k *trackedKey, writer *clientCache) {
 		}
 		t.table.remove(c, k)
 		if c.client != nil {
-			c.client.invalidate([]byte(k.name))
+			c.client.invalidateLocked([]byte(k.name))
 		}
 	}
 }
 
-// invalidateAll empties the caches of all clients.
-func (t *Tracker) invalidateAll() {
-	t.mu.Lock()
-	defer t.mu.Unlock()
+// invalidateAllLocked empties the caches of all clients.
+func (t *Tracker) invalidateAllLocked() {
 	t.table = table{}
+	t.replicas.forget()
 	for c := range t.caches {
 		if c.client == nil {
 			clear(c.keys) // remove is ranging over this map
 			continue
 		}
 		c.keys = nil
-		c.client.invalidate(nil)
+		c.client.invalidateAllLocked()
 	}
 }
 
@@ -226,7 +340,7 @@ func (t *Tracker) invalidateIf(fn func(key object.KeyRef) bool) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	for c := range t.broadcasts {
-		c.client.invalidate(nil)
+		c.client.invalidateAllLocked()
 	}
 	for name, k := range t.table.keys {
 		for db := range k.dbs.All() {

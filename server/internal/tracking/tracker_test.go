@@ -2,6 +2,8 @@ package tracking
 
 import (
 	"bytes"
+	"reflect"
+	"strconv"
 	"testing"
 
 	"github.com/rondokv/rondo/engine/object"
@@ -48,9 +50,12 @@ func wantInvalidated(t *testing.T, c *Client, keys ...string) {
 func TestChangeBeforeScriptReadsIsReported(t *testing.T) {
 	tracker := New(nil, nil, 0)
 	c := enable(t, tracker, "")
-	record := tracker.lateRecorder(c.cache)
+	c.Begin(1)
+	record := tracker.lateRecorderLocked(c)
 	tracker.Changed(fields("k"), nil)
 	record(keyRef("k"))
+	wantInvalidated(t, c)
+	c.Answered(1)
 	wantInvalidated(t, c, "k")
 }
 
@@ -61,8 +66,8 @@ func (w writeOf) NoLoopClient() *Client { return w.client }
 func TestWhoIsNotifiedOfAWrite(t *testing.T) {
 	tracker := New(nil, nil, 0)
 	reader, writer, bcast := enable(t, tracker, ""), enable(t, tracker, "NOLOOP"), enable(t, tracker, "BCAST PREFIX o")
-	tracker.record(reader.cache, keyRef("k"))
-	tracker.record(writer.cache, keyRef("k"))
+	tracker.table.add(reader.cache, keyRef("k"))
+	tracker.table.add(writer.cache, keyRef("k"))
 
 	tracker.Changed(fields("k other"), writeOf{writer})
 	wantInvalidated(t, reader, "k")
@@ -78,7 +83,7 @@ func TestWhoIsNotifiedOfAWrite(t *testing.T) {
 func TestCopiesExpire(t *testing.T) {
 	tracker := New(nil, nil, 0)
 	c := enable(t, tracker, "")
-	tracker.record(c.cache, keyRef("k"))
+	tracker.table.add(c.cache, keyRef("k"))
 	tracker.expires(keyRef("k"), 1000)
 	tracker.invalidateExpired(999)
 	wantInvalidated(t, c)
@@ -86,5 +91,75 @@ func TestCopiesExpire(t *testing.T) {
 	wantInvalidated(t, c, "k")
 	if left := tracker.Stats(); left != (Stats{}) {
 		t.Errorf("the tracker keeps %+v", left)
+	}
+}
+
+// socket is a connection that takes every write at once.
+type socket struct {
+	push.Conn
+	bytes.Buffer
+}
+
+func (s *socket) Write(b []byte) (int, error)    { return s.Buffer.Write(b) }
+func (s *socket) TryWrite(b []byte) (int, error) { return s.Buffer.Write(b) }
+
+// The connections of a pool share a cache, so a reply on one of them must not overtake the invalidation on another.
+func TestDeliverWritesToIdleConnections(t *testing.T) {
+	tracker, conn, outbox := New(nil, nil, 0), new(socket), new(push.Outbox)
+	outbox.Init(push.NewDispatcher(1, nil), conn, nil) // the dispatcher does not run
+	outbox.SetProtocol(3)
+	c, _ := tracker.Enable(nil, outbox, Options{})
+	tracker.table.add(c.cache, keyRef("k"))
+	tracker.Changed(fields("k"), nil)
+	tracker.Flushed()
+	tracker.Deliver()
+	if want := string(invalidation(resp.Array(resp.BulkString("k")))) + string(invalidation(resp.Nil())); conn.String() != want {
+		t.Errorf("wrote %q, want %q", conn.String(), want)
+	}
+}
+
+func TestHeldInvalidationsHaveALimit(t *testing.T) {
+	tracker := New(nil, nil, 0)
+	c := enable(t, tracker, "BCAST")
+	c.Begin(1)
+	c.Flushes()
+	for range maxHeld + 1 {
+		tracker.Changed(fields("k"), nil)
+	}
+	if held := c.open.held; len(held) != 1 || !bytes.Equal(held[0].bytes, invalidation(resp.Nil())) {
+		t.Errorf("%d invalidations are held", len(held))
+	}
+}
+
+// link records the bodies that a tracker sends.
+type link struct {
+	Cluster
+	bodies [][]byte
+}
+
+func (l *link) SendToWatch(_ object.NodeID, body []byte) bool {
+	l.bodies = append(l.bodies, body)
+	return true
+}
+
+func TestManyKeysTravelInShortMessages(t *testing.T) {
+	var keys, got []object.KeyRef
+	for i := range 10_000 {
+		keys = append(keys, object.KeyRef{DB: uint8(i % object.DBCount), Name: strconv.AppendInt([]byte("key:"), int64(i), 10)})
+	}
+	sender, receiver, l := session{id: 7}, session{id: 7}, new(link)
+	sender.send(l, 1, kindTrack, keys)
+	for _, body := range l.bodies {
+		m, ok := parseMessage(body)
+		if !ok || !receiver.follows(m) || len(body) > 2*messageBytes {
+			t.Fatalf("message %d of %d bytes is wrong", m.number, len(body))
+		}
+		got = append(got, m.keys...)
+		if _, ok := parseMessage(body[:len(body)-1]); ok {
+			t.Error("a cut message was accepted")
+		}
+	}
+	if !reflect.DeepEqual(got, keys) {
+		t.Errorf("%d of %d keys have arrived", len(got), len(keys))
 	}
 }

@@ -11,7 +11,7 @@ import (
 
 const (
 	checkInterval = 50 * time.Millisecond
-	// staleInterval is how often keys are invalidated while this node may miss their writes.
+	// staleInterval is how often keys are invalidated while this node may miss their writes, and how often it pings their replicas.
 	staleInterval = time.Second
 )
 
@@ -19,6 +19,7 @@ const (
 func (t *Tracker) Run(done <-chan struct{}) {
 	var peers sync.WaitGroup
 	peers.Go(func() { t.watchPeers(done) })
+	peers.Go(func() { t.subscribers.run(done, t.node, t.layout) })
 	t.watchNode(done)
 	peers.Wait()
 }
@@ -31,33 +32,46 @@ func (t *Tracker) watchNode(done <-chan struct{}) {
 		select {
 		case <-done:
 			return
-		case <-t.flushed:
-			t.invalidateAll()
+		case <-t.wake:
+			t.Deliver()
 			continue
 		case <-tick:
 			tick = sleep.Tick(checkInterval)
 		}
+		t.Deliver() // it forgets the outboxes of closed connections
 		now := t.topology.Topology()
 		changed := now.Version != view.Version
 		view = now
-		if !t.Watches() {
+		if t.Clients() == 0 {
 			continue
 		}
 		if changed {
-			t.invalidateAll()
+			t.mu.Lock()
+			t.invalidateAllLocked()
+			t.mu.Unlock()
 			t.disconnectUncovered(now)
 		}
 		t.shrink()
 		t.invalidateExpired(t.node.NowMillis())
 		if time.Since(checkedStale) >= staleInterval {
 			checkedStale = time.Now()
-			if now.Alive() < len(now.Members) {
-				t.invalidateIf(func(key object.KeyRef) bool {
-					p := now.Place(t.layout.Slot(key))
-					return p.Alive < p.Replicas
-				})
-			}
+			t.checkReplicas(now)
 		}
+	}
+}
+
+// checkReplicas invalidates the keys whose replicas may not report a write.
+func (t *Tracker) checkReplicas(view *topology.Topology) {
+	t.mu.Lock()
+	if answered := t.replicas.ping(); !answered {
+		t.invalidateAllLocked()
+	}
+	t.mu.Unlock()
+	if view.Alive() < len(view.Members) {
+		t.invalidateIf(func(key object.KeyRef) bool {
+			p := view.Place(t.layout.Slot(key))
+			return 2*int(p.Alive) <= int(p.Replicas) // the others could be a quorum
+		})
 	}
 }
 
@@ -70,7 +84,7 @@ func (t *Tracker) watchPeers(done <-chan struct{}) {
 			return
 		case <-sleep.Tick(staleInterval):
 		}
-		if t.Watches() && !t.node.Heard() {
+		if t.Clients() > 0 && !t.node.Heard() {
 			t.invalidateIf(func(object.KeyRef) bool { return true })
 		}
 	}
