@@ -17,6 +17,8 @@
 // test suites of their makers there, and on the forwarding port of a ring. So do
 // leaderboards, and queues have workers do their jobs.
 //
+// TestCachesShowOwnWrites lets Jedis, redis-py and node-redis read their own writes with their client-side caches on.
+//
 // TestDocuments calls the JSON and Bloom methods of go-redis, redis-py and node-redis.
 //
 // Go's clients run in the test itself. Others are scripts in testdata; they
