@@ -19,6 +19,9 @@
 //
 // TestCachesShowOwnWrites lets Jedis, redis-py and node-redis read their own writes with their client-side caches on.
 //
+// TestJava runs functional checks of Jedis, Lettuce, Redisson and Spring Boot. TestRedissonSubscriptions keeps Redisson's local caches and
+// lock waiters through a kill and a return.
+//
 // TestDocuments calls the JSON and Bloom methods of go-redis, redis-py and node-redis.
 //
 // Go's clients run in the test itself. Others are scripts in testdata; they
@@ -32,6 +35,7 @@
 //	FAILOVER_PHASE      the least time after each event of TestFailover (10s; short: 1s)
 //	FAILOVER_RETURN     the same for the phase "return" alone; FAILOVER_DOWN and so on for the other phases
 //	JAVA_LIBRARIES      the directory with the Java libraries; .ci/tools java installs them
+//	REDISSON_SHARDED    the shardedSubscriptionMode of TestRedissonSubscriptions (OFF)
 //	REDIS_PYTHON        a Python with the libraries of .ci/requirements.txt; .ci/tools redis-py installs it
 //	REDIS_8             the redis-server of the control, with redis-cli beside it; .ci/tools servers installs it
 package clients
