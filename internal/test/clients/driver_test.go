@@ -25,6 +25,10 @@ type library struct {
 	name    string
 	connect connector
 	serial  bool // it runs one pipeline at a time
+	// oneClient leaves out the client with hot keys, for a library whose process takes much CPU time.
+	oneClient bool
+	// alone gives the library a cluster of its own. Nodes tell clients apart by their IP address, which all clients of a test share.
+	alone bool
 	// keepsAway lists the keys with which the library does not move back to a returned node within a minute.
 	keepsAway []keyChoice
 	// excused lists the phases in which the library may lose and reorder pipelines, because it was just seen to do so on Redis Cluster.

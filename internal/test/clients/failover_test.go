@@ -4,6 +4,7 @@ package clients
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -40,31 +41,19 @@ type system interface {
 // Redis Cluster is the control, whose results are only printed.
 func TestFailover(t *testing.T) {
 	libraries := clusterLibraries(t)
-	rondo := map[int]*traffic{}
+	rondo := map[int][]*loadClient{}
 	for _, size := range ringSizes() {
-		t.Run(fmt.Sprint("rondo", size), func(t *testing.T) {
-			s := startRondoSystem(t, size)
-			tr := failover(t, s, libraries, func(tr *traffic, phase string) {
-				if phase == returned {
-					tr.requireEvenShares(s.ring, s.ring.Nodes[0])
-				}
-				tr.requireRecovery(tr.clients)
-			})
-			tr.requireIntact()
-			limitErrors(t, tr.clients, errorLimit{}, steady, down, returned)
-			limitPauses(t, tr.clients, returnPause, returned)
-			for _, c := range tr.clients {
-				// After a join, a node answers MOVED for the slots of which it has no replica any more.
-				var limit errorLimit
-				if c.library.ignoresMoved {
-					limit.perWorker = 2
-				}
-				limitErrors(t, []*loadClient{c}, limit, joined)
+		run := func(name string, libraries ...library) {
+			t.Run(name, func(t *testing.T) { rondo[size] = append(rondo[size], failoverOfRondo(t, size, libraries)...) })
+		}
+		if together := slices.DeleteFunc(slices.Clone(libraries), func(l library) bool { return l.alone }); len(together) > 0 {
+			run(fmt.Sprint("rondo", size), together...)
+		}
+		for _, l := range libraries {
+			if l.alone {
+				run(fmt.Sprint("rondo", size, " ", l.name), l)
 			}
-			// A connection ends under one pipeline, and the next pipeline finds the port closed.
-			limitErrors(t, tr.clients, errorLimit{perWorker: 2}, restarted, left)
-			rondo[size] = tr
-		})
+		}
 	}
 	if testing.Short() {
 		testenv.SkipPart(t, "comparison with Redis", "runs only without -short")
@@ -77,9 +66,34 @@ func TestFailover(t *testing.T) {
 			}
 		})
 		if same := rondo[redisPrimaries]; same != nil {
-			t.Log("for docs/clients.md:\n" + comparisonTable(libraries, same, control))
+			t.Log("for docs/clients.md:\n" + comparisonTable(libraries, same, control.clients))
 		}
 	})
+}
+
+// failoverOfRondo runs the events on a new cluster, and judges the results of the clients that it returns.
+func failoverOfRondo(t *testing.T, size int, libraries []library) []*loadClient {
+	s := startRondoSystem(t, size)
+	tr := failover(t, s, libraries, func(tr *traffic, phase string) {
+		if phase == returned {
+			tr.requireEvenShares(s.ring, s.ring.Nodes[0])
+		}
+		tr.requireRecovery(tr.clients)
+	})
+	tr.requireIntact()
+	limitErrors(t, tr.clients, errorLimit{}, steady, down, returned)
+	limitPauses(t, tr.clients, returnPause, returned)
+	for _, c := range tr.clients {
+		// After a join, a node answers MOVED for the slots of which it has no replica any more.
+		var limit errorLimit
+		if c.library.ignoresMoved {
+			limit.perWorker = 2
+		}
+		limitErrors(t, []*loadClient{c}, limit, joined)
+	}
+	// A connection ends under one pipeline, and the next pipeline finds the port closed.
+	limitErrors(t, tr.clients, errorLimit{perWorker: 2}, restarted, left)
+	return tr.clients
 }
 
 // failover runs the events under load, and calls settle at the end of each phase.
@@ -88,8 +102,9 @@ func failover(t *testing.T, s system, libraries []library, settle func(tr *traff
 	tr := newTraffic(t, seeds)
 	for _, l := range libraries {
 		// A node redirects a connection with only hot keys by other rules, so each choice has its own client.
-		for _, keys := range []keyChoice{freshKeys, hotKeys} {
-			tr.add(l, l.connect(t, Cluster, seeds), keys)
+		tr.add(l, l.connect(t, Cluster, seeds), freshKeys)
+		if !l.oneClient {
+			tr.add(l, l.connect(t, Cluster, seeds), hotKeys)
 		}
 	}
 	tr.start()

@@ -45,6 +45,7 @@ func clusterLibraries(t *testing.T) (libraries []library) {
 				l.connect = phpDriver(t, "RENEW=1") // a new client when no node is left
 			}
 		}},
+		// Jedis and Lettuce are not nudged, and do not reload a map that works.
 		{library{name: "Jedis", keepsAway: allKeys}, func(l *library) { l.connect = javaDriver(t, java.Jedis, "JedisDriver", "commands") }},
 		{library{name: "pipelined Jedis", keepsAway: allKeys}, func(l *library) {
 			l.connect = javaDriver(t, java.Jedis, "JedisDriver", "pipelines")
@@ -54,9 +55,10 @@ func clusterLibraries(t *testing.T) (libraries []library) {
 			}
 		}},
 		{library{name: "Lettuce", keepsAway: allKeys}, func(l *library) { l.connect = javaDriver(t, java.Lettuce, "LettuceDriver") }},
-		{library{name: "Redisson"}, func(l *library) { l.connect = javaDriver(t, java.Redisson, "RedissonDriver") }},
-		{library{name: "Spring Boot", keepsAway: allKeys}, func(l *library) { l.connect = javaDriver(t, java.Spring, "SpringDriver", "default") }},
-		{library{name: "Jedis in Spring Boot", keepsAway: allKeys}, func(l *library) {
+		{library{name: "Redisson", oneClient: true}, func(l *library) { l.connect = javaDriver(t, java.Redisson, "RedissonDriver") }},
+		{library{name: "Spring Boot", oneClient: true, keepsAway: allKeys}, func(l *library) { l.connect = javaDriver(t, java.Spring, "SpringDriver", "default") }},
+		// keys() fails for some seconds when another client at the same IP address finds the returned node first.
+		{library{name: "Jedis in Spring Boot", oneClient: true, alone: true}, func(l *library) {
 			l.connect = javaDriver(t, java.Spring, "SpringDriver", "jedis-with-keys")
 		}},
 	} {

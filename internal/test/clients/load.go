@@ -45,10 +45,11 @@ func (r *Report) Failed() (n int) {
 	return n
 }
 
-// Refused is how many calls ended with an error other than a timeout, which a slow machine can cause. GLIDE waits only 250 ms.
+// Refused is how many calls ended with an error other than a timeout, which a slow machine can cause. GLIDE waits only 250 ms, and Jedis 2 s.
 func (r *Report) Refused() (n int) {
+	timeout := regexp.MustCompile(`TIMEOUT unknown|TimeoutError: timed out|^(Socket|RedisResponse)TimeoutException`)
 	for text, count := range r.Errors {
-		if !strings.Contains(text, "TIMEOUT unknown") && !strings.Contains(text, "TimeoutError: timed out") {
+		if !timeout.MatchString(text) {
 			n += count
 		}
 	}

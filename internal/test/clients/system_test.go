@@ -30,14 +30,19 @@ func (s rondoSystem) primaries() (addrs []string) {
 	return addrs
 }
 
-func (s rondoSystem) kill()   { s.ring.Nodes[0].Kill() }
-func (s rondoSystem) revive() { s.ring.Revive() }
-func (s rondoSystem) join()   { s.ring.Grow("joiner") }
-func (s rondoSystem) leave()  { s.ring.Leave(s.ring.Nodes[2]) }
+func (s rondoSystem) kill()  { s.ring.Nodes[0].Kill() }
+func (s rondoSystem) join()  { s.ring.Grow("joiner") }
+func (s rondoSystem) leave() { s.ring.Leave(s.ring.Nodes[2]) }
+
+// revive fetches no slot map, unlike Ring.Revive. The nodes would assume that the clients at the test's IP address have that map.
+func (s rondoSystem) revive() {
+	harness.StartAll(s.ring.Except(s.ring.Running()...)...)
+	s.ring.AwaitStable()
+}
 
 func (s rondoSystem) restart() {
 	s.ring.Nodes[1].Stop()
-	s.ring.Revive()
+	s.revive()
 }
 
 const (

@@ -40,14 +40,14 @@ func faultList(tr *traffic) string {
 }
 
 // comparisonTable is the table of docs/clients.md. A row covers all clients of a library.
-func comparisonTable(libraries []library, rondo, control *traffic) string {
+func comparisonTable(libraries []library, rondo, control []*loadClient) string {
 	rows := [][]string{{"Library", "Kill: Rondo", "Kill: Redis Cluster", "Other events: Rondo", "Other events: Redis Cluster"}}
 	for _, l := range libraries {
 		row := []string{l.name}
 		for _, phases := range [][]string{{killed, down}, {returned, restarted, joined, left}} {
-			for _, tr := range []*traffic{rondo, control} {
+			for _, clients := range [][]*loadClient{rondo, control} {
 				var sum Report
-				for _, c := range tr.clients {
+				for _, c := range clients {
 					if c.library.name == l.name {
 						row[0] = l.name + " " + c.version
 						sum.Add(c.ledger.Of(phases...))

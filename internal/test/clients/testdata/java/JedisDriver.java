@@ -1,5 +1,7 @@
 package clients;
 
+import java.net.SocketTimeoutException;
+import java.time.Instant;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
@@ -7,6 +9,8 @@ import java.util.stream.Collectors;
 import redis.clients.jedis.HostAndPort;
 import redis.clients.jedis.RedisClusterClient;
 import redis.clients.jedis.Response;
+import redis.clients.jedis.exceptions.JedisConnectionException;
+import redis.clients.jedis.exceptions.JedisException;
 
 /** Drives Jedis: JedisDriver commands|pipelines|refreshing-pipelines cluster address... */
 public class JedisDriver {
@@ -36,7 +40,8 @@ public class JedisDriver {
         };
     }
 
-    List<Long> pipeline(List<Driver.Command> commands) {
+    List<Long> pipeline(List<Driver.Command> commands) throws SocketTimeoutException {
+        Instant timeout = Instant.now().plusMillis(RedisClusterClient.DEFAULT_TIMEOUT);
         var responses = new ArrayList<Response<Long>>();
         try (var pipeline = client.pipelined()) {
             for (var command : commands) {
@@ -47,14 +52,21 @@ public class JedisDriver {
                 });
             }
         }
-        return responses.stream().map(Response::get).toList();
+        try {
+            return responses.stream().map(Response::get).toList();
+        } catch (IllegalStateException e) { // a pipeline only logs why its connection has ended, so the time must tell
+            if (Instant.now().isAfter(timeout)) {
+                throw new SocketTimeoutException("no reply");
+            }
+            throw new JedisConnectionException("the connection has ended");
+        }
     }
 
     /** Reloads the slot map after a failure, which a pipeline never does. The pipeline still counts as failed. */
-    List<Long> refreshingPipeline(List<Driver.Command> commands) {
+    List<Long> refreshingPipeline(List<Driver.Command> commands) throws SocketTimeoutException {
         try {
             return pipeline(commands);
-        } catch (RuntimeException e) {
+        } catch (JedisException | SocketTimeoutException e) {
             client.refreshClusterTopology();
             throw e;
         }

@@ -20,6 +20,8 @@ final class Output {
         while (failure.getCause() != null) {
             failure = failure.getCause();
         }
-        return failure.getClass().getSimpleName() + ": " + failure.getMessage();
+        // Redisson goes on with advice, and with the state of its connection.
+        String firstSentence = String.valueOf(failure.getMessage()).split("\\. |, is non-idempotent")[0];
+        return failure.getClass().getSimpleName() + ": " + firstSentence;
     }
 }

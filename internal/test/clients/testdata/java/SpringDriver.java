@@ -3,6 +3,7 @@ package clients;
 import java.util.Arrays;
 import java.util.Set;
 import java.util.concurrent.atomic.AtomicLong;
+import java.util.function.BooleanSupplier;
 import org.springframework.boot.SpringApplication;
 import org.springframework.boot.autoconfigure.EnableAutoConfiguration;
 import org.springframework.data.redis.core.StringRedisTemplate;
@@ -11,7 +12,7 @@ import org.springframework.data.redis.core.StringRedisTemplate;
 @EnableAutoConfiguration
 public class SpringDriver {
     /** KEYS goes to all primaries, so it is too costly for every pipeline. */
-    private static final int KEYS_EVERY = 10;
+    private static final int KEYS_EVERY = 20;
 
     public static void main(String[] args) {
         boolean jedisWithKeys = args[0].equals("jedis-with-keys");
@@ -22,6 +23,7 @@ public class SpringDriver {
                 "--spring.data.redis.cluster.nodes=" + String.join(",", Arrays.copyOfRange(args, 2, args.length)),
                 "--spring.main.banner-mode=off", "--logging.level.root=off"); // both go to the standard output
         var template = context.getBean(StringRedisTemplate.class);
+        template.hasKey("key"); // Spring connects at the first command
         Driver plain = Driver.oneByOne(command -> switch (command.name()) {
             case "DEL" -> template.delete(command.key()) ? 1 : 0;
             case "RPUSH" -> template.opsForList().rightPush(command.key(), command.item());
@@ -36,7 +38,9 @@ public class SpringDriver {
         return commands -> {
             var replies = plain.run(commands);
             String key = commands.get(0).key();
-            if (pipelines.incrementAndGet() % KEYS_EVERY == 0 && !template.keys(key).equals(Set.of(key))) {
+            BooleanSupplier listed = () -> template.keys(key).equals(Set.of(key));
+            // The one call that overlaps a change of primaries can miss keys.
+            if (pipelines.incrementAndGet() % KEYS_EVERY == 0 && !listed.getAsBoolean() && !listed.getAsBoolean()) {
                 throw new IllegalStateException("keys() has missed the list");
             }
             return replies;
