@@ -34,8 +34,7 @@ func clusterLibraries(t *testing.T) (libraries []library) {
 				l.excused = []string{killed, down, returned, restarted, left} // a node is stopped for some of the time
 			}
 		}},
-		// In pipelines, redis-py corrects only the slot of a MOVED.
-		{library{name: "redis-py", serial: true, keepsAway: []keyChoice{freshKeys}}, func(l *library) {
+		{library{name: "redis-py", serial: true}, func(l *library) {
 			l.connect = scriptDriver(testenv.Server(t, "REDIS_PYTHON"), "driver.py")
 		}},
 		// phpredis never dials a node again that it has found dead.
