@@ -185,7 +185,7 @@ func deliberate() []Reason {
 		{Name: "unserved", Text: "commands of Redis 7.0 that Rondo does not have are unknown to it", Parts: true, Rare: true, Match: func(e Exchange) bool {
 			return strings.HasPrefix(e.Rondo.Text, "ERR unknown command ") && !strings.HasPrefix(e.Redis.Text, "ERR unknown ")
 		}},
-		{Name: "module", Text: "the error for a command of a missing module also names the module", Parts: true, Rare: true, Match: func(e Exchange) bool {
+		{Name: "module", Text: "the error for a command of a missing module also names the module", Match: func(e Exchange) bool {
 			return e.Redis.isError() && strings.HasPrefix(e.Rondo.Text, strings.TrimSuffix(e.Redis.Text, " ")+" (Rondo does not support ")
 		}},
 		{Name: "refused", Text: "commands of Redis that make no sense here say what to use", Parts: true, Match: func(e Exchange) bool {

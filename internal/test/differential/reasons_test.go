@@ -62,6 +62,7 @@ func TestReasons(t *testing.T) {
 		{Forward, "script-flag", [][]string{{"COMMAND", "INFO", "wait", "blpop"}}},
 		{Forward, "script-flag", [][]string{{"COMMAND"}}},
 		{Forward, "last-entry", [][]string{{"XREAD", "STREAMS", "a", "+"}}},
+		{Forward, "module", [][]string{{"FT.SEARCH", "i", "q"}}},
 		{Forward, "unserved", [][]string{{"LOLWUT"}}},
 		{Cluster, "unserved", [][]string{{"LOLWUT"}}},
 	}
