@@ -137,15 +137,15 @@ type keyHistory struct {
 	relocated bool        // other nodes are its replicas than were once
 	floors    []pair      // by how many replicas are known to hold it
 	edges     edges
-	replaced  map[uint64]overwritten  // by token: when somebody who had seen it and wrote over it was first acknowledged at QUORUM or above
-	settled   []settled               // writes of the value that were acknowledged at QUORUM or above, in that order
-	ended     []touch                 // SETEX and EXPIRE that were acknowledged so, in that order
-	passed    map[expiryInEra]Time    // when an expiry was first shown at QUORUM to have passed
-	touched   []touch                 // every command on it, in the order of invocation
-	forgotten floor                   // what was removed after deletion rounds
+	replaced  map[uint64]overwritten // by token: when somebody who had seen it and wrote over it was first acknowledged at QUORUM or above
+	settled   []settled              // writes of the value that were acknowledged at QUORUM or above, in that order
+	ended     []touch                // SETEX and EXPIRE that were acknowledged so, in that order
+	passed    map[expiryInEra]Time   // when an expiry was first shown at QUORUM to have passed
+	touched   []touch                // every command on it, in the order of invocation
+	forgotten floor                  // what was removed after deletion rounds
 
-	forgottenContext object.Stamp // the latest update of a set of siblings that was removed likewise
-	removals  map[string]object.Stamp // of it the elements, by their subs
+	forgottenContext object.Stamp            // the latest update of a set of siblings that was removed likewise
+	removals         map[string]object.Stamp // of it the elements, by their subs
 }
 
 // touch is one command of a record.
