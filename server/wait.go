@@ -114,6 +114,7 @@ func (s *session) syncWrites(want, timeoutMs int64) int {
 	}
 	first, _ := s.exec.FirstWrite()
 	r := syncRound{srv: s.srv, topology: s.exec.Topology, want: want, deadline: deadline, firstWrite: first, countedSince: first}
+	r.restarted = map[object.NodeID]bool{}
 	r.held = s.exec.UnsyncedHolders(want, halfOfRest())
 	r.sets, r.acknowledged = s.writtenReplicas(), s.exec.Acknowledged()
 	copies, synced := r.run()
@@ -200,14 +201,15 @@ func (r *syncRound) run() (copies, synced int) {
 	defer stop()
 	own := r.srv.opt.Log
 	r.synced = map[object.NodeID]bool{own.node: slices.Contains(nodes, own.node) && own.sync() == nil}
-	r.heard, r.restarted = map[object.NodeID]bool{own.node: true}, map[object.NodeID]bool{}
+	r.heard = map[object.NodeID]bool{own.node: true}
 	asker, knows := r.srv.node.(replicaAsker)
 	for _, id := range nodes {
 		r.heard[id] = r.heard[id] || !knows || r.recent(asker.Silence(id))
 	}
 	for {
 		copies, synced = r.count(nodes)
-		if int64(copies) >= min(r.want, int64(r.held.Count())) {
+		// A read proves nothing if a holder has restarted, so holders from a read count only after all answers.
+		if int64(copies) >= min(r.want, int64(r.held.Count())) && r.held.Count() <= r.acknowledged {
 			return copies, synced
 		}
 		answer, ok := next()

@@ -117,9 +117,11 @@ func TestWaitAOFAsksOnlyReplicas(t *testing.T) {
 
 // newSyncingTown returns a town with three replicas whose nodes, counted from 0, sync their logs with flush.
 func newSyncingTown(t *testing.T, nodes int, flush func(node int) error) *town {
-	logOf := func(id object.NodeID) *LogSyncer {
-		return &LogSyncer{node: id, started: time.Now().Add(-time.Hour), flush: func() error { return flush(int(id) - 1) }}
+	logs := make([]*LogSyncer, nodes)
+	for i := range logs {
+		logs[i] = &LogSyncer{node: object.NodeID(i + 1), started: time.Now().Add(-time.Hour), flush: func() error { return flush(i) }}
 	}
+	logOf := func(id object.NodeID) *LogSyncer { return logs[id-1] }
 	shape := townShape{nodes: nodes, replicas: 3, node: func(o *cluster.Options) { o.Handlers[ask.SyncLog] = logOf(o.ID).Answer }}
 	return startTown(t, shape, func(o *Options) {
 		id, _ := o.Node.Identity()
@@ -158,6 +160,23 @@ func TestWaitAOFWithAReplicaDown(t *testing.T) {
 			c.want(":1", "DEL", "{k}h")
 			c.want(":2", "WAIT", "2", "0")
 			c.want("[:1 :1]", "WAITAOF", "1", "2", "0") // it covers the writes before the WAIT too
+		}
+	})
+}
+
+// The replicas agree after the restart, but they would also agree if the only holder had lost the write.
+func TestWaitAOFAfterTheHolderHasRestarted(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		w := newSyncingTown(t, 4, func(int) error { return nil })
+		homes, other := w.replicasOf("k")
+		clients := []*client{w.dial(other), w.dial(other), w.dial(other)}
+		for _, c := range clients {
+			c.want("OK", "AT", "ONE", "SET", "k", "v")
+		}
+		<-time.After(time.Second)
+		w.servers[homes[0]].srv.opt.Log.started = time.Now()
+		for wanted, c := range clients {
+			c.want("[:0 :0]", "WAITAOF", "1", strconv.Itoa(wanted), "0")
 		}
 	})
 }
