@@ -154,7 +154,8 @@ func (b *blocking) wait(waiter *cluster.Waiter, try func(due []int) bool) (tried
 		if unblock == nil { // the look after joining the queues may be out of turn, so the client counts as blocked only from here on
 			unblock = s.blocked.begin()
 		}
-		s.sendAll()
+		s.exec.Tracking.EndChunk()
+		s.out.box.Release() // the dispatcher writes the pushes, because a full socket must not keep this client from its turn
 		select {
 		case <-b.waiter.Woken():
 		case <-refresh.C:

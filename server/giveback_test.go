@@ -211,6 +211,27 @@ func TestWorkerThatDoesNotReadHoldsUpNobody(t *testing.T) {
 	})
 }
 
+func TestWorkerThatReadsNoPushesHoldsUpNobody(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		r := newRig(t)
+		p, deaf := r.dialForward(), r.dialForward()
+		r.srv.conns.SetLimits(conn.Limits{MaxBulk: 1 << 30, QueryBuffer: 1 << 30, OutputBuffer: 1}) // so that a write waits for its client
+		deaf.do("HELLO", "3")
+		deaf.want("OK", "CLIENT", "TRACKING", "ON", "BCAST")
+		if err := deaf.conn.(bufferedConn).SetReadBuffer(16); err != nil {
+			t.Fatal(err)
+		}
+		deaf.send(encode("BLPOP", "l", "0"))
+		synctest.Wait()
+		p.want("OK", "SET", strings.Repeat("k", 1<<10), "v")
+		<-time.After(refreshEvery + time.Millisecond) // virtual time stands still if the worker waits for its outbox
+		next := r.waits(p, "2", "BLPOP", "l", "0")
+		_ = deaf.conn.Close()
+		p.want(":1", "RPUSH", "l", "a")
+		next.next(`["l" "a"]`)
+	})
+}
+
 func TestBlockedClientShowsItsCommand(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		r := newRig(t)

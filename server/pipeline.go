@@ -69,6 +69,11 @@ func (s *session) answer() {
 	}
 	steps := p.steps[:p.used]
 	s.exec.Settle()
+	if s.srv.tracker.Clients() > 0 { // before a worker can get a job that refers to these keys
+		for _, t := range steps {
+			s.exec.InvalidateWrites(&t.Step)
+		}
+	}
 	s.exec.ServeWaiters()
 	s.exec.Throttle()
 	now := s.srv.nanos()
@@ -107,7 +112,7 @@ func (s *session) answer() {
 func (s *session) writeReplies(steps []*step, large bool) (walked int64) {
 	check := s.tracked // whether the node is cut off: once is enough for steps that ran together
 	if s.srv.tracker.Clients() > 0 {
-		s.beginInvalidations(steps)
+		s.beginInvalidations()
 	}
 	tracking := s.exec.Tracking
 	for i, t := range steps {

@@ -29,10 +29,7 @@ func clientTracking(s *session, _ *resp.Command, args [][]byte) resp.Value {
 
 // beginInvalidations sends the invalidations that must precede the replies of a settled chunk. Those of a tracking client stay in its
 // outbox, which is held until the replies are written.
-func (s *session) beginInvalidations(steps []*step) {
-	for _, t := range steps {
-		s.exec.InvalidateWrites(&t.Step)
-	}
+func (s *session) beginInvalidations() {
 	if s.exec.Tracking != nil {
 		s.out.box.Hold()
 	}
