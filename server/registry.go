@@ -29,7 +29,8 @@ type sessionSet struct {
 
 // A client id is a serial number and the tag of its node. A client may send an id to another node than the one that issued it, so the
 // members' tags differ. The serial number is at least the time in ms, so ids also differ from those before a restart, and from those of
-// a former owner of the tag. Ids stay below 2^53, which JavaScript holds exactly, until the year 2109.
+// a former owner of the tag, unless that node took over 1,000 connections a second.
+// Ids stay below 2^53, which JavaScript holds exactly, until the year 2109.
 const nodeTags = 2 * ring.MaxNodes
 
 // leastClientID returns the id of a client that connects now, unless an earlier client has that serial number.

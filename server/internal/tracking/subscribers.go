@@ -117,6 +117,13 @@ func (ss *subscribers) changed(keys [][]byte) {
 	}
 }
 
+// size returns the number of tracked keys.
+func (ss *subscribers) size() int {
+	ss.mu.Lock()
+	defer ss.mu.Unlock()
+	return len(ss.table.keys)
+}
+
 // flushed ends all sessions.
 func (ss *subscribers) flushed() {
 	ss.mu.Lock()

@@ -363,7 +363,7 @@ func (t *Tracker) invalidateExpired(now int64) {
 
 // Stats are the sizes of a Tracker.
 type Stats struct {
-	Keys     int64
+	Keys     int64 // also those tracked for the clients of other nodes
 	Copies   int64 // pairs of a key and a client
 	Expiring int64 // keys with an expiry time
 	Prefixes int64 // of clients with BCAST
@@ -371,9 +371,10 @@ type Stats struct {
 
 // Stats returns the current sizes.
 func (t *Tracker) Stats() Stats {
+	forPeers := t.subscribers.size()
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	s := Stats{Keys: int64(len(t.table.keys)), Copies: t.table.copies, Expiring: int64(len(t.table.due))}
+	s := Stats{Keys: int64(len(t.table.keys) + forPeers), Copies: t.table.copies, Expiring: int64(len(t.table.due))}
 	for c := range t.broadcasts {
 		s.Prefixes += int64(len(c.client.prefixes))
 	}
