@@ -56,7 +56,7 @@ func (l library) follows(h *History, c Command, member int32) bool {
 	}
 	switch l.resends {
 	case oneCommand:
-		return c.Batch.Len() == 1
+		return c.Batch.Len() == 1 && c.Batch.OneSlot()
 	case oneSlot:
 		return c.Batch.OneSlot()
 	default:

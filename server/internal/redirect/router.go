@@ -22,7 +22,7 @@ const (
 type Batch interface {
 	// Len returns the number of commands.
 	Len() int
-	// OneSlot reports whether all keys of the batch are in one slot.
+	// OneSlot reports whether all keys of the batch are in one slot. It is false if more input follows the batch.
 	OneSlot() bool
 	// Attempt describes the batch's first command on a slot.
 	Attempt(slot object.Slot) Attempt

@@ -235,7 +235,9 @@ func TestRules(t *testing.T) {
 			w.conns[0].AskedForNodes()
 			w.want(0, stray, Serve, -1)
 			w.want(strayEvery, stray, Serve, -1)
-			w.length = 1
+			w.length, w.mixed = 1, true // the start of a pipeline
+			w.want(0, stray, Serve, -1)
+			w.mixed = false
 			w.want(0, stray, Nudge, 3)
 		},
 		"an unknown library is served soon after the node has got the slot": func(w *world) {
