@@ -132,7 +132,7 @@ func TestSpringIsShownOnlyThePrimariesThatJedisKnows(t *testing.T) {
 		w.revive(2, 3)
 		time.Sleep(time.Second)
 		w.dialFirst(3)[2].want("PONG", "PING") // a health check
-		for range 2 { // CLUSTER NODES itself teaches Jedis nothing
+		for range 2 {                          // CLUSTER NODES itself teaches Jedis nothing
 			if got := pool[0].nodeLines(); len(before) != 2 || !slices.Equal(got, before) {
 				t.Errorf("with the old map: %q, want two nodes as in %q", got, before)
 			}
