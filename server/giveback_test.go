@@ -227,6 +227,7 @@ func TestWorkerThatReadsNoPushesHoldsUpNobody(t *testing.T) {
 		<-time.After(refreshEvery + time.Millisecond) // virtual time stands still if the worker waits for its outbox
 		next := r.waits(p, "2", "BLPOP", "l", "0")
 		_ = deaf.conn.Close()
+		synctest.Wait() // a connection in memory shows its close only when the waiting write fails
 		p.want(":1", "RPUSH", "l", "a")
 		next.next(`["l" "a"]`)
 	})
