@@ -15,25 +15,35 @@ linters:
           list-mode: lax
           files:
             - "${base-path}/{conf,resp,engine,cluster,server}/**"
+            - "${base-path}/internal/{datatype,health,machine,route,stdx}/**"
+            - "${base-path}/internal/tier/*.go"
+            - "!${base-path}/server/internal/servertest/**"
             - "!$test"
-          allow: [github.com/rondokv/rondo/internal/admin/profile]
+          allow:
+            - github.com/rondokv/rondo/internal/datatype/
+            - github.com/rondokv/rondo/internal/health/
+            - github.com/rondokv/rondo/internal/machine/
+            - github.com/rondokv/rondo/internal/route
+            - github.com/rondokv/rondo/internal/stdx/
+            - github.com/rondokv/rondo/internal/tier$
           deny:
-            - {pkg: github.com/rondokv/rondo/bench, desc: it is built on top of the layers}
-            - {pkg: github.com/rondokv/rondo/cmd, desc: it is built on top of the layers}
-            - {pkg: github.com/rondokv/rondo/embedded, desc: it is built on top of the layers}
-            - {pkg: github.com/rondokv/rondo/internal/admin, desc: it is built on top of the layers}
-            - {pkg: github.com/rondokv/rondo/internal/backup, desc: it is built on top of the layers}
-            - {pkg: github.com/rondokv/rondo/internal/dev, desc: it is built on top of the layers}
-            - {pkg: github.com/rondokv/rondo/internal/inprocess, desc: it is built on top of the layers}
-            - {pkg: github.com/rondokv/rondo/internal/migrate, desc: it is built on top of the layers}
-            - {pkg: github.com/rondokv/rondo/internal/node, desc: it is built on top of the layers}
-            - {pkg: github.com/rondokv/rondo/internal/objectstore, desc: it is built on top of the layers}
-            - {pkg: github.com/rondokv/rondo/internal/sentinel, desc: it is built on top of the layers}
-            - {pkg: github.com/rondokv/rondo/internal/tool, desc: it is built on top of the layers}
+            - {pkg: github.com/rondokv/rondo/bench, desc: it is built on the core}
+            - {pkg: github.com/rondokv/rondo/cmd, desc: it is built on the core}
+            - {pkg: github.com/rondokv/rondo/embedded, desc: it is built on the core}
+            - {pkg: github.com/rondokv/rondo/internal/, desc: it is built on the core}
+        stdx:
+          list-mode: lax
+          files:
+            - "${base-path}/internal/stdx/**"
+            - "!$test"
+          allow: [github.com/rondokv/rondo/internal/stdx/]
+          deny:
+            - {pkg: github.com/rondokv/rondo/, desc: stdx extends the standard library and knows nothing of Rondo}
         below-server:
           list-mode: lax
           files:
             - "${base-path}/{conf,resp,engine,cluster}/**"
+            - "${base-path}/internal/{datatype,health,machine,route,tier}/**"
             - "!${base-path}/cluster/sim/**"
             - "!$test"
           deny:
@@ -74,12 +84,13 @@ linters:
           files:
             - "$all"
             - "!$test"
-            - "!${base-path}/{cluster/sim,engine/enginetest,internal/test,internal/tool}/**"
+            - "!${base-path}/{cluster/sim,engine/enginetest,internal/test,internal/tool,server/internal/servertest}/**"
           deny:
             - {pkg: github.com/rondokv/rondo/cluster/sim, desc: it is for tests only}
             - {pkg: github.com/rondokv/rondo/engine/enginetest, desc: it is for tests only}
             - {pkg: github.com/rondokv/rondo/engine/memstore, desc: it is for tests only}
             - {pkg: github.com/rondokv/rondo/internal/test/, desc: it is for tests only}
+            - {pkg: github.com/rondokv/rondo/server/internal/servertest, desc: it is for tests only}
             - {pkg: github.com/anishathalye/porcupine, desc: it is for tests only}
             - {pkg: github.com/gomodule/redigo, desc: it is for tests only}
             - {pkg: github.com/redis/rueidis, desc: it is for tests only}

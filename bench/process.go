@@ -14,7 +14,7 @@ import (
 	"time"
 
 	"github.com/rondokv/rondo/bench/proc"
-	"github.com/rondokv/rondo/internal/cgroup"
+	"github.com/rondokv/rondo/internal/machine/cgroup"
 )
 
 // Server is a server to compare: a program and its arguments, in which {port}

@@ -11,7 +11,7 @@ import (
 	"github.com/rondokv/rondo/cluster/keyspace"
 	"github.com/rondokv/rondo/cluster/rows"
 	"github.com/rondokv/rondo/engine/object"
-	"github.com/rondokv/rondo/internal/parallel"
+	"github.com/rondokv/rondo/internal/stdx/parallel"
 )
 
 // Evictor returns the part of the node that keeps its data within maxmemory.

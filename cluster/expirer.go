@@ -16,8 +16,8 @@ import (
 	"github.com/rondokv/rondo/cluster/internal/sweep"
 	"github.com/rondokv/rondo/cluster/internal/view"
 	"github.com/rondokv/rondo/engine/object"
-	"github.com/rondokv/rondo/internal/parallel"
-	"github.com/rondokv/rondo/internal/sleep"
+	"github.com/rondokv/rondo/internal/stdx/parallel"
+	"github.com/rondokv/rondo/internal/stdx/sleep"
 )
 
 const (

@@ -12,7 +12,7 @@ import (
 
 	"github.com/rondokv/rondo/cluster/dynamo"
 	"github.com/rondokv/rondo/engine/object"
-	"github.com/rondokv/rondo/internal/sleep"
+	"github.com/rondokv/rondo/internal/stdx/sleep"
 )
 
 // hintBytes counts the bytes of keys and rows in the hints of a node, by target. After a start the hints are counted in the

@@ -4,7 +4,7 @@ import (
 	"github.com/rondokv/rondo/cluster/dynamo"
 	"github.com/rondokv/rondo/cluster/internal/busy"
 	"github.com/rondokv/rondo/engine/object"
-	"github.com/rondokv/rondo/internal/cores"
+	"github.com/rondokv/rondo/internal/machine/cores"
 )
 
 // stepMeter counts the work of a partition's step. The partition's mutex guards it.

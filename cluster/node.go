@@ -29,7 +29,7 @@ import (
 	"github.com/rondokv/rondo/cluster/ring"
 	"github.com/rondokv/rondo/cluster/wire"
 	"github.com/rondokv/rondo/engine/object"
-	"github.com/rondokv/rondo/internal/recent"
+	"github.com/rondokv/rondo/internal/stdx/recent"
 )
 
 // Node runs operations on the rows of its store.

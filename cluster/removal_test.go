@@ -10,7 +10,7 @@ import (
 	"github.com/rondokv/rondo/cluster/evict"
 	"github.com/rondokv/rondo/cluster/quorum"
 	"github.com/rondokv/rondo/engine/object"
-	"github.com/rondokv/rondo/internal/parallel"
+	"github.com/rondokv/rondo/internal/stdx/parallel"
 )
 
 // expiringSet writes a key that expires after a minute.

@@ -8,8 +8,8 @@ import (
 	"github.com/rondokv/rondo/cluster/internal/view"
 	"github.com/rondokv/rondo/cluster/internal/vitals"
 	"github.com/rondokv/rondo/engine/object"
-	"github.com/rondokv/rondo/internal/sickness"
-	"github.com/rondokv/rondo/internal/sleep"
+	"github.com/rondokv/rondo/internal/health/sickness"
+	"github.com/rondokv/rondo/internal/stdx/sleep"
 )
 
 // SicknessGossip spreads the state of each node to all members. Its methods must not block. Sickness is called often, and with mutexes held.

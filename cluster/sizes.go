@@ -3,8 +3,8 @@ package cluster
 import (
 	"cmp"
 
-	"github.com/rondokv/rondo/internal/cores"
-	"github.com/rondokv/rondo/internal/sizing"
+	"github.com/rondokv/rondo/internal/machine/cores"
+	"github.com/rondokv/rondo/internal/machine/sizing"
 )
 
 // Sizes fit a node to its machine. A field of 0 gets the value for a small machine. No field may be negative.

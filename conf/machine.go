@@ -9,8 +9,8 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/rondokv/rondo/internal/cgroup"
-	"github.com/rondokv/rondo/internal/cores"
+	"github.com/rondokv/rondo/internal/machine/cgroup"
+	"github.com/rondokv/rondo/internal/machine/cores"
 )
 
 // Machine is what "auto" is a share of.

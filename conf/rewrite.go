@@ -13,7 +13,7 @@ import (
 
 	"go.yaml.in/yaml/v3"
 
-	"github.com/rondokv/rondo/internal/statefile"
+	"github.com/rondokv/rondo/internal/stdx/statefile"
 )
 
 // ErrNoFile is returned by Rewrite for a node that was started without a

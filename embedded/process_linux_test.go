@@ -25,8 +25,8 @@ import (
 	"github.com/rondokv/rondo/embedded"
 	"github.com/rondokv/rondo/embedded/rondotest"
 	"github.com/rondokv/rondo/engine"
+	"github.com/rondokv/rondo/internal/admin/usage"
 	"github.com/rondokv/rondo/internal/test/harness"
-	"github.com/rondokv/rondo/internal/usage"
 )
 
 // These tests look at the whole process, so no test of this package is parallel.

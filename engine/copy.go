@@ -10,7 +10,7 @@ import (
 
 	"github.com/rondokv/rondo/engine/logfs"
 	"github.com/rondokv/rondo/engine/object"
-	"github.com/rondokv/rondo/internal/statefile"
+	"github.com/rondokv/rondo/internal/stdx/statefile"
 )
 
 // BackupsDir is where a data directory keeps copies of itself. The store leaves it alone.

@@ -13,7 +13,7 @@ import (
 
 	"github.com/rondokv/rondo/engine/enginetest"
 	"github.com/rondokv/rondo/engine/logfs"
-	"github.com/rondokv/rondo/internal/statefile"
+	"github.com/rondokv/rondo/internal/stdx/statefile"
 )
 
 // crashFS keeps what two crashes would leave at every moment at which a name changes: of the machine, and of the process.

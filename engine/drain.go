@@ -5,7 +5,7 @@ import (
 	"fmt"
 
 	"github.com/rondokv/rondo/engine/rowbuffer"
-	"github.com/rondokv/rondo/internal/parallel"
+	"github.com/rondokv/rondo/internal/stdx/parallel"
 )
 
 const (

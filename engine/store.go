@@ -17,8 +17,8 @@ import (
 	"github.com/rondokv/rondo/engine/object"
 	"github.com/rondokv/rondo/engine/rowbuffer"
 	"github.com/rondokv/rondo/engine/rowcache"
-	"github.com/rondokv/rondo/internal/loglimit"
-	"github.com/rondokv/rondo/internal/recent"
+	"github.com/rondokv/rondo/internal/stdx/loglimit"
+	"github.com/rondokv/rondo/internal/stdx/recent"
 )
 
 // Store is an ordered map of rows on Pebble. All methods may be called concurrently, with one exception that callers keep

@@ -8,7 +8,7 @@ import (
 	"testing/synctest"
 
 	"github.com/rondokv/rondo/engine/testseed"
-	"github.com/rondokv/rondo/internal/jsonvalue"
+	"github.com/rondokv/rondo/internal/datatype/jsonvalue"
 	"github.com/rondokv/rondo/resp"
 	"github.com/rondokv/rondo/resp/rdb"
 )

@@ -5,7 +5,7 @@ import (
 
 	"github.com/rondokv/rondo/cluster"
 	"github.com/rondokv/rondo/cluster/prefix"
-	"github.com/rondokv/rondo/internal/order"
+	"github.com/rondokv/rondo/internal/route/order"
 	"github.com/rondokv/rondo/resp"
 	"github.com/rondokv/rondo/server/consistency"
 	"github.com/rondokv/rondo/server/internal/executor"

@@ -13,9 +13,9 @@ import (
 
 	"github.com/rondokv/rondo/cluster"
 	"github.com/rondokv/rondo/engine/object"
-	"github.com/rondokv/rondo/internal/cores"
-	"github.com/rondokv/rondo/internal/order"
-	"github.com/rondokv/rondo/internal/sizing"
+	"github.com/rondokv/rondo/internal/machine/cores"
+	"github.com/rondokv/rondo/internal/machine/sizing"
+	"github.com/rondokv/rondo/internal/route/order"
 	"github.com/rondokv/rondo/server/acl"
 	"github.com/rondokv/rondo/server/command"
 	"github.com/rondokv/rondo/server/conn"

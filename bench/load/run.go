@@ -13,7 +13,7 @@ import (
 	"github.com/HdrHistogram/hdrhistogram-go"
 	"github.com/redis/go-redis/v9"
 
-	"github.com/rondokv/rondo/internal/sleep"
+	"github.com/rondokv/rondo/internal/stdx/sleep"
 )
 
 // Run drives the mix of SET and GET that o describes and writes the final

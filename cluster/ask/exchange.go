@@ -12,7 +12,7 @@ import (
 	"github.com/rondokv/rondo/cluster/dynamo"
 	"github.com/rondokv/rondo/cluster/wire"
 	"github.com/rondokv/rondo/engine/object"
-	"github.com/rondokv/rondo/internal/sizing"
+	"github.com/rondokv/rondo/internal/machine/sizing"
 )
 
 // Timeout is the usual wait for an answer.

@@ -9,7 +9,7 @@ import (
 	"github.com/rondokv/rondo/cluster/dynamo"
 	"github.com/rondokv/rondo/cluster/wire"
 	"github.com/rondokv/rondo/engine/object"
-	"github.com/rondokv/rondo/internal/sizing"
+	"github.com/rondokv/rondo/internal/machine/sizing"
 )
 
 // loop returns an Exchange that answers its own questions. sent sees each of them.

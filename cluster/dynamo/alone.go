@@ -12,7 +12,7 @@ import (
 	"github.com/rondokv/rondo/cluster/quorum"
 	"github.com/rondokv/rondo/cluster/rows"
 	"github.com/rondokv/rondo/engine/object"
-	"github.com/rondokv/rondo/internal/progress"
+	"github.com/rondokv/rondo/internal/route/progress"
 )
 
 // runAlone runs an operation of a partition that has one replica, this node.

@@ -10,7 +10,7 @@ import (
 	"github.com/rondokv/rondo/cluster/dynamo/internal/request"
 	"github.com/rondokv/rondo/cluster/wire"
 	"github.com/rondokv/rondo/engine/object"
-	"github.com/rondokv/rondo/internal/progress"
+	"github.com/rondokv/rondo/internal/route/progress"
 )
 
 // Rehearser is an Op that can be evaluated only to find its rows.

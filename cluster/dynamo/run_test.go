@@ -8,7 +8,7 @@ import (
 
 	"github.com/rondokv/rondo/cluster/wire"
 	"github.com/rondokv/rondo/engine/object"
-	"github.com/rondokv/rondo/internal/progress"
+	"github.com/rondokv/rondo/internal/route/progress"
 )
 
 // opPop removes the first fields of a hash, or the last, and answers with them. It asks for one at first.

@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"github.com/rondokv/rondo/engine/object"
-	"github.com/rondokv/rondo/internal/sleep"
+	"github.com/rondokv/rondo/internal/stdx/sleep"
 )
 
 // Tracking reports whether the policy needs to know the uses of keys. If not, Used, Changed and Written need not be called.

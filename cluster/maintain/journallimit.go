@@ -6,7 +6,7 @@ import (
 
 	"github.com/rondokv/rondo/cluster/dynamo"
 	"github.com/rondokv/rondo/engine/object"
-	"github.com/rondokv/rondo/internal/sleep"
+	"github.com/rondokv/rondo/internal/stdx/sleep"
 )
 
 // A journal is measured only when no round has shortened it for journalRounds repair intervals, and for journalPatience at least. Between

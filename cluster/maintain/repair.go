@@ -12,7 +12,7 @@ import (
 	"github.com/rondokv/rondo/cluster/dynamo"
 	"github.com/rondokv/rondo/cluster/hlc"
 	"github.com/rondokv/rondo/engine/object"
-	"github.com/rondokv/rondo/internal/recent"
+	"github.com/rondokv/rondo/internal/stdx/recent"
 )
 
 const (

@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"github.com/rondokv/rondo/cluster/gossip"
-	"github.com/rondokv/rondo/internal/sleep"
+	"github.com/rondokv/rondo/internal/stdx/sleep"
 )
 
 const (

@@ -8,7 +8,7 @@ import (
 
 	"github.com/rondokv/rondo/cluster/ring"
 	"github.com/rondokv/rondo/engine/object"
-	"github.com/rondokv/rondo/internal/sleep"
+	"github.com/rondokv/rondo/internal/stdx/sleep"
 )
 
 // spaceEvery is how often a voter asks the members for their disk space while a node waits, and how long it waits for an answer.

@@ -3,7 +3,7 @@ package paxos
 import (
 	"testing"
 
-	"github.com/rondokv/rondo/internal/invariants/invariantstest"
+	"github.com/rondokv/rondo/internal/stdx/invariants/invariantstest"
 )
 
 func TestWrongStatesBreakInvariants(t *testing.T) {

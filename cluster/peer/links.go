@@ -14,7 +14,7 @@ import (
 
 	"github.com/rondokv/rondo/cluster/wire"
 	"github.com/rondokv/rondo/engine/object"
-	"github.com/rondokv/rondo/internal/loglimit"
+	"github.com/rondokv/rondo/internal/stdx/loglimit"
 )
 
 // Links are a node's connections to all other members.

@@ -2,7 +2,7 @@ package register
 
 import (
 	"github.com/rondokv/rondo/cluster/wire"
-	"github.com/rondokv/rondo/internal/invariants"
+	"github.com/rondokv/rondo/internal/stdx/invariants"
 )
 
 // assertSince checks an acceptor after a change, given its promise and its version before that change.

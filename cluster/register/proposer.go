@@ -6,7 +6,7 @@ import (
 	"github.com/rondokv/rondo/cluster/quorum"
 	"github.com/rondokv/rondo/cluster/wire"
 	"github.com/rondokv/rondo/engine/object"
-	"github.com/rondokv/rondo/internal/invariants"
+	"github.com/rondokv/rondo/internal/stdx/invariants"
 )
 
 // Proposer is a leader in one ballot. Owners are named by their index. The leader is one of them, and votes through its own Acceptor.

@@ -5,7 +5,7 @@ import (
 	"slices"
 
 	"github.com/rondokv/rondo/engine/object"
-	"github.com/rondokv/rondo/internal/invariants"
+	"github.com/rondokv/rondo/internal/stdx/invariants"
 )
 
 // assertSorted checks the order of a key's elements, on which every search and merge relies.

@@ -5,7 +5,7 @@ import (
 	"testing"
 
 	"github.com/rondokv/rondo/engine/object"
-	"github.com/rondokv/rondo/internal/invariants/invariantstest"
+	"github.com/rondokv/rondo/internal/stdx/invariants/invariantstest"
 )
 
 // packedHash returns a store with a packed hash of two fields, and the state in which both are loaded and about to be stored again.

@@ -6,7 +6,7 @@ import (
 
 	"github.com/rondokv/rondo/engine/hll"
 	"github.com/rondokv/rondo/engine/object"
-	"github.com/rondokv/rondo/internal/invariants"
+	"github.com/rondokv/rondo/internal/stdx/invariants"
 )
 
 // Presence is what the counts of keys need to know of a key row.

@@ -7,8 +7,8 @@ import (
 	"strings"
 
 	"github.com/rondokv/rondo/engine/object"
-	"github.com/rondokv/rondo/internal/jsonrows"
-	"github.com/rondokv/rondo/internal/jsonvalue"
+	"github.com/rondokv/rondo/internal/datatype/jsonrows"
+	"github.com/rondokv/rondo/internal/datatype/jsonvalue"
 )
 
 // Only editors act on the key of class document. Their writes call package jsonrows directly, with layouts that the commands use only for

@@ -5,8 +5,8 @@ import (
 	"slices"
 
 	"github.com/rondokv/rondo/cluster/quorum"
-	"github.com/rondokv/rondo/internal/order"
 	"github.com/rondokv/rondo/internal/route"
+	"github.com/rondokv/rondo/internal/route/order"
 	product "github.com/rondokv/rondo/server/command"
 )
 

@@ -3,7 +3,7 @@ package sim
 import (
 	"slices"
 
-	"github.com/rondokv/rondo/internal/order"
+	"github.com/rondokv/rondo/internal/route/order"
 )
 
 // checkOrder is I67, the promise of docs/pipelines.md. It uses no decision of package order.

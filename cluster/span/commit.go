@@ -8,7 +8,7 @@ import (
 	"github.com/rondokv/rondo/cluster/quorum"
 	"github.com/rondokv/rondo/cluster/wire"
 	"github.com/rondokv/rondo/engine/object"
-	"github.com/rondokv/rondo/internal/invariants"
+	"github.com/rondokv/rondo/internal/stdx/invariants"
 )
 
 // committer takes an attempt that was evaluated through two-phase commit.

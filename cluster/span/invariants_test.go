@@ -4,7 +4,7 @@ import (
 	"testing"
 
 	"github.com/rondokv/rondo/cluster/wire"
-	"github.com/rondokv/rondo/internal/invariants/invariantstest"
+	"github.com/rondokv/rondo/internal/stdx/invariants/invariantstest"
 )
 
 func TestEarlyDecisionsBreakInvariants(t *testing.T) {

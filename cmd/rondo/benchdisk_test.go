@@ -13,7 +13,7 @@ import (
 	"testing"
 
 	"github.com/rondokv/rondo/bench/disk"
-	"github.com/rondokv/rondo/internal/cgroup"
+	"github.com/rondokv/rondo/internal/machine/cgroup"
 	"github.com/rondokv/rondo/internal/test/testenv"
 )
 

@@ -8,7 +8,7 @@ import (
 	"sync"
 
 	"github.com/rondokv/rondo/conf"
-	"github.com/rondokv/rondo/internal/loglimit"
+	"github.com/rondokv/rondo/internal/stdx/loglimit"
 )
 
 // logging is the destination of a node's log lines. Its level may change while the node runs.

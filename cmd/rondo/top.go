@@ -16,7 +16,7 @@ import (
 	"golang.org/x/term"
 
 	"github.com/rondokv/rondo/internal/admin/adminapi"
-	"github.com/rondokv/rondo/internal/sleep"
+	"github.com/rondokv/rondo/internal/stdx/sleep"
 )
 
 // minTopInterval is longer than nodes keep their samples, so two queries never get the same sample.

@@ -6,7 +6,7 @@ import (
 	"fmt"
 	"iter"
 
-	"github.com/rondokv/rondo/internal/invariants"
+	"github.com/rondokv/rondo/internal/stdx/invariants"
 )
 
 // An ElementState, a Change and a Write each take ten times the bytes of a short element. So a large collection that is read or written

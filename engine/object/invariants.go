@@ -1,6 +1,6 @@
 package object
 
-import "github.com/rondokv/rondo/internal/invariants"
+import "github.com/rondokv/rondo/internal/stdx/invariants"
 
 // assertCovers checks that a merged row has lost nothing of one of its two inputs, unless its tombstone covers that.
 func (r *KeyRow) assertCovers(in *KeyRow) {

@@ -3,7 +3,7 @@ package object
 import (
 	"testing"
 
-	"github.com/rondokv/rondo/internal/invariants/invariantstest"
+	"github.com/rondokv/rondo/internal/stdx/invariants/invariantstest"
 )
 
 func TestWrongMergesBreakInvariants(t *testing.T) {

@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/rondokv/rondo/internal/invariants"
+	"github.com/rondokv/rondo/internal/stdx/invariants"
 )
 
 // Merge takes over what in has that r has not: field by field the greater stamp wins, totals and seen entries go by the

@@ -3,7 +3,7 @@ package object
 import (
 	"slices"
 
-	"github.com/rondokv/rondo/internal/invariants"
+	"github.com/rondokv/rondo/internal/stdx/invariants"
 )
 
 // StripLocal empties the row's local fields.

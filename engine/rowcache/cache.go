@@ -5,8 +5,8 @@ import (
 	"math/bits"
 
 	"github.com/rondokv/rondo/engine/offheap"
-	"github.com/rondokv/rondo/internal/cores"
-	"github.com/rondokv/rondo/internal/sizing"
+	"github.com/rondokv/rondo/internal/machine/cores"
+	"github.com/rondokv/rondo/internal/machine/sizing"
 )
 
 // Sizes.

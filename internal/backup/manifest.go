@@ -15,7 +15,7 @@ import (
 
 	"github.com/rondokv/rondo/cluster/founding"
 	"github.com/rondokv/rondo/engine/object"
-	"github.com/rondokv/rondo/internal/statefile"
+	"github.com/rondokv/rondo/internal/stdx/statefile"
 )
 
 const (

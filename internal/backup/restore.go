@@ -19,7 +19,7 @@ import (
 	"github.com/rondokv/rondo/cluster/register"
 	"github.com/rondokv/rondo/engine"
 	"github.com/rondokv/rondo/engine/object"
-	"github.com/rondokv/rondo/internal/statefile"
+	"github.com/rondokv/rondo/internal/stdx/statefile"
 	"github.com/rondokv/rondo/internal/tier"
 )
 

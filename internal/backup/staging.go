@@ -7,7 +7,7 @@ import (
 	"strings"
 
 	"github.com/rondokv/rondo/engine/object"
-	"github.com/rondokv/rondo/internal/statefile"
+	"github.com/rondokv/rondo/internal/stdx/statefile"
 )
 
 // These names begin with a dot, which the name of a backup cannot.

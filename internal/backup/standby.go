@@ -9,7 +9,7 @@ import (
 	"path/filepath"
 
 	"github.com/rondokv/rondo/engine"
-	"github.com/rondokv/rondo/internal/statefile"
+	"github.com/rondokv/rondo/internal/stdx/statefile"
 	"github.com/rondokv/rondo/internal/tier"
 )
 

@@ -19,7 +19,7 @@ import (
 	"github.com/rondokv/rondo/internal/migrate/follow"
 	"github.com/rondokv/rondo/internal/migrate/load"
 	"github.com/rondokv/rondo/internal/migrate/replica"
-	"github.com/rondokv/rondo/internal/statefile"
+	"github.com/rondokv/rondo/internal/stdx/statefile"
 	"github.com/rondokv/rondo/resp/rdb"
 )
 

@@ -14,7 +14,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/rondokv/rondo/internal/tlslog"
+	"github.com/rondokv/rondo/internal/stdx/tlslog"
 )
 
 const (

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/rondokv/rondo/cluster/catalog"
-	"github.com/rondokv/rondo/internal/sleep"
+	"github.com/rondokv/rondo/internal/stdx/sleep"
 )
 
 // publishRetry is the pause between attempts to apply an edited configuration.

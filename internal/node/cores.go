@@ -6,8 +6,8 @@ import (
 	"sync"
 
 	"github.com/rondokv/rondo/conf"
-	"github.com/rondokv/rondo/internal/cores"
-	"github.com/rondokv/rondo/internal/sizing"
+	"github.com/rondokv/rondo/internal/machine/cores"
+	"github.com/rondokv/rondo/internal/machine/sizing"
 )
 
 // GovernCores lets the process use only as many cores as its load needs, until stop is called.

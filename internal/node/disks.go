@@ -11,9 +11,9 @@ import (
 	"github.com/rondokv/rondo/conf"
 	"github.com/rondokv/rondo/engine"
 	"github.com/rondokv/rondo/engine/object"
-	"github.com/rondokv/rondo/internal/sickness"
-	"github.com/rondokv/rondo/internal/sleep"
-	"github.com/rondokv/rondo/internal/throttle"
+	"github.com/rondokv/rondo/internal/health/sickness"
+	"github.com/rondokv/rondo/internal/health/throttle"
+	"github.com/rondokv/rondo/internal/stdx/sleep"
 )
 
 // announceDiskEvery is how often the store's state is passed to gossip. Writes wait for a full replica until their primary has the news.

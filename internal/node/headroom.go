@@ -4,7 +4,7 @@ import (
 	"runtime/debug"
 	"sync"
 
-	"github.com/rondokv/rondo/internal/usage"
+	"github.com/rondokv/rondo/internal/admin/usage"
 )
 
 // leastMemory is what a node under load needs, even with a lower memory.limit.

@@ -6,8 +6,8 @@ import (
 	"time"
 
 	"github.com/rondokv/rondo/engine/rowcache"
-	"github.com/rondokv/rondo/internal/sizing"
-	"github.com/rondokv/rondo/internal/sleep"
+	"github.com/rondokv/rondo/internal/machine/sizing"
+	"github.com/rondokv/rondo/internal/stdx/sleep"
 )
 
 // lendEvery is how often the resident memory is checked, beside the check after each garbage collection.

@@ -11,7 +11,7 @@ import (
 	"syscall"
 
 	"github.com/rondokv/rondo/conf"
-	"github.com/rondokv/rondo/internal/sentinel"
+	"github.com/rondokv/rondo/internal/node/sentinel"
 	"github.com/rondokv/rondo/server/conn"
 )
 

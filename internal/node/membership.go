@@ -16,7 +16,7 @@ import (
 	"github.com/rondokv/rondo/conf"
 	"github.com/rondokv/rondo/engine"
 	"github.com/rondokv/rondo/engine/object"
-	"github.com/rondokv/rondo/internal/usage"
+	"github.com/rondokv/rondo/internal/admin/usage"
 	"github.com/rondokv/rondo/server"
 	"github.com/rondokv/rondo/server/topology"
 )

@@ -10,8 +10,8 @@ import (
 
 	"github.com/rondokv/rondo/conf"
 	"github.com/rondokv/rondo/engine"
-	"github.com/rondokv/rondo/internal/sizing"
-	"github.com/rondokv/rondo/internal/usage"
+	"github.com/rondokv/rondo/internal/admin/usage"
+	"github.com/rondokv/rondo/internal/machine/sizing"
 )
 
 const smallestCache = 1 << 20

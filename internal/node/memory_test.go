@@ -6,7 +6,7 @@ import (
 	"testing"
 
 	"github.com/rondokv/rondo/conf"
-	"github.com/rondokv/rondo/internal/sizing"
+	"github.com/rondokv/rondo/internal/machine/sizing"
 )
 
 const mib = 1 << 20

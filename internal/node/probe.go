@@ -11,8 +11,8 @@ import (
 	"github.com/rondokv/rondo/cluster/quorum"
 	"github.com/rondokv/rondo/cluster/ring"
 	"github.com/rondokv/rondo/conf"
-	"github.com/rondokv/rondo/internal/canary"
-	"github.com/rondokv/rondo/internal/reach"
+	"github.com/rondokv/rondo/internal/node/canary"
+	"github.com/rondokv/rondo/internal/node/reach"
 	"github.com/rondokv/rondo/server"
 )
 

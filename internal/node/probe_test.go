@@ -12,7 +12,7 @@ import (
 	"github.com/rondokv/rondo/cluster/ring"
 	"github.com/rondokv/rondo/engine/memstore"
 	"github.com/rondokv/rondo/engine/object"
-	"github.com/rondokv/rondo/internal/canary"
+	"github.com/rondokv/rondo/internal/node/canary"
 )
 
 type unreadableStore struct {

@@ -8,7 +8,7 @@ import (
 
 	"github.com/rondokv/rondo/cluster/member"
 	"github.com/rondokv/rondo/conf"
-	"github.com/rondokv/rondo/internal/sleep"
+	"github.com/rondokv/rondo/internal/stdx/sleep"
 )
 
 const (

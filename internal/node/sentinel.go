@@ -15,9 +15,9 @@ import (
 	"github.com/rondokv/rondo/cluster/ring"
 	"github.com/rondokv/rondo/conf"
 	"github.com/rondokv/rondo/engine/object"
-	"github.com/rondokv/rondo/internal/reach"
-	"github.com/rondokv/rondo/internal/sentinel"
-	"github.com/rondokv/rondo/internal/sentinel/choice"
+	"github.com/rondokv/rondo/internal/node/reach"
+	"github.com/rondokv/rondo/internal/node/sentinel"
+	"github.com/rondokv/rondo/internal/node/sentinel/choice"
 	"github.com/rondokv/rondo/server"
 )
 

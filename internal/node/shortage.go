@@ -8,8 +8,8 @@ import (
 
 	"github.com/rondokv/rondo/conf"
 	"github.com/rondokv/rondo/engine"
-	"github.com/rondokv/rondo/internal/sizing"
-	"github.com/rondokv/rondo/internal/sleep"
+	"github.com/rondokv/rondo/internal/machine/sizing"
+	"github.com/rondokv/rondo/internal/stdx/sleep"
 )
 
 // shortageWatch warns when the file limit or the memory is too low for the data. It warns again whenever the need has doubled.

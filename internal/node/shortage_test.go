@@ -6,7 +6,7 @@ import (
 	"testing"
 
 	"github.com/rondokv/rondo/engine"
-	"github.com/rondokv/rondo/internal/sizing"
+	"github.com/rondokv/rondo/internal/machine/sizing"
 )
 
 func TestWarningsFollowTheData(t *testing.T) {

@@ -6,8 +6,8 @@ import (
 	"log/slog"
 
 	"github.com/rondokv/rondo/conf"
+	"github.com/rondokv/rondo/internal/machine/sizing"
 	"github.com/rondokv/rondo/internal/objectstore"
-	"github.com/rondokv/rondo/internal/sizing"
 	"github.com/rondokv/rondo/internal/tier"
 	"github.com/rondokv/rondo/internal/tier/location"
 )

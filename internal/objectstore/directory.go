@@ -17,7 +17,7 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/rondokv/rondo/internal/statefile"
+	"github.com/rondokv/rondo/internal/stdx/statefile"
 )
 
 // Directory is a Store in the file system. It opens its root for each call, so that it follows a mount that was renewed.

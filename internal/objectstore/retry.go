@@ -5,7 +5,7 @@ import (
 	"errors"
 	"time"
 
-	"github.com/rondokv/rondo/internal/sleep"
+	"github.com/rondokv/rondo/internal/stdx/sleep"
 )
 
 // TransientError is a failure that may pass, such as a lost connection.

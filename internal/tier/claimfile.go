@@ -9,7 +9,7 @@ import (
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 
-	"github.com/rondokv/rondo/internal/statefile"
+	"github.com/rondokv/rondo/internal/stdx/statefile"
 )
 
 // claimFile is the local half of a claim. It is durable before the owner record is written, so only a stale copy is behind the record.

@@ -8,7 +8,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/rondokv/rondo/internal/statefile"
+	"github.com/rondokv/rondo/internal/stdx/statefile"
 )
 
 const (

@@ -12,7 +12,7 @@ import (
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 
-	"github.com/rondokv/rondo/internal/sizing"
+	"github.com/rondokv/rondo/internal/machine/sizing"
 )
 
 // Options are the settings of a tier.

@@ -7,7 +7,7 @@ import (
 	"strings"
 
 	"github.com/rondokv/rondo/cluster/codec"
-	"github.com/rondokv/rondo/internal/jsonvalue"
+	"github.com/rondokv/rondo/internal/datatype/jsonvalue"
 )
 
 // The bytes of a module's value:

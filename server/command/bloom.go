@@ -5,7 +5,7 @@ import (
 	"slices"
 
 	"github.com/rondokv/rondo/engine/object"
-	"github.com/rondokv/rondo/internal/bloom"
+	"github.com/rondokv/rondo/internal/datatype/bloom"
 	"github.com/rondokv/rondo/resp"
 )
 

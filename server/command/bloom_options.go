@@ -3,7 +3,7 @@ package command
 import (
 	"cmp"
 
-	"github.com/rondokv/rondo/internal/bloom"
+	"github.com/rondokv/rondo/internal/datatype/bloom"
 	"github.com/rondokv/rondo/resp"
 )
 

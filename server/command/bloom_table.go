@@ -2,7 +2,7 @@ package command
 
 import (
 	"github.com/rondokv/rondo/engine/object"
-	"github.com/rondokv/rondo/internal/bloom"
+	"github.com/rondokv/rondo/internal/datatype/bloom"
 	"github.com/rondokv/rondo/resp"
 	"github.com/rondokv/rondo/resp/rdb"
 )

@@ -6,7 +6,7 @@ import (
 
 	"github.com/rondokv/rondo/cluster/rows/draft"
 	"github.com/rondokv/rondo/engine/object"
-	"github.com/rondokv/rondo/internal/progress"
+	"github.com/rondokv/rondo/internal/route/progress"
 	"github.com/rondokv/rondo/resp"
 )
 

@@ -7,7 +7,7 @@ import (
 
 	"github.com/rondokv/rondo/cluster/codec"
 	"github.com/rondokv/rondo/engine/object"
-	"github.com/rondokv/rondo/internal/jsonrows"
+	"github.com/rondokv/rondo/internal/datatype/jsonrows"
 	"github.com/rondokv/rondo/resp"
 	"github.com/rondokv/rondo/resp/rdb"
 )

@@ -2,8 +2,8 @@ package command
 
 import (
 	"github.com/rondokv/rondo/engine/object"
-	"github.com/rondokv/rondo/internal/jsonpath"
-	"github.com/rondokv/rondo/internal/jsonrows"
+	"github.com/rondokv/rondo/internal/datatype/jsonpath"
+	"github.com/rondokv/rondo/internal/datatype/jsonrows"
 	"github.com/rondokv/rondo/resp"
 )
 

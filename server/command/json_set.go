@@ -4,9 +4,9 @@ import (
 	"slices"
 
 	"github.com/rondokv/rondo/engine/object"
-	"github.com/rondokv/rondo/internal/jsonpath"
-	"github.com/rondokv/rondo/internal/jsonrows"
-	"github.com/rondokv/rondo/internal/jsonvalue"
+	"github.com/rondokv/rondo/internal/datatype/jsonpath"
+	"github.com/rondokv/rondo/internal/datatype/jsonrows"
+	"github.com/rondokv/rondo/internal/datatype/jsonvalue"
 	"github.com/rondokv/rondo/resp"
 )
 

@@ -7,7 +7,7 @@ import (
 	"testing"
 
 	"github.com/rondokv/rondo/engine/object"
-	"github.com/rondokv/rondo/internal/jsonvalue"
+	"github.com/rondokv/rondo/internal/datatype/jsonvalue"
 	"github.com/rondokv/rondo/resp"
 	"github.com/rondokv/rondo/server/command"
 )

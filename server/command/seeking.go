@@ -8,7 +8,7 @@ import (
 
 	"github.com/rondokv/rondo/engine/object"
 	"github.com/rondokv/rondo/engine/stream"
-	"github.com/rondokv/rondo/internal/progress"
+	"github.com/rondokv/rondo/internal/route/progress"
 	"github.com/rondokv/rondo/resp"
 )
 

@@ -4,7 +4,7 @@ import (
 	"errors"
 
 	"github.com/rondokv/rondo/engine/object"
-	"github.com/rondokv/rondo/internal/progress"
+	"github.com/rondokv/rondo/internal/route/progress"
 	"github.com/rondokv/rondo/resp"
 )
 

@@ -7,7 +7,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/rondokv/rondo/internal/tlslog"
+	"github.com/rondokv/rondo/internal/stdx/tlslog"
 )
 
 // Handler serves one connection. Its methods are called on the connection's goroutine.

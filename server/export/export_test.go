@@ -16,8 +16,8 @@ import (
 
 	"github.com/rondokv/rondo/cluster/keyspace"
 	"github.com/rondokv/rondo/engine/object"
-	"github.com/rondokv/rondo/internal/jsonrows"
-	"github.com/rondokv/rondo/internal/jsonvalue"
+	"github.com/rondokv/rondo/internal/datatype/jsonrows"
+	"github.com/rondokv/rondo/internal/datatype/jsonvalue"
 	"github.com/rondokv/rondo/resp/rdb"
 )
 

@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/rondokv/rondo/internal/cores"
+	"github.com/rondokv/rondo/internal/machine/cores"
 	"github.com/rondokv/rondo/resp"
 	"github.com/rondokv/rondo/server/command"
 	"github.com/rondokv/rondo/server/lua"

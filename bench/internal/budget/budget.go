@@ -4,7 +4,7 @@ import (
 	"strconv"
 
 	"github.com/rondokv/rondo/bench/load"
-	"github.com/rondokv/rondo/internal/cgroup"
+	"github.com/rondokv/rondo/internal/machine/cgroup"
 )
 
 // RondoPercent is Rondo's memory.limit, in percent of the cgroup. The rest is left to the page cache. The help of --cgroup repeats it.

@@ -12,10 +12,10 @@ import (
 	"github.com/rondokv/rondo/cluster/internal/view"
 	"github.com/rondokv/rondo/cluster/wire"
 	"github.com/rondokv/rondo/engine/object"
-	"github.com/rondokv/rondo/internal/cores"
-	"github.com/rondokv/rondo/internal/cputime"
-	"github.com/rondokv/rondo/internal/sickness"
-	"github.com/rondokv/rondo/internal/sleep"
+	"github.com/rondokv/rondo/internal/health/sickness"
+	"github.com/rondokv/rondo/internal/machine/cores"
+	"github.com/rondokv/rondo/internal/machine/cputime"
+	"github.com/rondokv/rondo/internal/stdx/sleep"
 )
 
 // Options connect a Monitor to its node. Only Lacks may block.

@@ -4,7 +4,7 @@ import (
 	"context"
 	"encoding/json"
 
-	"github.com/rondokv/rondo/internal/sickness"
+	"github.com/rondokv/rondo/internal/health/sickness"
 )
 
 // The routes of tiered storage. Each returns a TierStatus. The last two take a TierRequest by POST.

@@ -14,10 +14,10 @@ import (
 	"github.com/rondokv/rondo/engine"
 	"github.com/rondokv/rondo/internal/admin/adminapi"
 	"github.com/rondokv/rondo/internal/admin/login"
+	"github.com/rondokv/rondo/internal/admin/usage"
 	"github.com/rondokv/rondo/internal/backup"
 	"github.com/rondokv/rondo/internal/backup/repository"
 	"github.com/rondokv/rondo/internal/backup/restorer"
-	"github.com/rondokv/rondo/internal/usage"
 	"github.com/rondokv/rondo/server"
 	"github.com/rondokv/rondo/server/topology"
 )

@@ -12,7 +12,7 @@ import (
 	"filippo.io/age"
 
 	"github.com/rondokv/rondo/conf"
-	"github.com/rondokv/rondo/internal/statefile"
+	"github.com/rondokv/rondo/internal/stdx/statefile"
 )
 
 // CreateKeyFile writes a new private key durably, and returns its public key. It never replaces a file.

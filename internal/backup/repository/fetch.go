@@ -16,7 +16,7 @@ import (
 	"github.com/rondokv/rondo/internal/backup"
 	"github.com/rondokv/rondo/internal/backup/encryption"
 	"github.com/rondokv/rondo/internal/objectstore"
-	"github.com/rondokv/rondo/internal/statefile"
+	"github.com/rondokv/rondo/internal/stdx/statefile"
 )
 
 // Target is where Fetch puts a backup.

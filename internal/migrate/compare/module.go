@@ -4,7 +4,7 @@ import (
 	"bytes"
 	"math"
 
-	"github.com/rondokv/rondo/internal/jsonvalue"
+	"github.com/rondokv/rondo/internal/datatype/jsonvalue"
 	"github.com/rondokv/rondo/internal/migrate/fetch"
 	"github.com/rondokv/rondo/resp/rdb"
 )

@@ -13,7 +13,7 @@ import (
 
 	"github.com/redis/go-redis/v9"
 
-	"github.com/rondokv/rondo/internal/sleep"
+	"github.com/rondokv/rondo/internal/stdx/sleep"
 )
 
 // patience is how long Retry waits for a server to come back.

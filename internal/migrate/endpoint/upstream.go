@@ -6,7 +6,7 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/rondokv/rondo/internal/sleep"
+	"github.com/rondokv/rondo/internal/stdx/sleep"
 )
 
 // ErrCutOff means that a server is a replica that gets no changes from its master. It still serves its old data, also to its own replicas.

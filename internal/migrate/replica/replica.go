@@ -13,8 +13,8 @@ import (
 	"time"
 
 	"github.com/rondokv/rondo/internal/migrate/endpoint"
-	"github.com/rondokv/rondo/internal/sleep"
-	"github.com/rondokv/rondo/internal/statefile"
+	"github.com/rondokv/rondo/internal/stdx/sleep"
+	"github.com/rondokv/rondo/internal/stdx/statefile"
 )
 
 const segmentBytes = 16 << 20

@@ -12,7 +12,7 @@ import (
 	"time"
 
 	"github.com/rondokv/rondo/bench"
-	"github.com/rondokv/rondo/internal/cgroup"
+	"github.com/rondokv/rondo/internal/machine/cgroup"
 	"github.com/rondokv/rondo/internal/test/testenv"
 )
 

@@ -8,7 +8,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/rondokv/rondo/internal/sizing"
+	"github.com/rondokv/rondo/internal/machine/sizing"
 	"github.com/rondokv/rondo/internal/test/harness"
 )
 

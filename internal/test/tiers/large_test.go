@@ -17,7 +17,7 @@ import (
 	"time"
 
 	"github.com/rondokv/rondo/bench/proc"
-	"github.com/rondokv/rondo/internal/sleep"
+	"github.com/rondokv/rondo/internal/stdx/sleep"
 	"github.com/rondokv/rondo/internal/test/harness"
 )
 

@@ -6,8 +6,8 @@ import (
 	"slices"
 
 	"github.com/rondokv/rondo/cluster"
-	"github.com/rondokv/rondo/internal/order"
 	"github.com/rondokv/rondo/internal/route"
+	"github.com/rondokv/rondo/internal/route/order"
 	"github.com/rondokv/rondo/resp"
 	"github.com/rondokv/rondo/server/command"
 	"github.com/rondokv/rondo/server/consistency"

@@ -10,7 +10,7 @@ import (
 	"github.com/rondokv/rondo/cluster/quorum"
 	"github.com/rondokv/rondo/cluster/rows"
 	"github.com/rondokv/rondo/engine/object"
-	"github.com/rondokv/rondo/internal/progress"
+	"github.com/rondokv/rondo/internal/route/progress"
 )
 
 // Run runs the operation on the view of its request. Of one that writes it returns the stamp, which has a node only if

@@ -5,7 +5,7 @@ import (
 
 	"github.com/rondokv/rondo/cluster/internal/batch"
 	"github.com/rondokv/rondo/engine/object"
-	"github.com/rondokv/rondo/internal/invariants"
+	"github.com/rondokv/rondo/internal/stdx/invariants"
 )
 
 // KeyID stands for a key in the lock queue.

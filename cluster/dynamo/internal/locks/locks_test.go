@@ -4,7 +4,7 @@ import (
 	"testing"
 
 	"github.com/rondokv/rondo/engine/object"
-	"github.com/rondokv/rondo/internal/invariants/invariantstest"
+	"github.com/rondokv/rondo/internal/stdx/invariants/invariantstest"
 )
 
 func TestWrongQueueBreaksInvariants(t *testing.T) {

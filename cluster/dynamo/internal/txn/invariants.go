@@ -5,7 +5,7 @@ import (
 
 	"github.com/rondokv/rondo/cluster/dynamo/internal/locks"
 	"github.com/rondokv/rondo/cluster/register"
-	"github.com/rondokv/rondo/internal/invariants"
+	"github.com/rondokv/rondo/internal/stdx/invariants"
 )
 
 // assertLocks checks that the lock queue, the holds and the register agree. p is nil without a ballot. REQUIRES: a pass has just begun.

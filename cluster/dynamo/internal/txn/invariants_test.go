@@ -10,7 +10,7 @@ import (
 	"github.com/rondokv/rondo/cluster/register"
 	"github.com/rondokv/rondo/cluster/wire"
 	"github.com/rondokv/rondo/engine/object"
-	"github.com/rondokv/rondo/internal/invariants/invariantstest"
+	"github.com/rondokv/rondo/internal/stdx/invariants/invariantstest"
 )
 
 func TestWrongLocksBreakInvariants(t *testing.T) {

@@ -1,0 +1,80 @@
+package cores
+
+import (
+	"context"
+	"runtime"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/rondokv/rondo/internal/machine/cputime"
+	"github.com/rondokv/rondo/internal/machine/sizing"
+	"github.com/rondokv/rondo/internal/stdx/sleep"
+)
+
+// scheduler is the state of Go's scheduler as this package has set it.
+type scheduler struct {
+	longWork atomic.Bool // UseAll was called since the last sample
+
+	mu    sync.Mutex   // held during a change, which waits for the end of a garbage collection
+	limit atomic.Int32 // GOMAXPROCS before it was set to 1; 0: the process has all cores
+
+	quota atomic.Pointer[quota] // the latest reading
+}
+
+//lint:global a process has one scheduler
+var process scheduler
+
+// UseAll gives the process all its cores for at least a second. Call it before or during work that would keep other clients waiting.
+func UseAll() {
+	if !process.longWork.Load() {
+		process.longWork.Store(true)
+	}
+	if process.limit.Load() != 0 {
+		process.use(false)
+	}
+}
+
+// Govern adapts GOMAXPROCS to the load until ctx ends, or until the process has the cores of a large node. A switch stops all cores, and
+// one core would be too small a part of such a node. REQUIRES: nothing else sets GOMAXPROCS, not even the environment.
+func Govern(ctx context.Context) {
+	used, known := cputime.Used()
+	if !known {
+		return
+	}
+	defer process.use(false)
+	var p policy
+	pause := p.interval()
+	timer := time.NewTimer(pause)
+	defer timer.Stop()
+	for began := time.Now(); !sizing.Large(Limit()); {
+		select {
+		case <-ctx.Done():
+			return
+		case <-timer.C:
+		}
+		runtime.Gosched() // the goroutine of a timer runs ahead of the queue that it is to measure
+		took := time.Since(began)
+		total, _ := cputime.Used()
+		p.observe(sample{took: took, used: total - used, waited: took - pause, longWork: process.longWork.Swap(false)})
+		process.use(p.one)
+		if time.Since(began)-took > time.Millisecond { // the time of a change is no part of the next sample
+			total, _ = cputime.Used()
+		}
+		used, began, pause = total, time.Now(), sleep.UntilTick(p.interval())
+		timer.Reset(pause)
+	}
+}
+
+func (s *scheduler) use(one bool) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	switch hasOne := s.limit.Load() != 0; {
+	case one && !hasOne && !s.longWork.Load():
+		s.limit.Store(int32(runtime.GOMAXPROCS(0)))
+		runtime.GOMAXPROCS(1)
+	case !one && hasOne:
+		runtime.SetDefaultGOMAXPROCS() // it follows the CPU limit of a container again
+		s.limit.Store(0)
+	}
+}
