@@ -14,7 +14,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/rondokv/rondo/internal/stdx/tlslog"
+	"github.com/rondokv/rondo/internal/stdx/loglimit"
 )
 
 const (
@@ -92,7 +92,7 @@ type dualListener struct {
 	done   sync.WaitGroup
 
 	log        *slog.Logger
-	handshakes tlslog.Failures
+	handshakes loglimit.Handshakes
 
 	mu       sync.Mutex
 	sniffing list.List     // of context.CancelFunc, oldest first

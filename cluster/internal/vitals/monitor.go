@@ -14,7 +14,6 @@ import (
 	"github.com/rondokv/rondo/engine/object"
 	"github.com/rondokv/rondo/internal/health/sickness"
 	"github.com/rondokv/rondo/internal/machine/cores"
-	"github.com/rondokv/rondo/internal/machine/cputime"
 	"github.com/rondokv/rondo/internal/stdx/sleep"
 )
 
@@ -90,14 +89,14 @@ func (m *Monitor) Run(ctx context.Context) {
 func (m *Monitor) sample(ctx context.Context) (s sickness.Sample) {
 	var late, queued, naps time.Duration
 	began := time.Now()
-	before, _ := cputime.Used() // where the system does not tell, the share stays 0
+	before, _ := cores.CPUTime() // where the system does not tell, the share stays 0
 	for end := began.Add(sickness.Interval - meanNap/2); naps == 0 || time.Now().Before(end) && ctx.Err() == nil; naps++ {
 		late += nap(ctx, meanNap/2+rand.N(meanNap))
 		queued += yield()
 		s.Busy = s.Busy || m.o.Busy()
 	}
 	s.Vitals = sickness.Vitals{Full: m.o.Writable() != nil, Sync: m.o.Sync(), Log: m.o.LogWrite(), Lag: late / naps, Tier: m.tier()}
-	used, _ := cputime.Used()
+	used, _ := cores.CPUTime()
 	s.Queue, s.CPU = queued/naps, float64(used-before)/float64(max(1, time.Since(began)))/float64(cores.Limit())
 	if state := m.detector.State(); state.Sick() || s.Suspicious() {
 		m.o.Probe()

@@ -4,7 +4,6 @@ import (
 	"time"
 
 	"github.com/rondokv/rondo/internal/machine/cores"
-	"github.com/rondokv/rondo/internal/machine/cputime"
 )
 
 // loadEvery is over how long the load is averaged.
@@ -21,7 +20,7 @@ func (l *Load) Read(now time.Time) (uint32, bool) {
 	if !l.at.IsZero() && now.Sub(l.at) < loadEvery {
 		return 0, false
 	}
-	used, known := cputime.Used()
+	used, known := cores.CPUTime()
 	if !known {
 		return 0, false
 	}

@@ -10,7 +10,6 @@ import (
 	"github.com/rondokv/rondo/cluster/ring"
 	"github.com/rondokv/rondo/engine"
 	"github.com/rondokv/rondo/internal/machine/cores"
-	"github.com/rondokv/rondo/internal/machine/cputime"
 )
 
 // Meter measures what this node uses, for who asks.
@@ -65,7 +64,7 @@ func (u *Meter) Close() {
 }
 
 func (u *Meter) take(at time.Time, core *cluster.Node, wait time.Duration) {
-	busy, _ := cputime.Used() // where the system does not tell, it stays 0
+	busy, _ := cores.CPUTime() // where the system does not tell, it stays 0
 	r, moves := core.Ring(), core.Mover().Status()
 	clearing := moves.Left > 0 && moves.Idle(at) < peakSpan // a wait for a dead node is no load
 	now := reading{

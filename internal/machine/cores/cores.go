@@ -7,7 +7,6 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/rondokv/rondo/internal/machine/cputime"
 	"github.com/rondokv/rondo/internal/machine/sizing"
 	"github.com/rondokv/rondo/internal/stdx/sleep"
 )
@@ -38,7 +37,7 @@ func UseAll() {
 // Govern adapts GOMAXPROCS to the load until ctx ends, or until the process has the cores of a large node. A switch stops all cores, and
 // one core would be too small a part of such a node. REQUIRES: nothing else sets GOMAXPROCS, not even the environment.
 func Govern(ctx context.Context) {
-	used, known := cputime.Used()
+	used, known := CPUTime()
 	if !known {
 		return
 	}
@@ -55,11 +54,11 @@ func Govern(ctx context.Context) {
 		}
 		runtime.Gosched() // the goroutine of a timer runs ahead of the queue that it is to measure
 		took := time.Since(began)
-		total, _ := cputime.Used()
+		total, _ := CPUTime()
 		p.observe(sample{took: took, used: total - used, waited: took - pause, longWork: process.longWork.Swap(false)})
 		process.use(p.one)
 		if time.Since(began)-took > time.Millisecond { // the time of a change is no part of the next sample
-			total, _ = cputime.Used()
+			total, _ = CPUTime()
 		}
 		used, began, pause = total, time.Now(), sleep.UntilTick(p.interval())
 		timer.Reset(pause)

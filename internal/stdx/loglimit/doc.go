@@ -7,4 +7,5 @@
 // Debug lines have no limit.
 //
 // A step that is retried for hours stays below that limit, and would still fill the log. Such a step asks Repeats before it logs.
+// Handshakes does so for failed TLS handshakes.
 package loglimit

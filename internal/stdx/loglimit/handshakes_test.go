@@ -1,4 +1,4 @@
-package tlslog
+package loglimit
 
 import (
 	"bytes"
@@ -18,7 +18,7 @@ import (
 func TestEachReasonIsLoggedOnceAMinute(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var out bytes.Buffer
-		var f Failures
+		var f Handshakes
 		log := slog.New(slog.NewTextHandler(&out, nil))
 		for minute := 1; minute <= 2; minute++ {
 			for i := range 50 {

@@ -1,4 +1,4 @@
-package tlslog
+package loglimit
 
 import (
 	"context"
@@ -8,18 +8,17 @@ import (
 	"net"
 	"strings"
 	"unicode"
-
-	"github.com/rondokv/rondo/internal/stdx/loglimit"
 )
 
-// Failures warns once a minute about each reason. The zero value is ready, and is safe for concurrent use.
-type Failures struct{ repeats loglimit.Repeats }
+// Handshakes logs failed TLS handshakes. It warns once a minute about each reason, so that an operator sees a wrong certificate,
+// but scanners and health checks cannot flood the log. The zero value is ready, and is safe for concurrent use.
+type Handshakes struct{ repeats Repeats }
 
 // Log reports a failed handshake. A client that has left or was silent, and a repeated reason, get only a debug line.
-func (f *Failures) Log(log *slog.Logger, client net.Addr, err error) {
+func (h *Handshakes) Log(log *slog.Logger, client net.Addr, err error) {
 	level, attrs := slog.LevelDebug, []any{"client", client.String(), "err", err}
 	if !isTransport(err) {
-		if admitted, leftOut := f.repeats.Admit(reason(err)); admitted {
+		if admitted, leftOut := h.repeats.Admit(reason(err)); admitted {
 			level, attrs = slog.LevelWarn, append(attrs, "left_out", leftOut)
 		}
 	}

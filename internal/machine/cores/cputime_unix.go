@@ -1,6 +1,6 @@
 //go:build unix
 
-package cputime
+package cores
 
 import (
 	"time"
@@ -8,8 +8,8 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// Used returns the CPU time of this process since its start; false if the system does not tell.
-func Used() (time.Duration, bool) {
+// CPUTime returns the CPU time of this process since its start; false if the system does not tell.
+func CPUTime() (time.Duration, bool) {
 	var r unix.Rusage
 	if err := unix.Getrusage(unix.RUSAGE_SELF, &r); err != nil {
 		return 0, false

@@ -1,2 +1,0 @@
-// Package cputime reads how much CPU time this process has used.
-package cputime
