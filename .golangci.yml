@@ -15,15 +15,15 @@ linters:
           list-mode: lax
           files:
             - "${base-path}/{conf,resp,engine,cluster,server}/**"
-            - "${base-path}/internal/{datatype,health,machine,route,stdx}/**"
+            - "${base-path}/internal/{datatype,machine,route,sickness,stdx}/**"
             - "${base-path}/internal/tier/*.go"
             - "!${base-path}/server/internal/servertest/**"
             - "!$test"
           allow:
             - github.com/rondokv/rondo/internal/datatype/
-            - github.com/rondokv/rondo/internal/health/
             - github.com/rondokv/rondo/internal/machine/
             - github.com/rondokv/rondo/internal/route
+            - github.com/rondokv/rondo/internal/sickness
             - github.com/rondokv/rondo/internal/stdx/
             - github.com/rondokv/rondo/internal/tier$
           deny:
@@ -43,7 +43,7 @@ linters:
           list-mode: lax
           files:
             - "${base-path}/{conf,resp,engine,cluster}/**"
-            - "${base-path}/internal/{datatype,health,machine,route,tier}/**"
+            - "${base-path}/internal/{datatype,machine,route,sickness,tier}/**"
             - "!${base-path}/cluster/sim/**"
             - "!$test"
           deny:

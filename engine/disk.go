@@ -8,7 +8,7 @@ import (
 	"github.com/cockroachdb/pebble/v2"
 	"github.com/cockroachdb/pebble/v2/vfs"
 
-	"github.com/rondokv/rondo/internal/health/throttle"
+	"github.com/rondokv/rondo/internal/machine/throttle"
 )
 
 // Disk is the disk space of a store.

@@ -7,7 +7,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/rondokv/rondo/internal/health/throttle"
+	"github.com/rondokv/rondo/internal/machine/throttle"
 	"github.com/rondokv/rondo/resp"
 	"github.com/rondokv/rondo/server/command"
 	"github.com/rondokv/rondo/server/internal/executor"

@@ -16,7 +16,7 @@ import (
 	"github.com/rondokv/rondo/cluster/wire"
 	"github.com/rondokv/rondo/engine/memstore"
 	"github.com/rondokv/rondo/engine/object"
-	"github.com/rondokv/rondo/internal/health/sickness"
+	"github.com/rondokv/rondo/internal/sickness"
 )
 
 // storyEpochMillis is the wall clock's reading, in ms, at which every story begins: it is printed as 0.

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/rondokv/rondo/engine/object"
-	"github.com/rondokv/rondo/internal/health/sickness"
+	"github.com/rondokv/rondo/internal/sickness"
 )
 
 // State is this node's verdict on a member.

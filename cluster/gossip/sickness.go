@@ -4,7 +4,7 @@ import (
 	"time"
 
 	"github.com/rondokv/rondo/engine/object"
-	"github.com/rondokv/rondo/internal/health/sickness"
+	"github.com/rondokv/rondo/internal/sickness"
 )
 
 // Sickness returns the state that a member or this node announces; Healthy for a node that is not heard. It never blocks.

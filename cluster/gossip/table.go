@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/rondokv/rondo/engine/object"
-	"github.com/rondokv/rondo/internal/health/sickness"
+	"github.com/rondokv/rondo/internal/sickness"
 )
 
 const (

@@ -11,8 +11,8 @@ import (
 	"github.com/rondokv/rondo/conf"
 	"github.com/rondokv/rondo/engine"
 	"github.com/rondokv/rondo/engine/object"
-	"github.com/rondokv/rondo/internal/health/sickness"
-	"github.com/rondokv/rondo/internal/health/throttle"
+	"github.com/rondokv/rondo/internal/machine/throttle"
+	"github.com/rondokv/rondo/internal/sickness"
 	"github.com/rondokv/rondo/internal/stdx/sleep"
 )
 

@@ -12,7 +12,7 @@ import (
 	"strconv"
 
 	"github.com/rondokv/rondo/engine/object"
-	"github.com/rondokv/rondo/internal/health/sickness"
+	"github.com/rondokv/rondo/internal/sickness"
 	"github.com/rondokv/rondo/resp"
 )
 

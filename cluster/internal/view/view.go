@@ -13,7 +13,7 @@ import (
 	"github.com/rondokv/rondo/cluster/ring"
 	"github.com/rondokv/rondo/cluster/wire"
 	"github.com/rondokv/rondo/engine/object"
-	"github.com/rondokv/rondo/internal/health/sickness"
+	"github.com/rondokv/rondo/internal/sickness"
 )
 
 // Options are the fixed fields of a View.

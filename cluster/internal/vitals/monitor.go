@@ -12,8 +12,8 @@ import (
 	"github.com/rondokv/rondo/cluster/internal/view"
 	"github.com/rondokv/rondo/cluster/wire"
 	"github.com/rondokv/rondo/engine/object"
-	"github.com/rondokv/rondo/internal/health/sickness"
 	"github.com/rondokv/rondo/internal/machine/cores"
+	"github.com/rondokv/rondo/internal/sickness"
 	"github.com/rondokv/rondo/internal/stdx/sleep"
 )
 

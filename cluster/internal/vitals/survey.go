@@ -11,7 +11,7 @@ import (
 	"github.com/rondokv/rondo/cluster/codec"
 	"github.com/rondokv/rondo/cluster/internal/view"
 	"github.com/rondokv/rondo/engine/object"
-	"github.com/rondokv/rondo/internal/health/sickness"
+	"github.com/rondokv/rondo/internal/sickness"
 )
 
 const (

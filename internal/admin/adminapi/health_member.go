@@ -6,7 +6,7 @@ import (
 	"strings"
 
 	"github.com/rondokv/rondo/cluster/ring"
-	"github.com/rondokv/rondo/internal/health/sickness"
+	"github.com/rondokv/rondo/internal/sickness"
 )
 
 // DiskIsFull is the usual value of Member.Unwritable.

@@ -4,7 +4,7 @@ import (
 	"context"
 	"encoding/json"
 
-	"github.com/rondokv/rondo/internal/health/sickness"
+	"github.com/rondokv/rondo/internal/sickness"
 )
 
 // The routes of tiered storage. Each returns a TierStatus. The last two take a TierRequest by POST.

@@ -18,7 +18,7 @@ func Rondo() Rules {
 			"deploy/controller/internal/decide",
 			"engine/geo", "engine/hll", "engine/object", "engine/prefetch", "engine/stream",
 			"internal/datatype/bloom", "internal/stdx/invariants", "internal/datatype/jsonpath", "internal/datatype/jsonrows", "internal/datatype/jsonvalue", "internal/migrate/selection",
-			"internal/migrate/translate", "internal/route/order", "internal/route/progress", "internal/node/reach", "internal/route", "internal/node/sentinel/choice", "internal/health/sickness",
+			"internal/migrate/translate", "internal/route/order", "internal/route/progress", "internal/node/reach", "internal/route", "internal/node/sentinel/choice", "internal/sickness",
 			"internal/machine/sizing",
 			"resp", "resp/aof", "resp/rdb",
 			"server/causal", "server/command", "server/rights",

@@ -11,8 +11,8 @@ import (
 	"github.com/rondokv/rondo/cluster/rows"
 	"github.com/rondokv/rondo/cluster/wire"
 	"github.com/rondokv/rondo/engine/object"
-	"github.com/rondokv/rondo/internal/health/sickness"
 	"github.com/rondokv/rondo/internal/route"
+	"github.com/rondokv/rondo/internal/sickness"
 )
 
 // Env is what every role of a partition works with: the node, the partition's owners, its local rows and the step's output. It knows no role.

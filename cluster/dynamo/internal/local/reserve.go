@@ -8,7 +8,7 @@ import (
 	"github.com/rondokv/rondo/cluster/register"
 	"github.com/rondokv/rondo/cluster/wire"
 	"github.com/rondokv/rondo/engine/object"
-	"github.com/rondokv/rondo/internal/health/sickness"
+	"github.com/rondokv/rondo/internal/sickness"
 )
 
 // A full disk still has its reserve. The primary refuses the writes that add data, so a full replica can spend its reserve on the writes that
