@@ -359,8 +359,8 @@ func (fw *forwarder) refusedByOwner(now Time, op *inflight.Op, s wire.Status) {
 	}
 }
 
-// tryNext lets an owner run a forwarded operation that none of those could that were asked before; false when there is no other. Owners may send an
-// operation to and fro that do not agree on the primary: so there is a bound.
+// tryNext gives a forwarded operation to a replica that was not asked yet, which may be this node. It returns false if no replica is left.
+// The tries are limited, because replicas that disagree about the primary could pass an operation back and forth for ever.
 func (fw *forwarder) tryNext(now Time, op *inflight.Op) bool {
 	r := op.Req
 	if r.Passes++; r.Passes > 2*len(fw.Place.IDs) {

@@ -52,7 +52,7 @@ type link struct {
 	busyAt   time.Duration // see Links.Busy
 
 	latency, leastLatency time.Duration // of pings: see LinkStats
-	pace                  pace
+	longRate              writeRate
 	counts                counts
 
 	// Written without the lock, by the reader and by the writer of long messages. The padding keeps them out of the cache line

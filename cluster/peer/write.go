@@ -33,7 +33,7 @@ func (k *link) write(h *half) {
 		w.pieces = k.queue.take(w.pieces[:0])
 		if len(w.long.rest) == 0 && w.encoded == nil {
 			if next, some := k.queue.takeLong(); some {
-				k.pace.began, w.longSize = k.links.now(), next.size
+				k.longRate.began, w.longSize = k.links.now(), next.size
 				w.encode(next)
 			}
 		}

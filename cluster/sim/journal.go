@@ -77,8 +77,8 @@ func (j *journals) read(n *node, p int) *replicaRows {
 		j.stamps[hasher.RowHash(key, canonical)] = v.latest
 		return true
 	})
-	if lane := journal.Of(object.Slot(p * slots)).Span(journal.Changes); err == nil {
-		err = n.store.Scan(lane.Lo, lane.Hi, func(key, hash []byte) bool {
+	if section := journal.Of(object.Slot(p * slots)).Span(journal.Changes); err == nil {
+		err = n.store.Scan(section.Lo, section.Hi, func(key, hash []byte) bool {
 			r.entries = append(r.entries, journal.Node{Last: bytes.Clone(key), Sum: binary.BigEndian.Uint64(hash)})
 			return true
 		})

@@ -151,8 +151,8 @@ func (c loadCheck) checkRows() {
 		}
 		return true
 	})
-	lane := entries.Span(journal.Changes)
-	err = errors.Join(err, n.store.Scan(lane.Lo, lane.Hi, func(key, hash []byte) bool {
+	section := entries.Span(journal.Changes)
+	err = errors.Join(err, n.store.Scan(section.Lo, section.Hi, func(key, hash []byte) bool {
 		if row := journal.RowKey(key); len(row) > object.ScanKeyLen && !stored[binary.BigEndian.Uint64(hash)] {
 			w.fail("I57 loaded", -1, "node %d has a journal entry for a version of %q that it has not loaded", n.index, row)
 		}

@@ -42,7 +42,7 @@ func (w *world) aimAt(r rng, lasts Time) {
 	}
 }
 
-// moment is called at each.
+// moment is called when a node reaches a step of a ring change. It triggers the crashes that wait for that step.
 func (w *world) moment(at moment, n *node) {
 	if w.phase != chaos {
 		return

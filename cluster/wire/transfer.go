@@ -9,7 +9,7 @@ import (
 // Compare asks a replica to compare its hash tree of the partition with the asker's.
 type Compare struct {
 	Header
-	Body []byte // as package merkle encodes it
+	Body []byte // a question of repair, an audit or a move; its first byte says which
 }
 
 // Kind returns KindCompare.
@@ -28,7 +28,7 @@ func decodeCompare(r reader, h Header) (Message, error) {
 type Compared struct {
 	Header
 	Status Status
-	Body   []byte // StatusOK: as package merkle encodes it
+	Body   []byte // StatusOK: the answer to that question
 }
 
 // Kind returns KindCompared.

@@ -147,7 +147,7 @@ func Check(ctx context.Context, dir string, progress func(done, all int64)) erro
 	if err != nil {
 		return err
 	}
-	p := pace{ctx: ctx, all: m.Bytes(), tell: progress}
+	p := fileReader{ctx: ctx, all: m.Bytes(), tell: progress}
 	return m.check(dir, func(name string, _ *File) (string, error) { return p.sum(name, nil) })
 }
 

@@ -231,7 +231,7 @@ func (r *Restoring) fetch(ctx context.Context, m *Manifest, overflow *Overflow) 
 	if err := os.MkdirAll(to, 0o700); err != nil {
 		return err
 	}
-	p := pace{ctx: ctx, all: m.Bytes(), tell: r.Progress}
+	p := fileReader{ctx: ctx, all: m.Bytes(), tell: r.Progress}
 	err := m.check(r.From, func(from string, f *File) (string, error) {
 		name := filepath.Join(to, f.Name)
 		if r.Download != nil && overflow != nil {
@@ -247,7 +247,7 @@ func (r *Restoring) fetch(ctx context.Context, m *Manifest, overflow *Overflow) 
 }
 
 // placeDownloaded is like place, for a file that the download may have replaced by a stub.
-func (p *pace) placeDownloaded(from, to string) (string, error) {
+func (p *fileReader) placeDownloaded(from, to string) (string, error) {
 	table, is, err := describeStub(from)
 	if err != nil || !is {
 		return p.place(from, to)
@@ -256,7 +256,7 @@ func (p *pace) placeDownloaded(from, to string) (string, error) {
 }
 
 // place links or copies a file, and returns its checksum.
-func (p *pace) place(from, to string) (string, error) {
+func (p *fileReader) place(from, to string) (string, error) {
 	if strings.HasSuffix(from, ".sst") && os.Link(from, to) == nil {
 		return p.sum(from, nil)
 	}

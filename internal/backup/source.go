@@ -71,7 +71,7 @@ func describeStub(name string) (_ File, is bool, _ error) {
 }
 
 // fill replaces the stubs in dir by their tables, which the tier compares with their checksums.
-func (s *Source) fill(dir string, stubs []File, p *pace) error {
+func (s *Source) fill(dir string, stubs []File, p *fileReader) error {
 	left := totalBytes(stubs)
 	for _, f := range stubs {
 		if err := s.checkSpace(left); err != nil { // the store uses the disk too

@@ -29,7 +29,7 @@ func TestOnlyUnchangedTablesAreNotReadAgain(t *testing.T) {
 			t.Fatalf("%s: read %d bytes; want %d: %v", what, read, bytes, err)
 		}
 		if err := (&Manifest{Files: files}).check(Staging(dir), func(name string, _ *File) (string, error) {
-			return (&pace{ctx: t.Context(), tell: none}).sum(name, nil)
+			return (&fileReader{ctx: t.Context(), tell: none}).sum(name, nil)
 		}); err != nil {
 			t.Errorf("%s: %v", what, err)
 		}

@@ -180,7 +180,7 @@ func (t *Taking) sums(ctx context.Context, source *Source, dir string, known *ch
 	}
 	var versions []string
 	var downloads []File
-	p := pace{ctx: ctx, rate: t.Rate, tell: t.Progress, background: source.background}
+	p := fileReader{ctx: ctx, rate: t.Rate, tell: t.Progress, background: source.background}
 	for _, e := range entries {
 		info, err := e.Info()
 		if err != nil {
@@ -220,8 +220,8 @@ func (t *Taking) sums(ctx context.Context, source *Source, dir string, known *ch
 	return files, nil
 }
 
-// pace reads files at a bounded rate.
-type pace struct {
+// fileReader reads files at a limited rate.
+type fileReader struct {
 	ctx        context.Context
 	rate       int64 // bytes a second; 0: no bound
 	limiter    Limiter
@@ -231,14 +231,14 @@ type pace struct {
 }
 
 // advance reports progress, and waits as long as the rate requires.
-func (p *pace) advance(bytes int64) error {
+func (p *fileReader) advance(bytes int64) error {
 	p.done += bytes
 	p.tell(p.done, p.all)
 	return p.limiter.Wait(p.ctx, int(bytes), p.rate)
 }
 
 // sum returns the checksum of a file, and writes what it reads to w unless that is nil.
-func (p *pace) sum(name string, w io.Writer) (string, error) {
+func (p *fileReader) sum(name string, w io.Writer) (string, error) {
 	f, err := p.background.open(name)
 	if err != nil {
 		return "", err

@@ -3,9 +3,9 @@
 //
 // An entry is a side row, stored in the same batch as the row that it names:
 //
-//	key    | 'g' | first slot u16 | lane u8 | time u48, in ms | engine key of the row |
-//	value  | hash of the row u64 |        in the lane Changes
-//	       | 0 | position of a walk ? |   in the other lanes
+//	key    | 'g' | first slot u16 | section u8 | time u48, in ms | engine key of the row |
+//	value  | hash of the row u64 |        in the section Changes
+//	       | 0 | position of a walk ? |   in the other sections
 //
 // The time is rounded down, so a later version of a hot row replaces the entry of an earlier version.
 //

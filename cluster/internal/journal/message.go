@@ -73,8 +73,8 @@ func (k Keys) ParseQuestion(body []byte) (Question, error) {
 		q.Keys, last = append(q.Keys, key), key
 	}
 	r.Require(IsQuestion(body) && (q.Kind == Open) == (len(q.Keys) == 0))
-	if lane := k.Span(Changes); q.Kind == Tree && r.Err() == nil {
-		r.Require(q.Size > 0 && len(q.Keys)%2 == 0 && within(lane, q.Keys[0]) && within(lane, last))
+	if section := k.Span(Changes); q.Kind == Tree && r.Err() == nil {
+		r.Require(q.Size > 0 && len(q.Keys)%2 == 0 && within(section, q.Keys[0]) && within(section, last))
 	}
 	return q, r.End()
 }
@@ -113,9 +113,9 @@ func (a *Answer) Append(dst []byte) []byte {
 func (k Keys) ParseAnswer(body []byte) (Answer, error) {
 	r := codec.NewReader(body, ErrMalformed)
 	a := Answer{Token: r.Uvarint(math.MaxUint64), Since: object.HLC(r.Uvarint(math.MaxUint64)), End: r.Bytes()}
-	lane := k.Span(Changes)
-	r.Require(within(lane, a.End))
-	last := lane.Lo
+	section := k.Span(Changes)
+	r.Require(within(section, a.End))
+	last := section.Lo
 	for range r.Count(headLen+hashLen, maxItems) {
 		n := Node{Last: r.Bytes(), Sum: r.Uint64()}
 		r.Require(bytes.Compare(last, n.Last) < 0 && bytes.Compare(n.Last, a.End) < 0)

@@ -21,7 +21,7 @@ type Store interface {
 	ScanBack(lo, hi []byte, fn func(key, row []byte) bool) error
 }
 
-// Reader reads the lane Changes of one partition.
+// Reader reads the section Changes of one partition.
 type Reader struct {
 	Keys
 	Store Store
@@ -33,9 +33,9 @@ type Reader struct {
 
 // End returns the key after the last entry.
 func (r Reader) End() ([]byte, error) {
-	lane := r.Span(Changes)
-	end := lane.Lo
-	err := r.Store.ScanBack(lane.Lo, lane.Hi, func(key, _ []byte) bool {
+	section := r.Span(Changes)
+	end := section.Lo
+	err := r.Store.ScanBack(section.Lo, section.Hi, func(key, _ []byte) bool {
 		end = After(key)
 		return false
 	})

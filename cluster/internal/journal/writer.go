@@ -44,13 +44,13 @@ func (w *Writer) Change(b *Buffer, key []byte, hash uint64, at object.HLC) objec
 }
 
 // Visit returns the entry that makes a purge visit a row once its watermark has reached a time.
-func (w *Writer) Visit(b *Buffer, lane Lane, key []byte, at object.HLC) object.Write {
-	e := append(w.appendHead(b.take(headLen+len(key)+1), lane, roundDown(at, w.Window)), key...)
+func (w *Writer) Visit(b *Buffer, section Section, key []byte, at object.HLC) object.Write {
+	e := append(w.appendHead(b.take(headLen+len(key)+1), section, roundDown(at, w.Window)), key...)
 	return object.Write{Key: e[:len(e):len(e)], Row: append(e[len(e):], 0)}
 }
 
-// DeadLane returns the lane for the purge of a key row or an element.
-func (w *Writer) DeadLane(key []byte) Lane {
+// DeadSection returns the section for the purge of a key row or an element.
+func (w *Writer) DeadSection(key []byte) Section {
 	if w.Lifetime == nil {
 		return Dead
 	}
@@ -125,7 +125,7 @@ func (w *Writer) AppendStored(dst []object.Write, key, row []byte, database obje
 			dst = append(dst, w.Change(nil, key, v.Hash, v.Latest))
 		}
 		if v.Dead && !k.Database {
-			dst = append(dst, w.Visit(nil, w.DeadLane(key), key, v.Latest))
+			dst = append(dst, w.Visit(nil, w.DeadSection(key), key, v.Latest))
 		}
 		return err == nil
 	}
@@ -135,7 +135,7 @@ func (w *Writer) AppendStored(dst []object.Write, key, row []byte, database obje
 		return dst, err
 	}
 	if cleared := object.MaxOf(database, r.Tombstone); !cleared.IsZero() {
-		dst = append(dst, w.Visit(nil, w.DeadLane(key), AllElements(key), cleared.HLC))
+		dst = append(dst, w.Visit(nil, w.DeadSection(key), AllElements(key), cleared.HLC))
 	}
 	_, bad := object.EachPacked(key, row, add)
 	return dst, errors.Join(err, bad)

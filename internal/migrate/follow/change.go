@@ -216,7 +216,7 @@ func (c *change) certain(probed []any, reply any) bool {
 	case "set":
 		return !slices.ContainsFunc(c.args[3:], func(option []byte) bool { return resp.EqualFold(option, "ex") || resp.EqualFold(option, "px") }) &&
 			(reply != nil || len(c.args) == 3)
-	case "sort": // the patterns read keys that the command does not name, which other lanes may be writing
+	case "sort": // the patterns read keys that the command does not name, which other connections may be writing
 		if slices.ContainsFunc(c.args[2:], func(option []byte) bool { return resp.EqualFold(option, "by") || resp.EqualFold(option, "get") }) {
 			return false
 		}

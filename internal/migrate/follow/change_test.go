@@ -95,6 +95,6 @@ func TestChangesThatShareKeysKeepTheirOrder(t *testing.T) {
 	moved := classified(t, "INCR a")
 	moved.keys[0].DB = 2
 	if got := fmt.Sprint(divide(append(run, *moved))); got != "[[0 1 4 5 7 8 9] [] [2 6] [3] [] [] [] []]" {
-		t.Errorf("lanes %s", got)
+		t.Errorf("connections %s", got)
 	}
 }

@@ -53,21 +53,21 @@ func (f *Follower) replay(ctx context.Context, run []change) error {
 // send runs the changes on several connections at once. It returns an error if a connection has failed.
 func (f *Follower) send(ctx context.Context, run []change) ([]sent, error) {
 	replies := make([]sent, len(run))
-	var lanes errgroup.Group
-	for _, lane := range divide(run) {
-		lanes.Go(func() error { return f.sendLane(ctx, run, lane, replies) })
+	var senders errgroup.Group
+	for _, indexes := range divide(run) {
+		senders.Go(func() error { return f.sendPipeline(ctx, run, indexes, replies) })
 	}
-	return replies, lanes.Wait()
+	return replies, senders.Wait()
 }
 
 func (f *Follower) sends(c *change) bool {
 	return (c.kind == keyed || c.kind == message) && !c.withheld && c.start >= f.doubtUntil
 }
 
-// sendLane sends some changes as one pipeline. Its connection is in database 0 before and after.
-func (f *Follower) sendLane(ctx context.Context, run []change, lane []int, replies []sent) error {
+// sendPipeline sends some changes as one pipeline. Its connection is in database 0 before and after.
+func (f *Follower) sendPipeline(ctx context.Context, run []change, indexes []int, replies []sent) error {
 	pipeline, db := f.Target.Client(0).Pipeline(), 0
-	for _, i := range lane {
+	for _, i := range indexes {
 		c := &run[i]
 		if !f.sends(c) {
 			continue

@@ -1,6 +1,6 @@
 // Package load writes the records of package rdb into a Rondo, or into a Redis for the way back.
 //
-// A small key is one SET or RESTORE. These commands go in pipelines over a few connections, and one key always uses the same lane, so
+// A small key is one SET or RESTORE. These commands go in pipelines over a few connections, and one key always uses the same worker, so
 // its writes keep their order. A large key is deleted, written part by part with ordinary commands, and counted. It gets its expiry last,
 // so it cannot expire half-way and come back in part. Other clients can see it while it grows.
 //

@@ -16,10 +16,10 @@ import (
 )
 
 const (
-	laneCount  = 4
-	laneDepth  = 2 // jobs that wait in a lane; Add blocks when it is full
-	batchKeys  = 1000
-	batchBytes = 256 << 10
+	workerCount = 4
+	workerDepth = 2 // jobs that wait in a worker; Add blocks when it is full
+	batchKeys   = 1000
+	batchBytes  = 256 << 10
 )
 
 // Options change how a Loader writes. Its functions are called by Add.
@@ -57,7 +57,7 @@ type Loader struct {
 	options Options
 
 	seed    maphash.Seed
-	lanes   [laneCount]lane
+	workers [workerCount]worker
 	workers sync.WaitGroup
 	jobs    sync.WaitGroup // queued or running
 	large   *largeKey      // whose next part is expected
@@ -71,8 +71,8 @@ type Loader struct {
 	keys, expired, deleted, kept, libraries, scripts, notices atomic.Int64
 }
 
-// lane runs jobs one after the other.
-type lane struct {
+// worker runs jobs one after the other.
+type worker struct {
 	queue chan func()
 	open  batch // not queued yet
 }
@@ -81,9 +81,9 @@ type lane struct {
 func New(ctx context.Context, target endpoint.Shard, o Options) *Loader {
 	l := &Loader{target: target, options: o, seed: maphash.MakeSeed()}
 	l.ctx, l.fail = context.WithCancelCause(ctx)
-	for i := range l.lanes {
-		queue := make(chan func(), laneDepth)
-		l.lanes[i].queue = queue
+	for i := range l.workers {
+		queue := make(chan func(), workerDepth)
+		l.workers[i].queue = queue
 		l.workers.Go(func() {
 			for job := range queue {
 				job()
@@ -151,8 +151,8 @@ func (l *Loader) AddPayload(db int, key, payload []byte, expiresAt int64) error 
 
 // Flush returns when the target has acknowledged every key that was added completely.
 func (l *Loader) Flush() error {
-	for i := range l.lanes {
-		l.submit(&l.lanes[i])
+	for i := range l.workers {
+		l.submit(&l.workers[i])
 	}
 	l.jobs.Wait()
 	return l.err()
@@ -169,8 +169,8 @@ func (l *Loader) Close() error {
 	}
 	l.closed = true
 	l.fail(errors.New("the loader is closed"))
-	for i := range l.lanes {
-		close(l.lanes[i].queue)
+	for i := range l.workers {
+		close(l.workers[i].queue)
 	}
 	l.workers.Wait()
 	return err
@@ -259,9 +259,11 @@ func (l *Loader) mapExpiry(at *int64) {
 	}
 }
 
-func (l *Loader) laneOf(key []byte) *lane { return &l.lanes[maphash.Bytes(l.seed, key)%laneCount] }
+func (l *Loader) workerOf(key []byte) *worker {
+	return &l.workers[maphash.Bytes(l.seed, key)%workerCount]
+}
 
-func (l *Loader) enqueue(in *lane, job func()) {
+func (l *Loader) enqueue(in *worker, job func()) {
 	l.jobs.Add(1)
 	in.queue <- job // after an error the jobs end at once
 }
@@ -270,7 +272,7 @@ func (l *Loader) write(db int, w write) {
 	if !l.fits(name{db, w.key}, max(len(w.key), len(w.value))) {
 		return
 	}
-	in := l.laneOf(w.key)
+	in := l.workerOf(w.key)
 	if in.open.db != db {
 		l.submit(in)
 	}
@@ -280,8 +282,8 @@ func (l *Loader) write(db int, w write) {
 	}
 }
 
-// submit queues the open batch of a lane.
-func (l *Loader) submit(in *lane) {
+// submit queues the open batch of a worker.
+func (l *Loader) submit(in *worker) {
 	b := in.open
 	if len(b.writes) == 0 || l.err() != nil {
 		return
@@ -295,7 +297,7 @@ func (l *Loader) submit(in *lane) {
 }
 
 func (l *Loader) addPart(r rdb.Record) {
-	in := l.laneOf(r.Key)
+	in := l.workerOf(r.Key)
 	if r.First {
 		l.submit(in)
 		l.large, l.stringLen = newLargeKey(l, r), 0

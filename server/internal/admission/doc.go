@@ -1,8 +1,8 @@
 // Package admission decides when a node of a cluster begins a client's command. It limits the running operations by the delay that they
 // meet. Other commands wait, and their connections read nothing further meanwhile.
 //
-//	Enter ──> a lane for each kind of client ──> running: places and bytes ──┬──> Leave: the delay corrects the limit
-//	                                                                         └──> stuck: only the bytes still count
+//	Enter ──> a queue for each kind of client ──> running: places and bytes ──┬──> Leave: the delay corrects the limit
+//	                                                                          └──> stuck: only the bytes still count
 //
 // An operation takes one place for each of its keys or commands, and further places for its bytes. See docs/design/admission.md.
 //

@@ -24,7 +24,7 @@ type Owner interface {
 const (
 	// placeBytes is how many bytes of arguments cost about as much as a further operation.
 	placeBytes = 16 << 10
-	// manyPlaces divides the lanes few and many.
+	// manyPlaces divides the queues few and many.
 	manyPlaces = 16
 	// bulkBytes is the size from which work waits for the write stalls of its replicas.
 	bulkBytes = 64 << 10
@@ -55,19 +55,19 @@ type Ticket struct {
 	Slots []object.Slot
 
 	cost       Cost
-	lane       *lane         // nil: the ticket neither waits nor runs
+	queue      *queue        // nil: the ticket neither waits nor runs
 	since      time.Duration // when it began to wait, or to run
 	generation int64
 	wasStuck   bool
-	next       *Ticket   // in its lane's queue
+	next       *Ticket   // in its queue
 	turn       chan bool // gets the result of a wait
 	long       *time.Timer
 }
 
 // Held reports whether the ticket was admitted, and has not left.
-func (t *Ticket) Held() bool { return t.lane != nil }
+func (t *Ticket) Held() bool { return t.queue != nil }
 
-// The lanes. They get equal parts of the places, so no kind of client waits behind all clients of another kind.
+// The queues. They get equal parts of the places, so no kind of client waits behind all clients of another kind.
 const (
 	single  = iota // a command on one key that has arrived alone
 	few            // under manyPlaces, as in the requests of an application
@@ -75,42 +75,42 @@ const (
 	bulk           // arguments of bulkBytes or more
 	delayed        // the connections whose last work was stuck
 	parked         // tickets from the front of bulk that have met a write stall. They return there, and never start from here
-	laneCount
+	queueCount
 )
 
-// lane is a queue of tickets, and the places of those that have passed it.
-type lane struct {
+// queue holds waiting tickets, and counts the places of the tickets that have passed it.
+type queue struct {
 	first, last *Ticket
 	taken       [generations]int // by generation
 }
 
-func (l *lane) push(t *Ticket) {
-	if l.first == nil {
-		l.first = t
+func (q *queue) push(t *Ticket) {
+	if q.first == nil {
+		q.first = t
 	} else {
-		l.last.next = t
+		q.last.next = t
 	}
-	l.last = t
+	q.last = t
 }
 
-func (l *lane) pop() *Ticket {
-	t := l.first
-	l.first, t.next = t.next, nil
-	if l.first == nil {
-		l.last = nil
+func (q *queue) pop() *Ticket {
+	t := q.first
+	q.first, t.next = t.next, nil
+	if q.first == nil {
+		q.last = nil
 	}
 	return t
 }
 
-// prepend moves the tickets of another lane to the front. REQUIRES: it has some.
-func (l *lane) prepend(from *lane) {
-	from.last.next = l.first
-	l.first, l.last = from.first, cmp.Or(l.last, from.last)
+// prepend moves the tickets of another queue to the front. REQUIRES: it has some.
+func (q *queue) prepend(from *queue) {
+	from.last.next = q.first
+	q.first, q.last = from.first, cmp.Or(q.last, from.last)
 	from.first, from.last = nil, nil
 }
 
-func (l *lane) places() (n int) {
-	for _, taken := range l.taken {
+func (q *queue) places() (n int) {
+	for _, taken := range q.taken {
 		n += taken
 	}
 	return n
@@ -124,12 +124,12 @@ type Gate struct {
 	step     time.Duration // of a generation
 
 	mu         sync.Mutex
-	lanes      [laneCount]lane
+	queues     [queueCount]queue
 	limit      limit
 	bytes      int64
 	generation int64
 	lastLeft   time.Duration
-	unparked   time.Duration // when the parked tickets last returned to their lane
+	unparked   time.Duration // when the parked tickets last returned to their queue
 	timer      *time.Timer   // runs while tickets wait, because stuck operations do not call Leave
 	ticking    bool
 	stats      Stats
@@ -179,8 +179,8 @@ func (g *Gate) Enter(t *Ticket, c Cost, owner Owner) (waited time.Duration, ok b
 	now := g.now()
 	g.mu.Lock()
 	g.beginLocked(now, t, c)
-	l := t.lane
-	if l.first == nil && g.hasRoomLocked(l) && !g.meetsStall(t) {
+	q := t.queue
+	if q.first == nil && g.hasRoomLocked(q) && !g.meetsStall(t) {
 		g.takeLocked(now, t)
 		g.mu.Unlock()
 		return 0, true
@@ -188,7 +188,7 @@ func (g *Gate) Enter(t *Ticket, c Cost, owner Owner) (waited time.Duration, ok b
 	if t.turn == nil {
 		t.turn = make(chan bool, 1)
 	}
-	l.push(t)
+	q.push(t)
 	g.stats.Waiting++
 	g.armLocked()
 	g.mu.Unlock()
@@ -242,7 +242,7 @@ func (g *Gate) Leave(t *Ticket, failed bool) {
 	g.limit.use(g.runningLocked())
 	g.limit.observe(now, now-t.since, t.cost.Places, failed)
 	g.countLocked(t, -1)
-	t.lane, t.wasStuck, g.lastLeft = nil, now-t.since >= g.limit.stuckAfter, now
+	t.queue, t.wasStuck, g.lastLeft = nil, now-t.since >= g.limit.stuckAfter, now
 	g.admitLocked(now)
 }
 
@@ -255,8 +255,8 @@ func (g *Gate) Stats() Stats {
 	if s.Running > 0 || now-g.lastLeft < g.step {
 		s.Delay = time.Duration(g.limit.delay)
 	}
-	for i := range g.lanes {
-		if t := g.lanes[i].first; t != nil {
+	for i := range g.queues {
+		if t := g.queues[i].first; t != nil {
 			s.Wait = max(s.Wait, now-t.since)
 		}
 	}
@@ -274,36 +274,36 @@ func (g *Gate) beginLocked(now time.Duration, t *Ticket, c Cost) {
 	t.cost, t.since = g.capped(c), now
 	switch {
 	case c.Bulk():
-		t.lane = &g.lanes[bulk]
+		t.queue = &g.queues[bulk]
 	case t.wasStuck:
-		t.lane = &g.lanes[delayed]
+		t.queue = &g.queues[delayed]
 	case c.Places >= manyPlaces:
-		t.lane = &g.lanes[many]
+		t.queue = &g.queues[many]
 	case c.Places > 1:
-		t.lane = &g.lanes[few]
+		t.queue = &g.queues[few]
 	default:
-		t.lane = &g.lanes[single]
+		t.queue = &g.queues[single]
 	}
 }
 
 func (g *Gate) runningLocked() (n int) {
-	for i := range g.lanes {
-		n += g.lanes[i].places()
+	for i := range g.queues {
+		n += g.queues[i].places()
 	}
 	return n
 }
 
-// hasRoomLocked reports whether a lane may start its next ticket. Each lane can use a quarter of the limit, whatever the other lanes have taken.
-func (g *Gate) hasRoomLocked(l *lane) bool {
-	if l != &g.lanes[single] && g.bytes >= g.maxBytes || l == &g.lanes[parked] {
+// hasRoomLocked reports whether a queue may start its next ticket. Each queue can use a quarter of the limit, whatever the other queues have taken.
+func (g *Gate) hasRoomLocked(q *queue) bool {
+	if q != &g.queues[single] && g.bytes >= g.maxBytes || q == &g.queues[parked] {
 		return false
 	}
 	places := int(g.limit.places)
-	return g.runningLocked() < places || l.places() < places/4
+	return g.runningLocked() < places || q.places() < places/4
 }
 
 func (g *Gate) meetsStall(t *Ticket) bool {
-	return t.lane == &g.lanes[bulk] && g.Stalled(t.Slots)
+	return t.queue == &g.queues[bulk] && g.Stalled(t.Slots)
 }
 
 // Stalled reports whether Bulk work on some slots has to wait for a write stall.
@@ -318,35 +318,35 @@ func (g *Gate) takeLocked(now time.Duration, t *Ticket) {
 func (g *Gate) countLocked(t *Ticket, sign int) {
 	g.bytes += int64(sign) * t.cost.Bytes
 	if g.generation-t.generation < generations {
-		t.lane.taken[t.generation%generations] += sign * t.cost.Places
+		t.queue.taken[t.generation%generations] += sign * t.cost.Places
 	}
 }
 
-// admitLocked frees the places of stuck operations, and starts waiting tickets. The lane with the fewest places goes first.
+// admitLocked frees the places of stuck operations, and starts waiting tickets. The queue with the fewest places goes first.
 func (g *Gate) admitLocked(now time.Duration) {
 	present := int64(now / g.step)
 	for g.generation = max(g.generation, present-generations); g.generation < present; {
 		g.generation++
-		for i := range g.lanes {
-			g.lanes[i].taken[g.generation%generations] = 0
+		for i := range g.queues {
+			g.queues[i].taken[g.generation%generations] = 0
 		}
 	}
-	if g.lanes[parked].first != nil && now-g.unparked >= parkFor {
-		g.lanes[bulk].prepend(&g.lanes[parked])
+	if g.queues[parked].first != nil && now-g.unparked >= parkFor {
+		g.queues[bulk].prepend(&g.queues[parked])
 		g.unparked = now
 	}
 	for g.stats.Waiting > 0 {
-		var next *lane
-		for i := range g.lanes {
-			if l := &g.lanes[i]; l.first != nil && g.hasRoomLocked(l) && (next == nil || l.places() < next.places()) {
-				next = l
+		var next *queue
+		for i := range g.queues {
+			if q := &g.queues[i]; q.first != nil && g.hasRoomLocked(q) && (next == nil || q.places() < next.places()) {
+				next = q
 			}
 		}
 		if next == nil {
 			return
 		}
 		if g.meetsStall(next.first) {
-			g.lanes[parked].push(next.pop())
+			g.queues[parked].push(next.pop())
 			continue
 		}
 		t := g.popLocked(now, next)
@@ -355,8 +355,8 @@ func (g *Gate) admitLocked(now time.Duration) {
 	}
 }
 
-func (g *Gate) popLocked(now time.Duration, l *lane) *Ticket {
-	t := l.pop()
+func (g *Gate) popLocked(now time.Duration, q *queue) *Ticket {
+	t := q.pop()
 	g.stats.Waiting--
 	g.stats.Waits++
 	g.stats.Waited += now - t.since
@@ -380,10 +380,10 @@ func (g *Gate) tick() {
 	defer g.mu.Unlock()
 	now := g.now()
 	g.admitLocked(now)
-	for i := range g.lanes {
-		for l := &g.lanes[i]; l.first != nil && now-l.first.since >= MaxWait; {
-			t := g.popLocked(now, l)
-			t.lane, t.since = nil, now
+	for i := range g.queues {
+		for q := &g.queues[i]; q.first != nil && now-q.first.since >= MaxWait; {
+			t := g.popLocked(now, q)
+			t.queue, t.since = nil, now
 			t.turn <- false
 		}
 	}

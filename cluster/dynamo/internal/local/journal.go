@@ -73,7 +73,7 @@ func (j *Journal) flushed(key []byte, tombstone object.Stamp) {
 func (j *Journal) add(key []byte, v journal.Version) {
 	j.Change(key, v)
 	if v.Dead {
-		j.Visit(j.Entries.DeadLane(key), key, v.Latest)
+		j.Visit(j.Entries.DeadSection(key), key, v.Latest)
 	}
 }
 
@@ -86,23 +86,23 @@ func (j *Journal) Change(key []byte, v journal.Version) {
 }
 
 // Visit makes a later purge visit a row.
-func (j *Journal) Visit(lane journal.Lane, key []byte, at object.HLC) {
+func (j *Journal) Visit(section journal.Section, key []byte, at object.HLC) {
 	if !j.en.Out.Undo.Moves {
 		at = max(at, j.sealed) // an expiry's tombstone can have an old stamp, and must stay until a round has spread it
 	}
 	if j.Purging {
-		at = max(at, j.Watermark(lane)+1) // the purge deletes the entries behind it by range
+		at = max(at, j.Watermark(section)+1) // the purge deletes the entries behind it by range
 	}
-	w := j.Entries.Visit(&j.en.entryBytes, lane, key, at)
+	w := j.Entries.Visit(&j.en.entryBytes, section, key, at)
 	j.en.Out.Put(w.Key, w.Row)
 }
 
 // NamesAllDead reports whether each dead row has an entry.
 func (j *Journal) NamesAllDead() bool { return j.en.Record.Audited && j.en.Record.Unswept == 0 }
 
-// Watermark returns up to where the dead rows of a lane may be purged.
-func (j *Journal) Watermark(lane journal.Lane) object.HLC {
-	if lane == journal.DeadCache {
+// Watermark returns up to where the dead rows of a section may be purged.
+func (j *Journal) Watermark(section journal.Section) object.HLC {
+	if section == journal.DeadCache {
 		return j.en.purgedCache()
 	}
 	return j.en.Purged()

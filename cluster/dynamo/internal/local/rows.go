@@ -73,7 +73,7 @@ func (h *rowHost) KeyChanged(key []byte, k *object.KeyState, cleared bool) {
 	j := &h.Journal
 	j.add(key, j.Entries.KeyVersion(key, &k.Row, k.Database))
 	if cleared {
-		j.Visit(j.Entries.DeadLane(key), journal.AllElements(key), k.Row.Tombstone.HLC)
+		j.Visit(j.Entries.DeadSection(key), journal.AllElements(key), k.Row.Tombstone.HLC)
 	}
 }
 

@@ -67,7 +67,7 @@ func (tr *Transfers) NextPurged() (keys [][]byte) {
 	}
 	ahead := *tr.active.byJournal
 	due, _ := ahead.due()
-	if len(due) == 0 && ahead.lane == journal.Dead {
+	if len(due) == 0 && ahead.section == journal.Dead {
 		ahead.enter(journal.DeadCache)
 		due, _ = ahead.due()
 	}
@@ -239,7 +239,7 @@ func (s *sweep) purgeKey(key []byte, at *object.RowKey, row []byte) error {
 	}
 	left := k.Row.Left(k.Database, k.Forgotten)
 	if s.revisits && !left.IsZero() && journal.IsDead(&k.Row, k.Database) {
-		en.Journal.Visit(en.Journal.Entries.DeadLane(key), key, k.Latest().HLC)
+		en.Journal.Visit(en.Journal.Entries.DeadSection(key), key, k.Latest().HLC)
 	}
 	switch {
 	case left.IsZero() && !k.Row.HasElements:
@@ -303,14 +303,14 @@ func dropsElements(k *object.KeyState) bool {
 // removeEvery is after how many visits a purge deletes their entries. An interrupted purge repeats the visits since.
 const removeEvery = 16 << 10
 
-// journalPurge visits the dead rows that the journal names, up to the watermark of each lane, and deletes their entries.
+// journalPurge visits the dead rows that the journal names, up to the watermark of each section, and deletes their entries.
 type journalPurge struct {
 	en *local.Env
 	// early is set on a full disk. The purge then visits all entries and keeps them, since it can only remove the rows that tombstones cover.
 	early bool
 
-	lane     journal.Lane
-	left     object.Span // of the lane's entries
+	section  journal.Section
+	left     object.Span // of the section's entries
 	removed  []byte      // the entries before this key are deleted
 	visits   int         // since then
 	position []byte      // in the walk for the first entry that is left
@@ -329,11 +329,11 @@ func newJournalPurge(en *local.Env, early bool) *journalPurge {
 	return p
 }
 
-func (p *journalPurge) enter(lane journal.Lane) {
+func (p *journalPurge) enter(section journal.Section) {
 	j := &p.en.Journal
-	p.lane, p.left = lane, j.Entries.Before(lane, j.Watermark(lane)+1)
+	p.section, p.left = section, j.Entries.Before(section, j.Watermark(section)+1)
 	if p.early {
-		p.left = j.Entries.Span(lane)
+		p.left = j.Entries.Span(section)
 	}
 	p.removed = p.left.Lo
 }
@@ -354,7 +354,7 @@ func (p *journalPurge) step() (ended bool, err error) {
 		p.en.Journal.Remove(object.Span{Lo: p.removed, Hi: p.left.Lo})
 		p.removed, p.visits = p.left.Lo, 0
 	}
-	if len(due) == 0 && p.lane == journal.Dead {
+	if len(due) == 0 && p.section == journal.Dead {
 		p.enter(journal.DeadCache)
 		return p.step()
 	}
@@ -467,7 +467,7 @@ func (v *purgeVisit) keyRow(key []byte, at object.RowKey, early bool) error {
 	err = v.sweep.purge(key, &at, row)
 	v.budget.rows, v.budget.bytes = v.budget.rows-(len(en.Out.Ready.Writes)-before), v.budget.bytes-len(row)
 	if !early && len(v.named.decoded.Dead) > 0 && !bytes.Equal(key, v.sweep.dropped) {
-		en.Journal.Visit(en.Journal.Entries.DeadLane(key), key, 0) // its digests keep purged tombstones for one more watermark
+		en.Journal.Visit(en.Journal.Entries.DeadSection(key), key, 0) // its digests keep purged tombstones for one more watermark
 	}
 	return err
 }

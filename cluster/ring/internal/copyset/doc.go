@@ -4,12 +4,12 @@
 // Equal nodes with N = 3 form a copyset with the next two nodes, so each node has four peers. Each further circle adds four peers,
 // and takes an equal part of the data.
 //
-// Weights and racks need a more general rule, which is list scheduling. There are N lanes, each as long as all data. A node runs in
-// a lane for as long as its share. When it ends, the first waiting node that the racks allow takes over. Each column is a copyset:
+// Weights and racks need a more general rule, which is list scheduling. There are N tracks, each as long as all data. A node runs in
+// a track for as long as its share. When it ends, the first waiting node that the racks allow takes over. Each column is a copyset:
 //
-//	lane 1   a | d   d   d | a   a
-//	lane 2   b   b | e   e   e | b
-//	lane 3   c   c   c | f   f   f
+//	track 1   a | d   d   d | a   a
+//	track 2   b   b | e   e   e | b
+//	track 3   c   c   c | f   f   f
 //
 // The first nodes run the rest of their shares at the end, which closes the circle. A node that starts meets N-1 nodes, so nodes
 // have 2(N-1) peers on average, whatever their weights. A node or rack that could not finish otherwise interrupts another node.

@@ -20,15 +20,15 @@ type demand struct {
 	left []int
 }
 
-// sweeper schedules the members on the lanes.
+// sweeper schedules the members on the tracks.
 //
-// Invariant: no domain has more left than its limit allows in the rest of the lanes. The domains are nested, so a column that
+// Invariant: no domain has more left than its limit allows in the rest of the tracks. The domains are nested, so a column that
 // keeps this invariant always exists.
 type sweeper struct {
 	*Problem
 	queue   []job
 	demands []demand // the first level has a domain for each node
-	left    int      // of each lane
+	left    int      // of each track
 }
 
 // sweep makes the circle of an order.
@@ -69,9 +69,9 @@ func newSweeper(p *Problem, order []Node) *sweeper {
 		}
 		s.demands = append(s.demands, d)
 	}
-	// The lanes are staggered. Otherwise equal nodes would form closed groups of N, and each removal would break up a group.
-	for lane, i := range s.column() {
-		rest := s.queue[i].left * (p.Replicas - 1 - lane) / p.Replicas
+	// The tracks are staggered. Otherwise equal nodes would form closed groups of N, and each removal would break up a group.
+	for track, i := range s.column() {
+		rest := s.queue[i].left * (p.Replicas - 1 - track) / p.Replicas
 		s.queue[i].left -= rest
 		s.queue = append(s.queue, job{s.queue[i].node, rest})
 	}
@@ -91,8 +91,8 @@ func (s *sweeper) column() (jobs []int) {
 	}
 	for _, d := range s.demands {
 		take(func(node Node) bool {
-			lanes := d.left[d.Domain[node]] - d.Limit*(s.left-1)
-			return lanes > 0 && lanes > d.count(nodes, d.Domain[node])
+			tracks := d.left[d.Domain[node]] - d.Limit*(s.left-1)
+			return tracks > 0 && tracks > d.count(nodes, d.Domain[node])
 		})
 	}
 	take(func(Node) bool { return true })

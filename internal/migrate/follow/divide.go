@@ -1,12 +1,12 @@
 package follow
 
-// laneCount is how many connections replay a run. A cluster runs a connection's commands over several slots one after the other, with
+// connections is how many connections replay a run. A cluster runs a connection's commands over several slots one after the other, with
 // several round trips each, so one connection would mostly wait.
-const laneCount = 8
+const connections = 8
 
-// divide returns the indexes of a run's changes for each lane, in ascending order. Changes that share a key get the same lane, also when
-// they are connected only through other changes. All messages get one lane.
-func divide(run []change) (lanes [laneCount][]int) {
+// divide returns the indexes of a run's changes for each connection, in ascending order. Changes that share a key get the same
+// connection, also when they are linked only through other changes. All messages get one connection.
+func divide(run []change) (parts [connections][]int) {
 	group := make([]int, len(run)) // a forest: each change points to an earlier change of its group, or to itself
 	root := func(i int) int {
 		for ; group[i] != i; i = group[i] {
@@ -30,8 +30,8 @@ func divide(run []change) (lanes [laneCount][]int) {
 		}
 	}
 	for i := range run {
-		lane := root(i) % laneCount
-		lanes[lane] = append(lanes[lane], i)
+		to := root(i) % connections
+		parts[to] = append(parts[to], i)
 	}
-	return lanes
+	return parts
 }
