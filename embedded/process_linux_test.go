@@ -31,14 +31,14 @@ import (
 
 // These tests look at the whole process, so no test of this package is parallel.
 
-func proc(name string) string { return string(must(os.ReadFile("/proc/self/" + name))) }
+func readProc(name string) string { return string(must(os.ReadFile("/proc/self/" + name))) }
 
 func processSettings() string {
 	runtime.GC() // rondo server adjusts its settings after each collection
 	gc := []metrics.Sample{{Name: "/gc/gogc:percent"}, {Name: "/gc/gomemlimit:bytes"}}
 	metrics.Read(gc)
-	return fmt.Sprintln(gc, runtime.GOMAXPROCS(0), fmt.Sprintf("%p %p", slog.Default(), log.Writer()), proc("limits"),
-		regexp.MustCompile(`(SigIgn|SigCgt|Umask).*`).FindAllString(proc("status"), -1))
+	return fmt.Sprintln(gc, runtime.GOMAXPROCS(0), fmt.Sprintf("%p %p", slog.Default(), log.Writer()), readProc("limits"),
+		regexp.MustCompile(`(SigIgn|SigCgt|Umask).*`).FindAllString(readProc("status"), -1))
 }
 
 // settingsAtStart is read before any test has started a node.
@@ -62,7 +62,7 @@ type resources struct {
 func usedResources() resources {
 	r := resources{goroutines: runtime.NumGoroutine(), files: len(must(os.ReadDir("/proc/self/fd")))}
 	size := 0
-	for line := range strings.Lines(proc("smaps")) {
+	for line := range strings.Lines(readProc("smaps")) {
 		switch fields := strings.Fields(line); {
 		case fields[0] == "Size:":
 			size = must(strconv.Atoi(fields[1]))

@@ -10,8 +10,8 @@ import (
 
 	"github.com/rondokv/rondo/internal/backup/extract"
 	"github.com/rondokv/rondo/internal/migrate"
+	"github.com/rondokv/rondo/internal/migrate/bulkload"
 	"github.com/rondokv/rondo/internal/migrate/endpoint"
-	"github.com/rondokv/rondo/internal/migrate/load"
 	"github.com/rondokv/rondo/resp/rdb"
 )
 
@@ -71,7 +71,7 @@ func (r *keyRestore) run(cmd *cobra.Command) error {
 		return fmt.Errorf("the target is %s, not Rondo: correct --to, or write an RDB file with rondo export --backup", target)
 	}
 	progress := newProgressLine(r.p.err)
-	var done load.Counts
+	var done bulkload.Counts
 	begun := false
 	err = r.read(cmd, progress, func(b *extract.Backup) (err error) {
 		begun = true
@@ -95,14 +95,14 @@ func (r *keyRestore) run(cmd *cobra.Command) error {
 	return err
 }
 
-func (r *keyRestore) load(ctx context.Context, b *extract.Backup, target *endpoint.Server, progress *progressLine) (load.Counts, error) {
+func (r *keyRestore) load(ctx context.Context, b *extract.Backup, target *endpoint.Server, progress *progressLine) (bulkload.Counts, error) {
 	write := func(ctx context.Context, out io.Writer) error {
 		_, err := b.WriteRDB(ctx, out, rdb.Format{Target: rdb.TargetRondo})
 		return err
 	}
 	return migrate.Keys(ctx, write, target, migrate.KeyOptions{
-		Options:       load.Options{KeepExisting: !r.replace, Notice: progress.say, TempDir: r.options.TempDir},
+		Options:       bulkload.Options{KeepExisting: !r.replace, Notice: progress.say, TempDir: r.options.TempDir},
 		AllowEviction: r.allowEviction,
-		Progress:      func(c load.Counts) { progress.show("restoring", fmt.Sprintf("%d keys", c.Keys+c.Kept)) },
+		Progress:      func(c bulkload.Counts) { progress.show("restoring", fmt.Sprintf("%d keys", c.Keys+c.Kept)) },
 	})
 }

@@ -7,24 +7,24 @@ import (
 	"io"
 	"sync"
 
+	"github.com/rondokv/rondo/internal/migrate/bulkload"
 	"github.com/rondokv/rondo/internal/migrate/endpoint"
-	"github.com/rondokv/rondo/internal/migrate/load"
 	"github.com/rondokv/rondo/resp/rdb"
 )
 
 // KeyOptions are the choices for Keys. Notice and Progress must be set.
 type KeyOptions struct {
-	load.Options
+	bulkload.Options
 	AllowEviction bool
-	Progress      func(load.Counts)
+	Progress      func(bulkload.Counts)
 }
 
 // Keys loads the keys of the RDB file that write produces into a target that is in use. The target's other keys and its function libraries
 // stay as they are. The counts are valid after an error too.
-func Keys(ctx context.Context, write func(context.Context, io.Writer) error, target *endpoint.Server, o KeyOptions) (load.Counts, error) {
+func Keys(ctx context.Context, write func(context.Context, io.Writer) error, target *endpoint.Server, o KeyOptions) (bulkload.Counts, error) {
 	eviction, err := newEvictionWatch(ctx, target, o.AllowEviction, o.Notice)
 	if err != nil {
-		return load.Counts{}, err
+		return bulkload.Counts{}, err
 	}
 	in, out := io.Pipe()
 	var writer sync.WaitGroup
@@ -32,7 +32,7 @@ func Keys(ctx context.Context, write func(context.Context, io.Writer) error, tar
 	defer in.Close()
 	writer.Go(func() { _ = out.CloseWithError(write(ctx, out)) }) // it never fails
 
-	loader := load.New(ctx, target.Shards()[0], o.Options)
+	loader := bulkload.New(ctx, target.Shards()[0], o.Options)
 	err = addKeys(loader, in, o.Progress)
 	if err = cmp.Or(err, loader.Close()); err == nil {
 		err = eviction.check(ctx)
@@ -40,7 +40,7 @@ func Keys(ctx context.Context, write func(context.Context, io.Writer) error, tar
 	return loader.Counts(), err
 }
 
-func addKeys(loader *load.Loader, in io.Reader, progress func(load.Counts)) error {
+func addKeys(loader *bulkload.Loader, in io.Reader, progress func(bulkload.Counts)) error {
 	file := rdb.NewFile(bufio.NewReader(in))
 	defer file.Close()
 	for {

@@ -10,11 +10,11 @@ import (
 	"time"
 
 	"github.com/rondokv/rondo/conf"
+	"github.com/rondokv/rondo/internal/migrate/bulkload"
 	"github.com/rondokv/rondo/internal/migrate/compare"
 	"github.com/rondokv/rondo/internal/migrate/endpoint"
 	"github.com/rondokv/rondo/internal/migrate/follow"
 	"github.com/rondokv/rondo/internal/migrate/ledger"
-	"github.com/rondokv/rondo/internal/migrate/load"
 	"github.com/rondokv/rondo/internal/migrate/replica"
 	"github.com/rondokv/rondo/internal/migrate/scancopy"
 	"github.com/rondokv/rondo/internal/migrate/selection"
@@ -132,8 +132,8 @@ func (im *importer) copyAndList(ctx context.Context, source *endpoint.Server) (*
 	return report, errors.Join(err, list.close(im.Notice))
 }
 
-func (im *importer) loadOptions() load.Options {
-	return load.Options{Selection: im.Selection, Ledger: im.ledger, Notice: im.noticeLoss, TempDir: im.StateDir}
+func (im *importer) loadOptions() bulkload.Options {
+	return bulkload.Options{Selection: im.Selection, Ledger: im.ledger, Notice: im.noticeLoss, TempDir: im.StateDir}
 }
 
 func (im *importer) scanOptions() scancopy.Options {

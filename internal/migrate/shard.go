@@ -15,9 +15,9 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
+	"github.com/rondokv/rondo/internal/migrate/bulkload"
 	"github.com/rondokv/rondo/internal/migrate/endpoint"
 	"github.com/rondokv/rondo/internal/migrate/follow"
-	"github.com/rondokv/rondo/internal/migrate/load"
 	"github.com/rondokv/rondo/internal/migrate/replica"
 	"github.com/rondokv/rondo/internal/stdx/statefile"
 	"github.com/rondokv/rondo/resp/rdb"
@@ -63,7 +63,7 @@ func (s *shardImport) run(ctx context.Context) error {
 			err = snap.run(ctx, at)
 		}
 		snap.replica.Close()
-		if errors.Is(err, load.ErrTaken) && Phase(snap.phase.Load()) == Loading { // the user may rename the key on the source
+		if errors.Is(err, bulkload.ErrTaken) && Phase(snap.phase.Load()) == Loading { // the user may rename the key on the source
 			return errors.Join(err, os.RemoveAll(replica.HistoryPath(s.dir)), os.RemoveAll(s.dir))
 		}
 		gap := errors.Is(err, replica.ErrBehind) || errors.Is(err, follow.ErrNeedsSnapshot)
@@ -131,7 +131,7 @@ func (s *snapshotImport) load(ctx context.Context, skip int64) (checkpoint, erro
 	file := rdb.NewFile(bufio.NewReaderSize(f, 256<<10))
 	defer file.Close()
 	file.SkipUnsupported(s.Selection.Skipper(s.skip))
-	loader := load.New(ctx, target, s.loadOptions())
+	loader := bulkload.New(ctx, target, s.loadOptions())
 	if err := cmp.Or(s.feed(file, loader, skip), loader.Close()); err != nil {
 		return checkpoint{}, fmt.Errorf("load the snapshot: %w", err)
 	}
@@ -141,7 +141,7 @@ func (s *snapshotImport) load(ctx context.Context, skip int64) (checkpoint, erro
 }
 
 // feed hands the records to the loader. Every few seconds it saves how many the target has, between two keys.
-func (s *snapshotImport) feed(file *rdb.File, loader *load.Loader, skip int64) error {
+func (s *snapshotImport) feed(file *rdb.File, loader *bulkload.Loader, skip int64) error {
 	const saveEvery = 3 * time.Second
 	saved := time.Now()
 	for records := int64(1); ; records++ {
@@ -149,7 +149,7 @@ func (s *snapshotImport) feed(file *rdb.File, loader *load.Loader, skip int64) e
 		if errors.Is(err, io.EOF) {
 			return loader.Flush()
 		} else if err != nil {
-			return load.AdviseSkipping(err)
+			return bulkload.AdviseSkipping(err)
 		}
 		s.done.Store(file.Offset())
 		if record.Kind == rdb.KindKey && record.Last && s.Selection.Has(record.DB, string(record.Key)) {

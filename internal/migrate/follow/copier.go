@@ -12,8 +12,8 @@ import (
 
 	"github.com/redis/go-redis/v9"
 
+	"github.com/rondokv/rondo/internal/migrate/bulkload"
 	"github.com/rondokv/rondo/internal/migrate/endpoint"
-	"github.com/rondokv/rondo/internal/migrate/load"
 	"github.com/rondokv/rondo/internal/migrate/selection"
 )
 
@@ -41,7 +41,7 @@ type copier struct {
 	source, target endpoint.Shard
 	historyID      func() string
 	beforeRedis7   bool
-	load           load.Options
+	load           bulkload.Options
 	skip           func(selection.Unsupported)
 
 	pending   []keyCopy // by ascending offset
@@ -81,7 +81,7 @@ func (c *copier) writeDue(ctx context.Context, offset int64) (written []Key, err
 	if !c.due(offset) {
 		return nil, nil
 	}
-	loader := load.New(ctx, c.target, c.load)
+	loader := bulkload.New(ctx, c.target, c.load)
 	for ; err == nil && c.due(offset); c.pending = c.pending[1:] {
 		if k := c.pending[0]; k.offset == offset {
 			if k.unsupported() { // the target may have an earlier value of another type

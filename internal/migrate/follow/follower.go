@@ -7,8 +7,8 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/rondokv/rondo/internal/migrate/bulkload"
 	"github.com/rondokv/rondo/internal/migrate/endpoint"
-	"github.com/rondokv/rondo/internal/migrate/load"
 	"github.com/rondokv/rondo/internal/migrate/selection"
 )
 
@@ -30,7 +30,7 @@ type Options struct {
 	Status         *Status
 
 	// Load is for the copies of stale keys. Its Selection, Ledger and Notice apply to the commands too. Notice must be set.
-	Load load.Options
+	Load bulkload.Options
 	// Clear deletes the source's keys from a database of the target, or from AllDatabases.
 	Clear func(ctx context.Context, db int) error
 	// Skip, if set, gets the keys of unsupported types, maybe many times. Otherwise such a key is an error.

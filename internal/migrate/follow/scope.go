@@ -8,8 +8,8 @@ import (
 
 	"github.com/redis/go-redis/v9"
 
+	"github.com/rondokv/rondo/internal/migrate/bulkload"
 	"github.com/rondokv/rondo/internal/migrate/endpoint"
-	"github.com/rondokv/rondo/internal/migrate/load"
 	"github.com/rondokv/rondo/internal/migrate/selection"
 	"github.com/rondokv/rondo/resp"
 	"github.com/rondokv/rondo/resp/rdb"
@@ -95,7 +95,7 @@ func (f *Follower) mergeFunctions(ctx context.Context) error {
 	if err != nil {
 		return fmt.Errorf("FUNCTION LIST on the source: %w", err)
 	}
-	loader := load.New(ctx, f.Target, f.Load)
+	loader := bulkload.New(ctx, f.Target, f.Load)
 	for _, library := range libraries {
 		_ = loader.Add(rdb.Record{Kind: rdb.KindLibrary, Source: []byte(library.Code)}) // Close returns the error
 	}

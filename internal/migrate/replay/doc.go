@@ -3,7 +3,7 @@
 // Files works in three stages:
 //
 //	check    reads all files without writing, so that a damaged file leaves the target untouched. A pipe is not checked
-//	import   loads each RDB with package load, and sends the commands in their order, pipelined on one connection
+//	import   loads each RDB with package bulkload, and sends the commands in their order, pipelined on one connection
 //	expire   gives keys and hash fields their true expiry. See translate.Shift for why they had another
 //
 // Invariants:

@@ -8,9 +8,9 @@ import (
 	"slices"
 	"time"
 
+	"github.com/rondokv/rondo/internal/migrate/bulkload"
 	"github.com/rondokv/rondo/internal/migrate/dumpfile"
 	"github.com/rondokv/rondo/internal/migrate/endpoint"
-	"github.com/rondokv/rondo/internal/migrate/load"
 	"github.com/rondokv/rondo/internal/migrate/selection"
 	"github.com/rondokv/rondo/resp"
 )
@@ -58,8 +58,8 @@ type Progress struct {
 // Summary is what an import has done, also one that failed.
 type Summary struct {
 	Files    []string
-	Loaded   load.Counts // from RDB files
-	Commands int64       // that the target has run
+	Loaded   bulkload.Counts // from RDB files
+	Commands int64           // that the target has run
 	// Lasting is how many keys the target must have at least. It counts the keys without any expiry, and is 0 if commands have run.
 	Lasting int64
 	// ExpiredKeys and ExpiredFields were deleted at the end. They come on top of the expired keys in Loaded.

@@ -7,8 +7,8 @@ import (
 	"io"
 	"regexp"
 
+	"github.com/rondokv/rondo/internal/migrate/bulkload"
 	"github.com/rondokv/rondo/internal/migrate/dumpfile"
-	"github.com/rondokv/rondo/internal/migrate/load"
 	"github.com/rondokv/rondo/internal/migrate/selection"
 	"github.com/rondokv/rondo/internal/migrate/translate"
 	"github.com/rondokv/rondo/resp"
@@ -156,7 +156,7 @@ func (w *walker) snapshot() (int64, error) {
 			return f.Offset(), nil
 		}
 		if err != nil {
-			return 0, fmt.Errorf("%s: %w", w.file, load.AdviseSkipping(err))
+			return 0, fmt.Errorf("%s: %w", w.file, bulkload.AdviseSkipping(err))
 		}
 		if err := w.visitor.record(w.file, record); err != nil {
 			return 0, err

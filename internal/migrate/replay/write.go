@@ -7,8 +7,8 @@ import (
 	"slices"
 	"strconv"
 
+	"github.com/rondokv/rondo/internal/migrate/bulkload"
 	"github.com/rondokv/rondo/internal/migrate/endpoint"
-	"github.com/rondokv/rondo/internal/migrate/load"
 	"github.com/rondokv/rondo/internal/migrate/translate"
 	"github.com/rondokv/rondo/resp"
 	"github.com/rondokv/rondo/resp/rdb"
@@ -21,7 +21,7 @@ var errFarExpiry = errors.New("it has an expiry in the years 3921 to 4060, which
 // Invariant: at most one of loader and sender has unacknowledged writes.
 type writer struct {
 	plan
-	loader  *load.Loader
+	loader  *bulkload.Loader
 	loading bool
 	sender  sender
 	note    func(string)
@@ -32,11 +32,11 @@ type writer struct {
 }
 
 func newWriter(ctx context.Context, target endpoint.Shard, p plan, note, notice func(string)) *writer {
-	o := load.Options{Notice: notice}
+	o := bulkload.Options{Notice: notice}
 	if p.shift != nil {
 		o.Expiry = p.shift.Away
 	}
-	return &writer{plan: p, loader: load.New(ctx, target, o), sender: newSender(ctx, target), note: note}
+	return &writer{plan: p, loader: bulkload.New(ctx, target, o), sender: newSender(ctx, target), note: note}
 }
 
 // see notes an expiry that is about to be shifted.

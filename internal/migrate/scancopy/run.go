@@ -10,10 +10,10 @@ import (
 
 	"github.com/redis/go-redis/v9"
 
+	"github.com/rondokv/rondo/internal/migrate/bulkload"
 	"github.com/rondokv/rondo/internal/migrate/compare"
 	"github.com/rondokv/rondo/internal/migrate/endpoint"
 	"github.com/rondokv/rondo/internal/migrate/fetch"
-	"github.com/rondokv/rondo/internal/migrate/load"
 	"github.com/rondokv/rondo/internal/migrate/selection"
 	"github.com/rondokv/rondo/resp/rdb"
 )
@@ -31,7 +31,7 @@ type Options struct {
 	Progress func(done, total int64)
 	// Load is passed to the loader. If its Notice is not set, the first notices go to Summary.Notes.
 	// With its Ledger, only the keys of this import are deleted, and no libraries.
-	Load load.Options
+	Load bulkload.Options
 	// Skip, if set, gets the keys of unsupported types, and may be called concurrently. Otherwise such a key is an error.
 	Skip func(selection.Unsupported)
 }
@@ -74,7 +74,7 @@ func Run(ctx context.Context, source, target *endpoint.Server, o Options) (Summa
 	if o.Load.Notice == nil {
 		o.Load.Notice = c.note
 	}
-	c.loader = load.New(ctx, target.Shards()[0], o.Load)
+	c.loader = bulkload.New(ctx, target.Shards()[0], o.Load)
 	if err = c.libraries(ctx, target); err == nil && o.Update {
 		err = c.update(ctx, source, target)
 	} else if err == nil {
@@ -95,7 +95,7 @@ type copier struct {
 	route selection.Route
 
 	mu      sync.Mutex // for the loader and the counts of keys, while there are workers
-	loader  *load.Loader
+	loader  *bulkload.Loader
 	summary Summary
 }
 

@@ -8,7 +8,7 @@ import (
 
 	"github.com/rondokv/rondo/internal/admin/adminapi"
 	"github.com/rondokv/rondo/internal/test/harness"
-	"github.com/rondokv/rondo/internal/test/load"
+	"github.com/rondokv/rondo/internal/test/stress"
 )
 
 // TestAway: a node is away for longer than hints are kept, while keys are written and others deleted, and one that keeps hints for it is killed. Back, it
@@ -18,16 +18,16 @@ func TestAway(t *testing.T) {
 	interval := time.Duration(harness.Number(t, "AWAY_INTERVAL", 60, 5)) * time.Second
 	c := newScene(t, 3, "--repair.interval", interval.String(), "--hints.window", "2s")
 	old := keys / 10
-	load.Dataset(old).Write(t, c.Nodes...)
+	stress.Dataset(old).Write(t, c.Nodes...)
 	away, others := c.Nodes[2], c.Nodes[:2]
 	away.Kill()
 	for _, n := range others {
 		c.await(n, "GET hints:ready")
 	}
 	<-time.After(3 * time.Second) // the window
-	load.Dataset(keys).Write(t, others...)
+	stress.Dataset(keys).Write(t, others...)
 	for i := range old {
-		key, _ := load.Dataset(keys).Entry(i)
+		key, _ := stress.Dataset(keys).Entry(i)
 		c.await(others[0], "DEL "+key)
 	}
 	if status, err := others[0].Status(); err != nil || status.Copies == nil || status.Copies.Level > 0 {

@@ -11,8 +11,8 @@ import (
 
 	"github.com/rondokv/rondo/internal/test/harness"
 	"github.com/rondokv/rondo/internal/test/ledger"
-	"github.com/rondokv/rondo/internal/test/load"
 	"github.com/rondokv/rondo/internal/test/siblings"
+	"github.com/rondokv/rondo/internal/test/stress"
 )
 
 const (
@@ -44,7 +44,7 @@ func TestCarts(t *testing.T) {
 	length := time.Duration(harness.Number(t, "SPLIT", 60, 0)) * time.Second
 	s := newScene(t, 5, "--keyspaces", cartRules)
 	sides := [2][]*harness.Node{s.Nodes[:2], s.Nodes[2:]}
-	k := &siblings.Client{Client: load.Client{Addr: s.Nodes[0].Forward}}
+	k := &siblings.Client{Client: stress.Client{Addr: s.Nodes[0].Forward}}
 	defer k.Close()
 	carts := newCarts(s, k, sides[0])
 
@@ -92,7 +92,7 @@ func newCarts(s *scene, k *siblings.Client, small []*harness.Node) (carts []*car
 		c.homeless = !slices.ContainsFunc(replicas, func(r siblings.Replica) bool {
 			return slices.ContainsFunc(small, func(n *harness.Node) bool { return n.Clients == r.Address })
 		})
-		harness.Must(s.t, s.load.Insist("", func(w *load.Worker) error {
+		harness.Must(s.t, s.load.Insist("", func(w *stress.Worker) error {
 			c.add(w, 0)
 			return harness.Unless(!w.Failed, "%s cannot be written", c.key)
 		}))
@@ -104,13 +104,13 @@ func newCarts(s *scene, k *siblings.Client, small []*harness.Node) (carts []*car
 
 // shop adds items on both sides for a while. A cart has one shopper on each side, so that only the split causes conflicts.
 func shop(s *scene, carts []*cart, sides [2][]*harness.Node, length time.Duration) {
-	l := load.New(s.t, s.Ring)
+	l := stress.New(s.t, s.Ring)
 	defer l.Stop()
 	for side, nodes := range sides {
 		first := slices.Index(s.Nodes, nodes[0])
 		for own := range slices.Chunk(carts, len(carts)/cartShoppers) {
 			i := 0
-			l.Go(load.Spec{Home: first, Pace: cartPace}, func(w *load.Worker) {
+			l.Go(stress.Spec{Home: first, Pace: cartPace}, func(w *stress.Worker) {
 				own[i%len(own)].add(w, side)
 				i++
 				w.Home = first + i/len(own)%len(nodes) // each pass through another node
@@ -128,12 +128,12 @@ func startShoppers(s *scene) {
 		carts = append(carts, newCart(i))
 	}
 	for i := range s.Nodes {
-		s.load.Go(load.Spec{Group: "carts", Home: i, Pace: pace}, func(w *load.Worker) { carts[int(s.load.Elapsed()/pace)%len(carts)].add(w, 0) })
+		s.load.Go(stress.Spec{Group: "carts", Home: i, Pace: pace}, func(w *stress.Worker) { carts[int(s.load.Elapsed()/pace)%len(carts)].add(w, 0) })
 	}
 	conflicts := 0
 	s.load.OnAudit(func() {
 		for _, c := range carts {
-			s.load.Report("carts", s.load.Insist("", func(w *load.Worker) error {
+			s.load.Report("carts", s.load.Insist("", func(w *stress.Worker) error {
 				read, err := siblings.ReadOf(siblings.Decode(w.Do("AT", "ALL", "GETCTX", c.key)))
 				if len(read.Values) > 1 {
 					conflicts++
@@ -146,7 +146,7 @@ func startShoppers(s *scene) {
 		}
 	})
 	s.coverage = append(s.coverage, func() {
-		s.require(load.Filter{Group: "carts", Kind: "SET CTX"}, s.ticks()/2)
+		s.require(stress.Filter{Group: "carts", Kind: "SET CTX"}, s.ticks()/2)
 		if conflicts == 0 {
 			s.t.Error("no cart had siblings")
 		}
@@ -157,7 +157,7 @@ func startShoppers(s *scene) {
 //
 // A sloppy read counts a fallback only if it holds a hint for the key. So on a side with too few replicas a key cannot be read until it has been
 // written there. The shopper then begins with an empty cart and an empty context.
-func (c *cart) add(w *load.Worker, side int) {
+func (c *cart) add(w *stress.Worker, side int) {
 	item, reply := c.items.Send(), w.Do("GETCTX", c.key)
 	read, _ := siblings.ReadOf(siblings.Decode(reply)) // empty after a failure
 	unread, end := reply.Outcome == ledger.Refused, ledger.Unreached

@@ -9,7 +9,7 @@ import (
 
 	"github.com/rondokv/rondo/internal/test/harness"
 	"github.com/rondokv/rondo/internal/test/ledger"
-	"github.com/rondokv/rondo/internal/test/load"
+	"github.com/rondokv/rondo/internal/test/stress"
 )
 
 // The groups of startKeys.
@@ -23,25 +23,25 @@ const (
 // startKeys runs the workloads Keys and Scribbles.
 func startKeys(s *scene, pace, loosePace time.Duration) {
 	impatient, patient, arrival := time.Second, answerWithin, arriveWithin
-	roamers := []load.Route{load.Wander, load.Wander, load.Follow}
+	roamers := []stress.Route{stress.Wander, stress.Wander, stress.Follow}
 	if s.brief {
 		impatient, patient, arrival = txnPatience, txnPatience, s.load.Patience // a reply tells the ledger more
 	} else {
 		roamers = slices.Repeat(roamers, 3)
 	}
-	keys, scribble := load.NewKeys(s.load), load.Scribbles(s.load, arrival)
+	keys, scribble := stress.NewKeys(s.load), stress.Scribbles(s.load, arrival)
 	for i, route := range roamers {
-		group := map[load.Route]string{load.Wander: moving, load.Follow: routed}[route]
-		s.load.Go(load.Spec{Group: group, Route: route, Home: i, Pace: pace, Patience: impatient}, keys.Writer(6, 2))
+		group := map[stress.Route]string{stress.Wander: moving, stress.Follow: routed}[route]
+		s.load.Go(stress.Spec{Group: group, Route: route, Home: i, Pace: pace, Patience: impatient}, keys.Writer(6, 2))
 	}
 	for i := range s.Nodes {
-		s.load.Go(load.Spec{Group: staying, Home: i, Pace: pace, Patience: patient}, keys.Writer(6, 2))
-		s.load.Go(load.Spec{Group: loose, Home: i, Pace: loosePace, Patience: patient}, scribble)
+		s.load.Go(stress.Spec{Group: staying, Home: i, Pace: pace, Patience: patient}, keys.Writer(6, 2))
+		s.load.Go(stress.Spec{Group: loose, Home: i, Pace: loosePace, Patience: patient}, scribble)
 	}
 	if s.brief {
 		s.coverage = append(s.coverage, func() {
 			for _, group := range []string{moving, routed, staying, loose} {
-				s.require(load.Filter{Group: group}, s.ticks())
+				s.require(stress.Filter{Group: group}, s.ticks())
 			}
 		})
 	}
@@ -100,11 +100,11 @@ func (s *scene) suffer(f fault) {
 	s.load.Begin(f.name)
 	f.run(s, s.victim())
 	// A client waits for two answers at the worst, and for the machine each time. It also rests before each of its three commands.
-	if gap, late := s.load.Recent(load.Filter{Group: moving}).Gap, s.load.Late(); gap > maxGap+2*late+3*chaosPace {
+	if gap, late := s.load.Recent(stress.Filter{Group: moving}).Gap, s.load.Late(); gap > maxGap+2*late+3*chaosPace {
 		s.t.Errorf("%s: a client that knows all nodes had no success for %v; the machine was late by up to %v", f.name, gap, late)
 	}
 	for _, group := range []string{moving, staying, routed} {
-		if sum := s.load.Recent(load.Filter{Group: group}); f.name == "rolling" && sum.Counts[ledger.Timeout] > 0 {
+		if sum := s.load.Recent(stress.Filter{Group: group}); f.name == "rolling" && sum.Counts[ledger.Timeout] > 0 {
 			s.t.Errorf("a planned restart has left %s clients in doubt: %s", group, sum)
 		}
 	}
@@ -115,7 +115,7 @@ func (s *scene) suffer(f fault) {
 
 func (s *scene) report(phase string) {
 	for _, group := range []string{moving, routed, staying, loose} {
-		sum := s.load.Recent(load.Filter{Group: group})
+		sum := s.load.Recent(stress.Filter{Group: group})
 		s.t.Logf("%-8s %-8s %s", phase, group, sum)
 		if group == moving && sum.OK() == 0 {
 			s.t.Errorf("%s: nothing succeeded", phase)
@@ -127,7 +127,7 @@ func (s *scene) report(phase string) {
 func cutAndListen(s *scene, n *harness.Node) {
 	// since returns a function that counts an outcome from now on.
 	since := func(group, kind string) func(ledger.Outcome) int {
-		f := load.Filter{Group: group, Kind: kind, Node: n.Number}
+		f := stress.Filter{Group: group, Kind: kind, Node: n.Number}
 		before := s.load.Recent(f)
 		return func(o ledger.Outcome) int { return s.load.Recent(f).Counts[o] - before.Counts[o] }
 	}

@@ -12,7 +12,7 @@ import (
 	"time"
 
 	"github.com/rondokv/rondo/internal/test/harness"
-	"github.com/rondokv/rondo/internal/test/load"
+	"github.com/rondokv/rondo/internal/test/stress"
 )
 
 // offsetBinary is the variable that names a rondo with the build tag clockoffset.
@@ -22,7 +22,7 @@ const clockFor = 2 * time.Second
 
 // shifted starts a node with a clock that is a little wrong.
 func shifted(s *scene, n *harness.Node) {
-	s.serveWithClock(n, load.Pick[time.Duration](s.rng, 1, -1)*s.between(2*time.Second, 4*time.Second))
+	s.serveWithClock(n, stress.Pick[time.Duration](s.rng, 1, -1)*s.between(2*time.Second, 4*time.Second))
 }
 
 // astray starts a node with a clock that is far ahead, and then steps the clock far back.
@@ -60,7 +60,7 @@ func stepClocks(s *scene, _ *harness.Node) {
 
 // skew gives a node a wrong clock, which it keeps during later faults. No two clocks differ by more than clock.max-drift.
 func skew(s *scene, n *harness.Node) {
-	s.restart(n, load.Pick[time.Duration](s.rng, 1, -1)*s.between(time.Second, 2200*time.Millisecond))
+	s.restart(n, stress.Pick[time.Duration](s.rng, 1, -1)*s.between(time.Second, 2200*time.Millisecond))
 	time.Sleep(clockFor)
 }
 

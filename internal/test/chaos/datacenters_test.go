@@ -13,7 +13,7 @@ import (
 
 	"github.com/rondokv/rondo/internal/test/harness"
 	"github.com/rondokv/rondo/internal/test/ledger"
-	"github.com/rondokv/rondo/internal/test/load"
+	"github.com/rondokv/rondo/internal/test/stress"
 	"github.com/rondokv/rondo/internal/tool/delay"
 )
 
@@ -140,7 +140,7 @@ func (d *dcs) write() map[string][]string {
 	const keys = 50
 	written := map[string][]string{}
 	for side, nodes := range d.of {
-		k := &load.Client{Addr: nodes[1].Forward, Patience: answerWithin}
+		k := &stress.Client{Addr: nodes[1].Forward, Patience: answerWithin}
 		for i := range keys {
 			value := fmt.Sprintf("%s-%d", d.names[side], i)
 			for _, key := range []string{"dcs:" + value, fmt.Sprintf("dcs:both:%d", i)} {
@@ -161,7 +161,7 @@ func (d *dcs) write() map[string][]string {
 
 // converge waits until all nodes show the same of each key, and that is something that was acknowledged.
 func (d *dcs) converge(written map[string][]string, began time.Time) {
-	clients := load.Clients(d.t, d.Nodes)
+	clients := stress.Clients(d.t, d.Nodes)
 	for _, level := range []string{"LOCAL_ONE", "LOCAL_QUORUM"} {
 		for key, values := range written {
 			harness.Eventually(d.t, convergeWithin-time.Since(began), "the nodes agree on "+key+" at "+level, func() error {
@@ -199,7 +199,7 @@ func (m *measured) part(p float64) time.Duration {
 // measure makes a call for each key from a datacenter and adds a line to the table.
 func (d *dcs) measure(when string, side int, level, op string, keys []string) measured {
 	m := measured{name: fmt.Sprintf("%s at %s from %s, %s", op, level, d.names[side], when)}
-	k := &load.Client{Addr: d.of[side][0].Forward, Patience: answerWithin}
+	k := &stress.Client{Addr: d.of[side][0].Forward, Patience: answerWithin}
 	defer k.Close()
 	for i, key := range keys {
 		args := []string{"AT", level, op, key}
@@ -219,7 +219,7 @@ func (d *dcs) measure(when string, side int, level, op string, keys []string) me
 }
 
 // call runs a command. During a local call the proxies deliver nothing, so it fails if it waits for the other datacenter.
-func (d *dcs) call(k *load.Client, local bool, args []string) ledger.Outcome {
+func (d *dcs) call(k *stress.Client, local bool, args []string) ledger.Outcome {
 	if local {
 		defer d.links.Hold()()
 	}
@@ -228,7 +228,7 @@ func (d *dcs) call(k *load.Client, local bool, args []string) ledger.Outcome {
 
 // checkHold shows that a local call can fail.
 func (d *dcs) checkHold() {
-	k := &load.Client{Addr: d.Nodes[0].Forward, Patience: answerWithin}
+	k := &stress.Client{Addr: d.Nodes[0].Forward, Patience: answerWithin}
 	defer k.Close()
 	end := d.call(k, true, []string{"AT", "EACH_QUORUM", "SET", "dcs:held", "1"})
 	if end == ledger.OK {

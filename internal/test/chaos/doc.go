@@ -14,10 +14,10 @@
 // TestGate runs each fault once on five nodes, under all workloads. It asserts no real time. With -short it has a kill, a split and a pause.
 // The long forms run one workload harder, and check its promises about time:
 //
-//	TestChaos         load.Keys and load.Scribbles; each reply comes in time, and a client with all addresses waits at most 2 s
+//	TestChaos         stress.Keys and stress.Scribbles; each reply comes in time, and a client with all addresses waits at most 2 s
 //	TestLinear        histories at LINEAR, which package linear checks; TestQuorumIsNotLinear must find a violation
 //	TestTransactions  transfers and list appends over slots, which package serial checks; TestMultiBySlotIsNotAtomic must find violations
-//	TestOnce...       load.Once; no command may fail, although other nodes are killed or a link is cut
+//	TestOnce...       stress.Once; no command may fail, although other nodes are killed or a link is cut
 //	TestTracking      the caches of go-redis and rueidis; a copy may be out of date until its node notices that it has lost other nodes
 //	TestCarts         siblings on both sides of a split lose no item, while keys where the last write wins must lose some
 //	TestSentinel      five client libraries through Sentinel, beside Redis

@@ -18,28 +18,28 @@ import (
 	"github.com/rondokv/rondo/internal/test/harness"
 	"github.com/rondokv/rondo/internal/test/ledger"
 	"github.com/rondokv/rondo/internal/test/linear"
-	"github.com/rondokv/rondo/internal/test/load"
 	"github.com/rondokv/rondo/internal/test/serial"
+	"github.com/rondokv/rondo/internal/test/stress"
 )
 
 // application is one client of TestEndurance. Its functions return an error if they may be retried, and report wrong data.
 type application struct {
 	name  string
-	open  func(*load.Worker) error // before the first step; may be nil
-	step  func(*load.Worker) error
-	audit func(*load.Worker) error // after the last step, and again after the restore; may be nil
+	open  func(*stress.Worker) error // before the first step; may be nil
+	step  func(*stress.Worker) error
+	audit func(*stress.Worker) error // after the last step, and again after the restore; may be nil
 }
 
 // call sends commands, and returns the last reply.
-func call(c *load.Worker, commands ...[]string) (string, error) {
+func call(c *stress.Worker, commands ...[]string) (string, error) {
 	r := c.Run(commands[0][0], commands...)
 	return r.Text, r.Err()
 }
 
 // inTurn returns a function that calls do for 0 to count-1. After an error, the next call resumes at the same number.
-func inTurn(count int, do func(c *load.Worker, i int) error) func(*load.Worker) error {
+func inTurn(count int, do func(c *stress.Worker, i int) error) func(*stress.Worker) error {
 	next := 0
-	return func(c *load.Worker) error {
+	return func(c *stress.Worker) error {
 		for ; next < count; next++ {
 			if err := do(c, next); err != nil {
 				return err
@@ -62,7 +62,7 @@ func noiseOf(key string) string {
 // archiveApplication writes its keys once, so they move to the tier.
 func archiveApplication() *application {
 	const keys = 800
-	read := func(c *load.Worker, i int) error {
+	read := func(c *stress.Worker, i int) error {
 		key := fmt.Sprint("archive:", i)
 		reply, err := call(c, []string{"GET", key})
 		if err == nil && !strings.Contains(reply, noiseOf(key)) {
@@ -72,23 +72,23 @@ func archiveApplication() *application {
 	}
 	return &application{
 		name: "archive",
-		open: inTurn(keys, func(c *load.Worker, i int) error {
+		open: inTurn(keys, func(c *stress.Worker, i int) error {
 			key := fmt.Sprint("archive:", i)
 			_, err := call(c, []string{"SET", key, noiseOf(key)})
 			return err
 		}),
-		step:  func(c *load.Worker) error { return read(c, c.Rand.IntN(keys)) },
+		step:  func(c *stress.Worker) error { return read(c, c.Rand.IntN(keys)) },
 		audit: inTurn(keys, read),
 	}
 }
 
 // cacheApplication stores each page that it misses. A third of the pages expire soon, and the rest exceed maxmemory.
 func cacheApplication() *application {
-	visit := func(c *load.Worker, _ int) error {
+	visit := func(c *stress.Worker, _ int) error {
 		key := fmt.Sprint("page:", c.Rand.IntN(10_000))
 		reply, err := call(c, []string{"GET", key})
 		if reply == "$-1\r\n" {
-			_, err = call(c, load.Multi([]string{"SET", key, noiseOf(key)}, []string{"EXPIRE", key, load.Pick(c.Rand, "5", "600", "600")})...)
+			_, err = call(c, stress.Multi([]string{"SET", key, noiseOf(key)}, []string{"EXPIRE", key, stress.Pick(c.Rand, "5", "600", "600")})...)
 		} else if err == nil && !strings.Contains(reply, noiseOf(key)) {
 			c.Report("cache", fmt.Errorf("%s is %.40q", key, reply))
 		}
@@ -97,22 +97,22 @@ func cacheApplication() *application {
 	return &application{name: "cache", open: inTurn(2000, visit), step: inTurn(6, visit)}
 }
 
-func bankApplication(l *load.Load) *application {
+func bankApplication(l *stress.Load) *application {
 	b := &bank{load: l, name: "bank", most: 3, counted: true, Bank: serial.Bank{Accounts: 20}}
 	return &application{
 		name: bankWorkload,
 		open: b.open,
-		step: func(c *load.Worker) error {
+		step: func(c *stress.Worker) error {
 			if c.Rand.IntN(10) == 0 {
-				b.read(c, load.Pick(c.Rand, readForms()...))
+				b.read(c, stress.Pick(c.Rand, readForms()...))
 			}
-			t := b.transfer(c, load.Pick(c.Rand, transferForms()...))
+			t := b.transfer(c, stress.Pick(c.Rand, transferForms()...))
 			if t.Fate != linear.Done {
 				return errors.New(t.Reply)
 			}
 			return nil
 		},
-		audit: func(c *load.Worker) error {
+		audit: func(c *stress.Worker) error {
 			b.counts = nil
 			return errors.Join(b.audit(c), b.touch(c))
 		},
@@ -125,13 +125,13 @@ func documentApplication() *application {
 	var written [members]ledger.Register
 	key := func(i int) string { return fmt.Sprint("document:", i%documents) }
 	path := func(i int) string { return fmt.Sprint(".m", i) }
-	write := func(c *load.Worker, i int) error {
+	write := func(c *stress.Worker, i int) error {
 		n := written[i].Send(ledger.State{})
 		r := c.Do("JSON.SET", key(i), path(i), strconv.Itoa(n))
 		c.Report("JSON", written[i].End(n, r.Outcome))
 		return r.Err()
 	}
-	check := func(c *load.Worker, i int) error {
+	check := func(c *stress.Worker, i int) error {
 		written[i].Key = key(i) + path(i)
 		r := c.Do("JSON.GET", key(i), path(i))
 		if r.OK() {
@@ -142,13 +142,13 @@ func documentApplication() *application {
 	next := 0
 	return &application{
 		name: "JSON",
-		open: inTurn(members, func(c *load.Worker, i int) error {
+		open: inTurn(members, func(c *stress.Worker, i int) error {
 			if _, err := call(c, []string{"JSON.SET", key(i), "$", `{"text":"` + strings.Repeat("x", 200*(i%documents)) + `"}`, "NX"}); err != nil {
 				return err
 			}
 			return write(c, i)
 		}),
-		step: func(c *load.Worker) error {
+		step: func(c *stress.Worker) error {
 			next = (next + 1) % members
 			if err := check(c, next); err != nil {
 				return err
@@ -163,7 +163,7 @@ func documentApplication() *application {
 func streamApplication() *application {
 	entry := regexp.MustCompile(`(\d+-\d+)\r\n\*2\r\n\$6\r\nnumber\r\n\$\d+\r\n(\d+)`)
 	sent, last, undelivered := 0, "", map[string]bool{}
-	consume := func(c *load.Worker) error {
+	consume := func(c *stress.Worker) error {
 		for _, from := range []string{"0", ">"} { // an entry is pending if a reply was lost
 			reply, err := call(c, []string{"XREADGROUP", "GROUP", "readers", "reader", "STREAMS", "events", from})
 			if err != nil {
@@ -180,11 +180,11 @@ func streamApplication() *application {
 	}
 	return &application{
 		name: "stream",
-		open: func(c *load.Worker) error {
-			_, err := call(c, load.Multi([]string{"DEL", "events"}, []string{"XGROUP", "CREATE", "events", "readers", "0", "MKSTREAM"})...)
+		open: func(c *stress.Worker) error {
+			_, err := call(c, stress.Multi([]string{"DEL", "events"}, []string{"XGROUP", "CREATE", "events", "readers", "0", "MKSTREAM"})...)
 			return err
 		},
-		step: func(c *load.Worker) error {
+		step: func(c *stress.Worker) error {
 			if err := consume(c); err != nil {
 				return err
 			}
@@ -196,7 +196,7 @@ func streamApplication() *application {
 			}
 			return err
 		},
-		audit: func(c *load.Worker) error {
+		audit: func(c *stress.Worker) error {
 			if err := consume(c); err != nil {
 				return err
 			}
@@ -228,7 +228,7 @@ func queueApplications(s *scene) []*application {
 	accepts, accepted, doneBytes := bufio.NewReader(out), 0, int64(0)
 	return []*application{{
 		name: "BullMQ producer",
-		step: func(*load.Worker) error {
+		step: func(*stress.Worker) error {
 			hung := time.AfterFunc(s.Patience, process.Kill)
 			defer hung.Stop()
 			if _, err := fmt.Fprintln(numbers, accepted); err != nil {
@@ -240,7 +240,7 @@ func queueApplications(s *scene) []*application {
 			}
 			return err
 		},
-		audit: func(c *load.Worker) error {
+		audit: func(c *stress.Worker) error {
 			r := transact(s.load, c, "audit", []string{"GET", "bull:notes:id"})
 			if r.fate != linear.Done || r.values[0].n < accepted {
 				return fmt.Errorf("%d jobs were accepted, but the queue's counter is %+v", accepted, r)
@@ -249,7 +249,7 @@ func queueApplications(s *scene) []*application {
 		},
 	}, {
 		name: "BullMQ worker",
-		step: func(*load.Worker) error {
+		step: func(*stress.Worker) error {
 			info, err := os.Stat(donePath)
 			if err != nil || info.Size() == doneBytes {
 				return errors.New("no further job is done")
@@ -257,7 +257,7 @@ func queueApplications(s *scene) []*application {
 			doneBytes = info.Size()
 			return nil
 		},
-		audit: func(*load.Worker) error { return checkJobsDone(donePath, accepted) },
+		audit: func(*stress.Worker) error { return checkJobsDone(donePath, accepted) },
 	}}
 }
 

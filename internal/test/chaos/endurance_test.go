@@ -14,7 +14,7 @@ import (
 	"time"
 
 	"github.com/rondokv/rondo/internal/test/harness"
-	"github.com/rondokv/rondo/internal/test/load"
+	"github.com/rondokv/rondo/internal/test/stress"
 )
 
 // enduranceMemory is the lowest memory.limit that the manual allows under load.
@@ -35,7 +35,7 @@ func TestEndurance(t *testing.T) {
 	e.spared, e.load.Patience = slices.Clone(e.Nodes[:2]), e.Patience
 	e.applications = append(queueApplications(e.scene),
 		archiveApplication(), cacheApplication(), bankApplication(e.load), documentApplication(), streamApplication())
-	e.forAll(e.load, func(a *application) func(*load.Worker) error { return a.open })
+	e.forAll(e.load, func(a *application) func(*stress.Worker) error { return a.open })
 	e.startClients()
 	defer e.finish() // also after a fault that could not be completed
 	e.run(length)
@@ -55,7 +55,7 @@ func (e *endurance) repository() string     { return filepath.Join(e.storage, "b
 
 func (e *endurance) startClients() {
 	for i, a := range e.applications {
-		e.load.Go(load.Spec{Group: a.name, Home: i, Pace: tick, Patience: txnPatience}, func(w *load.Worker) {
+		e.load.Go(stress.Spec{Group: a.name, Home: i, Pace: tick, Patience: txnPatience}, func(w *stress.Worker) {
 			w.Failed = a.step(w) != nil
 			w.Home = i + e.ticks()/8 // each client visits all nodes
 		})
@@ -79,14 +79,14 @@ func (e *endurance) run(length time.Duration) {
 		e.load.Begin(f.name)
 		f.run(e.scene, victim)
 		e.load.Report("progress", e.load.Progress(5))
-		e.t.Logf("%v: %s of %s: %s", e.load.Elapsed().Round(time.Second), f.name, victim, e.load.Recent(load.Filter{}))
+		e.t.Logf("%v: %s of %s: %s", e.load.Elapsed().Round(time.Second), f.name, victim, e.load.Recent(stress.Filter{}))
 		rates = append(rates, e.traffic.measure("rest", e.rest))
 	}
 	e.traffic.requirePace(rates)
 }
 
 // forAll retries one function of each application until it succeeds.
-func (e *endurance) forAll(l *load.Load, choose func(*application) func(*load.Worker) error) {
+func (e *endurance) forAll(l *stress.Load, choose func(*application) func(*stress.Worker) error) {
 	var running sync.WaitGroup
 	for _, a := range e.applications {
 		if do := choose(a); do != nil {
@@ -110,7 +110,7 @@ func (e *endurance) backUp() {
 // finish audits the cluster, and then a new cluster that has only the last backup.
 func (e *endurance) finish() {
 	e.conclude(nil)
-	audit := func(a *application) func(*load.Worker) error { return a.audit }
+	audit := func(a *application) func(*stress.Worker) error { return a.audit }
 	e.forAll(e.load, audit)
 	e.audit()
 	e.checkCoverage()
@@ -125,7 +125,7 @@ func (e *endurance) finish() {
 	restored.Patience = e.Patience
 	restored.Admin("ring", "wait", "--healthy")
 	restored.Admin("restore", "latest")
-	l := load.New(e.t, restored)
+	l := stress.New(e.t, restored)
 	l.Begin("restored")
 	e.forAll(l, audit)
 	l.Report(trafficGroup, e.traffic.keys.Check(e.Patience, restored.Nodes, "QUORUM"))
@@ -136,7 +136,7 @@ func (e *endurance) checkCoverage() {
 	totals := map[string]float64{}
 	counter := regexp.MustCompile(`(evicted_keys|expired_keys):(\d+)`)
 	for _, n := range e.spared {
-		info := load.Ask(n.Clients, "INFO", "stats").Text // without a reply the totals stay 0
+		info := stress.Ask(n.Clients, "INFO", "stats").Text // without a reply the totals stay 0
 		for _, match := range counter.FindAllStringSubmatch(info, -1) {
 			count, _ := strconv.ParseFloat(match[2], 64) // it has only digits
 			totals[match[1]] += count

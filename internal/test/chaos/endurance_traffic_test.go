@@ -9,7 +9,7 @@ import (
 
 	"golang.org/x/time/rate"
 
-	"github.com/rondokv/rondo/internal/test/load"
+	"github.com/rondokv/rondo/internal/test/stress"
 )
 
 const (
@@ -17,21 +17,21 @@ const (
 	trafficClients = 64
 )
 
-// traffic keeps a cluster at half of its capacity, with the checked reads and writes of load.Keys. The pace stays the same during a fault.
+// traffic keeps a cluster at half of its capacity, with the checked reads and writes of stress.Keys. The pace stays the same during a fault.
 type traffic struct {
 	t    *testing.T
-	load *load.Load
-	keys *load.Keys
+	load *stress.Load
+	keys *stress.Keys
 	pace *rate.Limiter // shared by all clients, so the rest make up for a client whose node is down
 }
 
 // startTraffic measures the capacity with clients that never pause, and then slows the clients down.
-func startTraffic(t *testing.T, l *load.Load) *traffic {
+func startTraffic(t *testing.T, l *stress.Load) *traffic {
 	const warmUp, measured = 5 * time.Second, 20 * time.Second
-	tr := &traffic{t: t, load: l, keys: load.NewKeys(l), pace: rate.NewLimiter(rate.Inf, trafficClients)}
+	tr := &traffic{t: t, load: l, keys: stress.NewKeys(l), pace: rate.NewLimiter(rate.Inf, trafficClients)}
 	for i := range trafficClients {
 		step := tr.keys.Writer(20, 5)
-		l.Go(load.Spec{Group: trafficGroup, Route: load.Wander, Home: i, Patience: answerWithin}, func(w *load.Worker) {
+		l.Go(stress.Spec{Group: trafficGroup, Route: stress.Wander, Home: i, Patience: answerWithin}, func(w *stress.Worker) {
 			time.Sleep(tr.pace.Reserve().Delay())
 			step(w)
 		})
@@ -39,7 +39,7 @@ func startTraffic(t *testing.T, l *load.Load) *traffic {
 	time.Sleep(warmUp)
 	capacity := tr.measure("capacity", measured)
 	if capacity < trafficClients {
-		t.Fatalf("the cluster serves almost nothing: %s", l.Recent(load.Filter{}))
+		t.Fatalf("the cluster serves almost nothing: %s", l.Recent(stress.Filter{}))
 	}
 	t.Logf("the capacity is %.0f commands a second", capacity)
 	tr.pace.SetLimit(rate.Limit(capacity / 2))
@@ -51,7 +51,7 @@ func (tr *traffic) measure(phase string, length time.Duration) float64 {
 	tr.load.Begin(phase)
 	began := time.Now()
 	time.Sleep(length)
-	return float64(tr.load.Recent(load.Filter{Group: trafficGroup}).OK()) / time.Since(began).Seconds()
+	return float64(tr.load.Recent(stress.Filter{Group: trafficGroup}).OK()) / time.Since(began).Seconds()
 }
 
 // requirePace fails a run whose load was too light. The rates are from the rests between the faults.

@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"github.com/rondokv/rondo/internal/test/harness"
-	"github.com/rondokv/rondo/internal/test/load"
+	"github.com/rondokv/rondo/internal/test/stress"
 )
 
 const (
@@ -65,8 +65,8 @@ func TestFarLink(t *testing.T) {
 	c.awaitWrites("ALL", c.Nodes)
 }
 
-func (c *continents) client(n *harness.Node) *load.Client {
-	return &load.Client{Addr: n.Forward, Patience: time.Minute}
+func (c *continents) client(n *harness.Node) *stress.Client {
+	return &stress.Client{Addr: n.Forward, Patience: time.Minute}
 }
 
 // awaitWrites waits until some nodes can write and read keys of many primaries at a level.
@@ -136,9 +136,9 @@ func (c *continents) congest() (heal func()) {
 // compete lets the nodes of each datacenter ask for the same locks for a while. Exactly one node must get each lock.
 func (c *continents) compete(when string, lasts time.Duration) {
 	c.t.Log(time.Now().Format(time.TimeOnly), when)
-	var sides [][]*load.Client
+	var sides [][]*stress.Client
 	for _, nodes := range [][]*harness.Node{c.eu, c.us} {
-		var clients []*load.Client
+		var clients []*stress.Client
 		for _, n := range nodes {
 			k := c.client(n)
 			defer k.Close()
@@ -149,7 +149,7 @@ func (c *continents) compete(when string, lasts time.Duration) {
 	wrong, first := 0, ""
 	for end := time.Now().Add(lasts); time.Now().Before(end); time.Sleep(20 * time.Millisecond) {
 		c.locks++
-		replies := make([]load.Reply, dcNodes)
+		replies := make([]stress.Reply, dcNodes)
 		var asking sync.WaitGroup
 		for i, k := range sides[c.locks%2] {
 			asking.Go(func() { replies[i] = k.Do("AT", "LOCAL_QUORUM", "SET", fmt.Sprint("lock:", c.locks), "mine", "NX") })
@@ -166,7 +166,7 @@ func (c *continents) compete(when string, lasts time.Duration) {
 	}
 }
 
-func grantedOnce(replies []load.Reply) bool {
+func grantedOnce(replies []stress.Reply) bool {
 	granted := 0
 	for _, reply := range replies {
 		switch {

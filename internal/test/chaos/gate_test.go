@@ -11,7 +11,7 @@ import (
 
 	"github.com/rondokv/rondo/internal/test/harness"
 	"github.com/rondokv/rondo/internal/test/ledger"
-	"github.com/rondokv/rondo/internal/test/load"
+	"github.com/rondokv/rondo/internal/test/stress"
 )
 
 // TestGate is the stage of the release check with one cluster of five nodes. Each fault happens once, under all workloads together.
@@ -31,7 +31,7 @@ func TestGate(t *testing.T) {
 	startHistories(s, "LINEAR")
 	startKeys(s, 50*time.Millisecond, 500*time.Millisecond)
 	for i, n := range s.Nodes {
-		startOnce(s, s.awaitTags(n, "once", 1)[0], load.Spec{Route: load.Wander, Home: i + 1, Pace: tick})
+		startOnce(s, s.awaitTags(n, "once", 1)[0], stress.Spec{Route: stress.Wander, Home: i + 1, Pace: tick})
 	}
 	startQueue(s)
 	startShoppers(s)
@@ -60,14 +60,14 @@ func TestGate(t *testing.T) {
 
 // startQueue runs a producer and two consumers.
 func startQueue(s *scene) {
-	q := load.NewQueue(s.load)
-	spec := load.Spec{Group: "queue", Route: load.Wander, Pace: 100 * time.Millisecond}
-	for _, step := range []func(*load.Worker){q.Producer(), q.Consumer(true), q.Consumer(true)} {
+	q := stress.NewQueue(s.load)
+	spec := stress.Spec{Group: "queue", Route: stress.Wander, Pace: 100 * time.Millisecond}
+	for _, step := range []func(*stress.Worker){q.Producer(), q.Consumer(true), q.Consumer(true)} {
 		s.load.Go(spec, step)
 		spec.Home++
 	}
 	s.coverage = append(s.coverage, func() {
-		s.require(load.Filter{Group: "queue", Kind: "BLMOVE"}, int(s.load.Busy()/spec.Pace)/2)
+		s.require(stress.Filter{Group: "queue", Kind: "BLMOVE"}, int(s.load.Busy()/spec.Pace)/2)
 		s.t.Logf("jobs from push to pop: %s", q.TakeWaits())
 	})
 }
@@ -80,7 +80,7 @@ func startSentinelCounter(s *scene) {
 	}
 	master, counter := redis.NewFailoverClient(o), &ledger.Counter{Key: "sentinel"}
 	s.t.Cleanup(func() { _ = master.Close() })
-	step := func(w *load.Worker) error {
+	step := func(w *stress.Worker) error {
 		floor, reply := counter.Send(), int64(0)
 		end := w.Observe("INCR", func() (err error) {
 			reply, err = master.Incr(s.t.Context(), counter.Key).Result()
@@ -92,7 +92,7 @@ func startSentinelCounter(s *scene) {
 		}
 		return harness.Unless(end == ledger.OK, "no increment succeeds")
 	}
-	s.load.Go(load.Spec{Group: "sentinel", Pace: tick}, func(w *load.Worker) { _ = step(w) }) // the worker has noted a failure
+	s.load.Go(stress.Spec{Group: "sentinel", Pace: tick}, func(w *stress.Worker) { _ = step(w) }) // the worker has noted a failure
 	s.load.OnAudit(func() { s.load.Report("sentinel", s.load.Insist("", step)) })
-	s.coverage = append(s.coverage, func() { s.require(load.Filter{Group: "sentinel"}, s.ticks()/2) })
+	s.coverage = append(s.coverage, func() { s.require(stress.Filter{Group: "sentinel"}, s.ticks()/2) })
 }

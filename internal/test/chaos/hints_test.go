@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/rondokv/rondo/internal/test/harness"
-	"github.com/rondokv/rondo/internal/test/load"
+	"github.com/rondokv/rondo/internal/test/stress"
 )
 
 const levelWithin = time.Minute
@@ -24,15 +24,15 @@ func TestHints(t *testing.T) {
 		c.await(n, "GET hints:ready")
 	}
 	began := time.Now()
-	again := load.Dataset(keys).Write(t, others...)
+	again := stress.Dataset(keys).Write(t, others...)
 	wrote := time.Since(began)
 	kept, size := c.hints(others), 0.0
 	for _, n := range others {
 		size += metric(n, "rondo_hint_bytes", id)
 	}
-	t.Logf("%d keys of %d bytes written at QUORUM in %v (%.0f a second) without node %d, %d of the writes more than once; %.0f hints of %.1f MiB kept for it", keys, load.ValueBytes,
+	t.Logf("%d keys of %d bytes written at QUORUM in %v (%.0f a second) without node %d, %d of the writes more than once; %.0f hints of %.1f MiB kept for it", keys, stress.ValueBytes,
 		wrote.Round(time.Millisecond), float64(keys)/wrote.Seconds(), away.Number, again, kept, size/(1<<20))
-	if kept < float64(keys) || size < float64(keys)*load.ValueBytes {
+	if kept < float64(keys) || size < float64(keys)*stress.ValueBytes {
 		t.Errorf("%.0f hints of %.0f bytes for %d keys", kept, size, keys)
 	}
 
@@ -68,11 +68,11 @@ func (s *scene) hints(nodes []*harness.Node) (sum float64) {
 // readAlone checks a dataset at ONE, through the cluster port of the only node that runs. The first keys must be deleted.
 func readAlone(t *testing.T, n *harness.Node, keys, deleted int) {
 	t.Helper()
-	load.Bulk{Count: keys, Setup: []string{"READONLY"}, Command: func(i int) ([]string, string) {
-		key, value := load.Dataset(keys).Entry(i)
+	stress.Bulk{Count: keys, Setup: []string{"READONLY"}, Command: func(i int) ([]string, string) {
+		key, value := stress.Dataset(keys).Entry(i)
 		if i < deleted {
 			return []string{"AT", "ONE", "GET", key}, "$-1\r\n"
 		}
-		return []string{"AT", "ONE", "GET", key}, load.String(value)
+		return []string{"AT", "ONE", "GET", key}, stress.String(value)
 	}}.Run(t, n.Clients)
 }

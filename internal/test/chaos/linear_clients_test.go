@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"github.com/rondokv/rondo/internal/test/linear"
-	"github.com/rondokv/rondo/internal/test/load"
+	"github.com/rondokv/rondo/internal/test/stress"
 )
 
 const (
@@ -112,7 +112,7 @@ func (r *histories) call(s *subject, op linear.Op, limit int) int {
 }
 
 // finish records the end of an operation.
-func (r *histories) finish(s *subject, index int, reply load.Reply) linear.Op {
+func (r *histories) finish(s *subject, index int, reply stress.Reply) linear.Op {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	op := &s.history[index]
@@ -130,7 +130,7 @@ func (r *histories) finish(s *subject, index int, reply load.Reply) linear.Op {
 }
 
 // fateOf counts an EXEC that WATCH has aborted as refused.
-func fateOf(r load.Reply) linear.Fate {
+func fateOf(r stress.Reply) linear.Fate {
 	switch {
 	case r.Outcome.NoEffect() || r.Text == "*-1\r\n":
 		return linear.Refused
@@ -149,7 +149,7 @@ func (r *histories) historyOf(s *subject) []linear.Op {
 // recordedClient runs one operation at a time, at one node.
 type recordedClient struct {
 	*histories
-	w      *load.Worker
+	w      *stress.Worker
 	id     int
 	failed bool // the last operation
 	serial int
@@ -160,12 +160,12 @@ type recordedClient struct {
 }
 
 // run is the client's step. At each tick, half of the clients use the same key.
-func (c *recordedClient) run(w *load.Worker) {
+func (c *recordedClient) run(w *stress.Worker) {
 	c.w = w
 	c.mu.Lock()
 	s := c.inUse[c.ticks()%len(c.inUse)]
 	if w.Rand.IntN(2) == 0 {
-		s = load.Pick(w.Rand, c.inUse...)
+		s = stress.Pick(w.Rand, c.inUse...)
 	}
 	last := s.last
 	c.mu.Unlock()

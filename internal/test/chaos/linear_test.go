@@ -15,7 +15,7 @@ import (
 	"github.com/rondokv/rondo/internal/test/harness"
 	"github.com/rondokv/rondo/internal/test/ledger"
 	"github.com/rondokv/rondo/internal/test/linear"
-	"github.com/rondokv/rondo/internal/test/load"
+	"github.com/rondokv/rondo/internal/test/stress"
 )
 
 const (
@@ -74,7 +74,7 @@ func startHistories(s *scene, level string) {
 	r.aim(s.Nodes[0])
 	for i := range 2 * len(s.Nodes) {
 		c := &recordedClient{histories: r, id: i + 1}
-		s.load.Go(load.Spec{Group: linearWorkload, Home: c.id, Pace: tick, Level: level, Patience: linearPatience}, c.run)
+		s.load.Go(stress.Spec{Group: linearWorkload, Home: c.id, Pace: tick, Level: level, Patience: linearPatience}, c.run)
 	}
 	s.beforeFault = append(s.beforeFault, r.aim)
 	s.afterFault = append(s.afterFault, func() { r.check(r.inUse) })
@@ -113,7 +113,7 @@ func (r *histories) aim(victim *harness.Node) {
 // check reads keys, and checks their histories.
 func (r *histories) check(subjects []*subject) {
 	for _, s := range subjects {
-		harness.Must(r.t, r.load.Insist(r.level, func(w *load.Worker) error {
+		harness.Must(r.t, r.load.Insist(r.level, func(w *stress.Worker) error {
 			op := (&recordedClient{histories: r, w: w}).do(s, linear.Op{Verb: linear.Read})
 			return harness.Unless(op.Fate == linear.Done, "%s: %s", s.key, op)
 		}))
@@ -132,10 +132,10 @@ func (r *histories) check(subjects []*subject) {
 
 func (r *histories) checkCoverage() {
 	r.t.Logf("%d histories; the slowest check took %v", len(r.subjects), r.slowest.Round(time.Millisecond))
-	r.require(load.Filter{Group: linearWorkload}, r.ticks()*len(r.Nodes)/2) // a quarter of the clients' pace
+	r.require(stress.Filter{Group: linearWorkload}, r.ticks()*len(r.Nodes)/2) // a quarter of the clients' pace
 	for _, d := range dataTypes() {
 		for _, verb := range slices.Compact(d.verbs) {
-			r.require(load.Filter{Group: linearWorkload, Kind: d.name + " " + string(verb)}, r.ticks()/100)
+			r.require(stress.Filter{Group: linearWorkload, Kind: d.name + " " + string(verb)}, r.ticks()/100)
 		}
 	}
 }
@@ -157,7 +157,7 @@ func measureGaps(t *testing.T, name string, start func(*scene) (fail func())) {
 			fail()
 			time.Sleep(gapWatchFor)
 			s.load.AwaitProgress(1)
-			sum := s.load.Recent(load.Filter{Group: "gap"})
+			sum := s.load.Recent(stress.Filter{Group: "gap"})
 			t.Logf("%s; the machine was late by up to %v", sum, s.load.Late())
 			gaps = append(gaps, sum.Gap.Round(time.Millisecond))
 			s.load.Audit()
@@ -174,8 +174,8 @@ func TestFailoverGap(t *testing.T) {
 		measureGaps(t, name, func(s *scene) func() {
 			counter := &ledger.Counter{Key: s.awaitTags(s.Nodes[0], "gap", 1)[0]}
 			for _, home := range []int{1, 2} {
-				spec := load.Spec{Group: "gap", Home: home, Pace: 10 * time.Millisecond, Level: "LINEAR", Patience: linearPatience}
-				s.load.Go(spec, func(w *load.Worker) { w.Report("gap", load.Increment(w, counter)) })
+				spec := stress.Spec{Group: "gap", Home: home, Pace: 10 * time.Millisecond, Level: "LINEAR", Patience: linearPatience}
+				s.load.Go(spec, func(w *stress.Worker) { w.Report("gap", stress.Increment(w, counter)) })
 			}
 			if name == "killed" {
 				return s.Nodes[0].Kill

@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"github.com/rondokv/rondo/internal/test/harness"
-	"github.com/rondokv/rondo/internal/test/load"
+	"github.com/rondokv/rondo/internal/test/stress"
 )
 
 const (
@@ -25,17 +25,17 @@ const (
 // undisturbed runs something with long values, while a client at each of the first nodes writes small values. None of these writes may fail.
 func undisturbed(s *scene, nodes int, what string, run func()) {
 	s.t.Helper()
-	l := load.New(s.t, s.Ring)
+	l := stress.New(s.t, s.Ring)
 	defer l.Stop()
 	for i := range nodes {
-		l.Go(load.Spec{Home: i, Pace: smallEvery, Patience: answerWithin}, func(w *load.Worker) {
+		l.Go(stress.Spec{Home: i, Pace: smallEvery, Patience: answerWithin}, func(w *stress.Worker) {
 			w.Do("SET", fmt.Sprintf("small:%d:%d", i, w.Rand.IntN(50)), "x")
 		})
 	}
 	harness.Eventually(s.t, 4*quietFor, "a period without a failed write before "+what, func() error {
 		l.Begin("before")
 		time.Sleep(quietFor)
-		sum := l.Recent(load.Filter{})
+		sum := l.Recent(stress.Filter{})
 		return harness.Unless(sum.Failed() == 0, "%s", sum)
 	})
 	l.Begin(what)
@@ -44,7 +44,7 @@ func undisturbed(s *scene, nodes int, what string, run func()) {
 	took := time.Since(began)
 	time.Sleep(quietFor) // for flushes, hints and repairs
 	l.Stop()
-	sum := l.Recent(load.Filter{})
+	sum := l.Recent(stress.Filter{})
 	s.t.Logf("%s took %v; small writes meanwhile: %s; the machine was late by up to %v", what, took.Round(time.Millisecond), sum, l.Late())
 	if sum.Failed() > 0 && l.Late() <= lateFor {
 		s.t.Errorf("%s: small writes have failed: %s %v", what, sum, sum.Errors)
@@ -54,7 +54,7 @@ func undisturbed(s *scene, nodes int, what string, run func()) {
 // doLong runs a command that must succeed, and whose reply must contain a text.
 func doLong(t *testing.T, n *harness.Node, want string, args ...string) {
 	t.Helper()
-	c := load.Client{Addr: n.Forward, Patience: longWithin}
+	c := stress.Client{Addr: n.Forward, Patience: longWithin}
 	defer c.Close()
 	if r := c.Do(args...); !r.OK() || !strings.Contains(r.Text, want) {
 		t.Errorf("%.20q at %s: %s, %d bytes", args, n, r, len(r.Text))

@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/rondokv/rondo/internal/test/harness"
-	"github.com/rondokv/rondo/internal/test/load"
+	"github.com/rondokv/rondo/internal/test/stress"
 )
 
 // onceProgress is how many replies each client gets between two steps of a test.
@@ -15,16 +15,16 @@ const onceProgress = 20
 
 // startOnce runs INCR, LPUSH and BRPOP on the keys of a hash tag, with three workers for each spec.
 func startOnce(s *scene, tag string, specs ...load.Spec) {
-	o := load.NewOnce(s.load, tag)
+	o := stress.NewOnce(s.load, tag)
 	for _, spec := range specs {
 		spec.Group, spec.Patience = "once", 30*time.Second // far above the time of any recovery
-		for _, step := range []func(*load.Worker){o.Increment, o.Push, o.Pop} {
+		for _, step := range []func(*stress.Worker){o.Increment, o.Push, o.Pop} {
 			s.load.Go(spec, step)
 		}
 	}
 	s.coverage = append(s.coverage, func() {
 		for _, kind := range []string{"INCR", "LPUSH", "BRPOP"} {
-			s.require(load.Filter{Group: "once", Kind: kind}, s.ticks())
+			s.require(stress.Filter{Group: "once", Kind: kind}, s.ticks())
 		}
 	})
 }
@@ -47,7 +47,7 @@ func TestOnceThroughKills(t *testing.T) {
 	const perCluster = 4 // a node's third death would hold it down, and its next kill would hit no write
 	for left := harness.Number(t, "KILLS", 30, 2); left > 0; left -= perCluster {
 		t.Run("cluster", func(t *testing.T) {
-			s := newOnceScene(t, 1, load.Spec{Home: 0})
+			s := newOnceScene(t, 1, stress.Spec{Home: 0})
 			for i := range min(left, perCluster) {
 				victim := s.Nodes[1+i%2]
 				victim.Kill()
@@ -66,7 +66,7 @@ func TestOnceThroughKills(t *testing.T) {
 // TestOnceOverCutLink has clients at both ends of a cut link write the same keys. Their nodes must not keep taking ballots from each other.
 func TestOnceOverCutLink(t *testing.T) {
 	const tagsEach, ballots = 3, "rondo_core_ballots_total"
-	s := newOnceScene(t, tagsEach, load.Spec{Home: 0}, load.Spec{Home: 1})
+	s := newOnceScene(t, tagsEach, stress.Spec{Home: 0}, stress.Spec{Home: 1})
 	heal := s.net.Cut(s.Nodes[:1], s.Nodes[1:2])
 	s.load.AwaitProgress(onceProgress)
 	before := s.Sum(ballots)

@@ -10,7 +10,7 @@ import (
 	"github.com/rondokv/rondo/engine"
 	"github.com/rondokv/rondo/engine/object"
 	"github.com/rondokv/rondo/internal/test/harness"
-	"github.com/rondokv/rondo/internal/test/load"
+	"github.com/rondokv/rondo/internal/test/stress"
 )
 
 // TestRepair: one node's store loses a row of two thousand, and has an old version of as many, and nobody reads them. No journal names these
@@ -18,7 +18,7 @@ import (
 func TestRepair(t *testing.T) {
 	keys := harness.Number(t, "REPAIR", 1_000_000, 40_000)
 	c := newScene(t, 3, "--scrub.rate", "off")
-	load.Dataset(keys).Write(t, c.Nodes...)
+	stress.Dataset(keys).Write(t, c.Nodes...)
 	away := c.Nodes[2]
 	away.Stop()
 	lost, old := spoil(t, away.Dir, 2000)
@@ -28,7 +28,7 @@ func TestRepair(t *testing.T) {
 	moved := func() float64 { return c.Sum("rondo_core_moved_in_bytes_total") }
 	before := moved()
 	took := auditRows(c)
-	bytes, all := moved()-before, float64(keys)*(load.ValueBytes+40)
+	bytes, all := moved()-before, float64(keys)*(stress.ValueBytes+40)
 	t.Logf("%d rows lost and %d old of %d: level after %v, %.2f MB exchanged, %.2f %% of the data", lost, old, keys, took.Round(time.Millisecond), bytes/1e6, 100*bytes/all)
 	if bytes > 0.02*all {
 		t.Errorf("%.0f bytes exchanged for %d rows of %.0f bytes in all", bytes, lost+old, all)

@@ -19,7 +19,7 @@ import (
 	"github.com/redis/go-redis/v9/logging"
 
 	"github.com/rondokv/rondo/internal/test/harness"
-	"github.com/rondokv/rondo/internal/test/load"
+	"github.com/rondokv/rondo/internal/test/stress"
 )
 
 func TestMain(m *testing.M) {
@@ -45,7 +45,7 @@ type scene struct {
 	*harness.Ring
 	t    *testing.T
 	net  *harness.Network
-	load *load.Load
+	load *stress.Load
 	rng  *rand.Rand
 	dir  string // for histories and logs; kept if the test fails
 
@@ -78,7 +78,7 @@ func newSceneOf(t *testing.T, size int, o harness.Options) *scene {
 	s.Ring, s.net = harness.StartRingApart(t, size, o)
 	s.Patience = 4 * time.Minute // a join or a leave may have to wait for a hold-down, which lasts up to two minutes
 	s.whole()
-	s.load = load.New(t, s.Ring)
+	s.load = stress.New(t, s.Ring)
 	return s
 }
 
@@ -90,7 +90,7 @@ func (s *scene) await(n *harness.Node, command string) {
 
 func (s *scene) awaitWithin(limit time.Duration, n *harness.Node, command string) {
 	s.t.Helper()
-	c := load.Client{Addr: n.Forward, Patience: answerWithin}
+	c := stress.Client{Addr: n.Forward, Patience: answerWithin}
 	defer c.Close()
 	harness.Eventually(s.t, limit, fmt.Sprintf("%.60s at %s", command, n), func() error {
 		if !n.Running() {
@@ -150,7 +150,7 @@ func (s *scene) awaitTags(n *harness.Node, name string, count int) (tags []strin
 	return tags
 }
 
-func (s *scene) victim() *harness.Node { return load.Pick(s.rng, s.Except(s.spared...)...) }
+func (s *scene) victim() *harness.Node { return stress.Pick(s.rng, s.Except(s.spared...)...) }
 
 // inject runs a fault in a phase of its own, and then requires progress from every worker. It does not wait for the end of a hold-down.
 func (s *scene) inject(f fault, victim *harness.Node) {
@@ -213,7 +213,7 @@ func (s *scene) conclude(wanted []fault) {
 		return
 	}
 	for _, f := range wanted {
-		all, idle := s.load.Total(load.Filter{Phase: f.name}), s.load.Total(load.Filter{Phase: f.name, Kind: "BLMOVE, nil"})
+		all, idle := s.load.Total(stress.Filter{Phase: f.name}), s.load.Total(stress.Filter{Phase: f.name, Kind: "BLMOVE, nil"})
 		if s.injected[f.name] == 0 {
 			s.t.Errorf("the fault %q never happened: the run is too short", f.name)
 		} else if f.felt && all.Disturbed == idle.Disturbed { // a wait for a job is slow without a fault
@@ -229,7 +229,7 @@ func (s *scene) conclude(wanted []fault) {
 func (s *scene) ticks() int { return int(s.load.Busy() / tick) }
 
 // require fails the test unless so many commands have succeeded. A brief scene may have a slow machine, and requires only a tenth.
-func (s *scene) require(f load.Filter, least int) {
+func (s *scene) require(f stress.Filter, least int) {
 	if s.brief {
 		least /= 10
 	}

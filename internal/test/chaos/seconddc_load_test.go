@@ -16,7 +16,7 @@ import (
 
 	"github.com/rondokv/rondo/internal/test/harness"
 	"github.com/rondokv/rondo/internal/test/ledger"
-	"github.com/rondokv/rondo/internal/test/load"
+	"github.com/rondokv/rondo/internal/test/stress"
 )
 
 func atLevel(level string) func(context.Context, *redis.Conn) error {
@@ -47,7 +47,7 @@ func localClient(t *testing.T, dc []*harness.Node) *redis.ClusterClient {
 
 // dcLoad is an application. Each round sets a new key, increments a counter, and increments two more counters in a transaction.
 type dcLoad struct {
-	*load.Load
+	*stress.Load
 	name     string
 	keys     ledger.Items
 	rounds   int
@@ -58,14 +58,14 @@ func (l *dcLoad) key(i int) string { return fmt.Sprint(l.name, ":", i) }
 
 // startLoad starts an application. With spans, its transactions cover two slots.
 func (x *expansion) startLoad(name string, c redis.UniversalClient, spans bool) *dcLoad {
-	l, ctx := &dcLoad{Load: load.New(x.t, x.Ring), name: name}, x.t.Context()
+	l, ctx := &dcLoad{Load: stress.New(x.t, x.Ring), name: name}, x.t.Context()
 	l.Patience, l.keys.Key = readyWithin, name
 	single, a, b := &l.counters[0], &l.counters[1], &l.counters[2]
 	single.Key, a.Key, b.Key = name+":count", "{"+name+"}:a", "{"+name+"}:b"
 	if spans {
 		b.Key = name + ":b"
 	}
-	l.Go(load.Spec{Pace: 30 * time.Millisecond}, func(w *load.Worker) {
+	l.Go(stress.Spec{Pace: 30 * time.Millisecond}, func(w *stress.Worker) {
 		l.rounds++
 		i := l.keys.Send()
 		l.keys.End(i, w.Observe("SET", func() error { return c.Set(ctx, l.key(i), i, 0).Err() }))

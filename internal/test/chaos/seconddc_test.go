@@ -15,7 +15,7 @@ import (
 	"github.com/redis/go-redis/v9"
 
 	"github.com/rondokv/rondo/internal/test/harness"
-	"github.com/rondokv/rondo/internal/test/load"
+	"github.com/rondokv/rondo/internal/test/stress"
 )
 
 // expansion is a cluster that follows docs/datacenters.md.
@@ -77,7 +77,7 @@ func (x *expansion) finish(level string, loads ...*dcLoad) {
 	x.t.Helper()
 	for _, l := range loads {
 		l.Stop()
-		x.t.Logf("%s: %s", l.name, l.Total(load.Filter{}))
+		x.t.Logf("%s: %s", l.name, l.Total(stress.Filter{}))
 	}
 	x.finished = append(x.finished, loads...)
 	reader := plainClient(x.t, x.us[1], level)
@@ -94,7 +94,7 @@ func (x *expansion) serves(l *dcLoad, rounds int, meanwhile func()) {
 	l.Begin("serving")
 	meanwhile()
 	l.AwaitProgress(rounds)
-	if sum := l.Recent(load.Filter{}); sum.Failed() > 0 {
+	if sum := l.Recent(stress.Filter{}); sum.Failed() > 0 {
 		x.t.Errorf("%s: %s: %v", l.name, sum, sum.Errors)
 	}
 }

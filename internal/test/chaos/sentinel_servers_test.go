@@ -13,7 +13,7 @@ import (
 
 	"github.com/rondokv/rondo/bench/proc"
 	"github.com/rondokv/rondo/internal/test/harness"
-	"github.com/rondokv/rondo/internal/test/load"
+	"github.com/rondokv/rondo/internal/test/stress"
 )
 
 // sentinelSystem is three servers with a Sentinel on each host, and their clients.
@@ -49,7 +49,7 @@ func (s *sentinelSystem) master() int {
 }
 
 func replyOf(addr, command string) string {
-	k := load.Client{Addr: addr, Patience: answerWithin}
+	k := stress.Client{Addr: addr, Patience: answerWithin}
 	defer k.Close()
 	return k.Do(strings.Fields(command)...).Text
 }

@@ -14,7 +14,7 @@ import (
 	"time"
 
 	"github.com/rondokv/rondo/internal/test/harness"
-	"github.com/rondokv/rondo/internal/test/load"
+	"github.com/rondokv/rondo/internal/test/stress"
 )
 
 const (
@@ -93,7 +93,7 @@ func TestSplit(t *testing.T) {
 	for _, n := range sides[0] {
 		awaitRemovedUser(s, n)
 	}
-	clients := load.Clients(t, s.Nodes)
+	clients := stress.Clients(t, s.Nodes)
 	for _, r := range rivals {
 		for i := range r.keys {
 			r.agree(t, clients, i, healed.Add(whole+arriveWithin))
@@ -156,7 +156,7 @@ func write(s *scene, rivals []*rivalry, sides [2][]*harness.Node, length time.Du
 	for _, r := range rivals {
 		for side, nodes := range sides {
 			first, i := slices.Index(s.Nodes, nodes[0]), 0
-			s.load.Go(load.Spec{Home: first, Pace: splitPace, Patience: answerWithin}, func(w *load.Worker) {
+			s.load.Go(stress.Spec{Home: first, Pace: splitPace, Patience: answerWithin}, func(w *stress.Worker) {
 				r.step(w, side, i)
 				i++
 				w.Home = first + i%len(nodes)
@@ -168,7 +168,7 @@ func write(s *scene, rivals []*rivalry, sides [2][]*harness.Node, length time.Du
 }
 
 // step is the i-th write of a side.
-func (r *rivalry) step(w *load.Worker, side, i int) {
+func (r *rivalry) step(w *stress.Worker, side, i int) {
 	number, element, command := w.Rand.IntN(r.keys), fmt.Sprintf("%d-%d", side, i), r.commands[side]
 	if r.fields > 0 {
 		at := min(max(i+w.Rand.IntN(2*splitAside)-splitAside, 0), r.keys*r.fields-1)
@@ -230,7 +230,7 @@ func (r *rivalry) noteLocked(number int, element string, c Change) {
 }
 
 // agree waits until all nodes show the same of a key at ONE, which is what they hold themselves where they are replicas.
-func (r *rivalry) agree(t *testing.T, clients []*load.Client, number int, until time.Time) {
+func (r *rivalry) agree(t *testing.T, clients []*stress.Client, number int, until time.Time) {
 	t.Helper()
 	for {
 		first, err := r.read(clients[0], "ONE", number)
@@ -252,10 +252,10 @@ func (r *rivalry) agree(t *testing.T, clients []*load.Client, number int, until 
 }
 
 // judge reads everything at ALL from every node.
-func (r *rivalry) judge(t *testing.T, clients []*load.Client) {
+func (r *rivalry) judge(t *testing.T, clients []*stress.Client) {
 	t.Helper()
 	told := 0
-	complain := func(key, element string, k *load.Client, err error) {
+	complain := func(key, element string, k *stress.Client, err error) {
 		if told++; told <= splitErrors {
 			t.Errorf("%s of %s at ALL from %s: %v", element, key, k.Addr, err)
 		}
@@ -299,7 +299,7 @@ func (r *rivalry) judge(t *testing.T, clients []*load.Client) {
 }
 
 // read returns the elements of a key with their values.
-func (r *rivalry) read(k *load.Client, level string, number int) (map[string]string, error) {
+func (r *rivalry) read(k *stress.Client, level string, number int) (map[string]string, error) {
 	command := "HGETALL"
 	if r.isSet() {
 		command = "SMEMBERS"

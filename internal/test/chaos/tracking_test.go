@@ -15,7 +15,7 @@ import (
 
 	"github.com/rondokv/rondo/internal/test/harness"
 	"github.com/rondokv/rondo/internal/test/ledger"
-	"github.com/rondokv/rondo/internal/test/load"
+	"github.com/rondokv/rondo/internal/test/stress"
 )
 
 const (
@@ -62,14 +62,14 @@ func (k *cachedKey) outdated(n int, at time.Time) time.Duration {
 }
 
 // write sends the next number to any node, in one of the ways that change a key.
-func (k *cachedKey) write(w *load.Worker) {
+func (k *cachedKey) write(w *stress.Worker) {
 	n := k.begin()
 	set := []string{"SET", k.name, strconv.Itoa(n)}
 	ways := [][][]string{
-		{set}, {append(set, "EX", "3600")}, load.Multi([]string{"DEL", k.name}, set),
+		{set}, {append(set, "EX", "3600")}, stress.Multi([]string{"DEL", k.name}, set),
 		{{"EVAL", "return redis.call('set', KEYS[1], ARGV[1])", "1", k.name, set[2]}},
 	}
-	if w.Run("write", load.Pick(w.Rand, ways...)...).OK() {
+	if w.Run("write", stress.Pick(w.Rand, ways...)...).OK() {
 		k.ack(n)
 	}
 	w.Home = w.Rand.IntN(1 << 20)
@@ -108,7 +108,7 @@ func newCachers(t *testing.T, n *harness.Node) []*cacher {
 }
 
 // read looks at a key, and returns for how long its value had been out of date when the read began.
-func (c *cacher) read(ctx context.Context, w *load.Worker, k *cachedKey) (late time.Duration, ok bool) {
+func (c *cacher) read(ctx context.Context, w *stress.Worker, k *cachedKey) (late time.Duration, ok bool) {
 	ctx, cancel := context.WithTimeout(ctx, answerWithin)
 	defer cancel()
 	began := time.Now()
@@ -129,10 +129,10 @@ func (c *cacher) read(ctx context.Context, w *load.Worker, k *cachedKey) (late t
 }
 
 // follow returns a step that reads the keys in turn. Unless the scene is brief, no copy may be out of date for longer than staleFor.
-func (c *cacher) follow(s *scene, keys []*cachedKey) func(*load.Worker) {
+func (c *cacher) follow(s *scene, keys []*cachedKey) func(*stress.Worker) {
 	excuses, reachable := c.node.Excuses(), time.Now()
-	return func(w *load.Worker) {
-		k := load.Pick(w.Rand, keys...)
+	return func(w *stress.Worker) {
+		k := stress.Pick(w.Rand, keys...)
 		late, ok := c.read(s.t.Context(), w, k)
 		if now := c.node.Excuses(); now != excuses || now%2 == 1 {
 			excuses, reachable = now, time.Now() // nobody could notify the client
@@ -153,14 +153,14 @@ func startTracking(s *scene, nodes []*harness.Node, pace time.Duration) {
 		if s.brief {
 			every = time.Duration(1+i/2) * tick
 		}
-		s.load.Go(load.Spec{Group: "tracking", Home: i, Pace: every, Patience: 2 * time.Second}, keys[i].write)
+		s.load.Go(stress.Spec{Group: "tracking", Home: i, Pace: every, Patience: 2 * time.Second}, keys[i].write)
 	}
 	for _, n := range nodes {
 		for _, c := range newCachers(s.t, n) {
-			s.load.Go(load.Spec{Group: "tracking", Pace: pace}, c.follow(s, keys))
+			s.load.Go(stress.Spec{Group: "tracking", Pace: pace}, c.follow(s, keys))
 			s.load.OnAudit(func() {
 				for _, k := range keys {
-					s.load.Report("tracking", s.load.Insist("", func(w *load.Worker) error {
+					s.load.Report("tracking", s.load.Insist("", func(w *stress.Worker) error {
 						late, ok := c.read(s.t.Context(), w, k)
 						return harness.Unless(ok && late == 0, "%s at %s keeps an old %s", c.name, n, k.name)
 					}))

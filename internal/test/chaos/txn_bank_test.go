@@ -10,8 +10,8 @@ import (
 
 	"github.com/rondokv/rondo/internal/test/harness"
 	"github.com/rondokv/rondo/internal/test/linear"
-	"github.com/rondokv/rondo/internal/test/load"
 	"github.com/rondokv/rondo/internal/test/serial"
+	"github.com/rondokv/rondo/internal/test/stress"
 )
 
 const (
@@ -26,7 +26,7 @@ if ARGV[1] ~= '' then redis.call('INCR', ARGV[1]) end
 
 // bank is a workload of transfers at the default level. Its keys have no hash tags.
 type bank struct {
-	load  *load.Load
+	load  *stress.Load
 	name  string
 	named []string // the keys of the accounts, for a test that chooses them
 	most  int      // accounts in a transfer
@@ -55,12 +55,12 @@ func (b *bank) keys() (keys []string) {
 }
 
 // open creates the accounts. It uses a transaction, so that a write that times out cannot cross a later transfer.
-func (b *bank) open(w *load.Worker) error {
+func (b *bank) open(w *stress.Worker) error {
 	var sets [][]string
 	for _, key := range b.keys() {
 		sets = append(sets, []string{"SET", key, strconv.Itoa(serial.Opening), "NX"})
 	}
-	return transact(b.load, w, "audit", load.Multi(sets...)...).err()
+	return transact(b.load, w, "audit", stress.Multi(sets...)...).err()
 }
 
 // audited opens the bank, and adds an audit and a write of all accounts to the load's audits.
@@ -75,7 +75,7 @@ func (b *bank) audited(s *scene) *bank {
 }
 
 // transfer moves random amounts between random accounts, and records the outcome.
-func (b *bank) transfer(w *load.Worker, form string) serial.Transfer {
+func (b *bank) transfer(w *stress.Worker, form string) serial.Transfer {
 	t := serial.Transfer{Node: w.Node.Number, Form: form, Accounts: slices.Clone(w.Rand.Perm(b.Accounts)[:2+w.Rand.IntN(b.most-1)]), Amounts: []int{0}}
 	for range t.Accounts[1:] {
 		amount := 1 + w.Rand.IntN(1e6) // so that no two sets of amounts are likely to have the same sum
@@ -94,7 +94,7 @@ func (b *bank) transfer(w *load.Worker, form string) serial.Transfer {
 	return t
 }
 
-func (b *bank) send(w *load.Worker, t serial.Transfer, id int) result {
+func (b *bank) send(w *stress.Worker, t serial.Transfer, id int) result {
 	var keys []string
 	var commands [][]string
 	args := []string{""}
@@ -125,7 +125,7 @@ func (b *bank) send(w *load.Worker, t serial.Transfer, id int) result {
 	}
 	switch t.Form {
 	case byMulti, byWatch:
-		return transact(b.load, w, kind, load.Multi(commands...)...)
+		return transact(b.load, w, kind, stress.Multi(commands...)...)
 	case byRunaway:
 		return transact(b.load, w, kind, eval(t.Form, moveScript+"while true do end", keys, args))
 	}
@@ -133,7 +133,7 @@ func (b *bank) send(w *load.Worker, t serial.Transfer, id int) result {
 }
 
 // watch watches keys, and then reads them.
-func (b *bank) watch(w *load.Worker, kind string, keys []string) result {
+func (b *bank) watch(w *stress.Worker, kind string, keys []string) result {
 	if r := transact(b.load, w, kind+", preparing", append([]string{"WATCH"}, keys...)); r.fate != linear.Done {
 		return r
 	}
@@ -141,7 +141,7 @@ func (b *bank) watch(w *load.Worker, kind string, keys []string) result {
 }
 
 // read reads all balances, and checks their total. It reports whether the read succeeded.
-func (b *bank) read(w *load.Worker, form string) bool {
+func (b *bank) read(w *stress.Worker, form string) bool {
 	keys := b.keys()
 	var commands [][]string
 	switch form {
@@ -177,12 +177,12 @@ func gets(keys []string) [][]string {
 	for _, key := range keys {
 		commands = append(commands, []string{"GET", key})
 	}
-	return load.Multi(commands...)
+	return stress.Multi(commands...)
 }
 
 // audit checks the balances against the transfers, and reports a violation. It returns an error if a read failed.
 // It reads the counters of the transfers that are not in b.counts yet. REQUIRES: the clients have stopped.
-func (b *bank) audit(w *load.Worker) error {
+func (b *bank) audit(w *stress.Worker) error {
 	for len(b.counts) < len(b.Transfers) {
 		command := []string{"MGET"}
 		for id := len(b.counts); id < len(b.Transfers) && len(command) <= 200; id++ {
@@ -216,10 +216,10 @@ func (b *bank) audit(w *load.Worker) error {
 }
 
 // touch writes every account without changing its balance. It fails while an account is locked.
-func (b *bank) touch(w *load.Worker) error {
+func (b *bank) touch(w *stress.Worker) error {
 	var commands [][]string
 	for _, key := range b.keys() {
 		commands = append(commands, []string{"INCR", key}, []string{"DECR", key})
 	}
-	return transact(b.load, w, "audit", load.Multi(commands...)...).err()
+	return transact(b.load, w, "audit", stress.Multi(commands...)...).err()
 }

@@ -10,7 +10,7 @@ import (
 
 	"github.com/rondokv/rondo/internal/test/harness"
 	"github.com/rondokv/rondo/internal/test/linear"
-	"github.com/rondokv/rondo/internal/test/load"
+	"github.com/rondokv/rondo/internal/test/stress"
 )
 
 // txnPatience is above the time of a recovery, so that most transactions end with a reply that the checks can hold the cluster to.
@@ -35,7 +35,7 @@ type result struct {
 }
 
 // transact sends a transaction whose reply consists of integers.
-func transact(l *load.Load, w *load.Worker, kind string, commands ...[]string) result {
+func transact(l *stress.Load, w *stress.Worker, kind string, commands ...[]string) result {
 	call := l.Elapsed()
 	reply := w.Run(kind, commands...)
 	r := result{call: call, ret: l.Elapsed(), fate: fateOf(reply)}

@@ -8,8 +8,8 @@ import (
 	"sync"
 
 	"github.com/rondokv/rondo/internal/test/linear"
-	"github.com/rondokv/rondo/internal/test/load"
 	"github.com/rondokv/rondo/internal/test/serial"
+	"github.com/rondokv/rondo/internal/test/stress"
 )
 
 const (
@@ -24,7 +24,7 @@ return replies`
 
 // lists is a workload of appends and reads. Each fault gets a new group of lists, so that the lists stay short.
 type lists struct {
-	load *load.Load
+	load *stress.Load
 
 	mu      sync.Mutex
 	group   int
@@ -41,8 +41,8 @@ func (l *lists) nextGroup() {
 }
 
 // step runs a random transaction on the current group. Single commands are mixed in, because they lock keys in another way.
-func (l *lists) step(w *load.Worker) {
-	form, count := load.Pick(w.Rand, byMulti, byMulti, byDeclared, byUndeclared, byCommand), 2+w.Rand.IntN(4)
+func (l *lists) step(w *stress.Worker) {
+	form, count := stress.Pick(w.Rand, byMulti, byMulti, byDeclared, byUndeclared, byCommand), 2+w.Rand.IntN(4)
 	if form == byCommand {
 		count = 1
 	}
@@ -60,7 +60,7 @@ func (l *lists) step(w *load.Worker) {
 }
 
 // run sends a transaction and records it.
-func (l *lists) run(w *load.Worker, form string, steps []serial.Step) result {
+func (l *lists) run(w *stress.Worker, form string, steps []serial.Step) result {
 	var commands [][]string
 	var keys, args []string
 	for _, s := range steps {
@@ -73,7 +73,7 @@ func (l *lists) run(w *load.Worker, form string, steps []serial.Step) result {
 	}
 	switch form {
 	case byMulti:
-		commands = load.Multi(commands...)
+		commands = stress.Multi(commands...)
 	case byDeclared, byUndeclared:
 		commands = [][]string{eval(form, stepsScript, keys, args)}
 	}
@@ -95,7 +95,7 @@ func (l *lists) run(w *load.Worker, form string, steps []serial.Step) result {
 
 // close appends to each list of a group and reads it, in one transaction. That fails while a list is locked, and it reveals lost appends.
 // REQUIRES: the clients have stopped.
-func (l *lists) close(w *load.Worker, group int) error {
+func (l *lists) close(w *stress.Worker, group int) error {
 	var steps []serial.Step
 	for i := range listsInGroup {
 		l.value++

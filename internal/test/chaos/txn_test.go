@@ -12,8 +12,8 @@ import (
 
 	"github.com/rondokv/rondo/internal/test/harness"
 	"github.com/rondokv/rondo/internal/test/linear"
-	"github.com/rondokv/rondo/internal/test/load"
 	"github.com/rondokv/rondo/internal/test/serial"
+	"github.com/rondokv/rondo/internal/test/stress"
 )
 
 const (
@@ -92,20 +92,20 @@ func startTransactions(s *scene, listLevel string, largeAccounts int) *transacti
 	s.coverage = append(s.coverage, r.checkCoverage)
 
 	for i := range s.Nodes {
-		spec := load.Spec{Group: "transactions", Home: i, Pace: tick, Rushes: true, Patience: txnPatience}
-		s.load.Go(spec, func(w *load.Worker) { r.large.transfer(w, load.Pick(w.Rand, transferForms()...)) })
-		s.load.Go(spec, func(w *load.Worker) {
+		spec := stress.Spec{Group: "transactions", Home: i, Pace: tick, Rushes: true, Patience: txnPatience}
+		s.load.Go(spec, func(w *stress.Worker) { r.large.transfer(w, stress.Pick(w.Rand, transferForms()...)) })
+		s.load.Go(spec, func(w *stress.Worker) {
 			if w.Rand.IntN(3) == 0 {
-				r.small.read(w, load.Pick(w.Rand, readForms()...))
+				r.small.read(w, stress.Pick(w.Rand, readForms()...))
 			} else {
-				r.small.transfer(w, load.Pick(w.Rand, transferForms()...))
+				r.small.transfer(w, stress.Pick(w.Rand, transferForms()...))
 			}
 		})
 		spec.Level = listLevel
 		s.load.Go(spec, r.lists.step)
 	}
 	reads := 0
-	s.load.Go(load.Spec{Group: "transactions", Pace: largeReadTicks * tick, Patience: txnPatience}, func(w *load.Worker) {
+	s.load.Go(stress.Spec{Group: "transactions", Pace: largeReadTicks * tick, Patience: txnPatience}, func(w *stress.Worker) {
 		if r.large.read(w, readForms()[reads%len(readForms())]) { // a form that fails is repeated, so all forms succeed equally often
 			reads++
 		}
@@ -128,7 +128,7 @@ func (r *transactions) awaitEmptyRegisters() {
 }
 
 func (r *transactions) runEndlessScript() {
-	harness.Must(r.t, r.load.Insist("", func(w *load.Worker) error {
+	harness.Must(r.t, r.load.Insist("", func(w *stress.Worker) error {
 		t := r.small.transfer(w, byRunaway)
 		return harness.Unless(strings.Contains(t.Reply, "ran longer") && t.Fate == linear.Refused, "an endless script: %+v", t)
 	}))
@@ -136,7 +136,7 @@ func (r *transactions) runEndlessScript() {
 
 func (r *transactions) auditLists() {
 	for ; r.closed <= r.lists.group; r.closed++ {
-		harness.Must(r.t, r.load.Insist(r.listLevel, func(w *load.Worker) error { return r.lists.close(w, r.closed) }))
+		harness.Must(r.t, r.load.Insist(r.listLevel, func(w *stress.Worker) error { return r.lists.close(w, r.closed) }))
 	}
 	r.load.Report(listWorkload, serial.CheckLists(r.lists.history))
 	r.lists.nextGroup()
@@ -148,7 +148,7 @@ func (r *transactions) checkCoverage() {
 	steps := ticks * len(r.Nodes)
 	expect := func(kind string, pace int, forms ...string) {
 		for _, form := range forms {
-			r.require(load.Filter{Group: "transactions", Kind: kind + " by " + form}, pace/5)
+			r.require(stress.Filter{Group: "transactions", Kind: kind + " by " + form}, pace/5)
 		}
 	}
 	expect("large transfer", steps/4, transferForms()...)
@@ -167,12 +167,12 @@ func TestHotKeys(t *testing.T) {
 	harness.Must(t, s.load.Insist("", b.open))
 	began := time.Now()
 	for i := range 50 {
-		s.load.Go(load.Spec{Home: i, Patience: txnPatience}, func(w *load.Worker) { b.transfer(w, load.Pick(w.Rand, byMulti, byDeclared, byUndeclared)) })
+		s.load.Go(stress.Spec{Home: i, Patience: txnPatience}, func(w *stress.Worker) { b.transfer(w, stress.Pick(w.Rand, byMulti, byDeclared, byUndeclared)) })
 	}
 	s.load.AwaitProgress(harness.Number(t, "HOT_TRANSFERS", 100, 10))
 	s.load.Stop()
-	t.Logf("%.0f transfers a second: %s", float64(len(b.Transfers))/time.Since(began).Seconds(), s.load.Total(load.Filter{}))
-	harness.Must(t, s.load.Insist("", func(w *load.Worker) error {
+	t.Logf("%.0f transfers a second: %s", float64(len(b.Transfers))/time.Since(began).Seconds(), s.load.Total(stress.Filter{}))
+	harness.Must(t, s.load.Insist("", func(w *stress.Worker) error {
 		r := transact(s.load, w, "audit", gets(b.keys())...)
 		w.Report(bankWorkload, b.Audit(integers(r.values), slices.Repeat([]int{1}, len(b.Transfers))))
 		return nil
@@ -197,15 +197,15 @@ func TestLockedAfterKill(t *testing.T) {
 				b.named = append(b.named, s.awaitTags(s.Nodes[i], "gap", 1)[0])
 			}
 			harness.Must(s.t, s.load.Insist("", b.open))
-			transfer, doomed := func(w *load.Worker) { b.transfer(w, byMulti) }, load.New(s.t, s.Ring)
+			transfer, doomed := func(w *stress.Worker) { b.transfer(w, byMulti) }, stress.New(s.t, s.Ring)
 			for _, home := range c.homes {
-				s.load.Go(load.Spec{Group: "gap", Home: home, Patience: txnPatience}, transfer)
+				s.load.Go(stress.Spec{Group: "gap", Home: home, Patience: txnPatience}, transfer)
 			}
 			for range c.doomed {
-				doomed.Go(load.Spec{Patience: txnPatience}, transfer)
+				doomed.Go(stress.Spec{Patience: txnPatience}, transfer)
 			}
 			s.load.OnAudit(func() {
-				harness.Must(s.t, s.load.Insist("", func(w *load.Worker) error { return harness.Unless(b.read(w, byMulti), "the accounts cannot be read") }))
+				harness.Must(s.t, s.load.Insist("", func(w *stress.Worker) error { return harness.Unless(b.read(w, byMulti), "the accounts cannot be read") }))
 			})
 			return func() {
 				s.Nodes[0].Kill()

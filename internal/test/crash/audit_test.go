@@ -12,7 +12,7 @@ import (
 	"github.com/rondokv/rondo/engine"
 	"github.com/rondokv/rondo/engine/object"
 	"github.com/rondokv/rondo/internal/test/harness"
-	"github.com/rondokv/rondo/internal/test/load"
+	"github.com/rondokv/rondo/internal/test/stress"
 	"github.com/rondokv/rondo/internal/test/testenv"
 )
 
@@ -70,7 +70,7 @@ func TestAudit(t *testing.T) {
 }
 
 func setAtAll(t *testing.T, node *harness.Node, keys int) {
-	load.Bulk{Count: keys, Command: func(i int) ([]string, string) {
+	stress.Bulk{Count: keys, Command: func(i int) ([]string, string) {
 		return []string{"AT", "ALL", "SET", fmt.Sprint("row:", i), strings.Repeat("value", 20)}, "+OK\r\n"
 	}}.Run(t, node.Forward)
 }

@@ -12,7 +12,7 @@ import (
 
 	"github.com/rondokv/rondo/internal/test/harness"
 	"github.com/rondokv/rondo/internal/test/ledger"
-	"github.com/rondokv/rondo/internal/test/load"
+	"github.com/rondokv/rondo/internal/test/stress"
 )
 
 // errKey is what a look at a key found instead of a value.
@@ -84,9 +84,9 @@ func bulk(reply []byte) ([]byte, bool) {
 // getInt reads a counter; an absent one is 0.
 func getInt(c *harness.Conn, key string) int { return number(c.Do("GET", key)) }
 
-// number is load.Reply.Number for the text of a reply.
+// number is stress.Reply.Number for the text of a reply.
 func number(reply string) int {
-	return load.Reply{Text: reply, Outcome: ledger.OutcomeOf(reply)}.Number()
+	return stress.Reply{Text: reply, Outcome: ledger.OutcomeOf(reply)}.Number()
 }
 
 // info is one field of INFO; empty when there is none.

@@ -15,7 +15,7 @@
 //	}
 //
 // StartRing starts a cluster on loopback. A Ring grows and shrinks, runs admin commands, sums metrics, and waits for states.
-// Package load has its clients.
+// Package stress has its clients.
 //
 // StartRingApart gives each node a network namespace and a small disk in memory. The test is the router between the namespaces, so it can
 // cut and delay links, while its clients still reach all nodes. That needs Linux, root, and MainApart in place of Main. Namespaces and mounts

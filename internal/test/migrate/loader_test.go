@@ -16,8 +16,8 @@ import (
 
 	"github.com/redis/go-redis/v9"
 
+	"github.com/rondokv/rondo/internal/migrate/bulkload"
 	"github.com/rondokv/rondo/internal/migrate/endpoint"
-	"github.com/rondokv/rondo/internal/migrate/load"
 	"github.com/rondokv/rondo/internal/test/harness"
 	"github.com/rondokv/rondo/resp/rdb"
 )
@@ -108,9 +108,9 @@ func TestLoader(t *testing.T) {
 	node := harness.StartRondo(t, harness.Options{})
 	target := newSite(t, node.Forward)
 	small, large := loaderValues(12), loaderValues(1100)
-	start := func(t *testing.T, url string, o load.Options) *load.Loader {
+	start := func(t *testing.T, url string, o bulkload.Options) *bulkload.Loader {
 		must(t, target.client(0, 0).FlushAll(t.Context()).Err())
-		l := load.New(t.Context(), open(t, url).Shards()[0], o)
+		l := bulkload.New(t.Context(), open(t, url).Shards()[0], o)
 		t.Cleanup(func() { _ = l.Close() }) // the test has seen its error
 		return l
 	}
@@ -126,7 +126,7 @@ func TestLoader(t *testing.T) {
 			}
 			return faultNone
 		})
-		l := start(t, proxy.addr, load.Options{})
+		l := start(t, proxy.addr, bulkload.Options{})
 		for db, values := range []map[string]*rdb.Value{large, small} {
 			for key, v := range values {
 				must(t, l.AddPayload(db, []byte(key), small["list"].AppendPayload(nil), loaderExpiry-1)) // to be replaced
@@ -135,14 +135,14 @@ func TestLoader(t *testing.T) {
 				checkLoaded(t, target.client(0, db), key, v, int64(len(key)%2)*loaderExpiry)
 			}
 		}
-		if got, want := l.Counts(), (load.Counts{Keys: 4 * 8, Notices: 3}); got != want {
+		if got, want := l.Counts(), (bulkload.Counts{Keys: 4 * 8, Notices: 3}); got != want {
 			t.Errorf("counts are %+v, want %+v", got, want)
 		}
 	})
 
 	t.Run("expiry", func(t *testing.T) {
 		soon := time.Now().Add(time.Hour).UnixMilli()
-		l := start(t, target.url(), load.Options{Expiry: func(ms int64) int64 { return ms + 3 }})
+		l := start(t, target.url(), bulkload.Options{Expiry: func(ms int64) int64 { return ms + 3 }})
 		target.do(0, "", "SET small old; SET large old; SET deleted old")
 		must(t, l.AddPayload(0, []byte("small"), small["set"].AppendPayload(nil), 1))
 		must(t, l.AddPayload(0, []byte("large"), large["set"].AppendPayload(nil), 1))
@@ -154,13 +154,13 @@ func TestLoader(t *testing.T) {
 			later.Elements[i].ExpireAt += min(later.Elements[i].ExpireAt, 3)
 		}
 		checkLoaded(t, target.client(0, 0), "hash", later, soon+3)
-		if n, counts := target.client(0, 0).DBSize(t.Context()).Val(), l.Counts(); n != 1 || counts != (load.Counts{Keys: 1, Expired: 2, Deleted: 1}) {
+		if n, counts := target.client(0, 0).DBSize(t.Context()).Val(), l.Counts(); n != 1 || counts != (bulkload.Counts{Keys: 1, Expired: 2, Deleted: 1}) {
 			t.Errorf("%d keys, and the counts %+v", n, counts)
 		}
 	})
 
 	t.Run("an unfinished key has no expiry and is deleted", func(t *testing.T) {
-		l, c := start(t, target.url(), load.Options{}), target.client(0, 0)
+		l, c := start(t, target.url(), bulkload.Options{}), target.client(0, 0)
 		for r, err := range rdb.Parts(large["list"].AppendPayload(nil)) {
 			if r.Key, r.ExpiresAt = []byte("k"), loaderExpiry; !r.Last {
 				must(t, errors.Join(err, l.Add(r), l.Flush()))
@@ -176,7 +176,7 @@ func TestLoader(t *testing.T) {
 
 	t.Run("functions, scripts and notices", func(t *testing.T) {
 		var notices []string
-		l := start(t, target.url(), load.Options{Notice: func(text string) { notices = append(notices, text) }})
+		l := start(t, target.url(), bulkload.Options{Notice: func(text string) { notices = append(notices, text) }})
 		for _, result := range []string{"1", "2"} {
 			must(t, l.Add(rdb.Record{Kind: rdb.KindLibrary, Source: []byte("#!lua name=l\nredis.register_function('f', function() return " + result + " end)")}))
 		}
@@ -192,7 +192,7 @@ func TestLoader(t *testing.T) {
 	t.Run("errors name the key and the next step", func(t *testing.T) {
 		refused := func(url string, db int, v *rdb.Value, want ...string) {
 			t.Helper()
-			l := start(t, url, load.Options{})
+			l := start(t, url, bulkload.Options{})
 			_ = l.AddPayload(db, []byte("k"), v.AppendPayload(nil), 0) // Close returns the error too
 			err := l.Close()
 			for _, text := range append(want, fmt.Sprintf(`key "k" in database %d`, db)) {
@@ -250,7 +250,7 @@ func TestLoaderWhileNodesDie(t *testing.T) {
 			}
 			return faultNone
 		})
-		l := load.New(t.Context(), open(t, proxy.addr).Shards()[0], load.Options{})
+		l := bulkload.New(t.Context(), open(t, proxy.addr).Shards()[0], bulkload.Options{})
 		must(t, errors.Join(l.AddPayload(0, []byte(key), values[key].AppendPayload(nil), loaderExpiry), l.Close()))
 		<-killed
 		victim.Start()

@@ -16,7 +16,7 @@ import (
 	"time"
 
 	"github.com/rondokv/rondo/internal/test/harness"
-	"github.com/rondokv/rondo/internal/test/load"
+	"github.com/rondokv/rondo/internal/test/stress"
 )
 
 // secureRing is a cluster with TLS between its nodes, whose admin ports serve metrics only over TLS.
@@ -76,10 +76,10 @@ func (r *secureRing) metrics(t *testing.T) string {
 
 // startLoad has one client at each node write and read new keys. No command may fail.
 func startLoad(t *testing.T, nodes []*harness.Node) (stop func()) {
-	l := load.New(t, &harness.Ring{Nodes: nodes})
+	l := stress.New(t, &harness.Ring{Nodes: nodes})
 	l.Strict = true
 	for i := range nodes {
-		l.Go(load.Spec{Home: i, Pace: 10 * time.Millisecond}, func(w *load.Worker) {
+		l.Go(stress.Spec{Home: i, Pace: 10 * time.Millisecond}, func(w *stress.Worker) {
 			key := fmt.Sprint(w.Rand.Uint64())
 			w.Do("SET", key, "value")
 			w.Do("GET", key)

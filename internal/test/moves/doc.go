@@ -1,6 +1,6 @@
 // Package moves changes the ring of real nodes while clients read and write, and looks whether the ring keeps its word.
 //
-// Every test has a ring with a dataset, and the workload load.Keys through the forwarding ports and the cluster ports.
+// Every test has a ring with a dataset, and the workload stress.Keys through the forwarding ports and the cluster ports.
 // Then nodes join, leave, are replaced, have other weights, or are killed in the middle of a move. Meanwhile:
 //
 //	planned changes    no command fails; a connection ends only where its node has left

@@ -11,7 +11,7 @@ import (
 	"github.com/rondokv/rondo/internal/admin/adminapi"
 	"github.com/rondokv/rondo/internal/test/clients"
 	"github.com/rondokv/rondo/internal/test/harness"
-	"github.com/rondokv/rondo/internal/test/load"
+	"github.com/rondokv/rondo/internal/test/stress"
 	"github.com/rondokv/rondo/internal/test/testenv"
 )
 
@@ -65,8 +65,8 @@ func (s *scene) meter(n *harness.Node, change func()) (bytes, rate float64) {
 	var first, last time.Time
 	var firstBytes float64
 	var moves, bound int
-	watch := load.New(s.t, s.Ring)
-	watch.Go(load.Spec{Pace: 150 * time.Millisecond}, func(*load.Worker) {
+	watch := stress.New(s.t, s.Ring)
+	watch.Go(stress.Spec{Pace: 150 * time.Millisecond}, func(*stress.Worker) {
 		status, err := n.Status()
 		if err != nil {
 			return // it is not admitted yet, or has gone

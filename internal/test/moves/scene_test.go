@@ -18,7 +18,7 @@ import (
 	"github.com/rondokv/rondo/internal/test/clients"
 	"github.com/rondokv/rondo/internal/test/harness"
 	"github.com/rondokv/rondo/internal/test/ledger"
-	"github.com/rondokv/rondo/internal/test/load"
+	"github.com/rondokv/rondo/internal/test/stress"
 )
 
 const (
@@ -28,16 +28,16 @@ const (
 )
 
 // routes are the groups of workers, by the ports that they use.
-func routes() map[string]load.Route {
-	return map[string]load.Route{"forwarding": load.Failover, "cluster": load.Follow}
+func routes() map[string]stress.Route {
+	return map[string]stress.Route{"forwarding": stress.Failover, "cluster": stress.Follow}
 }
 
 // scene is a ring with a dataset and a load.
 type scene struct {
 	*harness.Ring
 	t     *testing.T
-	load  *load.Load
-	data  load.Dataset
+	load  *stress.Load
+	data  stress.Dataset
 	limit int // transfer.rate, bytes a second
 }
 
@@ -47,15 +47,15 @@ func newScene(t *testing.T, size, keys, limit int, flags ...string) *scene {
 	o := harness.Options{Flags: append([]string{
 		"--transfer.rate", fmt.Sprint(limit), "--memory.limit", "1gb", "--cache.rows", "64mb", "--cache.blocks", "64mb",
 	}, flags...)}
-	s := &scene{Ring: harness.StartRing(t, size, o), t: t, data: load.Dataset(keys), limit: limit}
+	s := &scene{Ring: harness.StartRing(t, size, o), t: t, data: stress.Dataset(keys), limit: limit}
 	s.Patience += time.Duration(keys*(size+1)) * 200 * time.Second / time.Duration(limit)
 	s.data.Write(t, s.Nodes...)
-	s.load = load.New(t, s.Ring)
+	s.load = stress.New(t, s.Ring)
 	s.load.Patience = 20 * time.Second
-	workload := load.NewKeys(s.load)
+	workload := stress.NewKeys(s.load)
 	for _, group := range slices.Sorted(maps.Keys(routes())) {
 		for i := range workersEach {
-			spec := load.Spec{Group: group, Route: routes()[group], Home: i, Pace: 5 * time.Millisecond, Patience: 10 * time.Second}
+			spec := stress.Spec{Group: group, Route: routes()[group], Home: i, Pace: 5 * time.Millisecond, Patience: 10 * time.Second}
 			s.load.Go(spec, workload.Writer(150, 10)) // so that each partition has some keys
 		}
 	}
@@ -65,9 +65,9 @@ func newScene(t *testing.T, size, keys, limit int, flags ...string) *scene {
 // change is what the clients met during a change of the ring.
 type change struct {
 	name    string
-	met     map[string]load.Tally // by group
-	stalled string                // what held the machine up, so that an operation may have been too late
-	copied  int                   // copies of partitions
+	met     map[string]stress.Tally // by group
+	stalled string                  // what held the machine up, so that an operation may have been too late
+	copied  int                     // copies of partitions
 }
 
 // measure runs a phase of the load.
@@ -78,9 +78,9 @@ func (s *scene) measure(name string, run func()) change {
 	began, disk, early := time.Now(), s.longestSync(), s.Sum("rondo_core_lost_total")
 	run()
 	defer s.load.Pause()() // the operations under way count too
-	c := change{name: name, met: map[string]load.Tally{}}
+	c := change{name: name, met: map[string]stress.Tally{}}
 	for group := range routes() {
-		c.met[group] = s.load.Recent(load.Filter{Group: group})
+		c.met[group] = s.load.Recent(stress.Filter{Group: group})
 		s.t.Logf("%s: %s ports: %s %v", name, group, c.met[group], c.met[group].Errors)
 	}
 	if late := s.load.Late(); late > stall {

@@ -19,7 +19,7 @@ import (
 	"github.com/rondokv/rondo/internal/admin/adminapi"
 	"github.com/rondokv/rondo/internal/test/harness"
 	"github.com/rondokv/rondo/internal/test/ledger"
-	"github.com/rondokv/rondo/internal/test/load"
+	"github.com/rondokv/rondo/internal/test/stress"
 )
 
 const (
@@ -39,7 +39,7 @@ const (
 type trial struct {
 	*testing.T
 	ring *harness.Ring
-	load *load.Load
+	load *stress.Load
 
 	logged map[*harness.Node]int // the length of each log when the cluster had formed
 	lone   *increments
@@ -53,17 +53,17 @@ func startTrial(t *testing.T) *trial {
 	tr := &trial{T: t, ring: ring, logged: map[*harness.Node]int{}, lone: newIncrements(1, incr)}
 	tr.lone.counters = []*ledger.Counter{{Key: "lone"}}
 	for _, n := range ring.Nodes {
-		ring.Eventually("a write at ALL", func() error { return load.Ask(n.Forward, "AT", "ALL", "SET", "ready", "1").Err() })
+		ring.Eventually("a write at ALL", func() error { return stress.Ask(n.Forward, "AT", "ALL", "SET", "ready", "1").Err() })
 	}
 	for _, n := range ring.Nodes {
 		tr.logged[n] = len(tr.logOf(n))
 	}
-	tr.load = load.New(t, ring)
+	tr.load = stress.New(t, ring)
 	tr.load.Strict = true
 	tr.load.Begin(wholePhase)
-	tr.startClient(load.Spec{Group: loneGroup, Pace: 10 * time.Millisecond}, tr.lone)
+	tr.startClient(stress.Spec{Group: loneGroup, Pace: 10 * time.Millisecond}, tr.lone)
 	for i := range ring.Nodes {
-		tr.load.Go(load.Spec{Group: probeGroup, Home: i, Pace: probeEvery}, tr.probe)
+		tr.load.Go(stress.Spec{Group: probeGroup, Home: i, Pace: probeEvery}, tr.probe)
 	}
 	return tr
 }
@@ -71,16 +71,16 @@ func startTrial(t *testing.T) *trial {
 // flood spreads clients over the nodes. Each client sends its next pipeline as soon as it has its replies.
 func (tr *trial) flood(clients int, work workload) {
 	for i := range clients {
-		tr.startClient(load.Spec{Group: floodGroup, Home: i}, work)
+		tr.startClient(stress.Spec{Group: floodGroup, Home: i}, work)
 	}
 }
 
-func (tr *trial) startClient(spec load.Spec, work workload) {
-	c, step := &load.Client{Patience: floodPatience}, work.newClient()
+func (tr *trial) startClient(spec stress.Spec, work workload) {
+	c, step := &stress.Client{Patience: floodPatience}, work.newClient()
 	tr.Cleanup(func() { tr.load.Stop(); c.Close() })
-	tr.load.Go(spec, func(w *load.Worker) {
+	tr.load.Go(spec, func(w *stress.Worker) {
 		c.Addr = w.Node.Forward
-		w.Report("ledger", step(w.Rand, func(commands [][]string) (replies []load.Reply) {
+		w.Report("ledger", step(w.Rand, func(commands [][]string) (replies []stress.Reply) {
 			w.Observe("pipeline", func() error {
 				replies = c.Pipeline(commands...)
 				return tr.firstFailure(w, replies)
@@ -91,7 +91,7 @@ func (tr *trial) startClient(spec load.Spec, work workload) {
 }
 
 // firstFailure returns the first failure that the kill of the worker's node does not explain. After that kill, it moves the worker to another node.
-func (tr *trial) firstFailure(w *load.Worker, replies []load.Reply) error {
+func (tr *trial) firstFailure(w *stress.Worker, replies []stress.Reply) error {
 	for _, r := range replies {
 		switch {
 		case r.OK():
@@ -108,7 +108,7 @@ func (tr *trial) firstFailure(w *load.Worker, replies []load.Reply) error {
 var waitingClients = regexp.MustCompile(`admission_waiting_clients:[1-9]`)
 
 // probe asks a node what a health check and an operator ask, on new connections.
-func (tr *trial) probe(w *load.Worker) {
+func (tr *trial) probe(w *stress.Worker) {
 	n := w.Node
 	ask := func(kind string, question func() error) {
 		if n == tr.killed.Load() {
@@ -121,9 +121,9 @@ func (tr *trial) probe(w *load.Worker) {
 			return nil
 		})
 	}
-	ask("PING", func() error { return load.Ask(n.Forward, "PING").Err() })
+	ask("PING", func() error { return stress.Ask(n.Forward, "PING").Err() })
 	ask("INFO", func() error {
-		r := load.Ask(n.Forward, "INFO")
+		r := stress.Ask(n.Forward, "INFO")
 		if waitingClients.MatchString(r.Text) {
 			tr.waitInInfo.Store(true)
 		}
@@ -168,17 +168,17 @@ func (tr *trial) finish(workloads ...workload) {
 	tr.load.Stop()
 	tr.Log(tr.load.Summary())
 	for _, phase := range []string{wholePhase, killedPhase} {
-		if lone := tr.load.Total(load.Filter{Phase: phase, Group: loneGroup}); lone.OK() > 0 {
+		if lone := tr.load.Total(stress.Filter{Phase: phase, Group: loneGroup}); lone.OK() > 0 {
 			tr.Logf("the lone client's p99 with %s: %v", phase, lone.Quantile(0.99))
 		}
 	}
-	if failures := tr.load.Total(load.Filter{}).Errors; len(failures) > 0 {
+	if failures := tr.load.Total(stress.Filter{}).Errors; len(failures) > 0 {
 		tr.Logf("failures: %v", failures)
 	}
-	reader := load.Client{Addr: tr.ring.Nodes[0].Forward, Patience: floodPatience}
+	reader := stress.Client{Addr: tr.ring.Nodes[0].Forward, Patience: floodPatience}
 	defer reader.Close()
 	for _, work := range append(workloads, tr.lone) {
-		if err := work.audit(func(commands [][]string) []load.Reply { return reader.Pipeline(commands...) }); err != nil {
+		if err := work.audit(func(commands [][]string) []stress.Reply { return reader.Pipeline(commands...) }); err != nil {
 			tr.Errorf("audit: %v", err)
 		}
 	}

@@ -11,11 +11,11 @@ import (
 	"strings"
 
 	"github.com/rondokv/rondo/internal/test/ledger"
-	"github.com/rondokv/rondo/internal/test/load"
+	"github.com/rondokv/rondo/internal/test/stress"
 )
 
 // pipe sends commands together, and returns a reply for each command.
-type pipe func(commands [][]string) []load.Reply
+type pipe func(commands [][]string) []stress.Reply
 
 // step sends one pipeline. It returns an error if a reply contradicts earlier replies. Failed commands are the pipe's concern.
 type step func(*rand.Rand, pipe) error
@@ -39,19 +39,19 @@ type increments struct {
 type operation func(rng *rand.Rand, counters []*ledger.Counter) (commands [][]string, changed []*ledger.Counter)
 
 func incr(rng *rand.Rand, counters []*ledger.Counter) ([][]string, []*ledger.Counter) {
-	c := load.Pick(rng, counters...)
+	c := stress.Pick(rng, counters...)
 	return [][]string{{"INCR", c.Key}}, []*ledger.Counter{c}
 }
 
 // multi nearly always spans two slots.
 func multi(rng *rand.Rand, counters []*ledger.Counter) ([][]string, []*ledger.Counter) {
-	a, b := load.Pick(rng, counters...), load.Pick(rng, counters...)
-	return load.Multi([]string{"INCR", a.Key}, []string{"INCR", b.Key}), []*ledger.Counter{a, b}
+	a, b := stress.Pick(rng, counters...), stress.Pick(rng, counters...)
+	return stress.Multi([]string{"INCR", a.Key}, []string{"INCR", b.Key}), []*ledger.Counter{a, b}
 }
 
 // hotScript also increments the first counter, which it does not declare.
 func hotScript(rng *rand.Rand, counters []*ledger.Counter) ([][]string, []*ledger.Counter) {
-	hot, declared := counters[0], load.Pick(rng, counters[1:]...)
+	hot, declared := counters[0], stress.Pick(rng, counters[1:]...)
 	script := "return {redis.call('INCR', '" + hot.Key + "'), redis.call('INCR', KEYS[1])}"
 	return [][]string{{"EVAL", script, "1", declared.Key}}, []*ledger.Counter{hot, declared}
 }
@@ -94,7 +94,7 @@ func (w *increments) step(rng *rand.Rand, send pipe) (err error) {
 }
 
 // integerAt returns an element of an array of integers, or a single integer. For anything else it returns -1, which no ledger accepts.
-func integerAt(r load.Reply, i int) int {
+func integerAt(r stress.Reply, i int) int {
 	lines := strings.Split(r.Text, "\r\n")
 	if r.Text[0] == '*' {
 		lines = lines[1:]
@@ -170,7 +170,7 @@ func (w *overwrites) audit(send pipe) error {
 }
 
 // stateOf returns the write that a reply shows. A damaged value has the number -1, which no ledger accepts.
-func (w *overwrites) stateOf(r load.Reply) ledger.State {
+func (w *overwrites) stateOf(r stress.Reply) ledger.State {
 	_, value, _ := strings.Cut(r.Text, "\r\n")
 	n, err := strconv.Atoi(strings.TrimSuffix(value, w.padding+"\r\n"))
 	if err != nil {

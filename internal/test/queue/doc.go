@@ -1,4 +1,4 @@
-// Package queue runs the workload load.Queue at a high rate on three real nodes.
+// Package queue runs the workload stress.Queue at a high rate on three real nodes.
 //
 // In the middle, the primary of the list is killed with SIGKILL, and comes back. Afterwards every acknowledged job has been done at least
 // once, and all lists are empty. The times of jobs and pops are only printed.

@@ -11,7 +11,7 @@ import (
 	"testing"
 
 	"github.com/rondokv/rondo/internal/test/harness"
-	"github.com/rondokv/rondo/internal/test/load"
+	"github.com/rondokv/rondo/internal/test/stress"
 )
 
 // cluster is a ring whose keys are numbered from 0. Each key has a random value that follows from its number and a version.
@@ -78,7 +78,7 @@ func (c *cluster) check(n *harness.Node, level string, keys, version int) {
 // each sends a command for each key in pipelines. It repeats commands that a busy machine has made fail.
 func (c *cluster) each(n *harness.Node, first []string, keys int, command func(key int) (args []string, want string)) {
 	c.t.Helper()
-	load.Bulk{Count: keys, Command: command, Setup: first, Patience: c.Patience}.Run(c.t, n.Forward)
+	stress.Bulk{Count: keys, Command: command, Setup: first, Patience: c.Patience}.Run(c.t, n.Forward)
 }
 
 // loadAverage returns the machine's load of the last minute.

@@ -12,7 +12,7 @@ import (
 	"time"
 
 	"github.com/rondokv/rondo/internal/test/harness"
-	"github.com/rondokv/rondo/internal/test/load"
+	"github.com/rondokv/rondo/internal/test/stress"
 )
 
 // TestLargePartition fills one partition far beyond memory. Under writes, repairs must end and purge, and a new node must take over a replica.
@@ -136,7 +136,7 @@ func (w *writer) send(conn *harness.Conn, request []byte) bool {
 
 // checkAt reads all keys from one replica. Several connections keep its disk busy.
 func (w *writer) checkAt(n *harness.Node) {
-	load.Bulk{Count: w.keys, Command: w.expect, Setup: []string{"CONSISTENCY", "READ", "ONE"}, Patience: w.c.Patience}.Run(w.c.t, slices.Repeat([]string{n.Forward}, 8)...)
+	stress.Bulk{Count: w.keys, Command: w.expect, Setup: []string{"CONSISTENCY", "READ", "ONE"}, Patience: w.c.Patience}.Run(w.c.t, slices.Repeat([]string{n.Forward}, 8)...)
 }
 
 // expect returns a GET of a key, and its reply. REQUIRES: the writer has stopped.

@@ -24,7 +24,7 @@ import (
 	"github.com/redis/go-redis/v9"
 
 	"github.com/rondokv/rondo/internal/test/harness"
-	"github.com/rondokv/rondo/internal/test/load"
+	"github.com/rondokv/rondo/internal/test/stress"
 )
 
 const (
@@ -192,7 +192,7 @@ func (c *clients) prepare() {
 		return
 	}
 	set := func(key int) ([]string, string) { return []string{"SET", keyName(key), c.value()}, "+OK\r\n" }
-	load.Bulk{Count: c.keys, Command: set, Patience: harness.Patience}.Run(c.t, c.ring.Nodes[0].Forward)
+	stress.Bulk{Count: c.keys, Command: set, Patience: harness.Patience}.Run(c.t, c.ring.Nodes[0].Forward)
 	harness.Until(c.t, harness.Patience, "the nodes are idle", func() bool {
 		before := cpuOf(c.ring)
 		<-time.After(5 * time.Second) // a store begins to flush after three quiet seconds

@@ -6,18 +6,18 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/rondokv/rondo/internal/test/load"
+	"github.com/rondokv/rondo/internal/test/stress"
 	"github.com/rondokv/rondo/resp"
 )
 
 // Client is a connection to a forwarding port.
-type Client struct{ load.Client }
+type Client struct{ stress.Client }
 
 // Do sends one command, and decodes its reply.
 func (c *Client) Do(args ...string) (resp.Value, error) { return Decode(c.Client.Do(args...)) }
 
 // Decode returns the value of a reply. An error reply is returned as a resp.Error.
-func Decode(r load.Reply) (v resp.Value, err error) {
+func Decode(r stress.Reply) (v resp.Value, err error) {
 	if r.Text == "" {
 		return v, r.Err()
 	}

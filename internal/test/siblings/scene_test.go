@@ -12,7 +12,7 @@ import (
 	"time"
 
 	"github.com/rondokv/rondo/internal/test/harness"
-	"github.com/rondokv/rondo/internal/test/load"
+	"github.com/rondokv/rondo/internal/test/stress"
 	"github.com/rondokv/rondo/resp"
 )
 
@@ -59,7 +59,7 @@ func (s *scene) configure(text string) {
 
 func (s *scene) clientOf(n *harness.Node) *Client {
 	if s.clients[n] == nil {
-		s.clients[n] = &Client{load.Client{Addr: n.Forward}}
+		s.clients[n] = &Client{stress.Client{Addr: n.Forward}}
 		s.t.Cleanup(s.clients[n].Close)
 	}
 	return s.clients[n]

@@ -13,7 +13,7 @@ import (
 	"github.com/redis/go-redis/v9"
 
 	"github.com/rondokv/rondo/internal/test/harness"
-	"github.com/rondokv/rondo/internal/test/load"
+	"github.com/rondokv/rondo/internal/test/stress"
 	"github.com/rondokv/rondo/internal/test/testenv"
 )
 
@@ -33,8 +33,8 @@ type trial struct {
 	dir     string        // its file system
 	ring    *harness.Ring
 	healthy []*harness.Conn // to the cluster ports of the other nodes
-	keys    *load.Keys
-	writers []func(*load.Worker)
+	keys    *stress.Keys
+	writers []func(*stress.Worker)
 	measure time.Duration
 }
 
@@ -69,7 +69,7 @@ func start(t *testing.T, f fault) *trial {
 	n.Dir = data
 	ring.Revive()
 	tr := &trial{
-		T: t, fault: f, node: n, dir: dir, ring: ring, keys: &load.Keys{Spans: true}, measure: time.Duration(harness.Number(t, "SICK", 10, 0)) * time.Second,
+		T: t, fault: f, node: n, dir: dir, ring: ring, keys: &stress.Keys{Spans: true}, measure: time.Duration(harness.Number(t, "SICK", 10, 0)) * time.Second,
 		healthy: []*harness.Conn{harness.Dial(t, ring.Nodes[0].Clients), harness.Dial(t, ring.Nodes[1].Clients)},
 	}
 	for range 16 {
@@ -79,21 +79,21 @@ func start(t *testing.T, f fault) *trial {
 }
 
 // during runs the writers at the healthy nodes while wait runs.
-func (t *trial) during(pace time.Duration, wait func(*load.Load)) (rate float64, met load.Tally) {
-	l := load.New(t.T, t.ring)
+func (t *trial) during(pace time.Duration, wait func(*stress.Load)) (rate float64, met stress.Tally) {
+	l := stress.New(t.T, t.ring)
 	defer l.Stop()
 	for i, write := range t.writers {
-		l.Go(load.Spec{Home: i % 2, Pace: pace, Patience: time.Minute}, write)
+		l.Go(stress.Spec{Home: i % 2, Pace: pace, Patience: time.Minute}, write)
 	}
 	wait(l)
 	l.Stop()
-	met = l.Total(load.Filter{})
+	met = l.Total(stress.Filter{})
 	return float64(met.OK()+met.Failed()) / l.Elapsed().Seconds(), met
 }
 
 // run runs the writers at full speed for a while, and for at least ten commands each.
-func (t *trial) run(d time.Duration) (rate float64, met load.Tally) {
-	return t.during(0, func(l *load.Load) {
+func (t *trial) run(d time.Duration) (rate float64, met stress.Tally) {
+	return t.during(0, func(l *stress.Load) {
 		time.Sleep(d)
 		l.AwaitProgress(10)
 	})
@@ -112,7 +112,7 @@ func (t *trial) slotMaps() (count int) {
 
 // await keeps a light load going until done returns true.
 func (t *trial) await(what string, done func() bool) {
-	t.during(paced, func(*load.Load) { harness.Until(t, 90*time.Second, "the node has "+what, done) })
+	t.during(paced, func(*stress.Load) { harness.Until(t, 90*time.Second, "the node has "+what, done) })
 }
 
 func (t *trial) whileSick() (rate float64) {
@@ -123,7 +123,7 @@ func (t *trial) whileSick() (rate float64) {
 	if testing.Short() {
 		t.await("given up its slots", func() bool { return t.slotMaps() == 0 })
 	} else {
-		_, early := t.during(0, func(*load.Load) { time.Sleep(grace) })
+		_, early := t.during(0, func(*stress.Load) { time.Sleep(grace) })
 		t.Logf("errors in the first %v: %v", grace, early.Errors)
 	}
 	rate, met := t.run(t.measure)

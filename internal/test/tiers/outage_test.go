@@ -18,7 +18,7 @@ import (
 	"github.com/rondokv/rondo/cluster/maintain"
 	"github.com/rondokv/rondo/internal/admin/adminapi"
 	"github.com/rondokv/rondo/internal/test/harness"
-	"github.com/rondokv/rondo/internal/test/load"
+	"github.com/rondokv/rondo/internal/test/stress"
 )
 
 // tieredRing is a cluster whose data is in one bucket. Each node has its own proxy.
@@ -61,7 +61,7 @@ func startTieredRing(t *testing.T, outage time.Duration) *tieredRing {
 	for i := range tallies {
 		tallies[i].id = i
 	}
-	r.load, r.spare = &traffic{Load: load.New(t, r.Ring), t: t, data: dataset{prefix: "cold", keys: 2000, valueBytes: 12 << 10}, tallies: tallies[60:]}, tallies[:60]
+	r.load, r.spare = &traffic{Load: stress.New(t, r.Ring), t: t, data: dataset{prefix: "cold", keys: 2000, valueBytes: 12 << 10}, tallies: tallies[60:]}, tallies[:60]
 	r.raiseAll(tallies)
 	long, expiring := []string{"HSET", "long"}, [][]string{{"SELECT", "1"}}
 	for i := range longFields {
@@ -88,10 +88,10 @@ func (r *tieredRing) start(node int) {
 }
 
 // retry repeats a request to a node until it succeeds or names the tier. A busy machine can cause the other errors.
-func (r *tieredRing) retry(node int, request func(*load.Worker) load.Reply) string {
+func (r *tieredRing) retry(node int, request func(*stress.Worker) stress.Reply) string {
 	r.t.Helper()
-	var reply load.Reply
-	must(r.t, r.load.Insist("", func(w *load.Worker) error {
+	var reply stress.Reply
+	must(r.t, r.load.Insist("", func(w *stress.Worker) error {
 		w.Node, w.Patience = r.Nodes[node], patience
 		reply = request(w)
 		return harness.Unless(reply.OK() || strings.Contains(reply.Text, tierError), "%s: %s", w.Node, reply)
@@ -100,10 +100,10 @@ func (r *tieredRing) retry(node int, request func(*load.Worker) load.Reply) stri
 }
 
 func (r *tieredRing) settled(node int, commands ...[]string) string {
-	return r.retry(node, func(w *load.Worker) load.Reply { return inTurn(w, commands...) })
+	return r.retry(node, func(w *stress.Worker) stress.Reply { return inTurn(w, commands...) })
 }
 
-func (r *tieredRing) served(node int, request func(*load.Worker) load.Reply) {
+func (r *tieredRing) served(node int, request func(*stress.Worker) stress.Reply) {
 	r.t.Helper()
 	if reply := r.retry(node, request); reply[0] == '-' {
 		r.t.Errorf("node %d: %s", node+1, reply)
@@ -113,7 +113,7 @@ func (r *tieredRing) served(node int, request func(*load.Worker) load.Reply) {
 func (r *tieredRing) raiseAll(tallies []tally) {
 	r.t.Helper()
 	for i := range tallies {
-		r.served(i%len(r.Nodes), func(w *load.Worker) load.Reply { return tallies[i].raise(w) })
+		r.served(i%len(r.Nodes), func(w *stress.Worker) stress.Reply { return tallies[i].raise(w) })
 	}
 }
 
@@ -199,7 +199,7 @@ func (r *tieredRing) checkOutage() {
 	const tries = 60
 	var cold, written int
 	for i := range tries {
-		cold += strings.Count(r.retry(i%3, func(w *load.Worker) load.Reply { return r.load.get(w, "QUORUM", i) }), tierError)
+		cold += strings.Count(r.retry(i%3, func(w *stress.Worker) stress.Reply { return r.load.get(w, "QUORUM", i) }), tierError)
 		written += 1 - strings.Count(r.retry(i%3, r.load.writeNew), tierError)
 	}
 	if cold == 0 || written < tries*2/3 { // a filter can take a new key for a cold key
@@ -219,13 +219,13 @@ func (r *tieredRing) checkOutage() {
 func (r *tieredRing) outageOfOneNode() {
 	r.proxies[0].set(refusing)
 	for i := range 180 {
-		r.served(i%3, func(w *load.Worker) load.Reply {
+		r.served(i%3, func(w *stress.Worker) stress.Reply {
 			return r.load.get(w, []string{"ONE", "QUORUM", "LINEAR"}[i/3%3], 100+i)
 		})
 	}
 	for i := range r.spare {
 		if y := &r.spare[i]; !y.spansSlots() {
-			r.served(i%3, func(w *load.Worker) load.Reply { return y.raise(w) })
+			r.served(i%3, func(w *stress.Worker) stress.Reply { return y.raise(w) })
 		}
 	}
 	await(r.t, "the node has noticed its outage", func() bool { return figure(r.t, r.Nodes[0], "unreachable") == 1 })
@@ -259,6 +259,6 @@ func (r *tieredRing) checkCopies() {
 	d := r.load.data
 	get := func(i int) ([]string, string) { return []string{"AT", "ONE", "GET", d.key(i)}, d.reply(i) }
 	for _, n := range r.Nodes {
-		load.Bulk{Count: d.keys, Command: get, Patience: 10 * time.Second}.Run(r.t, slices.Repeat([]string{n.Forward}, 4)...)
+		stress.Bulk{Count: d.keys, Command: get, Patience: 10 * time.Second}.Run(r.t, slices.Repeat([]string{n.Forward}, 4)...)
 	}
 }

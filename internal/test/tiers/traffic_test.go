@@ -13,7 +13,7 @@ import (
 
 	"github.com/rondokv/rondo/internal/test/harness"
 	"github.com/rondokv/rondo/internal/test/ledger"
-	"github.com/rondokv/rondo/internal/test/load"
+	"github.com/rondokv/rondo/internal/test/stress"
 )
 
 // tierError is a part of the reply to a command that needs an unreachable tier.
@@ -50,7 +50,7 @@ func (y *tally) commands() [][]string {
 }
 
 // raise adds one, checks the result, and returns the reply.
-func (y *tally) raise(w *load.Worker) load.Reply {
+func (y *tally) raise(w *stress.Worker) stress.Reply {
 	floor, reply := y.Send(), inTurn(w, y.commands()...)
 	if reply.Null() { // WATCH has aborted it
 		reply.Outcome = ledger.Refused
@@ -68,7 +68,7 @@ func (y *tally) raise(w *load.Worker) load.Reply {
 }
 
 // inTurn sends commands one by one. It returns the last reply, or the first error.
-func inTurn(w *load.Worker, commands ...[]string) (reply load.Reply) {
+func inTurn(w *stress.Worker, commands ...[]string) (reply stress.Reply) {
 	for _, command := range commands {
 		if reply = w.Do(command...); !reply.OK() {
 			w.HangUp() // which ends a MULTI
@@ -81,7 +81,7 @@ func inTurn(w *load.Worker, commands ...[]string) (reply load.Reply) {
 
 // traffic is a paced load with one client for each node. It accepts errors, but no wrong answer.
 type traffic struct {
-	*load.Load
+	*stress.Load
 	t       testing.TB
 	data    dataset
 	tallies []tally
@@ -92,23 +92,23 @@ func (f *traffic) start(nodes int) {
 	share := len(f.tallies) / nodes
 	for i := range nodes {
 		own := f.tallies[i*share:][:share]
-		f.Go(load.Spec{Home: i, Pace: 200 * time.Millisecond, Patience: patience}, func(w *load.Worker) {
+		f.Go(stress.Spec{Home: i, Pace: 200 * time.Millisecond, Patience: patience}, func(w *stress.Worker) {
 			own[w.Rand.IntN(5)].raise(w) // these stay local
 			own[w.Rand.IntN(len(own))].raise(w)
-			f.get(w, load.Pick(w.Rand, "ONE", "QUORUM", "ALL", "LINEAR"), w.Rand.IntN(f.data.keys))
+			f.get(w, stress.Pick(w.Rand, "ONE", "QUORUM", "ALL", "LINEAR"), w.Rand.IntN(f.data.keys))
 			f.writeNew(w)
 		})
 	}
 }
 
-func (f *traffic) get(w *load.Worker, level string, i int) load.Reply {
+func (f *traffic) get(w *stress.Worker, level string, i int) stress.Reply {
 	reply := inTurn(w, []string{"AT", level, "GET", f.data.key(i)})
 	w.Report("cold keys", harness.Unless(!reply.OK() || reply.Text == f.data.reply(i), "GET %s at %s: %s", f.data.key(i), level, reply))
 	return reply
 }
 
 // writeNew writes a new key, reads it back, and lets it expire.
-func (f *traffic) writeNew(w *load.Worker) load.Reply {
+func (f *traffic) writeNew(w *stress.Worker) stress.Reply {
 	key := fmt.Sprint("new", f.fresh.Add(1))
 	reply := inTurn(w, []string{"SET", key, "v"}, []string{"GETEX", key, "EX", "2"})
 	w.Report("new keys", harness.Unless(!reply.OK() || reply.Value() == "v", "GETEX %s: %s", key, reply))
@@ -118,7 +118,7 @@ func (f *traffic) writeNew(w *load.Worker) load.Reply {
 // report logs the replies since the last report.
 func (f *traffic) report(phase string) {
 	f.t.Helper()
-	met := f.Recent(load.Filter{})
+	met := f.Recent(stress.Filter{})
 	f.t.Logf("%s: %s %v", phase, met, met.Errors)
 	f.Begin("after " + phase)
 }

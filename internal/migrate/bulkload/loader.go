@@ -1,4 +1,4 @@
-package load
+package bulkload
 
 import (
 	"context"
@@ -58,7 +58,7 @@ type Loader struct {
 
 	seed    maphash.Seed
 	workers [workerCount]worker
-	workers sync.WaitGroup
+	running sync.WaitGroup
 	jobs    sync.WaitGroup // queued or running
 	large   *largeKey      // whose next part is expected
 	staged  *stagedKey     // writes large, with KeepExisting
@@ -84,7 +84,7 @@ func New(ctx context.Context, target endpoint.Shard, o Options) *Loader {
 	for i := range l.workers {
 		queue := make(chan func(), workerDepth)
 		l.workers[i].queue = queue
-		l.workers.Go(func() {
+		l.running.Go(func() {
 			for job := range queue {
 				job()
 				l.jobs.Done()
@@ -172,7 +172,7 @@ func (l *Loader) Close() error {
 	for i := range l.workers {
 		close(l.workers[i].queue)
 	}
-	l.workers.Wait()
+	l.running.Wait()
 	return err
 }
 

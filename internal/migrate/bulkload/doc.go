@@ -1,4 +1,4 @@
-// Package load writes the records of package rdb into a Rondo, or into a Redis for the way back.
+// Package bulkload writes the records of package rdb into a Rondo, or into a Redis for the way back.
 //
 // A small key is one SET or RESTORE. These commands go in pipelines over a few connections, and one key always uses the same worker, so
 // its writes keep their order. A large key is deleted, written part by part with ordinary commands, and counted. It gets its expiry last,
@@ -10,4 +10,4 @@
 //	RPUSH, XADD                                      run in a MULTI that watches the key, and only if the key has the expected length
 //
 // A large stream passes through temporary files: see stream.go.
-package load
+package bulkload

@@ -1,9 +1,9 @@
-// Package load runs clients against a harness.Ring, and checks their replies with package ledger. A whole test can be this short:
+// Package stress runs clients against a harness.Ring, and checks their replies with package ledger. A whole test can be this short:
 //
 //	ring := harness.StartRing(t, 3, harness.Options{})
-//	l := load.New(t, ring)
-//	keys := load.NewKeys(l)
-//	l.Go(load.Spec{Route: load.Failover, Pace: time.Millisecond}, keys.Writer(10, 2))
+//	l := stress.New(t, ring)
+//	keys := stress.NewKeys(l)
+//	l.Go(stress.Spec{Route: stress.Failover, Pace: time.Millisecond}, keys.Writer(10, 2))
 //	ring.Nodes[0].Kill()
 //	l.AwaitProgress(100)
 //	ring.Revive()
@@ -20,4 +20,4 @@
 //	Queue      a reliable queue with BLMOVE, which loses no job
 //
 // Any workloads can share a load. Bulk writes or reads many keys in pipelines, and Client is a single connection.
-package load
+package stress
