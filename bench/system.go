@@ -10,8 +10,8 @@ import (
 	"strings"
 
 	"github.com/rondokv/rondo/bench/proc"
-	"github.com/rondokv/rondo/internal/node/memshare"
-	"github.com/rondokv/rondo/internal/tool/delay"
+	"github.com/rondokv/rondo/internal/dev/delay"
+	"github.com/rondokv/rondo/internal/dev/memshare"
 )
 
 // system is several server processes that hold the same keys between them: a Rondo cluster, or a Redis primary with its

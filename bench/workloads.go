@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/rondokv/rondo/bench/internal/workload"
-	"github.com/rondokv/rondo/internal/tool/delay"
+	"github.com/rondokv/rondo/internal/dev/delay"
 )
 
 // MeasureWorkloads runs application workloads on a Rondo cluster, and prints the cost of each unit of work.

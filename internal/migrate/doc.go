@@ -1,6 +1,6 @@
 // Package migrate runs an import into Rondo, and decides whether it is complete. The packages below it do the parts:
 //
-//	source ──replica──▶ state directory ──load, follow──▶ target ◀──compare──▶ source
+//	source ──replica──▶ state directory ──bulkload, follow──▶ target ◀──compare──▶ source
 //	source ──scancopy───────────────────────────────────▶ target      if the source forbids replication
 //	files ───replay─────────────────────────────────────▶ target
 //

@@ -11,10 +11,10 @@ import (
 	"testing"
 	"time"
 
+	"github.com/rondokv/rondo/internal/dev/delay"
 	"github.com/rondokv/rondo/internal/test/harness"
 	"github.com/rondokv/rondo/internal/test/ledger"
 	"github.com/rondokv/rondo/internal/test/stress"
-	"github.com/rondokv/rondo/internal/tool/delay"
 )
 
 const (

@@ -15,8 +15,8 @@ import (
 	"time"
 
 	"github.com/rondokv/rondo/internal/admin/adminapi"
+	"github.com/rondokv/rondo/internal/dev/delay"
 	"github.com/rondokv/rondo/internal/test/harness"
-	"github.com/rondokv/rondo/internal/tool/delay"
 )
 
 // fault happens to a victim, and is over when run returns.

@@ -14,7 +14,7 @@ import (
 const onceProgress = 20
 
 // startOnce runs INCR, LPUSH and BRPOP on the keys of a hash tag, with three workers for each spec.
-func startOnce(s *scene, tag string, specs ...load.Spec) {
+func startOnce(s *scene, tag string, specs ...stress.Spec) {
 	o := stress.NewOnce(s.load, tag)
 	for _, spec := range specs {
 		spec.Group, spec.Patience = "once", 30*time.Second // far above the time of any recovery

@@ -13,8 +13,8 @@ import (
 	"time"
 
 	"github.com/rondokv/rondo/cluster/member"
-	"github.com/rondokv/rondo/cmd/rondo/internal/dev"
 	"github.com/rondokv/rondo/internal/admin/adminapi"
+	"github.com/rondokv/rondo/internal/dev"
 )
 
 // managedCluster is a cluster that gets admin commands, and further nodes that may join it.

@@ -14,7 +14,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/rondokv/rondo/cmd/rondo/internal/dev"
+	"github.com/rondokv/rondo/internal/dev"
 )
 
 // startDev starts rondo dev and waits for its line of JSON.

@@ -14,8 +14,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/rondokv/rondo/cmd/rondo/internal/dev"
 	"github.com/rondokv/rondo/internal/admin/adminapi"
+	"github.com/rondokv/rondo/internal/dev"
 	"github.com/rondokv/rondo/internal/test/harness"
 )
 

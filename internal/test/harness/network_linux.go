@@ -13,7 +13,7 @@ import (
 	"syscall"
 	"testing"
 
-	"github.com/rondokv/rondo/internal/tool/delay"
+	"github.com/rondokv/rondo/internal/dev/delay"
 )
 
 // apartVariable tells a test that it runs in network and mount namespaces of its own.

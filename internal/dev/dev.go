@@ -16,8 +16,8 @@ import (
 	"github.com/rondokv/rondo/bench/proc"
 	"github.com/rondokv/rondo/conf"
 	"github.com/rondokv/rondo/internal/admin/adminapi"
+	"github.com/rondokv/rondo/internal/dev/memshare"
 	"github.com/rondokv/rondo/internal/node"
-	"github.com/rondokv/rondo/internal/node/memshare"
 )
 
 // Options are the options of rondo dev.
