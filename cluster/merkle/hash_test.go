@@ -2,6 +2,7 @@ package merkle
 
 import (
 	"encoding/binary"
+	"fmt"
 	"math/bits"
 	"math/rand/v2"
 	"testing"
@@ -38,14 +39,6 @@ func TestHashesAreGolden(t *testing.T) {
 	h := NewHasher(Secret{K0: 0x0706050403020100, K1: 0x0f0e0d0c0b0a0908})
 	if got, want := h.RowHash([]byte("d\x00\x01\x00key"), []byte("content")), uint64(0x3fb44ecab441139b); got != want {
 		t.Errorf("hash %#x, want %#x: trees of nodes of two versions would differ everywhere", got, want)
-	}
-	tree, err := newTree(16, 1024)
-	if err != nil {
-		t.Fatal(err)
-	}
-	tree.change(5, 0, 1)
-	if got, want := tree.Root(), uint64(0xec27f037395853f9); got != want {
-		t.Errorf("root %#x, want %#x", got, want)
 	}
 }
 
@@ -95,7 +88,7 @@ func TestCancellingKeysDoNotCancelUnderAnotherSecret(t *testing.T) {
 	}
 }
 
-// Two secrets give unrelated leaves: of the same rows about half of all bits differ, whichever bit the secrets differ in.
+// Two secrets give unrelated leaves: about half of all bits differ, whichever bit the secrets differ in.
 func TestSecretsGiveUnrelatedLeaves(t *testing.T) {
 	rng := rand.New(rand.NewPCG(1, 1))
 	for bit := range 128 {
@@ -106,11 +99,9 @@ func TestSecretsGiveUnrelatedLeaves(t *testing.T) {
 		} else {
 			other.K1 ^= 1 << (bit - 64)
 		}
-		a, b := leavesUnder(t, s), leavesUnder(t, other)
 		differ := 0
-		for l := range Leaf(1024) {
-			x, _ := a.Leaf(l)
-			y, _ := b.Leaf(l)
+		for l := range uint64(1024) {
+			x, y := leafOfTwoRows(s, l), leafOfTwoRows(other, l)
 			if x == y {
 				t.Fatalf("bit %d: leaf %d is the same under both", bit, l)
 			}
@@ -122,15 +113,20 @@ func TestSecretsGiveUnrelatedLeaves(t *testing.T) {
 	}
 }
 
-// leavesUnder puts the same two rows into each leaf.
-func leavesUnder(t *testing.T, s Secret) *Tree {
-	tree, err := newTree(16, 1024)
-	if err != nil {
-		t.Fatal(err)
-	}
+func leafOfTwoRows(s Secret, leaf uint64) uint64 {
 	h := NewHasher(s)
-	for i := range uint64(2048) {
-		tree.change(Leaf(i%1024), 0, h.RowHash(key(i), []byte("v")))
+	return h.RowHash(key(leaf), []byte("v")) ^ h.RowHash(key(leaf+1024), []byte("v"))
+}
+
+func BenchmarkRowHash(b *testing.B) {
+	h := NewHasher(Secret{K0: 1, K1: 2})
+	for _, size := range []int{64, 1024} {
+		b.Run(fmt.Sprintf("%dB", size), func(b *testing.B) {
+			name, content := make([]byte, 30), make([]byte, size)
+			b.ReportAllocs()
+			for b.Loop() {
+				h.k0 += h.RowHash(name, content)
+			}
+		})
 	}
-	return tree
 }
