@@ -107,8 +107,6 @@ ring: ## measure an idle cluster of many nodes, a kill, a pause and a join
 	$(call measure,scale,TestRing)
 scale-out: ## compare one cluster of 12 nodes with four clusters of three
 	$(call measure,scale,TestScaleOut)
-serial-share: ## measure the work that cannot spread over cores
-	$(call measure,share)
 sick: ## make one of three nodes sick under load (root)
 	$(call measure,sick)
 streams: ## measure a long stream, and the disk space of a capped stream

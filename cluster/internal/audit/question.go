@@ -9,7 +9,7 @@ import (
 )
 
 const (
-	// questionTag begins a Question. The messages of package merkle begin with 1.
+	// questionTag begins a Question. The questions of a journal have higher values.
 	questionTag = 2
 	// maxLeaves limits the leaves of a Question.
 	maxLeaves = 1024

@@ -30,7 +30,7 @@ func startOnce(s *scene, tag string, specs ...stress.Spec) {
 }
 
 // newOnceScene has three nodes, each the primary of so many hash tags. No command may fail.
-func newOnceScene(t *testing.T, tags int, specs ...load.Spec) *scene {
+func newOnceScene(t *testing.T, tags int, specs ...stress.Spec) *scene {
 	s := newSceneOf(t, 3, light())
 	s.load.Strict, s.load.Patience = true, time.Minute
 	for _, n := range s.Nodes {
