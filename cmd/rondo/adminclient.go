@@ -6,12 +6,17 @@ import (
 	"encoding/json"
 	"fmt"
 	"io"
+	"net"
+	"net/url"
+	"os"
+	"path/filepath"
 	"strings"
 	"text/tabwriter"
 	"time"
 
 	"github.com/spf13/cobra"
 
+	"github.com/rondokv/rondo/conf"
 	"github.com/rondokv/rondo/internal/admin/adminapi"
 	"github.com/rondokv/rondo/internal/stdx/sleep"
 )
@@ -114,4 +119,115 @@ func bar[N int | uint64](done, all N) string {
 	const width = 30
 	full := int(width * min(done, all) / max(all, 1))
 	return "[" + strings.Repeat("#", full) + strings.Repeat(".", width-full) + "]"
+}
+
+// bindNode adds the flags that say which node a command asks, as which user, and how it verifies that node. A flag wins over the file of --config,
+// and that file wins over the variables. It sets cmd.PreRunE.
+func (o *adminFlags) bindNode(cmd *cobra.Command) {
+	var caFile, file, user string
+	f := cmd.Flags()
+	f.StringVar(&o.addr, "addr", adminapi.DefaultAddr, "any member: its client address or admin address, a host, or a redis:// or https:// URL (or "+conf.AddrEnv+")")
+	f.StringVar(&caFile, "cacert", "", "PEM file of the authority that signed the node's certificate; turns TLS on (or "+conf.CACertEnv+")")
+	f.StringVar(&file, "config", "", "a node's configuration file, to take the address, the authority and the password from")
+	f.StringVar(&user, "user", "", "ACL user to log in as, in place of the default user")
+	cmd.PreRunE = func(*cobra.Command, []string) error {
+		c := adminapi.Client{Addr: o.p.variable(conf.AddrEnv), Trust: adminapi.Trust{CAFile: o.p.variable(conf.CACertEnv)}}
+		if file != "" {
+			l, err := conf.Load(nil, file, o.p.env)
+			if err == nil {
+				c, err = clientOfNode(l.Config, c.Trust.CAFile)
+			}
+			if err != nil {
+				return fmt.Errorf("--config: %w", err)
+			}
+		}
+		if f.Changed("addr") || c.Addr == "" {
+			c.Addr = o.addr
+		}
+		c.User = user
+		c = withURLLogin(c)
+		o.addr = c.Addr
+		c.Trust.CAFile = cmp.Or(caFile, c.Trust.CAFile)
+		for _, name := range []string{"config", "addr", "cacert", "user"} {
+			if f.Changed(name) {
+				c.Flags += " --" + name + " " + shellWord(f.Lookup(name).Value.String())
+			}
+		}
+		o.node = c.Remembering()
+		return nil
+	}
+}
+
+// withURLLogin moves the user and the password out of a client's URL, so that no message shows them.
+// An ACL user in the URL is only the fallback: scripts pass their application's URL, whose user may lack the rights that they have without it.
+func withURLLogin(c adminapi.Client) adminapi.Client {
+	scheme, rest, isURL := strings.Cut(c.Addr, "://")
+	at := strings.LastIndexByte(rest, '@')
+	if !isURL || at < 0 {
+		return c
+	}
+	c.Addr = scheme + "://" + rest[at+1:]
+	user, password, both := strings.Cut(rest[:at], ":")
+	if !both {
+		user, password = "", user // as redis-cli reads it
+	}
+	user, password = unescapeIfValid(user), unescapeIfValid(password)
+	switch {
+	case user == "" || user == cmp.Or(c.User, "default"):
+		c.Password = cmp.Or(password, c.Password)
+	case c.User == "":
+		c.Fallback = url.UserPassword(user, password)
+	}
+	return c
+}
+
+func unescapeIfValid(text string) string {
+	unescaped, err := url.PathUnescape(text)
+	if err != nil {
+		return text
+	}
+	return unescaped
+}
+
+// clientOfNode returns a client for the node with these settings. It trusts caFile if the node has TLS and no ca.crt.
+func clientOfNode(cfg conf.Config, caFile string) (adminapi.Client, error) {
+	cfg, err := cfg.Resolve(conf.Machine{})
+	if err != nil {
+		return adminapi.Client{}, err
+	}
+	host, port, err := net.SplitHostPort(cfg.Admin)
+	if err != nil || port == "0" {
+		return adminapi.Client{}, fmt.Errorf("%s has no fixed admin port: setting admin is %s", cfg.File, cfg.Admin)
+	}
+	if host == "" || net.ParseIP(host).IsUnspecified() {
+		host = "127.0.0.1"
+		// Without its data directory, the node runs on another machine.
+		if _, err := os.Stat(cfg.Dir); err != nil && cfg.Advertise != "" {
+			if host, _, err = net.SplitHostPort(cfg.Advertise); err != nil {
+				host = strings.Trim(cfg.Advertise, "[]")
+			}
+		}
+	}
+	c := adminapi.Client{Addr: net.JoinHostPort(host, port), Password: cfg.RequirePass}
+	if cfg.TLSCert == "" {
+		return c, nil
+	}
+	c.Trust = adminapi.Trust{CAFile: caFile, CertFile: cfg.TLSCert}
+	for _, dir := range []string{filepath.Dir(cfg.TLSCert), cfg.PeerTLS} {
+		file := filepath.Join(dir, "ca.crt")
+		if _, err := os.Stat(file); err == nil && dir != "" {
+			c.Trust.CAFile = file
+			break
+		}
+	}
+	return c, nil
+}
+
+// shellWord quotes text for a shell, where that is necessary.
+func shellWord(text string) string {
+	const safe = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789_-./:@,+="
+	if text != "" && strings.Trim(text, safe) == "" {
+		return text
+	}
+	return "'" + strings.ReplaceAll(text, "'", `'\''`) + "'"
 }

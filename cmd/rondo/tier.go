@@ -7,10 +7,15 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/spf13/cobra"
 
+	"github.com/rondokv/rondo/conf"
 	"github.com/rondokv/rondo/internal/admin/adminapi"
+	"github.com/rondokv/rondo/internal/objectstore"
+	"github.com/rondokv/rondo/internal/tier"
+	"github.com/rondokv/rondo/internal/tier/location"
 )
 
 func newTier(p process) *cobra.Command {
@@ -112,4 +117,270 @@ func newTierResume(p process) *cobra.Command {
 		},
 	}
 	return o.bind(cmd, false, false)
+}
+
+func newTierRecall(p process) *cobra.Command {
+	o := &adminFlags{p: p}
+	cmd := &cobra.Command{
+		Use: "recall [node]", Short: "Move all data from the tier back to the local disks", Args: cobra.MaximumNArgs(1),
+		Long: `Move the data of all nodes, or of one node, from the tier to the local disk, and delete
+it in the tier. The command shows the progress until the nodes no longer need the tier.
+A node whose disk is too small refuses to begin.
+
+The recall continues if you interrupt the command or restart a node. Run the command
+again to follow it. rondo admin tier resume ends the recall.
+
+Exit status: 0 when the nodes can start without a tier, otherwise 1.`,
+		RunE: func(cmd *cobra.Command, args []string) error { return o.recall(cmd.Context(), args) },
+	}
+	return o.bind(cmd, false, false)
+}
+
+func (o *adminFlags) recall(ctx context.Context, args []string) error {
+	status, body, err := o.postTier(ctx, adminapi.TierRecallPath, args)
+	if err != nil {
+		return err
+	}
+	if withoutTier(status.Nodes) {
+		return o.print(body, noTierText)
+	}
+	watch, line := newRecallWatch(status.Nodes, len(args) == 0), newProgressLine(o.p.out)
+	defer line.end()
+	for faults := 0; err == nil; {
+		step := watch.observe(status.Nodes)
+		if step.over {
+			line.end()
+			text, err := step.result()
+			return errors.Join(o.print(body, text), err)
+		}
+		if !o.asJSON {
+			if len(step.faults) > faults {
+				line.say(strings.Join(step.faults, "\n"))
+			}
+			line.show("recalling", step.progress())
+			faults = len(step.faults)
+		}
+		if err = pause(ctx); err == nil {
+			status, body, err = decode[adminapi.TierStatus](o.client().GetTier(ctx))
+		}
+	}
+	return fmt.Errorf("the recall continues on the nodes; run this command again to follow it: %w", err)
+}
+
+// recallPatience is for how many queries in a row only faulty nodes may be left. A short outage or a restart does not end the command.
+const recallPatience = 20
+
+// recallWatch follows a recall from one query to the next.
+type recallWatch struct {
+	all      bool              // the recall concerns all members, even those that join later
+	refusals map[string]string // for the id of each node that was asked; usually empty
+	left     map[string]int64  // the last known remote bytes, by id
+	most     int64             // the largest sum of left
+	stalled  int               // see recallPatience
+}
+
+// recallStep is the state of a recall at one query.
+type recallStep struct {
+	nodes, done int
+	left, total int64 // bytes
+	faults      []string
+	over        bool // there is no point in waiting longer
+}
+
+func newRecallWatch(asked []adminapi.NodeTier, all bool) *recallWatch {
+	w := &recallWatch{all: all, refusals: map[string]string{}, left: map[string]int64{}}
+	for _, n := range asked {
+		w.refusals[n.Node] = n.Refusal
+	}
+	return w
+}
+
+func (w *recallWatch) observe(nodes []adminapi.NodeTier) (s recallStep) {
+	working, mayRecover := false, false
+	for _, n := range nodes {
+		refusal, asked := w.refusals[n.Node]
+		if !asked && !w.all {
+			continue
+		}
+		if n.State != adminapi.TierUnknown {
+			w.left[n.Node] = n.RemoteBytes
+		}
+		s.nodes, s.left = s.nodes+1, s.left+w.left[n.Node]
+		switch {
+		case n.State == adminapi.TierOff, n.State == adminapi.TierReleased:
+			s.done++
+		case n.State == adminapi.TierRecalling:
+			working = true
+		case n.Recalling, n.State == adminapi.TierUnknown:
+			s.faults, mayRecover = append(s.faults, tierFault(n)), true
+		case refusal != "":
+			n.Refusal = refusal
+			s.faults = append(s.faults, tierFault(n))
+		default:
+			s.faults = append(s.faults, "node "+cmp.Or(n.Name, n.Node)+" is not recalling: it missed the command, or tiering was resumed")
+		}
+	}
+	if s.nodes == 0 {
+		s.faults = []string{"the node is no longer a member"}
+	}
+	slices.Sort(s.faults)
+	w.most, w.stalled = max(w.most, s.left), w.stalled+1
+	if working {
+		w.stalled = 0
+	}
+	s.total, s.over = w.most, !working && (!mayRecover || w.stalled >= recallPatience)
+	return s
+}
+
+func (s recallStep) progress() string {
+	return fmt.Sprintf("%s, %s left, %d of %d nodes done", percent(s.total-s.left, s.total), sizeText(s.left), s.done, s.nodes)
+}
+
+// result returns the last message of the command. REQUIRES: s.over.
+func (s recallStep) result() (string, error) {
+	if len(s.faults) > 0 {
+		return "", fmt.Errorf("the recall is not complete: %d of %d nodes are done.\n%s\nKeep the tier. Fix the cause and run this command again, "+
+			"or end the recall with rondo admin tier resume", s.done, s.nodes, strings.Join(s.faults, "\n"))
+	}
+	return fmt.Sprintf("All data of %s is local.\nRemove tier.location and tier.local-bytes on the recalled nodes before their next start, or use the tier again with rondo admin tier resume\n",
+		adminapi.Count(s.nodes, "node", "nodes")), nil
+}
+
+// newTierStores makes the commands that work on the location of a storage tier without a node.
+func newTierStores(p process) *cobra.Command {
+	cmd := &cobra.Command{
+		Use:   "tier",
+		Short: "List and erase the objects of discarded nodes in a storage tier",
+		Long: `Work on the location of a storage tier: a directory, or s3://bucket/prefix. No node needs to run.
+The location has one store for each data directory. For running nodes, use rondo admin tier.
+
+The S3 endpoint and credentials come from the tier.* settings, and default to those of rondo backup.`,
+		Args: knownCommand,
+		RunE: helpAndFail,
+	}
+	cmd.AddCommand(newStoreList(p), newStoreErase(p))
+	return cmd
+}
+
+// tierStore is a row of rondo tier list.
+type tierStore struct {
+	Store   string    `json:"store"`
+	Node    string    `json:"node"` // empty if the owner record is damaged, or a restored node has not started yet
+	Renewed time.Time `json:"renewed,omitzero"`
+	InUse   bool      `json:"in_use"`
+	Objects int       `json:"objects"`
+	Bytes   int64     `json:"bytes"`
+}
+
+func describeStore(ctx context.Context, l *location.Location, o tier.Owner) (s tierStore, err error) {
+	s = tierStore{Store: o.Store, Renewed: o.Renewed, InUse: !o.Idle()}
+	if o.Node != 0 {
+		s.Node = fmt.Sprintf("%016x", o.Node)
+	}
+	s.Objects, s.Bytes, err = l.Usage(ctx, o.Store)
+	return s, err
+}
+
+func storesTable(stores ...tierStore) string {
+	if len(stores) == 0 {
+		return "The location has no stores. If you expected some, check its name, and that its disk is mounted.\n"
+	}
+	table := "STORE\tNODE\tOBJECTS\tSIZE\tLAST USED\n"
+	for _, s := range stores {
+		used := "unknown"
+		if s.InUse {
+			used = "in use"
+		} else if !s.Renewed.IsZero() {
+			used = s.Renewed.UTC().Format("2006-01-02 15:04 MST")
+		}
+		table += fmt.Sprintf("%s\t%s\t%d\t%s\t%s\n", s.Store, orDash(s.Node), s.Objects, megabytes(uint64(s.Bytes)), used)
+	}
+	return aligned(table)
+}
+
+// tierOwners reads the location in the first argument, or else that in tier.location.
+func tierOwners(p process, cmd *cobra.Command, args []string) (*location.Location, []tier.Owner, error) {
+	settings, err := conf.Load(cmd.Flags(), "", p.env)
+	if err != nil {
+		return nil, nil, err
+	}
+	name := settings.TierLocation
+	if len(args) > 0 {
+		name = args[0]
+	}
+	name, ok := conf.BackupLocation(name)
+	if !ok {
+		return nil, nil, fmt.Errorf("name the location: %s. Or give a --config that sets tier.location", conf.ExpectLocation)
+	}
+	l, err := location.Open(cmd.Context(), name, location.Options{S3: objectstore.TierOptionsOf(settings.Config, p.env)})
+	if err != nil {
+		return nil, nil, err
+	}
+	if l.Unused() {
+		return l, nil, nil
+	}
+	owners, err := tier.Owners(cmd.Context(), l)
+	return l, owners, err
+}
+
+func newStoreList(p process) *cobra.Command {
+	o := &repositoryFlags{p: p, ofTier: true}
+	return o.bind(&cobra.Command{
+		Use:     "list [location]",
+		Short:   "List the stores in a location, with their nodes and sizes",
+		Example: "  rondo tier list s3://cold/rondo\n  rondo tier list --config /etc/rondo/rondo.yml",
+		Args:    cobra.MaximumNArgs(1),
+		RunE: func(cmd *cobra.Command, args []string) error {
+			l, owners, err := tierOwners(p, cmd, args)
+			if err != nil {
+				return err
+			}
+			stores := make([]tierStore, len(owners))
+			for i, owner := range owners {
+				if stores[i], err = describeStore(cmd.Context(), l, owner); err != nil {
+					return err
+				}
+			}
+			return o.print(map[string]any{"stores": stores}, storesTable(stores...))
+		},
+	})
+}
+
+func newStoreErase(p process) *cobra.Command {
+	o := &repositoryFlags{p: p, ofTier: true}
+	var store string
+	var confirmed bool
+	cmd := &cobra.Command{
+		Use:   "erase [location] --store id",
+		Short: "Delete all objects of a discarded node",
+		Long: `Delete all objects of one store. Its data directory loses its cold data, so erase only the store
+of a node that will never run again. A store that was used in the last three minutes is refused.`,
+		Args: cobra.MaximumNArgs(1),
+		RunE: func(cmd *cobra.Command, args []string) error {
+			l, owners, err := tierOwners(p, cmd, args)
+			if err != nil {
+				return err
+			}
+			i := slices.IndexFunc(owners, func(o tier.Owner) bool { return o.Store == store })
+			if i < 0 {
+				return fmt.Errorf("the location has no store %q: give --store an id from rondo tier list", store)
+			}
+			s, err := describeStore(cmd.Context(), l, owners[i])
+			switch {
+			case err != nil:
+				return err
+			case s.InUse:
+				return fmt.Errorf("the store is in use by node %s: stop the node, and wait %.0f minutes", orDash(s.Node), tier.IdleAfter.Minutes())
+			case !confirmed:
+				return errors.Join(o.print(s, storesTable(s)), errors.New("nothing was deleted: if this node will never run again, add --yes"))
+			}
+			if err := tier.Erase(cmd.Context(), l, store); err != nil {
+				return err
+			}
+			return o.print(s, fmt.Sprintf("Erased the store %s (%s).\n", store, megabytes(uint64(s.Bytes))))
+		},
+	}
+	cmd.Flags().StringVar(&store, "store", "", "the id of the store, from rondo tier list")
+	cmd.Flags().BoolVar(&confirmed, "yes", false, "confirm that the node will never run again")
+	return o.bind(cmd)
 }

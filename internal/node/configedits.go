@@ -1,10 +1,13 @@
 package node
 
 import (
+	"context"
 	"crypto/rand"
 	"crypto/sha256"
 	"encoding/hex"
 	"encoding/json"
+	"errors"
+	"fmt"
 	"log/slog"
 	"maps"
 	"os"
@@ -12,9 +15,12 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"time"
 
 	"github.com/rondokv/rondo/cluster/catalog"
 	"github.com/rondokv/rondo/conf"
+	"github.com/rondokv/rondo/internal/stdx/sleep"
+	"github.com/rondokv/rondo/server/acl"
 )
 
 // configState is the name under which the store keeps the fingerprints.
@@ -178,3 +184,121 @@ func (e *configEdits) rereadLocked() {
 
 // isLineOf reports whether the source of a setting is the configuration file.
 func isLineOf(file, source string) bool { return strings.HasPrefix(source, filepath.Base(file)+":") }
+
+// publishRetry is the pause between attempts to apply an edited configuration.
+const publishRetry = time.Second
+
+// trackEdits begins to look for edits of the configuration. REQUIRES: as newConfigEdits.
+func (s *settings) trackEdits(load func(name string) ([]byte, error), save func(name string, state []byte) error) error {
+	if s.own().RecoverAccess {
+		return save(configState, nil) // neither a temporary password nor the return to the usual one is an edit
+	}
+	state, err := load(configState)
+	if err != nil {
+		s.log.Warn("changes of the configuration since the last start do not replace the values of commands", "reason", err)
+	}
+	s.edits, err = newConfigEdits(s.own(), s.settingsOptions, state, func(state []byte) error { return save(configState, state) })
+	return err
+}
+
+// publishEdits applies the edited values on all nodes, as commands would. A refused value does not hold back the others.
+func (s *settings) publishEdits() error {
+	if s.edits == nil || len(s.edits.unpublished()) == 0 {
+		return nil
+	}
+	var done []string
+	var refused error
+	err := s.records.ChangeEverywhere(func(seen *catalog.Snapshot) (catalog.Edits, error) {
+		edits := catalog.Edits{}
+		done, refused = nil, nil
+		for record, values := range s.edits.unpublished() {
+			if v := values[0]; v.user != nil {
+				putUserParts(edits, seen, values)
+			} else if err := s.checkRingValue(v.row, v.text); err != nil {
+				refused = errors.Join(refused, fmt.Errorf("%s: %w", record, err))
+				continue
+			} else {
+				edits.Put(seen, catalog.Settings, record, v.text)
+			}
+			done = append(done, record)
+		}
+		return edits, nil
+	})
+	if err != nil {
+		return err
+	}
+	s.edits.published(done)
+	for _, record := range done {
+		s.log.Info("a changed value of the configuration replaces the value of a command on all nodes", "name", record)
+	}
+	return refused
+}
+
+// editPublisher repeats settings.publishEdits until it succeeds. The zero value is ready.
+type editPublisher struct {
+	cancel  context.CancelFunc
+	running sync.WaitGroup
+}
+
+// start makes the first attempt before it returns, so that the first client meets no old password.
+func (p *editPublisher) start(ctx context.Context, s *settings) {
+	err := s.publishEdits()
+	if err == nil {
+		return
+	}
+	s.log.Warn("a changed value of the configuration is not applied yet", "reason", err)
+	ctx, p.cancel = context.WithCancel(context.WithoutCancel(ctx))
+	p.running.Go(func() {
+		for err != nil {
+			if sleep.For(ctx, publishRetry) != nil {
+				return
+			}
+			err = s.publishEdits()
+		}
+	})
+}
+
+func (p *editPublisher) close() {
+	if p.cancel != nil {
+		p.cancel()
+	}
+	p.running.Wait()
+}
+
+// Rewrite implements server.ConfigTable.
+func (s *settings) Rewrite() error {
+	s.changing.Lock()
+	defer s.changing.Unlock()
+	cfg, names := s.commanded()
+	err := conf.Rewrite(cfg, names)
+	if err != nil {
+		return err
+	}
+	s.rewritten = names
+	if s.edits != nil {
+		s.edits.rewritten(names)
+	}
+	return nil
+}
+
+// commanded returns the values in force, and the names of those that commands have changed. REQUIRES: s.changing is held.
+func (s *settings) commanded() (cfg conf.Config, names []string) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	cfg, names = *s.current(), slices.Concat(s.changed, s.fromRing, s.rewritten)
+	if _, overridden := s.seen.Get(catalog.Users, acl.PasswordRecord); overridden {
+		names = slices.DeleteFunc(names, func(name string) bool { return name == acl.PasswordRecord })
+		switch u, _ := acl.Recorded(s.seen, acl.PasswordRecord); {
+		case u != nil && u.NoPass:
+			cfg.RequirePass, names = "", append(names, acl.PasswordRecord)
+		case u != nil && s.password != "" && u.HasPassword(s.password):
+			cfg.RequirePass, names = s.password, append(names, acl.PasswordRecord)
+		case u == nil || !u.HasPassword(cfg.RequirePass):
+			s.log.Warn("CONFIG REWRITE has not written requirepass, because this node knows only its hash: send CONFIG SET requirepass to this node first")
+		case isLineOf(cfg.File, s.source(acl.PasswordRecord)): // a password from a variable stays out of the file
+			names = append(names, acl.PasswordRecord)
+		}
+	}
+	slices.Sort(names)
+	return cfg, slices.Compact(names)
+}

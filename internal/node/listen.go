@@ -4,13 +4,19 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io/fs"
 	"log/slog"
 	"net"
 	"net/http"
+	"os"
 	"strconv"
+	"strings"
 	"syscall"
 
+	"github.com/rondokv/rondo/cluster/member"
 	"github.com/rondokv/rondo/conf"
+	"github.com/rondokv/rondo/engine/object"
+	"github.com/rondokv/rondo/internal/admin/adminapi"
 	"github.com/rondokv/rondo/internal/node/sentinel"
 	"github.com/rondokv/rondo/server/conn"
 )
@@ -170,4 +176,88 @@ func PortsFree(ctx context.Context, addrs ...string) bool {
 		_ = ln.Close() // it was open for a moment only
 	}
 	return true
+}
+
+// portsLine returns the node's answer to resp.PortsQuestion. REQUIRES: n.state no longer changes.
+func (n *Node) portsLine(cfg conf.Config, ln listeners) string {
+	id, _, _ := n.store.Identity()
+	p := adminapi.Ports{ID: member.HexID(id), Admin: beside(n.clients, n.admin), Gossip: conf.Off, Peer: beside(n.clients, addr(ln.peer))}
+	if n.state != nil {
+		host, _, _ := net.SplitHostPort(cfg.Gossip)
+		_, port, _ := net.SplitHostPort(n.state.Gossip().Address()) // the setting may have port 0
+		p.Gossip = beside(n.clients, net.JoinHostPort(host, port))
+	}
+	return p.Line()
+}
+
+// beside returns a bound address for a client that has reached the address clients. It has no host where the client's own works, which
+// also keeps the addresses of a private network from a client that has not logged in.
+func beside(clients, bound string) string {
+	at, err := net.ResolveTCPAddr("tcp", bound)
+	if bound == "" || err != nil {
+		return conf.Off
+	}
+	if host, _, _ := net.SplitHostPort(clients); at.IP.IsUnspecified() || at.IP.Equal(net.ParseIP(host)) {
+		at.IP, at.Zone = nil, ""
+	}
+	return at.String()
+}
+
+// findGossip implements member.Finder.
+func findGossip(ctx context.Context, addr string) (string, object.NodeID, error) {
+	gossip, id, err := adminapi.FindGossip(ctx, addr)
+	if errors.As(err, new(*adminapi.SetupError)) {
+		err = &member.UnusableError{Reason: err}
+	}
+	return gossip, object.NodeID(id), err
+}
+
+// bindSocket listens on a Unix socket. Closing the listener deletes the file. If mode is 0, the umask decides.
+func bindSocket(ctx context.Context, path string, mode fs.FileMode) (net.Listener, error) {
+	if strings.HasPrefix(path, "@") {
+		path = "./" + path // Go would make an abstract socket, which has no permissions
+	}
+	if limit := len(syscall.RawSockaddrUnix{}.Path) - 1; len(path) > limit {
+		return nil, fmt.Errorf("%s is too long for a socket: choose a path of at most %d bytes", path, limit)
+	}
+	if err := removeStaleSocket(ctx, path); err != nil {
+		return nil, err
+	}
+	var lc net.ListenConfig
+	if mode != 0 {
+		lc.Control = func(_, _ string, c syscall.RawConn) error {
+			return c.Control(func(fd uintptr) { presetMode(fd, mode) })
+		}
+	}
+	ln, err := lc.Listen(ctx, "unix", path)
+	if err != nil {
+		return nil, fmt.Errorf("%w: choose a directory that exists, and that the node may write to", err)
+	}
+	if mode != 0 {
+		if err := os.Chmod(path, mode); err != nil {
+			return nil, errors.Join(err, ln.Close())
+		}
+	}
+	return ln, nil
+}
+
+// removeStaleSocket deletes the socket of a process that has died, and refuses any other file.
+func removeStaleSocket(ctx context.Context, path string) error {
+	info, err := os.Lstat(path)
+	switch {
+	case errors.Is(err, fs.ErrNotExist):
+		return nil
+	case err != nil:
+		return err
+	case info.Mode().Type() != fs.ModeSocket:
+		return fmt.Errorf("%s exists, and is not a socket: remove it, or choose another path", path)
+	}
+	c, err := new(net.Dialer).DialContext(ctx, "unix", path)
+	if errors.Is(err, syscall.ECONNREFUSED) {
+		return os.Remove(path)
+	} else if err != nil {
+		return fmt.Errorf("%w: remove the socket if no process uses it, or choose another path", err)
+	}
+	_ = c.Close() // nothing was sent
+	return fmt.Errorf("another process listens on %s: stop it, or choose another path", path)
 }

@@ -3,10 +3,12 @@ package node
 import (
 	"context"
 	"log/slog"
+	"runtime"
 	"runtime/debug"
 	"runtime/metrics"
 	"slices"
 	"strings"
+	"sync"
 
 	"github.com/rondokv/rondo/conf"
 	"github.com/rondokv/rondo/engine"
@@ -161,4 +163,97 @@ func memoryFigures(m engine.Metrics, limit int64) []figure {
 		figureOf("runtime_bytes", "Memory that the Go runtime holds.", runtimeResident()),
 		figureOf("store_bytes", "Memory that caches and memtables hold outside of the Go runtime.", outsideBytes(m)),
 	}
+}
+
+const (
+	// spareHeap is how much garbage may accumulate before a collection, within the limit of relaxedGC. Rows, blocks and memtables
+	// are outside of the heap, so the live heap is tens of megabytes. With the default of 100 % garbage, collecting it took a
+	// tenth of a GET. When the live heap is large, as with long commands, the default applies.
+	spareHeap  = 64 << 20
+	relaxedGC  = 400
+	ordinaryGC = 100
+)
+
+// gcPace sets the garbage collector's percentage by the live heap that each collection found.
+type gcPace struct {
+	percent int
+	live    []metrics.Sample
+}
+
+// cycle is an object that each collection frees. Its cleanup then makes the next one. It is too large to share a block with other
+// objects.
+type cycle [4]uint64
+
+// afterCollections calls f now and after each garbage collection.
+func afterCollections(f func()) {
+	f()
+	runtime.AddCleanup(new(cycle), afterCollections, f)
+}
+
+// paceGC makes collections less frequent while the live heap is small.
+func paceGC() {
+	g := &gcPace{live: []metrics.Sample{{Name: "/gc/heap/live:bytes"}, {Name: "/gc/scan/heap:bytes"}}}
+	afterCollections(g.adjust)
+}
+
+// adjust adapts the percentage to the last collection.
+func (g *gcPace) adjust() {
+	metrics.Read(g.live)
+	if want := gcPercent(g.live[0].Value.Uint64(), g.live[1].Value.Uint64()); want != g.percent {
+		g.percent = want
+		debug.SetGCPercent(want)
+	}
+}
+
+// gcPercent returns the percentage for a live heap, in steps of 25, since each change halts the process for some microseconds.
+// A collection takes its time over the part with pointers. While that is small, half as much garbage may accumulate.
+func gcPercent(live, pointers uint64) int {
+	percent := min(max(4*pointers, spareHeap/2), spareHeap) * 100 / max(live, 1)
+	return int(min(max(percent/25*25, ordinaryGC), relaxedGC))
+}
+
+// leastMemory is what a node under load needs, even with a lower memory.limit.
+const leastMemory = 128 << 20
+
+// headroom decides whether a large command may take more memory. It measures the process, so a command can use the memory that the
+// caches have not filled.
+type headroom struct {
+	ceiling int64
+	// measure returns the resident bytes of the Go runtime, and of the rest of the process.
+	measure func() (runtime, rest int64)
+	collect func()
+
+	mu sync.Mutex // commands that ask together share a collection
+}
+
+// hasRoomWithin returns cluster.Options.HasRoom for a memory.limit; nil if there is no limit. A command may pass the limit by an eighth,
+// which is half of the margin that the default limit leaves in a container.
+func hasRoomWithin(limit int64, lender *Lender) func(bytes int) bool {
+	if limit <= 0 {
+		return nil
+	}
+	h := &headroom{ceiling: max(limit, leastMemory) / 8 * 9, collect: debug.FreeOSMemory, measure: func() (runtime, rest int64) {
+		runtime = runtimeResident()
+		if all := usage.Resident(); all > 0 {
+			return min(runtime, all), max(all-runtime, 0)
+		}
+		return runtime, 0
+	}}
+	return func(bytes int) bool {
+		lender.makeRoom(int64(bytes))
+		return h.hasRoom(bytes)
+	}
+}
+
+// hasRoom reports whether the process may grow by some bytes. It collects the garbage first if that could change the answer.
+func (h *headroom) hasRoom(bytes int) bool {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	most := h.ceiling - int64(bytes)
+	runtime, rest := h.measure()
+	if runtime+rest > most && rest < most {
+		h.collect()
+		runtime, rest = h.measure()
+	}
+	return runtime+rest <= most
 }

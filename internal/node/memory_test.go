@@ -94,3 +94,56 @@ func TestGarbageYieldsToTheLimit(t *testing.T) {
 		}
 	}
 }
+
+func TestGCPercent(t *testing.T) {
+	for _, c := range []struct {
+		live uint64
+		want int
+	}{{0, 400}, {10 << 20, 400}, {16 << 20, 400}, {32 << 20, 200}, {50 << 20, 125}, {64 << 20, 100}, {4 << 30, 100}} {
+		if got := gcPercent(c.live, c.live); got != c.want {
+			t.Errorf("%d MiB alive: %d %%, want %d", c.live>>20, got, c.want)
+		}
+	}
+	if got := gcPercent(16<<20, 4<<20); got != 200 {
+		t.Errorf("16 MiB alive, few with pointers: %d %%, want 200", got)
+	}
+}
+
+// The pace changes after collections that find a large live heap, and again after ones that find a small one.
+func TestPaceGC(t *testing.T) {
+	before := debug.SetGCPercent(ordinaryGC)
+	defer debug.SetGCPercent(before)
+	paceGC()
+	await := func(want int) {
+		t.Helper()
+		for range 1000 {
+			runtime.GC()
+			got := debug.SetGCPercent(ordinaryGC)
+			debug.SetGCPercent(got)
+			if got == want {
+				return
+			}
+		}
+		t.Fatalf("the pace never became %d %%", want)
+	}
+	held := make([]byte, 2*spareHeap)
+	await(ordinaryGC)
+	runtime.KeepAlive(held)
+	held = nil
+	await(relaxedGC)
+}
+
+func TestHeadroom(t *testing.T) {
+	const ceiling, rest, live = 100, 30, 20
+	for _, c := range []struct {
+		bytes           int
+		room, collected bool
+	}{{10, true, false}, {50, true, true}, {51, false, true}, {80, false, false}} {
+		garbage := int64(40)
+		h := headroom{ceiling: ceiling, measure: func() (int64, int64) { return live + garbage, rest }, collect: func() { garbage = 0 }}
+		room := h.hasRoom(c.bytes)
+		if room != c.room || (garbage == 0) != c.collected {
+			t.Errorf("%d bytes: room is %t, with %d bytes of garbage", c.bytes, room, garbage)
+		}
+	}
+}

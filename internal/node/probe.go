@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
+	"slices"
 	"sync/atomic"
 
 	"github.com/rondokv/rondo/cluster/member"
@@ -105,4 +106,16 @@ func (p *quorumProbe) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	_, _ = fmt.Fprintln(w, "ok") // an error means that the client has gone
+}
+
+// needsLocalQuorum reports whether a default level or a prefix rule needs a majority within a datacenter.
+func needsLocalQuorum(cfg *conf.Config) bool {
+	levels := []string{cfg.ReadLevel, cfg.WriteLevel}
+	for _, rule := range cfg.KeyspaceRules() {
+		levels = append(levels, rule.Read, rule.Write)
+	}
+	return slices.ContainsFunc(levels, func(text string) bool {
+		c, err := quorum.Parse(text)
+		return err == nil && (c.Level == quorum.LocalQuorum || c.Level == quorum.EachQuorum)
+	})
 }

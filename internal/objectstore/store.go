@@ -3,9 +3,16 @@ package objectstore
 import (
 	"context"
 	"errors"
+	"fmt"
 	"io"
+	"net/http"
+	"strings"
 	"syscall"
 	"time"
+
+	"github.com/minio/minio-go/v7"
+
+	"github.com/rondokv/rondo/internal/stdx/sleep"
 )
 
 // Store is a directory or a bucket. Keys are separated by slashes. All methods may block, and are safe for concurrent use.
@@ -41,4 +48,85 @@ var ErrBucketFull = errors.New("the S3 storage is full")
 // IsDiskFull reports whether an error of a Directory is a lack of space or quota.
 func IsDiskFull(err error) bool {
 	return errors.Is(err, syscall.ENOSPC) || errors.Is(err, syscall.EDQUOT)
+}
+
+// TransientError is a failure that may pass, such as a lost connection.
+type TransientError struct{ Cause error }
+
+func (e TransientError) Error() string { return e.Cause.Error() }
+
+// Patience is how long an operation is retried after its first transient failure.
+const Patience = time.Minute
+
+// Retry calls op until it succeeds or fails for good.
+func Retry(ctx context.Context, op func() error) error { return RetryFor(ctx, Patience, op) }
+
+// RetryFor is Retry with another patience. If ctx expires meanwhile, the error is the last failure before that, which names the cause.
+func RetryFor(ctx context.Context, limit time.Duration, op func() error) error {
+	err := op()
+	first := time.Now()
+	for wait := 100 * time.Millisecond; IsTransient(err) && time.Since(first) < limit; wait = min(2*wait, 3*time.Second) {
+		if sleep.For(ctx, wait) != nil {
+			break
+		}
+		next := op()
+		if IsTransient(next) && ctx.Err() != nil {
+			break
+		}
+		err = next
+	}
+	return err
+}
+
+// IsTransient reports whether err is a TransientError.
+func IsTransient(err error) bool { return errors.As(err, new(TransientError)) }
+
+// ErrShort reports that a file ends before the requested bytes do.
+var ErrShort = errors.New("the file is too short")
+
+// ReadAt fills p, which must not be empty. It returns ErrAbsent or ErrShort only if the S3 server itself says so.
+func (b *Bucket) ReadAt(ctx context.Context, key string, p []byte, offset int64) error {
+	var o minio.GetObjectOptions
+	if err := o.SetRange(offset, offset+int64(len(p))-1); err != nil {
+		return err
+	}
+	body, info, header, err := b.client.GetObject(ctx, b.name, b.prefix+key, o)
+	switch reply := minio.ToErrorResponse(err); {
+	case reply.StatusCode == http.StatusRequestedRangeNotSatisfiable:
+		return ErrShort
+	case err != nil:
+		return b.explain(err)
+	}
+	defer body.Close()
+	if err := checkRange(header.Get("Content-Range"), info, offset, offset+int64(len(p))); err != nil {
+		return err
+	}
+	_, err = io.ReadFull(body, p)
+	return b.explain(err)
+}
+
+// checkRange returns nil if a reply has the bytes from lo up to, but without, hi.
+func checkRange(contentRange string, info minio.ObjectInfo, lo, hi int64) error {
+	whole := contentRange == ""
+	switch end := lo + info.Size; {
+	case strings.HasPrefix(contentRange, fmt.Sprintf("bytes %d-%d/", lo, hi-1)), whole && lo == 0 && end == hi:
+		return nil
+	case end < hi && contentRange == fmt.Sprintf("bytes %d-%d/%d", lo, end-1, end), whole && info.Size == 0 && info.ETag != "":
+		return ErrShort
+	}
+	return errors.New("the S3 server does not return the requested range of bytes: check that no proxy drops the Range header")
+}
+
+// ReadAt fills p. It returns ErrAbsent or ErrShort if the bytes do not exist.
+func (d Directory) ReadAt(ctx context.Context, key string, p []byte, offset int64) error {
+	f, err := d.open(ctx, key)
+	if err != nil {
+		return err
+	}
+	defer f.Close()
+	_, err = f.ReadAt(p, offset)
+	if errors.Is(err, io.EOF) {
+		return ErrShort
+	}
+	return err
 }

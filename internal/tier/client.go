@@ -5,8 +5,14 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"log/slog"
+	"sync"
 	"sync/atomic"
 	"time"
+
+	"github.com/cockroachdb/pebble/v2"
+
+	"github.com/rondokv/rondo/engine/object"
 )
 
 const (
@@ -158,3 +164,97 @@ func pause(ctx context.Context, d time.Duration, wake <-chan struct{}) {
 	case <-time.After(d):
 	}
 }
+
+// breaker ends all transfers when an outage begins, and lets new ones fail at once.
+type breaker struct {
+	parent context.Context
+	log    *slog.Logger
+
+	mu     sync.Mutex
+	ctx    context.Context
+	cancel context.CancelCauseFunc
+}
+
+func newBreaker(parent context.Context, log *slog.Logger) *breaker {
+	b := &breaker{parent: parent, log: log}
+	b.ctx, b.cancel = context.WithCancelCause(parent)
+	return b
+}
+
+// context returns the context for a transfer. During an outage it has ended.
+func (b *breaker) context() context.Context {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	return b.ctx
+}
+
+// contextUntil returns a context for a transfer that also ends with stop.
+func (b *breaker) contextUntil(stop context.Context) (context.Context, context.CancelFunc) {
+	ctx, cancel := context.WithCancel(b.context())
+	detach := context.AfterFunc(stop, cancel)
+	return ctx, func() {
+		detach()
+		cancel()
+	}
+}
+
+func (b *breaker) outage() error { return context.Cause(b.context()) }
+
+// report takes the result of a probe.
+func (b *breaker) report(failure error) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	down := b.ctx.Err() != nil
+	switch {
+	case b.parent.Err() != nil:
+		return
+	case failure != nil && !down:
+		b.log.Error("the storage tier is unreachable; this node cannot read its cold keys", "cause", failure)
+	case failure == nil && down:
+		b.log.Info("the storage tier is reachable again")
+	}
+	if down {
+		b.ctx, b.cancel = context.WithCancelCause(b.parent)
+	}
+	if failure != nil {
+		b.cancel(unreachable(failure))
+	}
+}
+
+var (
+	// ErrUnreachable reports a failure that says nothing about the stored bytes, and may pass.
+	ErrUnreachable = object.ErrUnreachable
+	// ErrMissing reports an object that is absent or too short, or a damaged stub. Pebble takes it for damage.
+	ErrMissing error = missingError{}
+)
+
+type missingError struct{}
+
+func (missingError) Error() string { return "an object of the storage tier is missing or incomplete" }
+func (missingError) Unwrap() error { return pebble.ErrCorruption }
+
+// Objects is a bucket or a directory. Keys are separated by slashes. All methods may block, and are safe for concurrent use.
+// They make only a few quick attempts. An error that may pass by itself wraps ErrUnreachable.
+type Objects interface {
+	// Put stores size bytes durably, whole or not at all.
+	Put(ctx context.Context, key string, size int64, r io.Reader) error
+	// ReadAt fills p. The error wraps ErrMissing only if the storage says that the object is absent or too short.
+	ReadAt(ctx context.Context, key string, p []byte, offset int64) error
+	// List returns the whole keys below dir, in any order.
+	List(ctx context.Context, dir string) ([]string, error)
+	// Remove succeeds if there is no such key.
+	Remove(ctx context.Context, key string) error
+	// Sweep deletes the remains of interrupted Puts below dir. REQUIRES: no Put below dir is under way.
+	Sweep(ctx context.Context, dir string) error
+}
+
+// The directories of a location. Each has one entry for each store id.
+const (
+	OwnersDir = "owners"
+	TablesDir = "tables"
+)
+
+func ownerKey(store string) string  { return OwnersDir + "/" + store }
+func tablesDir(store string) string { return TablesDir + "/" + store }
+
+func objectKey(store string, id ObjectID) string { return tablesDir(store) + "/" + id.String() }

@@ -240,3 +240,56 @@ func (c Client) unreachable(err error) error {
 func (c Client) Suggest(text string) string {
 	return regexp.MustCompile(`rondo admin ((ring|node) [a-z]+( --watch)?|tier( recall| resume)?)`).ReplaceAllStringFunc(text, func(command string) string { return command + c.Flags })
 }
+
+// SetCredentials adds a login to a request. The password of a user without a name, which is the default user, is a bearer token, as all
+// releases expect it. A named user is sent with basic authentication, which allows no colon in the name.
+func SetCredentials(r *http.Request, user, password string) {
+	switch {
+	case user != "":
+		r.SetBasicAuth(strings.NewReplacer("%", "%25", ":", "%3A").Replace(user), password)
+	case password != "":
+		r.Header.Set("Authorization", "Bearer "+password)
+	}
+}
+
+// Credentials returns what SetCredentials has added.
+func Credentials(r *http.Request) (user, password string) {
+	user, password, basic := r.BasicAuth()
+	if !basic {
+		return "", strings.TrimPrefix(r.Header.Get("Authorization"), "Bearer ")
+	}
+	if unescaped, err := url.PathUnescape(user); err == nil {
+		user = unescaped
+	}
+	return user, password
+}
+
+// Stats returns a sample of each member.
+func (c Client) Stats(ctx context.Context) (s Stats, err error) {
+	err = c.read(ctx, "/admin/stats", nil, &s)
+	return s, err
+}
+
+// Activity returns the activity of all members. If the node refuses, the error is the node's explanation.
+func (c Client) Activity(ctx context.Context) (a Activity, err error) {
+	err = c.read(ctx, "/admin/activity", []byte{}, &a) // an empty body, so that the request carries the password
+	return a, err
+}
+
+func (c Client) read(ctx context.Context, path string, body []byte, into any) error {
+	ctx, cancel := context.WithTimeout(ctx, getTimeout)
+	defer cancel()
+	switch r, err := c.send(ctx, http.MethodGet, path, body); {
+	case err != nil:
+		return err
+	case r.code == http.StatusNotFound:
+		return fmt.Errorf("--addr %s has no %s: it runs an older release of Rondo. Ask a node that is upgraded", c.Addr, path)
+	case r.code != http.StatusOK:
+		return fmt.Errorf("%.300s", strings.TrimSpace(string(r.body)))
+	default:
+		if err := json.Unmarshal(r.body, into); err != nil {
+			return fmt.Errorf("--addr %s: read %s: %w", c.Addr, path, err)
+		}
+		return nil
+	}
+}

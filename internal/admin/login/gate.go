@@ -3,9 +3,14 @@ package login
 import (
 	"errors"
 	"hash/maphash"
+	"maps"
+	"net"
 	"net/http"
+	"net/netip"
+	"net/url"
 	"os"
 	"slices"
+	"strings"
 	"sync"
 	"time"
 
@@ -103,4 +108,105 @@ func (g *Gate) admit(r *http.Request, logins server.Logins, l *server.Login) (*s
 		return nil, ErrForeignHost
 	}
 	return l, nil
+}
+
+const (
+	freeAttempts = 5               // failed logins in a row
+	attemptEvery = 5 * time.Second // after these
+	maxSources   = 4096            // at the limit, all further sources share one allowance
+)
+
+// attempts slows failed logins, for each source.
+type attempts struct {
+	paidAt map[netip.Prefix]time.Time // when the source has its whole allowance again
+}
+
+// take reports whether an address may try a password now.
+func (a *attempts) take(from netip.Addr, now time.Time) bool {
+	if a.paidAt == nil {
+		a.paidAt = map[netip.Prefix]time.Time{}
+	}
+	if len(a.paidAt) >= maxSources {
+		maps.DeleteFunc(a.paidAt, func(_ netip.Prefix, at time.Time) bool { return !at.After(now) })
+	}
+	source := a.source(from)
+	debt := max(a.paidAt[source].Sub(now), 0) + attemptEvery
+	if debt > freeAttempts*attemptEvery {
+		return false
+	}
+	a.paidAt[source] = now.Add(debt)
+	return true
+}
+
+// giveBack returns the attempt of a login that succeeded. Earlier failures still count, or one known password would allow guesses at
+// all others.
+func (a *attempts) giveBack(from netip.Addr) {
+	source := a.source(from)
+	if at, known := a.paidAt[source]; known {
+		a.paidAt[source] = at.Add(-attemptEvery)
+	}
+}
+
+// source returns an IPv4 address, or the /64 network of an IPv6 address: one host can use all of that network.
+func (a *attempts) source(from netip.Addr) netip.Prefix {
+	source, _ := from.Prefix(min(from.BitLen(), 64)) // the length fits the address
+	if _, known := a.paidAt[source]; !known && len(a.paidAt) >= maxSources {
+		return netip.Prefix{}
+	}
+	return source
+}
+
+// Remote returns the address that a request came from; the zero address if it is not known.
+func Remote(r *http.Request) netip.Addr {
+	remote, _ := netip.ParseAddrPort(r.RemoteAddr)
+	return remote.Addr().Unmap()
+}
+
+// IsLocal reports whether a program on this machine has sent a request on its own behalf. A reverse proxy also connects from loopback,
+// and so does a browser that shows a stranger's page. They differ in the header Host, or in the headers that proxies add.
+func (g *Gate) IsLocal(r *http.Request) bool {
+	if !Remote(r).IsLoopback() || isForwarded(r) {
+		return false
+	}
+	target := url.URL{Host: r.Host}
+	host := target.Hostname()
+	if ip := net.ParseIP(host); ip != nil {
+		return ip.IsLoopback() || ip.IsUnspecified()
+	}
+	if host == "" || strings.EqualFold(host, "localhost") {
+		return true
+	}
+	// The node's name may resolve to loopback. A proxy on this machine has the same name, but another port.
+	listener, _ := r.Context().Value(http.LocalAddrContextKey).(net.Addr)
+	return (strings.EqualFold(host, g.advertised) || strings.EqualFold(host, g.machine)) &&
+		listener != nil && strings.HasSuffix(listener.String(), ":"+target.Port())
+}
+
+func isForwarded(r *http.Request) bool {
+	headers := []string{"Forwarded", "Via", "X-Forwarded-For", "X-Forwarded-Host", "X-Forwarded-Proto", "X-Real-Ip"}
+	return slices.ContainsFunc(headers, func(name string) bool { return r.Header.Values(name) != nil })
+}
+
+// isOwnHost reports whether a browser has reached the node by a name that no stranger controls. A stranger's page can make its own
+// name resolve to the node (DNS rebinding), and then read what needs no password. Over TLS the browser has checked the name.
+func (g *Gate) isOwnHost(r *http.Request) bool {
+	host := (&url.URL{Host: r.Host}).Hostname()
+	if _, err := netip.ParseAddr(host); err == nil || r.TLS != nil {
+		return true
+	}
+	if r.Host == "" {
+		return !r.ProtoAtLeast(1, 1) // a script: HTTP/1.0 needs no Host, but every browser sends it
+	}
+	return strings.EqualFold(host, "localhost") || strings.EqualFold(host, g.advertised) || g.IsLocal(r)
+}
+
+// GuardProfiles lets only local requests reach Go's profiles, which show the command line and so perhaps a password.
+func (g *Gate) GuardProfiles(next http.Handler) http.Handler {
+	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if strings.HasPrefix(r.URL.Path, "/debug/") && !g.IsLocal(r) {
+			http.Error(w, "profiles are shown only on the node's own machine: ask 127.0.0.1, without a proxy", http.StatusForbidden)
+			return
+		}
+		next.ServeHTTP(w, r)
+	})
 }

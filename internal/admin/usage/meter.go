@@ -1,10 +1,14 @@
 package usage
 
 import (
+	"fmt"
+	"hash/fnv"
 	"math"
 	"runtime"
 	"sync"
 	"time"
+
+	"github.com/prometheus/procfs"
 
 	"github.com/rondokv/rondo/cluster"
 	"github.com/rondokv/rondo/cluster/ring"
@@ -128,3 +132,63 @@ func tierUsage(store *engine.Store) cluster.TierUsage {
 const unknownFree = 1 << 60
 
 func natural(n int64) uint64 { return uint64(max(n, 0)) }
+
+// cpuSetID is the same for processes that may run on the same cores; 0 where that is not known.
+func cpuSetID() uint64 {
+	self, err := procfs.Self()
+	if err != nil {
+		return 0
+	}
+	status, err := self.NewStatus()
+	if err != nil {
+		return 0
+	}
+	return idOf(status.CpusAllowedList)
+}
+
+func idOf(parts ...any) uint64 {
+	h := fnv.New64a()
+	_, _ = fmt.Fprintln(h, parts...) // a hash takes all
+	return h.Sum64()
+}
+
+// loadEvery is over how long the load is averaged.
+const loadEvery = 10 * time.Second
+
+// Load measures which share of its CPU limit this process uses.
+type Load struct {
+	at   time.Time
+	used time.Duration
+}
+
+// Read returns the load since the last time in thousandths, false when too little time has gone by or the system does not tell.
+func (l *Load) Read(now time.Time) (uint32, bool) {
+	if !l.at.IsZero() && now.Sub(l.at) < loadEvery {
+		return 0, false
+	}
+	used, known := cores.CPUTime()
+	if !known {
+		return 0, false
+	}
+	last := *l
+	*l = Load{now, used}
+	if last.at.IsZero() {
+		return 0, false
+	}
+	limit, _ := cores.Share()
+	share := 1000 * float64(used-last.used) / float64(now.Sub(last.at)) / limit
+	return uint32(min(max(share, 0), 1000)), true
+}
+
+// Resident is how many bytes of memory this process holds, as the system counts them; 0 where it does not tell.
+func Resident() int64 {
+	self, err := procfs.Self()
+	if err != nil {
+		return 0
+	}
+	memory, err := self.Statm()
+	if err != nil {
+		return 0
+	}
+	return int64(memory.ResidentBytes())
+}

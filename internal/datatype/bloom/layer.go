@@ -2,7 +2,10 @@ package bloom
 
 import (
 	"encoding/binary"
+	"iter"
 	"math"
+	"math/bits"
+	"math/rand/v2"
 
 	"github.com/zeebo/xxh3"
 
@@ -111,4 +114,105 @@ func AppendLayers(dst []Layer, k *object.KeyState) []Layer {
 		}
 	}
 	return dst
+}
+
+const (
+	// margin is the part of the error rate that layers are sized for. The rest allows for chance, and for the approximation in blockRate.
+	margin = 0.75
+	// maxSizedRate is the highest error rate that a filter is sized for.
+	maxSizedRate = 0.25
+	// maxHashes limits the bits of an item. More bits would fill a block with very few items.
+	maxHashes = 40
+)
+
+// Rate returns the layer's share of the filter's error rate. The shares of a scaling filter are 1/2, 1/6, 1/12 and so on, and their sum is 1.
+func (l *Layer) Rate() float64 {
+	rate := min(l.ErrorRate, maxSizedRate)
+	if l.Expansion == 0 {
+		return rate
+	}
+	n := float64(l.Level)
+	return rate / ((n + 1) * (n + 2))
+}
+
+// sizeFor returns how many blocks and hashes keep an error rate with capacity items.
+func sizeFor(capacity uint32, rate float64) (blocks uint32, hashes uint8) {
+	items, ideal := float64(capacity), -math.Log2(rate)
+	k := min(math.Round(ideal), maxHashes)
+	if blockRate(items, k) <= rate {
+		return 1, uint8(k)
+	}
+	n := math.Ceil(items * ideal / math.Ln2 / blockBits) // enough if all blocks had the same number of items
+	for layerRate(items/n, k) > rate {
+		n = math.Ceil(n * 1.02)
+	}
+	return uint32(n), uint8(k)
+}
+
+// blockRate returns the error rate of a block that holds so many items.
+func blockRate(items, hashes float64) float64 {
+	return math.Pow(-math.Expm1(-items*hashes/blockBits), hashes)
+}
+
+// layerRate returns the error rate of a layer with a mean number of items in a block. That number has a Poisson distribution.
+func layerRate(mean, hashes float64) (rate float64) {
+	share := math.Exp(-mean)
+	for items := 1.0; items < mean+12*math.Sqrt(mean)+2*hashes; items++ {
+		share *= mean / items
+		rate += share * blockRate(items, hashes)
+	}
+	return rate
+}
+
+const (
+	bitNumberLen = 11 // in bits
+	blockBits    = 1 << bitNumberLen
+	// BlockBytes is the length of a block's value.
+	BlockBytes = blockBits / 8
+)
+
+// item is the hash of an item. Stored filters depend on everything that is derived from it here.
+type item xxh3.Uint128
+
+func hashItem(b []byte) item { return item(xxh3.Hash128(b)) }
+
+// blockAt returns the index of an item's block, from the high half of its hash. It keeps the order of these halves.
+func blockAt(high uint64, blocks uint32) uint32 {
+	index, _ := bits.Mul64(high, uint64(blocks))
+	return uint32(index)
+}
+
+// bits yields the item's first n bits within a block, each as the index of a byte and a mask. The bits are independent of each other.
+// Double hashing would give only 2^22 patterns in a block, which are too few for a low error rate.
+func (it item) bits(n uint8) iter.Seq2[uint64, byte] {
+	return func(yield func(uint64, byte) bool) {
+		source, word := rand.NewPCG(it.Hi, it.Lo), uint64(0)
+		for i := range n {
+			if i%(64/bitNumberLen) == 0 {
+				word = source.Uint64()
+			}
+			if !yield(word%blockBits/8, 1<<(word%8)) {
+				return
+			}
+			word >>= bitNumberLen
+		}
+	}
+}
+
+func (it item) in(block []byte, hashes uint8) bool {
+	if len(block) != BlockBytes {
+		return false
+	}
+	for at, mask := range it.bits(hashes) {
+		if block[at]&mask == 0 {
+			return false
+		}
+	}
+	return true
+}
+
+func (it item) addTo(block []byte, hashes uint8) {
+	for at, mask := range it.bits(hashes) {
+		block[at] |= mask
+	}
 }

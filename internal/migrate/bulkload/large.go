@@ -201,3 +201,71 @@ func (k *largeKey) transact(tx endpoint.Conn, commands []command) error {
 	}
 	return err
 }
+
+// The range of Rondo's proto-max-bulk-len, whose default is lower than Redis's.
+const leastBulkLimit, greatestBulkLimit = 1 << 20, 512 << 20
+
+// fits reports whether the target takes a string or an argument of n bytes, and ends the load if it does not. A longer argument would only
+// close the connection, which looks like a fault of the network.
+func (l *Loader) fits(key name, n int) bool {
+	if n <= leastBulkLimit {
+		return true
+	}
+	const setting = "proto-max-bulk-len"
+	if n > greatestBulkLimit {
+		l.fail(fmt.Errorf("%s: a string or an element has over 512 MB, which Rondo cannot store\nsplit or delete it on the source, and import again", key))
+	} else if n > l.bulkLimit {
+		// If the target does not answer this, it checks the length itself.
+		limit, err := strconv.Atoi(l.target.Client(0).ConfigGet(l.ctx, setting).Val()[setting])
+		if l.bulkLimit = limit; err == nil && n > limit {
+			l.fail(fmt.Errorf("%s: a string or an element is longer than the target's %s of %d bytes\nrun CONFIG SET %s 512mb on the target, and import again",
+				key, setting, limit, setting))
+		}
+	}
+	return l.err() == nil
+}
+
+// longestElement returns the length of the longest name or value in a part of a collection.
+func longestElement(v *rdb.Value) (n int) {
+	for _, e := range v.Elements {
+		n = max(n, len(e.Name), len(e.Value))
+	}
+	if v.Stream != nil {
+		for _, e := range v.Stream.Entries {
+			for _, f := range e.Fields {
+				n = max(n, len(f))
+			}
+		}
+	}
+	return n
+}
+
+// disputedLen is the length of a stream's field that Redis 7.0 and later servers encode differently. They accept the other encoding, and
+// fail when they read the entry.
+const disputedLen = 16378
+
+// portable reports whether Redis and Valkey read the payload of a whole value alike. Other values reach them as ordinary commands.
+func portable(v *rdb.Value) bool {
+	if v.Type == rdb.TypeJSON { // a server without the type would only call the payload malformed
+		return false
+	}
+	if v.Stream == nil {
+		return !slices.ContainsFunc(v.Elements, func(e rdb.Element) bool { return e.ExpireAt != 0 })
+	}
+	return !slices.ContainsFunc(v.Stream.Entries, func(e rdb.Entry) bool {
+		return slices.ContainsFunc(e.Fields, func(field []byte) bool { return len(field) == disputedLen })
+	})
+}
+
+// asPart gives a whole value the form of a part, in which the consumers of a stream list their pending entries.
+func asPart(r rdb.Record) rdb.Record {
+	if r.Value.Stream == nil {
+		return r
+	}
+	for _, g := range r.Value.Stream.Groups {
+		for _, p := range g.Pending {
+			g.Consumers[p.Consumer].Owned = append(g.Consumers[p.Consumer].Owned, p.ID)
+		}
+	}
+	return r
+}

@@ -4,6 +4,11 @@ import (
 	"context"
 	"fmt"
 	"iter"
+	"math"
+	"strconv"
+	"strings"
+
+	"github.com/rondokv/rondo/resp/rdb"
 )
 
 // Moment is a time that may be known only roughly, because the server told it as a duration from now.
@@ -188,4 +193,23 @@ func (s *Server) read(ctx context.Context, db int, keys []string, dump bool) ([]
 		found[i] = k
 	}
 	return found, nil
+}
+
+// ID returns a reply that is the id of a stream's entry.
+func ID(reply any) (id rdb.ID, ok bool) {
+	first, second, _ := strings.Cut(Text(reply), "-")
+	ms, err := strconv.ParseUint(first, 10, 64)
+	seq, err2 := strconv.ParseUint(second, 10, 64)
+	return rdb.ID{Ms: ms, Seq: seq}, err == nil && err2 == nil
+}
+
+// IDText returns an id as commands take it.
+func IDText(id rdb.ID) string { return fmt.Sprintf("%d-%d", id.Ms, id.Seq) }
+
+// NextID returns the id after the given one, since Redis 5 has no exclusive ranges.
+func NextID(id rdb.ID) (after rdb.ID, exists bool) {
+	if id.Seq < math.MaxUint64 {
+		return rdb.ID{Ms: id.Ms, Seq: id.Seq + 1}, true
+	}
+	return rdb.ID{Ms: id.Ms + 1}, id.Ms < math.MaxUint64
 }

@@ -169,3 +169,18 @@ func (f *Follower) publish() {
 	f.Status.Settled.Store(f.stale.settled(f.at.Offset))
 	f.Status.Stale.Store(int64(f.stale.len()))
 }
+
+// Position is what a Follower needs to go on after a break.
+type Position struct {
+	Offset int64 `json:"offset"` // the commands up to here are applied
+	DB     int   `json:"db"`     // selected in the stream at Offset
+	// Limit is the offset up to which commands may have been sent. It is saved before the replay passes it.
+	Limit int64      `json:"limit"`
+	Stale []SavedKey `json:"stale,omitempty"`
+}
+
+// SavedKey is a Key whose name JSON keeps unchanged, whatever its bytes.
+type SavedKey struct {
+	DB   int    `json:"db"`
+	Name []byte `json:"name"`
+}
