@@ -115,3 +115,6 @@ func PartlyUnknown(done, of int, why string) Error {
 func Overloaded(what string) Error {
 	return Error("OVERLOADED " + what + " is full, nothing was done, try again later")
 }
+
+// ErrTierUnreachable answers a command that needs rows from a storage tier that does not answer.
+const ErrTierUnreachable Error = "UNAVAILABLE the command needs data from the storage tier, which is unreachable. Try again later, or see rondo admin tier"

@@ -8,7 +8,7 @@
 //	HoldDown ──── how often it failed recently ─────────────┘                   ├─> View, OnChange
 //	                                                                            └─> own meta
 //
-// A member is in one of four states:
+// The table and its method judge are the failure detector (detector.go). A member is in one of four states:
 //
 //	Alive    memberlist has it up and no source objects: the data path may use it
 //	Suspect  memberlist has it up, but there is a Doubt: the data path does not use it

@@ -36,3 +36,36 @@ func (v View) sickMembers() *map[object.NodeID]sickness.State {
 	}
 	return &sick
 }
+
+// DiskFull reports whether a member announces that it has only its disk reserve left. Unlike a sickness, that can hold for all members at once.
+// It never blocks.
+func (g *Gossip) DiskFull(id object.NodeID) bool {
+	full := g.full.Load()
+	return full != nil && (*full)[id]
+}
+
+// AnnounceDiskFull changes this node's Meta.DiskFull.
+func (g *Gossip) AnnounceDiskFull(full bool) {
+	g.change(func(time.Time) bool {
+		changed := g.mine.DiskFull != full
+		g.mine.DiskFull, g.table.changed = full, g.table.changed || changed
+		return changed
+	})
+}
+
+// fullMembers returns the members with full disks that are heard; nil if there is none.
+func (v View) fullMembers() *map[object.NodeID]bool {
+	full := map[object.NodeID]bool{}
+	for m := range v.All() {
+		if m.Up() && m.DiskFull {
+			full[m.ID] = true
+		}
+	}
+	if len(full) == 0 {
+		return nil
+	}
+	return &full
+}
+
+// AnyDiskFull reports whether DiskFull holds for some member.
+func (g *Gossip) AnyDiskFull() bool { return g.full.Load() != nil }

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"sync"
 	"time"
 
 	"github.com/rondokv/rondo/cluster"
@@ -13,6 +14,7 @@ import (
 	"github.com/rondokv/rondo/cluster/peer"
 	"github.com/rondokv/rondo/cluster/ring"
 	"github.com/rondokv/rondo/engine/object"
+	"github.com/rondokv/rondo/internal/stdx/sleep"
 )
 
 // Await waits until the ring has admitted this node and a member has sent it the cluster's secret. The State then has the ring to
@@ -171,4 +173,124 @@ func (m *Membership) Serve(core *cluster.Node, made ring.Epoch) error {
 	m.keeper.Adopted(made)
 	wake(m.poke) // tell the new core which members are up
 	return nil
+}
+
+// destinations returns the lineages of the clusters to which a waiting node was sent. Gossip alone does not say that: the gossip of two
+// clusters merges when a node gets an old address of the other cluster.
+//
+// seeds are the addresses of the setting join that have answered. chosen is the node's lineage so far, or 0.
+func destinations(nodes []gossip.Member, seeds []string, chosen uint64) []uint64 {
+	var all, ofMembers, ofWaiting []uint64
+	founding := false
+	for _, g := range nodes {
+		seed := slices.Contains(seeds, g.Gossip)
+		switch {
+		case g.Lineage == 0:
+			founding = founding || seed && !g.Waiting && g.Up()
+		case !g.Waiting:
+			all = withLineage(all, g.Lineage)
+			if seed && g.Up() {
+				ofMembers = withLineage(ofMembers, g.Lineage)
+			}
+		case seed && g.Up():
+			ofWaiting = withLineage(ofWaiting, g.Lineage)
+		}
+	}
+	switch {
+	case len(ofMembers) > 0:
+		return ofMembers
+	case chosen != 0: // the seeds are down
+		return []uint64{chosen}
+	case len(seeds) == 0 || founding:
+		return nil
+	case len(ofWaiting) > 0:
+		return ofWaiting
+	}
+	return all // the seed advertises another address, as behind a load balancer
+}
+
+func withLineage(set []uint64, lineage uint64) []uint64 {
+	if slices.Contains(set, lineage) {
+		return set
+	}
+	return append(set, lineage)
+}
+
+// aimLocked announces the lineage of the cluster that a waiting node is to join, or none while that is unclear. The node links only to
+// members of that lineage, and no cluster admits a node without a link.
+func (m *Membership) aimLocked() {
+	if m.view.Load() != nil || !m.meta.Waiting {
+		return
+	}
+	seeds := m.gossip.ReachedSeeds() // before the view, which then has all members that these seeds know
+	found := destinations(slices.Collect(m.gossip.View().All()), seeds, m.meta.Lineage)
+	var aim uint64
+	switch {
+	case m.doc != nil:
+		aim = lineage(m.doc.Cluster)
+	case len(found) == 1:
+		aim = found[0]
+	}
+	if aim != m.meta.Lineage {
+		m.announceLocked(func(meta *gossip.Meta) { meta.Lineage = aim })
+	}
+}
+
+// mayAdmit reports whether g is a member of the cluster that the node self waits for.
+func mayAdmit(g, self *gossip.Member) bool {
+	return !g.Waiting && g.Epoch > 0 && g.Lineage == self.Lineage
+}
+
+// spaceEvery is how often a voter asks the members for their disk space while a node waits, and how long it waits for an answer.
+// An automatic plan begins after ten seconds.
+const spaceEvery = 3 * time.Second
+
+// watchSpace keeps epoch.View.Growth current for the plans that admit nodes, until ctx ends.
+func (m *Membership) watchSpace(ctx context.Context) {
+	for sleep.For(ctx, spaceEvery) == nil {
+		var growth map[ring.NodeID]float64
+		if c := m.View(); m.Core() != nil && m.mayAdmit(c) {
+			growth = m.askGrowth(c)
+		}
+		m.mu.Lock()
+		m.growth = growth
+		m.mu.Unlock()
+	}
+}
+
+// mayAdmit reports whether this node is a voter, and another node waits to be admitted. c may be nil.
+func (m *Membership) mayAdmit(c *RingView) bool {
+	if c == nil || !slices.Contains(c.Document.Voters, ring.NodeID(m.self)) {
+		return false
+	}
+	for g := range m.gossip.View().All() {
+		if g.Waiting && m.Alive(g.ID) {
+			return true
+		}
+	}
+	return false
+}
+
+// askGrowth leaves out the members that do not answer, that do not know their free space, or whose data can move to a tier.
+func (m *Membership) askGrowth(c *RingView) map[ring.NodeID]float64 {
+	growth := map[ring.NodeID]float64{}
+	var mu sync.Mutex
+	var asked sync.WaitGroup
+	for _, x := range c.Ring.Members() {
+		id := object.NodeID(x.ID)
+		if id != m.self && !m.Alive(id) {
+			continue
+		}
+		asked.Go(func() {
+			u, err := m.Core().Usage(id, spaceEvery)
+			if err != nil || u.FreeBytes == 0 || u.DiskBytes == 0 || u.Tier.LimitBytes > 0 {
+				return
+			}
+			mu.Lock()
+			defer mu.Unlock()
+			growth[x.ID] = float64(u.FreeBytes-min(u.ReserveBytes, u.FreeBytes)) / float64(u.DiskBytes)
+		})
+	}
+	asked.Wait()
+	return growth
 }

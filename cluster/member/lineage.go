@@ -4,11 +4,13 @@ import (
 	"encoding/binary"
 	"errors"
 	"fmt"
+	"slices"
 
 	"github.com/rondokv/rondo/cluster/founding"
 	"github.com/rondokv/rondo/cluster/gossip"
 	"github.com/rondokv/rondo/cluster/peer"
 	"github.com/rondokv/rondo/cluster/ring"
+	"github.com/rondokv/rondo/engine/object"
 )
 
 // lineage returns what gossip announces of a cluster id; 0 for none. A recovered ring has a new lineage.
@@ -76,4 +78,30 @@ func (c *RingView) lagsBehind(g *gossip.Member) bool {
 // peerOf converts a member for the links.
 func (c *RingView) peerOf(a Addresses) peer.Peer {
 	return peer.Peer{ID: a.ID, Addr: a.Peer, Former: c.Document.Stays(ring.NodeID(a.ID))}
+}
+
+// RingOf returns the ring in a node's store; nil if there is none. It may be called while the node serves.
+func RingOf(store Store) (*founding.Document, error) {
+	d, _, err := loadRing(store)
+	return d, err
+}
+
+// Restore makes the store of a restored node, self, one of the ring d. The node's own addresses may be those of the machine that it had, and
+// are dropped. The other members are looked for at their addresses in d, unless these are stale: a renamed ring is to run beside the ring
+// that the backup is of, whose nodes still have those addresses.
+func Restore(store Store, d *founding.Document, self object.NodeID, stale bool) error {
+	next, inner := *d, *d.Document
+	inner.Members = slices.Clone(d.Members)
+	for i := range inner.Members {
+		if m := &inner.Members[i]; m.ID == ring.NodeID(self) {
+			m.Client, m.Forward, m.Peer, m.Gossip = "", "", "", ""
+		} else if stale {
+			m.Peer, m.Gossip = "", "" // clients need some address for a member, even while it is shown as failed
+		}
+	}
+	next.Document = &inner
+	if err := store.SaveState(addressState, nil); err != nil {
+		return err
+	}
+	return saveRing(store, &next)
 }

@@ -1,6 +1,8 @@
 package peer
 
 import (
+	"runtime"
+	"sync"
 	"time"
 
 	"github.com/rondokv/rondo/engine/object"
@@ -201,4 +203,133 @@ func (k *link) unsaid() (down, up bool, why string) {
 	up = k.up && (down || !k.told)
 	k.told, k.fell = k.up, false
 	return down, up, k.why
+}
+
+// peakLasts is the time in which a peak fades to zero.
+const peakLasts = 5 * time.Second
+
+// peak is the longest of some recent delays. It rises at once and fades slowly.
+type peak struct{ delay, at time.Duration }
+
+func (p *peak) add(delay, now time.Duration) {
+	if delay >= p.read(now) {
+		*p = peak{delay, now}
+	}
+}
+
+func (p *peak) read(now time.Duration) time.Duration {
+	left := min(max(peakLasts-(now-p.at), 0), peakLasts)
+	return time.Duration(float64(p.delay) * float64(left) / float64(peakLasts))
+}
+
+// lagMeter measures the lag of this process: how long a runnable goroutine waits behind the other goroutines. The reader and the writer
+// of a link wait that long for each turn. A timer does not show the lag, since its goroutine runs ahead of the others.
+type lagMeter struct {
+	mu    sync.Mutex
+	began time.Duration // of the probe under way; 0: none is
+	peak  peak
+}
+
+// begin reports whether the caller must run probe. It is false while the last probe still waits.
+func (m *lagMeter) begin(now time.Duration) bool {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	if m.began != 0 {
+		return false
+	}
+	m.began = now
+	return true
+}
+
+func (m *lagMeter) probe(clock func() time.Duration) {
+	runtime.Gosched()
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	now := clock()
+	m.peak.add(now-m.began, now)
+	m.began = 0
+}
+
+// read returns the recent lag, which is at least the age of the probe under way.
+func (m *lagMeter) read(now time.Duration) time.Duration {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	if m.began != 0 {
+		return max(m.peak.read(now), now-m.began)
+	}
+	return m.peak.read(now)
+}
+
+// turnsPerAnswer is how often a ping or a handshake waits for a goroutine of one node.
+const turnsPerAnswer = 4
+
+// ownDelay returns how long this node's lag may delay an answer of a peer.
+func (l *Links) ownDelay(now time.Duration) time.Duration { return turnsPerAnswer * l.lag.read(now) }
+
+// handshakeEnd returns the deadline of a handshake that begins now.
+func (l *Links) handshakeEnd() time.Time {
+	return time.Now().Add(l.limits.Handshake + l.ownDelay(l.now()))
+}
+
+// spareTimers is how many further timers of a watch end before the peers lose patience.
+const spareTimers = 10
+
+// watch calls the health check of all links once in each tick.
+//
+// The goroutine of a timer runs ahead of the goroutines that wait, unless another timer ends at the same moment. Then it goes to the end of
+// the queue, which takes seconds under load. So spare timers end a little later, and the first goroutine that runs does the check.
+type watch struct {
+	clock func() time.Duration
+	tick  time.Duration
+	// check gets the time, and when this node last stood still. Silence until then does not count.
+	check      func(now, late time.Duration)
+	standstill time.Duration // a longer time between two checks is a standstill
+
+	mu         sync.Mutex // held during a check
+	timers     []*time.Timer
+	last, late time.Duration
+}
+
+func (w *watch) start() {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	w.last = w.clock()
+	for i := range 1 + spareTimers {
+		w.timers = append(w.timers, time.AfterFunc(w.delay(i), w.run))
+	}
+}
+
+// delay returns how long after a check a timer ends. Without load, the next check resets the spare timers before they wake the process.
+func (w *watch) delay(timer int) time.Duration {
+	if timer == 0 {
+		return w.tick
+	}
+	return 2*w.tick + time.Duration(timer)*w.tick/2
+}
+
+func (w *watch) run() {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	now := w.clock()
+	if w.timers == nil || now-w.last < w.tick/2 {
+		return // stopped, or another timer has done the check
+	}
+	if now-w.last > w.standstill {
+		w.late = now
+	}
+	w.last = now
+	for i, t := range w.timers {
+		t.Reset(w.delay(i))
+	}
+	w.check(now, w.late)
+}
+
+// stop returns when no check is under way, and none begins afterwards.
+func (w *watch) stop() {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	for _, t := range w.timers {
+		t.Stop()
+	}
+	w.timers = nil
 }

@@ -224,3 +224,76 @@ func (w *writer) put(b []byte, more bool) error {
 	}
 	return nil
 }
+
+// source yields the messages of one connection: the short messages, or the long messages.
+type source interface {
+	// next waits for messages, which are valid until the next call. It may return none. It returns false at the end.
+	next() ([]wire.Message, bool)
+}
+
+// feed hands the messages of a source to the handler, and returns at the end of the source. When the handler detaches a call, a new
+// goroutine continues. So only one goroutine at a time uses the source.
+func (k *link) feed(s source) {
+	ended := make(chan struct{})
+	k.feedUntilDetached(s, ended)
+	<-ended
+}
+
+func (k *link) feedUntilDetached(s source, ended chan<- struct{}) {
+	detached := false
+	detach := func() {
+		detached = true
+		k.links.owned.Go(func() { k.feedUntilDetached(s, ended) })
+	}
+	for !detached {
+		ms, ok := s.next()
+		if !ok {
+			close(ended)
+			return
+		}
+		if len(ms) > 0 {
+			k.received.Add(uint64(len(ms)))
+			k.links.handler.Receive(k.id, ms, detach)
+		}
+	}
+}
+
+// rateLife is how long a measured rate is used.
+const rateLife = 5 * time.Second
+
+// writeRate is how fast long messages are written to a peer, as measured by the last one.
+type writeRate struct {
+	began time.Duration // when the message under way was begun; 0: there is none
+	took  time.Duration // how long the last one took
+	bytes int
+	at    time.Duration // when the last one was finished
+}
+
+// within reports whether so many bytes can be written in time d. It returns true if the rate is not known.
+func (r *writeRate) within(bytes int, d, now time.Duration) bool {
+	if r.bytes == 0 || now-r.at > rateLife {
+		return true
+	}
+	return float64(bytes)/float64(r.bytes)*float64(r.took) <= float64(d)
+}
+
+// takesLong reports whether a long message of this size would be queued, and written within this time.
+func (k *link) takesLong(size int, within time.Duration) bool {
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	if k.out == nil {
+		return true
+	}
+	return k.longRoomLocked(size) && k.longRate.within(k.queue.longBytes+size, within, k.links.now())
+}
+
+// wroteLocked records that bytes of long messages were written, and that count messages are complete. size is the length of the
+// last one.
+func (k *link) wroteLocked(bytes, count, size int) {
+	k.queue.longBytes -= bytes
+	if count == 0 {
+		return
+	}
+	now := k.links.now()
+	k.longRate = writeRate{took: now - k.longRate.began, bytes: size, at: now}
+}

@@ -1,10 +1,12 @@
 package ring
 
 import (
+	"cmp"
 	"encoding/hex"
 	"encoding/json"
 	"errors"
 	"fmt"
+	"slices"
 )
 
 const (
@@ -115,4 +117,94 @@ type Founding struct {
 	Members  []Member       // in any order
 	Rules    json.RawMessage
 	Peers    int // Options.Peers
+}
+
+// Epochs holds one epoch for each partition. It is encoded as runs, [count, epoch, count, epoch, ...], since few plans move
+// everything.
+type Epochs []Epoch
+
+// MarshalJSON encodes the runs.
+func (e Epochs) MarshalJSON() ([]byte, error) {
+	runs := make([]uint64, 0, 16)
+	for i, x := range e {
+		if i == 0 || x != e[i-1] {
+			runs = append(runs, 0, uint64(x))
+		}
+		runs[len(runs)-2]++
+	}
+	return json.Marshal(runs)
+}
+
+// UnmarshalJSON decodes the runs, of Slots entries at most.
+func (e *Epochs) UnmarshalJSON(b []byte) error {
+	var runs []uint64
+	if err := json.Unmarshal(b, &runs); err != nil {
+		return fmt.Errorf("%w: epochs: %w", ErrDocument, err)
+	}
+	if len(runs)%2 != 0 {
+		return fmt.Errorf("%w: epochs: half a run", ErrDocument)
+	}
+	*e = (*e)[:0]
+	for i := 0; i < len(runs); i += 2 {
+		if n := runs[i]; n == 0 || n > uint64(Slots-len(*e)) || i > 0 && runs[i+1] == runs[i-1] {
+			return fmt.Errorf("%w: epochs: a run of %d", ErrDocument, n)
+		}
+		*e = append(*e, slices.Repeat([]Epoch{Epoch(runs[i+1])}, int(runs[i]))...)
+	}
+	return nil
+}
+
+// elect returns the voters: as many members as MaxVoters allows, and an odd number, since one more would only raise the majority.
+// Present voters stay if possible. New ones come from the datacenters, then racks, with the fewest voters; removed ones from
+// those with the most. Leaving members are not elected.
+func elect(were []NodeID, members []Member) []NodeID {
+	var in, out []*Member
+	for i := range members {
+		m := &members[i]
+		switch {
+		case m.Leaving:
+		case slices.Contains(were, m.ID):
+			in = append(in, m)
+		default:
+			out = append(out, m)
+		}
+	}
+	want := min(MaxVoters, len(in)+len(out))
+	want -= b2i(want > 0 && want%2 == 0)
+	for len(in) < want {
+		k := pick(in, out, func(a, b int) bool { return a < b })
+		in, out = append(in, out[k]), slices.Delete(out, k, k+1)
+	}
+	for len(in) > want {
+		// Among equal members the one with the greatest id is removed.
+		slices.Reverse(in)
+		k := pick(in, in, func(a, b int) bool { return a > b })
+		in = slices.Delete(in, k, k+1)
+		slices.SortFunc(in, func(a, b *Member) int { return cmp.Compare(a.ID, b.ID) })
+	}
+	ids := make([]NodeID, len(in))
+	for k, m := range in {
+		ids[k] = m.ID
+	}
+	slices.Sort(ids)
+	return ids
+}
+
+// pick returns the index of the member whose datacenter, then rack, has the best number of voters; among equals the first. A node
+// without a rack is a rack of its own.
+func pick(in, whom []*Member, better func(a, b int) bool) int {
+	best, bestDC, bestRack := -1, 0, 0
+	for k, m := range whom {
+		dc, rack := 0, 0
+		for _, x := range in {
+			if x.DC == m.DC {
+				dc++
+				rack += b2i(x.Rack == m.Rack && m.Rack != "" || x.ID == m.ID)
+			}
+		}
+		if best < 0 || better(dc, bestDC) || dc == bestDC && better(rack, bestRack) {
+			best, bestDC, bestRack = k, dc, rack
+		}
+	}
+	return best
 }

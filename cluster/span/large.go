@@ -1,6 +1,10 @@
 package span
 
-import "github.com/rondokv/rondo/cluster/dynamo"
+import (
+	"github.com/rondokv/rondo/cluster/dynamo"
+	"github.com/rondokv/rondo/cluster/quorum"
+	"github.com/rondokv/rondo/engine/object"
+)
 
 const (
 	// A transaction is large from so many steps on, or so many keys in its steps.
@@ -47,4 +51,45 @@ func (h *meteredHost) Run(calls []*Call) {
 	if h.steps > before && (h.steps >= largeSteps || h.keys >= largeKeys) {
 		h.progress(dynamo.Time(h.keys) * timePerKey)
 	}
+}
+
+// leases keeps the keys of a large transaction from expiring while it locks further keys. Nobody can renew a locked key, so a script that
+// checks a lease could otherwise never succeed on a large backlog. Nobody else can take the lease meanwhile either.
+//
+// Replicas still hide all rows from before the expiry. So the transaction may only read or delete such a key.
+type leases struct {
+	kept  []int            // the keys of the running evaluation that are shown after their expiry
+	ended map[keyName]bool // the keys that expire after all, because an evaluation has changed them
+}
+
+// keepLease shows a key of the view if it has expired since its loan. REQUIRES: the key is as open has filled it.
+func (a *attempt) keepLease(w *want) {
+	k := &a.view.Keys[w.key]
+	at := k.ExpireAt()
+	if at == 0 || at >= a.stamp.HLC.UnixMilli() || a.mostKeys < largeKeys || a.level().Level == quorum.Linear || a.leases.ended[nameOf(w.ref)] {
+		return
+	}
+	k.IgnoresExpiry, a.leases.kept = true, append(a.leases.kept, w.key)
+}
+
+// endChangedLeases reports whether the evaluation is void, because it has changed an expired key without deleting that key.
+func (a *attempt) endChangedLeases() (void bool) {
+	if len(a.leases.kept) == 0 {
+		return false
+	}
+	keys, written := a.Op.Reads().Keys, a.assembly.Written()
+	for _, i := range a.leases.kept {
+		if !written[i] || deletedSince(&a.view.Keys[i].Row, a.stamp.HLC) {
+			continue
+		}
+		if a.leases.ended == nil {
+			a.leases.ended = make(map[keyName]bool)
+		}
+		a.leases.ended[nameOf(keys[i])], void = true, true
+	}
+	return void
+}
+
+func deletedSince(r *object.KeyRow, since object.HLC) bool {
+	return r.Tombstone.HLC >= since && r.Expiry.Stamp.HLC >= since
 }

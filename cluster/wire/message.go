@@ -1,6 +1,10 @@
 package wire
 
 import (
+	"fmt"
+	"math/bits"
+	"strconv"
+
 	"github.com/rondokv/rondo/engine/object"
 )
 
@@ -69,3 +73,80 @@ const (
 	StatusUnreachable
 	statusEnd // one past the last
 )
+
+var statusNames = [statusEnd]string{
+	StatusOK:          "OK",
+	StatusShadowed:    "Shadowed",
+	StatusUnable:      "Unable",
+	StatusEpoch:       "Epoch",
+	StatusNotReplica:  "NotReplica",
+	StatusOverloaded:  "Overloaded",
+	StatusExpired:     "Expired",
+	StatusDrift:       "Drift",
+	StatusFull:        "Full",
+	StatusNoHint:      "NoHint",
+	StatusUnavailable: "Unavailable",
+	StatusTimeout:     "Timeout",
+	StatusLevel:       "Level",
+	StatusError:       "Error",
+	StatusNotCopied:   "NotCopied",
+	StatusMany:        "Many",
+	StatusLocked:      "Locked",
+	StatusUnreachable: "Unreachable",
+}
+
+// String returns the status's name, for people.
+func (s Status) String() string {
+	if s >= statusEnd {
+		return "status " + strconv.Itoa(int(s))
+	}
+	return statusNames[s]
+}
+
+var reasonNames = [reasonEnd]string{
+	ReasonClient:    "client",
+	ReasonWriteBack: "write-back",
+	ReasonRepair:    "repair",
+	ReasonHint:      "hint",
+	ReasonTransfer:  "transfer",
+}
+
+// String returns the reason's name, for people.
+func (r Reason) String() string {
+	if r == 0 || r >= reasonEnd {
+		return "reason " + strconv.Itoa(int(r))
+	}
+	return reasonNames[r]
+}
+
+// LongAbove is the Size above which a message is long. A link keeps the order of its long messages, and that of its short messages,
+// but short messages overtake long ones.
+const LongAbove = 256 << 10
+
+// Size returns the length of m's frame in bytes as AppendFrame makes it, uncompressed. The error is ErrTooLarge: m is
+// beyond the bounds and cannot be sent. Whoever stores first and sends then asks before it stores.
+func Size(m Message) (int, error) {
+	s := m.bodySize()
+	s.add(headLen + crcLen)
+	if s.over || s.n > MaxFrame {
+		return 0, fmt.Errorf("%w: %s of %d bytes", ErrTooLarge, m.Kind(), s.n)
+	}
+	return s.n, nil
+}
+
+type sizer struct {
+	n    int
+	over bool
+}
+
+func (s *sizer) add(n int) { s.n += n }
+
+func (s *sizer) bound(n, most int) {
+	if n > most {
+		s.over = true
+	}
+}
+
+func bytesLen(b []byte) int { return uvarintLen(len(b)) + len(b) }
+
+func uvarintLen(n int) int { return (bits.Len(uint(n)|1) + 6) / 7 }

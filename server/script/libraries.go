@@ -1,7 +1,9 @@
 package script
 
 import (
+	"encoding/binary"
 	"errors"
+	"fmt"
 	"slices"
 	"strings"
 	"sync"
@@ -10,6 +12,7 @@ import (
 
 	"github.com/rondokv/rondo/cluster/catalog"
 	"github.com/rondokv/rondo/resp"
+	"github.com/rondokv/rondo/server/lua"
 )
 
 // Libraries are the function libraries of the cluster. Their sources are records of the catalog, and each node compiles them for itself.
@@ -278,4 +281,97 @@ func (ls libraries) admit(added libraries, replace bool) resp.Error {
 		}
 	}
 	return ""
+}
+
+// Library is a library of functions, as FUNCTION LOAD makes it. It never changes.
+type Library struct {
+	Name, Source string
+	Functions    []Function // in the order in which they were registered
+
+	code *lua.Chunk
+}
+
+// Function is what is known of one function.
+type Function struct {
+	Name        string
+	Description string
+	Described   bool
+	Flags       []string
+
+	index int // in Library.Functions
+}
+
+func (f *Function) mode() mode { return declaredMode(f.Flags) }
+
+// Errors of FUNCTION LOAD, as Redis 7.0 words them.
+const (
+	registerFailed            = "ERR Error registering functions: "
+	errNoFunctions resp.Error = "ERR No functions registered"
+)
+
+// readLibrary compiles a library, and runs its code to learn which functions it has. With a timeout of 0 the code gets the time of a script.
+func (e *Engine) readLibrary(source string, timeout time.Duration) (lib *Library, bad resp.Error) {
+	defer func() {
+		if cause := recover(); cause != nil { // a stored library is loaded outside any client's command, and must not end the node
+			lib, bad = nil, resp.Error(fmt.Sprint(registerFailed, cause))
+		}
+	}()
+	if len(source) > maxSource {
+		return nil, errSource
+	}
+	name, text, bad := libraryHeader(source)
+	if bad != "" {
+		return nil, bad
+	}
+	code, err := e.compiler.compile(text, "@user_function")
+	if err != nil {
+		return nil, resp.Error("ERR Error compiling function: " + err.Error())
+	}
+	vm := e.start(nil, timeout)
+	defer e.finish(vm)
+	lib = &Library{Name: name, Source: source, code: code}
+	switch raised, stopped := vm.guard(func() { lib.Functions = vm.loader.list(code) }); {
+	case stopped != "":
+		return nil, stopped
+	case raised != nil:
+		return nil, resp.Error(registerFailed + errorText(raised))
+	case len(lib.Functions) == 0:
+		return nil, errNoFunctions
+	}
+	return lib, ""
+}
+
+// Versions without a catalog store and send all libraries as one set, and take over any set with a later stamp:
+//
+//	set = stamp u64, as catalog.Stamp | payload of FUNCTION DUMP
+
+// ExportSet returns the libraries for a node without a catalog.
+func (l *Libraries) ExportSet() []byte {
+	s := l.catalog.Snapshot()
+	return appendPayload(binary.BigEndian.AppendUint64(nil, uint64(s.Latest(catalog.Libraries))), s)
+}
+
+// SetStamp returns the stamp of a set; 0 if it is too short.
+func SetStamp(set []byte) catalog.Stamp {
+	if len(set) < 8 {
+		return 0
+	}
+	return catalog.Stamp(binary.BigEndian.Uint64(set))
+}
+
+// ImportSet replaces all libraries with a set from a version without a catalog, unless they have changed since the set's stamp.
+func (l *Libraries) ImportSet(set []byte) error {
+	sources, bad := readPayload(set[min(8, len(set)):])
+	if bad != "" {
+		return fmt.Errorf("read a set of libraries: %w", bad)
+	}
+	named := make(map[string]string, len(sources))
+	for _, source := range sources {
+		name, _, bad := libraryHeader(source)
+		if bad != "" {
+			return fmt.Errorf("read a set of libraries: %w", bad)
+		}
+		named[name] = source
+	}
+	return l.catalog.Import(catalog.Libraries, SetStamp(set), named)
 }

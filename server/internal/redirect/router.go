@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/rondokv/rondo/engine/object"
+	"github.com/rondokv/rondo/server/topology"
 )
 
 // Verdict says whether a command is redirected, and why.
@@ -221,4 +222,131 @@ func elsewhere(h *History, slot object.Slot) int32 {
 		return p.Other
 	}
 	return p.Primary
+}
+
+// roster is the ids of the only members that a connection's MOVED may name. The nil roster allows all members.
+//
+// phpredis crashes at a MOVED to a node that is not in its map, unless the map lists a replica for the slot. It never names itself, has no
+// pipelines, and fetches the map on a connection that it then closes. Until a connection does otherwise, its roster is the primaries of
+// the time when it was opened.
+type roster []string
+
+func (r roster) allows(h *History, member int32) bool {
+	return r == nil || member >= 0 && slices.Contains(r, h.Map.Members[member].ID)
+}
+
+// rosterOf returns the primaries of a map and of its datacenter's map.
+func rosterOf(t *topology.Topology) roster {
+	if t == nil {
+		return nil
+	}
+	r := rosterOf(t.Datacenter())
+	for _, m := range t.Primaries() {
+		r = append(r, m.ID)
+	}
+	return r
+}
+
+const (
+	// A client loops if it has sent nothing but one redirected command, so many times and for so long.
+	loopCount = 32
+	loopTime  = 200 * time.Millisecond
+	// avoidFor is how long the target of a loop is not named again.
+	avoidFor = time.Minute
+)
+
+// loopBreaker finds the nodes that a connection's client cannot reach. phpredis never dials a node again that it has found dead.
+// It sends that node's commands to another node, and follows each MOVED back there, by default forever.
+type loopBreaker struct {
+	checksum    uint32
+	count       int
+	first, last time.Duration
+	avoided     map[string]time.Duration // by member id: until when
+}
+
+// allows records that a command is due for a MOVED to a member, and reports whether to send the MOVED.
+func (l *loopBreaker) allows(c Command, member string) bool {
+	if c.Now < l.avoided[member] {
+		return false
+	}
+	if c.Batch.Len() != 1 {
+		l.reset()
+		return true
+	}
+	checksum := c.Batch.Attempt(c.Slot).Checksum
+	if l.count == 0 || checksum != l.checksum || c.Now-l.last > idleAfter {
+		l.checksum, l.count, l.first = checksum, 0, c.Now
+	}
+	l.count, l.last = l.count+1, c.Now
+	if l.count < loopCount || c.Now-l.first < loopTime {
+		return true
+	}
+	if l.avoided == nil {
+		l.avoided = map[string]time.Duration{}
+	}
+	l.avoided[member] = c.Now + avoidFor
+	return false
+}
+
+// reset records that the client is not in a loop.
+func (l *loopBreaker) reset() { l.count = 0 }
+
+const (
+	// fenceQuiet is how long a client must leave the slots of a fence alone before the fence ends.
+	fenceQuiet = 2 * time.Second
+	// fenceHalfLife halves that time while the client goes on using the slots, because its map may rightly name this node.
+	fenceHalfLife = 500 * time.Millisecond
+	// fenceAfterLoss is how long a fence outlasts a later loss. The target may now nudge the same slots back to this node.
+	fenceAfterLoss = 100 * time.Millisecond
+)
+
+// fence is a set of slots that a connection was redirected for. Later commands on these slots follow to the same node, because the
+// client may have sent them before it read the MOVED.
+type fence struct {
+	fenceKey
+	slots    [object.SlotCount / 64]uint64
+	raised   time.Duration // when a slot was last added
+	answered time.Duration // when the last MOVED was sent
+	used     bool          // the present pipeline has a MOVED
+	attempt  Attempt       // for toReplica: the nudged command, or the first one after the latest map
+}
+
+// fenceKey is what the slots of one fence have in common.
+type fenceKey struct {
+	target  string // the member's id
+	version uint64 // of the slot map
+	kind    fenceKind
+}
+
+type fenceKind uint8
+
+const (
+	toPrimary   fenceKind = iota
+	toReplica             // the primary has nudged its own slot
+	forPipeline           // the other slots of a redirected command on several slots
+)
+
+func (f *fence) add(slot object.Slot, now time.Duration) {
+	f.slots[slot/64] |= 1 << (slot % 64)
+	f.raised, f.used = now, true
+}
+
+func (f *fence) has(slot object.Slot) bool { return f.slots[slot/64]&(1<<(slot%64)) != 0 }
+
+// bounced records the first command of a pipeline on a nudged slot, and reports whether it is the redirected command again.
+// node-redis ignores the address in a MOVED. It fetches the map on another connection, and resends the command to the primary.
+func (f *fence) bounced(a Attempt) bool {
+	last := f.attempt
+	if a.MapsSent == last.MapsSent {
+		return false
+	}
+	f.attempt = a
+	return a.Checksum == last.Checksum
+}
+
+// expired reports whether the client has had enough time to resend its redirected commands.
+func (f *fence) expired(h *History, now time.Duration) bool {
+	quiet := fenceQuiet >> max((f.answered-f.raised)/fenceHalfLife, 0)
+	outdated := f.version < h.lastLoss.version && !h.lastLoss.within(fenceAfterLoss, now)
+	return f.kind == forPipeline || outdated || now-f.answered > quiet
 }
