@@ -9,8 +9,8 @@ import (
 	"time"
 
 	"github.com/rondokv/rondo/cluster/internal/inventory"
+	"github.com/rondokv/rondo/cluster/internal/readahead"
 	"github.com/rondokv/rondo/cluster/internal/sweep"
-	"github.com/rondokv/rondo/cluster/internal/warm"
 	"github.com/rondokv/rondo/cluster/rows"
 	"github.com/rondokv/rondo/engine/object"
 )
@@ -33,7 +33,7 @@ const (
 type dueFinder struct {
 	partitions partitionTable
 	store      Store
-	warmer     *warm.Warmer
+	warmer     *readahead.Warmer
 	isPrimary  func(object.Slot) bool
 	indexes    []dueIndex // by partition
 
@@ -77,7 +77,7 @@ func (x *dueIndex) retryLater(from, now int64) {
 	x.retry = min(x.retry, from)
 }
 
-func newDueFinder(partitions partitionTable, store Store, warmer *warm.Warmer, isPrimary func(object.Slot) bool) *dueFinder {
+func newDueFinder(partitions partitionTable, store Store, warmer *readahead.Warmer, isPrimary func(object.Slot) bool) *dueFinder {
 	f := &dueFinder{partitions: partitions, store: store, warmer: warmer, isPrimary: isPrimary, indexes: make([]dueIndex, len(partitions))}
 	for i := range f.indexes {
 		f.indexes[i].earliest.Store(inventory.Never)

@@ -7,7 +7,7 @@ import (
 	"sync"
 
 	"github.com/rondokv/rondo/cluster/dynamo"
-	"github.com/rondokv/rondo/cluster/internal/home"
+	"github.com/rondokv/rondo/cluster/internal/multislot/home"
 	"github.com/rondokv/rondo/engine/object"
 )
 

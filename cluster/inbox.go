@@ -8,9 +8,9 @@ import (
 
 	"github.com/rondokv/rondo/cluster/dynamo"
 	"github.com/rondokv/rondo/cluster/internal/busy"
+	"github.com/rondokv/rondo/cluster/internal/readahead"
 	"github.com/rondokv/rondo/cluster/internal/ticker"
 	"github.com/rondokv/rondo/cluster/internal/view"
-	"github.com/rondokv/rondo/cluster/internal/warm"
 	"github.com/rondokv/rondo/cluster/wire"
 	"github.com/rondokv/rondo/engine/object"
 )
@@ -34,7 +34,7 @@ type Inbox struct {
 	keepReceipt   func(*wire.Write)
 	running       *sync.WaitGroup // counts the goroutines that continue deliveries
 
-	cold   *warm.Pool // messages that wait for the disk
+	cold   *readahead.Pool // messages that wait for the disk
 	router router
 	idle   sync.Pool // of *delivery
 

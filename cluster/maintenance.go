@@ -5,8 +5,8 @@ import (
 
 	"github.com/rondokv/rondo/cluster/ask"
 	"github.com/rondokv/rondo/cluster/dynamo"
+	"github.com/rondokv/rondo/cluster/internal/readahead"
 	"github.com/rondokv/rondo/cluster/internal/view"
-	"github.com/rondokv/rondo/cluster/internal/warm"
 	"github.com/rondokv/rondo/cluster/maintain"
 	"github.com/rondokv/rondo/cluster/ring"
 	"github.com/rondokv/rondo/engine/object"
@@ -59,7 +59,7 @@ func (n *Node) openMaintenance(o *Options) {
 type maintainedNode struct {
 	view       *view.View
 	partitions partitionTable
-	warmer     *warm.Warmer
+	warmer     *readahead.Warmer
 	log        *slog.Logger
 }
 

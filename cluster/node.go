@@ -18,11 +18,11 @@ import (
 	"github.com/rondokv/rondo/cluster/internal/ceiling"
 	"github.com/rondokv/rondo/cluster/internal/operation"
 	"github.com/rondokv/rondo/cluster/internal/overload"
+	"github.com/rondokv/rondo/cluster/internal/readahead"
 	"github.com/rondokv/rondo/cluster/internal/recovery"
 	"github.com/rondokv/rondo/cluster/internal/ticker"
 	"github.com/rondokv/rondo/cluster/internal/timekeeper"
 	"github.com/rondokv/rondo/cluster/internal/view"
-	"github.com/rondokv/rondo/cluster/internal/warm"
 	"github.com/rondokv/rondo/cluster/keyspace"
 	"github.com/rondokv/rondo/cluster/maintain"
 	"github.com/rondokv/rondo/cluster/pubsub"
@@ -172,7 +172,7 @@ func (n *Node) openParts(ctx context.Context, o *Options) {
 		BusyUntil: func() dynamo.Time { return n.busy.Until(n.id) },
 	}
 	n.commitWaiters = newCommitWaiters(len(n.partitions))
-	n.prefetcher = prefetcher{partitions: n.partitions, store: n.store, counts: &n.counts, secret: n.secret, warmer: warm.New(o.Disk, n.secret)}
+	n.prefetcher = prefetcher{partitions: n.partitions, store: n.store, counts: &n.counts, secret: n.secret, warmer: readahead.New(o.Disk, n.secret)}
 	if o.TierOutage != nil {
 		n.prefetcher.warmer.UseTier(n.store, func(m wire.Message, op dynamo.Op) { newTierWait(n, nil).rehearseMessage(m, op) })
 		n.prefetcher.warmer.PackedHead = o.PackedHead
@@ -209,7 +209,7 @@ func (n *Node) openParts(ctx context.Context, o *Options) {
 func (n *Node) openInbox(o *Options) {
 	n.inbox = Inbox{
 		view: n.view, log: n.log, ticker: n.ticker, busy: n.busy, prefetcher: &n.prefetcher, commitWaiters: n.commitWaiters,
-		keepReceipt: n.receipts.log.Keep, running: &n.done, cold: warm.NewPool(n.prefetcher.warmer, o.Sizes.ReadAheads, &n.done, n.inbox.receiveWarmed),
+		keepReceipt: n.receipts.log.Keep, running: &n.done, cold: readahead.NewPool(n.prefetcher.warmer, o.Sizes.ReadAheads, &n.done, n.inbox.receiveWarmed),
 		router: router{
 			view: n.view, overload: n.overload, partitions: n.partitions, asks: n.asks, busy: n.busy, pubsub: n.pubsub, keeper: o.Keeper,
 			multiReads: n.multiReads, courier: n.spans.courier,

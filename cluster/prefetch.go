@@ -3,7 +3,7 @@ package cluster
 import (
 	"sync"
 
-	"github.com/rondokv/rondo/cluster/internal/warm"
+	"github.com/rondokv/rondo/cluster/internal/readahead"
 	"github.com/rondokv/rondo/cluster/keyspace"
 	"github.com/rondokv/rondo/cluster/wire"
 	"github.com/rondokv/rondo/engine/object"
@@ -46,7 +46,7 @@ type prefetcher struct {
 	store      Store
 	counts     *keyspace.Counts
 	secret     object.Secret
-	warmer     *warm.Warmer
+	warmer     *readahead.Warmer
 	upcoming   sync.Pool // of *Upcoming
 }
 

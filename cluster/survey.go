@@ -2,7 +2,7 @@ package cluster
 
 import (
 	"github.com/rondokv/rondo/cluster/dynamo"
-	"github.com/rondokv/rondo/cluster/internal/multiread"
+	"github.com/rondokv/rondo/cluster/internal/multislot/multiread"
 	"github.com/rondokv/rondo/engine/object"
 )
 

@@ -2,7 +2,7 @@ package cluster
 
 import (
 	"github.com/rondokv/rondo/cluster/dynamo"
-	"github.com/rondokv/rondo/cluster/internal/warm"
+	"github.com/rondokv/rondo/cluster/internal/readahead"
 	"github.com/rondokv/rondo/cluster/keyspace"
 	"github.com/rondokv/rondo/cluster/wire"
 	"github.com/rondokv/rondo/engine/object"
@@ -18,7 +18,7 @@ const (
 // tierWait lets one operation wait for the storage tier with no partition locked. See docs/design/node.md, "Reads from the tier".
 type tierWait struct {
 	node    *Node
-	reader  warm.Reader
+	reader  readahead.Reader
 	earlier *[]*Call        // see Call.Earlier
 	running *dynamo.Request // nil during a rehearsal
 	runs    int
@@ -105,7 +105,7 @@ func (t *tierWait) visit(slot object.Slot, probe, keep dynamo.KeyLoad) error {
 	p.tier = nil
 	switch {
 	case t.reader.Refused():
-		return warm.ErrCold
+		return readahead.ErrCold
 	case err != nil || keep == nil:
 		return err
 	}
@@ -116,7 +116,7 @@ func (t *tierWait) visit(slot object.Slot, probe, keep dynamo.KeyLoad) error {
 // script's time and adds to the rows that the replicas compare.
 func (t *tierWait) rehearseCall(c *Call) {
 	h, needs := t.rehearsalOf(c), dynamo.NeedsOf(c.Op)
-	if dynamo.Searches(c.Op) && needs.Forward != nil && needs.Bytes <= warm.MaxParsed {
+	if dynamo.Searches(c.Op) && needs.Forward != nil && needs.Bytes <= readahead.MaxParsed {
 		op, err := t.node.partitions.of(c.Slot).Parse(c.Slot, needs.Forward.AppendBody(nil))
 		if err == nil {
 			h.Op = op
@@ -127,7 +127,7 @@ func (t *tierWait) rehearseCall(c *Call) {
 	h.Load(new(c.Op.Reads()))
 }
 
-// rehearseMessage is a warm.Rehearse. op is a copy too, since the core parses the message again.
+// rehearseMessage is a readahead.Rehearse. op is a copy too, since the core parses the message again.
 func (t *tierWait) rehearseMessage(m wire.Message, op dynamo.Op) {
 	switch m := m.(type) {
 	case *wire.Read:

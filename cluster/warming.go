@@ -1,14 +1,14 @@
 package cluster
 
 import (
-	"github.com/rondokv/rondo/cluster/internal/warm"
+	"github.com/rondokv/rondo/cluster/internal/readahead"
 	"github.com/rondokv/rondo/cluster/ring"
 	"github.com/rondokv/rondo/cluster/wire"
 	"github.com/rondokv/rondo/engine/object"
 )
 
 // Disk lets a node wait for the disk before it locks a partition. engine.Warmer implements it.
-type Disk = warm.Disk
+type Disk = readahead.Disk
 
 // warm waits for the rows that the call will read on this node. A cluster's calls on several slots wait in their parts.
 func (c *Call) warm(n *Node) {
@@ -34,7 +34,7 @@ func (c *Call) warm(n *Node) {
 	}
 	w.Wait(rows)
 	// In a cluster, later steps load the rows too, and these cannot start again.
-	if c.tier != nil && !v.Alone() && warm.NeedsRehearsal(c.Op) {
+	if c.tier != nil && !v.Alone() && readahead.NeedsRehearsal(c.Op) {
 		c.tier.rehearseCall(c)
 	}
 	c.Present = 0 // the disk may have taken long
@@ -77,7 +77,7 @@ func (r *slotReader) warm(m *wire.MultiRead) {
 }
 
 // waitFor waits for the named rows of a request over several slots, and then for its ranges.
-func (r *slotReader) waitFor(rows *warm.Rows) {
+func (r *slotReader) waitFor(rows *readahead.Rows) {
 	ranges := rows.Ranges
 	r.prefetcher.warmer.Wait(rows)
 	for i := range ranges {
@@ -98,7 +98,7 @@ func (in *Inbox) receiveWarmed(from object.NodeID, m wire.Message) {
 // watchedRows counts the scans under a partition's lock that read from the disk.
 type watchedRows struct {
 	object.Rows
-	warmer *warm.Warmer
+	warmer *readahead.Warmer
 }
 
 func (w *watchedRows) Scan(lo, hi []byte, fn func(key, row []byte) bool) (err error) {

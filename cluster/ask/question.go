@@ -106,7 +106,7 @@ const (
 	Audit Question = nested | 96
 	// Readable: uvarint len | lo | hi -> the key up to which the node has read its rows of that span; an error if it cannot
 	Readable Question = nested | 97
-	// Load: a question of package load -> a page of stored rows
+	// Load: a question of package bulkload -> a page of stored rows
 	Load Question = nested | 112
 	// WaitKey: key hash u64, of a key that a client of the asking node waits for. It gets no answer.
 	// An empty body says that the node announces further keys only to their replicas.

@@ -158,7 +158,7 @@ func (a *Auditor) DropJournal() {
 	a.p.audit.DropJournal()
 }
 
-// Loading is the core's part in a load, on the new owner and on the source. Package load moves the rows, outside the partition's lock.
+// Loading is the core's part in a load, on the new owner and on the source. Package bulkload moves the rows, outside the partition's lock.
 type Loading struct{ p *Partition }
 
 // Offer returns the state of this node as a source, and counts the rows that it sends. It is no step.

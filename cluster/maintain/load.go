@@ -11,7 +11,7 @@ import (
 	"github.com/rondokv/rondo/cluster/ask"
 	"github.com/rondokv/rondo/cluster/dynamo"
 	"github.com/rondokv/rondo/cluster/hlc"
-	"github.com/rondokv/rondo/cluster/internal/load"
+	"github.com/rondokv/rondo/cluster/internal/bulkload"
 	"github.com/rondokv/rondo/engine/object"
 	"github.com/rondokv/rondo/internal/stdx/sleep"
 )
@@ -48,7 +48,7 @@ type LoadOptions struct {
 	Logger   *slog.Logger
 }
 
-// loadJob loads one partition on a goroutine of its own, one page for each turn that the Mover gives it. It implements load.Target.
+// loadJob loads one partition on a goroutine of its own, one page for each turn that the Mover gives it. It implements bulkload.Target.
 type loadJob struct {
 	LoadStore
 	o         *MoverOptions
@@ -58,14 +58,14 @@ type loadJob struct {
 	busy     atomic.Bool
 	failures atomic.Int32 // in a row
 
-	loader *load.Loader // nil before an attempt
-	slow   int          // how often the time for an answer is doubled
-	yield  func()       // of the present page
+	loader *bulkload.Loader // nil before an attempt
+	slow   int              // how often the time for an answer is doubled
+	yield  func()           // of the present page
 }
 
 // turn lets the job load a page that fits a rate, unless it is still busy.
 func (j *loadJob) turn(rate int64) {
-	size := int64(load.MaxPage)
+	size := int64(bulkload.MaxPage)
 	if rate > 0 {
 		size = min(size, max(minPage, rate/int64(time.Second/bucketSpan)))
 	}
@@ -108,11 +108,11 @@ func (j *loadJob) endAttempt() {
 // page loads the next page.
 func (j *loadJob) page(size int) error {
 	if j.loader == nil {
-		limits := load.DefaultLimits()
+		limits := bulkload.DefaultLimits()
 		if j.o.Load.NewTable == nil {
 			limits = limits.WithoutTables()
 		}
-		loader, err := load.Begin(j, j.o.Self, limits)
+		loader, err := bulkload.Begin(j, j.o.Self, limits)
 		if err != nil {
 			return err
 		}
@@ -137,7 +137,7 @@ func (j *loadJob) page(size int) error {
 }
 
 // ask waits longer after each timeout, since the size of the answer and the speed of the link are unknown.
-func (j *loadJob) ask(source object.NodeID, q load.Question) ([]byte, error) {
+func (j *loadJob) ask(source object.NodeID, q bulkload.Question) ([]byte, error) {
 	began, timeout := time.Now(), ask.Timeout<<j.slow
 	answer, err := j.o.Load.Asks.Ask(source, ask.Load, q.Append(nil), timeout)
 	switch took := time.Since(began); {

@@ -6,7 +6,7 @@ import (
 
 	"github.com/rondokv/rondo/cluster/ask"
 	"github.com/rondokv/rondo/cluster/dynamo"
-	"github.com/rondokv/rondo/cluster/internal/load"
+	"github.com/rondokv/rondo/cluster/internal/bulkload"
 	"github.com/rondokv/rondo/cluster/ring"
 	"github.com/rondokv/rondo/engine/object"
 )
@@ -20,7 +20,7 @@ type loadSources struct {
 
 	mu      sync.Mutex
 	sending int
-	held    map[loadID]*load.Source // those that keep a snapshot between two questions
+	held    map[loadID]*bulkload.Source // those that keep a snapshot between two questions
 }
 
 type loadID struct {
@@ -31,7 +31,7 @@ type loadID struct {
 
 // answer answers ask.Load.
 func (ls *loadSources) answer(from object.NodeID, body []byte) ([]byte, error) {
-	q, err := load.DecodeQuestion(body)
+	q, err := bulkload.DecodeQuestion(body)
 	if err != nil || int(q.Partition) >= ls.o.Node.Ring().Partitions() {
 		return nil, ask.ErrMalformed
 	}
@@ -49,7 +49,7 @@ func (ls *loadSources) answer(from object.NodeID, body []byte) ([]byte, error) {
 }
 
 // take returns the source of a load; nil if the node is too busy. The rest of a key is never refused, since no other node can send it.
-func (ls *loadSources) take(id loadID) *load.Source {
+func (ls *loadSources) take(id loadID) *bulkload.Source {
 	ls.mu.Lock()
 	defer ls.mu.Unlock()
 	source := ls.held[id]
@@ -59,12 +59,12 @@ func (ls *loadSources) take(id loadID) *load.Source {
 	ls.sending++
 	delete(ls.held, id)
 	if source == nil {
-		return new(load.Source)
+		return new(bulkload.Source)
 	}
 	return source
 }
 
-func (ls *loadSources) giveBack(id loadID, source *load.Source) {
+func (ls *loadSources) giveBack(id loadID, source *bulkload.Source) {
 	ls.mu.Lock()
 	defer ls.mu.Unlock()
 	ls.sending--
@@ -83,7 +83,7 @@ func (ls *loadSources) wanted(id loadID) bool {
 func (ls *loadSources) prune() {
 	ls.mu.Lock()
 	defer ls.mu.Unlock()
-	maps.DeleteFunc(ls.held, func(id loadID, source *load.Source) bool {
+	maps.DeleteFunc(ls.held, func(id loadID, source *bulkload.Source) bool {
 		if !ls.wanted(id) {
 			source.Close()
 		}
@@ -91,7 +91,7 @@ func (ls *loadSources) prune() {
 	})
 }
 
-// origin implements load.Origin.
+// origin implements bulkload.Origin.
 type origin struct {
 	o         *MoverOptions
 	partition int

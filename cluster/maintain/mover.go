@@ -10,7 +10,7 @@ import (
 	"github.com/rondokv/rondo/cluster/ask"
 	"github.com/rondokv/rondo/cluster/dynamo"
 	"github.com/rondokv/rondo/cluster/epoch"
-	"github.com/rondokv/rondo/cluster/internal/load"
+	"github.com/rondokv/rondo/cluster/internal/bulkload"
 	"github.com/rondokv/rondo/cluster/ring"
 	"github.com/rondokv/rondo/engine/object"
 )
@@ -131,7 +131,7 @@ type transfer struct {
 // NewMover returns a Mover.
 func NewMover(o MoverOptions) *Mover {
 	m := &Mover{o: o, wake: newSignal(), limit: bandwidthOr(o.Bandwidth, o.Rate), yield: yieldOf(o.Background)}
-	m.sources.o, m.sources.held = &m.o, map[loadID]*load.Source{}
+	m.sources.o, m.sources.held = &m.o, map[loadID]*bulkload.Source{}
 	if o.Load != nil {
 		o.Load.Asks.Handle(ask.Load, m.sources.answer)
 	}

@@ -5,7 +5,7 @@ import (
 	"encoding/binary"
 
 	"github.com/rondokv/rondo/cluster/dynamo"
-	"github.com/rondokv/rondo/cluster/internal/home"
+	"github.com/rondokv/rondo/cluster/internal/multislot/home"
 	"github.com/rondokv/rondo/engine/object"
 	"github.com/rondokv/rondo/resp"
 	product "github.com/rondokv/rondo/server/command"

@@ -5,31 +5,31 @@ import (
 	"errors"
 
 	"github.com/rondokv/rondo/cluster/dynamo"
-	"github.com/rondokv/rondo/cluster/internal/load"
+	"github.com/rondokv/rondo/cluster/internal/bulkload"
 	"github.com/rondokv/rondo/cluster/ring"
 	"github.com/rondokv/rondo/engine/object"
 )
 
-// loading drives one partition's loads during one life of a node. It implements load.Target and load.Origin.
+// loading drives one partition's loads during one life of a node. It implements bulkload.Target and bulkload.Origin.
 type loading struct {
 	object.Rows
 	n    *node
 	part int
 	r    rng
 
-	loader     *load.Loader
+	loader     *bulkload.Loader
 	epoch      ring.Epoch // of the loader
 	turn       int        // counts the questions and their ends
 	busy       bool
 	rest       Time // before the next question, after pages that could not be taken
-	sources    map[*node]*load.Source
+	sources    map[*node]*bulkload.Source
 	emptyBelow object.Slot // during an answer: the slots from the last snapshot up to this slot have no rows
 }
 
 func (t *transfer) loadingOf(n *node, part int) *loading {
 	if t.loading == nil {
 		r := n.w.plan.rng("load", n.index, int(n.life), part)
-		t.loading = &loading{Rows: n.store, n: n, part: part, r: r, sources: map[*node]*load.Source{}}
+		t.loading = &loading{Rows: n.store, n: n, part: part, r: r, sources: map[*node]*bulkload.Source{}}
 	}
 	return t.loading
 }
@@ -85,8 +85,8 @@ func (l *loading) schedule() {
 func (l *loading) ask() {
 	n, w := l.n, l.n.w
 	if l.loader == nil || l.epoch != n.works[l.part] {
-		limits := load.Limits{MinTable: oneOf(l.r, 1, 300, 1<<20), MaxTable: oneOf(l.r, 1, 1, 1000), Batch: oneOf(l.r, 1, 1<<20)}
-		loader, err := load.Begin(l, n.id, limits)
+		limits := bulkload.Limits{MinTable: oneOf(l.r, 1, 300, 1<<20), MaxTable: oneOf(l.r, 1, 1, 1000), Batch: oneOf(l.r, 1, 1<<20)}
+		loader, err := bulkload.Begin(l, n.id, limits)
 		l.loader, l.epoch = loader, n.works[l.part]
 		if err != nil {
 			l.end(err)
@@ -120,10 +120,10 @@ func (l *loading) carry(to *node, arrive func()) {
 }
 
 // answer replies with a page once it is durable, or with nil.
-func (l *loading) answer(asker *node, q *load.Question, reply func([]byte)) {
+func (l *loading) answer(asker *node, q *bulkload.Question, reply func([]byte)) {
 	n := l.n
 	if l.sources[asker] == nil {
-		l.sources[asker] = new(load.Source)
+		l.sources[asker] = new(bulkload.Source)
 	}
 	l.emptyBelow = 0
 	page, err := l.sources[asker].Answer(l, q)
@@ -141,7 +141,7 @@ func (l *loading) answer(asker *node, q *load.Question, reply func([]byte)) {
 }
 
 func (l *loading) check(err error) {
-	if errors.Is(err, load.ErrMalformed) || errors.Is(err, object.ErrCorrupt) {
+	if errors.Is(err, bulkload.ErrMalformed) || errors.Is(err, object.ErrCorrupt) {
 		l.n.w.fail("I12 answers", -1, "node %d, in a load: %v", l.n.index, err)
 	}
 }

@@ -1,4 +1,4 @@
-package warm
+package readahead
 
 import (
 	"errors"

@@ -1,4 +1,4 @@
-package load
+package bulkload
 
 import (
 	"github.com/rondokv/rondo/cluster/internal/inventory"

@@ -1,4 +1,4 @@
-// Package load sends the stored rows of a partition to a new owner, which ingests them as sorted tables. See "Load" in docs/design/membership.md#moving-a-partition.
+// Package bulkload sends the stored rows of a partition to a new owner, which ingests them as sorted tables. See "Load" in docs/design/membership.md#moving-a-partition.
 //
 //	Loader.Question ──> Source.Answer ──> Loader.Take ──> object.Table, dynamo.LoadBatch
 //
@@ -9,4 +9,4 @@
 //   - No row keeps the local field Own.
 //
 // The work is done outside the partition's lock. The package has no clock, network or goroutine: its driver carries and paces the messages.
-package load
+package bulkload
