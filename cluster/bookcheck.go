@@ -109,6 +109,6 @@ func (c *slotCheck) lacks(e inventory.Entry) bool {
 	if row != nil || err != nil {
 		return false
 	}
-	stale, err := p.inventory.Stale(e)
+	stale, err := e.Stale(p.node.left)
 	return !stale && err == nil
 }

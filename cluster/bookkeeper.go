@@ -5,6 +5,7 @@ import (
 	"slices"
 	"sync"
 
+	"github.com/rondokv/rondo/cluster/internal/expiry"
 	"github.com/rondokv/rondo/cluster/internal/inventory"
 	"github.com/rondokv/rondo/cluster/keyspace"
 	"github.com/rondokv/rondo/engine/object"
@@ -19,7 +20,7 @@ type bookkeeper struct {
 	partitions partitionTable
 	store      Store
 	counts     *keyspace.Counts
-	due        *dueFinder
+	due        *expiry.Finder
 	log        *slog.Logger
 	resized    func(bytes int64)
 
@@ -88,7 +89,7 @@ func (k *bookkeeper) open(skim skimFunc, saved []byte, latest object.HLC) {
 		k.publish(opened.Totals)
 		k.addCounting(one(opened.Partition.Counting()))
 		if opened.Partition.Expires() {
-			k.due.lower(i, 0)
+			k.due.Lower(i, 0)
 		}
 	}
 }
@@ -189,9 +190,9 @@ func (k *bookkeeper) commitLocked(p *partition, b *inventory.Batch) {
 	if len(b.Updates) > 0 {
 		k.resized(k.counts.Bytes())
 	}
-	k.due.count(p.number, b.Added, b.Deleted)
+	k.due.Count(p.number, b.Added, b.Deleted)
 	if b.Due != inventory.Never {
-		k.due.lower(p.number, b.Due)
+		k.due.Lower(p.number, b.Due)
 	}
 	if p.inventory.Scanning() {
 		select {

@@ -9,6 +9,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/rondokv/rondo/cluster/internal/expiry"
 	"github.com/rondokv/rondo/cluster/internal/inventory"
 	"github.com/rondokv/rondo/cluster/keyspace"
 	"github.com/rondokv/rondo/cluster/rows"
@@ -113,7 +114,7 @@ func TestInventoryOfDetachedString(t *testing.T) {
 		}
 		had, p := hasString(), b.node.partitions.of(slot)
 		p.mu.Lock()
-		_, err := p.rewriteLocked(key, func(k *object.KeyState) bool { return k.Row.DropCoveredExpiry(k.Latest()) })
+		_, err := p.RewriteLocked(key, func(k *object.KeyState) bool { return k.Row.DropCoveredExpiry(k.Latest()) })
 		p.mu.Unlock()
 		if err != nil || !had || hasString() {
 			t.Errorf("a string row before: %v, and after: %v: %v", had, hasString(), err)
@@ -126,7 +127,7 @@ func TestEveryDueRowIsFound(t *testing.T) { synctest.Test(t, testEveryDueRowIsFo
 
 func testEveryDueRowIsFound(t *testing.T) {
 	b := start(t, newHeldStore(), nil, 0)
-	b.node.expirer.catchUp() // the finder now expects no entry
+	b.node.sweeper.CatchUp() // the finder now expects no entry
 	for i := range 20 {
 		b.set(0, fmt.Sprintf("%05d%c", i, 'a'+i%2*20), "v", time.Duration(1+i)*time.Hour)
 	}
@@ -135,7 +136,7 @@ func testEveryDueRowIsFound(t *testing.T) {
 	for round := range int64(2) {
 		found := make(map[string]int)
 		for range 10 {
-			rows, _, err := b.node.expirer.due.find(now+round*mostRetry, 3)
+			rows, _, err := b.node.sweeper.Finder.Find(now+round*expiry.MaxRetry, 3)
 			if err != nil {
 				t.Fatal(err)
 			}

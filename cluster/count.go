@@ -1,7 +1,7 @@
 package cluster
 
 import (
-	"github.com/rondokv/rondo/cluster/internal/leftover"
+	"github.com/rondokv/rondo/cluster/internal/expiry"
 	"github.com/rondokv/rondo/cluster/rows"
 	"github.com/rondokv/rondo/engine/object"
 )
@@ -24,7 +24,7 @@ func (p *partition) announceLocked(changes []rows.Count, flushed object.DBSet) {
 			p.node.queues.Written(c.Key, c.After.Stored)
 		}
 		if c.News.Leftovers != object.TypeNone {
-			p.node.expirer.leftovers.Add(leftover.Key{Row: string(c.Key), Type: c.News.Leftovers})
+			p.node.sweeper.Leftovers.Add(expiry.Leftover{Row: string(c.Key), Type: c.News.Leftovers})
 		}
 		if c.Before.Stored != c.After.Stored || c.Before.Expires != c.After.Expires {
 			p.node.evictor.Moved(c.Key, evictionPresence(c.Before), evictionPresence(c.After))

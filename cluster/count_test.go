@@ -3,7 +3,6 @@ package cluster
 import (
 	"bytes"
 	"encoding/binary"
-	"errors"
 	"fmt"
 	"math/rand/v2"
 	"strings"
@@ -186,8 +185,11 @@ func TestOldCollectionsAreMeasured(t *testing.T) {
 		measure := func(name string, meanwhile func()) {
 			t.Helper()
 			key := object.AppendRowKey(nil, b.node.secret, slotOf(name), object.KeyRef{Name: []byte(name)}, nil)
-			batches, err := b.node.partitions.of(slotOf(name)).measure(t.Context(), key, meanwhile)
-			if err = errors.Join(err, settleAll(batches)); err != nil {
+			wait, err := b.node.partitions.of(slotOf(name)).measure(t.Context(), key, meanwhile)
+			if wait != nil {
+				err = wait()
+			}
+			if err != nil {
 				t.Fatal(err)
 			}
 		}

@@ -7,6 +7,7 @@ import (
 
 	"github.com/rondokv/rondo/cluster/dynamo"
 	"github.com/rondokv/rondo/cluster/evict"
+	"github.com/rondokv/rondo/cluster/internal/expiry"
 	"github.com/rondokv/rondo/cluster/internal/view"
 	"github.com/rondokv/rondo/cluster/keyspace"
 	"github.com/rondokv/rondo/cluster/rows"
@@ -17,15 +18,29 @@ import (
 // Evictor returns the part of the node that keeps its data within maxmemory.
 func (n *Node) Evictor() *evict.Evictor { return n.evictor }
 
+// openEviction makes the evictor. REQUIRES: openExpiry.
+func (n *Node) openEviction(o *Options) {
+	host := newEvictionHost(n)
+	n.evictor = evict.New(evict.Options{
+		Node: host, Counts: &n.counts, Rows: n.store, SlotsPerPartition: o.SlotsPerPartition, Now: n.clock.Read, Logger: n.log,
+		Secret: n.secret, Cluster: useCarrier{n}, Disk: o.CacheSpace, MayEvict: n.sweeper.Levels.MayEvict,
+		Workers: o.Sizes.Evictors, UsesBytes: o.Sizes.UsesBytes, NameBytes: o.Sizes.NameBytes,
+	})
+	host.evicted = n.evictor.Evicted
+}
+
 // evictionHost implements evict.Node and evict.Remover: it deletes the keys that the evictor has chosen.
 type evictionHost struct {
 	view       *view.View
 	partitions partitionTable
 	counts     *keyspace.Counts
-	writer     backgroundWriter
-	levels     *removalLevels
-	expirer    *Expirer            // is notified of a key that had expired already
+	calls      runner
+	sweeper    *expiry.Sweeper     // is notified of a key that had expired already
 	evicted    func(object.KeyRef) // is called for any other key
+}
+
+func newEvictionHost(n *Node) *evictionHost {
+	return &evictionHost{view: n.view, partitions: n.partitions, counts: &n.counts, calls: n, sweeper: n.sweeper}
 }
 
 func (e *evictionHost) IsPrimary(slot object.Slot) bool { return e.view.IsPrimary(slot) }
@@ -63,32 +78,31 @@ func (e *evictionHost) Remove(victims []evict.Victim, bytes int64) {
 // removeEvery removes the victims whose index is a multiple of stride, while bytes are wanted.
 func (e *evictionHost) removeEvery(stride int, victims []evict.Victim, wanted *atomic.Int64) {
 	most := (len(victims) + stride - 1) / stride
-	calls, ops := make([]*Call, 0, most), make([]evictOp, most)
+	w, ops := backgroundWriter{node: e.calls, started: make([]*Call, 0, most)}, make([]evictOp, 0, most)
 	for i := 0; i < len(victims); i += stride {
 		v := &victims[i]
 		if v.Spared = wanted.Load() <= 0; !v.Spared {
-			ops[len(calls)] = evictOp{keys: [1]object.KeyRef{v.Key.Ref}, host: e, victim: v, wanted: wanted}
-			calls = append(calls, e.writer.start(v.Key.Slot, &ops[len(calls)], e.levels.ofEviction(v.Key)))
+			ops = append(ops, evictOp{keys: [1]object.KeyRef{v.Key.Ref}, host: e, victim: v, wanted: wanted})
+			w.Start(v.Key.Slot, &ops[len(ops)-1], e.sweeper.Levels.OfEviction(v.Key))
 		}
 	}
-	e.writer.finish(calls)
-	for i, c := range calls {
+	w.Finish(func(i int, err error) {
 		switch v := ops[i].victim; {
-		case errors.Is(c.Err, dynamo.ErrNotForwardable): // another node acts as the primary, as it does while this node returns
+		case errors.Is(err, dynamo.ErrNotForwardable): // another node acts as the primary, as it does while this node returns
 			v.Freed = 0
-		case c.Err != nil:
-			v.Freed, v.Err = 0, c.Err
+		case err != nil:
+			v.Freed, v.Err = 0, err
 		}
-	}
+	})
 }
 
 // RemoveExpired implements evict.Remover. Concurrent writes hide freed bytes, so a removed key counts as one byte at least.
 func (e *evictionHost) RemoveExpired() int64 {
-	bytes, keys := e.counts.Bytes(), e.expirer.Count()
-	if !e.expirer.catchUp() {
+	bytes, keys := e.counts.Bytes(), e.sweeper.Expirer.Count()
+	if !e.sweeper.CatchUp() {
 		return 0
 	}
-	return max(bytes-e.counts.Bytes(), e.expirer.Count()-keys)
+	return max(bytes-e.counts.Bytes(), e.sweeper.Expirer.Count()-keys)
 }
 
 func evictionPresence(p rows.Presence) evict.Presence {
@@ -140,9 +154,9 @@ func (o *evictOp) Stored() {
 	switch {
 	case o.victim.Freed == 0:
 	case o.expired:
-		e.expirer.keyExpired(key)
+		e.sweeper.KeyRemoved(key)
 	case !o.existed:
-		e.expirer.fieldsRemoved(e.partitions.of(o.victim.Key.Slot), key)
+		e.sweeper.FieldsRemoved(o.victim.Key.Slot, key)
 	default:
 		e.evicted(key)
 	}

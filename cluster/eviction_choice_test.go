@@ -278,9 +278,7 @@ func TestPrimaryOfUsedKeysYields(t *testing.T) {
 		hot.write(b)
 		cold.write(b)
 		n := b.node
-		host := &evictionHost{
-			view: n.view, partitions: n.partitions, counts: &n.counts, writer: n.expirer.writer, levels: &n.removals, expirer: &n.expirer,
-		}
+		host := newEvictionHost(n)
 		first, _ := hot.call(b, 0, nil)
 		e := evict.New(evict.Options{
 			Node: primaryOfHot{host, host, first.Slot}, Counts: &n.counts, Rows: n.store, SlotsPerPartition: 16, Now: n.clock.Read, Secret: n.secret,

@@ -195,10 +195,8 @@ func evictorWith(t *testing.T, keys int, wrap func(evict.Node) evict.Node) (*evi
 		b.set(0, fmt.Sprint("k", i), "v", 0)
 	}
 	n := b.node
-	host := &evictionHost{
-		view: n.view, partitions: n.partitions, counts: &n.counts, writer: n.expirer.writer, levels: &n.removals, expirer: &n.expirer,
-		evicted: func(object.KeyRef) {},
-	}
+	host := newEvictionHost(n)
+	host.evicted = func(object.KeyRef) {}
 	e := evict.New(evict.Options{
 		Node: wrap(host), Counts: &n.counts, Rows: store, SlotsPerPartition: n.Ring().SlotsPerPartition(), Now: n.clock.Read, Logger: n.log,
 	})
@@ -236,7 +234,7 @@ func (notPrimary) Finish([]*Call) {}
 func TestEvictionIsLeftToTheActingPrimary(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		e, set := evictorWith(t, 100, func(n evict.Node) evict.Node {
-			n.(*evictionHost).writer = backgroundWriter{notPrimary{}}
+			n.(*evictionHost).calls = notPrimary{}
 			return n
 		})
 		set("more", int(e.MaxBytes()/2))

@@ -63,9 +63,9 @@ func TestOnlyExpiredKeysEnd(t *testing.T) {
 			for _, name := range []string{"k", "for ever"} {
 				rows = append(rows, object.AppendRowKey(nil, b.node.secret, slotOf(name), object.KeyRef{Name: []byte(name)}, nil))
 			}
-			e := Expirer{due: b.node.expirer.due, view: b.node.view, partitions: b.node.partitions, writer: b.node.expirer.writer, levels: &b.node.removals, workers: 1}
-			e.watch.Store(b.node.expirer.watch.Load())
-			_, err := e.sweep(t.Context(), rows)
+			b.node.sweeper.Lock()
+			defer b.node.sweeper.Unlock()
+			_, err := b.node.sweeper.Remove(t.Context(), rows)
 			if err != nil {
 				t.Fatal(err)
 			}

@@ -6,7 +6,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/rondokv/rondo/cluster/internal/sweep"
+	"github.com/rondokv/rondo/cluster/internal/expiry"
 )
 
 // One primary is seconds behind. Writers wait on all nodes, but only if they outrun its sweep, and only until it has caught up.
@@ -28,7 +28,7 @@ func TestWritersWaitForTheSweep(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				c := newTown(t, tc.nodes, tc.nodes)
 				b := c.primaryOf("h")
-				e := b.node.Expirer()
+				s := b.node.sweeper
 				wantDelay := func(want bool) {
 					t.Helper()
 					synctest.Wait()
@@ -38,11 +38,11 @@ func TestWritersWaitForTheSweep(t *testing.T) {
 						}
 					}
 				}
-				e.turn <- struct{}{}
-				b.expiring("h", 2*sweepBatch+1, 2*sweepBatch+1)
+				s.Lock()
+				b.expiring("h", 2*expiry.PassRows+1, 2*expiry.PassRows+1)
 				time.Sleep(7 * time.Second)
-				e.pass(t.Context())
-				if lag := e.Lag(); lag < time.Second {
+				s.Pass(t.Context())
+				if lag := s.Expirer.Lag(); lag < time.Second {
 					t.Errorf("the lag is %v", lag)
 				}
 				for i, left := 0, tc.writes; left > 0; i++ {
@@ -52,9 +52,9 @@ func TestWritersWaitForTheSweep(t *testing.T) {
 					}
 				}
 				c.cutOff(b, tc.cutOff)
-				e.pass(t.Context())
+				s.Pass(t.Context())
 				wantDelay(tc.wait)
-				<-e.turn
+				s.Unlock()
 				time.Sleep(2 * time.Second)
 				wantDelay(false)
 			})
@@ -62,33 +62,18 @@ func TestWritersWaitForTheSweep(t *testing.T) {
 	}
 }
 
-func TestDelayOfASilentNodeEnds(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		e := newTown(t, 1, 1).nodes[0].Expirer()
-		e.delays.set(7, time.Second)
-		time.Sleep(delayLease / 2)
-		e.delays.set(8, time.Millisecond)
-		for _, want := range []time.Duration{time.Second, time.Millisecond, 0} {
-			if got := e.Delay(); got != want {
-				t.Errorf("the delay is %v, want %v", got, want)
-			}
-			time.Sleep(delayLease / 2)
-		}
-	})
-}
-
 // Peers learn of a new delay once in an interval, and of its end at once.
 func TestDelaysAreSentRarely(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := newTown(t, 2, 2)
-		e := c.nodes[0].Expirer()
-		e.turn <- struct{}{}
-		defer func() { <-e.turn }()
-		for i, step := range []struct{ pause, delay, want time.Duration }{{time.Second, 1, 1}, {0, 2, 1}, {sweep.Interval, 3, 3}, {0, 0, 0}} {
+		s := c.nodes[0].sweeper
+		s.Lock()
+		defer s.Unlock()
+		for i, step := range []struct{ pause, delay, want time.Duration }{{time.Second, 1, 1}, {0, 2, 1}, {expiry.Interval, 3, 3}, {0, 0, 0}} {
 			time.Sleep(step.pause)
-			e.delays.announce(step.delay)
+			s.Delays.Announce(step.delay)
 			synctest.Wait()
-			if own, peer := e.Delay(), c.nodes[1].Expirer().Delay(); own != step.delay || peer != step.want {
+			if own, peer := s.Expirer.Delay(), c.nodes[1].Expirer().Delay(); own != step.delay || peer != step.want {
 				t.Errorf("step %d: the delays are %v and %v, want %v and %v", i, own, peer, step.delay, step.want)
 			}
 		}

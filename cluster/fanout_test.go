@@ -77,7 +77,7 @@ func TestSlowNodeDelaysOnlyItsSlots(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		n := newTown(t, 5, 3).nodes[0]
 		n.busy.Receive(2, &wire.Notice{What: dynamo.NoticeBusy, Body: []byte{1}})
-		n.expirer.delays.set(3, time.Second)
+		n.sweeper.Delays.Set(3, time.Second)
 		for slot := object.Slot(0); slot < object.SlotCount; slot += 512 {
 			stalled, delayed := n.WriteStallAt(slot), n.Expirer().Delays(slot)
 			if stalled != n.view.Owns(2, slot) || delayed != n.view.Owns(3, slot) {

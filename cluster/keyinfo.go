@@ -112,7 +112,7 @@ func (ki *keyInspector) inspect(to *KeyReport, key object.KeyRef, slot object.Sl
 	}
 	own := object.AppendRowKey(nil, ki.secret, slot, key, nil)
 	p.mu.Lock()
-	k, found, err := p.keyLocked(own, key.DB)
+	k, found, err := p.KeyLocked(own, key.DB)
 	p.mu.Unlock()
 	if err != nil {
 		return fmt.Errorf("read key: %w", err)

@@ -5,8 +5,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/rondokv/rondo/cluster/internal/leftover"
-	"github.com/rondokv/rondo/cluster/internal/sweep"
+	"github.com/rondokv/rondo/cluster/internal/expiry"
 	"github.com/rondokv/rondo/engine/object"
 	"github.com/rondokv/rondo/engine/stream"
 )
@@ -36,8 +35,8 @@ func (b *bench) wantPurged() {
 	if size := b.node.DataBytes(); size < 10_000 || size > 12_000 {
 		b.t.Errorf("10 entries count as %d bytes", size)
 	}
-	var list leftover.List
-	err := b.node.expirer.newSearch(&list).Pass(b.t.Context(), time.Now())
+	var list expiry.Leftovers
+	err := expiry.NewLeftoverSearch(&b.node.sweeper.Options, &list).Pass(b.t.Context(), time.Now())
 	key, listed := list.Take()
 	if err != nil || listed {
 		b.t.Errorf("another search lists %q: %v", key.Row, err)
@@ -51,7 +50,7 @@ func TestPurgeResumesAfterRestart(t *testing.T) {
 		b.node.Close()
 		b = start(t, b.store, nil, object.HLC(b.raise.Load()))
 		defer b.node.Close()
-		time.Sleep(2 * leftover.SearchTick)
+		time.Sleep(2 * expiry.SearchTick)
 		b.wantPurged()
 	})
 }
@@ -59,14 +58,14 @@ func TestPurgeResumesAfterRestart(t *testing.T) {
 func TestPurgeResumesAtNewPrimary(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := newTown(t, 3, 3)
-		time.Sleep(2*leftover.SearchTick + sweep.Interval/2)
+		time.Sleep(2*expiry.SearchTick + expiry.Interval/2)
 		first := c.primaryOf("log")
 		first.trimmedLog()
 		for _, n := range c.nodes {
-			n.expirer.leftovers.Take()
+			n.sweeper.Leftovers.Take()
 		}
 		c.cutOff(first, true)
-		time.Sleep(leftover.SearchDelay + 5*leftover.SearchTick)
+		time.Sleep(expiry.SearchDelay + 5*expiry.SearchTick)
 		c.primaryOf("log").wantPurged()
 	})
 }

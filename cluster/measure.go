@@ -2,13 +2,12 @@ package cluster
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 
-	"github.com/rondokv/rondo/cluster/internal/inventory"
 	"github.com/rondokv/rondo/cluster/keyspace"
-	"github.com/rondokv/rondo/cluster/rows"
 	"github.com/rondokv/rondo/engine/object"
 )
 
@@ -35,13 +34,18 @@ func (p *partition) measureAll(ctx context.Context, yield func()) error {
 			}
 			return true, err
 		})
-		var batches []stored
+		var waits []func() error
 		for i := 0; i < len(partial) && err == nil; i++ {
-			var more []stored
-			more, err = p.measure(ctx, partial[i], yield)
-			batches = append(batches, more...)
+			var wait func() error
+			if wait, err = p.measure(ctx, partial[i], yield); wait != nil {
+				waits = append(waits, wait)
+			}
 		}
-		if err = errors.Join(err, settleAll(batches)); err != nil {
+		var notDurable error
+		for _, wait := range waits {
+			notDurable = cmp.Or(notDurable, wait())
+		}
+		if err = errors.Join(err, notDurable); err != nil {
 			return fmt.Errorf("measure collections: %w", err)
 		}
 	}
@@ -49,13 +53,13 @@ func (p *partition) measureAll(ctx context.Context, yield func()) error {
 }
 
 // measure completes the size of one key. It reads the elements without the partition's mutex.
-func (p *partition) measure(ctx context.Context, key []byte, yield func()) ([]stored, error) {
+func (p *partition) measure(ctx context.Context, key []byte, yield func()) (wait func() error, err error) {
 	rk, err := object.ParseRowKey(key)
 	if err != nil {
 		return nil, err
 	}
 	p.mu.Lock()
-	k, _, err := p.keyLocked(key, rk.Ref.DB)
+	k, _, err := p.KeyLocked(key, rk.Ref.DB)
 	if err != nil || !k.Row.Partial() {
 		p.mu.Unlock()
 		return nil, err
@@ -86,54 +90,10 @@ func (p *partition) measure(ctx context.Context, key []byte, yield func()) ([]st
 
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	return p.rewriteLocked(key, func(k *object.KeyState) bool {
+	return p.RewriteLocked(key, func(k *object.KeyState) bool {
 		for i, s := range summaries {
 			k.Row.Complete(s.Kind, measured[i]-s.Bytes)
 		}
 		return true
 	})
-}
-
-// rewriteLocked stores a key row again if change says that it has changed it, or removes it if nothing is left. The change must be invisible to
-// other replicas, because none of them gets it.
-func (p *partition) rewriteLocked(key []byte, change func(*object.KeyState) bool) ([]stored, error) {
-	rk, err := object.ParseRowKey(key)
-	if err != nil || !p.open.Load() {
-		return nil, err
-	}
-	k, found, err := p.keyLocked(key, rk.Ref.DB)
-	if !found {
-		return nil, err
-	}
-	count := rows.Count{Slot: rk.Slot, DB: rk.Ref.DB, Key: key, Before: rows.PresenceOf(&k)}
-	detached := k.Row.Value.Unloaded != 0
-	if !change(&k) {
-		return nil, nil
-	}
-	w := object.Write{Key: key}
-	if !k.Row.IsZero() || k.Row.HasElements {
-		w.Row = k.Row.AppendRow(nil)
-	}
-	count.After = rows.PresenceOf(&k)
-	c := inventory.Change{Writes: []object.Write{w}, Counts: []rows.Count{count}}
-	if detached && k.Row.Value.Unloaded == 0 {
-		c.Writes = append(c.Writes, object.Write{Key: object.AppendStringSub(bytes.Clone(key))})
-	}
-	commit, err := p.node.books.storeLocked(p, c, true)
-	if err != nil {
-		return nil, err
-	}
-	p.announceLocked(c.Counts, 0)
-	return []stored{{part: p, commit: commit, batch: p.core.Batch(nil)}}, nil
-}
-
-// keyLocked reads a key row.
-func (p *partition) keyLocked(key []byte, db uint8) (k object.KeyState, found bool, err error) {
-	k.Database = p.tombstoneLocked(db)
-	row, err := p.node.store.Get(nil, key)
-	if err != nil || row == nil {
-		return k, false, err
-	}
-	err = k.Row.DecodeRow(row)
-	return k, err == nil, err
 }

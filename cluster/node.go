@@ -16,6 +16,7 @@ import (
 	"github.com/rondokv/rondo/cluster/hlc"
 	"github.com/rondokv/rondo/cluster/internal/busy"
 	"github.com/rondokv/rondo/cluster/internal/ceiling"
+	"github.com/rondokv/rondo/cluster/internal/expiry"
 	"github.com/rondokv/rondo/cluster/internal/operation"
 	"github.com/rondokv/rondo/cluster/internal/overload"
 	"github.com/rondokv/rondo/cluster/internal/readahead"
@@ -88,8 +89,7 @@ type Node struct {
 
 	// Background work:
 	evictor   *evict.Evictor
-	expirer   Expirer
-	removals  removalLevels
+	sweeper   *expiry.Sweeper
 	mover     *maintain.Mover
 	bandwidth *maintain.Bandwidth
 	repairer  *maintain.Repairer
@@ -131,6 +131,9 @@ func NewNode(o Options) (*Node, error) {
 		running: &n.done, ctx: ctx,
 	}
 	n.openQuestions(ctx, &o)
+	n.openExpiry(&o)
+	n.openEviction(&o)
+	n.books = bookkeeper{partitions: n.partitions, store: n.store, counts: &n.counts, due: n.sweeper.Finder, log: n.log, resized: n.evictor.Resized}
 	n.timekeeper = timekeeper.New(n.view, n.asks, o.Ceiling.EraID(), n.log)
 	n.sickness.open(&o, n)
 	n.openMaintenance(&o)
@@ -187,22 +190,6 @@ func (n *Node) openParts(ctx context.Context, o *Options) {
 		Links: n.links, Header: func() wire.Header { return v.Header(0) }, Members: v.Others, Wait: o.Timeout,
 		Holds: func(slot object.Slot) bool { return v.Owns(v.ID, slot) }, Epoch: func() uint64 { return uint64(v.Ring().Epoch()) },
 	})
-
-	writer := backgroundWriter{calls: n}
-	due := newDueFinder(n.partitions, n.store, n.prefetcher.warmer, v.IsPrimary)
-	n.expirer = Expirer{
-		view: v, due: due, partitions: n.partitions, store: n.store, writer: writer, levels: &n.removals, log: n.log, turn: make(chan struct{}, 1),
-		workers: o.Sizes.Expirers,
-	}
-	host := &evictionHost{view: v, partitions: n.partitions, counts: &n.counts, writer: writer, levels: &n.removals, expirer: &n.expirer}
-	n.evictor = evict.New(evict.Options{
-		Node: host, Counts: &n.counts, Rows: n.store, SlotsPerPartition: o.SlotsPerPartition, Now: n.clock.Read, Logger: n.log,
-		Secret: n.secret, Cluster: useCarrier{n}, Disk: o.CacheSpace, MayEvict: n.removals.mayEvict,
-		Workers: o.Sizes.Evictors, UsesBytes: o.Sizes.UsesBytes, NameBytes: o.Sizes.NameBytes,
-	})
-	host.evicted = n.evictor.Evicted
-	n.removals = removalLevels{view: v, partitions: n.partitions, policy: n.evictor.Policy, writeLevel: o.WriteLevel, lifetime: o.Lifetime}
-	n.books = bookkeeper{partitions: n.partitions, store: n.store, counts: &n.counts, due: due, log: n.log, resized: n.evictor.Resized}
 }
 
 // openInbox connects the inbox to the parts that receive messages.
@@ -223,7 +210,7 @@ func (n *Node) startGoroutines(ctx context.Context, sizes Sizes) {
 	n.done.Go(func() { n.ceiling.Run(ctx) })
 	n.done.Go(func() { n.timekeeper.Run(ctx) })
 	n.commitWaiters.start(ctx, sizes.CommitWaiters, &n.done, n.log)
-	n.done.Go(func() { n.expirer.run(ctx) })
+	n.done.Go(func() { n.sweeper.Run(ctx) })
 	n.done.Go(func() { n.runTicks(ctx) })
 	n.done.Go(func() { n.opener.run(ctx) })
 	n.done.Go(func() { n.mover.Run(ctx) })
@@ -263,9 +250,6 @@ func (n *Node) NowMillis() int64 { return n.clock.Read().UnixMilli() }
 // Latest returns the latest reading that the node has issued or observed. A clean stop stores it as the ceiling.
 func (n *Node) Latest() object.HLC { return n.clock.Latest() }
 
-// Expirer returns the part of the node that removes expired keys and fields.
-func (n *Node) Expirer() *Expirer { return &n.expirer }
-
 // openPartitions makes the cores of all partitions, and tries to open them.
 func (n *Node) openPartitions(o *Options) {
 	n.elements = elementcache.NewSized(int(o.Sizes.ElementBytes), int(o.Sizes.WindowBytes))
@@ -277,7 +261,7 @@ func (n *Node) openPartitions(o *Options) {
 		KeepReceipt: n.receipts.log.Keep, Receipts: n.receipts.log, Checkpoints: o.Checkpoints, Batch: o.Batch, Errors: o.Errors,
 		AuditChanged: n.repairer.Auditor().Changed,
 	}
-	opts.LinkWrite, opts.WeakWrite = n.receipts.trail.Link, n.removals.weakWrite
+	opts.LinkWrite, opts.WeakWrite = n.receipts.trail.Link, n.sweeper.Levels.WeakWrite
 	opts.Snapshot, opts.Sickness, opts.HeldDown = n.long.snapshot, n.view.Sickness, n.view.HeldDown
 	opts.Bundles, opts.CommonLevel, opts.CutOff = o.Bundles, n.view.CommonLevel, o.CutOff
 	opts.TimeConfirmed, opts.WallMillis = n.clock.Confirmed, func() int64 { return n.clock.Times().Wall }
@@ -298,7 +282,7 @@ func (n *Node) openPartitions(o *Options) {
 	}
 	opts.PackedHead, opts.StringHead = n.prefetcher.warmer.PackedHead, o.StringHead
 	if o.UseHeads != nil {
-		o.UseHeads(func(at int64) bool { return at <= n.NowMillis()+sweepSkew.Milliseconds() })
+		o.UseHeads(func(at int64) bool { return at <= n.NowMillis()+expiry.Skew.Milliseconds() })
 	}
 	n.spans.opts = &opts
 	n.homes = newHomeDriver(&n.spans, n.parse, n.log)

@@ -11,7 +11,7 @@ import (
 
 	"github.com/rondokv/rondo/cluster/dynamo"
 	"github.com/rondokv/rondo/cluster/evict"
-	"github.com/rondokv/rondo/cluster/internal/sweep"
+	"github.com/rondokv/rondo/cluster/internal/expiry"
 	"github.com/rondokv/rondo/cluster/keyspace"
 	"github.com/rondokv/rondo/engine/object"
 	"github.com/rondokv/rondo/internal/test/testenv"
@@ -281,7 +281,7 @@ func TestExpiredKeysAreSweptAndCounted(t *testing.T) {
 		if info := b.node.Keyspace().Databases()[0]; info != (keyspace.Database{Keys: 10, Expires: 5}) {
 			t.Fatalf("%+v", info)
 		}
-		time.Sleep(5*time.Second + 2*sweep.Interval)
+		time.Sleep(5*time.Second + 2*expiry.Interval)
 		synctest.Wait()
 		if info := b.node.Keyspace().Databases()[0]; info != (keyspace.Database{Keys: 5}) || b.store.len() != 5 || b.node.Expirer().Count() != 5 {
 			t.Fatalf("%+v, %d rows, %d expired", info, b.store.len(), b.node.Expirer().Count())

@@ -32,7 +32,6 @@ func (n *Node) openQuestions(ctx context.Context, o *Options) {
 	n.asks.HandleInline(ask.Receipt, n.receipts.answer)
 	n.asks.HandleInline(ask.Uses, func(_ object.NodeID, _ wire.Header, body []byte) { n.evictor.ReceiveUses(body) })
 	n.asks.HandleInline(ask.Tracking, n.rowWatch.receive)
-	n.expirer.delays = newExpiryDelays(n.view, n.asks)
 	n.blockedClients = blockedClients{queues: waitlist.New(n.view, n.asks), keySecret: n.secret}
 	for q, handler := range o.Handlers {
 		if q == ask.SyncLog {

@@ -147,7 +147,7 @@ func TestWorkersShareTheWaitForAMajority(t *testing.T) {
 		parallel.Run(4, func(worker int) {
 			time.Sleep(time.Duration(worker) * time.Second)
 			for second := worker; second < 8; second++ {
-				level := c.nodes[0].removals.ofSweep(object.RowKey{})
+				level := c.nodes[0].sweeper.Levels.OfSweep(object.RowKey{})
 				if alone := level == quorum.One; alone != (second >= 5) {
 					t.Errorf("after %d s, worker %d sweeps at %v", second, worker, level)
 				}

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/rondokv/rondo/cluster/evict"
+	"github.com/rondokv/rondo/cluster/internal/expiry"
 	"github.com/rondokv/rondo/engine/object"
 )
 
@@ -57,12 +58,12 @@ func startLarge(t *testing.T, ttl time.Duration) (*Node, *overlapRunner) {
 func TestSeveralExpirers(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		n, overlap := startLarge(t, time.Second)
-		n.expirer.turn <- struct{}{}
-		n.expirer.writer.calls = overlap
-		<-n.expirer.turn
+		n.sweeper.Lock()
+		n.sweeper.NewWriter = func() expiry.Writer { return &backgroundWriter{node: overlap} }
+		n.sweeper.Unlock()
 		time.Sleep(5 * time.Second)
-		if most := overlap.add(0); most != largeWorkers || n.expirer.Count() != largeKeys {
-			t.Errorf("%d workers have removed %d keys", most, n.expirer.Count())
+		if most := overlap.add(0); most != largeWorkers || n.Expirer().Count() != largeKeys {
+			t.Errorf("%d workers have removed %d keys", most, n.Expirer().Count())
 		}
 	})
 }
@@ -70,9 +71,8 @@ func TestSeveralExpirers(t *testing.T) {
 func TestSeveralEvictors(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		n, overlap := startLarge(t, 0)
-		host := &evictionHost{
-			view: n.view, partitions: n.partitions, counts: &n.counts, writer: backgroundWriter{overlap}, levels: &n.removals, expirer: &n.expirer,
-		}
+		host := newEvictionHost(n)
+		host.calls = overlap
 		e := evict.New(evict.Options{
 			Node: host, Counts: &n.counts, Rows: n.store, SlotsPerPartition: 16, Now: n.clock.Read, Logger: n.log, Workers: largeWorkers,
 		})

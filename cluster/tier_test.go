@@ -132,10 +132,10 @@ func TestExpiryEntriesOutlastAnOutage(t *testing.T) {
 		c.must(0, "SETEX cold v", quorum.One, "OK")
 		c.must(0, "SETEX local v", quorum.One, "OK")
 		synctest.Wait()
-		b, due := c.stores[0], c.nodes[0].expirer.due
+		b, due := c.stores[0], c.nodes[0].sweeper.Finder
 		b.set(&b.unreachable, spanOfKey("cold"))
 		for want := 1; want <= 2; want++ {
-			if rows, _, err := due.find(int64(want)<<46, 10); len(rows) != want || err != nil {
+			if rows, _, err := due.Find(int64(want)<<46, 10); len(rows) != want || err != nil {
 				t.Errorf("%d rows are due, want %d: %v", len(rows), want, err)
 			}
 			b.set(&b.unreachable)

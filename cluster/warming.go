@@ -1,6 +1,7 @@
 package cluster
 
 import (
+	"github.com/rondokv/rondo/cluster/internal/expiry"
 	"github.com/rondokv/rondo/cluster/internal/readahead"
 	"github.com/rondokv/rondo/cluster/ring"
 	"github.com/rondokv/rondo/cluster/wire"
@@ -26,7 +27,7 @@ func (c *Call) warm(n *Node) {
 	}
 	rows := w.Rows()
 	rows.AddOp(c.Op, c.slotOf)
-	if _, sweeps := c.Op.(*expiryOp); sweeps && c.tier != nil {
+	if _, sweeps := c.Op.(*expiry.Op); sweeps && c.tier != nil {
 		rows.SkipHead(0, object.Stamp{HLC: v.Clock.Read()})
 	}
 	if pending := c.tier != nil && w.Fetch(rows); pending {

@@ -165,8 +165,8 @@ func (b *Batch) removeElements(owner []byte) {
 }
 
 // Stale reports whether the row of an entry is gone, or has another expiry.
-func (p *Partition) Stale(e Entry) (bool, error) {
-	row, err := p.o.Host.Get(nil, e.Row)
+func (e Entry) Stale(r rows.Reader) (bool, error) {
+	row, err := r.Get(nil, e.Row)
 	return err == nil && ExpiryOf(row) != e.At, err
 }
 
@@ -189,7 +189,7 @@ func (p *Partition) Tidy(b *Batch, some []Entry) (more bool) {
 		if object.KeyRowLen(e.Row) == 0 {
 			continue
 		}
-		if stale, _ := p.Stale(e); stale { // an unreadable row keeps its entry
+		if stale, _ := e.Stale(p.o.Host); stale { // an unreadable row keeps its entry
 			b.Writes = append(b.Writes, object.Write{Key: e.AppendKey(nil, p.o.First)})
 			b.Deleted++
 		}

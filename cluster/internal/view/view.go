@@ -115,6 +115,14 @@ func (v *View) Others() []object.NodeID {
 	return ids
 }
 
+// PartitionOf returns the number of a slot's partition. It is the same in all rings of a cluster.
+func (v *View) PartitionOf(slot object.Slot) int { return int(v.Ring().PartitionOf(ring.Slot(slot))) }
+
+// FirstSlot returns the slot at which a partition begins.
+func (v *View) FirstSlot(partition int) object.Slot {
+	return object.Slot(partition * v.Ring().SlotsPerPartition())
+}
+
 // Owners returns the replicas of a slot: the old and the new ones while it moves. The slice is shared.
 func (v *View) Owners(slot object.Slot) []ring.NodeID {
 	r := v.Ring()

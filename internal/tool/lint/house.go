@@ -14,7 +14,7 @@ func Rondo() Rules {
 			"cluster/quorum", "cluster/register", "cluster/ring/...", "cluster/rollback", "cluster/rows/...", "cluster/span", "cluster/turn", "cluster/wire",
 			"cluster/internal/audit", "cluster/internal/batch", "cluster/internal/bulkload", "cluster/internal/inventory", "cluster/internal/journal",
 			"cluster/internal/multislot/home", "cluster/internal/multislot/multiread", "cluster/internal/operation",
-			"cluster/internal/recovery", "cluster/internal/sweep",
+			"cluster/internal/recovery",
 			"deploy/controller/internal/decide",
 			"engine/geo", "engine/hll", "engine/object", "engine/prefetch", "engine/stream",
 			"internal/datatype/bloom", "internal/stdx/invariants", "internal/datatype/jsonpath", "internal/datatype/jsonrows", "internal/datatype/jsonvalue", "internal/migrate/selection",

@@ -1,4 +1,4 @@
-package cluster
+package expiry
 
 import (
 	"encoding/binary"
@@ -7,7 +7,6 @@ import (
 	"time"
 
 	"github.com/rondokv/rondo/cluster/ask"
-	"github.com/rondokv/rondo/cluster/internal/sweep"
 	"github.com/rondokv/rondo/cluster/internal/view"
 	"github.com/rondokv/rondo/cluster/wire"
 	"github.com/rondokv/rondo/engine/object"
@@ -16,13 +15,13 @@ import (
 // delayLease is how long a delay lasts unless a pass renews it. So writers do not wait for a node that has died, or whose pass hangs.
 const delayLease = 5 * time.Second
 
-// expiryDelays holds the delays that the sweeps of all members ask of writers. A writer waits at its own node, which need not be the primary.
-type expiryDelays struct {
+// Delays holds the delays that the sweeps of all members ask of writers. A writer waits at its own node, which need not be the primary.
+type Delays struct {
 	view *view.View
 	asks *ask.Exchange
 
-	announced time.Duration // used by announce only
-	sentAt    time.Time     // used by announce only
+	announced time.Duration // used by Announce only
+	sentAt    time.Time     // used by Announce only
 	active    atomic.Bool   // byNode is not empty
 
 	mu     sync.Mutex
@@ -34,24 +33,24 @@ type leasedDelay struct {
 	until time.Time
 }
 
-func newExpiryDelays(v *view.View, asks *ask.Exchange) *expiryDelays {
-	d := &expiryDelays{view: v, asks: asks, byNode: make(map[object.NodeID]leasedDelay)}
+func newDelays(v *view.View, asks *ask.Exchange) *Delays {
+	d := &Delays{view: v, asks: asks, byNode: make(map[object.NodeID]leasedDelay)}
 	asks.HandleInline(ask.ExpiryDelay, func(from object.NodeID, _ wire.Header, body []byte) {
 		if len(body) >= 4 {
-			d.set(from, time.Duration(binary.BigEndian.Uint32(body)))
+			d.Set(from, time.Duration(binary.BigEndian.Uint32(body)))
 		}
 	})
 	return d
 }
 
-// announce sets this node's delay on all members. REQUIRES: the turn of the sweep.
-func (d *expiryDelays) announce(delay time.Duration) {
+// Announce sets this node's delay on all members. REQUIRES: Sweeper.Lock.
+func (d *Delays) Announce(delay time.Duration) {
 	if delay == 0 && d.announced == 0 {
 		return
 	}
 	d.announced = delay
-	d.set(d.view.ID, delay)
-	if delay > 0 && time.Since(d.sentAt) < sweep.Interval {
+	d.Set(d.view.ID, delay)
+	if delay > 0 && time.Since(d.sentAt) < Interval {
 		return // a late sweep runs its passes without a pause
 	}
 	d.sentAt = time.Now()
@@ -61,7 +60,8 @@ func (d *expiryDelays) announce(delay time.Duration) {
 	}
 }
 
-func (d *expiryDelays) set(node object.NodeID, delay time.Duration) {
+// Set records the delay that a member asks for.
+func (d *Delays) Set(node object.NodeID, delay time.Duration) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	d.byNode[node] = leasedDelay{delay, time.Now().Add(delayLease)}
@@ -69,7 +69,7 @@ func (d *expiryDelays) set(node object.NodeID, delay time.Duration) {
 }
 
 // longest returns the longest delay in force.
-func (d *expiryDelays) longest() (delay time.Duration) {
+func (d *Delays) longest() (delay time.Duration) {
 	if !d.active.Load() {
 		return 0
 	}
@@ -88,7 +88,7 @@ func (d *expiryDelays) longest() (delay time.Duration) {
 }
 
 // cover reports whether a replica of a slot asks for a delay.
-func (d *expiryDelays) cover(slot object.Slot) bool {
+func (d *Delays) cover(slot object.Slot) bool {
 	now := time.Now()
 	d.mu.Lock()
 	defer d.mu.Unlock()

@@ -1,4 +1,4 @@
-package sweep
+package expiry
 
 import "time"
 
@@ -24,8 +24,8 @@ const (
 	leastCalls, mostCalls = 128, 512
 )
 
-// Pass is the result of one pass. Its counts are entries of the expiry index. Only Removed includes partitions with another primary.
-type Pass struct {
+// passResult is the result of one pass. Its counts are entries of the expiry index. Only Removed includes partitions with another primary.
+type passResult struct {
 	Elapsed time.Duration // since the end of the previous pass
 	Lag     time.Duration // the age of the oldest entry that no pass has read
 	Added   int64         // during Elapsed
@@ -35,40 +35,49 @@ type Pass struct {
 	Failed  bool          // the sweep rests for a while
 }
 
-// Pace is the state between passes. The zero value is a sweep that keeps up.
-type Pace struct {
+// backpressure decides how hard the sweep works, and how much it slows the writers down. The zero value is a sweep that keeps up.
+//
+// The decision follows a debt, not the backlog. While the sweep is behind, writers may replace three of every four expiries that it removes.
+// Each further expiry is debt. So a mass expiry beside light traffic causes no debt, however late the sweep is.
+//
+//	debt    0 ──────────────── hurryDebt ─────────────────>
+//	sweep   half of the time … all of the time
+//	writers no delay           a delay that grows with the square of the further debt
+//
+// The debt levels off where the writers add expiries more slowly than the sweep removes them. So the backlog shrinks.
+type backpressure struct {
 	behind bool
 	debt   float64
 }
 
-// After returns the pace that follows a pass.
-func (p Pace) After(pass Pass) Pace {
+// after returns the state that follows a pass.
+func (p backpressure) after(pass passResult) backpressure {
 	if pass.Failed || 2*pass.Removed < pass.Due { // neither more CPU time nor fewer writes would help
-		return Pace{}
+		return backpressure{}
 	}
 	swept := min(int64(pass.Removed), pass.Deleted)
 	behind, change := pass.Lag > maxLag, float64(pass.Added-pass.Deleted)+drainShare*float64(swept)
 	if !behind || !p.behind { // the entries may be from a time in which the sweep kept up or rested
 		change = min(change, 0) - p.debt*pass.Elapsed.Seconds()/fade.Seconds()
 	}
-	return Pace{behind: behind, debt: min(max(p.debt+change, 0), maxDebt)}
+	return backpressure{behind: behind, debt: min(max(p.debt+change, 0), maxDebt)}
 }
 
-// Behind reports whether the sweep is late, and able to catch up.
-func (p Pace) Behind() bool { return p.behind }
+// isBehind reports whether the sweep is late, and able to catch up.
+func (p backpressure) isBehind() bool { return p.behind }
 
-// Pause returns how long the sweep rests after a pass that has left work.
-func (p Pace) Pause(took time.Duration) time.Duration {
+// pause returns how long the sweep rests after a pass that has left work.
+func (p backpressure) pause(took time.Duration) time.Duration {
 	return time.Duration((1 - p.hurry()) * float64(min(max(took, leastPause), Interval)))
 }
 
-// Calls returns how many removals share one wait. After each wait the sweep queues behind the clients, so this is its weight on a busy node.
-func (p Pace) Calls() int { return leastCalls + int(p.hurry()*(mostCalls-leastCalls)) }
+// calls returns how many removals share one wait. After each wait the sweep queues behind the clients, so this is its weight on a busy node.
+func (p backpressure) calls() int { return leastCalls + int(p.hurry()*(mostCalls-leastCalls)) }
 
-func (p Pace) hurry() float64 { return min(p.debt/hurryDebt, 1) }
+func (p backpressure) hurry() float64 { return min(p.debt/hurryDebt, 1) }
 
-// Delay returns how long a connection waits for each expiry that it sets.
-func (p Pace) Delay() time.Duration {
+// delay returns how long a connection waits for each expiry that it sets.
+func (p backpressure) delay() time.Duration {
 	excess := max(p.debt-hurryDebt, 0) / milliDebt
 	return time.Duration(excess * excess * float64(time.Millisecond))
 }

@@ -1,4 +1,4 @@
-package cluster
+package expiry
 
 import (
 	"math/rand/v2"
@@ -10,14 +10,13 @@ import (
 // ttlSampleBytes is about how many bytes of key rows one sample reads.
 const ttlSampleBytes = 32 << 10
 
-// SampleTTLs calls fn with the time to live, in ms, of up to limit expiring keys of each database, from a slot on.
-// It reads key rows, because the expiry index would show only the shortest times.
-func (n *Node) SampleTTLs(from object.Slot, limit int, fn func(db uint8, ttl int64)) error {
-	if n.prefetcher.warmer.Tiered() && n.NowMillis()/1000%60 != 0 {
+// SampleTTLs implements cluster.Node.SampleTTLs. It reads key rows, because the expiry index would show only the shortest times.
+func SampleTTLs(o *Options, keys *keyspace.Keyspace, from object.Slot, limit int, fn func(db uint8, ttl int64)) error {
+	if o.Warmer.Tiered() && o.View.Clock.Read().UnixMilli()/1000%60 != 0 {
 		return nil // a sample costs requests to the storage tier, so one second of each minute must do
 	}
-	for db, counts := range n.keys.Databases() {
-		s := ttlSample{node: n, db: uint8(db), keys: limit, bytes: ttlSampleBytes, take: fn}
+	for db, counts := range keys.Databases() {
+		s := ttlSample{Options: o, db: uint8(db), keys: limit, bytes: ttlSampleBytes, take: fn}
 		for slot := from; counts.Expires > 0 && slot < object.SlotCount && s.wantsMore(); slot++ {
 			if err := s.readSlot(slot); err != nil {
 				return err
@@ -29,7 +28,7 @@ func (n *Node) SampleTTLs(from object.Slot, limit int, fn func(db uint8, ttl int
 
 // ttlSample samples one database.
 type ttlSample struct {
-	node        *Node
+	*Options
 	db          uint8
 	keys, bytes int // that are left to take and to read
 	take        func(db uint8, ttl int64)
@@ -38,20 +37,16 @@ type ttlSample struct {
 func (s *ttlSample) wantsMore() bool { return s.keys > 0 && s.bytes > 0 }
 
 func (s *ttlSample) readSlot(slot object.Slot) error {
-	n, hash := s.node, uint64(0)
-	counts := n.counts.In(slot, s.db)
+	counts, hash := s.Counts.In(slot, s.db), uint64(0)
 	if counts.Expires == 0 {
 		return nil
 	}
 	if counts.Bytes > ttlSampleBytes && counts.Keys > counts.Expires { // the first keys may have no expiry
 		hash = rand.Uint64N(1 << object.HashBits)
 	}
-	p := n.partitions.of(slot)
-	p.mu.Lock()
-	tombstone, now := p.tombstoneLocked(s.db), n.clock.Read()
-	p.mu.Unlock()
+	tombstone, now := tombstoneOf(s.partitionOf(slot), s.db), s.View.Clock.Read()
 	lo, hi := object.AppendScanKey(nil, slot, s.db, hash), object.AppendDatabaseKey(nil, slot, s.db+1)
-	return keyspace.ScanKeyRows(n.store, lo, hi, func(_ object.RowKey, key, row []byte) (bool, error) {
+	return keyspace.ScanKeyRows(s.Store, lo, hi, func(_ object.RowKey, key, row []byte) (bool, error) {
 		s.bytes -= len(key) + len(row)
 		k := object.KeyState{Database: tombstone}
 		if err := k.Row.DecodeRow(row); err != nil {

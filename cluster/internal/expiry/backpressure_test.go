@@ -1,4 +1,4 @@
-package sweep
+package expiry
 
 import (
 	"testing"
@@ -9,25 +9,25 @@ import (
 type model struct {
 	capacity, offered, connections float64
 	backlog                        float64
-	pace                           Pace
+	pressure                       backpressure
 }
 
 // run returns the rate of the writes, and the greatest debt.
-func (m *model) run(length time.Duration) (rate float64, peak Pace) {
+func (m *model) run(length time.Duration) (rate float64, peak backpressure) {
 	for left := length; left > 0; {
 		removed := min(m.backlog, 2000)
 		took, pause := time.Duration(removed/m.capacity*1e9), Interval
 		if removed < m.backlog {
-			pause = m.pace.Pause(took)
+			pause = m.pressure.pause(took)
 		}
 		elapsed := took + pause
-		added := elapsed.Seconds() / (1/m.offered + m.pace.Delay().Seconds()/m.connections)
+		added := elapsed.Seconds() / (1/m.offered + m.pressure.delay().Seconds()/m.connections)
 		m.backlog += added - removed
-		m.pace = m.pace.After(Pass{
+		m.pressure = m.pressure.after(passResult{
 			Elapsed: elapsed, Lag: time.Duration(m.backlog / m.capacity * 1e9),
 			Added: int64(added), Deleted: int64(removed), Due: int(removed), Removed: int(removed),
 		})
-		peak.debt = max(peak.debt, m.pace.debt)
+		peak.debt = max(peak.debt, m.pressure.debt)
 		rate, left = rate+added/length.Seconds(), left-elapsed
 	}
 	return rate, peak
@@ -43,7 +43,7 @@ func TestWritersGetTheRateOfTheSweep(t *testing.T) {
 			}
 			m.offered = 1000
 			m.run(15 * time.Second)
-			if m.pace.Delay() != 0 {
+			if m.pressure.delay() != 0 {
 				t.Errorf("%+v: writers still wait after the load", m)
 			}
 		}
@@ -52,37 +52,37 @@ func TestWritersGetTheRateOfTheSweep(t *testing.T) {
 
 func TestSweepHurriesBeforeWritersWait(t *testing.T) {
 	m := model{capacity: 50e3, offered: 35e3, connections: 50}
-	if _, peak := m.run(time.Minute); peak.Delay() != 0 || peak.Calls() == leastCalls || m.backlog > 2*m.capacity {
+	if _, peak := m.run(time.Minute); peak.delay() != 0 || peak.calls() == leastCalls || m.backlog > 2*m.capacity {
 		t.Errorf("%+v, peak %+v", m, peak)
 	}
 }
 
 func TestMassExpiryCausesNoDebt(t *testing.T) {
 	m := model{capacity: 50e3, offered: 10e3, connections: 50, backlog: 10e6}
-	if _, peak := m.run(time.Hour); peak.debt != 0 || m.pace.Behind() {
+	if _, peak := m.run(time.Hour); peak.debt != 0 || m.pressure.isBehind() {
 		t.Errorf("%+v, peak %+v", m, peak)
 	}
 }
 
 func TestOnlyGrowthCausesDebt(t *testing.T) {
-	for name, pass := range map[string]Pass{
+	for name, pass := range map[string]passResult{
 		"removals that change nothing": {Lag: time.Hour, Due: 2000, Removed: 2000},
 		"locks that are released":      {Lag: time.Hour, Due: 2000, Removed: 2000, Added: 50_000, Deleted: 52_000},
 		"a sweep that is on time":      {Added: 50_000},
 	} {
-		if p := (Pace{behind: true}).After(pass); p.debt != 0 {
+		if p := (backpressure{behind: true}).after(pass); p.debt != 0 {
 			t.Errorf("%s: %+v", name, p)
 		}
 	}
 }
 
 func TestStuckSweepCausesNoDebt(t *testing.T) {
-	for _, stuck := range []Pass{{Due: 2000}, {Due: 2000, Removed: 100}, {Failed: true}} {
+	for _, stuck := range []passResult{{Due: 2000}, {Due: 2000, Removed: 100}, {Failed: true}} {
 		stuck.Lag, stuck.Added = time.Hour, 1e6
-		p := Pace{behind: true, debt: maxDebt}.After(stuck)
-		next := p.After(Pass{Lag: time.Hour, Added: 1e6, Due: 2000, Removed: 2000})
-		if p != (Pace{}) || next.debt != 0 {
-			t.Errorf("%+v: the pace is %+v, and then %+v", stuck, p, next)
+		p := backpressure{behind: true, debt: maxDebt}.after(stuck)
+		next := p.after(passResult{Lag: time.Hour, Added: 1e6, Due: 2000, Removed: 2000})
+		if p != (backpressure{}) || next.debt != 0 {
+			t.Errorf("%+v: the state is %+v, and then %+v", stuck, p, next)
 		}
 	}
 }

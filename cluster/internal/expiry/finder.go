@@ -1,4 +1,4 @@
-package cluster
+package expiry
 
 import (
 	"bytes"
@@ -9,8 +9,6 @@ import (
 	"time"
 
 	"github.com/rondokv/rondo/cluster/internal/inventory"
-	"github.com/rondokv/rondo/cluster/internal/readahead"
-	"github.com/rondokv/rondo/cluster/internal/sweep"
 	"github.com/rondokv/rondo/cluster/rows"
 	"github.com/rondokv/rondo/engine/object"
 )
@@ -20,28 +18,26 @@ const (
 	// that it finds nothing.
 	leastAhead = 1000
 	mostAhead  = 3600_000
-	// An entry that stays is read again after a part of its age, at most after mostRetry ms. Each time passes the deleted entries behind it.
+	// An entry that stays is read again after a part of its age. Each such read passes the deleted entries behind it.
 	retryShare = 8
-	mostRetry  = 30_000
+	// MaxRetry is the longest time until such an entry is read again, in ms.
+	MaxRetry = 30_000
 	// replicaPasses: other replicas than the primary read their index in one of so many passes. Usually the tombstones have arrived by then.
 	replicaPasses = 10
 	// warmAtOnce is how many expired rows are read from the disk or the tier at the same time.
 	warmAtOnce = 32
 )
 
-// dueFinder reads the rows that have expired from the indexes of all partitions.
-type dueFinder struct {
-	partitions partitionTable
-	store      Store
-	warmer     *readahead.Warmer
-	isPrimary  func(object.Slot) bool
-	indexes    []dueIndex // by partition
+// Finder reads the rows that have expired from the indexes of all partitions.
+type Finder struct {
+	o       *Options
+	indexes []dueIndex // by partition
 
 	// With these two fields, a pass without work looks at no index.
 	earliest atomic.Int64 // no index has an earlier entry or retry
 	counted  atomic.Bool  // an index has counted entries since the last measure
 
-	// Used by find and measure only:
+	// Used by Find and measure only:
 	turn   int // the partition that is read next
 	passes int
 	last   int64 // the time of the last pass
@@ -49,11 +45,12 @@ type dueFinder struct {
 	stale  int   // entries that the last pass has deleted
 }
 
+// dueIndex is the Finder's position in the index of one partition.
 type dueIndex struct {
 	earliest       atomic.Int64 // no entry is earlier, except from retry on
 	added, deleted atomic.Int64 // entries, since the last measure
 
-	// Used by find only:
+	// Used by Find only:
 	resume         inventory.Entry // so that entries which stay do not hide later entries
 	latest         inventory.Entry // the last entry in the index that was due
 	ahead          int64
@@ -72,13 +69,13 @@ func (x *dueIndex) count(added, deleted int64) {
 // retryLater has the entries from a time on read again.
 func (x *dueIndex) retryLater(from, now int64) {
 	if x.retryAt == 0 {
-		x.retry, x.retryAt = from, now+min((now-from)/retryShare, mostRetry)
+		x.retry, x.retryAt = from, now+min((now-from)/retryShare, MaxRetry)
 	}
 	x.retry = min(x.retry, from)
 }
 
-func newDueFinder(partitions partitionTable, store Store, warmer *readahead.Warmer, isPrimary func(object.Slot) bool) *dueFinder {
-	f := &dueFinder{partitions: partitions, store: store, warmer: warmer, isPrimary: isPrimary, indexes: make([]dueIndex, len(partitions))}
+func newFinder(o *Options) *Finder {
+	f := &Finder{o: o, indexes: make([]dueIndex, o.View.Ring().Partitions())}
 	for i := range f.indexes {
 		f.indexes[i].earliest.Store(inventory.Never)
 		f.indexes[i].ahead = 64 * leastAhead
@@ -86,8 +83,8 @@ func newDueFinder(partitions partitionTable, store Store, warmer *readahead.Warm
 	return f
 }
 
-// lower records an entry of a partition. REQUIRES: the entry is visible already.
-func (f *dueFinder) lower(partition int, at int64) {
+// Lower records that a partition's index has an entry at a time. REQUIRES: the entry is visible already.
+func (f *Finder) Lower(partition int, at int64) {
 	lowerBound(&f.indexes[partition].earliest, at)
 	lowerBound(&f.earliest, at)
 }
@@ -101,8 +98,8 @@ func lowerBound(bound *atomic.Int64, at int64) {
 	}
 }
 
-// count records entries that have entered and left a partition's index.
-func (f *dueFinder) count(partition int, added, deleted int64) {
+// Count records entries that have entered and left a partition's index.
+func (f *Finder) Count(partition int, added, deleted int64) {
 	f.indexes[partition].count(added, deleted)
 	if added+deleted > 0 && !f.counted.Load() {
 		f.counted.Store(true)
@@ -110,8 +107,8 @@ func (f *dueFinder) count(partition int, added, deleted int64) {
 }
 
 // measure returns the finder's part of the result of the last pass.
-func (f *dueFinder) measure() sweep.Pass {
-	pass := sweep.Pass{Due: f.own, Removed: f.stale}
+func (f *Finder) measure() passResult {
+	pass := passResult{Due: f.own, Removed: f.stale}
 	counted := f.counted.Swap(false)
 	if !counted && f.earliest.Load() >= f.last {
 		return pass
@@ -121,7 +118,7 @@ func (f *dueFinder) measure() sweep.Pass {
 		added, deleted, earliest := x.added.Load(), x.deleted.Load(), x.earliest.Load()
 		x.count(-added, -deleted)
 		late := earliest != 0 && earliest < f.last // 0: the index was never read
-		if added+deleted == 0 && !late || !f.partitions[i].open.Load() || !f.isPrimary(f.partitions.firstSlot(i)) {
+		if added+deleted == 0 && !late || !isOpen(f.o.Partition(i)) || !f.o.View.IsPrimary(f.o.View.FirstSlot(i)) {
 			continue
 		}
 		pass.Added += added
@@ -133,9 +130,9 @@ func (f *dueFinder) measure() sweep.Pass {
 	return pass
 }
 
-// find returns the keys of up to limit rows whose entries are due, in ascending order. more says that it has reached the limit. A partition that
+// Find returns the keys of up to limit rows whose entries are due, in ascending order. more says that it has reached the limit. A partition that
 // cannot be read does not stop the others.
-func (f *dueFinder) find(now int64, limit int) (rows [][]byte, more bool, failed error) {
+func (f *Finder) Find(now int64, limit int) (rows [][]byte, more bool, failed error) {
 	if now < f.last {
 		f.rewind()
 	}
@@ -150,13 +147,13 @@ func (f *dueFinder) find(now int64, limit int) (rows [][]byte, more bool, failed
 		i, x := f.turn, &f.indexes[f.turn]
 		f.turn = (i + 1) % len(f.indexes)
 		if x.retryAt != 0 && x.retryAt <= now && x.resume.Row == nil {
-			f.lower(i, x.retry)
+			f.Lower(i, x.retry)
 			x.retryAt = 0
 		}
-		if x.earliest.Load() >= now || !f.partitions[i].open.Load() {
+		if x.earliest.Load() >= now || !isOpen(f.o.Partition(i)) {
 			continue
 		}
-		primary := f.isPrimary(f.partitions.firstSlot(i))
+		primary := f.o.View.IsPrimary(f.o.View.FirstSlot(i))
 		if !primary && (f.passes+i)%replicaPasses != 0 {
 			continue
 		}
@@ -170,7 +167,7 @@ func (f *dueFinder) find(now int64, limit int) (rows [][]byte, more bool, failed
 			if first {
 				x.latest = e
 			}
-			entries = append(entries, dueEntry{e, &f.partitions[i], first && object.KeyRowLen(e.Row) == 0 && !f.warmer.Tiered()})
+			entries = append(entries, dueEntry{e, i, first && object.KeyRowLen(e.Row) == 0 && !f.o.Warmer.Tiered()})
 		}
 		failed = cmp.Or(failed, unread)
 	}
@@ -180,7 +177,7 @@ func (f *dueFinder) find(now int64, limit int) (rows [][]byte, more bool, failed
 }
 
 // raise computes f.earliest from all indexes.
-func (f *dueFinder) raise() {
+func (f *Finder) raise() {
 	f.earliest.Store(inventory.Never) // concurrent writes lower it again
 	for i := range f.indexes {
 		x := &f.indexes[i]
@@ -189,18 +186,18 @@ func (f *dueFinder) raise() {
 }
 
 // rewind forgets the progress of earlier passes, after the time was set back.
-func (f *dueFinder) rewind() {
+func (f *Finder) rewind() {
 	for i := range f.indexes {
 		x := &f.indexes[i]
 		if x.retryAt != 0 {
-			f.lower(i, x.retry)
+			f.Lower(i, x.retry)
 		}
 		x.resume, x.latest, x.retryAt = inventory.Entry{}, inventory.Entry{}, 0
 	}
 }
 
 // read returns the next due entries of a partition, and raises its bound.
-func (f *dueFinder) read(partition int, now int64, limit int) (due []inventory.Entry, err error) {
+func (f *Finder) read(partition int, now int64, limit int) (due []inventory.Entry, err error) {
 	x := &f.indexes[partition]
 	old := x.earliest.Swap(inventory.Never) // concurrent writes lower it again
 	from, until := x.resume, inventory.Entry{At: now + x.ahead}
@@ -211,7 +208,7 @@ func (f *dueFinder) read(partition int, now int64, limit int) (due []inventory.E
 		x.retryLater(old, now)
 	}
 	x.resume, x.ahead = inventory.Entry{}, min(4*x.ahead, mostAhead)
-	err = inventory.Entries(f.store, f.partitions.firstSlot(partition), from, until, func(e inventory.Entry) bool {
+	err = inventory.Entries(f.o.Store, f.o.View.FirstSlot(partition), from, until, func(e inventory.Entry) bool {
 		x.ahead, e.Row = leastAhead, bytes.Clone(e.Row)
 		if e.At < now && len(due) < limit {
 			due = append(due, e)
@@ -229,20 +226,20 @@ func (f *dueFinder) read(partition int, now int64, limit int) (due []inventory.E
 	if err != nil {
 		bound = old
 	}
-	f.lower(partition, bound)
+	f.Lower(partition, bound)
 	return due, err
 }
 
 type dueEntry struct {
 	inventory.Entry
-	part *partition
+	partition int
 	// trusted saves a read of the key's value, since its removal checks the row anyway. An entry that stays is not trusted again.
 	trusted bool
 }
 
 // confirmAll returns the rows that match their entries, or whose entries are trusted. An unreachable row keeps its entry, and is no reason to
 // slow down for the other rows.
-func (f *dueFinder) confirmAll(entries []dueEntry) (rows [][]byte, failed error) {
+func (f *Finder) confirmAll(entries []dueEntry) (rows [][]byte, failed error) {
 	for some := range slices.Chunk(entries, warmAtOnce) {
 		some, rows = f.confirmByHeads(some, rows)
 		f.warm(some)
@@ -251,7 +248,7 @@ func (f *dueFinder) confirmAll(entries []dueEntry) (rows [][]byte, failed error)
 				rows = append(rows, e.Row)
 				continue
 			}
-			holds, err := f.confirm(e.part, e.Entry)
+			holds, err := f.confirm(e.partition, e.Entry)
 			if holds {
 				rows = append(rows, e.Row)
 			} else if !errors.Is(err, object.ErrUnreachable) {
@@ -263,10 +260,10 @@ func (f *dueFinder) confirmAll(entries []dueEntry) (rows [][]byte, failed error)
 }
 
 // confirmByHeads appends the rows whose heads match their entries, and returns the other entries. dropCovered needs the whole row of a flushed key.
-func (f *dueFinder) confirmByHeads(entries []dueEntry, rows [][]byte) ([]dueEntry, [][]byte) {
+func (f *Finder) confirmByHeads(entries []dueEntry, rows [][]byte) ([]dueEntry, [][]byte) {
 	left := entries[:0]
 	for _, e := range entries {
-		if expiry := f.warmer.HeadExpiry(e.Row); expiry.At == e.At && !e.flushed(expiry.Stamp) {
+		if expiry := f.o.Warmer.HeadExpiry(e.Row); expiry.At == e.At && !f.flushed(e, expiry.Stamp) {
 			rows = append(rows, e.Row)
 		} else {
 			left = append(left, e)
@@ -276,58 +273,57 @@ func (f *dueFinder) confirmByHeads(entries []dueEntry, rows [][]byte) ([]dueEntr
 }
 
 // flushed reports whether the tombstone of the entry's database covers a stamp.
-func (e dueEntry) flushed(stamp object.Stamp) bool {
+func (f *Finder) flushed(e dueEntry, stamp object.Stamp) bool {
 	_, db, _ := object.ParseScanKey(e.Row)
-	e.part.mu.Lock()
-	defer e.part.mu.Unlock()
-	return !e.part.tombstoneLocked(db).Before(stamp)
+	return !tombstoneOf(f.o.Partition(e.partition), db).Before(stamp)
 }
 
-func (f *dueFinder) warm(entries []dueEntry) {
-	if !f.warmer.Cold() {
+func (f *Finder) warm(entries []dueEntry) {
+	if !f.o.Warmer.Cold() {
 		return
 	}
-	rows := f.warmer.Rows()
+	rows := f.o.Warmer.Rows()
 	for _, e := range entries {
 		rows.AddKey(e.Row)
 	}
-	f.warmer.Wait(rows)
+	f.o.Warmer.Wait(rows)
 }
 
 // confirm reports whether an entry matches its row, and deletes it otherwise.
-func (f *dueFinder) confirm(p *partition, e inventory.Entry) (bool, error) {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	stale, err := p.inventory.Stale(e)
+func (f *Finder) confirm(partition int, e inventory.Entry) (bool, error) {
+	mu := f.o.Partition(partition).Mutex()
+	mu.Lock()
+	defer mu.Unlock()
+	stale, err := e.Stale(f.o.Left)
 	if stale {
-		_, err = f.store.ApplyFreeing([]object.Write{{Key: e.AppendKey(nil, f.partitions.firstSlot(p.number))}})
+		_, err = f.o.Store.ApplyFreeing([]object.Write{{Key: e.AppendKey(nil, f.o.View.FirstSlot(partition))}})
 	}
 	if stale && err == nil {
 		f.stale++
-		f.count(p.number, 0, 1)
+		f.Count(partition, 0, 1)
 	}
 	return !stale && err == nil, err
 }
 
 // drops returns the candidates whose removal on a standalone node scans their elements.
-func (f *dueFinder) drops(candidates [][]byte, now object.HLC) [][]byte {
+func (f *Finder) drops(candidates [][]byte, now object.HLC) [][]byte {
 	keys := slices.DeleteFunc(slices.Clone(candidates), func(key []byte) bool {
-		return object.KeyRowLen(key) != 0 || f.warmer.HeadExpiry(key).At != 0 // a field, or a packed key whose row must not be downloaded
+		return object.KeyRowLen(key) != 0 || f.o.Warmer.HeadExpiry(key).At != 0 // a field, or a packed key whose row must not be downloaded
 	})
-	f.warmer.WaitForKeys(keys)
+	f.o.Warmer.WaitForKeys(keys)
 	return slices.DeleteFunc(keys, func(key []byte) bool { return !f.scansElements(key, now) })
 }
 
 // scansElements leaves errors to the removal.
-func (f *dueFinder) scansElements(key []byte, now object.HLC) bool {
+func (f *Finder) scansElements(key []byte, now object.HLC) bool {
 	at, err := object.ParseRowKey(key)
 	if err != nil {
 		return false
 	}
-	p := f.partitions.of(at.Slot)
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	k, found, _ := p.keyLocked(key, at.Ref.DB)
+	p := f.o.partitionOf(at.Slot)
+	p.Mutex().Lock()
+	defer p.Mutex().Unlock()
+	k, found, _ := p.KeyLocked(key, at.Ref.DB)
 	k.Look(now)
 	k.Row.Tombstone = k.Clear // as the removal will set it
 	return found && k.ExpiryPassed() && !k.ShowsElements() && rows.DropScans(&k)

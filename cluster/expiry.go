@@ -1,0 +1,33 @@
+package cluster
+
+import (
+	"github.com/rondokv/rondo/cluster/evict"
+	"github.com/rondokv/rondo/cluster/internal/expiry"
+	"github.com/rondokv/rondo/engine/object"
+)
+
+// Expirer removes expired keys and fields, on a standalone node and in a cluster alike. Reads never show them, so it only frees their space,
+// corrects the counts and notifies clients. It also purges the leftover rows that writes report.
+type Expirer = expiry.Expirer
+
+// ExpiryWatch is notified of expired keys and fields, by its methods KeyExpired and FieldsExpired. Only the key's primary notifies, when it
+// has stored the removal. The methods are called with a partition's mutex held and must not wait.
+type ExpiryWatch = expiry.Watch
+
+// Expirer returns the part of the node that removes expired keys and fields.
+func (n *Node) Expirer() *Expirer { return &n.sweeper.Expirer }
+
+// SampleTTLs calls fn with the time to live, in ms, of up to limit expiring keys of each database, from a slot on.
+func (n *Node) SampleTTLs(from object.Slot, limit int, fn func(db uint8, ttl int64)) error {
+	return expiry.SampleTTLs(&n.sweeper.Options, n.keys, from, limit, fn)
+}
+
+// openExpiry makes the sweeper.
+func (n *Node) openExpiry(o *Options) {
+	n.sweeper = expiry.NewSweeper(expiry.Options{
+		View: n.view, Store: n.store, Left: n.left, Counts: &n.counts, Warmer: n.prefetcher.warmer, Asks: n.asks, Logger: n.log,
+		Partition: func(i int) expiry.Partition { return &n.partitions[i] },
+		NewWriter: func() expiry.Writer { return &backgroundWriter{node: n} }, Workers: o.Sizes.Expirers,
+		Policy: func() evict.Policy { return n.evictor.Policy() }, WriteLevel: o.WriteLevel, Lifetime: o.Lifetime,
+	})
+}

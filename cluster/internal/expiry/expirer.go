@@ -1,0 +1,47 @@
+package expiry
+
+import (
+	"sync/atomic"
+	"time"
+
+	"github.com/rondokv/rondo/engine/object"
+)
+
+// Expirer is the part of a Sweeper that the server uses: counters, notifications and the delay of writers. Package cluster exports the
+// type, so each exported method is public API.
+type Expirer struct {
+	levels *Levels
+	delays *Delays
+
+	watch atomic.Pointer[Watch]
+	count atomic.Int64
+	lag   atomic.Int64 // a time.Duration
+}
+
+// Watch is notified of expired keys and fields. Only the key's primary notifies, when it has stored the removal. So each expiry is
+// reported once, whichever node is the primary by then. The methods are called with a partition's mutex held and must not wait.
+type Watch interface {
+	// KeyExpired reports that a key has expired.
+	KeyExpired(key object.KeyRef)
+	// FieldsExpired reports that one or more fields of a hash have expired. last says that the hash is gone with them.
+	FieldsExpired(key object.KeyRef, last bool)
+}
+
+// Notify sets who is notified of expired keys and fields.
+func (e *Expirer) Notify(w Watch) { e.watch.Store(&w) }
+
+// Count returns how many expired keys were removed since the start.
+func (e *Expirer) Count() int64 { return e.count.Load() }
+
+// Lag returns the age of the oldest expiry that the sweep has not reached, among the keys whose primary is this node.
+func (e *Expirer) Lag() time.Duration { return time.Duration(e.lag.Load()) }
+
+// Delay returns how long a client must wait after Node.Finish for each expiry that it has set. It is 0 unless clients set expiries faster than
+// some member removes them.
+func (e *Expirer) Delay() time.Duration { return e.delays.longest() }
+
+// Delays reports whether Delay applies to a slot, because the sweep of one of its replicas is behind.
+func (e *Expirer) Delays(slot object.Slot) bool { return e.delays.cover(slot) }
+
+// HasLifetime reports whether a key expires even if it is written without an expiry. See Options.Lifetime.
+func (e *Expirer) HasLifetime(name []byte) bool { return e.levels.hasLifetime(name) }
