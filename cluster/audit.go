@@ -2,7 +2,6 @@ package cluster
 
 import (
 	"context"
-	"errors"
 	"time"
 
 	"github.com/rondokv/rondo/cluster/internal/journal"
@@ -32,43 +31,23 @@ func scrubRate(configured int64, interval time.Duration, dataBytes int64) int64 
 	return max(minScrubRate, int64(scrubHeadroom*float64(dataBytes)/interval.Seconds()))
 }
 
-// storeAudit has the parts of an audit that read the store without a partition's mutex.
-type storeAudit struct {
+// journalSizer measures a partition's journal without the partition's mutex.
+type journalSizer struct {
 	store      Store
 	partitions partitionTable
 	counts     *keyspace.Counts
-	books      *bookkeeper
 }
 
-// checkCounts is maintain.AuditOptions.CheckCounts.
-func (a storeAudit) checkCounts(ctx context.Context, partition int, pace func(bytes int)) (wrong int, err error) {
-	yield := a.store.Background()
-	paced := func(bytes int) {
-		yield()
-		pace(bytes)
-	}
-	for i := range object.Slot(a.partitions.slots()) {
-		differs, failed := a.books.check(ctx, a.partitions.firstSlot(partition)+i, paced)
-		if differs {
-			wrong++
-		}
-		if err := errors.Join(failed, ctx.Err()); err != nil {
-			return wrong, err
-		}
-	}
-	return wrong, nil
-}
-
-// journalOutgrown is maintain.AuditOptions.JournalOutgrown. An unreadable journal is left to the scrub.
-func (a storeAudit) journalOutgrown(ctx context.Context, partition int) bool {
-	first, left := a.partitions.firstSlot(partition), int64(minJournalLimit)
-	for i := range object.Slot(a.partitions.slots()) {
+// outgrown is maintain.AuditOptions.JournalOutgrown. An unreadable journal is left to the scrub.
+func (j journalSizer) outgrown(ctx context.Context, partition int) bool {
+	first, left := j.partitions.firstSlot(partition), int64(minJournalLimit)
+	for i := range object.Slot(j.partitions.slots()) {
 		for db := range uint8(object.DBCount) {
-			left += a.counts.In(first+i, db).Bytes
+			left += j.counts.In(first+i, db).Bytes
 		}
 	}
-	changes, yield, entries := journal.Of(first).Span(journal.Changes), a.store.Background(), 0
-	err := a.store.Scan(changes.Lo, changes.Hi, func(key, row []byte) bool {
+	changes, yield, entries := journal.Of(first).Span(journal.Changes), j.store.Background(), 0
+	err := j.store.Scan(changes.Lo, changes.Hi, func(key, row []byte) bool {
 		left -= int64(len(key) + len(row))
 		entries++
 		if entries%512 == 0 {

@@ -11,6 +11,7 @@ import (
 
 	"github.com/rondokv/rondo/cluster/internal/expiry"
 	"github.com/rondokv/rondo/cluster/internal/inventory"
+	"github.com/rondokv/rondo/cluster/internal/keycount"
 	"github.com/rondokv/rondo/cluster/keyspace"
 	"github.com/rondokv/rondo/cluster/rows"
 	"github.com/rondokv/rondo/engine/object"
@@ -53,11 +54,11 @@ func TestIndexDoesNotGrow(t *testing.T) {
 		if err := b.node.Flush(keyspace.All, 3, Level{}); err != nil {
 			t.Fatal(err)
 		}
-		for i := range countChunk + 50 {
+		for i := range keycount.StepRows + 50 {
 			b.setField("large", fmt.Sprint(i), "v", time.Hour)
 		}
 		b.del("large")
-		time.Sleep(tidyInterval + time.Second)
+		time.Sleep(keycount.TidyInterval + time.Second)
 		wantExactIndex(t, b.node, "after a flush and the deletion of a large hash")
 	})
 }
@@ -87,7 +88,7 @@ func TestWrongInventoryIsRebuilt(t *testing.T) {
 			defer b.node.Close()
 			for _, want := range []bool{c.checked, false} {
 				synctest.Wait()
-				if wrong, err := b.node.books.check(t.Context(), slot, func(int) {}); wrong != want || err != nil {
+				if wrong, err := b.node.counter.CheckSlot(t.Context(), slot, func(int) {}); wrong != want || err != nil {
 					t.Errorf("%s: the check finds a mistake: %v, want %v: %v", name, wrong, want, err)
 				}
 			}
@@ -104,7 +105,7 @@ func TestInventoryOfDetachedString(t *testing.T) {
 		defer b.node.Close()
 		b.set(0, "00000x", strings.Repeat("v", rows.DefaultStringBytes+1), time.Hour)
 		synctest.Wait()
-		if wrong, err := b.node.books.check(t.Context(), slot, func(int) {}); wrong || err != nil {
+		if wrong, err := b.node.counter.CheckSlot(t.Context(), slot, func(int) {}); wrong || err != nil {
 			t.Errorf("the check finds a mistake: %v, %v", wrong, err)
 		}
 		key := object.AppendRowKey(nil, b.node.secret, slot, object.KeyRef{Name: []byte("00000x")}, nil)

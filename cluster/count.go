@@ -43,6 +43,3 @@ func (p *partition) announceLocked(changes []rows.Count, flushed object.DBSet) {
 		}
 	}
 }
-
-// DataBytes returns the size of all keys that the node stores, before compression. It is too low while keys are being counted.
-func (n *Node) DataBytes() int64 { return n.counts.Bytes() }

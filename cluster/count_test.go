@@ -10,6 +10,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/rondokv/rondo/cluster/internal/keycount"
 	"github.com/rondokv/rondo/cluster/keyspace"
 	"github.com/rondokv/rondo/engine/object"
 	"github.com/rondokv/rondo/engine/testseed"
@@ -130,7 +131,7 @@ func TestSizeIsExact(t *testing.T) {
 func TestCountWholeChunks(t *testing.T) { synctest.Test(t, testCountWholeChunks) }
 
 func testCountWholeChunks(t *testing.T) {
-	for _, keys := range []int{countChunk, 2 * countChunk} {
+	for _, keys := range []int{keycount.StepRows, 2 * keycount.StepRows} {
 		b := start(t, newHeldStore(), nil, 0)
 		for i := range keys {
 			b.set(0, fmt.Sprintf("%05dx", i), "v", 0) // all in one slot
@@ -185,7 +186,7 @@ func TestOldCollectionsAreMeasured(t *testing.T) {
 		measure := func(name string, meanwhile func()) {
 			t.Helper()
 			key := object.AppendRowKey(nil, b.node.secret, slotOf(name), object.KeyRef{Name: []byte(name)}, nil)
-			wait, err := b.node.partitions.of(slotOf(name)).measure(t.Context(), key, meanwhile)
+			wait, err := b.node.counter.Measure(t.Context(), key, meanwhile)
 			if wait != nil {
 				err = wait()
 			}

@@ -38,7 +38,7 @@ func (p *partition) offerLocked(batches []stored, offer func(*dynamo.FastPath) b
 
 // Store implements dynamo.FastDriver.
 func (d *fastDriver) Store(r *dynamo.Ready) error {
-	commit, err := d.part.node.books.storeLocked(d.part, r.Change(), false)
+	commit, err := d.part.storeLocked(r.Change(), false)
 	if err != nil {
 		return fmt.Errorf("store: %w", err)
 	}

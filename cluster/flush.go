@@ -132,7 +132,7 @@ func (j *Joint) applyFlushLocked(writes []object.Write) (commit object.Commit, e
 			writes = append(writes, object.Write{Key: object.AppendDatabaseKey(nil, n.partitions.firstSlot(i), db), Row: row.AppendRow(nil)})
 		}
 	}
-	commit, err = n.books.storeJointLocked(parts, j.changeLocked, func(side []object.Write) (object.Commit, error) {
+	commit, err = storeJointLocked(parts, j.changeLocked, func(side []object.Write) (object.Commit, error) {
 		if !j.DropsRows {
 			return n.store.ApplyFreeing(append(writes, side...))
 		}

@@ -254,6 +254,6 @@ func (p *partition) recountLocked(span object.Span) error {
 			again.First, again.End = min(again.First, slot), slot+1
 		}
 	}
-	_, err := p.node.books.storeLocked(p, inventory.Change{Recount: again}, true)
+	_, err := p.storeLocked(inventory.Change{Recount: again}, true)
 	return err
 }

@@ -74,7 +74,7 @@ func (h *healer) cutSide(span object.Span, parts []partition) error {
 		return err
 	}
 	for i := range parts {
-		if _, err := parts[i].node.books.storeLocked(&parts[i], inventory.Change{Save: true}, true); err != nil {
+		if _, err := parts[i].storeLocked(inventory.Change{Save: true}, true); err != nil {
 			return err
 		}
 	}
@@ -89,7 +89,7 @@ func (h *healer) distrustLocked(p *partition, space byte) (err error) {
 	case space == object.SpaceExpiry:
 		index := p.inventory.All()
 		index.DBs = 0
-		_, err = p.node.books.storeLocked(p, inventory.Change{Recount: index}, true)
+		_, err = p.storeLocked(inventory.Change{Recount: index}, true)
 	case space == object.SpaceCounts:
 		p.inventory.Unsave() // the counts in memory are intact
 	case p.open.Load():

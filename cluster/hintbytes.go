@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/rondokv/rondo/cluster/dynamo"
+	"github.com/rondokv/rondo/cluster/internal/keycount"
 	"github.com/rondokv/rondo/engine/object"
 	"github.com/rondokv/rondo/internal/stdx/sleep"
 )
@@ -121,7 +122,7 @@ func (h *hintBytes) countRangeLocked(lo, hi []byte, target object.NodeID) error 
 	next := hi
 	seen, size := 0, 0
 	err := h.skim(lo, hi, func(key, _ []byte, rowSize int) bool {
-		if seen == countChunk {
+		if seen == keycount.StepRows {
 			next = bytes.Clone(key)
 			return false
 		}

@@ -244,7 +244,7 @@ func (j *Joint) applyLocked(writes []object.Write) (object.Commit, error) {
 		return j.applyFlushLocked(writes)
 	}
 	store := j.node.store
-	return j.node.books.storeJointLocked(j.parts, j.changeLocked, func(side []object.Write) (object.Commit, error) {
+	return storeJointLocked(j.parts, j.changeLocked, func(side []object.Write) (object.Commit, error) {
 		all := append(writes, side...)
 		commit, err := store.Apply(all)
 		if err != nil && (onlyRemoves(writes) || j.parts[0].core.MayUseReserve()) { // that core has evaluated the operation

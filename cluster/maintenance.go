@@ -1,6 +1,7 @@
 package cluster
 
 import (
+	"context"
 	"log/slog"
 
 	"github.com/rondokv/rondo/cluster/ask"
@@ -43,9 +44,12 @@ func (n *Node) openMaintenance(o *Options) {
 	})
 	configured, interval := o.ScrubRate, o.ScrubInterval
 	rate := func() int64 { return scrubRate(configured, interval, n.counts.Bytes()) }
-	local := storeAudit{store: n.store, partitions: n.partitions, counts: &n.counts, books: &n.books}
+	journals := journalSizer{store: n.store, partitions: n.partitions, counts: &n.counts}
+	checkCounts := func(ctx context.Context, partition int, pace func(int)) (int, error) { // the counter is made later
+		return n.counter.Check(ctx, partition, pace)
+	}
 	maintain.NewAuditor(maintain.AuditOptions{
-		Repairer: n.repairer, Interval: interval, Rate: rate, CheckCounts: local.checkCounts, JournalOutgrown: local.journalOutgrown,
+		Repairer: n.repairer, Interval: interval, Rate: rate, CheckCounts: checkCounts, JournalOutgrown: journals.outgrown,
 		TierOutage: o.TierOutage, NowMillis: n.NowMillis,
 	})
 	n.scrubber = maintain.NewScrubber(maintain.ScrubOptions{

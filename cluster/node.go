@@ -17,6 +17,7 @@ import (
 	"github.com/rondokv/rondo/cluster/internal/busy"
 	"github.com/rondokv/rondo/cluster/internal/ceiling"
 	"github.com/rondokv/rondo/cluster/internal/expiry"
+	"github.com/rondokv/rondo/cluster/internal/keycount"
 	"github.com/rondokv/rondo/cluster/internal/operation"
 	"github.com/rondokv/rondo/cluster/internal/overload"
 	"github.com/rondokv/rondo/cluster/internal/readahead"
@@ -81,7 +82,7 @@ type Node struct {
 
 	// The parts that are notified of stored rows:
 	counts    keyspace.Counts
-	books     bookkeeper
+	counter   *keycount.Counter
 	hints     hintBytes
 	rowWatch  rowNotifier
 	conflicts *conflict.Monitor
@@ -133,7 +134,6 @@ func NewNode(o Options) (*Node, error) {
 	n.openQuestions(ctx, &o)
 	n.openExpiry(&o)
 	n.openEviction(&o)
-	n.books = bookkeeper{partitions: n.partitions, store: n.store, counts: &n.counts, due: n.sweeper.Finder, log: n.log, resized: n.evictor.Resized}
 	n.timekeeper = timekeeper.New(n.view, n.asks, o.Ceiling.EraID(), n.log)
 	n.sickness.open(&o, n)
 	n.openMaintenance(&o)
@@ -143,7 +143,7 @@ func NewNode(o Options) (*Node, error) {
 		Partition: func(slot object.Slot) keyspace.Partition { return n.partitions.of(slot) }, Registers: registers(n.partitions.of), Busy: n.busy.AnyWithin,
 		Sick: n.view.Sick, CutOff: o.CutOff,
 	})
-	n.books.open(o.Skim, o.Counts, max(o.Ceiling, n.clock.Read()))
+	n.openCounter(&o)
 	n.openPartitions(&o)
 	n.partitions.eachLocked(func(p *partition) {
 		if _, due := p.core.NextTimer(); due && (p.core.OldestEntry() != 0 || p.core.RegisterLost()) {
@@ -224,8 +224,7 @@ func (n *Node) startGoroutines(ctx context.Context, sizes Sizes) {
 		n.done.Go(func() { d.monitor.Run(ctx) })
 		n.done.Go(func() { d.sweep(ctx) })
 	}
-	rebuilder := &rebuilder{books: &n.books, counted: n.evictor.Wake, yield: n.store.Background(), tiered: n.prefetcher.warmer.Tiered()}
-	n.done.Go(func() { rebuilder.run(ctx) })
+	n.done.Go(func() { n.counter.Run(ctx, n.prefetcher.warmer.Tiered(), n.evictor.Wake) })
 	if !n.hints.known() {
 		n.done.Go(func() { n.hints.countAll(ctx, n.log) })
 	}

@@ -167,9 +167,9 @@ func (p *partition) readyLocked(now dynamo.Time, batches []stored) []stored {
 		r := p.core.Ready()
 		if len(r.Writes) > 0 {
 			change := r.Change()
-			commit, err := p.node.books.storeLocked(p, change, r.Purge || p.aside)
+			commit, err := p.storeLocked(change, r.Purge || p.aside)
 			if err != nil && p.core.MayUseReserve() {
-				commit, err = p.node.books.storeLocked(p, change, true)
+				commit, err = p.storeLocked(change, true)
 			}
 			if err != nil {
 				p.core.Refused(fmt.Errorf("store: %w", err))

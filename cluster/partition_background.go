@@ -10,13 +10,16 @@ import (
 	"github.com/rondokv/rondo/engine/object"
 )
 
-// Background work reaches a partition through these methods: see expiry.Partition.
+// Background work reaches a partition through these methods: see expiry.Partition and keycount.Partition.
 
 // Mutex returns the partition's mutex.
 func (p *partition) Mutex() *sync.Mutex { return &p.mu }
 
 // Core returns the partition's core, and whether it has read its stored state.
 func (p *partition) Core() (core *dynamo.Partition, open bool) { return p.core, p.open.Load() }
+
+// QuarantinedLocked reports whether all rows of the partition are quarantined.
+func (p *partition) QuarantinedLocked() bool { return p.dark }
 
 // KeyLocked reads a key row.
 func (p *partition) KeyLocked(key []byte, db uint8) (k object.KeyState, found bool, err error) {
@@ -54,7 +57,7 @@ func (p *partition) RewriteLocked(key []byte, change func(*object.KeyState) bool
 	if detached && k.Row.Value.Unloaded == 0 {
 		c.Writes = append(c.Writes, object.Write{Key: object.AppendStringSub(bytes.Clone(key))})
 	}
-	commit, err := p.node.books.storeLocked(p, c, true)
+	commit, err := p.storeLocked(c, true)
 	if err != nil {
 		return nil, err
 	}
@@ -64,7 +67,7 @@ func (p *partition) RewriteLocked(key []byte, change func(*object.KeyState) bool
 
 // StoreLocked stores element rows. The change must be invisible to other replicas, as in RewriteLocked.
 func (p *partition) StoreLocked(ws []object.Write) (wait func() error, err error) {
-	commit, err := p.node.books.storeLocked(p, inventory.Change{Writes: ws}, true)
+	commit, err := p.storeLocked(inventory.Change{Writes: ws}, true)
 	if err != nil {
 		return nil, err
 	}

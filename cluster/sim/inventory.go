@@ -26,7 +26,9 @@ type stock struct {
 
 func (s *stock) Totals(at inventory.Place) inventory.Totals { return s.totals[at] }
 
-func (s *stock) Tombstone(db uint8) object.Stamp { return s.n.parts[s.part].DatabaseTombstone(db) }
+func (s *stock) Tombstone(at inventory.Place) object.Stamp {
+	return s.n.parts[s.part].DatabaseTombstone(at.DB)
+}
 
 // open reads the inventory from the store, and returns s.
 func (s *stock) open(slots int) *stock {
@@ -95,7 +97,7 @@ func (s *stock) check() {
 				n.w.fail("I54 due", -1, "node %d has no entry for row %q, which expires at %d", n.index, key, at)
 			}
 		}
-		k := object.KeyState{Database: s.Tombstone(rk.Ref.DB)}
+		k := object.KeyState{Database: s.Tombstone(inventory.Place{Slot: rk.Slot, DB: rk.Ref.DB})}
 		if !rk.Database && len(rk.Sub) == 0 && k.Row.DecodeRow(row) == nil && k.Row.Stored(k.Database) {
 			at, p := inventory.Place{Slot: rk.Slot, DB: rk.Ref.DB}, rows.PresenceOf(&k)
 			t := want[at]

@@ -152,7 +152,7 @@ func (b *Batch) clear(c *Change) {
 	o := &b.p.o
 	var covered object.DBSet
 	for db := range c.Clears.All() {
-		if c.Covers || o.Host.Tombstone(db).HLC > o.Latest {
+		if c.Covers || o.Host.Tombstone(Place{o.First, db}).HLC > o.Latest {
 			covered |= object.DBSetOf(db)
 		}
 	}

@@ -13,8 +13,8 @@ type Host interface {
 	rows.Reader
 	// Totals returns the latest Update of a place that Open or a committed Batch had.
 	Totals(Place) Totals
-	// Tombstone returns the tombstone of a database. It includes the Change that is being prepared.
-	Tombstone(db uint8) object.Stamp
+	// Tombstone returns the tombstone of a place's database. It includes the Change that is being prepared.
+	Tombstone(Place) object.Stamp
 }
 
 // Options are the parameters of a Partition.

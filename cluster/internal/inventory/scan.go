@@ -77,7 +77,7 @@ func (p *Partition) Scan(b *Batch) error {
 		if w.fields {
 			l.index(key, row)
 		}
-		return l.Count(key, row, p.o.Host.Tombstone(placeOf(key).DB))
+		return l.Count(key, row, p.o.Host.Tombstone(placeOf(key)))
 	}
 	next, err := w.run(object.Span{Lo: []byte(s.next), Hi: object.AppendSlotKey(nil, uint16(s.end))})
 	if err != nil {
@@ -134,7 +134,7 @@ func (p *Partition) countAtOnce(r Range, writes []object.Write, occupied func(Pl
 		if row == nil || written[string(key)] {
 			return nil
 		}
-		return l.Count(key, row, p.o.Host.Tombstone(placeOf(key).DB))
+		return l.Count(key, row, p.o.Host.Tombstone(placeOf(key)))
 	}
 	for _, w := range slices.Backward(writes) {
 		if isKeyRow(w.Key) {

@@ -1,4 +1,4 @@
-package cluster
+package keycount
 
 import (
 	"bytes"
@@ -16,14 +16,14 @@ import (
 // when the snapshot was taken.
 
 // measureAll completes the sizes of all keys of a partition that lack them.
-func (p *partition) measureAll(ctx context.Context, yield func()) error {
-	lo, hi := p.node.partitions.keyRange(p.number)
+func (k *Counter) measureAll(ctx context.Context, partition int, yield func()) error {
+	lo, hi := object.AppendSlotKey(nil, uint16(k.o.View.FirstSlot(partition))), object.AppendSlotKey(nil, uint16(k.o.View.FirstSlot(partition+1)))
 	for lo != nil {
 		var partial [][]byte
 		from := lo
 		lo = nil
-		err := keyspace.ScanKeyRows(p.node.store, from, hi, func(_ object.RowKey, key, encoded []byte) (bool, error) {
-			if len(partial) == countChunk {
+		err := keyspace.ScanKeyRows(k.o.Store, from, hi, func(_ object.RowKey, key, encoded []byte) (bool, error) {
+			if len(partial) == StepRows {
 				lo = bytes.Clone(key)
 				return false, nil
 			}
@@ -37,7 +37,7 @@ func (p *partition) measureAll(ctx context.Context, yield func()) error {
 		var waits []func() error
 		for i := 0; i < len(partial) && err == nil; i++ {
 			var wait func() error
-			if wait, err = p.measure(ctx, partial[i], yield); wait != nil {
+			if wait, err = k.Measure(ctx, partial[i], yield); wait != nil {
 				waits = append(waits, wait)
 			}
 		}
@@ -52,27 +52,28 @@ func (p *partition) measureAll(ctx context.Context, yield func()) error {
 	return nil
 }
 
-// measure completes the size of one key. It reads the elements without the partition's mutex.
-func (p *partition) measure(ctx context.Context, key []byte, yield func()) (wait func() error, err error) {
+// Measure completes the size of one key. It reads the elements without the partition's mutex. wait is that of Partition.RewriteLocked.
+func (k *Counter) Measure(ctx context.Context, key []byte, yield func()) (wait func() error, err error) {
 	rk, err := object.ParseRowKey(key)
 	if err != nil {
 		return nil, err
 	}
-	p.mu.Lock()
-	k, _, err := p.KeyLocked(key, rk.Ref.DB)
-	if err != nil || !k.Row.Partial() {
-		p.mu.Unlock()
+	p := k.o.Partition(k.o.View.PartitionOf(rk.Slot))
+	p.Mutex().Lock()
+	state, _, err := p.KeyLocked(key, rk.Ref.DB)
+	if err != nil || !state.Row.Partial() {
+		p.Mutex().Unlock()
 		return nil, err
 	}
-	snapshot, now := p.node.store.SnapshotSlot(rk.Slot), p.node.clock.Read()
-	p.mu.Unlock()
+	snapshot, now := k.o.Store.SnapshotSlot(rk.Slot), k.o.View.Clock.Read()
+	p.Mutex().Unlock()
 
-	summaries, seen := k.Row.Summaries, 0
+	summaries, seen := state.Row.Summaries, 0
 	measured := make([]int64, len(summaries))
 	var bad error
 	lo, hi := object.ElementRange(key)
 	err = snapshot.Scan(lo, hi, func(at, encoded []byte) bool {
-		if seen++; seen%countChunk == 1 {
+		if seen++; seen%StepRows == 1 {
 			yield()
 		}
 		var e object.ElementRow
@@ -88,11 +89,11 @@ func (p *partition) measure(ctx context.Context, key []byte, yield func()) (wait
 		return nil, err
 	}
 
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	return p.RewriteLocked(key, func(k *object.KeyState) bool {
+	p.Mutex().Lock()
+	defer p.Mutex().Unlock()
+	return p.RewriteLocked(key, func(state *object.KeyState) bool {
 		for i, s := range summaries {
-			k.Row.Complete(s.Kind, measured[i]-s.Bytes)
+			state.Row.Complete(s.Kind, measured[i]-s.Bytes)
 		}
 		return true
 	})

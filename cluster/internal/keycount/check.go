@@ -1,4 +1,4 @@
-package cluster
+package keycount
 
 import (
 	"context"
@@ -13,8 +13,8 @@ import (
 
 // slotCheck compares the rows of a slot with its inventory.
 type slotCheck struct {
-	books      *bookkeeper
-	part       *partition
+	*Counter
+	partition  int
 	tombstones [object.DBCount]object.Stamp
 	stored     [object.DBCount]inventory.Totals
 	load       inventory.Load
@@ -25,10 +25,29 @@ type slotCheck struct {
 // checkedEntries is how many entries of a slot a check looks up. Each is a random read.
 const checkedEntries = 64
 
-// check counts a snapshot of a slot without the partition's mutex, and looks up a sample of its expiry entries. If the inventory is wrong, it
+// Check runs CheckSlot for each slot of a partition, and returns how many were wrong. It implements maintain.AuditOptions.CheckCounts.
+func (k *Counter) Check(ctx context.Context, partition int, pace func(bytes int)) (wrong int, err error) {
+	yield := k.o.Store.Background()
+	paced := func(bytes int) {
+		yield()
+		pace(bytes)
+	}
+	for slot := k.o.View.FirstSlot(partition); slot < k.o.View.FirstSlot(partition+1); slot++ {
+		differs, failed := k.CheckSlot(ctx, slot, paced)
+		if differs {
+			wrong++
+		}
+		if err := errors.Join(failed, ctx.Err()); err != nil {
+			return wrong, err
+		}
+	}
+	return wrong, nil
+}
+
+// CheckSlot counts a snapshot of a slot without the partition's mutex, and looks up a sample of its expiry entries. If the inventory is wrong, it
 // begins a rebuild of the slot. pace is called with the bytes that were read since its last call, and may wait.
-func (k *bookkeeper) check(ctx context.Context, slot object.Slot, pace func(bytes int)) (wrong bool, err error) {
-	c := slotCheck{books: k, part: k.partitions.of(slot)}
+func (k *Counter) CheckSlot(ctx context.Context, slot object.Slot, pace func(bytes int)) (wrong bool, err error) {
+	c := slotCheck{Counter: k, partition: k.o.View.PartitionOf(slot)}
 	snapshot := c.begin(slot)
 	if snapshot == nil {
 		return false, nil
@@ -46,25 +65,22 @@ func (k *bookkeeper) check(ctx context.Context, slot object.Slot, pace func(byte
 	} else if !again.Index {
 		return false, nil
 	}
-	c.part.mu.Lock()
-	defer c.part.mu.Unlock()
-	_, err = k.storeLocked(c.part, inventory.Change{Recount: again}, true)
-	return true, err
+	defer k.lock(c.partition)()
+	return true, k.storeLocked(c.partition, inventory.Change{Recount: again})
 }
 
 // begin returns nil if the inventory is known to be incomplete.
 func (c *slotCheck) begin(slot object.Slot) object.Snapshot {
-	p := c.part
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	if !p.open.Load() || p.dark || p.inventory.Scanning() || len(p.core.Lost()) > 0 {
+	defer c.lock(c.partition)()
+	p := c.o.Partition(c.partition)
+	core, open := p.Core()
+	if !open || p.QuarantinedLocked() || c.inventories[c.partition].Scanning() || len(core.Lost()) > 0 {
 		return nil
 	}
-	host := inventoryHost{p: p}
 	for db := range uint8(object.DBCount) {
-		c.tombstones[db], c.stored[db] = host.Tombstone(db), host.Totals(inventory.Place{Slot: slot, DB: db})
+		c.tombstones[db], c.stored[db] = core.DatabaseTombstone(db), host{c.Counter}.Totals(inventory.Place{Slot: slot, DB: db})
 	}
-	return c.books.store.SnapshotSlot(slot)
+	return c.o.Store.SnapshotSlot(slot)
 }
 
 func (c *slotCheck) read(ctx context.Context, snapshot object.Snapshot, slot object.Slot, pace func(bytes int)) error {
@@ -102,13 +118,11 @@ func (c *slotCheck) add(key, row []byte) error {
 
 // lacks reports whether the index lacks an entry that the row still needs. Unreadable rows are left to the scrub.
 func (c *slotCheck) lacks(e inventory.Entry) bool {
-	p := c.part
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	row, err := c.books.store.Get(nil, e.AppendKey(nil, c.books.partitions.firstSlot(p.number)))
+	defer c.lock(c.partition)()
+	row, err := c.o.Store.Get(nil, e.AppendKey(nil, c.o.View.FirstSlot(c.partition)))
 	if row != nil || err != nil {
 		return false
 	}
-	stale, err := e.Stale(p.node.left)
+	stale, err := e.Stale(c.o.Left)
 	return !stale && err == nil
 }

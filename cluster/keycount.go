@@ -1,0 +1,80 @@
+package cluster
+
+import (
+	"slices"
+
+	"github.com/rondokv/rondo/cluster/internal/inventory"
+	"github.com/rondokv/rondo/cluster/internal/keycount"
+	"github.com/rondokv/rondo/engine/object"
+)
+
+// DataBytes returns the size of all keys that the node stores, before compression. It is too low while keys are being counted.
+func (n *Node) DataBytes() int64 { return n.counts.Bytes() }
+
+// openCounter reads the stored key counts. REQUIRES: openEviction.
+func (n *Node) openCounter(o *Options) {
+	n.counter = keycount.Open(keycount.Options{
+		View: n.view, Store: n.store, Left: n.left, Logger: n.log, Partition: func(i int) keycount.Partition { return &n.partitions[i] },
+		Counts: &n.counts, Finder: n.sweeper.Finder, Resized: n.evictor.Resized,
+	}, o.Counts, max(o.Ceiling, n.clock.Read()), func(space byte) bool { return holdsNone(o.Skim, space) })
+	for i := range n.partitions {
+		n.partitions[i].inventory = n.counter.Inventory(i)
+	}
+}
+
+// storeLocked stores a change and its key counts as one batch. Every write of a data row comes here or to storeJointLocked.
+// freeing lets it use the reserve of a full disk.
+func (p *partition) storeLocked(c inventory.Change, freeing bool) (object.Commit, error) {
+	b := p.prepareLocked(&c)
+	defer p.node.counter.Release(b)
+	writes := c.Writes
+	if len(b.Writes) > 0 {
+		writes, freeing = b.AppendedTo(writes), freeing || onlyRemoves(c.Writes)
+	}
+	commit, err := p.applyLocked(writes, freeing)
+	if err == nil {
+		p.node.counter.CommitLocked(p.number, p.inventory, &b.Batch)
+	}
+	return commit, err
+}
+
+// onlyRemoves reports whether a full disk would accept the writes without their totals.
+func onlyRemoves(ws []object.Write) bool {
+	return !slices.ContainsFunc(ws, func(w object.Write) bool { return w.Row != nil })
+}
+
+// storeJointLocked stores the changes of several partitions with one call of apply, which gets the side rows.
+func storeJointLocked(
+	parts []*partition, change func(*partition) inventory.Change, apply func(side []object.Write) (object.Commit, error),
+) (object.Commit, error) {
+	var side []object.Write
+	var changed []*partition
+	var batches []*keycount.Batch
+	for _, p := range parts {
+		if c := change(p); len(c.Writes) > 0 || c.Clears != 0 {
+			b := p.prepareLocked(&c)
+			changed, batches, side = append(changed, p), append(batches, b), append(side, b.Writes...)
+		}
+	}
+	commit, err := apply(side)
+	for i, b := range batches {
+		p := changed[i]
+		if err == nil {
+			p.node.counter.CommitLocked(p.number, p.inventory, &b.Batch)
+		}
+		p.node.counter.Release(b)
+	}
+	return commit, err
+}
+
+func (p *partition) prepareLocked(c *inventory.Change) *keycount.Batch {
+	if p.open.Load() && len(c.Counts) > 0 {
+		c.Lost = p.core.Lost()
+	}
+	if c.Emptied {
+		p.node.evictor.Flushed(p.node.partitions.firstSlot(p.number), inventory.AllDBs)
+	} else if c.Clears != 0 {
+		p.node.evictor.Flushed(p.node.partitions.firstSlot(p.number), c.Clears)
+	}
+	return p.node.counter.PrepareLocked(p.inventory, c)
+}
