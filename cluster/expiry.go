@@ -25,7 +25,7 @@ func (n *Node) SampleTTLs(from object.Slot, limit int, fn func(db uint8, ttl int
 // openExpiry makes the sweeper.
 func (n *Node) openExpiry(o *Options) {
 	n.sweeper = expiry.NewSweeper(expiry.Options{
-		View: n.view, Store: n.store, Left: n.left, Counts: &n.counts, Warmer: n.prefetcher.warmer, Asks: n.asks, Logger: n.log,
+		View: n.view, Store: n.store, Left: n.left, Counts: &n.counts, Warmer: n.warmer, Asks: n.asks, Logger: n.log,
 		Partition: func(i int) expiry.Partition { return &n.partitions[i] },
 		NewWriter: func() expiry.Writer { return &backgroundWriter{node: n} }, Workers: o.Sizes.Expirers,
 		Policy: func() evict.Policy { return n.evictor.Policy() }, WriteLevel: o.WriteLevel, Lifetime: o.Lifetime,

@@ -20,7 +20,7 @@ func (p *partition) Get(dst, key []byte) ([]byte, error) {
 	row, err := p.rows().Get(dst, key)
 	p.workedLocked(dynamo.Work{Rows: 1, Bytes: len(row)})
 	if object.PeekDetached(row) != 0 {
-		p.node.prefetcher.warmer.ExpectStrings()
+		p.node.warmer.ExpectStrings()
 	}
 	if p.dark && err != nil && isDatabase(key) {
 		return nil, nil
@@ -30,12 +30,12 @@ func (p *partition) Get(dst, key []byte) ([]byte, error) {
 
 // Scan implements dynamo.Host.
 func (p *partition) Scan(lo, hi []byte, fn func(key, row []byte) bool) error {
-	return p.node.prefetcher.watch(p.rows()).Scan(lo, hi, p.meteredLocked(fn))
+	return p.node.warmer.Watch(p.rows()).Scan(lo, hi, p.meteredLocked(fn))
 }
 
 // ScanBack implements dynamo.Host.
 func (p *partition) ScanBack(lo, hi []byte, fn func(key, row []byte) bool) error {
-	return p.node.prefetcher.watch(p.rows()).ScanBack(lo, hi, p.meteredLocked(fn))
+	return p.node.warmer.Watch(p.rows()).ScanBack(lo, hi, p.meteredLocked(fn))
 }
 
 // rows returns where the step under way reads.

@@ -25,7 +25,7 @@ func (n *Node) Scrubber() *maintain.Scrubber { return n.scrubber }
 // openMaintenance makes the mover, the repair scheduler, its auditor and the scrubber. Opening a partition may already call them.
 func (n *Node) openMaintenance(o *Options) {
 	n.bandwidth = maintain.NewBandwidth(o.TransferRate)
-	node := maintainedNode{view: n.view, partitions: n.partitions, warmer: n.prefetcher.warmer, log: n.log}
+	node := maintainedNode{view: n.view, partitions: n.partitions, warmer: n.warmer, log: n.log}
 	mover := maintain.MoverOptions{
 		Self: n.id, Node: node, Bandwidth: n.bandwidth, CatalogSettled: func(e ring.Epoch) bool { return n.catalog.Settled(e) },
 		Background: n.store.Background,

@@ -218,7 +218,7 @@ func (r *slotStepper) serve(from object.NodeID, m *wire.MultiStep) {
 // step returns the results of a request, and appends the batches that must be durable before they count.
 func (r *slotStepper) step(m *wire.MultiStep, deadline dynamo.Time, seen []stored) (results []wire.SlotResult, _ []stored) {
 	results = make([]wire.SlotResult, len(m.Steps))
-	r.warmSteps(m)
+	r.loadRanges(r.prefetcher.warmer.WaitForMultiStep(m))
 	at, clock := readClocks(r.view), r.view.Clock
 	if clock.ObserveAt(m.HLC, at.present) != nil || !clock.HasRoom(at.present) && r.ceiling.Await(deadline) != nil {
 		return results, nil
@@ -292,28 +292,6 @@ func (r *slotStepper) prefetchSteps(u *Upcoming, steps []wire.SlotStep) {
 		}
 	}
 	r.prefetcher.keys(u)
-}
-
-// warmSteps waits for the rows that the steps name. The vote for an entry brings the rows for its SlotApply.
-func (r *slotStepper) warmSteps(m *wire.MultiStep) {
-	w := r.prefetcher.warmer
-	if !w.Cold() {
-		return
-	}
-	rows := w.Rows()
-	for i := range m.Steps {
-		step := &m.Steps[i]
-		if step.Entry != nil && step.Kind != wire.SlotPropose {
-			rows.AddMerged(step.Slot, step.Entry.Rows)
-		}
-		for _, k := range step.Keys {
-			rows.Add(step.Slot, k.Ref, nil)
-			if step.Kind == wire.SlotLock {
-				rows.AddRefs(step.Slot, k.Ref, k.Refs)
-			}
-		}
-	}
-	r.waitFor(rows)
 }
 
 func (r *slotStepper) deadlineOf(m *wire.MultiStep) dynamo.Time {

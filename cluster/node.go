@@ -59,6 +59,7 @@ type Node struct {
 	commitWaiters commitWaiters
 	workspaces    workspacePool
 	prefetcher    prefetcher
+	warmer        *readahead.Warmer
 	elements      *elementcache.Cache
 	long          *longReads
 	pace          pace
@@ -175,13 +176,8 @@ func (n *Node) openParts(ctx context.Context, o *Options) {
 		BusyUntil: func() dynamo.Time { return n.busy.Until(n.id) },
 	}
 	n.commitWaiters = newCommitWaiters(len(n.partitions))
-	n.prefetcher = prefetcher{partitions: n.partitions, store: n.store, counts: &n.counts, secret: n.secret, warmer: readahead.New(o.Disk, n.secret)}
-	if o.TierOutage != nil {
-		n.prefetcher.warmer.UseTier(n.store, func(m wire.Message, op dynamo.Op) { newTierWait(n, nil).rehearseMessage(m, op) })
-		n.prefetcher.warmer.PackedHead = o.PackedHead
-	} else {
-		n.prefetcher.warmer.StringHeads = o.StringHead != nil
-	}
+	n.openReadAhead(o)
+	n.prefetcher = prefetcher{partitions: n.partitions, store: n.store, counts: &n.counts, secret: n.secret, warmer: n.warmer}
 	n.multiReads = newMultiReads(ctx, o, n)
 	n.long = &longReads{take: n.store.SnapshotSlot, secret: n.secret, log: n.log, walks: make(chan struct{}, o.Sizes.Walks)}
 	n.hints = hintBytes{partitions: n.partitions, store: n.store, skim: o.Skim, bound: o.HintBytes}
@@ -196,7 +192,7 @@ func (n *Node) openParts(ctx context.Context, o *Options) {
 func (n *Node) openInbox(o *Options) {
 	n.inbox = Inbox{
 		view: n.view, log: n.log, ticker: n.ticker, busy: n.busy, prefetcher: &n.prefetcher, commitWaiters: n.commitWaiters,
-		keepReceipt: n.receipts.log.Keep, running: &n.done, cold: readahead.NewPool(n.prefetcher.warmer, o.Sizes.ReadAheads, &n.done, n.inbox.receiveWarmed),
+		keepReceipt: n.receipts.log.Keep, running: &n.done, cold: readahead.NewPool(n.warmer, o.Sizes.ReadAheads, &n.done, n.inbox.receiveWarmed),
 		router: router{
 			view: n.view, overload: n.overload, partitions: n.partitions, asks: n.asks, busy: n.busy, pubsub: n.pubsub, keeper: o.Keeper,
 			multiReads: n.multiReads, courier: n.spans.courier,
@@ -224,7 +220,7 @@ func (n *Node) startGoroutines(ctx context.Context, sizes Sizes) {
 		n.done.Go(func() { d.monitor.Run(ctx) })
 		n.done.Go(func() { d.sweep(ctx) })
 	}
-	n.done.Go(func() { n.counter.Run(ctx, n.prefetcher.warmer.Tiered(), n.evictor.Wake) })
+	n.done.Go(func() { n.counter.Run(ctx, n.warmer.Tiered(), n.evictor.Wake) })
 	if !n.hints.known() {
 		n.done.Go(func() { n.hints.countAll(ctx, n.log) })
 	}
@@ -277,9 +273,9 @@ func (n *Node) openPartitions(o *Options) {
 		opts.Limits.CacheGrace = dynamo.Time(o.CacheGrace)
 	}
 	if n.Tiered() {
-		opts.IsCold = func(key []byte) bool { return n.prefetcher.warmer.IsCold(key, &n.done) }
+		opts.IsCold = func(key []byte) bool { return n.warmer.IsCold(key, &n.done) }
 	}
-	opts.PackedHead, opts.StringHead = n.prefetcher.warmer.PackedHead, o.StringHead
+	opts.PackedHead, opts.StringHead = n.warmer.PackedHead, o.StringHead
 	if o.UseHeads != nil {
 		o.UseHeads(func(at int64) bool { return at <= n.NowMillis()+expiry.Skew.Milliseconds() })
 	}

@@ -60,7 +60,7 @@ func (r *slotReader) serve(from object.NodeID, m *wire.MultiRead) {
 // read returns the answers to a request, and the batches that must be durable before they count.
 func (r *slotReader) read(m *wire.MultiRead) (slots []wire.SlotReply, seen []stored) {
 	slots = make([]wire.SlotReply, len(m.Slots))
-	r.warm(m)
+	r.loadRanges(r.prefetcher.warmer.WaitForMultiRead(m))
 	at, clock := readClocks(r.view), r.view.Clock
 	if clock.ObserveAt(m.HLC, at.present) != nil || !clock.HasRoom(at.present) && r.ceiling.Await(r.deadline(m)) != nil {
 		return slots, nil

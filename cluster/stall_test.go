@@ -245,7 +245,7 @@ func TestAnswerHeldBackForTheDisk(t *testing.T) {
 
 // saveAuditRecords does the writes that a new node would do in the background, so that a test can hold back the store's commits.
 func saveAuditRecords(n *Node) {
-	node := maintainedNode{view: n.view, partitions: n.partitions, warmer: n.prefetcher.warmer, log: n.log}
+	node := maintainedNode{view: n.view, partitions: n.partitions, warmer: n.warmer, log: n.log}
 	for i := range n.partitions {
 		node.Lock(i, func(p maintain.Partition) {
 			if p.Core().Audit.Status().Unsaved {

@@ -10,31 +10,31 @@ import (
 	"github.com/rondokv/rondo/engine/object"
 )
 
-// lane names messages that keep their order: those of a key, of a partition's register or scans, or of a slot's two-phase commits.
-// Keys that share a lane by chance only wait longer.
-type lane uint64
+// orderKey names messages that keep their order: those of a key, of a partition's register or scans, or of a slot's two-phase commits.
+// Keys that share an order key by chance only wait longer.
+type orderKey uint64
 
 const (
-	registerLanes lane = 1 << 32
-	stepLanes     lane = 2 << 32
-	scanLanes     lane = 3 << 32
+	registerOrder orderKey = 1 << 32
+	stepOrder     orderKey = 2 << 32
+	scanOrder     orderKey = 3 << 32
 
 	// MaxParsed limits the operations that are parsed only to find their rows, in bytes.
 	MaxParsed = 64 << 10
 )
 
-func keyLane(ref object.KeyRef) lane { return lane(crc32.ChecksumIEEE(ref.Name)) }
+func orderOfKey(ref object.KeyRef) orderKey { return orderKey(crc32.ChecksumIEEE(ref.Name)) }
 
-func (r *Rows) follow(l lane) {
-	if n := len(r.lanes); n == 0 || r.lanes[n-1] != l {
-		r.lanes = append(r.lanes, l)
+func (r *Rows) follow(o orderKey) {
+	if n := len(r.orders); n == 0 || r.orders[n-1] != o {
+		r.orders = append(r.orders, o)
 	}
 }
 
-// addMessage adds the rows that the step of a message will read, and the message's lanes.
+// addMessage adds the rows that the step of a message will read, and the message's order keys.
 func (r *Rows) addMessage(m wire.Message, to dynamo.Parser) {
 	r.ordered = true
-	register := registerLanes | lane(m.Head().Partition)
+	register := registerOrder | orderKey(m.Head().Partition)
 	switch m := m.(type) {
 	case *wire.Read:
 		for i := range m.Keys {
@@ -50,27 +50,27 @@ func (r *Rows) addMessage(m wire.Message, to dynamo.Parser) {
 			r.SkipHead(0, object.Stamp{HLC: m.HLC})
 		}
 	case *wire.Write:
-		r.AddMerged(m.Slot, m.Rows)
+		r.addMerged(m.Slot, m.Rows)
 		if m.Commit != nil {
 			r.follow(register)
 		}
 	case *wire.ReadReply: // its rows must not overtake the earlier entries of a stream
 		for i := range m.Rows {
-			r.follow(keyLane(m.Rows[i].Ref))
+			r.follow(orderOfKey(m.Rows[i].Ref))
 		}
 	case *wire.Prepare:
 		r.follow(register)
 	case *wire.Accept:
 		r.follow(register)
 		for _, e := range m.Entries {
-			r.AddMerged(e.Slot, e.Rows)
+			r.addMerged(e.Slot, e.Rows)
 		}
 	case *wire.Forward:
 		r.addForward(m, to)
 	}
 }
 
-// addTransfer adds the rows that an audit, a repair or a copy will read. The lane keeps the reads of a partition sequential.
+// addTransfer adds the rows that an audit, a repair or a copy will read. The order key keeps the reads of a partition sequential.
 func (r *Rows) addTransfer(m wire.Message) {
 	r.ordered = false // the messages of clients must not wait for a whole page
 	switch m := m.(type) {
@@ -88,7 +88,7 @@ func (r *Rows) addTransfer(m wire.Message) {
 		return
 	}
 	if r.pending() {
-		r.follow(scanLanes | lane(m.Head().Partition))
+		r.follow(scanOrder | orderKey(m.Head().Partition))
 	}
 }
 
@@ -117,8 +117,8 @@ func (r *Rows) AddRepaired(keys [][]byte, strings bool) {
 	}
 }
 
-// AddMerged adds the stored rows into which some rows are merged.
-func (r *Rows) AddMerged(slot object.Slot, rows []wire.Row) {
+// addMerged adds the stored rows into which some rows are merged.
+func (r *Rows) addMerged(slot object.Slot, rows []wire.Row) {
 	first, prefix := len(r.keys), r.warmer.Prefix(!wire.HasElements(rows))
 	var last []byte
 	for i := range rows {
@@ -144,7 +144,7 @@ func tombstoneOf(row []byte) object.Stamp {
 // addForward ignores errors, since the core parses the operation again and answers them.
 func (r *Rows) addForward(m *wire.Forward, to dynamo.Parser) {
 	if wire.IsStep(m.Body) {
-		r.follow(stepLanes | lane(m.Slot))
+		r.follow(stepOrder | orderKey(m.Slot))
 	}
 	if len(m.Body) > MaxParsed {
 		return
@@ -153,4 +153,47 @@ func (r *Rows) addForward(m *wire.Forward, to dynamo.Parser) {
 		r.AddOp(op, func(object.KeyRef) object.Slot { return m.Slot })
 		r.rehearses, r.op = r.tiered && m.Slot < object.SlotCount && NeedsRehearsal(op), op
 	}
+}
+
+// WaitForMultiRead returns when the rows that a request names are in memory. It returns the ranges, which it leaves to the caller.
+func (w *Warmer) WaitForMultiRead(m *wire.MultiRead) []KeyRanges {
+	if !w.Cold() {
+		return nil
+	}
+	r := w.Rows()
+	for i := range m.Slots {
+		s := &m.Slots[i]
+		for key, ref := range s.Keys {
+			r.AddKeyRow(s.Slot, ref, !s.States)
+			if key < len(s.Elements) && w.Tiered() {
+				r.addRefs(s.Slot, ref, s.Elements[key])
+			}
+		}
+	}
+	ranges := r.ranges
+	w.Wait(r)
+	return ranges
+}
+
+// WaitForMultiStep is WaitForMultiRead for the steps of a transaction. The vote for an entry brings the rows for its SlotApply.
+func (w *Warmer) WaitForMultiStep(m *wire.MultiStep) []KeyRanges {
+	if !w.Cold() {
+		return nil
+	}
+	r := w.Rows()
+	for i := range m.Steps {
+		step := &m.Steps[i]
+		if step.Entry != nil && step.Kind != wire.SlotPropose {
+			r.addMerged(step.Slot, step.Entry.Rows)
+		}
+		for _, k := range step.Keys {
+			r.Add(step.Slot, k.Ref, nil)
+			if step.Kind == wire.SlotLock {
+				r.addRefs(step.Slot, k.Ref, k.Refs)
+			}
+		}
+	}
+	ranges := r.ranges
+	w.Wait(r)
+	return ranges
 }

@@ -31,9 +31,9 @@ type Pool struct {
 	bytes atomic.Int64 // of all jobs; changed under mu
 
 	mu       sync.Mutex
-	progress sync.Cond     // a read or a job has ended
-	last     map[lane]*job // the latest job of each lane
-	queue    []*job        // jobs that wait for no other job
+	progress sync.Cond         // a read or a job has ended
+	last     map[orderKey]*job // the latest job of each order key
+	queue    []*job            // jobs that wait for no other job
 	workers  int
 	reading  int       // workers that wait for the disk
 	readAt   time.Time // when a read last ended, or the first read began
@@ -51,7 +51,7 @@ type job struct {
 
 // NewPool returns a pool whose goroutines are counted in running, and end when it is empty. They call deliver, which may block.
 func NewPool(w *Warmer, maxWorkers int, running *sync.WaitGroup, deliver func(from object.NodeID, m wire.Message)) *Pool {
-	p := &Pool{warmer: w, maxWorkers: maxWorkers, running: running, deliver: deliver, last: map[lane]*job{}}
+	p := &Pool{warmer: w, maxWorkers: maxWorkers, running: running, deliver: deliver, last: map[orderKey]*job{}}
 	p.progress.L = &p.mu
 	return p
 }
@@ -98,12 +98,12 @@ func (p *Pool) add(from object.NodeID, m wire.Message, r *Rows) bool {
 	size, _ := wire.Size(m) // there is no error: the message came in a frame
 	j := &job{from: from, message: m, rows: r, bytes: int64(max(size, minMessageBytes))}
 	p.bytes.Add(j.bytes)
-	for _, l := range r.lanes {
-		if earlier := p.last[l]; earlier != nil && earlier != j {
+	for _, o := range r.orders {
+		if earlier := p.last[o]; earlier != nil && earlier != j {
 			earlier.followers = append(earlier.followers, j)
 			j.waits++
 		}
-		p.last[l] = j
+		p.last[o] = j
 	}
 	if j.waits == 0 {
 		p.queueLocked(j)
@@ -127,8 +127,8 @@ func (p *Pool) hungLocked() bool {
 }
 
 func (p *Pool) followsLocked(r *Rows) bool {
-	for _, l := range r.lanes {
-		if p.last[l] != nil {
+	for _, o := range r.orders {
+		if p.last[o] != nil {
 			return true
 		}
 	}
@@ -186,9 +186,9 @@ func (p *Pool) endRead() {
 func (p *Pool) finish(j *job) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	for _, l := range j.rows.lanes {
-		if p.last[l] == j {
-			delete(p.last, l)
+	for _, o := range j.rows.orders {
+		if p.last[o] == j {
+			delete(p.last, o)
 		}
 	}
 	for _, f := range j.followers {

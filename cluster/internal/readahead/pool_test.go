@@ -60,7 +60,7 @@ func TestMessagesOfAKeyKeepTheirOrder(t *testing.T) {
 		close(disk.open)
 		running.Wait()
 		if !slices.Equal(got, chain) || len(p.last) > 0 || p.bytes.Load() != 0 {
-			t.Errorf("delivered %v; %d lanes and %d bytes are left", got, len(p.last), p.bytes.Load())
+			t.Errorf("delivered %v; %d order keys and %d bytes are left", got, len(p.last), p.bytes.Load())
 		}
 	})
 }

@@ -94,8 +94,29 @@ func (w *Warmer) Cold() bool {
 	return w.left.Load() > 0 || w.Tiered()
 }
 
-// WatchScan is that of the Disk. REQUIRES: Cold has returned true.
-func (w *Warmer) WatchScan(scan func()) { w.disk.WatchScan(scan) }
+// watchedRows counts the scans under a partition's lock that read from the disk.
+type watchedRows struct {
+	object.Rows
+	disk Disk
+}
+
+func (w *watchedRows) Scan(lo, hi []byte, fn func(key, row []byte) bool) (err error) {
+	w.disk.WatchScan(func() { err = w.Rows.Scan(lo, hi, fn) })
+	return err
+}
+
+func (w *watchedRows) ScanBack(lo, hi []byte, fn func(key, row []byte) bool) (err error) {
+	w.disk.WatchScan(func() { err = w.Rows.ScanBack(lo, hi, fn) })
+	return err
+}
+
+// Watch returns the rows for a scan under a lock. While the node is cold, the Disk counts the scan if it has to wait.
+func (w *Warmer) Watch(rows object.Rows) object.Rows {
+	if w.Cold() {
+		return &watchedRows{rows, w.disk}
+	}
+	return rows
+}
 
 // Rows returns an empty list, for Wait. REQUIRES: Cold has returned true.
 func (w *Warmer) Rows() *Rows {
@@ -108,8 +129,8 @@ func (w *Warmer) Rows() *Rows {
 }
 
 func (w *Warmer) release(r *Rows) {
-	r.keys, r.bytes, r.heads, r.lanes, r.ordered = r.keys[:0], r.bytes[:0], r.heads[:0], r.lanes[:0], false
-	r.Ranges, r.span, r.rehearses, r.op, r.begun = nil, object.Span{}, false, nil, false
+	r.keys, r.bytes, r.heads, r.orders, r.ordered = r.keys[:0], r.bytes[:0], r.heads[:0], r.orders[:0], false
+	r.ranges, r.span, r.rehearses, r.op, r.begun = nil, object.Span{}, false, nil, false
 	w.idle.Put(r)
 }
 
@@ -211,14 +232,12 @@ func (w *Warmer) warm(r *Rows) {
 
 // Rows lists the rows that an operation will read by their keys.
 type Rows struct {
-	// Ranges are left to the caller of AddRefs. A node without a tier has none.
-	Ranges []KeyRanges
-
 	warmer *Warmer
 	tiered bool
 	keys   [][]byte // into bytes
 	bytes  []byte
 	heads  []headLoad  // until Fetch
+	ranges []KeyRanges // that addRefs has not added. A node without a tier has none
 	span   object.Span // that a message will scan
 
 	rehearses bool      // the message reads rows that it does not name
@@ -226,8 +245,8 @@ type Rows struct {
 
 	begun   bool // Fetch was called
 	strings bool // keys may have detached strings
-	ordered bool // the rows are those of a message, so lanes is filled
-	lanes   []lane
+	ordered bool // the rows are those of a message, so orders is filled
+	orders  []orderKey
 }
 
 // Add adds the row of a key, or with a sub the row of an element.
@@ -248,7 +267,7 @@ func (w *Warmer) Prefix(headSuffices bool) string {
 
 func (r *Rows) add(prefix string, slot object.Slot, ref object.KeyRef, sub []byte) {
 	if r.ordered {
-		r.follow(keyLane(ref))
+		r.follow(orderOfKey(ref))
 	}
 	start := len(r.bytes)
 	if len(r.keys) < maxRows && start+len(ref.Name)+len(sub) <= maxBytes && slot < object.SlotCount {
@@ -263,8 +282,8 @@ type KeyRanges struct {
 	Reads object.ReadSet
 }
 
-// AddRefs adds the elements of a key, as object.AppendRef encodes them.
-func (r *Rows) AddRefs(slot object.Slot, ref object.KeyRef, encoded []byte) {
+// addRefs adds the elements of a key, as object.AppendRef encodes them.
+func (r *Rows) addRefs(slot object.Slot, ref object.KeyRef, encoded []byte) {
 	refs, err := object.DecodeRefs(nil, 0, encoded)
 	if err != nil {
 		return // the step meets the error again
@@ -275,7 +294,7 @@ func (r *Rows) AddRefs(slot object.Slot, ref object.KeyRef, encoded []byte) {
 		}
 	}
 	if r.tiered && HasRanges(refs) {
-		r.Ranges = append(r.Ranges, KeyRanges{slot, object.ReadSet{Keys: []object.KeyRef{ref}, Elements: refs}})
+		r.ranges = append(r.ranges, KeyRanges{slot, object.ReadSet{Keys: []object.KeyRef{ref}, Elements: refs}})
 	}
 }
 

@@ -2,11 +2,83 @@ package cluster
 
 import (
 	"github.com/rondokv/rondo/cluster/dynamo"
+	"github.com/rondokv/rondo/cluster/internal/expiry"
 	"github.com/rondokv/rondo/cluster/internal/readahead"
 	"github.com/rondokv/rondo/cluster/keyspace"
+	"github.com/rondokv/rondo/cluster/ring"
 	"github.com/rondokv/rondo/cluster/wire"
 	"github.com/rondokv/rondo/engine/object"
 )
+
+// Disk lets a node wait for the disk before it locks a partition. engine.Warmer implements it.
+type Disk = readahead.Disk
+
+// openReadAhead makes the warmer.
+func (n *Node) openReadAhead(o *Options) {
+	n.warmer = readahead.New(o.Disk, n.secret)
+	if o.TierOutage != nil {
+		n.warmer.UseTier(n.store, func(m wire.Message, op dynamo.Op) { newTierWait(n, nil).rehearseMessage(m, op) })
+		n.warmer.PackedHead = o.PackedHead
+	} else {
+		n.warmer.StringHeads = o.StringHead != nil
+	}
+}
+
+// warm waits for the rows that the call will read on this node. A cluster's calls on several slots wait in their parts.
+func (c *Call) warm(n *Node) {
+	w, v := n.warmer, n.view
+	if !w.Cold() {
+		return
+	}
+	c.tier = newTierWait(n, c.Earlier)
+	switch r := v.Ring(); {
+	case c.MultiRead != nil, c.Multi != nil && !v.Alone():
+		return
+	case v.Alone():
+	case c.Write && !v.IsPrimary(c.Slot), !r.Holds(r.PartitionOf(ring.Slot(c.Slot)), ring.NodeID(v.ID)):
+		return // it is forwarded
+	}
+	rows := w.Rows()
+	rows.AddOp(c.Op, c.slotOf)
+	if _, sweeps := c.Op.(*expiry.Op); sweeps && c.tier != nil {
+		rows.SkipHead(0, object.Stamp{HLC: v.Clock.Read()})
+	}
+	if pending := c.tier != nil && w.Fetch(rows); pending {
+		commitEarlier(c.Earlier, n.commitWaiters)
+	}
+	w.Wait(rows)
+	// In a cluster, later steps load the rows too, and these cannot start again.
+	if c.tier != nil && !v.Alone() && readahead.NeedsRehearsal(c.Op) {
+		c.tier.rehearseCall(c)
+	}
+	c.Present = 0 // the disk may have taken long
+}
+
+func (c *Call) slotOf(key object.KeyRef) object.Slot {
+	if c.Multi != nil {
+		return c.Multi.SlotOf(key)
+	}
+	return c.Slot
+}
+
+// Tiered reports whether the node has a storage tier, and a Disk to fetch from it.
+func (n *Node) Tiered() bool { return n.warmer.Tiered() && n.warmer.Cold() }
+
+// FetchAhead begins to fetch the row of a key that a pipeline will need, if this node stores it. It does not wait. REQUIRES: Tiered.
+func (n *Node) FetchAhead(key object.KeyRef, slot object.Slot) {
+	if r := n.view.Ring(); r.Holds(r.PartitionOf(ring.Slot(slot)), ring.NodeID(n.id)) {
+		n.warmer.FetchKey(slot, key)
+	}
+}
+
+// receiveWarmed runs the step of a message that has waited for the disk.
+func (in *Inbox) receiveWarmed(from object.NodeID, m wire.Message) {
+	p, at := in.router.partitions.namedBy(m), readClocks(in.view)
+	in.ticker.Standstill.Check(at.now)
+	if postponed := p.backlog.Load() != nil && in.postpone(p, from, m, &at); !postponed {
+		in.commitWaiters.hand(p.receive(from, m, &at, nil))
+	}
+}
 
 const (
 	// coldRuns is how often an operation is refused for cold rows, and coldProbes how often one visit of a rehearsal. After that the
@@ -26,7 +98,7 @@ type tierWait struct {
 
 // newTierWait returns nil on a node without a tier.
 func newTierWait(n *Node, earlier *[]*Call) *tierWait {
-	if w := n.prefetcher.warmer; w.Tiered() {
+	if w := n.warmer; w.Tiered() {
 		return &tierWait{node: n, reader: w.Reader(), earlier: earlier}
 	}
 	return nil
@@ -139,4 +211,12 @@ func (t *tierWait) rehearseMessage(m wire.Message, op dynamo.Op) {
 
 func (t *tierWait) rehearsalIn(slot object.Slot) *dynamo.Rehearsal {
 	return t.rehearsal(func(object.KeyRef) object.Slot { return slot })
+}
+
+// loadRanges fetches the ranges of a request over several slots from the tier.
+func (r *slotReader) loadRanges(ranges []readahead.KeyRanges) {
+	for i := range ranges {
+		slot := ranges[i].Slot
+		newTierWait(r.partitions.of(slot).node, nil).rehearsalIn(slot).Load(&ranges[i].Reads)
+	}
 }
