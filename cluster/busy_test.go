@@ -30,7 +30,7 @@ func largeWrite(n *Node) wire.Message {
 // smallCall runs a write that waits for silent nodes. It returns after how long it timed out.
 func smallCall(t *testing.T, n *Node, fixed bool) time.Duration {
 	t.Helper()
-	c, began := townCall("SET", 5*512, quorum.All), time.Now()
+	c, began := textCall("SET", 5*512, quorum.All), time.Now()
 	if c.FixedDeadline = fixed; fixed {
 		c.Deadline = n.Time() + n.timeout
 	}
@@ -155,7 +155,7 @@ func TestStallIsDetectedWithoutTheOption(t *testing.T) {
 func TestOperationsWaitForTheCeilingDuringAStall(t *testing.T) {
 	for name, stamp := range map[string]func(*Node) bool{
 		"write": func(n *Node) bool {
-			c := townCall("SET", 5*512, quorum.All)
+			c := textCall("SET", 5*512, quorum.All)
 			n.Start(c)
 			n.Finish([]*Call{c})
 			return !errors.Is(c.Err, ErrClockCeiling)

@@ -7,6 +7,7 @@ import (
 
 	"github.com/rondokv/rondo/cluster/dynamo"
 	"github.com/rondokv/rondo/cluster/internal/operation"
+	"github.com/rondokv/rondo/cluster/internal/ticker"
 	"github.com/rondokv/rondo/engine/object"
 )
 
@@ -37,12 +38,12 @@ type Call struct {
 	machine     operation.Machine // runs the tries
 	node        *Node
 	part        *partition
-	tier        *tierWait    // nil without a storage tier
-	stored      []stored     // batches of Start that Finish waits for
-	pending     bool         // Start left it unfinished: it waits for other nodes
-	several     bool         // begun on a ring of several nodes, where the Deadline is kept
-	coreRequest *coreRequest // for the core of such a ring; nil: the next operation makes it
-	latch       *latch       // nil until the call has been the first of a wait
+	tier        *tierWait     // nil without a storage tier
+	stored      []stored      // batches of Start that Finish waits for
+	pending     bool          // Start left it unfinished: it waits for other nodes
+	several     bool          // begun on a ring of several nodes, where the Deadline is kept
+	coreRequest *coreRequest  // for the core of such a ring; nil: the next operation makes it
+	latch       *ticker.Latch // nil until the call has been the first of a wait
 }
 
 // Pending reports whether a call that was started waits for other nodes. The next operation of the same connection on the

@@ -5,23 +5,24 @@ import (
 
 	"github.com/rondokv/rondo/cluster/dynamo"
 	"github.com/rondokv/rondo/cluster/internal/operation"
+	"github.com/rondokv/rondo/cluster/internal/ticker"
 )
 
 // coreRequest is the core's copy of a call in which other nodes may take part. The core may hold an answer back until a batch is
 // durable, however long the disk takes. A call whose deadline has passed returns and leaves its core request behind.
 type coreRequest struct {
 	// waiter is nil, the latch of a waiting goroutine, or alreadyWoken. It is one word, since the call may be reused as soon as it is woken.
-	waiter atomic.Pointer[latch]
+	waiter atomic.Pointer[ticker.Latch]
 	dynamo.Request
 }
 
 // alreadyWoken is only an address.
-var alreadyWoken = new(latch)
+var alreadyWoken = new(ticker.Latch)
 
 // wake notifies Finish that the core has finished the call. It does not wait.
 func (e *coreRequest) wake() {
 	if l := e.waiter.Swap(alreadyWoken); l != nil {
-		l.arrive()
+		l.Arrive()
 	}
 }
 
@@ -46,7 +47,7 @@ func (c *Call) inCore() bool {
 
 // awaitCores waits until no call is inCore, or until margin before the earliest deadline.
 func awaitCores(calls []*Call, margin dynamo.Time, now func() dynamo.Time) {
-	var l *latch
+	var l *ticker.Latch
 	var deadline dynamo.Time
 	for _, c := range calls {
 		if !c.inCore() {
@@ -56,25 +57,25 @@ func awaitCores(calls []*Call, margin dynamo.Time, now func() dynamo.Time) {
 			l, deadline = calls[0].ownLatch(), c.Deadline
 		}
 		deadline = min(deadline, c.Deadline)
-		l.expect()
+		l.Expect()
 		if watched := c.coreRequest.waiter.CompareAndSwap(nil, l); !watched {
-			l.cancel()
+			l.Cancel()
 		}
 	}
-	allWoken := l == nil || l.wait(deadline-margin, now)
+	allWoken := l == nil || l.Wait(deadline-margin, now)
 	if allWoken {
 		return
 	}
 	for _, c := range calls {
 		if removed := c.inCore() && c.coreRequest.waiter.CompareAndSwap(l, nil); removed {
-			l.cancel()
+			l.Cancel()
 		}
 	}
 }
 
-func (c *Call) ownLatch() *latch {
+func (c *Call) ownLatch() *ticker.Latch {
 	if c.latch == nil {
-		c.latch = newLatch()
+		c.latch = ticker.NewLatch()
 	}
 	return c.latch
 }

@@ -35,7 +35,7 @@ func (b *blind) Lose(span object.Span, keep []object.Write) error {
 func TestUnreadableDatabase(t *testing.T) { synctest.Test(t, testUnreadableDatabase) }
 
 func testUnreadableDatabase(t *testing.T) {
-	c := newTown(t, 3, 3)
+	c := newTestCluster(t, 3, 3)
 	c.must(0, "SET key10 flushed", quorum.All, "OK")
 	if err := c.nodes[0].Flush(keyspace.All, 0, Level{Level: quorum.All}); err != nil {
 		t.Fatal(err)

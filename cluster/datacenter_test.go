@@ -28,7 +28,7 @@ func testLocalLevelsFollowTheOption(t *testing.T) {
 		t.Fatal(err)
 	}
 	for dc, serves := range map[string]bool{"": true, "east": true, "west": false} {
-		c := newTown(t, 3, 3, func(o *Options) {
+		c := newTestCluster(t, 3, 3, func(o *Options) {
 			o.Ring = r
 			if o.ID == 1 {
 				o.DC = dc
@@ -105,7 +105,7 @@ func TestCutOffNode(t *testing.T) { synctest.Test(t, testCutOffNode) }
 
 func testCutOffNode(t *testing.T) {
 	r := eastAndWest(t)
-	c := newTown(t, 6, 6, func(o *Options) {
+	c := newTestCluster(t, 6, 6, func(o *Options) {
 		self := o.ID
 		o.Ring, o.Alive = r, func(id object.NodeID) bool { return min(self, id) != 1 || !inWest(max(self, id)) }
 		o.CutOff = func(id object.NodeID) bool { return id == 1 && !inWest(self) }
@@ -129,7 +129,7 @@ func TestLocalWaiter(t *testing.T) { synctest.Test(t, testLocalWaiter) }
 
 func testLocalWaiter(t *testing.T) {
 	r := eastAndWest(t)
-	c := newTown(t, 6, 6, func(o *Options) { o.Ring = r })
+	c := newTestCluster(t, 6, 6, func(o *Options) { o.Ring = r })
 	keys := []object.KeyRef{{Name: []byte(keyWithPrimary(r, 4))}}
 	wait := func(node int) *Waiter {
 		w := c.nodes[node].Wait(keys, turn.For{Type: object.TypeList, Local: true}, func(k object.KeyRef) object.Slot { return slotOf(string(k.Name)) })

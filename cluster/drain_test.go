@@ -19,7 +19,7 @@ func TestDrainWaitsForOperations(t *testing.T) {
 		if err := n.Drain(t.Context()); err != nil {
 			t.Errorf("at rest: %v", err)
 		}
-		call := &Call{Request: dynamo.Request{Op: &townOp{verb: "INCR", key: "k"}, Write: true, WriteLevel: Level{Level: quorum.Quorum}}}
+		call := &Call{Request: dynamo.Request{Op: &textOp{verb: "INCR", key: "k"}, Write: true, WriteLevel: Level{Level: quorum.Quorum}}}
 		n.Start(call)
 		ctx, cancel := context.WithTimeout(t.Context(), 10*time.Millisecond)
 		defer cancel()

@@ -71,7 +71,7 @@ func TestDriftsAreLoggedOnce(t *testing.T) {
 // The link of a peer whose clock is refused stays up, so nothing else starts the delivery.
 func TestHintsReachAPeerWhoseClockWasRefused(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := newTown(t, 3, 3)
+		c := newTestCluster(t, 3, 3)
 		n, ahead := c.nodes[0], object.HLCOf(time.Now().Add(time.Hour).UnixMilli())
 		refuse := func() {
 			n.Receive(3, []wire.Message{&wire.Read{Header: wire.Header{Epoch: uint64(n.Ring().Epoch()), HLC: ahead, ID: 1, Asker: 9}}})

@@ -87,7 +87,7 @@ func TestOnlyExpiredKeysEnd(t *testing.T) {
 }
 
 // primaryOf returns a bench on the node that is the primary of a key now.
-func (c *town) primaryOf(name string) *bench {
+func (c *testCluster) primaryOf(name string) *bench {
 	for i, n := range c.nodes {
 		if !c.Down[i].Load() && n.view.IsPrimary(slotOf(name)) {
 			return &bench{t: c.t, node: n}
@@ -98,7 +98,7 @@ func (c *town) primaryOf(name string) *bench {
 }
 
 // watchExpiry returns a log of the events of all nodes.
-func (c *town) watchExpiry() *expiryLog {
+func (c *testCluster) watchExpiry() *expiryLog {
 	log := new(expiryLog)
 	for _, n := range c.nodes {
 		n.Expirer().Notify(log)
@@ -107,7 +107,7 @@ func (c *town) watchExpiry() *expiryLog {
 }
 
 // wantSwept checks that each node has so many keys, knows their size, and has no row left that its sweep would look at.
-func (c *town) wantSwept(keys int64) {
+func (c *testCluster) wantSwept(keys int64) {
 	c.t.Helper()
 	synctest.Wait()
 	for i, n := range c.nodes {
@@ -126,7 +126,7 @@ func TestFieldsExpireEverywhere(t *testing.T) {
 	for _, nodes := range []int{1, 3} {
 		t.Run(fmt.Sprint(nodes, " nodes"), func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				c := newTown(t, nodes, nodes)
+				c := newTestCluster(t, nodes, nodes)
 				log := c.watchExpiry()
 				c.primaryOf("one").expiring("one", 1, 1)
 				c.primaryOf("some").expiring("some", 10, 3)
@@ -152,7 +152,7 @@ func TestSweepComesToRest(t *testing.T) {
 	for _, nodes := range []int{1, 3} {
 		t.Run(fmt.Sprint(nodes, " nodes"), func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				c := newTown(t, nodes, nodes)
+				c := newTestCluster(t, nodes, nodes)
 				log := c.watchExpiry()
 				write := func(name string, do func(*object.Mutation, *object.Input)) {
 					b := c.primaryOf(name)
@@ -192,7 +192,7 @@ func TestSweepComesToRest(t *testing.T) {
 }
 
 // cutOff makes the node of a bench unreachable, and all others for it.
-func (c *town) cutOff(b *bench, down bool) { c.Down[b.node.id-1].Store(down) }
+func (c *testCluster) cutOff(b *bench, down bool) { c.Down[b.node.id-1].Store(down) }
 
 // fieldOp reads one field of a hash, or with a value writes it.
 type fieldOp struct {
@@ -223,7 +223,7 @@ func (b *bench) at(level quorum.Level, o *fieldOp) *fieldOp {
 // A primary that has missed an HPERSIST does not remove the field.
 func TestSweepAfterMissedPersist(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := newTown(t, 3, 3)
+		c := newTestCluster(t, 3, 3)
 		log := c.watchExpiry()
 		first := c.primaryOf("h")
 		first.setField("h", "f", "kept", 10*time.Second)
@@ -245,7 +245,7 @@ func TestSweepAfterMissedPersist(t *testing.T) {
 // The removal of an expired field does not touch a later write that it has not seen, nor that write's expiry.
 func TestSweepSparesUnseenWrite(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := newTown(t, 3, 3)
+		c := newTestCluster(t, 3, 3)
 		log := c.watchExpiry()
 		first := c.primaryOf("h")
 		first.setField("h", "f", "old", time.Second)
@@ -273,7 +273,7 @@ func TestSweepSparesUnseenWrite(t *testing.T) {
 // A replica that learns of a flush and of a key's new value in one batch counts the key once.
 func TestCountsAfterMissedFlush(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := newTown(t, 3, 3)
+		c := newTestCluster(t, 3, 3)
 		first := c.primaryOf("h")
 		first.setField("h", "f", "old", 0)
 		synctest.Wait()

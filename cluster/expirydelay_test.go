@@ -26,7 +26,7 @@ func TestWritersWaitForTheSweep(t *testing.T) {
 				t.Skip("runs only without -short")
 			}
 			synctest.Test(t, func(t *testing.T) {
-				c := newTown(t, tc.nodes, tc.nodes)
+				c := newTestCluster(t, tc.nodes, tc.nodes)
 				b := c.primaryOf("h")
 				s := b.node.sweeper
 				wantDelay := func(want bool) {
@@ -65,7 +65,7 @@ func TestWritersWaitForTheSweep(t *testing.T) {
 // Peers learn of a new delay once in an interval, and of its end at once.
 func TestDelaysAreSentRarely(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := newTown(t, 2, 2)
+		c := newTestCluster(t, 2, 2)
 		s := c.nodes[0].sweeper
 		s.Lock()
 		defer s.Unlock()

@@ -25,10 +25,10 @@ func (l talliedLinks) Send(to object.NodeID, m wire.Message) bool {
 	return l.Links.Send(to, m)
 }
 
-// newTalliedTown returns a town that has come to rest, and a function that counts the messages of some work.
-func newTalliedTown(t *testing.T, nodes int) (*town, func(work func()) int) {
+// newTalliedCluster returns a testCluster that has come to rest, and a function that counts the messages of some work.
+func newTalliedCluster(t *testing.T, nodes int) (*testCluster, func(work func()) int) {
 	var sent atomic.Int64
-	c := newTown(t, nodes, 3, func(o *Options) { o.Links = talliedLinks{o.Links.(memnet.Links), &sent} })
+	c := newTestCluster(t, nodes, 3, func(o *Options) { o.Links = talliedLinks{o.Links.(memnet.Links), &sent} })
 	time.Sleep(5 * time.Second)
 	return c, func(work func()) int {
 		synctest.Wait()
@@ -41,7 +41,7 @@ func newTalliedTown(t *testing.T, nodes int) (*town, func(work func()) int) {
 
 func TestMessagesOfALargeCluster(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c, cost := newTalliedTown(t, 24)
+		c, cost := newTalliedCluster(t, 24)
 		n := c.nodes[0]
 		if got := cost(func() { time.Sleep(5 * time.Second) }); got > 5*2*len(c.nodes) { // each compares its catalog once a second
 			t.Errorf("idle nodes have sent %d messages", got)
@@ -75,7 +75,7 @@ func TestMessagesOfALargeCluster(t *testing.T) {
 
 func TestSlowNodeDelaysOnlyItsSlots(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		n := newTown(t, 5, 3).nodes[0]
+		n := newTestCluster(t, 5, 3).nodes[0]
 		n.busy.Receive(2, &wire.Notice{What: dynamo.NoticeBusy, Body: []byte{1}})
 		n.sweeper.Delays.Set(3, time.Second)
 		for slot := object.Slot(0); slot < object.SlotCount; slot += 512 {

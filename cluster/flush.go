@@ -58,7 +58,7 @@ func (n *Node) FlushFor(m keyspace.ClientMap, scope keyspace.Scope, db int, leve
 // flushPartitions runs one round of the flushQueue.
 func (n *Node) flushPartitions(t flushTarget, wanted object.DBSet) error {
 	var calls []*Call
-	for i, dbs := range planFlush(n.surveyor.survey(), wanted, n.Ring(), t.covers) {
+	for i, dbs := range planFlush(n.occupancy.find(), wanted, n.Ring(), t.covers) {
 		if op, slot := flushOp(dbs), n.partitions.firstSlot(i); op != 0 {
 			c := &Call{Request: dynamo.Request{
 				Op: op, Slot: slot, Write: true, WriteLevel: t.level, ReadLevel: Level{Level: quorum.Quorum}, Deadline: n.Time() + dynamo.Time(ask.Timeout),

@@ -24,7 +24,7 @@ func TestSideDamageAtBothEdgesOfAPartitionHeals(t *testing.T) {
 }
 
 func testSideDamageAtBothEdgesOfAPartitionHeals(t *testing.T) {
-	c := newTown(t, 3, 3)
+	c := newTestCluster(t, 3, 3)
 	n, b := c.nodes[0], c.stores[0]
 	h := healer{view: n.healer.view, partitions: n.partitions, store: edgeChecked{b}, log: n.log}
 	first, end := n.partitions.firstSlot(1), n.partitions.firstSlot(2)

@@ -34,7 +34,7 @@ func storedHints(t *testing.T, s Store) map[object.NodeID]int64 {
 func TestHintBytes(t *testing.T) { synctest.Test(t, testHintBytes) }
 
 func testHintBytes(t *testing.T) {
-	c := newTown(t, 3, 3)
+	c := newTestCluster(t, 3, 3)
 	c.Down[2].Store(true)
 	set := func(key, value string) { c.must(0, "SET "+key+" "+value, quorum.Quorum, "OK") }
 	for i := range 300 {
@@ -69,7 +69,7 @@ func testHintBytes(t *testing.T) {
 func TestHintBound(t *testing.T) { synctest.Test(t, testHintBound) }
 
 func testHintBound(t *testing.T) {
-	c := newTown(t, 3, 3)
+	c := newTestCluster(t, 3, 3)
 	for _, n := range c.nodes {
 		n.hints.bound = 500
 	}

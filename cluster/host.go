@@ -96,48 +96,57 @@ func (p *partition) Alive(id object.NodeID) bool { return p.node.view.Reachable(
 func (p *partition) HintRoom() bool { return p.node.hints.room() }
 
 const (
-	// paceReads is how many reads a partition counts by itself before it adds them to the node's pace, which takes a mutex.
-	paceReads = 16
-	// paceSample: the time of one answer in so many is recorded.
-	paceSample = 8
+	// readsAtOnce is how many reads a partition counts by itself before it adds them to the node's hedger, which takes a mutex.
+	readsAtOnce = 16
+	// timedAnswers: the time of one answer in so many is recorded.
+	timedAnswers = 8
 )
 
 // ReadBegins implements dynamo.Host.
 func (p *partition) ReadBegins() dynamo.Time {
-	pace := &p.node.pace
-	if p.reads++; p.reads%paceReads == 0 {
-		pace.mu.Lock()
-		pace.slow.Store(int64(pace.ReadsBegin(paceReads)))
-		pace.mu.Unlock()
+	h := &p.node.hedger
+	if p.reads++; p.reads%readsAtOnce == 0 {
+		h.mu.Lock()
+		h.slow.Store(int64(h.pace.ReadsBegin(readsAtOnce)))
+		h.mu.Unlock()
 	}
-	return dynamo.Time(pace.slow.Load())
+	return dynamo.Time(h.slow.Load())
 }
 
 // ReadTook implements dynamo.Host.
 func (p *partition) ReadTook(t dynamo.Time) {
-	if p.answers++; p.answers%paceSample != 0 {
+	if p.answers++; p.answers%timedAnswers != 0 {
 		return
 	}
-	pace := &p.node.pace
-	pace.mu.Lock()
-	defer pace.mu.Unlock()
-	pace.ReadTook(t)
+	h := &p.node.hedger
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	h.pace.ReadTook(t)
 }
 
 // Speculate implements dynamo.Host.
-func (p *partition) Speculate(questions int) bool {
-	pace := &p.node.pace
-	pace.mu.Lock()
-	defer pace.mu.Unlock()
-	return pace.Speculate(questions)
+func (p *partition) Speculate(questions int) bool { return p.node.hedger.Speculate(questions) }
+
+// hedger decides when a slow read asks more replicas. It is one dynamo.Pace for all reads of the node.
+type hedger struct {
+	slow atomic.Int64 // a dynamo.Time: after how long a read counts as slow
+
+	mu   sync.Mutex
+	pace dynamo.Pace
 }
 
-// pace is dynamo.Pace for all partitions of the node.
-type pace struct {
-	slow atomic.Int64 // last result of Pace, a dynamo.Time
+// CountRead implements multislot.Hedger.
+func (h *hedger) CountRead() {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	h.pace.ReadBegins()
+}
 
-	mu sync.Mutex
-	dynamo.Pace
+// Speculate implements multislot.Hedger.
+func (h *hedger) Speculate(questions int) bool {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	return h.pace.Speculate(questions)
 }
 
 // Random implements dynamo.Host.

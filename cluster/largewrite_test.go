@@ -30,7 +30,7 @@ func TestGarbageOfLargeTransaction(t *testing.T) { synctest.Test(t, testGarbageO
 
 func testGarbageOfLargeTransaction(t *testing.T) {
 	const fields, mostBytesPerField = 20_000, 8500
-	c, op := newTown(t, 3, 3), make(setFieldsOp, fields)
+	c, op := newTestCluster(t, 3, 3), make(setFieldsOp, fields)
 	for i := range op {
 		op[i].Sub = object.Field(fmt.Appendf(nil, "%06d", i))
 	}

@@ -57,7 +57,7 @@ func TestPurgeResumesAfterRestart(t *testing.T) {
 
 func TestPurgeResumesAtNewPrimary(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := newTown(t, 3, 3)
+		c := newTestCluster(t, 3, 3)
 		time.Sleep(2*expiry.SearchTick + expiry.Interval/2)
 		first := c.primaryOf("log")
 		first.trimmedLog()

@@ -10,7 +10,7 @@ import (
 // Without a workspace, each partition would keep buffers of its own.
 func TestMaintenanceBorrowsAWorkspace(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		p := &newTown(t, 1, 1).nodes[0].partitions[0]
+		p := &newTestCluster(t, 1, 1).nodes[0].partitions[0]
 		p.mu.Lock()
 		defer p.mu.Unlock()
 		locked, during := lockedPartition{p: p}, false

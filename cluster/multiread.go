@@ -50,7 +50,7 @@ type multiReply struct {
 type multiReads struct {
 	view       *view.View
 	links      Links
-	pace       *pace
+	hedger     *hedger
 	hasRoom    func(bytes int) bool
 	sick       func(object.NodeID) bool
 	replica    slotReader
@@ -68,7 +68,7 @@ const avoidSlowFor = 1000 * dynamo.Millisecond
 
 func newMultiReads(ctx context.Context, o *Options, n *Node) *multiReads {
 	return &multiReads{
-		view: n.view, links: n.links, pace: &n.pace, hasRoom: o.HasRoom, sick: n.view.Sick, waiting: make(map[uint64]chan multiReply),
+		view: n.view, links: n.links, hedger: &n.hedger, hasRoom: o.HasRoom, sick: n.view.Sick, waiting: make(map[uint64]chan multiReply),
 		replica: slotReader{
 			view: n.view, links: n.links, partitions: n.partitions, prefetcher: &n.prefetcher, commitWaiters: n.commitWaiters, ceiling: n.ceiling,
 			workers: worker.NewPool(ctx, &n.done), maxServing: int32(o.Sizes.PeerRequests),
@@ -103,9 +103,7 @@ func (rs *multiReads) begin(m *MultiRead, now dynamo.Time, o multiread.Options) 
 		o.Avoid = rs.slow
 	}
 	rs.mu.Unlock()
-	rs.pace.mu.Lock()
-	rs.pace.ReadBegins()
-	rs.pace.mu.Unlock()
+	rs.hedger.CountRead()
 	m.read = multiread.Start(now, rs, o)
 }
 
@@ -192,8 +190,4 @@ func (rs *multiReads) Alive(id object.NodeID) bool {
 func (rs *multiReads) Send(to object.NodeID, m wire.Message) bool { return rs.links.Send(to, m) }
 
 // Speculate implements multiread.Host.
-func (rs *multiReads) Speculate(questions int) bool {
-	rs.pace.mu.Lock()
-	defer rs.pace.mu.Unlock()
-	return rs.pace.Speculate(questions)
-}
+func (rs *multiReads) Speculate(questions int) bool { return rs.hedger.Speculate(questions) }

@@ -37,7 +37,7 @@ type sentSteps struct {
 
 	// Of a peer:
 	results []wire.SlotResult // guarded by courier.mu
-	replied *latch            // expects an event while courier.waiting has the steps
+	replied *ticker.Latch     // expects an event while courier.waiting has the steps
 }
 
 const (
@@ -68,14 +68,14 @@ func (c *courier) Send(call *span.MultiCall) {
 	r, m := &c.replica, &call.Message
 	sent, ok := c.idle.Get().(*sentSteps)
 	if !ok {
-		sent = &sentSteps{replied: newLatch()}
+		sent = &sentSteps{replied: ticker.NewLatch()}
 	}
 	call.Owner, sent.deadline = sent, r.deadlineOf(m)
 	if call.To == r.view.ID {
 		call.Results, sent.seen = r.step(m, sent.deadline, sent.seen[:0])
 		return
 	}
-	sent.replied.expect()
+	sent.replied.Expect()
 	c.mu.Lock()
 	c.last++
 	m.ID, m.Drops, c.waiting[c.last] = c.last, c.drops[call.To], sent
@@ -140,7 +140,7 @@ func (c *courier) Await(call *span.MultiCall) {
 	defer c.mu.Unlock()
 	if c.waiting[call.Message.ID] != nil {
 		delete(c.waiting, call.Message.ID)
-		sent.replied.cancel()
+		sent.replied.Cancel()
 	}
 	call.Results, sent.results = sent.results, nil // a reply that has waited for this goroutine is not late
 }
@@ -148,7 +148,7 @@ func (c *courier) Await(call *span.MultiCall) {
 func (c *courier) awaitReply(from object.NodeID, sent *sentSteps) {
 	v := c.replica.view
 	for now := v.Time(); now < sent.deadline && v.Reachable(from); now = v.Time() {
-		if replied := sent.replied.wait(min(sent.deadline, now+lookAgainAfter), v.Time); replied {
+		if replied := sent.replied.Wait(min(sent.deadline, now+lookAgainAfter), v.Time); replied {
 			return
 		}
 	}
@@ -168,7 +168,7 @@ func (c *courier) receive(m *wire.MultiStepReply) {
 	if sent := c.waiting[m.ID]; sent != nil {
 		delete(c.waiting, m.ID)
 		sent.results = m.Results
-		sent.replied.arrive()
+		sent.replied.Arrive()
 	}
 }
 

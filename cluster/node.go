@@ -15,7 +15,6 @@ import (
 	"github.com/rondokv/rondo/cluster/evict"
 	"github.com/rondokv/rondo/cluster/hlc"
 	"github.com/rondokv/rondo/cluster/internal/busy"
-	"github.com/rondokv/rondo/cluster/internal/ceiling"
 	"github.com/rondokv/rondo/cluster/internal/expiry"
 	"github.com/rondokv/rondo/cluster/internal/keycount"
 	"github.com/rondokv/rondo/cluster/internal/operation"
@@ -55,14 +54,14 @@ type Node struct {
 	ticker        *ticker.Ticker
 	overload      *overload.Guard
 	busy          *busy.Tracker
-	ceiling       *ceiling.Raiser
+	ceiling       *timekeeper.Raiser
 	commitWaiters commitWaiters
 	workspaces    workspacePool
 	prefetcher    prefetcher
 	warmer        *readahead.Warmer
 	elements      *elementcache.Cache
 	long          *longReads
-	pace          pace
+	hedger        hedger
 	receipts      receipts
 	spans         spanHost
 	homes         *homeDriver
@@ -75,7 +74,7 @@ type Node struct {
 	pubsub     *pubsub.Exchange
 	catalog    *catalog.Replicator
 	keys       *keyspace.Keyspace
-	surveyor   *surveyor
+	occupancy  *occupancyFinder
 	flushes    flushQueue
 	inspector  keyInspector
 	drifts     drifts
@@ -170,7 +169,7 @@ func (n *Node) openParts(ctx context.Context, o *Options) {
 	n.ticker = ticker.New(v, len(n.partitions), n.partitions.dueAt)
 	n.overload = overload.New(v, n.links)
 	n.busy = busy.New(v, n.ticker, n.links.Send, o.WriteStall)
-	n.ceiling = ceiling.New(v, n.log)
+	n.ceiling = timekeeper.NewRaiser(v, n.log)
 	n.operations = operation.Node{
 		View:      recovery.View{Timeout: n.timeout, Time: v.Time, Clock: v.Clock.Read, Ring: v.Ring, Alive: v.Reachable, Linked: n.links.Linked},
 		BusyUntil: func() dynamo.Time { return n.busy.Until(n.id) },

@@ -30,7 +30,7 @@ func flushAll(t *testing.T, n *Node) (tombstones int) {
 func TestFlushSkipsEmptyPartitions(t *testing.T) { synctest.Test(t, testFlushSkipsEmptyPartitions) }
 
 func testFlushSkipsEmptyPartitions(t *testing.T) {
-	c := newTown(t, 3, 3)
+	c := newTestCluster(t, 3, 3)
 	c.must(0, "SET k v", quorum.All, "OK")
 	// Background work may keep a few more partitions busy.
 	if got, all := flushAll(t, c.nodes[0]), len(c.nodes[0].partitions)*object.DBCount; got > all/2 {
@@ -44,7 +44,7 @@ func TestFlushCoversKeysOfOneReplica(t *testing.T) { synctest.Test(t, testFlushC
 
 func testFlushCoversKeysOfOneReplica(t *testing.T) {
 	for _, down := range []bool{false, true} {
-		c := newTown(t, 3, 3)
+		c := newTestCluster(t, 3, 3)
 		c.Down[2].Store(true)
 		c.must(2, "SET k v", quorum.One, "OK")
 		if err := c.nodes[0].clock.Observe(c.nodes[2].clock.Read()); err != nil { // the flush is the later write
@@ -58,7 +58,7 @@ func testFlushCoversKeysOfOneReplica(t *testing.T) {
 }
 
 // slowDown delays the deliveries to a node, and counts the writes among them. It needs the clock of synctest.
-func (c *town) slowDown(node int, delay time.Duration) (writes *atomic.Int64) {
+func (c *testCluster) slowDown(node int, delay time.Duration) (writes *atomic.Int64) {
 	writes = new(atomic.Int64)
 	var delayed sync.WaitGroup
 	var receiving sync.Mutex
@@ -84,7 +84,7 @@ func (c *town) slowDown(node int, delay time.Duration) (writes *atomic.Int64) {
 
 func TestFlushWaitsForSlowMember(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := newTown(t, 3, 3)
+		c := newTestCluster(t, 3, 3)
 		c.must(0, "SET k v", quorum.All, "OK")
 		c.slowDown(2, 300*time.Millisecond)
 		if got, all := flushAll(t, c.nodes[0]), len(c.nodes[0].partitions)*object.DBCount; got > all/2 {
@@ -96,7 +96,7 @@ func TestFlushWaitsForSlowMember(t *testing.T) {
 // The operations of a flush linger for a slow replica. They must not make the next flush visit their partitions.
 func TestFlushOccupiesNoPartition(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := newTown(t, 3, 3)
+		c := newTestCluster(t, 3, 3)
 		n, lingering := c.nodes[0], 0
 		for i := range 50 {
 			c.must(0, fmt.Sprintf("SET k%d v", i), quorum.All, "OK")
@@ -111,7 +111,7 @@ func TestFlushOccupiesNoPartition(t *testing.T) {
 			t.Fatal("no operation lingers")
 		}
 		for i := range n.partitions {
-			if n.surveyor.occupied(n.Ring(), &n.partitions[i]).Has(1) {
+			if n.occupancy.occupied(n.Ring(), &n.partitions[i]).Has(1) {
 				t.Errorf("an unused database counts as occupied in partition %d", i)
 			}
 		}
@@ -121,7 +121,7 @@ func TestFlushOccupiesNoPartition(t *testing.T) {
 // While a member is down, each round visits all partitions.
 func TestConcurrentFlushesShareRounds(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := newTown(t, 3, 3)
+		c := newTestCluster(t, 3, 3)
 		c.Down[1].Store(true)
 		n, writes := c.nodes[0], c.slowDown(2, 100*time.Millisecond)
 		var clients sync.WaitGroup

@@ -29,7 +29,7 @@ func (s *coldDatabases) Get(dst, key []byte) ([]byte, error) {
 	return s.brittle.Get(dst, key)
 }
 
-func (c *town) restartWith(i int, store Store) *Node {
+func (c *testCluster) restartWith(i int, store Store) *Node {
 	c.Down[i].Store(true)
 	c.nodes[i].Close()
 	c.nodes[i] = c.newNode(i, withTier, func(o *Options) { o.Store, o.Inc = store, 1000 })
@@ -58,7 +58,7 @@ func TestClosedPartitionsAreLeftToOtherReplicas(t *testing.T) {
 }
 
 func testClosedPartitionsAreLeftToOtherReplicas(t *testing.T) {
-	c := newTown(t, 3, 3, withTier)
+	c := newTestCluster(t, 3, 3, withTier)
 	count := 0
 	useAllNodes := func(level quorum.Level) {
 		t.Helper()
@@ -95,7 +95,7 @@ func TestStandalonePartitionsOpenAfterAnOutage(t *testing.T) {
 }
 
 func testStandalonePartitionsOpenAfterAnOutage(t *testing.T) {
-	c := newTown(t, 1, 1, withTier)
+	c := newTestCluster(t, 1, 1, withTier)
 	c.must(0, "SET k old", quorum.One, "OK")
 	store := &coldDatabases{brittle: c.stores[0]}
 	n := c.restartWith(0, store)
@@ -113,7 +113,7 @@ func TestPauseFailsIfAPartitionOpens(t *testing.T) {
 }
 
 func testPauseFailsIfAPartitionOpens(t *testing.T) {
-	c := newTown(t, 3, 3, withTier)
+	c := newTestCluster(t, 3, 3, withTier)
 	store := &coldDatabases{brittle: c.stores[2]}
 	n := c.restartWith(2, store)
 	pause := n.PauseTransactions(time.Hour)
@@ -134,7 +134,7 @@ func TestDamagedHintsCloseNoPartition(t *testing.T) {
 }
 
 func testDamagedHintsCloseNoPartition(t *testing.T) {
-	c := newTown(t, 3, 3)
+	c := newTestCluster(t, 3, 3)
 	store := c.stores[2]
 	store.set(&store.damaged, object.Span{Lo: []byte{object.SpaceHint}, Hi: []byte{object.SpaceHint + 1}})
 	if n := c.restartWith(2, store); openPartitionsOf(n) < len(n.partitions) {

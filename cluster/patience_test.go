@@ -72,13 +72,13 @@ func TestFullQueues(t *testing.T) {
 			n, _ := amongSilent(t, newHeldStore(), func(o *Options) { o.Links = links })
 			links.node = n
 			slot := firstSlotWhere(n, false)
-			calls := []*Call{townCall("SET", slot, quorum.One), townCall("SET", slot+1, quorum.One)}
+			calls := []*Call{textCall("SET", slot, quorum.One), textCall("SET", slot+1, quorum.One)}
 			for _, call := range calls {
 				call.Patience, call.Deadline = c.patience, c.deadline
 				n.Start(call)
 			}
 			n.Finish(calls)
-			replies := calls[0].Op.(*townOp).reply + calls[1].Op.(*townOp).reply
+			replies := calls[0].Op.(*textOp).reply + calls[1].Op.(*textOp).reply
 			if replies != c.replies || !errors.Is(calls[0].Err, c.want) || !errors.Is(calls[1].Err, c.want) {
 				t.Errorf("%s: replies %q, errors %v and %v", name, replies, calls[0].Err, calls[1].Err)
 			}

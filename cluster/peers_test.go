@@ -18,17 +18,17 @@ import (
 	"github.com/rondokv/rondo/internal/test/memnet"
 )
 
-// town is a ring of nodes in one process.
-type town struct {
+// testCluster is a ring of nodes in one process.
+type testCluster struct {
 	*memnet.Network
 	t      *testing.T
 	nodes  []*Node
 	stores []*brittle
 }
 
-func newTown(t *testing.T, nodes, replicas int, changes ...func(*Options)) *town {
+func newTestCluster(t *testing.T, nodes, replicas int, changes ...func(*Options)) *testCluster {
 	needVirtualTime(t)
-	c := &town{Network: memnet.New(t, nodes, ring.Options{Replicas: replicas, SlotsPerPartition: 512}), t: t}
+	c := &testCluster{Network: memnet.New(t, nodes, ring.Options{Replicas: replicas, SlotsPerPartition: 512}), t: t}
 	t.Cleanup(func() {
 		c.Close()
 		for _, n := range c.nodes {
@@ -45,11 +45,11 @@ func newTown(t *testing.T, nodes, replicas int, changes ...func(*Options)) *town
 	return c
 }
 
-func (c *town) newNode(i int, changes ...func(*Options)) *Node {
+func (c *testCluster) newNode(i int, changes ...func(*Options)) *Node {
 	o := Options{
 		Store: c.stores[i], ID: object.NodeID(i + 1), Inc: object.Incarnation(100 + i), Secret: object.Secret{K0: 1, K1: 2},
 		SlotsPerPartition: 512, RaiseCeiling: func(object.HLC) error { return nil }, Ring: c.Ring, Links: c.Links(i), Alive: c.Links(i).Linked,
-		Parse: func(_ object.Slot, body []byte) (dynamo.ForwardedOp, error) { return parseTownOp(string(body)), nil },
+		Parse: func(_ object.Slot, body []byte) (dynamo.ForwardedOp, error) { return parseTextOp(string(body)), nil },
 	}
 	for _, change := range changes {
 		change(&o)
@@ -62,21 +62,21 @@ func (c *town) newNode(i int, changes ...func(*Options)) *Node {
 	return n
 }
 
-type townOp struct {
+type textOp struct {
 	verb, key, value string
 	reply            string
 }
 
-func parseTownOp(text string) *townOp {
+func parseTextOp(text string) *textOp {
 	f := append(strings.Fields(strings.TrimPrefix(text, "\x01")), "", "")
-	return &townOp{verb: f[0], key: f[1], value: f[2]}
+	return &textOp{verb: f[0], key: f[1], value: f[2]}
 }
 
-func (o *townOp) Reads() object.ReadSet {
+func (o *textOp) Reads() object.ReadSet {
 	return object.ReadSet{Keys: []object.KeyRef{{Name: []byte(o.key)}}, Blind: o.verb == "SET"}
 }
 
-func (o *townOp) Eval(_ *object.Input, v *object.View, m *object.Mutation) {
+func (o *textOp) Eval(_ *object.Input, v *object.View, m *object.Mutation) {
 	text, _ := v.Keys[0].Text()
 	switch o.verb {
 	case "GET":
@@ -93,21 +93,21 @@ func (o *townOp) Eval(_ *object.Input, v *object.View, m *object.Mutation) {
 	}
 }
 
-func (o *townOp) AppendBody(dst []byte) []byte {
+func (o *textOp) AppendBody(dst []byte) []byte {
 	return append(dst, "\x01"+o.verb+" "+o.key+" "+o.value...)
 }
-func (o *townOp) AppendReply(dst []byte) []byte { return append(dst, o.reply...) }
-func (o *townOp) TakeReply(b []byte)            { o.reply = string(b) }
+func (o *textOp) AppendReply(dst []byte) []byte { return append(dst, o.reply...) }
+func (o *textOp) TakeReply(b []byte)            { o.reply = string(b) }
 
-func (c *town) run(node int, text string, level quorum.Level) (string, error) {
-	o := parseTownOp(text)
+func (c *testCluster) run(node int, text string, level quorum.Level) (string, error) {
+	o := parseTextOp(text)
 	call := &Call{Request: dynamo.Request{Op: o, Slot: slotOf(o.key), Write: o.verb != "GET", ReadLevel: Level{Level: level}, WriteLevel: Level{Level: level}}}
 	c.nodes[node].Start(call)
 	c.nodes[node].Finish([]*Call{call})
 	return o.reply, call.Err
 }
 
-func (c *town) must(node int, text string, level quorum.Level, want string) {
+func (c *testCluster) must(node int, text string, level quorum.Level, want string) {
 	c.t.Helper()
 	if got, err := c.run(node, text, level); err != nil || got != want {
 		c.t.Fatalf("node %d: %s: %q, %v, want %q", node, text, got, err, want)
@@ -117,7 +117,7 @@ func (c *town) must(node int, text string, level quorum.Level, want string) {
 func TestRingOfSeveral(t *testing.T) { synctest.Test(t, testRingOfSeveral) }
 
 func testRingOfSeveral(t *testing.T) {
-	c := newTown(t, 5, 3)
+	c := newTestCluster(t, 5, 3)
 	for i := range c.nodes {
 		for k := range 20 {
 			c.must(i, fmt.Sprintf("SET key%d v%d.%d", k, k, i), quorum.Quorum, "OK")
@@ -170,7 +170,7 @@ func testRingOfSeveral(t *testing.T) {
 func TestIncrementsFromEverywhere(t *testing.T) { synctest.Test(t, testIncrementsFromEverywhere) }
 
 func testIncrementsFromEverywhere(t *testing.T) {
-	c := newTown(t, 5, 3)
+	c := newTestCluster(t, 5, 3)
 	const each = 100
 	var wg sync.WaitGroup
 	var failed atomic.Int64
@@ -197,7 +197,7 @@ func testIncrementsFromEverywhere(t *testing.T) {
 func TestNodeDiesAndReturns(t *testing.T) { synctest.Test(t, testNodeDiesAndReturns) }
 
 func testNodeDiesAndReturns(t *testing.T) {
-	c := newTown(t, 3, 3)
+	c := newTestCluster(t, 3, 3)
 	c.must(0, "SET k 1", quorum.All, "OK")
 	c.Down[2].Store(true)
 	for i := range 2 {

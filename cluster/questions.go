@@ -18,8 +18,8 @@ func (n *Node) openQuestions(ctx context.Context, o *Options) {
 		Down:  func(id object.NodeID) bool { return !n.links.Linked(id) && !n.view.Reachable(id) },
 		Peers: func() []object.NodeID { return n.view.ReachableOthers(n.view.Others()) },
 	})
-	n.surveyor = &surveyor{partitions: n.partitions, counts: &n.counts, asks: n.asks, ring: n.view.Ring}
-	n.asks.Handle(ask.Occupancy, n.surveyor.answer)
+	n.occupancy = &occupancyFinder{partitions: n.partitions, counts: &n.counts, asks: n.asks, ring: n.view.Ring}
+	n.asks.Handle(ask.Occupancy, n.occupancy.answer)
 	n.inspector = keyInspector{view: n.view, partitions: n.partitions, store: n.store, secret: n.secret, asks: n.asks}
 	n.asks.Handle(ask.Key, n.inspector.answer)
 	n.asks.Handle(ask.Secret, n.answerSecret)

@@ -27,7 +27,7 @@ func TestBlindWriteThatTheStoreRefuses(t *testing.T) {
 		refused := 0
 		for slot := object.Slot(0); slot < object.SlotCount; slot += 512 {
 			call := &Call{Request: dynamo.Request{
-				Op: &townOp{verb: "SET", key: "k", value: "v"}, Slot: slot, Write: true, WriteLevel: Level{Level: quorum.All},
+				Op: &textOp{verb: "SET", key: "k", value: "v"}, Slot: slot, Write: true, WriteLevel: Level{Level: quorum.All},
 			}}
 			n.Start(call)
 			finished := call.Finished

@@ -36,7 +36,7 @@ func setExpiring(t *testing.T, n *Node, key string, level quorum.Level) {
 func TestEvictionPassesOverKeysThatNeedAMajority(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		const sessions, pages = 400, 100
-		c := newTown(t, 3, 3, func(o *Options) {
+		c := newTestCluster(t, 3, 3, func(o *Options) {
 			o.WriteLevel = func(name []byte) Level {
 				if name[0] == 'p' {
 					return Level{Level: quorum.One}
@@ -95,7 +95,7 @@ func TestRemovalWithoutMajority(t *testing.T) {
 			}
 			t.Run(fmt.Sprintf("%s/sweep=%v", tc.name, sweep), func(t *testing.T) {
 				synctest.Test(t, func(t *testing.T) {
-					c := newTown(t, tc.replicas, tc.replicas, func(o *Options) {
+					c := newTestCluster(t, tc.replicas, tc.replicas, func(o *Options) {
 						o.WriteLevel = func([]byte) Level { return Level{Level: tc.level} }
 						if tc.cache {
 							o.Lifetime = func([]byte) time.Duration { return time.Hour }
@@ -138,7 +138,7 @@ func TestRemovalWithoutMajority(t *testing.T) {
 // The release check also runs this test under the race detector.
 func TestWorkersShareTheWaitForAMajority(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := newTown(t, 2, 2, func(o *Options) {
+		c := newTestCluster(t, 2, 2, func(o *Options) {
 			o.WriteLevel = func([]byte) Level { return Level{Level: quorum.One} }
 			o.Lifetime = func([]byte) time.Duration { return time.Hour }
 		})

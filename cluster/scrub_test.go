@@ -143,7 +143,7 @@ func TestDamageIsReplaced(t *testing.T) { synctest.Test(t, testDamageIsReplaced)
 
 func testDamageIsReplaced(t *testing.T) {
 	const keys = 200 // key1 to key199, and new
-	c := newTown(t, 3, 3)
+	c := newTestCluster(t, 3, 3)
 	c.must(0, "SET key0 flushed", quorum.All, "OK")
 	if err := c.nodes[0].Flush(keyspace.All, 0, Level{Level: quorum.All}); err != nil {
 		t.Fatal(err)
@@ -214,7 +214,7 @@ func testDamageIsReplaced(t *testing.T) {
 func TestDamageStays(t *testing.T) { synctest.Test(t, testDamageStays) }
 
 func testDamageStays(t *testing.T) {
-	c := newTown(t, 3, 3)
+	c := newTestCluster(t, 3, 3)
 	c.must(0, "SET k v", quorum.All, "OK")
 	c.Down[2].Store(true)
 	n, b := c.nodes[0], c.stores[0]
@@ -233,7 +233,7 @@ func testDamageStays(t *testing.T) {
 func TestDamagedHeadsAreCutOut(t *testing.T) { synctest.Test(t, testDamagedHeadsAreCutOut) }
 
 func testDamagedHeadsAreCutOut(t *testing.T) {
-	c := newTown(t, 3, 3)
+	c := newTestCluster(t, 3, 3)
 	n, b := c.nodes[0], c.stores[0]
 	for _, from := range []object.Slot{object.SlotCount, object.SlotCount - 1} { // without and with a part of the expiry index
 		span := object.SideSpan(object.SpaceExpiry, from, object.SlotCount+1)

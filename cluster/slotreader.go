@@ -6,7 +6,7 @@ import (
 	"sync/atomic"
 
 	"github.com/rondokv/rondo/cluster/dynamo"
-	"github.com/rondokv/rondo/cluster/internal/ceiling"
+	"github.com/rondokv/rondo/cluster/internal/timekeeper"
 	"github.com/rondokv/rondo/cluster/internal/view"
 	"github.com/rondokv/rondo/cluster/internal/worker"
 	"github.com/rondokv/rondo/cluster/wire"
@@ -20,7 +20,7 @@ type slotReader struct {
 	partitions    partitionTable
 	prefetcher    *prefetcher
 	commitWaiters commitWaiters
-	ceiling       *ceiling.Raiser
+	ceiling       *timekeeper.Raiser
 	workers       *worker.Pool
 	// maxServing limits the peers' requests under way. Further requests are refused, and their senders read slot by slot.
 	maxServing int32

@@ -10,9 +10,9 @@ import (
 	"time"
 
 	"github.com/rondokv/rondo/cluster/dynamo"
-	"github.com/rondokv/rondo/cluster/internal/ceiling"
 	"github.com/rondokv/rondo/cluster/internal/multislot/home"
 	"github.com/rondokv/rondo/cluster/internal/operation"
+	"github.com/rondokv/rondo/cluster/internal/timekeeper"
 	"github.com/rondokv/rondo/cluster/internal/view"
 	"github.com/rondokv/rondo/cluster/span"
 	"github.com/rondokv/rondo/engine/object"
@@ -24,7 +24,7 @@ type spanHost struct {
 	*courier
 	view       *view.View
 	partitions partitionTable
-	ceiling    *ceiling.Raiser
+	ceiling    *timekeeper.Raiser
 	operations *operation.Node
 	calls      runner
 	running    *sync.WaitGroup // counts the goroutines of resolve

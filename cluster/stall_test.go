@@ -37,10 +37,10 @@ func silent(t *testing.T, store Store, replicas int, timeout time.Duration, rais
 
 func raised(object.HLC) error { return nil }
 
-func townCall(verb string, slot object.Slot, level quorum.Level) *Call {
+func textCall(verb string, slot object.Slot, level quorum.Level) *Call {
 	l := Level{Level: level}
 	return &Call{Request: dynamo.Request{
-		Op: &townOp{verb: verb, key: "k", value: "v"}, Slot: slot, Write: verb != "GET", ReadLevel: l, WriteLevel: l,
+		Op: &textOp{verb: verb, key: "k", value: "v"}, Slot: slot, Write: verb != "GET", ReadLevel: l, WriteLevel: l,
 	}}
 }
 
@@ -57,7 +57,7 @@ func TestDeadlineWhileTheDiskHangs(t *testing.T) {
 			held := 0
 			for slot := object.Slot(0); slot < object.SlotCount; slot += 512 {
 				for _, verb := range []string{"SET", "GET", "INCR", "GET"} {
-					c, began := townCall(verb, slot, quorum.One), time.Now()
+					c, began := textCall(verb, slot, quorum.One), time.Now()
 					n.Start(c)
 					n.Finish([]*Call{c})
 					var timeout *TimeoutError
@@ -81,7 +81,7 @@ func TestDeadlineWhileTheDiskHangs(t *testing.T) {
 			synctest.Wait()
 			served := 0
 			for slot := object.Slot(0); slot < object.SlotCount; slot += 512 {
-				c := townCall("SET", slot, quorum.One)
+				c := textCall("SET", slot, quorum.One)
 				n.Start(c)
 				n.Finish([]*Call{c})
 				if c.Err == nil {
@@ -97,7 +97,7 @@ func TestDeadlineWhileTheDiskHangs(t *testing.T) {
 
 // clientRead makes a read recoverable.
 type clientRead struct {
-	*townOp
+	*textOp
 	writeRecovery
 }
 
@@ -115,8 +115,8 @@ func TestReadLeavesADiskThatHangs(t *testing.T) {
 		defer store.Release()
 		links.node, store.held = n, true
 		slot := firstSlotWhere(n, true)
-		write, read, op := townCall("SET", slot, quorum.One), townCall("GET", slot, quorum.One), parseTownOp("GET k")
-		read.Op, read.Route.Path = clientRead{townOp: op}, route.Quorum
+		write, read, op := textCall("SET", slot, quorum.One), textCall("GET", slot, quorum.One), parseTextOp("GET k")
+		read.Op, read.Route.Path = clientRead{textOp: op}, route.Quorum
 		for _, c := range []*Call{write, read} {
 			n.Start(c)
 			n.Finish([]*Call{c})
@@ -134,7 +134,7 @@ func TestDeadlineWhileTheCeilingHangs(t *testing.T) {
 		n := silent(t, newHeldStore(), 3, 0, func(object.HLC) error { <-disk; return nil })
 		defer n.Close()
 		for range 3 {
-			c, began := townCall("SET", 0, quorum.One), time.Now()
+			c, began := textCall("SET", 0, quorum.One), time.Now()
 			n.Start(c)
 			n.Finish([]*Call{c})
 			if took := time.Since(began); !errors.Is(c.Err, ErrClockCeiling) || took > DefaultTimeout {
@@ -144,7 +144,7 @@ func TestDeadlineWhileTheCeilingHangs(t *testing.T) {
 		time.AfterFunc(DefaultTimeout/2, func() { close(disk) })
 		began, served := time.Now(), 0
 		for slot := object.Slot(0); slot < object.SlotCount; slot += 512 {
-			c := townCall("SET", slot, quorum.One)
+			c := textCall("SET", slot, quorum.One)
 			n.Start(c)
 			n.Finish([]*Call{c})
 			if c.Err == nil {
@@ -167,7 +167,7 @@ func TestTicksPassABusyPartition(t *testing.T) {
 	defer n.Close()
 	var calls []*Call
 	for slot := object.Slot(0); slot < object.SlotCount; slot += 512 {
-		c := townCall("SET", slot, quorum.All)
+		c := textCall("SET", slot, quorum.All)
 		if n.Start(c); c.Pending() {
 			calls = append(calls, c)
 		}
@@ -200,7 +200,7 @@ func TestTicksWaitForNoDisk(t *testing.T) {
 		store.held = true
 		for round := range 3 {
 			for slot := object.Slot(0); slot < object.SlotCount; slot += 512 {
-				c := townCall("SET", slot, quorum.All)
+				c := textCall("SET", slot, quorum.All)
 				n.Start(c)
 				time.Sleep(DefaultTimeout)
 				synctest.Wait()
@@ -218,7 +218,7 @@ func TestAnswerHeldBackForTheDisk(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		n := silent(t, newHeldStore(), 3, 0, raised)
 		defer n.Close()
-		c, began := townCall("SET", 0, quorum.All), time.Now()
+		c, began := textCall("SET", 0, quorum.All), time.Now()
 		n.Start(c)
 		held := c.coreRequest
 		c.coreRequest = new(coreRequest) // without the core's wake the call gets no answer
@@ -233,7 +233,7 @@ func TestAnswerHeldBackForTheDisk(t *testing.T) {
 		if synctest.Wait(); !held.woken() {
 			t.Fatal("the core has not finished its copy")
 		}
-		again := townCall("SET", 0, quorum.One)
+		again := textCall("SET", 0, quorum.One)
 		c.Reset()
 		c.Op, c.Slot, c.Write, c.WriteLevel = again.Op, again.Slot, true, again.WriteLevel
 		if n.Start(c); c.coreRequest == held {
@@ -259,10 +259,10 @@ func saveAuditRecords(n *Node) {
 func TestCeilingPassesWhileAMessageWaits(t *testing.T) {
 	t.Parallel()
 	n, sent := amongSilentInRealTime(t, newHeldStore(), func(o *Options) {
-		o.Parse = func(_ object.Slot, body []byte) (dynamo.ForwardedOp, error) { return parseTownOp(string(body)), nil }
+		o.Parse = func(_ object.Slot, body []byte) (dynamo.ForwardedOp, error) { return parseTextOp(string(body)), nil }
 	})
 	all := uint8(quorum.All)
-	m := &wire.Forward{Header: n.view.Header(1), ReadLevel: all, WriteLevel: all, Body: parseTownOp("GET k").AppendBody(nil)}
+	m := &wire.Forward{Header: n.view.Header(1), ReadLevel: all, WriteLevel: all, Body: parseTextOp("GET k").AppendBody(nil)}
 	m.Budget = uint32(time.Minute.Milliseconds())
 	p, at := &n.partitions[0], readClocks(n.view)
 	p.mu.Lock()

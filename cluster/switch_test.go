@@ -131,7 +131,7 @@ func (h *cottage) serve(d *ring.Document) {
 	o := Options{
 		Store: memstore.WithLock(memstore.New()), ID: h.id, Inc: 1, Secret: object.Secret{K0: 1, K1: 2}, SlotsPerPartition: 1024,
 		RaiseCeiling: func(object.HLC) error { return nil }, Ring: r, Links: h, Alive: func(object.NodeID) bool { return true },
-		Parse:  func(_ object.Slot, body []byte) (dynamo.ForwardedOp, error) { return parseTownOp(string(body)), nil },
+		Parse:  func(_ object.Slot, body []byte) (dynamo.ForwardedOp, error) { return parseTextOp(string(body)), nil },
 		Keeper: h.keeper,
 	}
 	if v.tune != nil {
@@ -178,7 +178,7 @@ func (v *hamlet) close() {
 }
 
 func (h *cottage) do(text string, level Level) (string, error) {
-	op := parseTownOp(text)
+	op := parseTextOp(text)
 	c := &Call{Request: dynamo.Request{Op: op, Slot: object.Slot(len(op.key)) * 4321 % object.SlotCount, Write: op.verb == "SET", ReadLevel: level, WriteLevel: level}}
 	h.node.Start(c)
 	h.node.Finish([]*Call{c})
@@ -366,7 +366,7 @@ func TestSwitchWaitsForNoDisk(t *testing.T) {
 			if n.Ring().Lookup(ring.Slot(slot))[0] != 1 {
 				continue
 			}
-			c := townCall("SET", slot, quorum.One)
+			c := textCall("SET", slot, quorum.One)
 			n.Start(c)
 			n.Finish([]*Call{c})
 			answered++

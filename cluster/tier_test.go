@@ -36,7 +36,7 @@ func (b *brittle) set(list *[]object.Span, spans ...object.Span) {
 // TestColdKeysInAnOutage tries each set of nodes without their tier, and each node as the client's node.
 func TestColdKeysInAnOutage(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := newTown(t, 4, 3, withTier)
+		c := newTestCluster(t, 4, 3, withTier)
 		c.must(0, "SET cold v", quorum.All, "OK")
 		owns := func(n *Node) bool { return n.counts.Keys(0) > 0 }
 		for down := range 1 << len(c.nodes) {
@@ -57,7 +57,7 @@ func TestColdKeysInAnOutage(t *testing.T) {
 	})
 }
 
-func (c *town) checkCold(node, readable int) {
+func (c *testCluster) checkCold(node, readable int) {
 	c.t.Helper()
 	for less, level := range []quorum.Level{quorum.One, quorum.Quorum, quorum.All} {
 		got, err := c.run(node, "GET cold", level)
@@ -74,7 +74,7 @@ func (c *town) checkCold(node, readable int) {
 
 func TestSharedDamageIsNotCutOut(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := newTown(t, 3, 3, withTier)
+		c := newTestCluster(t, 3, 3, withTier)
 		c.must(0, "SET cold v", quorum.All, "OK")
 		span, a, b := spanOfKey("cold"), c.stores[0], c.stores[1]
 		expect := func(when string, healed uint64) {
@@ -115,7 +115,7 @@ func (s scanless) Scan(lo, hi []byte, fn func(key, row []byte) bool) error {
 
 func TestEmptyPartitionsAreCountedInAnOutage(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := newTown(t, 1, 1, withTier)
+		c := newTestCluster(t, 1, 1, withTier)
 		c.must(0, "SET cold v", quorum.One, "OK")
 		synctest.Wait()
 		c.nodes[0].Close()
@@ -128,7 +128,7 @@ func TestEmptyPartitionsAreCountedInAnOutage(t *testing.T) {
 
 func TestExpiryEntriesOutlastAnOutage(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := newTown(t, 1, 1, withTier)
+		c := newTestCluster(t, 1, 1, withTier)
 		c.must(0, "SETEX cold v", quorum.One, "OK")
 		c.must(0, "SETEX local v", quorum.One, "OK")
 		synctest.Wait()
@@ -183,7 +183,7 @@ func TestRepairFetchesItsRowsAhead(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var rows [3]coldRow
 		var stale object.NodeID
-		c := newTown(t, 3, 3, withTier, func(o *Options) {
+		c := newTestCluster(t, 3, 3, withTier, func(o *Options) {
 			r := &rows[o.ID-1]
 			stale = object.NodeID(o.Ring.Lookup(ring.Slot(slotOf("cold")))[2])
 			r.Store, o.Store, o.Disk, o.Links = o.Store, r, r, withoutWrites{o.Links, stale}
@@ -229,7 +229,7 @@ func TestExpiredPackIsNotRead(t *testing.T) {
 	for _, nodes := range []int{1, 3} {
 		for _, level := range []quorum.Level{quorum.Quorum, quorum.Linear} { // after a write at LINEAR, the sweep uses the register
 			synctest.Test(t, func(t *testing.T) {
-				c := newTown(t, nodes, nodes, withTier, withHeads)
+				c := newTestCluster(t, nodes, nodes, withTier, withHeads)
 				log, first := c.watchExpiry(), c.primaryOf("h")
 				first.at(level, &fieldOp{key: "h", value: "v"})
 				first.setExpiringHash()
@@ -253,7 +253,7 @@ func TestExpiredPackIsNotRead(t *testing.T) {
 
 func TestPackOutlivesMissedPersist(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := newTown(t, 3, 3, withTier, withHeads)
+		c := newTestCluster(t, 3, 3, withTier, withHeads)
 		first := c.primaryOf("h")
 		first.setExpiringHash()
 		c.cutOff(first, true)
@@ -292,7 +292,7 @@ func TestDroppedElementsAreFetchedAhead(t *testing.T) {
 		for fields, scanned := range map[int]bool{1: false, 40: true, 300: false} { // packed, short and long
 			synctest.Test(t, func(t *testing.T) {
 				stores := make([]coldElements, nodes)
-				c := newTown(t, nodes, nodes, withTier, func(o *Options) { stores[o.ID-1].Store, o.Store = o.Store, &stores[o.ID-1] })
+				c := newTestCluster(t, nodes, nodes, withTier, func(o *Options) { stores[o.ID-1].Store, o.Store = o.Store, &stores[o.ID-1] })
 				first := c.primaryOf("h")
 				for i := range fields {
 					first.onField("h", strconv.Itoa(i), func(m *object.Mutation, _ *object.Input, sub []byte) { m.SetElement(0, sub, make([]byte, 200)) })

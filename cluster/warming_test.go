@@ -58,7 +58,7 @@ func coldNode(t *testing.T, members int) (*Node, *coldStore, outbox) {
 	n, err := NewNode(Options{
 		Store: store, Disk: store, ID: 1, Inc: 7, SlotsPerPartition: 512, RaiseCeiling: raised, Ring: r, Links: sent,
 		Alive: func(object.NodeID) bool { return true },
-		Parse: func(_ object.Slot, body []byte) (dynamo.ForwardedOp, error) { return parseTownOp(string(body)), nil },
+		Parse: func(_ object.Slot, body []byte) (dynamo.ForwardedOp, error) { return parseTextOp(string(body)), nil },
 	})
 	if err != nil {
 		t.Fatal(err)
@@ -88,7 +88,7 @@ func TestClientWaitsForTheDiskBeforeTheLock(t *testing.T) {
 				n, store, _ := coldNode(t, c.members)
 				get := func(key string, multi *MultiSlot) {
 					call := &Call{Multi: multi}
-					call.Op, call.ReadLevel.Level = parseTownOp("GET "+key), quorum.One
+					call.Op, call.ReadLevel.Level = parseTextOp("GET "+key), quorum.One
 					n.Start(call)
 					n.Finish([]*Call{call})
 					if call.Err != nil {
@@ -111,7 +111,7 @@ func TestLinkDoesNotWaitForTheDisk(t *testing.T) {
 	for _, m := range []wire.Message{
 		&wire.Read{Keys: []wire.KeyRead{{Ref: slow}}},
 		&wire.Write{Reason: wire.ReasonClient, Rows: []wire.Row{{Ref: slow, Bytes: row.AppendRow(nil)}}},
-		&wire.Forward{ReadLevel: one, WriteLevel: one, Body: parseTownOp("GET slow").AppendBody(nil)},
+		&wire.Forward{ReadLevel: one, WriteLevel: one, Body: parseTextOp("GET slow").AppendBody(nil)},
 		&wire.MultiRead{Slots: []wire.SlotRead{{Keys: []object.KeyRef{slow}}}},
 	} {
 		t.Run(m.Kind().String(), func(t *testing.T) {

@@ -69,7 +69,7 @@ func (o *overwrite) trace(timeout *dynamo.TimeoutError, ran dynamo.ForwardedOp) 
 		o.limit, o.found = max(o.limit, a.Limit), true
 		return true
 	}
-	s, complete := o.surveyUntilFinal(a)
+	s, complete := o.collectUntilFinal(a)
 	if !complete {
 		return false
 	}
@@ -126,14 +126,14 @@ func (o *overwrite) acknowledged() bool {
 	if !o.found || a.Origin.Node == 0 {
 		return false
 	}
-	s, complete := o.survey(a)
+	s, complete := o.collect(a)
 	return complete && s.acknowledged(o.first)
 }
 
 // unseen reports whether no run can have had an effect on a reply at QUORUM.
 func (o *overwrite) unseen() bool {
 	for _, a := range o.runs {
-		s, complete := o.survey(a)
+		s, complete := o.collect(a)
 		if !complete || !s.unseen() {
 			return false
 		}

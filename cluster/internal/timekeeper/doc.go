@@ -6,5 +6,7 @@
 //	every Interval:   if a.Due() { send a.Vote() to all members; a.Decide(members, answers) }
 //	for a question:   a.Hear(its vote); answer with a.Vote()
 //
+// A Raiser keeps the clock's durable ceiling ahead of the clock.
+//
 // The package is no time service: it corrects only differences that hlc.Clock.AgreeFirmly rejects, and never sets the machine's clock.
 package timekeeper

@@ -40,7 +40,7 @@ type Options struct {
 type Monitor struct {
 	o        Options
 	detector sickness.Detector
-	peers    survey
+	peers    poller
 	recent   atomic.Pointer[sickness.Vitals] // for peers
 }
 
@@ -50,7 +50,7 @@ const meanNap = 125 * time.Millisecond
 
 // New returns a monitor, and registers its answers to peers.
 func New(o Options) *Monitor {
-	m := &Monitor{o: o, peers: survey{view: o.View, asks: o.Asks}}
+	m := &Monitor{o: o, peers: poller{view: o.View, asks: o.Asks}}
 	m.recent.Store(new(sickness.Vitals))
 	// Inline, because a busy node refuses other questions. Its peers would then take their own load for a sickness.
 	o.Asks.HandleInline(ask.Vitals, func(from object.NodeID, h wire.Header, body []byte) {

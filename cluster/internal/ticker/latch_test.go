@@ -1,4 +1,4 @@
-package cluster
+package ticker
 
 import (
 	"testing"
@@ -13,20 +13,20 @@ func TestLatch(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		start := time.Now()
 		now := func() dynamo.Time { return dynamo.Time(time.Since(start)) }
-		l := newLatch()
+		l := NewLatch()
 		for _, c := range []struct{ doneAt, deadline dynamo.Time }{{10, 100}, {900, 200}, {210, 800}, {900, 300}, {310, 400}, {500, 600}, {900, 500}} {
-			l.expect()
-			l.arrive() // leaves a wake-up that must not end the wait
-			l.expect()
-			l.expect()
-			go l.arrive()
-			timer := time.AfterFunc(time.Duration(c.doneAt-now()), l.arrive)
-			finished := l.wait(c.deadline, now)
+			l.Expect()
+			l.Arrive() // leaves a wake-up that must not end the wait
+			l.Expect()
+			l.Expect()
+			go l.Arrive()
+			timer := time.AfterFunc(time.Duration(c.doneAt-now()), l.Arrive)
+			finished := l.Wait(c.deadline, now)
 			if finished != (c.doneAt < c.deadline) || now() != min(c.doneAt, c.deadline) {
 				t.Errorf("%+v: the wait returns %t at %d", c, finished, now())
 			}
 			if stopped := timer.Stop(); stopped {
-				l.cancel()
+				l.Cancel()
 			}
 		}
 	})

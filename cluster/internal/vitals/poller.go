@@ -23,8 +23,8 @@ const (
 	answerLasts = 3 * sickness.Interval
 )
 
-// survey asks the peers. One goroutine uses it.
-type survey struct {
+// poller asks the peers. One goroutine uses it.
+type poller struct {
 	view *view.View
 	asks *ask.Exchange
 
@@ -39,7 +39,7 @@ type answer struct {
 }
 
 // vitals returns the recent vitals of some peers. With probeTier they check their tiers, which shows in later answers.
-func (s *survey) vitals(probeTier bool) (peers []sickness.Vitals) {
+func (s *poller) vitals(probeTier bool) (peers []sickness.Vitals) {
 	if s.poll == nil {
 		s.poll = s.asks.Poll()
 	}
@@ -63,7 +63,7 @@ func (s *survey) vitals(probeTier bool) (peers []sickness.Vitals) {
 }
 
 // behind returns sickness.Sample.Behind.
-func (s *survey) behind() bool {
+func (s *poller) behind() bool {
 	ids := s.reachable()
 	behind := len(ids) == 0
 	s.asks.AskEach(ids, ask.Behind, nil, sickness.Interval, func(body []byte, err error) {
@@ -74,7 +74,7 @@ func (s *survey) behind() bool {
 
 // reachable returns the peers to ask. They are in this datacenter if it has other members, so that a node's health depends neither on
 // the machines of another datacenter nor on the link to them.
-func (s *survey) reachable() []object.NodeID {
+func (s *poller) reachable() []object.NodeID {
 	ids := s.view.Others()
 	if slices.ContainsFunc(ids, s.view.Near) {
 		ids = slices.DeleteFunc(ids, func(id object.NodeID) bool { return !s.view.Near(id) })

@@ -30,7 +30,7 @@ func TestNodeComparesItselfWithItsDatacenter(t *testing.T) {
 		t.Fatal(err)
 	}
 	for self, want := range map[object.NodeID][]object.NodeID{1: {2, 3}, 2: {3}} {
-		s := survey{view: view.New(view.Options{ID: self, Alive: func(object.NodeID) bool { return true }})}
+		s := poller{view: view.New(view.Options{ID: self, Alive: func(object.NodeID) bool { return true }})}
 		s.view.Switch(r)
 		if got := s.reachable(); !slices.Equal(got, want) {
 			t.Errorf("node %d asks %v, want %v", self, got, want)

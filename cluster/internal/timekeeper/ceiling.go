@@ -1,4 +1,4 @@
-package ceiling
+package timekeeper
 
 import (
 	"context"
@@ -12,7 +12,8 @@ import (
 	"github.com/rondokv/rondo/engine/object"
 )
 
-// Raiser keeps the ceiling ahead of the clock.
+// Raiser raises the durable ceiling of a node's clock in the background. That waits for the disk, which an operation with a deadline must
+// not do itself.
 type Raiser struct {
 	view *view.View
 	log  *slog.Logger
@@ -27,8 +28,8 @@ type raise struct {
 	err  error // set before done is closed
 }
 
-// New returns the raiser of a view's clock.
-func New(v *view.View, log *slog.Logger) *Raiser {
+// NewRaiser returns the raiser of a view's clock.
+func NewRaiser(v *view.View, log *slog.Logger) *Raiser {
 	r := &Raiser{view: v, log: log, want: make(chan struct{}, 1)}
 	r.next.Store(&raise{done: make(chan struct{})})
 	return r

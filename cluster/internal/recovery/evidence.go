@@ -10,21 +10,21 @@ import (
 	"github.com/rondokv/rondo/engine/object"
 )
 
-// survey is what the replicas say about one run of an overwrite. docs/design/replication.md#overwrites has the reasons for its verdicts.
-type survey struct {
+// evidence is what the replicas say about one run of an overwrite. docs/design/replication.md#overwrites has the reasons for its verdicts.
+type evidence struct {
 	replicas []ring.NodeID
 	answers  []answer // of the replicas that have answered and have all receipts of that time
 	unsure   []object.NodeID
 	moved    bool // other nodes may have been replicas since the run was forwarded
 }
 
-// survey asks all replicas, again and again while a replica that seems alive does not answer. It waits even if it has the receipt, because
+// collect asks all replicas, again and again while a replica that seems alive does not answer. It waits even if it has the receipt, because
 // a repeat would be forwarded to a silent primary and get lost too. complete is false if time is up.
-func (m *Machine) survey(a dynamo.Attempt) (_ survey, complete bool) {
+func (m *Machine) collect(a dynamo.Attempt) (_ evidence, complete bool) {
 	for {
 		current := m.view.Ring()
 		p := current.PartitionOf(ring.Slot(m.call.Slot))
-		s, silent := survey{replicas: current.PreferenceList(p), moved: current.Since(p) > m.call.Epoch || len(current.Moving(p)) > 0}, false
+		s, silent := evidence{replicas: current.PreferenceList(p), moved: current.Since(p) > m.call.Epoch || len(current.Moving(p)) > 0}, false
 		for _, id := range s.replicas { // a silent primary comes first, which saves the other questions
 			if !m.mayAnswer(id) {
 				continue
@@ -47,24 +47,24 @@ func (m *Machine) survey(a dynamo.Attempt) (_ survey, complete bool) {
 	}
 }
 
-// surveyUntilFinal returns a survey that has the receipt, or that was taken after the run's limit. complete is also false if the clock refuses
+// collectUntilFinal returns evidence that has the receipt, or that was collected after the run's limit. complete is also false if the clock refuses
 // to pass the limit.
-func (m *Machine) surveyUntilFinal(a dynamo.Attempt) (_ survey, complete bool) {
+func (m *Machine) collectUntilFinal(a dynamo.Attempt) (_ evidence, complete bool) {
 	if m.untilPast(a) > 0 {
-		s, complete := m.survey(a)
+		s, complete := m.collect(a)
 		if !complete || s.receipt() != nil {
 			return s, complete
 		}
 	}
 	passed := m.passLimit(a)
 	if !passed {
-		return survey{}, false
+		return evidence{}, false
 	}
-	return m.survey(a)
+	return m.collect(a)
 }
 
 // receipt returns the receipt with the latest stamp, or nil if no replica has a receipt.
-func (s *survey) receipt() (latest *receipt.Receipt) {
+func (s *evidence) receipt() (latest *receipt.Receipt) {
 	for i := range s.answers {
 		a := &s.answers[i]
 		if a.verdict != receipt.Found {
@@ -78,12 +78,12 @@ func (s *survey) receipt() (latest *receipt.Receipt) {
 	return latest
 }
 
-func (s *survey) answered(id object.NodeID) bool {
+func (s *evidence) answered(id object.NodeID) bool {
 	return slices.ContainsFunc(s.answers, func(a answer) bool { return a.node == id })
 }
 
 // acknowledged reports whether a majority has acknowledged the write of a receipt.
-func (s *survey) acknowledged(r *receipt.Receipt) bool {
+func (s *evidence) acknowledged(r *receipt.Receipt) bool {
 	// A primary sends its rows before they are durable. So a silent primary counts only if it has not come back without them.
 	silentCounts := len(s.answers) == len(s.replicas)-1 && len(s.unsure) == 0 && !s.answered(r.Primary) &&
 		slices.Contains(s.replicas, ring.NodeID(r.Primary))
@@ -104,7 +104,7 @@ func (s *survey) acknowledged(r *receipt.Receipt) bool {
 }
 
 // unseen reports whether the write, and all that depends on it, can be only on one replica, which is no majority.
-func (s *survey) unseen() bool {
+func (s *evidence) unseen() bool {
 	if s.moved || len(s.answers) < max(len(s.replicas)-1, quorum.Majority(len(s.replicas))) {
 		return false
 	}
