@@ -161,7 +161,7 @@ func TestOperationsWaitForTheCeilingDuringAStall(t *testing.T) {
 			return !errors.Is(c.Err, ErrClockCeiling)
 		},
 		"transaction": func(n *Node) bool {
-			_, ok := n.spans.Tick(0, 1)
+			_, ok := n.coordinator.Host.Tick(0, 1)
 			return ok
 		},
 	} {

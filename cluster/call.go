@@ -105,7 +105,7 @@ func (n *Node) Start(c *Call) {
 	if c.Multi != nil {
 		c.startMulti(now, n.view.Alone())
 	} else {
-		n.multiReads.start(c, now)
+		c.startMultiRead(n.multiReads, now)
 	}
 }
 
@@ -154,7 +154,7 @@ func (n *Node) finishStarted(calls []*Call) (multi multiCalls) {
 				multi = append(multi, c)
 			}
 		case c.pending && c.MultiRead != nil:
-			n.multiReads.finish(c)
+			c.finishMultiRead(n.multiReads)
 		case c.part != nil:
 			recoverable := c.machine.Finish()
 			if recoverable {

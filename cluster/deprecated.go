@@ -52,7 +52,7 @@ func RunSpans(n *Node, spans []*Span) {
 		}
 		s.ReadLevel.Level, s.WriteLevel.Level = cmp.Or(s.ReadLevel.Level, LevelQuorum), cmp.Or(s.WriteLevel.Level, LevelQuorum)
 		t := span.Transaction{Op: s.Op, Write: s.Write, ReadLevel: s.ReadLevel, WriteLevel: s.WriteLevel, SlotOf: s.SlotOf, Limits: s.Limits}
-		result, err := n.homes.Run(&t, false)
+		result, err := n.coordinator.Run(&t, false)
 		s.Partitions, s.Written, s.Err = result.Partitions, result.Written, err
 	}
 	if n.evictor.Behind() && slices.ContainsFunc(spans, func(s *Span) bool { return s.Write }) {

@@ -18,15 +18,15 @@ import (
 // Evictor returns the part of the node that keeps its data within maxmemory.
 func (n *Node) Evictor() *evict.Evictor { return n.evictor }
 
-// openEviction makes the evictor. REQUIRES: openExpiry.
-func (n *Node) openEviction(o *Options) {
+func newEvictor(n *Node, o *Options) *evict.Evictor {
 	host := newEvictionHost(n)
-	n.evictor = evict.New(evict.Options{
+	e := evict.New(evict.Options{
 		Node: host, Counts: &n.counts, Rows: n.store, SlotsPerPartition: o.SlotsPerPartition, Now: n.clock.Read, Logger: n.log,
 		Secret: n.secret, Cluster: useCarrier{n}, Disk: o.CacheSpace, MayEvict: n.sweeper.Levels.MayEvict,
 		Workers: o.Sizes.Evictors, UsesBytes: o.Sizes.UsesBytes, NameBytes: o.Sizes.NameBytes,
 	})
-	host.evicted = n.evictor.Evicted
+	host.evicted = e.Evicted
+	return e
 }
 
 // evictionHost implements evict.Node and evict.Remover: it deletes the keys that the evictor has chosen.

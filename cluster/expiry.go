@@ -22,9 +22,8 @@ func (n *Node) SampleTTLs(from object.Slot, limit int, fn func(db uint8, ttl int
 	return expiry.SampleTTLs(&n.sweeper.Options, n.keys, from, limit, fn)
 }
 
-// openExpiry makes the sweeper.
-func (n *Node) openExpiry(o *Options) {
-	n.sweeper = expiry.NewSweeper(expiry.Options{
+func newSweeper(n *Node, o *Options) *expiry.Sweeper {
+	return expiry.NewSweeper(expiry.Options{
 		View: n.view, Store: n.store, Left: n.left, Counts: &n.counts, Warmer: n.warmer, Asks: n.asks, Logger: n.log,
 		Partition: func(i int) expiry.Partition { return &n.partitions[i] },
 		NewWriter: func() expiry.Writer { return &backgroundWriter{node: n} }, Workers: o.Sizes.Expirers,

@@ -11,15 +11,12 @@ import (
 // DataBytes returns the size of all keys that the node stores, before compression. It is too low while keys are being counted.
 func (n *Node) DataBytes() int64 { return n.counts.Bytes() }
 
-// openCounter reads the stored key counts. REQUIRES: openEviction.
-func (n *Node) openCounter(o *Options) {
-	n.counter = keycount.Open(keycount.Options{
+// openCounter reads the stored key counts.
+func openCounter(n *Node, o *Options) *keycount.Counter {
+	return keycount.Open(keycount.Options{
 		View: n.view, Store: n.store, Left: n.left, Logger: n.log, Partition: func(i int) keycount.Partition { return &n.partitions[i] },
 		Counts: &n.counts, Finder: n.sweeper.Finder, Resized: n.evictor.Resized,
 	}, o.Counts, max(o.Ceiling, n.clock.Read()), func(space byte) bool { return holdsNone(o.Skim, space) })
-	for i := range n.partitions {
-		n.partitions[i].inventory = n.counter.Inventory(i)
-	}
 }
 
 // storeLocked stores a change and its key counts as one batch. Every write of a data row comes here or to storeJointLocked.

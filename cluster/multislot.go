@@ -172,7 +172,7 @@ func (calls multiCalls) runTwoPhase(n *Node) (left multiCalls) {
 		c.end(errInterrupted) // after a panic, a second Finish must not run the call again
 		t := span.Transaction{Op: c.Op, Write: c.Write, ReadLevel: c.ReadLevel, WriteLevel: c.WriteLevel, SlotOf: m.SlotOf, Limits: m.Limits}
 		t.Confirm, t.Validation = m.Confirm, m.Validation
-		result, err := n.homes.Run(&t, m.Portable && m.Confirm == nil)
+		result, err := n.coordinator.Run(&t, m.Portable && m.Confirm == nil)
 		if errors.Is(err, ErrAlone) {
 			return calls[i:]
 		}

@@ -17,6 +17,7 @@ import (
 	"github.com/rondokv/rondo/cluster/internal/busy"
 	"github.com/rondokv/rondo/cluster/internal/expiry"
 	"github.com/rondokv/rondo/cluster/internal/keycount"
+	"github.com/rondokv/rondo/cluster/internal/multislot"
 	"github.com/rondokv/rondo/cluster/internal/operation"
 	"github.com/rondokv/rondo/cluster/internal/overload"
 	"github.com/rondokv/rondo/cluster/internal/readahead"
@@ -63,9 +64,12 @@ type Node struct {
 	long          *longReads
 	hedger        hedger
 	receipts      receipts
-	spans         spanHost
-	homes         *homeDriver
-	multiReads    *multiReads
+
+	// The parts that run operations on several slots:
+	replica     *slotReplica
+	multiReads  *multislot.Reader
+	courier     *multislot.Courier
+	coordinator *multislot.Coordinator
 
 	// The parts that talk to other nodes:
 	inbox      Inbox
@@ -127,13 +131,9 @@ func NewNode(o Options) (*Node, error) {
 	ctx, stop := context.WithCancel(context.Background())
 	n.stop = stop
 	n.openParts(ctx, &o)
-	n.spans = spanHost{
-		courier: newCourier(n), view: n.view, partitions: n.partitions, ceiling: n.ceiling, operations: &n.operations, calls: n,
-		running: &n.done, ctx: ctx,
-	}
 	n.openQuestions(ctx, &o)
-	n.openExpiry(&o)
-	n.openEviction(&o)
+	n.sweeper = newSweeper(n, &o)
+	n.evictor = newEvictor(n, &o)
 	n.timekeeper = timekeeper.New(n.view, n.asks, o.Ceiling.EraID(), n.log)
 	n.sickness.open(&o, n)
 	n.openMaintenance(&o)
@@ -143,8 +143,8 @@ func NewNode(o Options) (*Node, error) {
 		Partition: func(slot object.Slot) keyspace.Partition { return n.partitions.of(slot) }, Registers: registers(n.partitions.of), Busy: n.busy.AnyWithin,
 		Sick: n.view.Sick, CutOff: o.CutOff,
 	})
-	n.openCounter(&o)
-	n.openPartitions(&o)
+	n.counter = openCounter(n, &o)
+	n.openPartitions(ctx, &o)
 	n.partitions.eachLocked(func(p *partition) {
 		if _, due := p.core.NextTimer(); due && (p.core.OldestEntry() != 0 || p.core.RegisterLost()) {
 			n.commitWaiters.hand(p.stepLocked(n.Time(), nil, p.core.Tick))
@@ -175,9 +175,10 @@ func (n *Node) openParts(ctx context.Context, o *Options) {
 		BusyUntil: func() dynamo.Time { return n.busy.Until(n.id) },
 	}
 	n.commitWaiters = newCommitWaiters(len(n.partitions))
-	n.openReadAhead(o)
+	n.warmer = newWarmer(n, o)
 	n.prefetcher = prefetcher{partitions: n.partitions, store: n.store, counts: &n.counts, secret: n.secret, warmer: n.warmer}
-	n.multiReads = newMultiReads(ctx, o, n)
+	n.replica = newSlotReplica(ctx, n, o.Sizes)
+	n.multiReads, n.courier = multislot.NewReader(n.replica.Replicas, &n.hedger, o.HasRoom), multislot.NewCourier(n.replica.Replicas)
 	n.long = &longReads{take: n.store.SnapshotSlot, secret: n.secret, log: n.log, walks: make(chan struct{}, o.Sizes.Walks)}
 	n.hints = hintBytes{partitions: n.partitions, store: n.store, skim: o.Skim, bound: o.HintBytes}
 	n.healer = healer{view: v, partitions: n.partitions, store: n.store, log: n.log}
@@ -194,7 +195,7 @@ func (n *Node) openInbox(o *Options) {
 		keepReceipt: n.receipts.log.Keep, running: &n.done, cold: readahead.NewPool(n.warmer, o.Sizes.ReadAheads, &n.done, n.inbox.receiveWarmed),
 		router: router{
 			view: n.view, overload: n.overload, partitions: n.partitions, asks: n.asks, busy: n.busy, pubsub: n.pubsub, keeper: o.Keeper,
-			multiReads: n.multiReads, courier: n.spans.courier,
+			replica: n.replica, multiReads: n.multiReads, courier: n.courier,
 		},
 	}
 }
@@ -245,7 +246,7 @@ func (n *Node) NowMillis() int64 { return n.clock.Read().UnixMilli() }
 func (n *Node) Latest() object.HLC { return n.clock.Latest() }
 
 // openPartitions makes the cores of all partitions, and tries to open them.
-func (n *Node) openPartitions(o *Options) {
+func (n *Node) openPartitions(ctx context.Context, o *Options) {
 	n.elements = elementcache.NewSized(int(o.Sizes.ElementBytes), int(o.Sizes.WindowBytes))
 	hints := untilDamage(o.Skim)
 	opts := dynamo.Options{
@@ -278,14 +279,13 @@ func (n *Node) openPartitions(o *Options) {
 	if o.UseHeads != nil {
 		o.UseHeads(func(at int64) bool { return at <= n.NowMillis()+expiry.Skew.Milliseconds() })
 	}
-	n.spans.opts = &opts
-	n.homes = newHomeDriver(&n.spans, n.parse, n.log)
+	n.coordinator = newCoordinator(ctx, n, &opts)
 	if opts.NoHints {
 		n.hints.counted.Store(int64(len(n.partitions)))
 	}
 	for i := range n.partitions {
 		p := &n.partitions[i]
-		p.alone, p.wake = n.view.Alone(), sync.NewCond(&p.mu)
+		p.alone, p.wake, p.inventory = n.view.Alone(), sync.NewCond(&p.mu), n.counter.Inventory(i)
 		p.present = n.clock.Physical()
 		p.core = dynamo.NewClosedPartition(p, ring.Partition(i), o.Ring, &opts)
 	}

@@ -160,9 +160,9 @@ func (n *Node) event(p *partition, e *dynamo.Event) {
 		n.log.Error("the audit has restored a key that this node had lost", "key", string(e.Ref.Name), "db", e.Ref.DB, "peer", e.Peer,
 			"next", "check this node's disk and memory")
 	case dynamo.EventHome:
-		n.homes.serve(p, e.Batch)
+		n.coordinator.StartBatch(p.number, e.Batch)
 	case dynamo.EventDoubt:
-		n.spans.resolve(e.Entry)
+		n.coordinator.Resolve(e.Entry)
 	case dynamo.EventConflict:
 		n.conflicts.Discarded(e.Ref, e.Loss)
 	}
@@ -198,7 +198,7 @@ func (n *Node) PartitionOperations() []uint64 {
 
 func (n *Node) gatherStats() (s Stats) {
 	now := n.NowMillis()
-	s.Spans, s.SpanRetries = n.spans.stats.runs.Load(), n.spans.stats.retries.Load()
+	s.Spans, s.SpanRetries = n.coordinator.Counts()
 	n.partitions.eachLocked(func(p *partition) {
 		s.Add(p.core.Stats())
 		if at := p.core.OldestEntry(); at != 0 {

@@ -13,15 +13,15 @@ import (
 // Disk lets a node wait for the disk before it locks a partition. engine.Warmer implements it.
 type Disk = readahead.Disk
 
-// openReadAhead makes the warmer.
-func (n *Node) openReadAhead(o *Options) {
-	n.warmer = readahead.New(o.Disk, n.secret)
+func newWarmer(n *Node, o *Options) *readahead.Warmer {
+	w := readahead.New(o.Disk, n.secret)
 	if o.TierOutage != nil {
-		n.warmer.UseTier(n.store, func(m wire.Message, op dynamo.Op) { newTierWait(n, nil).rehearseMessage(m, op) })
-		n.warmer.PackedHead = o.PackedHead
+		w.UseTier(n.store, func(m wire.Message, op dynamo.Op) { newTierWait(n, nil).rehearseMessage(m, op) })
+		w.PackedHead = o.PackedHead
 	} else {
-		n.warmer.StringHeads = o.StringHead != nil
+		w.StringHeads = o.StringHead != nil
 	}
+	return w
 }
 
 // warm waits for the rows that the call will read on this node. A cluster's calls on several slots wait in their parts.
@@ -214,7 +214,7 @@ func (t *tierWait) rehearsalIn(slot object.Slot) *dynamo.Rehearsal {
 }
 
 // loadRanges fetches the ranges of a request over several slots from the tier.
-func (r *slotReader) loadRanges(ranges []readahead.KeyRanges) {
+func (r *slotReplica) loadRanges(ranges []readahead.KeyRanges) {
 	for i := range ranges {
 		slot := ranges[i].Slot
 		newTierWait(r.partitions.of(slot).node, nil).rehearsalIn(slot).Load(&ranges[i].Reads)

@@ -7,6 +7,7 @@ import (
 	"github.com/rondokv/rondo/cluster/ask"
 	"github.com/rondokv/rondo/cluster/dynamo"
 	"github.com/rondokv/rondo/cluster/internal/busy"
+	"github.com/rondokv/rondo/cluster/internal/multislot"
 	"github.com/rondokv/rondo/cluster/internal/overload"
 	"github.com/rondokv/rondo/cluster/internal/view"
 	"github.com/rondokv/rondo/cluster/pubsub"
@@ -23,8 +24,9 @@ type router struct {
 
 	// The receivers:
 	partitions partitionTable
-	multiReads *multiReads
-	courier    *courier
+	replica    *slotReplica
+	multiReads *multislot.Reader
+	courier    *multislot.Courier
 	asks       *ask.Exchange
 	busy       *busy.Tracker
 	pubsub     *pubsub.Exchange
@@ -93,16 +95,16 @@ func (r *router) receiveOfNode(from object.NodeID, m wire.Message) {
 		}
 	case *wire.MultiRead:
 		if expired := r.overload.Refuses(from, m, r.view.Clock.Physical()); !expired {
-			r.multiReads.replica.serve(from, m)
+			r.replica.serveRead(from, m)
 		}
 	case *wire.MultiReadReply:
-		r.multiReads.receive(from, m)
+		r.multiReads.Receive(from, m)
 	case *wire.MultiStep:
 		if expired := r.overload.Refuses(from, m, r.view.Clock.Physical()); !expired {
-			r.courier.replica.serve(from, m)
+			r.replica.serveSteps(from, m)
 		}
 	case *wire.MultiStepReply:
-		r.courier.receive(m)
+		r.courier.Receive(m)
 	case *wire.Ring:
 		if r.keeper != nil {
 			r.keeper.Receive(from, m)

@@ -1,4 +1,4 @@
-package cluster
+package multislot
 
 import (
 	"sync"
@@ -71,19 +71,19 @@ func (d *doubts) next(key doubtKey, tried []*wire.Entry) []*wire.Entry {
 	return entries
 }
 
-// resolve handles a dynamo.EventDoubt. It does not wait.
-func (h *spanHost) resolve(e *wire.Entry) {
-	key := doubtKey{id: e.Stamp}
+// Resolve handles a dynamo.EventDoubt. It does not wait.
+func (c *Coordinator) Resolve(e *wire.Entry) {
+	h, key := &c.host, doubtKey{id: e.Stamp}
 	if e.Prepared() {
 		key = doubtKey{id: e.Span.ID, prepared: true}
 	}
-	if h.ctx.Err() != nil || !h.doubts.add(key, e, !h.view.Alone()) {
+	if h.ctx.Err() != nil || !c.doubts.add(key, e, !h.View.Alone()) {
 		return
 	}
-	h.running.Go(func() {
-		for entries := h.doubts.next(key, nil); len(entries) > 0; entries = h.doubts.next(key, entries) {
+	c.o.Running.Go(func() {
+		for entries := c.doubts.next(key, nil); len(entries) > 0; entries = c.doubts.next(key, entries) {
 			// A standalone node has no ticks, so nothing reports the entries again.
-			for err := span.ResolveAll(h, entries); err != nil && h.Sleep(resolvePause) && h.view.Alone(); {
+			for err := span.ResolveAll(h, entries); err != nil && h.Sleep(resolvePause) && h.View.Alone(); {
 				err = span.ResolveAll(h, entries)
 			}
 		}

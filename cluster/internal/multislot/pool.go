@@ -1,4 +1,4 @@
-package worker
+package multislot
 
 import (
 	"context"
@@ -8,7 +8,10 @@ import (
 // maxIdle limits the goroutines without a task. Further goroutines end after their task.
 const maxIdle = 64
 
-// Pool gives each task a goroutine at once, so a task may block. Callers limit their tasks.
+// Pool runs short tasks on goroutines that it keeps. A new goroutine would grow and copy its stack several times on its way through a
+// partition and the store.
+//
+// Each task gets a goroutine at once, so a task may block. Callers limit their tasks.
 type Pool struct {
 	running *sync.WaitGroup
 

@@ -1,0 +1,257 @@
+package cluster
+
+import (
+	"bytes"
+	"context"
+	"slices"
+	"sync"
+	"sync/atomic"
+
+	"github.com/rondokv/rondo/cluster/dynamo"
+	"github.com/rondokv/rondo/cluster/internal/multislot"
+	"github.com/rondokv/rondo/cluster/internal/ticker"
+	"github.com/rondokv/rondo/cluster/internal/timekeeper"
+	"github.com/rondokv/rondo/cluster/wire"
+	"github.com/rondokv/rondo/engine/object"
+)
+
+// slotReplica answers the MultiReads and MultiSteps of this node and of its peers, one partition after the other. It implements
+// multislot.Replica.
+type slotReplica struct {
+	multislot.Replicas
+	partitions    partitionTable
+	prefetcher    *prefetcher
+	commitWaiters commitWaiters
+	ceiling       *timekeeper.Raiser
+	ticker        *ticker.Ticker
+	// maxServing limits the peers' reads under way, and likewise their steps. Further requests are refused, and their senders go slot by slot.
+	maxServing int32
+
+	reading, stepping atomic.Int32 // the peers' requests under way
+	idleReads         sync.Pool    // of *readScratch
+	idleSteps         sync.Pool    // of *stepScratch
+}
+
+func newSlotReplica(ctx context.Context, n *Node, sizes Sizes) *slotReplica {
+	r := &slotReplica{
+		partitions: n.partitions, prefetcher: &n.prefetcher, commitWaiters: n.commitWaiters, ceiling: n.ceiling, ticker: n.ticker,
+		maxServing: int32(sizes.PeerRequests),
+	}
+	r.Replicas = multislot.Replicas{View: n.view, Links: n.links, Local: r, Workers: multislot.NewPool(ctx, &n.done)}
+	return r
+}
+
+type readScratch struct {
+	reader   dynamo.SlotReader
+	upcoming Upcoming
+	states   []byte
+}
+
+// serveRead answers a peer on another goroutine, since the link must not wait for a partition in a long step.
+func (r *slotReplica) serveRead(from object.NodeID, m *wire.MultiRead) {
+	answer := func(status wire.Status, slots []wire.SlotReply) {
+		h := r.View.Header(m.ID)
+		h.Asker = m.Asker
+		r.Links.Send(from, &wire.MultiReadReply{Header: h, Status: status, Slots: slots})
+		r.reading.Add(-1)
+	}
+	if reading := r.reading.Add(1); reading > r.maxServing {
+		answer(wire.StatusOverloaded, nil)
+		return
+	}
+	r.Workers.Go(func() {
+		slots, seen := r.Read(m)
+		if durable := r.AwaitDurable(seen, r.Deadline(&m.Header)); durable {
+			answer(wire.StatusOK, slots)
+		} else {
+			answer(wire.StatusExpired, nil)
+		}
+	})
+}
+
+// Read implements multislot.Replica.
+func (r *slotReplica) Read(m *wire.MultiRead) (slots []wire.SlotReply, seen []multislot.Batch) {
+	slots = make([]wire.SlotReply, len(m.Slots))
+	r.loadRanges(r.prefetcher.warmer.WaitForMultiRead(m))
+	at, clock := readClocks(r.View), r.View.Clock
+	if clock.ObserveAt(m.HLC, at.present) != nil || !clock.HasRoom(at.present) && r.ceiling.Await(r.Deadline(&m.Header)) != nil {
+		return slots, nil
+	}
+	s, ok := r.idleReads.Get().(*readScratch)
+	if !ok {
+		s = new(readScratch)
+	}
+	defer r.idleReads.Put(s)
+	s.states = s.states[:0]
+	for i := range m.Slots {
+		if i%UpcomingKeys == 0 {
+			r.prefetchReads(s, m.Slots[i:min(i+UpcomingKeys, len(m.Slots))])
+		}
+		var last stored
+		slots[i], last = r.readSlot(s, m, i, &at)
+		if slots[i].Digest != 0 && last.batch > last.part.durable.Load() {
+			seen = append(seen, multislot.Batch{Partition: last.part.number, Number: last.batch})
+		}
+	}
+	states := bytes.Clone(s.states) // the client's reply points into it
+	for i := range slots {
+		n := len(slots[i].States)
+		slots[i].States, states = states[:n:n], states[n:]
+	}
+	return slots, seen
+}
+
+func (r *slotReplica) prefetchReads(s *readScratch, slots []wire.SlotRead) {
+	for i := range slots {
+		s.upcoming.AddKeyRow(slots[i].Keys[0], slots[i].Slot, !slots[i].States)
+	}
+	r.prefetcher.rows(&s.upcoming)
+	for i := range slots {
+		if p := r.partitions.of(slots[i].Slot); p.open.Load() {
+			s.reader.Prefetch(p.core)
+		}
+	}
+}
+
+// readSlot answers slot i. It also returns its partition's latest batch, without its commit.
+func (r *slotReplica) readSlot(s *readScratch, m *wire.MultiRead, i int, at *instant) (reply wire.SlotReply, last stored) {
+	p, start := r.partitions.of(m.Slots[i].Slot), len(s.states)
+	if !p.open.Load() {
+		return reply, last
+	}
+	if waited := p.lock(); waited {
+		*at = readClocks(r.View)
+	}
+	defer p.mu.Unlock()
+	p.present = at.present
+	p.meter.on = !p.alone // counting the elements of a key may take long
+	defer p.leaveLocked()
+	reply.Digest, s.states = s.reader.Read(p.core, s.states, m, i)
+	reply.States, last = s.states[start:], stored{part: p, batch: p.core.Applied()}
+	return reply, last
+}
+
+type stepScratch struct {
+	upcoming Upcoming
+	batches  []stored
+}
+
+// serveSteps is serveRead for the steps of a transaction.
+func (r *slotReplica) serveSteps(from object.NodeID, m *wire.MultiStep) {
+	answer := func(status wire.Status, results []wire.SlotResult) {
+		if len(m.Steps) > 0 {
+			h := r.View.Header(m.ID)
+			h.Asker = m.Asker
+			r.Links.Send(from, &wire.MultiStepReply{Header: h, Status: status, Results: results})
+		}
+	}
+	if stepping := r.stepping.Add(1); stepping > r.maxServing {
+		r.stepping.Add(-1)
+		answer(wire.StatusOverloaded, nil)
+		return
+	}
+	deadline := r.Deadline(&m.Header)
+	r.Workers.Go(func() {
+		defer r.stepping.Add(-1)
+		var room [UpcomingKeys]multislot.Batch
+		results, seen := r.Step(m, deadline, room[:0])
+		for _, d := range m.Drops {
+			r.Drop(d)
+		}
+		if durable := r.AwaitDurable(seen, deadline); durable {
+			answer(wire.StatusOK, results)
+		} else {
+			answer(wire.StatusExpired, nil)
+		}
+	})
+}
+
+// Step implements multislot.Replica.
+func (r *slotReplica) Step(m *wire.MultiStep, deadline dynamo.Time, seen []multislot.Batch) (results []wire.SlotResult, _ []multislot.Batch) {
+	results = make([]wire.SlotResult, len(m.Steps))
+	r.loadRanges(r.prefetcher.warmer.WaitForMultiStep(m))
+	at, clock := readClocks(r.View), r.View.Clock
+	if clock.ObserveAt(m.HLC, at.present) != nil || !clock.HasRoom(at.present) && r.ceiling.Await(deadline) != nil {
+		return results, nil
+	}
+	r.ticker.Standstill.Check(at.now)
+	s, ok := r.idleSteps.Get().(*stepScratch)
+	if !ok {
+		s = new(stepScratch)
+	}
+	defer r.idleSteps.Put(s)
+	batches := s.batches[:0]
+	for i := range m.Steps {
+		if i%UpcomingKeys == 0 {
+			r.prefetchSteps(&s.upcoming, m.Steps[i:min(i+UpcomingKeys, len(m.Steps))])
+		}
+		p := r.partitions.of(m.Steps[i].Slot)
+		if !p.open.Load() {
+			continue
+		}
+		if !p.mu.TryLock() {
+			r.commitWaiters.hand(batches) // this partition may be in a long step
+			p.mu.Lock()
+			at, batches = readClocks(r.View), batches[:0]
+			r.ticker.Standstill.Check(at.now)
+		}
+		var last uint64
+		// The coordinator has stopped waiting, so nobody might release a lock.
+		if late := m.Steps[i].Kind == wire.SlotLock && at.now > deadline; !late {
+			last, batches = p.stepSlotLocked(at, m, i, &results[i], batches)
+		}
+		p.mu.Unlock()
+		if results[i].Done && last > p.durable.Load() {
+			seen = append(seen, multislot.Batch{Partition: p.number, Number: last})
+		}
+	}
+	r.commitWaiters.hand(batches)
+	clear(batches)
+	s.batches = batches
+	return results, seen
+}
+
+// stepSlotLocked does step i of a request, and appends the batches that it stored. It also returns the batch that the result waits for.
+func (p *partition) stepSlotLocked(at instant, m *wire.MultiStep, i int, result *wire.SlotResult, batches []stored) (last uint64, _ []stored) {
+	p.present = at.present
+	defer p.returnLocked(p.borrowLocked(), nil)
+	p.node.receipts.trail.HearStep(uint16(p.number), m, i)
+	p.core.StepSlot(at.now, m, i, result)
+	last = p.core.Applied()
+	return last, p.readyLocked(at.now, batches)
+}
+
+// Drop implements multislot.Replica.
+func (r *slotReplica) Drop(d wire.SlotDrop) {
+	p := r.partitions.of(d.Slot)
+	if !p.open.Load() {
+		return
+	}
+	p.mu.Lock()
+	batches := p.stepLocked(r.View.Time(), nil, func(now dynamo.Time) { p.core.DropSlot(now, d) })
+	p.mu.Unlock()
+	r.commitWaiters.hand(batches)
+}
+
+func (r *slotReplica) prefetchSteps(u *Upcoming, steps []wire.SlotStep) {
+	for i := range steps {
+		if step := &steps[i]; len(step.Keys) > 0 {
+			u.Add(step.Keys[0].Ref, step.Slot)
+		} else if step.Kind == wire.SlotApply && step.Entry != nil {
+			u.AddKeyRow(step.Entry.Keys[0], step.Slot, true)
+		} else {
+			r.partitions.of(step.Slot).prefetchCore()
+		}
+	}
+	r.prefetcher.keys(u)
+}
+
+// AwaitDurable implements multislot.Replica. The last batch usually takes longest, so one wait is enough.
+func (r *slotReplica) AwaitDurable(batches []multislot.Batch, deadline dynamo.Time) bool {
+	for _, b := range slices.Backward(batches) {
+		if err := r.partitions[b.Partition].await(b.Number, deadline); err != nil {
+			return false
+		}
+	}
+	return true
+}

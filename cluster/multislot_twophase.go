@@ -1,0 +1,186 @@
+package cluster
+
+import (
+	"context"
+	"errors"
+	"slices"
+	"sync"
+
+	"github.com/rondokv/rondo/cluster/dynamo"
+	"github.com/rondokv/rondo/cluster/internal/multislot"
+	"github.com/rondokv/rondo/cluster/internal/multislot/home"
+	"github.com/rondokv/rondo/cluster/span"
+	"github.com/rondokv/rondo/engine/object"
+)
+
+// Span is one operation on keys of several slots of a cluster. It runs as one transaction, exactly once or not at all. Its Op is evaluated
+// on this node, perhaps several times. If the Op is Open, its Input.Load waits for other nodes, with no mutex held. The Op may set
+// Needs.Guess.
+type Span struct {
+	Op                    Op
+	Write                 bool
+	ReadLevel, WriteLevel Level // raised to QUORUM
+	SlotOf                func(object.KeyRef) object.Slot
+	Limits                SpanLimits
+
+	// Results.
+	Err        error         // only a TimeoutError whose Progress is Unknown leaves open whether anything was stored
+	Partitions int           // how many it has touched
+	Written    []object.Slot // the slots that it has changed
+}
+
+// Spanner takes the place of a node's own two-phase commit.
+type Spanner struct {
+	Ready func() bool   // reports whether transactions over several slots are turned on; nil: never
+	Run   func([]*Span) // has the contract of RunSpans
+}
+
+// IsReady reports whether Run may be called.
+func (s *Spanner) IsReady() bool { return s.Ready != nil && s.Run != nil && s.Ready() }
+
+// The limits of a Span.
+type (
+	// SpanLimits is span.Limits.
+	SpanLimits = span.Limits
+	// SpanLimitError is span.LimitError.
+	SpanLimitError = span.LimitError
+)
+
+// The values of SpanLimitError.Limit.
+const (
+	SpanKeys  = span.LimitKeys
+	SpanBytes = span.LimitBytes
+	SpanTime  = span.LimitTime
+)
+
+// ErrAlone says that the node has become standalone, so a Span has stored nothing. It can run as a Joint.
+var ErrAlone = span.ErrAlone
+
+// AnySlot is the slot that Options.Parse gets for the body of a call with MultiSlot.Portable. The result must be a SpanningOp.
+const AnySlot object.Slot = object.SlotCount
+
+// SpanningOp is a forwarded operation whose keys may be in any slots. It is evaluated like the operation of a Span.
+type SpanningOp interface {
+	ForwardedOp
+	SlotOf(object.KeyRef) object.Slot
+}
+
+var errNotSpanning = errors.New("cluster: the operation cannot run over several slots")
+
+// newCoordinator returns the coordinator of two-phase commits. core has the options of the partitions.
+func newCoordinator(ctx context.Context, n *Node, core *dynamo.Options) *multislot.Coordinator {
+	steps := &stepRunner{ctx: ctx, calls: n, workers: n.replica.Workers}
+	return multislot.NewCoordinator(ctx, multislot.Options{
+		Courier: n.courier, Steps: steps, Core: core, Ceiling: n.ceiling, Operations: &n.operations, Running: &n.done, Logger: n.log,
+		SendHome: steps.sendHome, Parse: n.parseSpanning, EndBatch: n.partitions.endHomeBatch,
+	})
+}
+
+func (n *Node) parseSpanning(body []byte) (home.Op, error) {
+	if n.parse == nil {
+		return nil, errNoPeers
+	}
+	op, err := n.parse(AnySlot, body)
+	if spanning, ok := op.(SpanningOp); ok || err != nil {
+		return spanning, err
+	}
+	return nil, errNotSpanning
+}
+
+func (t partitionTable) endHomeBatch(partition int, b *dynamo.HomeBatch, replies [][]byte) {
+	p := &t[partition]
+	p.mu.Lock()
+	batches := p.stepLocked(p.node.Time(), nil, func(now dynamo.Time) { b.End(p.core, now, replies) })
+	p.mu.Unlock()
+	p.node.commitWaiters.hand(batches)
+}
+
+// stepRunner runs the operations of a multislot.Coordinator as calls of the node.
+type stepRunner struct {
+	ctx     context.Context // ends when the node stops
+	calls   runner
+	workers *multislot.Pool
+	idle    sync.Pool // of *Call
+}
+
+// Run implements multislot.Steps.
+func (r *stepRunner) Run(steps []*span.Call) { r.finish(steps, r.start(steps)) }
+
+// postWindow is how many calls that nobody waits for are under way at once, for one transaction.
+const postWindow = 256
+
+// Post implements multislot.Steps.
+func (r *stepRunner) Post(steps []*span.Call) {
+	first := min(len(steps), postWindow)
+	calls := r.start(steps[:first])
+	r.workers.Go(func() {
+		r.finish(steps[:first], calls)
+		for some := range slices.Chunk(steps[first:], postWindow) {
+			if r.ctx.Err() == nil {
+				r.Run(some)
+			}
+		}
+	})
+}
+
+// Detach implements multislot.Steps.
+func (r *stepRunner) Detach(steps []*span.Call, h span.Host, then func(span.Host)) {
+	if len(steps) == 0 {
+		r.workers.Go(func() { then(h) })
+		return
+	}
+	calls := r.start(steps)
+	r.workers.Go(func() {
+		r.finish(steps, calls)
+		then(h)
+	})
+}
+
+func (r *stepRunner) start(steps []*span.Call) []*Call {
+	calls := make([]*Call, len(steps))
+	for i, s := range steps {
+		c, ok := r.idle.Get().(*Call)
+		if !ok {
+			c = new(Call)
+		}
+		c.Op, c.Slot, c.ReadLevel, c.WriteLevel = &s.Step, s.Slot, s.Level, s.Level
+		r.calls.Start(c)
+		calls[i] = c
+	}
+	return calls
+}
+
+func (r *stepRunner) finish(steps []*span.Call, calls []*Call) {
+	r.calls.Finish(calls)
+	for i, c := range calls {
+		if steps[i].Err = c.Err; c.Err == nil {
+			c.Reset()
+			r.idle.Put(c)
+		}
+	}
+}
+
+// sendHome runs a dynamo.HomeOp to its end.
+func (r *stepRunner) sendHome(request *dynamo.Request, client Op) error {
+	op := request.Op.(*dynamo.HomeOp)
+	own, _ := dynamo.NeedsOf(client).Recovery.(ClientOp)
+	op.Recovery = homeClientOp{op, own}
+	c := &Call{Request: *request}
+	r.calls.Start(c)
+	r.calls.Finish([]*Call{c})
+	return c.Err
+}
+
+// homeClientOp is the ClientOp that has a HomeOp recovered as a transaction.
+type homeClientOp struct {
+	*dynamo.HomeOp
+	client ClientOp // may be nil
+}
+
+var _ ClientOp = homeClientOp{}
+
+func (o homeClientOp) Abandoned() bool                  { return o.client != nil && o.client.Abandoned() }
+func (homeClientOp) WantsReceipt() bool                 { return false }
+func (homeClientOp) Pops() bool                         { return false }
+func (homeClientOp) Renewal(object.HLC) ForwardedOp     { return nil }
+func (homeClientOp) Repeat(object.HLC, *Receipt) Repeat { return nil }
