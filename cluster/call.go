@@ -3,11 +3,14 @@ package cluster
 import (
 	"fmt"
 	"slices"
+	"sync/atomic"
 	"time"
 
 	"github.com/rondokv/rondo/cluster/dynamo"
+	"github.com/rondokv/rondo/cluster/hlc"
 	"github.com/rondokv/rondo/cluster/internal/operation"
 	"github.com/rondokv/rondo/cluster/internal/ticker"
+	"github.com/rondokv/rondo/cluster/quorum"
 	"github.com/rondokv/rondo/engine/object"
 )
 
@@ -187,4 +190,195 @@ func commitCalls(calls []*Call, waiters commitWaiters) {
 		clear(c.stored)
 		c.stored = c.stored[:0]
 	}
+}
+
+// callHost is the operation.Host of a call in one slot. It locks, waits and reads the clocks, and decides nothing.
+type callHost Call
+
+// Begin implements operation.Partition.
+func (h *callHost) Begin(now dynamo.Time) {
+	h.node.ticker.Standstill.Check(now)
+	h.node.partitions.of(h.Slot).begin((*Call)(h), now, h.wallClock())
+	h.Present = 0
+}
+
+// wallClock returns the present time. A try reads it once at most.
+func (h *callHost) wallClock() object.HLC {
+	if h.Present == 0 {
+		h.Present = h.node.clock.Physical()
+	}
+	return h.Present
+}
+
+// Pending implements operation.Partition.
+func (h *callHost) Pending() bool { return h.pending }
+
+// Await implements operation.Partition.
+func (h *callHost) Await() {
+	e := h.coreRequest
+	awaitCores([]*Call{(*Call)(h)}, 0, h.node.Time)
+	finished := e.woken() || h.part.hurry(&h.Request, e)
+	if finished {
+		operation.TakeBack(&h.Request, &e.Request)
+		h.pending, h.Finished = false, true
+	}
+}
+
+// Abandon implements operation.Partition.
+func (h *callHost) Abandon() error {
+	h.coreRequest.CloseSnapshot()
+	h.pending, h.coreRequest = false, nil
+	return h.part.late()
+}
+
+// Commit implements operation.Disk.
+func (h *callHost) Commit() { commitCalls([]*Call{(*Call)(h)}, h.node.commitWaiters) }
+
+// AwaitDurable implements operation.Disk.
+func (h *callHost) AwaitDurable() error {
+	if !h.several {
+		return h.part.await(h.Seq, noDeadline)
+	}
+	return h.part.await(h.Seq, h.Deadline)
+}
+
+// NearCeiling implements operation.Disk. A read of a standalone node takes no stamp.
+func (h *callHost) NearCeiling() bool {
+	return (h.Write || !h.node.view.Alone()) && !h.node.clock.HasRoom(h.wallClock())
+}
+
+// AwaitCeiling implements operation.Disk.
+func (h *callHost) AwaitCeiling() error {
+	if h.node.view.Alone() {
+		return h.node.clock.MakeRoom(hlc.Margin)
+	}
+	return h.node.ceiling.Await(h.Deadline)
+}
+
+// Overloaded implements operation.Obstacles.
+func (h *callHost) Overloaded(now dynamo.Time) bool {
+	guard := h.node.overload
+	return guard.QueuesFull(h.Slot, h.Write, h.ReadLevel, h.WriteLevel) || guard.TooLong(&h.Request, now)
+}
+
+// Walk implements operation.Obstacles.
+func (h *callHost) Walk() error {
+	r := (*Call)(h).request()
+	h.node.long.walk(r)
+	return r.Err
+}
+
+// Fetch implements operation.Obstacles.
+func (h *callHost) Fetch() bool { return h.tier != nil && h.tier.fetch((*Call)(h), h.Err) }
+
+// Prepare implements operation.Obstacles.
+func (h *callHost) Prepare() {
+	h.Present = 0
+	(*Call)(h).warm(h.node)
+}
+
+// Sleep implements operation.Host.
+func (*callHost) Sleep(t dynamo.Time) { time.Sleep(time.Duration(t)) }
+
+// coreRequest is the core's copy of a call in which other nodes may take part. The core may hold an answer back until a batch is
+// durable, however long the disk takes. A call whose deadline has passed returns and leaves its core request behind.
+type coreRequest struct {
+	// waiter is nil, the latch of a waiting goroutine, or alreadyWoken. It is one word, since the call may be reused as soon as it is woken.
+	waiter atomic.Pointer[ticker.Latch]
+	dynamo.Request
+}
+
+// alreadyWoken is only an address.
+var alreadyWoken = new(ticker.Latch)
+
+// wake notifies Finish that the core has finished the call. It does not wait.
+func (e *coreRequest) wake() {
+	if l := e.waiter.Swap(alreadyWoken); l != nil {
+		l.Arrive()
+	}
+}
+
+// woken reports whether wake was called since lend.
+func (e *coreRequest) woken() bool { return e.waiter.Load() == alreadyWoken }
+
+// lend returns the core request of a call that is about to begin.
+func (c *Call) lend() *dynamo.Request {
+	if c.coreRequest == nil {
+		c.coreRequest = new(coreRequest)
+		c.coreRequest.Owner = c.coreRequest
+	}
+	c.coreRequest.waiter.Store(nil)
+	operation.Lend(&c.Request, &c.coreRequest.Request)
+	return &c.coreRequest.Request
+}
+
+// inCore reports whether a core has yet to wake the call.
+func (c *Call) inCore() bool {
+	return c.pending && c.Multi == nil && c.MultiRead == nil && !c.coreRequest.woken()
+}
+
+// awaitCores waits until no call is inCore, or until margin before the earliest deadline.
+func awaitCores(calls []*Call, margin dynamo.Time, now func() dynamo.Time) {
+	var l *ticker.Latch
+	var deadline dynamo.Time
+	for _, c := range calls {
+		if !c.inCore() {
+			continue
+		}
+		if l == nil {
+			l, deadline = calls[0].ownLatch(), c.Deadline
+		}
+		deadline = min(deadline, c.Deadline)
+		l.Expect()
+		if watched := c.coreRequest.waiter.CompareAndSwap(nil, l); !watched {
+			l.Cancel()
+		}
+	}
+	allWoken := l == nil || l.Wait(deadline-margin, now)
+	if allWoken {
+		return
+	}
+	for _, c := range calls {
+		if removed := c.inCore() && c.coreRequest.waiter.CompareAndSwap(l, nil); removed {
+			l.Cancel()
+		}
+	}
+}
+
+func (c *Call) ownLatch() *ticker.Latch {
+	if c.latch == nil {
+		c.latch = ticker.NewLatch()
+	}
+	return c.latch
+}
+
+// runner is the node's entry point, for the parts that run operations of their own.
+type runner interface {
+	Start(*Call)
+	Finish([]*Call)
+}
+
+// backgroundWriter runs one goroutine's writes for expiry, eviction or purges. They take the same path as the writes of clients.
+type backgroundWriter struct {
+	node    runner
+	started []*Call
+}
+
+// Start implements expiry.Writer.
+func (w *backgroundWriter) Start(slot object.Slot, op Op, level quorum.Level) {
+	at := Level{Level: level}
+	c := &Call{Request: dynamo.Request{Op: op, Slot: slot, Write: true, ReadLevel: at, WriteLevel: at, Aside: true}}
+	w.node.Start(c)
+	w.started = append(w.started, c)
+}
+
+// Finish implements expiry.Writer.
+func (w *backgroundWriter) Finish(ended func(i int, err error)) {
+	w.node.Finish(w.started)
+	for i, c := range w.started {
+		ended(i, c.Err)
+		c.Reset() // the next writes reuse the memory of the rows that this write has read
+	}
+	clear(w.started)
+	w.started = w.started[:0]
 }

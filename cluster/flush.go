@@ -1,8 +1,11 @@
 package cluster
 
 import (
+	"encoding/binary"
 	"errors"
 	"fmt"
+	"slices"
+	"sync"
 
 	"github.com/rondokv/rondo/cluster/ask"
 	"github.com/rondokv/rondo/cluster/dynamo"
@@ -189,4 +192,160 @@ func parseFlush(body []byte) (dynamo.ForwardedOp, bool, error) {
 		}
 	}
 	return flushOp(object.DBSetOf(dbs...)), true, nil
+}
+
+// errFlushPanicked is for the other clients of a round. The server survives a panic, so the queue must survive it too.
+var errFlushPanicked = errors.New("cluster: a concurrent flush has panicked")
+
+// flushQueue combines the concurrent flushes of a node's clients. A flush can take an operation in every partition, but one operation
+// flushes any number of databases. The zero value is an empty queue.
+//
+// Invariant: each target has at most one running round and one waiting round.
+type flushQueue struct {
+	mu     sync.Mutex
+	latest map[flushTarget]*flushRound
+}
+
+// flushTarget is equal for flushes that need the same replicas, and so can share a result.
+type flushTarget struct {
+	level      Level
+	partitions string // a byte for each partition: 1 if it is in the scope
+}
+
+func (t flushTarget) covers(partition int) bool { return t.partitions[partition] != 0 }
+
+// flushRound is one flush for several clients.
+type flushRound struct {
+	done chan struct{}
+	err  error // set before done is closed
+
+	// guarded by flushQueue.mu:
+	dbs   object.DBSet
+	begun bool
+}
+
+// do returns the result of a call of run that covers dbs. That call begins after do was called, so it covers the client's earlier writes.
+func (q *flushQueue) do(t flushTarget, dbs object.DBSet, run func(flushTarget, object.DBSet) error) error {
+	own, previous := q.join(t, dbs)
+	if previous != nil {
+		<-previous.done
+	}
+	if own != previous {
+		defer q.end(t, own)
+		own.err = errFlushPanicked
+		own.err = run(t, q.begin(own))
+	}
+	return own.err
+}
+
+// join adds databases to the waiting round, which it may create. previous was the latest round before the call, and may be nil.
+func (q *flushQueue) join(t flushTarget, dbs object.DBSet) (own, previous *flushRound) {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	if q.latest == nil {
+		q.latest = make(map[flushTarget]*flushRound)
+	}
+	previous = q.latest[t]
+	if previous == nil || previous.begun {
+		q.latest[t] = &flushRound{done: make(chan struct{})}
+	}
+	own = q.latest[t]
+	own.dbs |= dbs
+	return own, previous
+}
+
+func (q *flushQueue) begin(r *flushRound) object.DBSet {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	r.begun = true
+	return r.dbs
+}
+
+func (q *flushQueue) end(t flushTarget, r *flushRound) {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	if q.latest[t] == r {
+		delete(q.latest, t)
+	}
+	close(r.done)
+}
+
+// occupancy says, by partition, which databases may have keys. A flush needs no tombstone for the other databases.
+type occupancy []object.DBSet
+
+const allDatabases = object.DBSet(1<<object.DBCount - 1)
+
+// occupancyFinder finds the occupancy of a whole cluster.
+type occupancyFinder struct {
+	partitions []partition
+	counts     *keyspace.Counts
+	asks       *ask.Exchange
+	ring       func() *ring.Ring
+}
+
+// find returns the occupancy of all members together. If one does not answer, all databases count as occupied: that member may have rows or
+// hints that no other member has. A slow member gets the full timeout, since a flush of all partitions would slow it down further.
+//
+// Members answer at different times, so a hint may be delivered after its target has answered and before its keeper does. A second pass finds
+// these rows at the target.
+func (f *occupancyFinder) find() occupancy {
+	r := f.ring()
+	sum := make(occupancy, len(f.partitions))
+	for range 2 {
+		if !f.pass(r, sum) {
+			return slices.Repeat(occupancy{allDatabases}, len(sum))
+		}
+	}
+	return sum
+}
+
+// pass adds the occupancy of each member to sum. It reports whether all have answered for the same ring.
+func (f *occupancyFinder) pass(r *ring.Ring, sum occupancy) bool {
+	if len(f.asks.Peers()) < len(r.Members())-1 {
+		return false
+	}
+	answers := 0
+	add := func(answer []byte, err error) {
+		if err != nil || len(answer) != 8+2*len(sum) || ring.Epoch(binary.BigEndian.Uint64(answer)) != r.Epoch() {
+			return
+		}
+		answers++
+		for i := range sum {
+			sum[i] |= object.DBSet(binary.BigEndian.Uint16(answer[8+2*i:]))
+		}
+	}
+	add(f.answer(0, nil))
+	f.asks.AskAll(ask.Occupancy, nil, ask.Timeout, add)
+	return answers == len(r.Members())
+}
+
+// answer is the handler of ask.Occupancy.
+func (f *occupancyFinder) answer(object.NodeID, []byte) ([]byte, error) {
+	r := f.ring()
+	answer := binary.BigEndian.AppendUint64(make([]byte, 0, 8+2*len(f.partitions)), uint64(r.Epoch()))
+	for i := range f.partitions {
+		answer = binary.BigEndian.AppendUint16(answer, uint16(f.occupied(r, &f.partitions[i])))
+	}
+	return answer, nil
+}
+
+// occupied returns the databases that may have keys at this node. It trusts the counts only if the partition is at rest.
+func (f *occupancyFinder) occupied(r *ring.Ring, p *partition) (dbs object.DBSet) {
+	idle := p.mu.TryLock()
+	if !idle {
+		return allDatabases
+	}
+	defer p.mu.Unlock()
+	if !p.open.Load() || p.dark || p.inventory.Counting() || !p.core.AtRest() || p.durable.Load() < p.core.Applied() || r.Moving(ring.Partition(p.number)) != nil {
+		return allDatabases
+	}
+	slots := r.SlotsPerPartition()
+	for db := range uint8(object.DBCount) {
+		for i := 0; i < slots && f.counts.Keys(db) != 0 && !dbs.Has(db); i++ {
+			if f.counts.In(object.Slot(p.number*slots+i), db).Keys != 0 {
+				dbs |= object.DBSetOf(db)
+			}
+		}
+	}
+	return dbs
 }

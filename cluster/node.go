@@ -322,3 +322,10 @@ func (n *Node) Drain(ctx context.Context) error {
 		}
 	}
 }
+
+func one(b bool) int {
+	if b {
+		return 1
+	}
+	return 0
+}

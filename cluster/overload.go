@@ -1,6 +1,13 @@
 package cluster
 
-import "github.com/rondokv/rondo/engine/object"
+import (
+	"slices"
+	"time"
+
+	"github.com/rondokv/rondo/cluster/dynamo"
+	"github.com/rondokv/rondo/cluster/internal/operation"
+	"github.com/rondokv/rondo/engine/object"
+)
 
 // Overload is the number of operations and requests that a node has refused or dropped before anything was done.
 type Overload struct {
@@ -20,3 +27,37 @@ func (n *Node) AnyWriteStall() bool { return n.busy.AnyStall() }
 
 // WriteStallAt is AnyWriteStall for the replicas of one slot. It does not block.
 func (n *Node) WriteStallAt(slot object.Slot) bool { return n.busy.StallAt(slot) }
+
+// Patience decides how long calls wait for full queues. A call for which Start has set ErrOverloaded runs again only in Finish, so finish
+// it before you start a call that must not overtake it.
+type Patience interface {
+	// KeepWaiting is called on the goroutine of Finish, before each further try. An error ends the wait, and becomes the Err of the calls
+	// that are still refused.
+	KeepWaiting(waited time.Duration) error
+}
+
+// refusedCalls implements operation.Pipeline.
+type refusedCalls []*Call
+
+// awaitQueues hands the refused calls of a Finish back to their machines.
+func (n *Node) awaitQueues(calls []*Call) {
+	var refused refusedCalls
+	var machines []*operation.Machine
+	for _, c := range calls {
+		if c.Err != nil && c.Patience != nil && c.node == n && c.Multi == nil && c.machine.Refused() {
+			refused, machines = append(refused, c), append(machines, &c.machine)
+		}
+	}
+	if refused != nil {
+		operation.AwaitQueues(machines, refused)
+	}
+}
+
+func (calls refusedCalls) KeepWaiting(waited dynamo.Time) error {
+	return calls[0].Patience.KeepWaiting(time.Duration(waited))
+}
+
+func (calls refusedCalls) Finish(round []*operation.Machine) {
+	ended := func(c *Call) bool { return !slices.Contains(round, &c.machine) }
+	calls[0].node.finishStarted(slices.DeleteFunc(slices.Clone(calls), ended))
+}

@@ -1,18 +1,23 @@
 package cluster
 
 import (
+	"bytes"
 	"fmt"
 	"sync"
 	"sync/atomic"
 	"time"
 
 	"github.com/rondokv/rondo/cluster/dynamo"
+	"github.com/rondokv/rondo/cluster/internal/busy"
+	"github.com/rondokv/rondo/cluster/internal/expiry"
 	"github.com/rondokv/rondo/cluster/internal/inventory"
 	"github.com/rondokv/rondo/cluster/internal/operation"
 	"github.com/rondokv/rondo/cluster/maintain"
 	"github.com/rondokv/rondo/cluster/quorum"
 	"github.com/rondokv/rondo/cluster/ring"
+	"github.com/rondokv/rondo/cluster/rows"
 	"github.com/rondokv/rondo/engine/object"
+	"github.com/rondokv/rondo/internal/machine/cores"
 )
 
 // partition drives the core of one partition. It is the unit of locking.
@@ -433,3 +438,240 @@ func (p *partition) leaveLocked() {
 	}
 	p.meter = stepMeter{}
 }
+
+// fastDriver is the dynamo.FastDriver of one partition at a time, whose mutex is held.
+type fastDriver struct {
+	path   dynamo.FastPath
+	part   *partition
+	stored stored // zero: no batch was stored
+}
+
+// offerLocked offers an input to the fast path, and appends the batch that it stores. It returns false if the input needs a step.
+// REQUIRES: p.present is current.
+func (p *partition) offerLocked(batches []stored, offer func(*dynamo.FastPath) bool) (_ []stored, taken bool) {
+	if p.alone || p.watch.Moving { // the mover waits for steps
+		return batches, false
+	}
+	d, ok := p.node.workspaces.fast.Get().(*fastDriver)
+	if !ok {
+		d = new(fastDriver)
+		d.path.Driver, d.path.CopiedBytes = d, p.node.workspaces.copiedBytes
+	}
+	d.part = p
+	taken = offer(&d.path)
+	if d.stored.part != nil {
+		batches, d.stored = append(batches, d.stored), stored{}
+	}
+	p.node.workspaces.fast.Put(d)
+	if taken {
+		p.setTimerLocked()
+	}
+	return batches, taken
+}
+
+// Store implements dynamo.FastDriver.
+func (d *fastDriver) Store(r *dynamo.Ready) error {
+	commit, err := d.part.storeLocked(r.Change(), false)
+	if err != nil {
+		return fmt.Errorf("store: %w", err)
+	}
+	d.stored = d.part.storedLocked(r, commit)
+	for _, op := range r.Stored {
+		op.Stored()
+	}
+	return nil
+}
+
+// Send implements dynamo.FastDriver.
+func (d *fastDriver) Send(e dynamo.Envelope) bool {
+	n := d.part.node
+	n.receipts.trail.Sent(e.To, e.Message)
+	return n.links.Send(e.To, e.Message)
+}
+
+// Done implements dynamo.FastDriver.
+func (*fastDriver) Done(r *dynamo.Request) { r.Owner.(*coreRequest).wake() }
+
+// announceLocked reports the changed keys and flushed databases of a stored batch to waiting clients and to background work.
+func (p *partition) announceLocked(changes []rows.Count, flushed object.DBSet) {
+	if n := p.node; flushed != 0 && n.queues.Any() {
+		n.queues.Flushed(n.partitions.firstSlot(p.number), n.partitions.firstSlot(p.number+1), flushed)
+	}
+	for i := range changes {
+		c := &changes[i]
+		if !c.News.Quiet && p.node.queues.Any() {
+			p.node.queues.Written(c.Key, c.After.Stored)
+		}
+		if c.News.Leftovers != object.TypeNone {
+			p.node.sweeper.Leftovers.Add(expiry.Leftover{Row: string(c.Key), Type: c.News.Leftovers})
+		}
+		if c.Before.Stored != c.After.Stored || c.Before.Expires != c.After.Expires {
+			p.node.evictor.Moved(c.Key, evictionPresence(c.Before), evictionPresence(c.After))
+		}
+		if c.Siblings {
+			if key, err := object.ParseRowKey(c.Key); err == nil { // it is a key that this node has just made
+				p.node.conflicts.Siblings(key.Ref.Name)
+			}
+		}
+		switch e := p.node.evictor; {
+		case !e.Tracking():
+		case c.Before.Stored != c.After.Stored:
+			e.Changed(c.Key, c.After.Stored, p.present)
+		case c.After.Stored:
+			e.Written(c.Key, p.present)
+		}
+	}
+}
+
+// stepMeter counts the work of a partition's step. The partition's mutex guards it.
+type stepMeter struct {
+	on    bool        // a step is under way, on a ring of several nodes
+	work  dynamo.Work // not yet added to large
+	large *busy.Step  // nil while the step is small
+}
+
+// applyLocked stores a batch of the step, and counts it.
+func (p *partition) applyLocked(ws []object.Write, freeing bool) (object.Commit, error) {
+	if freeing {
+		return p.node.store.ApplyFreeing(ws)
+	}
+	if !p.meter.on {
+		return p.node.store.Apply(ws)
+	}
+	var w dynamo.Work
+	for i := range ws {
+		if object.IsBundle(ws[i]) {
+			rows, _ := object.BundleSize(ws[i].Row)
+			w.Rows += rows
+		} else if !object.IsSide(ws[i].Key) { // the time that is allowed for a row covers its side rows
+			w.Rows++
+		}
+		w.Bytes += len(ws[i].Row)
+	}
+	p.workedLocked(w)
+	if p.meter.large != nil {
+		p.meter.large.Commit += w.Time()
+	}
+	if a := p.node.busy.Applies; a != nil {
+		a.Begin()
+		defer a.End()
+	}
+	return p.node.store.Apply(ws)
+}
+
+// meteredLocked returns fn, which also counts the rows of a scan.
+func (p *partition) meteredLocked(fn func(key, row []byte) bool) func(key, row []byte) bool {
+	if !p.meter.on {
+		return fn
+	}
+	return func(key, row []byte) bool {
+		p.workedLocked(dynamo.Work{Rows: 1, Bytes: len(row)})
+		return fn(key, row)
+	}
+}
+
+// workedLocked counts work that the step under way has done or is about to do.
+func (p *partition) workedLocked(w dynamo.Work) {
+	m := &p.meter
+	if !m.on {
+		return
+	}
+	m.work.Rows += w.Rows
+	m.work.Bytes += w.Bytes
+	if t := m.work.Time(); t > 0 {
+		cores.UseAll()
+		m.work, m.large = dynamo.Work{}, p.node.busy.Grow(m.large, &p.durable, t)
+	}
+}
+
+// MarkBusy keeps the operations that depend on this node from timing out, for about a second. A script calls it while it runs. It does not wait.
+func (n *Node) MarkBusy() { n.busy.Progress(0) }
+
+// workspacePool has the memory in which the partitions run their steps.
+type workspacePool struct {
+	idle        sync.Pool // of *dynamo.Workspace
+	fast        sync.Pool // of *fastDriver
+	copiedBytes int       // Options.CopiedBytes
+	rowBuffers  sync.Pool // of *[]byte: large buffers that finished calls have returned
+}
+
+// get returns an idle workspace, most likely the one that this processor has used last.
+func (p *workspacePool) get() *dynamo.Workspace {
+	w, ok := p.idle.Get().(*dynamo.Workspace)
+	if !ok {
+		w = new(dynamo.Workspace)
+	}
+	if w.NeedsBuffer() {
+		if b, ok := p.rowBuffers.Get().(*[]byte); ok {
+			w.UseBuffer(*b)
+		}
+	}
+	return w
+}
+
+// Background work reaches a partition through these methods: see expiry.Partition and keycount.Partition.
+
+// Mutex returns the partition's mutex.
+func (p *partition) Mutex() *sync.Mutex { return &p.mu }
+
+// Core returns the partition's core, and whether it has read its stored state.
+func (p *partition) Core() (core *dynamo.Partition, open bool) { return p.core, p.open.Load() }
+
+// QuarantinedLocked reports whether all rows of the partition are quarantined.
+func (p *partition) QuarantinedLocked() bool { return p.dark }
+
+// KeyLocked reads a key row.
+func (p *partition) KeyLocked(key []byte, db uint8) (k object.KeyState, found bool, err error) {
+	k.Database = p.tombstoneLocked(db)
+	row, err := p.node.store.Get(nil, key)
+	if err != nil || row == nil {
+		return k, false, err
+	}
+	err = k.Row.DecodeRow(row)
+	return k, err == nil, err
+}
+
+// RewriteLocked stores a key row again if change says that it has changed it, or removes it if nothing is left. The change must be invisible to
+// other replicas, because none of them gets it.
+func (p *partition) RewriteLocked(key []byte, change func(*object.KeyState) bool) (wait func() error, err error) {
+	rk, err := object.ParseRowKey(key)
+	if err != nil || !p.open.Load() {
+		return nil, err
+	}
+	k, found, err := p.KeyLocked(key, rk.Ref.DB)
+	if !found {
+		return nil, err
+	}
+	count := rows.Count{Slot: rk.Slot, DB: rk.Ref.DB, Key: key, Before: rows.PresenceOf(&k)}
+	detached := k.Row.Value.Unloaded != 0
+	if !change(&k) {
+		return nil, nil
+	}
+	w := object.Write{Key: key}
+	if !k.Row.IsZero() || k.Row.HasElements {
+		w.Row = k.Row.AppendRow(nil)
+	}
+	count.After = rows.PresenceOf(&k)
+	c := inventory.Change{Writes: []object.Write{w}, Counts: []rows.Count{count}}
+	if detached && k.Row.Value.Unloaded == 0 {
+		c.Writes = append(c.Writes, object.Write{Key: object.AppendStringSub(bytes.Clone(key))})
+	}
+	commit, err := p.storeLocked(c, true)
+	if err != nil {
+		return nil, err
+	}
+	p.announceLocked(c.Counts, 0)
+	return stored{part: p, commit: commit, batch: p.core.Batch(nil)}.wait, nil
+}
+
+// StoreLocked stores element rows. The change must be invisible to other replicas, as in RewriteLocked.
+func (p *partition) StoreLocked(ws []object.Write) (wait func() error, err error) {
+	commit, err := p.storeLocked(inventory.Change{Writes: ws}, true)
+	if err != nil {
+		return nil, err
+	}
+	return stored{part: p, commit: commit, batch: p.core.Batch(ws)}.wait, nil
+}
+
+// wait returns when the batch is durable.
+func (b stored) wait() error { return settleAll([]stored{b}) }

@@ -159,3 +159,10 @@ func (p *partition) whenFree(pending *atomic.Bool, fn func() []stored) {
 		p.node.commitWaiters.hand(batches)
 	})
 }
+
+func poke(c chan<- struct{}) {
+	select {
+	case c <- struct{}{}:
+	default:
+	}
+}

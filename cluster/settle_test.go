@@ -7,6 +7,7 @@ import (
 	"testing"
 	"testing/synctest"
 
+	"github.com/rondokv/rondo/cluster/wire"
 	"github.com/rondokv/rondo/engine/object"
 )
 
@@ -53,4 +54,53 @@ func TestRoundsOfCommitWaiters(t *testing.T) {
 		close(synced)
 		want("after the sync", 4, 4, 1)
 	})
+}
+
+// slowSyncStore writes its log at once, but syncs it only when synced is done.
+type slowSyncStore struct {
+	*heldStore
+	synced *heldCommit
+}
+
+type slowSyncCommit struct {
+	object.Commit
+	synced *heldCommit
+}
+
+func (c slowSyncCommit) HardenApart() object.Commit { return c.synced }
+
+func (s slowSyncStore) Apply(ws []object.Write) (object.Commit, error) {
+	c, err := s.heldStore.Apply(ws)
+	return slowSyncCommit{c, s.synced}, err
+}
+
+func (s slowSyncStore) ApplyFreeing(ws []object.Write) (object.Commit, error) { return s.Apply(ws) }
+
+func TestSyncDelaysOnlyItsPartition(t *testing.T) { synctest.Test(t, testSyncDelaysOnlyItsPartition) }
+
+func testSyncDelaysOnlyItsPartition(t *testing.T) {
+	store := slowSyncStore{newHeldStore(), &heldCommit{done: make(chan struct{})}}
+	n, sent := amongSilent(t, store)
+	release := sync.OnceFunc(func() { close(store.synced.done) })
+	defer release()
+	write := func(id uint64, partition int) wire.Message {
+		row := object.KeyRow{Tombstone: object.Stamp{HLC: n.clock.Read(), Node: 2, Inc: 1}}
+		m := &wire.Write{Header: n.view.Header(id), Slot: n.partitions.firstSlot(partition), Reason: wire.ReasonClient}
+		m.Partition, m.Rows = uint16(partition), []wire.Row{{Ref: object.KeyRef{Name: []byte("k")}, Bytes: row.AppendRow(nil)}}
+		return m
+	}
+	promise := &wire.Prepare{Header: n.view.Header(1), Ballot: wire.Ballot{Counter: 1, Node: 2, Inc: 1}}
+	promise.Partition = 0
+	eventually(t, "the link", inBackground(func() { n.Inbox().Receive(2, []wire.Message{promise, write(2, 0), write(3, 1)}, nil) }))
+	for want := []uint64{3, 1, 2}; len(want) > 0; {
+		m := eventually(t, "a reply", sent)
+		if m.Kind() != wire.KindPromise && m.Kind() != wire.KindWriteReply {
+			continue
+		}
+		if m.Head().ID != want[0] {
+			t.Fatalf("the reply to request %d came, want %d", m.Head().ID, want[0])
+		}
+		want = want[1:]
+		release()
+	}
 }
