@@ -30,23 +30,27 @@
 //
 // Two more goroutines compare the store's files with their checksums, and have damaged rows replaced (package maintain, heal.go).
 //
-// Node assembles its parts and runs operations. A part has its own state, and gets only the parts that it uses (Node.openParts):
+// Node assembles its parts and runs operations. A part has its own state, and gets only the parts that it uses (NewNode):
 //
-//	part                job
-//	internal/view       the ring in force, the clocks, and which members are reachable. Most other parts read it
-//	internal/operation  decides how long an operation waits, and when it runs again
-//	internal/ticker     runs the partitions' timers, and notices a standstill
-//	internal/busy       knows which nodes run a large step
-//	internal/ceiling    raises the clock's durable ceiling
-//	internal/overload   refuses work that could only time out
-//	internal/waitlist   queues the clients that block on a key
-//	internal/leftover   purges rows that no longer show
-//	partitionTable      finds and visits partitions
-//	Inbox, router       deliver the messages of peers
-//	commitWaiters       wait for the disk in place of goroutines with deadlines
-//	Expirer             removes expired keys and fields
-//	healer              replaces damaged rows
-//	keyInspector        reports what each member holds of a key
+//	part                 job
+//	internal/view        the ring in force, the clocks, and which members are reachable. Most other parts read it
+//	internal/operation   decides how long an operation waits, and when it runs again
+//	internal/expiry      removes expired keys and fields, and purges rows that no longer show
+//	internal/keycount    keeps the key counts and the expiry index in step with the rows
+//	internal/readahead   waits for the disk before a partition is locked
+//	internal/multislot   runs commands over several slots at the client's node
+//	internal/ticker      runs the partitions' timers, and notices a standstill
+//	internal/timekeeper  keeps the clock at the cluster's time, and raises its durable ceiling
+//	internal/busy        knows which nodes run a large step
+//	internal/overload    refuses work that could only time out
+//	internal/waitlist    queues the clients that block on a key
+//	partitionTable       finds and visits partitions
+//	Inbox, router        deliver the messages of peers
+//	commitWaiters        wait for the disk in place of goroutines with deadlines
+//	healer               replaces damaged rows
+//	keyInspector         reports what each member holds of a key
+//
+// The files expiry.go, keycount.go, readahead.go and multislot*.go connect the packages of those names to calls and partitions.
 //
 // A partition is not such a part. It keeps a pointer to its Node, because it passes the results of each step to most of the parts.
 //

@@ -323,6 +323,43 @@ func (n *Node) Drain(ctx context.Context) error {
 	}
 }
 
+// StoodStill reports whether the node has just come out of a standstill. A standalone node does not notice one.
+func (n *Node) StoodStill() bool { return n.ticker.Standstill.Recent(n.Time()) }
+
+// runTicks gives the parts of the node their ticks until ctx ends.
+func (n *Node) runTicks(ctx context.Context) {
+	var batches []stored
+	n.ticker.Run(ctx, func(now dynamo.Time) {
+		n.busy.Tick(now)
+		n.inbox.tick(now)
+		returned := n.drifts.takeReturned(now)
+		if returned {
+			n.done.Go(n.resumeDeliveries)
+		}
+		n.ticker.EachDue(now, func(i int) { batches = n.partitions[i].timerDue(now, batches) })
+		n.commitWaiters.hand(batches)
+		clear(batches)
+		batches = batches[:0]
+	})
+}
+
+// PubSub returns this node's part in carrying published messages.
+func (n *Node) PubSub() *pubsub.Exchange { return n.pubsub }
+
+// tickPubSub keeps what the nodes know of each other's subscribers up to date.
+func tickPubSub(ctx context.Context, e *pubsub.Exchange) {
+	t := time.NewTicker(pubsub.RepeatAfter)
+	defer t.Stop()
+	for {
+		e.Tick()
+		select {
+		case <-ctx.Done():
+			return
+		case <-t.C:
+		}
+	}
+}
+
 func one(b bool) int {
 	if b {
 		return 1

@@ -284,6 +284,19 @@ func (p *partition) setTimerLocked() {
 	}
 }
 
+// timerDue gives the core its tick, and appends the batches that it stores. It waits neither for the mutex nor for a script, because the
+// ticker sends the notices that make other nodes wait for that script.
+func (p *partition) timerDue(now dynamo.Time, batches []stored) []stored {
+	if p.mu.TryLock() {
+		defer p.mu.Unlock()
+		if !p.core.MayRunScript() {
+			return p.stepLocked(now, batches, p.core.Tick)
+		}
+	}
+	p.whenFree(&p.ticking, func() []stored { return p.stepLocked(p.node.Time(), nil, p.core.Tick) })
+	return batches
+}
+
 // tombstoneLocked returns the tombstone of a database. If it is unknown, it returns zero, which covers nothing.
 func (p *partition) tombstoneLocked(db uint8) object.Stamp {
 	if !p.open.Load() {

@@ -66,3 +66,83 @@ func Select(n int, describe func(i int) Candidate) []int {
 	}
 	return members
 }
+
+// Key is a hash of a key's name, with its database in the lowest byte. It is never 0. Keys with equal hashes only wait for each other.
+type Key uint64
+
+// KeyOf returns the Key of a key.
+func KeyOf(secret object.Secret, k object.KeyRef) Key {
+	return 1<<63 | Key(secret.KeyHash(k.Name))<<8 | Key(k.DB)
+}
+
+// Database returns the key's database.
+func (k Key) Database() uint8 { return uint8(k) }
+
+// KeySet is a set of keys that is cheap to empty and to fill again. It is a hash table with linear probing. The zero KeySet is empty.
+type KeySet struct {
+	slots []Key // 0: free. The length is a power of two, and at most half of the slots are used
+	n     int
+}
+
+// The first size of a KeySet, and the size that it always keeps.
+const firstSlots, keptSlots = 8, 64
+
+// Len returns the number of keys.
+func (s *KeySet) Len() int { return s.n }
+
+// Has reports whether the set has a key.
+func (s *KeySet) Has(k Key) bool { return s.n > 0 && *s.slot(k) == k }
+
+// HasAny reports whether the set has one of the keys.
+func (s *KeySet) HasAny(keys []Key) bool { return s.n > 0 && slices.ContainsFunc(keys, s.Has) }
+
+// Add adds keys.
+func (s *KeySet) Add(keys []Key) {
+	for _, k := range keys {
+		if 2*s.n == len(s.slots) {
+			s.grow()
+		}
+		if slot := s.slot(k); *slot == 0 {
+			*slot = k
+			s.n++
+		}
+	}
+}
+
+// Clear removes all keys. It frees a large table that was mostly unused.
+func (s *KeySet) Clear() {
+	switch {
+	case len(s.slots) > max(keptSlots, 16*s.n):
+		s.slots = nil
+	case s.n > 0:
+		clear(s.slots)
+	}
+	s.n = 0
+}
+
+// Release is Clear for a set that may stay empty for long.
+func (s *KeySet) Release() {
+	if len(s.slots) > keptSlots {
+		s.slots = nil
+	}
+	s.Clear()
+}
+
+// slot returns the slot that has a key, or else the free slot for it.
+func (s *KeySet) slot(k Key) *Key {
+	for i := k >> 8; ; i++ {
+		if slot := &s.slots[i&Key(len(s.slots)-1)]; *slot == k || *slot == 0 {
+			return slot
+		}
+	}
+}
+
+func (s *KeySet) grow() {
+	old := s.slots
+	s.slots = make([]Key, max(2*len(old), firstSlots))
+	for _, k := range old {
+		if k != 0 {
+			*s.slot(k) = k
+		}
+	}
+}

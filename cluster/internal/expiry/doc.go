@@ -11,7 +11,6 @@
 //	finder.go        reads the due entries of the expiry indexes
 //	level.go         the consistency level of a removal. Eviction uses the same rules
 //	backpressure.go  how hard the sweep works, and how long writers wait when it is behind
-//	delay.go         sends that wait to the other members
 //	leftover.go      purges live rows that no longer show, such as the trimmed entries of a stream
 //	ttl.go           samples times to live, for INFO
 //	expirer.go       the part that package cluster exports

@@ -4,8 +4,7 @@
 //
 //	file        subject
 //	counter.go  adds the side rows to each batch, and publishes the new counts in a keyspace.Counts
-//	rebuild.go  scans the rows after an upgrade, a restore or damage, and removes stale index entries
-//	measure.go  measures the collections of old store formats, which lack their sizes
+//	rebuild.go  scans the rows after an upgrade, a restore or damage, removes stale index entries, and measures old collections
 //	check.go    compares the counts with the rows, for an audit
 //
 // Invariants:

@@ -4,9 +4,8 @@
 //
 //	file            subject                                                                     pure package
 //	reader.go       reads that need not be atomic, such as MGET                                 multiread
-//	coordinator.go  transactions by two-phase commit; those on hot keys run at a home slot      span, home
+//	coordinator.go  runs two-phase commits, and resolves those whose coordinator has failed     span, home
 //	courier.go      carries the steps of these transactions to the replicas                     span
-//	doubts.go       resolves the prepared transactions whose coordinator has failed             span
 //
 // Invariant: an answer of this node's Replica counts only when the batches that it has seen are durable, like the answer of a peer.
 //
