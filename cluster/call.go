@@ -358,6 +358,14 @@ type runner interface {
 	Finish([]*Call)
 }
 
+// runRequest runs a copy of a request to its end.
+func runRequest(node runner, r *dynamo.Request) error {
+	c := &Call{Request: *r}
+	node.Start(c)
+	node.Finish([]*Call{c})
+	return c.Err
+}
+
 // backgroundWriter runs one goroutine's writes for expiry, eviction or purges. They take the same path as the writes of clients.
 type backgroundWriter struct {
 	node    runner

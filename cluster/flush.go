@@ -9,6 +9,7 @@ import (
 
 	"github.com/rondokv/rondo/cluster/ask"
 	"github.com/rondokv/rondo/cluster/dynamo"
+	"github.com/rondokv/rondo/cluster/internal/inventory"
 	"github.com/rondokv/rondo/cluster/keyspace"
 	"github.com/rondokv/rondo/cluster/quorum"
 	"github.com/rondokv/rondo/cluster/ring"
@@ -28,7 +29,7 @@ func (n *Node) Flush(scope keyspace.Scope, db int, level Level) error {
 
 // FlushFor is Flush, and also flushes the partitions of the primaries that a client's slot map may lack.
 func (n *Node) FlushFor(m keyspace.ClientMap, scope keyspace.Scope, db int, level Level) error {
-	op := flushOp(allDatabases)
+	op := flushOp(inventory.AllDBs)
 	if db >= 0 {
 		op = flushOp(object.DBSetOf(uint8(db)))
 	}
@@ -273,8 +274,6 @@ func (q *flushQueue) end(t flushTarget, r *flushRound) {
 // occupancy says, by partition, which databases may have keys. A flush needs no tombstone for the other databases.
 type occupancy []object.DBSet
 
-const allDatabases = object.DBSet(1<<object.DBCount - 1)
-
 // occupancyFinder finds the occupancy of a whole cluster.
 type occupancyFinder struct {
 	partitions []partition
@@ -293,7 +292,7 @@ func (f *occupancyFinder) find() occupancy {
 	sum := make(occupancy, len(f.partitions))
 	for range 2 {
 		if !f.pass(r, sum) {
-			return slices.Repeat(occupancy{allDatabases}, len(sum))
+			return slices.Repeat(occupancy{inventory.AllDBs}, len(sum))
 		}
 	}
 	return sum
@@ -333,11 +332,11 @@ func (f *occupancyFinder) answer(object.NodeID, []byte) ([]byte, error) {
 func (f *occupancyFinder) occupied(r *ring.Ring, p *partition) (dbs object.DBSet) {
 	idle := p.mu.TryLock()
 	if !idle {
-		return allDatabases
+		return inventory.AllDBs
 	}
 	defer p.mu.Unlock()
 	if !p.open.Load() || p.dark || p.inventory.Counting() || !p.core.AtRest() || p.durable.Load() < p.core.Applied() || r.Moving(ring.Partition(p.number)) != nil {
-		return allDatabases
+		return inventory.AllDBs
 	}
 	slots := r.SlotsPerPartition()
 	for db := range uint8(object.DBCount) {

@@ -8,6 +8,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/rondokv/rondo/cluster/internal/inventory"
 	"github.com/rondokv/rondo/cluster/keyspace"
 	"github.com/rondokv/rondo/cluster/quorum"
 	"github.com/rondokv/rondo/cluster/wire"
@@ -20,7 +21,7 @@ func flushAll(t *testing.T, n *Node) (tombstones int) {
 		t.Fatal(err)
 	}
 	n.partitions.eachLocked(func(p *partition) {
-		for db := range allDatabases.All() {
+		for db := range inventory.AllDBs.All() {
 			tombstones += one(!p.tombstoneLocked(db).IsZero())
 		}
 	})

@@ -26,11 +26,9 @@ func (p *partition) AwaitDurable() error {
 	return p.await(seq, noDeadline)
 }
 
-// registers implements keyspace.Registers with a function that finds the partition of a slot.
-type registers func(object.Slot) *partition
-
-func (find registers) OpenEntries(slot object.Slot, since object.HLC) (open []object.Stamp, missed bool) {
-	p := find(slot)
+// OpenEntries implements keyspace.Registers.
+func (t partitionTable) OpenEntries(slot object.Slot, since object.HLC) (open []object.Stamp, missed bool) {
+	p := t.of(slot)
 	if !p.open.Load() {
 		return nil, true
 	}

@@ -181,7 +181,10 @@ func (l *longReads) finish(p *partition, r *dynamo.Request) {
 	l.mu.Lock()
 	closed := l.closed
 	if !closed {
-		l.running.Go(func() { p.resume(r, l.complete(r)) })
+		l.running.Go(func() {
+			again := l.complete(r)
+			p.step(func(now dynamo.Time) { p.core.Resume(now, r, again) })
+		})
 	}
 	l.mu.Unlock()
 	if closed {
@@ -196,19 +199,6 @@ func (l *longReads) complete(r *dynamo.Request) (again bool) {
 		r.Err = op.Finish(ElementSource{r, l})
 	}
 	return again
-}
-
-// resume returns a completed request to the core.
-func (p *partition) resume(r *dynamo.Request, again bool) {
-	p.mu.Lock()
-	now := p.node.Time()
-	p.present = p.node.clock.Physical()
-	w := p.borrowLocked()
-	p.core.Resume(now, r, again)
-	batches := p.readyLocked(now, nil)
-	p.returnLocked(w, nil)
-	p.mu.Unlock()
-	p.node.commitWaiters.hand(batches)
 }
 
 // close waits for the goroutines, and closes the snapshots of peers' operations that were never answered.

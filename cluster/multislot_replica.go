@@ -223,14 +223,9 @@ func (p *partition) stepSlotLocked(at instant, m *wire.MultiStep, i int, result 
 
 // Drop implements multislot.Replica.
 func (r *slotReplica) Drop(d wire.SlotDrop) {
-	p := r.partitions.of(d.Slot)
-	if !p.open.Load() {
-		return
+	if p := r.partitions.of(d.Slot); p.open.Load() {
+		p.step(func(now dynamo.Time) { p.core.DropSlot(now, d) })
 	}
-	p.mu.Lock()
-	batches := p.stepLocked(r.View.Time(), nil, func(now dynamo.Time) { p.core.DropSlot(now, d) })
-	p.mu.Unlock()
-	r.commitWaiters.hand(batches)
 }
 
 func (r *slotReplica) prefetchSteps(u *Upcoming, steps []wire.SlotStep) {
@@ -240,7 +235,7 @@ func (r *slotReplica) prefetchSteps(u *Upcoming, steps []wire.SlotStep) {
 		} else if step.Kind == wire.SlotApply && step.Entry != nil {
 			u.AddKeyRow(step.Entry.Keys[0], step.Slot, true)
 		} else {
-			r.partitions.of(step.Slot).prefetchCore()
+			r.partitions.of(step.Slot).core.PrefetchFields()
 		}
 	}
 	r.prefetcher.keys(u)

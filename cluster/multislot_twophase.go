@@ -89,10 +89,7 @@ func (n *Node) parseSpanning(body []byte) (home.Op, error) {
 
 func (t partitionTable) endHomeBatch(partition int, b *dynamo.HomeBatch, replies [][]byte) {
 	p := &t[partition]
-	p.mu.Lock()
-	batches := p.stepLocked(p.node.Time(), nil, func(now dynamo.Time) { b.End(p.core, now, replies) })
-	p.mu.Unlock()
-	p.node.commitWaiters.hand(batches)
+	p.step(func(now dynamo.Time) { b.End(p.core, now, replies) })
 }
 
 // stepRunner runs the operations of a multislot.Coordinator as calls of the node.
@@ -165,10 +162,7 @@ func (r *stepRunner) sendHome(request *dynamo.Request, client Op) error {
 	op := request.Op.(*dynamo.HomeOp)
 	own, _ := dynamo.NeedsOf(client).Recovery.(ClientOp)
 	op.Recovery = homeClientOp{op, own}
-	c := &Call{Request: *request}
-	r.calls.Start(c)
-	r.calls.Finish([]*Call{c})
-	return c.Err
+	return runRequest(r.calls, request)
 }
 
 // homeClientOp is the ClientOp that has a HomeOp recovered as a transaction.

@@ -144,6 +144,14 @@ func (p *partition) stepLocked(now dynamo.Time, batches []stored, step func(now 
 	return p.readyLocked(now, batches)
 }
 
+// step locks the partition for stepLocked, and hands the batches to the commit waiters.
+func (p *partition) step(do func(now dynamo.Time)) {
+	p.mu.Lock()
+	batches := p.stepLocked(p.node.Time(), nil, do)
+	p.mu.Unlock()
+	p.node.commitWaiters.hand(batches)
+}
+
 // hurry lets the core end operations whose deadline has passed. It reports whether the core has finished its copy of r, and gives r
 // the time that the core has granted.
 func (p *partition) hurry(r *dynamo.Request, e *coreRequest) (finished bool) {
@@ -255,7 +263,7 @@ func (p *partition) freeLocked(now dynamo.Time, batches []stored) []stored {
 	batches, taken := p.offerLocked(batches, func(f *dynamo.FastPath) bool { return f.Durable(p.core, p.told) })
 	if !taken {
 		if !p.core.Borrowing() {
-			p.prefetchCore()
+			p.core.PrefetchFields()
 			defer p.returnLocked(p.borrowLocked(), nil)
 		}
 		p.core.Durable(now, p.told)
@@ -622,9 +630,7 @@ func (p *workspacePool) get() *dynamo.Workspace {
 	return w
 }
 
-// Background work reaches a partition through these methods: see expiry.Partition and keycount.Partition.
-
-// Mutex returns the partition's mutex.
+// Mutex returns the partition's mutex. Background work uses this method and the next five: see expiry.Partition and keycount.Partition.
 func (p *partition) Mutex() *sync.Mutex { return &p.mu }
 
 // Core returns the partition's core, and whether it has read its stored state.

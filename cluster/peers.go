@@ -41,7 +41,7 @@ func (p *partition) receive(from object.NodeID, m wire.Message, at *instant, bat
 		p.leaveLocked()
 		return p.freeLocked(at.now, batches)
 	}
-	p.prefetchCore()
+	p.core.PrefetchFields()
 	defer p.returnLocked(p.borrowLocked(), nil)
 	if f, ok := m.(*wire.Forward); ok {
 		p.workedLocked(dynamo.ArgumentWork(len(f.Body)))

@@ -18,7 +18,7 @@ import (
 	"github.com/rondokv/rondo/internal/test/memnet"
 )
 
-// testCluster is a ring of nodes in one process.
+// testCluster is a cluster of nodes in one process.
 type testCluster struct {
 	*memnet.Network
 	t      *testing.T

@@ -104,16 +104,11 @@ func (f *prefetcher) messages(ms []wire.Message) {
 		p.core.PrefetchFor(m)
 		switch m.(type) {
 		case *wire.Write, *wire.Forward:
-			p.prefetchInventory()
+			prefetch.At(p.inventory, prefetch.Line) // the partition is about to store a batch
 			p.node.receipts.trail.Prefetch(m.Head().Partition)
 		}
 	}
 }
-
-func (p *partition) prefetchCore() { p.core.PrefetchFields() }
-
-// prefetchInventory is for a partition that is about to store a batch.
-func (p *partition) prefetchInventory() { prefetch.At(p.inventory, prefetch.Line) }
 
 // prefetchAcks is for a partition whose batch has become durable.
 func (p *partition) prefetchAcks() {

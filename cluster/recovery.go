@@ -126,12 +126,7 @@ func (p recoveryPeers) Ask(node object.NodeID, question []byte, timeout dynamo.T
 	return p.node.receipts.ask(node, question, time.Duration(timeout))
 }
 
-func (p recoveryPeers) Run(r dynamo.Request) error {
-	c := &Call{Request: r}
-	p.node.Start(c)
-	p.node.Finish([]*Call{c})
-	return c.Err
-}
+func (p recoveryPeers) Run(r dynamo.Request) error { return runRequest(p.node, &r) }
 
 // receipts keeps this node's receipts and its trail, and carries the questions for receipts between nodes.
 type receipts struct {

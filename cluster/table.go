@@ -23,18 +23,12 @@ func (t partitionTable) slots() int { return object.SlotCount / len(t) }
 // firstSlot returns the slot that partition i begins at.
 func (t partitionTable) firstSlot(i int) object.Slot { return object.Slot(i * t.slots()) }
 
-// keyRange returns the engine keys between which the rows of partition i are.
-func (t partitionTable) keyRange(i int) (lo, hi []byte) {
-	return object.AppendSlotKey(nil, uint16(t.firstSlot(i))), object.AppendSlotKey(nil, uint16(t.firstSlot(i+1)))
-}
-
 // dueAt returns when partition i needs a tick; 0 for never.
 func (t partitionTable) dueAt(i int) dynamo.Time { return dynamo.Time(t[i].timer.Load()) }
 
 // span returns the span of keys of partition i.
 func (t partitionTable) span(i int) object.Span {
-	lo, hi := t.keyRange(i)
-	return object.Span{Lo: lo, Hi: hi}
+	return object.Span{Lo: object.AppendSlotKey(nil, uint16(t.firstSlot(i))), Hi: object.AppendSlotKey(nil, uint16(t.firstSlot(i+1)))}
 }
 
 // in returns the first and the last partition that have keys in a span of the data space.
@@ -43,7 +37,7 @@ func (t partitionTable) in(span object.Span) (first, last int) {
 		return sort.Search(len(t)-1, func(i int) bool { return bytes.Compare(key, t.span(i).Hi) < 0 })
 	}
 	first, last = at(span.Lo), at(span.Hi)
-	if lo, _ := t.keyRange(last); last > first && bytes.Equal(lo, span.Hi) {
+	if last > first && bytes.Equal(t.span(last).Lo, span.Hi) {
 		last--
 	}
 	return first, last

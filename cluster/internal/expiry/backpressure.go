@@ -56,7 +56,7 @@ type passResult struct {
 //
 // The debt levels off where the writers add expiries more slowly than the sweep removes them. So the backlog shrinks.
 type backpressure struct {
-	behind bool
+	behind bool // the sweep is late, and able to catch up
 	debt   float64
 }
 
@@ -72,9 +72,6 @@ func (p backpressure) after(pass passResult) backpressure {
 	}
 	return backpressure{behind: behind, debt: min(max(p.debt+change, 0), maxDebt)}
 }
-
-// isBehind reports whether the sweep is late, and able to catch up.
-func (p backpressure) isBehind() bool { return p.behind }
 
 // pause returns how long the sweep rests after a pass that has left work.
 func (p backpressure) pause(took time.Duration) time.Duration {

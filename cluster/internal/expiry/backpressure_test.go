@@ -62,7 +62,7 @@ func TestSweepHurriesBeforeWritersWait(t *testing.T) {
 
 func TestMassExpiryCausesNoDebt(t *testing.T) {
 	m := model{capacity: 50e3, offered: 10e3, connections: 50, backlog: 10e6}
-	if _, peak := m.run(time.Hour); peak.debt != 0 || m.pressure.isBehind() {
+	if _, peak := m.run(time.Hour); peak.debt != 0 || m.pressure.behind {
 		t.Errorf("%+v, peak %+v", m, peak)
 	}
 }

@@ -36,12 +36,12 @@ func (e *Expirer) Count() int64 { return e.count.Load() }
 // Lag returns the age of the oldest expiry that the sweep has not reached, among the keys whose primary is this node.
 func (e *Expirer) Lag() time.Duration { return time.Duration(e.lag.Load()) }
 
-// Delay returns how long a client must wait after Node.Finish for each expiry that it has set. It is 0 unless clients set expiries faster than
+// Delay returns how long a client must wait after cluster.Node.Finish for each expiry that it has set. It is 0 unless clients set expiries faster than
 // some member removes them.
 func (e *Expirer) Delay() time.Duration { return e.delays.longest() }
 
 // Delays reports whether Delay applies to a slot, because the sweep of one of its replicas is behind.
 func (e *Expirer) Delays(slot object.Slot) bool { return e.delays.cover(slot) }
 
-// HasLifetime reports whether a key expires even if it is written without an expiry. See Options.Lifetime.
+// HasLifetime reports whether a key expires even if it is written without an expiry. See cluster.Options.Lifetime.
 func (e *Expirer) HasLifetime(name []byte) bool { return e.levels.hasLifetime(name) }

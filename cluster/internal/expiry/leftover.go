@@ -120,7 +120,7 @@ func (l *Leftovers) purge(ctx context.Context, o *Options) (hurry bool) {
 }
 
 const (
-	// SearchTick is the time between two passes.
+	// SearchTick is the time between two passes of a LeftoverSearch.
 	SearchTick = 2 * time.Second
 	// SearchDelay is how long a new primary waits with its search, so that the restart of another node causes none.
 	SearchDelay = time.Minute

@@ -179,7 +179,7 @@ func (s *Sweeper) Pass(ctx context.Context) (pause time.Duration) {
 		pause = sweepBackoff
 	case len(keys) == 0 && !more && s.pressure == (backpressure{}):
 		pause = sleep.UntilTick(Interval)
-	case !more || result.Removed == 0 && !s.pressure.isBehind():
+	case !more || result.Removed == 0 && !s.pressure.behind:
 		pause = Interval
 	}
 	s.nextPass = s.lastPass.Add(pause)

@@ -47,8 +47,8 @@ type Reader struct {
 	Replicas
 	hedger     Hedger
 	hasRoom    func(bytes int) bool
-	sick       func(object.NodeID) bool
-	evaluators sync.Pool // of *multiread.Evaluator
+	sick       func(object.NodeID) bool // View.Sick, bound once
+	evaluators sync.Pool                // of *multiread.Evaluator
 
 	mu        sync.Mutex
 	last      uint64 // the number of the latest read
