@@ -13,7 +13,7 @@ import (
 	"github.com/rondokv/rondo/engine/object"
 )
 
-// ErrNotAlone: a second node has joined the ring, so no operation can span partitions any more. Nothing was done.
+// ErrNotAlone says that a second node has joined the ring, so no operation can span partitions any more. Nothing was done.
 var ErrNotAlone = errors.New("cluster: the node is not alone on its ring")
 
 // Joint is one operation on keys of several partitions, possible while the ring has one node. It sees all its keys at one
