@@ -2,7 +2,6 @@ package server
 
 import (
 	"fmt"
-	"slices"
 	"strings"
 	"testing"
 	"testing/synctest"
@@ -42,7 +41,7 @@ func (c *client) denials() string {
 
 // Commands that Redis 7.0 lacks have no categories to copy. Each must be in those that its flags imply.
 func TestCategoriesFollowFlags(t *testing.T) {
-	for _, e := range newRig(t).srv.table.all {
+	for _, e := range newTable(t).all {
 		c := e.cmd
 		in := func(all resp.Categories) bool { return c.Categories&all == all }
 		switch {
@@ -59,7 +58,7 @@ func TestCategoriesFollowFlags(t *testing.T) {
 
 func TestRightsInPipelines(t *testing.T) {
 	r := newRig(t)
-	c := r.dial(r.forward)
+	c := r.dialForward()
 	c.become("+@all -decr %W~w ~n")
 	c.pipeline("INCR n", "INCR n", "DECR n", "INCR n", "SET w 1", "SET w 2 GET", "SET x 1", "SET x 1", "ACL SETUSER app -incr", "INCR n", "AT ONE GET w")
 	for _, reply := range []string{":1", ":2", "-" + string(resp.NoPermCommand("decr")), ":3", "OK", noKey, noKey, noKey, "OK", "-" + string(resp.NoPermCommand("incr")), noKey} {
@@ -67,7 +66,7 @@ func TestRightsInPipelines(t *testing.T) {
 	}
 	c.want(`"This user has no permissions to access the 'w' key"`, "ACL", "DRYRUN", "app", "AT", "ONE", "GET", "w")
 	for name, want := range map[string]string{"cmd": "2", "key": "4", "channel": "0"} {
-		if got := infoOf(t, c, "acl_access_denied_"+name); got != want {
+		if got := c.info("acl_access_denied_" + name); got != want {
 			t.Errorf("denials of %s: %s, want %s", name, got, want)
 		}
 	}
@@ -75,7 +74,7 @@ func TestRightsInPipelines(t *testing.T) {
 
 func TestTransactionChangesItsOwnRights(t *testing.T) {
 	r := newRig(t)
-	c := r.dial(r.forward)
+	c := r.dialForward()
 	c.want("OK", "ACL", "SETUSER", "app", "on", "nopass", "+@all", "~a")
 	c.queue([]string{"SET", "b", "1"}, []string{"AUTH", "app", "x"}, []string{"SET", "b", "2"}, []string{"SET", "a", "2"},
 		[]string{"EVAL", "return redis.acl_check_cmd('get', 'b')", "0"}, []string{"EVAL", "return redis.pcall('get', 'b')", "1", "a"})
@@ -85,7 +84,7 @@ func TestTransactionChangesItsOwnRights(t *testing.T) {
 func TestRightsAfterAWait(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		r := newRig(t)
-		admin, c := r.dial(r.forward), r.dial(r.forward)
+		admin, c := r.dialForward(), r.dialForward()
 		for _, x := range []struct{ before, waits, wakes string }{
 			{"PING", "BLPOP k 0", "RPUSH k a"},
 			{"PING", "XREAD BLOCK 0 STREAMS k $", "XADD k * f v"},
@@ -95,7 +94,7 @@ func TestRightsAfterAWait(t *testing.T) {
 			admin.do(strings.Fields(x.before)...)
 			c.become("+@all ~k")
 			c.pipeline(x.waits, "TYPE k")
-			eventually(t, x.waits+" waits", r.sessionOfUser("app").blocked.active.Load)
+			eventually(t, x.waits+" waits", func() bool { return admin.info("blocked_clients") == "1" })
 			admin.want("OK", "ACL", "SETUSER", "app", "resetkeys")
 			admin.do(strings.Fields(x.wakes)...)
 			c.next(noKey)
@@ -104,14 +103,9 @@ func TestRightsAfterAWait(t *testing.T) {
 	})
 }
 
-func (r *rig) sessionOfUser(name string) *session {
-	all := r.srv.sessions.all()
-	return all[slices.IndexFunc(all, func(s *session) bool { return s.login.Name() == name })]
-}
-
 func TestSubscribersLoseChannels(t *testing.T) {
 	r := newRig(t)
-	admin := r.dial(r.forward)
+	admin := r.dialForward()
 	for _, x := range []struct {
 		subscribe, change string
 		stays             bool
@@ -119,7 +113,7 @@ func TestSubscribersLoseChannels(t *testing.T) {
 		{"SUBSCRIBE c1", "&c1", true}, {"SUBSCRIBE c1", "(&c?)", true}, {"SUBSCRIBE c1", "&c2", false}, {"SSUBSCRIBE c1", "&c2", false},
 		{"PSUBSCRIBE c*", "&c*", true}, {"PSUBSCRIBE c*", "&c**", false},
 	} {
-		c := r.dial(r.forward)
+		c := r.dialForward()
 		c.become("+@all &c*")
 		c.do(strings.Fields(x.subscribe)...)
 		admin.want("OK", "ACL", "SETUSER", "app", "resetchannels", x.change)
@@ -152,9 +146,10 @@ func TestRightsOutliveThePrimary(t *testing.T) {
 	for _, d := range deaths {
 		runVirtual(t, d.name, func(t *testing.T) {
 			f := newFailover(t, 2)
-			f.c.become("+@all ~k")
+			f.c.want("OK", "ACL", "SETUSER", "app", "reset", "on", "nopass", "+@all", "~k")
+			f.c.want("OK", "AUTH", "app", "x")
 			f.dies(d, nil, "EVAL redis.call('set','k','v')return(redis.pcall('set','{k}other','v')) 1 k")
-			f.c.next(noScriptKey)
+			f.c.next("-ERR The user executing the script can't access at least one of the keys mentioned in the command arguments")
 			f.other.want(`["v" nil]`, "MGET", "k", "{k}other")
 		})
 	}
@@ -162,11 +157,11 @@ func TestRightsOutliveThePrimary(t *testing.T) {
 
 func TestDefaultUserIsLikeOthers(t *testing.T) {
 	r := newRig(t)
-	admin := r.dial(r.forward)
+	admin := r.dialForward()
 	admin.become("+@all")
 	admin.want("OK", "ACL", "SETUSER", "default", ">one", ">two", "-set")
 	for _, password := range []string{"one", "two"} {
-		c := r.dial(r.forward)
+		c := r.dialForward()
 		c.want("-NOAUTH Authentication required.", "GET", "k")
 		c.want("OK", "AUTH", password)
 		c.want("-"+string(resp.NoPermCommand("set")), "SET", "k", "v")
@@ -175,7 +170,7 @@ func TestDefaultUserIsLikeOthers(t *testing.T) {
 
 func TestPasswordsAreNotShown(t *testing.T) {
 	r := newRig(t, func(o *Options) { o.Settings.SlowlogSlowerThan = 0 })
-	c := r.dial(r.forward)
+	c := r.dialForward()
 	for _, line := range []string{"ACL SETUSER u on >secret", "ACL DRYRUN u AUTH secret", "AUTH u secret2", "HELLO 2 AUTH u secret2", "CONFIG SET users secret"} {
 		c.do(strings.Fields(line)...)
 	}

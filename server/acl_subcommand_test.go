@@ -7,7 +7,7 @@ import (
 
 func TestRightsCoverTheKeyOfALaterSubcommand(t *testing.T) {
 	r := newRig(t)
-	c := r.dial(r.forward)
+	c := r.dialForward()
 	c.want("OK", "ACL", "SETUSER", "j", "on", ">p", "~a*", "+json.debug|memory", "+eval")
 	c.want("OK", "ACL", "DRYRUN", "j", "JSON.DEBUG", "MEMORY", "a")
 	if got := show(c.do("ACL", "DRYRUN", "j", "JSON.DEBUG", "MEMORY", "b")); !strings.Contains(got, "the 'b' key") {

@@ -12,7 +12,7 @@ import (
 
 func TestUsers(t *testing.T) {
 	r := newRig(t)
-	c := r.dial(r.forward)
+	c := r.dialForward()
 	sum := sha256.Sum256([]byte("secret"))
 	hash := hex.EncodeToString(sum[:])
 	for _, s := range []struct {
@@ -56,8 +56,8 @@ func TestUsers(t *testing.T) {
 	} {
 		c.want(s.reply, s.words...)
 	}
-	if n := r.srv.totals.DeniedAuth.Load(); n != 4 {
-		t.Errorf("%d refusals counted, want 4", n)
+	if n := c.info("acl_access_denied_auth"); n != "4" {
+		t.Errorf("%s refusals counted, want 4", n)
 	}
 	if got := len(c.do("ACL", "GENPASS").Str); got != 64 {
 		t.Errorf("a password of %d digits", got)
@@ -70,7 +70,7 @@ func TestUsers(t *testing.T) {
 // A wrong modifier is refused, and the whole command changes nothing.
 func TestModifiersRefused(t *testing.T) {
 	r := newRig(t)
-	c := r.dial(r.forward)
+	c := r.dialForward()
 	c.want("OK", "ACL", "SETUSER", "u", "on", ">secret")
 	before := show(c.do("ACL", "LIST"))
 	for _, words := range []string{"+nosuch", "-select|0", "~a b", "%X~a", "&a b", "(on)", "foo", "+@nosuch", "on\x01", "level=ONE TWO", "level=most",
@@ -96,7 +96,7 @@ func TestUsersComeAndGo(t *testing.T) {
 	r := newRig(t, func(o *Options) {
 		o.Users = []acl.User{{Name: "default", Off: true, NoPass: true, Rights: rights.All()}, {Name: "app", NoPass: true, Rights: rights.All()}}
 	})
-	c := r.dial(r.cluster)
+	c := r.dialCluster()
 	c.want("-NOAUTH Authentication required.", "GET", "k")
 	c.want("-WRONGPASS invalid username-password pair or user is disabled.", "AUTH", "default", "x")
 	c.want("OK", "AUTH", "app", "x")
@@ -104,7 +104,7 @@ func TestUsersComeAndGo(t *testing.T) {
 	if got := c.do("CLIENT", "LIST").Str; !strings.Contains(got, " user=app ") {
 		t.Errorf("CLIENT LIST: %s", got)
 	}
-	other := r.dial(r.cluster)
+	other := r.dialCluster()
 	other.want("OK", "AUTH", "app", "x")
 	c.want("OK", "ACL", "SETUSER", "ops", "on", "nopass", "~*", "+@all")
 	c.want("OK", "AUTH", "ops", "x")

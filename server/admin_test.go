@@ -11,7 +11,7 @@ import (
 )
 
 // infoFields reads INFO as clients do.
-func infoFields(t *testing.T, text string) (sections []string, fields map[string]string) {
+func infoFields(t testing.TB, text string) (sections []string, fields map[string]string) {
 	t.Helper()
 	fields = map[string]string{}
 	for _, line := range strings.Split(text, "\r\n") {
@@ -34,7 +34,7 @@ func infoFields(t *testing.T, text string) (sections []string, fields map[string
 
 func TestInfoSections(t *testing.T) {
 	b := newRig(t)
-	theirs, ours := realRedis(t, false), b.dial(b.forward)
+	theirs, ours := realRedis(t, false), b.dialForward()
 	for _, args := range [][]string{{}, {"all"}, {"everything"}, {"default"}, {"server"}, {"CPU", "cpu", "nosuch"}, {"commandstats", "keyspace"}, {"all", "server"}} {
 		cmd := append([]string{"INFO"}, args...)
 		want, _ := infoFields(t, theirs.do(cmd...).Str)
@@ -58,7 +58,7 @@ func untold(name string) bool {
 // All other fields of Redis exist, with values of the same kind: a number is a number here too.
 func TestInfoFieldsParse(t *testing.T) {
 	b := newRig(t, func(o *Options) { o.EngineInfo = func() []Figure { return []Figure{{"disk_full", "0"}} } })
-	theirs, ours := realRedis(t, false), b.dial(b.forward)
+	theirs, ours := realRedis(t, false), b.dialForward()
 	ours.do("SET", "a", "b", "EX", "100")
 	ours.do("GET", "a")
 	ours.do("GET", "nosuch")
@@ -100,7 +100,7 @@ func TestInfoFieldsParse(t *testing.T) {
 	if _, err := fmt.Sscanf(got["cmdstat_get"], "calls=2,"); err != nil {
 		t.Errorf("cmdstat_get:%s", got["cmdstat_get"])
 	}
-	_, got = infoFields(t, b.dial(b.cluster).do("INFO").Str)
+	_, got = infoFields(t, b.dialCluster().do("INFO").Str)
 	if got["redis_mode"] != "standalone" || got["cluster_enabled"] != "1" {
 		t.Errorf("on the cluster port of a node that is alone: mode %s, enabled %s", got["redis_mode"], got["cluster_enabled"])
 	}
@@ -111,7 +111,7 @@ func TestConnectionWithAnotherDatabaseSeesNoCluster(t *testing.T) {
 	for _, nodes := range []int{1, 3} {
 		runVirtual(t, fmt.Sprint(nodes, " nodes"), func(t *testing.T) {
 			r := newTown(t, nodes, nodes).servers[0]
-			c := r.dial(r.cluster)
+			c := r.dialCluster()
 			sees := func(enabled, setting string) {
 				t.Helper()
 				c.wantParts("INFO cluster", "cluster_enabled:"+enabled)
@@ -130,7 +130,7 @@ func TestConnectionWithAnotherDatabaseSeesNoCluster(t *testing.T) {
 // The rows of all served commands can be decoded and have ten elements. COUNT and LIST agree with them.
 func TestCommandRows(t *testing.T) {
 	b := newRig(t)
-	c := b.dial(b.cluster)
+	c := b.dialCluster()
 	c.do("HELLO", "3")
 	rows, names := c.do("COMMAND").Elems, c.do("COMMAND", "LIST").Elems
 	if n := c.do("COMMAND", "COUNT").Int; n != int64(len(rows)) || n < 70 {
@@ -182,7 +182,7 @@ func TestCommandRows(t *testing.T) {
 // A command that Rondo lacks is refused, whatever its arguments.
 func TestNotBuiltIsRefused(t *testing.T) {
 	b := newRig(t)
-	c := b.dial(b.cluster)
+	c := b.dialCluster()
 	for _, line := range []string{
 		"client caching yes", "latency graph x", "debug jmap", "debug sleep", "debug sleep 0 0", "module load x", "save", "bgsave", "bgrewriteaof",
 		"replicaof no one", "slaveof no one", "sync", "psync x 1", "failover", "cluster meet 127.0.0.1 7000", "cluster addslots 1", "cluster setslot 1 stable",
@@ -203,7 +203,7 @@ func TestNotBuiltIsRefused(t *testing.T) {
 
 func TestClientCommands(t *testing.T) {
 	b := newRig(t)
-	a, o := b.dial(b.forward), b.dial(b.forward)
+	a, o := b.dialForward(), b.dialForward()
 	a.want("OK", "CLIENT", "SETNAME", "alice")
 	a.want("OK", "CLIENT", "SETINFO", "lib-name", "go-redis")
 	a.want("OK", "CLIENT", "SETINFO", "LIB-VER", "9.0")
@@ -240,14 +240,14 @@ func TestClientCommands(t *testing.T) {
 	o.next(":1")
 	o.wantEnd()
 
-	p := b.dial(b.forward)
+	p := b.dialForward()
 	p.want("OK", "CLIENT", "KILL", p.conn.LocalAddr().String())
 	p.wantEnd()
 }
 
 func TestClientReply(t *testing.T) {
 	b := newRig(t)
-	c := b.dial(b.forward)
+	c := b.dialForward()
 	var script []byte
 	for _, cmd := range [][]string{
 		{"CLIENT", "REPLY", "SKIP"}, {"ECHO", "a"}, {"ECHO", "b"}, {"CLIENT", "REPLY", "OFF"}, {"ECHO", "c"},
@@ -263,7 +263,7 @@ func TestClientReply(t *testing.T) {
 
 func TestPauseHoldsWritesBack(t *testing.T) {
 	b := newRig(t)
-	c, o := b.dial(b.forward), b.dial(b.forward)
+	c, o := b.dialForward(), b.dialForward()
 	o.want("OK", "CLIENT", "PAUSE", "60000", "WRITE")
 	c.want("nil", "GET", "a")
 	c.send(encode("SET", "a", "b"))
@@ -275,7 +275,7 @@ func TestPauseHoldsWritesBack(t *testing.T) {
 
 func TestMonitor(t *testing.T) {
 	b := newRig(t)
-	m, c := b.dial(b.forward), b.dial(b.forward)
+	m, c := b.dialForward(), b.dialForward()
 	m.send(append(encode("ECHO", "first"), encode("MONITOR")...))
 	m.next(`"first"`)
 	m.next("OK")
@@ -313,7 +313,7 @@ func TestSlowlogAndLatency(t *testing.T) {
 		o.Settings.SlowlogSlowerThan = 0
 		o.Settings.LatencyThreshold = 1
 	})
-	c := b.dial(b.forward)
+	c := b.dialForward()
 	c.want("OK", "CLIENT", "SETNAME", "me")
 	c.want("OK", "DEBUG", "SLEEP", "0.02")
 	c.do("AUTH", "secret")
@@ -349,20 +349,12 @@ func TestSlowlogCount(t *testing.T) {
 		want int
 		ok   bool
 	}{{"0", 0, true}, {"-1", -1, true}, {"5", 5, true}, {"-2", 0, false}, {"x", 0, false}, {"9223372036854775807", 1<<31 - 1, true}, {"9223372036854775808", 0, false}} {
-		n, ok := slowlogCount(words("slowlog", "get", c.arg))
+		n, ok := slowlogCount(argsOf([]string{"slowlog", "get", c.arg}))
 		if n != c.want || ok != c.ok {
 			t.Errorf("%s: %d, %v", c.arg, n, ok)
 		}
 	}
-	if n, ok := slowlogCount(words("slowlog", "get")); n != 10 || !ok {
+	if n, ok := slowlogCount(argsOf([]string{"slowlog", "get"})); n != 10 || !ok {
 		t.Errorf("without a count: %d, %v", n, ok)
 	}
-}
-
-func words(s ...string) [][]byte {
-	out := make([][]byte, len(s))
-	for i := range s {
-		out[i] = []byte(s[i])
-	}
-	return out
 }

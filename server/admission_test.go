@@ -21,7 +21,7 @@ const (
 func (r *rig) exceedLimit() {
 	r.t.Helper()
 	r.bind(evict.Limit{Bytes: 1, Policy: "noeviction"})
-	eventually(r.t, "the node is full", r.srv.node.Evictor().Full)
+	eventually(r.t, "the node is full", r.node.Evictor().Full)
 }
 
 // tagAt returns a hash tag whose primary is the i-th server.
@@ -38,11 +38,11 @@ func (w *town) tagAt(i int) string {
 func hereAndElsewhere(t *testing.T, test func(c *client, primary *rig, tag string)) {
 	runVirtual(t, "standalone", func(t *testing.T) {
 		r := newRig(t)
-		test(r.dial(r.forward), r, "{t}")
+		test(r.dialForward(), r, "{t}")
 	})
 	runVirtual(t, "forwarded", func(t *testing.T) {
 		w := newTown(t, 2, 1)
-		test(w.servers[0].dial(w.servers[0].forward), w.servers[1], w.tagAt(1))
+		test(w.servers[0].dialForward(), w.servers[1], w.tagAt(1))
 	})
 }
 
@@ -50,7 +50,7 @@ func hereAndElsewhere(t *testing.T, test func(c *client, primary *rig, tag strin
 func (c *client) wantPrefix(prefix string, words ...string) {
 	c.t.Helper()
 	if got := show(c.do(words...)); !strings.HasPrefix(got, prefix) {
-		c.t.Errorf("%q: got %s, want %s...", words, got, prefix)
+		c.t.Errorf("%.200q: got %s, want %s...", words, got, prefix)
 	}
 }
 
@@ -94,7 +94,7 @@ func TestScriptsOverMaxmemory(t *testing.T) {
 		c.want(oomReply, "FCALL", "plain", "1", tag)
 		c.want("OK", "FCALL", "allowed", "1", tag)
 		c.want(":1", "FCALL", "reads", "1", tag)
-		direct := primary.dial(primary.forward)
+		direct := primary.dialForward()
 		direct.want(oomReply, "FUNCTION", "LOAD", "any")
 		direct.want(oomReply, "FUNCTION", "RESTORE", "any")
 	})
@@ -120,7 +120,7 @@ func TestTransactionsOverMaxmemory(t *testing.T) {
 			{[][]string{del}, "[:1]", "nil"},
 		} {
 			primary.bind(evict.Limit{})
-			eventually(c.t, "the node is not full", func() bool { return !primary.srv.node.Evictor().Full() })
+			eventually(c.t, "the node is not full", func() bool { return !primary.node.Evictor().Full() })
 			c.want("OK", "MSET", tag, "old", tag+"other", "x")
 			c.queue(tc.queue...)
 			primary.exceedLimit()
@@ -145,7 +145,7 @@ func TestPipelineOverMaxmemory(t *testing.T) {
 func TestSpanOverMaxmemory(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newTown(t, 2, 1)
-		c := w.servers[0].dial(w.servers[0].forward)
+		c := w.servers[0].dialForward()
 		here, there := w.tagAt(0), w.tagAt(1)
 		c.want("OK", "MSET", here, "old", there, "old")
 		c.queue([]string{"DEL", here}, []string{"SET", there, "new"})
@@ -161,7 +161,7 @@ func TestSpanOverMaxmemory(t *testing.T) {
 func TestSlotsOverMaxmemory(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newTown(t, 2, 1, multiBySlot)
-		c := w.servers[0].dial(w.servers[0].forward)
+		c := w.servers[0].dialForward()
 		free, full := w.tagAt(0), w.tagAt(1)
 		c.want("OK", "MSET", free, "old", full, "old")
 		w.servers[1].exceedLimit()

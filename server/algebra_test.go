@@ -11,7 +11,7 @@ import (
 func TestSmallSetAgainstLargeSets(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newTown(t, 3, 3)
-		for _, c := range []*client{newRig(t).dialForward(), w.servers[0].dial(w.servers[0].forward)} {
+		for _, c := range []*client{newRig(t).dialForward(), w.servers[0].dialForward()} {
 			set, sorted := []string{"SADD", "{c}s"}, []string{"ZADD", "{c}z"}
 			for i := range 1000 {
 				set, sorted = append(set, strconv.Itoa(i)), append(sorted, "2", strconv.Itoa(i))

@@ -20,7 +20,7 @@ func (w *town) crowd(fn func(i int, c *client)) {
 	var clients sync.WaitGroup
 	for i := range 12 {
 		r := w.servers[i%len(w.servers)]
-		c := r.dial(r.forward)
+		c := r.dialForward()
 		clients.Go(func() { fn(i, c) })
 	}
 	clients.Wait()
@@ -96,7 +96,7 @@ func TestBatchedIncrements(t *testing.T) {
 				t.Fatalf("reply %d of %d is %d", i+1, len(got), n)
 			}
 		}
-		c := w.servers[0].dial(w.servers[0].forward)
+		c := w.servers[0].dialForward()
 		c.want(strconv.Quote(strconv.Itoa(len(got))), "GET", "n")
 		if _, batched := w.transactions(); batched == 0 {
 			t.Error("nothing was batched")
@@ -162,7 +162,7 @@ func TestBatchesAreSerial(t *testing.T) {
 				mu.Unlock()
 			}
 		})
-		twin := alone.dial(alone.forward)
+		twin := alone.dialForward()
 		for n := int64(1); n <= int64(12*each); n++ {
 			d, ok := history[n]
 			if !ok {
@@ -182,11 +182,9 @@ func TestPlainTransactions(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newTown(t, 3, 3)
 		r := w.servers[0]
-		c := r.dial(r.forward)
+		c := r.dialForward()
 		for i, plain := range []bool{true, false} {
-			settings := r.srv.Settings()
-			settings.PlainTransactions = plain
-			r.srv.apply(settings)
+			r.configure(func(s *Settings) { s.PlainTransactions = plain })
 			c.exec("INCR {k}a", "INCR {k}b")
 			c.want("OK", "MSET", "{k}a", "1", "{k}b", "2")
 			c.want(":2", "EVAL", "return redis.call('INCR', KEYS[1])", "1", "{k}a")

@@ -26,7 +26,7 @@ func BenchmarkLoopback(b *testing.B) {
 		} {
 			b.Run(fmt.Sprintf("%s/%d", c.name, depth), func(b *testing.B) {
 				r := newRig(b)
-				fill := r.dial(r.cluster)
+				fill := r.dialCluster()
 				for i := range 1000 {
 					fill.want("OK", "SET", "key:"+strconv.Itoa(i), value)
 				}
@@ -75,7 +75,7 @@ func BenchmarkBatch(b *testing.B) {
 	} {
 		b.Run(c.name, func(b *testing.B) {
 			r := newRig(b)
-			s := r.session(clusterMode)
+			s := r.srv.NewSession(ClusterMode)
 			var cmds [][][]byte
 			for range 16 {
 				var args [][]byte
@@ -87,7 +87,7 @@ func BenchmarkBatch(b *testing.B) {
 			b.ReportAllocs()
 			b.ResetTimer()
 			for i := 0; i < b.N; i += 16 {
-				s.Serve(cmds, r.srv.nanos())
+				s.ServeNow(cmds)
 			}
 		})
 	}

@@ -12,16 +12,16 @@ import (
 // waits sends a command and returns once its client is blocked, as the n-th.
 func (r *rig) waits(watcher *client, n string, words ...string) *client {
 	r.t.Helper()
-	c := r.dial(r.forward)
+	c := r.dialForward()
 	c.send(encode(words...))
-	eventually(r.t, strings.Join(words, " ")+" waits", func() bool { return infoOf(r.t.(*testing.T), watcher, "blocked_clients") == n })
+	eventually(r.t, strings.Join(words, " ")+" waits", func() bool { return watcher.info("blocked_clients") == n })
 	return c
 }
 
 func TestWaitingPops(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		r := newRig(t)
-		c := r.dial(r.forward)
+		c := r.dialForward()
 		for _, x := range []struct{ wait, push, reply, left string }{
 			{"BLPOP no l 0", "RPUSH l a b", `["l" "a"]`, `["b"]`},
 			{"BRPOP l no 100", "RPUSH l a b", `["l" "b"]`, `["a"]`},
@@ -47,7 +47,7 @@ func TestWaitingPops(t *testing.T) {
 			}
 			c.do("DEL", "l", "m", "filled", "z", "scores")
 		}
-		if n := infoOf(t, c, "blocked_clients"); n != "0" {
+		if n := c.info("blocked_clients"); n != "0" {
 			t.Errorf("%s are blocked", n)
 		}
 	})
@@ -57,7 +57,7 @@ func TestWaitingPops(t *testing.T) {
 func TestWaitersInOrder(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		r := newRig(t)
-		c := r.dial(r.forward)
+		c := r.dialForward()
 		var all []*client
 		for _, n := range []string{"1", "2", "3", "4"} {
 			all = append(all, r.waits(c, n, "BLPOP", "l", "other", "0"))
@@ -76,7 +76,7 @@ func TestWaitersInOrder(t *testing.T) {
 // What a command that waits does at once: errors, elements that are there, transactions.
 func TestWaitingNotAtAll(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := newRig(t).dialAny()
+		c := newRig(t).dialCluster()
 		c.want("OK", "SET", "s", "v")
 		c.want("-WRONGTYPE Operation against a key holding the wrong kind of value", "BLPOP", "s", "0")
 		c.want("-ERR timeout is negative", "BLPOP", "no", "-1")
@@ -102,7 +102,7 @@ func TestWaitingNotAtAll(t *testing.T) {
 func TestWaitersAndOtherTypes(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		r := newRig(t)
-		c := r.dial(r.forward)
+		c := r.dialForward()
 		list := r.waits(c, "1", "BLPOP", "a", "b", "0")
 		several := r.waits(c, "2", "BLMPOP", "0", "2", "a", "c", "LEFT", "COUNT", "5")
 		ranked := r.waits(c, "3", "BZPOPMIN", "a", "0")
@@ -124,13 +124,13 @@ func TestWaitersAndOtherTypes(t *testing.T) {
 func TestUnblock(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		r := newRig(t)
-		c := r.dial(r.forward)
-		w := r.dial(r.forward)
+		c := r.dialForward()
+		w := r.dialForward()
 		id := strconv.FormatInt(w.do("CLIENT", "ID").Int, 10)
 		c.want(":0", "CLIENT", "UNBLOCK", id)
 		for reply, reason := range map[string]string{"nilarray": "TIMEOUT", "-UNBLOCKED client unblocked via CLIENT UNBLOCK": "ERROR"} {
 			w.send(encode("BLPOP", "l", "0"))
-			eventually(t, "it waits", func() bool { return infoOf(t, c, "blocked_clients") == "1" })
+			eventually(t, "it waits", func() bool { return c.info("blocked_clients") == "1" })
 			c.want(":1", "CLIENT", "UNBLOCK", id, reason)
 			w.next(reply)
 			w.want("PONG", "PING")
@@ -143,7 +143,7 @@ func TestUnblock(t *testing.T) {
 // Clients that are killed or leave take nothing with them.
 func TestWaitersThatGo(t *testing.T) {
 	r := newRig(t)
-	c := r.dial(r.forward)
+	c := r.dialForward()
 	killed := r.waits(c, "1", "BLPOP", "l", "0")
 	left := r.waits(c, "2", "BLPOP", "l", "0")
 	last := r.waits(c, "3", "BLPOP", "l", "0")
@@ -151,7 +151,7 @@ func TestWaitersThatGo(t *testing.T) {
 	killed.wantEnd()
 	left.send(encode("PING")) // what it has sent does not hide that it is gone
 	_ = left.conn.(*net.TCPConn).CloseWrite()
-	eventually(t, "the server notices", func() bool { return infoOf(t, c, "blocked_clients") == "1" })
+	eventually(t, "the server notices", func() bool { return c.info("blocked_clients") == "1" })
 	c.want(":1", "RPUSH", "l", "a")
 	last.next(`["l" "a"]`)
 }
@@ -159,7 +159,7 @@ func TestWaitersThatGo(t *testing.T) {
 func TestShutdownEndsWaiting(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		r := newRig(t)
-		w := r.waits(r.dial(r.forward), "1", "BLPOP", "l", "0")
+		w := r.waits(r.dialForward(), "1", "BLPOP", "l", "0")
 		ctx, stop := context.WithTimeout(t.Context(), hangLimit)
 		defer stop()
 		if err := r.srv.Shutdown(ctx); err != nil {

@@ -19,12 +19,12 @@ func TestWaitersOfARing(t *testing.T) {
 		var all []*client
 		for i := range 10 {
 			r := w.servers[i%5]
-			watcher := r.dial(r.forward)
+			watcher := r.dialForward()
 			all = append(all, r.waits(watcher, fmt.Sprint(1+i/5), "BLPOP", "l", "0"))
 		}
 		for i := range all {
 			r := w.servers[(3*i)%5]
-			r.dial(r.forward).want(":1", "RPUSH", "l", fmt.Sprint(i))
+			r.dialForward().want(":1", "RPUSH", "l", fmt.Sprint(i))
 			all[i].next(fmt.Sprintf(`["l" "%d"]`, i))
 		}
 	})
@@ -34,16 +34,16 @@ func TestWaitersOfARing(t *testing.T) {
 func TestWaitersForRanked(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newTown(t, 5, 3)
-		list := w.servers[0].waits(w.servers[0].dial(w.servers[0].forward), "1", "BLPOP", "{q}l", "{q}a", "0")
+		list := w.servers[0].waits(w.servers[0].dialForward(), "1", "BLPOP", "{q}l", "{q}a", "0")
 		for i := range 10 {
 			r, key := w.servers[1+i%4], []string{"{q}a", "{q}b"}[i%2]
-			c := r.waits(r.dial(r.forward), "1", "BZPOPMIN", "{q}a", "{q}b", "0")
+			c := r.waits(r.dialForward(), "1", "BZPOPMIN", "{q}a", "{q}b", "0")
 			other := w.servers[(3*i)%5]
-			other.dial(other.forward).want(":2", "ZADD", key, "20", "x", fmt.Sprint(i), "y")
+			other.dialForward().want(":2", "ZADD", key, "20", "x", fmt.Sprint(i), "y")
 			c.next(fmt.Sprintf(`["%s" "y" "%d"]`, key, i))
-			other.dial(other.forward).want(`["x" "20"]`, "ZPOPMAX", key)
+			other.dialForward().want(`["x" "20"]`, "ZPOPMAX", key)
 		}
-		w.servers[0].dial(w.servers[0].forward).want(":1", "RPUSH", "{q}l", "a")
+		w.servers[0].dialForward().want(":1", "RPUSH", "{q}l", "a")
 		list.next(`["{q}l" "a"]`)
 	})
 }
@@ -55,9 +55,9 @@ func TestWaitersOutliveThePrimary(t *testing.T) {
 		list := w.ring.PreferenceList(w.ring.PartitionOf(ring.Slot(command.Slot([]byte("l")))))
 		first, other := int(list[0])-1, int(list[1])-1
 		r := w.servers[other]
-		c := r.waits(r.dial(r.forward), "1", "BLPOP", "l", "0")
+		c := r.waits(r.dialForward(), "1", "BLPOP", "l", "0")
 		w.kill(first, 2)
-		r.dial(r.forward).want(":1", "RPUSH", "l", "a")
+		r.dialForward().want(":1", "RPUSH", "l", "a")
 		c.next(`["l" "a"]`)
 	})
 }
@@ -67,7 +67,7 @@ func TestWaitersOverSeveralSlots(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newTown(t, 5, 3)
 		r := w.servers[0]
-		c := r.dial(r.forward)
+		c := r.dialForward()
 		for _, port := range []string{r.forward, r.cluster} {
 			pop := r.dial(port)
 			c.want(":1", "RPUSH", "low", "l")
@@ -103,7 +103,7 @@ func TestWaitersTakeTurns(t *testing.T) {
 			w := newTown(t, nodes, min(nodes, 3))
 			homes, other := w.replicasOf("l")
 			for _, r := range []*rig{w.servers[homes[0]], w.servers[other]} {
-				c := r.dial(r.forward)
+				c := r.dialForward()
 				var all []*client
 				push := []string{"RPUSH", "l"}
 				for i := range 40 {

@@ -71,7 +71,7 @@ func TestFilterChunks(t *testing.T) {
 				if chunks == 0 {
 					wantOnes(t, n-50, c.do(withItems("BF.MADD from", "a", n)...))
 				} else {
-					c.wantError("ERR not found", "BF.LOADCHUNK", "none", next, v.Elems[1].Str)
+					c.wantPrefix("-ERR not found", "BF.LOADCHUNK", "none", next, v.Elems[1].Str)
 				}
 				v = c.do("BF.SCANDUMP", "from", next)
 			}

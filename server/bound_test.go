@@ -12,23 +12,19 @@ import (
 	"github.com/rondokv/rondo/resp"
 )
 
-// bind bounds the data of a server.
-func (r *rig) bind(b evict.Limit) {
-	set := r.srv.Settings()
-	set.Memory = b
-	r.srv.apply(set)
-}
+// bind sets the maxmemory of a server.
+func (r *rig) bind(l evict.Limit) { r.configure(func(s *Settings) { s.Memory = l }) }
 
 // Redis's tools compare used_memory with maxmemory.
 func TestUsedMemoryFollowsMaxMemory(t *testing.T) {
 	r := newRig(t)
-	c := r.dial(r.forward)
+	c := r.dialForward()
 	c.want("OK", "SET", "a", "b")
 	for _, limit := range []int64{1 << 30, 0} {
 		r.bind(evict.Limit{Bytes: limit})
 		info := c.do("INFO", "memory").Str
 		for _, field := range []string{"used_memory", "used_memory_peak", "used_memory_dataset"} {
-			if isData := strings.Contains(info, fmt.Sprintf("\n%s:%d\r", field, r.srv.node.DataBytes())); isData != (limit > 0) {
+			if isData := strings.Contains(info, fmt.Sprintf("\n%s:%d\r", field, r.node.DataBytes())); isData != (limit > 0) {
 				t.Errorf("with maxmemory %d, %s is the size of the data: %v", limit, field, isData)
 			}
 		}
@@ -40,10 +36,10 @@ func TestOutOfRoom(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		const oom = "-OOM command not allowed when used memory > 'maxmemory'."
 		r := newRig(t)
-		c := r.dial(r.forward)
+		c := r.dialForward()
 		c.want("OK", "SET", "a", "b")
 		r.bind(evict.Limit{Bytes: 1, Policy: "noeviction", Samples: 5})
-		eventually(t, "the node is full", r.srv.node.Evictor().Full)
+		eventually(t, "the node is full", r.node.Evictor().Full)
 		c.want(oom, "SET", "a", "c")
 		c.want(oom, "LPUSH", "l", "1")
 		c.want(`"b"`, "GET", "a")
@@ -58,13 +54,13 @@ func TestOutOfRoom(t *testing.T) {
 		c.want(":1", "EXPIRE", "a", "100")
 
 		r.bind(evict.Limit{Bytes: 1, Policy: "volatile-lru", Samples: 5})
-		eventually(t, "the only key with an expiry is gone", func() bool { return r.srv.node.Evictor().Count() == 1 && !r.srv.node.Evictor().Full() })
+		eventually(t, "the only key with an expiry is gone", func() bool { return r.node.Evictor().Count() == 1 && !r.node.Evictor().Full() })
 		c.want("nil", "GET", "a")
 		c.want("OK", "SET", "a", "d")
-		eventually(t, "nothing may go", r.srv.node.Evictor().Full)
+		eventually(t, "nothing may go", r.node.Evictor().Full)
 		c.want(oom, "SET", "a", "e")
 		c.want(":1", "DEL", "a")
-		eventually(t, "there is room", func() bool { return !r.srv.node.Evictor().Full() })
+		eventually(t, "there is room", func() bool { return !r.node.Evictor().Full() })
 		c.want("OK", "SET", "a", "f")
 	})
 }
@@ -73,7 +69,7 @@ func TestOutOfRoom(t *testing.T) {
 func TestOutOfRoomElsewhere(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newTown(t, 2, 1)
-		c := w.servers[0].dial(w.servers[0].forward)
+		c := w.servers[0].dialForward()
 		refused := func() (n int) {
 			for i := range 40 {
 				if got := c.do("SET", fmt.Sprint("k", i), "v"); strings.HasPrefix(got.Str, "OOM command") {
@@ -86,7 +82,7 @@ func TestOutOfRoomElsewhere(t *testing.T) {
 			t.Fatalf("%d writes are refused", n)
 		}
 		w.servers[1].bind(evict.Limit{Bytes: 1, Policy: "noeviction"})
-		eventually(t, "the other node is full", w.servers[1].srv.node.Evictor().Full)
+		eventually(t, "the other node is full", w.servers[1].node.Evictor().Full)
 		if n := refused(); n == 0 || n == 40 {
 			t.Errorf("%d of 40 writes are refused, one of two nodes is full", n)
 		}
@@ -98,7 +94,7 @@ func TestBoundOnARing(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		keys := testseed.Size(2000, 800)
 		w := newTown(t, 3, 3)
-		c := w.servers[0].dial(w.servers[0].forward)
+		c := w.servers[0].dialForward()
 		for i := range keys {
 			c.want("OK", "SET", fmt.Sprint("k", i), "value")
 		}
@@ -145,7 +141,7 @@ func TestObjectFreq(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		for _, nodes := range []int{1, 4} {
 			w := newTown(t, nodes, min(nodes, 3))
-			c := w.servers[0].dial(w.servers[0].forward)
+			c := w.servers[0].dialForward()
 			c.want("OK", "SET", "before", "v")
 			c.want("-"+string(resp.ErrNoLFUPolicy), "OBJECT", "FREQ", "before")
 			for _, s := range w.servers {
@@ -157,7 +153,7 @@ func TestObjectFreq(t *testing.T) {
 				c.do("AT", "ALL", "GET", "hot")
 			}
 			for i, s := range w.servers {
-				c := s.dial(s.forward)
+				c := s.dialForward()
 				c.want("nil", "OBJECT", "FREQ", "none")
 				c.want(":0", "OBJECT", "FREQ", "before")
 				// A counter falls by one when a new minute begins.

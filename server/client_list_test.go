@@ -59,7 +59,7 @@ func TestFilterArguments(t *testing.T) {
 		{"list", "not-capa q", "ERR Unknown capa found in the NOT-CAPA filter: q"},
 		{"list", "id 1 2 type primary", ""},
 	} {
-		args := words(strings.Fields(c.args)...)
+		args := argsOf(strings.Fields(c.args))
 		_, err := filterParser{known: isDefault, kill: c.form == "kill"}.parse(args)
 		if got := string(err); got != c.err {
 			t.Errorf("%s %s: got %q, want %q", c.form, c.args, got, c.err)
@@ -104,7 +104,7 @@ func TestFilterMatches(t *testing.T) {
 		{"not-flags xP", 1, true},
 		{"capa r", 1, false},
 	} {
-		f, err := filterParser{known: isDefault, kill: true}.parse(words(strings.Fields(k.args)...))
+		f, err := filterParser{known: isDefault, kill: true}.parse(argsOf(strings.Fields(k.args)))
 		if err != "" {
 			t.Fatal(err)
 		}

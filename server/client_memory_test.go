@@ -16,7 +16,7 @@ func memoryRig(t *testing.T, total, ceiling int64) *rig {
 
 func (r *rig) wantClientMemory(what string, ok func(quota.Usage) bool) {
 	r.t.Helper()
-	eventually(r.t, what, func() bool { return ok(r.srv.clientMemory.Usage()) })
+	eventually(r.t, what, func() bool { return ok(r.srv.ClientMemory().Usage()) })
 }
 
 func (r *rig) wantNoClientMemory() {
@@ -28,12 +28,12 @@ func (r *rig) wantNoClientMemory() {
 func (r *rig) slowReader() *client {
 	// The server cannot see that a connection in memory has no further commands, and would move its replies to a backlog.
 	set := r.srv.Settings()
-	r.srv.conns.SetLimits(conn.Limits{MaxBulk: set.MaxBulk, QueryBuffer: set.QueryBufferLimit, OutputBuffer: 1})
-	c := r.dial(r.forward)
+	r.srv.Conns().SetLimits(conn.Limits{MaxBulk: set.MaxBulk, QueryBuffer: set.QueryBufferLimit, OutputBuffer: 1})
+	c := r.dialForward()
 	c.want("PONG", "PING")
 	_ = c.conn.(bufferedConn).SetReadBuffer(64 << 10)
-	for _, s := range r.srv.sessions.all() {
-		_ = s.conn.Conn.(bufferedConn).SetWriteBuffer(64 << 10)
+	for _, s := range r.srv.Sessions().All() {
+		_ = s.Conn().Conn.(bufferedConn).SetWriteBuffer(64 << 10)
 	}
 	return c
 }
@@ -45,12 +45,12 @@ func TestLargeRequestsWaitInTheirSockets(t *testing.T) {
 		request := encode("SET", "k", strings.Repeat("v", 200<<10))
 		var clients []*client
 		for range 12 {
-			c := r.dial(r.forward)
+			c := r.dialForward()
 			c.send(request[:40<<10])
 			clients = append(clients, c)
 		}
 		r.wantClientMemory("clients wait", func(u quota.Usage) bool { return u.Waiting >= 8 })
-		r.dial(r.forward).want("OK", "SET", "small", "v")
+		r.dialForward().want("OK", "SET", "small", "v")
 		for _, c := range clients {
 			go func() { _, _ = c.conn.Write(request[40<<10:]) }() // a failure shows in the reply
 		}
@@ -65,7 +65,7 @@ func TestLargeRepliesWaitForSlowReaders(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		const size = 1 << 20
 		r := memoryRig(t, size, size*2)
-		other := r.dial(r.forward)
+		other := r.dialForward()
 		other.want("OK", "SET", "big", strings.Repeat("v", size))
 		other.want("nil", "GET", "small")
 		var readers []*client
@@ -80,7 +80,7 @@ func TestLargeRepliesWaitForSlowReaders(t *testing.T) {
 		if list := other.do("CLIENT", "LIST").Str; strings.Count(list, " omem=1048576 ") != 2 {
 			t.Errorf("two clients have unread replies:\n%s", list)
 		}
-		exempt := r.dial(r.forward)
+		exempt := r.dialForward()
 		exempt.want("OK", "CLIENT", "NO-EVICT", "ON")
 		exempt.send(encode("GET", "big"))
 		for i, c := range append([]*client{exempt}, readers...) {
@@ -100,7 +100,7 @@ func TestClientsAboveTheCeilingAreEvicted(t *testing.T) {
 	} {
 		runVirtual(t, name, func(t *testing.T) {
 			r := memoryRig(t, 256<<10, 256<<10)
-			exempt := r.dial(r.forward)
+			exempt := r.dialForward()
 			exempt.want("OK", "CLIENT", "NO-EVICT", "ON")
 			exempt.send(request)
 			for reply := ""; len(reply) < 4*len(value); {
@@ -112,7 +112,7 @@ func TestClientsAboveTheCeilingAreEvicted(t *testing.T) {
 					reply += v.Elems[0].Str
 				}
 			}
-			_, _ = r.dial(r.forward).conn.Write(request) // the server may close first
+			_, _ = r.dialForward().conn.Write(request) // the server may close first
 			eventually(t, "the client is evicted", func() bool { return strings.Contains(exempt.do("INFO", "stats").Str, "evicted_clients:1\r") })
 			r.wantNoClientMemory()
 		})
@@ -122,7 +122,7 @@ func TestClientsAboveTheCeilingAreEvicted(t *testing.T) {
 func TestQueuedCommandsAndMessagesAreCounted(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		r := memoryRig(t, 2<<20, 2<<20)
-		c, value := r.dial(r.forward), strings.Repeat("v", 512<<10)
+		c, value := r.dialForward(), strings.Repeat("v", 512<<10)
 		c.want("OK", "MULTI")
 		c.want("QUEUED", "ECHO", value)
 		r.wantClientMemory("the queue is counted", func(u quota.Usage) bool { return u.Bytes == 512<<10 })
@@ -139,7 +139,7 @@ func TestQueuedCommandsAndMessagesAreCounted(t *testing.T) {
 		for range 4 {
 			c.do("PUBLISH", "one", value)
 		}
-		eventually(t, "the largest subscriber is evicted", func() bool { return r.srv.conns.Counters.ClosedBy(conn.Evicted).Load() == 1 })
+		eventually(t, "the largest subscriber is evicted", func() bool { return r.srv.Conns().Counters.ClosedBy(conn.Evicted).Load() == 1 })
 		c.want(":8", "PUBLISH", "all", "x")
 	})
 }
@@ -149,11 +149,8 @@ func TestBurstOfUnknownRepliesReservesMemory(t *testing.T) {
 		r := memoryRig(t, 8<<20, 8<<20)
 		var clients int64
 		expected := func(words ...string) int64 {
-			args := argsOf(words)
-			s := r.session(plainMode)
 			clients++
-			s.id = clients
-			return s.expectedReply(r.srv.table.find(args[0]), args)
+			return r.srv.ExpectedReply(clients, words...)
 		}
 		if first := expected("GET", "a"); first != 0 {
 			t.Errorf("the first read reserves %d bytes", first)
@@ -161,10 +158,10 @@ func TestBurstOfUnknownRepliesReservesMemory(t *testing.T) {
 		if read, write := expected("GET", "a"), expected("INCR", "a"); read != 1<<20 || write != 0 {
 			t.Errorf("the second read reserves %d bytes, and a write %d", read, write)
 		}
-		c := r.dial(r.forward)
+		c := r.dialForward()
 		c.do("GET", "a")
 		c.do("MGET", "a", "b")
-		if get, mget := expected("GET", "a"), expected("MGET", "a", "b"); get != 0 || mget != 2*unknownValue {
+		if get, mget := expected("GET", "a"), expected("MGET", "a", "b"); get != 0 || mget != 2*UnknownValue {
 			t.Errorf("on a new connection, GET reserves %d bytes, and MGET %d", get, mget)
 		}
 	})
@@ -191,7 +188,7 @@ func TestSmallReadsPassStalledReaders(t *testing.T) {
 		const size = 1 << 20
 		limit := func(o *Options) { o.Settings.ClientMemory = ClientMemoryLimits{Total: size, Ceiling: 2 * size} }
 		for _, r := range []*rig{newRig(t, limit), newTown(t, 2, 1, limit).servers[0]} {
-			pooled := r.dial(r.forward)
+			pooled := r.dialForward()
 			pooled.want("OK", "MSET", "big", strings.Repeat("v", size), "a", "1", "b", "2")
 			pooled.do("GET", "big")
 			r.wantNoClientMemory()
@@ -202,12 +199,12 @@ func TestSmallReadsPassStalledReaders(t *testing.T) {
 				r.wantClientMemory("the command has run or waits", func(u quota.Usage) bool {
 					return u.Bytes == int64(min(i+1, 2))*size && u.Waiting == max(i-1, 0)
 				})
-				s.buffers.SetExempt(true)
+				s.ExemptFromMemoryLimits()
 			}
-			r.dial(r.forward).want(`"1"`, "GET", "a")
-			r.dial(r.forward).want(`["1" "2"]`, "MGET", "a", "b")
+			r.dialForward().want(`"1"`, "GET", "a")
+			r.dialForward().want(`["1" "2"]`, "MGET", "a", "b")
 			pooled.want(`"2"`, "GET", "b")
-			if u := r.srv.clientMemory.Usage(); u.Waiting == 0 {
+			if u := r.srv.ClientMemory().Usage(); u.Waiting == 0 {
 				t.Errorf("the small reads have waited for all large reads: %+v", u)
 			}
 		}

@@ -113,7 +113,7 @@ func TestLongClientListOfAPeerHasPages(t *testing.T) {
 	far := newSharingRig(t, nil)
 	near := newSharingRig(t, far)
 	for range 5 {
-		far.named(far.data, strings.Repeat("w", clientPageBytes/2))
+		far.named(far.data, strings.Repeat("w", ClientPageBytes/2))
 	}
 	if got := strings.Count(show(near.dial(near.data).do("CLIENT", "LIST")), " name=w"); got != 5 {
 		t.Errorf("%d of 5 clients are listed", got)
@@ -126,7 +126,7 @@ func TestLongClientListOfAPeerHasPages(t *testing.T) {
 func TestMalformedClientQueries(t *testing.T) {
 	clients := ClientsOf(newRig(t).srv)
 	for _, text := range []string{"", "CLIENT", "CLIENT KILL", "CLIENT UNBLOCK", "CLIENT UNBLOCK x", "CLIENT LIST x", "CLIENT PAUSE 1"} {
-		if _, err := clients.Answer(ClientQuery{Args: argsOf(strings.Fields(text))}); err == nil {
+		if _, err := clients.Answer(ClientQuery{Args: ArgsOf(strings.Fields(text))}); err == nil {
 			t.Errorf("%q is accepted", text)
 		}
 	}

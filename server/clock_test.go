@@ -72,7 +72,7 @@ func (c *clockCluster) configure(o *cluster.Options) {
 	o.Monotonic = func() time.Duration { return time.Since(booted) }
 	o.Ceiling = object.HLC(m.ceiling.Load())
 	o.RaiseCeiling = func(h object.HLC) error { m.ceiling.Store(uint64(h)); return nil }
-	w := o.Links.(street).town
+	w := townOf(o)
 	w.down[o.ID-1].Store(m.late)
 	w.mute[o.ID-1].Store(m.late)
 }
@@ -291,12 +291,20 @@ func TestCommandsAcrossEras(t *testing.T) {
 
 // KEYINFO needs the era, because an expiry that its key has outlived stays passed when the time goes back.
 func TestKeyInfoReadsThePresentEra(t *testing.T) {
-	c := newClockCluster(1)
-	c.run(t, func() {
-		c.step(1, 10*time.Minute)
-		c.step(1, 0)
-		if got, want := readClock(c.nodes[0]), object.Era(1).At(time.Now().UnixMilli()); got != want {
-			c.t.Errorf("the reading is %v, want %v", got, want)
+	synctest.Test(t, func(t *testing.T) {
+		var lead atomic.Int64
+		time.Sleep(time.Until(time.Date(2030, 1, 1, 0, 0, 0, 0, time.UTC)))
+		began := time.Now()
+		w := startTown(t, townShape{nodes: 1, replicas: 1, node: func(o *cluster.Options) {
+			o.Now = func() time.Time { return time.Now().Add(time.Duration(lead.Load())) }
+			o.Monotonic = func() time.Duration { return time.Since(began) }
+		}}).settled()
+		for _, offset := range []time.Duration{10 * time.Minute, 0} {
+			lead.Store(int64(offset))
+			time.Sleep(3 * time.Second)
+		}
+		if got, want := ReadClock(w.nodes[0]), object.Era(1).At(time.Now().UnixMilli()); got != want {
+			t.Errorf("the reading is %v, want %v", got, want)
 		}
 	})
 }

@@ -61,7 +61,7 @@ func TestCoalescing(t *testing.T) {
 func playCoalesced(t *testing.T, one, many *rig, seed uint64, n int) {
 	t.Helper()
 	rnd := rand.New(rand.NewPCG(seed, 1))
-	a, b := one.dial(one.forward), many.dial(many.forward)
+	a, b := one.dialForward(), many.dialForward()
 	a.want("OK", "FLUSHALL")
 	b.want("OK", "FLUSHALL")
 	for all := writesOf(rnd, fmt.Sprintf("{%d}", seed), n); len(all) > 0; {
@@ -88,7 +88,7 @@ func playCoalesced(t *testing.T, one, many *rig, seed uint64, n int) {
 // calls returns how often commands ran, by INFO.
 func calls(r *rig, names ...string) string {
 	var found []string
-	for line := range strings.Lines(r.dial(r.cluster).do("INFO", "commandstats").Str) {
+	for line := range strings.Lines(r.dialCluster().do("INFO", "commandstats").Str) {
 		name, rest, _ := strings.Cut(strings.TrimPrefix(line, "cmdstat_"), ":")
 		if slices.Contains(names, name) {
 			n, _, _ := strings.Cut(rest, ",")
@@ -103,7 +103,7 @@ func calls(r *rig, names ...string) string {
 // TestCoalescingFails: when the writes that came together cannot be stored, each of them says so.
 func TestCoalescingFails(t *testing.T) {
 	r := newRig(t)
-	c := r.dial(r.cluster)
+	c := r.dialCluster()
 	c.want(":1", "RPUSH", "l", "a")
 	r.store.setFailure(errors.New("full"))
 	batch := append(encode("RPUSH", "l", "b"), encode("RPUSH", "l", "c")...)
@@ -121,7 +121,7 @@ func TestCoalescingFails(t *testing.T) {
 func TestCoalescingKeepsReplies(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newTown(t, 3, 3)
-		c := w.servers[0].dial(w.servers[0].forward)
+		c := w.servers[0].dialForward()
 		first, second := strings.Repeat("first", 20), strings.Repeat("other", 20)
 		for i := range 20 { // of some of these keys it is the primary
 			a, b := fmt.Sprintf("{%d}a", i), fmt.Sprintf("{%d}b", i)

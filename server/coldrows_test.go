@@ -23,6 +23,7 @@ type fakeTier struct {
 	unnoticed      atomic.Bool // no read is refused
 	begun, cached  sync.Map
 	turn           chan struct{} // of waits. A mutex would stop the virtual clock
+	busy           atomic.Bool   // a script has marked the node as busy
 }
 
 func (*fakeTier) Misses() int64         { return 0 }
@@ -91,7 +92,21 @@ func newTieredTown(t *testing.T, nodes int, change ...func(*townShape)) tieredTo
 	for _, fn := range change {
 		fn(&shape)
 	}
-	return tieredTown{tiers: tiers, town: startTown(t, shape)}
+	return tieredTown{tiers: tiers, town: startTown(t, shape, func(o *Options) {
+		id, _ := o.Node.Identity()
+		o.Node = busyNode{o.Node.(*cluster.Node), &tiers[id-1].busy}
+	})}
+}
+
+// busyNode records that a script has marked the node as busy.
+type busyNode struct {
+	*cluster.Node
+	marked *atomic.Bool
+}
+
+func (n busyNode) MarkBusy() {
+	n.marked.Store(true)
+	n.Node.MarkBusy()
 }
 
 // chill makes the keys cold. A wait then ends only when its node has answered a command.
@@ -208,13 +223,8 @@ func TestWaitUnderTheLockIsNoRunningTime(t *testing.T) {
 		w.index("{t}cold")
 		w.tiers[0].unnoticed.Store(true)
 		w.chill("PING")
-		var busy atomic.Bool
-		s := w.servers[0].srv
-		services := s.scriptServices()
-		services.Busy = func() { busy.Store(true) }
-		s.opt.Scripts.SetServices(services)
 		w.dial(0).want(":80", "EVAL", incrIndexed, "1", "{t}index")
-		if !busy.Load() {
+		if !w.tiers[0].busy.Load() {
 			t.Error("the waits have not kept the node busy")
 		}
 	})

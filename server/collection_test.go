@@ -76,7 +76,7 @@ func TestCollectionsOverNodes(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newTown(t, 5, 3)
 		for i, r := range w.servers {
-			tellLines(t, r.dial(r.forward), string(rune('a'+i)), `
+			tellLines(t, r.dialForward(), string(rune('a'+i)), `
 			HSET %h f 1 g 2 -> :2
 			HGET %h f -> "1"
 			HMGET %h g no f -> ["2" nil "1"]
@@ -125,7 +125,7 @@ func TestCollectionsOverNodes(t *testing.T) {
 			HSET %h f 3 -> QUEUED
 			EXEC -> [:0]
 			HGET %h f -> "3"`)
-			if info := show(r.dial(r.forward).do("KEYINFO", string(rune('a'+i))+"h")); strings.Count(info, `"type" "hash"`) != 3 {
+			if info := show(r.dialForward().do("KEYINFO", string(rune('a'+i))+"h")); strings.Count(info, `"type" "hash"`) != 3 {
 				t.Errorf("KEYINFO does not show a hash on 3 replicas: %s", info)
 			}
 		}
@@ -135,7 +135,7 @@ func TestCollectionsOverNodes(t *testing.T) {
 // SCAN TYPE knows the type of a collection without its elements.
 func TestScanByType(t *testing.T) {
 	r := newRig(t)
-	c := r.dial(r.forward)
+	c := r.dialForward()
 	c.do("SET", "string", "v")
 	c.do("HSET", "hash", "a", "1")
 	c.do("SADD", "set", "m")
@@ -161,9 +161,9 @@ func TestScanByType(t *testing.T) {
 // A long reply is written piece by piece, in the same form as a short one.
 func TestLongReplyOfPairs(t *testing.T) {
 	r := newRig(t)
-	c := r.dial(r.forward)
+	c := r.dialForward()
 	c.do("HELLO", "3")
-	long := strings.Repeat("x", directBulk)
+	long := strings.Repeat("x", DirectBulk)
 	for _, value := range []string{"v", long} {
 		c.do("HSET", "h", "a", value)
 		c.want(`[["a" "`+value+`"] ["a" "`+value+`"]]`, "HRANDFIELD", "h", "-2", "WITHVALUES")

@@ -3,6 +3,7 @@ package server
 import (
 	"errors"
 	"fmt"
+	"net"
 	"strconv"
 	"sync"
 	"testing"
@@ -64,7 +65,7 @@ func (t *settingsTable) Rewrite() error {
 func TestConfig(t *testing.T) {
 	table := &settingsTable{maxClients: 100, slowlogLen: 128}
 	b := newRig(t, func(o *Options) { o.Config, o.ConfigFile, o.Settings.MaxClients = table, "rondo.yaml", 100 })
-	c := b.dial(b.forward)
+	c := b.dialForward()
 	c.want(`["maxclients" "100"]`, "CONFIG", "GET", "MaxC*", "maxclients")
 	c.want(`["maxclients" "100" "maxmemory" "0" "maxmemory-clients" "0" "maxmemory-policy" "noeviction"]`, "CONFIG", "GET", "max*")
 	c.want(`["appendonly" "yes" "save" ""]`, "CONFIG", "GET", "save", "appendonly")
@@ -97,18 +98,18 @@ func TestConfig(t *testing.T) {
 	if table.rewritten != 2 {
 		t.Errorf("rewritten %d times", table.rewritten)
 	}
-	b.dial(b.cluster).want(`["databases" "16"]`, "CONFIG", "GET", "databases")
+	b.dialCluster().want(`["databases" "16"]`, "CONFIG", "GET", "databases")
 }
 
 // Frameworks and test suites set values that hold here anyway, which is accepted. A value that would have to change something is
 // refused.
 func TestConfigSetOfFacts(t *testing.T) {
 	b := newRig(t, func(o *Options) { o.Config, o.Settings.MaxClients = &settingsTable{maxClients: 100}, 100 })
-	c := b.dial(b.forward)
-	_, port := listenAddr(b.srv.opt.Forward)
+	c := b.dialForward()
+	_, port, _ := net.SplitHostPort(b.forward)
 	for _, tc := range []struct{ name, holds, not string }{
 		{"appendonly", "YES", "no"}, {"save", "", "900 1"}, {"maxmemory", "0mb", "100mb"}, {"maxmemory", "0", "10"}, {"maxmemory-policy", "noeviction", "allkeys-lru"},
-		{"stop-writes-on-bgsave-error", "no", "yes"}, {"min-replicas-to-write", "0", "1"}, {"port", strconv.Itoa(port), "1"},
+		{"stop-writes-on-bgsave-error", "no", "yes"}, {"min-replicas-to-write", "0", "1"}, {"port", port, "1"},
 	} {
 		c.want("OK", "CONFIG", "SET", tc.name, tc.holds)
 		c.want("-ERR CONFIG SET failed (possibly related to argument '"+tc.name+"') - can't set immutable config", "CONFIG", "SET", "maxclients", "9", tc.name, tc.not)
@@ -125,7 +126,7 @@ func TestConfigSetOfFacts(t *testing.T) {
 
 func TestResetStat(t *testing.T) {
 	b := newRig(t)
-	c := b.dial(b.forward)
+	c := b.dialForward()
 	c.do("GET", "a")
 	c.do("NOSUCH")
 	c.want("OK", "CONFIG", "RESETSTAT")

@@ -19,7 +19,7 @@ func TestConflictsAreVisible(t *testing.T) {
 		for i, value := range values {
 			w.down[i].Store(false)
 			w.kill(1-i, uint64(2+i))
-			c := w.servers[i].dial(w.servers[i].forward)
+			c := w.servers[i].dialForward()
 			c.want("OK", "AT", "ONE", "SET", "plain", value)
 			c.want("OK", "AT", "ONE", "SET", "cart:k", value)
 			c.want("OK", "AT", "ONE", "HMSET", "cart:hash", "a", value, "b", value)
@@ -29,7 +29,7 @@ func TestConflictsAreVisible(t *testing.T) {
 		w.nodes[1].PeerUp(1)
 		w.redraw(4)
 
-		c := w.servers[0].dial(w.servers[0].forward)
+		c := w.servers[0].dialForward()
 		eventually(t, "the replicas are in sync", func() bool {
 			return !slices.ContainsFunc([][]string{{"GET", "plain"}, {"GET", "cart:k"}, {"HGETALL", "cart:hash"}}, func(read []string) bool {
 				return c.do(append([]string{"AT", "ALL"}, read...)...).IsError()

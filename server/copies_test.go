@@ -59,7 +59,7 @@ func (f *failover) listenAtSurvivors() (all []*client) {
 	f.c.want("OK", "SELECT", "1")
 	for i, r := range f.servers {
 		if i != f.primary {
-			all = append(all, r.dial(r.forward).subscribeToAll())
+			all = append(all, r.dialForward().subscribeToAll())
 		}
 	}
 	return all

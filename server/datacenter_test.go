@@ -13,7 +13,7 @@ func TestLocalLevelsGetLocalMap(t *testing.T) {
 			v.Members[i].DC = []string{"eu", "us"}[i%2]
 		}
 		r := newRingRig(t, v)
-		c := r.dial(r.cluster)
+		c := r.dialCluster()
 		const remote, local = "10.0.0.2", "10.0.0.3"
 		want := func(movedTo string, prefix ...string) {
 			t.Helper()

@@ -7,7 +7,25 @@ import (
 
 	"github.com/rondokv/rondo/resp"
 	"github.com/rondokv/rondo/server/command"
+	"github.com/rondokv/rondo/server/script"
 )
+
+// newTable returns the table of all commands, built as New builds it.
+func newTable(t testing.TB) *dispatchTable {
+	t.Helper()
+	limits := command.DefaultLimits()
+	onKeys := [2]command.Table{plainMode: command.New(limits)}
+	limits.OneDatabase = true
+	onKeys[clusterMode] = command.New(limits)
+	for _, commands := range onKeys {
+		script.NewEngine(script.Options{}).Extend(commands)
+	}
+	table, err := newDispatchTable(onKeys, rows())
+	if err != nil {
+		t.Fatal(err)
+	}
+	return table
+}
 
 // A row that lacks something, or a second row for a command, is an error that names the command.
 func TestWrongRowsAreNamed(t *testing.T) {
@@ -37,7 +55,7 @@ func TestWrongRowsAreNamed(t *testing.T) {
 }
 
 func TestEveryOwnSplitHasADriver(t *testing.T) {
-	for _, e := range newRig(t).srv.table.all {
+	for _, e := range newTable(t).all {
 		if e.split == command.SplitOwn && e.driver == nil {
 			t.Errorf("%s has SplitOwn and no driver", e.cmd.Name)
 		}
@@ -46,7 +64,7 @@ func TestEveryOwnSplitHasADriver(t *testing.T) {
 
 // A command is found by its name in any case and by no other name, without allocating.
 func TestFind(t *testing.T) {
-	table := newRig(t).srv.table
+	table := newTable(t)
 	for _, c := range table.listed {
 		for _, name := range []string{c.Name, strings.ToUpper(c.Name), strings.ToUpper(c.Name[:1]) + c.Name[1:]} {
 			if e := table.find([]byte(name)); e == nil || e.cmd != c {
@@ -65,7 +83,7 @@ func TestFind(t *testing.T) {
 		}
 	}
 	name := []byte("IncrByFloat")
-	if n := testing.AllocsPerRun(100_000, func() { table.find(name) }); n != 0 { // the mean hides the background work of the node
+	if n := testing.AllocsPerRun(100_000, func() { table.find(name) }); n != 0 {
 		t.Errorf("find allocates %v times", n)
 	}
 	if c := table.command([]byte("CLIENT|kill")); c == nil || c.Name != "client|kill" {
@@ -79,7 +97,7 @@ func TestFind(t *testing.T) {
 }
 
 func TestTableIsSortedAndSparse(t *testing.T) {
-	table := newRig(t).srv.table
+	table := newTable(t)
 	byName := func(a, b *resp.Command) int { return strings.Compare(a.Name, b.Name) }
 	if !slices.IsSortedFunc(table.listed, byName) {
 		t.Error("the listed commands are not sorted")
@@ -97,7 +115,7 @@ func TestTableIsSortedAndSparse(t *testing.T) {
 // Every subcommand that Redis has for a container served here has a row, even if the row refuses it.
 func TestNoSubcommandIsForgotten(t *testing.T) {
 	containers := 0
-	table := newRig(t).srv.table
+	table := newTable(t)
 	for _, c := range table.listed {
 		facts := resp.Lookup(c.Name)
 		if len(facts.Subcommands) > 0 {
@@ -116,7 +134,7 @@ func TestNoSubcommandIsForgotten(t *testing.T) {
 }
 
 func BenchmarkFind(b *testing.B) {
-	table := newRig(b).srv.table
+	table := newTable(b)
 	names := [][]byte{[]byte("GET"), []byte("set"), []byte("INCRBYFLOAT"), []byte("expire")}
 	b.ReportAllocs()
 	for i := 0; b.Loop(); i++ {
@@ -135,7 +153,7 @@ func errText(err error) string {
 
 func TestRefusals(t *testing.T) {
 	r := newRig(t)
-	c := r.dial(r.cluster)
+	c := r.dialCluster()
 	for _, name := range strings.Fields("save bgsave bgrewriteaof replicaof slaveof sync psync failover " +
 		"cluster|addslots cluster|addslotsrange cluster|bumpepoch cluster|delslots cluster|delslotsrange cluster|failover " +
 		"cluster|flushslots cluster|forget cluster|meet cluster|replicate cluster|reset cluster|saveconfig " +
@@ -143,8 +161,7 @@ func TestRefusals(t *testing.T) {
 		words := strings.Split(strings.ToUpper(name), "|")
 		full := strings.Join(words, " ")
 		if len(words) == 2 { // the number of arguments is checked first
-			sub := r.srv.table.find([]byte(words[0])).sub([]byte(words[1]))
-			for !sub.cmd.ArityOK(len(words)) {
+			for !resp.Lookup(name).ArityOK(len(words)) {
 				words = append(words, "x")
 			}
 		}

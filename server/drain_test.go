@@ -12,7 +12,7 @@ func TestEndRightBehindCommands(t *testing.T) {
 	r := newRig(t)
 	var all []*client
 	for range 200 {
-		c := r.dial(r.cluster)
+		c := r.dialCluster()
 		c.send(encode("PING"))
 		if err := c.conn.(*net.TCPConn).CloseWrite(); err != nil {
 			t.Fatal(err)
@@ -23,14 +23,14 @@ func TestEndRightBehindCommands(t *testing.T) {
 		c.next("PONG")
 		c.wantEnd()
 	}
-	eventually(t, "the connections are gone", func() bool { return r.srv.sessions.Count() == 0 })
+	eventually(t, "the connections are gone", func() bool { return len(r.clients()) == 0 })
 }
 
 // However the bytes of commands arrive, and whatever is in the socket when the server looks, every command is answered: the
 // reader must not wait before it has read all bytes.
 func TestNoCommandIsSleptOver(t *testing.T) {
 	r := newRig(t)
-	c := r.dial(r.cluster)
+	c := r.dialCluster()
 	value := strings.Repeat("v", 5000) // longer than the buffer of a first read
 	stream := append(append(encode("SET", "k", value), encode("GET", "k")...), encode("PING")...)
 	for cut := 1; cut < len(stream); cut += 1 + cut/7 {

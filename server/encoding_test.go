@@ -12,11 +12,10 @@ import (
 
 func TestEncodingLimits(t *testing.T) {
 	r := newRig(t)
-	c := r.dial(r.forward)
+	c := r.dialForward()
 	limit := func(entries int, bytes int64) {
-		s, p := r.srv.Settings(), command.PackLimit{Entries: entries, Bytes: bytes}
-		s.Encodings = command.Encodings{Hash: p, SortedSet: p, IntSetEntries: entries}
-		r.srv.apply(s)
+		p := command.PackLimit{Entries: entries, Bytes: bytes}
+		r.configure(func(s *Settings) { s.Encodings = command.Encodings{Hash: p, SortedSet: p, IntSetEntries: entries} })
 	}
 	check := func(n int, packed bool, encodings ...string) {
 		t.Helper()
@@ -53,7 +52,7 @@ func TestObjectIdleTime(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		for _, nodes := range []int{1, 4} {
 			w := newTown(t, nodes, min(nodes, 3))
-			c := w.servers[0].dial(w.servers[0].forward)
+			c := w.servers[0].dialForward()
 			refused := func(why string, args ...string) {
 				t.Helper()
 				if got := show(c.do(args...)); !strings.Contains(got, why) {
@@ -67,7 +66,7 @@ func TestObjectIdleTime(t *testing.T) {
 			}
 			c.want("OK", "SET", "k", "v")
 			for _, s := range w.servers {
-				c = s.dial(s.forward)
+				c = s.dialForward()
 				c.want("nil", "OBJECT", "IDLETIME", "none")
 				refused("not tracked", "OBJECT", "IDLETIME", "before") // asking is no use
 				if got := c.do("OBJECT", "IDLETIME", "k"); got.IsError() || got.Int > 3600 {

@@ -8,7 +8,7 @@ import (
 // No text that a client chooses adds a line or a field to INFO or CLIENT LIST.
 func TestClientTextStaysInItsField(t *testing.T) {
 	r := newRig(t)
-	c := r.dial(r.forward)
+	c := r.dialForward()
 	for _, text := range []string{"X\r\nrole:slave\r\nY z", "A:b#c d", "\xff\x01 e", "nospace", " f", strings.Repeat("g", 32) + " h"} {
 		c.do("EVAL", "return {err=ARGV[1]}", "0", text)
 	}

@@ -88,12 +88,12 @@ func smallCommandsThroughAnyNode(t *testing.T) {
 func TestWholeRepliesThroughAnyNode(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newTown(t, 4, 3)
-		fillLong(w.servers[0].dial(w.servers[0].forward), 1000)
+		fillLong(w.servers[0].dialForward(), 1000)
 		for _, proto := range []string{"2", "3"} {
 			for _, command := range []string{"HGETALL {l}h", "HVALS {l}h", "SMEMBERS {l}s", "ZRANGE {l}z 0 -1 REV WITHSCORES", "LRANGE {l}l 0 -1", "SPOP {l}h"} {
 				var replies []string
 				for _, r := range w.servers {
-					c := r.dial(r.forward)
+					c := r.dialForward()
 					c.do("HELLO", proto)
 					replies = append(replies, show(c.do(strings.Fields(command)...)))
 				}

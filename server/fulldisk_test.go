@@ -20,7 +20,7 @@ func TestSpanWithFullDisks(t *testing.T) {
 		} {
 			for _, owners := range [][2]int{{0, 2}, {2, 0}} {
 				w := newTown(t, 3, 3)
-				client, a, b := w.servers[1].dial(w.servers[1].forward), w.keyOf(owners[0]), w.keyOf(owners[1])
+				client, a, b := w.servers[1].dialForward(), w.keyOf(owners[0]), w.keyOf(owners[1])
 				client.want("OK", "AT", "LINEAR", "MSET", a, "1", b, "1") // both primaries have a ballot now
 				client.want(`["1" "1"]`, "AT", "ALL", "MGET", a, b)
 				for i := range c.full {

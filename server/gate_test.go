@@ -32,11 +32,11 @@ func (l *starvedListener) SetDeadline(time.Time) error { return nil }
 func TestClientWithoutDescriptor(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		r := newRig(t, func(o *Options) { o.Cluster = &starvedListener{Listener: o.Cluster} })
-		got, err := io.ReadAll(r.dial(r.cluster).conn)
+		got, err := io.ReadAll(r.dialCluster().conn)
 		if want := "-" + string(resp.ErrMaxClients) + "\r\n"; string(got) != want || err != nil {
 			t.Errorf("%q, %v, want %q", got, err, want)
 		}
-		next := r.dial(r.cluster).conn
+		next := r.dialCluster().conn
 		if _, err := next.Write(encode("PING")); err != nil {
 			t.Fatal(err)
 		}

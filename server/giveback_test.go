@@ -166,7 +166,7 @@ func TestJobOfAClosedConnectionGoesToTheNextWorker(t *testing.T) {
 		dial func() *client
 	}{
 		{plain, plain.dialForward},
-		{plain, func() *client { return plain.dial(plain.cluster) }},
+		{plain, func() *client { return plain.dialCluster() }},
 		{secure, func() *client { return secure.dialTLS(t, secure.forward, a) }},
 	} {
 		p, first, second := x.dial(), x.dial(), x.dial()
@@ -175,13 +175,13 @@ func TestJobOfAClosedConnectionGoesToTheNextWorker(t *testing.T) {
 		first.want("OK", "AUTH", "popper", "secret")
 		for i, w := range []*client{first, second} {
 			w.sendAll("BLPOP l 0")
-			eventually(t, "the worker waits", func() bool { return infoOf(t, p, "blocked_clients") == "12"[i:i+1] })
+			eventually(t, "the worker waits", func() bool { return p.info("blocked_clients") == "12"[i:i+1] })
 		}
 		h.set(func() {
 			x.r.node.Evictor().SetLimit(evict.Limit{Policy: "noeviction", Bytes: 1})
 			eventually(t, "the node is full", x.r.node.Evictor().Full)
 			_ = first.conn.Close()
-			eventually(t, "the close arrives", closed.conn.PeerClosed)
+			eventually(t, "the close arrives", closed.Conn().PeerClosed)
 		})
 		p.want(":2", "RPUSH", "l", "a", "b")
 		second.next(`["l" "a"]`)
@@ -195,7 +195,7 @@ func TestWorkerThatDoesNotReadHoldsUpNobody(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		r := newRig(t)
 		p := r.dialForward()
-		r.srv.conns.SetLimits(conn.Limits{MaxBulk: 1 << 30, QueryBuffer: 1 << 30, OutputBuffer: 1}) // so that a write waits for its client
+		r.srv.Conns().SetLimits(conn.Limits{MaxBulk: 1 << 30, QueryBuffer: 1 << 30, OutputBuffer: 1}) // so that a write waits for its client
 		deaf := r.waits(p, "1", "BLPOP", "l", "0")
 		if err := deaf.conn.(bufferedConn).SetReadBuffer(16); err != nil {
 			t.Fatal(err)
@@ -215,7 +215,7 @@ func TestWorkerThatReadsNoPushesHoldsUpNobody(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		r := newRig(t)
 		p, deaf := r.dialForward(), r.dialForward()
-		r.srv.conns.SetLimits(conn.Limits{MaxBulk: 1 << 30, QueryBuffer: 1 << 30, OutputBuffer: 1}) // so that a write waits for its client
+		r.srv.Conns().SetLimits(conn.Limits{MaxBulk: 1 << 30, QueryBuffer: 1 << 30, OutputBuffer: 1}) // so that a write waits for its client
 		deaf.do("HELLO", "3")
 		deaf.want("OK", "CLIENT", "TRACKING", "ON", "BCAST")
 		if err := deaf.conn.(bufferedConn).SetReadBuffer(16); err != nil {
@@ -224,7 +224,7 @@ func TestWorkerThatReadsNoPushesHoldsUpNobody(t *testing.T) {
 		deaf.send(encode("BLPOP", "l", "0"))
 		synctest.Wait()
 		p.want("OK", "SET", strings.Repeat("k", 1<<10), "v")
-		<-time.After(refreshEvery + time.Millisecond) // virtual time stands still if the worker waits for its outbox
+		<-time.After(RefreshEvery + time.Millisecond) // virtual time stands still if the worker waits for its outbox
 		next := r.waits(p, "2", "BLPOP", "l", "0")
 		_ = deaf.conn.Close()
 		synctest.Wait() // a connection in memory shows its close only when the waiting write fails

@@ -61,7 +61,7 @@ func tryRedis(t *testing.T, path string, clusterFace bool) (c *client, log strin
 	for lines.Scan() {
 		if strings.Contains(lines.Text(), "Ready to accept connections") {
 			go func() { _, _ = io.Copy(io.Discard, out) }()
-			return (&rig{t: t}).dial("127.0.0.1:" + strconv.Itoa(port)), ""
+			return dialAddr(t, "127.0.0.1:"+strconv.Itoa(port)), ""
 		}
 		log += lines.Text() + "\n"
 	}
@@ -362,7 +362,7 @@ var digits = regexp.MustCompile(`[0-9a-f]{40}|[0-9]+`)
 func TestClusterMapsHaveTheShapeOfRedis(t *testing.T) {
 	t.Parallel() // Redis takes two seconds to become a cluster
 	b := newRig(t)
-	theirs, ours := realRedis(t, true), b.dial(b.cluster)
+	theirs, ours := realRedis(t, true), b.dialCluster()
 	theirs.do("CONFIG", "SET", "cluster-announce-ip", "127.0.0.1")
 	addSlots(t, theirs)
 	for _, proto := range []string{"2", "3"} {

@@ -37,7 +37,7 @@ func TestCommandOfAClientThatHasGone(t *testing.T) {
 		t.Run(c.name, func(t *testing.T) {
 			n := &stoppedNode{stoodStill: c.stoodStill}
 			r := newRig(t, func(o *Options) { n.Node, o.Node = o.Node, n })
-			late, stop := r.dial(r.forward), make(chan struct{})
+			late, stop := r.dialForward(), make(chan struct{})
 			n.stop.Store(&stop)
 			late.send(encode("SET", "k", "v"))
 			<-stop
@@ -46,14 +46,14 @@ func TestCommandOfAClientThatHasGone(t *testing.T) {
 			}
 			close(stop)
 			_, _ = late.read() // the reply, or the end of the connection
-			r.dial(r.forward).want(c.want, "GET", "k")
+			r.dialForward().want(c.want, "GET", "k")
 		})
 	}
 }
 
 func TestPausedCommandOfAClientThatHasGone(t *testing.T) {
 	r := newRig(t)
-	c, late := r.dial(r.forward), r.dial(r.forward)
+	c, late := r.dialForward(), r.dialForward()
 	c.want("OK", "CLIENT", "PAUSE", "60000", "WRITE")
 	late.send(encode("SET", "k", "v"))
 	eventually(t, "the write waits", func() bool { return strings.Contains(c.do("CLIENT", "LIST").Str, "flags=b") })

@@ -146,7 +146,7 @@ func TestGroupsAsInRedis(t *testing.T) {
 func TestGroupsOverGeneratedIDs(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		const script = `local id = redis.call('XADD', KEYS[1], '*', 'f', 'v')
-		redis.call('INFO', '') -- the next run has another time
+		redis.call('INFO', 'persistence') -- the next run has another time
 		redis.call('XREADGROUP', 'GROUP', 'g', 'x', 'STREAMS', KEYS[1], '>')
 		return redis.call('XACK', KEYS[1], ARGV[1], id)`
 		w, _ := newHastyTown(t, 2)
@@ -207,7 +207,7 @@ func TestConsumersWait(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newTown(t, 3, 2)
 		r := w.servers[0]
-		c := r.dial(r.forward)
+		c := r.dialForward()
 		for _, name := range []string{"g", "h"} {
 			c.want("OK", "XGROUP", "CREATE", "s", name, "$", "MKSTREAM")
 			c.want("OK", "XGROUP", "CREATE", "other", name, "$", "MKSTREAM")

@@ -16,12 +16,10 @@ import (
 )
 
 // sessionOf returns the server's session of a client.
-func (r *rig) sessionOf(c *client) *session {
+func (r *rig) sessionOf(c *client) *Session {
 	r.t.Helper()
 	id := c.do("CLIENT", "ID").Int
-	r.srv.sessions.mu.Lock()
-	defer r.srv.sessions.mu.Unlock()
-	return r.srv.sessions.byID[id]
+	return r.srv.Sessions().Find(id)
 }
 
 // Whatever the killed client waits for, CLIENT KILL is answered at once, the client sees the end of the connection at once, and
@@ -31,15 +29,15 @@ func TestKillWaitsForNobody(t *testing.T) {
 	for _, busy := range []struct {
 		what string
 		send [][]string
-		in   func(*session) bool
+		in   func(*Session) bool
 	}{
-		{"held back by CLIENT PAUSE", [][]string{{"SET", "k", "late"}}, func(s *session) bool { return s.blocked.active.Load() }},
-		{"held back in EXEC", [][]string{{"MULTI"}, {"SET", "k", "late"}, {"EXEC"}}, func(s *session) bool { return s.blocked.active.Load() }},
-		{"held back with more behind", [][]string{{"SET", "k", "late"}, {"SET", "k", "later"}}, func(s *session) bool { return s.blocked.active.Load() }},
+		{"held back by CLIENT PAUSE", [][]string{{"SET", "k", "late"}}, (*Session).Blocked},
+		{"held back in EXEC", [][]string{{"MULTI"}, {"SET", "k", "late"}, {"EXEC"}}, (*Session).Blocked},
+		{"held back with more behind", [][]string{{"SET", "k", "late"}, {"SET", "k", "later"}}, (*Session).Blocked},
 		{"in DEBUG SLEEP", [][]string{{"DEBUG", "SLEEP", "1000"}, {"SET", "k", "late"}},
-			func(s *session) bool { c := s.lastCmd.Load(); return c != nil && c.Name == "debug" }},
-		{"not reading its replies", slicesOf(testseed.Size(60, 16), "ECHO", long), func(s *session) bool { return s.conn.Unsent() > 0 && s.conn.BytesOut() > 1<<20 }},
-		{"a monitor", [][]string{{"MONITOR"}}, func(s *session) bool { return s.srv.monitors.Has(s.id) }},
+			func(s *Session) bool { c := s.LastCommand(); return c != nil && c.Name == "debug" }},
+		{"not reading its replies", slicesOf(testseed.Size(60, 16), "ECHO", long), func(s *Session) bool { return s.Conn().Unsent() > 0 && s.Conn().BytesOut() > 1<<20 }},
+		{"a monitor", [][]string{{"MONITOR"}}, (*Session).Monitors},
 	} {
 		for _, filter := range [][]string{{"ID", ""}, {"ADDR", ""}, {"TYPE", "normal"}, {"USER", "default"}} {
 			if testing.Short() && len(busy.send) > 3 && filter[0] != "ID" { // it sends many megabytes
@@ -47,7 +45,7 @@ func TestKillWaitsForNobody(t *testing.T) {
 			}
 			t.Run(busy.what+" by "+filter[0], func(t *testing.T) {
 				r := newRig(t)
-				killer, victim := r.dial(r.cluster), r.dial(r.forward)
+				killer, victim := r.dialCluster(), r.dialForward()
 				s := r.sessionOf(victim)
 				killer.want("OK", "CLIENT", "PAUSE", "3600000", "WRITE")
 				var stream []byte
@@ -57,16 +55,16 @@ func TestKillWaitsForNobody(t *testing.T) {
 				go func() { _, _ = victim.conn.Write(stream) }() // the kill may interrupt it
 				eventually(t, busy.what, func() bool { return busy.in(s) })
 
-				value := map[string]string{"ID": strconv.FormatInt(s.id, 10), "ADDR": s.addr}[filter[0]]
+				value := map[string]string{"ID": strconv.FormatInt(s.ID(), 10), "ADDR": s.Addr()}[filter[0]]
 				if value == "" {
 					value = filter[1]
 				}
 				killer.want(":1", "CLIENT", "KILL", filter[0], value)
-				killer.want("-ERR No such client", "CLIENT", "KILL", s.addr)
+				killer.want("-ERR No such client", "CLIENT", "KILL", s.Addr())
 				for err := error(nil); err == nil; {
 					_, err = victim.read()
 				}
-				eventually(t, "its goroutine has ended", func() bool { return len(r.srv.sessions.all()) == 1 })
+				eventually(t, "its goroutine has ended", func() bool { return len(r.srv.Sessions().All()) == 1 })
 				killer.want("OK", "CLIENT", "UNPAUSE")
 				killer.want("nil", "GET", "k")
 			})
@@ -89,7 +87,7 @@ func TestClientsKillEachOther(t *testing.T) {
 	all := make([]*client, 0, 2*pairs)
 	kills := make([][]byte, 0, 2*pairs)
 	for i := range pairs {
-		a, b := r.dial(r.cluster), r.dial(r.cluster)
+		a, b := r.dialCluster(), r.dialCluster()
 		for _, other := range []*client{b, a} {
 			kill := encode("CLIENT", "KILL", "ID", show(other.do("CLIENT", "ID"))[1:])
 			if i%2 == 1 {
@@ -99,13 +97,13 @@ func TestClientsKillEachOther(t *testing.T) {
 		}
 		all = append(all, a, b)
 	}
-	gate := r.dial(r.cluster)
+	gate := r.dialCluster()
 	gate.want("OK", "CLIENT", "PAUSE", "3600000", "ALL")
 	for i, c := range all {
 		c.send(kills[i])
 	}
 	eventually(t, "all stand at the gate", func() bool {
-		return !slices.ContainsFunc(r.srv.sessions.all(), func(s *session) bool { return !s.blocked.active.Load() && s.addr != gate.conn.LocalAddr().String() })
+		return !slices.ContainsFunc(r.srv.Sessions().All(), func(s *Session) bool { return !s.Blocked() && s.Addr() != gate.conn.LocalAddr().String() })
 	})
 	gate.want("OK", "CLIENT", "UNPAUSE")
 	ended := 0
@@ -145,7 +143,7 @@ func TestShutdownLeavesStuckCommandsBehind(t *testing.T) {
 		node.Node = o.Node
 		o.Node = node
 	})
-	c := r.dial(r.cluster)
+	c := r.dialCluster()
 	c.send(encode("GET", "k"))
 	<-node.stuck
 	ctx, cancel := context.WithCancel(t.Context())
@@ -174,16 +172,16 @@ func TestCommandsWithoutRepliesOutliveTheirClient(t *testing.T) {
 	for name, first := range map[string]string{"a pause": "", "a pause with replies off": "CLIENT REPLY SKIP\r\nDEL x\r\n", "a full socket": "GET big\r\n"} {
 		t.Run(name, func(t *testing.T) {
 			r := newRig(t, narrowPorts)
-			other, c := r.dial(r.forward), r.dial(r.forward)
+			other, c := r.dialForward(), r.dialForward()
 			s := r.sessionOf(c)
 			other.want("OK", "SET", "big", strings.Repeat("v", 1<<20))
 			other.want("OK", "CLIENT", "PAUSE", "3600000", "WRITE")
 			c.send([]byte(first + commands))
-			eventually(t, "the client waits", func() bool { return s.blocked.active.Load() || s.conn.Unsent() > 0 })
+			eventually(t, "the client waits", func() bool { return s.Blocked() || s.Conn().Unsent() > 0 })
 			_ = c.conn.Close()
-			eventually(t, "the close has arrived", s.conn.PeerClosed)
+			eventually(t, "the close has arrived", s.Conn().PeerClosed)
 			other.want("OK", "CLIENT", "UNPAUSE")
-			eventually(t, "the session has ended", func() bool { return len(r.srv.sessions.all()) == 1 })
+			eventually(t, "the session has ended", func() bool { return len(r.srv.Sessions().All()) == 1 })
 			other.want("nil", "GET", "a")
 			other.want("OK", "SELECT", "1")
 			other.want(`["1" nil "1" nil]`, "MGET", "b", "c", "d", "e")
@@ -196,13 +194,13 @@ func TestCommandsBehindABlockedPopEndWithTheirClient(t *testing.T) {
 		t.Skip("only Linux shows that a client has closed a connection with unread input")
 	}
 	r := newRig(t)
-	other, c := r.dial(r.forward), r.dial(r.forward)
+	other, c := r.dialForward(), r.dialForward()
 	s := r.sessionOf(c)
 	c.send([]byte("CLIENT REPLY OFF\r\nBLPOP jobs 0\r\nSET done 1\r\n"))
-	eventually(t, "the client waits", s.blocked.waitsForKey)
+	eventually(t, "the client waits", s.WaitsForKey)
 	_ = c.conn.Close()
-	eventually(t, "the close has arrived", func() bool { return s.conn.PeerClosed() || s.conn.Ended() })
+	eventually(t, "the close has arrived", func() bool { return s.Conn().PeerClosed() || s.Conn().Ended() })
 	other.want(":1", "RPUSH", "jobs", "a")
-	eventually(t, "the session has ended", func() bool { return len(r.srv.sessions.all()) == 1 })
+	eventually(t, "the session has ended", func() bool { return len(r.srv.Sessions().All()) == 1 })
 	other.wantPipelined(":1; nil", "LLEN jobs; GET done")
 }

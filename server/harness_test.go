@@ -6,6 +6,7 @@ import (
 	"flag"
 	"fmt"
 	"io"
+	"math"
 	"net"
 	"runtime"
 	"runtime/debug"
@@ -76,6 +77,8 @@ type rig struct {
 	// The addresses of the two ports.
 	cluster, forward string
 	node             *cluster.Node
+	options          Options // as New got them
+	config           *configTable
 }
 
 // hangLimit ends a wait that only a fault makes so long.
@@ -146,9 +149,12 @@ func serve(t testing.TB, node *cluster.Node, scripts *script.Engine, change ...f
 	o.Cluster, o.Forward = listen(t), listen(t)
 	o.Topology = topology.NewRingOfOne(1, topology.Member{Node: 1, Host: "127.0.0.1", Port: o.Cluster.Addr().(*net.TCPAddr).Port, PeerPort: 16379})
 	r := &rig{t: t, node: node, cluster: o.Cluster.Addr().String(), forward: o.Forward.Addr().String()}
+	r.config = new(configTable)
+	o.Config = r.config
 	for _, f := range change {
 		f(&o)
 	}
+	r.options, r.config.settings = o, o.Settings
 	var err error
 	if r.srv, err = New(o); err != nil {
 		t.Fatal(err)
@@ -202,17 +208,41 @@ type client struct {
 
 func (r *rig) dial(addr string) *client {
 	r.t.Helper()
+	return dialAddr(r.t, addr)
+}
+
+// dialAddr connects a client to any server.
+func dialAddr(t testing.TB, addr string) *client {
+	t.Helper()
 	conn, err := connect(addr)
 	if err != nil {
-		r.t.Fatal(err)
+		t.Fatal(err)
 	}
-	c := &client{t: r.t, conn: conn}
-	r.t.Cleanup(func() { _ = conn.Close() })
+	c := &client{t: t, conn: conn}
+	t.Cleanup(func() { _ = conn.Close() })
 	_ = conn.SetDeadline(time.Now().Add(hangLimit))
 	return c
 }
 
 func (r *rig) dialForward() *client { return r.dial(r.forward) }
+
+func (r *rig) dialCluster() *client { return r.dial(r.cluster) }
+
+// configTable lets a test change the settings. CONFIG finds no setting in it, so it sets none.
+type configTable struct {
+	ConfigTable
+	settings Settings
+	apply    func(Settings)
+}
+
+func (c *configTable) Items() []ConfigItem        { return nil }
+func (c *configTable) Watch(apply func(Settings)) { c.apply = apply }
+
+// configure changes the settings of the running server. REQUIRES: the test has not replaced Options.Config.
+func (r *rig) configure(change func(*Settings)) {
+	change(&r.config.settings)
+	r.config.apply(r.config.settings)
+}
 
 // encode returns a command as a RESP array.
 func encode(words ...string) []byte {
@@ -341,17 +371,6 @@ func eventually(t testing.TB, what string, ok func() bool) {
 	}
 }
 
-// sink is a connection that discards what is written to it.
-type sink struct{ net.Conn }
-
-func (sink) Write(p []byte) (int, error)      { return len(p), nil }
-func (sink) SetWriteDeadline(time.Time) error { return nil }
-func (sink) RemoteAddr() net.Addr             { return &net.TCPAddr{IP: net.IPv4(127, 0, 0, 1)} }
-func (sink) LocalAddr() net.Addr              { return &net.TCPAddr{IP: net.IPv4(127, 0, 0, 1)} }
-
-// session returns a session without a socket, for tests that hand it their batches themselves.
-func (r *rig) session(m mode) *session { return newSession(r.srv, m, r.srv.conns.Wrap(sink{})) }
-
 // DefaultSettings returns the settings that tests start from.
 func DefaultSettings() Settings {
 	return Settings{
@@ -372,9 +391,6 @@ func DefaultSettings() Settings {
 		Scripts:           script.DefaultLimits(),
 	}
 }
-
-// Settings returns the current settings.
-func (s *Server) Settings() Settings { return *s.live.Load() }
 
 // bareOp lets a test run an operation on a node, without a session.
 type bareOp struct {
@@ -406,4 +422,10 @@ func (n multiSlotNode) Start(c *cluster.Call) {
 
 func onMultiSlot(hook func(*cluster.Call)) func(*Options) {
 	return func(o *Options) { o.Node = multiSlotNode{o.Node, hook} }
+}
+
+// clients returns the connected clients, without connecting.
+func (r *rig) clients() []Client {
+	all, _ := ObserverOf(r.srv).Clients(math.MaxInt)
+	return all
 }

@@ -12,7 +12,7 @@ func TestLevelThatNeedsAReplicaThatIsHeldDown(t *testing.T) {
 			w := newTown(t, 3, 3)
 			w.held.Store(uint64(held + 1))
 			for i, r := range w.servers {
-				c, key := r.dial(r.forward), string(rune('a'+i))
+				c, key := r.dialForward(), string(rune('a'+i))
 				c.want("OK", "AT", "ALL", "SET", key, "1")
 				c.want(":2", "AT", "ALL", "INCR", key)
 				c.want(`"2"`, "AT", "ALL", "GET", key)

@@ -29,7 +29,7 @@ func newHotKey(t *testing.T, replicas int) *hotKey {
 	return h
 }
 
-func (h *hotKey) client() *client { return h.servers[h.primary].dial(h.servers[h.primary].forward) }
+func (h *hotKey) client() *client { return h.servers[h.primary].dialForward() }
 
 // stall begins the write that locks {q}a. Its Accepts are lost until resume.
 func (h *hotKey) stall() {

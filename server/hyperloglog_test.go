@@ -74,7 +74,7 @@ func TestHyperLogLogAfterSplit(t *testing.T) {
 		left.addSiblings(cart, "text", left.do("GET", "{k}whole").Str)
 		left.want(all, "PFCOUNT", cart) // the newer value wins against a string that is no HyperLogLog
 		left.addSiblings(cart, "text")
-		left.wantError("WRONGTYPE", "PFCOUNT", cart)
+		left.wantPrefix("-WRONGTYPE", "PFCOUNT", cart)
 		left.want(all, "PFCOUNT", "{k}whole", "elsewhere")
 	})
 }

@@ -8,7 +8,7 @@ import (
 
 func TestInfoCountsChangesAndSocketCalls(t *testing.T) {
 	r := newRig(t)
-	c := r.dial(r.forward)
+	c := r.dialForward()
 	for _, line := range []string{
 		"SET k v", "GET k", "INCR k", "MULTI", "DEL k", "EXEC", "CONFIG RESETSTAT", "EVAL redis.call('set','k',1) 0", "PING", "PING",
 	} {
@@ -24,5 +24,5 @@ func TestInfoCountsChangesAndSocketCalls(t *testing.T) {
 
 func TestVersionInScripts(t *testing.T) {
 	r := newRig(t)
-	r.dial(r.forward).want(`["7.4.7" "00070407"]`, "EVAL", "return {redis.REDIS_VERSION, bit.tohex(redis.REDIS_VERSION_NUM)}", "0")
+	r.dialForward().want(`["7.4.7" "00070407"]`, "EVAL", "return {redis.REDIS_VERSION, bit.tohex(redis.REDIS_VERSION_NUM)}", "0")
 }

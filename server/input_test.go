@@ -10,30 +10,25 @@ import (
 )
 
 // serveAndOverwrite serves one batch. If its input may be used again, it overwrites the arguments as the next batch would.
-func serveAndOverwrite(s *session, batch string) (reused bool) {
+func serveAndOverwrite(s *Session, batch string) (reused bool) {
 	var cmds [][][]byte
 	text := []byte(batch)
 	for line := range bytes.SplitSeq(text, []byte(";")) {
 		cmds = append(cmds, bytes.Fields(line))
 	}
-	reused = s.Serve(cmds, s.srv.nanos()) == conn.Recycle
+	reused = s.ServeNow(cmds) == conn.Recycle
 	if reused {
 		clear(text)
 	}
 	return reused
 }
 
-func scriptedSession(r *rig) *session {
-	s := r.session(plainMode)
-	return s
-}
-
 func TestInputIsReusedOnlyIfNothingKeepsIt(t *testing.T) {
 	r := newRig(t, func(o *Options) { o.Settings.SlowlogSlowerThan = 0 })
-	c, subscriber := r.dial(r.forward), r.dial(r.forward)
-	r.srv.events.Configure("E$")
+	c, subscriber := r.dialForward(), r.dialForward()
+	r.configure(func(s *Settings) { s.KeyEvents = "E$" })
 	subscriber.do("SUBSCRIBE", "__keyevent@0__:append")
-	s := scriptedSession(r)
+	s := r.srv.NewSession(PlainMode)
 	for _, step := range []struct {
 		batch  string
 		reused bool
@@ -67,7 +62,7 @@ func TestInputIsReusedOnlyIfNothingKeepsIt(t *testing.T) {
 func TestInputIsNotReusedOnARing(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		for i, r := range newTown(t, 3, 3).servers {
-			if serveAndOverwrite(scriptedSession(r), "SET k v") {
+			if serveAndOverwrite(r.srv.NewSession(PlainMode), "SET k v") {
 				t.Errorf("node %d reuses the input", i)
 			}
 		}
@@ -76,7 +71,7 @@ func TestInputIsNotReusedOnARing(t *testing.T) {
 
 func TestQueuedCommandKeepsItsBorrowedInput(t *testing.T) {
 	r := newRig(t)
-	c, other := r.dial(r.forward), r.dial(r.forward)
+	c, other := r.dialForward(), r.dialForward()
 	for range 20 {
 		c.want("OK", "SET", "k", "old")
 		c.send(append(encode("MULTI"), encode("SET", "k", "new")...))

@@ -39,7 +39,7 @@ func TestSeveralSlotsAtOnce(t *testing.T) {
 	}
 	done := make(chan struct{})
 	go func() { writers.Wait(); close(done) }()
-	c := r.dial(r.cluster)
+	c := r.dialCluster()
 	for more := true; more; {
 		select {
 		case <-done:
@@ -59,7 +59,7 @@ func TestSeveralSlotsAtOnce(t *testing.T) {
 // several slots, the transaction is not split, and changes nothing.
 func TestJoinDuringTransaction(t *testing.T) {
 	const refused = crossSlotReply
-	for _, port := range []mode{clusterMode, plainMode} {
+	for port, mode := range []string{"cluster", "standalone"} {
 		for _, c := range []struct {
 			name, before, queued, reply string
 			late                        bool // the server does not know of the join yet
@@ -71,7 +71,7 @@ func TestJoinDuringTransaction(t *testing.T) {
 			{name: "noticed at the node", queued: "SET a 1|SET b 1", reply: refused, late: true},
 			{name: "noticed half way", queued: "SET {b}x 1|DBSIZE|SET a 1|SET b 1", reply: "[OK :1 " + refused + " " + refused + "]", late: true},
 		} {
-			runVirtual(t, port.name()+"/"+c.name, func(t *testing.T) {
+			runVirtual(t, mode+"/"+c.name, func(t *testing.T) {
 				r := newRingRig(t, view(1, 1), multiBySlot)
 				client := r.dial([]string{r.cluster, r.forward}[port])
 				if c.before != "" {
@@ -103,7 +103,7 @@ func TestPlainClientOfRing(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		r := newRingRig(t, view(5, 3), multiBySlot)
 		mine, theirs := keyOf(0), keyOf(1)
-		c := r.dial(r.cluster)
+		c := r.dialCluster()
 		moved := func(c *client) {
 			t.Helper()
 			if got := show(c.do("GET", theirs)); !strings.HasPrefix(got, "-MOVED ") {

@@ -5,8 +5,6 @@ import (
 	"strings"
 	"testing"
 	"testing/synctest"
-
-	"github.com/rondokv/rondo/cluster/pubsub"
 )
 
 // nextEvents compares the next messages of a client that has subscribed to the pattern __key*. They are written "channel event".
@@ -22,7 +20,7 @@ func (c *client) nextEvents(events ...string) {
 func TestEventsOfKeys(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		r := newRig(t, func(o *Options) { o.Settings.KeyEvents = "KA" })
-		c, s := r.dial(r.cluster), r.dial(r.cluster)
+		c, s := r.dialCluster(), r.dialCluster()
 		s.do("PSUBSCRIBE", "__key*")
 		for _, step := range []struct{ words, events string }{
 			{"SET a 1", "a set"}, {"SET a 1 EX 100", "a set, a expire"}, {"SETEX a 100 1", "a set, a expire"}, {"SET a 2 XX KEEPTTL", "a set"},
@@ -63,7 +61,7 @@ func TestEventsOfKeys(t *testing.T) {
 		}
 
 		// Both kinds of channels, with the database; chosen classes only; transactions.
-		r.srv.events.Configure("KEg$nm")
+		r.configure(func(s *Settings) { s.KeyEvents = "KEg$nm" })
 		c.want("OK", "SELECT", "3")
 		c.want("nil", "GET", "k")
 		c.want("OK", "MULTI")
@@ -83,7 +81,7 @@ func TestExpiredIsToldOnce(t *testing.T) {
 	for name, nodes := range map[string]int{"alone": 1, "ring": 3} {
 		runVirtual(t, name, func(t *testing.T) {
 			rigs := newTown(t, nodes, nodes, func(o *Options) { o.Settings.KeyEvents = "EAn" }).servers
-			c, s := rigs[0].dial(rigs[0].forward), rigs[len(rigs)-1].dial(rigs[len(rigs)-1].forward)
+			c, s := rigs[0].dialForward(), rigs[len(rigs)-1].dial(rigs[len(rigs)-1].forward)
 			s.do("PSUBSCRIBE", "__key*")
 			for _, words := range []string{"SET k v PX 1", "SADD s 1", "PEXPIRE s 1", "SADD end 1"} {
 				c.do(strings.Fields(words)...)
@@ -122,15 +120,15 @@ func TestExpiredIsToldOnce(t *testing.T) {
 func TestEventsOfARing(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newTown(t, 3, 3, func(o *Options) { o.Settings.KeyEvents = "KA" })
-		whole := w.servers[0].dial(w.servers[0].forward)
+		whole := w.servers[0].dialForward()
 		whole.do("PSUBSCRIBE", "__key*")
 		var own []*client
 		for _, r := range w.servers {
-			c := r.dial(r.cluster)
+			c := r.dialCluster()
 			c.do("PSUBSCRIBE", "__key*")
 			own = append(own, c)
 		}
-		c := w.servers[1].dial(w.servers[1].forward)
+		c := w.servers[1].dialForward()
 		primaries := make([]int, len(w.servers))
 		for i := range 30 {
 			key := fmt.Sprintf("k%d", i)
@@ -144,30 +142,26 @@ func TestEventsOfARing(t *testing.T) {
 			if n == 0 {
 				t.Errorf("node %d is the primary of no key", i+1)
 			}
-			w.servers[i].srv.hub.Publish(eventEnd())
 		}
+		synctest.Wait()
+		c.do("PUBLISH", "__key_end", "x")
 		for _, c := range own { // nothing came in between
 			c.nextEvents("__key_end x")
 		}
 	})
 }
 
-// eventEnd is a message that tells where the events end.
-func eventEnd() *pubsub.Message {
-	return &pubsub.Message{Topic: pubsub.Channel, Event: true, Name: []byte("__key_end"), Payload: []byte("x")}
-}
-
 func TestNodeWithoutTheSettingPublishesEvents(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newTown(t, 2, 1)
 		configured, bare := w.servers[0], w.servers[1]
-		configured.srv.events.Configure("El")
-		s, key := configured.dial(configured.forward), w.tagAt(1)
+		configured.configure(func(s *Settings) { s.KeyEvents = "El" })
+		s, key := configured.dialForward(), w.tagAt(1)
 		s.do("PSUBSCRIBE", "__key*")
-		eventually(t, "the other node has the letters", func() bool { return bare.srv.events.Classes() != 0 })
-		bare.dial(bare.forward).want(":1", "RPUSH", key, "job")
+		eventually(t, "the other node has the letters", bare.srv.HasEvents)
+		bare.dialForward().want(":1", "RPUSH", key, "job")
 		s.nextEvents("__keyevent@0__:rpush " + key)
-		configured.srv.events.Configure("")
-		eventually(t, "the events are off again", func() bool { return bare.srv.events.Classes() == 0 })
+		configured.configure(func(s *Settings) { s.KeyEvents = "" })
+		eventually(t, "the events are off again", func() bool { return !bare.srv.HasEvents() })
 	})
 }

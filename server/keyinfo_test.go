@@ -1,6 +1,9 @@
 package server
 
 import (
+	"fmt"
+	"slices"
+	"strings"
 	"testing"
 	"testing/synctest"
 
@@ -40,7 +43,7 @@ func TestKeyInfoOfARing(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newTown(t, 5, 3)
 		homes, other := w.replicasOf("k")
-		c := w.servers[other].dial(w.servers[other].forward)
+		c := w.servers[other].dialForward()
 		c.want("OK", "AT", "ALL", "SET", "k", "hello", "EX", "1000")
 		info := func(addr string) resp.Value {
 			t.Helper()
@@ -111,8 +114,17 @@ func TestKeyInfoLag(t *testing.T) {
 		var r cluster.KeyReport
 		r.Key.Row.Value.Stamp, r.Key.Row.Tombstone = c.value, c.cleared
 		v := newest.lag(&r)
-		if show(v) != c.want {
-			t.Errorf("value %v, cleared %v: %s, want %s", c.value, c.cleared, show(v), c.want)
+		if got := lagText(v); v.Kind != resp.KindMap || got != c.want {
+			t.Errorf("value %v, cleared %v: %s, want %s", c.value, c.cleared, got, c.want)
 		}
 	}
+}
+
+// lagText formats a map of integers.
+func lagText(v resp.Value) string {
+	var words []string
+	for pair := range slices.Chunk(v.Elems, 2) {
+		words = append(words, fmt.Sprintf("%q :%d", pair[0].Str, pair[1].Int))
+	}
+	return "{" + strings.Join(words, " ") + "}"
 }

@@ -17,7 +17,7 @@ import (
 func TestLevelsReachTheNode(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		r := newRingRig(t, view(3, 3), func(o *Options) { o.Levels.Read = cluster.Level{Level: 1} })
-		c := r.dial(r.forward)
+		c := r.dialForward()
 		steps := []struct{ reply, saw, words string }{
 			{"nil", "read ONE QUORUM", "GET k"},
 			{"OK", "", "CONSISTENCY WRITE all"},
@@ -54,7 +54,7 @@ func TestLevelsReachTheNode(t *testing.T) {
 }
 
 func TestLevelMisuse(t *testing.T) {
-	c := newRig(t).dialAny()
+	c := newRig(t).dialCluster()
 	const syntax = "-" + string(consistency.ErrSyntax)
 	for _, s := range []struct{ reply, words string }{
 		{syntax, "CONSISTENCY READ"},
@@ -93,9 +93,9 @@ func TestLevelMisuse(t *testing.T) {
 // The slow log, MONITOR and the counters show the command inside AT.
 func TestInnerCommandIsSeen(t *testing.T) {
 	r := newRig(t, func(o *Options) { o.Settings.SlowlogSlowerThan = 0 })
-	m := r.dial(r.cluster)
+	m := r.dialCluster()
 	m.want("OK", "MONITOR")
-	c := r.dial(r.cluster)
+	c := r.dialCluster()
 	c.want("OK", "AT", "ONE", "SET", "k", "v")
 	line, err := m.read()
 	if err != nil || !strings.HasSuffix(line.Str, `] "SET" "k" "v"`) {
@@ -120,7 +120,7 @@ func TestLevelFigures(t *testing.T) {
 			o.Admin = ln
 			o.ReplicationInfo = func() []Figure { return []Figure{{"hints_stored", "7"}} }
 		})
-		c := r.dial(r.forward)
+		c := r.dialForward()
 		c.want("OK", "SET", "k", "v")
 		c.want(`"v"`, "AT", "ALL", "GET", "k")
 		r.node.fail("k", timedOut(1, 2))

@@ -9,7 +9,6 @@ import (
 	"github.com/rondokv/rondo/cluster"
 	"github.com/rondokv/rondo/server/acl"
 	"github.com/rondokv/rondo/server/consistency"
-	"github.com/rondokv/rondo/server/internal/counter"
 	"github.com/rondokv/rondo/server/rights"
 )
 
@@ -52,7 +51,7 @@ func newOrderRig(t testing.TB) *ringRig {
 func TestOrderOfLevels(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		r := newOrderRig(t)
-		c := r.dial(r.forward)
+		c := r.dialForward()
 		for _, s := range []struct{ words, saw string }{
 			{"GET k", "read QUORUM TWO"},
 			{"SET k v", "write QUORUM TWO"},
@@ -97,8 +96,8 @@ func TestOrderOfLevels(t *testing.T) {
 				t.Errorf("%s: the node saw %q, want %q", s.words, r.node.last(), s.saw)
 			}
 		}
-		if got := r.srv.levels[counter.Write][counter.LevelIndex(levelOf(t, "ANY"))].Latency.Snapshot().Total; got != 4 {
-			t.Errorf("%d writes counted at the rule's level, want 4", got)
+		if got := r.dialForward().info("level_write_ANY"); !strings.HasPrefix(got, "operations=4,") {
+			t.Errorf("%s writes counted at the rule's level, want 4", got)
 		}
 	})
 }
@@ -106,7 +105,7 @@ func TestOrderOfLevels(t *testing.T) {
 func TestConsistencyTellsTheOrigin(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := newOrderRig(t)
-		conn := c.dial(c.forward)
+		conn := c.dialForward()
 		rules := ` "keyspaces" [["prefix" "s:" "read" "ONE" "write" "ANY"] ["prefix" "{s}" "write" "ONE/SLOPPY"] ["prefix" "{s}all" "write" "ALL"] ["prefix" "s:long:" "read" "THREE"]]]`
 		want := func(text, user string, words ...string) {
 			t.Helper()

@@ -28,22 +28,20 @@ func cutRig(t *testing.T) *rig {
 
 // shortenTimeouts gives clients little time to read a reply and to send a command.
 func (r *rig) shortenTimeouts() {
-	set := r.srv.Settings()
-	set.WriteTimeout, set.CommandTimeout = 300*time.Millisecond, 300*time.Millisecond
-	r.srv.apply(set)
+	r.configure(func(s *Settings) { s.WriteTimeout, s.CommandTimeout = 300*time.Millisecond, 300*time.Millisecond })
 }
 
 func TestClientThatNeverReads(t *testing.T) {
 	r := cutRig(t)
-	other := r.dial(r.cluster)
+	other := r.dialCluster()
 	other.want("OK", "SET", "big", strings.Repeat("x", 1<<20))
 	r.shortenTimeouts()
-	c := r.dial(r.cluster)
+	c := r.dialCluster()
 	_ = c.conn.(*net.TCPConn).SetReadBuffer(4096)
 	b := bytes.Repeat(encode("GET", "big"), testseed.Size(500, 40))
 	go func() { _, _ = c.conn.Write(b) }()
-	eventually(t, "the client that never reads is cut", func() bool { return r.srv.conns.Counters.Closed[conn.Unread].Load() == 1 })
-	eventually(t, "its connection is gone", func() bool { return r.srv.sessions.Count() == 1 })
+	eventually(t, "the client that never reads is cut", func() bool { return r.srv.Conns().Counters.Closed[conn.Unread].Load() == 1 })
+	eventually(t, "its connection is gone", func() bool { return r.srv.Sessions().Count() == 1 })
 	other.want("PONG", "PING")
 }
 
@@ -52,7 +50,7 @@ func TestClientThatReadsSlowly(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		r := cutRig(t)
 		r.shortenTimeouts()
-		c := r.dial(r.cluster)
+		c := r.dialCluster()
 		narrow(c.conn)
 		c.want("OK", "SET", "big", strings.Repeat("x", 1<<20))
 		c.send(bytes.Repeat(encode("GET", "big"), 8))
@@ -72,7 +70,7 @@ func TestClientThatReadsSlowly(t *testing.T) {
 
 func TestUnfinishedCommandTooLong(t *testing.T) {
 	r := cutRig(t)
-	c := r.dial(r.cluster)
+	c := r.dialCluster()
 	_, _ = c.conn.Write([]byte("*100\r\n"))
 	arg := encode(strings.Repeat("y", 1<<20))[4:]
 	for range 100 {
@@ -81,7 +79,7 @@ func TestUnfinishedCommandTooLong(t *testing.T) {
 		}
 	}
 	c.wantEnd()
-	if n := r.srv.conns.Counters.Closed[conn.QueryLimit].Load(); n != 1 {
+	if n := r.srv.Conns().Counters.Closed[conn.QueryLimit].Load(); n != 1 {
 		t.Errorf("%d connections cut for their query buffer, want 1", n)
 	}
 }
@@ -90,7 +88,7 @@ func TestByteASecond(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		r := cutRig(t)
 		r.shortenTimeouts()
-		stuck, slow, idle := r.dial(r.cluster), r.dial(r.cluster), r.dial(r.cluster)
+		stuck, slow, idle := r.dialCluster(), r.dialCluster(), r.dialCluster()
 		stuck.send([]byte("*2\r\n$3\r\nGE"))
 		var sending sync.WaitGroup
 		defer sending.Wait()
@@ -104,7 +102,7 @@ func TestByteASecond(t *testing.T) {
 		})
 		stuck.wantEnd()
 		slow.wantEnd()
-		if n := r.srv.conns.Counters.Closed[conn.SlowCommand].Load(); n != 2 {
+		if n := r.srv.Conns().Counters.Closed[conn.SlowCommand].Load(); n != 2 {
 			t.Errorf("%d connections cut as slow, want 2", n)
 		}
 		// A connection may stay idle for ever between commands, also after an empty line.
@@ -116,13 +114,11 @@ func TestByteASecond(t *testing.T) {
 
 func TestIdleTimeout(t *testing.T) {
 	r := newRig(t)
-	c := r.dial(r.cluster)
+	c := r.dialCluster()
 	c.want("PONG", "PING")
-	set := r.srv.Settings()
-	set.IdleTimeout = 100 * time.Millisecond
-	r.srv.apply(set) // the connection waits without a deadline
+	r.configure(func(s *Settings) { s.IdleTimeout = 100 * time.Millisecond }) // the connection waits without a deadline
 	c.wantEnd()
-	if n := r.srv.conns.Counters.Closed[conn.Idle].Load(); n != 1 {
+	if n := r.srv.Conns().Counters.Closed[conn.Idle].Load(); n != 1 {
 		t.Errorf("%d connections cut as idle, want 1", n)
 	}
 }
@@ -130,15 +126,15 @@ func TestIdleTimeout(t *testing.T) {
 func TestMaxClients(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		r := newRig(t, func(o *Options) { o.Settings.MaxClients = 2 })
-		a, b := r.dial(r.cluster), r.dial(r.forward)
+		a, b := r.dialCluster(), r.dialForward()
 		a.want("PONG", "PING")
 		b.want("PONG", "PING")
-		c := r.dial(r.cluster)
+		c := r.dialCluster()
 		c.next("-ERR max number of clients reached")
 		c.wantEnd()
 		_ = a.conn.Close()
-		eventually(t, "the closed connection makes room", func() bool { return r.srv.sessions.Count() == 1 })
-		r.dial(r.cluster).want("PONG", "PING")
+		eventually(t, "the closed connection makes room", func() bool { return r.srv.Sessions().Count() == 1 })
+		r.dialCluster().want("PONG", "PING")
 	})
 }
 
@@ -162,30 +158,28 @@ func (l strangerListener) Accept() (net.Conn, error) {
 func TestProtectedMode(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		r := newRig(t, func(o *Options) { o.Cluster = strangerListener{o.Cluster} })
-		c := r.dial(r.cluster)
+		c := r.dialCluster()
 		c.next("-" + string(resp.ErrProtected))
 		c.wantEnd()
-		r.dial(r.forward).want("OK", "ACL", "SETUSER", "default", ">x")
-		c = r.dial(r.cluster)
+		r.dialForward().want("OK", "ACL", "SETUSER", "default", ">x")
+		c = r.dialCluster()
 		c.want("OK", "AUTH", "x")
 		c.want("OK", "ACL", "SETUSER", "default", "nopass")
-		set := r.srv.Settings()
-		set.ProtectedMode = false
-		r.srv.apply(set)
-		r.dial(r.cluster).want("PONG", "PING")
+		r.configure(func(s *Settings) { s.ProtectedMode = false })
+		r.dialCluster().want("PONG", "PING")
 	})
 }
 
 func TestHTTPOnClientPort(t *testing.T) {
 	r := newRig(t)
-	c := r.dial(r.cluster)
+	c := r.dialCluster()
 	c.send([]byte("POST / HTTP/1.1\r\nHost: x\r\n\r\nSET a b\r\n"))
 	c.wantEnd()
-	r.dial(r.cluster).want("nil", "GET", "a")
+	r.dialCluster().want("nil", "GET", "a")
 }
 
 func TestInlineOverTCP(t *testing.T) {
-	c := newRig(t).dialAny()
+	c := newRig(t).dialCluster()
 	c.send([]byte("SET k 'a b'\r\nGET k\r\n\r\nPING\n"))
 	c.next("OK")
 	c.next(`"a b"`)
@@ -197,7 +191,7 @@ func TestInlineOverTCP(t *testing.T) {
 }
 
 func TestLargeValues(t *testing.T) {
-	c := newRig(t).dialAny()
+	c := newRig(t).dialCluster()
 	for _, n := range []int{3000, 4090, 4096, 5000, 16384, 65535, 65536, 300000, 3 << 20} {
 		v := strings.Repeat("ab", n/2)
 		c.send(append(append(encode("SET", "k", v), encode("GET", "k")...), encode("MGET", "k", "k")...))
@@ -221,16 +215,16 @@ func TestLargeValues(t *testing.T) {
 
 func TestShutdownAnswersWhatWasRead(t *testing.T) {
 	r := newRig(t)
-	busy, idle, half := r.dial(r.cluster), r.dial(r.cluster), r.dial(r.cluster)
+	busy, idle, half := r.dialCluster(), r.dialCluster(), r.dialCluster()
 	half.send([]byte("*2\r\n$3\r\n"))
 	idle.want("PONG", "PING")
 	busy.want("OK", "CLIENT", "PAUSE", "60000", "WRITE")
-	before, _ := r.srv.sessions.NetBytes()
+	before, _ := r.srv.Sessions().NetBytes()
 	// The pause holds these commands back until the server closes, so they are in flight by then.
 	held := append(encode("SET", "k", "w"), encode("GET", "k")...)
 	busy.send(held)
 	eventually(t, "the command is in flight", func() bool {
-		in, _ := r.srv.sessions.NetBytes()
+		in, _ := r.srv.Sessions().NetBytes()
 		return in >= before+int64(len(held))
 	})
 	ctx, cancel := context.WithTimeout(context.Background(), hangLimit)
@@ -250,13 +244,13 @@ func TestShutdownAnswersWhatWasRead(t *testing.T) {
 
 func TestShutdownCutsOffWhatTakesTooLong(t *testing.T) {
 	r := newRig(t)
-	c := r.dial(r.cluster)
+	c := r.dialCluster()
 	big := strings.Repeat("x", 8<<20)
 	c.want("OK", "SET", "big", big)
 	_ = c.conn.(*net.TCPConn).SetReadBuffer(4096)
-	before, _ := r.srv.sessions.NetBytes()
+	before, _ := r.srv.Sessions().NetBytes()
 	c.send(bytes.Repeat(encode("GET", "big"), 20))
-	eventually(t, "the batch is in flight", func() bool { in, _ := r.srv.sessions.NetBytes(); return in > before })
+	eventually(t, "the batch is in flight", func() bool { in, _ := r.srv.Sessions().NetBytes(); return in > before })
 	ctx, cancel := context.WithTimeout(context.Background(), 50*time.Millisecond)
 	defer cancel()
 	if err := r.srv.Shutdown(ctx); err == nil {
@@ -266,7 +260,7 @@ func TestShutdownCutsOffWhatTakesTooLong(t *testing.T) {
 
 func TestShutdownCommand(t *testing.T) {
 	asked := make(chan struct{})
-	c := newRig(t, func(o *Options) { o.OnShutdown = func() { close(asked) } }).dialAny()
+	c := newRig(t, func(o *Options) { o.OnShutdown = func() { close(asked) } }).dialCluster()
 	c.want("-ERR syntax error", "SHUTDOWN", "SAVE", "NOSAVE")
 	c.want("-ERR No shutdown in progress.", "SHUTDOWN", "ABORT")
 	c.send(encode("SHUTDOWN", "NOSAVE"))
@@ -281,14 +275,14 @@ func (panicKeyspace) SlotKeys(object.Slot, int) (names [][]byte, err error) { pa
 
 func TestPanicCostsOneConnection(t *testing.T) {
 	r := newRig(t, func(o *Options) { o.Keys = panicKeyspace{o.Keys} })
-	c, d := r.dial(r.cluster), r.dial(r.cluster)
+	c, d := r.dialCluster(), r.dialCluster()
 	d.want("PONG", "PING")
 	c.send(append(append(encode("SET", "k", "v"), encode("KEYS", "*")...), encode("GET", "k")...))
 	c.next("OK")
 	c.next("-ERR internal error")
 	c.wantEnd()
 	d.want(`"v"`, "GET", "k")
-	if n := r.srv.totals.Panics.Load(); n != 1 {
+	if n := r.srv.InfoSources().Totals.Panics.Load(); n != 1 {
 		t.Errorf("%d panics counted, want 1", n)
 	}
 }
@@ -297,7 +291,7 @@ func TestAdminPages(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		ln := listen(t)
 		r := newRig(t, func(o *Options) { o.Admin = ln })
-		c := r.dialAny()
+		c := r.dialCluster()
 		for i := range 20 {
 			c.want("OK", "SET", "k"+strconv.Itoa(i), "v")
 		}
@@ -323,7 +317,7 @@ func TestAdminPages(t *testing.T) {
 
 func TestReplyOverOutputLimit(t *testing.T) {
 	r := newRig(t, func(o *Options) { o.Settings.OutputBufferLimit = 1 << 20 })
-	c := r.dial(r.cluster)
+	c := r.dialCluster()
 	c.want("OK", "SET", "k", strings.Repeat("x", 300<<10))
 	if v := c.do("MGET", "k", "k", "k"); len(v.Elems) != 3 || len(v.Elems[2].Str) != 300<<10 {
 		t.Errorf("a reply within the limit: %d elements", len(v.Elems))
@@ -331,7 +325,7 @@ func TestReplyOverOutputLimit(t *testing.T) {
 	c.send(append(encode("PING"), encode("MGET", "k", "k", "k", "k")...))
 	c.next("PONG")
 	c.wantEnd()
-	if n := r.srv.conns.Counters.Closed[conn.OutputLimit].Load(); n != 1 {
+	if n := r.srv.Conns().Counters.Closed[conn.OutputLimit].Load(); n != 1 {
 		t.Errorf("%d connections cut at the output limit, want 1", n)
 	}
 }

@@ -40,13 +40,13 @@ func linearRules(o *Options) {
 // onEachShape runs a test on a standalone node, and in a cluster at the primary of the slot of k, at another replica and at a node without it.
 func onEachShape(t *testing.T, test func(t *testing.T, c *client)) {
 	t.Parallel()
-	runVirtual(t, "standalone", func(t *testing.T) { test(t, newRig(t, linearRules).dialAny()) })
+	runVirtual(t, "standalone", func(t *testing.T) { test(t, newRig(t, linearRules).dialCluster()) })
 	for at, name := range []string{"primary", "replica", "no replica"} {
 		runVirtual(t, name, func(t *testing.T) {
 			w := newTown(t, 4, 3, linearRules)
 			homes, other := w.replicasOf("k")
 			r := w.servers[[]int{homes[0], homes[1], other}[at]]
-			test(t, r.dial(r.forward))
+			test(t, r.dialForward())
 		})
 	}
 }
@@ -75,7 +75,7 @@ func TestPathsThatRunAtLinear(t *testing.T) {
 		w := newTown(t, 3, 3, linearRules, func(o *Options) { o.Node = belowLinear{o.Node} })
 		homes, _ := w.replicasOf("k")
 		r := w.servers[homes[1]]
-		r.dial(r.forward).want("OK", "ACL", "SETUSER", "careful", "on", ">secret", "+@all", "~*", "level=LINEAR")
+		r.dialForward().want("OK", "ACL", "SETUSER", "careful", "on", ">secret", "+@all", "~*", "level=LINEAR")
 		multi := func(commands ...string) (all []exchange) {
 			for _, words := range commands {
 				all = append(all, exchange{words, "QUEUED"})
@@ -99,14 +99,14 @@ func TestPathsThatRunAtLinear(t *testing.T) {
 			level("READ ONE WRITE LINEAR", exchange{"GET k", "nil"}, exchange{"GETDEL k", refused}, exchange{"BLPOP a b 0", refused}),
 			level("LINEAR", multi("PING", "SET k v", "PUBLISH news k")...),
 		} {
-			r.dial(r.forward).wantEach(story)
+			r.dialForward().wantEach(story)
 		}
-		c := r.dial(r.forward)
+		c := r.dialForward()
 		c.want("OK", "CONSISTENCY", "LINEAR")
 		c.send(append(encode("INCR", "k"), encode("INCR", "k")...)) // coalesced
 		c.next(refused)
 		c.next(refused)
-		r.dial(r.cluster).wantEach([]exchange{{"READONLY", "OK"}, {"AT LINEAR GET k", refused}})
+		r.dialCluster().wantEach([]exchange{{"READONLY", "OK"}, {"AT LINEAR GET k", refused}})
 	})
 }
 
@@ -114,7 +114,7 @@ func TestPathsThatRunAtLinear(t *testing.T) {
 func TestOperationsBelowLinearDoNotNameIt(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		r := newRingRig(t, view(3, 3))
-		c := r.dial(r.forward)
+		c := r.dialForward()
 		for _, s := range []struct{ levels, words, saw string }{
 			{"READ LINEAR WRITE ONE", "INCR k", "write QUORUM ONE"},
 			{"READ ONE WRITE LINEAR", "GET k", "read ONE QUORUM"},
@@ -191,7 +191,7 @@ func TestRefusedScriptLeavesItsBatch(t *testing.T) {
 		const script, rounds = "redis.call('incr', KEYS[1]) redis.call('set', ARGV[1], 1) return 1", 30
 		var clients sync.WaitGroup
 		for i := range 6 {
-			c, key, reply := r.dial(r.forward), "{k}other", ":1"
+			c, key, reply := r.dialForward(), "{k}other", ":1"
 			if i == 0 {
 				key, reply = "linear:{k}", errLinearOnly
 			}
@@ -202,13 +202,13 @@ func TestRefusedScriptLeavesItsBatch(t *testing.T) {
 			})
 		}
 		clients.Wait()
-		r.dial(r.forward).want(fmt.Sprintf(`["%d" nil]`, 5*rounds), "MGET", "k", "linear:{k}")
+		r.dialForward().want(fmt.Sprintf(`["%d" nil]`, 5*rounds), "MGET", "k", "linear:{k}")
 	})
 }
 
 func TestCacheRefusesLinear(t *testing.T) {
 	const refused = `-ERR the key "cached:k" has a prefix rule with cache, so it cannot be used at LINEAR; nothing was stored`
-	newRig(t).dialAny().wantEach([]exchange{
+	newRig(t).dialCluster().wantEach([]exchange{
 		{"AT LINEAR SET cached:k v", refused}, {"AT LINEAR MSET a 1 cached:k v", refused}, {"AT LINEAR GET cached:k", refused}, {"EXISTS a cached:k", ":0"},
 	})
 }
@@ -227,7 +227,7 @@ func TestLinearTransactionIsOneOperation(t *testing.T) {
 // Each operation of a standalone node is one synced batch.
 func TestPublishDoesNotDivideALinearTransaction(t *testing.T) {
 	var count atomic.Int64
-	newRigOver(t, func(s *failingStore) cluster.Store { return hardenedStore{s, &count} }).dialAny().wantEach([]exchange{
+	newRigOver(t, func(s *failingStore) cluster.Store { return hardenedStore{s, &count} }).dialCluster().wantEach([]exchange{
 		{"CONSISTENCY LINEAR", "OK"}, {"MULTI", "OK"}, {"INCR a", "QUEUED"}, {"PUBLISH news a", "QUEUED"}, {"INCR b", "QUEUED"}, {"EXEC", "[:1 :0 :1]"},
 	})
 	if got := count.Load(); got != 1 {
@@ -257,13 +257,13 @@ func TestLinearWithoutAMajority(t *testing.T) {
 		w := newTown(t, 3, 3)
 		homes, _ := w.replicasOf("k")
 		r := w.servers[homes[0]]
-		c := r.dial(r.forward)
+		c := r.dialForward()
 		c.wantEach([]exchange{{"CONSISTENCY LINEAR", "OK"}, {"RPUSH k a", ":1"}, {"WAIT 2 0", ":2"}, {"WAIT 3 5000", ":3"}})
 		w.mute[homes[1]].Store(true)
 		w.mute[homes[2]].Store(true)
 		var clients sync.WaitGroup
 		for _, words := range []string{"LLEN k", "RPUSH k b", "BLPOP k 0.01", "XREAD BLOCK 1 STREAMS {k}x 0"} {
-			c, redirected := r.dial(r.forward), r.dial(r.cluster)
+			c, redirected := r.dialForward(), r.dialCluster()
 			clients.Go(func() { c.wantEach([]exchange{{"AT LINEAR " + words, "-" + errNoMajority}, {"WAIT 0 1", ":0"}}) })
 			clients.Go(func() { redirected.wantEach([]exchange{{"AT LINEAR " + words, "-CLUSTERDOWN " + errNoMajority}}) })
 		}
@@ -289,7 +289,7 @@ func TestLinearWritesOutliveThePrimary(t *testing.T) {
 func TestLinearPopKeepsTheOrderOfItsKeys(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		r := newRig(t)
-		ahead, c, other := r.dialAny(), r.dialAny(), r.dialAny()
+		ahead, c, other := r.dialCluster(), r.dialCluster(), r.dialCluster()
 		blocked := func(n string) func() bool {
 			return func() bool { return strings.Contains(other.do("INFO", "clients").Str, "blocked_clients:"+n) }
 		}
@@ -317,7 +317,7 @@ func TestLinearWriteOfOneReplicaRunsOnce(t *testing.T) {
 			return isMessage[*peerwire.ForwardReply](m) && replies.Add(1) == 1
 		}
 		w.lose.Store(&lose)
-		c := w.servers[other].dial(w.servers[other].forward)
+		c := w.servers[other].dialForward()
 		if got := show(c.do("AT", "LINEAR", "INCR", "k")); got != ":1" && !strings.HasPrefix(got, "-TIMEOUT") {
 			t.Errorf("INCR: %s", got)
 		}
@@ -385,7 +385,7 @@ func (s hardenedStore) DropRange(lo, hi []byte, ws []object.Write) (object.Commi
 
 func TestStandaloneSyncsLinearWrites(t *testing.T) {
 	var count atomic.Int64
-	c := newRigOver(t, func(s *failingStore) cluster.Store { return hardenedStore{s, &count} }).dialAny()
+	c := newRigOver(t, func(s *failingStore) cluster.Store { return hardenedStore{s, &count} }).dialCluster()
 	for _, story := range [][]string{
 		{"SET k v"}, {"DEL k"}, {"MSET a 1 b 2"}, {"MULTI", "INCR a", "INCR b", "EXEC"},
 		{"EVAL redis.call('incr','a');redis.call('incr','b') 0"}, {"FLUSHALL"},
@@ -416,13 +416,13 @@ func TestSettleTurnsEntriesIntoRows(t *testing.T) {
 			return from == object.NodeID(homes[0]+1) && isMessage[*peerwire.Write](m)
 		}
 		w.lose.Store(&lose)
-		primary.dial(primary.forward).want("OK", "AT", "LINEAR", "SET", "k", "v")
+		primary.dialForward().want("OK", "AT", "LINEAR", "SET", "k", "v")
 		w.kill(homes[0], 2)
 		if unreachable, err := w.nodes[homes[2]].SettleTransactions(t.Context()); unreachable != 0 || err != nil {
 			t.Fatalf("%d partitions without a majority, %v", unreachable, err)
 		}
 		w.kill(homes[1], 3)
-		survivor.dial(survivor.forward).want(`"v"`, "AT", "ONE", "GET", "k")
+		survivor.dialForward().want(`"v"`, "AT", "ONE", "GET", "k")
 		if unreachable, err := w.nodes[homes[2]].SettleTransactions(t.Context()); unreachable != w.ring.Partitions() || err != nil {
 			t.Errorf("alone: %d partitions without a majority, %v", unreachable, err)
 		}

@@ -13,7 +13,7 @@ import (
 func TestLongLists(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		for _, r := range []*rig{newRig(t), newTown(t, 3, 3).servers[1]} {
-			c := r.dial(r.forward)
+			c := r.dialForward()
 			push := []string{"RPUSH", "l"}
 			for i := range 2000 {
 				push = append(push, strconv.Itoa(i))
@@ -55,7 +55,7 @@ func TestListsAgainstATwin(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		for n, r := range []*rig{newRig(t), newTown(t, 3, 3).servers[1]} {
 			rnd := rand.New(rand.NewPCG(uint64(n), 1))
-			c := r.dial(r.forward)
+			c := r.dialForward()
 			var twin []string
 			next := 0
 			value := func() string { next++; return fmt.Sprintf("%0200d", next) }

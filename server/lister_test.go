@@ -43,7 +43,7 @@ func TestListingsAfterAnOutage(t *testing.T) {
 				return ok && write.Reason == peerwire.ReasonHint
 			}
 			w.lose.Store(&noHints)
-			conn := outside.dial(outside.forward)
+			conn := outside.dialForward()
 			conn.want("OK", "AT", "ALL", "MSET", "{t}a", "1", "{t}b", "1")
 			w.kill(at[0], 2)
 			conn.want(":2", "DEL", "{t}a", "{t}b")
@@ -53,7 +53,7 @@ func TestListingsAfterAnOutage(t *testing.T) {
 			conn.want(":2", "AT", "ONE", "DBSIZE")
 
 			words := strings.Fields(strings.Replace(c.command, "slot", slot, 1))
-			clients := []*client{conn, primary.dial(primary.cluster)}
+			clients := []*client{conn, primary.dialCluster()}
 			if words[0] == "CLUSTER" {
 				clients = clients[1:]
 			}
@@ -83,7 +83,7 @@ func TestListingsAwaitCommittedTransactions(t *testing.T) {
 			}
 			w.lose.Store(&noRows)
 			r := w.servers[at[1]]
-			conn := r.dial(r.forward)
+			conn := r.dialForward()
 			conn.want("OK", "AT", "LINEAR", "SET", "{t}a", "1")
 			w.kill(at[0], 2)
 			answered.Store(true)
@@ -98,13 +98,13 @@ func TestScanWhileANodeReturns(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		const keys = 90
 		w := newTown(t, 3, 3)
-		writer := w.servers[0].dial(w.servers[0].forward)
+		writer := w.servers[0].dialForward()
 		for i := range keys {
 			writer.want("OK", "AT", "ALL", "SET", strconv.Itoa(i), "v")
 		}
 		scan := func(nodes int, afterPage func()) (names []string) {
 			for _, r := range w.servers[:nodes] {
-				c := r.dial(r.cluster)
+				c := r.dialCluster()
 				for cursor, first := "0", true; first || cursor != "0"; first = false {
 					page := c.do("SCAN", cursor, "COUNT", "5")
 					if page.IsError() {

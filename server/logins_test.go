@@ -24,10 +24,10 @@ func mustLogIn(t *testing.T, r *rig, user, password string) *Login {
 
 func TestLoginRunsOnlyReadsThatItsUserMayRun(t *testing.T) {
 	r := newRig(t, func(o *Options) { o.TLS = &conn.TLSOptions{Config: new(tls.Config)} })
-	c := r.dial(r.forward)
+	c := r.dialForward()
 	c.want("OK", "ACL", "SETUSER", "app", "on", ">secret", "~app:*", "+@all", "-strlen")
 	c.want("OK", "SELECT", "3")
-	c.want("OK", "MSET", "app:1", "one", "other", "two", "app:big", strings.Repeat("x", localReplyBytes))
+	c.want("OK", "MSET", "app:1", "one", "other", "two", "app:big", strings.Repeat("x", LocalReplyBytes))
 	l := mustLogIn(t, r, "app", "secret")
 	for _, x := range []struct {
 		db         int
@@ -56,24 +56,24 @@ func TestLoginRunsOnlyReadsThatItsUserMayRun(t *testing.T) {
 			t.Errorf("%s in database %d: got %.80q, want %s", x.line, x.db, got, x.want)
 		}
 	}
-	if n := r.srv.totals.DeniedKey.Load() + r.srv.totals.DeniedCommand.Load(); n != 2 {
+	if n := r.srv.InfoSources().Totals.DeniedKey.Load() + r.srv.InfoSources().Totals.DeniedCommand.Load(); n != 2 {
 		t.Errorf("%d denials were counted, want 2", n)
 	}
-	if n := r.srv.sessions.Count(); n != 1 {
+	if n := r.srv.Sessions().Count(); n != 1 {
 		t.Errorf("%d sessions are left, want 1", n)
 	}
 
 	c.want("OK", "CLIENT", "PAUSE", "600000")
 	ctx, cancel := context.WithCancel(t.Context())
 	cancel()
-	if got := l.Do(ctx, 3, "GET", "app:1"); got.Str != string(errNotAnswered) {
+	if got := l.Do(ctx, 3, "GET", "app:1"); got.Str != string(ErrNotAnswered) {
 		t.Errorf("during a pause: got %s", show(got))
 	}
 }
 
 func TestLoginAnswersQuestionsAboutRights(t *testing.T) {
 	r := newRig(t)
-	c := r.dial(r.forward)
+	c := r.dialForward()
 	for _, x := range []struct {
 		rules                      string
 		slowlog, list, key, anyKey bool
@@ -99,7 +99,7 @@ func TestLoginAnswersQuestionsAboutRights(t *testing.T) {
 
 func TestLoginEndsWithItsPassword(t *testing.T) {
 	r := newRig(t)
-	c := r.dial(r.forward)
+	c := r.dialForward()
 	for changes, valid := range map[string]bool{
 		"SETUSER app >another -set":                   true,
 		"SETUSER app off":                             false,
@@ -124,7 +124,7 @@ func TestLoginEndsWithItsPassword(t *testing.T) {
 
 func TestLoginsFollowTheDefaultUserAndProtectedMode(t *testing.T) {
 	r := newRig(t)
-	c, logins := r.dial(r.forward), LoginsOf(r.srv)
+	c, logins := r.dialForward(), LoginsOf(r.srv)
 	open, err := logins.Default(hereAddr)
 	if err != nil || logins.Needed() || !open.NoPassword() {
 		t.Fatalf("without users: %v, needed: %v", err, logins.Needed())
@@ -149,7 +149,7 @@ func TestLoginsFollowTheDefaultUserAndProtectedMode(t *testing.T) {
 	if _, err := logins.LogIn(farAddr, "app", "main"); !errors.Is(err, resp.ErrWrongPass) {
 		t.Errorf("with a wrong password: %v", err)
 	}
-	if log := show(c.do("ACL", "LOG")); !strings.Contains(log, "addr="+farAddr) || r.srv.totals.DeniedAuth.Load() != 1 {
+	if log := show(c.do("ACL", "LOG")); !strings.Contains(log, "addr="+farAddr) || r.srv.InfoSources().Totals.DeniedAuth.Load() != 1 {
 		t.Errorf("the failure is not counted or not logged: %s", log)
 	}
 }

@@ -68,7 +68,7 @@ func TestLongPipelineIsAnswered(t *testing.T) {
 	_ = local.SetDeadline(time.Now().Add(time.Minute))
 
 	const fields = 5000
-	other, streamed, subscriber := r.dial(r.forward), r.dial(r.forward), r.dial(r.forward)
+	other, streamed, subscriber := r.dialForward(), r.dialForward(), r.dialForward()
 	hset := []string{"HSET", "long"}
 	for i := range fields {
 		hset = append(hset, strconv.Itoa(i), strings.Repeat("v", 200))
@@ -82,12 +82,12 @@ func TestLongPipelineIsAnswered(t *testing.T) {
 		t.Fatal(err)
 	}
 
-	encrypted, optional := secure.dialTLS(t, secure.forward, a), secure.dial(secure.cluster)
+	encrypted, optional := secure.dialTLS(t, secure.forward, a), secure.dialCluster()
 	encrypted.want("PONG", "PING") // the server waits only some seconds for the first bytes
 	optional.want("PONG", "PING")
 	pipeline, replies := echoes(1500)
 	for name, c := range map[string]*client{
-		"cluster port": r.dial(r.cluster), "forwarding port": r.dial(r.forward), "Unix socket": {t: t, conn: local},
+		"cluster port": r.dialCluster(), "forwarding port": r.dialForward(), "Unix socket": {t: t, conn: local},
 		"TLS": encrypted, "optional TLS": optional,
 		"behind a streamed reply": streamed, "behind a message": subscriber,
 	} {
@@ -115,10 +115,10 @@ func TestLongPipelineIsClosedAtALimit(t *testing.T) {
 	} {
 		test := func(t *testing.T) {
 			r := newRig(t, narrowPorts, limit)
-			c := r.dial(r.forward)
+			c := r.dialForward()
 			narrow(c.conn)
 			_, err := c.conn.Write(pipeline)
-			if closed := r.srv.conns.Counters.ClosedBy(cause).Load(); err == nil || os.IsTimeout(err) || closed != 1 {
+			if closed := r.srv.Conns().Counters.ClosedBy(cause).Load(); err == nil || os.IsTimeout(err) || closed != 1 {
 				t.Errorf("%d connections were closed at the limit: %v", closed, err)
 			}
 			r.wantNoClientMemory()

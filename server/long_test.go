@@ -153,7 +153,7 @@ func TestLongReplies(t *testing.T) {
 func TestLongReplyOfOneInstant(t *testing.T) {
 	store := new(countedStore)
 	r := newRigOver(t, func(s *failingStore) cluster.Store { store.failingStore = s; return store })
-	c, other := r.dial(r.cluster), r.dial(r.cluster)
+	c, other := r.dialCluster(), r.dialCluster()
 	value := strings.Repeat("v", 5000)
 	names := longHash(c, 3000, 0, value) // 15 MB: more than the sockets hold
 	c.send(encode("HGETALL", "{l}h"))
@@ -186,10 +186,8 @@ func TestLongReplyTooSlow(t *testing.T) {
 			sent int64
 			cut  bool
 		}{{59 * time.Second, 0, false}, {2 * time.Minute, 120*conn.MinRate - 1, true}, {2 * time.Minute, 121 * conn.MinRate, false}} {
-			s := r.session(clusterMode)
-			w := longWriter{out: &s.out, clock: r.srv.conns}
-			if w.dropIfSlow(r.srv.nanos()-int64(c.ago), s.conn.BytesOut()-c.sent) != c.cut || s.out.closing != c.cut {
-				t.Errorf("%d bytes in %v: cut %v", c.sent, c.ago, s.out.closing)
+			if dropped, closing := r.srv.NewSession(ClusterMode).DropIfSlow(c.ago, c.sent); dropped != c.cut || closing != c.cut {
+				t.Errorf("%d bytes in %v: cut %v", c.sent, c.ago, closing)
 			}
 		}
 	})
@@ -199,7 +197,7 @@ func TestLongReplyTooSlow(t *testing.T) {
 func TestLongReplyBreaksOff(t *testing.T) {
 	store := new(countedStore)
 	r := newRigOver(t, func(s *failingStore) cluster.Store { store.failingStore = s; return store })
-	c := r.dial(r.cluster)
+	c := r.dialCluster()
 	longHash(c, 5000, 0, "v")
 	c.want(`"x"`, "PING", "x")
 	store.bad.Store(true)
@@ -219,11 +217,11 @@ func (w *town) replicas(key string) []ring.NodeID {
 func TestLongRepliesOnARing(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newTown(t, 4, 3, func(o *Options) { o.Settings.OutputBufferLimit = 20 << 10 })
-		names := longHash(w.servers[0].dial(w.servers[0].forward), 2000, 0, "value")
+		names := longHash(w.servers[0].dialForward(), 2000, 0, "value")
 		list := w.replicas("{l}h")
 		for i, r := range w.servers {
 			for _, level := range []string{"QUORUM", "ALL"} {
-				c := r.dial(r.forward)
+				c := r.dialForward()
 				c.do("CONSISTENCY", "READ", level)
 				if slices.Contains(list, ring.NodeID(i+1)) {
 					wantWhole(c, 2, names, "value")
@@ -249,7 +247,7 @@ func TestLongRepliesOfReplicasThatDiffer(t *testing.T) {
 			value := fmt.Sprint("new", i)
 			names := longHash(c, testseed.Size(2000, 1000), 0, value)
 			w.mute[i].Store(false)
-			wantWhole(w.servers[i].dial(w.servers[i].forward), 2, names, value)
+			wantWhole(w.servers[i].dialForward(), 2, names, value)
 		}
 	})
 }
@@ -276,20 +274,20 @@ func TestLongScans(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		store, size := new(countedStore), testseed.Size(5000, 2000)
 		r := newRigOver(t, func(s *failingStore) cluster.Store { store.failingStore = s; return store })
-		clients := []*client{r.dial(r.cluster), r.dial(r.forward)}
+		clients := []*client{r.dialCluster(), r.dialForward()}
 		names := longHash(clients[0], size, 0, "v")
 		w := newTown(t, 4, 3)
-		var town []*client
+		var ofCluster []*client
 		for _, r := range w.servers {
-			town = append(town, r.dial(r.forward))
+			ofCluster = append(ofCluster, r.dialForward())
 		}
-		longHash(town[0], size, 0, "v")
+		longHash(ofCluster[0], size, 0, "v")
 		for command, step := range map[string]int{"HSCAN {l}h": 2, "SSCAN {l}s": 1} {
 			command, key, _ := strings.Cut(command, " ")
 			if got, calls := scanAll(t, clients, command, key, step); !slices.Equal(got, names) || calls < size*9/1000 || calls > size*11/1000 {
 				t.Errorf("%s: %d of %d elements in %d calls", command, len(got), len(names), calls)
 			}
-			if got, calls := scanAll(t, town, command, key, step); !slices.Equal(got, names) || calls > size*14/1000 {
+			if got, calls := scanAll(t, ofCluster, command, key, step); !slices.Equal(got, names) || calls > size*14/1000 {
 				t.Errorf("%s on a ring: %d of %d elements in %d calls", command, len(got), len(names), calls)
 			}
 		}
@@ -307,7 +305,7 @@ func TestLongScans(t *testing.T) {
 // What Redis does differently up to 512 elements is the same where these are no longer loaded.
 func TestWhereLongCollectionsBegin(t *testing.T) {
 	r := newRig(t)
-	c := r.dial(r.cluster)
+	c := r.dialCluster()
 	members := []string{"SADD", "s"}
 	for i := range 512 {
 		members = append(members, fmt.Sprint(1000-i))

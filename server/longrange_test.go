@@ -13,7 +13,7 @@ func TestLongRange(t *testing.T) {
 	store := new(countedStore)
 	r := newRigOver(t, func(s *failingStore) cluster.Store { store.failingStore = s; return store },
 		func(o *Options) { o.Settings.OutputBufferLimit = 100 << 10 })
-	c := r.dial(r.cluster)
+	c := r.dialCluster()
 	const n, same = 6000, 10 // so many have one score
 	add := []string{"ZADD", "z"}
 	for i := range n { // from the last name on

@@ -7,10 +7,10 @@ import (
 	"testing/synctest"
 )
 
-// infoOf returns one field of INFO.
-func infoOf(t *testing.T, c *client, name string) string {
-	t.Helper()
-	_, fields := infoFields(t, c.do("INFO", "everything").Str)
+// info returns one field of INFO.
+func (c *client) info(name string) string {
+	c.t.Helper()
+	_, fields := infoFields(c.t, c.do("INFO", "everything").Str)
 	return fields[name]
 }
 
@@ -19,7 +19,7 @@ func infoOf(t *testing.T, c *client, name string) string {
 func TestKeyspaceHits(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		r := newRig(t)
-		c := r.dial(r.forward)
+		c := r.dialForward()
 		for _, x := range []struct {
 			command      string
 			hits, misses int64
@@ -58,7 +58,7 @@ func TestKeyspaceHits(t *testing.T) {
 				if multi {
 					c.do("EXEC")
 				}
-				got := infoOf(t, c, "keyspace_hits") + " " + infoOf(t, c, "keyspace_misses")
+				got := c.info("keyspace_hits") + " " + c.info("keyspace_misses")
 				if want := strconv.FormatInt(x.hits, 10) + " " + strconv.FormatInt(x.misses, 10); got != want {
 					t.Errorf("%s, in MULTI %v: hits and misses %s, want %s", x.command, multi, got, want)
 				}
@@ -70,8 +70,8 @@ func TestKeyspaceHits(t *testing.T) {
 // SLOWLOG has the commands that EXEC ran, but not EXEC. MONITOR has both, each once, and no commands of a transaction that did
 // not run.
 func TestWhatIsSeenOfExec(t *testing.T) {
-	r := newRig(t, func(o *Options) { o.Settings.SlowlogSlowerThan = 0 })
-	c, other, m := r.dial(r.forward), r.dial(r.forward), r.dial(r.forward)
+	r := newRig(t, func(o *Options) { o.Config = nil }, func(o *Options) { o.Settings.SlowlogSlowerThan = 0 })
+	c, other, m := r.dialForward(), r.dialForward(), r.dialForward()
 	m.want("OK", "MONITOR")
 	c.do("SLOWLOG", "RESET")
 	c.want("OK", "WATCH", "k")
@@ -107,10 +107,10 @@ func TestWhatIsSeenOfExec(t *testing.T) {
 // CONFIG RESETSTAT resets the same counts as in Redis.
 func TestResetStatBeginsAnew(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		r := newRig(t)
-		c := r.dial(r.forward)
+		r := newRig(t, func(o *Options) { o.Config = nil })
+		c := r.dialForward()
 		c.want("OK", "SET", "k", strings.Repeat("v", 5000), "PX", "1")
-		eventually(t, "the key has expired", func() bool { return infoOf(t, c, "expired_keys") == "1" })
+		eventually(t, "the key has expired", func() bool { return c.info("expired_keys") == "1" })
 		c.do("NOSUCH")
 		c.want("OK", "CONFIG", "RESETSTAT")
 		_, got := infoFields(t, c.do("INFO", "stats").Str)

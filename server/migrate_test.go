@@ -25,18 +25,18 @@ func newTownOnSockets(t *testing.T, nodes, replicas int) *town {
 
 func TestMigrateSlotsAtTheClusterPort(t *testing.T) {
 	from, to := newTownOnSockets(t, 5, 2).servers[0], newRig(t)
-	source := from.dial(from.cluster)
+	source := from.dialCluster()
 	source.want("OK", "MSET", "a", "1", "b", "2", "c", "3", "d", "4")
 	source.want("OK", migrateTo(to.forward, "", "KEYS", "a", "b", "c", "d")...)
 	source.want(":0", "EXISTS", "a", "b", "c", "d")
-	to.dialAny().want(":4", "DBSIZE")
+	to.dialCluster().want(":4", "DBSIZE")
 }
 
 func TestMigrate(t *testing.T) {
 	for name, from := range map[string]*rig{"standalone": newRig(t), "ring": newTownOnSockets(t, 4, 2).servers[0]} {
 		t.Run(name, func(t *testing.T) {
 			to := newRig(t)
-			source, target := from.dial(from.forward), to.dial(to.forward)
+			source, target := from.dialForward(), to.dialForward()
 			source.want("NOKEY", migrateTo(to.forward, "k")...)
 			source.want(":2", "RPUSH", "k", "a", "b")
 			source.want(":1", "EXPIRE", "k", "1000")
@@ -45,13 +45,13 @@ func TestMigrate(t *testing.T) {
 			target.want(":0", "EXPIRE", "k", "2000", "LT")
 
 			keys := []string{"KEYS", "k", "missing", "k0"}
-			for i := range migrateBatchKeys + 5 {
+			for i := range MigrateBatchKeys + 5 {
 				keys = append(keys, fmt.Sprint("k", i))
 				source.want("OK", "SET", fmt.Sprint("k", i), "v")
 			}
 			source.want("-ERR Target instance replied with error: "+string(resp.ErrBusyKey), migrateTo(to.forward, "", keys...)...)
 			source.want(":1", append([]string{"EXISTS"}, keys[1:]...)...)
-			target.want(fmt.Sprint(":", migrateBatchKeys+6), "DBSIZE")
+			target.want(fmt.Sprint(":", MigrateBatchKeys+6), "DBSIZE")
 			target.want(":-1", "TTL", "k0")
 
 			wrongDB := migrateTo(to.forward, "k", "REPLACE")
@@ -96,7 +96,7 @@ func acceptRestore(t *testing.T, ln net.Listener) *client {
 func TestMigrateKeepsTheKeyUnlessStoredAsItIs(t *testing.T) {
 	r, ln := newRig(t), listen(t)
 	defer func() { _ = ln.Close() }()
-	source, other := r.dial(r.forward), r.dial(r.forward)
+	source, other := r.dialForward(), r.dialForward()
 	other.want(":1", "SADD", "k", "a")
 
 	source.send(encode(migrateTo(ln.Addr().String(), "k")...))
@@ -127,7 +127,7 @@ func TestMigrateKeepsTheKeyUnlessStoredAsItIs(t *testing.T) {
 
 func TestMigrateIsRefusedWithinMultiAndScripts(t *testing.T) {
 	r := newRig(t)
-	c := r.dial(r.forward)
+	c := r.dialForward()
 	c.want("OK", "MULTI")
 	c.want("-"+string(resp.ErrNotAllowedMulti), migrateTo(r.forward, "k")...)
 	c.want("-"+string(resp.ErrExecAbort), "EXEC")

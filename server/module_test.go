@@ -32,7 +32,7 @@ func moduleKeys(n int) []moduleKey {
 
 func TestModulesAreListed(t *testing.T) {
 	r := newRig(t)
-	c := r.dial(r.forward)
+	c := r.dialForward()
 	c.do("HELLO", "3")
 	c.want(listedModules, "MODULE", "LIST")
 	filters := show(c.do("COMMAND", "LIST", "FILTERBY", "MODULE", "bf"))
@@ -60,7 +60,7 @@ func TestModuleKeysAreDumpedScannedExpiredAndEvicted(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		for _, nodes := range []int{1, 3} {
 			w := newTown(t, nodes, nodes)
-			c := w.servers[0].dial(w.servers[0].forward)
+			c := w.servers[0].dialForward()
 			for _, k := range append(moduleKeys(2), moduleKeys(1200)...) {
 				absent := show(c.do(k.read...))
 				c.do(k.create...)
@@ -90,7 +90,7 @@ func TestModuleKeysAreDumpedScannedExpiredAndEvicted(t *testing.T) {
 
 func TestBadModulePayloadChangesNothing(t *testing.T) {
 	r := newRig(t)
-	c := r.dial(r.forward)
+	c := r.dialForward()
 	c.want("OK", "SET", "k", "v")
 	for want, v := range map[string]rdb.Value{
 		"line 1 column 4": {Type: rdb.TypeJSON, String: []byte("[1 2]")},
@@ -110,7 +110,7 @@ func TestCategoriesAndEventsOfModules(t *testing.T) {
 	for _, classes := range []string{"Kd", "KA"} {
 		for _, k := range moduleKeys(1) {
 			r := newRig(t, func(o *Options) { o.Settings.KeyEvents = classes })
-			c, listener := r.dial(r.forward), r.dial(r.forward)
+			c, listener := r.dialForward(), r.dialForward()
 			listener.do("PSUBSCRIBE", "__key*")
 			c.do(k.create...)
 			listener.nextEvents("__keyspace@0__:k " + k.event)

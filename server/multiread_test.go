@@ -179,7 +179,7 @@ func TestBlockedReadOfManyStreamsReadsThemTwice(t *testing.T) {
 		fewest := uint64(3)
 		for _, key := range keys[:6] { // on the cluster port, where the read of a single stream must not be redirected
 			before := w.nodes[0].Stats().Spans
-			reader := r.waits(r.dial(r.cluster), "1", read...)
+			reader := r.waits(r.dialCluster(), "1", read...)
 			c.want(`"1-0"`, "XADD", key, "1", "f", "v")
 			reader.next("[" + oneEntry(key, "1-0") + "]")
 			fewest = min(fewest, w.nodes[0].Stats().Spans-before)

@@ -13,8 +13,8 @@ import (
 
 // hotCounts returns the commands and the writes of each hot key, as multiples of the commands of the key unit. The node's sampling must be exact.
 func hotCounts(r *rig, unit string) map[string]string {
-	top := r.srv.hotKeys.Top(r.srv.nanos()+int64(time.Second/2), 100) // later, since a moment of sampling gives no rates
-	var one float64                                                   // the rate of the unit
+	top := r.srv.HotKeys().Top(r.srv.Nanos()+int64(time.Second/2), 100) // later, since a moment of sampling gives no rates
+	var one float64                                                     // the rate of the unit
 	for _, k := range top {
 		if string(k.Name) == unit {
 			one = k.PerSecond
@@ -29,23 +29,23 @@ func hotCounts(r *rig, unit string) map[string]string {
 
 func batchOf(lines string) (cmds [][][]byte) {
 	for line := range strings.SplitSeq(lines, ";") {
-		cmds = append(cmds, argsOf(strings.Fields(line)))
+		cmds = append(cmds, ArgsOf(strings.Fields(line)))
 	}
 	return cmds
 }
 
 func TestHotKeysCountEveryCommandOnce(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		for _, port := range []mode{clusterMode, plainMode} {
+		for _, port := range []Mode{ClusterMode, PlainMode} {
 			r := newRig(t)
-			s := r.session(port)
-			s.Serve(batchOf("GET unwatched;GET unwatched"), r.srv.nanos())
-			r.srv.hotKeys.Top(r.srv.nanos(), 1)
+			s := r.srv.NewSession(port)
+			s.ServeNow(batchOf("GET unwatched;GET unwatched"))
+			r.srv.HotKeys().Top(r.srv.Nanos(), 1)
 			const lines = "GET unit;SET plain v;GET plain;AT ONE GET plain;SADD joined a;SADD joined b;SADD joined c;MGET m1 m2 m1;SUNIONSTORE dst joined;" +
 				"EVAL return 1 declared argument;RPUSH list a;BLPOP list 1;GET refused extra;SPUBLISH channel m;OBJECT ENCODING plain;" +
 				"MULTI;INCR queued;SELECT 2;GET queued;EXEC;GET plain;SELECT 0;MULTI;GET discarded;DISCARD"
 			for range 3 {
-				s.Serve(batchOf(lines), r.srv.nanos())
+				s.ServeNow(batchOf(lines))
 			}
 			want := map[string]string{
 				"0 unit": "1/0", "0 plain": "4/1", "0 joined": "4/3", "0 m1": "1/0", "0 m2": "1/0", "0 dst": "1/1", "0 declared": "1/1", "0 list": "2/2",
@@ -63,13 +63,13 @@ func TestHotKeysCountAtTheClientsNode(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newTown(t, 3, 1)
 		for _, r := range w.servers {
-			r.srv.hotKeys.Top(r.srv.nanos(), 1)
+			r.srv.HotKeys().Top(r.srv.Nanos(), 1)
 		}
 		served := 0
 		for i, r := range w.servers {
 			lines := "GET unit;GET unit;GET unit;INCR forwarded;INCR forwarded;INCR forwarded"
-			r.session(plainMode).Serve(batchOf(lines), r.srv.nanos())
-			r.session(clusterMode).Serve(batchOf("GET direct;GET direct;GET direct"), r.srv.nanos())
+			r.srv.NewSession(PlainMode).ServeNow(batchOf(lines))
+			r.srv.NewSession(ClusterMode).ServeNow(batchOf("GET direct;GET direct;GET direct"))
 			if got, want := show(mustLogIn(t, r, "", "").Do(t.Context(), 0, "GET", "forwarded")), fmt.Sprint(3*i+3); !strings.Contains(got, want) {
 				t.Errorf("a login at node %d reads %s, want %s", i, got, want)
 			}
@@ -92,10 +92,10 @@ func TestHotKeysCountAtTheClientsNode(t *testing.T) {
 func TestWatchingHotKeysAllocatesNothing(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		r := newRig(t)
-		r.srv.hotKeys.Top(r.srv.nanos(), 1)
-		k, e, args := keySampler{&r.srv.hotKeys, 1}, r.srv.table.named["mget"], batchOf("MGET a b c")[0]
+		r.srv.HotKeys().Top(r.srv.Nanos(), 1)
+		sample := r.srv.SampleKeys(batchOf("MGET a b c")[0])
 		synctest.Wait() // the count includes the goroutines of a starting node
-		if n := testing.AllocsPerRun(100, func() { k.command(e, 0, args) }); n != 0 {
+		if n := testing.AllocsPerRun(100, sample); n != 0 {
 			t.Errorf("%v allocations for a sample", n)
 		}
 	})
@@ -105,9 +105,9 @@ func BenchmarkHotKeys(b *testing.B) {
 	for _, watched := range []bool{false, true} {
 		b.Run(fmt.Sprint("watched=", watched), func(b *testing.B) {
 			r := newRig(b)
-			s, batches := r.session(plainMode), make([][][][]byte, 256)
+			s, batches := r.srv.NewSession(PlainMode), make([][][][]byte, 256)
 			for i := range 16 * len(batches) {
-				batches[i/16] = append(batches[i/16], argsOf([]string{"GET", fmt.Sprint("key:", i)}))
+				batches[i/16] = append(batches[i/16], ArgsOf([]string{"GET", fmt.Sprint("key:", i)}))
 			}
 			if watched {
 				ObserverOf(r.srv).HotKeys(1)
@@ -115,7 +115,7 @@ func BenchmarkHotKeys(b *testing.B) {
 			b.ReportAllocs()
 			b.ResetTimer()
 			for i := 0; i < b.N; i += 16 {
-				s.Serve(batches[i/16%len(batches)], r.srv.nanos())
+				s.ServeNow(batches[i/16%len(batches)])
 			}
 		})
 	}
@@ -124,21 +124,21 @@ func BenchmarkHotKeys(b *testing.B) {
 func TestObserverListsClientsWithABacklogFirst(t *testing.T) {
 	r := newRig(t)
 	for range 5 {
-		r.dial(r.forward).want("OK", "SET", "k", strings.Repeat("x", 4*backlogUnit))
+		r.dialForward().want("OK", "SET", "k", strings.Repeat("x", 4*BacklogUnit))
 	}
-	c := r.dial(r.forward)
+	c := r.dialForward()
 	c.want("OK", "CLIENT", "SETNAME", "queuer")
 	c.want("OK", "MULTI")
-	c.want("QUEUED", "SET", "k", strings.Repeat("x", 2*backlogUnit))
-	if top, total := ObserverOf(r.srv).Clients(2); total != 6 || len(top) != 2 || top[0].Name != "queuer" || top[0].BufferedBytes < 2*backlogUnit {
+	c.want("QUEUED", "SET", "k", strings.Repeat("x", 2*BacklogUnit))
+	if top, total := ObserverOf(r.srv).Clients(2); total != 6 || len(top) != 2 || top[0].Name != "queuer" || top[0].BufferedBytes < 2*BacklogUnit {
 		t.Errorf("%d clients: %+v", total, top)
 	}
 }
 
 func TestObserverShowsSlowCommandsAndLoad(t *testing.T) {
 	r := newRig(t, func(o *Options) { o.Settings.SlowlogSlowerThan = 0 })
-	s := r.session(plainMode)
-	s.Serve(batchOf("SELECT 4;SET k v;SELECT 0;ACL SETUSER app >secret;WAIT 0 0;NOSUCH"), r.srv.nanos())
+	s := r.srv.NewSession(PlainMode)
+	s.ServeNow(batchOf("SELECT 4;SET k v;SELECT 0;ACL SETUSER app >secret;WAIT 0 0;NOSUCH"))
 	var lines []string
 	for _, e := range ObserverOf(r.srv).Slow(10) {
 		lines = append(lines, fmt.Sprint(e.DB, e.Args()))

@@ -24,7 +24,7 @@ func (w *town) revive(i int, version uint64) {
 // dialFirst connects to the cluster ports of the first n nodes.
 func (w *town) dialFirst(n int) (clients []*client) {
 	for _, r := range w.servers[:n] {
-		clients = append(clients, r.dial(r.cluster))
+		clients = append(clients, r.dialCluster())
 	}
 	return clients
 }
@@ -32,7 +32,7 @@ func (w *town) dialFirst(n int) (clients []*client) {
 const oldMapKeys = 40
 
 func (w *town) setOldMapKeys(prefix string) {
-	c := w.servers[0].dial(w.servers[0].forward)
+	c := w.servers[0].dialForward()
 	for i := range oldMapKeys {
 		c.want("OK", "SET", fmt.Sprint(prefix, i), "v")
 	}
@@ -65,7 +65,7 @@ func TestOldMapOutlastsNewerMapAtItsAddress(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newTown(t, 3, 3)
 		for _, r := range w.servers {
-			r.srv.oldMaps.nanos = func() int64 { return r.srv.nanos() + int64(time.Hour) } // every promotion is long ago
+			r.srv.AgePromotions()
 		}
 		w.setOldMapKeys("k")
 		w.kill(2, 2)
@@ -84,7 +84,7 @@ func TestOldMapOutlastsNewerMapAtItsAddress(t *testing.T) {
 		for _, c := range old {
 			c.want("OK", "FLUSHALL")
 		}
-		w.servers[0].dial(w.servers[0].forward).want(":0", "DBSIZE")
+		w.servers[0].dialForward().want(":0", "DBSIZE")
 	})
 }
 
@@ -105,7 +105,7 @@ func TestOldMapCoversAllKeys(t *testing.T) {
 			for _, c := range old {
 				c.want("OK", "FLUSHDB")
 			}
-			w.servers[0].dial(w.servers[0].forward).want(":0", "DBSIZE")
+			w.servers[0].dialForward().want(":0", "DBSIZE")
 			for i := 0; show(current[3].do("SET", fmt.Sprint("last", i), "v")) != "OK"; {
 				i++
 			}
@@ -151,7 +151,7 @@ func TestLettuceReloadsAMapWithoutDeadNodes(t *testing.T) {
 		w.kill(2, 2)
 		c := w.servers[0].dialAs("Lettuce")
 		all := c.nodeLines()
-		c.want("OK", "CLIENT", "SETNAME", lettuceRefresh)
+		c.want("OK", "CLIENT", "SETNAME", "lettuce#ClusterTopologyRefresh")
 		if got := c.nodeLines(); len(all) != 3 || !slices.Equal(got, all[:2]) {
 			t.Errorf("got %q, want the live nodes of %q", got, all)
 		}
@@ -185,7 +185,7 @@ func TestOldMapHearsAllEvents(t *testing.T) {
 			}
 			at := func(now string) {
 				for _, r := range w.servers {
-					r.srv.history()
+					r.srv.ObserveTopology()
 				}
 				if now == when {
 					listen(w.dialFirst(2)...)
@@ -235,7 +235,7 @@ func TestOldMapSeesAllSubscribers(t *testing.T) {
 		old := w.dialFirst(2)
 		old[1].do("CLUSTER", "SHARDS")
 		w.revive(2, 3)
-		w.servers[2].dial(w.servers[2].forward).do("SUBSCRIBE", "x")
+		w.servers[2].dialForward().do("SUBSCRIBE", "x")
 		old[0].want(`["x" :1]`, "PUBSUB", "NUMSUB", "x")
 		old[1].want(`["x" :0]`, "PUBSUB", "NUMSUB", "x")
 		w.dialFirst(3)[2].want(`["x" :1]`, "PUBSUB", "NUMSUB", "x")

@@ -17,7 +17,7 @@ func TestDatabaseOfOneSlot(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newTownBy(t, LayoutOf([]uint8{1, 12}), 5, 3)
 		for i, r := range w.servers {
-			c, other := r.dial(r.forward), w.servers[(i+1)%5].dial(w.servers[(i+1)%5].forward)
+			c, other := r.dialForward(), w.servers[(i+1)%5].dial(w.servers[(i+1)%5].forward)
 			other.want("OK", "SELECT", "1")
 			for _, s := range []struct{ reply, words string }{
 				{"OK", "SELECT 1"},
@@ -92,7 +92,7 @@ func TestDisputedDatabase(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newTownBy(t, LayoutOf([]uint8{1}), 3, 3)
 		r := w.servers[0]
-		c := r.dial(r.forward)
+		c := r.dialForward()
 		c.want("OK", "SELECT", "1")
 		c.want("OK", "SET", "k", "1")
 		disputed := *w.maps[0].now.Load()
@@ -118,7 +118,7 @@ func TestOneSlotIsTracked(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newTownBy(t, LayoutOf([]uint8{1}), 3, 3)
 		r := w.servers[0]
-		c, writer := r.resp3(r.forward), w.servers[1].dial(w.servers[1].forward)
+		c, writer := r.resp3(r.forward), w.servers[1].dialForward()
 		c.want("OK", "SELECT", "1")
 		writer.want("OK", "SELECT", "1")
 		c.want("OK", "CLIENT", "TRACKING", "ON")

@@ -157,7 +157,7 @@ func TestPipelinesMatchAStandaloneNode(t *testing.T) {
 		}
 		keys := []string{"a", "a1", "b", "c", "{t}", "{t}1", "{t}2", "{t}3"}
 		w, alone := newTown(t, 5, 3), newRig(t)
-		twin, random := alone.dial(alone.forward), rand.New(rand.NewPCG(1, 2))
+		twin, random := alone.dialForward(), rand.New(rand.NewPCG(1, 2))
 		for round := range testseed.Size(30, 12) {
 			commands := []string{"CONSISTENCY ORDER " + []string{"normal", "strict", "off"}[round%3]}
 			some := keys[round%2*4:]
@@ -166,7 +166,7 @@ func TestPipelinesMatchAStandaloneNode(t *testing.T) {
 				commands = append(commands, names.Replace(forms[random.IntN(len(forms))]))
 			}
 			r, all := w.servers[round%5], strings.Join(commands, "; ")
-			r.dial(r.forward).wantPipelined(twin.pipelined(all), all)
+			r.dialForward().wantPipelined(twin.pipelined(all), all)
 		}
 	})
 }
@@ -178,7 +178,7 @@ func TestSharedTransactionKeepsFailuresApart(t *testing.T) {
 		const busy = "for--[[]]i=1,9000--[[]]do--[[]]redis.call('exists',KEYS[1])end;" + incrDeclared
 		w := newTown(t, 3, 3, func(o *Options) { o.Settings.Transactions.Keys = 4 })
 		for i, r := range w.servers {
-			c := r.dial(r.forward)
+			c := r.dialForward()
 			c.want("OK", "SELECT", strconv.Itoa(i))
 			c.wantPipelined(":1; :1; :1; :1; :1; :2", "INCR p; INCR q; INCR r; INCR s; EVAL "+incrDeclared+" 1 t; INCR p")
 			tooLarge := c.pipelined("EVAL " + greedy + " 1 a")
@@ -195,7 +195,7 @@ func TestLargeWritesShareNoTransaction(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var stages atomic.Int32
 		w := newTown(t, 3, 3, afterFinish(func([]*cluster.Call) { stages.Add(1) }))
-		c := w.servers[0].dial(w.servers[0].forward)
+		c := w.servers[0].dialForward()
 		for _, key := range []string{"a", "b", "c", "d"} {
 			c.want(":2", "RPUSH", key, "kept", strings.Repeat("v", 700<<10))
 		}
@@ -211,7 +211,7 @@ func TestLargeWritesShareNoTransaction(t *testing.T) {
 func TestSharedOverwritesUseTheRegister(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newTown(t, 3, 3)
-		w.servers[0].dial(w.servers[0].forward).wantPipelined(":1; :1", strings.ReplaceAll("HSET @job f v; SADD @jobs job", "@", w.tagAt(0)))
+		w.servers[0].dialForward().wantPipelined(":1; :1", strings.ReplaceAll("HSET @job f v; SADD @jobs job", "@", w.tagAt(0)))
 		if commits, _ := w.transactions(); commits != 1 {
 			t.Errorf("%d commits, want 1", commits)
 		}
@@ -233,7 +233,7 @@ func TestSharedScriptsAreTracked(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newTown(t, 3, 3)
 		r, tag := w.servers[0], w.tagAt(0)
-		c, read := r.dial(r.forward), "EVAL return(redis.call('get',KEYS[1]..'k')) 1 "+tag
+		c, read := r.dialForward(), "EVAL return(redis.call('get',KEYS[1]..'k')) 1 "+tag
 		c.do("HELLO", "3")
 		keys := c.invalidations("CLIENT TRACKING ON|" + read + "|" + read)
 		keys = append(keys, c.invalidations("SET "+tag+"k v")...)
@@ -251,7 +251,7 @@ func TestPipelineStopsAfterTimeout(t *testing.T) {
 				c.Err = &cluster.TimeoutError{Progress: dynamo.Unknown}
 			}
 		}))
-		c := w.servers[0].dial(w.servers[0].forward)
+		c := w.servers[0].dialForward()
 		timeout, refused := c.pipelined("SET late 0"), "-"+string(executor.ErrAfterTimeout)
 		c.wantPipelined(timeout+"; :1; :0; :1", "SET late 0; INCR n; PUBLISH news x; DEL n")
 		c.want("OK", "CONSISTENCY", "ORDER", "STRICT")

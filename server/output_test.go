@@ -10,7 +10,7 @@ import (
 func TestLongValuesInPipelines(t *testing.T) {
 	r := newRig(t)
 	for client := range 4 {
-		c := r.dial(r.forward)
+		c := r.dialForward()
 		t.Run(fmt.Sprint(client), func(t *testing.T) {
 			t.Parallel()
 			for round := range 20 {

@@ -17,9 +17,9 @@ func TestCrowdedPeers(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newTown(t, 5, 3)
 		homes, other := w.replicasOf("k")
-		primary := w.servers[homes[0]].dial(w.servers[homes[0]].forward)
-		second := w.servers[homes[0]].dial(w.servers[homes[0]].forward)
-		stranger := w.servers[other].dial(w.servers[other].forward)
+		primary := w.servers[homes[0]].dialForward()
+		second := w.servers[homes[0]].dialForward()
+		stranger := w.servers[other].dialForward()
 		stranger.want("OK", "SET", "k", "v")
 		// waits sends commands, and empties the queue of a node when another node has refused them several times.
 		waits := func(c *client, full, refuser int, commands ...[]byte) {
@@ -70,19 +70,19 @@ func (w *town) keyOf(node int) string {
 func TestCommandsWaitForAdmission(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newTown(t, 3, 3, func(o *Options) { o.WaitingBytes, o.OperationTimeout = 40000, time.Hour })
-		r, key, big := w.servers[0], w.keyOf(0), strings.Repeat("x", 30000)
+		r, key, big := w.servers[0], w.tagAt(0), strings.Repeat("x", 30000)
 		clients := make([]*client, 6)
 		for i := range clients {
-			clients[i] = r.dial(r.forward)
+			clients[i] = r.dialForward()
 		}
 		blocked, quick := clients[4], clients[5]
 		blocked.send(encode("BLPOP", "queue", "0"))
 		eventually(t, "the client is blocked", func() bool { return strings.Contains(quick.do("INFO", "clients").Str, "blocked_clients:1") })
-		eventually(t, "it holds no place", func() bool { return r.srv.gate.Stats().Running == 0 })
+		eventually(t, "it holds no place", func() bool { return r.srv.Gate().Stats().Running == 0 })
 
 		var running [2]admission.Ticket
 		for i := range running {
-			r.srv.gate.Hold(&running[i], admission.CostOf(1, len(big)))
+			r.srv.Gate().Hold(&running[i], admission.CostOf(1, len(big)))
 		}
 		clients[0].send(encode("SET", key, big))
 		clients[1].send(encode("MSET", "i", "v", "j", "v"))
@@ -93,15 +93,15 @@ func TestCommandsWaitForAdmission(t *testing.T) {
 		quick.want(":1", "RPUSH", "queue", "job")
 		blocked.next(`["queue" "job"]`)
 
-		r.srv.gate.Leave(&running[0], false)
-		r.srv.gate.Leave(&running[1], false)
+		r.srv.Gate().Leave(&running[0], false)
+		r.srv.Gate().Leave(&running[1], false)
 		for i, replies := range [][]string{{"OK"}, {"OK"}, {"OK", "QUEUED", "[:1]"}, {":1", `"1"`}} {
 			for _, reply := range replies {
 				clients[i].next(reply)
 			}
 		}
-		eventually(t, "all places are free", func() bool { s := r.srv.gate.Stats(); return s.Bytes == 0 && s.Running == 0 })
-		if s := r.srv.gate.Stats(); s.Waiting != 0 || s.Waits != 4 {
+		eventually(t, "all places are free", func() bool { s := r.srv.Gate().Stats(); return s.Bytes == 0 && s.Running == 0 })
+		if s := r.srv.Gate().Stats(); s.Waiting != 0 || s.Waits != 4 {
 			t.Errorf("afterwards: %+v", s)
 		}
 	})

@@ -6,9 +6,6 @@ import (
 	"slices"
 	"strings"
 	"testing"
-
-	"github.com/rondokv/rondo/server/command"
-	"github.com/rondokv/rondo/server/script"
 )
 
 // TestCommandsPage checks that docs/commands.md lists every served command once, and no other.
@@ -31,13 +28,7 @@ func TestCommandsPage(t *testing.T) {
 			listed = append(listed, strings.ToLower(m[1]))
 		}
 	}
-	onKeys := command.New(command.DefaultLimits())
-	script.NewEngine(script.Options{}).Extend(onKeys)
-	table, err := newDispatchTable([2]command.Table{onKeys, onKeys}, rows())
-	if err != nil {
-		t.Fatal(err)
-	}
-	for _, c := range table.listed {
+	for _, c := range newTable(t).listed {
 		want = append(want, c.Name)
 	}
 	slices.Sort(listed)

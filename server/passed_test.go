@@ -52,7 +52,7 @@ func newPassingRig(t testing.TB) *rig {
 func TestOperationsPass(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		r := newPassingRig(t)
-		c := r.dial(r.forward)
+		c := r.dialForward()
 		for _, s := range []struct{ reply, words string }{
 			{"OK", "SET k v EX 100"}, {`"v"`, "GET k"}, {":100", "TTL k"}, {"nil", "GET nosuch"}, {"OK", "MSET a 1 b 2 c 3"},
 			{`["1" "2" nil "3"]`, "MGET a b nosuch c"}, {":3", "DEL a b c"}, {`"embstr"`, "OBJECT ENCODING k"}, {":1", "INCR n"},

@@ -130,7 +130,7 @@ func TestMixedStagesMatchAStandaloneNode(t *testing.T) {
 		writes := []string{"SET # 1", "SET # 2 NX", "INCR #", "INCR #; INCR #", "DEL #", "APPEND # 0", "HSET h# f 1", "RPUSH l# x"}
 		reads := []string{"GET #", "GET #", "STRLEN #", "EXISTS #", "TYPE #", "TTL #", "PTTL #", "GET h#"}
 		w, alone := newTown(t, 3, 3), newRig(t)
-		c, twin, random := w.servers[0].dialForward(), alone.dial(alone.forward), rand.New(rand.NewPCG(1, 2))
+		c, twin, random := w.servers[0].dialForward(), alone.dialForward(), rand.New(rand.NewPCG(1, 2))
 		rounds := testseed.Size(20, 1)
 		for range rounds {
 			var commands []string
@@ -142,7 +142,7 @@ func TestMixedStagesMatchAStandaloneNode(t *testing.T) {
 			c.wantPipelined(twin.pipelined(all), all)
 		}
 		for _, counter := range []string{"keyspace_hits", "keyspace_misses"} {
-			if got, want := infoOf(t, c, counter), infoOf(t, twin, counter); got != want {
+			if got, want := c.info(counter), twin.info(counter); got != want {
 				t.Errorf("%s is %s, want %s", counter, got, want)
 			}
 		}

@@ -15,7 +15,7 @@ func TestPopTogether(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		r, w := newRig(t), newBusyTown(t, 4, 3)
 		for name, servers := range map[string][]*rig{"alone": {r}, "on a ring": w.servers} {
-			c := servers[0].dial(servers[0].forward)
+			c := servers[0].dialForward()
 			const members = 1000
 			for i := 0; i < members; i += 500 {
 				args := []string{"SADD", "s"}
@@ -74,7 +74,7 @@ func TestPopTogether(t *testing.T) {
 func TestPopInAPipeline(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		for _, r := range []*rig{newRig(t), newTown(t, 3, 3).servers[0]} {
-			c := r.dial(r.forward)
+			c := r.dialForward()
 			longHash(c, 1000, 0, "v")
 			size := c.do("SCARD", "{l}s").Int
 			var in []byte
@@ -105,7 +105,7 @@ func TestPopInAPipeline(t *testing.T) {
 // A pop whose drawn names are gone begins again. First it waits for what came before it in its pipeline, which nobody else makes durable.
 func TestPopBehindWrites(t *testing.T) {
 	r := newRig(t)
-	c := r.dial(r.forward)
+	c := r.dialForward()
 	longHash(c, 1000, 0, "v")
 	if v := c.do("SPOP", "{l}s"); v.Kind != resp.KindBulk {
 		t.Fatal(show(v))

@@ -61,7 +61,7 @@ func TestOnlyDivisibleTransactionsAreSynced(t *testing.T) {
 		run := func(pipeline string, want bool) {
 			t.Helper()
 			for node, s := range w.servers {
-				c, commands := s.dialAny(), strings.Split(pipeline, " | ")
+				c, commands := s.dialCluster(), strings.Split(pipeline, " | ")
 				var request []byte
 				for _, words := range commands {
 					request = append(request, encode(strings.Fields(words)...)...)

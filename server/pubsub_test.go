@@ -12,14 +12,13 @@ import (
 	"github.com/rondokv/rondo/cluster/pubsub"
 	"github.com/rondokv/rondo/engine/object"
 	"github.com/rondokv/rondo/resp"
-	"github.com/rondokv/rondo/server/conn"
 	"github.com/rondokv/rondo/server/topology"
 )
 
 // Replies and errors are those of redis-server 7.0.15.
 func TestSubscriptions(t *testing.T) {
 	r := newRig(t)
-	c, p := r.dial(r.cluster), r.dial(r.forward)
+	c, p := r.dialCluster(), r.dialForward()
 	const confined = ": only (P|S)SUBSCRIBE / (P|S)UNSUBSCRIBE / PING / QUIT / RESET are allowed in this context"
 	c.want(`["unsubscribe" nil :0]`, "UNSUBSCRIBE")
 	c.want("PONG", "PING")
@@ -74,7 +73,7 @@ func TestSubscriptions(t *testing.T) {
 // In RESP3 messages are pushes, and all commands may be used.
 func TestSubscriptionsInRESP3(t *testing.T) {
 	r := newRig(t)
-	c, p := r.dial(r.cluster), r.dial(r.cluster)
+	c, p := r.dialCluster(), r.dialCluster()
 	c.do("HELLO", "3")
 	c.send(encode("SUBSCRIBE", "a"))
 	if v, err := c.read(); err != nil || v.Kind != resp.KindPush || show(v) != `["subscribe" "a" :1]` {
@@ -101,7 +100,7 @@ func TestSubscriptionsInRESP3(t *testing.T) {
 
 func TestChannelsNeedTheRight(t *testing.T) {
 	r := newRig(t)
-	admin, c := r.dial(r.cluster), r.dial(r.cluster)
+	admin, c := r.dialCluster(), r.dialCluster()
 	admin.want("OK", "ACL", "SETUSER", "u", "on", "nopass", "+@all", "~*", "resetchannels")
 	c.want("OK", "AUTH", "u", "x")
 	const no = "-NOPERM this user has no permissions to access one of the channels used as arguments"
@@ -119,15 +118,15 @@ func TestChannelsNeedTheRight(t *testing.T) {
 // Messages and long replies do not mix, and messages stay in order, while many publish.
 func TestPushesBetweenReplies(t *testing.T) {
 	r := newRig(t)
-	c := r.dial(r.cluster)
+	c := r.dialCluster()
 	c.do("HELLO", "3")
-	long := strings.Repeat("v", 3*directBulk)
+	long := strings.Repeat("v", 3*DirectBulk)
 	c.want("OK", "SET", "long", long)
 	c.want(`["subscribe" "a" :1]`, "SUBSCRIBE", "a")
 	const publishers, each = 4, 300
 	var all sync.WaitGroup
 	for i := range publishers {
-		p := r.dial(r.cluster)
+		p := r.dialCluster()
 		all.Go(func() {
 			for n := range each {
 				p.want(":1", "PUBLISH", "a", fmt.Sprintf("%d %d", i, n))
@@ -169,11 +168,11 @@ func TestSlowSubscriber(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			r := newRig(t, func(o *Options) { o.Settings.PubSubLimits = limits })
-			slow, good, p := r.dial(r.cluster), r.dial(r.cluster), r.dial(r.cluster)
+			slow, good, p := r.dialCluster(), r.dialCluster(), r.dialCluster()
 			slow.want(`["subscribe" "a" :1]`, "SUBSCRIBE", "a")
 			good.want(`["subscribe" "a" :1]`, "SUBSCRIBE", "a")
 			text := strings.Repeat("m", 100_000)
-			for n := 0; r.srv.conns.Counters.Closed[conn.OutputLimit].Load() == 0; n++ {
+			for n := 0; p.info("closed_output_buffer_limit") == "0"; n++ {
 				if n == 10000 {
 					t.Fatal("the slow subscriber was not cut")
 				}
@@ -181,8 +180,8 @@ func TestSlowSubscriber(t *testing.T) {
 				good.next(`["message" "a" "` + text + `"]`)
 			}
 			eventually(t, "one subscriber is left", func() bool { return p.do("PUBSUB", "NUMSUB", "a").Elems[1].Int == 1 })
-			if r.srv.conns.Counters.Closed[conn.OutputLimit].Load() != 1 {
-				t.Errorf("%d clients were cut", r.srv.conns.Counters.Closed[conn.OutputLimit].Load())
+			if n := p.info("closed_output_buffer_limit"); n != "1" {
+				t.Errorf("%s clients were cut", n)
 			}
 		})
 	}
@@ -192,19 +191,19 @@ func TestMessagesOverNodes(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newTown(t, 3, 2)
 		a, b, c := w.servers[0], w.servers[1], w.servers[2]
-		own, whole, third := a.dial(a.cluster), b.dial(b.forward), c.dial(c.forward)
+		own, whole, third := a.dialCluster(), b.dialForward(), c.dialForward()
 		own.want(`["subscribe" "x" :1]`, "SUBSCRIBE", "x")
 		whole.want(`["subscribe" "x" :1]`, "SUBSCRIBE", "x")
 		whole.want(`["psubscribe" "x*" :2]`, "PSUBSCRIBE", "x*")
 
 		// The cluster port counts the subscribers of its node, the forwarding port those of the ring.
 		third.want(":3", "PUBLISH", "x", "1")
-		c.dial(c.cluster).want(":0", "PUBLISH", "x", "2")
-		a.dial(a.cluster).want(":1", "PUBLISH", "x", "3")
+		c.dialCluster().want(":0", "PUBLISH", "x", "2")
+		a.dialCluster().want(":1", "PUBLISH", "x", "3")
 		third.want(`["x" :2]`, "PUBSUB", "NUMSUB", "x")
 		third.want(`["x"]`, "PUBSUB", "CHANNELS")
 		third.want(":1", "PUBSUB", "NUMPAT")
-		c.dial(c.cluster).want(`["x" :0]`, "PUBSUB", "NUMSUB", "x")
+		c.dialCluster().want(`["x" :0]`, "PUBSUB", "NUMSUB", "x")
 		seen := map[string]int{}
 		for range 3 {
 			v, err := own.read()
@@ -221,7 +220,7 @@ func TestMessagesOverNodes(t *testing.T) {
 
 		// Shard channels are served by the replicas of their slot.
 		homes, other := w.replicasOf("s")
-		moved := w.servers[other].dial(w.servers[other].cluster)
+		moved := w.servers[other].dialCluster()
 		if got := show(moved.do("SSUBSCRIBE", "s")); !strings.HasPrefix(got, "-MOVED ") {
 			t.Errorf("SSUBSCRIBE at a node that is no replica: %s", got)
 		}
@@ -230,10 +229,11 @@ func TestMessagesOverNodes(t *testing.T) {
 		}
 		moved.want(`["ssubscribe" "s" :1]`, "SSUBSCRIBE", "s", "t") // channels of several slots are served anywhere, and stay
 		moved.next(`["ssubscribe" "t" :2]`)
-		w.servers[other].srv.hub.DropMoved(w.maps[other].Topology())
-		home := w.servers[homes[0]].dial(w.servers[homes[0]].cluster)
+		w.redraw(2)
+		awaitSlotCheck()
+		home := w.servers[homes[0]].dialCluster()
 		home.want(`["ssubscribe" "s" :1]`, "SSUBSCRIBE", "s")
-		w.servers[homes[1]].dial(w.servers[homes[1]].cluster).want(":0", "SPUBLISH", "s", "1")
+		w.servers[homes[1]].dialCluster().want(":0", "SPUBLISH", "s", "1")
 		home.next(`["smessage" "s" "1"]`)
 		moved.next(`["smessage" "s" "1"]`)
 
@@ -246,7 +246,7 @@ func TestMessagesOverNodes(t *testing.T) {
 func TestWriteBeforeMessage(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newTown(t, 3, 3)
-		c, p := w.servers[0].dial(w.servers[0].forward), w.servers[1].dial(w.servers[1].forward)
+		c, p := w.servers[0].dialForward(), w.servers[1].dialForward()
 		c.do("HELLO", "3")
 		c.do("SUBSCRIBE", "done")
 		for i := range 100 {
@@ -266,16 +266,16 @@ func TestShardChannelMoves(t *testing.T) {
 		w := newTown(t, 3, 2)
 		homes, other := w.replicasOf("s")
 		home := w.servers[homes[0]]
-		c, whole := home.dial(home.cluster), home.dial(home.forward)
+		c, whole := home.dialCluster(), home.dialForward()
 		c.want(`["ssubscribe" "s" :1]`, "SSUBSCRIBE", "s")
 		whole.want(`["ssubscribe" "s" :1]`, "SSUBSCRIBE", "s")
-		v := topology.View{Version: 2, Epoch: 2, Self: object.NodeID(homes[0] + 1), Members: home.srv.topology().Members}
+		v := topology.View{Version: 2, Epoch: 2, Self: object.NodeID(homes[0] + 1), Members: w.maps[homes[0]].Topology().Members}
 		for range w.ring.Partitions() {
 			v.Lists = append(v.Lists, []object.NodeID{object.NodeID(other + 1)})
 		}
 		w.maps[homes[0]].now.Store(mustTopology(t, v))
 		c.next(`["sunsubscribe" "s" :0]`)
-		p := w.servers[other].dial(w.servers[other].forward)
+		p := w.servers[other].dialForward()
 		eventually(t, "the other node has heard who has gone", func() bool { return show(p.do("PUBSUB", "SHARDNUMSUB", "s")) == `["s" :1]` })
 		p.want(":1", "SPUBLISH", "s", "1")
 		whole.next(`["smessage" "s" "1"]`)
@@ -286,7 +286,7 @@ func TestShardChannelMoves(t *testing.T) {
 func TestSubscriptionsAreKnownAtOnce(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newTown(t, 5, 3)
-		c, p := w.servers[0].dial(w.servers[0].forward), w.servers[4].dial(w.servers[4].forward)
+		c, p := w.servers[0].dialForward(), w.servers[4].dialForward()
 		for i := range 500 {
 			name := strconv.Itoa(i)
 			c.do("SUBSCRIBE", name)
@@ -319,9 +319,9 @@ func TestShardChannelStaysAtFallback(t *testing.T) {
 		homes, other := w.replicasOf("s")
 		w.kill(homes[0], 2)
 		r := w.servers[other]
-		r.dial(r.cluster).want(`["ssubscribe" "s" :1]`, "SSUBSCRIBE", "s")
-		r.srv.hub.DropMoved(w.maps[other].Topology())
-		r.dial(r.cluster).want(":1", "SPUBLISH", "s", "1")
+		r.dialCluster().want(`["ssubscribe" "s" :1]`, "SSUBSCRIBE", "s")
+		awaitSlotCheck()
+		r.dialCluster().want(":1", "SPUBLISH", "s", "1")
 	})
 }
 
@@ -339,7 +339,7 @@ func TestShardSubscribersAreCountedAnywhere(t *testing.T) {
 			w := newTown(t, 2, 1)
 			homes, other := w.replicasOf("s")
 			home, far := w.servers[homes[0]], w.servers[other]
-			home.dial(home.cluster).do("SSUBSCRIBE", "s")
+			home.dialCluster().do("SSUBSCRIBE", "s")
 			eventually(t, "only the replica knows the subscriber", func() bool {
 				for _, n := range w.nodes {
 					n.PubSub().Tick()
@@ -350,7 +350,10 @@ func TestShardSubscribersAreCountedAnywhere(t *testing.T) {
 			for at, _ := w.replicasOf(key); at[0] != other; at, _ = w.replicasOf(key) {
 				key += "k"
 			}
-			far.dial(far.forward).want(want, strings.Fields(strings.Replace(text, " KEY", " "+key, 1))...)
+			far.dialForward().want(want, strings.Fields(strings.Replace(text, " KEY", " "+key, 1))...)
 		}
 	})
 }
+
+// awaitSlotCheck waits until the servers have compared their shard channels with a new slot map, which they do once a second.
+func awaitSlotCheck() { time.Sleep(3 * time.Second) }

@@ -60,7 +60,7 @@ func newFailover(t *testing.T, at int) *failover {
 func failoverOf(w *town, key string, at int) *failover {
 	homes, other := w.replicasOf(key)
 	r, next := w.servers[append(homes[1:], other)[at]], w.servers[homes[1]]
-	return &failover{town: w, primary: homes[0], homes: homes, c: r.dial(r.forward), other: next.dial(next.forward)}
+	return &failover{town: w, primary: homes[0], homes: homes, c: r.dialForward(), other: next.dialForward()}
 }
 
 // dies sends commands, and lets the primary die during the write among them. between runs before the other nodes notice.
@@ -118,9 +118,7 @@ func (f *failover) returns() {
 // withoutRegister sets plain-transactions on all nodes.
 func (w *town) withoutRegister() {
 	for _, r := range w.servers {
-		settings := *r.srv.live.Load()
-		settings.PlainTransactions = true
-		r.srv.apply(settings)
+		r.configure(func(s *Settings) { s.PlainTransactions = true })
 	}
 }
 
@@ -292,7 +290,7 @@ func TestSeenOverwriteIsNotRepeated(t *testing.T) {
 		f.c.send(encode("SET", "k", "v"))
 		<-reached
 		r := f.servers[f.primary]
-		r.dial(r.forward).want(":1", "DEL", "k")
+		r.dialForward().want(":1", "DEL", "k")
 		f.kill(f.primary, 2)
 		f.c.next("-TIMEOUT unknown, acks 0 of 1")
 		f.c.want("nil", "GET", "k")
@@ -340,9 +338,7 @@ func TestCloseOnTimeout(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		f := newFailover(t, 1)
 		for _, r := range f.servers {
-			settings := *r.srv.live.Load()
-			settings.CloseOnTimeout = true
-			r.srv.apply(settings)
+			r.configure(func(s *Settings) { s.CloseOnTimeout = true })
 		}
 		f.dies(deaths[0], nil, "ECHO before", "AT ONE INCR k", "ECHO after")
 		f.c.next(`"before"`)
@@ -383,7 +379,7 @@ func TestWriteUsesAReplicaThatWasHeldDown(t *testing.T) {
 		}
 		w.lose.Store(&lose)
 		r := w.servers[homes[0]]
-		c := r.dial(r.forward)
+		c := r.dialForward()
 		c.send(encode("INCR", "k"))
 		<-asked
 		w.held.Store(0)

@@ -149,7 +149,7 @@ func TestUnstartedTransactionGetsMoreTries(t *testing.T) {
 // listen subscribes to the channel "news" at the next primary. The function that it returns counts the messages so far.
 func (f *failover) listen() (heard func() int) {
 	r := f.servers[f.homes[1]]
-	c := r.dial(r.forward)
+	c := r.dialForward()
 	c.want(`["subscribe" "news" :1]`, "SUBSCRIBE", "news")
 	return func() (n int) {
 		f.other.do("PUBLISH", "news", "end")

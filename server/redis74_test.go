@@ -13,7 +13,7 @@ func inDatabase3(t *testing.T, test func(r *rig, c *client)) {
 	t.Helper()
 	for _, w := range []*town{newTown(t, 1, 1), newTown(t, 4, 3)} {
 		for _, r := range w.servers {
-			c := r.dial(r.forward)
+			c := r.dialForward()
 			c.want("OK", "SELECT", "3")
 			c.want("OK", "FLUSHALL")
 			test(r, c)
@@ -67,12 +67,12 @@ func TestReadOfLastEntry(t *testing.T) {
 func TestReadWaitsForLastEntry(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		for _, w := range streamTowns(t) {
-			c := w.servers[0].dial(w.servers[0].forward)
+			c := w.servers[0].dialForward()
 			c.want(`"1-0"`, "XADD", "s", "1", "f", "v")
 			c.want(":1", "XDEL", "s", "1")
 			var readers []*client
 			for _, r := range w.servers {
-				readers = append(readers, r.waits(r.dial(r.forward), "1", strings.Fields("XREAD BLOCK 0 STREAMS other s + +")...))
+				readers = append(readers, r.waits(r.dialForward(), "1", strings.Fields("XREAD BLOCK 0 STREAMS other s + +")...))
 			}
 			inMulti(c, strings.Fields("XADD s 2 f v"), strings.Fields("XADD s 3 f v"))
 			for _, reader := range readers {
@@ -138,12 +138,12 @@ func TestEachNodeIsAShard(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		seen := map[string]bool{}
 		for _, r := range newTown(t, 3, 3).servers {
-			id := r.dial(r.cluster).do("CLUSTER", "MYSHARDID").Str
+			id := r.dialCluster().do("CLUSTER", "MYSHARDID").Str
 			if len(id) != 40 || seen[id] {
 				t.Errorf("shard %q after %v", id, seen)
 			}
 			seen[id] = true
-			r.dial(r.forward).want("-"+string(resp.ErrClusterDisabled), "CLUSTER", "MYSHARDID")
+			r.dialForward().want("-"+string(resp.ErrClusterDisabled), "CLUSTER", "MYSHARDID")
 		}
 	})
 }

@@ -13,7 +13,6 @@ import (
 	"github.com/rondokv/rondo/engine/object"
 	"github.com/rondokv/rondo/resp"
 	"github.com/rondokv/rondo/server/command"
-	"github.com/rondokv/rondo/server/internal/counter"
 	"github.com/rondokv/rondo/server/topology"
 )
 
@@ -165,16 +164,16 @@ func TestFailureReplies(t *testing.T) {
 			}
 			key := keyOf(0)
 			r.node.fail(key, c.err)
-			client := r.dial(r.cluster)
+			client := r.dialCluster()
 			client.want(c.cluster, "SET", key, "v")
-			forward := r.dial(r.forward)
+			forward := r.dialForward()
 			forward.want(c.forward, "SET", key, "v")
 			forward.want("OK", "MULTI")
 			forward.want("QUEUED", "SET", key, "v")
 			forward.want(c.forward, "EXEC")
 		}
-		if n := r.srv.levels[counter.Write][counter.LevelIndex(defaultLevels().Write)].Unavailable.Load(); n != 3 {
-			t.Errorf("%d counted as unavailable, want 3", n)
+		if n := r.dialForward().info("level_write_QUORUM"); !strings.Contains(n, ",unavailable=3,") {
+			t.Errorf("%s counted as unavailable, want 3", n)
 		}
 	})
 }
@@ -184,7 +183,7 @@ func TestScatteredFailures(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		r := newRingRig(t, view(3, 3), multiBySlot)
 		a, b, c := keyOf(0), keyOf(1), keyOf(2)
-		client := r.dial(r.forward)
+		client := r.dialForward()
 		mset := []string{"MSET", a, "1", b, "2", c, "3"}
 		client.want("OK", mset...)
 		r.node.fail(b, unavailable(1, 2, 3))
@@ -209,7 +208,7 @@ func TestScatteredFailures(t *testing.T) {
 func TestMoved(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		r := newRingRig(t, view(5, 3))
-		c := r.dial(r.cluster)
+		c := r.dialCluster()
 		mine, theirs := keyOf(0), keyOf(1) // on nodes 1 2 3 and on nodes 2 3 4
 		slot := func(key string) string { return resp.Moved(uint16(command.Slot([]byte(key))), "").Error() }
 		moved := "-" + slot(theirs) + "10.0.0.2:7002"
@@ -221,11 +220,11 @@ func TestMoved(t *testing.T) {
 		c.want("OK", "MULTI")
 		c.want("QUEUED", "SET", theirs, "v")
 		c.want(moved, "EXEC")
-		f := r.dial(r.forward)
+		f := r.dialForward()
 		f.want("OK", "SET", theirs, "v")
 		f.want(`"v"`, "GET", theirs)
-		if n := r.srv.totals.Moved.Load(); n != 5 {
-			t.Errorf("%d counted as moved, want 5", n)
+		if n := f.info("moved_replies"); n != "5" {
+			t.Errorf("%s counted as moved, want 5", n)
 		}
 		// No replica of partition 1 is alive. Clients are sent to its first living fallback; this node serves the partition once it
 		// is that fallback.
@@ -244,8 +243,8 @@ func TestMoved(t *testing.T) {
 func TestScopes(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		r := newRingRig(t, view(3, 3))
-		r.dial(r.cluster).want(":0", "DBSIZE")
-		r.dial(r.forward).want(":0", "DBSIZE")
+		r.dialCluster().want(":0", "DBSIZE")
+		r.dialForward().want(":0", "DBSIZE")
 		if got := r.node.scopes; len(got) != 2 || got[0] != keyspace.Own || got[1] != keyspace.All {
 			t.Errorf("scopes %v", got)
 		}
@@ -253,7 +252,7 @@ func TestScopes(t *testing.T) {
 }
 
 func TestWaitAlone(t *testing.T) {
-	c := newRig(t).dialAny()
+	c := newRig(t).dialCluster()
 	c.want("OK", "SET", "k", "v")
 	c.want(":0", "WAIT", "1", "10")
 	c.want("OK", "MULTI")
@@ -265,7 +264,7 @@ func TestWaitAlone(t *testing.T) {
 func TestWait(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		r := newRingRig(t, view(3, 3))
-		c := r.dial(r.forward)
+		c := r.dialForward()
 		key := keyOf(0)
 		c.want(":0", "WAIT", "1", "100")
 		c.want("OK", "SET", key, "v")
@@ -303,7 +302,7 @@ func TestClusterLinks(t *testing.T) {
 		}
 	})
 	want := `[["direction" "from" "node" "` + topology.ClientNodeID(2) + `" "create-time" :5 "events" "r" "send-buffer-allocated" :7 "send-buffer-used" :6]]`
-	r.dial(r.cluster).want(want, "CLUSTER", "LINKS")
+	r.dialCluster().want(want, "CLUSTER", "LINKS")
 }
 
 func TestNodeWithoutKeyspace(t *testing.T) {
@@ -314,7 +313,7 @@ func TestNodeWithoutKeyspace(t *testing.T) {
 
 func TestKeyInfo(t *testing.T) {
 	r := newRig(t)
-	c := r.dial(r.forward)
+	c := r.dialForward()
 	c.want("OK", "SET", "k", "hello", "EX", "100")
 	c.want(":1", "INCR", "n")
 	c.want(":3", "INCRBY", "n", "2")

@@ -2,6 +2,7 @@ package server
 
 import (
 	"fmt"
+	"net"
 	"strings"
 	"testing"
 	"testing/synctest"
@@ -36,8 +37,10 @@ func (c *client) wantParts(line string, parts ...string) {
 func TestReplicaPortDescribesAReplica(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		r, c := newReplicaRig(t, view(5, 3))
-		id, replicaID, primary := r.srv.self().ID, r.srv.self().ReplicaID(), r.dial(r.cluster)
-		_, port := listenAddr(r.srv.opt.ClusterReplica)
+		shown := r.ring.Topology()
+		self := shown.Members[shown.SelfIndex]
+		id, replicaID, primary := self.ID, self.ReplicaID(), r.dialCluster()
+		port := r.options.ClusterReplica.Addr().(*net.TCPAddr).Port
 		line := replicaID + " 10.0.0.1:9001@17001 %s " + id + " 0 0 1 connected"
 
 		c.want(`["slave" "10.0.0.1" :7001 "connected" :1]`, "ROLE")
@@ -56,7 +59,7 @@ func TestReplicaPortDescribesAReplica(t *testing.T) {
 		primary.want(`["`+fmt.Sprintf(line, "slave")+`"]`, "CLUSTER", "REPLICAS", id)
 		primary.want("[]", "CLUSTER", "REPLICAS", topology.ClientNodeID(2))
 		primary.want("-ERR The specified node is not a master", "CLUSTER", "REPLICAS", replicaID)
-		r.dial(r.forward).want(`["master" :0 []]`, "ROLE")
+		r.dialForward().want(`["master" :0 []]`, "ROLE")
 	})
 }
 
@@ -65,14 +68,14 @@ func TestReplicaPortServesOnlyReads(t *testing.T) {
 		r, c := newReplicaRig(t, view(5, 3))
 		key, foreign := keyOf(0), keyOf(1)
 		fill := strings.NewReplacer("$key", key, "$foreign", foreign, "$moved", movedToNode(key, 1)).Replace
-		r.dial(r.cluster).want("OK", "SET", key, "1")
+		r.dialCluster().want("OK", "SET", key, "1")
 		for _, step := range [][2]string{
 			{"GET $key; WATCH $key; SPUBLISH $key m; DBSIZE", "$moved; $moved; :0; :1"},
 			{"READONLY; GET $key; READWRITE; GET $key; READONLY", `OK; "1"; OK; $moved; OK`},
 			{"INCR $key; INCR $key; AT ONE DEL $key; BLPOP $key 0; DEL $key $foreign", "$moved; $moved; $moved; $moved; $moved"},
 			{"MULTI; GET $key; EXEC", `OK; QUEUED; ["1"]`},
 			{"MULTI; DEL $key; EXEC", "OK; $moved; -" + string(resp.ErrExecAbort)},
-			{"FLUSHALL", "-" + string(errReadOnlyReplica)},
+			{"FLUSHALL", "-READONLY You can't write against a read only replica."},
 			{"EVAL return(redis.call('get',KEYS[1])) 1 $key", `"1"`},
 			{"GET $foreign", movedToNode(foreign, 2)},
 		} {

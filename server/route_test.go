@@ -19,7 +19,7 @@ func loseSecondNode(t *testing.T, r *ringRig, key string) string {
 
 // dialAs connects a library to the cluster port.
 func (r *rig) dialAs(library string) *client {
-	c := r.dial(r.cluster)
+	c := r.dialCluster()
 	c.want("OK", "CLIENT", "SETINFO", "LIB-NAME", library)
 	return c
 }
@@ -34,7 +34,7 @@ func TestNudgedConnections(t *testing.T) {
 		}
 		plain, asked, silent, mixed := dial("PING"), dial("PING"), dial("PING"), dial("PING")
 		reader, inMulti, watcher := dial("READONLY"), dial("MULTI"), dial("WATCH", keyOf(5))
-		goRedis, jedis, nameless := r.dialAs("go-redis(,go1.26)"), r.dialAs("jedis"), r.dial(r.cluster)
+		goRedis, jedis, nameless := r.dialAs("go-redis(,go1.26)"), r.dialAs("jedis"), r.dialCluster()
 		nameless.do("PING")
 		moved := loseSecondNode(t, r, key)
 
@@ -54,8 +54,8 @@ func TestNudgedConnections(t *testing.T) {
 		silent.send(slices.Concat(encode("CLIENT", "REPLY", "SKIP"), encode("SET", key, "v")))
 		silent.want("PONG", "PING")
 		reader.want(":1", "EXISTS", key)
-		if n := r.srv.totals.Nudges.Load(); n != 3 {
-			t.Errorf("%d nudges counted, want 3", n)
+		if n := r.dialForward().info("moved_nudges"); n != "3" {
+			t.Errorf("%s nudges counted, want 3", n)
 		}
 	})
 }
@@ -68,7 +68,7 @@ func TestNudgedCommandIsServedWhenItReturns(t *testing.T) {
 
 		resender.want(moved, "DEL", key)
 		other.want(moved, "DEL", key)
-		r.dial(r.cluster).do("CLUSTER", "SLOTS")
+		r.dialCluster().do("CLUSTER", "SLOTS")
 		resender.want(":0", "DEL", key)
 		other.want(moved, "RPUSH", key, "a")
 	})

@@ -16,7 +16,7 @@ func BenchmarkRateLimiter(b *testing.B) {
 	} {
 		b.Run(c.name, func(b *testing.B) {
 			r := newRig(b)
-			client := r.dial(r.forward)
+			client := r.dialForward()
 			hash := client.do("SCRIPT", "LOAD", c.source).Str
 			b.ReportAllocs()
 			var batch bytes.Buffer

@@ -47,11 +47,11 @@ func onKey(key, line string) []string { return slices.Insert(strings.Fields(line
 func standaloneAndRing(t *testing.T, test func(t *testing.T, c *client)) {
 	runVirtual(t, "standalone", func(t *testing.T) {
 		r := newRig(t)
-		test(t, r.dial(r.forward))
+		test(t, r.dialForward())
 	})
 	runVirtual(t, "ring", func(t *testing.T) {
 		r := newTown(t, 3, 3).servers[0]
-		test(t, r.dial(r.forward))
+		test(t, r.dialForward())
 	})
 }
 
@@ -112,7 +112,7 @@ func TestTrimOfVeryMany(t *testing.T) {
 		t.Skip("builds a list of 100,000 elements")
 	}
 	r := newRig(t)
-	c := r.dial(r.forward)
+	c := r.dialForward()
 	c.want(":100020", onKey("l", adding("RPUSH", 0, 100_020))...)
 	c.want("OK", "LTRIM", "l", "100010", "-1")
 	c.want(":10", "LLEN", "l")
@@ -178,12 +178,12 @@ func TestFarRanksAtStaleReplica(t *testing.T) {
 				key := fmt.Sprint(scripted, i)
 				replicas := w.replicas(key)
 				primary, stale := w.servers[replicas[0]-1], w.servers[replicas[1]-1]
-				c := primary.dial(primary.forward)
+				c := primary.dialForward()
 				c.do(append([]string{"AT", "ALL"}, onKey(key, adding("ZADD", 0, 1100))...)...)
 				w.mute[replicas[1]-1].Store(true)
 				c.do(onKey(key, tc.missed)...)
 				w.mute[replicas[1]-1].Store(false)
-				if c = stale.dial(stale.forward); scripted {
+				if c = stale.dialForward(); scripted {
 					c.want("["+tc.want+"]", "EVAL_RO", callEach, "1", key, tc.read)
 				} else {
 					c.want(tc.want, onKey(key, tc.read)...)

@@ -42,7 +42,7 @@ func TestScriptsSeeTheirWritesInTheKeyspace(t *testing.T) {
 }
 
 func testScriptsSeeTheirWritesInTheKeyspace(_ *testing.T, r *rig) {
-	c := r.dial(r.forward)
+	c := r.dialForward()
 	c.want("[[] [] :0 nil]", "EVAL", listKeys+"return {keys(), scan(1), redis.call('dbsize'), redis.call('randomkey')}", "0")
 	c.do("MSET", "kept", "1", "deleted", "1", "retyped", "1", "renamed", "1")
 	c.do("SADD", "emptied", "a")
@@ -71,7 +71,7 @@ func TestScriptKeyspaceAgainstAModel(t *testing.T) {
 }
 
 func testScriptKeyspaceAgainstAModel(t *testing.T, r *rig) {
-	c := r.dial(r.forward)
+	c := r.dialForward()
 	random := rand.New(rand.NewPCG(1, 2))
 	for round := range testseed.Size(20, 3) {
 		args := []string{"EVAL", listKeys + `
@@ -108,7 +108,7 @@ func testScriptKeyspaceAgainstAModel(t *testing.T, r *rig) {
 func TestScriptsDeleteByPattern(t *testing.T) { standaloneAndInCluster(t, testScriptsDeleteByPattern) }
 
 func testScriptsDeleteByPattern(_ *testing.T, r *rig) {
-	c := r.dial(r.forward)
+	c := r.dialForward()
 	for _, source := range []string{
 		"local n = 0 for _, k in ipairs(redis.call('keys', 'a:*')) do n = n + redis.call('del', k) end return n",
 		"local all = redis.call('keys', 'a:*') local n = 0 for i = 1, #all, 500 do n = n + redis.call('del', unpack(all, i, math.min(i+499, #all))) end return n",
@@ -131,7 +131,7 @@ func testScriptsDeleteByPattern(_ *testing.T, r *rig) {
 func TestScriptsFlush(t *testing.T) { standaloneAndInCluster(t, testScriptsFlush) }
 
 func testScriptsFlush(_ *testing.T, r *rig) {
-	c := r.dial(r.forward)
+	c := r.dialForward()
 	c.want("OK", "EVAL", "return redis.call('flushdb')", "0")
 	c.do("EVAL", "redis.call('mset', 'a', 1, 'b', 2) redis.call('sadd', 's', 1) redis.call('select', 15) redis.call('set', 'a', 1)", "0")
 	c.wantPrefix("-ERR syntax error", "EVAL", "return redis.call('flushdb', 'now')", "0")
@@ -148,10 +148,10 @@ func testScriptsFlush(_ *testing.T, r *rig) {
 // No client changes a key between the commands of a script that lists keys.
 func TestScriptsThatListKeysAreIsolated(t *testing.T) {
 	r := newRig(t)
-	c := r.dial(r.forward)
+	c := r.dialForward()
 	var movers sync.WaitGroup
 	for i := range 3 {
-		mover := r.dial(r.forward)
+		mover := r.dialForward()
 		mover.do("SET", fmt.Sprint(i, ":", 0), "v")
 		movers.Go(func() {
 			for j := range 200 {
@@ -167,7 +167,7 @@ func TestScriptsThatListKeysAreIsolated(t *testing.T) {
 
 func TestListingKeysCountsAgainstScriptMemory(t *testing.T) {
 	r := newRig(t, scriptMemory(1<<20))
-	c := r.dial(r.forward)
+	c := r.dialForward()
 	for i := range 40 {
 		c.do("SET", strings.Repeat("k", 30_000)+strconv.Itoa(i), "v")
 	}
@@ -178,11 +178,11 @@ func TestListingKeysCountsAgainstScriptMemory(t *testing.T) {
 func TestScriptsListKeysAtEveryNodeAndPort(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		for _, r := range newTown(t, 3, 2).servers {
-			c := r.dial(r.forward)
+			c := r.dialForward()
 			c.send(append(encode("MSET", "a", "1", "b", "1"), encode("EVAL", "redis.call('set', KEYS[1], 1) return #redis.call('keys', '*')", "1", "c")...))
 			c.next("OK")
 			c.next(":3")
-			r.dial(r.cluster).want(`["a" "b" "c"]`, "EVAL_RO", listKeys+"return scan(1)", "0")
+			r.dialCluster().want(`["a" "b" "c"]`, "EVAL_RO", listKeys+"return scan(1)", "0")
 			c.want(`["0" []]`, "EVAL", "redis.call('get', 'a') return redis.call('scan', '18446744073709551615')", "0")
 			c.want("OK", "EVAL", "return redis.call('flushall')", "0")
 		}
@@ -193,7 +193,7 @@ func TestScriptsListKeysAtEveryNodeAndPort(t *testing.T) {
 func TestScriptsListKeysOnWhichReplicasDisagree(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newTown(t, 3, 3)
-		c := w.servers[0].dial(w.servers[0].forward)
+		c := w.servers[0].dialForward()
 		c.want("OK", "AT", "ALL", "MSET", "kept", "1", "deleted", "1")
 		w.kill(1, 2)
 		c.want(":1", "DEL", "deleted")
@@ -204,7 +204,7 @@ func TestScriptsListKeysOnWhichReplicasDisagree(t *testing.T) {
 		}))
 		w.down[1].Store(false)
 		w.kill(2, 3)
-		w.servers[1].dial(w.servers[1].forward).want(`["kept" "new"]`, "EVAL", listKeys+"return keys()", "0")
+		w.servers[1].dialForward().want(`["kept" "new"]`, "EVAL", listKeys+"return keys()", "0")
 
 		w.kill(1, 4)
 		c.wantPrefix("-UNAVAILABLE", "EVAL", "pcall(redis.call, 'keys', '*') return 1", "0")
@@ -215,7 +215,7 @@ func TestScriptsListKeysOnWhichReplicasDisagree(t *testing.T) {
 func TestScriptsListKeysThatChange(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newBusyTown(t, 3, 3)
-		c, mover := w.servers[0].dial(w.servers[0].forward), w.servers[1].dial(w.servers[1].forward)
+		c, mover := w.servers[0].dialForward(), w.servers[1].dialForward()
 		c.want("OK", "SET", "lasting", "v")
 		var moving sync.WaitGroup
 		var done atomic.Bool
@@ -236,7 +236,7 @@ func TestScriptsListKeysThatChange(t *testing.T) {
 func TestListingKeysCountsAgainstTransactionTime(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		r := newBusyTown(t, 3, 3, func(o *Options) { o.Settings.Transactions.Time = 20e6 }).servers[0]
-		reply := r.dial(r.forward).do("EVAL", "for i = 1, 1e9 do redis.call('keys', i) end", "0")
+		reply := r.dialForward().do("EVAL", "for i = 1, 1e9 do redis.call('keys', i) end", "0")
 		if !strings.Contains(reply.Str, "transaction-max-time") {
 			t.Error(show(reply))
 		}
@@ -245,7 +245,7 @@ func TestListingKeysCountsAgainstTransactionTime(t *testing.T) {
 
 func TestScriptsCallInfoAndPubSub(t *testing.T) {
 	atEveryNode(t, func(t *testing.T, r *rig) {
-		c, listener := r.dial(r.forward), r.dial(r.forward)
+		c, listener := r.dialForward(), r.dialForward()
 		channel := r.forward
 		listener.do("SUBSCRIBE", channel)
 		const touch = "redis.call('set', 'k', 1) " // INFO then runs with the key's partition locked
@@ -258,5 +258,5 @@ func TestScriptsCallInfoAndPubSub(t *testing.T) {
 
 func TestFirstCommandOfAScriptSpansSlots(t *testing.T) {
 	r := newRig(t)
-	r.dial(r.forward).want("OK", "EVAL", "return redis.call('mset', 'a', 1, 'b', 2)", "0")
+	r.dialForward().want("OK", "EVAL", "return redis.call('mset', 'a', 1, 'b', 2)", "0")
 }

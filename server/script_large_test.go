@@ -91,7 +91,7 @@ func TestScriptsCostIsLinearInTheirKeys(t *testing.T) {
 func costOfBacklog(t *testing.T, add, clean, prefix string, jobs int) scriptCost {
 	w := startTown(t, townShape{nodes: 3, replicas: 3, slots: narrowSlots()},
 		func(o *Options) { o.Settings.Scripts = script.Limits{Time: time.Hour, Memory: 64 << 20} })
-	c := w.servers[0].dial(w.servers[0].forward)
+	c := w.servers[0].dialForward()
 	c.want("OK", "CONSISTENCY", "ALL") // no replica has work left after a reply
 	c.want("nil", "EVAL", fmt.Sprintf("for i = 1, %d do %s end", jobs, add), "1", prefix)
 	var messages untimedMessages

@@ -19,7 +19,7 @@ func TestLibrariesOnRing(t *testing.T) {
 		w := newTown(t, 5, 3)
 		var clients []*client
 		for _, r := range w.servers {
-			clients = append(clients, r.dial(r.forward))
+			clients = append(clients, r.dialForward())
 		}
 		for i, c := range clients {
 			c.want(`"f"`, "FUNCTION", "LOAD", "REPLACE", constantLibrary("f", i))
@@ -48,7 +48,7 @@ func TestLibrariesAreChangedAtEveryPrimary(t *testing.T) {
 			w := newTown(t, 5, 3)
 			var clients []*client
 			for _, r := range w.servers {
-				clients = append(clients, r.dial(r.cluster))
+				clients = append(clients, r.dialCluster())
 			}
 			everywhere := func(reply string, words ...string) {
 				t.Helper()
@@ -84,9 +84,9 @@ func TestLibrariesAreChangedAtEveryPrimary(t *testing.T) {
 func TestRepeatedChangeOfLibrariesFailsAsOnOneRedis(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		standalone, member := newTown(t, 1, 1).servers[0], newTown(t, 3, 3).servers[0]
-		selected := member.dial(member.cluster)
+		selected := member.dialCluster()
 		selected.want("OK", "SELECT", "1")
-		for _, c := range []*client{standalone.dial(standalone.cluster), member.dialForward(), selected} {
+		for _, c := range []*client{standalone.dialCluster(), member.dialForward(), selected} {
 			c.want(`"f"`, "FUNCTION", "LOAD", constantLibrary("f", 1))
 			c.want("-ERR Library 'f' already exists", "FUNCTION", "LOAD", constantLibrary("f", 1))
 			c.want("-ERR Library f already exists", "FUNCTION", "RESTORE", c.do("FUNCTION", "DUMP").Str)
@@ -124,7 +124,7 @@ func TestSyncOldLibraries(t *testing.T) {
 // Replies are those of redis-server 7.0.15.
 func TestLibraryMetadata(t *testing.T) {
 	r := newRig(t)
-	c := r.dial(r.forward)
+	c := r.dialForward()
 	const body = "\nredis.register_function('f', function() end)"
 	c.want(`"foo"`, "FUNCTION", "LOAD", `#!lua name="foo"`+body)
 	c.want("-ERR Engine '' not found", "FUNCTION", "LOAD", "#! name=t"+body)

@@ -14,7 +14,7 @@ import (
 func TestEverythingCountsAgainstScriptMemory(t *testing.T) {
 	const prefix = "redis.call('set', KEYS[1], 1) local s, t = ('x'):rep(50000), {} for i = 1, 60 do t[i] = s end "
 	atEveryNode(t, func(t *testing.T, r *rig) {
-		c := r.dial(r.forward)
+		c := r.dialForward()
 		c.want("OK", "SET", "{k}value", strings.Repeat("v", 50000))
 		c.want(":60", "EVAL", prefix+"redis.call('del', KEYS[1]) return #t", "1", "{k}")
 		for _, source := range []string{
@@ -47,7 +47,7 @@ func TestEverythingCountsAgainstScriptMemory(t *testing.T) {
 func TestScriptStoresAValueNearItsLimit(t *testing.T) {
 	value := strings.Repeat("x", 700_000)
 	atEveryNode(t, func(t *testing.T, r *rig) {
-		c := r.dial(r.forward)
+		c := r.dialForward()
 		c.do("FUNCTION", "LOAD", "REPLACE", "#!lua name=l\nredis.register_function('f', function(k, a) redis.call('set', k[1], a[1]) return a[1] end)")
 		for _, words := range [][]string{
 			{"EVAL", "redis.call('set', KEYS[1], ARGV[1]) return ARGV[1]", "1", "k", value},
@@ -64,7 +64,7 @@ func TestScriptStoresAValueNearItsLimit(t *testing.T) {
 
 func TestEndlessScriptsAreEnded(t *testing.T) {
 	atEveryNode(t, func(t *testing.T, r *rig) {
-		c := r.dial(r.forward)
+		c := r.dialForward()
 		for _, loop := range []string{"redis.pcall('exists', KEYS[1])", "local v = t[s]"} {
 			source := "redis.call('set', KEYS[1], 1) local s, t = ('x'):rep(1e6), {a = 1} while true do " + loop + " end"
 			c.wantPrefix("-ERR the script ran longer than 200µs", "EVAL", source, "1", "k")
@@ -78,7 +78,7 @@ func TestEndlessScriptsAreEnded(t *testing.T) {
 func TestDeepValuesDoNotEndTheNode(t *testing.T) {
 	const deep = "cjson.encode_max_depth(1e9) cjson.decode_max_depth(1e9) local t = {} for i = 1, 20000 do t = {t} end "
 	atEveryNode(t, func(t *testing.T, r *rig) {
-		c := r.dial(r.forward)
+		c := r.dialForward()
 		for source, want := range map[string]string{
 			"return #cjson.encode(t)":             "nesting",
 			"return cjson.decode(('['):rep(1e6))": "nested",
@@ -94,7 +94,7 @@ func TestDeepValuesDoNotEndTheNode(t *testing.T) {
 func TestGeneratedScriptsEvictNoLoadedScript(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newTown(t, testseed.Size(3, 1), testseed.Size(2, 1))
-		c := w.servers[0].dial(w.servers[0].forward)
+		c := w.servers[0].dialForward()
 		hash := c.do("SCRIPT", "LOAD", "return 'loaded'").Str
 		c.want(`"sent"`, "EVAL", "return 'sent'", "1", "k")
 		comment := " --" + strings.Repeat("x", 1<<20)
@@ -103,10 +103,10 @@ func TestGeneratedScriptsEvictNoLoadedScript(t *testing.T) {
 			c.want(`"sent"`, "EVALSHA", script.HashOf("return 'sent'"), "1", "k")
 		}
 		for _, r := range w.servers {
-			if _, bytes := r.srv.opt.Scripts.Cached(); bytes > 33<<20 {
+			if _, bytes := r.options.Scripts.Cached(); bytes > 33<<20 {
 				t.Errorf("the scripts take %d bytes", bytes)
 			}
-			r.dial(r.forward).want("[:1 :0]", "SCRIPT", "EXISTS", hash, script.HashOf("return 0"+comment))
+			r.dialForward().want("[:1 :0]", "SCRIPT", "EXISTS", hash, script.HashOf("return 0"+comment))
 		}
 	})
 }

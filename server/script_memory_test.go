@@ -28,7 +28,7 @@ const tookMore = "ERR the script took more than"
 func TestPendingWritesCountAgainstScriptMemory(t *testing.T) {
 	const prefix = "local s = ('x'):rep(50000) redis.call('set', '{k}mark', 1) "
 	atEveryNode(t, func(t *testing.T, r *rig) {
-		c := r.dial(r.forward)
+		c := r.dialForward()
 		for _, source := range []string{
 			"for i = 1, 30 do redis.call('set', '{k}'..i, s) end",
 			"for i = 1, 30 do redis.pcall('hset', '{k}', i, s) end",
@@ -55,7 +55,7 @@ func TestPendingWritesCountAgainstScriptMemory(t *testing.T) {
 
 func TestOverwrittenValuesAreNotHeld(t *testing.T) {
 	atEveryNode(t, func(t *testing.T, r *rig) {
-		c := r.dial(r.forward)
+		c := r.dialForward()
 		for _, step := range []struct{ write, read string }{
 			{"redis.call('set', '{k}', v)", "redis.call('get', '{k}')"},
 			{"redis.call('set', '{k}', 'a') redis.call('setrange', '{k}', 0, v)", "redis.call('get', '{k}')"},
@@ -72,7 +72,7 @@ func TestOverwrittenValuesAreNotHeld(t *testing.T) {
 
 func TestOneCommandOfAScriptStaysNearTheLimit(t *testing.T) {
 	r := newRig(t, scriptMemory(1<<20))
-	c := r.dial(r.forward)
+	c := r.dialForward()
 	c.want(":1", "SADD", "one", "a")
 	for _, source := range []string{"redis.call('setrange', 'to', 6e7, 'x') redis.call('get', 'to')", "redis.call('srandmember', 'one', -1e6)"} {
 		var before, after runtime.MemStats
@@ -88,7 +88,7 @@ func TestOneCommandOfAScriptStaysNearTheLimit(t *testing.T) {
 // A script may count and delete more data than it may write, but it cannot load any amount.
 func TestScriptsLoadSeveralTimesTheirLimit(t *testing.T) {
 	r := newRig(t, scriptMemory(1<<20))
-	c := r.dial(r.forward)
+	c := r.dialForward()
 	members := []string{"SADD", "set"}
 	for i := range 3000 {
 		members = append(members, strings.Repeat("m", 500)+time.Duration(i).String())

@@ -16,8 +16,8 @@ func TestScriptsPublish(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var mu sync.Mutex
 		sent := make(map[string]int)
-		listen := func(s *Server) { // in place of the server's own way
-			s.opt.Scripts.SetServices(command.Services{
+		listen := func(r *rig) { // in place of the server's own way
+			r.options.Scripts.SetServices(command.Services{
 				Publish: func(shard bool, channel, payload []byte) {
 					mu.Lock()
 					defer mu.Unlock()
@@ -37,7 +37,7 @@ func TestScriptsPublish(t *testing.T) {
 		}
 		const publish = "redis.call('incr', 'n') return redis.call('publish', 'news', ARGV[1])"
 		try := func(where string, r *rig) {
-			c := r.dial(r.forward)
+			c := r.dialForward()
 			for _, key := range []string{"n", "-"} { // a key may be named or not
 				args := []string{"EVAL", publish, "1", "n", where + key}
 				if key == "-" {
@@ -63,13 +63,13 @@ func TestScriptsPublish(t *testing.T) {
 			mu.Unlock()
 		}
 		alone := newRig(t, func(o *Options) { o.Scripts = script.NewEngine(script.Options{}) })
-		listen(alone.srv)
+		listen(alone)
 		try("alone", alone)
-		town := newTown(t, 5, 3)
-		for _, r := range town.servers {
-			listen(r.srv)
+		w := newTown(t, 5, 3)
+		for _, r := range w.servers {
+			listen(r)
 		}
-		for i, r := range town.servers {
+		for i, r := range w.servers {
 			try(fmt.Sprint("node", i+1), r)
 		}
 	})
@@ -81,10 +81,10 @@ func TestScriptsCountReceivers(t *testing.T) {
 	try := func(t *testing.T, servers []*rig, keys []string) {
 		for i, r := range servers {
 			for range i + 1 {
-				r.dial(r.forward).do("SUBSCRIBE", "news")
-				r.dial(r.forward).do("SSUBSCRIBE", "news")
+				r.dialForward().do("SUBSCRIBE", "news")
+				r.dialForward().do("SSUBSCRIBE", "news")
 			}
-			r.dial(r.cluster).do("PSUBSCRIBE", "n*")
+			r.dialCluster().do("PSUBSCRIBE", "n*")
 		}
 		for _, r := range servers {
 			for _, setup := range []struct{ port, db string }{{r.forward, "0"}, {r.forward, "1"}, {r.cluster, "0"}, {r.cluster, "1"}} {

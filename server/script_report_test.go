@@ -24,7 +24,7 @@ func (c *client) nextLine() string {
 // The lines are those of redis-server 7.0.
 func TestMonitorShowsScripts(t *testing.T) {
 	atEveryNode(t, func(t *testing.T, r *rig) {
-		m, c := r.dial(r.forward), r.dial(r.forward)
+		m, c := r.dialForward(), r.dialForward()
 		c.do("FUNCTION", "LOAD", "REPLACE", "#!lua name=l\nredis.register_function('f', function(k) return redis.call('strlen', k[1]) end)")
 		m.want("OK", "MONITOR")
 		want := func(lines ...string) {
@@ -64,7 +64,7 @@ func TestMonitorShowsScripts(t *testing.T) {
 
 func TestStatisticsCountTheCommandsOfScripts(t *testing.T) {
 	atEveryNode(t, func(t *testing.T, r *rig) {
-		c := r.dial(r.forward)
+		c := r.dialForward()
 		c.do("CONFIG", "RESETSTAT")
 		c.do("EVAL", manyWrites, "0", "{k}a", "{k}b")
 		c.queue([]string{"EVAL", manyWrites, "0", "{k}a", "{k}a"}, []string{"EVAL", "return redis.call('echo', 1)", "0"})
@@ -88,14 +88,13 @@ func TestStatisticsCountTheCommandsOfScripts(t *testing.T) {
 
 func TestScriptsWithoutWritesRunDuringAPause(t *testing.T) {
 	atEveryNode(t, func(t *testing.T, r *rig) {
-		c, writer := r.dial(r.forward), r.dial(r.forward)
+		c, writer := r.dialForward(), r.dialForward()
 		const read = "#!lua flags=no-writes\nreturn redis.call('exists', KEYS[1])"
 		hash := c.do("SCRIPT", "LOAD", read).Str
 		c.do("FUNCTION", "LOAD", "REPLACE", "#!lua name=l\nredis.register_function{function_name='f', flags={'no-writes'}, callback=function() return 1 end}")
-		waiting := r.sessionOf(writer)
 		c.want("OK", "CLIENT", "PAUSE", "600000", "WRITE")
 		writer.send(encode("EVAL", "#!lua\nreturn 2", "0"))
-		eventually(t, "the script waits", func() bool { return waiting.blocked.active.Load() })
+		eventually(t, "the script waits", func() bool { return strings.Contains(c.do("CLIENT", "LIST").Str, " flags=b ") })
 		c.want(":0", "EVAL", read, "1", "k")
 		c.want(":0", "EVALSHA", hash, "1", "k")
 		c.want(":1", "FCALL", "f", "0")
@@ -109,10 +108,10 @@ func TestScriptsWithoutWritesRunDuringAPause(t *testing.T) {
 
 func TestInfoCountsCachedScripts(t *testing.T) {
 	r := newRig(t)
-	c := r.dial(r.forward)
+	c := r.dialForward()
 	c.do("SCRIPT", "LOAD", "return 1")
 	c.do("EVAL", "return 22", "0")
-	_, bytes := r.srv.opt.Scripts.Cached()
+	_, bytes := r.options.Scripts.Cached()
 	want := fmt.Sprintf("used_memory_scripts_eval:%d\r\nnumber_of_cached_scripts:2\r", bytes)
 	if info := c.do("INFO", "memory").Str; bytes == 0 || !strings.Contains(info, want) {
 		t.Error(info)
@@ -122,7 +121,7 @@ func TestInfoCountsCachedScripts(t *testing.T) {
 // Blocking pops share a flag with scripts. MONITOR shows each of them once, and before it waits.
 func TestMonitorShowsBlockingCommands(t *testing.T) {
 	r := newRig(t)
-	m, c := r.dial(r.forward), r.dial(r.forward)
+	m, c := r.dialForward(), r.dialForward()
 	m.want("OK", "MONITOR")
 	for _, line := range []string{"RPUSH l a b", "BLPOP l 0", "BLMOVE l m LEFT LEFT 0", "XREAD STREAMS s 0", "BZPOPMIN none 0"} {
 		args := strings.Fields(line)

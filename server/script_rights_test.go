@@ -28,7 +28,7 @@ func TestScriptsNeedChannelRights(t *testing.T) {
 // EXEC checks rights again, since they may have changed after a command was queued.
 func TestRightsChangeBeforeExec(t *testing.T) {
 	r := newRig(t)
-	admin, c := r.dial(r.forward), r.dial(r.forward)
+	admin, c := r.dialForward(), r.dialForward()
 	admin.want("OK", "ACL", "SETUSER", "app", "on", ">secret", "~*", "+@all", "&*")
 	c.want("OK", "AUTH", "app", "secret")
 	c.queue([]string{"PUBLISH", "news", "x"})
@@ -39,7 +39,7 @@ func TestRightsChangeBeforeExec(t *testing.T) {
 // A script without keys publishes nothing if its transaction does not run.
 func TestAbortedTransactionPublishesNothing(t *testing.T) {
 	r := newRig(t)
-	listener, other, c := r.dial(r.forward), r.dial(r.forward), r.dial(r.forward)
+	listener, other, c := r.dialForward(), r.dialForward(), r.dialForward()
 	listener.do("SUBSCRIBE", "news")
 	for _, message := range []string{"aborted", "ran"} {
 		c.want("OK", "WATCH", "k")
@@ -54,7 +54,7 @@ func TestAbortedTransactionPublishesNothing(t *testing.T) {
 
 func TestScriptLevelsAreChecked(t *testing.T) {
 	r := newRig(t)
-	c := r.dial(r.forward)
+	c := r.dialForward()
 	for _, level := range []string{"0/0", "1/0", "4", "-1"} {
 		c.wantPrefix("-ERR Invalid debug level.", "EVAL", "redis.log("+level+", 'x')", "0")
 		c.wantPrefix("-ERR Invalid replication flags.", "EVAL", "redis.set_repl("+level+")", "0")

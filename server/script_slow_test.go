@@ -19,26 +19,26 @@ import (
 // onScriptInfo replaces the command INFO of scripts with a function of its argument.
 func onScriptInfo(w *town, fn func(argument string)) {
 	for _, r := range w.servers {
-		services := r.srv.scriptServices()
+		services := r.srv.ScriptServices()
 		services.Run = func(_ *command.Caller, _ *resp.Command, args [][]byte) resp.Value {
 			fn(string(args[1]))
 			return resp.OK()
 		}
-		r.srv.opt.Scripts.SetServices(services)
+		r.options.Scripts.SetServices(services)
 	}
 }
 
-// newHastyTown starts a town with a function that moves the clocks of all nodes by some milliseconds. Scripts call it as INFO.
+// newHastyTown starts a town with a function that moves the clocks of all nodes by some milliseconds. Scripts call it as INFO persistence.
 // Work takes no virtual time, and a script that sleeps may hold a mutex.
 func newHastyTown(t *testing.T, nodes int, change ...func(*Options)) (w *town, moveClocks func()) {
 	var lead atomic.Int64
 	began := time.Now()
+	moveClocks = func() { lead.Add(int64(3 * time.Millisecond)) }
+	onInfo := func(o *Options) { o.Writable = func() error { moveClocks(); return nil } }
 	w = startTown(t, townShape{nodes: nodes, replicas: nodes, node: func(o *cluster.Options) {
 		o.Now = func() time.Time { return time.Now().Add(time.Duration(lead.Load())) }
 		o.Monotonic = func() time.Duration { return time.Since(began) + time.Duration(lead.Load()) }
-	}}, change...)
-	moveClocks = func() { lead.Add(int64(3 * time.Millisecond)) }
-	onScriptInfo(w, func(string) { moveClocks() })
+	}}, append(change, onInfo)...)
 	return w, moveClocks
 }
 
@@ -66,7 +66,7 @@ func TestSlowScriptRunsInCluster(t *testing.T) {
 				<-time.After(20 * time.Millisecond) // the script's work, which needs no processor
 			})
 			_, other := w.replicasOf("k")
-			c := w.servers[other].dial(w.servers[other].forward)
+			c := w.servers[other].dialForward()
 			c.want("OK", "SET", second, "v")
 			c.send(encode("EVAL", slow, "1", "k", second))
 			select {
@@ -76,7 +76,7 @@ func TestSlowScriptRunsInCluster(t *testing.T) {
 			}
 			var waiting sync.WaitGroup
 			for _, r := range w.servers {
-				waiting.Go(func() { r.dial(r.forward).wantPrefix(":", "INCR", "k") })
+				waiting.Go(func() { r.dialForward().wantPrefix(":", "INCR", "k") })
 			}
 			c.next(":1")
 			waiting.Wait()
@@ -103,9 +103,9 @@ func TestSlowScriptRunsInCluster(t *testing.T) {
 func TestScriptNamesKeyByStreamID(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w, _ := newHastyTown(t, 3)
-		c := w.servers[0].dial(w.servers[0].forward)
+		c := w.servers[0].dialForward()
 		for _, stream := range []string{"{s}", "s"} {
-			id := c.do("EVAL", "redis.call('info', '') local id = redis.call('xadd', KEYS[1], '*', 'f', 'v') redis.call('set', KEYS[1] .. id, 1) return id", "1", stream)
+			id := c.do("EVAL", "redis.call('info', 'persistence') local id = redis.call('xadd', KEYS[1], '*', 'f', 'v') redis.call('set', KEYS[1] .. id, 1) return id", "1", stream)
 			if id.IsError() || !strings.Contains(show(c.do("XRANGE", stream, "-", "+")), id.Str) {
 				t.Fatalf("%s: %s", stream, show(id))
 			}

@@ -26,11 +26,11 @@ func countSpans(n *atomic.Int64) func(*Options) {
 func TestScriptsOverSlots(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newTown(t, 5, 3)
-		first := w.servers[0].dial(w.servers[0].forward)
+		first := w.servers[0].dialForward()
 		first.want(`"lib"`, "FUNCTION", "LOAD", "#!lua name=lib\n"+
 			"redis.register_function('both', function(k) redis.call('incr', k[1]) return redis.call('incr', k[1] .. 'f') end)\n"+
 			"redis.register_function{function_name='look', flags={'no-writes'}, callback=function(k) return redis.call('mget', k[1], k[1] .. 'f') end}")
-		listener := w.servers[1].dial(w.servers[1].forward)
+		listener := w.servers[1].dialForward()
 		listener.want(`["subscribe" "news" :1]`, "SUBSCRIBE", "news")
 		for i, r := range w.servers {
 			for j, addr := range []string{r.forward, r.cluster} {
@@ -60,7 +60,7 @@ func TestScriptsOverSlots(t *testing.T) {
 					}
 				}
 			}
-			c, key := r.dial(r.forward), fmt.Sprint("key", i)
+			c, key := r.dialForward(), fmt.Sprint("key", i)
 			c.want(":1", "FCALL", "both", "1", key)
 			c.want(`["1" "1"]`, "FCALL_RO", "look", "1", key)
 			c.want("OK", "WATCH", key)
@@ -80,7 +80,7 @@ func TestScriptsSpanOnlyIfNeeded(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var spans atomic.Int64
 		w := newTown(t, 3, 1, countSpans(&spans))
-		c, here, there := w.servers[0].dial(w.servers[0].forward), w.tagAt(0), w.tagAt(1)
+		c, here, there := w.servers[0].dialForward(), w.tagAt(0), w.tagAt(1)
 		const incr = "local n for _, key in ipairs(ARGV) do n = redis.call('incr', key) end return n"
 		count := 0
 		for _, step := range []struct {
@@ -104,7 +104,7 @@ func TestScriptsSpanOnlyIfNeeded(t *testing.T) {
 				t.Errorf("step %d has taken %d spanning transactions", count, n)
 			}
 		}
-		direct := w.servers[0].dial(w.servers[0].cluster)
+		direct := w.servers[0].dialCluster()
 		direct.wantPrefix("-MOVED", "EVAL", incr, "1", there, there)
 		direct.queue([]string{"EVAL", incr, "1", here, there})
 		direct.want("[:11]", "EXEC")
@@ -120,7 +120,7 @@ func TestScriptsSpanOnlyIfNeeded(t *testing.T) {
 func TestPipelineWaitsForScripts(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newTown(t, 3, 3)
-		c := w.servers[0].dial(w.servers[0].forward)
+		c := w.servers[0].dialForward()
 		var in []byte
 		for i := range 20 {
 			key := strconv.Itoa(i)
@@ -135,7 +135,7 @@ func TestPipelineWaitsForScripts(t *testing.T) {
 			c.next(":3")
 		}
 
-		listener := w.servers[0].dial(w.servers[0].forward)
+		listener := w.servers[0].dialForward()
 		listener.want(`["subscribe" "news" :1]`, "SUBSCRIBE", "news")
 		c.send(append(encode("EVAL", "redis.call('del', 'a', 'b') redis.call('publish', 'news', 1)", "0"), encode("EVAL", "redis.call('publish', 'news', 2)", "0")...))
 		listener.next(`["message" "news" "1"]`)
@@ -154,7 +154,7 @@ func TestScriptsMoveMoney(t *testing.T) {
 		var clients sync.WaitGroup
 		for i := range 12 {
 			r := w.servers[i/4]
-			c, to := r.dial(r.forward), accounts[i%3]
+			c, to := r.dialForward(), accounts[i%3]
 			clients.Go(func() {
 				for round := range 15 {
 					words := []string{"EVAL", move, "1", "{bank}", to}
@@ -171,7 +171,7 @@ func TestScriptsMoveMoney(t *testing.T) {
 			})
 		}
 		clients.Wait()
-		c := w.servers[0].dial(w.servers[0].forward)
+		c := w.servers[0].dialForward()
 		c.want(`"-180"`, "GET", "{bank}")
 		for _, to := range accounts {
 			c.want(`"60"`, "HGET", to, "in")
@@ -258,7 +258,7 @@ func spanLine(rnd *rand.Rand, kind string) string {
 func TestSpanningScriptsAreStandaloneScripts(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w, alone := newTown(t, 4, 3), newRig(t)
-		twin := alone.dial(alone.forward)
+		twin := alone.dialForward()
 		const behind = 4 // this node misses some writes, and is a primary again afterwards
 		lose := func(_, to object.NodeID, m peerwire.Message) bool {
 			return rowsIn(m) > 0 && to == behind && w.held.Load() == behind
@@ -266,7 +266,7 @@ func TestSpanningScriptsAreStandaloneScripts(t *testing.T) {
 		w.lose.Store(&lose)
 		var clients []*client
 		for _, r := range w.servers[:behind-1] {
-			clients = append(clients, r.dial(r.forward))
+			clients = append(clients, r.dialForward())
 		}
 		for _, kind := range []string{"list", "zset", "hash", "set", "stream", "string"} {
 			rnd := rand.New(rand.NewPCG(testseed.First(), 5))
@@ -302,7 +302,7 @@ func TestSpanningScriptsAreStandaloneScripts(t *testing.T) {
 func TestSpanningScriptPicksAtRandom(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newTown(t, 4, 3)
-		c := w.servers[0].dial(w.servers[0].forward)
+		c := w.servers[0].dialForward()
 		c.do("EVAL", fillSpan, "1", "from", "set")
 		const move = "for i = 1, 5 do redis.call('sadd', KEYS[2], unpack(redis.call('spop', KEYS[1], 12))) end " +
 			"return redis.call('sismember', KEYS[1], redis.call('srandmember', KEYS[2]))"
@@ -318,12 +318,12 @@ func TestSpanningScriptPicksAtRandom(t *testing.T) {
 func TestSpanningScriptNamesKeysByChance(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w, _ := newHastyTown(t, 3, func(o *Options) { o.Settings.Transactions.Keys = 40 })
-		c := w.servers[0].dial(w.servers[0].forward)
+		c := w.servers[0].dialForward()
 		c.do("EVAL", fillSpan, "1", "from", "set")
 		for _, name := range []string{
 			"redis.call('spop', KEYS[1])", "redis.call('srandmember', KEYS[1])", "math.random(1e9)", "table.concat(redis.call('time'))", "redis.call('xadd', KEYS[2], '*', 'f', 'v')",
 		} {
-			const slow = " redis.call('info', '') " // the clock moves between two evaluations
+			const slow = " redis.call('info', 'persistence') " // the clock moves between two evaluations
 			key := c.do("EVAL", "redis.call('exists', KEYS[1], KEYS[2]) local key = 'job:' .. "+name+slow+"redis.call('set', key, 1) return key", "2", "from", "log")
 			if key.IsError() {
 				t.Errorf("%s: %s", name, key.Str)
@@ -353,7 +353,7 @@ func TestKillSpanningScript(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var spans atomic.Int64
 		w := newTown(t, 3, 3, countSpans(&spans))
-		c, other := w.servers[0].dial(w.servers[0].forward), w.servers[1].dial(w.servers[1].forward)
+		c, other := w.servers[0].dialForward(), w.servers[1].dialForward()
 		c.send(encode("EVAL", "for i = 1, 1e9 do redis.call('set', 'k' .. i % 50, 1) for j = 1, 1e5 do end end", "0"))
 		ended := make(chan resp.Value, 1)
 		go func() {
@@ -382,7 +382,7 @@ func TestScriptLeavesWithoutGathering(t *testing.T) {
 			return false
 		}
 		w.lose.Store(&count)
-		w.servers[0].dial(w.servers[0].forward).want(":1", "EVAL", "redis.call('incr', KEYS[1]) return redis.call('incr', 'b')", "1", w.tagAt(1))
+		w.servers[0].dialForward().want(":1", "EVAL", "redis.call('incr', KEYS[1]) return redis.call('incr', 'b')", "1", w.tagAt(1))
 		if before.Load() > 0 || reads.Load() == 0 {
 			t.Errorf("%d of %d reads came before the spanning transaction", before.Load(), reads.Load())
 		}

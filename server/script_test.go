@@ -25,7 +25,7 @@ import (
 func TestScriptGolden(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		r := newRig(t)
-		c := r.dial(r.forward)
+		c := r.dialForward()
 		file, err := os.Open("script/testdata/golden.jsonl")
 		if err != nil {
 			t.Fatal(err)
@@ -64,7 +64,7 @@ func latin1(s string) string {
 
 func TestScriptLimits(t *testing.T) {
 	r := newRig(t, func(o *Options) { o.Settings.Scripts = script.Limits{Time: 500 * time.Microsecond, Memory: 8 << 20} })
-	c := r.dial(r.forward)
+	c := r.dialForward()
 	for name, source := range map[string]string{
 		"ran longer":   "redis.call('set', KEYS[1], 'x') while true do pcall(function() while true do end end) end",
 		"a pattern":    "redis.call('set', KEYS[1], 'x') return ('a'):rep(30000):find(('.-'):rep(10)..'b')",
@@ -88,13 +88,13 @@ func TestScriptLimits(t *testing.T) {
 	c.want(`-ERR user_script:1: stack overflow script: 8dac8411355853de2ec60a5b36a9ce2745404793, on @user_script:1.`, "EVAL", "local function f() return 1+f() end return f()", "0")
 	// What a long script makes and drops does not count.
 	r = newRig(t, func(o *Options) { o.Settings.Scripts = script.Limits{Time: time.Minute, Memory: 8 << 20} })
-	c = r.dial(r.forward)
+	c = r.dialForward()
 	c.want(":1003", "EVAL", "local s for i = 1, 20000 do s = ('x'):rep(1000)..(i % 900 + 100) end return #s", "0")
 }
 
 func TestScriptKill(t *testing.T) {
 	r := newRig(t)
-	busy, other := r.dial(r.forward), r.dial(r.forward)
+	busy, other := r.dialForward(), r.dialForward()
 	other.want("-NOTBUSY No scripts in execution right now.", "SCRIPT", "KILL")
 	busy.send(encode("EVAL", "redis.call('set', KEYS[1], 1) while true do end", "1", "k"))
 	eventually(t, "the script runs", func() bool { return show(other.do("SCRIPT", "KILL")) == "OK" })
@@ -107,12 +107,12 @@ func TestScriptKill(t *testing.T) {
 // A node that is alone runs scripts over keys of any slots, declared or not, as one operation.
 func TestScriptsOfAnyKeys(t *testing.T) {
 	r := newRig(t)
-	c := r.dial(r.forward)
+	c := r.dialForward()
 	c.want(":4950", "EVAL", "local s = 0 for i = 0, 99 do redis.call('set', 'k'..i, i) end for i = 0, 99 do s = s + redis.call('get', 'k'..i) end return s", "0")
 	c.want(`"77"`, "GET", "k77")
 	var clients sync.WaitGroup
 	for range 4 {
-		c := r.dial(r.forward)
+		c := r.dialForward()
 		clients.Go(func() {
 			for range 100 {
 				c.do("EVAL", "local a = redis.call('get', 'from') or 1000 redis.call('set', 'from', a - 1) redis.call('set', 'to', (redis.call('get', 'to') or 0) + 1)", "0")
@@ -133,13 +133,13 @@ func TestScriptsOfAnyKeys(t *testing.T) {
 
 func TestScriptsInTransactions(t *testing.T) {
 	r := newRig(t)
-	c := r.dial(r.forward)
+	c := r.dialForward()
 	for _, words := range [][]string{{"MULTI"}, {"SET", "a", "1"}, {"EVAL", "return redis.call('incr', 'a')", "0"}, {"EVAL", "return redis.call('incr', KEYS[1])", "1", "b"}, {"GET", "a"}} {
 		c.do(words...)
 	}
 	c.want(`[OK :2 :1 "2"]`, "EXEC")
 	c.do("WATCH", "a")
-	r.dial(r.forward).do("SET", "a", "9")
+	r.dialForward().do("SET", "a", "9")
 	c.do("MULTI")
 	c.do("EVAL", "return redis.call('incr', 'a')", "0")
 	c.want("nilarray", "EXEC")
@@ -149,12 +149,12 @@ func TestScriptsInTransactions(t *testing.T) {
 func TestScriptsOnRing(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newTown(t, 5, 3)
-		hash := w.servers[0].dial(w.servers[0].forward).do("SCRIPT", "LOAD", "redis.call('hincrby', KEYS[1], ARGV[1], 1) return redis.call('incr', '{'..KEYS[1]..'}n')").Str
-		first := w.servers[0].dial(w.servers[0].forward)
+		hash := w.servers[0].dialForward().do("SCRIPT", "LOAD", "redis.call('hincrby', KEYS[1], ARGV[1], 1) return redis.call('incr', '{'..KEYS[1]..'}n')").Str
+		first := w.servers[0].dialForward()
 		first.want(`"lib"`, "FUNCTION", "LOAD", "#!lua name=lib\nredis.register_function('add', function(k, a) return redis.call('incrby', k[1], a[1]) end)")
 		var clients sync.WaitGroup
 		for i, r := range w.servers {
-			c := r.dial(r.forward)
+			c := r.dialForward()
 			c.want("[:1 :0]", "SCRIPT", "EXISTS", hash, strings.Repeat("a", 40))
 			clients.Go(func() {
 				for range 50 {
@@ -172,14 +172,14 @@ func TestScriptsOnRing(t *testing.T) {
 		first.want("nil", "EVAL", "return redis.call('get', 'a') or redis.call('get', 'b')", "0")
 		w.kill(4, 2)
 		for _, r := range w.servers[:4] {
-			c := r.dial(r.forward)
+			c := r.dialForward()
 			if v := c.do("EVAL", "return redis.call('incr', KEYS[1])", "1", "after"); v.Kind != resp.KindInt {
 				t.Errorf("with a node away: %s", show(v))
 			}
 		}
 		first.want(`"4"`, "GET", "after")
 		first.want("OK", "SCRIPT", "FLUSH")
-		second := w.servers[1].dial(w.servers[1].forward)
+		second := w.servers[1].dialForward()
 		second.want("[:0]", "SCRIPT", "EXISTS", hash)
 		second.want("-NOSCRIPT No matching script. Please use EVAL.", "EVALSHA", hash, "0")
 	})
@@ -190,7 +190,7 @@ func TestUndeclaredKeysOnRing(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newTown(t, 5, 3)
 		for i, r := range w.servers {
-			c := r.dial(r.forward)
+			c := r.dialForward()
 			c.want(":"+strconv.Itoa(i+1), "EVAL", "return redis.call('incr', 'undeclared')", "0")
 			c.do("MULTI")
 			c.do("EVAL", "return redis.call('incr', 'queued')", "0")
@@ -204,7 +204,7 @@ func TestUndeclaredKeysOnRing(t *testing.T) {
 func TestKnownScripts(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		r := newRig(t)
-		c := r.dial(r.forward)
+		c := r.dialForward()
 		release := "local token = redis.call('get', KEYS[1])\nif not token or token ~= ARGV[1] then\n    return 0\nend\nredis.call('del', KEYS[1])\nreturn 1"
 		extend := "local token = redis.call('get', KEYS[1])\nif not token or token ~= ARGV[1] then\n    return 0\nend\nlocal expiration = redis.call('pttl', KEYS[1])\n" +
 			"if not expiration then\n    expiration = 0\nend\nif expiration < 0 then\n    return 0\nend\nlocal newttl = ARGV[2]\nif ARGV[3] == \"0\" then\n    newttl = ARGV[2] + expiration\nend\n" +
@@ -243,7 +243,7 @@ func TestScriptsExplore(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newTown(t, 3, 3)
 		key := object.KeyRef{Name: []byte("{t}")}
-		node := w.servers[w.ring.Lookup(ring.Slot(command.Slot(key.Name)))[0]-1].srv.node
+		node := w.servers[w.ring.Lookup(ring.Slot(command.Slot(key.Name)))[0]-1].node
 		table, times := command.New(command.DefaultLimits()), 0
 		p := command.NewProgram([]object.KeyRef{key}, func(s *command.Steps) resp.Value {
 			times++
@@ -309,9 +309,9 @@ func TestRunsInProgram(t *testing.T) {
 				w := newTown(t, nodes, nodes)
 				primary := w.ring.Lookup(ring.Slot(command.Slot([]byte("h"))))[0]
 				r = w.servers[primary-1]
-				node = r.srv.node
+				node = r.node
 			}
-			c := r.dial(r.forward)
+			c := r.dialForward()
 			words := []string{"HSET", "h"}
 			for i := range 300 {
 				words = append(words, fmt.Sprintf("f%03d", i), strings.Repeat("v", 20))

@@ -18,14 +18,14 @@ func TestScriptsHaveOwnTimeAndRandomNumbers(t *testing.T) {
 		return redis.call('sadd', '{c}names', now, math.random(1e9) .. ' ' .. math.random(1e9))`
 		for _, nodes := range []int{1, 3} {
 			w := newTown(t, nodes, nodes)
-			c := w.servers[0].dial(w.servers[0].forward)
+			c := w.servers[0].dialForward()
 			for _, keys := range []string{"2 {c}log {c}names {c}log", "0 {c}log", "3 {c}log {c}names far {c}log far"} {
 				c.do("DEL", "{c}log", "{c}names")
 				scripts := slices.Repeat([][]string{append([]string{"EVAL", source}, strings.Fields(keys)...)}, each)
 				var running sync.WaitGroup
 				for i := range clients {
 					s, run := w.servers[i%nodes], []way{plainly, inMulti}[i%2]
-					own := s.dial(s.forward)
+					own := s.dialForward()
 					running.Go(func() { run(own, scripts...) })
 				}
 				running.Wait()

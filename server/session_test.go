@@ -6,7 +6,6 @@ import (
 	"testing"
 
 	"github.com/rondokv/rondo/resp"
-	"github.com/rondokv/rondo/server/stats"
 )
 
 func TestBasics(t *testing.T) {
@@ -38,7 +37,7 @@ func TestBasics(t *testing.T) {
 // The two ports of a node that is alone differ only in the commands for cluster clients.
 func TestPorts(t *testing.T) {
 	r := newRig(t)
-	c, f := r.dial(r.cluster), r.dial(r.forward)
+	c, f := r.dialCluster(), r.dialForward()
 	c.want("OK", "READONLY")
 	c.want("OK", "ASKING")
 	c.want("OK", "READWRITE")
@@ -52,8 +51,8 @@ func TestPorts(t *testing.T) {
 	for _, f := range []*client{c, f} {
 		oneRedis(f)
 	}
-	if n := r.srv.totals.Scattered.Load(); n != 0 {
-		t.Errorf("%d commands were split", n)
+	if n := f.info("scattered_commands"); n != "0" {
+		t.Errorf("%s commands were split", n)
 	}
 }
 
@@ -86,7 +85,7 @@ func oneRedis(f *client) {
 
 func TestPipelineOrder(t *testing.T) {
 	r := newRig(t)
-	c := r.dial(r.forward)
+	c := r.dialForward()
 	const n = 5000
 	var b []byte
 	for i := range n {
@@ -126,7 +125,7 @@ func TestPipelineOrder(t *testing.T) {
 
 func TestHello(t *testing.T) {
 	r := newRig(t)
-	c := r.dial(r.cluster)
+	c := r.dialCluster()
 	c.want("-NOPROTO unsupported protocol version", "HELLO", "4")
 	c.want("-ERR Protocol version is not an integer or out of range", "HELLO", "x")
 	c.want("-ERR Syntax error in HELLO option 'FOO'", "HELLO", "3", "FOO")
@@ -141,7 +140,7 @@ func TestHello(t *testing.T) {
 	if _, err := c.read(); err != nil {
 		t.Fatal(err)
 	}
-	if got := show(r.dial(r.forward).do("HELLO")); !strings.Contains(got, `"mode" "standalone"`) || !strings.Contains(got, `"proto" :2`) {
+	if got := show(r.dialForward().do("HELLO")); !strings.Contains(got, `"mode" "standalone"`) || !strings.Contains(got, `"proto" :2`) {
 		t.Errorf("HELLO on the forwarding port: %s", got)
 	}
 	c.want("RESET", "RESET")
@@ -150,7 +149,7 @@ func TestHello(t *testing.T) {
 
 func TestAuth(t *testing.T) {
 	r := newRig(t, func(o *Options) { o.RequirePass = "secret" })
-	c := r.dial(r.cluster)
+	c := r.dialCluster()
 	c.want("-NOAUTH Authentication required.", "GET", "k")
 	c.want("-NOAUTH Authentication required.", "PING")
 	c.want("-ERR unknown command 'nosuch', with args beginning with: ", "nosuch")
@@ -167,21 +166,19 @@ func TestAuth(t *testing.T) {
 	c.send(append(encode("AUTH", "secret"), encode("SET", "k", strings.Repeat("x", 20000))...))
 	c.next("OK")
 	c.next("OK")
-	d := r.dial(r.cluster)
+	d := r.dialCluster()
 	if got := show(d.do("HELLO", "2", "AUTH", "default", "secret")); !strings.HasPrefix(got, `["server"`) {
 		t.Error(got)
 	}
 
-	open := newRig(t).dialAny()
+	open := newRig(t).dialCluster()
 	open.want("-ERR AUTH <password> called without any password configured for the default user. Are you sure your configuration is correct?", "AUTH", "x")
 	open.want("OK", "AUTH", "default", "anything")
 	open.want("-WRONGPASS invalid username-password pair or user is disabled.", "AUTH", "you", "anything")
 }
 
-func (r *rig) dialAny() *client { return r.dial(r.cluster) }
-
 func TestReplyModes(t *testing.T) {
-	c := newRig(t).dialAny()
+	c := newRig(t).dialCluster()
 	var b []byte
 	for _, words := range [][]string{
 		{"CLIENT", "REPLY", "SKIP"}, {"SET", "k", "1"}, {"GET", "k"},
@@ -196,7 +193,7 @@ func TestReplyModes(t *testing.T) {
 }
 
 func TestScanKeysFlush(t *testing.T) {
-	c := newRig(t).dialAny()
+	c := newRig(t).dialCluster()
 	for i := range 100 {
 		c.want("OK", "SET", "key:"+strconv.Itoa(i), "v")
 	}
@@ -237,7 +234,7 @@ func TestScanKeysFlush(t *testing.T) {
 
 func TestSubcommandsThatAreOperations(t *testing.T) {
 	r := newRig(t)
-	c, f := r.dial(r.cluster), r.dial(r.forward)
+	c, f := r.dialCluster(), r.dialForward()
 	c.want("OK", "SET", "k", "12")
 	c.want(`"int"`, "OBJECT", "ENCODING", "k")
 	c.want("nil", "MEMORY", "USAGE", "none")
@@ -254,13 +251,12 @@ func TestSubcommandsThatAreOperations(t *testing.T) {
 
 func TestPause(t *testing.T) {
 	r := newRig(t)
-	c, d := r.dial(r.cluster), r.dial(r.cluster)
+	c, d := r.dialCluster(), r.dialCluster()
 	c.want("OK", "CLIENT", "PAUSE", "100000", "WRITE")
-	before, _ := r.srv.sessions.NetBytes()
 	held := append(encode("GET", "k"), encode("SET", "k", "v")...)
 	d.send(held)
 	d.next("nil") // the command before the one held back is answered
-	eventually(t, "the write was read", func() bool { in, _ := r.srv.sessions.NetBytes(); return in >= before+int64(len(held)) })
+	eventually(t, "the write is held back", func() bool { return c.info("blocked_clients") == "1" })
 	c.want("nil", "GET", "k")
 	c.want("OK", "CLIENT", "UNPAUSE")
 	d.next("OK")
@@ -272,24 +268,21 @@ func TestPause(t *testing.T) {
 
 func TestCommandStats(t *testing.T) {
 	r := newRig(t)
-	c := r.dialAny()
+	c := r.dialCluster()
 	c.send(append(append(encode("SET", "k", "v"), encode("GET", "k")...), encode("GET", "k")...))
 	c.next("OK")
 	c.next(`"v"`)
 	c.next(`"v"`)
 	c.want("-ERR value is not an integer or out of range", "INCR", "k")
 	c.want("-ERR wrong number of arguments for 'get' command", "GET")
-	find := func(name string) *stats.Command { return &r.srv.table.find([]byte(name)).stats }
-	if n := find("get").Calls.Load(); n != 2 {
-		t.Errorf("get: %d calls, want 2", n)
+	_, info := infoFields(t, c.do("INFO", "everything").Str)
+	if got := info["cmdstat_get"]; !strings.HasPrefix(got, "calls=2,") || !strings.Contains(got, ",rejected_calls=1,") {
+		t.Errorf("get: %s, want 2 calls and 1 rejected call", got)
 	}
-	if n := find("GET").Rejected.Load(); n != 1 {
-		t.Errorf("get: %d rejected, want 1", n)
+	if got := info["cmdstat_incr"]; !strings.HasSuffix(got, ",failed_calls=1") {
+		t.Errorf("incr: %s, want 1 failed call", got)
 	}
-	if n := find("Incr").Failed.Load(); n != 1 {
-		t.Errorf("incr: %d failed, want 1", n)
-	}
-	if n := r.srv.totals.Commands.Load(); n != 4 {
-		t.Errorf("%d commands, want 4", n)
+	if n := info["total_commands_processed"]; n != "4" {
+		t.Errorf("%s commands, want 4", n)
 	}
 }

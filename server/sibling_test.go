@@ -38,13 +38,6 @@ func (c *client) addSiblings(key string, values ...string) {
 	}
 }
 
-func (c *client) wantError(begins string, words ...string) {
-	c.t.Helper()
-	if got := show(c.do(words...)); !strings.HasPrefix(got, "-"+begins) {
-		c.t.Errorf("%.200q: got %s, want the error %s", words, got, begins)
-	}
-}
-
 func TestSiblingsOnEachPort(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
@@ -53,7 +46,7 @@ func TestSiblingsOnEachPort(t *testing.T) {
 		primary, stranger := w.servers[homes[0]], w.servers[other]
 		for _, at := range []struct {
 			name string
-			rig  *rig
+			node *rig
 			addr string
 		}{
 			{"standalone, cluster port", r, r.cluster}, {"standalone, plain port", r, r.forward},
@@ -61,15 +54,15 @@ func TestSiblingsOnEachPort(t *testing.T) {
 		} {
 			for i, test := range []func(*client){mergeSiblings, expireSiblings, refuseContexts, siblingsInTransactions, moveSiblings, joinSiblings} {
 				t.Log(at.name, i) // names the case of a failure
-				c := at.rig.dial(at.addr)
+				c := at.node.dial(at.addr)
 				c.do("DEL", cart, otherCart, noCart)
 				test(c)
 			}
 		}
-		c := stranger.dial(stranger.cluster)
-		c.wantError("MOVED ", "GETCTX", cart)
-		c.wantError("MOVED ", "SET", cart, "v", "CTX", "")
-		c.wantError("MOVED ", "DELCTX", cart, "")
+		c := stranger.dialCluster()
+		c.wantPrefix("-MOVED ", "GETCTX", cart)
+		c.wantPrefix("-MOVED ", "SET", cart, "v", "CTX", "")
+		c.wantPrefix("-MOVED ", "DELCTX", cart, "")
 	})
 }
 
@@ -84,7 +77,7 @@ func mergeSiblings(c *client) {
 	c.want(`"int"`, "OBJECT", "ENCODING", cart)
 	c.want("string", "TYPE", cart)
 	for _, increment := range [][]string{{"INCR", cart}, {"DECR", cart}, {"INCRBY", cart, "2"}, {"DECRBY", otherCart, "2"}} {
-		c.wantError("ERR increments are not allowed", increment...)
+		c.wantPrefix("-ERR increments are not allowed", increment...)
 	}
 	c.addSiblings(cart, "c")
 	c.want(":0", "DELCTX", cart, first)
@@ -127,11 +120,11 @@ func refuseContexts(c *client) {
 		bad = append(bad, good[:i]+string(good[i]^1)+good[i+1:], good[:max(i, 1)])
 	}
 	for _, text := range bad {
-		c.wantError("BADCTX ", "SET", cart, "v", "CTX", text, "EX", "100")
-		c.wantError("BADCTX ", "DELCTX", cart, text)
+		c.wantPrefix("-BADCTX ", "SET", cart, "v", "CTX", text, "EX", "100")
+		c.wantPrefix("-BADCTX ", "DELCTX", cart, text)
 	}
 	for _, options := range []string{"CTX", "CTX x NX", "XX CTX x", "CTX x GET", "CTX x IFEQ a", "CTX x CTX x"} {
-		c.wantError("ERR syntax error", append([]string{"SET", cart, "v"}, strings.Fields(options)...)...)
+		c.wantPrefix("-ERR syntax error", append([]string{"SET", cart, "v"}, strings.Fields(options)...)...)
 	}
 	c.want(":-1", "TTL", cart)
 	if after := c.siblings(cart, `["b" "a"]`); after != good {
@@ -139,12 +132,12 @@ func refuseContexts(c *client) {
 	}
 
 	c.want("OK", "SET", noCart, "v")
-	c.wantError("ERR this key does not keep siblings", "SET", noCart, "w", "CTX", c.siblings(noCart, `["v"]`))
-	c.wantError("ERR this key does not keep siblings", "DELCTX", noCart, "")
+	c.wantPrefix("-ERR this key does not keep siblings", "SET", noCart, "w", "CTX", c.siblings(noCart, `["v"]`))
+	c.wantPrefix("-ERR this key does not keep siblings", "DELCTX", noCart, "")
 	c.want(":1", "HSET", otherCart, "f", "v")
-	c.wantError("WRONGTYPE", "GETCTX", otherCart)
-	c.wantError("WRONGTYPE", "SET", otherCart, "v", "CTX", "")
-	c.wantError("WRONGTYPE", "DELCTX", otherCart, "")
+	c.wantPrefix("-WRONGTYPE", "GETCTX", otherCart)
+	c.wantPrefix("-WRONGTYPE", "SET", otherCart, "v", "CTX", "")
+	c.wantPrefix("-WRONGTYPE", "DELCTX", otherCart, "")
 }
 
 // A context that is made over pending writes covers those writes, and no later ones.
@@ -216,13 +209,13 @@ func joinSiblings(c *client) {
 
 func TestSiblingsMoveToAnotherDatabase(t *testing.T) {
 	r := newRig(t)
-	c := r.dial(r.forward)
+	c := r.dialForward()
 	c.addSiblings(cart, "a", "b")
 	before := c.siblings(cart, `["b" "a"]`)
 	c.want(":1", "MOVE", cart, "1")
 	c.siblings(cart, "[]")
 	c.want("OK", "SELECT", "1")
-	c.wantError("BADCTX ", "DELCTX", cart, before)
+	c.wantPrefix("-BADCTX ", "DELCTX", cart, before)
 	c.siblings(cart, `["b" "a"]`)
 }
 
@@ -232,7 +225,7 @@ func TestSiblingsOnAFallbackNode(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newTown(t, 3, 1)
 		homes, other := w.replicasOf(cart)
-		c := w.servers[other].dial(w.servers[other].forward)
+		c := w.servers[other].dialForward()
 		c.addSiblings(cart, "a")
 		seen := c.siblings(cart, `["a"]`)
 		w.kill(homes[0], 2)
@@ -243,8 +236,8 @@ func TestSiblingsOnAFallbackNode(t *testing.T) {
 		c.want("QUEUED", "DELCTX", cart, seen)
 		c.want("QUEUED", "SET", noCart, "v")
 		c.want("[OK :0 OK]", "EXEC")
-		c.wantError("BADCTX ", "DELCTX", cart, seen[1:])
-		c.wantError("ERR this key does not keep siblings", "DELCTX", noCart, "")
+		c.wantPrefix("-BADCTX ", "DELCTX", cart, seen[1:])
+		c.wantPrefix("-ERR this key does not keep siblings", "DELCTX", noCart, "")
 		c.siblings(cart, `["b"]`)
 		w.down[homes[0]].Store(false)
 		for i, n := range w.nodes {
@@ -260,7 +253,7 @@ func TestSiblingsOnAFallbackNode(t *testing.T) {
 func TestSiblingEventsAndTracking(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		r := newRig(t, func(o *Options) { o.Settings.KeyEvents = "KA" })
-		c, s, tracker := r.dial(r.cluster), r.dial(r.cluster), r.resp3(r.cluster)
+		c, s, tracker := r.dialCluster(), r.dialCluster(), r.resp3(r.cluster)
 		s.do("PSUBSCRIBE", "__key*")
 		tracker.want("OK", "CLIENT", "TRACKING", "ON")
 		const forget = `["invalidate" ["` + cart + `"]]`
@@ -287,7 +280,7 @@ func TestSiblingEventsAndTracking(t *testing.T) {
 
 func TestSiblingCommandsAreListed(t *testing.T) {
 	r := newRig(t, func(o *Options) { o.Keyspaces = []KeyspaceRule{{Prefix: "cart:", Conflict: "siblings"}} })
-	c := r.dial(r.cluster)
+	c := r.dialCluster()
 	c.want(`["k"]`, "COMMAND", "GETKEYS", "GETCTX", "k")
 	c.want(`["k"]`, "COMMAND", "GETKEYS", "DELCTX", "k", "context")
 	c.want(`[["k" [RW update]]]`, "COMMAND", "GETKEYSANDFLAGS", "SET", "k", "v", "CTX", "context")
@@ -359,10 +352,10 @@ func TestRepeatedDeleteKeepsASibling(t *testing.T) {
 func TestSiblingCommandsAtAnOlderPrimary(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		r := newRingRig(t, view(3, 3))
-		c := r.dial(r.forward)
+		c := r.dialForward()
 		for words, why := range map[string]string{"GETCTX k": `no command "getctx" on keys`, "SET k v CTX c": `"ERR syntax error"`} {
 			r.node.fail("k", &cluster.RemoteError{Text: "command: a passed operation cannot be read: " + why})
-			c.wantError("ERR the node that serves this key does not know the command", strings.Fields(words)...)
+			c.wantPrefix("-ERR the node that serves this key does not know the command", strings.Fields(words)...)
 		}
 	})
 }

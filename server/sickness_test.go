@@ -6,14 +6,13 @@ import (
 	"testing"
 	"testing/synctest"
 
-	"github.com/rondokv/rondo/cluster"
 	peerwire "github.com/rondokv/rondo/cluster/wire"
 	"github.com/rondokv/rondo/engine/object"
 	"github.com/rondokv/rondo/internal/sickness"
 	"github.com/rondokv/rondo/server/command"
 )
 
-// oneSick is gossip in which one node is sick for good; 0: none.
+// oneSick is gossip in which one node is sick for good.
 type oneSick object.NodeID
 
 func (s oneSick) Sickness(id object.NodeID) sickness.State {
@@ -25,17 +24,10 @@ func (s oneSick) Sickness(id object.NodeID) sickness.State {
 
 func (oneSick) AnnounceSickness(sickness.State) {}
 
-func (s oneSick) gossip() cluster.SicknessGossip {
-	if s == 0 {
-		return nil
-	}
-	return s
-}
-
 func TestReadsAvoidASickNode(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		const sick = 3
-		w := startTown(t, townShape{nodes: 3, replicas: 3, sick: sick})
+		w := startTown(t, townShape{nodes: 3, replicas: 3, sick: oneSick(sick)})
 		c := w.servers[0].dialForward()
 		keys, values := storeKeys(c, 40)
 		var asked atomic.Int64
@@ -63,7 +55,7 @@ func TestReadsAvoidASickNode(t *testing.T) {
 			own[w.maps[0].Topology().Place(command.Layout(0).Slot(object.KeyRef{Name: []byte(key)})).Primary]++
 		}
 		for i, r := range w.servers {
-			r.dial(r.cluster).want(":"+strconv.Itoa(own[i]), "DBSIZE")
+			r.dialCluster().want(":"+strconv.Itoa(own[i]), "DBSIZE")
 		}
 		if own[sick-1] != 0 {
 			t.Errorf("the slot map gives the sick node %d keys", own[sick-1])

@@ -31,7 +31,7 @@ func fillForSort(c *client, tag string) {
 func TestSortPatternsAlone(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		r := newRig(t)
-		c := r.dial(r.cluster)
+		c := r.dialCluster()
 		fillForSort(c, "")
 		wantEveryWay(c, `[nil "C" "A"]`, "SORT_RO l BY w:* GET h:*->f")
 		wantEveryWay(c, ":2", "SORT l BY w:* DESC LIMIT 0 2 GET w:* STORE to")
@@ -44,7 +44,7 @@ func TestSortPatternsAlone(t *testing.T) {
 		c.want("-ERR SORT would look up more than 100000 values for BY and GET", append(many, "ALPHA")...)
 
 		r.bind(evict.Limit{Bytes: 1})
-		eventually(t, "the node is full", r.srv.node.Evictor().Full)
+		eventually(t, "the node is full", r.node.Evictor().Full)
 		c.want("-"+string(resp.ErrOOM), "SORT", "l", "BY", "w:*", "STORE", "to")
 		c.want("-"+string(resp.ErrOOM), "EVAL", "return redis.pcall('sort', 'l', 'by', 'w:*', 'store', 'to')", "0")
 	})
@@ -54,7 +54,7 @@ func TestSortPatternsOverNodes(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newTownBy(t, LayoutOf([]uint8{1}), 4, 3)
 		for i, s := range w.servers {
-			c, tag := s.dial(s.forward), "{t}"+strconv.Itoa(i)
+			c, tag := s.dialForward(), "{t}"+strconv.Itoa(i)
 			fillForSort(c, tag)
 			wantEveryWay(c, `[nil "C" "A"]`, strings.ReplaceAll("SORT_RO @l BY @w:* GET @h:*->f", "@", tag))
 			wantEveryWay(c, ":3", strings.ReplaceAll("SORT @l BY @w:* STORE @to", "@", tag))
@@ -79,7 +79,7 @@ func TestSortPatternsOverNodes(t *testing.T) {
 
 func TestSwapDB(t *testing.T) {
 	r := newRig(t)
-	a, b := r.dial(r.cluster), r.dial(r.forward)
+	a, b := r.dialCluster(), r.dialForward()
 	a.want("OK", "SWAPDB", "0", "1")
 	b.want("OK", "SELECT", "1")
 	a.want("OK", "SET", "both", "text", "PXAT", "99999999999999")

@@ -61,7 +61,7 @@ func (c *client) wantDistinct(n int) {
 // notifyOf sets notify-keyspace-events on all nodes.
 func (w *town) notifyOf(letters string) {
 	for _, r := range w.servers {
-		r.srv.events.Configure(letters)
+		r.configure(func(s *Settings) { s.KeyEvents = letters })
 	}
 }
 
@@ -178,7 +178,7 @@ func TestHotQueueOutlivesItsHome(t *testing.T) {
 			}
 			w.lose.Store(&lose)
 			w.notifyOf("Eh")
-			listener := w.servers[owners[1]].dial(w.servers[owners[1]].forward)
+			listener := w.servers[owners[1]].dialForward()
 			listener.do("SUBSCRIBE", "added")
 			listener.do("SUBSCRIBE", "__keyevent@0__:hset")
 			jobs := addHotJobs(t, []*rig{w.servers[owners[1]], w.servers[owners[2]]}, "QUORUM", func(*client, string) {})

@@ -14,8 +14,8 @@ func TestPipelineOfSpans(t *testing.T) {
 		const source = "redis.call('rpush', KEYS[2], redis.call('incr', KEYS[1])) return redis.call('llen', KEYS[2])"
 		w := newTown(t, 3, 3)
 		r := w.servers[0]
-		r.dial(r.forward).want(":1", "EVAL", source, "2", "first", "other") // from now on the script is known to span slots
-		c := r.dial(r.forward)
+		r.dialForward().want(":1", "EVAL", source, "2", "first", "other") // from now on the script is known to span slots
+		c := r.dialForward()
 		var in []byte
 		for range 20 {
 			in = append(in, encode("EVAL", source, "2", "a", "b")...)
@@ -46,6 +46,6 @@ func TestSpanGivesUp(t *testing.T) {
 		w := newTown(t, 3, 3, onMultiSlot(func(c *cluster.Call) {
 			c.Multi.Partitions, c.Err = 2, &cluster.UnavailableError{Count: cluster.Count{Have: 2, Need: 2}}
 		}))
-		w.servers[0].dial(w.servers[0].forward).wantPrefix("-UNAVAILABLE the transaction's keys", "RENAME", "a", "b")
+		w.servers[0].dialForward().wantPrefix("-UNAVAILABLE the transaction's keys", "RENAME", "a", "b")
 	})
 }

@@ -11,7 +11,6 @@ import (
 
 	"github.com/rondokv/rondo/cluster"
 	"github.com/rondokv/rondo/resp"
-	"github.com/rondokv/rondo/server/internal/counter"
 )
 
 // overSlots has every command that takes several keys. In a town, the keys a and b are in different partitions, and so are most other pairs.
@@ -118,13 +117,13 @@ const overSlots = `
 func TestSlotsDoNotShow(t *testing.T) {
 	t.Parallel()
 	for _, c := range []struct {
-		port  mode
+		mode  string
 		level string
 		nodes int
-	}{{plainMode, "QUORUM", 5}, {clusterMode, "QUORUM", 3}, {plainMode, "LINEAR", 5}, {plainMode, "ALL", 3}} {
-		runVirtual(t, c.port.name()+"/"+c.level, func(t *testing.T) {
+	}{{"standalone", "QUORUM", 5}, {"cluster", "QUORUM", 3}, {"standalone", "LINEAR", 5}, {"standalone", "ALL", 3}} {
+		runVirtual(t, c.mode+"/"+c.level, func(t *testing.T) {
 			r := newTownBy(t, LayoutOf([]uint8{1}), c.nodes, 3).servers[0]
-			twin, client := newRig(t).dialAny(), r.dial([]string{r.cluster, r.forward}[c.port])
+			twin, client := newRig(t).dialCluster(), r.dial(map[string]string{"cluster": r.cluster, "standalone": r.forward}[c.mode])
 			client.want("OK", "CONSISTENCY", c.level)
 			for line := range strings.Lines(strings.TrimSpace(overSlots)) {
 				words := strings.Fields(line)
@@ -165,7 +164,7 @@ func TestTransfersOverSlots(t *testing.T) {
 				}
 			}
 		})
-		w.servers[0].dialAny().want(fmt.Sprintf(`"%d"`, moved.Load()), "GET", "moved")
+		w.servers[0].dialCluster().want(fmt.Sprintf(`"%d"`, moved.Load()), "GET", "moved")
 	})
 }
 
@@ -204,12 +203,10 @@ func TestWhatRunsBySlot(t *testing.T) {
 			{level: "LINEAR", lines: "RPUSH l 1|BLPOP none l 0", spans: 1},
 			{level: "QUORUM", lines: "BLMOVE none l LEFT LEFT 0.01"},
 		} {
-			set := r.srv.Settings()
-			set.MultiBySlot, set.PlainTransactions = c.bySetting, c.plain
-			r.srv.apply(set)
-			client := r.dial(r.forward)
+			r.configure(func(s *Settings) { s.MultiBySlot, s.PlainTransactions = c.bySetting, c.plain })
+			client := r.dialForward()
 			if c.atPort {
-				client = r.dial(r.cluster)
+				client = r.dialCluster()
 			}
 			client.want("OK", "CONFIG", "RESETSTAT")
 			client.do(strings.Fields("CONSISTENCY " + c.level)...)
@@ -218,7 +215,7 @@ func TestWhatRunsBySlot(t *testing.T) {
 					t.Errorf("%+v: %s: %s", c, line, show(reply))
 				}
 			}
-			if got := infoOf(t, client, "spanning_transactions"); got != strconv.Itoa(c.spans) {
+			if got := client.info("spanning_transactions"); got != strconv.Itoa(c.spans) {
 				t.Errorf("%+v: %s spanning transactions", c, got)
 			}
 		}
@@ -229,8 +226,8 @@ func TestMultiAtTheClusterPort(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newTown(t, 5, 3)
 		_, other := w.replicasOf("a")
-		c := w.servers[other].dial(w.servers[other].cluster)
-		c.wantError("MOVED", "WATCH", "a")
+		c := w.servers[other].dialCluster()
+		c.wantPrefix("-MOVED", "WATCH", "a")
 		if got := show(c.exec("SET a 1", "INCR a")); !strings.HasPrefix(got, "-MOVED ") {
 			t.Errorf("a transaction in one slot of other nodes: %s", got)
 		}
@@ -238,7 +235,7 @@ func TestMultiAtTheClusterPort(t *testing.T) {
 			t.Errorf("a transaction over several slots: %s", got)
 		}
 		c.want("OK", "WATCH", "a", "b")
-		w.servers[0].dial(w.servers[0].forward).want(":2", "INCR", "b")
+		w.servers[0].dialForward().want(":2", "INCR", "b")
 		if got := show(c.exec("INCR a")); got != "nilarray" {
 			t.Errorf("after a change of a watched key: %s", got)
 		}
@@ -251,7 +248,7 @@ func TestMoveWaitsOverSlots(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newTown(t, 5, 3)
 		r := w.servers[0]
-		c := r.dial(r.forward)
+		c := r.dialForward()
 		for i, at := range []string{"QUORUM", "LINEAR"} {
 			waiter := r.waits(c, "1", "AT", at, "BRPOPLPUSH", "a", "b", "0")
 			c.want(":1", "AT", at, "RPUSH", "a", "job")
@@ -265,7 +262,7 @@ func TestMoveWaitsOverSlots(t *testing.T) {
 func TestLimitsOfTransactions(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		r := newTown(t, 3, 3, func(o *Options) { o.Settings.Transactions = TransactionLimits{Keys: 2, Bytes: 4096} }).servers[0]
-		c, listener := r.dial(r.forward), r.dial(r.forward)
+		c, listener := r.dialForward(), r.dialForward()
 		const tooMany = "-ERR the transaction touches more than 2 keys, the limit of transaction-max-keys; nothing was written"
 		c.want(tooMany, "MSETNX", "a", "1", "b", "2", "c", "3")
 		c.want("-ERR the transaction reads and writes more than 4096 bytes, the limit of transaction-max-bytes; nothing was written",
@@ -286,7 +283,7 @@ func TestCostOfTransactionsShows(t *testing.T) {
 		ln := listen(t)
 		admin := ln
 		r := newTown(t, 3, 3, func(o *Options) { o.Settings.SlowlogSlowerThan, o.Admin, admin = 0, admin, nil }).servers[0]
-		c := r.dial(r.forward)
+		c := r.dialForward()
 		logged := func(want string) {
 			t.Helper()
 			if entry := c.do("SLOWLOG", "GET", "1").Elems[0]; len(entry.Elems) != 6 || show(entry.Elems[3]) != want {
@@ -314,7 +311,7 @@ func TestEffectsOfTransactions(t *testing.T) {
 		w := newTown(t, 5, 3, func(o *Options) { o.Settings.KeyEvents = "KA" })
 		_, other := w.replicasOf("a")
 		r, far := w.servers[other], w.servers[(other+1)%5]
-		c, listener := r.resp3(r.forward), far.dial(far.forward)
+		c, listener := r.resp3(r.forward), far.dialForward()
 		listener.do("PSUBSCRIBE", "__key*")
 		c.want(":1", "AT", "ONE", "MSETNX", "a", "1", "b", "2")
 		c.want(":2", "WAIT", "0", "0") // the level was raised
@@ -337,30 +334,30 @@ func TestFailuresOfTransactions(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newTown(t, 3, 3)
 		r := w.servers[0]
-		c := r.dial(r.forward)
+		c := r.dialForward()
 		for i := range w.broken {
 			w.broken[i].Store(&errTownFull)
 		}
 		for _, r := range w.servers {
-			r.dial(r.forward).want("-"+string(resp.ErrDiskFull), "MSETNX", "a", "1", "b", "2")
+			r.dialForward().want("-"+string(resp.ErrDiskFull), "MSETNX", "a", "1", "b", "2")
 		}
 		for i := range w.broken {
 			w.broken[i].Store(nil)
 		}
 		for _, r := range w.servers {
-			r.dial(r.forward).wantError(`ERR the key "linear:b" has a prefix rule`, "MSETNX", "a", "1", "linear:b", "2")
+			r.dialForward().wantPrefix(`-ERR the key "linear:b" has a prefix rule`, "MSETNX", "a", "1", "linear:b", "2")
 		}
 		w.kill(2, 2)
 		c.want(":1", "MSETNX", "a", "1", "b", "2")
 		w.kill(1, 3)
 		const why = "UNAVAILABLE need 2 of 3 replicas, 1 reachable"
 		c.want("-"+why, "AT", "ONE", "RENAME", "a", "b")
-		r.dial(r.cluster).want("-CLUSTERDOWN "+why, "RENAME", "a", "b")
+		r.dialCluster().want("-CLUSTERDOWN "+why, "RENAME", "a", "b")
 		if got := show(c.exec("INCR a", "PING", "INCR b")); got != "-"+why {
 			t.Errorf("EXEC: %s", got)
 		}
-		if got := r.srv.levels[counter.Write][counter.LevelIndex(defaultLevels().Write)].Unavailable.Load(); got != 2 {
-			t.Errorf("%d writes at QUORUM count as unavailable", got)
+		if got := r.dialForward().info("level_write_QUORUM"); !strings.Contains(got, ",unavailable=2,") {
+			t.Errorf("%s writes at QUORUM count as unavailable", got)
 		}
 		c.want(`["1" "2"]`, "AT", "ONE", "MGET", "a", "b")
 	})
@@ -371,7 +368,7 @@ func TestRefusedTransactionPublishesNothing(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newTown(t, 3, 3)
 		r := w.servers[0]
-		c, listener := r.dial(r.forward), r.dial(r.forward)
+		c, listener := r.dialForward(), r.dialForward()
 		listener.do("SUBSCRIBE", "done")
 		w.kill(2, 2)
 		w.kill(1, 3)
@@ -383,7 +380,7 @@ func TestRefusedTransactionPublishesNothing(t *testing.T) {
 			{"CLIENT ID", "SET a 1", "SET b 1", "PUBLISH done early"},
 			{"SET a 1", "CLIENT SETNAME early", "PUBLISH done early"},
 		} {
-			if got := show(c.exec(queue...)); !strings.Contains(got, "UNAVAILABLE") || !strings.Contains(got, string(errSkipped)) {
+			if got := show(c.exec(queue...)); !strings.Contains(got, "UNAVAILABLE") || !strings.Contains(got, "ERR the command was not run, because another part of the transaction has failed") {
 				t.Errorf("%q: %s", queue, got)
 			}
 		}
@@ -407,11 +404,11 @@ func TestSpansWhileNodesJoinAndLeave(t *testing.T) {
 	runVirtual(t, "a node has joined", func(t *testing.T) {
 		w := newTown(t, 3, 3)
 		w.maps[0].now.Store(mustTopology(t, view(1, 1)))
-		tellLines(t, w.servers[0].dialAny(), "", story)
+		tellLines(t, w.servers[0].dialCluster(), "", story)
 	})
 	runVirtual(t, "the others have left", func(t *testing.T) {
 		r := newRingRig(t, view(3, 3))
-		c := r.dial(r.forward)
+		c := r.dialForward()
 		tellLines(t, c, "", story)
 		r.node.failMulti(cluster.ErrRingChanging)
 		c.want("-UNAVAILABLE nodes are joining and leaving the cluster; nothing was written, try again", "RENAME", "a", "b")

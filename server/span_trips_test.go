@@ -71,7 +71,7 @@ func TestScriptsFindKeysInFewRoundTrips(t *testing.T) {
 func TestGuessedRowsDoNotCountInLimits(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		r := newTown(t, 3, 3, func(o *Options) { o.Settings.Transactions = TransactionLimits{Keys: 8, Bytes: 4096} }).servers[0]
-		c := r.dial(r.forward)
+		c := r.dialForward()
 		c.want("OK", "SET", "k2", "1")
 		c.want(":2", "EVAL", "local n = 0 repeat n = n + 1 until redis.call('get', 'k' .. n) return n", "0")
 		c.want(":1", "RPUSH", "list", strings.Repeat("x", 100_000))
@@ -88,7 +88,7 @@ func TestSpanIsAnsweredAtTheDecision(t *testing.T) {
 			return stepKind(m) == peerwire.StepFinish || hasSlotStep(m, peerwire.SlotApply)
 		}
 		w.lose.Store(&lose)
-		c := w.servers[0].dial(w.servers[0].forward)
+		c := w.servers[0].dialForward()
 		write := func(name string) string {
 			c.want(":1", "MSETNX", w.tagAt(0)+name, "1", w.tagAt(1)+name, "1")
 			return w.tagAt(1) + name

@@ -16,7 +16,7 @@ func TestSpannerThatIsNotReady(t *testing.T) {
 			o.Spanner.Ready = func() bool { return false }
 		})
 		r := w.servers[0]
-		c := r.dial(r.forward)
+		c := r.dialForward()
 		tellLines(t, c, "", `
 		SELECT 3 -> OK
 		RENAME a b -> `+crossSlotReply+`
@@ -38,7 +38,7 @@ func TestSpannerThatIsNotReady(t *testing.T) {
 		MGET a b -> ["1" "2"]`)
 		c.want(crossSlotReply, "EVAL", "redis.call('incr', KEYS[1]) return redis.call('incr', KEYS[2])", "2", "a", "b")
 		c.want(crossSlotReply, "EVAL", "redis.call('incr', ARGV[1]) return redis.call('incr', ARGV[2])", "0", "a", "b")
-		if got := show(r.dial(r.cluster).exec("INCR a", "INCR b")); got != crossSlotReply {
+		if got := show(r.dialCluster().exec("INCR a", "INCR b")); got != crossSlotReply {
 			t.Errorf("EXEC on the cluster port: %s", got)
 		}
 	})
@@ -60,7 +60,7 @@ func TestSpannerRunsEveryTransaction(t *testing.T) {
 				run(spans)
 			}
 		})
-		c := w.servers[0].dial(w.servers[0].forward)
+		c := w.servers[0].dialForward()
 		tellLines(t, c, "", `
 		SET a 1 -> OK
 		RENAME a b -> OK

@@ -15,7 +15,7 @@ func TestSeveralSlotsOverNodes(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newTown(t, 5, 3, multiBySlot)
 		for i, r := range w.servers {
-			c := r.dial(r.forward)
+			c := r.dialForward()
 			p := string(rune('a' + i)) // keys of its own for each iteration
 			for _, s := range []struct{ reply, words string }{
 				{"OK", "MSET %x 1 %y 2 %z 3 %x 4"}, // the last value counts for a key that is named twice
@@ -69,8 +69,8 @@ func TestScanFromNowhere(t *testing.T) {
 		w := newTown(t, 3, 3)
 		for _, cursor := range []string{"-1", "18446744073709551615", "4503599627370496"} {
 			for _, r := range w.servers {
-				r.dial(r.forward).want(`["0" []]`, "SCAN", cursor)
-				r.dial(r.cluster).want(`["0" []]`, "SCAN", cursor)
+				r.dialForward().want(`["0" []]`, "SCAN", cursor)
+				r.dialCluster().want(`["0" []]`, "SCAN", cursor)
 			}
 		}
 	})
@@ -100,7 +100,7 @@ func TestMultiOverSlotsOfTheDead(t *testing.T) {
 		}
 		w.kill(dead[0], 2)
 		w.kill(dead[1], 3)
-		c := w.servers[0].dial(w.servers[0].forward)
+		c := w.servers[0].dialForward()
 		const why = "UNAVAILABLE need 2 of 3 replicas, 1 reachable"
 		c.want("OK", "MULTI")
 		c.want("QUEUED", "SET", good, "1")

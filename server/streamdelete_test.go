@@ -46,7 +46,7 @@ func TestDeleteManyEntriesByPolicy(t *testing.T) {
 
 func TestEventsOfDeletionsByPolicy(t *testing.T) {
 	r := newRig(t, func(o *Options) { o.Settings.KeyEvents = "Ktg" })
-	c, s := r.dial(r.forward), r.dial(r.forward)
+	c, s := r.dialForward(), r.dialForward()
 	fillStream(c, "s", 2)
 	c.do("XGROUP", "CREATE", "s", "g", "0")
 	c.do("XREADGROUP", "GROUP", "g", "c", "STREAMS", "s", ">")

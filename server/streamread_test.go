@@ -27,12 +27,12 @@ func TestEveryReaderGetsAnEntry(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		for _, w := range streamTowns(t) {
 			nodes := len(w.servers)
-			c := w.servers[0].dial(w.servers[0].forward)
+			c := w.servers[0].dialForward()
 			c.want(`"1-0"`, "XADD", "s", "1", "f", "v")
 			var all []*client
 			for i := range 10 {
 				r := w.servers[i%nodes]
-				all = append(all, r.waits(r.dial(r.forward), fmt.Sprint(1+i/nodes), "XREAD", "BLOCK", "0", "STREAMS", "other", "s", "$", "$"))
+				all = append(all, r.waits(r.dialForward(), fmt.Sprint(1+i/nodes), "XREAD", "BLOCK", "0", "STREAMS", "other", "s", "$", "$"))
 			}
 			c.want(`"2-0"`, "XADD", "s", "2", "f", "v")
 			for _, reader := range all {
@@ -46,7 +46,7 @@ func TestReadsOfSeveralSlots(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		for _, w := range streamTowns(t) {
 			r := w.servers[0]
-			c := r.dial(r.forward)
+			c := r.dialForward()
 			for _, key := range []string{"{a}1", "b", "{a}2"} {
 				c.want(`"1-0"`, "XADD", key, "1", "f", "v")
 			}
@@ -80,7 +80,7 @@ func TestReadsOfSeveralSlots(t *testing.T) {
 func TestGroupReadWithAFailingSlot(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		r := newTown(t, 3, 3, multiBySlot).servers[0]
-		c := r.dial(r.forward)
+		c := r.dialForward()
 		c.want(`"1-0"`, "XADD", "a", "1", "f", "v")
 		c.want("OK", "XGROUP", "CREATE", "a", "g", "0")
 		noGroup := "-" + string(resp.NoGroupToRead([]byte("b"), []byte("g")))
@@ -96,7 +96,7 @@ func TestScriptDeletesItsOwnEntry(t *testing.T) {
 		w, moveClocks := newHastyTown(t, 3)
 		key := object.KeyRef{Name: []byte("s")}
 		r := w.servers[w.ring.Lookup(ring.Slot(command.Slot(key.Name)))[0]-1]
-		r.dial(r.forward).want(`"1-0"`, "XADD", "s", "1", "f", "v")
+		r.dialForward().want(`"1-0"`, "XADD", "s", "1", "f", "v")
 		table, runs := command.New(command.DefaultLimits()), 0
 		p := command.NewProgram([]object.KeyRef{key}, func(s *command.Steps) resp.Value {
 			runs++
@@ -107,12 +107,12 @@ func TestScriptDeletesItsOwnEntry(t *testing.T) {
 		})
 		var call cluster.Call
 		call.Op, call.Slot, call.Write = &bareOp{op: p}, command.Slot(key.Name), true
-		r.srv.node.Start(&call)
-		r.srv.node.Finish([]*cluster.Call{&call})
+		r.node.Start(&call)
+		r.node.Finish([]*cluster.Call{&call})
 		if got := call.Op.(*bareOp).reply.Int; call.Err != nil || got != 1 || runs > 4 {
 			t.Errorf("%d after %d runs, %v", got, runs, call.Err)
 		}
-		r.dial(r.forward).want(":1", "XLEN", "s")
+		r.dialForward().want(":1", "XLEN", "s")
 	})
 }
 
@@ -120,7 +120,7 @@ func TestScriptDeletesItsOwnEntry(t *testing.T) {
 func TestReaderOutlastsItsKey(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		r := newRig(t)
-		c := r.dial(r.forward)
+		c := r.dialForward()
 		c.want(`"1-0"`, "XADD", "s", "1", "f", "v")
 		reader := r.waits(c, "1", "XREAD", "BLOCK", "0", "STREAMS", "s", "other", "$", "$")
 		c.want(":1", "DEL", "s")
@@ -133,11 +133,11 @@ func TestReaderOutlastsItsKey(t *testing.T) {
 func TestUnblockAReader(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		r := newRig(t)
-		c, reader := r.dial(r.forward), r.dial(r.forward)
+		c, reader := r.dialForward(), r.dialForward()
 		id := fmt.Sprint(reader.do("CLIENT", "ID").Int)
 		reader.send(encode("XREAD", "BLOCK", "0", "STREAMS", "s", "$"))
 		eventually(t, "the reader is unblocked", func() bool { return c.do("CLIENT", "UNBLOCK", id, "ERROR").Int == 1 })
-		reader.next("-" + string(errUnblocked))
+		reader.next("-UNBLOCKED client unblocked via CLIENT UNBLOCK")
 	})
 }
 
@@ -146,7 +146,7 @@ func TestReadersOutliveThePrimary(t *testing.T) {
 		w := newTown(t, 5, 3)
 		homes, other := w.replicasOf("s")
 		r := w.servers[other]
-		c := r.dial(r.forward)
+		c := r.dialForward()
 		c.want(`"1-0"`, "XADD", "s", "1", "f", "v")
 		readers := []*client{r.waits(c, "1", "XREAD", "BLOCK", "0", "STREAMS", "s", "$"), r.waits(c, "2", "XREAD", "BLOCK", "0", "STREAMS", "s", "$")}
 		w.kill(homes[0], 2)

@@ -64,7 +64,7 @@ func TestLargeTrims(t *testing.T) {
 // The events and their order are those of redis-server 7.0.15. A stream without entries is not deleted.
 func TestEventsOfEntries(t *testing.T) {
 	r := newRig(t, func(o *Options) { o.Settings.KeyEvents = "Ktg" })
-	c, s := r.dial(r.forward), r.dial(r.forward)
+	c, s := r.dialForward(), r.dialForward()
 	s.do("PSUBSCRIBE", "__key*")
 	for _, step := range []struct{ line, events string }{
 		{"XADD s NOMKSTREAM 1 f v", ""}, {"XADD s 1 f v", "xadd"}, {"XADD s MAXLEN 2 2 f v", "xadd"}, {"XADD s MAXLEN 2 3 f v", "xadd xtrim"},

@@ -14,7 +14,7 @@ import (
 	"github.com/rondokv/rondo/resp"
 )
 
-const roomCount = 2 * manyKeys
+const roomCount = 2 * ManyKeys
 
 // eachRoom joins a text for each room, with the room's name in place of each @.
 func eachRoom(text, separator string) string {
@@ -75,7 +75,7 @@ func TestQuietKeysCostNoOperations(t *testing.T) {
 				written := time.Now()
 				writer.pipelined(c.write)
 				reader.next(c.reply)
-				if n := operations() - before; n > roomCount/4 || time.Since(written) > refreshEvery/4 {
+				if n := operations() - before; n > roomCount/4 || time.Since(written) > RefreshEvery/4 {
 					t.Errorf("%d reads and forwards; the reply took %v", n, time.Since(written))
 				}
 			})

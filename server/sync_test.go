@@ -7,7 +7,7 @@ import (
 
 func TestSyncIsOnlyForAFile(t *testing.T) {
 	b := newRig(t)
-	c := b.dial(b.cluster)
+	c := b.dialCluster()
 	refused := func(want string, words ...string) {
 		t.Helper()
 		if v := c.do(words...); !v.IsError() || !strings.Contains(v.Str, want) {
@@ -32,9 +32,9 @@ func TestSyncIsOnlyForAFile(t *testing.T) {
 	c.want("OK", "DISCARD")
 	refused("replicas", "AT", "THREE", "SYNC")
 
-	b.srv.exports.Store(maxExports)
+	b.srv.SetExports(MaxExports)
 	refused("OVERLOADED", "SYNC")
-	b.srv.exports.Store(0)
+	b.srv.SetExports(0)
 
 	c.want("OK", "ACL", "SETUSER", "app", "on", "nopass", "+@all", "~app:*")
 	c.want("OK", "AUTH", "app", "x")

@@ -66,7 +66,7 @@ func TestOutageAtEachRead(t *testing.T) {
 	store := new(outageStore)
 	store.left.Store(1 << 60)
 	r, other := newRigOver(t, func(s *failingStore) cluster.Store { store.failingStore = s; return store }), newRig(t)
-	c, twin := r.dial(r.forward), other.dial(other.forward)
+	c, twin := r.dialForward(), other.dialForward()
 	run := func(c *client, commands string) (reply string) {
 		for command := range strings.SplitSeq(commands, "|") {
 			reply = string(c.do(strings.Fields(command)...).AppendTo(nil, 2))

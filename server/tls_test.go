@@ -140,7 +140,7 @@ func TestTLS(t *testing.T) {
 			c.want("OK", "QUIT")
 			c.wantEnd()
 		}
-		if n, failed := r.srv.conns.Counters.TLS.Load(), r.srv.conns.Counters.TLSFailed.Load(); n != 2 || failed != 0 {
+		if n, failed := r.srv.Conns().Counters.TLS.Load(), r.srv.Conns().Counters.TLSFailed.Load(); n != 2 || failed != 0 {
 			t.Errorf("%d handshakes counted, %d failures", n, failed)
 		}
 		raw, err := connect(r.forward)
@@ -151,7 +151,7 @@ func TestTLS(t *testing.T) {
 		if _, err := raw.Write([]byte("\x16\x03\x01\x00\x05hello, this is no handshake")); err != nil {
 			t.Fatal(err)
 		}
-		eventually(t, "the failure is counted", func() bool { return r.srv.conns.Counters.TLSFailed.Load() == 1 })
+		eventually(t, "the failure is counted", func() bool { return r.srv.Conns().Counters.TLSFailed.Load() == 1 })
 	})
 }
 
@@ -159,7 +159,7 @@ func TestTLSRequired(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		a := newAuthority(t)
 		r := newTLSRig(t, a, func(o *conn.TLSOptions) { o.Required = true })
-		c := r.dial(r.forward)
+		c := r.dialForward()
 		c.send(encode("PING"))
 		c.next("-DENIED this port takes TLS connections only")
 		c.wantEnd()
@@ -204,7 +204,7 @@ func TestTLSIsPoked(t *testing.T) {
 		<-halt.halt
 		id := show(killed.do("CLIENT", "ID"))[1:]
 		for range 5 {
-			r.srv.apply(r.srv.Settings())
+			r.configure(func(*Settings) {})
 			c.want("PONG", "PING")
 		}
 		halt.halt <- struct{}{}

@@ -7,7 +7,6 @@ import (
 	"testing"
 
 	"github.com/rondokv/rondo/engine/object"
-	"github.com/rondokv/rondo/resp"
 	"github.com/rondokv/rondo/server/topology"
 )
 
@@ -43,37 +42,30 @@ func mustTopology(t testing.TB, v topology.View) *topology.Topology {
 	return topo
 }
 
-// threeNodes is a ring of three nodes as the second one sees it. The third has failed.
-func threeNodes() *topology.Topology {
+// threeNodes connects to the second node of three. The third has failed.
+func threeNodes(t *testing.T) *client {
 	v := topology.View{Version: 3, Epoch: 7, Self: 2, Members: members(3, 3), Lists: lists(3, 3)}
 	v.Members[2].Host = "node-c.example"
-	topo, err := topology.New(v)
-	if err != nil {
-		panic(err)
-	}
-	return topo
+	return newRingRig(t, v).dialCluster()
 }
 
 func TestClusterInfo(t *testing.T) {
-	info := clusterInfoText(threeNodes())
+	info := threeNodes(t).do("CLUSTER", "INFO").Str
 	for _, line := range []string{"cluster_state:ok", "cluster_slots_assigned:16384", "cluster_known_nodes:3", "cluster_size:2", "cluster_current_epoch:7"} {
 		if !strings.Contains(info, line+"\r\n") {
 			t.Errorf("no %s in %q", line, info)
 		}
 	}
 	// The two failed nodes are all replicas of some slots. The other nodes show this and keep serving.
-	holed := mustTopology(t, topology.View{Version: 1, Self: 1, Members: members(5, 2, 3), Lists: lists(5, 2)})
-	if info := clusterInfoText(holed); !strings.Contains(info, "cluster_state:ok\r\n") || !strings.Contains(info, "slots_ok:12288\r\n") ||
+	holed := newRingRig(t, view(5, 2, 2, 3)).dialCluster()
+	if info := holed.do("CLUSTER", "INFO").Str; !strings.Contains(info, "cluster_state:ok\r\n") || !strings.Contains(info, "slots_ok:12288\r\n") ||
 		!strings.Contains(info, "slots_fail:4096\r\n") {
 		t.Errorf("slots without a living replica: %q", info)
 	}
 }
 
 func TestUnknownMember(t *testing.T) {
-	if v := ofMember(threeNodes(), []byte("foo"), resp.Int(0)); v.Str != "ERR Unknown node foo" {
-		t.Errorf("got %+v", v)
-	}
-	if v := ofMember(threeNodes(), []byte(topology.ClientNodeID(3)), resp.Int(0)); v.Kind != resp.KindInt {
-		t.Errorf("got %+v", v)
-	}
+	c := threeNodes(t)
+	c.want("-ERR Unknown node foo", "CLUSTER", "COUNT-FAILURE-REPORTS", "foo")
+	c.wantPrefix(":", "CLUSTER", "COUNT-FAILURE-REPORTS", topology.ClientNodeID(3))
 }

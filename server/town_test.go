@@ -39,7 +39,7 @@ import (
 type town struct {
 	t       testing.TB
 	ring    *ring.Ring
-	sick    oneSick
+	sick    cluster.SicknessGossip // may be nil
 	servers []*rig
 	nodes   []*cluster.Node
 	maps    []*changing
@@ -127,11 +127,11 @@ func newTownBy(t testing.TB, layout command.Layout, nodes, replicas int, change 
 type townShape struct {
 	layout          command.Layout
 	nodes, replicas int
-	timeout         time.Duration // of an operation; 0: operationTimeout
-	realTime        bool          // the town runs outside synctest.Test, so its test must hold whenever a timer fires
-	latency         time.Duration // of each delivery, so that the operations of several clients overlap
-	slots           int           // of a partition; 0: 512
-	sick            oneSick
+	timeout         time.Duration          // of an operation; 0: operationTimeout
+	realTime        bool                   // the town runs outside synctest.Test, so its test must hold whenever a timer fires
+	latency         time.Duration          // of each delivery, so that the operations of several clients overlap
+	slots           int                    // of a partition; 0: 512
+	sick            cluster.SicknessGossip // may be nil
 	stores          []*memstore.Locked     // of the nodes; nil: new stores
 	node            func(*cluster.Options) // may be nil
 	scriptClock     func() int64           // script.Options.Now; nil: newScriptClock
@@ -190,7 +190,7 @@ func startTown(t testing.TB, shape townShape, change ...func(*Options)) *town {
 			Batch: Batch, SyncTransactions: func() bool { return true },
 
 			Errors: StoreErrors(townStoreError), HasRoom: w.hasRoom, Timeout: cmp.Or(shape.timeout, operationTimeout()),
-			Sickness: shape.sick.gossip(), Writable: func() error { return nil },
+			Sickness: shape.sick, Writable: func() error { return nil },
 		}
 		if shape.node != nil {
 			shape.node(&o)
@@ -252,7 +252,9 @@ func (w *town) redraw(version uint64) {
 		_, port, _ := strings.Cut(r.cluster, ":")
 		n, _ := strconv.Atoi(port)
 		v.Members = append(v.Members, topology.Member{Node: object.NodeID(i + 1), Host: "127.0.0.1", Port: n, PeerPort: 1, Failed: w.down[i].Load()})
-		v.Members[i].Sickness = w.sick.Sickness(object.NodeID(i + 1))
+		if w.sick != nil {
+			v.Members[i].Sickness = w.sick.Sickness(object.NodeID(i + 1))
+		}
 	}
 	for p := range w.ring.Partitions() {
 		var list []object.NodeID
@@ -284,7 +286,7 @@ func TestPipelinesOverNodes(t *testing.T) {
 		w := newTown(t, 5, 3)
 		var clients sync.WaitGroup
 		for i, r := range w.servers {
-			c := r.dial(r.forward)
+			c := r.dialForward()
 			clients.Go(func() {
 				for round := range testseed.Size(4, 1) {
 					var in []byte
@@ -321,9 +323,9 @@ func TestPipelinesOverNodes(t *testing.T) {
 		clients.Wait()
 		var own int64
 		for _, r := range w.servers {
-			own += r.dial(r.cluster).do("DBSIZE").Int
+			own += r.dialCluster().do("DBSIZE").Int
 		}
-		if all := w.servers[0].dial(w.servers[0].forward).do("DBSIZE").Int; all != own || all < 100 {
+		if all := w.servers[0].dialForward().do("DBSIZE").Int; all != own || all < 100 {
 			t.Errorf("DBSIZE of all %d, of the nodes' own together %d", all, own)
 		}
 	})
@@ -332,7 +334,7 @@ func TestPipelinesOverNodes(t *testing.T) {
 func TestOneOfThreeIsDead(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newTown(t, 3, 3)
-		c := w.servers[0].dial(w.servers[0].forward)
+		c := w.servers[0].dialForward()
 		c.want("OK", "SET", "k", "v")
 		c.want(":2", "WAIT", "2", "0")
 		c.want(":3", "WAIT", "3", "1000")
@@ -351,7 +353,7 @@ func TestOneOfThreeIsDead(t *testing.T) {
 		c.want("OK", "CONSISTENCY", "ANY")
 		c.want("OK", "SET", "k", "z")
 		c.want(`"z"`, "GET", "k")
-		mode := w.servers[0].dial(w.servers[0].cluster)
+		mode := w.servers[0].dialCluster()
 		mode.want("-CLUSTERDOWN UNAVAILABLE need 2 of 3 replicas, 1 reachable", "GET", "k")
 	})
 }
@@ -408,7 +410,7 @@ func TestStoreErrorsOfOtherNodes(t *testing.T) {
 			w.broken[i].Store(&errTownFull)
 		}
 		for _, r := range w.servers {
-			c := r.dial(r.forward)
+			c := r.dialForward()
 			c.want("-"+string(resp.ErrDiskFull), "SET", "k", "v")
 			c.want("-"+string(resp.ErrDiskFull), "INCR", "k")
 			c.want("-ERR 5 needs 5 replicas, the ring has 3", "AT", "5", "SET", "k", "v")
@@ -421,15 +423,18 @@ func TestStoreErrorsOfOtherNodes(t *testing.T) {
 		for i := range w.broken {
 			w.broken[i].Store(nil)
 		}
-		c := w.servers[0].dial(w.servers[0].forward)
+		c := w.servers[0].dialForward()
 		c.want("OK", "SET", "k", "v")
 		strange := errors.New("strange")
 		w = newTown(t, 5, 3) // a replica repeats its last refusal for a second
 		homes, other := w.replicasOf("k")
-		w.servers[other].dial(w.servers[other].forward).want("OK", "SET", "k", "v")
+		w.servers[other].dialForward().want("OK", "SET", "k", "v")
 		for _, i := range homes {
 			w.broken[i].Store(&strange)
 		}
-		w.servers[other].dial(w.servers[other].forward).want("-ERR the node that ran the operation refused it: store: strange", "SET", "k", "v")
+		w.servers[other].dialForward().want("-ERR the node that ran the operation refused it: store: strange", "SET", "k", "v")
 	})
 }
+
+// townOf returns the town of a node, for townShape.node.
+func townOf(o *cluster.Options) *town { return o.Links.(street).town }

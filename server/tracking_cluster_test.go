@@ -88,17 +88,17 @@ func TestOwnWriteIsInvalidatedWithItsReply(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		r := newRig(t)
 		c := r.resp3(r.forward)
-		s := r.srv.sessions.find(c.do("CLIENT", "ID").Int)
+		s := r.srv.Sessions().Find(c.do("CLIENT", "ID").Int)
 		c.want("OK", "CLIENT", "TRACKING", "ON")
 		c.want("nil", "GET", "k")
 		synctest.Wait()
-		before := s.conn.Writes()
+		before := s.Conn().Writes()
 		c.send(slices.Concat(encode("SET", "k", "1"), encode("PING"), encode("GET", "k"), encode("DEL", "k")))
 		for _, want := range []string{"OK", forgetK, "PONG", `"1"`, ":1", forgetK} {
 			c.next(want)
 		}
 		synctest.Wait()
-		if writes := s.conn.Writes() - before; writes != 1 {
+		if writes := s.Conn().Writes() - before; writes != 1 {
 			t.Errorf("%d writes", writes)
 		}
 		c.want("OK", "FLUSHALL")
@@ -241,7 +241,8 @@ func TestCopiesWithoutAReplica(t *testing.T) {
 		},
 	} {
 		runVirtual(t, name, func(t *testing.T) {
-			w := newTown(t, 5, 3)
+			var spy trackerSpy
+			w := newTown(t, 5, 3, spy.install)
 			_, others := w.byRole()
 			c := w.cacher(others[0])
 			want := story(w, c, w.dial(others[1]), object.NodeID(others[0]+1))
@@ -251,8 +252,8 @@ func TestCopiesWithoutAReplica(t *testing.T) {
 			}
 			c.want("OK", "CLIENT", "TRACKING", "OFF")
 			time.Sleep(12 * time.Second)
-			for i, r := range w.servers {
-				if r.srv.tracker.Watches() {
+			for i, tracker := range spy.trackers {
+				if tracker.Watches() {
 					t.Errorf("node %d still tracks keys", i+1)
 				}
 			}

@@ -8,7 +8,9 @@ import (
 	"testing"
 	"testing/synctest"
 
+	"github.com/rondokv/rondo/cluster"
 	"github.com/rondokv/rondo/resp"
+	"github.com/rondokv/rondo/server/internal/tracking"
 )
 
 // trackedScripts replaces the names of scripts in a test's commands with their sources.
@@ -105,7 +107,7 @@ func TestEveryReadIsTracked(t *testing.T) {
 func TestScriptsTrackOnlyTheirReads(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		r := newRig(t)
-		c, w := r.resp3(r.cluster), r.dial(r.cluster)
+		c, w := r.resp3(r.cluster), r.dialCluster()
 		got := c.invalidations("CLIENT TRACKING ON|EVAL $incr 1 k|CLIENT TRACKING ON OPTIN|EVAL $get 1 k")
 		w.want("OK", "SET", "k", "1")
 		if got = append(got, c.invalidations("PING")...); len(got) > 0 {
@@ -117,7 +119,7 @@ func TestScriptsTrackOnlyTheirReads(t *testing.T) {
 func TestBroadcastKeepsItsPrefixes(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		r := newRig(t)
-		c, w := r.resp3(r.cluster), r.dial(r.cluster)
+		c, w := r.resp3(r.cluster), r.dialCluster()
 		c.want("OK", "CLIENT", "TRACKING", "ON", "BCAST", "PREFIX", "a")
 		c.want("OK", "CLIENT", "TRACKING", "ON", "BCAST")
 		c.want("OK", "CLIENT", "TRACKING", "ON", "BCAST")
@@ -137,20 +139,19 @@ func TestTrackingTableHasALimit(t *testing.T) {
 			commands += "|GET " + strconv.Itoa(i)
 		}
 		forgotten := len(c.invalidations(commands))
-		if keys := r.srv.tracker.Stats().Keys; keys != 100 || forgotten != 900 {
-			t.Errorf("%d keys are tracked, %d were invalidated", keys, forgotten)
+		if keys := r.dialForward().info("tracking_total_keys"); keys != "100" || forgotten != 900 {
+			t.Errorf("%s keys are tracked, %d were invalidated", keys, forgotten)
 		}
-		lower := r.srv.Settings()
-		lower.TrackingMaxKeys = 10
-		r.srv.apply(lower)
-		eventually(t, "the lower limit", func() bool { return r.srv.tracker.Stats().Keys == 10 })
+		r.configure(func(s *Settings) { s.TrackingMaxKeys = 10 })
+		eventually(t, "the lower limit", func() bool { return r.dialForward().info("tracking_total_keys") == "10" })
 	})
 }
 
 func TestTrackerKeepsNothingOfThePast(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		r := newRig(t)
-		stays, goes, w := r.resp3(r.forward), r.resp3(r.forward), r.dial(r.forward)
+		var spy trackerSpy
+		r := newRig(t, spy.install)
+		stays, goes, w := r.resp3(r.forward), r.resp3(r.forward), r.dialForward()
 		stays.want("OK", "CLIENT", "TRACKING", "ON")
 		for range 20 {
 			w.want("OK", "SET", "k", "1", "EX", "1000")
@@ -163,11 +164,26 @@ func TestTrackerKeepsNothingOfThePast(t *testing.T) {
 		}
 		goes.want(":1", keys...)
 		_ = goes.conn.Close()
-		tr := r.srv.tracker
+		tr := spy.trackers[0]
 		eventually(t, "the end of the connection", func() bool { return tr.Clients() == 1 })
 		left := tr.Stats()
 		if left.Keys != 1 || left.Copies != 1 || left.Expiring != 1 {
 			t.Errorf("%d keys, %d copies, %d expiries", left.Keys, left.Copies, left.Expiring)
 		}
 	})
+}
+
+// trackerSpy collects the trackers that servers register with their nodes.
+type trackerSpy struct{ trackers []*tracking.Tracker }
+
+func (s *trackerSpy) install(o *Options) { o.Node = spiedNode{o.Node.(*cluster.Node), s} }
+
+type spiedNode struct {
+	*cluster.Node
+	spy *trackerSpy
+}
+
+func (n spiedNode) WatchRows(w cluster.RowWatch) {
+	n.spy.trackers = append(n.spy.trackers, w.(*tracking.Tracker))
+	n.Node.WatchRows(w)
 }

@@ -28,7 +28,7 @@ const forgetK = `["invalidate" ["k"]]`
 func TestTracking(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		r := newRig(t)
-		c, w := r.resp3(r.cluster), r.dial(r.cluster)
+		c, w := r.resp3(r.cluster), r.dialCluster()
 		words := func(s string) []string { return strings.Fields(s) }
 		c.want("-ERR CLIENT CACHING can be called only when the client is in tracking mode with OPTIN or OPTOUT mode enabled", "CLIENT", "CACHING", "YES")
 		c.want(":-1", "CLIENT", "GETREDIR")
@@ -111,9 +111,9 @@ func TestTracking(t *testing.T) {
 func TestTrackingRedirects(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		r := newRig(t)
-		w := r.dial(r.cluster)
+		w := r.dialCluster()
 		for _, proto := range []string{"2", "3"} {
-			c, ear := r.resp3(r.cluster), r.dial(r.cluster)
+			c, ear := r.resp3(r.cluster), r.dialCluster()
 			c.want("-ERR The client ID you want redirect to does not exist", "CLIENT", "TRACKING", "ON", "REDIRECT", "99999")
 			ear.do("HELLO", proto)
 			id := strconv.FormatInt(ear.do("CLIENT", "ID").Int, 10)
@@ -128,11 +128,11 @@ func TestTrackingRedirects(t *testing.T) {
 			ear.next(want)
 			c.do("GET", "k")
 			_ = ear.conn.Close()
-			eventually(t, "the end of the connection", func() bool { return r.srv.sessions.Count() == 2 })
+			eventually(t, "the end of the connection", func() bool { return len(r.clients()) == 2 })
 			w.want("OK", "SET", "k", "2")
 			c.next(`["tracking-redir-broken" :` + id + `]`)
 			_ = c.conn.Close()
-			eventually(t, "one client is left", func() bool { return r.srv.sessions.Count() == 1 })
+			eventually(t, "one client is left", func() bool { return len(r.clients()) == 1 })
 		}
 	})
 }
@@ -264,7 +264,7 @@ func TestCopiesAtUnusedNode(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newTown(t, 3, 3)
 		w.held.Store(1)
-		c, casts, writer := w.servers[0].resp3(w.servers[0].forward), w.servers[0].resp3(w.servers[0].forward), w.servers[1].dial(w.servers[1].forward)
+		c, casts, writer := w.servers[0].resp3(w.servers[0].forward), w.servers[0].resp3(w.servers[0].forward), w.servers[1].dialForward()
 		c.want("OK", "CLIENT", "TRACKING", "ON")
 		casts.want("OK", "CLIENT", "TRACKING", "ON", "BCAST")
 		c.do("GET", "k")

@@ -8,7 +8,7 @@ import (
 
 func TestMulti(t *testing.T) {
 	r := newRig(t)
-	c := r.dial(r.cluster)
+	c := r.dialCluster()
 	c.want("-ERR EXEC without MULTI", "EXEC")
 	c.want("-ERR DISCARD without MULTI", "DISCARD")
 	c.want("OK", "MULTI")
@@ -43,7 +43,7 @@ func TestMulti(t *testing.T) {
 // On a ring of one node a transaction is atomic, whatever its keys.
 func TestMultiOverSlots(t *testing.T) {
 	r := newRig(t)
-	f := r.dial(r.forward)
+	f := r.dialForward()
 	f.want("OK", "MULTI")
 	f.want("QUEUED", "SET", "a", "1")
 	f.want("QUEUED", "SET", "b", "2")
@@ -56,8 +56,8 @@ func TestMultiOverSlots(t *testing.T) {
 	f.want("QUEUED", "MSETNX", "{t}1", "1", "{t}2", "2")
 	f.want("QUEUED", "GET", "b")
 	f.want(`[OK OK ["2" "1" nil] OK OK OK nil OK :1 "2"]`, "EXEC")
-	if n := r.srv.totals.SplitMulti.Load(); n != 0 {
-		t.Errorf("%d transactions were split", n)
+	if n := r.dialForward().info("transactions_over_slots"); n != "0" {
+		t.Errorf("%s transactions were split", n)
 	}
 	f.want("OK", "MULTI")
 	f.want("QUEUED", "RENAME", "a", "b")
@@ -68,7 +68,7 @@ func TestMultiOverSlots(t *testing.T) {
 
 func TestWatch(t *testing.T) {
 	r := newRig(t)
-	a, b := r.dial(r.cluster), r.dial(r.forward)
+	a, b := r.dialCluster(), r.dialForward()
 	a.want("OK", "SET", "k", "1")
 	a.want("OK", "WATCH", "k")
 	a.want("OK", "MULTI")
@@ -122,8 +122,7 @@ func TestWatch(t *testing.T) {
 func TestStoreErrors(t *testing.T) {
 	full := errors.New("full")
 	r := newRig(t)
-	r.srv.opt.StoreError = nil
-	c := r.dialAny()
+	c := r.dialCluster()
 	c.want("OK", "SET", "k", "v")
 	r.store.setFailure(full)
 	if got := show(c.do("GET", "k")); !strings.HasPrefix(got, "-MISCONF") {

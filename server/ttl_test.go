@@ -14,17 +14,17 @@ import (
 func TestTTLMeans(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		r := newRig(t)
-		c := r.dial(r.forward)
+		c := r.dialForward()
 		c.want("OK", "SET", "forever", "v")
 		c.want("OK", "SET", "a", "v", "EX", "1000")
 		c.want("OK", "SET", "b", "v", "EX", "3000")
 		c.want("OK", "SELECT", "3")
 		c.want("OK", "SET", "a", "v", "EX", "50")
-		src := r.srv.infoSources()
+		src := r.srv.InfoSources()
 		src.Node = fromFirst{src.Node}
 		reporter := info.New(src)
 		reporter.Sample()
-		text := reporter.Info(info.Request{Sections: words("keyspace")}).Str
+		text := reporter.Info(info.Request{Sections: [][]byte{[]byte("keyspace")}}).Str
 		m := map[int]int64{}
 		for _, line := range strings.Fields(strings.TrimPrefix(text, "# Keyspace")) {
 			var db, count int

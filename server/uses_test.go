@@ -55,7 +55,7 @@ func TestWhatCountsAsAUse(t *testing.T) {
 func runUseCases(w *town) [][]string {
 	keys := make([][]string, len(useCases))
 	for n, s := range w.servers {
-		c := s.dial(s.forward)
+		c := s.dialForward()
 		for i, tc := range useCases {
 			key, commands := fmt.Sprint("key", n, "-", i), strings.Split(tc.commands, "; ")
 			keys[i] = append(keys[i], key)
@@ -64,7 +64,7 @@ func runUseCases(w *town) [][]string {
 			} else {
 				c.want("OK", "AT", "ALL", "SET", key, "v")
 			}
-			s.srv.node.Evictor().FlushUses()
+			s.node.Evictor().FlushUses()
 			for _, command := range commands {
 				words := strings.Fields(command)
 				for j, word := range words {
@@ -113,7 +113,7 @@ func TestUsesAreSentOnlyWhenNeeded(t *testing.T) {
 			return false
 		}))
 		s := w.servers[0]
-		c := s.dial(s.forward)
+		c := s.dialForward()
 		c.want("OK", "SET", "k", "v")
 		for _, tc := range []struct {
 			policy   string
@@ -121,7 +121,7 @@ func TestUsesAreSentOnlyWhenNeeded(t *testing.T) {
 		}{{"allkeys-random", 0}, {"allkeys-lru", 2}} {
 			s.bind(evict.Limit{Policy: tc.policy, Bytes: 1 << 30})
 			c.want(`"v"`, "GET", "k")
-			s.srv.node.Evictor().FlushUses()
+			s.node.Evictor().FlushUses()
 			if len(sent) != tc.messages {
 				t.Errorf("%+v: %d messages", tc, len(sent))
 			}
@@ -132,7 +132,7 @@ func TestUsesAreSentOnlyWhenNeeded(t *testing.T) {
 // Keys that are older than the table of uses become known by a read or a write.
 func TestUsesOfUnknownKeys(t *testing.T) {
 	r := newRig(t)
-	c := r.dial(r.forward)
+	c := r.dialForward()
 	c.want("OK", "MSET", "read", "v", "written", "v", "weight:1", "7", "seen", "v")
 	c.want(":1", "RPUSH", "list", "1")
 	r.bind(evict.Limit{Policy: "allkeys-lru", Bytes: 1 << 30})
@@ -152,10 +152,8 @@ func TestCountingUsesAllocatesNothing(t *testing.T) {
 		for _, nodes := range []int{1, 3} {
 			s := newTown(t, nodes, nodes).servers[0]
 			s.bind(evict.Limit{Policy: "allkeys-lfu"})
-			c := useCounter{evictor: s.srv.node.Evictor()}
-			steps := []*step{{e: s.srv.table.named["set"]}}
-			steps[0].Args = batchOf("SET k v")[0]
-			if n := testing.AllocsPerRun(1000, func() { c.chunk(steps) }); n != 0 {
+			count := s.srv.CountUses(batchOf("SET k v")[0])
+			if n := testing.AllocsPerRun(1000, count); n != 0 {
 				t.Errorf("%d nodes: %v allocations for a use", nodes, n)
 			}
 		}

@@ -7,7 +7,7 @@ import (
 
 func TestScriptShowAndClientCapa(t *testing.T) {
 	r := newRig(t)
-	c := r.dial(r.forward)
+	c := r.dialForward()
 	c.want(":0", "CLIENT", "KILL", "CAPA", "r", "SKIPME", "no")
 	c.want("OK", "CLIENT", "CAPA", "redirect", "unknown")
 	if list := c.do("CLIENT", "LIST", "CAPA", "r").Str; strings.Count(list, "\n") != 1 {

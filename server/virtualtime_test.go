@@ -16,7 +16,7 @@ func TestWaitersAreWoken(t *testing.T) {
 			c := w.dial(i % 5)
 			c.send(encode("BLPOP", "l", "0"))
 			synctest.Wait()
-			if n := infoOf(t, w.dial(i%5), "blocked_clients"); n != "1" {
+			if n := w.dial(i % 5).info("blocked_clients"); n != "1" {
 				t.Fatalf("round %d: %s clients are blocked", i, n)
 			}
 			began := time.Now()
@@ -49,7 +49,7 @@ func TestFlushWakesConsumers(t *testing.T) {
 				for _, consumer := range consumers {
 					consumer.next("-" + string(resp.NoGroupToRead([]byte("s"), []byte("g"))))
 				}
-				if took := time.Since(began); took > refreshEvery/2 {
+				if took := time.Since(began); took > RefreshEvery/2 {
 					t.Errorf("%d nodes, %s: the consumers were woken after %v", nodes, flush, took)
 				}
 			}

@@ -12,7 +12,7 @@ func TestWaitOverNodes(t *testing.T) {
 		w := newTown(t, 5, 3)
 		homes, other := w.replicasOf("k")
 		for _, node := range []int{other, homes[0], homes[2]} {
-			c := w.servers[node].dial(w.servers[node].forward)
+			c := w.servers[node].dialForward()
 			c.want(":0", "WAIT", "3", "100") // there was no write
 			c.want("OK", "SET", "k", "v")
 			c.want(":3", "WAIT", "3", "1000")
@@ -28,7 +28,7 @@ func TestWaitOverNodes(t *testing.T) {
 			c.want(":3", "WAIT", "3", "1000")
 		}
 
-		c := w.servers[other].dial(w.servers[other].forward)
+		c := w.servers[other].dialForward()
 		w.kill(homes[1], 2)
 		c.want("OK", "SET", "k", "x")
 		c.want(":2", "WAIT", "3", "100")
@@ -48,7 +48,7 @@ func TestWaitOverNodes(t *testing.T) {
 		c.want("OK", "SET", "k", "y")
 		c.want("OK", "SET", whole, "y")
 		c.want(":2", "WAIT", "3", "100")
-		own := w.servers[other].dial(w.servers[other].forward)
+		own := w.servers[other].dialForward()
 		own.want("OK", "SET", whole, "z")
 		own.want(":3", "WAIT", "3", "100")
 	})

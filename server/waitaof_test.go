@@ -29,7 +29,7 @@ func TestWaitAOFAlone(t *testing.T) {
 			return nil
 		})
 	})
-	c := r.dial(r.forward)
+	c := r.dialForward()
 	c.want("OK", "SET", "k", "v")
 	c.want("[:0 :0]", "WAITAOF", "0", "0", "0")
 	c.want("[:1 :0]", "WAITAOF", "1", "1", "0")
@@ -40,7 +40,7 @@ func TestWaitAOFAlone(t *testing.T) {
 	c.want("-ERR timeout is negative", "WAITAOF", "0", "0", "-1")
 
 	always := newRig(t, func(o *Options) { o.Log = NewLogSyncer(1, nil) })
-	always.dial(always.forward).want("[:1 :0]", "WAITAOF", "0", "0", "0")
+	always.dialForward().want("[:1 :0]", "WAITAOF", "0", "0", "0")
 }
 
 // syncingNode answers ask.SyncLog for the other nodes.
@@ -63,9 +63,9 @@ func TestWaitAOFOverNodes(t *testing.T) {
 		var others atomic.Pointer[[]*LogSyncer]
 		w := newTown(t, 3, 3, func(o *Options) { o.Node, o.Log = syncingNode{o.Node, &others}, NewLogSyncer(1, nil) })
 		old := func(id object.NodeID, err error) *LogSyncer {
-			return &LogSyncer{node: id, started: time.Now().Add(-time.Hour), flush: func() error { return err }}
+			return oldLog(id, func() error { return err })
 		}
-		c := w.servers[0].dial(w.servers[0].forward)
+		c := w.servers[0].dialForward()
 		for want, third := range map[string]func() *LogSyncer{
 			"[:1 :3]": func() *LogSyncer { return old(3, nil) },
 			"[:1 :2]": func() *LogSyncer { return old(3, errors.New("the disk fails")) },
@@ -84,13 +84,13 @@ func TestWaitAOFAsksOnlyReplicas(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var syncs, failing atomic.Int64
 		logOf := func(id object.NodeID) *LogSyncer {
-			return &LogSyncer{node: id, started: time.Now().Add(-time.Hour), flush: func() error {
+			return oldLog(id, func() error {
 				syncs.Add(1)
 				if failing.Load() == int64(id) {
 					return errors.New("the disk fails")
 				}
 				return nil
-			}}
+			})
 		}
 		shape := townShape{nodes: 5, replicas: 3, node: func(o *cluster.Options) { o.Handlers[ask.SyncLog] = logOf(o.ID).Answer }}
 		w := startTown(t, shape, func(o *Options) {
@@ -99,7 +99,7 @@ func TestWaitAOFAsksOnlyReplicas(t *testing.T) {
 		})
 		homes, other := w.replicasOf("k")
 		for _, r := range w.servers {
-			c := r.dial(r.forward)
+			c := r.dialForward()
 			for node, want := range map[int]string{other: "[:1 :3]", homes[1]: "[:1 :2]"} {
 				failing.Store(int64(node + 1))
 				c.want("OK", "AT", "ALL", "SET", "k", "v")
@@ -109,7 +109,7 @@ func TestWaitAOFAsksOnlyReplicas(t *testing.T) {
 				}
 			}
 		}
-		if sets := ownersSince(w.ring, []object.Slot{0}, w.ring.Epoch()-1); len(sets[0]) != 5 {
+		if sets := OwnersSince(w.ring, []object.Slot{0}, w.ring.Epoch()-1); len(sets[0]) != 5 {
 			t.Errorf("after a move, the replicas are %v", sets)
 		}
 	})
@@ -119,7 +119,7 @@ func TestWaitAOFAsksOnlyReplicas(t *testing.T) {
 func newSyncingTown(t *testing.T, nodes int, flush func(node int) error) *town {
 	logs := make([]*LogSyncer, nodes)
 	for i := range logs {
-		logs[i] = &LogSyncer{node: object.NodeID(i + 1), started: time.Now().Add(-time.Hour), flush: func() error { return flush(i) }}
+		logs[i] = oldLog(object.NodeID(i+1), func() error { return flush(i) })
 	}
 	logOf := func(id object.NodeID) *LogSyncer { return logs[id-1] }
 	shape := townShape{nodes: nodes, replicas: 3, node: func(o *cluster.Options) { o.Handlers[ask.SyncLog] = logOf(o.ID).Answer }}
@@ -174,7 +174,7 @@ func TestWaitAOFAfterTheHolderHasRestarted(t *testing.T) {
 			c.want("OK", "AT", "ONE", "SET", "k", "v")
 		}
 		<-time.After(time.Second)
-		w.servers[homes[0]].srv.opt.Log.started = time.Now()
+		w.servers[homes[0]].options.Log.StartedAt(time.Now())
 		for wanted, c := range clients {
 			c.want("[:0 :0]", "WAITAOF", "1", strconv.Itoa(wanted), "0")
 		}
@@ -262,4 +262,9 @@ func TestCopiesOnDisk(t *testing.T) {
 			t.Errorf("%+v on %s: %d copies, want %d", x.held, x.nodes, got, x.want)
 		}
 	}
+}
+
+// oldLog returns the syncer of a node that started an hour ago.
+func oldLog(node object.NodeID, flush func() error) *LogSyncer {
+	return NewLogSyncer(node, flush).StartedAt(time.Now().Add(-time.Hour))
 }
