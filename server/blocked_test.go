@@ -1,170 +1,214 @@
-package server
+package server_test
 
 import (
-	"context"
-	"net"
-	"strconv"
+	"fmt"
+	"slices"
 	"strings"
 	"testing"
 	"testing/synctest"
+	"time"
+
+	peerwire "github.com/rondokv/rondo/cluster/wire"
+	"github.com/rondokv/rondo/engine/object"
+	"github.com/rondokv/rondo/resp"
+	"github.com/rondokv/rondo/server"
+	"github.com/rondokv/rondo/server/internal/servertest"
 )
 
-// waits sends a command and returns once its client is blocked, as the n-th.
-func (r *rig) waits(watcher *client, n string, words ...string) *client {
-	r.t.Helper()
-	c := r.dialForward()
-	c.send(encode(words...))
-	eventually(r.t, strings.Join(words, " ")+" waits", func() bool { return watcher.info("blocked_clients") == n })
-	return c
+const roomCount = 2 * server.ManyKeys
+
+// eachRoom joins a text for each room, with the room's name in place of each @.
+func eachRoom(text, separator string) string {
+	all := make([]string, roomCount)
+	for i := range all {
+		all[i] = strings.ReplaceAll(text, "@", fmt.Sprint("room", i))
+	}
+	return strings.Join(all, separator)
 }
 
-func TestWaitingPops(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		r := newRig(t)
-		c := r.dialForward()
-		for _, x := range []struct{ wait, push, reply, left string }{
-			{"BLPOP no l 0", "RPUSH l a b", `["l" "a"]`, `["b"]`},
-			{"BRPOP l no 100", "RPUSH l a b", `["l" "b"]`, `["a"]`},
-			{"BLMPOP 0 2 no l RIGHT COUNT 2", "RPUSH l a b c", `["l" ["c" "b"]]`, `["a"]`},
-			{"BLMOVE l m LEFT RIGHT 0", "RPUSH l a b", `"a"`, `["b"]`},
-			{"BRPOPLPUSH l m 0", "LPUSH l a b", `"a"`, `["b"]`},
-			{"BLPOP l 0", "RENAME filled l", `["l" "x"]`, "[]"},
-			{"BZPOPMIN no z 0", "ZADD z 2 b 1.5 a", `["z" "a" "1.5"]`, `["b" "2"]`},
-			{"BZPOPMAX z no 100", "ZADD z 2 b 1.5 a", `["z" "b" "2"]`, `["a" "1.5"]`},
-			{"BZMPOP 0 2 no z MAX COUNT 2", "ZADD z 1 a 2 b 3 c", `["z" [["c" "3"] ["b" "2"]]]`, `["a" "1"]`},
-			{"BZPOPMIN z 0", "ZUNIONSTORE z 1 scores", `["z" "x" "7"]`, "[]"},
-			{"BZPOPMIN z 0", "ZINCRBY z 3 x", `["z" "x" "3"]`, "[]"},
-		} {
-			c.want(":1", "RPUSH", "filled", "x")
-			c.want(":1", "ZADD", "scores", "7", "x")
-			w := r.waits(c, "1", strings.Fields(x.wait)...)
-			c.do(strings.Fields(x.push)...)
-			w.next(x.reply)
-			if strings.HasPrefix(x.wait, "BZ") {
-				c.want(x.left, "ZRANGE", "z", "0", "-1", "WITHSCORES")
-			} else {
-				c.want(x.left, "LRANGE", "l", "0", "-1")
+// readRooms returns a blocking read of all rooms from one id; XREADGROUP for >.
+func readRooms(id string) string {
+	read := "XREAD"
+	if id == ">" {
+		read = "XREADGROUP GROUP g c"
+	}
+	return read + " BLOCK 20000 STREAMS " + eachRoom("@", " ") + " " + eachRoom(id, " ")
+}
+
+// inRooms runs a test on a cluster whose rooms have the entry 1-0, and a group that has passed it. Some rooms are too large to be packed.
+func inRooms(t *testing.T, name string, nodes int, test func(t *testing.T, w *servertest.Cluster, reader, writer *servertest.Client)) {
+	t.Run(name, func(t *testing.T) {
+		synctest.Test(t, func(t *testing.T) {
+			w := servertest.NewSettledCluster(t, nodes, 3)
+			reader, writer := w.Dial(0), w.Dial(1)
+			reader.Want("OK", "SELECT", "3")
+			writer.Want("OK", "SELECT", "3")
+			for i := range roomCount {
+				writer.Pipelined(fmt.Sprintf("XADD room%d 1 f v%s; XGROUP CREATE room%[1]d g $", i, strings.Repeat("v", i%2*5000)))
 			}
-			c.do("DEL", "l", "m", "filled", "z", "scores")
+			reader.WantPipelined("nilarray", strings.Replace(readRooms(">"), "20000", "1", 1))
+			<-time.After(time.Second)
+			test(t, w, reader, writer)
+		})
+	})
+}
+
+// A client that blocks on many keys starts no operation for the keys that stay quiet, neither while it is idle nor for an element.
+func TestQuietKeysCostNoOperations(t *testing.T) {
+	const add = "XADD room7 2 f v"
+	entry := "[" + oneEntry("room7", "2-0") + "]"
+	for name, c := range map[string]struct{ block, write, reply string }{
+		"ids":     {readRooms("1"), add, entry},
+		"last":    {readRooms("$"), add, entry},
+		"group":   {readRooms(">"), add, entry},
+		"missing": {"XREAD BLOCK 0 STREAMS " + eachRoom("no@", " ") + " " + eachRoom("$", " "), "XADD noroom7 2 f v", "[" + oneEntry("noroom7", "2-0") + "]"},
+		"pop":     {"BLPOP " + eachRoom("@:list", " ") + " 0", "RPUSH room7:list v", `["room7:list" "v"]`},
+	} {
+		for _, nodes := range []int{3, 5} {
+			if nodes > 3 && testing.Short() {
+				continue
+			}
+			inRooms(t, fmt.Sprint(name, nodes), nodes, func(t *testing.T, w *servertest.Cluster, reader, writer *servertest.Client) {
+				operations := func() int64 { return w.Sent[peerwire.KindRead].Load() + w.Sent[peerwire.KindForward].Load() }
+				before := operations()
+				reader.SendAll(c.block)
+				<-time.After(2500 * time.Millisecond)
+				written := time.Now()
+				writer.Pipelined(c.write)
+				reader.Next(c.reply)
+				if n := operations() - before; n > roomCount/4 || time.Since(written) > server.RefreshEvery/4 {
+					t.Errorf("%d reads and forwards; the reply took %v", n, time.Since(written))
+				}
+			})
 		}
-		if n := c.info("blocked_clients"); n != "0" {
-			t.Errorf("%s are blocked", n)
+	}
+}
+
+// The reader gets all streams of a transaction, although only one of them wakes it.
+func TestSurveyFindsTheRestOfATransaction(t *testing.T) {
+	for _, id := range []string{"1", ">"} {
+		inRooms(t, id, 3, func(t *testing.T, w *servertest.Cluster, reader, writer *servertest.Client) {
+			reader.SendAll(readRooms(id))
+			synctest.Wait()
+			w.Lose.Store(new(func(_, _ object.NodeID, m peerwire.Message) bool { return m.Kind() == peerwire.KindAnswer }))
+			near, far := roomAt(w, 1), roomAt(w, 2)
+			writer.Pipelined("MULTI; XADD " + near + " 2 f v; XADD " + far + " 2 f v; EXEC")
+			if reply, err := reader.Read(); err != nil || len(reply.Elems) != 2 {
+				t.Errorf("%s, %v; want both streams", servertest.Show(reply), err)
+			}
+		})
+	}
+}
+
+// A stream that is quiet again by the second survey has not been quiet all the time.
+func TestSurveyNoticesADeletedStream(t *testing.T) {
+	inRooms(t, "deleted", 5, func(t *testing.T, w *servertest.Cluster, reader, writer *servertest.Client) {
+		reader.SendAll(readRooms("1"))
+		synctest.Wait()
+		near, far := roomAt(w, 1), roomWhere(func(name string) bool { return !slices.Contains(w.PreferenceList(name), 1) })
+		deleted := make(chan struct{})
+		w.Lose.Store(new(func(_, _ object.NodeID, m peerwire.Message) bool {
+			if survey, ok := m.(*peerwire.MultiRead); ok && len(survey.Slots) > 1 {
+				<-deleted
+			}
+			return m.Kind() == peerwire.KindAnswer
+		}))
+		writer.Pipelined("MULTI; XADD " + near + " 2 f v; XADD " + far + " 2 f v; EXEC")
+		synctest.Wait()
+		writer.Want(":2", "DEL", near, far)
+		<-time.After(50 * time.Millisecond) // all replicas have the deletion
+		close(deleted)
+		reader.Next("nilarray")
+	})
+}
+
+// roomAt returns a room whose primary is a node.
+func roomAt(w *servertest.Cluster, node int) string {
+	return roomWhere(func(name string) bool { return int(w.PreferenceList(name)[0]) == node })
+}
+
+func roomWhere(match func(name string) bool) string {
+	for i := 0; ; i++ {
+		if name := fmt.Sprint("room", i); match(name) {
+			return name
 		}
-	})
+	}
 }
 
-// Who has waited longest is served first, from a single push and from one of several elements.
-func TestWaitersInOrder(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		r := newRig(t)
-		c := r.dialForward()
-		var all []*client
-		for _, n := range []string{"1", "2", "3", "4"} {
-			all = append(all, r.waits(c, n, "BLPOP", "l", "other", "0"))
+// A survey hides no error and no effect of the command.
+func TestSurveyKeepsReplies(t *testing.T) {
+	inRooms(t, "replies", 3, func(t *testing.T, _ *servertest.Cluster, reader, writer *servertest.Client) {
+		writer.Want(":0", "XGROUP", "DELCONSUMER", "room3", "g", "c")
+		reader.SendAll(readRooms(">"))
+		<-time.After(15 * time.Second)
+		for _, room := range []string{"room3", "room4"} {
+			if all := writer.Do("XINFO", "CONSUMERS", room, "g"); len(all.Elems) != 1 || all.Elems[0].Elems[5].Int > 100*roomCount+1000 {
+				t.Errorf("the consumers of %s are %s", room, servertest.Show(all))
+			}
 		}
-		c.want(":1", "RPUSH", "l", "a")
-		all[0].next(`["l" "a"]`)
-		c.want(":1", "RPUSH", "other", "b")
-		all[1].next(`["other" "b"]`)
-		c.want(":3", "RPUSH", "l", "c", "d", "e")
-		all[2].next(`["l" "c"]`)
-		all[3].next(`["l" "d"]`)
-		c.want(`["e"]`, "LRANGE", "l", "0", "-1")
-	})
-}
+		writer.Want(":1", "XGROUP", "DESTROY", "room5", "g")
+		reader.Next("-" + string(resp.NoGroupToRead([]byte("room5"), []byte("g"))))
 
-// What a command that waits does at once: errors, elements that are there, transactions.
-func TestWaitingNotAtAll(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		c := newRig(t).dialCluster()
-		c.want("OK", "SET", "s", "v")
-		c.want("-WRONGTYPE Operation against a key holding the wrong kind of value", "BLPOP", "s", "0")
-		c.want("-ERR timeout is negative", "BLPOP", "no", "-1")
-		c.want("-ERR timeout is not a float or out of range", "BLMOVE", "no", "no", "LEFT", "LEFT", "x")
-		c.want(":1", "RPUSH", "l", "a")
-		c.want(`["l" "a"]`, "BLPOP", "no", "l", "0")
-		c.want("OK", "MULTI")
-		c.want("QUEUED", "BLPOP", "l", "0")
-		c.want("QUEUED", "BLMOVE", "l", "l", "LEFT", "LEFT", "0")
-		c.want("QUEUED", "BZPOPMIN", "z", "0")
-		c.want("QUEUED", "BZMPOP", "0", "1", "z", "MIN")
-		c.want("[nilarray nil nilarray nilarray]", "EXEC")
-		c.want(":1", "ZADD", "z", "1", "a")
-		c.want(`["z" "a" "1"]`, "BZPOPMAX", "no", "z", "0")
-		c.send(append(encode("SET", "k", "v"), append(encode("BLPOP", "l", "0.01"), encode("GET", "k")...)...))
-		c.next("OK")
-		c.next("nilarray")
-		c.next(`"v"`)
-	})
-}
-
-// While a command waits it passes over keys of another type, and whoever waits for that type is served. Only the target of a move is an error then.
-func TestWaitersAndOtherTypes(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		r := newRig(t)
-		c := r.dialForward()
-		list := r.waits(c, "1", "BLPOP", "a", "b", "0")
-		several := r.waits(c, "2", "BLMPOP", "0", "2", "a", "c", "LEFT", "COUNT", "5")
-		ranked := r.waits(c, "3", "BZPOPMIN", "a", "0")
-		move := r.waits(c, "4", "BLMOVE", "a", "text", "LEFT", "LEFT", "0")
-		c.want("OK", "SET", "text", "x")
-		c.want(":2", "ZADD", "a", "1", "x", "2", "y")
-		ranked.next(`["a" "x" "1"]`)
-		c.want(":1", "RPUSH", "b", "1")
-		list.next(`["b" "1"]`)
-		c.want(":2", "RPUSH", "c", "2", "3")
-		several.next(`["c" ["2" "3"]]`)
-		c.want(":1", "DEL", "a")
-		c.want(":1", "RPUSH", "a", "4")
-		move.next("-WRONGTYPE Operation against a key holding the wrong kind of value")
-		c.want(`["4"]`, "LRANGE", "a", "0", "-1")
-	})
-}
-
-func TestUnblock(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		r := newRig(t)
-		c := r.dialForward()
-		w := r.dialForward()
-		id := strconv.FormatInt(w.do("CLIENT", "ID").Int, 10)
-		c.want(":0", "CLIENT", "UNBLOCK", id)
-		for reply, reason := range map[string]string{"nilarray": "TIMEOUT", "-UNBLOCKED client unblocked via CLIENT UNBLOCK": "ERROR"} {
-			w.send(encode("BLPOP", "l", "0"))
-			eventually(t, "it waits", func() bool { return c.info("blocked_clients") == "1" })
-			c.want(":1", "CLIENT", "UNBLOCK", id, reason)
-			w.next(reply)
-			w.want("PONG", "PING")
+		if reply := reader.Do(strings.Fields(readRooms("1") + "x")...); !reply.IsError() {
+			t.Errorf("a wrong id got %s", servertest.Show(reply))
 		}
-		c.want(":1", "RPUSH", "l", "a")
-		c.want(":1", "LLEN", "l")
+		reader.SendAll(strings.Replace(readRooms("$"), "room0", "room9", 1))
+		synctest.Wait()
+		writer.Pipelined("SET room8 text; XADD room9 2 f v")
+		reader.Next("[" + oneEntry("room9", "2-0") + " " + oneEntry("room9", "2-0") + "]")
+		reader.WantPipelined("-"+string(resp.ErrWrongType), readRooms("$"))
 	})
 }
 
-// Clients that are killed or leave take nothing with them.
-func TestWaitersThatGo(t *testing.T) {
-	r := newRig(t)
-	c := r.dialForward()
-	killed := r.waits(c, "1", "BLPOP", "l", "0")
-	left := r.waits(c, "2", "BLPOP", "l", "0")
-	last := r.waits(c, "3", "BLPOP", "l", "0")
-	c.want("OK", "CLIENT", "KILL", killed.conn.LocalAddr().String())
-	killed.wantEnd()
-	left.send(encode("PING")) // what it has sent does not hide that it is gone
-	_ = left.conn.(*net.TCPConn).CloseWrite()
-	eventually(t, "the server notices", func() bool { return c.info("blocked_clients") == "1" })
-	c.want(":1", "RPUSH", "l", "a")
-	last.next(`["l" "a"]`)
+// Reads of many streams work below QUORUM, without a node, and without replies to surveys.
+func TestReadsOfManyStreamsInTrouble(t *testing.T) {
+	for name, trouble := range map[string]func(w *servertest.Cluster, reader *servertest.Client){
+		"weak": func(_ *servertest.Cluster, reader *servertest.Client) { reader.Want("OK", "CONSISTENCY", "ONE") },
+		"down": func(w *servertest.Cluster, _ *servertest.Client) { w.Kill(2, 2) },
+		"refused": func(w *servertest.Cluster, _ *servertest.Client) {
+			w.Refuse.Store(new(func(_ object.NodeID, m peerwire.Message) bool { return m.Kind() == peerwire.KindMultiRead }))
+		},
+	} {
+		inRooms(t, name, 3, func(t *testing.T, w *servertest.Cluster, reader, writer *servertest.Client) {
+			trouble(w, reader)
+			for i, id := range []string{">", "$"} {
+				reader.SendAll(readRooms(id))
+				<-time.After(1500 * time.Millisecond)
+				room := roomAt(w, 3)
+				writer.Do("XADD", room, fmt.Sprint(2+i), "f", "v")
+				reader.Next("[" + oneEntry(room, fmt.Sprint(2+i, "-0")) + "]")
+			}
+		})
+	}
 }
 
-func TestShutdownEndsWaiting(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		r := newRig(t)
-		w := r.waits(r.dialForward(), "1", "BLPOP", "l", "0")
-		ctx, stop := context.WithTimeout(t.Context(), hangLimit)
-		defer stop()
-		if err := r.srv.Shutdown(ctx); err != nil {
-			t.Error(err)
-		}
-		w.wantEnd()
-	})
+// oneEntry is how show writes a stream of XREAD's reply that has one entry with the field f.
+func oneEntry(key, id string) string { return fmt.Sprintf(`["%s" [["%s" ["f" "v"]]]]`, key, id) }
+
+// A flush deletes the groups, so it ends the wait of all their consumers at once.
+func TestFlushWakesConsumers(t *testing.T) {
+	for _, nodes := range []int{1, 5} {
+		synctest.Test(t, func(t *testing.T) {
+			w := servertest.NewSettledCluster(t, nodes, min(nodes, 3))
+			for db, flush := range map[string]string{"0": "FLUSHALL", "3": "FLUSHDB"} {
+				c, consumers := w.Dial(0), make([]*servertest.Client, 5)
+				c.Want("OK", "SELECT", db)
+				c.Want("OK", "XGROUP", "CREATE", "s", "g", "$", "MKSTREAM")
+				for i := range consumers {
+					consumers[i] = w.Dial(i % nodes)
+					consumers[i].Want("OK", "SELECT", db)
+					consumers[i].Send(servertest.Encode("XREADGROUP", "GROUP", "g", "c", "BLOCK", "0", "STREAMS", "s", ">"))
+					synctest.Wait()
+				}
+				began := time.Now()
+				c.Want("OK", flush)
+				for _, consumer := range consumers {
+					consumer.Next("-" + string(resp.NoGroupToRead([]byte("s"), []byte("g"))))
+				}
+				if took := time.Since(began); took > server.RefreshEvery/2 {
+					t.Errorf("%d nodes, %s: the consumers were woken after %v", nodes, flush, took)
+				}
+			}
+		})
+	}
 }

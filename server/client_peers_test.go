@@ -1,4 +1,4 @@
-package server
+package server_test
 
 import (
 	"net"
@@ -8,7 +8,9 @@ import (
 	"testing"
 	"testing/synctest"
 
+	"github.com/rondokv/rondo/server"
 	"github.com/rondokv/rondo/server/conn"
+	"github.com/rondokv/rondo/server/internal/servertest"
 	"github.com/rondokv/rondo/server/topology"
 )
 
@@ -21,24 +23,24 @@ type replicaPort struct{ trackedPort }
 
 func (replicaPort) Master(net.Conn) string { return "db1:27379" }
 
-// sharingRig is a server with a tracked port and a replica port. It asks peer about clients.
-type sharingRig struct {
-	*rig
+// sharingServer is a server with a tracked port and a replica port. It asks peer about clients.
+type sharingServer struct {
+	*servertest.Server
 	data, replica string
 	pages         atomic.Int64 // that peer has answered
 }
 
-func newSharingRig(t *testing.T, peer *sharingRig) *sharingRig {
-	data, replica := listen(t), listen(t)
-	r := &sharingRig{data: data.Addr().String(), replica: replica.Addr().String()}
-	r.rig = newRig(t, func(o *Options) {
+func newSharingServer(t *testing.T, peer *sharingServer) *sharingServer {
+	data, replica := servertest.Listen(t), servertest.Listen(t)
+	r := &sharingServer{data: data.Addr().String(), replica: replica.Addr().String()}
+	r.Server = servertest.NewServer(t, func(o *server.Options) {
 		o.Tracked, o.Replica = trackedPort{data}, replicaPort{trackedPort{replica}}
 		if peer != nil { // the ids of two nodes differ by their tags
 			o.Topology = topology.NewRingOfOne(1, topology.Member{Node: 2, Host: "127.0.0.1", Port: 1})
 		}
-		o.AskPeers = func(q ClientQuery) (sum ClientAnswer) {
+		o.AskPeers = func(q server.ClientQuery) (sum server.ClientAnswer) {
 			for more := peer != nil; more; more = q.After != 0 {
-				a, err := ClientsOf(peer.srv).Answer(q)
+				a, err := server.ClientsOf(peer.Srv).Answer(q)
 				if err != nil {
 					t.Errorf("%q: %v", q.Args, err)
 				}
@@ -51,21 +53,21 @@ func newSharingRig(t *testing.T, peer *sharingRig) *sharingRig {
 	return r
 }
 
-func (r *sharingRig) named(addr, name string) *client {
-	c := r.dial(addr)
-	c.do("CLIENT", "SETNAME", name)
+func (r *sharingServer) named(addr, name string) *servertest.Client {
+	c := r.Dial(addr)
+	c.Do("CLIENT", "SETNAME", name)
 	return c
 }
 
-func idOf(c *client) string { return strconv.FormatInt(c.do("CLIENT", "ID").Int, 10) }
+func idOf(c *servertest.Client) string { return strconv.FormatInt(c.Do("CLIENT", "ID").Int, 10) }
 
 func TestClientCommandsReachTheTrackedPortsOfPeers(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		far := newSharingRig(t, nil)
-		near := newSharingRig(t, far)
-		admin, local, remote := near.dial(near.data), near.named(near.data, "worker"), far.named(far.data, "worker")
-		others := []*client{far.named(far.forward, "worker"), far.named(far.replica, "worker")}
-		remote.do("SELECT", "3")
+		far := newSharingServer(t, nil)
+		near := newSharingServer(t, far)
+		admin, local, remote := near.Dial(near.data), near.named(near.data, "worker"), far.named(far.data, "worker")
+		others := []*servertest.Client{far.named(far.ForwardAddr, "worker"), far.named(far.replica, "worker")}
+		remote.Do("SELECT", "3")
 		id := idOf(remote)
 
 		for _, c := range []struct {
@@ -73,49 +75,49 @@ func TestClientCommandsReachTheTrackedPortsOfPeers(t *testing.T) {
 			want         int
 		}{
 			{near.data, "", 2}, {near.data, "DB 3", 1}, {near.data, "ID " + id, 1}, {near.data, "TYPE pubsub", 0},
-			{near.forward, "", 1}, {near.replica, "", 1},
+			{near.ForwardAddr, "", 1}, {near.replica, "", 1},
 		} {
-			list := show(near.dial(c.port).do(strings.Fields("CLIENT LIST " + c.filter)...))
+			list := servertest.Show(near.Dial(c.port).Do(strings.Fields("CLIENT LIST " + c.filter)...))
 			if got := strings.Count(list, " name=worker "); got != c.want {
 				t.Errorf("CLIENT LIST %s at %s shows %d workers, want %d: %s", c.filter, c.port, got, c.want, list)
 			}
 		}
-		admin.do("MULTI")
-		admin.do("CLIENT", "LIST")
-		if got := show(admin.do("EXEC")); !strings.Contains(got, "id="+id+" ") {
+		admin.Do("MULTI")
+		admin.Do("CLIENT", "LIST")
+		if got := servertest.Show(admin.Do("EXEC")); !strings.Contains(got, "id="+id+" ") {
 			t.Errorf("EXEC does not show the client %s: %s", id, got)
 		}
 
-		remote.send(encode("BLPOP", "q", "0"))
-		eventually(t, "an unblocked client", func() bool { return admin.do("CLIENT", "UNBLOCK", id, "ERROR").Int == 1 })
-		if reply, err := remote.read(); err != nil || !strings.HasPrefix(reply.Str, "UNBLOCKED") {
+		remote.Send(servertest.Encode("BLPOP", "q", "0"))
+		servertest.Eventually(t, "an unblocked client", func() bool { return admin.Do("CLIENT", "UNBLOCK", id, "ERROR").Int == 1 })
+		if reply, err := remote.Read(); err != nil || !strings.HasPrefix(reply.Str, "UNBLOCKED") {
 			t.Errorf("BLPOP: %v, %v", reply, err)
 		}
 
-		second := far.dial(far.data)
-		second.do("PING")
-		if got := admin.do("CLIENT", "KILL", second.conn.LocalAddr().String()); got.IsError() {
+		second := far.Dial(far.data)
+		second.Do("PING")
+		if got := admin.Do("CLIENT", "KILL", second.Conn.LocalAddr().String()); got.IsError() {
 			t.Errorf("the old form of CLIENT KILL: %s", got.Str)
 		}
-		second.wantEnd()
-		if got := admin.do("CLIENT", "KILL", "NAME", "worker").Int; got != 2 {
+		second.WantEnd()
+		if got := admin.Do("CLIENT", "KILL", "NAME", "worker").Int; got != 2 {
 			t.Errorf("%d workers were killed, want 2", got)
 		}
-		local.wantEnd()
-		remote.wantEnd()
+		local.WantEnd()
+		remote.WantEnd()
 		for _, c := range others {
-			c.do("PING") // clients of a peer's other ports stay connected
+			c.Do("PING") // clients of a peer's other ports stay connected
 		}
 	})
 }
 
 func TestLongClientListOfAPeerHasPages(t *testing.T) {
-	far := newSharingRig(t, nil)
-	near := newSharingRig(t, far)
+	far := newSharingServer(t, nil)
+	near := newSharingServer(t, far)
 	for range 5 {
-		far.named(far.data, strings.Repeat("w", ClientPageBytes/2))
+		far.named(far.data, strings.Repeat("w", server.ClientPageBytes/2))
 	}
-	if got := strings.Count(show(near.dial(near.data).do("CLIENT", "LIST")), " name=w"); got != 5 {
+	if got := strings.Count(servertest.Show(near.Dial(near.data).Do("CLIENT", "LIST")), " name=w"); got != 5 {
 		t.Errorf("%d of 5 clients are listed", got)
 	}
 	if got := near.pages.Load(); got != 3 {
@@ -124,23 +126,23 @@ func TestLongClientListOfAPeerHasPages(t *testing.T) {
 }
 
 func TestMalformedClientQueries(t *testing.T) {
-	clients := ClientsOf(newRig(t).srv)
+	clients := server.ClientsOf(servertest.NewServer(t).Srv)
 	for _, text := range []string{"", "CLIENT", "CLIENT KILL", "CLIENT UNBLOCK", "CLIENT UNBLOCK x", "CLIENT LIST x", "CLIENT PAUSE 1"} {
-		if _, err := clients.Answer(ClientQuery{Args: ArgsOf(strings.Fields(text))}); err == nil {
+		if _, err := clients.Answer(server.ClientQuery{Args: server.ArgsOf(strings.Fields(text))}); err == nil {
 			t.Errorf("%q is accepted", text)
 		}
 	}
 }
 
 func TestOnlyTheReplicaPortHasTheRoleOfAReplica(t *testing.T) {
-	r := newSharingRig(t, nil)
+	r := newSharingServer(t, nil)
 	for port, parts := range map[string][]string{
-		r.replica: {"slave", "role:slave", "replica"},
-		r.data:    {"master", "role:master", "master"},
-		r.forward: {"master", "role:master", "master"},
+		r.replica:     {"slave", "role:slave", "replica"},
+		r.data:        {"master", "role:master", "master"},
+		r.ForwardAddr: {"master", "role:master", "master"},
 	} {
 		for i, command := range []string{"ROLE", "INFO replication", "HELLO 2"} {
-			if got := show(r.dial(port).do(strings.Fields(command)...)); !strings.Contains(got, parts[i]) {
+			if got := servertest.Show(r.Dial(port).Do(strings.Fields(command)...)); !strings.Contains(got, parts[i]) {
 				t.Errorf("%s at %s: %s, want %s", command, port, got, parts[i])
 			}
 		}

@@ -1,6 +1,8 @@
 package server
 
 import (
+	"os"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -151,26 +153,49 @@ func errText(err error) string {
 	return err.Error()
 }
 
-func TestRefusals(t *testing.T) {
-	r := newRig(t)
-	c := r.dialCluster()
-	for _, name := range strings.Fields("save bgsave bgrewriteaof replicaof slaveof sync psync failover " +
-		"cluster|addslots cluster|addslotsrange cluster|bumpepoch cluster|delslots cluster|delslotsrange cluster|failover " +
-		"cluster|flushslots cluster|forget cluster|meet cluster|replicate cluster|reset cluster|saveconfig " +
-		"cluster|set-config-epoch cluster|setslot module|load module|loadex module|unload acl|load acl|save") {
-		words := strings.Split(strings.ToUpper(name), "|")
-		full := strings.Join(words, " ")
-		if len(words) == 2 { // the number of arguments is checked first
-			for !resp.Lookup(name).ArityOK(len(words)) {
-				words = append(words, "x")
-			}
+// TestCommandsPage checks that docs/commands.md lists every served command once, and no other.
+func TestCommandsPage(t *testing.T) {
+	page, err := os.ReadFile("../docs/commands.md")
+	if err != nil {
+		t.Fatal(err)
+	}
+	_, rest, _ := strings.Cut(string(page), "\n## Served\n")
+	served, _, found := strings.Cut(rest, "\n## Refused\n")
+	if !found {
+		t.Fatal("the page has no sections Served and Refused")
+	}
+	var listed, want []string
+	for line := range strings.Lines(served) {
+		if !strings.HasPrefix(line, "| ") {
+			continue
 		}
-		got := show(c.do(words...))
-		if !strings.HasPrefix(got, "-ERR "+full+" is not supported by Rondo: ") {
-			t.Errorf("%s: %s", full, got)
+		for _, m := range regexp.MustCompile("`([A-Z_.-]+)`").FindAllStringSubmatch(line, -1) {
+			listed = append(listed, strings.ToLower(m[1]))
 		}
 	}
-	if help := show(c.do("CLUSTER", "HELP")); !strings.Contains(help, "KEYSLOT") || strings.Contains(help, "MEET") {
-		t.Errorf("help offers a refused subcommand: %s", help)
+	for _, c := range newTable(t).listed {
+		want = append(want, c.Name)
+	}
+	slices.Sort(listed)
+	slices.Sort(want)
+	if !slices.Equal(listed, want) {
+		t.Errorf("the page lists\n%v\nand served are\n%v", listed, want)
+	}
+}
+
+// Commands that Redis 7.0 lacks have no categories to copy. Each must be in those that its flags imply.
+func TestCategoriesFollowFlags(t *testing.T) {
+	for _, e := range newTable(t).all {
+		c := e.cmd
+		in := func(all resp.Categories) bool { return c.Categories&all == all }
+		switch {
+		case c.Is(resp.Admin) && !in(resp.CatAdmin|resp.CatDangerous),
+			c.Is(resp.Write) && !in(resp.CatWrite) && !e.at,
+			c.Is(resp.ReadOnly) && !in(resp.CatRead) && !e.script,
+			c.Is(resp.Fast) != in(resp.CatFast), in(resp.CatFast) == in(resp.CatSlow),
+			e.onKeys[plainMode].Parse != nil && !c.HasKeys() && c.Name != "swapdb",
+			strings.HasPrefix(c.Name, "config|") && c.Name != "config|help" && !c.Is(resp.Admin):
+			t.Errorf("%s has the flags %s and the categories %s", c.Name, c.Flags.Names(), c.Categories.Names())
+		}
 	}
 }

@@ -1,4 +1,4 @@
-package server
+package server_test
 
 import (
 	"crypto/tls"
@@ -12,15 +12,17 @@ import (
 	"github.com/rondokv/rondo/cluster"
 	"github.com/rondokv/rondo/cluster/evict"
 	"github.com/rondokv/rondo/resp"
+	"github.com/rondokv/rondo/server"
 	"github.com/rondokv/rondo/server/conn"
 	"github.com/rondokv/rondo/server/internal/executor"
+	"github.com/rondokv/rondo/server/internal/servertest"
 )
 
 // takeHook holds a function that runs once, when the next blocking command has taken something and has not replied yet.
 type takeHook struct{ atomic.Pointer[func()] }
 
-func (h *takeHook) set(fn func())      { h.Store(&fn) }
-func (h *takeHook) install(o *Options) { o.Node = takingNode{o.Node.(*cluster.Node), h} }
+func (h *takeHook) set(fn func())             { h.Store(&fn) }
+func (h *takeHook) install(o *server.Options) { o.Node = takingNode{o.Node.(*cluster.Node), h} }
 
 type takingNode struct {
 	*cluster.Node
@@ -40,15 +42,15 @@ func (n takingNode) Finish(calls []*cluster.Call) {
 }
 
 // onEachSide runs a test with a worker and a producer, on a standalone node and at different nodes of a cluster.
-func onEachSide(t *testing.T, test func(t *testing.T, h *takeHook, worker, producer func() *client)) {
+func onEachSide(t *testing.T, test func(t *testing.T, h *takeHook, worker, producer func() *servertest.Client)) {
 	for name, nodes := range map[string][3]int{"standalone": {1, 0, 0}, "one node": {4, 0, 0}, "two nodes": {4, 1, 2}, "other two": {4, 3, 1}} {
-		runVirtual(t, name, func(t *testing.T) {
+		servertest.RunVirtual(t, name, func(t *testing.T) {
 			h := new(takeHook)
-			w := newTown(t, nodes[0], min(nodes[0], 3), h.install).settled()
-			dial := func(node int) func() *client {
-				return func() *client {
-					c := w.dial(node)
-					c.want("OK", "SELECT", "3")
+			w := servertest.NewCluster(t, nodes[0], min(nodes[0], 3), h.install).Settled()
+			dial := func(node int) func() *servertest.Client {
+				return func() *servertest.Client {
+					c := w.Dial(node)
+					c.Want("OK", "SELECT", "3")
 					return c
 				}
 			}
@@ -58,9 +60,9 @@ func onEachSide(t *testing.T, test func(t *testing.T, h *takeHook, worker, produ
 }
 
 func TestPushIsConfirmedAfterTheWaitersReply(t *testing.T) {
-	onEachSide(t, func(t *testing.T, h *takeHook, worker, producer func() *client) {
+	onEachSide(t, func(t *testing.T, h *takeHook, worker, producer func() *servertest.Client) {
 		w, p := worker(), producer()
-		p.want("OK", "XGROUP", "CREATE", "s", "g", "$", "MKSTREAM")
+		p.Want("OK", "XGROUP", "CREATE", "s", "g", "$", "MKSTREAM")
 		for _, x := range []struct{ wait, push string }{
 			{"BLPOP l 0", "RPUSH l a"},
 			{"BRPOP none l 0", "SET k v; LPUSH l a; LPUSH other a; GET k"},
@@ -73,16 +75,16 @@ func TestPushIsConfirmedAfterTheWaitersReply(t *testing.T) {
 			{"BZPOPMIN z 0", "ZADD z 1 a"},
 			{"XREADGROUP GROUP g c BLOCK 0 STREAMS s >", "XADD s * f a"},
 		} {
-			p.pipelined("DEL l")
-			w.sendAll(x.wait)
+			p.Pipelined("DEL l")
+			w.SendAll(x.wait)
 			synctest.Wait()
 			h.set(func() { time.Sleep(20 * time.Millisecond) })
 			began := time.Now()
-			p.pipelined(x.push)
+			p.Pipelined(x.push)
 			confirmed := time.Now()
-			got, err := w.read()
-			if late := time.Since(confirmed); late > 0 || err != nil || !strings.Contains(show(got), `"a"`) {
-				t.Errorf("%s | %s: the worker got %s, %v, %v after the producer", x.wait, x.push, show(got), err, late)
+			got, err := w.Read()
+			if late := time.Since(confirmed); late > 0 || err != nil || !strings.Contains(servertest.Show(got), `"a"`) {
+				t.Errorf("%s | %s: the worker got %s, %v, %v after the producer", x.wait, x.push, servertest.Show(got), err, late)
 			}
 			if took := confirmed.Sub(began); took > 100*time.Millisecond { // in virtual time
 				t.Errorf("%s | %s: a timer has ended the wait, after %v", x.wait, x.push, took)
@@ -103,7 +105,7 @@ func TestGiveBack(t *testing.T) {
 		unread  = `[:1 "1-1" "1-1" [["old" "1"]]]; [["s" [["2-1" ["f" "v"]] ["3-1" ["f" "v"]]]]]`
 		group   = "XREADGROUP GROUP g c BLOCK 0 "
 	)
-	onEachSide(t, func(t *testing.T, h *takeHook, worker, producer func() *client) {
+	onEachSide(t, func(t *testing.T, h *takeHook, worker, producer func() *servertest.Client) {
 		p, killer := producer(), worker()
 		for _, x := range []struct{ before, wait, push, meanwhile, look, want string }{
 			{wait: "BLPOP l 0", push: fill, look: "LRANGE l 0 -1", want: abc},
@@ -126,26 +128,26 @@ func TestGiveBack(t *testing.T) {
 			{before: entries, wait: group + "COUNT 1 STREAMS s >", push: add, meanwhile: "XREADGROUP GROUP g old STREAMS s >", look: pending, want: `["c" "1"] ["old" "2"]]]; nilarray`},
 			{before: entries, wait: "XREAD BLOCK 0 STREAMS s $", push: add, look: pending, want: unread},
 		} {
-			p.pipelined("DEL l m z s t")
+			p.Pipelined("DEL l m z s t")
 			if x.before != "" {
-				p.pipelined(x.before)
+				p.Pipelined(x.before)
 			}
 			w := worker()
-			id := show(w.do("CLIENT", "ID"))[1:]
-			w.sendAll(x.wait)
+			id := servertest.Show(w.Do("CLIENT", "ID"))[1:]
+			w.SendAll(x.wait)
 			synctest.Wait()
 			h.set(func() {
-				killer.pipelined("CLIENT KILL ID " + id)
+				killer.Pipelined("CLIENT KILL ID " + id)
 				if x.meanwhile != "" {
-					killer.pipelined(x.meanwhile)
+					killer.Pipelined(x.meanwhile)
 				}
 			})
-			p.pipelined(x.push)
-			w.wantEnd()
+			p.Pipelined(x.push)
+			w.WantEnd()
 			if x.meanwhile != "" { // that command has waited for the worker's turn, and so has outlasted the producer's patience
 				<-time.After(time.Second)
 			}
-			if got := p.pipelined(x.look); !strings.HasSuffix(got, x.want) {
+			if got := p.Pipelined(x.look); !strings.HasSuffix(got, x.want) {
 				t.Errorf("%s | %s | %s: %s, want %s", x.wait, x.push, x.meanwhile, got, x.want)
 			}
 		}
@@ -158,91 +160,93 @@ func TestJobOfAClosedConnectionGoesToTheNextWorker(t *testing.T) {
 		t.Skip("only Linux shows a close before the reply is written")
 	}
 	a, h := newAuthority(t), new(takeHook)
-	plain := newRig(t, h.install)
+	plain := servertest.NewServer(t, h.install)
 	cert, _ := a.sign("node", false)
-	secure := newRig(t, h.install, func(o *Options) { o.TLS = &conn.TLSOptions{Config: &tls.Config{Certificates: []tls.Certificate{cert}}} })
+	secure := servertest.NewServer(t, h.install, func(o *server.Options) {
+		o.TLS = &conn.TLSOptions{Config: &tls.Config{Certificates: []tls.Certificate{cert}}}
+	})
 	for _, x := range []struct {
-		r    *rig
-		dial func() *client
+		r    *servertest.Server
+		dial func() *servertest.Client
 	}{
-		{plain, plain.dialForward},
-		{plain, func() *client { return plain.dialCluster() }},
-		{secure, func() *client { return secure.dialTLS(t, secure.forward, a) }},
+		{plain, plain.DialForward},
+		{plain, func() *servertest.Client { return plain.DialCluster() }},
+		{secure, func() *servertest.Client { return dialTLS(secure, t, secure.ForwardAddr, a) }},
 	} {
 		p, first, second := x.dial(), x.dial(), x.dial()
-		p.want("OK", "ACL", "SETUSER", "popper", "on", ">secret", "~*", "+blpop")
-		closed := x.r.sessionOf(first)
-		first.want("OK", "AUTH", "popper", "secret")
-		for i, w := range []*client{first, second} {
-			w.sendAll("BLPOP l 0")
-			eventually(t, "the worker waits", func() bool { return p.info("blocked_clients") == "12"[i:i+1] })
+		p.Want("OK", "ACL", "SETUSER", "popper", "on", ">secret", "~*", "+blpop")
+		closed := sessionOf(x.r, first)
+		first.Want("OK", "AUTH", "popper", "secret")
+		for i, w := range []*servertest.Client{first, second} {
+			w.SendAll("BLPOP l 0")
+			servertest.Eventually(t, "the worker waits", func() bool { return p.Info("blocked_clients") == "12"[i:i+1] })
 		}
 		h.set(func() {
-			x.r.node.Evictor().SetLimit(evict.Limit{Policy: "noeviction", Bytes: 1})
-			eventually(t, "the node is full", x.r.node.Evictor().Full)
-			_ = first.conn.Close()
-			eventually(t, "the close arrives", closed.Conn().PeerClosed)
+			x.r.Node.Evictor().SetLimit(evict.Limit{Policy: "noeviction", Bytes: 1})
+			servertest.Eventually(t, "the node is full", x.r.Node.Evictor().Full)
+			_ = first.Conn.Close()
+			servertest.Eventually(t, "the close arrives", closed.Conn().PeerClosed)
 		})
-		p.want(":2", "RPUSH", "l", "a", "b")
-		second.next(`["l" "a"]`)
-		p.want(`"b"`, "LPOP", "l")
-		x.r.node.Evictor().SetLimit(evict.Limit{Policy: "noeviction"})
-		eventually(t, "the node has space", func() bool { return !x.r.node.Evictor().Full() })
+		p.Want(":2", "RPUSH", "l", "a", "b")
+		second.Next(`["l" "a"]`)
+		p.Want(`"b"`, "LPOP", "l")
+		x.r.Node.Evictor().SetLimit(evict.Limit{Policy: "noeviction"})
+		servertest.Eventually(t, "the node has space", func() bool { return !x.r.Node.Evictor().Full() })
 	}
 }
 
 func TestWorkerThatDoesNotReadHoldsUpNobody(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		r := newRig(t)
-		p := r.dialForward()
-		r.srv.Conns().SetLimits(conn.Limits{MaxBulk: 1 << 30, QueryBuffer: 1 << 30, OutputBuffer: 1}) // so that a write waits for its client
-		deaf := r.waits(p, "1", "BLPOP", "l", "0")
-		if err := deaf.conn.(bufferedConn).SetReadBuffer(16); err != nil {
+		r := servertest.NewServer(t)
+		p := r.DialForward()
+		r.Srv.Conns().SetLimits(conn.Limits{MaxBulk: 1 << 30, QueryBuffer: 1 << 30, OutputBuffer: 1}) // so that a write waits for its client
+		deaf := r.DialBlocked(p, "1", "BLPOP", "l", "0")
+		if err := deaf.Conn.(bufferedConn).SetReadBuffer(16); err != nil {
 			t.Fatal(err)
 		}
-		next := r.waits(p, "2", "BLPOP", "l", "0")
+		next := r.DialBlocked(p, "2", "BLPOP", "l", "0")
 		began := time.Now()
-		p.want(":2", "RPUSH", "l", strings.Repeat("x", 1<<20), "b")
-		next.next(`["l" "b"]`)
+		p.Want(":2", "RPUSH", "l", strings.Repeat("x", 1<<20), "b")
+		next.Next(`["l" "b"]`)
 		if took := time.Since(began); took > time.Second { // in virtual time
 			t.Errorf("the next worker has waited for %v", took)
 		}
-		_ = deaf.conn.Close()
+		_ = deaf.Conn.Close()
 	})
 }
 
 func TestWorkerThatReadsNoPushesHoldsUpNobody(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		r := newRig(t)
-		p, deaf := r.dialForward(), r.dialForward()
-		r.srv.Conns().SetLimits(conn.Limits{MaxBulk: 1 << 30, QueryBuffer: 1 << 30, OutputBuffer: 1}) // so that a write waits for its client
-		deaf.do("HELLO", "3")
-		deaf.want("OK", "CLIENT", "TRACKING", "ON", "BCAST")
-		if err := deaf.conn.(bufferedConn).SetReadBuffer(16); err != nil {
+		r := servertest.NewServer(t)
+		p, deaf := r.DialForward(), r.DialForward()
+		r.Srv.Conns().SetLimits(conn.Limits{MaxBulk: 1 << 30, QueryBuffer: 1 << 30, OutputBuffer: 1}) // so that a write waits for its client
+		deaf.Do("HELLO", "3")
+		deaf.Want("OK", "CLIENT", "TRACKING", "ON", "BCAST")
+		if err := deaf.Conn.(bufferedConn).SetReadBuffer(16); err != nil {
 			t.Fatal(err)
 		}
-		deaf.send(encode("BLPOP", "l", "0"))
+		deaf.Send(servertest.Encode("BLPOP", "l", "0"))
 		synctest.Wait()
-		p.want("OK", "SET", strings.Repeat("k", 1<<10), "v")
-		<-time.After(RefreshEvery + time.Millisecond) // virtual time stands still if the worker waits for its outbox
-		next := r.waits(p, "2", "BLPOP", "l", "0")
-		_ = deaf.conn.Close()
+		p.Want("OK", "SET", strings.Repeat("k", 1<<10), "v")
+		<-time.After(server.RefreshEvery + time.Millisecond) // virtual time stands still if the worker waits for its outbox
+		next := r.DialBlocked(p, "2", "BLPOP", "l", "0")
+		_ = deaf.Conn.Close()
 		synctest.Wait() // a connection in memory shows its close only when the waiting write fails
-		p.want(":1", "RPUSH", "l", "a")
-		next.next(`["l" "a"]`)
+		p.Want(":1", "RPUSH", "l", "a")
+		next.Next(`["l" "a"]`)
 	})
 }
 
 func TestBlockedClientShowsItsCommand(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		r := newRig(t)
-		c := r.dialForward()
-		c.want("OK", "CLIENT", "PAUSE", "60000", "WRITE")
-		r.dialForward().sendAll("GET k; XREAD BLOCK 0 STREAMS s $")
-		r.dialForward().sendAll("GET k; INCR n")
+		r := servertest.NewServer(t)
+		c := r.DialForward()
+		c.Want("OK", "CLIENT", "PAUSE", "60000", "WRITE")
+		r.DialForward().SendAll("GET k; XREAD BLOCK 0 STREAMS s $")
+		r.DialForward().SendAll("GET k; INCR n")
 		synctest.Wait()
 		for _, want := range []string{"cmd=xread ", "cmd=incr "} {
-			if list := c.do("CLIENT", "LIST").Str; !strings.Contains(list, want) {
+			if list := c.Do("CLIENT", "LIST").Str; !strings.Contains(list, want) {
 				t.Errorf("no %s in %s", want, list)
 			}
 		}

@@ -1,4 +1,4 @@
-package server
+package server_test
 
 import (
 	"context"
@@ -13,13 +13,15 @@ import (
 
 	"github.com/rondokv/rondo/cluster"
 	"github.com/rondokv/rondo/engine/testseed"
+	"github.com/rondokv/rondo/server"
+	"github.com/rondokv/rondo/server/internal/servertest"
 )
 
 // sessionOf returns the server's session of a client.
-func (r *rig) sessionOf(c *client) *Session {
-	r.t.Helper()
-	id := c.do("CLIENT", "ID").Int
-	return r.srv.Sessions().Find(id)
+func sessionOf(r *servertest.Server, c *servertest.Client) *server.Session {
+	r.T.Helper()
+	id := c.Do("CLIENT", "ID").Int
+	return r.Srv.Sessions().Find(id)
 }
 
 // Whatever the killed client waits for, CLIENT KILL is answered at once, the client sees the end of the connection at once, and
@@ -29,44 +31,44 @@ func TestKillWaitsForNobody(t *testing.T) {
 	for _, busy := range []struct {
 		what string
 		send [][]string
-		in   func(*Session) bool
+		in   func(*server.Session) bool
 	}{
-		{"held back by CLIENT PAUSE", [][]string{{"SET", "k", "late"}}, (*Session).Blocked},
-		{"held back in EXEC", [][]string{{"MULTI"}, {"SET", "k", "late"}, {"EXEC"}}, (*Session).Blocked},
-		{"held back with more behind", [][]string{{"SET", "k", "late"}, {"SET", "k", "later"}}, (*Session).Blocked},
+		{"held back by CLIENT PAUSE", [][]string{{"SET", "k", "late"}}, (*server.Session).Blocked},
+		{"held back in EXEC", [][]string{{"MULTI"}, {"SET", "k", "late"}, {"EXEC"}}, (*server.Session).Blocked},
+		{"held back with more behind", [][]string{{"SET", "k", "late"}, {"SET", "k", "later"}}, (*server.Session).Blocked},
 		{"in DEBUG SLEEP", [][]string{{"DEBUG", "SLEEP", "1000"}, {"SET", "k", "late"}},
-			func(s *Session) bool { c := s.LastCommand(); return c != nil && c.Name == "debug" }},
-		{"not reading its replies", slicesOf(testseed.Size(60, 16), "ECHO", long), func(s *Session) bool { return s.Conn().Unsent() > 0 && s.Conn().BytesOut() > 1<<20 }},
-		{"a monitor", [][]string{{"MONITOR"}}, (*Session).Monitors},
+			func(s *server.Session) bool { c := s.LastCommand(); return c != nil && c.Name == "debug" }},
+		{"not reading its replies", slicesOf(testseed.Size(60, 16), "ECHO", long), func(s *server.Session) bool { return s.Conn().Unsent() > 0 && s.Conn().BytesOut() > 1<<20 }},
+		{"a monitor", [][]string{{"MONITOR"}}, (*server.Session).Monitors},
 	} {
 		for _, filter := range [][]string{{"ID", ""}, {"ADDR", ""}, {"TYPE", "normal"}, {"USER", "default"}} {
 			if testing.Short() && len(busy.send) > 3 && filter[0] != "ID" { // it sends many megabytes
 				continue
 			}
 			t.Run(busy.what+" by "+filter[0], func(t *testing.T) {
-				r := newRig(t)
-				killer, victim := r.dialCluster(), r.dialForward()
-				s := r.sessionOf(victim)
-				killer.want("OK", "CLIENT", "PAUSE", "3600000", "WRITE")
+				r := servertest.NewServer(t)
+				killer, victim := r.DialCluster(), r.DialForward()
+				s := sessionOf(r, victim)
+				killer.Want("OK", "CLIENT", "PAUSE", "3600000", "WRITE")
 				var stream []byte
 				for _, words := range busy.send {
-					stream = append(stream, encode(words...)...)
+					stream = append(stream, servertest.Encode(words...)...)
 				}
-				go func() { _, _ = victim.conn.Write(stream) }() // the kill may interrupt it
-				eventually(t, busy.what, func() bool { return busy.in(s) })
+				go func() { _, _ = victim.Conn.Write(stream) }() // the kill may interrupt it
+				servertest.Eventually(t, busy.what, func() bool { return busy.in(s) })
 
 				value := map[string]string{"ID": strconv.FormatInt(s.ID(), 10), "ADDR": s.Addr()}[filter[0]]
 				if value == "" {
 					value = filter[1]
 				}
-				killer.want(":1", "CLIENT", "KILL", filter[0], value)
-				killer.want("-ERR No such client", "CLIENT", "KILL", s.Addr())
+				killer.Want(":1", "CLIENT", "KILL", filter[0], value)
+				killer.Want("-ERR No such client", "CLIENT", "KILL", s.Addr())
 				for err := error(nil); err == nil; {
-					_, err = victim.read()
+					_, err = victim.Read()
 				}
-				eventually(t, "its goroutine has ended", func() bool { return len(r.srv.Sessions().All()) == 1 })
-				killer.want("OK", "CLIENT", "UNPAUSE")
-				killer.want("nil", "GET", "k")
+				servertest.Eventually(t, "its goroutine has ended", func() bool { return len(r.Srv.Sessions().All()) == 1 })
+				killer.Want("OK", "CLIENT", "UNPAUSE")
+				killer.Want("nil", "GET", "k")
 			})
 		}
 	}
@@ -82,35 +84,35 @@ func slicesOf(n int, words ...string) [][]string {
 
 // Two clients that kill each other: one may be faster, but neither waits for the other.
 func TestClientsKillEachOther(t *testing.T) {
-	r := newRig(t)
+	r := servertest.NewServer(t)
 	pairs := testseed.Size(200, 50)
-	all := make([]*client, 0, 2*pairs)
+	all := make([]*servertest.Client, 0, 2*pairs)
 	kills := make([][]byte, 0, 2*pairs)
 	for i := range pairs {
-		a, b := r.dialCluster(), r.dialCluster()
-		for _, other := range []*client{b, a} {
-			kill := encode("CLIENT", "KILL", "ID", show(other.do("CLIENT", "ID"))[1:])
+		a, b := r.DialCluster(), r.DialCluster()
+		for _, other := range []*servertest.Client{b, a} {
+			kill := servertest.Encode("CLIENT", "KILL", "ID", servertest.Show(other.Do("CLIENT", "ID"))[1:])
 			if i%2 == 1 {
-				kill = slices.Concat(encode("MULTI"), kill, encode("EXEC"))
+				kill = slices.Concat(servertest.Encode("MULTI"), kill, servertest.Encode("EXEC"))
 			}
-			kills = append(kills, append(kill, encode("ECHO", "end")...))
+			kills = append(kills, append(kill, servertest.Encode("ECHO", "end")...))
 		}
 		all = append(all, a, b)
 	}
-	gate := r.dialCluster()
-	gate.want("OK", "CLIENT", "PAUSE", "3600000", "ALL")
+	gate := r.DialCluster()
+	gate.Want("OK", "CLIENT", "PAUSE", "3600000", "ALL")
 	for i, c := range all {
-		c.send(kills[i])
+		c.Send(kills[i])
 	}
-	eventually(t, "all stand at the gate", func() bool {
-		return !slices.ContainsFunc(r.srv.Sessions().All(), func(s *Session) bool { return !s.Blocked() && s.Addr() != gate.conn.LocalAddr().String() })
+	servertest.Eventually(t, "all stand at the gate", func() bool {
+		return !slices.ContainsFunc(r.Srv.Sessions().All(), func(s *server.Session) bool { return !s.Blocked() && s.Addr() != gate.Conn.LocalAddr().String() })
 	})
-	gate.want("OK", "CLIENT", "UNPAUSE")
+	gate.Want("OK", "CLIENT", "UNPAUSE")
 	ended := 0
 	for _, c := range all {
-		v, err := c.read()
+		v, err := c.Read()
 		for err == nil && v.Str != "end" {
-			v, err = c.read()
+			v, err = c.Read()
 		}
 		if errors.Is(err, os.ErrDeadlineExceeded) {
 			t.Fatal("a client got neither its replies nor the end")
@@ -126,7 +128,7 @@ func TestClientsKillEachOther(t *testing.T) {
 
 // stuckNode does not finish any call until it is released.
 type stuckNode struct {
-	Node
+	server.Node
 	stuck, free chan struct{}
 }
 
@@ -139,26 +141,26 @@ func (n *stuckNode) Finish(cs []*cluster.Call) {
 // Shutdown does not wait for commands longer than its context allows, whatever the commands wait for.
 func TestShutdownLeavesStuckCommandsBehind(t *testing.T) {
 	node := &stuckNode{stuck: make(chan struct{}), free: make(chan struct{})}
-	r := newRig(t, func(o *Options) {
+	r := servertest.NewServer(t, func(o *server.Options) {
 		node.Node = o.Node
 		o.Node = node
 	})
-	c := r.dialCluster()
-	c.send(encode("GET", "k"))
+	c := r.DialCluster()
+	c.Send(servertest.Encode("GET", "k"))
 	<-node.stuck
 	ctx, cancel := context.WithCancel(t.Context())
 	cancel()
 	ended := make(chan error, 1)
-	go func() { ended <- r.srv.Shutdown(ctx) }()
+	go func() { ended <- r.Srv.Shutdown(ctx) }()
 	select {
 	case err := <-ended:
 		if !errors.Is(err, context.Canceled) {
 			t.Errorf("Shutdown: %v", err)
 		}
-	case <-time.After(hangLimit):
+	case <-time.After(servertest.HangLimit):
 		t.Error("Shutdown waits for a command that is stuck")
 	}
-	c.wantEnd()
+	c.WantEnd()
 	close(node.free)
 }
 
@@ -171,20 +173,20 @@ func TestCommandsWithoutRepliesOutliveTheirClient(t *testing.T) {
 		"CLIENT REPLY OFF\r\nMULTI\r\nSET d 1\r\nEXEC\r\nCLIENT REPLY ON\r\nSET e 1\r\n"
 	for name, first := range map[string]string{"a pause": "", "a pause with replies off": "CLIENT REPLY SKIP\r\nDEL x\r\n", "a full socket": "GET big\r\n"} {
 		t.Run(name, func(t *testing.T) {
-			r := newRig(t, narrowPorts)
-			other, c := r.dialForward(), r.dialForward()
-			s := r.sessionOf(c)
-			other.want("OK", "SET", "big", strings.Repeat("v", 1<<20))
-			other.want("OK", "CLIENT", "PAUSE", "3600000", "WRITE")
-			c.send([]byte(first + commands))
-			eventually(t, "the client waits", func() bool { return s.Blocked() || s.Conn().Unsent() > 0 })
-			_ = c.conn.Close()
-			eventually(t, "the close has arrived", s.Conn().PeerClosed)
-			other.want("OK", "CLIENT", "UNPAUSE")
-			eventually(t, "the session has ended", func() bool { return len(r.srv.Sessions().All()) == 1 })
-			other.want("nil", "GET", "a")
-			other.want("OK", "SELECT", "1")
-			other.want(`["1" nil "1" nil]`, "MGET", "b", "c", "d", "e")
+			r := servertest.NewServer(t, narrowPorts)
+			other, c := r.DialForward(), r.DialForward()
+			s := sessionOf(r, c)
+			other.Want("OK", "SET", "big", strings.Repeat("v", 1<<20))
+			other.Want("OK", "CLIENT", "PAUSE", "3600000", "WRITE")
+			c.Send([]byte(first + commands))
+			servertest.Eventually(t, "the client waits", func() bool { return s.Blocked() || s.Conn().Unsent() > 0 })
+			_ = c.Conn.Close()
+			servertest.Eventually(t, "the close has arrived", s.Conn().PeerClosed)
+			other.Want("OK", "CLIENT", "UNPAUSE")
+			servertest.Eventually(t, "the session has ended", func() bool { return len(r.Srv.Sessions().All()) == 1 })
+			other.Want("nil", "GET", "a")
+			other.Want("OK", "SELECT", "1")
+			other.Want(`["1" nil "1" nil]`, "MGET", "b", "c", "d", "e")
 		})
 	}
 }
@@ -193,14 +195,14 @@ func TestCommandsBehindABlockedPopEndWithTheirClient(t *testing.T) {
 	if runtime.GOOS != "linux" {
 		t.Skip("only Linux shows that a client has closed a connection with unread input")
 	}
-	r := newRig(t)
-	other, c := r.dialForward(), r.dialForward()
-	s := r.sessionOf(c)
-	c.send([]byte("CLIENT REPLY OFF\r\nBLPOP jobs 0\r\nSET done 1\r\n"))
-	eventually(t, "the client waits", s.WaitsForKey)
-	_ = c.conn.Close()
-	eventually(t, "the close has arrived", func() bool { return s.Conn().PeerClosed() || s.Conn().Ended() })
-	other.want(":1", "RPUSH", "jobs", "a")
-	eventually(t, "the session has ended", func() bool { return len(r.srv.Sessions().All()) == 1 })
-	other.wantPipelined(":1; nil", "LLEN jobs; GET done")
+	r := servertest.NewServer(t)
+	other, c := r.DialForward(), r.DialForward()
+	s := sessionOf(r, c)
+	c.Send([]byte("CLIENT REPLY OFF\r\nBLPOP jobs 0\r\nSET done 1\r\n"))
+	servertest.Eventually(t, "the client waits", s.WaitsForKey)
+	_ = c.Conn.Close()
+	servertest.Eventually(t, "the close has arrived", func() bool { return s.Conn().PeerClosed() || s.Conn().Ended() })
+	other.Want(":1", "RPUSH", "jobs", "a")
+	servertest.Eventually(t, "the session has ended", func() bool { return len(r.Srv.Sessions().All()) == 1 })
+	other.WantPipelined(":1; nil", "LLEN jobs; GET done")
 }

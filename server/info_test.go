@@ -1,28 +1,51 @@
-package server
+package server_test
 
 import (
-	"strconv"
+	"fmt"
 	"strings"
 	"testing"
+	"testing/synctest"
+
+	"github.com/rondokv/rondo/engine/object"
+	"github.com/rondokv/rondo/server/internal/info"
+	"github.com/rondokv/rondo/server/internal/servertest"
 )
 
-func TestInfoCountsChangesAndSocketCalls(t *testing.T) {
-	r := newRig(t)
-	c := r.dialForward()
-	for _, line := range []string{
-		"SET k v", "GET k", "INCR k", "MULTI", "DEL k", "EXEC", "CONFIG RESETSTAT", "EVAL redis.call('set','k',1) 0", "PING", "PING",
-	} {
-		c.do(strings.Fields(line)...)
-	}
-	_, fields := infoFields(t, c.do("INFO").Str)
-	for name, want := range map[string]int{"rdb_changes_since_last_save": 3, "total_reads_processed": 4, "total_writes_processed": 4} {
-		if fields[name] != strconv.Itoa(want) {
-			t.Errorf("%s:%s, want %d", name, fields[name], want)
+// avg_ttl follows the mean of the keys that expire, separately for each database.
+func TestTTLMeans(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		r := servertest.NewServer(t)
+		c := r.DialForward()
+		c.Want("OK", "SET", "forever", "v")
+		c.Want("OK", "SET", "a", "v", "EX", "1000")
+		c.Want("OK", "SET", "b", "v", "EX", "3000")
+		c.Want("OK", "SELECT", "3")
+		c.Want("OK", "SET", "a", "v", "EX", "50")
+		src := r.Srv.InfoSources()
+		src.Node = fromFirst{src.Node}
+		reporter := info.New(src)
+		reporter.Sample()
+		text := reporter.Info(info.Request{Sections: [][]byte{[]byte("keyspace")}}).Str
+		m := map[int]int64{}
+		for _, line := range strings.Fields(strings.TrimPrefix(text, "# Keyspace")) {
+			var db, count int
+			var ttl int64
+			if _, err := fmt.Sscanf(line, "db%d:keys=%d,expires=%d,avg_ttl=%d", &db, &count, &count, &ttl); err != nil {
+				t.Fatalf("%q: %v", line, err)
+			}
+			m[db] = ttl
 		}
-	}
+		for db, want := range map[int]int64{0: 2_000_000, 1: 0, 3: 50_000} {
+			if got := m[db]; got > want || got < want-40_000 && want > 0 {
+				t.Errorf("database %d: %d ms, want about %d", db, got, want)
+			}
+		}
+	})
 }
 
-func TestVersionInScripts(t *testing.T) {
-	r := newRig(t)
-	r.dialForward().want(`["7.4.7" "00070407"]`, "EVAL", "return {redis.REDIS_VERSION, bit.tohex(redis.REDIS_VERSION_NUM)}", "0")
+// fromFirst always samples from the first slot on.
+type fromFirst struct{ info.Node }
+
+func (f fromFirst) SampleTTLs(_ object.Slot, limit int, fn func(uint8, int64)) error {
+	return f.Node.SampleTTLs(0, limit, fn)
 }

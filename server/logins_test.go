@@ -1,4 +1,4 @@
-package server
+package server_test
 
 import (
 	"context"
@@ -8,14 +8,16 @@ import (
 	"testing"
 
 	"github.com/rondokv/rondo/resp"
+	"github.com/rondokv/rondo/server"
 	"github.com/rondokv/rondo/server/conn"
+	"github.com/rondokv/rondo/server/internal/servertest"
 )
 
 const hereAddr, farAddr = "127.0.0.1:5000", "192.0.2.7:5000"
 
-func mustLogIn(t *testing.T, r *rig, user, password string) *Login {
+func mustLogIn(t *testing.T, r *servertest.Server, user, password string) *server.Login {
 	t.Helper()
-	l, err := LoginsOf(r.srv).LogIn(hereAddr, user, password)
+	l, err := server.LoginsOf(r.Srv).LogIn(hereAddr, user, password)
 	if err != nil {
 		t.Fatalf("log in as %s: %v", user, err)
 	}
@@ -23,11 +25,11 @@ func mustLogIn(t *testing.T, r *rig, user, password string) *Login {
 }
 
 func TestLoginRunsOnlyReadsThatItsUserMayRun(t *testing.T) {
-	r := newRig(t, func(o *Options) { o.TLS = &conn.TLSOptions{Config: new(tls.Config)} })
-	c := r.dialForward()
-	c.want("OK", "ACL", "SETUSER", "app", "on", ">secret", "~app:*", "+@all", "-strlen")
-	c.want("OK", "SELECT", "3")
-	c.want("OK", "MSET", "app:1", "one", "other", "two", "app:big", strings.Repeat("x", LocalReplyBytes))
+	r := servertest.NewServer(t, func(o *server.Options) { o.TLS = &conn.TLSOptions{Config: new(tls.Config)} })
+	c := r.DialForward()
+	c.Want("OK", "ACL", "SETUSER", "app", "on", ">secret", "~app:*", "+@all", "-strlen")
+	c.Want("OK", "SELECT", "3")
+	c.Want("OK", "MSET", "app:1", "one", "other", "two", "app:big", strings.Repeat("x", server.LocalReplyBytes))
 	l := mustLogIn(t, r, "app", "secret")
 	for _, x := range []struct {
 		db         int
@@ -56,24 +58,24 @@ func TestLoginRunsOnlyReadsThatItsUserMayRun(t *testing.T) {
 			t.Errorf("%s in database %d: got %.80q, want %s", x.line, x.db, got, x.want)
 		}
 	}
-	if n := r.srv.InfoSources().Totals.DeniedKey.Load() + r.srv.InfoSources().Totals.DeniedCommand.Load(); n != 2 {
+	if n := r.Srv.InfoSources().Totals.DeniedKey.Load() + r.Srv.InfoSources().Totals.DeniedCommand.Load(); n != 2 {
 		t.Errorf("%d denials were counted, want 2", n)
 	}
-	if n := r.srv.Sessions().Count(); n != 1 {
+	if n := r.Srv.Sessions().Count(); n != 1 {
 		t.Errorf("%d sessions are left, want 1", n)
 	}
 
-	c.want("OK", "CLIENT", "PAUSE", "600000")
+	c.Want("OK", "CLIENT", "PAUSE", "600000")
 	ctx, cancel := context.WithCancel(t.Context())
 	cancel()
-	if got := l.Do(ctx, 3, "GET", "app:1"); got.Str != string(ErrNotAnswered) {
-		t.Errorf("during a pause: got %s", show(got))
+	if got := l.Do(ctx, 3, "GET", "app:1"); got.Str != string(server.ErrNotAnswered) {
+		t.Errorf("during a pause: got %s", servertest.Show(got))
 	}
 }
 
 func TestLoginAnswersQuestionsAboutRights(t *testing.T) {
-	r := newRig(t)
-	c := r.dialForward()
+	r := servertest.NewServer(t)
+	c := r.DialForward()
 	for _, x := range []struct {
 		rules                      string
 		slowlog, list, key, anyKey bool
@@ -85,21 +87,21 @@ func TestLoginAnswersQuestionsAboutRights(t *testing.T) {
 		{"~* +set +client|list", false, true, false, false},
 		{"~* +set (~x:* +get)", false, false, false, false},
 	} {
-		c.want("OK", append([]string{"ACL", "SETUSER", "app", "reset", "on", ">secret"}, strings.Fields(x.rules)...)...)
+		c.Want("OK", append([]string{"ACL", "SETUSER", "app", "reset", "on", ">secret"}, strings.Fields(x.rules)...)...)
 		l := mustLogIn(t, r, "app", "secret")
 		got := [...]bool{l.May("SLOWLOG", "GET"), l.May("client", "list"), l.MayReadIn(0, []byte("app:1")), l.MayReadAll()}
 		if want := [...]bool{x.slowlog, x.list, x.key, x.anyKey}; got != want {
 			t.Errorf("%s: got %v, want %v", x.rules, got, want)
 		}
 	}
-	if log := c.do("ACL", "LOG"); len(log.Elems) != 0 {
-		t.Errorf("the questions were logged: %s", show(log))
+	if log := c.Do("ACL", "LOG"); len(log.Elems) != 0 {
+		t.Errorf("the questions were logged: %s", servertest.Show(log))
 	}
 }
 
 func TestLoginEndsWithItsPassword(t *testing.T) {
-	r := newRig(t)
-	c := r.dialForward()
+	r := servertest.NewServer(t)
+	c := r.DialForward()
 	for changes, valid := range map[string]bool{
 		"SETUSER app >another -set":                   true,
 		"SETUSER app off":                             false,
@@ -107,15 +109,15 @@ func TestLoginEndsWithItsPassword(t *testing.T) {
 		"DELUSER app":                                 false,
 		"DELUSER app;SETUSER app on >secret ~* +@all": false,
 	} {
-		c.want("OK", "ACL", "SETUSER", "app", "reset", "on", ">secret", "~*", "+@all")
+		c.Want("OK", "ACL", "SETUSER", "app", "reset", "on", ">secret", "~*", "+@all")
 		l := mustLogIn(t, r, "app", "secret")
 		for change := range strings.SplitSeq(changes, ";") {
-			c.do(strings.Fields("ACL " + change)...)
+			c.Do(strings.Fields("ACL " + change)...)
 		}
 		if runs := !l.Do(t.Context(), 0, "GET", "k").IsError(); runs != valid || l.Valid() != valid || l.May("get", "k") != valid {
 			t.Errorf("after %s: runs commands: %v, valid: %v, want %v", changes, runs, l.Valid(), valid)
 		}
-		c.want("OK", "ACL", "SETUSER", "app", "on", ">secret")
+		c.Want("OK", "ACL", "SETUSER", "app", "on", ">secret")
 		if l.Valid() != valid {
 			t.Errorf("after %s the login has come back", changes)
 		}
@@ -123,13 +125,13 @@ func TestLoginEndsWithItsPassword(t *testing.T) {
 }
 
 func TestLoginsFollowTheDefaultUserAndProtectedMode(t *testing.T) {
-	r := newRig(t)
-	c, logins := r.dialForward(), LoginsOf(r.srv)
+	r := servertest.NewServer(t)
+	c, logins := r.DialForward(), server.LoginsOf(r.Srv)
 	open, err := logins.Default(hereAddr)
 	if err != nil || logins.Needed() || !open.NoPassword() {
 		t.Fatalf("without users: %v, needed: %v", err, logins.Needed())
 	}
-	c.want("OK", "ACL", "SETUSER", "app", "on", ">secret")
+	c.Want("OK", "ACL", "SETUSER", "app", "on", ">secret")
 	if !logins.Needed() {
 		t.Error("no login is needed although there is another user")
 	}
@@ -139,7 +141,7 @@ func TestLoginsFollowTheDefaultUserAndProtectedMode(t *testing.T) {
 		t.Errorf("protected mode: %v; %v", asDefault, asApp)
 	}
 
-	c.want("OK", "ACL", "SETUSER", "default", ">main")
+	c.Want("OK", "ACL", "SETUSER", "default", ">main")
 	if _, err := logins.Default(hereAddr); !errors.Is(err, resp.ErrNoAuth) || open.Valid() {
 		t.Errorf("with a password: %v, the earlier login is valid: %v", err, open.Valid())
 	}
@@ -149,7 +151,7 @@ func TestLoginsFollowTheDefaultUserAndProtectedMode(t *testing.T) {
 	if _, err := logins.LogIn(farAddr, "app", "main"); !errors.Is(err, resp.ErrWrongPass) {
 		t.Errorf("with a wrong password: %v", err)
 	}
-	if log := show(c.do("ACL", "LOG")); !strings.Contains(log, "addr="+farAddr) || r.srv.InfoSources().Totals.DeniedAuth.Load() != 1 {
+	if log := servertest.Show(c.Do("ACL", "LOG")); !strings.Contains(log, "addr="+farAddr) || r.Srv.InfoSources().Totals.DeniedAuth.Load() != 1 {
 		t.Errorf("the failure is not counted or not logged: %s", log)
 	}
 }

@@ -1,4 +1,4 @@
-package server
+package server_test
 
 import (
 	"fmt"
@@ -9,11 +9,14 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"github.com/rondokv/rondo/server"
+	"github.com/rondokv/rondo/server/internal/servertest"
 )
 
 // hotCounts returns the commands and the writes of each hot key, as multiples of the commands of the key unit. The node's sampling must be exact.
-func hotCounts(r *rig, unit string) map[string]string {
-	top := r.srv.HotKeys().Top(r.srv.Nanos()+int64(time.Second/2), 100) // later, since a moment of sampling gives no rates
+func hotCounts(r *servertest.Server, unit string) map[string]string {
+	top := r.Srv.HotKeys().Top(r.Srv.Nanos()+int64(time.Second/2), 100) // later, since a moment of sampling gives no rates
 	var one float64                                                     // the rate of the unit
 	for _, k := range top {
 		if string(k.Name) == unit {
@@ -29,18 +32,18 @@ func hotCounts(r *rig, unit string) map[string]string {
 
 func batchOf(lines string) (cmds [][][]byte) {
 	for line := range strings.SplitSeq(lines, ";") {
-		cmds = append(cmds, ArgsOf(strings.Fields(line)))
+		cmds = append(cmds, server.ArgsOf(strings.Fields(line)))
 	}
 	return cmds
 }
 
 func TestHotKeysCountEveryCommandOnce(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		for _, port := range []Mode{ClusterMode, PlainMode} {
-			r := newRig(t)
-			s := r.srv.NewSession(port)
+		for _, port := range []server.Mode{server.ClusterMode, server.PlainMode} {
+			r := servertest.NewServer(t)
+			s := r.Srv.NewSession(port)
 			s.ServeNow(batchOf("GET unwatched;GET unwatched"))
-			r.srv.HotKeys().Top(r.srv.Nanos(), 1)
+			r.Srv.HotKeys().Top(r.Srv.Nanos(), 1)
 			const lines = "GET unit;SET plain v;GET plain;AT ONE GET plain;SADD joined a;SADD joined b;SADD joined c;MGET m1 m2 m1;SUNIONSTORE dst joined;" +
 				"EVAL return 1 declared argument;RPUSH list a;BLPOP list 1;GET refused extra;SPUBLISH channel m;OBJECT ENCODING plain;" +
 				"MULTI;INCR queued;SELECT 2;GET queued;EXEC;GET plain;SELECT 0;MULTI;GET discarded;DISCARD"
@@ -61,20 +64,20 @@ func TestHotKeysCountEveryCommandOnce(t *testing.T) {
 // Each key has one replica, so two of the nodes redirect or forward.
 func TestHotKeysCountAtTheClientsNode(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		w := newTown(t, 3, 1)
-		for _, r := range w.servers {
-			r.srv.HotKeys().Top(r.srv.Nanos(), 1)
+		w := servertest.NewCluster(t, 3, 1)
+		for _, r := range w.Servers {
+			r.Srv.HotKeys().Top(r.Srv.Nanos(), 1)
 		}
 		served := 0
-		for i, r := range w.servers {
+		for i, r := range w.Servers {
 			lines := "GET unit;GET unit;GET unit;INCR forwarded;INCR forwarded;INCR forwarded"
-			r.srv.NewSession(PlainMode).ServeNow(batchOf(lines))
-			r.srv.NewSession(ClusterMode).ServeNow(batchOf("GET direct;GET direct;GET direct"))
-			if got, want := show(mustLogIn(t, r, "", "").Do(t.Context(), 0, "GET", "forwarded")), fmt.Sprint(3*i+3); !strings.Contains(got, want) {
+			r.Srv.NewSession(server.PlainMode).ServeNow(batchOf(lines))
+			r.Srv.NewSession(server.ClusterMode).ServeNow(batchOf("GET direct;GET direct;GET direct"))
+			if got, want := servertest.Show(mustLogIn(t, r, "", "").Do(t.Context(), 0, "GET", "forwarded")), fmt.Sprint(3*i+3); !strings.Contains(got, want) {
 				t.Errorf("a login at node %d reads %s, want %s", i, got, want)
 			}
 		}
-		for i, r := range w.servers {
+		for i, r := range w.Servers {
 			counts := hotCounts(r, "unit")
 			if _, has := counts["0 direct"]; has {
 				served++
@@ -91,9 +94,9 @@ func TestHotKeysCountAtTheClientsNode(t *testing.T) {
 
 func TestWatchingHotKeysAllocatesNothing(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		r := newRig(t)
-		r.srv.HotKeys().Top(r.srv.Nanos(), 1)
-		sample := r.srv.SampleKeys(batchOf("MGET a b c")[0])
+		r := servertest.NewServer(t)
+		r.Srv.HotKeys().Top(r.Srv.Nanos(), 1)
+		sample := r.Srv.SampleKeys(batchOf("MGET a b c")[0])
 		synctest.Wait() // the count includes the goroutines of a starting node
 		if n := testing.AllocsPerRun(100, sample); n != 0 {
 			t.Errorf("%v allocations for a sample", n)
@@ -104,13 +107,13 @@ func TestWatchingHotKeysAllocatesNothing(t *testing.T) {
 func BenchmarkHotKeys(b *testing.B) {
 	for _, watched := range []bool{false, true} {
 		b.Run(fmt.Sprint("watched=", watched), func(b *testing.B) {
-			r := newRig(b)
-			s, batches := r.srv.NewSession(PlainMode), make([][][][]byte, 256)
+			r := servertest.NewServer(b)
+			s, batches := r.Srv.NewSession(server.PlainMode), make([][][][]byte, 256)
 			for i := range 16 * len(batches) {
-				batches[i/16] = append(batches[i/16], ArgsOf([]string{"GET", fmt.Sprint("key:", i)}))
+				batches[i/16] = append(batches[i/16], server.ArgsOf([]string{"GET", fmt.Sprint("key:", i)}))
 			}
 			if watched {
-				ObserverOf(r.srv).HotKeys(1)
+				server.ObserverOf(r.Srv).HotKeys(1)
 			}
 			b.ReportAllocs()
 			b.ResetTimer()
@@ -122,31 +125,31 @@ func BenchmarkHotKeys(b *testing.B) {
 }
 
 func TestObserverListsClientsWithABacklogFirst(t *testing.T) {
-	r := newRig(t)
+	r := servertest.NewServer(t)
 	for range 5 {
-		r.dialForward().want("OK", "SET", "k", strings.Repeat("x", 4*BacklogUnit))
+		r.DialForward().Want("OK", "SET", "k", strings.Repeat("x", 4*server.BacklogUnit))
 	}
-	c := r.dialForward()
-	c.want("OK", "CLIENT", "SETNAME", "queuer")
-	c.want("OK", "MULTI")
-	c.want("QUEUED", "SET", "k", strings.Repeat("x", 2*BacklogUnit))
-	if top, total := ObserverOf(r.srv).Clients(2); total != 6 || len(top) != 2 || top[0].Name != "queuer" || top[0].BufferedBytes < 2*BacklogUnit {
+	c := r.DialForward()
+	c.Want("OK", "CLIENT", "SETNAME", "queuer")
+	c.Want("OK", "MULTI")
+	c.Want("QUEUED", "SET", "k", strings.Repeat("x", 2*server.BacklogUnit))
+	if top, total := server.ObserverOf(r.Srv).Clients(2); total != 6 || len(top) != 2 || top[0].Name != "queuer" || top[0].BufferedBytes < 2*server.BacklogUnit {
 		t.Errorf("%d clients: %+v", total, top)
 	}
 }
 
 func TestObserverShowsSlowCommandsAndLoad(t *testing.T) {
-	r := newRig(t, func(o *Options) { o.Settings.SlowlogSlowerThan = 0 })
-	s := r.srv.NewSession(PlainMode)
+	r := servertest.NewServer(t, func(o *server.Options) { o.Settings.SlowlogSlowerThan = 0 })
+	s := r.Srv.NewSession(server.PlainMode)
 	s.ServeNow(batchOf("SELECT 4;SET k v;SELECT 0;ACL SETUSER app >secret;WAIT 0 0;NOSUCH"))
 	var lines []string
-	for _, e := range ObserverOf(r.srv).Slow(10) {
+	for _, e := range server.ObserverOf(r.Srv).Slow(10) {
 		lines = append(lines, fmt.Sprint(e.DB, e.Args()))
 	}
 	if !slices.Contains(lines, "4 [SET k v]") || !slices.Contains(lines, "0 [ACL SETUSER (redacted) (redacted)]") {
 		t.Errorf("slow commands: %q", lines)
 	}
-	if l := ObserverOf(r.srv).Load(); l.Commands != 5 || l.Latency.Total != 4 || l.Errors != 1 || l.Keys != 1 || l.MemoryBytes == 0 {
+	if l := server.ObserverOf(r.Srv).Load(); l.Commands != 5 || l.Latency.Total != 4 || l.Errors != 1 || l.Keys != 1 || l.MemoryBytes == 0 {
 		t.Errorf("load: %+v", l)
 	}
 }

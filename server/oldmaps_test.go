@@ -1,4 +1,4 @@
-package server
+package server_test
 
 import (
 	"fmt"
@@ -10,45 +10,47 @@ import (
 
 	"github.com/rondokv/rondo/cluster/pubsub"
 	"github.com/rondokv/rondo/engine/object"
+	"github.com/rondokv/rondo/server"
+	"github.com/rondokv/rondo/server/internal/servertest"
 )
 
 // revive ends kill.
-func (w *town) revive(i int, version uint64) {
-	w.down[i].Store(false)
-	for _, n := range w.nodes {
+func revive(w *servertest.Cluster, i int, version uint64) {
+	w.Down[i].Store(false)
+	for _, n := range w.Nodes {
 		n.PeerUp(object.NodeID(i + 1))
 	}
-	w.redraw(version)
+	w.UpdateTopology(version)
 }
 
 // dialFirst connects to the cluster ports of the first n nodes.
-func (w *town) dialFirst(n int) (clients []*client) {
-	for _, r := range w.servers[:n] {
-		clients = append(clients, r.dialCluster())
+func dialFirst(w *servertest.Cluster, n int) (clients []*servertest.Client) {
+	for _, r := range w.Servers[:n] {
+		clients = append(clients, r.DialCluster())
 	}
 	return clients
 }
 
 const oldMapKeys = 40
 
-func (w *town) setOldMapKeys(prefix string) {
-	c := w.servers[0].dialForward()
+func setOldMapKeys(w *servertest.Cluster, prefix string) {
+	c := w.Servers[0].DialForward()
 	for i := range oldMapKeys {
-		c.want("OK", "SET", fmt.Sprint(prefix, i), "v")
+		c.Want("OK", "SET", fmt.Sprint(prefix, i), "v")
 	}
 }
 
 // wantAllKeys checks DBSIZE, KEYS and SCAN over the connections of one client. It returns how many keys SCAN has repeated.
-func wantAllKeys(t *testing.T, clients []*client) (repeated int) {
+func wantAllKeys(t *testing.T, clients []*servertest.Client) (repeated int) {
 	t.Helper()
 	size, listed, returned, scanned := int64(0), 0, 0, map[string]bool{}
 	for _, c := range clients {
-		size += c.do("DBSIZE").Int
-		c.do("MULTI")
-		c.do("KEYS", "*")
-		listed += len(c.do("EXEC").Elems[0].Elems)
+		size += c.Do("DBSIZE").Int
+		c.Do("MULTI")
+		c.Do("KEYS", "*")
+		listed += len(c.Do("EXEC").Elems[0].Elems)
 		for cursor, first := "0", true; first || cursor != "0"; first = false {
-			page := c.do("SCAN", cursor, "COUNT", "5")
+			page := c.Do("SCAN", cursor, "COUNT", "5")
 			cursor = page.Elems[0].Str
 			for _, key := range page.Elems[1].Elems {
 				returned, scanned[key.Str] = returned+1, true
@@ -63,28 +65,28 @@ func wantAllKeys(t *testing.T, clients []*client) (repeated int) {
 
 func TestOldMapOutlastsNewerMapAtItsAddress(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		w := newTown(t, 3, 3)
-		for _, r := range w.servers {
-			r.srv.AgePromotions()
+		w := servertest.NewCluster(t, 3, 3)
+		for _, r := range w.Servers {
+			r.Srv.AgePromotions()
 		}
-		w.setOldMapKeys("k")
-		w.kill(2, 2)
-		old := w.dialFirst(2)
+		setOldMapKeys(w, "k")
+		w.Kill(2, 2)
+		old := dialFirst(w, 2)
 		for _, c := range old {
-			c.do("PING")
+			c.Do("PING")
 		}
-		fetcher := w.dialFirst(1)[0]
-		fetcher.do("CLUSTER", "SLOTS")
-		w.revive(2, 3)
-		fetcher.do("CLUSTER", "SLOTS")
-		if repeated := wantAllKeys(t, w.dialFirst(3)); repeated > 0 {
+		fetcher := dialFirst(w, 1)[0]
+		fetcher.Do("CLUSTER", "SLOTS")
+		revive(w, 2, 3)
+		fetcher.Do("CLUSTER", "SLOTS")
+		if repeated := wantAllKeys(t, dialFirst(w, 3)); repeated > 0 {
 			t.Errorf("SCAN repeats %d keys for a new client", repeated)
 		}
 		wantAllKeys(t, old)
 		for _, c := range old {
-			c.want("OK", "FLUSHALL")
+			c.Want("OK", "FLUSHALL")
 		}
-		w.servers[0].dialForward().want(":0", "DBSIZE")
+		w.Servers[0].DialForward().Want(":0", "DBSIZE")
 	})
 }
 
@@ -92,24 +94,24 @@ func TestOldMapOutlastsNewerMapAtItsAddress(t *testing.T) {
 func TestOldMapCoversAllKeys(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		for _, replicas := range []int{1, 3} {
-			w := newTown(t, 4, replicas)
-			w.setOldMapKeys("k")
-			w.kill(3, 2)
-			w.dialFirst(2)[1].do("CLUSTER", "SLOTS")
-			w.revive(3, 3)
-			old, current := w.dialFirst(3), w.dialFirst(4)
-			current[0].do("CLUSTER", "SLOTS")
-			for _, clients := range [][]*client{old, current} {
+			w := servertest.NewCluster(t, 4, replicas)
+			setOldMapKeys(w, "k")
+			w.Kill(3, 2)
+			dialFirst(w, 2)[1].Do("CLUSTER", "SLOTS")
+			revive(w, 3, 3)
+			old, current := dialFirst(w, 3), dialFirst(w, 4)
+			current[0].Do("CLUSTER", "SLOTS")
+			for _, clients := range [][]*servertest.Client{old, current} {
 				wantAllKeys(t, clients)
 			}
 			for _, c := range old {
-				c.want("OK", "FLUSHDB")
+				c.Want("OK", "FLUSHDB")
 			}
-			w.servers[0].dialForward().want(":0", "DBSIZE")
-			for i := 0; show(current[3].do("SET", fmt.Sprint("last", i), "v")) != "OK"; {
+			w.Servers[0].DialForward().Want(":0", "DBSIZE")
+			for i := 0; servertest.Show(current[3].Do("SET", fmt.Sprint("last", i), "v")) != "OK"; {
 				i++
 			}
-			if got := show(old[0].do("RANDOMKEY")); got == "nil" {
+			if got := servertest.Show(old[0].Do("RANDOMKEY")); got == "nil" {
 				t.Errorf("%d replicas: RANDOMKEY finds no key", replicas)
 			}
 		}
@@ -117,29 +119,29 @@ func TestOldMapCoversAllKeys(t *testing.T) {
 }
 
 // nodeLines returns CLUSTER NODES, line by line.
-func (c *client) nodeLines() []string {
-	return strings.Split(strings.TrimSpace(c.do("CLUSTER", "NODES").Str), "\n")
+func nodeLines(c *servertest.Client) []string {
+	return strings.Split(strings.TrimSpace(c.Do("CLUSTER", "NODES").Str), "\n")
 }
 
 func TestSpringIsShownOnlyThePrimariesThatJedisKnows(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		w := newTown(t, 3, 3)
-		w.setOldMapKeys("k")
-		w.kill(2, 2)
-		pool := []*client{w.servers[0].dialAs("jedis"), w.servers[1].dialAs("jedis")}
-		pool[1].do("CLUSTER", "SLOTS")
-		before := pool[0].nodeLines()
-		w.revive(2, 3)
+		w := servertest.NewCluster(t, 3, 3)
+		setOldMapKeys(w, "k")
+		w.Kill(2, 2)
+		pool := []*servertest.Client{w.Servers[0].DialAs("jedis"), w.Servers[1].DialAs("jedis")}
+		pool[1].Do("CLUSTER", "SLOTS")
+		before := nodeLines(pool[0])
+		revive(w, 2, 3)
 		time.Sleep(time.Second)
-		w.dialFirst(3)[2].want("PONG", "PING") // a health check
-		for range 2 {                          // CLUSTER NODES itself teaches Jedis nothing
-			if got := pool[0].nodeLines(); len(before) != 2 || !slices.Equal(got, before) {
+		dialFirst(w, 3)[2].Want("PONG", "PING") // a health check
+		for range 2 {                           // CLUSTER NODES itself teaches Jedis nothing
+			if got := nodeLines(pool[0]); len(before) != 2 || !slices.Equal(got, before) {
 				t.Errorf("with the old map: %q, want two nodes as in %q", got, before)
 			}
 		}
 		wantAllKeys(t, pool)
-		pool[1].do("CLUSTER", "SLOTS")
-		if got := pool[0].nodeLines(); len(got) != 3 {
+		pool[1].Do("CLUSTER", "SLOTS")
+		if got := nodeLines(pool[0]); len(got) != 3 {
 			t.Errorf("with the new map: %q", got)
 		}
 	})
@@ -147,12 +149,12 @@ func TestSpringIsShownOnlyThePrimariesThatJedisKnows(t *testing.T) {
 
 func TestLettuceReloadsAMapWithoutDeadNodes(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		w := newTown(t, 3, 3)
-		w.kill(2, 2)
-		c := w.servers[0].dialAs("Lettuce")
-		all := c.nodeLines()
-		c.want("OK", "CLIENT", "SETNAME", "lettuce#ClusterTopologyRefresh")
-		if got := c.nodeLines(); len(all) != 3 || !slices.Equal(got, all[:2]) {
+		w := servertest.NewCluster(t, 3, 3)
+		w.Kill(2, 2)
+		c := w.Servers[0].DialAs("Lettuce")
+		all := nodeLines(c)
+		c.Want("OK", "CLIENT", "SETNAME", "lettuce#ClusterTopologyRefresh")
+		if got := nodeLines(c); len(all) != 3 || !slices.Equal(got, all[:2]) {
 			t.Errorf("got %q, want the live nodes of %q", got, all)
 		}
 	})
@@ -160,12 +162,12 @@ func TestLettuceReloadsAMapWithoutDeadNodes(t *testing.T) {
 
 func TestSlotsWithoutReplicaAreNotSkipped(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		w := newTown(t, 2, 1)
-		w.setOldMapKeys("k")
-		w.kill(1, 2)
+		w := servertest.NewCluster(t, 2, 1)
+		setOldMapKeys(w, "k")
+		w.Kill(1, 2)
 		for _, words := range [][]string{{"DBSIZE"}, {"KEYS", "*"}, {"FLUSHDB"}} {
-			if got := w.dialFirst(1)[0].do(words...); !got.IsError() {
-				t.Errorf("%s: %s, want an error", words[0], show(got))
+			if got := dialFirst(w, 1)[0].Do(words...); !got.IsError() {
+				t.Errorf("%s: %s, want an error", words[0], servertest.Show(got))
 			}
 		}
 	})
@@ -175,31 +177,31 @@ func TestOldMapHearsAllEvents(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		const channel = "__keyevent@0__:set"
 		for _, when := range []string{"before the death", "before the return", "after the return"} {
-			w := newTown(t, 3, 3, func(o *Options) { o.Settings.KeyEvents = "E$" })
-			var listeners []*client
-			listen := func(clients ...*client) {
+			w := servertest.NewCluster(t, 3, 3, func(o *server.Options) { o.Settings.KeyEvents = "E$" })
+			var listeners []*servertest.Client
+			listen := func(clients ...*servertest.Client) {
 				for _, c := range clients {
-					c.do("SUBSCRIBE", channel)
+					c.Do("SUBSCRIBE", channel)
 				}
 				listeners = append(listeners, clients...)
 			}
 			at := func(now string) {
-				for _, r := range w.servers {
-					r.srv.ObserveTopology()
+				for _, r := range w.Servers {
+					r.Srv.ObserveTopology()
 				}
 				if now == when {
-					listen(w.dialFirst(2)...)
+					listen(dialFirst(w, 2)...)
 				}
 			}
 			wantEachOnce := func(prefix string) {
-				w.setOldMapKeys(prefix)
-				for _, c := range w.dialFirst(3) {
-					c.do("PUBLISH", channel, "end") // it follows the node's events
+				setOldMapKeys(w, prefix)
+				for _, c := range dialFirst(w, 3) {
+					c.Do("PUBLISH", channel, "end") // it follows the node's events
 				}
 				heard, distinct := 0, map[string]bool{}
 				for _, c := range listeners {
 					for ends := 0; ends < 3; {
-						m, err := c.read()
+						m, err := c.Read()
 						switch {
 						case err != nil:
 							t.Fatal(err)
@@ -215,14 +217,14 @@ func TestOldMapHearsAllEvents(t *testing.T) {
 				}
 			}
 			at("before the death")
-			w.kill(2, 2)
-			w.dialFirst(1)[0].do("CLUSTER", "NODES")
+			w.Kill(2, 2)
+			dialFirst(w, 1)[0].Do("CLUSTER", "NODES")
 			at("before the return")
-			w.revive(2, 3)
+			revive(w, 2, 3)
 			at("after the return")
-			eventually(t, "the returned node knows the subscribers", func() bool { return w.nodes[2].PubSub().Clients(pubsub.Channel, channel) == 2 })
+			servertest.Eventually(t, "the returned node knows the subscribers", func() bool { return w.Nodes[2].PubSub().Clients(pubsub.Channel, channel) == 2 })
 			wantEachOnce("a")
-			listen(w.dialFirst(3)[2])
+			listen(dialFirst(w, 3)[2])
 			wantEachOnce("b")
 		}
 	})
@@ -230,16 +232,32 @@ func TestOldMapHearsAllEvents(t *testing.T) {
 
 func TestOldMapSeesAllSubscribers(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		w := newTown(t, 3, 3)
-		w.kill(2, 2)
-		old := w.dialFirst(2)
-		old[1].do("CLUSTER", "SHARDS")
-		w.revive(2, 3)
-		w.servers[2].dialForward().do("SUBSCRIBE", "x")
-		old[0].want(`["x" :1]`, "PUBSUB", "NUMSUB", "x")
-		old[1].want(`["x" :0]`, "PUBSUB", "NUMSUB", "x")
-		w.dialFirst(3)[2].want(`["x" :1]`, "PUBSUB", "NUMSUB", "x")
-		old[0].want(`["x" :0]`, "PUBSUB", "NUMSUB", "x")
-		old[0].want(`["x"]`, "PUBSUB", "CHANNELS")
+		w := servertest.NewCluster(t, 3, 3)
+		w.Kill(2, 2)
+		old := dialFirst(w, 2)
+		old[1].Do("CLUSTER", "SHARDS")
+		revive(w, 2, 3)
+		w.Servers[2].DialForward().Do("SUBSCRIBE", "x")
+		old[0].Want(`["x" :1]`, "PUBSUB", "NUMSUB", "x")
+		old[1].Want(`["x" :0]`, "PUBSUB", "NUMSUB", "x")
+		dialFirst(w, 3)[2].Want(`["x" :1]`, "PUBSUB", "NUMSUB", "x")
+		old[0].Want(`["x" :0]`, "PUBSUB", "NUMSUB", "x")
+		old[0].Want(`["x"]`, "PUBSUB", "CHANNELS")
+	})
+}
+
+// Gossip can report a death after the node has returned and sent its subscriptions. No PeerUp follows while the node is held down.
+func TestShardChannelSurvivesLateDeath(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		w := servertest.NewCluster(t, 2, 2)
+		c := dialFirst(w, 2)
+		c[1].Do("SSUBSCRIBE", "s")
+		w.Nodes[0].PubSub().Tick()
+		c[0].Do("DBSIZE") // its round trips follow the subscriptions
+		w.Nodes[0].PeerDown(2)
+		w.Nodes[0].PubSub().Tick()
+		servertest.Eventually(t, "the subscriber counts again", func() bool { return w.Nodes[0].PubSub().Clients(pubsub.Shard, "s") == 1 })
+		c[0].Do("SPUBLISH", "s", "1")
+		c[1].Next(`["smessage" "s" "1"]`)
 	})
 }

@@ -1,35 +1,116 @@
-package server
+package server_test
 
 import (
 	"fmt"
+	"slices"
+	"strconv"
 	"strings"
+	"sync"
 	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/rondokv/rondo/server"
+	"github.com/rondokv/rondo/server/conn"
+	"github.com/rondokv/rondo/server/internal/servertest"
 )
 
-// Connections pass the buffers of long rows and replies on to each other. Each reply still has its own value.
-func TestLongValuesInPipelines(t *testing.T) {
-	r := newRig(t)
-	for client := range 4 {
-		c := r.dialForward()
-		t.Run(fmt.Sprint(client), func(t *testing.T) {
-			t.Parallel()
-			for round := range 20 {
-				var batch []byte
-				var want []string
-				for i := range 12 {
-					key := fmt.Sprint(client, ":", i)
-					value := strings.Repeat(fmt.Sprint(key, " ", round), 1<<((i+round)%15))
-					c.do("SET", key, value)
-					batch = append(append(batch, encode("GET", key)...), encode("SET", "other"+key, "x")...)
-					want = append(want, value, "OK")
-				}
-				c.send(batch)
-				for i, want := range want {
-					if v, err := c.read(); err != nil || v.Str != want {
-						t.Fatalf("round %d, reply %d: %.30q, %v, want %.30q", round, i, v.Str, err, want)
-					}
-				}
+// A long reply is written piece by piece, in the same form as a short one.
+func TestLongReplyOfPairs(t *testing.T) {
+	r := servertest.NewServer(t)
+	c := r.DialForward()
+	c.Do("HELLO", "3")
+	long := strings.Repeat("x", server.DirectBulk)
+	for _, value := range []string{"v", long} {
+		c.Do("HSET", "h", "a", value)
+		c.Want(`[["a" "`+value+`"] ["a" "`+value+`"]]`, "HRANDFIELD", "h", "-2", "WITHVALUES")
+		c.Want(`{"a" "`+value+`"}`, "HGETALL", "h")
+	}
+}
+
+// A client that takes a long reply too slowly does not keep the snapshot for ever.
+func TestLongReplyTooSlow(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		r := servertest.NewServer(t, func(o *server.Options) { o.Settings.WriteTimeout = time.Minute })
+		for _, c := range []struct {
+			ago  time.Duration
+			sent int64
+			cut  bool
+		}{{59 * time.Second, 0, false}, {2 * time.Minute, 120*conn.MinRate - 1, true}, {2 * time.Minute, 121 * conn.MinRate, false}} {
+			if dropped, closing := r.Srv.NewSession(server.ClusterMode).DropIfSlow(c.ago, c.sent); dropped != c.cut || closing != c.cut {
+				t.Errorf("%d bytes in %v: cut %v", c.sent, c.ago, closing)
+			}
+		}
+	})
+}
+
+// Messages and long replies do not mix, and messages stay in order, while many publish.
+func TestPushesBetweenReplies(t *testing.T) {
+	r := servertest.NewServer(t)
+	c := r.DialCluster()
+	c.Do("HELLO", "3")
+	long := strings.Repeat("v", 3*server.DirectBulk)
+	c.Want("OK", "SET", "long", long)
+	c.Want(`["subscribe" "a" :1]`, "SUBSCRIBE", "a")
+	const publishers, each = 4, 300
+	var all sync.WaitGroup
+	for i := range publishers {
+		p := r.DialCluster()
+		all.Go(func() {
+			for n := range each {
+				p.Want(":1", "PUBLISH", "a", fmt.Sprintf("%d %d", i, n))
 			}
 		})
 	}
+	asked, answered := 0, 0
+	next := make([]int, publishers)
+	for messages := 0; messages < publishers*each || answered < asked; {
+		if asked == answered && messages < publishers*each {
+			c.Send(append(servertest.Encode("MGET", "long", "long"), servertest.Encode("GET", "long")...))
+			asked += 2
+		}
+		v, err := c.Read()
+		switch {
+		case err != nil:
+			t.Fatal(err)
+		case len(v.Elems) == 3:
+			messages++
+			from, n, _ := strings.Cut(v.Elems[2].Str, " ")
+			i, _ := strconv.Atoi(from)
+			if n != strconv.Itoa(next[i]) {
+				t.Fatalf("message %s of publisher %d, want %d", n, i, next[i])
+			}
+			next[i]++
+		case len(v.Elems) == 2 && v.Elems[0].Str == long && v.Elems[1].Str == long, v.Str == long:
+			answered++
+		default:
+			t.Fatalf("a reply of %d bytes, %d elements", len(v.Str), len(v.Elems))
+		}
+	}
+	all.Wait()
 }
+
+// As in Redis, the invalidation of a client's own write follows that reply directly, in the same write to the socket.
+func TestOwnWriteIsInvalidatedWithItsReply(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		r := servertest.NewServer(t)
+		c := r.DialRESP3(r.ForwardAddr)
+		s := r.Srv.Sessions().Find(c.Do("CLIENT", "ID").Int)
+		c.Want("OK", "CLIENT", "TRACKING", "ON")
+		c.Want("nil", "GET", "k")
+		synctest.Wait()
+		before := s.Conn().Writes()
+		c.Send(slices.Concat(servertest.Encode("SET", "k", "1"), servertest.Encode("PING"), servertest.Encode("GET", "k"), servertest.Encode("DEL", "k")))
+		for _, want := range []string{"OK", forgetK, "PONG", `"1"`, ":1", forgetK} {
+			c.Next(want)
+		}
+		synctest.Wait()
+		if writes := s.Conn().Writes() - before; writes != 1 {
+			t.Errorf("%d writes", writes)
+		}
+		c.Want("OK", "FLUSHALL")
+		c.Next(`["invalidate" nil]`)
+	})
+}
+
+const forgetK = `["invalidate" ["k"]]`

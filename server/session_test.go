@@ -1,288 +1,159 @@
-package server
+package server_test
 
 import (
+	"bytes"
+	"fmt"
+	"io"
+	"net"
 	"strconv"
 	"strings"
 	"testing"
+	"testing/synctest"
 
-	"github.com/rondokv/rondo/resp"
+	"github.com/rondokv/rondo/server"
+	"github.com/rondokv/rondo/server/conn"
+	"github.com/rondokv/rondo/server/internal/servertest"
 )
 
-func TestBasics(t *testing.T) {
-	r := newRig(t)
-	for _, addr := range []string{r.cluster, r.forward} {
-		c := r.dial(addr)
-		c.want("PONG", "PING")
-		c.want(`"hi"`, "ping", "hi")
-		c.want("-ERR wrong number of arguments for 'ping' command", "PING", "a", "b")
-		c.want(`"x"`, "EcHo", "x")
-		c.want("OK", "SET", "k", "v")
-		c.want(`"v"`, "GET", "k")
-		c.want("nil", "GET", "none")
-		c.want("-ERR wrong number of arguments for 'get' command", "GET")
-		c.want("-ERR unknown command 'nope', with args beginning with: 'a' 'b' ", "nope", "a", "b")
-		c.want("-ERR unknown subcommand 'nope'. Try CLIENT HELP.", "client", "nope")
-		c.want("-ERR syntax error", "SET", "k", "v", "BAD")
-		c.want(":1", "DEL", "k")
-		c.want(":0", "WAIT", "1", "0")
-		c.want("-ERR timeout is negative", "WAIT", "1", "-1")
-		if v := c.do("TIME"); len(v.Elems) != 2 {
-			t.Errorf("TIME: %s", show(v))
-		}
-		c.want("OK", "QUIT")
-		c.wantEnd()
+// serveAndOverwrite serves one batch. If its input may be used again, it overwrites the arguments as the next batch would.
+func serveAndOverwrite(s *server.Session, batch string) (reused bool) {
+	var cmds [][][]byte
+	text := []byte(batch)
+	for line := range bytes.SplitSeq(text, []byte(";")) {
+		cmds = append(cmds, bytes.Fields(line))
 	}
+	reused = s.ServeNow(cmds) == conn.Recycle
+	if reused {
+		clear(text)
+	}
+	return reused
 }
 
-// The two ports of a node that is alone differ only in the commands for cluster clients.
-func TestPorts(t *testing.T) {
-	r := newRig(t)
-	c, f := r.dialCluster(), r.dialForward()
-	c.want("OK", "READONLY")
-	c.want("OK", "ASKING")
-	c.want("OK", "READWRITE")
-	if slots := c.do("CLUSTER", "SLOTS"); len(slots.Elems) != 1 {
-		t.Errorf("CLUSTER SLOTS: %s", show(slots))
-	}
-	f.want("-ERR This instance has cluster support disabled", "READONLY")
-	f.want("-ERR This instance has cluster support disabled", "ASKING")
-	f.want("-ERR This instance has cluster support disabled", "READWRITE")
-	f.want("-ERR This instance has cluster support disabled", "CLUSTER", "SLOTS")
-	for _, f := range []*client{c, f} {
-		oneRedis(f)
-	}
-	if n := f.info("scattered_commands"); n != "0" {
-		t.Errorf("%s commands were split", n)
-	}
-}
-
-// oneRedis sends commands to which any single Redis gives these replies.
-func oneRedis(f *client) {
-	f.want("OK", "FLUSHALL")
-	f.want("-ERR DB index is out of range", "SELECT", "16")
-	f.want("-ERR value is not an integer or out of range", "SELECT", "x")
-	f.want("OK", "SELECT", "15")
-	f.want("OK", "MSET", "a", "1", "b", "2", "c", "3")
-	f.want(`["1" nil "3" "2" "1"]`, "MGET", "a", "zz", "c", "b", "a")
-	f.want(":3", "EXISTS", "a", "b", "b", "zz")
-	f.want(":2", "TOUCH", "a", "b", "zz")
-	f.want(":0", "MSETNX", "a", "1", "new", "2")
-	f.want(":1", "MSETNX", "new", "1", "newer", "2")
-	f.want("OK", "RENAME", "new", "renamed")
-	f.want(":0", "RENAMENX", "renamed", "a")
-	f.want(":1", "COPY", "renamed", "copy", "DB", "3")
-	f.want(":1", "MOVE", "renamed", "3")
-	f.want(":0", "MOVE", "renamed", "3")
-	f.want("-ERR source and destination objects are the same", "MOVE", "a", "15")
-	f.want("-ERR wrong number of arguments for 'mset' command", "MSET", "a", "1", "b")
-	f.want(":2", "DEL", "a", "c", "zz")
-	f.want(":1", "UNLINK", "b", "zz")
-	f.want("OK", "SELECT", "3")
-	f.want(`["1" "1"]`, "MGET", "copy", "renamed")
-	f.want("OK", "SELECT", "0")
-	f.want("nil", "GET", "copy")
-}
-
-func TestPipelineOrder(t *testing.T) {
-	r := newRig(t)
-	c := r.dialForward()
-	const n = 5000
-	var b []byte
-	for i := range n {
-		k := strconv.Itoa(i % 7)
-		b = append(b, encode("SET", k, strconv.Itoa(i))...)
-		b = append(b, encode("GET", k)...)
-		switch i % 5 {
-		case 0:
-			b = append(b, encode("PING", k)...)
-		case 1:
-			b = append(b, encode("MGET", "0", k)...)
-		case 2:
-			b = append(b, encode("DBSIZE")...)
-		case 3:
-			b = append(b, encode("NOSUCH")...)
-		}
-	}
-	go c.send(b)
-	for i := range n {
-		k := strconv.Itoa(i % 7)
-		c.next("OK")
-		c.next(strconv.Quote(strconv.Itoa(i)))
-		switch i % 5 {
-		case 0:
-			c.next(strconv.Quote(k))
-		case 1:
-			if v, err := c.read(); err != nil || v.Elems[1].Str != strconv.Itoa(i) {
-				t.Fatalf("MGET %d: %s %v", i, show(v), err)
-			}
-		case 2:
-			c.next(":" + strconv.Itoa(min(i+1, 7)))
-		case 3:
-			c.next("-ERR unknown command 'NOSUCH', with args beginning with: ")
-		}
-	}
-}
-
-func TestHello(t *testing.T) {
-	r := newRig(t)
-	c := r.dialCluster()
-	c.want("-NOPROTO unsupported protocol version", "HELLO", "4")
-	c.want("-ERR Protocol version is not an integer or out of range", "HELLO", "x")
-	c.want("-ERR Syntax error in HELLO option 'FOO'", "HELLO", "3", "FOO")
-	got := show(c.do("HELLO", "3", "SETNAME", "me"))
-	want := `{"server" "redis" "version" "7.4.7" "proto" :3 "id" :` + idOf(c) + ` "mode" "standalone" "role" "master" "modules" ` + listedModules + "}"
-	if got != want {
-		t.Errorf("HELLO: %s, want %s", got, want)
-	}
-	c.want(`"me"`, "CLIENT", "GETNAME")
-	c.want("nil", "GET", "none")
-	c.send(encode("GET", "none"))
-	if _, err := c.read(); err != nil {
-		t.Fatal(err)
-	}
-	if got := show(r.dialForward().do("HELLO")); !strings.Contains(got, `"mode" "standalone"`) || !strings.Contains(got, `"proto" :2`) {
-		t.Errorf("HELLO on the forwarding port: %s", got)
-	}
-	c.want("RESET", "RESET")
-	c.want("nil", "CLIENT", "GETNAME")
-}
-
-func TestAuth(t *testing.T) {
-	r := newRig(t, func(o *Options) { o.RequirePass = "secret" })
-	c := r.dialCluster()
-	c.want("-NOAUTH Authentication required.", "GET", "k")
-	c.want("-NOAUTH Authentication required.", "PING")
-	c.want("-ERR unknown command 'nosuch', with args beginning with: ", "nosuch")
-	c.want("-ERR wrong number of arguments for 'get' command", "GET")
-	c.want("-WRONGPASS invalid username-password pair or user is disabled.", "AUTH", "wrong")
-	c.want("-WRONGPASS invalid username-password pair or user is disabled.", "AUTH", "other", "secret")
-	if got := show(c.do("HELLO", "3")); !strings.HasPrefix(got, "-NOAUTH HELLO must be called") {
-		t.Error(got)
-	}
-	c.want("OK", "AUTH", "default", "secret")
-	c.want("PONG", "PING")
-	c.want("RESET", "RESET")
-	c.want("-NOAUTH Authentication required.", "PING")
-	c.send(append(encode("AUTH", "secret"), encode("SET", "k", strings.Repeat("x", 20000))...))
-	c.next("OK")
-	c.next("OK")
-	d := r.dialCluster()
-	if got := show(d.do("HELLO", "2", "AUTH", "default", "secret")); !strings.HasPrefix(got, `["server"`) {
-		t.Error(got)
-	}
-
-	open := newRig(t).dialCluster()
-	open.want("-ERR AUTH <password> called without any password configured for the default user. Are you sure your configuration is correct?", "AUTH", "x")
-	open.want("OK", "AUTH", "default", "anything")
-	open.want("-WRONGPASS invalid username-password pair or user is disabled.", "AUTH", "you", "anything")
-}
-
-func TestReplyModes(t *testing.T) {
-	c := newRig(t).dialCluster()
-	var b []byte
-	for _, words := range [][]string{
-		{"CLIENT", "REPLY", "SKIP"}, {"SET", "k", "1"}, {"GET", "k"},
-		{"CLIENT", "REPLY", "OFF"}, {"SET", "k", "2"}, {"GET", "k"}, {"NOSUCH"}, {"CLIENT", "REPLY", "ON"}, {"GET", "k"},
+func TestInputIsReusedOnlyIfNothingKeepsIt(t *testing.T) {
+	r := servertest.NewServer(t, func(o *server.Options) { o.Settings.SlowlogSlowerThan = 0 })
+	c, subscriber := r.DialForward(), r.DialForward()
+	r.Configure(func(s *server.Settings) { s.KeyEvents = "E$" })
+	subscriber.Do("SUBSCRIBE", "__keyevent@0__:append")
+	s := r.Srv.NewSession(server.PlainMode)
+	for _, step := range []struct {
+		batch  string
+		reused bool
+	}{
+		{"SET first one;SET second two EX 100;APPEND first more;INCR n;GET first;DEL n", true},
+		{"WATCH first;GET first", false},
+		{"MULTI", false},
+		{"SET queued three", false},
+		{"EXEC;GET first", false},
+		{"HSET h f v", false},
+		{"EXPIRE first 100", true},
 	} {
-		b = append(b, encode(words...)...)
-	}
-	c.send(b)
-	c.next(`"1"`)
-	c.next("OK")
-	c.next(`"2"`)
-}
-
-func TestScanKeysFlush(t *testing.T) {
-	c := newRig(t).dialCluster()
-	for i := range 100 {
-		c.want("OK", "SET", "key:"+strconv.Itoa(i), "v")
-	}
-	c.want(":100", "DBSIZE")
-	seen := make(map[string]bool)
-	cursor := "0"
-	for range 1000 {
-		v := c.do("SCAN", cursor, "COUNT", "7", "MATCH", "key:*")
-		for _, k := range v.Elems[1].Elems {
-			seen[k.Str] = true
-		}
-		if cursor = v.Elems[0].Str; cursor == "0" {
-			break
+		if got := serveAndOverwrite(s, step.batch); got != step.reused {
+			t.Errorf("%s: input reused: %v", step.batch, got)
 		}
 	}
-	if len(seen) != 100 || cursor != "0" {
-		t.Errorf("SCAN saw %d of 100 keys, cursor %s", len(seen), cursor)
+	for key, want := range map[string]string{"first": "onemore", "second": "two", "queued": "three"} {
+		if got := c.Do("GET", key).Str; got != want {
+			t.Errorf("%s is %q, want %q", key, got, want)
+		}
 	}
-	if v := c.do("KEYS", "key:1?"); len(v.Elems) != 10 {
-		t.Errorf("KEYS: %s", show(v))
+	if event, err := subscriber.Read(); err != nil || !strings.Contains(servertest.Show(event), "first") {
+		t.Errorf("event %s, %v", servertest.Show(event), err)
 	}
-	if v := c.do("KEYS", "*"); len(v.Elems) != 100 {
-		t.Errorf("KEYS *: %d", len(v.Elems))
+	if log := servertest.Show(c.Do("SLOWLOG", "GET", "100")); !strings.Contains(log, "more") {
+		t.Errorf("the slow log has lost an argument: %s", log)
 	}
-	c.want(`["0" []]`, "SCAN", "0", "TYPE", "list", "COUNT", "100000")
-	c.want("-ERR invalid cursor", "SCAN", "x")
-	c.want("-ERR syntax error", "SCAN", "0", "COUNT", "0")
-	c.want("-ERR syntax error", "SCAN", "0", "COUNT")
-	if v := c.do("RANDOMKEY"); !strings.HasPrefix(v.Str, "key:") {
-		t.Errorf("RANDOMKEY: %s", show(v))
-	}
-	c.want("-ERR syntax error", "FLUSHALL", "NOW")
-	c.want("OK", "FLUSHALL", "ASYNC")
-	c.want(":0", "DBSIZE")
-	c.want("nil", "RANDOMKEY")
-	c.want("OK", "FLUSHDB")
 }
 
-func TestSubcommandsThatAreOperations(t *testing.T) {
-	r := newRig(t)
-	c, f := r.dialCluster(), r.dialForward()
-	c.want("OK", "SET", "k", "12")
-	c.want(`"int"`, "OBJECT", "ENCODING", "k")
-	c.want("nil", "MEMORY", "USAGE", "none")
-	c.want("-ERR wrong number of arguments for 'object|encoding' command", "OBJECT", "ENCODING")
-	c.want("-ERR wrong number of arguments for 'object' command", "OBJECT")
-	f.want(":1", "COPY", "k", "k", "DB", "1")
-	f.want("OK", "SELECT", "1")
-	f.want(`"12"`, "GET", "k")
-	if v := c.do("OBJECT", "HELP"); v.Kind != resp.KindArray {
-		t.Errorf("OBJECT HELP: %s", show(v))
-	}
-	c.want("PONG", "PING") // the connection is not left in a wrong state
+// A write is answered before the last replica has it, and may become a hint later.
+func TestInputIsNotReusedOnARing(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		for i, r := range servertest.NewCluster(t, 3, 3).Servers {
+			if serveAndOverwrite(r.Srv.NewSession(server.PlainMode), "SET k v") {
+				t.Errorf("node %d reuses the input", i)
+			}
+		}
+	})
 }
 
-func TestPause(t *testing.T) {
-	r := newRig(t)
-	c, d := r.dialCluster(), r.dialCluster()
-	c.want("OK", "CLIENT", "PAUSE", "100000", "WRITE")
-	held := append(encode("GET", "k"), encode("SET", "k", "v")...)
-	d.send(held)
-	d.next("nil") // the command before the one held back is answered
-	eventually(t, "the write is held back", func() bool { return c.info("blocked_clients") == "1" })
-	c.want("nil", "GET", "k")
-	c.want("OK", "CLIENT", "UNPAUSE")
-	d.next("OK")
-	c.want(`"v"`, "GET", "k")
-
-	c.want("OK", "CLIENT", "PAUSE", "30")
-	d.want("PONG", "PING") // after the pause
+// BenchmarkLoopback measures a client and the server in one process, with one connection over loopback.
+// BenchmarkRedconPing in package conn is the baseline.
+func BenchmarkLoopback(b *testing.B) {
+	value := strings.Repeat("x", 100)
+	for _, depth := range []int{1, 16} {
+		for _, c := range []struct {
+			name  string
+			bytes func(i int) []byte
+			reply int
+		}{
+			{"PING", func(int) []byte { return servertest.Encode("PING") }, len("+PONG\r\n")},
+			{"SET", func(i int) []byte { return servertest.Encode("SET", "key:"+strconv.Itoa(i%1000), value) }, len("+OK\r\n")},
+			{"GET", func(i int) []byte { return servertest.Encode("GET", "key:"+strconv.Itoa(i%1000)) }, len("$100\r\n\r\n") + 100},
+		} {
+			b.Run(fmt.Sprintf("%s/%d", c.name, depth), func(b *testing.B) {
+				r := servertest.NewServer(b)
+				fill := r.DialCluster()
+				for i := range 1000 {
+					fill.Want("OK", "SET", "key:"+strconv.Itoa(i), value)
+				}
+				roundTrips(b, r.ClusterAddr, depth, c.bytes, c.reply)
+			})
+		}
+	}
 }
 
-func TestCommandStats(t *testing.T) {
-	r := newRig(t)
-	c := r.dialCluster()
-	c.send(append(append(encode("SET", "k", "v"), encode("GET", "k")...), encode("GET", "k")...))
-	c.next("OK")
-	c.next(`"v"`)
-	c.next(`"v"`)
-	c.want("-ERR value is not an integer or out of range", "INCR", "k")
-	c.want("-ERR wrong number of arguments for 'get' command", "GET")
-	_, info := infoFields(t, c.do("INFO", "everything").Str)
-	if got := info["cmdstat_get"]; !strings.HasPrefix(got, "calls=2,") || !strings.Contains(got, ",rejected_calls=1,") {
-		t.Errorf("get: %s, want 2 calls and 1 rejected call", got)
+func roundTrips(b *testing.B, addr string, depth int, request func(i int) []byte, reply int) {
+	conn, err := net.Dial("tcp", addr)
+	if err != nil {
+		b.Fatal(err)
 	}
-	if got := info["cmdstat_incr"]; !strings.HasSuffix(got, ",failed_calls=1") {
-		t.Errorf("incr: %s, want 1 failed call", got)
+	defer func() { _ = conn.Close() }()
+	var batches [][]byte
+	for i := range 64 {
+		var one bytes.Buffer
+		for j := range depth {
+			one.Write(request(i*depth + j))
+		}
+		batches = append(batches, one.Bytes())
 	}
-	if n := info["total_commands_processed"]; n != "4" {
-		t.Errorf("%s commands, want 4", n)
+	in := make([]byte, reply*depth)
+	b.ReportAllocs()
+	b.ResetTimer()
+	for i := 0; i < b.N; i += depth {
+		if _, err := conn.Write(batches[i/depth%len(batches)]); err != nil {
+			b.Fatal(err)
+		}
+		if _, err := io.ReadFull(conn, in); err != nil {
+			b.Fatal(err)
+		}
+	}
+}
+
+// BenchmarkBatch measures a session without the network: 16 commands that were parsed already.
+func BenchmarkBatch(b *testing.B) {
+	for _, c := range []struct {
+		name  string
+		words []string
+	}{
+		{"PING", []string{"PING"}},
+		{"GET", []string{"GET", "key"}},
+		{"SET", []string{"SET", "key", strings.Repeat("x", 100)}},
+	} {
+		b.Run(c.name, func(b *testing.B) {
+			r := servertest.NewServer(b)
+			s := r.Srv.NewSession(server.ClusterMode)
+			var cmds [][][]byte
+			for range 16 {
+				var args [][]byte
+				for _, w := range c.words {
+					args = append(args, []byte(w))
+				}
+				cmds = append(cmds, args)
+			}
+			b.ReportAllocs()
+			b.ResetTimer()
+			for i := 0; i < b.N; i += 16 {
+				s.ServeNow(cmds)
+			}
+		})
 	}
 }

@@ -1,4 +1,4 @@
-package server
+package server_test
 
 import (
 	"crypto/ecdsa"
@@ -16,7 +16,9 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/rondokv/rondo/server"
 	"github.com/rondokv/rondo/server/conn"
+	"github.com/rondokv/rondo/server/internal/servertest"
 )
 
 // authority signs certificates.
@@ -62,14 +64,14 @@ func (a *authority) sign(name string, ca bool) (tls.Certificate, *ecdsa.PrivateK
 	return tls.Certificate{Certificate: [][]byte{der}, PrivateKey: key, Leaf: leaf}, key
 }
 
-// newTLSRig returns a server with a certificate.
-func newTLSRig(t testing.TB, a *authority, change ...func(*conn.TLSOptions)) *rig {
+// newTLSServer returns a server with a certificate.
+func newTLSServer(t testing.TB, a *authority, change ...func(*conn.TLSOptions)) *servertest.Server {
 	cert, _ := a.sign("node", false)
 	o := &conn.TLSOptions{Config: &tls.Config{Certificates: []tls.Certificate{cert}}}
 	for _, f := range change {
 		f(o)
 	}
-	return newRig(t, func(options *Options) { options.TLS = o })
+	return servertest.NewServer(t, func(options *server.Options) { options.TLS = o })
 }
 
 // logLines passes each line of a log to a test.
@@ -84,17 +86,17 @@ func TestFailedHandshakeIsLogged(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		lines := make(logLines, 100)
 		cert, _ := newAuthority(t).sign("node", false)
-		r := newRig(t, func(o *Options) {
+		r := servertest.NewServer(t, func(o *server.Options) {
 			o.TLS = &conn.TLSOptions{Config: &tls.Config{Certificates: []tls.Certificate{cert}}}
 			o.Logger = slog.New(slog.NewTextHandler(lines, &slog.HandlerOptions{Level: slog.LevelWarn}))
 		})
 		for _, sent := range []string{"", "\x16\x03"} { // health checks
-			c := r.dialForward()
-			_, _ = c.conn.Write([]byte(sent))
-			_ = c.conn.Close()
+			c := r.DialForward()
+			_, _ = c.Conn.Write([]byte(sent))
+			_ = c.Conn.Close()
 		}
 		for range 3 {
-			_, _ = r.dialTLS(t, r.forward, newAuthority(t)).conn.Write(encode("PING")) // the client distrusts the node
+			_, _ = dialTLS(r, t, r.ForwardAddr, newAuthority(t)).Conn.Write(servertest.Encode("PING")) // the client distrusts the node
 		}
 		synctest.Wait()
 		if len(lines) != 1 || !strings.Contains(<-lines, "bad certificate") {
@@ -104,46 +106,46 @@ func TestFailedHandshakeIsLogged(t *testing.T) {
 }
 
 // dialTLS connects. The handshake happens with the first command.
-func (r *rig) dialTLS(t testing.TB, addr string, a *authority, certs ...tls.Certificate) *client {
+func dialTLS(r *servertest.Server, t testing.TB, addr string, a *authority, certs ...tls.Certificate) *servertest.Client {
 	t.Helper()
-	raw, err := connect(addr)
+	raw, err := servertest.Connect(addr)
 	if err != nil {
 		t.Fatal(err)
 	}
 	conn := tls.Client(raw, &tls.Config{RootCAs: a.pool, ServerName: "127.0.0.1", Certificates: certs})
 	t.Cleanup(func() { _ = raw.Close() })
-	if err := conn.SetDeadline(time.Now().Add(hangLimit)); err != nil {
+	if err := conn.SetDeadline(time.Now().Add(servertest.HangLimit)); err != nil {
 		t.Fatal(err)
 	}
-	return &client{t: t, conn: conn}
+	return &servertest.Client{T: t, Conn: conn}
 }
 
 // Each of the two ports accepts connections with and without TLS.
 func TestTLS(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		a := newAuthority(t)
-		r := newTLSRig(t, a)
-		for _, addr := range []string{r.cluster, r.forward} {
-			c := r.dialTLS(t, addr, a)
-			c.want("OK", "SET", "k", "v")
+		r := newTLSServer(t, a)
+		for _, addr := range []string{r.ClusterAddr, r.ForwardAddr} {
+			c := dialTLS(r, t, addr, a)
+			c.Want("OK", "SET", "k", "v")
 			big := strings.Repeat("0123456789", 200_000)
-			c.want("OK", "SET", "big", big)
-			if got := c.do("GET", "big").Str; got != big {
+			c.Want("OK", "SET", "big", big)
+			if got := c.Do("GET", "big").Str; got != big {
 				t.Errorf("%d bytes came back", len(got))
 			}
-			c.send(append(append(encode("PING"), encode("GET", "k")...), encode("PING", "x")...))
+			c.Send(append(append(servertest.Encode("PING"), servertest.Encode("GET", "k")...), servertest.Encode("PING", "x")...))
 			for _, want := range []string{"PONG", `"v"`, `"x"`} {
-				c.next(want)
+				c.Next(want)
 			}
-			plain := r.dial(addr)
-			plain.want(`"v"`, "GET", "k")
-			c.want("OK", "QUIT")
-			c.wantEnd()
+			plain := r.Dial(addr)
+			plain.Want(`"v"`, "GET", "k")
+			c.Want("OK", "QUIT")
+			c.WantEnd()
 		}
-		if n, failed := r.srv.Conns().Counters.TLS.Load(), r.srv.Conns().Counters.TLSFailed.Load(); n != 2 || failed != 0 {
+		if n, failed := r.Srv.Conns().Counters.TLS.Load(), r.Srv.Conns().Counters.TLSFailed.Load(); n != 2 || failed != 0 {
 			t.Errorf("%d handshakes counted, %d failures", n, failed)
 		}
-		raw, err := connect(r.forward)
+		raw, err := servertest.Connect(r.ForwardAddr)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -151,36 +153,36 @@ func TestTLS(t *testing.T) {
 		if _, err := raw.Write([]byte("\x16\x03\x01\x00\x05hello, this is no handshake")); err != nil {
 			t.Fatal(err)
 		}
-		eventually(t, "the failure is counted", func() bool { return r.srv.Conns().Counters.TLSFailed.Load() == 1 })
+		servertest.Eventually(t, "the failure is counted", func() bool { return r.Srv.Conns().Counters.TLSFailed.Load() == 1 })
 	})
 }
 
 func TestTLSRequired(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		a := newAuthority(t)
-		r := newTLSRig(t, a, func(o *conn.TLSOptions) { o.Required = true })
-		c := r.dialForward()
-		c.send(encode("PING"))
-		c.next("-DENIED this port takes TLS connections only")
-		c.wantEnd()
-		r.dialTLS(t, r.forward, a).want("PONG", "PING")
+		r := newTLSServer(t, a, func(o *conn.TLSOptions) { o.Required = true })
+		c := r.DialForward()
+		c.Send(servertest.Encode("PING"))
+		c.Next("-DENIED this port takes TLS connections only")
+		c.WantEnd()
+		dialTLS(r, t, r.ForwardAddr, a).Want("PONG", "PING")
 	})
 }
 
 func TestClientCertificates(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		a, others := newAuthority(t), newAuthority(t)
-		r := newTLSRig(t, a, func(o *conn.TLSOptions) {
+		r := newTLSServer(t, a, func(o *conn.TLSOptions) {
 			o.Config.ClientCAs, o.Config.ClientAuth = a.pool, tls.RequireAndVerifyClientCert
 		})
 		good, _ := a.sign("client", false)
-		r.dialTLS(t, r.forward, a, good).want("PONG", "PING")
+		dialTLS(r, t, r.ForwardAddr, a, good).Want("PONG", "PING")
 		bad, _ := others.sign("client", false)
 		for _, certs := range [][]tls.Certificate{nil, {bad}} {
-			c := r.dialTLS(t, r.forward, a, certs...)
-			_, _ = c.conn.Write(encode("PING")) // the server may have refused already
-			if v, err := c.read(); err == nil {
-				t.Errorf("a stranger is told %s", show(v))
+			c := dialTLS(r, t, r.ForwardAddr, a, certs...)
+			_, _ = c.Conn.Write(servertest.Encode("PING")) // the server may have refused already
+			if v, err := c.Read(); err == nil {
+				t.Errorf("a stranger is told %s", servertest.Show(v))
 			}
 		}
 	})
@@ -190,9 +192,9 @@ func TestClientCertificates(t *testing.T) {
 func TestTLSIsPoked(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		a := newAuthority(t)
-		r := newTLSRig(t, a)
-		c, killed := r.dialTLS(t, r.forward, a), r.dialTLS(t, r.forward, a)
-		raw, err := connect(r.forward)
+		r := newTLSServer(t, a)
+		c, killed := dialTLS(r, t, r.ForwardAddr, a), dialTLS(r, t, r.ForwardAddr, a)
+		raw, err := servertest.Connect(r.ForwardAddr)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -202,20 +204,20 @@ func TestTLSIsPoked(t *testing.T) {
 		done := make(chan error, 1)
 		go func() { done <- shaking.Handshake() }()
 		<-halt.halt
-		id := show(killed.do("CLIENT", "ID"))[1:]
+		id := servertest.Show(killed.Do("CLIENT", "ID"))[1:]
 		for range 5 {
-			r.configure(func(*Settings) {})
-			c.want("PONG", "PING")
+			r.Configure(func(*server.Settings) {})
+			c.Want("PONG", "PING")
 		}
 		halt.halt <- struct{}{}
 		if err := <-done; err != nil {
 			t.Errorf("a handshake that was poked: %v", err)
 		}
 		halt.through.Store(true)
-		(&client{t: t, conn: shaking}).want("PONG", "PING")
-		c.want(":1", "CLIENT", "KILL", "ID", id)
-		killed.wantEnd()
-		c.want("PONG", "PING")
+		(&servertest.Client{T: t, Conn: shaking}).Want("PONG", "PING")
+		c.Want(":1", "CLIENT", "KILL", "ID", id)
+		killed.WantEnd()
+		c.Want("PONG", "PING")
 	})
 }
 

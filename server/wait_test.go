@@ -1,55 +1,41 @@
 package server
 
 import (
+	"math"
 	"strconv"
+	"strings"
 	"testing"
-	"testing/synctest"
+
+	"github.com/rondokv/rondo/cluster/ring"
+	"github.com/rondokv/rondo/engine/object"
+	"github.com/rondokv/rondo/server/internal/executor"
+	"github.com/rondokv/rondo/server/topology"
 )
 
-// WAIT covers all writes since the last WAIT, whichever node was asked, and never reports more replicas than there are.
-func TestWaitOverNodes(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		w := newTown(t, 5, 3)
-		homes, other := w.replicasOf("k")
-		for _, node := range []int{other, homes[0], homes[2]} {
-			c := w.servers[node].dialForward()
-			c.want(":0", "WAIT", "3", "100") // there was no write
-			c.want("OK", "SET", "k", "v")
-			c.want(":3", "WAIT", "3", "1000")
-			c.want(":3", "WAIT", "99", "1000")
-			c.want("OK", "MSET", "a", "1", "b", "2", "c", "3", "d", "4")
-			c.want(":3", "WAIT", "3", "1000")
-			c.want("OK", "MULTI")
-			c.want("QUEUED", "INCR", "n")
-			c.want("QUEUED", "SET", "k", "w")
-			if got := show(c.do("EXEC")); got[0] != '[' {
-				t.Errorf("EXEC: %s", got)
-			}
-			c.want(":3", "WAIT", "3", "1000")
+// Three replicas are in this datacenter, and three in another. A node is synced (s), has restarted (r), has not synced and was heard from
+// since the write (h), or has not synced and is silent (-).
+func TestCopiesOnDisk(t *testing.T) {
+	local, quorum, confirmed := executor.Holders{All: 4, Near: 2}, executor.Holders{All: 4, Near: math.MaxInt}, executor.Holders{All: 6, Near: math.MaxInt}
+	for _, x := range []struct {
+		held  executor.Holders
+		nodes string
+		want  int
+	}{
+		{local, "sss ---", 2}, {local, "ss- ---", 2}, {local, "ssh ---", 0}, {local, "sss hhh", 1}, {local, "sss shh", 2}, {local, "ssh sss", 1},
+		{quorum, "sss hhh", 1}, {quorum, "sss s--", 4}, {quorum, "sss sh-", 2}, {quorum, "--- ---", 0},
+		{confirmed, "sss sss", 6}, {confirmed, "ssr rrr", 0},
+	} {
+		r := syncRound{held: x.held, acknowledged: 4, topology: new(topology.Topology), sets: make([][]ring.NodeID, 1)}
+		r.synced, r.heard, r.restarted = map[object.NodeID]bool{}, map[object.NodeID]bool{}, map[object.NodeID]bool{}
+		var nodes []object.NodeID
+		for i, state := range strings.ReplaceAll(x.nodes, " ", "") {
+			id := object.NodeID(i + 1)
+			nodes, r.sets[0] = append(nodes, id), append(r.sets[0], ring.NodeID(id))
+			r.topology.Members = append(r.topology.Members, topology.Member{Node: id, DC: strconv.Itoa(i / 3)})
+			r.synced[id], r.heard[id], r.restarted[id] = state == 's', state != '-', state == 'r'
 		}
-
-		c := w.servers[other].dialForward()
-		w.kill(homes[1], 2)
-		c.want("OK", "SET", "k", "x")
-		c.want(":2", "WAIT", "3", "100")
-		c.want("OK", "AT", "ONE", "SET", "k", "x")
-		c.want(":1", "WAIT", "1", "100") // the number of replicas that acknowledged the write
-		c.want("OK", "SET", "{k}2", "x")
-		c.want(":2", "WAIT", "3", "100") // the writes before the last WAIT do not count any more
-		// The write with the fewest replicas counts, even if another one is on all three.
-		whole := ""
-		for i := 0; whole == ""; i++ {
-			key := "w" + strconv.Itoa(i)
-			all, _ := w.replicasOf(key)
-			if all[0] != homes[1] && all[1] != homes[1] && all[2] != homes[1] {
-				whole = key
-			}
+		if got, _ := r.count(nodes); got != x.want {
+			t.Errorf("%+v on %s: %d copies, want %d", x.held, x.nodes, got, x.want)
 		}
-		c.want("OK", "SET", "k", "y")
-		c.want("OK", "SET", whole, "y")
-		c.want(":2", "WAIT", "3", "100")
-		own := w.servers[other].dialForward()
-		own.want("OK", "SET", whole, "z")
-		own.want(":3", "WAIT", "3", "100")
-	})
+	}
 }

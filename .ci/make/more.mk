@@ -24,7 +24,7 @@ cover: ## the unit tests with their coverage
 
 docs: ## write the tables of docs/configuration.md and docs/costs.md
 	$(GO) run ./cmd/rondo config docs docs/configuration.md
-	$(CHECK) $(GO) test -vet=off ./server -run TestCostPage -rewrite-costs
+	$(CHECK) $(GO) test -vet=off ./server/test/command -run TestCostPage -rewrite-costs
 
 manifest: tools-helm ## write the Kubernetes manifest from the Helm chart
 	$(CHECK) text=$$(deploy/helm/manifest) && printf '%s\n' "$$text" >deploy/kubernetes/rondo.yaml

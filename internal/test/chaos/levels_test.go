@@ -47,7 +47,7 @@ func TestLevelsWithOneDead(t *testing.T) {
 }
 
 // waits checks WAIT after a write: as many hold it as were acknowledged, or two if the node has found that out, since two
-// nodes live. It never says more. TestWaitReturnsByItsTimeout in package server checks how long it takes.
+// nodes live. It never says more. TestWaitReturnsByItsTimeout in server/test/cluster checks how long it takes.
 func waits(t *testing.T, c *harness.Conn, acked string) {
 	t.Helper()
 	expectOr(t, c, ":2\r\n", ":"+acked+"\r\n", "WAIT", "3", "100")

@@ -38,7 +38,7 @@ func TestMessages(t *testing.T) {
 	small, large := startMetered(t, fewNodes, growing), startMetered(t, manyNodes, growing)
 	compareIdle(t, small, large)
 
-	table := slices.Concat(costtable.Read(t, "../../../server/testdata/cost/commands.yaml"), costtable.Read(t, "testdata/commands.yaml"))
+	table := slices.Concat(costtable.Read(t, "../../../server/test/command/testdata/cost/commands.yaml"), costtable.Read(t, "testdata/commands.yaml"))
 	for _, key := range append(table, missingCommands(t, small, table)) {
 		for _, line := range key.Lines {
 			if !line.Standalone {

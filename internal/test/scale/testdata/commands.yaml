@@ -1,4 +1,4 @@
-# The commands that TestMessages runs besides those of server/testdata/cost/commands.yaml, which explains the format.
+# The commands that TestMessages runs besides those of server/test/command/testdata/cost/commands.yaml, which explains the format.
 #
 # Only errors are checked: a command must fail exactly if it has "=> error". Each line has a connection of its own.
 # $library is a library with the function f. The entry "cluster port" runs on that port. The test adds the HELP subcommands.

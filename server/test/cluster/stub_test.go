@@ -1,0 +1,162 @@
+package cluster_test
+
+import (
+	"slices"
+	"strconv"
+	"strings"
+	"sync"
+	"testing"
+
+	"github.com/rondokv/rondo/cluster"
+	"github.com/rondokv/rondo/cluster/keyspace"
+	"github.com/rondokv/rondo/engine/object"
+	"github.com/rondokv/rondo/server"
+	"github.com/rondokv/rondo/server/command"
+	"github.com/rondokv/rondo/server/internal/servertest"
+	"github.com/rondokv/rondo/server/topology"
+)
+
+// stubNode is a member of a ring of several nodes. Tests set the errors of its calls by slot, and it records the calls.
+type stubNode struct {
+	server.Node
+	server.Keyspace
+
+	mu     sync.Mutex
+	errs   map[object.Slot]error
+	seen   []string // each is a kind and two levels
+	scopes []keyspace.Scope
+	flush  cluster.Level
+	multi  error // of calls on several slots
+}
+
+func (n *stubNode) failMulti(err error) {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	n.multi = err
+}
+
+func (n *stubNode) fail(key string, err error) {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	n.errs[command.Slot([]byte(key))] = err
+}
+
+func (n *stubNode) Start(c *cluster.Call) {
+	n.mu.Lock()
+	err := n.errs[c.Slot]
+	if c.Multi != nil {
+		err = n.multi
+	}
+	kind := "read "
+	if c.Write {
+		kind = "write "
+	}
+	n.seen = append(n.seen, kind+c.ReadLevel.String()+" "+c.WriteLevel.String())
+	n.mu.Unlock()
+	if err != nil {
+		c.Err = err
+		return
+	}
+	// The node below is alone, so it can only satisfy a level of one replica.
+	wanted, wrote := c.ReadLevel, c.WriteLevel
+	c.ReadLevel, c.WriteLevel = cluster.Level{}, cluster.Level{}
+	n.Node.Start(c)
+	c.ReadLevel, c.WriteLevel = wanted, wrote
+}
+
+func (n *stubNode) Finish(cs []*cluster.Call) {
+	var well []*cluster.Call
+	for _, c := range cs {
+		if c.Err == nil {
+			well = append(well, c)
+		}
+	}
+	n.Node.Finish(well)
+}
+
+func (n *stubNode) Size(scope keyspace.Scope, db uint8) (int64, error) {
+	n.note(scope)
+	return n.Keyspace.Size(scope, db)
+}
+
+func (n *stubNode) Flush(scope keyspace.Scope, db int, level cluster.Level) error {
+	n.note(scope)
+	n.flush = level
+	return n.Node.Flush(scope, db, level)
+}
+
+func (n *stubNode) note(scope keyspace.Scope) {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	n.scopes = append(n.scopes, scope)
+}
+
+// last returns the last call that the node saw.
+func (n *stubNode) last() string {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	return n.seen[len(n.seen)-1]
+}
+
+// stubServer is a server that is node 1 of a ring.
+type stubServer struct {
+	*servertest.Server
+	node *stubNode
+	ring *servertest.TopologySource
+}
+
+func newStubServer(t testing.TB, v topology.View, change ...func(*server.Options)) *stubServer {
+	t.Helper()
+	r := &stubServer{ring: new(servertest.TopologySource)}
+	r.ring.Current.Store(servertest.MustTopology(t, v))
+	r.Server = servertest.NewServer(t, append([]func(*server.Options){func(o *server.Options) {
+		r.node = &stubNode{Node: o.Node, Keyspace: o.Keys, errs: map[object.Slot]error{}}
+		o.Node, o.Keys, o.Topology = r.node, r.node, r.ring
+	}}, change...)...)
+	return r
+}
+
+func view(n, replicas int, failed ...object.NodeID) topology.View {
+	return topology.View{Version: 1, Epoch: 1, Self: 1, Members: members(n, failed...), Lists: preferenceLists(n, replicas)}
+}
+
+// keyAt returns a key in one of eight partitions.
+func keyOf(p int) string {
+	for i := 0; ; i++ {
+		key := "k" + strings.Repeat("x", i)
+		if int(command.Slot([]byte(key)))/2048 == p {
+			return key
+		}
+	}
+}
+
+func unavailable(have, need, of int) error {
+	return &cluster.UnavailableError{Count: cluster.Count{Have: have, Need: need, Of: of}}
+}
+
+func timedOut(have, need int) error {
+	return &cluster.TimeoutError{Acks: cluster.Count{Have: have, Need: need, Of: 3}}
+}
+
+// members returns n members, with node i at 10.0.0.i:7000+i. The named ones have failed.
+func members(n int, failed ...object.NodeID) []topology.Member {
+	var ms []topology.Member
+	for i := 1; i <= n; i++ {
+		ms = append(ms, topology.Member{
+			Node: object.NodeID(i), Host: "10.0.0." + strconv.Itoa(i), Port: 7000 + i, PeerPort: 17000 + i,
+			Failed: slices.Contains(failed, object.NodeID(i)),
+		})
+	}
+	return ms
+}
+
+// preferenceLists returns preference lists of eight partitions over n nodes. That of partition p begins with node p%n+1.
+func preferenceLists(n, replicas int) [][]object.NodeID {
+	out := make([][]object.NodeID, 8)
+	for p := range out {
+		for i := range replicas {
+			out[p] = append(out[p], object.NodeID((p+i)%n+1))
+		}
+	}
+	return out
+}

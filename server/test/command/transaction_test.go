@@ -1,0 +1,235 @@
+package command_test
+
+import (
+	"errors"
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/rondokv/rondo/engine/testseed"
+	"github.com/rondokv/rondo/server/internal/servertest"
+)
+
+func TestMulti(t *testing.T) {
+	r := servertest.NewServer(t)
+	c := r.DialCluster()
+	c.Want("-ERR EXEC without MULTI", "EXEC")
+	c.Want("-ERR DISCARD without MULTI", "DISCARD")
+	c.Want("OK", "MULTI")
+	c.Want("-ERR MULTI calls can not be nested", "MULTI")
+	c.Want("QUEUED", "SET", "{t}a", "1")
+	c.Want("QUEUED", "INCR", "{t}a")
+	c.Want("QUEUED", "PING")
+	c.Want("QUEUED", "GET", "{t}a")
+	c.Want("QUEUED", "SET", "{t}a", "v", "BAD")
+	c.Want("QUEUED", "SELECT", "3")
+	c.Want("QUEUED", "DBSIZE")
+	c.Want("QUEUED", "DEL", "{t}a")
+	c.Want(`[OK :2 PONG "2" -ERR syntax error OK :0 :0]`, "EXEC")
+	c.Want("OK", "SELECT", "0")
+	c.Want(":1", "DEL", "{t}a")
+
+	c.Want("OK", "MULTI")
+	c.Want("QUEUED", "SET", "a", "1")
+	c.Want("-ERR WATCH inside MULTI is not allowed", "WATCH", "a")
+	c.Want("-ERR wrong number of arguments for 'get' command", "GET")
+	c.Want("-EXECABORT Transaction discarded because of previous errors.", "EXEC")
+	c.Want("nil", "GET", "a")
+
+	c.Want("OK", "MULTI")
+	c.Want("QUEUED", "SET", "a", "1")
+	c.Want("OK", "DISCARD")
+	c.Want("nil", "GET", "a")
+	c.Want("OK", "MULTI")
+	c.Want("[]", "EXEC")
+}
+
+// On a ring of one node a transaction is atomic, whatever its keys.
+func TestMultiOverSlots(t *testing.T) {
+	r := servertest.NewServer(t)
+	f := r.DialForward()
+	f.Want("OK", "MULTI")
+	f.Want("QUEUED", "SET", "a", "1")
+	f.Want("QUEUED", "SET", "b", "2")
+	f.Want("QUEUED", "MGET", "b", "a", "zz")
+	f.Want("QUEUED", "SELECT", "2")
+	f.Want("QUEUED", "SET", "a", "other")
+	f.Want("QUEUED", "FLUSHDB")
+	f.Want("QUEUED", "GET", "a")
+	f.Want("QUEUED", "SELECT", "0")
+	f.Want("QUEUED", "MSETNX", "{t}1", "1", "{t}2", "2")
+	f.Want("QUEUED", "GET", "b")
+	f.Want(`[OK OK ["2" "1" nil] OK OK OK nil OK :1 "2"]`, "EXEC")
+	if n := r.DialForward().Info("transactions_over_slots"); n != "0" {
+		t.Errorf("%s transactions were split", n)
+	}
+	f.Want("OK", "MULTI")
+	f.Want("QUEUED", "RENAME", "a", "b")
+	f.Want("QUEUED", "INCR", "b")
+	f.Want("QUEUED", "COPY", "b", "c", "DB", "4")
+	f.Want("[OK :2 :1]", "EXEC")
+}
+
+func TestWatch(t *testing.T) {
+	r := servertest.NewServer(t)
+	a, b := r.DialCluster(), r.DialForward()
+	a.Want("OK", "SET", "k", "1")
+	a.Want("OK", "WATCH", "k")
+	a.Want("OK", "MULTI")
+	a.Want("QUEUED", "SET", "k", "mine")
+	b.Want("OK", "SET", "k", "theirs")
+	a.Want("nilarray", "EXEC")
+	a.Want(`"theirs"`, "GET", "k")
+
+	a.Want("OK", "WATCH", "k")
+	a.Want("OK", "MULTI")
+	a.Want("QUEUED", "SET", "k", "mine")
+	a.Want("[OK]", "EXEC")
+
+	a.Want("OK", "WATCH", "k")
+	b.Want(":1", "DEL", "k")
+	a.Want("OK", "UNWATCH")
+	a.Want("OK", "MULTI")
+	a.Want("QUEUED", "SET", "k", "again")
+	a.Want("[OK]", "EXEC")
+
+	// A watched key that has not changed, and a queue of commands that are not on keys.
+	a.Want("OK", "WATCH", "k")
+	b.Want(":1", "EXPIRE", "k", "100")
+	a.Want("OK", "MULTI")
+	a.Want("QUEUED", "PING")
+	a.Want("nilarray", "EXEC")
+	a.Want("OK", "WATCH", "k")
+	b.Want(":1", "PERSIST", "k")
+	a.Want("OK", "MULTI")
+	a.Want("nilarray", "EXEC")
+
+	// Keys in several slots, watched by two commands.
+	for _, touched := range []string{"", "a", "b", "c"} {
+		b.Want("OK", "WATCH", "a", "b")
+		b.Want("OK", "WATCH", "c")
+		if touched != "" {
+			a.Want("OK", "SET", touched, touched)
+		}
+		b.Want("OK", "MULTI")
+		b.Want("QUEUED", "SET", "d", "after "+touched)
+		b.Want("QUEUED", "GET", "e")
+		want := "nilarray"
+		if touched == "" {
+			want = "[OK nil]"
+		}
+		b.Want(want, "EXEC")
+	}
+	b.Want(`"after "`, "GET", "d")
+}
+
+func TestStoreErrors(t *testing.T) {
+	full := errors.New("full")
+	r := servertest.NewServer(t)
+	c := r.DialCluster()
+	c.Want("OK", "SET", "k", "v")
+	r.Store.SetFailure(full)
+	if got := servertest.Show(c.Do("GET", "k")); !strings.HasPrefix(got, "-MISCONF") {
+		t.Errorf("GET from a broken store: %s", got)
+	}
+	c.Want("OK", "MULTI")
+	c.Want("QUEUED", "GET", "k")
+	if got := servertest.Show(c.Do("EXEC")); !strings.HasPrefix(got, "-MISCONF") {
+		t.Errorf("EXEC on a broken store: %s", got)
+	}
+	r.Store.SetFailure(nil)
+	c.Want(`"v"`, "GET", "k")
+}
+
+// onEachLayout runs a test in virtual time: on a standalone node, and in a cluster with two clients at the same node or at different nodes.
+// dial returns a client of the first or the second of these nodes, in database 3.
+func onEachLayout(t *testing.T, test func(t *testing.T, standalone bool, dial func(side int) *servertest.Client)) {
+	for name, layout := range map[string]struct {
+		nodes int
+		sides [][2]int
+	}{"standalone": {1, [][2]int{{0, 0}}}, "cluster": {4, [][2]int{{0, 0}, {1, 2}, {3, 1}}}} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			for _, sides := range layout.sides[:min(testseed.Size(3, 2), len(layout.sides))] {
+				synctest.Test(t, func(t *testing.T) {
+					w := servertest.NewSettledCluster(t, layout.nodes, min(layout.nodes, 3))
+					test(t, layout.nodes == 1, func(side int) *servertest.Client {
+						c := w.Dial(sides[side])
+						c.Want("OK", "SELECT", "3")
+						return c
+					})
+				})
+			}
+		})
+	}
+}
+
+// EXEC fails if a missing key was written, even if the key is missing again.
+func TestWatchOfMissingKey(t *testing.T) {
+	const luaSetAndDelete = "redis.call('set',KEYS[1],1)redis.call('del',KEYS[1])"
+	onEachLayout(t, func(t *testing.T, standalone bool, dial func(int) *servertest.Client) {
+		watcher, writer := dial(0), dial(1)
+		run := func(steps, key string) {
+			for step := range strings.SplitSeq(strings.ReplaceAll(steps, "@", key), " | ") {
+				if step == "later" {
+					<-time.After(300 * time.Millisecond) // for expiry and the sweep
+				} else if got := writer.Pipelined(step); strings.Contains(got, "-ERR") {
+					t.Fatalf("%s: %s", step, got)
+				}
+			}
+		}
+		for i, x := range []struct {
+			before, between string
+			fails           bool
+		}{
+			{"PING", "SET @ 1 NX | DEL @", true},
+			{"SET @ 1 | DEL @", "SET @ 1 | DEL @", true},
+			{"PING", "INCR @ | GETDEL @", true},
+			{"PING", "RPUSH @ a | LPOP @", true},
+			{"RPUSH @ a | LPOP @", "RPUSH @ a; LPOP @", true},
+			{"PING", "HSET @ f v | HDEL @ f", true},
+			{"PING", "ZADD @ 1 m | ZPOPMIN @", true},
+			{"PING", "SET @ 1 PX 10 | later", true},
+			{"PING", "SET @ 1 | RENAME @ other", true},
+			{"PING", "MULTI; SET @ 1; DEL @; EXEC", true},
+			{"PING", "EVAL " + luaSetAndDelete + " 1 @", true},
+			{"PING", "SET @ 1 | FLUSHDB | later", true},
+			{"PING", "DEL @ | LPOP @ | SET @ 1 XX | EXPIRE @ 1 | HDEL @ f | SREM @ m | ZREM @ m", false},
+			{"SET @ 1 | DEL @", "DEL @ | SET {@}x 1 | DEL {@}x", false},
+			{"RPUSH @ a | LPOP @", "LPOP @", false},
+			{"SET @ 1 PX 1 | later", "later", false},
+			{"PING", "SELECT 4; SET @ 1; DEL @; SELECT 3", false},
+			{"SET @ 1 | FLUSHDB", "later", false},
+			{"SET {@}x 1", "FLUSHDB", !standalone},
+		} {
+			for j, body := range []string{"SET {@}y 1", "SET elsewhere 1", "EVAL return(redis.call('get',KEYS[1])) 1 {@}y", "PING"} {
+				if testing.Short() && !standalone && (i+j)%2 == 1 {
+					continue
+				}
+				key := string([]byte{'a' + byte(i), 'a' + byte(j)})
+				run(x.before, key)
+				watcher.Want("OK", "WATCH", key)
+				run(x.between, key)
+				got := watcher.Pipelined("MULTI; " + strings.ReplaceAll(body, "@", key) + "; EXEC")
+				if strings.HasSuffix(got, "nilarray") != x.fails || strings.Contains(got, "-") {
+					t.Errorf("%s | WATCH | %s | %s: %s; want failure %v", x.before, x.between, body, got, x.fails)
+				}
+			}
+		}
+	})
+}
+
+// A watch sees only the writes that follow it, whoever else watches the key.
+func TestWatchesOfOneMissingKey(t *testing.T) {
+	onEachLayout(t, func(_ *testing.T, _ bool, dial func(int) *servertest.Client) {
+		early, late, gone, writer := dial(0), dial(0), dial(0), dial(1)
+		early.Want("OK", "WATCH", "k", "k")
+		gone.WantPipelined("OK; OK", "WATCH k; UNWATCH")
+		writer.WantPipelined("OK; :1", "SET k 1; DEL k")
+		late.Want("OK", "WATCH", "k")
+		early.WantPipelined("OK; OK; nilarray", "WATCH k; MULTI; EXEC")
+		late.WantPipelined("OK; []", "MULTI; EXEC")
+		gone.WantPipelined("OK; []", "MULTI; EXEC")
+	})
+}

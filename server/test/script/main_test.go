@@ -1,0 +1,10 @@
+// Package script_test tests Lua scripts and functions through a whole server or cluster.
+package script_test
+
+import (
+	"testing"
+
+	"github.com/rondokv/rondo/server/internal/servertest"
+)
+
+func TestMain(m *testing.M) { servertest.Main(m) }
