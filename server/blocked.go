@@ -1,6 +1,7 @@
 package server
 
 import (
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -362,4 +363,43 @@ func (b *blockState) unblock(fail bool) bool {
 	b.cancel <- fail // the channel has space for one
 	b.cancel = nil
 	return true
+}
+
+// manyKeys is the least number of keys for which a blocking command first reads all keys together, with a cluster.Survey. It then runs
+// only on the keys that may have an element.
+const manyKeys = 32
+
+// keySieve rules out the keys on which a blocking command need not run. It serves one try, since levels and the ring can change while the command waits.
+type keySieve struct {
+	node   executor.Surveyor
+	keys   []object.KeyRef
+	slotOf func(object.KeyRef) object.Slot
+	level  cluster.Level
+}
+
+// newKeySieve returns false if the command must do without surveys.
+func newKeySieve(s *session, keys []object.KeyRef, write bool) (keySieve, bool) {
+	node, ok := s.srv.node.(executor.Surveyor)
+	if !ok || len(keys) < manyKeys {
+		return keySieve{}, false
+	}
+	level, ok := s.exec.SurveyLevel(keys, write)
+	return keySieve{node: node, keys: keys, slotOf: s.srv.opt.Layout.Slot, level: level}, ok
+}
+
+// sift surveys some keys, given by their indexes, and returns those that drop has not ruled out. elements is in step with some, or nil.
+func (k *keySieve) sift(some []int, elements [][]byte, drop func(key int, in *object.Input, v *object.View) bool) []int {
+	s := cluster.Survey{Keys: make([]object.KeyRef, len(some)), SlotOf: k.slotOf, Elements: elements, Level: k.level}
+	for at, i := range some {
+		s.Keys[at] = k.keys[i]
+	}
+	const dropped = -1
+	left := slices.Clone(some)
+	k.node.Survey(s, func(at int, in *object.Input, v *object.View) {
+		out := drop(some[at], in, v)
+		if out {
+			left[at] = dropped
+		}
+	})
+	return slices.DeleteFunc(left, func(i int) bool { return i == dropped })
 }

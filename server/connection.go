@@ -229,3 +229,18 @@ func shutdownCommand(s *session, _ *resp.Command, args [][]byte) resp.Value {
 	s.srv.shutdownOnce.Do(func() { go s.srv.opt.OnShutdown() })
 	return resp.None() // as in Redis the connection ends without a reply
 }
+
+// maxDebugSleep bounds DEBUG SLEEP.
+const maxDebugSleep = time.Hour
+
+// debugCommand is DEBUG SLEEP, the only subcommand of DEBUG. It holds up this connection only.
+func debugCommand(s *session, _ *resp.Command, args [][]byte) resp.Value {
+	if !resp.EqualFold(args[1], "sleep") || len(args) != 3 {
+		return resp.SubcommandSyntax(args[0], args[1]).Value()
+	}
+	// As with C's strtod, text that is not a number counts as 0.
+	seconds, _ := resp.ParseFloat(args[2])
+	d := time.Duration(min(max(seconds, 0), maxDebugSleep.Seconds()) * float64(time.Second))
+	s.block(d, nil)
+	return resp.OK()
+}

@@ -3,6 +3,7 @@ package server
 import (
 	"github.com/rondokv/rondo/cluster"
 	"github.com/rondokv/rondo/cluster/ask"
+	"github.com/rondokv/rondo/server/acl"
 	"github.com/rondokv/rondo/server/script"
 )
 
@@ -64,3 +65,23 @@ func SpannerOf(n *cluster.Node) Spanner {
 //
 // Deprecated: Use MayReadIn, since a user may be limited to databases.
 func (l *Login) MayRead(key []byte) bool { return l.MayReadIn(0, key) }
+
+// ClientSlots counts connections that another package serves towards maxclients, so that all clients together leave the store its
+// file descriptors. Any goroutine may use it.
+//
+// Deprecated: such connections can lock out the server's own clients. Give the other port a limit of its own, such as Clients.Limit.
+type ClientSlots struct{ srv *Server }
+
+// ClientSlotsOf returns the client slots of a server.
+func ClientSlotsOf(s *Server) ClientSlots { return ClientSlots{s} }
+
+// Take counts one connection. It returns false if maxclients is reached.
+func (c ClientSlots) Take() bool { return c.srv.sessions.reserve(c.srv.live.Load().MaxClients) }
+
+// Release undoes a successful Take.
+func (c ClientSlots) Release() { c.srv.sessions.unreserve() }
+
+// IsPassword reports whether a text is a password of the default user, even if that user is off.
+//
+// Deprecated: Use Logins.LogIn, which follows the ACL and logs failures.
+func (s *Server) IsPassword(text string) bool { return s.users.Get(acl.DefaultUser).HasPassword(text) }

@@ -11,6 +11,7 @@ import (
 	"github.com/rondokv/rondo/resp"
 	"github.com/rondokv/rondo/server/command"
 	"github.com/rondokv/rondo/server/internal/executor"
+	"github.com/rondokv/rondo/server/script"
 	"github.com/rondokv/rondo/server/stats"
 )
 
@@ -223,4 +224,20 @@ const (
 // throttled reports whether a command must wait for disk space. A command that adds data does not wait, because it is refused.
 func (e *entry) throttled(o *Options) bool {
 	return e.write && !e.cmd.Is(resp.DenyOOM) && o.DelaysDeletes != nil && o.DelaysDeletes()
+}
+
+// Commands returns every command and subcommand that a server knows, by its full name in lower case ("client|kill"). The value is
+// the reason why the command is refused, and is empty if the command is served. Any other name gets Redis's error for unknown ones.
+func Commands() map[string]string {
+	onKeys := command.New(command.Limits{})
+	script.NewEngine(script.Options{}).Extend(onKeys)
+	t, err := newDispatchTable([2]command.Table{onKeys, onKeys}, rows())
+	if err != nil {
+		panic(err) // no server would start either
+	}
+	all := make(map[string]string, len(t.named))
+	for name, e := range t.named {
+		all[name] = e.refused
+	}
+	return all
 }

@@ -9,8 +9,8 @@
 //
 // A connection is served in one of two modes. In cluster mode the server acts as a node of a Redis Cluster, in plain mode as a single
 // Redis. Connections to the forwarding port are in plain mode. Connections to the cluster port are in cluster mode if the ring has
-// several nodes and the client has not selected a database other than 0, otherwise in plain mode (session.turn). CLUSTER is always
-// answered on the cluster port.
+// several nodes and the client has not selected a database other than 0, otherwise in plain mode (session.turn). CLUSTER is
+// answered on the cluster port in both modes. With Options.NoClusterCommands, that port is served like the forwarding port, and refuses CLUSTER.
 //
 // # Operations on keys
 //
@@ -73,8 +73,9 @@
 //
 // # Limits
 //
-// Package conn limits requests. Replies are written as they are encoded, 256 KB at a time. While a client does not read, its next
-// commands do not run. It is disconnected if it takes no byte for the write timeout.
+// Package conn limits requests. Replies are written as they are encoded, 256 KB at a time. A write waits for a slow reader.
+// If a client keeps sending and does not read, its commands run on and their replies are queued, up to the output buffer limit and the
+// memory limit of all clients. A client is disconnected beyond these limits, or if it takes no byte for the write timeout.
 //
 // # Failures
 //

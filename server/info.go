@@ -1,6 +1,8 @@
 package server
 
 import (
+	"runtime/debug"
+
 	"github.com/rondokv/rondo/resp"
 	"github.com/rondokv/rondo/server/internal/info"
 )
@@ -66,4 +68,47 @@ func (s *Server) sample() {
 		s.hotKeys.Tick(s.nanos())
 		s.info.Sample()
 	})
+}
+
+// Source names the source of this program, as the Go tool records it when it builds in a git checkout.
+type Source struct {
+	Commit   string // in hex; empty: not recorded
+	Modified bool   // there were uncommitted changes
+}
+
+// BuiltFrom returns the source of this program.
+func BuiltFrom() (s Source) {
+	info, ok := debug.ReadBuildInfo()
+	if !ok {
+		return s
+	}
+	for _, set := range info.Settings {
+		switch set.Key {
+		case "vcs.revision":
+			s.Commit = set.Value
+		case "vcs.modified":
+			s.Modified = set.Value == "true"
+		}
+	}
+	return s
+}
+
+func memoryDoctor(s *session, _ *resp.Command, _ [][]byte) resp.Value {
+	return resp.Verbatim(s.srv.info.MemoryDoctor())
+}
+
+func memoryMallocStats(*session, *resp.Command, [][]byte) resp.Value {
+	return resp.BulkString("Stats not supported for the current allocator")
+}
+
+func memoryPurge(*session, *resp.Command, [][]byte) resp.Value {
+	debug.FreeOSMemory()
+	return resp.OK()
+}
+
+func memoryStats(s *session, _ *resp.Command, _ [][]byte) resp.Value { return s.srv.info.MemoryStats() }
+
+// lastsaveCommand returns the time of the start, like a Redis that has never taken a snapshot. Rondo takes none.
+func lastsaveCommand(s *session, _ *resp.Command, _ [][]byte) resp.Value {
+	return resp.Int(s.srv.conns.Started().Unix())
 }

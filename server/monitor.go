@@ -1,6 +1,10 @@
 package server
 
-import "github.com/rondokv/rondo/resp"
+import (
+	"github.com/rondokv/rondo/resp"
+	"github.com/rondokv/rondo/server/command"
+	"github.com/rondokv/rondo/server/internal/monitor"
+)
 
 // monitorCommand is MONITOR. After its reply the connection gets every command that the server runs, except those for
 // administration. They are queued from now on, and Serve starts the feed after the batch was answered.
@@ -19,4 +23,9 @@ func (s *session) stopMonitor() {
 		s.feed.Wait()
 		s.feed = nil
 	}
+}
+
+// showScript sends a script and the commands that it ran to the monitors, with no other line in between. r may be nil.
+func (s *session) showScript(args [][]byte, r *command.Report) {
+	s.srv.monitors.ShowScript(monitor.Source{Addr: s.addr, Socket: s.conn.SocketPath(), DB: s.db}, args, r)
 }

@@ -4,6 +4,10 @@ import (
 	"net"
 	"slices"
 	"strconv"
+	"strings"
+
+	"github.com/rondokv/rondo/resp"
+	"github.com/rondokv/rondo/server/conn"
 )
 
 // clientPort is a listener, and how its clients are served.
@@ -45,4 +49,49 @@ func listenAddr(ln net.Listener) (host string, port int) {
 	}
 	port, _ = strconv.Atoi(text) // a bound port is always a number
 	return host, port
+}
+
+// TrackedListener is a listener whose clients turn to another node when their connections end.
+type TrackedListener interface {
+	net.Listener
+	// Admitted is called by the accept loop for each connection that the server will serve. It must not block.
+	Admitted(*conn.Conn)
+	// CutOff is called when a command has failed for lack of replicas. If it returns true, the connection is closed in place of
+	// the reply. It may block for a few seconds.
+	CutOff() bool
+}
+
+// ReplicaListener is a listener whose clients are told that the node is a replica. They are served like all other clients.
+type ReplicaListener interface {
+	TrackedListener
+	// Master returns the host:port that a client knows as the master. Any goroutine may call it.
+	Master(client net.Conn) string
+}
+
+// masterOf returns the master that a client of a ReplicaListener is shown.
+func masterOf(ln ReplicaListener, client net.Conn) (host string, port int) {
+	host, text, _ := net.SplitHostPort(ln.Master(client)) // the listener returns a valid address
+	port, _ = strconv.Atoi(text)
+	return host, port
+}
+
+// admitAt returns the admission of a listener's connections.
+func (s *Server) admitAt(p clientPort) conn.Admit {
+	tracked, _ := p.ln.(TrackedListener)
+	return func(c *conn.Conn) (conn.Handler, resp.Error) {
+		handler, refusal := s.admit(p, c)
+		if refusal == "" && tracked != nil {
+			tracked.Admitted(c)
+		}
+		return handler, refusal
+	}
+}
+
+// lacksReplicas reports whether a step has failed because replicas did not answer.
+func (t *step) lacksReplicas() bool {
+	if !t.Reply.IsError() {
+		return false
+	}
+	code, _, _ := strings.Cut(t.Reply.Str, " ")
+	return code == "UNAVAILABLE" || code == "TIMEOUT" || code == "PARTIAL"
 }

@@ -6,12 +6,17 @@ import (
 	"slices"
 	"strconv"
 	"sync"
+	"sync/atomic"
 
+	"github.com/rondokv/rondo/cluster"
+	"github.com/rondokv/rondo/cluster/keyspace"
 	"github.com/rondokv/rondo/cluster/pubsub"
 	"github.com/rondokv/rondo/engine/object"
 	"github.com/rondokv/rondo/resp"
 	"github.com/rondokv/rondo/server/command"
+	"github.com/rondokv/rondo/server/internal/executor"
 	"github.com/rondokv/rondo/server/internal/push"
+	"github.com/rondokv/rondo/server/stats"
 )
 
 // clockSkipper is a Node that can give each script its own TIME, as a *cluster.Node can: see command.Services.
@@ -204,4 +209,112 @@ func (c scriptCall) info() resp.Value {
 	req.ClusterPort = o.ClusterPort && c.caller.DB() == 0
 	req.InScript, req.Pending = true, *c.caller.Pending()
 	return c.srv.info.Info(req)
+}
+
+// scriptLister lists all keys of a cluster at QUORUM, for one script. It implements command.Lister and keyspace.Client.
+type scriptLister struct {
+	srv   *Server
+	port  mode
+	keys  keyReader
+	began int64
+}
+
+func newScriptLister(srv *Server, port mode) *scriptLister {
+	l := &scriptLister{srv: srv, port: port, keys: srv.keys, began: srv.nanos()}
+	if keys, ok := srv.keys.(leveledKeyspace); ok {
+		l.keys = keys.At(cluster.Level{Level: cluster.LevelQuorum}, l)
+	}
+	return l
+}
+
+// typeDisputed stands for the type of a key on which the replicas disagree.
+const typeDisputed = object.TypeCount
+
+// ReadTypes leaves the keys to the script's transaction. A read of its own could wait for a key that the script has locked.
+func (l *scriptLister) ReadTypes(_ uint8, keys []*keyspace.Listed) error {
+	for _, k := range keys {
+		k.Type = typeDisputed
+	}
+	return nil
+}
+
+func (l *scriptLister) Slot(key object.KeyRef) object.Slot { return l.srv.opt.Layout.Slot(key) }
+
+// Stopped applies transaction-max-time, since a script that only lists keys meets no other check of that limit.
+func (l *scriptLister) Stopped() error {
+	switch most := int64(l.srv.live.Load().Transactions.Time); {
+	case l.srv.conns.Stopping():
+		return executor.ErrClosing
+	case most > 0 && l.srv.nanos()-l.began > most:
+		return &cluster.SpanLimitError{Limit: cluster.SpanTime, Most: most}
+	}
+	return nil
+}
+
+func (l *scriptLister) Page(db uint8, pattern []byte, cursor uint64, count int) (command.KeyPage, resp.Error) {
+	var keys []command.ListedKey
+	next, err := l.keys.Scan(keyspace.All, db, cursor, count, func(name []byte, t object.Type) {
+		if t == typeDisputed {
+			t = object.TypeNone
+		}
+		if pattern == nil || matches(pattern, name) {
+			keys = append(keys, command.ListedKey{Name: bytes.Clone(name), Type: t})
+		}
+	})
+	return command.KeyPage{Keys: keys, Next: next}, l.failure(err)
+}
+
+// Size counts a disputed key as present.
+func (l *scriptLister) Size(db uint8) (int64, resp.Error) {
+	n, err := l.keys.Size(keyspace.All, db)
+	return n, l.failure(err)
+}
+
+// failure returns the error that ends the script after a question, or nothing.
+func (l *scriptLister) failure(err error) resp.Error {
+	if err == nil {
+		err = l.Stopped()
+	}
+	if err == nil {
+		return ""
+	}
+	return resp.Error(l.srv.nodeError(err, l.port).Str)
+}
+
+// The client's node counts and shows the commands of a script once the script is done, wherever and however often it was evaluated.
+
+// countCalls adds the commands of a script to the statistics. They have no time of their own, since the script counts it. r may be nil.
+func (s *session) countCalls(r *command.Report) {
+	if r == nil {
+		return
+	}
+	srv := s.srv
+	for _, d := range r.Denied {
+		s.noteDenial("lua", d)
+	}
+	var calls int64
+	for _, c := range r.Commands {
+		if e := srv.table.named[c.Name]; e != nil {
+			e.stats.Calls.Add(c.Calls)
+			addAny(&e.stats.Failed, c.Failed)
+			addAny(&e.stats.Rejected, c.Rejected)
+		}
+		calls += c.Calls
+	}
+	addAny(&srv.totals.Commands, calls)
+	addAny(&srv.totals.Hits, r.Hits)
+	addAny(&srv.totals.Misses, r.Misses)
+	for _, e := range r.Errors {
+		if e.Count > 0 {
+			srv.totals.Errors.Add(e.Count)
+			srv.totals.ErrorsByCode.AddCode(stats.ErrorCode(e.Code+" "), e.Count)
+		}
+	}
+}
+
+// addAny adds to a counter that all cores share, unless n is 0.
+func addAny(counter *atomic.Int64, n int64) {
+	if n != 0 {
+		counter.Add(n)
+	}
 }

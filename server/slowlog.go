@@ -2,6 +2,7 @@ package server
 
 import (
 	"cmp"
+	"math"
 	"time"
 
 	"github.com/rondokv/rondo/resp"
@@ -55,4 +56,89 @@ func (s *session) observeSlow(cmds []slowCommand, took int64) {
 func (s *Server) slow(took int64) bool {
 	limit := s.observeFrom.Load()
 	return limit >= 0 && took >= limit
+}
+
+func slowlogGet(s *session, _ *resp.Command, args [][]byte) resp.Value {
+	if len(args) > 3 {
+		return resp.SubcommandSyntax(args[0], args[1]).Value()
+	}
+	n, ok := slowlogCount(args)
+	if !ok {
+		return resp.ErrCountMinusOne.Value()
+	}
+	var rows []resp.Value
+	for _, e := range s.srv.slowlog.Newest(n) {
+		rows = append(rows, e.Reply())
+	}
+	return resp.Array(rows...)
+}
+
+// slowlogCount reads the count of SLOWLOG GET.
+func slowlogCount(args [][]byte) (int, bool) {
+	if len(args) < 3 {
+		return 10, true
+	}
+	n, ok := resp.ParseInt(args[2])
+	if !ok || n < -1 {
+		return 0, false
+	}
+	return int(min(n, math.MaxInt32)), true // more than the log ever keeps
+}
+
+func slowlogLen(s *session, _ *resp.Command, _ [][]byte) resp.Value {
+	return resp.Int(int64(s.srv.slowlog.Len()))
+}
+
+func slowlogReset(s *session, _ *resp.Command, _ [][]byte) resp.Value {
+	s.srv.slowlog.Reset()
+	return resp.OK()
+}
+
+func latencyLatest(s *session, _ *resp.Command, _ [][]byte) resp.Value {
+	return s.srv.latency.Latest()
+}
+
+func latencyHistory(s *session, _ *resp.Command, args [][]byte) resp.Value {
+	return s.srv.latency.History(string(args[2]))
+}
+
+func latencyReset(s *session, _ *resp.Command, args [][]byte) resp.Value {
+	return resp.Int(int64(s.srv.latency.Reset(args[2:])))
+}
+
+func latencyGraph(s *session, _ *resp.Command, args [][]byte) resp.Value {
+	graph, ok := s.srv.latency.Graph(string(args[2]), time.Now())
+	if !ok {
+		return resp.Errf("ERR No samples available for event '%s'", args[2])
+	}
+	return resp.Verbatim(graph)
+}
+
+func latencyDoctor(s *session, _ *resp.Command, _ [][]byte) resp.Value {
+	return resp.Verbatim(s.srv.latency.Report(s.srv.live.Load().LatencyThreshold, time.Now()))
+}
+
+// latencyHistogram is LATENCY HISTOGRAM. It shows the named commands that were called, or all if none is named. The name of a
+// container stands for all its subcommands.
+func latencyHistogram(s *session, _ *resp.Command, args [][]byte) resp.Value {
+	var f resp.Fields
+	add := func(e *entry) {
+		if h := e.stats.Latency.Snapshot(); h.Total > 0 {
+			f.Add(e.cmd.Name, h.Reply())
+		}
+	}
+	if len(args) == 2 {
+		for _, e := range s.srv.table.all {
+			add(e)
+		}
+	}
+	for _, name := range args[2:] {
+		if e := s.srv.table.named[resp.Lower(name)]; e != nil {
+			add(e)
+			for _, sub := range e.subs {
+				add(sub)
+			}
+		}
+	}
+	return resp.Map(f...)
 }

@@ -276,3 +276,48 @@ func delivers(args [][]byte, i int) bool {
 	r, _ := command.ParseStreamRead(args)
 	return r.Delivers(i)
 }
+
+// streamSieve divides the streams of a blocking read into those that one try must read, and the rest. See docs/design/streams.md.
+type streamSieve struct {
+	keySieve
+	heads *command.StreamHeads
+
+	chosen, rest []int // indexes of keys, ascending. The streams of one slot stay together, since a read of one slot is always atomic
+}
+
+// active returns those of some streams that may not be quiet. With orChanged, it adds the streams that have changed since their last survey.
+func (v *streamSieve) active(streams []int, orChanged bool) []int {
+	elements := make([][]byte, len(streams))
+	for at, i := range streams {
+		elements[at] = v.heads.Reads(i)
+	}
+	return v.sift(streams, elements, func(i int, in *object.Input, view *object.View) bool {
+		quiet, same := v.heads.Look(i, in, view)
+		return quiet && (same || !orChanged)
+	})
+}
+
+// choose moves the slots of some streams from the rest to the chosen streams.
+func (v *streamSieve) choose(streams []int) {
+	slots := make(map[object.Slot]bool)
+	for _, i := range slices.Concat(v.chosen, streams) {
+		slots[v.slotOf(v.keys[i])] = true
+	}
+	v.chosen, v.rest = nil, make([]int, 0, len(v.keys))
+	for i, key := range v.keys {
+		if slots[v.slotOf(key)] {
+			v.chosen = append(v.chosen, i)
+		} else {
+			v.rest = append(v.rest, i)
+		}
+	}
+}
+
+// confirm reports whether none of the rest is active. It chooses any stream that is.
+func (v *streamSieve) confirm(orChanged bool) bool {
+	found := v.active(v.rest, orChanged)
+	if len(found) > 0 {
+		v.choose(found)
+	}
+	return len(found) == 0
+}
