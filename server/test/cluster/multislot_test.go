@@ -327,6 +327,8 @@ func TestEffectsOfTransactions(t *testing.T) {
 		c.Exec("RENAME a c", "DEL b")
 		listener.NextEvents("__keyspace@0__:a set", "__keyspace@0__:b set", "__keyspace@0__:a rename_from", "__keyspace@0__:c rename_to", "__keyspace@0__:b del")
 
+		synctest.Wait() // a replica that stored the transaction after the read would report a change
+
 		// This node has no replica of a.
 		c.Want("OK", "CLIENT", "TRACKING", "ON")
 		c.Want(`""`, "LCS", "a", "z")
