@@ -90,8 +90,8 @@ func (sink) SetWriteDeadline(time.Time) error { return nil }
 func (sink) RemoteAddr() net.Addr             { return &net.TCPAddr{IP: net.IPv4(127, 0, 0, 1)} }
 func (sink) LocalAddr() net.Addr              { return &net.TCPAddr{IP: net.IPv4(127, 0, 0, 1)} }
 
-func (r *sessionSet) All() []*session        { return r.all() }
-func (r *sessionSet) Find(id int64) *session { return r.find(id) }
+func (t *sessionSet) All() []*session        { return t.all() }
+func (t *sessionSet) Find(id int64) *session { return t.find(id) }
 
 func (s *session) ID() int64                  { return s.id }
 func (s *session) Addr() string               { return s.addr }
@@ -120,7 +120,7 @@ type SessionMemory struct {
 
 func (s *session) Memory() SessionMemory {
 	m := s.memory()
-	return SessionMemory{Query: m.query, Room: m.room, Multi: m.multi, Output: m.output, Total: m.total, FD: int64(m.fd), Writing: m.writing}
+	return SessionMemory{Query: m.query, Room: m.room, Multi: m.multi, Output: m.output, Total: m.total, FD: m.fd, Writing: m.writing}
 }
 
 // StartedAt changes when the node of a log has started.

@@ -52,13 +52,13 @@ func (b brokenStore) Apply(ws []object.Write) (object.Commit, error) {
 
 // ApplyFreeing succeeds on a full disk, which has a reserve.
 func (b brokenStore) ApplyFreeing(ws []object.Write) (object.Commit, error) {
-	if b.why.Load() == &ErrDiskFull {
+	if why := b.why.Load(); why != nil && errors.Is(*why, ErrDiskFull) {
 		return b.Store.Apply(ws)
 	}
 	return b.Apply(ws)
 }
 
-// ErrDiskFull makes a disk full, if its address is stored in Cluster.WriteErrors.
+// ErrDiskFull in Cluster.WriteErrors makes the disk of a node full.
 var ErrDiskFull = errors.New("the disk is full")
 
 func storeError(err error) (resp.Error, bool) {

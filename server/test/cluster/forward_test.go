@@ -142,7 +142,7 @@ func TestStoreErrorsOfOtherNodes(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := servertest.NewCluster(t, 5, 3)
 		for i := range w.WriteErrors {
-			w.WriteErrors[i].Store(&servertest.ErrDiskFull)
+			w.WriteErrors[i].Store(new(servertest.ErrDiskFull))
 		}
 		for _, r := range w.Servers {
 			c := r.DialForward()

@@ -346,7 +346,7 @@ func TestFailuresOfTransactions(t *testing.T) {
 		r := w.Servers[0]
 		c := r.DialForward()
 		for i := range w.WriteErrors {
-			w.WriteErrors[i].Store(&servertest.ErrDiskFull)
+			w.WriteErrors[i].Store(new(servertest.ErrDiskFull))
 		}
 		for _, r := range w.Servers {
 			r.DialForward().Want("-"+string(resp.ErrDiskFull), "MSETNX", "a", "1", "b", "2")
@@ -741,7 +741,7 @@ func TestSpanIsAnsweredAtTheDecision(t *testing.T) {
 func TestSpannerThatIsNotReady(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := servertest.NewCluster(t, 3, 3, func(o *server.Options) {
-			o.Spanner = server.SpannerOf(o.Node.(*cluster.Node))
+			o.Spanner = server.SpannerOf(o.Node.(*cluster.Node)) //nolint:staticcheck // this is the test of the deprecated function
 			o.Spanner.Ready = func() bool { return false }
 		})
 		r := w.Servers[0]
@@ -778,7 +778,7 @@ func TestSpannerRunsEveryTransaction(t *testing.T) {
 		var runs atomic.Int64
 		var refuse atomic.Bool
 		w := servertest.NewCluster(t, 3, 3, func(o *server.Options) {
-			o.Spanner = server.SpannerOf(o.Node.(*cluster.Node))
+			o.Spanner = server.SpannerOf(o.Node.(*cluster.Node)) //nolint:staticcheck // this is the test of the deprecated function
 			run := o.Spanner.Run
 			o.Spanner.Run = func(spans []*cluster.Span) {
 				runs.Add(int64(len(spans)))

@@ -90,7 +90,7 @@ func TestSpanWithFullDisks(t *testing.T) {
 				client.Want("OK", "AT", "LINEAR", "MSET", a, "1", b, "1") // both primaries have a ballot now
 				client.Want(`["1" "1"]`, "AT", "ALL", "MGET", a, b)
 				for i := range c.full {
-					w.WriteErrors[2*i].Store(&servertest.ErrDiskFull)
+					w.WriteErrors[2*i].Store(new(servertest.ErrDiskFull))
 				}
 				if got := servertest.Show(client.Exec("INCR "+a, "INCR "+b)); got != c.reply {
 					t.Errorf("%d full, owners %v: %s", c.full, owners, got)

@@ -114,7 +114,7 @@ func TestSyncOldLibraries(t *testing.T) {
 		if _, err := e.Libraries().Load(constantLibrary(fmt.Sprint("f", i), i), false); err != nil {
 			t.Fatal(err)
 		}
-		if err := server.SyncOldLibraries(ours.Libraries(), send); err != nil {
+		if err := server.SyncOldLibraries(ours.Libraries(), send); err != nil { //nolint:staticcheck // this is the test of the deprecated function
 			t.Fatal(err)
 		}
 		if a, b := len(ours.Libraries().All()), len(theirs.Libraries().All()); a != i+1 || b != i+1 {
