@@ -11,7 +11,7 @@ import (
 )
 
 // ErrMalformed reports a question or a page that cannot be decoded, or that is outside its partition.
-var ErrMalformed = errors.New("load: malformed message")
+var ErrMalformed = errors.New("bulkload: malformed message")
 
 // MaxPage is the size in bytes at which a page ends. Its last row may be of any size.
 const MaxPage = 1 << 20

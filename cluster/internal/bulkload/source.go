@@ -10,7 +10,7 @@ import (
 	"github.com/rondokv/rondo/engine/object"
 )
 
-var errSnapshotGone = errors.New("load: the source no longer has the snapshot of the key")
+var errSnapshotGone = errors.New("bulkload: the source no longer has the snapshot of the key")
 
 // Origin is the partition of an old owner. A Source calls it with no lock held.
 type Origin interface {
