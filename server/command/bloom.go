@@ -1,7 +1,9 @@
 package command
 
 import (
+	"cmp"
 	"errors"
+	"fmt"
 	"slices"
 
 	"github.com/rondokv/rondo/engine/object"
@@ -152,4 +154,286 @@ func notifyFilterAdd(o *noting, ts []touch) {
 	if Inner(o.Op).(*onFilter).grew {
 		o.changed("bf.add", ts)
 	}
+}
+
+const (
+	errFilterCannotExpand resp.Error = "Nonscaling filters cannot expand"
+	errFilterRateTooLow   resp.Error = "ERR error rate must be at least 1e-20"
+)
+
+// filterOptions collects the options of a new Bloom filter. Each setter returns the error of BF.RESERVE.
+type filterOptions struct {
+	bloom.Options
+}
+
+func (o *filterOptions) setErrorRate(arg []byte) resp.Error {
+	rate, ok := resp.ParseFloat(arg)
+	switch {
+	case !ok:
+		return "ERR bad error rate"
+	case rate <= 0 || rate >= 1:
+		return "ERR error rate must be in the range (0.000000, 1.000000)"
+	case rate < bloom.MinErrorRate:
+		return errFilterRateTooLow
+	}
+	o.ErrorRate = rate
+	return ""
+}
+
+func (o *filterOptions) setCapacity(arg []byte) resp.Error {
+	n, ok := resp.ParseInt(arg)
+	switch {
+	case !ok:
+		return "ERR bad capacity"
+	case n < 1 || n > bloom.MaxCapacity:
+		return "ERR capacity must be in the range [1, 1073741824]"
+	}
+	o.Capacity = uint32(n)
+	return ""
+}
+
+func (o *filterOptions) setExpansion(arg []byte) resp.Error {
+	n, ok := resp.ParseInt(arg)
+	switch {
+	case !ok:
+		return "ERR bad expansion"
+	case n < 0 || n > bloom.MaxExpansion:
+		return "ERR expansion must be in the range [0, 32768]"
+	}
+	o.Expansion = uint16(n)
+	return ""
+}
+
+// setScaling takes the arguments of BF.RESERVE behind the capacity.
+func (o *filterOptions) setScaling(args [][]byte) (err resp.Error) {
+	expands, fixed := false, false
+	for ; len(args) > 0 && err == ""; args = args[1:] {
+		switch {
+		case isWord(args[0], "nonscaling"):
+			fixed = true
+		case !isWord(args[0], "expansion"):
+			return resp.ErrSyntax
+		case len(args) == 1:
+			return "ERR no expansion"
+		default:
+			args = args[1:]
+			err = o.setExpansion(args[0])
+			expands = err == "" && o.Expansion > 0
+		}
+	}
+	if fixed && expands {
+		return errFilterCannotExpand
+	}
+	if fixed {
+		o.Expansion = 0
+	}
+	return err
+}
+
+// setNamed takes an option of BF.INSERT that has a value. That command has its own error texts.
+func (o *filterOptions) setNamed(name, value []byte) resp.Error {
+	var err, text resp.Error
+	switch {
+	case isWord(name, "error"):
+		err, text = o.setErrorRate(value), "Bad error rate"
+	case isWord(name, "capacity"):
+		err, text = o.setCapacity(value), "Bad capacity"
+	case isWord(name, "expansion"):
+		err, text = o.setExpansion(value), "Bad expansion"
+	default:
+		return "Unknown argument received"
+	}
+	if err == "" || err == errFilterRateTooLow {
+		return err
+	}
+	return text
+}
+
+// parseBFReserve parses BF.RESERVE: https://redis.io/commands/bf.reserve
+func parseBFReserve(args [][]byte, db uint8) (Op, resp.Value) {
+	options := filterOptions{bloom.DefaultOptions()}
+	err := cmp.Or(options.setErrorRate(args[2]), options.setCapacity(args[3]), options.setScaling(args[4:]))
+	if err != "" {
+		return nil, err.Value()
+	}
+	o := newOnFilter(args[1], db, filterReserve, nil)
+	o.create = options.Options
+	return o, resp.Value{}
+}
+
+// parseBFInsert parses BF.INSERT: https://redis.io/commands/bf.insert
+func parseBFInsert(args [][]byte, db uint8) (Op, resp.Value) {
+	options, mode, fixed := filterOptions{bloom.DefaultOptions()}, filterAdd, false
+	rest := args[2:]
+	for ; len(rest) > 1 && !isWord(rest[0], "items"); rest = rest[1:] {
+		switch {
+		case isWord(rest[0], "nocreate"):
+			mode = filterAddExisting
+		case isWord(rest[0], "nonscaling"):
+			fixed = true
+		default:
+			if err := options.setNamed(rest[0], rest[1]); err != "" {
+				return nil, err.Value()
+			}
+			rest = rest[1:]
+		}
+	}
+	if len(rest) < 2 {
+		return nil, resp.WrongArity("bf.insert").Value()
+	}
+	if fixed {
+		options.Expansion = 0
+	}
+	o := newOnFilter(args[1], db, mode, rest[1:])
+	o.create = options.Options
+	return o, resp.Value{}
+}
+
+// onLayers returns an operation that reads the layers of a Bloom filter. absent is the reply for a missing filter.
+func onLayers(key []byte, db uint8, absent resp.Value, eval func(r keyRows, layers []bloom.Layer) resp.Value) Op {
+	return newSeeking(key, db, func(r keyRows) resp.Value {
+		if err := mismatch(r.state(), object.TypeBloom); err != "" {
+			return err.Value()
+		}
+		r.scan(bloom.LayerRun())
+		layers := bloom.AppendLayers(nil, r.state())
+		if r.lacking() || len(layers) == 0 {
+			return absent
+		}
+		return eval(r, layers)
+	})
+}
+
+// filterTotals are sums over the layers of a filter.
+type filterTotals struct{ capacity, bytes, items int64 }
+
+func totalsOfFilter(layers []bloom.Layer) (t filterTotals) {
+	for i := range layers {
+		l := &layers[i]
+		t.capacity, t.bytes, t.items = t.capacity+int64(l.Capacity), t.bytes+l.Bytes(), t.items+l.Count
+	}
+	return t
+}
+
+// parseBFCard parses BF.CARD: https://redis.io/commands/bf.card
+func parseBFCard(args [][]byte, db uint8) (Op, resp.Value) {
+	return onLayers(args[1], db, resp.Int(0), func(_ keyRows, layers []bloom.Layer) resp.Value {
+		return resp.Int(totalsOfFilter(layers).items)
+	}), resp.Value{}
+}
+
+// parseBFInfo parses BF.INFO: https://redis.io/commands/bf.info
+func parseBFInfo(args [][]byte, db uint8) (Op, resp.Value) {
+	if len(args) > 3 {
+		return nil, resp.WrongArity("bf.info").Value()
+	}
+	all, words := len(args) == 2, []string{"capacity", "size", "filters", "items", "expansion"} // in the order of filterInfo
+	field := slices.IndexFunc(words, func(word string) bool { return !all && isWord(args[2], word) })
+	return onLayers(args[1], db, errNoFilter.Value(), func(_ keyRows, layers []bloom.Layer) resp.Value {
+		info := filterInfo(layers)
+		switch {
+		case all:
+			return resp.Map(info...)
+		case field < 0:
+			return resp.Err("Invalid information value")
+		}
+		name, value := info[2*field], info[2*field+1]
+		return resp.Versioned(resp.Array(value), resp.Map(name, value))
+	}), resp.Value{}
+}
+
+// filterInfo returns the names and values of BF.INFO.
+func filterInfo(layers []bloom.Layer) []resp.Value {
+	totals, expansion := totalsOfFilter(layers), resp.Nil()
+	if n := layers[len(layers)-1].Expansion; n > 0 {
+		expansion = resp.Int(int64(n))
+	}
+	return []resp.Value{
+		resp.Simple("Capacity"), resp.Int(totals.capacity),
+		resp.Simple("Size"), resp.Int(totals.bytes),
+		resp.Simple("Number of filters"), resp.Int(int64(len(layers))),
+		resp.Simple("Number of items inserted"), resp.Int(totals.items),
+		resp.Simple("Expansion rate"), expansion,
+	}
+}
+
+// parseBFDebug parses BF.DEBUG, which returns the number of items and a line for each layer.
+func parseBFDebug(args [][]byte, db uint8) (Op, resp.Value) {
+	return onLayers(args[1], db, errNoFilter.Value(), func(_ keyRows, layers []bloom.Layer) resp.Value {
+		lines := []resp.Value{resp.BulkString(fmt.Sprintf("size:%d", totalsOfFilter(layers).items))}
+		for i := range layers {
+			l := &layers[i]
+			lines = append(lines, resp.BulkString(fmt.Sprintf("bytes:%d bits:%d hashes:%d hashwidth:128 capacity:%d size:%d ratio:%.6g",
+				l.Bytes(), 8*l.Bytes(), l.Hashes, l.Capacity, l.Count, l.Rate())))
+		}
+		return resp.Array(lines...)
+	}), resp.Value{}
+}
+
+const errFilterIterator resp.Error = "ERR Second argument must be numeric"
+
+// parseBFScanDump parses BF.SCANDUMP: https://redis.io/commands/bf.scandump
+func parseBFScanDump(args [][]byte, db uint8) (Op, resp.Value) {
+	iterator, ok := resp.ParseInt(args[2])
+	if !ok || iterator < 0 {
+		return nil, errFilterIterator.Value()
+	}
+	return onLayers(args[1], db, errNoFilter.Value(), func(r keyRows, layers []bloom.Layer) resp.Value {
+		next, chunk := bloom.Chunk(layers, iterator, func(run object.Run) (rows []bloom.Row) {
+			for _, e := range r.scan(run) {
+				rows = append(rows, bloom.Row{Sub: e.name, Value: e.value})
+			}
+			return rows
+		})
+		return resp.Array(resp.Int(next), resp.Bulk(chunk))
+	}), resp.Value{}
+}
+
+// parseBFLoadChunk parses BF.LOADCHUNK: https://redis.io/commands/bf.loadchunk. The first chunk replaces a filter, and the others add to it.
+func parseBFLoadChunk(args [][]byte, db uint8) (Op, resp.Value) {
+	iterator, ok := resp.ParseInt(args[2])
+	if !ok || iterator < 0 {
+		return nil, errFilterIterator.Value()
+	}
+	rows, err := bloom.ParseDump(args[3])
+	if err == nil && iterator != bloom.FirstChunk {
+		return onLayers(args[1], db, errNoFilter.Value(), func(r keyRows, layers []bloom.Layer) resp.Value {
+			return addChunk(r, len(layers), rows)
+		}), resp.Value{}
+	}
+	return newKeyOp(object.TypeBloom, args[1], db, func(_ *object.Input, k *object.KeyState, m *object.Mutation) resp.Value {
+		if err != nil {
+			return filterError(err)
+		}
+		expireAt := int64(0)
+		if k.Exists() {
+			expireAt = k.ExpireAt()
+		}
+		storeResult(m, 0, k, len(rows), func(i int) (sub, value []byte) { return rows[i].Sub, rows[i].Value })
+		if expireAt != 0 {
+			m.Expire(0, expireAt)
+		}
+		return resp.OK()
+	}), resp.Value{}
+}
+
+// addChunk loads rows into a filter with so many layers. A layer is new if the source has grown since its first chunk.
+func addChunk(r keyRows, layers int, rows []bloom.Row) resp.Value {
+	for _, row := range rows {
+		stored, found := r.get(row.Sub)
+		if row.IsLayer() && !found {
+			layers++
+		}
+		r.set(row.Sub, row.Over(stored))
+	}
+	if layers > bloom.MaxLoadedLayers {
+		return filterError(bloom.ErrLayers)
+	}
+	return resp.OK()
+}
+
+// notifyChunk is the notifier of BF.LOADCHUNK. The first chunk writes the expiry again, which is no event.
+func notifyChunk(o *noting, ts []touch) {
+	ts[0].expires = false
+	o.changed("bf.loadchunk", ts)
 }

@@ -180,3 +180,254 @@ func (o *sortElements) part(all [][]byte) [][]byte {
 	}
 	return all[from:min(from+count, n)]
 }
+
+// The first two errors are those of a cluster of Redis 7.4.
+const (
+	errSortBySlots  resp.Error = "ERR BY option of SORT denied in Cluster mode when keys formed by the pattern may be in different slots."
+	errSortGetSlots resp.Error = "ERR GET option of SORT denied in Cluster mode when keys formed by the pattern may be in different slots."
+	errSortLookups  resp.Error = "ERR SORT would look up more than 100000 values for BY and GET"
+)
+
+// maxSortLookups limits the memory of one SORT, which keeps the state of every key that it looks up.
+const maxSortLookups = 100_000
+
+// sortPattern is the argument of BY or GET. The first '*' stands for an element, and "->" behind it names a field of a hash.
+type sortPattern struct {
+	self           bool // "#": the element itself
+	starred        bool // otherwise it names no key
+	prefix, suffix []byte
+	field          []byte // its sub; nil for a string
+}
+
+func parseSortPattern(arg []byte) sortPattern {
+	text, _, _ := bytes.Cut(arg, []byte{0}) // Redis looks no further for '#', '*' and "->"
+	star := bytes.IndexByte(text, '*')
+	if star < 0 {
+		return sortPattern{self: string(text) == "#"}
+	}
+	p := sortPattern{starred: true, prefix: arg[:star], suffix: arg[star+1:]}
+	if arrow := bytes.Index(text[star+1:], []byte("->")); arrow >= 0 && star+1+arrow+2 < len(text) {
+		p.suffix, p.field = p.suffix[:arrow], append([]byte{object.SubHashField}, p.suffix[arrow+2:]...)
+	}
+	return p
+}
+
+// leaves reports whether the pattern may name a key outside the slot of key.
+func (p *sortPattern) leaves(l Layout, key object.KeyRef) bool {
+	if !p.starred || object.DBSet(l).Has(key.DB) {
+		return false
+	}
+	_, tag, _ := bytes.Cut(p.prefix, []byte("{"))
+	return bytes.IndexByte(tag, '}') <= 0 || Slot(p.prefix) != Slot(key.Name)
+}
+
+// value returns what the pattern finds under its key.
+func (p *sortPattern) value(k *object.KeyState) sortValue {
+	if p.field == nil {
+		t, found, _ := textOf(k)
+		return sortValue{t.Slice(), found}
+	}
+	if k.Type() != object.TypeHash {
+		return sortValue{}
+	}
+	text, found := k.Element(p.field)
+	return sortValue{text, found}
+}
+
+// sortValue is a weight or a part of the result.
+type sortValue struct {
+	text  []byte
+	found bool
+}
+
+// inline is an operation that a built-in program makes for one of its steps.
+type inline struct {
+	reads object.ReadSet
+	eval  func(in *object.Input, v *object.View, m *object.Mutation) resp.Value
+}
+
+// Reads implements Op.
+func (o *inline) Reads() object.ReadSet { return o.reads }
+
+// Eval implements Op.
+func (o *inline) Eval(in *object.Input, v *object.View, m *object.Mutation) resp.Value {
+	return o.eval(in, v, m)
+}
+
+// patternSort is one evaluation of a SORT whose patterns name other keys. These are known only once the elements are, so it is a Program.
+// It reads the elements, then all weights, then all values of GET, and then stores.
+type patternSort struct {
+	*sortElements
+	steps    *Steps
+	key      object.KeyRef
+	readOnly bool
+	events   EventClass
+	lookups  int
+}
+
+// sortProgram returns the operation of a SORT with patterns. name and args are those of the command.
+func (l Limits) sortProgram(o *sortElements, name string, args [][]byte) *Program {
+	each := patternSort{sortElements: o, key: o.keys[o.at(o.first)], readOnly: name == "sort_ro"}
+	if l.Events != nil {
+		each.events = l.Events()
+	}
+	p := NewProgram(o.keys, func(s *Steps) resp.Value {
+		x := each
+		x.steps = s
+		return x.run()
+	})
+	p.layout = l.Layout
+	p.PassAs(name, string(args[1]), args[2:], each.key.DB)
+	return p
+}
+
+func (x *patternSort) run() resp.Value {
+	if p := x.steps.p; p.reach == ReachSlot {
+		leaves := func(pattern sortPattern) bool { return pattern.leaves(p.layout, x.key) }
+		switch {
+		case leaves(x.by):
+			return errSortBySlots.Value()
+		case slices.ContainsFunc(x.gets, leaves):
+			return errSortGetSlots.Value()
+		}
+	}
+	all, err := x.ordered()
+	if err != "" {
+		return err.Value()
+	}
+	shown, err := x.lookUpAll(x.part(all), x.gets)
+	switch {
+	case err != "":
+		return err.Value()
+	case !x.store:
+		return sortReply(shown)
+	}
+	var store Op = &inline{object.ReadSet{Keys: x.keys[:1]}, func(in *object.Input, v *object.View, m *object.Mutation) resp.Value {
+		return storeSorted(in, v, m, shown)
+	}}
+	if x.events != 0 {
+		store = &noting{Op: store, notify: notifyAs("sortstore"), class: EventList, wanted: x.events}
+	}
+	return x.steps.Call(store)
+}
+
+// read runs a step that only looks at keys.
+func (x *patternSort) read(reads object.ReadSet, look func(v *object.View)) resp.Error {
+	var op Op = &inline{reads, func(_ *object.Input, v *object.View, _ *object.Mutation) resp.Value {
+		look(v)
+		return resp.OK()
+	}}
+	call := x.steps.Call
+	if x.readOnly {
+		if call = x.steps.Read; x.events&EventMiss != 0 {
+			op = &missing{Op: op}
+		}
+	}
+	if reply := call(op); reply.IsError() {
+		return resp.Error(reply.Str)
+	}
+	return ""
+}
+
+// ordered returns all elements in the order that is asked for.
+func (x *patternSort) ordered() (all [][]byte, err resp.Error) {
+	weighed := x.by.starred && !x.unsorted
+	bad := x.read(object.ReadSet{Keys: []object.KeyRef{x.key}, Elements: []object.ElementRef{liveRef(0)}}, func(v *object.View) {
+		if weighed {
+			all, err = sortable(&v.Keys[0])
+		} else {
+			all, err = x.sorted(&v.Keys[0])
+		}
+	})
+	switch {
+	case bad != "":
+		return nil, bad
+	case err != "" || !weighed:
+		return all, err
+	}
+	weights, err := x.lookUpAll(all, []sortPattern{x.by})
+	if err != "" {
+		return nil, err
+	}
+	return all, x.byWeight(all, weights)
+}
+
+// byWeight sorts elements by their weights, and those of equal weight by their bytes. A missing weight is 0, or with ALPHA the least.
+func (x *patternSort) byWeight(all [][]byte, weights []sortValue) resp.Error {
+	type weighed struct {
+		element []byte
+		weight  zsetMember
+	}
+	list := make([]weighed, len(all))
+	for i, w := range weights {
+		list[i].element = all[i]
+		switch {
+		case !w.found:
+		case x.alpha:
+			list[i].weight = zsetMember{w.text, 1}
+		default:
+			var ok bool
+			if list[i].weight.score, ok = numberOf(w.text); !ok {
+				return resp.ErrSortNotDouble
+			}
+		}
+	}
+	slices.SortFunc(list, func(a, b weighed) int {
+		if c := byRank(a.weight, b.weight); c != 0 {
+			return c
+		}
+		return bytes.Compare(a.element, b.element)
+	})
+	for i := range list {
+		all[i] = list[i].element
+	}
+	if x.descending {
+		slices.Reverse(all)
+	}
+	return ""
+}
+
+// lookUpAll returns what each pattern finds for each element, in one step.
+func (x *patternSort) lookUpAll(elements [][]byte, patterns []sortPattern) ([]sortValue, resp.Error) {
+	if !slices.ContainsFunc(patterns, func(p sortPattern) bool { return p.starred }) {
+		return plainValues(elements, patterns), ""
+	}
+	if x.lookups += len(elements) * len(patterns); x.lookups > maxSortLookups {
+		return nil, errSortLookups
+	}
+	values := plainValues(elements, patterns)
+	var keys union
+	var fields []object.ElementRef
+	place := make([]int32, len(values))
+	for i := range values {
+		if p := &patterns[i%len(patterns)]; p.starred {
+			place[i] = keys.add(object.KeyRef{DB: x.key.DB, Name: slices.Concat(p.prefix, elements[i/len(patterns)], p.suffix)})
+			if p.field != nil {
+				fields = append(fields, object.ElementRef{Key: int(place[i]), Sub: p.field})
+			}
+		}
+	}
+	if len(keys.keys) == 0 {
+		return values, ""
+	}
+	x.steps.checkLoad(len(keys.keys) * keyCost)
+	return values, x.read(object.ReadSet{Keys: keys.keys, Elements: fields}, func(v *object.View) {
+		for i := range values {
+			if p := &patterns[i%len(patterns)]; p.starred {
+				values[i] = p.value(&v.Keys[place[i]])
+			}
+		}
+	})
+}
+
+// plainValues returns a value for each element and pattern: the element for "#", and none for the other patterns.
+func plainValues(elements [][]byte, patterns []sortPattern) (values []sortValue) {
+	for _, e := range elements {
+		for i := range patterns {
+			if values = append(values, sortValue{}); patterns[i].self {
+				values[len(values)-1] = sortValue{e, true}
+			}
+		}
+	}
+	return values
+}
