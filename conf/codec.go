@@ -1,9 +1,11 @@
 package conf
 
 import (
+	"errors"
 	"fmt"
 	"io/fs"
 	"log/slog"
+	"math"
 	"slices"
 	"strconv"
 	"strings"
@@ -275,4 +277,126 @@ func formatDuration(d time.Duration) string {
 		s = strings.TrimSuffix(s, "0m")
 	}
 	return s
+}
+
+// eventClasses reads the letters of Redis's notify-keyspace-events, and prints them in its order.
+func eventClasses(field func(*Config) *string) codec {
+	const all, some = "g$lshzxetd", "g$lshzxetdn"
+	return textCodec(KindText, "letters of Ag$lshzxeKEtmdn", field, func(text string) (string, bool) {
+		if strings.Trim(text, "AKEm"+some) != "" {
+			return "", false
+		}
+		has := func(letter rune) bool {
+			return strings.ContainsRune(text, letter) || strings.ContainsRune(all, letter) && strings.Contains(text, "A")
+		}
+		var b strings.Builder
+		if !strings.ContainsFunc(all, func(letter rune) bool { return !has(letter) }) {
+			b.WriteByte('A')
+		} else {
+			for _, letter := range some {
+				if has(letter) {
+					b.WriteRune(letter)
+				}
+			}
+		}
+		if b.String() == "A" && has('n') {
+			b.WriteByte('n')
+		}
+		for _, letter := range "KEm" {
+			if has(letter) {
+				b.WriteRune(letter)
+			}
+		}
+		return b.String(), true
+	})
+}
+
+const maxPercentiles = 100
+
+// Percentiles are numbers from 0 to 100, separated by spaces.
+type Percentiles string
+
+// Values returns the numbers in their order. It leaves out each word that is no percentile.
+func (p Percentiles) Values() (values []float64) {
+	for word := range strings.FieldsSeq(string(p)) {
+		if v, err := strconv.ParseFloat(word, 64); err == nil && v >= 0 && v <= 100 {
+			values = append(values, v)
+		}
+	}
+	return values
+}
+
+func percentiles(field func(*Config) *Percentiles) codec {
+	expects := fmt.Sprintf("up to %d numbers from 0 to 100, separated by spaces", maxPercentiles)
+	return textCodec(KindText, expects, field, func(text string) (Percentiles, bool) {
+		var words []string
+		for _, v := range Percentiles(text).Values() {
+			words = append(words, strconv.FormatFloat(v, 'f', -1, 64))
+		}
+		return Percentiles(strings.Join(words, " ")), len(words) == len(strings.Fields(text)) && len(words) <= maxPercentiles
+	}).separatedBy(" ")
+}
+
+const (
+	kb int64 = 1 << 10
+	mb int64 = 1 << 20
+	gb int64 = 1 << 30
+	tb int64 = 1 << 40
+)
+
+var errNotSize = errors.New("not a size")
+
+// ParseSize reads a number of bytes as Redis writes it: no unit or b is bytes,
+// k m g count in thousands, kb mb gb in 1024s. KiB MiB GiB mean the same as kb
+// mb gb, and t, tb, TiB follow the pattern. Case does not matter.
+func ParseSize(text string) (int64, error) {
+	text = strings.ToLower(strings.TrimSpace(text))
+	digits := strings.TrimRight(text, "bgikmt")
+	n, err := strconv.ParseInt(digits, 10, 64)
+	if err != nil || n < 0 || digits[0] == '+' || digits[0] == '-' {
+		return 0, errNotSize
+	}
+	unit, ok := sizeUnit(text[len(digits):])
+	if !ok || n > math.MaxInt64/unit {
+		return 0, errNotSize
+	}
+	return n * unit, nil
+}
+
+func sizeUnit(suffix string) (int64, bool) {
+	switch suffix {
+	case "", "b":
+		return 1, true
+	case "k":
+		return 1e3, true
+	case "m":
+		return 1e6, true
+	case "g":
+		return 1e9, true
+	case "t":
+		return 1e12, true
+	case "kb", "kib":
+		return kb, true
+	case "mb", "mib":
+		return mb, true
+	case "gb", "gib":
+		return gb, true
+	case "tb", "tib":
+		return tb, true
+	}
+	return 0, false
+}
+
+// FormatSize writes n in the largest of gb, mb, kb that divides it, so that
+// ParseSize reads the same number back.
+func FormatSize(n int64) string {
+	for _, u := range []struct {
+		size int64
+		name string
+	}{{gb, "gb"}, {mb, "mb"}, {kb, "kb"}} {
+		if n != 0 && n%u.size == 0 {
+			return strconv.FormatInt(n/u.size, 10) + u.name
+		}
+	}
+	return strconv.FormatInt(n, 10)
 }

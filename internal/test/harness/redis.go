@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"github.com/rondokv/rondo/bench/proc"
+	"github.com/rondokv/rondo/internal/test/testenv"
 )
 
 // Redis is a redis-server of this test, which keeps nothing on disk, or a Kvrocks.
@@ -105,3 +106,9 @@ func (r *Redis) PID() int { return r.running.PID() }
 
 // Running says whether the server has not ended.
 func (r *Redis) Running() bool { return !r.running.Exited() }
+
+// StartKvrocks starts the Apache Kvrocks that the variable KVROCKS names.
+func StartKvrocks(t testing.TB) *Redis {
+	t.Helper()
+	return startServer(t, testenv.Server(t, "KVROCKS"), func(int) []string { return []string{"--log-dir", "stdout"} }, answersPing)
+}

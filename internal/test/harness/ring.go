@@ -320,3 +320,36 @@ func freePorts(t testing.TB, count int) (ports []int) {
 	}
 	return ports
 }
+
+// Slots is how many slots a cluster has.
+const Slots = 16384
+
+// SlotOf is the slot of a key: CRC16 (polynomial 0x1021) of the key, or of what
+// stands between its first { and the next } unless that is nothing.
+func SlotOf(key string) int {
+	if _, after, found := strings.Cut(key, "{"); found {
+		if tag, _, closed := strings.Cut(after, "}"); closed && tag != "" {
+			key = tag
+		}
+	}
+	crc := uint16(0)
+	for i := range len(key) {
+		crc ^= uint16(key[i]) << 8
+		for range 8 {
+			carry := crc&0x8000 != 0
+			if crc <<= 1; carry {
+				crc ^= 0x1021
+			}
+		}
+	}
+	return int(crc) % Slots
+}
+
+// purgeWindow is the step by which a cluster's purge watermark rises.
+const purgeWindow = 1 << 17 * time.Millisecond
+
+// AwaitPurgeWindow waits until a repair can raise the purge watermark above the writes up to a time. That takes up to 132 s.
+func AwaitPurgeWindow(written time.Time) {
+	end := written.Add(purgeWindow - time.Duration(written.UnixNano())%purgeWindow)
+	<-time.After(time.Until(end) + time.Second)
+}

@@ -58,3 +58,29 @@ func CPUTime(t testing.TB, fn func()) time.Duration {
 	fn()
 	return used() - before
 }
+
+// SkipPart reports a part that a test leaves out, as a skipped subtest. The test continues.
+func SkipPart(t *testing.T, part, reason string) {
+	t.Helper()
+	t.Run(part, func(t *testing.T) { t.Skip(reason) })
+}
+
+// FullOnly runs a part of a test. With -short, it reports the part as skipped instead.
+func FullOnly(t *testing.T, part string, run func()) {
+	t.Helper()
+	if testing.Short() {
+		SkipPart(t, part, "runs only without -short")
+		return
+	}
+	run()
+}
+
+// Python returns the Python in REDIS_PYTHON, which has the libraries of .ci/requirements.txt. If the variable is empty, it calls Missing.
+func Python(t testing.TB) string {
+	t.Helper()
+	path := os.Getenv("REDIS_PYTHON")
+	if path == "" {
+		Missing(t, "a Python with redis-py in REDIS_PYTHON (.ci/tools redis-py)")
+	}
+	return path
+}
