@@ -3,11 +3,11 @@ package engine
 import (
 	"encoding/binary"
 	"fmt"
-	"hash/crc32"
 	"math/rand/v2"
 	"syscall"
 	"testing"
 
+	"github.com/rondokv/rondo/engine/internal/layout"
 	"github.com/rondokv/rondo/engine/object"
 )
 
@@ -17,7 +17,7 @@ func benchRow(n int, r *rand.Rand) []byte {
 	for i := 4; i < n/2; i++ {
 		b[i] = byte(r.Uint32())
 	}
-	return binary.BigEndian.AppendUint32(b[:n-4], crc32.Checksum(b[:n-4], castagnoli))
+	return layout.AppendCRC(b[:n-4])
 }
 
 func benchKey(r *rand.Rand, n int) []byte {

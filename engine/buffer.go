@@ -10,6 +10,7 @@ import (
 
 	"github.com/cockroachdb/pebble/v2"
 
+	"github.com/rondokv/rondo/engine/internal/layout"
 	"github.com/rondokv/rondo/engine/object"
 	"github.com/rondokv/rondo/engine/prefetch"
 	"github.com/rondokv/rondo/engine/rowbuffer"
@@ -51,10 +52,10 @@ type writeBuffer struct {
 }
 
 func (w *writeBuffer) init(size, parts int) {
-	w.parts = make(bufferParts, 1<<(bits.Len(uint(min(max(parts, 1), dataStripes)))-1))
+	w.parts = make(bufferParts, 1<<(bits.Len(uint(min(max(parts, 1), layout.DataStripes)))-1))
 	w.sorters = newSorters(w.parts)
 	w.seed, w.size = maphash.MakeSeed(), size
-	w.pool = rowbuffer.NewPoolFor(size, dataStripes+(stripes-dataStripes)*len(w.parts))
+	w.pool = rowbuffer.NewPoolFor(size, layout.DataStripes+(layout.Stripes-layout.DataStripes)*len(w.parts))
 	w.room.L = &w.mu
 	w.full, w.long = make(chan struct{}, 1), make(chan int, 1)
 }
@@ -77,7 +78,7 @@ func (w *writeBuffer) wakeDrain() { poke(w.full) }
 // get appends the last write of a row to dst. A key that Pebble does not have either is Removed. It does not find side entries.
 func (w *writeBuffer) get(dst, key []byte) ([]byte, rowbuffer.Found) {
 	hash := w.hash(key)
-	p := w.parts.of(bufferSlot(key))
+	p := w.parts.of(layout.ChainOf(key))
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	row, found := w.answerLocked(p, hash, key)
@@ -90,7 +91,7 @@ func (w *writeBuffer) get(dst, key []byte) ([]byte, rowbuffer.Found) {
 // has is get without the row.
 func (w *writeBuffer) has(key []byte) rowbuffer.Found {
 	hash := w.hash(key)
-	p := w.parts.of(bufferSlot(key))
+	p := w.parts.of(layout.ChainOf(key))
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	_, found := w.answerLocked(p, hash, key)
@@ -100,7 +101,7 @@ func (w *writeBuffer) has(key []byte) rowbuffer.Found {
 // answerLocked is findLocked with what is known of Pebble's keys.
 func (w *writeBuffer) answerLocked(p *bufferPart, hash uint64, key []byte) ([]byte, rowbuffer.Found) {
 	row, found := p.findLocked(hash, key)
-	if found == rowbuffer.Unknown && isKeyRow(key) && w.known[bufferSlot(key)].lacks(hash) {
+	if found == rowbuffer.Unknown && layout.IsKeyRow(key) && w.known[layout.ChainOf(key)].lacks(hash) {
 		found = rowbuffer.Removed
 	}
 	return row, found
@@ -123,15 +124,15 @@ func (w *writeBuffer) prefetch(keys [][]byte, which uint32) {
 	var hashes [32]uint64
 	w.parts.visit(keys, bitSet(which), func(p *bufferPart, own bitSet) {
 		for i := range own.all {
-			slot := bufferSlot(keys[i])
+			slot := layout.ChainOf(keys[i])
 			hashes[i] = w.hash(keys[i])
 			prefetch.Of(&w.known[slot])
-			for _, g := range p.stripes[slot/stripeSlots].gens {
+			for _, g := range p.stripes[slot/layout.StripeSlots].gens {
 				g.rows.Prefetch(upper(hashes[i]))
 			}
 		}
 		for i := range own.all {
-			known := w.known[bufferSlot(keys[i])].keys
+			known := w.known[layout.ChainOf(keys[i])].keys
 			prefetch.Front(known[guess(known, hashes[i]):])
 		}
 	})
@@ -154,7 +155,7 @@ func (s *Store) bufferRows(rest *pebble.Batch, ws []object.Write, holdsSorters b
 	for i := range ws {
 		if w := &ws[i]; w.End != nil {
 			s.removeLocked(w.Key, w.End)
-		} else if !isRegister(w.Key) {
+		} else if !layout.IsRegister(w.Key) {
 			entries = append(entries, s.addLocked(w))
 		}
 	}
@@ -179,7 +180,7 @@ func (s *Store) addPending(rest *pebble.Batch, entries [][]byte, ws []object.Wri
 		many, err = buf.pending.addLocked(s.db, entries[i])
 	}
 	for i := 0; i < len(ws) && err == nil; i++ {
-		if w := &ws[i]; w.End == nil && isRegister(w.Key) {
+		if w := &ws[i]; w.End == nil && layout.IsRegister(w.Key) {
 			many, err = s.registers.addLocked(w)
 		}
 	}
@@ -191,7 +192,7 @@ func (s *Store) addPending(rest *pebble.Batch, entries [][]byte, ws []object.Wri
 
 // removeLocked hides the buffered rows in [lo, hi).
 func (s *Store) removeLocked(lo, hi []byte) {
-	first, last, _ := bufferSlots(lo, hi)
+	first, last, _ := layout.Chains(lo, hi)
 	s.buffer.parts.eachStripe(first, last, func(chain int) { s.writableLocked(chain).removeRange(lo, hi) })
 	s.buffer.emptiedLocked(lo, hi)
 	s.buffer.written.addRange(lo, hi)
@@ -200,28 +201,28 @@ func (s *Store) removeLocked(lo, hi []byte) {
 // addLocked adds a row, and returns its entry.
 func (s *Store) addLocked(w *object.Write) []byte {
 	s.buffer.written.add(w.Key)
-	slot := bufferSlot(w.Key)
+	slot := layout.ChainOf(w.Key)
 	rows := s.writableLocked(slot).open
 	entry := s.buffer.addTo(rows, slot, w.Key, w.Row)
 	if long, ok := rows.Long(); ok {
-		s.buffer.sortSoon(slot - slot%stripeSlots + long)
+		s.buffer.sortSoon(slot - slot%layout.StripeSlots + long)
 	}
 	return entry
 }
 
 // addTo adds a row to a generation of its stripe, and returns its entry.
 func (w *writeBuffer) addTo(rows *rowbuffer.Rows, slot int, key, row []byte) []byte {
-	if isSideEntry(key) {
-		return rows.AddUnindexed(slot%stripeSlots, key, row)
+	if layout.IsSideEntry(key) {
+		return rows.AddUnindexed(slot%layout.StripeSlots, key, row)
 	}
-	return rows.Add(slot%stripeSlots, upper(w.hash(key)), key, row)
+	return rows.Add(slot%layout.StripeSlots, upper(w.hash(key)), key, row)
 }
 
 // writableLocked returns the stripe of a chain, with a generation that takes writes.
 func (s *Store) writableLocked(chain int) *stripe {
 	t := s.buffer.parts.stripe(chain)
 	if t.open == nil {
-		s.buffer.parts.of(chain).beginLocked(chain/stripeSlots, s.buffer.pool, s.fs.CurrentLog(), s.fs.Age())
+		s.buffer.parts.of(chain).beginLocked(chain/layout.StripeSlots, s.buffer.pool, s.fs.CurrentLog(), s.fs.Age())
 	}
 	return t
 }

@@ -10,6 +10,7 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 
 	"github.com/rondokv/rondo/engine/enginetest"
+	"github.com/rondokv/rondo/engine/internal/layout"
 	"github.com/rondokv/rondo/engine/object"
 	"github.com/rondokv/rondo/engine/testseed"
 )
@@ -152,7 +153,7 @@ func TestBufferAgainstMap(t *testing.T) {
 					t.Fatal(err)
 				}
 			case p < 92:
-				if err := w.s.retire(stripeSet(w.r.Uint32()) & allStripes); err != nil {
+				if err := w.s.retire(layout.StripeSet(w.r.Uint32()) & layout.AllStripes); err != nil {
 					t.Fatal(err)
 				}
 			case p < 95:

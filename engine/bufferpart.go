@@ -5,6 +5,7 @@ import (
 	"slices"
 	"sync"
 
+	"github.com/rondokv/rondo/engine/internal/layout"
 	"github.com/rondokv/rondo/engine/logfs"
 	"github.com/rondokv/rondo/engine/object"
 	"github.com/rondokv/rondo/engine/prefetch"
@@ -22,14 +23,14 @@ import (
 // A stripe goes into tables in all parts at once, so no log or table depends on the number of parts.
 type bufferPart struct {
 	mu      sync.Mutex
-	stripes [stripes]stripe
+	stripes [layout.Stripes]stripe
 	spare   [2][]*rowbuffer.Rows // empty, for data stripes and for side stripes, whose indexes stay smaller
 	_       [prefetch.Line]byte
 }
 
 // findLocked returns the last write of a row. The row is valid while the mutex is held.
 func (p *bufferPart) findLocked(hash uint64, key []byte) ([]byte, rowbuffer.Found) {
-	gens := p.stripes[bufferSlot(key)/stripeSlots].gens
+	gens := p.stripes[layout.ChainOf(key)/layout.StripeSlots].gens
 	for i := len(gens) - 1; i >= 0; i-- {
 		if row, found := gens[i].rows.Find(upper(hash), key); found != rowbuffer.Unknown {
 			return row, found
@@ -40,7 +41,7 @@ func (p *bufferPart) findLocked(hash uint64, key []byte) ([]byte, rowbuffer.Foun
 
 // beginLocked begins a generation.
 func (p *bufferPart) beginLocked(stripe int, pool *rowbuffer.Pool, log uint64, now logfs.Age) {
-	t, spare := &p.stripes[stripe], &p.spare[stripe/dataStripes]
+	t, spare := &p.stripes[stripe], &p.spare[stripe/layout.DataStripes]
 	if last := len(*spare) - 1; last >= 0 {
 		t.open, *spare = (*spare)[last], (*spare)[:last]
 	} else {
@@ -51,12 +52,12 @@ func (p *bufferPart) beginLocked(stripe int, pool *rowbuffer.Pool, log uint64, n
 
 // forgetLocked drops the sealed generations of a stripe.
 func (p *bufferPart) forgetLocked(stripe int) {
-	t, spare := &p.stripes[stripe], &p.spare[stripe/dataStripes]
+	t, spare := &p.stripes[stripe], &p.spare[stripe/layout.DataStripes]
 	for len(t.gens) > 0 && t.gens[0].rows != t.open {
 		rows := t.gens[0].rows
 		t.gens = slices.Clone(t.gens[1:])
 		t.removals.Add(-int32(rows.Removals()))
-		if rows.Reset(); len(*spare) < dataStripes {
+		if rows.Reset(); len(*spare) < layout.DataStripes {
 			*spare = append(*spare, rows)
 		}
 	}
@@ -75,12 +76,12 @@ func (set bitSet) all(yield func(int) bool) {
 }
 
 // sideChains is how many chains of a side stripe have the slots of one data stripe.
-const sideChains = stripeSlots / dataStripes
+const sideChains = layout.StripeSlots / layout.DataStripes
 
-// number returns the part of a chain. bufferSlot returns the chain of a key.
+// number returns the part of a chain. layout.ChainOf returns the chain of a key.
 func (ps bufferParts) number(chain int) int {
 	if chain >= object.SlotCount {
-		chain = chain % stripeSlots * dataStripes
+		chain = chain % layout.StripeSlots * layout.DataStripes
 	}
 	return chain * len(ps) / object.SlotCount
 }
@@ -88,7 +89,9 @@ func (ps bufferParts) number(chain int) int {
 func (ps bufferParts) of(chain int) *bufferPart { return &ps[ps.number(chain)] }
 
 // stripe returns the stripe of a chain, in the chain's part.
-func (ps bufferParts) stripe(chain int) *stripe { return &ps.of(chain).stripes[chain/stripeSlots] }
+func (ps bufferParts) stripe(chain int) *stripe {
+	return &ps.of(chain).stripes[chain/layout.StripeSlots]
+}
 
 // eachStripe calls fn with one chain of each stripe of each part that has some of the chains first to last.
 func (ps bufferParts) eachStripe(first, last int, fn func(chain int)) {
@@ -110,9 +113,9 @@ func (ps bufferParts) spanning(first, last int) (set bitSet) {
 // changedBy returns the parts that some writes change.
 func (ps bufferParts) changedBy(ws []object.Write) (set bitSet) {
 	for i := 0; i < len(ws) && set != ps.every(); i++ {
-		if w := &ws[i]; w.End == nil && isBuffered(w.Key) {
-			set |= 1 << ps.number(bufferSlot(w.Key))
-		} else if first, last, some := bufferSlots(w.Key, w.End); some {
+		if w := &ws[i]; w.End == nil && layout.IsBuffered(w.Key) {
+			set |= 1 << ps.number(layout.ChainOf(w.Key))
+		} else if first, last, some := layout.Chains(w.Key, w.End); some {
 			set |= ps.spanning(first, last)
 		}
 	}
@@ -121,9 +124,9 @@ func (ps bufferParts) changedBy(ws []object.Write) (set bitSet) {
 
 // visit locks one part after the other, and calls fn with the part's keys among those in which.
 func (ps bufferParts) visit(keys [][]byte, which bitSet, fn func(p *bufferPart, own bitSet)) {
-	var own [dataStripes]bitSet
+	var own [layout.DataStripes]bitSet
 	for i := range which.all {
-		own[ps.number(bufferSlot(keys[i]))] |= 1 << i
+		own[ps.number(layout.ChainOf(keys[i]))] |= 1 << i
 	}
 	for n := range ps {
 		if p := &ps[n]; own[n] != 0 {
@@ -134,9 +137,9 @@ func (ps bufferParts) visit(keys [][]byte, which bitSet, fn func(p *bufferPart, 
 	}
 }
 
-// allStripes yields each stripe of each part, with the stripe's number.
+// layout.AllStripes yields each stripe of each part, with the stripe's number.
 func (ps bufferParts) allStripes(yield func(int, *stripe) bool) {
-	for n := range stripes {
+	for n := range layout.Stripes {
 		for i := range ps {
 			if !yield(n, &ps[i].stripes[n]) {
 				return

@@ -11,12 +11,13 @@ import (
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 
+	"github.com/rondokv/rondo/engine/internal/layout"
 	"github.com/rondokv/rondo/engine/object"
 	"github.com/rondokv/rondo/engine/testseed"
 )
 
 func TestRowsOfASlotShareAPart(t *testing.T) {
-	for count := 1; count <= dataStripes; count *= 2 {
+	for count := 1; count <= layout.DataStripes; count *= 2 {
 		parts := make(bufferParts, count)
 		for slot := range object.Slot(object.SlotCount) {
 			key := object.AppendRowKey(nil, object.Secret{}, slot, object.KeyRef{Name: []byte("a")}, nil)
@@ -84,7 +85,7 @@ func TestPartsUnderConcurrentWrites(t *testing.T) {
 	defer func() { _ = s.Close() }()
 	var writers []*borderWriter
 	var running sync.WaitGroup
-	for border := stripeSlots / 2; border < object.SlotCount; border += stripeSlots / 2 {
+	for border := layout.StripeSlots / 2; border < object.SlotCount; border += layout.StripeSlots / 2 {
 		w := &borderWriter{store: s, border: object.Slot(border), rng: rand.New(rand.NewPCG(uint64(border), 0))}
 		writers = append(writers, w)
 		running.Go(func() {

@@ -9,6 +9,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/rondokv/rondo/engine/internal/layout"
 	"github.com/rondokv/rondo/engine/logfs"
 	"github.com/rondokv/rondo/engine/object"
 )
@@ -53,7 +54,7 @@ func (b *bundledBatch) apply(ws []object.Write, freeing bool) (object.Commit, er
 	}
 	b.space = space
 	defer b.space.release()
-	key := binary.BigEndian.AppendUint64([]byte{object.SpaceState, stateBundles}, s.bundled.last.Add(1))
+	key := binary.BigEndian.AppendUint64([]byte{object.SpaceState, layout.StateBundles}, s.bundled.last.Add(1))
 	for i, bundle := range bundles {
 		staged := object.Write{Key: binary.BigEndian.AppendUint32(bytes.Clone(key), uint32(i)), Row: bundle}
 		if err := b.record(nil, staged); err != nil {
@@ -143,7 +144,7 @@ func (b *bundledBatch) write(ws []object.Write) (object.Commit, error) {
 // redo completes the batches that a crash has interrupted after step 2, and discards the other batches.
 func (b *bundledBatch) redo() error {
 	var committed []byte
-	err := b.store.eachKey([]byte{object.SpaceState, stateBundles}, []byte{object.SpaceState, stateBundles + 1}, func(key, row []byte) error {
+	err := b.store.eachKey([]byte{object.SpaceState, layout.StateBundles}, []byte{object.SpaceState, layout.StateBundles + 1}, func(key, row []byte) error {
 		key = bytes.Clone(key)
 		b.removals = append(b.removals, object.Write{Key: key})
 		if len(key) == commitKeyLen {

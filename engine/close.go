@@ -3,6 +3,7 @@ package engine
 import (
 	"errors"
 
+	"github.com/rondokv/rondo/engine/internal/layout"
 	"github.com/rondokv/rondo/engine/object"
 )
 
@@ -98,5 +99,5 @@ func (s *Store) flushAll() bool {
 	if s.refuse() != nil || s.canFlush() != nil || s.registers.move() != nil {
 		return false
 	}
-	return s.buffer.used() == 0 || s.drainSlowly(0, lastChain, allRows) == nil && s.flushMemTable(s.failedJob) == nil
+	return s.buffer.used() == 0 || s.drainSlowly(0, layout.LastChain, allRows) == nil && s.flushMemTable(s.failedJob) == nil
 }

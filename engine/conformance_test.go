@@ -9,6 +9,7 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 
 	"github.com/rondokv/rondo/engine/enginetest"
+	"github.com/rondokv/rondo/engine/internal/layout"
 )
 
 // String names subtests.
@@ -19,7 +20,7 @@ func (d Durability) String() string {
 // Flush brings all rows into tables.
 func (s *Store) Flush() error {
 	defer s.fs.RemoveUnneeded()
-	return s.retire(allStripes)
+	return s.retire(layout.AllStripes)
 }
 
 // noTicks is the sync interval of a test that asks for no other. A tick writes to the log and may flush, so its moment would change results.
@@ -30,7 +31,7 @@ func small(o Options) Options {
 	o.SyncInterval = cmp.Or(o.SyncInterval, noTicks)
 	o.RowCacheBytes, o.BlockCacheBytes, o.MemTableBytes = 1<<20, 1<<20, 4<<20
 	if o.BufferParts == 0 { // the tests of the other packages have one part
-		o.BufferParts = dataStripes
+		o.BufferParts = layout.DataStripes
 	}
 	if o.DiskReserve == 0 {
 		o.DiskReserve = -1

@@ -8,6 +8,7 @@ import (
 	"github.com/cockroachdb/pebble/v2"
 	"github.com/cockroachdb/pebble/v2/vfs"
 
+	"github.com/rondokv/rondo/engine/internal/layout"
 	"github.com/rondokv/rondo/engine/logfs"
 	"github.com/rondokv/rondo/engine/object"
 	"github.com/rondokv/rondo/internal/stdx/statefile"
@@ -77,17 +78,17 @@ func (s *Store) CopyNotifying(dir string, fixed func() error) (object.HLC, error
 
 // copyKept adds the logs from number since on that the checkpoint lacks: Pebble does not need them, but the write buffer does.
 func copyKept(fs vfs.FS, rows, dir string, since uint64) error {
-	copied, err := listLogs(fs, dir)
+	copied, err := layout.ListLogs(fs, dir)
 	if err != nil {
 		return err
 	}
-	logs, err := listLogs(fs, rows)
+	logs, err := layout.ListLogs(fs, rows)
 	if err != nil {
 		return err
 	}
 	for _, l := range logs {
-		if l.num >= since && len(copied) > 0 && l.num < copied[0].num {
-			if err := vfs.Copy(fs, l.name, fs.PathJoin(dir, fs.PathBase(l.name))); err != nil {
+		if l.Num >= since && len(copied) > 0 && l.Num < copied[0].Num {
+			if err := vfs.Copy(fs, l.Name, fs.PathJoin(dir, fs.PathBase(l.Name))); err != nil {
 				return err
 			}
 		}
@@ -112,13 +113,13 @@ func RowsPath(dir string) string { return Options{}.withDefaults().FS.PathJoin(d
 func Adopt(dir string, a Adoption, o Options) (err error) {
 	o = o.withDefaults()
 	l := logfs.NewLatch(o.OnFatal)
-	logs, err := listLogs(o.FS, o.FS.PathJoin(dir, rowsDir))
+	logs, err := layout.ListLogs(o.FS, o.FS.PathJoin(dir, rowsDir))
 	if err != nil {
 		return err
 	}
 	start := identity{Node: a.Node, Secret: a.Secret, Ceiling: a.Ceiling, Flags: flagStoreMade}
 	if len(logs) > 0 {
-		start.First = logs[0].num // the write buffer may need all of them
+		start.First = logs[0].Num // the write buffer may need all of them
 	}
 	id, err := createIdentity(o.FS, dir, start, l)
 	if err != nil {

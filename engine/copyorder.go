@@ -7,6 +7,7 @@ import (
 
 	"github.com/cockroachdb/pebble/v2"
 
+	"github.com/rondokv/rondo/engine/internal/layout"
 	"github.com/rondokv/rondo/engine/object"
 )
 
@@ -30,9 +31,9 @@ func (o *copyOrder) add(key, value []byte) error {
 			return err
 		}
 	}
-	p, long := parseStub(value)
+	p, long := layout.ParseStub(value)
 	if long {
-		o.open.pieces = bytes.Clone(p.number[:])
+		o.open.pieces = bytes.Clone(p.Number[:])
 	} else if o.open.stored == nil && object.PeekDetached(value) == 0 {
 		return o.pass(key, value)
 	}
@@ -65,7 +66,7 @@ func (o *copyOrder) finish() error {
 
 func (o *copyOrder) passGroup(g rowGroup) (err error) {
 	for _, w := range g.stored {
-		if p, long := parseStub(w.Row); long {
+		if p, long := layout.ParseStub(w.Row); long {
 			w.Row, err = appendLong(nil, o.db, &p)
 		}
 		if err == nil {

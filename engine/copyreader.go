@@ -10,6 +10,7 @@ import (
 	"github.com/cockroachdb/pebble/v2"
 	"github.com/cockroachdb/pebble/v2/vfs"
 
+	"github.com/rondokv/rondo/engine/internal/layout"
 	"github.com/rondokv/rondo/engine/logfs"
 	"github.com/rondokv/rondo/engine/object"
 	"github.com/rondokv/rondo/engine/rowbuffer"
@@ -25,12 +26,12 @@ type CopyReader struct {
 // OpenCopy opens the copy in RowsPath(dir). Like Open, it cuts an incomplete record off the last log.
 func OpenCopy(fs vfs.FS, dir string) (*CopyReader, error) {
 	in := inspector{fs: fs, dir: dir, rows: RowsPath(dir), pebbleOptions: copyOptions, recovery: new(Recovery)}
-	logs, err := listLogs(fs, in.rows)
+	logs, err := layout.ListLogs(fs, in.rows)
 	if err != nil {
 		return nil, err
 	}
 	if len(logs) > 0 {
-		in.last.First = logs[0].num
+		in.last.First = logs[0].Num
 	}
 	if err := in.run(); err != nil {
 		return nil, err
@@ -77,7 +78,7 @@ func (r *CopyReader) LoadState(name string) (value []byte, err error) {
 
 // Lost is like Store.Lost. Each returns the remaining rows of these spans without an error.
 func (r *CopyReader) Lost() (spans []object.Span, err error) {
-	err = r.eachState(object.Span{Lo: lostKey(nil), Hi: []byte{object.SpaceState, stateLost + 1}}, func(key, hi []byte) {
+	err = r.eachState(object.Span{Lo: lostKey(nil), Hi: []byte{object.SpaceState, layout.StateLost + 1}}, func(key, hi []byte) {
 		spans = append(spans, object.Span{Lo: key[len(lostKey(nil)):], Hi: hi})
 	})
 	return spans, err
@@ -85,7 +86,7 @@ func (r *CopyReader) Lost() (spans []object.Span, err error) {
 
 func (r *CopyReader) eachState(span object.Span, fn func(key, value []byte)) error {
 	return r.walk(span, func(key, row []byte) error {
-		value, ok := cutCRC(row)
+		value, ok := layout.CutCRC(row)
 		if !ok {
 			return fmt.Errorf("engine: state %q: %w", key, object.ErrCorrupt)
 		}
@@ -103,16 +104,16 @@ func (r *CopyReader) walk(span object.Span, fn func(key, v []byte) error) error 
 }
 
 // replay fills the view with the data rows that only the logs have.
-func (r *CopyReader) replay(fs vfs.FS, logs []logFile) error {
-	needed, _, err := readNeeded(r.db)
+func (r *CopyReader) replay(fs vfs.FS, logs []layout.LogFile) error {
+	needed, _, err := layout.ReadNeeded(r.db)
 	if err != nil {
 		return err
 	}
 	logged := loggedRows{needed: needed, rows: map[string]loggedRow{}}
 	for _, l := range logs {
-		logged.log = l.num
+		logged.log = l.Num
 		if err := replayLog(fs, l, &logged); err != nil {
-			return fmt.Errorf("engine: %s: %w", l.name, err)
+			return fmt.Errorf("engine: %s: %w", l.Name, err)
 		}
 	}
 	return logged.writeTo(r.view)
@@ -120,7 +121,7 @@ func (r *CopyReader) replay(fs vfs.FS, logs []logFile) error {
 
 // loggedRows is the logTarget of a CopyReader. Pebble has all removed ranges, so a range only cancels the earlier entries.
 type loggedRows struct {
-	needed  neededLogs
+	needed  layout.NeededLogs
 	log     uint64
 	rows    map[string]loggedRow
 	removed []object.Span
@@ -136,7 +137,7 @@ func (l *loggedRows) add(entry []byte) error {
 		return nil
 	}
 	key, row, err := rowbuffer.ParseEntry(entry)
-	if err == nil && !object.IsSide(key) && l.log >= l.needed[bufferSlot(key)/stripeSlots] {
+	if err == nil && !object.IsSide(key) && l.log >= l.needed[layout.ChainOf(key)/layout.StripeSlots] {
 		l.rows[string(key)] = loggedRow{bytes.Clone(row), len(l.removed)}
 	}
 	return err

@@ -12,6 +12,7 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 
 	"github.com/rondokv/rondo/engine/enginetest"
+	"github.com/rondokv/rondo/engine/internal/layout"
 	"github.com/rondokv/rondo/engine/logfs"
 	"github.com/rondokv/rondo/internal/stdx/statefile"
 )
@@ -94,21 +95,21 @@ func TestCutSurvivesCrash(t *testing.T) {
 		t.Fatal(err)
 	}
 	put(t, s, rows, "torn")
-	log := logFile{name: mem.PathJoin(s.rowsPath(), fmt.Sprintf("%06d.log", s.fs.CurrentLog()))}
+	log := layout.LogFile{Name: mem.PathJoin(s.rowsPath(), fmt.Sprintf("%06d.log", s.fs.CurrentLog()))}
 	found := mem.CrashClone(vfs.CrashCloneCfg{UnsyncedDataPercent: 100, RNG: rand.New(rand.NewPCG(1, 1))})
 	if err := s.Close(); err != nil {
 		t.Fatal(err)
 	}
-	closed, err := mem.Stat(log.name)
+	closed, err := mem.Stat(log.Name)
 	if err != nil {
 		t.Fatal(err)
 	}
 	size := closed.Size() // with the end mark of the close, which the copy lacks
-	info, err := found.Stat(log.name)
+	info, err := found.Stat(log.Name)
 	if err != nil || info.Size() >= size {
 		t.Fatalf("log of %d bytes, %v", size, err)
 	}
-	shorten(t, found, log.name, info.Size()-30)
+	shorten(t, found, log.Name, info.Size()-30)
 	fs := &crashFS{MemFS: found}
 	o.FS = fs
 	s = mustOpen(t, "/d", o)

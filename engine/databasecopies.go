@@ -9,6 +9,7 @@ import (
 
 	"github.com/cockroachdb/pebble/v2"
 
+	"github.com/rondokv/rondo/engine/internal/layout"
 	"github.com/rondokv/rondo/engine/object"
 )
 
@@ -29,15 +30,15 @@ type databaseCopies struct {
 	writing sync.RWMutex // shared by the writes of database rows, and held by complete
 }
 
-func copyKey(key ...byte) []byte { return append([]byte{object.SpaceState, stateCopies}, key...) }
+func copyKey(key ...byte) []byte {
+	return append([]byte{object.SpaceState, layout.StateCopies}, key...)
+}
 
 func completeKey(key []byte) []byte { return copyKey('c', key[1], key[2]) }
 
-func isDatabaseKey(key []byte) bool { return len(key) == databaseKeyLen && key[0] == object.SpaceData }
-
 // covers reports whether a row has a copy.
 func (c *databaseCopies) covers(key []byte) bool {
-	return c != nil && isDatabaseKey(key) && key[3] < object.DBCount
+	return c != nil && layout.IsDatabaseKey(key) && key[3] < object.DBCount
 }
 
 // begin deletes the copies, unless the last run has kept them and no row was lost since.
@@ -100,10 +101,10 @@ func (c *databaseCopies) complete(key []byte) (err error) {
 // changesDatabases reports whether a write may change a database row.
 func changesDatabases(w object.Write) bool {
 	if w.End == nil {
-		return isDatabaseKey(w.Key)
+		return layout.IsDatabaseKey(w.Key)
 	}
-	_, _, some := keyRowSlots(w.Key, w.End)
-	return some && !(len(w.Key) > databaseKeyLen && bytes.HasPrefix(w.End, w.Key[:databaseKeyLen]))
+	_, _, some := layout.KeyRowSlots(w.Key, w.End)
+	return some && !(len(w.Key) > layout.DatabaseKeyLen && bytes.HasPrefix(w.End, w.Key[:layout.DatabaseKeyLen]))
 }
 
 // follow adds to a batch what the writes do to the copies. Call done when the batch is visible.

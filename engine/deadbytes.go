@@ -3,6 +3,7 @@ package engine
 import (
 	"sync/atomic"
 
+	"github.com/rondokv/rondo/engine/internal/layout"
 	"github.com/rondokv/rondo/engine/object"
 )
 
@@ -24,11 +25,11 @@ func (d *deadBytes) add(ws []object.Write) {
 	var sum int64
 	for i := range ws {
 		switch w := &ws[i]; {
-		case object.IsSide(w.Key), isRegister(w.Key):
+		case object.IsSide(w.Key), layout.IsRegister(w.Key):
 		case w.End != nil:
 			sum += reclaimLeast
 		case w.Row == nil:
-			sum += max(d.largest.Load(), blockSize)
+			sum += max(d.largest.Load(), layout.BlockSize)
 		default:
 			d.saw(w.Key, w.Row)
 			sum += d.largest.Load()

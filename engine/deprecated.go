@@ -3,6 +3,7 @@ package engine
 import (
 	"bytes"
 
+	"github.com/rondokv/rondo/engine/internal/layout"
 	"github.com/rondokv/rondo/engine/object"
 )
 
@@ -19,9 +20,9 @@ func (s *Store) ExpiredCandidates(before int64, after []byte, limit int) (keys [
 		return nil, nil, nil
 	}
 	lo := object.MaxKey(append(bytes.Clone(after), 0), []byte{object.SpaceData})
-	slot, seen := bufferSlot(lo), 0
+	slot, seen := layout.ChainOf(lo), 0
 	err = s.Left().Scan(lo, []byte{object.SpaceData + 1}, func(key, row []byte) bool {
-		slot, seen = bufferSlot(key), seen+1
+		slot, seen = layout.ChainOf(key), seen+1
 		if at, ok := object.PeekExpiry(row); ok && at < before {
 			keys = append(keys, bytes.Clone(key))
 		}

@@ -8,6 +8,7 @@ import (
 	"github.com/cockroachdb/pebble/v2"
 	"github.com/cockroachdb/pebble/v2/vfs"
 
+	"github.com/rondokv/rondo/engine/internal/layout"
 	"github.com/rondokv/rondo/internal/machine/throttle"
 )
 
@@ -24,7 +25,7 @@ func NewDisk(s *Store) Disk { return Disk{s.disk, s.db} }
 // tables below it. Unlike the other methods, it takes Pebble's mutex.
 func (d Disk) WorkingSpace() int64 {
 	size := d.db.Metrics().Total().TablesSize
-	return min(size/dataStripes*8/5, largestCompaction(size))
+	return min(size/layout.DataStripes*8/5, largestCompaction(size))
 }
 
 // SetReserve replaces Options.DiskReserve with a positive value. It takes effect within a sync interval.

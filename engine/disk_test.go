@@ -10,6 +10,7 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 
 	"github.com/rondokv/rondo/engine/enginetest"
+	"github.com/rondokv/rondo/engine/internal/layout"
 	"github.com/rondokv/rondo/engine/object"
 )
 
@@ -17,14 +18,14 @@ func TestTablesEndWithTheirStripe(t *testing.T) {
 	t.Parallel()
 	s := mustOpen(t, t.TempDir(), Options{DiskReserve: -1})
 	defer func() { noError(t, s.Close()) }()
-	for n := range dataStripes {
-		mustApply(t, s, object.Write{Key: dataKey(n*stripeSlots, n), Row: enginetest.Row("v")})
+	for n := range layout.DataStripes {
+		mustApply(t, s, object.Write{Key: dataKey(n*layout.StripeSlots, n), Row: enginetest.Row("v")})
 	}
 	noError(t, s.Flush())
-	tables, err := s.tables.list()
+	tables, err := s.tables.List()
 	noError(t, err)
-	if len(tables) < dataStripes {
-		t.Errorf("%d stripes share %d tables", dataStripes, len(tables))
+	if len(tables) < layout.DataStripes {
+		t.Errorf("%d stripes share %d tables", layout.DataStripes, len(tables))
 	}
 }
 
@@ -78,7 +79,7 @@ func TestNoFlushWithoutSpace(t *testing.T) {
 	fs.free.Store(1 << 30)
 	s := mustOpen(t, "/data", small(Options{FS: fs, DiskReserve: 1 << 20, SyncInterval: time.Hour}))
 	defer func() { noError(t, s.Close()) }()
-	mustApply(t, s, object.Write{Key: dataKey(0, 0), Row: testRow(20, 1)}, object.Write{Key: dataKey(stripeSlots, 0), Row: testRow(900<<10, 1)})
+	mustApply(t, s, object.Write{Key: dataKey(0, 0), Row: testRow(20, 1)}, object.Write{Key: dataKey(layout.StripeSlots, 0), Row: testRow(900<<10, 1)})
 	fs.free.Store(0)
 	log, r := s.fs.CurrentLog(), s.newReclaimer()
 	errs := []error{r.flush(1), r.compact(t.Context(), object.Span{Lo: []byte{0}, Hi: []byte{0xff}}, 0)}

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 
+	"github.com/rondokv/rondo/engine/internal/layout"
 	"github.com/rondokv/rondo/engine/rowbuffer"
 	"github.com/rondokv/rondo/internal/stdx/parallel"
 )
@@ -57,7 +58,7 @@ func (w *writeBuffer) take(first, last int, which drained) []chain {
 			if which == sealedRows && rows == t.open {
 				continue
 			}
-			if c := rows.Take(slot % stripeSlots); !c.Empty() {
+			if c := rows.Take(slot % layout.StripeSlots); !c.Empty() {
 				own.chains = append(own.chains, chain{c, slot, t.gens[i:]})
 				t.read = t.read || which == allRows
 			}
@@ -71,7 +72,7 @@ func (w *writeBuffer) restore(chains []chain) {
 	w.parts.lockAll()
 	defer w.parts.unlockAll()
 	for _, c := range chains {
-		c.gens[0].rows.Restore(c.slot%stripeSlots, c.records)
+		c.gens[0].rows.Restore(c.slot%layout.StripeSlots, c.records)
 	}
 }
 

@@ -10,6 +10,7 @@ import (
 
 	"github.com/cockroachdb/pebble/v2"
 
+	"github.com/rondokv/rondo/engine/internal/layout"
 	"github.com/rondokv/rondo/engine/internal/logfilter"
 	"github.com/rondokv/rondo/engine/object"
 	"github.com/rondokv/rondo/engine/rowbuffer"
@@ -158,7 +159,7 @@ func (d *drainer) note(slot int) {
 	defer p.mu.Unlock()
 	d.order = slices.DeleteFunc(d.order, func(o sortedRow) bool {
 		r := &d.rows[o.row]
-		if !isKeyRow(r.key) {
+		if !layout.IsKeyRow(r.key) {
 			return false
 		}
 		k, hash := w.known[slot], w.hash(r.key)

@@ -3,6 +3,7 @@ package engine
 import (
 	"sync"
 
+	"github.com/rondokv/rondo/engine/internal/layout"
 	"github.com/rondokv/rondo/engine/object"
 )
 
@@ -65,7 +66,7 @@ func (e *elementRows) locate(key []byte) (slot int, hash uint32, ok bool) {
 	if n == 0 || !object.FoundByName(key[n]) {
 		return 0, 0, false
 	}
-	return bufferSlot(key), max(uint32(e.hash(key)), 1), true
+	return layout.ChainOf(key), max(uint32(e.hash(key)), 1), true
 }
 
 func (e *elementRows) lock(slot int) (*slotElements, *sync.Mutex) {
@@ -104,17 +105,17 @@ func (e *elementRows) note(key, row []byte) {
 
 // noteRemoved notes that the rows in [lo, hi) are gone.
 func (e *elementRows) noteRemoved(lo, hi []byte) {
-	first, last, several := keyRowSlots(lo, hi)
+	first, last, several := layout.KeyRowSlots(lo, hi)
 	if !several {
 		if object.KeyRowLen(lo) == 0 {
 			return
 		}
-		first = bufferSlot(lo) // the elements of one key
+		first = layout.ChainOf(lo) // the elements of one key
 		last = first
 	}
 	for slot := first; slot <= last; slot++ {
 		k, mu := e.lock(slot)
-		if coversSlots(lo, hi, slot, slot+1) {
+		if layout.CoversSlots(lo, hi, slot, slot+1) {
 			e.forget(k)
 			k.known = true
 		} else {

@@ -3,11 +3,11 @@ package engine
 import (
 	"encoding/binary"
 	"fmt"
-	"hash/crc32"
 	"slices"
 	"testing"
 
 	"github.com/rondokv/rondo/engine/enginetest"
+	"github.com/rondokv/rondo/engine/internal/layout"
 	"github.com/rondokv/rondo/engine/object"
 )
 
@@ -15,7 +15,7 @@ import (
 func expiring(at int64) []byte {
 	b := []byte{object.RowFormat, 1, 0, 1}
 	b = binary.BigEndian.AppendUint64(b, uint64(at))
-	return binary.BigEndian.AppendUint32(b, crc32.Checksum(b, castagnoli))
+	return layout.AppendCRC(b)
 }
 
 func TestExpiredCandidates(t *testing.T) {

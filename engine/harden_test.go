@@ -7,6 +7,7 @@ import (
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 
+	"github.com/rondokv/rondo/engine/internal/layout"
 	"github.com/rondokv/rondo/engine/logfs"
 	"github.com/rondokv/rondo/engine/object"
 )
@@ -67,9 +68,9 @@ func TestStartSyncsTheLogOfAKilledProcess(t *testing.T) {
 	must(c.Harden().Wait())
 	// All files of a clone are synced, so the log is written again.
 	fs = fs.CrashClone(vfs.CrashCloneCfg{})
-	logs, err := listLogs(fs, s.rowsPath())
+	logs, err := layout.ListLogs(fs, s.rowsPath())
 	must(err)
-	name := logs[len(logs)-1].name
+	name := logs[len(logs)-1].Name
 	old, err := fs.Open(name)
 	must(err)
 	unsynced, err := fs.Create(name, vfs.WriteCategoryUnspecified)

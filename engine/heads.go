@@ -8,6 +8,7 @@ import (
 	"sync"
 	"sync/atomic"
 
+	"github.com/rondokv/rondo/engine/internal/layout"
 	"github.com/rondokv/rondo/engine/object"
 	"github.com/rondokv/rondo/internal/stdx/invariants"
 )
@@ -119,7 +120,7 @@ func (h *keyHeads) mayGet(key, row []byte) bool {
 	if h.tiered {
 		_, suits = object.PeekExpiry(row)
 	}
-	return suits && isKeyRow(key)
+	return suits && layout.IsKeyRow(key)
 }
 
 // mayChange is the quick part of follow.
@@ -177,7 +178,7 @@ func (h *keyHeads) expired(dst, key []byte) []byte {
 
 // due appends any head whose expiry has passed, and decodes it into r. It returns nil if there is none.
 func (h *keyHeads) due(dst, key []byte, r *object.KeyRow) []byte {
-	if !h.standIn() || !isKeyRow(key) {
+	if !h.standIn() || !layout.IsKeyRow(key) {
 		return nil
 	}
 	row, err := h.read(dst, h.key(key))
@@ -246,7 +247,7 @@ func (h *keyHeads) follow(scratch *headScratch, ws []object.Write) ([]object.Wri
 			heads, added, spare = append(heads, head), true, head.Row[len(head.Row):]
 		case !h.inUse():
 		case w.End != nil:
-			if _, _, some := keyRowSlots(w.Key, w.End); some {
+			if _, _, some := layout.KeyRowSlots(w.Key, w.End); some {
 				heads = append(heads, object.Write{Key: h.key(w.Key), End: h.key(w.End)})
 			}
 		case w.WasShort && !h.tiered && !added:
@@ -254,7 +255,7 @@ func (h *keyHeads) follow(scratch *headScratch, ws []object.Write) ([]object.Wri
 				old, _ := h.read(nil, h.key(w.Key))
 				invariants.Assert(old == nil, "a key row without a long string has a head")
 			}
-		case isKeyRow(w.Key) && (added || h.mayHave(w.Key)):
+		case layout.IsKeyRow(w.Key) && (added || h.mayHave(w.Key)):
 			heads = append(heads, object.Write{Key: h.key(w.Key)})
 		}
 	}
@@ -277,7 +278,7 @@ func (h *keyHeads) keptStrings(ws []object.Write) (kept []object.Write, err erro
 		return nil, nil
 	}
 	for i, w := range ws {
-		if object.PeekDetached(w.Row) == 0 || !isKeyRow(w.Key) {
+		if object.PeekDetached(w.Row) == 0 || !layout.IsKeyRow(w.Key) {
 			continue
 		}
 		key := object.AppendStringSub(slices.Clip(w.Key))

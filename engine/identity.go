@@ -5,7 +5,6 @@ import (
 	"encoding/binary"
 	"errors"
 	"fmt"
-	"hash/crc32"
 	"hash/fnv"
 	"io"
 	"sync"
@@ -13,6 +12,7 @@ import (
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 
+	"github.com/rondokv/rondo/engine/internal/layout"
 	"github.com/rondokv/rondo/engine/logfs"
 	"github.com/rondokv/rondo/engine/object"
 	"github.com/rondokv/rondo/internal/stdx/statefile"
@@ -44,8 +44,6 @@ const (
 )
 
 var identityMagic = [8]byte{'R', 'O', 'N', 'D', 'O', 'D', 'I', 'R'}
-
-var castagnoli = crc32.MakeTable(crc32.Castagnoli)
 
 const (
 	flagClean     = 1 << iota // the last Close finished
@@ -86,7 +84,7 @@ func (id *identity) appendTo(b []byte) []byte {
 	}
 	b = append(b, byte(id.Durability), id.Flags, sides, 0)
 	b = binary.BigEndian.AppendUint64(b, id.First)
-	return binary.BigEndian.AppendUint32(b, crc32.Checksum(b[start:], castagnoli))
+	return append(b[:start], layout.AppendCRC(b[start:])...)
 }
 
 var (
@@ -106,7 +104,7 @@ func parseIdentity(b []byte) (id identity, newer uint32, err error) {
 	case f == 1:
 		n = slotLen1
 	}
-	if crc32.Checksum(b[:n-4], castagnoli) != binary.BigEndian.Uint32(b[n-4:]) {
+	if _, ok := layout.CutCRC(b[:n]); !ok {
 		return id, 0, errSlot
 	}
 	u := func(i int) uint64 { return binary.BigEndian.Uint64(b[16+8*i:]) }

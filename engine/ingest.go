@@ -13,6 +13,7 @@ import (
 	"github.com/cockroachdb/pebble/v2/sstable"
 	"github.com/cockroachdb/pebble/v2/vfs"
 
+	"github.com/rondokv/rondo/engine/internal/layout"
 	"github.com/rondokv/rondo/engine/object"
 )
 
@@ -63,7 +64,7 @@ func (in *Ingester) flush(span object.Span) error {
 	w.parts.unlockAll()
 	err := s.logPending()
 	for log := s.fs.CurrentLog(); err == nil && s.id.get().First <= log; { // writes during the first flush still need that log
-		err = s.retire(allStripes)
+		err = s.retire(layout.AllStripes)
 	}
 	poke(s.retired)
 	w.copying.Lock() // a copy of the store that began earlier takes the old logs along
@@ -91,7 +92,7 @@ func (t *newTable) span() object.Span {
 }
 
 func (t *newTable) Add(key, row []byte) (err error) {
-	if !isKeyOrElement(key) {
+	if !layout.IsKeyOrElement(key) {
 		return errTableRow
 	}
 	size := len(key) + len(row)
@@ -122,7 +123,7 @@ func (t *newTable) storeLong(key, row []byte) ([]byte, error) {
 	if err := s.logPending(); err != nil {
 		return nil, err
 	}
-	if err := s.eachKey(longKey(key), append(longKey(key), 0), func(_, _ []byte) error { return errTableRange }); err != nil {
+	if err := s.eachKey(layout.LongKey(key), append(layout.LongKey(key), 0), func(_, _ []byte) error { return errTableRange }); err != nil {
 		return nil, err
 	}
 	p, err := s.writePieces(key, row, nil)
@@ -130,8 +131,8 @@ func (t *newTable) storeLong(key, row []byte) ([]byte, error) {
 		return nil, err
 	}
 	s.long.add(key, 1)
-	stub, b := p.append(nil), s.db.NewBatch()
-	return stub, errors.Join(b.Delete(pendingKey(p.number), nil), b.Set(longKey(key), stub, nil), s.applyBatch(b), b.Close())
+	stored, b := p.Append(nil), s.db.NewBatch()
+	return stored, errors.Join(b.Delete(layout.PendingKey(p.Number), nil), b.Set(layout.LongKey(key), stored, nil), s.applyBatch(b), b.Close())
 }
 
 func (t *newTable) Finish() error {
@@ -148,7 +149,7 @@ func (t *newTable) Finish() error {
 		s.cache.DropRange(span.Lo, span.Hi) // it remembers deleted rows as absent
 	}
 	err = s.eachKey(span.Lo, span.Hi, func(key, _ []byte) error {
-		if isKeyOrElement(key) {
+		if layout.IsKeyOrElement(key) {
 			return errTableRange
 		}
 		return nil
@@ -169,7 +170,7 @@ func (t *newTable) Ingest() error {
 		return errTableRange
 	}
 	err := s.latch.Guard("ingest", func() error { return s.db.Ingest(context.Background(), []string{t.name}) })
-	for slot := dataSlot(t.first); slot <= dataSlot(t.last); slot++ {
+	for slot := layout.DataSlot(t.first); slot <= layout.DataSlot(t.last); slot++ {
 		s.buffer.markUnknown(slot)
 		s.elements.markUnknown(slot)
 	}

@@ -11,6 +11,7 @@ import (
 	"github.com/cockroachdb/pebble/v2"
 
 	"github.com/rondokv/rondo/engine/enginetest"
+	"github.com/rondokv/rondo/engine/internal/layout"
 	"github.com/rondokv/rondo/engine/object"
 )
 
@@ -99,7 +100,7 @@ func TestEarlierWritesDoNotHideIngestedRows(t *testing.T) {
 			}
 
 			// A copy replays its logs as a start after kill -9 does, here without the note of the needed logs.
-			noError(t, s.db.Delete(neededKey(), pebble.NoSync))
+			noError(t, s.db.Delete([]byte{object.SpaceState, layout.StateNeeded}, pebble.NoSync))
 			dir := t.TempDir()
 			_, err = s.Copy(RowsPath(dir))
 			noError(t, err)

@@ -4,11 +4,11 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"sort"
 
 	"github.com/cockroachdb/pebble/v2"
 	"github.com/cockroachdb/pebble/v2/vfs"
 
+	"github.com/rondokv/rondo/engine/internal/layout"
 	"github.com/rondokv/rondo/engine/logfs"
 	"github.com/rondokv/rondo/engine/verify"
 )
@@ -52,12 +52,12 @@ func (in *inspector) run() error {
 	// Pebble too takes this for the end of the log. But the file may still exist after the next crash, when it is not the last
 	// log any more, and must not look damaged then.
 	in.recovery.TornTail = true
-	return in.cut([]logFile{tail.logFile}, tail.Log)
+	return in.cut([]layout.LogFile{tail.LogFile}, tail.Log)
 }
 
 // logTail is a log with bytes after its last whole record.
 type logTail struct {
-	logFile
+	layout.LogFile
 	verify.Log
 }
 
@@ -82,31 +82,10 @@ func (in *inspector) checkManifest() error {
 	return &CorruptError{File: desc.ManifestFilename, Offset: sc.At, Err: fmt.Errorf("manifest: %s", sc.End)}
 }
 
-type logFile struct {
-	name string
-	num  uint64
-}
-
-// listLogs returns the logs in a directory of Pebble, in ascending order.
-func listLogs(fs vfs.FS, dir string) ([]logFile, error) {
-	names, err := fs.List(dir)
-	if err != nil {
-		return nil, fmt.Errorf("engine: list %s: %w", dir, err)
-	}
-	var logs []logFile
-	for _, n := range names {
-		if num, ok := logfs.LogNumber(n); ok {
-			logs = append(logs, logFile{name: fs.PathJoin(dir, n), num: num})
-		}
-	}
-	sort.Slice(logs, func(i, j int) bool { return logs[i].num < logs[j].num })
-	return logs, nil
-}
-
 // checkLogs judges the first log that does not end cleanly, of those that Pebble will read. If that is neither clean nor
 // damaged, it is returned as tail.
 func (in *inspector) checkLogs() (tail *logTail, err error) {
-	logs, err := listLogs(in.fs, in.rows)
+	logs, err := layout.ListLogs(in.fs, in.rows)
 	if err != nil {
 		return nil, err
 	}
@@ -117,12 +96,12 @@ func (in *inspector) checkLogs() (tail *logTail, err error) {
 		return nil, err
 	}
 	for i, l := range logs {
-		sc, err := verify.ScanLog(in.fs, l.name, l.num)
+		sc, err := verify.ScanLog(in.fs, l.Name, l.Num)
 		if err != nil {
 			return nil, err
 		}
 		last := i == len(logs)-1
-		switch in.judge(sc, logfs.Position{Num: l.num, Offset: uint64(sc.At)}, last) {
+		switch in.judge(sc, logfs.Position{Num: l.Num, Offset: uint64(sc.At)}, last) {
 		case logWhole:
 			continue
 		case logEnds:
@@ -132,7 +111,7 @@ func (in *inspector) checkLogs() (tail *logTail, err error) {
 			in.recovery.TornTail = true
 		case logDamaged:
 			if !in.acceptLoss {
-				return nil, &CorruptError{File: l.name, Offset: sc.At, Err: fmt.Errorf("log: %s, %d bytes follow; "+
+				return nil, &CorruptError{File: l.Name, Offset: sc.At, Err: fmt.Errorf("log: %s, %d bytes follow; "+
 					"restore a backup, or start with --accept-data-loss to go on without them", sc.End, sc.Size-sc.At)}
 			}
 			in.recovery.DamagedLog = true
@@ -186,7 +165,7 @@ func (in *inspector) probeMark() error {
 		in.log("check the blocks of the node's state: " + oneLine(err)) // the start may not need them
 	}
 	mark, err := readMark(db)
-	_, logs, neededErr := readNeeded(db)
+	_, logs, neededErr := layout.ReadNeeded(db)
 	if err = errors.Join(err, neededErr, db.Close()); err != nil {
 		return openError(in.rows, err)
 	}
@@ -201,8 +180,8 @@ func (in *inspector) probeMark() error {
 // value, which is a far larger target.
 func (in *inspector) correctBorders(db *pebble.DB) error {
 	levels, err := db.SSTables()
-	for _, border := range borders() {
-		for _, number := range crossing(levels, border) {
+	for _, border := range layout.Borders() {
+		for _, number := range layout.Crossing(levels, border) {
 			err = errors.Join(err, in.correctBlock(in.fs.PathJoin(in.rows, fmt.Sprintf("%06d.sst", number)), border))
 		}
 	}
@@ -230,13 +209,13 @@ func (in *inspector) correctBlock(name string, key []byte) error {
 
 // requireLogs refuses to go on if one of some logs is missing that the write buffer needs, and that was on the disk for sure.
 func (in *inspector) requireLogs(numbers ...uint64) error {
-	logs, err := listLogs(in.fs, in.rows)
+	logs, err := layout.ListLogs(in.fs, in.rows)
 	if err != nil {
 		return err
 	}
 	for _, num := range numbers {
 		sure := in.last.First != 0 && in.last.First <= num && num < in.last.Synced.Num
-		if !sure || slices.ContainsFunc(logs, func(l logFile) bool { return l.num == num }) {
+		if !sure || slices.ContainsFunc(logs, func(l layout.LogFile) bool { return l.Num == num }) {
 			continue
 		}
 		if !in.acceptLoss {

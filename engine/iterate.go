@@ -4,17 +4,19 @@ import (
 	"errors"
 
 	"github.com/cockroachdb/pebble/v2"
+
+	"github.com/rondokv/rondo/engine/internal/layout"
 )
 
 // iterate returns an iterator over [lo, hi) that sees all rows as they are now.
 func (s *Store) iterate(lo, hi []byte) (*pebble.Iterator, error) {
 	o := &pebble.IterOptions{LowerBound: lo, UpperBound: hi, PointKeyFilters: s.tiering.blockFilters(lo, hi)}
-	if meetsRegisters(lo, hi) {
+	if layout.MeetsRegisters(lo, hi) {
 		if err := errors.Join(s.registers.move(), s.registers.show()); err != nil {
 			return nil, err
 		}
 	}
-	first, last, some := bufferSlots(lo, hi)
+	first, last, some := layout.Chains(lo, hi)
 	if !some {
 		return s.db.NewIter(o)
 	}

@@ -8,6 +8,7 @@ import (
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 
+	"github.com/rondokv/rondo/engine/internal/layout"
 	"github.com/rondokv/rondo/engine/object"
 	"github.com/rondokv/rondo/engine/testseed"
 )
@@ -62,8 +63,8 @@ func TestSlowRemovalOfLogs(t *testing.T) {
 	if err := s.Close(); err != nil {
 		t.Fatal(err)
 	}
-	logs, err := listLogs(fs, s.rowsPath())
-	if needed := s.fs.Kept().Numbers(); err != nil || slices.ContainsFunc(logs, func(l logFile) bool { return !slices.Contains(needed, l.num) }) {
+	logs, err := layout.ListLogs(fs, s.rowsPath())
+	if needed := s.fs.Kept().Numbers(); err != nil || slices.ContainsFunc(logs, func(l layout.LogFile) bool { return !slices.Contains(needed, l.Num) }) {
 		t.Errorf("the logs %v are left (%v), but only %v are needed", logs, err, needed)
 	}
 }

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"testing"
 
+	"github.com/rondokv/rondo/engine/internal/layout"
 	"github.com/rondokv/rondo/engine/object"
 )
 
@@ -16,7 +17,7 @@ func TestBufferSlotAscendsWithTheKey(t *testing.T) {
 	}
 	var keys [][]byte
 	for _, prefix := range prefixes {
-		for _, slot := range []int{0, 7, 8, 255, 256, stripeSlots - 1, stripeSlots, object.SlotCount - 1, object.SlotCount, object.SlotCount + 2, 0xffff} {
+		for _, slot := range []int{0, 7, 8, 255, 256, layout.StripeSlots - 1, layout.StripeSlots, object.SlotCount - 1, object.SlotCount, object.SlotCount + 2, 0xffff} {
 			for key := append([]byte(prefix), byte(slot>>8), byte(slot), 0xff); len(key) > 0; key = key[:len(key)-1] {
 				keys = append(keys, key)
 			}
@@ -24,12 +25,12 @@ func TestBufferSlotAscendsWithTheKey(t *testing.T) {
 	}
 	slices.SortFunc(keys, bytes.Compare)
 	for i, key := range keys[1:] {
-		if before, chain := bufferSlot(keys[i]), bufferSlot(key); chain < before || chain > lastChain {
+		if before, chain := layout.ChainOf(keys[i]), layout.ChainOf(key); chain < before || chain > layout.LastChain {
 			t.Fatalf("%q is in chain %d, and %q in chain %d", keys[i], before, key, chain)
 		}
 	}
-	for chain := range lastChain + 1 {
-		if got := bufferSlot(chainStart(chain)); got != chain {
+	for chain := range layout.LastChain + 1 {
+		if got := layout.ChainOf(layout.ChainStart(chain)); got != chain {
 			t.Fatalf("the start of chain %d is in chain %d", chain, got)
 		}
 	}

@@ -1,6 +1,10 @@
 package engine
 
-import "slices"
+import (
+	"slices"
+
+	"github.com/rondokv/rondo/engine/internal/layout"
+)
 
 // slotKeys says which key rows Pebble may have in a slot, by 16 bits of each key's hash. So a key that does not exist is found out without a
 // look into any table, but for one in 32 at most. A slot is known once it was empty, until the store closes. For other slots
@@ -72,9 +76,9 @@ func (k *slotKeys) lacks(hash uint64) bool {
 
 // emptiedLocked notes that Pebble has no rows in [lo, hi), once it has removed them.
 func (w *writeBuffer) emptiedLocked(lo, hi []byte) {
-	first, last, some := keyRowSlots(lo, hi)
+	first, last, some := layout.KeyRowSlots(lo, hi)
 	for slot := first; some && slot <= last; slot++ {
-		if coversSlots(lo, hi, slot, slot+1) {
+		if layout.CoversSlots(lo, hi, slot, slot+1) {
 			w.setKnownLocked(slot, slotKeys{known: true})
 		}
 	}

@@ -9,6 +9,7 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 	"github.com/cockroachdb/pebble/v2/vfs/atomicfs"
 
+	"github.com/rondokv/rondo/engine/internal/layout"
 	"github.com/rondokv/rondo/engine/logfs"
 )
 
@@ -31,7 +32,7 @@ func (in *inspector) checkFormat() error {
 // liveLogs returns the logs that Pebble or the write buffer will read; logs ascend. Pebble keeps older ones too, whose rows are in tables. The
 // manifest says which log is the first to be read, in a format of Pebble's own. So Pebble is asked: it opens read-only, up to the
 // first log that it wants.
-func (in *inspector) liveLogs(logs []logFile) ([]logFile, error) {
+func (in *inspector) liveLogs(logs []layout.LogFile) ([]layout.LogFile, error) {
 	fs := &firstLogFS{FS: in.fs}
 	db, err := pebble.Open(in.rows, in.readOnly(fs))
 	first := fs.first.Load()
@@ -49,7 +50,7 @@ func (in *inspector) liveLogs(logs []logFile) ([]logFile, error) {
 		first, found = in.last.First, true // the write buffer needs more of them
 	}
 	for i, l := range logs {
-		if found && l.num >= first {
+		if found && l.Num >= first {
 			return logs[i:], nil
 		}
 	}

@@ -11,6 +11,7 @@ import (
 
 	"github.com/cockroachdb/pebble/v2"
 
+	"github.com/rondokv/rondo/engine/internal/layout"
 	"github.com/rondokv/rondo/engine/object"
 )
 
@@ -19,7 +20,7 @@ type longRows struct {
 	seed   maphash.Seed
 	all    atomic.Int64
 	counts [1 << 13]atomic.Int32 // by the key's hash
-	last   atomic.Uint64         // counter of piecesNumber
+	last   atomic.Uint64         // counter of layout.PiecesNumber
 }
 
 func (l *longRows) add(key []byte, n int) {
@@ -35,10 +36,10 @@ func (l *longRows) may(key []byte) bool {
 func (s *Store) openLong() error {
 	s.long.seed = maphash.MakeSeed()
 	b := s.db.NewBatch()
-	err := s.eachKey([]byte{spacePending}, []byte{spacePending + 1}, func(key, _ []byte) error {
-		var n piecesNumber
+	err := s.eachKey([]byte{layout.SpacePending}, []byte{layout.SpacePending + 1}, func(key, _ []byte) error {
+		var n layout.PiecesNumber
 		copy(n[:], key[1:])
-		return errors.Join(b.DeleteRange(pieceKey(n, 0), piecesEnd(n), nil), b.Delete(key, nil))
+		return errors.Join(b.DeleteRange(layout.PieceKey(n, 0), layout.PiecesEnd(n), nil), b.Delete(key, nil))
 	})
 	if err == nil && !b.Empty() {
 		err = s.db.Apply(b, pebble.NoSync)
@@ -46,7 +47,7 @@ func (s *Store) openLong() error {
 	if err = errors.Join(err, b.Close()); err != nil {
 		return fmt.Errorf("engine: remove pieces: %w", err)
 	}
-	return s.eachKey([]byte{spaceLong}, []byte{spaceLong + 1}, func(key, _ []byte) error {
+	return s.eachKey([]byte{layout.SpaceLong}, []byte{layout.SpaceLong + 1}, func(key, _ []byte) error {
 		s.long.add(key[1:], 1)
 		return nil
 	})
@@ -76,9 +77,9 @@ func walk(it *pebble.Iterator, fn func(key, v []byte) error) (err error) {
 
 // longWrites is what a batch does to long rows.
 type longWrites struct {
-	now  map[string]piecesNumber // of the keys written so far that have or had a long row; zero: none now
-	gone [][]byte                // keys of long rows that the batch replaces
-	rows []object.Write          // for the write buffer
+	now  map[string]layout.PiecesNumber // of the keys written so far that have or had a long row; zero: none now
+	gone [][]byte                       // keys of long rows that the batch replaces
+	rows []object.Write                 // for the write buffer
 	// removes: ranges are among them.
 	removes bool
 	steps   stepFunc
@@ -87,7 +88,7 @@ type longWrites struct {
 // set adds a write to the batch.
 func (l *longWrites) set(s *Store, b *pebble.Batch, w object.Write) error {
 	if w.End != nil {
-		if _, _, some := bufferSlots(w.Key, w.End); some {
+		if _, _, some := layout.Chains(w.Key, w.End); some {
 			l.rows = slices.DeleteFunc(l.rows, func(r object.Write) bool { // the log has the range first
 				return r.End == nil && bytes.Compare(r.Key, w.Key) >= 0 && bytes.Compare(r.Key, w.End) < 0
 			})
@@ -108,17 +109,17 @@ func (l *longWrites) set(s *Store, b *pebble.Batch, w object.Write) error {
 	if err != nil {
 		return err
 	}
-	l.now[string(w.Key)] = p.number
+	l.now[string(w.Key)] = p.Number
 	s.long.add(w.Key, 1)
-	v := p.append(nil)
-	return errors.Join(b.Delete(pendingKey(p.number), nil), b.Set(longKey(w.Key), v, nil),
+	v := p.Append(nil)
+	return errors.Join(b.Delete(layout.PendingKey(p.Number), nil), b.Set(layout.LongKey(w.Key), v, nil),
 		l.put(b, object.Write{Key: w.Key, Row: v}))
 }
 
 // put adds a row to the batch, or to those for the write buffer.
 func (l *longWrites) put(b *pebble.Batch, w object.Write) error {
 	switch {
-	case isBuffered(w.Key):
+	case layout.IsBuffered(w.Key):
 		l.rows = append(l.rows, w)
 		return nil
 	case w.Row == nil:
@@ -128,35 +129,35 @@ func (l *longWrites) put(b *pebble.Batch, w object.Write) error {
 }
 
 // isLong reports whether a write's row is to be kept in pieces.
-func isLong(w object.Write) bool { return len(w.Row) > longRow && hasRowCodec(w.Key) }
+func isLong(w object.Write) bool { return len(w.Row) > longRow && layout.HasRowCodec(w.Key) }
 
 // replace removes the pieces of the key's long row, if it has one.
 func (l *longWrites) replace(s *Store, b *pebble.Batch, key []byte) error {
 	n, known := l.now[string(key)]
 	if !known {
-		v, closer, err := s.db.Get(longKey(key))
+		v, closer, err := s.db.Get(layout.LongKey(key))
 		if errors.Is(err, pebble.ErrNotFound) {
 			return nil
 		}
 		if err != nil {
 			return s.readError(key, err)
 		}
-		p, ok := parseStub(v)
+		p, ok := layout.ParseStub(v)
 		if err := closer.Close(); err != nil || !ok {
 			return errors.Join(err, s.quarantine(key, object.ErrCorrupt))
 		}
-		n = p.number
+		n = p.Number
 	}
-	if n == (piecesNumber{}) {
+	if n == (layout.PiecesNumber{}) {
 		return nil
 	}
 	return l.drop(b, key, n)
 }
 
-func (l *longWrites) drop(b *pebble.Batch, key []byte, n piecesNumber) error {
-	l.now[string(key)] = piecesNumber{}
+func (l *longWrites) drop(b *pebble.Batch, key []byte, n layout.PiecesNumber) error {
+	l.now[string(key)] = layout.PiecesNumber{}
 	l.gone = append(l.gone, append([]byte(nil), key...))
-	return errors.Join(b.DeleteRange(pieceKey(n, 0), piecesEnd(n), nil), b.Delete(longKey(key), nil))
+	return errors.Join(b.DeleteRange(layout.PieceKey(n, 0), layout.PiecesEnd(n), nil), b.Delete(layout.LongKey(key), nil))
 }
 
 // dropRange removes the pieces of all long rows in [lo, hi), including rows that the batch has written.
@@ -165,41 +166,41 @@ func (l *longWrites) dropRange(s *Store, b *pebble.Batch, lo, hi []byte) error {
 		return nil
 	}
 	for key, n := range l.now { //lint:sorted the removals are independent of each other
-		if n != (piecesNumber{}) && key >= string(lo) && key < string(hi) {
+		if n != (layout.PiecesNumber{}) && key >= string(lo) && key < string(hi) {
 			if err := l.drop(b, []byte(key), n); err != nil {
 				return err
 			}
 		}
 	}
-	return s.eachKey(longKey(lo), longKey(hi), func(key, v []byte) error {
+	return s.eachKey(layout.LongKey(lo), layout.LongKey(hi), func(key, v []byte) error {
 		if _, replaced := l.now[string(key[1:])]; replaced {
 			return nil // the batch removes these pieces already
 		}
-		p, ok := parseStub(v)
+		p, ok := layout.ParseStub(v)
 		if !ok {
 			return object.ErrCorrupt
 		}
-		return l.drop(b, key[1:], p.number)
+		return l.drop(b, key[1:], p.Number)
 	})
 }
 
 // writePieces stores a row's pieces. The caller stores the stub that refers to them.
-func (s *Store) writePieces(key, row []byte, steps stepFunc) (*stub, error) {
-	p := &stub{length: len(row), begins: row[:stubBegins]}
-	binary.BigEndian.PutUint64(p.number[:], uint64(s.start.Incarnation))
-	binary.BigEndian.PutUint64(p.number[8:], s.long.last.Add(1))
+func (s *Store) writePieces(key, row []byte, steps stepFunc) (*layout.Stub, error) {
+	p := &layout.Stub{Length: len(row), Begins: row[:layout.StubBegins]}
+	binary.BigEndian.PutUint64(p.Number[:], uint64(s.start.Incarnation))
+	binary.BigEndian.PutUint64(p.Number[8:], s.long.last.Add(1))
 	if key[0] != object.SpaceData {
-		p.number[0] |= localPieces
+		p.Number[0] |= layout.LocalPieces
 	}
 	for index := uint32(0); len(row) > 0; {
-		b := s.db.NewBatchWithSize(batchOverhead + piecesBatch*(pieceLen+2*writeOverhead+stubLen))
+		b := s.db.NewBatchWithSize(batchOverhead + piecesBatch*(pieceLen+2*writeOverhead+layout.StubLen))
 		var err error
 		if index == 0 {
-			err = b.Set(pendingKey(p.number), nil, nil)
+			err = b.Set(layout.PendingKey(p.Number), nil, nil)
 		}
 		for i := 0; i < piecesBatch && len(row) > 0 && err == nil; i++ {
 			n := min(len(row), pieceLen)
-			err = b.Set(pieceKey(p.number, index), row[:n], nil)
+			err = b.Set(layout.PieceKey(p.Number, index), row[:n], nil)
 			row = row[n:]
 			index++
 		}

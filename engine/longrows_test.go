@@ -6,6 +6,7 @@ import (
 	"math/rand/v2"
 	"testing"
 
+	"github.com/rondokv/rondo/engine/internal/layout"
 	"github.com/rondokv/rondo/engine/object"
 )
 
@@ -14,7 +15,7 @@ func testRow(n int, seed byte) []byte {
 	b := make([]byte, n)
 	_, _ = rand.NewChaCha8([32]byte{seed}).Read(b) // never fails
 	copy(b, []byte{object.RowFormat, 2, 0, 0})
-	return appendCRC(b)
+	return layout.AppendCRC(b)
 }
 
 func rowKey(name string) []byte {
@@ -35,7 +36,7 @@ func mustApply(t *testing.T, s *Store, ws ...object.Write) {
 // pieces returns how many rows there are that belong to long ones.
 func pieces(t *testing.T, s *Store) (n int) {
 	t.Helper()
-	for _, space := range []byte{spaceLong, spacePieces, spacePending} {
+	for _, space := range []byte{layout.SpaceLong, layout.SpacePieces, layout.SpacePending} {
 		if err := s.eachKey([]byte{space}, []byte{space + 1}, func(_, _ []byte) error { n++; return nil }); err != nil {
 			t.Fatal(err)
 		}
@@ -132,7 +133,7 @@ func TestLongRowWithoutAPiece(t *testing.T) {
 	defer func() { _ = s.Close() }()
 	key := rowKey("a")
 	mustApply(t, s, object.Write{Key: key, Row: testRow(2*longRow, 1)})
-	err := s.eachKey([]byte{spacePieces}, []byte{spacePieces + 1}, func(piece, _ []byte) error {
+	err := s.eachKey([]byte{layout.SpacePieces}, []byte{layout.SpacePieces + 1}, func(piece, _ []byte) error {
 		if piece[len(piece)-1] == 3 {
 			return s.db.Delete(bytes.Clone(piece), nil)
 		}

@@ -1,6 +1,9 @@
 package engine
 
-import "github.com/rondokv/rondo/engine/rowbuffer"
+import (
+	"github.com/rondokv/rondo/engine/internal/layout"
+	"github.com/rondokv/rondo/engine/rowbuffer"
+)
 
 // LongVersions tells the versions of long rows apart, without reading their pieces.
 type LongVersions struct{ store *Store }
@@ -11,7 +14,7 @@ func NewLongVersions(s *Store) LongVersions { return LongVersions{s} }
 // Of returns a name that no other version of a data row has. It returns false if the row is short, absent or unreadable; Store.Get tells which.
 func (v LongVersions) Of(key []byte) (version [16]byte, ok bool) {
 	s := v.store
-	if s.closed.Load() || !isBuffered(key) || !s.long.may(key) {
+	if s.closed.Load() || !layout.IsBuffered(key) || !s.long.may(key) {
 		return version, false
 	}
 	row, found := s.buffer.get(nil, key)
@@ -23,6 +26,6 @@ func (v LongVersions) Of(key []byte) (version [16]byte, ok bool) {
 		defer func() { _ = closer.Close() }() // the value was read
 		row = stored
 	}
-	p, ok := parseStub(row)
-	return p.number, ok && !s.isLost(key)
+	p, ok := layout.ParseStub(row)
+	return p.Number, ok && !s.isLost(key)
 }

@@ -9,6 +9,7 @@ import (
 
 	"github.com/cockroachdb/pebble/v2"
 
+	"github.com/rondokv/rondo/engine/internal/layout"
 	"github.com/rondokv/rondo/engine/object"
 )
 
@@ -19,10 +20,7 @@ import (
 // errLost is why rows of a lost span cannot be read.
 var errLost = errors.New("its block was damaged, and other nodes have not sent it yet")
 
-// stateLost begins the keys of the notes of lost spans: 'm' 03 lo -> hi | crc32c u32.
-const stateLost = 0x03
-
-func lostKey(lo []byte) []byte { return append([]byte{object.SpaceState, stateLost}, lo...) }
+func lostKey(lo []byte) []byte { return append([]byte{object.SpaceState, layout.StateLost}, lo...) }
 
 // Lost returns the lost spans, in ascending order.
 func (s *Store) Lost() []object.Span {
@@ -34,16 +32,14 @@ func (s *Store) Lost() []object.Span {
 
 // isLost reports whether a row is in a lost span. The rows of databases are kept when a span is lost.
 func (s *Store) isLost(key []byte) bool {
-	return !isDatabaseKey(key) && slices.ContainsFunc(s.Lost(), func(span object.Span) bool { return span.Has(key) })
+	return !layout.IsDatabaseKey(key) && slices.ContainsFunc(s.Lost(), func(span object.Span) bool { return span.Has(key) })
 }
-
-const databaseKeyLen = 4
 
 // loadLost reads the notes of lost spans when the store opens.
 func (s *Store) loadLost() error {
 	var all []object.Span
-	err := s.eachKey(lostKey(nil), []byte{object.SpaceState, stateLost + 1}, func(key, v []byte) error {
-		hi, ok := cutCRC(v)
+	err := s.eachKey(lostKey(nil), []byte{object.SpaceState, layout.StateLost + 1}, func(key, v []byte) error {
+		hi, ok := layout.CutCRC(v)
 		if !ok {
 			return s.quarantine(key, errors.New("bad checksum"))
 		}
@@ -59,7 +55,7 @@ func (s *Store) loadLost() error {
 			return err
 		}
 		if err := s.latch.Guard("forget lost rows", func() error {
-			return s.db.DeleteRange(lostKey(nil), []byte{object.SpaceState, stateLost + 1}, pebble.Sync)
+			return s.db.DeleteRange(lostKey(nil), []byte{object.SpaceState, layout.StateLost + 1}, pebble.Sync)
 		}); err != nil {
 			return fmt.Errorf("engine: forget which rows are lost: %w", err)
 		}
@@ -83,7 +79,7 @@ func noteLost(before, after []object.Span) (ws []object.Write) {
 		ws = append(ws, object.Write{Key: lostKey(s.Lo)})
 	}
 	for _, s := range after {
-		ws = append(ws, object.Write{Key: lostKey(s.Lo), Row: appendCRC(bytes.Clone(s.Hi))})
+		ws = append(ws, object.Write{Key: lostKey(s.Lo), Row: layout.AppendCRC(bytes.Clone(s.Hi))})
 	}
 	return ws
 }
@@ -154,7 +150,7 @@ func (s *Store) prepareCut(span object.Span) (all []object.Span, _ error) {
 	if errors.As(failed, &edge) {
 		s.suspects.add(edge.table) // a scrub reports the damage, so that the caller can widen the span
 	}
-	err := s.eachLong(longKey(span.Lo), longKey(span.Hi), func(_ []byte, pieces object.Span) error {
+	err := s.eachLong(layout.LongKey(span.Lo), layout.LongKey(span.Hi), func(_ []byte, pieces object.Span) error {
 		all = append(all, pieces)
 		if err := s.tables.cuttable(s.opts.FS, pieces); !errors.As(err, &edge) {
 			failed = cmp.Or(failed, err)

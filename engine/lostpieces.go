@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 
+	"github.com/rondokv/rondo/engine/internal/layout"
 	"github.com/rondokv/rondo/engine/object"
 )
 
@@ -14,20 +15,18 @@ import (
 // eachLong calls fn with the keys of long rows that are stored in [lo, hi), and where their pieces are.
 func (s *Store) eachLong(lo, hi []byte, fn func(key []byte, pieces object.Span) error) error {
 	return s.eachKey(lo, hi, func(key, v []byte) error {
-		p, ok := parseStub(v)
+		p, ok := layout.ParseStub(v)
 		if !ok {
 			return object.ErrCorrupt
 		}
-		return fn(key[1:], piecesOf(p.number))
+		return fn(key[1:], layout.PiecesOf(p.Number))
 	})
 }
-
-func piecesOf(n piecesNumber) object.Span { return object.Span{Lo: pieceKey(n, 0), Hi: piecesEnd(n)} }
 
 // owners puts the keys of long rows in the place of spans of their pieces. Pieces that belong to no row any more, or not yet, are cut out at once or
 // left to the next scrub. If such a cut fails, the rows are returned with the error.
 func (s *Store) owners(damaged []object.Span) ([]object.Span, error) {
-	space := object.Span{Lo: []byte{spacePieces}, Hi: []byte{spacePieces + 1}}
+	space := object.Span{Lo: []byte{layout.SpacePieces}, Hi: []byte{layout.SpacePieces + 1}}
 	var rows []object.Span
 	var failed error
 	for _, d := range damaged {
@@ -36,7 +35,7 @@ func (s *Store) owners(damaged []object.Span) ([]object.Span, error) {
 			continue
 		}
 		found := false
-		err := s.eachLong([]byte{spaceLong}, []byte{spaceLong + 1}, func(key []byte, pieces object.Span) error {
+		err := s.eachLong([]byte{layout.SpaceLong}, []byte{layout.SpaceLong + 1}, func(key []byte, pieces object.Span) error {
 			if _, some := pieces.Clip(d); some {
 				rows, found = append(rows, object.Span{Lo: object.KeyStart(key), Hi: object.KeyEnd(key)}), true
 			}
@@ -70,10 +69,10 @@ func (s *Store) cutOutDeleted(all []object.Span) error {
 // cutOutDead removes pieces that no row refers to, unless some of them belong to a row that is being written.
 func (s *Store) cutOutDead(span object.Span) error {
 	written := errors.New("a long row is being written")
-	err := s.eachKey([]byte{spacePending}, []byte{spacePending + 1}, func(key, _ []byte) error {
-		var n piecesNumber
+	err := s.eachKey([]byte{layout.SpacePending}, []byte{layout.SpacePending + 1}, func(key, _ []byte) error {
+		var n layout.PiecesNumber
 		copy(n[:], key[1:])
-		if _, some := piecesOf(n).Clip(span); some {
+		if _, some := layout.PiecesOf(n).Clip(span); some {
 			return written
 		}
 		return nil

@@ -7,6 +7,7 @@ import (
 	"path/filepath"
 	"testing"
 
+	"github.com/rondokv/rondo/engine/internal/layout"
 	"github.com/rondokv/rondo/engine/object"
 )
 
@@ -34,11 +35,11 @@ func TestDamageAtTheEdgesOfLongRowsHeals(t *testing.T) {
 			mustApply(t, s, rows...)
 			noError(t, errors.Join(s.Flush(), s.db.Compact(t.Context(), []byte{0}, []byte{0xff}, false), s.Close()))
 			for _, p := range c.damaged {
-				damageStored(t, dir, rows[p.row].Row[p.index*pieceLen+stubBegins:][:16])
+				damageStored(t, dir, rows[p.row].Row[p.index*pieceLen+layout.StubBegins:][:16])
 			}
 			s = mustOpen(t, dir, small(Options{}))
 			defer s.Close()
-			noError(t, s.db.Set(pendingKey(piecesNumber{0xff}), nil, nil)) // another long row is being written
+			noError(t, s.db.Set(layout.PendingKey(layout.PiecesNumber{0xff}), nil, nil)) // another long row is being written
 
 			spans := scrub(t, s)
 			if len(spans) < 2 {

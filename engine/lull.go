@@ -3,6 +3,7 @@ package engine
 import (
 	"sync/atomic"
 
+	"github.com/rondokv/rondo/engine/internal/layout"
 	"github.com/rondokv/rondo/engine/logfs"
 )
 
@@ -30,7 +31,7 @@ func (l *lull) tick(written, most int64) {
 }
 
 // due returns a stripe that is to go into tables now, or none.
-func (l *lull) due(w *writeBuffer, now logfs.Age) stripeSet {
+func (l *lull) due(w *writeBuffer, now logfs.Age) layout.StripeSet {
 	if l.ticks.Load() < quietTicks {
 		return 0
 	}

@@ -11,14 +11,13 @@ import (
 	"time"
 
 	"github.com/cockroachdb/pebble/v2"
-	"github.com/cockroachdb/pebble/v2/vfs"
 
+	"github.com/rondokv/rondo/engine/internal/layout"
 	"github.com/rondokv/rondo/engine/internal/logfilter"
 	"github.com/rondokv/rondo/engine/logfs"
 	"github.com/rondokv/rondo/engine/object"
 	"github.com/rondokv/rondo/engine/rowcache"
 	"github.com/rondokv/rondo/internal/machine/cores"
-	"github.com/rondokv/rondo/internal/stdx/statefile"
 	"github.com/rondokv/rondo/internal/tier"
 )
 
@@ -82,7 +81,7 @@ func Open(dir string, o Options) (*Store, error) {
 		s.endLoan = o.Lend(s.cache)
 	}
 	if s.tiering.on() {
-		s.gate = &level0Gate{sublevels: &s.sublevels, usable: s.refuse, blocked: func() bool { return s.tiering.down() || s.backoff.unreachable() }}
+		s.gate = &level0Gate{sublevels: &s.sublevels, usable: s.refuse, blocked: func() bool { return s.tables.TierDown() || s.backoff.unreachable() }}
 		s.wg.Go(func() { s.gate.run(ctx, s.db) })
 		s.tiering.start(ctx, &tierHost{tables: &s.tables, disk: s.disk, id: s.id, idleAfter: quietTicks * o.SyncInterval})
 	}
@@ -123,6 +122,8 @@ func (s *Store) open() error {
 	if err != nil {
 		return err
 	}
+	s.tables.Tables = layout.Tables{FS: s.opts.FS, Dir: s.rowsPath(), Tier: s.tiering.tier, Usable: s.refuse}
+	s.tables.edges, s.tables.suspects, s.tables.excised = &s.edges, &s.suspects, func() { s.points.Refresh() }
 	s.disk = newDiskGauge(s.opts.FS, s.dir, s.opts.DiskReserve, s.buffer.used)
 	s.disk.logBytes = s.opts.MemTableBytes
 	s.fs = logfs.New(logfs.Options{
@@ -173,7 +174,7 @@ func (s *Store) claim() (fresh bool, err error) {
 	if !ours && rows { // the identity is made before the rows: without it they are somebody's, and of no known end
 		return false, &CorruptError{File: fs.PathJoin(s.dir, identityName), Offset: -1, Err: errors.New("missing beside " + rowsDir)}
 	}
-	if err := makeDir(fs, s.dir); err != nil {
+	if err := layout.MakeDir(fs, s.dir); err != nil {
 		return false, err
 	}
 	lock, err := fs.Lock(fs.PathJoin(s.dir, lockName))
@@ -187,27 +188,6 @@ func (s *Store) claim() (fresh bool, err error) {
 	s.lock = lock
 	makePrivate(s.opts, s.dir)
 	return !ours, nil
-}
-
-// makeDir makes dir, with the parents that are missing, and makes every new name durable in its directory.
-func makeDir(fs vfs.FS, dir string) error {
-	parents := []string{fs.PathDir(dir)}
-	for {
-		last := parents[len(parents)-1]
-		if _, err := fs.Stat(last); !isNotExist(err) || fs.PathDir(last) == last {
-			break
-		}
-		parents = append(parents, fs.PathDir(last))
-	}
-	if err := fs.MkdirAll(dir, privateDir); err != nil {
-		return fmt.Errorf("engine: make %s: %w", dir, err)
-	}
-	for _, parent := range parents {
-		if err := statefile.SyncDirIn(fs.OpenDir, parent); err != nil {
-			return err
-		}
-	}
-	return nil
 }
 
 // identify reads the identity, or makes the first one.
@@ -255,7 +235,7 @@ func (s *Store) openRows() error {
 		if err := s.opts.FS.RemoveAll(dir); err != nil {
 			return fmt.Errorf("engine: clear %s: %w", dir, err)
 		}
-		if err := makeDir(s.opts.FS, dir); err != nil {
+		if err := layout.MakeDir(s.opts.FS, dir); err != nil {
 			return err
 		}
 		db, err := s.openPebble(dir, s.pebbleOptions())
@@ -274,7 +254,7 @@ func (s *Store) openRows() error {
 	} else if err := s.inspector().run(); err != nil {
 		return err
 	}
-	logs, err := listLogs(s.opts.FS, s.rowsPath())
+	logs, err := layout.ListLogs(s.opts.FS, s.rowsPath())
 	if err != nil {
 		return err
 	}
@@ -298,10 +278,7 @@ func (s *Store) openRows() error {
 	}
 	s.db = db
 	s.registers = registerStore{buffer: &s.buffer, db: db, fs: s.fs, id: s.id, logPending: s.logPending}
-	s.tables = tableSet{
-		db: db, fs: s.opts.FS, dir: dir, options: s.pebbleOptions(), usable: s.refuse, edges: &s.edges, tiering: &s.tiering, suspects: &s.suspects,
-		excised: func() { s.points.Refresh() },
-	}
+	s.tables.DB, s.tables.Options = db, s.pebbleOptions()
 	s.points.open(&s.tables, o.Cache, s.opts)
 	s.group = newCommitGroup(s.syncPending, s.pacer.Poll, s.latch)
 	if s.opts.Durability != Always {

@@ -5,6 +5,7 @@ import (
 
 	"github.com/cockroachdb/pebble/v2"
 
+	"github.com/rondokv/rondo/engine/internal/layout"
 	"github.com/rondokv/rondo/engine/lookup"
 	"github.com/rondokv/rondo/engine/object"
 )
@@ -26,7 +27,7 @@ func lookupFiles(openTables int) int { return openTables / 2 }
 // while the page cache has them, and all others at their first read.
 func (p *pointReads) open(ts *tableSet, blocks *pebble.Cache, o Options) {
 	p.Tables = lookup.New(lookup.Options{
-		FS: ts.fs, Dir: ts.dir, Reader: ts.readerOptions(), List: ts.levels, Flushes: &p.flushes, SlowReads: ts.tiering.on(),
+		FS: ts.FS, Dir: ts.Dir, Reader: ts.ReaderOptions(), List: ts.Levels, Flushes: &p.flushes, SlowReads: ts.Tier != nil,
 		MaxBytes: o.BlockCacheBytes * 3 / 4, MaxFiles: lookupFiles(o.MaxOpenFiles), Reserve: blocks.Reserve,
 		Demand: func() { poke(p.changed) },
 		Eager: func(first []byte) bool {
@@ -47,18 +48,12 @@ func (p *pointReads) relist() time.Duration {
 	return time.Duration(p.Len()) * pauseATable
 }
 
-// foundByKey reports whether a row is usually read by its key. The neighbours of other rows are read next, so their block should be cached.
-func foundByKey(key []byte) bool {
-	n := object.KeyRowLen(key)
-	return n == 0 || object.FoundByName(key[n]) || object.IsStringRow(key)
-}
-
 // find appends a data row that the write buffer lacks. Unknown means that Pebble must be asked.
 func (p *pointReads) find(dst, key []byte) ([]byte, lookup.Answer) {
-	if !isBuffered(key) {
+	if !layout.IsBuffered(key) {
 		return nil, lookup.Unknown
 	}
-	if !foundByKey(key) {
+	if !layout.FoundByKey(key) {
 		if p.Lacks(key) { // a replica looks for each element that is pushed
 			return nil, lookup.Absent
 		}
@@ -66,7 +61,7 @@ func (p *pointReads) find(dst, key []byte) ([]byte, lookup.Answer) {
 	}
 	row, answer := p.Find(dst, key)
 	if answer == lookup.Found {
-		if _, long := parseStub(row[len(dst):]); long {
+		if _, long := layout.ParseStub(row[len(dst):]); long {
 			return nil, lookup.Unknown
 		}
 	}

@@ -8,9 +8,6 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 )
 
-// privateDir is the mode of the directories that the store creates.
-const privateDir = 0o700
-
 // makePrivate takes all access to a data directory away from other users: it holds the rows, and the secret in the identity file. The entries
 // are restricted too, because the directory itself may belong to somebody else, as the root of a mounted volume often does. A mode that
 // cannot be changed is logged and does not stop the store.

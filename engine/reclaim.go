@@ -10,6 +10,7 @@ import (
 
 	"github.com/cockroachdb/pebble/v2"
 
+	"github.com/rondokv/rondo/engine/internal/layout"
 	"github.com/rondokv/rondo/engine/object"
 )
 
@@ -82,7 +83,7 @@ type reclaimer struct {
 	emptied  <-chan struct{}
 	written  func() int64 // bytes since the start
 	dead     func() int64 // see deadBytes
-	flush    func(stripeSet) error
+	flush    func(layout.StripeSet) error
 	canWrite func() error
 	yield    func()
 	complain func(string)
@@ -146,7 +147,7 @@ func (r *reclaimer) run(ctx context.Context) {
 func (r *reclaimer) due() bool {
 	before := r.seen
 	r.seen = r.written()
-	if r.seen == r.surveyed && r.share <= r.effort().deadShare || r.tables.usable() != nil {
+	if r.seen == r.surveyed && r.share <= r.effort().deadShare || r.tables.Usable() != nil {
 		return false
 	}
 	m := r.db.Metrics()
@@ -164,24 +165,24 @@ func (r *reclaimer) enough(tableBytes int64) int64 {
 }
 
 // downloads reports whether the compaction of a span would read the tier.
-func (r *reclaimer) downloads(span object.Span, tables []table) bool {
-	return slices.ContainsFunc(tables, func(t table) bool {
-		return bytes.Compare(t.first, span.Hi) <= 0 && bytes.Compare(span.Lo, t.last) <= 0 && r.tables.tiering.remote(t.name)
+func (r *reclaimer) downloads(span object.Span, tables []layout.Table) bool {
+	return slices.ContainsFunc(tables, func(t layout.Table) bool {
+		return bytes.Compare(t.First, span.Hi) <= 0 && bytes.Compare(span.Lo, t.Last) <= 0 && r.tables.Remote(t.Name)
 	})
 }
 
 // round surveys the tables and compacts the dead ranges. It returns the bytes that the survey has read, and the first error.
 func (r *reclaimer) round(ctx context.Context) (cost int64, err error) {
 	written, killed, e := r.written(), r.dead(), r.effort()
-	tables, err := r.tables.list()
+	tables, err := r.tables.List()
 	if err != nil {
 		return 0, err
 	}
 	var size int64
 	for _, t := range tables {
-		size += t.size
+		size += t.Size
 	}
-	down := r.tables.tiering.down()
+	down := r.tables.TierDown()
 	v := survey{tables: r.tables, buffer: r.buffer, yield: r.yield}
 	v.remote = !down && (killed-r.remoteDead >= r.enough(size) || time.Since(r.remoteEnded) >= remoteIdle)
 	failed := v.take(ctx, tables, max(size/maxSamples, r.least/rangeSamples))
@@ -199,9 +200,9 @@ func (r *reclaimer) round(ctx context.Context) (cost int64, err error) {
 	if few := slices.IndexFunc(ranges, func(d deadRange) bool { return 1-d.liveShare < e.deadShare }); few >= 0 {
 		ranges = ranges[:max(few, excess)]
 	}
-	var buffered stripeSet
+	var buffered layout.StripeSet
 	for _, dead := range ranges {
-		buffered |= stripesOf(dead.Lo, dead.Hi)
+		buffered |= layout.StripesOf(dead.Lo, dead.Hi)
 	}
 	if buffered != 0 {
 		err = r.flush(buffered) // a compaction sees only the deletions that are in tables
@@ -240,7 +241,7 @@ func excessRanges(ranges []deadRange) (n int) {
 
 // compact rewrites a span without its dead rows, if the disk has space for a copy of the live rows.
 func (r *reclaimer) compact(ctx context.Context, span object.Span, liveShare float64) error {
-	if err := cmp.Or(ctx.Err(), r.tables.usable(), r.canWrite()); err != nil {
+	if err := cmp.Or(ctx.Err(), r.tables.Usable(), r.canWrite()); err != nil {
 		return err
 	}
 	size, err := r.db.EstimateDiskUsage(span.Lo, span.Hi)
@@ -257,15 +258,15 @@ func (r *reclaimer) compact(ctx context.Context, span object.Span, liveShare flo
 }
 
 // splitAtTables cuts a span into pieces of about so many bytes.
-func splitAtTables(span object.Span, tables []table, piece int64) (pieces []object.Span) {
-	inside := slices.DeleteFunc(slices.Clone(tables), func(t table) bool { return !span.Has(t.last) })
-	slices.SortFunc(inside, func(a, b table) int { return bytes.Compare(a.last, b.last) })
+func splitAtTables(span object.Span, tables []layout.Table, piece int64) (pieces []object.Span) {
+	inside := slices.DeleteFunc(slices.Clone(tables), func(t layout.Table) bool { return !span.Has(t.Last) })
+	slices.SortFunc(inside, func(a, b layout.Table) int { return bytes.Compare(a.Last, b.Last) })
 	var size int64
 	for _, t := range inside {
-		size += t.size
-		if size >= piece && !bytes.Equal(span.Lo, t.last) {
-			pieces = append(pieces, object.Span{Lo: span.Lo, Hi: t.last})
-			span.Lo, size = t.last, 0
+		size += t.Size
+		if size >= piece && !bytes.Equal(span.Lo, t.Last) {
+			pieces = append(pieces, object.Span{Lo: span.Lo, Hi: t.Last})
+			span.Lo, size = t.Last, 0
 		}
 	}
 	return append(pieces, span)

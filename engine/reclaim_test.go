@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"github.com/rondokv/rondo/engine/enginetest"
+	"github.com/rondokv/rondo/engine/internal/layout"
 	"github.com/rondokv/rondo/engine/object"
 )
 
@@ -117,9 +118,9 @@ func TestReclaimerHurriesCompactions(t *testing.T) {
 }
 
 func TestSplitAtTables(t *testing.T) {
-	var tables []table
+	var tables []layout.Table
 	for _, last := range []byte("gfedcba") {
-		tables = append(tables, table{size: tableMax / 2, last: []byte{last}})
+		tables = append(tables, layout.Table{Size: tableMax / 2, Last: []byte{last}})
 	}
 	span := func(lo, hi byte) object.Span { return object.Span{Lo: []byte{lo}, Hi: []byte{hi}} }
 	if got := splitAtTables(span('b', 'g'), tables, tableMax); !reflect.DeepEqual(got, []object.Span{span('b', 'c'), span('c', 'e'), span('e', 'g')}) {

@@ -7,6 +7,7 @@ import (
 
 	"github.com/cockroachdb/pebble/v2"
 
+	"github.com/rondokv/rondo/engine/internal/layout"
 	"github.com/rondokv/rondo/engine/object"
 	"github.com/rondokv/rondo/engine/rowbuffer"
 )
@@ -106,11 +107,11 @@ func (r *registerBuffer) move(to *pendingLog, db *pebble.DB) error {
 	entries := r.entries
 	*r = registerBuffer{epoch: random64(), since: r.since, moved: true}
 	slices.SortFunc(entries, func(a, b registerEntry) int { return bytes.Compare(a.key(), b.key()) })
-	_, err := to.writeLocked(db, &object.Write{Key: epochKey(), Row: appendCRC(binary.BigEndian.AppendUint64(nil, r.epoch))})
+	_, err := to.writeLocked(db, &object.Write{Key: epochKey(), Row: layout.AppendCRC(binary.BigEndian.AppendUint64(nil, r.epoch))})
 	for i := 0; i < len(entries) && err == nil; i++ {
 		_, err = to.writeLocked(db, &object.Write{Key: entries[i].key(), Row: entries[i].row()})
 	}
 	return err
 }
 
-func epochKey() []byte { return []byte{object.SpaceState, stateEpoch} }
+func epochKey() []byte { return []byte{object.SpaceState, layout.StateEpoch} }

@@ -8,6 +8,7 @@ import (
 
 	"github.com/cockroachdb/pebble/v2"
 
+	"github.com/rondokv/rondo/engine/internal/layout"
 	"github.com/rondokv/rondo/engine/logfs"
 	"github.com/rondokv/rondo/engine/object"
 )
@@ -29,7 +30,7 @@ func (r *registerStore) loadEpoch(load func(dst, key []byte) ([]byte, error)) er
 	if err != nil || row == nil {
 		return err
 	}
-	v, ok := cutCRC(row)
+	v, ok := layout.CutCRC(row)
 	if !ok || len(v) != 8 {
 		return &CorruptError{File: "epoch of registers", Offset: -1, Err: errors.New("bad checksum")}
 	}

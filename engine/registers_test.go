@@ -7,6 +7,7 @@ import (
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 
+	"github.com/rondokv/rondo/engine/internal/layout"
 	"github.com/rondokv/rondo/engine/object"
 	"github.com/rondokv/rondo/engine/testseed"
 )
@@ -65,7 +66,7 @@ func TestRegistersAgainstTwin(t *testing.T) {
 			clear(want[:n])
 			write(row, object.Write{Key: registerKey(0)[:2], End: registerKey(n)})
 		case 6:
-			noError(t, s.retire(stripeSet(1+r.IntN(2))))
+			noError(t, s.retire(layout.StripeSet(1+r.IntN(2))))
 		case 7:
 			noError(t, s.flushMemTable(nil))
 		case 8:

@@ -6,6 +6,7 @@ import (
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 
+	"github.com/rondokv/rondo/engine/internal/layout"
 	"github.com/rondokv/rondo/internal/stdx/statefile"
 )
 
@@ -26,7 +27,7 @@ func (r Replacement) Run() (err error) {
 		return fmt.Errorf("%w: %s: %w", ErrLocked, r.Dir, err)
 	}
 	defer func() { err = errors.Join(err, lock.Close()) }()
-	if err := makeDir(fs, r.Aside); err != nil {
+	if err := layout.MakeDir(fs, r.Aside); err != nil {
 		return err
 	}
 	// Invariant: the new rows move in only after all of the old store has moved out. So while With has rows, everything in Dir is old.

@@ -14,6 +14,7 @@ import (
 	"github.com/cockroachdb/pebble/v2/record"
 	"github.com/cockroachdb/pebble/v2/vfs"
 
+	"github.com/rondokv/rondo/engine/internal/layout"
 	"github.com/rondokv/rondo/engine/logfs"
 	"github.com/rondokv/rondo/engine/object"
 	"github.com/rondokv/rondo/engine/rowbuffer"
@@ -23,19 +24,19 @@ import (
 // elementsSince returns the first log in which rows of elements are entries of the write buffer. Older versions of this package gave them to
 // Pebble at once: it is the present log when they were the last to write.
 func (s *Store) elementsSince() (log uint64, err error) {
-	key := []byte{object.SpaceState, stateSince}
+	key := []byte{object.SpaceState, layout.StateSince}
 	row, err := s.load(nil, key)
 	if err != nil {
 		return 0, err
 	}
 	if row == nil {
 		log = s.fs.CurrentLog()
-		if err := s.db.Set(key, appendCRC(binary.BigEndian.AppendUint64(nil, log)), pebble.NoSync); err != nil {
+		if err := s.db.Set(key, layout.AppendCRC(binary.BigEndian.AppendUint64(nil, log)), pebble.NoSync); err != nil {
 			return 0, fmt.Errorf("engine: note the format of the log: %w", err)
 		}
 		return log, nil
 	}
-	v, ok := cutCRC(row)
+	v, ok := layout.CutCRC(row)
 	if !ok || len(v) != 8 {
 		return 0, &CorruptError{File: s.rowsPath(), Offset: -1, Err: errors.New("bad checksum of the first log with elements")}
 	}
@@ -45,10 +46,10 @@ func (s *Store) elementsSince() (log uint64, err error) {
 // replayer reads the logs into the write buffer. Nothing else uses the buffer yet, so it takes no locks.
 type replayer struct {
 	store         *Store
-	needed        neededLogs
+	needed        layout.NeededLogs
 	elementsSince uint64
-	logs          []logFile // all that are replayed
-	log           uint64    // the log that is being read
+	logs          []layout.LogFile // all that are replayed
+	log           uint64           // the log that is being read
 
 	removals []loggedRemoval // of all logs. They are read when the buffer is full for the first time
 	replayed int             // how many removals were replayed
@@ -61,25 +62,25 @@ type replayer struct {
 // tables.
 //
 // REQUIRES: the logs end with a whole record, as the inspector leaves them.
-func (s *Store) replay(logs []logFile, elementsSince uint64) error {
-	needed, _, err := readNeeded(s.db)
+func (s *Store) replay(logs []layout.LogFile, elementsSince uint64) error {
+	needed, _, err := layout.ReadNeeded(s.db)
 	if err != nil {
 		return err
 	}
 	if err := s.registers.loadEpoch(s.load); err != nil {
 		return err
 	}
-	logs = slices.DeleteFunc(logs, func(l logFile) bool { return l.num < s.start.First })
+	logs = slices.DeleteFunc(logs, func(l layout.LogFile) bool { return l.Num < s.start.First })
 	p := &replayer{store: s, needed: needed, elementsSince: elementsSince, logs: logs}
 	for _, l := range logs {
-		s.fs.Kept().Add(l.num)
-		p.log = l.num
+		s.fs.Kept().Add(l.Num)
+		p.log = l.Num
 		err := replayLog(s.opts.FS, l, p)
 		if errors.Is(err, verify.ErrUnreadable) {
-			return fmt.Errorf("engine: %s: %w", l.name, err)
+			return fmt.Errorf("engine: %s: %w", l.Name, err)
 		}
 		if err != nil {
-			return &CorruptError{File: l.name, Offset: -1, Err: err}
+			return &CorruptError{File: l.Name, Offset: -1, Err: err}
 		}
 	}
 	return nil
@@ -102,14 +103,14 @@ func (s *Store) limitUnbuffered(bytes int) error {
 }
 
 // syncLogs syncs the logs of a process that was killed. They stay the only copy of the buffered rows, and no later sync covers them.
-func syncLogs(fs vfs.FS, logs []logFile) error {
+func syncLogs(fs vfs.FS, logs []layout.LogFile) error {
 	for _, l := range logs {
-		f, err := fs.Open(l.name)
+		f, err := fs.Open(l.Name)
 		if err == nil {
 			err = errors.Join(f.Sync(), f.Close())
 		}
 		if err != nil {
-			return fmt.Errorf("engine: sync %s: %w", l.name, err)
+			return fmt.Errorf("engine: sync %s: %w", l.Name, err)
 		}
 	}
 	return nil
@@ -121,13 +122,13 @@ type logTarget interface {
 	remove(lo, hi []byte)
 }
 
-func replayLog(fs vfs.FS, l logFile, to logTarget) error {
-	f, err := verify.Open(fs, l.name)
+func replayLog(fs vfs.FS, l layout.LogFile, to logTarget) error {
+	f, err := verify.Open(fs, l.Name)
 	if err != nil {
 		return err
 	}
 	defer func() { _ = f.Close() }() // it was read
-	r := readRecords(record.NewReader, f, l.num)
+	r := readRecords(record.NewReader, f, l.Num)
 	var buf bytes.Buffer
 	for {
 		rec, err := r.Next()
@@ -185,7 +186,7 @@ func (p *replayer) add(entry []byte) error {
 		}
 	}
 	buffer.written.add(key) // even if it is skipped: the next start may lack the note of the needed logs
-	slot := bufferSlot(key)
+	slot := layout.ChainOf(key)
 	if t := p.writable(slot); t != nil {
 		buffer.addTo(t.open, slot, key, row)
 	}
@@ -200,10 +201,10 @@ func (p *replayer) remove(lo, hi []byte) {
 
 // hide hides the buffered rows of a range. In a log without elements their ranges do not matter: later writes may be in Pebble only.
 func (p *replayer) hide(r loggedRemoval) {
-	if _, _, keys := keyRowSlots(r.lo, r.hi); !keys && r.log < p.elementsSince {
+	if _, _, keys := layout.KeyRowSlots(r.lo, r.hi); !keys && r.log < p.elementsSince {
 		return
 	}
-	first, last, some := bufferSlots(r.lo, r.hi)
+	first, last, some := layout.Chains(r.lo, r.hi)
 	if !some {
 		return
 	}
@@ -216,13 +217,13 @@ func (p *replayer) hide(r loggedRemoval) {
 
 // writable returns the stripe of a chain; nil if what the log has of it is in tables.
 func (p *replayer) writable(chain int) *stripe {
-	if p.log < p.needed[chain/stripeSlots] {
+	if p.log < p.needed[chain/layout.StripeSlots] {
 		return nil
 	}
 	buffer := &p.store.buffer
 	t := buffer.parts.stripe(chain)
 	if t.open == nil { // it is overdue, or logs would pile up from crash to crash
-		buffer.parts.of(chain).beginLocked(chain/stripeSlots, buffer.pool, p.log, logfs.Age{Files: -mostKept})
+		buffer.parts.of(chain).beginLocked(chain/layout.StripeSlots, buffer.pool, p.log, logfs.Age{Files: -mostKept})
 	}
 	return t
 }
@@ -251,8 +252,8 @@ func (p *replayer) spill() error {
 	for _, r := range p.removals[p.replayed:] {
 		p.hide(r)
 	}
-	s.buffer.seal(allStripes)
-	if err := s.drainSlowly(0, lastChain, sealedRows); err != nil {
+	s.buffer.seal(layout.AllStripes)
+	if err := s.drainSlowly(0, layout.LastChain, sealedRows); err != nil {
 		return err
 	}
 	if err := s.flushMemTable(s.failedJob); err != nil {
@@ -260,7 +261,7 @@ func (p *replayer) spill() error {
 	}
 	s.points.Update()
 	poke(s.points.changed)
-	s.buffer.forget(allStripes)
+	s.buffer.forget(layout.AllStripes)
 	return nil
 }
 
@@ -300,12 +301,12 @@ func (r *removalReader) remove(lo, hi []byte) {
 	r.found = append(r.found, loggedRemoval{r.log, bytes.Clone(lo), bytes.Clone(hi)})
 }
 
-func readRemovals(fs vfs.FS, logs []logFile) ([]loggedRemoval, error) {
+func readRemovals(fs vfs.FS, logs []layout.LogFile) ([]loggedRemoval, error) {
 	var r removalReader
 	for _, l := range logs {
-		r.log = l.num
+		r.log = l.Num
 		if err := replayLog(fs, l, &r); err != nil {
-			return nil, fmt.Errorf("engine: %s: %w", l.name, err)
+			return nil, fmt.Errorf("engine: %s: %w", l.Name, err)
 		}
 	}
 	return r.found, nil

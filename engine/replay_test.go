@@ -11,6 +11,7 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 
 	"github.com/rondokv/rondo/engine/enginetest"
+	"github.com/rondokv/rondo/engine/internal/layout"
 	"github.com/rondokv/rondo/engine/object"
 )
 
@@ -59,7 +60,7 @@ func TestElementsOfFormat2(t *testing.T) {
 	row, e := elementKeys(3)
 	lo, hi := object.ElementRange(row)
 	err := errors.Join(s.db.Set(e[0], enginetest.Row("old"), nil), s.db.DeleteRange(lo, hi, nil), s.db.Set(e[1], enginetest.Row("new"), nil),
-		s.db.Delete([]byte{object.SpaceState, stateSince}, pebble.Sync))
+		s.db.Delete([]byte{object.SpaceState, layout.StateSince}, pebble.Sync))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -105,7 +106,7 @@ func largeCrash(t *testing.T) (dir string, want map[string]string) {
 			mustApply(t, s, object.Write{Key: key, Row: enginetest.Row(want[string(key)])})
 		}
 		if i == 1000 {
-			if err := s.retire(allStripes &^ 1); err != nil {
+			if err := s.retire(layout.AllStripes &^ 1); err != nil {
 				t.Fatal(err)
 			}
 		}
@@ -153,7 +154,7 @@ func TestReplayOnASmallerMachine(t *testing.T) {
 			s := mustOpen(t, dir, smallBuffer(vfs.Default))
 			defer s.Close()
 			wantRows(t, s, want)
-			if err := s.retire(allStripes); err != nil {
+			if err := s.retire(layout.AllStripes); err != nil {
 				t.Fatal(err)
 			}
 			wantRows(t, s, want)

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/rondokv/rondo/engine/internal/layout"
 	"github.com/rondokv/rondo/engine/logfs"
 )
 
@@ -26,7 +27,7 @@ func (s *Store) runDrain() {
 		}
 		due := cmp.Or(s.buffer.due(s.fs.Age(), s.quiet.ticks.Load() >= quietTicks), s.lull.due(&s.buffer, s.fs.Age()))
 		if s.disk.full.Load() && s.buffer.used() > 0 && time.Since(emptied) >= emptyEvery {
-			due, emptied = allStripes, time.Now()
+			due, emptied = layout.AllStripes, time.Now()
 		}
 		if due != 0 {
 			if s.retire(due) != nil { // it has latched, or the disk has no space or no files
@@ -49,19 +50,19 @@ func (s *Store) pause(d time.Duration) {
 }
 
 // retire brings what some stripes have now into tables, forgets it, and releases the logs that nobody needs then.
-func (s *Store) retire(set stripeSet) error {
+func (s *Store) retire(set layout.StripeSet) error {
 	w := &s.buffer
 	w.retiring.Lock()
 	defer w.retiring.Unlock()
 	s.ceilingStall.beginTables()
 	defer s.ceilingStall.endTables()
 	s.disk.check()
-	if err := s.disk.admitFlush(w.bytesIn(allStripes &^ set)); err != nil {
+	if err := s.disk.admitFlush(w.bytesIn(layout.AllStripes &^ set)); err != nil {
 		return err
 	}
 	w.seal(set)
-	for n := range set.all {
-		if err := s.drainSlowly(n*stripeSlots, (n+1)*stripeSlots-1, sealedRows); err != nil {
+	for n := range set.All {
+		if err := s.drainSlowly(n*layout.StripeSlots, (n+1)*layout.StripeSlots-1, sealedRows); err != nil {
 			return err
 		}
 	}
@@ -109,22 +110,22 @@ func (s *Store) flushMemTable(giveUp <-chan struct{}) error {
 }
 
 // seal lets later writes to some stripes begin new generations, before the memtable is flushed.
-func (w *writeBuffer) seal(set stripeSet) {
+func (w *writeBuffer) seal(set layout.StripeSet) {
 	w.parts.lockAll()
 	defer w.parts.unlockAll()
 	for n, t := range w.parts.allStripes {
-		if set.has(n) {
+		if set.Has(n) {
 			t.open, t.read = nil, false
 		}
 	}
 }
 
 // forget drops the sealed generations of some stripes.
-func (w *writeBuffer) forget(set stripeSet) {
+func (w *writeBuffer) forget(set layout.StripeSet) {
 	for i := range w.parts {
 		p, sorters := &w.parts[i], w.sorters.lockParts(1<<i)
 		p.mu.Lock()
-		for n := range set.all {
+		for n := range set.All {
 			p.forgetLocked(n)
 		}
 		p.mu.Unlock()

@@ -6,6 +6,7 @@ import (
 
 	"github.com/cockroachdb/pebble/v2"
 
+	"github.com/rondokv/rondo/engine/internal/layout"
 	"github.com/rondokv/rondo/engine/object"
 )
 
@@ -24,10 +25,10 @@ func (s *Store) ScanBack(lo, hi []byte, fn func(key, row []byte) bool) error {
 // rowAt returns the row that an iterator is at, a long one put together, after a look at its checksum.
 func rowAt(it *pebble.Iterator) ([]byte, error) {
 	row, err := it.ValueAndErr()
-	if err != nil || !hasRowCodec(it.Key()) {
+	if err != nil || !layout.HasRowCodec(it.Key()) {
 		return row, err
 	}
-	if p, long := parseStub(row); long {
+	if p, long := layout.ParseStub(row); long {
 		if row, err = appendPieces(nil, it, &p); err != nil {
 			return nil, err
 		}

@@ -13,6 +13,7 @@ import (
 	"github.com/cockroachdb/pebble/v2"
 	"github.com/cockroachdb/pebble/v2/sstable/block"
 
+	"github.com/rondokv/rondo/engine/internal/layout"
 	"github.com/rondokv/rondo/engine/object"
 	"github.com/rondokv/rondo/engine/verify"
 	"github.com/rondokv/rondo/internal/stdx/sleep"
@@ -35,21 +36,21 @@ func (s *Store) Scrub(ctx context.Context, rate int64, suspects bool, tell func(
 func (c *tableCheck) run(suspects bool) error {
 	s, ctx := c.s, c.ctx
 	c.yield = s.Background()
-	tables, err := s.tables.list()
+	tables, err := s.tables.List()
 	if err != nil {
 		return err
 	}
 	if suspects {
 		some := s.suspects.take()
-		tables = slices.DeleteFunc(tables, func(t table) bool { return !some[s.opts.FS.PathBase(t.name)] })
+		tables = slices.DeleteFunc(tables, func(t layout.Table) bool { return !some[s.opts.FS.PathBase(t.Name)] })
 	}
 	c.options, c.missing = s.pebbleOptions(), missingTables{&s.tables, map[string]bool{}}
-	slices.SortFunc(tables, func(a, b table) int { return cmp.Compare(b.number, a.number) })
+	slices.SortFunc(tables, func(a, b layout.Table) int { return cmp.Compare(b.Number, a.Number) })
 	left := tables
 	for _, t := range tables {
-		c.all += t.size
-		if c.position != 0 && t.number >= c.position {
-			c.done, left = c.done+t.size, left[1:]
+		c.all += t.Size
+		if c.position != 0 && t.Number >= c.position {
+			c.done, left = c.done+t.Size, left[1:]
 		}
 	}
 	left = c.each(left, !suspects)
@@ -96,7 +97,7 @@ type tableCheck struct {
 const scrubTries = 5
 
 // each checks tables and reports their damage. With retry it returns the unreachable tables, and does not count them as failed.
-func (c *tableCheck) each(tables []table, retry bool) (unreachable []table) {
+func (c *tableCheck) each(tables []layout.Table, retry bool) (unreachable []layout.Table) {
 	c.began, c.read = time.Now(), 0
 	for _, t := range tables {
 		if c.ctx.Err() != nil { // before it downloads a part of the next table
@@ -111,17 +112,17 @@ func (c *tableCheck) each(tables []table, retry bool) (unreachable []table) {
 			unreachable, c.done = append(unreachable, t), before
 			continue
 		case err != nil:
-			c.failed = append(c.failed, fmt.Errorf("%s: %w", t.name, err))
+			c.failed = append(c.failed, fmt.Errorf("%s: %w", t.Name, err))
 		}
-		if err != nil || len(damaged) == 0 && c.s.tiering.remote(t.name) {
-			c.s.suspects.forget(c.s.opts.FS.PathBase(t.name))
+		if err != nil || len(damaged) == 0 && c.s.tables.Remote(t.Name) {
+			c.s.suspects.forget(c.s.opts.FS.PathBase(t.Name))
 		}
 		for _, span := range damaged {
 			c.found(span)
 		}
-		c.done = before + t.size
+		c.done = before + t.Size
 		if len(unreachable) == 0 && len(c.failed) == 0 {
-			c.position = t.number
+			c.position = t.Number
 			c.advanced(c.done, c.all)
 		}
 	}
@@ -135,7 +136,7 @@ func (c *tableCheck) awaitTier() (outage bool) {
 		if sleep.For(c.ctx, scrubNap) != nil {
 			return outage
 		}
-		if !c.s.tiering.down() {
+		if !c.s.tables.TierDown() {
 			return outage
 		}
 		outage = true
@@ -143,7 +144,7 @@ func (c *tableCheck) awaitTier() (outage bool) {
 }
 
 // damage returns the spans of the rows that must be replaced because of a table.
-func (c *tableCheck) damage(t table) ([]object.Span, error) {
+func (c *tableCheck) damage(t layout.Table) ([]object.Span, error) {
 	damaged, err := c.table(t)
 	if err == nil {
 		damaged, err = c.missing.widen(object.JoinSpans(damaged))
@@ -157,18 +158,18 @@ func (c *tableCheck) damage(t table) ([]object.Span, error) {
 // dropped reports whether a compaction has replaced a table. A long pass meets many such tables, so it does not list all tables for each.
 func (c *tableCheck) dropped(name string) bool {
 	if c.live == nil || c.live[name] {
-		c.live = c.s.tables.names()
+		c.live = c.s.tables.Names()
 	}
 	return c.live != nil && !c.live[name]
 }
 
 // table returns what is damaged of a table.
-func (c *tableCheck) table(t table) ([]object.Span, error) {
+func (c *tableCheck) table(t layout.Table) ([]object.Span, error) {
 	fs := c.s.opts.FS
 	if c.s.tiering.on() {
 		fs = uncachedFS{fs, c.s.tiering.tier}
 	}
-	f, err := verify.OpenTable(fs, t.name, c.options)
+	f, err := verify.OpenTable(fs, t.Name, c.options)
 	var rows, others []block.Handle
 	if err == nil {
 		defer f.Close()
@@ -176,7 +177,7 @@ func (c *tableCheck) table(t table) ([]object.Span, error) {
 		rows, others, err = f.Blocks()
 	}
 	switch {
-	case isNotExist(err) && c.dropped(t.name):
+	case isNotExist(err) && c.dropped(t.Name):
 		return nil, nil
 	case err != nil:
 		return c.whole(t, err)
@@ -191,24 +192,24 @@ func (c *tableCheck) table(t table) ([]object.Span, error) {
 	bad := slices.Sorted(maps.Keys(faults))
 	last := bad[len(bad)-1]
 	if last >= len(rows) {
-		c.s.damagedBlock(t.name, faults[last])
-		return t.spans, nil
+		c.s.damagedBlock(t.Name, faults[last])
+		return t.Spans, nil
 	}
 	damaged, err := c.spans(f, t, bad)
 	if len(damaged) > 0 { // else it was cut out
-		c.s.damagedBlock(t.name, faults[last])
+		c.s.damagedBlock(t.Name, faults[last])
 	}
 	return damaged, err
 }
 
 // blocks returns the faults of the damaged blocks, by their index. It fails if a block is unreadable and may become readable again.
-func (c *tableCheck) blocks(f *verify.Table, t table, all []block.Handle) (map[int]error, error) {
+func (c *tableCheck) blocks(f *verify.Table, t layout.Table, all []block.Handle) (map[int]error, error) {
 	faults := make(map[int]error)
 	var refused []int // by the disk
 	for i, h := range all {
 		err := c.block(f, h)
-		if len(faults) == 0 && pebble.IsCorruptionError(err) && c.s.tiering.remote(t.name) { // the block may have been damaged on its way
-			c.s.tiering.distrust(t.name, err)
+		if len(faults) == 0 && pebble.IsCorruptionError(err) && c.s.tables.Remote(t.Name) { // the block may have been damaged on its way
+			c.s.tables.Distrust(t.Name, err)
 			err = f.Check(h)
 		}
 		switch {
@@ -223,7 +224,7 @@ func (c *tableCheck) blocks(f *verify.Table, t table, all []block.Handle) (map[i
 		}
 		faults[i] = err
 	}
-	permanent := c.s.sectors.note(t.name, refused, time.Now())
+	permanent := c.s.sectors.note(t.Name, refused, time.Now())
 	if len(refused) > 0 && !permanent {
 		return nil, faults[refused[0]]
 	}
@@ -231,18 +232,18 @@ func (c *tableCheck) blocks(f *verify.Table, t table, all []block.Handle) (map[i
 }
 
 // whole judges an error that concerns all rows of a table.
-func (c *tableCheck) whole(t table, err error) ([]object.Span, error) {
+func (c *tableCheck) whole(t layout.Table, err error) ([]object.Span, error) {
 	if errors.Is(err, verify.ErrUnreadable) {
 		return nil, err
 	}
-	c.s.damagedBlock(t.name, err)
-	return t.spans, nil
+	c.s.damagedBlock(t.Name, err)
+	return t.Spans, nil
 }
 
 // spans returns what the damaged blocks of rows cover of what the store reads of the table.
-func (c *tableCheck) spans(f *verify.Table, t table, bad []int) (damaged []object.Span, _ error) {
-	whole := t.spans[0]
-	for _, s := range t.spans {
+func (c *tableCheck) spans(f *verify.Table, t layout.Table, bad []int) (damaged []object.Span, _ error) {
+	whole := t.Spans[0]
+	for _, s := range t.Spans {
 		whole = object.Span{Lo: object.MinKey(whole.Lo, s.Lo), Hi: object.MaxKey(whole.Hi, s.Hi)}
 	}
 	for len(bad) > 0 {
@@ -254,7 +255,7 @@ func (c *tableCheck) spans(f *verify.Table, t table, bad []int) (damaged []objec
 		if err != nil {
 			return c.whole(t, err)
 		}
-		for _, s := range t.spans {
+		for _, s := range t.Spans {
 			if _, some := s.Clip(span); some {
 				damaged = append(damaged, span)
 				break

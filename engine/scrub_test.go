@@ -14,6 +14,7 @@ import (
 	"github.com/cockroachdb/pebble/v2/sstable"
 
 	"github.com/rondokv/rondo/engine/enginetest"
+	"github.com/rondokv/rondo/engine/internal/layout"
 	"github.com/rondokv/rondo/engine/object"
 	"github.com/rondokv/rondo/engine/testseed"
 )
@@ -206,11 +207,11 @@ func TestDamagedFilter(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
 	s := scrubbed(t, dir, -1)
-	tables, err := s.tables.list()
+	tables, err := s.tables.List()
 	if err != nil {
 		t.Fatal(err)
 	}
-	name := slices.MaxFunc(tables, func(a, b table) int { return cmp.Compare(a.size, b.size) }).name
+	name := slices.MaxFunc(tables, func(a, b layout.Table) int { return cmp.Compare(a.Size, b.Size) }).Name
 	file, err := s.opts.FS.Open(name)
 	if err != nil {
 		t.Fatal(err)

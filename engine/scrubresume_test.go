@@ -6,6 +6,7 @@ import (
 	"sync/atomic"
 	"testing"
 
+	"github.com/rondokv/rondo/engine/internal/layout"
 	"github.com/rondokv/rondo/engine/object"
 )
 
@@ -13,7 +14,7 @@ import (
 func TestScrubResumes(t *testing.T) {
 	t.Parallel()
 	w := newTiered(t)
-	w.fill(stripeSlots-10, stripeSlots+10, 1)
+	w.fill(layout.StripeSlots-10, layout.StripeSlots+10, 1)
 	w.evict()
 	var position uint64
 	scrubUntil := func(stop func(advanced bool) bool) error {

@@ -30,22 +30,22 @@ type missingTables struct {
 
 // widen adds the missing tables that reach into some spans. No cut can end inside such a table.
 func (m *missingTables) widen(spans []object.Span) ([]object.Span, error) {
-	if len(spans) == 0 || !m.tables.tiering.on() {
+	if len(spans) == 0 || m.tables.Tier == nil {
 		return spans, nil
 	}
-	live, err := m.tables.list()
+	live, err := m.tables.List()
 	checked := map[string]bool{}
 	for grown := true; grown && err == nil; {
 		grown = false
 		for _, t := range live {
-			if checked[t.name] || !t.straddles(spans...) || !m.tables.tiering.remote(t.name) {
+			if checked[t.Name] || !endsInside(t, spans) || !m.tables.Remote(t.Name) {
 				continue
 			}
-			checked[t.name] = true
-			switch err := m.probe(t.name); {
+			checked[t.Name] = true
+			switch err := m.probe(t.Name); {
 			case errors.Is(err, tier.ErrMissing):
-				m.known[t.name], grown = true, true
-				spans = object.JoinSpans(append(spans, t.spans...))
+				m.known[t.Name], grown = true, true
+				spans = object.JoinSpans(append(spans, t.Spans...))
 			case errors.Is(err, ErrUnreachable):
 				return nil, err
 			}
@@ -59,7 +59,7 @@ func (m *missingTables) probe(name string) error {
 	if m.known[name] {
 		return tier.ErrMissing
 	}
-	f, err := verify.OpenTable(uncachedFS{m.tables.fs, m.tables.tiering.tier}, name, m.tables.options)
+	f, err := verify.OpenTable(uncachedFS{m.tables.FS, m.tables.Tier}, name, m.tables.Options)
 	if err != nil {
 		return err
 	}

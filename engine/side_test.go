@@ -10,6 +10,7 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 
 	"github.com/rondokv/rondo/engine/enginetest"
+	"github.com/rondokv/rondo/engine/internal/layout"
 	"github.com/rondokv/rondo/engine/memstore"
 	"github.com/rondokv/rondo/engine/object"
 	"github.com/rondokv/rondo/engine/testseed"
@@ -41,7 +42,7 @@ func TestSideRowsAgainstMemstore(t *testing.T) {
 			case n == 0:
 				w.kill()
 			case n < 3:
-				noError(t, w.s.retire(stripesOf(lo, hi)))
+				noError(t, w.s.retire(layout.StripesOf(lo, hi)))
 			case n < 5:
 				ws = append(ws, object.Write{Key: lo, End: hi})
 			case n < 10:

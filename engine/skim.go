@@ -1,6 +1,10 @@
 package engine
 
-import "github.com/cockroachdb/pebble/v2"
+import (
+	"github.com/cockroachdb/pebble/v2"
+
+	"github.com/rondokv/rondo/engine/internal/layout"
+)
 
 // Skimmer scans a store without reading the pieces of long rows.
 type Skimmer struct{ store *Store }
@@ -13,8 +17,8 @@ func (k Skimmer) Skim(lo, hi []byte, fn func(key, row []byte, size int) bool) er
 	size := 0
 	short := func(it *pebble.Iterator) ([]byte, error) {
 		v, err := it.ValueAndErr()
-		if p, long := parseStub(v); long && hasRowCodec(it.Key()) {
-			size = p.length
+		if p, long := layout.ParseStub(v); long && layout.HasRowCodec(it.Key()) {
+			size = p.Length
 			return nil, err
 		}
 		size = len(v)

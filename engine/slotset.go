@@ -4,20 +4,16 @@ import (
 	"bytes"
 	"sort"
 
+	"github.com/rondokv/rondo/engine/internal/layout"
 	"github.com/rondokv/rondo/engine/object"
 )
 
 // slotSet has a bit for each slot in which rows of keys or elements were written or removed.
 type slotSet [object.SlotCount / 64]uint64
 
-func isKeyOrElement(key []byte) bool { return len(key) > databaseKeyLen && key[0] == object.SpaceData }
-
-// dataSlot returns the slot of a data row.
-func dataSlot(key []byte) int { return min(int(key[1])<<8|int(key[2]), object.SlotCount-1) }
-
 func (s *slotSet) add(key []byte) {
-	if isKeyOrElement(key) {
-		slot := dataSlot(key)
+	if layout.IsKeyOrElement(key) {
+		slot := layout.DataSlot(key)
 		s[slot/64] |= 1 << (slot % 64)
 	}
 }
@@ -35,7 +31,7 @@ func (s *slotSet) addRange(lo, hi []byte) {
 func (w *writeBuffer) wrote(span object.Span) bool {
 	w.parts.lockAll()
 	defer w.parts.unlockAll()
-	for slot := dataSlot(span.Lo); slot <= dataSlot(span.Hi); slot++ {
+	for slot := layout.DataSlot(span.Lo); slot <= layout.DataSlot(span.Hi); slot++ {
 		if w.written[slot/64]&(1<<(slot%64)) != 0 {
 			return true
 		}

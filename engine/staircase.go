@@ -40,8 +40,8 @@ func (f flattener) run(ctx context.Context) {
 		sublevels := f.sublevels.Load()
 		changed := sublevels != seen
 		seen, wait = sublevels, sleep.UntilTick(staircaseTick)
-		if changed && sublevels >= staircaseSteps && cmp.Or(f.tables.usable(), f.canWrite()) == nil {
-			if err := flatten(ctx, f.tables.db); err != nil && ctx.Err() == nil {
+		if changed && sublevels >= staircaseSteps && cmp.Or(f.tables.Usable(), f.canWrite()) == nil {
+			if err := flatten(ctx, f.tables.DB); err != nil && ctx.Err() == nil {
 				f.complain("compact level 0: " + oneLine(err))
 				seen, wait = 0, staircaseRetry
 			}

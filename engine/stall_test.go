@@ -12,6 +12,7 @@ import (
 	"github.com/cockroachdb/pebble/v2"
 
 	"github.com/rondokv/rondo/engine/enginetest"
+	"github.com/rondokv/rondo/engine/internal/layout"
 	"github.com/rondokv/rondo/engine/object"
 )
 
@@ -91,7 +92,7 @@ func TestSlowRaiseIsAStallOnlyBesideAFlush(t *testing.T) {
 	s := mustOpen(t, t.TempDir(), small(Options{}))
 	defer s.Close()
 	stalls := WriteStalls{Store: s}
-	if err := s.retire(allStripes); err != nil {
+	if err := s.retire(layout.AllStripes); err != nil {
 		t.Fatal(err)
 	}
 	done := make(chan error, 2)
@@ -101,7 +102,7 @@ func TestSlowRaiseIsAStallOnlyBesideAFlush(t *testing.T) {
 	if d := stalls.Current(); d != 0 {
 		t.Errorf("no tables are written, and the stall has lasted %v", d)
 	}
-	go func() { done <- s.retire(allStripes) }()
+	go func() { done <- s.retire(layout.AllStripes) }()
 	spinUntil(t, "the raise is a stall", func() bool { return stalls.Current() > 0 })
 	s.id.mu.Unlock()
 	if err := errors.Join(<-done, <-done); err != nil {

@@ -4,30 +4,18 @@ import (
 	"encoding/binary"
 	"errors"
 	"fmt"
-	"hash/crc32"
 	"sync"
 
 	"github.com/cockroachdb/pebble/v2"
 
+	"github.com/rondokv/rondo/engine/internal/layout"
 	"github.com/rondokv/rondo/engine/object"
 )
 
-// Keys of the state space that belong to this package: 'm' and a byte below 0x20.
-const (
-	stateMark    = 0x01
-	stateSaved   = 0x02
-	stateSince   = 0x04
-	stateNeeded  = 0x05
-	stateEpoch   = 0x06
-	stateSides   = 0x07
-	stateCopies  = 0x08
-	stateBundles = 0x09
-)
-
-func markKey() []byte { return []byte{object.SpaceState, stateMark} }
+func markKey() []byte { return []byte{object.SpaceState, layout.StateMark} }
 
 func savedKey(name string) []byte {
-	return append([]byte{object.SpaceState, stateSaved}, name...)
+	return append([]byte{object.SpaceState, layout.StateSaved}, name...)
 }
 
 // SaveState stores v under name, in place of the last value. It is durable on return, as the policy says. A nil v deletes the
@@ -35,7 +23,7 @@ func savedKey(name string) []byte {
 func (s *Store) SaveState(name string, v []byte) error {
 	w := object.Write{Key: savedKey(name)}
 	if v != nil {
-		w.Row = appendCRC(append(make([]byte, 0, len(v)+4), v...))
+		w.Row = layout.AppendCRC(append(make([]byte, 0, len(v)+4), v...))
 	}
 	c, err := s.applyState(w)
 	if err != nil {
@@ -77,23 +65,11 @@ func (s *Store) LoadState(name string) ([]byte, error) {
 	if err != nil || row == nil {
 		return nil, err
 	}
-	v, ok := cutCRC(row)
+	v, ok := layout.CutCRC(row)
 	if !ok {
 		return nil, s.quarantine(savedKey(name), errors.New("bad checksum"))
 	}
 	return v[:len(v):len(v)], nil
-}
-
-func appendCRC(b []byte) []byte {
-	return binary.BigEndian.AppendUint32(b, crc32.Checksum(b, castagnoli))
-}
-
-func cutCRC(b []byte) ([]byte, bool) {
-	n := len(b) - 4
-	if n < 0 || crc32.Checksum(b[:n], castagnoli) != binary.BigEndian.Uint32(b[n:]) {
-		return nil, false
-	}
-	return b[:n], true
 }
 
 // The high-water mark detects a log that has lost its end. About once a second, while there are writes, a row with the next number is
@@ -109,7 +85,7 @@ func readMark(db *pebble.DB) (uint64, error) {
 	if err != nil {
 		return 0, fmt.Errorf("engine: read high-water mark: %w", err)
 	}
-	b, ok := cutCRC(v)
+	b, ok := layout.CutCRC(v)
 	if !ok || len(b) != 8 {
 		return 0, errors.Join(&CorruptError{File: "high-water mark", Offset: -1, Err: errors.New("bad checksum")}, closer.Close())
 	}
@@ -122,7 +98,7 @@ func (s *Store) writeMark() (uint64, error) {
 	s.unmarked.Store(false)
 	n := s.id.get().Mark + 1
 	b := s.db.NewBatch()
-	if err := b.Set(markKey(), appendCRC(binary.BigEndian.AppendUint64(nil, n)), nil); err != nil {
+	if err := b.Set(markKey(), layout.AppendCRC(binary.BigEndian.AppendUint64(nil, n)), nil); err != nil {
 		return 0, errors.Join(err, b.Close())
 	}
 	if err := errors.Join(s.applyBatch(b), b.Close()); err != nil {

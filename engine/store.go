@@ -11,6 +11,7 @@ import (
 
 	"github.com/cockroachdb/pebble/v2"
 
+	"github.com/rondokv/rondo/engine/internal/layout"
 	"github.com/rondokv/rondo/engine/internal/logfilter"
 	"github.com/rondokv/rondo/engine/logfs"
 	"github.com/rondokv/rondo/engine/lookup"
@@ -143,7 +144,7 @@ func (s *Store) get(dst, key []byte) ([]byte, error) {
 	case !s.heads.standIn():
 	case object.IsStringRow(key):
 		return s.heads.stringRow(dst, key)
-	case isKeyRow(key) && (Warmer{s}).needsTables(key):
+	case layout.IsKeyRow(key) && (Warmer{s}).needsTables(key):
 		if head := s.heads.expired(dst, key); head != nil {
 			return head, nil
 		}
@@ -169,7 +170,7 @@ func (s *Store) stored(dst, key []byte) ([]byte, error) {
 
 // caches reports whether a row belongs in the row cache. Elements that only scans read would push other rows out.
 func (s *Store) caches(key []byte) bool {
-	return s.cache != nil && !object.IsSide(key) && foundByKey(key) && !isRegister(key)
+	return s.cache != nil && !object.IsSide(key) && layout.FoundByKey(key) && !layout.IsRegister(key)
 }
 
 // load reads a row from Pebble into the cache.
@@ -177,14 +178,14 @@ func (s *Store) load(dst, key []byte) ([]byte, error) {
 	if s.closed.Load() {
 		return nil, ErrClosed
 	}
-	if isSideEntry(key) {
+	if layout.IsSideEntry(key) {
 		return s.scanRow(dst, key)
 	}
-	if isBuffered(key) {
+	if layout.IsBuffered(key) {
 		if row, found := s.buffer.get(dst, key); found != rowbuffer.Unknown {
 			return s.buffered(dst, key, row)
 		}
-	} else if isRegister(key) {
+	} else if layout.IsRegister(key) {
 		if row, found := s.registers.get(dst, key); found {
 			return row, nil
 		}
@@ -210,7 +211,7 @@ func (s *Store) load(dst, key []byte) ([]byte, error) {
 		return nil, nil
 	}
 	v := row[len(dst):]
-	if hasRowCodec(key) {
+	if layout.HasRowCodec(key) {
 		if err := object.CheckRow(v); err != nil {
 			return nil, s.quarantine(key, err)
 		}
@@ -225,7 +226,7 @@ func (s *Store) load(dst, key []byte) ([]byte, error) {
 // find appends a row that Pebble has; nil for none. Without filters it needs more blocks.
 func (s *Store) find(dst, key []byte, filters bool) ([]byte, error) {
 	// A data row that gets here usually exists, and the filter of a bottom table can have megabytes.
-	o := pebble.IterOptions{UseL6Filters: !isBuffered(key), OnlyReadGuaranteedDurable: isBuffered(key)}
+	o := pebble.IterOptions{UseL6Filters: !layout.IsBuffered(key), OnlyReadGuaranteedDurable: layout.IsBuffered(key)}
 	if s.tiering.on() { // without the bound, a seek goes on to the next table, which may be remote
 		o.UseL6Filters, o.UpperBound = true, append(bytes.Clone(key), 0)
 		o.PointKeyFilters = s.tiering.blockFilters(key, o.UpperBound)
@@ -245,7 +246,7 @@ func (s *Store) find(dst, key []byte, filters bool) ([]byte, error) {
 	if seek(key) && bytes.Equal(it.Key(), key) {
 		var v []byte
 		if v, err = it.ValueAndErr(); err == nil {
-			if p, long := parseStub(v); long && hasRowCodec(key) {
+			if p, long := layout.ParseStub(v); long && layout.HasRowCodec(key) {
 				row, err = appendPieces(dst, it, &p)
 			} else {
 				row = append(dst, v...)
@@ -265,7 +266,7 @@ func getNewest(db *pebble.DB, dst, key []byte) ([]byte, error) {
 		return nil, err
 	}
 	defer closer.Close()
-	if p, long := parseStub(v); long && hasRowCodec(key) {
+	if p, long := layout.ParseStub(v); long && layout.HasRowCodec(key) {
 		return appendLong(dst, db, &p)
 	}
 	return append(dst, v...), nil
@@ -277,7 +278,7 @@ func (s *Store) buffered(dst, key, row []byte) ([]byte, error) {
 		return nil, nil
 	}
 	v := row[len(dst):]
-	if p, long := parseStub(v); long {
+	if p, long := layout.ParseStub(v); long {
 		row, err := appendLong(dst, s.db, &p)
 		if err != nil {
 			return nil, s.readError(key, err)
@@ -290,11 +291,6 @@ func (s *Store) buffered(dst, key, row []byte) ([]byte, error) {
 	return row, nil
 }
 
-// hasRowCodec reports whether the rows of the key's space pass object.CheckRow. Only such rows can be kept in pieces.
-func hasRowCodec(key []byte) bool {
-	return len(key) > 0 && (key[0] == object.SpaceData || key[0] == object.SpaceHint) || isRegister(key)
-}
-
 func (s *Store) readError(key []byte, err error) error {
 	if pebble.IsCorruptionError(err) || errors.Is(err, object.ErrCorrupt) || errors.Is(err, object.ErrRowFormat) {
 		return s.quarantine(key, err)
@@ -305,7 +301,7 @@ func (s *Store) readError(key []byte, err error) error {
 // damagedBlock counts a block that cannot be read.
 func (s *Store) damagedBlock(path string, err error) {
 	s.damaged.Add(1)
-	s.tiering.distrust(path, err)
+	s.tables.Distrust(path, err)
 	s.complain(fmt.Sprintf("damaged block in %s: %v", path, err))
 }
 

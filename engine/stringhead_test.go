@@ -7,6 +7,7 @@ import (
 	"math/rand/v2"
 	"testing"
 
+	"github.com/rondokv/rondo/engine/internal/layout"
 	"github.com/rondokv/rondo/engine/object"
 	"github.com/rondokv/rondo/engine/testseed"
 )
@@ -135,7 +136,7 @@ func (w *headTwin) step(r *rand.Rand) {
 	case 4, 5:
 		sortRows(w.t, w.Store)
 	case 6, 7, 8, 9:
-		noError(w.t, w.retire(stripeSet(r.Uint32())&allStripes))
+		noError(w.t, w.retire(layout.StripeSet(r.Uint32())&layout.AllStripes))
 	case 10, 11:
 		[]func(){w.kill, w.syncAndCutPower, w.reopen}[r.IntN(3)]()
 	default:
@@ -174,7 +175,8 @@ func TestPowerCutAfterARangeHasChanged(t *testing.T) {
 				move()
 			}
 			change(w, 4, 12)
-			for _, flushed := range []stripeSet{1 << headStripe, allStripes &^ (1 << headStripe), allStripes} {
+			heads := layout.StripeSet(1) << (layout.ChainOf([]byte(object.HeadPrefix)) / layout.StripeSlots)
+			for _, flushed := range []layout.StripeSet{heads, layout.AllStripes &^ heads, layout.AllStripes} {
 				w.cutPower()
 				w.compare()
 				noError(t, errors.Join(w.retire(flushed), w.Sync()))

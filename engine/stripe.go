@@ -5,29 +5,16 @@ import (
 	"slices"
 	"sync/atomic"
 
+	"github.com/rondokv/rondo/engine/internal/layout"
 	"github.com/rondokv/rondo/engine/logfs"
-	"github.com/rondokv/rondo/engine/object"
 	"github.com/rondokv/rondo/engine/rowbuffer"
 )
 
-// The write buffer is cut into stripes of neighbouring slots, which share its memory and go into tables one at a time, the fullest first.
-// Tables of different stripes do not overlap. So a sublevel of level 0 holds more writes than the buffer does, as in replacement selection,
-// and the work comes in small, even pieces.
 const (
-	stripeSlots = rowbuffer.Slots
-	dataStripes = object.SlotCount / stripeSlots
-	// Side rows have their own stripes. So their scans and removed ranges never bring data rows into tables early.
-	expiryStripe  = dataStripes
-	headStripe    = dataStripes + 1
-	countsStripe  = dataStripes + 2
-	journalStripe = dataStripes + 3
-	stripes       = dataStripes + 4
-	lastChain     = stripes*stripeSlots - 1
-
 	// mostRemovals bounds how many removals of ranges a read has to look at. At half as many a stripe goes into tables.
 	mostRemovals = 256
 	// mostKept is how many logs may begin before a stripe goes into tables, however little it has.
-	mostKept = 2 * stripes
+	mostKept = 2 * layout.Stripes
 	// After quietTicks sync intervals without a write it is mostKeptQuiet, so that an idle store frees their room.
 	quietTicks    = 3
 	mostKeptQuiet = 3
@@ -54,36 +41,12 @@ func (t *stripe) removeRange(lo, hi []byte) {
 	t.removals.Add(1)
 }
 
-// stripeSet has a bit for each stripe.
-type stripeSet uint32
-
-const allStripes stripeSet = 1<<stripes - 1
-
-// stripesOf returns the stripes in which rows of [lo, hi) may be.
-func stripesOf(lo, hi []byte) (set stripeSet) {
-	first, last, some := bufferSlots(lo, hi)
-	for n := first / stripeSlots; some && n <= last/stripeSlots; n++ {
-		set |= 1 << n
-	}
-	return set
-}
-
-func (set stripeSet) has(n int) bool { return set&(1<<n) != 0 }
-
-func (set stripeSet) all(yield func(int) bool) {
-	for n := range stripes {
-		if set.has(n) && !yield(n) {
-			return
-		}
-	}
-}
-
 // bytesIn returns how many bytes of records some stripes have.
-func (w *writeBuffer) bytesIn(set stripeSet) (bytes int64) {
+func (w *writeBuffer) bytesIn(set layout.StripeSet) (bytes int64) {
 	w.parts.lockAll()
 	defer w.parts.unlockAll()
 	for n, t := range w.parts.allStripes {
-		for i := 0; i < len(t.gens) && set.has(n); i++ {
+		for i := 0; i < len(t.gens) && set.Has(n); i++ {
 			bytes += int64(t.gens[i].rows.Size())
 		}
 	}
@@ -98,10 +61,10 @@ type stripeLoad struct {
 }
 
 // due returns the stripes that are to go into tables now.
-func (w *writeBuffer) due(now logfs.Age, quiet bool) stripeSet {
+func (w *writeBuffer) due(now logfs.Age, quiet bool) layout.StripeSet {
 	w.parts.lockAll()
 	defer w.parts.unlockAll()
-	var loads [stripes]stripeLoad
+	var loads [layout.Stripes]stripeLoad
 	for n, t := range w.parts.allStripes {
 		l := &loads[n]
 		l.stripe, l.read, l.overdue = n, l.read || t.read, l.overdue || t.removals.Load() >= mostRemovals/2
@@ -118,7 +81,7 @@ func (w *writeBuffer) due(now logfs.Age, quiet bool) stripeSet {
 
 // chooseStripes takes the stripes that are overdue, or else the fullest one once the room that is left would just last while it goes. Those
 // that were read go along, since the flush makes a table of them in any case, as long as a memtable has room for them.
-func chooseStripes(loads []stripeLoad, size int) (set stripeSet) {
+func chooseStripes(loads []stripeLoad, size int) (set layout.StripeSet) {
 	slices.SortFunc(loads, func(a, b stripeLoad) int { return cmp.Compare(b.bytes, a.bytes) })
 	overdue := slices.ContainsFunc(loads, func(l stripeLoad) bool { return l.overdue })
 	used, chosen := 0, 0

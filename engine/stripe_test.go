@@ -14,6 +14,7 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 
 	"github.com/rondokv/rondo/engine/enginetest"
+	"github.com/rondokv/rondo/engine/internal/layout"
 	"github.com/rondokv/rondo/engine/object"
 	"github.com/rondokv/rondo/engine/testseed"
 )
@@ -22,7 +23,7 @@ func TestChooseStripes(t *testing.T) {
 	for _, c := range []struct {
 		name                string
 		bytes               []int // of 100
-		read, overdue, want stripeSet
+		read, overdue, want layout.StripeSet
 	}{
 		{"much room", []int{10, 12, 10, 10, 10, 10}, 0, 0, 0},
 		{"a quarter is left: the fullest", []int{12, 15, 12, 12, 12, 12}, 0, 0, 0b10},
@@ -47,8 +48,8 @@ func striped(t *testing.T, dir string) (*Store, map[string]string) {
 	s := mustOpen(t, dir, small(Options{SyncInterval: time.Hour}))
 	t.Cleanup(func() { _ = s.Close() })
 	want := map[string]string{}
-	for n := range dataStripes {
-		key := dataKey(n*stripeSlots, n)
+	for n := range layout.DataStripes {
+		key := dataKey(n*layout.StripeSlots, n)
 		want[string(key)] = fmt.Sprint(n)
 		mustApply(t, s, object.Write{Key: key, Row: enginetest.Row(fmt.Sprint(n))})
 		if err := errors.Join(s.retire(1<<n&^1), s.Sync()); err != nil {
@@ -60,7 +61,7 @@ func striped(t *testing.T, dir string) (*Store, map[string]string) {
 
 func TestTablesOfStripesDoNotOverlap(t *testing.T) {
 	s, _ := striped(t, t.TempDir())
-	key := dataKey((dataStripes-1)*stripeSlots, dataStripes-1)
+	key := dataKey((layout.DataStripes-1)*layout.StripeSlots, layout.DataStripes-1)
 	levels, err := s.db.SSTables()
 	if err != nil {
 		t.Fatal(err)
@@ -79,7 +80,7 @@ func TestStartSkipsStripesThatAreInTables(t *testing.T) {
 	s := mustOpen(t, killed(t, dir), small(Options{SyncInterval: time.Hour}))
 	defer s.Close()
 	wantRows(t, s, want)
-	if got := s.Metrics().DiskReads; got < dataStripes-1 {
+	if got := s.Metrics().DiskReads; got < layout.DataStripes-1 {
 		t.Errorf("%d rows were read from tables: others came into the buffer again", got)
 	}
 }

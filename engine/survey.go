@@ -10,6 +10,7 @@ import (
 
 	"github.com/cockroachdb/pebble/v2"
 
+	"github.com/rondokv/rondo/engine/internal/layout"
 	"github.com/rondokv/rondo/engine/object"
 	"github.com/rondokv/rondo/engine/rowbuffer"
 	"github.com/rondokv/rondo/engine/verify"
@@ -50,30 +51,30 @@ type deadRange struct {
 
 // take samples one row in every step bytes of the tables. It skips tables that cannot be read, and returns the last such error.
 // With a tier, successive surveys sample the same rows of a table, so that the tier's cache has them.
-func (v *survey) take(ctx context.Context, tables []table, step int64) (failed error) {
-	tiered := v.tables.tiering.on()
+func (v *survey) take(ctx context.Context, tables []layout.Table, step int64) (failed error) {
+	tiered := v.tables.Tier != nil
 	if tiered {
 		step = 1 << bits.Len64(uint64(step-1))
 	}
 	next := step / 2
 	for _, t := range tables {
 		if tiered {
-			next = int64(rand.NewPCG(t.number, 0).Uint64() % uint64(step))
+			next = int64(rand.NewPCG(t.Number, 0).Uint64() % uint64(step))
 		}
 		var positions []float64
-		for ; next < t.size; next += step {
-			positions = append(positions, float64(next)/float64(t.size))
+		for ; next < t.Size; next += step {
+			positions = append(positions, float64(next)/float64(t.Size))
 		}
-		next -= t.size
+		next -= t.Size
 		if len(positions) == 0 || ctx.Err() != nil {
 			continue
 		}
-		if !v.remote && v.tables.tiering.remote(t.name) {
-			v.samples = append(v.samples, slices.Repeat([]sample{{key: t.last}}, len(positions))...)
+		if !v.remote && v.tables.Remote(t.Name) {
+			v.samples = append(v.samples, slices.Repeat([]sample{{key: t.Last}}, len(positions))...)
 			continue
 		}
 		v.cost += tableCost
-		f, err := verify.OpenTable(v.tables.fs, t.name, v.tables.options)
+		f, err := verify.OpenTable(v.tables.FS, t.Name, v.tables.Options)
 		if err == nil {
 			err = f.Sample(positions, v.add)
 			f.Close()
@@ -87,7 +88,7 @@ func (v *survey) take(ctx context.Context, tables []table, step int64) (failed e
 
 func (v *survey) add(w object.Write) error {
 	v.yield()
-	v.cost += int64(blockSize + len(w.Row))
+	v.cost += int64(layout.BlockSize + len(w.Row))
 	dead, err := v.isDead(w)
 	if err == nil {
 		v.samples = append(v.samples, sample{w.Key, dead})
@@ -97,12 +98,12 @@ func (v *survey) add(w object.Write) error {
 
 // isDead reports whether a row of a table differs from the present row of its key.
 func (v *survey) isDead(w object.Write) (bool, error) {
-	if isBuffered(w.Key) {
+	if layout.IsBuffered(w.Key) {
 		if row, found := v.buffer.get(nil, w.Key); found != rowbuffer.Unknown {
 			return row == nil || !bytes.Equal(row, w.Row), nil
 		}
 	}
-	row, closer, err := v.tables.db.Get(w.Key)
+	row, closer, err := v.tables.DB.Get(w.Key)
 	if errors.Is(err, pebble.ErrNotFound) {
 		return true, nil
 	}

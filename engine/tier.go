@@ -2,7 +2,6 @@ package engine
 
 import (
 	"context"
-	"errors"
 	"sync"
 
 	"github.com/cockroachdb/pebble/v2"
@@ -88,11 +87,6 @@ func (t *tiering) close() error {
 	return t.tier.Close()
 }
 
-func (t *tiering) remote(name string) bool { return t.on() && t.tier.Remote(name) }
-
-// down reports whether there is an outage.
-func (t *tiering) down() bool { return t.on() && t.tier.Outage() != nil }
-
 // fetches returns how many blocks were read from the tier.
 func (t *tiering) fetches() int64 {
 	if !t.on() {
@@ -108,11 +102,4 @@ func (t *tiering) savedBytes() int64 {
 	}
 	s := t.tier.Status()
 	return s.RemoteBytes - s.StubBytes - s.CacheBytes
-}
-
-// distrust forgets the cached blocks of a damaged table. The cached blocks of a missing object are good, and are its last copy.
-func (t *tiering) distrust(name string, damage error) {
-	if t.remote(name) && !errors.Is(damage, tier.ErrMissing) {
-		t.tier.Distrust(name)
-	}
 }

@@ -14,6 +14,7 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 	"github.com/cockroachdb/pebble/v2/vfs/errorfs"
 
+	"github.com/rondokv/rondo/engine/internal/layout"
 	"github.com/rondokv/rondo/engine/logfs"
 	"github.com/rondokv/rondo/engine/lookup"
 	"github.com/rondokv/rondo/engine/object"
@@ -91,7 +92,7 @@ func (w *tiered) set(ws ...object.Write) {
 
 func tieredKey(n int) []byte { return dataKey(n, n) }
 
-// fill flushes a version of some keys. Keys below stripeSlots share a table.
+// fill flushes a version of some keys. Keys below layout.StripeSlots share a table.
 func (w *tiered) fill(from, to int, version byte) {
 	w.t.Helper()
 	var ws []object.Write
@@ -109,11 +110,11 @@ func (w *tiered) evict() {
 	w.t.Helper()
 	w.await("the rows are remote", func() bool {
 		TierOf(w.Store).SetLocalBytes(1)
-		live, err := w.tables.list()
+		live, err := w.tables.List()
 		noError(w.t, err)
-		return !slices.ContainsFunc(live, func(t table) bool {
-			ofData := bytes.ContainsAny([]byte{t.first[0], t.last[0]}, "dp") && bytes.Compare(t.first, []byte{spacePieces, localPieces}) < 0
-			return w.tiering.remote(t.name) != ofData
+		return !slices.ContainsFunc(live, func(t layout.Table) bool {
+			ofData := bytes.ContainsAny([]byte{t.First[0], t.Last[0]}, "dp") && bytes.Compare(t.First, []byte{layout.SpacePieces, layout.LocalPieces}) < 0
+			return w.tables.Remote(t.Name) != ofData
 		})
 	})
 	TierOf(w.Store).SetLocalBytes(tieredLimit)
@@ -315,7 +316,7 @@ func TestTierCrash(t *testing.T) {
 		return nil
 	}
 	w := newTiered(t, func(o *Options) { o.FS, o.SyncInterval = errorfs.Wrap(disk, errorfs.InjectorFunc(cut)), time.Hour })
-	w.fill(stripeSlots-20, stripeSlots+20, 1)
+	w.fill(layout.StripeSlots-20, layout.StripeSlots+20, 1)
 	noError(t, errors.Join(w.compact(), w.Sync()))
 	running.Store(w.objects)
 	w.evict()

@@ -11,6 +11,7 @@ import (
 	"github.com/cockroachdb/pebble/v2/sstable/block"
 	"github.com/cockroachdb/pebble/v2/vfs"
 
+	"github.com/rondokv/rondo/engine/internal/layout"
 	"github.com/rondokv/rondo/engine/object"
 	"github.com/rondokv/rondo/engine/verify"
 	"github.com/rondokv/rondo/internal/tier"
@@ -32,25 +33,25 @@ type tierHost struct {
 // Tables returns the deepest level first, and the oldest table of a level first. The previous release cannot read stubs, so nothing moves
 // before the format is raised.
 func (h *tierHost) Tables() ([]tier.Table, error) {
-	live, err := h.tables.list()
+	live, err := h.tables.List()
 	if err != nil {
 		return nil, err
 	}
-	slices.SortFunc(live, func(a, b table) int { return cmp.Or(b.level-a.level, cmp.Compare(a.number, b.number)) })
+	slices.SortFunc(live, func(a, b layout.Table) int { return cmp.Or(b.Level-a.Level, cmp.Compare(a.Number, b.Number)) })
 	raised, idle := h.id.get().format() > formatOf03, h.level0Idle(live)
 	all := make([]tier.Table, len(live))
 	for i, t := range live {
-		all[i] = tier.Table{Name: t.name, Size: t.size, Movable: raised && (t.level > 0 || idle) && movable(t.first, t.last)}
+		all[i] = tier.Table{Name: t.Name, Size: t.Size, Movable: raised && (t.Level > 0 || idle) && movable(t.First, t.Last)}
 	}
 	return all, nil
 }
 
-func (h *tierHost) level0Idle(live []table) bool {
+func (h *tierHost) level0Idle(live []layout.Table) bool {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	for _, t := range live {
-		if t.level == 0 && t.number > h.newest && movable(t.first, t.last) {
-			h.newest, h.flushed = t.number, time.Now()
+		if t.Level == 0 && t.Number > h.newest && movable(t.First, t.Last) {
+			h.newest, h.flushed = t.Number, time.Now()
 		}
 	}
 	return time.Since(h.flushed) >= h.idleAfter
@@ -63,13 +64,13 @@ const cutPoll = 10 * time.Millisecond
 func (h *tierHost) RowBytes(name string) (int64, error) {
 	cutting := &h.tables.edges.cutting
 	for !cutting.TryLock() {
-		if err := h.tables.usable(); err != nil {
+		if err := h.tables.Usable(); err != nil {
 			return 0, err
 		}
 		time.Sleep(cutPoll)
 	}
 	defer cutting.Unlock()
-	return rowBytes(h.tables.fs, name, h.tables.options)
+	return rowBytes(h.tables.FS, name, h.tables.Options)
 }
 
 func (h *tierHost) FreeBytes() int64 { return Disk{gauge: h.disk}.Spare() }
@@ -79,7 +80,7 @@ func movable(first, last []byte) bool {
 	within := func(space byte, end ...byte) bool {
 		return len(first) > 0 && first[0] == space && bytes.Compare(last, end) <= 0
 	}
-	return within(object.SpaceData, object.SpaceData+1) || within(spacePieces, spacePieces, localPieces)
+	return within(object.SpaceData, object.SpaceData+1) || within(layout.SpacePieces, layout.SpacePieces, layout.LocalPieces)
 }
 
 // rowBytes returns where the data blocks of a table end.

@@ -13,6 +13,7 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 	"github.com/cockroachdb/pebble/v2/vfs/errorfs"
 
+	"github.com/rondokv/rondo/engine/internal/layout"
 	"github.com/rondokv/rondo/engine/object"
 )
 
@@ -56,7 +57,7 @@ func TestTierOutage(t *testing.T) {
 	noError(t, w.Writable())
 
 	objects.Fail(nil)
-	w.await("the outage has ended", func() bool { return !w.tiering.down() })
+	w.await("the outage has ended", func() bool { return !w.tables.TierDown() })
 	w.checkAll()
 }
 
@@ -167,7 +168,7 @@ func TestTierKeepsDatabaseRowsLocal(t *testing.T) {
 func TestTierScrubWaits(t *testing.T) {
 	t.Parallel()
 	w := newTiered(t)
-	w.fill(stripeSlots-10, stripeSlots+10, 1)
+	w.fill(layout.StripeSlots-10, layout.StripeSlots+10, 1)
 	w.evict()
 	w.checkAll() // fills the cache
 	var served atomic.Int32
@@ -178,7 +179,7 @@ func TestTierScrubWaits(t *testing.T) {
 		return nil
 	})
 	noError(t, w.Scrub(t.Context(), 0, false, func(done, all int64) {
-		w.await("the outage is known", func() bool { return done == all || w.tiering.down() })
+		w.await("the outage is known", func() bool { return done == all || w.tables.TierDown() })
 		w.objects.Fail(nil)
 	}, func(object.Span) { t.Error("the outage counts as damage") }))
 	if served.Load() != 2 {

@@ -9,13 +9,13 @@ import (
 	"github.com/cockroachdb/pebble/v2/bloom"
 	"github.com/cockroachdb/pebble/v2/sstable"
 
+	"github.com/rondokv/rondo/engine/internal/layout"
 	"github.com/rondokv/rondo/engine/logfs"
 	"github.com/rondokv/rondo/engine/lookup"
 )
 
 // Tuning: every figure is argued in docs/design/storage.md.
 const (
-	blockSize      = 4 << 10
 	indexBlockSize = 8 << 10
 	indexBlockL0   = 64 << 10 // one for a table: a scan opens each sublevel
 	memTables      = 3        // one filling, one flushing, one ready; beyond that writes wait
@@ -68,7 +68,7 @@ func (s *Store) pebbleOptions() *pebble.Options {
 			BackgroundError: func(err error) {
 				s.backoff.note(err)
 				poke(s.failedJob)
-				if !errors.Is(err, ErrUnreachable) || !s.tiering.down() { // the tier logs its outage
+				if !errors.Is(err, ErrUnreachable) || !s.tables.TierDown() { // the tier logs its outage
 					s.complain("pebble: " + err.Error())
 				}
 			},
@@ -98,12 +98,12 @@ func (s *Store) pebbleOptions() *pebble.Options {
 	// Pebble adds one compaction for so many sublevels, or so much debt. Its defaults would leave most of a large node's compactions unused.
 	o.Experimental.L0CompactionConcurrency = max(l0Slow/max(s.opts.Compactions, 2), 1)
 	o.Experimental.CompactionDebtConcurrency = 2 << 30 / uint64(max(s.opts.Compactions, 2))
-	o.Experimental.SpanPolicyFunc = endTable
+	o.Experimental.SpanPolicyFunc = layout.EndTable
 	// These count from the first level that has tables, so only a large store reaches the large sizes.
 	o.TargetFileSizes = [...]int64{shape.tableBytes, 8 << 20, 16 << 20, 32 << 20, 128 << 20, tableMax, tableMax}
 	for i := range o.Levels {
 		l := &o.Levels[i]
-		l.BlockSize = blockSize
+		l.BlockSize = layout.BlockSize
 		l.IndexBlockSize = indexBlockSize
 		l.FilterPolicy = lookup.Filter{}
 		l.Compression = func() *sstable.CompressionProfile { return s.compression.profile(i, len(o.Levels)) }

@@ -1,6 +1,7 @@
 package engine
 
 import (
+	"github.com/rondokv/rondo/engine/internal/layout"
 	"github.com/rondokv/rondo/engine/object"
 	"github.com/rondokv/rondo/engine/sys"
 )
@@ -93,7 +94,7 @@ func (w Warmer) source(key []byte) []byte {
 func (w Warmer) needsTables(key []byte) bool {
 	s, keys := w.Store, [][]byte{key}
 	switch {
-	case s.closed.Load(), !foundByKey(key) && !s.tiering.on(), s.elements.lacks(key):
+	case s.closed.Load(), !layout.FoundByKey(key) && !s.tiering.on(), s.elements.lacks(key):
 		return false
 	case s.cache != nil && s.cache.Prefetch(keys) == 0:
 		return false

@@ -8,6 +8,7 @@ import (
 
 	"github.com/cockroachdb/pebble/v2"
 
+	"github.com/rondokv/rondo/engine/internal/layout"
 	"github.com/rondokv/rondo/engine/object"
 	"github.com/rondokv/rondo/engine/rowcache"
 )
@@ -76,8 +77,8 @@ func (s *Store) applyAdmitted(ws []object.Write, size int, steps stepFunc) (obje
 	buffered, removes := true, false
 	for i := range ws {
 		w := &ws[i]
-		removes = removes || w.End != nil && isBuffered(w.Key)
-		buffered = buffered && w.End == nil && (isBuffered(w.Key) || isRegister(w.Key)) && !isLong(*w) && !s.long.may(w.Key) && !s.copies.covers(w.Key)
+		removes = removes || w.End != nil && layout.IsBuffered(w.Key)
+		buffered = buffered && w.End == nil && (layout.IsBuffered(w.Key) || layout.IsRegister(w.Key)) && !isLong(*w) && !s.long.may(w.Key) && !s.copies.covers(w.Key)
 	}
 	s.stats.dead.add(ws)
 	if buffered {
@@ -105,8 +106,8 @@ func batchSize(size int, ws []object.Write) int {
 	for i := range ws {
 		switch w := &ws[i]; {
 		case isLong(*w):
-			size += 2*(writeOverhead+stubLen) + writeOverhead + len(w.Key) - len(w.Row)
-		case isBuffered(w.Key):
+			size += 2*(writeOverhead+layout.StubLen) + writeOverhead + len(w.Key) - len(w.Row)
+		case layout.IsBuffered(w.Key):
 			size -= len(w.Row)
 		}
 	}
@@ -138,9 +139,9 @@ func (s *Store) commitBuffered(ws []object.Write, size int, steps stepFunc) (obj
 func (s *Store) commitWrites(ws []object.Write, size int, steps stepFunc) (object.Commit, error) {
 	b := s.db.NewBatchWithSize(batchSize(size, ws))
 	object.Touch(b.Repr())
-	long := longWrites{steps: steps, now: make(map[string]piecesNumber), rows: make([]object.Write, 0, len(ws))}
+	long := longWrites{steps: steps, now: make(map[string]layout.PiecesNumber), rows: make([]object.Write, 0, len(ws))}
 	var err error
-	if slices.ContainsFunc(ws, changesRegisters) {
+	if slices.ContainsFunc(ws, layout.ChangesRegisters) {
 		err = s.registers.move()
 	}
 	if s.copies != nil && err == nil {
@@ -156,7 +157,7 @@ func (s *Store) commitWrites(ws []object.Write, size int, steps stepFunc) (objec
 	}
 	steps.reached(stepBuilt)
 	// A scan must not find a stub whose pieces are gone, and a drain must not give Pebble a row of a range after its removal.
-	exclusive := long.removes || slices.ContainsFunc(long.gone, isBuffered)
+	exclusive := long.removes || slices.ContainsFunc(long.gone, layout.IsBuffered)
 	if err == nil && exclusive && !long.removes {
 		err = s.awaitRoom() // the drain that makes room needs the sorters
 	}
@@ -207,7 +208,7 @@ func forgetRange(cache *rowcache.Cache, lo, hi []byte) {
 	}
 	if row, ok := object.WholeElementRange(lo, hi); ok {
 		cache.DropChildren(row)
-	} else if coversSlots(lo, hi, 0, object.SlotCount) {
+	} else if layout.CoversSlots(lo, hi, 0, object.SlotCount) {
 		cache.Clear() // at once, where DropRange looks at every entry
 	} else {
 		cache.DropRange(lo, hi)
@@ -220,7 +221,7 @@ func neverCached(lo, hi []byte) bool {
 		return bytes.Compare(hi, []byte{object.SpaceJournal + 1}) <= 0
 	}
 	n := object.KeyRowLen(lo)
-	return !foundByKey(lo) && bytes.Compare(hi, append(lo[:n:n], lo[n]+1)) <= 0
+	return !layout.FoundByKey(lo) && bytes.Compare(hi, append(lo[:n:n], lo[n]+1)) <= 0
 }
 
 // Sizes of Pebble's batch: its header, and kind plus two lengths a row.
@@ -260,7 +261,7 @@ func (s *Store) DropRange(lo, hi []byte, ws []object.Write) (object.Commit, erro
 	}
 	s.stats.dead.add(ws)
 	c, err := s.commitWrites(ws, size, nil)
-	if err == nil && coversSlots(lo, hi, 0, object.SlotCount) {
+	if err == nil && layout.CoversSlots(lo, hi, 0, object.SlotCount) {
 		poke(s.emptied)
 	}
 	return c, err
