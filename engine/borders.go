@@ -7,6 +7,7 @@ import (
 
 	"github.com/cockroachdb/pebble/v2"
 
+	"github.com/rondokv/rondo/engine/internal/damage"
 	"github.com/rondokv/rondo/engine/internal/layout"
 	"github.com/rondokv/rondo/internal/stdx/sleep"
 )
@@ -16,7 +17,7 @@ const splitRetry = time.Minute
 
 // splitter rewrites the tables that cross a border, as tables up to store format 12 may. Compactions alone might never reach them.
 type splitter struct {
-	tables   *tableSet
+	tables   *layout.Tables
 	canWrite func() error
 	complain func(string)
 }
@@ -28,7 +29,7 @@ func (s splitter) run(ctx context.Context) {
 		if err == nil || ctx.Err() != nil || s.tables.Usable() != nil {
 			return
 		}
-		s.complain("move the node's state into its own tables: " + oneLine(err))
+		s.complain("move the node's state into its own tables: " + damage.OneLine(err))
 		if sleep.For(ctx, splitRetry) != nil {
 			return
 		}

@@ -144,7 +144,7 @@ func (b *bundledBatch) write(ws []object.Write) (object.Commit, error) {
 // redo completes the batches that a crash has interrupted after step 2, and discards the other batches.
 func (b *bundledBatch) redo() error {
 	var committed []byte
-	err := b.store.eachKey([]byte{object.SpaceState, layout.StateBundles}, []byte{object.SpaceState, layout.StateBundles + 1}, func(key, row []byte) error {
+	err := b.store.damage.EachStored([]byte{object.SpaceState, layout.StateBundles}, []byte{object.SpaceState, layout.StateBundles + 1}, func(key, row []byte) error {
 		key = bytes.Clone(key)
 		b.removals = append(b.removals, object.Write{Key: key})
 		if len(key) == commitKeyLen {

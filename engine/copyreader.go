@@ -10,6 +10,7 @@ import (
 	"github.com/cockroachdb/pebble/v2"
 	"github.com/cockroachdb/pebble/v2/vfs"
 
+	"github.com/rondokv/rondo/engine/internal/damage"
 	"github.com/rondokv/rondo/engine/internal/layout"
 	"github.com/rondokv/rondo/engine/logfs"
 	"github.com/rondokv/rondo/engine/object"
@@ -25,20 +26,20 @@ type CopyReader struct {
 
 // OpenCopy opens the copy in RowsPath(dir). Like Open, it cuts an incomplete record off the last log.
 func OpenCopy(fs vfs.FS, dir string) (*CopyReader, error) {
-	in := inspector{fs: fs, dir: dir, rows: RowsPath(dir), pebbleOptions: copyOptions, recovery: new(Recovery)}
-	logs, err := layout.ListLogs(fs, in.rows)
+	in := damage.Inspector{FS: fs, Dir: dir, Rows: RowsPath(dir), PebbleOptions: copyOptions, Recovery: new(Recovery)}
+	logs, err := layout.ListLogs(fs, in.Rows)
 	if err != nil {
 		return nil, err
 	}
 	if len(logs) > 0 {
-		in.last.First = logs[0].Num
+		in.Last.First = logs[0].Num
 	}
-	if err := in.run(); err != nil {
+	if err := in.Run(); err != nil {
 		return nil, err
 	}
-	db, err := pebble.Open(in.rows, in.readOnly(fs))
+	db, err := pebble.Open(in.Rows, in.ReadOnly(fs))
 	if err != nil {
-		return nil, openError(in.rows, err)
+		return nil, damage.OpenError(in.Rows, err)
 	}
 	r := &CopyReader{db: db, view: db.NewIndexedBatch()}
 	if err := r.replay(fs, logs); err != nil {
@@ -78,8 +79,8 @@ func (r *CopyReader) LoadState(name string) (value []byte, err error) {
 
 // Lost is like Store.Lost. Each returns the remaining rows of these spans without an error.
 func (r *CopyReader) Lost() (spans []object.Span, err error) {
-	err = r.eachState(object.Span{Lo: lostKey(nil), Hi: []byte{object.SpaceState, layout.StateLost + 1}}, func(key, hi []byte) {
-		spans = append(spans, object.Span{Lo: key[len(lostKey(nil)):], Hi: hi})
+	err = r.eachState(damage.LostNotes(), func(key, hi []byte) {
+		spans = append(spans, object.Span{Lo: key[len(damage.LostNotes().Lo):], Hi: hi})
 	})
 	return spans, err
 }
@@ -100,7 +101,7 @@ func (r *CopyReader) walk(span object.Span, fn func(key, v []byte) error) error 
 	if err != nil {
 		return err
 	}
-	return walk(it, fn)
+	return layout.Walk(it, fn)
 }
 
 // replay fills the view with the data rows that only the logs have.

@@ -58,7 +58,7 @@ func (w Warmer) PackedHead(key []byte) (head object.KeyRow, packBytes int) {
 		return head, 0
 	}
 	row := s.heads.due(nil, key, &head)
-	if row == nil || len(head.Packed) != packStub || s.isLost(key) {
+	if row == nil || len(head.Packed) != packStub || s.damage.IsLost(key) {
 		return object.KeyRow{}, 0
 	}
 	head.Packed, packBytes = nil, int(binary.BigEndian.Uint16(head.Packed))

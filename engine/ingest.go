@@ -123,7 +123,7 @@ func (t *newTable) storeLong(key, row []byte) ([]byte, error) {
 	if err := s.logPending(); err != nil {
 		return nil, err
 	}
-	if err := s.eachKey(layout.LongKey(key), append(layout.LongKey(key), 0), func(_, _ []byte) error { return errTableRange }); err != nil {
+	if err := s.damage.EachStored(layout.LongKey(key), append(layout.LongKey(key), 0), func(_, _ []byte) error { return errTableRange }); err != nil {
 		return nil, err
 	}
 	p, err := s.writePieces(key, row, nil)
@@ -148,7 +148,7 @@ func (t *newTable) Finish() error {
 	if s.cache != nil {
 		s.cache.DropRange(span.Lo, span.Hi) // it remembers deleted rows as absent
 	}
-	err = s.eachKey(span.Lo, span.Hi, func(key, _ []byte) error {
+	err = s.damage.EachStored(span.Lo, span.Hi, func(key, _ []byte) error {
 		if layout.IsKeyOrElement(key) {
 			return errTableRange
 		}

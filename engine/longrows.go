@@ -36,7 +36,7 @@ func (l *longRows) may(key []byte) bool {
 func (s *Store) openLong() error {
 	s.long.seed = maphash.MakeSeed()
 	b := s.db.NewBatch()
-	err := s.eachKey([]byte{layout.SpacePending}, []byte{layout.SpacePending + 1}, func(key, _ []byte) error {
+	err := s.damage.EachStored([]byte{layout.SpacePending}, []byte{layout.SpacePending + 1}, func(key, _ []byte) error {
 		var n layout.PiecesNumber
 		copy(n[:], key[1:])
 		return errors.Join(b.DeleteRange(layout.PieceKey(n, 0), layout.PiecesEnd(n), nil), b.Delete(key, nil))
@@ -47,32 +47,10 @@ func (s *Store) openLong() error {
 	if err = errors.Join(err, b.Close()); err != nil {
 		return fmt.Errorf("engine: remove pieces: %w", err)
 	}
-	return s.eachKey([]byte{layout.SpaceLong}, []byte{layout.SpaceLong + 1}, func(key, _ []byte) error {
+	return s.damage.EachStored([]byte{layout.SpaceLong}, []byte{layout.SpaceLong + 1}, func(key, _ []byte) error {
 		s.long.add(key[1:], 1)
 		return nil
 	})
-}
-
-func (s *Store) eachKey(lo, hi []byte, fn func(key, v []byte) error) error {
-	it, err := s.db.NewIter(&pebble.IterOptions{LowerBound: lo, UpperBound: hi})
-	if err != nil {
-		return s.readError(lo, err)
-	}
-	if err := walk(it, fn); err != nil {
-		return s.readError(lo, err)
-	}
-	return nil
-}
-
-// walk calls fn for each stored value of an iterator, until one fails. It closes the iterator.
-func walk(it *pebble.Iterator, fn func(key, v []byte) error) (err error) {
-	for ok := it.First(); ok && err == nil; ok = it.Next() {
-		var v []byte
-		if v, err = it.ValueAndErr(); err == nil {
-			err = fn(it.Key(), v)
-		}
-	}
-	return errors.Join(err, it.Close())
 }
 
 // longWrites is what a batch does to long rows.
@@ -140,11 +118,11 @@ func (l *longWrites) replace(s *Store, b *pebble.Batch, key []byte) error {
 			return nil
 		}
 		if err != nil {
-			return s.readError(key, err)
+			return s.damage.ReadError(key, err)
 		}
 		p, ok := layout.ParseStub(v)
 		if err := closer.Close(); err != nil || !ok {
-			return errors.Join(err, s.quarantine(key, object.ErrCorrupt))
+			return errors.Join(err, s.damage.Quarantine(key, object.ErrCorrupt))
 		}
 		n = p.Number
 	}
@@ -172,7 +150,7 @@ func (l *longWrites) dropRange(s *Store, b *pebble.Batch, lo, hi []byte) error {
 			}
 		}
 	}
-	return s.eachKey(layout.LongKey(lo), layout.LongKey(hi), func(key, v []byte) error {
+	return s.damage.EachStored(layout.LongKey(lo), layout.LongKey(hi), func(key, v []byte) error {
 		if _, replaced := l.now[string(key[1:])]; replaced {
 			return nil // the batch removes these pieces already
 		}

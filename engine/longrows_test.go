@@ -37,7 +37,7 @@ func mustApply(t *testing.T, s *Store, ws ...object.Write) {
 func pieces(t *testing.T, s *Store) (n int) {
 	t.Helper()
 	for _, space := range []byte{layout.SpaceLong, layout.SpacePieces, layout.SpacePending} {
-		if err := s.eachKey([]byte{space}, []byte{space + 1}, func(_, _ []byte) error { n++; return nil }); err != nil {
+		if err := s.damage.EachStored([]byte{space}, []byte{space + 1}, func(_, _ []byte) error { n++; return nil }); err != nil {
 			t.Fatal(err)
 		}
 	}
@@ -133,7 +133,7 @@ func TestLongRowWithoutAPiece(t *testing.T) {
 	defer func() { _ = s.Close() }()
 	key := rowKey("a")
 	mustApply(t, s, object.Write{Key: key, Row: testRow(2*longRow, 1)})
-	err := s.eachKey([]byte{layout.SpacePieces}, []byte{layout.SpacePieces + 1}, func(piece, _ []byte) error {
+	err := s.damage.EachStored([]byte{layout.SpacePieces}, []byte{layout.SpacePieces + 1}, func(piece, _ []byte) error {
 		if piece[len(piece)-1] == 3 {
 			return s.db.Delete(bytes.Clone(piece), nil)
 		}

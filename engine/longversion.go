@@ -27,5 +27,5 @@ func (v LongVersions) Of(key []byte) (version [16]byte, ok bool) {
 		row = stored
 	}
 	p, ok := layout.ParseStub(row)
-	return p.Number, ok && !s.isLost(key)
+	return p.Number, ok && !s.damage.IsLost(key)
 }

@@ -54,7 +54,7 @@ func (s *Store) Metrics() Metrics {
 		return Metrics{}
 	}
 	if s.latch.Err() != nil { // Pebble may stand with its lock held
-		return Metrics{Failed: true, QuarantinedRows: s.stats.quarantined.Load(), DamagedBlocks: s.damaged.Load()}
+		return Metrics{Failed: true, QuarantinedRows: s.damage.Quarantined.Load(), DamagedBlocks: s.damage.DamagedBlocks.Load()}
 	}
 	tree, _ := s.tree.Get(s.treeMetrics)
 	p, syncs := &tree.Metrics, s.fs.SyncStats()
@@ -69,7 +69,7 @@ func (s *Store) Metrics() Metrics {
 		WALFiles: p.WAL.Files, WALBytes: int64(p.WAL.Size), WALBytesWritten: s.fs.Age().Bytes,
 		DiskBytes: int64(p.DiskSpaceUsage()),
 		Syncs:     syncs.Count, SyncTime: syncs.Total, MaxSync: syncs.Longest,
-		QuarantinedRows: s.stats.quarantined.Load(), DamagedBlocks: s.damaged.Load(),
+		QuarantinedRows: s.damage.Quarantined.Load(), DamagedBlocks: s.damage.DamagedBlocks.Load(),
 		DiskFull: s.disk.full.Load(), DiskFreeBytes: s.disk.free.Load(), DiskReserve: s.disk.reserve.Load(),
 		Refused: s.stats.refused.Load(),
 	}

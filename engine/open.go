@@ -12,6 +12,7 @@ import (
 
 	"github.com/cockroachdb/pebble/v2"
 
+	"github.com/rondokv/rondo/engine/internal/damage"
 	"github.com/rondokv/rondo/engine/internal/layout"
 	"github.com/rondokv/rondo/engine/internal/logfilter"
 	"github.com/rondokv/rondo/engine/logfs"
@@ -24,31 +25,11 @@ import (
 const (
 	rowsDir  = "rows" // Pebble's
 	lockName = "LOCK"
-	tornDir  = "torn" // copies of the ends of logs that were cut off
 )
 
-// Recovery says what Open found.
-type Recovery struct {
-	// Fresh: the directory was made by this Open.
-	Fresh bool
-	// TornTail: bytes at the end of the log, never promised to be durable, were incomplete and cut off, as after a power
-	// loss under EverySec or No.
-	TornTail bool
-	// TruncatedLog: rows that had been durable are gone, and AcceptDataLoss was set. Recovered is the high-water mark found,
-	// Expected the one that was known to be on the disk.
-	TruncatedLog        bool
-	Recovered, Expected uint64
-	// DamagedLog: a log was damaged before its durable end, and AcceptDataLoss was set.
-	DamagedLog bool
-	// LostRows: rows were damaged and not fetched yet (see Store.Lose), and AcceptDataLoss was set. They are absent from now on.
-	LostRows bool
-	// LogFile and LogOffset say where the log was cut; Dropped counts the bytes behind.
-	LogFile   string
-	LogOffset int64
-	Dropped   int64
-	// IdentityDamaged: one of the two slots of the identity file was unreadable, and the other one was used.
-	IdentityDamaged bool
-}
+// Recovery says what Open found: a Fresh directory, a TornTail, IdentityDamaged, or a TruncatedLog, a DamagedLog or LostRows whose loss
+// was accepted.
+type Recovery = damage.Recovery
 
 // Open opens the store in dir, making it if dir is missing or empty. It takes the directory's lock, verifies manifest and
 // logs before Pebble may change anything, and takes a new incarnation, durable before it returns.
@@ -67,9 +48,9 @@ func Open(dir string, o Options) (*Store, error) {
 		retired:    make(chan struct{}, 1),
 		points:     pointReads{changed: make(chan struct{}, 1), removed: make(chan struct{}, 1)},
 		markWanted: make(chan struct{}, 1),
-		suspects:   suspects{found: make(chan struct{}, 1), scrubbed: make(map[string]bool)},
 	}
 	s.end = sync.OnceFunc(func() { close(s.ending) })
+	s.damage = damage.NewTracker(&s.tables, s.complain, func() { s.points.Refresh() })
 	s.buffer.init(int(bufferBytes(o.MemTableBytes)), o.BufferParts)
 	s.buffer.knownRoom.Store(int64(knownRoom(o.RowCacheBytes + o.BlockCacheBytes)))
 	s.elements = newElementRows(s.buffer.hash, o.RowCacheBytes)
@@ -83,7 +64,7 @@ func Open(dir string, o Options) (*Store, error) {
 	if s.tiering.on() {
 		s.gate = &level0Gate{sublevels: &s.sublevels, usable: s.refuse, blocked: func() bool { return s.tables.TierDown() || s.backoff.unreachable() }}
 		s.wg.Go(func() { s.gate.run(ctx, s.db) })
-		s.tiering.start(ctx, &tierHost{tables: &s.tables, disk: s.disk, id: s.id, idleAfter: quietTicks * o.SyncInterval})
+		s.tiering.start(ctx, &tierHost{tables: &s.tables, damage: s.damage, disk: s.disk, id: s.id, idleAfter: quietTicks * o.SyncInterval})
 	}
 	s.onPoke(s.retired, func() {
 		s.fs.EvictUnneeded(s.pause)
@@ -122,8 +103,7 @@ func (s *Store) open() error {
 	if err != nil {
 		return err
 	}
-	s.tables.Tables = layout.Tables{FS: s.opts.FS, Dir: s.rowsPath(), Tier: s.tiering.tier, Usable: s.refuse}
-	s.tables.edges, s.tables.suspects, s.tables.excised = &s.edges, &s.suspects, func() { s.points.Refresh() }
+	s.tables = layout.Tables{FS: s.opts.FS, Dir: s.rowsPath(), Tier: s.tiering.tier, Usable: s.refuse}
 	s.disk = newDiskGauge(s.opts.FS, s.dir, s.opts.DiskReserve, s.buffer.used)
 	s.disk.logBytes = s.opts.MemTableBytes
 	s.fs = logfs.New(logfs.Options{
@@ -161,7 +141,7 @@ func (s *Store) claim() (fresh bool, err error) {
 			ours = true
 		case rowsDir:
 			rows = true
-		case lockName, "lost+found", tornDir, BackupsDir, tier.DirName:
+		case lockName, "lost+found", damage.TornDir, BackupsDir, tier.DirName:
 		default:
 			foreign = append(foreign, n)
 		}
@@ -240,7 +220,7 @@ func (s *Store) openRows() error {
 		}
 		db, err := s.openPebble(dir, s.pebbleOptions())
 		if err != nil {
-			return openError(s.rowsPath(), err)
+			return damage.OpenError(s.rowsPath(), err)
 		}
 		if err := s.latch.Guard("close", db.Close); err != nil {
 			return fmt.Errorf("engine: close new store: %w", err)
@@ -251,7 +231,7 @@ func (s *Store) openRows() error {
 		if err := s.id.update(func(id *identity) { id.Flags |= flagStoreMade }); err != nil {
 			return err
 		}
-	} else if err := s.inspector().run(); err != nil {
+	} else if err := s.inspect(); err != nil {
 		return err
 	}
 	logs, err := layout.ListLogs(s.opts.FS, s.rowsPath())
@@ -274,7 +254,7 @@ func (s *Store) openRows() error {
 	defer o.Cache.Unref() // Pebble has a reference of its own
 	db, err := s.openPebble(dir, o)
 	if err != nil {
-		return openError(s.rowsPath(), err)
+		return damage.OpenError(s.rowsPath(), err)
 	}
 	s.db = db
 	s.registers = registerStore{buffer: &s.buffer, db: db, fs: s.fs, id: s.id, logPending: s.logPending}
@@ -292,14 +272,6 @@ func (s *Store) openRows() error {
 		return err
 	}
 	return s.registers.saveReplayed(s.group)
-}
-
-func (s *Store) inspector() *inspector {
-	return &inspector{
-		fs: s.opts.FS, dir: s.dir, rows: s.rowsPath(), pebbleOptions: s.pebbleOptions, acceptLoss: s.opts.AcceptDataLoss,
-		last: s.start, wasClean: s.wasClean, sameBoot: s.start.Boot != 0 && s.start.Boot == bootHash(s.opts.BootID()),
-		recovery: &s.recovery, log: s.opts.Log,
-	}
 }
 
 func (s *Store) openPebble(dir string, o *pebble.Options) (db *pebble.DB, err error) {
@@ -329,7 +301,7 @@ func (s *Store) rowsPath() string { return s.opts.FS.PathJoin(s.dir, rowsDir) }
 
 // begin takes the new incarnation and starts a new mark.
 func (s *Store) begin() error {
-	mark, err := readMark(s.db)
+	mark, err := damage.ReadMark(s.db)
 	if err != nil {
 		return err
 	}
@@ -337,7 +309,7 @@ func (s *Store) begin() error {
 		s.recovery.TruncatedLog = true
 		s.recovery.Recovered, s.recovery.Expected = mark, s.start.Mark
 		if !s.opts.AcceptDataLoss { // the inspector has refused before; this is for a log that has changed since
-			return truncatedError(s.dir, &s.recovery)
+			return damage.TruncatedError(s.dir, &s.recovery)
 		}
 	}
 	inc := max(uint64(s.start.Incarnation)+1, uint64(time.Now().UnixMilli())<<16|random64()&0xffff)
@@ -402,3 +374,15 @@ func (s *Store) release() error {
 }
 
 func isNotExist(err error) bool { return errors.Is(err, os.ErrNotExist) }
+
+func (s *Store) inspect() error {
+	last := damage.LastRun{
+		First: s.start.First, Mark: s.start.Mark, Synced: s.start.Synced, SyncedEach: s.start.Durability == Always, Clean: s.wasClean,
+		SameBoot: s.start.Boot != 0 && s.start.Boot == bootHash(s.opts.BootID()),
+	}
+	in := damage.Inspector{
+		FS: s.opts.FS, Dir: s.dir, Rows: s.rowsPath(), PebbleOptions: s.pebbleOptions, AcceptLoss: s.opts.AcceptDataLoss, Log: s.opts.Log,
+		Last: last, Recovery: &s.recovery,
+	}
+	return in.Run()
+}

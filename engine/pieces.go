@@ -36,7 +36,7 @@ func appendPieces(dst []byte, found *pebble.Iterator, p *layout.Stub) ([]byte, e
 	}
 	at := len(dst)
 	dst = object.Grow(dst, p.Length)
-	err = walk(it, func(_, piece []byte) error {
+	err = layout.Walk(it, func(_, piece []byte) error {
 		if len(dst)-at+len(piece) <= p.Length {
 			dst = append(dst, piece...)
 		}

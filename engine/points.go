@@ -25,7 +25,7 @@ func lookupFiles(openTables int) int { return openTables / 2 }
 
 // open takes its memory from the block cache, and leaves a quarter of that to scans. It reads no table. New tables of data rows and heads are loaded at once,
 // while the page cache has them, and all others at their first read.
-func (p *pointReads) open(ts *tableSet, blocks *pebble.Cache, o Options) {
+func (p *pointReads) open(ts *layout.Tables, blocks *pebble.Cache, o Options) {
 	p.Tables = lookup.New(lookup.Options{
 		FS: ts.FS, Dir: ts.Dir, Reader: ts.ReaderOptions(), List: ts.Levels, Flushes: &p.flushes, SlowReads: ts.Tier != nil,
 		MaxBytes: o.BlockCacheBytes * 3 / 4, MaxFiles: lookupFiles(o.MaxOpenFiles), Reserve: blocks.Reserve,

@@ -6,13 +6,15 @@ import (
 	"os"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
+
+	"github.com/rondokv/rondo/engine/internal/damage"
 )
 
 // makePrivate takes all access to a data directory away from other users: it holds the rows, and the secret in the identity file. The entries
 // are restricted too, because the directory itself may belong to somebody else, as the root of a mounted volume often does. A mode that
 // cannot be changed is logged and does not stop the store.
 func makePrivate(o Options, dir string) {
-	for _, name := range []string{".", identityName, rowsDir, tornDir, BackupsDir} {
+	for _, name := range []string{".", identityName, rowsDir, damage.TornDir, BackupsDir} {
 		if err := restrict(o.FS, o.FS.PathJoin(dir, name)); err != nil && !isNotExist(err) {
 			o.Log(fmt.Sprintf("cannot take access away from other users: %v", err))
 		}

@@ -15,6 +15,7 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs/errorfs"
 
 	"github.com/rondokv/rondo/engine/enginetest"
+	"github.com/rondokv/rondo/engine/internal/damage"
 	"github.com/rondokv/rondo/engine/object"
 	"github.com/rondokv/rondo/engine/verify"
 )
@@ -82,9 +83,10 @@ func TestScrubFindsBadSector(t *testing.T) {
 	noError(t, scrubbed(t, dir, -1).Close())
 	s, inject := openFaulty(t, dir)
 	inject(failReads(0, 1, syscall.EIO))
-	s.sectors.note(dataTable(t, dir), []int{1}, time.Now().Add(-badSectorAge))
+	s.damage.Sectors.Note(dataTable(t, dir), []int{1}, time.Now().Add(-damage.BadSectorAge))
 	scrubFails(t, s, syscall.EIO) // another block has failed before
-	s.sectors.tables[dataTable(t, dir)] = refusedBlocks{[]int{0}, time.Now().Add(-badSectorAge)}
+	s.damage.Sectors.Note(dataTable(t, dir), nil, time.Now())
+	s.damage.Sectors.Note(dataTable(t, dir), []int{0}, time.Now().Add(-damage.BadSectorAge))
 	spans := scrub(t, s)
 	if len(spans) != 1 || spans[0].Has(dataKey(5, 100)) {
 		t.Fatalf("damaged: %x", spans)
@@ -107,7 +109,7 @@ func TestReadErrorDuringCutLosesNoNeighbours(t *testing.T) {
 		return nil
 	})
 	span := object.Span{Lo: object.AppendSlotKey(nil, 10), Hi: object.AppendSlotKey(nil, 20)}
-	noError(t, s.tables.cutOut(span))
+	noError(t, s.damage.CutOut(span))
 	inject(noFault)
 	left := 0
 	noError(t, s.Scan([]byte{object.SpaceData}, []byte{object.SpaceData + 1}, func(_, _ []byte) bool { left++; return true }))

@@ -4,6 +4,8 @@ import (
 	"os"
 	"path/filepath"
 	"testing"
+
+	"github.com/rondokv/rondo/engine/internal/damage"
 )
 
 // TestReappearingLog: a log that was cut off, replayed and deleted comes back (its deletion was not synced) while a later
@@ -29,7 +31,7 @@ func TestReappearingLog(t *testing.T) {
 	after, err := os.ReadFile(log)
 	if err != nil {
 		// Deleted already: what was there when Pebble opened is a prefix, kept as the log's end.
-		whole, err := os.ReadFile(filepath.Join(found, tornDir, filepath.Base(log)))
+		whole, err := os.ReadFile(filepath.Join(found, damage.TornDir, filepath.Base(log)))
 		if err != nil {
 			t.Fatal(err)
 		}

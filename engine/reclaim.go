@@ -10,6 +10,7 @@ import (
 
 	"github.com/cockroachdb/pebble/v2"
 
+	"github.com/rondokv/rondo/engine/internal/damage"
 	"github.com/rondokv/rondo/engine/internal/layout"
 	"github.com/rondokv/rondo/engine/object"
 )
@@ -73,7 +74,7 @@ func (e effort) pause(cost int64, failed bool) time.Duration {
 // space while little is written.
 type reclaimer struct {
 	db     *pebble.DB
-	tables *tableSet
+	tables *layout.Tables
 	buffer *writeBuffer
 	disk   *diskGauge
 	pacer  *pacing
@@ -137,7 +138,7 @@ func (r *reclaimer) run(ctx context.Context) {
 			r.disk.space.shrinking.Store(false)
 		}
 		if err != nil && ctx.Err() == nil {
-			r.complain("free the disk space of deleted rows: " + oneLine(err))
+			r.complain("free the disk space of deleted rows: " + damage.OneLine(err))
 		}
 		last = time.Now()
 	}

@@ -6,6 +6,7 @@ import (
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 
+	"github.com/rondokv/rondo/engine/internal/damage"
 	"github.com/rondokv/rondo/engine/internal/layout"
 	"github.com/rondokv/rondo/internal/stdx/statefile"
 )
@@ -33,7 +34,7 @@ func (r Replacement) Run() (err error) {
 	// Invariant: the new rows move in only after all of the old store has moved out. So while With has rows, everything in Dir is old.
 	switch _, err := fs.Stat(fs.PathJoin(r.With, rowsDir)); {
 	case err == nil:
-		if err := moveEntries(fs, r.Dir, r.Aside, rowsDir, identityName, tornDir); err != nil {
+		if err := moveEntries(fs, r.Dir, r.Aside, rowsDir, identityName, damage.TornDir); err != nil {
 			return err
 		}
 	case !isNotExist(err):

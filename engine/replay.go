@@ -14,6 +14,7 @@ import (
 	"github.com/cockroachdb/pebble/v2/record"
 	"github.com/cockroachdb/pebble/v2/vfs"
 
+	"github.com/rondokv/rondo/engine/internal/damage"
 	"github.com/rondokv/rondo/engine/internal/layout"
 	"github.com/rondokv/rondo/engine/logfs"
 	"github.com/rondokv/rondo/engine/object"
@@ -182,7 +183,7 @@ func (p *replayer) add(entry []byte) error {
 	if buffer.isFull() && !p.stuck {
 		if err := p.spill(); err != nil {
 			p.stuck = true
-			p.store.opts.Log("the rest of the log is read into memory, which may exceed the memory limit: " + oneLine(err))
+			p.store.opts.Log("the rest of the log is read into memory, which may exceed the memory limit: " + damage.OneLine(err))
 		}
 	}
 	buffer.written.add(key) // even if it is skipped: the next start may lack the note of the needed logs

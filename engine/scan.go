@@ -6,6 +6,7 @@ import (
 
 	"github.com/cockroachdb/pebble/v2"
 
+	"github.com/rondokv/rondo/engine/internal/damage"
 	"github.com/rondokv/rondo/engine/internal/layout"
 	"github.com/rondokv/rondo/engine/object"
 )
@@ -60,11 +61,11 @@ func firstSpan(spans *[]object.Span, back bool, in object.Span) (first object.Sp
 
 // scan is scanPresent, except that a lost span is a row that cannot be read.
 func (s *Store) scan(open opener, mode scanMode, lo, hi []byte, fn func(key, row []byte) bool) error {
-	lost := s.lost.Load()
+	lost := s.damage.LostList()
 	openUnchanged := func(lo, hi []byte) (*pebble.Iterator, error) {
 		it, err := open(lo, hi)
-		if err == nil && s.lost.Load() != lost { // rows may have been removed since
-			return nil, errors.Join(s.quarantine(lo, errLost), it.Close())
+		if err == nil && s.damage.LostList() != lost { // rows may have been removed since
+			return nil, errors.Join(s.damage.Quarantine(lo, damage.ErrLost), it.Close())
 		}
 		return it, err
 	}
@@ -87,7 +88,7 @@ func (s *Store) scan(open opener, mode scanMode, lo, hi []byte, fn func(key, row
 			return err
 		}
 	}
-	return s.quarantine(gap.Lo, errLost)
+	return s.damage.Quarantine(gap.Lo, damage.ErrLost)
 }
 
 // scanPresent calls fn for the stored rows, until fn returns false or a row cannot be read.
@@ -97,7 +98,7 @@ func (s *Store) scanPresent(open opener, mode scanMode, lo, hi []byte, fn func(k
 	}
 	it, err := open(lo, hi)
 	if err != nil {
-		return s.readError(lo, err)
+		return s.damage.ReadError(lo, err)
 	}
 	first, next := it.First, it.Next
 	if mode.back {
@@ -112,7 +113,7 @@ func (s *Store) scanPresent(open opener, mode scanMode, lo, hi []byte, fn func(k
 		key := it.Key()
 		row, err := read(it)
 		if err != nil {
-			damaged = s.readError(key, err)
+			damaged = s.damage.ReadError(key, err)
 			break
 		}
 		if !fn(key, row) {
@@ -120,7 +121,7 @@ func (s *Store) scanPresent(open opener, mode scanMode, lo, hi []byte, fn func(k
 		}
 	}
 	if err := it.Close(); err != nil {
-		return errors.Join(s.readError(nil, err), damaged)
+		return errors.Join(s.damage.ReadError(nil, err), damaged)
 	}
 	return damaged
 }

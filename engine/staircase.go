@@ -10,6 +10,8 @@ import (
 
 	"github.com/cockroachdb/pebble/v2"
 
+	"github.com/rondokv/rondo/engine/internal/damage"
+	"github.com/rondokv/rondo/engine/internal/layout"
 	"github.com/rondokv/rondo/internal/stdx/sleep"
 )
 
@@ -25,7 +27,7 @@ const (
 
 // flattener compacts staircases.
 type flattener struct {
-	tables    *tableSet
+	tables    *layout.Tables
 	sublevels *atomic.Int32 // after the last flush
 	canWrite  func() error
 	complain  func(string)
@@ -42,7 +44,7 @@ func (f flattener) run(ctx context.Context) {
 		seen, wait = sublevels, sleep.UntilTick(staircaseTick)
 		if changed && sublevels >= staircaseSteps && cmp.Or(f.tables.Usable(), f.canWrite()) == nil {
 			if err := flatten(ctx, f.tables.DB); err != nil && ctx.Err() == nil {
-				f.complain("compact level 0: " + oneLine(err))
+				f.complain("compact level 0: " + damage.OneLine(err))
 				seen, wait = 0, staircaseRetry
 			}
 		}

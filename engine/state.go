@@ -8,11 +8,10 @@ import (
 
 	"github.com/cockroachdb/pebble/v2"
 
+	"github.com/rondokv/rondo/engine/internal/damage"
 	"github.com/rondokv/rondo/engine/internal/layout"
 	"github.com/rondokv/rondo/engine/object"
 )
-
-func markKey() []byte { return []byte{object.SpaceState, layout.StateMark} }
 
 func savedKey(name string) []byte {
 	return append([]byte{object.SpaceState, layout.StateSaved}, name...)
@@ -67,30 +66,9 @@ func (s *Store) LoadState(name string) ([]byte, error) {
 	}
 	v, ok := layout.CutCRC(row)
 	if !ok {
-		return nil, s.quarantine(savedKey(name), errors.New("bad checksum"))
+		return nil, s.damage.Quarantine(savedKey(name), errors.New("bad checksum"))
 	}
 	return v[:len(v):len(v)], nil
-}
-
-// The high-water mark detects a log that has lost its end. About once a second, while there are writes, a row with the next number is
-// written like any other. Once it is on the disk, the identity file records the number. If the row has a lower number than the
-// file, durable rows are gone.
-
-// readMark returns the number in the marker row, 0 when there is none.
-func readMark(db *pebble.DB) (uint64, error) {
-	v, closer, err := db.Get(markKey())
-	if errors.Is(err, pebble.ErrNotFound) {
-		return 0, nil
-	}
-	if err != nil {
-		return 0, fmt.Errorf("engine: read high-water mark: %w", err)
-	}
-	b, ok := layout.CutCRC(v)
-	if !ok || len(b) != 8 {
-		return 0, errors.Join(&CorruptError{File: "high-water mark", Offset: -1, Err: errors.New("bad checksum")}, closer.Close())
-	}
-	n := binary.BigEndian.Uint64(b)
-	return n, closer.Close()
 }
 
 // writeMark writes the next mark and returns it. It waits for the commit, but not for the disk.
@@ -98,7 +76,7 @@ func (s *Store) writeMark() (uint64, error) {
 	s.unmarked.Store(false)
 	n := s.id.get().Mark + 1
 	b := s.db.NewBatch()
-	if err := b.Set(markKey(), layout.AppendCRC(binary.BigEndian.AppendUint64(nil, n)), nil); err != nil {
+	if err := b.Set(damage.MarkKey(), layout.AppendCRC(binary.BigEndian.AppendUint64(nil, n)), nil); err != nil {
 		return 0, errors.Join(err, b.Close())
 	}
 	if err := errors.Join(s.applyBatch(b), b.Close()); err != nil {

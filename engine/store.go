@@ -3,7 +3,6 @@ package engine
 import (
 	"bytes"
 	"errors"
-	"fmt"
 	"io"
 	"math/bits"
 	"sync"
@@ -11,6 +10,7 @@ import (
 
 	"github.com/cockroachdb/pebble/v2"
 
+	"github.com/rondokv/rondo/engine/internal/damage"
 	"github.com/rondokv/rondo/engine/internal/layout"
 	"github.com/rondokv/rondo/engine/internal/logfilter"
 	"github.com/rondokv/rondo/engine/logfs"
@@ -39,7 +39,7 @@ type Store struct {
 	disk     *diskGauge
 	stats    storeStats
 	elements *elementRows
-	tables   tableSet
+	tables   layout.Tables
 	points   pointReads
 	group    *commitGroup
 	buffer   writeBuffer
@@ -69,11 +69,8 @@ type Store struct {
 	pebbleStall  stall // Pebble's memtables or its level 0 are full
 	ceilingStall ceilingStall
 
-	lost     atomic.Pointer[[]object.Span] // nil: none. Only who holds losing changes it
-	losing   sync.Mutex
-	suspects suspects
-	sectors  badSectors
-	edges    cutEdges
+	damage *damage.Tracker
+	losing sync.Mutex // held while the lost spans change
 
 	start    identity // as read at Open, with the new incarnation
 	wasClean bool
@@ -85,7 +82,6 @@ type Store struct {
 	retired    chan struct{} // capacity 1: there may be logs to remove
 	failedJob  chan struct{} // capacity 1: a flush or a compaction has failed
 	emptied    chan struct{} // capacity 1: all data rows were dropped
-	damaged    atomic.Int64  // blocks that Pebble found bad
 	unsaved    sync.Map      // names of which the last SaveState failed: what is saved is out of date
 	closed     atomic.Bool
 	end        func()        // closes ending, once
@@ -96,8 +92,8 @@ type Store struct {
 }
 
 type storeStats struct {
-	applies, bytesIn, diskReads, quarantined, refused atomic.Int64
-	dead                                              deadBytes
+	applies, bytesIn, diskReads, refused atomic.Int64
+	dead                                 deadBytes
 
 	warmed, scanMisses atomic.Int64 // see Warmer
 }
@@ -106,8 +102,8 @@ type storeStats struct {
 // ErrQuarantined: there is something, but its bytes are bad. ErrUnreachable: the storage tier does not answer.
 func (s *Store) Get(dst, key []byte) ([]byte, error) {
 	row, err := s.get(dst, key)
-	if s.isLost(key) { // looked at after the row: it may just have gone
-		return nil, s.quarantine(key, errLost)
+	if s.damage.IsLost(key) { // looked at after the row: it may just have gone
+		return nil, s.damage.Quarantine(key, damage.ErrLost)
 	}
 	s.stats.dead.saw(key, row)
 	return row, err
@@ -204,7 +200,7 @@ func (s *Store) load(dst, key []byte) ([]byte, error) {
 			row, err = getNewest(s.db, dst, key)
 		}
 		if err != nil {
-			return nil, s.readError(key, err)
+			return nil, s.damage.ReadError(key, err)
 		}
 	}
 	if row == nil {
@@ -213,7 +209,7 @@ func (s *Store) load(dst, key []byte) ([]byte, error) {
 	v := row[len(dst):]
 	if layout.HasRowCodec(key) {
 		if err := object.CheckRow(v); err != nil {
-			return nil, s.quarantine(key, err)
+			return nil, s.damage.Quarantine(key, err)
 		}
 	}
 	if s.caches(key) {
@@ -281,7 +277,7 @@ func (s *Store) buffered(dst, key, row []byte) ([]byte, error) {
 	if p, long := layout.ParseStub(v); long {
 		row, err := appendLong(dst, s.db, &p)
 		if err != nil {
-			return nil, s.readError(key, err)
+			return nil, s.damage.ReadError(key, err)
 		}
 		return row, nil
 	}
@@ -289,25 +285,6 @@ func (s *Store) buffered(dst, key, row []byte) ([]byte, error) {
 		s.cache.Put(key, v)
 	}
 	return row, nil
-}
-
-func (s *Store) readError(key []byte, err error) error {
-	if pebble.IsCorruptionError(err) || errors.Is(err, object.ErrCorrupt) || errors.Is(err, object.ErrRowFormat) {
-		return s.quarantine(key, err)
-	}
-	return fmt.Errorf("engine: read %x: %w", key, err)
-}
-
-// damagedBlock counts a block that cannot be read.
-func (s *Store) damagedBlock(path string, err error) {
-	s.damaged.Add(1)
-	s.tables.Distrust(path, err)
-	s.complain(fmt.Sprintf("damaged block in %s: %v", path, err))
-}
-
-func (s *Store) quarantine(key []byte, err error) error {
-	s.stats.quarantined.Add(1)
-	return &QuarantinedError{Key: append([]byte(nil), key...), Err: err}
 }
 
 // complain logs an error of the background work, each text once a minute: Pebble repeats a failed step many times a second.

@@ -17,7 +17,7 @@ func (w Warmer) StringHead(dst, key []byte) []byte {
 		return nil
 	}
 	row, err := s.load(dst, s.heads.key(key))
-	if err != nil || row == nil || object.CheckRow(row[len(dst):]) != nil || s.isLost(key) {
+	if err != nil || row == nil || object.CheckRow(row[len(dst):]) != nil || s.damage.IsLost(key) {
 		return nil
 	}
 	s.stats.dead.saw(key, row[len(dst):])

@@ -28,7 +28,7 @@ const (
 // survey estimates where the tables hold dead rows, which were deleted or overwritten. Pebble's own estimate misses deletions that are still
 // in the write buffer, and small rows that replace large rows, as tombstones do in a cluster.
 type survey struct {
-	tables *tableSet
+	tables *layout.Tables
 	buffer *writeBuffer
 	yield  func()
 	remote bool // tables in the tier are read too. Otherwise their rows count as live

@@ -11,6 +11,7 @@ import (
 	"github.com/cockroachdb/pebble/v2/sstable/block"
 	"github.com/cockroachdb/pebble/v2/vfs"
 
+	"github.com/rondokv/rondo/engine/internal/damage"
 	"github.com/rondokv/rondo/engine/internal/layout"
 	"github.com/rondokv/rondo/engine/object"
 	"github.com/rondokv/rondo/engine/verify"
@@ -19,7 +20,8 @@ import (
 
 // tierHost implements tier.Host.
 type tierHost struct {
-	tables *tableSet
+	tables *layout.Tables
+	damage *damage.Tracker
 	disk   *diskGauge
 	id     *identityFile
 	// Tables of level 0 may move once no rows were flushed for idleAfter. Compacting them instead would rewrite all remote tables below them.
@@ -57,19 +59,13 @@ func (h *tierHost) level0Idle(live []layout.Table) bool {
 	return time.Since(h.flushed) >= h.idleAfter
 }
 
-// cutPoll is how often an upload checks whether a cut has ended. After a failed write, a cut may never end.
-const cutPoll = 10 * time.Millisecond
-
-// RowBytes precedes each upload. It waits for a running cut, which has no copies of the blocks of newer tables (see cutEdges).
+// RowBytes precedes each upload. It waits for a running cut, which has no copies of the blocks of newer tables.
 func (h *tierHost) RowBytes(name string) (int64, error) {
-	cutting := &h.tables.edges.cutting
-	for !cutting.TryLock() {
-		if err := h.tables.Usable(); err != nil {
-			return 0, err
-		}
-		time.Sleep(cutPoll)
+	release, err := h.damage.HoldCuts()
+	if err != nil {
+		return 0, err
 	}
-	defer cutting.Unlock()
+	defer release()
 	return rowBytes(h.tables.FS, name, h.tables.Options)
 }
 

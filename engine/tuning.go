@@ -48,9 +48,9 @@ func WriteMemory(memTable int64) int64 {
 func (s *Store) pebbleOptions() *pebble.Options {
 	shape := s.opts.shape()
 	o := &pebble.Options{
-		FS:                          edgeFS{FS: s.filter, edges: &s.edges},
+		FS:                          s.damage.WrapFS(s.filter),
 		Comparer:                    pebble.DefaultComparer,
-		FormatMajorVersion:          rowsFormat,
+		FormatMajorVersion:          layout.RowsFormat,
 		MemTableSize:                uint64(s.opts.MemTableBytes),
 		MemTableStopWritesThreshold: memTables,
 		Cleaner:                     promptCleaner{},
@@ -87,10 +87,7 @@ func (s *Store) pebbleOptions() *pebble.Options {
 				s.rest.note(info)
 			},
 
-			DataCorruption: func(i pebble.DataCorruptionInfo) {
-				s.damagedBlock(i.Path, i.Details)
-				s.suspects.add(s.opts.FS.PathBase(i.Path))
-			},
+			DataCorruption: s.damage.NoteCorruption,
 		},
 	}
 	o.Filters = map[string]pebble.FilterPolicy{lookup.Filter{}.Name(): lookup.Filter{}, olderFilter.Name(): olderFilter}

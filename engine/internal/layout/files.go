@@ -16,6 +16,10 @@ import (
 	"github.com/rondokv/rondo/internal/stdx/statefile"
 )
 
+// RowsFormat is Pebble's format major version. It is raised on purpose, never by an upgrade of the library, because older
+// versions of Rondo cannot open a newer format.
+const RowsFormat = pebble.FormatValueSeparation
+
 // privateDir is the mode of the directories that the store creates.
 const privateDir = 0o700
 

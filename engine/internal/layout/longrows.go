@@ -2,6 +2,9 @@ package layout
 
 import (
 	"encoding/binary"
+	"errors"
+
+	"github.com/cockroachdb/pebble/v2"
 
 	"github.com/rondokv/rondo/engine/object"
 )
@@ -80,3 +83,14 @@ func PiecesEnd(n PiecesNumber) []byte { return append(PieceKey(n, 1<<32-1), 0) }
 
 // PiecesOf returns the range of n's pieces.
 func PiecesOf(n PiecesNumber) object.Span { return object.Span{Lo: PieceKey(n, 0), Hi: PiecesEnd(n)} }
+
+// Walk calls fn for each stored value of an iterator, until one fails. It closes the iterator.
+func Walk(it *pebble.Iterator, fn func(key, v []byte) error) (err error) {
+	for ok := it.First(); ok && err == nil; ok = it.Next() {
+		var v []byte
+		if v, err = it.ValueAndErr(); err == nil {
+			err = fn(it.Key(), v)
+		}
+	}
+	return errors.Join(err, it.Close())
+}

@@ -1,0 +1,15 @@
+// Package damage finds damaged files of a store, and keeps damaged rows from being taken for absent rows.
+//
+//	inspect.go   Inspector checks the manifest, the logs and the high-water mark before Pebble opens, and cuts off a torn log
+//	tracker.go   Tracker turns failed reads into quarantined rows, and remembers the suspect tables and the lost spans
+//	scrub.go     Scrub compares all blocks of the tables with their checksums, and tells bad sectors from an outage
+//	excise.go    Tracker cuts a damaged span out of all tables
+//
+// Invariants:
+//
+//   - A read error is not damage, unless the same blocks have been unreadable for minutes.
+//   - A span is durably noted as lost before any of its rows is removed. Reads of a lost span fail until other nodes have sent its rows.
+//
+// Package verify reads the files, and this package decides what the findings mean. The Store makes the writes that note a lost span.
+// See "Damage" in docs/design/storage.md.
+package damage
