@@ -21,13 +21,12 @@ func (s *Store) runSync() {
 		case <-s.fs.Grown():
 			s.fs.WriteBack()
 		case <-tick.C:
-			poke(s.retired)
+			poke(s.released)
 			s.disk.check()
 			s.fs.Prepare()
-			s.buffer.look()
-			s.quiet.tick(s.stats.applies.Load(), 0)
-			s.lull.tick(s.stats.bytesIn.Load(), lullBytes)
-			s.buffer.wakeDrain()
+			s.buffer.WakeWriters()
+			s.buffer.Tick(s.stats.applies.Load(), s.stats.bytesIn.Load())
+			s.buffer.WakeFlusher()
 			s.refusal.tell(s.Writable())
 			if s.unmarked.Load() {
 				s.requestMark()
@@ -73,7 +72,16 @@ func (s *Store) onPoke(c <-chan struct{}, work func()) {
 func (s *Store) moveMark() {
 	if s.opts.Durability != No {
 		_ = s.Sync() // an error has latched
-	} else if s.logPending() == nil && s.quiet.ticks.Load() == 0 { // an error has latched
-		_ = s.saveNeeded(pebble.NoSync)
+	} else if s.buffer.LogPending() == nil && s.buffer.Busy() { // an error has latched
+		_ = s.buffer.SaveNeeded(pebble.NoSync)
+	}
+}
+
+// pause waits for d, or until the store stops.
+func (s *Store) pause(d time.Duration) {
+	select {
+	case <-s.stop:
+	case <-s.latch.Failed():
+	case <-time.After(d):
 	}
 }

@@ -11,6 +11,7 @@ import (
 
 	"github.com/rondokv/rondo/engine/enginetest"
 	"github.com/rondokv/rondo/engine/internal/layout"
+	"github.com/rondokv/rondo/engine/internal/writebuffer"
 	"github.com/rondokv/rondo/engine/object"
 	"github.com/rondokv/rondo/engine/testseed"
 )
@@ -153,7 +154,7 @@ func TestBufferAgainstMap(t *testing.T) {
 					t.Fatal(err)
 				}
 			case p < 92:
-				if err := w.s.retire(layout.StripeSet(w.r.Uint32()) & layout.AllStripes); err != nil {
+				if err := w.s.flush(layout.StripeSet(w.r.Uint32()) & layout.AllStripes); err != nil {
 					t.Fatal(err)
 				}
 			case p < 95:
@@ -190,11 +191,11 @@ func TestBufferKeepsFewLogs(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	if err := s.retire(s.buffer.due(s.fs.Age(), false)); err != nil {
+	if err := s.flush(s.buffer.Due()); err != nil {
 		t.Fatal(err)
 	}
-	if n, _ := s.fs.Kept().Count(); n > mostKept {
-		t.Errorf("%d logs are kept, want %d at most", n, mostKept)
+	if n, _ := s.fs.Kept().Count(); n > writebuffer.MostKept {
+		t.Errorf("%d logs are kept, want %d at most", n, writebuffer.MostKept)
 	}
 	if !has(t, s, 1) {
 		t.Error("the row is gone")
@@ -263,9 +264,9 @@ func TestScanAfterFailure(t *testing.T) {
 func TestRemovalsWhileNothingRetires(t *testing.T) {
 	s := mustOpen(t, t.TempDir(), small(Options{}))
 	defer s.Close()
-	s.buffer.retiring.Lock()
-	defer s.buffer.retiring.Unlock()
-	for i := range 2 * mostRemovals {
+	s.flushing.Lock()
+	defer s.flushing.Unlock()
+	for i := range 2 * writebuffer.MostRemovals {
 		c, err := s.DropRange(enginetest.Key(i), enginetest.Key(i+1), nil)
 		if err == nil {
 			err = c.Wait()

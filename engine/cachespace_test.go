@@ -23,7 +23,7 @@ func TestBackupCostsNoKeysThatFit(t *testing.T) {
 	s, fs := openGauged(t, 1<<30)
 	data := flushRows(t, s, 256, 0)
 	fits := func(share float64) bool { // of the capacity that the data takes
-		fs.free.Store(uint64(s.disk.reserve.Load() + 2*s.buffer.used() + int64(float64(data)/share) - data))
+		fs.free.Store(uint64(s.disk.reserve.Load() + 2*s.buffer.Used() + int64(float64(data)/share) - data))
 		s.disk.space.liveBytes.Store(data)
 		return NewCacheSpace(s).Limit(data) >= data
 	}
@@ -49,7 +49,7 @@ func TestShrinkFreesDeadRowsOfALargeCache(t *testing.T) {
 	if disk.Shrink(); disk.Shrinking() {
 		t.Error("a store on an empty disk is compacted")
 	}
-	fs.free.Store(uint64(s.disk.reserve.Load() + 2*s.buffer.used() + all))
+	fs.free.Store(uint64(s.disk.reserve.Load() + 2*s.buffer.Used() + all))
 	NewCacheSpace(s).Limit(live)
 	for disk.Shrink(); disk.Shrinking(); {
 		<-time.After(5 * time.Millisecond)

@@ -3,7 +3,6 @@ package engine
 import (
 	"errors"
 
-	"github.com/rondokv/rondo/engine/internal/layout"
 	"github.com/rondokv/rondo/engine/object"
 )
 
@@ -56,7 +55,7 @@ func (s *Store) CloseAt(last object.HLC) error {
 		s.fs.RemoveSpare()
 		err = errors.Join(s.snapshots.end(), s.latch.Guard("close", s.db.Close))
 		s.fs.RemoveUnneeded()
-		s.buffer.free()
+		s.buffer.Free()
 	}
 	if s.endLoan != nil {
 		s.endLoan()
@@ -83,21 +82,4 @@ func (s *Store) CloseAt(last object.HLC) error {
 		})
 	}
 	return errors.Join(err, s.tiering.close(), s.id.close(), s.fs.Close(), s.lock.Close())
-}
-
-// forgetFailedJob makes the next wait for a flush or a compaction ignore the failures so far.
-func (s *Store) forgetFailedJob() {
-	select {
-	case <-s.failedJob:
-	default:
-	}
-}
-
-// flushAll tries once to bring all buffered rows into tables, and reports whether it has. Otherwise the next start finds them in the log.
-func (s *Store) flushAll() bool {
-	s.forgetFailedJob()
-	if s.refuse() != nil || s.canFlush() != nil || s.registers.move() != nil {
-		return false
-	}
-	return s.buffer.used() == 0 || s.drainSlowly(0, layout.LastChain, allRows) == nil && s.flushMemTable(s.failedJob) == nil
 }

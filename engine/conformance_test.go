@@ -20,7 +20,7 @@ func (d Durability) String() string {
 // Flush brings all rows into tables.
 func (s *Store) Flush() error {
 	defer s.fs.RemoveUnneeded()
-	return s.retire(layout.AllStripes)
+	return s.flush(layout.AllStripes)
 }
 
 // noTicks is the sync interval of a test that asks for no other. A tick writes to the log and may flush, so its moment would change results.

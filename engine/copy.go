@@ -33,17 +33,17 @@ func (s *Store) CopyNotifying(dir string, fixed func() error) (object.HLC, error
 		return 0, err
 	}
 	s.bundled.unpacking.Lock()
-	s.buffer.fixing.Add(1)
+	resumeSaves := s.buffer.PauseSaves()
 	resume := sync.OnceFunc(func() {
-		s.buffer.fixing.Add(-1)
+		resumeSaves()
 		s.bundled.unpacking.Unlock()
 	})
 	defer resume()
 	defer s.fs.Kept().Pin()()
-	s.buffer.copying.RLock()
-	defer s.buffer.copying.RUnlock()
+	s.copying.RLock()
+	defer s.copying.RUnlock()
 	since := s.id.get().First // before the checkpoint: its tables have all rows of earlier logs
-	if err := s.logPending(); err != nil {
+	if err := s.buffer.LogPending(); err != nil {
 		return 0, err
 	}
 	// fixed runs on this goroutine, because the goroutine of Guard outlives the call if the store fails.

@@ -176,7 +176,7 @@ func TestSlowCopyDoesNotStopWrites(t *testing.T) {
 	buffered := rowKey("a") // in a stripe that the later writes do not fill
 	mustApply(t, s, object.Write{Key: buffered, Row: enginetest.Row("in a log")})
 	for kept := int64(0); kept == 0; kept, _ = s.fs.Kept().Count() { // until Pebble has given that log up
-		if err := s.flushMemTable(nil); err != nil {
+		if err := s.buffer.FlushMemTable(nil); err != nil {
 			t.Fatal(err)
 		}
 	}
@@ -184,7 +184,7 @@ func TestSlowCopyDoesNotStopWrites(t *testing.T) {
 	disk.during = func() {
 		go func() {
 			var err error
-			for n := 1; n < 3*s.buffer.size>>16 && err == nil; n++ {
+			for n := 1; n < 3*s.buffer.Size()>>16 && err == nil; n++ {
 				_, err = s.Apply([]object.Write{{Key: enginetest.Key(n), Row: testRow(1<<16, 1)}})
 			}
 			written <- errors.Join(err, s.Flush())

@@ -4,17 +4,15 @@ import (
 	"bytes"
 	"errors"
 	"fmt"
-	"maps"
-	"slices"
 
 	"github.com/cockroachdb/pebble/v2"
 	"github.com/cockroachdb/pebble/v2/vfs"
 
 	"github.com/rondokv/rondo/engine/internal/damage"
 	"github.com/rondokv/rondo/engine/internal/layout"
+	"github.com/rondokv/rondo/engine/internal/writebuffer"
 	"github.com/rondokv/rondo/engine/logfs"
 	"github.com/rondokv/rondo/engine/object"
-	"github.com/rondokv/rondo/engine/rowbuffer"
 )
 
 // CopyReader reads the data rows, hints and saved state of a copy (see Store.Copy). Unlike a Store it opens only the tables that a call
@@ -42,7 +40,7 @@ func OpenCopy(fs vfs.FS, dir string) (*CopyReader, error) {
 		return nil, damage.OpenError(in.Rows, err)
 	}
 	r := &CopyReader{db: db, view: db.NewIndexedBatch()}
-	if err := r.replay(fs, logs); err != nil {
+	if err := writebuffer.ReplayInto(r.view, db, fs, logs); err != nil {
 		return nil, errors.Join(err, r.Close())
 	}
 	return r, nil
@@ -102,73 +100,4 @@ func (r *CopyReader) walk(span object.Span, fn func(key, v []byte) error) error 
 		return err
 	}
 	return layout.Walk(it, fn)
-}
-
-// replay fills the view with the data rows that only the logs have.
-func (r *CopyReader) replay(fs vfs.FS, logs []layout.LogFile) error {
-	needed, _, err := layout.ReadNeeded(r.db)
-	if err != nil {
-		return err
-	}
-	logged := loggedRows{needed: needed, rows: map[string]loggedRow{}}
-	for _, l := range logs {
-		logged.log = l.Num
-		if err := replayLog(fs, l, &logged); err != nil {
-			return fmt.Errorf("engine: %s: %w", l.Name, err)
-		}
-	}
-	return logged.writeTo(r.view)
-}
-
-// loggedRows is the logTarget of a CopyReader. Pebble has all removed ranges, so a range only cancels the earlier entries.
-type loggedRows struct {
-	needed  layout.NeededLogs
-	log     uint64
-	rows    map[string]loggedRow
-	removed []object.Span
-}
-
-type loggedRow struct {
-	row   []byte // nil: deleted
-	after int    // how many ranges were removed before
-}
-
-func (l *loggedRows) add(entry []byte) error {
-	if isRegisterEntry(entry) {
-		return nil
-	}
-	key, row, err := rowbuffer.ParseEntry(entry)
-	if err == nil && !object.IsSide(key) && l.log >= l.needed[layout.ChainOf(key)/layout.StripeSlots] {
-		l.rows[string(key)] = loggedRow{bytes.Clone(row), len(l.removed)}
-	}
-	return err
-}
-
-func (l *loggedRows) remove(lo, hi []byte) {
-	l.removed = append(l.removed, object.Span{Lo: bytes.Clone(lo), Hi: bytes.Clone(hi)})
-}
-
-func (l *loggedRows) writeTo(b *pebble.Batch) (err error) {
-	keys := slices.Sorted(maps.Keys(l.rows))
-	for n, span := range l.removed {
-		first, _ := slices.BinarySearch(keys, string(span.Lo))
-		for i := first; i < len(keys) && keys[i] < string(span.Hi); i++ {
-			if l.rows[keys[i]].after <= n {
-				delete(l.rows, keys[i])
-			}
-		}
-	}
-	for _, key := range keys {
-		switch logged, kept := l.rows[key]; {
-		case !kept:
-		case logged.row == nil:
-			err = b.Delete([]byte(key), nil)
-		default:
-			err = b.Set([]byte(key), logged.row, nil)
-		}
-		if err != nil {
-			return err
-		}
-	}
-	return nil
 }

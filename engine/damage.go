@@ -102,8 +102,8 @@ func (s *Store) Lose(span object.Span, keep []object.Write) error {
 		return err
 	}
 	// Until the rows that stay are stored again, behind the cut, they are in the log only: so no log may go.
-	s.buffer.retiring.Lock()
-	defer s.buffer.retiring.Unlock()
+	s.flushing.Lock()
+	defer s.flushing.Unlock()
 	before := s.Lost()
 	after := object.JoinSpans(append([]object.Span{span}, before...))
 	s.damage.SetLost(after) // before anything is gone

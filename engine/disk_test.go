@@ -2,6 +2,7 @@ package engine
 
 import (
 	"errors"
+	"slices"
 	"sync/atomic"
 	"testing"
 	"testing/synctest"
@@ -11,6 +12,7 @@ import (
 
 	"github.com/rondokv/rondo/engine/enginetest"
 	"github.com/rondokv/rondo/engine/internal/layout"
+	"github.com/rondokv/rondo/engine/internal/writebuffer"
 	"github.com/rondokv/rondo/engine/object"
 )
 
@@ -83,14 +85,15 @@ func TestNoFlushWithoutSpace(t *testing.T) {
 	fs.free.Store(0)
 	log, r := s.fs.CurrentLog(), s.newReclaimer()
 	errs := []error{r.flush(1), r.compact(t.Context(), object.Span{Lo: []byte{0}, Hi: []byte{0xff}}, 0)}
-	s.buffer.mu.Lock()
-	errs = append(errs, s.awaitBufferLocked())
-	s.buffer.mu.Unlock()
+	removals := slices.Repeat([]object.Write{{Key: dataKey(0, 0), End: append(dataKey(0, 0), 0)}}, writebuffer.MostRemovals) // they leave no room
+	_, err := s.buffer.Write(nil, removals, true)
+	noError(t, err)
+	errs = append(errs, s.buffer.AwaitRoom())
 	for i, err := range errs {
 		if !errors.Is(err, ErrDiskFull) || s.fs.CurrentLog() != log {
 			t.Errorf("step %d: %v, with log %d after log %d", i, err, s.fs.CurrentLog(), log)
 		}
 	}
 	fs.free.Store(1 << 20)
-	noError(t, s.retire(1)) // the small stripe fits
+	noError(t, s.flush(1)) // the small stripe fits
 }

@@ -130,8 +130,8 @@ func TestElementRows(t *testing.T) {
 		m.apply(object.Write{Key: memberKey(50, n), Row: enginetest.Row("")})
 		m.apply(object.Write{Key: memberKey(50, n)})
 	}
-	if used := m.s.elements.places.used; used > 0 {
-		t.Errorf("known %v, %d places for %d rows", m.known(), used, len(m.has))
+	if m.known() {
+		t.Errorf("the slot is still known after %d rows", len(m.has))
 	}
 	if err := m.s.Close(); err != nil {
 		t.Fatal(err)

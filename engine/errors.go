@@ -5,6 +5,7 @@ import (
 	"fmt"
 
 	"github.com/rondokv/rondo/engine/internal/damage"
+	"github.com/rondokv/rondo/engine/internal/writebuffer"
 	"github.com/rondokv/rondo/engine/logfs"
 	"github.com/rondokv/rondo/engine/object"
 )
@@ -35,7 +36,7 @@ var (
 	// ErrFatal reports a failed write or fsync. What is on the disk is unknown, and the store takes no more writes.
 	ErrFatal = logfs.ErrFatal
 	// ErrClosed reports use of a closed store.
-	ErrClosed = errors.New("engine: store is closed")
+	ErrClosed = writebuffer.ErrClosed
 )
 
 // ErrNewerFormat is what errors.Is finds in a NewerFormatError.

@@ -22,6 +22,9 @@ var (
 	errTableRange = errors.New("engine: the range of a table is in use")
 )
 
+// admittedBytes is for how many bytes of a table the free disk space is checked at once.
+const admittedBytes = 256 << 10
+
 // Ingester makes the tables that a store ingests. A store needs only one. See "Ingested tables" in docs/design/storage.md.
 type Ingester struct {
 	store    *Store
@@ -55,24 +58,20 @@ func (in *Ingester) NewTable() (object.Table, error) {
 func (in *Ingester) flush(span object.Span) error {
 	in.flushing.Lock()
 	defer in.flushing.Unlock()
-	s, w := in.store, &in.store.buffer
-	if !w.wrote(span) {
+	s, w := in.store, in.store.buffer
+	if !w.Wrote(span) {
 		return nil
 	}
-	w.parts.lockAll()
-	w.written = slotSet{}
-	w.parts.unlockAll()
-	err := s.logPending()
+	w.ClearWritten()
+	err := s.buffer.LogPending()
 	for log := s.fs.CurrentLog(); err == nil && s.id.get().First <= log; { // writes during the first flush still need that log
-		err = s.retire(layout.AllStripes)
+		err = s.flush(layout.AllStripes)
 	}
-	poke(s.retired)
-	w.copying.Lock() // a copy of the store that began earlier takes the old logs along
-	defer w.copying.Unlock()
+	poke(s.released)
+	s.copying.Lock() // a copy of the store that began earlier takes the old logs along
+	defer s.copying.Unlock()
 	if err != nil {
-		w.parts.lockAll()
-		defer w.parts.unlockAll()
-		w.written.addRange([]byte{0}, []byte{0xff})
+		w.UndoClearWritten()
 	}
 	return err
 }
@@ -97,7 +96,7 @@ func (t *newTable) Add(key, row []byte) (err error) {
 	}
 	size := len(key) + len(row)
 	if size > t.admitted {
-		t.admitted = max(size, drainBytes)
+		t.admitted = max(size, admittedBytes)
 		err = t.in.store.admit(t.admitted, false)
 	}
 	t.admitted -= size
@@ -120,7 +119,7 @@ func (t *newTable) Add(key, row []byte) (err error) {
 // storeLong stores the pieces of a long row, and returns its stub. The pieces belong to the key at once, so no crash leaves a stub without them.
 func (t *newTable) storeLong(key, row []byte) ([]byte, error) {
 	s := t.in.store
-	if err := s.logPending(); err != nil {
+	if err := s.buffer.LogPending(); err != nil {
 		return nil, err
 	}
 	if err := s.damage.EachStored(layout.LongKey(key), append(layout.LongKey(key), 0), func(_, _ []byte) error { return errTableRange }); err != nil {
@@ -132,7 +131,7 @@ func (t *newTable) storeLong(key, row []byte) ([]byte, error) {
 	}
 	s.long.add(key, 1)
 	stored, b := p.Append(nil), s.db.NewBatch()
-	return stored, errors.Join(b.Delete(layout.PendingKey(p.Number), nil), b.Set(layout.LongKey(key), stored, nil), s.applyBatch(b), b.Close())
+	return stored, errors.Join(b.Delete(layout.PendingKey(p.Number), nil), b.Set(layout.LongKey(key), stored, nil), s.buffer.ApplyBatch(b), b.Close())
 }
 
 func (t *newTable) Finish() error {
@@ -166,13 +165,12 @@ func (t *newTable) Ingest() error {
 	if err := errors.Join(s.refuse(), s.fs.CanCreate()); err != nil || t.first == nil {
 		return err
 	}
-	if s.buffer.wrote(span) {
+	if s.buffer.Wrote(span) {
 		return errTableRange
 	}
 	err := s.latch.Guard("ingest", func() error { return s.db.Ingest(context.Background(), []string{t.name}) })
 	for slot := layout.DataSlot(t.first); slot <= layout.DataSlot(t.last); slot++ {
-		s.buffer.markUnknown(slot)
-		s.elements.markUnknown(slot)
+		s.buffer.MarkUnknown(slot)
 	}
 	s.points.Refresh()
 	poke(s.points.changed)

@@ -7,6 +7,7 @@ import (
 
 	"github.com/cockroachdb/pebble/v2"
 
+	"github.com/rondokv/rondo/engine/internal/writebuffer"
 	"github.com/rondokv/rondo/internal/stdx/sleep"
 )
 
@@ -22,7 +23,7 @@ type level0Gate struct {
 	sublevels *atomic.Int32
 	blocked   func() bool // compactions cannot read the tier
 	usable    func() error
-	stall     stall
+	stall     writebuffer.Stall
 }
 
 // run keeps the number of sublevels current while nothing is flushed. It returns when ctx ends.
@@ -37,7 +38,7 @@ func (g *level0Gate) run(ctx context.Context, db *pebble.DB) {
 		}
 		g.sublevels.Store(db.Metrics().Levels[0].Sublevels)
 		if !g.stops() {
-			g.stall.end()
+			g.stall.End()
 		}
 	}
 }
@@ -59,7 +60,7 @@ func (g *level0Gate) admit(freeing bool) error {
 		if err := g.usable(); err != nil {
 			return err
 		}
-		g.stall.begin()
+		g.stall.Begin()
 		time.Sleep(gateTick)
 	}
 	return g.refuses()
@@ -70,5 +71,5 @@ func (g *level0Gate) stalledFor() time.Duration {
 	if g == nil {
 		return 0
 	}
-	return g.stall.age()
+	return g.stall.Age()
 }

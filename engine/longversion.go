@@ -17,7 +17,7 @@ func (v LongVersions) Of(key []byte) (version [16]byte, ok bool) {
 	if s.closed.Load() || !layout.IsBuffered(key) || !s.long.may(key) {
 		return version, false
 	}
-	row, found := s.buffer.get(nil, key)
+	row, found := s.buffer.Get(nil, key)
 	if found == rowbuffer.Unknown {
 		stored, closer, err := s.db.Get(key)
 		if err != nil {

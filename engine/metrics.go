@@ -62,7 +62,7 @@ func (s *Store) Metrics() Metrics {
 		BlockCacheHits: p.BlockCache.Hits, BlockCacheMisses: p.BlockCache.Misses, BlockCacheBytes: p.BlockCache.Size,
 		Applies: s.stats.applies.Load(), BytesIn: s.stats.bytesIn.Load(), DiskReads: s.stats.diskReads.Load(),
 		Warmed: s.stats.warmed.Load(), LockedMisses: s.points.Misses() + s.stats.scanMisses.Load(),
-		WriteBufferBytes: s.buffer.bytes(), TableIndexBytes: s.points.Bytes(), KeyReadBytes: s.points.FetchedBytes(),
+		WriteBufferBytes: s.buffer.Memory(), TableIndexBytes: s.points.Bytes(), KeyReadBytes: s.points.FetchedBytes(),
 		MemTableBytes: int64(p.MemTable.Size), L0Sublevels: int64(p.Levels[0].Sublevels),
 		Compactions: p.Compact.Count, Flushes: p.Flush.Count, CompactionDebtBytes: int64(p.Compact.EstimatedDebt),
 		ReadAmp:  int64(p.ReadAmp()),

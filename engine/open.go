@@ -5,16 +5,19 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"slices"
 	"sort"
 	"strings"
 	"sync"
 	"time"
 
 	"github.com/cockroachdb/pebble/v2"
+	"github.com/cockroachdb/pebble/v2/vfs"
 
 	"github.com/rondokv/rondo/engine/internal/damage"
 	"github.com/rondokv/rondo/engine/internal/layout"
 	"github.com/rondokv/rondo/engine/internal/logfilter"
+	"github.com/rondokv/rondo/engine/internal/writebuffer"
 	"github.com/rondokv/rondo/engine/logfs"
 	"github.com/rondokv/rondo/engine/object"
 	"github.com/rondokv/rondo/engine/rowcache"
@@ -45,15 +48,15 @@ func Open(dir string, o Options) (*Store, error) {
 		cancel:     cancel,
 		emptied:    make(chan struct{}, 1),
 		failedJob:  make(chan struct{}, 1),
-		retired:    make(chan struct{}, 1),
+		released:   make(chan struct{}, 1),
 		points:     pointReads{changed: make(chan struct{}, 1), removed: make(chan struct{}, 1)},
 		markWanted: make(chan struct{}, 1),
 	}
 	s.end = sync.OnceFunc(func() { close(s.ending) })
 	s.damage = damage.NewTracker(&s.tables, s.complain, func() { s.points.Refresh() })
-	s.buffer.init(int(bufferBytes(o.MemTableBytes)), o.BufferParts)
-	s.buffer.knownRoom.Store(int64(knownRoom(o.RowCacheBytes + o.BlockCacheBytes)))
-	s.elements = newElementRows(s.buffer.hash, o.RowCacheBytes)
+	s.buffer = writebuffer.New(writebuffer.Options{
+		Bytes: int(bufferBytes(o.MemTableBytes)), Parts: o.BufferParts, RowCacheBytes: o.RowCacheBytes, BlockCacheBytes: o.BlockCacheBytes,
+	})
 	s.pacer = newPacing(s.backlog(), s.operations, o.Compactions)
 	if err := s.open(); err != nil {
 		return nil, errors.Join(err, s.release())
@@ -64,9 +67,9 @@ func Open(dir string, o Options) (*Store, error) {
 	if s.tiering.on() {
 		s.gate = &level0Gate{sublevels: &s.sublevels, usable: s.refuse, blocked: func() bool { return s.tables.TierDown() || s.backoff.unreachable() }}
 		s.wg.Go(func() { s.gate.run(ctx, s.db) })
-		s.tiering.start(ctx, &tierHost{tables: &s.tables, damage: s.damage, disk: s.disk, id: s.id, idleAfter: quietTicks * o.SyncInterval})
+		s.tiering.start(ctx, &tierHost{tables: &s.tables, damage: s.damage, disk: s.disk, id: s.id, idleAfter: writebuffer.IdleTicks * o.SyncInterval})
 	}
-	s.onPoke(s.retired, func() {
+	s.onPoke(s.released, func() {
 		s.fs.EvictUnneeded(s.pause)
 		s.fs.RemoveUnneeded()
 	})
@@ -80,11 +83,11 @@ func Open(dir string, o Options) (*Store, error) {
 		s.points.load(w.Yield, s.stop)
 	})
 	s.onPoke(s.points.removed, func() { s.pause(s.points.relist()) })
-	s.wg.Go(s.runDrain)
-	s.wg.Go(s.runSort)
+	s.wg.Go(s.runFlush)
+	s.wg.Go(s.buffer.RunSort)
 	s.fs.Prepare()
 	s.wg.Go(s.runSync)
-	if err := (&bundledBatch{store: s}).redo(); err != nil { // it needs the drain
+	if err := (&bundledBatch{store: s}).redo(); err != nil { // it needs runFlush
 		return nil, errors.Join(s.latch.Fail("open", err), s.Close())
 	}
 	return s, nil
@@ -104,7 +107,7 @@ func (s *Store) open() error {
 		return err
 	}
 	s.tables = layout.Tables{FS: s.opts.FS, Dir: s.rowsPath(), Tier: s.tiering.tier, Usable: s.refuse}
-	s.disk = newDiskGauge(s.opts.FS, s.dir, s.opts.DiskReserve, s.buffer.used)
+	s.disk = newDiskGauge(s.opts.FS, s.dir, s.opts.DiskReserve, s.buffer.Used)
 	s.disk.logBytes = s.opts.MemTableBytes
 	s.fs = logfs.New(logfs.Options{
 		Base: s.opts.FS, Dir: s.rowsPath(), SyncWrites: s.opts.Durability == Always, LogSize: s.opts.MemTableBytes * 11 / 10,
@@ -119,9 +122,7 @@ func (s *Store) open() error {
 		return err
 	}
 	if s.recovery.Fresh {
-		for i := range object.SlotCount {
-			s.buffer.known[i].known, s.elements.slots[i].known = true, true
-		}
+		s.buffer.MarkEmpty()
 	}
 	return s.begin()
 }
@@ -257,21 +258,44 @@ func (s *Store) openRows() error {
 		return damage.OpenError(s.rowsPath(), err)
 	}
 	s.db = db
-	s.registers = registerStore{buffer: &s.buffer, db: db, fs: s.fs, id: s.id, logPending: s.logPending}
+	s.buffer.Env = writebuffer.Env{
+		DB: db, Logs: s.fs, Latch: s.latch, Stop: s.stop, Tiered: s.tiering.on(), BuffersRegisters: &s.id.raised,
+		Worker: s.pacer.drainWorker, Flushed: s.points.flushed, CanFlush: func() error {
+			if err := s.refuse(); err != nil {
+				return err
+			}
+			return s.canFlush()
+		},
+	}
 	s.tables.DB, s.tables.Options = db, s.pebbleOptions()
 	s.points.open(&s.tables, o.Cache, s.opts)
-	s.group = newCommitGroup(s.syncPending, s.pacer.Poll, s.latch)
+	s.group = newCommitGroup(func() error {
+		time.Sleep(commitDelay(s.buffer.Fill()))
+		return s.buffer.Commit(s.group.harden.Swap(false))
+	}, s.pacer.Poll, s.latch)
 	if s.opts.Durability != Always {
 		s.group.syncApart(s.fs.Sync)
 	}
-	since, err := s.elementsSince()
+	return s.replay(logs)
+}
+
+// replay fills the write buffer from the logs. It makes the replayed registers durable in the new log, so that they keep no older log.
+func (s *Store) replay(logs []layout.LogFile) error {
+	err := s.buffer.Replay(writebuffer.Replay{
+		FS: s.opts.FS, Dir: s.rowsPath(), Logs: slices.DeleteFunc(logs, func(l layout.LogFile) bool { return l.Num < s.start.First }),
+		Load: s.load, Log: s.opts.Log, PrepareFlush: s.prepareReplayFlush, FlushFailed: s.failedJob,
+	})
+	if err != nil || !s.buffer.HasRegisters() {
+		return err
+	}
+	err = s.buffer.MoveRegisters()
+	if err == nil {
+		err = s.latch.Guard("save registers", s.group.join().Harden().Wait)
+	}
 	if err != nil {
-		return err
+		return fmt.Errorf("engine: save registers: %w", err)
 	}
-	if err := s.replay(logs, since); err != nil {
-		return err
-	}
-	return s.registers.saveReplayed(s.group)
+	return nil
 }
 
 func (s *Store) openPebble(dir string, o *pebble.Options) (db *pebble.DB, err error) {
@@ -313,9 +337,9 @@ func (s *Store) begin() error {
 		}
 	}
 	inc := max(uint64(s.start.Incarnation)+1, uint64(time.Now().UnixMilli())<<16|random64()&0xffff)
-	first := s.firstNeeded()
+	first := s.buffer.FirstNeeded()
 	if s.recovery.DamagedLog { // the next start is not to miss the same logs
-		if err := s.latch.Guard("note the logs", func() error { return s.saveNeeded(pebble.Sync) }); err != nil {
+		if err := s.latch.Guard("note the logs", func() error { return s.buffer.SaveNeeded(pebble.Sync) }); err != nil {
 			return err
 		}
 	}
@@ -332,7 +356,7 @@ func (s *Store) begin() error {
 		id.Mark = mark // above it only where the loss was accepted, or the mark outran the file
 	})
 	if err == nil && s.tiering.on() {
-		s.copies = &databaseCopies{db: s.db, disk: s.disk, load: s.load, apply: s.applyBatch}
+		s.copies = &databaseCopies{db: s.db, disk: s.disk, load: s.load, apply: s.buffer.ApplyBatch}
 		err = s.latch.Guard("copy database rows", func() error {
 			return s.copies.begin(s.start.Incarnation, object.Incarnation(inc), s.recovery.TruncatedLog || s.recovery.DamagedLog)
 		})
@@ -352,7 +376,7 @@ func (s *Store) release() error {
 	s.tiering.interrupt()
 	s.cancel()
 	s.pacer.Close()
-	s.buffer.free()
+	s.buffer.Free()
 	if s.db != nil {
 		s.points.Close()
 		errs = append(errs, s.latch.Guard("close", s.db.Close))
@@ -385,4 +409,18 @@ func (s *Store) inspect() error {
 		Last: last, Recovery: &s.recovery,
 	}
 	return in.Run()
+}
+
+// syncLogs syncs the logs of a process that was killed. They stay the only copy of the buffered rows, and no later sync covers them.
+func syncLogs(fs vfs.FS, logs []layout.LogFile) error {
+	for _, l := range logs {
+		f, err := fs.Open(l.Name)
+		if err == nil {
+			err = errors.Join(f.Sync(), f.Close())
+		}
+		if err != nil {
+			return fmt.Errorf("engine: sync %s: %w", l.Name, err)
+		}
+	}
+	return nil
 }

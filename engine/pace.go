@@ -73,6 +73,14 @@ func newPacing(b storeBacklog, operations func() int64, width int) *pacing {
 
 func (p *pacing) flusher() pace.Worker { return p.Throttled(flushWeight, &p.flush) }
 
+// drainWorker returns the worker of a goroutine that sorts buffered rows. It never rests while a reader waits for them.
+func (p *pacing) drainWorker(readerWaits bool) pace.Worker {
+	if readerWaits {
+		return p.Worker(flushWeight)
+	}
+	return p.flusher()
+}
+
 func (p *pacing) scanner() pace.Worker { return p.Throttled(compactionWeight, &p.scan) }
 
 // tableWorker returns the worker for a table that Pebble begins to write.
@@ -84,8 +92,8 @@ func (p *pacing) tableWorker(c vfs.DiskWriteCategory) pace.Worker {
 }
 
 func (s *Store) backlog() storeBacklog {
-	return storeBacklog{fill: s.buffer.fill, sublevels: &s.sublevels, urgent: func() bool {
-		return s.lacksSpace() || s.pebbleStall.age() > 0 || s.buffer.stall.age() > 0
+	return storeBacklog{fill: s.buffer.Fill, sublevels: &s.sublevels, urgent: func() bool {
+		return s.lacksSpace() || s.pebbleStall.Age() > 0 || s.buffer.Stall.Age() > 0
 	}}
 }
 

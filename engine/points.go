@@ -38,6 +38,12 @@ func (p *pointReads) open(ts *layout.Tables, blocks *pebble.Cache, o Options) {
 	p.Refresh()
 }
 
+// flushed takes in the tables of a flush.
+func (p *pointReads) flushed() {
+	p.Update()
+	poke(p.changed)
+}
+
 // pauseATable is about fifty times what a listing costs for each table.
 const pauseATable = 50 * time.Microsecond
 

@@ -26,7 +26,7 @@ func TestGetReadsTablesItself(t *testing.T) {
 	for version := range 5 {
 		row := enginetest.Row(fmt.Sprint(version))
 		mustApply(t, s, object.Write{Key: key, Row: row})
-		if err := s.retire(1); err != nil {
+		if err := s.flush(1); err != nil {
 			t.Fatal(err)
 		}
 		wantRow(row)

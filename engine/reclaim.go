@@ -12,6 +12,7 @@ import (
 
 	"github.com/rondokv/rondo/engine/internal/damage"
 	"github.com/rondokv/rondo/engine/internal/layout"
+	"github.com/rondokv/rondo/engine/internal/writebuffer"
 	"github.com/rondokv/rondo/engine/object"
 )
 
@@ -75,7 +76,7 @@ func (e effort) pause(cost int64, failed bool) time.Duration {
 type reclaimer struct {
 	db     *pebble.DB
 	tables *layout.Tables
-	buffer *writeBuffer
+	buffer *writebuffer.Buffer
 	disk   *diskGauge
 	pacer  *pacing
 	least  int64 // see reclaimLeast
@@ -103,8 +104,8 @@ type reclaimer struct {
 
 func (s *Store) newReclaimer() *reclaimer {
 	return &reclaimer{
-		db: s.db, tables: &s.tables, buffer: &s.buffer, disk: s.disk, pacer: s.pacer, least: min(reclaimLeast, s.opts.MemTableBytes),
-		emptied: s.emptied, written: s.stats.bytesIn.Load, flush: s.retire, canWrite: s.canFlush, yield: s.Background(), complain: s.complain,
+		db: s.db, tables: &s.tables, buffer: s.buffer, disk: s.disk, pacer: s.pacer, least: min(reclaimLeast, s.opts.MemTableBytes),
+		emptied: s.emptied, written: s.stats.bytesIn.Load, flush: s.flush, canWrite: s.canFlush, yield: s.Background(), complain: s.complain,
 		cache: s.opts.CacheBytes > 0, dead: s.stats.dead.total.Load, surveyed: -1, ended: time.Now(),
 	}
 }

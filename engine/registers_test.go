@@ -8,6 +8,7 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 
 	"github.com/rondokv/rondo/engine/internal/layout"
+	"github.com/rondokv/rondo/engine/internal/writebuffer"
 	"github.com/rondokv/rondo/engine/object"
 	"github.com/rondokv/rondo/engine/testseed"
 )
@@ -66,9 +67,9 @@ func TestRegistersAgainstTwin(t *testing.T) {
 			clear(want[:n])
 			write(row, object.Write{Key: registerKey(0)[:2], End: registerKey(n)})
 		case 6:
-			noError(t, s.retire(layout.StripeSet(1+r.IntN(2))))
+			noError(t, s.flush(layout.StripeSet(1+r.IntN(2))))
 		case 7:
-			noError(t, s.flushMemTable(nil))
+			noError(t, s.buffer.FlushMemTable(nil))
 		case 8:
 			noError(t, s.Close())
 			s = mustOpen(t, "/data", small(Options{Durability: No, FS: fs}))
@@ -87,12 +88,12 @@ func TestRegistersKeepTheirLog(t *testing.T) {
 	s := mustOpen(t, "/data", small(Options{FS: vfs.NewMem()}))
 	log := s.fs.CurrentLog()
 	vote(t, s, object.Write{Key: registerKey(0), Row: testRow(20, 1)})
-	noError(t, s.flushMemTable(nil))
-	if first := s.firstNeeded(); first != log {
+	noError(t, s.buffer.FlushMemTable(nil))
+	if first := s.buffer.FirstNeeded(); first != log {
 		t.Errorf("the first needed log is %d, want %d", first, log)
 	}
-	noError(t, s.retire(1))
-	if first := s.firstNeeded(); first != s.fs.CurrentLog() {
+	noError(t, s.flush(1))
+	if first := s.buffer.FirstNeeded(); first != s.fs.CurrentLog() {
 		t.Errorf("log %d is needed after a flush of the registers", first)
 	}
 	noError(t, s.Close())
@@ -111,7 +112,7 @@ func TestWhenPebbleGetsRegisters(t *testing.T) {
 	vote(t, s, object.Write{Key: registerKey(0), Row: first})
 	check("in the previous format", first)
 	noError(t, NewFormat(s).Raise())
-	many := s.buffer.size / registerShare / len(second)
+	many := s.buffer.Size() / writebuffer.RegisterShare / len(second)
 	for range 2 * many {
 		vote(t, s, object.Write{Key: registerKey(0), Row: second})
 	}
@@ -127,7 +128,7 @@ func TestCopyHasBufferedRegisters(t *testing.T) {
 	o := small(Options{FS: vfs.NewMem()})
 	s, row := mustOpen(t, "/data", o), testRow(20, 1)
 	vote(t, s, object.Write{Key: registerKey(0), Row: row})
-	noError(t, s.flushMemTable(nil))
+	noError(t, s.buffer.FlushMemTable(nil))
 	_, err := s.Copy(RowsPath("/copy"))
 	noError(t, err)
 	noError(t, s.Close())

@@ -106,7 +106,7 @@ func largeCrash(t *testing.T) (dir string, want map[string]string) {
 			mustApply(t, s, object.Write{Key: key, Row: enginetest.Row(want[string(key)])})
 		}
 		if i == 1000 {
-			if err := s.retire(layout.AllStripes &^ 1); err != nil {
+			if err := s.flush(layout.AllStripes &^ 1); err != nil {
 				t.Fatal(err)
 			}
 		}
@@ -144,7 +144,7 @@ func TestReplayOnASmallerMachine(t *testing.T) {
 		}
 	}}))
 	defer s.Close()
-	if used, size := s.buffer.used(), int64(s.buffer.size); used > size*11/10 || len(again) == 0 {
+	if used, size := s.buffer.Used(), int64(s.buffer.Size()); used > size*11/10 || len(again) == 0 {
 		t.Fatalf("%d bytes in a buffer of %d, after %d tables", used, size, tables.Load())
 	}
 	wantRows(t, s, want)
@@ -154,7 +154,7 @@ func TestReplayOnASmallerMachine(t *testing.T) {
 			s := mustOpen(t, dir, smallBuffer(vfs.Default))
 			defer s.Close()
 			wantRows(t, s, want)
-			if err := s.retire(layout.AllStripes); err != nil {
+			if err := s.flush(layout.AllStripes); err != nil {
 				t.Fatal(err)
 			}
 			wantRows(t, s, want)

@@ -135,3 +135,8 @@ func (s *Store) scanRow(dst, key []byte) (row []byte, err error) {
 	})
 	return row, err
 }
+
+// iterate returns an iterator over [lo, hi) that sees all rows as they are now.
+func (s *Store) iterate(lo, hi []byte) (*pebble.Iterator, error) {
+	return s.buffer.NewIter(&pebble.IterOptions{LowerBound: lo, UpperBound: hi, PointKeyFilters: s.tiering.blockFilters(lo, hi)})
+}

@@ -42,7 +42,7 @@ func TestSideRowsAgainstMemstore(t *testing.T) {
 			case n == 0:
 				w.kill()
 			case n < 3:
-				noError(t, w.s.retire(layout.StripesOf(lo, hi)))
+				noError(t, w.s.flush(layout.StripesOf(lo, hi)))
 			case n < 5:
 				ws = append(ws, object.Write{Key: lo, End: hi})
 			case n < 10:

@@ -42,7 +42,7 @@ func (s *Store) SnapshotSlot(slot object.Slot) object.Snapshot {
 		all.open = make(map[*snapshot]struct{})
 	}
 	all.open[v] = struct{}{}
-	err := s.ordered(int(slot), int(slot), func() error {
+	err := s.buffer.WhileDrained(int(slot), int(slot), func() error {
 		v.db = s.db.NewSnapshot()
 		return nil
 	})

@@ -13,7 +13,7 @@ func TestWritesInOrderLeaveFewSublevels(t *testing.T) {
 	defer func() { noError(t, s.Close()) }()
 	for slot := range staircaseSteps + 2 {
 		mustApply(t, s, object.Write{Key: dataKey(slot, 0), Row: enginetest.Row("v")}, object.Write{Key: dataKey(slot+1, 0), Row: enginetest.Row("v")})
-		noError(t, s.retire(1))
+		noError(t, s.flush(1))
 	}
 	for end := time.Now().Add(time.Minute); s.db.Metrics().Levels[0].Sublevels >= staircaseSteps; <-time.After(10 * time.Millisecond) {
 		if time.Now().After(end) {

@@ -3,6 +3,8 @@ package engine
 import (
 	"sync/atomic"
 	"time"
+
+	"github.com/rondokv/rondo/engine/internal/writebuffer"
 )
 
 // WriteStalls shows when the writes of a store wait for flushes or compactions.
@@ -11,22 +13,7 @@ type WriteStalls struct{ Store *Store }
 // Current returns how long writes have waited without any progress; 0 if none waits. It does not block.
 func (w WriteStalls) Current() time.Duration {
 	s := w.Store
-	return max(s.buffer.stall.age(), s.pebbleStall.age(), s.gate.stalledFor(), s.ceilingStall.age())
-}
-
-// stall times one reason for which writes wait. The zero stall is not under way.
-type stall struct{ began atomic.Pointer[time.Time] }
-
-// begin does nothing if the stall is under way.
-func (s *stall) begin() { s.began.CompareAndSwap(nil, new(time.Now())) }
-
-func (s *stall) end() { s.began.Store(nil) }
-
-func (s *stall) age() time.Duration {
-	if began := s.began.Load(); began != nil {
-		return time.Since(*began)
-	}
-	return 0
+	return max(s.buffer.Stall.Age(), s.pebbleStall.Age(), s.gate.stalledFor(), s.ceilingStall.age())
 }
 
 // ceilingGrace is how long a raise of the clock's ceiling may take before it is a stall. It is about half of the room that the clock has left.
@@ -35,17 +22,17 @@ const ceilingGrace = 400 * time.Millisecond
 // ceilingStall times a raise of the clock's ceiling whose sync waits behind flushes or compactions. Writes get no stamps without the raise.
 // A slow sync without such work is no stall, because it is the sign of a sick disk.
 type ceilingStall struct {
-	raise   stall
+	raise   writebuffer.Stall
 	writers atomic.Int32 // flushes and compactions under way
 	behind  atomic.Bool  // one of them has ended during the raise
 }
 
 func (c *ceilingStall) beginRaise() {
 	c.behind.Store(false)
-	c.raise.begin()
+	c.raise.Begin()
 }
 
-func (c *ceilingStall) endRaise() { c.raise.end() }
+func (c *ceilingStall) endRaise() { c.raise.End() }
 
 func (c *ceilingStall) beginTables() { c.writers.Add(1) }
 
@@ -58,5 +45,5 @@ func (c *ceilingStall) age() time.Duration {
 	if c.writers.Load() == 0 && !c.behind.Load() {
 		return 0
 	}
-	return max(0, c.raise.age()-ceilingGrace)
+	return max(0, c.raise.Age()-ceilingGrace)
 }

@@ -32,24 +32,24 @@ func TestFullBufferIsAWriteStall(t *testing.T) {
 	if d := stalls.Current(); d != 0 {
 		t.Fatalf("a new store has stalled for %v", d)
 	}
-	s.buffer.retiring.Lock()
+	s.flushing.Lock()
 	written := make(chan error, 1)
 	go func() {
 		var err error
 		row := make([]byte, 1<<10)
-		for i := 0; i < 2*s.buffer.size/len(row) && err == nil; i++ {
+		for i := 0; i < 2*s.buffer.Size()/len(row) && err == nil; i++ {
 			_, err = s.Apply([]object.Write{{Key: enginetest.Key(i), Row: row}})
 		}
 		written <- err
 	}()
 	spinUntil(t, "the writes stall", func() bool { return stalls.Current() > 0 })
-	began := s.buffer.stall.began.Load()
-	s.buffer.look()
-	spinUntil(t, "the writer has checked the buffer again", func() bool { return stalls.Current() > 20*time.Millisecond })
-	if s.buffer.stall.began.Load() != began {
+	age, then := stalls.Current(), time.Now()
+	s.buffer.WakeWriters()
+	spinUntil(t, "the writer has checked the buffer again", func() bool { return time.Since(then) > 20*time.Millisecond })
+	if least := age + time.Since(then); stalls.Current() < least {
 		t.Error("the stall began again without a flush")
 	}
-	s.buffer.retiring.Unlock()
+	s.flushing.Unlock()
 	if err := <-written; err != nil {
 		t.Fatal(err)
 	}
@@ -72,7 +72,7 @@ func TestPebbleAndTheGateReportTheirStalls(t *testing.T) {
 	var sublevels atomic.Int32
 	sublevels.Store(l0Stop)
 	gate := &level0Gate{sublevels: &sublevels, usable: s.refuse, blocked: func() bool { return false }}
-	stalls = WriteStalls{Store: &Store{gate: gate}}
+	stalls = WriteStalls{Store: &Store{gate: gate, buffer: s.buffer}}
 	ctx, cancel := context.WithCancel(t.Context())
 	var running sync.WaitGroup
 	defer running.Wait()
@@ -92,17 +92,17 @@ func TestSlowRaiseIsAStallOnlyBesideAFlush(t *testing.T) {
 	s := mustOpen(t, t.TempDir(), small(Options{}))
 	defer s.Close()
 	stalls := WriteStalls{Store: s}
-	if err := s.retire(layout.AllStripes); err != nil {
+	if err := s.flush(layout.AllStripes); err != nil {
 		t.Fatal(err)
 	}
 	done := make(chan error, 2)
 	s.id.mu.Lock()
 	go func() { done <- s.RaiseCeiling(1 << 50) }()
-	spinUntil(t, "the raise is late", func() bool { return s.ceilingStall.raise.age() > ceilingGrace })
+	spinUntil(t, "the raise is late", func() bool { return s.ceilingStall.raise.Age() > ceilingGrace })
 	if d := stalls.Current(); d != 0 {
 		t.Errorf("no tables are written, and the stall has lasted %v", d)
 	}
-	go func() { done <- s.retire(layout.AllStripes) }()
+	go func() { done <- s.flush(layout.AllStripes) }()
 	spinUntil(t, "the raise is a stall", func() bool { return stalls.Current() > 0 })
 	s.id.mu.Unlock()
 	if err := errors.Join(<-done, <-done); err != nil {

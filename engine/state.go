@@ -79,7 +79,7 @@ func (s *Store) writeMark() (uint64, error) {
 	if err := b.Set(damage.MarkKey(), layout.AppendCRC(binary.BigEndian.AppendUint64(nil, n)), nil); err != nil {
 		return 0, errors.Join(err, b.Close())
 	}
-	if err := errors.Join(s.applyBatch(b), b.Close()); err != nil {
+	if err := errors.Join(s.buffer.ApplyBatch(b), b.Close()); err != nil {
 		return 0, fmt.Errorf("engine: write high-water mark: %w", err)
 	}
 	return n, s.join(0).Wait()
@@ -92,7 +92,7 @@ func (s *Store) Sync() error {
 	}
 	s.syncMu.Lock()
 	defer s.syncMu.Unlock()
-	if err := s.saveNeeded(pebble.NoSync); err != nil {
+	if err := s.buffer.SaveNeeded(pebble.NoSync); err != nil {
 		return err
 	}
 	n, err := s.writeMark()

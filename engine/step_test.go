@@ -65,8 +65,8 @@ type interference struct {
 
 func interferences() []interference {
 	return []interference{
-		{"drain", func(s *Store) error { return s.drainSlowly(7, 7, allRows) }},
-		{"flush", func(s *Store) error { return s.retire(1) }},
+		{"drain", func(s *Store) error { return s.buffer.Drain(7, 7) }},
+		{"flush", func(s *Store) error { return s.flush(1) }},
 	}
 }
 
@@ -100,8 +100,7 @@ func crashAtEachStep(t *testing.T, c stepCase, other interference) {
 		}
 	}
 	commit, err := s.apply(c.write, false, func(step writeStep) {
-		if sorter := s.buffer.sorters.of(7); sorter.mu.TryLock() {
-			sorter.mu.Unlock()
+		if s.buffer.CanDrain(7) {
 			interfere()
 		} else {
 			waiting.Go(interfere) // a drain has to wait for the end of this write
@@ -194,7 +193,7 @@ func TestScanWhileLongRowIsReplaced(t *testing.T) {
 	key := rowKey("a")
 	mustApply(t, s, object.Write{Key: key, Row: testRow(longRow+1, 1)})
 	written := make(chan error, 1)
-	err := s.ordered(7, 7, func() error {
+	err := s.buffer.WhileDrained(7, 7, func() error {
 		go func() {
 			_, err := s.Apply([]object.Write{{Key: key, Row: testRow(100, 2)}})
 			written <- err

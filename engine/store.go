@@ -13,6 +13,7 @@ import (
 	"github.com/rondokv/rondo/engine/internal/damage"
 	"github.com/rondokv/rondo/engine/internal/layout"
 	"github.com/rondokv/rondo/engine/internal/logfilter"
+	"github.com/rondokv/rondo/engine/internal/writebuffer"
 	"github.com/rondokv/rondo/engine/logfs"
 	"github.com/rondokv/rondo/engine/lookup"
 	"github.com/rondokv/rondo/engine/object"
@@ -25,31 +26,31 @@ import (
 // Store is an ordered map of rows on Pebble. All methods may be called concurrently, with one exception that callers keep
 // by their own locks: Get, Apply and DropRange of one key never overlap (else the cache or a head could keep a row that is gone).
 type Store struct {
-	opts     Options
-	dir      string
-	db       *pebble.DB
-	tree     recent.Value[treeMetrics]
-	fs       *logfs.FS
-	filter   *logfilter.FS // between Pebble and fs
-	latch    *logfs.Latch
-	id       *identityFile
-	lock     io.Closer
-	cache    *rowcache.Cache // nil when turned off
-	endLoan  func()          // see Options.Lend; may be nil
-	disk     *diskGauge
-	stats    storeStats
-	elements *elementRows
-	tables   layout.Tables
-	points   pointReads
-	group    *commitGroup
-	buffer   writeBuffer
-	repeats  loglimit.Repeats
-	refusal  refusal
-	long     longRows
+	opts    Options
+	dir     string
+	db      *pebble.DB
+	tree    recent.Value[treeMetrics]
+	fs      *logfs.FS
+	filter  *logfilter.FS // between Pebble and fs
+	latch   *logfs.Latch
+	id      *identityFile
+	lock    io.Closer
+	cache   *rowcache.Cache // nil when turned off
+	endLoan func()          // see Options.Lend; may be nil
+	disk    *diskGauge
+	stats   storeStats
+	tables  layout.Tables
+	points  pointReads
+	group   *commitGroup
+	buffer  *writebuffer.Buffer
+	repeats loglimit.Repeats
+	refusal refusal
+	long    longRows
 
+	flushing   sync.Mutex   // held by a flush of the write buffer, before its locks
+	copying    sync.RWMutex // shared by the copies of the store that are under way
 	unbuffered atomic.Int64 // bytes that have bypassed the write buffer since limitUnbuffered last began a flush
 
-	registers registerStore
 	snapshots snapshots
 	bundled   bundledBatches
 
@@ -60,13 +61,11 @@ type Store struct {
 	copies  *databaseCopies // nil without a tier
 	heads   keyHeads
 
-	quiet       lull // without any write
-	lull        lull
 	pacer       *pacing
 	compression compression
 	sublevels   atomic.Int32 // of level 0, after the last flush of the write buffer, less the extra sublevels of its shape
 
-	pebbleStall  stall // Pebble's memtables or its level 0 are full
+	pebbleStall  writebuffer.Stall // Pebble's memtables or its level 0 are full
 	ceilingStall ceilingStall
 
 	damage *damage.Tracker
@@ -79,7 +78,7 @@ type Store struct {
 	unmarked   atomic.Bool // something was written since the last high-water mark
 	syncMu     sync.Mutex  // one mark at a time
 	markWanted chan struct{}
-	retired    chan struct{} // capacity 1: there may be logs to remove
+	released   chan struct{} // capacity 1: there may be logs to remove
 	failedJob  chan struct{} // capacity 1: a flush or a compaction has failed
 	emptied    chan struct{} // capacity 1: all data rows were dropped
 	unsaved    sync.Map      // names of which the last SaveState failed: what is saved is out of date
@@ -126,9 +125,9 @@ func (s *Store) Prefetch(keys [][]byte) {
 	if missing == 0 {
 		return
 	}
-	s.buffer.prefetch(rows, missing)
+	s.buffer.Prefetch(rows, missing)
 	if len(keys) > 1 && s.points.Cold() { // a single read has nothing to overlap with
-		for left := s.buffer.unknown(rows, missing); left != 0; left &= left - 1 {
+		for left := s.buffer.Unknown(rows, missing); left != 0; left &= left - 1 {
 			Warmer{s}.Fetch(keys[bits.TrailingZeros32(left)])
 		}
 	}
@@ -150,7 +149,7 @@ func (s *Store) get(dst, key []byte) ([]byte, error) {
 
 // stored is get without regard to heads.
 func (s *Store) stored(dst, key []byte) ([]byte, error) {
-	if s.elements.lacks(key) {
+	if s.buffer.Elements.Lacks(key) {
 		return nil, nil
 	}
 	if s.caches(key) {
@@ -178,14 +177,14 @@ func (s *Store) load(dst, key []byte) ([]byte, error) {
 		return s.scanRow(dst, key)
 	}
 	if layout.IsBuffered(key) {
-		if row, found := s.buffer.get(dst, key); found != rowbuffer.Unknown {
+		if row, found := s.buffer.Get(dst, key); found != rowbuffer.Unknown {
 			return s.buffered(dst, key, row)
 		}
 	} else if layout.IsRegister(key) {
-		if row, found := s.registers.get(dst, key); found {
+		if row, found := s.buffer.GetRegister(dst, key); found {
 			return row, nil
 		}
-		if err := s.registers.show(); err != nil {
+		if err := s.buffer.ShowRegisters(); err != nil {
 			return nil, err
 		}
 	}

@@ -44,7 +44,7 @@ func (w Warmer) warmHead(key []byte, wait bool) (missing, settled bool) {
 	if row, _ := object.CutHeadKey(key); !w.needsTables(row) {
 		return false, true
 	}
-	if found := s.buffer.has(key); found != rowbuffer.Unknown {
+	if found := s.buffer.Has(key); found != rowbuffer.Unknown {
 		return false, found == rowbuffer.Set
 	}
 	missing, answer := s.points.Probe(key, wait)
@@ -66,14 +66,14 @@ func (s *Store) addMissingHead(key, row []byte) {
 		return
 	}
 	at := s.heads.key(key)
-	if !s.points.Lacks(at) || s.buffer.has(at) == rowbuffer.Set {
+	if !s.points.Lacks(at) || s.buffer.Has(at) == rowbuffer.Set {
 		return
 	}
-	if s.buffer.fill() >= brakeFill || s.disk.full.Load() || s.canFlush() != nil {
+	if s.buffer.Fill() >= brakeFill || s.disk.full.Load() || s.canFlush() != nil {
 		return
 	}
 	if head, ok := s.heads.derive(nil, key, row); ok {
-		_, _ = s.bufferRows(nil, []object.Write{head}, true) // the next write meets the error
+		_, _ = s.buffer.Write(nil, []object.Write{head}, true) // the next write meets the error
 		s.unmarked.Store(true)
 	}
 }

@@ -136,7 +136,7 @@ func (w *headTwin) step(r *rand.Rand) {
 	case 4, 5:
 		sortRows(w.t, w.Store)
 	case 6, 7, 8, 9:
-		noError(w.t, w.retire(layout.StripeSet(r.Uint32())&layout.AllStripes))
+		noError(w.t, w.flush(layout.StripeSet(r.Uint32())&layout.AllStripes))
 	case 10, 11:
 		[]func(){w.kill, w.syncAndCutPower, w.reopen}[r.IntN(3)]()
 	default:
@@ -179,7 +179,7 @@ func TestPowerCutAfterARangeHasChanged(t *testing.T) {
 			for _, flushed := range []layout.StripeSet{heads, layout.AllStripes &^ heads, layout.AllStripes} {
 				w.cutPower()
 				w.compare()
-				noError(t, errors.Join(w.retire(flushed), w.Sync()))
+				noError(t, errors.Join(w.flush(flushed), w.Sync()))
 				w.compare()
 			}
 		})

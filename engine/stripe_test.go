@@ -15,32 +15,10 @@ import (
 
 	"github.com/rondokv/rondo/engine/enginetest"
 	"github.com/rondokv/rondo/engine/internal/layout"
+	"github.com/rondokv/rondo/engine/internal/writebuffer"
 	"github.com/rondokv/rondo/engine/object"
 	"github.com/rondokv/rondo/engine/testseed"
 )
-
-func TestChooseStripes(t *testing.T) {
-	for _, c := range []struct {
-		name                string
-		bytes               []int // of 100
-		read, overdue, want layout.StripeSet
-	}{
-		{"much room", []int{10, 12, 10, 10, 10, 10}, 0, 0, 0},
-		{"a quarter is left: the fullest", []int{12, 15, 12, 12, 12, 12}, 0, 0, 0b10},
-		{"one hot stripe needs more room meanwhile", []int{0, 0, 40}, 0, 0, 0b100},
-		{"those that were read go along", []int{15, 14, 13, 3}, 0b0110, 0, 0b0111},
-		{"no more than fit in a memtable", []int{24, 23, 22, 21}, 0b1111, 0, 0b0011},
-		{"overdue, however small", []int{20, 0}, 0, 0b10, 0b10},
-	} {
-		var loads []stripeLoad
-		for n, bytes := range c.bytes {
-			loads = append(loads, stripeLoad{n, bytes, c.read>>n&1 != 0, c.overdue>>n&1 != 0})
-		}
-		if got := chooseStripes(loads, 100); got != c.want {
-			t.Errorf("%s: %b, want %b", c.name, got, c.want)
-		}
-	}
-}
 
 // striped is a store in which one row of stripe 0 keeps the logs, while all other stripes went into tables in turn.
 func striped(t *testing.T, dir string) (*Store, map[string]string) {
@@ -52,7 +30,7 @@ func striped(t *testing.T, dir string) (*Store, map[string]string) {
 		key := dataKey(n*layout.StripeSlots, n)
 		want[string(key)] = fmt.Sprint(n)
 		mustApply(t, s, object.Write{Key: key, Row: enginetest.Row(fmt.Sprint(n))})
-		if err := errors.Join(s.retire(1<<n&^1), s.Sync()); err != nil {
+		if err := errors.Join(s.flush(1<<n&^1), s.Sync()); err != nil {
 			t.Fatal(err)
 		}
 	}
@@ -109,7 +87,13 @@ func TestMissingLogInTheMiddle(t *testing.T) {
 
 func TestIdleStoreFreesLogs(t *testing.T) {
 	s, _ := striped(t, t.TempDir())
-	if busy, idle := s.buffer.due(s.fs.Age(), false), s.buffer.due(s.fs.Age(), true); busy != 0 || idle != 1 {
+	s.flushing.Lock() // or the background could flush what is due
+	defer s.flushing.Unlock()
+	busy := s.buffer.Due()
+	for range writebuffer.IdleTicks {
+		s.buffer.Tick(0, 0)
+	}
+	if idle := s.buffer.Due(); busy != 0 || idle != 1 {
 		t.Errorf("due are stripes %b while it is busy, and %b while it is idle", busy, idle)
 	}
 }
@@ -117,15 +101,16 @@ func TestIdleStoreFreesLogs(t *testing.T) {
 func TestLullShortensTheLogs(t *testing.T) {
 	s := mustOpen(t, "/d", small(Options{FS: vfs.NewMem(), SyncInterval: time.Hour}))
 	defer s.Close()
+	s.flushing.Lock() // or the background could flush what is due
+	defer s.flushing.Unlock()
 	for _, c := range []struct {
 		bytes int
 		due   bool
 	}{{100 << 10, false}, {900 << 10, true}} {
 		put(t, s, 1, string(make([]byte, c.bytes)))
-		var l lull
-		for i := range quietTicks + 1 {
-			l.tick(s.stats.bytesIn.Load()+int64(i), lullBytes)
-			if due := l.due(&s.buffer, s.fs.Age()) != 0; due != (c.due && i == quietTicks) {
+		for i := range writebuffer.IdleTicks + 1 {
+			s.buffer.Tick(int64(1+i), s.stats.bytesIn.Load()+int64(i))
+			if due := s.buffer.Due() != 0; due != (c.due && i == writebuffer.IdleTicks) {
 				t.Errorf("%d intervals after %d bytes, a stripe is due: %v", i, c.bytes, due)
 			}
 		}

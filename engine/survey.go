@@ -11,6 +11,7 @@ import (
 	"github.com/cockroachdb/pebble/v2"
 
 	"github.com/rondokv/rondo/engine/internal/layout"
+	"github.com/rondokv/rondo/engine/internal/writebuffer"
 	"github.com/rondokv/rondo/engine/object"
 	"github.com/rondokv/rondo/engine/rowbuffer"
 	"github.com/rondokv/rondo/engine/verify"
@@ -29,7 +30,7 @@ const (
 // in the write buffer, and small rows that replace large rows, as tombstones do in a cluster.
 type survey struct {
 	tables *layout.Tables
-	buffer *writeBuffer
+	buffer *writebuffer.Buffer
 	yield  func()
 	remote bool // tables in the tier are read too. Otherwise their rows count as live
 
@@ -99,7 +100,7 @@ func (v *survey) add(w object.Write) error {
 // isDead reports whether a row of a table differs from the present row of its key.
 func (v *survey) isDead(w object.Write) (bool, error) {
 	if layout.IsBuffered(w.Key) {
-		if row, found := v.buffer.get(nil, w.Key); found != rowbuffer.Unknown {
+		if row, found := v.buffer.Get(nil, w.Key); found != rowbuffer.Unknown {
 			return row == nil || !bytes.Equal(row, w.Row), nil
 		}
 	}

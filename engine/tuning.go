@@ -79,8 +79,8 @@ func (s *Store) pebbleOptions() *pebble.Options {
 				s.compression.flushed(info)
 			},
 
-			WriteStallBegin: func(pebble.WriteStallBeginInfo) { s.pebbleStall.begin() },
-			WriteStallEnd:   s.pebbleStall.end,
+			WriteStallBegin: func(pebble.WriteStallBeginInfo) { s.pebbleStall.Begin() },
+			WriteStallEnd:   s.pebbleStall.End,
 			CompactionBegin: func(pebble.CompactionInfo) { s.ceilingStall.beginTables() },
 			CompactionEnd: func(info pebble.CompactionInfo) {
 				s.ceilingStall.endTables()

@@ -33,7 +33,7 @@ func TestSmallRandomRowsAreCompressed(t *testing.T) {
 			noError(t, err)
 			bytes += int64(len(w.Key) + len(w.Row))
 		}
-		noError(t, s.retire(1))
+		noError(t, s.flush(1))
 		return bytes
 	}
 	written := write(15_000)
@@ -120,7 +120,7 @@ func BenchmarkWriteAmplification(b *testing.B) {
 			}
 			m := s.db.Metrics()
 			b.ReportMetric(float64(m.Levels[0].TableBytesFlushed+m.Total().TableBytesCompacted)/float64(m.Total().TablesSize), "table-writes/byte")
-			b.ReportMetric(float64(m.Levels[0].TableBytesFlushed)/float64(m.Flush.Count)/float64(s.buffer.size), "buffers/flush")
+			b.ReportMetric(float64(m.Levels[0].TableBytesFlushed)/float64(m.Flush.Count)/float64(s.buffer.Size()), "buffers/flush")
 			b.Log(m)
 		})
 	}

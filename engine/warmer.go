@@ -94,10 +94,10 @@ func (w Warmer) source(key []byte) []byte {
 func (w Warmer) needsTables(key []byte) bool {
 	s, keys := w.Store, [][]byte{key}
 	switch {
-	case s.closed.Load(), !layout.FoundByKey(key) && !s.tiering.on(), s.elements.lacks(key):
+	case s.closed.Load(), !layout.FoundByKey(key) && !s.tiering.on(), s.buffer.Elements.Lacks(key):
 		return false
 	case s.cache != nil && s.cache.Prefetch(keys) == 0:
 		return false
 	}
-	return s.buffer.unknown(keys, 1) != 0
+	return s.buffer.Unknown(keys, 1) != 0
 }

@@ -85,7 +85,7 @@ func (s *Store) applyAdmitted(ws []object.Write, size int, steps stepFunc) (obje
 		return s.commitBuffered(ws, size, steps)
 	}
 	if removes { // later it cannot wait
-		if err := s.awaitRoom(); err != nil {
+		if err := s.buffer.AwaitRoom(); err != nil {
 			return nil, fmt.Errorf("engine: buffer rows: %w", err)
 		}
 	}
@@ -116,13 +116,13 @@ func batchSize(size int, ws []object.Write) int {
 
 // commitBuffered adds data rows and register rows to the write buffer.
 func (s *Store) commitBuffered(ws []object.Write, size int, steps stepFunc) (object.Commit, error) {
-	many, err := s.bufferRows(nil, ws, false)
+	many, err := s.buffer.Write(nil, ws, false)
 	if err != nil {
 		return nil, fmt.Errorf("engine: buffer rows: %w", err)
 	}
 	steps.reached(stepBuffered)
 	if many {
-		if err := s.logPending(); err != nil {
+		if err := s.buffer.LogPending(); err != nil {
 			return nil, fmt.Errorf("engine: apply: %w: %w", object.ErrMayBeStored, err)
 		}
 	}
@@ -142,7 +142,7 @@ func (s *Store) commitWrites(ws []object.Write, size int, steps stepFunc) (objec
 	long := longWrites{steps: steps, now: make(map[string]layout.PiecesNumber), rows: make([]object.Write, 0, len(ws))}
 	var err error
 	if slices.ContainsFunc(ws, layout.ChangesRegisters) {
-		err = s.registers.move()
+		err = s.buffer.MoveRegisters()
 	}
 	if s.copies != nil && err == nil {
 		var done func()
@@ -159,13 +159,13 @@ func (s *Store) commitWrites(ws []object.Write, size int, steps stepFunc) (objec
 	// A scan must not find a stub whose pieces are gone, and a drain must not give Pebble a row of a range after its removal.
 	exclusive := long.removes || slices.ContainsFunc(long.gone, layout.IsBuffered)
 	if err == nil && exclusive && !long.removes {
-		err = s.awaitRoom() // the drain that makes room needs the sorters
+		err = s.buffer.AwaitRoom() // the drain that makes room needs the sorters
 	}
 	if err != nil {
 		return nil, errors.Join(fmt.Errorf("engine: build batch: %w", err), b.Close())
 	}
 	if exclusive {
-		defer s.buffer.sorters.unlock(s.buffer.sorters.lockParts(s.buffer.parts.changedBy(ws)))
+		defer s.buffer.UnlockSorters(s.buffer.LockSorters(ws))
 	}
 	if err := errors.Join(s.publish(b, long.rows, exclusive, steps), b.Close()); err != nil {
 		return nil, fmt.Errorf("engine: apply: %w: %w", object.ErrMayBeStored, err)
@@ -180,7 +180,7 @@ func (s *Store) commitWrites(ws []object.Write, size int, steps stepFunc) (objec
 		if w := &ws[i]; w.End == nil {
 			s.note(w.Key, w.Row)
 		} else {
-			s.elements.noteRemoved(w.Key, w.End)
+			s.buffer.Elements.NoteRemoved(w.Key, w.End)
 			if s.cache != nil {
 				forgetRange(s.cache, w.Key, w.End)
 			}
@@ -192,13 +192,13 @@ func (s *Store) commitWrites(ws []object.Write, size int, steps stepFunc) (objec
 // publish makes a write visible: the batch in Pebble, and the data rows in the write buffer.
 func (s *Store) publish(b *pebble.Batch, rows []object.Write, holdsSorters bool, steps stepFunc) error {
 	if len(rows) == 0 {
-		return s.applyBatch(b)
+		return s.buffer.ApplyBatch(b)
 	}
-	if _, err := s.bufferRows(b, rows, holdsSorters); err != nil {
+	if _, err := s.buffer.Write(b, rows, holdsSorters); err != nil {
 		return err
 	}
 	steps.reached(stepBuffered)
-	return s.logPending()
+	return s.buffer.LogPending()
 }
 
 // forgetRange takes a range that was removed out of the row cache.
@@ -235,7 +235,7 @@ func (s *Store) note(key, row []byte) {
 	if object.IsSide(key) || object.InIndex(key) {
 		return // only scans read it, and they do not look here
 	}
-	s.elements.note(key, row)
+	s.buffer.Elements.Note(key, row)
 	switch {
 	case !s.caches(key):
 	case row == nil:
@@ -277,17 +277,25 @@ func (s *Store) refuse() error {
 	return nil
 }
 
-// applyBatch hands Pebble a batch after the pending entries: visible on return, in the log's queue, not waited for.
-func (s *Store) applyBatch(b *pebble.Batch) error {
-	if err := s.logPending(); err != nil {
-		return err
-	}
-	return s.db.Apply(b, pebble.NoSync)
-}
-
 // join counts a batch of so many bytes and returns its commit.
 func (s *Store) join(size int) object.Commit {
 	s.stats.applies.Add(1)
 	s.stats.bytesIn.Add(int64(size))
 	return s.group.join()
+}
+
+// limitUnbuffered precedes a batch that bypasses the write buffer, as hints and the pieces of long rows do. Pebble replays such batches itself,
+// and keeps them all in memory until it has opened. So a large memtable takes no more of them than a usual memtable.
+func (s *Store) limitUnbuffered(bytes int) error {
+	if s.opts.MemTableBytes <= DefaultMemTableBytes {
+		return nil
+	}
+	n := s.unbuffered.Add(int64(bytes))
+	if n <= DefaultMemTableBytes || s.canFlush() != nil || !s.unbuffered.CompareAndSwap(n, int64(bytes)) {
+		return nil
+	}
+	if _, err := s.db.AsyncFlush(); err != nil {
+		return fmt.Errorf("flush: %w", err)
+	}
+	return nil
 }

@@ -1,9 +1,10 @@
-package engine
+package writebuffer
 
 import (
 	"math/bits"
 	"slices"
 	"sync"
+	"sync/atomic"
 
 	"github.com/rondokv/rondo/engine/internal/layout"
 	"github.com/rondokv/rondo/engine/logfs"
@@ -12,7 +13,7 @@ import (
 	"github.com/rondokv/rondo/engine/rowbuffer"
 )
 
-// bufferPart is the buffered rows of a range of slots, under a mutex of its own. It has whole data stripes, and a piece of each stripe of
+// part is the buffered rows of a range of slots, under a mutex of its own. It has whole data stripes, and a piece of each stripe of
 // side rows. So a partition's write needs one part. With four parts:
 //
 //	slots                0 ....................................... 16383
@@ -21,7 +22,7 @@ import (
 //	parts                |     0     |     1     |     2     |     3     |
 //
 // A stripe goes into tables in all parts at once, so no log or table depends on the number of parts.
-type bufferPart struct {
+type part struct {
 	mu      sync.Mutex
 	stripes [layout.Stripes]stripe
 	spare   [2][]*rowbuffer.Rows // empty, for data stripes and for side stripes, whose indexes stay smaller
@@ -29,7 +30,7 @@ type bufferPart struct {
 }
 
 // findLocked returns the last write of a row. The row is valid while the mutex is held.
-func (p *bufferPart) findLocked(hash uint64, key []byte) ([]byte, rowbuffer.Found) {
+func (p *part) findLocked(hash uint64, key []byte) ([]byte, rowbuffer.Found) {
 	gens := p.stripes[layout.ChainOf(key)/layout.StripeSlots].gens
 	for i := len(gens) - 1; i >= 0; i-- {
 		if row, found := gens[i].rows.Find(upper(hash), key); found != rowbuffer.Unknown {
@@ -40,7 +41,7 @@ func (p *bufferPart) findLocked(hash uint64, key []byte) ([]byte, rowbuffer.Foun
 }
 
 // beginLocked begins a generation.
-func (p *bufferPart) beginLocked(stripe int, pool *rowbuffer.Pool, log uint64, now logfs.Age) {
+func (p *part) beginLocked(stripe int, pool *rowbuffer.Pool, log uint64, now logfs.Age) {
 	t, spare := &p.stripes[stripe], &p.spare[stripe/layout.DataStripes]
 	if last := len(*spare) - 1; last >= 0 {
 		t.open, *spare = (*spare)[last], (*spare)[:last]
@@ -51,7 +52,7 @@ func (p *bufferPart) beginLocked(stripe int, pool *rowbuffer.Pool, log uint64, n
 }
 
 // forgetLocked drops the sealed generations of a stripe.
-func (p *bufferPart) forgetLocked(stripe int) {
+func (p *part) forgetLocked(stripe int) {
 	t, spare := &p.stripes[stripe], &p.spare[stripe/layout.DataStripes]
 	for len(t.gens) > 0 && t.gens[0].rows != t.open {
 		rows := t.gens[0].rows
@@ -63,8 +64,29 @@ func (p *bufferPart) forgetLocked(stripe int) {
 	}
 }
 
-// bufferParts has 1, 2, 4 or 8 parts.
-type bufferParts []bufferPart
+// stripe is the rows of a stripe in one part.
+type stripe struct {
+	open *rowbuffer.Rows // of the last generation, if that takes writes
+	gens []generation    // oldest first. Dropping some needs all of the part's sorters
+	read bool            // the memtable has rows of it, which were sorted for a reader
+
+	removals atomic.Int32 // of ranges, in all generations
+}
+
+func (t *stripe) removeRange(lo, hi []byte) {
+	t.open.RemoveRange(lo, hi)
+	t.removals.Add(1)
+}
+
+// generation is the writes of a stripe that go into tables together.
+type generation struct {
+	rows  *rowbuffer.Rows
+	since uint64 // its rows are in this log or in later ones
+	began logfs.Age
+}
+
+// partList has 1, 2, 4 or 8 parts.
+type partList []part
 
 // bitSet has a bit for each of some parts, sorters or keys.
 type bitSet uint32
@@ -79,22 +101,22 @@ func (set bitSet) all(yield func(int) bool) {
 const sideChains = layout.StripeSlots / layout.DataStripes
 
 // number returns the part of a chain. layout.ChainOf returns the chain of a key.
-func (ps bufferParts) number(chain int) int {
+func (ps partList) number(chain int) int {
 	if chain >= object.SlotCount {
 		chain = chain % layout.StripeSlots * layout.DataStripes
 	}
 	return chain * len(ps) / object.SlotCount
 }
 
-func (ps bufferParts) of(chain int) *bufferPart { return &ps[ps.number(chain)] }
+func (ps partList) of(chain int) *part { return &ps[ps.number(chain)] }
 
 // stripe returns the stripe of a chain, in the chain's part.
-func (ps bufferParts) stripe(chain int) *stripe {
+func (ps partList) stripe(chain int) *stripe {
 	return &ps.of(chain).stripes[chain/layout.StripeSlots]
 }
 
 // eachStripe calls fn with one chain of each stripe of each part that has some of the chains first to last.
-func (ps bufferParts) eachStripe(first, last int, fn func(chain int)) {
+func (ps partList) eachStripe(first, last int, fn func(chain int)) {
 	var previous *stripe
 	for chain := first; chain <= last; chain += sideChains - chain%sideChains {
 		if t := ps.stripe(chain); t != previous {
@@ -105,13 +127,13 @@ func (ps bufferParts) eachStripe(first, last int, fn func(chain int)) {
 }
 
 // spanning returns the parts of the chains first to last.
-func (ps bufferParts) spanning(first, last int) (set bitSet) {
+func (ps partList) spanning(first, last int) (set bitSet) {
 	ps.eachStripe(first, last, func(chain int) { set |= 1 << ps.number(chain) })
 	return set
 }
 
 // changedBy returns the parts that some writes change.
-func (ps bufferParts) changedBy(ws []object.Write) (set bitSet) {
+func (ps partList) changedBy(ws []object.Write) (set bitSet) {
 	for i := 0; i < len(ws) && set != ps.every(); i++ {
 		if w := &ws[i]; w.End == nil && layout.IsBuffered(w.Key) {
 			set |= 1 << ps.number(layout.ChainOf(w.Key))
@@ -123,7 +145,7 @@ func (ps bufferParts) changedBy(ws []object.Write) (set bitSet) {
 }
 
 // visit locks one part after the other, and calls fn with the part's keys among those in which.
-func (ps bufferParts) visit(keys [][]byte, which bitSet, fn func(p *bufferPart, own bitSet)) {
+func (ps partList) visit(keys [][]byte, which bitSet, fn func(p *part, own bitSet)) {
 	var own [layout.DataStripes]bitSet
 	for i := range which.all {
 		own[ps.number(layout.ChainOf(keys[i]))] |= 1 << i
@@ -138,7 +160,7 @@ func (ps bufferParts) visit(keys [][]byte, which bitSet, fn func(p *bufferPart, 
 }
 
 // layout.AllStripes yields each stripe of each part, with the stripe's number.
-func (ps bufferParts) allStripes(yield func(int, *stripe) bool) {
+func (ps partList) allStripes(yield func(int, *stripe) bool) {
 	for n := range layout.Stripes {
 		for i := range ps {
 			if !yield(n, &ps[i].stripes[n]) {
@@ -148,19 +170,19 @@ func (ps bufferParts) allStripes(yield func(int, *stripe) bool) {
 	}
 }
 
-func (ps bufferParts) every() bitSet { return 1<<len(ps) - 1 }
+func (ps partList) every() bitSet { return 1<<len(ps) - 1 }
 
-func (ps bufferParts) lock(set bitSet) {
+func (ps partList) lock(set bitSet) {
 	for n := range set.all {
 		ps[n].mu.Lock()
 	}
 }
 
-func (ps bufferParts) unlock(set bitSet) {
+func (ps partList) unlock(set bitSet) {
 	for n := range set.all {
 		ps[n].mu.Unlock()
 	}
 }
 
-func (ps bufferParts) lockAll()   { ps.lock(ps.every()) }
-func (ps bufferParts) unlockAll() { ps.unlock(ps.every()) }
+func (ps partList) lockAll()   { ps.lock(ps.every()) }
+func (ps partList) unlockAll() { ps.unlock(ps.every()) }

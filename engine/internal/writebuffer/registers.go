@@ -1,12 +1,16 @@
-package engine
+package writebuffer
 
 import (
 	"bytes"
+	"cmp"
+	"crypto/rand"
 	"encoding/binary"
+	"errors"
 	"slices"
 
 	"github.com/cockroachdb/pebble/v2"
 
+	"github.com/rondokv/rondo/engine/internal/damage"
 	"github.com/rondokv/rondo/engine/internal/layout"
 	"github.com/rondokv/rondo/engine/object"
 	"github.com/rondokv/rondo/engine/rowbuffer"
@@ -40,8 +44,8 @@ const (
 	registerEntryHead = 1 + 8 + 4
 	// registerOverhead is about the memory that a row takes beside its entry.
 	registerOverhead = 96
-	// The rows move when they take one part in registerShare of the write buffer's size.
-	registerShare = 16
+	// The rows move when they take one part in RegisterShare of the write buffer's size.
+	RegisterShare = 16
 )
 
 func isRegisterEntry(b []byte) bool {
@@ -105,7 +109,9 @@ func (r *registerBuffer) move(to *pendingLog, db *pebble.DB) error {
 		return nil
 	}
 	entries := r.entries
-	*r = registerBuffer{epoch: random64(), since: r.since, moved: true}
+	var epoch [8]byte
+	_, _ = rand.Read(epoch[:]) // it never fails
+	*r = registerBuffer{epoch: binary.BigEndian.Uint64(epoch[:]), since: r.since, moved: true}
 	slices.SortFunc(entries, func(a, b registerEntry) int { return bytes.Compare(a.key(), b.key()) })
 	_, err := to.writeLocked(db, &object.Write{Key: epochKey(), Row: layout.AppendCRC(binary.BigEndian.AppendUint64(nil, r.epoch))})
 	for i := 0; i < len(entries) && err == nil; i++ {
@@ -115,3 +121,82 @@ func (r *registerBuffer) move(to *pendingLog, db *pebble.DB) error {
 }
 
 func epochKey() []byte { return []byte{object.SpaceState, layout.StateEpoch} }
+
+// loadEpoch reads the epoch that Pebble has. The first epoch is 0.
+func (w *Buffer) loadEpoch(load func(dst, key []byte) ([]byte, error)) error {
+	row, err := load(nil, epochKey())
+	if err != nil || row == nil {
+		return err
+	}
+	v, ok := layout.CutCRC(row)
+	if !ok || len(v) != 8 {
+		return &damage.CorruptError{File: "epoch of registers", Offset: -1, Err: errors.New("bad checksum")}
+	}
+	w.registers.epoch = binary.BigEndian.Uint64(v)
+	return nil
+}
+
+// addRegisterLocked adds a write to the pending log, and reports whether that log is to be written soon.
+func (w *Buffer) addRegisterLocked(write *object.Write) (many bool, err error) {
+	if !w.BuffersRegisters.Load() {
+		return w.pending.writeLocked(w.DB, write)
+	}
+	if w.registers.since == 0 {
+		w.registers.since = w.Logs.CurrentLog()
+	}
+	return w.pending.addLocked(w.DB, w.registers.put(write.Key, write.Row))
+}
+
+// GetRegister appends the buffered version of a register row to dst. It returns nil and true for a removal.
+func (w *Buffer) GetRegister(dst, key []byte) (row []byte, found bool) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	i, found := w.registers.index[string(key)]
+	if !found || w.registers.entries[i].row() == nil {
+		return nil, found
+	}
+	return append(dst, w.registers.entries[i].row()...), true
+}
+
+// MoveRegisters gives all register rows to the pending log, for Pebble to store.
+func (w *Buffer) MoveRegisters() error {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	return w.registers.move(&w.pending, w.DB)
+}
+
+// ShowRegisters lets a reader of Pebble see the rows that have moved. A store that has failed stays readable, unless Pebble may lack durable rows.
+func (w *Buffer) ShowRegisters() error {
+	err := w.LogPending()
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	if w.registers.moved {
+		return err
+	}
+	return nil
+}
+
+// drainRegisters gives Pebble all register rows. The caller flushes the memtable before it releases a log.
+func (w *Buffer) drainRegisters() error {
+	if err := w.Logs.CanCreate(); err != nil { // the rows may need a new log
+		return err
+	}
+	w.mu.Lock()
+	w.registers.since = 0
+	err := w.registers.move(&w.pending, w.DB)
+	w.mu.Unlock()
+	if err != nil {
+		return err
+	}
+	return w.LogPending()
+}
+
+// firstRegisterLog returns the first log that the register rows need, or else the log in use.
+func (w *Buffer) firstRegisterLog() uint64 {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	return cmp.Or(w.registers.since, w.Logs.CurrentLog())
+}
+
+// HasRegisters reports whether a replay has found register rows. REQUIRES: nothing else uses the buffer yet.
+func (w *Buffer) HasRegisters() bool { return len(w.registers.entries) > 0 }

@@ -1,0 +1,343 @@
+package writebuffer
+
+import (
+	"bytes"
+	"encoding/binary"
+	"errors"
+	"fmt"
+	"io"
+	"maps"
+	"slices"
+
+	"github.com/cockroachdb/pebble/v2"
+	"github.com/cockroachdb/pebble/v2/batchrepr"
+	"github.com/cockroachdb/pebble/v2/record"
+	"github.com/cockroachdb/pebble/v2/vfs"
+
+	"github.com/rondokv/rondo/engine/internal/damage"
+	"github.com/rondokv/rondo/engine/internal/layout"
+	"github.com/rondokv/rondo/engine/logfs"
+	"github.com/rondokv/rondo/engine/object"
+	"github.com/rondokv/rondo/engine/rowbuffer"
+	"github.com/rondokv/rondo/engine/verify"
+)
+
+// Replay says what a start replays, and how.
+type Replay struct {
+	FS   vfs.FS
+	Dir  string           // Pebble's
+	Logs []layout.LogFile // ascending. Each ends with a whole record
+
+	Load func(dst, key []byte) ([]byte, error) // reads a row of the state space
+	Log  func(string)
+
+	// If the logs do not fit into the buffer, it is flushed. PrepareFlush precedes that flush, and may refuse it.
+	PrepareFlush func() error
+	FlushFailed  <-chan struct{}
+}
+
+// Replay fills the buffer from the logs, after Pebble has read its own part of them and brought that part into tables.
+// It may begin too early for a stripe: a row that is in a table by now comes again, with all later writes of its key.
+func (w *Buffer) Replay(r Replay) error {
+	since, err := w.elementsSince(r)
+	if err != nil {
+		return err
+	}
+	needed, _, err := layout.ReadNeeded(w.DB)
+	if err != nil {
+		return err
+	}
+	if err := w.loadEpoch(r.Load); err != nil {
+		return err
+	}
+	p := &replayer{Replay: r, buffer: w, needed: needed, elementsSince: since}
+	for _, l := range r.Logs {
+		w.Logs.Kept().Add(l.Num)
+		p.log = l.Num
+		err := replayLog(r.FS, l, p)
+		if errors.Is(err, verify.ErrUnreadable) {
+			return fmt.Errorf("engine: %s: %w", l.Name, err)
+		}
+		if err != nil {
+			return &damage.CorruptError{File: l.Name, Offset: -1, Err: err}
+		}
+	}
+	return nil
+}
+
+// elementsSince returns the first log in which rows of elements are entries of the write buffer. Older builds gave them to Pebble at
+// once. If such a build was the last to write, it is the present log.
+func (w *Buffer) elementsSince(r Replay) (log uint64, err error) {
+	key := []byte{object.SpaceState, layout.StateSince}
+	row, err := r.Load(nil, key)
+	if err != nil {
+		return 0, err
+	}
+	if row == nil {
+		log = w.Logs.CurrentLog()
+		if err := w.DB.Set(key, layout.AppendCRC(binary.BigEndian.AppendUint64(nil, log)), pebble.NoSync); err != nil {
+			return 0, fmt.Errorf("engine: note the format of the log: %w", err)
+		}
+		return log, nil
+	}
+	v, ok := layout.CutCRC(row)
+	if !ok || len(v) != 8 {
+		return 0, &damage.CorruptError{File: r.Dir, Offset: -1, Err: errors.New("bad checksum of the first log with elements")}
+	}
+	return binary.BigEndian.Uint64(v), nil
+}
+
+// replayer reads the logs into the write buffer. Nothing else uses the buffer yet, so it takes no locks.
+type replayer struct {
+	Replay
+	buffer        *Buffer
+	needed        layout.NeededLogs
+	elementsSince uint64
+	log           uint64 // the log that is being read
+
+	removals []loggedRemoval // of all logs. They are read when the buffer is full for the first time
+	replayed int             // how many removals were replayed
+	spilled  bool
+	stuck    bool // no tables can be written, so the buffer grows beyond its size
+}
+
+// logTarget gets the entries and the removed ranges of a log, in order. The bytes are valid only during a call.
+type logTarget interface {
+	add(entry []byte) error
+	remove(lo, hi []byte)
+}
+
+func replayLog(fs vfs.FS, l layout.LogFile, to logTarget) error {
+	f, err := verify.Open(fs, l.Name)
+	if err != nil {
+		return err
+	}
+	defer func() { _ = f.Close() }() // it was read
+	r := readRecords(record.NewReader, f, l.Num)
+	var buf bytes.Buffer
+	for {
+		rec, err := r.Next()
+		if errors.Is(err, io.EOF) && !errors.Is(err, verify.ErrUnreadable) {
+			return nil
+		}
+		if err == nil {
+			buf.Reset()
+			_, err = buf.ReadFrom(rec)
+		}
+		if err == nil {
+			err = replayBatch(buf.Bytes(), to)
+		}
+		if err != nil {
+			return fmt.Errorf("read it again for the write buffer: %w", err)
+		}
+	}
+}
+
+// readRecords names no type of the log's number, which is internal to Pebble.
+func readRecords[N ~uint64](open func(io.Reader, N) *record.Reader, f io.Reader, num uint64) *record.Reader {
+	return open(f, N(num))
+}
+
+// replayBatch repeats the batch's changes of the write buffer.
+func replayBatch(repr []byte, p logTarget) error {
+	for r := batchrepr.Read(repr); ; {
+		kind, key, value, ok, err := r.Next()
+		switch {
+		case !ok || err != nil:
+			return err
+		case kind == pebble.InternalKeyKindRangeDelete:
+			p.remove(key, value)
+		case kind == pebble.InternalKeyKindLogData && len(key) > 0:
+			if err := p.add(key); err != nil {
+				return err
+			}
+		}
+	}
+}
+
+func (p *replayer) add(entry []byte) error {
+	if isRegisterEntry(entry) {
+		return p.buffer.registers.replay(entry)
+	}
+	key, row, err := rowbuffer.ParseEntry(entry)
+	if err != nil {
+		return err
+	}
+	buffer := p.buffer
+	if buffer.isFull() && !p.stuck {
+		if err := p.spill(); err != nil {
+			p.stuck = true
+			p.Log("the rest of the log is read into memory, which may exceed the memory limit: " + damage.OneLine(err))
+		}
+	}
+	buffer.written.add(key) // even if it is skipped: the next start may lack the note of the needed logs
+	slot := layout.ChainOf(key)
+	if t := p.writable(slot); t != nil {
+		buffer.addTo(t.open, slot, key, row)
+	}
+	return nil
+}
+
+func (p *replayer) remove(lo, hi []byte) {
+	p.replayed++
+	p.buffer.written.addRange(lo, hi)
+	p.hide(loggedRemoval{p.log, lo, hi})
+}
+
+// hide hides the buffered rows of a range. In a log without elements their ranges do not matter: later writes may be in Pebble only.
+func (p *replayer) hide(r loggedRemoval) {
+	if _, _, keys := layout.KeyRowSlots(r.lo, r.hi); !keys && r.log < p.elementsSince {
+		return
+	}
+	first, last, some := layout.Chains(r.lo, r.hi)
+	if !some {
+		return
+	}
+	p.buffer.parts.eachStripe(first, last, func(chain int) {
+		if t := p.writable(chain); t != nil {
+			t.removeRange(r.lo, r.hi)
+		}
+	})
+}
+
+// writable returns the stripe of a chain; nil if what the log has of it is in tables.
+func (p *replayer) writable(chain int) *stripe {
+	if p.log < p.needed[chain/layout.StripeSlots] {
+		return nil
+	}
+	buffer := p.buffer
+	t := buffer.parts.stripe(chain)
+	if t.open == nil { // it is overdue, or logs would pile up from crash to crash
+		buffer.parts.of(chain).beginLocked(chain/layout.StripeSlots, buffer.pool, p.log, logfs.Age{Files: -MostKept})
+	}
+	return t
+}
+
+// spill brings the full buffer into tables. The logs may come from a larger buffer.
+//
+// It releases no log, so the start after another crash repeats the whole replay. Pebble has applied all removals of ranges already, and would
+// take a spilled row for a later write. So the removals that are still to be replayed hide their rows first.
+func (p *replayer) spill() error {
+	w := p.buffer
+	if !p.spilled {
+		var err error
+		if p.removals, err = readRemovals(p.FS, p.Logs); err != nil {
+			return err
+		}
+		p.spilled = true
+	}
+	if err := p.PrepareFlush(); err != nil {
+		return err
+	}
+	for _, r := range p.removals[p.replayed:] {
+		p.hide(r)
+	}
+	w.seal(layout.AllStripes)
+	if err := w.drainSlowly(0, layout.LastChain, sealedRows); err != nil {
+		return err
+	}
+	if err := w.FlushMemTable(p.FlushFailed); err != nil {
+		return err
+	}
+	w.Flushed()
+	w.forget(layout.AllStripes)
+	return nil
+}
+
+// loggedRemoval is the removal of [lo, hi).
+type loggedRemoval struct {
+	log    uint64
+	lo, hi []byte
+}
+
+// removalReader is a logTarget that keeps only the removals.
+type removalReader struct {
+	log   uint64
+	found []loggedRemoval
+}
+
+func (*removalReader) add([]byte) error { return nil }
+
+func (r *removalReader) remove(lo, hi []byte) {
+	r.found = append(r.found, loggedRemoval{r.log, bytes.Clone(lo), bytes.Clone(hi)})
+}
+
+func readRemovals(fs vfs.FS, logs []layout.LogFile) ([]loggedRemoval, error) {
+	var r removalReader
+	for _, l := range logs {
+		r.log = l.Num
+		if err := replayLog(fs, l, &r); err != nil {
+			return nil, fmt.Errorf("engine: %s: %w", l.Name, err)
+		}
+	}
+	return r.found, nil
+}
+
+// ReplayInto adds the data rows that only the logs have to a batch, for a reader of db that has no Buffer.
+func ReplayInto(view *pebble.Batch, db *pebble.DB, fs vfs.FS, logs []layout.LogFile) error {
+	needed, _, err := layout.ReadNeeded(db)
+	if err != nil {
+		return err
+	}
+	logged := loggedRows{needed: needed, rows: map[string]loggedRow{}}
+	for _, l := range logs {
+		logged.log = l.Num
+		if err := replayLog(fs, l, &logged); err != nil {
+			return fmt.Errorf("engine: %s: %w", l.Name, err)
+		}
+	}
+	return logged.writeTo(view)
+}
+
+// loggedRows is the logTarget of ReplayInto. Pebble has all removed ranges, so a range only cancels the earlier entries.
+type loggedRows struct {
+	needed  layout.NeededLogs
+	log     uint64
+	rows    map[string]loggedRow
+	removed []object.Span
+}
+
+func (l *loggedRows) add(entry []byte) error {
+	if isRegisterEntry(entry) {
+		return nil
+	}
+	key, row, err := rowbuffer.ParseEntry(entry)
+	if err == nil && !object.IsSide(key) && l.log >= l.needed[layout.ChainOf(key)/layout.StripeSlots] {
+		l.rows[string(key)] = loggedRow{bytes.Clone(row), len(l.removed)}
+	}
+	return err
+}
+
+func (l *loggedRows) remove(lo, hi []byte) {
+	l.removed = append(l.removed, object.Span{Lo: bytes.Clone(lo), Hi: bytes.Clone(hi)})
+}
+
+func (l *loggedRows) writeTo(b *pebble.Batch) (err error) {
+	keys := slices.Sorted(maps.Keys(l.rows))
+	for n, span := range l.removed {
+		first, _ := slices.BinarySearch(keys, string(span.Lo))
+		for i := first; i < len(keys) && keys[i] < string(span.Hi); i++ {
+			if l.rows[keys[i]].after <= n {
+				delete(l.rows, keys[i])
+			}
+		}
+	}
+	for _, key := range keys {
+		switch logged, kept := l.rows[key]; {
+		case !kept:
+		case logged.row == nil:
+			err = b.Delete([]byte(key), nil)
+		default:
+			err = b.Set([]byte(key), logged.row, nil)
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+type loggedRow struct {
+	row   []byte // nil: deleted
+	after int    // how many ranges were removed before
+}
