@@ -4,6 +4,8 @@ import (
 	"time"
 
 	"github.com/cockroachdb/pebble/v2"
+
+	"github.com/rondokv/rondo/engine/internal/compaction"
 )
 
 // runSync is the background goroutine. Once in each interval it syncs the log and lets the high-water mark move (under No it only
@@ -84,4 +86,15 @@ func (s *Store) pause(d time.Duration) {
 	case <-s.latch.Failed():
 	case <-time.After(d):
 	}
+}
+
+// Background returns a function for one goroutine that reads many rows in the background. Called between its steps, with no lock held, it
+// lets requests have their share of the processor.
+func (s *Store) Background() (yield func()) { return s.pacer.Background() }
+
+func (s *Store) newReclaimer(manual compaction.Manual) *compaction.Reclaimer {
+	return compaction.NewReclaimer(compaction.ReclaimOptions{
+		Manual: manual, Buffer: s.buffer, Disk: s.disk, Space: &s.disk.space, Dead: &s.stats.dead, Pacer: s.pacer,
+		MemTableBytes: s.opts.MemTableBytes, Cache: s.opts.CacheBytes > 0, Emptied: s.emptied, Written: s.stats.bytesIn.Load, Flush: s.flush,
+	})
 }

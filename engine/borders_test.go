@@ -7,6 +7,7 @@ import (
 
 	"github.com/cockroachdb/pebble/v2"
 
+	"github.com/rondokv/rondo/engine/internal/compaction"
 	"github.com/rondokv/rondo/engine/object"
 )
 
@@ -66,7 +67,8 @@ func TestOlderTablesAreSplit(t *testing.T) {
 	dir, s := storeBesideState(t, w)
 	mixTables(t, s)
 	s = mustOpen(t, dir, small(Options{}))
-	noError(t, errors.Join(splitter{&s.tables, s.canFlush, s.complain}.splitAll(t.Context()), s.Close()))
+	compaction.Manual{Tables: &s.tables, CanFlush: s.canFlush, Complain: func(text string) { t.Fatal(text) }}.SplitAtBorders(t.Context())
+	noError(t, s.Close())
 	damageStored(t, dir, w.Row[100:116])
 	damageStored(t, dir, w.Row[200:216]) // two bits cannot be corrected
 	openWithState(t, dir)

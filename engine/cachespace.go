@@ -7,6 +7,8 @@ import (
 
 	"github.com/cockroachdb/pebble/v2"
 	"github.com/cockroachdb/pebble/v2/vfs"
+
+	"github.com/rondokv/rondo/engine/internal/compaction"
 )
 
 // The capacity of a disk is the size of the tables plus the free space above the reserve. These are shares of it.
@@ -17,7 +19,7 @@ const (
 	cacheCrowded = 0.75
 	// Tables above cacheShrunk are compacted before a backup. The live rows may not fit beside a copy of larger tables.
 	cacheShrunk = 0.4
-	// Tables above cacheWatched are surveyed, even while the store is busy.
+	// Tables above cacheWatched are sampled, even while the store is busy.
 	cacheWatched = 0.5
 	// Tables above cacheTight are compacted in a hurry, until they are below cacheEased.
 	cacheTight, cacheEased = 0.8, 0.7
@@ -25,35 +27,16 @@ const (
 	cacheShort = 0.9
 )
 
-// pressure is how much of its capacity a store that evicts has filled.
-type pressure int32
-
-const (
-	noPressure pressure = iota
-	watched
-	tight
-)
-
-// after returns the pressure that follows p when the tables take a share of the capacity.
-func (p pressure) after(share float64) pressure {
+// pressureAfter returns the pressure that follows p when the tables take a share of the capacity.
+func pressureAfter(p compaction.Pressure, share float64) compaction.Pressure {
 	switch {
-	case share > cacheTight, share > cacheEased && p == tight:
-		return tight
+	case share > cacheTight, share > cacheEased && p == compaction.Tight:
+		return compaction.Tight
 	case share > cacheWatched:
-		return watched
+		return compaction.Watched
 	}
-	return noPressure
+	return compaction.NoPressure
 }
-
-// spaceReport is what a CacheSpace and the reclaimer know of each other.
-type spaceReport struct {
-	pressure  atomic.Int32 // set by the CacheSpace
-	liveBytes atomic.Int64 // of the tables, by the last survey. The CacheSpace takes it, and leaves 0
-	large     atomic.Bool  // the tables are above cacheShrunk; set by the CacheSpace
-	shrinking atomic.Bool  // set by Disk.Shrink, and reset by the reclaimer
-}
-
-func (r *spaceReport) now() pressure { return pressure(r.pressure.Load()) }
 
 // CacheSpace says how much data fits on the disk of a store whose keys may be evicted, and makes the store free the space of dead rows before
 // the disk is full. It measures what the data costs on the disk, so compression, tombstones and hints all count.
@@ -82,9 +65,9 @@ func NewCacheSpace(s *Store) *CacheSpace { return &CacheSpace{gauge: s.disk, db:
 func (c *CacheSpace) Limit(data int64) int64 {
 	report := &c.gauge.space
 	c.measure()
-	live := report.liveBytes.Swap(0)
+	live := report.LiveBytes.Swap(0)
 	switch {
-	case report.now() == noPressure:
+	case report.Now() == compaction.NoPressure:
 		c.cost = 0
 		return 0
 	case live > 0 && data > 0:
@@ -120,20 +103,20 @@ func treeBytes(fs vfs.FS, path string) (size int64) {
 
 // Release says that no keys are evicted any more, until the next call of Limit.
 func (c *CacheSpace) Release() {
-	c.gauge.space.pressure.Store(int32(noPressure))
-	c.gauge.space.large.Store(false)
+	c.gauge.space.Pressure.Store(int32(compaction.NoPressure))
+	c.gauge.space.Large.Store(false)
 }
 
 // Short reports whether writers should wait for compactions, because the store will soon refuse writes otherwise.
 func (c *CacheSpace) Short() bool {
-	return c.gauge.space.now() == tight && c.gauge.spare() < c.leastSpare.Load()
+	return c.gauge.space.Now() == compaction.Tight && c.gauge.spare() < c.leastSpare.Load()
 }
 
 // measure updates the capacity and the pressure. It seldom takes Pebble's mutex while the free space hardly changes.
 func (c *CacheSpace) measure() {
 	report := &c.gauge.space
-	was := report.now()
-	if change := c.gauge.spare() - c.spare; was != tight && max(change, -change) < c.capacity/64 && time.Since(c.measuredAt) < time.Second {
+	was := report.Now()
+	if change := c.gauge.spare() - c.spare; was != compaction.Tight && max(change, -change) < c.capacity/64 && time.Since(c.measuredAt) < time.Second {
 		return
 	}
 	c.gauge.check()
@@ -146,6 +129,6 @@ func (c *CacheSpace) measure() {
 		return
 	}
 	c.leastSpare.Store(int64((1 - cacheShort) * float64(c.capacity)))
-	report.large.Store(float64(tables) > cacheShrunk*float64(c.capacity))
-	report.pressure.Store(int32(was.after(float64(tables) / float64(c.capacity))))
+	report.Large.Store(float64(tables) > cacheShrunk*float64(c.capacity))
+	report.Pressure.Store(int32(pressureAfter(was, float64(tables)/float64(c.capacity))))
 }

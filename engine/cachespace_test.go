@@ -24,7 +24,7 @@ func TestBackupCostsNoKeysThatFit(t *testing.T) {
 	data := flushRows(t, s, 256, 0)
 	fits := func(share float64) bool { // of the capacity that the data takes
 		fs.free.Store(uint64(s.disk.reserve.Load() + 2*s.buffer.Used() + int64(float64(data)/share) - data))
-		s.disk.space.liveBytes.Store(data)
+		s.disk.space.LiveBytes.Store(data)
 		return NewCacheSpace(s).Limit(data) >= data
 	}
 	if fits(0.7) {

@@ -8,6 +8,7 @@ import (
 	"github.com/cockroachdb/pebble/v2"
 	"github.com/cockroachdb/pebble/v2/vfs"
 
+	"github.com/rondokv/rondo/engine/internal/compaction"
 	"github.com/rondokv/rondo/engine/internal/layout"
 	"github.com/rondokv/rondo/internal/machine/throttle"
 )
@@ -58,19 +59,16 @@ func (d Disk) DelaysDeletes() bool {
 func (d Disk) Exhausted() bool { return d.gauge.exhausted() }
 
 // Shrink begins to free the space of dead rows, if a copy of the store would otherwise cause evictions. A copy keeps whole tables.
-func (d Disk) Shrink() { d.gauge.space.shrinking.CompareAndSwap(false, d.gauge.space.large.Load()) }
+func (d Disk) Shrink() { d.gauge.space.Shrinking.CompareAndSwap(false, d.gauge.space.Large.Load()) }
 
 // Shrinking reports whether the work of Shrink goes on.
-func (d Disk) Shrinking() bool { return d.gauge.space.shrinking.Load() }
+func (d Disk) Shrinking() bool { return d.gauge.space.Shrinking.Load() }
 
 // recentlyFull is how long after a full disk all dead rows are still freed in a hurry. Deletes usually go on after the first space is back.
 const recentlyFull = 5 * time.Minute
 
 // RecentlyFull reports whether the disk is full, or may have been full in the last minutes.
-func (d Disk) RecentlyFull() bool {
-	at := d.gauge.fullAt.Load()
-	return d.Full() || at != nil && time.Since(*at) < recentlyFull || d.gauge.openedNearlyFull()
-}
+func (d Disk) RecentlyFull() bool { return d.gauge.RecentlyFull() }
 
 // diskGauge keeps writes from filling the disk. It asks the file system after every recheckBytes written, and in the background
 // once in each sync interval. In between it assumes that all written bytes take room.
@@ -93,7 +91,7 @@ type diskGauge struct {
 	freeAtOpen int64
 
 	throttle throttle.Deletes
-	space    spaceReport
+	space    compaction.Space
 }
 
 // logSpace is the most disk space that compactions leave to the logs, unless one log is larger.
@@ -254,3 +252,24 @@ func (d *diskGauge) noRoom() {
 		d.full.Store(true)
 	}
 }
+
+// Full implements compaction.Disk.
+func (d *diskGauge) Full() bool { return d.full.Load() }
+
+// RecentlyFull implements compaction.Disk.
+func (d *diskGauge) RecentlyFull() bool {
+	at := d.fullAt.Load()
+	return d.Full() || at != nil && time.Since(*at) < recentlyFull || d.openedNearlyFull()
+}
+
+// CheckRoom implements compaction.Disk.
+func (d *diskGauge) CheckRoom(bytes int64) error {
+	d.check()
+	if !d.fits(bytes) {
+		return fmt.Errorf("%w: a compaction needs %d MiB", ErrDiskFull, bytes>>20+1)
+	}
+	return nil
+}
+
+// lacksSpace reports whether the disk is full, or nearly too small for a cache.
+func (d *diskGauge) lacksSpace() bool { return d.Full() || d.space.Now() == compaction.Tight }

@@ -83,8 +83,8 @@ func TestNoFlushWithoutSpace(t *testing.T) {
 	defer func() { noError(t, s.Close()) }()
 	mustApply(t, s, object.Write{Key: dataKey(0, 0), Row: testRow(20, 1)}, object.Write{Key: dataKey(layout.StripeSlots, 0), Row: testRow(900<<10, 1)})
 	fs.free.Store(0)
-	log, r := s.fs.CurrentLog(), s.newReclaimer()
-	errs := []error{r.flush(1), r.compact(t.Context(), object.Span{Lo: []byte{0}, Hi: []byte{0xff}}, 0)}
+	log, r := s.fs.CurrentLog(), reclaimer(s)
+	errs := []error{r.Flush(1), r.Compact(t.Context(), object.Span{Lo: []byte{0}, Hi: []byte{0xff}}, 0)}
 	removals := slices.Repeat([]object.Write{{Key: dataKey(0, 0), End: append(dataKey(0, 0), 0)}}, writebuffer.MostRemovals) // they leave no room
 	_, err := s.buffer.Write(nil, removals, true)
 	noError(t, err)

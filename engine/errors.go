@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 
+	"github.com/rondokv/rondo/engine/internal/compaction"
 	"github.com/rondokv/rondo/engine/internal/damage"
 	"github.com/rondokv/rondo/engine/internal/writebuffer"
 	"github.com/rondokv/rondo/engine/logfs"
@@ -26,7 +27,7 @@ var (
 	// ErrUnreachable reports rows in a storage tier that does not answer. They are neither absent nor damaged.
 	ErrUnreachable = object.ErrUnreachable
 	// ErrBacklog reports a write refused because compactions have waited too long for the storage tier. Nothing was stored.
-	ErrBacklog = fmt.Errorf("engine: writes are refused until compactions can continue: %w", ErrUnreachable)
+	ErrBacklog = compaction.ErrBacklog
 	// ErrQuarantined reports a row or block whose bytes are damaged. It never means that the row is absent.
 	ErrQuarantined = damage.ErrQuarantined
 	// ErrTruncatedLog reports that rows which were durable are gone.

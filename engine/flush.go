@@ -4,6 +4,7 @@ import (
 	"errors"
 	"time"
 
+	"github.com/rondokv/rondo/engine/internal/compaction"
 	"github.com/rondokv/rondo/engine/internal/layout"
 	"github.com/rondokv/rondo/engine/logfs"
 )
@@ -32,7 +33,7 @@ func (s *Store) runFlush() {
 				s.pause(logfs.RetryPause)
 			}
 			poke(s.released)
-			s.pause(flushDelay(int(s.sublevels.Load())))
+			s.pause(compaction.FlushDelay(s.level0.Sublevels()))
 			s.buffer.WakeFlusher()
 		}
 	}
@@ -57,8 +58,8 @@ func (s *Store) flush(set layout.StripeSet) error {
 	}
 	s.fs.Kept().Release(first)
 	m := s.db.Metrics()
-	s.countSublevels(m)
-	s.compression.follow(m, s.buffer.Size())
+	s.level0.Count(m)
+	s.compression.Follow(m, s.buffer.Size())
 	return nil
 }
 
@@ -96,7 +97,7 @@ func (s *Store) awaitLevel0() error {
 	const tick, patience = 50 * time.Millisecond, 100 // ticks without a compaction
 	for idle := 0; idle < patience && len(s.failedJob) == 0 && s.latch.Err() == nil; idle++ {
 		m := s.db.Metrics()
-		if s.countSublevels(m); s.sublevels.Load() < l0Stop-memTables {
+		if s.level0.Count(m); s.level0.Sublevels() < compaction.L0Stop-memTables {
 			return nil
 		}
 		if m.Compact.NumInProgress > 0 {

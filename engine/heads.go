@@ -62,7 +62,7 @@ func (w Warmer) PackedHead(key []byte) (head object.KeyRow, packBytes int) {
 		return object.KeyRow{}, 0
 	}
 	head.Packed, packBytes = nil, int(binary.BigEndian.Uint16(head.Packed))
-	s.stats.dead.sawBytes(key, len(row)+packBytes)
+	s.stats.dead.SawBytes(key, len(row)+packBytes)
 	return head, packBytes
 }
 

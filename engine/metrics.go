@@ -99,3 +99,12 @@ func (s *Store) treeMetrics() treeMetrics {
 	}
 	return m
 }
+
+// operations counts batches and reads by key.
+func (s *Store) operations() int64 {
+	n := s.stats.applies.Load() + s.stats.diskReads.Load()
+	if s.cache != nil {
+		n += s.cache.Metrics().Hits
+	}
+	return n
+}

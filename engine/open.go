@@ -14,6 +14,7 @@ import (
 	"github.com/cockroachdb/pebble/v2"
 	"github.com/cockroachdb/pebble/v2/vfs"
 
+	"github.com/rondokv/rondo/engine/internal/compaction"
 	"github.com/rondokv/rondo/engine/internal/damage"
 	"github.com/rondokv/rondo/engine/internal/layout"
 	"github.com/rondokv/rondo/engine/internal/logfilter"
@@ -57,7 +58,9 @@ func Open(dir string, o Options) (*Store, error) {
 	s.buffer = writebuffer.New(writebuffer.Options{
 		Bytes: int(bufferBytes(o.MemTableBytes)), Parts: o.BufferParts, RowCacheBytes: o.RowCacheBytes, BlockCacheBytes: o.BlockCacheBytes,
 	})
-	s.pacer = newPacing(s.backlog(), s.operations, o.Compactions)
+	s.level0.Shape = o.shape()
+	urgent := func() bool { return s.disk.lacksSpace() || s.pebbleStall.Age() > 0 || s.buffer.Stall.Age() > 0 }
+	s.pacer = compaction.NewPacer(compaction.Backlog{Fill: s.buffer.Fill, Level0: &s.level0, Urgent: urgent}, s.operations, o.Compactions)
 	if err := s.open(); err != nil {
 		return nil, errors.Join(err, s.release())
 	}
@@ -65,21 +68,22 @@ func Open(dir string, o Options) (*Store, error) {
 		s.endLoan = o.Lend(s.cache)
 	}
 	if s.tiering.on() {
-		s.gate = &level0Gate{sublevels: &s.sublevels, usable: s.refuse, blocked: func() bool { return s.tables.TierDown() || s.backoff.unreachable() }}
-		s.wg.Go(func() { s.gate.run(ctx, s.db) })
+		s.gate = &compaction.Gate{Level0: &s.level0, Usable: s.refuse, Blocked: func() bool { return s.tables.TierDown() || s.backoff.Unreachable() }}
+		s.wg.Go(func() { s.gate.Run(ctx, s.db) })
 		s.tiering.start(ctx, &tierHost{tables: &s.tables, damage: s.damage, disk: s.disk, id: s.id, idleAfter: writebuffer.IdleTicks * o.SyncInterval})
 	}
 	s.onPoke(s.released, func() {
 		s.fs.EvictUnneeded(s.pause)
 		s.fs.RemoveUnneeded()
 	})
-	s.wg.Go(func() { s.newReclaimer().run(ctx) })
-	s.countSublevels(s.db.Metrics())
-	s.wg.Go(func() { flattener{&s.tables, &s.sublevels, s.canFlush, s.complain}.run(ctx) })
-	s.wg.Go(func() { splitter{&s.tables, s.canFlush, s.complain}.run(ctx) })
+	manual := compaction.Manual{Tables: &s.tables, CanFlush: s.canFlush, Complain: s.complain}
+	s.wg.Go(func() { s.newReclaimer(manual).Run(ctx) })
+	s.level0.Count(s.db.Metrics())
+	s.wg.Go(func() { manual.FlattenStaircases(ctx, &s.level0) })
+	s.wg.Go(func() { manual.SplitAtBorders(ctx) })
 	s.onPoke(s.markWanted, s.moveMark)
 	s.onPoke(s.points.changed, func() {
-		w := s.pacer.Worker(compactionWeight) // it never rests, because reads are slow until their table is loaded
+		w := s.pacer.Loader()
 		s.points.load(w.Yield, s.stop)
 	})
 	s.onPoke(s.points.removed, func() { s.pause(s.points.relist()) })
@@ -112,7 +116,7 @@ func (s *Store) open() error {
 	s.fs = logfs.New(logfs.Options{
 		Base: s.opts.FS, Dir: s.rowsPath(), SyncWrites: s.opts.Durability == Always, LogSize: s.opts.MemTableBytes * 11 / 10,
 		Latch: s.latch, DiskFull: s.disk.noRoom, MayCompact: s.disk.admitCompaction, Closing: s.ending, Stopped: s.stop,
-		TableWorker: s.pacer.tableWorker,
+		TableWorker: s.pacer.TableWorker,
 	})
 	if s.opts.RowCacheBytes > 0 {
 		s.cache = rowcache.NewSharded(s.opts.RowCacheBytes, s.opts.RowCacheShards, object.KeyRowLen)
@@ -260,7 +264,7 @@ func (s *Store) openRows() error {
 	s.db = db
 	s.buffer.Env = writebuffer.Env{
 		DB: db, Logs: s.fs, Latch: s.latch, Stop: s.stop, Tiered: s.tiering.on(), BuffersRegisters: &s.id.raised,
-		Worker: s.pacer.drainWorker, Flushed: s.points.flushed, CanFlush: func() error {
+		Worker: s.pacer.DrainWorker, Flushed: s.points.flushed, CanFlush: func() error {
 			if err := s.refuse(); err != nil {
 				return err
 			}
@@ -270,7 +274,7 @@ func (s *Store) openRows() error {
 	s.tables.DB, s.tables.Options = db, s.pebbleOptions()
 	s.points.open(&s.tables, o.Cache, s.opts)
 	s.group = newCommitGroup(func() error {
-		time.Sleep(commitDelay(s.buffer.Fill()))
+		time.Sleep(compaction.CommitDelay(s.buffer.Fill()))
 		return s.buffer.Commit(s.group.harden.Swap(false))
 	}, s.pacer.Poll, s.latch)
 	if s.opts.Durability != Always {
@@ -299,9 +303,11 @@ func (s *Store) replay(logs []layout.LogFile) error {
 }
 
 func (s *Store) openPebble(dir string, o *pebble.Options) (db *pebble.DB, err error) {
-	c := newCompactions(func() bool { return s.fs.Opening() || s.backoff.pauses() }, s.restsFromCompactions)
+	// Optional compactions never rest on a filling disk, because the reclaimer would wait behind them.
+	rests := func() bool { return s.backoff.Rests() && !s.disk.lacksSpace() }
+	c := compaction.NewScheduler(func() bool { return s.fs.Opening() || s.backoff.Pauses() }, rests)
 	o.Experimental.CompactionScheduler = c
-	defer c.wake()
+	defer c.Wake()
 	opened := make(chan *pebble.DB, 1)
 	err = s.fs.OpenPebble(func() error {
 		db, err := pebble.Open(dir, o)
@@ -313,13 +319,6 @@ func (s *Store) openPebble(dir string, o *pebble.Options) (db *pebble.DB, err er
 	}
 	return <-opened, nil
 }
-
-// restsFromCompactions reports whether optional compactions wait. They never do on a filling disk, because the reclaimer would wait behind them.
-func (s *Store) restsFromCompactions() bool {
-	return s.rest.lasts() && !s.lacksSpace()
-}
-
-func (s *Store) lacksSpace() bool { return s.disk.full.Load() || s.disk.space.now() == tight }
 
 func (s *Store) rowsPath() string { return s.opts.FS.PathJoin(s.dir, rowsDir) }
 

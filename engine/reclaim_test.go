@@ -3,13 +3,11 @@ package engine
 import (
 	"bytes"
 	"math/rand/v2"
-	"reflect"
 	"strings"
-	"sync/atomic"
 	"testing"
 
 	"github.com/rondokv/rondo/engine/enginetest"
-	"github.com/rondokv/rondo/engine/internal/layout"
+	"github.com/rondokv/rondo/engine/internal/compaction"
 	"github.com/rondokv/rondo/engine/object"
 )
 
@@ -45,8 +43,8 @@ func TestReclaimFreesDeadRows(t *testing.T) {
 			}
 			mustApply(t, s, ws...)
 			noError(t, s.Flush())
-			r := s.newReclaimer()
-			if r.due() {
+			r := reclaimer(s)
+			if r.Due() {
 				t.Error("a round is due while the store is busy")
 			}
 			for n := range ws {
@@ -56,19 +54,19 @@ func TestReclaimFreesDeadRows(t *testing.T) {
 				}
 			}
 			s.disk.full.Store(strings.Contains(name, "full disk"))
-			if !r.due() {
+			if !r.Due() {
 				t.Error("no round is due after the changes")
 			}
-			_, err := r.round(t.Context())
+			_, err := r.Round(t.Context())
 			noError(t, err)
 			if got := s.db.Metrics().Total().TablesSize / rowBytes; got < c.left || got > c.left+5 {
 				t.Errorf("the tables have the size of %d rows, want %d", got, c.left)
 			}
-			if r.due() {
+			if r.Due() {
 				t.Error("another round is due without a write")
 			}
 			mustApply(t, s, ws[0])
-			if r.due() != s.disk.full.Load() {
+			if r.Due() != s.disk.full.Load() {
 				t.Error("one write must cause a round only on a full disk")
 			}
 			for n, w := range ws {
@@ -99,7 +97,7 @@ func TestReclaimLimitsEvenOverwrites(t *testing.T) {
 				}
 				noError(t, s.Flush())
 			}
-			_, err := s.newReclaimer().round(t.Context())
+			_, err := reclaimer(s).Round(t.Context())
 			noError(t, err)
 			if got := s.db.Metrics().Total().TablesSize / rowBytes; got < c.least || got > c.most {
 				t.Errorf("the tables have the size of %d rows, want %d to %d", got, c.least, c.most)
@@ -108,22 +106,7 @@ func TestReclaimLimitsEvenOverwrites(t *testing.T) {
 	}
 }
 
-func TestReclaimerHurriesCompactions(t *testing.T) {
-	p := newPacing(storeBacklog{sublevels: new(atomic.Int32), urgent: func() bool { return false }}, func() int64 { return 0 }, 1)
-	usual := p.compaction.Least()
-	p.reclaiming.Store(true)
-	if hurried := p.compaction.Least(); usual != compactionDuty || hurried != reclaimDuty {
-		t.Errorf("compactions get %v of the time, and %v for the reclaimer", usual, hurried)
-	}
-}
-
-func TestSplitAtTables(t *testing.T) {
-	var tables []layout.Table
-	for _, last := range []byte("gfedcba") {
-		tables = append(tables, layout.Table{Size: tableMax / 2, Last: []byte{last}})
-	}
-	span := func(lo, hi byte) object.Span { return object.Span{Lo: []byte{lo}, Hi: []byte{hi}} }
-	if got := splitAtTables(span('b', 'g'), tables, tableMax); !reflect.DeepEqual(got, []object.Span{span('b', 'c'), span('c', 'e'), span('e', 'g')}) {
-		t.Errorf("pieces: %s", got)
-	}
+// reclaimer returns a reclaimer beside that of the store.
+func reclaimer(s *Store) *compaction.Reclaimer {
+	return s.newReclaimer(compaction.Manual{Tables: &s.tables, CanFlush: s.canFlush, Complain: s.complain})
 }

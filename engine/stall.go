@@ -13,7 +13,7 @@ type WriteStalls struct{ Store *Store }
 // Current returns how long writes have waited without any progress; 0 if none waits. It does not block.
 func (w WriteStalls) Current() time.Duration {
 	s := w.Store
-	return max(s.buffer.Stall.Age(), s.pebbleStall.Age(), s.gate.stalledFor(), s.ceilingStall.age())
+	return max(s.buffer.Stall.Age(), s.pebbleStall.Age(), s.gate.StalledFor(), s.ceilingStall.age())
 }
 
 // ceilingGrace is how long a raise of the clock's ceiling may take before it is a stall. It is about half of the room that the clock has left.

@@ -5,13 +5,13 @@ import (
 	"errors"
 	"runtime"
 	"sync"
-	"sync/atomic"
 	"testing"
 	"time"
 
 	"github.com/cockroachdb/pebble/v2"
 
 	"github.com/rondokv/rondo/engine/enginetest"
+	"github.com/rondokv/rondo/engine/internal/compaction"
 	"github.com/rondokv/rondo/engine/internal/layout"
 	"github.com/rondokv/rondo/engine/object"
 )
@@ -69,18 +69,20 @@ func TestPebbleAndTheGateReportTheirStalls(t *testing.T) {
 		t.Errorf("Pebble's stall has ended, and has lasted %v", d)
 	}
 
-	var sublevels atomic.Int32
-	sublevels.Store(l0Stop)
-	gate := &level0Gate{sublevels: &sublevels, usable: s.refuse, blocked: func() bool { return false }}
+	var level0 compaction.Level0
+	var deep pebble.Metrics
+	deep.Levels[0].Sublevels = compaction.L0Stop
+	level0.Count(&deep)
+	gate := &compaction.Gate{Level0: &level0, Usable: s.refuse, Blocked: func() bool { return false }}
 	stalls = WriteStalls{Store: &Store{gate: gate, buffer: s.buffer}}
 	ctx, cancel := context.WithCancel(t.Context())
 	var running sync.WaitGroup
 	defer running.Wait()
 	defer cancel()
 	admitted := make(chan error, 1)
-	go func() { admitted <- gate.admit(false) }()
+	go func() { admitted <- gate.Admit(false) }()
 	spinUntil(t, "the gate's stall shows", func() bool { return stalls.Current() > 0 })
-	running.Go(func() { gate.run(ctx, s.db) }) // it finds an empty level 0
+	running.Go(func() { gate.Run(ctx, s.db) }) // it finds an empty level 0
 	if err := <-admitted; err != nil {
 		t.Fatal(err)
 	}

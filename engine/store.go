@@ -10,6 +10,7 @@ import (
 
 	"github.com/cockroachdb/pebble/v2"
 
+	"github.com/rondokv/rondo/engine/internal/compaction"
 	"github.com/rondokv/rondo/engine/internal/damage"
 	"github.com/rondokv/rondo/engine/internal/layout"
 	"github.com/rondokv/rondo/engine/internal/logfilter"
@@ -55,15 +56,14 @@ type Store struct {
 	bundled   bundledBatches
 
 	tiering tiering
-	backoff compactionBackoff
-	rest    tombstoneRest
-	gate    *level0Gate     // nil without a tier
-	copies  *databaseCopies // nil without a tier
+	backoff compaction.Backoff
+	gate    *compaction.Gate // nil without a tier
+	copies  *databaseCopies  // nil without a tier
 	heads   keyHeads
 
-	pacer       *pacing
-	compression compression
-	sublevels   atomic.Int32 // of level 0, after the last flush of the write buffer, less the extra sublevels of its shape
+	pacer       *compaction.Pacer
+	compression compaction.Compression
+	level0      compaction.Level0 // counted after each flush of the write buffer
 
 	pebbleStall  writebuffer.Stall // Pebble's memtables or its level 0 are full
 	ceilingStall ceilingStall
@@ -92,7 +92,7 @@ type Store struct {
 
 type storeStats struct {
 	applies, bytesIn, diskReads, refused atomic.Int64
-	dead                                 deadBytes
+	dead                                 compaction.DeadBytes
 
 	warmed, scanMisses atomic.Int64 // see Warmer
 }
@@ -104,7 +104,7 @@ func (s *Store) Get(dst, key []byte) ([]byte, error) {
 	if s.damage.IsLost(key) { // looked at after the row: it may just have gone
 		return nil, s.damage.Quarantine(key, damage.ErrLost)
 	}
-	s.stats.dead.saw(key, row)
+	s.stats.dead.Saw(key, row)
 	return row, err
 }
 

@@ -1,6 +1,7 @@
 package engine
 
 import (
+	"github.com/rondokv/rondo/engine/internal/compaction"
 	"github.com/rondokv/rondo/engine/lookup"
 	"github.com/rondokv/rondo/engine/object"
 	"github.com/rondokv/rondo/engine/rowbuffer"
@@ -20,7 +21,7 @@ func (w Warmer) StringHead(dst, key []byte) []byte {
 	if err != nil || row == nil || object.CheckRow(row[len(dst):]) != nil || s.damage.IsLost(key) {
 		return nil
 	}
-	s.stats.dead.saw(key, row[len(dst):])
+	s.stats.dead.Saw(key, row[len(dst):])
 	return row
 }
 
@@ -69,7 +70,7 @@ func (s *Store) addMissingHead(key, row []byte) {
 	if !s.points.Lacks(at) || s.buffer.Has(at) == rowbuffer.Set {
 		return
 	}
-	if s.buffer.Fill() >= brakeFill || s.disk.full.Load() || s.canFlush() != nil {
+	if s.buffer.Fill() >= compaction.BrakeFill || s.disk.full.Load() || s.canFlush() != nil {
 		return
 	}
 	if head, ok := s.heads.derive(nil, key, row); ok {

@@ -154,15 +154,3 @@ func TestPowerLossWhileStripesGo(t *testing.T) {
 		}
 	}
 }
-
-func TestShareGrowsWithBacklog(t *testing.T) {
-	if got := shareAt(0.8, l0Compaction); got != usualShare {
-		t.Errorf("without a backlog: %v", got)
-	}
-	if a, b := flushDelay(l0Compaction), flushDelay(l0Stop); a != 0 || b == 0 {
-		t.Errorf("flushes wait %v without a backlog, %v with a full level 0", a, b)
-	}
-	if a, b := shareAt(1.2, 0), shareAt(0, l0Stop); a != urgentShare || b != urgentShare {
-		t.Errorf("with a full buffer %v, with a full level 0 %v", a, b)
-	}
-}

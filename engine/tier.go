@@ -8,6 +8,7 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 
 	"github.com/rondokv/rondo/engine/internal/blockkeys"
+	"github.com/rondokv/rondo/engine/internal/compaction"
 	"github.com/rondokv/rondo/engine/logfs"
 	"github.com/rondokv/rondo/internal/tier"
 )
@@ -49,7 +50,7 @@ func (t *tiering) tune(o *pebble.Options) {
 	if t.on() {
 		o.BlockPropertyCollectors = append(o.BlockPropertyCollectors, blockkeys.NewCollector)
 		o.Experimental.ReadSamplingMultiplier = -1            // reads must cause no compactions
-		o.L0StopWritesThreshold = 4 * l0Stop                  // level0Gate stops writes instead
+		o.L0StopWritesThreshold = 4 * compaction.L0Stop       // compaction.Gate stops writes instead
 		o.Experimental.TombstoneDenseCompactionThreshold = -1 // the reclaimer decides when dead rows are worth a download
 	}
 }

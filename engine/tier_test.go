@@ -14,6 +14,7 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 	"github.com/cockroachdb/pebble/v2/vfs/errorfs"
 
+	"github.com/rondokv/rondo/engine/internal/compaction"
 	"github.com/rondokv/rondo/engine/internal/layout"
 	"github.com/rondokv/rondo/engine/logfs"
 	"github.com/rondokv/rondo/engine/lookup"
@@ -277,13 +278,15 @@ func TestTierSurveyIsRare(t *testing.T) {
 	t.Parallel()
 	w := newTiered(t)
 	w.fill(0, 1000, 1)
-	w.evict()
-	r := w.newReclaimer()
-	r.least, r.remoteDead, r.remoteEnded = 100<<10, r.dead(), time.Now()
+	o := reclaimer(w.Store).ReclaimOptions
+	o.MemTableBytes = 100 << 10 // a few rows are worth a compaction
+	r := compaction.NewReclaimer(o)
 	round := func() {
-		_, err := r.round(t.Context())
+		_, err := r.Round(t.Context())
 		noError(t, err)
 	}
+	round() // the first round reads all tables, which are still local
+	w.evict()
 	if cost := w.cost(round); cost > 0 {
 		t.Errorf("a round without deletions took %d remote reads", cost)
 	}

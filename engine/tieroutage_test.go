@@ -13,6 +13,7 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 	"github.com/cockroachdb/pebble/v2/vfs/errorfs"
 
+	"github.com/rondokv/rondo/engine/internal/compaction"
 	"github.com/rondokv/rondo/engine/internal/layout"
 	"github.com/rondokv/rondo/engine/object"
 )
@@ -116,24 +117,24 @@ func TestTierBacklog(t *testing.T) {
 	w.objects.Fail(ErrUnreachable)
 	began := time.Now()
 	for version := byte(1); w.Writable() == nil; version++ {
-		if version >= l0Stop {
+		if version >= compaction.L0Stop {
 			t.Fatalf("writes are accepted with %d sublevels", w.Metrics().L0Sublevels)
 		}
 		w.fill(0, 10, version)
-		if version == 2*l0Compaction {
-			w.await("a compaction has failed", w.backoff.unreachable)
+		if version == 2*compaction.L0Compaction {
+			w.await("a compaction has failed", w.backoff.Unreachable)
 		}
 	}
 	if _, err := w.Apply([]object.Write{{Key: tieredKey(1)}}); !errors.Is(err, ErrBacklog) {
 		t.Errorf("a write: %v", err)
 	}
 	noError(t, w.SaveState("ring", []byte("state")))
-	if n := w.db.Metrics().Compact.FailedCount; n > int64(w.opts.Compactions)*int64(2+time.Since(began)/compactionPause) {
+	if n := w.db.Metrics().Compact.FailedCount; n > int64(w.opts.Compactions)*int64(2+time.Since(began)/compaction.FailurePause) {
 		t.Errorf("%d compactions have failed", n)
 	}
 	w.reopen()
 	w.objects.Fail(nil)
-	w.await("level 0 is compacted", func() bool { return w.Metrics().L0Sublevels < l0Refuse && w.Writable() == nil })
+	w.await("level 0 is compacted", func() bool { return w.Metrics().L0Sublevels < compaction.L0Refuse && w.Writable() == nil })
 	w.checkAll()
 }
 

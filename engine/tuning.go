@@ -3,12 +3,12 @@ package engine
 import (
 	"errors"
 	"fmt"
-	"time"
 
 	"github.com/cockroachdb/pebble/v2"
 	"github.com/cockroachdb/pebble/v2/bloom"
 	"github.com/cockroachdb/pebble/v2/sstable"
 
+	"github.com/rondokv/rondo/engine/internal/compaction"
 	"github.com/rondokv/rondo/engine/internal/layout"
 	"github.com/rondokv/rondo/engine/logfs"
 	"github.com/rondokv/rondo/engine/lookup"
@@ -22,15 +22,6 @@ const (
 	// usualMemTables is for how many memtables the block cache gets more room: Pebble takes their size from it. More room would fill
 	// with blocks, and C's allocator keeps the memory of blocks that are evicted for a memtable.
 	usualMemTables = 2
-	l0Compaction   = 8 // sublevels
-	l0Slow         = 20
-	l0Stop         = 36
-	levelBase      = 24 // write buffers
-	tableL0        = 4 << 20
-	tableMax       = 256 << 20
-	// dropDelay is how long the drop of a range may stay in a memtable. It frees disk space only once it is in a table, and the
-	// memtable of an idle node would never fill.
-	dropDelay = time.Second
 )
 
 // olderFilter reads the filters of tables that older builds have written.
@@ -46,7 +37,7 @@ func WriteMemory(memTable int64) int64 {
 
 // pebbleOptions returns the options of a store. The caller adds FS and cache.
 func (s *Store) pebbleOptions() *pebble.Options {
-	shape := s.opts.shape()
+	shape := s.level0.Shape
 	o := &pebble.Options{
 		FS:                          s.damage.WrapFS(s.filter),
 		Comparer:                    pebble.DefaultComparer,
@@ -54,19 +45,19 @@ func (s *Store) pebbleOptions() *pebble.Options {
 		MemTableSize:                uint64(s.opts.MemTableBytes),
 		MemTableStopWritesThreshold: memTables,
 		Cleaner:                     promptCleaner{},
-		L0CompactionThreshold:       2 * (l0Compaction + shape.extraSublevels), // Pebble compares it with twice the sublevels
-		L0StopWritesThreshold:       l0Stop + shape.extraSublevels,
-		LBaseMaxBytes:               shape.baseBytes,
+		L0CompactionThreshold:       2 * (compaction.L0Compaction + shape.ExtraSublevels), // Pebble compares it with twice the sublevels
+		L0StopWritesThreshold:       compaction.L0Stop + shape.ExtraSublevels,
+		LBaseMaxBytes:               shape.BaseBytes,
 		MaxOpenFiles:                s.opts.MaxOpenFiles - lookupFiles(s.opts.MaxOpenFiles),
 		BytesPerSync:                1 << 20,
-		FlushSplitBytes:             shape.tableBytes,
-		FlushDelayDeleteRange:       dropDelay,
+		FlushSplitBytes:             shape.TableBytes,
+		FlushDelayDeleteRange:       compaction.DropDelay,
 		CacheSize:                   s.opts.BlockCacheBytes + usualMemTables*s.opts.MemTableBytes,
 		CompactionConcurrencyRange:  func() (int, int) { return 1, s.mostCompactions() },
 		Logger:                      pebbleLog{latch: s.latch, log: s.opts.Log},
 		EventListener: &pebble.EventListener{
 			BackgroundError: func(err error) {
-				s.backoff.note(err)
+				s.backoff.NoteError(err)
 				poke(s.failedJob)
 				if !errors.Is(err, ErrUnreachable) || !s.tables.TierDown() { // the tier logs its outage
 					s.complain("pebble: " + err.Error())
@@ -76,7 +67,7 @@ func (s *Store) pebbleOptions() *pebble.Options {
 			FlushBegin:   s.points.flushes.Begin,
 			FlushEnd: func(info pebble.FlushInfo) {
 				s.points.flushes.End(info)
-				s.compression.flushed(info)
+				s.compression.Flushed(info)
 			},
 
 			WriteStallBegin: func(pebble.WriteStallBeginInfo) { s.pebbleStall.Begin() },
@@ -84,7 +75,7 @@ func (s *Store) pebbleOptions() *pebble.Options {
 			CompactionBegin: func(pebble.CompactionInfo) { s.ceilingStall.beginTables() },
 			CompactionEnd: func(info pebble.CompactionInfo) {
 				s.ceilingStall.endTables()
-				s.rest.note(info)
+				s.backoff.NoteEnd(info)
 			},
 
 			DataCorruption: s.damage.NoteCorruption,
@@ -93,17 +84,17 @@ func (s *Store) pebbleOptions() *pebble.Options {
 	o.Filters = map[string]pebble.FilterPolicy{lookup.Filter{}.Name(): lookup.Filter{}, olderFilter.Name(): olderFilter}
 	o.Experimental.DisableIngestAsFlushable = func() bool { return true } // a cut that fails must not stop flushes
 	// Pebble adds one compaction for so many sublevels, or so much debt. Its defaults would leave most of a large node's compactions unused.
-	o.Experimental.L0CompactionConcurrency = max(l0Slow/max(s.opts.Compactions, 2), 1)
+	o.Experimental.L0CompactionConcurrency = max(compaction.L0Slow/max(s.opts.Compactions, 2), 1)
 	o.Experimental.CompactionDebtConcurrency = 2 << 30 / uint64(max(s.opts.Compactions, 2))
 	o.Experimental.SpanPolicyFunc = layout.EndTable
 	// These count from the first level that has tables, so only a large store reaches the large sizes.
-	o.TargetFileSizes = [...]int64{shape.tableBytes, 8 << 20, 16 << 20, 32 << 20, 128 << 20, tableMax, tableMax}
+	o.TargetFileSizes = [...]int64{shape.TableBytes, 8 << 20, 16 << 20, 32 << 20, 128 << 20, compaction.TableMax, compaction.TableMax}
 	for i := range o.Levels {
 		l := &o.Levels[i]
 		l.BlockSize = layout.BlockSize
 		l.IndexBlockSize = indexBlockSize
 		l.FilterPolicy = lookup.Filter{}
-		l.Compression = func() *sstable.CompressionProfile { return s.compression.profile(i, len(o.Levels)) }
+		l.Compression = func() *sstable.CompressionProfile { return s.compression.Profile(i, len(o.Levels)) }
 	}
 	o.Levels[0].IndexBlockSize = indexBlockL0
 	s.tiering.tune(o)
@@ -113,14 +104,16 @@ func (s *Store) pebbleOptions() *pebble.Options {
 // mostCompactions returns how many compactions may run at once. A filling disk allows only a few, since each needs space until it ends.
 func (s *Store) mostCompactions() int {
 	const few = 4
-	if s.opts.Compactions > few && s.lacksSpace() {
+	if s.opts.Compactions > few && s.disk.lacksSpace() {
 		return few
 	}
 	return s.opts.Compactions
 }
 
 // largestCompaction returns the size of 32 tables of the bottom level, or more, in a store of some bytes. It has no steps, which could make a disk full at once.
-func largestCompaction(tableBytes int64) int64 { return min(max(tableBytes/32, 2<<30), 32*tableMax) }
+func largestCompaction(tableBytes int64) int64 {
+	return min(max(tableBytes/32, 2<<30), 32*compaction.TableMax)
+}
 
 // pebbleLog forwards Pebble's log lines. Pebble calls Fatalf, which ends the process, when it cannot trust its state any more,
 // for example after a failed sync of the manifest. Here Fatalf stops the store and blocks its goroutine for ever, with the locks
@@ -137,4 +130,12 @@ func (p pebbleLog) Errorf(format string, args ...any) { p.log(fmt.Sprintf(format
 func (p pebbleLog) Fatalf(format string, args ...any) {
 	_ = p.latch.Fail("pebble", fmt.Errorf(format, args...))
 	select {}
+}
+
+func (o Options) shape() compaction.Shape {
+	sizes := compaction.Sizes{MemTable: o.MemTableBytes, WriteBuffer: bufferBytes(o.MemTableBytes)}
+	if o.Tier == nil {
+		sizes.Cache = o.CacheBytes
+	}
+	return sizes.Shape()
 }

@@ -5,10 +5,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/cockroachdb/pebble/v2"
-	"github.com/cockroachdb/pebble/v2/sstable/block"
-	"github.com/cockroachdb/pebble/v2/sstable/block/blockkind"
-
 	"github.com/rondokv/rondo/engine/enginetest"
 	"github.com/rondokv/rondo/engine/object"
 	"github.com/rondokv/rondo/internal/tier"
@@ -48,43 +44,6 @@ func TestSmallRandomRowsAreCompressed(t *testing.T) {
 	}
 }
 
-func TestCompressionStopsWhileBlocksDoNotShrink(t *testing.T) {
-	var policy compression
-	policy.notSmall.Store(true)
-	policy.flushed(pebble.FlushInfo{InputBytes: 1000, Output: []pebble.TableInfo{{Size: 990}}})
-	for _, level := range []int{1, 6} {
-		c, r := block.MakeCompressor(policy.profile(level, 7)), rand.NewChaCha8([32]byte{})
-		compressed := func(data []byte) bool {
-			kind, _ := c.Compress(nil, data, blockkind.SSTableData)
-			return kind != block.NoCompressionIndicator
-		}
-		const probes = 60
-		tried := 0 // Pebble tries a tenth of the blocks, and chooses them at random
-		for range probes {
-			for range 100 {
-				compressed(randomRow(r, 2500))
-			}
-			// This block saves a fifth, and is too small to change the average.
-			if compressed(append(randomRow(r, 800), make([]byte, 250)...)) {
-				tried++
-			}
-		}
-		if tried > probes/2 {
-			t.Errorf("level %d: %d of %d blocks among random ones were compressed", level, tried, probes)
-		}
-		for range 300 {
-			compressed(make([]byte, 10_000))
-		}
-		if !compressed(make([]byte, 10_000)) {
-			t.Errorf("level %d: compression did not resume", level)
-		}
-		c.Close()
-	}
-	if policy.flushed(pebble.FlushInfo{InputBytes: 1000, Output: []pebble.TableInfo{{Size: 500}}}); policy.futile.Load() {
-		t.Error("flushes that save a quarter count as futile")
-	}
-}
-
 func TestOnlyALargeCacheCompactsLater(t *testing.T) {
 	const gb = 1 << 30
 	usual := Options{MemTableBytes: DefaultMemTableBytes}.shape()
@@ -94,7 +53,7 @@ func TestOnlyALargeCacheCompactsLater(t *testing.T) {
 		extra int
 	}{{0, nil, 0}, {gb / 2, nil, 0}, {gb, nil, 6}, {100 * gb, nil, 20}, {100 * gb, new(tier.Options), 0}} {
 		got := Options{MemTableBytes: DefaultMemTableBytes, CacheBytes: tc.cache, Tier: tc.tier}.shape()
-		if got.extraSublevels != tc.extra || (got.baseBytes > usual.baseBytes) != (tc.extra > 0) {
+		if got.ExtraSublevels != tc.extra || (got.BaseBytes > usual.BaseBytes) != (tc.extra > 0) {
 			t.Errorf("a cache of %d MiB: %+v, want %d extra sublevels", tc.cache>>20, got, tc.extra)
 		}
 	}

@@ -14,7 +14,7 @@ func (s *Store) Writable() error {
 	if err := s.fs.CanCreate(); err != nil {
 		return err
 	}
-	return cmp.Or(s.disk.refuses(), s.gate.refuses())
+	return cmp.Or(s.disk.refuses(), s.gate.Refuses())
 }
 
 // canFlush reports why the whole write buffer cannot be flushed now. A manual compaction needs the same, because it may begin with a flush.
@@ -24,7 +24,7 @@ func (s *Store) canFlush() error { return cmp.Or(s.fs.CanCreate(), s.disk.admitF
 func (s *Store) admit(size int, freeing bool) error {
 	err := s.fs.CanCreate() // deletes too: only new tables free room
 	if err == nil && s.gate != nil {
-		err = s.gate.admit(freeing)
+		err = s.gate.Admit(freeing)
 	}
 	if err == nil {
 		err = s.disk.admit(int64(size), freeing)

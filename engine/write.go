@@ -80,7 +80,7 @@ func (s *Store) applyAdmitted(ws []object.Write, size int, steps stepFunc) (obje
 		removes = removes || w.End != nil && layout.IsBuffered(w.Key)
 		buffered = buffered && w.End == nil && (layout.IsBuffered(w.Key) || layout.IsRegister(w.Key)) && !isLong(*w) && !s.long.may(w.Key) && !s.copies.covers(w.Key)
 	}
-	s.stats.dead.add(ws)
+	s.stats.dead.Add(ws)
 	if buffered {
 		return s.commitBuffered(ws, size, steps)
 	}
@@ -259,7 +259,7 @@ func (s *Store) DropRange(lo, hi []byte, ws []object.Write) (object.Commit, erro
 	if err := s.admit(size, true); err != nil {
 		return nil, err
 	}
-	s.stats.dead.add(ws)
+	s.stats.dead.Add(ws)
 	c, err := s.commitWrites(ws, size, nil)
 	if err == nil && layout.CoversSlots(lo, hi, 0, object.SlotCount) {
 		poke(s.emptied)

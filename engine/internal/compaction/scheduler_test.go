@@ -1,4 +1,4 @@
-package engine
+package compaction
 
 import (
 	"sync/atomic"
@@ -32,7 +32,7 @@ func TestCompactionsWaitForTheirTurn(t *testing.T) {
 	opens.Store(true)
 	db := &backlog{began: make(chan pebble.CompactionGrantHandle, 100)}
 	db.allowed.Store(2)
-	c := newCompactions(opens.Load, func() bool { return false })
+	c := NewScheduler(opens.Load, func() bool { return false })
 	c.Register(2, db)
 	next := func() pebble.CompactionGrantHandle {
 		select {
@@ -47,7 +47,7 @@ func TestCompactionsWaitForTheirTurn(t *testing.T) {
 		t.Error("a compaction began while the database opened")
 	}
 	opens.Store(false)
-	c.wake()
+	c.Wake()
 	first := next()
 	next()
 	if ok, _ := c.TrySchedule(); ok || len(db.began) > 0 {
@@ -64,13 +64,13 @@ func TestCompactionsWaitForTheirTurn(t *testing.T) {
 
 func TestOptionalCompactionsRestAfterTombstones(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		var rest tombstoneRest
+		var rest Backoff
 		db := &backlog{began: make(chan pebble.CompactionGrantHandle, 100)}
 		db.allowed.Store(1)
-		c := newCompactions(func() bool { return false }, rest.lasts)
+		c := NewScheduler(func() bool { return false }, rest.Rests)
 		c.Register(2, db)
 		defer c.Unregister()
-		rest.note(pebble.CompactionInfo{Reason: "tombstone-density", Duration: 100 * time.Millisecond})
+		rest.NoteEnd(pebble.CompactionInfo{Reason: "tombstone-density", Duration: 100 * time.Millisecond})
 		began := time.Now()
 		if ok, _ := c.TrySchedule(); ok {
 			t.Fatal("a compaction of unknown kind began during the rest")

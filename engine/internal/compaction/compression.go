@@ -1,4 +1,4 @@
-package engine
+package compaction
 
 import (
 	"sync/atomic"
@@ -16,9 +16,9 @@ const (
 	recentFlushes = 64 << 20
 )
 
-// compression chooses the codec of each new table. Rows in the upper levels are rewritten soon, so these use the fastest one. Nine tenths of
+// Compression chooses the codec of each new table. Rows in the upper levels are rewritten soon, so these use the fastest one. Nine tenths of
 // the data are at the bottom, where zstd pays off.
-type compression struct {
+type Compression struct {
 	// In a small store under load, level 0 has ever new versions of the same rows, and compressing them took a tenth of the CPU time.
 	notSmall atomic.Bool
 	futile   atomic.Bool // recent flushes have not shrunk their rows
@@ -26,8 +26,8 @@ type compression struct {
 	flushedIn, flushedOut uint64 // under Pebble's mutex
 }
 
-// profile returns the compression of a new table in a level.
-func (c *compression) profile(level, levels int) *sstable.CompressionProfile {
+// Profile returns the compression of a new table in a level.
+func (c *Compression) Profile(level, levels int) *sstable.CompressionProfile {
 	switch bottom := level == levels-1; {
 	case level == 0 && !c.notSmall.Load():
 		return sstable.NoCompression
@@ -46,12 +46,13 @@ func whileItSaves(p sstable.CompressionProfile) *sstable.CompressionProfile {
 	return &p
 }
 
-func (c *compression) follow(m *pebble.Metrics, bufferBytes int) {
+// Follow is called after each flush of the write buffer, with the size of that buffer.
+func (c *Compression) Follow(m *pebble.Metrics, bufferBytes int) {
 	c.notSmall.Store(m.Total().TablesSize-m.Levels[0].TablesSize > smallStore*int64(bufferBytes))
 }
 
-// flushed is for EventListener.FlushEnd. The input includes the memtable's overhead, so small rows always seem to shrink.
-func (c *compression) flushed(info pebble.FlushInfo) {
+// Flushed is for EventListener.FlushEnd. The input includes the memtable's overhead, so small rows always seem to shrink.
+func (c *Compression) Flushed(info pebble.FlushInfo) {
 	if !c.notSmall.Load() { // the flush has not tried
 		c.futile.Store(false)
 		return

@@ -1,0 +1,140 @@
+package compaction
+
+import (
+	"sync/atomic"
+	"time"
+
+	"github.com/cockroachdb/pebble/v2/vfs"
+
+	"github.com/rondokv/rondo/engine/pace"
+)
+
+// Shares of a busy processor that sorting, flushes and compactions get together, in ratio to the time of requests.
+const (
+	usualShare  = 0.4
+	urgentShare = 3 // just before writes would have to wait
+)
+
+// The weights by which they divide that share. The write buffer is full within a second, level 0 within a minute.
+const (
+	flushWeight      = 4
+	compactionWeight = 1
+)
+
+// The least duties of workers while commands wait. Those of flushes and compactions grow to 1 with their backlogs.
+const (
+	flushDuty      = 0.25
+	compactionDuty = 0.06
+	scanDuty       = 0.25
+	// reclaimDuty replaces compactionDuty while the reclaimer waits. Pebble runs its compaction only when no level has a backlog, and
+	// a duty that follows the backlog never removes all of it.
+	reclaimDuty = 0.5
+)
+
+// Pacer makes the workers of a store's background jobs. They take turns with commands, and rest while commands wait.
+type Pacer struct {
+	*pace.Pacer
+	flush, compaction, scan pace.Throttle
+	reclaiming              atomic.Bool
+}
+
+// Backlog is the work that flushes and compactions have not done yet.
+type Backlog struct {
+	Fill   func() float64 // of the write buffer
+	Level0 *Level0
+	Urgent func() bool // writers or disk space depend on it now
+}
+
+// NewPacer returns the pacer of a store. operations counts its reads and writes, and width is how many workers may run at once.
+func NewPacer(b Backlog, operations func() int64, width int) *Pacer {
+	congestion := pace.NewCongestion(operations)
+	throttle := func(least func() float64) pace.Throttle {
+		return pace.Throttle{Congestion: congestion, Least: func() float64 {
+			if b.Urgent() {
+				return 1
+			}
+			return least()
+		}}
+	}
+	p := &Pacer{
+		Pacer: pace.NewWide(func() float64 { return shareAt(b.Fill(), b.Level0.Sublevels()) }, width),
+		flush: throttle(func() float64 { return flushDutyAt(b.Fill()) }),
+		scan:  throttle(func() float64 { return scanDuty }),
+	}
+	p.scan.Team = pace.NewTeam(width) // a move alone has up to 13 workers on a node
+	p.compaction = throttle(func() float64 {
+		duty := compactionDutyAt(b.Level0.Sublevels())
+		if p.reclaiming.Load() {
+			return max(duty, reclaimDuty)
+		}
+		return duty
+	})
+	return p
+}
+
+func (p *Pacer) flusher() pace.Worker { return p.Throttled(flushWeight, &p.flush) }
+
+// DrainWorker returns the worker of a goroutine that sorts buffered rows. It never rests while a reader waits for them.
+func (p *Pacer) DrainWorker(readerWaits bool) pace.Worker {
+	if readerWaits {
+		return p.Worker(flushWeight)
+	}
+	return p.flusher()
+}
+
+// Background returns the yield of a goroutine that scans many rows.
+func (p *Pacer) Background() (yield func()) {
+	w := p.Throttled(compactionWeight, &p.scan)
+	return w.Yield
+}
+
+// Loader returns the worker that loads the filters and indexes of new tables. It never rests, because reads are slow until then.
+func (p *Pacer) Loader() pace.Worker { return p.Worker(compactionWeight) }
+
+// TableWorker returns the worker for a table that Pebble begins to write.
+func (p *Pacer) TableWorker(c vfs.DiskWriteCategory) pace.Worker {
+	if c == "pebble-memtable-flush" {
+		return p.flusher()
+	}
+	return p.Throttled(compactionWeight, &p.compaction)
+}
+
+// ramp rises from 0 at lo to 1 at hi, slowly at first.
+func ramp(x, lo, hi float64) float64 {
+	part := min(max((x-lo)/(hi-lo), 0), 1)
+	return part * part
+}
+
+// Shares of the write buffer.
+const (
+	flushFill = 0.75 // a flush begins
+	BrakeFill = 0.92 // writers slow down
+)
+
+func flushDutyAt(fill float64) float64 {
+	return flushDuty + (1-flushDuty)*ramp(fill, flushFill, BrakeFill)
+}
+
+// compactionDutyAt reaches 1 before FlushDelay slows any writer.
+func compactionDutyAt(sublevels int) float64 {
+	return compactionDuty + (1-compactionDuty)*ramp(float64(sublevels), L0Compaction, L0Slow)
+}
+
+// CommitDelay slows writers as the write buffer fills. It holds no lock, whereas the wait for a full buffer also stops a partition's reads.
+func CommitDelay(fill float64) time.Duration {
+	const longest = 8 * time.Millisecond
+	return time.Duration(float64(longest) * ramp(fill, BrakeFill, 1)).Truncate(time.Millisecond)
+}
+
+// shareAt lets the share grow as the write buffer or level 0 fills: a little more for each request is better than a stop of all writes.
+func shareAt(buffered float64, sublevels int) float64 {
+	const calm = 0.88
+	buffer := max((buffered-calm)/(1-calm), 0)
+	level0 := max(float64(sublevels-L0Compaction)/(L0Stop-L0Compaction), 0)
+	return usualShare + (urgentShare-usualShare)*min(max(buffer*buffer*buffer, level0*level0), 1)
+}
+
+// FlushDelay slows flushes, and so writes, while compactions are far behind. At L0Stop Pebble would stop them for seconds.
+func FlushDelay(sublevels int) time.Duration {
+	return time.Duration(max(sublevels-L0Slow, 0)) * 30 * time.Millisecond
+}
