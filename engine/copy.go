@@ -1,14 +1,18 @@
 package engine
 
 import (
+	"bytes"
 	"errors"
 	"fmt"
+	"slices"
 	"sync"
 
 	"github.com/cockroachdb/pebble/v2"
 	"github.com/cockroachdb/pebble/v2/vfs"
 
+	"github.com/rondokv/rondo/engine/internal/damage"
 	"github.com/rondokv/rondo/engine/internal/layout"
+	"github.com/rondokv/rondo/engine/internal/writebuffer"
 	"github.com/rondokv/rondo/engine/logfs"
 	"github.com/rondokv/rondo/engine/object"
 	"github.com/rondokv/rondo/internal/stdx/statefile"
@@ -140,4 +144,214 @@ func Adopt(dir string, a Adoption, o Options) (err error) {
 		return err
 	}
 	return errors.Join(id.update(func(id *identity) { id.Flags &^= flagClean }), id.close())
+}
+
+// Replacement puts one closed store in the place of another. All three directories are on one file system.
+type Replacement struct {
+	Dir   string // the data directory
+	With  string // the store that moves into Dir
+	Aside string // receives the store that was in Dir
+	FS    vfs.FS // nil: the operating system's
+}
+
+// Run moves the files. After a crash, Dir may hold parts of both stores: call Run again before Open. Once it has succeeded, calling it
+// again changes nothing.
+func (r Replacement) Run() (err error) {
+	fs := Options{FS: r.FS}.withDefaults().FS
+	lock, err := fs.Lock(fs.PathJoin(r.Dir, lockName))
+	if err != nil {
+		return fmt.Errorf("%w: %s: %w", ErrLocked, r.Dir, err)
+	}
+	defer func() { err = errors.Join(err, lock.Close()) }()
+	if err := layout.MakeDir(fs, r.Aside); err != nil {
+		return err
+	}
+	// Invariant: the new rows move in only after all of the old store has moved out. So while With has rows, everything in Dir is old.
+	switch _, err := fs.Stat(fs.PathJoin(r.With, rowsDir)); {
+	case err == nil:
+		if err := moveEntries(fs, r.Dir, r.Aside, rowsDir, identityName, damage.TornDir); err != nil {
+			return err
+		}
+	case !isNotExist(err):
+		return fmt.Errorf("engine: %w", err)
+	}
+	return moveEntries(fs, r.With, r.Dir, rowsDir, identityName)
+}
+
+// moveEntries moves the named entries that exist to another directory. Each move is durable before the next begins.
+func moveEntries(fs vfs.FS, from, to string, names ...string) error {
+	for _, name := range names {
+		if _, err := fs.Stat(fs.PathJoin(from, name)); isNotExist(err) {
+			continue
+		}
+		if err := fs.Rename(fs.PathJoin(from, name), fs.PathJoin(to, name)); err != nil {
+			return fmt.Errorf("engine: move %s to %s: %w", name, to, err)
+		}
+		if err := errors.Join(statefile.SyncDirIn(fs.OpenDir, to), statefile.SyncDirIn(fs.OpenDir, from)); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// CopyReader reads the data rows, hints and saved state of a copy (see Store.Copy). Unlike a Store it opens only the tables that a call
+// needs, so the file system may fetch them on demand. One goroutine uses it.
+type CopyReader struct {
+	db   *pebble.DB
+	view *pebble.Batch // the rows of the write buffer, on top of db
+}
+
+// OpenCopy opens the copy in RowsPath(dir). Like Open, it cuts an incomplete record off the last log.
+func OpenCopy(fs vfs.FS, dir string) (*CopyReader, error) {
+	in := damage.Inspector{FS: fs, Dir: dir, Rows: RowsPath(dir), PebbleOptions: copyOptions, Recovery: new(Recovery)}
+	logs, err := layout.ListLogs(fs, in.Rows)
+	if err != nil {
+		return nil, err
+	}
+	if len(logs) > 0 {
+		in.Last.First = logs[0].Num
+	}
+	if err := in.Run(); err != nil {
+		return nil, err
+	}
+	db, err := pebble.Open(in.Rows, in.ReadOnly(fs))
+	if err != nil {
+		return nil, damage.OpenError(in.Rows, err)
+	}
+	r := &CopyReader{db: db, view: db.NewIndexedBatch()}
+	if err := writebuffer.ReplayInto(r.view, db, fs, logs); err != nil {
+		return nil, errors.Join(err, r.Close())
+	}
+	return r, nil
+}
+
+func copyOptions() *pebble.Options {
+	return &pebble.Options{
+		DisableConsistencyCheck: true, DisableTableStats: true, MaxOpenFiles: 128,
+		Logger:        pebbleLog{latch: logfs.NewLatch(func(error) {}), log: func(string) {}},
+		EventListener: &pebble.EventListener{DataCorruption: func(pebble.DataCorruptionInfo) {}}, // the read returns the error
+	}
+}
+
+// Close frees the reader's memory and files.
+func (r *CopyReader) Close() error { return errors.Join(r.view.Close(), r.db.Close()) }
+
+// Each calls fn for the rows of the spans. key and row are valid only during fn. Rows come in the order of their keys, except that long
+// rows come last, in the order of their pieces. So no table is needed twice. A string row always follows its key row.
+func (r *CopyReader) Each(spans []object.Span, fn func(key, row []byte) error) error {
+	order := copyOrder{db: r.db, fn: fn}
+	for _, span := range spans {
+		if err := r.walk(span, order.add); err != nil {
+			return err
+		}
+	}
+	return order.finish()
+}
+
+// LoadState is like Store.LoadState.
+func (r *CopyReader) LoadState(name string) (value []byte, err error) {
+	err = r.eachState(object.Span{Lo: savedKey(name), Hi: append(savedKey(name), 0)}, func(_, v []byte) { value = v })
+	return value, err
+}
+
+// Lost is like Store.Lost. Each returns the remaining rows of these spans without an error.
+func (r *CopyReader) Lost() (spans []object.Span, err error) {
+	err = r.eachState(damage.LostNotes(), func(key, hi []byte) {
+		spans = append(spans, object.Span{Lo: key[len(damage.LostNotes().Lo):], Hi: hi})
+	})
+	return spans, err
+}
+
+func (r *CopyReader) eachState(span object.Span, fn func(key, value []byte)) error {
+	return r.walk(span, func(key, row []byte) error {
+		value, ok := layout.CutCRC(row)
+		if !ok {
+			return fmt.Errorf("engine: state %q: %w", key, object.ErrCorrupt)
+		}
+		fn(bytes.Clone(key), bytes.Clone(value))
+		return nil
+	})
+}
+
+func (r *CopyReader) walk(span object.Span, fn func(key, v []byte) error) error {
+	it, err := r.view.NewIter(&pebble.IterOptions{LowerBound: span.Lo, UpperBound: span.Hi})
+	if err != nil {
+		return err
+	}
+	return layout.Walk(it, fn)
+}
+
+// copyOrder takes stored values in the order of their keys, and passes on checked rows in the order of CopyReader.Each.
+type copyOrder struct {
+	db        *pebble.DB
+	fn        func(key, row []byte) error
+	open      rowGroup // may still get a string row
+	postponed []rowGroup
+}
+
+// rowGroup is a long row, or a key row and its string row.
+type rowGroup struct {
+	stored []object.Write // rows or stubs
+	pieces []byte         // the number of a long row's pieces; nil if no row is long
+}
+
+func (o *copyOrder) add(key, value []byte) error {
+	if !object.IsStringRow(key) {
+		if err := o.closeGroup(); err != nil {
+			return err
+		}
+	}
+	p, long := layout.ParseStub(value)
+	if long {
+		o.open.pieces = bytes.Clone(p.Number[:])
+	} else if o.open.stored == nil && object.PeekDetached(value) == 0 {
+		return o.pass(key, value)
+	}
+	o.open.stored = append(o.open.stored, object.Write{Key: bytes.Clone(key), Row: bytes.Clone(value)})
+	return nil
+}
+
+func (o *copyOrder) closeGroup() error {
+	g := o.open
+	o.open = rowGroup{}
+	if g.pieces == nil {
+		return o.passGroup(g)
+	}
+	o.postponed = append(o.postponed, g)
+	return nil
+}
+
+func (o *copyOrder) finish() error {
+	if err := o.closeGroup(); err != nil {
+		return err
+	}
+	slices.SortFunc(o.postponed, func(a, b rowGroup) int { return bytes.Compare(a.pieces, b.pieces) })
+	for _, g := range o.postponed {
+		if err := o.passGroup(g); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (o *copyOrder) passGroup(g rowGroup) (err error) {
+	for _, w := range g.stored {
+		if p, long := layout.ParseStub(w.Row); long {
+			w.Row, err = appendLong(nil, o.db, &p)
+		}
+		if err == nil {
+			err = o.pass(w.Key, w.Row)
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (o *copyOrder) pass(key, row []byte) error {
+	if err := object.CheckRow(row); err != nil {
+		return fmt.Errorf("engine: row %q: %w", key, err)
+	}
+	return o.fn(key, row)
 }

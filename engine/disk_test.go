@@ -3,6 +3,7 @@ package engine
 import (
 	"errors"
 	"slices"
+	"sync"
 	"sync/atomic"
 	"testing"
 	"testing/synctest"
@@ -96,4 +97,114 @@ func TestNoFlushWithoutSpace(t *testing.T) {
 	}
 	fs.free.Store(1 << 20)
 	noError(t, s.flush(1)) // the small stripe fits
+}
+
+// flushRows flushes a version of the first keys. Each row has 4 KiB.
+func flushRows(t *testing.T, s *Store, keys int, version byte) (tableBytes int64) {
+	for i := range keys {
+		mustApply(t, s, object.Write{Key: dataKey(0, i), Row: testRow(4<<10, version+byte(i))})
+	}
+	noError(t, s.Flush())
+	return s.db.Metrics().Total().TablesSize
+}
+
+func TestBackupCostsNoKeysThatFit(t *testing.T) {
+	s, fs := openGauged(t, 1<<30)
+	data := flushRows(t, s, 256, 0)
+	fits := func(share float64) bool { // of the capacity that the data takes
+		fs.free.Store(uint64(s.disk.reserve.Load() + 2*s.buffer.Used() + int64(float64(data)/share) - data))
+		s.disk.space.LiveBytes.Store(data)
+		return NewCacheSpace(s).Limit(data) >= data
+	}
+	if fits(0.7) {
+		t.Error("a cache without a backup leaves too little space for dead rows")
+	}
+	noError(t, fs.MkdirAll("/data/backups/monday", 0o700))
+	f, err := fs.Create("/data/backups/monday/000001.sst", vfs.WriteCategoryUnspecified)
+	noError(t, err)
+	_, err = f.Write(make([]byte, data))
+	noError(t, errors.Join(err, f.Close()))
+	if !fits(0.7) || fits(0.9) {
+		t.Errorf("beside a backup, 70%% fit: %v, and 90%% fit: %v", fits(0.7), fits(0.9))
+	}
+}
+
+func TestShrinkFreesDeadRowsOfALargeCache(t *testing.T) {
+	t.Parallel()
+	s, fs := openGauged(t, 1<<30)
+	live, disk := flushRows(t, s, 1200, 0), NewDisk(s)
+	all := flushRows(t, s, 600, 1)
+	NewCacheSpace(s).Limit(live)
+	if disk.Shrink(); disk.Shrinking() {
+		t.Error("a store on an empty disk is compacted")
+	}
+	fs.free.Store(uint64(s.disk.reserve.Load() + 2*s.buffer.Used() + all))
+	NewCacheSpace(s).Limit(live)
+	for disk.Shrink(); disk.Shrinking(); {
+		<-time.After(5 * time.Millisecond)
+	}
+	if left := s.db.Metrics().Total().TablesSize; left > live*11/10 {
+		t.Errorf("%d of %d bytes are left, and %d are live", left, all, live)
+	}
+}
+
+func openGauged(t *testing.T, free uint64) (*Store, *gaugedFS) {
+	fs := &gaugedFS{FS: vfs.NewMem()}
+	fs.free.Store(free)
+	s := mustOpen(t, "/data", small(Options{FS: fs, DiskReserve: 8 << 20, SyncInterval: time.Hour}))
+	t.Cleanup(func() { noError(t, s.Close()) })
+	return s, fs
+}
+
+// bundlesOf returns bundles with the rows of dataKey(0, 0) and further keys.
+func bundlesOf(megabytes int) (ws []object.Write) {
+	var b object.Bundler
+	for i := range 4 * megabytes {
+		b.Add(dataKey(0, i), testRow(256<<10, byte(i)))
+		ws = b.Flush(ws)
+	}
+	return ws
+}
+
+func TestLargeWriteIsJudgedByItsSize(t *testing.T) {
+	for name, ws := range map[string][]object.Write{"row": {{Key: dataKey(0, 0), Row: testRow(6<<20, 1)}}, "bundles": bundlesOf(3)} {
+		t.Run(name, func(t *testing.T) {
+			s, fs := openGauged(t, 18<<20)
+			_, err := s.Apply(ws)
+			if row, _ := s.Get(nil, dataKey(0, 0)); !errors.Is(err, ErrDiskFull) || row != nil {
+				t.Fatalf("%d bytes are stored: %v", len(row), err)
+			}
+			mustApply(t, s, object.Write{Key: dataKey(1, 1), Row: testRow(20, 1)})
+			fs.free.Store(24 << 20)
+			_, err = s.apply(ws, false, onceAtStep(func() {
+				if _, err := s.reserve(6<<20, false); !errors.Is(err, ErrDiskFull) {
+					t.Errorf("a second write got the same space: %v", err)
+				}
+			}))
+			if held := s.disk.held.Load(); err != nil || held != 0 {
+				t.Errorf("%d bytes stay reserved: %v", held, err)
+			}
+		})
+	}
+}
+
+func onceAtStep(fn func()) stepFunc {
+	once := sync.OnceFunc(fn)
+	return func(writeStep) { once() }
+}
+
+func TestUnpackingOutwaitsAFullDisk(t *testing.T) {
+	t.Parallel()
+	s, fs := openGauged(t, 1<<30)
+	fill := sync.OnceFunc(func() {
+		fs.free.Store(0)
+		s.disk.check()
+		time.AfterFunc(500*time.Millisecond, func() { fs.free.Store(1 << 30) })
+	})
+	_, err := s.apply(bundlesOf(9), false, func(step writeStep) { // more than the write buffer holds
+		if step == stepBuffered {
+			fill()
+		}
+	})
+	noError(t, err)
 }

@@ -2,6 +2,7 @@ package engine
 
 import (
 	"bytes"
+	"cmp"
 	"encoding/binary"
 	"errors"
 	"fmt"
@@ -260,4 +261,110 @@ func bootHash(id string) uint64 {
 	h := fnv.New64a()
 	_, _ = h.Write([]byte(id))
 	return h.Sum64() | 1
+}
+
+// Identity returns the node's id, the incarnation of this start, and the cluster's hash secret.
+func (s *Store) Identity() (object.NodeID, object.Incarnation, object.Secret) {
+	return s.start.Node, s.start.Incarnation, s.start.Secret
+}
+
+// Ceiling returns the clock ceiling as read at Open: above every stamp that this node ever issued.
+func (s *Store) Ceiling() object.HLC { return s.start.Ceiling }
+
+// RaiseCeiling makes h the ceiling, durable when it returns. A lower ceiling than the present one changes nothing.
+func (s *Store) RaiseCeiling(h object.HLC) error {
+	if err := s.refuse(); err != nil {
+		return err
+	}
+	s.ceilingStall.beginRaise()
+	defer s.ceilingStall.endRaise()
+	return s.id.raiseCeiling(h)
+}
+
+// WasClean reports whether the last Close finished, so that saved state derived from the rows is still valid.
+func (s *Store) WasClean() bool { return s.wasClean }
+
+// ErrHasRows is why a directory keeps its secret: the order of its rows depends on it.
+var ErrHasRows = errors.New("engine: the directory holds rows")
+
+// SetSecret replaces the secret of a directory without rows by that of the cluster which admits the node. It is durable on
+// return. REQUIRES: no other calls are under way.
+func (s *Store) SetSecret(secret object.Secret) error {
+	if err := s.refuse(); err != nil {
+		return err
+	}
+	if s.start.Secret == secret {
+		return nil
+	}
+	rows, err := s.HasRows()
+	if err != nil {
+		return err
+	}
+	if rows {
+		return ErrHasRows
+	}
+	if err := s.id.update(func(id *identity) { id.Secret = secret }); err != nil {
+		return err
+	}
+	s.start.Secret = secret
+	return nil
+}
+
+// HasRows reports whether the directory holds rows or hints. An unreachable table counts as rows.
+func (s *Store) HasRows() (some bool, err error) {
+	for _, space := range []byte{object.SpaceData, object.SpaceHint} {
+		err := s.Scan([]byte{space}, []byte{space + 1}, func(_, _ []byte) bool {
+			some = true
+			return false
+		})
+		if errors.Is(err, ErrUnreachable) {
+			return true, nil
+		}
+		if err != nil || some {
+			return some, err
+		}
+	}
+	return false, nil
+}
+
+// The formats of releases 0.3 to 0.6.
+const formatOf03, formatOf04, formatOf05, formatOf06 = 8, 11, 12, 13
+
+// deferredFormat returns the format that a store with Options.DeferFormat keeps until its Format is raised: that of the oldest of these
+// releases that can open it. It returns 0 if none can.
+func deferredFormat(found uint32) uint32 {
+	switch {
+	case found <= formatOf03:
+		return formatOf03
+	case found <= formatOf04:
+		return formatOf04
+	case found <= formatOf05:
+		return formatOf05
+	case found <= formatOf06:
+		return formatOf06
+	}
+	return 0
+}
+
+func (id identity) format() uint32 { return cmp.Or(id.Deferred, IdentityFormat) }
+
+// Format is the version of a store's directory.
+type Format struct {
+	id    *identityFile
+	heads *keyHeads
+}
+
+// NewFormat returns the format of an open store.
+func NewFormat(s *Store) Format { return Format{s.id, &s.heads} }
+
+// Raise gives the directory IdentityFormat, so that older builds refuse it.
+func (f Format) Raise() error {
+	if f.id.get().Deferred == 0 {
+		return nil
+	}
+	err := f.id.update(func(id *identity) { id.Deferred = 0 })
+	if err == nil {
+		f.heads.allowed.Store(true)
+	}
+	return err
 }

@@ -13,6 +13,13 @@ import (
 
 	"github.com/rondokv/rondo/engine/internal/layout"
 	"github.com/rondokv/rondo/engine/object"
+	"github.com/rondokv/rondo/engine/rowbuffer"
+)
+
+const (
+	longRow     = 1 << 20   // rows above it are kept in pieces, which package layout draws
+	pieceLen    = 256 << 10 // of all but the last
+	piecesBatch = 3         // pieces a batch: other writes run in between, and Pebble reuses the memory of a batch of this size
 )
 
 // longRows says which keys may have a long row. A write to any other key need not look for pieces to remove.
@@ -194,4 +201,85 @@ func (s *Store) writePieces(key, row []byte, steps stepFunc) (*layout.Stub, erro
 		steps.reached(stepPieces)
 	}
 	return p, nil
+}
+
+// appendLong appends the row that a stub stands for. REQUIRES: its key is not written meanwhile.
+func appendLong(dst []byte, db *pebble.DB, p *layout.Stub) ([]byte, error) {
+	it, err := db.NewIter(nil)
+	if err != nil {
+		return nil, err
+	}
+	row, err := appendPieces(dst, it, p)
+	return row, errors.Join(err, it.Close())
+}
+
+// appendPieces appends the row that a stub stands for, as the iterator that found it sees the store.
+func appendPieces(dst []byte, found *pebble.Iterator, p *layout.Stub) ([]byte, error) {
+	it, err := found.Clone(pebble.CloneOptions{IterOptions: &pebble.IterOptions{
+		LowerBound: layout.PieceKey(p.Number, 0), UpperBound: layout.PiecesEnd(p.Number),
+	}})
+	if err != nil {
+		return nil, err
+	}
+	at := len(dst)
+	dst = object.Grow(dst, p.Length)
+	err = layout.Walk(it, func(_, piece []byte) error {
+		if len(dst)-at+len(piece) <= p.Length {
+			dst = append(dst, piece...)
+		}
+		return nil
+	})
+	if err != nil {
+		return nil, err
+	}
+	if len(dst)-at != p.Length {
+		return nil, fmt.Errorf("%w: %d bytes of %d are there", object.ErrCorrupt, len(dst)-at, p.Length)
+	}
+	return dst, nil
+}
+
+// LongVersions tells the versions of long rows apart, without reading their pieces.
+type LongVersions struct{ store *Store }
+
+// NewLongVersions returns the LongVersions of a store.
+func NewLongVersions(s *Store) LongVersions { return LongVersions{s} }
+
+// Of returns a name that no other version of a data row has. It returns false if the row is short, absent or unreadable; Store.Get tells which.
+func (v LongVersions) Of(key []byte) (version [16]byte, ok bool) {
+	s := v.store
+	if s.closed.Load() || !layout.IsBuffered(key) || !s.long.may(key) {
+		return version, false
+	}
+	row, found := s.buffer.Get(nil, key)
+	if found == rowbuffer.Unknown {
+		stored, closer, err := s.db.Get(key)
+		if err != nil {
+			return version, false
+		}
+		defer func() { _ = closer.Close() }() // the value was read
+		row = stored
+	}
+	p, ok := layout.ParseStub(row)
+	return p.Number, ok && !s.damage.IsLost(key)
+}
+
+// Skimmer scans a store without reading the pieces of long rows.
+type Skimmer struct{ store *Store }
+
+// NewSkimmer returns the Skimmer of a store.
+func NewSkimmer(s *Store) Skimmer { return Skimmer{s} }
+
+// Skim is like Store.Scan, except that fn gets nil for a long row. size is the length of the row in either case.
+func (k Skimmer) Skim(lo, hi []byte, fn func(key, row []byte, size int) bool) error {
+	size := 0
+	short := func(it *pebble.Iterator) ([]byte, error) {
+		v, err := it.ValueAndErr()
+		if p, long := layout.ParseStub(v); long && layout.HasRowCodec(it.Key()) {
+			size = p.Length
+			return nil, err
+		}
+		size = len(v)
+		return rowAt(it)
+	}
+	return k.store.scan(k.store.iterate, scanMode{read: short}, lo, hi, func(key, row []byte) bool { return fn(key, row, size) })
 }

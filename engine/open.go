@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io/fs"
 	"os"
 	"slices"
 	"sort"
@@ -422,4 +423,102 @@ func syncLogs(fs vfs.FS, logs []layout.LogFile) error {
 		}
 	}
 	return nil
+}
+
+// Recovery says what Open found.
+func (s *Store) Recovery() Recovery { return s.recovery }
+
+// Close makes everything durable and releases the directory. REQUIRES: all other calls have returned.
+func (s *Store) Close() error { return s.CloseAt(0) }
+
+// CloseAt is Close. If last is not 0, it is stored in place of the ceiling, as the last stamp that was issued.
+func (s *Store) CloseAt(last object.HLC) error {
+	if s.closed.Load() {
+		return ErrClosed
+	}
+	s.end()
+	s.tiering.interrupt()
+	flushed := s.flushAll()
+	err := s.Sync()
+	if !s.closed.CompareAndSwap(false, true) {
+		return ErrClosed
+	}
+	s.cancel()
+	s.pacer.Close()
+	if err == nil {
+		s.wg.Wait()
+		s.tree.Wait()
+		s.tiering.moving.Wait()
+		s.points.Close()
+		s.fs.RemoveSpare()
+		err = errors.Join(s.snapshots.end(), s.latch.Guard("close", s.db.Close))
+		s.fs.RemoveUnneeded()
+		s.buffer.Free()
+	}
+	if s.endLoan != nil {
+		s.endLoan()
+	}
+	if s.cache != nil {
+		s.cache.Close()
+	}
+	// After a failure Pebble may be stopped for good with its locks held. So it is not closed, and calls into it are not
+	// waited for. They can acknowledge nothing.
+	if err == nil {
+		_, err = s.fs.Sync()
+	}
+	if err == nil {
+		err = s.id.update(func(id *identity) {
+			if flushed {
+				id.First = 0
+			}
+			if isEmpty(&s.unsaved) {
+				id.Flags |= flagClean
+			}
+			if last != 0 {
+				id.Ceiling = last
+			}
+		})
+	}
+	return errors.Join(err, s.tiering.close(), s.id.close(), s.fs.Close(), s.lock.Close())
+}
+
+// dropStaleSides deletes all side rows, unless the identity says that they were written along with every data row. Older builds reset that flag,
+// and a copy begins without it.
+func (s *Store) dropStaleSides() error {
+	if s.id.get().Sides {
+		return nil
+	}
+	ws := []object.Write{{Key: []byte{object.SpaceExpiry}, End: []byte{object.SpaceJournal + 1}}}
+	c, err := s.commitWrites(ws, writesSize(ws), nil)
+	if err == nil {
+		err = s.latch.Guard("delete side rows", c.Harden().Wait)
+	}
+	if err != nil {
+		return fmt.Errorf("engine: delete outdated counts, expiry index and journal: %w", err)
+	}
+	return s.id.update(func(id *identity) { id.Sides = true })
+}
+
+// makePrivate takes all access to a data directory away from other users: it holds the rows, and the secret in the identity file. The entries
+// are restricted too, because the directory itself may belong to somebody else, as the root of a mounted volume often does. A mode that
+// cannot be changed is logged and does not stop the store.
+func makePrivate(o Options, dir string) {
+	for _, name := range []string{".", identityName, rowsDir, damage.TornDir, BackupsDir} {
+		if err := restrict(o.FS, o.FS.PathJoin(dir, name)); err != nil && !isNotExist(err) {
+			o.Log(fmt.Sprintf("cannot take access away from other users: %v", err))
+		}
+	}
+}
+
+// restrict removes the permissions of the group and of others. It leaves a sticky directory such as /tmp alone: that is shared on purpose.
+func restrict(disk vfs.FS, path string) error {
+	if vfs.Root(disk) != vfs.Default {
+		return nil // its names are not paths of the operating system
+	}
+	const shared = 0o077
+	info, err := os.Stat(path)
+	if err != nil || info.Mode()&shared == 0 || info.Mode()&fs.ModeSticky != 0 {
+		return err
+	}
+	return os.Chmod(path, info.Mode()&^shared)
 }

@@ -1,11 +1,14 @@
 package engine
 
 import (
+	"bytes"
 	"fmt"
+	"slices"
 	"testing"
 	"time"
 
 	"github.com/rondokv/rondo/engine/enginetest"
+	"github.com/rondokv/rondo/engine/internal/layout"
 	"github.com/rondokv/rondo/engine/lookup"
 	"github.com/rondokv/rondo/engine/object"
 )
@@ -44,6 +47,33 @@ func TestGetReadsTablesItself(t *testing.T) {
 		// Pebble reads a few blocks by itself, for its statistics.
 		if m := s.Metrics(); m.BlockCacheHits+m.BlockCacheMisses-before.BlockCacheHits-before.BlockCacheMisses >= 100 || m.TableIndexBytes == 0 {
 			t.Fatalf("before the reads %+v\nafter them %+v", before, m)
+		}
+	}
+}
+
+// The end of a range can be any prefix of a key.
+func TestBufferSlotAscendsWithTheKey(t *testing.T) {
+	prefixes := []string{tierHeadPrefix + "d", object.HeadPrefix + "c", object.HeadPrefix + "d", object.HeadPrefix + "e"}
+	for space := byte(object.SpaceData); space <= object.SpaceJournal; space++ {
+		prefixes = append(prefixes, string([]byte{space}))
+	}
+	var keys [][]byte
+	for _, prefix := range prefixes {
+		for _, slot := range []int{0, 7, 8, 255, 256, layout.StripeSlots - 1, layout.StripeSlots, object.SlotCount - 1, object.SlotCount, object.SlotCount + 2, 0xffff} {
+			for key := append([]byte(prefix), byte(slot>>8), byte(slot), 0xff); len(key) > 0; key = key[:len(key)-1] {
+				keys = append(keys, key)
+			}
+		}
+	}
+	slices.SortFunc(keys, bytes.Compare)
+	for i, key := range keys[1:] {
+		if before, chain := layout.ChainOf(keys[i]), layout.ChainOf(key); chain < before || chain > layout.LastChain {
+			t.Fatalf("%q is in chain %d, and %q in chain %d", keys[i], before, key, chain)
+		}
+	}
+	for chain := range layout.LastChain + 1 {
+		if got := layout.ChainOf(layout.ChainStart(chain)); got != chain {
+			t.Fatalf("the start of chain %d is in chain %d", chain, got)
 		}
 	}
 }

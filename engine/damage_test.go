@@ -1,22 +1,32 @@
 package engine
 
 import (
+	"bytes"
 	"cmp"
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"math/rand/v2"
+	"os"
 	"path/filepath"
 	"slices"
 	"strings"
+	"sync/atomic"
+	"syscall"
 	"testing"
+	"time"
 
 	"github.com/cockroachdb/pebble/v2/sstable"
+	"github.com/cockroachdb/pebble/v2/vfs"
+	"github.com/cockroachdb/pebble/v2/vfs/errorfs"
 
 	"github.com/rondokv/rondo/engine/enginetest"
+	"github.com/rondokv/rondo/engine/internal/damage"
 	"github.com/rondokv/rondo/engine/internal/layout"
 	"github.com/rondokv/rondo/engine/object"
 	"github.com/rondokv/rondo/engine/testseed"
+	"github.com/rondokv/rondo/engine/verify"
 )
 
 // dataKey returns the engine key of a key row in a slot.
@@ -371,4 +381,246 @@ func dataTable(t testing.TB, dir string) string {
 		t.Fatalf("no table in %s: %v", dir, err)
 	}
 	return slices.MaxFunc(names, func(a, b string) int { return int(size(t, a) - size(t, b)) })
+}
+
+// TestScrubResumes: a pass that is interrupted by an outage, and then after each table, downloads each remote table once.
+func TestScrubResumes(t *testing.T) {
+	t.Parallel()
+	w := newTiered(t)
+	w.fill(layout.StripeSlots-10, layout.StripeSlots+10, 1)
+	w.evict()
+	var position uint64
+	scrubUntil := func(stop func(advanced bool) bool) error {
+		ctx, cancel := context.WithCancel(t.Context())
+		defer cancel()
+		return ResumableScrub{w.Store}.ScrubFrom(ctx, 0, position, func(_, _ int64, at uint64) {
+			if stop(at != position) {
+				cancel()
+			}
+			position = at
+		}, func(object.Span) { t.Error("damage was found") })
+	}
+	w.objects.Fail(ErrUnreachable)
+	err := scrubUntil(func(advanced bool) bool { return !advanced })
+	w.objects.Fail(nil)
+	w.reopen()
+	var served atomic.Int32
+	w.objects.onRead(func(context.Context, []byte) error {
+		served.Add(1)
+		return nil
+	})
+	for tries := 0; errors.Is(err, context.Canceled) && tries < 100; tries++ {
+		err = scrubUntil(func(advanced bool) bool { return advanced })
+	}
+	if err != nil || served.Load() != 2 {
+		t.Errorf("two tables took %d reads: %v", served.Load(), err)
+	}
+}
+
+func TestDamageAtTheEdgesOfLongRowsHeals(t *testing.T) {
+	t.Parallel()
+	type piece struct{ row, index int }
+	for name, c := range map[string]struct {
+		length  int
+		damaged []piece
+	}{
+		"one block of two rows": {longRow + 100, []piece{{2, 0}}},
+		"both sides of an edge": {longRow + pieceLen, []piece{{1, 4}, {2, 0}}},
+		"a chain of rows":       {longRow + 100, []piece{{1, 0}, {1, 2}, {2, 0}}},
+	} {
+		t.Run(name, func(t *testing.T) {
+			if testing.Short() && len(c.damaged) == 1 {
+				t.Skip("runs only without -short")
+			}
+			dir := t.TempDir()
+			s := mustOpen(t, dir, Options{DiskReserve: -1})
+			var rows []object.Write
+			for i := range 4 {
+				rows = append(rows, object.Write{Key: dataKey(1000*i, i), Row: testRow(c.length, byte(i))})
+			}
+			mustApply(t, s, rows...)
+			noError(t, errors.Join(s.Flush(), s.db.Compact(t.Context(), []byte{0}, []byte{0xff}, false), s.Close()))
+			for _, p := range c.damaged {
+				damageStored(t, dir, rows[p.row].Row[p.index*pieceLen+layout.StubBegins:][:16])
+			}
+			s = mustOpen(t, dir, small(Options{}))
+			defer s.Close()
+			noError(t, s.db.Set(layout.PendingKey(layout.PiecesNumber{0xff}), nil, nil)) // another long row is being written
+
+			spans := scrub(t, s)
+			if len(spans) < 2 {
+				t.Fatalf("damaged: %x", spans)
+			}
+			for _, span := range spans {
+				replaceSpan(t, s, span, rows)
+				noError(t, s.Scrub(t.Context(), 0, true, func(_, _ int64) {}, func(object.Span) {}))
+			}
+			if t.Failed() {
+				return
+			}
+			noError(t, s.db.Compact(t.Context(), []byte{0}, []byte{0xff}, false))
+			if left := scrub(t, s); len(left) > 0 {
+				t.Errorf("still damaged: %x", left)
+			}
+			for i, w := range rows {
+				if row, err := s.Get(nil, w.Key); err != nil || !bytes.Equal(row, w.Row) {
+					t.Errorf("row %d: %d bytes, %v", i, len(row), err)
+				}
+			}
+		})
+	}
+}
+
+// damageStored flips a bit in the table that has some bytes.
+func damageStored(t *testing.T, dir string, stored []byte) {
+	t.Helper()
+	names, err := filepath.Glob(filepath.Join(dir, rowsDir, "*.sst"))
+	noError(t, err)
+	for _, name := range names {
+		data, err := os.ReadFile(name)
+		noError(t, err)
+		if at := bytes.Index(data, stored); at >= 0 {
+			flip(t, name, int64(at))
+			return
+		}
+	}
+	t.Fatalf("no table has %x", stored)
+}
+
+// replaceSpan loses a span and writes its rows again, like a node of a cluster.
+func replaceSpan(t *testing.T, s *Store, span object.Span, rows []object.Write) {
+	t.Helper()
+	if err := s.Lose(span, nil); err != nil {
+		t.Errorf("lose %x: %v", span.Lo, err)
+		return
+	}
+	for _, w := range rows {
+		if span.Has(w.Key) {
+			mustApply(t, s, w)
+		}
+	}
+	_, err := s.Regain(span)
+	noError(t, err)
+}
+
+type fault = func(errorfs.Op) error
+
+func noFault(errorfs.Op) error { return nil }
+
+// openFaulty opens a store whose largest table suffers the fault that was last given to inject.
+func openFaulty(t *testing.T, dir string) (s *Store, inject func(fault)) {
+	t.Helper()
+	var current atomic.Value
+	current.Store(noFault)
+	table := dataTable(t, dir)
+	s = mustOpen(t, dir, small(Options{RowCacheBytes: -1, FS: errorfs.Wrap(vfs.Default, errorfs.InjectorFunc(func(op errorfs.Op) error {
+		if op.Path != table {
+			return nil
+		}
+		return current.Load().(fault)(op)
+	}))}))
+	t.Cleanup(func() { noError(t, s.Close()) })
+	return s, func(f fault) { current.Store(f) }
+}
+
+// failReads fails the reads that begin in [from, to).
+func failReads(from, to int64, err error) fault {
+	return func(op errorfs.Op) error {
+		if op.Kind == errorfs.OpFileReadAt && from <= op.Offset && op.Offset < to {
+			return err
+		}
+		return nil
+	}
+}
+
+func scrubFails(t *testing.T, s *Store, want error) {
+	t.Helper()
+	err := s.Scrub(t.Context(), 0, false, func(_, _ int64) {}, func(object.Span) { t.Errorf("%v is taken for damage", want) })
+	if !errors.Is(err, want) {
+		t.Errorf("the scrub returned %v, want %v", err, want)
+	}
+}
+
+func TestScrubTakesNoReadErrorForDamage(t *testing.T) {
+	t.Parallel()
+	dir := t.TempDir()
+	noError(t, scrubbed(t, dir, -1).Close())
+	s, inject := openFaulty(t, dir)
+	unreadable(t, s, nil) // Pebble opens the table: it would count a missing file itself
+	end := size(t, dataTable(t, dir))
+	for _, cause := range []error{syscall.EMFILE, syscall.ENOENT, syscall.EIO, io.ErrUnexpectedEOF} {
+		for _, f := range []fault{func(errorfs.Op) error { return cause }, failReads(0, 1, cause), failReads(0, end-100, cause), failReads(0, end, cause)} {
+			inject(f)
+			scrubFails(t, s, cause)
+		}
+	}
+	inject(noFault)
+	if spans := scrub(t, s); len(spans) > 0 || s.Metrics().DamagedBlocks > 0 {
+		t.Errorf("damage after the errors have ended: %x", spans)
+	}
+}
+
+func TestScrubFindsBadSector(t *testing.T) {
+	t.Parallel()
+	dir := t.TempDir()
+	noError(t, scrubbed(t, dir, -1).Close())
+	s, inject := openFaulty(t, dir)
+	inject(failReads(0, 1, syscall.EIO))
+	s.damage.Sectors.Note(dataTable(t, dir), []int{1}, time.Now().Add(-damage.BadSectorAge))
+	scrubFails(t, s, syscall.EIO) // another block has failed before
+	s.damage.Sectors.Note(dataTable(t, dir), nil, time.Now())
+	s.damage.Sectors.Note(dataTable(t, dir), []int{0}, time.Now().Add(-damage.BadSectorAge))
+	spans := scrub(t, s)
+	if len(spans) != 1 || spans[0].Has(dataKey(5, 100)) {
+		t.Fatalf("damaged: %x", spans)
+	}
+	noError(t, s.Lose(spans[0], nil))
+	unreadable(t, s, spans)
+}
+
+// The blocks of rows can be read once, by the check before the cut, and then no more.
+func TestReadErrorDuringCutLosesNoNeighbours(t *testing.T) {
+	dir := t.TempDir()
+	noError(t, scrubbed(t, dir, -1).Close())
+	s, inject := openFaulty(t, dir)
+	fail := failReads(0, size(t, dataTable(t, dir))*3/4, syscall.EIO)
+	seen := make([]atomic.Bool, size(t, dataTable(t, dir)))
+	inject(func(op errorfs.Op) error {
+		if seen[op.Offset].Swap(true) {
+			return fail(op)
+		}
+		return nil
+	})
+	span := object.Span{Lo: object.AppendSlotKey(nil, 10), Hi: object.AppendSlotKey(nil, 20)}
+	noError(t, s.damage.CutOut(span))
+	inject(noFault)
+	left := 0
+	noError(t, s.Scan([]byte{object.SpaceData}, []byte{object.SpaceData + 1}, func(_, _ []byte) bool { left++; return true }))
+	if want := scrubbedRows * 3 / 4; left != want {
+		t.Errorf("%d rows are left, want %d", left, want)
+	}
+}
+
+func TestReadErrorInLongRowIsNoDamage(t *testing.T) {
+	t.Parallel()
+	dir := t.TempDir()
+	s := mustOpen(t, dir, small(Options{}))
+	mustApply(t, s, object.Write{Key: dataKey(1, 1), Row: enginetest.Row(strings.Repeat("x", 2*longRow))})
+	noError(t, errors.Join(s.Flush(), s.Close()))
+	s, inject := openFaulty(t, dir)
+	inject(failReads(pieceLen, 2*pieceLen, syscall.EIO))
+	err := s.Scan([]byte{object.SpaceData}, []byte{object.SpaceData + 1}, func(_, _ []byte) bool { return true })
+	if !errors.Is(err, syscall.EIO) || errors.Is(err, object.ErrCorrupt) {
+		t.Errorf("the scan returned %v", err)
+	}
+}
+
+// A log is cut where only zeros follow, so the rest must really have been read.
+func TestReadErrorIsNoEndOfLog(t *testing.T) {
+	name := filepath.Join(t.TempDir(), "000001.log")
+	noError(t, os.WriteFile(name, make([]byte, 64<<10), 0o600))
+	fs := errorfs.Wrap(vfs.Default, errorfs.InjectorFunc(failReads(1, 64<<10, syscall.EIO)))
+	if log, err := verify.ScanLog(fs, name, 1); !errors.Is(err, syscall.EIO) {
+		t.Errorf("the scan returned %+v, %v", log, err)
+	}
 }
