@@ -216,7 +216,7 @@ var parts = [...]partRule{
 	{"store: batch and commit", "cockroachdb/pebble"},
 	{"row cache", "engine/rowcache."},
 	{"core: rows, quorums", "cluster/dynamo. engine/object. cluster/ring. cluster/quorum."},
-	{"engine", "rondo/engine."},
+	{"engine", "rondo/engine. engine/internal/writebuffer. engine/internal/compaction. engine/internal/damage. engine/internal/layout."},
 	{"node: locks, waiting, timers", "rondo/cluster. cluster/hlc. ain.(*membership)"},
 	{"gossip", "hashicorp/memberlist. cluster/gossip."},
 	{"front door", "rondo/server tidwall/redcon."},

@@ -236,13 +236,13 @@ func TestSmallRandomRowsAreCompressed(t *testing.T) {
 
 func TestOnlyALargeCacheCompactsLater(t *testing.T) {
 	const gb = 1 << 30
-	usual := Options{MemTableBytes: DefaultMemTableBytes}.shape()
+	usual := compaction.NewShape(DefaultMemTableBytes, false, 0)
 	for _, tc := range []struct {
 		cache int64
 		tier  *tier.Options
 		extra int
 	}{{0, nil, 0}, {gb / 2, nil, 0}, {gb, nil, 6}, {100 * gb, nil, 20}, {100 * gb, new(tier.Options), 0}} {
-		got := Options{MemTableBytes: DefaultMemTableBytes, CacheBytes: tc.cache, Tier: tc.tier}.shape()
+		got := compaction.NewShape(DefaultMemTableBytes, tc.tier != nil, tc.cache)
 		if got.ExtraSublevels != tc.extra || (got.BaseBytes > usual.BaseBytes) != (tc.extra > 0) {
 			t.Errorf("a cache of %d MiB: %+v, want %d extra sublevels", tc.cache>>20, got, tc.extra)
 		}

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"errors"
 	"fmt"
+	"os"
 	"slices"
 	"sync"
 
@@ -172,7 +173,7 @@ func (r Replacement) Run() (err error) {
 		if err := moveEntries(fs, r.Dir, r.Aside, rowsDir, identityName, damage.TornDir); err != nil {
 			return err
 		}
-	case !isNotExist(err):
+	case !errors.Is(err, os.ErrNotExist):
 		return fmt.Errorf("engine: %w", err)
 	}
 	return moveEntries(fs, r.With, r.Dir, rowsDir, identityName)
@@ -181,7 +182,7 @@ func (r Replacement) Run() (err error) {
 // moveEntries moves the named entries that exist to another directory. Each move is durable before the next begins.
 func moveEntries(fs vfs.FS, from, to string, names ...string) error {
 	for _, name := range names {
-		if _, err := fs.Stat(fs.PathJoin(from, name)); isNotExist(err) {
+		if _, err := fs.Stat(fs.PathJoin(from, name)); errors.Is(err, os.ErrNotExist) {
 			continue
 		}
 		if err := fs.Rename(fs.PathJoin(from, name), fs.PathJoin(to, name)); err != nil {

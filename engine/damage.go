@@ -24,7 +24,7 @@ func (s *Store) Scrub(ctx context.Context, rate int64, suspects bool, tell func(
 }
 
 // Suspect returns a channel that receives when Pebble has met a damaged block, in a read or in the background.
-func (s *Store) Suspect() <-chan struct{} { return s.damage.Suspect() }
+func (s *Store) Suspect() <-chan struct{} { return s.damage.Suspect }
 
 // scrubState is the name of the saved state with the record of the scrubs.
 const scrubState = "scrub"

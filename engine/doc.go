@@ -8,7 +8,7 @@
 //   - After one failed write or fsync nothing is acknowledged any more, and no fsync is repeated.
 //   - A row that cannot be read is ErrQuarantined or ErrUnreachable, never absent. Damage in a log, manifest or table is reported, never taken for
 //     its end.
-//   - Data rows and side rows go through a buffer before Pebble has them in order (buffer.go).
+//   - Data rows and side rows go through a buffer before Pebble has them in order (package internal/writebuffer).
 //   - The row cache holds only rows that Get would read. Callers serialize Get, Apply and DropRange of one key.
 //
 // The directory:
@@ -30,21 +30,22 @@
 //
 //	'm' 01          the marker row: number u64 | crc32c u32
 //	'm' 02 name     SaveState: bytes | crc32c u32
-//	'm' 03 lo       a lost span of keys (lost.go): hi | crc32c u32
-//	'm' 04          the first log in which rows of elements are entries of the write buffer (replay.go): number u64 | crc32c u32
-//	'm' 05          logs of the write buffer (needed.go): the first of each of 8 stripes, then all that there are, u64 each | crc32c u32
+//	'm' 03 lo       a lost span of keys (damage.go): hi | crc32c u32
+//	'm' 04          the first log in which rows of elements are entries of the write buffer: number u64 | crc32c u32
+//	'm' 05          logs of the write buffer: the first of each of 8 stripes, then all that there are, u64 each | crc32c u32
+//	'm' 06          the epoch of the buffered registers: number u64 | crc32c u32
 //	'm' 07          the same for the 4 stripes of side rows: the first log of each, u64 | crc32c u32
-//	'm' 08          copies of the database rows, in a store with a tier (databasecopies.go)
+//	'm' 08          copies of the database rows, in a store with a tier (tier.go)
 //	'm' 09          the redo records of large batches (bundle.go)
 //
 // Open verifies before it changes anything, in this order: lock; identity; format of the rows; manifest and live logs, record by
 // record; marker row, through a read-only open. Then it opens Pebble and takes a new incarnation.
 //
 // The goroutines of a Store end in Close: runSync syncs the log, checks the disk and whether files can be made; moveMark
-// moves the high-water mark; runDrain brings rows of the write buffer into tables, and runSort into order; reclaim frees the disk
-// after a drop of all rows; the flattener compacts staircases; one goroutine removes old logs;
-// pointReads.load takes in new tables; with a tier, its mover and the level0Gate run too. docs/design/storage.md gives the reasons.
+// moves the high-water mark; runFlush flushes the write buffer, and RunSort sorts its long slots; three start manual compactions;
+// one removes old logs; two take in new tables; with a tier, its mover and the Gate run too. docs/design/storage.md gives the reasons.
 //
+// The parts of a Store are the internal packages writebuffer, compaction and damage, which share the definitions of package layout.
 // Package logfs is the file system below Pebble, package verify checks its files, and package lookup reads single rows from them.
 //
 // This package is no replica: it knows nothing of stamps, merging, owners of slots or consistency levels.

@@ -34,14 +34,13 @@ var (
 	ErrTruncatedLog = damage.ErrTruncatedLog
 	// ErrCorrupt reports damaged bytes in a file of the store.
 	ErrCorrupt = damage.ErrCorrupt
+	// ErrNewerFormat is what errors.Is finds in a NewerFormatError.
+	ErrNewerFormat = damage.ErrNewerFormat
 	// ErrFatal reports a failed write or fsync. What is on the disk is unknown, and the store takes no more writes.
 	ErrFatal = logfs.ErrFatal
 	// ErrClosed reports use of a closed store.
 	ErrClosed = writebuffer.ErrClosed
 )
-
-// ErrNewerFormat is what errors.Is finds in a NewerFormatError.
-var ErrNewerFormat = damage.ErrNewerFormat
 
 // NewerFormatError reports a directory that a newer version of Rondo has written. It has the Path, and the Found and the Known format.
 type NewerFormatError = damage.NewerFormatError

@@ -22,7 +22,7 @@ func (s *Store) runFlush() {
 		case <-s.latch.Failed():
 			s.buffer.WakeWriters()
 			return
-		case <-s.buffer.FlushWanted():
+		case <-s.buffer.FlushWanted:
 		}
 		due := s.buffer.Due()
 		if s.disk.full.Load() && s.buffer.Used() > 0 && time.Since(emptied) >= emptyEvery {

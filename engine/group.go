@@ -10,7 +10,7 @@ import (
 	"github.com/rondokv/rondo/engine/object"
 )
 
-// commitGroup makes writes durable together. Their records wait in the log writer's memory, or are pending (pending.go). The first goroutine
+// commitGroup makes writes durable together. Their records wait in the log writer's memory, or in the pending log of the write buffer. The first goroutine
 // that waits for a write leads: it writes what is pending with a sync, which makes all records before it durable too. Goroutines that come
 // meanwhile wait for the next turn.
 //

@@ -77,9 +77,7 @@ func appendHeadKey(dst []byte, tiered bool, key []byte) []byte {
 	return append(append(slices.Grow(dst, len(prefix)+len(key)), prefix...), key...)
 }
 
-func headKey(tiered bool, key []byte) []byte { return appendHeadKey(nil, tiered, key) }
-
-func (h *keyHeads) key(row []byte) []byte { return headKey(h.tiered, row) }
+func (h *keyHeads) key(row []byte) []byte { return appendHeadKey(nil, h.tiered, row) }
 
 // openHeads deletes the heads from before a tier was added or removed, because writes would outdate them.
 func (s *Store) openHeads() error {
@@ -101,7 +99,7 @@ func (s *Store) openHeads() error {
 
 // storedHeads returns the range of one kind of heads, and whether it may have any.
 func (s *Store) storedHeads(tiered bool) (all object.Span, some bool) {
-	all = object.Span{Lo: headKey(tiered, nil), Hi: headKey(tiered, []byte{0xff})}
+	all = object.Span{Lo: appendHeadKey(nil, tiered, nil), Hi: appendHeadKey(nil, tiered, []byte{0xff})}
 	unreadable := s.Left().Scan(all.Lo, all.Hi, func(_, _ []byte) bool {
 		some = true
 		return false

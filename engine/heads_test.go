@@ -173,7 +173,7 @@ func (v stringVersion) head() []byte {
 
 func storedHead(t *testing.T, s *Store, key []byte) []byte {
 	t.Helper()
-	head, err := s.Get(nil, headKey(false, key))
+	head, err := s.Get(nil, appendHeadKey(nil, false, key))
 	noError(t, err)
 	return head
 }
@@ -246,7 +246,7 @@ func (w *headTwin) compare() {
 		if head := storedHead(w.t, w.Store, key); !bytes.Equal(head, v.head()) && (head != nil || !w.headless[n]) {
 			w.t.Fatalf("key %d at %+v has the head %x", n, v, head)
 		}
-		Warmer{w.Store}.Warm(headKey(false, key))
+		Warmer{w.Store}.Warm(appendHeadKey(nil, false, key))
 		if head := (Warmer{w.Store}).StringHead(nil, key); head != nil && !bytes.Equal(head, v.head()) {
 			w.t.Fatalf("key %d at %+v shows the head %x", n, v, head)
 		}

@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"hash/fnv"
 	"io"
+	"os"
 	"sync"
 	"sync/atomic"
 
@@ -23,7 +24,7 @@ import (
 //
 //	1  no write buffer
 //	2  key rows go through it
-//	3  all data rows do (replay.go)
+//	3  all data rows do
 //	4  key rows have the size of their elements
 //	5  a string may be stored as pages, which an older build would take for a missing key
 //	6  partitions have registers, whose promises and committed entries an older build would ignore
@@ -141,7 +142,7 @@ type identityFile struct {
 func readIdentity(fs vfs.FS, dir string, l *logfs.Latch) (f *identityFile, ok bool, err error) {
 	name := fs.PathJoin(dir, identityName)
 	if _, err := fs.Stat(name); err != nil {
-		if isNotExist(err) {
+		if errors.Is(err, os.ErrNotExist) {
 			return nil, false, nil
 		}
 		return nil, false, fmt.Errorf("engine: %s: %w", name, err)
@@ -277,7 +278,7 @@ func (s *Store) RaiseCeiling(h object.HLC) error {
 		return err
 	}
 	s.ceilingStall.beginRaise()
-	defer s.ceilingStall.endRaise()
+	defer s.ceilingStall.raise.End()
 	return s.id.raiseCeiling(h)
 }
 
@@ -333,15 +334,10 @@ const formatOf03, formatOf04, formatOf05, formatOf06 = 8, 11, 12, 13
 // deferredFormat returns the format that a store with Options.DeferFormat keeps until its Format is raised: that of the oldest of these
 // releases that can open it. It returns 0 if none can.
 func deferredFormat(found uint32) uint32 {
-	switch {
-	case found <= formatOf03:
-		return formatOf03
-	case found <= formatOf04:
-		return formatOf04
-	case found <= formatOf05:
-		return formatOf05
-	case found <= formatOf06:
-		return formatOf06
+	for _, format := range [...]uint32{formatOf03, formatOf04, formatOf05, formatOf06} {
+		if found <= format {
+			return format
+		}
 	}
 	return 0
 }

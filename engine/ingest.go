@@ -62,7 +62,7 @@ func (in *Ingester) flush(span object.Span) error {
 	if !w.Wrote(span) {
 		return nil
 	}
-	w.ClearWritten()
+	w.SetWritten(false)
 	err := s.buffer.LogPending()
 	for log := s.fs.CurrentLog(); err == nil && s.id.get().First <= log; { // writes during the first flush still need that log
 		err = s.flush(layout.AllStripes)
@@ -71,7 +71,7 @@ func (in *Ingester) flush(span object.Span) error {
 	s.copying.Lock() // a copy of the store that began earlier takes the old logs along
 	defer s.copying.Unlock()
 	if err != nil {
-		w.UndoClearWritten()
+		w.SetWritten(true)
 	}
 	return err
 }

@@ -103,14 +103,11 @@ func (l *longWrites) set(s *Store, b *pebble.Batch, w object.Write) error {
 
 // put adds a row to the batch, or to those for the write buffer.
 func (l *longWrites) put(b *pebble.Batch, w object.Write) error {
-	switch {
-	case layout.IsBuffered(w.Key):
+	if layout.IsBuffered(w.Key) {
 		l.rows = append(l.rows, w)
 		return nil
-	case w.Row == nil:
-		return b.Delete(w.Key, nil)
 	}
-	return b.Set(w.Key, w.Row, nil)
+	return layout.Put(b, w.Key, w.Row)
 }
 
 // isLong reports whether a write's row is to be kept in pieces.

@@ -57,9 +57,9 @@ func Open(dir string, o Options) (*Store, error) {
 	s.end = sync.OnceFunc(func() { close(s.ending) })
 	s.damage = damage.NewTracker(&s.tables, s.complain, func() { s.points.Refresh() })
 	s.buffer = writebuffer.New(writebuffer.Options{
-		Bytes: int(bufferBytes(o.MemTableBytes)), Parts: o.BufferParts, RowCacheBytes: o.RowCacheBytes, BlockCacheBytes: o.BlockCacheBytes,
+		Bytes: int(writebuffer.SizeFor(o.MemTableBytes)), Parts: o.BufferParts, RowCacheBytes: o.RowCacheBytes, BlockCacheBytes: o.BlockCacheBytes,
 	})
-	s.level0.Shape = o.shape()
+	s.level0.Shape = compaction.NewShape(o.MemTableBytes, o.Tier != nil, o.CacheBytes)
 	urgent := func() bool { return s.disk.lacksSpace() || s.pebbleStall.Age() > 0 || s.buffer.Stall.Age() > 0 }
 	s.pacer = compaction.NewPacer(compaction.Backlog{Fill: s.buffer.Fill, Level0: &s.level0, Urgent: urgent}, s.operations, o.Compactions)
 	if err := s.open(); err != nil {
@@ -71,7 +71,8 @@ func Open(dir string, o Options) (*Store, error) {
 	if s.tiering.on() {
 		s.gate = &compaction.Gate{Level0: &s.level0, Usable: s.refuse, Blocked: func() bool { return s.tables.TierDown() || s.backoff.Unreachable() }}
 		s.wg.Go(func() { s.gate.Run(ctx, s.db) })
-		s.tiering.start(ctx, &tierHost{tables: &s.tables, damage: s.damage, disk: s.disk, id: s.id, idleAfter: writebuffer.IdleTicks * o.SyncInterval})
+		host := &tierHost{tables: &s.tables, damage: s.damage, disk: s.disk, id: s.id, idleAfter: writebuffer.IdleTicks * o.SyncInterval}
+		s.tiering.moving.Go(func() { s.tiering.tier.Run(ctx, host) })
 	}
 	s.onPoke(s.released, func() {
 		s.fs.EvictUnneeded(s.pause)
@@ -136,7 +137,7 @@ func (s *Store) open() error {
 func (s *Store) claim() (fresh bool, err error) {
 	fs := s.opts.FS
 	names, err := fs.List(s.dir)
-	if err != nil && !isNotExist(err) {
+	if err != nil && !errors.Is(err, os.ErrNotExist) {
 		return false, fmt.Errorf("engine: list %s: %w", s.dir, err)
 	}
 	ours, rows := false, false
@@ -181,7 +182,7 @@ func (s *Store) identify(fresh bool) error {
 	id, ok, err := readIdentity(s.opts.FS, s.dir, s.latch)
 	if errors.Is(err, errBlank) {
 		// The first start was interrupted before its first write: there are no rows yet, and nothing was promised.
-		if _, missing := s.opts.FS.Stat(s.rowsPath()); isNotExist(missing) {
+		if _, missing := s.opts.FS.Stat(s.rowsPath()); errors.Is(missing, os.ErrNotExist) {
 			fresh, ok, err = true, false, nil
 		}
 	}
@@ -397,8 +398,6 @@ func (s *Store) release() error {
 	return errors.Join(errs...)
 }
 
-func isNotExist(err error) bool { return errors.Is(err, os.ErrNotExist) }
-
 func (s *Store) inspect() error {
 	last := damage.LastRun{
 		First: s.start.First, Mark: s.start.Mark, Synced: s.start.Synced, SyncedEach: s.start.Durability == Always, Clean: s.wasClean,
@@ -504,7 +503,7 @@ func (s *Store) dropStaleSides() error {
 // cannot be changed is logged and does not stop the store.
 func makePrivate(o Options, dir string) {
 	for _, name := range []string{".", identityName, rowsDir, damage.TornDir, BackupsDir} {
-		if err := restrict(o.FS, o.FS.PathJoin(dir, name)); err != nil && !isNotExist(err) {
+		if err := restrict(o.FS, o.FS.PathJoin(dir, name)); err != nil && !errors.Is(err, os.ErrNotExist) {
 			o.Log(fmt.Sprintf("cannot take access away from other users: %v", err))
 		}
 	}
@@ -521,4 +520,46 @@ func restrict(disk vfs.FS, path string) error {
 		return err
 	}
 	return os.Chmod(path, info.Mode()&^shared)
+}
+
+// poke wakes the goroutine that waits on a channel of capacity 1, or lets its next wait end at once.
+func poke(c chan<- struct{}) {
+	select {
+	case c <- struct{}{}:
+	default:
+	}
+}
+
+// onPoke starts a goroutine that calls work after each poke of c. It ends when stop is closed.
+func (s *Store) onPoke(c <-chan struct{}, work func()) {
+	s.wg.Go(func() {
+		for {
+			select {
+			case <-s.stop:
+				return
+			case <-c:
+				work()
+			}
+		}
+	})
+}
+
+// pause waits for d, or until the store stops.
+func (s *Store) pause(d time.Duration) {
+	select {
+	case <-s.stop:
+	case <-s.latch.Failed():
+	case <-time.After(d):
+	}
+}
+
+// Background returns a function for one goroutine that reads many rows in the background. Called between its steps, with no lock held, it
+// lets requests have their share of the processor.
+func (s *Store) Background() (yield func()) { return s.pacer.Background() }
+
+func (s *Store) newReclaimer(manual compaction.Manual) *compaction.Reclaimer {
+	return compaction.NewReclaimer(compaction.ReclaimOptions{
+		Manual: manual, Buffer: s.buffer, Disk: s.disk, Space: &s.disk.space, Dead: &s.stats.dead, Pacer: s.pacer,
+		MemTableBytes: s.opts.MemTableBytes, Cache: s.opts.CacheBytes > 0, Emptied: s.emptied, Written: s.stats.bytesIn.Load, Flush: s.flush,
+	})
 }

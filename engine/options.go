@@ -17,6 +17,7 @@ import (
 
 	"github.com/rondokv/rondo/engine/internal/compaction"
 	"github.com/rondokv/rondo/engine/internal/layout"
+	"github.com/rondokv/rondo/engine/internal/writebuffer"
 	"github.com/rondokv/rondo/engine/logfs"
 	"github.com/rondokv/rondo/engine/lookup"
 	"github.com/rondokv/rondo/engine/object"
@@ -155,12 +156,9 @@ const (
 // olderFilter reads the filters of tables that older builds have written.
 const olderFilter = bloom.FilterPolicy(10)
 
-// bufferBytes returns the size of the write buffer. About two fifths of it go into tables at once at most, which fit in a memtable.
-func bufferBytes(memTable int64) int64 { return memTable * 7 / 4 }
-
 // WriteMemory returns how much memory the latest writes take at most, with memtables of that size.
 func WriteMemory(memTable int64) int64 {
-	return memTables*memTable + bufferBytes(memTable)
+	return memTables*memTable + writebuffer.SizeFor(memTable)
 }
 
 // pebbleOptions returns the options of a store. The caller adds FS and cache.
@@ -258,14 +256,6 @@ func (p pebbleLog) Errorf(format string, args ...any) { p.log(fmt.Sprintf(format
 func (p pebbleLog) Fatalf(format string, args ...any) {
 	_ = p.latch.Fail("pebble", fmt.Errorf(format, args...))
 	select {}
-}
-
-func (o Options) shape() compaction.Shape {
-	sizes := compaction.Sizes{MemTable: o.MemTableBytes, WriteBuffer: bufferBytes(o.MemTableBytes)}
-	if o.Tier == nil {
-		sizes.Cache = o.CacheBytes
-	}
-	return sizes.Shape()
 }
 
 // promptCleaner deletes obsolete files, and stops Pebble from keeping old logs for reuse. Package logfs reuses none, and on a full disk no

@@ -1,14 +1,10 @@
 package engine
 
 import (
-	"encoding/binary"
 	"errors"
 	"fmt"
 	"sync"
 
-	"github.com/cockroachdb/pebble/v2"
-
-	"github.com/rondokv/rondo/engine/internal/damage"
 	"github.com/rondokv/rondo/engine/internal/layout"
 	"github.com/rondokv/rondo/engine/object"
 )
@@ -69,39 +65,4 @@ func (s *Store) LoadState(name string) ([]byte, error) {
 		return nil, s.damage.Quarantine(savedKey(name), errors.New("bad checksum"))
 	}
 	return v[:len(v):len(v)], nil
-}
-
-// writeMark writes the next mark and returns it. It waits for the commit, but not for the disk.
-func (s *Store) writeMark() (uint64, error) {
-	s.unmarked.Store(false)
-	n := s.id.get().Mark + 1
-	b := s.db.NewBatch()
-	if err := b.Set(damage.MarkKey(), layout.AppendCRC(binary.BigEndian.AppendUint64(nil, n)), nil); err != nil {
-		return 0, errors.Join(err, b.Close())
-	}
-	if err := errors.Join(s.buffer.ApplyBatch(b), b.Close()); err != nil {
-		return 0, fmt.Errorf("engine: write high-water mark: %w", err)
-	}
-	return n, s.join(0).Wait()
-}
-
-// Sync makes everything durable that was applied before the call, under every policy, and records it with the high-water mark.
-func (s *Store) Sync() error {
-	if err := s.refuse(); err != nil {
-		return err
-	}
-	s.syncMu.Lock()
-	defer s.syncMu.Unlock()
-	if err := s.buffer.SaveNeeded(pebble.NoSync); err != nil {
-		return err
-	}
-	n, err := s.writeMark()
-	if err != nil {
-		return err
-	}
-	at, err := s.fs.Sync()
-	if err != nil {
-		return err
-	}
-	return s.id.update(func(id *identity) { id.Mark, id.Synced = n, at })
 }

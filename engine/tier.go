@@ -3,7 +3,6 @@ package engine
 import (
 	"bytes"
 	"cmp"
-	"context"
 	"encoding/binary"
 	"errors"
 	"fmt"
@@ -79,11 +78,6 @@ func (t *tiering) blockFilters(lo, hi []byte) []pebble.BlockPropertyFilter {
 	return append(make([]pebble.BlockPropertyFilter, 0, 2), f) // Pebble appends its own filter
 }
 
-// start moves tables until ctx ends.
-func (t *tiering) start(ctx context.Context, host tier.Host) {
-	t.moving.Go(func() { t.tier.Run(ctx, host) })
-}
-
 // interrupt ends all remote reads, so that Close waits for no compaction.
 func (t *tiering) interrupt() {
 	if t.on() {
@@ -91,7 +85,7 @@ func (t *tiering) interrupt() {
 	}
 }
 
-// close returns when nothing changes the directory any more. REQUIRES: the context of start has ended.
+// close returns when nothing changes the directory any more. REQUIRES: the context of the mover has ended.
 func (t *tiering) close() error {
 	if !t.on() {
 		return nil
@@ -320,10 +314,8 @@ func (c *databaseCopies) follow(b *pebble.Batch, ws []object.Write) (done func()
 		case !changesDatabases(w):
 		case w.End != nil:
 			err = errors.Join(err, b.DeleteRange(copyKey(object.MaxKey(w.Key, []byte{object.SpaceData})...), copyKey(w.End...), nil))
-		case w.Row == nil:
-			err = errors.Join(err, b.Delete(copyKey(w.Key...), nil))
 		default:
-			err = errors.Join(err, b.Set(copyKey(w.Key...), w.Row, nil))
+			err = errors.Join(err, layout.Put(b, copyKey(w.Key...), w.Row))
 		}
 	}
 	if b.Count() == before {

@@ -46,19 +46,13 @@ const (
 	cacheBase = 7
 )
 
-// Sizes are the sizes of a store that decide its Shape.
-type Sizes struct {
-	MemTable, WriteBuffer int64
-	Cache                 int64 // of the data, if the store is a cache without a tier; else 0
-}
-
-// Shape returns the shape of a store with these sizes.
-func (s Sizes) Shape() Shape {
-	buffer := s.WriteBuffer
+// NewShape returns the shape of a store. cacheBytes is the size of its data if it is a cache, else 0.
+func NewShape(memTableBytes int64, tiered bool, cacheBytes int64) Shape {
+	buffer := writebuffer.SizeFor(memTableBytes)
 	sublevelBytes := buffer * 5 / 4 // see layout.StripeSlots
-	sublevels := min(s.Cache/sublevelBytes, mostCacheSublevels)
-	if sublevels <= L0Compaction {
-		return Shape{BaseBytes: levelBase * buffer, TableBytes: max(s.MemTable/8, tableL0)}
+	sublevels := min(cacheBytes/sublevelBytes, mostCacheSublevels)
+	if sublevels <= L0Compaction || tiered {
+		return Shape{BaseBytes: levelBase * buffer, TableBytes: max(memTableBytes/8, tableL0)}
 	}
 	// Each flush of a stripe makes one table, so the deeper level has no more tables than usual.
 	return Shape{ExtraSublevels: int(sublevels) - L0Compaction, BaseBytes: cacheBase * sublevels * buffer, TableBytes: max(buffer/2, tableL0)}

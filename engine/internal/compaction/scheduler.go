@@ -120,8 +120,6 @@ func (c *Scheduler) putsOff() bool {
 	return !waits || next.Optional
 }
 
-// The rest of pebble.CompactionGrantHandle has nothing to do.
-
 // Started implements pebble.CompactionGrantHandle.
 func (c *Scheduler) Started() {}
 

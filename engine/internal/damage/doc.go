@@ -1,9 +1,8 @@
 // Package damage finds damaged files of a store, and keeps damaged rows from being taken for absent rows.
 //
 //	inspect.go   Inspector checks the manifest, the logs and the high-water mark before Pebble opens, and cuts off a torn log
-//	tracker.go   Tracker turns failed reads into quarantined rows, and remembers the suspect tables and the lost spans
 //	scrub.go     Scrub compares all blocks of the tables with their checksums, and tells bad sectors from an outage
-//	excise.go    Tracker cuts a damaged span out of all tables
+//	lost.go      Tracker quarantines unreadable rows, remembers suspect tables and lost spans, and cuts a span out of all tables
 //
 // Invariants:
 //

@@ -326,7 +326,10 @@ func (c *Scrub) widen(spans []object.Span) ([]object.Span, error) {
 	for grown := true; grown && err == nil; {
 		grown = false
 		for _, t := range live {
-			if checked[t.Name] || !endsInside(t, spans) || !c.tables.Remote(t.Name) {
+			endsInside := func(span object.Span) bool {
+				return slices.ContainsFunc(t.Spans, func(part object.Span) bool { return straddles(part, span) })
+			}
+			if checked[t.Name] || !slices.ContainsFunc(spans, endsInside) || !c.tables.Remote(t.Name) {
 				continue
 			}
 			checked[t.Name] = true

@@ -3,8 +3,7 @@
 //	Write ──> Buffer ──drain──> memtable ──flush──> tables
 //	  └─────> pending log ────> Pebble's log ──replay──> Buffer, at the next start
 //
-//	buffer.go      Write and Get, and the wait for a full buffer
-//	part.go        the division into parts with their own mutexes, stripes and generations
+//	buffer.go      Write and Get, the wait for a full buffer, and its parts, stripes and generations
 //	log.go         the pending log, which makes a write durable, and which logs must be kept
 //	drain.go       sorts buffered rows into the memtable, for a scan or a flush
 //	flush.go       which stripes are due, and how they get into tables

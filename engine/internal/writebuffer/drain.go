@@ -116,14 +116,6 @@ func (w *Buffer) RunSort() {
 	}
 }
 
-// sortSoon has a slot sorted in the background.
-func (w *Buffer) sortSoon(slot int) {
-	select {
-	case w.long <- slot:
-	default: // it has more to do
-	}
-}
-
 // drain gives Pebble the rows of slots first to last, as they were at one instant. In the order of
 // their keys a row costs the memtable a fraction of what it costs alone. REQUIRES: their sorters are held.
 func (w *Buffer) drain(first, last int, which drained) error {

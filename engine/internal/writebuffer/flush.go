@@ -100,13 +100,10 @@ func (w *Buffer) forget(set layout.StripeSet) {
 	w.room.Broadcast()
 }
 
-// FlushWanted returns a channel that receives when a stripe may be due.
-func (w *Buffer) FlushWanted() <-chan struct{} { return w.full }
-
 // WakeFlusher makes FlushWanted receive.
 func (w *Buffer) WakeFlusher() {
 	select {
-	case w.full <- struct{}{}:
+	case w.FlushWanted <- struct{}{}:
 	default:
 	}
 }
@@ -244,16 +241,12 @@ func (w *Buffer) Wrote(span object.Span) bool {
 	return false
 }
 
-// ClearWritten makes Wrote forget all earlier writes. The caller then flushes until no log has them, or calls UndoClearWritten.
-func (w *Buffer) ClearWritten() {
+// SetWritten makes Wrote true or false for all slots. After false, the caller must flush until no log has an earlier write, or set it again.
+func (w *Buffer) SetWritten(written bool) {
 	w.parts.lockAll()
 	defer w.parts.unlockAll()
 	w.written = slotSet{}
-}
-
-// UndoClearWritten makes Wrote true for all slots.
-func (w *Buffer) UndoClearWritten() {
-	w.parts.lockAll()
-	defer w.parts.unlockAll()
-	w.written.addRange([]byte{0}, []byte{0xff})
+	if written {
+		w.written.addRange([]byte{0}, []byte{0xff})
+	}
 }

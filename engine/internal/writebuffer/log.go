@@ -10,7 +10,6 @@ import (
 	"github.com/cockroachdb/pebble/v2/batchrepr"
 
 	"github.com/rondokv/rondo/engine/internal/layout"
-	"github.com/rondokv/rondo/engine/object"
 )
 
 // pendingLog has entries of the write buffer that are on their way to Pebble's log: those of many writes go there as one batch, when somebody
@@ -45,17 +44,6 @@ func (p *pendingLog) batchLocked(db *pebble.DB) *pebble.Batch {
 func (p *pendingLog) addLocked(db *pebble.DB, entry []byte) (many bool, err error) {
 	b := p.batchLocked(db)
 	err = b.LogData(entry, nil)
-	return b.Len() >= mostPending, err
-}
-
-// writeLocked is addLocked for a row that Pebble itself is to store. A reader of the row calls LogPending first.
-func (p *pendingLog) writeLocked(db *pebble.DB, w *object.Write) (many bool, err error) {
-	b := p.batchLocked(db)
-	if w.Row == nil {
-		err = b.Delete(w.Key, nil)
-	} else {
-		err = b.Set(w.Key, w.Row, nil)
-	}
 	return b.Len() >= mostPending, err
 }
 

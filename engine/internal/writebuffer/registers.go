@@ -113,9 +113,10 @@ func (r *registerBuffer) move(to *pendingLog, db *pebble.DB) error {
 	_, _ = rand.Read(epoch[:]) // it never fails
 	*r = registerBuffer{epoch: binary.BigEndian.Uint64(epoch[:]), since: r.since, moved: true}
 	slices.SortFunc(entries, func(a, b registerEntry) int { return bytes.Compare(a.key(), b.key()) })
-	_, err := to.writeLocked(db, &object.Write{Key: epochKey(), Row: layout.AppendCRC(binary.BigEndian.AppendUint64(nil, r.epoch))})
+	b := to.batchLocked(db)
+	err := b.Set(epochKey(), layout.AppendCRC(binary.BigEndian.AppendUint64(nil, r.epoch)), nil)
 	for i := 0; i < len(entries) && err == nil; i++ {
-		_, err = to.writeLocked(db, &object.Write{Key: entries[i].key(), Row: entries[i].row()})
+		err = layout.Put(b, entries[i].key(), entries[i].row())
 	}
 	return err
 }
@@ -139,7 +140,9 @@ func (w *Buffer) loadEpoch(load func(dst, key []byte) ([]byte, error)) error {
 // addRegisterLocked adds a write to the pending log, and reports whether that log is to be written soon.
 func (w *Buffer) addRegisterLocked(write *object.Write) (many bool, err error) {
 	if !w.BuffersRegisters.Load() {
-		return w.pending.writeLocked(w.DB, write)
+		b := w.pending.batchLocked(w.DB)
+		err = layout.Put(b, write.Key, write.Row)
+		return b.Len() >= mostPending, err
 	}
 	if w.registers.since == 0 {
 		w.registers.since = w.Logs.CurrentLog()

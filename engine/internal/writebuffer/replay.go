@@ -54,7 +54,7 @@ func (w *Buffer) Replay(r Replay) error {
 	for _, l := range r.Logs {
 		w.Logs.Kept().Add(l.Num)
 		p.log = l.Num
-		err := replayLog(r.FS, l, p)
+		err := replayLog(r.FS, l, logTarget{p.add, p.remove})
 		if errors.Is(err, verify.ErrUnreadable) {
 			return fmt.Errorf("engine: %s: %w", l.Name, err)
 		}
@@ -102,9 +102,9 @@ type replayer struct {
 }
 
 // logTarget gets the entries and the removed ranges of a log, in order. The bytes are valid only during a call.
-type logTarget interface {
-	add(entry []byte) error
-	remove(lo, hi []byte)
+type logTarget struct {
+	add    func(entry []byte) error
+	remove func(lo, hi []byte)
 }
 
 func replayLog(fs vfs.FS, l layout.LogFile, to logTarget) error {
@@ -163,17 +163,16 @@ func (p *replayer) add(entry []byte) error {
 	if err != nil {
 		return err
 	}
-	buffer := p.buffer
-	if buffer.isFull() && !p.stuck {
+	if p.buffer.isFull() && !p.stuck {
 		if err := p.spill(); err != nil {
 			p.stuck = true
 			p.Log("the rest of the log is read into memory, which may exceed the memory limit: " + damage.OneLine(err))
 		}
 	}
-	buffer.written.add(key) // even if it is skipped: the next start may lack the note of the needed logs
+	p.buffer.written.add(key) // even if it is skipped: the next start may lack the note of the needed logs
 	slot := layout.ChainOf(key)
 	if t := p.writable(slot); t != nil {
-		buffer.addTo(t.open, slot, key, row)
+		p.buffer.addTo(t.open, slot, key, row)
 	}
 	return nil
 }
@@ -205,10 +204,9 @@ func (p *replayer) writable(chain int) *stripe {
 	if p.log < p.needed[chain/layout.StripeSlots] {
 		return nil
 	}
-	buffer := p.buffer
-	t := buffer.parts.stripe(chain)
+	t := p.buffer.parts.stripe(chain)
 	if t.open == nil { // it is overdue, or logs would pile up from crash to crash
-		buffer.parts.of(chain).beginLocked(chain/layout.StripeSlots, buffer.pool, p.log, logfs.Age{Files: -MostKept})
+		p.buffer.parts.of(chain).beginLocked(chain/layout.StripeSlots, p.buffer.pool, p.log, logfs.Age{Files: -MostKept})
 	}
 	return t
 }
@@ -250,27 +248,14 @@ type loggedRemoval struct {
 	lo, hi []byte
 }
 
-// removalReader is a logTarget that keeps only the removals.
-type removalReader struct {
-	log   uint64
-	found []loggedRemoval
-}
-
-func (*removalReader) add([]byte) error { return nil }
-
-func (r *removalReader) remove(lo, hi []byte) {
-	r.found = append(r.found, loggedRemoval{r.log, bytes.Clone(lo), bytes.Clone(hi)})
-}
-
-func readRemovals(fs vfs.FS, logs []layout.LogFile) ([]loggedRemoval, error) {
-	var r removalReader
+func readRemovals(fs vfs.FS, logs []layout.LogFile) (found []loggedRemoval, _ error) {
 	for _, l := range logs {
-		r.log = l.Num
-		if err := replayLog(fs, l, &r); err != nil {
+		remove := func(lo, hi []byte) { found = append(found, loggedRemoval{l.Num, bytes.Clone(lo), bytes.Clone(hi)}) }
+		if err := replayLog(fs, l, logTarget{func([]byte) error { return nil }, remove}); err != nil {
 			return nil, fmt.Errorf("engine: %s: %w", l.Name, err)
 		}
 	}
-	return r.found, nil
+	return found, nil
 }
 
 // ReplayInto adds the data rows that only the logs have to a batch, for a reader of db that has no Buffer.
@@ -279,65 +264,47 @@ func ReplayInto(view *pebble.Batch, db *pebble.DB, fs vfs.FS, logs []layout.LogF
 	if err != nil {
 		return err
 	}
-	logged := loggedRows{needed: needed, rows: map[string]loggedRow{}}
+	rows := map[string]loggedRow{}
+	var removed []object.Span
+	remove := func(lo, hi []byte) { removed = append(removed, object.Span{Lo: bytes.Clone(lo), Hi: bytes.Clone(hi)}) }
 	for _, l := range logs {
-		logged.log = l.Num
-		if err := replayLog(fs, l, &logged); err != nil {
+		add := func(entry []byte) error {
+			if isRegisterEntry(entry) {
+				return nil
+			}
+			key, row, err := rowbuffer.ParseEntry(entry)
+			if err == nil && !object.IsSide(key) && l.Num >= needed[layout.ChainOf(key)/layout.StripeSlots] {
+				rows[string(key)] = loggedRow{bytes.Clone(row), len(removed)}
+			}
+			return err
+		}
+		if err := replayLog(fs, l, logTarget{add, remove}); err != nil {
 			return fmt.Errorf("engine: %s: %w", l.Name, err)
 		}
 	}
-	return logged.writeTo(view)
-}
-
-// loggedRows is the logTarget of ReplayInto. Pebble has all removed ranges, so a range only cancels the earlier entries.
-type loggedRows struct {
-	needed  layout.NeededLogs
-	log     uint64
-	rows    map[string]loggedRow
-	removed []object.Span
-}
-
-func (l *loggedRows) add(entry []byte) error {
-	if isRegisterEntry(entry) {
-		return nil
-	}
-	key, row, err := rowbuffer.ParseEntry(entry)
-	if err == nil && !object.IsSide(key) && l.log >= l.needed[layout.ChainOf(key)/layout.StripeSlots] {
-		l.rows[string(key)] = loggedRow{bytes.Clone(row), len(l.removed)}
-	}
-	return err
-}
-
-func (l *loggedRows) remove(lo, hi []byte) {
-	l.removed = append(l.removed, object.Span{Lo: bytes.Clone(lo), Hi: bytes.Clone(hi)})
-}
-
-func (l *loggedRows) writeTo(b *pebble.Batch) (err error) {
-	keys := slices.Sorted(maps.Keys(l.rows))
-	for n, span := range l.removed {
-		first, _ := slices.BinarySearch(keys, string(span.Lo))
-		for i := first; i < len(keys) && keys[i] < string(span.Hi); i++ {
-			if l.rows[keys[i]].after <= n {
-				delete(l.rows, keys[i])
-			}
-		}
-	}
-	for _, key := range keys {
-		switch logged, kept := l.rows[key]; {
-		case !kept:
-		case logged.row == nil:
-			err = b.Delete([]byte(key), nil)
-		default:
-			err = b.Set([]byte(key), logged.row, nil)
-		}
-		if err != nil {
-			return err
-		}
-	}
-	return nil
+	return writeLogged(view, rows, removed)
 }
 
 type loggedRow struct {
 	row   []byte // nil: deleted
 	after int    // how many ranges were removed before
+}
+
+// writeLogged adds rows to a batch. Pebble has all removed ranges, so a range only cancels the earlier rows.
+func writeLogged(b *pebble.Batch, rows map[string]loggedRow, removed []object.Span) (err error) {
+	keys := slices.Sorted(maps.Keys(rows))
+	for n, span := range removed {
+		first, _ := slices.BinarySearch(keys, string(span.Lo))
+		for i := first; i < len(keys) && keys[i] < string(span.Hi); i++ {
+			if rows[keys[i]].after <= n {
+				delete(rows, keys[i])
+			}
+		}
+	}
+	for i := 0; i < len(keys) && err == nil; i++ {
+		if logged, kept := rows[keys[i]]; kept {
+			err = layout.Put(b, []byte(keys[i]), logged.row)
+		}
+	}
+	return err
 }

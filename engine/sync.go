@@ -1,12 +1,51 @@
 package engine
 
 import (
+	"encoding/binary"
+	"errors"
+	"fmt"
 	"time"
 
 	"github.com/cockroachdb/pebble/v2"
 
-	"github.com/rondokv/rondo/engine/internal/compaction"
+	"github.com/rondokv/rondo/engine/internal/damage"
+	"github.com/rondokv/rondo/engine/internal/layout"
 )
+
+// Sync makes everything durable that was applied before the call, under every policy, and records it with the high-water mark.
+func (s *Store) Sync() error {
+	if err := s.refuse(); err != nil {
+		return err
+	}
+	s.syncMu.Lock()
+	defer s.syncMu.Unlock()
+	if err := s.buffer.SaveNeeded(pebble.NoSync); err != nil {
+		return err
+	}
+	n, err := s.writeMark()
+	if err != nil {
+		return err
+	}
+	at, err := s.fs.Sync()
+	if err != nil {
+		return err
+	}
+	return s.id.update(func(id *identity) { id.Mark, id.Synced = n, at })
+}
+
+// writeMark writes the next mark and returns it. It waits for the commit, but not for the disk.
+func (s *Store) writeMark() (uint64, error) {
+	s.unmarked.Store(false)
+	n := s.id.get().Mark + 1
+	b := s.db.NewBatch()
+	if err := b.Set(damage.MarkKey(), layout.AppendCRC(binary.BigEndian.AppendUint64(nil, n)), nil); err != nil {
+		return 0, errors.Join(err, b.Close())
+	}
+	if err := errors.Join(s.buffer.ApplyBatch(b), b.Close()); err != nil {
+		return 0, fmt.Errorf("engine: write high-water mark: %w", err)
+	}
+	return n, s.join(0).Wait()
+}
 
 // runSync is the background goroutine. Once in each interval it syncs the log and lets the high-water mark move (under No it only
 // syncs rotated logs), and checks the disk and whether files can be created. It ends when stop is closed.
@@ -48,28 +87,6 @@ func (s *Store) requestMark() {
 	poke(s.markWanted)
 }
 
-// poke wakes the goroutine that waits on a channel of capacity 1, or lets its next wait end at once.
-func poke(c chan<- struct{}) {
-	select {
-	case c <- struct{}{}:
-	default:
-	}
-}
-
-// onPoke starts a goroutine that calls work after each poke of c. It ends when stop is closed.
-func (s *Store) onPoke(c <-chan struct{}, work func()) {
-	s.wg.Go(func() {
-		for {
-			select {
-			case <-s.stop:
-				return
-			case <-c:
-				work()
-			}
-		}
-	})
-}
-
 // moveMark moves the high-water mark. Under No it only sees to it that nothing is pending for long, and notes the needed logs.
 func (s *Store) moveMark() {
 	if s.opts.Durability != No {
@@ -77,24 +94,4 @@ func (s *Store) moveMark() {
 	} else if s.buffer.LogPending() == nil && s.buffer.Busy() { // an error has latched
 		_ = s.buffer.SaveNeeded(pebble.NoSync)
 	}
-}
-
-// pause waits for d, or until the store stops.
-func (s *Store) pause(d time.Duration) {
-	select {
-	case <-s.stop:
-	case <-s.latch.Failed():
-	case <-time.After(d):
-	}
-}
-
-// Background returns a function for one goroutine that reads many rows in the background. Called between its steps, with no lock held, it
-// lets requests have their share of the processor.
-func (s *Store) Background() (yield func()) { return s.pacer.Background() }
-
-func (s *Store) newReclaimer(manual compaction.Manual) *compaction.Reclaimer {
-	return compaction.NewReclaimer(compaction.ReclaimOptions{
-		Manual: manual, Buffer: s.buffer, Disk: s.disk, Space: &s.disk.space, Dead: &s.stats.dead, Pacer: s.pacer,
-		MemTableBytes: s.opts.MemTableBytes, Cache: s.opts.CacheBytes > 0, Emptied: s.emptied, Written: s.stats.bytesIn.Load, Flush: s.flush,
-	})
 }
