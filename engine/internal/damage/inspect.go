@@ -326,7 +326,7 @@ func (f *firstLogFS) Open(name string, o ...vfs.OpenOption) (vfs.File, error) {
 	return nil, errFirstLog
 }
 
-// TornDir, in the data directory, has copies of the ends of logs that were cut off.
+// TornDir is the folder of the data directory that has copies of the ends of logs that were cut off.
 const TornDir = "torn"
 
 // cut ends the log after the last whole record of its first file, and keeps copies of the rest in TornDir.

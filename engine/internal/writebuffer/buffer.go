@@ -477,7 +477,7 @@ func (ps partList) visit(keys [][]byte, which bitSet, fn func(p *part, own bitSe
 	}
 }
 
-// layout.AllStripes yields each stripe of each part, with the stripe's number.
+// allStripes yields each stripe of each part, with the stripe's number.
 func (ps partList) allStripes(yield func(int, *stripe) bool) {
 	for n := range layout.Stripes {
 		for i := range ps {

@@ -174,7 +174,7 @@ func (w *Buffer) restore(chains []chain) {
 	}
 }
 
-// chain is what a generation had of a slot.
+// chain is the records that one generation has of one slot.
 type chain struct {
 	records rowbuffer.Chain
 	slot    int
@@ -327,7 +327,7 @@ func (d *drainer) sort() {
 	})
 }
 
-// note adds the keys of key rows to those that Pebble has. Removals of others are left out.
+// note adds the keys of key rows to the filter of their slot. It drops the deletions of keys that Pebble does not have.
 func (d *drainer) note(slot int) {
 	w := d.w
 	p := w.parts.of(slot)
@@ -381,7 +381,7 @@ func (d *drainer) delete(key []byte) error {
 // mostSorters is how many goroutines can sort the rows of one part. The sorters of all parts must fit into a bitSet.
 const mostSorters = 4
 
-// sorter is the right to give Pebble the rows of some chains, and the memory for that.
+// sorter is the mutex that a drain of some chains holds, with the memory for sorting them.
 type sorter struct {
 	mu     sync.Mutex
 	chains []chain

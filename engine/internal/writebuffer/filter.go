@@ -215,7 +215,7 @@ func (e *ElementFilter) NoteRemoved(lo, hi []byte) {
 			e.forget(k)
 			k.known = true
 		} else {
-			k.gone = k.count // nobody knows
+			k.gone = k.count // any number of them may be gone
 		}
 		mu.Unlock()
 	}

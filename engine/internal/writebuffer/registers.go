@@ -44,7 +44,7 @@ const (
 	registerEntryHead = 1 + 8 + 4
 	// registerOverhead is about the memory that a row takes beside its entry.
 	registerOverhead = 96
-	// The rows move when they take one part in RegisterShare of the write buffer's size.
+	// RegisterShare says when the rows move: when they take one part in so many of the write buffer's size.
 	RegisterShare = 16
 )
 
