@@ -13,7 +13,7 @@
 //	backpressure.go  how hard the sweep works, and how long writers wait when it is behind
 //	leftover.go      purges live rows that no longer show, such as the trimmed entries of a stream
 //	ttl.go           samples times to live, for INFO
-//	expirer.go       the part that package cluster exports
+//	api.go           the part that package cluster exports
 //
 // Invariants:
 //
