@@ -80,7 +80,7 @@ func (s *Store) forgetFailedJob() {
 	}
 }
 
-// prepareReplayFlush reports why a replay cannot flush the write buffer now.
+// prepareReplayFlush waits until level 0 can take a flush. It returns an error if a replay cannot flush the write buffer.
 func (s *Store) prepareReplayFlush() error {
 	s.forgetFailedJob()
 	s.disk.check()

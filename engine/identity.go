@@ -69,9 +69,8 @@ type identity struct {
 	Sides       bool   // the side rows match the data rows
 }
 
-func (id *identity) appendTo(b []byte) []byte {
-	start := len(b)
-	b = append(b, identityMagic[:]...)
+func (id *identity) appendTo(dst []byte) []byte {
+	b := append(make([]byte, 0, slotLen), identityMagic[:]...)
 	b = binary.BigEndian.AppendUint32(b, id.format())
 	b = binary.BigEndian.AppendUint32(b, slotLen)
 	for _, v := range [...]uint64{
@@ -86,7 +85,7 @@ func (id *identity) appendTo(b []byte) []byte {
 	}
 	b = append(b, byte(id.Durability), id.Flags, sides, 0)
 	b = binary.BigEndian.AppendUint64(b, id.First)
-	return append(b[:start], layout.AppendCRC(b[start:])...)
+	return append(dst, layout.AppendCRC(b)...)
 }
 
 var (

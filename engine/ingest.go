@@ -22,7 +22,7 @@ var (
 	errTableRange = errors.New("engine: the range of a table is in use")
 )
 
-// admittedBytes is for how many bytes of a table the free disk space is checked at once.
+// admittedBytes is how much of a table one check of the free disk space covers.
 const admittedBytes = 256 << 10
 
 // Ingester makes the tables that a store ingests. A store needs only one. See "Ingested tables" in docs/design/storage.md.

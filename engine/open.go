@@ -266,7 +266,7 @@ func (s *Store) openRows() error {
 	s.db = db
 	s.buffer.Env = writebuffer.Env{
 		DB: db, Logs: s.fs, Latch: s.latch, Stop: s.stop, Tiered: s.tiering.on(), BuffersRegisters: &s.id.raised,
-		Worker: s.pacer.DrainWorker, Flushed: s.points.flushed, CanFlush: func() error {
+		Worker: s.pacer.DrainWorker, Flushed: s.points.flushed, MayWait: func() error {
 			if err := s.refuse(); err != nil {
 				return err
 			}

@@ -82,7 +82,7 @@ func (p *Pacer) DrainWorker(readerWaits bool) pace.Worker {
 	return p.flusher()
 }
 
-// Background returns the yield of a goroutine that scans many rows.
+// Background returns the function that a background scan calls between its steps.
 func (p *Pacer) Background() (yield func()) {
 	w := p.Throttled(compactionWeight, &p.scan)
 	return w.Yield

@@ -33,9 +33,9 @@ type Env struct {
 	// BuffersRegisters is false while an older build may have to read the log.
 	BuffersRegisters *atomic.Bool
 
-	CanFlush func() error                       // says why a writer must not wait for a flush now. It must not block
-	Worker   func(readerWaits bool) pace.Worker // paces a goroutine that drains many slots
-	Flushed  func()                             // returns when reads by key see the tables of the last flush
+	MayWait func() error                       // says why a writer must not wait for a flush now. It must not block
+	Worker  func(readerWaits bool) pace.Worker // paces a goroutine that drains many slots
+	Flushed func()                             // returns when reads by key see the tables of the last flush
 }
 
 // Buffer is the write buffer of a store. Its methods may be called concurrently, unless they say otherwise.
@@ -59,7 +59,7 @@ type Buffer struct {
 	knownRoom atomic.Int64 // how many more keys the filters may have
 
 	mu        sync.Mutex
-	room      sync.Cond // on mu: a generation is gone, or the answer of CanFlush may have changed
+	room      sync.Cond // on mu: a generation is gone, or the answer of MayWait may have changed
 	pending   pendingLog
 	registers registerBuffer // under mu
 
@@ -268,7 +268,7 @@ func (w *Buffer) awaitBuffer(full func() bool) error {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	for full() {
-		if err := w.CanFlush(); err != nil {
+		if err := w.MayWait(); err != nil {
 			w.Stall.End()
 			return err
 		}

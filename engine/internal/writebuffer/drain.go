@@ -143,7 +143,7 @@ const (
 )
 
 // take takes the chains of slots first to last out, of each slot the latest first. REQUIRES: their sorters are held.
-func (w *Buffer) take(first, last int, which drained) []chain {
+func (w *Buffer) take(first, last int, which drained) []generationChain {
 	own, parts := w.sorters.of(first), w.parts.spanning(first, last)
 	clear(own.chains)
 	own.chains = own.chains[:0]
@@ -157,7 +157,7 @@ func (w *Buffer) take(first, last int, which drained) []chain {
 				continue
 			}
 			if c := rows.Take(slot % layout.StripeSlots); !c.Empty() {
-				own.chains = append(own.chains, chain{c, slot, t.gens[i:]})
+				own.chains = append(own.chains, generationChain{c, slot, t.gens[i:]})
 				t.read = t.read || which == allRows
 			}
 		}
@@ -166,7 +166,7 @@ func (w *Buffer) take(first, last int, which drained) []chain {
 }
 
 // restore undoes take.
-func (w *Buffer) restore(chains []chain) {
+func (w *Buffer) restore(chains []generationChain) {
 	w.parts.lockAll()
 	defer w.parts.unlockAll()
 	for _, c := range chains {
@@ -174,15 +174,15 @@ func (w *Buffer) restore(chains []chain) {
 	}
 }
 
-// chain is the records that one generation has of one slot.
-type chain struct {
+// generationChain is the records that one generation has of one chain.
+type generationChain struct {
 	records rowbuffer.Chain
 	slot    int
 	gens    []generation // its own and the later ones. One that begins meanwhile has no removals, since a sorter is held
 }
 
 // hides reports whether the range of a key was removed after its record was written.
-func (c *chain) hides(key []byte, at uint32) bool {
+func (c *generationChain) hides(key []byte, at uint32) bool {
 	for i := range c.gens {
 		if c.gens[i].rows.Hides(key, at) {
 			return true
@@ -224,7 +224,7 @@ const (
 	recordsAhead = 128 // of each: more would not stay in its cache
 )
 
-func prefetchChains(chains []chain) {
+func prefetchChains(chains []generationChain) {
 	var ahead [chainsAhead]rowbuffer.Chain
 	for i := range min(len(chains), chainsAhead) {
 		ahead[i] = chains[i].records
@@ -241,7 +241,7 @@ func prefetchChains(chains []chain) {
 }
 
 // sortAll adds the rows of all chains, slot by slot. It returns how many chains Pebble has for sure.
-func (d *drainer) sortAll(chains []chain) (done int) {
+func (d *drainer) sortAll(chains []generationChain) (done int) {
 	for i, c := range chains {
 		if d.err != nil {
 			break
@@ -260,7 +260,7 @@ func (d *drainer) sortAll(chains []chain) (done int) {
 }
 
 // add adds the rows of a chain, except the hidden ones. Then all earlier writes of their keys are, too.
-func (d *drainer) add(c chain) {
+func (d *drainer) add(c generationChain) {
 	for !c.records.Empty() && d.err == nil {
 		var r drainedRow
 		entry, at := c.records.Next()
@@ -384,7 +384,7 @@ const mostSorters = 4
 // sorter is the mutex that a drain of some chains holds, with the memory for sorting them.
 type sorter struct {
 	mu     sync.Mutex
-	chains []chain
+	chains []generationChain
 	rows   []drainedRow
 	order  []sortedRow
 }
@@ -449,7 +449,7 @@ func (w *Buffer) LockSorters(ws []object.Write) uint32 {
 // UnlockSorters undoes LockSorters.
 func (w *Buffer) UnlockSorters(held uint32) { w.sorters.unlock(bitSet(held)) }
 
-// CanDrain reports whether the sorter of a chain is free now.
+// CanDrain reports whether the sorter of a chain is free now. Tests use it to see that a write does not hold the sorter.
 func (w *Buffer) CanDrain(chain int) bool {
 	mu := &w.sorters.of(chain).mu
 	free := mu.TryLock()

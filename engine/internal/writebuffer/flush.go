@@ -19,7 +19,7 @@ const (
 	MostRemovals = 256
 	// MostKept is how many logs may begin before a stripe is flushed, however little it has.
 	MostKept = 2 * layout.Stripes
-	// IdleTicks is after how many sync intervals a store counts as idle, or as nearly idle.
+	// IdleTicks is the number of sync intervals with no writes, or few writes, after which a store counts as idle.
 	IdleTicks = 3
 	// mostKeptIdle replaces MostKept in an idle store, which thus frees the disk space of its logs.
 	mostKeptIdle = 3
@@ -100,7 +100,7 @@ func (w *Buffer) forget(set layout.StripeSet) {
 	w.room.Broadcast()
 }
 
-// WakeFlusher makes FlushWanted receive.
+// WakeFlusher asks the store, through FlushWanted, to check which stripes are due.
 func (w *Buffer) WakeFlusher() {
 	select {
 	case w.FlushWanted <- struct{}{}:
@@ -241,7 +241,7 @@ func (w *Buffer) Wrote(span object.Span) bool {
 	return false
 }
 
-// SetWritten makes Wrote true or false for all slots. After false, the caller must flush until no log has an earlier write, or set it again.
+// SetWritten makes Wrote true or false for all slots. After false, the caller must flush until no log has an earlier write, or call SetWritten(true).
 func (w *Buffer) SetWritten(written bool) {
 	w.parts.lockAll()
 	defer w.parts.unlockAll()

@@ -38,6 +38,7 @@ type Replay struct {
 
 // Replay fills the buffer from the logs, after Pebble has read its own part of them and brought that part into tables.
 // It may begin too early for a stripe: a row that is in a table by now comes again, with all later writes of its key.
+// REQUIRES: nothing else uses the buffer yet.
 func (w *Buffer) Replay(r Replay) error {
 	since, err := w.elementsSince(r)
 	if err != nil {
