@@ -2,14 +2,12 @@ package cluster
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"log/slog"
 	"slices"
 	"sync"
 	"time"
 
-	"github.com/rondokv/rondo/engine/object"
 	"github.com/rondokv/rondo/internal/stdx/sleep"
 )
 
@@ -97,41 +95,4 @@ func (o *opener) retry(p *partition) bool {
 	n.commitWaiters.hand(p.stepLocked(n.Time(), nil, p.core.Tick))
 	n.mover.Rescan()
 	return true
-}
-
-// skimFunc is Options.Skim.
-type skimFunc = func(lo, hi []byte, fn func(key, row []byte, size int) bool) error
-
-func skimByScan(store Store) skimFunc {
-	return func(lo, hi []byte, fn func(key, row []byte, size int) bool) error {
-		return store.Scan(lo, hi, func(key, row []byte) bool { return fn(key, row, len(row)) })
-	}
-}
-
-// holdsNone reports whether the store holds no row in a space; false if that cannot be determined.
-func holdsNone(skim skimFunc, space byte) bool {
-	none := true
-	// A store sorts the latest writes of all that a scan may reach. Where there are many, a short range mostly has one.
-	for _, hi := range [][]byte{{space, 1}, {space + 1}} {
-		err := skim([]byte{space}, hi, func(_, _ []byte, _ int) bool {
-			none = false
-			return false
-		})
-		if err != nil || !none {
-			return false
-		}
-	}
-	return true
-}
-
-// untilDamage returns a skim that repeats its first error of damage. Each read of a damaged block can take seconds, and all partitions
-// would meet the same block. The result is not safe for concurrent use.
-func untilDamage(skim skimFunc) skimFunc {
-	var last error
-	return func(lo, hi []byte, fn func(key, row []byte, size int) bool) error {
-		if !errors.Is(last, object.ErrCorrupt) {
-			last = skim(lo, hi, fn)
-		}
-		return last
-	}
 }

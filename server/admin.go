@@ -9,6 +9,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus/promhttp"
 
 	"github.com/rondokv/rondo/internal/machine/profile"
+	"github.com/rondokv/rondo/resp"
 )
 
 // newAdminServer returns the HTTP server for people and programs that watch the node: /metrics, /healthz and /readyz. On loopback
@@ -69,4 +70,47 @@ func say(w http.ResponseWriter, code int, text string) {
 	w.Header().Set("Content-Type", "text/plain; charset=utf-8")
 	w.WriteHeader(code)
 	_, _ = w.Write([]byte(text + "\n")) // an error means that the client has gone
+}
+
+// shutdownCommand is SHUTDOWN. There is nothing to save, so SAVE, NOSAVE, NOW and FORCE have no effect.
+func shutdownCommand(s *session, _ *resp.Command, args [][]byte) resp.Value {
+	var save, noSave, abort bool
+	for _, a := range args[1:] {
+		switch {
+		case resp.EqualFold(a, "save"):
+			save = true
+		case resp.EqualFold(a, "nosave"):
+			noSave = true
+		case resp.EqualFold(a, "abort"):
+			abort = true
+		case !resp.EqualFold(a, "now") && !resp.EqualFold(a, "force"):
+			return resp.ErrSyntax.Value()
+		}
+	}
+	switch {
+	case save && noSave || abort && len(args) > 2:
+		return resp.ErrSyntax.Value()
+	case abort:
+		return resp.ErrNoShutdown.Value()
+	case s.srv.opt.OnShutdown == nil:
+		return resp.ErrShutdownFailed.Value()
+	}
+	s.srv.log.Info("a client asked for the shutdown", "client", s.addr)
+	s.srv.shutdownOnce.Do(func() { go s.srv.opt.OnShutdown() })
+	return resp.None() // as in Redis the connection ends without a reply
+}
+
+// maxDebugSleep bounds DEBUG SLEEP.
+const maxDebugSleep = time.Hour
+
+// debugCommand is DEBUG SLEEP, the only subcommand of DEBUG. It holds up this connection only.
+func debugCommand(s *session, _ *resp.Command, args [][]byte) resp.Value {
+	if !resp.EqualFold(args[1], "sleep") || len(args) != 3 {
+		return resp.SubcommandSyntax(args[0], args[1]).Value()
+	}
+	// As with C's strtod, text that is not a number counts as 0.
+	seconds, _ := resp.ParseFloat(args[2])
+	d := time.Duration(min(max(seconds, 0), maxDebugSleep.Seconds()) * float64(time.Second))
+	s.block(d, nil)
+	return resp.OK()
 }

@@ -351,7 +351,7 @@ func (a *announcement) sameButLoad(b *announcement) bool {
 		slices.Equal(a.unheard, b.unheard)
 }
 
-// The meta bytes have space for a DNS name only once. This file decides what a node with long addresses leaves out.
+// The meta bytes have space for a DNS name only once. The functions below decide what a node with long addresses leaves out.
 
 const (
 	// fullListSpace is the space for the longest lists.

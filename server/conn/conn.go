@@ -363,7 +363,7 @@ func (c *Conn) Addresses() (remote, local string) {
 	return c.RemoteAddr().String(), c.LocalAddr().String()
 }
 
-// Any goroutine may call the methods of this file.
+// Any goroutine may call the methods below.
 
 // LastRead returns Group.Now at the last read, or at the accept before the first.
 func (c *Conn) LastRead() int64 { return c.readAt.Load() }

@@ -159,7 +159,7 @@ func (k *Counter) CommitLocked(partition int, inv *inventory.Partition, b *inven
 	}
 }
 
-// storeLocked stores a change that has no data rows. It may use the reserve of a full disk.
+// storeLocked stores a change of counts, and may use the reserve of a full disk. REQUIRES: c has no Writes.
 func (k *Counter) storeLocked(partition int, c inventory.Change) error {
 	inv := k.inventories[partition]
 	b := k.PrepareLocked(inv, &c)

@@ -45,7 +45,7 @@ type Status struct {
 	Unsynced bool
 	// Left: this node has lost rows, and Move needs to see what is left of them. See Lose.
 	Left bool
-	// Loads: the driver is to run a load.Loader. Move has nothing to do.
+	// Loads: the driver is to run a bulkload.Loader. Move has nothing to do.
 	Loads bool
 	// Serves is always false.
 	//
