@@ -8,7 +8,7 @@ import (
 	"github.com/rondokv/rondo/engine/object"
 )
 
-// listIndex finds the elements in the middle of a long list by counting those before them: see ranks. It has no rows.
+// listIndex finds the elements of a list by their indexes. It walks from the nearer end, or uses ranks in the middle of a long list. It has no rows.
 type listIndex struct{}
 
 func (listIndex) serves(r *object.Run) bool {
@@ -27,12 +27,19 @@ func (listIndex) load(key Key, r *object.Run) error {
 		return err
 	}
 	return p.load(r, func(rank int) ([]byte, int, error) {
+		if min(rank, p.all-1-rank) <= walkedBlocks*key.opts.RankBlock {
+			from, err := p.walkTo(rank)
+			return from, 0, err
+		}
 		if err := p.known.count(p.all, p.walk); err != nil {
 			return nil, 0, err
 		}
 		return p.known.seek(rank, p.walk)
 	})
 }
+
+// walkedBlocks is how many blocks from an end of a list a walk replaces the ranks, whose first use costs a walk over the whole list.
+const walkedBlocks = 4
 
 // places reads the elements of one kind by their ranks in the order of their subs.
 type places struct {
@@ -72,6 +79,23 @@ func (p *places) each(lo, hi []byte, back bool, fn func(sub []byte, e *object.El
 
 func (p *places) walk(lo, hi []byte, fn func(sub []byte) bool) error {
 	return p.each(lo, hi, false, func(sub []byte, _ *object.ElementRow) bool { return fn(sub) })
+}
+
+// walkTo returns the sub of the element of a rank. It walks from the nearer end.
+func (p *places) walkTo(rank int) (found []byte, err error) {
+	behind := p.all - 1 - rank
+	skip := min(rank, behind)
+	_, read := p.key.withinEdges(&object.Run{From: []byte{p.kind}, To: []byte{p.kind + 1}, Most: skip + 1, Last: behind < rank})
+	found = read.To
+	_, err = p.key.eachOfRun(&read, true, func(sub []byte, e *object.ElementRow) bool {
+		if p.key.state.Shows(e) {
+			if skip--; skip < 0 {
+				found = sub
+			}
+		}
+		return skip >= 0
+	})
+	return found, err
 }
 
 // load reads the elements from one place on, counted from an end, and notes in k.Runs which range that is. seek returns a sub from which the

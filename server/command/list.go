@@ -65,8 +65,9 @@ func toIndex(index int64) (r reach, place int64) {
 	return r, place
 }
 
-// nearEnd is up to which place elements are found by a walk from their end.
-const nearEnd = 1000
+// nearEnd is up to which place an operation loads all elements from the end that its index names. A further place is left to the node, which
+// knows the length and so the nearer end. Replicas must then compare the digest of all elements, which costs more than a few elements do.
+const nearEnd = 128
 
 // maxRun is up to how many elements an operation asks for single ones, and not for all.
 const maxRun = 100_000
@@ -95,7 +96,7 @@ func (r reach) ref(key int) object.ElementRef {
 // the view has too few, because others were removed meanwhile: then ref asks for more, and m says so.
 func (r reach) of(k *object.KeyState, ref *object.ElementRef, m *object.Mutation) ([]element, bool) {
 	if r.skip > 0 {
-		return r.ofPlaces(k, new(r.run()), ref, m)
+		return r.ofPlaces(k, ref, m)
 	}
 	if r.n > maxRun && ref.Run != nil { // LTRIM learns only from the length how far it reaches
 		ref.Run = nil
@@ -131,11 +132,16 @@ func reaches(k *object.KeyState, run *object.Run, ref *object.ElementRef, m *obj
 	return false
 }
 
-// ofPlaces is of where some elements at the end are left out.
-func (r reach) ofPlaces(k *object.KeyState, run *object.Run, ref *object.ElementRef, m *object.Mutation) (some []element, ok bool) {
-	placed, ok := k.Placed(run)
+// ofPlaces is of where some elements at the end are left out. If other replicas have shifted the places too far, it reads these elements too.
+func (r reach) ofPlaces(k *object.KeyState, ref *object.ElementRef, m *object.Mutation) (some []element, ok bool) {
+	fromEnd := reach{side: r.side, n: min(r.skip, maxRun) + r.n}
+	if ref.Run != nil && ref.Run.Skip == 0 {
+		some, ok = fromEnd.of(k, ref, m)
+		return some[min(r.skip, int64(len(some))):], ok
+	}
+	placed, ok := k.Placed(new(r.run()))
 	if !ok {
-		ref.Run = nil
+		*ref = fromEnd.ref(ref.Key)
 		m.ReadMore()
 		return nil, false
 	}

@@ -240,6 +240,36 @@ func TestListsAgainstATwin(t *testing.T) {
 	}
 }
 
+// An index is found from the nearer end, whichever end it is counted from.
+func TestIndexesReadFromTheNearerEnd(t *testing.T) {
+	for _, size := range []int{1000, 3000} {
+		p := newPartition(t, 1000)
+		p.do("rpush l" + numbers("#", 0, size+9))
+		p.do("ltrim l 0 " + fmt.Sprint(size-1))
+		element := func(i int) string { return show(resp.BulkString(fmt.Sprint(i))) }
+		for line, want := range map[string]string{
+			fmt.Sprint("lindex l ", size-1):              element(size - 1),
+			fmt.Sprint("lindex l ", -size):               element(0),
+			fmt.Sprint("lindex l ", size):                show(resp.Nil()),
+			fmt.Sprint("lset l ", size-2, " v"):          show(resp.OK()),
+			fmt.Sprint("lrange l ", size-2, " ", size+5): "*2 " + element(size-2) + " " + element(size-1),
+			fmt.Sprint("lrange l ", -size, " ", 1-size):  "*2 " + element(0) + " " + element(1),
+		} {
+			for prefix, op := range map[string]command.Op{"": p.parser.queueText(line)[0], "*1 ": command.NewMulti(p.parser.queueText(line), nil)} {
+				p.cost = 0
+				if got := show(p.attempt(op, showing{}).reply); got != prefix+want || p.cost > 128 {
+					t.Errorf("%s: %s after %d rows, want %s", line, got, p.cost, prefix+want)
+				}
+			}
+		}
+		for i := 0; i < size; i += 7 {
+			if head, tail := show(p.do(fmt.Sprint("lindex l ", i))), show(p.do(fmt.Sprint("lindex l ", i-size))); head != element(i) || tail != head {
+				t.Fatalf("index %d of %d: %s from the head, %s from the tail", i, size, head, tail)
+			}
+		}
+	}
+}
+
 // Pops of one transaction ask for as many elements as they take together.
 func TestRunsOfATransaction(t *testing.T) {
 	s := newStore(t)

@@ -10,6 +10,7 @@ import (
 	"testing"
 	"testing/synctest"
 
+	peerwire "github.com/rondokv/rondo/cluster/wire"
 	"github.com/rondokv/rondo/engine/object"
 	"github.com/rondokv/rondo/engine/testseed"
 	"github.com/rondokv/rondo/resp"
@@ -224,6 +225,42 @@ func TestLongLists(t *testing.T) {
 			c.Want(`["1998" "1999"]`, "LRANGE", "l", "-2", "-1")
 			c.Want("OK", "LTRIM", "l", "-3", "-2")
 			c.Want(`["1997" "1998"]`, "LRANGE", "l", "0", "-1")
+		}
+	})
+}
+
+// A replica that has missed pushes finds an index further from its place than it has read. It then reads up to that index, and not the whole list.
+func TestIndexBehindMissedPushes(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		const size = 20_000
+		w := servertest.NewCluster(t, 3, 3)
+		primary, _ := dialFor(w, "{c}")
+		last := w.PreferenceList("{c}")[2]
+		behind := w.Servers[last-1].DialForward()
+		push := func(command string, from, to int) {
+			args := []string{command, "{c}l"}
+			for i := from; i < to; i++ {
+				args = append(args, strconv.Itoa(i))
+			}
+			primary.Do(args...)
+		}
+		push("RPUSH", 0, size)
+		primary.Want(":20000", "AT", "ALL", "LLEN", "{c}l")
+		w.Lose.Store(new(func(_, to object.NodeID, m peerwire.Message) bool {
+			return servertest.RowsIn(m) > 0 && to == object.NodeID(last)
+		}))
+		for _, c := range []struct{ push, read, want string }{
+			{"LPUSH", "LINDEX {c}l 500", `"400"`},
+			{"LPUSH", "LRANGE {c}l 500 501", `["300" "301"]`},
+			{"RPUSH", "LRANGE {c}l -501 -500", `["19599" "19600"]`},
+		} {
+			push(c.push, 0, 100)
+			synctest.Wait()
+			w.Meter.RowsRead.Store(0)
+			behind.Want(c.want, strings.Fields(c.read)...)
+			if n := w.Meter.RowsRead.Load(); n >= size {
+				t.Errorf("%s has read %d rows", c.read, n)
+			}
 		}
 	})
 }
