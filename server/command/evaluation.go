@@ -299,25 +299,37 @@ func (x *evaluation) needPart(e object.ElementRef, stuck bool) {
 	x.need(e)
 }
 
-// manyReads is from which cost of its parts on a key may be read whole.
-const manyReads = 256 * elementCost
+const (
+	// manyReads is from which cost of its parts on a key may be read whole.
+	manyReads = 256 * elementCost
+	// smallKey is up to how many elements a key is then always read whole.
+	smallKey = maxBatchRows / 4
+)
 
 // need adds elements to the footprint and to the next load. Once the parts of a key have cost as much as all of it, it asks for all.
-// A batch does so only for a small key, since too many rows would dissolve it. Each load into a view of all live elements costs
-// as much as these elements, so their number is no reason to wait.
+// Each load into a view of all live elements costs as much as these elements, so their number is no reason to wait.
 func (x *evaluation) need(e object.ElementRef) {
 	if x.covers(&e) || x.reads.has(&e) {
 		return
 	}
-	if cost := x.reads.touched[e.Key].cost; cost >= manyReads && e.Key < len(x.keys) {
-		if x.waits != nil {
-			cost = maxBatchRows / 4
-		}
-		if k := &x.v.Keys[e.Key]; k.LiveOnly || k.Alive() <= cost && x.mayLoad(wholeSize(k)) {
+	if t := &x.reads.touched[e.Key]; t.cost >= manyReads && e.Key < len(x.keys) {
+		if k := &x.v.Keys[e.Key]; k.LiveOnly || k.Alive() <= x.worthReading(t) && x.mayLoad(wholeSize(k)) {
 			e = object.ElementRef{Key: e.Key}
 		}
 	}
 	x.wanted.Elements = append(x.wanted.Elements, x.reads.add(e))
+}
+
+// worthReading returns up to how many elements a key is read whole after many of its parts.
+func (x *evaluation) worthReading(t *touched) int {
+	switch {
+	case x.waits != nil: // too many rows would dissolve the batch
+		return smallKey
+	case x.remote || x.in.Load == nil: // each load may take a round trip
+		return t.cost
+	}
+	// This node reads an element by name almost as fast as in a scan.
+	return max(t.cost-t.names*elementCost, smallKey)
 }
 
 // covers reports whether a key that was read whole needs no load for e. A command that names a deleted element needs its tombstone.

@@ -28,6 +28,7 @@ type touched struct {
 	runs           []*object.Run               // the latest; they are shared with footprint.elements
 	samples        map[sampleID]*object.Sample // shared with footprint.elements too
 	cost           int                         // of the single elements and runs, in rows of a scan
+	names          int                         // how many single elements
 	misses         int                         // how often the rows that replicas had compared were too few
 	live           bool                        // all live elements
 	whole, counted bool
@@ -110,7 +111,7 @@ func (f *footprint) add(e object.ElementRef) object.ElementRef {
 	case e.Long:
 		t.live, t.counted = true, true
 	case len(e.Sub) > 0:
-		if t.cost += elementCost; f.named != nil {
+		if t.cost, t.names = t.cost+elementCost, t.names+1; f.named != nil {
 			f.named[namedElement{e.Key, string(e.Sub)}] = struct{}{}
 		}
 	case e.Sample != nil:
