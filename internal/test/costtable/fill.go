@@ -7,6 +7,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/rondokv/rondo/engine/object"
 	"github.com/rondokv/rondo/resp"
 )
 
@@ -66,7 +67,8 @@ func (e element) expand(template string) string {
 	if e.deleted {
 		value = "0"
 	}
-	for _, v := range [][2]string{{"$name", name}, {"$score", score}, {"$value", value}, {"$id", fmt.Sprint(e.number, "-", e.suffix)}} {
+	id, bit := fmt.Sprint(e.number, "-", e.suffix), strconv.Itoa((1000*e.number+e.suffix%999)*8*object.PageSize)
+	for _, v := range [][2]string{{"$name", name}, {"$score", score}, {"$value", value}, {"$id", id}, {"$bit", bit}} {
 		template = strings.ReplaceAll(template, v[0], v[1])
 	}
 	return template
@@ -90,6 +92,15 @@ func (k *Key) Fill(t testing.TB, history string, n int) (batches [][][]string) {
 		add(only(true), k.Remove)
 	}
 	return batches
+}
+
+// Spread returns the command of a step for some elements of a grown key of size n. They lie evenly, and begin with the first element.
+func (s *Step) Spread(t testing.TB, n, some int) (commands [][]string) {
+	all := elementsOf(t, Grown, n)
+	for i := range some {
+		commands = append(commands, Arguments(all[i*len(all)/some].expand(s.Command), n, resp.Value{}))
+	}
+	return commands
 }
 
 // batchesOf returns the commands of a template for each element, or once if the template does not refer to an element.

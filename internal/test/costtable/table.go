@@ -30,8 +30,10 @@ type Key struct {
 	Policy                      string
 	Create, Add, Finish, Remove string
 	Text                        string `yaml:"lines"`
+	ManyText                    string `yaml:"many"`
 
-	Lines []Line `yaml:"-"`
+	Lines []Line  `yaml:"-"`
+	Many  []*Step `yaml:"-"`
 }
 
 // Line is a sequence of commands on one connection.
@@ -68,6 +70,9 @@ func Read(t *testing.T, path string) []*Key {
 	for _, key := range keys {
 		for text := range strings.Lines(key.Text) {
 			key.Lines = append(key.Lines, parseLine(strings.TrimSpace(text)))
+		}
+		if key.ManyText != "" {
+			key.Many = parseLine(key.ManyText).Steps
 		}
 	}
 	return keys

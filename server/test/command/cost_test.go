@@ -25,6 +25,9 @@ import (
 // TestCosts runs the lines of testdata/cost/commands.yaml on a small key and on a key with 100 times as many elements, live or deleted.
 // No count may more than triple, except as testdata/cost/exceptions.yaml says.
 //
+// Each command runs plainly, in MULTI, in a script, and in a script over two slots; standalone and on three nodes. The commands of "many" also
+// run hundreds of times in one operation, which must not make the operation read the rest of the key.
+//
 // The nodes run on a virtual clock, which stands still while they work. So a busy machine causes no retries and no background work.
 //
 // Nodes cache up to 2,048 rows of a key, the order and the ranks of its elements, and the places of deleted elements. So each line is
@@ -60,17 +63,20 @@ func largeCostSize() int {
 	return 100 * smallCostSize
 }
 
+// manyCalls is how often one operation runs a command of costtable.Key.Many, whatever the size of the key.
+func manyCalls() int { return largeCostSize() / 12 }
+
 // cost is the work of all nodes for one command, in the order of costUnits.
 type cost [len(costUnits)]int64
 
 // A count of the small key is raised to its floor, which is for each replica. A small key is often cached whole, while a large key needs
-// one block of its ranks, or reads ahead.
+// one block of its ranks, or reads ahead. The small key lacks most elements that many calls name, so each further call raises the floor.
 var costUnits = [...]struct {
-	name  string
-	floor int64
+	name           string
+	floor, perCall int64
 }{
-	{"rows read", 256}, {"bytes read", 32 << 10}, {"rows skipped", 256}, {"rows written", 4}, {"bytes written", 1 << 10},
-	{"rows sent", 4}, {"bytes sent", 1 << 10},
+	{"rows read", 256, 2}, {"bytes read", 32 << 10, 128}, {"rows skipped", 256, 0}, {"rows written", 4, 0}, {"bytes written", 1 << 10, 0},
+	{"rows sent", 4, 0}, {"bytes sent", 1 << 10, 64},
 }
 
 // readUnits is how many of costUnits count reads. They come first.
@@ -78,9 +84,10 @@ const readUnits = 3
 
 // costSample is one run of a command.
 type costSample struct {
-	step *costtable.Step
-	tags []string // the history, the cluster and the way
-	cost cost
+	step  *costtable.Step
+	tags  []string // the history, the cluster and the way
+	cost  cost
+	calls int64
 }
 
 // costExcess is a count that has grown too much. Its tags include its unit.
@@ -97,7 +104,7 @@ func compareCosts(small, large []costSample, replicas int64) (excesses []costExc
 			factor *= int64(largeCostSize() / smallCostSize)
 		}
 		for u, unit := range costUnits {
-			if few, many := s.cost[u], large[i].cost[u]; many > factor*max(few, replicas*unit.floor) {
+			if few, many := s.cost[u], large[i].cost[u]; many > factor*max(few, replicas*unit.floor+(s.calls-1)*unit.perCall) {
 				excesses = append(excesses, costExcess{s.step.Command, append(slices.Clip(s.tags), unit.name), few, many})
 			}
 		}
@@ -142,6 +149,9 @@ func (s costSetup) measure(t *testing.T, n int) (samples []costSample) {
 			if !line.Once && (s.history != costtable.Grown || !line.Steps[0].Whole) {
 				samples = append(samples, r.warm(line)...)
 			}
+		}
+		if s.history == costtable.Grown && s.replicas == s.nodes {
+			samples = append(samples, r.many()...)
 		}
 	})
 	if s.history != costtable.Grown || s.replicas < s.nodes || testing.Short() {
@@ -263,9 +273,33 @@ func (r *costRun) line(line costtable.Line, wayName string, run servertest.Runne
 	for _, step := range line.Steps {
 		r.take()
 		reply = run(r.client, costtable.Arguments(step.Command, r.size, reply))[0]
-		samples = append(samples, costSample{step, tags, r.finish()})
+		samples = append(samples, costSample{step, tags, r.finish(), 1})
 		if !isCostReply(step, reply) {
 			r.t.Errorf("%s (%s, size %d): got %.200s, want %s", step.Command, strings.Join(tags, ", "), r.size, servertest.Show(reply), step.Reply)
+		}
+	}
+	return samples
+}
+
+// many runs each command of costtable.Key.Many on many elements in one operation, and checks the first reply.
+func (r *costRun) many() (samples []costSample) {
+	for _, step := range r.setup.key.Many {
+		commands := step.Spread(r.t, largeCostSize(), manyCalls())
+		measure := func(wayName string, run servertest.Runner) {
+			r.take()
+			reply := run(r.client, commands...)[0]
+			samples = append(samples, costSample{step, []string{r.setup.history, r.setup.name, wayName, "many"}, r.finish(), int64(len(commands))})
+			if !isCostReply(step, reply) {
+				r.t.Errorf("%s (%s, size %d): got %.200s, want %s", step.Command, wayName, r.size, servertest.Show(reply), step.Reply)
+			}
+		}
+		measure("MULTI", servertest.InMulti)
+		measure("script", inScript)
+		measure("script that writes", func(c *servertest.Client, commands ...[]string) []resp.Value {
+			return inScript(c, append(slices.Clip(commands), []string{"EXPIRE", "{c}K", "90000"}, []string{"PERSIST", "{c}K"})...)
+		})
+		if r.setup.nodes > 1 {
+			measure("two slots", inTwoSlots)
 		}
 	}
 	return samples

@@ -8,14 +8,16 @@
 #   recreated  The key was deleted, and created again without fillers.
 #   emptied    All elements were deleted too.
 #
-# "create", "add" and "finish" build the key, and "remove" deletes the fillers. They run for each element if they have $name, $score, $value
-# or $id. A filler that will be deleted has the value 0. "short" is the history for go test -short, and "policy" is maxmemory-policy.
+# "create", "add" and "finish" build the key, and "remove" deletes the fillers. They run for each element if they have $name, $score, $value,
+# $id or $bit. A filler that will be deleted has the value 0. "short" is the history for go test -short, and "policy" is maxmemory-policy.
 #
 # A line is "command => reply", or several of these with " ; " between them. It runs several times, so it must undo its changes.
 #
 #   whole       before a command: COMMAND DOCS of Redis 8 lets its cost grow with the live elements, or its reply has the whole value.
 #   once        before a line: it runs only after a restart, on a copy of the grown key, and need not undo its changes.
 #   standalone  after "once": a cluster refuses the line.
+#
+# "many" is a line of reads. One operation runs each read for every twelfth element of the large key, and the first reply is checked.
 #
 # K is the key, and T is another key. $size is 200 or 20,000, $half is half of it, and $most is 50 less. $text is a string of 100 times
 # $size bytes, and $array is a JSON array of $size numbers. $reply is the previous reply, and $first and $second are its items.
@@ -73,6 +75,13 @@
     once SET K v => OK
     once UNLINK K => :1
 
+# Each element is a page.
+- name: bitmap
+  histories: [grown]
+  short: grown
+  add: SETBIT K $bit 1
+  many: GETBIT K $bit => :1
+
 - name: HyperLogLog
   histories: [grown]
   add: PFADD K $name
@@ -85,6 +94,7 @@
   histories: [grown, thinned, trimmed, recreated]
   add: HSET K $name $value
   remove: HDEL K $name
+  many: HGET K $name => "1"
   lines: |
     HGET K e007 => "7" ; HMGET K e007 none => ["7" nil] ; HEXISTS K e007 => :1 ; HSTRLEN K e007 => :1 ; HLEN K => all
     HDEL K e050 => :1 ; HSET K e050 1 => :1 ; HGETDEL K FIELDS 1 e050 => ["1"] ; HSETNX K e050 50 => :1
@@ -103,6 +113,7 @@
   histories: [grown, thinned]
   add: HSETEX K EX 90000 FIELDS 1 $name $value
   remove: HDEL K $name
+  many: HTTL K FIELDS 1 $name => [:#]
   lines: |
     HTTL K FIELDS 1 e011 => [:#] ; HPTTL K FIELDS 1 e011 => [:#] ; HEXPIRETIME K FIELDS 1 e011 => [:#] ; HPEXPIRETIME K FIELDS 1 e011 => [:#]
     HPERSIST K FIELDS 1 e011 => [:1] ; HEXPIRE K 90000 FIELDS 1 e011 => [:1] ; HPEXPIRE K 90000000 FIELDS 1 e011 => [:1]
@@ -122,6 +133,7 @@
   create: SADD {c}few e007 other
   add: SADD K $name
   remove: SREM K $name
+  many: SISMEMBER K $name => :1 ; SRANDMEMBER K => "e*"
   lines: |
     SISMEMBER K e007 => :1 ; SMISMEMBER K e007 none => [:1 :0] ; SCARD K => all
     SREM K e050 => :1 ; SADD K e050 => :1 ; SMOVE K T e050 => :1 ; SMOVE T K e050 => :1
@@ -143,6 +155,7 @@
   create: ZADD {c}few 1 e007 2 other
   add: ZADD K $score $name
   remove: ZREM K $name
+  many: ZSCORE K $name => "1"
   lines: |
     ZSCORE K e007 => "7" ; ZMSCORE K e007 none => ["7" nil] ; ZCARD K => all ; ZLEXCOUNT K - + => all
     ZREM K e050 => :1 ; ZADD K 49 e050 => :1 ; ZINCRBY K 1 e050 => "50"
@@ -167,6 +180,7 @@
   histories: [grown]
   add: ZADD K $score $name
   finish: ZRANGESTORE {c}1 K 0 99 ; COPY {c}1 {c}2 ; COPY {c}1 {c}3 ; COPY {c}1 {c}4
+  many: ZRANK K $name => :0 ; ZRANGEBYSCORE K $score $score => ["e001"]
   lines: |
     ZRANGE K $half $half => ["e051"] ; ZRANGE K -$half $half => ["e051"] ; ZRANGE K $most -1 => 50 items ; ZRANGE K 3 -$most => 48 items
     ZREVRANGE K $half $half => 1 items
@@ -208,6 +222,7 @@
   lines: |
     LINDEX K $half => "51" ; LINDEX K -$half => "51"
     LSET K $half 51 => OK
+    LINDEX K $most => "*" ; LSET K $most $reply => OK ; LINDEX K -$most => "*"
     LRANGE K $half $half => ["51"] ; LRANGE K $half -$half => ["51"] ; LRANGE K -$half $half => ["51"]
     LRANGE K $most -1 => 50 items ; LRANGE K 3 -$most => 48 items ; LRANGE K $most 9999999 => 50 items ; LRANGE K -9999999 -$most => 51 items
 
@@ -225,6 +240,7 @@
   histories: [grown, thinned, trimmed]
   add: XADD K $id f v
   remove: XDEL K $id
+  many: XRANGE K $id $id => [*]
   lines: |
     XLEN K => all ; XRANGE K - + COUNT 5 => 5 items ; XREVRANGE K + - COUNT 5 => 5 items ; XRANGE K 50 + COUNT 5 => 5 items
     XREAD COUNT 5 STREAMS K 50 => [["{c}K" [["5*]]] ; XINFO STREAM K => ["length" :# *]
@@ -258,6 +274,7 @@
   create: JSON.SET K $ {"text":"a","flag":true,"list":[1],"members":{}}
   add: JSON.SET K $.members.$name $value
   remove: JSON.DEL K $.members.$name
+  many: JSON.GET K $.members.$name => "[1]"
   lines: |
     JSON.GET K $.members.e007 => "[7]" ; JSON.MGET K T $.members.e007 => ["[7]" nil] ; JSON.RESP K .members.e007 => :7
     JSON.TYPE K .members => *object* ; JSON.DEBUG MEMORY K .text => :#
@@ -295,6 +312,7 @@
   histories: [grown]
   create: BF.RESERVE K 0.000001 $size
   add: BF.ADD K $name
+  many: BF.EXISTS K $name => :1
   lines: |
     BF.EXISTS K e007 => :1 ; BF.MEXISTS K e007 none => [:1 :0] ; BF.ADD K e007 => :0
     BF.CARD K => all ; BF.INFO K => 10 items ; BF.DEBUG K => 2 items

@@ -18,9 +18,14 @@
   when: The first call on a key
   reason: The node counts all members or pending entries. It keeps the counts for 4 to 32 keys of a type in each partition.
 
-- commands: {ranks: [ZRANGE, ZREVRANGE, ZREMRANGEBYRANK], list indexes: [LINDEX, LSET, LRANGE]}
+- commands: {ranks: [ZRANGE, ZREVRANGE, ZREMRANGEBYRANK]}
   only: [restarted, rows read or bytes read]
   when: The first call with an index beyond 1,000
+  reason: The node counts all members, as for `ZRANK`. Later calls read a few hundred members.
+
+- commands: {list indexes: [LINDEX K $half, LSET K $half, LRANGE K $half]}
+  only: [restarted, rows read or bytes read]
+  when: The first call with an index over 1,024 from both ends
   reason: The node counts all elements, as for `ZRANK`. Later calls read a few hundred elements.
 
 - title: "`HRANDFIELD`, `SPOP`, `SRANDMEMBER`, `ZRANDMEMBER`"
@@ -54,8 +59,26 @@
 - title: Scripts
   commands: {hash: [EVAL]}
   only: [cluster, thinned or trimmed or recreated]
+  when: In a cluster, after naming over 256 elements of a key with up to 1,024 elements
+  reason: The script loads the whole key, including its deleted elements.
+
+- title: Scripts over several slots
+  commands: {bitmap: [any], hash: [any], hash with TTLs: [any], set: [SISMEMBER], sorted set: [any], JSON object: [any]}
+  only: [many, two slots, rows read or bytes read]
   when: In a cluster, after naming over 256 elements of a key
-  reason: The script may load the whole key, including its deleted elements.
+  reason: Each element may take a round trip. So the script loads the whole key once it has named one in 16 elements.
+
+- title: Ranges, ranks and random picks
+  commands: {ranks: [any], stream: [any], set: [SRANDMEMBER]}
+  only: [many, rows read or bytes read]
+  when: After 64 ranges or ranks, or 256 picks, of one key in `MULTI` or a script
+  reason: The operation loads the whole key if the key has at most 64 elements for each range or rank, or 16 for each pick.
+
+- title: Scripts on a hash
+  commands: {hash with TTLs: [any]}
+  only: [many, cluster, script that writes, rows sent or bytes written]
+  when: In a cluster, a write to a hash with field TTLs
+  reason: The write also sends the fields that the script has only read.
 
 - commands: {hash: [OBJECT ENCODING]}
   only: [grown, MULTI or script or two slots]
