@@ -16,12 +16,18 @@ import (
 	"github.com/rondokv/rondo/engine/object"
 )
 
-// flushWindow is how many partitions of a cluster are flushed at once.
-const flushWindow = 64
+const (
+	// flushWindow is how many partitions of a cluster are flushed at once.
+	flushWindow = 64
+	// From leastDropKeys or leastDropBytes on, a range deletion replaces the purge. After it, all partitions store their tombstones and
+	// their counts again, which costs more than the purge of a few keys.
+	leastDropKeys, leastDropBytes = 256, 1 << 20
+)
 
-// Flush deletes all keys of a database, or of all databases with db -1. It raises the database's tombstone in the partitions of the scope.
+// Flush deletes all keys of a database, or of all databases with db -1. It raises the database's tombstone in the partitions of the scope
+// that may have keys.
 //
-// A standalone node does that in one joint operation, so the flush is atomic. A cluster runs one operation for each partition that may have keys,
+// A standalone node does that in one joint operation, so the flush is atomic. A cluster runs one operation for each partition,
 // at the given level. LINEAR is QUORUM there, since a flush is no transaction. After an error only some partitions are flushed.
 func (n *Node) Flush(scope keyspace.Scope, db int, level Level) error {
 	return n.FlushFor(keyspace.ClientMap{}, scope, db, level)
@@ -110,7 +116,33 @@ func flushError(err error) error {
 	return fmt.Errorf("flush: %w", err)
 }
 
-// flushesAllLocked reports whether a joint flush leaves no key in any database. Then one range deletion replaces the purge.
+// planFlushLocked decides whether a joint flush deletes all rows as a range. If it does not, it leaves out the partitions that need no tombstone.
+// A node with unreadable or uncounted rows leaves out none. REQUIRES: all partitions are locked.
+func (j *Joint) planFlushLocked() {
+	n, all := j.node, j.flushesAllLocked()
+	sound := n.counts.Complete() && len(j.parts) == len(n.partitions) && !n.scrubber.HasDamage(dataSpan())
+	var keys int64
+	for db := range j.flush.All() {
+		keys += n.counts.Keys(db)
+	}
+	if !sound || all && (keys >= leastDropKeys || n.counts.Bytes() >= leastDropBytes) {
+		j.DropsRows = all
+		return
+	}
+	r, occupied := n.Ring(), make(occupancy, len(n.partitions))
+	for i := range occupied {
+		occupied[i] = n.occupancy.occupiedLocked(r, &n.partitions[i])
+	}
+	j.parts, j.Partitions = j.parts[:0], j.Partitions[:0]
+	for i, dbs := range planFlush(occupied, j.flush, r, func(int) bool { return true }) {
+		if p := &n.partitions[i]; dbs != 0 {
+			j.parts, j.Partitions, j.Flushes = append(j.parts, p), append(j.Partitions, p.core), append(j.Flushes, dbs)
+		}
+	}
+	j.placed = len(j.parts)
+}
+
+// flushesAllLocked reports whether a joint flush leaves no key in any database.
 func (j *Joint) flushesAllLocked() bool {
 	n := j.node
 	known := n.counts.Complete() && len(j.parts) == len(n.partitions)
@@ -125,12 +157,12 @@ func (j *Joint) flushesAllLocked() bool {
 // applyFlushLocked stores the tombstones of a joint flush. A full disk accepts them.
 func (j *Joint) applyFlushLocked(writes []object.Write) (commit object.Commit, err error) {
 	n := j.node
-	parts := make([]*partition, len(n.partitions))
+	parts := slices.Clip(j.parts)
 	for i := range n.partitions {
-		parts[i] = &n.partitions[i]
-		if parts[i].open.Load() {
+		if n.partitions[i].open.Load() {
 			continue
 		}
+		parts = append(parts, &n.partitions[i])
 		for db := range j.flush.All() { // the partition may open later
 			row := object.DatabaseRow{Tombstone: j.Partitions[0].DatabaseTombstone(db), Leftover: !j.DropsRows}
 			writes = append(writes, object.Write{Key: object.AppendDatabaseKey(nil, n.partitions.firstSlot(i), db), Row: row.AppendRow(nil)})
@@ -140,9 +172,9 @@ func (j *Joint) applyFlushLocked(writes []object.Write) (commit object.Commit, e
 		if !j.DropsRows {
 			return n.store.ApplyFreeing(append(writes, side...))
 		}
-		index := object.SideSpan(object.SpaceExpiry, 0, object.SlotCount)
+		data, index := dataSpan(), object.SideSpan(object.SpaceExpiry, 0, object.SlotCount)
 		writes = append(writes, object.Write{Key: index.Lo, End: index.Hi})
-		return n.store.DropRange(object.AppendSlotKey(nil, 0), object.AppendSlotKey(nil, object.SlotCount), append(writes, side...))
+		return n.store.DropRange(data.Lo, data.Hi, append(writes, side...))
 	})
 	if err == nil {
 		n.elements.Clear()
@@ -328,13 +360,19 @@ func (f *occupancyFinder) answer(object.NodeID, []byte) ([]byte, error) {
 	return answer, nil
 }
 
-// occupied returns the databases that may have keys at this node. It trusts the counts only if the partition is at rest.
-func (f *occupancyFinder) occupied(r *ring.Ring, p *partition) (dbs object.DBSet) {
+// occupied is occupiedLocked, but does not wait for a busy partition.
+func (f *occupancyFinder) occupied(r *ring.Ring, p *partition) object.DBSet {
 	idle := p.mu.TryLock()
 	if !idle {
 		return inventory.AllDBs
 	}
 	defer p.mu.Unlock()
+	return f.occupiedLocked(r, p)
+}
+
+// occupiedLocked returns the databases that may have keys at this node. It trusts the counts only if the partition is at rest, and its last
+// batch is durable: a crash could undo a deletion.
+func (f *occupancyFinder) occupiedLocked(r *ring.Ring, p *partition) (dbs object.DBSet) {
 	if !p.open.Load() || p.dark || p.inventory.Counting() || !p.core.AtRest() || p.durable.Load() < p.core.Applied() || r.Moving(ring.Partition(p.number)) != nil {
 		return inventory.AllDBs
 	}

@@ -2,6 +2,7 @@ package cluster
 
 import (
 	"fmt"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"testing"
@@ -38,6 +39,126 @@ func testFlushSkipsEmptyPartitions(t *testing.T) {
 		t.Errorf("a flush of one key has written %d of %d tombstones", got, all)
 	}
 	c.must(1, "GET k", quorum.All, "")
+}
+
+// flush returns how many tombstones a flush has raised.
+func (b *bench) flush(db int) (raised int) {
+	b.t.Helper()
+	before := b.tombstones()
+	if err := b.node.Flush(keyspace.All, db, Level{}); err != nil {
+		b.t.Error(err)
+	}
+	for i, stamp := range b.tombstones() {
+		raised += one(stamp != before[i])
+	}
+	return raised
+}
+
+func (b *bench) tombstones() (all []object.Stamp) {
+	b.node.partitions.eachLocked(func(p *partition) {
+		for db := range inventory.AllDBs.All() {
+			all = append(all, p.tombstoneLocked(db))
+		}
+	})
+	return all
+}
+
+// flushCount is a RowWatch that counts flushes.
+type flushCount struct{ atomic.Int64 }
+
+func (*flushCount) Watches() bool         { return true }
+func (*flushCount) Changed([][]byte, any) {}
+func (c *flushCount) Flushed()            { c.Add(1) }
+
+// The first partition always gets tombstones, so that tracking clients are notified.
+func TestStandaloneFlushSkipsEmptyPartitions(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		b, notified := start(t, newHeldStore(), nil, 0), new(flushCount)
+		defer func() { b.node.Close() }()
+		b.node.WatchRows(notified)
+		for _, step := range []struct {
+			set            []uint8 // the databases that get the keys a and ab, in two partitions
+			db, tombstones int
+		}{
+			{nil, 0, 1},
+			{[]uint8{0}, 0, 1 + 2},
+			{[]uint8{0, 3}, 3, 1 + 2},
+			{nil, 3, 1},
+			{[]uint8{5}, -1, object.DBCount + 2 + 2},
+		} {
+			for _, db := range step.set {
+				b.set(db, "a", "v", 0)
+				b.set(db, "ab", "v", time.Hour)
+			}
+			if got, times := b.flush(step.db), notified.Swap(0); got != step.tombstones || times != 1 {
+				t.Errorf("%v: %d tombstones, %d notifications", step, got, times)
+			}
+		}
+		b.node.Close()
+		b = start(t, b.store, nil, b.node.Latest())
+		for db := range inventory.AllDBs.All() {
+			_, first := b.get(db, "a")
+			if _, second := b.get(db, "ab"); first || second || b.node.counts.Keys(db) != 0 {
+				t.Errorf("database %d has keys after a restart", db)
+			}
+		}
+	})
+}
+
+// A crash could undo the deletion, and keep the flush.
+func TestFlushCoversDeletionsThatAreNotDurable(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		b := start(t, newHeldStore(), nil, 0)
+		defer b.node.Close()
+		b.set(0, "a", "v", 0)
+		synctest.Wait()
+		b.store.held = true
+		var clients sync.WaitGroup
+		clients.Go(func() { b.del("a") })
+		synctest.Wait()
+		clients.Go(func() {
+			if got := b.flush(0); got != 1+1 {
+				t.Errorf("%d tombstones", got)
+			}
+		})
+		synctest.Wait()
+		b.store.Release()
+		clients.Wait()
+	})
+}
+
+// A flush that leaves no key removes the rows at once if they are many, large, damaged or not counted.
+func TestStandaloneFlushDropsRows(t *testing.T) {
+	for name, prepare := range map[string]func(*bench){
+		"large": func(b *bench) { b.set(0, "a", strings.Repeat("v", leastDropBytes), 0) },
+		"many": func(b *bench) {
+			for i := range leastDropKeys {
+				b.set(uint8(i%2), fmt.Sprint("k", i), "v", 0)
+			}
+		},
+		"damaged": func(b *bench) {
+			b.node.scrubber.Found(b.node.partitions.span(b.node.partitions.of(slotOf("a")).number))
+		},
+		"not counted": func(b *bench) {
+			b.node.counts.BeginRecount()
+			b.node.counts.Clear(0)
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				b := start(t, newHeldStore(), nil, 0)
+				defer b.node.Close()
+				b.set(0, "a", "v", 0)
+				synctest.Wait()
+				prepare(b)
+				b.flush(-1)
+				key := object.AppendRowKey(nil, b.node.secret, slotOf("a"), object.KeyRef{Name: []byte("a")}, nil)
+				if row, err := b.store.Get(nil, key); row != nil || err != nil {
+					t.Errorf("%d bytes of the row are left: %v", len(row), err)
+				}
+			})
+		})
+	}
 }
 
 // A key that only one node has is flushed too, whether that node answers the survey or not.

@@ -33,9 +33,8 @@ type healer struct {
 // Then the rows stay as they are: unreadable, and not lost for good.
 func (h *healer) heal(span object.Span) (done bool, err error) {
 	hints := object.Span{Lo: []byte{object.SpaceHint}, Hi: []byte{object.SpaceHint + 1}}
-	data := object.Span{Lo: object.AppendSlotKey(nil, 0), Hi: object.AppendSlotKey(nil, object.SlotCount)}
 	switch {
-	case within(span, data):
+	case within(span, dataSpan()):
 	case isSide(span):
 		return h.healSide(span)
 	case within(span, hints):
@@ -157,6 +156,11 @@ func (h *healer) partitionsLost() (count uint64) {
 		count += uint64(last - first + 1)
 	}
 	return count
+}
+
+// dataSpan has the data rows of all slots.
+func dataSpan() object.Span {
+	return object.Span{Lo: object.AppendSlotKey(nil, 0), Hi: object.AppendSlotKey(nil, object.SlotCount)}
 }
 
 // within reports whether a span is part of another.

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"slices"
 	"strconv"
+	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -84,22 +85,21 @@ func TestFlush(t *testing.T) {
 	for _, db := range []int{-1, 0} {
 		for _, others := range []bool{false, true} {
 			for _, restart := range []bool{false, true} {
-				if !restart && (db != 0 || !others) {
-					continue // nothing is left over
+				for _, size := range []int{1, leastDropBytes / 40} {
+					t.Run(fmt.Sprintf("db %d, others %v, restart %v, size %d", db, others, restart, size), func(t *testing.T) {
+						synctest.Test(t, func(t *testing.T) { testFlush(t, db, strings.Repeat("v", size), others, restart) })
+					})
 				}
-				t.Run(fmt.Sprintf("db %d, others %v, restart %v", db, others, restart), func(t *testing.T) {
-					synctest.Test(t, func(t *testing.T) { testFlush(t, db, others, restart) })
-				})
 			}
 		}
 	}
 }
 
-func testFlush(t *testing.T, db int, others, restart bool) {
+func testFlush(t *testing.T, db int, value string, others, restart bool) {
 	store := newHeldStore()
 	b := start(t, store, nil, 0)
 	for i := range 50 {
-		b.set(0, "key"+strconv.Itoa(i), "v", 0)
+		b.set(0, "key"+strconv.Itoa(i), value, 0)
 		if others {
 			b.set(1, "key"+strconv.Itoa(i), "v", 0)
 		}

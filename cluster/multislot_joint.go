@@ -83,6 +83,7 @@ func (j *Joint) place() error {
 	for _, s := range j.Slots {
 		j.parts = append(j.parts, n.partitions.of(s))
 	}
+	j.DropsRows, j.Flushes = false, nil // of an earlier try
 	if j.All {
 		j.Keyspace = keyspace.Locked{Keys: n.keys, SlotOf: j.SlotOf, Tombstone: func(slot object.Slot, db uint8) object.Stamp {
 			return n.partitions.of(slot).tombstoneLocked(db)
@@ -181,7 +182,9 @@ func (j *Joint) begin(present object.HLC) (done <-chan struct{}) {
 			return done
 		}
 	}
-	j.DropsRows = j.flush != 0 && j.flushesAllLocked()
+	if j.flush != 0 {
+		j.planFlushLocked()
+	}
 	first, w := j.parts[0].core, j.node.workspaces.get()
 	first.Borrow(w, &j.Request)
 	j.Begin()

@@ -109,9 +109,7 @@ func TestOneSequenceOfBatches(t *testing.T) {
 		b.set(0, "a", "v", time.Second)
 		time.Sleep(2 * time.Second) // the sweeper removes the key: batch 2
 		synctest.Wait()
-		if err := b.node.Flush(keyspace.All, 0, Level{}); err != nil { // batch 3
-			t.Fatal(err)
-		}
+		b.set(0, "a", "v", 0) // batch 3
 		store.held = true
 		var flushed, read atomic.Bool
 		go func() {

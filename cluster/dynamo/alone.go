@@ -144,6 +144,8 @@ type Joint struct {
 	Keyspace object.Keyspace
 	// DropsRows is for a flush. It says that the driver deletes all rows of the partitions in the same batch, before it stores the Writes.
 	DropsRows bool
+	// Flushes is for a flush too. It has the databases that get a tombstone in each of Partitions; nil: all databases of the flush.
+	Flushes []object.DBSet
 
 	ticks int // how many readings of the clock the evaluation takes if it writes
 }
@@ -294,7 +296,10 @@ func (j *Joint) load(reads *object.ReadSet) error {
 
 // flush adds the tombstones of databases to the batches of all partitions.
 func (j *Joint) flush(dbs object.DBSet, stamp object.Stamp) {
-	for _, p := range j.Partitions {
+	for i, p := range j.Partitions {
+		if j.Flushes != nil {
+			dbs = j.Flushes[i]
+		}
 		for db := range uint8(object.DBCount) {
 			switch {
 			case dbs.Has(db) && j.DropsRows:

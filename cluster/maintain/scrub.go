@@ -88,7 +88,7 @@ func NewScrubber(o ScrubOptions) *Scrubber {
 		o.Resumable = forgetfulFiles{o.Files}
 	}
 	s := &Scrubber{o: o, wake: newSignal(), heal: newSignal(), save: newSignal()}
-	s.witness = witness{o: &s.o, damaged: s.hasDamage}
+	s.witness = witness{o: &s.o, damaged: s.HasDamage}
 	o.Asks.Handle(ask.Scrub, s.answer)
 	if o.Rows != nil {
 		o.Asks.Handle(ask.Readable, s.witness.answer)
@@ -277,8 +277,8 @@ func (s *Scrubber) healOne(d damage) (done bool, err error) {
 	return done, err
 }
 
-// hasDamage reports whether this node may be about to cut out a part of a span.
-func (s *Scrubber) hasDamage(span object.Span) bool {
+// HasDamage reports whether a span has damaged rows that are not replaced yet. The node may be about to cut them out.
+func (s *Scrubber) HasDamage(span object.Span) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return slices.ContainsFunc(s.damaged, func(d damage) bool { _, some := d.Clip(span); return some })
