@@ -302,7 +302,7 @@ func (x *evaluation) needPart(e object.ElementRef, stuck bool) {
 const (
 	// manyReads is from which cost of its parts on a key may be read whole.
 	manyReads = 256 * elementCost
-	// smallKey is up to how many elements a key is then always read whole.
+	// smallKey is the most elements of a key that is always read whole after manyReads.
 	smallKey = maxBatchRows / 4
 )
 

@@ -132,7 +132,8 @@ func reaches(k *object.KeyState, run *object.Run, ref *object.ElementRef, m *obj
 	return false
 }
 
-// ofPlaces is of where some elements at the end are left out. If other replicas have shifted the places too far, it reads these elements too.
+// ofPlaces is reach.of for a reach that skips elements at its end. If other replicas have shifted the places too far, it reads the skipped
+// elements too.
 func (r reach) ofPlaces(k *object.KeyState, ref *object.ElementRef, m *object.Mutation) (some []element, ok bool) {
 	fromEnd := reach{side: r.side, n: min(r.skip, maxRun) + r.n}
 	if ref.Run != nil && ref.Run.Skip == 0 {

@@ -74,11 +74,11 @@
   when: After 64 ranges or ranks, or 256 picks, of one key in `MULTI` or a script
   reason: The operation loads the whole key if the key has at most 64 elements for each range or rank, or 16 for each pick.
 
-- title: Scripts on a hash
-  commands: {hash with TTLs: [any]}
+- title: Scripts that write
+  commands: {hash with TTLs: [any], bitmap: [any]}
   only: [many, cluster, script that writes, rows sent or bytes written]
-  when: In a cluster, a write to a hash with field TTLs
-  reason: The write also sends the fields that the script has only read.
+  when: In a cluster, on a hash with field TTLs or on a string with pages
+  reason: The write also sends the fields or pages that the script has only read.
 
 - commands: {hash: [OBJECT ENCODING]}
   only: [grown, MULTI or script or two slots]
