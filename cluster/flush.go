@@ -117,10 +117,11 @@ func flushError(err error) error {
 }
 
 // planFlushLocked decides whether a joint flush deletes all rows as a range. If it does not, it leaves out the partitions that need no tombstone.
-// A node with unreadable or uncounted rows leaves out none. REQUIRES: all partitions are locked.
+// A node with unreadable or uncounted rows leaves out none. Nor does a full disk, which may hold dead rows that no count shows.
+// REQUIRES: all partitions are locked.
 func (j *Joint) planFlushLocked() {
 	n, all := j.node, j.flushesAllLocked()
-	sound := n.counts.Complete() && len(j.parts) == len(n.partitions) && !n.scrubber.HasDamage(dataSpan())
+	sound := n.counts.Complete() && len(j.parts) == len(n.partitions) && !n.scrubber.HasDamage(dataSpan()) && n.writable() == nil
 	var keys int64
 	for db := range j.flush.All() {
 		keys += n.counts.Keys(db)
@@ -133,7 +134,7 @@ func (j *Joint) planFlushLocked() {
 	for i := range occupied {
 		occupied[i] = n.occupancy.occupiedLocked(r, &n.partitions[i])
 	}
-	j.parts, j.Partitions = j.parts[:0], j.Partitions[:0]
+	j.parts, j.Partitions, j.Keyspace = j.parts[:0], j.Partitions[:0], nil
 	for i, dbs := range planFlush(occupied, j.flush, r, func(int) bool { return true }) {
 		if p := &n.partitions[i]; dbs != 0 {
 			j.parts, j.Partitions, j.Flushes = append(j.parts, p), append(j.Partitions, p.core), append(j.Flushes, dbs)

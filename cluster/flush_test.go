@@ -1,6 +1,7 @@
 package cluster
 
 import (
+	"errors"
 	"fmt"
 	"strings"
 	"sync"
@@ -127,7 +128,7 @@ func TestFlushCoversDeletionsThatAreNotDurable(t *testing.T) {
 	})
 }
 
-// A flush that leaves no key removes the rows at once if they are many, large, damaged or not counted.
+// A flush that leaves no key removes the rows at once if they are many, large, damaged or not counted, or if the disk is full.
 func TestStandaloneFlushDropsRows(t *testing.T) {
 	for name, prepare := range map[string]func(*bench){
 		"large": func(b *bench) { b.set(0, "a", strings.Repeat("v", leastDropBytes), 0) },
@@ -139,6 +140,7 @@ func TestStandaloneFlushDropsRows(t *testing.T) {
 		"damaged": func(b *bench) {
 			b.node.scrubber.Found(b.node.partitions.span(b.node.partitions.of(slotOf("a")).number))
 		},
+		"disk full": func(b *bench) { b.node.writable = func() error { return errors.New("full") } },
 		"not counted": func(b *bench) {
 			b.node.counts.BeginRecount()
 			b.node.counts.Clear(0)

@@ -99,6 +99,7 @@ type Node struct {
 	bandwidth *maintain.Bandwidth
 	repairer  *maintain.Repairer
 	scrubber  *maintain.Scrubber
+	writable  func() error // Options.Writable
 	healer    healer
 	opener    opener
 	sickness  sicknessDriver
@@ -118,7 +119,7 @@ func NewNode(o Options) (*Node, error) {
 	n := &Node{
 		store: o.Store, left: o.Store.Left(), links: o.Links, log: o.Logger, id: o.ID, secret: o.Secret,
 		timeout: dynamo.Time(o.Timeout), parse: o.Parse, usage: o.Usage, conflicts: o.Conflicts,
-		partitions: make(partitionTable, o.Ring.Partitions()),
+		partitions: make(partitionTable, o.Ring.Partitions()), writable: o.Writable,
 	}
 	n.workspaces.copiedBytes = o.CopiedBytes
 	if n.links == nil {
