@@ -103,6 +103,15 @@ func (s *Store) scanPresent(open opener, mode scanMode, lo, hi []byte, fn func(k
 	if err != nil {
 		return s.damage.ReadError(lo, err)
 	}
+	damaged := s.walk(it, mode, fn)
+	if err := it.Close(); err != nil {
+		return errors.Join(s.damage.ReadError(nil, err), damaged)
+	}
+	return damaged
+}
+
+// walk calls fn for the rows of an iterator. It returns the error of a row, and leaves the error of the iterator to the caller.
+func (s *Store) walk(it *pebble.Iterator, mode scanMode, fn func(key, row []byte) bool) error {
 	first, next := it.First, it.Next
 	if mode.back {
 		first, next = it.Last, it.Prev
@@ -111,22 +120,69 @@ func (s *Store) scanPresent(open opener, mode scanMode, lo, hi []byte, fn func(k
 	if read == nil {
 		read = rowAt
 	}
-	var damaged error
 	for ok := first(); ok; ok = next() {
 		key := it.Key()
 		row, err := read(it)
 		if err != nil {
-			damaged = s.damage.ReadError(key, err)
-			break
+			return s.damage.ReadError(key, err)
 		}
 		if !fn(key, row) {
 			break
 		}
 	}
-	if err := it.Close(); err != nil {
-		return errors.Join(s.damage.ReadError(nil, err), damaged)
+	return nil
+}
+
+// ReadRange calls read with a Scanner for many short scans within [lo, hi). The scans share one iterator, because opening an iterator costs
+// as much as reading about ten rows. They are cheapest in ascending order, and may be nested.
+//
+// Each scan shows the rows as they were when ReadRange began, or later. The Scanner is valid during read only, on its goroutine.
+func (s *Store) ReadRange(lo, hi []byte, read func(object.Scanner) error) error {
+	if s.closed.Load() {
+		return ErrClosed
+	}
+	if s.tiering.on() || s.damage.LostList() != nil { // each scan needs its own block filter, and must stop at a lost span
+		return read(s)
+	}
+	it, err := s.iterate(lo, hi)
+	if err != nil {
+		return s.damage.ReadError(lo, err)
+	}
+	if s.damage.LostList() != nil { // rows may have been removed since
+		err = read(s)
+	} else {
+		err = read(&sharedIterator{s: s, it: it})
+	}
+	if closeErr := it.Close(); closeErr != nil && err == nil { // Close repeats the error of the last scan
+		return s.damage.ReadError(nil, closeErr)
+	}
+	return err
+}
+
+// sharedIterator is the Scanner of ReadRange.
+type sharedIterator struct {
+	s    *Store
+	it   *pebble.Iterator
+	busy bool // a scan is under way
+}
+
+// Scan implements object.Scanner.
+func (r *sharedIterator) Scan(lo, hi []byte, fn func(key, row []byte) bool) error {
+	if r.busy {
+		return r.s.scanPresent(r.clone, scanMode{}, lo, hi, fn)
+	}
+	r.busy = true
+	r.it.SetBounds(lo, hi)
+	damaged := r.s.walk(r.it, scanMode{}, fn)
+	r.busy = false
+	if err := r.it.Error(); err != nil {
+		return errors.Join(r.s.damage.ReadError(nil, err), damaged)
 	}
 	return damaged
+}
+
+func (r *sharedIterator) clone(lo, hi []byte) (*pebble.Iterator, error) {
+	return r.it.Clone(pebble.CloneOptions{IterOptions: &pebble.IterOptions{LowerBound: lo, UpperBound: hi}})
 }
 
 // scanRow appends a row that only a scan can find; nil for none.
