@@ -131,6 +131,8 @@ type Options struct {
 	StringHead func(dst, key []byte) []byte
 	// PackedHead is engine.Warmer.PackedHead. It may be nil, and is used only with a tier.
 	PackedHead func(key []byte) (head object.KeyRow, packBytes int)
+	// ReadRange is engine.Store.ReadRange. It may be nil.
+	ReadRange func(lo, hi []byte, read func(object.Scanner) error) error
 	// ResumableScrub keeps the schedule and the position of scrubs across restarts; nil: a scrub begins within an hour of each start.
 	ResumableScrub maintain.ResumableFiles
 	// Checkpoints lets the cluster recognise an old copy of this node's disk; nil: the node keeps no checkpoints.

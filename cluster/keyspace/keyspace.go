@@ -3,6 +3,7 @@ package keyspace
 import (
 	"bytes"
 	"iter"
+	"math"
 	"slices"
 	"time"
 
@@ -45,6 +46,8 @@ type Options struct {
 	Partition func(object.Slot) Partition
 	// Lost reports whether damaged rows of a slot are being fetched. Such a slot may have keys that are not counted.
 	Lost func(object.Slot) bool
+	// ReadRange calls read with Rows, prepared for many short scans within [lo, hi). It may be nil.
+	ReadRange func(lo, hi []byte, read func(object.Scanner) error) error
 
 	Ring  func() *ring.Ring
 	Alive func(object.NodeID) bool
@@ -72,6 +75,9 @@ type Keyspace struct {
 
 // New returns the keyspace of a node, and registers its answers to other nodes.
 func New(o Options) *Keyspace {
+	if o.ReadRange == nil {
+		o.ReadRange = func(_, _ []byte, read func(object.Scanner) error) error { return read(o.Rows) }
+	}
 	k := &Keyspace{o: o}
 	o.Asks.Handle(ask.Scan, k.answerScan)
 	o.Asks.Handle(ask.Counts, k.answerCounts)
@@ -212,13 +218,10 @@ func (k *Keyspace) SlotKeys(slot object.Slot, limit int) (names [][]byte, err er
 	if limit <= 0 {
 		return nil, nil
 	}
-	err = k.readSlot(slot, 0, 0, func(rk object.RowKey, state *object.KeyState) bool {
-		if state.Exists() {
-			names = append(names, bytes.Clone(rk.Ref.Name))
-		}
-		return len(names) < limit
-	})
-	return names, err
+	s := k.newScan(0, limit, func(name []byte, _ object.Type) { names = append(names, bytes.Clone(name)) })
+	s.effort = math.MaxInt
+	_, err = s.read(cursorAt(uint64(slot)), uint64(slot)+1)
+	return names[:min(len(names), limit)], err
 }
 
 // Database is what INFO keyspace shows of a database.

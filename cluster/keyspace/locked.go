@@ -14,11 +14,22 @@ type Locked struct {
 func (l Locked) Scan(db uint8, cursor uint64, count int, now object.HLC, fn func(name []byte, t object.Type)) (uint64, error) {
 	s := l.Keys.newScan(db, count, fn)
 	s.expired = true
-	s.read = func(slot object.Slot, db uint8, keyHash uint64, visit visitor) error {
-		return l.Keys.readSlotAt(slot, db, keyHash, l.Tombstone(slot, db), now, visit)
-	}
+	s.now = func() object.HLC { return now }
+	s.partition = func(slot object.Slot) Partition { return lockedPartition{l.Tombstone, slot} }
 	return s.local(cursor, object.SlotCount)
 }
+
+// lockedPartition is the Partition of a slot, for an operation that holds its mutex.
+type lockedPartition struct {
+	tombstone func(slot object.Slot, db uint8) object.Stamp
+	slot      object.Slot
+}
+
+func (p lockedPartition) Tombstone(db uint8) (object.Stamp, error) {
+	return p.tombstone(p.slot, db), nil
+}
+
+func (lockedPartition) AwaitDurable() error { return nil }
 
 // Cursor implements object.Keyspace.
 func (l Locked) Cursor(key object.KeyRef) uint64 {

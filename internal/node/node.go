@@ -347,6 +347,7 @@ func startCluster(cfg conf.Config, n *Node) (*cluster.Node, error) {
 		UseHeads:          engine.Warmer{Store: n.store}.UseHeads,
 		StringHead:        engine.Warmer{Store: n.store}.StringHead,
 		PackedHead:        engine.Warmer{Store: n.store}.PackedHead,
+		ReadRange:         n.store.ReadRange,
 		WriteStall:        engine.WriteStalls{Store: n.store}.Current,
 		Questions:         n.sentinel.prepare(cfg, n),
 	}
