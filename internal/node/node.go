@@ -348,6 +348,7 @@ func startCluster(cfg conf.Config, n *Node) (*cluster.Node, error) {
 		StringHead:        engine.Warmer{Store: n.store}.StringHead,
 		PackedHead:        engine.Warmer{Store: n.store}.PackedHead,
 		ReadRange:         n.store.ReadRange,
+		Writable:          n.store.Writable,
 		WriteStall:        engine.WriteStalls{Store: n.store}.Current,
 		Questions:         n.sentinel.prepare(cfg, n),
 	}
@@ -359,7 +360,7 @@ func startCluster(cfg conf.Config, n *Node) (*cluster.Node, error) {
 	if n.members != nil {
 		o.Ring, o.Links, o.Alive, o.HeldDown = n.state.Ring(), n.members, n.members.Alive, n.members.HeldDown
 		o.CopiedBytes, o.CutOff = peer.CopiedBytes, n.members.Gossip().CutOff
-		o.Batch, o.Sickness, o.Writable = server.Batch, n.members.Gossip(), n.store.Writable
+		o.Batch, o.Sickness = server.Batch, n.members.Gossip()
 		o.SyncTransactions = func() bool { return n.settings.current().SyncTransactions }
 		o.Errors = server.StoreErrors(n.storeError)
 		parse := server.ForwardedParser(server.ForwardedOptions{
