@@ -7,7 +7,8 @@ import (
 )
 
 // A key with a long string has a head, which has all that a listing needs. Any head may be missing, so the heads of a slot replace its rows
-// only if they have the number and the digest of its counted keys. They then name all keys of one instant, and so every lasting key.
+// only if they have the number and the digest of its counted keys. They then name all keys of one instant, and so every key that exists
+// throughout the scan.
 
 // mayHaveHeads reports whether a slot's heads are worth a scan: its keys are large on average, and no more than a page.
 func (s *scan) mayHaveHeads(slot uint64) bool {
@@ -20,7 +21,7 @@ func (s *scan) exactState(slot uint64) (st state, exact bool) {
 	counts := s.o.Counts
 	exact = counts.Complete()
 	st = counts.stateOf(s.db, slotRange{slot, slot + 1})
-	return st, exact && counts.Complete() && !s.o.Lost(object.Slot(slot))
+	return st, exact && counts.Complete() && !s.o.Lost(object.Slot(slot)) // a recount may begin or end meanwhile
 }
 
 // readHeads lists slots from their heads, up to the first slot that needs its rows.

@@ -71,10 +71,13 @@ func (s *scan) local(cursor, end uint64) (next uint64, err error) {
 	return cursorAt(end), nil
 }
 
+// maxRunSlots keeps the store from pacing a read of many slots, since a script scans with all partitions locked.
+const maxRunSlots = 32
+
 // runEnd returns the end of the slots that are read together with a first slot. They lie in one partition. The run is no longer than the page is
 // likely to need, because the store sorts the recent writes of all its slots.
 func (s *scan) runEnd(first, end uint64) uint64 {
-	end = min(end, view{Ring: s.o.Ring()}.partitionEnd(first))
+	end = min(end, first+maxRunSlots, view{Ring: s.o.Ring()}.partitionEnd(first))
 	last, keys := first, s.counted(first)
 	for slot := first + 1; slot < end && keys < s.left; slot++ {
 		if !s.skips(slot) {
@@ -84,7 +87,7 @@ func (s *scan) runEnd(first, end uint64) uint64 {
 	return last + 1
 }
 
-// read scans a run of slots from cursor on, and waits until their rows are durable. next is 0 if it has reached the slot end.
+// read scans a run of slots from cursor on, and waits until their rows are durable. next is 0 if it has reached the end of the run.
 //
 // It takes the tombstone and the time before the rows. With a later time, a key whose expiry is renewed meanwhile could seem expired.
 func (s *scan) read(cursor, end uint64) (next uint64, err error) {
