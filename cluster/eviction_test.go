@@ -489,7 +489,7 @@ func TestEvictionAndExpiryReadOnlyTheirVictims(t *testing.T) {
 				if err := n.Flush(keyspace.All, 0, Level{}); err != nil {
 					t.Fatal(err)
 				}
-				time.Sleep(time.Second)
+				time.Sleep(2500 * time.Millisecond) // the purge of the flushed rows reads values too
 			}
 			population{prefix: "k", keys: 300, slots: 5, ttl: tc.ttl, bytes: countedValue}.write(b)
 			store.values.Store(0)
