@@ -128,8 +128,7 @@ func TestPaceGC(t *testing.T) {
 	}
 	held := make([]byte, 2*spareHeap)
 	await(ordinaryGC)
-	runtime.KeepAlive(held)
-	held = nil
+	runtime.KeepAlive(held) // it is garbage from here on
 	await(relaxedGC)
 }
 
