@@ -103,7 +103,7 @@ func (s *Store) scanPresent(open opener, mode scanMode, lo, hi []byte, fn func(k
 	if err != nil {
 		return s.damage.ReadError(lo, err)
 	}
-	damaged := s.walk(it, mode, fn)
+	damaged := mode.walk(it, s.damage, fn)
 	if err := it.Close(); err != nil {
 		return errors.Join(s.damage.ReadError(nil, err), damaged)
 	}
@@ -111,7 +111,7 @@ func (s *Store) scanPresent(open opener, mode scanMode, lo, hi []byte, fn func(k
 }
 
 // walk calls fn for the rows of an iterator. It returns the error of a row, and leaves the error of the iterator to the caller.
-func (s *Store) walk(it *pebble.Iterator, mode scanMode, fn func(key, row []byte) bool) error {
+func (mode scanMode) walk(it *pebble.Iterator, tracker *damage.Tracker, fn func(key, row []byte) bool) error {
 	first, next := it.First, it.Next
 	if mode.back {
 		first, next = it.Last, it.Prev
@@ -124,7 +124,7 @@ func (s *Store) walk(it *pebble.Iterator, mode scanMode, fn func(key, row []byte
 		key := it.Key()
 		row, err := read(it)
 		if err != nil {
-			return s.damage.ReadError(key, err)
+			return tracker.ReadError(key, err)
 		}
 		if !fn(key, row) {
 			break
@@ -173,7 +173,7 @@ func (r *sharedIterator) Scan(lo, hi []byte, fn func(key, row []byte) bool) erro
 	}
 	r.busy = true
 	r.it.SetBounds(lo, hi)
-	damaged := r.s.walk(r.it, scanMode{}, fn)
+	damaged := scanMode{}.walk(r.it, r.s.damage, fn)
 	r.busy = false
 	if err := r.it.Error(); err != nil {
 		return errors.Join(r.s.damage.ReadError(nil, err), damaged)
