@@ -54,14 +54,13 @@ func (dp *dispatcher) runAlone(r *request.Call, reads *object.ReadSet) {
 		return
 	}
 	if stamp.Node != 0 {
-		w := rows.Write{Once: true}
+		c := local.Change{Slot: r.Slot, Refs: reads.Keys, Keys: r.Exec.View.Keys[:len(reads.Keys)], Flush: reads.Flush, Stamp: stamp}
+		c.Write = rows.Write{Scratch: &r.Steps, Once: true}
 		if dp.Alone {
-			w.Purge = lastTick(stamp, reads)
+			c.Write.Purge = lastTick(stamp, reads)
 		}
-		putHere(r, dp.Env, len(reads.Keys), w, func(i int) rows.Key { return dp.Store.Key(&r.Exec.View.Keys[i], r.Slot, reads.Keys[i]) })
-		for db := range reads.Flush.All() {
-			dp.PutDatabase(db, stamp)
-		}
+		r.Steps.Out, _ = dp.StoreChange(&c, r.Steps.Out[:0], nil)
+		storedHere(r, dp.Env)
 	}
 	dp.ops.Answer(r, nil, dp.Out.Applied)
 }
@@ -109,14 +108,8 @@ func (dp *dispatcher) runHere(r *request.Call, reads *object.ReadSet, load func(
 	}
 }
 
-// putHere adds the changes of runHere to the batches of the keys' partitions. The batch of en reports the operation as stored.
-func putHere(r *request.Call, en *local.Env, keys int, w rows.Write, key func(i int) rows.Key) {
-	w.Scratch = &r.Steps
-	buf := r.Steps.Out[:0]
-	for w.Index = range keys {
-		buf = key(w.Index).Put(w, buf)
-	}
-	r.Steps.Out = buf
+// storedHere lets the batch of a partition report the operation of runHere as stored.
+func storedHere(r *request.Call, en *local.Env) {
 	en.Out.Ready.Sync = r.Linear()
 	en.Out.Stored(r.Op)
 }
@@ -178,7 +171,13 @@ func (j *Joint) Begin() {
 	if err != nil || stamp.Node == 0 {
 		return
 	}
-	putHere(r, &first.en, len(reads.Keys), rows.Write{Purge: lastTick(stamp, &reads)}, func(i int) rows.Key { return j.key(i, reads.Keys[i]) })
+	r.Steps.Out = r.Steps.Out[:0]
+	for i := range reads.Keys {
+		c := local.Change{Slot: j.Slots[i], Refs: reads.Keys[i : i+1], Keys: r.Exec.View.Keys[i : i+1]}
+		c.Write = rows.Write{Scratch: &r.Steps, Index: i, Purge: lastTick(stamp, &reads)}
+		r.Steps.Out, _ = j.Partitions[j.Places[i]].en.StoreChange(&c, r.Steps.Out, nil)
+	}
+	storedHere(r, &first.en)
 	if reads.Flush != 0 {
 		j.flush(reads.Flush, stamp)
 	}

@@ -108,6 +108,9 @@ func mergeRow(f *FastPath, en *local.Env, m *wire.Write) bool {
 	if err != nil || lost != nil || k.Row.Value.Unloaded != 0 || k.Shadows(&theirs.Row, nil, m.Stamp, m.Last) {
 		return false
 	}
-	s.Out = en.Store.Key(k, m.Slot, row.Ref).Put(rows.Write{Scratch: s, Once: true}, s.Out[:0])
+	f.key[0] = row.Ref
+	c := local.Change{Slot: m.Slot, Refs: f.key[:], Keys: f.step.Local.View.Keys, Write: rows.Write{Scratch: s, Once: true}}
+	s.Out, _ = en.StoreChange(&c, s.Out[:0], nil)
+	f.key[0].Name = nil
 	return true
 }

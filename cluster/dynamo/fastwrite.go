@@ -134,13 +134,10 @@ func (w *fastWrite) evaluate(en *local.Env, r *request.Call, reads *object.ReadS
 		return false
 	}
 	en.Out.Stored(r.Op)
-	w.bytes = en.Store.Key(k, r.Slot, ref).Put(rows.Write{Scratch: &r.Steps}, w.bytes)
-	var encoded []byte
-	if stored := en.Out.Ready.Writes[0].Row; k.Row.LocalFree() && object.PeekDetached(stored) == 0 {
-		encoded = stored
-	}
 	m := &w.sent
-	m.Slot, m.Reason, m.Stamp, m.Last, m.Rows = r.Slot, wire.ReasonClient, stamp, stamp.HLC, local.AppendKeyRow(w.row[:0], ref, k, encoded)
+	m.Slot, m.Reason, m.Stamp, m.Last = r.Slot, wire.ReasonClient, stamp, stamp.HLC
+	c := local.Change{Slot: r.Slot, Refs: reads.Keys, Keys: r.Exec.View.Keys, Write: rows.Write{Scratch: &r.Steps}}
+	w.bytes, _ = en.StoreChange(&c, w.bytes, func(_ int, stored []byte) { m.Rows = local.AppendKeyRow(w.row[:0], ref, k, stored) })
 	m.Tell, m.Guarded, m.Frees = true, true, !r.Exec.AddsData()
 	w.changes = append(w.change[:0], mutation.Changes...)
 	return true

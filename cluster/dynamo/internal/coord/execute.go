@@ -335,22 +335,14 @@ func (co *Coordinator) storeView(op *inflight.Op, keys []object.KeyState, send [
 			n += 1 + len(keys[i].Elements)
 		}
 	}
-	// Both the store and the messages have the rows in buf.
-	buf := object.Room(size)
 	out := make([]wire.Row, 0, n)
-	for i := range keys {
+	for db := range op.Reads.Flush.All() {
+		out = local.AppendDatabaseRow(out, db, op.Replicate.Stamp)
+	}
+	add := func(i int, stored []byte) {
 		k, ref := &keys[i], op.Reads.Keys[i]
-		var stored []byte
-		if op.From == local.FromData {
-			co.PutDatabase(ref.DB, k.Database)
-			at := len(co.Out.Ready.Writes)
-			buf = co.Store.Key(k, op.Slot, ref).Put(rows.Write{Scratch: &r.Steps, Index: i}, buf)
-			if k.Dirty() && k.Row.LocalFree() && object.PeekDetached(co.Out.Ready.Writes[at].Row) == 0 {
-				stored = co.Out.Ready.Writes[at].Row
-			}
-		}
 		if !send[i] {
-			continue
+			return
 		}
 		if op.From == local.FromHints {
 			co.actors.note(ref, &k.Row)
@@ -360,13 +352,19 @@ func (co *Coordinator) storeView(op *inflight.Op, keys []object.KeyState, send [
 			out = local.AppendDatabaseRow(out, ref.DB, k.Database)
 		}
 	}
-	for db := range op.Reads.Flush.All() {
-		co.PutDatabase(db, op.Replicate.Stamp)
-		out = local.AppendDatabaseRow(out, db, op.Replicate.Stamp)
-	}
+	c := local.Change{Slot: op.Slot, Refs: op.Reads.Keys, Write: rows.Write{Scratch: &r.Steps}, Flush: op.Reads.Flush, Stamp: op.Replicate.Stamp}
 	if op.From == local.FromHints {
+		for i := range keys {
+			add(i, nil)
+		}
 		co.keepCounted(op, out)
+	} else {
+		c.Keys = keys
 	}
+	for i := range c.Keys {
+		co.PutDatabase(c.Refs[i].DB, keys[i].Database)
+	}
+	_, _ = co.StoreChange(&c, object.Room(size), add) // the store and the messages share that room; there is no Filler
 	return out
 }
 

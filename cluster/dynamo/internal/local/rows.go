@@ -224,13 +224,18 @@ func (en *Env) KeyOf(dst []byte, r *wire.KeyedRow) []byte {
 
 // MergeRows merges whole rows into this node's own.
 func (en *Env) MergeRows(slot object.Slot, rows []wire.Row) error {
+	return en.MergeEntry(&wire.Entry{Slot: slot, Rows: rows}, nil)
+}
+
+// MergeEntry merges the rows of a committed entry into this node's own. merged is that of MergeKeys. An error discards the batch.
+func (en *Env) MergeEntry(e *wire.Entry, merged func(object.KeyRef, *object.KeyState)) error {
 	if en.Place.Self < 0 {
 		return nil
 	}
-	reads := en.RowRefs(rows)
+	reads := en.RowRefs(e.Rows)
 	x := &en.Local
 	defer x.Release()
-	_, err := en.MergeKeys(x, slot, &reads, &wire.Write{Rows: rows}, nil)
+	_, err := en.MergeKeys(x, e.Slot, &reads, &wire.Write{Rows: e.Rows}, merged)
 	if err != nil {
 		en.RollBack()
 	}
@@ -261,11 +266,16 @@ func (en *Env) MergeKeys(x *request.Execution, slot object.Slot, reads *object.R
 	if err != nil {
 		return nil, err
 	}
-	buf := en.Bufs.Out[:0]
+	c := Change{Slot: slot, Refs: reads.Keys, Keys: x.View.Keys, Write: rows.Write{Scratch: &en.Bufs, Once: true}}
 	for i := range x.View.Keys {
 		k := &x.View.Keys[i]
 		key := en.Store.Key(k, slot, reads.Keys[i])
-		filler := key.Filler(states[i].Fill)
+		if filler := key.Filler(states[i].Fill); filler != nil {
+			if c.Fillers == nil {
+				c.Fillers = make([]*rows.Filler, len(states))
+			}
+			c.Fillers[i] = filler
+		}
 		// An element may outlive the clear of an operation that must not be shadowed.
 		if c := states[i].Row.Tombstone; m.Tell && c.Before(k.Row.LatestElement()) && c.Node == m.Stamp.Node && c.HLC >= m.Stamp.HLC && c.HLC <= m.Last {
 			if err := key.LoadAll(); err != nil {
@@ -284,19 +294,15 @@ func (en *Env) MergeKeys(x *request.Execution, slot object.Slot, reads *object.R
 		if merged != nil {
 			merged(reads.Keys[i], k)
 		}
-		w := rows.Write{Scratch: &en.Bufs, Index: i, Once: true}
-		if filler == nil {
-			buf = key.Put(w, buf)
-			continue
-		}
-		if buf, err = filler.Put(w, buf); err != nil {
-			return nil, err
-		}
-		for _, lost := range filler.Lost {
-			en.Conflict(lost, reads.Keys[i])
+	}
+	if en.Bufs.Out, err = en.StoreChange(&c, en.Bufs.Out[:0], nil); err != nil {
+		return nil, err
+	}
+	for i, filler := range c.Fillers {
+		for j := 0; filler != nil && j < len(filler.Lost); j++ {
+			en.Conflict(filler.Lost[j], reads.Keys[i])
 		}
 	}
-	en.Bufs.Out = buf
 	return states, en.Out.Undo.Unread
 }
 

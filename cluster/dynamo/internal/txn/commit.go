@@ -72,7 +72,6 @@ func (tx *Transactions) apply(now timing.Time, e *register.Proposal) {
 	}
 	err := tx.mergeEntry(e.Entry, notes)
 	if err != nil {
-		tx.RollBack()
 		tx.notStored(e, err)
 	} else {
 		tx.voter.Applied(e.Stamp, &e.Commit)
@@ -121,11 +120,8 @@ func (tx *Transactions) spread(now timing.Time, op *inflight.Op, e *register.Pro
 
 // mergeEntry merges the rows of an entry into this node's own. notes is by key of the entry, or nil.
 func (tx *Transactions) mergeEntry(e *wire.Entry, notes []wire.KeyNote) error {
-	reads := tx.RowRefs(e.Rows)
-	x := &tx.Local
-	defer x.Release()
 	var index local.RefIndex
-	_, err := tx.MergeKeys(x, e.Slot, &reads, &wire.Write{Rows: e.Rows}, func(ref object.KeyRef, k *object.KeyState) {
+	err := tx.MergeEntry(e, func(ref object.KeyRef, k *object.KeyState) {
 		if notes != nil {
 			object.Continue(k, notes[index.Find(e.Keys, ref)].Owns)
 		}

@@ -49,7 +49,7 @@ func (v *Voter) Decide(now timing.Time) {
 	}
 	v.deciding, en.Out.Undo.Vote, en.Out.Undo.ReplyTo = nil, d.accept, d.leader
 	if e := v.acceptor.Open(); e != nil {
-		if err := en.MergeRows(e.Slot, e.Rows); err != nil { // the leader's Write will meet the error again, and report it
+		if err := en.MergeEntry(e, nil); err != nil { // the leader's Write will meet the error again, and report it
 			if v.lost != nil {
 				return
 			}

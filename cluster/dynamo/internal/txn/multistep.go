@@ -119,7 +119,6 @@ func (tx *Transactions) ApplySpan(now timing.Time, id object.Stamp, slot object.
 		return false
 	}
 	if err := tx.mergeEntry(e.Entry, h.notes); err != nil { // the next step will meet the error again, and report it
-		tx.RollBack()
 		return false
 	}
 	e.State, tx.Out.Undo.Applies = register.Applied, now
@@ -148,7 +147,7 @@ func (v *Voter) ApplySpan(id object.Stamp, s *wire.SlotStep) bool {
 	} else if v.en.OutdatedRows(e.Stamp.HLC) { // the coordinator may have stood still since before a purge
 		return false
 	}
-	if err := v.en.MergeRows(e.Slot, e.Rows); err != nil { // the leader's Write will meet the error again, and report it
+	if err := v.en.MergeEntry(e, nil); err != nil { // the leader's Write will meet the error again, and report it
 		return false
 	}
 	v.Applied(e.Stamp, &e.Commit)

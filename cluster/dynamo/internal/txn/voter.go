@@ -397,7 +397,7 @@ func (v *Voter) SettleRefused() { v.settleAt = v.en.Out.Undo.Settles + timing.Vo
 // applyAlone stores the rows of an entry at the only owner. After an error the entry must stay.
 func (v *Voter) applyAlone(e *wire.Entry) error {
 	en := v.en
-	if err := en.MergeRows(e.Slot, e.Rows); err != nil {
+	if err := en.MergeEntry(e, nil); err != nil {
 		en.Out.Event(local.Event{Kind: local.EventCorrupt, Ref: e.Keys[0], Err: err})
 		if !errors.Is(err, object.ErrCorrupt) { // no other node can replace damaged rows, so their entry is given up
 			return err
