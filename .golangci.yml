@@ -16,12 +16,14 @@ linters:
           files:
             - "${base-path}/{conf,resp,engine,cluster,server}/**"
             - "${base-path}/internal/{datatype,machine,route,sickness,stdx}/**"
-            - "${base-path}/internal/tier/*.go"
+            - "${base-path}/internal/{outbox,tier}/*.go"
             - "!${base-path}/server/internal/servertest/**"
             - "!$test"
           allow:
             - github.com/rondokv/rondo/internal/datatype/
             - github.com/rondokv/rondo/internal/machine/
+            - github.com/rondokv/rondo/internal/outbox$
+            - github.com/rondokv/rondo/internal/outbox/feed$ # for the simulator
             - github.com/rondokv/rondo/internal/route
             - github.com/rondokv/rondo/internal/sickness
             - github.com/rondokv/rondo/internal/stdx/

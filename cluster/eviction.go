@@ -14,6 +14,7 @@ import (
 	"github.com/rondokv/rondo/cluster/ring"
 	"github.com/rondokv/rondo/cluster/rows"
 	"github.com/rondokv/rondo/engine/object"
+	"github.com/rondokv/rondo/internal/outbox"
 	"github.com/rondokv/rondo/internal/stdx/parallel"
 )
 
@@ -146,7 +147,7 @@ func (o *evictOp) claim(bytes int64) bool {
 	return false
 }
 
-func (o *evictOp) Needs() Needs { return Needs{Stored: o} }
+func (o *evictOp) Needs() Needs { return Needs{Stored: o, Events: o} }
 
 func (*evictOp) Outcome() Outcome { return Outcome{} }
 
@@ -161,6 +162,18 @@ func (o *evictOp) Stored() {
 		e.sweeper.FieldsRemoved(o.victim.Key.Slot, key)
 	default:
 		e.evicted(key)
+	}
+}
+
+// AddEvents implements Needs.Events.
+func (o *evictOp) AddEvents(to *outbox.Events) {
+	switch {
+	case o.expired:
+		to.Add(outbox.ClassExpired, "expired", o.keys[0])
+	case !o.existed:
+		to.AddExpiredFields(o.keys[0], true)
+	default:
+		to.Add(outbox.ClassEvicted, "evicted", o.keys[0])
 	}
 }
 

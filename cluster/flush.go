@@ -35,7 +35,7 @@ func (n *Node) Flush(scope keyspace.Scope, db int, level Level) error {
 
 // FlushFor is Flush, and also flushes the partitions of the primaries that a client's slot map may lack.
 func (n *Node) FlushFor(m keyspace.ClientMap, scope keyspace.Scope, db int, level Level) error {
-	op := flushOp(inventory.AllDBs)
+	op := flushOp(inventory.AllDBs &^ n.outbox.FeedDB()) // the feed reports the flush, so it must outlive it
 	if db >= 0 {
 		op = flushOp(object.DBSetOf(uint8(db)))
 	}

@@ -13,6 +13,7 @@ import (
 	"github.com/rondokv/rondo/cluster/register"
 	"github.com/rondokv/rondo/cluster/ring"
 	"github.com/rondokv/rondo/engine/object"
+	"github.com/rondokv/rondo/internal/outbox"
 )
 
 var (
@@ -39,6 +40,8 @@ func (h *healer) heal(span object.Span) (done bool, err error) {
 		return h.healSide(span)
 	case within(span, hints):
 		return h.healHints(span)
+	case within(span, outbox.Span()):
+		return h.healOutbox(span)
 	case within(span, dynamo.StateSpan()):
 		return h.healState(span)
 	default:
@@ -85,6 +88,19 @@ func (h *healer) healHints(span object.Span) (done bool, err error) {
 		}
 	}
 	h.log.Warn("damaged hints were given up: the next repair brings the other nodes what they lack")
+	return true, nil
+}
+
+// healOutbox gives up damaged records. In a cluster, the other replicas deliver their copies.
+func (h *healer) healOutbox(span object.Span) (done bool, err error) {
+	defer lockAll(h.partitions)()
+	if err := h.store.Lose(span, nil); err != nil {
+		return false, err
+	}
+	if _, err := h.store.Regain(span); err != nil {
+		return false, err
+	}
+	h.log.Error("damaged records of the outbox were dropped; they are lost unless another replica has them")
 	return true, nil
 }
 

@@ -31,6 +31,7 @@ func (n *Node) openMaintenance(o *Options) {
 	node := maintainedNode{view: n.view, partitions: n.partitions, warmer: n.warmer, log: n.log}
 	mover := maintain.MoverOptions{
 		Self: n.id, Node: node, Bandwidth: n.bandwidth, CatalogSettled: func(e ring.Epoch) bool { return n.catalog.Settled(e) },
+		Outbox:     n.outbox,
 		Background: n.store.Background,
 		Load: &maintain.LoadOptions{
 			Store: n.store, NewTable: o.NewTable, AwaitDurable: node.awaitDurable, Counting: node.counting, Clock: n.clock, Asks: n.asks, Logger: n.log,

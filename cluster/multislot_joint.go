@@ -230,6 +230,7 @@ func (j *Joint) storeLocked() {
 		}
 		if err == nil {
 			n.rowWatch.notify(writes, j.parts[0].core.Ready().Stored)
+			n.outbox.Stored(writes)
 		}
 		j.commit = commit
 	}

@@ -31,6 +31,7 @@ import (
 	"github.com/rondokv/rondo/cluster/ring"
 	"github.com/rondokv/rondo/cluster/wire"
 	"github.com/rondokv/rondo/engine/object"
+	"github.com/rondokv/rondo/internal/outbox"
 	"github.com/rondokv/rondo/internal/stdx/recent"
 )
 
@@ -90,6 +91,7 @@ type Node struct {
 	hints     hintBytes
 	rowWatch  rowNotifier
 	conflicts *conflict.Monitor
+	outbox    *outbox.Outbox // may be nil
 	blockedClients
 
 	// Background work:
@@ -119,7 +121,7 @@ func NewNode(o Options) (*Node, error) {
 	n := &Node{
 		store: o.Store, left: o.Store.Left(), links: o.Links, log: o.Logger, id: o.ID, secret: o.Secret,
 		timeout: dynamo.Time(o.Timeout), parse: o.Parse, usage: o.Usage, conflicts: o.Conflicts,
-		partitions: make(partitionTable, o.Ring.Partitions()), writable: o.Writable,
+		partitions: make(partitionTable, o.Ring.Partitions()), writable: o.Writable, outbox: o.Outbox,
 	}
 	n.workspaces.copiedBytes = o.CopiedBytes
 	if n.links == nil {
@@ -261,7 +263,7 @@ func (n *Node) openPartitions(ctx context.Context, o *Options) {
 	opts.Snapshot, opts.Sickness, opts.HeldDown = n.long.snapshot, n.view.Sickness, n.view.HeldDown
 	opts.Bundles, opts.CommonLevel, opts.CutOff = o.Bundles, n.view.CommonLevel, o.CutOff
 	opts.TimeConfirmed, opts.WallMillis = n.clock.Confirmed, func() int64 { return n.clock.Times().Wall }
-	opts.Skim = hints
+	opts.Skim, opts.Outbox = hints, o.Outbox
 	opts.Peek, opts.SyncTransactions = n.store.Get, o.SyncTransactions
 	opts.HasRoom, opts.LargeStrings = o.HasRoom, newStringCache(o.LongRowVersion, o.LargeStringBytes, n.partitions.of)
 	opts.Disks, opts.AcceptDataLoss, opts.HintPacer = o.Disks, o.AcceptDataLoss, n.bandwidth
@@ -343,6 +345,9 @@ func (n *Node) runTicks(ctx context.Context) {
 		batches = batches[:0]
 	})
 }
+
+// Outbox returns Options.Outbox.
+func (n *Node) Outbox() *outbox.Outbox { return n.outbox }
 
 // PubSub returns this node's part in carrying published messages.
 func (n *Node) PubSub() *pubsub.Exchange { return n.pubsub }

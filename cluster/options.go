@@ -18,6 +18,7 @@ import (
 	"github.com/rondokv/rondo/engine/object"
 	"github.com/rondokv/rondo/internal/machine/cores"
 	"github.com/rondokv/rondo/internal/machine/sizing"
+	"github.com/rondokv/rondo/internal/outbox"
 )
 
 // Options are the parameters of a node. Store, RaiseCeiling, ID, Inc and SlotsPerPartition must be set.
@@ -163,6 +164,9 @@ type Options struct {
 	// bytes a second are read for that; 0 for no bound, and below 0 for a rate that follows the size of the data. Both apply to audits too.
 	ScrubInterval time.Duration
 	ScrubRate     int64
+
+	// Outbox gets the records of writes; nil: this node makes none. Its maker empties it.
+	Outbox *outbox.Outbox
 
 	// Conflicts counts and logs the node's conflicts; nil for a monitor without keyspaces. The node runs it.
 	Conflicts *conflict.Monitor

@@ -217,6 +217,7 @@ func (p *partition) storedLocked(r *dynamo.Ready, commit object.Commit) stored {
 	}
 	p.announceLocked(r.Counts, r.Clears)
 	p.node.hints.countLocked(p.number, r.Hints)
+	p.node.outbox.Stored(r.Writes)
 	return b
 }
 

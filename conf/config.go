@@ -133,6 +133,13 @@ type Config struct {
 	DiskReserve    int64 // bytes kept free on the file system of Dir; Auto before Resolve
 	AcceptDataLoss bool  // open a store that is known to have lost writes
 
+	FeedDB         int    // 0: the change feed is off
+	FeedPrefixes   string // see FeedPrefixList
+	FeedEvents     string
+	FeedKeep       time.Duration
+	FeedStreams    int
+	OutboxMaxBytes int64
+
 	BackupTo           string // see BackupLocation; empty: backups stay in Dir
 	BackupEndpoint     string // URL of the S3 server; empty: from the environment, or Amazon's
 	BackupRegion       string
@@ -291,6 +298,10 @@ func Default() Config {
 		OperationTimeout:        800 * time.Millisecond,
 		ClockMaxDrift:           time.Second,
 		HintsMaxBytes:           Auto,
+		FeedEvents:              "A",
+		FeedKeep:                24 * time.Hour,
+		FeedStreams:             1,
+		OutboxMaxBytes:          1 * gb,
 		HintsWindow:             3 * time.Hour,
 		RepairInterval:          10 * time.Minute,
 		CacheGrace:              10 * time.Minute,

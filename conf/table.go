@@ -14,6 +14,7 @@ const (
 	groupCluster   = "Cluster"
 	groupData      = "Data and durability"
 	groupBackup    = "Backups"
+	groupFeed      = "Change feed"
 	groupTier      = "Tiered storage"
 	groupMemory    = "Memory"
 	groupClients   = "Clients and limits"
@@ -26,7 +27,7 @@ const (
 // documentation. The slice is the caller's.
 func Settings() []Setting {
 	var all []Setting
-	for _, part := range [][]Setting{placeSettings(), slotMapSettings(), sentinelSettings(), clusterSettings(), peerSettings(), dataSettings(), backupSettings(), tierSettings(), tierS3Settings(), memorySettings(), boundSettings(), clientSettings(), scriptSettings(), encodingSettings(), timeSettings(), observingSettings()} {
+	for _, part := range [][]Setting{placeSettings(), slotMapSettings(), sentinelSettings(), clusterSettings(), peerSettings(), dataSettings(), backupSettings(), feedSettings(), tierSettings(), tierS3Settings(), memorySettings(), boundSettings(), clientSettings(), scriptSettings(), encodingSettings(), timeSettings(), observingSettings()} {
 		all = append(all, part...)
 	}
 	return all

@@ -35,7 +35,7 @@ import (
 //	11 the cluster may use feature level 4, whose data types an older build would take for missing keys
 //	12 the cluster may use feature level 5: large strings are detached from their key rows, and JSON rows hold whole subtrees
 //	13 the cluster may use feature level 6; keys with long strings have heads; JSON documents may have detached markers
-//	14 the cluster may use feature level 7; stamps may be of narrow eras
+//	14 the cluster may use feature level 7; stamps may be of narrow eras; the store may have an outbox
 const IdentityFormat = 14
 
 const (

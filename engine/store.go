@@ -167,7 +167,7 @@ func (s *Store) stored(dst, key []byte) ([]byte, error) {
 
 // caches reports whether a row belongs in the row cache. Elements that only scans read would push other rows out.
 func (s *Store) caches(key []byte) bool {
-	return s.cache != nil && !object.IsSide(key) && layout.FoundByKey(key) && !layout.IsRegister(key)
+	return s.cache != nil && !object.IsSide(key) && !layout.IsOutbox(key) && layout.FoundByKey(key) && !layout.IsRegister(key)
 }
 
 // load reads a row from Pebble into the cache.

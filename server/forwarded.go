@@ -40,7 +40,7 @@ func ForwardedParser(o ForwardedOptions) func(slot object.Slot, body []byte) (cl
 	if o.MaxString > 0 {
 		limits.MaxString = o.MaxString
 	}
-	limits.Events, limits.Full, limits.Layout = o.Events.notifier().Classes, o.Full, o.Layout
+	limits.Events, limits.Full, limits.Layout = o.Events.notifier().Noted, o.Full, o.Layout
 	limits.LiveMaxString, limits.Encodings, limits.IdleTimes = o.LiveMaxString, o.Encodings, o.IdleTimes
 	table := command.New(limits)
 	if o.Scripts == nil {

@@ -153,6 +153,9 @@ func (e *KeyEvents) FieldsExpired(key object.KeyRef, last bool) {
 // KeyExpired implements cluster.ExpiryWatch.
 func (e *KeyEvents) KeyExpired(key object.KeyRef) { e.notifier().KeyExpired(key) }
 
+// SetFeed sets the classes of events that writes note for the change feed.
+func (e *KeyEvents) SetFeed(classes command.EventClass) { e.shared.SetFeed(classes) }
+
 // notifier returns nil if e is nil.
 func (e *KeyEvents) notifier() *push.Notifier {
 	if e == nil {

@@ -122,6 +122,8 @@ const (
 	// Tracking: keys that the asking node's clients cache, or changes of such keys. It gets no answer, and needs feature level 7.
 	// Package server/internal/tracking has the bytes.
 	Tracking Question = nested | 125
+	// Outbox: records that the asked node owns -> whether it has delivered them. Package internal/outbox has the bytes.
+	Outbox Question = nested | 126
 	// Catalog: a message of package catalog -> its answer, which is never empty
 	Catalog Question = nested | 128
 )

@@ -55,7 +55,7 @@ func (dp *dispatcher) runAlone(r *request.Call, reads *object.ReadSet) {
 	}
 	if stamp.Node != 0 {
 		c := local.Change{Slot: r.Slot, Refs: reads.Keys, Keys: r.Exec.View.Keys[:len(reads.Keys)], Flush: reads.Flush, Stamp: stamp}
-		c.Write = rows.Write{Scratch: &r.Steps, Once: true}
+		c.Write, c.Record = rows.Write{Scratch: &r.Steps, Once: true}, r.Exec.Record
 		if dp.Alone {
 			c.Write.Purge = lastTick(stamp, reads)
 		}
@@ -148,7 +148,7 @@ type Joint struct {
 func (j *Joint) Begin() {
 	r := request.CallOf(&j.Request)
 	r.NeedMemory()
-	r.Finished, r.Err, r.Seq, r.Pages = true, nil, 0, nil
+	r.Finished, r.Err, r.Seq, r.Pages, r.Joint = true, nil, 0, nil, true
 	for _, p := range j.Partitions {
 		j.enter(p)
 	}
@@ -177,6 +177,7 @@ func (j *Joint) Begin() {
 		c.Write = rows.Write{Scratch: &r.Steps, Index: i, Purge: lastTick(stamp, &reads)}
 		r.Steps.Out, _ = j.Partitions[j.Places[i]].en.StoreChange(&c, r.Steps.Out, nil)
 	}
+	first.en.StoreRecord(r.Exec.Record)
 	storedHere(r, &first.en)
 	if reads.Flush != 0 {
 		j.flush(reads.Flush, stamp)

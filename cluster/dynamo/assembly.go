@@ -13,6 +13,7 @@ import (
 	"github.com/rondokv/rondo/cluster/rows"
 	"github.com/rondokv/rondo/cluster/wire"
 	"github.com/rondokv/rondo/engine/object"
+	"github.com/rondokv/rondo/internal/outbox"
 )
 
 // Assembly evaluates an operation on keys that the primaries of several slots have lent, by the rules of an evaluation in a partition.
@@ -104,6 +105,15 @@ func (a *Assembly) AddKey(s *wire.Step, key int, ref object.KeyRef, written bool
 		return ErrTooLarge
 	}
 	return nil
+}
+
+// Events returns the feed's events of the last evaluation.
+func (a *Assembly) Events() ([]outbox.Event, error) {
+	events := eval.Events(a.r.Op, a.opts)
+	if events == nil {
+		return nil, nil
+	}
+	return outbox.ParseEvents(nil, events.Payload)
 }
 
 // MaxEntryBytes is the most bytes that the entry of one slot may have.

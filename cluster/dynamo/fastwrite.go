@@ -94,6 +94,9 @@ func (w *fastWrite) begin(f *FastPath, p *Partition, now Time, reads *object.Rea
 	if evaluated {
 		err = f.store(p)
 	}
+	if err != nil {
+		p.en.Opts.Outbox.Abandoned(w.sent.Record)
+	}
 	f.takeBack(p, former)
 	r.Release(local.MaxWorkspaceScratch)
 	r.Op = nil
@@ -135,8 +138,9 @@ func (w *fastWrite) evaluate(en *local.Env, r *request.Call, reads *object.ReadS
 	}
 	en.Out.Stored(r.Op)
 	m := &w.sent
-	m.Slot, m.Reason, m.Stamp, m.Last = r.Slot, wire.ReasonClient, stamp, stamp.HLC
-	c := local.Change{Slot: r.Slot, Refs: reads.Keys, Keys: r.Exec.View.Keys, Write: rows.Write{Scratch: &r.Steps}}
+	m.Slot, m.Reason, m.Stamp, m.Last, m.Record = r.Slot, wire.ReasonClient, stamp, stamp.HLC, r.Exec.Record
+	en.Opts.Outbox.Replicating(m.Record)
+	c := local.Change{Slot: r.Slot, Refs: reads.Keys, Keys: r.Exec.View.Keys, Write: rows.Write{Scratch: &r.Steps}, Record: m.Record}
 	w.bytes, _ = en.StoreChange(&c, w.bytes, func(_ int, stored []byte) { m.Rows = local.AppendKeyRow(w.row[:0], ref, k, stored) })
 	m.Tell, m.Guarded, m.Frees = true, true, !r.Exec.AddsData()
 	w.changes = append(w.change[:0], mutation.Changes...)
@@ -178,6 +182,7 @@ func (w *fastWrite) advance(f *FastPath, p *Partition) {
 		holders++
 	}
 	if w.op != nil && holders >= quorum.Majority(replicas) {
+		p.en.Opts.Outbox.Replicated(w.sent.Record)
 		if w.req != nil {
 			f.finish(w.req, nil)
 		} else {
@@ -192,7 +197,11 @@ func (w *fastWrite) advance(f *FastPath, p *Partition) {
 }
 
 func (w *fastWrite) recycle(f *FastPath) {
-	if bytes := w.bytes; f.copies(len(bytes) + len(w.receipt.Reply) + len(w.answer.Body)) {
+	payload := len(w.bytes) + len(w.receipt.Reply) + len(w.answer.Body)
+	if w.sent.Record != nil {
+		payload += len(w.sent.Record.Events)
+	}
+	if bytes := w.bytes; f.copies(payload) {
 		*w = fastWrite{}
 		w.bytes = bytes[:0]
 		f.writes.keep(w)

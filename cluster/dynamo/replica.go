@@ -183,6 +183,9 @@ func (rp *replica) receiveWrite(now Time, from object.NodeID, m *wire.Write) {
 			break
 		}
 		err = rp.hints.Merge(m.For, m)
+		if m.Acks { // the hint may be the only copy of an acknowledged write
+			rp.StoreRecord(m.Record)
+		}
 	case rp.Place.Self < 0:
 		rp.Stats.Refused++
 		rp.Out.Reject(from, m, wire.StatusNotReplica)

@@ -13,6 +13,7 @@ import (
 	"github.com/rondokv/rondo/cluster/internal/bulkload"
 	"github.com/rondokv/rondo/cluster/ring"
 	"github.com/rondokv/rondo/engine/object"
+	"github.com/rondokv/rondo/internal/outbox"
 )
 
 const (
@@ -64,6 +65,8 @@ type MoverOptions struct {
 	Report func(epoch.Progress) (taken bool)
 	// CatalogSettled reports whether the catalog has moved for an epoch too.
 	CatalogSettled func(ring.Epoch) bool
+	// Outbox must be empty before the node leaves. It may be nil.
+	Outbox *outbox.Outbox
 	// Load may be nil if no ring is ever ring.Ring.Loading.
 	Load *LoadOptions
 	// Background is engine.Store.Background. It may be nil.
@@ -376,7 +379,7 @@ func (m *Mover) report(now time.Time) (more bool) {
 	if w.stage == ring.Copying && !copying && settled && m.loadsDurable() {
 		p.Copied = w.epoch
 	}
-	if !w.owner && left == 0 && settled && (m.reported.Empty == w.epoch || m.keepsNoHints()) {
+	if !w.owner && left == 0 && settled && (m.reported.Empty == w.epoch || m.o.Outbox.Empty() && m.keepsNoHints()) {
 		p.Empty = w.epoch
 	}
 	if p != m.reported && (p.News(m.reported) || now.Sub(m.reportedAt) >= moveReport) && m.o.Report(p) {

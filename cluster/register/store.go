@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"encoding/binary"
 	"fmt"
-	"hash/crc32"
 	"slices"
 
 	"github.com/rondokv/rondo/cluster/codec"
@@ -64,10 +63,6 @@ func readBallot(r *codec.Reader) wire.Ballot {
 	return wire.Ballot{Counter: r.Uint64(), Node: object.NodeID(r.Uint64()), Inc: object.Incarnation(r.Uint64())}
 }
 
-func seal(row []byte) []byte {
-	return binary.BigEndian.AppendUint32(row, crc32.Checksum(row, crc32.MakeTable(crc32.Castagnoli)))
-}
-
 func (a *Acceptor) head() object.Write { return a.headIn(new(Buffer)) }
 
 func (a *Acceptor) headIn(b *Buffer) object.Write {
@@ -94,11 +89,11 @@ func (a *Acceptor) headIn(b *Buffer) object.Write {
 			row = appendStamp(row, e.Stamp)
 		}
 	}
-	return object.Write{Key: slices.Clip(key), Row: seal(row)}
+	return object.Write{Key: slices.Clip(key), Row: object.Seal(row)}
 }
 
 func entryRow(first object.Slot, e *wire.Entry) object.Write {
-	return object.Write{Key: entryKey(first, e.Stamp), Row: seal(e.Append(append(object.Room(1+e.Size()+crcLen), object.RowFormat)))}
+	return object.Write{Key: entryKey(first, e.Stamp), Row: object.Seal(e.Append(append(object.Room(1+e.Size()+crcLen), object.RowFormat)))}
 }
 
 // Rows returns all rows of the register.

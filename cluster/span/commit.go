@@ -109,6 +109,9 @@ func (c *committer) makeEntries(keys []object.KeyRef, written []bool) error {
 			}
 		}
 	}
+	if err := c.addRecords(); err != nil {
+		return err
+	}
 	largest := 0
 	for _, call := range c.steps {
 		size := call.Step.Entry.Size()
@@ -118,6 +121,23 @@ func (c *committer) makeEntries(keys []object.KeyRef, written []bool) error {
 		return err
 	}
 	return dynamo.ErrTooLarge
+}
+
+// addRecords gives each entry the events of its keys. The slot's primary owns the record, because it orders the other writes of these keys.
+func (c *committer) addRecords() error {
+	events, err := c.assembly.Events()
+	for i := range events {
+		l := c.keys[nameOf(events[i].Key)]
+		if l == nil || l.part.step == nil { // the command has changed nothing
+			continue
+		}
+		e := l.part.step.Entry
+		if e.Record == nil {
+			e.Record = &wire.Record{Stamp: e.Stamp, Owner: l.part.lender}
+		}
+		e.Record.Events = events[i].Append(e.Record.Events)
+	}
+	return err
 }
 
 // delay returns how much longer than usual a prepared entry waits for its coordinator.

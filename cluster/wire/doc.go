@@ -102,7 +102,7 @@
 //	ReadReply   status u8 | same bytes | n rows | n dissents ?
 //	  status    plus 128 if dissents follow
 //	  dissent   index of the key n | empty u8 | witness bytes
-//	Write       slot u16 | reason u8 | attempt u8 | flags u8 | last hlc u64 | stamp | for u64 ? | previous hlc u64 ? | receipt ? | commit ? | n rows
+//	Write       slot u16 | reason u8 | attempt u8 | flags u8 | last hlc u64 | stamp | for u64 ? | previous hlc u64 ? | receipt ? | commit ? | n rows | record ?
 //	  flags     1 tell when shadowed, 2 for follows, 4 the level counts this hint, 8 receipt follows, 16 commit follows, 32 guarded,
 //	            64 it adds no data, 128 previous follows
 //	  commit    linear u8 | n receipts
@@ -129,8 +129,9 @@
 //	  ballot    counter u64 | node u64 | incarnation u64
 //	Promise     status u8 | linear u8 | ballot | version | n entries
 //	  version   ballot | number u64
-//	  entry     stamp | last hlc u64 | slot u16 | span ? | commit | n keys, each db u8 and name bytes | n rows
+//	  entry     stamp | last hlc u64 | slot u16 | span ? | commit | n keys, each db u8 and name bytes | n rows | record ?
 //	  span      id stamp | prepared u8 | home slot u16 | until hlc u64 | n slots, each u16. Bit 15 of the entry's slot announces it
+//	  record    see Record. Bit 14 of the slot of a Write or an entry announces it
 //	Accept      flags u8 (1 sync, 2 decisive) | version | n stamps | n entries | if decisive: n (asker u64 | id u64 | bytes)
 //	Accepted    status u8 | ballot | number u64 (highest bit: stored)
 //	Remind      reserved u8, 0

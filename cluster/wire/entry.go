@@ -17,8 +17,9 @@ type Entry struct {
 	Slot  object.Slot
 	Span  *Span // nil unless the transaction has other slots too
 	Commit
-	Keys []object.KeyRef // all keys that it has read or written
-	Rows []Row
+	Keys   []object.KeyRef // all keys that it has read or written
+	Rows   []Row
+	Record *Record // for the outbox; may be nil
 }
 
 // Commit is the part of an entry that travels with its rows, once the entry is committed.
@@ -50,16 +51,16 @@ func (e *Entry) Size() int {
 func (e *Entry) Append(dst []byte) []byte {
 	dst = binary.BigEndian.AppendUint64(appendStamp(dst, e.Stamp), uint64(e.Last))
 	if e.Span == nil {
-		dst = binary.BigEndian.AppendUint16(dst, uint16(e.Slot))
+		dst = binary.BigEndian.AppendUint16(dst, recordedSlot(e.Slot, e.Record))
 	} else {
-		dst = appendSpan(binary.BigEndian.AppendUint16(dst, uint16(e.Slot)|entrySpans), e.Span)
+		dst = appendSpan(binary.BigEndian.AppendUint16(dst, recordedSlot(e.Slot, e.Record)|entrySpans), e.Span)
 	}
 	dst = appendCommit(dst, &e.Commit)
 	dst = binary.AppendUvarint(dst, uint64(len(e.Keys)))
 	for _, k := range e.Keys {
 		dst = appendBytes(append(dst, k.DB), k.Name)
 	}
-	return appendRows(dst, e.Rows)
+	return appendRecord(appendRows(dst, e.Rows), e.Record)
 }
 
 // DecodeEntry reads the bytes of Append. The entry points into b.
@@ -80,13 +81,14 @@ func (s *sizer) entry(e *Entry) {
 		s.add(1 + bytesLen(k.Name))
 	}
 	s.rows(e.Rows)
+	s.record(e.Record)
 }
 
 func (r *reader) entry() *Entry {
 	e := &Entry{Stamp: r.stamp(), Last: object.HLC(r.Uint64())}
 	slot := r.Uint16()
-	e.Slot = object.Slot(slot &^ entrySpans)
-	if r.Require(e.Slot < object.SlotCount); slot&entrySpans != 0 {
+	e.Slot = object.Slot(slot &^ (entrySpans | slotRecorded))
+	if slot&entrySpans != 0 {
 		e.Span = r.span()
 	}
 	e.Commit = r.commit()
@@ -94,7 +96,7 @@ func (r *reader) entry() *Entry {
 	for i := range e.Keys {
 		e.Keys[i] = object.KeyRef{DB: r.database(), Name: r.Bytes()}
 	}
-	e.Rows = r.rows(nil)
+	e.Rows, e.Record = r.rows(nil), r.record(slot)
 	return e
 }
 

@@ -25,6 +25,7 @@ type Write struct {
 	// plain write with ReasonClient has it, and only if all members have FeatureLevel5; else it is 0.
 	Previous object.HLC
 	Rows     []Row
+	Record   *Record // ReasonClient: for the outbox; may be nil
 }
 
 // Kind returns KindWrite.
@@ -77,11 +78,12 @@ func (m *Write) bodySize() (s sizer) {
 		s.commit(m.Commit)
 	}
 	s.rows(m.Rows)
+	s.record(m.Record)
 	return s
 }
 
 func (m *Write) appendBody(dst []byte) []byte {
-	dst = binary.BigEndian.AppendUint16(dst, uint16(m.Slot))
+	dst = binary.BigEndian.AppendUint16(dst, recordedSlot(m.Slot, m.Record))
 	dst = append(dst, byte(m.Reason), m.Attempt, bit(m.Tell, writeTell)|bit(m.For != 0, writeFor)|bit(m.Acks, writeAcks)|
 		bit(m.Receipt != nil, writeReceipt)|bit(m.Commit != nil, writeCommit)|bit(m.Guarded, writeGuarded)|bit(m.Frees, writeFrees)|
 		bit(m.Previous != 0, writeLinked))
@@ -99,7 +101,7 @@ func (m *Write) appendBody(dst []byte) []byte {
 	if m.Commit != nil {
 		dst = appendCommit(dst, m.Commit)
 	}
-	return appendRows(dst, m.Rows)
+	return appendRecord(appendRows(dst, m.Rows), m.Record)
 }
 
 func appendStamp(dst []byte, s object.Stamp) []byte {
@@ -121,7 +123,9 @@ func decodeWrite(r reader, h Header) (Message, error) {
 
 func (r *reader) write(one *writeMemory) *Write {
 	m := &one.Write
-	m.Slot = r.slot()
+	slot := r.Uint16()
+	m.Slot = object.Slot(slot &^ slotRecorded)
+	r.Require(m.Slot < object.SlotCount)
 	if m.Reason = Reason(r.Uint8()); m.Reason == 0 || m.Reason >= reasonEnd {
 		r.Fail(ErrUnknown)
 	}
@@ -146,7 +150,7 @@ func (r *reader) write(one *writeMemory) *Write {
 	if f&writeCommit != 0 {
 		m.Commit = new(r.commit())
 	}
-	m.Rows = r.rows(&one.rows)
+	m.Rows, m.Record = r.rows(&one.rows), r.record(slot)
 	return m
 }
 

@@ -63,6 +63,14 @@ const (
 
 var castagnoli = crc32.MakeTable(crc32.Castagnoli)
 
+// SealLen is how many bytes RowFormat and Seal add to the content of a row.
+const SealLen = 1 + rowCRCLen
+
+// Seal appends the checksum that CheckRow verifies. REQUIRES: row begins with RowFormat.
+func Seal(row []byte) []byte {
+	return binary.BigEndian.AppendUint32(row, crc32.Checksum(row, castagnoli))
+}
+
 // CheckRow verifies format and checksum of an encoded row: ErrRowFormat or ErrCorrupt.
 func CheckRow(row []byte) error {
 	if len(row) < rowHeaderLen+rowCRCLen {

@@ -65,9 +65,10 @@ type Rows interface {
 
 // Spaces of the engine's keys, by first byte.
 const (
-	SpaceData  = 'd'
-	SpaceHint  = 'h'
-	SpaceState = 'm'
+	SpaceData   = 'd'
+	SpaceHint   = 'h'
+	SpaceOutbox = 'i'
+	SpaceState  = 'm'
 )
 
 // StateRegister follows SpaceState in the keys of package register. Their rows begin with RowFormat and end with a checksum, as CheckRow wants.

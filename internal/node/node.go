@@ -101,6 +101,7 @@ type Node struct {
 	disks     disks
 	eraser    *eraser.Eraser // nil without a tier
 	sentinel  sentinelRole
+	outbox    outboxRole
 	gate      *login.Gate
 	probe     quorumProbe
 	watch     sync.WaitGroup
@@ -200,6 +201,7 @@ func Start(ctx context.Context, cfg conf.Config, o Options) (_ *Node, err error)
 	if err := (backup.Standby{Dir: cfg.Dir}).Tidy(); err != nil {
 		n.log.Warn("the remains of a restore were not deleted", "reason", err)
 	}
+	n.outbox.start(ctx, cfg, n)
 	n.serving.Store(n.server)
 	n.probe.start(n.settings, &n.disks, canaryReader(cfg, n))
 	n.server.Start()
@@ -353,6 +355,7 @@ func startCluster(cfg conf.Config, n *Node) (*cluster.Node, error) {
 		Questions:         n.sentinel.prepare(cfg, n),
 	}
 	o.Now, o.Monotonic = clocks()
+	n.outbox.prepare(n, &o)
 	if cfg.TierLocation == "" { // a tier frees the disk by itself
 		o.CacheSpace = engine.NewCacheSpace(n.store)
 	}

@@ -153,6 +153,7 @@ func (n *Node) Stop(ctx context.Context) error {
 		n.members.Linger() // the admin port confirms a departure meanwhile
 	}
 	_ = n.server.Shutdown(ctx) // it can only repeat the error of StopClients
+	n.outbox.close()           // while its operations still reach the other nodes
 	if n.members != nil {
 		if err := n.drain(ctx); err != nil {
 			n.log.Warn("some requests of other nodes were not answered", "reason", err)
@@ -171,6 +172,7 @@ func (n *Node) release(ctx context.Context) error {
 	}
 	n.watch.Wait()
 	n.probe.close()
+	n.outbox.close()
 	n.expiry.close()
 	n.publisher.close()
 	n.meter.Close()

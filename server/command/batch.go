@@ -280,7 +280,7 @@ func (t *Multi) runIn(s *Steps, random uint64) resp.Value {
 // separate commands, even if they run as one Multi.
 func Compound(op Op) bool {
 	switch inner := Inner(op).(type) {
-	case *Program:
+	case *Program, *FeedAppend:
 		return true
 	case *Multi:
 		return inner.exec || slices.ContainsFunc(inner.ops, Compound)

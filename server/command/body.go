@@ -26,6 +26,7 @@ import (
 //	        = count | key ...                          kind 11: WATCH with Watch.DateAbsence
 //	        = node u64 | kind u8 | rest                kind 12: kind 7 or 8, with Options.Node
 //	        = limit hlc u64 | excuse u64 | as kind 5    kind 13: a Repeat with FirstRun.Limit
+//	        = key | oldest ms u64 | count | entry ...  kind 14: a FeedAppend; an entry is count | bytes ...
 //	source  = uvarint: 0, or the number of an earlier command, from 1 on, whose first argument replaces this command's
 //	run     = from | to | most | last u8               from and to are bytes
 //	options = the Admission, plus 4 for all rights except channels, 8 Report, 16 Monitored, 32 ClusterPort, 64 ClusterMode, 128 Spans
@@ -52,6 +53,7 @@ const (
 	bodyDatedWatch = 11
 	bodyNode       = 12
 	bodyCovering   = 13
+	bodyFeed       = 14
 )
 
 // Invocation is a command as its parser gets it.
@@ -218,6 +220,8 @@ func (r *bodyReader) kind(kind byte) Op {
 		return r.renewal()
 	case bodyExport:
 		return r.export()
+	case bodyFeed:
+		return r.feedAppend()
 	case bodyWatch:
 		return NewWatch(r.keys())
 	case bodyDatedWatch:

@@ -3,8 +3,10 @@ package command
 import (
 	"bytes"
 	"slices"
+	"strings"
 
 	"github.com/rondokv/rondo/engine/object"
+	"github.com/rondokv/rondo/internal/outbox"
 	"github.com/rondokv/rondo/resp"
 )
 
@@ -27,6 +29,21 @@ const (
 	EventModule                         // d
 )
 
+// eventLetters has the letter of each class, in the order of their bits.
+const eventLetters = "g$lshztxnmed"
+
+// EventClassesOf returns the classes that the letters of notify-keyspace-events name. It ignores other letters.
+func EventClassesOf(letters string) (classes EventClass) {
+	for _, c := range letters {
+		if c == 'A' {
+			classes |= (1<<len(eventLetters) - 1) &^ (EventNew | EventMiss)
+		} else if i := strings.IndexRune(eventLetters, c); i >= 0 {
+			classes |= 1 << i
+		}
+	}
+	return classes
+}
+
 // Event is a change of a key that a client may want to hear of.
 type Event struct {
 	Class EventClass
@@ -43,6 +60,31 @@ func eventsOf(op Op) []Event {
 		return e.Events()
 	}
 	return nil
+}
+
+// AddEvents gives the change feed the events of a write's latest evaluation.
+func AddEvents(to *outbox.Events, op Op) {
+	if r, ok := Inner(op).(*Repeat); ok { // the record of the first run may be on too few replicas
+		op = r.op
+	}
+	for _, e := range eventsOf(op) {
+		to.Add(outbox.Class(e.Class), e.Name, e.Key)
+	}
+}
+
+// AddEvents gives the change feed the events of all members.
+func (b *Batch) AddEvents(to *outbox.Events) {
+	for _, m := range b.members {
+		if !m.State.Unchanged {
+			AddEvents(to, m.Op)
+		}
+	}
+}
+
+// notesFormerState reports whether the events of a write depend on its keys, even if the write is blind.
+func notesFormerState(op Op) bool {
+	n, ok := op.(*noting)
+	return ok && n.wanted&(EventExpired|EventNew) != 0
 }
 
 // noting notes the events of one write.

@@ -39,7 +39,7 @@ func NewMulti(ops []Op, watched []Watched) *Multi {
 	t.init()
 	for _, op := range ops {
 		r, first := op.Reads(), len(t.place)
-		t.blind, t.local, t.open = t.blind && r.Blind, t.local || r.Local, t.open || r.Open
+		t.blind, t.local, t.open = t.blind && r.Blind, t.local || r.Local || notesFormerState(op), t.open || r.Open
 		t.strings, t.heads, t.keeps = t.strings || r.Strings, t.heads && r.HeadsSuffice(), t.keeps && r.NeedsNoStrings()
 		for _, k := range r.Keys {
 			t.place = append(t.place, t.touch(k))

@@ -319,7 +319,7 @@ type Op struct {
 }
 
 // Needs implements dynamo.Operation.
-func (o *Op) Needs() dynamo.Needs { return dynamo.Needs{Stored: o} }
+func (o *Op) Needs() dynamo.Needs { return dynamo.Needs{Stored: o, Events: o} }
 
 // Outcome implements dynamo.Operation.
 func (*Op) Outcome() dynamo.Outcome { return dynamo.Outcome{} }

@@ -115,7 +115,8 @@ func (ts *Tables) Distrust(name string, damage error) {
 // They keep the values of clients out of the tables that a start needs, so neither damage nor a move to the tier affects both.
 func Borders() [][]byte {
 	return [][]byte{
-		{SpaceLong},                               // behind the hints
+		{object.SpaceOutbox},                      // behind the hints
+		{SpaceLong},                               // behind the outbox
 		{object.SpaceState, StateBundles},         // before the bundles
 		{object.SpaceState, StateBundles, 0xff},   // behind the bundles
 		{object.SpaceState, object.StateRegister}, // before the registers

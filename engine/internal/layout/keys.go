@@ -41,6 +41,9 @@ func IsRegister(key []byte) bool {
 	return len(key) > 1 && key[0] == object.SpaceState && key[1] == object.StateRegister
 }
 
+// IsOutbox reports whether a row is a record of the outbox. Scans read such a row once, so it is not in the row cache.
+func IsOutbox(key []byte) bool { return len(key) > 0 && key[0] == object.SpaceOutbox }
+
 // ChangesRegisters reports whether a write may change a row of a register.
 func ChangesRegisters(w object.Write) bool {
 	return IsRegister(w.Key) || w.End != nil && MeetsRegisters(w.Key, w.End)
@@ -68,7 +71,7 @@ func IsDatabaseKey(key []byte) bool { return len(key) == DatabaseKeyLen && key[0
 
 // HasRowCodec reports whether the rows of the key's space pass object.CheckRow. Only such rows can be kept in pieces.
 func HasRowCodec(key []byte) bool {
-	return len(key) > 0 && (key[0] == object.SpaceData || key[0] == object.SpaceHint) || IsRegister(key)
+	return len(key) > 0 && (key[0] == object.SpaceData || key[0] == object.SpaceHint || key[0] == object.SpaceOutbox) || IsRegister(key)
 }
 
 // FoundByKey reports whether a row is usually read by its key. The neighbours of other rows are read next, so their block should be cached.

@@ -19,11 +19,11 @@ func Rondo() Rules {
 			"engine/geo", "engine/hll", "engine/object", "engine/prefetch", "engine/stream",
 			"internal/datatype/bloom", "internal/stdx/invariants", "internal/datatype/jsonpath", "internal/datatype/jsonrows", "internal/datatype/jsonvalue", "internal/migrate/selection",
 			"internal/migrate/translate", "internal/route/order", "internal/route/progress", "internal/node/reach", "internal/route", "internal/node/sentinel/choice", "internal/sickness",
-			"internal/machine/sizing",
+			"internal/machine/sizing", "internal/outbox/feed",
 			"resp", "resp/aof", "resp/rdb",
 			"server/causal", "server/command", "server/rights",
 		},
-		Locking: []string{"cluster/elementcache", "cluster/internal/trail", "cluster/receipt"},
+		Locking: []string{"cluster/elementcache", "cluster/internal/trail", "cluster/receipt", "internal/outbox"},
 		Owned:   requestFields(),
 		// The texts are written in pieces, so that this file does not contain them.
 		Words: []Word{

@@ -52,7 +52,9 @@ type batchOp struct{ *command.Batch }
 var _ cluster.Operation = batchOp{}
 
 // Needs implements cluster.Operation.
-func (b batchOp) Needs() cluster.Needs { return cluster.Needs{Guess: b, Discovery: b, Compound: b} }
+func (b batchOp) Needs() cluster.Needs {
+	return cluster.Needs{Guess: b, Discovery: b, Compound: b, Events: b}
+}
 
 // Outcome implements cluster.Operation.
 func (b batchOp) Outcome() cluster.Outcome { return cluster.Outcome{Batch: true, Members: b.Len()} }

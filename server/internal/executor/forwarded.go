@@ -8,6 +8,7 @@ import (
 	"github.com/rondokv/rondo/cluster"
 	"github.com/rondokv/rondo/cluster/pubsub"
 	"github.com/rondokv/rondo/engine/object"
+	"github.com/rondokv/rondo/internal/outbox"
 	"github.com/rondokv/rondo/resp"
 	"github.com/rondokv/rondo/server/command"
 	"github.com/rondokv/rondo/server/internal/push"
@@ -65,7 +66,7 @@ var _ cluster.Operation = (*forwardedOp)(nil)
 
 // Needs implements cluster.Operation.
 func (o *forwardedOp) Needs() cluster.Needs {
-	needs := cluster.Needs{Forward: o, Stored: o, Effects: o, Errors: o, Long: o, Compound: o}
+	needs := cluster.Needs{Forward: o, Stored: o, Effects: o, Errors: o, Long: o, Compound: o, Events: o}
 	needs.Notifies = o.receiver.Events.Classes()&^(command.EventExpired|command.EventEvicted) != 0
 	if o.batched.Spans && ProgramOf(o.op) != nil {
 		needs.Guess, needs.Discovery = ProgramOf(o.op), ProgramOf(o.op)
@@ -174,6 +175,9 @@ func (o *forwardedOp) Stored() {
 		n.Notify(e.events, e.tag)
 	}
 }
+
+// AddEvents implements cluster.Needs.Events.
+func (o *forwardedOp) AddEvents(to *outbox.Events) { command.AddEvents(to, o.op) }
 
 // Concludes implements dynamo.Concluder.
 func (o *forwardedOp) Concludes() bool { return command.Concludes(o.op) }

@@ -6,6 +6,7 @@ import (
 
 	"github.com/rondokv/rondo/cluster"
 	"github.com/rondokv/rondo/engine/object"
+	"github.com/rondokv/rondo/internal/outbox"
 	"github.com/rondokv/rondo/resp"
 	"github.com/rondokv/rondo/server/command"
 	"github.com/rondokv/rondo/server/internal/counter"
@@ -167,7 +168,7 @@ var _ cluster.Operation = (*Step)(nil)
 
 // Needs implements cluster.Operation.
 func (t *Step) Needs() cluster.Needs {
-	needs := cluster.Needs{Bytes: t.call.Bytes, Forward: t, Stored: t, Recovery: t, Guess: t, Compound: t}
+	needs := cluster.Needs{Bytes: t.call.Bytes, Forward: t, Stored: t, Recovery: t, Guess: t, Compound: t, Events: t}
 	if needs.Bytes == 0 { // the call is not filled yet
 		needs.Bytes = t.argumentBytes()
 	}
@@ -234,6 +235,9 @@ func (t *Step) Stored() {
 		t.events.NotifyOp(t.op)
 	}
 }
+
+// AddEvents implements cluster.Needs.Events.
+func (t *Step) AddEvents(to *outbox.Events) { command.AddEvents(to, t.op) }
 
 // SoleKeys implements cluster.SoleWriter.
 func (t *Step) SoleKeys() [][]byte { return t.soleKeys }

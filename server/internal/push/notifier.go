@@ -17,6 +17,7 @@ import (
 // publishes nothing.
 type Notifier struct {
 	classes atomic.Uint32 // of type command.EventClass
+	feed    atomic.Uint32 // the classes of the change feed
 	byKey   atomic.Bool   // the letter K
 	byEvent atomic.Bool   // the letter E
 	hub     atomic.Pointer[Hub]
@@ -30,12 +31,6 @@ func (n *Notifier) Attach(h *Hub) {
 	n.hub.Store(h)
 	h.exchange.WatchEvents(n.inherit)
 }
-
-// eventLetters has the letter of each command.EventClass, in the order of their bits.
-const eventLetters = "g$lshztxnmed"
-
-// allEvents are the classes that A stands for.
-const allEvents = 1<<8 - 1 | uint32(command.EventEvicted|command.EventModule)
 
 // Configure applies a value of notify-keyspace-events. It ignores the letters of events that Rondo does not have.
 func (n *Notifier) Configure(text string) {
@@ -60,14 +55,7 @@ func (n *Notifier) inherit(letters string) {
 }
 
 func (n *Notifier) applyLocked(text string) {
-	classes := uint32(0)
-	for _, c := range text {
-		if c == 'A' {
-			classes |= allEvents
-		} else if i := strings.IndexRune(eventLetters, c); i >= 0 {
-			classes |= 1 << i
-		}
-	}
+	classes := uint32(command.EventClassesOf(text))
 	n.byKey.Store(strings.Contains(text, "K"))
 	n.byEvent.Store(strings.Contains(text, "E"))
 	if !strings.ContainsAny(text, "KE") {
@@ -84,15 +72,32 @@ func (n *Notifier) Classes() command.EventClass {
 	return command.EventClass(n.classes.Load())
 }
 
-// EventsOf returns the events of an operation's latest evaluation. n may be nil.
+// SetFeed sets the classes of events that operations note for the change feed.
+func (n *Notifier) SetFeed(classes command.EventClass) { n.feed.Store(uint32(classes)) }
+
+// Noted returns the classes of events that operations must note. n may be nil.
+func (n *Notifier) Noted() command.EventClass {
+	if n == nil {
+		return 0
+	}
+	return command.EventClass(n.classes.Load() | n.feed.Load())
+}
+
+// EventsOf returns the published events of an operation's latest evaluation. n may be nil.
 func (n *Notifier) EventsOf(op command.Op) []command.Event {
-	if n.Classes() == 0 {
+	classes := n.Classes()
+	if classes == 0 {
 		return nil
 	}
-	if o, ok := op.(command.Eventful); ok {
-		return o.Events()
+	o, ok := op.(command.Eventful)
+	if !ok {
+		return nil
 	}
-	return nil
+	events, unwanted := o.Events(), func(e command.Event) bool { return e.Class&classes == 0 }
+	if slices.ContainsFunc(events, unwanted) {
+		return slices.DeleteFunc(slices.Clone(events), unwanted)
+	}
+	return events
 }
 
 // NotifyOp publishes the events of an operation. n may be nil.

@@ -115,7 +115,7 @@ func HasRows(op *inflight.Op, send []bool) bool {
 func (co *Coordinator) Show(now timing.Time, op *inflight.Op, send []bool) error {
 	if !HasRows(op, send) {
 		if op.Gather.Rows != nil {
-			co.storeView(op, op.Req.Exec.View.Keys, send) // other replicas know more than this node
+			co.storeView(op, op.Req.Exec.View.Keys, send, nil) // other replicas know more than this node
 		}
 		co.answerUnchanged(op)
 		return nil
@@ -322,8 +322,8 @@ func enoughHold(op *inflight.Op, key int) bool {
 	return verdict == quorum.Won
 }
 
-// storeView adds to the batch what changed in the view, and returns the rows to send.
-func (co *Coordinator) storeView(op *inflight.Op, keys []object.KeyState, send []bool) []wire.Row {
+// storeView adds to the batch what changed in the view, and returns the rows to send. record may be nil.
+func (co *Coordinator) storeView(op *inflight.Op, keys []object.KeyState, send []bool, record *wire.Record) []wire.Row {
 	r := op.Req
 	size, n := 0, 0
 	for i := range keys {
@@ -352,7 +352,8 @@ func (co *Coordinator) storeView(op *inflight.Op, keys []object.KeyState, send [
 			out = local.AppendDatabaseRow(out, ref.DB, k.Database)
 		}
 	}
-	c := local.Change{Slot: op.Slot, Refs: op.Reads.Keys, Write: rows.Write{Scratch: &r.Steps}, Flush: op.Reads.Flush, Stamp: op.Replicate.Stamp}
+	c := local.Change{Slot: op.Slot, Refs: op.Reads.Keys, Write: rows.Write{Scratch: &r.Steps}, Record: record}
+	c.Flush, c.Stamp = op.Reads.Flush, op.Replicate.Stamp
 	if op.From == local.FromHints {
 		for i := range keys {
 			add(i, nil)
@@ -371,7 +372,7 @@ func (co *Coordinator) storeView(op *inflight.Op, keys []object.KeyState, send [
 // KeepGathered stores the gathered rows of an operation that will begin again.
 func (co *Coordinator) KeepGathered(op *inflight.Op) {
 	keys := op.Req.Exec.View.Keys
-	co.storeView(op, keys, make([]bool, len(keys)))
+	co.storeView(op, keys, make([]bool, len(keys)), nil)
 	co.ops.Storing = nil // if the store refuses them, they are gathered again
 }
 

@@ -14,14 +14,15 @@ import (
 
 // storeAndSend stores the view, and sends its rows. A write-back is not sent to replicas that are known to hold the rows.
 func (co *Coordinator) storeAndSend(now timing.Time, op *inflight.Op, reason wire.Reason, send []bool) {
-	rows := co.storeView(op, op.Req.Exec.View.Keys, send)
+	record := co.nextRecord(op)
+	rows := co.storeView(op, op.Req.Exec.View.Keys, send, record)
 	co.ops.List(op)
 	op.Phase = inflight.Awaiting
 	co.ops.Extend(op, timing.WorkOfRows(rows).Time())
 	m := &wire.Write{
 		Header: co.Out.Header(op.ID, op.Budget(now)), Slot: op.Slot, Reason: reason, Attempt: op.Replicate.Attempt,
 		Tell:  reason == wire.ReasonClient && op.Choice.Level.Majority(co.Place.Least()),
-		Stamp: op.Replicate.Stamp, Last: op.Last(), Rows: rows,
+		Stamp: op.Replicate.Stamp, Last: op.Last(), Rows: rows, Record: record,
 	}
 	if op.Restamp.Overtaken != nil {
 		// Some of the rows are of later operations: they must show as well.
@@ -34,6 +35,19 @@ func (co *Coordinator) storeAndSend(now timing.Time, op *inflight.Op, reason wir
 		skip.Stored = holders(op, send)
 	}
 	co.Send(now, op, m, skip)
+}
+
+// nextRecord returns the record of the rows that an operation is about to store, or nil. A restamped write gets a second record, because
+// a consumer of the first may have found the write shadowed.
+func (co *Coordinator) nextRecord(op *inflight.Op) *wire.Record {
+	record := op.Req.Exec.Record
+	if former := op.Record(); former != nil {
+		co.Opts.Outbox.Abandoned(former)
+		record = new(*former)
+		record.Stamp = op.Replicate.Stamp
+	}
+	co.Opts.Outbox.Replicating(record)
+	return record
 }
 
 // Skip names the replicas that need no Write.
@@ -126,6 +140,9 @@ func holders(op *inflight.Op, send []bool) inflight.NodeSet {
 
 // Counted goes on after an ack or a failure of an operation whose rows were sent.
 func (co *Coordinator) Counted(now timing.Time, op *inflight.Op, verdict quorum.Verdict) {
+	if record := op.Record(); record != nil && local.Majority(op.Nodes, op.Tally.Acked) {
+		co.Opts.Outbox.Replicated(record)
+	}
 	if op.Watcher != nil {
 		waits := op.Watcher.Counted(now, op)
 		if op.Req == nil {

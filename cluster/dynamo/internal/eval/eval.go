@@ -9,7 +9,9 @@ import (
 	"github.com/rondokv/rondo/cluster/dynamo/internal/request"
 	"github.com/rondokv/rondo/cluster/quorum"
 	"github.com/rondokv/rondo/cluster/rows"
+	"github.com/rondokv/rondo/cluster/wire"
 	"github.com/rondokv/rondo/engine/object"
+	"github.com/rondokv/rondo/internal/outbox"
 	"github.com/rondokv/rondo/internal/route/progress"
 )
 
@@ -64,7 +66,43 @@ func Run(r *request.Call, en *local.Env, reads *object.ReadSet) (object.Stamp, e
 	if err := (local.Reserve{Env: en}).Admit(r, !r.Exec.AddsData()); err != nil {
 		return object.Stamp{}, err
 	}
+	if changed || reads.Flush != 0 {
+		r.Exec.Record = record(r, en, reads.Flush, stamp)
+	}
+	if err := en.Opts.Outbox.Admit(r.Exec.Record); err != nil {
+		return object.Stamp{}, err
+	}
 	return stamp, r.AdmitWrite(reads, !en.Single)
+}
+
+// record returns the record of an evaluated write; nil if no reader of the outbox wants it.
+func record(r *request.Call, en *local.Env, flush object.DBSet, stamp object.Stamp) *wire.Record {
+	events := Events(r.Op, en.Opts)
+	if events == nil {
+		return nil
+	}
+	if first := en.Place.FirstSlot; r.Joint {
+		events.AddFlush(flush, 0, object.SlotCount-1)
+	} else {
+		events.AddFlush(flush, first, first+object.Slot(en.Place.Ring.SlotsPerPartition()-1))
+	}
+	if len(events.Payload) == 0 {
+		return nil
+	}
+	return &wire.Record{Stamp: stamp, Owner: en.Opts.ID, Events: events.Payload}
+}
+
+// Events returns the feed's events of an evaluated write; nil while the feed is off.
+func Events(op request.Op, o *local.Options) *outbox.Events {
+	filter := o.Outbox.Filter()
+	if filter == nil || !o.AllHave(wire.FeatureLevel7) {
+		return nil
+	}
+	events := &outbox.Events{Filter: filter}
+	if source := request.NeedsOf(op).Events; source != nil {
+		source.AddEvents(events)
+	}
+	return events
 }
 
 // ApplyOptions gives the node's options to the next evaluation of a request.

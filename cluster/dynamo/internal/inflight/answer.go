@@ -9,6 +9,7 @@ import (
 	"github.com/rondokv/rondo/cluster/quorum"
 	"github.com/rondokv/rondo/cluster/wire"
 	"github.com/rondokv/rondo/engine/object"
+	"github.com/rondokv/rondo/internal/outbox"
 )
 
 // Refuse answers with an error of an operation of which nothing was stored.
@@ -68,6 +69,7 @@ func (ot *Table) Succeed(op *Op, batch uint64) {
 // answerMembers gives the outcome of a batch to each member.
 func (ot *Table) answerMembers(r *request.Call, err error, durable uint64) {
 	_, ofOne := errors.AsType[*request.KeyLevelError](err) // only the member that has caused such an error is to get it
+	ofOne = ofOne || errors.Is(err, outbox.ErrFull)
 	if ofOne || errors.Is(err, object.ErrMemory) || errors.Is(err, request.ErrDiskFull) || errors.Is(err, object.ErrUnreachable) {
 		for _, member := range r.Members {
 			member.Unbatched = true

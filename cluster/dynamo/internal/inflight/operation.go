@@ -400,3 +400,11 @@ func (op *Op) AppendSent(dst []wire.Row, key int, ref object.KeyRef, stored []by
 	op.Gather.Strings.omitFields(key, k, dst[first:])
 	return dst
 }
+
+// Record returns the record that the operation has sent with its rows, or nil.
+func (op *Op) Record() *wire.Record {
+	if op.Replicate.Sent == nil {
+		return nil
+	}
+	return op.Replicate.Sent.Record
+}

@@ -131,6 +131,7 @@ func (ot *Table) Find(id uint64) *Op { return ot.All.find(id) }
 
 // End ends an operation.
 func (ot *Table) End(op *Op) {
+	ot.Opts.Outbox.Abandoned(op.Record())
 	if op.Listed {
 		ot.All.Remove(op.ID)
 		ot.Agenda.Stale = true

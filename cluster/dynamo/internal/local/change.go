@@ -2,7 +2,9 @@ package local
 
 import (
 	"github.com/rondokv/rondo/cluster/rows"
+	"github.com/rondokv/rondo/cluster/wire"
 	"github.com/rondokv/rondo/engine/object"
+	"github.com/rondokv/rondo/internal/outbox"
 )
 
 // Change is the result of one write in a partition: loaded keys that an evaluation has changed, or into which a peer's rows were merged.
@@ -15,6 +17,8 @@ type Change struct {
 
 	Flush object.DBSet // these databases get Stamp as their tombstone
 	Stamp object.Stamp
+
+	Record *wire.Record // is stored even if no key has changed here; may be nil
 }
 
 // StoreChange adds a change to the batch. Every client's write comes here, on each path and at each replica. It encodes the rows in the
@@ -37,7 +41,15 @@ func (en *Env) StoreChange(c *Change, buf []byte, stored func(key int, row []byt
 	for db := range c.Flush.All() {
 		en.PutDatabase(db, c.Stamp)
 	}
+	en.StoreRecord(c.Record)
 	return buf, nil
+}
+
+// StoreRecord adds a write's record to the batch. r may be nil.
+func (en *Env) StoreRecord(r *wire.Record) {
+	if r != nil && len(r.Events) > 0 {
+		en.Out.PutRange(outbox.Write(outbox.Feed, r.Owner, outbox.IDOf(r), r.Events))
+	}
 }
 
 // sendableRow returns the key row among the writes of a key; nil if the stored form is not that of messages.

@@ -9,6 +9,7 @@ import (
 	"github.com/rondokv/rondo/cluster/rows"
 	"github.com/rondokv/rondo/cluster/wire"
 	"github.com/rondokv/rondo/engine/object"
+	"github.com/rondokv/rondo/internal/outbox"
 	"github.com/rondokv/rondo/internal/sickness"
 )
 
@@ -138,6 +139,8 @@ type Options struct {
 	wire.CommonLevel
 	// Receipts has the receipts that were kept; nil: no transaction is repeated.
 	Receipts ReceiptLog
+	// Outbox chooses the writes that get a record; nil: none does. The driver passes each stored batch to Outbox.Stored.
+	Outbox *outbox.Outbox
 
 	Limits Limits
 

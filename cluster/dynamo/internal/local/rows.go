@@ -235,7 +235,7 @@ func (en *Env) MergeEntry(e *wire.Entry, merged func(object.KeyRef, *object.KeyS
 	reads := en.RowRefs(e.Rows)
 	x := &en.Local
 	defer x.Release()
-	_, err := en.MergeKeys(x, e.Slot, &reads, &wire.Write{Rows: e.Rows}, merged)
+	_, err := en.MergeKeys(x, e.Slot, &reads, &wire.Write{Rows: e.Rows, Record: e.Record}, merged)
 	if err != nil {
 		en.RollBack()
 	}
@@ -266,7 +266,7 @@ func (en *Env) MergeKeys(x *request.Execution, slot object.Slot, reads *object.R
 	if err != nil {
 		return nil, err
 	}
-	c := Change{Slot: slot, Refs: reads.Keys, Keys: x.View.Keys, Write: rows.Write{Scratch: &en.Bufs, Once: true}}
+	c := Change{Slot: slot, Refs: reads.Keys, Keys: x.View.Keys, Write: rows.Write{Scratch: &en.Bufs, Once: true}, Record: m.Record}
 	for i := range x.View.Keys {
 		k := &x.View.Keys[i]
 		key := en.Store.Key(k, slot, reads.Keys[i])

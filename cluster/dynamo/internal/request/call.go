@@ -25,6 +25,7 @@ type Call struct {
 type TryState struct {
 	Taken        route.Route // Route, until Reroute changes it
 	InEvaluation bool        // see Request.Evaluating
+	Joint        bool        // it runs in all partitions that it needs at once
 	StandsIn     bool        // the primary cannot reach the rows, so the request does not return there when it begins again
 	ByElements   bool        // it does not gather by summaries
 	ByWitness    bool        // the sum of a key's elements has left its type open

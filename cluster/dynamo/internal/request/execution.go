@@ -3,6 +3,7 @@ package request
 import (
 	"github.com/rondokv/rondo/cluster/elementcache"
 	"github.com/rondokv/rondo/cluster/rows"
+	"github.com/rondokv/rondo/cluster/wire"
 	"github.com/rondokv/rondo/engine/object"
 )
 
@@ -14,6 +15,7 @@ type Execution struct {
 	Mutation object.Mutation
 	Budget   object.Budget
 	MayFill  func() bool         // see object.Mutation
+	Record   *wire.Record        // for the outbox, of the last Step; may be nil
 	In       object.Input        // its Load is set for the next Step only
 	arena    *object.Arena       // may be nil
 	lacking  []object.ElementRef // the pages of the strings that the last Step could not read
@@ -65,7 +67,7 @@ func (x *Execution) Step(op Op, stamp object.Stamp, random uint64) bool {
 	x.Budget.Evaluating()
 	x.In.Stamp, x.In.Rand, x.Mutation.Budget, x.Mutation.MayFill = stamp, random, &x.Budget, x.MayFill
 	op.Eval(&x.In, &x.View, &x.Mutation)
-	x.written = nil
+	x.written, x.Record = nil, nil
 	if x.lacking = object.LackingPages(nil, x.View.Keys); x.lacking != nil || x.Void {
 		x.Void = false
 		x.Mutation.ReadMore()
@@ -95,7 +97,7 @@ func (x *Execution) Step(op Op, stamp object.Stamp, random uint64) bool {
 func (x *Execution) Release() {
 	x.clear()
 	x.arena.Reset()
-	x.released, x.In.Load, x.In.Keyspace, x.written = true, nil, nil, nil
+	x.released, x.In.Load, x.In.Keyspace, x.written, x.Record = true, nil, nil, nil, nil
 	x.Mutation.Reset()
 	if cap(x.View.Keys) > x.IdleKeys() {
 		x.View.Keys = nil

@@ -1,6 +1,9 @@
 package request
 
-import "github.com/rondokv/rondo/engine/object"
+import (
+	"github.com/rondokv/rondo/engine/object"
+	"github.com/rondokv/rondo/internal/outbox"
+)
 
 // ExpiryOp replaces expiries that have passed with tombstones: that of a key, or those of some of its fields. It is an ordinary write at the
 // key's primary, so at QUORUM it has seen every acknowledged PERSIST and EXPIRE, and it leaves alone what these have kept alive.
@@ -10,6 +13,7 @@ type ExpiryOp struct {
 
 	// Expired is set by Eval if the key's own expiry hid something.
 	Expired bool
+	gone    bool // the key does not exist
 }
 
 // RemovesKey reports whether an operation is or embeds the ExpiryOp of a whole key.
@@ -32,6 +36,7 @@ func (o *ExpiryOp) Reads() object.ReadSet {
 // Eval implements Op.
 func (o *ExpiryOp) Eval(_ *object.Input, v *object.View, m *object.Mutation) {
 	k := &v.Keys[0]
+	o.gone = len(o.Fields) > 0 && !k.Exists()
 	if len(o.Fields) == 0 && k.ExpiryPassed() {
 		// The key may have been written since it expired, or have been empty before. Its expiry would stay in the row for ever then.
 		o.Expired = k.HidesExpired()
@@ -41,5 +46,14 @@ func (o *ExpiryOp) Eval(_ *object.Input, v *object.View, m *object.Mutation) {
 		if k.ElementExpiryPassed(sub) {
 			m.EndElementExpiry(0, sub)
 		}
+	}
+}
+
+// AddEvents implements EventSource.
+func (o *ExpiryOp) AddEvents(to *outbox.Events) {
+	if len(o.Fields) > 0 {
+		to.AddExpiredFields(o.Key[0], o.gone)
+	} else if o.Expired {
+		to.Add(outbox.ClassExpired, "expired", o.Key[0])
 	}
 }

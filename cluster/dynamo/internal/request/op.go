@@ -1,6 +1,9 @@
 package request
 
-import "github.com/rondokv/rondo/engine/object"
+import (
+	"github.com/rondokv/rondo/engine/object"
+	"github.com/rondokv/rondo/internal/outbox"
+)
 
 // Op is one client operation over the rows of one slot, as the core sees it: the reply stays with whoever made it.
 // Most are an Operation too.
@@ -47,6 +50,8 @@ type Needs struct {
 	Forward ForwardedOp
 	// Stored is notified when the changes are stored.
 	Stored Storer
+	// Events gives the change feed the keyspace events of a write.
+	Events EventSource
 	// Compound says whether a power cut must leave the changes of a transaction whole or absent.
 	Compound Compounder
 
@@ -115,6 +120,12 @@ type Storer interface {
 	// Stored is called under the partition's mutex, so in the order in which operations ran. It must not wait. The operation may still
 	// miss its level.
 	Stored()
+}
+
+// EventSource is the type of Needs.Events.
+type EventSource interface {
+	// AddEvents adds the events of the latest evaluation, which has changed some rows.
+	AddEvents(to *outbox.Events)
 }
 
 // Compounder is the type of Needs.Compound.

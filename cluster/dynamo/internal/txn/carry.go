@@ -51,6 +51,9 @@ func (tx *Transactions) ProposeCarried(now timing.Time, m *wire.MultiStep, s *wi
 	if h == nil || !tx.mayCarry(maxLentBytes/len(m.Steps)) || !slices.Contains(tx.Place.IDs, s.Peer) {
 		return nil
 	}
+	if tx.Opts.Outbox.Admit(s.Entry.Record) != nil { // the single step reports the error
+		return nil
+	}
 	e, v := tx.leader.carry(now, s.Entry, slices.Index(tx.Place.IDs, s.Peer))
 	if v != nil {
 		tx.lender.attach(now, h, e, s.Notes, m.Delay)

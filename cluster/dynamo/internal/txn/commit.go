@@ -19,7 +19,7 @@ import (
 // propose stages the entry of a transaction that has changed rows. Nothing enters the data before the commit.
 func (tx *Transactions) propose(now timing.Time, op *inflight.Op, send []bool) {
 	r, t := op.Req, stateOf(op)
-	e := &wire.Entry{Stamp: op.Replicate.Stamp, Last: op.Last(), Slot: op.Slot}
+	e := &wire.Entry{Stamp: op.Replicate.Stamp, Last: op.Last(), Slot: op.Slot, Record: r.Exec.Record}
 	e.Sync = NeedsSync(r, tx.Opts)
 	for i, ref := range op.Reads.Keys {
 		k := &r.Exec.View.Keys[i]

@@ -165,7 +165,7 @@ func (l *lender) checked(h *hold, last bool) {
 // stage adds the entry of a step to the register. It ends the operation if the register or the disks are full.
 func (l *lender) stage(now timing.Time, op *inflight.Op, h *hold) bool {
 	s, p := op.Req.SpanStep(), l.tx.leader.proposer
-	err := local.Reserve{Env: l.Env}.Admit(op.Req, s.Frees)
+	err := cmp.Or(local.Reserve{Env: l.Env}.Admit(op.Req, s.Frees), l.Opts.Outbox.Admit(s.Entry.Record))
 	if err == nil && !p.Add(s.Entry, 0, request.MaxSendBytes) {
 		err = request.ErrOverloaded
 	}

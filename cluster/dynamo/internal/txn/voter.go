@@ -452,7 +452,7 @@ func (v *Voter) OwesRows() bool {
 
 // WriteOf returns the Write that brings the rows of a committed entry.
 func WriteOf(h wire.Header, e *wire.Entry) *wire.Write {
-	return &wire.Write{Header: h, Slot: e.Slot, Reason: wire.ReasonClient, Stamp: e.Stamp, Last: e.Last, Commit: &e.Commit, Rows: e.Rows}
+	return &wire.Write{Header: h, Slot: e.Slot, Reason: wire.ReasonClient, Stamp: e.Stamp, Last: e.Last, Commit: &e.Commit, Rows: e.Rows, Record: e.Record}
 }
 
 // settlePause is how long the only owner waits before it tries again to store the rows of an entry.

@@ -1,0 +1,72 @@
+package driver
+
+import (
+	"context"
+	"time"
+
+	"github.com/rondokv/rondo/cluster"
+	"github.com/rondokv/rondo/cluster/dynamo"
+	"github.com/rondokv/rondo/internal/outbox"
+	"github.com/rondokv/rondo/internal/outbox/feed"
+	"github.com/rondokv/rondo/internal/stdx/sleep"
+	"github.com/rondokv/rondo/server/command"
+)
+
+// Feed delivers a node's events to the streams of the change feed.
+type Feed struct {
+	runner
+	layout   command.Layout
+	settings func() *feed.Settings
+}
+
+// NewFeed returns a feed that does not run yet. settings is feed.Host.Settings.
+func NewFeed(n Node, layout command.Layout, settings func() *feed.Settings) *Feed {
+	f := &Feed{layout: layout, settings: settings}
+	f.Node, f.reader, f.ownPause, f.sparePause = n, "feed", 50*time.Millisecond, 250*time.Millisecond
+	f.relay = outbox.Relay{
+		Section: &n.Core.Outbox().Feed, Host: n,
+		Limits: outbox.Limits{PageRecords: 4000, PageBytes: 1 << 20, PatienceMillis: patience.Milliseconds()},
+	}
+	return f
+}
+
+// Run returns when ctx has ended.
+func (f *Feed) Run(ctx context.Context) {
+	f.relay.Sink = feed.Sink{Host: feedHost{f, ctx}, Layout: f.layout}
+	f.run(ctx)
+}
+
+// feedHost implements feed.Host.
+type feedHost struct {
+	*Feed
+	ctx context.Context
+}
+
+func (h feedHost) Settings() *feed.Settings { return h.settings() }
+
+// Run gives an append more time than a client's write has, because a repeated append makes duplicates.
+func (h feedHost) Run(requests []*dynamo.Request) {
+	calls := make([]*cluster.Call, 0, len(requests))
+	for _, r := range requests {
+		if r.Err = h.ctx.Err(); r.Err != nil {
+			continue
+		}
+		c := &cluster.Call{Request: dynamo.Request{
+			Op: r.Op, Slot: r.Slot, Write: r.Write, Atomic: r.Atomic, ReadLevel: r.ReadLevel, WriteLevel: r.WriteLevel,
+			Deadline: h.Core.Time() + dynamo.Time(patience),
+		}}
+		h.Core.Start(c)
+		calls = append(calls, c)
+	}
+	h.Core.Finish(calls)
+	for i, c := range calls {
+		requests[i].Err = c.Err
+	}
+}
+
+func (h feedHost) Pause(reason error) bool {
+	if h.ctx.Err() == nil {
+		h.fail(reason)
+	}
+	return sleep.For(h.ctx, retryPause/4) == nil
+}

@@ -1,0 +1,108 @@
+package outbox
+
+import (
+	"encoding/binary"
+	"errors"
+	"slices"
+
+	"github.com/rondokv/rondo/cluster/codec"
+	"github.com/rondokv/rondo/engine/object"
+)
+
+// Class is a set of classes of keyspace events, with the bits of command.EventClass.
+type Class uint16
+
+// The classes of the events that a node causes by itself.
+const (
+	ClassGeneric Class = 1 << 0
+	ClassHash    Class = 1 << 4
+	ClassExpired Class = 1 << 7
+	ClassEvicted Class = 1 << 10
+)
+
+// StreamPrefix and a number make the key of a stream of the feed.
+const StreamPrefix = "rondo:feed:"
+
+// Filter chooses the events of the feed.
+type Filter struct {
+	DB       uint8 // has the feed's streams, and causes no events
+	Classes  Class
+	Prefixes []string // empty: all keys
+}
+
+func (f *Filter) covers(class Class, key object.KeyRef) bool {
+	begins := func(prefix string) bool {
+		return len(key.Name) >= len(prefix) && string(key.Name[:len(prefix)]) == prefix
+	}
+	return f.Classes&class != 0 && key.DB != f.DB && (len(f.Prefixes) == 0 || slices.ContainsFunc(f.Prefixes, begins))
+}
+
+// Event is a keyspace event. A flush has its slots in place of the key's name.
+type Event struct {
+	Name []byte
+	Key  object.KeyRef
+}
+
+const flushName = "flush"
+
+// Flushed returns the first and the last slot of a flush; false for any other event.
+func (e *Event) Flushed() (first, last object.Slot, ok bool) {
+	if string(e.Name) != flushName || len(e.Key.Name) != 4 {
+		return 0, 0, false
+	}
+	return object.Slot(binary.BigEndian.Uint16(e.Key.Name)), object.Slot(binary.BigEndian.Uint16(e.Key.Name[2:])), true
+}
+
+// Append adds the event to a payload.
+func (e *Event) Append(payload []byte) []byte { return appendEvent(payload, e.Name, e.Key) }
+
+func appendEvent[S string | []byte](dst []byte, name S, key object.KeyRef) []byte {
+	dst = slices.Grow(dst, len(name)+len(key.Name)+2+binary.MaxVarintLen32)
+	dst = append(binary.AppendUvarint(dst, uint64(len(name))), name...)
+	return append(binary.AppendUvarint(append(dst, key.DB), uint64(len(key.Name))), key.Name...)
+}
+
+var errEvents = errors.New("outbox: the events of a record are malformed")
+
+// ParseEvents appends the events of a payload to dst. They point into the payload.
+func ParseEvents(dst []Event, payload []byte) ([]Event, error) {
+	for len(payload) > 0 {
+		r := codec.NewReader(payload, errEvents)
+		e := Event{Name: r.Bytes(), Key: object.KeyRef{DB: r.Uint8(), Name: r.Bytes()}}
+		if r.Err() != nil {
+			return dst, r.Err()
+		}
+		dst, payload = append(dst, e), r.Rest()
+	}
+	return dst, nil
+}
+
+// Events collects the events of one write that pass a filter.
+type Events struct {
+	Filter  *Filter
+	Payload []byte
+}
+
+// Add adds an event of a key.
+func (e *Events) Add(class Class, name string, key object.KeyRef) {
+	if e.Filter.covers(class, key) {
+		e.Payload = appendEvent(e.Payload, name, key)
+	}
+}
+
+// AddExpiredFields adds the events of a hash whose fields have expired. last says that the key is gone.
+func (e *Events) AddExpiredFields(key object.KeyRef, last bool) {
+	if e.Add(ClassHash, "hexpired", key); last {
+		e.Add(ClassGeneric, "del", key)
+	}
+}
+
+// AddFlush adds an event for each flushed database. It has the class of del, and may concern any prefix.
+func (e *Events) AddFlush(dbs object.DBSet, first, last object.Slot) {
+	for db := range dbs.All() {
+		if db != e.Filter.DB && e.Filter.Classes&ClassGeneric != 0 {
+			slots := binary.BigEndian.AppendUint16(binary.BigEndian.AppendUint16(nil, uint16(first)), uint16(last))
+			e.Payload = appendEvent(e.Payload, flushName, object.KeyRef{DB: db, Name: slots})
+		}
+	}
+}
